@@ -11,24 +11,24 @@ import (
 )
 
 func TestOnlyAnAnswerToItsIDSaysThatSomethingIsGone(t *testing.T) {
-	inBothWorlds(t, func(t *testing.T, w *world) {
-		vpc, deleted := w.vpc("172.20.0.0/16", nil), w.vpc("172.21.0.0/16", base(cluster)) // one without a tag
+	onSimulatorAndMoto(t, func(t *testing.T, w *world) {
+		vpc, deleted := w.createVPC("172.20.0.0/16", nil), w.createVPC("172.21.0.0/16", baseTags(cluster)) // the first has no tags
 		must[*ec2.DeleteVpcOutput](w)(w.EC2.DeleteVpc(t.Context(), &ec2.DeleteVpcInput{VpcId: &deleted}))
 		volume := must[*ec2.CreateVolumeOutput](w)(w.EC2.CreateVolume(t.Context(), &ec2.CreateVolumeInput{AvailabilityZone: &zones[0], Size: aws.Int32(1)}))
-		subnet, address := w.subnet(vpc, zones[0], "172.20.0.0/24", base(cluster)), w.elasticIP(base(cluster))
+		subnet, address := w.createSubnet(vpc, zones[0], "172.20.0.0/24", baseTags(cluster)), w.allocateElasticIP(baseTags(cluster))
 		cases := map[string]bool{
 			vpc: false, deleted: true, *volume.VolumeId: false, address: false,
-			w.dhcpOptions(vpc, base(cluster)): false, w.internetGateway(vpc, base(cluster)): false, w.routeTable(vpc, nil, base(cluster)): false, w.natGateway(subnet, address, base(cluster)): false,
+			w.createDHCPOptions(vpc, baseTags(cluster)): false, w.createInternetGateway(vpc, baseTags(cluster)): false, w.createRouteTable(vpc, nil, baseTags(cluster)): false, w.createNATGateway(subnet, address, baseTags(cluster)): false,
 		}
 		for _, prefix := range []string{"vol", "dopt", "igw", "rtb", "nat", "eipalloc"} {
 			cases[prefix+"-0123456789abcdef0"] = true
 		}
-		if w.region == nil { // moto answers with an empty list, where AWS says NatGatewayNotFound
+		if w.region == nil { // moto returns an empty list where AWS returns NatGatewayNotFound
 			delete(cases, "nat-0123456789abcdef0")
 		}
 		for id, want := range cases {
 			if got, err := actual.IsResourceGone(t.Context(), w.Clients, id); got != want || err != nil {
-				t.Errorf("%s is gone: %v (%v), want %v", id, got, err, want)
+				t.Errorf("IsResourceGone(%s) = %v, %v; want %v", id, got, err, want)
 			}
 		}
 		if w.region == nil {
@@ -36,7 +36,7 @@ func TestOnlyAnAnswerToItsIDSaysThatSomethingIsGone(t *testing.T) {
 		}
 		w.region.SetIntercept(awssim.EveryNth(1, awssim.Deny))
 		if gone, err := actual.IsResourceGone(t.Context(), w.Clients, vpc); gone || err == nil {
-			t.Errorf("nobody could ask, and it is gone: %v (%v)", gone, err)
+			t.Errorf("IsResourceGone with a denied request = %v, %v; want false and an error", gone, err)
 		}
 	})
 }

@@ -15,8 +15,8 @@ import (
 
 const alarmTopic = "arn:aws:sns:us-east-1:123456789012:alarms"
 
-// alarm makes an alarm for fewer than one of a metric.
-func (w *world) alarm(name, namespace, metric string, dimensions, tags topology.Tags) {
+// createAlarm creates a CloudWatch alarm that fires when the metric is below 1.
+func (w *world) createAlarm(name, namespace, metric string, dimensions, tags topology.Tags) {
 	w.t.Helper()
 	in := &cloudwatch.PutMetricAlarmInput{
 		AlarmName: &name, AlarmDescription: aws.String("Something is lost."), Namespace: &namespace, MetricName: &metric, Statistic: cwtypes.StatisticMinimum,
@@ -33,56 +33,56 @@ func (w *world) alarm(name, namespace, metric string, dimensions, tags topology.
 }
 
 func TestAlarmsOfMarkedClustersAreFoundByOurNames(t *testing.T) {
-	inBothWorlds(t, func(t *testing.T, w *world) {
+	onSimulatorAndMoto(t, func(t *testing.T, w *world) {
 		group, prefix := "nodes."+cluster, topology.AlarmPrefix(cluster)
-		w.oneGroup(group)
-		watching := topology.Tags{"AutoScalingGroupName": group}
+		w.createWorkerGroup(group)
+		dimensions := topology.Tags{"AutoScalingGroupName": group}
 		ours, theirs := prefix+"instances-lost/a", topology.AlarmPrefix(cluster+".au")+"instances-lost/a"
-		w.alarm(ours, topology.NamespaceAutoScaling, "GroupInServiceInstances", watching, base(ours))
-		w.alarm(theirs, topology.NamespaceAutoScaling, "GroupInServiceInstances", watching, topology.BaseTags(cluster+".au", theirs))
-		w.alarm("by-hand", topology.NamespaceAutoScaling, "GroupInServiceInstances", watching, nil)
+		w.createAlarm(ours, topology.NamespaceAutoScaling, "GroupInServiceInstances", dimensions, baseTags(ours))
+		w.createAlarm(theirs, topology.NamespaceAutoScaling, "GroupInServiceInstances", dimensions, topology.BaseTags(cluster+".au", theirs))
+		w.createAlarm("by-hand", topology.NamespaceAutoScaling, "GroupInServiceInstances", dimensions, nil)
 		if state := w.observe(); len(topology.Of[topology.Alarm](state.Topology)) > 0 {
-			t.Error("a cluster without the mark was asked: that costs a call for every cluster there is")
+			t.Error("alarms were read for a cluster without TagAlarms, which costs an extra call for every cluster")
 		}
 
 		w.tagGroup(group, topology.TagAlarms, "true")
-		w.alarm(prefix+"by-hand", topology.NamespaceAutoScaling, "GroupInServiceInstances", watching, nil)
+		w.createAlarm(prefix+"by-hand", topology.NamespaceAutoScaling, "GroupInServiceInstances", dimensions, nil)
 		state := w.observe()
 		want := []topology.Alarm{{
 			Name: ours, Description: "Something is lost.", Watches: topology.Ref{Kind: topology.KindAutoScalingGroup, Name: group},
 			Namespace: topology.NamespaceAutoScaling, Metric: "GroupInServiceInstances", Statistic: "Minimum", Comparison: topology.LessThan, Threshold: 1,
 			Period: 60, Periods: 10, Datapoints: 10, MissingData: topology.Breaching, AlarmActions: []string{alarmTopic}, Enabled: true,
-			Tags: base(ours), Ownership: topology.Owned,
+			Tags: baseTags(ours), Ownership: topology.Owned,
 		}}
 		if diff := cmp.Diff(want, topology.Of[topology.Alarm](state.Topology)); diff != "" {
 			t.Error(diff)
 		}
 		if len(state.Leftovers) != 1 || !strings.HasSuffix(state.Leftovers[0].ID, prefix+"by-hand") {
-			t.Errorf("left over: %+v", state.Leftovers)
+			t.Errorf("leftovers = %+v, want only the untagged alarm with the cluster's prefix", state.Leftovers)
 		}
 	})
 }
 
 func TestAlarmsOfTargetsReferToTheirGroup(t *testing.T) {
-	w := simulator(t)
-	w.highlyAvailable()
+	w := newSimulatorWorld(t)
+	w.createHACluster()
 	w.settle()
 	w.tagGroup("master-us-east-1a.masters."+cluster, topology.TagAlarms, "true")
 	groups := must[*elb.DescribeTargetGroupsOutput](w)(w.ELB.DescribeTargetGroups(t.Context(), &elb.DescribeTargetGroupsInput{})).TargetGroups
 	balancer := groups[0].LoadBalancerArns[0]
 	_, group, _ := strings.Cut(*groups[0].TargetGroupArn, "123456789012:")
-	_, behind, _ := strings.Cut(balancer, ":loadbalancer/")
+	_, balancerDimension, _ := strings.Cut(balancer, ":loadbalancer/")
 	name := topology.AlarmPrefix(cluster) + "api-down/a"
-	w.alarm(name, topology.NamespaceNetworkELB, "HealthyHostCount", topology.Tags{"TargetGroup": group, "LoadBalancer": behind}, base(name))
+	w.createAlarm(name, topology.NamespaceNetworkELB, "HealthyHostCount", topology.Tags{"TargetGroup": group, "LoadBalancer": balancerDimension}, baseTags(name))
 	gone := topology.AlarmPrefix(cluster) + "api-down/b"
-	w.alarm(gone, topology.NamespaceNetworkELB, "HealthyHostCount", topology.Tags{"TargetGroup": "targetgroup/gone/1", "LoadBalancer": behind}, base(gone))
+	w.createAlarm(gone, topology.NamespaceNetworkELB, "HealthyHostCount", topology.Tags{"TargetGroup": "targetgroup/gone/1", "LoadBalancer": balancerDimension}, baseTags(gone))
 	state := w.observe()
 	alarm, _ := topology.Find[topology.Alarm](state.Topology, topology.Ref{Kind: topology.KindAlarm, Name: name})
 	if state.Bindings[alarm.Watches] != *groups[0].TargetGroupArn || state.Bindings[alarm.LoadBalancer] != balancer {
-		t.Errorf("it watches %s behind %s", alarm.Watches, alarm.LoadBalancer)
+		t.Errorf("the alarm watches %s of %s, want the cluster's target group and load balancer", alarm.Watches, alarm.LoadBalancer)
 	}
 	alarm, _ = topology.Find[topology.Alarm](state.Topology, topology.Ref{Kind: topology.KindAlarm, Name: gone})
 	if alarm.Watches.Kind != topology.KindGiven {
-		t.Errorf("it watches %s, which is not there", alarm.Watches)
+		t.Errorf("the alarm of a deleted target group watches %s, want a reference of KindGiven", alarm.Watches)
 	}
 }

@@ -16,8 +16,8 @@ import (
 
 const testCluster = "ha.example.com"
 
-// blank is an observation before any answer has come.
-func blank(t *testing.T, shared ...topology.Ref) *observation {
+// emptyObservation returns an observation that has not read anything from AWS yet.
+func emptyObservation(t *testing.T, shared ...topology.Ref) *observation {
 	t.Helper()
 	o, err := newObservation(awsapi.Clients{}, Scope{Cluster: testCluster, Shared: shared})
 	if err != nil {
@@ -26,9 +26,9 @@ func blank(t *testing.T, shared ...topology.Ref) *observation {
 	return o
 }
 
-// AWS filters by tags already; this is the second lock, should a filter be ignored.
+// AWS already filters by tags. identifyResource checks the tags again, in case AWS ignores a filter.
 func TestWhoseAResourceIs(t *testing.T) {
-	o := blank(t, topology.Ref{Kind: topology.KindSubnet, Name: "subnet-given"})
+	o := emptyObservation(t, topology.Ref{Kind: topology.KindSubnet, Name: "subnet-given"})
 	ours := topology.BaseTags(testCluster, "a."+testCluster)
 	for _, c := range []struct {
 		name string
@@ -50,12 +50,12 @@ func TestWhoseAResourceIs(t *testing.T) {
 		}
 	}
 	if len(o.leftovers) != 1 || o.leftovers[0].ID != "subnet-5" {
-		t.Errorf("left over: %v", o.leftovers)
+		t.Errorf("leftovers = %v, want only subnet-5", o.leftovers)
 	}
 }
 
 func TestOnlyRoutesThatAUserWroteAreSeen(t *testing.T) {
-	o := blank(t)
+	o := emptyObservation(t)
 	o.refs["nat-1"] = topology.Ref{Kind: topology.KindNATGateway, Name: "a." + testCluster}
 	got := o.convertRoutes("rtb-1", []ec2types.Route{
 		{DestinationCidrBlock: aws.String("172.20.0.0/16"), GatewayId: aws.String("local"), Origin: ec2types.RouteOriginCreateRouteTable},
@@ -81,7 +81,7 @@ func TestOnlyRoutesThatAUserWroteAreSeen(t *testing.T) {
 }
 
 func TestAssociationsThatGoAreGone(t *testing.T) {
-	o := blank(t)
+	o := emptyObservation(t)
 	got := o.associatedSubnets(ec2types.RouteTable{Associations: []ec2types.RouteTableAssociation{
 		{Main: aws.Bool(true)},
 		{SubnetId: aws.String("subnet-b"), AssociationState: &ec2types.RouteTableAssociationState{State: ec2types.RouteTableAssociationStateCodeAssociating}},
@@ -98,11 +98,11 @@ func TestSubnetsOfTheAmazonBlockAreWrittenByTheirPlaceInIt(t *testing.T) {
 	for cidr, want := range map[string]string{
 		"2600:1f13:abc:4d00::/64": "/64#0",
 		"2600:1f13:abc:4dff::/64": "/64#ff",
-		"2600:1f13:abc:4e00::/64": "2600:1f13:abc:4e00::/64", // beyond the block
+		"2600:1f13:abc:4e00::/64": "2600:1f13:abc:4e00::/64", // outside the block
 		"2600:1f13:abc:4d00::/60": "2600:1f13:abc:4d00::/60",
 	} {
 		if got := formatRelativeCIDR(block, netip.MustParsePrefix(cidr)); got != want {
-			t.Errorf("%s is written %s, want %s", cidr, got, want)
+			t.Errorf("formatRelativeCIDR(%s) = %s, want %s", cidr, got, want)
 		}
 	}
 }
@@ -125,7 +125,7 @@ func TestOnlyAnAssociatedBlockOfAmazonsCounts(t *testing.T) {
 		{"none", ec2types.Vpc{}, false},
 	} {
 		if _, got := amazonIPv6Block(c.vpc); got != c.want {
-			t.Errorf("%s: %v, want %v", c.name, got, c.want)
+			t.Errorf("%s: amazonIPv6Block found a block = %v, want %v", c.name, got, c.want)
 		}
 	}
 }
@@ -202,7 +202,7 @@ func TestImagesAreAskedForAsKopsDoes(t *testing.T) {
 		q := describeImagesInput(name)
 		got := [3]string{firstOrZero(q.ImageIds), firstOrZero(q.Owners), firstOrZero(firstOrZero(q.Filters).Values)}
 		if got != want {
-			t.Errorf("%s is asked for as %q, want %q", name, got, want)
+			t.Errorf("the query for %s is %q, want %q", name, got, want)
 		}
 	}
 }
@@ -211,7 +211,7 @@ func TestTheNewestOfSeveralImagesIsTaken(t *testing.T) {
 	image := func(id, date string) ec2types.Image { return ec2types.Image{ImageId: &id, CreationDate: &date} }
 	got := newestImage([]ec2types.Image{image("ami-2", "2026-01-02T00:00:00.000Z"), image("ami-3", "2026-03-01T00:00:00.000Z"), image("ami-1", "2025-12-31T00:00:00.000Z")})
 	if aws.ToString(got.ImageId) != "ami-3" {
-		t.Errorf("got %s", aws.ToString(got.ImageId))
+		t.Errorf("newestImage = %s, want ami-3", aws.ToString(got.ImageId))
 	}
 }
 
@@ -224,7 +224,7 @@ func TestAListenerForwardsWhereItsActionSays(t *testing.T) {
 		}}}},
 	} {
 		if got := defaultTargetGroup(listener); got != arn {
-			t.Errorf("%s: got %v", name, got)
+			t.Errorf("%s: defaultTargetGroup = %v, want the ARN in the forward action", name, got)
 		}
 	}
 }
@@ -232,16 +232,16 @@ func TestAListenerForwardsWhereItsActionSays(t *testing.T) {
 func TestAVolumeSaysWhichMemberItIs(t *testing.T) {
 	etcd, member, members, ok := parseEtcdTag(topology.Tags{"Name": "x", "k8s.io/etcd/events": "b/c,a,b"})
 	if !ok || etcd != "events" || member != "b" || !cmp.Equal(members, []string{"a", "b", "c"}) {
-		t.Errorf("got %s %s %v %v", etcd, member, members, ok)
+		t.Errorf("parseEtcdTag = %s %s %v %v, want events b [a b c] true", etcd, member, members, ok)
 	}
 	if _, _, _, ok := parseEtcdTag(topology.Tags{"Name": "pvc-1", "kubernetes.io/created-for/pvc/name": "data"}); ok {
-		t.Error("a volume of Kubernetes was taken for etcd's")
+		t.Error("parseEtcdTag accepted the volume of a PersistentVolumeClaim")
 	}
 }
 
 func TestWhatCannotBeSharedIsRefused(t *testing.T) {
 	ref := topology.Ref{Kind: topology.KindVolume, Name: "vol-1"}
 	if _, err := newObservation(awsapi.Clients{}, Scope{Cluster: testCluster, Shared: []topology.Ref{ref}}); err == nil {
-		t.Error("an etcd volume was accepted by id")
+		t.Error("newObservation accepted a shared etcd volume, want an error")
 	}
 }

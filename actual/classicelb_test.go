@@ -15,17 +15,17 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-var apiELB = topology.LoadBalancerName("api", cluster)
+var apiELBName = topology.LoadBalancerName("api", cluster)
 
-// classicSite is a network that a Classic load balancer can be in.
-func classicSite(w *world) (subnet, group string) {
-	vpc := w.vpc("172.20.0.0/16", base(cluster))
-	w.internetGateway(vpc, base(cluster))
-	return w.subnet(vpc, zones[0], "172.20.0.0/24", base("a."+cluster)), w.securityGroup(vpc, "api-elb."+cluster, base("api-elb."+cluster))
+// createClassicELBNetwork creates a VPC for a Classic load balancer, and returns the IDs of its subnet and security group.
+func createClassicELBNetwork(w *world) (subnet, group string) {
+	vpc := w.createVPC("172.20.0.0/16", baseTags(cluster))
+	w.createInternetGateway(vpc, baseTags(cluster))
+	return w.createSubnet(vpc, zones[0], "172.20.0.0/24", baseTags("a."+cluster)), w.createSecurityGroup(vpc, "api-elb."+cluster, baseTags("api-elb."+cluster))
 }
 
-// classicELB makes one as kops does, and returns its DNS name.
-func (w *world) classicELB(name, subnet, group string, tags topology.Tags) string {
+// createClassicELB creates a Classic load balancer as kops does, and returns its DNS name.
+func (w *world) createClassicELB(name, subnet, group string, tags topology.Tags) string {
 	w.t.Helper()
 	in := &classicelb.CreateLoadBalancerInput{
 		LoadBalancerName: &name, Subnets: []string{subnet}, SecurityGroups: []string{group},
@@ -49,22 +49,22 @@ func (w *world) classicELB(name, subnet, group string, tags topology.Tags) strin
 	return *out.DNSName
 }
 
-func wantingClassic(s *actual.Scope) {
+func withClassicELBInManifest(s *actual.Scope) {
 	s.NamedInManifest = append(s.NamedInManifest, topology.Ref{Kind: topology.KindClassicELB, Name: "api." + cluster})
 }
 
 func TestAWantedClassicLoadBalancerIsSeenAsItIs(t *testing.T) {
-	inBothWorlds(t, func(t *testing.T, w *world) {
-		subnet, group := classicSite(w)
-		w.classicELB(apiELB, subnet, group, base("api."+cluster))
-		state := w.observe(wantingClassic)
+	onSimulatorAndMoto(t, func(t *testing.T, w *world) {
+		subnet, group := createClassicELBNetwork(w)
+		w.createClassicELB(apiELBName, subnet, group, baseTags("api."+cluster))
+		state := w.observe(withClassicELBInManifest)
 		want := topology.ClassicELB{
-			Name: "api." + cluster, AWSName: apiELB,
+			Name: "api." + cluster, AWSName: apiELBName,
 			Subnets:        []topology.Ref{{Kind: topology.KindSubnet, Name: "a." + cluster}},
 			SecurityGroups: []topology.Ref{{Kind: topology.KindSecurityGroup, Name: "api-elb." + cluster}},
 			Listeners:      []topology.ClassicListener{{Port: 443, Protocol: "TCP", InstancePort: 443, InstanceProtocol: "TCP"}},
 			HealthCheck:    topology.ClassicCheck{Target: "SSL:443", Interval: 10, Timeout: 5, HealthyThreshold: 2, UnhealthyThreshold: 2},
-			IdleTimeout:    300, DrainingTimeout: 300, Tags: base("api." + cluster), Ownership: topology.Owned,
+			IdleTimeout:    300, DrainingTimeout: 300, Tags: baseTags("api." + cluster), Ownership: topology.Owned,
 		}
 		if d := cmp.Diff([]topology.ClassicELB{want}, topology.Of[topology.ClassicELB](state.Topology)); d != "" {
 			t.Errorf("(-want +got):\n%s", d)
@@ -72,87 +72,87 @@ func TestAWantedClassicLoadBalancerIsSeenAsItIs(t *testing.T) {
 	})
 }
 
-// Whatever points to it leads to it, and a check of a cluster where nothing does asks for none.
+// A Classic load balancer that is not in the manifest is read only if another resource refers to it.
 func TestAnUnwantedClassicLoadBalancerIsFoundByWhatPointsToIt(t *testing.T) {
-	for name, point := range map[string]func(w *world, subnet, group, host string) func(*actual.Scope){
+	for name, addReference := range map[string]func(w *world, subnet, group, host string) func(*actual.Scope){
 		"the name of the API": func(w *world, _, _, host string) func(*actual.Scope) {
-			w.record(w.zone("example.com", ""), aliasTo("api."+cluster, "Z35SXDOTRQ7X7K", host))
-			return inZone(itsZone, "api."+cluster)
+			w.createRecord(w.createHostedZone("example.com", ""), aliasRecord("api."+cluster, "Z35SXDOTRQ7X7K", host))
+			return withZone(enclosingZone, "api."+cluster)
 		},
 		"the load balancer that takes its place": func(w *world, subnet, group, _ string) func(*actual.Scope) {
-			w.loadBalancer("api-new", []string{subnet}, []string{group}, base("api."+cluster).With(topology.Tags{topology.TagReplaces: apiELB + "@2026-08-01T12:00:00Z"}))
+			w.createLoadBalancer("api-new", []string{subnet}, []string{group}, baseTags("api."+cluster).With(topology.Tags{topology.TagReplaces: apiELBName + "@2026-08-01T12:00:00Z"}))
 			return func(*actual.Scope) {}
 		},
 		"nothing": nil,
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := simulator(t)
-			subnet, group := classicSite(w)
-			host := w.classicELB(apiELB, subnet, group, base("api."+cluster))
-			scope, seen := func(*actual.Scope) {}, 0
-			if point != nil {
-				scope, seen = point(w, subnet, group, host), 1
+			w := newSimulatorWorld(t)
+			subnet, group := createClassicELBNetwork(w)
+			host := w.createClassicELB(apiELBName, subnet, group, baseTags("api."+cluster))
+			scope, want := func(*actual.Scope) {}, 0
+			if addReference != nil {
+				scope, want = addReference(w, subnet, group, host), 1
 			}
 			state := w.observe(scope)
-			if got := len(topology.Of[topology.ClassicELB](state.Topology)); got != seen {
-				t.Errorf("%d are seen, want %d", got, seen)
+			if got := len(topology.Of[topology.ClassicELB](state.Topology)); got != want {
+				t.Errorf("got %d Classic load balancers, want %d", got, want)
 			}
 			for _, l := range topology.Of[topology.LoadBalancer](state.Topology) {
-				if _, told := l.Tags[topology.TagReplaces]; told {
-					t.Error("the tag of a takeover that is in progress is taken for drift")
+				if _, hasTag := l.Tags[topology.TagReplaces]; hasTag {
+					t.Error("TagReplaces is visible during a takeover, so it would be reported as drift")
 				}
 			}
 			for _, r := range topology.Of[topology.DNSRecord](state.Topology) {
 				if r.Alias.Kind != topology.KindClassicELB {
-					t.Errorf("the name leads to %s", r.Alias)
+					t.Errorf("the record is an alias of %s, want the Classic load balancer", r.Alias)
 				}
 			}
 		})
 	}
 }
 
-// When the takeover is over, its tag is drift, so that it goes, and nobody is asked for any more.
+// After a takeover, TagReplaces is drift. The plan then removes the tag, which stops the reads of the Classic load balancer.
 func TestTheTagOfAFinishedTakeoverIsDrift(t *testing.T) {
-	w := simulator(t)
-	subnet, group := classicSite(w)
-	w.loadBalancer("api-new", []string{subnet}, []string{group}, base("api."+cluster).With(topology.Tags{topology.TagReplaces: apiELB + "@2026-08-01T12:00:00Z"}))
+	w := newSimulatorWorld(t)
+	subnet, group := createClassicELBNetwork(w)
+	w.createLoadBalancer("api-new", []string{subnet}, []string{group}, baseTags("api."+cluster).With(topology.Tags{topology.TagReplaces: apiELBName + "@2026-08-01T12:00:00Z"}))
 	balancers := topology.Of[topology.LoadBalancer](w.observe().Topology)
 	if len(balancers) != 1 || balancers[0].Tags[topology.TagReplaces] == "" {
-		t.Errorf("got %+v", balancers)
+		t.Errorf("load balancers = %+v, want one that has TagReplaces", balancers)
 	}
 }
 
 func TestAClassicLoadBalancerOfAServiceIsNeverOurs(t *testing.T) {
-	inBothWorlds(t, func(t *testing.T, w *world) {
-		subnet, group := classicSite(w)
-		w.classicELB(apiELB, subnet, group, base("api."+cluster).With(topology.Tags{"kubernetes.io/service-name": "default/api"}))
-		state := w.observe(wantingClassic)
+	onSimulatorAndMoto(t, func(t *testing.T, w *world) {
+		subnet, group := createClassicELBNetwork(w)
+		w.createClassicELB(apiELBName, subnet, group, baseTags("api."+cluster).With(topology.Tags{"kubernetes.io/service-name": "default/api"}))
+		state := w.observe(withClassicELBInManifest)
 		if got := topology.Of[topology.ClassicELB](state.Topology); len(got) > 0 {
-			t.Errorf("got %+v", got)
+			t.Errorf("Classic load balancers = %+v, want none", got)
 		}
 	})
 }
 
 func TestGroupsShowTheirClassicLoadBalancers(t *testing.T) {
-	w := simulator(t)
-	w.highlyAvailable()
+	w := newSimulatorWorld(t)
+	w.createHACluster()
 	w.settle()
 	state := w.observe()
-	masters := slices.DeleteFunc(topology.Of[topology.AutoScalingGroup](state.Topology), func(g topology.AutoScalingGroup) bool { return g.Role != topology.ControlPlane })
-	subnet, group := state.Bindings[masters[0].Subnets[0]], state.Bindings[topology.Of[topology.SecurityGroup](state.Topology)[0].Ref()]
-	w.classicELB("api-of-old", subnet, group, base("api."+cluster))
+	controlPlaneGroups := slices.DeleteFunc(topology.Of[topology.AutoScalingGroup](state.Topology), func(g topology.AutoScalingGroup) bool { return g.Role != topology.ControlPlane })
+	subnet, group := state.Bindings[controlPlaneGroups[0].Subnets[0]], state.Bindings[topology.Of[topology.SecurityGroup](state.Topology)[0].Ref()]
+	w.createClassicELB("api-of-old", subnet, group, baseTags("api."+cluster))
 	before := w.calls.Total()
 	w.observe()
-	look := w.calls.Total() - before
+	baselineCalls := w.calls.Total() - before
 	must[*autoscaling.AttachLoadBalancersOutput](w)(w.AutoScaling.AttachLoadBalancers(t.Context(), &autoscaling.AttachLoadBalancersInput{
-		AutoScalingGroupName: &masters[0].Name, LoadBalancerNames: []string{"api-of-old"},
+		AutoScalingGroupName: &controlPlaneGroups[0].Name, LoadBalancerNames: []string{"api-of-old"},
 	}))
 	before = w.calls.Total()
 	state = w.observe()
-	if more := w.calls.Total() - before - look; more != 3 {
-		t.Errorf("it cost %d calls more", more)
+	if extra := w.calls.Total() - before - baselineCalls; extra != 3 {
+		t.Errorf("the attached load balancer cost %d extra calls, want 3", extra)
 	}
-	got, _ := topology.Find[topology.AutoScalingGroup](state.Topology, masters[0].Ref())
+	got, _ := topology.Find[topology.AutoScalingGroup](state.Topology, controlPlaneGroups[0].Ref())
 	want := []topology.Ref{{Kind: topology.KindClassicELB, Name: "api." + cluster}}
 	if d := cmp.Diff(want, got.ClassicLoadBalancers); d != "" || !strings.HasPrefix(state.Bindings[want[0]], "api-of-old") {
 		t.Errorf("(-want +got):\n%s bound to %s", d, state.Bindings[want[0]])

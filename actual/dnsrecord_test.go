@@ -15,8 +15,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// zone makes a hosted zone; a VPC makes it private. It returns the id.
-func (w *world) zone(name, vpc string) string {
+// createHostedZone creates a hosted zone and returns its ID. The zone is private if vpc is not empty.
+func (w *world) createHostedZone(name, vpc string) string {
 	w.t.Helper()
 	in := &route53.CreateHostedZoneInput{Name: &name, CallerReference: aws.String(fmt.Sprint(name, vpc, len(w.calls.ByOperation()), w.calls.Total()))}
 	if vpc != "" {
@@ -27,23 +27,23 @@ func (w *world) zone(name, vpc string) string {
 	return strings.TrimPrefix(*out.HostedZone.Id, "/hostedzone/")
 }
 
-func (w *world) record(zone string, r dnstypes.ResourceRecordSet) {
+func (w *world) createRecord(zone string, r dnstypes.ResourceRecordSet) {
 	w.t.Helper()
 	must[*route53.ChangeResourceRecordSetsOutput](w)(w.Route53.ChangeResourceRecordSets(w.t.Context(), &route53.ChangeResourceRecordSetsInput{
 		HostedZoneId: &zone, ChangeBatch: &dnstypes.ChangeBatch{Changes: []dnstypes.Change{{Action: dnstypes.ChangeActionCreate, ResourceRecordSet: &r}}},
 	}))
 }
 
-func address(name, value string) dnstypes.ResourceRecordSet {
+func addressRecord(name, value string) dnstypes.ResourceRecordSet {
 	return dnstypes.ResourceRecordSet{Name: &name, Type: dnstypes.RRTypeA, TTL: aws.Int64(60), ResourceRecords: []dnstypes.ResourceRecord{{Value: &value}}}
 }
 
-func aliasTo(name, zone, target string) dnstypes.ResourceRecordSet {
+func aliasRecord(name, zone, target string) dnstypes.ResourceRecordSet {
 	return dnstypes.ResourceRecordSet{Name: &name, Type: dnstypes.RRTypeA, AliasTarget: &dnstypes.AliasTarget{HostedZoneId: &zone, DNSName: &target}}
 }
 
-// inZone looks with a zone and wanted records, which are names.
-func inZone(zone topology.HostedZone, names ...string) func(*actual.Scope) {
+// withZone returns a scope option that sets the hosted zone and adds a desired A record for each name.
+func withZone(zone topology.HostedZone, names ...string) func(*actual.Scope) {
 	return func(s *actual.Scope) {
 		s.Zone = zone
 		for _, name := range names {
@@ -52,101 +52,101 @@ func inZone(zone topology.HostedZone, names ...string) func(*actual.Scope) {
 	}
 }
 
-var itsZone = topology.HostedZone{Name: cluster, Enclosing: true}
+var enclosingZone = topology.HostedZone{Name: cluster, Enclosing: true}
 
 func TestTheZoneIsTheLongestOfTheRightKind(t *testing.T) {
 	for name, c := range map[string]struct {
-		wanted topology.HostedZone
-		zones  []string // private ones begin with a dash
-		want   int      // the place of the zone in zones, or -1
-		lack   string
+		wanted     topology.HostedZone
+		zones      []string // a leading dash marks a private zone
+		want       int      // index of the expected zone in zones, or -1
+		wantReason string
 	}{
-		"the longest of those it is in":    {itsZone, []string{"com", "example.com", "ha.example.com", "a.ha.example.com", "xha.example.com"}, 2, ""},
-		"a top-level one, if there is one": {itsZone, []string{"example.org", "com"}, 1, ""},
-		"of the right kind":                {itsZone, []string{"-ha.example.com", "example.com"}, 1, ""},
+		"the longest of those it is in":    {enclosingZone, []string{"com", "example.com", "ha.example.com", "a.ha.example.com", "xha.example.com"}, 2, ""},
+		"a top-level one, if there is one": {enclosingZone, []string{"example.org", "com"}, 1, ""},
+		"of the right kind":                {enclosingZone, []string{"-ha.example.com", "example.com"}, 1, ""},
 		"private":                          {topology.HostedZone{Name: cluster, Enclosing: true, Private: true}, []string{"ha.example.com", "-example.com"}, 1, ""},
-		"none":                             {itsZone, []string{"example.org", "-example.com"}, -1, "no public hosted zone for ha.example.com"},
-		"two":                              {itsZone, []string{"example.com", "example.com"}, -1, "set dnsZone to the ID of the right one"},
+		"none":                             {enclosingZone, []string{"example.org", "-example.com"}, -1, "no public hosted zone for ha.example.com"},
+		"two":                              {enclosingZone, []string{"example.com", "example.com"}, -1, "set dnsZone to the ID of the right one"},
 		"by name":                          {topology.HostedZone{Name: "example.com"}, []string{"ha.example.com", "example.com"}, 1, ""},
 		"by name, not there":               {topology.HostedZone{Name: "example.com"}, []string{"ha.example.com"}, -1, "no public hosted zone for example.com"},
 		"by id, not there":                 {topology.HostedZone{Name: "Z000"}, []string{"example.com"}, -1, "no hosted zone Z000"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := simulator(t)
+			w := newSimulatorWorld(t)
 			var ids []string
 			for i, zone := range c.zones {
 				name, private := strings.CutPrefix(zone, "-")
 				vpc := ""
 				if private {
-					vpc = w.vpc(fmt.Sprintf("10.%d.0.0/16", i), nil)
+					vpc = w.createVPC(fmt.Sprintf("10.%d.0.0/16", i), nil)
 				}
-				ids = append(ids, w.zone(name, vpc))
+				ids = append(ids, w.createHostedZone(name, vpc))
 			}
-			state := w.observe(inZone(c.wanted))
+			state := w.observe(withZone(c.wanted))
 			got := state.Bindings[topology.HostedZoneRef(cluster)]
 			if c.want >= 0 && (got != ids[c.want] || len(state.UnmetPrerequisites) > 0) {
-				t.Errorf("the zone is %q of %q, lacking %v", got, ids, state.UnmetPrerequisites)
+				t.Errorf("got zone %q out of %q and unmet prerequisites %v; want the best match and none", got, ids, state.UnmetPrerequisites)
 			}
-			if c.want < 0 && (got != "" || len(state.UnmetPrerequisites) != 1 || !strings.Contains(state.UnmetPrerequisites[0].Reason.String(), c.lack)) {
-				t.Errorf("the zone is %q, lacking %v, want %q", got, state.UnmetPrerequisites, c.lack)
+			if c.want < 0 && (got != "" || len(state.UnmetPrerequisites) != 1 || !strings.Contains(state.UnmetPrerequisites[0].Reason.String(), c.wantReason)) {
+				t.Errorf("got zone %q and unmet prerequisites %v; want no zone and the reason %q", got, state.UnmetPrerequisites, c.wantReason)
 			}
 		})
 	}
 }
 
-// An account may have more zones than a page holds, also of one name.
+// An account can have more zones than fit on one page, even under one domain.
 func TestZonesAreFoundBehindAFullPage(t *testing.T) {
-	w := simulator(t)
+	w := newSimulatorWorld(t)
 	for i := range 130 {
-		w.zone(fmt.Sprintf("z%03d.com", i), "")
+		w.createHostedZone(fmt.Sprintf("z%03d.com", i), "")
 	}
 	for i := range 120 {
-		w.zone(fmt.Sprintf("a%03d.example.com", i), "")
+		w.createHostedZone(fmt.Sprintf("a%03d.example.com", i), "")
 	}
-	want := w.zone(cluster, "")
+	want := w.createHostedZone(cluster, "")
 	before := w.calls.ByOperation()["ListHostedZonesByName"]
-	if got := w.observe(inZone(itsZone)).Bindings[topology.HostedZoneRef(cluster)]; got != want {
+	if got := w.observe(withZone(enclosingZone)).Bindings[topology.HostedZoneRef(cluster)]; got != want {
 		t.Errorf("the zone is %q, want %q", got, want)
 	}
 	if calls := w.calls.ByOperation()["ListHostedZonesByName"] - before; calls > 3 {
-		t.Errorf("%d calls for a name of three labels", calls)
+		t.Errorf("got %d ListHostedZonesByName calls, want at most 3 for a name with three labels", calls)
 	}
 }
 
 func TestAZoneGivenByItsIDHasToBeOfTheRightKind(t *testing.T) {
-	w := simulator(t)
-	id := w.zone("example.com", "")
-	if got := w.observe(inZone(topology.HostedZone{Name: id})); got.Bindings[topology.HostedZoneRef(cluster)] != id || len(got.UnmetPrerequisites) > 0 {
-		t.Errorf("got %v, lacking %v", got.Bindings, got.UnmetPrerequisites)
+	w := newSimulatorWorld(t)
+	id := w.createHostedZone("example.com", "")
+	if got := w.observe(withZone(topology.HostedZone{Name: id})); got.Bindings[topology.HostedZoneRef(cluster)] != id || len(got.UnmetPrerequisites) > 0 {
+		t.Errorf("got bindings %v and unmet prerequisites %v; want the zone bound and none", got.Bindings, got.UnmetPrerequisites)
 	}
-	if got := w.observe(inZone(topology.HostedZone{Name: id, Private: true})); len(got.UnmetPrerequisites) != 1 || !strings.Contains(got.UnmetPrerequisites[0].Reason.String(), "is not private") {
-		t.Errorf("lacking %v", got.UnmetPrerequisites)
+	if got := w.observe(withZone(topology.HostedZone{Name: id, Private: true})); len(got.UnmetPrerequisites) != 1 || !strings.Contains(got.UnmetPrerequisites[0].Reason.String(), "is not private") {
+		t.Errorf("unmet prerequisites = %v, want one that says the zone is not private", got.UnmetPrerequisites)
 	}
 }
 
 func TestRecordsAreTheClustersByNameOrByTarget(t *testing.T) {
-	w := simulator(t)
-	vpc := w.vpc("172.20.0.0/16", base(cluster))
-	w.internetGateway(vpc, base(cluster))
-	subnet := w.subnet(vpc, zones[0], "172.20.0.0/24", base("a."+cluster))
-	arn := w.loadBalancer("whatever", []string{subnet}, nil, base("api."+cluster))
+	w := newSimulatorWorld(t)
+	vpc := w.createVPC("172.20.0.0/16", baseTags(cluster))
+	w.createInternetGateway(vpc, baseTags(cluster))
+	subnet := w.createSubnet(vpc, zones[0], "172.20.0.0/24", baseTags("a."+cluster))
+	arn := w.createLoadBalancer("whatever", []string{subnet}, nil, baseTags("api."+cluster))
 	balancer := must[*elb.DescribeLoadBalancersOutput](w)(w.ELB.DescribeLoadBalancers(t.Context(), &elb.DescribeLoadBalancersInput{LoadBalancerArns: []string{arn}})).LoadBalancers[0]
-	zone := w.zone("example.com", "")
-	lost := topology.LoadBalancerName("bastion", cluster) + "-0123456789abcdef.elb.us-east-1.amazonaws.com"
+	zone := w.createHostedZone("example.com", "")
+	deletedBalancerHost := topology.LoadBalancerName("bastion", cluster) + "-0123456789abcdef.elb.us-east-1.amazonaws.com"
 	for _, r := range []dnstypes.ResourceRecordSet{
-		aliasTo("api."+cluster, *balancer.CanonicalHostedZoneId, "dualstack."+*balancer.DNSName),
-		aliasTo("bastion.example.com", *balancer.CanonicalHostedZoneId, lost),
-		address("api.internal."+cluster, "172.20.0.9"),
-		address("kops-controller.internal."+cluster, "203.0.113.123"),
-		address("app."+cluster, "192.0.2.1"),
-		address("bastion."+cluster, "192.0.2.2"),
-		address("k8s.example.com", "192.0.2.3"),
-		address("kube.example.com", topology.PlaceholderIPv4), // spec.masterPublicName, before there is an instance
-		aliasTo("www.example.com", zone, "app."+cluster),
+		aliasRecord("api."+cluster, *balancer.CanonicalHostedZoneId, "dualstack."+*balancer.DNSName),
+		aliasRecord("bastion.example.com", *balancer.CanonicalHostedZoneId, deletedBalancerHost),
+		addressRecord("api.internal."+cluster, "172.20.0.9"),
+		addressRecord("kops-controller.internal."+cluster, "203.0.113.123"),
+		addressRecord("app."+cluster, "192.0.2.1"),
+		addressRecord("bastion."+cluster, "192.0.2.2"),
+		addressRecord("k8s.example.com", "192.0.2.3"),
+		addressRecord("kube.example.com", topology.PlaceholderIPv4), // spec.masterPublicName, before there is an instance
+		aliasRecord("www.example.com", zone, "app."+cluster),
 	} {
-		w.record(zone, r)
+		w.createRecord(zone, r)
 	}
-	state := w.observe(inZone(itsZone, "api."+cluster, "bastion.example.com", "k8s.example.com", "kube.example.com", "www.example.com", "api.example.org"))
+	state := w.observe(withZone(enclosingZone, "api."+cluster, "bastion.example.com", "k8s.example.com", "kube.example.com", "www.example.com", "api.example.org"))
 	var got []string
 	for _, r := range topology.Of[topology.DNSRecord](state.Topology) {
 		got = append(got, fmt.Sprint(r.Name, " ", r.Alias.Kind, r.Values))
@@ -156,43 +156,44 @@ func TestRecordsAreTheClustersByNameOrByTarget(t *testing.T) {
 		"bastion." + cluster + " [192.0.2.2]", "kops-controller.internal." + cluster + " [203.0.113.123]", "kube.example.com [203.0.113.123]",
 	}
 	if !slices.Equal(got, want) {
-		t.Errorf("records %q, want %q", got, want)
+		t.Errorf("records = %q, want %q", got, want)
 	}
-	var lacking []string
+	var unmet []string
 	for _, l := range state.UnmetPrerequisites {
-		lacking = append(lacking, l.Ref.Name+" "+l.Reason.String())
+		unmet = append(unmet, l.Ref.Name+" "+l.Reason.String())
 	}
-	slices.Sort(lacking)
-	if len(lacking) != 3 || !strings.Contains(lacking[0], "api.example.org/A the name is not in the hosted zone") ||
-		!strings.Contains(lacking[1], "k8s.example.com/A the hosted zone example.com already has this record, with 192.0.2.3") ||
-		!strings.Contains(lacking[2], "www.example.com/A") {
-		t.Errorf("lacking %q", lacking)
+	slices.Sort(unmet)
+	if len(unmet) != 3 || !strings.Contains(unmet[0], "api.example.org/A the name is not in the hosted zone") ||
+		!strings.Contains(unmet[1], "k8s.example.com/A the hosted zone example.com already has this record, with 192.0.2.3") ||
+		!strings.Contains(unmet[2], "www.example.com/A") {
+		t.Errorf("unmet prerequisites = %q, want one each for api.example.org, k8s.example.com and www.example.com", unmet)
 	}
 }
 
 func TestANetworkOfAPrivateZoneIsSeen(t *testing.T) {
-	inBothWorlds(t, func(t *testing.T, w *world) {
-		vpc := w.vpc("172.20.0.0/16", base(cluster))
-		w.zone("example.com", vpc)
+	onSimulatorAndMoto(t, func(t *testing.T, w *world) {
+		vpc := w.createVPC("172.20.0.0/16", baseTags(cluster))
+		w.createHostedZone("example.com", vpc)
 		private := topology.HostedZone{Name: "example.com", Private: true}
-		got := topology.Of[topology.ZoneAssociation](w.observe(inZone(private)).Topology)
+		got := topology.Of[topology.ZoneAssociation](w.observe(withZone(private)).Topology)
 		want := topology.ZoneAssociation{Zone: private, VPC: topology.Ref{Kind: topology.KindVPC, Name: cluster}, Ownership: topology.Owned}
 		if len(got) != 1 || got[0] != want {
-			t.Errorf("got %v", got)
+			t.Errorf("zone associations = %v, want only that of the cluster's VPC", got)
 		}
 	})
 }
 
-// kops writes the id of the zone into the policy of the control-plane nodes; a manifest does not know it.
+// kops writes the zone ID into the control plane's IAM policy. The manifest does not have the ID, so it is replaced by a
+// placeholder.
 func TestThePolicyOfTheControlPlaneNodesMentionsTheZoneWithoutItsID(t *testing.T) {
-	w := simulator(t)
-	zone, name := w.zone("example.com", ""), "masters."+cluster
+	w := newSimulatorWorld(t)
+	zone, name := w.createHostedZone("example.com", ""), "masters."+cluster
 	policy := `{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":"route53:GetHostedZone","Resource":"arn:aws:route53:::hostedzone/` + zone + `"}]}`
-	w.role(name, base(name), map[string]string{name: policy, "additional." + name: policy})
-	role, _ := topology.Find[topology.IAMRole](w.observe(inZone(itsZone)).Topology, topology.Ref{Kind: topology.KindIAMRole, Name: name})
+	w.createRole(name, baseTags(name), map[string]string{name: policy, "additional." + name: policy})
+	role, _ := topology.Find[topology.IAMRole](w.observe(withZone(enclosingZone)).Topology, topology.Ref{Kind: topology.KindIAMRole, Name: name})
 	for _, p := range role.InlinePolicies {
 		if topology.NeedsZone(p.Document) != (p.Name == name) {
-			t.Errorf("policy %s is %s", p.Name, p.Document)
+			t.Errorf("policy %s = %s, want the zone placeholder in the main policy only", p.Name, p.Document)
 		}
 	}
 }

@@ -10,14 +10,14 @@ func TestEveryKindHasARow(t *testing.T) {
 	for _, kind := range topology.Kinds() {
 		row, ok := kindObservers[kind]
 		if !ok {
-			t.Errorf("%s has no row", kind)
+			t.Errorf("%s has no entry in kindObservers", kind)
 			continue
 		}
 		if row.description == "" || row.convert == nil || len(row.calls) == 0 || len(row.calls) > maxRounds {
-			t.Errorf("the row of %s is not complete", kind)
+			t.Errorf("the kindObservers entry of %s needs a description, a convert function and 1 to maxRounds calls", kind)
 		}
 	}
 	if len(kindObservers) != len(topology.Kinds()) {
-		t.Errorf("there are %d rows for %d kinds", len(kindObservers), len(topology.Kinds()))
+		t.Errorf("kindObservers has %d entries, want %d", len(kindObservers), len(topology.Kinds()))
 	}
 }

@@ -10,20 +10,19 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A Service of type LoadBalancer gets a load balancer from the cloud controller, with
-// the cluster's tags on it.
+// The cloud controller creates a load balancer for each Service of type LoadBalancer, and gives it the cluster's tags.
 func TestLoadBalancersOfServicesAreNeverTakenForOurs(t *testing.T) {
-	inBothWorlds(t, func(t *testing.T, w *world) {
-		vpc := w.vpc("172.20.0.0/16", base(cluster))
-		gateway := w.internetGateway(vpc, base(cluster))
+	onSimulatorAndMoto(t, func(t *testing.T, w *world) {
+		vpc := w.createVPC("172.20.0.0/16", baseTags(cluster))
+		gateway := w.createInternetGateway(vpc, baseTags(cluster))
 		_ = gateway
-		subnets := []string{w.subnet(vpc, zones[0], "172.20.0.0/24", base("a."+cluster))}
+		subnets := []string{w.createSubnet(vpc, zones[0], "172.20.0.0/24", baseTags("a."+cluster))}
 		service := topology.Tags{"kubernetes.io/service-name": "shop/front"}
-		w.loadBalancer("a1b2c3", subnets, nil, base("").With(service))
-		w.loadBalancer("a4b5c6", subnets, nil, base("api."+cluster).With(service)) // a Service named like ours
-		w.targetGroup(vpc, "k8s-shop-front-1", base("k8s-shop-front-1").With(service))
-		ours := w.loadBalancer("api-1", subnets, nil, base("api."+cluster))
-		w.listener(ours, w.targetGroup(vpc, "tcp-1", base("tcp-1")))
+		w.createLoadBalancer("a1b2c3", subnets, nil, baseTags("").With(service))
+		w.createLoadBalancer("a4b5c6", subnets, nil, baseTags("api."+cluster).With(service)) // a Service with the API's Name tag
+		w.createTargetGroup(vpc, "k8s-shop-front-1", baseTags("k8s-shop-front-1").With(service))
+		ours := w.createLoadBalancer("api-1", subnets, nil, baseTags("api."+cluster))
+		w.createListener(ours, w.createTargetGroup(vpc, "tcp-1", baseTags("tcp-1")))
 		w.settle()
 
 		state := w.observe()
@@ -43,39 +42,39 @@ func TestLoadBalancersOfServicesAreNeverTakenForOurs(t *testing.T) {
 	})
 }
 
-// kops makes another load balancer where AWS cannot change the first.
+// kops creates a new revision of a load balancer if AWS cannot update the existing one.
 func TestTheNewestRevisionOfALoadBalancerIsOurs(t *testing.T) {
-	inBothWorlds(t, func(t *testing.T, w *world) {
-		vpc := w.vpc("172.20.0.0/16", base(cluster))
-		w.internetGateway(vpc, base(cluster))
-		subnets := []string{w.subnet(vpc, zones[0], "172.20.0.0/24", base("a."+cluster))}
-		targets := w.targetGroup(vpc, "tcp-1", base("tcp-1"))
-		w.listener(w.loadBalancer("api-old", subnets, nil, base("api."+cluster)), targets)
-		w.loadBalancer("api-new", subnets, nil, base("api."+cluster).With(topology.Tags{"kops.k8s.io/revision": "1767225600"}))
+	onSimulatorAndMoto(t, func(t *testing.T, w *world) {
+		vpc := w.createVPC("172.20.0.0/16", baseTags(cluster))
+		w.createInternetGateway(vpc, baseTags(cluster))
+		subnets := []string{w.createSubnet(vpc, zones[0], "172.20.0.0/24", baseTags("a."+cluster))}
+		targets := w.createTargetGroup(vpc, "tcp-1", baseTags("tcp-1"))
+		w.createListener(w.createLoadBalancer("api-old", subnets, nil, baseTags("api."+cluster)), targets)
+		w.createLoadBalancer("api-new", subnets, nil, baseTags("api."+cluster).With(topology.Tags{"kops.k8s.io/revision": "1767225600"}))
 		w.settle()
 		state := w.observe()
 		balancers := topology.Of[topology.LoadBalancer](state.Topology)
 		if len(balancers) != 1 || balancers[0].AWSName != "api-new" {
-			t.Errorf("got %v", balancers)
+			t.Errorf("load balancers = %v, want only api-new", balancers)
 		}
 		if listeners := topology.Of[topology.Listener](state.Topology); len(listeners) > 0 {
-			t.Errorf("the old one's listeners are ours: %v", listeners)
+			t.Errorf("listeners = %v, want none: they belong to the old load balancer", listeners)
 		}
 		if len(state.Leftovers) != 1 || !strings.Contains(state.Leftovers[0].Reason, "1767225600") {
-			t.Errorf("got leftovers %v", state.Leftovers)
+			t.Errorf("leftovers = %v, want one whose reason names the newer revision", state.Leftovers)
 		}
 	})
 }
 
-// ELB tells the tags of 20 at a time.
+// ELB returns the tags of at most 20 resources per call.
 func TestTagsOfManyTargetGroupsAreRead(t *testing.T) {
-	w := simulator(t)
-	vpc := w.vpc("172.20.0.0/16", base(cluster))
+	w := newSimulatorWorld(t)
+	vpc := w.createVPC("172.20.0.0/16", baseTags(cluster))
 	for n := range 25 {
 		name := fmt.Sprintf("tcp-%02d", n)
-		w.targetGroup(vpc, name, base(name))
+		w.createTargetGroup(vpc, name, baseTags(name))
 	}
 	if groups := topology.Of[topology.TargetGroup](w.observe().Topology); len(groups) != 25 {
-		t.Errorf("saw %d of 25 target groups", len(groups))
+		t.Errorf("got %d target groups, want 25", len(groups))
 	}
 }

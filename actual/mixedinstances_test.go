@@ -14,20 +14,20 @@ import (
 
 func TestPoliciesAreSeenWithAWSsDefaults(t *testing.T) {
 	types := []asgtypes.LaunchTemplateOverrides{{InstanceType: aws.String("m5.xlarge")}, {InstanceType: aws.String("m5.large")}}
-	seenTypes := []topology.InstanceOverride{{InstanceType: "m5.xlarge"}, {InstanceType: "m5.large"}}
+	wantTypes := []topology.InstanceOverride{{InstanceType: "m5.xlarge"}, {InstanceType: "m5.large"}}
 	for name, c := range map[string]struct {
-		overrides []asgtypes.LaunchTemplateOverrides
-		shares    asgtypes.InstancesDistribution
-		want      topology.MixedInstances
+		overrides    []asgtypes.LaunchTemplateOverrides
+		distribution asgtypes.InstancesDistribution
+		want         topology.MixedInstances
 	}{
 		"what nobody said": {types, asgtypes.InstancesDistribution{}, topology.MixedInstances{
-			Overrides: seenTypes, OnDemandStrategy: topology.OnDemandPrioritized, OnDemandPercent: 100, SpotStrategy: topology.SpotLowestPrice, SpotPools: 2,
+			Overrides: wantTypes, OnDemandStrategy: topology.OnDemandPrioritized, OnDemandPercent: 100, SpotStrategy: topology.SpotLowestPrice, SpotPools: 2,
 		}},
 		"none on demand, of one pool": {types, asgtypes.InstancesDistribution{OnDemandPercentageAboveBaseCapacity: aws.Int32(0), SpotInstancePools: aws.Int32(1)}, topology.MixedInstances{
-			Overrides: seenTypes, OnDemandStrategy: topology.OnDemandPrioritized, SpotStrategy: topology.SpotLowestPrice, SpotPools: 1,
+			Overrides: wantTypes, OnDemandStrategy: topology.OnDemandPrioritized, SpotStrategy: topology.SpotLowestPrice, SpotPools: 1,
 		}},
 		"another strategy has no pools": {types, asgtypes.InstancesDistribution{SpotAllocationStrategy: aws.String("capacity-optimized"), SpotMaxPrice: aws.String("0.1")}, topology.MixedInstances{
-			Overrides: seenTypes, OnDemandStrategy: topology.OnDemandPrioritized, OnDemandPercent: 100, SpotStrategy: "capacity-optimized", SpotMaxPrice: "0.1",
+			Overrides: wantTypes, OnDemandStrategy: topology.OnDemandPrioritized, OnDemandPercent: 100, SpotStrategy: "capacity-optimized", SpotMaxPrice: "0.1",
 		}},
 		"requirements": {
 			[]asgtypes.LaunchTemplateOverrides{{InstanceRequirements: &asgtypes.InstanceRequirements{
@@ -42,28 +42,27 @@ func TestPoliciesAreSeenWithAWSsDefaults(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			inBothWorlds(t, func(t *testing.T, w *world) {
+			onSimulatorAndMoto(t, func(t *testing.T, w *world) {
 				g := newWorkers(w, "1")
-				g.mix(c.overrides, c.shares)
-				template, group, _, _ := g.seen()
+				g.setMixedInstancesPolicy(c.overrides, c.distribution)
+				template, group, _, _ := g.observeGroup()
 				if diff := cmp.Diff(c.want, group.Mixed); diff != "" {
 					t.Errorf("policy (-want +got):\n%s", diff)
 				}
 				if group.LaunchTemplate != template.Ref() || group.Template != template.Digest() {
-					t.Errorf("the group launches from %s, digest %s", group.LaunchTemplate, group.Template)
+					t.Errorf("the group has template %s with digest %s, want the observed template and its digest", group.LaunchTemplate, group.Template)
 				}
 			})
 		})
 	}
 }
 
-// mix puts a policy on the group.
-func (g workers) mix(overrides []asgtypes.LaunchTemplateOverrides, shares asgtypes.InstancesDistribution) {
+func (g workerFixture) setMixedInstancesPolicy(overrides []asgtypes.LaunchTemplateOverrides, distribution asgtypes.InstancesDistribution) {
 	g.t.Helper()
 	must[*autoscaling.UpdateAutoScalingGroupOutput](g.world)(g.AutoScaling.UpdateAutoScalingGroup(g.t.Context(), &autoscaling.UpdateAutoScalingGroupInput{
 		AutoScalingGroupName: aws.String(workersName),
 		MixedInstancesPolicy: &asgtypes.MixedInstancesPolicy{
-			InstancesDistribution: &shares,
+			InstancesDistribution: &distribution,
 			LaunchTemplate: &asgtypes.LaunchTemplate{
 				LaunchTemplateSpecification: &asgtypes.LaunchTemplateSpecification{LaunchTemplateId: &g.template, Version: aws.String("1")},
 				Overrides:                   overrides,
@@ -73,20 +72,20 @@ func (g workers) mix(overrides []asgtypes.LaunchTemplateOverrides, shares asgtyp
 }
 
 func TestSpotOptionsOfATemplateAreSeen(t *testing.T) {
-	inBothWorlds(t, func(t *testing.T, w *world) {
+	onSimulatorAndMoto(t, func(t *testing.T, w *world) {
 		g := newWorkers(w, "1")
 		g.data.InstanceMarketOptions = &ec2types.LaunchTemplateInstanceMarketOptionsRequest{
 			MarketType: ec2types.MarketTypeSpot, SpotOptions: &ec2types.LaunchTemplateSpotMarketOptionsRequest{
 				MaxPrice: aws.String("0.1"), BlockDurationMinutes: aws.Int32(60), InstanceInterruptionBehavior: ec2types.InstanceInterruptionBehaviorTerminate,
 			},
 		}
-		g.launchTemplateVersion(g.template, g.data)
-		template, group, _, _ := g.seen()
+		g.createTemplateVersion(g.template, g.data)
+		template, group, _, _ := g.observeGroup()
 		if want := (topology.SpotOptions{MaxPrice: "0.1", DurationMinutes: 60, Interruption: "terminate"}); template.Spot != want {
 			t.Errorf("got %+v, want %+v", template.Spot, want)
 		}
 		if group.Template == template.Digest() {
-			t.Error("instances on demand and on spot have one digest")
+			t.Error("the on-demand and Spot versions of the template have the same digest")
 		}
 	})
 }

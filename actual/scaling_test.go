@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func (w *world) policy(group, name string, target float64) {
+func (w *world) createScalingPolicy(group, name string, target float64) {
 	w.t.Helper()
 	must[*autoscaling.PutScalingPolicyOutput](w)(w.AutoScaling.PutScalingPolicy(w.t.Context(), &autoscaling.PutScalingPolicyInput{
 		AutoScalingGroupName: &group, PolicyName: &name, PolicyType: aws.String(topology.TargetTracking),
@@ -23,35 +23,35 @@ func (w *world) policy(group, name string, target float64) {
 	}))
 }
 
-func (w *world) action(group, name, recurrence string, low, high int32) {
+func (w *world) createScheduledAction(group, name, recurrence string, low, high int32) {
 	w.t.Helper()
 	must[*autoscaling.PutScheduledUpdateGroupActionOutput](w)(w.AutoScaling.PutScheduledUpdateGroupAction(w.t.Context(), &autoscaling.PutScheduledUpdateGroupActionInput{
 		AutoScalingGroupName: &group, ScheduledActionName: &name, Recurrence: &recurrence, MinSize: &low, MaxSize: &high,
 	}))
 }
 
-// oneGroup makes a group of workers as kops does.
-func (w *world) oneGroup(name string) {
+// createWorkerGroup creates a worker group as kops does, with a VPC, a subnet and a launch template.
+func (w *world) createWorkerGroup(name string) {
 	w.t.Helper()
-	vpc := w.vpc("172.20.0.0/16", base(cluster))
-	subnet := w.subnet(vpc, "us-east-1a", "172.20.32.0/19", base("us-east-1a."+cluster))
+	vpc := w.createVPC("172.20.0.0/16", baseTags(cluster))
+	subnet := w.createSubnet(vpc, "us-east-1a", "172.20.32.0/19", baseTags("us-east-1a."+cluster))
 	template := must[*ec2.CreateLaunchTemplateOutput](w)(w.EC2.CreateLaunchTemplate(w.t.Context(), &ec2.CreateLaunchTemplateInput{
 		LaunchTemplateName: &name, LaunchTemplateData: &ec2types.RequestLaunchTemplateData{ImageId: &w.ami, InstanceType: "t3.medium"},
-		TagSpecifications: tagged(ec2types.ResourceTypeLaunchTemplate, base(name)),
+		TagSpecifications: tagSpecs(ec2types.ResourceTypeLaunchTemplate, baseTags(name)),
 	}))
-	w.group(name, *template.LaunchTemplate.LaunchTemplateId, "1", subnet, 1, nil, base(name))
+	w.createGroup(name, *template.LaunchTemplate.LaunchTemplateId, "1", subnet, 1, nil, baseTags(name))
 }
 
 func TestScalingOfMarkedGroupsIsFoundByOurNames(t *testing.T) {
-	inBothWorlds(t, func(t *testing.T, w *world) {
+	onSimulatorAndMoto(t, func(t *testing.T, w *world) {
 		name := "nodes." + cluster
-		w.oneGroup(name)
-		w.policy(name, topology.CPUPolicyName, 60)
-		w.policy(name, "by-hand", 30)
-		w.action(name, "quorate-0_6_*_*_1-5", "0 6 * * 1-5", 0, 4)
-		w.action(name, "team-lunch", "0 12 * * 1-5", 1, 1)
+		w.createWorkerGroup(name)
+		w.createScalingPolicy(name, topology.CPUPolicyName, 60)
+		w.createScalingPolicy(name, "by-hand", 30)
+		w.createScheduledAction(name, "quorate-0_6_*_*_1-5", "0 6 * * 1-5", 0, 4)
+		w.createScheduledAction(name, "team-lunch", "0 12 * * 1-5", 1, 1)
 		if state := w.observe(); len(topology.Of[topology.ScalingPolicy](state.Topology)) > 0 {
-			t.Error("a group without the mark was asked: that costs two calls for every group there is")
+			t.Error("scaling policies were read for a group without TagScaling, which costs two extra calls for every group")
 		}
 
 		w.tagGroup(name, topology.TagScaling, "true")
@@ -71,7 +71,7 @@ func TestScalingOfMarkedGroupsIsFoundByOurNames(t *testing.T) {
 			t.Error(diff)
 		}
 		if len(state.Leftovers) > 0 {
-			t.Errorf("what others made is left over: %+v", state.Leftovers)
+			t.Errorf("leftovers = %+v, want none for manually created policies and actions", state.Leftovers)
 		}
 	})
 }

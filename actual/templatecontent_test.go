@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// In another order than that of the desired template, the group would be rolled for ever.
+// If the order differed from that of the desired template, the group would be rolled endlessly.
 func TestTheRootDeviceComesFirstWhateverTheOthersAreCalled(t *testing.T) {
 	var mappings []ec2types.LaunchTemplateBlockDeviceMapping
 	for _, name := range []string{"xvdf", "/dev/xvda", "/dev/sdb"} {

@@ -18,7 +18,7 @@ import (
 
 const queueName = "ha-example-com-nth"
 
-func (w *world) queue(name string, tags topology.Tags) (arn string) {
+func (w *world) createQueue(name string, tags topology.Tags) (arn string) {
 	w.t.Helper()
 	arn = "arn:aws:sqs:us-east-1:123456789012:" + name
 	must[*sqs.CreateQueueOutput](w)(w.SQS.CreateQueue(w.t.Context(), &sqs.CreateQueueInput{QueueName: &name, Tags: tags, Attributes: map[string]string{
@@ -29,8 +29,9 @@ func (w *world) queue(name string, tags topology.Tags) (arn string) {
 	return arn
 }
 
-// rule makes a rule as kops does, for terminations; no target if its ARN is empty.
-func (w *world) rule(name, target string, tags topology.Tags) {
+// createEventRule creates an EventBridge rule for instance terminations, as kops does. If target is empty, the rule has no
+// target.
+func (w *world) createEventRule(name, target string, tags topology.Tags) {
 	w.t.Helper()
 	var list []ebtypes.Tag
 	for k, v := range tags {
@@ -46,7 +47,7 @@ func (w *world) rule(name, target string, tags topology.Tags) {
 	}))
 }
 
-func (w *world) hook(group, name string) {
+func (w *world) createLifecycleHook(group, name string) {
 	w.t.Helper()
 	must[*autoscaling.PutLifecycleHookOutput](w)(w.AutoScaling.PutLifecycleHook(w.t.Context(), &autoscaling.PutLifecycleHookInput{
 		AutoScalingGroupName: &group, LifecycleHookName: &name, LifecycleTransition: aws.String(topology.Terminating),
@@ -54,53 +55,53 @@ func (w *world) hook(group, name string) {
 	}))
 }
 
-// terminations makes what kops has for its node termination handler.
-func (w *world) terminations() {
+// createNTHResources creates the queue, event rules and lifecycle hooks that kops sets up for the Node Termination Handler.
+func (w *world) createNTHResources() {
 	w.t.Helper()
-	arn := w.queue(queueName, base(queueName))
+	arn := w.createQueue(queueName, baseTags(queueName))
 	for _, event := range []string{"ASGLifecycle", "InstanceScheduledChange", "InstanceStateChange", "SpotInterruption"} {
-		w.rule(cluster+"-"+event, arn, base(cluster+"-"+event))
+		w.createEventRule(cluster+"-"+event, arn, baseTags(cluster+"-"+event))
 	}
 	for _, zone := range zones {
-		w.hook("master-"+zone+".masters."+cluster, "master-"+zone+"-NTHLifecycleHook")
-		w.hook("nodes-"+zone+"."+cluster, "nodes-"+zone+"-NTHLifecycleHook")
+		w.createLifecycleHook("master-"+zone+".masters."+cluster, "master-"+zone+"-NTHLifecycleHook")
+		w.createLifecycleHook("nodes-"+zone+"."+cluster, "nodes-"+zone+"-NTHLifecycleHook")
 	}
 }
 
 func TestRuleThatFeedsNothingOrAnotherHasNoTarget(t *testing.T) {
-	inBothWorlds(t, func(t *testing.T, w *world) {
-		w.queue(queueName, base(queueName))
-		w.rule(cluster+"-a", "", base(cluster+"-a"))
-		w.rule(cluster+"-b", w.queue("another", nil), base(cluster+"-b"))
+	onSimulatorAndMoto(t, func(t *testing.T, w *world) {
+		w.createQueue(queueName, baseTags(queueName))
+		w.createEventRule(cluster+"-a", "", baseTags(cluster+"-a"))
+		w.createEventRule(cluster+"-b", w.createQueue("another", nil), baseTags(cluster+"-b"))
 		must[*eventbridge.DisableRuleOutput](w)(w.EventBridge.DisableRule(t.Context(), &eventbridge.DisableRuleInput{Name: aws.String(cluster + "-b")}))
 		rules := topology.Of[topology.EventRule](w.observe().Topology)
 		if len(rules) != 2 || !rules[0].Target.IsZero() || !rules[1].Target.IsZero() || !rules[0].Enabled || rules[1].Enabled {
-			t.Errorf("rules: %+v", rules)
+			t.Errorf("rules = %+v, want two without a target, of which only the first is enabled", rules)
 		}
 	})
 }
 
-// SQS and EventBridge know names only, and names can be somebody else's.
+// Queues and event rules can be looked up only by name, and a resource with a matching name may have another owner.
 func TestQueueAndRulesOfOthersAreNotTaken(t *testing.T) {
-	inBothWorlds(t, func(t *testing.T, w *world) {
-		w.rule(cluster+"-of-another", w.queue(queueName, topology.Tags{"team": "red"}), topology.BaseTags(cluster+"-of-another", "x"))
+	onSimulatorAndMoto(t, func(t *testing.T, w *world) {
+		w.createEventRule(cluster+"-of-another", w.createQueue(queueName, topology.Tags{"team": "red"}), topology.BaseTags(cluster+"-of-another", "x"))
 		state := w.observe()
 		if state.Topology.Len() > 0 {
-			t.Errorf("taken: %v", state.Topology)
+			t.Errorf("topology = %v, want it empty", state.Topology)
 		}
 		if len(state.Leftovers) != 1 || state.Leftovers[0].Kind != topology.KindQueue {
-			t.Errorf("left over: %+v", state.Leftovers)
+			t.Errorf("leftovers = %+v, want only the queue", state.Leftovers)
 		}
 	})
 }
 
 func TestHooksThatOthersMadeAreNotOurs(t *testing.T) {
-	w := simulator(t)
-	w.highlyAvailable()
+	w := newSimulatorWorld(t)
+	w.createHACluster()
 	w.settle()
 	group := "nodes-us-east-1a." + cluster
-	w.hook(group, "nodes-us-east-1b-NTHLifecycleHook")
-	w.hook(group, "backup-before-end")
+	w.createLifecycleHook(group, "nodes-us-east-1b-NTHLifecycleHook")
+	w.createLifecycleHook(group, "backup-before-end")
 	hooks := topology.Of[topology.LifecycleHook](w.observe().Topology)
 	var names []string
 	for _, h := range hooks {
@@ -109,11 +110,11 @@ func TestHooksThatOthersMadeAreNotOurs(t *testing.T) {
 		}
 	}
 	if len(hooks) != 6 || !slices.Equal(names, []string{"nodes-us-east-1a-NTHLifecycleHook"}) {
-		t.Errorf("hooks: %+v", hooks)
+		t.Errorf("hooks = %+v, want only the 6 that kops creates", hooks)
 	}
 }
 
-// What vanishes between two rounds of a check is taken for gone, and is no error.
+// A resource that is deleted between two rounds of calls is omitted, and does not cause an error.
 func TestWhatVanishesDuringAnObservationIsGone(t *testing.T) {
 	for call, vanish := range map[string]func(*world){
 		"GetQueueAttributes": func(w *world) {
@@ -132,10 +133,10 @@ func TestWhatVanishesDuringAnObservationIsGone(t *testing.T) {
 		},
 	} {
 		t.Run(call, func(t *testing.T) {
-			w := simulator(t)
-			w.highlyAvailable()
+			w := newSimulatorWorld(t)
+			w.createHACluster()
 			w.settle()
-			whole := w.observe().Topology.Len()
+			before := w.observe().Topology.Len()
 			var once sync.Once
 			w.region.SetIntercept(func(c awssim.Call) awssim.Fate {
 				if c.Operation == call {
@@ -143,18 +144,18 @@ func TestWhatVanishesDuringAnObservationIsGone(t *testing.T) {
 				}
 				return awssim.Proceed
 			})
-			if less := w.observe().Topology.Len(); less >= whole {
-				t.Errorf("%d resources before and %d after something vanished", whole, less)
+			if after := w.observe().Topology.Len(); after >= before {
+				t.Errorf("got %d resources before the deletion and %d after it, want fewer after", before, after)
 			}
 		})
 	}
 }
 
 func TestQueueIsReadAsDesiredWritesIt(t *testing.T) {
-	inBothWorlds(t, func(t *testing.T, w *world) {
-		arn := w.queue(queueName, base(queueName))
+	onSimulatorAndMoto(t, func(t *testing.T, w *world) {
+		arn := w.createQueue(queueName, baseTags(queueName))
 		state := w.observe()
-		want := topology.Queue{Name: queueName, Retention: 300, Tags: base(queueName), Ownership: topology.Owned,
+		want := topology.Queue{Name: queueName, Retention: 300, Tags: baseTags(queueName), Ownership: topology.Owned,
 			Policy: `{"Statement":[{"Action":"sqs:SendMessage","Effect":"Allow","Principal":{"Service":["events.amazonaws.com","sqs.amazonaws.com"]},` +
 				`"Resource":"arn:aws:sqs:us-east-1::ha-example-com-nth"}],"Version":"2012-10-17"}`}
 		got, _ := topology.Find[topology.Queue](state.Topology, want.Ref())
@@ -162,7 +163,7 @@ func TestQueueIsReadAsDesiredWritesIt(t *testing.T) {
 			t.Error(diff)
 		}
 		if state.Bindings[want.Ref()] != arn {
-			t.Errorf("bound to %s", state.Bindings[want.Ref()])
+			t.Errorf("the queue is bound to %s, want its ARN", state.Bindings[want.Ref()])
 		}
 	})
 }

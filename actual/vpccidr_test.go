@@ -12,29 +12,29 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func (w *world) addRange(vpc, cidr string) {
+func (w *world) associateCIDR(vpc, cidr string) {
 	w.t.Helper()
 	must[*ec2.AssociateVpcCidrBlockOutput](w)(w.EC2.AssociateVpcCidrBlock(w.t.Context(), &ec2.AssociateVpcCidrBlockInput{VpcId: &vpc, CidrBlock: &cidr}))
 }
 
 func vpcCIDR(cidr string) topology.Ref { return topology.Ref{Kind: topology.KindVPCCIDR, Name: cidr} }
 
-// A network plugin that gives pods addresses of their own adds a range to our VPC.
+// A network plugin that gives pods their own addresses may add a CIDR block to the cluster's VPC.
 func TestRangeOfAnotherOwnerIsNeverDrift(t *testing.T) {
-	inBothWorlds(t, func(t *testing.T, w *world) {
-		vpc := w.vpc("172.20.0.0/16", base(cluster).With(topology.Tags{topology.VPCCIDRTag(netip.MustParsePrefix("10.3.0.0/16")): "owned"}))
+	onSimulatorAndMoto(t, func(t *testing.T, w *world) {
+		vpc := w.createVPC("172.20.0.0/16", baseTags(cluster).With(topology.Tags{topology.VPCCIDRTag(netip.MustParsePrefix("10.3.0.0/16")): "owned"}))
 		for _, cidr := range []string{"100.64.0.0/16", "10.1.0.0/16", "10.3.0.0/16"} {
-			w.addRange(vpc, cidr)
+			w.associateCIDR(vpc, cidr)
 		}
 		w.settle()
 		state := w.observe(func(s *actual.Scope) { s.NamedInManifest = append(s.NamedInManifest, vpcCIDR("10.1.0.0/16")) })
 		for cidr, want := range map[string]topology.Ownership{
-			"100.64.0.0/16": topology.Shared, // added by hand
-			"10.1.0.0/16":   topology.Owned,  // the manifest asks for it
-			"10.3.0.0/16":   topology.Owned,  // the VPC remembers that a manifest did
+			"100.64.0.0/16": topology.Shared, // added manually
+			"10.1.0.0/16":   topology.Owned,  // in the manifest
+			"10.3.0.0/16":   topology.Owned,  // a tag on the VPC records that an earlier manifest had it
 		} {
 			if got, ok := topology.Find[topology.VPCCIDR](state.Topology, vpcCIDR(cidr)); !ok || got.Ownership != want {
-				t.Errorf("%s is %q, want %s", cidr, got.Ownership, want)
+				t.Errorf("the ownership of %s is %q, want %s", cidr, got.Ownership, want)
 			}
 		}
 
@@ -50,54 +50,54 @@ func TestRangeOfAnotherOwnerIsNeverDrift(t *testing.T) {
 		}
 		for _, c := range (diff.Policy{}).Between(want, state.Topology, nil).Changes {
 			if c.Ref == vpcCIDR("100.64.0.0/16") {
-				t.Errorf("somebody else's range is drift: %s", c.Effect)
+				t.Errorf("the foreign CIDR block has a change with effect %s, want no change", c.Effect)
 			}
 		}
 	})
 }
 
 func TestRangesOfASharedVPCAreTheirs(t *testing.T) {
-	inBothWorlds(t, func(t *testing.T, w *world) {
-		vpc := w.vpc("172.20.0.0/16", nil)
-		w.addRange(vpc, "10.1.0.0/16")
+	onSimulatorAndMoto(t, func(t *testing.T, w *world) {
+		vpc := w.createVPC("172.20.0.0/16", nil)
+		w.associateCIDR(vpc, "10.1.0.0/16")
 		w.settle()
 		state := w.observe(func(s *actual.Scope) {
 			s.Shared = []topology.Ref{{Kind: topology.KindVPC, Name: vpc}, vpcCIDR("10.1.0.0/16")}
 		})
 		if got, ok := topology.Find[topology.VPCCIDR](state.Topology, vpcCIDR("10.1.0.0/16")); !ok || got.Ownership != topology.Shared {
-			t.Errorf("got %+v", got)
+			t.Errorf("CIDR block = %+v, want it observed as shared", got)
 		}
 	})
 }
 
 func TestEgressOnlyGatewayIsFoundWhereItCanBe(t *testing.T) {
 	ref := topology.Ref{Kind: topology.KindEgressOnlyGateway, Name: cluster}
-	inBothWorlds(t, func(t *testing.T, w *world) {
-		vpc := w.vpc("172.20.0.0/16", base(cluster))
+	onSimulatorAndMoto(t, func(t *testing.T, w *world) {
+		vpc := w.createVPC("172.20.0.0/16", baseTags(cluster))
 		gateway := *must[*ec2.CreateEgressOnlyInternetGatewayOutput](w)(w.EC2.CreateEgressOnlyInternetGateway(t.Context(), &ec2.CreateEgressOnlyInternetGatewayInput{
-			VpcId: &vpc, TagSpecifications: tagged("egress-only-internet-gateway", base(cluster)),
+			VpcId: &vpc, TagSpecifications: tagSpecs("egress-only-internet-gateway", baseTags(cluster)),
 		})).EgressOnlyInternetGateway.EgressOnlyInternetGatewayId
-		table := w.routeTable(vpc, nil, base("private-a."+cluster))
+		table := w.createRouteTable(vpc, nil, baseTags("private-a."+cluster))
 		w.settle()
 		finds := func(adjust ...func(*actual.Scope)) bool {
 			id, ok := w.observe(adjust...).Bindings.ID(ref)
 			return ok && id == gateway
 		}
 		if finds() {
-			t.Error("an IPv4 cluster pays for a call that it does not need")
+			t.Error("the gateway was read for an IPv4-only cluster, which costs an unnecessary call")
 		}
 		if !finds(func(s *actual.Scope) { s.NamedInManifest = append(s.NamedInManifest, ref) }) {
-			t.Error("it is wanted, and not found")
+			t.Error("the gateway was not found although the manifest has it")
 		}
-		w.route(ec2.CreateRouteInput{RouteTableId: &table, DestinationIpv6CidrBlock: aws.String("::/0"), EgressOnlyInternetGatewayId: &gateway})
+		w.createRoute(ec2.CreateRouteInput{RouteTableId: &table, DestinationIpv6CidrBlock: aws.String("::/0"), EgressOnlyInternetGatewayId: &gateway})
 		if !finds() {
-			t.Error("it is not wanted any more, a route leads to it, and it is not found")
+			t.Error("the gateway was not found although a route targets it")
 		}
 
 		shared := topology.Ref{Kind: ref.Kind, Name: vpc}
 		state := w.observe(func(s *actual.Scope) { s.Shared = append(s.Shared, shared) })
 		if id, _ := state.Bindings.ID(shared); id != gateway {
-			t.Errorf("that of a shared VPC is bound to %q", id)
+			t.Errorf("the gateway of a shared VPC is bound to %q, want its ID", id)
 		}
 	})
 }

@@ -26,20 +26,20 @@ const cluster = "ha.example.com"
 
 var zones = []string{"us-east-1a", "us-east-1b", "us-east-1c"}
 
-// world is an AWS under test. Its methods make things as kops does, by the calls that
-// kops makes.
+// A world is the AWS account that a test runs against, backed by the simulator or by moto. Its methods create resources with the
+// same calls as kops.
 type world struct {
 	awsapi.Clients
 	calls *awsapi.Calls
 	t     *testing.T
-	ami   string // the AMI behind image
+	ami   string // the AMI ID that image resolves to
 	// region is nil for moto.
 	region *awssim.Region
-	// settle lets pass whatever time the world needs to finish what it is doing.
+	// settle advances the simulator's clock until asynchronous operations have finished. It does nothing for moto.
 	settle func()
 }
 
-// observe looks, and fails the test if that does.
+// observe calls actual.Observe and fails the test on an error.
 func (w *world) observe(adjust ...func(*actual.Scope)) actual.State {
 	w.t.Helper()
 	state, err := w.tryObserve(adjust...)
@@ -57,7 +57,7 @@ func (w *world) tryObserve(adjust ...func(*actual.Scope)) (actual.State, error) 
 	return actual.Observe(w.t.Context(), w.Clients, scope)
 }
 
-// must unwraps the answer of a call that has to succeed.
+// must returns a function that returns the output of a call, or fails the test if the call returned an error.
 func must[T any](w *world) func(T, error) T {
 	return func(v T, err error) T {
 		w.t.Helper()
@@ -76,28 +76,28 @@ func ec2Tags(tags topology.Tags) []ec2types.Tag {
 	return list
 }
 
-func by(name string, values ...string) []ec2types.Filter {
+func ec2Filter(name string, values ...string) []ec2types.Filter {
 	return []ec2types.Filter{{Name: &name, Values: values}}
 }
 
-func tagged(kind ec2types.ResourceType, tags topology.Tags) []ec2types.TagSpecification {
+func tagSpecs(kind ec2types.ResourceType, tags topology.Tags) []ec2types.TagSpecification {
 	if len(tags) == 0 {
 		return nil
 	}
 	return []ec2types.TagSpecification{{ResourceType: kind, Tags: ec2Tags(tags)}}
 }
 
-func base(name string) topology.Tags { return topology.BaseTags(cluster, name) }
+func baseTags(name string) topology.Tags { return topology.BaseTags(cluster, name) }
 
-func (w *world) tag(id string, tags topology.Tags) {
+func (w *world) createTags(id string, tags topology.Tags) {
 	w.t.Helper()
 	must[*ec2.CreateTagsOutput](w)(w.EC2.CreateTags(w.t.Context(), &ec2.CreateTagsInput{Resources: []string{id}, Tags: ec2Tags(tags)}))
 }
 
-func (w *world) vpc(cidr string, tags topology.Tags) (id string) {
+func (w *world) createVPC(cidr string, tags topology.Tags) (id string) {
 	w.t.Helper()
 	out := must[*ec2.CreateVpcOutput](w)(w.EC2.CreateVpc(w.t.Context(), &ec2.CreateVpcInput{
-		CidrBlock: &cidr, AmazonProvidedIpv6CidrBlock: aws.Bool(true), TagSpecifications: tagged(ec2types.ResourceTypeVpc, tags),
+		CidrBlock: &cidr, AmazonProvidedIpv6CidrBlock: aws.Bool(true), TagSpecifications: tagSpecs(ec2types.ResourceTypeVpc, tags),
 	}))
 	must[*ec2.ModifyVpcAttributeOutput](w)(w.EC2.ModifyVpcAttribute(w.t.Context(), &ec2.ModifyVpcAttributeInput{
 		VpcId: out.Vpc.VpcId, EnableDnsHostnames: &ec2types.AttributeBooleanValue{Value: aws.Bool(true)},
@@ -105,26 +105,26 @@ func (w *world) vpc(cidr string, tags topology.Tags) (id string) {
 	return *out.Vpc.VpcId
 }
 
-func (w *world) dhcpOptions(vpc string, tags topology.Tags) (id string) {
+func (w *world) createDHCPOptions(vpc string, tags topology.Tags) (id string) {
 	w.t.Helper()
 	out := must[*ec2.CreateDhcpOptionsOutput](w)(w.EC2.CreateDhcpOptions(w.t.Context(), &ec2.CreateDhcpOptionsInput{
 		DhcpConfigurations: []ec2types.NewDhcpConfiguration{
 			{Key: aws.String("domain-name"), Values: []string{"ec2.internal"}},
 			{Key: aws.String("domain-name-servers"), Values: []string{"AmazonProvidedDNS"}},
 		},
-		TagSpecifications: tagged(ec2types.ResourceTypeDhcpOptions, tags),
+		TagSpecifications: tagSpecs(ec2types.ResourceTypeDhcpOptions, tags),
 	}))
-	w.tag(*out.DhcpOptions.DhcpOptionsId, tags) // moto forgets the tags of this creating call
+	w.createTags(*out.DhcpOptions.DhcpOptionsId, tags) // moto ignores the tags in CreateDhcpOptions
 	must[*ec2.AssociateDhcpOptionsOutput](w)(w.EC2.AssociateDhcpOptions(w.t.Context(), &ec2.AssociateDhcpOptionsInput{
 		VpcId: &vpc, DhcpOptionsId: out.DhcpOptions.DhcpOptionsId,
 	}))
 	return *out.DhcpOptions.DhcpOptionsId
 }
 
-func (w *world) internetGateway(vpc string, tags topology.Tags) (id string) {
+func (w *world) createInternetGateway(vpc string, tags topology.Tags) (id string) {
 	w.t.Helper()
 	out := must[*ec2.CreateInternetGatewayOutput](w)(w.EC2.CreateInternetGateway(w.t.Context(), &ec2.CreateInternetGatewayInput{
-		TagSpecifications: tagged(ec2types.ResourceTypeInternetGateway, tags),
+		TagSpecifications: tagSpecs(ec2types.ResourceTypeInternetGateway, tags),
 	}))
 	if vpc != "" {
 		must[*ec2.AttachInternetGatewayOutput](w)(w.EC2.AttachInternetGateway(w.t.Context(), &ec2.AttachInternetGatewayInput{
@@ -134,34 +134,34 @@ func (w *world) internetGateway(vpc string, tags topology.Tags) (id string) {
 	return *out.InternetGateway.InternetGatewayId
 }
 
-func (w *world) subnet(vpc, zone, cidr string, tags topology.Tags) (id string) {
+func (w *world) createSubnet(vpc, zone, cidr string, tags topology.Tags) (id string) {
 	w.t.Helper()
 	out := must[*ec2.CreateSubnetOutput](w)(w.EC2.CreateSubnet(w.t.Context(), &ec2.CreateSubnetInput{
-		VpcId: &vpc, AvailabilityZone: &zone, CidrBlock: &cidr, TagSpecifications: tagged(ec2types.ResourceTypeSubnet, tags),
+		VpcId: &vpc, AvailabilityZone: &zone, CidrBlock: &cidr, TagSpecifications: tagSpecs(ec2types.ResourceTypeSubnet, tags),
 	}))
 	return *out.Subnet.SubnetId
 }
 
-func (w *world) elasticIP(tags topology.Tags) (id string) {
+func (w *world) allocateElasticIP(tags topology.Tags) (id string) {
 	w.t.Helper()
 	out := must[*ec2.AllocateAddressOutput](w)(w.EC2.AllocateAddress(w.t.Context(), &ec2.AllocateAddressInput{
-		Domain: ec2types.DomainTypeVpc, TagSpecifications: tagged(ec2types.ResourceTypeElasticIp, tags),
+		Domain: ec2types.DomainTypeVpc, TagSpecifications: tagSpecs(ec2types.ResourceTypeElasticIp, tags),
 	}))
 	return *out.AllocationId
 }
 
-func (w *world) natGateway(subnet, address string, tags topology.Tags) (id string) {
+func (w *world) createNATGateway(subnet, address string, tags topology.Tags) (id string) {
 	w.t.Helper()
 	out := must[*ec2.CreateNatGatewayOutput](w)(w.EC2.CreateNatGateway(w.t.Context(), &ec2.CreateNatGatewayInput{
-		SubnetId: &subnet, AllocationId: &address, TagSpecifications: tagged(ec2types.ResourceTypeNatgateway, tags),
+		SubnetId: &subnet, AllocationId: &address, TagSpecifications: tagSpecs(ec2types.ResourceTypeNatgateway, tags),
 	}))
 	return *out.NatGateway.NatGatewayId
 }
 
-func (w *world) routeTable(vpc string, subnets []string, tags topology.Tags) (id string) {
+func (w *world) createRouteTable(vpc string, subnets []string, tags topology.Tags) (id string) {
 	w.t.Helper()
 	out := must[*ec2.CreateRouteTableOutput](w)(w.EC2.CreateRouteTable(w.t.Context(), &ec2.CreateRouteTableInput{
-		VpcId: &vpc, TagSpecifications: tagged(ec2types.ResourceTypeRouteTable, tags),
+		VpcId: &vpc, TagSpecifications: tagSpecs(ec2types.ResourceTypeRouteTable, tags),
 	}))
 	for _, s := range subnets {
 		must[*ec2.AssociateRouteTableOutput](w)(w.EC2.AssociateRouteTable(w.t.Context(), &ec2.AssociateRouteTableInput{
@@ -171,20 +171,20 @@ func (w *world) routeTable(vpc string, subnets []string, tags topology.Tags) (id
 	return *out.RouteTable.RouteTableId
 }
 
-func (w *world) route(in ec2.CreateRouteInput) {
+func (w *world) createRoute(in ec2.CreateRouteInput) {
 	w.t.Helper()
 	must[*ec2.CreateRouteOutput](w)(w.EC2.CreateRoute(w.t.Context(), &in))
 }
 
-func (w *world) securityGroup(vpc, name string, tags topology.Tags) (id string) {
+func (w *world) createSecurityGroup(vpc, name string, tags topology.Tags) (id string) {
 	w.t.Helper()
 	out := must[*ec2.CreateSecurityGroupOutput](w)(w.EC2.CreateSecurityGroup(w.t.Context(), &ec2.CreateSecurityGroupInput{
-		VpcId: &vpc, GroupName: &name, Description: aws.String("Security group for " + name), TagSpecifications: tagged(ec2types.ResourceTypeSecurityGroup, tags),
+		VpcId: &vpc, GroupName: &name, Description: aws.String("Security group for " + name), TagSpecifications: tagSpecs(ec2types.ResourceTypeSecurityGroup, tags),
 	}))
 	return *out.GroupId
 }
 
-func (w *world) allow(group string, p ec2types.IpPermission) {
+func (w *world) authorizeIngress(group string, p ec2types.IpPermission) {
 	w.t.Helper()
 	must[*ec2.AuthorizeSecurityGroupIngressOutput](w)(w.EC2.AuthorizeSecurityGroupIngress(w.t.Context(), &ec2.AuthorizeSecurityGroupIngressInput{
 		GroupId: &group, IpPermissions: []ec2types.IpPermission{p},
@@ -215,7 +215,7 @@ func iamTags(tags topology.Tags) []iamtypes.Tag {
 	return list
 }
 
-func (w *world) role(name string, tags topology.Tags, policies map[string]string) {
+func (w *world) createRole(name string, tags topology.Tags, policies map[string]string) {
 	w.t.Helper()
 	must[*iam.CreateRoleOutput](w)(w.IAM.CreateRole(w.t.Context(), &iam.CreateRoleInput{
 		RoleName: &name, AssumeRolePolicyDocument: aws.String(trustEC2), Tags: iamTags(tags),
@@ -227,7 +227,7 @@ func (w *world) role(name string, tags topology.Tags, policies map[string]string
 	}
 }
 
-func (w *world) profile(name, role string, tags topology.Tags) {
+func (w *world) createInstanceProfile(name, role string, tags topology.Tags) {
 	w.t.Helper()
 	must[*iam.CreateInstanceProfileOutput](w)(w.IAM.CreateInstanceProfile(w.t.Context(), &iam.CreateInstanceProfileInput{
 		InstanceProfileName: &name, Tags: iamTags(tags),
@@ -239,24 +239,24 @@ func (w *world) profile(name, role string, tags topology.Tags) {
 
 const publicKey = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIL5mtuUU9CjcAs4vSrgDfzpPcz2mCPGy30oqkTDPlWJf"
 
-func (w *world) keyPair(name string, tags topology.Tags) {
+func (w *world) importKeyPair(name string, tags topology.Tags) {
 	w.t.Helper()
 	must[*ec2.ImportKeyPairOutput](w)(w.EC2.ImportKeyPair(w.t.Context(), &ec2.ImportKeyPairInput{
-		KeyName: &name, PublicKeyMaterial: []byte(publicKey + " someone@example.com"), TagSpecifications: tagged(ec2types.ResourceTypeKeyPair, tags),
+		KeyName: &name, PublicKeyMaterial: []byte(publicKey + " someone@example.com"), TagSpecifications: tagSpecs(ec2types.ResourceTypeKeyPair, tags),
 	}))
 }
 
-func (w *world) volume(zone string, tags topology.Tags) (id string) {
+func (w *world) createVolume(zone string, tags topology.Tags) (id string) {
 	w.t.Helper()
 	out := must[*ec2.CreateVolumeOutput](w)(w.EC2.CreateVolume(w.t.Context(), &ec2.CreateVolumeInput{
 		AvailabilityZone: &zone, VolumeType: ec2types.VolumeTypeGp3, Size: aws.Int32(20), Iops: aws.Int32(3000), Throughput: aws.Int32(125),
-		TagSpecifications: tagged(ec2types.ResourceTypeVolume, tags),
+		TagSpecifications: tagSpecs(ec2types.ResourceTypeVolume, tags),
 	}))
 	return *out.VolumeId
 }
 
 func etcdVolumeTags(member, etcd string) topology.Tags {
-	return base(member + ".etcd-" + etcd + "." + cluster).With(topology.RoleTags(topology.ControlPlane)).With(topology.Tags{
+	return baseTags(member + ".etcd-" + etcd + "." + cluster).With(topology.RoleTags(topology.ControlPlane)).With(topology.Tags{
 		topology.TagEtcdPrefix + etcd: member + "/a,b,c",
 	})
 }
@@ -269,7 +269,7 @@ func elbTags(tags topology.Tags) []elbtypes.Tag {
 	return list
 }
 
-func (w *world) targetGroup(vpc, name string, tags topology.Tags) (arn string) {
+func (w *world) createTargetGroup(vpc, name string, tags topology.Tags) (arn string) {
 	w.t.Helper()
 	out := must[*elb.CreateTargetGroupOutput](w)(w.ELB.CreateTargetGroup(w.t.Context(), &elb.CreateTargetGroupInput{
 		Name: &name, VpcId: &vpc, Port: aws.Int32(443), Protocol: elbtypes.ProtocolEnumTcp, HealthCheckProtocol: elbtypes.ProtocolEnumTcp,
@@ -285,7 +285,7 @@ func (w *world) targetGroup(vpc, name string, tags topology.Tags) (arn string) {
 	return arn
 }
 
-func (w *world) loadBalancer(name string, subnets, groups []string, tags topology.Tags) (arn string) {
+func (w *world) createLoadBalancer(name string, subnets, groups []string, tags topology.Tags) (arn string) {
 	w.t.Helper()
 	out := must[*elb.CreateLoadBalancerOutput](w)(w.ELB.CreateLoadBalancer(w.t.Context(), &elb.CreateLoadBalancerInput{
 		Name: &name, Type: elbtypes.LoadBalancerTypeEnumNetwork, Scheme: elbtypes.LoadBalancerSchemeEnumInternetFacing,
@@ -294,7 +294,7 @@ func (w *world) loadBalancer(name string, subnets, groups []string, tags topolog
 	return *out.LoadBalancers[0].LoadBalancerArn
 }
 
-func (w *world) listener(balancer, targets string) (arn string) {
+func (w *world) createListener(balancer, targets string) (arn string) {
 	w.t.Helper()
 	out := must[*elb.CreateListenerOutput](w)(w.ELB.CreateListener(w.t.Context(), &elb.CreateListenerInput{
 		LoadBalancerArn: &balancer, Port: aws.Int32(443), Protocol: elbtypes.ProtocolEnumTcp,
@@ -303,7 +303,7 @@ func (w *world) listener(balancer, targets string) (arn string) {
 	return *out.Listeners[0].ListenerArn
 }
 
-// templateData is what kops writes into the templates of a role.
+// templateData returns the launch template data that kops writes for a role.
 func (w *world) templateData(role topology.Role, profile, key, group string, tags topology.Tags) *ec2types.RequestLaunchTemplateData {
 	data := &ec2types.RequestLaunchTemplateData{
 		ImageId:            &w.ami,
@@ -330,22 +330,22 @@ func (w *world) templateData(role topology.Role, profile, key, group string, tag
 	return data
 }
 
-func (w *world) launchTemplate(name string, data *ec2types.RequestLaunchTemplateData, tags topology.Tags) (id string) {
+func (w *world) createLaunchTemplate(name string, data *ec2types.RequestLaunchTemplateData, tags topology.Tags) (id string) {
 	w.t.Helper()
 	out := must[*ec2.CreateLaunchTemplateOutput](w)(w.EC2.CreateLaunchTemplate(w.t.Context(), &ec2.CreateLaunchTemplateInput{
-		LaunchTemplateName: &name, LaunchTemplateData: data, TagSpecifications: tagged(ec2types.ResourceTypeLaunchTemplate, tags),
+		LaunchTemplateName: &name, LaunchTemplateData: data, TagSpecifications: tagSpecs(ec2types.ResourceTypeLaunchTemplate, tags),
 	}))
 	return *out.LaunchTemplate.LaunchTemplateId
 }
 
-func (w *world) launchTemplateVersion(id string, data *ec2types.RequestLaunchTemplateData) {
+func (w *world) createTemplateVersion(id string, data *ec2types.RequestLaunchTemplateData) {
 	w.t.Helper()
 	must[*ec2.CreateLaunchTemplateVersionOutput](w)(w.EC2.CreateLaunchTemplateVersion(w.t.Context(), &ec2.CreateLaunchTemplateVersionInput{
 		LaunchTemplateId: &id, LaunchTemplateData: data,
 	}))
 }
 
-func (w *world) group(name, template, version, subnets string, size int32, targets []string, tags topology.Tags) {
+func (w *world) createGroup(name, template, version, subnets string, size int32, targets []string, tags topology.Tags) {
 	w.t.Helper()
 	in := &autoscaling.CreateAutoScalingGroupInput{
 		AutoScalingGroupName: &name, MinSize: &size, MaxSize: &size, VPCZoneIdentifier: &subnets, TargetGroupARNs: targets,
@@ -360,7 +360,7 @@ func (w *world) group(name, template, version, subnets string, size int32, targe
 	}))
 }
 
-// tagGroup writes a tag that stays on the group.
+// tagGroup adds a tag to a group without propagating it to instances.
 func (w *world) tagGroup(group, key, value string) {
 	w.t.Helper()
 	must[*autoscaling.CreateOrUpdateTagsOutput](w)(w.AutoScaling.CreateOrUpdateTags(w.t.Context(), &autoscaling.CreateOrUpdateTagsInput{
@@ -368,70 +368,70 @@ func (w *world) tagGroup(group, key, value string) {
 	}))
 }
 
-func (w *world) detach(group, instance string) {
+func (w *world) detachInstance(group, instance string) {
 	w.t.Helper()
 	must[*autoscaling.DetachInstancesOutput](w)(w.AutoScaling.DetachInstances(w.t.Context(), &autoscaling.DetachInstancesInput{
 		AutoScalingGroupName: &group, InstanceIds: []string{instance}, ShouldDecrementDesiredCapacity: aws.Bool(false),
 	}))
 }
 
-// highlyAvailable makes the private cluster of the house example: three control-plane nodes in
-// three zones behind a network load balancer, and a worker group in each zone.
-func (w *world) highlyAvailable() {
+// createHACluster creates a cluster with a private topology: three control-plane nodes in three zones behind a Network Load
+// Balancer, and a worker group in each zone.
+func (w *world) createHACluster() {
 	w.t.Helper()
-	vpc := w.vpc("172.20.0.0/16", base(cluster))
-	w.dhcpOptions(vpc, base(cluster))
-	gateway := w.internetGateway(vpc, base(cluster))
+	vpc := w.createVPC("172.20.0.0/16", baseTags(cluster))
+	w.createDHCPOptions(vpc, baseTags(cluster))
+	gateway := w.createInternetGateway(vpc, baseTags(cluster))
 
 	var utility, private []string
 	for i, zone := range zones {
-		utility = append(utility, w.subnet(vpc, zone, fmt.Sprintf("172.20.%d.0/24", i), base("utility-"+zone+"."+cluster)))
-		private = append(private, w.subnet(vpc, zone, fmt.Sprintf("172.20.%d.0/19", 32*(i+1)), base(zone+"."+cluster)))
+		utility = append(utility, w.createSubnet(vpc, zone, fmt.Sprintf("172.20.%d.0/24", i), baseTags("utility-"+zone+"."+cluster)))
+		private = append(private, w.createSubnet(vpc, zone, fmt.Sprintf("172.20.%d.0/19", 32*(i+1)), baseTags(zone+"."+cluster)))
 	}
-	public := w.routeTable(vpc, utility, base(cluster).With(topology.Tags{"kubernetes.io/kops/role": "public"}))
-	w.route(ec2.CreateRouteInput{RouteTableId: &public, DestinationCidrBlock: aws.String("0.0.0.0/0"), GatewayId: &gateway})
-	w.route(ec2.CreateRouteInput{RouteTableId: &public, DestinationIpv6CidrBlock: aws.String("::/0"), GatewayId: &gateway})
+	public := w.createRouteTable(vpc, utility, baseTags(cluster).With(topology.Tags{"kubernetes.io/kops/role": "public"}))
+	w.createRoute(ec2.CreateRouteInput{RouteTableId: &public, DestinationCidrBlock: aws.String("0.0.0.0/0"), GatewayId: &gateway})
+	w.createRoute(ec2.CreateRouteInput{RouteTableId: &public, DestinationIpv6CidrBlock: aws.String("::/0"), GatewayId: &gateway})
 	for i, zone := range zones {
-		address := w.elasticIP(base(zone + "." + cluster))
-		nat := w.natGateway(utility[i], address, base(zone+"."+cluster))
-		w.settle() // AWS takes no route to a gateway that is being made
-		table := w.routeTable(vpc, private[i:i+1], base("private-"+zone+"."+cluster).With(topology.Tags{"kubernetes.io/kops/role": "private-" + zone}))
-		w.route(ec2.CreateRouteInput{RouteTableId: &table, DestinationCidrBlock: aws.String("0.0.0.0/0"), NatGatewayId: &nat})
+		address := w.allocateElasticIP(baseTags(zone + "." + cluster))
+		nat := w.createNATGateway(utility[i], address, baseTags(zone+"."+cluster))
+		w.settle() // AWS rejects a route to a pending gateway
+		table := w.createRouteTable(vpc, private[i:i+1], baseTags("private-"+zone+"."+cluster).With(topology.Tags{"kubernetes.io/kops/role": "private-" + zone}))
+		w.createRoute(ec2.CreateRouteInput{RouteTableId: &table, DestinationCidrBlock: aws.String("0.0.0.0/0"), NatGatewayId: &nat})
 	}
 
 	masters, nodes, api := "masters."+cluster, "nodes."+cluster, "api-elb."+cluster
-	mastersGroup, nodesGroup, apiGroup := w.securityGroup(vpc, masters, base(masters)), w.securityGroup(vpc, nodes, base(nodes)), w.securityGroup(vpc, api, base(api))
-	w.allow(mastersGroup, fromGroup(permission("-1", -1, -1), mastersGroup))
-	w.allow(mastersGroup, fromGroup(permission("tcp", 1, 2379), nodesGroup))
-	w.allow(mastersGroup, fromGroup(permission("tcp", 443, 443), apiGroup))
-	w.allow(nodesGroup, fromGroup(permission("-1", -1, -1), mastersGroup))
-	w.allow(apiGroup, fromCIDR(permission("tcp", 443, 443), "0.0.0.0/0"))
-	w.allow(apiGroup, fromCIDR(permission("icmp", 3, 4), "0.0.0.0/0"))
+	mastersGroup, nodesGroup, apiGroup := w.createSecurityGroup(vpc, masters, baseTags(masters)), w.createSecurityGroup(vpc, nodes, baseTags(nodes)), w.createSecurityGroup(vpc, api, baseTags(api))
+	w.authorizeIngress(mastersGroup, fromGroup(permission("-1", -1, -1), mastersGroup))
+	w.authorizeIngress(mastersGroup, fromGroup(permission("tcp", 1, 2379), nodesGroup))
+	w.authorizeIngress(mastersGroup, fromGroup(permission("tcp", 443, 443), apiGroup))
+	w.authorizeIngress(nodesGroup, fromGroup(permission("-1", -1, -1), mastersGroup))
+	w.authorizeIngress(apiGroup, fromCIDR(permission("tcp", 443, 443), "0.0.0.0/0"))
+	w.authorizeIngress(apiGroup, fromCIDR(permission("icmp", 3, 4), "0.0.0.0/0"))
 
-	w.role(masters, base(masters), map[string]string{masters: `{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":["ec2:DescribeRegions","ec2:AttachVolume"],"Resource":["*"]}]}`})
-	w.role(nodes, base(nodes), nil)
-	w.profile(masters, masters, base(masters))
-	w.profile(nodes, nodes, base(nodes))
+	w.createRole(masters, baseTags(masters), map[string]string{masters: `{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":["ec2:DescribeRegions","ec2:AttachVolume"],"Resource":["*"]}]}`})
+	w.createRole(nodes, baseTags(nodes), nil)
+	w.createInstanceProfile(masters, masters, baseTags(masters))
+	w.createInstanceProfile(nodes, nodes, baseTags(nodes))
 	key := "kubernetes." + cluster + "-01:02:03"
-	w.keyPair(key, base(cluster))
+	w.importKeyPair(key, baseTags(cluster))
 	for i, member := range []string{"a", "b", "c"} {
-		w.volume(zones[i], etcdVolumeTags(member, "main"))
-		w.volume(zones[i], etcdVolumeTags(member, "events"))
+		w.createVolume(zones[i], etcdVolumeTags(member, "main"))
+		w.createVolume(zones[i], etcdVolumeTags(member, "events"))
 	}
 
-	targets := w.targetGroup(vpc, "tcp-ha-example-com-isubkm", base("tcp-ha-example-com-isubkm"))
-	balancer := w.loadBalancer("api-ha-example-com-9e692d", utility, []string{apiGroup}, base("api."+cluster))
-	w.listener(balancer, targets)
+	targets := w.createTargetGroup(vpc, "tcp-ha-example-com-isubkm", baseTags("tcp-ha-example-com-isubkm"))
+	balancer := w.createLoadBalancer("api-ha-example-com-9e692d", utility, []string{apiGroup}, baseTags("api."+cluster))
+	w.createListener(balancer, targets)
 
 	for i, zone := range zones {
 		name := "master-" + zone + "." + masters
-		tags := base(name).With(topology.RoleTags(topology.ControlPlane)).With(topology.Tags{topology.TagGroup: "master-" + zone})
-		id := w.launchTemplate(name, w.templateData(topology.ControlPlane, masters, key, mastersGroup, tags), tags)
-		w.group(name, id, "1", private[i], 1, []string{targets}, tags)
+		tags := baseTags(name).With(topology.RoleTags(topology.ControlPlane)).With(topology.Tags{topology.TagGroup: "master-" + zone})
+		id := w.createLaunchTemplate(name, w.templateData(topology.ControlPlane, masters, key, mastersGroup, tags), tags)
+		w.createGroup(name, id, "1", private[i], 1, []string{targets}, tags)
 		name = "nodes-" + zone + "." + cluster
-		tags = base(name).With(topology.RoleTags(topology.Worker)).With(topology.Tags{topology.TagGroup: "nodes-" + zone})
-		id = w.launchTemplate(name, w.templateData(topology.Worker, nodes, key, nodesGroup, tags), tags)
-		w.group(name, id, strconv.Itoa(1), private[i], 2, nil, tags)
+		tags = baseTags(name).With(topology.RoleTags(topology.Worker)).With(topology.Tags{topology.TagGroup: "nodes-" + zone})
+		id = w.createLaunchTemplate(name, w.templateData(topology.Worker, nodes, key, nodesGroup, tags), tags)
+		w.createGroup(name, id, strconv.Itoa(1), private[i], 2, nil, tags)
 	}
-	w.terminations()
+	w.createNTHResources()
 }

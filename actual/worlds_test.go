@@ -15,20 +15,20 @@ import (
 	"github.com/quorate/quorate/sim/mototest"
 )
 
-// image exists in both worlds.
+// image exists in both the simulator and moto.
 const image = "099720109477/ubuntu/images/hvm-ssd-gp3/ubuntu-noble-24.04-amd64-server-20251001"
 
-// inBothWorlds runs a test against the simulated region and against moto, which were
-// written by different people.
-func inBothWorlds(t *testing.T, test func(t *testing.T, w *world)) {
-	t.Run("simulator", func(t *testing.T) { test(t, simulator(t)) })
+// onSimulatorAndMoto runs a test against the simulator and, if it is enabled, against moto as an independent implementation of
+// AWS.
+func onSimulatorAndMoto(t *testing.T, test func(t *testing.T, w *world)) {
+	t.Run("simulator", func(t *testing.T) { test(t, newSimulatorWorld(t)) })
 	if mototest.Enabled() {
-		t.Run("moto", func(t *testing.T) { test(t, moto(t)) })
+		t.Run("moto", func(t *testing.T) { test(t, newMotoWorld(t)) })
 	}
 }
 
-// simulator is a simulated region whose clock stands still.
-func simulator(t *testing.T) *world {
+// newSimulatorWorld returns a world that is backed by a simulated region with a manual clock.
+func newSimulatorWorld(t *testing.T) *world {
 	t.Helper()
 	clock := awssim.NewManualClock(time.Date(2026, 8, 1, 12, 0, 0, 0, time.UTC))
 	region := awssim.New(awssim.Config{Clock: clock, Seed: 1})
@@ -49,17 +49,16 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-func moto(t *testing.T) *world {
+func newMotoWorld(t *testing.T) *world {
 	t.Helper()
 	w := newWorld(t, motoServer.URL(t), motoAttempts)
 	w.CloudWatch = cloudwatch.New(w.CloudWatch.Options(), func(o *cloudwatch.Options) {
-		o.Protocol = awsquery.New(schemas.GraniteServiceVersion20100801) // moto (5.2) knows only the former one
+		o.Protocol = awsquery.New(schemas.GraniteServiceVersion20100801) // moto 5.2 supports only the older query protocol
 	})
 	return w
 }
 
-// motoAttempts rides out that moto's web server now and then closes a connection too
-// early.
+// motoAttempts allows retries, because moto's web server occasionally closes a connection too early.
 const motoAttempts = 3
 
 func newWorld(t *testing.T, url string, attempts int) *world {
@@ -77,7 +76,7 @@ func newWorld(t *testing.T, url string, attempts int) *world {
 	}
 	owner, name := image[:12], image[13:]
 	out := must[*ec2.DescribeImagesOutput](w)(w.EC2.DescribeImages(t.Context(), &ec2.DescribeImagesInput{
-		Owners: []string{owner}, Filters: by("name", name),
+		Owners: []string{owner}, Filters: ec2Filter("name", name),
 	}))
 	w.ami = *out.Images[0].ImageId
 	return w

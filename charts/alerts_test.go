@@ -9,8 +9,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// TestEveryAlertSaysWhatToDo holds rules and dashboard to the documentation, which has a section for each alert and a row for
-// each metric.
+// TestEveryAlertSaysWhatToDo checks the alert rules and the dashboard against the documentation, which must have a section for
+// each alert and a row for each metric.
 func TestEveryAlertSaysWhatToDo(t *testing.T) {
 	read := func(name string) string {
 		text, err := os.ReadFile(name)
@@ -31,11 +31,11 @@ func TestEveryAlertSaysWhatToDo(t *testing.T) {
 		t.Errorf("-docs/how-to/on-call.md +rules.yaml:\n%s", d)
 	}
 	if d := cmp.Diff(find(`runbook_url: \S+/docs/how-to/on-call.md#(\w+)`, rules), find(`(\w+)`, strings.ToLower(strings.Join(alerts, " ")))); d != "" {
-		t.Errorf("links of the alerts:\n%s", d)
+		t.Errorf("runbook_url anchors do not match the alert names (-anchors +names):\n%s", d)
 	}
 	for _, name := range find(`\b(quorate_\w+)`, rules+read("quorate/dashboard.json")) {
 		if !strings.Contains(known, "`"+strings.TrimSuffix(name, "_bucket")+"`") {
-			t.Errorf("nobody counts %s", name)
+			t.Errorf("metric %s is not in docs/reference/metrics.md", name)
 		}
 	}
 }

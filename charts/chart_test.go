@@ -38,32 +38,32 @@ import (
 	"github.com/quorate/quorate/sync/hosts/host"
 )
 
-// helm runs the real one.
-func helm(t *testing.T, args ...string) (string, error) {
+// runHelm runs the real helm binary, and returns its standard output.
+func runHelm(t *testing.T, args ...string) (string, error) {
 	t.Helper()
 	program := testprocess.Require(t, "helm/helm")
 	home := t.TempDir()
 	cmd := exec.CommandContext(t.Context(), program, args...)
 	cmd.Env = append(os.Environ(), "HOME="+home, "HELM_CACHE_HOME="+home, "HELM_CONFIG_HOME="+home, "HELM_DATA_HOME="+home, "KUBECONFIG="+filepath.Join(home, "none"))
-	var out, said bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &out, &said
+	var out, stderr bytes.Buffer
+	cmd.Stdout, cmd.Stderr = &out, &stderr
 	if err := cmd.Run(); err != nil {
-		return out.String(), errors.New(said.String() + out.String())
+		return out.String(), errors.New(stderr.String() + out.String())
 	}
 	return out.String(), nil
 }
 
-// plain is the least that can be set, full sets all there is for one repository, and several are several.
+// minimalValues sets only what is required, fullValues sets everything for one repository, and multiRepoValues lists several.
 var (
-	plain   = []string{"--set", "repository.url=https://git.example.com/acme/clusters.git"}
-	full    = []string{"--values", "testdata/full.yaml"}
-	several = []string{"--values", "testdata/several.yaml"}
-	each    = map[string][]string{"plain": plain, "full": full, "several": several}
+	minimalValues   = []string{"--set", "repository.url=https://git.example.com/acme/clusters.git"}
+	fullValues      = []string{"--values", "testdata/full.yaml"}
+	multiRepoValues = []string{"--values", "testdata/several.yaml"}
+	valueSets       = map[string][]string{"plain": minimalValues, "full": fullValues, "several": multiRepoValues}
 )
 
 func render(t *testing.T, values ...string) []unstructured.Unstructured {
 	t.Helper()
-	text, err := helm(t, append([]string{"template", "ops", "quorate", "--namespace", "quorate"}, values...)...)
+	text, err := runHelm(t, append([]string{"template", "ops", "quorate", "--namespace", "quorate"}, values...)...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -81,8 +81,8 @@ func render(t *testing.T, values ...string) []unstructured.Unstructured {
 	}
 }
 
-// only is the one object of a kind, as that kind.
-func only[T any](t *testing.T, all []unstructured.Unstructured, kind string) T {
+// singleObject returns the only object of the given kind, converted to T.
+func singleObject[T any](t *testing.T, all []unstructured.Unstructured, kind string) T {
 	t.Helper()
 	var found T
 	n := 0
@@ -95,20 +95,20 @@ func only[T any](t *testing.T, all []unstructured.Unstructured, kind string) T {
 		}
 	}
 	if n != 1 {
-		t.Fatalf("%d of %s", n, kind)
+		t.Fatalf("got %d objects of kind %s, want 1", n, kind)
 	}
 	return found
 }
 
 func TestHelmFindsNothingToSayOfTheChart(t *testing.T) {
-	for _, values := range each {
-		if out, err := helm(t, append([]string{"lint", "quorate", "--strict"}, values...)...); err != nil {
+	for _, values := range valueSets {
+		if out, err := runHelm(t, append([]string{"lint", "quorate", "--strict"}, values...)...); err != nil {
 			t.Errorf("%v\n%s", err, out)
 		}
 	}
 }
 
-// TestHelmTakesWhatTheDocumentationSays renders each block of values in it.
+// TestHelmTakesWhatTheDocumentationSays renders the chart with each block of values in docs/how-to/deploy.md.
 func TestHelmTakesWhatTheDocumentationSays(t *testing.T) {
 	page, err := os.ReadFile("../docs/how-to/deploy.md")
 	if err != nil {
@@ -116,7 +116,7 @@ func TestHelmTakesWhatTheDocumentationSays(t *testing.T) {
 	}
 	blocks := regexp.MustCompile(`(?m)^    (# values\.yaml|repositories:)\n(    .*\n)+`).FindAllString(string(page), -1)
 	if len(blocks) != 3 {
-		t.Fatalf("%d blocks of values", len(blocks))
+		t.Fatalf("got %d blocks of values, want 3", len(blocks))
 	}
 	for _, block := range blocks {
 		file := filepath.Join(t.TempDir(), "values.yaml")
@@ -127,7 +127,7 @@ func TestHelmTakesWhatTheDocumentationSays(t *testing.T) {
 	}
 }
 
-// TestHelmLetsUsersSignIn by what docs/how-to/use-the-web-ui.md says, with a secret that it does not see.
+// TestHelmLetsUsersSignIn renders the sign-in values from docs/how-to/use-the-web-ui.md. The client secret is only referenced.
 func TestHelmLetsUsersSignIn(t *testing.T) {
 	page, err := os.ReadFile("../docs/how-to/use-the-web-ui.md")
 	if err != nil {
@@ -139,17 +139,17 @@ func TestHelmLetsUsersSignIn(t *testing.T) {
 		t.Fatal(err)
 	}
 	all := render(t, "--values", file, "--set", "repository.url=https://git.example.com/clusters.git")
-	args := only[appsv1.StatefulSet](t, all, "StatefulSet").Spec.Template.Spec.Containers[0].Args
+	args := singleObject[appsv1.StatefulSet](t, all, "StatefulSet").Spec.Template.Spec.Containers[0].Args
 	for _, want := range []string{"--oidc-issuer=https://id.example.com/realms/acme", "--oidc-client-secret-file=/etc/quorate/sign-in/client-secret", "--viewers=engineering", "--operators=platform"} {
 		if !slices.Contains(args, want) {
-			t.Errorf("no %s in %q", want, args)
+			t.Errorf("argument %s is missing from %q", want, args)
 		}
 	}
-	if _, secrets := mounted(t, all); secrets["sign-in"] != "quorate-oidc" {
-		t.Errorf("secrets: %v", secrets)
+	if _, secrets := podMounts(t, all); secrets["sign-in"] != "quorate-oidc" {
+		t.Errorf("Secrets by volume = %v, want quorate-oidc for sign-in", secrets)
 	}
-	if out, err := helm(t, "template", "ops", "quorate", "--set", "repository.url=x,web.signIn.issuer=https://id.example.com"); err == nil || !strings.Contains(out+err.Error(), "web.signIn.issuer needs") {
-		t.Errorf("half a sign-in is taken: %v", err)
+	if out, err := runHelm(t, "template", "ops", "quorate", "--set", "repository.url=x,web.signIn.issuer=https://id.example.com"); err == nil || !strings.Contains(out+err.Error(), "web.signIn.issuer needs") {
+		t.Errorf("error = %v, want incomplete sign-in values to be rejected", err)
 	}
 }
 
@@ -166,22 +166,22 @@ func TestHelmRefusesValuesThatCannotBeMeant(t *testing.T) {
 	}
 	for want, values := range map[string][]string{
 		"url":                       set(nil, "repository.branch=main"),
-		"replicas":                  set(plain, "replicas=0"),
-		"/web/port":                 set(plain, "web.port=99999"),
-		"/aws/roleARN":              set(plain, "aws.roleARN=quorate"),
-		"/image/digest":             set(plain, "image.digest=latest"),
-		"/host/kind":                set(plain, "host.kind=bitbucket"),
+		"replicas":                  set(minimalValues, "replicas=0"),
+		"/web/port":                 set(minimalValues, "web.port=99999"),
+		"/aws/roleARN":              set(minimalValues, "aws.roleARN=quorate"),
+		"/image/digest":             set(minimalValues, "image.digest=latest"),
+		"/host/kind":                set(minimalValues, "host.kind=bitbucket"),
 		"/repository/url":           set(nil, "repository.url=https://user:hush@git.example.com/a"),
-		"/repository/commit":        set(plain, "repository.commit=89e6c98"),
-		"/terminationGrace":         set(plain, "terminationGracePeriodSeconds=30"),
-		"/persistence/accessMode":   set(plain, "persistence.accessMode=ReadWriteMany"),
-		"/webhook/ingress/host":     set(plain, "webhook.ingress.enabled=true"),
-		"name of a Secret":          set(plain, "credentials.keys.gitToken=token"),
-		"webhook.enabled needs":     set(plain, "webhook.enabled=true"),
-		"webhook.ingress needs":     set(plain, "webhook.ingress.enabled=true", "webhook.ingress.host=hooks.example.com"),
-		"uses the name tmp":         set(plain, "extraVolumes[0].name=tmp"),
-		"credentials.keys.ap":       set(plain, "host.app.id=7"),
-		"maxLength":                 append(slices.Clone(plain), listed()...),
+		"/repository/commit":        set(minimalValues, "repository.commit=89e6c98"),
+		"/terminationGrace":         set(minimalValues, "terminationGracePeriodSeconds=30"),
+		"/persistence/accessMode":   set(minimalValues, "persistence.accessMode=ReadWriteMany"),
+		"/webhook/ingress/host":     set(minimalValues, "webhook.ingress.enabled=true"),
+		"name of a Secret":          set(minimalValues, "credentials.keys.gitToken=token"),
+		"webhook.enabled needs":     set(minimalValues, "webhook.enabled=true"),
+		"webhook.ingress needs":     set(minimalValues, "webhook.ingress.enabled=true", "webhook.ingress.host=hooks.example.com"),
+		"uses the name tmp":         set(minimalValues, "extraVolumes[0].name=tmp"),
+		"credentials.keys.ap":       set(minimalValues, "host.app.id=7"),
+		"maxLength":                 append(slices.Clone(minimalValues), listed()...),
 		"/repositories/0/name":      set(nil, "repositories[0].name=A B", "repositories[0].url=https://git.example.com/a.git"),
 		"/repositories/0/url":       set(nil, "repositories[0].name=a", "repositories[0].url=https://user:hush@git.example.com/a"),
 		"/repositories/0/host/kind": listed("repositories[0].host.kind=bitbucket"),
@@ -193,82 +193,82 @@ func TestHelmRefusesValuesThatCannotBeMeant(t *testing.T) {
 		"under each of them":        listed("credentials.secret=quorate"),
 		"of some repository":        listed("webhook.enabled=true"),
 	} {
-		_, err := helm(t, append([]string{"template", "ops", "quorate"}, values...)...)
+		_, err := runHelm(t, append([]string{"template", "ops", "quorate"}, values...)...)
 		if err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%v: want %q: %v", values, want, err)
+			t.Errorf("%v: want an error that contains %q, got %v", values, want, err)
 		}
 	}
 }
 
 func TestHelmGivesThePodNoMoreThanItNeeds(t *testing.T) {
-	for _, values := range each {
-		d := only[appsv1.StatefulSet](t, render(t, values...), "StatefulSet")
+	for _, values := range valueSets {
+		d := singleObject[appsv1.StatefulSet](t, render(t, values...), "StatefulSet")
 		if *d.Spec.Replicas != 2 || len(d.Spec.VolumeClaimTemplates) != 1 {
-			t.Errorf("%d pods with %d volumes of their own", *d.Spec.Replicas, len(d.Spec.VolumeClaimTemplates))
+			t.Errorf("got %d replicas and %d volume claim templates, want 2 and 1", *d.Spec.Replicas, len(d.Spec.VolumeClaimTemplates))
 		}
 		pod := d.Spec.Template.Spec
 		if !*pod.SecurityContext.RunAsNonRoot || *pod.SecurityContext.RunAsUser == 0 || *pod.AutomountServiceAccountToken || len(pod.Containers) != 1 ||
 			pod.SecurityContext.SeccompProfile.Type != corev1.SeccompProfileTypeRuntimeDefault {
-			t.Errorf("pod: %+v", pod.SecurityContext)
+			t.Errorf("want one non-root container, the default seccomp profile and no service account token; security context: %+v", pod.SecurityContext)
 		}
 		c := pod.Containers[0]
 		if s := c.SecurityContext; *s.AllowPrivilegeEscalation || !*s.ReadOnlyRootFilesystem || !slices.Equal(s.Capabilities.Drop, []corev1.Capability{"ALL"}) {
-			t.Errorf("container: %+v", s)
+			t.Errorf("container security context = %+v, want no privilege escalation, a read-only root and no capabilities", s)
 		}
 		if c.LivenessProbe.HTTPGet.Path != "/healthz" || c.ReadinessProbe.HTTPGet.Path != "/readyz" {
-			t.Errorf("probes: %v %v", c.LivenessProbe, c.ReadinessProbe)
+			t.Errorf("got liveness probe %v and readiness probe %v, want /healthz and /readyz", c.LivenessProbe, c.ReadinessProbe)
 		}
 	}
 }
 
 func TestHelmHandsCredentialsOverByReference(t *testing.T) {
-	all := render(t, full...)
-	account := only[corev1.ServiceAccount](t, all, "ServiceAccount")
+	all := render(t, fullValues...)
+	account := singleObject[corev1.ServiceAccount](t, all, "ServiceAccount")
 	if account.Annotations["eks.amazonaws.com/role-arn"] != "arn:aws:iam::123456789012:role/quorate" {
-		t.Errorf("annotations: %v", account.Annotations)
+		t.Errorf("ServiceAccount annotations = %v, want the role ARN", account.Annotations)
 	}
-	c := only[appsv1.StatefulSet](t, all, "StatefulSet").Spec.Template.Spec.Containers[0]
+	c := singleObject[appsv1.StatefulSet](t, all, "StatefulSet").Spec.Template.Spec.Containers[0]
 	for _, e := range c.Env {
 		if e.Name == "QUORATE_GIT_TOKEN" && (e.Value != "" || e.ValueFrom.SecretKeyRef.Name != "quorate-credentials" || e.ValueFrom.SecretKeyRef.Key != "git") {
-			t.Errorf("token: %+v", e)
+			t.Errorf("token variable = %+v, want a reference to the key git of the Secret quorate-credentials", e)
 		}
 	}
 	for _, want := range []string{"--webhook-secret-file=/etc/quorate/credentials/webhook", "--host-app-key-file=/etc/quorate/credentials/app.pem", "--notify-file=/etc/quorate/notifications/people", "--public-url=https://quorate.example.com", "--poll=1m"} {
 		if !slices.Contains(c.Args, want) {
-			t.Errorf("no %s in %v", want, c.Args)
+			t.Errorf("argument %s is missing from %v", want, c.Args)
 		}
 	}
 	for _, u := range all {
 		if u.GetKind() == "Secret" {
-			t.Error("the chart makes a Secret")
+			t.Error("the chart renders a Secret, want only references to existing ones")
 		}
 	}
 }
 
-// TestHelmGivesArgumentsThatQuorateTakes has quorate itself read them, so that a renamed flag breaks the chart here; asked
-// for help, too, it does nothing else.
+// TestHelmGivesArgumentsThatQuorateTakes runs quorate with the rendered arguments, so that a renamed flag fails here.
+// With --help added, quorate only parses them.
 func TestHelmGivesArgumentsThatQuorateTakes(t *testing.T) {
 	quorate := filepath.Join(testprocess.Quorate(t), "quorate")
-	looking := append(slices.Clone(plain), "--set", "planOnly=true")
-	if s := only[appsv1.StatefulSet](t, render(t, looking...), "StatefulSet").Spec; *s.Replicas != 1 || !slices.Contains(s.Template.Spec.Containers[0].Args, "--plan-only") {
-		t.Errorf("%d pods that only plan: %v", *s.Replicas, s.Template.Spec.Containers[0].Args)
+	planOnly := append(slices.Clone(minimalValues), "--set", "planOnly=true")
+	if s := singleObject[appsv1.StatefulSet](t, render(t, planOnly...), "StatefulSet").Spec; *s.Replicas != 1 || !slices.Contains(s.Template.Spec.Containers[0].Args, "--plan-only") {
+		t.Errorf("got %d replicas with arguments %v, want 1 with --plan-only", *s.Replicas, s.Template.Spec.Containers[0].Args)
 	}
-	shard := append(slices.Clone(plain), "--set", "repository.path=prod", "--set", "repository.shard=prod")
-	if args := only[appsv1.StatefulSet](t, render(t, shard...), "StatefulSet").Spec.Template.Spec.Containers[0].Args; !slices.Contains(args, "--shard=prod") {
-		t.Errorf("a shard has the arguments %v", args)
+	shard := append(slices.Clone(minimalValues), "--set", "repository.path=prod", "--set", "repository.shard=prod")
+	if args := singleObject[appsv1.StatefulSet](t, render(t, shard...), "StatefulSet").Spec.Template.Spec.Containers[0].Args; !slices.Contains(args, "--shard=prod") {
+		t.Errorf("arguments = %v, want --shard=prod", args)
 	}
-	for name, values := range map[string][]string{"plain": plain, "full": full, "several": several, "plan only": looking, "shard": shard} {
-		c := only[appsv1.StatefulSet](t, render(t, values...), "StatefulSet").Spec.Template.Spec.Containers[0]
+	for name, values := range map[string][]string{"plain": minimalValues, "full": fullValues, "several": multiRepoValues, "plan only": planOnly, "shard": shard} {
+		c := singleObject[appsv1.StatefulSet](t, render(t, values...), "StatefulSet").Spec.Template.Spec.Containers[0]
 		if out, err := exec.CommandContext(t.Context(), quorate, append(c.Args, "--help")...).CombinedOutput(); err != nil {
 			t.Errorf("%s: %v\n%s", name, err, out)
 		}
 	}
 }
 
-// TestHelmListsRepositoriesAsTheServiceReadsThem has the service's own reader read the list of several repositories.
+// TestHelmListsRepositoriesAsTheServiceReadsThem parses the rendered repository list with the service's parser.
 func TestHelmListsRepositoriesAsTheServiceReadsThem(t *testing.T) {
-	all := render(t, several...)
-	list := only[corev1.ConfigMap](t, all, "ConfigMap").Data["repositories.yaml"]
+	all := render(t, multiRepoValues...)
+	list := singleObject[corev1.ConfigMap](t, all, "ConfigMap").Data["repositories.yaml"]
 	found, problems := repositories.Read("repositories.yaml", []byte(list))
 	if len(problems) > 0 {
 		t.Fatalf("%v\n%s", problems, list)
@@ -296,21 +296,21 @@ func TestHelmListsRepositoriesAsTheServiceReadsThem(t *testing.T) {
 	if d := cmp.Diff(want, found, cmpopts.IgnoreFields(gitrepo.Auth{}, "GetCredentials")); d != "" {
 		t.Error(d)
 	}
-	mounts, secrets := mounted(t, all)
+	mounts, secrets := podMounts(t, all)
 	for _, file := range regexp.MustCompile(`/etc/quorate/repositories/\S+`).FindAllString(list, -1) {
 		if name := path.Base(path.Dir(file)); mounts[path.Dir(file)] == "" || secrets[mounts[path.Dir(file)]] != "quorate-"+name {
-			t.Errorf("%s is not where a Secret of %s is mounted: %v of %v", file, name, mounts, secrets)
+			t.Errorf("%s is not in a mount of the Secret of repository %s; mounts: %v, Secrets: %v", file, name, mounts, secrets)
 		}
 	}
 	if mounts["/etc/quorate/config"] == "" {
-		t.Errorf("the list is not mounted: %v", mounts)
+		t.Errorf("the repository list is not mounted; mounts: %v", mounts)
 	}
 }
 
-// mounted are the volumes of the pod by where they are, and their Secrets.
-func mounted(t *testing.T, all []unstructured.Unstructured) (mounts, secrets map[string]string) {
+// podMounts returns the pod's volume names by mount path, and its Secret names by volume name.
+func podMounts(t *testing.T, all []unstructured.Unstructured) (mounts, secrets map[string]string) {
 	t.Helper()
-	pod := only[appsv1.StatefulSet](t, all, "StatefulSet").Spec.Template.Spec
+	pod := singleObject[appsv1.StatefulSet](t, all, "StatefulSet").Spec.Template.Spec
 	mounts, secrets = map[string]string{}, map[string]string{}
 	for _, m := range pod.Containers[0].VolumeMounts {
 		mounts[m.MountPath] = m.Name
@@ -325,29 +325,29 @@ func mounted(t *testing.T, all []unstructured.Unstructured) (mounts, secrets map
 
 func TestHelmStartsAnotherPodForAnotherList(t *testing.T) {
 	sum := func(values ...string) string {
-		return only[appsv1.StatefulSet](t, render(t, append(slices.Clone(several), values...)...), "StatefulSet").Spec.Template.Annotations["checksum/repositories"]
+		return singleObject[appsv1.StatefulSet](t, render(t, append(slices.Clone(multiRepoValues), values...)...), "StatefulSet").Spec.Template.Annotations["checksum/repositories"]
 	}
 	if sum() == "" || sum() == sum("--set", "repositories[0].path=elsewhere") {
-		t.Errorf("the pod that reads the list at its start would not hear of another: %q", sum())
+		t.Errorf("checksum annotation = %q, want one that changes with the repository list, so that the pod restarts", sum())
 	}
 }
 
 func TestHelmLetsStrangersReachTheWebhookAlone(t *testing.T) {
-	all := render(t, full...)
-	rule := only[networkingv1.Ingress](t, all, "Ingress").Spec.Rules[0]
+	all := render(t, fullValues...)
+	rule := singleObject[networkingv1.Ingress](t, all, "Ingress").Spec.Rules[0]
 	if b := rule.HTTP.Paths[0].Backend.Service; rule.Host != "hooks.example.com" || b.Name != "ops-quorate-webhook" || b.Port.Name != "webhook" {
-		t.Errorf("ingress: %+v to %+v", rule, b)
+		t.Errorf("got Ingress rule %+v with backend %+v, want hooks.example.com routed to the webhook Service", rule, b)
 	}
-	policy := only[networkingv1.NetworkPolicy](t, render(t, append(slices.Clone(several), "--set", "networkPolicy.webhookFrom=null")...), "NetworkPolicy")
+	policy := singleObject[networkingv1.NetworkPolicy](t, render(t, append(slices.Clone(multiRepoValues), "--set", "networkPolicy.webhookFrom=null")...), "NetworkPolicy")
 	for _, in := range policy.Spec.Ingress {
 		if port := in.Ports[0].Port.StrVal; len(in.From) == 0 && port != "webhook" {
-			t.Errorf("everybody may reach %s", port)
+			t.Errorf("port %s is open to all sources, want only the webhook port to be", port)
 		}
 	}
 	for _, out := range policy.Spec.Egress {
 		for _, to := range out.To {
 			if to.IPBlock != nil && to.IPBlock.CIDR == "0.0.0.0/0" && !slices.Contains(to.IPBlock.Except, "169.254.169.254/32") {
-				t.Error("the role of the node is the pod's")
+				t.Error("egress to the instance metadata service is allowed, so the pod can use the node's role")
 			}
 		}
 	}
@@ -386,7 +386,7 @@ func TestHelmLetsTheServiceReachWhatItNeeds(t *testing.T) {
 		},
 		"no ports": {`{"networkPolicy": {"egressPorts": []}}`, "", "10.0.0.1:443"},
 	} {
-		policy := only[networkingv1.NetworkPolicy](t, render(t, append(slices.Clone(plain), "--set-json", c.values)...), "NetworkPolicy")
+		policy := singleObject[networkingv1.NetworkPolicy](t, render(t, append(slices.Clone(minimalValues), "--set-json", c.values)...), "NetworkPolicy")
 		for _, rule := range policy.Spec.Egress {
 			if len(rule.Ports) == 0 {
 				t.Errorf("%s: a rule opens all ports to %v", name, rule.To)
@@ -403,17 +403,17 @@ func TestHelmLetsTheServiceReachWhatItNeeds(t *testing.T) {
 }
 
 func TestHelmAddsVolumesAndInitContainers(t *testing.T) {
-	all := render(t, full...)
-	if mounts, secrets := mounted(t, all); secrets[mounts["/etc/quorate/ca"]] != "private-ca" {
-		t.Errorf("the CA is not mounted: %v of %v", mounts, secrets)
+	all := render(t, fullValues...)
+	if mounts, secrets := podMounts(t, all); secrets[mounts["/etc/quorate/ca"]] != "private-ca" {
+		t.Errorf("the CA is not mounted; mounts: %v, Secrets: %v", mounts, secrets)
 	}
-	if got := only[appsv1.StatefulSet](t, all, "StatefulSet").Spec.Template.Spec.InitContainers; len(got) != 1 || got[0].Name != "kops" {
-		t.Errorf("init containers: %+v", got)
+	if got := singleObject[appsv1.StatefulSet](t, all, "StatefulSet").Spec.Template.Spec.InitContainers; len(got) != 1 || got[0].Name != "kops" {
+		t.Errorf("init containers = %+v, want only kops", got)
 	}
 }
 
 func TestHelmTellsPrometheusWhatToScrape(t *testing.T) {
-	all := render(t, full...)
+	all := render(t, fullValues...)
 	i := slices.IndexFunc(all, func(u unstructured.Unstructured) bool { return u.GetKind() == "ServiceMonitor" })
 	if i < 0 {
 		t.Fatal("there is no ServiceMonitor")
@@ -422,7 +422,7 @@ func TestHelmTellsPrometheusWhatToScrape(t *testing.T) {
 	ends, _, _ := unstructured.NestedSlice(all[i].Object, "spec", "endpoints")
 	want := map[string]any{"port": "web", "path": "/metrics", "interval": "30s"}
 	if d := cmp.Diff([]any{want}, ends); d != "" || all[i].GetLabels()["release"] != "prometheus" {
-		t.Errorf("%s\nlabels: %v", d, all[i].GetLabels())
+		t.Errorf("ServiceMonitor endpoints (-want +got):\n%s\nlabels = %v, want release=prometheus", d, all[i].GetLabels())
 	}
 	served := false
 	for _, u := range all {
@@ -431,19 +431,19 @@ func TestHelmTellsPrometheusWhatToScrape(t *testing.T) {
 		}
 	}
 	if !served || len(labels) == 0 {
-		t.Errorf("it selects %v, which is not the Service", labels)
+		t.Errorf("the ServiceMonitor's selector %v does not match the Service", labels)
 	}
 }
 
-// TestHelmMakesAlertsThatPrometheusTakes has Prometheus's own code read the rules, and what the dashboard asks. That the alerts
-// fire when they should is tested in sync/reconcile.
+// TestHelmMakesAlertsThatPrometheusTakes parses the rules and the dashboard's queries with Prometheus's own code.
+// The tests in sync/reconcile check when the alerts fire.
 func TestHelmMakesAlertsThatPrometheusTakes(t *testing.T) {
 	firing := testprocess.Require(t, "prometheus/firing")
 	files := map[string]string{}
-	for _, u := range render(t, full...) {
+	for _, u := range render(t, fullValues...) {
 		switch u.GetKind() {
 		case "PrometheusRule":
-			rules, err := json.Marshal(u.Object["spec"]) // which is YAML, too
+			rules, err := json.Marshal(u.Object["spec"]) // JSON is valid YAML
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -463,8 +463,8 @@ func TestHelmMakesAlertsThatPrometheusTakes(t *testing.T) {
 	}
 }
 
-// resources are where objects of the kinds that the chart makes are sent.
-var resources = map[string]schema.GroupVersionResource{
+// resourcesByKind maps each kind that the chart renders to its API resource.
+var resourcesByKind = map[string]schema.GroupVersionResource{
 	"ConfigMap":      {Version: "v1", Resource: "configmaps"},
 	"StatefulSet":    {Group: "apps", Version: "v1", Resource: "statefulsets"},
 	"Ingress":        {Group: "networking.k8s.io", Version: "v1", Resource: "ingresses"},
@@ -489,7 +489,7 @@ func install(t *testing.T, control *kubetest.ControlPlane, name string, objects 
 			continue // this cluster has no Prometheus operator
 		}
 		u.SetNamespace(name)
-		if _, err := client.Resource(resources[u.GetKind()]).Namespace(name).Create(t.Context(), &u, metav1.CreateOptions{FieldValidation: metav1.FieldValidationStrict}); err != nil {
+		if _, err := client.Resource(resourcesByKind[u.GetKind()]).Namespace(name).Create(t.Context(), &u, metav1.CreateOptions{FieldValidation: metav1.FieldValidationStrict}); err != nil {
 			t.Errorf("%s %s: %v", u.GetKind(), u.GetName(), err)
 		}
 	}
@@ -506,7 +506,7 @@ func awaitPods(t *testing.T, control *kubetest.ControlPlane, namespace string, w
 
 func TestKubernetesTakesWhatTheChartMakes(t *testing.T) {
 	sets := map[string][]unstructured.Unstructured{}
-	for name, values := range each {
+	for name, values := range valueSets {
 		sets[name] = render(t, values...)
 	}
 	control := kubetest.Start(t)
@@ -521,7 +521,7 @@ func TestKubectlCommandsOfTheOnCallPage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	objects := render(t, plain...)
+	objects := render(t, minimalValues...)
 	control := kubetest.Start(t)
 	install(t, control, "quorate", objects)
 

@@ -78,7 +78,7 @@ func withEllipses(text string) string {
 	return text
 }
 
-// TestThePageHasEveryCode checks that docs/reference/conditions.md matches the definitions.
+// docs/reference/conditions.md must match the definitions.
 func TestThePageHasEveryCode(t *testing.T) {
 	const path = "../docs/reference/conditions.md"
 	want := renderPage()
@@ -93,24 +93,24 @@ func TestThePageHasEveryCode(t *testing.T) {
 }
 
 func TestARowTellsWhoAndWhy(t *testing.T) {
-	for code, r := range definitions {
-		if r.actor == "" || r.message == "" || r.explanation == "" || strings.Contains(r.message+r.explanation+r.remedy, "|") {
-			t.Errorf("%s: %+v", code, r)
+	for code, def := range definitions {
+		if def.actor == "" || def.message == "" || def.explanation == "" || strings.Contains(def.message+def.explanation+def.remedy, "|") {
+			t.Errorf("%s: definition = %+v, want an actor, a message and an explanation, and no | in any text", code, def)
 		}
-		if before, _, tells := strings.Cut(r.message, "{do}"); tells && (r.remedy == "" || before+"{do}" != r.message) {
-			t.Errorf("%s: what to do about it is not the end of its sentence", code)
+		if before, _, hasRemedy := strings.Cut(def.message, "{do}"); hasRemedy && (def.remedy == "" || before+"{do}" != def.message) {
+			t.Errorf("%s: {do} must be at the end of the message, and needs a remedy", code)
 		}
-		if r.actor.IsPerson() && r.remedy == "" {
-			t.Errorf("%s: the %s is to do something, and is not told what", code, r.actor)
+		if def.actor.IsPerson() && def.remedy == "" {
+			t.Errorf("%s: the %s must act, but the definition has no remedy", code, def.actor)
 		}
 	}
 }
 
 func TestACauseStandsWithoutItsRemedy(t *testing.T) {
 	dangling := regexp.MustCompile(`\b(and|or|but|so|because|if|unless|until|when|while|after|before|as|at|by|for|from|in|of|to|with|without|that|the|an?)$`)
-	for code, r := range definitions {
-		if cause := Of(code).Cause(); strings.HasSuffix(r.message, "{do}") && !regexp.MustCompile(`[;:] \{do\}$`).MatchString(r.message) || dangling.MatchString(cause) {
-			t.Errorf("%s ends in mid-air: %q", code, cause)
+	for code, def := range definitions {
+		if cause := Of(code).Cause(); strings.HasSuffix(def.message, "{do}") && !regexp.MustCompile(`[;:] \{do\}$`).MatchString(def.message) || dangling.MatchString(cause) {
+			t.Errorf("%s: the cause %q is not a complete sentence without its remedy", code, cause)
 		}
 	}
 }
@@ -123,7 +123,7 @@ func TestADecodedConditionKeepsItsSentences(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got.WithRemedy() != sent.WithRemedy() || got.Cause() != sent.Cause() || got.Who != Operator {
-		t.Errorf("it says %q to the %s, want %q", got.WithRemedy(), got.Who, sent.WithRemedy())
+		t.Errorf("decoded message = %q with actor %s, want %q with the same cause and the operator as actor", got.WithRemedy(), got.Who, sent.WithRemedy())
 	}
 }
 
@@ -131,24 +131,24 @@ func TestAConditionKeepsItsParameters(t *testing.T) {
 	noon := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	c := Of(PaceWaits, "working", 2, "desired", 3, "missing", 0).WithSince(noon)
 	if later := Of(PaceWaits, "working", 3, "desired", 3, "missing", 0); !c.HasSameCodeAndSubject(later) || c.HasSameCodeAndSubject(Of(Paused, "why", "so")) {
-		t.Error("another number is another reason, or another code is not")
+		t.Error("HasSameCodeAndSubject must be true if only a number differs, and false if the code differs")
 	}
 	text, err := json.Marshal(c)
 	const want = `{"what":"2 of 3 instances are ready, and 0 may be unavailable; waiting before replacing the next",` +
 		`"cause":"2 of 3 instances are ready, and 0 may be unavailable; waiting before replacing the next","code":"PaceWaits","who":"quorate",` +
 		`"since":"2026-03-01T12:00:00Z","args":{"desired":3,"missing":0,"working":2}}`
 	if err != nil || string(text) != want {
-		t.Errorf("%s, %v", text, err)
+		t.Errorf("Marshal = %s, %v; want the message, cause, code, actor, time and parameters", text, err)
 	}
 }
 
 func TestAPersonIsToldTheRemedy(t *testing.T) {
-	for code, r := range definitions {
-		if !r.actor.IsPerson() || r.message == "{why}" {
+	for code, def := range definitions {
+		if !def.actor.IsPerson() || def.message == "{why}" {
 			continue
 		}
-		if got := Of(code).WithRemedy(); !strings.HasSuffix(got, r.remedy) {
-			t.Errorf("%s says %q", code, got)
+		if got := Of(code).WithRemedy(); !strings.HasSuffix(got, def.remedy) {
+			t.Errorf("%s: WithRemedy = %q, want it to end with the remedy", code, got)
 		}
 	}
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// given puts the cluster into subnets that exist, of which the manifest says no more than their ids and zones.
-var given = []edit{
+// existingSubnets puts the cluster into an existing VPC. The subnets have IDs instead of CIDRs.
+var existingSubnets = []edit{
 	{"  cloudProvider: aws\n", "  cloudProvider: aws\n  networkID: vpc-1\n"},
 	{"  networkCIDR: 172.20.0.0/16\n", ""},
 	{"cidr: 172.20.32.0/19", "id: subnet-a"},
@@ -22,7 +22,7 @@ var given = []edit{
 	{"cidr: 172.20.8.0/22", "id: subnet-f"},
 }
 
-// TestWhatKopsAcceptsIsAccepted is about manifests that are no mistakes, though they look like some.
+// These manifests are unusual, but kops accepts them.
 func TestWhatKopsAcceptsIsAccepted(t *testing.T) {
 	for name, edits := range map[string][]edit{
 		"subnets with capitals":                          {{"{name: utility-a,", "{name: Utility-subnetA,"}, {"[utility-a,", "[Utility-subnetA,"}},
@@ -30,7 +30,7 @@ func TestWhatKopsAcceptsIsAccepted(t *testing.T) {
 		"subnets with spaces and dots":                   {{"{name: utility-a,", "{name: public 1.a,"}, {"[utility-a,", "[public 1.a,"}},
 		"groups with versions in their names":            {{"  name: nodes\n", "  name: nodes-1.34.2-a\n"}},
 		"groups with underscores and capitals":           {{"  name: nodes\n", "  name: infra_Prod_k8s-node\n"}},
-		"subnets whose range AWS says":                   given,
+		"subnets whose range AWS says":                   existingSubnets,
 		"a control-plane group in two subnets of a zone": {{"subnets: [a]", "subnets: [a, utility-a]"}},
 		"hard disks for data":                            {{"  minSize: 3\n", "  minSize: 3\n  volumes: [{device: /dev/xvdd, size: 500, type: st1}]\n"}},
 		"a group of API servers":                         {{"role: Node", "role: APIServer"}},
@@ -40,11 +40,12 @@ func TestWhatKopsAcceptsIsAccepted(t *testing.T) {
 	}
 }
 
-// kops reads the range of a given subnet from AWS, but never its zone: it derives the region from the zones before it calls AWS.
+// kops reads the CIDR of an existing subnet from AWS, but never its zone: it derives the region from the zones before it calls
+// AWS.
 func TestASubnetGivenByIDNeedsItsZone(t *testing.T) {
-	clusters, problems := buildEdited(t, append(slices.Clone(given), edit{"{name: a, zone: eu-west-1a,", "{name: a,"})...)
+	clusters, problems := buildEdited(t, append(slices.Clone(existingSubnets), edit{"{name: a, zone: eu-west-1a,", "{name: a,"})...)
 	if got := listProblems(problems); len(clusters) != 0 || len(problems) != 1 || !strings.Contains(got, "spec.subnets[0].zone: subnet a has no zone") {
-		t.Errorf("got %d clusters, and:\n%s", len(clusters), got)
+		t.Errorf("got %d clusters, want 0 and one problem about the missing zone; problems:\n%s", len(clusters), got)
 	}
 }
 
@@ -59,14 +60,14 @@ func TestAGroupWithoutImageGetsThatOfKopsForItsVersionAndArchitecture(t *testing
 			if len(clusters) != 1 || len(problems) != 1 || problems[0].Severity != Warning {
 				t.Fatalf("want one warning, got:\n%s", listProblems(problems))
 			}
-			if got := template(t, asked(t, clusters[0]), "nodes.k.example.com").Image; got != tc.want {
+			if got := findLaunchTemplate(t, renderWithKops(t, clusters[0]), "nodes.k.example.com").Image; got != tc.want {
 				t.Errorf("got %s, want %s", got, tc.want)
 			}
-			// A newer default replaces no instance.
+			// A pinned image takes precedence, so a newer default image does not replace instances.
 			request := ImageRequest{Template: topology.LaunchTemplate{Name: "nodes.k.example.com"}.Ref()}
-			found := clusters[0].WithImages([]PinnedImage{{ImageRequest: request, AMI: "ami-1", Image: "ami-1"}})
-			if got := template(t, asked(t, found), "nodes.k.example.com").Image; got != "ami-1" || found.Digest != clusters[0].Digest {
-				t.Errorf("the group would change its image to %s", got)
+			pinned := clusters[0].WithImages([]PinnedImage{{ImageRequest: request, AMI: "ami-1", Image: "ami-1"}})
+			if got := findLaunchTemplate(t, renderWithKops(t, pinned), "nodes.k.example.com").Image; got != "ami-1" || pinned.Digest != clusters[0].Digest {
+				t.Errorf("image = %s, want the pinned ami-1 and an unchanged digest", got)
 			}
 		})
 	}
@@ -78,8 +79,8 @@ func TestObjectsOfKubernetesBelongToTheClusterBesideThem(t *testing.T) {
 	other := strings.ReplaceAll(good, "k.example.com", "other.example.com")
 	isError := func(p Problem) bool { return p.Severity == Error }
 	for name, tc := range map[string]struct {
-		files []File
-		taken bool
+		files    []File
+		accepted bool
 	}{
 		"in its file":               {[]File{{"a.yaml", []byte(good + object)}, {"b.yaml", []byte(other)}}, true},
 		"in its folder":             {[]File{{"a/a.yaml", []byte(good)}, {"a/more.yaml", []byte(object)}, {"b/b.yaml", []byte(other)}}, true},
@@ -89,14 +90,14 @@ func TestObjectsOfKubernetesBelongToTheClusterBesideThem(t *testing.T) {
 		"a version without a group": {[]File{{"a.yaml", []byte(good + "\n---\napiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\n")}}, true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if _, problems := Build(tc.files); slices.ContainsFunc(problems, isError) == tc.taken {
-				t.Errorf("taken should be %t:\n%s", tc.taken, listProblems(problems))
+			if _, problems := Build(tc.files); slices.ContainsFunc(problems, isError) == tc.accepted {
+				t.Errorf("want accepted = %t, got problems:\n%s", tc.accepted, listProblems(problems))
 			}
 		})
 	}
 	with, _ := Build([]File{{"a.yaml", []byte(good + object)}})
 	if without := buildOne(t); with[0].Digest == without.Digest {
-		t.Error("a cluster with another object has the same digest")
+		t.Error("adding a Kubernetes object did not change the digest")
 	}
 }
 
@@ -108,19 +109,19 @@ func TestAClusterWithoutConfigBaseIsKeptWhereItsOperatorSays(t *testing.T) {
 		t.Fatal(listProblems(problems))
 	}
 	var got, want strings.Builder
-	describe(&got, clusters[0])
-	describe(&want, buildOne(t))
+	describeTopology(&got, clusters[0])
+	describeTopology(&want, buildOne(t))
 	if diff := cmp.Diff(want.String(), got.String()); diff != "" || clusters[0].Digest != buildOne(t).Digest {
-		t.Errorf("it is another cluster than the one with configBase (-want +got):\n%s", diff)
+		t.Errorf("the cluster or its digest differs from the one with configBase (-want +got):\n%s", diff)
 	}
 }
 
 func buildEdited(t *testing.T, edits ...edit) ([]Cluster, []Problem) {
 	t.Helper()
-	return Build([]File{{"k.yaml", []byte(apply(t, string(readFile(t, "testdata/clusters/private.yaml")), edits))}})
+	return Build([]File{{"k.yaml", []byte(applyEdits(t, string(readFile(t, "testdata/clusters/private.yaml")), edits))}})
 }
 
-func template(t *testing.T, c Cluster, name string) topology.LaunchTemplate {
+func findLaunchTemplate(t *testing.T, c Cluster, name string) topology.LaunchTemplate {
 	t.Helper()
 	found, ok := topology.Find[topology.LaunchTemplate](c.Topology, topology.Ref{Kind: topology.KindLaunchTemplate, Name: name})
 	if !ok {

@@ -8,13 +8,13 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// buildOne builds an edited form of the good manifest, which must stay good.
+// buildOne builds the valid manifest with edits, and fails the test on any problem.
 func buildOne(t *testing.T, edits ...edit) Cluster {
 	t.Helper()
 	good := string(readFile(t, "testdata/clusters/private.yaml"))
-	clusters, problems := Build([]File{{"k.yaml", []byte(apply(t, good, edits))}})
+	clusters, problems := Build([]File{{"k.yaml", []byte(applyEdits(t, good, edits))}})
 	if len(problems) > 0 || len(clusters) != 1 {
-		t.Fatalf("%d clusters, and problems:\n%s", len(clusters), listProblems(problems))
+		t.Fatalf("got %d clusters, want 1 without problems; problems:\n%s", len(clusters), listProblems(problems))
 	}
 	return clusters[0]
 }
@@ -53,8 +53,8 @@ func TestDocumentsMayBeSpreadOverFilesInAnyOrder(t *testing.T) {
 		t.Fatal(listProblems(problems))
 	}
 	var got, want strings.Builder
-	describe(&got, asked(t, clusters[0]))
-	describe(&want, wantOne(t))
+	describeTopology(&got, renderWithKops(t, clusters[0]))
+	describeTopology(&want, renderOne(t))
 	if diff := cmp.Diff(want.String(), got.String()); diff != "" {
 		t.Error(diff)
 	}
@@ -72,7 +72,7 @@ func TestOneBrokenClusterDoesNotHoldBackAnother(t *testing.T) {
 			broken = strings.ReplaceAll(broken, "k.example.com", "broken.example.com")
 			clusters, problems := Build([]File{{"broken.yaml", []byte(broken)}, {"k.yaml", []byte(good)}})
 			if len(clusters) != 1 || clusters[0].Name != "k.example.com" {
-				t.Errorf("built %d clusters", len(clusters))
+				t.Errorf("built %d clusters, want no cluster other than k.example.com", len(clusters))
 			}
 			if len(problems) == 0 || slices.ContainsFunc(problems, func(p Problem) bool { return p.File != "broken.yaml" }) {
 				t.Errorf("want problems of the broken file only, got:\n%s", listProblems(problems))
@@ -85,7 +85,7 @@ func TestAWarningDoesNotHoldAClusterBack(t *testing.T) {
 	good := string(readFile(t, "testdata/clusters/private.yaml"))
 	clusters, problems := Build([]File{{"k.yaml", []byte(strings.Replace(good, "subnets: [b]", "subnets: [a]", 1))}})
 	if len(clusters) != 1 || len(problems) == 0 || problems[0].Severity != Warning {
-		t.Errorf("%d clusters, problems:\n%s", len(clusters), listProblems(problems))
+		t.Errorf("got %d clusters, want 1 with a warning; problems:\n%s", len(clusters), listProblems(problems))
 	}
 }
 
@@ -103,7 +103,7 @@ func TestDocumentsWithoutTheirClusterAreProblems(t *testing.T) {
 				t.Errorf("want %q, got:\n%s", c.want, text)
 			}
 			if len(clusters) > 1 {
-				t.Errorf("built %d clusters", len(clusters))
+				t.Errorf("built %d clusters, want no cluster other than k.example.com", len(clusters))
 			}
 		})
 	}
@@ -112,13 +112,13 @@ func TestDocumentsWithoutTheirClusterAreProblems(t *testing.T) {
 func TestADocumentThatCannotBeReadIsOneProblem(t *testing.T) {
 	broken := strings.Replace(string(readFile(t, "testdata/clusters/private.yaml")), "spec:", "spec:\n\tapi:", 1)
 	if _, problems := Build([]File{{"k/cluster.yaml", []byte(broken)}}); len(problems) != 1 || !strings.Contains(problems[0].Message, "this is not valid YAML") {
-		t.Errorf("%v", problems)
+		t.Errorf("problems = %v, want one about invalid YAML", problems)
 	}
 }
 
 func TestBuildIsAFunction(t *testing.T) {
 	first, second := buildOne(t), buildOne(t)
-	if diff := cmp.Diff(each([]Cluster{first}, describe), each([]Cluster{second}, describe)); diff != "" {
+	if diff := cmp.Diff(describeEach([]Cluster{first}, describeTopology), describeEach([]Cluster{second}, describeTopology)); diff != "" {
 		t.Errorf("two builds of one manifest differ:\n%s", diff)
 	}
 }
@@ -126,21 +126,21 @@ func TestBuildIsAFunction(t *testing.T) {
 func TestAJudgeIsHeardBesideTheRulesAndNotTwiceInOnePlace(t *testing.T) {
 	good := string(readFile(t, "testdata/clusters/private.yaml"))
 	bad := strings.Replace(strings.Replace(good, "kubernetesVersion: v1.34.2", "kubernetesVersion: latest", 1), "maxSize: 6", "maxSize: 2", 1)
-	judge := func(c Cluster, refused bool) (Cluster, []Problem) {
-		if !refused {
+	validate := func(c Cluster, hasErrors bool) (Cluster, []Problem) {
+		if !hasErrors {
 			return c, nil
 		}
 		return c, []Problem{c.Problem("nodes", "spec.maxSize", "it is below minSize"), c.Problem("", "spec.kubernetesVersion", "it is none"), c.Problem("", "spec.sshAccess", "it is odd")}
 	}
-	clusters, problems := BuildWithStore("", []File{{"k.yaml", []byte(bad)}}, judge)
+	clusters, problems := BuildWithStore("", []File{{"k.yaml", []byte(bad)}}, validate)
 	var paths []string
 	for _, p := range problems {
 		paths = append(paths, p.Path)
 	}
 	if diff := cmp.Diff([]string{"spec.kubernetesVersion", "spec.sshAccess", "spec.maxSize"}, paths); diff != "" || len(clusters) > 0 {
-		t.Errorf("%d clusters, and problems (-want +got):\n%s", len(clusters), diff)
+		t.Errorf("got %d clusters, want 0; paths of the problems (-want +got):\n%s", len(clusters), diff)
 	}
-	if clusters, problems := BuildWithStore("", []File{{"k.yaml", []byte(good)}}, judge); len(clusters) != 1 || len(problems) > 0 {
-		t.Errorf("%d clusters of a good manifest, and problems:\n%s", len(clusters), listProblems(problems))
+	if clusters, problems := BuildWithStore("", []File{{"k.yaml", []byte(good)}}, validate); len(clusters) != 1 || len(problems) > 0 {
+		t.Errorf("valid manifest: got %d clusters, want 1 without problems; problems:\n%s", len(clusters), listProblems(problems))
 	}
 }

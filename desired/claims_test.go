@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// claimsOf takes fields of the Cluster's spec, and of an instance group's.
+// claimsOf returns the claims of a cluster with one instance group. spec and group are YAML fields for the spec of each.
 func claimsOf(t *testing.T, name, spec, group string, shares ...string) Claims {
 	t.Helper()
 	text := "apiVersion: kops.k8s.io/v1alpha2\nkind: Cluster\nmetadata: {name: " + name + "}\nspec: {" + spec + "}\n---\n" +
@@ -66,7 +66,7 @@ func TestOnlyTheOwnerShares(t *testing.T) {
 	} {
 		_, found := FindConflict("dev", claimsOf(t, "dev", c.spec, "").Items, []Claims{guest, claimsOf(t, "prod", "", "", c.shares...)})
 		if found == c.allowed {
-			t.Errorf("%s: conflict is %t", name, found)
+			t.Errorf("%s: conflict found = %t, want the opposite", name, found)
 		}
 	}
 }
@@ -74,7 +74,7 @@ func TestOnlyTheOwnerShares(t *testing.T) {
 func TestAStoreCannotMatchOthersInAnIAMPolicy(t *testing.T) {
 	for _, store := range []string{"s3://state/pro*", "s3://state/%2a", "s3://state/${aws:userid}", "s3://state/.quorate/prod"} {
 		if isStoreURL(store) {
-			t.Errorf("%s is accepted", store)
+			t.Errorf("isStoreURL(%s) = true, want false", store)
 		}
 	}
 }

@@ -18,7 +18,7 @@ func TestADriftPolicyGivesEachClassItsMode(t *testing.T) {
 			modes = append(modes, string(policy.Mode(class)))
 		}
 		if got := strings.Join(modes, ","); got != want {
-			t.Errorf("%q: %s, want %s", policy, got, want)
+			t.Errorf("policy %q: modes = %s, want %s", policy, got, want)
 		}
 	}
 }
@@ -35,7 +35,7 @@ func TestABadDriftPolicyIsRefusedWithWhatToWrite(t *testing.T) {
 		"fix, report":                 "two words are for all classes",
 	} {
 		if got := validateDriftPolicy(manifest{}, value); !strings.HasPrefix(got, want) {
-			t.Errorf("%q: %s", value, got)
+			t.Errorf("%q: unexpected validation message: %s", value, got)
 		}
 	}
 }
@@ -55,7 +55,7 @@ func TestADriftScheduleIsACronLineThatComes(t *testing.T) {
 		"":                                         "is no cron line",
 	} {
 		if got := validateDriftSchedule(manifest{}, value); want == "" && got != "" || !strings.Contains(got, want) {
-			t.Errorf("%q: %s", value, got)
+			t.Errorf("%q: unexpected validation message: %s", value, got)
 		}
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"golang.org/x/tools/txtar"
 )
 
-// FuzzBuild looks for manifests that decode, and then make a rule panic, or the question to kops.
+// FuzzBuild searches for manifests that decode but cause a panic in a rule, or while the request to kops is built.
 func FuzzBuild(f *testing.F) {
 	archives, _ := filepath.Glob("testdata/topology/*.txtar")
 	for _, file := range archives {

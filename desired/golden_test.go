@@ -19,18 +19,18 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the golden files")
 
-// sections are what an archive may say about its manifest; it says what it is about.
-var sections = map[string]func([]Cluster, []Problem) string{
-	"topology": func(cs []Cluster, _ []Problem) string { return each(cs, describe) },
-	"roles":    func(cs []Cluster, _ []Problem) string { return each(cs, describeRoles) },
-	"names":    func(cs []Cluster, _ []Problem) string { return each(cs, listRefs) },
-	"alarms":   func(cs []Cluster, _ []Problem) string { return each(cs, describeAlarms) },
-	"scaling":  func(cs []Cluster, _ []Problem) string { return each(cs, describeScaling) },
+// goldenSections maps the name of each section of a golden archive to the function that generates it. An archive contains only
+// the sections that it tests.
+var goldenSections = map[string]func([]Cluster, []Problem) string{
+	"topology": func(cs []Cluster, _ []Problem) string { return describeEach(cs, describeTopology) },
+	"roles":    func(cs []Cluster, _ []Problem) string { return describeEach(cs, describeRoles) },
+	"names":    func(cs []Cluster, _ []Problem) string { return describeEach(cs, listRefs) },
+	"alarms":   func(cs []Cluster, _ []Problem) string { return describeEach(cs, describeAlarms) },
+	"scaling":  func(cs []Cluster, _ []Problem) string { return describeEach(cs, describeScaling) },
 	"problems": func(_ []Cluster, ps []Problem) string { return listProblems(ps) },
 }
 
-// TestManifestsGiveTheGoldenTopologies builds the manifest of each archive, or the file that its comment
-// names, and compares the sections that the archive has.
+// Each archive contains a manifest, or names one in its comment. The test builds it and compares the archive's sections.
 func TestManifestsGiveTheGoldenTopologies(t *testing.T) {
 	archives, err := filepath.Glob("testdata/topology/*.txtar")
 	if err != nil || len(archives) == 0 {
@@ -44,10 +44,10 @@ func TestManifestsGiveTheGoldenTopologies(t *testing.T) {
 			}
 			clusters, problems := Build([]File{manifestOf(t, archive)})
 			for i, c := range clusters {
-				clusters[i] = asked(t, c)
+				clusters[i] = renderWithKops(t, c)
 			}
 			for i, f := range archive.Files {
-				section, ok := sections[f.Name]
+				section, ok := goldenSections[f.Name]
 				if !ok {
 					continue
 				}
@@ -92,7 +92,7 @@ func readFile(t *testing.T, path string) []byte {
 	return data
 }
 
-func each(clusters []Cluster, describe func(*strings.Builder, Cluster)) string {
+func describeEach(clusters []Cluster, describe func(*strings.Builder, Cluster)) string {
 	var b strings.Builder
 	for _, c := range clusters {
 		fmt.Fprintf(&b, "cluster %s in %s\n", c.Name, c.Region)
@@ -115,7 +115,7 @@ func listProblems(problems []Problem) string {
 	return b.String()
 }
 
-// describeAlarms writes the alarms, and which groups are marked for having some.
+// describeAlarms writes the alarms, and the groups that are tagged as having alarms.
 func describeAlarms(b *strings.Builder, c Cluster) {
 	for _, a := range topology.Of[topology.Alarm](c.Topology) {
 		fmt.Fprintf(b, "\n%s\n  %s\n  %s %s %s of %s %s\n", a.Ref(), a.Description, a.Statistic, a.Namespace, a.Metric, a.Watches, a.LoadBalancer)
@@ -130,7 +130,7 @@ func describeAlarms(b *strings.Builder, c Cluster) {
 	}
 }
 
-// describeScaling writes what changes the sizes of the groups, and which groups are marked for it.
+// describeScaling writes the size and scaling tag of each group, the scaling policies and the scheduled actions.
 func describeScaling(b *strings.Builder, c Cluster) {
 	for _, g := range topology.Of[topology.AutoScalingGroup](c.Topology) {
 		fmt.Fprintf(b, "\n%s from %d to %d\n", g.Ref(), g.Min, g.Max)
@@ -146,7 +146,7 @@ func describeScaling(b *strings.Builder, c Cluster) {
 	}
 }
 
-// describeRoles writes the OIDC provider, and who may do what by which role: a statement per line.
+// describeRoles writes the OIDC provider, and each IAM role with its permissions boundary and policies.
 func describeRoles(b *strings.Builder, c Cluster) {
 	for _, p := range topology.Of[topology.OIDCProvider](c.Topology) {
 		fmt.Fprintf(b, "\n%s for %s\n", p.Ref(), strings.Join(p.ClientIDs, ", "))
@@ -156,15 +156,15 @@ func describeRoles(b *strings.Builder, c Cluster) {
 		for _, arn := range role.ManagedPolicies {
 			fmt.Fprintf(b, "  %s\n", arn)
 		}
-		for _, policy := range role.InlinePolicies { // what is in them is kops's business
+		for _, policy := range role.InlinePolicies { // names only: kops generates the content
 			fmt.Fprintf(b, "  policy %s\n", policy.Name)
 		}
 	}
 }
 
-// describe writes the fields of every resource, except for those without a value, and for what the name of
-// the resource says already: its base tags, and the peer and ports of a rule.
-func describe(b *strings.Builder, c Cluster) {
+// describeTopology writes the fields of every resource. It omits empty fields, and what the resource's name implies: the base
+// tags, and the peer and ports of a security group rule.
+func describeTopology(b *strings.Builder, c Cluster) {
 	for ref, r := range c.Topology.All() {
 		fmt.Fprintf(b, "\n%s\n", ref)
 		var fields map[string]any
@@ -182,10 +182,10 @@ func describe(b *strings.Builder, c Cluster) {
 			delete(fields, "name")
 		}
 		if tags, ok := fields["tags"].(map[string]any); ok {
-			fields["tags"] = withoutBase(tags, topology.BaseTags(c.Name, ref.Name))
+			fields["tags"] = withoutBaseTags(tags, topology.BaseTags(c.Name, ref.Name))
 		}
 		if policies, ok := fields["inlinePolicies"].([]any); ok {
-			for i := range policies { // what is in them is kops's business
+			for i := range policies { // names only: kops generates the content
 				policies[i] = policies[i].(map[string]any)["name"]
 			}
 		}
@@ -198,9 +198,8 @@ func describe(b *strings.Builder, c Cluster) {
 	}
 }
 
-// withoutBase keeps the tags that are missing or different in the base tags; a resource that lacks a base
-// tag shows it as missing.
-func withoutBase(tags map[string]any, base topology.Tags) map[string]any {
+// withoutBaseTags returns the tags that differ from the base tags. A base tag that the resource lacks is shown as "(missing)".
+func withoutBaseTags(tags map[string]any, base topology.Tags) map[string]any {
 	rest := maps.Clone(tags)
 	for key, value := range base {
 		switch got, ok := tags[key]; {

@@ -21,10 +21,10 @@ func TestPartitionFollowsTheRegion(t *testing.T) {
 }
 
 func TestAGivenSecurityGroupGetsTheRulesOfItsRole(t *testing.T) {
-	c := wantOne(t, edit{"subnets: [a]", "subnets: [a]\n  securityGroupOverride: sg-1"})
+	c := renderOne(t, edit{"subnets: [a]", "subnets: [a]\n  securityGroupOverride: sg-1"})
 	group, ok := topology.Find[topology.SecurityGroup](c.Topology, topology.Ref{Kind: topology.KindSecurityGroup, Name: "sg-1"})
 	if !ok || group.Ownership != topology.Shared || group.Tags != nil {
-		t.Errorf("the given group is %+v, want a shared one", group)
+		t.Errorf("security group sg-1 = %+v, want it shared and untagged", group)
 	}
 	rules := map[string]topology.Tags{}
 	for _, r := range topology.Of[topology.SecurityGroupRule](c.Topology) {
@@ -41,7 +41,7 @@ func TestAGivenSecurityGroupGetsTheRulesOfItsRole(t *testing.T) {
 }
 
 func TestACertificateAddsATLSListener(t *testing.T) {
-	c := wantOne(t, edit{"      type: Public\n", "      type: Public\n      sslCertificate: arn:aws:acm:eu-west-1:1:certificate/1\n"})
+	c := renderOne(t, edit{"      type: Public\n", "      type: Public\n      sslCertificate: arn:aws:acm:eu-west-1:1:certificate/1\n"})
 	var got []string
 	for _, l := range topology.Of[topology.Listener](c.Topology) {
 		got = append(got, fmt.Sprint(l.Ref().Name, " ", l.Protocol, " ", l.TargetGroup.Name[:3], " ", l.SSLPolicy))
@@ -65,7 +65,7 @@ func TestTheKeyPairIsTheGivenOneOrNone(t *testing.T) {
 		"an empty name is no key":     {`sshKeyName: ""`, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
-			built := wantOne(t, edit{"  cloudProvider: aws\n", "  cloudProvider: aws\n  " + c.line + "\n"})
+			built := renderOne(t, edit{"  cloudProvider: aws\n", "  cloudProvider: aws\n  " + c.line + "\n"})
 			if diff := cmp.Diff(c.want, topology.Of[topology.KeyPair](built.Topology)); diff != "" {
 				t.Error(diff)
 			}
@@ -73,9 +73,9 @@ func TestTheKeyPairIsTheGivenOneOrNone(t *testing.T) {
 	}
 }
 
-// kops's own words, which its users see in AWS.
+// The policy must match the text that kops writes, because that is what kops users see in AWS.
 func TestQueuePolicyLetsEventBridgeSend(t *testing.T) {
-	queue := topology.Of[topology.Queue](wantOne(t).Topology)[0]
+	queue := topology.Of[topology.Queue](renderOne(t).Topology)[0]
 	const want = `{"Statement":[{"Action":"sqs:SendMessage","Effect":"Allow",` +
 		`"Principal":{"Service":["events.amazonaws.com","sqs.amazonaws.com"]},` +
 		`"Resource":"arn:aws:sqs:eu-west-1:123456789012:k-example-com-nth"}],"Version":"2012-10-17"}`

@@ -14,19 +14,19 @@ func TestHowTheInstancesOfEachGroupAreReplaced(t *testing.T) {
 		edit{"  name: k.example.com\n", "  name: k.example.com\n  annotations: {quorate.dev/roll-at: \"2026-11-21T22:00:00Z\", quorate.dev/max-instance-age: 720h, quorate.dev/ready-within: 20m}\n"},
 		edit{"  name: nodes\n", "  name: nodes\n  annotations: {quorate.dev/roll-at: \"2026-11-01T02:00:00+01:00\", quorate.dev/max-instance-age: 48h, quorate.dev/drain-force-after: 2h}\n"},
 	)
-	night, earlier := time.Date(2026, 11, 21, 22, 0, 0, 0, time.UTC), time.Date(2026, 11, 1, 1, 0, 0, 0, time.UTC)
+	clusterRollAt, groupRollAt := time.Date(2026, 11, 21, 22, 0, 0, 0, time.UTC), time.Date(2026, 11, 1, 1, 0, 0, 0, time.UTC)
 	one := topology.Count{N: 1}
 	want := map[string]topology.RollingUpdate{
-		"master-a.masters.k.example.com": {RollAt: []time.Time{night}, MaxAge: 720 * time.Hour, ReadyWithin: 20 * time.Minute},
+		"master-a.masters.k.example.com": {RollAt: []time.Time{clusterRollAt}, MaxAge: 720 * time.Hour, ReadyWithin: 20 * time.Minute},
 		"nodes.k.example.com": {
 			MaxSurge: one, ForceAfter: 2 * time.Hour,
-			RollAt: []time.Time{earlier, night}, MaxAge: 48 * time.Hour, ReadyWithin: 20 * time.Minute,
+			RollAt: []time.Time{groupRollAt, clusterRollAt}, MaxAge: 48 * time.Hour, ReadyWithin: 20 * time.Minute,
 		},
 	}
 	got := map[string]topology.RollingUpdate{}
-	for ref, pace := range c.Rolling {
-		if _, asked := want[ref.Name]; asked {
-			got[ref.Name] = pace
+	for ref, settings := range c.Rolling {
+		if _, isWanted := want[ref.Name]; isWanted {
+			got[ref.Name] = settings
 		}
 	}
 	if diff := cmp.Diff(want, got, cmp.Comparer(time.Time.Equal)); diff != "" {
@@ -35,9 +35,9 @@ func TestHowTheInstancesOfEachGroupAreReplaced(t *testing.T) {
 }
 
 func TestInstancesAreGivenTheTimeThatKopsGivesThem(t *testing.T) {
-	for ref, pace := range buildOne(t).Rolling {
-		if pace.ReadyWithin != 15*time.Minute || pace.MaxAge != 0 || pace.RollAt != nil {
-			t.Errorf("%s: %+v", ref, pace)
+	for ref, settings := range buildOne(t).Rolling {
+		if settings.ReadyWithin != 15*time.Minute || settings.MaxAge != 0 || settings.RollAt != nil {
+			t.Errorf("%s: unexpected rolling update settings %+v", ref, settings)
 		}
 	}
 }
@@ -57,15 +57,15 @@ func TestHowControlPlaneNodesAreReplaced(t *testing.T) {
 			if c.edit != (edit{}) {
 				edits = append(edits, c.edit)
 			}
-			for ref, pace := range buildOne(t, edits...).Rolling {
+			for ref, settings := range buildOne(t, edits...).Rolling {
 				switch ref.Name {
 				case "master-a.masters.k.example.com":
-					if pace.AllowDowntime != c.downtime || pace.SnapshotMaxAge != c.age {
-						t.Errorf("%s: %+v", ref, pace)
+					if settings.AllowDowntime != c.downtime || settings.SnapshotMaxAge != c.age {
+						t.Errorf("%s: unexpected rolling update settings %+v", ref, settings)
 					}
 				case "nodes.k.example.com":
-					if pace.AllowDowntime || pace.SnapshotMaxAge != 0 {
-						t.Errorf("%s is no control-plane node: %+v", ref, pace)
+					if settings.AllowDowntime || settings.SnapshotMaxAge != 0 {
+						t.Errorf("worker group %s has control-plane settings: %+v", ref, settings)
 					}
 				}
 			}

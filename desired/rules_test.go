@@ -6,128 +6,129 @@ import (
 	"testing"
 )
 
-// edit changes the good manifest: the first text is replaced by the second, or appended if it is empty.
+// edit changes a manifest by replacing the first occurrence of old with new. If old starts with "*", all occurrences of the rest
+// are replaced. If old is empty, new is appended.
 type edit struct{ old, new string }
 
-// ruleCase is a mistake and the beginning of the problem it gives, from the path on.
+// ruleCase is a set of edits that make the manifest violate a rule. want is the start of the expected problem, from its path on.
 type ruleCase struct {
 	edits []edit
 	want  string
 }
 
-func one(before, after, want string) ruleCase { return ruleCase{[]edit{{before, after}}, want} }
+func replaceCase(before, after, want string) ruleCase { return ruleCase{[]edit{{before, after}}, want} }
 
-// in adds a line to the spec of the cluster, before a line that is there.
-func in(line, want string) ruleCase {
-	return one("  cloudProvider: aws\n", "  cloudProvider: aws\n  "+line+"\n", want)
+// inClusterSpec adds a line to the spec of the Cluster.
+func inClusterSpec(line, want string) ruleCase {
+	return replaceCase("  cloudProvider: aws\n", "  cloudProvider: aws\n  "+line+"\n", want)
 }
 
-// inNodes adds a line to the spec of the group of workers.
-func inNodes(line, want string) ruleCase {
-	return one("  minSize: 3\n  maxSize: 6\n", "  minSize: 3\n  maxSize: 6\n  "+line+"\n", want)
+// inNodesSpec adds a line to the spec of the instance group "nodes".
+func inNodesSpec(line, want string) ruleCase {
+	return replaceCase("  minSize: 3\n  maxSize: 6\n", "  minSize: 3\n  maxSize: 6\n  "+line+"\n", want)
 }
 
-const masterA = "  name: master-a\n  labels: {kops.k8s.io/cluster: k.example.com}\nspec:\n  role: ControlPlane\n"
+const controlPlaneGroupA = "  name: master-a\n  labels: {kops.k8s.io/cluster: k.example.com}\nspec:\n  role: ControlPlane\n"
 
-const memberA = "    - name: a\n      instanceGroup: master-a\n"
+const etcdMemberA = "    - name: a\n      instanceGroup: master-a\n"
 
-// cases are mistakes, by the name of the rule that finds them.
-var cases = map[string][]ruleCase{
+// ruleCases maps the name of each rule to the mistakes that it must find.
+var ruleCases = map[string][]ruleCase{
 	"the cluster's name is a DNS name": {
-		everywhere("k.example.com", "K.example.com", `metadata.name: "K.example.com" is not a DNS name`),
-		everywhere("k.example.com", "k.k8s.local", `warning: metadata.name: a name ending in .k8s.local means gossip DNS`),
-		everywhere("k.example.com", strings.Repeat("k", 60)+"."+strings.Repeat("k", 50), `metadata.name: the name has 111 characters, and the tag kubernetes.io/cluster/NAME, which identifies the cluster's resources, has room for 106`),
+		replaceAllCase("k.example.com", "K.example.com", `metadata.name: "K.example.com" is not a DNS name`),
+		replaceAllCase("k.example.com", "k.k8s.local", `warning: metadata.name: a name ending in .k8s.local means gossip DNS`),
+		replaceAllCase("k.example.com", strings.Repeat("k", 60)+"."+strings.Repeat("k", 50), `metadata.name: the name has 111 characters, and the tag kubernetes.io/cluster/NAME, which identifies the cluster's resources, has room for 106`),
 	},
 	"annotations for Quorate are known and well-formed": {
-		one("  name: k.example.com\n", "  name: k.example.com\n  annotations: {other.dev/x: y, quorate.dev/zzzzzzzz: y}\n", `metadata.annotations["quorate.dev/zzzzzzzz"]: there is no such annotation; write one of quorate.dev/`),
-		one("  name: k.example.com\n", "  name: k.example.com\n  annotations: {quorate.dev/prunes: \"true\"}\n", `metadata.annotations["quorate.dev/prunes"]: there is no such annotation; did you mean quorate.dev/prune?`),
-		one("  name: k.example.com\n", "  name: k.example.com\n  annotations: {quorate.dev/deletion: \"true\"}\n", `metadata.annotations["quorate.dev/deletion"]: "true" is not the name of this cluster; to delete the cluster and all its resources write "k.example.com", to keep it remove the annotation`),
-		one("  name: k.example.com\n", "  name: k.example.com\n  annotations: {quorate.dev/roll-at: tomorrow}\n", `metadata.annotations["quorate.dev/roll-at"]: "tomorrow" is not a valid time`),
+		replaceCase("  name: k.example.com\n", "  name: k.example.com\n  annotations: {other.dev/x: y, quorate.dev/zzzzzzzz: y}\n", `metadata.annotations["quorate.dev/zzzzzzzz"]: there is no such annotation; write one of quorate.dev/`),
+		replaceCase("  name: k.example.com\n", "  name: k.example.com\n  annotations: {quorate.dev/prunes: \"true\"}\n", `metadata.annotations["quorate.dev/prunes"]: there is no such annotation; did you mean quorate.dev/prune?`),
+		replaceCase("  name: k.example.com\n", "  name: k.example.com\n  annotations: {quorate.dev/deletion: \"true\"}\n", `metadata.annotations["quorate.dev/deletion"]: "true" is not the name of this cluster; to delete the cluster and all its resources write "k.example.com", to keep it remove the annotation`),
+		replaceCase("  name: k.example.com\n", "  name: k.example.com\n  annotations: {quorate.dev/roll-at: tomorrow}\n", `metadata.annotations["quorate.dev/roll-at"]: "tomorrow" is not a valid time`),
 		onGroup("master-a", `quorate.dev/roll-at: "2026-11-21T22:00:00"`, `metadata.annotations["quorate.dev/roll-at"]: "2026-11-21T22:00:00" is not a valid time; write one with its zone`),
-		one("  name: k.example.com\n", "  name: k.example.com\n  annotations: {quorate.dev/max-instance-age: 30d}\n", `metadata.annotations["quorate.dev/max-instance-age"]: "30d" is no time of at least 24 hours`),
-		one("  name: k.example.com\n", "  name: k.example.com\n  annotations: {quorate.dev/confirm-plan: x}\n", `metadata.annotations["quorate.dev/confirm-plan"]: this annotation was replaced by quorate.dev/confirm`),
-		one("  name: k.example.com\n", "  name: k.example.com\n  annotations: {quorate.dev/override-preflight: x}\n", `metadata.annotations["quorate.dev/override-preflight"]: this annotation was replaced by quorate.dev/confirm`),
-		one("  name: k.example.com\n", "  name: k.example.com\n  annotations: {quorate.dev/switch-network: x}\n", `metadata.annotations["quorate.dev/switch-network"]: this annotation was replaced by quorate.dev/confirm`),
-		one("  name: k.example.com\n", "  name: k.example.com\n  annotations: {quorate.dev/lost: x}\n", `metadata.annotations["quorate.dev/lost"]: this annotation was replaced by quorate.dev/confirm`),
-		one("  name: k.example.com\n", "  name: k.example.com\n  annotations: {quorate.dev/correct-drift: x}\n", `metadata.annotations["quorate.dev/correct-drift"]: this annotation was replaced by quorate.dev/confirm`),
-		one("  name: k.example.com\n", "  name: k.example.com\n  annotations: {quorate.dev/resume: x}\n", `metadata.annotations["quorate.dev/resume"]: this annotation was replaced by quorate.dev/confirm`),
-		one("  name: k.example.com\n", "  name: k.example.com\n  annotations: {quorate.dev/kops-version: latest}\n", `metadata.annotations["quorate.dev/kops-version"]: "latest" is not a kops version`),
-		upgradeSteps("1.33", `"1.33" is not a Kubernetes version; write such as "1.32.9,1.33.5"`),
-		upgradeSteps("1.33.1, v1.33.2", `1.33.1 and v1.33.2 are of one minor version, and an upgrade step has one; remove one of them`),
-		upgradeSteps("1.32.9,1.34.1", `1.34.1 is not on the way to v1.34.2; write versions of older minor versions only`),
+		replaceCase("  name: k.example.com\n", "  name: k.example.com\n  annotations: {quorate.dev/max-instance-age: 30d}\n", `metadata.annotations["quorate.dev/max-instance-age"]: "30d" is no time of at least 24 hours`),
+		replaceCase("  name: k.example.com\n", "  name: k.example.com\n  annotations: {quorate.dev/confirm-plan: x}\n", `metadata.annotations["quorate.dev/confirm-plan"]: this annotation was replaced by quorate.dev/confirm`),
+		replaceCase("  name: k.example.com\n", "  name: k.example.com\n  annotations: {quorate.dev/override-preflight: x}\n", `metadata.annotations["quorate.dev/override-preflight"]: this annotation was replaced by quorate.dev/confirm`),
+		replaceCase("  name: k.example.com\n", "  name: k.example.com\n  annotations: {quorate.dev/switch-network: x}\n", `metadata.annotations["quorate.dev/switch-network"]: this annotation was replaced by quorate.dev/confirm`),
+		replaceCase("  name: k.example.com\n", "  name: k.example.com\n  annotations: {quorate.dev/lost: x}\n", `metadata.annotations["quorate.dev/lost"]: this annotation was replaced by quorate.dev/confirm`),
+		replaceCase("  name: k.example.com\n", "  name: k.example.com\n  annotations: {quorate.dev/correct-drift: x}\n", `metadata.annotations["quorate.dev/correct-drift"]: this annotation was replaced by quorate.dev/confirm`),
+		replaceCase("  name: k.example.com\n", "  name: k.example.com\n  annotations: {quorate.dev/resume: x}\n", `metadata.annotations["quorate.dev/resume"]: this annotation was replaced by quorate.dev/confirm`),
+		replaceCase("  name: k.example.com\n", "  name: k.example.com\n  annotations: {quorate.dev/kops-version: latest}\n", `metadata.annotations["quorate.dev/kops-version"]: "latest" is not a kops version`),
+		upgradeStepsCase("1.33", `"1.33" is not a Kubernetes version; write such as "1.32.9,1.33.5"`),
+		upgradeStepsCase("1.33.1, v1.33.2", `1.33.1 and v1.33.2 are of one minor version, and an upgrade step has one; remove one of them`),
+		upgradeStepsCase("1.32.9,1.34.1", `1.34.1 is not on the way to v1.34.2; write versions of older minor versions only`),
 		onGroup("nodes", `quorate.dev/max-instance-age: "23h"`, `metadata.annotations["quorate.dev/max-instance-age"]: "23h" is no time of at least 24 hours`),
 		onGroup("nodes", `quorate.dev/ready-within: "4m"`, `metadata.annotations["quorate.dev/ready-within"]: "4m" is no time of at least 5 minutes`),
 		onGroup("nodes", `quorate.dev/ready-within: "4m"`, `metadata.annotations["quorate.dev/ready-within"]: "4m" is no time of at least 5 minutes`),
-		one("  name: k.example.com\n", "  name: k.example.com\n  annotations: {quorate.dev/prune: \"no\"}\n", `metadata.annotations["quorate.dev/prune"]: "no" is neither "true" nor "false"`),
-		alarmsTo("alarms", `"alarms" is not the ARN of an SNS topic; write arn:aws:sns:REGION:ACCOUNT:NAME`),
-		alarmsTo("arn:aws:sqs:eu-west-1:123456789012:alarms", `"arn:aws:sqs:eu-west-1:123456789012:alarms" is not the ARN of an SNS topic`),
-		alarmsTo("arn:aws:sns:us-east-1:123456789012:alarms", "the topic is in us-east-1 of aws, and alarms of a cluster in eu-west-1"),
-		alarmsTo("arn:aws-cn:sns:eu-west-1:123456789012:alarms", "the topic is in eu-west-1 of aws-cn"),
+		replaceCase("  name: k.example.com\n", "  name: k.example.com\n  annotations: {quorate.dev/prune: \"no\"}\n", `metadata.annotations["quorate.dev/prune"]: "no" is neither "true" nor "false"`),
+		alarmsTopicCase("alarms", `"alarms" is not the ARN of an SNS topic; write arn:aws:sns:REGION:ACCOUNT:NAME`),
+		alarmsTopicCase("arn:aws:sqs:eu-west-1:123456789012:alarms", `"arn:aws:sqs:eu-west-1:123456789012:alarms" is not the ARN of an SNS topic`),
+		alarmsTopicCase("arn:aws:sns:us-east-1:123456789012:alarms", "the topic is in us-east-1 of aws, and alarms of a cluster in eu-west-1"),
+		alarmsTopicCase("arn:aws-cn:sns:eu-west-1:123456789012:alarms", "the topic is in eu-west-1 of aws-cn"),
 		onGroup("nodes", `quorate.dev/scaling-cpu-target: "0"`, `metadata.annotations["quorate.dev/scaling-cpu-target"]: "0" is no percentage of CPU`),
-		scheduledAs("0 6 * * min=1 max=2", "the time has 4 fields and must have 5"),
-		scheduledAs("@daily min=1 max=2", "the time has 1 fields and must have 5"),
-		one("  name: nodes\n", "  name: nodes\n  annotations: {quorate.dev/drain-force-after: 10s}\n", `metadata.annotations["quorate.dev/drain-force-after"]: "10s" is no time of at least 5 minutes`),
-		one("  name: master-a\n", "  name: master-a\n  annotations: {quorate.dev/zzz: y}\n", `metadata.annotations["quorate.dev/zzz"]: there is no such annotation`),
+		scalingScheduleCase("0 6 * * min=1 max=2", "the time has 4 fields and must have 5"),
+		scalingScheduleCase("@daily min=1 max=2", "the time has 1 fields and must have 5"),
+		replaceCase("  name: nodes\n", "  name: nodes\n  annotations: {quorate.dev/drain-force-after: 10s}\n", `metadata.annotations["quorate.dev/drain-force-after"]: "10s" is no time of at least 5 minutes`),
+		replaceCase("  name: master-a\n", "  name: master-a\n  annotations: {quorate.dev/zzz: y}\n", `metadata.annotations["quorate.dev/zzz"]: there is no such annotation`),
 	},
 	"the cloud is AWS": {
-		one("cloudProvider: aws", "cloudProvider: gce", `spec.cloudProvider: the cloud is "gce", and only aws is supported`),
-		one("  cloudProvider: aws\n", "", `spec.cloudProvider: the cloud is "", and only aws is supported`),
+		replaceCase("cloudProvider: aws", "cloudProvider: gce", `spec.cloudProvider: the cloud is "gce", and only aws is supported`),
+		replaceCase("  cloudProvider: aws\n", "", `spec.cloudProvider: the cloud is "", and only aws is supported`),
 	},
 	"the Kubernetes version is a version": {
-		one("kubernetesVersion: v1.34.2", "kubernetesVersion: latest", `spec.kubernetesVersion: "latest" is not a Kubernetes version`),
+		replaceCase("kubernetesVersion: v1.34.2", "kubernetesVersion: latest", `spec.kubernetesVersion: "latest" is not a Kubernetes version`),
 	},
 	"the state store is a bucket": {
-		one("s3://state", "gs://state", `spec.configBase: "gs://state.example.com/k.example.com" is not a state store; write s3://BUCKET/k.example.com`),
-		one("  configBase: s3://state.example.com/k.example.com\n", "", `spec.configBase: the cluster has no state store`),
+		replaceCase("s3://state", "gs://state", `spec.configBase: "gs://state.example.com/k.example.com" is not a state store; write s3://BUCKET/k.example.com`),
+		replaceCase("  configBase: s3://state.example.com/k.example.com\n", "", `spec.configBase: the cluster has no state store`),
 	},
 	"locations are remote": {
-		in("serviceAccountIssuerDiscovery: {discoveryStore: gs://issuer/k}", `spec.serviceAccountIssuerDiscovery.discoveryStore: "gs://issuer/k" is not a bucket`),
-		in("keyStore: /etc/pki", `spec.keyStore: "/etc/pki" is not a bucket`),
-		in("secretStore: gs://secrets/k", `spec.secretStore: "gs://secrets/k" is not a bucket`),
-		one("  - name: main\n", "  - name: main\n    backups: {backupStore: /var/backups}\n", `spec.etcdClusters[0].backups.backupStore: "/var/backups" is not a bucket`),
+		inClusterSpec("serviceAccountIssuerDiscovery: {discoveryStore: gs://issuer/k}", `spec.serviceAccountIssuerDiscovery.discoveryStore: "gs://issuer/k" is not a bucket`),
+		inClusterSpec("keyStore: /etc/pki", `spec.keyStore: "/etc/pki" is not a bucket`),
+		inClusterSpec("secretStore: gs://secrets/k", `spec.secretStore: "gs://secrets/k" is not a bucket`),
+		replaceCase("  - name: main\n", "  - name: main\n    backups: {backupStore: /var/backups}\n", `spec.etcdClusters[0].backups.backupStore: "/var/backups" is not a bucket`),
 	},
 	"there is a network plugin": {
-		one("  networking:\n    calico: {}\n", "", `warning: spec.networking: no network plugin is chosen`),
-		one("calico: {}", "kubenet: {}", `spec.subnets[0].type: kubenet does not work in private subnets`),
+		replaceCase("  networking:\n    calico: {}\n", "", `warning: spec.networking: no network plugin is chosen`),
+		replaceCase("calico: {}", "kubenet: {}", `spec.subnets[0].type: kubenet does not work in private subnets`),
 	},
 	"the API's load balancer is no Classic one": {
-		one("      class: Network\n", "", `warning: spec.api.loadBalancer.class: kops has deprecated Classic load balancers`),
-		one("  api:\n    loadBalancer:\n      class: Network\n      type: Public\n", "", `warning: spec.api.loadBalancer.class: kops has deprecated Classic load balancers`),
-		one("      class: Network\n", "      class: Classic\n", `spec.api.loadBalancer.class: kops has deprecated Classic load balancers`),
+		replaceCase("      class: Network\n", "", `warning: spec.api.loadBalancer.class: kops has deprecated Classic load balancers`),
+		replaceCase("  api:\n    loadBalancer:\n      class: Network\n      type: Public\n", "", `warning: spec.api.loadBalancer.class: kops has deprecated Classic load balancers`),
+		replaceCase("      class: Network\n", "      class: Classic\n", `spec.api.loadBalancer.class: kops has deprecated Classic load balancers`),
 		{[]edit{{"*k.example.com", "k.k8s.local"}, {"class: Network", "class: Classic"}}, `warning: spec.api.loadBalancer.class: kops has deprecated Classic load balancers, and Quorate cannot replace`},
 	},
 	"records have names and a zone of their own": {
-		in("dnsZone: example", `spec.dnsZone: "example" is neither the name of a hosted zone`),
-		in("masterPublicName: api.internal.k.example.com", `spec.masterPublicName: the cluster has another record api.internal.k.example.com`),
-		in("topology: {bastion: {bastionPublicName: api.k.example.com}}", `spec.topology.bastion.bastionPublicName: the cluster has another record api.k.example.com`),
+		inClusterSpec("dnsZone: example", `spec.dnsZone: "example" is neither the name of a hosted zone`),
+		inClusterSpec("masterPublicName: api.internal.k.example.com", `spec.masterPublicName: the cluster has another record api.internal.k.example.com`),
+		inClusterSpec("topology: {bastion: {bastionPublicName: api.k.example.com}}", `spec.topology.bastion.bastionPublicName: the cluster has another record api.k.example.com`),
 	},
 	"there is one readable SSH key": {
-		one("publicKey: ssh-ed25519 ", "publicKey: ", `spec.publicKey: this is not a public key`),
-		one("publicKey: ssh-ed25519 AAAA", "publicKey: ssh-ed25519 ////", `spec.publicKey: this is not a public key`),
-		one("publicKey: ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIDhNm3UtyLiCRB/49NGcO4nU5O036FY/jo2coG3XQW+C",
+		replaceCase("publicKey: ssh-ed25519 ", "publicKey: ", `spec.publicKey: this is not a public key`),
+		replaceCase("publicKey: ssh-ed25519 AAAA", "publicKey: ssh-ed25519 ////", `spec.publicKey: this is not a public key`),
+		replaceCase("publicKey: ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIDhNm3UtyLiCRB/49NGcO4nU5O036FY/jo2coG3XQW+C",
 			"publicKey: ecdsa-sha2-nistp256 AAAAE2VjZHNhLXNoYTItbmlzdHAyNTYAAAAIbmlzdHAyNTYAAABBBGsX0fLhLEJH+Lzm5WOkQPJ3A32BLeszoPShOUXYmMKWT+NC4v4af5uO5+tKfA+eFivOM1drMV7Oy7ZAaDe/UfU=",
 			`spec.publicKey: EC2 imports RSA and ED25519 keys, not ecdsa-sha2-nistp256`),
-		one("", "---\napiVersion: kops.k8s.io/v1alpha2\nkind: SSHCredential\nmetadata: {name: two, labels: {kops.k8s.io/cluster: k.example.com}}\nspec: {publicKey: ssh-rsa AAAA}\n",
+		replaceCase("", "---\napiVersion: kops.k8s.io/v1alpha2\nkind: SSHCredential\nmetadata: {name: two, labels: {kops.k8s.io/cluster: k.example.com}}\nspec: {publicKey: ssh-rsa AAAA}\n",
 			`metadata.name: AWS instances take one SSH key, and the cluster has 2`),
 	},
 	"zones are zones of one region": {
-		one("zone: eu-west-1b, type: Private", "zone: eu-west-2b, type: Private", `spec.subnets[1].zone: zone eu-west-2b is not in region eu-west-1`),
-		one("zone: eu-west-1b, type: Private", "zone: eu-west-1, type: Private", `spec.subnets[1].zone: "eu-west-1" is not an availability zone`),
+		replaceCase("zone: eu-west-1b, type: Private", "zone: eu-west-2b, type: Private", `spec.subnets[1].zone: zone eu-west-2b is not in region eu-west-1`),
+		replaceCase("zone: eu-west-1b, type: Private", "zone: eu-west-1, type: Private", `spec.subnets[1].zone: "eu-west-1" is not an availability zone`),
 		{[]edit{{subnetLines, "  subnets: []\n"}}, `spec.subnets: the cluster has no subnet with a zone`},
 	},
 	"ranges are ranges of AWS and apart from each other": {
-		one("networkCIDR: 172.20.0.0/16", "networkCIDR: 172.0.0.0/8", `spec.networkCIDR: 172.0.0.0/8 is not a valid CIDR for a VPC or subnet; AWS accepts IPv4 ranges from /16 to /28`),
-		in("additionalNetworkCIDRs: [172.20.128.0/17]", `spec.additionalNetworkCIDRs[0]: 172.20.128.0/17 overlaps 172.20.0.0/16 of spec.networkCIDR`),
-		one("cidr: 172.20.64.0/19", "cidr: 172.20.64.0/29", `spec.subnets[1].cidr: 172.20.64.0/29 is not a valid CIDR`),
-		one("cidr: 172.20.64.0/19", "cidr: 172.20.48.0/20", `spec.subnets[1].cidr: 172.20.48.0/20 overlaps 172.20.32.0/19 of spec.subnets[0].cidr`),
-		one("cidr: 172.20.64.0/19", "cidr: 172.20.64.0/19, ipv6CIDR: '2001:db8::/66'", `spec.subnets[1].ipv6CIDR: 2001:db8::/66 is not a valid CIDR`),
-		one("cidr: 172.20.64.0/19", "cidr: 172.20.64.0/19, ipv6CIDR: /64#100", `spec.subnets[1].ipv6CIDR: /64#100 is not a valid CIDR`),
+		replaceCase("networkCIDR: 172.20.0.0/16", "networkCIDR: 172.0.0.0/8", `spec.networkCIDR: 172.0.0.0/8 is not a valid CIDR for a VPC or subnet; AWS accepts IPv4 ranges from /16 to /28`),
+		inClusterSpec("additionalNetworkCIDRs: [172.20.128.0/17]", `spec.additionalNetworkCIDRs[0]: 172.20.128.0/17 overlaps 172.20.0.0/16 of spec.networkCIDR`),
+		replaceCase("cidr: 172.20.64.0/19", "cidr: 172.20.64.0/29", `spec.subnets[1].cidr: 172.20.64.0/29 is not a valid CIDR`),
+		replaceCase("cidr: 172.20.64.0/19", "cidr: 172.20.48.0/20", `spec.subnets[1].cidr: 172.20.48.0/20 overlaps 172.20.32.0/19 of spec.subnets[0].cidr`),
+		replaceCase("cidr: 172.20.64.0/19", "cidr: 172.20.64.0/19, ipv6CIDR: '2001:db8::/66'", `spec.subnets[1].ipv6CIDR: 2001:db8::/66 is not a valid CIDR`),
+		replaceCase("cidr: 172.20.64.0/19", "cidr: 172.20.64.0/19, ipv6CIDR: /64#100", `spec.subnets[1].ipv6CIDR: /64#100 is not a valid CIDR`),
 		{[]edit{{"cidr: 172.20.32.0/19", "cidr: 172.20.32.0/19, ipv6CIDR: /64#a"}, {"cidr: 172.20.64.0/19", "cidr: 172.20.64.0/19, ipv6CIDR: /64#a"}},
 			`spec.subnets[1].ipv6CIDR: /64#a overlaps /64#a of spec.subnets[0].ipv6CIDR`},
 	},
 	"services have no more addresses than the API server counts": {
-		in("serviceClusterIPRange: 100.64.0.0/10", `spec.serviceClusterIPRange: 100.64.0.0/10 is larger than the API server supports; use /12 or smaller`),
-		in("serviceClusterIPRange: fd00:5e4f:ce::/64", `spec.serviceClusterIPRange: fd00:5e4f:ce::/64 is larger than the API server supports; use /108 or smaller`),
+		inClusterSpec("serviceClusterIPRange: 100.64.0.0/10", `spec.serviceClusterIPRange: 100.64.0.0/10 is larger than the API server supports; use /12 or smaller`),
+		inClusterSpec("serviceClusterIPRange: fd00:5e4f:ce::/64", `spec.serviceClusterIPRange: fd00:5e4f:ce::/64 is larger than the API server supports; use /108 or smaller`),
 	},
 	"given subnets are in a given VPC": {
 		{[]edit{{subnetLines, "  subnets: [{name: a, zone: eu-west-1a, type: Private, id: subnet-1}]\n"}}, `spec.subnets[0].id: subnet a exists already, so its VPC does too`},
@@ -137,36 +138,36 @@ var cases = map[string][]ruleCase{
 			`spec.subnets[1].publicIP: 203.0.113.1 is already the address of the NAT gateway of zone eu-west-1a`},
 	},
 	"a load balancer is once in a zone": {
-		one("      type: Public\n", "      type: Public\n      subnets: [{name: utility-a}, {name: a}]\n", `spec.api.loadBalancer.subnets[1].name: subnets utility-a and a are both in zone eu-west-1a`),
+		replaceCase("      type: Public\n", "      type: Public\n      subnets: [{name: utility-a}, {name: a}]\n", `spec.api.loadBalancer.subnets[1].name: subnets utility-a and a are both in zone eu-west-1a`),
 	},
 	"access lists say nothing twice": {
-		one("  - 10.0.0.0/8\n", "  - 10.0.0.0/8\n  - 10.0.0.0/8\n", `spec.sshAccess[1]: 10.0.0.0/8 is listed twice`),
+		replaceCase("  - 10.0.0.0/8\n", "  - 10.0.0.0/8\n  - 10.0.0.0/8\n", `spec.sshAccess[1]: 10.0.0.0/8 is listed twice`),
 	},
 	"there is an etcd cluster main": {
-		one("  - name: main\n", "  - name: leases\n", `spec.etcdClusters: there is no etcd cluster main`),
+		replaceCase("  - name: main\n", "  - name: leases\n", `spec.etcdClusters: there is no etcd cluster main`),
 	},
 	"etcd has at most seven members": {
-		one(memberA, memberA+moreMembers(6), `spec.etcdClusters[0].etcdMembers: etcd cluster main has 9 members, and more than 7 only make it slower`),
+		replaceCase(etcdMemberA, etcdMemberA+extraEtcdMembers(6), `spec.etcdClusters[0].etcdMembers: etcd cluster main has 9 members, and more than 7 only make it slower`),
 	},
 	"etcd members run on control-plane nodes": {
-		one(memberA, "    - name: a/b\n      instanceGroup: master-a\n", `spec.etcdClusters[0].etcdMembers[0].name: "a/b" cannot be part of a host name`),
-		one(memberA, "    - name: a\n      instanceGroup: master-x\n", `spec.etcdClusters[0].etcdMembers[0].instanceGroup: there is no instance group "master-x"`),
-		one(memberA, "    - name: a\n      instanceGroup: nodes\n", `spec.etcdClusters[0].etcdMembers[0].instanceGroup: group nodes has the role Node`),
+		replaceCase(etcdMemberA, "    - name: a/b\n      instanceGroup: master-a\n", `spec.etcdClusters[0].etcdMembers[0].name: "a/b" cannot be part of a host name`),
+		replaceCase(etcdMemberA, "    - name: a\n      instanceGroup: master-x\n", `spec.etcdClusters[0].etcdMembers[0].instanceGroup: there is no instance group "master-x"`),
+		replaceCase(etcdMemberA, "    - name: a\n      instanceGroup: nodes\n", `spec.etcdClusters[0].etcdMembers[0].instanceGroup: group nodes has the role Node`),
 	},
 	"no two members share an instance": {
-		one(memberA, "    - name: a\n      instanceGroup: master-b\n", `spec.etcdClusters[0].etcdMembers[1].instanceGroup: members a and b of etcd cluster main are on one instance, group master-b`),
+		replaceCase(etcdMemberA, "    - name: a\n      instanceGroup: master-b\n", `spec.etcdClusters[0].etcdMembers[1].instanceGroup: members a and b of etcd cluster main are on one instance, group master-b`),
 	},
 	"etcd clusters have buckets of their own for backups": {
 		{[]edit{{"  - name: main\n", "  - name: main\n    backups: {backupStore: s3://b/x}\n"}, {"  - name: events\n", "  - name: events\n    backups: {backupStore: s3://b/x/}\n"}},
 			`spec.etcdClusters[1].backups.backupStore: etcd clusters main and events would overwrite each other's backups`},
 	},
 	"control-plane nodes are spread over zones": {
-		one("subnets: [b]", "subnets: [a]", `spec.etcdClusters[0].etcdMembers: when zone eu-west-1a fails, 2 of the 3 members of etcd cluster main fail with it, the other 1 are not a majority`),
+		replaceCase("subnets: [b]", "subnets: [a]", `spec.etcdClusters[0].etcdMembers: when zone eu-west-1a fails, 2 of the 3 members of etcd cluster main fail with it, the other 1 are not a majority`),
 	},
 	"groups have names of their own": {
-		one("  name: bastions\n", "  name: nodes\n", `metadata.name: group nodes is already described at k.yaml:`),
-		one("  name: bastions\n", "  name: for guests\n", `metadata.name: "for guests" cannot name a launch template and its nodes`),
-		one("  name: bastions\n", "  name: a/b\n", `metadata.name: "a/b" cannot name a launch template and its nodes`),
+		replaceCase("  name: bastions\n", "  name: nodes\n", `metadata.name: group nodes is already described at k.yaml:`),
+		replaceCase("  name: bastions\n", "  name: for guests\n", `metadata.name: "for guests" cannot name a launch template and its nodes`),
+		replaceCase("  name: bastions\n", "  name: a/b\n", `metadata.name: "a/b" cannot name a launch template and its nodes`),
 		{[]edit{{"*k.example.com", strings.Repeat("k", 60) + "." + strings.Repeat("k", 40)}, {"  name: nodes\n", "  name: nodes-of-a-team-with-a-long-name\n"}},
 			`metadata.name: the launch template of group nodes-of-a-team-with-a-long-name would be named nodes-of-a-team-with-a-long-name.kkk`},
 	},
@@ -175,40 +176,40 @@ var cases = map[string][]ruleCase{
 		{controlPlaneAtZero, `spec.minSize: the control plane is at zero, and group nodes cannot run without it`},
 	},
 	"instance types are known": {
-		one("machineType: t3.medium\n  minSize: 3", "machineType: m5.lrage\n  minSize: 3", `spec.machineType: instance type "m5.lrage" is not in Quorate's list, so a plan asks AWS about it; did you mean "m5.large"?`),
+		replaceCase("machineType: t3.medium\n  minSize: 3", "machineType: m5.lrage\n  minSize: 3", `spec.machineType: instance type "m5.lrage" is not in Quorate's list, so a plan asks AWS about it; did you mean "m5.large"?`),
 	},
 	"a control-plane group is one instance in one zone": {
-		one(masterA+"  image: ami-0123456789abcdef0\n  machineType: t3.medium\n  minSize: 1\n  maxSize: 1\n", masterA+"  minSize: 1\n  maxSize: 3\n",
+		replaceCase(controlPlaneGroupA+"  image: ami-0123456789abcdef0\n  machineType: t3.medium\n  minSize: 1\n  maxSize: 1\n", controlPlaneGroupA+"  minSize: 1\n  maxSize: 3\n",
 			`spec.maxSize: control-plane group master-a has size 1 to 3 and must be exactly one instance`),
-		one(masterA+"  image: ami-0123456789abcdef0\n  machineType: t3.medium\n  minSize: 1\n  maxSize: 1\n", masterA+"  minSize: 0\n  maxSize: 0\n",
+		replaceCase(controlPlaneGroupA+"  image: ami-0123456789abcdef0\n  machineType: t3.medium\n  minSize: 1\n  maxSize: 1\n", controlPlaneGroupA+"  minSize: 0\n  maxSize: 0\n",
 			`spec.maxSize: control-plane group master-a is at zero while others run`),
-		one("subnets: [a]", "subnets: [a, b]", `spec.subnets: control-plane group master-a has subnets in 2 zones and must be in exactly one`),
-		one("  subnets: [a]\n", "", `spec.subnets: control-plane group master-a has subnets in 0 zones`),
+		replaceCase("subnets: [a]", "subnets: [a, b]", `spec.subnets: control-plane group master-a has subnets in 2 zones and must be in exactly one`),
+		replaceCase("  subnets: [a]\n", "", `spec.subnets: control-plane group master-a has subnets in 0 zones`),
 	},
 	"AWS does not end control-plane nodes": {
-		one(masterA, masterA+"  maxInstanceLifetime: 48h\n", `spec.maxInstanceLifetime: AWS would terminate control-plane nodes by age`),
-		one(masterA, masterA+"  maxPrice: \"0.1\"\n", `spec.maxPrice: AWS may reclaim the control-plane node of group master-a`),
-		one(masterA, masterA+"  mixedInstancesPolicy: {onDemandAboveBase: 0}\n", `spec.maxPrice: AWS may reclaim the control-plane node of group master-a`),
+		replaceCase(controlPlaneGroupA, controlPlaneGroupA+"  maxInstanceLifetime: 48h\n", `spec.maxInstanceLifetime: AWS would terminate control-plane nodes by age`),
+		replaceCase(controlPlaneGroupA, controlPlaneGroupA+"  maxPrice: \"0.1\"\n", `spec.maxPrice: AWS may reclaim the control-plane node of group master-a`),
+		replaceCase(controlPlaneGroupA, controlPlaneGroupA+"  mixedInstancesPolicy: {onDemandAboveBase: 0}\n", `spec.maxPrice: AWS may reclaim the control-plane node of group master-a`),
 	},
 	"a group has an image": {
-		one("  image: ami-0123456789abcdef0\n  machineType: t3.medium\n  minSize: 3\n", "  manager: Karpenter\n", `spec.image: group nodes names no image, so Karpenter would replace its nodes`),
-		one(masterA+"  image: ami-0123456789abcdef0\n", masterA, `spec.image: group master-a names no image, so it gets kops's current default`),
+		replaceCase("  image: ami-0123456789abcdef0\n  machineType: t3.medium\n  minSize: 3\n", "  manager: Karpenter\n", `spec.image: group nodes names no image, so Karpenter would replace its nodes`),
+		replaceCase(controlPlaneGroupA+"  image: ami-0123456789abcdef0\n", controlPlaneGroupA, `spec.image: group master-a names no image, so it gets kops's current default`),
 	},
 	"groups of Karpenter have one": {
-		inNodes("manager: Karpenter", `warning: spec.manager: Karpenter is off, so group nodes gets no instances`),
+		inNodesSpec("manager: Karpenter", `warning: spec.manager: Karpenter is off, so group nodes gets no instances`),
 	},
 	"labels and taints are those of Kubernetes": {
-		one("{pool: general}", "{-pool: general}", `spec.nodeLabels.-pool: "-pool": "general" is not a valid label`),
-		one("{pool: general}", "{Exa_mple/pool: general}", `spec.nodeLabels["Exa_mple/pool"]: "Exa_mple/pool": "general" is not a valid label`),
-		one("{pool: general}", "{pool: all of them}", `spec.nodeLabels.pool: "pool": "all of them" is not a valid label`),
-		one("dedicated=batch:NoSchedule", "dedicated=b/c:NoSchedule", `spec.taints[0]: "dedicated=b/c:NoSchedule" is not a taint`),
-		one("dedicated=batch:NoSchedule", "dedicated=batch", `spec.taints[0]: "dedicated=batch" is not a taint`),
+		replaceCase("{pool: general}", "{-pool: general}", `spec.nodeLabels.-pool: "-pool": "general" is not a valid label`),
+		replaceCase("{pool: general}", "{Exa_mple/pool: general}", `spec.nodeLabels["Exa_mple/pool"]: "Exa_mple/pool": "general" is not a valid label`),
+		replaceCase("{pool: general}", "{pool: all of them}", `spec.nodeLabels.pool: "pool": "all of them" is not a valid label`),
+		replaceCase("dedicated=batch:NoSchedule", "dedicated=b/c:NoSchedule", `spec.taints[0]: "dedicated=b/c:NoSchedule" is not a taint`),
+		replaceCase("dedicated=batch:NoSchedule", "dedicated=batch", `spec.taints[0]: "dedicated=batch" is not a taint`),
 	},
 	"instances can be replaced": {
-		inNodes("suspendProcesses: [AZRebalance, Launch]", `spec.suspendProcesses[1]: while Launch is suspended no instance of group nodes can be replaced`),
+		inNodesSpec("suspendProcesses: [AZRebalance, Launch]", `spec.suspendProcesses[1]: while Launch is suspended no instance of group nodes can be replaced`),
 	},
 	"only groups without etcd members scale": {
-		{append(onGroup("nodes", `quorate.dev/scaling-cpu-target: "60"`, "").edits, inNodes("manager: Karpenter", "").edits...), `metadata.annotations["quorate.dev/scaling-cpu-target"]: Karpenter scales this group`},
+		{append(onGroup("nodes", `quorate.dev/scaling-cpu-target: "60"`, "").edits, inNodesSpec("manager: Karpenter", "").edits...), `metadata.annotations["quorate.dev/scaling-cpu-target"]: Karpenter scales this group`},
 		onGroup("master-a", `quorate.dev/scaling-cpu-target: "60"`, `metadata.annotations["quorate.dev/scaling-cpu-target"]: control-plane instances run etcd members`),
 		onGroup("master-a", `quorate.dev/scaling-schedule: "0 6 * * * min=1 max=1"`, `metadata.annotations["quorate.dev/scaling-schedule"]: control-plane instances run etcd members`),
 	},
@@ -217,65 +218,65 @@ var cases = map[string][]ruleCase{
 		{"  minSize: 3\n  maxSize: 6\n", "  minSize: 3\n  maxSize: 3\n"},
 	}, `metadata.annotations["quorate.dev/scaling-cpu-target"]: minSize and maxSize are both 3`}},
 	"tags are tags of AWS, and none of kops's": {
-		one("    team: platform\n", "    KubernetesCluster: other\n", `spec.cloudLabels.KubernetesCluster: kops writes the tag KubernetesCluster itself`),
-		one("    team: platform\n", "    aws:team: platform\n", `spec.cloudLabels["aws:team"]: AWS reserves keys that begin with aws:`),
-		one("    team: platform\n", "    "+strings.Repeat("k", 129)+": platform\n", `spec.cloudLabels["`+strings.Repeat("k", 60)+`…"]: a key has at most 128 characters`),
-		inNodes("cloudLabels: {team: "+strings.Repeat("v", 257)+"}", `spec.cloudLabels.team: a key has at most 128 characters, and a value 256`),
+		replaceCase("    team: platform\n", "    KubernetesCluster: other\n", `spec.cloudLabels.KubernetesCluster: kops writes the tag KubernetesCluster itself`),
+		replaceCase("    team: platform\n", "    aws:team: platform\n", `spec.cloudLabels["aws:team"]: AWS reserves keys that begin with aws:`),
+		replaceCase("    team: platform\n", "    "+strings.Repeat("k", 129)+": platform\n", `spec.cloudLabels["`+strings.Repeat("k", 60)+`…"]: a key has at most 128 characters`),
+		inNodesSpec("cloudLabels: {team: "+strings.Repeat("v", 257)+"}", `spec.cloudLabels.team: a key has at most 128 characters, and a value 256`),
 	},
 	"IAM statements are complete": {
-		in(`additionalPolicies: {node: '[{"Effect": "Allow", "Resource": "*"}]'}`, `spec.additionalPolicies.node: statement 1 is not complete; write Effect, Action and Resource`),
-		in(`additionalPolicies: {node: '[{"Effect": "Allow", "Action": "s3:*"}]'}`, `spec.additionalPolicies.node: statement 1 is not complete`),
-		in("iam: {serviceAccountExternalPermissions: [{name: a, namespace: b, aws: {inlinePolicy: '{}'}}]}", `spec.iam.serviceAccountExternalPermissions[0].aws.inlinePolicy: expected a JSON list of IAM statements`),
+		inClusterSpec(`additionalPolicies: {node: '[{"Effect": "Allow", "Resource": "*"}]'}`, `spec.additionalPolicies.node: statement 1 is not complete; write Effect, Action and Resource`),
+		inClusterSpec(`additionalPolicies: {node: '[{"Effect": "Allow", "Action": "s3:*"}]'}`, `spec.additionalPolicies.node: statement 1 is not complete`),
+		inClusterSpec("iam: {serviceAccountExternalPermissions: [{name: a, namespace: b, aws: {inlinePolicy: '{}'}}]}", `spec.iam.serviceAccountExternalPermissions[0].aws.inlinePolicy: expected a JSON list of IAM statements`),
 	},
 	"what is given by ARN can be reached": {
-		one("      type: Public\n", "      type: Public\n      sslCertificate: mine\n", `spec.api.loadBalancer.sslCertificate: "mine" is not the ARN of a certificate of ACM; write one such as arn:aws:acm:eu-west-1:ACCOUNT:certificate/…`),
-		one("      type: Public\n", "      type: Public\n      sslCertificate: arn:aws:acm:eu-west-1:1:certificate/\n", `spec.api.loadBalancer.sslCertificate: "arn:aws:acm:eu-west-1:1:certificate/" is not the ARN of a certificate of ACM`),
-		one("      type: Public\n", "      type: Public\n      sslCertificate: arn:aws:acm:us-east-1:1:certificate/1\n", `spec.api.loadBalancer.sslCertificate: the certificate of ACM is in us-east-1 of aws, and cannot be reached from eu-west-1 of aws, where the cluster is`),
-		one("      type: Public\n", "      type: Public\n      sslCertificate: arn:aws-cn:iam::1:server-certificate/c\n", `spec.api.loadBalancer.sslCertificate: the certificate of IAM is in aws-cn, and`),
-		inNodes("externalLoadBalancers: [{targetGroupArn: \"arn:aws:elasticloadbalancing:eu-west-2:1:targetgroup/t/1\"}]", `spec.externalLoadBalancers[0].targetGroupArn: the target group is in eu-west-2`),
-		in("externalPolicies: {node: [\"arn:aws-us-gov:iam::aws:policy/ReadOnlyAccess\"]}", `spec.externalPolicies.node[0]: the policy of IAM is in aws-us-gov`),
-		in("iam: {permissionsBoundary: \"arn:aws:iam::1:role/r\"}", `spec.iam.permissionsBoundary: "arn:aws:iam::1:role/r" is not the ARN of a policy of IAM`),
-		in("iam: {serviceAccountExternalPermissions: [{name: a, namespace: b, aws: {policyARNs: [\"arn:aws:s3:::b\"]}}]}", `spec.iam.serviceAccountExternalPermissions[0].aws.policyARNs[0]: "arn:aws:s3:::b" is not the ARN of a policy`),
-		inNodes("iam: {profile: \"arn:aws-cn:iam::1:instance-profile/p\"}", `spec.iam.profile: the instance profile is in aws-cn`),
+		replaceCase("      type: Public\n", "      type: Public\n      sslCertificate: mine\n", `spec.api.loadBalancer.sslCertificate: "mine" is not the ARN of a certificate of ACM; write one such as arn:aws:acm:eu-west-1:ACCOUNT:certificate/…`),
+		replaceCase("      type: Public\n", "      type: Public\n      sslCertificate: arn:aws:acm:eu-west-1:1:certificate/\n", `spec.api.loadBalancer.sslCertificate: "arn:aws:acm:eu-west-1:1:certificate/" is not the ARN of a certificate of ACM`),
+		replaceCase("      type: Public\n", "      type: Public\n      sslCertificate: arn:aws:acm:us-east-1:1:certificate/1\n", `spec.api.loadBalancer.sslCertificate: the certificate of ACM is in us-east-1 of aws, and cannot be reached from eu-west-1 of aws, where the cluster is`),
+		replaceCase("      type: Public\n", "      type: Public\n      sslCertificate: arn:aws-cn:iam::1:server-certificate/c\n", `spec.api.loadBalancer.sslCertificate: the certificate of IAM is in aws-cn, and`),
+		inNodesSpec("externalLoadBalancers: [{targetGroupArn: \"arn:aws:elasticloadbalancing:eu-west-2:1:targetgroup/t/1\"}]", `spec.externalLoadBalancers[0].targetGroupArn: the target group is in eu-west-2`),
+		inClusterSpec("externalPolicies: {node: [\"arn:aws-us-gov:iam::aws:policy/ReadOnlyAccess\"]}", `spec.externalPolicies.node[0]: the policy of IAM is in aws-us-gov`),
+		inClusterSpec("iam: {permissionsBoundary: \"arn:aws:iam::1:role/r\"}", `spec.iam.permissionsBoundary: "arn:aws:iam::1:role/r" is not the ARN of a policy of IAM`),
+		inClusterSpec("iam: {serviceAccountExternalPermissions: [{name: a, namespace: b, aws: {policyARNs: [\"arn:aws:s3:::b\"]}}]}", `spec.iam.serviceAccountExternalPermissions[0].aws.policyARNs[0]: "arn:aws:s3:::b" is not the ARN of a policy`),
+		inNodesSpec("iam: {profile: \"arn:aws-cn:iam::1:instance-profile/p\"}", `spec.iam.profile: the instance profile is in aws-cn`),
 	},
 	"encryption keys are keys of the region": {
-		one(memberA, memberA+"      kmsKeyId: key\n", `spec.etcdClusters[0].etcdMembers[0].kmsKeyId: "key" is not the ARN of a KMS key`),
-		one(memberA, memberA+"      kmsKeyId: alias/key\n", `spec.etcdClusters[0].etcdMembers[0].kmsKeyId: the key is used only on an encrypted volume`),
-		inNodes("rootVolumeEncryptionKey: arn:aws:kms:us-east-1:1:key/1", `spec.rootVolumeEncryptionKey: the KMS key is in us-east-1`),
-		inNodes("volumes: [{device: /dev/xvdd, size: 1, key: \"arn:aws:iam::1:role/r\"}]", `spec.volumes[0].key: "arn:aws:iam::1:role/r" is not the ARN of a KMS key`),
+		replaceCase(etcdMemberA, etcdMemberA+"      kmsKeyId: key\n", `spec.etcdClusters[0].etcdMembers[0].kmsKeyId: "key" is not the ARN of a KMS key`),
+		replaceCase(etcdMemberA, etcdMemberA+"      kmsKeyId: alias/key\n", `spec.etcdClusters[0].etcdMembers[0].kmsKeyId: the key is used only on an encrypted volume`),
+		inNodesSpec("rootVolumeEncryptionKey: arn:aws:kms:us-east-1:1:key/1", `spec.rootVolumeEncryptionKey: the KMS key is in us-east-1`),
+		inNodesSpec("volumes: [{device: /dev/xvdd, size: 1, key: \"arn:aws:iam::1:role/r\"}]", `spec.volumes[0].key: "arn:aws:iam::1:role/r" is not the ARN of a KMS key`),
 	},
 	"disks are disks of EBS": {
-		one(memberA, memberA+"      volumeType: st1\n", `spec.etcdClusters[0].etcdMembers[0].volumeType: "st1" is not a volume type`),
-		one(memberA, memberA+"      volumeSize: 70000\n", `spec.etcdClusters[0].etcdMembers[0].volumeType: 70000 GiB is not a valid size for a gp3 volume; use 1 to 65536`),
-		one(memberA, memberA+"      volumeIops: 16000\n", `spec.etcdClusters[0].etcdMembers[0].volumeType: a gp3 volume of 20 GiB cannot have 16000 IOPS; the limit is 500 per GiB, and 80000 in total`),
-		one(memberA, memberA+"      volumeType: io1\n      volumeIops: 2000\n", `spec.etcdClusters[0].etcdMembers[0].volumeType: a io1 volume of 20 GiB cannot have 2000 IOPS; the limit is 50 per GiB`),
-		one(memberA, memberA+"      volumeSize: 1000\n      volumeIops: 16000\n      volumeThroughput: 3000\n", `spec.etcdClusters[0].etcdMembers[0].volumeType: 3000 MiB/s need 12000 IOPS, and no gp3 volume has more than 2000 MiB/s`),
-		one(memberA, memberA+"      volumeThroughput: 1000\n", `spec.etcdClusters[0].etcdMembers[0].volumeType: 1000 MiB/s need 4000 IOPS`),
-		inNodes("volumes: [{device: /dev/xvdd, size: 100, type: st1}]", `spec.volumes[0].type: 100 GiB is not a valid size for a st1 volume; use 125 to 16384`),
-		inNodes("rootVolumeSize: -1", `spec.rootVolumeType: -1 GiB is not a valid size for a gp3 volume`),
-		inNodes("volumes: [{device: /dev/xvdd, size: 1, type: x}]", `spec.volumes[0].type: "x" is not a volume type`),
+		replaceCase(etcdMemberA, etcdMemberA+"      volumeType: st1\n", `spec.etcdClusters[0].etcdMembers[0].volumeType: "st1" is not a volume type`),
+		replaceCase(etcdMemberA, etcdMemberA+"      volumeSize: 70000\n", `spec.etcdClusters[0].etcdMembers[0].volumeType: 70000 GiB is not a valid size for a gp3 volume; use 1 to 65536`),
+		replaceCase(etcdMemberA, etcdMemberA+"      volumeIops: 16000\n", `spec.etcdClusters[0].etcdMembers[0].volumeType: a gp3 volume of 20 GiB cannot have 16000 IOPS; the limit is 500 per GiB, and 80000 in total`),
+		replaceCase(etcdMemberA, etcdMemberA+"      volumeType: io1\n      volumeIops: 2000\n", `spec.etcdClusters[0].etcdMembers[0].volumeType: a io1 volume of 20 GiB cannot have 2000 IOPS; the limit is 50 per GiB`),
+		replaceCase(etcdMemberA, etcdMemberA+"      volumeSize: 1000\n      volumeIops: 16000\n      volumeThroughput: 3000\n", `spec.etcdClusters[0].etcdMembers[0].volumeType: 3000 MiB/s need 12000 IOPS, and no gp3 volume has more than 2000 MiB/s`),
+		replaceCase(etcdMemberA, etcdMemberA+"      volumeThroughput: 1000\n", `spec.etcdClusters[0].etcdMembers[0].volumeType: 1000 MiB/s need 4000 IOPS`),
+		inNodesSpec("volumes: [{device: /dev/xvdd, size: 100, type: st1}]", `spec.volumes[0].type: 100 GiB is not a valid size for a st1 volume; use 125 to 16384`),
+		inNodesSpec("rootVolumeSize: -1", `spec.rootVolumeType: -1 GiB is not a valid size for a gp3 volume`),
+		inNodesSpec("volumes: [{device: /dev/xvdd, size: 1, type: x}]", `spec.volumes[0].type: "x" is not a volume type`),
 	},
 	"extra disks have devices that EC2 knows": {
-		inNodes("volumes: [{device: d, size: 1}]", `spec.volumes[0].device: "d" is not a valid device name for an EBS volume`),
-		inNodes("volumes: [{device: /dev/xvda, size: 1}]", `spec.volumes[0].device: /dev/xvda is already used by the root volume or another volume`),
-		inNodes("volumes: [{device: /dev/xvdd, size: 1}, {device: /dev/xvdd, size: 1}]", `spec.volumes[1].device: /dev/xvdd is already used by the root volume or another volume`),
+		inNodesSpec("volumes: [{device: d, size: 1}]", `spec.volumes[0].device: "d" is not a valid device name for an EBS volume`),
+		inNodesSpec("volumes: [{device: /dev/xvda, size: 1}]", `spec.volumes[0].device: /dev/xvda is already used by the root volume or another volume`),
+		inNodesSpec("volumes: [{device: /dev/xvdd, size: 1}, {device: /dev/xvdd, size: 1}]", `spec.volumes[1].device: /dev/xvdd is already used by the root volume or another volume`),
 	},
 	"spot instances and several types are possible": {
-		inNodes("maxPrice: cheap", `spec.maxPrice: "cheap" is not a price`),
-		inNodes("maxPrice: \"-1\"", `spec.maxPrice: "-1" is not a price`),
-		inNodes("mixedInstancesPolicy: {instances: [m5.large, m5.large]}", `spec.mixedInstancesPolicy.instances[1]: type m5.large is listed twice`),
-		inNodes("mixedInstancesPolicy: {instances: [m5.large], instanceRequirements: {cpu: {min: \"2\"}}}", `spec.mixedInstancesPolicy.instanceRequirements: AWS accepts either instance types or instance requirements`),
-		inNodes("warmPool: {maxSize: 1}\n  mixedInstancesPolicy: {instances: [t3.large]}", `spec.warmPool: AWS does not support a warm pool for group nodes, which has a mixedInstancesPolicy`),
+		inNodesSpec("maxPrice: cheap", `spec.maxPrice: "cheap" is not a price`),
+		inNodesSpec("maxPrice: \"-1\"", `spec.maxPrice: "-1" is not a price`),
+		inNodesSpec("mixedInstancesPolicy: {instances: [m5.large, m5.large]}", `spec.mixedInstancesPolicy.instances[1]: type m5.large is listed twice`),
+		inNodesSpec("mixedInstancesPolicy: {instances: [m5.large], instanceRequirements: {cpu: {min: \"2\"}}}", `spec.mixedInstancesPolicy.instanceRequirements: AWS accepts either instance types or instance requirements`),
+		inNodesSpec("warmPool: {maxSize: 1}\n  mixedInstancesPolicy: {instances: [t3.large]}", `spec.warmPool: AWS does not support a warm pool for group nodes, which has a mixedInstancesPolicy`),
 		{[]edit{{"  cloudProvider: aws\n", "  cloudProvider: aws\n  warmPool: {minSize: 2}\n"}, {"  minSize: 3\n", "  mixedInstancesPolicy: {instances: [t3.large]}\n  minSize: 3\n"}},
 			`spec.warmPool: AWS does not support a warm pool for group nodes`},
 	},
 	"settings are within AWS's bounds": {
-		one("minSize: 3", "minSize: -1", `spec.minSize: group nodes has minSize -1; use 0 or more`),
-		in("warmPool: {lifecycleHookTimeout: 10}", `spec.warmPool.lifecycleHookTimeout: 10 is not within AWS's bounds; use 30 to 7200`),
-		inNodes("maxInstanceLifetime: 8784h", `spec.maxInstanceLifetime: AWS allows a lifetime of at most a year; use 24h to 8760h`),
-		inNodes("mixedInstancesPolicy: {spotInstancePools: 21}", `spec.mixedInstancesPolicy.spotInstancePools: 21 is not within AWS's bounds; use 1 to 20`),
-		inNodes("mixedInstancesPolicy: {onDemandAllocationStrategy: cheapest}", `spec.mixedInstancesPolicy.onDemandAllocationStrategy: "cheapest" is not known here; use prioritized, lowest-price`),
-		inNodes("suspendProcesses: [Rebalance]", `spec.suspendProcesses[0]: "Rebalance" is not known here; use AddToLoadBalancer`),
+		replaceCase("minSize: 3", "minSize: -1", `spec.minSize: group nodes has minSize -1; use 0 or more`),
+		inClusterSpec("warmPool: {lifecycleHookTimeout: 10}", `spec.warmPool.lifecycleHookTimeout: 10 is not within AWS's bounds; use 30 to 7200`),
+		inNodesSpec("maxInstanceLifetime: 8784h", `spec.maxInstanceLifetime: AWS allows a lifetime of at most a year; use 24h to 8760h`),
+		inNodesSpec("mixedInstancesPolicy: {spotInstancePools: 21}", `spec.mixedInstancesPolicy.spotInstancePools: 21 is not within AWS's bounds; use 1 to 20`),
+		inNodesSpec("mixedInstancesPolicy: {onDemandAllocationStrategy: cheapest}", `spec.mixedInstancesPolicy.onDemandAllocationStrategy: "cheapest" is not known here; use prioritized, lowest-price`),
+		inNodesSpec("suspendProcesses: [Rebalance]", `spec.suspendProcesses[0]: "Rebalance" is not known here; use AddToLoadBalancer`),
 	},
 }
 
@@ -288,31 +289,31 @@ const subnetLines = `  subnets:
   - {name: utility-c, zone: eu-west-1c, type: Utility, cidr: 172.20.8.0/22}
 `
 
-// upgradeSteps names versions on the way.
-func upgradeSteps(versions, want string) ruleCase {
-	return one("  name: k.example.com\n", "  name: k.example.com\n  annotations: {quorate.dev/upgrade-steps: \""+versions+"\"}\n", `metadata.annotations["quorate.dev/upgrade-steps"]: `+want)
+// upgradeStepsCase sets the upgrade-steps annotation on the Cluster.
+func upgradeStepsCase(versions, want string) ruleCase {
+	return replaceCase("  name: k.example.com\n", "  name: k.example.com\n  annotations: {quorate.dev/upgrade-steps: \""+versions+"\"}\n", `metadata.annotations["quorate.dev/upgrade-steps"]: `+want)
 }
 
 // onGroup adds an annotation to a group.
 func onGroup(name, annotation, want string) ruleCase {
-	return one("  name: "+name+"\n", "  name: "+name+"\n  annotations: {"+annotation+"}\n", want)
+	return replaceCase("  name: "+name+"\n", "  name: "+name+"\n  annotations: {"+annotation+"}\n", want)
 }
 
-func alarmsTo(topic, want string) ruleCase {
-	return one("  name: k.example.com\n", "  name: k.example.com\n  annotations: {quorate.dev/alarms-topic: \""+topic+"\"}\n", `metadata.annotations["quorate.dev/alarms-topic"]: `+want)
+func alarmsTopicCase(topic, want string) ruleCase {
+	return replaceCase("  name: k.example.com\n", "  name: k.example.com\n  annotations: {quorate.dev/alarms-topic: \""+topic+"\"}\n", `metadata.annotations["quorate.dev/alarms-topic"]: `+want)
 }
 
-// scheduledAs gives the workers a schedule.
-func scheduledAs(schedule, want string) ruleCase {
+// scalingScheduleCase sets the scaling-schedule annotation on the instance group "nodes".
+func scalingScheduleCase(schedule, want string) ruleCase {
 	return onGroup("nodes", `quorate.dev/scaling-schedule: "`+schedule+`"`, `metadata.annotations["quorate.dev/scaling-schedule"]: "`+schedule+`": `+want)
 }
 
-// everywhere replaces a text in all documents.
-func everywhere(before, after, want string) ruleCase {
+// replaceAllCase replaces a text in all documents.
+func replaceAllCase(before, after, want string) ruleCase {
 	return ruleCase{[]edit{{"*" + before, after}}, want}
 }
 
-func moreMembers(n int) string {
+func extraEtcdMembers(n int) string {
 	var b strings.Builder
 	for i := range n {
 		fmt.Fprintf(&b, "    - name: x%d\n      instanceGroup: x%d\n", i, i)
@@ -320,8 +321,8 @@ func moreMembers(n int) string {
 	return b.String()
 }
 
-// apply fails if there is nothing to edit: a case that changes nothing would test nothing.
-func apply(t *testing.T, manifest string, edits []edit) string {
+// applyEdits returns the edited manifest. It fails the test if an edit matches nothing, because that case would test nothing.
+func applyEdits(t *testing.T, manifest string, edits []edit) string {
 	t.Helper()
 	for _, e := range edits {
 		old, all := strings.CutPrefix(e.old, "*")
@@ -341,20 +342,19 @@ func apply(t *testing.T, manifest string, edits []edit) string {
 
 var controlPlaneAtZero = []edit{{"*minSize: 1\n  maxSize: 1\n", "minSize: 0\n  maxSize: 0\n"}}
 
-// TestEveryRuleFindsItsMistakes runs each rule alone on a manifest with a mistake. That the good manifest has
-// none is the business of the golden files.
+// Each rule runs alone on manifests that violate it. The golden files verify that the unedited manifest is valid.
 func TestEveryRuleFindsItsMistakes(t *testing.T) {
 	good := string(readFile(t, "testdata/clusters/private.yaml"))
 	known := map[string]bool{}
 	for _, rule := range rules {
 		known[rule.name] = true
-		if len(cases[rule.name]) == 0 {
-			t.Errorf("no case for the rule that %s", rule.name)
+		if len(ruleCases[rule.name]) == 0 {
+			t.Errorf("no test case for the rule: %s", rule.name)
 		}
-		for _, c := range cases[rule.name] {
+		for _, c := range ruleCases[rule.name] {
 			t.Run(rule.name+"/"+c.want, func(t *testing.T) {
 				var found report
-				for _, m := range assembleManifests("", []File{{"k.yaml", []byte(apply(t, good, c.edits))}}, nil, &report{}) {
+				for _, m := range assembleManifests("", []File{{"k.yaml", []byte(applyEdits(t, good, c.edits))}}, nil, &report{}) {
 					rule.check(m, &found)
 				}
 				if !strings.Contains(listProblems(found.problems), ": "+c.want) {
@@ -363,9 +363,9 @@ func TestEveryRuleFindsItsMistakes(t *testing.T) {
 			})
 		}
 	}
-	for name := range cases {
+	for name := range ruleCases {
 		if !known[name] {
-			t.Errorf("there are cases for %q, which is no rule", name)
+			t.Errorf("there are test cases for %q, but no rule has that name", name)
 		}
 	}
 }
@@ -374,7 +374,7 @@ func TestRulesHaveNamesOfTheirOwn(t *testing.T) {
 	seen := map[string]bool{}
 	for _, rule := range rules {
 		if seen[rule.name] {
-			t.Errorf("two rules say that %s", rule.name)
+			t.Errorf("duplicate rule name: %s", rule.name)
 		}
 		seen[rule.name] = true
 	}
@@ -384,6 +384,6 @@ func TestASyntaxErrorIsToldBeforeWhatFollowsFromIt(t *testing.T) {
 	const cluster = "apiVersion: kops.k8s.io/v1alpha2\nkind: Cluster\nmetadata: {name: a.example.com}\n"
 	_, problems := Build([]File{{Name: "cluster.yaml", Data: []byte(cluster)}, {Name: "groups.yaml", Data: []byte("kind: [")}})
 	if got := SummarizeProblems(problems).Whole; len(problems) < 2 || !strings.Contains(got, "not valid YAML") {
-		t.Errorf("%q stands for %v", got, problems)
+		t.Errorf("summary = %q, want the YAML error out of several problems: %v", got, problems)
 	}
 }

@@ -32,7 +32,7 @@ func TestAScheduleIsRefusedWithASentence(t *testing.T) {
 		"0 6 * * 1 min=1 max=2; 0 6 * * 1 min=2 max=3": "another entry for the same time",
 		"0 6 * * 1 min=1 max=2 tz=Etc/UTC; 0 6 * * 1 tz=UTC min=2 max=3": "another entry for the same time",
 		strings.Repeat("0 6 * * 1 min=1 max=2;", 2):                      "another entry for the same time",
-		manyTimes(126): "AWS takes at most 125 scheduled actions for one group, and these are 126",
+		scheduleWithEntries(126):                                         "AWS takes at most 125 scheduled actions for one group, and these are 126",
 	} {
 		if got := validateScalingSchedule(manifest{}, schedule); !strings.Contains(got, want) {
 			t.Errorf("%.80q: want %q, got %q", schedule, want, got)
@@ -40,7 +40,7 @@ func TestAScheduleIsRefusedWithASentence(t *testing.T) {
 	}
 }
 
-func manyTimes(n int) string {
+func scheduleWithEntries(n int) string {
 	var entries []string
 	for i := range n {
 		entries = append(entries, fmt.Sprintf("%d %d * * * min=1 max=2", i%60, i/60))
@@ -49,7 +49,7 @@ func manyTimes(n int) string {
 }
 
 func TestAScheduleGivesAnActionPerEntry(t *testing.T) {
-	c := wantOne(t, edit{"  name: nodes\n", "  name: nodes\n  annotations:\n    quorate.dev/scaling-schedule: |\n" +
+	c := renderOne(t, edit{"  name: nodes\n", "  name: nodes\n  annotations:\n    quorate.dev/scaling-schedule: |\n" +
 		"      0 6 * * MON-FRI  min=3 max=12 desired=6 tz=Europe/Berlin\n" +
 		"      0,30 20-22/2 1 jan,feb *  max=4 min=0 tz=UTC ;\n"})
 	group := topology.Ref{Kind: topology.KindAutoScalingGroup, Name: "nodes.k.example.com"}
@@ -63,29 +63,29 @@ func TestAScheduleGivesAnActionPerEntry(t *testing.T) {
 }
 
 func TestOnlyGroupsThatScaleAreMarked(t *testing.T) {
-	c := wantOne(t, edit{"  name: nodes\n", "  name: nodes\n  annotations: {quorate.dev/scaling-cpu-target: \"62.5\"}\n"})
+	c := renderOne(t, edit{"  name: nodes\n", "  name: nodes\n  annotations: {quorate.dev/scaling-cpu-target: \"62.5\"}\n"})
 	for _, g := range topology.Of[topology.AutoScalingGroup](c.Topology) {
-		_, marked := g.Tags[topology.TagScaling]
-		if want := g.Name == "nodes.k.example.com"; marked != want {
-			t.Errorf("%s is marked: %t", g.Name, marked)
+		_, tagged := g.Tags[topology.TagScaling]
+		if want := g.Name == "nodes.k.example.com"; tagged != want {
+			t.Errorf("%s has the scaling tag: %t, want the opposite", g.Name, tagged)
 		}
-		if _, marked := g.Tags[topology.TagScaling]; marked {
+		if _, tagged := g.Tags[topology.TagScaling]; tagged {
 			template, _ := topology.Find[topology.LaunchTemplate](c.Topology, g.LaunchTemplate)
 			if _, inTemplate := template.Tags[topology.TagScaling]; inTemplate {
-				t.Error("the mark is in the template, so that to set it would replace instances")
+				t.Error("the scaling tag is in the launch template, so setting it would replace instances")
 			}
 		}
 	}
 	policies := topology.Of[topology.ScalingPolicy](c.Topology)
 	if len(policies) != 1 || policies[0].Target != 62.5 || policies[0].Ref().Name != "nodes.k.example.com/quorate-cpu-target" {
-		t.Errorf("policies: %+v", policies)
+		t.Errorf("scaling policies = %+v, want one for the nodes with target 62.5", policies)
 	}
 }
 
 func TestACPUTargetIsAPercentage(t *testing.T) {
 	for value, good := range map[string]bool{"60": true, "0.5": true, "100": true, "0": false, "-1": false, "100.1": false, "60%": false, "": false, "NaN": false} {
 		if got := validateCPUTarget(manifest{}, value) == ""; got != good {
-			t.Errorf("%q is taken: %t", value, got)
+			t.Errorf("%q is accepted: %t, want the opposite", value, got)
 		}
 	}
 }

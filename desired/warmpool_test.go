@@ -9,11 +9,11 @@ import (
 )
 
 func TestAGroupsWarmPoolStandsBeforeTheClusters(t *testing.T) {
-	stopped := func(least, most int) topology.WarmPool {
-		return topology.WarmPool{State: topology.WarmPoolStopped, MinSize: least, MaxPrepared: most}
+	stopped := func(minSize, maxPrepared int) topology.WarmPool {
+		return topology.WarmPool{State: topology.WarmPoolStopped, MinSize: minSize, MaxPrepared: maxPrepared}
 	}
 	for name, c := range map[string]struct {
-		cluster, group string // written as warmPool; empty for nothing
+		cluster, group string // the value of warmPool; empty omits the field
 		want           topology.WarmPool
 	}{
 		"neither":                           {"", "", topology.WarmPool{}},
@@ -32,7 +32,7 @@ func TestAGroupsWarmPoolStandsBeforeTheClusters(t *testing.T) {
 			if c.group != "" {
 				edits = append(edits, edit{"  minSize: 3\n  maxSize: 6\n", "  minSize: 3\n  maxSize: 6\n  warmPool: " + c.group + "\n"})
 			}
-			for _, g := range topology.Of[topology.AutoScalingGroup](wantOne(t, edits...).Topology) {
+			for _, g := range topology.Of[topology.AutoScalingGroup](renderOne(t, edits...).Topology) {
 				want := topology.WarmPool{}
 				if g.Role == topology.Worker {
 					want = c.want
@@ -41,7 +41,7 @@ func TestAGroupsWarmPoolStandsBeforeTheClusters(t *testing.T) {
 					t.Errorf("%s (-want +got):\n%s", g.Name, diff)
 				}
 				if metrics := len(g.Metrics); metrics != 8 && want.IsZero() || metrics != 16 && !want.IsZero() {
-					t.Errorf("%s has %d metrics", g.Name, metrics)
+					t.Errorf("%s has %d metrics, want 16 with a warm pool and 8 without", g.Name, metrics)
 				}
 			}
 		})
@@ -49,7 +49,7 @@ func TestAGroupsWarmPoolStandsBeforeTheClusters(t *testing.T) {
 }
 
 func TestInstancesWaitAtTheHookOfTheirWarmPool(t *testing.T) {
-	c := wantOne(t, edit{"  cloudProvider: aws\n", "  cloudProvider: aws\n  warmPool: {enableLifecycleHook: true, lifecycleHookTimeout: 900}\n"})
+	c := renderOne(t, edit{"  cloudProvider: aws\n", "  cloudProvider: aws\n  warmPool: {enableLifecycleHook: true, lifecycleHookTimeout: 900}\n"})
 	var hooks []topology.LifecycleHook
 	for _, h := range topology.Of[topology.LifecycleHook](c.Topology) {
 		if h.Transition == topology.Launching {

@@ -37,7 +37,7 @@ func TestOnlyAdds(t *testing.T) {
 		"a route that is moved": {field("routes[0.0.0.0/0]", "tgw-1", "internet-gateway/a"), false},
 	} {
 		if got := (Plan{Changes: []Change{c.change}}).OnlyAdds(c.change); got != c.want {
-			t.Errorf("%s: OnlyAdds is %t", name, got)
+			t.Errorf("%s: OnlyAdds = %t, want the opposite", name, got)
 		}
 	}
 }

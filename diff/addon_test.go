@@ -14,7 +14,7 @@ func channelWith(name, id, hash, needs string) topology.StoreFile {
 	return topology.StoreFile{Path: topology.BootstrapChannel, Content: fmt.Sprintf(text, name, id, hash, needs), Ownership: topology.Owned}
 }
 
-// planAddon plans a change of the channel for a cluster with one instance of each role, and one in a warm pool.
+// planAddon plans a change to the bootstrap channel. The cluster has one instance of each role, and one in a warm pool.
 func planAddon(t *testing.T, want topology.StoreFile, controlPlaneTags topology.Tags) Plan {
 	t.Helper()
 	var resources []topology.Resource
@@ -31,8 +31,8 @@ func planAddon(t *testing.T, want topology.StoreFile, controlPlaneTags topology.
 		}
 		resources, instances = append(resources, lt, g), append(instances, m)
 	}
-	have := made(t, append(slices.Clone(resources), channelWith("cilium", "v1", "aa", "all"))...)
-	return Policy{}.Between(made(t, append(resources, want)...), have, instances)
+	have := newTopology(t, append(slices.Clone(resources), channelWith("cilium", "v1", "aa", "all"))...)
+	return Policy{}.Between(newTopology(t, append(resources, want)...), have, instances)
 }
 
 func TestWhichNodesAnAddonUpdateReplaces(t *testing.T) {
@@ -58,15 +58,15 @@ func TestWhichNodesAnAddonUpdateReplaces(t *testing.T) {
 			for _, change := range plan.WithAddonRolls().Changes {
 				for _, m := range change.Old {
 					if replaced = append(replaced, topology.Role(m.ID)); !strings.Contains(m.Reason, "addon cilium") {
-						t.Errorf("%s was %s", m.ID, m.Reason)
+						t.Errorf("the reason to replace %s is \"%s\", want it to name addon cilium", m.ID, m.Reason)
 					}
 				}
 			}
 			if slices.Sort(replaced); !slices.Equal(replaced, c.replaced) || len(plan.Changes) != 1 {
-				t.Errorf("it replaces %v, and applies %d changes now", replaced, len(plan.Changes))
+				t.Errorf("the plan replaces %v and has %d changes; want the roles of the test case and 1 change", replaced, len(plan.Changes))
 			}
 			if plan.Risk() != c.risk || plan.RiskOf(plan.Changes[0]) != c.risk {
-				t.Errorf("the plan is %s and the channel %s, want %s", plan.Risk(), plan.RiskOf(plan.Changes[0]), c.risk)
+				t.Errorf("the plan's risk is %s and the channel's is %s, want %s", plan.Risk(), plan.RiskOf(plan.Changes[0]), c.risk)
 			}
 		})
 	}
@@ -75,10 +75,10 @@ func TestWhichNodesAnAddonUpdateReplaces(t *testing.T) {
 func TestAChannelThatIsNotWrittenCausesNoRollout(t *testing.T) {
 	plan := planAddon(t, channelWith("cilium", "v1", "bb", "all"), nil)
 	if risks := plan.Risks(); risks[RiskQuorum] != 1 || risks[RiskRolling] != 2 {
-		t.Errorf("each class needs its approvals, and the plan has %v", risks)
+		t.Errorf("risks = %v, want 1 quorum-affecting and 2 rolling, because each class needs its own approvals", risks)
 	}
 	plan.Changes = nil // as the drift policy does
 	if plan.Risk() != RiskNothing || !plan.WithAddonRolls().Empty() {
-		t.Errorf("the risk is %s", plan.Risk())
+		t.Errorf("got risk %s, want no risk and no addon rollout", plan.Risk())
 	}
 }

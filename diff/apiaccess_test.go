@@ -67,14 +67,14 @@ func TestAPlanSaysWhoLosesAccessToTheAPI(t *testing.T) {
 			change := plan.Change(topology.StoreFile{Path: clusterFile}.Ref())
 			reason := change.Fields[0].Reason
 			if reason.Code != c.code || strings.Contains(reason.String(), "{") {
-				t.Errorf("want %q, got %q: %s", c.code, reason.Code, reason)
+				t.Errorf("want reason %q without unfilled placeholders, got %q: %s", c.code, reason.Code, reason)
 			}
 			if refused := change.Effect == Forbid; refused != c.refused || refused && change.Reason.Code != c.code {
-				t.Errorf("the effect is %s: %s", change.Effect, change.Reason)
+				t.Errorf("unexpected effect %s with reason: %s", change.Effect, change.Reason)
 			}
 			losesAccess := c.code != "" && !c.refused
 			if risk := plan.RiskOf(change); (risk == RiskDestructive) != losesAccess {
-				t.Errorf("the risk is %s", risk)
+				t.Errorf("risk = %s, want destructive if and only if clients lose access", risk)
 			}
 		})
 	}
@@ -87,7 +87,7 @@ func TestAListenerThatStartsOrStopsTerminatingTLSCutsAccess(t *testing.T) {
 		condition.APICertificateRemoved: kindRules[topology.KindListener].compare(passthrough, terminating),
 	} {
 		if fields[0].Reason.Code != code || !fields[0].CutsAccess() {
-			t.Errorf("want %s, got %+v", code, fields)
+			t.Errorf("want a change with reason %s that cuts access, got %+v", code, fields)
 		}
 	}
 }

@@ -12,18 +12,17 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// byDefault is the policy that nobody wrote.
-var byDefault Policy
+var defaultPolicy Policy
 
 const cluster = "ha.example.com"
 
-func made(t *testing.T, resources ...topology.Resource) topology.Topology {
+func newTopology(t *testing.T, resources ...topology.Resource) topology.Topology {
 	t.Helper()
-	made, err := topology.New(resources...)
+	topo, err := topology.New(resources...)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return made
+	return topo
 }
 
 func vpc() topology.VPC {
@@ -57,9 +56,9 @@ func with[T any](v T, edit func(*T)) T {
 }
 
 func TestNoDifferenceIsNoChange(t *testing.T) {
-	world := made(t, vpc(), subnet("us-east-1a", "172.20.32.0/19"), volume(), template("t3.medium"), group(topology.ControlPlane, template("t3.medium")))
-	if plan := (Policy{}).Between(world, world, nil); !plan.Empty() {
-		t.Errorf("a world compared with itself differs: %+v", plan.Changes)
+	topo := newTopology(t, vpc(), subnet("us-east-1a", "172.20.32.0/19"), volume(), template("t3.medium"), group(topology.ControlPlane, template("t3.medium")))
+	if plan := (Policy{}).Between(topo, topo, nil); !plan.Empty() {
+		t.Errorf("changes = %+v, want none for a topology compared with itself", plan.Changes)
 	}
 }
 
@@ -70,7 +69,7 @@ func TestWhatADifferenceMeans(t *testing.T) {
 		want, have topology.Resource
 		effect     Effect
 		paths      []string
-		reason     string // a piece of it
+		reason     string // expected substring
 	}{
 		{name: "a missing tag is added", want: vpc(), have: with(vpc(), func(v *topology.VPC) { v.Tags = nil }),
 			effect: InPlace, paths: []string{"tags[KubernetesCluster]", "tags[Name]", "tags[kubernetes.io/cluster/ha.example.com]"}},
@@ -131,7 +130,7 @@ func TestWhatADifferenceMeans(t *testing.T) {
 	}
 	for _, tc := range cases {
 		t.Run(tc.name, func(t *testing.T) {
-			c, differs := byDefault.diffResource(tc.want, tc.have, true, nil)
+			c, differs := defaultPolicy.diffResource(tc.want, tc.have, true, nil)
 			if c.Effect != tc.effect || differs != (tc.effect != None) {
 				t.Fatalf("effect %s (differs: %t), want %s", c.Effect, differs, tc.effect)
 			}
@@ -143,7 +142,7 @@ func TestWhatADifferenceMeans(t *testing.T) {
 				t.Errorf("fields (-want +got):\n%s", d)
 			}
 			if !strings.Contains(c.Reason.String(), tc.reason) {
-				t.Errorf("reason %q does not say %q", c.Reason, tc.reason)
+				t.Errorf("reason = %q, want it to contain %q", c.Reason, tc.reason)
 			}
 		})
 	}
@@ -158,32 +157,32 @@ func TestInstancesOfAnOlderTemplateRollTheirGroup(t *testing.T) {
 		{ID: "i-leaving", Group: g.Ref(), Template: "older", State: "running", Lifecycle: "Terminating"},
 		{ID: "i-elsewhere", Template: "older", State: "running"},
 	}
-	plan := Policy{}.Between(made(t, lt, g), made(t, lt, g), instances)
+	plan := Policy{}.Between(newTopology(t, lt, g), newTopology(t, lt, g), instances)
 	if len(plan.Changes) != 1 || plan.Changes[0].Effect != Roll {
 		t.Fatalf("want one roll, got %+v", plan.Changes)
 	}
 	if have := plan.Changes[0].Fields[0].Have; !strings.HasPrefix(have, "i-old made") {
-		t.Errorf("the plan says %q", have)
+		t.Errorf("the current value is %q, want it to start with \"i-old made\"", have)
 	}
 }
 
 func TestAnEtcdVolumeThatNoManifestWantsIsKept(t *testing.T) {
-	have := made(t, vpc(), volume())
+	have := newTopology(t, vpc(), volume())
 	for name, policy := range map[string]Policy{"default": {}, "no pruning": {KeepUnwanted: true}} {
-		plan := policy.Between(made(t), have, nil)
+		plan := policy.Between(newTopology(t), have, nil)
 		kept := slices.ContainsFunc(plan.Kept, func(k Kept) bool { return k.Ref == volume().Ref() })
 		touched := slices.ContainsFunc(plan.Changes, func(c Change) bool { return c.Ref == volume().Ref() })
 		if !kept || touched {
-			t.Errorf("%s: kept %t, touched %t", name, kept, touched)
+			t.Errorf("%s: the volume is kept = %t, changed = %t; want true, false", name, kept, touched)
 		}
 	}
 }
 
 func TestAnUnwantedControlPlaneGroupIsNotRemovedByAnEdit(t *testing.T) {
 	lt := template("t3.medium")
-	plan := Policy{}.Between(made(t), made(t, lt, group(topology.ControlPlane, lt)), nil)
+	plan := Policy{}.Between(newTopology(t), newTopology(t, lt, group(topology.ControlPlane, lt)), nil)
 	if forbidden := plan.Forbidden(); len(forbidden) != 1 || forbidden[0].Ref.Kind != topology.KindAutoScalingGroup {
-		t.Errorf("forbidden: %+v", forbidden)
+		t.Errorf("forbidden changes = %+v, want only the group", forbidden)
 	}
 }
 
@@ -192,21 +191,21 @@ func TestSharedSubnetIsNeverChangedOrDeleted(t *testing.T) {
 	tagged := with(shared, func(s *topology.Subnet) { s.Tags, s.DNS64 = topology.Tags{"a": "b"}, true })
 	elsewhere := with(shared, func(s *topology.Subnet) { s.Zone = "us-east-1b" })
 
-	if plan := (Policy{}).Between(made(t, vpc(), shared), made(t, vpc(), tagged), nil); !plan.Empty() {
-		t.Errorf("a shared subnet is wanted as found, but: %+v", plan.Changes)
+	if plan := (Policy{}).Between(newTopology(t, vpc(), shared), newTopology(t, vpc(), tagged), nil); !plan.Empty() {
+		t.Errorf("changes = %+v, want none for the settings of a shared subnet", plan.Changes)
 	}
 	found := with(shared, func(s *topology.Subnet) { s.Tags = topology.Tags{"kubernetes.io/role/elb": "1"} })
-	if plan := (Policy{}).Between(made(t, vpc(), found), made(t, vpc(), tagged), nil); len(plan.Changes) != 1 || plan.Changes[0].Effect != InPlace || len(plan.Changes[0].Fields) != 1 {
-		t.Errorf("a shared subnet gets the tag by which Kubernetes finds it, and nothing else: %+v", plan.Changes)
+	if plan := (Policy{}).Between(newTopology(t, vpc(), found), newTopology(t, vpc(), tagged), nil); len(plan.Changes) != 1 || plan.Changes[0].Effect != InPlace || len(plan.Changes[0].Fields) != 1 {
+		t.Errorf("changes = %+v, want only the tag that Kubernetes uses to find the shared subnet", plan.Changes)
 	}
-	if plan := (Policy{}).Between(made(t, vpc()), made(t, vpc(), shared), nil); !plan.Empty() {
-		t.Errorf("a shared subnet that nobody names is left alone, but: %+v", plan.Changes)
+	if plan := (Policy{}).Between(newTopology(t, vpc()), newTopology(t, vpc(), shared), nil); !plan.Empty() {
+		t.Errorf("changes = %+v, want none for a shared subnet that is not in the manifest", plan.Changes)
 	}
-	if plan := (Policy{}).Between(made(t, vpc(), shared), made(t, vpc(), elsewhere), nil); len(plan.Forbidden()) != 1 {
-		t.Errorf("a shared subnet in another zone is refused, but: %+v", plan.Changes)
+	if plan := (Policy{}).Between(newTopology(t, vpc(), shared), newTopology(t, vpc(), elsewhere), nil); len(plan.Forbidden()) != 1 {
+		t.Errorf("changes = %+v, want a shared subnet in another zone to be forbidden", plan.Changes)
 	}
-	if plan := (Policy{}).Between(made(t, vpc(), shared), made(t, vpc()), nil); len(plan.Forbidden()) != 1 {
-		t.Errorf("a shared subnet that is not there is refused, but: %+v", plan.Changes)
+	if plan := (Policy{}).Between(newTopology(t, vpc(), shared), newTopology(t, vpc()), nil); len(plan.Forbidden()) != 1 {
+		t.Errorf("changes = %+v, want a missing shared subnet to be forbidden", plan.Changes)
 	}
 }
 
@@ -214,8 +213,8 @@ func TestAProviderStaysWhileRolesTrustIt(t *testing.T) {
 	provider := topology.OIDCProvider{Issuer: "https://issuer.example.com/a", Ownership: topology.Owned}
 	for issuer, want := range map[string]Effect{"a": Forbid, "another": Delete} {
 		role := topology.IAMRole{Name: "web", TrustPolicy: `"arn:aws:iam::1:oidc-provider/issuer.example.com/` + issuer + `"`, Ownership: topology.Owned}
-		if got := byDefault.Between(made(t, role), made(t, role, provider), nil).Change(provider.Ref()).Effect; got != want {
-			t.Errorf("a role trusts %s: %s, want %s", issuer, got, want)
+		if got := defaultPolicy.Between(newTopology(t, role), newTopology(t, role, provider), nil).Change(provider.Ref()).Effect; got != want {
+			t.Errorf("with a role that trusts issuer %s, the provider's effect is %s, want %s", issuer, got, want)
 		}
 	}
 }
@@ -223,12 +222,12 @@ func TestAProviderStaysWhileRolesTrustIt(t *testing.T) {
 func TestEveryKindHasARow(t *testing.T) {
 	for _, kind := range topology.Kinds() {
 		if _, has := kindRules[kind]; !has {
-			t.Errorf("%s has no row in diff/kinds.go; its table belongs in a file named after the kind", kind)
+			t.Errorf("%s has no entry in diff/kinds.go; add one, and put its rules in a file named after the kind", kind)
 		}
 	}
 }
 
-// uncompared are the fields that no row compares, each with the reason.
+// uncompared lists the fields that kindRules does not compare, each with the reason.
 var uncompared = map[string]string{
 	"Name":                               "identifies the resource; a different name means a different resource",
 	"Ownership":                          "decides whether Quorate manages the resource",
@@ -262,7 +261,7 @@ var uncompared = map[string]string{
 	"AutoScalingGroup.Follows":           "Quorate compares the template version that the group currently uses, and pins the group to a version number with the next change",
 }
 
-// everyStruct is an empty struct of each kind.
+// everyStruct has the zero value of each resource kind.
 var everyStruct = []topology.Resource{
 	topology.DHCPOptions{}, topology.VPC{}, topology.VPCCIDR{}, topology.InternetGateway{}, topology.EgressOnlyGateway{}, topology.Subnet{}, topology.ElasticIP{}, topology.NATGateway{},
 	topology.RouteTable{}, topology.SecurityGroup{}, topology.SecurityGroupRule{}, topology.OIDCProvider{}, topology.IAMRole{}, topology.InstanceProfile{},
@@ -272,14 +271,13 @@ var everyStruct = []topology.Resource{
 	topology.StoreSecret{}, topology.StoreFile{},
 }
 
-// TestEveryFieldIsCompared changes one field of each struct at a time and asks that
-// the row of its kind notices.
+// TestEveryFieldIsCompared changes one field of each struct at a time, and checks that the kind's rules detect the change.
 func TestEveryFieldIsCompared(t *testing.T) {
 	for _, r := range everyStruct {
 		kind := reflect.TypeOf(r)
 		for i := range kind.NumField() {
 			field := kind.Field(i).Name
-			if exemption(kind.Name(), field) != "" {
+			if exemptionReason(kind.Name(), field) != "" {
 				continue
 			}
 			edited := reflect.New(kind).Elem()
@@ -291,8 +289,8 @@ func TestEveryFieldIsCompared(t *testing.T) {
 	}
 }
 
-// exemption is why a field is not compared; empty if it has to be.
-func exemption(kind, field string) string {
+// exemptionReason returns the reason why a field is not compared, or "" if it must be compared.
+func exemptionReason(kind, field string) string {
 	for _, key := range []string{field, kind + "." + field} {
 		if reason, ok := uncompared[key]; ok {
 			return reason
@@ -306,8 +304,8 @@ func exemption(kind, field string) string {
 
 func TestAKeyAliasIsComparedByTheKeyThatItStandsFor(t *testing.T) {
 	const arn = "arn:aws:kms:us-east-1:123456789012:key/"
-	want := made(t, with(volume(), func(v *topology.Volume) { v.KMSKey = "alias/etcd" }))
-	have := made(t, with(volume(), func(v *topology.Volume) { v.KMSKey = arn + "old" }))
+	want := newTopology(t, with(volume(), func(v *topology.Volume) { v.KMSKey = "alias/etcd" }))
+	have := newTopology(t, with(volume(), func(v *topology.Volume) { v.KMSKey = arn + "old" }))
 	for name, c := range map[string]struct {
 		resolved string
 		differs  bool
@@ -318,7 +316,7 @@ func TestAKeyAliasIsComparedByTheKeyThatItStandsFor(t *testing.T) {
 	} {
 		plan := Policy{KeyARNs: map[string]string{"alias/etcd": c.resolved}}.Between(want, have, nil)
 		if plan.Change(volume().Ref()).Has("kmsKey") != c.differs {
-			t.Errorf("%s: the plan is %+v", name, plan.Changes)
+			t.Errorf("%s: changes = %+v, want a kmsKey change only if the alias resolves to another key", name, plan.Changes)
 		}
 	}
 }

@@ -18,8 +18,8 @@ func networkLoadBalancer() topology.LoadBalancer {
 	return topology.LoadBalancer{Name: "api." + cluster, Tags: topology.BaseTags(cluster, "api."+cluster), Ownership: topology.Owned}
 }
 
-// leading is the record of the API's name.
-func leading(to topology.Ref) topology.DNSRecord {
+// apiRecord returns the API's DNS record as an alias of the given resource.
+func apiRecord(to topology.Ref) topology.DNSRecord {
 	return topology.DNSRecord{Name: "api." + cluster, Type: "A", Alias: to, Ownership: topology.Owned}
 }
 
@@ -38,17 +38,17 @@ func TestWhatADifferenceOfAClassicLoadBalancerMeans(t *testing.T) {
 	} {
 		want := classicELB()
 		c.edit(&want)
-		if got, _ := byDefault.diffResource(want, classicELB(), true, nil); got.Effect != c.want {
-			t.Errorf("%s: %s, want %s", name, got.Effect, c.want)
+		if got, _ := defaultPolicy.diffResource(want, classicELB(), true, nil); got.Effect != c.want {
+			t.Errorf("%s: effect = %s, want %s", name, got.Effect, c.want)
 		}
 	}
-	fewer, _ := byDefault.diffResource(classicELB(), with(classicELB(), func(l *topology.ClassicELB) { l.Subnets = []topology.Ref{topology.Given("subnet-1")} }), true, nil)
-	if fewer.Effect != Forbid {
-		t.Errorf("a zone given up: %s", fewer.Effect)
+	subnetRemoval, _ := defaultPolicy.diffResource(classicELB(), with(classicELB(), func(l *topology.ClassicELB) { l.Subnets = []topology.Ref{topology.Given("subnet-1")} }), true, nil)
+	if subnetRemoval.Effect != Forbid {
+		t.Errorf("the effect of removing a subnet is %s, want forbid", subnetRemoval.Effect)
 	}
 }
 
-// The group stays attached until its load balancer goes, which is then the end of the attachment as well.
+// A group stays attached to the cluster's Classic load balancer until that is deleted. The deletion also removes the attachment.
 func TestAnAttachmentEndsWithItsClassicLoadBalancer(t *testing.T) {
 	lt := template("t3.medium")
 	have := group(topology.ControlPlane, lt)
@@ -63,8 +63,8 @@ func TestAnAttachmentEndsWithItsClassicLoadBalancer(t *testing.T) {
 		"one more":        {append([]topology.Ref{topology.Given("db")}, have.ClassicLoadBalancers...), true},
 	} {
 		want := with(have, func(g *topology.AutoScalingGroup) { g.ClassicLoadBalancers = c.want })
-		if got, _ := byDefault.diffResource(want, have, true, nil); got.Has("classicLoadBalancers") != c.diff {
-			t.Errorf("%s: %+v", name, got.Fields)
+		if got, _ := defaultPolicy.diffResource(want, have, true, nil); got.Has("classicLoadBalancers") != c.diff {
+			t.Errorf("%s: fields = %+v, want a classicLoadBalancers change only for foreign load balancers", name, got.Fields)
 		}
 	}
 }
@@ -75,23 +75,23 @@ func TestALoadBalancerIsReplacedOnlyUnderANameAndNeverByAnOlderKind(t *testing.T
 		want, have []topology.Resource
 		refused    string
 	}{
-		"by a newer one":            {[]topology.Resource{network, leading(network.Ref())}, []topology.Resource{classic, leading(classic.Ref())}, ""},
+		"by a newer one":            {[]topology.Resource{network, apiRecord(network.Ref())}, []topology.Resource{classic, apiRecord(classic.Ref())}, ""},
 		"without a name":            {[]topology.Resource{network}, []topology.Resource{classic}, "without DNS"},
-		"by an older one":           {[]topology.Resource{classic, leading(classic.Ref())}, []topology.Resource{network, leading(network.Ref())}, "restore api.loadBalancer.class: Network"},
-		"by nothing":                {[]topology.Resource{leading(topology.Ref{})}, []topology.Resource{network, leading(network.Ref())}, "would not resolve"},
+		"by an older one":           {[]topology.Resource{classic, apiRecord(classic.Ref())}, []topology.Resource{network, apiRecord(network.Ref())}, "restore api.loadBalancer.class: Network"},
+		"by nothing":                {[]topology.Resource{apiRecord(topology.Ref{})}, []topology.Resource{network, apiRecord(network.Ref())}, "would not resolve"},
 		"not at all, with bastions": {[]topology.Resource{with(network, func(l *topology.LoadBalancer) { l.Name = "bastion." + cluster })}, []topology.Resource{with(classic, func(l *topology.ClassicELB) { l.Name = "bastion." + cluster })}, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			forbidden := Policy{}.Between(made(t, c.want...), made(t, c.have...), nil).Forbidden()
+			forbidden := Policy{}.Between(newTopology(t, c.want...), newTopology(t, c.have...), nil).Forbidden()
 			switch {
 			case c.refused == "" && len(forbidden) > 0:
-				t.Errorf("refused: %s", forbidden[0].Reason)
+				t.Errorf("the plan is forbidden, want it allowed: %s", forbidden[0].Reason)
 			case c.refused != "" && (len(forbidden) == 0 || !strings.Contains(forbidden[0].Reason.String(), c.refused)):
-				t.Errorf("forbidden: %+v", forbidden)
+				t.Errorf("forbidden changes = %+v, want one with the reason in the test case", forbidden)
 			}
 		})
 	}
-	if plan := Teardown(made(t, classic), nil); len(plan.Forbidden()) > 0 || len(plan.Changes) != 1 {
-		t.Errorf("a cluster with one cannot be removed: %+v", plan.Changes)
+	if plan := Teardown(newTopology(t, classic), nil); len(plan.Forbidden()) > 0 || len(plan.Changes) != 1 {
+		t.Errorf("teardown changes = %+v, want one allowed change for the Classic load balancer", plan.Changes)
 	}
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// words are the differences as a plan shows them, one line each.
-func words(changes []FieldChange) string {
+// formatFields returns the field changes as a plan shows them, one per line.
+func formatFields(changes []FieldChange) string {
 	var lines []string
 	for _, f := range changes {
 		lines = append(lines, strings.TrimSuffix(f.Path+": "+f.Have+" → "+f.Want, ":  → "))
@@ -18,7 +18,7 @@ func words(changes []FieldChange) string {
 	return strings.Join(lines, "\n")
 }
 
-const nodeup = `Assets:
+const nodeupConfig = `Assets:
   amd64:
   - aa@https://dl.k8s.io/release/v1.34.8/bin/linux/amd64/kubelet
 APIServerConfig:
@@ -30,16 +30,16 @@ KubernetesVersion: 1.34.8
 `
 
 func TestFilesAreToldInWords(t *testing.T) {
-	newer := strings.NewReplacer("1.34.8", "1.35.5", "aa@", "bb@", "110", "200").Replace(nodeup)
+	newer := strings.NewReplacer("1.34.8", "1.35.5", "aa@", "bb@", "110", "200").Replace(nodeupConfig)
 	const deployment = "kind: ServiceAccount\nmetadata:\n  name: coredns\n---\nkind: Deployment\nmetadata:\n  name: coredns\nspec:\n  containers:\n  - name: coredns\n    image: registry.k8s.io/coredns/coredns:v1.11.3\n"
 	const fields = "a: 1\nb: 1\nc: 1\nd: 1\ne: 1\nf: 1\ng: 1\nh: 1\n"
 	a, b := "@sha256:"+strings.Repeat("a", 64), "@sha256:"+strings.Repeat("b", 64)
 	pinned := strings.NewReplacer("server:v1.34.8", "server:v1.34.8"+a, "server:v1.35.5", "server:v1.35.5"+b, "1.11.3", "1.11.3"+a).Replace
-	for name, c := range map[string]struct{ file, have, want, words string }{
-		"digests that go with their tags are left out":       {"igconfig/node/nodes/nodeupconfig.yaml", pinned(nodeup), pinned(newer), "Kubernetes: 1.34.8 → 1.35.5\nkubelet maxPods: 110 → 200"},
+	for name, c := range map[string]struct{ file, have, want, summary string }{
+		"digests that go with their tags are left out":       {"igconfig/node/nodes/nodeupconfig.yaml", pinned(nodeupConfig), pinned(newer), "Kubernetes: 1.34.8 → 1.35.5\nkubelet maxPods: 110 → 200"},
 		"a digest is told if it is alone":                    {"addons/coredns.addons.k8s.io/k8s-1.12.yaml", deployment, pinned(deployment), "addon coredns: 1.11.3 → 1.11.3" + a},
-		"an upgrade is one line, and what goes with it none": {"igconfig/node/nodes/nodeupconfig.yaml", nodeup, newer, "Kubernetes: 1.34.8 → 1.35.5\nkubelet maxPods: 110 → 200"},
-		"what goes with something is told if it is alone":    {"igconfig/node/nodes/nodeupconfig.yaml", nodeup, strings.Replace(nodeup, "aa@", "bb@", 1), "Assets.amd64: aa@https://dl.k8s.io/release/v1.34.8/bin/linux/amd64/kubelet → bb@https://dl.k8s.io/release/v1.34.8/bin/linux/amd64/kubelet"},
+		"an upgrade is one line, and what goes with it none": {"igconfig/node/nodes/nodeupconfig.yaml", nodeupConfig, newer, "Kubernetes: 1.34.8 → 1.35.5\nkubelet maxPods: 110 → 200"},
+		"what goes with something is told if it is alone":    {"igconfig/node/nodes/nodeupconfig.yaml", nodeupConfig, strings.Replace(nodeupConfig, "aa@", "bb@", 1), "Assets.amd64: aa@https://dl.k8s.io/release/v1.34.8/bin/linux/amd64/kubelet → bb@https://dl.k8s.io/release/v1.34.8/bin/linux/amd64/kubelet"},
 		"an addon goes by its version":                       {"addons/coredns.addons.k8s.io/k8s-1.12.yaml", deployment, strings.Replace(deployment, "1.11.3", "1.12.0", 1), "addon coredns: 1.11.3 → 1.12.0"},
 		"a list goes by names":                               {"addons/bootstrap-channel.yaml", "spec:\n  addons:\n  - name: a\n    id: x\n  - name: c\n    id: y\n", "spec:\n  addons:\n  - name: a\n    id: x\n  - name: b\n    id: z\n  - name: c\n    id: y\n", "addon b:  → 2 settings"},
 		"a command line goes by its flags":                   {"manifests/etcd/main-a.yaml", "args: [--a=1, --v=6]", "args: [--a=1, --v=2]", "etcd main args: --v=6 → --v=2"},
@@ -56,16 +56,16 @@ func TestFilesAreToldInWords(t *testing.T) {
 			"ca: (not shown) → (not shown), changed\nspec.additionalUserData.x.content: (not shown) → (not shown), changed\nspec.args: (not shown) → (not shown), changed\nspec.env.API_TOKEN.value: (not shown) → (not shown), changed\nspec.password: (not shown) → (not shown), changed"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if d := cmp.Diff(c.words, words(summarizeChanges(documentChanges(c.file, c.want, c.have)))); d != "" {
+			if d := cmp.Diff(c.summary, formatFields(summarizeChanges(documentChanges(c.file, c.want, c.have)))); d != "" {
 				t.Errorf("(-want +got):\n%s", d)
 			}
 		})
 	}
 }
 
-// booting is a control-plane group whose instances boot as kops's do, with its template.
-func booting(version, config string) (topology.LaunchTemplate, topology.AutoScalingGroup) {
-	lt := with(template("t3.medium"), func(t *topology.LaunchTemplate) { t.UserData = "NodeupConfigHash: " + version })
+// controlPlaneBootingFrom returns a launch template and a control-plane group whose instances boot from the given nodeup config.
+func controlPlaneBootingFrom(configHash, config string) (topology.LaunchTemplate, topology.AutoScalingGroup) {
+	lt := with(template("t3.medium"), func(t *topology.LaunchTemplate) { t.UserData = "NodeupConfigHash: " + configHash })
 	g := group(topology.ControlPlane, lt)
 	g.BootFiles = []topology.BootFile{{Path: "igconfig/control-plane/a/nodeupconfig.yaml", Content: config}}
 	g.KubernetesVersion = topology.BootVersion(g.BootFiles)
@@ -73,63 +73,63 @@ func booting(version, config string) (topology.LaunchTemplate, topology.AutoScal
 }
 
 func TestAnUpgradeOfWhatKopsMadeIsToldAndRolled(t *testing.T) {
-	lt, g := booting("old", nodeup)
-	newLT, newG := booting("new", strings.ReplaceAll(nodeup, "1.34.8", "1.35.5"))
-	plan := Policy{}.Between(made(t, newLT, newG), made(t, lt, g), nil)
+	lt, g := controlPlaneBootingFrom("old", nodeupConfig)
+	newLT, newG := controlPlaneBootingFrom("new", strings.ReplaceAll(nodeupConfig, "1.34.8", "1.35.5"))
+	plan := Policy{}.Between(newTopology(t, newLT, newG), newTopology(t, lt, g), nil)
 	if len(plan.Changes) != 2 || plan.Changes[1].Effect != Roll {
-		t.Fatalf("the plan is %+v", plan.Changes)
+		t.Fatalf("changes = %+v, want a template change and a roll", plan.Changes)
 	}
 	if f := plan.Changes[0].Fields[0]; f.Have != "Kubernetes 1.34.8" || f.Want != "Kubernetes 1.35.5" {
-		t.Errorf("the template says %+v", f)
+		t.Errorf("the template's field change is %+v, want Kubernetes 1.34.8 to 1.35.5", f)
 	}
-	if !strings.Contains(words(plan.Changes[1].Fields), "Kubernetes: 1.34.8 → 1.35.5") {
-		t.Errorf("the group says\n%s", words(plan.Changes[1].Fields))
+	if !strings.Contains(formatFields(plan.Changes[1].Fields), "Kubernetes: 1.34.8 → 1.35.5") {
+		t.Errorf("want the group's fields to show the upgrade, got:\n%s", formatFields(plan.Changes[1].Fields))
 	}
 }
 
 func TestAnEditedBootFileIsPutRightInPlace(t *testing.T) {
-	lt, g := booting("same", nodeup)
+	lt, g := controlPlaneBootingFrom("same", nodeupConfig)
 	edited := with(g, func(g *topology.AutoScalingGroup) {
-		g.BootFiles = []topology.BootFile{{Path: g.BootFiles[0].Path, Content: nodeup + "x: 1\n"}}
+		g.BootFiles = []topology.BootFile{{Path: g.BootFiles[0].Path, Content: nodeupConfig + "x: 1\n"}}
 	})
-	plan := Policy{}.Between(made(t, lt, g), made(t, lt, edited), nil)
+	plan := Policy{}.Between(newTopology(t, lt, g), newTopology(t, lt, edited), nil)
 	if len(plan.Changes) != 1 || plan.Changes[0].Effect != InPlace {
-		t.Errorf("the plan is %+v", plan.Changes)
+		t.Errorf("changes = %+v, want one in-place change", plan.Changes)
 	}
 }
 
 func TestAPIServersOfKopsSkipNoMinorVersion(t *testing.T) {
-	lt, g := booting("old", nodeup)
+	lt, g := controlPlaneBootingFrom("old", nodeupConfig)
 	for version, refused := range map[string]bool{"1.35.5": false, "1.36.0": true, "1.33.9": true} {
-		newLT, newG := booting("new", strings.ReplaceAll(nodeup, "1.34.8", version))
-		if plan := (Policy{}).Between(made(t, newLT, newG), made(t, lt, g), nil); len(plan.Forbidden()) > 0 != refused {
-			t.Errorf("to %s: forbidden %+v", version, plan.Forbidden())
+		newLT, newG := controlPlaneBootingFrom("new", strings.ReplaceAll(nodeupConfig, "1.34.8", version))
+		if plan := (Policy{}).Between(newTopology(t, newLT, newG), newTopology(t, lt, g), nil); len(plan.Forbidden()) > 0 != refused {
+			t.Errorf("from 1.34.8 to %s: forbidden changes = %+v, want only a skipped minor version or a downgrade forbidden", version, plan.Forbidden())
 		}
 	}
-	// The files may have taken the step while an instance took none.
-	newLT, newG := booting("new", strings.ReplaceAll(nodeup, "1.34.8", "1.35.5"))
+	// The boot files may be at the intermediate version while an instance still runs the one before it.
+	newLT, newG := controlPlaneBootingFrom("new", strings.ReplaceAll(nodeupConfig, "1.34.8", "1.35.5"))
 	instance := topology.Instance{ID: "i-1", Group: g.Ref(), Template: "older", State: "running", KubernetesVersion: "v1.33.1"}
-	if plan := (Policy{}).Between(made(t, newLT, newG), made(t, lt, g), []topology.Instance{instance}); len(plan.Forbidden()) != 1 {
-		t.Errorf("an instance two versions behind rolls: %+v", plan.Changes)
+	if plan := (Policy{}).Between(newTopology(t, newLT, newG), newTopology(t, lt, g), []topology.Instance{instance}); len(plan.Forbidden()) != 1 {
+		t.Errorf("changes = %+v, want the roll of an instance two minor versions behind to be forbidden", plan.Changes)
 	}
 }
 
 func TestWhatIsPendingIsSaid(t *testing.T) {
-	lt, g := booting("old", nodeup)
+	lt, g := controlPlaneBootingFrom("old", nodeupConfig)
 	file := topology.StoreFile{Path: "config", Content: "a: 1", Ownership: topology.Owned}
-	pending := with(lt, func(t *topology.LaunchTemplate) {
+	pendingTemplate := with(lt, func(t *topology.LaunchTemplate) {
 		t.UserData, t.UserDataPending = "", "the load balancer has no address"
 	})
-	waits := with(file, func(f *topology.StoreFile) { f.Content, f.Pending = "", "keys are not made" })
-	waiting := with(g, func(g *topology.AutoScalingGroup) { g.BootFiles, g.BootFilesPending = nil, "keys are not made" })
-	plan := Policy{}.Between(made(t, pending, waits, waiting), made(t, lt, file, g), nil)
+	pendingFile := with(file, func(f *topology.StoreFile) { f.Content, f.Pending = "", "keys are not made" })
+	pendingGroup := with(g, func(g *topology.AutoScalingGroup) { g.BootFiles, g.BootFilesPending = nil, "keys are not made" })
+	plan := Policy{}.Between(newTopology(t, pendingTemplate, pendingFile, pendingGroup), newTopology(t, lt, file, g), nil)
 	for _, c := range plan.Changes {
-		if !strings.Contains(words(c.Fields), "not known yet: ") {
-			t.Errorf("%s says %s", c.Ref, words(c.Fields))
+		if !strings.Contains(formatFields(c.Fields), "not known yet: ") {
+			t.Errorf("the fields of %s are %s, want them to say \"not known yet\"", c.Ref, formatFields(c.Fields))
 		}
 	}
 	if len(plan.Changes) != 3 {
-		t.Errorf("the plan is %+v", plan.Changes)
+		t.Errorf("changes = %+v, want 3", plan.Changes)
 	}
 }
 
@@ -137,15 +137,15 @@ func TestEtcdManagerIsNotToldOfFewerMembers(t *testing.T) {
 	spec := func(members string) topology.StoreFile {
 		return topology.StoreFile{Path: "backups/etcd/main/control/etcd-cluster-spec", Content: `{"memberCount": ` + members + `}`, Ownership: topology.Owned}
 	}
-	if plan := (Policy{}).Between(made(t, spec("3")), made(t, spec("5")), nil); len(plan.Forbidden()) != 1 {
-		t.Errorf("the plan is %+v", plan.Changes)
+	if plan := (Policy{}).Between(newTopology(t, spec("3")), newTopology(t, spec("5")), nil); len(plan.Forbidden()) != 1 {
+		t.Errorf("changes = %+v, want 5 to 3 members to be forbidden", plan.Changes)
 	}
-	if plan := (Policy{}).Between(made(t, spec("5")), made(t, spec("3")), nil); len(plan.Forbidden()) != 0 {
-		t.Errorf("the plan is %+v", plan.Changes)
+	if plan := (Policy{}).Between(newTopology(t, spec("5")), newTopology(t, spec("3")), nil); len(plan.Forbidden()) != 0 {
+		t.Errorf("changes = %+v, want 3 to 5 members to be allowed", plan.Changes)
 	}
 }
 
-// A cluster file as kops writes it, with as much in it as counts here.
+// clusterSpec is a cluster file as kops writes it, reduced to the fields that these tests need.
 const clusterSpec = `kind: Cluster
 metadata:
   name: ha.example.com
@@ -201,19 +201,19 @@ func TestWhatARunningClusterCannotChangeIsNotBegun(t *testing.T) {
 		"an etcd cluster comes":              {"  kubeAPIServer", "  - name: cilium\n    etcdMembers: [{name: a}]\n  kubeAPIServer", "an etcd cluster cannot be added to a running cluster"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			plan := Policy{}.Between(made(t, file(strings.Replace(clusterSpec, c.old, c.new, 1))), made(t, file(clusterSpec)), nil)
+			plan := Policy{}.Between(newTopology(t, file(strings.Replace(clusterSpec, c.old, c.new, 1))), newTopology(t, file(clusterSpec)), nil)
 			if len(plan.Changes) != 1 {
-				t.Fatalf("the plan is %+v", plan.Changes)
+				t.Fatalf("changes = %+v, want one", plan.Changes)
 			}
 			change := plan.Changes[0]
 			if refused := change.Effect == Forbid; refused != (c.refused != "") || !strings.Contains(change.Reason.String(), c.refused) {
-				t.Errorf("it is %s: %s", change.Effect, change.Reason)
+				t.Errorf("unexpected effect %s with reason: %s", change.Effect, change.Reason)
 			}
 		})
 	}
 	eni := file(strings.Replace(clusterSpec, "ipam: kubernetes", "ipam: eni", 1))
-	if plan := (Policy{ConfirmNetwork: func(_, _ string) (string, bool) { return "", true }}).Between(made(t, eni), made(t, file(clusterSpec)), nil); len(plan.Forbidden()) > 0 {
-		t.Errorf("what people agreed to is refused: %+v", plan.Forbidden())
+	if plan := (Policy{ConfirmNetwork: func(_, _ string) (string, bool) { return "", true }}).Between(newTopology(t, eni), newTopology(t, file(clusterSpec)), nil); len(plan.Forbidden()) > 0 {
+		t.Errorf("forbidden changes = %+v, want none after the user has confirmed", plan.Forbidden())
 	}
 }
 
@@ -226,19 +226,19 @@ func TestAPlanThatSwitchesKarpenterOffSaysWhatKeepsRunning(t *testing.T) {
 		return all
 	}
 	const on = "  karpenter:\n    cpuRequest: 500m\n    enabled: true\n"
-	its := []topology.Instance{{ID: "i-1", NodePool: "pool", State: "running"}, {ID: "i-2", State: "running"}}
+	running := []topology.Instance{{ID: "i-1", NodePool: "pool", State: "running"}, {ID: "i-2", State: "running"}}
 	for name, c := range map[string]struct {
 		want, have string
 		instances  []topology.Instance
 		notes      int
 	}{
-		"it has instances":      {"", on, its, 1},
-		"it has none":           {"", on, its[1:], 0},
-		"it stays on":           {strings.Replace(on, "500m", "1", 1), on, its, 0},
-		"kops never managed it": {"  channel: stable\n", "", its, 0},
+		"it has instances":      {"", on, running, 1},
+		"it has none":           {"", on, running[1:], 0},
+		"it stays on":           {strings.Replace(on, "500m", "1", 1), on, running, 0},
+		"kops never managed it": {"  channel: stable\n", "", running, 0},
 	} {
 		if notes := (Policy{}).Between(spec(c.want), spec(c.have), c.instances).Notes; len(notes) != c.notes {
-			t.Errorf("%s: %v", name, notes)
+			t.Errorf("%s: notes = %v, want one only if Karpenter is disabled while it has instances", name, notes)
 		}
 	}
 }
@@ -246,7 +246,7 @@ func TestAPlanThatSwitchesKarpenterOffSaysWhatKeepsRunning(t *testing.T) {
 func TestWhiteSpaceInTheClusterSpecOfEtcdIsNoChange(t *testing.T) {
 	const file, byKops = "backups/etcd/main/control/etcd-cluster-spec", "{\n  \"memberCount\": 3,\n  \"etcdVersion\": \"3.6.5\"\n}"
 	if changes := documentChanges(file, byKops, `{"memberCount":  3, "etcdVersion":  "3.6.5"}`); len(changes) > 0 {
-		t.Errorf("the file that etcd-manager rewrote differs: %v", changes)
+		t.Errorf("changes = %v, want none for a file that etcd-manager only reformatted", changes)
 	}
 	if changes := documentChanges(file, byKops, `{"memberCount":  3, "etcdVersion":  "3.5.31"}`); len(changes) != 1 {
 		t.Errorf("got %v; want a change of the version", changes)

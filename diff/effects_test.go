@@ -17,7 +17,7 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the golden files")
 
-// decision is what one way to change a field means.
+// A decision is the effect of one kind of change to one field. It is a row in docs/reference/change-effects.md.
 type decision struct {
 	kind          topology.Kind
 	field, change string
@@ -25,18 +25,18 @@ type decision struct {
 	reason        string
 }
 
-// decisions changes every field of every struct in every way there is for its type, and
-// asks the tables what each means. Ways that mean the same are told as one.
-func decisions() []decision {
+// allDecisions changes every field of every resource in each way that its type allows, and returns the effects according to
+// kindRules.
+func allDecisions() []decision {
 	var all []decision
 	for _, r := range everyStruct {
 		kind := reflect.TypeOf(r)
 		for i := range kind.NumField() {
-			if reason := exemption(kind.Name(), kind.Field(i).Name); reason != "" {
+			if reason := exemptionReason(kind.Name(), kind.Field(i).Name); reason != "" {
 				all = append(all, decision{r.Ref().Kind, jsonName(kind.Field(i)), "", "not compared", reason})
 				continue
 			}
-			all = append(all, decisionsOf(r, i)...)
+			all = append(all, fieldDecisions(r, i)...)
 		}
 		unwanted := decision{r.Ref().Kind, "", "removed from the manifests", Delete.String(), ""}
 		if keep := kindRules[r.Ref().Kind].keepReason; keep != "" {
@@ -44,15 +44,17 @@ func decisions() []decision {
 		}
 		all = append(all, unwanted)
 	}
-	return append(all, special()...)
+	return append(all, specialDecisions()...)
 }
 
-func decisionsOf(r topology.Resource, i int) []decision {
+// fieldDecisions returns the decisions for field i of r. If all edits have the same effect and reason, it returns a single
+// decision.
+func fieldDecisions(r topology.Resource, i int) []decision {
 	field := reflect.TypeOf(r).Field(i)
 	var found []decision
-	for _, c := range changesOf(r, i) {
-		effect, reason := meaning(c.want, c.have)
-		d := decision{r.Ref().Kind, jsonName(field), c.change, effect, reason}
+	for _, c := range fieldMutations(r, i) {
+		effect, reason := effectAndReason(c.want, c.have)
+		d := decision{r.Ref().Kind, jsonName(field), c.description, effect, reason}
 		found = append(found, d)
 	}
 	same := func(d decision) bool { return d.effect == found[0].effect && d.reason == found[0].reason }
@@ -63,68 +65,69 @@ func decisionsOf(r topology.Resource, i int) []decision {
 	return found
 }
 
-type change struct {
-	change     string
-	want, have topology.Resource
+type fieldMutation struct {
+	description string
+	want, have  topology.Resource
 }
 
-// changesOf are the ways to change a field, in words that fit its type.
-func changesOf(r topology.Resource, i int) []change {
-	none, one, other := r, edited(r, i, 1), edited(r, i, 2)
+// fieldMutations returns the ways to change field i of r, each described in terms that fit the field's type.
+func fieldMutations(r topology.Resource, i int) []fieldMutation {
+	none, one, other := r, withFieldFilled(r, i, 1), withFieldFilled(r, i, 2)
 	switch reflect.TypeOf(r).Field(i).Type.Kind() {
 	case reflect.Bool:
-		return []change{{"turned on", one, none}, {"turned off", none, one}}
+		return []fieldMutation{{"turned on", one, none}, {"turned off", none, one}}
 	case reflect.Int, reflect.Float64:
-		return []change{{"raised", other, one}, {"lowered", one, other}}
+		return []fieldMutation{{"raised", other, one}, {"lowered", one, other}}
 	case reflect.Slice, reflect.Map:
-		return []change{{"entry added", one, none}, {"changed", other, one}, {"entry removed", none, one}}
+		return []fieldMutation{{"entry added", one, none}, {"changed", other, one}, {"entry removed", none, one}}
 	}
-	return []change{{"set", one, none}, {"changed", other, one}, {"removed", none, one}}
+	return []fieldMutation{{"set", one, none}, {"changed", other, one}, {"removed", none, one}}
 }
 
-func edited(r topology.Resource, i, n int) topology.Resource {
+// withFieldFilled returns a copy of r in which fillWith has set field i.
+func withFieldFilled(r topology.Resource, i, n int) topology.Resource {
 	v := reflect.New(reflect.TypeOf(r)).Elem()
 	v.Set(reflect.ValueOf(r))
 	fillWith(v.Field(i), n)
 	return v.Interface().(topology.Resource)
 }
 
-func meaning(want, have topology.Resource) (effect, reason string) {
+func effectAndReason(want, have topology.Resource) (effect, reason string) {
 	c := Change{Ref: want.Ref(), Fields: kindRules[want.Ref().Kind].compare(want, have)}
 	c.updateEffect()
 	return c.Effect.String(), c.Reason.String()
 }
 
-// special are the decisions that depend on more than the field.
-func special() []decision {
+// specialDecisions returns the decisions that depend on more than one field's value.
+func specialDecisions() []decision {
 	var all []decision
 	add := func(field, change string, want, have topology.Resource) {
-		effect, reason := meaning(want, have)
+		effect, reason := effectAndReason(want, have)
 		all = append(all, decision{want.Ref().Kind, field, change, effect, reason})
 	}
-	masters := topology.AutoScalingGroup{Role: topology.ControlPlane, Zones: []string{"a"}, Subnets: []topology.Ref{topology.Given("subnet-1")}}
-	add("subnets", "control-plane group, same zone", with(masters, func(g *topology.AutoScalingGroup) { g.Subnets = nil }), masters)
+	controlPlane := topology.AutoScalingGroup{Role: topology.ControlPlane, Zones: []string{"a"}, Subnets: []topology.Ref{topology.Given("subnet-1")}}
+	add("subnets", "control-plane group, same zone", with(controlPlane, func(g *topology.AutoScalingGroup) { g.Subnets = nil }), controlPlane)
 	add("subnets", "control-plane group, different zone",
-		with(masters, func(g *topology.AutoScalingGroup) { g.Zones, g.Subnets = []string{"b"}, nil }), masters)
+		with(controlPlane, func(g *topology.AutoScalingGroup) { g.Zones, g.Subnets = []string{"b"}, nil }), controlPlane)
 	key := topology.Volume{KMSKey: "arn:aws:kms:us-east-1:123456789012:key/k"}
 	add("kmsKey", "same key, by ID instead of ARN", with(key, func(v *topology.Volume) { v.KMSKey = "k" }), key)
 	plugin := topology.SecurityGroup{Network: "cilium"}
 	add("network", "to another plugin", with(plugin, func(g *topology.SecurityGroup) { g.Network = "calico" }), plugin)
 	workers := topology.AutoScalingGroup{Name: "nodes", Max: 2, Tags: topology.Tags{"people": "theirs"}}
-	whole := func(field, change string, want topology.AutoScalingGroup, instances ...topology.Instance) {
+	addFromPlan := func(field, change string, want topology.AutoScalingGroup, instances ...topology.Instance) {
 		c := Change{Effect: None}
-		if plan := (Policy{}).Between(alone(want), alone(workers), instances); !plan.Empty() {
+		if plan := (Policy{}).Between(topologyWithOnly(want), topologyWithOnly(workers), instances); !plan.Empty() {
 			c = plan.Changes[0]
 		}
 		all = append(all, decision{topology.KindAutoScalingGroup, field, change, c.Effect.String(), c.Reason.String()})
 	}
-	whole("tags", "tag added outside Quorate", with(workers, func(g *topology.AutoScalingGroup) { g.Tags = nil }))
+	addFromPlan("tags", "tag added outside Quorate", with(workers, func(g *topology.AutoScalingGroup) { g.Tags = nil }))
 	one := topology.Instance{ID: "i-1", Group: workers.Ref(), State: "running", Lifecycle: "InService"}
-	whole("max", "below the number of running instances", with(workers, func(g *topology.AutoScalingGroup) { g.Max = 1 }), one, with(one, func(m *topology.Instance) { m.ID = "i-2" }))
+	addFromPlan("max", "below the number of running instances", with(workers, func(g *topology.AutoScalingGroup) { g.Max = 1 }), one, with(one, func(m *topology.Instance) { m.ID = "i-2" }))
 	return all
 }
 
-func alone(r topology.Resource) topology.Topology {
+func topologyWithOnly(r topology.Resource) topology.Topology {
 	t, err := topology.New(r)
 	if err != nil {
 		panic(err)
@@ -185,8 +188,8 @@ balancer with useForInternalApi, with the DNS type None, and in gossip clusters 
 With keys from the state store, Quorate tries the old and the new address of the API during these changes. If you gave it a kubeconfig, update that yourself.
 `
 
-// page is the decisions for people who read documents.
-func page(all []decision) string {
+// renderEffectsPage returns the content of docs/reference/change-effects.md.
+func renderEffectsPage(all []decision) string {
 	var b strings.Builder
 	b.WriteString(pageHead)
 	for _, kind := range topology.Kinds() {
@@ -205,7 +208,7 @@ func page(all []decision) string {
 }
 
 func TestEveryFieldHasADecidedEffect(t *testing.T) {
-	name, got := "../docs/reference/change-effects.md", page(decisions())
+	name, got := "../docs/reference/change-effects.md", renderEffectsPage(allDecisions())
 	if *update {
 		if err := os.WriteFile(name, []byte(got), 0o644); err != nil {
 			t.Fatal(err)
@@ -216,14 +219,14 @@ func TestEveryFieldHasADecidedEffect(t *testing.T) {
 		t.Fatal(err)
 	}
 	if d := cmp.Diff(string(want), got); d != "" {
-		t.Errorf("%s (-want +got); write it anew with make golden, and read what changed:\n%s", name, d)
+		t.Errorf("%s is out of date; run make golden and review the changes (-want +got):\n%s", name, d)
 	}
 }
 
 func TestARefusalSaysWhy(t *testing.T) {
-	for _, d := range decisions() {
+	for _, d := range allDecisions() {
 		if d.effect == Forbid.String() && d.reason == "" {
-			t.Errorf("%s %s, %s, is forbidden without a sentence that says the way out", d.kind, d.field, d.change)
+			t.Errorf("%s %s (%s) is forbidden without a reason that tells the user what to do instead", d.kind, d.field, d.change)
 		}
 	}
 }
@@ -244,7 +247,7 @@ func jsonName(f reflect.StructField) string {
 	return name
 }
 
-// fillWith puts something into a value that is not zero, and another thing for another n.
+// fillWith sets v to a non-zero value. Except for booleans, different values of n give different results.
 func fillWith(v reflect.Value, n int) {
 	if _, ok := reflect.TypeAssert[netip.Prefix](v); ok {
 		v.Set(reflect.ValueOf(netip.PrefixFrom(netip.AddrFrom4([4]byte{10, byte(n)}), 16)))

@@ -7,8 +7,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// atVersion is a group whose new instances run that version of Kubernetes.
-func atVersion(role topology.Role, version string) topology.AutoScalingGroup {
+// groupAtVersion returns a group whose new instances run the given Kubernetes version.
+func groupAtVersion(role topology.Role, version string) topology.AutoScalingGroup {
 	return topology.AutoScalingGroup{
 		Name: "m", Role: role, Template: "of " + version, Min: 1, Max: 1, Ownership: topology.Owned, KubernetesVersion: version,
 		BootFiles: []topology.BootFile{{Path: "igconfig/m/nodeupconfig.yaml", Content: "KubernetesVersion: " + version + "\n"}},
@@ -30,9 +30,9 @@ func TestKubernetesGoesOneMinorVersionAtATime(t *testing.T) {
 		{topology.APIServer, "1.32.0", "1.34.2", Forbid, "upgrade to 1.33 first"},
 		{topology.Worker, "1.32.0", "1.34.2", Roll, ""},
 	} {
-		got := Policy{}.Between(made(t, atVersion(c.role, c.to)), made(t, atVersion(c.role, c.from)), nil).Changes
+		got := Policy{}.Between(newTopology(t, groupAtVersion(c.role, c.to)), newTopology(t, groupAtVersion(c.role, c.from)), nil).Changes
 		if len(got) != 1 || got[0].Effect != c.wantEffect || !strings.Contains(got[0].Reason.String(), c.wantReason) || (c.wantReason == "") != (got[0].Reason.Code == "") {
-			t.Errorf("%s from %s to %s: %+v", c.role, c.from, c.to, got)
+			t.Errorf("%s from %s to %s: changes = %+v, want one with the effect and reason in the test case", c.role, c.from, c.to, got)
 		}
 	}
 }
@@ -53,14 +53,14 @@ func TestInstancesThatTookNoStepCannotSkipOne(t *testing.T) {
 		{"nobody can tell", topology.ControlPlane, "", "1.33.1", "1.34.2", ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			want, have := atVersion(c.role, c.want), atVersion(c.role, c.group)
+			want, have := groupAtVersion(c.role, c.want), groupAtVersion(c.role, c.group)
 			instance := topology.Instance{ID: "i-1", Group: want.Ref(), State: "running", Template: "older", KubernetesVersion: c.instance}
-			changes := Policy{}.Between(made(t, want), made(t, have), []topology.Instance{instance}).Changes
+			changes := Policy{}.Between(newTopology(t, want), newTopology(t, have), []topology.Instance{instance}).Changes
 			if len(changes) != 1 {
-				t.Fatalf("%d changes", len(changes))
+				t.Fatalf("got %d changes, want 1", len(changes))
 			}
 			if refused := changes[0].Effect == Forbid; refused != (c.wantReason != "") || refused && !strings.Contains(changes[0].Reason.String(), c.wantReason) {
-				t.Errorf("%s: %s", changes[0].Effect, changes[0].Reason)
+				t.Errorf("unexpected effect %s with reason: %s", changes[0].Effect, changes[0].Reason)
 			}
 		})
 	}

@@ -8,8 +8,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// planeOf is a control plane of one control-plane node for each of the members, each in a zone of its own.
-func planeOf(t *testing.T, members ...string) topology.Topology {
+// controlPlaneOf returns a topology with one control-plane node for each etcd member, each in its own zone.
+func controlPlaneOf(t *testing.T, members ...string) topology.Topology {
 	t.Helper()
 	var all []topology.Resource
 	for _, member := range members {
@@ -27,30 +27,30 @@ func planeOf(t *testing.T, members ...string) topology.Topology {
 }
 
 func TestTheControlPlaneGrowsByTheManifestAndDoesNotShrink(t *testing.T) {
-	const random = "etcd-manager removes members at random"
+	const shrinkReason = "etcd-manager removes members at random"
 	for _, tc := range []struct {
 		name       string
 		want, have topology.Topology
 		refused    string // empty if the plan is allowed
 	}{
-		{"one to three", planeOf(t, "a", "b", "c"), planeOf(t, "a"), ""},
-		{"three to five", planeOf(t, "a", "b", "c", "d", "e"), planeOf(t, "a", "b", "c"), ""},
-		{"five to three", planeOf(t, "a", "b", "c"), planeOf(t, "a", "b", "c", "d", "e"), random},
-		{"one for another", planeOf(t, "a", "b", "d"), planeOf(t, "a", "b", "c"), random},
-		{"the last", planeOf(t), planeOf(t, "a"), random},
+		{"one to three", controlPlaneOf(t, "a", "b", "c"), controlPlaneOf(t, "a"), ""},
+		{"three to five", controlPlaneOf(t, "a", "b", "c", "d", "e"), controlPlaneOf(t, "a", "b", "c"), ""},
+		{"five to three", controlPlaneOf(t, "a", "b", "c"), controlPlaneOf(t, "a", "b", "c", "d", "e"), shrinkReason},
+		{"one for another", controlPlaneOf(t, "a", "b", "d"), controlPlaneOf(t, "a", "b", "c"), shrinkReason},
+		{"the last", controlPlaneOf(t), controlPlaneOf(t, "a"), shrinkReason},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			plan := Policy{}.Between(tc.want, tc.have, nil)
 			refusals := plan.Forbidden()
 			switch {
 			case tc.refused == "" && len(refusals) > 0:
-				t.Errorf("refused: %s: %s", refusals[0].Ref, refusals[0].Reason)
+				t.Errorf("%s is forbidden, want it allowed: %s", refusals[0].Ref, refusals[0].Reason)
 			case tc.refused != "" && !slices.ContainsFunc(refusals, func(c Change) bool { return strings.Contains(c.Reason.String(), tc.refused) }):
 				t.Errorf("refused: %v; want one with %q", refusals, tc.refused)
 			}
 			for _, c := range plan.Changes {
 				if c.Ref.Kind == topology.KindVolume && c.Effect == Delete {
-					t.Errorf("%s would be removed", c.Ref)
+					t.Errorf("the plan deletes %s, want etcd volumes to be kept", c.Ref)
 				}
 			}
 		})

@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// evening is when plans are made here.
+// evening is the current time in these tests.
 var evening = time.Date(2026, 11, 21, 22, 0, 0, 0, time.UTC)
 
 func TestWhyAnInstanceIsOld(t *testing.T) {
@@ -48,16 +48,16 @@ func TestWhyAnInstanceIsOld(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			policy := Policy{Now: c.now, Rolling: map[topology.Ref]topology.RollingUpdate{g.Ref(): c.rolling}, NeedsUpdate: map[string]bool{"i-1": c.marked}}
-			plan := policy.Between(made(t, lt, g), made(t, lt, g), []topology.Instance{c.instance})
+			plan := policy.Between(newTopology(t, lt, g), newTopology(t, lt, g), []topology.Instance{c.instance})
 			got := ""
 			for _, change := range plan.Changes {
 				if change.Effect != Roll || len(change.Old) != 1 || !strings.HasPrefix(change.Fields[0].Have, "i-1 "+change.Old[0].Reason) {
-					t.Fatalf("%+v", change)
+					t.Fatalf("change = %+v, want a roll of i-1 that shows the reason", change)
 				}
 				got = change.Old[0].Reason
 			}
 			if got != c.want {
-				t.Errorf("it was %q, want %q", got, c.want)
+				t.Errorf("reason = %q, want %q", got, c.want)
 			}
 		})
 	}
@@ -74,7 +74,7 @@ func TestTheOldestOfTheOldComesFirst(t *testing.T) {
 	}
 	instances[0].Template = "other"
 	policy := Policy{Now: evening, Rolling: map[topology.Ref]topology.RollingUpdate{g.Ref(): {MaxAge: 24 * time.Hour}}}
-	plan := policy.Between(made(t, lt, g), made(t, lt, g), instances)
+	plan := policy.Between(newTopology(t, lt, g), newTopology(t, lt, g), instances)
 	var order []string
 	for _, m := range plan.Changes[0].Old {
 		order = append(order, m.ID)
@@ -84,7 +84,7 @@ func TestTheOldestOfTheOldComesFirst(t *testing.T) {
 	}
 	want := "i-1, i-3 launched on 2026-11-19T22:00:00Z, more than 24 h ago (quorate.dev/max-instance-age); i-4 made from an older template"
 	if got := plan.Changes[0].Fields[0].Have; got != want {
-		t.Errorf("the plan says %q", got)
+		t.Errorf("the current value is %q, want the instances grouped by reason, oldest first", got)
 	}
 }
 
@@ -99,12 +99,12 @@ func TestARollToComeIsToldAndIsNoChange(t *testing.T) {
 		now  time.Time
 		want int
 	}{{evening.Add(-time.Minute), 1}, {evening, 0}, {time.Time{}, 0}} {
-		plan := Policy{Now: c.now, Rolling: map[topology.Ref]topology.RollingUpdate{g.Ref(): rollAt(evening)}}.Between(made(t, lt, g), made(t, lt, g), instances)
+		plan := Policy{Now: c.now, Rolling: map[topology.Ref]topology.RollingUpdate{g.Ref(): rollAt(evening)}}.Between(newTopology(t, lt, g), newTopology(t, lt, g), instances)
 		if len(plan.Notes) != c.want || plan.Empty() == (c.now == evening) {
-			t.Errorf("at %s: %v %+v", c.now, plan.Notes, plan.Changes)
+			t.Errorf("at %s: got notes %v and changes %+v; want a note only before roll-at, and a change only from then on", c.now, plan.Notes, plan.Changes)
 		}
 		if c.want == 1 && !slices.Contains(plan.Notes, Note{g.Ref(), "from 2026-11-21T22:00:00Z on its instances launched before are replaced (quorate.dev/roll-at), among them i-1, i-2"}) {
-			t.Errorf("it says %v", plan.Notes)
+			t.Errorf("notes = %v, want one that announces the roll of i-1 and i-2", plan.Notes)
 		}
 	}
 }

@@ -10,42 +10,42 @@ import (
 
 func TestWithoutPruningWhatNoManifestWantsIsToldAndStays(t *testing.T) {
 	lt := template("t3.medium")
-	have := made(t, vpc(), lt, group(topology.Worker, lt))
-	plan := Policy{KeepUnwanted: true}.Between(made(t, vpc()), have, nil)
+	have := newTopology(t, vpc(), lt, group(topology.Worker, lt))
+	plan := Policy{KeepUnwanted: true}.Between(newTopology(t, vpc()), have, nil)
 	if !plan.Empty() || len(plan.Kept) != 2 {
-		t.Errorf("changes %+v, kept %+v", plan.Changes, plan.Kept)
+		t.Errorf("got changes %+v and kept %+v, want no changes and 2 kept resources", plan.Changes, plan.Kept)
 	}
-	if plan := (Policy{}).Between(made(t, vpc()), have, nil); counts(plan)[Delete] != 2 || len(plan.Kept) != 0 {
-		t.Errorf("by default: changes %+v, kept %+v", plan.Changes, plan.Kept)
+	if plan := (Policy{}).Between(newTopology(t, vpc()), have, nil); countEffects(plan)[Delete] != 2 || len(plan.Kept) != 0 {
+		t.Errorf("with pruning: got changes %+v and kept %+v, want 2 deletions and nothing kept", plan.Changes, plan.Kept)
 	}
 }
 
 func TestWithoutPruningAnAccessListIsNarrowedAllTheSame(t *testing.T) {
 	sg := topology.SecurityGroup{Name: "masters.ha.example.com", VPC: vpc().Ref(), Ownership: topology.Owned}
 	rule := topology.SecurityGroupRule{Group: sg.Ref(), Protocol: "tcp", FromPort: 443, ToPort: 443, Ownership: topology.Owned}
-	plan := Policy{KeepUnwanted: true}.Between(made(t, vpc(), sg), made(t, vpc(), sg, rule), nil)
-	if counts(plan)[Delete] != 1 {
-		t.Errorf("the rule stays open: changes %+v, kept %+v", plan.Changes, plan.Kept)
+	plan := Policy{KeepUnwanted: true}.Between(newTopology(t, vpc(), sg), newTopology(t, vpc(), sg, rule), nil)
+	if countEffects(plan)[Delete] != 1 {
+		t.Errorf("got changes %+v and kept %+v, want the rule deleted", plan.Changes, plan.Kept)
 	}
-	plan = Policy{KeepUnwanted: true}.Between(made(t, vpc()), made(t, vpc(), sg, rule), nil)
+	plan = Policy{KeepUnwanted: true}.Between(newTopology(t, vpc()), newTopology(t, vpc(), sg, rule), nil)
 	if kept := slices.ContainsFunc(plan.Kept, func(k Kept) bool { return k.Ref == rule.Ref() }); !kept {
-		t.Errorf("the rule of a group that stays is gone: %+v", plan.Changes)
+		t.Errorf("changes = %+v, want the rule to be kept with its security group", plan.Changes)
 	}
 }
 
 func TestWithoutPruningAControlPlaneGroupIsStillRefused(t *testing.T) {
 	lt := template("t3.medium")
-	plan := Policy{KeepUnwanted: true}.Between(made(t), made(t, lt, group(topology.ControlPlane, lt)), nil)
+	plan := Policy{KeepUnwanted: true}.Between(newTopology(t), newTopology(t, lt, group(topology.ControlPlane, lt)), nil)
 	if len(plan.Forbidden()) != 1 {
-		t.Errorf("changes %+v", plan.Changes)
+		t.Errorf("changes = %+v, want one forbidden change", plan.Changes)
 	}
 }
 
-// untagged are the kinds without tags that are things of their own, and no settings of another.
+// untagged lists the kinds that have no tags but are independent resources, not settings of another resource.
 var untagged = []topology.Kind{topology.KindVPCCIDR, topology.KindDNSRecord, topology.KindZoneAssociation, topology.KindStoreSecret, topology.KindStoreFile}
 
-// TestAKindWithoutTagsIsASettingOrSaysNot: what has no tags has no owner of its own in AWS, and is most
-// likely a setting of what it hangs on, which must not outlive the manifest under any policy.
+// A resource without tags has no ownership record in AWS, and is most likely a setting of its parent resource. Settings must be
+// deleted when they leave the manifest, even if pruning is disabled.
 func TestAKindWithoutTagsIsASettingOrSaysNot(t *testing.T) {
 	parent := topology.SecurityGroup{Name: "parent"}
 	for _, r := range everyStruct {
@@ -58,9 +58,9 @@ func TestAKindWithoutTagsIsASettingOrSaysNot(t *testing.T) {
 				field.Set(reflect.ValueOf(parent.Ref()))
 			}
 		}
-		is := isSetting(made(t, parent), setting.Interface().(topology.Resource))
-		if kind := r.Ref().Kind; is == slices.Contains(untagged, kind) {
-			t.Errorf("%s has no tags: give it a case in isSetting (policy.go), or a row in untagged if it is a thing of its own", kind)
+		got := isSetting(newTopology(t, parent), setting.Interface().(topology.Resource))
+		if kind := r.Ref().Kind; got == slices.Contains(untagged, kind) {
+			t.Errorf("%s has no tags: add a case to isSetting (policy.go), or add it to untagged if it is an independent resource", kind)
 		}
 	}
 }

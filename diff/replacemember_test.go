@@ -8,18 +8,18 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A plane is a control plane whose members are named after their zones at first.
-type plane struct {
+// A controlPlaneFixture holds the groups and etcd volumes of a control plane. Initially, each member is named after its zone.
+type controlPlaneFixture struct {
 	groups  []topology.AutoScalingGroup
 	volumes []topology.Volume // main and events of the first member, then of the second, …
 }
 
-func newPlane(members ...string) *plane {
-	p := &plane{}
+func newControlPlaneFixture(members ...string) *controlPlaneFixture {
+	p := &controlPlaneFixture{}
 	for _, m := range members {
 		p.groups = append(p.groups, topology.AutoScalingGroup{
 			Name: m, Role: topology.ControlPlane, Min: 1, Max: 1, Zones: []string{m}, Subnets: []topology.Ref{topology.Given(m)},
-			KubernetesVersion: "1.34.2", BootFiles: managerFiles("v3.0.20260531"), Ownership: topology.Owned,
+			KubernetesVersion: "1.34.2", BootFiles: etcdManagerFiles("v3.0.20260531"), Ownership: topology.Owned,
 		})
 		for _, etcd := range []string{"main", "events"} {
 			p.volumes = append(p.volumes, topology.Volume{Name: m + "." + etcd, EtcdCluster: etcd, Member: m, Members: members, Zone: m, SizeGiB: 20, Ownership: topology.Owned})
@@ -28,18 +28,18 @@ func newPlane(members ...string) *plane {
 	return p
 }
 
-func managerFiles(tag string) []topology.BootFile {
+func etcdManagerFiles(tag string) []topology.BootFile {
 	return []topology.BootFile{{Path: "manifests/etcd/main.yaml", Content: "    image: example.com/etcd:v3.6.5\n    image: example.com/etcd-manager-slim:" + tag + "\n"}}
 }
 
-// move takes the third node to the zone d, as a group of that name.
-func (p *plane) move(group string) {
+// moveThirdNode moves the third node and its volumes to zone d, and gives its group the given name.
+func (p *controlPlaneFixture) moveThirdNode(group string) {
 	g := &p.groups[2]
 	g.Name, g.Zones, g.Subnets = group, []string{"d"}, []topology.Ref{topology.Given("d")}
 	p.volumes[4].Zone, p.volumes[5].Zone = "d", "d"
 }
 
-func (p *plane) topology(t *testing.T) topology.Topology {
+func (p *controlPlaneFixture) topology(t *testing.T) topology.Topology {
 	t.Helper()
 	var all []topology.Resource
 	for _, g := range p.groups {
@@ -57,53 +57,53 @@ func (p *plane) topology(t *testing.T) topology.Topology {
 
 func TestWhenAMemberIsReplaced(t *testing.T) {
 	for name, tc := range map[string]struct {
-		edit     func(want, have *plane, p *Policy)
+		edit     func(want, have *controlPlaneFixture, p *Policy)
 		replaced []string
 		refused  condition.Code
 	}{
-		"another subnet": {edit: func(want, _ *plane, _ *Policy) { want.move("c") }, replaced: []string{"c.events", "c.main"}},
-		"another group":  {edit: func(want, _ *plane, _ *Policy) { want.move("d") }, replaced: []string{"c.events", "c.main"}},
-		"encryption":     {edit: func(want, _ *plane, _ *Policy) { want.volumes[0].Encrypted = true }, replaced: []string{"a.main"}},
-		"a smaller size": {edit: func(want, _ *plane, _ *Policy) { want.volumes[1].SizeGiB, want.volumes[3].SizeGiB = 5, 5 }, replaced: []string{"a.events", "b.events"}},
-		"the annotation": {edit: func(want, _ *plane, p *Policy) {
+		"another subnet": {edit: func(want, _ *controlPlaneFixture, _ *Policy) { want.moveThirdNode("c") }, replaced: []string{"c.events", "c.main"}},
+		"another group":  {edit: func(want, _ *controlPlaneFixture, _ *Policy) { want.moveThirdNode("d") }, replaced: []string{"c.events", "c.main"}},
+		"encryption":     {edit: func(want, _ *controlPlaneFixture, _ *Policy) { want.volumes[0].Encrypted = true }, replaced: []string{"a.main"}},
+		"a smaller size": {edit: func(want, _ *controlPlaneFixture, _ *Policy) { want.volumes[1].SizeGiB, want.volumes[3].SizeGiB = 5, 5 }, replaced: []string{"a.events", "b.events"}},
+		"the annotation": {edit: func(want, _ *controlPlaneFixture, p *Policy) {
 			p.ReplaceVolumes = map[topology.Ref]string{want.volumes[2].Ref(): "vol-1"}
 		}, replaced: []string{"b.main"}},
-		"a move that was cut off after one volume": {edit: func(want, have *plane, _ *Policy) {
-			want.move("d")
+		"a move that was cut off after one volume": {edit: func(want, have *controlPlaneFixture, _ *Policy) {
+			want.moveThirdNode("d")
 			have.groups[2].Min, have.volumes = 0, have.volumes[:5]
 		}, replaced: []string{"c.main"}},
-		"a move that was cut off after both": {edit: func(want, have *plane, _ *Policy) {
-			want.move("c")
+		"a move that was cut off after both": {edit: func(want, have *controlPlaneFixture, _ *Policy) {
+			want.moveThirdNode("c")
 			have.groups[2].Min, have.volumes = 0, have.volumes[:4]
 		}},
-		"an old etcd-manager only on the node that goes": {edit: func(want, have *plane, _ *Policy) {
-			want.move("d")
-			have.groups[2].BootFiles = managerFiles("v3.0.20260512")
+		"an old etcd-manager only on the node that goes": {edit: func(want, have *controlPlaneFixture, _ *Policy) {
+			want.moveThirdNode("d")
+			have.groups[2].BootFiles = etcdManagerFiles("v3.0.20260512")
 		}, replaced: []string{"c.events", "c.main"}},
-		"an old etcd-manager on another node": {edit: func(want, have *plane, _ *Policy) {
-			want.move("c")
-			have.groups[0].BootFiles = managerFiles("v3.0.20260512")
+		"an old etcd-manager on another node": {edit: func(want, have *controlPlaneFixture, _ *Policy) {
+			want.moveThirdNode("c")
+			have.groups[0].BootFiles = etcdManagerFiles("v3.0.20260512")
 		}, refused: condition.EtcdManagerTooOld},
-		"an etcd-manager of unknown version": {edit: func(want, have *plane, _ *Policy) {
-			want.move("c")
-			have.groups[1].BootFiles = managerFiles("latest")
+		"an etcd-manager of unknown version": {edit: func(want, have *controlPlaneFixture, _ *Policy) {
+			want.moveThirdNode("c")
+			have.groups[1].BootFiles = etcdManagerFiles("latest")
 		}, refused: condition.EtcdManagerTooOld},
-		"no encryption": {edit: func(_, have *plane, _ *Policy) { have.volumes[0].Encrypted = true }, refused: condition.VolumeImmutable},
-		"main without events": {edit: func(want, _ *plane, _ *Policy) {
-			want.move("c")
+		"no encryption": {edit: func(_, have *controlPlaneFixture, _ *Policy) { have.volumes[0].Encrypted = true }, refused: condition.VolumeImmutable},
+		"main without events": {edit: func(want, _ *controlPlaneFixture, _ *Policy) {
+			want.moveThirdNode("c")
 			want.volumes[5].Zone = "c"
 		}, refused: condition.MembersMoveTogether},
-		"with an upgrade": {edit: func(want, _ *plane, _ *Policy) {
-			want.move("d")
+		"with an upgrade": {edit: func(want, _ *controlPlaneFixture, _ *Policy) {
+			want.moveThirdNode("d")
 			want.groups[2].KubernetesVersion = "1.35.0"
 		}, refused: condition.MemberReplacementMixed},
-		"one member": {edit: func(want, have *plane, p *Policy) {
-			*want, *have = *newPlane("a"), *newPlane("a")
+		"one member": {edit: func(want, have *controlPlaneFixture, p *Policy) {
+			*want, *have = *newControlPlaneFixture("a"), *newControlPlaneFixture("a")
 			p.ReplaceVolumes = map[topology.Ref]string{want.volumes[0].Ref(): "vol-1"}
 		}, refused: condition.MemberNotReplaceable},
 	} {
 		t.Run(name, func(t *testing.T) {
-			want, have, policy := newPlane("a", "b", "c"), newPlane("a", "b", "c"), Policy{}
+			want, have, policy := newControlPlaneFixture("a", "b", "c"), newControlPlaneFixture("a", "b", "c"), Policy{}
 			tc.edit(want, have, &policy)
 			plan := policy.Between(want.topology(t), have.topology(t), nil)
 			var replaced []string
@@ -122,11 +122,12 @@ func TestWhenAMemberIsReplaced(t *testing.T) {
 			if risks := plan.Risks(); len(replaced) > 0 && (risks[RiskQuorum] == 0 || risks[RiskDestructive] == 0) {
 				t.Errorf("the risks are %v; want quorum-affecting and destructive", risks)
 			}
-			// The gate must find both members of each node, or etcd would list one that it does not know.
-			seats := topology.EtcdVolumesByGroup(plan.BeforeReplacements(want.topology(t)), func(topology.Volume) topology.Ref { return topology.Ref{} })
+			// The quorum check must find both members of each node. Otherwise etcd would list a member that the check does not
+			// know.
+			volumesByGroup := topology.EtcdVolumesByGroup(plan.BeforeReplacements(want.topology(t)), func(topology.Volume) topology.Ref { return topology.Ref{} })
 			for _, g := range have.groups {
-				if len(replaced) > 0 && len(seats[g.Ref()]) != 2 {
-					t.Errorf("before the replacement, %s has the volumes %v", g.Name, seats[g.Ref()])
+				if len(replaced) > 0 && len(volumesByGroup[g.Ref()]) != 2 {
+					t.Errorf("before the replacement, %s has the volumes %v, want 2", g.Name, volumesByGroup[g.Ref()])
 				}
 			}
 		})

@@ -52,7 +52,7 @@ func TestWhichRulesAreRevokedWithoutWaiting(t *testing.T) {
 		}
 		plan.markRevocations(want, []topology.Instance{{PrivateIP: netip.MustParseAddr("172.20.1.1")}})
 		if plan.Changes[0].Revokes != c.revokes || len(plan.Warnings) > 0 != c.warned {
-			t.Errorf("%s: revoked at once: %t, warnings: %q", name, plan.Changes[0].Revokes, plan.Warnings)
+			t.Errorf("%s: unexpected Revokes = %t or warnings = %q", name, plan.Changes[0].Revokes, plan.Warnings)
 		}
 	}
 }
@@ -72,7 +72,7 @@ func TestAnOldTemplateCannotJoinAfterTheCAIsPromoted(t *testing.T) {
 		"the control plane":        {group(topology.ControlPlane, "1"), group(topology.ControlPlane, "2"), false},
 	} {
 		if got := (Change{Have: c.have, Want: c.want, Fields: []FieldChange{{Path: "template"}}}).OldTemplateCannotJoin(); got != c.cannotJoin {
-			t.Errorf("%s: %t", name, got)
+			t.Errorf("%s: OldTemplateCannotJoin = %t, want the opposite", name, got)
 		}
 	}
 }

@@ -40,7 +40,7 @@ func withSpec(t *testing.T, document, fields string) string {
 	return string(text)
 }
 
-func summarize(before, after Manifests) string {
+func summarizeFindings(before, after Manifests) string {
 	var p Plan
 	p.ClassifySecurity(before, after)
 	var lines []string
@@ -107,7 +107,7 @@ func TestSecurityFindings(t *testing.T) {
 		"a second of one name": {append(applied[:4:4], withSpec(t, webDeployment, "template: {spec: {hostPID: true}}")),
 			"privileged object: Deployment shop/web runs with access to the node: hostPID"},
 	} {
-		if diff := cmp.Diff(c.want, summarize(Manifests{Documents: applied}, Manifests{Documents: c.wanted})); diff != "" {
+		if diff := cmp.Diff(c.want, summarizeFindings(Manifests{Documents: applied}, Manifests{Documents: c.wanted})); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", name, diff)
 		}
 	}
@@ -115,12 +115,12 @@ func TestSecurityFindings(t *testing.T) {
 
 func TestANewClusterIsSensitiveOnlyForWhatItAdds(t *testing.T) {
 	plain := []string{withSpec(t, securedCluster, "additionalPolicies: null"), withSpec(t, securedGroup, "hooks: null")}
-	if got := summarize(Manifests{}, Manifests{Documents: plain}); got != "" {
+	if got := summarizeFindings(Manifests{}, Manifests{Documents: plain}); got != "" {
 		t.Errorf("a plain cluster has findings:\n%s", got)
 	}
 	want := "IAM: The IAM role node is allowed s3:Get* on *, sqs:* on *\ncode on nodes: hooks of nodes is added"
-	if got := summarize(Manifests{}, Manifests{Documents: []string{securedCluster, securedGroup}}); got != want {
-		t.Errorf("got:\n%s", got)
+	if got := summarizeFindings(Manifests{}, Manifests{Documents: []string{securedCluster, securedGroup}}); got != want {
+		t.Errorf("want findings for the additional policy and the hook, got:\n%s", got)
 	}
 }
 
@@ -134,7 +134,7 @@ func TestAnnotationsAreClassified(t *testing.T) {
 		"enforcement: quorate.dev/lifecycle-overrides is set to IAMRole=Ignore, b=Ignore": with("lifecycle-overrides", "IAMRole=Ignore, b=Ignore"),
 		"unclassified: quorate.dev/future is set to x":                                    with("future", "x"),
 	} {
-		if got := summarize(with("lifecycle-overrides", "b=Ignore"), after); got != want {
+		if got := summarizeFindings(with("lifecycle-overrides", "b=Ignore"), after); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
@@ -154,10 +154,10 @@ func TestFindingsShowEverythingButSecrets(t *testing.T) {
 		var p Plan
 		p.ClassifySecurity(Manifests{}, Manifests{Documents: []string{document}})
 		if len(p.Security) != 1 || !strings.Contains(p.Security[0].After, shown) || strings.Contains(p.Security[0].After, "hunter2") {
-			t.Errorf("%s gives %+v", document, p.Security)
+			t.Errorf("findings for %s = %+v, want one that hides the secret and shows the rest", document, p.Security)
 		}
 		if p.RiskLabel() != "security, in place" {
-			t.Errorf("the risk is %s", p.RiskLabel())
+			t.Errorf("RiskLabel = %s, want \"security, in place\"", p.RiskLabel())
 		}
 	}
 }

@@ -14,7 +14,7 @@ import (
 func TestZonesOfWorkersChangeWithoutAWSEndingAny(t *testing.T) {
 	lt := template("t3.medium")
 	const rebalance = "AZRebalance"
-	in := func(zones []string, suspended ...string) topology.AutoScalingGroup {
+	groupIn := func(zones []string, suspended ...string) topology.AutoScalingGroup {
 		return with(group(topology.Worker, lt), func(g *topology.AutoScalingGroup) {
 			g.Min, g.Max, g.Zones, g.SuspendedProcesses, g.Subnets = 1, 9, zones, suspended, nil
 			for _, z := range zones {
@@ -25,21 +25,21 @@ func TestZonesOfWorkersChangeWithoutAWSEndingAny(t *testing.T) {
 	two, three := []string{"a", "b"}, []string{"a", "b", "c"}
 	for name, c := range map[string]struct {
 		want, have topology.AutoScalingGroup
-		instances  string // their zones
+		instances  string // one letter per instance: its zone
 		effect     Effect
-		goes       []string
+		replaced   []string
 		fields     []string
 	}{
-		"a zone less":                    {in(two), in(three), "abc", Roll, []string{"i-2"}, []string{"subnets", "suspendedProcesses", "instances"}},
-		"whose instance is there still":  {in(two), in(two, rebalance), "abc", Roll, []string{"i-2"}, []string{"instances"}},
-		"whose instance has gone":        {in(two), in(two, rebalance), "aba", InPlace, nil, []string{"suspendedProcesses"}},
-		"a zone less without instances":  {in(two), in(three), "aab", InPlace, nil, []string{"subnets"}},
-		"a zone more":                    {in(three), in(two), "aabb", InPlace, nil, []string{"subnets", "suspendedProcesses"}},
-		"where there are too few yet":    {in(three), in(three, rebalance), "aabb", None, nil, nil},
-		"where there are enough":         {in(three), in(three, rebalance), "aabbc", InPlace, nil, []string{"suspendedProcesses"}},
-		"a zone more for one instance":   {in(three), in(two), "a", InPlace, nil, []string{"subnets"}},
-		"uneven by no change of ours":    {in(three), in(three), "aaa", None, nil, nil},
-		"people suspended it themselves": {in(three, rebalance), in(two, rebalance), "aabb", InPlace, nil, []string{"subnets"}},
+		"a zone less":                    {groupIn(two), groupIn(three), "abc", Roll, []string{"i-2"}, []string{"subnets", "suspendedProcesses", "instances"}},
+		"whose instance is there still":  {groupIn(two), groupIn(two, rebalance), "abc", Roll, []string{"i-2"}, []string{"instances"}},
+		"whose instance has gone":        {groupIn(two), groupIn(two, rebalance), "aba", InPlace, nil, []string{"suspendedProcesses"}},
+		"a zone less without instances":  {groupIn(two), groupIn(three), "aab", InPlace, nil, []string{"subnets"}},
+		"a zone more":                    {groupIn(three), groupIn(two), "aabb", InPlace, nil, []string{"subnets", "suspendedProcesses"}},
+		"where there are too few yet":    {groupIn(three), groupIn(three, rebalance), "aabb", None, nil, nil},
+		"where there are enough":         {groupIn(three), groupIn(three, rebalance), "aabbc", InPlace, nil, []string{"suspendedProcesses"}},
+		"a zone more for one instance":   {groupIn(three), groupIn(two), "a", InPlace, nil, []string{"subnets"}},
+		"uneven by no change of ours":    {groupIn(three), groupIn(three), "aaa", None, nil, nil},
+		"people suspended it themselves": {groupIn(three, rebalance), groupIn(two, rebalance), "aabb", InPlace, nil, []string{"subnets"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var instances []topology.Instance
@@ -49,20 +49,20 @@ func TestZonesOfWorkersChangeWithoutAWSEndingAny(t *testing.T) {
 				})
 			}
 			got := Change{}
-			for _, change := range (Policy{Now: time.Unix(1, 0)}).Between(made(t, lt, c.want), made(t, lt, c.have), instances).Changes {
+			for _, change := range (Policy{Now: time.Unix(1, 0)}).Between(newTopology(t, lt, c.want), newTopology(t, lt, c.have), instances).Changes {
 				if change.Ref == c.have.Ref() {
 					got = change
 				}
 			}
-			var fields, goes []string
+			var fields, replaced []string
 			for _, f := range got.Fields {
 				fields = append(fields, f.Path)
 			}
 			for _, m := range got.Old {
-				goes = append(goes, m.ID)
+				replaced = append(replaced, m.ID)
 			}
-			if got.Effect != c.effect || !slices.Equal(goes, c.goes) {
-				t.Errorf("%s of %v, want %s of %v", got.Effect, goes, c.effect, c.goes)
+			if got.Effect != c.effect || !slices.Equal(replaced, c.replaced) {
+				t.Errorf("got effect %s replacing %v, want %s replacing %v", got.Effect, replaced, c.effect, c.replaced)
 			}
 			if d := cmp.Diff(c.fields, fields); d != "" {
 				t.Errorf("fields (-want +got):\n%s", d)
@@ -71,20 +71,20 @@ func TestZonesOfWorkersChangeWithoutAWSEndingAny(t *testing.T) {
 	}
 }
 
-// A shorter life makes AWS end all that are older, whatever runs on them.
+// If the maximum instance lifetime is lowered, AWS terminates all older instances without draining them.
 func TestAShorterLifeRollsWhatIsOlder(t *testing.T) {
 	lt := template("t3.medium")
-	day := with(group(topology.Worker, lt), func(g *topology.AutoScalingGroup) { g.MaxInstanceLifetime = 24 * 3600 })
+	oneDayGroup := with(group(topology.Worker, lt), func(g *topology.AutoScalingGroup) { g.MaxInstanceLifetime = 24 * 3600 })
 	now := time.Unix(1_000_000, 0)
 	instance := func(id string, age time.Duration) topology.Instance {
-		return topology.Instance{ID: id, Group: day.Ref(), Template: day.Template, State: "running", Lifecycle: "InService", Healthy: true, Launched: now.Add(-age)}
+		return topology.Instance{ID: id, Group: oneDayGroup.Ref(), Template: oneDayGroup.Template, State: "running", Lifecycle: "InService", Healthy: true, Launched: now.Add(-age)}
 	}
 	instances := []topology.Instance{instance("i-old", 25*time.Hour), instance("i-new", time.Hour)}
-	plan := Policy{Now: now}.Between(made(t, lt, day), made(t, lt, group(topology.Worker, lt)), instances)
+	plan := Policy{Now: now}.Between(newTopology(t, lt, oneDayGroup), newTopology(t, lt, group(topology.Worker, lt)), instances)
 	if len(plan.Changes) != 1 || plan.Changes[0].Effect != Roll || len(plan.Changes[0].Old) != 1 || plan.Changes[0].Old[0].ID != "i-old" {
-		t.Errorf("plan: %+v", plan.Changes)
+		t.Errorf("changes = %+v, want a roll of only i-old", plan.Changes)
 	}
-	if plan := (Policy{Now: now}).Between(made(t, lt, day), made(t, lt, day), instances); !plan.Empty() {
-		t.Errorf("what AWS does by itself is planned: %+v", plan.Changes)
+	if plan := (Policy{Now: now}).Between(newTopology(t, lt, oneDayGroup), newTopology(t, lt, oneDayGroup), instances); !plan.Empty() {
+		t.Errorf("changes = %+v, want none: AWS enforces an unchanged lifetime itself", plan.Changes)
 	}
 }

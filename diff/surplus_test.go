@@ -13,15 +13,15 @@ func TestALowerMaxSizeNamesTheInstancesThatGo(t *testing.T) {
 	lt := template("t3.medium")
 	have := with(group(topology.Worker, lt), func(g *topology.AutoScalingGroup) { g.Min, g.Max, g.Zones = 3, 6, []string{"a", "b", "c"} })
 	var instances []topology.Instance
-	for i, place := range []string{"a", "b", "b", "c"} {
+	for i, zone := range []string{"a", "b", "b", "c"} {
 		instances = append(instances, topology.Instance{
-			ID: "i-" + string(rune('0'+i)), Group: have.Ref(), Zone: place, Template: have.Template, State: "running", Lifecycle: "InService", Launched: time.Unix(int64(10-i), 0),
+			ID: "i-" + string(rune('0'+i)), Group: have.Ref(), Zone: zone, Template: have.Template, State: "running", Lifecycle: "InService", Launched: time.Unix(int64(10-i), 0),
 		})
 	}
 	for name, tc := range map[string]struct {
 		min, max int
 		effect   Effect
-		goes     []string
+		removed  []string
 	}{
 		"room for all":     {1, 4, InPlace, nil},
 		"one too many":     {1, 3, Roll, []string{"i-2"}},
@@ -30,7 +30,7 @@ func TestALowerMaxSizeNamesTheInstancesThatGo(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			want := with(have, func(g *topology.AutoScalingGroup) { g.Min, g.Max = tc.min, tc.max })
-			plan := Policy{}.Between(made(t, lt, want), made(t, lt, have), instances)
+			plan := Policy{}.Between(newTopology(t, lt, want), newTopology(t, lt, have), instances)
 			if len(plan.Changes) != 1 || plan.Changes[0].Effect != tc.effect {
 				t.Fatalf("got %+v, want one change with effect %s", plan.Changes, tc.effect)
 			}
@@ -38,8 +38,8 @@ func TestALowerMaxSizeNamesTheInstancesThatGo(t *testing.T) {
 			for _, m := range plan.Changes[0].Old {
 				got = append(got, m.ID)
 			}
-			if diff := cmp.Diff(tc.goes, got); diff != "" {
-				t.Errorf("instances that go (-want +got):\n%s", diff)
+			if diff := cmp.Diff(tc.removed, got); diff != "" {
+				t.Errorf("instances to remove (-want +got):\n%s", diff)
 			}
 		})
 	}
@@ -53,17 +53,17 @@ func TestAnInstanceThatIsOldAndOneTooManyGoesOnce(t *testing.T) {
 	for _, id := range []string{"i-1", "i-2"} {
 		instances = append(instances, topology.Instance{ID: id, Group: have.Ref(), Template: have.Template, State: "running", Lifecycle: "InService"})
 	}
-	plan := Policy{}.Between(made(t, newer, want), made(t, lt, have), instances)
+	plan := Policy{}.Between(newTopology(t, newer, want), newTopology(t, lt, have), instances)
 	seen := map[string]int{}
 	for _, c := range plan.Changes {
 		for _, m := range c.Old {
 			seen[m.ID]++
 		}
 		if c.Ref == have.Ref() && c.Effect != Roll {
-			t.Errorf("it is %s", c.Effect)
+			t.Errorf("the group's effect is %s, want roll", c.Effect)
 		}
 	}
 	if diff := cmp.Diff(map[string]int{"i-1": 1, "i-2": 1}, seen); diff != "" {
-		t.Errorf("instances that go (-want +got):\n%s", diff)
+		t.Errorf("instances to remove (-want +got):\n%s", diff)
 	}
 }

@@ -9,31 +9,31 @@ import (
 )
 
 func TestOnlyTheEndOfAClusterRetiresItsVolumes(t *testing.T) {
-	have := made(t, vpc(), volume())
+	have := newTopology(t, vpc(), volume())
 	plan := Teardown(have, nil)
-	if !plan.IsTeardown() || counts(plan)[Retire] != 1 || counts(plan)[Delete] != 1 {
-		t.Errorf("ends %t, counts %v", plan.IsTeardown(), counts(plan))
+	if !plan.IsTeardown() || countEffects(plan)[Retire] != 1 || countEffects(plan)[Delete] != 1 {
+		t.Errorf("IsTeardown = %t with effects %v, want true with 1 retire and 1 delete", plan.IsTeardown(), countEffects(plan))
 	}
-	for name, want := range map[string]topology.Topology{"nothing wanted": made(t), "the same wanted": have} {
-		if plan := (Policy{}).Between(want, have, nil); plan.IsTeardown() || counts(plan)[Retire] != 0 {
-			t.Errorf("%s: ends %t, counts %v", name, plan.IsTeardown(), counts(plan))
+	for name, want := range map[string]topology.Topology{"nothing wanted": newTopology(t), "the same wanted": have} {
+		if plan := (Policy{}).Between(want, have, nil); plan.IsTeardown() || countEffects(plan)[Retire] != 0 {
+			t.Errorf("%s: IsTeardown = %t with effects %v, want false and no retire", name, plan.IsTeardown(), countEffects(plan))
 		}
 	}
 }
 
 func TestWhatIsSharedOutlivesTheCluster(t *testing.T) {
 	shared := with(subnet("us-east-1a", "172.20.32.0/19"), func(s *topology.Subnet) { s.Name, s.Ownership, s.Tags = "subnet-1", topology.Shared, nil })
-	if plan := Teardown(made(t, vpc(), shared), nil); len(plan.Changes) != 1 || plan.Changes[0].Ref != vpc().Ref() {
-		t.Errorf("changes: %+v", plan.Changes)
+	if plan := Teardown(newTopology(t, vpc(), shared), nil); len(plan.Changes) != 1 || plan.Changes[0].Ref != vpc().Ref() {
+		t.Errorf("changes = %+v, want only the VPC", plan.Changes)
 	}
 }
 
 func TestADeletionTakenBackSaysWhatBecomesOfTheData(t *testing.T) {
 	lost := with(volume(), func(v *topology.Volume) { v.Name, v.Member = "b.etcd-main.ha.example.com", "b" })
-	marked := with(volume(), func(v *topology.Volume) {
+	retired := with(volume(), func(v *topology.Volume) {
 		v.Tags = v.Tags.With(topology.Tags{topology.TagRetired: "2026-11-21T04:00:00Z"})
 	})
-	plan := Policy{}.Between(made(t, volume(), lost), made(t, marked), nil)
+	plan := Policy{}.Between(newTopology(t, volume(), lost), newTopology(t, retired), nil)
 	got := map[topology.Ref]string{}
 	for _, c := range plan.Changes {
 		got[c.Ref] = c.Effect.String() + ": " + string(c.Reason.Code)
@@ -44,8 +44,8 @@ func TestADeletionTakenBackSaysWhatBecomesOfTheData(t *testing.T) {
 	}
 }
 
-// counts tells how many changes there are of each effect.
-func counts(p Plan) map[Effect]int {
+// countEffects returns the number of changes with each effect.
+func countEffects(p Plan) map[Effect]int {
 	counts := map[Effect]int{}
 	for _, c := range p.Changes {
 		counts[c.Effect]++

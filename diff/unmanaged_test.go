@@ -12,11 +12,11 @@ import (
 
 func topologyOf(t *testing.T, resources ...topology.Resource) topology.Topology {
 	t.Helper()
-	made, err := topology.New(resources...)
+	topo, err := topology.New(resources...)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return made
+	return topo
 }
 
 func ownedGroup(name string) topology.SecurityGroup {
@@ -51,7 +51,7 @@ func TestWhatAnUnmanagedRuleExposes(t *testing.T) {
 	} {
 		found := diff.FindUnmanaged(topologyOf(t, masters, nodes, ssh), topologyOf(t, masters, nodes, ssh, c.rule), nil, []string{"exposed"})
 		if len(found) != 1 || found[0].Exposes != c.want || found[0].Remove != (c.want != "") {
-			t.Errorf("%s: got %+v, want that it exposes %q", c.rule.Ref(), found, c.want)
+			t.Errorf("%s: got %+v, want one rule that exposes %q", c.rule.Ref(), found, c.want)
 		}
 	}
 }
@@ -80,7 +80,7 @@ func TestOnlyWhatTheInventoryHasIsDeleted(t *testing.T) {
 		t.Error(d)
 	}
 	if left := inventory.Existing(topologyOf(t, nodes, theirs)); !cmp.Equal(left, diff.Inventory{nodes.Ref().String()}) {
-		t.Errorf("after the deletions the inventory is %q", left)
+		t.Errorf("the inventory after the deletions is %q, want only the nodes group", left)
 	}
 }
 
@@ -89,7 +89,7 @@ func TestAClassicLoadBalancerKeepsAnUnmanagedListener(t *testing.T) {
 	want := topologyOf(t, topology.ClassicELB{Name: "api", Listeners: []topology.ClassicListener{api}, Ownership: topology.Owned})
 	have := topologyOf(t, topology.ClassicELB{Name: "api", Listeners: []topology.ClassicListener{theirs, api}, Ownership: topology.Owned})
 	if plan := (diff.Policy{Unmanaged: diff.FindUnmanaged(want, have, nil, nil)}).Between(want, have, nil); !plan.Empty() {
-		t.Errorf("got %+v", plan.Changes)
+		t.Errorf("changes = %+v, want none", plan.Changes)
 	}
 }
 
@@ -133,10 +133,10 @@ func TestLifecyclesOfAMissingRole(t *testing.T) {
 		return diff.Policy{Lifecycles: topology.LifecycleOverrides{{Task: task, Lifecycle: l}}}.Between(topologyOf(t, role, profile), topologyOf(t), nil)
 	}
 	if p := plan("IAMRole", topology.ExistsAndWarnIfChanges); len(p.Warnings) != 1 || len(p.Changes) != 1 || p.Change(profile.Ref()).Effect != diff.Forbid {
-		t.Errorf("want a warning, and that the profile is refused; got %q, %+v", p.Warnings, p.Changes)
+		t.Errorf("got warnings %q and changes %+v, want one warning and the profile forbidden", p.Warnings, p.Changes)
 	}
 	if p := plan("IAMRole", topology.ExistsAndValidates); p.Change(role.Ref()).Effect != diff.Forbid {
-		t.Errorf("want that the role is refused; got %+v", p.Changes)
+		t.Errorf("changes = %+v, want the role forbidden", p.Changes)
 	}
 	if c := plan("IAMRolePolicy", topology.Ignore).Change(role.Ref()); c.Effect != diff.Create || c.Want.(topology.IAMRole).InlinePolicies != nil {
 		t.Errorf("want the role without policies; got %+v", c)

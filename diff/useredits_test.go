@@ -8,15 +8,15 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// memberOf is the volume of a member in a zone.
-func memberOf(member, zone string, members ...string) topology.Volume {
+// memberVolume returns the volume of an etcd member in a zone.
+func memberVolume(member, zone string, members ...string) topology.Volume {
 	return with(volume(), func(v *topology.Volume) {
 		v.Name, v.Member, v.Members, v.Zone = member+".etcd-main."+cluster, member, members, zone
 	})
 }
 
 func TestAMemberKeepsItsNameAsLongAsItsGroupStays(t *testing.T) {
-	master := func(name string) topology.AutoScalingGroup {
+	controlPlane := func(name string) topology.AutoScalingGroup {
 		return with(group(topology.ControlPlane, template("t3.medium")), func(g *topology.AutoScalingGroup) { g.Name = name + ".masters." + cluster })
 	}
 	lt := template("t3.medium")
@@ -26,36 +26,36 @@ func TestAMemberKeepsItsNameAsLongAsItsGroupStays(t *testing.T) {
 		refused    bool
 	}{
 		"renamed": {
-			[]topology.Resource{lt, master("a"), memberOf("zone-a", "us-east-1a", "b", "c", "zone-a")},
-			[]topology.Resource{lt, master("a"), memberOf("a", "us-east-1a", abc...)}, true,
+			[]topology.Resource{lt, controlPlane("a"), memberVolume("zone-a", "us-east-1a", "b", "c", "zone-a")},
+			[]topology.Resource{lt, controlPlane("a"), memberVolume("a", "us-east-1a", abc...)}, true,
 		},
 		"its volume was lost, and one of former times is there": {
-			[]topology.Resource{lt, master("a"), memberOf("a", "us-east-1a", abc...)},
-			[]topology.Resource{lt, master("a"), memberOf("b", "us-east-1a", abc...)}, false,
+			[]topology.Resource{lt, controlPlane("a"), memberVolume("a", "us-east-1a", abc...)},
+			[]topology.Resource{lt, controlPlane("a"), memberVolume("b", "us-east-1a", abc...)}, false,
 		},
 		"another one comes with a group of its own": {
-			[]topology.Resource{lt, master("a"), master("d"), memberOf("a", "us-east-1a", "a", "d"), memberOf("d", "us-east-1a", "a", "d")},
-			[]topology.Resource{lt, master("a"), memberOf("a", "us-east-1a", "a"), memberOf("x", "us-east-1a", "x")}, false,
+			[]topology.Resource{lt, controlPlane("a"), controlPlane("d"), memberVolume("a", "us-east-1a", "a", "d"), memberVolume("d", "us-east-1a", "a", "d")},
+			[]topology.Resource{lt, controlPlane("a"), memberVolume("a", "us-east-1a", "a"), memberVolume("x", "us-east-1a", "x")}, false,
 		},
-		"the cluster is new": {[]topology.Resource{lt, master("a"), memberOf("a", "us-east-1a", "a")}, nil, false},
+		"the cluster is new": {[]topology.Resource{lt, controlPlane("a"), memberVolume("a", "us-east-1a", "a")}, nil, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			refusals := Policy{}.Between(made(t, tc.want...), made(t, tc.have...), nil).Forbidden()
+			refusals := Policy{}.Between(newTopology(t, tc.want...), newTopology(t, tc.have...), nil).Forbidden()
 			if tc.refused != (len(refusals) == 1 && strings.Contains(refusals[0].Reason.String(), "restore the name a")) || !tc.refused && len(refusals) > 0 {
-				t.Errorf("refused should be %t, got %+v", tc.refused, refusals)
+				t.Errorf("want refused = %t, got forbidden changes %+v", tc.refused, refusals)
 			}
 		})
 	}
 }
 
 func TestAnotherNetworkPluginNeedsConsent(t *testing.T) {
-	masters := func(plugin string) topology.Resource {
+	securityGroup := func(plugin string) topology.Resource {
 		return topology.SecurityGroup{Name: "masters." + cluster, Network: plugin, Ownership: topology.Owned}
 	}
 	for name, tc := range map[string]struct {
-		have   string
-		agreed string
-		want   Effect
+		have      string
+		confirmed string
+		want      Effect
 	}{
 		"nobody agreed":            {"cilium", "", Forbid},
 		"people agreed to another": {"cilium", "cilium", Forbid},
@@ -64,13 +64,13 @@ func TestAnotherNetworkPluginNeedsConsent(t *testing.T) {
 		"nobody knows the old one": {"", "", None},
 	} {
 		t.Run(name, func(t *testing.T) {
-			confirm := func(_, to string) (string, bool) { return "network-0a", to == tc.agreed }
-			plan := Policy{ConfirmNetwork: confirm}.Between(made(t, masters("calico")), made(t, masters(tc.have)), nil)
+			confirm := func(_, to string) (string, bool) { return "network-0a", to == tc.confirmed }
+			plan := Policy{ConfirmNetwork: confirm}.Between(newTopology(t, securityGroup("calico")), newTopology(t, securityGroup(tc.have)), nil)
 			got := None
 			for _, c := range plan.Changes {
 				got = c.Effect
 				if !strings.Contains(c.Reason.String(), "cannot reach each other") {
-					t.Errorf("the plan does not say what happens: %q", c.Reason)
+					t.Errorf("reason = %q, want it to say that pods cannot reach each other", c.Reason)
 				}
 			}
 			if got != tc.want {
@@ -82,7 +82,7 @@ func TestAnotherNetworkPluginNeedsConsent(t *testing.T) {
 
 func TestTagsThatUsersPutOnAGroupStay(t *testing.T) {
 	lt := template("t3.medium")
-	lt.Tags = topology.Tags{"team": "platform"} // of cloudLabels that the manifest has no longer
+	lt.Tags = topology.Tags{"team": "platform"} // from cloudLabels that are no longer in the manifest
 	have := with(group(topology.Worker, lt), func(g *topology.AutoScalingGroup) {
 		g.Tags = topology.Tags{
 			"cost-owner": "x", "example.com/owner": "y", "team": "platform",
@@ -91,7 +91,7 @@ func TestTagsThatUsersPutOnAGroupStay(t *testing.T) {
 	})
 	want := with(have, func(g *topology.AutoScalingGroup) { g.Tags = topology.Tags{} })
 	var got []string
-	for _, c := range (Policy{}).Between(made(t, lt, want), made(t, lt, have), nil).Changes {
+	for _, c := range (Policy{}).Between(newTopology(t, lt, want), newTopology(t, lt, have), nil).Changes {
 		for _, f := range c.Fields {
 			got = append(got, f.Path)
 		}

@@ -27,53 +27,53 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// clerk is an auditor in memory.
-type clerk struct {
+// fakeAuditor is an in-memory audit.Recorder.
+type fakeAuditor struct {
 	mu             sync.Mutex
 	begun, records []audit.Record
 	ended          []string
-	full           error
+	beginErr       error
 }
 
-func (c *clerk) Begin(r audit.Record) error {
+func (c *fakeAuditor) Begin(r audit.Record) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.begun = append(c.begun, r)
-	return c.full
+	return c.beginErr
 }
 
-func (c *clerk) Record(_ context.Context, r audit.Record) error {
+func (c *fakeAuditor) Record(_ context.Context, r audit.Record) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.records = append(c.records, r)
 	return nil
 }
 
-func (c *clerk) Forget(cluster string) error {
+func (c *fakeAuditor) Forget(cluster string) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.ended = append(c.ended, "forget "+cluster)
 	return nil
 }
 
-func (c *clerk) Interrupt(_ context.Context, cluster, reason string) error {
+func (c *fakeAuditor) Interrupt(_ context.Context, cluster, reason string) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.ended = append(c.ended, "interrupt "+cluster+": "+reason)
 	return nil
 }
 
-func (c *clerk) Changes(context.Context, string, ...string) (int, error) { return 0, nil }
+func (c *fakeAuditor) Changes(context.Context, string, ...string) (int, error) { return 0, nil }
 
-func (c *clerk) Flush(context.Context) error { return nil }
+func (c *fakeAuditor) Flush(context.Context) error { return nil }
 
 func TestAReconcileIsRecordedIfItChangedOrRefusedAnything(t *testing.T) {
 	vpc := topology.Ref{Kind: topology.KindVPC, Name: "ha.example.com"}
 	group := topology.Ref{Kind: topology.KindAutoScalingGroup, Name: "a.masters.ha.example.com"}
 	forbidden := reconcile.Planned{Plan: diff.Plan{Changes: []diff.Change{{Ref: vpc, Effect: diff.Forbid, Reason: condition.Of(condition.ManifestRefused, "why", "a CIDR cannot be changed")}}}}
-	no := quorum.Verdict{Answer: quorum.Refuse, Cluster: "main", Reason: because("never a majority"), Margin: quorum.Margin{Voters: 1, HealthyNow: 1, Majority: 1}}
-	notYet := no
-	notYet.Answer = quorum.Wait
+	refuse := quorum.Verdict{Answer: quorum.Refuse, Cluster: "main", Reason: newReason("never a majority"), Margin: quorum.Margin{Voters: 1, HealthyNow: 1, Majority: 1}}
+	wait := refuse
+	wait.Answer = quorum.Wait
 	report := func(o ...apply.Outcome) reconcile.Result { return reconcile.Result{Report: apply.Report{Outcomes: o}} }
 	for name, c := range map[string]struct {
 		result reconcile.Result
@@ -82,23 +82,23 @@ func TestAReconcileIsRecordedIfItChangedOrRefusedAnything(t *testing.T) {
 	}{
 		"nothing to do":           {reconcile.Result{}, "", ""},
 		"a change":                {report(apply.Outcome{Ref: vpc, State: apply.Done, Acted: true}), audit.Changed, "done"},
-		"only waiting":            {report(apply.Outcome{Ref: group, State: apply.Waiting, Reason: because("soon"), Verdict: &notYet}), "", ""},
-		"waiting after a request": {report(apply.Outcome{Ref: group, State: apply.Waiting, Reason: because("soon"), RequestCount: 1}), audit.Changed, "waiting"},
-		"a failure":               {report(apply.Outcome{Ref: vpc, State: apply.Failed, Reason: because("denied"), Acted: true}), audit.Failed, "failed"},
-		"forbidden": {reconcile.Result{Planned: forbidden, Report: apply.Report{Outcomes: []apply.Outcome{{Ref: vpc, Effect: diff.Forbid, State: apply.Failed, Reason: because("not allowed")}}}},
+		"only waiting":            {report(apply.Outcome{Ref: group, State: apply.Waiting, Reason: newReason("soon"), Verdict: &wait}), "", ""},
+		"waiting after a request": {report(apply.Outcome{Ref: group, State: apply.Waiting, Reason: newReason("soon"), RequestCount: 1}), audit.Changed, "waiting"},
+		"a failure":               {report(apply.Outcome{Ref: vpc, State: apply.Failed, Reason: newReason("denied"), Acted: true}), audit.Failed, "failed"},
+		"forbidden": {reconcile.Result{Planned: forbidden, Report: apply.Report{Outcomes: []apply.Outcome{{Ref: vpc, Effect: diff.Forbid, State: apply.Failed, Reason: newReason("not allowed")}}}},
 			audit.Refused, "refused"},
-		"the gate's no": {report(apply.Outcome{Ref: group, State: apply.Waiting, Reason: because("never"), Verdict: &no}), audit.Refused, "refused"},
-		"the gate's no beside a change": {report(apply.Outcome{Ref: vpc, State: apply.Done, Acted: true}, apply.Outcome{Ref: group, State: apply.Waiting, Verdict: &no}),
+		"the gate's no": {report(apply.Outcome{Ref: group, State: apply.Waiting, Reason: newReason("never"), Verdict: &refuse}), audit.Refused, "refused"},
+		"the gate's no beside a change": {report(apply.Outcome{Ref: vpc, State: apply.Done, Acted: true}, apply.Outcome{Ref: group, State: apply.Waiting, Verdict: &refuse}),
 			audit.Changed, "done refused"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			record, tells := buildAuditRecord(c.result.WithStatus())
+			record, recorded := buildAuditRecord(c.result.WithStatus())
 			var states []string
 			for _, s := range record.Steps {
 				states = append(states, s.State)
 			}
-			if tells != (c.want != "") || tells && (record.Result != c.want || strings.Join(states, " ") != c.states) {
-				t.Errorf("recorded: %t, as %q with steps %v", tells, record.Result, states)
+			if recorded != (c.want != "") || recorded && (record.Result != c.want || strings.Join(states, " ") != c.states) {
+				t.Errorf("unexpected audit record: recorded = %t, result = %q, step states = %v", recorded, record.Result, states)
 			}
 		})
 	}
@@ -106,11 +106,11 @@ func TestAReconcileIsRecordedIfItChangedOrRefusedAnything(t *testing.T) {
 
 func TestOnlyATeardownRemovesTheIdentityFromTheAuditLog(t *testing.T) {
 	deleting := reconcile.Planned{Identity: identity.Result{Identity: identity.Identity{Account: "111111111111", VPC: "vpc-1", Deleting: true}}}
-	for answer, want := range map[reconcile.Mode]string{reconcile.FinishInFlight: "vpc-1", reconcile.PlanOnly: "vpc-1", reconcile.Teardown: ""} {
+	for mode, want := range map[reconcile.Mode]string{reconcile.FinishInFlight: "vpc-1", reconcile.PlanOnly: "vpc-1", reconcile.Teardown: ""} {
 		var record audit.Record
-		fillRecord(reconcile.Result{Planned: deleting, Mode: answer}, &record, desired.Cluster{}, "abc", "")
+		fillRecord(reconcile.Result{Planned: deleting, Mode: mode}, &record, desired.Cluster{}, "abc", "")
 		if record.Identity == nil || record.Identity.VPC != want {
-			t.Errorf("%s: the audit log says %+v", answer, record.Identity)
+			t.Errorf("%s: the audit record has the wrong identity: %+v", mode, record.Identity)
 		}
 	}
 }
@@ -119,11 +119,11 @@ func TestARecordTellsTheStepsAndWhatTheGateSaw(t *testing.T) {
 	began := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	vpc := topology.Ref{Kind: topology.KindVPC, Name: "ha.example.com"}
 	group := topology.Ref{Kind: topology.KindAutoScalingGroup, Name: "a.masters.ha.example.com"}
-	yes := quorum.Verdict{Answer: quorum.Proceed, Cluster: "main", Margin: quorum.Margin{Voters: 3, HealthyNow: 3, HealthyAfter: 2, Majority: 2}}
+	proceed := quorum.Verdict{Answer: quorum.Proceed, Cluster: "main", Margin: quorum.Margin{Voters: 3, HealthyNow: 3, HealthyAfter: 2, Majority: 2}}
 	record, _ := buildAuditRecord(reconcile.Result{Report: apply.Report{Outcomes: []apply.Outcome{
-		{Ref: group, Effect: diff.Roll, State: apply.Waiting, Reason: because("it boots"), Zone: "us-east-1a", Acted: true, Verdict: &yes, Began: began, Took: 1500 * time.Millisecond,
+		{Ref: group, Effect: diff.Roll, State: apply.Waiting, Reason: newReason("it boots"), Zone: "us-east-1a", Acted: true, Verdict: &proceed, Began: began, Took: 1500 * time.Millisecond,
 			Requests: []awsapi.Request{{Operation: "TerminateInstances", ID: "id-1"}}, RequestCount: 3},
-		{Ref: vpc, Effect: diff.InPlace, State: apply.Waiting, Reason: because("it comes after"), BlockedBy: group},
+		{Ref: vpc, Effect: diff.InPlace, State: apply.Waiting, Reason: newReason("it comes after"), BlockedBy: group},
 	}}})
 	want := audit.Record{Result: audit.Changed, StepsBehind: 1, Steps: []audit.Step{{
 		Ref: group.String(), Effect: "roll", State: "waiting", Reason: "it boots", Code: "RequestFailed", Zone: "us-east-1a", Began: began, Milliseconds: 1500,
@@ -137,7 +137,7 @@ func TestARecordTellsTheStepsAndWhatTheGateSaw(t *testing.T) {
 
 func TestOnlyARepairThatChangedSomethingIsAStepInTheTrail(t *testing.T) {
 	group := topology.Ref{Kind: topology.KindAutoScalingGroup, Name: "nodes"}
-	advice := repair.Advice{Group: group, Reason: because("it hangs")}
+	advice := repair.Advice{Group: group, Reason: newReason("it hangs")}
 	step := audit.Step{Ref: group.String(), Effect: "repair", State: "done", Reason: "it hangs", Code: "RequestFailed"}
 	for name, c := range map[string]struct {
 		repair controlplane.Repair
@@ -147,9 +147,9 @@ func TestOnlyARepairThatChangedSomethingIsAStepInTheTrail(t *testing.T) {
 		"waiting": {controlplane.Repair{Advice: advice}, audit.Record{}},
 		"denied":  {controlplane.Repair{Advice: advice, Acted: true, Err: errors.New("denied")}, audit.Record{Result: audit.Failed, Reason: step.Reason, Code: step.Code}},
 	} {
-		record, tells := buildAuditRecord(reconcile.Result{Report: apply.Report{Repairs: []controlplane.Repair{c.repair}}}.WithStatus())
-		if d := cmp.Diff(c.want, record); d != "" || tells != (c.want.Result != "") {
-			t.Errorf("%s: recorded: %t (-want +got):\n%s", name, tells, d)
+		record, recorded := buildAuditRecord(reconcile.Result{Report: apply.Report{Repairs: []controlplane.Repair{c.repair}}}.WithStatus())
+		if d := cmp.Diff(c.want, record); d != "" || recorded != (c.want.Result != "") {
+			t.Errorf("%s: recorded: %t (-want +got):\n%s", name, recorded, d)
 		}
 	}
 }
@@ -157,24 +157,24 @@ func TestOnlyARepairThatChangedSomethingIsAStepInTheTrail(t *testing.T) {
 func TestTheServiceTellsTheAuditorOfEveryReconcile(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		vpc := topology.Ref{Kind: topology.KindVPC, Name: "a.example.com"}
-		c := &clerk{}
-		w := &world{auditor: c, answer: map[string]func() reconcile.Result{
+		c := &fakeAuditor{}
+		env := &testEnv{auditor: c, results: map[string]func() reconcile.Result{
 			"a.example.com": func() reconcile.Result {
 				return reconcile.Result{Report: apply.Report{Outcomes: []apply.Outcome{{Ref: vpc, State: apply.Done, Acted: true}}}}
 			},
 			"c.example.com": func() reconcile.Result { return reconcile.Result{Err: errors.New("a bug")} },
 		}}
-		w.branch.push("1", map[string]string{"a": named("a.example.com"), "b": named("b.example.com"), "c": named("c.example.com")})
-		serve(t, w)
+		env.branch.push("1", map[string]string{"a": manifestNamed("a.example.com"), "b": manifestNamed("b.example.com"), "c": manifestNamed("c.example.com")})
+		startController(t, env)
 		synctest.Wait()
-		w.stop()
+		env.stop()
 		synctest.Wait()
 		if len(c.records) != 1 || c.records[0].Cluster != "a.example.com" || c.records[0].Commit != strings.Repeat("1", 40) || c.records[0].Trigger != "poll" || c.records[0].Manifest == "" {
-			t.Errorf("records: %+v", c.records)
+			t.Errorf("records = %+v, want one for a.example.com, triggered by a poll", c.records)
 		}
 		for _, want := range []string{"forget b.example.com", "interrupt c.example.com: a bug"} {
 			if !strings.Contains(strings.Join(c.ended, "\n"), want) {
-				t.Errorf("the auditor heard %q, and not %q", c.ended, want)
+				t.Errorf("auditor calls = %q, want them to include %q", c.ended, want)
 			}
 		}
 	})
@@ -182,11 +182,11 @@ func TestTheServiceTellsTheAuditorOfEveryReconcile(t *testing.T) {
 
 func TestAReconcileThatGoesOnIsOnRecordWithWhoIsBehindIt(t *testing.T) {
 	vpc := topology.Ref{Kind: topology.KindVPC, Name: "one.example.com"}
-	of := reconcile.Result{
+	result := reconcile.Result{
 		Planned:  reconcile.Planned{Steps: []order.Step{{Change: diff.Change{Ref: vpc, Effect: diff.Create}}}},
 		Decision: &promotion.Decision{PullRequest: "https://git.example.com/pulls/7", Approvers: "ada, eve", Override: "it burns (ada)"},
 	}
-	if r := newStartRecord(of.WithStatus(), "abc", "Bob"); r.Author != "Bob" || len(r.Steps) != 1 || r.PullRequest != of.Decision.PullRequest || r.Approver != "ada, eve" || r.Override != "it burns (ada)" {
-		t.Errorf("begun as %+v", r)
+	if r := newStartRecord(result.WithStatus(), "abc", "Bob"); r.Author != "Bob" || len(r.Steps) != 1 || r.PullRequest != result.Decision.PullRequest || r.Approver != "ada, eve" || r.Override != "it burns (ada)" {
+		t.Errorf("start record = %+v, want the author, one step, the pull request, the approvers and the override", r)
 	}
 }

@@ -16,17 +16,17 @@ import (
 	"github.com/quorate/quorate/sync/schedule"
 )
 
-// serveAmong runs the service of one repository of several.
-func serveAmong(t *testing.T, w *world, claims *Claims, name string, own func(string) bool) {
+// startControllerWithClaims starts the controller of one of several repositories that share claims.
+func startControllerWithClaims(t *testing.T, env *testEnv, claims *Claims, name string, own func(string) bool) {
 	t.Helper()
-	stream, err := schedule.New(schedule.Config{Poll: 30 * time.Second, Drift: "0 0 1 1 *", Rand: func() float64 { return 0 }})
+	sched, err := schedule.New(schedule.Config{Poll: 30 * time.Second, Drift: "0 0 1 1 *", Rand: func() float64 { return 0 }})
 	if err != nil {
 		t.Fatal(err)
 	}
 	ctx, stop := context.WithCancel(t.Context())
-	w.stop = stop
-	cfg := w.config(t, stream)
-	cfg.Own, cfg.Claimant = own, claims.Claimant(name, func() { stream.Wake("") })
+	env.stop = stop
+	cfg := env.config(t, sched)
+	cfg.Own, cfg.Claimant = own, claims.Claimant(name, func() { sched.Wake("") })
 	go newController(cfg).Run(ctx)
 	t.Cleanup(func() { stop(); synctest.Wait() })
 }
@@ -43,36 +43,36 @@ func openClaims(t *testing.T, file string, names ...string) *Claims {
 func TestAClusterThatTwoRepositoriesDescribeStaysWithTheFirstUntilItGivesItUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		claims := openClaims(t, filepath.Join(t.TempDir(), "claims.json"), "blue", "green")
-		var blue, green world
-		blue.branch.push("1", map[string]string{"x": named("x.example.com"), "y": named("y.example.com")})
-		green.branch.push("a", map[string]string{"z": named("z.example.com")})
-		serveAmong(t, &blue, claims, "blue", nil)
-		serveAmong(t, &green, claims, "green", nil)
+		var blue, green testEnv
+		blue.branch.push("1", map[string]string{"x": manifestNamed("x.example.com"), "y": manifestNamed("y.example.com")})
+		green.branch.push("a", map[string]string{"z": manifestNamed("z.example.com")})
+		startControllerWithClaims(t, &blue, claims, "blue", nil)
+		startControllerWithClaims(t, &green, claims, "green", nil)
 		synctest.Wait()
-		if diff := cmp.Diff([]string{"1 x.example.com", "1 y.example.com"}, blue.ran()); diff != "" {
-			t.Errorf("blue alone (-want +got):\n%s", diff)
+		if diff := cmp.Diff([]string{"1 x.example.com", "1 y.example.com"}, blue.takeRuns()); diff != "" {
+			t.Errorf("reconciles of blue (-want +got):\n%s", diff)
 		}
-		green.ran()
+		green.takeRuns()
 
-		green.branch.push("b", map[string]string{"z": named("z.example.com"), "mine": named("x.example.com")})
+		green.branch.push("b", map[string]string{"z": manifestNamed("z.example.com"), "mine": manifestNamed("x.example.com")})
 		time.Sleep(time.Minute)
-		if ran := green.ran(); len(ran) > 0 {
-			t.Errorf("green took over: %v", ran)
+		if ran := green.takeRuns(); len(ran) > 0 {
+			t.Errorf("green reconciled %v, want nothing while blue has the claim", ran)
 		}
-		if s := green.wall.last("quorate/manifests/mine"); s.State != commitstatus.Failure || !strings.Contains(s.Description, "cluster x.example.com is described in this repository and in blue") {
-			t.Errorf("green was told: %+v", s)
+		if s := green.poster.last("quorate/manifests/mine"); s.State != commitstatus.Failure || !strings.Contains(s.Description, "cluster x.example.com is described in this repository and in blue") {
+			t.Errorf("status in green = %+v, want a failure that names blue", s)
 		}
-		if s := blue.wall.last("quorate/manifests/x"); s.State == commitstatus.Failure {
-			t.Errorf("the owner failed: %+v", s)
+		if s := blue.poster.last("quorate/manifests/x"); s.State == commitstatus.Failure {
+			t.Errorf("status in blue = %+v, want no failure for the owner", s)
 		}
 
-		blue.branch.push("2", map[string]string{"y": named("y.example.com")})
+		blue.branch.push("2", map[string]string{"y": manifestNamed("y.example.com")})
 		time.Sleep(time.Minute)
-		if diff := cmp.Diff([]string{"b x.example.com"}, green.ran()); diff != "" {
-			t.Errorf("after blue gave it up (-want +got):\n%s", diff)
+		if diff := cmp.Diff([]string{"b x.example.com"}, green.takeRuns()); diff != "" {
+			t.Errorf("reconciles of green after blue released the cluster (-want +got):\n%s", diff)
 		}
-		if s := green.wall.last("quorate/manifests/mine"); s.State != commitstatus.Success {
-			t.Errorf("said in the end: %+v", s)
+		if s := green.poster.last("quorate/manifests/mine"); s.State != commitstatus.Success {
+			t.Errorf("status in green = %+v, want success", s)
 		}
 	})
 }
@@ -87,13 +87,13 @@ func TestARepositoryThatCannotBeReachedAfterARestartKeepsItsClusters(t *testing.
 			}
 		}
 		claims := openClaims(t, file, "blue", "green")
-		var blue, green world
+		var blue, green testEnv
 		blue.branch.err = context.DeadlineExceeded
-		green.branch.push("a", map[string]string{"b": named("blue.example.com"), "g": named("gone.example.com")})
-		serveAmong(t, &blue, claims, "blue", nil)
-		serveAmong(t, &green, claims, "green", nil)
+		green.branch.push("a", map[string]string{"b": manifestNamed("blue.example.com"), "g": manifestNamed("gone.example.com")})
+		startControllerWithClaims(t, &blue, claims, "blue", nil)
+		startControllerWithClaims(t, &green, claims, "green", nil)
 		time.Sleep(time.Minute)
-		if diff := cmp.Diff([]string{"a gone.example.com"}, green.ran()); diff != "" {
+		if diff := cmp.Diff([]string{"a gone.example.com"}, green.takeRuns()); diff != "" {
 			t.Errorf("(-want +got):\n%s", diff)
 		}
 	})
@@ -102,35 +102,35 @@ func TestARepositoryThatCannotBeReachedAfterARestartKeepsItsClusters(t *testing.
 func TestAManifestThatBrokeGivesNothingUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		claims := openClaims(t, filepath.Join(t.TempDir(), "claims.json"), "blue", "green")
-		var blue, green world
-		blue.branch.push("1", map[string]string{"x": named("x.example.com")})
-		serveAmong(t, &blue, claims, "blue", nil)
+		var blue, green testEnv
+		blue.branch.push("1", map[string]string{"x": manifestNamed("x.example.com")})
+		startControllerWithClaims(t, &blue, claims, "blue", nil)
 		synctest.Wait()
 		blue.branch.push("2", map[string]string{"x": "apiVersion: kops.k8s.io/v1alpha2\nkind: Cluster\nnonsense: 1\n"})
 		time.Sleep(time.Minute)
-		green.branch.push("a", map[string]string{"x": named("x.example.com")})
-		serveAmong(t, &green, claims, "green", nil)
+		green.branch.push("a", map[string]string{"x": manifestNamed("x.example.com")})
+		startControllerWithClaims(t, &green, claims, "green", nil)
 		time.Sleep(time.Minute)
-		if ran := green.ran(); len(ran) > 0 {
-			t.Errorf("green took over: %v", ran)
+		if ran := green.takeRuns(); len(ran) > 0 {
+			t.Errorf("green reconciled %v, want nothing while blue has the claim", ran)
 		}
-		blue.ran()
+		blue.takeRuns()
 		blue.branch.push("3", map[string]string{"x": "kind: ["})
-		after(t, &blue, time.Minute, "repair x.example.com")
+		expectRunsAfter(t, &blue, time.Minute, "repair x.example.com")
 	})
 }
 
 func TestOnlyOwnClustersAreRunFromABranch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		claims := openClaims(t, filepath.Join(t.TempDir(), "claims.json"), "main", "v1")
-		var main, tag world
-		units := map[string]string{"x": named("x.example.com"), "y": named("y.example.com")}
+		var main, tag testEnv
+		units := map[string]string{"x": manifestNamed("x.example.com"), "y": manifestNamed("y.example.com")}
 		main.branch.push("1", units)
 		tag.branch.push("a", units)
-		serveAmong(t, &main, claims, "main", func(name string) bool { return name != "x.example.com" })
-		serveAmong(t, &tag, claims, "v1", func(name string) bool { return name == "x.example.com" })
+		startControllerWithClaims(t, &main, claims, "main", func(name string) bool { return name != "x.example.com" })
+		startControllerWithClaims(t, &tag, claims, "v1", func(name string) bool { return name == "x.example.com" })
 		time.Sleep(time.Minute)
-		got := slices.Concat(main.ran(), tag.ran())
+		got := slices.Concat(main.takeRuns(), tag.takeRuns())
 		if diff := cmp.Diff([]string{"1 y.example.com", "a x.example.com"}, got); diff != "" {
 			t.Errorf("(-want +got):\n%s", diff)
 		}
@@ -143,6 +143,6 @@ func TestDamagedClaimsAreNotTakenForNone(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := OpenClaims(doc, nil); err == nil {
-		t.Error("opened")
+		t.Error("OpenClaims accepted a corrupt document, want an error")
 	}
 }

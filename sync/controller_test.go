@@ -38,16 +38,16 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// branch is a repository in memory.
-type branch struct {
+// fakeBranch is an in-memory repository with one branch.
+type fakeBranch struct {
 	mu       sync.Mutex
 	commits  map[string]map[string]string // commit → unit path → manifest
-	landings []gitrepo.MainlineCommit
+	mainline []gitrepo.MainlineCommit
 	head     gitrepo.Commit
 	err      error
 }
 
-func (b *branch) push(hash string, units map[string]string) {
+func (b *fakeBranch) push(hash string, units map[string]string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.commits == nil {
@@ -55,19 +55,19 @@ func (b *branch) push(hash string, units map[string]string) {
 	}
 	hash = strings.Repeat(hash, 40)
 	if _, known := b.commits[hash]; !known {
-		b.landings = append(b.landings, gitrepo.MainlineCommit{Hash: hash, Parent: b.head.Hash})
+		b.mainline = append(b.mainline, gitrepo.MainlineCommit{Hash: hash, Parent: b.head.Hash})
 	}
 	b.commits[hash] = units
 	b.head = gitrepo.Commit{Hash: hash, Previous: b.head.Hash}
 }
 
-func (b *branch) Head(context.Context) (gitrepo.Commit, error) {
+func (b *fakeBranch) Head(context.Context) (gitrepo.Commit, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.head, b.err
 }
 
-func (b *branch) Units(commit, _ string) (gitrepo.Listing, error) {
+func (b *fakeBranch) Units(commit, _ string) (gitrepo.Listing, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	var listing gitrepo.Listing
@@ -77,40 +77,40 @@ func (b *branch) Units(commit, _ string) (gitrepo.Listing, error) {
 	return listing, nil
 }
 
-// MainlineCommits takes every commit to touch every file.
-func (b *branch) MainlineCommits(_, newer string, _ func(string) bool) ([]gitrepo.MainlineCommit, error) {
+// MainlineCommits returns only the newer commit, and assumes that it touches every file.
+func (b *fakeBranch) MainlineCommits(_, newer string, _ func(string) bool) ([]gitrepo.MainlineCommit, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return slices.DeleteFunc(slices.Clone(b.landings), func(l gitrepo.MainlineCommit) bool { return l.Hash != newer }), nil
+	return slices.DeleteFunc(slices.Clone(b.mainline), func(l gitrepo.MainlineCommit) bool { return l.Hash != newer }), nil
 }
 
-// File finds none: the branch has no rules.
-func (*branch) File(string, string) ([]byte, error) { return nil, fs.ErrNotExist }
+// File always returns fs.ErrNotExist, so the branch has no rules.
+func (*fakeBranch) File(string, string) ([]byte, error) { return nil, fs.ErrNotExist }
 
-// IsDescendant takes the branch for one that is never rewritten.
-func (*branch) IsDescendant(string, string) (bool, error) { return true, nil }
+// IsDescendant always reports true, as if the branch were never rewritten.
+func (*fakeBranch) IsDescendant(string, string) (bool, error) { return true, nil }
 
-// wall is where statuses are posted.
-type wall struct {
+// fakePoster records commit statuses.
+type fakePoster struct {
 	mu     sync.Mutex
 	posted []commitstatus.Status
 }
 
-func (w *wall) Post(_ context.Context, s commitstatus.Status) error {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if s.First && s.Context == "quorate/apply" && slices.ContainsFunc(w.posted, func(o commitstatus.Status) bool { return o.Commit == s.Commit && o.Context == s.Context }) {
-		return nil // as the spool does
+func (p *fakePoster) Post(_ context.Context, s commitstatus.Status) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if s.First && s.Context == "quorate/apply" && slices.ContainsFunc(p.posted, func(o commitstatus.Status) bool { return o.Commit == s.Commit && o.Context == s.Context }) {
+		return nil // like commitstatus.Spool
 	}
-	w.posted = append(w.posted, s)
+	p.posted = append(p.posted, s)
 	return nil
 }
 
-// last is the last status of a context.
-func (w *wall) last(name string) commitstatus.Status {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	for _, s := range slices.Backward(w.posted) {
+// last returns the most recent status with the given context.
+func (p *fakePoster) last(name string) commitstatus.Status {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, s := range slices.Backward(p.posted) {
 		if s.Context == name {
 			return s
 		}
@@ -118,48 +118,48 @@ func (w *wall) last(name string) commitstatus.Status {
 	return commitstatus.Status{}
 }
 
-// world is a service with everything around it.
-type world struct {
-	branch branch
-	wall   wall
+// testEnv holds the fake dependencies of a controller.
+type testEnv struct {
+	branch fakeBranch
+	poster fakePoster
 
 	mu   sync.Mutex
 	runs []string
-	// answer is what a reconcile of the cluster ends in; converged if there is none.
-	answer map[string]func() reconcile.Result
-	// left is what a check finds of a cluster.
-	left      reconcile.Planned
+	// results overrides the result of a cluster's reconciles. By default a cluster is up to date.
+	results map[string]func() reconcile.Result
+	// planned is what plan returns for every cluster.
+	planned   reconcile.Planned
 	stop      context.CancelFunc
 	auditor   audit.Recorder
 	inventory memoryDocument
 }
 
-func serve(t *testing.T, w *world) {
+func startController(t *testing.T, env *testEnv) {
 	t.Helper()
-	stream, err := schedule.New(schedule.Config{Poll: 30 * time.Second, WaitInterval: 5 * time.Second, Drift: "@every 10m", FirstRetry: 10 * time.Second, Rand: func() float64 { return 0 }})
+	sched, err := schedule.New(schedule.Config{Poll: 30 * time.Second, WaitInterval: 5 * time.Second, Drift: "@every 10m", FirstRetry: 10 * time.Second, Rand: func() float64 { return 0 }})
 	if err != nil {
 		t.Fatal(err)
 	}
 	ctx, stop := context.WithCancel(t.Context())
-	w.stop = stop
-	cfg := w.config(t, stream)
-	cfg.Auditor = w.auditor
+	env.stop = stop
+	cfg := env.config(t, sched)
+	cfg.Auditor = env.auditor
 	go newController(cfg).Run(ctx)
 	t.Cleanup(func() { stop(); synctest.Wait() })
 }
 
-// config is all that a service requires.
-func (w *world) config(t *testing.T, stream *schedule.Schedule) controllerConfig {
+// config returns a controller configuration with all required fields set.
+func (env *testEnv) config(t *testing.T, sched *schedule.Schedule) controllerConfig {
 	t.Helper()
 	log := slog.New(slog.DiscardHandler)
-	return alone(controllerConfig{
-		Repository: &w.branch, Poster: &w.wall, Pending: w.wall.pending, Statuses: w.wall.statuses, Schedule: stream, Run: w.run, Inventory: &w.inventory, Plan: w.plan, Log: log,
-		Promotion: promotion.New(promotion.Config{History: &w.branch, Branch: "main", State: statetest.Document(t, filepath.Join(t.TempDir(), "promotion.json")), Log: log}),
+	return withStandaloneDefaults(controllerConfig{
+		Repository: &env.branch, Poster: &env.poster, Pending: env.poster.pending, Statuses: env.poster.statuses, Schedule: sched, Run: env.run, Inventory: &env.inventory, Plan: env.plan, Log: log,
+		Promotion: promotion.New(promotion.Config{History: &env.branch, Branch: "main", State: statetest.Document(t, filepath.Join(t.TempDir(), "promotion.json")), Log: log}),
 	})
 }
 
-// alone is for a service that always leads, shares no slots, and has no listener.
-func alone(cfg controllerConfig) controllerConfig {
+// withStandaloneDefaults configures a controller that is always the leader, has its own queue, and has no-op callbacks.
+func withStandaloneDefaults(cfg controllerConfig) controllerConfig {
 	cfg.Queue, cfg.Leads = queue.New(4), func(context.Context) bool { return true }
 	cfg.OnRemoved = func(string) {}
 	cfg.OnTurn, cfg.OnPoll = func() {}, func(string, error) {}
@@ -188,161 +188,162 @@ func (d *memoryDocument) SaveBatched(_ sync.Locker, get func() any) (err error) 
 	return err
 }
 
-func (w *world) run(_ context.Context, t task) reconcile.Result {
+func (env *testEnv) run(_ context.Context, t task) reconcile.Result {
 	c := t.cluster
-	w.mu.Lock()
-	defer w.mu.Unlock()
+	env.mu.Lock()
+	defer env.mu.Unlock()
 	if t.skipErr != nil {
-		w.runs = append(w.runs, "repair "+c.Name)
+		env.runs = append(env.runs, "repair "+c.Name)
 		return reconcile.Result{Err: t.skipErr}
 	}
-	w.runs = append(w.runs, t.commit[:1]+" "+c.Name)
-	if answer := w.answer[c.Name]; answer != nil {
-		return answer()
+	env.runs = append(env.runs, t.commit[:1]+" "+c.Name)
+	if result := env.results[c.Name]; result != nil {
+		return result()
 	}
 	return reconcile.Result{Planned: reconcile.Planned{Cluster: c}}
 }
 
-// ran takes the reconciles made since the last check of them, sorted.
-func (w *world) ran() []string {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	runs := w.runs
-	w.runs = nil
+// takeRuns returns the reconciles since the last call, sorted.
+func (env *testEnv) takeRuns() []string {
+	env.mu.Lock()
+	defer env.mu.Unlock()
+	runs := env.runs
+	env.runs = nil
 	slices.Sort(runs)
 	return runs
 }
 
-func named(name string) string {
+// manifestNamed returns the HA example manifest with the given cluster name.
+func manifestNamed(name string) string {
 	return strings.ReplaceAll(string(examples.HA), "ha.example.com", name)
 }
 
-func after(t *testing.T, w *world, d time.Duration, want ...string) {
+// expectRunsAfter advances the clock by d, and checks which reconciles ran since the last check.
+func expectRunsAfter(t *testing.T, env *testEnv, d time.Duration, want ...string) {
 	t.Helper()
 	time.Sleep(d)
 	synctest.Wait()
-	if d := cmp.Diff(want, w.ran()); d != "" {
-		t.Errorf("passes (-want +got):\n%s", d)
+	if d := cmp.Diff(want, env.takeRuns()); d != "" {
+		t.Errorf("reconciles (-want +got):\n%s", d)
 	}
 }
 
-// because is a reason that only has words, and is another one if more than their numbers are.
-func because(text string) condition.Condition {
+// newReason returns a condition with the given text. Texts that differ only in their digits count as the same reason.
+func newReason(text string) condition.Condition {
 	c := condition.Of(condition.RequestFailed, "why", text).WithActor(condition.AWS)
 	c.About = strings.Join(strings.FieldsFunc(text, unicode.IsDigit), "")
 	return c
 }
 
-func waiting(reason string) func() reconcile.Result {
+func waitingResult(reason string) func() reconcile.Result {
 	return func() reconcile.Result {
-		return reconcile.Result{Report: apply.Report{NotReady: []condition.Condition{because(reason)}}}
+		return reconcile.Result{Report: apply.Report{NotReady: []condition.Condition{newReason(reason)}}}
 	}
 }
 
 func TestOnlyClustersWhoseManifestChangedAreRun(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := &world{}
-		w.branch.push("a", map[string]string{"one": named("one.example.com"), "two": named("two.example.com")})
-		serve(t, w)
-		after(t, w, time.Second, "a one.example.com", "a two.example.com")
-		after(t, w, time.Minute)
+		env := &testEnv{}
+		env.branch.push("a", map[string]string{"one": manifestNamed("one.example.com"), "two": manifestNamed("two.example.com")})
+		startController(t, env)
+		expectRunsAfter(t, env, time.Second, "a one.example.com", "a two.example.com")
+		expectRunsAfter(t, env, time.Minute)
 
-		w.branch.push("b", map[string]string{"one": named("one.example.com"), "two": named("two.example.com") + "# edited\n"})
-		after(t, w, time.Minute, "b two.example.com")
-		if got := w.wall.last("quorate/apply/two.example.com"); got.State != commitstatus.Success || got.Commit[:1] != "b" {
-			t.Errorf("status of the edited cluster: %+v", got)
+		env.branch.push("b", map[string]string{"one": manifestNamed("one.example.com"), "two": manifestNamed("two.example.com") + "# edited\n"})
+		expectRunsAfter(t, env, time.Minute, "b two.example.com")
+		if got := env.poster.last("quorate/apply/two.example.com"); got.State != commitstatus.Success || got.Commit[:1] != "b" {
+			t.Errorf("status of the edited cluster = %+v, want success on commit b", got)
 		}
 	})
 }
 
-// TestAServiceThatStartsDoesNotTakeBackWhatWasSaid of the commit that it finds; of one that the branch comes to later,
-// what was said long ago counts no more.
+// At startup, the controller must not overwrite the statuses of the head commit. If the branch returns to that commit later, the
+// old statuses are stale and are replaced.
 func TestAServiceThatStartsDoesNotTakeBackWhatWasSaid(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := &world{}
-		one := map[string]string{"one": named("one.example.com")}
-		w.branch.push("a", one)
-		serve(t, w)
-		after(t, w, time.Minute, "a one.example.com")
-		w.branch.push("b", map[string]string{"one": named("one.example.com") + "# edited\n"})
-		after(t, w, time.Minute, "b one.example.com")
-		w.branch.push("a", one)
-		after(t, w, time.Minute, "a one.example.com")
-		var looks []string
-		for _, s := range w.wall.posted {
+		env := &testEnv{}
+		one := map[string]string{"one": manifestNamed("one.example.com")}
+		env.branch.push("a", one)
+		startController(t, env)
+		expectRunsAfter(t, env, time.Minute, "a one.example.com")
+		env.branch.push("b", map[string]string{"one": manifestNamed("one.example.com") + "# edited\n"})
+		expectRunsAfter(t, env, time.Minute, "b one.example.com")
+		env.branch.push("a", one)
+		expectRunsAfter(t, env, time.Minute, "a one.example.com")
+		var observing []string
+		for _, s := range env.poster.posted {
 			if s.Description == "observing AWS" {
-				looks = append(looks, fmt.Sprintf("%s first=%t", s.Commit[:1], s.First))
+				observing = append(observing, fmt.Sprintf("%s first=%t", s.Commit[:1], s.First))
 			}
 		}
-		if d := cmp.Diff([]string{"a first=true", "b first=false", "a first=false"}, looks); d != "" {
+		if d := cmp.Diff([]string{"a first=true", "b first=false", "a first=false"}, observing); d != "" {
 			t.Error(d)
 		}
 	})
 }
 
-// TestAHaltedRollIsAFailureUntilTheNextCommit posts it once its group has recovered on the old template, and leaves it.
+// The failure is posted once the group has recovered on the old template. The cluster is then not retried.
 func TestAHaltedRollIsAFailureUntilTheNextCommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		halted := apply.Report{Halted: true, Repairs: []controlplane.Repair{{Advice: repair.Advice{Verb: repair.Wait, Reason: because("halted: zone a").WithActor(condition.Author)}}}}
-		back := halted
-		back.Repairs = []controlplane.Repair{{Advice: repair.Advice{Verb: repair.Terminate, Reason: because("halted: going back").WithActor(condition.Service)}, Acted: true}}
-		reports := []apply.Report{back, back, halted, halted, halted}
-		w := &world{answer: map[string]func() reconcile.Result{"one.example.com": func() reconcile.Result {
+		halted := apply.Report{Halted: true, Repairs: []controlplane.Repair{{Advice: repair.Advice{Verb: repair.Wait, Reason: newReason("halted: zone a").WithActor(condition.Author)}}}}
+		rollingBack := halted
+		rollingBack.Repairs = []controlplane.Repair{{Advice: repair.Advice{Verb: repair.Terminate, Reason: newReason("halted: going back").WithActor(condition.Service)}, Acted: true}}
+		reports := []apply.Report{rollingBack, rollingBack, halted, halted, halted}
+		env := &testEnv{results: map[string]func() reconcile.Result{"one.example.com": func() reconcile.Result {
 			r := reports[0]
 			reports = reports[1:]
 			return reconcile.Result{Report: r}
 		}}}
-		w.branch.push("a", map[string]string{"one": named("one.example.com")})
-		serve(t, w)
-		after(t, w, 3*time.Second, "a one.example.com")
-		if got := w.wall.last("quorate/apply/one.example.com"); got.State != commitstatus.Pending || got.Description != "waiting: halted: going back [RequestFailed]" {
-			t.Errorf("status while it steps back: %+v", got)
+		env.branch.push("a", map[string]string{"one": manifestNamed("one.example.com")})
+		startController(t, env)
+		expectRunsAfter(t, env, 3*time.Second, "a one.example.com")
+		if got := env.poster.last("quorate/apply/one.example.com"); got.State != commitstatus.Pending || got.Description != "waiting: halted: going back [RequestFailed]" {
+			t.Errorf("status during the rollback = %+v, want pending", got)
 		}
-		after(t, w, time.Minute, "a one.example.com", "a one.example.com")
-		if got := w.wall.last("quorate/apply/one.example.com"); got.State != commitstatus.Failure || got.Description != "halted: zone a [RequestFailed]" {
-			t.Errorf("status when it has stepped back: %+v", got)
+		expectRunsAfter(t, env, time.Minute, "a one.example.com", "a one.example.com")
+		if got := env.poster.last("quorate/apply/one.example.com"); got.State != commitstatus.Failure || got.Description != "halted: zone a [RequestFailed]" {
+			t.Errorf("status after the rollback = %+v, want a failure", got)
 		}
 	})
 }
 
 func TestAClusterThatWaitsIsRunAgainSoon(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := &world{answer: map[string]func() reconcile.Result{"one.example.com": waiting("zone us-east-1a is in progress")}}
-		w.branch.push("a", map[string]string{"one": named("one.example.com")})
-		serve(t, w)
-		after(t, w, 6*time.Second, "a one.example.com", "a one.example.com")
-		if got := w.wall.last("quorate/apply/one.example.com"); got.State != commitstatus.Pending || !strings.Contains(got.Description, "zone us-east-1a is in progress") {
-			t.Errorf("status: %+v", got)
+		env := &testEnv{results: map[string]func() reconcile.Result{"one.example.com": waitingResult("zone us-east-1a is in progress")}}
+		env.branch.push("a", map[string]string{"one": manifestNamed("one.example.com")})
+		startController(t, env)
+		expectRunsAfter(t, env, 6*time.Second, "a one.example.com", "a one.example.com")
+		if got := env.poster.last("quorate/apply/one.example.com"); got.State != commitstatus.Pending || !strings.Contains(got.Description, "zone us-east-1a is in progress") {
+			t.Errorf("status = %+v, want pending with the wait reason", got)
 		}
 	})
 }
 
-// TestAStatusTellsHowLongAClusterHasWaited lets the sentence change in its numbers, which is the same wait, and
-// then in its words.
+// The waiting time keeps counting while only the numbers in the reason change. It restarts when the words change.
 func TestAStatusTellsHowLongAClusterHasWaited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		behind, zone := 9000, "b"
-		w := &world{answer: map[string]func() reconcile.Result{"one.example.com": func() reconcile.Result {
+		env := &testEnv{results: map[string]func() reconcile.Result{"one.example.com": func() reconcile.Result {
 			behind -= 100
-			return waiting(fmt.Sprintf("etcd main in us-east-1%s is %d entries behind", zone, behind))()
+			return waitingResult(fmt.Sprintf("etcd main in us-east-1%s is %d entries behind", zone, behind))()
 		}}}
-		w.branch.push("a", map[string]string{"one": named("one.example.com")})
-		serve(t, w)
-		said := func() string { return w.wall.last("quorate/apply/one.example.com").Description }
+		env.branch.push("a", map[string]string{"one": manifestNamed("one.example.com")})
+		startController(t, env)
+		description := func() string { return env.poster.last("quorate/apply/one.example.com").Description }
 		time.Sleep(time.Second)
-		if got := said(); !strings.HasPrefix(got, "waiting: ") {
-			t.Errorf("at first: %q", got)
+		if got := description(); !strings.HasPrefix(got, "waiting: ") {
+			t.Errorf("description after 1 s = %q, want no waiting time", got)
 		}
 		time.Sleep(47 * time.Second)
-		if got := said(); !strings.HasPrefix(got, "waiting 40 s: ") {
-			t.Errorf("after 48 s: %q", got)
+		if got := description(); !strings.HasPrefix(got, "waiting 40 s: ") {
+			t.Errorf("description after 48 s = %q, want a waiting time of 40 s", got)
 		}
-		w.mu.Lock()
+		env.mu.Lock()
 		zone = "c"
-		w.mu.Unlock()
+		env.mu.Unlock()
 		time.Sleep(6 * time.Second)
-		if got := said(); !strings.HasPrefix(got, "waiting: ") || !strings.Contains(got, "us-east-1c") {
-			t.Errorf("before the next wait: %q", got)
+		if got := description(); !strings.HasPrefix(got, "waiting: ") || !strings.Contains(got, "us-east-1c") {
+			t.Errorf("description after the reason changed = %q, want us-east-1c and no waiting time", got)
 		}
 	})
 }
@@ -350,125 +351,125 @@ func TestAStatusTellsHowLongAClusterHasWaited(t *testing.T) {
 func TestAClusterThatAnotherProcessChangesIsWaitedFor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		held := &lease.HeldError{Record: lease.Record{ID: "7", Holder: lease.Holder{Service: "quorate run", Host: "b", Process: 7}}}
-		w := &world{answer: map[string]func() reconcile.Result{"one.example.com": func() reconcile.Result { return reconcile.Result{Err: held} }}}
-		w.branch.push("a", map[string]string{"one": named("one.example.com")})
-		serve(t, w)
-		after(t, w, 6*time.Second, "a one.example.com", "a one.example.com")
+		env := &testEnv{results: map[string]func() reconcile.Result{"one.example.com": func() reconcile.Result { return reconcile.Result{Err: held} }}}
+		env.branch.push("a", map[string]string{"one": manifestNamed("one.example.com")})
+		startController(t, env)
+		expectRunsAfter(t, env, 6*time.Second, "a one.example.com", "a one.example.com")
 		want := "waiting: " + held.Error() + " [LeaseHeld]"
-		if got := w.wall.last("quorate/apply/one.example.com"); got.State != commitstatus.Pending || got.Description != want {
-			t.Errorf("status: %+v", got)
+		if got := env.poster.last("quorate/apply/one.example.com"); got.State != commitstatus.Pending || got.Description != want {
+			t.Errorf("status = %+v, want pending with LeaseHeld", got)
 		}
 	})
 }
 
 func TestAFailingClusterIsRunAgainLaterAndLater(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := &world{answer: map[string]func() reconcile.Result{"one.example.com": func() reconcile.Result { return reconcile.Result{Err: errors.New("no route to AWS")} }}}
-		w.branch.push("a", map[string]string{"one": named("one.example.com")})
-		serve(t, w)
-		after(t, w, 9*time.Second, "a one.example.com")
-		after(t, w, 6*time.Second, "a one.example.com")  // after 10 s
-		after(t, w, 10*time.Second)                      // not yet
-		after(t, w, 10*time.Second, "a one.example.com") // 20 s after the second
-		if got := w.wall.last("quorate/apply/one.example.com"); got.State != commitstatus.Error {
-			t.Errorf("status: %+v", got)
+		env := &testEnv{results: map[string]func() reconcile.Result{"one.example.com": func() reconcile.Result { return reconcile.Result{Err: errors.New("no route to AWS")} }}}
+		env.branch.push("a", map[string]string{"one": manifestNamed("one.example.com")})
+		startController(t, env)
+		expectRunsAfter(t, env, 9*time.Second, "a one.example.com")
+		expectRunsAfter(t, env, 6*time.Second, "a one.example.com")  // first retry, after 10 s
+		expectRunsAfter(t, env, 10*time.Second)                      // second retry not due yet
+		expectRunsAfter(t, env, 10*time.Second, "a one.example.com") // second retry, 20 s after the first
+		if got := env.poster.last("quorate/apply/one.example.com"); got.State != commitstatus.Error {
+			t.Errorf("status = %+v, want an error", got)
 		}
 	})
 }
 
 func TestDriftIsCheckedOnSchedule(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := &world{}
-		w.branch.push("a", map[string]string{"one": named("one.example.com")})
-		serve(t, w)
-		after(t, w, time.Minute, "a one.example.com")
-		after(t, w, 11*time.Minute, "a one.example.com")
+		env := &testEnv{}
+		env.branch.push("a", map[string]string{"one": manifestNamed("one.example.com")})
+		startController(t, env)
+		expectRunsAfter(t, env, time.Minute, "a one.example.com")
+		expectRunsAfter(t, env, 11*time.Minute, "a one.example.com")
 	})
 }
 
 func TestAVanishedManifestDestroysNothingAndIsReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := &world{}
-		w.branch.push("a", map[string]string{"one": named("one.example.com"), "two": named("two.example.com")})
-		serve(t, w)
-		after(t, w, time.Second, "a one.example.com", "a two.example.com")
-		w.branch.push("b", map[string]string{"two": named("two.example.com")})
-		after(t, w, time.Minute)
-		got := w.wall.last("quorate/apply/one.example.com")
+		env := &testEnv{}
+		env.branch.push("a", map[string]string{"one": manifestNamed("one.example.com"), "two": manifestNamed("two.example.com")})
+		startController(t, env)
+		expectRunsAfter(t, env, time.Second, "a one.example.com", "a two.example.com")
+		env.branch.push("b", map[string]string{"two": manifestNamed("two.example.com")})
+		expectRunsAfter(t, env, time.Minute)
+		got := env.poster.last("quorate/apply/one.example.com")
 		if got.Commit[:1] != "b" || got.State != commitstatus.Failure || !strings.Contains(got.Description, "nothing is destroyed") {
-			t.Errorf("status: %+v", got)
+			t.Errorf("status = %+v, want a failure on commit b that says that nothing is destroyed", got)
 		}
-		after(t, w, 11*time.Minute, "b two.example.com") // drift checks what is left
+		expectRunsAfter(t, env, 11*time.Minute, "b two.example.com") // the drift check covers only the remaining cluster
 	})
 }
 
 func TestAManifestThatVanishedWhileNoServiceWatchedIsReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := &world{}
-		w.branch.push("a", map[string]string{"one": named("one.example.com")})
-		w.branch.push("b", map[string]string{"two": named("two.example.com")})
-		serve(t, w)
-		after(t, w, time.Second, "b two.example.com")
-		if got := w.wall.last("quorate/apply/one.example.com"); got.State != commitstatus.Failure {
-			t.Errorf("status: %+v", got)
+		env := &testEnv{}
+		env.branch.push("a", map[string]string{"one": manifestNamed("one.example.com")})
+		env.branch.push("b", map[string]string{"two": manifestNamed("two.example.com")})
+		startController(t, env)
+		expectRunsAfter(t, env, time.Second, "b two.example.com")
+		if got := env.poster.last("quorate/apply/one.example.com"); got.State != commitstatus.Failure {
+			t.Errorf("status = %+v, want a failure", got)
 		}
 	})
 }
 
 func TestTwoManifestsOfOneClusterAreBothRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := &world{}
-		w.branch.push("a", map[string]string{"one": named("one.example.com"), "copy": named("one.example.com"), "two": named("two.example.com")})
-		serve(t, w)
-		after(t, w, time.Second, "a two.example.com")
+		env := &testEnv{}
+		env.branch.push("a", map[string]string{"one": manifestNamed("one.example.com"), "copy": manifestNamed("one.example.com"), "two": manifestNamed("two.example.com")})
+		startController(t, env)
+		expectRunsAfter(t, env, time.Second, "a two.example.com")
 		for _, unit := range []string{"one", "copy"} {
-			got := w.wall.last("quorate/manifests/" + unit)
+			got := env.poster.last("quorate/manifests/" + unit)
 			if got.State != commitstatus.Failure || !strings.Contains(got.Description, "copy and one") {
-				t.Errorf("status of %s: %+v", unit, got)
+				t.Errorf("status of %s = %+v, want a failure that names both folders", unit, got)
 			}
 		}
-		w.branch.push("b", map[string]string{"one": named("one.example.com"), "two": named("two.example.com")})
-		after(t, w, time.Minute, "b one.example.com")
-		if got := w.wall.last("quorate/manifests/one"); got.State != commitstatus.Success {
-			t.Errorf("the repaired unit: %+v", got)
+		env.branch.push("b", map[string]string{"one": manifestNamed("one.example.com"), "two": manifestNamed("two.example.com")})
+		expectRunsAfter(t, env, time.Minute, "b one.example.com")
+		if got := env.poster.last("quorate/manifests/one"); got.State != commitstatus.Success {
+			t.Errorf("status after the copy was removed = %+v, want success", got)
 		}
 	})
 }
 
 func TestABrokenManifestStopsOnlyItsOwnCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := &world{}
-		w.branch.push("a", map[string]string{"one": "kind: [", "two": named("two.example.com")})
-		serve(t, w)
-		after(t, w, time.Second, "a two.example.com")
-		if got := w.wall.last("quorate/manifests/one"); got.State != commitstatus.Failure || !strings.Contains(got.Description, "one/cluster.yaml:2") {
-			t.Errorf("status: %+v", got)
+		env := &testEnv{}
+		env.branch.push("a", map[string]string{"one": "kind: [", "two": manifestNamed("two.example.com")})
+		startController(t, env)
+		expectRunsAfter(t, env, time.Second, "a two.example.com")
+		if got := env.poster.last("quorate/manifests/one"); got.State != commitstatus.Failure || !strings.Contains(got.Description, "one/cluster.yaml:2") {
+			t.Errorf("status = %+v, want a failure with the file and line", got)
 		}
 	})
 }
 
 func TestASecondManifestOfAClusterFailsAlone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w, valid := &world{}, named("one.example.com")
-		w.branch.push("a", map[string]string{"one": valid})
-		serve(t, w)
-		after(t, w, time.Second, "a one.example.com")
-		w.branch.push("b", map[string]string{"one": valid, "copy": valid})
-		after(t, w, time.Minute)
-		if s := w.wall.last("quorate/manifests/copy"); s.State != commitstatus.Failure {
-			t.Errorf("the copy was told: %+v", s)
+		env, valid := &testEnv{}, manifestNamed("one.example.com")
+		env.branch.push("a", map[string]string{"one": valid})
+		startController(t, env)
+		expectRunsAfter(t, env, time.Second, "a one.example.com")
+		env.branch.push("b", map[string]string{"one": valid, "copy": valid})
+		expectRunsAfter(t, env, time.Minute)
+		if s := env.poster.last("quorate/manifests/copy"); s.State != commitstatus.Failure {
+			t.Errorf("status of the copy = %+v, want a failure", s)
 		}
-		w.stop()
+		env.stop()
 		synctest.Wait()
-		serve(t, w)
-		after(t, w, time.Second, "b one.example.com")
+		startController(t, env)
+		expectRunsAfter(t, env, time.Second, "b one.example.com")
 	})
 }
 
 func TestAClusterWithInvalidManifestsIsStillRepaired(t *testing.T) {
 	type units = map[string]string
 	const typo = "kind: ["
-	valid, repaired := named("one.example.com"), []string{"repair one.example.com"}
+	valid, repaired := manifestNamed("one.example.com"), []string{"repair one.example.com"}
 	for name, c := range map[string]struct {
 		commits []units
 		runs    []string // after the last commit, and again after a restart
@@ -482,23 +483,23 @@ func TestAClusterWithInvalidManifestsIsStillRepaired(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				w := &world{}
+				env := &testEnv{}
 				for i, commit := range c.commits {
-					w.ran()
-					w.branch.push(string(rune('a'+i)), commit)
+					env.takeRuns()
+					env.branch.push(string(rune('a'+i)), commit)
 					if i == 0 {
-						serve(t, w)
+						startController(t, env)
 					}
 					time.Sleep(40 * time.Second)
 					synctest.Wait()
 				}
-				if d := cmp.Diff(c.runs, slices.Compact(w.ran())); d != "" {
+				if d := cmp.Diff(c.runs, slices.Compact(env.takeRuns())); d != "" {
 					t.Errorf("reconciles (-want +got):\n%s", d)
 				}
-				w.stop()
+				env.stop()
 				synctest.Wait()
-				serve(t, w)
-				after(t, w, time.Second, c.runs...)
+				startController(t, env)
+				expectRunsAfter(t, env, time.Second, c.runs...)
 			})
 		})
 	}
@@ -506,75 +507,75 @@ func TestAClusterWithInvalidManifestsIsStillRepaired(t *testing.T) {
 
 func TestClustersAreRepairedAfterARestartWhileGitIsDown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := &world{}
-		w.branch.push("a", map[string]string{"one": named("one.example.com")})
-		serve(t, w)
-		after(t, w, time.Second, "a one.example.com")
-		w.stop()
+		env := &testEnv{}
+		env.branch.push("a", map[string]string{"one": manifestNamed("one.example.com")})
+		startController(t, env)
+		expectRunsAfter(t, env, time.Second, "a one.example.com")
+		env.stop()
 		synctest.Wait()
-		w.branch.err = errors.New("connection refused")
-		serve(t, w)
-		after(t, w, time.Second, "repair one.example.com")
+		env.branch.err = errors.New("connection refused")
+		startController(t, env)
+		expectRunsAfter(t, env, time.Second, "repair one.example.com")
 	})
 }
 
 func TestAForbiddenChangeIsRefusedAndNotTriedOverAndOver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		forbidden := diff.Plan{Changes: []diff.Change{{Ref: topology.Ref{Kind: topology.KindVPC, Name: "one"}, Effect: diff.Forbid, Reason: condition.Of(condition.ManifestRefused, "why", "AWS cannot change the CIDR of a VPC")}}}
-		w := &world{answer: map[string]func() reconcile.Result{"one.example.com": func() reconcile.Result {
+		env := &testEnv{results: map[string]func() reconcile.Result{"one.example.com": func() reconcile.Result {
 			return reconcile.Result{Planned: reconcile.Planned{Plan: forbidden}, Report: apply.Report{Outcomes: []apply.Outcome{{State: apply.Failed}}}}
 		}}}
-		w.branch.push("a", map[string]string{"one": named("one.example.com")})
-		serve(t, w)
-		after(t, w, 5*time.Minute, "a one.example.com")
-		if got := w.wall.last("quorate/apply/one.example.com"); got.State != commitstatus.Failure || !strings.Contains(got.Description, "AWS cannot change the CIDR") {
-			t.Errorf("status: %+v", got)
+		env.branch.push("a", map[string]string{"one": manifestNamed("one.example.com")})
+		startController(t, env)
+		expectRunsAfter(t, env, 5*time.Minute, "a one.example.com")
+		if got := env.poster.last("quorate/apply/one.example.com"); got.State != commitstatus.Failure || !strings.Contains(got.Description, "AWS cannot change the CIDR") {
+			t.Errorf("status = %+v, want a failure with the reason for the refusal", got)
 		}
 	})
 }
 
 func TestABugInOneReconcileDoesNotEndTheService(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := &world{answer: map[string]func() reconcile.Result{"one.example.com": func() reconcile.Result { panic("index out of range") }}}
-		w.branch.push("a", map[string]string{"one": named("one.example.com"), "two": named("two.example.com")})
-		serve(t, w)
-		after(t, w, time.Second, "a one.example.com", "a two.example.com")
-		got := w.wall.last("quorate/apply/one.example.com")
+		env := &testEnv{results: map[string]func() reconcile.Result{"one.example.com": func() reconcile.Result { panic("index out of range") }}}
+		env.branch.push("a", map[string]string{"one": manifestNamed("one.example.com"), "two": manifestNamed("two.example.com")})
+		startController(t, env)
+		expectRunsAfter(t, env, time.Second, "a one.example.com", "a two.example.com")
+		got := env.poster.last("quorate/apply/one.example.com")
 		if got.State != commitstatus.Error || strings.Contains(got.Description, "goroutine") {
-			t.Errorf("status: %+v", got)
+			t.Errorf("status = %+v, want an error without a stack trace", got)
 		}
 	})
 }
 
 func TestAForcePushIsSaid(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := &world{}
-		w.branch.push("a", map[string]string{"one": named("one.example.com")})
-		serve(t, w)
-		after(t, w, time.Second, "a one.example.com")
-		w.branch.push("b", map[string]string{"one": named("one.example.com")})
-		w.branch.mu.Lock()
-		w.branch.head.Rewritten = true
-		w.branch.mu.Unlock()
-		after(t, w, time.Minute)
-		if got := w.wall.last("quorate/history"); !strings.Contains(got.Description, "force-pushed") {
-			t.Errorf("status: %+v", got)
+		env := &testEnv{}
+		env.branch.push("a", map[string]string{"one": manifestNamed("one.example.com")})
+		startController(t, env)
+		expectRunsAfter(t, env, time.Second, "a one.example.com")
+		env.branch.push("b", map[string]string{"one": manifestNamed("one.example.com")})
+		env.branch.mu.Lock()
+		env.branch.head.Rewritten = true
+		env.branch.mu.Unlock()
+		expectRunsAfter(t, env, time.Minute)
+		if got := env.poster.last("quorate/history"); !strings.Contains(got.Description, "force-pushed") {
+			t.Errorf("status = %+v, want it to mention the force push", got)
 		}
 	})
 }
 
 func TestStoppingPostsBeforeItEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := &world{}
-		w.answer = map[string]func() reconcile.Result{"one.example.com": func() reconcile.Result {
-			w.stop()
+		env := &testEnv{}
+		env.results = map[string]func() reconcile.Result{"one.example.com": func() reconcile.Result {
+			env.stop()
 			return reconcile.Result{Err: context.Canceled}
 		}}
-		w.branch.push("a", map[string]string{"one": named("one.example.com")})
-		serve(t, w)
-		after(t, w, time.Minute, "a one.example.com")
-		if got := w.wall.last("quorate/apply/one.example.com"); got.State != commitstatus.Pending || !strings.Contains(got.Description, "[ServiceStopping]") {
-			t.Errorf("status: %+v", got)
+		env.branch.push("a", map[string]string{"one": manifestNamed("one.example.com")})
+		startController(t, env)
+		expectRunsAfter(t, env, time.Minute, "a one.example.com")
+		if got := env.poster.last("quorate/apply/one.example.com"); got.State != commitstatus.Pending || !strings.Contains(got.Description, "[ServiceStopping]") {
+			t.Errorf("status = %+v, want pending with ServiceStopping", got)
 		}
 	})
 }
@@ -583,97 +584,95 @@ func TestStoppingKeepsASuccess(t *testing.T) {
 	for name, succeedsFirst := range map[string]bool{"of this process": true, "from before a restart": false} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				w, succeeds := &world{}, succeedsFirst
-				w.answer = map[string]func() reconcile.Result{"one.example.com": func() reconcile.Result {
+				env, succeeds := &testEnv{}, succeedsFirst
+				env.results = map[string]func() reconcile.Result{"one.example.com": func() reconcile.Result {
 					if succeeds {
 						succeeds = false
 						return reconcile.Result{}
 					}
-					w.stop()
+					env.stop()
 					return reconcile.Result{Err: errors.New("connection closed")} // not every client wraps the context's error
 				}}
-				w.branch.push("a", map[string]string{"one": named("one.example.com")})
-				serve(t, w)
+				env.branch.push("a", map[string]string{"one": manifestNamed("one.example.com")})
+				startController(t, env)
 				<-time.After(time.Hour)
-				got := w.wall.last("quorate/apply/one.example.com")
+				got := env.poster.last("quorate/apply/one.example.com")
 				if succeedsFirst && got.State != commitstatus.Success || !succeedsFirst && !got.First {
-					t.Errorf("this status replaces the success: %+v", got)
+					t.Errorf("status = %+v, want the earlier success to be kept", got)
 				}
 			})
 		})
 	}
 }
 
-// pending are the statuses that were never ended.
-func (w *wall) pending() []commitstatus.Status {
-	w.mu.Lock()
-	defer w.mu.Unlock()
+// pending returns the pending statuses that no later status has replaced.
+func (p *fakePoster) pending() []commitstatus.Status {
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	var all []commitstatus.Status
-	for i, s := range w.posted {
+	for i, s := range p.posted {
 		later := func(o commitstatus.Status) bool { return o.Commit == s.Commit && o.Context == s.Context }
-		if s.State == commitstatus.Pending && !slices.ContainsFunc(w.posted[i+1:], later) {
+		if s.State == commitstatus.Pending && !slices.ContainsFunc(p.posted[i+1:], later) {
 			all = append(all, s)
 		}
 	}
 	return all
 }
 
-// TestNoCommitStaysPending lets commits come while a cluster waits: one that says the same of it, and one that
-// says something else.
+// Commits arrive while a cluster is waiting. Some leave its desired state unchanged, and one changes it.
 func TestNoCommitStaysPending(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := &world{answer: map[string]func() reconcile.Result{"one.example.com": waiting("etcd main catches up")}}
-		w.branch.push("a", map[string]string{"one": named("one.example.com")})
-		serve(t, w)
+		env := &testEnv{results: map[string]func() reconcile.Result{"one.example.com": waitingResult("etcd main catches up")}}
+		env.branch.push("a", map[string]string{"one": manifestNamed("one.example.com")})
+		startController(t, env)
 		time.Sleep(time.Minute)
-		other := named("one.example.com") + "# a comment\n"
-		w.branch.push("b", map[string]string{"one": other})
+		other := manifestNamed("one.example.com") + "# a comment\n"
+		env.branch.push("b", map[string]string{"one": other})
 		time.Sleep(time.Minute)
-		w.branch.push("c", map[string]string{"one": strings.Replace(other, "maxSize: 6", "maxSize: 7", 1)})
+		env.branch.push("c", map[string]string{"one": strings.Replace(other, "maxSize: 6", "maxSize: 7", 1)})
 		time.Sleep(time.Minute)
-		w.branch.push("d", map[string]string{"one": strings.Replace(other, "maxSize: 6", "maxSize: 7", 1), "two": named("two.example.com")})
+		env.branch.push("d", map[string]string{"one": strings.Replace(other, "maxSize: 6", "maxSize: 7", 1), "two": manifestNamed("two.example.com")})
 		time.Sleep(time.Minute)
-		w.mu.Lock()
-		delete(w.answer, "one.example.com")
-		w.mu.Unlock()
+		env.mu.Lock()
+		delete(env.results, "one.example.com")
+		env.mu.Unlock()
 		time.Sleep(time.Minute)
 		synctest.Wait()
-		if left := w.wall.pending(); len(left) > 0 {
-			t.Errorf("pending for ever: %+v", left)
+		if left := env.poster.pending(); len(left) > 0 {
+			t.Errorf("statuses still pending = %+v, want none", left)
 		}
-		var said []string
-		w.wall.mu.Lock()
-		defer w.wall.mu.Unlock()
+		var got []string
+		env.poster.mu.Lock()
+		defer env.poster.mu.Unlock()
 		for _, commit := range []string{"a", "b", "c", "d"} {
-			for _, s := range slices.Backward(w.wall.posted) {
+			for _, s := range slices.Backward(env.poster.posted) {
 				if s.Commit == strings.Repeat(commit, 40) && s.Context == "quorate/apply/one.example.com" {
-					said = append(said, fmt.Sprintf("%s %s: %s", commit, s.State, s.Description))
+					got = append(got, fmt.Sprintf("%s %s: %s", commit, s.State, s.Description))
 					break
 				}
 			}
 		}
 		const done, superseded = "success: 0 resources as the manifest says", "success: superseded by commit cccccccccc before it was applied"
-		if diff := cmp.Diff([]string{"a " + superseded, "b " + superseded, "c " + done, "d " + done}, said); diff != "" {
-			t.Errorf("-want +said:\n%s", diff)
+		if diff := cmp.Diff([]string{"a " + superseded, "b " + superseded, "c " + done, "d " + done}, got); diff != "" {
+			t.Errorf("final statuses (-want +got):\n%s", diff)
 		}
 	})
 }
 
-// TestNoCommitStaysPendingWhoseManifestIsGone removes the manifest of a cluster while it waits.
 func TestNoCommitStaysPendingWhoseManifestIsGone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := &world{answer: map[string]func() reconcile.Result{"one.example.com": waiting("etcd main catches up")}}
-		w.branch.push("a", map[string]string{"one": named("one.example.com")})
-		serve(t, w)
+		env := &testEnv{results: map[string]func() reconcile.Result{"one.example.com": waitingResult("etcd main catches up")}}
+		env.branch.push("a", map[string]string{"one": manifestNamed("one.example.com")})
+		startController(t, env)
 		time.Sleep(time.Minute)
-		w.branch.push("b", nil)
+		env.branch.push("b", nil)
 		time.Sleep(time.Minute)
 		synctest.Wait()
-		if left := w.wall.pending(); len(left) > 0 {
-			t.Errorf("pending for ever: %+v", left)
+		if left := env.poster.pending(); len(left) > 0 {
+			t.Errorf("statuses still pending = %+v, want none", left)
 		}
-		if got := w.wall.last("quorate/apply/one.example.com"); got.State != commitstatus.Failure || !strings.Contains(got.Description, "nothing is destroyed") {
-			t.Errorf("said %+v", got)
+		if got := env.poster.last("quorate/apply/one.example.com"); got.State != commitstatus.Failure || !strings.Contains(got.Description, "nothing is destroyed") {
+			t.Errorf("status = %+v, want a failure that says that nothing is destroyed", got)
 		}
 	})
 }

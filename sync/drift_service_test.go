@@ -19,13 +19,13 @@ import (
 func TestNoDriftIsPostedOncePerCommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		report := &drift.Report{PreviouslyApplied: true}
-		w := &world{answer: map[string]func() reconcile.Result{"one.example.com": func() reconcile.Result { return reconcile.Result{Planned: reconcile.Planned{Drift: report}} }}}
-		w.branch.push("a", map[string]string{"one": named("one.example.com")})
-		serve(t, w)
-		said := func() (texts []string) {
-			w.wall.mu.Lock()
-			defer w.wall.mu.Unlock()
-			for _, s := range w.wall.posted {
+		env := &testEnv{results: map[string]func() reconcile.Result{"one.example.com": func() reconcile.Result { return reconcile.Result{Planned: reconcile.Planned{Drift: report}} }}}
+		env.branch.push("a", map[string]string{"one": manifestNamed("one.example.com")})
+		startController(t, env)
+		driftStatuses := func() (texts []string) {
+			env.poster.mu.Lock()
+			defer env.poster.mu.Unlock()
+			for _, s := range env.poster.posted {
 				if s.Context == "quorate/drift/one.example.com" {
 					texts = append(texts, string(s.State)+": "+s.Description)
 				}
@@ -34,23 +34,23 @@ func TestNoDriftIsPostedOncePerCommit(t *testing.T) {
 		}
 		time.Sleep(13 * time.Hour)
 		synctest.Wait()
-		if got := said(); len(got) != 1 || got[0] != "success: no drift" {
-			t.Errorf("said %q", got)
+		if got := driftStatuses(); len(got) != 1 || got[0] != "success: no drift" {
+			t.Errorf("drift statuses = %q, want a single success", got)
 		}
 		subnet := topology.Ref{Kind: topology.KindSubnet, Name: "a.one.example.com"}
-		w.mu.Lock()
+		env.mu.Lock()
 		report = &drift.Report{PreviouslyApplied: true, Findings: []drift.Finding{{Ref: subnet, Path: "dns64", Mode: "report", Risk: diff.RiskInPlace, Occurrence: drift.Occurrence{Since: time.Now()}}}}
 		report.Correct.Value = "drift-0a"
-		w.mu.Unlock()
+		env.mu.Unlock()
 		time.Sleep(15 * time.Minute)
 		synctest.Wait()
-		if got := w.wall.last("quorate/drift/one.example.com"); got.State != commitstatus.Failure || got.Description != "1 drifted: subnet/a dns64, since 01-01 13:00; commit it, or set quorate.dev/confirm: drift-0a [DriftBlocked]" {
-			t.Errorf("said %+v", got)
+		if got := env.poster.last("quorate/drift/one.example.com"); got.State != commitstatus.Failure || got.Description != "1 drifted: subnet/a dns64, since 01-01 13:00; commit it, or set quorate.dev/confirm: drift-0a [DriftBlocked]" {
+			t.Errorf("drift status = %+v, want a DriftBlocked failure for the subnet", got)
 		}
 	})
 }
 
-// Whatever made the reconcile look, what it puts back is on record as drift; what a commit asks for is not.
+// A drift correction is audited with the trigger "drift", whatever started the reconcile. A change from a commit is not.
 func TestACorrectionIsOnRecordAsDrift(t *testing.T) {
 	subnet := topology.Ref{Kind: topology.KindSubnet, Name: "a.one.example.com"}
 	found := func(mode desired.DriftMode) *drift.Report {
@@ -58,9 +58,9 @@ func TestACorrectionIsOnRecordAsDrift(t *testing.T) {
 	}
 	steps := []order.Step{{Change: diff.Change{Ref: subnet, Effect: diff.InPlace}}}
 	for name, c := range map[string]struct {
-		report *drift.Report
-		begun  string
-		ended  string
+		report       *drift.Report
+		startTrigger string
+		endTrigger   string
 	}{
 		"a commit":                           {&drift.Report{}, "", "poll"},
 		"a correction":                       {found(desired.FixDrift), "drift", "drift"},
@@ -70,20 +70,20 @@ func TestACorrectionIsOnRecordAsDrift(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				planned := reconcile.Planned{Drift: c.report, Steps: steps}
-				if begun := newStartRecord(reconcile.Result{Planned: planned}.WithStatus(), "a", ""); begun.Trigger != c.begun {
-					t.Errorf("begun as %+v", begun)
+				if record := newStartRecord(reconcile.Result{Planned: planned}.WithStatus(), "a", ""); record.Trigger != c.startTrigger {
+					t.Errorf("the start record has the wrong trigger: %+v", record)
 				}
-				ended := &clerk{}
-				w := &world{auditor: ended, answer: map[string]func() reconcile.Result{"one.example.com": func() reconcile.Result {
+				recorder := &fakeAuditor{}
+				env := &testEnv{auditor: recorder, results: map[string]func() reconcile.Result{"one.example.com": func() reconcile.Result {
 					return reconcile.Result{Planned: planned, Report: apply.Report{Outcomes: []apply.Outcome{{Ref: subnet, State: apply.Done, Acted: true}}}}
 				}}}
-				w.branch.push("1", map[string]string{"one": named("one.example.com")})
-				serve(t, w)
+				env.branch.push("1", map[string]string{"one": manifestNamed("one.example.com")})
+				startController(t, env)
 				synctest.Wait()
-				w.stop()
+				env.stop()
 				synctest.Wait()
-				if len(ended.records) != 1 || ended.records[0].Trigger != c.ended {
-					t.Errorf("ended as %+v", ended.records)
+				if len(recorder.records) != 1 || recorder.records[0].Trigger != c.endTrigger {
+					t.Errorf("want one final record with the expected trigger, got %+v", recorder.records)
 				}
 			})
 		})
@@ -92,12 +92,12 @@ func TestACorrectionIsOnRecordAsDrift(t *testing.T) {
 
 func TestAClusterWithADriftScheduleIsNotCheckedWithAllOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := &world{}
-		own := strings.Replace(named("own.example.com"), "metadata:\n", "metadata:\n  annotations:\n    quorate.dev/drift-schedule: \"0 * * * *\"\n", 1)
-		w.branch.push("a", map[string]string{"one": named("one.example.com"), "own": own})
-		serve(t, w)
-		after(t, w, time.Second, "a one.example.com", "a own.example.com")
-		after(t, w, 15*time.Minute, "a one.example.com")
-		after(t, w, 46*time.Minute, "a one.example.com", "a one.example.com", "a one.example.com", "a one.example.com", "a one.example.com", "a own.example.com")
+		env := &testEnv{}
+		own := strings.Replace(manifestNamed("own.example.com"), "metadata:\n", "metadata:\n  annotations:\n    quorate.dev/drift-schedule: \"0 * * * *\"\n", 1)
+		env.branch.push("a", map[string]string{"one": manifestNamed("one.example.com"), "own": own})
+		startController(t, env)
+		expectRunsAfter(t, env, time.Second, "a one.example.com", "a own.example.com")
+		expectRunsAfter(t, env, 15*time.Minute, "a one.example.com")
+		expectRunsAfter(t, env, 46*time.Minute, "a one.example.com", "a one.example.com", "a one.example.com", "a one.example.com", "a one.example.com", "a own.example.com")
 	})
 }

@@ -20,7 +20,7 @@ import (
 	"github.com/quorate/quorate/sync/schedule"
 )
 
-// logLines is a log that is read while it is written.
+// logLines is a writer that sends each log line to a channel.
 type logLines struct{ c chan string }
 
 func (l logLines) Write(p []byte) (int, error) {
@@ -28,7 +28,7 @@ func (l logLines) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// writeSecret makes a file with a secret in it.
+// writeSecret writes text to a temporary file and returns its path.
 func writeSecret(t *testing.T, text string) string {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "secret")
@@ -38,7 +38,8 @@ func writeSecret(t *testing.T, text string) string {
 	return file
 }
 
-func deliver(t *testing.T, address, key, ref string) int {
+// deliverWebhook posts a GitHub push event for ref, signed with key, and returns the HTTP status code.
+func deliverWebhook(t *testing.T, address, key, ref string) int {
 	t.Helper()
 	body := `{"ref":"` + ref + `","after":"b","repository":{"full_name":"acme/clusters"}}`
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "http://"+address, strings.NewReader(body))
@@ -60,7 +61,7 @@ func deliver(t *testing.T, address, key, ref string) int {
 }
 
 func TestAPushThatAWebhookTellsOfWakesTheSchedule(t *testing.T) {
-	stream, err := schedule.New(schedule.Config{Poll: time.Hour, Drift: "0 0 1 1 *"})
+	sched, err := schedule.New(schedule.Config{Poll: time.Hour, Drift: "0 0 1 1 *"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -68,7 +69,7 @@ func TestAPushThatAWebhookTellsOfWakesTheSchedule(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	go func() {
 		defer close(triggers)
-		for trigger := range stream.Triggers(ctx) {
+		for trigger := range sched.Triggers(ctx) {
 			select {
 			case triggers <- trigger.Reason:
 			case <-ctx.Done():
@@ -76,58 +77,58 @@ func TestAPushThatAWebhookTellsOfWakesTheSchedule(t *testing.T) {
 		}
 	}()
 	if first := <-triggers; first != schedule.Poll {
-		t.Fatalf("first: %s", first)
+		t.Fatalf("first trigger = %s, want a poll", first)
 	}
-	said := logLines{make(chan string, 100)}
-	log := slog.New(slog.NewTextHandler(said, nil))
-	w := &repository{schedule: stream, log: log}
-	r := at("https://github.com/acme/clusters.git", host.Config{})
+	logged := logLines{make(chan string, 100)}
+	log := slog.New(slog.NewTextHandler(logged, nil))
+	w := &repository{schedule: sched, log: log}
+	r := repositoryAt("https://github.com/acme/clusters.git", host.Config{})
 	r.WebhookSecretFile = writeSecret(t, "hush")
 	hooks, err := newWebhookHandler(r, w.handleWebhook, log)
 	if err != nil {
 		t.Fatal(err)
 	}
-	<-said.c
+	<-logged.c
 	wait, err := newService(t, Config{WebhookAddress: "127.0.0.1:0", Log: log}).startWebhookServer(ctx, hooks)
 	if err != nil {
 		t.Fatal(err)
 	}
-	address := regexp.MustCompile(`address=(\S+)`).FindStringSubmatch(<-said.c)[1]
+	address := regexp.MustCompile(`address=(\S+)`).FindStringSubmatch(<-logged.c)[1]
 	for _, c := range []struct {
 		key, ref string
 		want     int
 	}{{"guess", "refs/heads/main", 401}, {"hush", "refs/heads/topic", 202}, {"hush", "refs/heads/main", 202}} {
-		if code := deliver(t, address, c.key, c.ref); code != c.want {
-			t.Errorf("%+v: %d", c, code)
+		if code := deliverWebhook(t, address, c.key, c.ref); code != c.want {
+			t.Errorf("delivery %+v: got status %d", c, code)
 		}
 	}
 	select {
 	case reason := <-triggers:
 		if reason != schedule.Webhook {
-			t.Errorf("woken by %s", reason)
+			t.Errorf("trigger = %s, want a webhook", reason)
 		}
 	case <-time.After(10 * time.Second):
-		t.Error("nobody woke up")
+		t.Error("no trigger within 10 s of the webhook")
 	}
 	stop()
 	wait()
 	if _, more := <-triggers; more {
-		t.Error("the forged delivery or the other branch woke it as well")
+		t.Error("the forged delivery or the push to another branch also woke the schedule")
 	}
 }
 
 func TestWebhooksNeedAHost(t *testing.T) {
-	r := at("/srv/git/clusters", host.Config{})
+	r := repositoryAt("/srv/git/clusters", host.Config{})
 	r.WebhookSecretFile = writeSecret(t, "hush")
 	if _, err := newWebhookHandler(r, nil, slog.New(slog.DiscardHandler)); err == nil {
-		t.Error("it takes webhooks of plain Git")
+		t.Error("newWebhookHandler accepted a plain Git repository, want an error")
 	}
 }
 
 func TestWebhooksNeedAnAddressThatIsOne(t *testing.T) {
 	s := newService(t, Config{WebhookAddress: "nonsense"})
 	if _, err := s.startWebhookServer(t.Context(), http.NotFoundHandler()); err == nil {
-		t.Error("it listens")
+		t.Error("startWebhookServer accepted an invalid address, want an error")
 	}
 }
 
@@ -137,7 +138,7 @@ func TestWithoutACredentialStatusesStayGitNotes(t *testing.T) {
 	for _, c := range []struct {
 		cfg        host.Config
 		repository string
-		want       string // empty: an error
+		want       string // empty if an error is expected
 	}{
 		{host.Config{}, "https://github.com/acme/clusters", "plain Git"},
 		{host.Config{TokenFile: token}, "https://github.com/acme/clusters", "GitHub at github.com"},
@@ -147,13 +148,13 @@ func TestWithoutACredentialStatusesStayGitNotes(t *testing.T) {
 		{host.Config{Kind: host.GitHub}, "https://github.com/acme/clusters", ""},
 		{host.Config{Kind: host.GitLab, TokenFile: token}, "/srv/git/clusters", ""},
 	} {
-		h, err := openHost(at(c.repository, c.cfg), notes, slog.New(slog.DiscardHandler))
+		h, err := openHost(repositoryAt(c.repository, c.cfg), notes, slog.New(slog.DiscardHandler))
 		got := ""
 		if err == nil {
 			got = h.String()
 		}
 		if got != c.want {
-			t.Errorf("%+v: %q, want %q: %v", c, got, c.want, err)
+			t.Errorf("%+v: host = %q, want %q (error: %v)", c, got, c.want, err)
 		}
 	}
 }

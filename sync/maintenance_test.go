@@ -27,7 +27,7 @@ func TestASteadyEtcdCausesNoReconciles(t *testing.T) {
 	for i := range int64(10) {
 		size := etcdclient.Size{InUse: 1500<<20 + i%2*20<<20, Quota: 2 << 30}
 		if next := forecast.addSamples([]reconcile.EtcdUsage{{Name: "main", Size: size}}, now); !next.IsZero() {
-			t.Fatalf("another reconcile after %s", next.Sub(now))
+			t.Fatalf("an extra reconcile is scheduled in %s, want none", next.Sub(now))
 		}
 		now = now.Add(10 * time.Minute)
 	}

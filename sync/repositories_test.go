@@ -18,7 +18,7 @@ import (
 	"github.com/quorate/quorate/sync/schedule"
 )
 
-func servingList(t *testing.T, text string) *Service {
+func newServiceWithRepositories(t *testing.T, text string) *Service {
 	t.Helper()
 	dir := t.TempDir()
 	file := filepath.Join(dir, "repositories.yaml")
@@ -30,7 +30,7 @@ func servingList(t *testing.T, text string) *Service {
 
 func TestSeveralRepositoriesHaveAFolderAndAPlaceForWebhooksEach(t *testing.T) {
 	secret := writeSecret(t, "hush")
-	s := servingList(t, `
+	s := newServiceWithRepositories(t, `
 - name: blue
   url: https://github.com/acme/blue.git
   webhookSecretFile: `+secret+`
@@ -48,8 +48,8 @@ func TestSeveralRepositoriesHaveAFolderAndAPlaceForWebhooksEach(t *testing.T) {
 	}
 	var got []string
 	for _, w := range repos {
-		for _, part := range w.allRefs() {
-			got = append(got, part.refTitle()+" in "+strings.TrimPrefix(part.Git.Dir, s.cfg.StateDir))
+		for _, ref := range w.allRefs() {
+			got = append(got, ref.refTitle()+" in "+strings.TrimPrefix(ref.Git.Dir, s.cfg.StateDir))
 		}
 	}
 	want := []string{
@@ -59,7 +59,7 @@ func TestSeveralRepositoriesHaveAFolderAndAPlaceForWebhooksEach(t *testing.T) {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
 	if main, tag := repos[0], repos[0].pinned[0]; main.owns("x.example.com") || !main.owns("y.example.com") || !tag.owns("x.example.com") || tag.owns("y.example.com") {
-		t.Error("a cluster is run from where it is not followed")
+		t.Error("want the tag to own only x.example.com, and the branch to own the other clusters")
 	}
 	hooks, err := s.webhookHandler(repos)
 	if err != nil {
@@ -68,31 +68,31 @@ func TestSeveralRepositoriesHaveAFolderAndAPlaceForWebhooksEach(t *testing.T) {
 	server := httptest.NewServer(hooks)
 	defer server.Close()
 	for path, want := range map[string]int{"/blue": 405, "/green": 405, "/quiet": 404, "/": 404} {
-		answer, err := server.Client().Get(server.URL + path)
+		resp, err := server.Client().Get(server.URL + path)
 		if err != nil {
 			t.Fatal(err)
 		}
-		answer.Body.Close()
-		if answer.StatusCode != want {
-			t.Errorf("%s: %d, want %d", path, answer.StatusCode, want)
+		resp.Body.Close()
+		if resp.StatusCode != want {
+			t.Errorf("GET %s: status %d, want %d", path, resp.StatusCode, want)
 		}
 	}
 }
 
 func TestAListThatIsWrongIsToldAndNothingIsServed(t *testing.T) {
-	s := servingList(t, "- {name: a}\n- {name: b, url: /b, brunch: main}\n")
+	s := newServiceWithRepositories(t, "- {name: a}\n- {name: b, url: /b, brunch: main}\n")
 	err := s.Run(t.Context())
 	if err == nil || !strings.Contains(err.Error(), "repositories.yaml:5:") {
-		t.Errorf("%v", err)
+		t.Errorf("error = %v, want it to point to repositories.yaml:5", err)
 	}
 	s.cfg.RepositoriesFile = filepath.Join(t.TempDir(), "none")
 	if err := s.Run(t.Context()); err == nil {
-		t.Error("it serves what is not there")
+		t.Error("Run succeeded without the repositories file, want an error")
 	}
 }
 
 func TestAPushWakesOnlyWhoFollowsWhatMoved(t *testing.T) {
-	part := func(tag, commit string) *repository {
+	newRef := func(tag, commit string) *repository {
 		w := &repository{log: slog.New(slog.DiscardHandler)}
 		w.Git.Tag, w.Git.Commit = tag, commit
 		var err error
@@ -101,43 +101,43 @@ func TestAPushWakesOnlyWhoFollowsWhatMoved(t *testing.T) {
 		}
 		return w
 	}
-	main := part("", "")
-	main.pinned = []*repository{part("v1", ""), part("", strings.Repeat("a", 40))}
+	main := newRef("", "")
+	main.pinned = []*repository{newRef("v1", ""), newRef("", strings.Repeat("a", 40))}
 	for _, e := range []host.WebhookEvent{
 		{Ref: "refs/heads/topic"}, {Ref: "refs/heads/v1"}, {Ref: ""}, {Ref: "main"},
 		{Number: 1},
 	} {
 		main.handleWebhook(e)
 	}
-	if got := woken(t, main); got != "..." {
-		t.Errorf("woken by what nobody follows: %s", got)
+	if got := wokenRefs(t, main); got != "..." {
+		t.Errorf("after events for untracked refs: woken = %s, want none", got)
 	}
 	main.handleWebhook(host.WebhookEvent{Ref: "refs/heads/main"})
-	if got := woken(t, main); got != "w.." {
-		t.Errorf("the branch: %s", got)
+	if got := wokenRefs(t, main); got != "w.." {
+		t.Errorf("after a push to the branch: woken = %s, want only the branch", got)
 	}
 	main.handleWebhook(host.WebhookEvent{Ref: "refs/tags/v1"})
-	if got := woken(t, main); got != ".w." {
-		t.Errorf("the tag: %s", got)
+	if got := wokenRefs(t, main); got != ".w." {
+		t.Errorf("after a push to the tag: woken = %s, want only the tag", got)
 	}
 }
 
-// woken draws who has a webhook to act on.
-func woken(t *testing.T, w *repository) string {
+// wokenRefs returns one character for each tracked ref: "w" if it has a pending webhook trigger, otherwise ".".
+func wokenRefs(t *testing.T, w *repository) string {
 	t.Helper()
-	drawn := ""
-	for _, part := range w.allRefs() {
-		next := "."
-		for trigger := range part.schedule.Triggers(t.Context()) {
+	marks := ""
+	for _, ref := range w.allRefs() {
+		mark := "."
+		for trigger := range ref.schedule.Triggers(t.Context()) {
 			if trigger.Reason == schedule.Webhook {
-				next = "w"
+				mark = "w"
 				continue
 			}
-			break // the poll at the start, which comes after all webhooks
+			break // the initial poll, which follows all webhook triggers
 		}
-		drawn += next
+		marks += mark
 	}
-	return drawn
+	return marks
 }
 
 func TestGitSpeaksAsTheHostIsSpokenToUnlessToldOtherwise(t *testing.T) {
@@ -146,33 +146,33 @@ func TestGitSpeaksAsTheHostIsSpokenToUnlessToldOtherwise(t *testing.T) {
 		r    repositories.Repository
 		want string
 	}{
-		"GitHub":             {at("https://github.com/a/b", host.Config{TokenFile: token}), "x-access-token:host-token"},
-		"GitLab":             {at("https://gitlab.com/a/b", host.Config{TokenFile: token}), "oauth2:host-token"},
-		"Gitea":              {at("https://git.example.com/a/b", host.Config{Kind: host.Gitea, TokenFile: token}), ":host-token"},
-		"another address":    {at("https://git.example.com/a/b", host.Config{Kind: host.Gitea, TokenFile: token, URL: "https://web.example.com"}), ""},
-		"ssh":                {at("git@github.com:a/b", host.Config{TokenFile: token}), ""},
-		"plain http":         {at("http://git.example.com/a/b", host.Config{Kind: host.Gitea, TokenFile: token}), ""},
-		"no credential":      {at("https://github.com/a/b", host.Config{}), ""},
-		"a token of its own": {repositories.Repository{Git: at("https://github.com/a/b", host.Config{}).Git, TokenFile: other, Host: host.Config{TokenFile: token}}, ":git-token"},
+		"GitHub":             {repositoryAt("https://github.com/a/b", host.Config{TokenFile: token}), "x-access-token:host-token"},
+		"GitLab":             {repositoryAt("https://gitlab.com/a/b", host.Config{TokenFile: token}), "oauth2:host-token"},
+		"Gitea":              {repositoryAt("https://git.example.com/a/b", host.Config{Kind: host.Gitea, TokenFile: token}), ":host-token"},
+		"another address":    {repositoryAt("https://git.example.com/a/b", host.Config{Kind: host.Gitea, TokenFile: token, URL: "https://web.example.com"}), ""},
+		"ssh":                {repositoryAt("git@github.com:a/b", host.Config{TokenFile: token}), ""},
+		"plain http":         {repositoryAt("http://git.example.com/a/b", host.Config{Kind: host.Gitea, TokenFile: token}), ""},
+		"no credential":      {repositoryAt("https://github.com/a/b", host.Config{}), ""},
+		"a token of its own": {repositories.Repository{Git: repositoryAt("https://github.com/a/b", host.Config{}).Git, TokenFile: other, Host: host.Config{TokenFile: token}}, ":git-token"},
 	} {
 		if err := configureGitAuth(&c.r); err != nil {
 			t.Errorf("%s: %v", name, err)
 			continue
 		}
 		got := ""
-		if ask := c.r.Git.Auth.GetCredentials; ask != nil {
-			user, password, err := ask(context.Background())
+		if getCredentials := c.r.Git.Auth.GetCredentials; getCredentials != nil {
+			user, password, err := getCredentials(context.Background())
 			if got = user + ":" + password; err != nil {
 				t.Errorf("%s: %v", name, err)
 			}
 		}
 		if got != c.want {
-			t.Errorf("%s: %q, want %q", name, got, c.want)
+			t.Errorf("%s: credentials = %q, want %q", name, got, c.want)
 		}
 	}
 }
 
-func at(url string, cfg host.Config) repositories.Repository {
+func repositoryAt(url string, cfg host.Config) repositories.Repository {
 	r := repositories.Repository{Host: cfg}
 	r.Git.URL = url
 	return r
@@ -188,9 +188,9 @@ func TestAPinnedCommitNeedsNoTrustedCommit(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got := w.signatures.Anchor.Commit; got != r.TrustedCommit {
-		t.Errorf("the branch trusts %q", got)
+		t.Errorf("trusted commit of the branch = %q, want the configured one", got)
 	}
 	if got := w.pinned[0].signatures.Anchor.Commit; got != "" {
-		t.Errorf("the pin trusts %q", got)
+		t.Errorf("trusted commit of the pin = %q, want none", got)
 	}
 }

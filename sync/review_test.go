@@ -13,11 +13,11 @@ func TestAPullRequestCannotMakeTheServiceReadAnotherStateStore(t *testing.T) {
 	region := stateBucket(t)
 	s := newService(t, Config{Access: access.Config{Environment: access.Environment{Renderer: sketchtest.New(t).Renderer}}})
 	if _, err := s.planPullRequest(t.Context(), s.pullRequestAccess(), exampleCluster(t), false, reconcile.LiveFacts{}, nil); err == nil || !strings.Contains(err.Error(), "no merged manifest names the state store") {
-		t.Errorf("the plan came to %v", err)
+		t.Errorf("error = %v, want a refusal to read the state store", err)
 	}
 	for _, call := range region.Calls() {
 		if strings.EqualFold(call.Service, "s3") {
-			t.Errorf("the service called %s", call.Operation)
+			t.Errorf("the service called S3 (%s), want no calls", call.Operation)
 		}
 	}
 }

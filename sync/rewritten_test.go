@@ -16,61 +16,61 @@ import (
 	"github.com/quorate/quorate/sync/view/audit"
 )
 
-// lineage is a repository without any file of ours, in which a commit holds the ones that are listed.
-type lineage map[string]string
+// fakeAncestry is a repository without files. It maps the first letter of a commit to those of its ancestors.
+type fakeAncestry map[string]string
 
-func (l lineage) Since(older, newer string) (gitrepo.History, error) {
-	holds, err := l.IsDescendant(newer, older)
-	return gitrepo.History{IsDescendant: holds}, err
+func (l fakeAncestry) Since(older, newer string) (gitrepo.History, error) {
+	isDescendant, err := l.IsDescendant(newer, older)
+	return gitrepo.History{IsDescendant: isDescendant}, err
 }
 
-func (lineage) File(string, string) ([]byte, error) { return nil, fs.ErrNotExist }
+func (fakeAncestry) File(string, string) ([]byte, error) { return nil, fs.ErrNotExist }
 
-func (l lineage) IsDescendant(commit, older string) (bool, error) {
+func (l fakeAncestry) IsDescendant(commit, older string) (bool, error) {
 	return commit == older || strings.Contains(l[commit[:1]], older[:1]), nil
 }
 
 func TestARewriteWhileNoServiceWatchedIsSaidAndRecordedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		anchorFile := filepath.Join(t.TempDir(), "applied.json")
-		clerk := &clerk{}
-		w := &world{}
-		// look is what a process says that starts, looks and ends; the mirror never says what was there before, as if
-		// each fetch was the last thing that a killed process did.
-		look := func(head string) (said string, noticed int) {
-			w.branch.push(head, map[string]string{"one": named("one.example.com")})
-			w.branch.mu.Lock()
-			w.branch.head.Previous = ""
-			w.branch.mu.Unlock()
+		auditor := &fakeAuditor{}
+		env := &testEnv{}
+		// runOnce starts a controller at head and stops it again. It returns the history status and the number of audit records
+		// of a rewrite. The mirror never reports the previous head, as if a process had been killed after each fetch.
+		runOnce := func(head string) (description string, records int) {
+			env.branch.push(head, map[string]string{"one": manifestNamed("one.example.com")})
+			env.branch.mu.Lock()
+			env.branch.head.Previous = ""
+			env.branch.mu.Unlock()
 			anchor, err := signature.OpenAnchor(statetest.Document(t, anchorFile))
 			if err != nil {
 				t.Fatal(err)
 			}
-			stream, err := schedule.New(schedule.Config{Drift: "0 0 1 1 *"})
+			sched, err := schedule.New(schedule.Config{Drift: "0 0 1 1 *"})
 			if err != nil {
 				t.Fatal(err)
 			}
 			ctx, stop := context.WithCancel(t.Context())
-			cfg := w.config(t, stream)
-			cfg.Auditor = clerk
-			cfg.Signatures = &signature.Verifier{History: lineage{"b": "a", "c": "", "d": "c"}, Anchor: anchor, Now: time.Now}
+			cfg := env.config(t, sched)
+			cfg.Auditor = auditor
+			cfg.Signatures = &signature.Verifier{History: fakeAncestry{"b": "a", "c": "", "d": "c"}, Anchor: anchor, Now: time.Now}
 			go newController(cfg).Run(ctx)
 			time.Sleep(5 * time.Minute)
 			stop()
 			synctest.Wait()
-			for _, r := range clerk.records {
+			for _, r := range auditor.records {
 				if r.Result == audit.Noticed && r.Code == "BranchRewritten" {
-					noticed++
+					records++
 				}
 			}
-			return w.wall.last("quorate/history").Description, noticed
+			return env.poster.last("quorate/history").Description, records
 		}
 		for _, c := range []struct {
-			head, said string
-			noticed    int
+			head, description string
+			records           int
 		}{{"a", "", 0}, {"b", "", 0}, {"c", "it no longer contains bbbbbbbbbb", 1}, {"c", "it no longer contains bbbbbbbbbb", 1}, {"d", "it no longer contains bbbbbbbbbb", 1}} {
-			if said, noticed := look(c.head); (said == "") != (c.said == "") || !strings.Contains(said, c.said) || noticed != c.noticed {
-				t.Errorf("%s: %q and %d records", c.head, said, noticed)
+			if description, records := runOnce(c.head); (description == "") != (c.description == "") || !strings.Contains(description, c.description) || records != c.records {
+				t.Errorf("head %s: unexpected history status %q or audit record count %d", c.head, description, records)
 			}
 		}
 	})

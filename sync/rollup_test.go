@@ -16,12 +16,12 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// statuses are the last ones of each context on a commit.
-func (w *wall) statuses(commit string) (all []commitstatus.Status) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
+// statuses returns the most recent status of each context on a commit.
+func (p *fakePoster) statuses(commit string) (all []commitstatus.Status) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	last := map[string]commitstatus.Status{}
-	for _, s := range w.posted {
+	for _, s := range p.posted {
 		if s.Commit == commit {
 			last[s.Context] = s
 		}
@@ -38,23 +38,23 @@ func TestStatusesGoToTouchedClustersAndOneRollUp(t *testing.T) {
 		healthy := func() reconcile.Result {
 			return reconcile.Result{Mode: reconcile.Apply, Planned: reconcile.Planned{Drift: &drift.Report{PreviouslyApplied: true}}}
 		}
-		w, files := &world{answer: map[string]func() reconcile.Result{}}, map[string]string{}
+		env, files := &testEnv{results: map[string]func() reconcile.Result{}}, map[string]string{}
 		for i := range 40 {
 			name := fmt.Sprintf("c%d.example.com", i)
-			files[name], w.answer[name] = named(name), healthy
+			files[name], env.results[name] = manifestNamed(name), healthy
 		}
-		answer := func(name string, with func() reconcile.Result) {
-			w.mu.Lock()
-			defer w.mu.Unlock()
-			w.answer[name] = with
+		setResult := func(name string, result func() reconcile.Result) {
+			env.mu.Lock()
+			defer env.mu.Unlock()
+			env.results[name] = result
 		}
-		// expect waits until every cluster was checked for drift.
+		// expect waits until every cluster has been checked for drift, and then checks the statuses of a commit.
 		expect := func(what, commit, rollUp string, want map[string]commitstatus.State) {
 			t.Helper()
 			time.Sleep(11 * time.Minute)
 			synctest.Wait()
 			got, gotRollUp := map[string]commitstatus.State{}, ""
-			for _, s := range w.wall.statuses(strings.Repeat(commit, 40)) {
+			for _, s := range env.poster.statuses(strings.Repeat(commit, 40)) {
 				if s.Context == "quorate/apply" {
 					gotRollUp = fmt.Sprintf("%s: %s", s.State, s.Description)
 				} else {
@@ -66,46 +66,46 @@ func TestStatusesGoToTouchedClustersAndOneRollUp(t *testing.T) {
 			}
 		}
 		type states = map[string]commitstatus.State
-		const fine = "success: 40 clusters up to date"
-		w.branch.push("a", maps.Clone(files))
-		serve(t, w)
+		const upToDate = "success: 40 clusters up to date"
+		env.branch.push("a", maps.Clone(files))
+		startController(t, env)
 		time.Sleep(time.Minute)
 
 		files[one] += "# edited\n"
-		w.branch.push("b", maps.Clone(files))
-		expect("one cluster is touched", "b", fine, states{"apply/" + one: "success", "drift/" + one: "success"})
+		env.branch.push("b", maps.Clone(files))
+		expect("one cluster is touched", "b", upToDate, states{"apply/" + one: "success", "drift/" + one: "success"})
 
-		w.branch.push("c", maps.Clone(files))
-		expect("no cluster is touched", "c", fine, states{})
-		w.stop()
+		env.branch.push("c", maps.Clone(files))
+		expect("no cluster is touched", "c", upToDate, states{})
+		env.stop()
 		synctest.Wait()
-		serve(t, w)
-		expect("after a restart", "c", fine, states{})
+		startController(t, env)
+		expect("after a restart", "c", upToDate, states{})
 
-		answer(two, func() reconcile.Result {
+		setResult(two, func() reconcile.Result {
 			finding := drift.Finding{Ref: topology.Ref{Kind: topology.KindSubnet, Name: "a"}, Path: "dns64", Mode: "report", Occurrence: drift.Occurrence{Since: time.Now()}}
 			return reconcile.Result{Planned: reconcile.Planned{Drift: &drift.Report{PreviouslyApplied: true, Findings: []drift.Finding{finding}}}}
 		})
 		time.Sleep(11 * time.Minute)
 		expect("an untouched cluster drifts", "c", "failure: needs attention: "+two+"; 39 clusters up to date", states{"apply/" + two: "success", "drift/" + two: "failure"})
-		answer(two, healthy)
-		expect("the drift is gone", "c", fine, states{"apply/" + two: "success", "drift/" + two: "success"})
+		setResult(two, healthy)
+		expect("the drift is gone", "c", upToDate, states{"apply/" + two: "success", "drift/" + two: "success"})
 
-		answer(one, waiting("a node boots"))
+		setResult(one, waitingResult("a node boots"))
 		files[one] = strings.Replace(files[one], "maxSize: 6", "maxSize: 7", 1)
-		w.branch.push("d", maps.Clone(files))
+		env.branch.push("d", maps.Clone(files))
 		time.Sleep(time.Minute)
 		files[one] = strings.Replace(files[one], "maxSize: 7", "maxSize: 8", 1)
-		w.branch.push("e", maps.Clone(files))
+		env.branch.push("e", maps.Clone(files))
 		expect("a superseded commit", "d", "success: no longer in progress; commit eeeeeeeeee has the current state", states{"apply/" + one: "success"})
-		w.branch.push("f", maps.Clone(files))
+		env.branch.push("f", maps.Clone(files))
 		for _, commit := range []string{"e", "f"} {
 			expect("a rollout goes on", commit, "pending: not applied yet: "+one+"; 39 clusters up to date", states{"apply/" + one: "pending"})
 		}
-		answer(one, healthy)
-		expect("it ends", "f", fine, states{"apply/" + one: "success", "drift/" + one: "success"})
-		if left := w.wall.pending(); len(left) > 0 {
-			t.Errorf("still pending: %+v", left)
+		setResult(one, healthy)
+		expect("it ends", "f", upToDate, states{"apply/" + one: "success", "drift/" + one: "success"})
+		if left := env.poster.pending(); len(left) > 0 {
+			t.Errorf("statuses still pending = %+v, want none", left)
 		}
 	})
 }

@@ -41,7 +41,7 @@ func newLargeRepository(t testing.TB, clusters, otherFiles int) *largeRepository
 	}
 	files := map[string]string{}
 	for i := range clusters {
-		files[fmt.Sprintf("clusters/c%d/cluster.yaml", i)] = named(fmt.Sprintf("c%d.example.com", i))
+		files[fmt.Sprintf("clusters/c%d/cluster.yaml", i)] = manifestNamed(fmt.Sprintf("c%d.example.com", i))
 	}
 	for i := range otherFiles { // every fifth is YAML
 		name := fmt.Sprintf("apps/team%d/app%d/file%d.%s", i/1000, i/20, i, []string{"yaml", "go", "md", "json", "tf"}[i%5])
@@ -51,7 +51,7 @@ func newLargeRepository(t testing.TB, clusters, otherFiles int) *largeRepository
 	return r
 }
 
-// commit sets files on a branch, on top of the branch named by from.
+// commit writes files to a branch, on top of the branch named by from.
 func (r *largeRepository) commit(branch, from string, files map[string]string) {
 	r.commits++
 	var in bytes.Buffer
@@ -69,9 +69,9 @@ func (r *largeRepository) commit(branch, from string, files map[string]string) {
 	}
 }
 
-// changeCluster gives the first cluster other files.
+// changeCluster commits an edit of the first cluster's manifest to a branch.
 func (r *largeRepository) changeCluster(branch string) {
-	r.commit(branch, "main", map[string]string{"clusters/c0/cluster.yaml": named("c0.example.com") + fmt.Sprintf("# edit %d\n", r.commits)})
+	r.commit(branch, "main", map[string]string{"clusters/c0/cluster.yaml": manifestNamed("c0.example.com") + fmt.Sprintf("# edit %d\n", r.commits)})
 }
 
 // serveHTTP returns the URL at which the real git serves the repository.
@@ -94,18 +94,18 @@ type fleet struct {
 	*controller
 	session  *state.Session
 	stateDir string
-	wall     *wall
+	poster   *fakePoster
 }
 
 func newFleet(t testing.TB, url string) fleet {
-	f := fleet{stateDir: t.TempDir(), wall: &wall{}}
+	f := fleet{stateDir: t.TempDir(), poster: &fakePoster{}}
 	f.session = statetest.Session(t, f.stateDir)
 	open := func(name string) *state.Document { return must(f.session.Open(name + ".json")) }
 	git, log := must(gitrepo.Open(gitrepo.Config{URL: url, Dir: t.TempDir()})), slog.New(slog.DiscardHandler)
-	spool := must(commitstatus.NewSpool(open("statuses"), f.wall))
+	spool := must(commitstatus.NewSpool(open("statuses"), f.poster))
 	rules := promotion.New(promotion.Config{History: git, Branch: "main", State: open("promotion"), Log: log})
 	claims := must(openClaimRegistry(open("registry"), nil))
-	f.controller = newController(alone(controllerConfig{
+	f.controller = newController(withStandaloneDefaults(controllerConfig{
 		Repository: git, Poster: spool, Pending: spool.Pending, Statuses: spool.Statuses, Inventory: open("clusters"), Promotion: rules, Log: log,
 		Schedule:   must(schedule.New(schedule.Config{})),
 		Claimant:   must(OpenClaims(open("claims"), nil)).Claimant("fleet", nil),
@@ -118,7 +118,7 @@ func newFleet(t testing.TB, url string) fleet {
 	return f
 }
 
-// check reconciles all clusters, one after the other.
+// check reconciles all clusters sequentially.
 func (f fleet) check(ctx context.Context, reason schedule.Reason) {
 	for _, m := range f.clusters {
 		f.reconcileAndReport(ctx, m, reason, queue.Check)
@@ -141,16 +141,16 @@ func TestACheckOfUnchangedClustersWritesNothing(t *testing.T) {
 	f.check(t.Context(), schedule.Poll)
 	repo.commit("main", "main", map[string]string{"README.md": "no cluster"})
 	must(f.poll(t.Context()))
-	posted := len(f.wall.posted)
+	posted := len(f.poster.posted)
 	if err := os.RemoveAll(f.stateDir); err != nil {
 		t.Fatal(err)
 	}
 	f.check(t.Context(), schedule.Drift)
-	if written, _ := filepath.Glob(filepath.Join(f.stateDir, "*")); len(written) > 0 || len(f.wall.posted) > posted {
-		t.Errorf("wrote %v, and posted %v", written, f.wall.posted[posted:])
+	if written, _ := filepath.Glob(filepath.Join(f.stateDir, "*")); len(written) > 0 || len(f.poster.posted) > posted {
+		t.Errorf("wrote %v and posted %v, want nothing", written, f.poster.posted[posted:])
 	}
-	if got := f.wall.last("quorate/apply"); got.Commit != f.head.Hash || got.Description != "3 clusters up to date" {
-		t.Errorf("the roll-up is %+v", got)
+	if got := f.poster.last("quorate/apply"); got.Commit != f.head.Hash || got.Description != "3 clusters up to date" {
+		t.Errorf("roll-up status = %+v, want 3 clusters up to date on the head commit", got)
 	}
 }
 

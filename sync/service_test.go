@@ -29,7 +29,7 @@ func exampleCluster(t *testing.T) desired.Cluster {
 	return clusters[0]
 }
 
-// stateBucket starts a region that has the example's bucket, and points the AWS SDK at it.
+// stateBucket starts a simulated region with the example's state bucket, and points the AWS SDK at it.
 func stateBucket(t *testing.T) *awssim.Region {
 	t.Helper()
 	region := awssim.New(awssim.Config{})

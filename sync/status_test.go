@@ -25,16 +25,16 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// notes are the notes ref of a remote, in memory.
-type notes struct {
+// fakeNotes is the notes ref of a remote, in memory.
+type fakeNotes struct {
 	mu    sync.Mutex
 	files map[string][]byte
-	// down and readOnly are what the remote refuses: everything, or pushes.
+	// While down is set, the remote fails every request. While readOnly is set, it rejects pushes.
 	down, readOnly atomic.Bool
 }
 
-// log is the audit log of a service with a state folder of its own.
-func (n *notes) log(t *testing.T) *audit.Log {
+// openAuditLog opens an audit log that writes to the notes and has its own state folder.
+func (n *fakeNotes) openAuditLog(t *testing.T) *audit.Log {
 	t.Helper()
 	l, err := audit.Open(audit.Config{State: statetest.Document(t, filepath.Join(t.TempDir(), "audit.json")), OnTampered: func(audit.Finding) {}, Write: func(_ context.Context, change func(audit.Tree) error) error {
 		n.mu.Lock()
@@ -50,9 +50,9 @@ func (n *notes) log(t *testing.T) *audit.Log {
 	return l
 }
 
-func (n *notes) Names(dir string) (names []string, _ error) {
+func (n *fakeNotes) Names(dir string) (names []string, _ error) {
 	for path := range n.files {
-		if below, is := strings.CutPrefix(path, dir+"/"); is {
+		if below, ok := strings.CutPrefix(path, dir+"/"); ok {
 			name, _, _ := strings.Cut(below, "/")
 			names = append(names, name)
 		}
@@ -60,14 +60,14 @@ func (n *notes) Names(dir string) (names []string, _ error) {
 	return names, nil
 }
 
-func (n *notes) Read(path string) ([]byte, error) {
-	if data, there := n.files[path]; there {
+func (n *fakeNotes) Read(path string) ([]byte, error) {
+	if data, exists := n.files[path]; exists {
 		return data, nil
 	}
 	return nil, fs.ErrNotExist
 }
 
-func (n *notes) Put(path string, data []byte) error {
+func (n *fakeNotes) Put(path string, data []byte) error {
 	if n.readOnly.Load() {
 		return errors.New("the push is refused")
 	}
@@ -78,64 +78,64 @@ func (n *notes) Put(path string, data []byte) error {
 	return nil
 }
 
-func (n *notes) EditNote(string, func(string) string) error { return nil }
+func (n *fakeNotes) EditNote(string, func(string) string) error { return nil }
 
-// A telling is a cluster whose reconciles end as a test says, and the services that tell of it.
-type telling struct {
-	*world
+// statusFixture runs successive controllers for one cluster, whose reconcile results the test sets.
+type statusFixture struct {
+	*testEnv
 	t      *testing.T
-	remote notes
+	remote fakeNotes
 }
 
-const toldCluster = "one.example.com"
+const statusCluster = "one.example.com"
 
-// takeOver ends the service that runs, and starts one that shares nothing with it but Git.
-func (k *telling) takeOver() {
-	if k.stop != nil {
-		k.stop()
+// takeOver stops the running controller, and starts one that shares only Git with it.
+func (f *statusFixture) takeOver() {
+	if f.stop != nil {
+		f.stop()
 		synctest.Wait()
 	}
-	k.auditor = k.remote.log(k.t)
-	serve(k.t, k.world)
+	f.auditor = f.remote.openAuditLog(f.t)
+	startController(f.t, f.testEnv)
 	time.Sleep(time.Minute)
 }
 
-// push commits the same manifest with another comment.
-func (k *telling) push(commit string) {
-	k.branch.push(commit, map[string]string{"one": named(toldCluster) + "# " + commit + "\n"})
+// push commits the same manifest with a different comment.
+func (f *statusFixture) push(commit string) {
+	f.branch.push(commit, map[string]string{"one": manifestNamed(statusCluster) + "# " + commit + "\n"})
 	time.Sleep(time.Minute)
 }
 
-// ends has every reconcile end so from now on.
-func (k *telling) ends(r reconcile.Result) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	k.answer = map[string]func() reconcile.Result{toldCluster: func() reconcile.Result { return r }}
+// setResult sets the result of all further reconciles.
+func (f *statusFixture) setResult(r reconcile.Result) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.results = map[string]func() reconcile.Result{statusCluster: func() reconcile.Result { return r }}
 }
 
-// goesOn has reconciles end in each of these ways in turn, each for longer than from one check for drift to the next.
-func (k *telling) goesOn(results ...reconcile.Result) {
+// replay sets each result in turn, and keeps it for longer than the drift check interval.
+func (f *statusFixture) replay(results ...reconcile.Result) {
 	for _, r := range results {
-		k.ends(r)
+		f.setResult(r)
 		time.Sleep(11 * time.Minute)
 	}
 }
 
-// successes are the different ones that a commit was told, with what they say before the count of resources.
-func (k *telling) successes(commit string) (said []string) {
+// successes returns the distinct descriptions of a commit's success statuses, without the resource count.
+func (f *statusFixture) successes(commit string) (descriptions []string) {
 	synctest.Wait()
-	k.wall.mu.Lock()
-	defer k.wall.mu.Unlock()
-	for _, s := range k.wall.posted {
-		if s.Commit[:1] == commit && s.Context == applyContext(toldCluster) && s.State == "success" {
-			said = append(said, strings.TrimSuffix(s.Description, "0 resources as the manifest says"))
+	f.poster.mu.Lock()
+	defer f.poster.mu.Unlock()
+	for _, s := range f.poster.posted {
+		if s.Commit[:1] == commit && s.Context == applyContext(statusCluster) && s.State == "success" {
+			descriptions = append(descriptions, strings.TrimSuffix(s.Description, "0 resources as the manifest says"))
 		}
 	}
-	return slices.Compact(said)
+	return slices.Compact(descriptions)
 }
 
-// changing is a reconcile that changed these VPCs.
-func changing(d *drift.Report, names ...string) reconcile.Result {
+// resultWithChanges returns the result of a reconcile that changed the named VPCs.
+func resultWithChanges(d *drift.Report, names ...string) reconcile.Result {
 	r := reconcile.Result{Planned: reconcile.Planned{Drift: d}}
 	for _, name := range names {
 		ref := topology.Ref{Kind: topology.KindVPC, Name: name}
@@ -148,46 +148,46 @@ func changing(d *drift.Report, names ...string) reconcile.Result {
 func TestASuccessSaysWhetherTheCommitChangedAnything(t *testing.T) {
 	const none, one, three = "no changes; ", "applied 1 change; ", "applied 3 changes; "
 	var converged reconcile.Result
-	boots, x, xy, yz := waiting("it boots")(), changing(nil, "x"), changing(nil, "x", "y"), changing(nil, "y", "z")
-	repaired, refused := boots, changing(nil, "x")
+	booting, x, xy, yz := waitingResult("it boots")(), resultWithChanges(nil, "x"), resultWithChanges(nil, "x", "y"), resultWithChanges(nil, "y", "z")
+	repaired, refused := booting, resultWithChanges(nil, "x")
 	repaired.Report.Repairs = []controlplane.Repair{{Acted: true}}
-	repaired.Report.Repairs[0].Reason = because("it hangs")
+	repaired.Report.Repairs[0].Reason = newReason("it hangs")
 	refused.Planned.Plan.Changes[0].Effect, refused.Report.Outcomes[0].Acted = diff.Forbid, false
-	drifted := changing(&drift.Report{PreviouslyApplied: true, Findings: []drift.Finding{{}}}, "w")
-	answered := changing(&drift.Report{}, "w")
-	type said = map[string][]string
+	drifted := resultWithChanges(&drift.Report{PreviouslyApplied: true, Findings: []drift.Finding{{}}}, "w")
+	confirmed := resultWithChanges(&drift.Report{}, "w")
+	type byCommit = map[string][]string
 	for _, c := range []struct {
 		name string
-		// story begins while commit a waits.
-		story func(*telling)
-		want  said
+		// scenario starts while commit a is waiting.
+		scenario func(*statusFixture)
+		want     byCommit
 	}{
-		{"nothing to change", func(k *telling) { k.goesOn(converged) }, said{"a": {none}}},
-		{"each resource counts once", func(k *telling) { k.goesOn(xy, yz, boots, converged) }, said{"a": {three}}},
-		{"a standby ends the change", func(k *telling) { k.goesOn(xy); k.takeOver(); k.goesOn(yz, converged) }, said{"a": {three}}},
-		{"a standby says the same", func(k *telling) { k.goesOn(x, converged); k.takeOver(); k.goesOn(converged) }, said{"a": {one}}},
-		{"the next commit changes nothing", func(k *telling) { k.goesOn(x, converged); k.push("b") }, said{"a": {one}, "b": {none}}},
-		{"the next commit changes more", func(k *telling) { k.goesOn(xy, yz, converged); k.ends(x); k.push("b"); k.goesOn(converged) }, said{"a": {three}, "b": {one}}},
-		{"a commit comes after the last change", func(k *telling) { k.goesOn(x, boots); k.push("b"); k.goesOn(converged) }, said{"a": {one}, "b": {none}}},
-		{"the change is made while a later commit counts", func(k *telling) { k.push("b"); k.goesOn(x, boots); k.push("c"); k.goesOn(converged) }, said{"a": {one}, "b": {one}, "c": {none}}},
-		{"drift is corrected later", func(k *telling) { k.goesOn(x, converged, drifted, converged) }, said{"a": {one}}},
-		{"the commit asks to correct drift", func(k *telling) { k.goesOn(answered, converged) }, said{"a": {one}}},
-		{"a repair", func(k *telling) { k.goesOn(repaired, converged) }, said{"a": {none}}},
-		{"a refusal", func(k *telling) { k.goesOn(refused, converged) }, said{"a": {none}}},
-		{"records wait to be pushed", func(k *telling) { k.goesOn(xy); k.remote.readOnly.Store(true); k.goesOn(yz, converged) }, said{"a": {three}}},
-		{"Git fails later", func(k *telling) { k.goesOn(x, converged); k.remote.down.Store(true); k.goesOn(converged) }, said{"a": {one}}},
-		{"an unreadable trail proves nothing", func(k *telling) { k.goesOn(x, boots); k.remote.down.Store(true); k.goesOn(converged) }, said{"a": {""}}},
+		{"nothing to change", func(f *statusFixture) { f.replay(converged) }, byCommit{"a": {none}}},
+		{"each resource counts once", func(f *statusFixture) { f.replay(xy, yz, booting, converged) }, byCommit{"a": {three}}},
+		{"a standby ends the change", func(f *statusFixture) { f.replay(xy); f.takeOver(); f.replay(yz, converged) }, byCommit{"a": {three}}},
+		{"a standby says the same", func(f *statusFixture) { f.replay(x, converged); f.takeOver(); f.replay(converged) }, byCommit{"a": {one}}},
+		{"the next commit changes nothing", func(f *statusFixture) { f.replay(x, converged); f.push("b") }, byCommit{"a": {one}, "b": {none}}},
+		{"the next commit changes more", func(f *statusFixture) { f.replay(xy, yz, converged); f.setResult(x); f.push("b"); f.replay(converged) }, byCommit{"a": {three}, "b": {one}}},
+		{"a commit comes after the last change", func(f *statusFixture) { f.replay(x, booting); f.push("b"); f.replay(converged) }, byCommit{"a": {one}, "b": {none}}},
+		{"the change is made while a later commit counts", func(f *statusFixture) { f.push("b"); f.replay(x, booting); f.push("c"); f.replay(converged) }, byCommit{"a": {one}, "b": {one}, "c": {none}}},
+		{"drift is corrected later", func(f *statusFixture) { f.replay(x, converged, drifted, converged) }, byCommit{"a": {one}}},
+		{"the commit asks to correct drift", func(f *statusFixture) { f.replay(confirmed, converged) }, byCommit{"a": {one}}},
+		{"a repair", func(f *statusFixture) { f.replay(repaired, converged) }, byCommit{"a": {none}}},
+		{"a refusal", func(f *statusFixture) { f.replay(refused, converged) }, byCommit{"a": {none}}},
+		{"records wait to be pushed", func(f *statusFixture) { f.replay(xy); f.remote.readOnly.Store(true); f.replay(yz, converged) }, byCommit{"a": {three}}},
+		{"Git fails later", func(f *statusFixture) { f.replay(x, converged); f.remote.down.Store(true); f.replay(converged) }, byCommit{"a": {one}}},
+		{"an unreadable trail proves nothing", func(f *statusFixture) { f.replay(x, booting); f.remote.down.Store(true); f.replay(converged) }, byCommit{"a": {""}}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				k := &telling{world: &world{}, t: t}
-				k.ends(boots)
-				k.push("a")
-				k.takeOver()
-				c.story(k)
+				f := &statusFixture{testEnv: &testEnv{}, t: t}
+				f.setResult(booting)
+				f.push("a")
+				f.takeOver()
+				c.scenario(f)
 				for commit, want := range c.want {
-					if d := cmp.Diff(want, k.successes(commit)); d != "" {
-						t.Errorf("commit %s (-want +said):\n%s", commit, d)
+					if d := cmp.Diff(want, f.successes(commit)); d != "" {
+						t.Errorf("success statuses of commit %s (-want +got):\n%s", commit, d)
 					}
 				}
 			})

@@ -6,7 +6,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// The names are what kops 1.37 made of these clusters.
+// The expected names are those that kops 1.37 generated for these clusters.
 func TestNamesAreShortenedAsKopsDoes(t *testing.T) {
 	const long = "this.is.truly.a.really.really.really.really.really.long.cluster-name.minimal.example.com"
 	for text, want := range map[string]string{

@@ -10,10 +10,10 @@ func TestQueuePolicyGainsAndLosesItsAccount(t *testing.T) {
 	q := topology.Queue{Name: "ha-nth", Policy: `{"Resource":"arn:aws:sqs:us-east-1::ha-nth"}`}
 	const filled = `{"Resource":"arn:aws:sqs:us-east-1:123456789012:ha-nth"}`
 	if got := q.PolicyForAccount("123456789012"); got != filled {
-		t.Errorf("with the account: %s", got)
+		t.Errorf("PolicyForAccount = %s, want the account ID in the ARN", got)
 	}
 	if got := topology.PolicyWithoutAccount(filled, q.Name, "123456789012"); got != q.Policy {
-		t.Errorf("without the account: %s", got)
+		t.Errorf("PolicyWithoutAccount = %s, want the original policy", got)
 	}
 }
 
@@ -36,6 +36,6 @@ func TestEqualPatternsAreTheSameText(t *testing.T) {
 		t.Errorf("got %s, %v; want %s", got, err, want)
 	}
 	if _, err := topology.CanonicalPattern("source"); err == nil {
-		t.Error("text that is no JSON was taken for a pattern")
+		t.Error("CanonicalPattern accepted invalid JSON")
 	}
 }

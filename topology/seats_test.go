@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// No template says who sits where: instances boot from what kops wrote, and take volumes of their zone.
+// Launch templates do not assign etcd members. An instance boots from kops's files and attaches any matching volumes in its zone.
 func TestVolumesTellWhichMembersAnInstanceCarries(t *testing.T) {
 	group := func(name, zone string) topology.Resource {
 		return topology.AutoScalingGroup{Name: name, Role: topology.ControlPlane, Zones: []string{zone}}
@@ -18,9 +18,9 @@ func TestVolumesTellWhichMembersAnInstanceCarries(t *testing.T) {
 	}
 	retired := topology.Volume{Name: "old.main", EtcdCluster: "main", Member: "old", Zone: "1a", Tags: topology.Tags{topology.TagRetired: "2026-11-21T04:00:00Z"}}
 	for name, c := range map[string]struct {
-		in    []topology.Resource
-		holds map[string]string // volume → group
-		want  map[string][]string
+		in         []topology.Resource
+		attachedTo map[string]string // volume → group
+		want       map[string][]string
 	}{
 		"one group in each zone": {
 			[]topology.Resource{
@@ -48,17 +48,17 @@ func TestVolumesTellWhichMembersAnInstanceCarries(t *testing.T) {
 			}
 			got := map[string][]string{}
 			for group, volumes := range topology.EtcdVolumesByGroup(all, func(v topology.Volume) topology.Ref {
-				if c.holds[v.Name] == "" {
+				if c.attachedTo[v.Name] == "" {
 					return topology.Ref{}
 				}
-				return topology.Ref{Kind: topology.KindAutoScalingGroup, Name: c.holds[v.Name]}
+				return topology.Ref{Kind: topology.KindAutoScalingGroup, Name: c.attachedTo[v.Name]}
 			}) {
 				for _, v := range volumes {
 					got[group.Name] = append(got[group.Name], v.Name)
 				}
 			}
 			if diff := cmp.Diff(c.want, got); diff != "" {
-				t.Errorf("seats (-want +got):\n%s", diff)
+				t.Errorf("volumes by group (-want +got):\n%s", diff)
 			}
 		})
 	}

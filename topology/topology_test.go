@@ -15,11 +15,11 @@ func TestConstructionNamesEveryMisfit(t *testing.T) {
 	subnet := Subnet{Name: "a", VPC: VPC{Name: "gone"}.Ref()}
 	_, err := New(ElasticIP{Name: "x"}, ElasticIP{Name: "x"}, subnet)
 	if err == nil {
-		t.Fatal("two of one name and a dangling reference are accepted")
+		t.Fatal("New accepted a duplicate name and a dangling reference")
 	}
 	for _, sentence := range []string{"two resources are named elastic-ip/x", "subnet/a needs vpc/gone, which is not there"} {
 		if !strings.Contains(err.Error(), sentence) {
-			t.Errorf("%q does not say %q", err, sentence)
+			t.Errorf("error = %q, want it to contain %q", err, sentence)
 		}
 	}
 }
@@ -39,12 +39,12 @@ func TestIterationIsSortedHoweverItWasMade(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 0))
 	for range 50 {
 		random.Shuffle(len(resources), func(i, j int) { resources[i], resources[j] = resources[j], resources[i] })
-		made, err := New(resources...)
+		topo, err := New(resources...)
 		if err != nil {
 			t.Fatal(err)
 		}
 		var got []string
-		for ref := range made.All() {
+		for ref := range topo.All() {
 			got = append(got, ref.String())
 		}
 		if d := cmp.Diff(want, got); d != "" {
@@ -54,9 +54,9 @@ func TestIterationIsSortedHoweverItWasMade(t *testing.T) {
 }
 
 func TestEveryKindNeedsOnlyEarlierKinds(t *testing.T) {
-	place := map[Kind]int{}
+	index := map[Kind]int{}
 	for i, k := range Kinds() {
-		place[k] = i
+		index[k] = i
 	}
 	ref := func(k Kind) Ref { return Ref{k, "x"} }
 	for _, r := range []Resource{
@@ -75,11 +75,11 @@ func TestEveryKindNeedsOnlyEarlierKinds(t *testing.T) {
 		AutoScalingGroup{LaunchTemplate: ref(KindLaunchTemplate), Subnets: []Ref{ref(KindSubnet)}, TargetGroups: []Ref{ref(KindTargetGroup)}},
 	} {
 		if len(Dependencies(r)) == 0 {
-			t.Errorf("%s names nothing that it needs", r.Ref().Kind)
+			t.Errorf("%s has no dependencies, want at least one", r.Ref().Kind)
 		}
-		for _, need := range Dependencies(r) {
-			if place[need.Kind] >= place[r.Ref().Kind] {
-				t.Errorf("%s needs %s, which stands later in Kinds", r.Ref().Kind, need.Kind)
+		for _, dependency := range Dependencies(r) {
+			if index[dependency.Kind] >= index[r.Ref().Kind] {
+				t.Errorf("%s depends on %s, which must come before it in Kinds", r.Ref().Kind, dependency.Kind)
 			}
 		}
 	}
@@ -93,7 +93,7 @@ func TestReferencesSurviveJSON(t *testing.T) {
 		}
 		var got Ref
 		if err := json.Unmarshal(text, &got); err != nil || got != want {
-			t.Errorf("%s became %s (%v)", want, got, err)
+			t.Errorf("%s is %s after a JSON round trip (error: %v)", want, got, err)
 		}
 	}
 }
@@ -124,7 +124,7 @@ func TestPoliciesThatMeanTheSameAreTheSameText(t *testing.T) {
 	}
 	for _, pair := range same {
 		if a, b := canonical(t, pair[0]), canonical(t, pair[1]); a != b {
-			t.Errorf("%s and %s differ", a, b)
+			t.Errorf("canonical forms %s and %s differ, want them equal", a, b)
 		}
 	}
 	other := [][2]string{
@@ -133,11 +133,11 @@ func TestPoliciesThatMeanTheSameAreTheSameText(t *testing.T) {
 	}
 	for _, pair := range other {
 		if a, b := canonical(t, pair[0]), canonical(t, pair[1]); a == b {
-			t.Errorf("%s and %s are taken for the same", pair[0], pair[1])
+			t.Errorf("%s and %s have the same canonical form, want different ones", pair[0], pair[1])
 		}
 	}
 	if _, err := CanonicalPolicy("not JSON"); err == nil {
-		t.Error("what is not JSON is taken for a policy")
+		t.Error("CanonicalPolicy accepted invalid JSON")
 	}
 }
 
@@ -149,7 +149,7 @@ func canonical(t *testing.T, document string) string {
 	}
 	twice, err := CanonicalPolicy(once)
 	if err != nil || twice != once {
-		t.Errorf("canonical twice is %s, and once %s (%v)", twice, once, err)
+		t.Errorf("CanonicalPolicy is not idempotent: got %s from %s (error: %v)", twice, once, err)
 	}
 	return once
 }
@@ -159,21 +159,21 @@ func TestEqualContentHasOneDigestAndOtherContentAnother(t *testing.T) {
 	twin := template
 	twin.Tags, twin.SecurityGroups = Tags{"c": "d", "a": "b"}, slices.Clone(template.SecurityGroups)
 	if template.Digest() != twin.Digest() {
-		t.Error("equal contents have two digests")
+		t.Error("equal templates have different digests")
 	}
 	twin.InstanceType = "m5.large"
 	if template.Digest() == twin.Digest() {
-		t.Error("another instance type has the same digest")
+		t.Error("templates with different instance types have the same digest")
 	}
 }
 
 func TestRolesAreReadBackFromTheirTags(t *testing.T) {
 	for _, role := range []Role{ControlPlane, APIServer, Worker, Bastion} {
 		if got := RoleOf(BaseTags("ha", "x").With(RoleTags(role))); got != role {
-			t.Errorf("%s is read back as %q", role, got)
+			t.Errorf("RoleOf(tags of %s) = %q, want the same role", role, got)
 		}
 	}
 	if got := RoleOf(BaseTags("ha", "x")); got != "" {
-		t.Errorf("no role tag is read as %q", got)
+		t.Errorf("RoleOf without a role tag = %q, want it empty", got)
 	}
 }

@@ -16,7 +16,8 @@ var noon = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 
 var workers = topology.AutoScalingGroup{Name: "nodes", Role: topology.Worker, Min: 2}
 
-// healthyCluster has the control-plane nodes a, b and c, the workers w1 and w2, and a pod of CoreDNS on each worker.
+// healthyCluster returns a cluster with the control-plane nodes a, b and c, and the workers w1 and w2. Each worker runs a CoreDNS
+// pod.
 func healthyCluster() Observation {
 	o := Observation{Cluster: Cluster{At: noon, Nodes: map[string]kube.Node{}}, Groups: []topology.AutoScalingGroup{workers}}
 	launched := noon.Add(-time.Hour)
@@ -115,7 +116,7 @@ func TestAssess(t *testing.T) {
 	survivorFails := func(o *Observation) {
 		o.ControlPlane[2].HasVolumes = true
 		o.ControlPlane[2].Faults = o.ControlPlane[0].Faults
-		o.ControlPlane[0].IsNew, o.ControlPlane[1].IsNew = true, true // leaves only the survivor to be named
+		o.ControlPlane[0].IsNew, o.ControlPlane[1].IsNew = true, true // so that only the surviving node could be reported
 	}
 	noMajority := func(o *Observation) {
 		o.Etcd[0] = EtcdCluster{Quorum: Quorum{Name: "main", Voters: 3, Majority: 2}, Down: 1, Unreachable: "timeout"}
@@ -124,7 +125,7 @@ func TestAssess(t *testing.T) {
 	noControlPlane := func(o *Observation) { o.ControlPlane, o.Groups = nil, nil }
 	allYoung := justLaunched(0, 1, 2, 3, 4)
 	for name, c := range map[string]struct {
-		steps []step // each is one observation
+		steps []step // each step is one observation
 		want  string
 	}{
 		"the successors of all workers boot":          {[]step{{notReady("w1", "w2")}, {replaceWorkers}}, "Down NoWorkerReady 2 pending"},
@@ -147,7 +148,7 @@ func TestAssess(t *testing.T) {
 		"a rollout begins after a failure":       {[]step{{terminate(0)}, {rolling, terminate(0)}}, "Degraded ControlPlaneNodeDown"},
 		"a second member fails in a rollout":     {[]step{{allYoung}, {allYoung, rolling, terminate(0, 1)}}, "Down QuorumLost 2 pending"},
 
-		"a member does not answer":            {[]step{{silence(0)}}, "Degraded ControlPlaneNodeDown"},
+		"a member does not answer":            {[]step{{unresponsive(0)}}, "Degraded ControlPlaneNodeDown"},
 		"the cluster is unreachable":          {[]step{{unreachable}}, "Unknown ClusterUnreachable"},
 		"it is, and one member is known down": {[]step{{terminate(0), unreachable}}, "Unknown ClusterUnreachable ControlPlaneNodeDown"},
 		"there never were credentials":        {[]step{{noAccess}, {noAccess}}, "Unknown expected HealthNoAccess"},
@@ -192,9 +193,9 @@ func TestAFindingKeepsItsStartAndHasNoDialErrors(t *testing.T) {
 	unreachable(&o)
 	first := Assess(o, Report{})
 	o.At = noon.Add(time.Minute)
-	why := Assess(o, first).WorstFinding()
-	if want := "the Kubernetes API cannot be reached: list nodes: host unreachable"; why.Cause() != want || !why.Since.Equal(noon) {
-		t.Errorf("got %q since %s, want %q since noon", why.Cause(), why.Since, want)
+	finding := Assess(o, first).WorstFinding()
+	if want := "the Kubernetes API cannot be reached: list nodes: host unreachable"; finding.Cause() != want || !finding.Since.Equal(noon) {
+		t.Errorf("got %q since %s, want %q since noon", finding.Cause(), finding.Since, want)
 	}
 }
 
@@ -207,8 +208,9 @@ func TestAStaleReportIsUnknown(t *testing.T) {
 	}
 }
 
-// silence makes the etcd member of a control-plane node stop answering, while the others have quorum.
-func silence(node int) func(*Observation) {
+// unresponsive returns a change that makes the etcd member of a control-plane node stop responding. The other members keep
+// quorum.
+func unresponsive(node int) func(*Observation) {
 	return func(o *Observation) {
 		o.ControlPlane[node].UnresponsiveInEtcd = o.Etcd[0].Name
 		o.Etcd[0].Healthy--

@@ -21,8 +21,8 @@ import (
 
 var noon = time.Date(2026, 11, 21, 12, 0, 0, 0, time.UTC)
 
-// region is a simulated one, whose clock stands still between calls. There is no other world to try this in:
-// moto 5.2 knows trails and no LookupEvents.
+// A region is a simulated AWS region with a manual clock. These tests cannot run against moto, because moto 5.2 does not
+// implement LookupEvents.
 type region struct {
 	*awssim.Region
 	clock *awssim.ManualClock
@@ -42,8 +42,8 @@ func newRegion(t *testing.T) region {
 	return region{sim, clock, url}
 }
 
-// as are the clients of somebody.
-func (r region) as(t *testing.T, key string) awsapi.Clients {
+// clientsFor returns clients that use the given access key.
+func (r region) clientsFor(t *testing.T, key string) awsapi.Clients {
 	t.Helper()
 	t.Setenv("AWS_ENDPOINT_URL", r.url)
 	t.Setenv("AWS_ACCESS_KEY_ID", key)
@@ -55,7 +55,7 @@ func (r region) as(t *testing.T, key string) awsapi.Clients {
 	return clients
 }
 
-func tagIt(t *testing.T, c awsapi.Clients, id string) error {
+func tagResource(t *testing.T, c awsapi.Clients, id string) error {
 	t.Helper()
 	_, err := c.EC2.CreateTags(t.Context(), &ec2.CreateTagsInput{Resources: []string{id}, Tags: []ec2types.Tag{{Key: aws.String("k"), Value: aws.String("v")}}})
 	return err
@@ -67,24 +67,24 @@ func TestOthersAreNamedWithWhatTheyDid(t *testing.T) {
 	r.SetPrincipal("ASIABOB", "arn:aws:sts::123456789012:assumed-role/Admin/bob@example.com")
 	r.SetPrincipal("ASIAOLD", "arn:aws:sts::123456789012:assumed-role/quorate/1699999999")
 	r.SetPrincipal("ASIASELF", "arn:aws:sts::123456789012:assumed-role/quorate/1700000000")
-	alice, self := r.as(t, "AKIDALICE"), r.as(t, "ASIASELF")
-	made, err := alice.EC2.CreateVpc(t.Context(), &ec2.CreateVpcInput{CidrBlock: aws.String("10.0.0.0/16")})
+	alice, self := r.clientsFor(t, "AKIDALICE"), r.clientsFor(t, "ASIASELF")
+	created, err := alice.EC2.CreateVpc(t.Context(), &ec2.CreateVpcInput{CidrBlock: aws.String("10.0.0.0/16")})
 	if err != nil {
 		t.Fatal(err)
 	}
-	id := *made.Vpc.VpcId
-	for i, c := range []awsapi.Clients{alice, r.as(t, "ASIABOB"), self, r.as(t, "ASIAOLD")} {
+	id := *created.Vpc.VpcId
+	for i, c := range []awsapi.Clients{alice, r.clientsFor(t, "ASIABOB"), self, r.clientsFor(t, "ASIAOLD")} {
 		r.clock.Advance(time.Minute)
-		if err := tagIt(t, c, id); err != nil {
+		if err := tagResource(t, c, id); err != nil {
 			t.Fatal(i, err)
 		}
 	}
-	if err := tagIt(t, alice, "vpc-00000000000000000"); err == nil {
-		t.Fatal("a VPC that is not there was tagged")
+	if err := tagResource(t, alice, "vpc-00000000000000000"); err == nil {
+		t.Fatal("tagging a nonexistent VPC succeeded, want an error")
 	}
-	past := FromClients(self)
-	look := func(id string, since time.Time) []Change {
-		changes, err := past.Changes(t.Context(), id, since)
+	trail := FromClients(self)
+	lookup := func(id string, since time.Time) []Change {
+		changes, err := trail.Changes(t.Context(), id, since)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -93,50 +93,50 @@ func TestOthersAreNamedWithWhatTheyDid(t *testing.T) {
 		}
 		return changes
 	}
-	if got := look(id, noon); len(got) > 0 {
-		t.Errorf("CloudTrail is some minutes late, and told %v", got)
+	if got := lookup(id, noon); len(got) > 0 {
+		t.Errorf("changes = %v, want none yet: CloudTrail delivers events after some minutes", got)
 	}
 	r.clock.Advance(10 * time.Minute)
 	bob := Change{"CreateTags", "assumed-role/Admin/bob@example.com", noon.Add(2 * time.Minute)}
 	want := []Change{bob, {"CreateTags", "user/ops/alice", noon.Add(time.Minute)}}
-	if d := cmp.Diff(want, look(id, noon)); d != "" {
+	if d := cmp.Diff(want, lookup(id, noon)); d != "" {
 		t.Error(d)
 	}
-	if d := cmp.Diff([]Change{bob}, look(id, noon.Add(90*time.Second))); d != "" {
+	if d := cmp.Diff([]Change{bob}, lookup(id, noon.Add(90*time.Second))); d != "" {
 		t.Error(d)
 	}
-	if got := look("vpc-00000000000000000", noon); len(got) > 0 {
-		t.Errorf("what AWS refused counts: %v", got)
+	if got := lookup("vpc-00000000000000000", noon); len(got) > 0 {
+		t.Errorf("changes = %v, want none for a call that AWS rejected", got)
 	}
 }
 
 func TestAnObservationChangesNothingAndNeedsNoLease(t *testing.T) {
 	r := newRegion(t)
-	clients := r.as(t, "AKIDTEST")
+	clients := r.clientsFor(t, "AKIDTEST")
 	if awsapi.IsMutating("LookupEvents") {
-		t.Error("LookupEvents counts as a change")
+		t.Error("IsMutating(LookupEvents) = true, want false")
 	}
 	if _, err := FromClients(clients).Changes(t.Context(), "vpc-1", noon); err != nil || r.MutatingCalls() > 0 {
-		t.Errorf("%d changes, %v", r.MutatingCalls(), err)
+		t.Errorf("got %d mutating calls and error %v, want neither", r.MutatingCalls(), err)
 	}
 	r.SetIntercept(awssim.OnOperation("cloudtrail", "LookupEvents", awssim.Deny))
 	_, err := FromClients(clients).Changes(t.Context(), "vpc-1", noon)
 	if err == nil {
-		t.Fatal("it was denied, and nobody said so")
+		t.Fatal("Changes succeeded although LookupEvents is denied, want an error")
 	}
 	if action, denied := awsapi.DeniedAction(err); !denied || action != "cloudtrail:LookupEvents" {
-		t.Errorf("%q: %v", action, err)
+		t.Errorf("denied action = %q, want cloudtrail:LookupEvents; error: %v", action, err)
 	}
 }
 
-// told answers with events as AWS writes them.
-type told []trailtypes.Event
+// fakeTrail is a CloudTrail and STS client that returns fixed events in AWS's format.
+type fakeTrail []trailtypes.Event
 
-func (e told) LookupEvents(context.Context, *cloudtrail.LookupEventsInput, ...func(*cloudtrail.Options)) (*cloudtrail.LookupEventsOutput, error) {
+func (e fakeTrail) LookupEvents(context.Context, *cloudtrail.LookupEventsInput, ...func(*cloudtrail.Options)) (*cloudtrail.LookupEventsOutput, error) {
 	return &cloudtrail.LookupEventsOutput{Events: e}, nil
 }
 
-func (told) GetCallerIdentity(context.Context, *sts.GetCallerIdentityInput, ...func(*sts.Options)) (*sts.GetCallerIdentityOutput, error) {
+func (fakeTrail) GetCallerIdentity(context.Context, *sts.GetCallerIdentityInput, ...func(*sts.Options)) (*sts.GetCallerIdentityOutput, error) {
 	return &sts.GetCallerIdentityOutput{Arn: aws.String("arn:aws:iam::123456789012:user/quorate")}, nil
 }
 
@@ -156,13 +156,13 @@ func TestTheCallerIsNamedInOneShortWord(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		events := told{
+		events := fakeTrail{
 			{EventName: aws.String("GetThing"), ReadOnly: aws.String("true"), CloudTrailEvent: aws.String(string(text))},
 			{EventName: aws.String("Broken"), CloudTrailEvent: aws.String("{")},
 			{EventName: aws.String("DeleteRoute"), EventTime: &noon, ReadOnly: aws.String("false"), Username: aws.String("named by AWS"), CloudTrailEvent: aws.String(string(text))},
 		}
-		past := &History{events: events, caller: events}
-		got, err := past.Changes(t.Context(), "rtb-1", noon)
+		trail := &History{events: events, caller: events}
+		got, err := trail.Changes(t.Context(), "rtb-1", noon)
 		if d := cmp.Diff([]Change{{"DeleteRoute", c.want, noon}}, got); d != "" || err != nil {
 			t.Errorf("%s: %v\n%s", name, err, d)
 		}

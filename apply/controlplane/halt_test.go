@@ -11,119 +11,119 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// halt rolls on with a template that does not work, until zone a has the tag.
-func (s *scene) halt() {
+// runUntilHalted rolls out a broken template until the group in zone a has the halt tag.
+func (s *scenario) runUntilHalted() {
 	s.t.Helper()
-	s.works["2"] = false
-	s.reach(func() bool { return s.marks("a").Halt.IsSet() })
+	s.goodVersions["2"] = false
+	s.runUntil(func() bool { return s.marks("a").Halt.IsSet() })
 }
 
-func (s *scene) wantVersions(a, b, c string) {
+func (s *scenario) wantVersions(a, b, c string) {
 	s.t.Helper()
 	for i, want := range []string{a, b, c} {
-		if site := s.sites[letters[i]]; site.version != want || site.pinned != want || !s.up(letters[i]) {
-			s.t.Errorf("%s does not run version %s:\n%s", letters[i], want, s.world)
+		if site := s.zones[zoneLetters[i]]; site.version != want || site.pinned != want || !s.isUp(zoneLetters[i]) {
+			s.t.Errorf("%s does not run version %s:\n%s", zoneLetters[i], want, s.world)
 		}
 	}
-	s.wantInService(letters...)
+	s.wantInService(zoneLetters...)
 }
 
 func TestAHaltStepsBackOnceWhicheverCallFails(t *testing.T) {
-	atEveryChange(t, "2", mishaps, func(s *scene) {
-		s.halt()
-		s.minutes(12)
+	injectAtEveryChange(t, "2", callFailures, func(s *scenario) {
+		s.runUntilHalted()
+		s.runMinutes(12)
 		s.wantVersions("1", "1", "1")
-		s.wantEnded("i-1a", "i-4a")
+		s.wantTerminated("i-1a", "i-4a")
 	})
 }
 
 func TestAHaltIsRecordedAtTheLimitAndBeforeAnythingIsUndone(t *testing.T) {
 	for setting, limit := range map[time.Duration]time.Duration{0: 15 * time.Minute, time.Hour: time.Hour} {
-		s := newScene(t, "2")
-		s.pace.ReadyWithin = setting
-		s.halt()
-		a := s.sites["a"]
+		s := newScenario(t, "2")
+		s.rollingUpdate.ReadyWithin = setting
+		s.runUntilHalted()
+		a := s.zones["a"]
 		want := repair.Mark{At: a.launched.Add(limit), Instance: "i-4a", Version: "2", LastGoodVersion: "1", Image: "ami-2"}
 		if got := s.marks("a").Halt; got.String() != want.String() || a.pinned != "2" {
-			t.Errorf("the tag is %q with version %s pinned, want %q", got, a.pinned, want)
+			t.Errorf("halt tag = %q with version %s pinned, want %q with version 2", got, a.pinned, want)
 		}
-		s.wantEnded("i-1a")
+		s.wantTerminated("i-1a")
 	}
 }
 
 func TestZonesThatRolledBeforeAHaltKeepTheNewVersion(t *testing.T) {
-	s := newScene(t, "2")
-	s.reach(func() bool { return len(s.ended) == 2 })
-	s.sites["b"].dead = true
-	s.minutes(90)
+	s := newScenario(t, "2")
+	s.runUntil(func() bool { return len(s.terminated) == 2 })
+	s.zones["b"].dead = true
+	s.runMinutes(90)
 	s.wantVersions("2", "1", "1")
-	s.wantEnded("i-1a", "i-2b", "i-5b")
+	s.wantTerminated("i-1a", "i-2b", "i-5b")
 }
 
 func TestAHaltOutlivesTimeAndOtherCommits(t *testing.T) {
-	s := newScene(t, "2")
-	s.halt()
-	s.reach(s.ready)
-	s.works["2"] = true
+	s := newScenario(t, "2")
+	s.runUntilHalted()
+	s.runUntil(s.ready)
+	s.goodVersions["2"] = true
 	s.digest = "second"
-	if err := s.minutes(120); reasonOf(err).Code != condition.RollHalted {
-		t.Errorf("the outcome is %v", err)
+	if err := s.runMinutes(120); waitReason(err).Code != condition.RollHalted {
+		t.Errorf("reconcile returned %v, want a wait with RollHalted", err)
 	}
 	s.wantVersions("1", "1", "1")
-	r := s.next()
+	r := s.nextRun()
 	if s.repairs(r); !r.Halted() {
-		t.Error("the halt is not reported")
+		t.Error("Halted() = false, want true")
 	}
 	s.endHalt()
-	s.reach(s.all("2"))
+	s.runUntil(s.convergedTo("2"))
 }
 
 func TestARetryThatFixesNothingHaltsAgain(t *testing.T) {
-	s := newScene(t, "2")
+	s := newScenario(t, "2")
 	for range 2 {
-		s.halt()
-		s.minutes(30)
+		s.runUntilHalted()
+		s.runMinutes(30)
 		s.wantVersions("1", "1", "1")
 		s.endHalt()
 	}
-	s.wantEnded("i-1a", "i-4a", "i-5a", "i-6a")
+	s.wantTerminated("i-1a", "i-4a", "i-5a", "i-6a")
 }
 
 func TestARevertRemovesTheTagsOfAHaltAndReplacesNothingMore(t *testing.T) {
-	s := newScene(t, "2")
-	s.halt()
-	s.reach(s.ready)
+	s := newScenario(t, "2")
+	s.runUntilHalted()
+	s.runUntil(s.ready)
 	s.version = "1"
 	s.endHalt()
-	s.reach(s.all("1"))
-	s.wantEnded("i-1a", "i-4a")
+	s.runUntil(s.convergedTo("1"))
+	s.wantTerminated("i-1a", "i-4a")
 }
 
 func TestAStepBackWaitsForTheGate(t *testing.T) {
-	s := newScene(t, "2")
-	s.halt()
-	s.sites["c"].dead = true
-	s.minutes(10)
-	s.wantEnded("i-1a")
-	s.sites["c"].dead = false
-	s.reach(s.ready)
+	s := newScenario(t, "2")
+	s.runUntilHalted()
+	s.zones["c"].dead = true
+	s.runMinutes(10)
+	s.wantTerminated("i-1a")
+	s.zones["c"].dead = false
+	s.runUntil(s.ready)
 	s.wantVersions("1", "1", "1")
 }
 
-// The plan wants to replace the dead instance too, but a halted roll never gets to it.
+// The plan would replace the dead instance too, but a halted rollout never reaches it.
 func TestADeadNodeIsRepairedWhicheverGroupHaltedTheRoll(t *testing.T) {
 	for _, halted := range []string{"a", "c", "workers"} {
 		t.Run(halted, func(t *testing.T) {
-			s := newScene(t, "2")
+			s := newScenario(t, "2")
 			tags := topology.Tags{topology.TagHalted: repair.Mark{Digest: s.digest, At: noon, Version: "2", LastGoodVersion: "1"}.String()}
-			if site, found := s.sites[halted]; found {
+			if site, found := s.zones[halted]; found {
 				site.marks = tags
 			}
-			s.sites["b"].dead = true
+			s.zones["b"].dead = true
 			for range 30 {
-				s.reconcile("2", s.wire, func(r *Run) { r.Marks[groupIn(halted)] = tags })
+				s.reconcile("2", s.configureRun, func(r *Run) { r.Marks[groupIn(halted)] = tags })
 			}
-			s.wantEnded("i-2b")
+			s.wantTerminated("i-2b")
 			s.wantVersions("1", "1", "1")
 		})
 	}
@@ -135,34 +135,34 @@ func TestWhenTheRollOfAGroupMayBegin(t *testing.T) {
 		newTemplate      bool
 		paused, haltedAt string
 		from, wantFrom   string
-		waits            condition.Code
+		wantWait         condition.Code
 	}{
 		"the version to go back to is recorded":     {role: topology.Worker, newTemplate: true, wantFrom: "1"},
 		"an unproven version does not overwrite it": {role: topology.Worker, newTemplate: true, from: "7", wantFrom: "7"},
 		"workers on the same template need none":    {role: topology.Worker},
-		"a pause stops a new template":              {role: topology.Worker, newTemplate: true, paused: "freeze", waits: condition.Paused},
-		"a pause stops any control-plane roll":      {role: topology.ControlPlane, paused: "freeze", waits: condition.Paused},
+		"a pause stops a new template":              {role: topology.Worker, newTemplate: true, paused: "freeze", wantWait: condition.Paused},
+		"a pause stops any control-plane roll":      {role: topology.ControlPlane, paused: "freeze", wantWait: condition.Paused},
 		"a pause lets a begun roll finish":          {role: topology.ControlPlane, paused: "freeze", from: "7", wantFrom: "7"},
-		"a halt elsewhere stops workers":            {role: topology.Worker, haltedAt: "first", waits: condition.RollStillHalted},
-		"a halt stops a begun roll too":             {role: topology.ControlPlane, haltedAt: "first", from: "7", wantFrom: "7", waits: condition.RollStillHalted},
-		"a halt of another commit stops it too":     {role: topology.ControlPlane, newTemplate: true, haltedAt: "older", waits: condition.RollStillHalted},
+		"a halt elsewhere stops workers":            {role: topology.Worker, haltedAt: "first", wantWait: condition.RollStillHalted},
+		"a halt stops a begun roll too":             {role: topology.ControlPlane, haltedAt: "first", from: "7", wantFrom: "7", wantWait: condition.RollStillHalted},
+		"a halt of another commit stops it too":     {role: topology.ControlPlane, newTemplate: true, haltedAt: "older", wantWait: condition.RollStillHalted},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newScene(t, "1")
+			s := newScenario(t, "1")
 			s.paused = c.paused
 			if c.from != "" {
-				s.sites["a"].marks[topology.TagRolledFrom] = repair.Mark{At: noon, Version: c.from}.String()
+				s.zones["a"].marks[topology.TagRolledFrom] = repair.Mark{At: noon, Version: c.from}.String()
 			}
 			if c.haltedAt != "" {
-				s.sites["c"].marks[topology.TagHalted] = repair.Mark{At: noon, Digest: c.haltedAt}.String()
+				s.zones["c"].marks[topology.TagHalted] = repair.Mark{At: noon, Digest: c.haltedAt}.String()
 			}
-			r := s.next()
+			r := s.nextRun()
 			if c.newTemplate {
 				r.Plan.Changes = []diff.Change{{Ref: groupIn("a"), Effect: diff.Roll, Fields: []diff.FieldChange{{Path: "template"}}}}
 			}
 			err := r.BeginGroupRollout(t.Context(), topology.AutoScalingGroup{Name: groupIn("a").Name, Role: c.role})
-			if from := s.marks("a").RolledFrom.Version; reasonOf(err).Code != c.waits || from != c.wantFrom {
-				t.Errorf("outcome %v and way back %q, want %q and %q", err, from, c.waits, c.wantFrom)
+			if from := s.marks("a").RolledFrom.Version; waitReason(err).Code != c.wantWait || from != c.wantFrom {
+				t.Errorf("got error %v and rollback version %q, want wait code %q and version %q", err, from, c.wantWait, c.wantFrom)
 			}
 		})
 	}
@@ -193,7 +193,7 @@ func TestOnlyAChangeOfWhatFailedIsAFix(t *testing.T) {
 		"the group is removed":      {topology.Topology{}, true},
 	} {
 		if got := HasFix(c.want, groupIn("a"), halt); got != c.isFix {
-			t.Errorf("%s: HasFix is %t", name, got)
+			t.Errorf("%s: HasFix() = %t, want the opposite", name, got)
 		}
 	}
 }

@@ -16,31 +16,32 @@ import (
 
 const mib = 1 << 20
 
-// A fullWorld adds databases to the main etcd of a world. Instances of version 1 have a quota of 100 MiB, later ones of 200.
-type fullWorld struct {
+// A quotaWorld is a world whose main etcd has database sizes. The quota is 100 MiB with template version 1, and 200 MiB with
+// version 2.
+type quotaWorld struct {
 	*world
-	// file has the size of each member's database. live is the data, and history what a compaction drops.
+	// file is the size of each member's database file. live is the size of the data, and history is what a compaction frees.
 	file           map[string]int64
 	live, history  int64
 	alarm, noRoute bool
 	calls          []string
-	// after runs after each defragmentation, and returns its error.
-	after func(member string) error
+	// afterDefrag runs after each defragmentation. Defragment returns its error.
+	afterDefrag func(member string) error
 }
 
-func newFullWorld(t *testing.T, file, live, history int64) *fullWorld {
+func newQuotaWorld(t *testing.T, file, live, history int64) *quotaWorld {
 	t.Helper()
-	w := &fullWorld{world: newWorld(t), file: map[string]int64{"a": file * mib, "b": file * mib, "c": file * mib}, live: live * mib, history: history * mib}
+	w := &quotaWorld{world: newWorld(t), file: map[string]int64{"a": file * mib, "b": file * mib, "c": file * mib}, live: live * mib, history: history * mib}
 	w.leader = "a"
 	return w
 }
 
-func (w *fullWorld) Observe(ctx context.Context, clusters []etcdclient.Cluster) []etcdclient.Report {
+func (w *quotaWorld) Observe(ctx context.Context, clusters []etcdclient.Cluster) []etcdclient.Report {
 	reports := w.world.Observe(ctx, clusters)
 	main := &reports[1]
 	main.Sizes = map[string]etcdclient.Size{}
-	for _, l := range slices.DeleteFunc(slices.Clone(letters), func(l string) bool { return !w.up(l) }) {
-		main.Sizes[l] = etcdclient.Size{File: w.file[l], InUse: w.live + w.history, Quota: map[string]int64{"1": 100 * mib, "2": 200 * mib}[w.sites[l].version]}
+	for _, l := range slices.DeleteFunc(slices.Clone(zoneLetters), func(l string) bool { return !w.isUp(l) }) {
+		main.Sizes[l] = etcdclient.Size{File: w.file[l], InUse: w.live + w.history, Quota: map[string]int64{"1": 100 * mib, "2": 200 * mib}[w.zones[l].version]}
 	}
 	if w.alarm {
 		main.NoSpace = []uint64{1}
@@ -48,10 +49,10 @@ func (w *fullWorld) Observe(ctx context.Context, clusters []etcdclient.Cluster) 
 	return reports
 }
 
-// Nodes has no new node, and Drain fails, while the alarm is raised.
-func (w *fullWorld) Nodes(ctx context.Context) (map[string]kube.Node, error) {
+// Nodes omits new nodes while the NOSPACE alarm is raised, because they cannot register. DrainNode fails then too.
+func (w *quotaWorld) Nodes(ctx context.Context) (map[string]kube.Node, error) {
 	nodes, err := w.world.Nodes(ctx)
-	for _, s := range w.sites {
+	for _, s := range w.zones {
 		if w.alarm && s.version != "1" {
 			delete(nodes, s.id)
 		}
@@ -59,14 +60,14 @@ func (w *fullWorld) Nodes(ctx context.Context) (map[string]kube.Node, error) {
 	return nodes, err
 }
 
-func (w *fullWorld) DrainNode(ctx context.Context, group topology.Ref, node kube.Node) (kube.Progress, error) {
+func (w *quotaWorld) DrainNode(ctx context.Context, group topology.Ref, node kube.Node) (kube.Progress, error) {
 	if w.alarm {
 		return kube.Progress{}, errors.New("database space exceeded")
 	}
 	return w.world.DrainNode(ctx, group, node)
 }
 
-func (w *fullWorld) Compact(context.Context, etcdclient.Cluster, int64) (bool, error) {
+func (w *quotaWorld) Compact(context.Context, etcdclient.Cluster, int64) (bool, error) {
 	compacted := w.history > 0
 	if w.history = 0; compacted {
 		w.calls = append(w.calls, "compact")
@@ -74,29 +75,29 @@ func (w *fullWorld) Compact(context.Context, etcdclient.Cluster, int64) (bool, e
 	return compacted, nil
 }
 
-func (w *fullWorld) Defragment(_ context.Context, _ etcdclient.Cluster, member string) error {
+func (w *quotaWorld) Defragment(_ context.Context, _ etcdclient.Cluster, member string) error {
 	call := member
 	if member == w.leader {
 		call += "(leading)"
 	}
 	w.calls, w.file[member] = append(w.calls, call), w.live+w.history
-	if w.after == nil {
+	if w.afterDefrag == nil {
 		return nil
 	}
-	return w.after(member)
+	return w.afterDefrag(member)
 }
 
-func (w *fullWorld) Disarm(context.Context, etcdclient.Cluster, []uint64) error {
+func (w *quotaWorld) Disarm(context.Context, etcdclient.Cluster, []uint64) error {
 	w.calls, w.alarm = append(w.calls, "disarm"), false
 	return nil
 }
 
-func (w *fullWorld) HasDirectRoute(context.Context, etcdclient.Cluster) bool { return !w.noRoute }
+func (w *quotaWorld) HasDirectRoute(context.Context, etcdclient.Cluster) bool { return !w.noRoute }
 
-// maintain is one reconcile. It returns what maintenance waits for.
-func (w *fullWorld) maintain(t *testing.T, version string, policy MaintenancePolicy, change ...func(*Run)) condition.Code {
+// maintain runs one reconcile. It returns the code of the first alarm, or else the reason why maintenance was postponed.
+func (w *quotaWorld) maintain(t *testing.T, version string, policy MaintenancePolicy, change ...func(*Run)) condition.Code {
 	t.Helper()
-	r := w.run(version, append(change, func(r *Run) { r.Etcd, r.Remover, r.Maintainer, r.Policy = w, w, w, policy })...)
+	r := w.newRun(version, append(change, func(r *Run) { r.Etcd, r.Remover, r.Maintainer, r.Policy = w, w, w, policy })...)
 	if _, err := r.Repair(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -115,12 +116,12 @@ func (w *fullWorld) maintain(t *testing.T, version string, policy MaintenancePol
 func TestMaintenance(t *testing.T) {
 	on, off := MaintenancePolicy{Threshold: 50}, MaintenancePolicy{}
 	frozen := MaintenancePolicy{Threshold: 50, Hold: condition.Of(condition.EnvironmentFrozen)}
-	alarm := func(w *fullWorld, _ *Run) { w.alarm = true }
-	paused := func(_ *fullWorld, r *Run) {
+	alarm := func(w *quotaWorld, _ *Run) { w.alarm = true }
+	paused := func(_ *quotaWorld, r *Run) {
 		r.CheckPause = func(context.Context) error { return condition.Wait(condition.Of(condition.Paused)) }
 	}
-	down := func(w *fullWorld, _ *Run) { w.sites["c"].dead = true }
-	type change = func(*fullWorld, *Run)
+	down := func(w *quotaWorld, _ *Run) { w.zones["c"].dead = true }
+	type change = func(*quotaWorld, *Run)
 	for name, c := range map[string]struct {
 		file, live, history int64
 		policy              MaintenancePolicy
@@ -138,13 +139,13 @@ func TestMaintenance(t *testing.T) {
 		"outside windows":  {85, 10, 75, frozen, nil, "compact", condition.EnvironmentFrozen},
 		"paused":           {85, 10, 75, on, []change{paused}, "", condition.Paused},
 		"a member is down": {60, 10, 0, on, []change{down}, "", condition.EtcdDefragWaits},
-		"a member fails after its turn": {60, 10, 0, on, []change{func(w *fullWorld, _ *Run) {
-			w.after = func(member string) error { w.sites[member].dead = true; return nil }
+		"a member fails after its turn": {60, 10, 0, on, []change{func(w *quotaWorld, _ *Run) {
+			w.afterDefrag = func(member string) error { w.zones[member].dead = true; return nil }
 		}}, "b", condition.EtcdDefragWaits},
-		"a defragmentation fails": {60, 10, 0, on, []change{func(w *fullWorld, _ *Run) {
-			w.after = func(string) error { return errors.New("no space left on device") }
+		"a defragmentation fails": {60, 10, 0, on, []change{func(w *quotaWorld, _ *Run) {
+			w.afterDefrag = func(string) error { return errors.New("no space left on device") }
 		}}, "b", condition.EtcdMaintenanceFailed},
-		"during a rollout": {60, 10, 0, on, []change{func(_ *fullWorld, r *Run) {
+		"during a rollout": {60, 10, 0, on, []change{func(_ *quotaWorld, r *Run) {
 			r.Marks[groupIn("nodes")] = topology.Tags{topology.TagRolledFrom: repair.Mark{At: noon, Version: "1"}.String()}
 		}}, "", condition.EtcdDefragWaits},
 
@@ -154,7 +155,7 @@ func TestMaintenance(t *testing.T) {
 		"NOSPACE from live data":                      {100, 99, 1, off, []change{alarm}, "compact", condition.EtcdFull},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := newFullWorld(t, c.file, c.live, c.history)
+			w := newQuotaWorld(t, c.file, c.live, c.history)
 			c.policy.Quotas = map[string]int64{"main": 100 * mib}
 			waits := w.maintain(t, "1", c.policy, func(r *Run) {
 				for _, change := range c.changes {
@@ -162,7 +163,7 @@ func TestMaintenance(t *testing.T) {
 				}
 			})
 			if calls := strings.Join(w.calls, " "); calls != c.calls || waits != c.waits {
-				t.Errorf("did %q and waits for %q, want %q and %q", calls, waits, c.calls, c.waits)
+				t.Errorf("got calls %q and wait code %q, want %q and %q", calls, waits, c.calls, c.waits)
 			}
 		})
 	}
@@ -181,20 +182,20 @@ func TestOnlyALargerQuotaRollsWhileEtcdIsFull(t *testing.T) {
 		"no route to members": {200, true, 0, condition.EtcdNeedsRoute},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := newFullWorld(t, 100, 100, 0)
+			w := newQuotaWorld(t, 100, 100, 0)
 			w.alarm, w.noRoute = true, c.noRoute
 			var waits condition.Code
 			for range 60 {
 				waits = w.maintain(t, "2", MaintenancePolicy{Quotas: map[string]int64{"main": c.quota * mib}})
-				if !w.alarm && slices.ContainsFunc(letters, func(l string) bool { return w.sites[l].version == "1" }) {
+				if !w.alarm && slices.ContainsFunc(zoneLetters, func(l string) bool { return w.zones[l].version == "1" }) {
 					t.Fatal("the alarm was disarmed while a member has the old quota")
 				}
 			}
-			if len(w.ended) != c.replaced || waits != c.waits || w.alarm != (c.replaced == 0) {
-				t.Errorf("replaced %v, waits for %q, alarm %t", w.ended, waits, w.alarm)
+			if len(w.terminated) != c.replaced || waits != c.waits || w.alarm != (c.replaced == 0) {
+				t.Errorf("unexpected final state: terminated %v, wait code %q, alarm raised %t", w.terminated, waits, w.alarm)
 			}
-			if broken := slices.DeleteFunc(w.broken, func(s string) bool { return strings.HasSuffix(s, "with its pods") }); len(broken) > 0 {
-				t.Errorf("only the drain may be skipped: %v", broken)
+			if broken := slices.DeleteFunc(w.violations, func(s string) bool { return strings.HasSuffix(s, "with its pods") }); len(broken) > 0 {
+				t.Errorf("violations = %v, want none but the skipped drain", broken)
 			}
 		})
 	}

@@ -12,17 +12,17 @@ import (
 
 func TestWithoutAccessToEtcdNothingIsRolledOrRepaired(t *testing.T) {
 	for _, version := range []string{"1", "2"} {
-		s := newScene(t, version)
-		s.sites["b"].dead = true
-		blind := func(r *Run) { r.Etcd = nil }
+		s := newScenario(t, version)
+		s.zones["b"].dead = true
+		withoutEtcd := func(r *Run) { r.Etcd = nil }
 		for range 40 {
-			s.reconcile(version, s.wire, blind)
+			s.reconcile(version, s.configureRun, withoutEtcd)
 		}
-		s.wantEnded()
-		s.wantInService(letters...)
-		status := s.status(s.run(version, blind))
-		stands := slices.ContainsFunc(status.Quorum(), func(v quorum.Verdict) bool { return v.Answer == quorum.Proceed })
-		if stands || status.HasHealthyMember() || !status.Nodes[0].IsUnobservable() || status.Nodes[1].IsUnobservable() {
+		s.wantTerminated()
+		s.wantInService(zoneLetters...)
+		status := s.status(s.newRun(version, withoutEtcd))
+		hasQuorum := slices.ContainsFunc(status.Quorum(), func(v quorum.Verdict) bool { return v.Answer == quorum.Proceed })
+		if hasQuorum || status.HasHealthyMember() || !status.Nodes[0].IsUnobservable() || status.Nodes[1].IsUnobservable() {
 			t.Errorf("want quorum and zone a unknown, and zone b known to be down: %+v", status)
 		}
 	}
@@ -41,23 +41,23 @@ func TestAnObservationIsReusedOnlyWhileItIsRecentAndNothingWasChanged(t *testing
 		"an earlier step acted":           {changed: true},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			s := newScene(t, "1")
-			planner, r := s.next(), s.next()
+			s := newScenario(t, "1")
+			planner, r := s.nextRun(), s.nextRun()
 			if c.partial {
 				planner.Nodes = nil
 			}
 			r.Planned = new(s.status(planner))
-			s.sites["b"].dead = true
+			s.zones["b"].dead = true
 			time.Sleep(c.beforeRun)
 			if noticed := len(s.repairs(r)) > 0; noticed != (c.partial || c.beforeRun > 0) {
-				t.Errorf("%s: the repair notices the dead node: %t", name, noticed)
+				t.Errorf("%s: repair detected the dead node = %t, want the opposite", name, noticed)
 			}
 			time.Sleep(c.beforeStep)
 			if c.changed {
 				r.MarkChanged()
 			}
 			if reused := s.status(r).Ready(); reused != c.reused {
-				t.Errorf("%s: reused is %t", name, reused)
+				t.Errorf("%s: observation reused = %t, want the opposite", name, reused)
 			}
 		})
 	}
@@ -73,10 +73,10 @@ func TestOnlyHealthyControlPlaneNodesOfOtherZonesCountAsServingClients(t *testin
 		"a foreign target serves": {func(f *Facts) { f.Targets[api]["i-foreign"] = TargetHealthy }, 2},
 		"one is in the same zone": {func(f *Facts) { f.Instances["i-2b"] = f.Instances["i-1a"] }, 1},
 	} {
-		s := newScene(t, "1")
+		s := newScenario(t, "1")
 		s.aws = c.aws
-		if got := s.status(s.next()).Nodes[0].Balancers[0].HealthyInOtherZones; got != c.want {
-			t.Errorf("%s: %d others, want %d", name, got, c.want)
+		if got := s.status(s.nextRun()).Nodes[0].Balancers[0].HealthyInOtherZones; got != c.want {
+			t.Errorf("%s: HealthyInOtherZones = %d, want %d", name, got, c.want)
 		}
 	}
 }

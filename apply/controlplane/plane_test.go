@@ -9,9 +9,9 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// plane is a control plane of one node for each of the zones, all of them ready. What is changed about it counts when
-// conclude was called.
-func plane(zones ...string) Status {
+// healthyStatus returns a control plane with one ready node for each of the zones. Changes to the status take effect when
+// deriveReadiness is called.
+func healthyStatus(zones ...string) Status {
 	s := Status{facts: Facts{Volumes: map[topology.Ref]Volume{}, Targets: map[topology.Ref]map[string]TargetState{}}}
 	for _, etcd := range []string{"events", "main"} {
 		s.Etcd = append(s.Etcd, etcdclient.Report{Cluster: quorum.Cluster{Name: etcd}, Reasons: map[string]string{}, Unresponsive: map[string]bool{}})
@@ -31,8 +31,8 @@ func plane(zones ...string) Status {
 	return s
 }
 
-// being changes the health of a member of one etcd cluster.
-func (s Status) being(etcd int, member string, h quorum.Health) Status {
+// withHealth sets the health of a member of one etcd cluster: 0 is events, and 1 is main.
+func (s Status) withHealth(etcd int, member string, h quorum.Health) Status {
 	for i := range s.Etcd[etcd].Members {
 		if s.Etcd[etcd].Members[i].Name == member {
 			s.Etcd[etcd].Members[i].Health = h
@@ -41,52 +41,52 @@ func (s Status) being(etcd int, member string, h quorum.Health) Status {
 	return s
 }
 
-// upgradedFor is a plane whose first node was launched so long ago, and runs a newer etcd than the others.
-func (s Status) upgradedFor(d time.Duration) Status {
+// withEtcdUpgrade returns a status whose first node was launched d ago, and whose main etcd runs two versions.
+func (s Status) withEtcdUpgrade(d time.Duration) Status {
 	s.Nodes[0].Launched = time.Date(2026, 12, 1, 0, 0, 0, 0, time.UTC)
 	s.At, s.Etcd[1].Versions = s.Nodes[0].Launched.Add(d), []string{"3.5.31", "3.6.12"}
 	return s
 }
 
-// worded is a reason that only has words.
-func worded(sentence string) condition.Condition {
-	return condition.Of(condition.RequestFailed, "why", sentence)
+// reasonWithText returns a condition in which only the text matters.
+func reasonWithText(text string) condition.Condition {
+	return condition.Of(condition.RequestFailed, "why", text)
 }
 
-func (s Status) missing(member, sentence string) Status {
+func (s Status) withAWSProblem(member, text string) Status {
 	for i := range s.Nodes {
 		if s.Nodes[i].Group.Name == "master-"+member {
-			s.Nodes[i].awsProblems = append(s.Nodes[i].awsProblems, worded(sentence))
+			s.Nodes[i].awsProblems = append(s.Nodes[i].awsProblems, reasonWithText(text))
 		}
 	}
 	return s
 }
 
-// without is a plane in which one node lacks something in one of the ways in which one can.
-func (s Status) without(member string, lack lack) Status {
+// withProblem returns a status in which the node of the member has the given problem.
+func (s Status) withProblem(member string, p problem) Status {
 	for i := range s.Nodes {
 		if n := &s.Nodes[i]; n.Group.Name == "master-"+member {
-			switch lack {
-			case attachment:
-				n.awsProblems = []condition.Condition{worded("a volume is not attached")}
-			case service:
+			switch p {
+			case volumeDetached:
+				n.awsProblems = []condition.Condition{reasonWithText("a volume is not attached")}
+			case leavingService:
 				n.removalEffects = []condition.Condition{condition.Of(condition.InstanceGoes, "instance", "i-"+member)}
-			case node:
-				n.kubeProblem = worded("node " + member + " is not ready")
-			case nothing:
+			case nodeNotReady:
+				n.kubeProblem = reasonWithText("node " + member + " is not ready")
+			case noProblem:
 			}
 		}
 	}
 	return s
 }
 
-// A lack is what keeps a node from being ready, besides its members.
-type lack int
+// A problem is a reason for a node not to be ready, other than its etcd members.
+type problem int
 
 const (
-	nothing lack = iota
-	attachment
-	service // it is being taken out
-	node
-	lacks // how many there are
+	noProblem problem = iota
+	volumeDetached
+	leavingService // the node is being taken out of service
+	nodeNotReady
+	numProblems // the number of values above
 )

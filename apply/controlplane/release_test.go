@@ -12,22 +12,22 @@ import (
 )
 
 func TestAHalfDrainedNodeReturnsToServiceWhicheverCallFails(t *testing.T) {
-	for name, cause := range map[string]func(*scene){
-		"the commit is reverted": func(s *scene) { s.version = "1" },
-		"another node dies":      func(s *scene) { s.sites["b"].dead = true },
-		"another group halts": func(s *scene) {
-			s.sites["c"].marks[topology.TagHalted] = repair.Mark{At: s.now, Digest: s.digest}.String()
+	for name, cause := range map[string]func(*scenario){
+		"the commit is reverted": func(s *scenario) { s.version = "1" },
+		"another node dies":      func(s *scenario) { s.zones["b"].dead = true },
+		"another group halts": func(s *scenario) {
+			s.zones["c"].marks[topology.TagHalted] = repair.Mark{At: s.now, Digest: s.digest}.String()
 		},
-		"a node that is up to date dies": func(s *scene) { s.sites["b"].version, s.sites["b"].dead = "2", true },
+		"a node that is up to date dies": func(s *scenario) { s.zones["b"].version, s.zones["b"].dead = "2", true },
 	} {
 		t.Run(name, func(t *testing.T) {
-			atEveryChange(t, "2", mishaps, func(s *scene) {
-				s.halfway()
+			injectAtEveryChange(t, "2", callFailures, func(s *scenario) {
+				s.blockMidDrain()
 				cause(s)
-				s.minutes(2)
+				s.runMinutes(2)
 				s.wantInService("a")
-				if slices.Contains(s.ended, "i-1a") {
-					s.t.Error("it was terminated")
+				if slices.Contains(s.terminated, "i-1a") {
+					s.t.Error("i-1a was terminated, want it returned to service")
 				}
 			})
 		})
@@ -35,66 +35,66 @@ func TestAHalfDrainedNodeReturnsToServiceWhicheverCallFails(t *testing.T) {
 }
 
 func TestANodeWhoseConnectionsStillDrainIsRegisteredAgain(t *testing.T) {
-	s := newScene(t, "2")
-	s.halfway()
+	s := newScenario(t, "2")
+	s.blockMidDrain()
 	s.version, s.aws = "1", func(f *Facts) { f.Targets[api]["i-1a"] = TargetDraining }
-	s.minutes(1)
+	s.runMinutes(1)
 	s.wantInService("a")
 }
 
-// With one API server out of the load balancer and another dead, Kubernetes may well not answer.
+// With one API server deregistered and another dead, the Kubernetes API is likely to be unreachable.
 func TestANodeMakesWayForARepairAlthoughKubernetesDoesNotAnswer(t *testing.T) {
-	s := newScene(t, "2")
-	s.halfway()
-	s.sites["b"].dead, s.fails = true, []string{"Nodes"}
-	s.reach(s.oneEnded)
-	s.wantEnded("i-2b")
-	s.trouble = trouble{}
-	s.reach(s.all("2"))
+	s := newScenario(t, "2")
+	s.blockMidDrain()
+	s.zones["b"].dead, s.failingCalls = true, []string{"Nodes"}
+	s.runUntil(s.anyTerminated)
+	s.wantTerminated("i-2b")
+	s.faults = faults{}
+	s.runUntil(s.convergedTo("2"))
 }
 
 func TestANodeThatCannotReturnToServiceIsReported(t *testing.T) {
-	s := newScene(t, "2")
-	s.halfway()
-	s.version, s.around = "1", func(func()) error { return errRefused }
+	s := newScenario(t, "2")
+	s.blockMidDrain()
+	s.version, s.intercept = "1", func(func()) error { return errRefused }
 	if got := s.wantAdvice(condition.NodeNotGivenBack); !errors.Is(got.Err, errRefused) {
-		t.Errorf("the error is %v", got.Err)
+		t.Errorf("repair error = %v, want errRefused", got.Err)
 	}
 }
 
 func TestATerminationHookIsCompletedOnlyIfQuorumDoesNotNeedTheInstance(t *testing.T) {
 	for otherDead, want := range map[bool][]string{false: {"i-1a"}, true: nil} {
-		s := newScene(t, "1")
-		s.aws = groupIs("a", func(g *Group) { g.Instances[0].Lifecycle = "Terminating:Wait" })
-		s.sites["b"].dead = otherDead
-		if err := s.reconcile("1", s.wire); !slices.Equal(s.hooks, want) {
-			t.Errorf("another node is dead: %t: completed %v (%v), want %v", otherDead, s.hooks, err, want)
+		s := newScenario(t, "1")
+		s.aws = modifyGroup("a", func(g *Group) { g.Instances[0].Lifecycle = "Terminating:Wait" })
+		s.zones["b"].dead = otherDead
+		if err := s.reconcile("1", s.configureRun); !slices.Equal(s.completedHooks, want) {
+			t.Errorf("other node dead = %t: completed the hooks of %v (error %v), want %v", otherDead, s.completedHooks, err, want)
 		}
 	}
 }
 
 func TestTheBootTimeIsRecordedOnceAndOnlyIfItWasWatched(t *testing.T) {
-	for unwatched, want := range map[time.Duration]string{0: "3m0s", time.Hour: ""} {
-		s := newScene(t, "1")
+	for gap, want := range map[time.Duration]string{0: "3m0s", time.Hour: ""} {
+		s := newScenario(t, "1")
 		s.launch("a")
-		s.now = s.now.Add(unwatched)
-		if s.minutes(10); s.sites["a"].timed != want {
-			t.Errorf("after %s without a reconcile the tag is %q, want %q", unwatched, s.sites["a"].timed, want)
+		s.now = s.now.Add(gap)
+		if s.runMinutes(10); s.zones["a"].readyAfter != want {
+			t.Errorf("after %s without a reconcile the tag is %q, want %q", gap, s.zones["a"].readyAfter, want)
 		}
 	}
 }
 
 func TestABrokenNodeStaysOutOfServiceWhileItsConnectionsDrain(t *testing.T) {
-	s := newScene(t, "1")
-	b := s.sites["b"]
+	s := newScenario(t, "1")
+	b := s.zones["b"]
 	b.dead = true
-	s.reach(func() bool { return len(s.backups) > 0 })
-	b.out, s.aws = true, func(f *Facts) { f.Targets[api]["i-2b"] = TargetUnhealthyDraining }
-	if s.minutes(4); !b.out || b.leaving == "" {
-		t.Errorf("it was returned to service:\n%s", s.world)
+	s.runUntil(func() bool { return len(s.backups) > 0 })
+	b.deregistered, s.aws = true, func(f *Facts) { f.Targets[api]["i-2b"] = TargetUnhealthyDraining }
+	if s.runMinutes(4); !b.deregistered || b.leaving == "" {
+		t.Errorf("zone b was returned to service while its connections drain:\n%s", s.world)
 	}
-	s.wantEnded()
+	s.wantTerminated()
 	s.aws = nil
-	s.minutes(1)
-	s.wantEnded("i-2b")
+	s.runMinutes(1)
+	s.wantTerminated("i-2b")
 }

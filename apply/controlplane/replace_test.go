@@ -16,53 +16,53 @@ import (
 )
 
 func TestARollTerminatesEachInstanceOnceWhicheverCallFails(t *testing.T) {
-	atEveryChange(t, "2", mishaps, func(s *scene) {
-		s.reach(s.all("2"))
-		s.wantEnded("i-1a", "i-2b", "i-3c")
+	injectAtEveryChange(t, "2", callFailures, func(s *scenario) {
+		s.runUntil(s.convergedTo("2"))
+		s.wantTerminated("i-1a", "i-2b", "i-3c")
 	})
 }
 
-// The instance dies in the middle of a reconcile, so only the check right before a termination can notice it.
+// The instance fails in the middle of a reconcile, so only the check right before a termination can detect the failure.
 func TestARollKeepsQuorumWheneverAnOldInstanceDies(t *testing.T) {
-	deaths := map[string]mishap{}
-	for _, l := range letters {
-		deaths["is followed by a failure in "+l] = func(s *scene, change func()) error {
+	failures := map[string]changeFault{}
+	for _, l := range zoneLetters {
+		failures["is followed by a failure in "+l] = func(s *scenario, change func()) error {
 			change()
-			s.sites[l].dead = s.sites[l].version == "1"
+			s.zones[l].dead = s.zones[l].version == "1"
 			return nil
 		}
 	}
-	atEveryChange(t, "2", deaths, func(s *scene) {
-		s.reach(s.all("2"))
-		slices.Sort(s.ended)
-		s.wantEnded("i-1a", "i-2b", "i-3c")
+	injectAtEveryChange(t, "2", failures, func(s *scenario) {
+		s.runUntil(s.convergedTo("2"))
+		slices.Sort(s.terminated)
+		s.wantTerminated("i-1a", "i-2b", "i-3c")
 	})
 }
 
 func TestARollTakesTheUnhealthyNodeFirstAndTheLeaderLast(t *testing.T) {
-	for _, leader := range letters {
-		for _, dead := range letters {
+	for _, leader := range zoneLetters {
+		for _, dead := range zoneLetters {
 			if dead == leader {
 				continue
 			}
-			s := newScene(t, "2")
-			s.leader, s.sites[dead].dead = leader, true
-			s.reach(s.all("2"))
-			if len(s.ended) != 3 || letterOf(s.ended[0]) != dead || letterOf(s.ended[2]) != leader {
-				t.Errorf("%s leads and %s is down: terminated %v", leader, dead, s.ended)
+			s := newScenario(t, "2")
+			s.leader, s.zones[dead].dead = leader, true
+			s.runUntil(s.convergedTo("2"))
+			if len(s.terminated) != 3 || letterOf(s.terminated[0]) != dead || letterOf(s.terminated[2]) != leader {
+				t.Errorf("leader %s, dead node %s: terminated %v, want all three, the dead node first and the leader last", leader, dead, s.terminated)
 			}
 		}
 	}
 }
 
-// Zone a has its new instance, i-4a, and is healthy but for one thing.
+// Zone a has its new instance, i-4a, which has exactly one problem.
 func TestTheNextZoneStaysInServiceUntilTheLastOneLacksNothing(t *testing.T) {
-	for name, lack := range map[string]trouble{
-		"its group has no instance":       {aws: groupIs("a", func(g *Group) { g.Instances = nil })},
-		"its group has two":               {aws: groupIs("a", func(g *Group) { g.Instances = append(g.Instances, GroupInstance{"i-9a", "Pending", "Healthy"}) })},
-		"it waits at a launch hook":       {aws: groupIs("a", func(g *Group) { g.Instances[0].Lifecycle = "Pending:Wait" })},
-		"its group is terminating it":     {aws: groupIs("a", func(g *Group) { g.Instances[0].Lifecycle = "Terminating" })},
-		"its group calls it unhealthy":    {aws: groupIs("a", func(g *Group) { g.Instances[0].Health = "Unhealthy" })},
+	for name, fault := range map[string]faults{
+		"its group has no instance":       {aws: modifyGroup("a", func(g *Group) { g.Instances = nil })},
+		"its group has two":               {aws: modifyGroup("a", func(g *Group) { g.Instances = append(g.Instances, GroupInstance{"i-9a", "Pending", "Healthy"}) })},
+		"it waits at a launch hook":       {aws: modifyGroup("a", func(g *Group) { g.Instances[0].Lifecycle = "Pending:Wait" })},
+		"its group is terminating it":     {aws: modifyGroup("a", func(g *Group) { g.Instances[0].Lifecycle = "Terminating" })},
+		"its group calls it unhealthy":    {aws: modifyGroup("a", func(g *Group) { g.Instances[0].Health = "Unhealthy" })},
 		"AWS omits its group":             {aws: func(f *Facts) { delete(f.Groups, groupIn("a").Name) }},
 		"AWS omits the instance":          {aws: func(f *Facts) { delete(f.Instances, "i-4a") }},
 		"AWS omits a volume":              {aws: func(f *Facts) { delete(f.Volumes, mainVolume("a")) }},
@@ -70,38 +70,38 @@ func TestTheNextZoneStaysInServiceUntilTheLastOneLacksNothing(t *testing.T) {
 		"a volume is on the old instance": {aws: func(f *Facts) { f.Volumes[mainVolume("a")].Attachments[0].Instance = "i-1a" }},
 		"it is not in the load balancer":  {aws: func(f *Facts) { delete(f.Targets[api], "i-4a") }},
 		"its health check has not run":    {aws: func(f *Facts) { f.Targets[api]["i-4a"] = "initial" }},
-		"its member of events is down":    {etcd: memberIs("events", "a", quorum.Unhealthy)},
-		"its member of main is unknown":   {etcd: memberIs("main", "a", quorum.Unknown)},
+		"its member of events is down":    {etcd: setMemberHealth("events", "a", quorum.Unhealthy)},
+		"its member of main is unknown":   {etcd: setMemberHealth("main", "a", quorum.Unknown)},
 		"its members are learners":        {etcd: func(r *etcdclient.Report) { r.Members[0].Learner = true }},
 		"its node has not joined":         {nodes: func(n map[string]kube.Node) { delete(n, "i-4a") }},
 		"its node is not ready":           {nodes: func(n map[string]kube.Node) { n["i-4a"] = kube.Node{Name: "node-a"} }},
-		"Kubernetes does not answer":      {fails: []string{"Nodes"}},
+		"Kubernetes does not answer":      {failingCalls: []string{"Nodes"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newScene(t, "2")
-			s.reach(s.oneEnded)
-			s.trouble = lack
-			if err := s.minutes(10); !strings.Contains(reasonOf(err).String(), "1a") {
-				t.Errorf("the roll does not say that it waits for zone 1a: %v", err)
+			s := newScenario(t, "2")
+			s.runUntil(s.anyTerminated)
+			s.faults = fault
+			if err := s.runMinutes(10); !strings.Contains(waitReason(err).String(), "1a") {
+				t.Errorf("reconcile returned %v, want a wait for zone 1a", err)
 			}
-			if err := s.status(s.next()).CheckWorkersMayRoll(s.now); reasonOf(err).Code != condition.WorkersFollow {
-				t.Errorf("workers do not wait: %v", err)
+			if err := s.status(s.nextRun()).CheckWorkersMayRoll(s.now); waitReason(err).Code != condition.WorkersFollow {
+				t.Errorf("CheckWorkersMayRoll() = %v, want a wait with WorkersFollow", err)
 			}
-			s.wantEnded("i-1a")
+			s.wantTerminated("i-1a")
 			s.wantInService("b", "c")
 
-			s.trouble = trouble{}
-			s.reach(s.all("2"))
-			if err := s.status(s.next()).CheckWorkersMayRoll(s.now); err != nil {
-				t.Errorf("workers still wait: %v", err)
+			s.faults = faults{}
+			s.runUntil(s.convergedTo("2"))
+			if err := s.status(s.nextRun()).CheckWorkersMayRoll(s.now); err != nil {
+				t.Errorf("CheckWorkersMayRoll() = %v after the rollout, want nil", err)
 			}
 		})
 	}
 }
 
 func TestNothingIsTouchedWithoutAFreshSnapshotOfEachEtcdCluster(t *testing.T) {
-	stays := func(etcd string, state BackupState) trouble {
-		return trouble{snapshots: func(all Backups) {
+	snapshotStuckIn := func(etcd string, state BackupState) faults {
+		return faults{snapshots: func(all Backups) {
 			for i := range all {
 				if all[i].Etcd == etcd {
 					all[i].State = state
@@ -110,26 +110,26 @@ func TestNothingIsTouchedWithoutAFreshSnapshotOfEachEtcdCluster(t *testing.T) {
 		}}
 	}
 	for name, c := range map[string]struct {
-		trouble
-		waits condition.Code // empty for a failure
+		faults
+		wantWait condition.Code // empty for a failure
 	}{
-		"that of main does not complete":   {stays("main", BackupPending), condition.WaitingForSnapshot},
-		"that of events does not complete": {stays("events", BackupPending), condition.WaitingForSnapshot},
-		"that of main fails":               {stays("main", BackupFailed), condition.SnapshotImpossible},
-		"the role may not take snapshots":  {trouble{fails: []string{"BackUp"}}, ""},
-		"the role may not list snapshots":  {trouble{fails: []string{"Backups"}}, ""},
+		"that of main does not complete":   {snapshotStuckIn("main", BackupPending), condition.WaitingForSnapshot},
+		"that of events does not complete": {snapshotStuckIn("events", BackupPending), condition.WaitingForSnapshot},
+		"that of main fails":               {snapshotStuckIn("main", BackupFailed), condition.SnapshotImpossible},
+		"the role may not take snapshots":  {faults{failingCalls: []string{"BackUp"}}, ""},
+		"the role may not list snapshots":  {faults{failingCalls: []string{"Backups"}}, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newScene(t, "2")
-			s.trouble = c.trouble
-			if err := s.minutes(18); reasonOf(err).Code != c.waits || errors.Is(err, errRefused) != (c.waits == "") {
-				t.Errorf("the outcome is %v, want %q", err, c.waits)
+			s := newScenario(t, "2")
+			s.faults = c.faults
+			if err := s.runMinutes(18); waitReason(err).Code != c.wantWait || errors.Is(err, errRefused) != (c.wantWait == "") {
+				t.Errorf("reconcile returned %v, want wait code %q (empty for errRefused)", err, c.wantWait)
 			}
-			if !s.all("1")() || s.sites["a"].pinned != "1" {
-				t.Errorf("the roll began:\n%s", s.world)
+			if !s.convergedTo("1")() || s.zones["a"].pinned != "1" {
+				t.Errorf("the rollout started without snapshots:\n%s", s.world)
 			}
-			s.trouble = trouble{}
-			s.reach(s.all("2"))
+			s.faults = faults{}
+			s.runUntil(s.convergedTo("2"))
 		})
 	}
 }
@@ -144,112 +144,112 @@ func TestASnapshotIsTakenAgainOnlyWhenItIsTooOld(t *testing.T) {
 		{5 * time.Minute, 4 * time.Minute, false},
 		{5 * time.Minute, 6 * time.Minute, true},
 	} {
-		s := newScene(t, "2")
+		s := newScenario(t, "2")
 		recent, taken := s.now, s.now.Add(time.Minute-c.age)
-		s.pace.SnapshotMaxAge, s.backups["main"], s.backups["events"] = c.maxAge, taken, recent
-		s.minutes(1)
-		if again := s.backups["main"].After(taken); again != c.again || s.sites["a"].out == again || !s.backups["events"].Equal(recent) {
-			t.Errorf("%+v: the snapshots are %v\n%s", c, s.backups, s.world)
+		s.rollingUpdate.SnapshotMaxAge, s.backups["main"], s.backups["events"] = c.maxAge, taken, recent
+		s.runMinutes(1)
+		if again := s.backups["main"].After(taken); again != c.again || s.zones["a"].deregistered == again || !s.backups["events"].Equal(recent) {
+			t.Errorf("%+v: snapshots = %v, want only an expired one retaken, before zone a is deregistered\n%s", c, s.backups, s.world)
 		}
 	}
 }
 
 func TestAnInstanceIsNotTerminatedWhileItIsInUse(t *testing.T) {
-	draining := func(state TargetState) trouble {
-		return trouble{aws: func(f *Facts) { f.Targets[api]["i-1a"] = state }}
+	draining := func(state TargetState) faults {
+		return faults{aws: func(f *Facts) { f.Targets[api]["i-1a"] = state }}
 	}
 	for name, c := range map[string]struct {
-		trouble
-		waits condition.Code
+		faults
+		wantWait condition.Code
 	}{
-		"a budget blocks a pod":       {trouble{pods: budget}, condition.InstanceDraining},
-		"a pod is shutting down":      {trouble{pods: kube.Progress{Terminating: []string{"shop/web-1"}}}, condition.InstanceDraining},
+		"a budget blocks a pod":       {faults{pods: blockedByPDB}, condition.InstanceDraining},
+		"a pod is shutting down":      {faults{pods: kube.Progress{Terminating: []string{"shop/web-1"}}}, condition.InstanceDraining},
 		"connections are open":        {draining(TargetDraining), condition.ConnectionsDraining},
 		"they outlast a failed check": {draining(TargetUnhealthyDraining), condition.ConnectionsDraining},
 		"it is registered again":      {draining(TargetHealthy), condition.ConnectionsDraining},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newScene(t, "2")
-			s.halfway()
+			s := newScenario(t, "2")
+			s.blockMidDrain()
 			began := s.now
-			s.trouble = c.trouble
-			reason := reasonOf(s.minutes(45)) // longer than a snapshot is fresh, and than a node may be unhealthy
-			if reason.Code != c.waits {
-				t.Errorf("it waits with %s (%s), want %s", reason.Code, reason, c.waits)
+			s.faults = c.faults
+			reason := waitReason(s.runMinutes(45)) // longer than both SnapshotMaxAge and ReadyWithin
+			if reason.Code != c.wantWait {
+				t.Errorf("wait code = %s (%s), want %s", reason.Code, reason, c.wantWait)
 			}
 			if len(c.pods.Blocked) > 0 && (reason.Who != "StatefulSet/db" || !reason.Since.Equal(began)) {
-				t.Errorf("it waits for %s since %s, want the pod's owner since %s", reason.Who, reason.Since, began)
+				t.Errorf("waiting for %s since %s, want the pod's owner since %s", reason.Who, reason.Since, began)
 			}
-			s.wantEnded()
+			s.wantTerminated()
 			s.wantInService("b", "c")
-			s.trouble = trouble{}
-			s.reach(s.all("2"))
+			s.faults = faults{}
+			s.runUntil(s.convergedTo("2"))
 		})
 	}
 }
 
 func TestAnOldVerdictTakesNoInstanceOutOfItsLoadBalancer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newScene(t, "2")
-		s.minutes(1) // begins the snapshots
+		s := newScenario(t, "2")
+		s.runMinutes(1) // starts the snapshots
 		s.snapshots = func(Backups) {
-			time.Sleep(awsapi.PermitTTL) // AWS throttles, after the gate has answered
-			s.sites["b"].dead = true
+			time.Sleep(awsapi.PermitTTL) // AWS throttles a call after the quorum check
+			s.zones["b"].dead = true
 		}
-		if err := s.minutes(1); reasonOf(err).Code != condition.GivenBack {
-			t.Errorf("the outcome is %v", err)
+		if err := s.runMinutes(1); waitReason(err).Code != condition.GivenBack {
+			t.Errorf("reconcile returned %v, want a wait with GivenBack", err)
 		}
-		s.wantEnded()
+		s.wantTerminated()
 		s.wantInService("a")
 	})
 }
 
 func TestNoInstanceIsTerminatedIfTheLastCheckFails(t *testing.T) {
-	for name, meanwhile := range map[string]func(*scene){
-		"AWS stops answering":        func(s *scene) { s.fails = []string{"Facts"} },
-		"Kubernetes stops answering": func(s *scene) { s.fails = []string{"Nodes"} },
-		"a member stops answering":   func(s *scene) { s.etcd = memberIs("events", "c", quorum.Unknown) },
-		"AWS replaces the instance":  func(s *scene) { s.launch("a") },
-		"another zone begins":        func(s *scene) { s.sites["b"].leaving = s.now.Format(time.RFC3339) },
+	for name, injectFault := range map[string]func(*scenario){
+		"AWS stops answering":        func(s *scenario) { s.failingCalls = []string{"Facts"} },
+		"Kubernetes stops answering": func(s *scenario) { s.failingCalls = []string{"Nodes"} },
+		"a member stops answering":   func(s *scenario) { s.etcd = setMemberHealth("events", "c", quorum.Unknown) },
+		"AWS replaces the instance":  func(s *scenario) { s.launch("a") },
+		"another zone begins":        func(s *scenario) { s.zones["b"].leaving = s.now.Format(time.RFC3339) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newScene(t, "2")
-			s.halfway()
-			s.trouble = trouble{snapshots: func(Backups) { meanwhile(s) }} // they are listed after the first check
-			if err := s.minutes(1); err == nil {
-				t.Error("the step is reported as done")
+			s := newScenario(t, "2")
+			s.blockMidDrain()
+			s.faults = faults{snapshots: func(Backups) { injectFault(s) }} // snapshots are listed after the first check
+			if err := s.runMinutes(1); err == nil {
+				t.Error("reconcile returned nil, want an error")
 			}
-			s.wantEnded()
+			s.wantTerminated()
 		})
 	}
 }
 
 func TestAnOutdatedPlanLeavesTheSuccessorAlone(t *testing.T) {
-	s := newScene(t, "2")
-	outdated := s.next()
-	s.reach(s.all("2"))
-	if err := s.roll(outdated, outdated.Plan.Change(groupIn("a"))); reasonOf(err).Code != condition.InstanceLeft {
-		t.Errorf("the outcome is %v", err)
+	s := newScenario(t, "2")
+	outdated := s.nextRun()
+	s.runUntil(s.convergedTo("2"))
+	if err := s.roll(outdated, outdated.Plan.Change(groupIn("a"))); waitReason(err).Code != condition.InstanceLeft {
+		t.Errorf("the outdated step returned %v, want a wait with InstanceLeft", err)
 	}
-	s.wantEnded("i-1a", "i-2b", "i-3c")
-	s.wantInService(letters...)
+	s.wantTerminated("i-1a", "i-2b", "i-3c")
+	s.wantInService(zoneLetters...)
 }
 
-// ADR 3: the gate is sufficient without the order.
+// The quorum gate alone is sufficient, whatever the order of the steps (ADR 3).
 func TestStepsThatIgnoreTheOrderStillRollOneZoneAtATime(t *testing.T) {
 	for _, zones := range []string{"abc", "acb", "bac", "bca", "cab", "cba"} {
-		s := newScene(t, "2")
+		s := newScenario(t, "2")
 		for minute := range 25 {
-			r := s.next()
+			r := s.nextRun()
 			s.repairs(r)
 			for l := range strings.SplitSeq(zones, "") {
-				if s.sites[l].version == "2" {
+				if s.zones[l].version == "2" {
 					continue
 				}
 				s.roll(r, r.Plan.Change(groupIn(l)))
-				serving := slices.DeleteFunc(slices.Clone(letters), func(l string) bool { return s.sites[l].out || !s.up(l) })
+				serving := slices.DeleteFunc(slices.Clone(zoneLetters), func(l string) bool { return s.zones[l].deregistered || !s.isUp(l) })
 				if len(serving) < 2 {
-					t.Fatalf("order %s, minute %d: only %v serve", zones, minute, serving)
+					t.Fatalf("order %s, minute %d: only zones %v serve clients, want at least two", zones, minute, serving)
 				}
 			}
 		}
@@ -257,41 +257,41 @@ func TestStepsThatIgnoreTheOrderStillRollOneZoneAtATime(t *testing.T) {
 }
 
 func TestAWaitForAnotherZoneTellsItsProgressAndItsDeadline(t *testing.T) {
-	s := newScene(t, "2")
-	s.pace.ReadyWithin = 20 * time.Minute
-	s.reach(func() bool { return len(s.ended) == 2 })
-	launched := s.sites["b"].launched
-	reason := reasonOf(s.minutes(1))
+	s := newScenario(t, "2")
+	s.rollingUpdate.ReadyWithin = 20 * time.Minute
+	s.runUntil(func() bool { return len(s.terminated) == 2 })
+	launched := s.zones["b"].launched
+	reason := waitReason(s.runMinutes(1))
 	if !reason.Since.Equal(launched) || !reason.Until.Equal(launched.Add(20*time.Minute)) || !strings.Contains(reason.String(), "1/3") {
-		t.Errorf("from %s to %s: %s", reason.Since, reason.Until, reason)
+		t.Errorf("wait from %s to %s: %s; want 20 minutes from the launch in zone b, and progress 1/3", reason.Since, reason.Until, reason)
 	}
-	if got := s.status(s.next()).NotReadyConditions(s.now); len(got) != 1 || !strings.Contains(got[0].String(), "i-5b") {
-		t.Errorf("recovering: %v", got)
+	if got := s.status(s.nextRun()).NotReadyConditions(s.now); len(got) != 1 || !strings.Contains(got[0].String(), "i-5b") {
+		t.Errorf("NotReadyConditions() = %v, want one that names i-5b", got)
 	}
 }
 
 func TestWithoutAccessToKubernetesARollSkipsOnlyTheDrain(t *testing.T) {
-	s := newScene(t, "2")
-	s.pods = budget
-	for _, site := range s.sites {
-		site.drained = true // the node termination handler does that
+	s := newScenario(t, "2")
+	s.pods = blockedByPDB
+	for _, site := range s.zones {
+		site.drained = true // the node termination handler drains the nodes
 	}
 	for range 30 {
-		s.reconcile("2", s.wire, func(r *Run) { r.Nodes = nil })
+		s.reconcile("2", s.configureRun, func(r *Run) { r.Nodes = nil })
 	}
-	s.wantEnded("i-1a", "i-2b", "i-3c")
+	s.wantTerminated("i-1a", "i-2b", "i-3c")
 	s.wantVersions("2", "2", "2")
 }
 
 func TestAGroupWithNoInstanceToReplaceGetsItsTemplateBehindTheGate(t *testing.T) {
 	for otherDown, want := range map[bool]string{false: "2", true: "1"} {
-		s := newScene(t, "2")
-		s.sites["b"].dead = otherDown
-		r := s.next()
+		s := newScenario(t, "2")
+		s.zones["b"].dead = otherDown
+		r := s.nextRun()
 		r.Plan.Changes[0].Old = nil
-		if err := s.roll(r, r.Plan.Changes[0]); s.sites["a"].pinned != want || (err != nil) != otherDown || len(s.backups) > 0 {
+		if err := s.roll(r, r.Plan.Changes[0]); s.zones["a"].pinned != want || (err != nil) != otherDown || len(s.backups) > 0 {
 			t.Errorf("outcome %v, snapshots %v; want version %s pinned:\n%s", err, s.backups, want, s.world)
 		}
-		s.wantInService(letters...)
+		s.wantInService(zoneLetters...)
 	}
 }

@@ -16,98 +16,98 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A scene is a world with manifests that a test can change, and with more kinds of trouble than dead instances.
-type scene struct {
+// A scenario is a world whose manifests a test can change, and which can inject more faults than dead instances.
+type scenario struct {
 	*world
-	trouble
+	faults
 	t *testing.T
 
 	version, digest, paused string
-	pace                    topology.RollingUpdate
+	rollingUpdate           topology.RollingUpdate
 
 	// bootFiles are the template versions whose boot files were saved, by zone letter.
 	bootFiles map[string]string
-	// hooks are the instances whose lifecycle hooks were completed, and detached the requests to detach a volume.
-	hooks    []string
-	detached []repair.Advice
+	// completedHooks are the instances whose lifecycle hooks were completed. detached are the requests to detach a volume.
+	completedHooks []string
+	detached       []repair.Advice
 	// failedTransfers are the numbers of the attempts to transfer leadership that failed.
 	failedTransfers []int
 	// endedHalts is [Input.EndedHalts].
 	endedHalts map[topology.Ref]repair.Mark
-	// adjust, if set, changes each run.
+	// adjust, if set, modifies each Run.
 	adjust func(*Run)
 }
 
-// The zero trouble is none.
-type trouble struct {
-	// These change what AWS, etcd and Kubernetes answer.
+// faults are the faults to inject. The zero value injects none.
+type faults struct {
+	// These functions modify the responses of AWS, etcd and Kubernetes.
 	aws       func(*Facts)
 	etcd      func(*etcdclient.Report)
 	nodes     func(map[string]kube.Node)
 	snapshots func(Backups)
-	// fails are the methods that return errRefused.
-	fails []string
-	// pods are those that do not leave a node.
+	// failingCalls names the methods that return errRefused.
+	failingCalls []string
+	// pods are the pods that remain on a node after each drain attempt.
 	pods       kube.Progress
 	zoneDown   bool
 	lastLaunch repair.Launch
-	// holder is EC2's state of an instance that is in no group.
-	holder string
+	// oldInstanceState is the EC2 state of an instance that is in no group.
+	oldInstanceState string
 }
 
 var (
-	errRefused = errors.New("access denied")
-	budget     = kube.Progress{Blocked: []kube.BlockedPod{{Pod: "shop/db-0", Owner: "StatefulSet/db", Reason: "its budget allows no eviction"}}}
+	errRefused   = errors.New("access denied")
+	blockedByPDB = kube.Progress{Blocked: []kube.BlockedPod{{Pod: "shop/db-0", Owner: "StatefulSet/db", Reason: "its budget allows no eviction"}}}
 )
 
-// newScene runs version 1, and its manifests want the given one.
-func newScene(t *testing.T, version string) *scene {
+// newScenario returns a cluster that runs template version 1, and whose manifests specify the given version.
+func newScenario(t *testing.T, version string) *scenario {
 	t.Helper()
-	s := &scene{world: newWorld(t), t: t, version: version, digest: "first", bootFiles: map[string]string{}}
-	t.Cleanup(func() { s.keptItsPromises(t) })
+	s := &scenario{world: newWorld(t), t: t, version: version, digest: "first", bootFiles: map[string]string{}}
+	t.Cleanup(func() { s.wantNoViolations(t) })
 	return s
 }
 
-func (s *scene) wire(r *Run) {
+func (s *scenario) configureRun(r *Run) {
 	r.Reader, r.Etcd, r.Nodes, r.Writer, r.Remover, r.Leadership = s, s, s, s, s, s
 	if s.paused != "" {
 		r.Paused = condition.Of(condition.Paused, "why", s.paused)
 	}
 	r.EndedHalts = s.endedHalts
 	r.Digest, r.Rolling = s.digest, map[topology.Ref]topology.RollingUpdate{}
-	for _, l := range letters {
-		r.Rolling[groupIn(l)] = s.pace
+	for _, l := range zoneLetters {
+		r.Rolling[groupIn(l)] = s.rollingUpdate
 	}
 	if s.adjust != nil {
 		s.adjust(r)
 	}
 }
 
-func (s *scene) next() *Run { return s.run(s.version, s.wire) }
+func (s *scenario) nextRun() *Run { return s.newRun(s.version, s.configureRun) }
 
-// minutes reconciles once a minute, and returns the last outcome.
-func (s *scene) minutes(n int) (last error) {
+// runMinutes reconciles once a minute for n minutes, and returns the last result.
+func (s *scenario) runMinutes(n int) (last error) {
 	for range n {
-		last = s.reconcile(s.version, s.wire)
+		last = s.reconcile(s.version, s.configureRun)
 	}
 	return last
 }
 
-// reach reconciles until the goal is reached, and returns how long that took.
-func (s *scene) reach(goal func() bool) time.Duration {
+// runUntil reconciles until goal returns true, and returns how long that took.
+func (s *scenario) runUntil(goal func() bool) time.Duration {
 	s.t.Helper()
 	began := s.now
 	for !goal() {
-		if err := s.minutes(1); s.now.Sub(began) > 4*time.Hour {
-			s.t.Fatalf("stuck at: %v\n%s", err, s.world)
+		if err := s.runMinutes(1); s.now.Sub(began) > 4*time.Hour {
+			s.t.Fatalf("goal not reached after 4 hours; last reconcile: %v\n%s", err, s.world)
 		}
 	}
 	return s.now.Sub(began)
 }
 
-func (s *scene) oneEnded() bool { return len(s.ended) > 0 }
+func (s *scenario) anyTerminated() bool { return len(s.terminated) > 0 }
 
-func (s *scene) status(r *Run) Status {
+func (s *scenario) status(r *Run) Status {
 	s.t.Helper()
 	status, err := r.Status(s.t.Context())
 	if err != nil {
@@ -116,7 +116,7 @@ func (s *scene) status(r *Run) Status {
 	return status
 }
 
-func (s *scene) repairs(r *Run) []Repair {
+func (s *scenario) repairs(r *Run) []Repair {
 	s.t.Helper()
 	repairs, err := r.Repair(s.t.Context())
 	if err != nil {
@@ -125,88 +125,89 @@ func (s *scene) repairs(r *Run) []Repair {
 	return repairs
 }
 
-func (s *scene) marks(letter string) repair.Marks {
-	return Input{Digest: s.digest, EndedHalts: s.endedHalts}.ReadMarks(groupIn(letter), s.sites[letter].marks)
+func (s *scenario) marks(letter string) repair.Marks {
+	return Input{Digest: s.digest, EndedHalts: s.endedHalts}.ReadMarks(groupIn(letter), s.zones[letter].marks)
 }
 
 // endHalt does what the planner does for a fix or a confirmed retry.
-func (s *scene) endHalt() {
+func (s *scenario) endHalt() {
 	s.endedHalts = map[topology.Ref]repair.Mark{groupIn("a"): s.marks("a").Halt}
 }
 
-// halfway takes zone a out of service, where a disruption budget stops its drain.
-func (s *scene) halfway() {
+// blockMidDrain rolls until zone a is out of service, and a PodDisruptionBudget blocks its drain.
+func (s *scenario) blockMidDrain() {
 	s.t.Helper()
-	s.pods = budget
-	s.reach(func() bool { return s.sites["a"].out })
+	s.pods = blockedByPDB
+	s.runUntil(func() bool { return s.zones["a"].deregistered })
 }
 
-func (s *scene) wantEnded(ids ...string) {
+func (s *scenario) wantTerminated(ids ...string) {
 	s.t.Helper()
-	if !slices.Equal(s.ended, ids) {
-		s.t.Errorf("terminated %v, want %v\n%s", s.ended, ids, s.world)
+	if !slices.Equal(s.terminated, ids) {
+		s.t.Errorf("terminated %v, want %v\n%s", s.terminated, ids, s.world)
 	}
 }
 
-func (s *scene) wantInService(zones ...string) {
+func (s *scenario) wantInService(zones ...string) {
 	s.t.Helper()
 	for _, l := range zones {
-		if i := s.sites[l]; i.out || i.drained || i.leaving != "" {
+		if i := s.zones[l]; i.deregistered || i.drained || i.leaving != "" {
 			s.t.Errorf("%s is not in service:\n%s", i.id, s.world)
 		}
 	}
 }
 
-// reasonOf is zero unless the error is a wait.
-func reasonOf(err error) condition.Condition {
+// waitReason returns the reason of a WaitError, and the zero value for any other error.
+func waitReason(err error) condition.Condition {
 	if wait, waits := errors.AsType[*condition.WaitError](err); waits {
 		return wait.Reason
 	}
 	return condition.Condition{}
 }
 
-// A mishap takes the place of one change.
-type mishap func(s *scene, change func()) error
+// A changeFault intercepts one change. It decides whether the change is made, and what the call returns.
+type changeFault func(s *scenario, change func()) error
 
-var mishaps = map[string]mishap{
-	"is refused":       func(*scene, func()) error { return errRefused },
-	"loses its answer": func(_ *scene, change func()) error { change(); return errRefused },
+var callFailures = map[string]changeFault{
+	"is refused":       func(*scenario, func()) error { return errRefused },
+	"loses its answer": func(_ *scenario, change func()) error { change(); return errRefused },
 }
 
-// atEveryChange plays a story again and again: each mishap hits its first change, then its second, up to its last.
-func atEveryChange(t *testing.T, version string, all map[string]mishap, story func(*scene)) {
+// injectAtEveryChange runs a test once for each fault and each change that the test makes, with the fault injected at that
+// change.
+func injectAtEveryChange(t *testing.T, version string, all map[string]changeFault, test func(*scenario)) {
 	t.Helper()
-	for name, happen := range all {
-		for n, hit := 1, true; hit && !t.Failed(); n++ {
-			hit = false
+	for name, inject := range all {
+		for n, injected := 1, true; injected && !t.Failed(); n++ {
+			injected = false
 			t.Run(fmt.Sprintf("change %d %s", n, name), func(t *testing.T) {
-				s, count := newScene(t, version), 0
-				s.pace.ReadyWithin = 5 * time.Minute // fewer reconciles that only wait
-				s.around = func(change func()) error {
+				s, count := newScenario(t, version), 0
+				s.rollingUpdate.ReadyWithin = 5 * time.Minute // fewer reconciles that only wait
+				s.intercept = func(change func()) error {
 					if count++; count == n {
-						hit = true
-						return happen(s, change)
+						injected = true
+						return inject(s, change)
 					}
 					change()
 					return nil
 				}
-				story(s)
+				test(s)
 			})
 		}
 	}
 }
 
-// memberIs changes what is reported of one member of one etcd cluster.
-func memberIs(etcd, letter string, h quorum.Health) func(*etcdclient.Report) {
+// setMemberHealth returns a function that sets the reported health of one member of one etcd cluster.
+func setMemberHealth(etcd, letter string, h quorum.Health) func(*etcdclient.Report) {
 	return func(r *etcdclient.Report) {
 		if r.Name == etcd {
-			r.Members[slices.Index(letters, letter)].Health = h
+			r.Members[slices.Index(zoneLetters, letter)].Health = h
 		}
 	}
 }
 
-// groupIs changes what AWS says of one group.
-func groupIs(letter string, change func(*Group)) func(*Facts) {
+// modifyGroup returns a function that modifies what AWS reports about one group.
+func modifyGroup(letter string, change func(*Group)) func(*Facts) {
 	return func(f *Facts) {
 		g := f.Groups[groupIn(letter).Name]
 		change(&g)
@@ -218,22 +219,22 @@ func mainVolume(letter string) topology.Ref {
 	return topology.Ref{Kind: topology.KindVolume, Name: letter + ".etcd-main"}
 }
 
-func (s *scene) failure(method string) error {
-	if slices.Contains(s.fails, method) {
+func (s *scenario) injectedError(method string) error {
+	if slices.Contains(s.failingCalls, method) {
 		return errRefused
 	}
 	return nil
 }
 
-func (s *scene) Facts(ctx context.Context, groups []string, volumes, balancers []topology.Ref) (Facts, error) {
+func (s *scenario) Facts(ctx context.Context, groups []string, volumes, balancers []topology.Ref) (Facts, error) {
 	f, _ := s.world.Facts(ctx, groups, volumes, balancers)
 	if s.aws != nil {
 		s.aws(&f)
 	}
-	return f, s.failure("Facts")
+	return f, s.injectedError("Facts")
 }
 
-func (s *scene) Observe(ctx context.Context, clusters []etcdclient.Cluster) []etcdclient.Report {
+func (s *scenario) Observe(ctx context.Context, clusters []etcdclient.Cluster) []etcdclient.Report {
 	reports := s.world.Observe(ctx, clusters)
 	for i := range reports {
 		if s.etcd != nil {
@@ -243,81 +244,81 @@ func (s *scene) Observe(ctx context.Context, clusters []etcdclient.Cluster) []et
 	return reports
 }
 
-func (s *scene) Nodes(ctx context.Context) (map[string]kube.Node, error) {
+func (s *scenario) Nodes(ctx context.Context) (map[string]kube.Node, error) {
 	nodes, _ := s.world.Nodes(ctx)
 	if s.nodes != nil {
 		s.nodes(nodes)
 	}
-	return nodes, s.failure("Nodes")
+	return nodes, s.injectedError("Nodes")
 }
 
-func (s *scene) Backups(ctx context.Context, etcds map[string]string) (Backups, error) {
+func (s *scenario) Backups(ctx context.Context, etcds map[string]string) (Backups, error) {
 	all, _ := s.world.Backups(ctx, etcds)
 	if s.snapshots != nil {
 		s.snapshots(all)
 	}
-	return all, s.failure("Backups")
+	return all, s.injectedError("Backups")
 }
 
-func (s *scene) BackUp(ctx context.Context, of Member, v Volume) error {
-	if err := s.failure("BackUp"); err != nil {
+func (s *scenario) BackUp(ctx context.Context, of Member, v Volume) error {
+	if err := s.injectedError("BackUp"); err != nil {
 		return err
 	}
 	if v.ID != "vol-"+of.Name+of.Etcd {
-		s.t.Errorf("the snapshot of member %s of etcd %s is taken from %s", of.Name, of.Etcd, v.ID)
+		s.t.Errorf("the snapshot of member %s of etcd %s was taken from %s, want the member's own volume", of.Name, of.Etcd, v.ID)
 	}
 	return s.world.BackUp(ctx, of, v)
 }
 
-func (s *scene) DrainNode(ctx context.Context, group topology.Ref, n kube.Node) (kube.Progress, error) {
+func (s *scenario) DrainNode(ctx context.Context, group topology.Ref, n kube.Node) (kube.Progress, error) {
 	_, err := s.world.DrainNode(ctx, group, n)
-	return s.pods, errors.Join(err, s.failure("Drain"))
+	return s.pods, errors.Join(err, s.injectedError("Drain"))
 }
 
-func (s *scene) TransferLeadership(ctx context.Context, c etcdclient.Cluster, member string, attempt int) error {
-	if err := s.failure("TransferLeadership"); err != nil && member == s.leader {
+func (s *scenario) TransferLeadership(ctx context.Context, c etcdclient.Cluster, member string, attempt int) error {
+	if err := s.injectedError("TransferLeadership"); err != nil && member == s.leader {
 		s.failedTransfers = append(s.failedTransfers, attempt)
 		return err
 	}
 	return s.world.TransferLeadership(ctx, c, member, attempt)
 }
 
-func (s *scene) ArchiveBootFiles(_ context.Context, group topology.Ref, version string) error {
-	return s.do(func() { s.bootFiles[letterOf(group.Name)] = version })
+func (s *scenario) ArchiveBootFiles(_ context.Context, group topology.Ref, version string) error {
+	return s.mutate(func() { s.bootFiles[letterOf(group.Name)] = version })
 }
 
-// UpdateGroup checks in every story that the way back is recorded before the pin moves (ADR 14 and 15).
-func (s *scene) UpdateGroup(ctx context.Context, group topology.AutoScalingGroup) error {
+// UpdateGroup checks in every scenario that the rollback version is recorded before the group is updated (ADR 14 and 15).
+func (s *scenario) UpdateGroup(ctx context.Context, group topology.AutoScalingGroup) error {
 	if l := letterOf(group.Name); s.marks(l).RolledFrom.Version != "1" || s.bootFiles[l] != "1" {
-		s.t.Errorf("the pin of %s moves with no way back: tags %v, boot files of version %q", l, s.sites[l].marks, s.bootFiles[l])
+		s.t.Errorf("group %s was updated before rollback version 1 was saved: tags %v, boot files of version %q", l, s.zones[l].marks, s.bootFiles[l])
 	}
 	return s.world.UpdateGroup(ctx, group)
 }
 
-func (s *scene) ImageOf(_ context.Context, _ topology.Ref, version string) (string, error) {
+func (s *scenario) ImageOf(_ context.Context, _ topology.Ref, version string) (string, error) {
 	return "ami-" + version, nil
 }
 
-func (s *scene) ZoneDown(context.Context, string) (bool, error) {
-	return s.zoneDown, s.failure("ZoneDown")
+func (s *scenario) ZoneDown(context.Context, string) (bool, error) {
+	return s.zoneDown, s.injectedError("ZoneDown")
 }
 
-func (s *scene) LastLaunch(context.Context, string) (repair.Launch, error) {
-	return s.lastLaunch, s.failure("LastLaunch")
+func (s *scenario) LastLaunch(context.Context, string) (repair.Launch, error) {
+	return s.lastLaunch, s.injectedError("LastLaunch")
 }
 
-func (s *scene) DescribeState(context.Context, string) (string, time.Time, error) {
-	return s.holder, time.Time{}, s.failure("DescribeState")
+func (s *scenario) DescribeState(context.Context, string) (string, time.Time, error) {
+	return s.oldInstanceState, time.Time{}, s.injectedError("DescribeState")
 }
 
-func (s *scene) Detach(_ context.Context, a repair.Advice, _ time.Time) error {
-	return s.do(func() { s.detached = append(s.detached, a) })
+func (s *scenario) Detach(_ context.Context, a repair.Advice, _ time.Time) error {
+	return s.mutate(func() { s.detached = append(s.detached, a) })
 }
 
-func (s *scene) CompleteHooks(_ context.Context, _ topology.Ref, live Group, _ map[string]kube.Node) error {
+func (s *scenario) CompleteHooks(_ context.Context, _ topology.Ref, live Group, _ map[string]kube.Node) error {
 	for _, i := range live.Instances {
 		if i.Lifecycle == "Terminating:Wait" {
-			return s.do(func() { s.hooks = append(s.hooks, i.ID) })
+			return s.mutate(func() { s.completedHooks = append(s.completedHooks, i.ID) })
 		}
 	}
 	return nil

@@ -10,32 +10,32 @@ import (
 )
 
 func TestAStatusTellsEachControlPlaneNodeWithItsMembers(t *testing.T) {
-	s := plane("1a", "1b", "1c")
+	s := healthyStatus("1a", "1b", "1c")
 	s.Etcd[1].Leader = "a"
 	s.Etcd[1].Reasons, s.Etcd[1].RaftLag = map[string]string{"b": "it is 900 log entries behind"}, map[string]uint64{"b": 900}
 	s.Etcd[0].Leader = "c"
-	s.being(1, "b", quorum.Unhealthy).missing("c", "volume/c.etcd-main is not attached").deriveReadiness()
+	s.withHealth(1, "b", quorum.Unhealthy).withAWSProblem("c", "volume/c.etcd-main is not attached").deriveReadiness()
 
 	a, b, c := s.Nodes[0], s.Nodes[1], s.Nodes[2]
 	if !a.Ready() || !slices.Equal(a.LedEtcdClusters(), []string{"main"}) {
-		t.Errorf("a: ready %v, leads %v", a.Ready(), a.LedEtcdClusters())
+		t.Errorf("node a: ready = %v, leads %v; want it ready and leading main", a.Ready(), a.LedEtcdClusters())
 	}
 	if b.Ready() || len(b.FailedChecks) > 0 || !strings.Contains(b.NotReady[0].String(), "900 log entries") || b.Members[1].Reason != "it is 900 log entries behind" || b.Members[1].RaftLag != 900 {
-		t.Errorf("b lacks a member of main: %+v", b)
+		t.Errorf("node b = %+v, want it not ready only because its member of main lags", b)
 	}
 	if c.Ready() || !reflect.DeepEqual(c.FailedChecks, c.NotReady) || !slices.Equal(c.LedEtcdClusters(), []string{"events"}) {
-		t.Errorf("c lacks a volume: %+v", c)
+		t.Errorf("node c = %+v, want it not ready because of its volume, and leading events", c)
 	}
 	if answer := s.CheckRemoval(a.Group).Answer; answer != quorum.Wait {
-		t.Errorf("a may go: %s", answer)
+		t.Errorf("CheckRemoval(a) = %s, want wait", answer)
 	}
 }
 
 func TestALeaderThatNoMemberAgreesOnLeadsNothing(t *testing.T) {
-	s := plane("1a")
+	s := healthyStatus("1a")
 	s.Nodes[0].Members = append(s.Nodes[0].Members, Member{Etcd: "main"}) // a member without a name
 	s.deriveReadiness()
 	if led := s.Nodes[0].LedEtcdClusters(); len(led) > 0 {
-		t.Errorf("it leads %v", led)
+		t.Errorf("LedEtcdClusters() = %v, want none", led)
 	}
 }

@@ -20,48 +20,48 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A world is a cluster of three control-plane nodes that exists only here: what AWS, etcd and Kubernetes say of it, and what
-// becomes of it. It keeps a list of the promises that were broken when an instance ended. Its time passes between reconciles.
+// A world is an in-memory cluster with three control-plane nodes. It fakes AWS, etcd and Kubernetes, and records the safety
+// invariants that each termination violates. Its clock advances between reconciles.
 type world struct {
 	want  topology.Topology
 	now   time.Time
-	sites map[string]*site
-	// works are the template versions whose instances come up.
-	works  map[string]bool
-	leader string
+	zones map[string]*zoneState
+	// goodVersions are the launch template versions whose instances become healthy.
+	goodVersions map[string]bool
+	leader       string
 	// keepsLeading prevents the election that follows when the leader is down.
 	keepsLeading bool
 	backups      map[string]time.Time
-	made         int
-	// left is how many more changes this process makes before it is killed; negative for one that lives on.
-	left   int
-	ended  []string
-	broken []string
-	// around, if set, makes each change: it can refuse it, lose its answer, or let something else happen right after it.
-	around func(change func()) error
+	launches     int
+	// changesLeft is how many more changes the process makes before it is killed. If negative, the process is never killed.
+	changesLeft int
+	terminated  []string
+	violations  []string
+	// intercept, if set, wraps each change. It can reject the change, lose the response, or inject a fault right afterwards.
+	intercept func(change func()) error
 }
 
-// A site is a zone with its group.
-type site struct {
+// A zoneState is the Auto Scaling group of one zone, and its instance.
+type zoneState struct {
 	pinned string
 	marks  topology.Tags
 	instance
 }
 
 type instance struct {
-	id, version    string
-	launched       time.Time
-	dead, out      bool
-	leaving, timed string // tags
-	etcdVersions   string
-	transfers      string
-	drained        bool
+	id, version         string
+	launched            time.Time
+	dead, deregistered  bool
+	leaving, readyAfter string // tags
+	etcdVersions        string
+	transfers           string
+	drained             bool
 }
 
 var (
-	noon    = time.Date(2026, 11, 21, 12, 0, 0, 0, time.UTC)
-	letters = []string{"a", "b", "c"}
-	api     = topology.Ref{Kind: topology.KindTargetGroup, Name: "api"}
+	noon        = time.Date(2026, 11, 21, 12, 0, 0, 0, time.UTC)
+	zoneLetters = []string{"a", "b", "c"}
+	api         = topology.Ref{Kind: topology.KindTargetGroup, Name: "api"}
 )
 
 func groupIn(letter string) topology.Ref {
@@ -72,10 +72,10 @@ func letterOf(name string) string { return name[len(name)-1:] }
 
 func newWorld(t *testing.T) *world {
 	t.Helper()
-	w := &world{now: noon, sites: map[string]*site{}, works: map[string]bool{"1": true, "2": true}, leader: "c", backups: map[string]time.Time{}, left: -1}
+	w := &world{now: noon, zones: map[string]*zoneState{}, goodVersions: map[string]bool{"1": true, "2": true}, leader: "c", backups: map[string]time.Time{}, changesLeft: -1}
 	var resources []topology.Resource
-	for _, l := range letters {
-		w.sites[l] = &site{pinned: "1", marks: topology.Tags{}}
+	for _, l := range zoneLetters {
+		w.zones[l] = &zoneState{pinned: "1", marks: topology.Tags{}}
 		w.launch(l)
 		resources = append(resources, topology.AutoScalingGroup{Name: groupIn(l).Name, Role: topology.ControlPlane, Zones: []string{"1" + l}, TargetGroups: []topology.Ref{api}})
 		for _, etcd := range []string{"events", "main"} {
@@ -90,48 +90,48 @@ func newWorld(t *testing.T) *world {
 	return w
 }
 
-// launch is what a group does when its instance is terminated.
+// launch replaces the instance of a zone, as an Auto Scaling group does after a termination.
 func (w *world) launch(letter string) {
-	w.made++
-	s := w.sites[letter]
-	s.instance = instance{id: fmt.Sprintf("i-%d%s", w.made, letter), version: s.pinned, launched: w.now}
+	w.launches++
+	s := w.zones[letter]
+	s.instance = instance{id: fmt.Sprintf("i-%d%s", w.launches, letter), version: s.pinned, launched: w.now}
 }
 
-func (w *world) up(letter string) bool {
-	i := w.sites[letter].instance
-	return w.works[i.version] && !i.dead && w.now.Sub(i.launched) >= 3*time.Minute
+func (w *world) isUp(letter string) bool {
+	i := w.zones[letter].instance
+	return w.goodVersions[i.version] && !i.dead && w.now.Sub(i.launched) >= 3*time.Minute
 }
 
-// ready is the truth about the whole control plane.
+// ready reports whether all control-plane nodes are up and in service.
 func (w *world) ready() bool {
-	return !slices.ContainsFunc(letters, func(l string) bool { return !w.up(l) || w.sites[l].out || w.sites[l].leaving != "" })
+	return !slices.ContainsFunc(zoneLetters, func(l string) bool { return !w.isUp(l) || w.zones[l].deregistered || w.zones[l].leaving != "" })
 }
 
-// judge knows the promises about an instance that ends now.
-func (w *world) judge(letter string) {
-	promise := func(kept bool, what string) {
-		if !kept {
-			w.broken = append(w.broken, fmt.Sprintf("%s ends %s", w.sites[letter].id, what))
+// checkTermination records the invariants that are violated if the instance of the zone is terminated now.
+func (w *world) checkTermination(letter string) {
+	require := func(ok bool, what string) {
+		if !ok {
+			w.violations = append(w.violations, fmt.Sprintf("%s ends %s", w.zones[letter].id, what))
 		}
 	}
-	for _, other := range letters {
-		promise(other == letter || w.up(other) && !w.sites[other].out, "while "+other+" is away")
+	for _, other := range zoneLetters {
+		require(other == letter || w.isUp(other) && !w.zones[other].deregistered, "while "+other+" is away")
 	}
-	promise(w.sites[letter].out || !w.up(letter), "while clients are sent to it")
-	promise(w.sites[letter].drained || !w.up(letter), "with its pods")
-	promise(w.leader != letter, "and leads")
+	require(w.zones[letter].deregistered || !w.isUp(letter), "while clients are sent to it")
+	require(w.zones[letter].drained || !w.isUp(letter), "with its pods")
+	require(w.leader != letter, "and leads")
 	for _, etcd := range []string{"events", "main"} {
 		age := w.now.Sub(w.backups[etcd])
-		promise(age >= time.Minute && age <= topology.DefaultSnapshotMaxAge, "without a fresh snapshot of "+etcd)
+		require(age >= time.Minute && age <= topology.DefaultSnapshotMaxAge, "without a fresh snapshot of "+etcd)
 	}
 }
 
-// run is that of the next reconcile, a minute later, with a plan that leads to the version.
-func (w *world) run(version string, change ...func(*Run)) *Run {
+// newRun advances the clock by a minute, and returns the Run of the next reconcile. Its plan rolls every group to the version.
+func (w *world) newRun(version string, change ...func(*Run)) *Run {
 	w.now = w.now.Add(time.Minute)
-	if !w.up(w.leader) && !w.keepsLeading { // etcd elects another
-		if i := slices.IndexFunc(letters, w.up); i >= 0 {
-			w.leader = letters[i]
+	if !w.isUp(w.leader) && !w.keepsLeading { // etcd elects a new leader
+		if i := slices.IndexFunc(zoneLetters, w.isUp); i >= 0 {
+			w.leader = zoneLetters[i]
 		}
 	}
 	r := &Run{
@@ -140,8 +140,8 @@ func (w *world) run(version string, change ...func(*Run)) *Run {
 		Input:     Input{Want: w.want, Have: w.want, Digest: "d", Marks: map[topology.Ref]topology.Tags{}},
 		Writer:    w, Remover: w, Leadership: w, CheckPause: func(context.Context) error { return nil },
 	}
-	for _, l := range letters {
-		s := w.sites[l]
+	for _, l := range zoneLetters {
+		s := w.zones[l]
 		r.Marks[groupIn(l)] = maps.Clone(s.marks)
 		if s.version != version {
 			old := diff.OldInstance{Instance: topology.Instance{ID: s.id, Group: groupIn(l), Zone: "1" + l}}
@@ -156,9 +156,9 @@ func (w *world) run(version string, change ...func(*Run)) *Run {
 	return r
 }
 
-// reconcile is the part of one reconcile that is about the control plane, in a process that has forgotten everything.
+// reconcile runs the control-plane part of one reconcile. It keeps no state from earlier reconciles, like a restarted process.
 func (w *world) reconcile(version string, change ...func(*Run)) error {
-	r := w.run(version, change...)
+	r := w.newRun(version, change...)
 	if _, err := r.Repair(context.Background()); err != nil {
 		return err
 	}
@@ -192,12 +192,12 @@ func (w *world) roll(r *Run, c diff.Change) error {
 
 func (w *world) Facts(context.Context, []string, []topology.Ref, []topology.Ref) (Facts, error) {
 	f := Facts{Groups: map[string]Group{}, Instances: map[string]Instance{}, Volumes: map[topology.Ref]Volume{}, Targets: map[topology.Ref]map[string]TargetState{api: {}}}
-	for _, l := range letters {
-		s := w.sites[l]
+	for _, l := range zoneLetters {
+		s := w.zones[l]
 		f.Groups[groupIn(l).Name], _ = w.Group(context.Background(), groupIn(l).Name)
 		i := Instance{
 			Instance: repair.Instance{ID: s.id, Version: s.version, Launched: s.launched}, Zone: "1" + l,
-			Address: netip.AddrFrom4([4]byte{10, 0, 0, l[0]}), HasReadyAfterTag: s.timed != "", Transfers: ParseTransferAttempts(s.transfers),
+			Address: netip.AddrFrom4([4]byte{10, 0, 0, l[0]}), HasReadyAfterTag: s.readyAfter != "", Transfers: ParseTransferAttempts(s.transfers),
 			EtcdVersions: s.etcdVersions,
 		}
 		i.Leaving, _ = time.Parse(time.RFC3339, s.leaving)
@@ -207,9 +207,9 @@ func (w *world) Facts(context.Context, []string, []topology.Ref, []topology.Ref)
 				ID: "vol-" + l + etcd, Attachments: []Attachment{{Instance: s.id, State: "attached", Since: s.launched}},
 			}
 		}
-		if !s.out {
+		if !s.deregistered {
 			f.Targets[api][s.id] = TargetUnhealthy
-			if w.up(l) {
+			if w.isUp(l) {
 				f.Targets[api][s.id] = TargetHealthy
 			}
 		}
@@ -217,8 +217,10 @@ func (w *world) Facts(context.Context, []string, []topology.Ref, []topology.Ref)
 	return f, nil
 }
 
-func (w *world) Impaired(_ context.Context, id string) (bool, error) { return !w.up(letterOf(id)), nil }
-func (w *world) ZoneDown(context.Context, string) (bool, error)      { return false, nil }
+func (w *world) Impaired(_ context.Context, id string) (bool, error) {
+	return !w.isUp(letterOf(id)), nil
+}
+func (w *world) ZoneDown(context.Context, string) (bool, error) { return false, nil }
 func (w *world) LastLaunch(context.Context, string) (repair.Launch, error) {
 	return repair.Launch{}, nil
 }
@@ -229,10 +231,10 @@ func (w *world) DescribeState(context.Context, string) (string, time.Time, error
 func (w *world) Observe(_ context.Context, clusters []etcdclient.Cluster) []etcdclient.Report {
 	var reports []etcdclient.Report
 	for _, c := range clusters {
-		r := etcdclient.Report{Cluster: quorum.Cluster{Name: c.Name}, Leader: w.leader, Reasons: map[string]string{}, Unresponsive: map[string]bool{}, Listed: letters}
+		r := etcdclient.Report{Cluster: quorum.Cluster{Name: c.Name}, Leader: w.leader, Reasons: map[string]string{}, Unresponsive: map[string]bool{}, Listed: zoneLetters}
 		for _, m := range c.Members {
 			member := quorum.Member{Name: m.Name, Zone: m.Zone, Health: quorum.Healthy}
-			if !w.up(m.Name) {
+			if !w.isUp(m.Name) {
 				member.Health, r.Unresponsive[m.Name] = quorum.Unhealthy, true
 			}
 			r.Members = append(r.Members, member)
@@ -244,33 +246,33 @@ func (w *world) Observe(_ context.Context, clusters []etcdclient.Cluster) []etcd
 
 func (w *world) Nodes(context.Context) (map[string]kube.Node, error) {
 	nodes := map[string]kube.Node{}
-	for _, l := range letters {
-		nodes[w.sites[l].id] = kube.Node{Name: "node-" + l, Instance: w.sites[l].id, Ready: w.up(l)}
+	for _, l := range zoneLetters {
+		nodes[w.zones[l].id] = kube.Node{Name: "node-" + l, Instance: w.zones[l].id, Ready: w.isUp(l)}
 	}
 	return nodes, nil
 }
 
 func (w *world) Readiness(_ context.Context, node string) kube.Readiness {
-	return kube.Readiness{Known: true, Ready: w.up(letterOf(node))}
+	return kube.Readiness{Known: true, Ready: w.isUp(letterOf(node))}
 }
 
 var errKilled = errors.New("the process was killed")
 
-// do changes something, unless the process is dead by now.
-func (w *world) do(change func()) error {
-	if w.left == 0 {
+// mutate makes a change, unless the process has been killed.
+func (w *world) mutate(change func()) error {
+	if w.changesLeft == 0 {
 		return errKilled
 	}
-	w.left--
-	if w.around != nil {
-		return w.around(change)
+	w.changesLeft--
+	if w.intercept != nil {
+		return w.intercept(change)
 	}
 	change()
 	return nil
 }
 
 func (w *world) DrainNode(_ context.Context, _ topology.Ref, node kube.Node) (kube.Progress, error) {
-	return kube.Progress{}, w.do(func() { w.sites[letterOf(node.Name)].drained = true })
+	return kube.Progress{}, w.mutate(func() { w.zones[letterOf(node.Name)].drained = true })
 }
 
 func (w *world) PostponeDrain(ctx context.Context, node kube.Node) error {
@@ -278,49 +280,51 @@ func (w *world) PostponeDrain(ctx context.Context, node kube.Node) error {
 }
 
 func (w *world) Uncordon(_ context.Context, node kube.Node) error {
-	return w.do(func() { w.sites[letterOf(node.Name)].drained = false })
+	return w.mutate(func() { w.zones[letterOf(node.Name)].drained = false })
 }
 
 func (w *world) TransferLeadership(_ context.Context, _ etcdclient.Cluster, member string, _ int) error {
-	return w.do(func() {
-		if i := slices.IndexFunc(letters, func(l string) bool { return l != member && w.up(l) }); member == w.leader && i >= 0 {
-			w.leader = letters[i]
+	return w.mutate(func() {
+		if i := slices.IndexFunc(zoneLetters, func(l string) bool { return l != member && w.isUp(l) }); member == w.leader && i >= 0 {
+			w.leader = zoneLetters[i]
 		}
 	})
 }
 
 func (w *world) Group(_ context.Context, name string) (Group, error) {
-	s := w.sites[letterOf(name)]
+	s := w.zones[letterOf(name)]
 	return Group{Instances: []GroupInstance{{s.id, "InService", "Healthy"}}, Marks: maps.Clone(s.marks), UsesLaunchTemplate: true, Pinned: s.pinned, Desired: 1}, nil
 }
 
 func (w *world) Mark(_ context.Context, group, key string, value repair.Mark) error {
-	return w.do(func() { w.sites[letterOf(group)].marks[key] = value.String() })
+	return w.mutate(func() { w.zones[letterOf(group)].marks[key] = value.String() })
 }
 
 func (w *world) Unmark(_ context.Context, group string, keys []string) error {
-	return w.do(func() {
+	return w.mutate(func() {
 		for _, key := range keys {
-			delete(w.sites[letterOf(group)].marks, key)
+			delete(w.zones[letterOf(group)].marks, key)
 		}
 	})
 }
 
-func (w *world) ArchiveBootFiles(context.Context, topology.Ref, string) error { return w.do(func() {}) }
+func (w *world) ArchiveBootFiles(context.Context, topology.Ref, string) error {
+	return w.mutate(func() {})
+}
 func (w *world) UpdateGroup(_ context.Context, group topology.AutoScalingGroup) error {
 	return w.RollBack(context.Background(), group.Name, "2")
 }
 func (w *world) RollBack(_ context.Context, group, version string) error {
-	return w.do(func() { w.sites[letterOf(group)].pinned = version })
+	return w.mutate(func() { w.zones[letterOf(group)].pinned = version })
 }
 func (w *world) ImageOf(context.Context, topology.Ref, string) (string, error) { return "", nil }
 
 func (w *world) TagInstance(_ context.Context, id, key, value string) error {
-	s := w.sites[letterOf(id)]
+	s := w.zones[letterOf(id)]
 	tags := map[string]*string{
-		topology.TagLeaving: &s.leaving, topology.TagReadyAfter: &s.timed, topology.TagLeadershipTransfer: &s.transfers, topology.TagEtcdVersions: &s.etcdVersions,
+		topology.TagLeaving: &s.leaving, topology.TagReadyAfter: &s.readyAfter, topology.TagLeadershipTransfer: &s.transfers, topology.TagEtcdVersions: &s.etcdVersions,
 	}
-	return w.do(func() { *tags[key] = value })
+	return w.mutate(func() { *tags[key] = value })
 }
 
 func (w *world) UntagInstance(ctx context.Context, id, key string) error {
@@ -328,17 +332,17 @@ func (w *world) UntagInstance(ctx context.Context, id, key string) error {
 }
 
 func (w *world) Deregister(_ context.Context, _ topology.Ref, id string) error {
-	return w.do(func() { w.sites[letterOf(id)].out = true })
+	return w.mutate(func() { w.zones[letterOf(id)].deregistered = true })
 }
 
 func (w *world) Register(_ context.Context, _ topology.Ref, id string) error {
-	return w.do(func() { w.sites[letterOf(id)].out = false })
+	return w.mutate(func() { w.zones[letterOf(id)].deregistered = false })
 }
 
 func (w *world) Terminate(_ context.Context, id string) error {
-	return w.do(func() {
-		w.judge(letterOf(id))
-		w.ended = append(w.ended, id)
+	return w.mutate(func() {
+		w.checkTermination(letterOf(id))
+		w.terminated = append(w.terminated, id)
 		w.launch(letterOf(id))
 	})
 }
@@ -361,7 +365,7 @@ func (w *world) Backups(context.Context, map[string]string) (Backups, error) {
 }
 
 func (w *world) BackUp(_ context.Context, of Member, _ Volume) error {
-	return w.do(func() { w.backups[of.Etcd] = w.now })
+	return w.mutate(func() { w.backups[of.Etcd] = w.now })
 }
 func (w *world) Prune(context.Context, Backups, string) error { return nil }
 

@@ -32,11 +32,11 @@ func TestPrune(t *testing.T) {
 			t.Fatal(err)
 		}
 		pruned := c.log.Prune(shown, start.Add(c.after))
-		if len(c.shown) > 0 { // the measured lag decides what a later observation finds
+		if len(c.shown) > 0 { // the measured lag decides what a later observation prunes
 			pruned = pruned.Prune(shown, start.Add(c.after+30*time.Second))
 		}
 		if _, kept := pruned[vpc.Ref()]; kept != c.kept {
-			t.Errorf("%s: kept = %t", name, kept)
+			t.Errorf("%s: entry kept = %t, want the opposite", name, kept)
 		}
 	}
 }

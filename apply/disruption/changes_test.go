@@ -11,8 +11,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// fill gives a zero value another one.
-func fill(t *testing.T, v reflect.Value) {
+// setNonZero sets v to a non-zero value.
+func setNonZero(t *testing.T, v reflect.Value) {
 	t.Helper()
 	switch {
 	case v.Kind() == reflect.String:
@@ -22,19 +22,19 @@ func fill(t *testing.T, v reflect.Value) {
 	case v.CanInt():
 		v.SetInt(1)
 	case v.Kind() == reflect.Struct:
-		fill(t, v.Field(0))
+		setNonZero(t, v.Field(0))
 	case v.Kind() == reflect.Slice:
 		v.Set(reflect.MakeSlice(v.Type(), 1, 1))
-		fill(t, v.Index(0))
+		setNonZero(t, v.Index(0))
 	case v.Kind() == reflect.Map:
 		v.Set(reflect.MakeMap(v.Type()))
 		v.SetMapIndex(reflect.Zero(v.Type().Key()), reflect.Zero(v.Type().Elem()))
 	default:
-		t.Fatalf("fill does not know %s", v.Type())
+		t.Fatalf("setNonZero does not support type %s", v.Type())
 	}
 }
 
-// The test goes through the fields of the type, so it expects a new one to be gated without being edited.
+// The test iterates over the fields of the type, so it expects a new field to be gated without any change to the test.
 func TestEveryFieldOfAControlPlaneGroupIsGatedUnlessItIsListed(t *testing.T) {
 	const always = "Tags Metrics ProtectFromScaleIn BootFiles BootFilesPending KubernetesVersion Follows BootHash Ownership "
 	harmlessToSet := strings.Fields(always + "TargetGroups ClassicLoadBalancers SuspendedProcesses")
@@ -42,12 +42,12 @@ func TestEveryFieldOfAControlPlaneGroupIsGatedUnlessItIsListed(t *testing.T) {
 	for field := range reflect.TypeFor[topology.AutoScalingGroup]().Fields() {
 		plain := topology.AutoScalingGroup{Role: topology.ControlPlane}
 		changed := plain
-		fill(t, reflect.ValueOf(&changed).Elem().FieldByIndex(field.Index))
+		setNonZero(t, reflect.ValueOf(&changed).Elem().FieldByIndex(field.Index))
 		if gated := disruption.NeedsGate(diff.Change{Effect: diff.InPlace, Have: plain, Want: changed}); gated == slices.Contains(harmlessToSet, field.Name) {
-			t.Errorf("setting %s: gated is %t", field.Name, gated)
+			t.Errorf("setting %s: NeedsGate() = %t, want the opposite", field.Name, gated)
 		}
 		if gated := disruption.NeedsGate(diff.Change{Effect: diff.InPlace, Have: changed, Want: plain}); gated == slices.Contains(harmlessToClear, field.Name) {
-			t.Errorf("clearing %s: gated is %t", field.Name, gated)
+			t.Errorf("clearing %s: NeedsGate() = %t, want the opposite", field.Name, gated)
 		}
 	}
 }
@@ -70,7 +70,7 @@ func TestAddCapacityNeverRemovesAny(t *testing.T) {
 		},
 	} {
 		if got := disruption.AddCapacity(c.have, c.want, c.empty); !reflect.DeepEqual(got, c.next) {
-			t.Errorf("%s: got %+v", name, got)
+			t.Errorf("%s: AddCapacity() returned an unexpected group: %+v", name, got)
 		}
 	}
 }

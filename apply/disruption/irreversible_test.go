@@ -33,7 +33,7 @@ func TestWhatCannotBeUndone(t *testing.T) {
 		"another setting":                      {file(diff.InPlace, "memberCount"), false},
 	} {
 		if got := disruption.IsIrreversible(c.Change); got != c.want {
-			t.Errorf("%s: irreversible is %t", name, got)
+			t.Errorf("%s: IsIrreversible() = %t, want the opposite", name, got)
 		}
 	}
 }

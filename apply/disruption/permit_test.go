@@ -40,13 +40,13 @@ func (f *fakeAWS) RoundTrip(r *http.Request) (*http.Response, error) {
 	if r.Body != nil {
 		body, _ = io.ReadAll(r.Body)
 	}
-	status, answer := http.StatusOK, "<DescribeAutoScalingGroupsResponse><DescribeAutoScalingGroupsResult><AutoScalingGroups>"+f.group+
+	status, response := http.StatusOK, "<DescribeAutoScalingGroupsResponse><DescribeAutoScalingGroupsResult><AutoScalingGroups>"+f.group+
 		"</AutoScalingGroups></DescribeAutoScalingGroupsResult></DescribeAutoScalingGroupsResponse>"
 	if !strings.Contains(string(body), "Action=DescribeAutoScalingGroups") {
 		f.sent++
-		status, answer = http.StatusBadRequest, ""
+		status, response = http.StatusBadRequest, ""
 	}
-	return &http.Response{StatusCode: status, Header: http.Header{}, Body: io.NopCloser(strings.NewReader(answer))}, nil
+	return &http.Response{StatusCode: status, Header: http.Header{}, Body: io.NopCloser(strings.NewReader(response))}, nil
 }
 
 func (f *fakeAWS) clients(t *testing.T) awsapi.Clients {
@@ -74,8 +74,8 @@ func permitObservedAt(t *testing.T, at time.Time) *disruption.Permit {
 	return permit
 }
 
-// call makes a call of the SDK. A zero input is allowed: the SDK's own validation is turned off.
-func call(ctx context.Context, method, input reflect.Value) error {
+// callSDK calls a method of an SDK client. A zero input is allowed, because the SDK's input validation is turned off.
+func callSDK(ctx context.Context, method, input reflect.Value) error {
 	option := reflect.MakeFunc(method.Type().In(2).Elem(), func(args []reflect.Value) []reflect.Value {
 		options := args[0].Elem().FieldByName("APIOptions")
 		options.Set(reflect.Append(options, reflect.ValueOf(func(stack *middleware.Stack) error {
@@ -88,7 +88,7 @@ func call(ctx context.Context, method, input reflect.Value) error {
 	return err
 }
 
-func is[E error](err error) bool {
+func isErrorType[E error](err error) bool {
 	_, ok := errors.AsType[E](err)
 	return ok
 }
@@ -117,21 +117,21 @@ func TestNoDisruptiveCallIsSentWithoutAValidPermit(t *testing.T) {
 			}
 			aws.sent = 0
 			for name, ctx := range invalid {
-				if err := call(ctx, method, input); !is[*awsapi.NoPermitError](err) || aws.sent > 0 {
-					t.Fatalf("%s with %s: %d requests, %v", m.Name, name, aws.sent, err)
+				if err := callSDK(ctx, method, input); !isErrorType[*awsapi.NoPermitError](err) || aws.sent > 0 {
+					t.Fatalf("%s with %s: sent %d requests, error %v; want none, and a NoPermitError", m.Name, name, aws.sent, err)
 				}
 			}
 			expired := awsapi.WithPermit(t.Context(), permitObservedAt(t, time.Now().Add(-awsapi.PermitTTL)))
-			if err := call(expired, method, input); !is[*awsapi.ExpiredPermitError](err) || aws.sent > 0 {
-				t.Fatalf("%s with an expired permit: %d requests, %v", m.Name, aws.sent, err)
+			if err := callSDK(expired, method, input); !isErrorType[*awsapi.ExpiredPermitError](err) || aws.sent > 0 {
+				t.Fatalf("%s with an expired permit: sent %d requests, error %v; want none, and an ExpiredPermitError", m.Name, aws.sent, err)
 			}
 			if awsapi.Classify(m.Name) == awsapi.Unclassified {
 				continue // some of these cannot be serialized from a zero input
 			}
 			fresh := awsapi.WithPermit(t.Context(), permitObservedAt(t, time.Now()))
-			call(fresh, method, input)
-			if err := call(fresh, method, input); !is[*awsapi.NoPermitError](err) || aws.sent != 1 {
-				t.Fatalf("%s twice with one fresh permit: %d requests, %v", m.Name, aws.sent, err)
+			callSDK(fresh, method, input)
+			if err := callSDK(fresh, method, input); !isErrorType[*awsapi.NoPermitError](err) || aws.sent != 1 {
+				t.Fatalf("%s twice with one fresh permit: sent %d requests, error %v; want one, and a NoPermitError", m.Name, aws.sent, err)
 			}
 		}
 	}
@@ -140,7 +140,7 @@ func TestNoDisruptiveCallIsSentWithoutAValidPermit(t *testing.T) {
 		ExecutePolicy PutScalingPolicy PutScheduledUpdateGroupAction AttachLoadBalancerTargetGroups AttachTrafficSources CompleteLifecycleAction
 		DeleteLifecycleHook DetachVolume DeleteVolume DeregisterTargets DeregisterInstancesFromLoadBalancer DeleteLoadBalancer`) {
 		if !tested[operation] {
-			t.Errorf("%s counts as harmless", operation)
+			t.Errorf("%s is classified as harmless, want it to need a permit", operation)
 		}
 	}
 }
@@ -181,8 +181,8 @@ func TestGroupCallsAreClassifiedByTheirParametersAndTheGroup(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			aws, input := &fakeAWS{group: c.group}, reflect.ValueOf(c.input)
 			method := reflect.ValueOf(aws.clients(t).AutoScaling).MethodByName(strings.TrimSuffix(input.Elem().Type().Name(), "Input"))
-			if err := call(t.Context(), method, input); is[*awsapi.NoPermitError](err) == c.harmless || (aws.sent == 1) != c.harmless {
-				t.Errorf("%d requests, %v", aws.sent, err)
+			if err := callSDK(t.Context(), method, input); isErrorType[*awsapi.NoPermitError](err) == c.harmless || (aws.sent == 1) != c.harmless {
+				t.Errorf("sent %d requests, error %v; want one request if the call is harmless, and otherwise a NoPermitError", aws.sent, err)
 			}
 		})
 	}
@@ -202,8 +202,8 @@ func TestAPauseAffectsEachPhaseDifferently(t *testing.T) {
 	} {
 		for phase, want := range map[disruption.Phase]bool{disruption.Start: c.start, disruption.Repair: c.repair, disruption.Finish: true} {
 			permit, err := c.check.Issue(t.Context(), disruption.QuorumGate, phase, time.Now())
-			if (permit != nil) != want || is[*condition.WaitError](err) == want {
-				t.Errorf("%s, phase %d: permit %v, error %v", name, phase, permit, err)
+			if (permit != nil) != want || isErrorType[*condition.WaitError](err) == want {
+				t.Errorf("%s, phase %d: unexpected result of Issue(): permit %v, error %v", name, phase, permit, err)
 			}
 		}
 	}

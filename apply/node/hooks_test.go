@@ -17,18 +17,18 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// drainer answers every drain alike.
-type drainer struct {
+// fakeDrainer returns the same result for every drain.
+type fakeDrainer struct {
 	Kubernetes
 	left kube.Progress
 	err  error
 }
 
-func (d drainer) Drain(context.Context, kube.Node, kube.DrainOptions) (kube.Progress, error) {
+func (d fakeDrainer) Drain(context.Context, kube.Node, kube.DrainOptions) (kube.Progress, error) {
 	return d.left, d.err
 }
 
-// hookRecorder notes the lifecycle actions that are completed.
+// hookRecorder records the lifecycle actions that are completed.
 type hookRecorder struct{ completed []string }
 
 func (h *hookRecorder) Do(req *http.Request) (*http.Response, error) {
@@ -53,15 +53,15 @@ func TestATerminationHookIsCompletedOnlyForAnInstanceThatQuorateDrained(t *testi
 	for name, c := range map[string]struct {
 		lifecycle string
 		nodes     map[string]kube.Node
-		api       drainer
+		api       fakeDrainer
 		want      []string
 	}{
-		"it is drained":              {"Terminating:Wait", draining, drainer{}, []string{"drain i-1"}},
-		"it is not at the hook yet":  {"Terminating", draining, drainer{}, nil},
-		"Quorate did not drain it":   {"Terminating:Wait", map[string]kube.Node{"i-1": {}}, drainer{}, nil},
-		"a pod is left":              {"Terminating:Wait", draining, drainer{left: kube.Progress{Terminating: []string{"shop/web"}}}, nil},
-		"its pods cannot be listed":  {"Terminating:Wait", draining, drainer{err: errors.New("refused")}, nil},
-		"Kubernetes does not answer": {"Terminating:Wait", nil, drainer{}, nil},
+		"it is drained":              {"Terminating:Wait", draining, fakeDrainer{}, []string{"drain i-1"}},
+		"it is not at the hook yet":  {"Terminating", draining, fakeDrainer{}, nil},
+		"Quorate did not drain it":   {"Terminating:Wait", map[string]kube.Node{"i-1": {}}, fakeDrainer{}, nil},
+		"a pod is left":              {"Terminating:Wait", draining, fakeDrainer{left: kube.Progress{Terminating: []string{"shop/web"}}}, nil},
+		"its pods cannot be listed":  {"Terminating:Wait", draining, fakeDrainer{err: errors.New("refused")}, nil},
+		"Kubernetes does not answer": {"Terminating:Wait", nil, fakeDrainer{}, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var recorder hookRecorder

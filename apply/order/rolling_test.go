@@ -9,8 +9,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// rolled is the order in which the groups of a plan roll, by name.
-func rolled(steps []Step) []string {
+// rolloutOrder returns the names of the groups in the order in which they are rolled.
+func rolloutOrder(steps []Step) []string {
 	var names []string
 	for _, s := range steps {
 		if s.Change.Effect == diff.Roll {
@@ -21,11 +21,11 @@ func rolled(steps []Step) []string {
 }
 
 func TestWhichControlPlaneNodeGoesFirst(t *testing.T) {
-	a, b, c := master("a"), master("b"), master("c")
+	a, b, c := controlPlane("a"), controlPlane("b"), controlPlane("c")
 	for name, tc := range map[string]struct {
-		now  Status
-		want []*topology.AutoScalingGroup
-		why  string // of the last
+		status     Status
+		want       []*topology.AutoScalingGroup
+		lastReason string // part of the last step's OrderReason
 	}{
 		"whoever knows nothing goes by zone":            {nil, []*topology.AutoScalingGroup{&a, &b, &c}, "comes after"},
 		"equals go by zone":                             {Status{a.Ref(): {}, b.Ref(): {}, c.Ref(): {}}, []*topology.AutoScalingGroup{&a, &b, &c}, "comes after"},
@@ -37,20 +37,20 @@ func TestWhichControlPlaneNodeGoesFirst(t *testing.T) {
 		"an unhealthy one before the one that is begun": {Status{b.Ref(): {Leaving: true}, c.Ref(): {Unhealthy: "gone"}}, []*topology.AutoScalingGroup{&c, &b, &a}, "comes after"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			steps := Steps(diff.Plan{Changes: []diff.Change{change(diff.Roll, b), change(diff.Roll, c), change(diff.Roll, a)}}, tc.now)
+			steps := Steps(diff.Plan{Changes: []diff.Change{change(diff.Roll, b), change(diff.Roll, c), change(diff.Roll, a)}}, tc.status)
 			var want []string
 			for _, g := range tc.want {
 				want = append(want, g.Name)
 			}
-			if got := rolled(steps); !slices.Equal(got, want) {
-				t.Errorf("%v, want %v", got, want)
+			if got := rolloutOrder(steps); !slices.Equal(got, want) {
+				t.Errorf("rollout order = %v, want %v", got, want)
 			}
-			if why := steps[2].OrderReason; !strings.Contains(why, tc.why) {
-				t.Errorf("the last says %q", why)
+			if lastReason := steps[2].OrderReason; !strings.Contains(lastReason, tc.lastReason) {
+				t.Errorf("the last step has the unexpected reason %q", lastReason)
 			}
 			for i := 1; i < 3; i++ {
 				if !slices.Equal(steps[i].After, []topology.Ref{steps[i-1].Change.Ref}) {
-					t.Errorf("%s is not chained: %v", steps[i].Change.Ref, steps[i].After)
+					t.Errorf("%s waits for %v, want only the previous step", steps[i].Change.Ref, steps[i].After)
 				}
 			}
 		})
@@ -58,10 +58,10 @@ func TestWhichControlPlaneNodeGoesFirst(t *testing.T) {
 }
 
 func TestTheReasonOfAnUnhealthyControlPlaneNodeIsInThePlan(t *testing.T) {
-	a, b := master("a"), master("b")
+	a, b := controlPlane("a"), controlPlane("b")
 	steps := Steps(diff.Plan{Changes: []diff.Change{change(diff.Roll, a), change(diff.Roll, b)}}, Status{b.Ref(): {Unhealthy: "its volume is gone"}})
 	if !strings.Contains(steps[0].OrderReason, "it is unhealthy: its volume is gone") {
-		t.Errorf("%q", steps[0].OrderReason)
+		t.Errorf("OrderReason = %q, want it to say why the node is unhealthy", steps[0].OrderReason)
 	}
 }
 
@@ -71,19 +71,19 @@ func TestRolesFollowEachOther(t *testing.T) {
 	}
 	bastions, api := group("bastions", topology.Bastion), group("api", topology.APIServer)
 	one, two := group("nodes-1", topology.Worker), group("nodes-2", topology.Worker)
-	all := []diff.Change{change(diff.Roll, bastions), change(diff.Roll, two), change(diff.Roll, api), change(diff.Roll, one), change(diff.Roll, master("a"))}
+	all := []diff.Change{change(diff.Roll, bastions), change(diff.Roll, two), change(diff.Roll, api), change(diff.Roll, one), change(diff.Roll, controlPlane("a"))}
 	steps := Steps(diff.Plan{Changes: all}, nil)
-	if got, want := rolled(steps), []string{master("a").Name, "api", "nodes-1", "nodes-2", "bastions"}; !slices.Equal(got, want) {
-		t.Fatalf("%v, want %v", got, want)
+	if got, want := rolloutOrder(steps), []string{controlPlane("a").Name, "api", "nodes-1", "nodes-2", "bastions"}; !slices.Equal(got, want) {
+		t.Fatalf("rollout order = %v, want %v", got, want)
 	}
-	for i, after := range [][]topology.Ref{nil, {master("a").Ref()}, {api.Ref()}, {one.Ref()}, {two.Ref()}} {
+	for i, after := range [][]topology.Ref{nil, {controlPlane("a").Ref()}, {api.Ref()}, {one.Ref()}, {two.Ref()}} {
 		if !slices.Equal(steps[i].After, after) {
 			t.Errorf("%s comes after %v, want %v", steps[i].Change.Ref, steps[i].After, after)
 		}
 	}
 	for i, why := range []string{"nothing has to change first", "API servers follow the control plane", "workers follow API servers", "one group at a time: it comes after autoscaling-group/nodes-1", "bastions follow workers"} {
 		if steps[i].OrderReason != why {
-			t.Errorf("%s: %q, want %q", steps[i].Change.Ref, steps[i].OrderReason, why)
+			t.Errorf("%s: OrderReason = %q, want %q", steps[i].Change.Ref, steps[i].OrderReason, why)
 		}
 	}
 }
@@ -101,42 +101,42 @@ func TestWorkerGroupsShareTheBudgetAndAGroupThatHasBegunStaysFirst(t *testing.T)
 		}
 	}
 	if want := []string{"c", "a", "b after c", "d after a"}; !slices.Equal(got, want) {
-		t.Errorf("%q, want %q", got, want)
+		t.Errorf("steps = %q, want %q", got, want)
 	}
 }
 
 func TestTwoControlPlaneNodesOfOneZoneGoOneByOne(t *testing.T) {
-	a, other, b := master("a"), master("a"), master("b")
+	a, other, b := controlPlane("a"), controlPlane("a"), controlPlane("b")
 	other.Name = "master-a-2.ha"
 	steps := Steps(diff.Plan{Changes: []diff.Change{change(diff.Roll, a), change(diff.Roll, other), change(diff.Roll, b)}}, Status{a.Ref(): {LedEtcdClusters: []string{"main"}}})
-	if got := rolled(steps); !slices.Equal(got, []string{other.Name, b.Name, a.Name}) {
-		t.Errorf("%v", got)
+	if got := rolloutOrder(steps); !slices.Equal(got, []string{other.Name, b.Name, a.Name}) {
+		t.Errorf("rollout order = %v, want the etcd leader last", got)
 	}
 	steps = Steps(diff.Plan{Changes: []diff.Change{change(diff.Roll, a), change(diff.Roll, other)}}, nil)
 	if len(steps[1].After) != 1 || !strings.Contains(steps[1].OrderReason, "one control-plane instance at a time") {
-		t.Errorf("%+v", steps[1])
+		t.Errorf("second step = %+v, want it to wait for the first, one instance at a time", steps[1])
 	}
 }
 
-// ADR 3: the order is sufficient without the gate.
+// ADR 3: the order alone is sufficient, even without the quorum gate.
 func TestNoTwoControlPlaneGroupsCanRollAtOnceWhateverIsObserved(t *testing.T) {
 	leads := []string{"main"}
 	states := []Node{{}, {Leaving: true}, {LedEtcdClusters: leads}, {Unhealthy: "down"}, {Unhealthy: "down", Leaving: true, LedEtcdClusters: leads}}
-	a, b, c := master("a").Ref(), master("b").Ref(), master("c").Ref()
+	a, b, c := controlPlane("a").Ref(), controlPlane("b").Ref(), controlPlane("c").Ref()
 	for i := range 5 * 5 * 5 {
-		now := Status{a: states[i%5], b: states[i/5%5], c: states[i/25]}
-		steps := Steps(everything(), now)
-		waits := func(x, y topology.Ref) bool { return behindOf(steps, x.String(), y.String()) }
-		for x := range now {
+		status := Status{a: states[i%5], b: states[i/5%5], c: states[i/25]}
+		steps := Steps(mixedPlan(), status)
+		waits := func(x, y topology.Ref) bool { return waitsFor(steps, x.String(), y.String()) }
+		for x := range status {
 			if !waits(workers().Ref(), x) || !waits(x, template("master-a").Ref()) {
-				t.Fatalf("%v: %s is not between the templates and the workers", now, x)
+				t.Fatalf("%v: %s is not between the templates and the workers", status, x)
 			}
-			for y := range now {
+			for y := range status {
 				if x != y && waits(x, y) == waits(y, x) {
-					t.Fatalf("%v: %s and %s are not chained", now, x, y)
+					t.Fatalf("%v: want exactly one of %s and %s to wait for the other", status, x, y)
 				}
-				if now[x].Unhealthy != "" && now[y].Unhealthy == "" && waits(x, y) {
-					t.Fatalf("%v: %s waits for %s, which the gate does not let go before it", now, x, y)
+				if status[x].Unhealthy != "" && status[y].Unhealthy == "" && waits(x, y) {
+					t.Fatalf("%v: unhealthy %s waits for healthy %s, which the quorum gate would block", status, x, y)
 				}
 			}
 		}

@@ -8,40 +8,40 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// migration is a plan that puts a network load balancer in the place of a Classic one.
-func migration() diff.Plan {
+// migrationPlan returns a plan that replaces a Classic load balancer with a network load balancer.
+func migrationPlan() diff.Plan {
 	balancer, targets := topology.LoadBalancer{Name: "api.ha"}, topology.TargetGroup{Name: "tcp-ha"}
 	old := topology.ClassicELB{Name: "api.ha"}
 	record := topology.DNSRecord{Name: "api.ha", Type: "A", Alias: balancer.Ref()}
 	moved := change(diff.InPlace, record)
 	moved.Have = topology.DNSRecord{Name: "api.ha", Type: "A", Alias: old.Ref()}
-	joined := master("a")
+	joined := controlPlane("a")
 	joined.TargetGroups = []topology.Ref{targets.Ref()}
 	record.Type = "AAAA"
 	return diff.Plan{Changes: []diff.Change{
 		change(diff.Create, balancer), change(diff.Create, targets),
 		change(diff.Create, topology.Listener{LoadBalancer: balancer.Ref(), Port: 443, TargetGroup: targets.Ref()}),
-		moved, change(diff.Create, record), change(diff.InPlace, joined), change(diff.Roll, master("b")), change(diff.Delete, old),
+		moved, change(diff.Create, record), change(diff.InPlace, joined), change(diff.Roll, controlPlane("b")), change(diff.Delete, old),
 	}}
 }
 
 func TestANameMovesBehindTheInstancesAndTheOldLoadBalancerGoesLast(t *testing.T) {
-	steps := Steps(migration(), nil)
-	row := []string{"listener/api.ha:443", "autoscaling-group/master-a", "dns-record/api.ha/A", "classic-elb/api.ha"}
-	for i, name := range row[1:] {
-		if !behindOf(steps, name, row[i]) {
-			t.Errorf("%s does not wait for %s", name, row[i])
+	steps := Steps(migrationPlan(), nil)
+	sequence := []string{"listener/api.ha:443", "autoscaling-group/master-a", "dns-record/api.ha/A", "classic-elb/api.ha"}
+	for i, name := range sequence[1:] {
+		if !waitsFor(steps, name, sequence[i]) {
+			t.Errorf("%s does not wait for %s", name, sequence[i])
 		}
 	}
-	if !behindOf(steps, "dns-record/api.ha/AAAA", "autoscaling-group/master-a") {
-		t.Error("the name leads IPv6 clients to a load balancer without instances")
+	if !waitsFor(steps, "dns-record/api.ha/AAAA", "autoscaling-group/master-a") {
+		t.Error("the AAAA record does not wait for the instances to join the load balancer")
 	}
-	if behindOf(steps, "autoscaling-group/master-b", "dns-record/api.ha/A") {
-		t.Error("instances wait for a name")
+	if waitsFor(steps, "autoscaling-group/master-b", "dns-record/api.ha/A") {
+		t.Error("the rollout waits for the DNS record, want it to be independent")
 	}
 	for _, name := range []string{"dns-record/api.ha/A", "dns-record/api.ha/AAAA", "classic-elb/api.ha"} {
 		if got := steps[position(t, steps, name)].Takeover; got != (topology.LoadBalancer{Name: "api.ha"}).Ref() {
-			t.Errorf("%s is gated by %q", name, got)
+			t.Errorf("%s has Takeover %q, want the new load balancer", name, got)
 		}
 	}
 }
@@ -51,34 +51,34 @@ func TestTheNameOfANewClusterIsNotGated(t *testing.T) {
 	plan := diff.Plan{Changes: []diff.Change{change(diff.Create, balancer), change(diff.Create, topology.DNSRecord{Name: "api.ha", Type: "A", Alias: balancer.Ref()})}}
 	for _, s := range Steps(plan, nil) {
 		if !s.Takeover.IsZero() {
-			t.Errorf("%s waits for instances that may wait for it", s.Change.Ref)
+			t.Errorf("%s has a Takeover, which could deadlock a new cluster", s.Change.Ref)
 		}
 	}
 }
 
-// With a certificate, the port leads to a target group that instances have to join first; without it, to one
-// that they are in already, and before they leave the other.
+// When a certificate is added, the instances must join the TLS target group before the listener switches to it. When the
+// certificate is removed, the listener must switch back before the instances leave that target group.
 func TestAListenerLeadsOnlyToATargetGroupThatInstancesHaveJoined(t *testing.T) {
 	tcp, tls := topology.TargetGroup{Name: "tcp-ha"}, topology.TargetGroup{Name: "tls-ha"}
-	plain, secure := master("a"), master("a")
+	plain, secure := controlPlane("a"), controlPlane("a")
 	plain.TargetGroups, secure.TargetGroups = []topology.Ref{tcp.Ref()}, []topology.Ref{tcp.Ref(), tls.Ref()}
-	between := func(want, have topology.AutoScalingGroup, to topology.TargetGroup) []Step {
-		group, port := change(diff.InPlace, want), change(diff.InPlace, topology.Listener{Port: 443, TargetGroup: to.Ref()})
-		group.Have, port.Fields = have, []diff.FieldChange{{Path: "targetGroup", Effect: diff.InPlace}}
-		return Steps(diff.Plan{Changes: []diff.Change{group, port}}, nil)
+	stepsFor := func(want, have topology.AutoScalingGroup, to topology.TargetGroup) []Step {
+		group, listener := change(diff.InPlace, want), change(diff.InPlace, topology.Listener{Port: 443, TargetGroup: to.Ref()})
+		group.Have, listener.Fields = have, []diff.FieldChange{{Path: "targetGroup", Effect: diff.InPlace}}
+		return Steps(diff.Plan{Changes: []diff.Change{group, listener}}, nil)
 	}
-	if steps := between(secure, plain, tls); !behindOf(steps, "listener/:443", "autoscaling-group/master-a") {
-		t.Error("the port leads to nobody until the instances have joined")
+	if steps := stepsFor(secure, plain, tls); !waitsFor(steps, "listener/:443", "autoscaling-group/master-a") {
+		t.Error("the listener switches before the instances have joined the new target group")
 	}
-	if steps := between(plain, secure, tcp); !behindOf(steps, "autoscaling-group/master-a", "listener/:443") {
-		t.Error("the instances leave while the port still leads to them there")
+	if steps := stepsFor(plain, secure, tcp); !waitsFor(steps, "autoscaling-group/master-a", "listener/:443") {
+		t.Error("the instances leave the old target group before the listener has switched")
 	}
 }
 
-// behindOf reports whether a step waits for another one, be it by way of others.
-func behindOf(steps []Step, name, other string) bool {
+// waitsFor reports whether the step called name waits for the step called other, directly or transitively.
+func waitsFor(steps []Step, name, other string) bool {
 	i := slices.IndexFunc(steps, func(s Step) bool { return s.Change.Ref.String() == name })
 	return i >= 0 && slices.ContainsFunc(steps[i].After, func(ref topology.Ref) bool {
-		return ref.String() == other || behindOf(steps, ref.String(), other)
+		return ref.String() == other || waitsFor(steps, ref.String(), other)
 	})
 }

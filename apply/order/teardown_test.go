@@ -8,12 +8,12 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A deletion takes several reconciles, so any of its resources can be gone already.
+// Deleting a cluster takes several reconciles, so any of its resources may be gone already.
 func TestADeletionKeepsItsOrderWhateverIsLeft(t *testing.T) {
 	inOrder := []diff.Change{
 		change(diff.Delete, topology.LifecycleHook{Name: "drain", Group: workers().Ref()}),
 		change(diff.Delete, workers()),
-		change(diff.Delete, master("a")),
+		change(diff.Delete, controlPlane("a")),
 		change(diff.Delete, subnet("a")),
 		change(diff.Delete, topology.VPC{Name: "ha"}),
 		change(diff.Retire, topology.Volume{Name: "a.etcd-main"}),
@@ -30,7 +30,7 @@ func TestADeletionKeepsItsOrderWhateverIsLeft(t *testing.T) {
 			t.Fatalf("selection %06b: %d steps for %d changes", selection, len(steps), len(left))
 		}
 		for i := 1; i < len(left); i++ {
-			if later, earlier := left[i-1].Ref, left[i].Ref; !behindOf(steps, later.String(), earlier.String()) {
+			if later, earlier := left[i-1].Ref, left[i].Ref; !waitsFor(steps, later.String(), earlier.String()) {
 				t.Errorf("selection %06b: %s does not wait for %s", selection, later, earlier)
 			}
 		}

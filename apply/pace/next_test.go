@@ -13,9 +13,9 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// parse reads instances as people draw them, between blanks or bars: a letter for the zone, then o(ld) or n(ew), then marks:
-// - not ready, d(etached), e(mptying), b(locked), l(eaving).
-func parse(text string) []Instance {
+// parseInstances parses instances separated by spaces or "|". Each has a letter for its zone, "o" (old) or "n" (new), and
+// optional flags: "-" (not ready), "d" (detached), "e" (draining), "b" (blocked) and "l" (leaving).
+func parseInstances(text string) []Instance {
 	var instances []Instance
 	for i, word := range strings.FieldsFunc(text, func(r rune) bool { return r == ' ' || r == '|' }) {
 		m := Instance{ID: fmt.Sprintf("%d", i), Zone: word[:1], Ready: true, Launched: time.Unix(int64(i), 0)}
@@ -30,7 +30,7 @@ func parse(text string) []Instance {
 	return instances
 }
 
-func told(d Decision) string {
+func formatDecision(d Decision) string {
 	var words []string
 	for _, a := range d.Actions {
 		words = append(words, string(a.Verb)+" "+a.Instance)
@@ -43,7 +43,7 @@ func told(d Decision) string {
 
 func TestWhichInstanceGoesNext(t *testing.T) {
 	surge := topology.RollingUpdate{MaxSurge: topology.Count{N: 1}}
-	oneMissing := topology.RollingUpdate{MaxUnavailable: topology.Count{N: 1}}
+	oneUnavailable := topology.RollingUpdate{MaxUnavailable: topology.Count{N: 1}}
 	for name, c := range map[string]struct {
 		desired   int
 		instances string
@@ -61,14 +61,14 @@ func TestWhichInstanceGoesNext(t *testing.T) {
 		"AWS is waited for at the end":                        {3, "codl cn an bn", surge, "wait: AWS is terminating 1 instances"},
 		"without a surge the first one goes alone":            {4, "ao|ao|bo|co", topology.RollingUpdate{MaxUnavailable: topology.Count{N: 2}}, "replace 0"},
 		"and after that as many as may be missing":            {4, "ao|ao|bo|cn", topology.RollingUpdate{MaxUnavailable: topology.Count{N: 2}}, "replace 0, replace 1"},
-		"the zone with most of them comes first":              {4, "ao|bo|bo|cn", oneMissing, "replace 1"},
+		"the zone with most of them comes first":              {4, "ao|bo|bo|cn", oneUnavailable, "replace 1"},
 		"a broken instance goes first, and costs nothing":     {3, "ao bo- co", surge, "replace 1"},
 		"a broken one is the canary, alone":                   {3, "ao- bo- co", surge, "replace 0"},
 		"a blocked one makes room for others":                 {3, "aoeb bo co cod cn", surge, "set aside 0, replace 2"},
 		"a blocked one that is not ready makes no room":       {3, "aoeb- bo cod cn", surge, "replace 0"},
 		"also for a detached one":                             {3, "aob bn cn cod", surge, "replace 3"},
-		"and is tried again when it is the last":              {3, "aob bn cn", oneMissing, "replace 0"},
-		"and goes on being tried":                             {3, "aoeb bn cn", oneMissing, "replace 0"},
+		"and is tried again when it is the last":              {3, "aob bn cn", oneUnavailable, "replace 0"},
+		"and goes on being tried":                             {3, "aoeb bn cn", oneUnavailable, "replace 0"},
 		"an interrupted roll's surge is no canary":            {3, "ao bo co cod", surge, "replace 2"},
 		"a new template during a roll starts over":            {3, "ao bo cod co-", surge, "replace 3"},
 		"both at once":                                 {3, "ao bo cn", topology.RollingUpdate{MaxSurge: topology.Count{N: 1}, MaxUnavailable: topology.Count{N: 1}}, "replace 0, detach 1"},
@@ -79,36 +79,35 @@ func TestWhichInstanceGoesNext(t *testing.T) {
 		"a group that is scaled to nothing has no old": {0, "", surge, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if d := cmp.Diff(c.want, told(Next(Group{c.desired, parse(c.instances), c.settings}))); d != "" {
+			if d := cmp.Diff(c.want, formatDecision(Next(Group{c.desired, parseInstances(c.instances), c.settings}))); d != "" {
 				t.Error(d)
 			}
 		})
 	}
 }
 
-// TestNoDecisionTakesMoreThanItMay asks for every group of up to four instances in every state, under
-// every pace up to two. The judge adds up what the decision would do to the group, and knows nothing of
-// turns and slots.
+// The test calls Next for every group of up to four instances in every state, with maxSurge and maxUnavailable up to two.
+// checkDecision computes the effect of each decision independently of the implementation.
 func TestNoDecisionTakesMoreThanItMay(t *testing.T) {
-	marks := []string{"n", "n-", "nl", "o", "o-", "oe", "oeb", "ob", "od", "ode", "odl", "ol"}
+	states := []string{"n", "n-", "nl", "o", "o-", "oe", "oeb", "ob", "od", "ode", "odl", "ol"}
 	groups := 0
 	var build func(words []string)
 	build = func(words []string) {
 		for desired := range 4 {
 			for pace := range 9 {
-				g := Group{desired, parse(strings.Join(words, " ")), topology.RollingUpdate{MaxSurge: topology.Count{N: pace / 3}, MaxUnavailable: topology.Count{N: pace % 3}}}
+				g := Group{desired, parseInstances(strings.Join(words, " ")), topology.RollingUpdate{MaxSurge: topology.Count{N: pace / 3}, MaxUnavailable: topology.Count{N: pace % 3}}}
 				groups++
-				if complaint := judge(g, Next(g)); complaint != "" {
-					t.Fatalf("%d wanted, surge %d, unavailable %d, %v: %s: %s", desired, pace/3, pace%3, words, told(Next(g)), complaint)
+				if violation := checkDecision(g, Next(g)); violation != "" {
+					t.Fatalf("desired %d, maxSurge %d, maxUnavailable %d, instances %v: decision %s violates an invariant: %s", desired, pace/3, pace%3, words, formatDecision(Next(g)), violation)
 				}
 			}
 		}
 		if len(words) == 4 {
 			return
 		}
-		for i, m := range marks {
-			// The order of instances means nothing, so each set of them is asked for once.
-			if len(words) == 0 || i >= slices.Index(marks, words[len(words)-1][1:]) {
+		for i, m := range states {
+			// The order of instances does not matter, so each combination is tested only once.
+			if len(words) == 0 || i >= slices.Index(states, words[len(words)-1][1:]) {
 				build(append(slices.Clone(words), string(rune('a'+len(words)%2))+m))
 			}
 		}
@@ -117,15 +116,15 @@ func TestNoDecisionTakesMoreThanItMay(t *testing.T) {
 	t.Logf("%d groups", groups)
 }
 
-func judge(g Group, d Decision) (complaint string) {
-	surge, missing := g.Settings.MaxSurge.N, g.Settings.MaxUnavailable.N
-	if surge+missing == 0 {
-		missing = 1
+func checkDecision(g Group, d Decision) (violation string) {
+	surge, maxUnavailable := g.Settings.MaxSurge.N, g.Settings.MaxUnavailable.N
+	if surge+maxUnavailable == 0 {
+		maxUnavailable = 1
 	}
 	touched := map[string]bool{}
-	working, taken, detached, anew, old := 0, 0, 0, 0, 0
+	available, replaced, detached, newReady, old := 0, 0, 0, 0, 0
 	for _, m := range g.Instances {
-		does := Verb("")
+		verb := Verb("")
 		for _, a := range d.Actions {
 			if a.Instance != m.ID {
 				continue
@@ -133,39 +132,39 @@ func judge(g Group, d Decision) (complaint string) {
 			if touched[m.ID] {
 				return "one instance is touched twice"
 			}
-			touched[m.ID], does = true, a.Verb
+			touched[m.ID], verb = true, a.Verb
 		}
 		switch {
-		case does != "" && m.Leaving:
+		case verb != "" && m.Leaving:
 			return "an instance that is ending is touched"
-		case does != "" && !m.Old:
+		case verb != "" && !m.Old:
 			return "an instance that is as wanted is touched"
-		case does == Detach && m.Detached:
+		case verb == Detach && m.Detached:
 			return "a detached instance is detached"
 		}
 		if m.Old && !m.Leaving {
 			old++
 		}
 		if !m.Old && m.Ready && !m.Leaving {
-			anew++
+			newReady++
 		}
-		if m.isAvailable() && does != Replace {
-			working++
+		if m.isAvailable() && verb != Replace {
+			available++
 		}
-		if m.isAvailable() && does == Replace {
-			taken++
+		if m.isAvailable() && verb == Replace {
+			replaced++
 		}
-		if m.Detached && !m.Leaving || does == Detach {
+		if m.Detached && !m.Leaving || verb == Detach {
 			detached++
 		}
 	}
-	begun := slices.ContainsFunc(d.Actions, func(a Action) bool { return a.Verb == Detach })
+	detaches := slices.ContainsFunc(d.Actions, func(a Action) bool { return a.Verb == Detach })
 	switch {
-	case taken > 0 && working < g.Desired-missing:
-		return fmt.Sprintf("only %d would work", working)
-	case begun && detached > surge:
+	case replaced > 0 && available < g.Desired-maxUnavailable:
+		return fmt.Sprintf("only %d would work", available)
+	case detaches && detached > surge:
 		return fmt.Sprintf("%d would be detached", detached)
-	case anew == 0 && taken > 1:
+	case newReady == 0 && replaced > 1:
 		return "several go before the new template has shown that it works"
 	case old == 0 && len(d.Actions) > 0:
 		return "something is done although nothing is old"
@@ -175,11 +174,11 @@ func judge(g Group, d Decision) (complaint string) {
 	return ""
 }
 
-// TestEveryGroupEndsAnew plays groups to their end: instances boot, sometimes die, some pods are blocked
-// for a while, and an autoscaler moves the desired capacity about.
+// The test simulates rollouts to completion. Instances boot and sometimes fail, some drains are blocked for a while, and an
+// autoscaler changes the desired capacity.
 func TestEveryGroupEndsAnew(t *testing.T) {
 	for seed := range uint64(2000) {
-		w := &play{Rand: rand.New(rand.NewPCG(seed, 1))}
+		w := &simulation{Rand: rand.New(rand.NewPCG(seed, 1))}
 		w.group.Desired = 1 + w.IntN(7)
 		w.group.Settings = topology.RollingUpdate{MaxSurge: topology.Count{N: w.IntN(3)}, MaxUnavailable: topology.Count{N: w.IntN(3)}}
 		for range w.group.Desired {
@@ -187,39 +186,39 @@ func TestEveryGroupEndsAnew(t *testing.T) {
 		}
 		for turn := 0; ; turn++ {
 			if turn > 2000 {
-				t.Fatalf("seed %d: no end in sight: %+v", seed, w.group)
+				t.Fatalf("seed %d: the rollout does not finish: %+v", seed, w.group)
 			}
 			d := Next(w.group)
 			if d.done() {
 				break
 			}
-			if complaint := judge(w.group, d); complaint != "" {
-				t.Fatalf("seed %d: %s: %s", seed, told(d), complaint)
+			if violation := checkDecision(w.group, d); violation != "" {
+				t.Fatalf("seed %d: decision %s violates an invariant: %s", seed, formatDecision(d), violation)
 			}
-			w.carryOut(d)
-			w.aws(turn)
+			w.applyDecision(d)
+			w.advanceAWS(turn)
 		}
 		if i := slices.IndexFunc(w.group.Instances, func(m Instance) bool { return m.Old }); i >= 0 {
-			t.Fatalf("seed %d: instance %+v is still there", seed, w.group.Instances[i])
+			t.Fatalf("seed %d: old instance %+v was not replaced", seed, w.group.Instances[i])
 		}
 	}
 }
 
-// play is a group with its AWS.
-type play struct {
+// simulation models a group and how AWS manages its instances.
+type simulation struct {
 	*rand.Rand
-	group Group
-	made  int
+	group    Group
+	launched int
 }
 
-func (w *play) launch(old, ready bool) {
-	w.made++
+func (w *simulation) launch(old, ready bool) {
+	w.launched++
 	w.group.Instances = append(w.group.Instances, Instance{
-		ID: fmt.Sprintf("i-%d", w.made), Zone: string(rune('a' + w.made%3)), Launched: time.Unix(int64(w.made), 0), Old: old, Ready: ready,
+		ID: fmt.Sprintf("i-%d", w.launched), Zone: string(rune('a' + w.launched%3)), Launched: time.Unix(int64(w.launched), 0), Old: old, Ready: ready,
 	})
 }
 
-func (w *play) carryOut(d Decision) {
+func (w *simulation) applyDecision(d Decision) {
 	for _, a := range d.Actions {
 		m := &w.group.Instances[slices.IndexFunc(w.group.Instances, func(m Instance) bool { return m.ID == a.Instance })]
 		switch a.Verb {
@@ -236,7 +235,7 @@ func (w *play) carryOut(d Decision) {
 	}
 }
 
-func (w *play) aws(turn int) {
+func (w *simulation) advanceAWS(turn int) {
 	w.group.Instances = slices.DeleteFunc(w.group.Instances, func(m Instance) bool { return m.Leaving && w.IntN(2) == 0 })
 	attached := 0
 	for i := range w.group.Instances {
@@ -264,7 +263,7 @@ func TestInstancesThatAreTooManyLeaveAtTheGroupsPace(t *testing.T) {
 	surge := topology.RollingUpdate{MaxSurge: topology.Count{N: 1}}
 	two := topology.RollingUpdate{MaxUnavailable: topology.Count{N: 2}}
 	for name, c := range map[string]struct {
-		instances string // those with o are too many
+		instances string // "o" marks the instances to remove
 		settings  topology.RollingUpdate
 		want      string
 	}{
@@ -275,12 +274,12 @@ func TestInstancesThatAreTooManyLeaveAtTheGroupsPace(t *testing.T) {
 		"none where others end them":       {"ao bo cn", topology.RollingUpdate{SurgeOnly: true}, "wait: drainAndTerminate is false and maxSurge is 0, so no instance may be replaced; set drainAndTerminate to true, or raise maxSurge"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if got := told(Retire(Group{Desired: 3, Instances: parse(c.instances), Settings: c.settings})); got != c.want {
+			if got := formatDecision(Retire(Group{Desired: 3, Instances: parseInstances(c.instances), Settings: c.settings})); got != c.want {
 				t.Errorf("got %q, want %q", got, c.want)
 			}
 		})
 	}
 }
 
-// done reports that every instance is as wanted.
+// done reports whether the decision has no action and no reason to wait.
 func (d Decision) done() bool { return len(d.Actions) == 0 && d.Wait.Code == "" }

@@ -12,14 +12,14 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// group makes a new group of t3.medium instances in the subnets.
-func group(name string, instances int, subnets ...topology.Ref) (topology.AutoScalingGroup, topology.LaunchTemplate) {
+// newGroup returns a group of t3.medium instances in the subnets, and its launch template.
+func newGroup(name string, instances int, subnets ...topology.Ref) (topology.AutoScalingGroup, topology.LaunchTemplate) {
 	t := topology.LaunchTemplate{Name: name, InstanceType: "t3.medium", Image: "ami-1", Ownership: topology.Owned}
 	return topology.AutoScalingGroup{Name: name, LaunchTemplate: t.Ref(), Min: instances, Max: instances, Subnets: subnets, Ownership: topology.Owned}, t
 }
 
-// creating is the input of a plan that makes everything of the topology.
-func creating(t *testing.T, facts actual.Facts, resources ...topology.Resource) Input {
+// inputCreating returns the input for a plan that creates all owned resources among those given.
+func inputCreating(t *testing.T, facts actual.Facts, resources ...topology.Resource) Input {
 	t.Helper()
 	want, err := topology.New(resources...)
 	if err != nil {
@@ -46,9 +46,9 @@ func reasons(found Findings) []string {
 func TestAFullSharedSubnetIsFoundBeforeInstancesCome(t *testing.T) {
 	vpc := topology.VPC{Name: "vpc-1", Ownership: topology.Shared}
 	full := topology.Subnet{Name: "subnet-full", VPC: vpc.Ref(), CIDR: netip.MustParsePrefix("10.0.0.0/24"), Ownership: topology.Shared}
-	roomy := topology.Subnet{Name: "subnet-roomy", VPC: vpc.Ref(), CIDR: netip.MustParsePrefix("10.0.1.0/24"), Ownership: topology.Shared}
+	spacious := topology.Subnet{Name: "subnet-roomy", VPC: vpc.Ref(), CIDR: netip.MustParsePrefix("10.0.1.0/24"), Ownership: topology.Shared}
 	tiny := topology.Subnet{Name: "tiny", VPC: vpc.Ref(), CIDR: netip.MustParsePrefix("10.0.2.0/28"), Ownership: topology.Owned}
-	facts := actual.Facts{FreeAddresses: map[topology.Ref]int{full.Ref(): 1, roomy.Ref(): 200}}
+	facts := actual.Facts{FreeAddresses: map[topology.Ref]int{full.Ref(): 1, spacious.Ref(): 200}}
 	for name, c := range map[string]struct {
 		instances int
 		subnets   []topology.Subnet
@@ -56,8 +56,8 @@ func TestAFullSharedSubnetIsFoundBeforeInstancesCome(t *testing.T) {
 	}{
 		"enough":                  {1, []topology.Subnet{full}, nil},
 		"one too many":            {2, []topology.Subnet{full}, []string{"subnet/subnet-full: the subnet has 1 free address, and autoscaling-group/g needs 2; free some addresses, or use a larger subnet"}},
-		"an even share fits":      {3, []topology.Subnet{full, roomy}, nil},
-		"an even share is much":   {4, []topology.Subnet{full, roomy}, []string{"subnet/subnet-full: the subnet has 1 free address, and autoscaling-group/g needs 2; free some addresses, or use a larger subnet"}},
+		"an even share fits":      {3, []topology.Subnet{full, spacious}, nil},
+		"an even share is much":   {4, []topology.Subnet{full, spacious}, []string{"subnet/subnet-full: the subnet has 1 free address, and autoscaling-group/g needs 2; free some addresses, or use a larger subnet"}},
 		"AWS keeps five":          {11, []topology.Subnet{tiny}, nil},
 		"a new subnet can be too": {12, []topology.Subnet{tiny}, []string{"subnet/tiny: the subnet has 11 free addresses, and autoscaling-group/g needs 12; free some addresses, or use a larger subnet"}},
 	} {
@@ -67,38 +67,38 @@ func TestAFullSharedSubnetIsFoundBeforeInstancesCome(t *testing.T) {
 			for _, s := range c.subnets {
 				resources, refs = append(resources, s), append(refs, s.Ref())
 			}
-			g, template := group("g", c.instances, refs...)
+			g, template := newGroup("g", c.instances, refs...)
 			var found Findings
-			if err := checkAddresses(t.Context(), awsapi.Clients{}, creating(t, facts, append(resources, g, template)...), &found); err != nil {
+			if err := checkAddresses(t.Context(), awsapi.Clients{}, inputCreating(t, facts, append(resources, g, template)...), &found); err != nil {
 				t.Fatal(err)
 			}
 			if d := cmp.Diff(c.want, reasons(found)); d != "" {
-				t.Errorf("%s", d)
+				t.Errorf("problems (-want +got):\n%s", d)
 			}
 		})
 	}
 }
 
 func TestAnImageOfAnotherArchitectureIsFound(t *testing.T) {
-	g, template := group("g", 1)
-	in := creating(t, actual.Facts{Architectures: map[string]string{"ami-1": "arm64"}}, g, template)
+	g, template := newGroup("g", 1)
+	in := inputCreating(t, actual.Facts{Architectures: map[string]string{"ami-1": "arm64"}}, g, template)
 	var found Findings
 	if err := checkImages(t.Context(), awsapi.Clients{}, in, &found); err != nil {
 		t.Fatal(err)
 	}
 	want := []string{"autoscaling-group/g: image ami-1 is for arm64, and a t3.medium is x86_64; choose an image and an instance type with the same architecture"}
 	if d := cmp.Diff(want, reasons(found)); d != "" {
-		t.Errorf("%s", d)
+		t.Errorf("problems (-want +got):\n%s", d)
 	}
 }
 
-// unasked are the kinds that a bucket's own policy may allow, of which IAM cannot tell.
-var unasked = []topology.Kind{topology.KindStoreSecret, topology.KindStoreFile}
+// uncheckedKinds lists the kinds that a bucket policy may allow, which IAM's simulator does not see.
+var uncheckedKinds = []topology.Kind{topology.KindStoreSecret, topology.KindStoreFile}
 
 func TestIAMIsAskedAboutEveryKindOrNamedHere(t *testing.T) {
 	for _, kind := range topology.Kinds() {
-		if _, asked := permits[kind]; asked == slices.Contains(unasked, kind) {
-			t.Errorf("%s: give it a row of permits in permissions.go, or else one in this test", kind)
+		if _, checked := permits[kind]; checked == slices.Contains(uncheckedKinds, kind) {
+			t.Errorf("%s must be listed either in permits in permissions.go or in uncheckedKinds, but not in both", kind)
 		}
 	}
 }

@@ -16,31 +16,32 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// found checks a load balancer that is to be made, and one whose settings change.
-func found(t *testing.T, check func(context.Context, awsapi.Clients, Input, *Findings) error, c awsapi.Clients, field string, r topology.Resource, beside ...topology.Resource) Findings {
+// runCheck runs check for the creation of r and for an update of its field, and expects the same findings from both. It also
+// verifies that an update of only a tag makes no AWS call.
+func runCheck(t *testing.T, check func(context.Context, awsapi.Clients, Input, *Findings) error, c awsapi.Clients, field string, r topology.Resource, others ...topology.Resource) Findings {
 	t.Helper()
-	var made, changed Findings
-	if err := check(t.Context(), c, creating(t, actual.Facts{}, append(beside, r)...), &made); err != nil {
+	var onCreate, onUpdate Findings
+	if err := check(t.Context(), c, inputCreating(t, actual.Facts{}, append(others, r)...), &onCreate); err != nil {
 		t.Fatal(err)
 	}
 	update := Input{Region: "us-east-1", Changes: []Change{{Ref: r.Ref(), Want: r, Have: r, Fields: []string{field}}}}
-	if err := check(t.Context(), c, update, &changed); err != nil {
+	if err := check(t.Context(), c, update, &onUpdate); err != nil {
 		t.Fatal(err)
 	}
-	if a, b := told(made), told(changed); a != b {
-		t.Errorf("made: %s\nchanged: %s", a, b)
+	if a, b := formatFindings(onCreate), formatFindings(onUpdate); a != b {
+		t.Errorf("findings differ\non create: %s\non update: %s", a, b)
 	}
 	update.Changes[0].Fields = []string{"tags[team]"}
-	if err := check(t.Context(), awsapi.Clients{}, update, &changed); err != nil { // it has nobody to ask
+	if err := check(t.Context(), awsapi.Clients{}, update, &onUpdate); err != nil { // there are no clients to call
 		t.Error(err)
 	}
-	return made
+	return onCreate
 }
 
-func told(f Findings) string { return strings.Join(append(reasons(f), f.Warnings...), "\n") }
+func formatFindings(f Findings) string { return strings.Join(append(reasons(f), f.Warnings...), "\n") }
 
-// buckets makes buckets in a world: "logs" with a policy, "bare" without one, and "abroad" in another region.
-func buckets(t *testing.T, clients awsapi.Clients) {
+// createBuckets creates three buckets: "logs" with a policy, "bare" without one, and "abroad" in another region.
+func createBuckets(t *testing.T, clients awsapi.Clients) {
 	t.Helper()
 	for name, region := range map[string]s3types.BucketLocationConstraint{"logs": "", "bare": "", "abroad": s3types.BucketLocationConstraintEuWest1} {
 		in := &s3.CreateBucketInput{Bucket: &name}
@@ -58,9 +59,9 @@ func buckets(t *testing.T, clients awsapi.Clients) {
 }
 
 func TestContractABucketThatNoLoadBalancerWritesIntoIsFoundBeforehand(t *testing.T) {
-	for name, clients := range worlds(t) {
+	for name, clients := range backends(t) {
 		t.Run(name, func(t *testing.T) {
-			buckets(t, clients)
+			createBuckets(t, clients)
 			for bucket, want := range map[string]string{
 				"":       "",
 				"logs":   "",
@@ -72,12 +73,12 @@ func TestContractABucketThatNoLoadBalancerWritesIntoIsFoundBeforehand(t *testing
 				for _, r := range []topology.Resource{
 					topology.LoadBalancer{Name: "api.ha.example.com", AccessLog: log, Ownership: topology.Owned}, topology.ClassicELB{Name: "api.ha.example.com", AccessLog: log, Ownership: topology.Owned},
 				} {
-					f := found(t, checkAccessLogs, clients, "accessLog.bucket", r)
-					if got := told(f); (got == "") != (want == "") || !strings.Contains(got, want) {
-						t.Errorf("%s for %s: %q", bucket, r.Ref(), got)
+					f := runCheck(t, checkAccessLogs, clients, "accessLog.bucket", r)
+					if got := formatFindings(f); (got == "") != (want == "") || !strings.Contains(got, want) {
+						t.Errorf("bucket %s for %s: unexpected findings %q", bucket, r.Ref(), got)
 					}
 					if len(f.Problems) > 0 && bucket == "bare" {
-						t.Errorf("that is no more than a warning: %v", f.Problems)
+						t.Errorf("problems = %v, want only a warning for a bucket without a policy", f.Problems)
 					}
 				}
 			}
@@ -85,17 +86,17 @@ func TestContractABucketThatNoLoadBalancerWritesIntoIsFoundBeforehand(t *testing
 	}
 }
 
-// notary knows the certificates of ACM by how they end.
-type notary struct{}
+// fakeACM reports the suffix of a certificate's ARN as its status.
+type fakeACM struct{}
 
-func (notary) DescribeCertificate(_ context.Context, in *acm.DescribeCertificateInput, _ ...func(*acm.Options)) (*acm.DescribeCertificateOutput, error) {
+func (fakeACM) DescribeCertificate(_ context.Context, in *acm.DescribeCertificateInput, _ ...func(*acm.Options)) (*acm.DescribeCertificateOutput, error) {
 	_, status, _ := strings.Cut(*in.CertificateArn, "/")
 	return &acm.DescribeCertificateOutput{Certificate: &acmtypes.CertificateDetail{Status: acmtypes.CertificateStatus(status)}}, nil
 }
 
 func TestACertificateThatNoLoadBalancerTakesIsFoundBeforehand(t *testing.T) {
 	const arn = "arn:aws:acm:us-east-1:123456789012:certificate/"
-	aws := simulated(t).ACM
+	aws := simulatedClients(t).ACM
 	for name, c := range map[string]struct {
 		api               *acm.Client
 		certificate, want string
@@ -105,8 +106,8 @@ func TestACertificateThatNoLoadBalancerTakesIsFoundBeforehand(t *testing.T) {
 		"one of IAM":     {nil, "arn:aws:iam::123456789012:server-certificate/api", "", false},
 		"it is issued":   {aws, arn + "1", "", false},
 		"it is gone":     {aws, arn + "00000000-0000-0000-0000-000000000000", "there is no certificate " + arn + "00000000", true},
-		"it is awaited":  {answeredBy(notary{}).ACM, arn + "PENDING_VALIDATION", "is PENDING_VALIDATION, and a load balancer needs an issued one", true},
-		"it has expired": {answeredBy(notary{}).ACM, arn + "EXPIRED", "is EXPIRED, and clients may not trust", false},
+		"it is awaited":  {fakeClients(fakeACM{}).ACM, arn + "PENDING_VALIDATION", "is PENDING_VALIDATION, and a load balancer needs an issued one", true},
+		"it has expired": {fakeClients(fakeACM{}).ACM, arn + "EXPIRED", "is EXPIRED, and clients may not trust", false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			balancer := topology.LoadBalancer{Name: "api.ha.example.com", Ownership: topology.Owned}
@@ -114,9 +115,9 @@ func TestACertificateThatNoLoadBalancerTakesIsFoundBeforehand(t *testing.T) {
 				"certificate": topology.Listener{LoadBalancer: balancer.Ref(), Port: 443, Protocol: "TLS", Certificate: c.certificate, Ownership: topology.Owned},
 				"listeners":   topology.ClassicELB{Name: "api.ha.example.com", Listeners: []topology.ClassicListener{{Port: 443, Certificate: c.certificate}}, Ownership: topology.Owned},
 			} {
-				f := found(t, checkCertificates, awsapi.Clients{ACM: c.api}, field, r, balancer)
-				if got := told(f); (got == "") != (c.want == "") || !strings.Contains(got, c.want) || c.fails != (len(f.Problems) > 0) {
-					t.Errorf("%s: %q", r.Ref(), got)
+				f := runCheck(t, checkCertificates, awsapi.Clients{ACM: c.api}, field, r, balancer)
+				if got := formatFindings(f); (got == "") != (c.want == "") || !strings.Contains(got, c.want) || c.fails != (len(f.Problems) > 0) {
+					t.Errorf("%s: unexpected findings %q", r.Ref(), got)
 				}
 			}
 		})

@@ -32,7 +32,7 @@ func connect(t *testing.T, url string) awsapi.Clients {
 	return clients
 }
 
-func simulated(t *testing.T) awsapi.Clients {
+func simulatedClients(t *testing.T) awsapi.Clients {
 	t.Helper()
 	sim := awssim.New(awssim.Config{Region: "us-east-1", Seed: 1})
 	t.Cleanup(sim.Close)
@@ -44,34 +44,34 @@ func simulated(t *testing.T) awsapi.Clients {
 	return connect(t, url)
 }
 
-// worlds are the simulated region and, if it is enabled, moto.
-func worlds(t *testing.T) map[string]awsapi.Clients {
+// backends returns clients for the simulator and, if it is enabled, for moto.
+func backends(t *testing.T) map[string]awsapi.Clients {
 	t.Helper()
-	all := map[string]awsapi.Clients{"simulator": simulated(t)}
+	all := map[string]awsapi.Clients{"simulator": simulatedClients(t)}
 	if mototest.Enabled() {
 		all["moto"] = connect(t, motoServer.URL(t))
 	}
 	return all
 }
 
-// TestContractPlacesAreToldAlike reads in both worlds what the preflight reads. moto lacks the quotas of all
-// services but VPC.
+// The simulator and moto must agree on the zones, offerings and quotas that the preflight checks read. moto has quotas only for
+// VPC.
 func TestContractPlacesAreToldAlike(t *testing.T) {
-	for name, clients := range worlds(t) {
+	for name, clients := range backends(t) {
 		t.Run(name, func(t *testing.T) {
 			zones, err := describeZones(t.Context(), clients.EC2)
 			if err != nil || zones["us-east-1a"].State != ec2types.AvailabilityZoneStateAvailable {
-				t.Errorf("zone us-east-1a is %q (%v)", zones["us-east-1a"].State, err)
+				t.Errorf("zone us-east-1a is %q (error %v), want available", zones["us-east-1a"].State, err)
 			}
 			offered, err := clients.EC2.DescribeInstanceTypeOfferings(t.Context(), &ec2.DescribeInstanceTypeOfferingsInput{
 				LocationType: ec2types.LocationTypeAvailabilityZone,
 				Filters:      []ec2types.Filter{{Name: aws.String("instance-type"), Values: []string{"t3.medium"}}, {Name: aws.String("location"), Values: []string{"us-east-1a"}}},
 			})
 			if err != nil || len(offered.InstanceTypeOfferings) != 1 || aws.ToString(offered.InstanceTypeOfferings[0].Location) != "us-east-1a" {
-				t.Errorf("t3.medium is offered %+v (%v)", offered, err)
+				t.Errorf("offerings of t3.medium = %+v (error %v), want one in us-east-1a", offered, err)
 			}
 			if n, err := getQuotaLimit(t.Context(), clients.Quotas, vpcQuota); err != nil || n != 5 {
-				t.Errorf("the account may have %d VPCs (%v)", n, err)
+				t.Errorf("VPC quota = %d (error %v), want 5", n, err)
 			}
 		})
 	}

@@ -14,7 +14,7 @@ import (
 )
 
 func TestAnElasticIPThatIsInUseIsFoundBeforeANATGatewayFailsWithIt(t *testing.T) {
-	ctx, api := t.Context(), simulated(t).EC2
+	ctx, api := t.Context(), simulatedClients(t).EC2
 	must := func(err error) {
 		t.Helper()
 		if err != nil {
@@ -23,10 +23,10 @@ func TestAnElasticIPThatIsInUseIsFoundBeforeANATGatewayFailsWithIt(t *testing.T)
 	}
 	vpc, err := api.CreateVpc(ctx, &ec2.CreateVpcInput{CidrBlock: aws.String("10.0.0.0/16")})
 	must(err)
-	at, err := api.CreateSubnet(ctx, &ec2.CreateSubnetInput{VpcId: vpc.Vpc.VpcId, CidrBlock: aws.String("10.0.0.0/24")})
+	instanceSubnet, err := api.CreateSubnet(ctx, &ec2.CreateSubnetInput{VpcId: vpc.Vpc.VpcId, CidrBlock: aws.String("10.0.0.0/24")})
 	must(err)
 	instance, err := api.RunInstances(ctx, &ec2.RunInstancesInput{
-		ImageId: aws.String("ami-0123456789abcdef0"), InstanceType: "t3.medium", SubnetId: at.Subnet.SubnetId, MinCount: aws.Int32(1), MaxCount: aws.Int32(1),
+		ImageId: aws.String("ami-0123456789abcdef0"), InstanceType: "t3.medium", SubnetId: instanceSubnet.Subnet.SubnetId, MinCount: aws.Int32(1), MaxCount: aws.Int32(1),
 	})
 	must(err)
 	used, err := api.AllocateAddress(ctx, &ec2.AllocateAddressInput{})
@@ -48,17 +48,17 @@ func TestAnElasticIPThatIsInUseIsFoundBeforeANATGatewayFailsWithIt(t *testing.T)
 			gateway := topology.NATGateway{Name: "a", Subnet: subnet.Ref(), ElasticIP: given.Ref(), Ownership: topology.Owned}
 			balancer := topology.LoadBalancer{Name: "api", Subnets: []topology.SubnetMapping{{Subnet: subnet.Ref(), Allocation: topology.Given(c.id)}}, Ownership: topology.Owned}
 			for _, user := range []topology.Resource{gateway, balancer} {
-				in := creating(t, actual.Facts{}, subnet, given, user)
+				in := inputCreating(t, actual.Facts{}, subnet, given, user)
 				in.Have.Bindings = topology.Bindings{given.Ref(): c.id}
-				var made, replaced Findings
-				must(checkElasticIPs(ctx, awsapi.Clients{EC2: api}, in, &made))
-				if got := strings.Join(reasons(made), "\n"); (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
-					t.Errorf("%s: %q", user.Ref(), got)
+				var onCreate, onReplace Findings
+				must(checkElasticIPs(ctx, awsapi.Clients{EC2: api}, in, &onCreate))
+				if got := strings.Join(reasons(onCreate), "\n"); (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
+					t.Errorf("%s: unexpected findings %q", user.Ref(), got)
 				}
-				in.Changes = append(in.Changes, Change{Ref: user.Ref(), Have: user}) // it is the user itself that has it
-				must(checkElasticIPs(ctx, awsapi.Clients{}, in, &replaced))
-				if len(replaced.Problems) > 0 {
-					t.Errorf("%s is replaced: %v", user.Ref(), reasons(replaced))
+				in.Changes = append(in.Changes, Change{Ref: user.Ref(), Have: user}) // the resource being replaced holds the address
+				must(checkElasticIPs(ctx, awsapi.Clients{}, in, &onReplace))
+				if len(onReplace.Problems) > 0 {
+					t.Errorf("replacing %s: problems = %v, want none", user.Ref(), reasons(onReplace))
 				}
 			}
 		})

@@ -11,14 +11,14 @@ import (
 )
 
 func TestABucketThatCannotPublishAnIssuerIsFoundBeforehand(t *testing.T) {
-	clients := simulated(t)
-	buckets(t, clients)
-	there := func(o *s3.Options) { o.Region = "eu-west-1" }
-	if _, err := clients.S3.DeletePublicAccessBlock(t.Context(), &s3.DeletePublicAccessBlockInput{Bucket: aws.String("abroad")}, there); err != nil {
+	clients := simulatedClients(t)
+	createBuckets(t, clients)
+	inEUWest1 := func(o *s3.Options) { o.Region = "eu-west-1" }
+	if _, err := clients.S3.DeletePublicAccessBlock(t.Context(), &s3.DeletePublicAccessBlockInput{Bucket: aws.String("abroad")}, inEUWest1); err != nil {
 		t.Fatal(err)
 	}
 	const public = `{"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Principal": "*", "Action": "s3:GetObject", "Resource": "arn:aws:s3:::abroad/*"}]}`
-	if _, err := clients.S3.PutBucketPolicy(t.Context(), &s3.PutBucketPolicyInput{Bucket: aws.String("abroad"), Policy: aws.String(public)}, there); err != nil {
+	if _, err := clients.S3.PutBucketPolicy(t.Context(), &s3.PutBucketPolicyInput{Bucket: aws.String("abroad"), Policy: aws.String(public)}, inEUWest1); err != nil {
 		t.Fatal(err)
 	}
 	for bucket, want := range map[string]string{"abroad": "", "bare": "bucket bare has ACLs disabled", "logs": "bucket logs has ACLs disabled"} {
@@ -27,8 +27,8 @@ func TestABucketThatCannotPublishAnIssuerIsFoundBeforehand(t *testing.T) {
 		if err := checkIssuer(t.Context(), clients, Input{Changes: []Change{{Ref: file.Ref(), Want: file}}}, &f); err != nil {
 			t.Fatal(err)
 		}
-		if got := told(f); (got == "") != (want == "") || !strings.Contains(got, want) {
-			t.Errorf("%s: %q", bucket, got)
+		if got := formatFindings(f); (got == "") != (want == "") || !strings.Contains(got, want) {
+			t.Errorf("%s: unexpected findings %q", bucket, got)
 		}
 	}
 }

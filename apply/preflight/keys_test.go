@@ -13,37 +13,37 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// locksmith knows keys by their ids, and their policies and to whom they are granted.
-type locksmith struct {
+// fakeKMS holds the metadata, policy and grantee of each key, by key ID.
+type fakeKMS struct {
 	keys             map[string]kmstypes.KeyMetadata
 	policies, grants map[string]string
 }
 
-func (l locksmith) DescribeKey(_ context.Context, in *kms.DescribeKeyInput, _ ...func(*kms.Options)) (*kms.DescribeKeyOutput, error) {
-	key, there := l.keys[*in.KeyId]
-	if !there {
+func (f fakeKMS) DescribeKey(_ context.Context, in *kms.DescribeKeyInput, _ ...func(*kms.Options)) (*kms.DescribeKeyOutput, error) {
+	key, ok := f.keys[*in.KeyId]
+	if !ok {
 		return nil, &kmstypes.NotFoundException{}
 	}
 	return &kms.DescribeKeyOutput{KeyMetadata: &key}, nil
 }
 
-func (l locksmith) GetKeyPolicy(_ context.Context, in *kms.GetKeyPolicyInput, _ ...func(*kms.Options)) (*kms.GetKeyPolicyOutput, error) {
-	return &kms.GetKeyPolicyOutput{Policy: aws.String(l.policies[*in.KeyId])}, nil
+func (f fakeKMS) GetKeyPolicy(_ context.Context, in *kms.GetKeyPolicyInput, _ ...func(*kms.Options)) (*kms.GetKeyPolicyOutput, error) {
+	return &kms.GetKeyPolicyOutput{Policy: aws.String(f.policies[*in.KeyId])}, nil
 }
 
-func (l locksmith) ListGrants(_ context.Context, in *kms.ListGrantsInput, _ ...func(*kms.Options)) (*kms.ListGrantsOutput, error) {
+func (f fakeKMS) ListGrants(_ context.Context, in *kms.ListGrantsInput, _ ...func(*kms.Options)) (*kms.ListGrantsOutput, error) {
 	out := &kms.ListGrantsOutput{}
-	if who := l.grants[*in.KeyId]; who != "" && who == aws.ToString(in.GranteePrincipal) {
-		out.Grants = []kmstypes.GrantListEntry{{GranteePrincipal: &who}}
+	if grantee := f.grants[*in.KeyId]; grantee != "" && grantee == aws.ToString(in.GranteePrincipal) {
+		out.Grants = []kmstypes.GrantListEntry{{GranteePrincipal: &grantee}}
 	}
 	return out, nil
 }
 
-// toldOf checks a key that somebody wants to encrypt with, and joins what is found.
-func toldOf(t *testing.T, keys locksmith, user topology.Resource) string {
+// keyProblems runs checkKeys for the creation of an encrypted resource, and returns the problems, one per line.
+func keyProblems(t *testing.T, keys fakeKMS, user topology.Resource) string {
 	t.Helper()
 	var found Findings
-	if err := checkKeys(t.Context(), answeredBy(keys), creating(t, actual.Facts{}, user), &found); err != nil {
+	if err := checkKeys(t.Context(), fakeClients(keys), inputCreating(t, actual.Facts{}, user), &found); err != nil {
 		t.Fatal(err)
 	}
 	return strings.Join(reasons(found), "\n")
@@ -59,10 +59,10 @@ func templateWith(key string) topology.LaunchTemplate {
 
 func TestAKeyThatCannotBeUsedIsFoundBeforeADiskIsMade(t *testing.T) {
 	good := kmstypes.KeyMetadata{KeyId: aws.String("1234"), KeyState: kmstypes.KeyStateEnabled, KeySpec: kmstypes.KeySpecSymmetricDefault, KeyUsage: kmstypes.KeyUsageTypeEncryptDecrypt}
-	ends, signs := good, good
-	ends.KeyState = kmstypes.KeyStatePendingDeletion
-	signs.KeyUsage, signs.KeySpec = kmstypes.KeyUsageTypeSignVerify, kmstypes.KeySpecRsa2048
-	keys := locksmith{keys: map[string]kmstypes.KeyMetadata{"good": good, "ends": ends, "signs": signs}}
+	deleting, signing := good, good
+	deleting.KeyState = kmstypes.KeyStatePendingDeletion
+	signing.KeyUsage, signing.KeySpec = kmstypes.KeyUsageTypeSignVerify, kmstypes.KeySpecRsa2048
+	keys := fakeKMS{keys: map[string]kmstypes.KeyMetadata{"good": good, "ends": deleting, "signs": signing}}
 	for key, want := range map[string]string{
 		"":      "",
 		"good":  "",
@@ -72,15 +72,15 @@ func TestAKeyThatCannotBeUsedIsFoundBeforeADiskIsMade(t *testing.T) {
 	} {
 		t.Run(key, func(t *testing.T) {
 			for _, user := range []topology.Resource{volumeWith(key), templateWith(key)} {
-				if told := toldOf(t, keys, user); (told == "") != (want == "") || !strings.Contains(told, want) {
-					t.Errorf("%s: %q", user.Ref(), told)
+				if got := keyProblems(t, keys, user); (got == "") != (want == "") || !strings.Contains(got, want) {
+					t.Errorf("%s: unexpected findings %q", user.Ref(), got)
 				}
 			}
 		})
 	}
 }
 
-// TestAKeyThatAutoScalingMayNotUseIsFoundBeforeInstancesEndWhileTheyStart goes through what policies of keys look like.
+// The test covers the common forms of key policies.
 func TestAKeyThatAutoScalingMayNotUseIsFoundBeforeInstancesEndWhileTheyStart(t *testing.T) {
 	const (
 		role       = "arn:aws-cn:iam::123456789012:role/aws-service-role/autoscaling.amazonaws.com/AWSServiceRoleForAutoScaling"
@@ -88,7 +88,7 @@ func TestAKeyThatAutoScalingMayNotUseIsFoundBeforeInstancesEndWhileTheyStart(t *
 		uses       = `{"Effect": "Allow", "Principal": {"AWS": ["` + role + `"]}, "Action": ["kms:Decrypt", "kms:GenerateDataKey*"], "Resource": "*"}`
 		attaches   = `{"Effect": "Allow", "Principal": {"AWS": ["arn:aws-cn:iam::123456789012:role/ann", "` + role + `"]}, "Action": ["kms:CreateGrant"], "Resource": "*"}`
 		throughEC2 = `{"Effect": "Allow", "Principal": {"AWS": "*"}, "Action": ["kms:Create*"], "Resource": "*", "Condition": {"StringEquals": {"kms:ViaService": "ec2.cn-north-1.amazonaws.com.cn"}}}`
-		refuses    = `{"Effect": "Deny", "Principal": "*", "Action": "kms:CreateGrant", "Resource": "*"}`
+		denies     = `{"Effect": "Deny", "Principal": "*", "Action": "kms:CreateGrant", "Resource": "*"}`
 	)
 	for name, c := range map[string]struct {
 		statements, grantee string
@@ -98,7 +98,7 @@ func TestAKeyThatAutoScalingMayNotUseIsFoundBeforeInstancesEndWhileTheyStart(t *
 		"the policy that KMS gives a new key":    {statements: "[" + account + "]", fails: true},
 		"the same without brackets":              {statements: account, fails: true},
 		"the role may use it, and not attach":    {statements: "[" + account + "," + uses + "]", fails: true},
-		"nobody is allowed by a refusal":         {statements: "[" + account + "," + refuses + "]", fails: true},
+		"nobody is allowed by a refusal":         {statements: "[" + account + "," + denies + "]", fails: true},
 		"as the guide to Auto Scaling says":      {statements: "[" + account + "," + uses + "," + attaches + "]"},
 		"whoever comes through EC2":              {statements: "[" + account + "," + throughEC2 + "]"},
 		"a role that KMS shows by its id":        {statements: `{"Effect": "Allow", "Principal": {"AWS": "AROAEXAMPLE"}, "Action": "kms:*"}`},
@@ -114,12 +114,12 @@ func TestAKeyThatAutoScalingMayNotUseIsFoundBeforeInstancesEndWhileTheyStart(t *
 			if c.managed != "" {
 				key.KeyManager = c.managed
 			}
-			keys := locksmith{map[string]kmstypes.KeyMetadata{"1": key}, map[string]string{"1": `{"Statement": ` + c.statements + `}`}, map[string]string{"1": c.grantee}}
-			if told := toldOf(t, keys, templateWith("1")); (told != "") != c.fails || c.fails && !strings.Contains(told, "aws kms create-grant --key-id 1 --grantee-principal "+role+" --operations") {
-				t.Errorf("%q", told)
+			keys := fakeKMS{map[string]kmstypes.KeyMetadata{"1": key}, map[string]string{"1": `{"Statement": ` + c.statements + `}`}, map[string]string{"1": c.grantee}}
+			if got := keyProblems(t, keys, templateWith("1")); (got != "") != c.fails || c.fails && !strings.Contains(got, "aws kms create-grant --key-id 1 --grantee-principal "+role+" --operations") {
+				t.Errorf("problems = %q, want a create-grant command only if Auto Scaling cannot use the key", got)
 			}
-			if told := toldOf(t, keys, volumeWith("1")); told != "" { // which Auto Scaling has nothing to do with
-				t.Errorf("a volume: %q", told)
+			if got := keyProblems(t, keys, volumeWith("1")); got != "" { // Auto Scaling does not use etcd volumes
+				t.Errorf("problems for a volume = %q, want none", got)
 			}
 		})
 	}

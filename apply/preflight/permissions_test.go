@@ -19,21 +19,22 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// judge is IAM: it knows who asks, and what it denies. Of what depends on something unsaid it says so.
-type judge struct {
-	caller         string
-	denied, unsaid string
+// fakeIAM fakes STS and IAM's policy simulator. It denies the actions in denied. It also denies those in missingContext, and
+// reports a missing context value for them.
+type fakeIAM struct {
+	caller                 string
+	denied, missingContext string
 }
 
-func (j *judge) GetCallerIdentity(context.Context, *sts.GetCallerIdentityInput, ...func(*sts.Options)) (*sts.GetCallerIdentityOutput, error) {
-	return &sts.GetCallerIdentityOutput{Arn: &j.caller}, nil
+func (f *fakeIAM) GetCallerIdentity(context.Context, *sts.GetCallerIdentityInput, ...func(*sts.Options)) (*sts.GetCallerIdentityOutput, error) {
+	return &sts.GetCallerIdentityOutput{Arn: &f.caller}, nil
 }
 
-func (j *judge) GetRole(_ context.Context, in *iam.GetRoleInput, _ ...func(*iam.Options)) (*iam.GetRoleOutput, error) {
+func (f *fakeIAM) GetRole(_ context.Context, in *iam.GetRoleInput, _ ...func(*iam.Options)) (*iam.GetRoleOutput, error) {
 	return &iam.GetRoleOutput{Role: &iamtypes.Role{Arn: aws.String("arn:aws:iam::123456789012:role/team/" + *in.RoleName)}}, nil
 }
 
-func (j *judge) SimulatePrincipalPolicy(_ context.Context, in *iam.SimulatePrincipalPolicyInput, _ ...func(*iam.Options)) (*iam.SimulatePrincipalPolicyOutput, error) {
+func (f *fakeIAM) SimulatePrincipalPolicy(_ context.Context, in *iam.SimulatePrincipalPolicyInput, _ ...func(*iam.Options)) (*iam.SimulatePrincipalPolicyOutput, error) {
 	if strings.Contains(*in.PolicySourceArn, "assumed-role") {
 		return nil, errors.New("a session has no policies")
 	}
@@ -45,10 +46,10 @@ func (j *judge) SimulatePrincipalPolicy(_ context.Context, in *iam.SimulatePrinc
 	out := &iam.SimulatePrincipalPolicyOutput{}
 	for _, action := range in.ActionNames {
 		result := iamtypes.EvaluationResult{EvalActionName: &action, EvalDecision: iamtypes.PolicyEvaluationDecisionTypeAllowed}
-		if strings.Contains(j.denied+j.unsaid, action) {
+		if strings.Contains(f.denied+f.missingContext, action) {
 			result.EvalDecision = iamtypes.PolicyEvaluationDecisionTypeImplicitDeny
 		}
-		if strings.Contains(j.unsaid, action) {
+		if strings.Contains(f.missingContext, action) {
 			result.ResourceSpecificResults = []iamtypes.ResourceSpecificResult{{MissingContextValues: []string{"aws:SourceIp"}}}
 		}
 		out.EvaluationResults = append(out.EvaluationResults, result)
@@ -62,34 +63,34 @@ func TestAMissingPermissionIsToldBeforehand(t *testing.T) {
 	group := topology.AutoScalingGroup{Name: "nodes.ha.example.com", Ownership: topology.Owned}
 	create := []Change{{Ref: role.Ref(), Want: role}, {Ref: balancer.Ref(), Want: balancer}}
 	table := topology.RouteTable{Name: "main", Ownership: topology.Owned}
-	firewall := topology.SecurityGroup{Name: "nodes", Ownership: topology.Owned}
-	out := topology.SecurityGroupRule{Group: firewall.Ref(), Direction: topology.Egress, Ownership: topology.Owned}
+	securityGroup := topology.SecurityGroup{Name: "nodes", Ownership: topology.Owned}
+	egressRule := topology.SecurityGroupRule{Group: securityGroup.Ref(), Direction: topology.Egress, Ownership: topology.Owned}
 	network := []Change{
 		{Ref: table.Ref(), Want: table, Have: table, Fields: []string{"routes[0.0.0.0/0]"}}, {Ref: table.Ref(), Want: table, Have: table, Fields: []string{"tags[team]"}},
-		{Ref: out.Ref(), Have: out},
+		{Ref: egressRule.Ref(), Have: egressRule},
 	}
 	roll := []Change{{Ref: group.Ref(), Want: group, Have: group, Fields: []string{"instances"}}}
 	const user, session = "arn:aws:iam::123456789012:user/ann", "arn:aws:sts::123456789012:assumed-role/quorate/1"
 	for name, c := range map[string]struct {
-		judge   judge
+		iam     fakeIAM
 		changes []Change
 		want    []string
 	}{
-		"all is allowed": {judge{caller: user}, create, nil},
-		"one is not": {judge{caller: session, denied: "iam:CreateRole"}, create, []string{
+		"all is allowed": {fakeIAM{caller: user}, create, nil},
+		"one is not": {fakeIAM{caller: session, denied: "iam:CreateRole"}, create, []string{
 			"iam-role/masters.ha.example.com: IAM does not allow this role iam:CreateRole, and 1 change needs it; grant what quorate iam-policy --apply prints"}},
-		"a roll would stop at its first instance": {judge{caller: session, denied: "autoscaling:TerminateInstanceInAutoScalingGroup"}, roll, []string{
+		"a roll would stop at its first instance": {fakeIAM{caller: session, denied: "autoscaling:TerminateInstanceInAutoScalingGroup"}, roll, []string{
 			"autoscaling-group/nodes.ha.example.com: IAM does not allow this role autoscaling:TerminateInstanceInAutoScalingGroup, and 1 change needs it; grant what quorate iam-policy --apply prints"}},
-		"a table of routes, a tag and a rule": {judge{caller: session, denied: "ec2:ReplaceRoute ec2:CreateTags ec2:RevokeSecurityGroupEgress"}, network, []string{
+		"a table of routes, a tag and a rule": {fakeIAM{caller: session, denied: "ec2:ReplaceRoute ec2:CreateTags ec2:RevokeSecurityGroupEgress"}, network, []string{
 			"route-table/main: IAM does not allow this role ec2:CreateTags, and 1 change needs it; grant what quorate iam-policy --apply prints",
 			"route-table/main: IAM does not allow this role ec2:ReplaceRoute, and 1 change needs it; grant what quorate iam-policy --apply prints",
-			"security-group-rule/" + out.Ref().Name + ": IAM does not allow this role ec2:RevokeSecurityGroupEgress, and 1 change needs it; grant what quorate iam-policy --apply prints"}},
-		"nobody can tell":             {judge{caller: user, unsaid: "iam:CreateRole"}, create, nil},
-		"the root user may do it all": {judge{caller: "arn:aws:iam::123456789012:root", denied: "iam:CreateRole"}, create, nil},
+			"security-group-rule/" + egressRule.Ref().Name + ": IAM does not allow this role ec2:RevokeSecurityGroupEgress, and 1 change needs it; grant what quorate iam-policy --apply prints"}},
+		"nobody can tell":             {fakeIAM{caller: user, missingContext: "iam:CreateRole"}, create, nil},
+		"the root user may do it all": {fakeIAM{caller: "arn:aws:iam::123456789012:root", denied: "iam:CreateRole"}, create, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var found Findings
-			if err := checkPermissions(t.Context(), answeredBy(&c.judge), Input{Region: "us-east-1", Changes: c.changes, Want: topologyOf(t, firewall)}, &found); err != nil {
+			if err := checkPermissions(t.Context(), fakeClients(&c.iam), Input{Region: "us-east-1", Changes: c.changes, Want: topologyOf(t, securityGroup)}, &found); err != nil {
 				t.Fatal(err)
 			}
 			if d := cmp.Diff(c.want, reasons(found)); d != "" {
@@ -102,11 +103,11 @@ func TestAMissingPermissionIsToldBeforehand(t *testing.T) {
 func TestARoleThatMayChangeNothingOnlyPlans(t *testing.T) {
 	vpc := topology.VPC{Name: "ha.example.com", Ownership: topology.Owned}
 	key := topology.KeyPair{Name: "key", Ownership: topology.Owned}
-	iam := &judge{caller: "arn:aws:iam::123456789012:user/ann", denied: "ec2:CreateVpc ec2:AssociateDhcpOptions", unsaid: "ec2:ImportKeyPair"}
+	iam := &fakeIAM{caller: "arn:aws:iam::123456789012:user/ann", denied: "ec2:CreateVpc ec2:AssociateDhcpOptions", missingContext: "ec2:ImportKeyPair"}
 	var found Findings
-	err := checkPermissions(t.Context(), answeredBy(iam), Input{Region: "us-east-1", ReadOnly: true, Changes: []Change{{Ref: vpc.Ref(), Want: vpc}, {Ref: key.Ref(), Want: key}}}, &found)
+	err := checkPermissions(t.Context(), fakeClients(iam), Input{Region: "us-east-1", ReadOnly: true, Changes: []Change{{Ref: vpc.Ref(), Want: vpc}, {Ref: key.Ref(), Want: key}}}, &found)
 	if err != nil || len(found.Problems) > 0 || len(found.Warnings) != 1 {
-		t.Errorf("%v %+v", err, found)
+		t.Errorf("got error %v and findings %+v, want only one warning", err, found)
 	}
 }
 
@@ -122,30 +123,31 @@ func TestARollDoesNotBeginWithoutWhatItNeedsOnItsWay(t *testing.T) {
 	} {
 		group := topology.AutoScalingGroup{Name: "group", Role: role, TargetGroups: []topology.Ref{target.Ref()}, Ownership: topology.Owned}
 		in := Input{Want: want, Changes: []Change{{Ref: group.Ref(), Want: group, Have: group, Fields: []string{"instances"}}}}
-		j, found := &judge{caller: "arn:aws:iam::123456789012:user/ada", denied: action}, Findings{}
-		err := checkPermissions(t.Context(), answeredBy(j), in, &found)
+		f, found := &fakeIAM{caller: "arn:aws:iam::123456789012:user/ada", denied: action}, Findings{}
+		err := checkPermissions(t.Context(), fakeClients(f), in, &found)
 		if err != nil || len(found.Problems) != 1 || !strings.Contains(found.Problems[0].Reason.String(), action) {
-			t.Errorf("without %s: %v, %v", action, found.Problems, err)
+			t.Errorf("%s denied: problems = %v (error %v), want one that names the action", action, found.Problems, err)
 		}
 	}
 }
 
 func topologyOf(t *testing.T, resources ...topology.Resource) topology.Topology {
 	t.Helper()
-	made, err := topology.New(resources...)
+	result, err := topology.New(resources...)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return made
+	return result
 }
 
-// everything creates, changes and removes a resource of every kind that has a row. The policy is that of its cluster.
-func everything(t *testing.T) (Input, []permissions.Document) {
+// inputWithEveryKind returns an input that creates, updates and deletes a resource of every kind in permits. It also returns the
+// IAM policy for that cluster.
+func inputWithEveryKind(t *testing.T) (Input, []permissions.Document) {
 	t.Helper()
 	const name, own = "ha.example.com", topology.Owned
 	tags := topology.BaseTags(name, "any")
 	vpc := topology.VPC{Name: name, Tags: tags, Ownership: own}
-	firewall := topology.SecurityGroup{Name: "nodes", Tags: tags, Ownership: own}
+	securityGroup := topology.SecurityGroup{Name: "nodes", Tags: tags, Ownership: own}
 	foreign := topology.SecurityGroup{Name: "a-peer", Tags: topology.BaseTags("other", "any"), Ownership: topology.Shared}
 	role := topology.IAMRole{Name: "nodes." + name, Tags: tags, Ownership: own}
 	profile := topology.InstanceProfile{Name: role.Name, Role: role.Ref(), Tags: tags, Ownership: own}
@@ -155,13 +157,13 @@ func everything(t *testing.T) (Input, []permissions.Document) {
 	classic := topology.ClassicELB{Name: "api", AWSName: "api-ha", Tags: tags, Ownership: own}
 	nodes := topology.AutoScalingGroup{Name: "nodes", LaunchTemplate: template.Ref(), Tags: tags, Ownership: own}
 	all := []topology.Resource{
-		vpc, firewall, role, profile, template, target, balancer, nodes,
+		vpc, securityGroup, role, profile, template, target, balancer, nodes,
 		topology.AutoScalingGroup{Name: "master", Role: topology.ControlPlane, TargetGroups: []topology.Ref{target.Ref()}, ClassicLoadBalancers: []topology.Ref{classic.Ref()}, Tags: tags, Ownership: own},
 		topology.DHCPOptions{Tags: tags, Ownership: own}, topology.InternetGateway{Tags: tags, Ownership: own}, topology.EgressOnlyGateway{Tags: tags, Ownership: own},
 		topology.Subnet{Tags: tags, Ownership: own}, topology.ElasticIP{Tags: tags, Ownership: own}, topology.NATGateway{Tags: tags, Ownership: own},
 		topology.RouteTable{Tags: tags, Ownership: own}, topology.KeyPair{Tags: tags, Ownership: own}, topology.Volume{EtcdCluster: "main", KMSKey: "k", Tags: tags, Ownership: own},
-		topology.SecurityGroupRule{Group: firewall.Ref(), Peer: foreign.Ref(), Direction: topology.Ingress, Ownership: own},
-		topology.SecurityGroupRule{Group: firewall.Ref(), Direction: topology.Egress, Ownership: own},
+		topology.SecurityGroupRule{Group: securityGroup.Ref(), Peer: foreign.Ref(), Direction: topology.Ingress, Ownership: own},
+		topology.SecurityGroupRule{Group: securityGroup.Ref(), Direction: topology.Egress, Ownership: own},
 		topology.VPCCIDR{VPC: vpc.Ref(), Ownership: own}, topology.OIDCProvider{Issuer: "https://public/" + name, Ownership: own},
 		topology.Queue{Name: topology.TerminationQueueName(name), Ownership: own}, topology.EventRule{Name: topology.EventRuleName(name, "a"), Ownership: own},
 		topology.Alarm{Name: topology.AlarmPrefix(name) + "a", Ownership: own}, classic,
@@ -184,7 +186,7 @@ func everything(t *testing.T) (Input, []permissions.Document) {
 }
 
 func TestThePrintedPolicyAllowsAllThatIsAskedBeyondDoubt(t *testing.T) {
-	in, policy := everything(t)
+	in, policy := inputWithEveryKind(t)
 	var text strings.Builder
 	sim := awssim.New(awssim.Config{Region: in.Region, Seed: 1})
 	t.Cleanup(sim.Close)
@@ -193,25 +195,25 @@ func TestThePrintedPolicyAllowsAllThatIsAskedBeyondDoubt(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(stop)
-	// The policy gives any zone; somebody may narrow that.
+	// The policy allows any hosted zone, but a user may restrict it to one.
 	if err := sim.Enforce([]byte(strings.ReplaceAll(text.String(), "hostedzone/*", "hostedzone/Z1"))); err != nil {
 		t.Fatal(err)
 	}
 	api, tasks := connect(t, url).IAM, buildSimulations(in)
 	for kind := range permits {
 		if tasks[kind] == nil {
-			t.Errorf("nothing is asked about a %s", kind)
+			t.Errorf("no permission is checked for kind %s", kind)
 		}
 	}
 	for kind, task := range tasks {
 		if denied, err := task.simulate(t.Context(), api, in, "arn:aws:iam::123456789012:user/ann"); err != nil || task.hasDenial {
-			t.Errorf("%s: of %v on %s not all are allowed; denied are %v (%v)", kind, task.actions, task.arnSuffix, denied, err)
+			t.Errorf("%s: want all of %v to be allowed on %s, but %v are denied (error %v)", kind, task.actions, task.arnSuffix, denied, err)
 		}
 	}
 }
 
-// unaskedActions are the actions of applying about which IAM is not asked beforehand, by the reason.
-var unaskedActions = map[string]string{
+// uncheckedActions lists the actions of the apply policy that the preflight does not check, keyed by the reason.
+var uncheckedActions = map[string]string{
 	"a dry run tells it": "ec2:RunInstances",
 	"the policy of the bucket or the key may allow it, which IAM does not tell; the lease is written before anything else": `
 		s3:DeleteObject s3:GetObjectAcl s3:PutObject s3:PutObjectAcl kms:CreateGrant kms:Decrypt kms:GenerateDataKeyWithoutPlaintext`,
@@ -232,7 +234,7 @@ var unaskedActions = map[string]string{
 }
 
 func TestEveryActionOfApplyingIsAskedBeforehandOrHasAReason(t *testing.T) {
-	in, policy := everything(t)
+	in, policy := inputWithEveryKind(t)
 	planning, err := permissions.Plan(permissions.Scope{})
 	if err != nil {
 		t.Fatal(err)
@@ -245,15 +247,15 @@ func TestEveryActionOfApplyingIsAskedBeforehandOrHasAReason(t *testing.T) {
 		}
 		return list
 	}
-	var asked []string
+	var checked []string
 	for _, task := range buildSimulations(in) {
-		asked = slices.AppendSeq(asked, maps.Keys(task.actions))
+		checked = slices.AppendSeq(checked, maps.Keys(task.actions))
 	}
-	changing := slices.DeleteFunc(actionsOf(policy[len(planning):]), func(action string) bool { return slices.Contains(actionsOf(planning), action) })
-	excused := strings.Fields(strings.Join(slices.Collect(maps.Values(unaskedActions)), " "))
-	for _, action := range append(changing, excused...) {
-		if a, e := slices.Contains(asked, action), slices.Contains(excused, action); a == e || !slices.Contains(changing, action) {
-			t.Errorf("%s: asked %t, excused %t; an action of the policy belongs either into permits or into unaskedActions", action, a, e)
+	applyActions := slices.DeleteFunc(actionsOf(policy[len(planning):]), func(action string) bool { return slices.Contains(actionsOf(planning), action) })
+	exempt := strings.Fields(strings.Join(slices.Collect(maps.Values(uncheckedActions)), " "))
+	for _, action := range append(applyActions, exempt...) {
+		if a, e := slices.Contains(checked, action), slices.Contains(exempt, action); a == e || !slices.Contains(applyActions, action) {
+			t.Errorf("%s: checked = %t, exempt = %t; each action of the policy must be in either permits or uncheckedActions", action, a, e)
 		}
 	}
 }

@@ -15,7 +15,7 @@ import (
 )
 
 func TestARangeThatIsTakenInASharedVPCIsFoundBeforeAnythingIsCreated(t *testing.T) {
-	api := simulated(t).EC2
+	api := simulatedClients(t).EC2
 	newVPC := func() string {
 		out, err := api.CreateVpc(t.Context(), &ec2.CreateVpcInput{CidrBlock: aws.String("10.0.0.0/16")})
 		if err != nil {
@@ -47,7 +47,7 @@ func TestARangeThatIsTakenInASharedVPCIsFoundBeforeAnythingIsCreated(t *testing.
 	} {
 		t.Run(name, func(t *testing.T) {
 			vpc := topology.VPC{Name: c.vpc, Ownership: topology.Shared}
-			in := creating(t, actual.Facts{}, vpc, topology.Subnet{Name: "a", VPC: vpc.Ref(), CIDR: netip.MustParsePrefix(c.cidr), Ownership: topology.Owned})
+			in := inputCreating(t, actual.Facts{}, vpc, topology.Subnet{Name: "a", VPC: vpc.Ref(), CIDR: netip.MustParsePrefix(c.cidr), Ownership: topology.Owned})
 			in.Have.Bindings = topology.Bindings{vpc.Ref(): c.vpc, old.Ref(): *taken.Subnet.SubnetId}
 			if c.plan != nil {
 				c.plan(&in)
@@ -75,8 +75,8 @@ func TestARangeCannotBeHandedOnWithinOnePlan(t *testing.T) {
 		return topology.VPCCIDR{CIDR: netip.MustParsePrefix(cidr), Ownership: topology.Owned}
 	}
 	for name, c := range map[string]struct {
-		goes, comes topology.Resource
-		refused     bool
+		deleted, created topology.Resource
+		refused          bool
 	}{
 		"a subnet is renamed":             {subnet("a", "10.0.1.0/24", ""), subnet("b", "10.0.1.0/24", ""), true},
 		"it keeps a part of its range":    {subnet("a", "10.0.1.0/24", ""), subnet("b", "10.0.1.0/25", ""), true},
@@ -86,11 +86,11 @@ func TestARangeCannotBeHandedOnWithinOnePlan(t *testing.T) {
 		"a range of the VPC is widened":   {added("10.1.0.0/17"), added("10.1.0.0/16"), true},
 		"a range of the VPC is exchanged": {added("10.1.0.0/16"), added("10.2.0.0/16"), false},
 	} {
-		in, found := Input{Changes: []Change{{Ref: c.goes.Ref(), Have: c.goes}, {Ref: c.comes.Ref(), Want: c.comes}}}, Findings{}
+		in, found := Input{Changes: []Change{{Ref: c.deleted.Ref(), Have: c.deleted}, {Ref: c.created.Ref(), Want: c.created}}}, Findings{}
 		err := checkRanges(t.Context(), awsapi.Clients{}, in, &found)
 		got := strings.Join(reasons(found), "\n")
-		if err != nil || (got != "") != c.refused || c.refused && !strings.Contains(got, "remove "+c.goes.Ref().String()+" in one commit") {
-			t.Errorf("%s: %q, %v", name, got, err)
+		if err != nil || (got != "") != c.refused || c.refused && !strings.Contains(got, "remove "+c.deleted.Ref().String()+" in one commit") {
+			t.Errorf("%s: problems = %q (error %v), want one only if the ranges overlap", name, got, err)
 		}
 	}
 }

@@ -5,17 +5,16 @@ import (
 	"slices"
 )
 
-// The space of all questions about up to seven members is walked whole, up to two symmetries that
-// TestNamesAndOrderChangeNothing proves of the package by brute force: the order of the members, and
-// which of the three zones is called which.
+// The tests enumerate all inputs of Decide with up to seven members, except for two symmetries: the order of the members, and the
+// names of the three zones. TestNamesAndOrderChangeNothing verifies by brute force that neither affects the result.
 
 var (
 	zoneNames   = []string{"a", "b", "c"}
 	memberNames = []string{"m0", "m1", "m2", "m3", "m4", "m5", "m6"}
 )
 
-// kinds are the six states a member can be in, in each of three zones, zone by zone.
-func kinds() []Member {
+// memberKinds returns the six states of a member in each of the three zones, ordered by zone.
+func memberKinds() []Member {
 	var all []Member
 	for _, zone := range zoneNames {
 		for _, h := range []Health{Unknown, Healthy, Unhealthy} {
@@ -27,23 +26,23 @@ func kinds() []Member {
 	return all
 }
 
-// memberListsOf yields every list of exactly n members of those kinds, up to order. The slice is only
-// good until the next one.
+// memberListsOf yields every list of exactly n members of the given kinds, ignoring order. It reuses the slice between
+// iterations.
 func memberListsOf(kinds []Member, n int) iter.Seq[[]Member] {
 	return func(yield func([]Member) bool) {
-		deal(make([]Member, n), kinds, 0, 0, yield)
+		fillMembers(make([]Member, n), kinds, 0, 0, yield)
 	}
 }
 
-// deal fills members[at:] with kinds from index from onwards, so that each multiset comes once.
-func deal(members []Member, kinds []Member, at, from int, yield func([]Member) bool) bool {
+// fillMembers fills members[at:] with kinds[from:], so that each multiset is yielded once.
+func fillMembers(members []Member, kinds []Member, at, from int, yield func([]Member) bool) bool {
 	if at == len(members) {
 		return yield(members)
 	}
 	for k := from; k < len(kinds); k++ {
 		members[at] = kinds[k]
 		members[at].Name = memberNames[at]
-		if !deal(members, kinds, at+1, k, yield) {
+		if !fillMembers(members, kinds, at+1, k, yield) {
 			return false
 		}
 	}
@@ -52,7 +51,7 @@ func deal(members []Member, kinds []Member, at, from int, yield func([]Member) b
 
 // orderedLists yields every list of exactly n members in every order.
 func orderedLists(n int) iter.Seq[[]Member] {
-	all := kinds()
+	all := memberKinds()
 	return func(yield func([]Member) bool) {
 		members := make([]Member, n)
 		total := 1
@@ -72,22 +71,22 @@ func orderedLists(n int) iter.Seq[[]Member] {
 	}
 }
 
-// firstOfItsRenamings says whether no renaming of the zones would give a list that sorts before this
-// one: a zone may not hold a smaller hand than the zone after it.
-func firstOfItsRenamings(members []Member) bool {
-	var hands [3][6]int
+// isCanonical reports whether the list represents all lists that differ from it only in their zone names. In that list, the zones
+// are in descending order of their member counts per state.
+func isCanonical(members []Member) bool {
+	var counts [3][6]int
 	for _, m := range members {
 		zone := slices.Index(zoneNames, m.Zone)
 		state := 2 * int(m.Health)
 		if m.Learner {
 			state++
 		}
-		hands[zone][state]++
+		counts[zone][state]++
 	}
-	return slices.Compare(hands[0][:], hands[1][:]) >= 0 && slices.Compare(hands[1][:], hands[2][:]) >= 0
+	return slices.Compare(counts[0][:], counts[1][:]) >= 0 && slices.Compare(counts[1][:], counts[2][:]) >= 0
 }
 
-// zoneSets are all eight sets of zones.
+// zoneSets returns all eight sets of zones.
 func zoneSets() [][]string {
 	var sets [][]string
 	for bits := range 1 << len(zoneNames) {
@@ -102,8 +101,8 @@ func zoneSets() [][]string {
 	return sets
 }
 
-// candidates yields who might be asked for: each member, and everybody in each set of zones (no zone:
-// nobody; all zones: everybody). Like members are asked for once.
+// candidates yields the sets of members to remove: each single member, and all members of each set of zones, including the empty
+// set. Of several adjacent identical members, only the first is yielded alone.
 func candidates(members []Member, out []bool) iter.Seq[[]bool] {
 	return func(yield func([]bool) bool) {
 		for i := range members {
@@ -134,12 +133,12 @@ func sameKind(a, b Member) bool {
 	return a == b
 }
 
-// questions yields every question about exactly n members, as a cluster and who would be out.
-func questions(n int) iter.Seq2[Cluster, []bool] {
+// allInputs yields every input with exactly n members: a cluster, and the members to remove.
+func allInputs(n int) iter.Seq2[Cluster, []bool] {
 	return func(yield func(Cluster, []bool) bool) {
 		out := make([]bool, n)
-		for members := range memberListsOf(kinds(), n) {
-			if !firstOfItsRenamings(members) {
+		for members := range memberListsOf(memberKinds(), n) {
+			if !isCanonical(members) {
 				continue
 			}
 			for _, inProgress := range allZoneSets {
@@ -154,12 +153,12 @@ func questions(n int) iter.Seq2[Cluster, []bool] {
 	}
 }
 
-// anySubset yields every question in which an arbitrary part of n members of one zone would be out, with
-// that zone, another, or none in progress. It covers what candidates leaves out.
-func anySubset(n int) iter.Seq2[Cluster, []bool] {
+// singleZoneInputs yields every input that removes any subset of n members of one zone. That zone, another, both or neither are
+// in progress. It covers the subsets that candidates omits.
+func singleZoneInputs(n int) iter.Seq2[Cluster, []bool] {
 	return func(yield func(Cluster, []bool) bool) {
 		out := make([]bool, n)
-		for members := range memberListsOf(kinds()[:6], n) {
+		for members := range memberListsOf(memberKinds()[:6], n) {
 			for bits := range 1 << n {
 				for i := range out {
 					out[i] = bits&(1<<i) != 0
@@ -174,7 +173,7 @@ func anySubset(n int) iter.Seq2[Cluster, []bool] {
 	}
 }
 
-// indexed turns a slice of who is out into the function Decide wants.
-func indexed(out []bool) func(Member) bool {
+// selectByIndex converts one flag for each member into the selector that Decide takes.
+func selectByIndex(out []bool) func(Member) bool {
 	return func(m Member) bool { return out[m.Name[1]-'0'] }
 }

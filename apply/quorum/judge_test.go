@@ -1,9 +1,9 @@
 package quorum
 
-// judge answers the question of Decide a second time, slowly and in another way: where Decide counts
-// against half, the judge goes through every coalition of voters and asks whether it outnumbers the
-// rest. It shares no code with the package and reads nothing but the fields of Cluster.
-func judge(c Cluster, out []bool) Answer {
+// referenceDecide is a slow, independent implementation of Decide. Decide compares a count with the majority. The reference tries
+// every subset of the voters, and checks whether it outnumbers the rest. It shares no code with the package, and reads only the
+// fields of Cluster.
+func referenceDecide(c Cluster, out []bool) Answer {
 	for i := range c.Members {
 		switch c.Members[i].Health {
 		case Healthy, Unhealthy:
@@ -30,17 +30,16 @@ func judge(c Cluster, out []bool) Answer {
 	if len(touched) > 1 {
 		return Refuse
 	}
-	return judgeVotes(c.Members, out)
+	return referenceVotes(c.Members, out)
 }
 
-// judgeVotes looks for a coalition that stays and outnumbers everybody else, and for one that also is
-// healthy.
-func judgeVotes(voters []Member, out []bool) Answer {
+// referenceVotes searches for a subset of voters that remains and outnumbers the rest, and for one that is also healthy.
+func referenceVotes(voters []Member, out []bool) Answer {
 	possible, certain := false, false
-	for coalition := range 1 << len(voters) {
+	for subset := range 1 << len(voters) {
 		inside, outside, stays, healthy := 0, 0, true, true
 		for i, m := range voters {
-			if coalition&(1<<i) == 0 {
+			if subset&(1<<i) == 0 {
 				outside++
 				continue
 			}
@@ -62,9 +61,8 @@ func judgeVotes(voters []Member, out []bool) Answer {
 	return Refuse
 }
 
-// outnumbers pairs every voter who is certainly up with one who is not, and says whether somebody who is
-// up is left over.
-func outnumbers(c Cluster, up func(i int) bool) bool {
+// hasMajority reports whether the voters that are up outnumber the other voters.
+func hasMajority(c Cluster, up func(i int) bool) bool {
 	balance := 0
 	for i, m := range c.Members {
 		switch {

@@ -13,11 +13,11 @@ import (
 	"github.com/quorate/quorate/condition"
 )
 
-const most = 7 // members; kops manifests with more are refused before anybody asks
+const maxMembers = 7 // the largest size that the etcd FAQ recommends
 
-// answer is Decide without its sentences, which would be most of the time spent on millions of questions.
-func answer(rules []rule, c Cluster, out []bool) Answer {
-	if r := firstMatchingRule(rules, newRequest(c, indexed(out))); r != nil {
+// decideAnswer is Decide without the reason. Formatting reasons would dominate the run time for millions of inputs.
+func decideAnswer(rules []rule, c Cluster, out []bool) Answer {
+	if r := firstMatchingRule(rules, newRequest(c, selectByIndex(out))); r != nil {
 		return r.answer
 	}
 	return Proceed
@@ -31,28 +31,28 @@ func TestEveryQuestionUpToSevenMembersIsAnsweredAsTheJudgeAnswersIt(t *testing.T
 	t.Parallel()
 	var total atomic.Int64
 	var wg sync.WaitGroup
-	for n := range most + 1 {
-		wg.Go(func() { total.Add(compare(t, questions(n))) })
-		wg.Go(func() { total.Add(compare(t, anySubset(n))) })
+	for n := range maxMembers + 1 {
+		wg.Go(func() { total.Add(compareWithReference(t, allInputs(n))) })
+		wg.Go(func() { total.Add(compareWithReference(t, singleZoneInputs(n))) })
 	}
 	wg.Wait()
 	t.Logf("%d questions", total.Load())
 }
 
-func compare(t *testing.T, space iter.Seq2[Cluster, []bool]) (n int64) {
+func compareWithReference(t *testing.T, space iter.Seq2[Cluster, []bool]) (n int64) {
 	for c, out := range space {
 		n++
-		got := answer(rules, c, out)
-		if want := judge(c, out); got != want {
-			t.Errorf("%s: got %v, the judge says %v", describe(c, out), got, want)
+		got := decideAnswer(rules, c, out)
+		if want := referenceDecide(c, out); got != want {
+			t.Errorf("%s: got %v, the reference implementation returns %v", describe(c, out), got, want)
 			return n
 		}
 		if got != Proceed {
 			continue
 		}
-		for _, l := range laws {
+		for _, l := range invariants {
 			if !l.holds(c, out) {
-				t.Errorf("%s: proceeds, although %s", describe(c, out), l.broken)
+				t.Errorf("%s: proceeds, although %s", describe(c, out), l.violation)
 				return n
 			}
 		}
@@ -60,13 +60,13 @@ func compare(t *testing.T, space iter.Seq2[Cluster, []bool]) (n int64) {
 	return n
 }
 
-// laws hold whenever the answer is to proceed. They repeat in plain words what the judge is right about.
-var laws = []struct {
-	broken string
-	holds  func(c Cluster, out []bool) bool
+// invariants must hold whenever the answer is Proceed. They state directly what the reference implementation should guarantee.
+var invariants = []struct {
+	violation string
+	holds     func(c Cluster, out []bool) bool
 }{
 	{"no majority is certainly up", func(c Cluster, out []bool) bool {
-		return outnumbers(c, func(i int) bool { return c.Members[i].Health == Healthy && !out[i] })
+		return hasMajority(c, func(i int) bool { return c.Members[i].Health == Healthy && !out[i] })
 	}},
 	{"there is doubt about a member", func(c Cluster, _ []bool) bool {
 		return !slices.ContainsFunc(c.Members, func(m Member) bool { return m.Health == Unknown || m.Learner })
@@ -86,7 +86,7 @@ var laws = []struct {
 			healed := c
 			healed.Members = slices.Clone(c.Members)
 			healed.Members[i].Health = Healthy
-			if answer(rules, healed, out) != Proceed {
+			if decideAnswer(rules, healed, out) != Proceed {
 				return false
 			}
 		}
@@ -94,84 +94,84 @@ var laws = []struct {
 	}},
 }
 
-// Each rule has to earn its place: without it, some question is answered otherwise than the judge does.
+// Every rule is necessary: without it, the answer for some input differs from that of the reference implementation.
 func TestTheJudgeNoticesWhenAnyRuleIsMissing(t *testing.T) {
 	for i, dropped := range rules {
 		t.Run(dropped.name, func(t *testing.T) {
 			rest := slices.Delete(slices.Clone(rules), i, i+1)
-			for n := range most + 1 {
-				for c, out := range questions(n) {
-					if answer(rest, c, out) != judge(c, out) {
+			for n := range maxMembers + 1 {
+				for c, out := range allInputs(n) {
+					if decideAnswer(rest, c, out) != referenceDecide(c, out) {
 						t.Logf("noticed with %s", describe(c, out))
 						return
 					}
 				}
 			}
-			t.Error("nobody noticed")
+			t.Error("no input has a different answer without this rule")
 		})
 	}
 }
 
-// The order is part of the contract too: doubt before arithmetic, and work in progress before refusals
-// that may only be an artefact of it.
+// The order of the rules is part of the contract. Uncertainty is checked before votes are counted. Work in progress is checked
+// before the refusals that it may cause.
 func TestTheJudgeNoticesWhenARefusalComesBeforeADoubt(t *testing.T) {
 	for i := range rules[1:] {
 		if rules[i].answer == rules[i+1].answer {
-			continue // swapping these changes the sentence, not the answer
+			continue // swapping these changes only the reason
 		}
 		swapped := slices.Clone(rules)
 		swapped[i], swapped[i+1] = swapped[i+1], swapped[i]
 		t.Run(swapped[i].name+" before "+swapped[i+1].name, func(t *testing.T) {
-			for n := range most + 1 {
-				for c, out := range questions(n) {
-					if answer(swapped, c, out) != judge(c, out) {
+			for n := range maxMembers + 1 {
+				for c, out := range allInputs(n) {
+					if decideAnswer(swapped, c, out) != referenceDecide(c, out) {
 						return
 					}
 				}
 			}
-			t.Error("nobody noticed")
+			t.Error("no input has a different answer with these rules swapped")
 		})
 	}
 }
 
-// A gate that always waits would be safe too.
+// The safety tests alone would accept a gate that always waits.
 func TestThreeHealthyMembersInThreeZonesProceedOneByOne(t *testing.T) {
-	c := three(Healthy, Healthy, Healthy)
+	c := threeMembers(Healthy, Healthy, Healthy)
 	for _, m := range c.Members {
-		if v := Decide(c, named(m.Name)); v.Answer != Proceed {
-			t.Errorf("%s: %v, %s", m.Name, v.Answer, v.Reason)
+		if v := Decide(c, selectByName(m.Name)); v.Answer != Proceed {
+			t.Errorf("removing %s: got %v: %s; want proceed", m.Name, v.Answer, v.Reason)
 		}
 	}
 }
 
 func TestTheMemberThatIsAlreadyDownMayBeRepaired(t *testing.T) {
-	c := three(Healthy, Unhealthy, Healthy)
-	if v := Decide(c, named("b")); v.Answer != Proceed {
-		t.Errorf("repairing b: %v, %s", v.Answer, v.Reason)
+	c := threeMembers(Healthy, Unhealthy, Healthy)
+	if v := Decide(c, selectByName("b")); v.Answer != Proceed {
+		t.Errorf("removing b, which is down: got %v: %s; want proceed", v.Answer, v.Reason)
 	}
-	if v := Decide(c, named("a")); v.Answer != Wait {
-		t.Errorf("taking a while b is down: %v, %s", v.Answer, v.Reason)
+	if v := Decide(c, selectByName("a")); v.Answer != Wait {
+		t.Errorf("removing a while b is down: got %v: %s; want wait", v.Answer, v.Reason)
 	}
 }
 
-// With five members in five zones and one down, arithmetic alone would say proceed.
+// With five members in five zones and one down, the vote count alone would allow a second removal.
 func TestASumThatWouldDoDoesNotStartASecondZone(t *testing.T) {
 	c := Cluster{Name: "main", InProgress: []string{"z1"}}
 	for i := range 5 {
 		c.Members = append(c.Members, Member{Name: fmt.Sprintf("m%d", i), Zone: fmt.Sprintf("z%d", i), Health: Healthy})
 	}
 	c.Members[1].Health = Unhealthy
-	if v := Decide(c, named("m0")); v.Answer != Wait {
-		t.Errorf("got %v: %s", v.Answer, v.Reason)
+	if v := Decide(c, selectByName("m0")); v.Answer != Wait {
+		t.Errorf("removing a member of a second zone: got %v: %s; want wait", v.Answer, v.Reason)
 	}
-	if v := Decide(c, named("m1")); v.Answer != Proceed {
-		t.Errorf("the zone in progress itself: got %v: %s", v.Answer, v.Reason)
+	if v := Decide(c, selectByName("m1")); v.Answer != Proceed {
+		t.Errorf("removing the member of the zone in progress: got %v: %s; want proceed", v.Answer, v.Reason)
 	}
 }
 
-// This is the licence for the symmetries that enumerate_test.go uses, so it uses none of them: every list
-// in every order, each compared with its neighbours, which are one swap of two members, of two members'
-// names, or of two zones away. Swaps generate all permutations.
+// This test justifies the symmetries that enumerate_test.go relies on, so it uses none of them. It takes every list in every
+// order, and compares it with its neighbours. A neighbour differs by one swap: of two members, two member names, or two zones.
+// Swaps generate all permutations.
 func TestNamesAndOrderChangeNothing(t *testing.T) {
 	t.Parallel()
 	for n := range 4 {
@@ -180,36 +180,36 @@ func TestNamesAndOrderChangeNothing(t *testing.T) {
 			for _, inProgress := range allZoneSets {
 				c := Cluster{Name: "main", Members: members, InProgress: inProgress}
 				for o := range candidates(members, out) {
-					q := questionAs(c, o)
-					sameAnswers(t, q, neighbours(q))
+					q := newNamedInput(c, o)
+					wantSameAnswers(t, q, neighbours(q))
 				}
 			}
 		}
 	}
 }
 
-func sameAnswers(t *testing.T, a asked, others []asked) {
+func wantSameAnswers(t *testing.T, a namedInput, others []namedInput) {
 	t.Helper()
-	qa := newRequest(a.Cluster, a.leaves)
+	qa := newRequest(a.Cluster, a.isRemoved)
 	ra := firstMatchingRule(rules, qa)
 	for _, b := range others {
-		qb := newRequest(b.Cluster, b.leaves)
+		qb := newRequest(b.Cluster, b.isRemoved)
 		if rb := firstMatchingRule(rules, qb); ra != rb || qa.margin != qb.margin {
-			t.Fatalf("%+v: %v %+v\n%+v: %v %+v", a, ra, qa.margin, b, rb, qb.margin)
+			t.Fatalf("equivalent inputs have different results:\n%+v: %v %+v\n%+v: %v %+v", a, ra, qa.margin, b, rb, qb.margin)
 		}
 	}
 }
 
-// asked is a question whose candidates are known by name, so that they can be swapped.
-type asked struct {
+// A namedInput identifies the members to remove by name, so that members can be reordered.
+type namedInput struct {
 	Cluster
 	names []string
 }
 
-func (a asked) leaves(m Member) bool { return slices.Contains(a.names, m.Name) }
+func (a namedInput) isRemoved(m Member) bool { return slices.Contains(a.names, m.Name) }
 
-func questionAs(c Cluster, out []bool) asked {
-	a := asked{Cluster: c}
+func newNamedInput(c Cluster, out []bool) namedInput {
+	a := namedInput{Cluster: c}
 	for i, m := range c.Members {
 		if out[i] {
 			a.names = append(a.names, m.Name)
@@ -218,21 +218,21 @@ func questionAs(c Cluster, out []bool) asked {
 	return a
 }
 
-func neighbours(a asked) []asked {
-	var all []asked
+func neighbours(a namedInput) []namedInput {
+	var all []namedInput
 	for i := range a.Members[min(1, len(a.Members)):] {
-		places, names := a, a
-		places.Members, names.Members = slices.Clone(a.Members), slices.Clone(a.Members)
-		places.Members[i], places.Members[i+1] = places.Members[i+1], places.Members[i]
-		swap := swapping(memberNames[i], memberNames[i+1])
+		reordered, names := a, a
+		reordered.Members, names.Members = slices.Clone(a.Members), slices.Clone(a.Members)
+		reordered.Members[i], reordered.Members[i+1] = reordered.Members[i+1], reordered.Members[i]
+		swap := swapNames(memberNames[i], memberNames[i+1])
 		names.names = replaceAll(swap, a.names)
 		for j := range names.Members {
 			names.Members[j].Name = swap(names.Members[j].Name)
 		}
-		all = append(all, places, names)
+		all = append(all, reordered, names)
 	}
 	for i := range zoneNames[1:] {
-		swap := swapping(zoneNames[i], zoneNames[i+1])
+		swap := swapNames(zoneNames[i], zoneNames[i+1])
 		zones := a
 		zones.Members = slices.Clone(a.Members)
 		zones.InProgress = replaceAll(swap, a.InProgress)
@@ -244,7 +244,7 @@ func neighbours(a asked) []asked {
 	return all
 }
 
-func swapping(a, b string) func(string) string {
+func swapNames(a, b string) func(string) string {
 	return func(s string) string {
 		switch s {
 		case a:
@@ -266,22 +266,22 @@ func replaceAll(swap func(string) string, words []string) []string {
 
 func TestEveryVerdictHasASentenceThatNamesItsCluster(t *testing.T) {
 	for n := range 4 {
-		for c, out := range questions(n) {
-			v := Decide(c, indexed(out))
-			if says := v.Reason.String(); !strings.HasPrefix(says, "main: ") || !strings.HasSuffix(says, ".") || strings.ContainsAny(says, "{}") {
-				t.Fatalf("%s: %q", describe(c, out), says)
+		for c, out := range allInputs(n) {
+			v := Decide(c, selectByIndex(out))
+			if reason := v.Reason.String(); !strings.HasPrefix(reason, "main: ") || !strings.HasSuffix(reason, ".") || strings.ContainsAny(reason, "{}") {
+				t.Fatalf("%s: reason = %q, want a full sentence that starts with the cluster's name", describe(c, out), reason)
 			}
-			if v.Answer != answer(rules, c, out) {
-				t.Fatalf("%s: Decide says %v", describe(c, out), v.Answer)
+			if v.Answer != decideAnswer(rules, c, out) {
+				t.Fatalf("%s: Decide() = %v, which differs from the first matching rule", describe(c, out), v.Answer)
 			}
 		}
 	}
 }
 
 func TestAnUndefinedHealthIsUnknown(t *testing.T) {
-	c := three(Healthy, Health(42), Healthy)
-	if v := Decide(c, named("b")); v.Answer != Wait || v.Reason.Code != condition.EtcdHealthUnknown {
-		t.Errorf("got %v: %s", v.Answer, v.Reason)
+	c := threeMembers(Healthy, Health(42), Healthy)
+	if v := Decide(c, selectByName("b")); v.Answer != Wait || v.Reason.Code != condition.EtcdHealthUnknown {
+		t.Errorf("got %v: %s; want wait with EtcdHealthUnknown", v.Answer, v.Reason)
 	}
 }
 
@@ -305,11 +305,11 @@ func TestTheStrictestVerdictSpeaksForAll(t *testing.T) {
 		})
 	}
 	if v := Strictest(); v.Answer != Refuse || v.Reason.Code == "" {
-		t.Errorf("nobody asked: %+v", v)
+		t.Errorf("Strictest() = %+v without verdicts, want a refusal with a reason", v)
 	}
 }
 
-func three(a, b, c Health) Cluster {
+func threeMembers(a, b, c Health) Cluster {
 	return Cluster{Name: "main", Members: []Member{
 		{Name: "a", Zone: "us-test-1a", Health: a},
 		{Name: "b", Zone: "us-test-1b", Health: b},
@@ -317,8 +317,8 @@ func three(a, b, c Health) Cluster {
 	}}
 }
 
-func named(name string) func(Member) bool {
+func selectByName(name string) func(Member) bool {
 	return func(m Member) bool { return m.Name == name }
 }
 
-func nobody(Member) bool { return false }
+func selectNone(Member) bool { return false }

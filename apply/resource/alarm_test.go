@@ -18,7 +18,7 @@ func anAlarm(group topology.AutoScalingGroup) topology.Alarm {
 	return topology.Alarm{
 		Name: name, Description: "Instances are lost.", Watches: group.Ref(), Namespace: topology.NamespaceAutoScaling, Metric: "GroupInServiceInstances",
 		Statistic: "Minimum", Comparison: topology.LessThan, Threshold: 1, Period: 60, Periods: 10, Datapoints: 10, MissingData: topology.Breaching,
-		AlarmActions: []string{testTopic}, OKActions: []string{testTopic}, Enabled: true, Tags: base(name), Ownership: topology.Owned,
+		AlarmActions: []string{testTopic}, OKActions: []string{testTopic}, Enabled: true, Tags: baseTags(name), Ownership: topology.Owned,
 	}
 }
 
@@ -32,12 +32,12 @@ func (w *world) alarms(t *testing.T) []cwtypes.MetricAlarm {
 }
 
 func TestAlarmIsMadeChangedAndRemoved(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
-		want := anAlarm(w.scaled(t))
-		w.lossy(t, "PutMetricAlarm", want)
+	forEachBackend(t, func(t *testing.T, w *world) {
+		want := anAlarm(w.createWorkerGroup(t))
+		w.createWithLostResponse(t, "PutMetricAlarm", want)
 		wantAlarm(t, w, want)
 
-		want.Tags = want.Tags.With(blue)
+		want.Tags = want.Tags.With(blueTeamTag)
 		w.update(t, want)
 		wantAlarm(t, w, want)
 
@@ -47,7 +47,7 @@ func TestAlarmIsMadeChangedAndRemoved(t *testing.T) {
 
 		w.remove(t, want)
 		if left := w.alarms(t); len(left) > 0 {
-			t.Errorf("left behind: %v", left)
+			t.Errorf("still present after deletion: %v", left)
 		}
 	})
 }
@@ -56,13 +56,13 @@ func wantAlarm(t *testing.T, w *world, want topology.Alarm) {
 	t.Helper()
 	got := w.alarms(t)
 	if len(got) != 1 {
-		t.Fatalf("%d alarms", len(got))
+		t.Fatalf("got %d alarms, want 1", len(got))
 	}
 	a := got[0]
 	if *a.AlarmName != want.Name || *a.Threshold != want.Threshold || int(*a.EvaluationPeriods) != want.Periods || int(*a.DatapointsToAlarm) != want.Datapoints ||
 		*a.ActionsEnabled != want.Enabled || !slices.Equal(a.AlarmActions, want.AlarmActions) || !slices.Equal(a.OKActions, want.OKActions) ||
 		*a.TreatMissingData != want.MissingData || len(a.Dimensions) != 1 || *a.Dimensions[0].Value != want.Watches.Name {
-		t.Errorf("alarm: %+v", a)
+		t.Errorf("the alarm does not match the desired one: %+v", a)
 	}
 	out, err := w.env.clients.CloudWatch.ListTagsForResource(t.Context(), &cloudwatch.ListTagsForResourceInput{ResourceARN: a.AlarmArn})
 	if err != nil {
@@ -73,11 +73,11 @@ func wantAlarm(t *testing.T, w *world, want topology.Alarm) {
 		tags[*tag.Key] = *tag.Value
 	}
 	if !tags.Has(want.Tags) {
-		t.Errorf("tags: %v", tags)
+		t.Errorf("alarm tags = %v, want them to include the desired tags", tags)
 	}
 }
 
-// A target is watched by the ends of two ARNs.
+// CloudWatch identifies a target group by the suffixes of two ARNs: the target group's and the load balancer's.
 func TestAlarmOfTargetsNamesThemAsCloudWatchDoes(t *testing.T) {
 	ids := topology.Bindings{
 		ref(topology.KindTargetGroup, "tcp"):  "arn:aws:elasticloadbalancing:us-east-1:123456789012:targetgroup/tcp-ha/0123456789abcdef",
@@ -86,13 +86,13 @@ func TestAlarmOfTargetsNamesThemAsCloudWatchDoes(t *testing.T) {
 	alarm := topology.Alarm{Watches: ref(topology.KindTargetGroup, "tcp"), LoadBalancer: ref(topology.KindLoadBalancer, "api")}
 	got := dimensionsOf(task[topology.Alarm]{want: alarm, ids: ids})
 	if len(got) != 2 || *got[0].Value != "targetgroup/tcp-ha/0123456789abcdef" || *got[1].Value != "net/api-ha/fedcba9876543210" {
-		t.Errorf("dimensions: %+v", got)
+		t.Errorf("dimensions = %+v, want the ARN suffixes of the target group and the load balancer", got)
 	}
 }
 
 func TestStrangersAlarmIsNotTaken(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
-		want := anAlarm(w.scaled(t))
+	forEachBackend(t, func(t *testing.T, w *world) {
+		want := anAlarm(w.createWorkerGroup(t))
 		if _, err := w.env.clients.CloudWatch.PutMetricAlarm(t.Context(), &cloudwatch.PutMetricAlarmInput{
 			AlarmName: aws.String(want.Name), Namespace: aws.String("mine"), MetricName: aws.String("mine"), Statistic: cwtypes.StatisticSum, Period: aws.Int32(60),
 			EvaluationPeriods: aws.Int32(1), Threshold: aws.Float64(1), ComparisonOperator: cwtypes.ComparisonOperatorLessThanThreshold,
@@ -100,10 +100,10 @@ func TestStrangersAlarmIsNotTaken(t *testing.T) {
 			t.Fatal(err)
 		}
 		if err := w.tryCreate(t, want); err == nil {
-			t.Error("the alarm was taken")
+			t.Error("create adopted a foreign alarm, want an error")
 		}
 		if got := w.alarms(t); len(got) != 1 || *got[0].Namespace != "mine" {
-			t.Errorf("alarms: %+v", got)
+			t.Errorf("alarms = %+v, want only the foreign alarm, unchanged", got)
 		}
 	})
 }

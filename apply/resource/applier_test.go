@@ -26,12 +26,12 @@ func TestAWatcherOnlyDescribesAndKnowsNoMemberThatItCannotReach(t *testing.T) {
 	w.Settle(t)
 	w.Region().ResetCalls()
 
-	clients, err := awsapi.Load(t.Context(), awsapi.Options{Region: resource.TestRegion}) // no guard: a changing call would fail
+	clients, err := awsapi.Load(t.Context(), awsapi.Options{Region: resource.TestRegion}) // without a guard, a mutating call would fail
 	if err != nil {
 		t.Fatal(err)
 	}
-	asked := 0
-	for name, etcd := range map[string]controlplane.Etcd{"unreachable": nil, "healthy": allHealthy{&asked}} {
+	calls := 0
+	for name, etcd := range map[string]controlplane.Etcd{"unreachable": nil, "healthy": healthyEtcd{&calls}} {
 		watcher := apply.NewWatcher(apply.WatchConfig{Clients: clients, Cluster: resource.TestCluster, Etcd: etcd})
 		got, err := watcher.Observe(t.Context(), w.Topology(t), w.IDs())
 		if err != nil {
@@ -39,45 +39,45 @@ func TestAWatcherOnlyDescribesAndKnowsNoMemberThatItCannotReach(t *testing.T) {
 		}
 		m := got.Nodes[0]
 		if m.Instance == "" || !m.Address.IsValid() || m.Launched.IsZero() {
-			t.Errorf("the instance is not known: %+v", m)
+			t.Errorf("node = %+v, want an instance ID, an address and a launch time", m)
 		}
 		if !strings.Contains(condition.Join(m.FailedChecks).String(), "volume/"+resource.AVolume().Name+" is not attached") {
-			t.Errorf("missing: %v", m.FailedChecks)
+			t.Errorf("failed checks = %v, want one for the detached volume", m.FailedChecks)
 		}
 		want := quorum.Healthy
 		if etcd == nil {
 			want = quorum.Unknown
 		}
 		if m.Members[0].Health != want || got.Etcd[0].Members[0].Health != want {
-			t.Errorf("%s: the member is %s", name, m.Members[0].Health)
+			t.Errorf("%s etcd: member health = %s, want unknown without an etcd client and healthy with one", name, m.Members[0].Health)
 		}
 	}
-	if asked != 1 {
-		t.Errorf("etcd was asked %d times", asked)
+	if calls != 1 {
+		t.Errorf("etcd was queried %d times, want 1", calls)
 	}
 	watcher := apply.NewWatcher(apply.WatchConfig{Clients: clients, Cluster: resource.TestCluster, Now: func() time.Time { return resource.Moment.Add(time.Hour) }})
 	status, advice, err := watcher.Advise(t.Context(), apply.Input{Target: apply.Target{Want: w.Topology(t)}, Observed: apply.Observed{Have: w.Topology(t), Bindings: w.IDs()}})
 	if err != nil || len(status.Nodes) != 1 || len(advice) != 1 {
-		t.Fatalf("%+v, %v, %v", status.Nodes, advice, err)
+		t.Fatalf("Advise() = %+v, %v, %v; want one node, one piece of advice and no error", status.Nodes, advice, err)
 	}
 	if a := advice[0]; a.Group != group.Ref() || a.Verb != repair.RecordUnhealthy || !strings.Contains(a.Reason.String(), "is not attached") {
-		t.Errorf("an instance that lacks its volume an hour after its launch: %+v", a)
+		t.Errorf("advice = %+v, want RecordUnhealthy for an instance without its volume an hour after launch", a)
 	}
 	if _, advice, err = watcher.Advise(t.Context(), apply.Input{Target: apply.Target{Want: w.Topology(t)}, Observed: apply.Observed{Bindings: w.IDs()}}); err != nil || advice != nil {
-		t.Errorf("of a cluster that is to be made: %v, %v", advice, err)
+		t.Errorf("Advise() = %v, %v; want no advice for a cluster that does not exist yet", advice, err)
 	}
 	for _, call := range w.Region().Calls() {
 		if call.Mutating {
-			t.Errorf("a watcher called %s", call.Operation)
+			t.Errorf("the watcher made the mutating call %s", call.Operation)
 		}
 	}
 }
 
-// allHealthy finds every member that has an address healthy.
-type allHealthy struct{ asked *int }
+// healthyEtcd reports every member that has an address as healthy.
+type healthyEtcd struct{ calls *int }
 
-func (e allHealthy) Observe(_ context.Context, clusters []etcdclient.Cluster) []etcdclient.Report {
-	*e.asked++
+func (e healthyEtcd) Observe(_ context.Context, clusters []etcdclient.Cluster) []etcdclient.Report {
+	*e.calls++
 	var reports []etcdclient.Report
 	for _, c := range clusters {
 		r := etcdclient.Report{Cluster: quorum.Cluster{Name: c.Name}}
@@ -97,11 +97,11 @@ func TestAVolumeGoesOnlyInThePlanThatEndsItsCluster(t *testing.T) {
 	w := world{resource.SimulatedWorld(t)}
 	w.Create(t, resource.AVolume())
 	w.Settle(t)
-	smuggled := diff.Plan{Changes: []diff.Change{{Ref: resource.AVolume().Ref(), Effect: diff.Retire, Want: resource.AVolume(), Have: resource.AVolume()}}}
+	invalidPlan := diff.Plan{Changes: []diff.Change{{Ref: resource.AVolume().Ref(), Effect: diff.Retire, Want: resource.AVolume(), Have: resource.AVolume()}}}
 	applier := apply.New(apply.Config{Clients: w.Clients(), Cluster: resource.TestCluster, CheckPause: apply.NeverPaused})
-	outcomes := applier.Run(t.Context(), apply.Input{Target: apply.Target{Plan: smuggled}, Observed: apply.Observed{Bindings: w.IDs()}}).Outcomes
+	outcomes := applier.Run(t.Context(), apply.Input{Target: apply.Target{Plan: invalidPlan}, Observed: apply.Observed{Bindings: w.IDs()}}).Outcomes
 	if len(outcomes) != 1 || outcomes[0].State != apply.Failed {
-		t.Errorf("outcomes: %+v", outcomes)
+		t.Errorf("outcomes = %+v, want one failure", outcomes)
 	}
 	resource.WantVolume(t, w.World, resource.AVolume())
 }

@@ -17,8 +17,8 @@ import (
 )
 
 func TestGroupIsCreatedAndUpdated(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
-		subnet, group := w.surroundings(t)
+	forEachBackend(t, func(t *testing.T, w *world) {
+		subnet, group := w.createPrerequisites(t)
 		b := aSubnet("b", "172.20.64.0/19")
 		b.Zone = testRegion + "b"
 		other := aTargetGroup()
@@ -38,7 +38,7 @@ func TestGroupIsCreatedAndUpdated(t *testing.T) {
 		wantGroup(t, w, want, "1")
 
 		want.TargetGroups, want.SuspendedProcesses, want.Tags = nil, nil, template.Tags
-		if w.simulated { // moto cannot stop a metric
+		if w.simulated { // moto cannot disable metrics collection
 			want.Metrics = nil
 		}
 		w.update(t, want)
@@ -49,8 +49,8 @@ func TestGroupIsCreatedAndUpdated(t *testing.T) {
 }
 
 func TestGroupIsPinnedToAVersionByItsNumberOnlyByPin(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
-		subnet, group := w.surroundings(t)
+	forEachBackend(t, func(t *testing.T, w *world) {
+		subnet, group := w.createPrerequisites(t)
 		template := aLaunchTemplate(group)
 		want := aGroup(template, subnet)
 		w.create(t, template, want)
@@ -69,12 +69,12 @@ func TestGroupIsPinnedToAVersionByItsNumberOnlyByPin(t *testing.T) {
 }
 
 func TestClassicLoadBalancersAreAttachedAndDetached(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
-		w.onlySimulated(t, "has none without calls that this product does not make")
+	forEachBackend(t, func(t *testing.T, w *world) {
+		w.skipOnMoto(t, "has none without calls that this product does not make")
 		for _, name := range []string{"api", "web"} {
 			w.region.AddClassicLoadBalancer(name)
 		}
-		subnet, group := w.surroundings(t)
+		subnet, group := w.createPrerequisites(t)
 		template := aLaunchTemplate(group)
 		want := aGroup(template, subnet)
 		want.ClassicLoadBalancers = []topology.Ref{topology.Given("api")}
@@ -87,10 +87,10 @@ func TestClassicLoadBalancersAreAttachedAndDetached(t *testing.T) {
 	})
 }
 
-// Raising the minimum raises desired capacity, and nothing else touches it.
+// Only a minimum size above the desired capacity changes the desired capacity.
 func TestDesiredCapacityBelongsToAWS(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
-		subnet, group := w.surroundings(t)
+	forEachBackend(t, func(t *testing.T, w *world) {
+		subnet, group := w.createPrerequisites(t)
 		template := aLaunchTemplate(group)
 		want := aGroup(template, subnet)
 		want.Max = 5
@@ -104,43 +104,43 @@ func TestDesiredCapacityBelongsToAWS(t *testing.T) {
 		want.Max, want.Min = 6, 2
 		w.update(t, want)
 		if got := aws.ToInt32(w.groups(t)[0].DesiredCapacity); got != 3 {
-			t.Errorf("desired capacity became %d", got)
+			t.Errorf("desired capacity = %d, want it to stay 3", got)
 		}
 	})
 }
 
 func TestLostAnswerNeverMakesASecondGroup(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
-		w.onlySimulated(t, "overwrites a group by another of its name")
-		subnet, group := w.surroundings(t)
+	forEachBackend(t, func(t *testing.T, w *world) {
+		w.skipOnMoto(t, "overwrites a group by another of its name")
+		subnet, group := w.createPrerequisites(t)
 		template := aLaunchTemplate(group)
 		want := aGroup(template, subnet)
 		w.create(t, template)
-		w.wire.loseNext("CreateAutoScalingGroup")
+		w.transport.dropNextResponse("CreateAutoScalingGroup")
 		if err := w.tryCreate(t, want); err == nil {
-			t.Fatal("the answer was not lost")
+			t.Fatal("the call succeeded, want an error from the dropped response")
 		}
 		err := w.tryCreate(t, want)
 		if _, waits := errors.AsType[*condition.WaitError](err); !waits {
-			t.Errorf("got %v", err)
+			t.Errorf("got %v, want a wait error", err)
 		}
 		if n := len(w.groups(t)); n != 1 {
-			t.Errorf("there are %d groups", n)
+			t.Errorf("got %d groups, want 1", n)
 		}
 	})
 }
 
 func TestStrangersGroupIsNotTaken(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
-		w.onlySimulated(t, "overwrites a group by another of its name")
-		subnet, group := w.surroundings(t)
+	forEachBackend(t, func(t *testing.T, w *world) {
+		w.skipOnMoto(t, "overwrites a group by another of its name")
+		subnet, group := w.createPrerequisites(t)
 		template := aLaunchTemplate(group)
-		strangers := aGroup(template, subnet)
-		strangers.Tags = topology.Tags{"team": "red"}
-		w.create(t, template, strangers)
+		foreign := aGroup(template, subnet)
+		foreign.Tags = topology.Tags{"team": "red"}
+		w.create(t, template, foreign)
 		err := w.tryCreate(t, aGroup(template, subnet))
 		if _, waits := errors.AsType[*condition.WaitError](err); waits || err == nil {
-			t.Errorf("got %v", err)
+			t.Errorf("got %v, want an error other than a wait", err)
 		}
 	})
 }
@@ -154,12 +154,12 @@ func (w *world) groups(t *testing.T) []asgtypes.AutoScalingGroup {
 	return out.AutoScalingGroups
 }
 
-// wantGroup reads the one group back and compares it.
+// wantGroup checks that exactly one group exists, that it matches want, and that it is pinned to the given template version.
 func wantGroup(t *testing.T, w *world, want topology.AutoScalingGroup, version string) {
 	t.Helper()
 	found := w.groups(t)
 	if len(found) != 1 {
-		t.Fatalf("there are %d groups", len(found))
+		t.Fatalf("got %d groups, want 1", len(found))
 	}
 	g, refs := found[0], w.refs()
 	got := want
@@ -185,11 +185,11 @@ func wantGroup(t *testing.T, w *world, want topology.AutoScalingGroup, version s
 	for _, tag := range g.Tags {
 		got.Tags[aws.ToString(tag.Key)] = aws.ToString(tag.Value)
 		if !aws.ToBool(tag.PropagateAtLaunch) {
-			t.Errorf("tag %s is not passed on to instances", aws.ToString(tag.Key))
+			t.Errorf("tag %s is not propagated at launch", aws.ToString(tag.Key))
 		}
 	}
 	slices.Sort(got.Metrics)
-	if !w.simulated { // moto forgets these, and all metrics but the last
+	if !w.simulated { // moto does not store these, and keeps only the last metric
 		got.MaxInstanceLifetime, got.CapacityRebalance, got.Metrics = want.MaxInstanceLifetime, want.CapacityRebalance, want.Metrics
 	}
 	got.Subnets = topology.SortRefs(got.Subnets)
@@ -201,6 +201,6 @@ func wantGroup(t *testing.T, w *world, want topology.AutoScalingGroup, version s
 		spec = g.MixedInstancesPolicy.LaunchTemplate.LaunchTemplateSpecification
 	}
 	if aws.ToString(spec.LaunchTemplateId) != w.ids[want.LaunchTemplate] || aws.ToString(spec.Version) != version {
-		t.Errorf("it is pinned to %s version %s, want %s", aws.ToString(spec.LaunchTemplateId), aws.ToString(spec.Version), version)
+		t.Errorf("the group is pinned to %s version %s, want %s", aws.ToString(spec.LaunchTemplateId), aws.ToString(spec.Version), version)
 	}
 }

@@ -10,23 +10,23 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A cluster that is made on a bad day is the same in the end as one made on a good day.
+// Creating a cluster under faults results in the same number of resources of each type as creating it without faults.
 func TestBadDaysMakeNothingTwice(t *testing.T) {
-	good := madeOn(t, func(*world) {})
-	for name, day := range map[string]func(*world){
-		"the first answer of every operation is lost": func(w *world) { w.wire.loseNext(mutating...) },
+	baseline := countCreatedResources(t, func(*world) {})
+	for name, injectFault := range map[string]func(*world){
+		"the first answer of every operation is lost": func(w *world) { w.transport.dropNextResponse(createOperations...) },
 		"reads show what was a moment ago":            func(w *world) { w.region.SetStaleReads(5 * time.Second) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			if diff := cmp.Diff(good, madeOn(t, day)); diff != "" {
-				t.Errorf("what is there by type (-good day +bad day):\n%s", diff)
+			if diff := cmp.Diff(baseline, countCreatedResources(t, injectFault)); diff != "" {
+				t.Errorf("resource counts by type (-without faults +with faults):\n%s", diff)
 			}
 		})
 	}
 }
 
-// mutating are the calls that make a cluster.
-var mutating = []string{
+// createOperations lists the mutating calls that create a cluster.
+var createOperations = []string{
 	"CreateDhcpOptions", "CreateVpc", "ModifyVpcAttribute", "AssociateDhcpOptions", "CreateInternetGateway", "AttachInternetGateway",
 	"CreateSubnet", "ModifySubnetAttribute", "AllocateAddress", "CreateNatGateway", "CreateRouteTable", "CreateRoute", "AssociateRouteTable",
 	"CreateSecurityGroup", "AuthorizeSecurityGroupIngress", "AuthorizeSecurityGroupEgress", "CreateTags",
@@ -35,8 +35,8 @@ var mutating = []string{
 	"ChangeResourceRecordSets", "CreateLaunchTemplate", "CreateAutoScalingGroup", "EnableMetricsCollection",
 }
 
-// madeOn counts what is in the world by type after a cluster has been made.
-func madeOn(t *testing.T, day func(w *world)) map[string]int {
+// countCreatedResources creates a cluster after calling injectFault, and returns the number of resources of each type.
+func countCreatedResources(t *testing.T, injectFault func(w *world)) map[string]int {
 	t.Helper()
 	manifest, err := os.ReadFile("../../desired/testdata/clusters/private.yaml")
 	if err != nil {
@@ -45,10 +45,10 @@ func madeOn(t *testing.T, day func(w *world)) map[string]int {
 	cluster := clusterOf(t, manifest)
 	w := simulatedWorld(t, cluster.Region)
 	w.env.cluster = cluster.Name
-	day(w)
+	injectFault(w)
 	w.converge(t, cluster, cluster.Topology)
-	if len(w.wire.lose) > 0 {
-		t.Errorf("never called: %v", w.wire.lose)
+	if len(w.transport.toDrop) > 0 {
+		t.Errorf("these operations were never called: %v", w.transport.toDrop)
 	}
 	count := map[string]int{}
 	for _, item := range w.region.Inventory() {
@@ -57,23 +57,23 @@ func madeOn(t *testing.T, day func(w *world)) map[string]int {
 	return count
 }
 
-// The next pass has forgotten everything, and AWS does not show it yet what was made.
+// The next reconcile remembers nothing, and AWS does not list the created resources yet.
 func TestLostAnswerAndStaleReadsTogetherMakeNothingTwice(t *testing.T) {
 	w := simulatedWorld(t, testRegion)
 	subnet := aSubnet("utility-a", "172.20.0.0/22")
 	w.create(t, aDHCPOptions(), aVPC(), anInternetGateway(), subnet, anElasticIP())
-	made := []topology.Resource{aNATGateway(subnet), aRouteTable(anInternetGateway().Ref()), aVolume()}
+	resources := []topology.Resource{aNATGateway(subnet), aRouteTable(anInternetGateway().Ref()), aVolume()}
 	before := len(w.region.Inventory())
 	for i, operation := range []string{"CreateNatGateway", "CreateRouteTable", "CreateVolume"} {
-		w.lossy(t, operation, made[i])
+		w.createWithLostResponse(t, operation, resources[i])
 	}
-	if after := len(w.region.Inventory()); after != before+len(made) {
-		t.Errorf("there are %d more things, want %d", after-before, len(made))
+	if after := len(w.region.Inventory()); after != before+len(resources) {
+		t.Errorf("got %d new resources, want %d", after-before, len(resources))
 	}
 }
 
-// Somebody deletes what was made at this very commit; it is made again, at the latest
-// when its token has run out.
+// A user deletes resources that were created at the current commit. They are recreated, at the latest when the client token
+// expires.
 func TestDeletedByHandIsMadeAgainAtTheSameCommit(t *testing.T) {
 	w := simulatedWorld(t, testRegion)
 	subnet := aSubnet("utility-a", "172.20.0.0/22")
@@ -85,14 +85,14 @@ func TestDeletedByHandIsMadeAgainAtTheSameCommit(t *testing.T) {
 	w.remove(t, table)
 	w.settle(t)
 
-	w.forget(gateway)
+	w.forgetID(gateway)
 	w.create(t, gateway)
-	w.forget(table)
-	w.env.now = func() time.Time { return moment.Add(tokenWindow) }
+	w.forgetID(table)
+	w.env.now = func() time.Time { return testTime.Add(tokenWindow) }
 	w.create(t, table)
 	for ref, id := range first {
 		if w.ids[ref] == id {
-			t.Errorf("%s is still known as %s", ref, id)
+			t.Errorf("%s still has its old ID %s", ref, id)
 		}
 	}
 	wantNATGateway(t, w, gateway)

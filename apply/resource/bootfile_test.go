@@ -32,7 +32,7 @@ const (
 	otherFile  = "manifests/etcd/main-nodes.yaml"
 )
 
-// kopsNodes is a group of workers that boots as kops's do, with its template.
+// kopsNodes returns a launch template and a worker group whose instances boot like those of kops.
 func kopsNodes(subnet topology.Subnet, group topology.SecurityGroup, version string) []topology.Resource {
 	config := "KubernetesVersion: " + version + "\n"
 	sum := sha256.Sum256([]byte(config))
@@ -46,10 +46,10 @@ func kopsNodes(subnet topology.Subnet, group topology.SecurityGroup, version str
 	return []topology.Resource{template, nodes}
 }
 
-type nobodysEtcd struct{}
+type noopEtcd struct{}
 
-func (nobodysEtcd) Observe(context.Context, []etcdclient.Cluster) []etcdclient.Report { return nil }
-func (nobodysEtcd) TransferLeadership(context.Context, etcdclient.Cluster, string, int) error {
+func (noopEtcd) Observe(context.Context, []etcdclient.Cluster) []etcdclient.Report { return nil }
+func (noopEtcd) TransferLeadership(context.Context, etcdclient.Cluster, string, int) error {
 	return nil
 }
 
@@ -74,12 +74,12 @@ func (w world) reconcile(t *testing.T, in apply.Input, want ...topology.Resource
 	})
 	in.Rolling = map[topology.Ref]topology.RollingUpdate{topology.AutoScalingGroup{Name: "nodes." + resource.TestCluster}.Ref(): {CloudOnly: true}}
 	in.Want, in.Have, in.Bindings, in.Instances, in.Marks = wanted, state.Topology, state.Bindings, state.Instances, state.Facts.Marks
-	applier := apply.New(apply.Config{Clients: clients, Cluster: resource.TestCluster, CheckPause: apply.NeverPaused, Commit: "c0ffee", Etcd: nobodysEtcd{}, Now: w.Region().Now})
+	applier := apply.New(apply.Config{Clients: clients, Cluster: resource.TestCluster, CheckPause: apply.NeverPaused, Commit: "c0ffee", Etcd: noopEtcd{}, Now: w.Region().Now})
 	return in.Plan, applier.Run(t.Context(), in)
 }
 
-// arrive reconciles until nothing is to be changed.
-func (w world) arrive(t *testing.T, want ...topology.Resource) {
+// converge reconciles until the plan is empty.
+func (w world) converge(t *testing.T, want ...topology.Resource) {
 	t.Helper()
 	var last apply.Report
 	for range 16 {
@@ -90,25 +90,25 @@ func (w world) arrive(t *testing.T, want ...topology.Resource) {
 		last = report
 		w.Advance(time.Minute)
 	}
-	t.Fatalf("it does not end: %+v", last)
+	t.Fatalf("did not converge; last report: %+v", last)
 }
 
-// boots asks that the next instance of the group finds the configuration that its user data ask for.
-func (w world) boots(t *testing.T, name string) {
+// checkBootFiles checks that the group's next instance will find the configuration that its user data expects.
+func (w world) checkBootFiles(t *testing.T, name string) {
 	t.Helper()
 	live, err := w.client().Groups.Describe(t.Context(), topology.AutoScalingGroup{Name: name})
 	if err != nil {
 		t.Fatal(err)
 	}
 	spec := awsapi.LaunchTemplateOf(live)
-	kept := w.Stored(t, ".quorate/"+resource.TestCluster+"/boot/"+name+"/"+aws.ToString(spec.Version)+"/"+configFile)
-	if now := w.Stored(t, resource.TestCluster+"/"+configFile); kept == "" || now != kept {
-		t.Errorf("the group is pinned to version %s of %q, and its instances find %q", aws.ToString(spec.Version), kept, now)
+	saved := w.Stored(t, ".quorate/"+resource.TestCluster+"/boot/"+name+"/"+aws.ToString(spec.Version)+"/"+configFile)
+	if current := w.Stored(t, resource.TestCluster+"/"+configFile); saved == "" || current != saved {
+		t.Errorf("the group is pinned to version %s with configuration %q, but the state store has %q", aws.ToString(spec.Version), saved, current)
 	}
 }
 
-// A process that ends anywhere in a roll leaves a group whose next instance boots after the next reconcile, even if
-// no step has its turn then.
+// The process is killed at each point of a rollout. After the next reconcile, the group's next instance must be able to boot,
+// even if that reconcile runs no step.
 func TestBootFilesMoveWithTheirGroupWhereverTheProcessEnds(t *testing.T) {
 	for n := 1; ; n++ {
 		finished := false
@@ -116,8 +116,8 @@ func TestBootFilesMoveWithTheirGroupWhereverTheProcessEnds(t *testing.T) {
 			w := world{resource.SimulatedWorld(t).WithStore(t)}
 			subnet, group := w.Surroundings(t)
 			old, next := kopsNodes(subnet, group, "1.34.8"), kopsNodes(subnet, group, "1.35.5")
-			w.arrive(t, old...)
-			w.boots(t, "nodes."+resource.TestCluster)
+			w.converge(t, old...)
+			w.checkBootFiles(t, "nodes."+resource.TestCluster)
 
 			var killed atomic.Bool
 			w.Region().ResetCalls()
@@ -135,12 +135,12 @@ func TestBootFilesMoveWithTheirGroupWhereverTheProcessEnds(t *testing.T) {
 			finished = !killed.Load()
 			w.Region().SetIntercept(nil)
 
-			w.reconcile(t, apply.Input{Target: apply.Target{Steps: []order.Step{}}}, next...) // its turn has not come again
-			w.boots(t, "nodes."+resource.TestCluster)
-			w.arrive(t, next...)
-			w.boots(t, "nodes."+resource.TestCluster)
+			w.reconcile(t, apply.Input{Target: apply.Target{Steps: []order.Step{}}}, next...) // a reconcile that runs no step
+			w.checkBootFiles(t, "nodes."+resource.TestCluster)
+			w.converge(t, next...)
+			w.checkBootFiles(t, "nodes."+resource.TestCluster)
 			if text := w.Stored(t, resource.TestCluster+"/"+otherFile); text != "etcd of 1.35.5" {
-				t.Errorf("the other file is %q", text)
+				t.Errorf("etcd manifest = %q, want that of 1.35.5", text)
 			}
 		})
 		if finished || t.Failed() {
@@ -152,14 +152,14 @@ func TestBootFilesMoveWithTheirGroupWhereverTheProcessEnds(t *testing.T) {
 func TestAGroupStepsBackWithItsFiles(t *testing.T) {
 	w := world{resource.SimulatedWorld(t).WithStore(t)}
 	subnet, group := w.Surroundings(t)
-	w.arrive(t, kopsNodes(subnet, group, "1.34.8")...)
-	w.arrive(t, kopsNodes(subnet, group, "1.35.5")...)
+	w.converge(t, kopsNodes(subnet, group, "1.34.8")...)
+	w.converge(t, kopsNodes(subnet, group, "1.35.5")...)
 	if err := w.client().BootFiles.RollBack(t.Context(), "nodes."+resource.TestCluster, "1"); err != nil {
 		t.Fatal(err)
 	}
-	w.boots(t, "nodes."+resource.TestCluster)
+	w.checkBootFiles(t, "nodes."+resource.TestCluster)
 	if text := w.Stored(t, resource.TestCluster+"/"+configFile); !strings.Contains(text, "1.34.8") {
-		t.Errorf("instances find %q", text)
+		t.Errorf("nodeup configuration = %q, want that of 1.34.8", text)
 	}
 }
 
@@ -167,23 +167,23 @@ func TestAnEditedBootFileIsPutRightWithoutARoll(t *testing.T) {
 	w := world{resource.SimulatedWorld(t).WithStore(t)}
 	subnet, group := w.Surroundings(t)
 	want := kopsNodes(subnet, group, "1.34.8")
-	w.arrive(t, want...)
+	w.converge(t, want...)
 	before := w.Region().Calls()
 	if _, err := w.Clients().S3.PutObject(t.Context(), &s3.PutObjectInput{
 		Bucket: aws.String("state"), Key: aws.String(resource.TestCluster + "/" + otherFile), Body: strings.NewReader("edited"),
 	}); err != nil {
 		t.Fatal(err)
 	}
-	w.arrive(t, want...)
+	w.converge(t, want...)
 	if text := w.Stored(t, resource.TestCluster+"/"+otherFile); text != "etcd of 1.34.8" {
-		t.Errorf("the file is %q", text)
+		t.Errorf("etcd manifest = %q, want the edit to be reverted", text)
 	}
-	if ended(before) != ended(w.Region().Calls()) {
+	if countTerminations(before) != countTerminations(w.Region().Calls()) {
 		t.Error("an instance was replaced")
 	}
 }
 
-func ended(calls []awssim.CallCount) int {
+func countTerminations(calls []awssim.CallCount) int {
 	n := 0
 	for _, c := range calls {
 		if strings.HasPrefix(c.Operation, "Terminate") || c.Operation == "DetachInstances" {
@@ -200,9 +200,9 @@ func TestAGroupThatWaitsGetsItsTemplateAtOnceIfTheOldOneCannotJoin(t *testing.T)
 		nodes := func(version, keypair string) []topology.Resource {
 			return kopsNodes(subnet, security, version+"\nKeypairIDs:\n  kubernetes-ca: "+keypair)
 		}
-		w.arrive(t, nodes("1.34.8", "old")...)
+		w.converge(t, nodes("1.34.8", "old")...)
 		next := nodes("1.35.5", keypair)
-		// The group's turn does not come: it stands behind a step that fails.
+		// The group's step does not run, because it waits for a step that fails.
 		plan, _ := w.reconcile(t, apply.Input{Target: apply.Target{Steps: []order.Step{}}}, next...)
 		steps := order.Steps(plan, nil)
 		failing := order.Step{Change: diff.Change{Ref: resource.AVolume().Ref(), Effect: diff.Retire}}
@@ -211,8 +211,8 @@ func TestAGroupThatWaitsGetsItsTemplateAtOnceIfTheOldOneCannotJoin(t *testing.T)
 
 		live, err := w.client().Groups.Group(t.Context(), "nodes."+resource.TestCluster)
 		if from := repair.ParseMarks(live.Marks).RolledFrom; err != nil || live.Pinned == "2" != pinned || from.Irreversible != pinned {
-			t.Errorf("with the %s key pair it is pinned to version %s, and marked %q (%v)", keypair, live.Pinned, from, err)
+			t.Errorf("%s key pair: pinned to version %s and marked %q (error %v); want version 2 and an irreversible mark only with the new key pair", keypair, live.Pinned, from, err)
 		}
-		w.boots(t, "nodes."+resource.TestCluster)
+		w.checkBootFiles(t, "nodes."+resource.TestCluster)
 	}
 }

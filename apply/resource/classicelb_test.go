@@ -20,7 +20,7 @@ func aClassicELB(group topology.SecurityGroup, subnets ...topology.Subnet) topol
 		Name: "api." + testCluster, AWSName: "api-ha-example-com-9e692d", SecurityGroups: []topology.Ref{group.Ref()},
 		Listeners:   []topology.ClassicListener{{Port: 443, Protocol: "TCP", InstancePort: 443, InstanceProtocol: "TCP"}},
 		HealthCheck: topology.ClassicCheck{Target: "SSL:443", Interval: 10, Timeout: 5, HealthyThreshold: 2, UnhealthyThreshold: 2},
-		IdleTimeout: 300, DrainingTimeout: 300, Tags: base("api." + testCluster), Ownership: topology.Owned,
+		IdleTimeout: 300, DrainingTimeout: 300, Tags: baseTags("api." + testCluster), Ownership: topology.Owned,
 	}
 	for _, s := range subnets {
 		balancer.Subnets = append(balancer.Subnets, s.Ref())
@@ -29,14 +29,14 @@ func aClassicELB(group topology.SecurityGroup, subnets ...topology.Subnet) topol
 }
 
 func TestClassicELBIsMadeChangedAndRemoved(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
+	forEachBackend(t, func(t *testing.T, w *world) {
 		a, b := aSubnet("a", "172.20.32.0/19"), aSubnet("b", "172.20.64.0/19")
 		b.Zone = testRegion + "b"
 		first, second := aSecurityGroup("api-elb"), aSecurityGroup("nodes")
 		want := aClassicELB(first, a)
 		w.create(t, aDHCPOptions(), aVPC(), anInternetGateway(), a, b, first, second)
-		if w.simulated { // moto refuses a second one, whatever its settings
-			w.lossy(t, "CreateLoadBalancer", want)
+		if w.simulated { // moto rejects a repeated create call, even with the same settings
+			w.createWithLostResponse(t, "CreateLoadBalancer", want)
 		}
 		w.create(t, want)
 		wantClassicELB(t, w, want)
@@ -50,13 +50,13 @@ func TestClassicELBIsMadeChangedAndRemoved(t *testing.T) {
 		w.update(t, want)
 		wantClassicELB(t, w, want)
 
-		want.Listeners, want.DrainingTimeout, want.Tags = want.Listeners[:1], 0, base("api."+testCluster)
+		want.Listeners, want.DrainingTimeout, want.Tags = want.Listeners[:1], 0, baseTags("api."+testCluster)
 		w.update(t, want)
 		wantClassicELB(t, w, want)
 
 		w.remove(t, want)
-		if left := w.classics(t); len(left) != 0 {
-			t.Errorf("left behind: %v", left)
+		if left := w.classicELBs(t); len(left) != 0 {
+			t.Errorf("still present after deletion: %v", left)
 		}
 	})
 }
@@ -83,41 +83,40 @@ func TestClassicELBOfAnotherOwnerIsLeftAlone(t *testing.T) {
 	w.create(t, aDHCPOptions(), aVPC(), anInternetGateway(), a, group)
 	w.region.AddClassicLoadBalancer("api-ha-example-com-9e692d")
 	if err := w.tryCreate(t, aClassicELB(group, a)); err == nil {
-		t.Error("it was taken for ours")
+		t.Error("create adopted a foreign load balancer, want an error")
 	}
 }
 
-// A group that stays attached to what is gone could not launch an instance any more, and connections that are
-// cut off have no time to end.
+// A group that stays attached to a deleted load balancer cannot launch instances. Open connections also need time to drain.
 func TestRemovingAClassicELBDrainsItsGroupsFirst(t *testing.T) {
 	w := simulatedWorld(t, testRegion)
-	subnet, group := w.surroundings(t)
+	subnet, group := w.createPrerequisites(t)
 	elb, template := aClassicELB(group, subnet), aLaunchTemplate(group)
-	instances := aGroup(template, subnet)
-	instances.ClassicLoadBalancers = []topology.Ref{elb.Ref()}
-	w.create(t, anInternetGateway(), elb, template, instances)
+	asg := aGroup(template, subnet)
+	asg.ClassicLoadBalancers = []topology.Ref{elb.Ref()}
+	w.create(t, anInternetGateway(), elb, template, asg)
 	w.advance(5 * time.Minute)
 
-	row := kindHandlers(w.env)[elb.Ref().Kind]
-	wait, waits := errors.AsType[*condition.WaitError](row.remove(t.Context(), elb, w.ids))
+	kindOps := kindHandlers(w.env)[elb.Ref().Kind]
+	wait, waits := errors.AsType[*condition.WaitError](kindOps.remove(t.Context(), elb, w.ids))
 	if !waits || wait.Reason.String() != "connections are being drained from 1 instance, for at most 5 min" {
-		t.Errorf("got %v", wait)
+		t.Errorf("got %v, want to wait for connection draining", wait)
 	}
 	found, err := w.env.clients.AutoScaling.DescribeAutoScalingGroups(t.Context(), &autoscaling.DescribeAutoScalingGroupsInput{})
 	if err != nil || len(found.AutoScalingGroups[0].LoadBalancerNames) != 0 {
-		t.Errorf("attached to %v (%v)", found.AutoScalingGroups[0].LoadBalancerNames, err)
+		t.Errorf("the group is attached to %v (error %v), want no load balancer", found.AutoScalingGroups[0].LoadBalancerNames, err)
 	}
-	if len(w.classics(t)) != 1 {
-		t.Error("it is gone while connections drain")
+	if len(w.classicELBs(t)) != 1 {
+		t.Error("the load balancer was deleted while connections were draining")
 	}
 	w.advance(5 * time.Minute)
 	w.remove(t, elb)
-	if left := w.classics(t); len(left) != 0 {
-		t.Errorf("left behind: %v", left)
+	if left := w.classicELBs(t); len(left) != 0 {
+		t.Errorf("still present after deletion: %v", left)
 	}
 }
 
-func (w *world) classics(t *testing.T) []classictypes.LoadBalancerDescription {
+func (w *world) classicELBs(t *testing.T) []classictypes.LoadBalancerDescription {
 	t.Helper()
 	out, err := w.env.clients.ClassicELB.DescribeLoadBalancers(t.Context(), nil)
 	if err != nil {
@@ -126,12 +125,12 @@ func (w *world) classics(t *testing.T) []classictypes.LoadBalancerDescription {
 	return out.LoadBalancerDescriptions
 }
 
-// wantClassicELB reads the one that is there and compares it with what was wanted.
+// wantClassicELB checks that exactly one Classic load balancer exists and that it matches want.
 func wantClassicELB(t *testing.T, w *world, want topology.ClassicELB) {
 	t.Helper()
-	found := w.classics(t)
+	found := w.classicELBs(t)
 	if len(found) != 1 {
-		t.Fatalf("there are %d", len(found))
+		t.Fatalf("got %d Classic load balancers, want 1", len(found))
 	}
 	b, refs := found[0], w.refs()
 	got := topology.ClassicELB{
@@ -155,13 +154,13 @@ func wantClassicELB(t *testing.T, w *world, want topology.ClassicELB) {
 			InstanceProtocol: *d.Listener.InstanceProtocol, Certificate: aws.ToString(d.Listener.SSLCertificateId),
 		})
 	}
-	w.classicSettings(t, &got)
+	w.readClassicAttributes(t, &got)
 	if d := cmp.Diff(want, got); d != "" {
 		t.Errorf("(-want +got):\n%s", d)
 	}
 }
 
-func (w *world) classicSettings(t *testing.T, got *topology.ClassicELB) {
+func (w *world) readClassicAttributes(t *testing.T, got *topology.ClassicELB) {
 	t.Helper()
 	out, err := w.env.clients.ClassicELB.DescribeLoadBalancerAttributes(t.Context(), &classicelb.DescribeLoadBalancerAttributesInput{LoadBalancerName: &got.AWSName})
 	if err != nil {

@@ -14,9 +14,9 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// hostedZone makes a zone, as somebody does before there is a cluster; a VPC makes it
-// private. The cluster's zone is that one.
-func (w *world) hostedZone(t *testing.T, name, vpc string) string {
+// createHostedZone creates a zone, as a user does before creating a cluster, and makes it the cluster's zone. The zone is private
+// if vpc is not empty.
+func (w *world) createHostedZone(t *testing.T, name, vpc string) string {
 	t.Helper()
 	in := &route53.CreateHostedZoneInput{Name: aws.String(name), CallerReference: aws.String(t.Name() + name + vpc)}
 	if vpc != "" {
@@ -42,8 +42,8 @@ func anAlias(balancer topology.LoadBalancer) topology.DNSRecord {
 	return topology.DNSRecord{Name: "api.example.org", Type: "A", Zone: testZone, Alias: balancer.Ref(), Ownership: topology.Owned}
 }
 
-// write writes a record by hand, as the dns-controller and other people do.
-func (w *world) write(t *testing.T, name, address string) {
+// upsertRecord writes an A record directly, as dns-controller or a user would.
+func (w *world) upsertRecord(t *testing.T, name, address string) {
 	t.Helper()
 	_, err := w.env.clients.Route53.ChangeResourceRecordSets(t.Context(), &route53.ChangeResourceRecordSetsInput{
 		HostedZoneId: aws.String(w.ids[topology.HostedZoneRef(testCluster)]),
@@ -56,7 +56,7 @@ func (w *world) write(t *testing.T, name, address string) {
 	}
 }
 
-// wantRecords reads the zone: each record is its name and what it leads to.
+// wantRecords checks the zone's A records. Each entry of want is a record's name followed by its target.
 func (w *world) wantRecords(t *testing.T, want ...string) {
 	t.Helper()
 	out, err := w.env.clients.Route53.ListResourceRecordSets(t.Context(), &route53.ListResourceRecordSetsInput{
@@ -81,8 +81,8 @@ func (w *world) wantRecords(t *testing.T, want ...string) {
 	}
 }
 
-// balancer makes a load balancer and what it needs.
-func (w *world) balancer(t *testing.T) topology.LoadBalancer {
+// createLoadBalancer creates a load balancer and its dependencies.
+func (w *world) createLoadBalancer(t *testing.T) topology.LoadBalancer {
 	t.Helper()
 	subnet, group := aSubnet("utility-a", "172.20.0.0/22"), aSecurityGroup("api-elb")
 	balancer := aLoadBalancer(group, subnet)
@@ -91,9 +91,9 @@ func (w *world) balancer(t *testing.T) topology.LoadBalancer {
 }
 
 func TestRecordsAreMadeLedElsewhereAndRemoved(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
-		w.hostedZone(t, testZone.Name, "")
-		alias, placeholder := anAlias(w.balancer(t)), aPlaceholder()
+	forEachBackend(t, func(t *testing.T, w *world) {
+		w.createHostedZone(t, testZone.Name, "")
+		alias, placeholder := anAlias(w.createLoadBalancer(t)), aPlaceholder()
 		w.create(t, alias, placeholder)
 		w.wantRecords(t, "api.example.org an alias", "api.internal.example.org 203.0.113.123")
 
@@ -111,21 +111,20 @@ func TestRecordsAreMadeLedElsewhereAndRemoved(t *testing.T) {
 }
 
 func TestALostAnswerIsTakenUp(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
-		w.hostedZone(t, testZone.Name, "")
-		alias := anAlias(w.balancer(t))
-		w.lossy(t, "ChangeResourceRecordSets", alias)
+	forEachBackend(t, func(t *testing.T, w *world) {
+		w.createHostedZone(t, testZone.Name, "")
+		alias := anAlias(w.createLoadBalancer(t))
+		w.createWithLostResponse(t, "ChangeResourceRecordSets", alias)
 		w.wantRecords(t, "api.example.org an alias")
 	})
 }
 
-// The dns-controller may be faster than we are, and changes its records whenever
-// instances come and go.
+// dns-controller may write a record before Quorate does, and updates its records whenever instances change.
 func TestTheRecordsOfTheControllerAreItsOwn(t *testing.T) {
 	w := simulatedWorld(t, testRegion)
-	w.hostedZone(t, testZone.Name, "")
+	w.createHostedZone(t, testZone.Name, "")
 	placeholder := aPlaceholder()
-	w.write(t, placeholder.Name, "172.20.0.9")
+	w.upsertRecord(t, placeholder.Name, "172.20.0.9")
 	w.create(t, placeholder)
 	w.wantRecords(t, "api.internal.example.org 172.20.0.9")
 	w.remove(t, placeholder)
@@ -134,22 +133,22 @@ func TestTheRecordsOfTheControllerAreItsOwn(t *testing.T) {
 
 func TestAStrangersRecordIsNotOverwritten(t *testing.T) {
 	w := simulatedWorld(t, testRegion)
-	w.hostedZone(t, testZone.Name, "")
-	alias := anAlias(w.balancer(t))
-	w.write(t, alias.Name, "192.0.2.1")
+	w.createHostedZone(t, testZone.Name, "")
+	alias := anAlias(w.createLoadBalancer(t))
+	w.upsertRecord(t, alias.Name, "192.0.2.1")
 	if err := w.tryCreate(t, alias); err == nil || !strings.Contains(err.Error(), "already exists and points elsewhere") {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want an error that the record points elsewhere", err)
 	}
 	w.wantRecords(t, "api.example.org 192.0.2.1")
 	_, waits := errors.AsType[*condition.WaitError](kindHandlers(w.env)[alias.Ref().Kind].remove(t.Context(), alias, w.ids))
 	if !waits {
-		t.Error("a record that somebody changed was removed")
+		t.Error("deleting a record that points elsewhere did not return a wait error")
 	}
 }
 
 func TestWithoutItsZoneARecordWaits(t *testing.T) {
 	w := simulatedWorld(t, testRegion)
 	if _, waits := errors.AsType[*condition.WaitError](w.tryCreate(t, aPlaceholder())); !waits {
-		t.Error("a record was made nowhere")
+		t.Error("creating a record without its hosted zone did not return a wait error")
 	}
 }

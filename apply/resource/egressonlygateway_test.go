@@ -13,7 +13,7 @@ import (
 )
 
 func TestEgressOnlyGatewayIsMadeTaggedAndRemoved(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
+	forEachBackend(t, func(t *testing.T, w *world) {
 		want := anEgressOnlyGateway()
 		w.create(t, aDHCPOptions(), aVPC(), want)
 		w.create(t, want)
@@ -25,15 +25,15 @@ func TestEgressOnlyGatewayIsMadeTaggedAndRemoved(t *testing.T) {
 
 		w.remove(t, want)
 		if left := w.egressOnlyGateways(t); len(left) != 0 {
-			t.Errorf("left behind: %v", left)
+			t.Errorf("still present after deletion: %v", left)
 		}
 	})
 }
 
 func TestLostAnswerNeverMakesASecondEgressOnlyGateway(t *testing.T) {
-	w := simulatedWorld(t, testRegion) // moto knows no client tokens here
+	w := simulatedWorld(t, testRegion) // moto ignores the client token of this call
 	w.create(t, aDHCPOptions(), aVPC())
-	w.lossy(t, "CreateEgressOnlyInternetGateway", anEgressOnlyGateway())
+	w.createWithLostResponse(t, "CreateEgressOnlyInternetGateway", anEgressOnlyGateway())
 	wantEgressOnlyGateway(t, w, anEgressOnlyGateway())
 }
 
@@ -51,7 +51,7 @@ func TestPrivateSubnetsLeaveByTheEgressOnlyGateway(t *testing.T) {
 			return
 		}
 	}
-	t.Errorf("routes: %+v", out.RouteTables[0].Routes)
+	t.Errorf("routes = %+v, want one for ::/0 through the egress-only gateway", out.RouteTables[0].Routes)
 }
 
 func (w *world) egressOnlyGateways(t *testing.T) []ec2types.EgressOnlyInternetGateway {
@@ -60,7 +60,7 @@ func (w *world) egressOnlyGateways(t *testing.T) []ec2types.EgressOnlyInternetGa
 	if err != nil {
 		t.Fatal(err)
 	}
-	// moto's account has those of other tests too.
+	// moto's account also contains the gateways of other tests.
 	var ours []ec2types.EgressOnlyInternetGateway
 	for _, g := range out.EgressOnlyInternetGateways {
 		if aws.ToString(g.Attachments[0].VpcId) == w.ids[aVPC().Ref()] {
@@ -74,7 +74,7 @@ func wantEgressOnlyGateway(t *testing.T, w *world, want topology.EgressOnlyGatew
 	t.Helper()
 	found := w.egressOnlyGateways(t)
 	if len(found) != 1 {
-		t.Fatalf("there are %d egress-only internet gateways in the VPC", len(found))
+		t.Fatalf("got %d egress-only internet gateways in the VPC, want 1", len(found))
 	}
 	if diff := cmp.Diff(want.Tags, tagsOf(found[0].Tags)); diff != "" {
 		t.Errorf("tags (-want +got):\n%s", diff)

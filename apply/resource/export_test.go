@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// The fixtures, for the tests in package resource_test.
+// This file exports the fixtures to the tests in package resource_test.
 
 type World = world
 
@@ -23,8 +23,8 @@ const (
 )
 
 var (
-	Moment            = moment
-	Base              = base
+	Moment            = testTime
+	Base              = baseTags
 	WantVolume        = wantVolume
 	AVolume           = aVolume
 	ALaunchTemplate   = aLaunchTemplate
@@ -43,16 +43,16 @@ func (w *world) IDs() topology.Bindings                          { return w.ids 
 func (w *world) Advance(d time.Duration)                         { w.advance(d) }
 func (w *world) Settle(t *testing.T)                             { w.settle(t) }
 func (w *world) WithStore(t *testing.T) *World                   { return w.withStore(t) }
-func (w *world) Stored(t *testing.T, key string) string          { return w.stored(t, key) }
+func (w *world) Stored(t *testing.T, key string) string          { return w.readObject(t, key) }
 func (w *world) Create(t *testing.T, r ...topology.Resource)     { w.create(t, r...) }
 func (w *world) Update(t *testing.T, r topology.Resource)        { w.update(t, r) }
 func (w *world) Remove(t *testing.T, r topology.Resource)        { w.remove(t, r) }
 func (w *world) Groups(t *testing.T) []asgtypes.AutoScalingGroup { return w.groups(t) }
 
 func (w *world) Surroundings(t *testing.T) (topology.Subnet, topology.SecurityGroup) {
-	return w.surroundings(t)
+	return w.createPrerequisites(t)
 }
 
-func (w *world) Topology(t *testing.T, instead ...topology.Resource) topology.Topology {
-	return w.topology(t, instead...)
+func (w *world) Topology(t *testing.T, overrides ...topology.Resource) topology.Topology {
+	return w.topology(t, overrides...)
 }

@@ -20,17 +20,17 @@ const (
 )
 
 func TestRoleIsMadeChangedAndRemoved(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
-		w.policies(t, "boundary", "first", "second")
+	forEachBackend(t, func(t *testing.T, w *world) {
+		w.createManagedPolicies(t, "boundary", "first", "second")
 		want := aRole()
-		want.ManagedPolicies, want.PermissionsBoundary = []string{managed("first")}, someBoundary
+		want.ManagedPolicies, want.PermissionsBoundary = []string{managedPolicyARN("first")}, someBoundary
 		w.create(t, want)
 		w.create(t, want)
 		wantRole(t, w, want)
 
 		want.TrustPolicy = `{"Statement":[{"Action":"sts:AssumeRole","Effect":"Allow","Principal":{"Service":"ssm.amazonaws.com"}}],"Version":"2012-10-17"}`
 		want.InlinePolicies = []topology.InlinePolicy{{Name: "additional." + want.Name, Document: otherPolicy}, {Name: want.Name, Document: otherPolicy}}
-		want.ManagedPolicies, want.PermissionsBoundary = []string{managed("second")}, ""
+		want.ManagedPolicies, want.PermissionsBoundary = []string{managedPolicyARN("second")}, ""
 		want.Tags = want.Tags.With(topology.Tags{"team": "blue"})
 		w.update(t, want)
 		wantRole(t, w, want)
@@ -44,49 +44,48 @@ func TestRoleIsMadeChangedAndRemoved(t *testing.T) {
 	})
 }
 
-// Somebody gave the role policies that the plan knows nothing of.
+// A user has added policies that the plan does not know about.
 func TestRoleIsRemovedWithWhateverIsInIt(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
-		w.policies(t, "first")
-		more := aRole()
-		more.ManagedPolicies = []string{managed("first")}
-		more.InlinePolicies = append(more.InlinePolicies, topology.InlinePolicy{Name: "by-hand", Document: otherPolicy})
-		w.create(t, more)
+	forEachBackend(t, func(t *testing.T, w *world) {
+		w.createManagedPolicies(t, "first")
+		withExtraPolicies := aRole()
+		withExtraPolicies.ManagedPolicies = []string{managedPolicyARN("first")}
+		withExtraPolicies.InlinePolicies = append(withExtraPolicies.InlinePolicies, topology.InlinePolicy{Name: "by-hand", Document: otherPolicy})
+		w.create(t, withExtraPolicies)
 		w.remove(t, aRole())
 		wantNoRole(t, w)
 	})
 }
 
 func TestRoleThatWasMadeHalfIsFinished(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
-		w.policies(t, "first")
+	forEachBackend(t, func(t *testing.T, w *world) {
+		w.createManagedPolicies(t, "first")
 		want := aRole()
-		want.ManagedPolicies = []string{managed("first")}
-		w.lossy(t, "CreateRole", want)
+		want.ManagedPolicies = []string{managedPolicyARN("first")}
+		w.createWithLostResponse(t, "CreateRole", want)
 		wantRole(t, w, want)
 		w.remove(t, want)
-		w.lossy(t, "PutRolePolicy", want)
+		w.createWithLostResponse(t, "PutRolePolicy", want)
 		wantRole(t, w, want)
 	})
 }
 
 func TestStrangersRoleIsNotTaken(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
-		strangers := aRole()
-		strangers.Tags, strangers.InlinePolicies = topology.Tags{"team": "red"}, nil
-		w.create(t, strangers)
+	forEachBackend(t, func(t *testing.T, w *world) {
+		foreign := aRole()
+		foreign.Tags, foreign.InlinePolicies = topology.Tags{"team": "red"}, nil
+		w.create(t, foreign)
 		if err := w.tryCreate(t, aRole()); err == nil {
-			t.Error("the role was taken")
+			t.Error("create adopted a foreign role, want an error")
 		}
-		wantRole(t, w, strangers)
+		wantRole(t, w, foreign)
 	})
 }
 
-func managed(name string) string { return "arn:aws:iam::123456789012:policy/" + name }
+func managedPolicyARN(name string) string { return "arn:aws:iam::123456789012:policy/" + name }
 
-// policies makes managed policies, as somebody else would. The simulated account has
-// every policy that anybody names.
-func (w *world) policies(t *testing.T, names ...string) {
+// createManagedPolicies creates managed policies in moto, as a user would. The simulator accepts any policy ARN.
+func (w *world) createManagedPolicies(t *testing.T, names ...string) {
 	t.Helper()
 	if w.simulated {
 		return
@@ -103,11 +102,11 @@ func wantNoRole(t *testing.T, w *world) {
 	t.Helper()
 	_, err := w.env.clients.IAM.GetRole(t.Context(), &iam.GetRoleInput{RoleName: aws.String(aRole().Name)})
 	if !awsapi.IsNotFound(err) {
-		t.Errorf("the role is still there: %v", err)
+		t.Errorf("GetRole returned error %v, want not found", err)
 	}
 }
 
-// wantRole reads the role back and compares it.
+// wantRole checks that the role in IAM matches want.
 func wantRole(t *testing.T, w *world, want topology.IAMRole) {
 	t.Helper()
 	api, name := w.env.clients.IAM, aws.String(want.Name)
@@ -143,7 +142,7 @@ func wantRole(t *testing.T, w *world, want topology.IAMRole) {
 	}
 }
 
-// policyText is the canonical form of a document, which IAM answers URL-encoded.
+// policyText returns the canonical form of a policy document, which IAM returns URL-encoded.
 func policyText(t *testing.T, document *string) string {
 	t.Helper()
 	plain, err := url.QueryUnescape(aws.ToString(document))

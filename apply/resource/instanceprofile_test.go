@@ -14,7 +14,7 @@ import (
 )
 
 func TestInstanceProfileIsMadeChangedAndRemoved(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
+	forEachBackend(t, func(t *testing.T, w *world) {
 		other := aRole()
 		other.Name = "other." + testCluster
 		want := anInstanceProfile()
@@ -32,48 +32,47 @@ func TestInstanceProfileIsMadeChangedAndRemoved(t *testing.T) {
 		w.remove(t, want)
 		_, err := w.env.clients.IAM.GetInstanceProfile(t.Context(), &iam.GetInstanceProfileInput{InstanceProfileName: aws.String(want.Name)})
 		if !awsapi.IsNotFound(err) {
-			t.Errorf("the profile is still there: %v", err)
+			t.Errorf("GetInstanceProfile returned error %v, want not found", err)
 		}
 	})
 }
 
 func TestProfileThatWasMadeHalfIsFinished(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
+	forEachBackend(t, func(t *testing.T, w *world) {
 		w.create(t, aRole())
-		w.lossy(t, "CreateInstanceProfile", anInstanceProfile())
+		w.createWithLostResponse(t, "CreateInstanceProfile", anInstanceProfile())
 		wantProfile(t, w, anInstanceProfile())
 		w.remove(t, anInstanceProfile())
-		w.lossy(t, "AddRoleToInstanceProfile", anInstanceProfile())
+		w.createWithLostResponse(t, "AddRoleToInstanceProfile", anInstanceProfile())
 		wantProfile(t, w, anInstanceProfile())
 	})
 }
 
-// The SDK sends AddRoleToInstanceProfile again when its answer is lost, and AWS then says
-// that the profile is full.
+// The SDK retries AddRoleToInstanceProfile if the response is lost. AWS then reports that the profile already has a role.
 func TestProfileThatIsFullAlreadyIsCheckedAgain(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
+	forEachBackend(t, func(t *testing.T, w *world) {
 		want := anInstanceProfile()
 		w.create(t, aRole(), want)
 		profiles := instanceProfiles{w.env}
 		err := profiles.setRole(t.Context(), want, nil, aRole().Name)
 		if _, waits := errors.AsType[*condition.WaitError](err); !waits {
-			t.Errorf("got %v", err)
+			t.Errorf("got %v, want a wait error", err)
 		}
 		wantProfile(t, w, want)
 	})
 }
 
 func TestStrangersProfileIsNotTaken(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
+	forEachBackend(t, func(t *testing.T, w *world) {
 		other := aRole()
 		other.Name = "other." + testCluster
-		strangers := anInstanceProfile()
-		strangers.Role, strangers.Tags = other.Ref(), topology.Tags{"team": "red"}
-		w.create(t, aRole(), other, strangers)
+		foreign := anInstanceProfile()
+		foreign.Role, foreign.Tags = other.Ref(), topology.Tags{"team": "red"}
+		w.create(t, aRole(), other, foreign)
 		if err := w.tryCreate(t, anInstanceProfile()); err == nil {
-			t.Error("the profile was taken")
+			t.Error("create adopted a foreign profile, want an error")
 		}
-		wantProfile(t, w, strangers)
+		wantProfile(t, w, foreign)
 	})
 }
 

@@ -12,7 +12,7 @@ import (
 )
 
 func TestInternetGatewayIsMadeAttachedAndRemoved(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
+	forEachBackend(t, func(t *testing.T, w *world) {
 		want := anInternetGateway()
 		w.create(t, aDHCPOptions(), aVPC(), want)
 		w.create(t, want)
@@ -24,13 +24,13 @@ func TestInternetGatewayIsMadeAttachedAndRemoved(t *testing.T) {
 
 		w.remove(t, want)
 		if left := w.internetGateways(t); len(left) != 0 {
-			t.Errorf("left behind: %v", left)
+			t.Errorf("still present after deletion: %v", left)
 		}
 	})
 }
 
 func TestLooseInternetGatewayIsAttached(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
+	forEachBackend(t, func(t *testing.T, w *world) {
 		w.create(t, aDHCPOptions(), aVPC(), anInternetGateway())
 		_, err := w.env.clients.EC2.DetachInternetGateway(t.Context(), &ec2.DetachInternetGatewayInput{
 			InternetGatewayId: aws.String(w.ids[anInternetGateway().Ref()]), VpcId: aws.String(w.ids[aVPC().Ref()]),
@@ -38,19 +38,19 @@ func TestLooseInternetGatewayIsAttached(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		loose := anInternetGateway()
-		loose.VPC = topology.Ref{}
-		w.have[loose.Ref()] = loose
+		detached := anInternetGateway()
+		detached.VPC = topology.Ref{}
+		w.have[detached.Ref()] = detached
 		w.update(t, anInternetGateway())
 		wantInternetGateway(t, w, anInternetGateway(), true)
 	})
 }
 
 func TestLostAnswerNeverMakesASecondInternetGateway(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
+	forEachBackend(t, func(t *testing.T, w *world) {
 		w.create(t, aDHCPOptions(), aVPC())
-		w.lossy(t, "CreateInternetGateway", anInternetGateway())
-		w.lossy(t, "AttachInternetGateway", anInternetGateway())
+		w.createWithLostResponse(t, "CreateInternetGateway", anInternetGateway())
+		w.createWithLostResponse(t, "AttachInternetGateway", anInternetGateway())
 		wantInternetGateway(t, w, anInternetGateway(), true)
 	})
 }
@@ -68,7 +68,7 @@ func wantInternetGateway(t *testing.T, w *world, want topology.InternetGateway, 
 	t.Helper()
 	found := w.internetGateways(t)
 	if len(found) != 1 {
-		t.Fatalf("there are %d internet gateways", len(found))
+		t.Fatalf("got %d internet gateways, want 1", len(found))
 	}
 	if diff := cmp.Diff(want.Tags, tagsOf(found[0].Tags)); diff != "" {
 		t.Errorf("tags (-want +got):\n%s", diff)

@@ -11,9 +11,9 @@ import (
 )
 
 func TestKeyPairIsMadeChangedAndRemoved(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
+	forEachBackend(t, func(t *testing.T, w *world) {
 		want := aKeyPair()
-		w.lossy(t, "ImportKeyPair", want)
+		w.createWithLostResponse(t, "ImportKeyPair", want)
 		w.create(t, want)
 		wantKeyPair(t, w, want)
 
@@ -23,20 +23,20 @@ func TestKeyPairIsMadeChangedAndRemoved(t *testing.T) {
 
 		w.remove(t, want)
 		if left := w.keyPairs(t); len(left) != 0 {
-			t.Errorf("left behind: %v", left)
+			t.Errorf("still present after deletion: %v", left)
 		}
 	})
 }
 
 func TestStrangersKeyPairIsNotTaken(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
-		strangers := aKeyPair()
-		strangers.Tags = topology.Tags{"team": "red"}
-		w.create(t, strangers)
+	forEachBackend(t, func(t *testing.T, w *world) {
+		foreign := aKeyPair()
+		foreign.Tags = topology.Tags{"team": "red"}
+		w.create(t, foreign)
 		if err := w.tryCreate(t, aKeyPair()); err == nil {
-			t.Error("the key pair was taken")
+			t.Error("create adopted a foreign key pair, want an error")
 		}
-		wantKeyPair(t, w, strangers)
+		wantKeyPair(t, w, foreign)
 	})
 }
 
@@ -53,14 +53,14 @@ func wantKeyPair(t *testing.T, w *world, want topology.KeyPair) {
 	t.Helper()
 	found := w.keyPairs(t)
 	if len(found) != 1 {
-		t.Fatalf("there are %d key pairs", len(found))
+		t.Fatalf("got %d key pairs, want 1", len(found))
 	}
 	got := topology.KeyPair{Name: aws.ToString(found[0].KeyName), PublicKey: want.PublicKey, Tags: tagsOf(found[0].Tags), Ownership: want.Ownership}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("key pair (-want +got):\n%s", diff)
 	}
 	if aws.ToString(found[0].KeyFingerprint) == "" {
-		t.Error("AWS does not know the key's fingerprint")
+		t.Error("the key pair has no fingerprint")
 	}
 }
 
@@ -74,6 +74,6 @@ func TestKeyPairOfAnotherOwnerIsNotRecordedAsCreated(t *testing.T) {
 		t.Error("the name conflict is not reported")
 	}
 	if id, recorded := w.ids[foreign.Ref()]; recorded {
-		t.Errorf("the key pair is recorded as %s", id)
+		t.Errorf("the foreign key pair is recorded as %s, want no ID", id)
 	}
 }

@@ -10,30 +10,30 @@ import (
 )
 
 func TestEveryKindHasARow(t *testing.T) {
-	rows := kindHandlers(env{clients: awsapi.Clients{EC2: ec2.New(ec2.Options{})}})
+	handlers := kindHandlers(env{clients: awsapi.Clients{EC2: ec2.New(ec2.Options{})}})
 	for _, kind := range topology.Kinds() {
-		row, ok := rows[kind]
-		if !ok || row.create == nil || row.update == nil || row.remove == nil {
-			t.Errorf("%s has no row: add its file and its line in kinds.go", kind)
+		h, ok := handlers[kind]
+		if !ok || h.create == nil || h.update == nil || h.remove == nil {
+			t.Errorf("%s has no handler: add its file, and register it in kinds.go", kind)
 		}
 	}
-	if len(rows) != len(topology.Kinds()) {
-		t.Errorf("there are %d rows for %d kinds", len(rows), len(topology.Kinds()))
+	if len(handlers) != len(topology.Kinds()) {
+		t.Errorf("got %d handlers for %d kinds", len(handlers), len(topology.Kinds()))
 	}
 }
 
 func TestRowRefusesTheResourceOfAnotherKind(t *testing.T) {
-	rows := kindHandlers(env{clients: awsapi.Clients{EC2: ec2.New(ec2.Options{})}})
+	handlers := kindHandlers(env{clients: awsapi.Clients{EC2: ec2.New(ec2.Options{})}})
 	for _, kind := range topology.Kinds() {
 		var other topology.Resource = aVPC()
 		if kind == topology.KindVPC {
 			other = aDHCPOptions()
 		}
-		if _, err := rows[kind].create(t.Context(), other, nil); err == nil {
-			t.Errorf("%s made a %T", kind, other)
+		if _, err := handlers[kind].create(t.Context(), other, nil); err == nil {
+			t.Errorf("the handler for %s created a %T, want an error", kind, other)
 		}
-		if err := rows[kind].remove(t.Context(), other, nil); err == nil {
-			t.Errorf("%s removed a %T", kind, other)
+		if err := handlers[kind].remove(t.Context(), other, nil); err == nil {
+			t.Errorf("the handler for %s deleted a %T, want an error", kind, other)
 		}
 	}
 }

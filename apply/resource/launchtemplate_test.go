@@ -15,8 +15,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// surroundings are what a template and a group need.
-func (w *world) surroundings(t *testing.T) (topology.Subnet, topology.SecurityGroup) {
+// createPrerequisites creates the resources that a launch template and an Auto Scaling group depend on.
+func (w *world) createPrerequisites(t *testing.T) (topology.Subnet, topology.SecurityGroup) {
 	t.Helper()
 	subnet, group := aSubnet("a", "172.20.32.0/19"), aSecurityGroup("masters")
 	w.create(t, aDHCPOptions(), aVPC(), anInternetGateway(), subnet, group, aRole(), anInstanceProfile(), aKeyPair(), aTargetGroup())
@@ -24,8 +24,8 @@ func (w *world) surroundings(t *testing.T) (topology.Subnet, topology.SecurityGr
 }
 
 func TestLaunchTemplateIsMadeVersionedAndRemoved(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
-		_, group := w.surroundings(t)
+	forEachBackend(t, func(t *testing.T, w *world) {
+		_, group := w.createPrerequisites(t)
 		want := aLaunchTemplate(group)
 		w.create(t, want)
 		wantTemplate(t, w, want, "1")
@@ -39,60 +39,60 @@ func TestLaunchTemplateIsMadeVersionedAndRemoved(t *testing.T) {
 
 		w.remove(t, want)
 		if left := w.templates(t); len(left) != 0 {
-			t.Errorf("left behind: %v", left)
+			t.Errorf("still present after deletion: %v", left)
 		}
 	})
 }
 
 func TestTemplateThatIsThereIsLeftToTheNextReconcile(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
-		_, group := w.surroundings(t)
+	forEachBackend(t, func(t *testing.T, w *world) {
+		_, group := w.createPrerequisites(t)
 		w.create(t, aLaunchTemplate(group))
 		w.env.commit = "another"
 		err := w.tryCreate(t, aLaunchTemplate(group))
 		if _, waits := errors.AsType[*condition.WaitError](err); !waits {
-			t.Errorf("got %v", err)
+			t.Errorf("got %v, want a wait error", err)
 		}
 		wantTemplate(t, w, aLaunchTemplate(group), "1")
 	})
 }
 
 func TestStrangersTemplateIsNotTaken(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
-		_, group := w.surroundings(t)
-		strangers := aLaunchTemplate(group)
-		strangers.Tags = topology.Tags{"team": "red"}
-		w.create(t, strangers)
+	forEachBackend(t, func(t *testing.T, w *world) {
+		_, group := w.createPrerequisites(t)
+		foreign := aLaunchTemplate(group)
+		foreign.Tags = topology.Tags{"team": "red"}
+		w.create(t, foreign)
 		err := w.tryCreate(t, aLaunchTemplate(group))
 		if _, waits := errors.AsType[*condition.WaitError](err); waits || err == nil {
-			t.Errorf("got %v", err)
+			t.Errorf("got %v, want an error other than a wait", err)
 		}
 	})
 }
 
 func TestLostAnswerNeverMakesASecondVersion(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
-		w.onlySimulated(t, "knows no client tokens")
-		_, group := w.surroundings(t)
+	forEachBackend(t, func(t *testing.T, w *world) {
+		w.skipOnMoto(t, "knows no client tokens")
+		_, group := w.createPrerequisites(t)
 		want := aLaunchTemplate(group)
-		w.lossy(t, "CreateLaunchTemplate", want)
+		w.createWithLostResponse(t, "CreateLaunchTemplate", want)
 		w.have[want.Ref()] = want
 		want.InstanceType = "t3.large"
 		change := w.change(t, want)
-		w.wire.loseNext("CreateLaunchTemplateVersion")
+		w.transport.dropNextResponse("CreateLaunchTemplateVersion")
 		if _, err := kindHandlers(w.env)[topology.KindLaunchTemplate].update(t.Context(), change, w.ids); err == nil {
-			t.Fatal("the answer was not lost")
+			t.Fatal("the call succeeded, want an error from the dropped response")
 		}
 		w.update(t, want)
 		wantTemplate(t, w, want, "2")
 	})
 }
 
-// The version that somebody made by hand has the same content as an earlier one of
-// ours, made at this commit; the token must not answer with that one.
+// A user adds a version with the same content as one that Quorate created earlier at this commit. The next update must create a
+// new version: its client token must not return an earlier one.
 func TestVersionMadeByHandIsFollowedByOneOfOurs(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
-		_, group := w.surroundings(t)
+	forEachBackend(t, func(t *testing.T, w *world) {
+		_, group := w.createPrerequisites(t)
 		other := aLaunchTemplate(group)
 		other.InstanceType = "m5.large"
 		want := aLaunchTemplate(group)
@@ -101,13 +101,13 @@ func TestVersionMadeByHandIsFollowedByOneOfOurs(t *testing.T) {
 			w.have[want.Ref()] = other
 			w.update(t, want)
 			wantTemplate(t, w, want, version)
-			byHand, err := w.env.clients.EC2.CreateLaunchTemplateVersion(t.Context(), &ec2.CreateLaunchTemplateVersionInput{
+			manual, err := w.env.clients.EC2.CreateLaunchTemplateVersion(t.Context(), &ec2.CreateLaunchTemplateVersionInput{
 				LaunchTemplateName: aws.String(want.Name), SourceVersion: aws.String("1"), LaunchTemplateData: &ec2types.RequestLaunchTemplateData{InstanceType: "m5.large"},
 			})
 			if err != nil {
 				t.Fatal(err)
 			}
-			w.ids[latestVersionRef(want.Ref())] = formatVersion(byHand.LaunchTemplateVersion.VersionNumber)
+			w.ids[latestVersionRef(want.Ref())] = formatVersion(manual.LaunchTemplateVersion.VersionNumber)
 		}
 	})
 }
@@ -115,11 +115,11 @@ func TestVersionMadeByHandIsFollowedByOneOfOurs(t *testing.T) {
 func TestMissingImageIsReported(t *testing.T) {
 	template := aLaunchTemplate()
 	if _, _, err := resolveImage(template, topology.Bindings{}, testRegion); err == nil {
-		t.Error("a template was made without an image")
+		t.Error("resolveImage succeeded for an unknown image, want an error")
 	}
 	template.Image = "ami-0123456789abcdef0"
 	if _, root, err := resolveImage(template, topology.Bindings{}, testRegion); err == nil {
-		t.Errorf("the root device of an image that AWS does not describe was guessed: %s", root)
+		t.Errorf("got root device %s for an image that AWS does not describe, want an error", root)
 	}
 }
 
@@ -132,21 +132,20 @@ func (w *world) templates(t *testing.T) []ec2types.LaunchTemplate {
 	return out.LaunchTemplates
 }
 
-// wantTemplate checks the newest version; that its content reads back as it was
-// wanted is for TestWhatApplyMakesIsWhatActualSees.
+// wantTemplate checks the template's latest version. TestWhatApplyMakesIsWhatActualSees compares the full content.
 func wantTemplate(t *testing.T, w *world, want topology.LaunchTemplate, version string) {
 	t.Helper()
 	found := w.templates(t)
 	if len(found) != 1 {
-		t.Fatalf("there are %d templates", len(found))
+		t.Fatalf("got %d templates, want 1", len(found))
 	}
 	if newest := formatVersion(found[0].LatestVersionNumber); newest != version || w.ids[latestVersionRef(want.Ref())] != version {
-		t.Errorf("the newest version is %s, and known as %s; want %s", newest, w.ids[latestVersionRef(want.Ref())], version)
+		t.Errorf("the latest version is %s in AWS and %s in the bindings, want %s", newest, w.ids[latestVersionRef(want.Ref())], version)
 	}
 	if got := formatVersion(found[0].DefaultVersionNumber); got != version {
 		t.Errorf("the default version is %s, want %s", got, version)
 	}
-	// moto forgets tags that a template gets later.
+	// moto does not store tags that are added to an existing template.
 	if diff := cmp.Diff(want.Tags, tagsOf(found[0].Tags)); diff != "" && w.simulated {
 		t.Errorf("tags (-want +got):\n%s", diff)
 	}
@@ -161,16 +160,16 @@ func wantTemplate(t *testing.T, w *world, want topology.LaunchTemplate, version 
 		t.Errorf("the instance type is %s, want %s", got, want.InstanceType)
 	}
 	if text, err := base64.StdEncoding.DecodeString(aws.ToString(data.UserData)); err != nil || string(text) != want.UserData {
-		t.Errorf("the user data is %q, %v", text, err)
+		t.Errorf("user data = %q (error %v), want that of the desired template", text, err)
 	}
 	if n := len(data.BlockDeviceMappings); n != len(want.BlockDevices) {
-		t.Errorf("there are %d disks, want %d", n, len(want.BlockDevices))
+		t.Errorf("got %d block devices, want %d", n, len(want.BlockDevices))
 	}
-	for _, made := range []ec2types.ResourceType{ec2types.ResourceTypeInstance, ec2types.ResourceTypeVolume, ec2types.ResourceTypeNetworkInterface} {
+	for _, resourceType := range []ec2types.ResourceType{ec2types.ResourceTypeInstance, ec2types.ResourceTypeVolume, ec2types.ResourceTypeNetworkInterface} {
 		if !slices.ContainsFunc(data.TagSpecifications, func(s ec2types.LaunchTemplateTagSpecification) bool {
-			return s.ResourceType == made && cmp.Equal(want.Tags, tagsOf(s.Tags))
+			return s.ResourceType == resourceType && cmp.Equal(want.Tags, tagsOf(s.Tags))
 		}) {
-			t.Errorf("a %s does not get the tags", made)
+			t.Errorf("the template does not apply the desired tags to resources of type %s", resourceType)
 		}
 	}
 }

@@ -13,15 +13,15 @@ import (
 )
 
 func TestLoadBalancerIsMadeChangedAndRemoved(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
+	forEachBackend(t, func(t *testing.T, w *world) {
 		a, b := aSubnet("a", "172.20.32.0/19"), aSubnet("b", "172.20.64.0/19")
 		b.Zone = testRegion + "b"
 		first, second := aSecurityGroup("api-elb"), aSecurityGroup("nodes")
 		want := aLoadBalancer(first, a)
 		want.CrossZone = true
 		w.create(t, aDHCPOptions(), aVPC(), anInternetGateway(), a, b, first, second)
-		if w.simulated { // moto makes two of one name
-			w.lossy(t, "CreateLoadBalancer", want)
+		if w.simulated { // moto creates a duplicate on retry
+			w.createWithLostResponse(t, "CreateLoadBalancer", want)
 		}
 		w.create(t, want)
 		w.settle(t)
@@ -38,34 +38,34 @@ func TestLoadBalancerIsMadeChangedAndRemoved(t *testing.T) {
 
 		w.remove(t, want)
 		if left := w.loadBalancers(t); len(left) != 0 {
-			t.Errorf("left behind: %v", left)
+			t.Errorf("still present after deletion: %v", left)
 		}
 	})
 }
 
 func TestInternalLoadBalancerHasFixedAddresses(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
+	forEachBackend(t, func(t *testing.T, w *world) {
 		a, group := aSubnet("a", "172.20.32.0/19"), aSecurityGroup("api-elb")
 		want := aLoadBalancer(group, a)
 		want.Internal, want.Subnets[0].PrivateIPv4 = true, "172.20.32.10"
 		w.create(t, aDHCPOptions(), aVPC(), a, group, want)
 		if scheme := w.loadBalancers(t)[0].Scheme; scheme != elbtypes.LoadBalancerSchemeEnumInternal {
-			t.Errorf("scheme is %s", scheme)
+			t.Errorf("scheme = %s, want internal", scheme)
 		}
 		if !w.simulated {
-			return // moto forgets the address
+			return // moto does not store the address
 		}
 		if got := aws.ToString(w.loadBalancers(t)[0].AvailabilityZones[0].LoadBalancerAddresses[0].PrivateIPv4Address); got != "172.20.32.10" {
-			t.Errorf("address is %s", got)
+			t.Errorf("address = %s, want 172.20.32.10", got)
 		}
 	})
 }
 
 func TestTargetGroupIsMadeChangedAndRemoved(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
+	forEachBackend(t, func(t *testing.T, w *world) {
 		want := aTargetGroup()
 		w.create(t, aDHCPOptions(), aVPC())
-		w.lossy(t, "CreateTargetGroup", want)
+		w.createWithLostResponse(t, "CreateTargetGroup", want)
 		w.create(t, want)
 		wantTargetGroup(t, w, want)
 
@@ -79,13 +79,13 @@ func TestTargetGroupIsMadeChangedAndRemoved(t *testing.T) {
 
 		w.remove(t, want)
 		if left := w.targetGroups(t); len(left) != 0 {
-			t.Errorf("left behind: %v", left)
+			t.Errorf("still present after deletion: %v", left)
 		}
 	})
 }
 
 func TestTargetGroupWithAWSsOwnDefaults(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
+	forEachBackend(t, func(t *testing.T, w *world) {
 		want := aTargetGroup()
 		want.DeregistrationDelay, want.ConnectionTermination = 300, false
 		w.create(t, aDHCPOptions(), aVPC(), want)
@@ -94,14 +94,14 @@ func TestTargetGroupWithAWSsOwnDefaults(t *testing.T) {
 }
 
 func TestListenerIsMadeChangedAndRemoved(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
+	forEachBackend(t, func(t *testing.T, w *world) {
 		a, group := aSubnet("a", "172.20.32.0/19"), aSecurityGroup("api-elb")
 		balancer, other := aLoadBalancer(group, a), aTargetGroup()
 		other.Name = "tls-ha-example-com-80u4hk"
 		want := aListener(balancer)
 		w.create(t, aDHCPOptions(), aVPC(), anInternetGateway(), a, group, aTargetGroup(), other, balancer)
-		if w.simulated { // moto makes two of one name
-			w.lossy(t, "CreateListener", want)
+		if w.simulated { // moto creates a duplicate on retry
+			w.createWithLostResponse(t, "CreateListener", want)
 		}
 		w.create(t, want)
 		wantListener(t, w, want)
@@ -109,7 +109,7 @@ func TestListenerIsMadeChangedAndRemoved(t *testing.T) {
 		want.TargetGroup = other.Ref()
 		w.update(t, want)
 		wantListener(t, w, want)
-		if w.simulated { // moto refuses to turn a listener to TLS
+		if w.simulated { // moto cannot switch a listener to TLS
 			want.Protocol, want.Certificate, want.SSLPolicy = "TLS", "arn:aws:acm:us-east-1:123456789012:certificate/aaaa", "ELBSecurityPolicy-2016-08"
 			w.update(t, want)
 			wantListener(t, w, want)
@@ -117,7 +117,7 @@ func TestListenerIsMadeChangedAndRemoved(t *testing.T) {
 
 		w.remove(t, want)
 		if left := w.listeners(t, want); len(left) != 0 {
-			t.Errorf("left behind: %v", left)
+			t.Errorf("still present after deletion: %v", left)
 		}
 	})
 }
@@ -135,7 +135,7 @@ func wantLoadBalancer(t *testing.T, w *world, want topology.LoadBalancer) {
 	t.Helper()
 	found := w.loadBalancers(t)
 	if len(found) != 1 {
-		t.Fatalf("there are %d load balancers", len(found))
+		t.Fatalf("got %d load balancers, want 1", len(found))
 	}
 	refs := w.refs()
 	got := topology.LoadBalancer{
@@ -191,7 +191,7 @@ func wantTargetGroup(t *testing.T, w *world, want topology.TargetGroup) {
 	t.Helper()
 	found := w.targetGroups(t)
 	if len(found) != 1 {
-		t.Fatalf("there are %d target groups", len(found))
+		t.Fatalf("got %d target groups, want 1", len(found))
 	}
 	g := found[0]
 	got := topology.TargetGroup{
@@ -231,14 +231,14 @@ func wantListener(t *testing.T, w *world, want topology.Listener) {
 	t.Helper()
 	found := w.listeners(t, want)
 	if len(found) != 1 {
-		t.Fatalf("there are %d listeners", len(found))
+		t.Fatalf("got %d listeners, want 1", len(found))
 	}
 	refs, l := w.refs(), found[0]
 	got := topology.Listener{
 		LoadBalancer: refs[aws.ToString(l.LoadBalancerArn)], Port: int(aws.ToInt32(l.Port)), Protocol: string(l.Protocol),
 		TargetGroup: refs[aws.ToString(l.DefaultActions[0].TargetGroupArn)], SSLPolicy: aws.ToString(l.SslPolicy), Ownership: want.Ownership,
 	}
-	if !w.simulated { // moto gives every listener a policy
+	if !w.simulated { // moto sets an SSL policy on every listener
 		got.SSLPolicy = want.SSLPolicy
 	}
 	for _, c := range l.Certificates {

@@ -11,7 +11,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 )
 
-// The simulated buckets take no ACLs.
+// This test needs moto, because the simulator's buckets do not support ACLs.
 func TestTheKeysOfAnIssuerStayAsPublicAsTheyWere(t *testing.T) {
 	w := newWorld(t, moto.URL(t), testRegion).withStore(t)
 	api, bucket := w.env.clients.S3, aws.String("issuer")
@@ -27,7 +27,7 @@ func TestTheKeysOfAnIssuerStayAsPublicAsTheyWere(t *testing.T) {
 		w.update(t, aStoreFile("s3://issuer/"+key, "keys: 2"))
 		got, err := api.GetObjectAcl(t.Context(), &s3.GetObjectAclInput{Bucket: bucket, Key: &key})
 		if err != nil || slices.ContainsFunc(got.Grants, isPublicReadGrant) != (acl == types.ObjectCannedACLPublicRead) {
-			t.Errorf("%s: %v, %+v", acl, err, got)
+			t.Errorf("%s: GetObjectAcl returned error %v and %+v, want a public read grant only on the public file", acl, err, got)
 		}
 	}
 }
@@ -44,7 +44,7 @@ func TestANewPublicFileGetsAPublicACLInABucketWithoutPolicy(t *testing.T) {
 		w.create(t, file)
 		got, err := api.GetObjectAcl(t.Context(), &s3.GetObjectAclInput{Bucket: bucket, Key: &key})
 		if err != nil || slices.ContainsFunc(got.Grants, isPublicReadGrant) != public {
-			t.Errorf("%s: %v, %+v", key, err, got)
+			t.Errorf("%s: GetObjectAcl returned error %v and %+v, want a public read grant only on the public file", key, err, got)
 		}
 	}
 }

@@ -12,7 +12,7 @@ import (
 )
 
 func TestNATGatewayAndItsAddressAreMadeChangedAndRemoved(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
+	forEachBackend(t, func(t *testing.T, w *world) {
 		subnet := aSubnet("utility-a", "172.20.0.0/22")
 		address, want := anElasticIP(), aNATGateway(subnet)
 		w.create(t, aDHCPOptions(), aVPC(), anInternetGateway(), subnet, address, want)
@@ -31,19 +31,19 @@ func TestNATGatewayAndItsAddressAreMadeChangedAndRemoved(t *testing.T) {
 		w.settle(t)
 		w.remove(t, address)
 		if left := w.natGateways(t); len(left) != 0 {
-			t.Errorf("left behind: %v", left)
+			t.Errorf("still present after deletion: %v", left)
 		}
 		if left := w.addresses(t); len(left) != 0 {
-			t.Errorf("left behind: %v", left)
+			t.Errorf("still present after deletion: %v", left)
 		}
 	})
 }
 
 func TestLostAnswerNeverMakesASecondElasticIP(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
-		w.lossy(t, "AllocateAddress", anElasticIP())
-		if made := w.addresses(t); len(made) != 1 {
-			t.Errorf("there are %d addresses", len(made))
+	forEachBackend(t, func(t *testing.T, w *world) {
+		w.createWithLostResponse(t, "AllocateAddress", anElasticIP())
+		if addresses := w.addresses(t); len(addresses) != 1 {
+			t.Errorf("got %d addresses, want 1", len(addresses))
 		}
 	})
 }
@@ -57,7 +57,7 @@ func (w *world) addresses(t *testing.T) []ec2types.Address {
 	return out.Addresses
 }
 
-// natGateways lists those that live.
+// natGateways lists the NAT gateways that are pending or available.
 func (w *world) natGateways(t *testing.T) []ec2types.NatGateway {
 	t.Helper()
 	out, err := w.env.clients.EC2.DescribeNatGateways(t.Context(), &ec2.DescribeNatGatewaysInput{
@@ -73,13 +73,13 @@ func wantNATGateway(t *testing.T, w *world, want topology.NATGateway) {
 	t.Helper()
 	found := w.natGateways(t)
 	if len(found) != 1 {
-		t.Fatalf("there are %d NAT gateways", len(found))
+		t.Fatalf("got %d NAT gateways, want 1", len(found))
 	}
 	if got, id := aws.ToString(found[0].SubnetId), w.ids[want.Subnet]; got != id {
-		t.Errorf("it is in subnet %s, want %s", got, id)
+		t.Errorf("the NAT gateway is in subnet %s, want %s", got, id)
 	}
 	if got, id := aws.ToString(found[0].NatGatewayAddresses[0].AllocationId), w.ids[want.ElasticIP]; got != id {
-		t.Errorf("it has address %s, want %s", got, id)
+		t.Errorf("the NAT gateway has elastic IP %s, want %s", got, id)
 	}
 	if diff := cmp.Diff(want.Tags, tagsOf(found[0].Tags)); diff != "" {
 		t.Errorf("tags (-want +got):\n%s", diff)

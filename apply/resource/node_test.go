@@ -20,7 +20,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// world is for tests that take resources through the packages above this one.
+// world extends resource.World for tests that go through the packages that import resource.
 type world struct{ *resource.World }
 
 func (w world) client() *resource.Client {
@@ -41,7 +41,7 @@ func TestAGroupIsDeletedWithItsInstances(t *testing.T) {
 	w.Create(t, template, group)
 	w.Settle(t)
 	if err := w.client().Delete(t.Context(), group); err == nil || len(w.Groups(t)) != 1 {
-		t.Errorf("apply/resource deletes a group: %v", err)
+		t.Errorf("Client.Delete returned %v, want it to refuse and keep the group", err)
 	}
 	for _, waits := range []bool{true, true, false, false} {
 		if !waits {
@@ -52,7 +52,7 @@ func TestAGroupIsDeletedWithItsInstances(t *testing.T) {
 		}
 	}
 	if left := w.Groups(t); len(left) != 0 {
-		t.Errorf("left behind: %v", left)
+		t.Errorf("still present after deletion: %v", left)
 	}
 }
 
@@ -71,11 +71,11 @@ func TestTerminatedInstanceIsReplaced(t *testing.T) {
 	}
 	found := w.Groups(t)[0]
 	if aws.ToInt32(found.DesiredCapacity) != 1 || len(found.Instances) != 1 || aws.ToString(found.Instances[0].InstanceId) == old {
-		t.Errorf("desired %d, instances %v, old one %s", aws.ToInt32(found.DesiredCapacity), found.Instances, old)
+		t.Errorf("desired capacity %d, instances %v; want one instance other than %s", aws.ToInt32(found.DesiredCapacity), found.Instances, old)
 	}
 }
 
-// Somebody may have registered an instance by hand, which no group takes out.
+// A user may have registered an instance manually. No Auto Scaling group deregisters such an instance.
 func TestAnInstanceThatNoGroupBroughtLeavesAClassicELBToo(t *testing.T) {
 	w := world{resource.SimulatedWorld(t)}
 	subnet, group := w.Surroundings(t)
@@ -94,7 +94,7 @@ func TestAnInstanceThatNoGroupBroughtLeavesAClassicELBToo(t *testing.T) {
 		t.Fatal(err)
 	}
 	if !condition.IsWait(w.client().Delete(t.Context(), elb)) {
-		t.Error("its connections have no time to end")
+		t.Error("Delete did not wait for connection draining")
 	}
 	w.Advance(6 * time.Minute)
 	w.Remove(t, elb)
@@ -117,25 +117,25 @@ func TestInstancesOfAWarmPoolAreMadeAnewAtOnce(t *testing.T) {
 	old := want.Template
 	want.Template = template.Digest()
 	serving := topology.Instance{ID: "i-serving", Group: want.Ref(), Template: old, State: "running", Lifecycle: "InService", Healthy: true}
-	instances := append(w.warm(t, want, old), serving)
-	served := topology.Instance{ID: "i-taken", Group: want.Ref(), Template: old, State: "running", Lifecycle: "Warmed:Stopped"}
-	instances = append(instances, served) // AWS took it since
-	plan := diff.Policy{}.Between(alone(t, want), alone(t, want), instances)
+	instances := append(w.observedWarmInstances(t, want, old), serving)
+	claimed := topology.Instance{ID: "i-taken", Group: want.Ref(), Template: old, State: "running", Lifecycle: "Warmed:Stopped"}
+	instances = append(instances, claimed) // AWS has since taken it from the warm pool
+	plan := diff.Policy{}.Between(topologyWithOnly(t, want), topologyWithOnly(t, want), instances)
 	_, err := w.remover(plan).Roll(t.Context(), want)
 	if wait, _ := errors.AsType[*condition.WaitError](err); wait == nil || wait.Reason.Code != condition.InstancesEnding {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want to wait for terminating instances", err)
 	}
 	w.Settle(t)
 	w.Settle(t)
-	for _, m := range w.pool(t, want) {
+	for _, m := range w.warmPoolInstances(t, want) {
 		if aws.ToString(m.LaunchTemplate.Version) != "2" || m.LifecycleState != asgtypes.LifecycleStateWarmedStopped {
-			t.Errorf("%s is %s and of version %s", aws.ToString(m.InstanceId), m.LifecycleState, aws.ToString(m.LaunchTemplate.Version))
+			t.Errorf("%s is %s at template version %s, want Warmed:Stopped at version 2", aws.ToString(m.InstanceId), m.LifecycleState, aws.ToString(m.LaunchTemplate.Version))
 		}
 	}
 }
 
-// alone is a group without what it needs.
-func alone(t *testing.T, group topology.AutoScalingGroup) topology.Topology {
+// topologyWithOnly returns a topology that contains only the group, without its dependencies.
+func topologyWithOnly(t *testing.T, group topology.AutoScalingGroup) topology.Topology {
 	t.Helper()
 	group.LaunchTemplate, group.Subnets, group.TargetGroups = topology.Ref{}, nil, nil
 	only, err := topology.New(group)
@@ -145,23 +145,23 @@ func alone(t *testing.T, group topology.AutoScalingGroup) topology.Topology {
 	return only
 }
 
-func (w world) pool(t *testing.T, group topology.AutoScalingGroup) []asgtypes.Instance {
+func (w world) warmPoolInstances(t *testing.T, group topology.AutoScalingGroup) []asgtypes.Instance {
 	t.Helper()
 	out, err := w.Clients().AutoScaling.DescribeWarmPool(t.Context(), &autoscaling.DescribeWarmPoolInput{AutoScalingGroupName: &group.Name})
 	if err != nil {
 		t.Fatal(err)
 	}
 	if len(out.Instances) != group.WarmPool.MinSize {
-		t.Fatalf("%d instances wait", len(out.Instances))
+		t.Fatalf("the warm pool has %d instances, want its minimum size", len(out.Instances))
 	}
 	return out.Instances
 }
 
-// warm are the instances of the pool, as observed.
-func (w world) warm(t *testing.T, group topology.AutoScalingGroup, template string) []topology.Instance {
+// observedWarmInstances returns the warm pool's instances as package actual would report them.
+func (w world) observedWarmInstances(t *testing.T, group topology.AutoScalingGroup, template string) []topology.Instance {
 	t.Helper()
 	var instances []topology.Instance
-	for _, i := range w.pool(t, group) {
+	for _, i := range w.warmPoolInstances(t, group) {
 		instances = append(instances, topology.Instance{
 			ID: aws.ToString(i.InstanceId), Group: group.Ref(), Template: template, State: "stopped", Lifecycle: string(i.LifecycleState), Healthy: true,
 		})

@@ -15,9 +15,9 @@ import (
 )
 
 func TestOIDCProviderIsMadeChangedAndRemoved(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
+	forEachBackend(t, func(t *testing.T, w *world) {
 		want := anOIDCProvider()
-		w.lossy(t, "CreateOpenIDConnectProvider", want)
+		w.createWithLostResponse(t, "CreateOpenIDConnectProvider", want)
 		w.create(t, want)
 		wantProvider(t, w, want)
 
@@ -34,34 +34,34 @@ func TestOIDCProviderIsMadeChangedAndRemoved(t *testing.T) {
 
 		w.remove(t, want)
 		if left := w.providers(t); len(left) > 0 {
-			t.Errorf("left behind: %v", left)
+			t.Errorf("still present after deletion: %v", left)
 		}
 	})
 }
 
 func TestStrangersOIDCProviderIsNotTaken(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
-		strangers := anOIDCProvider()
-		strangers.Tags = topology.Tags{"team": "red"}
-		w.create(t, strangers)
-		w.forget(strangers)
+	forEachBackend(t, func(t *testing.T, w *world) {
+		foreign := anOIDCProvider()
+		foreign.Tags = topology.Tags{"team": "red"}
+		w.create(t, foreign)
+		w.forgetID(foreign)
 		if err := w.tryCreate(t, anOIDCProvider()); err == nil {
-			t.Error("the provider was taken")
+			t.Error("create adopted a foreign provider, want an error")
 		}
-		wantProvider(t, w, strangers)
+		wantProvider(t, w, foreign)
 	})
 }
 
-// A cluster that changes its issuer has two providers for a while.
+// A cluster that changes its issuer temporarily has two providers.
 func TestRoleFollowsItsProvider(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
+	forEachBackend(t, func(t *testing.T, w *world) {
 		first, second := anOIDCProvider(), anOIDCProvider()
 		second.Issuer = "https://elsewhere.example.com/" + testCluster
-		want := anAccountRole(first.Ref())
+		want := aServiceAccountRole(first.Ref())
 		w.create(t, first, second, want)
 		wantTrusted(t, w, want, first)
 
-		want = anAccountRole(second.Ref())
+		want = aServiceAccountRole(second.Ref())
 		w.update(t, want)
 		wantTrusted(t, w, want, second)
 	})
@@ -69,9 +69,9 @@ func TestRoleFollowsItsProvider(t *testing.T) {
 
 func TestRoleWaitsForItsProvider(t *testing.T) {
 	w := simulatedWorld(t, testRegion)
-	_, err := kindHandlers(w.env)[topology.KindIAMRole].create(t.Context(), anAccountRole(anOIDCProvider().Ref()), w.ids)
+	_, err := kindHandlers(w.env)[topology.KindIAMRole].create(t.Context(), aServiceAccountRole(anOIDCProvider().Ref()), w.ids)
 	if _, waits := errors.AsType[*condition.WaitError](err); !waits {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want a wait error", err)
 	}
 }
 

@@ -17,9 +17,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// What is made from a manifest reads back as the manifest wants it, and what is
-// deleted is gone: if the two sides of a kind disagree about any field, some plan
-// never becomes empty.
+// Resources created from a manifest must be observed exactly as desired, and deleted ones must be gone. If apply and actual
+// disagree about any field, the plan never becomes empty.
 func TestWhatApplyMakesIsWhatActualSees(t *testing.T) {
 	private, err := os.ReadFile("../../desired/testdata/clusters/private.yaml")
 	if err != nil {
@@ -31,8 +30,8 @@ func TestWhatApplyMakesIsWhatActualSees(t *testing.T) {
 			w := simulatedWorld(t, cluster.Region)
 			w.env.cluster = cluster.Name
 			w.converge(t, cluster, cluster.Topology)
-			w.converge(t, cluster, changed(t, cluster.Topology, change))
-			w.converge(t, cluster, changed(t, cluster.Topology, growVolume)) // volumes do not shrink again
+			w.converge(t, cluster, mapTopology(t, cluster.Topology, change))
+			w.converge(t, cluster, mapTopology(t, cluster.Topology, growVolume)) // reverts everything but the volumes, which cannot shrink
 			w.tearDown(t, cluster)
 		})
 	}
@@ -59,16 +58,16 @@ func (w *world) observe(t *testing.T, cluster desired.Cluster) actual.State {
 	return state
 }
 
-// reconciles bounds how often AWS may make us wait.
-const reconciles = 16
+// maxReconciles limits how often a test reconciles while waiting for AWS.
+const maxReconciles = 16
 
-// converge runs passes until the plan is empty.
+// converge reconciles until the plan is empty.
 func (w *world) converge(t *testing.T, cluster desired.Cluster, want topology.Topology) {
 	t.Helper()
-	for range reconciles {
+	for range maxReconciles {
 		state := w.observe(t, cluster)
 		if len(state.Leftovers) > 0 {
-			t.Fatalf("left over: %v", state.Leftovers)
+			t.Fatalf("unexpected leftovers: %v", state.Leftovers)
 		}
 		plan := diff.Policy{}.Between(want, state.Topology, nil)
 		if plan.Empty() {
@@ -79,51 +78,51 @@ func (w *world) converge(t *testing.T, cluster desired.Cluster, want topology.To
 		w.settle(t)
 	}
 	for _, c := range (diff.Policy{}).Between(want, w.observe(t, cluster).Topology, nil).Changes {
-		t.Errorf("after %d passes there is still to %s %s: %+v", reconciles, c.Effect, c.Ref, c.Fields)
+		t.Errorf("after %d reconciles the plan still has %s %s: %+v", maxReconciles, c.Effect, c.Ref, c.Fields)
 	}
 	t.FailNow()
 }
 
-// runSteps runs the steps of a plan, without those that stand behind one that waits. A
-// group is pinned at once: instances are not what this test is about.
+// runSteps runs the steps of a plan, and skips those that depend on a waiting step. A group is pinned to its new template version
+// immediately, because these tests do not cover instances.
 func (w *world) runSteps(t *testing.T, plan diff.Plan) {
 	t.Helper()
-	rows, waiting := kindHandlers(w.env), map[topology.Ref]bool{}
+	handlers, waiting := kindHandlers(w.env), map[topology.Ref]bool{}
 	for _, step := range order.Steps(plan, nil) {
-		row, c := rows[step.Change.Ref.Kind], step.Change
+		h, c := handlers[step.Change.Ref.Kind], step.Change
 		if slices.ContainsFunc(step.After, func(r topology.Ref) bool { return waiting[r] }) {
 			waiting[c.Ref] = true
 			continue
 		}
-		var learned topology.Bindings
+		var newIDs topology.Bindings
 		var err error
 		switch c.Effect {
 		case diff.Create:
-			learned, err = row.create(t.Context(), c.Want, w.ids)
+			newIDs, err = h.create(t.Context(), c.Want, w.ids)
 		case diff.InPlace:
-			learned, err = row.update(t.Context(), c, w.ids)
+			newIDs, err = h.update(t.Context(), c, w.ids)
 		case diff.Delete:
 			if c.Ref.Kind == topology.KindAutoScalingGroup {
 				w.deleteGroup(t, c.Ref)
 				break
 			}
-			err = row.remove(t.Context(), c.Have, w.ids)
+			err = h.remove(t.Context(), c.Have, w.ids)
 		case diff.Retire:
 			err = volumeDeleter{w.env.clients.EC2, testCluster, time.Now}.advanceDeletion(t.Context(), c.Have.(topology.Volume), w.ids)
 		case diff.Roll:
-			if learned, err = row.update(t.Context(), c, w.ids); err == nil {
+			if newIDs, err = h.update(t.Context(), c, w.ids); err == nil {
 				err = newGroups(w.env).pinToLatestVersion(t.Context(), c.Want.(topology.AutoScalingGroup), w.ids)
 			}
 		default:
-			t.Fatalf("%s %s: %s", c.Effect, c.Ref, c.Reason)
+			t.Fatalf("unexpected change %s %s: %s", c.Effect, c.Ref, c.Reason)
 		}
-		w.learn(learned)
+		w.recordIDs(newIDs)
 		if wait, waits := errors.AsType[*condition.WaitError](err); waits {
 			t.Logf("%s %s waits: %s", c.Effect, c.Ref, wait.Reason)
 			waiting[c.Ref] = true
 			continue
 		}
-		if errors.Is(err, errLost) {
+		if errors.Is(err, errResponseLost) {
 			waiting[c.Ref] = true
 			continue
 		}
@@ -133,9 +132,8 @@ func (w *world) runSteps(t *testing.T, plan diff.Plan) {
 	}
 }
 
-// changed is the topology with something else in some of its resources, and with
-// groups that follow their templates.
-func changed(t *testing.T, from topology.Topology, change func(topology.Resource) topology.Resource) topology.Topology {
+// mapTopology applies change to every resource, and updates each group's template digest to match.
+func mapTopology(t *testing.T, from topology.Topology, change func(topology.Resource) topology.Resource) topology.Topology {
 	t.Helper()
 	digests := map[topology.Ref]string{}
 	var resources []topology.Resource
@@ -150,82 +148,82 @@ func changed(t *testing.T, from topology.Topology, change func(topology.Resource
 		}
 		resources = append(resources, r)
 	}
-	made, err := topology.New(resources...)
+	result, err := topology.New(resources...)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return made
+	return result
 }
 
-var blue = topology.Tags{"team": "blue"}
+var blueTeamTag = topology.Tags{"team": "blue"}
 
 func growVolume(r topology.Resource) topology.Resource {
 	if v, ok := r.(topology.Volume); ok {
-		v.SizeGiB, v.IOPS, v.Throughput, v.Tags = v.SizeGiB+10, v.IOPS+500, v.Throughput+25, v.Tags.With(blue)
+		v.SizeGiB, v.IOPS, v.Throughput, v.Tags = v.SizeGiB+10, v.IOPS+500, v.Throughput+25, v.Tags.With(blueTeamTag)
 		return v
 	}
 	return r
 }
 
-// change changes whatever of a kind can change in place.
+// change modifies the fields of a resource that can be updated in place.
 func change(r topology.Resource) topology.Resource {
 	switch v := r.(type) {
 	case topology.Volume:
 		return growVolume(v)
 	case topology.VPC:
-		v.DNSHostnames, v.Tags = false, v.Tags.With(blue)
+		v.DNSHostnames, v.Tags = false, v.Tags.With(blueTeamTag)
 		return v
 	case topology.Subnet:
-		v.HostnameType, v.ResourceNameA, v.Tags = "ip-name", false, v.Tags.With(blue)
+		v.HostnameType, v.ResourceNameA, v.Tags = "ip-name", false, v.Tags.With(blueTeamTag)
 		return v
 	case topology.RouteTable:
-		v.Tags = v.Tags.With(blue)
+		v.Tags = v.Tags.With(blueTeamTag)
 		return v
 	case topology.SecurityGroupRule:
-		v.Tags = v.Tags.With(blue)
+		v.Tags = v.Tags.With(blueTeamTag)
 		return v
 	case topology.IAMRole:
-		v.TrustPolicy, v.Tags = aRole().TrustPolicy, v.Tags.With(blue)
+		v.TrustPolicy, v.Tags = aRole().TrustPolicy, v.Tags.With(blueTeamTag)
 		v.InlinePolicies = append(slices.Clone(v.InlinePolicies), topology.InlinePolicy{Name: "zz", Document: otherPolicy})
-		v.ManagedPolicies, v.PermissionsBoundary = []string{managed("first")}, someBoundary
+		v.ManagedPolicies, v.PermissionsBoundary = []string{managedPolicyARN("first")}, someBoundary
 		return v
 	case topology.InstanceProfile:
-		v.Tags = v.Tags.With(blue)
+		v.Tags = v.Tags.With(blueTeamTag)
 		return v
 	case topology.Queue:
-		v.Retention, v.Policy, v.Tags = 600, admitting("sns.amazonaws.com"), v.Tags.With(blue)
+		v.Retention, v.Policy, v.Tags = 600, queuePolicyFor("sns.amazonaws.com"), v.Tags.With(blueTeamTag)
 		return v
 	case topology.EventRule:
-		v.Pattern, v.Enabled, v.Tags = `{"source":["aws.ec2"]}`, false, v.Tags.With(blue)
+		v.Pattern, v.Enabled, v.Tags = `{"source":["aws.ec2"]}`, false, v.Tags.With(blueTeamTag)
 		return v
 	case topology.LifecycleHook:
 		v.DefaultResult, v.Heartbeat = "ABANDON", 600
 		return v
 	case topology.TargetGroup:
-		v.HealthInterval, v.DeregistrationDelay, v.ConnectionTermination, v.Tags = 30, 60, !v.ConnectionTermination, v.Tags.With(blue)
+		v.HealthInterval, v.DeregistrationDelay, v.ConnectionTermination, v.Tags = 30, 60, !v.ConnectionTermination, v.Tags.With(blueTeamTag)
 		return v
 	case topology.LoadBalancer:
-		v.CrossZone, v.Tags = !v.CrossZone, v.Tags.With(blue)
+		v.CrossZone, v.Tags = !v.CrossZone, v.Tags.With(blueTeamTag)
 		return v
 	case topology.LaunchTemplate:
 		v.HTTPHopLimit, v.Monitoring, v.EBSOptimized, v.CPUCredits, v.Tenancy = 4, true, true, "unlimited", "default"
 		v.BlockDevices = append(slices.Clone(v.BlockDevices),
 			topology.BlockDevice{Device: "/dev/sdx", Type: "io2", SizeGiB: 10, IOPS: 1000, Encrypted: true, DeleteOnTermination: true},
 			topology.BlockDevice{Device: "/dev/sdy", Ephemeral: "ephemeral0"})
-		v.Tags = v.Tags.With(blue)
+		v.Tags = v.Tags.With(blueTeamTag)
 		return v
 	case topology.AutoScalingGroup:
 		v.MaxInstanceLifetime, v.CapacityRebalance, v.ProtectFromScaleIn = 86400, true, true
-		v.Metrics, v.SuspendedProcesses, v.Tags = v.Metrics[1:], []string{"AZRebalance"}, v.Tags.With(blue)
+		v.Metrics, v.SuspendedProcesses, v.Tags = v.Metrics[1:], []string{"AZRebalance"}, v.Tags.With(blueTeamTag)
 		return v
 	}
 	return r
 }
 
-// tearDown ends the cluster.
+// tearDown deletes the cluster and checks that nothing remains.
 func (w *world) tearDown(t *testing.T, cluster desired.Cluster) {
 	t.Helper()
-	for range reconciles {
+	for range maxReconciles {
 		state := w.observe(t, cluster)
 		plan := diff.Teardown(state.Topology, state.Instances)
 		if plan.Empty() {
@@ -236,6 +234,6 @@ func (w *world) tearDown(t *testing.T, cluster desired.Cluster) {
 		w.settle(t)
 	}
 	for ref := range w.observe(t, cluster).Topology.All() {
-		t.Errorf("%s is left behind", ref)
+		t.Errorf("%s still exists after the teardown", ref)
 	}
 }

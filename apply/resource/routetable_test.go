@@ -13,7 +13,7 @@ import (
 )
 
 func TestRouteTableIsMadeChangedAndRemoved(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
+	forEachBackend(t, func(t *testing.T, w *world) {
 		a, b := aSubnet("a", "172.20.32.0/19"), aSubnet("b", "172.20.64.0/19")
 		want := aRouteTable(anInternetGateway().Ref(), a.Ref())
 		w.create(t, aDHCPOptions(), aVPC(), anInternetGateway(), a, b, want)
@@ -27,13 +27,13 @@ func TestRouteTableIsMadeChangedAndRemoved(t *testing.T) {
 
 		w.remove(t, want)
 		if left := w.routeTables(t); len(left) != 0 {
-			t.Errorf("left behind: %v", left)
+			t.Errorf("still present after deletion: %v", left)
 		}
 	})
 }
 
 func TestRouteIsTurnedToItsWantedTarget(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
+	forEachBackend(t, func(t *testing.T, w *world) {
 		a, utility := aSubnet("a", "172.20.32.0/19"), aSubnet("utility-a", "172.20.0.0/22")
 		gateway := aNATGateway(utility)
 		table := aRouteTable(anInternetGateway().Ref(), a.Ref())
@@ -45,10 +45,10 @@ func TestRouteIsTurnedToItsWantedTarget(t *testing.T) {
 	})
 }
 
-// Somebody gave the subnet another table: it comes back in one call.
+// A user has associated the subnet with another route table. A single call moves it back.
 func TestSubnetIsTakenBackFromAnotherTable(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
-		w.onlySimulated(t, "answers with the old association where AWS refuses")
+	forEachBackend(t, func(t *testing.T, w *world) {
+		w.skipOnMoto(t, "answers with the old association where AWS refuses")
 		a := aSubnet("a", "172.20.32.0/19")
 		w.create(t, aDHCPOptions(), aVPC(), anInternetGateway(), a)
 		api := w.env.clients.EC2
@@ -80,11 +80,11 @@ func TestRouteTargetsByTheirIDs(t *testing.T) {
 			GatewayId: in.GatewayId, NatGatewayId: in.NatGatewayId, TransitGatewayId: in.TransitGatewayId, VpcPeeringConnectionId: in.VpcPeeringConnectionId,
 			EgressOnlyInternetGatewayId: in.EgressOnlyInternetGatewayId, InstanceId: in.InstanceId, NetworkInterfaceId: in.NetworkInterfaceId,
 		}); got != target {
-			t.Errorf("%s ended as %q", target, got)
+			t.Errorf("the route for %s has target %q", target, got)
 		}
 	}
 	if _, err := routeInput("rtb-1", route, "vol-1"); err == nil {
-		t.Error("a route was made to a volume")
+		t.Error("routeInput accepted a volume as the target, want an error")
 	}
 }
 
@@ -101,7 +101,7 @@ func wantRouteTable(t *testing.T, w *world, want topology.RouteTable) {
 	t.Helper()
 	found := w.routeTables(t)
 	if len(found) != 1 {
-		t.Fatalf("there are %d route tables", len(found))
+		t.Fatalf("got %d route tables, want 1", len(found))
 	}
 	refs := w.refs()
 	got := topology.RouteTable{Name: want.Name, VPC: refs[aws.ToString(found[0].VpcId)], Tags: tagsOf(found[0].Tags), Ownership: want.Ownership}
@@ -115,7 +115,7 @@ func wantRouteTable(t *testing.T, w *world, want topology.RouteTable) {
 		}
 	}
 	got.Subnets, got.Routes = topology.SortRefs(got.Subnets), topology.SortRoutes(got.Routes)
-	if diff := cmp.Diff(want, got, prefixes); diff != "" {
+	if diff := cmp.Diff(want, got, equatePrefixes); diff != "" {
 		t.Errorf("route table (-want +got):\n%s", diff)
 	}
 }

@@ -25,10 +25,10 @@ func aScheduledAction(group topology.AutoScalingGroup) topology.ScheduledAction 
 	}
 }
 
-// scaled makes a group to put policies and actions on.
-func (w *world) scaled(t *testing.T) topology.AutoScalingGroup {
+// createWorkerGroup creates a group to attach policies, actions and alarms to.
+func (w *world) createWorkerGroup(t *testing.T) topology.AutoScalingGroup {
 	t.Helper()
-	subnet, security := w.surroundings(t)
+	subnet, security := w.createPrerequisites(t)
 	template := aLaunchTemplate(security)
 	group := aGroup(template, subnet)
 	group.Role, group.Min, group.Max = topology.Worker, 1, 3
@@ -45,7 +45,7 @@ func (w *world) scalingPolicies(t *testing.T) []asgtypes.ScalingPolicy {
 	return out.ScalingPolicies
 }
 
-func (w *world) actions(t *testing.T) []asgtypes.ScheduledUpdateGroupAction {
+func (w *world) scheduledActions(t *testing.T) []asgtypes.ScheduledUpdateGroupAction {
 	t.Helper()
 	out, err := w.env.clients.AutoScaling.DescribeScheduledActions(t.Context(), &autoscaling.DescribeScheduledActionsInput{})
 	if err != nil {
@@ -55,9 +55,9 @@ func (w *world) actions(t *testing.T) []asgtypes.ScheduledUpdateGroupAction {
 }
 
 func TestScalingPolicyIsMadeChangedAndRemoved(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
-		want := aScalingPolicy(w.scaled(t))
-		w.lossy(t, "PutScalingPolicy", want)
+	forEachBackend(t, func(t *testing.T, w *world) {
+		want := aScalingPolicy(w.createWorkerGroup(t))
+		w.createWithLostResponse(t, "PutScalingPolicy", want)
 		wantScalingPolicy(t, w, want)
 
 		want.Target, want.ScaleIn = 75.5, false
@@ -69,7 +69,7 @@ func TestScalingPolicyIsMadeChangedAndRemoved(t *testing.T) {
 
 		w.remove(t, want)
 		if left := w.scalingPolicies(t); len(left) > 0 {
-			t.Errorf("left behind: %v", left)
+			t.Errorf("still present after deletion: %v", left)
 		}
 	})
 }
@@ -78,20 +78,20 @@ func wantScalingPolicy(t *testing.T, w *world, want topology.ScalingPolicy) {
 	t.Helper()
 	got := w.scalingPolicies(t)
 	if len(got) != 1 {
-		t.Fatalf("%d policies", len(got))
+		t.Fatalf("got %d policies, want 1", len(got))
 	}
 	tracking := got[0].TargetTrackingConfiguration
 	if *got[0].PolicyName != want.Name || *got[0].AutoScalingGroupName != want.Group.Name || (got[0].Enabled == nil || *got[0].Enabled) != want.Enabled ||
 		*tracking.TargetValue != want.Target || aws.ToBool(tracking.DisableScaleIn) == want.ScaleIn ||
 		string(tracking.PredefinedMetricSpecification.PredefinedMetricType) != want.Metric {
-		t.Errorf("policy: %+v %+v", got[0], tracking)
+		t.Errorf("the policy does not match the desired one: %+v %+v", got[0], tracking)
 	}
 }
 
 func TestScheduledActionIsMadeChangedAndRemoved(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
-		want := aScheduledAction(w.scaled(t))
-		w.lossy(t, "PutScheduledUpdateGroupAction", want)
+	forEachBackend(t, func(t *testing.T, w *world) {
+		want := aScheduledAction(w.createWorkerGroup(t))
+		w.createWithLostResponse(t, "PutScheduledUpdateGroupAction", want)
 		wantScheduledAction(t, w, want)
 
 		want.Min, want.Max, want.Desired = 2, 5, 3
@@ -99,17 +99,17 @@ func TestScheduledActionIsMadeChangedAndRemoved(t *testing.T) {
 		wantScheduledAction(t, w, want)
 
 		w.remove(t, want)
-		if left := w.actions(t); len(left) > 0 {
-			t.Errorf("left behind: %v", left)
+		if left := w.scheduledActions(t); len(left) > 0 {
+			t.Errorf("still present after deletion: %v", left)
 		}
 	})
 }
 
 func wantScheduledAction(t *testing.T, w *world, want topology.ScheduledAction) {
 	t.Helper()
-	got := w.actions(t)
+	got := w.scheduledActions(t)
 	if len(got) != 1 {
-		t.Fatalf("%d actions", len(got))
+		t.Fatalf("got %d scheduled actions, want 1", len(got))
 	}
 	desired := topology.KeepDesired
 	if got[0].DesiredCapacity != nil {
@@ -117,6 +117,6 @@ func wantScheduledAction(t *testing.T, w *world, want topology.ScheduledAction) 
 	}
 	if *got[0].ScheduledActionName != want.Name || *got[0].AutoScalingGroupName != want.Group.Name || *got[0].Recurrence != want.Recurrence ||
 		int(*got[0].MinSize) != want.Min || int(*got[0].MaxSize) != want.Max || desired != want.Desired {
-		t.Errorf("action: %+v", got[0])
+		t.Errorf("the scheduled action does not match the desired one: %+v", got[0])
 	}
 }

@@ -14,7 +14,7 @@ import (
 )
 
 func TestSecurityGroupIsMadeChangedAndRemoved(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
+	forEachBackend(t, func(t *testing.T, w *world) {
 		want := aSecurityGroup("masters")
 		w.create(t, aDHCPOptions(), aVPC(), want)
 		w.create(t, want)
@@ -26,21 +26,21 @@ func TestSecurityGroupIsMadeChangedAndRemoved(t *testing.T) {
 
 		w.remove(t, want)
 		if left := w.securityGroups(t); len(left) != 0 {
-			t.Errorf("left behind: %v", left)
+			t.Errorf("still present after deletion: %v", left)
 		}
 	})
 }
 
 func TestLostAnswerNeverMakesASecondSecurityGroup(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
+	forEachBackend(t, func(t *testing.T, w *world) {
 		w.create(t, aDHCPOptions(), aVPC())
-		w.lossy(t, "CreateSecurityGroup", aSecurityGroup("masters"))
+		w.createWithLostResponse(t, "CreateSecurityGroup", aSecurityGroup("masters"))
 		wantSecurityGroup(t, w, aSecurityGroup("masters"))
 	})
 }
 
 func TestStrangersSecurityGroupIsNotTaken(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
+	forEachBackend(t, func(t *testing.T, w *world) {
 		w.create(t, aDHCPOptions(), aVPC())
 		_, err := w.env.clients.EC2.CreateSecurityGroup(t.Context(), &ec2.CreateSecurityGroupInput{
 			GroupName: aws.String(aSecurityGroup("masters").Name), Description: aws.String("not ours"), VpcId: aws.String(w.ids[aVPC().Ref()]),
@@ -49,54 +49,54 @@ func TestStrangersSecurityGroupIsNotTaken(t *testing.T) {
 			t.Fatal(err)
 		}
 		if err := w.tryCreate(t, aSecurityGroup("masters")); err == nil || w.ids[aSecurityGroup("masters").Ref()] != "" {
-			t.Errorf("the group was taken: %v", err)
+			t.Errorf("create adopted a foreign security group (error %v), want an error and no recorded ID", err)
 		}
 	})
 }
 
 func TestSecurityGroupRulesAreMadeAndRemoved(t *testing.T) {
-	masters, nodes := aSecurityGroup("masters").Ref(), aSecurityGroup("nodes").Ref()
+	controlPlane, nodes := aSecurityGroup("masters").Ref(), aSecurityGroup("nodes").Ref()
 	anywhere, anywhere6 := netip.MustParsePrefix("0.0.0.0/0"), netip.MustParsePrefix("::/0")
 	all := func(r topology.SecurityGroupRule) topology.SecurityGroupRule {
 		r.Protocol, r.FromPort, r.ToPort = "-1", -1, -1
 		return r
 	}
 	for name, rule := range map[string]topology.SecurityGroupRule{
-		"a port from a range":      {Group: masters, Direction: topology.Ingress, Protocol: "tcp", FromPort: 443, ToPort: 443, CIDR: anywhere},
-		"a port from IPv6":         {Group: masters, Direction: topology.Ingress, Protocol: "tcp", FromPort: 443, ToPort: 443, CIDR: anywhere6},
-		"ports from a group":       {Group: masters, Direction: topology.Ingress, Protocol: "udp", FromPort: 1, ToPort: 65535, Peer: nodes},
-		"all from itself":          all(topology.SecurityGroupRule{Group: masters, Direction: topology.Ingress, Peer: masters}),
-		"all to IPv6":              all(topology.SecurityGroupRule{Group: masters, Direction: topology.Egress, CIDR: anywhere6}),
-		"path discovery":           {Group: masters, Direction: topology.Ingress, Protocol: "icmp", FromPort: 3, ToPort: 4, CIDR: anywhere},
-		"all ICMPv6":               {Group: masters, Direction: topology.Ingress, Protocol: "icmpv6", FromPort: -1, ToPort: -1, CIDR: anywhere6},
-		"IP in IP, without ports":  {Group: masters, Direction: topology.Ingress, Protocol: "4", FromPort: -1, ToPort: -1, Peer: nodes},
-		"a port from prefix lists": {Group: masters, Direction: topology.Ingress, Protocol: "tcp", FromPort: 22, ToPort: 22, PrefixList: "pl-12345678"},
+		"a port from a range":      {Group: controlPlane, Direction: topology.Ingress, Protocol: "tcp", FromPort: 443, ToPort: 443, CIDR: anywhere},
+		"a port from IPv6":         {Group: controlPlane, Direction: topology.Ingress, Protocol: "tcp", FromPort: 443, ToPort: 443, CIDR: anywhere6},
+		"ports from a group":       {Group: controlPlane, Direction: topology.Ingress, Protocol: "udp", FromPort: 1, ToPort: 65535, Peer: nodes},
+		"all from itself":          all(topology.SecurityGroupRule{Group: controlPlane, Direction: topology.Ingress, Peer: controlPlane}),
+		"all to IPv6":              all(topology.SecurityGroupRule{Group: controlPlane, Direction: topology.Egress, CIDR: anywhere6}),
+		"path discovery":           {Group: controlPlane, Direction: topology.Ingress, Protocol: "icmp", FromPort: 3, ToPort: 4, CIDR: anywhere},
+		"all ICMPv6":               {Group: controlPlane, Direction: topology.Ingress, Protocol: "icmpv6", FromPort: -1, ToPort: -1, CIDR: anywhere6},
+		"IP in IP, without ports":  {Group: controlPlane, Direction: topology.Ingress, Protocol: "4", FromPort: -1, ToPort: -1, Peer: nodes},
+		"a port from prefix lists": {Group: controlPlane, Direction: topology.Ingress, Protocol: "tcp", FromPort: 22, ToPort: 22, PrefixList: "pl-12345678"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			inEveryWorld(t, func(t *testing.T, w *world) {
-				rule.Tags, rule.Ownership = base("from-somewhere"), topology.Owned
+			forEachBackend(t, func(t *testing.T, w *world) {
+				rule.Tags, rule.Ownership = baseTags("from-somewhere"), topology.Owned
 				w.create(t, aDHCPOptions(), aVPC(), aSecurityGroup("masters"), aSecurityGroup("nodes"))
 				w.create(t, rule)
 				w.create(t, rule)
 				wantRule(t, w, rule)
 				w.remove(t, rule)
-				if n := w.count(t, rule); n != 0 {
-					t.Errorf("it is still there %d times", n)
+				if n := w.countRules(t, rule); n != 0 {
+					t.Errorf("got %d matching rules after deletion, want 0", n)
 				}
 			})
 		})
 	}
 }
 
-// AWS puts this rule into every new group, so making it is taking it up.
+// AWS adds this rule to every new security group, so create has to adopt it.
 func TestFirstEgressRuleIsTakenUpAndTagged(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
-		masters := aSecurityGroup("masters")
+	forEachBackend(t, func(t *testing.T, w *world) {
+		controlPlane := aSecurityGroup("masters")
 		rule := topology.SecurityGroupRule{
-			Group: masters.Ref(), Direction: topology.Egress, Protocol: "-1", FromPort: -1, ToPort: -1, CIDR: netip.MustParsePrefix("0.0.0.0/0"),
-			Tags: base("from-masters.ha.example.com-egress-all-0to0-0.0.0.0/0"), Ownership: topology.Owned,
+			Group: controlPlane.Ref(), Direction: topology.Egress, Protocol: "-1", FromPort: -1, ToPort: -1, CIDR: netip.MustParsePrefix("0.0.0.0/0"),
+			Tags: baseTags("from-masters.ha.example.com-egress-all-0to0-0.0.0.0/0"), Ownership: topology.Owned,
 		}
-		w.create(t, aDHCPOptions(), aVPC(), masters, rule)
+		w.create(t, aDHCPOptions(), aVPC(), controlPlane, rule)
 		wantRule(t, w, rule)
 	})
 }
@@ -114,7 +114,7 @@ func wantSecurityGroup(t *testing.T, w *world, want topology.SecurityGroup) {
 	t.Helper()
 	found := w.securityGroups(t)
 	if len(found) != 1 {
-		t.Fatalf("there are %d security groups", len(found))
+		t.Fatalf("got %d security groups, want 1", len(found))
 	}
 	got := want
 	got.Name, got.Description, got.Tags = aws.ToString(found[0].GroupName), aws.ToString(found[0].Description), tagsOf(found[0].Tags)
@@ -138,8 +138,8 @@ func (w *world) rules(t *testing.T, group topology.Ref) map[string]ec2types.Secu
 	return rules
 }
 
-// count is how many times a group has a rule.
-func (w *world) count(t *testing.T, rule topology.SecurityGroupRule) int {
+// countRules returns how many rules of the security group match rule.
+func (w *world) countRules(t *testing.T, rule topology.SecurityGroupRule) int {
 	t.Helper()
 	permission := permissionOf(task[topology.SecurityGroupRule]{want: rule, ids: w.ids})
 	n := 0
@@ -153,8 +153,8 @@ func (w *world) count(t *testing.T, rule topology.SecurityGroupRule) int {
 
 func wantRule(t *testing.T, w *world, want topology.SecurityGroupRule) {
 	t.Helper()
-	if n := w.count(t, want); n != 1 {
-		t.Errorf("%s is there %d times", want.Ref(), n)
+	if n := w.countRules(t, want); n != 1 {
+		t.Errorf("%s exists %d times, want once", want.Ref(), n)
 	}
 	if diff := cmp.Diff(want.Tags, tagsOf(w.rules(t, want.Group)[w.ids[want.Ref()]].Tags)); diff != "" {
 		t.Errorf("tags (-want +got):\n%s", diff)

@@ -10,95 +10,95 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// onTheShelf is a simulated region with one etcd volume, and a clock that both sides share.
-func onTheShelf(t *testing.T) (w *world, b Snapshots, of controlplane.Volume, reconcile func(time.Duration)) {
+// setUpSnapshots returns a simulated region with one etcd volume. advance moves both the region's clock and that of snapshots.
+func setUpSnapshots(t *testing.T) (w *world, snapshots Snapshots, volume controlplane.Volume, advance func(time.Duration)) {
 	t.Helper()
 	w = simulatedWorld(t, testRegion)
 	w.create(t, aVolume())
 	w.settle(t)
-	now := moment.Add(10 * time.Minute)
+	now := testTime.Add(10 * time.Minute)
 	id := w.ids[aVolume().Ref()]
 	out, err := w.env.clients.EC2.DescribeVolumes(t.Context(), &ec2.DescribeVolumesInput{VolumeIds: []string{id}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	b = Snapshots{w.env.clients.EC2, testCluster, func() time.Time { return now }}
-	of = controlplane.Volume{ID: id, Tags: tagsOf(out.Volumes[0].Tags)}
-	return w, b, of, func(d time.Duration) { now = now.Add(d); w.advance(d) }
+	snapshots = Snapshots{w.env.clients.EC2, testCluster, func() time.Time { return now }}
+	volume = controlplane.Volume{ID: id, Tags: tagsOf(out.Volumes[0].Tags)}
+	return w, snapshots, volume, func(d time.Duration) { now = now.Add(d); w.advance(d) }
 }
 
-// aMember is the one whose volume it is.
-var aMember = controlplane.Member{Etcd: "main", Name: "a", Volume: aVolume().Ref()}
+// testMember is the etcd member that owns the volume.
+var testMember = controlplane.Member{Etcd: "main", Name: "a", Volume: aVolume().Ref()}
 
 func TestASnapshotIsPendingThenFreshThenOld(t *testing.T) {
-	_, b, of, reconcile := onTheShelf(t)
+	_, snapshots, volume, advance := setUpSnapshots(t)
 	state := func() (fresh, pending bool) {
-		found, err := b.Backups(t.Context(), map[string]string{of.ID: "main"})
+		found, err := snapshots.Backups(t.Context(), map[string]string{volume.ID: "main"})
 		if err != nil {
 			t.Fatal(err)
 		}
-		s := found.Summarize("main", b.now(), topology.DefaultSnapshotMaxAge)
+		s := found.Summarize("main", snapshots.now(), topology.DefaultSnapshotMaxAge)
 		return s.Fresh, s.Pending != ""
 	}
 	want := func(when string, fresh, pending bool) {
 		t.Helper()
 		if f, p := state(); f != fresh || p != pending {
-			t.Errorf("%s: fresh %v, pending %v", when, f, p)
+			t.Errorf("%s: unexpected backup state: fresh = %v, pending = %v", when, f, p)
 		}
 	}
 	want("before", false, false)
-	if err := b.BackUp(t.Context(), aMember, of); err != nil {
+	if err := snapshots.BackUp(t.Context(), testMember, volume); err != nil {
 		t.Fatal(err)
 	}
 	want("at once", false, true)
-	reconcile(2 * time.Minute)
+	advance(2 * time.Minute)
 	want("when it is completed", true, false)
-	reconcile(28 * time.Minute)
+	advance(28 * time.Minute)
 	want("half an hour after it was begun", true, false)
-	reconcile(time.Second)
+	advance(time.Second)
 	want("later", false, false)
 }
 
 func TestTheNewestThreeSnapshotsOfEachEtcdStay(t *testing.T) {
-	w, b, of, reconcile := onTheShelf(t)
-	// A snapshot of somebody else's, of the same volume.
-	theirs, err := w.env.clients.EC2.CreateSnapshot(t.Context(), &ec2.CreateSnapshotInput{VolumeId: &of.ID})
+	w, snapshots, volume, advance := setUpSnapshots(t)
+	// A snapshot of the same volume that Quorate did not create.
+	foreign, err := w.env.clients.EC2.CreateSnapshot(t.Context(), &ec2.CreateSnapshotInput{VolumeId: &volume.ID})
 	if err != nil {
 		t.Fatal(err)
 	}
 	for range 6 {
-		found, err := b.Backups(t.Context(), map[string]string{of.ID: "main"})
+		found, err := snapshots.Backups(t.Context(), map[string]string{volume.ID: "main"})
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := b.BackUp(t.Context(), aMember, of); err != nil {
+		if err := snapshots.BackUp(t.Context(), testMember, volume); err != nil {
 			t.Fatal(err)
 		}
-		if err := b.Prune(t.Context(), found, "main"); err != nil {
+		if err := snapshots.Prune(t.Context(), found, "main"); err != nil {
 			t.Fatal(err)
 		}
-		reconcile(10 * time.Minute)
+		advance(10 * time.Minute)
 	}
-	found, err := b.Backups(t.Context(), map[string]string{of.ID: "main"})
+	found, err := snapshots.Backups(t.Context(), map[string]string{volume.ID: "main"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(found) != retainedSnapshots+1 { // the one taken after the last pruning, too
-		t.Errorf("%d snapshots stay", len(found))
+	if len(found) != retainedSnapshots+1 { // plus the one that the last Prune did not know about
+		t.Errorf("got %d snapshots, want retainedSnapshots+1", len(found))
 	}
-	if newest := b.now().Sub(found[0].Started); newest != 10*time.Minute {
-		t.Errorf("the newest one is %s old", newest)
+	if newest := snapshots.now().Sub(found[0].Started); newest != 10*time.Minute {
+		t.Errorf("the newest snapshot is %s old, want 10m", newest)
 	}
-	out, err := w.env.clients.EC2.DescribeSnapshots(t.Context(), &ec2.DescribeSnapshotsInput{SnapshotIds: []string{*theirs.SnapshotId}})
+	out, err := w.env.clients.EC2.DescribeSnapshots(t.Context(), &ec2.DescribeSnapshotsInput{SnapshotIds: []string{*foreign.SnapshotId}})
 	if err != nil || len(out.Snapshots) != 1 {
-		t.Errorf("somebody else's snapshot is gone: %v", err)
+		t.Errorf("the foreign snapshot was deleted: %v", err)
 	}
-	mine, err := w.env.clients.EC2.DescribeSnapshots(t.Context(), &ec2.DescribeSnapshotsInput{SnapshotIds: []string{found[0].ID}})
+	owned, err := w.env.clients.EC2.DescribeSnapshots(t.Context(), &ec2.DescribeSnapshotsInput{SnapshotIds: []string{found[0].ID}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	tags := tagsOf(mine.Snapshots[0].Tags)
+	tags := tagsOf(owned.Snapshots[0].Tags)
 	if begun := tags[topology.TagBackup]; begun != found[0].Started.Format(time.RFC3339) || tags[topology.TagName] != aVolume().Name {
-		t.Errorf("its tags do not say what it is of, or since when: %v", tags)
+		t.Errorf("snapshot tags = %v, want the volume's name and the start time", tags)
 	}
 }

@@ -26,16 +26,16 @@ func aStoreFile(path, content string) topology.StoreFile {
 }
 
 func TestAStoreFileIsMadeChangedAndRemoved(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
+	forEachBackend(t, func(t *testing.T, w *world) {
 		w.withStore(t)
 		w.create(t, aStoreFile("instancegroup/nodes", "a: 1"))
 		w.update(t, aStoreFile("instancegroup/nodes", "a: 2"))
-		if text := w.stored(t, testCluster+"/instancegroup/nodes"); text != "a: 2" {
-			t.Errorf("the file is %q", text)
+		if text := w.readObject(t, testCluster+"/instancegroup/nodes"); text != "a: 2" {
+			t.Errorf("file content = %q, want the updated content", text)
 		}
 		w.remove(t, aStoreFile("instancegroup/nodes", ""))
-		if text := w.stored(t, testCluster+"/instancegroup/nodes"); text != "" {
-			t.Errorf("left behind: %q", text)
+		if text := w.readObject(t, testCluster+"/instancegroup/nodes"); text != "" {
+			t.Errorf("the file still exists after deletion: %q", text)
 		}
 	})
 }
@@ -47,7 +47,7 @@ func TestAChannelThatIsWrittenWithKarpentersAddonHasTheHashOfCiliumsKeys(t *test
 	addon := aStoreFile("addons/karpenter.sh/a.yaml", "a: 1")
 	addon.IPsecAddon, addon.With = topology.NoIPsecKeys, []topology.BootFile{{Path: topology.BootstrapChannel, Content: hash(topology.NoIPsecKeys)}}
 	w.create(t, addon)
-	if got, want := w.stored(t, testCluster+"/"+topology.BootstrapChannel), hash("stringData:\n  keys: real\n"); got != want {
+	if got, want := w.readObject(t, testCluster+"/"+topology.BootstrapChannel), hash("stringData:\n  keys: real\n"); got != want {
 		t.Errorf("the channel has %q, want %q", got, want)
 	}
 }
@@ -78,34 +78,34 @@ func TestBackupsAndKeysAreNeverRemoved(t *testing.T) {
 
 func TestWhatIsNotKnownYetWaits(t *testing.T) {
 	w := simulatedWorld(t, testRegion).withStore(t)
-	_, group := w.surroundings(t)
+	_, group := w.createPrerequisites(t)
 	template := aLaunchTemplate(group)
 	w.create(t, template)
 	pending := template
 	pending.UserData, pending.UserDataPending = "", "the load balancer has no address"
 	file := aStoreFile("config", "")
 	file.Pending = "keys are not made"
-	row := kindHandlers(w.env)
-	_, unmade := row[topology.KindLaunchTemplate].create(t.Context(), pending, w.ids)
-	_, changed := row[topology.KindLaunchTemplate].update(t.Context(), w.change(t, pending), w.ids)
-	_, unwritten := row[topology.KindStoreFile].create(t.Context(), file, w.ids)
-	for reason, err := range map[string]error{"the load balancer has no address": errors.Join(unmade, changed), file.Pending: unwritten} {
+	handlers := kindHandlers(w.env)
+	_, createErr := handlers[topology.KindLaunchTemplate].create(t.Context(), pending, w.ids)
+	_, updateErr := handlers[topology.KindLaunchTemplate].update(t.Context(), w.change(t, pending), w.ids)
+	_, writeErr := handlers[topology.KindStoreFile].create(t.Context(), file, w.ids)
+	for reason, err := range map[string]error{"the load balancer has no address": errors.Join(createErr, updateErr), file.Pending: writeErr} {
 		if wait, waits := errors.AsType[*condition.WaitError](err); !waits || wait.Reason.String() != "its content is not known yet: "+reason || !wait.Idle {
-			t.Errorf("got %v, want to wait as %s", err, reason)
+			t.Errorf("got %v, want to wait because %s", err, reason)
 		}
 	}
 }
 
-// maker makes keys and counts how often it is asked.
-type maker struct{ asked [][]string }
+// fakeKeyGenerator generates keysets and records its calls.
+type fakeKeyGenerator struct{ calls [][]string }
 
-func (m *maker) Make(_ context.Context, paths []string) (map[string]string, error) {
-	m.asked = append(m.asked, slices.Clone(paths))
-	made := map[string]string{}
+func (m *fakeKeyGenerator) Make(_ context.Context, paths []string) (map[string]string, error) {
+	m.calls = append(m.calls, slices.Clone(paths))
+	keysets := map[string]string{}
 	for _, path := range paths {
-		made[path] = aKeyset("new " + path)
+		keysets[path] = aKeyset("new " + path)
 	}
-	return made, nil
+	return keysets, nil
 }
 
 func TestSecretsAreMadeOnceAndNeverOverwritten(t *testing.T) {
@@ -115,56 +115,57 @@ func TestSecretsAreMadeOnceAndNeverOverwritten(t *testing.T) {
 	}); err != nil {
 		t.Fatal(err)
 	}
-	// The plan was made before somebody else wrote the second one.
+	// The plan was computed before another writer created the second secret.
 	var plan diff.Plan
 	secrets := map[string]string{"secrets/admin": aKeyset("new secrets/admin"), "secrets/kube": "old"}
 	for _, path := range slices.Sorted(maps.Keys(secrets)) {
 		secret := topology.StoreSecret{Path: path, Ownership: topology.Owned}
 		plan.Changes = append(plan.Changes, diff.Change{Ref: secret.Ref(), Effect: diff.Create, Want: secret})
 	}
-	keys := &maker{}
+	keys := &fakeKeyGenerator{}
 	client := New(Config{Clients: w.env.clients, Cluster: testCluster, Keys: keys.Make, Plan: plan, Bindings: w.ids})
 	for _, c := range plan.Changes {
 		if err := client.Create(t.Context(), c.Want); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if len(keys.asked) != 1 {
-		t.Errorf("asked %v", keys.asked)
+	if len(keys.calls) != 1 {
+		t.Errorf("key generator calls = %v, want 1 call", keys.calls)
 	}
 	for path, want := range secrets {
-		if got := w.stored(t, testCluster+"/"+path); got != want {
+		if got := w.readObject(t, testCluster+"/"+path); got != want {
 			t.Errorf("%s is %q, want %q", path, got, want)
 		}
 	}
 }
 
-// aKeyset is the document of one with a key of that name.
+// aKeyset returns a Keyset document that has one key with the given ID.
 func aKeyset(id string) string {
 	return fmt.Sprintf("apiVersion: kops.k8s.io/v1alpha2\nkind: Keyset\nmetadata:\n  name: x\nspec:\n  keys:\n  - id: %[1]q\n    privateMaterial: hidden\n    publicMaterial: shown\n  primaryId: %[1]q\n  type: Keypair\n", id)
 }
 
-// A run can be cut off between the two files, and somebody else can have made the keyset.
+// A reconcile can be interrupted between writing the keyset and publishing its certificates. kops may also have created the
+// keyset.
 func TestTheCertificatesOfAKeysetArePublished(t *testing.T) {
-	for there, want := range map[string]string{"": "new pki/private/kubernetes-ca/keyset.yaml", "kubernetes-ca": "cut off", "ca": "of an old kops"} {
-		t.Run("there is "+cmp.Or(there, "none"), func(t *testing.T) {
+	for existing, want := range map[string]string{"": "new pki/private/kubernetes-ca/keyset.yaml", "kubernetes-ca": "cut off", "ca": "of an old kops"} {
+		t.Run("there is "+cmp.Or(existing, "none"), func(t *testing.T) {
 			w := simulatedWorld(t, testRegion).withStore(t)
-			w.env.secrets = &secretGenerator{generate: new(maker).Make}
+			w.env.secrets = &secretGenerator{generate: new(fakeKeyGenerator).Make}
 			secret := topology.StoreSecret{Path: "pki/private/kubernetes-ca/keyset.yaml", Ownership: topology.Owned}
-			if there != "" {
-				w.create(t, aStoreFile("pki/private/"+there+"/keyset.yaml", aKeyset(want)))
+			if existing != "" {
+				w.create(t, aStoreFile("pki/private/"+existing+"/keyset.yaml", aKeyset(want)))
 			}
 			w.create(t, secret)
 			out, err := w.env.clients.S3.HeadObject(t.Context(), &s3.HeadObjectInput{Bucket: aws.String("state"), Key: aws.String(testCluster + "/" + secret.Path)})
 			if err != nil {
 				t.Fatal(err)
 			}
-			half := w.stored(t, kopskeys.PublicPath(testCluster, "kubernetes-ca", *out.ETag))
-			if !strings.Contains(half, "shown") || !strings.Contains(half, want) || strings.Contains(half, "hidden") {
-				t.Errorf("published was\n%s", half)
+			published := w.readObject(t, kopskeys.PublicPath(testCluster, "kubernetes-ca", *out.ETag))
+			if !strings.Contains(published, "shown") || !strings.Contains(published, want) || strings.Contains(published, "hidden") {
+				t.Errorf("want only the public part of the keyset to be published, got\n%s", published)
 			}
-			if keyset := w.stored(t, testCluster+"/"+secret.Path); keyset != aKeyset(want) {
-				t.Errorf("the keyset is\n%s", keyset)
+			if keyset := w.readObject(t, testCluster+"/"+secret.Path); keyset != aKeyset(want) {
+				t.Errorf("the stored keyset is not the expected one:\n%s", keyset)
 			}
 		})
 	}
@@ -172,9 +173,9 @@ func TestTheCertificatesOfAKeysetArePublished(t *testing.T) {
 
 func TestABucketThatTakesNoACLsNeedsAPublicPolicyForAnIssuer(t *testing.T) {
 	api, at := simulatedWorld(t, testRegion).env.clients.S3, s3Path{"issuer", "openid/v1/jwks"}
-	_, made := api.CreateBucket(t.Context(), &s3.CreateBucketInput{Bucket: &at.bucket})
-	_, opened := api.DeletePublicAccessBlock(t.Context(), &s3.DeletePublicAccessBlockInput{Bucket: &at.bucket})
-	if err := errors.Join(made, opened); err != nil {
+	_, createErr := api.CreateBucket(t.Context(), &s3.CreateBucketInput{Bucket: &at.bucket})
+	_, unblockErr := api.DeletePublicAccessBlock(t.Context(), &s3.DeletePublicAccessBlockInput{Bucket: &at.bucket})
+	if err := errors.Join(createErr, unblockErr); err != nil {
 		t.Fatal(err)
 	}
 	for _, reader := range []string{"", "123456789012", "*"} {
@@ -186,7 +187,7 @@ func TestABucketThatTakesNoACLsNeedsAPublicPolicyForAnIssuer(t *testing.T) {
 		}
 		err := newStateStore(api).putPublic(t.Context(), at, "{}", false)
 		if (err == nil) != (reader == "*") || err != nil && !strings.Contains(err.Error(), "have a public policy") {
-			t.Errorf("readable by %q: %v", reader, err)
+			t.Errorf("bucket readable by %q: got error %v, want a request for a public policy unless the principal is *", reader, err)
 		}
 	}
 }

@@ -16,7 +16,7 @@ import (
 )
 
 func TestSubnetIsMadeChangedAndRemoved(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
+	forEachBackend(t, func(t *testing.T, w *world) {
 		want := aSubnet("a", "172.20.32.0/19")
 		w.create(t, aDHCPOptions(), aVPC(), want)
 		wantSubnet(t, w, want)
@@ -38,13 +38,13 @@ func TestSubnetIsMadeChangedAndRemoved(t *testing.T) {
 
 		w.remove(t, want)
 		if left := w.subnets(t); len(left) != 0 {
-			t.Errorf("left behind: %v", left)
+			t.Errorf("still present after deletion: %v", left)
 		}
 	})
 }
 
 func TestSubnetIsMadeWithItsIPv6Range(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
+	forEachBackend(t, func(t *testing.T, w *world) {
 		want := aSubnet("a", "172.20.32.0/19")
 		want.IPv6CIDR, want.AssignIPv6 = "/64#0", true
 		w.create(t, aDHCPOptions(), aVPC())
@@ -62,8 +62,8 @@ func TestSubnetWaitsForTheVPCsIPv6Block(t *testing.T) {
 	if wait, ok := errors.AsType[*condition.WaitError](w.tryCreate(t, want)); !ok || !strings.Contains(wait.Reason.String(), "IPv6 block") {
 		t.Errorf("got %v, want to wait for the block", wait)
 	}
-	if made := w.subnets(t); len(made) != 0 {
-		t.Errorf("made too early: %v", made)
+	if created := w.subnets(t); len(created) != 0 {
+		t.Errorf("subnets were created before the VPC had its IPv6 block: %v", created)
 	}
 	w.settle(t)
 	w.create(t, want)
@@ -71,29 +71,29 @@ func TestSubnetWaitsForTheVPCsIPv6Block(t *testing.T) {
 }
 
 func TestSubnetWithIPv6AloneIsMadeAndFoundAgain(t *testing.T) {
-	w := simulatedWorld(t, testRegion) // moto's answers about such subnets cannot be read
+	w := simulatedWorld(t, testRegion) // moto's responses for IPv6-only subnets cannot be parsed
 	w.create(t, aDHCPOptions(), aVPC())
 	w.settle(t)
 	want := aSubnet("a", "172.20.32.0/19")
 	want.CIDR, want.IPv6CIDR, want.AssignIPv6, want.DNS64 = netip.Prefix{}, "/64#a", true, true
 	want.ResourceNameA, want.ResourceNameAAAA = false, true
-	w.lossy(t, "CreateSubnet", want)
+	w.createWithLostResponse(t, "CreateSubnet", want)
 	wantSubnet(t, w, want)
 }
 
 func TestLostAnswerNeverMakesASecondSubnet(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
+	forEachBackend(t, func(t *testing.T, w *world) {
 		w.create(t, aDHCPOptions(), aVPC())
-		w.lossy(t, "CreateSubnet", aSubnet("a", "172.20.32.0/19"))
+		w.createWithLostResponse(t, "CreateSubnet", aSubnet("a", "172.20.32.0/19"))
 		wantSubnet(t, w, aSubnet("a", "172.20.32.0/19"))
 	})
 }
 
 func TestRangeOfAnotherSubnetIsNotTaken(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
+	forEachBackend(t, func(t *testing.T, w *world) {
 		w.create(t, aDHCPOptions(), aVPC(), aSubnet("a", "172.20.32.0/19"))
 		if err := w.tryCreate(t, aSubnet("b", "172.20.32.0/19")); err == nil {
-			t.Error("subnet b was made, or took subnet a for itself")
+			t.Error("creating subnet b with the CIDR of subnet a succeeded, want an error")
 		}
 	})
 }
@@ -108,7 +108,7 @@ func TestSubnetOfTheVPCsIPv6Block(t *testing.T) {
 	} {
 		got, err := nthSubnet64(c.block, c.number)
 		if aws.ToString(got) != c.want || (err == nil) != (c.want != "") {
-			t.Errorf("nth64(%q, %q) = %q, %v; want %q", c.block, c.number, aws.ToString(got), err, c.want)
+			t.Errorf("nthSubnet64(%q, %q) = %q, %v; want %q", c.block, c.number, aws.ToString(got), err, c.want)
 		}
 	}
 }
@@ -122,7 +122,7 @@ func (w *world) subnets(t *testing.T) []ec2types.Subnet {
 	return out.Subnets
 }
 
-// attributesOf are the attributes that a subnet has.
+// attributesOf returns a topology.Subnet that has only the attributes of found set.
 func attributesOf(found ec2types.Subnet) topology.Subnet {
 	got := topology.Subnet{
 		AssignIPv6: aws.ToBool(found.AssignIpv6AddressOnCreation), DNS64: aws.ToBool(found.EnableDns64), HostnameType: string(ec2types.HostnameTypeIpName),
@@ -134,31 +134,31 @@ func attributesOf(found ec2types.Subnet) topology.Subnet {
 	return got
 }
 
-// wantSubnet reads the one subnet back and compares it.
+// wantSubnet checks that exactly one subnet exists and that it matches want.
 func wantSubnet(t *testing.T, w *world, want topology.Subnet) {
 	t.Helper()
 	found := w.subnets(t)
 	if len(found) != 1 {
-		t.Fatalf("there are %d subnets", len(found))
+		t.Fatalf("got %d subnets, want 1", len(found))
 	}
 	got := attributesOf(found[0])
 	got.Name, got.VPC, got.Ownership = want.Name, want.VPC, want.Ownership
 	got.Zone, got.CIDR = aws.ToString(found[0].AvailabilityZone), prefixOf(t, aws.ToString(found[0].CidrBlock))
 	got.Tags = tagsOf(found[0].Tags)
-	if !w.simulated { // moto forgets these
+	if !w.simulated { // moto does not store these
 		got.HostnameType, got.ResourceNameAAAA, got.DNS64 = want.HostnameType, want.ResourceNameAAAA, want.DNS64
 	}
 	for _, a := range found[0].Ipv6CidrBlockAssociationSet {
-		if wanted := w.numbered(t, want.IPv6CIDR); wanted == aws.ToString(a.Ipv6CidrBlock) {
+		if wanted := w.resolveIPv6CIDR(t, want.IPv6CIDR); wanted == aws.ToString(a.Ipv6CidrBlock) {
 			got.IPv6CIDR = want.IPv6CIDR
 		}
 	}
-	if diff := cmp.Diff(want, got, prefixes); diff != "" {
+	if diff := cmp.Diff(want, got, equatePrefixes); diff != "" {
 		t.Errorf("subnet (-want +got):\n%s", diff)
 	}
 }
 
-// prefixOf is invalid for no range at all.
+// prefixOf parses a CIDR. It returns the zero prefix for "".
 func prefixOf(t *testing.T, text string) netip.Prefix {
 	t.Helper()
 	if text == "" {
@@ -171,8 +171,8 @@ func prefixOf(t *testing.T, text string) netip.Prefix {
 	return p
 }
 
-// numbered is the range that "/64#K" stands for.
-func (w *world) numbered(t *testing.T, number string) string {
+// resolveIPv6CIDR returns the CIDR that "/64#K" stands for.
+func (w *world) resolveIPv6CIDR(t *testing.T, number string) string {
 	t.Helper()
 	block, _ := findIPv6Block(w.vpcs(t)[0])
 	got, err := nthSubnet64(aws.ToString(block.Ipv6CidrBlock), number[len("/64#"):])

@@ -26,7 +26,7 @@ func TestTagChangeSetsDropsAndLeavesAWSsOwnAlone(t *testing.T) {
 	}
 }
 
-// Two equal calls must be equal requests: a client token stands for both.
+// Equal calls must produce identical requests, because they share a client token.
 func TestTagsAreWrittenInOneOrder(t *testing.T) {
 	var keys []string
 	for _, tag := range awsapi.EC2Tags(topology.Tags{"b": "", "d": "", "a": "", "c": ""}) {

@@ -20,11 +20,11 @@ import (
 
 func aQueue() topology.Queue {
 	const name = "ha-example-com-nth"
-	return topology.Queue{Name: name, Retention: 300, Policy: admitting("events.amazonaws.com"), Tags: base(name), Ownership: topology.Owned}
+	return topology.Queue{Name: name, Retention: 300, Policy: queuePolicyFor("events.amazonaws.com"), Tags: baseTags(name), Ownership: topology.Owned}
 }
 
-// admitting lets a service send to the queue.
-func admitting(service string) string {
+// queuePolicyFor returns a policy that allows a service to send messages to the queue.
+func queuePolicyFor(service string) string {
 	return `{"Statement":[{"Action":"sqs:SendMessage","Effect":"Allow","Principal":{"Service":"` + service + `"},` +
 		`"Resource":"arn:aws:sqs:us-east-1::ha-example-com-nth"}],"Version":"2012-10-17"}`
 }
@@ -32,54 +32,54 @@ func admitting(service string) string {
 func anEventRule() topology.EventRule {
 	name := testCluster + "-ASGLifecycle"
 	return topology.EventRule{
-		Name: name, Pattern: `{"source":["aws.autoscaling"]}`, Enabled: true, Target: aQueue().Ref(), Tags: base(name), Ownership: topology.Owned,
+		Name: name, Pattern: `{"source":["aws.autoscaling"]}`, Enabled: true, Target: aQueue().Ref(), Tags: baseTags(name), Ownership: topology.Owned,
 	}
 }
 
 func TestQueueIsMadeChangedAndRemoved(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
+	forEachBackend(t, func(t *testing.T, w *world) {
 		want := aQueue()
 		w.create(t, want)
 		wantQueue(t, w, want)
 
-		w.forget(want)
-		w.create(t, want) // as after a lost answer
+		w.forgetID(want)
+		w.create(t, want) // a retry, as after a lost response
 		wantQueue(t, w, want)
 
-		want.Retention, want.Policy, want.Tags = 600, admitting("sns.amazonaws.com"), want.Tags.With(blue)
+		want.Retention, want.Policy, want.Tags = 600, queuePolicyFor("sns.amazonaws.com"), want.Tags.With(blueTeamTag)
 		w.update(t, want)
 		wantQueue(t, w, want)
 
 		w.remove(t, want)
 		if urls := w.queueURLs(t); len(urls) > 0 {
-			t.Errorf("left behind: %v", urls)
+			t.Errorf("still present after deletion: %v", urls)
 		}
 	})
 }
 
 func TestQueueWithOtherAttributesIsRepaired(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
+	forEachBackend(t, func(t *testing.T, w *world) {
 		want := aQueue()
-		half := want
-		half.Retention = 60
-		w.create(t, half)
+		outdated := want
+		outdated.Retention = 60
+		w.create(t, outdated)
 		w.create(t, want)
 		wantQueue(t, w, want)
 	})
 }
 
 func TestStrangersQueueIsNotTaken(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
+	forEachBackend(t, func(t *testing.T, w *world) {
 		if _, err := w.env.clients.SQS.CreateQueue(t.Context(), &sqs.CreateQueueInput{
 			QueueName: aws.String(aQueue().Name), Attributes: map[string]string{"MessageRetentionPeriod": "300"},
 		}); err != nil {
 			t.Fatal(err)
 		}
 		if err := w.tryCreate(t, aQueue()); err == nil {
-			t.Error("the queue was taken")
+			t.Error("create adopted a foreign queue, want an error")
 		}
-		if got := w.attributes(t)["Policy"]; got != "" {
-			t.Errorf("the queue was given the policy %s", got)
+		if got := w.queueAttributes(t)["Policy"]; got != "" {
+			t.Errorf("the foreign queue has policy %s, want none", got)
 		}
 	})
 }
@@ -89,7 +89,7 @@ func TestNewQueueWaitsForTheNameOfADeletedOne(t *testing.T) {
 	w.create(t, aQueue())
 	w.remove(t, aQueue())
 	if _, waits := errors.AsType[*condition.WaitError](w.tryCreate(t, aQueue())); !waits {
-		t.Error("it does not wait")
+		t.Error("recreating a queue that was just deleted did not return a wait error")
 	}
 	w.advance(time.Minute)
 	w.create(t, aQueue())
@@ -97,48 +97,48 @@ func TestNewQueueWaitsForTheNameOfADeletedOne(t *testing.T) {
 }
 
 func TestEventRuleIsMadeChangedAndRemoved(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
+	forEachBackend(t, func(t *testing.T, w *world) {
 		want := anEventRule()
 		w.create(t, aQueue(), want)
 		wantEventRule(t, w, want)
 
-		w.forget(want)
-		w.create(t, want) // as after a lost answer
+		w.forgetID(want)
+		w.create(t, want) // a retry, as after a lost response
 		wantEventRule(t, w, want)
 
-		aimless := want
-		aimless.Target, aimless.Enabled, aimless.Pattern = topology.Ref{}, false, `{"source":["aws.ec2"]}`
-		w.have[want.Ref()] = aimless
-		want.Tags = want.Tags.With(blue)
+		withoutTarget := want
+		withoutTarget.Target, withoutTarget.Enabled, withoutTarget.Pattern = topology.Ref{}, false, `{"source":["aws.ec2"]}`
+		w.have[want.Ref()] = withoutTarget
+		want.Tags = want.Tags.With(blueTeamTag)
 		w.update(t, want)
 		wantEventRule(t, w, want)
 
 		w.remove(t, want)
 		w.remove(t, aQueue())
 		if rules := w.eventRules(t); len(rules) > 0 {
-			t.Errorf("left behind: %v", rules)
+			t.Errorf("still present after deletion: %v", rules)
 		}
 	})
 }
 
 func TestStrangersEventRuleIsNotTaken(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
+	forEachBackend(t, func(t *testing.T, w *world) {
 		w.create(t, aQueue())
 		api, name, pattern := w.env.clients.EventBridge, aws.String(anEventRule().Name), aws.String(`{"source":["mine"]}`)
 		if _, err := api.PutRule(t.Context(), &eventbridge.PutRuleInput{Name: name, EventPattern: pattern}); err != nil {
 			t.Fatal(err)
 		}
 		if err := w.tryCreate(t, anEventRule()); err == nil {
-			t.Error("the rule was taken")
+			t.Error("create adopted a foreign rule, want an error")
 		}
 		if rules := w.eventRules(t); len(rules) != 1 || *rules[0].EventPattern != *pattern {
-			t.Errorf("rules: %v", rules)
+			t.Errorf("rules = %v, want only the foreign rule, unchanged", rules)
 		}
 	})
 }
 
 func TestRuleWithTargetsOfOthersIsRemovedToo(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
+	forEachBackend(t, func(t *testing.T, w *world) {
 		want := anEventRule()
 		w.create(t, aQueue(), want)
 		if _, err := w.env.clients.EventBridge.PutTargets(t.Context(), &eventbridge.PutTargetsInput{Rule: aws.String(want.Name),
@@ -147,21 +147,21 @@ func TestRuleWithTargetsOfOthersIsRemovedToo(t *testing.T) {
 		}
 		w.remove(t, want)
 		if rules := w.eventRules(t); len(rules) > 0 {
-			t.Errorf("left behind: %v", rules)
+			t.Errorf("still present after deletion: %v", rules)
 		}
 	})
 }
 
 func TestLifecycleHookIsMadeChangedAndRemoved(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
-		subnet, security := w.surroundings(t)
+	forEachBackend(t, func(t *testing.T, w *world) {
+		subnet, security := w.createPrerequisites(t)
 		template := aLaunchTemplate(security)
 		group := aGroup(template, subnet)
 		w.create(t, template, group)
 		want := topology.LifecycleHook{Name: "a-NTHLifecycleHook", Group: group.Ref(), Transition: topology.Terminating, DefaultResult: "CONTINUE", Heartbeat: 300, Ownership: topology.Owned}
 		w.create(t, want)
 		wantHook(t, w, want)
-		w.create(t, want) // as after a lost answer
+		w.create(t, want) // a retry, as after a lost response
 		wantHook(t, w, want)
 
 		want.DefaultResult, want.Heartbeat = "ABANDON", 600
@@ -170,7 +170,7 @@ func TestLifecycleHookIsMadeChangedAndRemoved(t *testing.T) {
 
 		w.remove(t, want)
 		if hooks := w.hooks(t, group.Name); len(hooks) > 0 {
-			t.Errorf("left behind: %v", hooks)
+			t.Errorf("still present after deletion: %v", hooks)
 		}
 	})
 }
@@ -191,11 +191,11 @@ func (w *world) queueURLs(t *testing.T) []string {
 	return out.QueueUrls
 }
 
-func (w *world) attributes(t *testing.T) map[string]string {
+func (w *world) queueAttributes(t *testing.T) map[string]string {
 	t.Helper()
 	urls := w.queueURLs(t)
 	if len(urls) != 1 {
-		t.Fatalf("queues: %v", urls)
+		t.Fatalf("queues = %v, want exactly one", urls)
 	}
 	out, err := w.env.clients.SQS.GetQueueAttributes(t.Context(), &sqs.GetQueueAttributesInput{QueueUrl: &urls[0], AttributeNames: []sqstypes.QueueAttributeName{"All"}})
 	if err != nil {
@@ -206,7 +206,7 @@ func (w *world) attributes(t *testing.T) map[string]string {
 
 func wantQueue(t *testing.T, w *world, want topology.Queue) {
 	t.Helper()
-	attributes := w.attributes(t)
+	attributes := w.queueAttributes(t)
 	arn := w.ids[want.Ref()]
 	policy, err := topology.CanonicalPolicy(topology.PolicyWithoutAccount(attributes["Policy"], want.Name, topology.AccountOf(arn)))
 	if err != nil {
@@ -237,11 +237,11 @@ func wantEventRule(t *testing.T, w *world, want topology.EventRule) {
 	t.Helper()
 	api, rules := w.env.clients.EventBridge, w.eventRules(t)
 	if len(rules) != 1 {
-		t.Fatalf("rules: %v", rules)
+		t.Fatalf("rules = %v, want exactly one", rules)
 	}
 	targets, err := api.ListTargetsByRule(t.Context(), &eventbridge.ListTargetsByRuleInput{Rule: &want.Name})
 	if err != nil || len(targets.Targets) != 1 {
-		t.Fatalf("targets: %v, %v", targets, err)
+		t.Fatalf("targets = %v (error %v), want exactly one", targets, err)
 	}
 	tags, err := api.ListTagsForResource(t.Context(), &eventbridge.ListTagsForResourceInput{ResourceARN: rules[0].Arn})
 	if err != nil {

@@ -18,7 +18,7 @@ func TestTokenIsTheSameForTheSameMakingOnly(t *testing.T) {
 		name   string
 		tokens clientTokens
 		ref    topology.Ref
-		what   any
+		params any
 		same   bool
 	}{
 		{"again a moment later", clientTokens{testCluster, "c0ffee", at(tokenWindow - time.Second)}, aVPC().Ref(), "vpc-1", true},
@@ -30,7 +30,7 @@ func TestTokenIsTheSameForTheSameMakingOnly(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			one, err1 := first.derive(aVPC().Ref(), "vpc-1")
-			two, err2 := c.tokens.derive(c.ref, c.what)
+			two, err2 := c.tokens.derive(c.ref, c.params)
 			if err := errors.Join(err1, err2); err != nil {
 				t.Fatal(err)
 			}
@@ -38,66 +38,68 @@ func TestTokenIsTheSameForTheSameMakingOnly(t *testing.T) {
 				t.Errorf("same = %v, want %v", one == two, c.same)
 			}
 			if len(one) > 64 {
-				t.Errorf("EC2 takes no token of %d characters", len(one))
+				t.Errorf("the token has %d characters, but EC2 accepts at most 64", len(one))
 			}
 		})
 	}
 }
 
-// atTheStart makes tokens at the start of a window.
-func atTheStart() clientTokens {
+// tokensAtWindowStart returns client tokens whose clock is fixed at the start of a token window.
+func tokensAtWindowStart() clientTokens {
 	return clientTokens{testCluster, "c0ffee", func() time.Time { return time.Time{} }}
 }
 
-// memory is an AWS that answers a token with what it made for it, living or not.
-type memory struct {
-	made map[string]string
-	life map[string]liveness
+// fakeIdempotentAPI returns the same resource ID for a repeated token, even if the resource has been deleted.
+type fakeIdempotentAPI struct {
+	idByToken map[string]string
+	states    map[string]liveness
 }
 
-func (m memory) create(token string) (string, error) {
-	if _, again := m.made[token]; !again {
-		m.made[token] = "nat-" + string(rune('a'+len(m.made)))
+func (m fakeIdempotentAPI) create(token string) (string, error) {
+	if _, seen := m.idByToken[token]; !seen {
+		m.idByToken[token] = "nat-" + string(rune('a'+len(m.idByToken)))
 	}
-	return m.made[token], nil
+	return m.idByToken[token], nil
 }
 
-func (m memory) lifeOf(_ context.Context, id string) (liveness, error) { return m.life[id], nil }
+func (m fakeIdempotentAPI) checkLiveness(_ context.Context, id string) (liveness, error) {
+	return m.states[id], nil
+}
 
 func TestDeletedByHandIsMadeAnewAtTheSameCommit(t *testing.T) {
-	aws := memory{map[string]string{}, map[string]liveness{}}
-	tokens := atTheStart()
+	aws := fakeIdempotentAPI{map[string]string{}, map[string]liveness{}}
+	tokens := tokensAtWindowStart()
 	create := func() (string, error) {
-		return tokens.createWithToken(t.Context(), anElasticIP().Ref(), "input", aws.create, aws.lifeOf)
+		return tokens.createWithToken(t.Context(), anElasticIP().Ref(), "input", aws.create, aws.checkLiveness)
 	}
 	for _, want := range []string{"nat-a", "nat-b", "nat-c"} {
-		for range 2 { // the second time is the next reconcile, after a lost answer
+		for range 2 { // the second time is the next reconcile, after a lost response
 			if got, err := create(); got != want || err != nil {
-				t.Fatalf("made %s, %v; want %s", got, err, want)
+				t.Fatalf("createWithToken() = %s, %v; want %s", got, err, want)
 			}
 		}
-		aws.life[want] = resourceDead
+		aws.states[want] = resourceDead
 	}
-	if len(aws.made) != 3 {
-		t.Errorf("%d were made", len(aws.made))
+	if len(aws.idByToken) != 3 {
+		t.Errorf("%d resources were created, want 3", len(aws.idByToken))
 	}
 }
 
 func TestWhatAWSDoesNotShowYetIsWaitedFor(t *testing.T) {
-	aws := memory{map[string]string{}, map[string]liveness{"nat-a": resourceNotVisible}}
-	tokens := atTheStart()
-	id, err := tokens.createWithToken(t.Context(), anElasticIP().Ref(), "input", aws.create, aws.lifeOf)
+	aws := fakeIdempotentAPI{map[string]string{}, map[string]liveness{"nat-a": resourceNotVisible}}
+	tokens := tokensAtWindowStart()
+	id, err := tokens.createWithToken(t.Context(), anElasticIP().Ref(), "input", aws.create, aws.checkLiveness)
 	if _, waits := errors.AsType[*condition.WaitError](err); !waits || id != "nat-a" {
-		t.Errorf("got %q, %v", id, err)
+		t.Errorf("createWithToken() = %q, %v; want nat-a and a wait error", id, err)
 	}
 }
 
 func TestEndlessDeletionIsNotFollowedForever(t *testing.T) {
-	aws := memory{map[string]string{}, map[string]liveness{}}
-	tokens := atTheStart()
-	buried := func(context.Context, string) (liveness, error) { return resourceDead, nil }
-	_, err := tokens.createWithToken(t.Context(), anElasticIP().Ref(), "input", aws.create, buried)
-	if _, waits := errors.AsType[*condition.WaitError](err); !waits || len(aws.made) != maxTokenAttempts {
-		t.Errorf("got %v after %d", err, len(aws.made))
+	aws := fakeIdempotentAPI{map[string]string{}, map[string]liveness{}}
+	tokens := tokensAtWindowStart()
+	alwaysDead := func(context.Context, string) (liveness, error) { return resourceDead, nil }
+	_, err := tokens.createWithToken(t.Context(), anElasticIP().Ref(), "input", aws.create, alwaysDead)
+	if _, waits := errors.AsType[*condition.WaitError](err); !waits || len(aws.idByToken) != maxTokenAttempts {
+		t.Errorf("got %v after %d attempts, want a wait error after maxTokenAttempts", err, len(aws.idByToken))
 	}
 }

@@ -18,7 +18,7 @@ import (
 )
 
 func TestVolumeIsMadeAndChanged(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
+	forEachBackend(t, func(t *testing.T, w *world) {
 		want := aVolume()
 		w.create(t, want)
 		w.create(t, want)
@@ -34,7 +34,7 @@ func TestVolumeIsMadeAndChanged(t *testing.T) {
 }
 
 func TestStrayTagLeavesTheVolume(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
+	forEachBackend(t, func(t *testing.T, w *world) {
 		stray := aVolume()
 		stray.Tags = stray.Tags.With(topology.Tags{topology.TagEtcdPrefix + "events": "a/a,b,c"})
 		w.create(t, stray)
@@ -45,7 +45,7 @@ func TestStrayTagLeavesTheVolume(t *testing.T) {
 }
 
 func TestVolumeOfAnotherTypeHasNoThroughput(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
+	forEachBackend(t, func(t *testing.T, w *world) {
 		want := aVolume()
 		want.Type, want.IOPS, want.Throughput, want.Encrypted = "io1", 500, 0, false
 		w.create(t, want)
@@ -55,7 +55,7 @@ func TestVolumeOfAnotherTypeHasNoThroughput(t *testing.T) {
 }
 
 func TestVolumeIsNeverDeleted(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
+	forEachBackend(t, func(t *testing.T, w *world) {
 		w.create(t, aVolume())
 		if err := kindHandlers(w.env)[topology.KindVolume].remove(t.Context(), aVolume(), w.ids); err == nil {
 			t.Error("deleting a volume was not refused")
@@ -64,8 +64,8 @@ func TestVolumeIsNeverDeleted(t *testing.T) {
 	})
 }
 
-// No code of this package but retire.go may even name the calls that could lose etcd's
-// data, and Instances.go those that take a volume from a dead instance.
+// These calls can lose etcd data. Only volumedeletion.go may mention them, except that instance.go may detach a volume from a
+// dead instance.
 func TestNothingButRetirementCanDeleteVolumes(t *testing.T) {
 	files, err := filepath.Glob("*.go")
 	if err != nil || len(files) == 0 {
@@ -74,7 +74,7 @@ func TestNothingButRetirementCanDeleteVolumes(t *testing.T) {
 	forbidden := []string{"DeleteVolume", "DetachVolume", "DeleteVolumeInput", "DetachVolumeInput"}
 	for _, file := range files {
 		if file == "volumedeletion.go" {
-			continue // volumedeletion_test.go holds it to its proofs
+			continue // volumedeletion_test.go checks its preconditions
 		}
 		parsed, err := parser.ParseFile(token.NewFileSet(), file, nil, 0)
 		if err != nil {
@@ -83,10 +83,10 @@ func TestNothingButRetirementCanDeleteVolumes(t *testing.T) {
 		ast.Inspect(parsed, func(n ast.Node) bool {
 			name, ok := n.(*ast.Ident)
 			if ok && strings.HasPrefix(name.Name, "DetachVolume") && file == "instance.go" {
-				return true // the table of faults holds it to its proofs
+				return true // instance_test.go and the fault tests check its preconditions
 			}
 			if ok && slices.Contains(forbidden, name.Name) && !strings.HasSuffix(file, "_test.go") {
-				t.Errorf("%s names %s", file, name.Name)
+				t.Errorf("%s must not mention %s", file, name.Name)
 			}
 			return true
 		})
@@ -99,11 +99,11 @@ func wantVolume(t *testing.T, w *world, want topology.Volume) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !w.simulated { // moto knows no client tokens
+	if !w.simulated { // moto ignores client tokens
 		out.Volumes = slices.DeleteFunc(out.Volumes, func(v ec2types.Volume) bool { return aws.ToString(v.VolumeId) != w.ids[want.Ref()] })
 	}
 	if len(out.Volumes) != 1 {
-		t.Fatalf("there are %d volumes", len(out.Volumes))
+		t.Fatalf("got %d volumes, want 1", len(out.Volumes))
 	}
 	found, got := out.Volumes[0], want
 	got.Zone, got.Type, got.SizeGiB = aws.ToString(found.AvailabilityZone), string(found.VolumeType), int(aws.ToInt32(found.Size))
@@ -114,10 +114,10 @@ func wantVolume(t *testing.T, w *world, want topology.Volume) {
 	}
 }
 
-// An answer of AWS that lacks what is there makes a plan that makes it again; and a token is worth nothing at the next
-// commit.
+// If a stale read omits an existing resource, the plan creates it again. The client token does not prevent a duplicate, because
+// it changes with the commit.
 func TestWhatIsThereIsNotMadeAgainAtAnotherCommit(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
+	forEachBackend(t, func(t *testing.T, w *world) {
 		table := aRouteTable(topology.Ref{})
 		table.Routes = nil
 		w.create(t, aDHCPOptions(), aVPC(), aVolume(), table)
@@ -127,7 +127,7 @@ func TestWhatIsThereIsNotMadeAgainAtAnotherCommit(t *testing.T) {
 			delete(w.ids, r.Ref())
 			w.create(t, r)
 			if w.ids[r.Ref()] != before[r.Ref()] {
-				t.Errorf("%s is %s, and there was %s", r.Ref(), w.ids[r.Ref()], before[r.Ref()])
+				t.Errorf("%s has ID %s, want the existing %s", r.Ref(), w.ids[r.Ref()], before[r.Ref()])
 			}
 		}
 	})

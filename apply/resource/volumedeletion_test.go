@@ -22,34 +22,34 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// shelf is as much of EC2 as a retirement sees: volumes that somebody attaches, and
-// snapshots that take their time. It remembers when each volume could be written to.
-type shelf struct {
+// fakeEBS fakes the EC2 calls that volumeDeleter makes. Volumes can be attached at any time, and snapshots complete only when the
+// test says so. It records when each volume was last writable.
+type fakeEBS struct {
 	*testing.T
-	clock     int
-	volumes   []*ec2types.Volume
-	snapshots []*ec2types.Snapshot
-	written   map[string]int // volume → when it was attached last
-	taken     map[string]int // snapshot → when it was begun
-	// lose makes the next answer get lost after its effect.
-	lose bool
+	clock        int
+	volumes      []*ec2types.Volume
+	snapshots    []*ec2types.Snapshot
+	lastWritable map[string]int // volume ID → when it was last writable
+	startedAt    map[string]int // snapshot ID → when it was started
+	// dropResponse makes the next mutating call take effect but return an error.
+	dropResponse bool
 }
 
-var errNoAnswer = errors.New("no answer")
+var errNoResponse = errors.New("no answer")
 
-// answer is the end of a call that changed something.
-func (s *shelf) answer() error {
+// finishCall advances the clock after a mutating call, and returns an error if the response is dropped.
+func (s *fakeEBS) finishCall() error {
 	s.clock++
-	if s.lose {
-		s.lose = false
-		return errNoAnswer
+	if s.dropResponse {
+		s.dropResponse = false
+		return errNoResponse
 	}
 	return nil
 }
 
-func newShelf(t *testing.T) (*shelf, topology.Bindings) {
-	s, ids := &shelf{T: t, written: map[string]int{}, taken: map[string]int{}}, topology.Bindings{}
-	for _, v := range shelved() {
+func newFakeEBS(t *testing.T) (*fakeEBS, topology.Bindings) {
+	s, ids := &fakeEBS{T: t, lastWritable: map[string]int{}, startedAt: map[string]int{}}, topology.Bindings{}
+	for _, v := range twoMemberVolumes() {
 		id := "vol-" + v.Member
 		s.volumes = append(s.volumes, &ec2types.Volume{VolumeId: aws.String(id), State: ec2types.VolumeStateAvailable, Tags: awsapi.EC2Tags(v.Tags)})
 		ids[v.Ref()] = id
@@ -57,8 +57,8 @@ func newShelf(t *testing.T) (*shelf, topology.Bindings) {
 	return s, ids
 }
 
-// shelved are the volumes of two members.
-func shelved() []topology.Volume {
+// twoMemberVolumes returns the volumes of two etcd members.
+func twoMemberVolumes() []topology.Volume {
 	var all []topology.Volume
 	for _, member := range []string{"a", "b"} {
 		v := aVolume()
@@ -68,7 +68,7 @@ func shelved() []topology.Volume {
 	return all
 }
 
-func (s *shelf) volume(id string) *ec2types.Volume {
+func (s *fakeEBS) volume(id string) *ec2types.Volume {
 	for _, v := range s.volumes {
 		if *v.VolumeId == id {
 			return v
@@ -77,41 +77,41 @@ func (s *shelf) volume(id string) *ec2types.Volume {
 	return nil
 }
 
-func (s *shelf) attach(id string) {
+func (s *fakeEBS) attach(id string) {
 	if v := s.volume(id); v != nil {
 		s.clock++
-		s.written[id] = s.clock
+		s.lastWritable[id] = s.clock
 		v.State, v.Attachments = ec2types.VolumeStateInUse, []ec2types.VolumeAttachment{{InstanceId: aws.String("i-1")}}
 	}
 }
 
-func (s *shelf) detach(id string) {
+func (s *fakeEBS) detach(id string) {
 	if v := s.volume(id); v != nil && len(v.Attachments) > 0 {
 		s.clock++
-		s.written[id] = s.clock
+		s.lastWritable[id] = s.clock
 		v.State, v.Attachments = ec2types.VolumeStateAvailable, nil
 	}
 }
 
-func (s *shelf) complete() {
+func (s *fakeEBS) completeSnapshots() {
 	for _, snapshot := range s.snapshots {
 		snapshot.State = ec2types.SnapshotStateCompleted
 	}
 }
 
-func (s *shelf) CreateTags(_ context.Context, in *ec2.CreateTagsInput, _ ...func(*ec2.Options)) (*ec2.CreateTagsOutput, error) {
+func (s *fakeEBS) CreateTags(_ context.Context, in *ec2.CreateTagsInput, _ ...func(*ec2.Options)) (*ec2.CreateTagsOutput, error) {
 	v := s.volume(in.Resources[0])
 	v.Tags = append(slices.Clone(v.Tags), in.Tags...)
-	return &ec2.CreateTagsOutput{}, s.answer()
+	return &ec2.CreateTagsOutput{}, s.finishCall()
 }
 
-func (s *shelf) DeleteTags(_ context.Context, in *ec2.DeleteTagsInput, _ ...func(*ec2.Options)) (*ec2.DeleteTagsOutput, error) {
+func (s *fakeEBS) DeleteTags(_ context.Context, in *ec2.DeleteTagsInput, _ ...func(*ec2.Options)) (*ec2.DeleteTagsOutput, error) {
 	v := s.volume(in.Resources[0])
 	v.Tags = slices.DeleteFunc(slices.Clone(v.Tags), func(t ec2types.Tag) bool { return *t.Key == *in.Tags[0].Key })
-	return &ec2.DeleteTagsOutput{}, s.answer()
+	return &ec2.DeleteTagsOutput{}, s.finishCall()
 }
 
-func (s *shelf) DescribeVolumes(_ context.Context, in *ec2.DescribeVolumesInput, _ ...func(*ec2.Options)) (*ec2.DescribeVolumesOutput, error) {
+func (s *fakeEBS) DescribeVolumes(_ context.Context, in *ec2.DescribeVolumesInput, _ ...func(*ec2.Options)) (*ec2.DescribeVolumesOutput, error) {
 	out := &ec2.DescribeVolumesOutput{}
 	for _, v := range s.volumes {
 		if slices.Contains(in.Filters[0].Values, *v.VolumeId) {
@@ -121,7 +121,7 @@ func (s *shelf) DescribeVolumes(_ context.Context, in *ec2.DescribeVolumesInput,
 	return out, nil
 }
 
-func (s *shelf) DescribeSnapshots(_ context.Context, in *ec2.DescribeSnapshotsInput, _ ...func(*ec2.Options)) (*ec2.DescribeSnapshotsOutput, error) {
+func (s *fakeEBS) DescribeSnapshots(_ context.Context, in *ec2.DescribeSnapshotsInput, _ ...func(*ec2.Options)) (*ec2.DescribeSnapshotsOutput, error) {
 	out := &ec2.DescribeSnapshotsOutput{}
 	for _, snapshot := range s.snapshots {
 		if slices.Contains(in.Filters[0].Values, *snapshot.VolumeId) {
@@ -131,48 +131,47 @@ func (s *shelf) DescribeSnapshots(_ context.Context, in *ec2.DescribeSnapshotsIn
 	return out, nil
 }
 
-func (s *shelf) CreateSnapshot(_ context.Context, in *ec2.CreateSnapshotInput, _ ...func(*ec2.Options)) (*ec2.CreateSnapshotOutput, error) {
+func (s *fakeEBS) CreateSnapshot(_ context.Context, in *ec2.CreateSnapshotInput, _ ...func(*ec2.Options)) (*ec2.CreateSnapshotOutput, error) {
 	id := fmt.Sprintf("snap-%d", len(s.snapshots))
-	s.taken[id] = s.clock
+	s.startedAt[id] = s.clock
 	s.snapshots = append(s.snapshots, &ec2types.Snapshot{
 		SnapshotId: aws.String(id), VolumeId: in.VolumeId, State: ec2types.SnapshotStatePending, Tags: in.TagSpecifications[0].Tags,
 	})
-	return &ec2.CreateSnapshotOutput{SnapshotId: aws.String(id)}, s.answer()
+	return &ec2.CreateSnapshotOutput{SnapshotId: aws.String(id)}, s.finishCall()
 }
 
-// DeleteVolume fails the test unless all that was ever written is in a completed snapshot.
-func (s *shelf) DeleteVolume(_ context.Context, in *ec2.DeleteVolumeInput, _ ...func(*ec2.Options)) (*ec2.DeleteVolumeOutput, error) {
+// DeleteVolume fails the test unless the volume is detached and all its data is in a completed snapshot.
+func (s *fakeEBS) DeleteVolume(_ context.Context, in *ec2.DeleteVolumeInput, _ ...func(*ec2.Options)) (*ec2.DeleteVolumeOutput, error) {
 	id := *in.VolumeId
 	if len(s.volume(id).Attachments) > 0 {
 		s.Errorf("%s is removed while it is attached", id)
 	}
 	safe := slices.ContainsFunc(s.snapshots, func(snapshot *ec2types.Snapshot) bool {
-		return *snapshot.VolumeId == id && snapshot.State == ec2types.SnapshotStateCompleted && s.taken[*snapshot.SnapshotId] >= s.written[id]
+		return *snapshot.VolumeId == id && snapshot.State == ec2types.SnapshotStateCompleted && s.startedAt[*snapshot.SnapshotId] >= s.lastWritable[id]
 	})
 	if !safe {
 		s.Errorf("%s is removed with data that no completed snapshot has", id)
 	}
 	s.volumes = slices.DeleteFunc(s.volumes, func(v *ec2types.Volume) bool { return *v.VolumeId == id })
-	return &ec2.DeleteVolumeOutput{}, s.answer()
+	return &ec2.DeleteVolumeOutput{}, s.finishCall()
 }
 
-// reconcile retires every volume as far as it goes.
-func (s *shelf) reconcile(ids topology.Bindings) {
-	r := volumeDeleter{s, testCluster, func() time.Time { return moment.Add(time.Duration(s.clock) * time.Second) }}
-	for _, v := range shelved() {
+// reconcile advances the deletion of every volume by one step.
+func (s *fakeEBS) reconcile(ids topology.Bindings) {
+	r := volumeDeleter{s, testCluster, func() time.Time { return testTime.Add(time.Duration(s.clock) * time.Second) }}
+	for _, v := range twoMemberVolumes() {
 		err := r.advanceDeletion(s.Context(), v, ids)
-		if _, waits := errors.AsType[*condition.WaitError](err); err != nil && !waits && !errors.Is(err, errNoAnswer) {
+		if _, waits := errors.AsType[*condition.WaitError](err); err != nil && !waits && !errors.Is(err, errNoResponse) {
 			s.Errorf("retire %s: %v", v.Ref(), err)
 		}
 	}
 }
 
-// TestNoVolumeGoesWithDataThatNoSnapshotHas lets anything happen in any order: instances
-// take volumes and let go, snapshots come late, answers are lost, and the deletion is
-// taken back, which drops the marks before an instance starts.
+// The test runs random sequences of events: volumes are attached and detached, snapshots complete late, and responses are lost.
+// The deletion may also be canceled, which removes the marks before an instance starts.
 func TestNoVolumeGoesWithDataThatNoSnapshotHas(t *testing.T) {
 	for seed := range uint64(2000) {
-		s, ids := newShelf(t)
+		s, ids := newFakeEBS(t)
 		random := rand.New(rand.NewPCG(seed, 0))
 		for range 60 {
 			id := []string{"vol-a", "vol-b"}[random.IntN(2)]
@@ -183,9 +182,9 @@ func TestNoVolumeGoesWithDataThatNoSnapshotHas(t *testing.T) {
 			case 1:
 				s.detach(id)
 			case 2:
-				s.complete()
+				s.completeSnapshots()
 			case 3:
-				s.lose = true
+				s.dropResponse = true
 			case 4:
 				for _, v := range s.volumes {
 					v.Tags = slices.DeleteFunc(slices.Clone(v.Tags), func(t ec2types.Tag) bool { return *t.Key == topology.TagRetired })
@@ -198,53 +197,53 @@ func TestNoVolumeGoesWithDataThatNoSnapshotHas(t *testing.T) {
 		for _, id := range []string{"vol-a", "vol-b"} {
 			s.detach(id)
 		}
-		s.lose = false
+		s.dropResponse = false
 		for range 8 {
 			s.reconcile(ids)
-			s.complete()
+			s.completeSnapshots()
 		}
 		if len(s.volumes) > 0 {
-			t.Errorf("seed %d: %d volumes never went", seed, len(s.volumes))
+			t.Errorf("seed %d: %d volumes were never deleted", seed, len(s.volumes))
 		}
 		if t.Failed() {
-			t.Fatalf("seed %d", seed)
+			t.Fatalf("failed with seed %d", seed)
 		}
 	}
 }
 
 func TestALostAnswerMakesNoSecondSnapshot(t *testing.T) {
-	s, ids := newShelf(t)
-	s.reconcile(ids) // marks
-	s.lose = true
+	s, ids := newFakeEBS(t)
+	s.reconcile(ids) // marks the volumes
+	s.dropResponse = true
 	for range 4 {
 		s.reconcile(ids)
 	}
 	if len(s.snapshots) != 2 {
-		t.Errorf("there are %d snapshots of 2 volumes", len(s.snapshots))
+		t.Errorf("got %d snapshots of 2 volumes, want 2", len(s.snapshots))
 	}
 }
 
 func TestAVolumeWaitsForTheSnapshotsOfItsSiblings(t *testing.T) {
-	s, ids := newShelf(t)
+	s, ids := newFakeEBS(t)
 	for range 2 {
 		s.reconcile(ids)
 	}
 	s.snapshots[0].State = ec2types.SnapshotStateCompleted
 	s.reconcile(ids)
 	if len(s.volumes) != 2 {
-		t.Errorf("one volume of two is gone before the other one is safe")
+		t.Errorf("a volume was deleted before the other volume's snapshot completed")
 	}
 }
 
 func TestASnapshotThatFailedIsForTheOperator(t *testing.T) {
-	s, ids := newShelf(t)
+	s, ids := newFakeEBS(t)
 	for range 2 {
 		s.reconcile(ids)
 	}
 	s.snapshots[0].State, s.snapshots[0].StateMessage = ec2types.SnapshotStateError, aws.String("the key is disabled")
-	err := volumeDeleter{s, testCluster, time.Now}.advanceDeletion(t.Context(), shelved()[0], ids)
+	err := volumeDeleter{s, testCluster, time.Now}.advanceDeletion(t.Context(), twoMemberVolumes()[0], ids)
 	if _, waits := errors.AsType[*condition.WaitError](err); err == nil || waits || !strings.Contains(err.Error(), "the key is disabled") {
-		t.Errorf("error: %v", err)
+		t.Errorf("got %v, want a failure that includes the snapshot's state message", err)
 	}
 }
 
@@ -265,6 +264,6 @@ func TestRetirementNamesTheCallsItMayMakeAndNoOthers(t *testing.T) {
 		return true
 	})
 	if calls["DeleteVolume"] != 1 || calls["DetachVolume"]+calls["DeleteSnapshot"] != 0 {
-		t.Errorf("calls: %v", calls)
+		t.Errorf("calls = %v, want one DeleteVolume and no DetachVolume or DeleteSnapshot", calls)
 	}
 }

@@ -17,12 +17,12 @@ func TestANewSizeIsUsableFromOptimizingOn(t *testing.T) {
 		{"failed", 20, 40, false},
 		{"optimizing", 20, 40, true},
 		{"completed", 20, 40, true},
-		{"completed", 10, 20, false}, // AWS still shows the modification before
+		{"completed", 10, 20, false}, // AWS still shows the previous modification
 		{"modifying", 40, 40, true},
 	} {
 		m := ec2types.VolumeModification{ModificationState: c.state, OriginalSize: aws.Int32(c.from), TargetSize: aws.Int32(c.to)}
 		if got := isResizeVisible(m, 40); got != c.usable {
-			t.Errorf("%s from %d to %d GiB: usable is %t", c.state, c.from, c.to, got)
+			t.Errorf("%s from %d to %d GiB: isResizeVisible() = %t, want the opposite", c.state, c.from, c.to, got)
 		}
 	}
 }

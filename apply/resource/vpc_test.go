@@ -13,7 +13,7 @@ import (
 )
 
 func TestVPCIsMadeChangedAndRemoved(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
+	forEachBackend(t, func(t *testing.T, w *world) {
 		want := aVPC()
 		w.create(t, aDHCPOptions(), want)
 		wantVPC(t, w, want)
@@ -33,13 +33,13 @@ func TestVPCIsMadeChangedAndRemoved(t *testing.T) {
 		w.remove(t, want)
 		w.remove(t, aDHCPOptions())
 		if left := w.vpcs(t); len(left) != 0 {
-			t.Errorf("left behind: %v", left)
+			t.Errorf("still present after deletion: %v", left)
 		}
 	})
 }
 
 func TestVPCWithoutHostNamesIsMadeSo(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
+	forEachBackend(t, func(t *testing.T, w *world) {
 		want := aVPC()
 		want.DNSSupport, want.DNSHostnames = false, false
 		w.create(t, aDHCPOptions(), want)
@@ -48,18 +48,18 @@ func TestVPCWithoutHostNamesIsMadeSo(t *testing.T) {
 }
 
 func TestLostAnswerNeverMakesASecondVPC(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
-		w.lossy(t, "CreateDhcpOptions", aDHCPOptions())
-		w.lossy(t, "CreateVpc", aVPC())
-		if made := w.vpcs(t); len(made) != 1 {
-			t.Errorf("there are %d VPCs", len(made))
+	forEachBackend(t, func(t *testing.T, w *world) {
+		w.createWithLostResponse(t, "CreateDhcpOptions", aDHCPOptions())
+		w.createWithLostResponse(t, "CreateVpc", aVPC())
+		if vpcs := w.vpcs(t); len(vpcs) != 1 {
+			t.Errorf("got %d VPCs, want 1", len(vpcs))
 		}
 		wantVPC(t, w, aVPC())
 	})
 }
 
 func TestTwoVPCsOfOneNameAreNeverChosenFrom(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
+	forEachBackend(t, func(t *testing.T, w *world) {
 		w.create(t, aDHCPOptions())
 		for range 2 {
 			_, err := w.env.clients.EC2.CreateVpc(t.Context(), &ec2.CreateVpcInput{
@@ -70,7 +70,7 @@ func TestTwoVPCsOfOneNameAreNeverChosenFrom(t *testing.T) {
 			}
 		}
 		if err := w.tryCreate(t, aVPC()); err == nil {
-			t.Error("a third one was made, or one of two was taken")
+			t.Error("create succeeded although two VPCs have the name, want an error")
 		}
 	})
 }
@@ -84,12 +84,12 @@ func (w *world) vpcs(t *testing.T) []ec2types.Vpc {
 	return out.Vpcs
 }
 
-// wantVPC reads the one VPC back and compares it.
+// wantVPC checks that exactly one VPC exists and that it matches want.
 func wantVPC(t *testing.T, w *world, want topology.VPC) {
 	t.Helper()
 	found := w.vpcs(t)
 	if len(found) != 1 {
-		t.Fatalf("there are %d VPCs", len(found))
+		t.Fatalf("got %d VPCs, want 1", len(found))
 	}
 	vpc := found[0]
 	got := want
@@ -97,7 +97,7 @@ func wantVPC(t *testing.T, w *world, want topology.VPC) {
 	got.DNSSupport = w.vpcAttribute(t, vpc.VpcId, ec2types.VpcAttributeNameEnableDnsSupport)
 	got.DNSHostnames = w.vpcAttribute(t, vpc.VpcId, ec2types.VpcAttributeNameEnableDnsHostnames)
 	got.Tags = tagsOf(vpc.Tags)
-	if diff := cmp.Diff(want, got, prefixes); diff != "" {
+	if diff := cmp.Diff(want, got, equatePrefixes); diff != "" {
 		t.Errorf("VPC (-want +got):\n%s", diff)
 	}
 	if id := w.ids[aDHCPOptions().Ref()]; aws.ToString(vpc.DhcpOptionsId) != id {

@@ -12,26 +12,26 @@ import (
 )
 
 func TestVPCCIDRIsAddedUsedAndTakenAway(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
+	forEachBackend(t, func(t *testing.T, w *world) {
 		want := aVPCCIDR()
 		w.create(t, aDHCPOptions(), aVPC())
-		w.addRange(t, want)
-		w.addRange(t, want)
-		if got := w.ranges(t); got != 1 || !w.remembers(t, want) {
-			t.Fatalf("%d additional ranges, remembered: %v", got, w.remembers(t, want))
+		w.addCIDR(t, want)
+		w.addCIDR(t, want)
+		if got := w.countAdditionalCIDRs(t); got != 1 || !w.hasCIDRTag(t, want) {
+			t.Fatalf("got %d additional CIDRs, tagged = %v; want 1 and true", got, w.hasCIDRTag(t, want))
 		}
 
 		subnet := aSubnet("a", "10.1.32.0/20")
 		w.create(t, subnet)
-		if w.simulated { // moto lets a range go that a subnet lies in
+		if w.simulated { // moto allows removing a CIDR that contains a subnet
 			if err := kindHandlers(w.env)[want.Ref().Kind].remove(t.Context(), want, w.ids); !isWait(err) {
-				t.Errorf("with a subnet in the range: %v, want to wait", err)
+				t.Errorf("removing a CIDR that contains a subnet returned %v, want a wait error", err)
 			}
 		}
 		w.remove(t, subnet)
 		w.remove(t, want)
-		if got := w.ranges(t); got != 0 || w.remembers(t, want) {
-			t.Errorf("%d additional ranges left, remembered: %v", got, w.remembers(t, want))
+		if got := w.countAdditionalCIDRs(t); got != 0 || w.hasCIDRTag(t, want) {
+			t.Errorf("got %d additional CIDRs, tagged = %v; want 0 and false", got, w.hasCIDRTag(t, want))
 		}
 	})
 }
@@ -39,19 +39,19 @@ func TestVPCCIDRIsAddedUsedAndTakenAway(t *testing.T) {
 func TestLostAnswerNeverAddsASecondRange(t *testing.T) {
 	w := simulatedWorld(t, testRegion)
 	w.create(t, aDHCPOptions(), aVPC())
-	w.wire.loseNext("AssociateVpcCidrBlock")
+	w.transport.dropNextResponse("AssociateVpcCidrBlock")
 	if err := w.tryCreate(t, aVPCCIDR()); err == nil {
-		t.Fatal("the answer was not lost")
+		t.Fatal("the call succeeded, want an error from the dropped response")
 	}
 	w.settle(t)
 	w.create(t, aVPCCIDR())
-	if got := w.ranges(t); got != 1 {
-		t.Errorf("%d additional ranges", got)
+	if got := w.countAdditionalCIDRs(t); got != 1 {
+		t.Errorf("got %d additional CIDRs, want 1", got)
 	}
 }
 
-// addRange goes on until AWS has added the range.
-func (w *world) addRange(t *testing.T, want topology.VPCCIDR) {
+// addCIDR associates a CIDR with the VPC and waits until AWS has finished.
+func (w *world) addCIDR(t *testing.T, want topology.VPCCIDR) {
 	t.Helper()
 	if err := w.tryCreate(t, want); err != nil && !isWait(err) {
 		t.Fatal(err)
@@ -60,7 +60,7 @@ func (w *world) addRange(t *testing.T, want topology.VPCCIDR) {
 	w.create(t, want)
 }
 
-func (w *world) ranges(t *testing.T) int {
+func (w *world) countAdditionalCIDRs(t *testing.T) int {
 	t.Helper()
 	n := 0
 	for _, a := range w.vpcs(t)[0].CidrBlockAssociationSet {
@@ -71,7 +71,7 @@ func (w *world) ranges(t *testing.T) int {
 	return n
 }
 
-func (w *world) remembers(t *testing.T, c topology.VPCCIDR) bool {
+func (w *world) hasCIDRTag(t *testing.T, c topology.VPCCIDR) bool {
 	t.Helper()
 	_, ok := tagsOf(w.vpcs(t)[0].Tags)[topology.VPCCIDRTag(c.CIDR)]
 	return ok

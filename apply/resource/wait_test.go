@@ -15,7 +15,7 @@ func TestWhatAnErrorOfAWSMeansToAVerb(t *testing.T) {
 	code := func(code, message string) error {
 		return fmt.Errorf("operation error: %w", &smithy.GenericAPIError{Code: code, Message: message})
 	}
-	kind := func(err error) string {
+	outcome := func(err error) string {
 		_, waits := errors.AsType[*condition.WaitError](err)
 		switch {
 		case err == nil:
@@ -26,9 +26,9 @@ func TestWhatAnErrorOfAWSMeansToAVerb(t *testing.T) {
 		return "fails"
 	}
 	for _, c := range []struct {
-		name              string
-		err               error
-		settling, removed string
+		name               string
+		err                error
+		onCreate, onDelete string
 	}{
 		{"no error", nil, "done", "done"},
 		{"it is not there", code("InvalidSubnetID.NotFound", ""), "waits", "done"},
@@ -38,11 +38,11 @@ func TestWhatAnErrorOfAWSMeansToAVerb(t *testing.T) {
 		{"it waits already", &condition.WaitError{Reason: NotVisibleYet("it")}, "waits", "waits"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			if got := kind(WaitIfBusy(c.err, NotVisibleYet("it"))); got != c.settling {
-				t.Errorf("making %s, want %s", got, c.settling)
+			if got := outcome(WaitIfBusy(c.err, NotVisibleYet("it"))); got != c.onCreate {
+				t.Errorf("WaitIfBusy: outcome = %s, want %s", got, c.onCreate)
 			}
-			if got := kind(IgnoreNotFound(c.err, usedBy("a route"))); got != c.removed {
-				t.Errorf("removing %s, want %s", got, c.removed)
+			if got := outcome(IgnoreNotFound(c.err, usedBy("a route"))); got != c.onDelete {
+				t.Errorf("IgnoreNotFound: outcome = %s, want %s", got, c.onDelete)
 			}
 		})
 	}
@@ -55,20 +55,20 @@ func TestAutoScalingThatLagsBehindIsToldFromARealRefusal(t *testing.T) {
 		"Max bound, 1, must be greater than or equal to min bound, 2":                                                                                                           false,
 	} {
 		if got := isPropagating(&smithy.GenericAPIError{Code: "ValidationError", Message: message}); got != want {
-			t.Errorf("%q: lagging = %v", message, got)
+			t.Errorf("isPropagating(%q) = %v, want the opposite", message, got)
 		}
 	}
 	if isPropagating(&smithy.GenericAPIError{Code: "AccessDenied", Message: "the instance profile"}) {
-		t.Error("a denial was taken for lag")
+		t.Error("isPropagating(AccessDenied) = true, want false")
 	}
 }
 
 func TestMissingIDIsWaitedFor(t *testing.T) {
 	_, err := RequireID(topology.Bindings{}, aVPC().Ref())
 	if _, waits := errors.AsType[*condition.WaitError](err); !waits {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want a wait error", err)
 	}
 	if id, err := RequireID(nil, topology.Given("vpc-1")); id != "vpc-1" || err != nil {
-		t.Errorf("got %q, %v", id, err)
+		t.Errorf("RequireID() = %q, %v; want vpc-1", id, err)
 	}
 }

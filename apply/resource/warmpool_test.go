@@ -12,8 +12,8 @@ import (
 )
 
 func TestAWarmPoolIsMadeChangedAndRemoved(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
-		subnet, group := w.surroundings(t)
+	forEachBackend(t, func(t *testing.T, w *world) {
+		subnet, group := w.createPrerequisites(t)
 		template := aLaunchTemplate(group)
 		want := aGroup(template, subnet)
 		want.Role, want.Max = topology.Worker, 3
@@ -34,13 +34,13 @@ func TestAWarmPoolIsMadeChangedAndRemoved(t *testing.T) {
 	})
 }
 
-// removePool asks as often as AWS needs to end the pool's instances.
+// removePool starts deleting the warm pool, expects a wait error, and lets AWS terminate the pool's instances.
 func (w *world) removePool(t *testing.T, want topology.AutoScalingGroup) {
 	t.Helper()
 	c := w.change(t, want)
 	_, err := kindHandlers(w.env)[topology.KindAutoScalingGroup].update(t.Context(), c, w.ids)
 	if _, waits := errors.AsType[*condition.WaitError](err); !waits {
-		t.Fatalf("the pool went at once: %v", err)
+		t.Fatalf("deleting the warm pool returned %v, want a wait error", err)
 	}
 	w.settle(t)
 	w.have[want.Ref()] = want
@@ -55,32 +55,32 @@ func wantPool(t *testing.T, w *world, want topology.AutoScalingGroup, instances 
 	c := out.WarmPoolConfiguration
 	if want.WarmPool.IsZero() {
 		if c != nil {
-			t.Errorf("the pool is still there: %+v", c)
+			t.Errorf("the warm pool still exists: %+v", c)
 		}
 		return
 	}
 	if c == nil {
-		t.Fatal("there is no pool")
+		t.Fatal("the group has no warm pool, want one")
 	}
-	most := topology.GroupMaximum
+	maxPrepared := topology.GroupMaximum
 	if c.MaxGroupPreparedCapacity != nil {
-		most = int(*c.MaxGroupPreparedCapacity)
+		maxPrepared = int(*c.MaxGroupPreparedCapacity)
 	}
-	got := topology.WarmPool{State: string(c.PoolState), MinSize: int(aws.ToInt32(c.MinSize)), MaxPrepared: most}
+	got := topology.WarmPool{State: string(c.PoolState), MinSize: int(aws.ToInt32(c.MinSize)), MaxPrepared: maxPrepared}
 	if got != want.WarmPool {
 		t.Errorf("got %+v, want %+v", got, want.WarmPool)
 	}
 	if w.simulated && len(out.Instances) != instances {
-		t.Errorf("%d instances wait, want %d", len(out.Instances), instances)
+		t.Errorf("the warm pool has %d instances, want %d", len(out.Instances), instances)
 	}
 }
 
 func TestAPoolThatGoesIsWaitedFor(t *testing.T) {
-	g := Groups{} // nothing is called
+	g := Groups{} // no AWS call is expected
 	have := topology.AutoScalingGroup{WarmPool: topology.WarmPool{State: topology.WarmPoolStopped, Removing: true}}
 	for _, want := range []topology.AutoScalingGroup{{}, {WarmPool: topology.WarmPool{State: topology.WarmPoolStopped}}} {
 		if _, waits := errors.AsType[*condition.WaitError](g.removeWarmPool(t.Context(), task[topology.AutoScalingGroup]{have: have, want: want})); !waits {
-			t.Error("nobody waits for the pool to be gone")
+			t.Error("removeWarmPool did not wait for a pool that is being deleted")
 		}
 	}
 }

@@ -37,42 +37,42 @@ const (
 	testRegion  = "us-east-1"
 )
 
-// A world is an AWS to try the handlers on, with what they have made so far.
+// A world is an AWS backend to run the handlers against, with the resources that they have created so far.
 type world struct {
-	// simulated is our own simulator; the other world is moto, which knows less.
+	// simulated is true for awssim and false for moto, which supports less of AWS.
 	simulated bool
 	env       env
-	wire      *wire
+	transport *lossyTransport
 	have      map[topology.Ref]topology.Resource
 	ids       topology.Bindings
 	region    *awssim.Region // nil for moto
-	// advance moves the clock of a simulated AWS; nil where AWS needs no time.
+	// advance moves the simulator's clock. It is nil for moto, where operations take no time.
 	advance func(time.Duration)
 }
 
-// inEveryWorld runs a story on each AWS that can be had here.
-func inEveryWorld(t *testing.T, story func(t *testing.T, w *world)) {
+// forEachBackend runs a test against the simulator and, if it is enabled, against moto.
+func forEachBackend(t *testing.T, test func(t *testing.T, w *world)) {
 	t.Helper()
-	t.Run("simulated", func(t *testing.T) { story(t, simulatedWorld(t, testRegion)) })
+	t.Run("simulated", func(t *testing.T) { test(t, simulatedWorld(t, testRegion)) })
 	if !mototest.Enabled() {
 		return
 	}
 	t.Run("moto", func(t *testing.T) {
 		w := newWorld(t, moto.URL(t), testRegion)
-		w.env.clients.CloudWatch = inQuery(w.env.clients.CloudWatch)
-		story(t, w)
+		w.env.clients.CloudWatch = withQueryProtocol(w.env.clients.CloudWatch)
+		test(t, w)
 	})
 }
 
-// inQuery makes the client speak CloudWatch's former protocol: moto (5.2) has no other.
-func inQuery(c *cloudwatch.Client) *cloudwatch.Client {
+// withQueryProtocol returns a client that uses CloudWatch's older query protocol, the only one that moto 5.2 supports.
+func withQueryProtocol(c *cloudwatch.Client) *cloudwatch.Client {
 	return cloudwatch.New(c.Options(), func(o *cloudwatch.Options) { o.Protocol = awsquery.New(schemas.GraniteServiceVersion20100801) })
 }
 
-// testImage exists in both worlds.
+// testImage exists in both the simulator and moto.
 const testImage = "099720109477/ubuntu/images/hvm-ssd-gp3/ubuntu-noble-24.04-amd64-server-20260801"
 
-// moto is an emulator that knows nothing of this product.
+// moto is a third-party AWS emulator that is independent of Quorate.
 var moto = mototest.Server{Images: []string{testImage}}
 
 func TestMain(m *testing.M) {
@@ -80,10 +80,10 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// simulatedWorld is a simulated region whose clock stands still.
+// simulatedWorld returns a world backed by a simulated region with a manual clock.
 func simulatedWorld(t *testing.T, in string) *world {
 	t.Helper()
-	clock := awssim.NewManualClock(moment)
+	clock := awssim.NewManualClock(testTime)
 	region := awssim.New(awssim.Config{Region: in, Clock: clock, Seed: 1})
 	t.Cleanup(region.Close)
 	if err := region.AddHostedZone("example.com"); err != nil {
@@ -99,17 +99,17 @@ func simulatedWorld(t *testing.T, in string) *world {
 	return w
 }
 
-var moment = time.Date(2026, 8, 6, 12, 0, 0, 0, time.UTC)
+var testTime = time.Date(2026, 8, 6, 12, 0, 0, 0, time.UTC)
 
 func newWorld(t *testing.T, endpoint, region string) *world {
 	t.Helper()
 	t.Setenv("AWS_ENDPOINT_URL", endpoint)
 	t.Setenv("AWS_ACCESS_KEY_ID", "test")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "test")
-	t.Setenv("AWS_CA_BUNDLE", "") // the SDK refuses one beside a transport of ours
-	w := &world{wire: &wire{}, have: map[topology.Ref]topology.Resource{}, ids: topology.Bindings{}}
+	t.Setenv("AWS_CA_BUNDLE", "") // the SDK rejects a CA bundle together with a custom transport
+	w := &world{transport: &lossyTransport{}, have: map[topology.Ref]topology.Resource{}, ids: topology.Bindings{}}
 	clients, err := awsapi.Load(t.Context(), awsapi.Options{
-		Region: region, MaxAttempts: 1, HTTP: &http.Client{Transport: w.wire},
+		Region: region, MaxAttempts: 1, HTTP: &http.Client{Transport: w.transport},
 		Guard: func(context.Context, string) error { return nil }, External: true,
 	})
 	if err != nil {
@@ -119,15 +119,15 @@ func newWorld(t *testing.T, endpoint, region string) *world {
 		Owners: []string{testImage[:12]}, Filters: []ec2types.Filter{awsapi.Filter("name", testImage[13:])},
 	})
 	if err != nil || len(image.Images) != 1 {
-		t.Fatalf("look for the image: %v", err)
+		t.Fatalf("want exactly one test image; DescribeImages returned error %v", err)
 	}
 	w.ids[ref(topology.KindImage, testImage)] = aws.ToString(image.Images[0].ImageId)
 	w.ids[ref(topology.KindRootDevice, testImage)] = aws.ToString(image.Images[0].RootDeviceName)
-	w.env = env{clients: clients, cluster: testCluster, commit: "c0ffee", now: func() time.Time { return moment }}
+	w.env = env{clients: clients, cluster: testCluster, commit: "c0ffee", now: func() time.Time { return testTime }}
 	return w
 }
 
-// create makes resources, parents first, and fails the test on any error.
+// create creates resources, parents first, and fails the test on any error.
 func (w *world) create(t *testing.T, resources ...topology.Resource) {
 	t.Helper()
 	slices.SortStableFunc(resources, func(a, b topology.Resource) int { return topology.CompareRefs(a.Ref(), b.Ref()) })
@@ -140,22 +140,22 @@ func (w *world) create(t *testing.T, resources ...topology.Resource) {
 
 func (w *world) tryCreate(t *testing.T, r topology.Resource) error {
 	t.Helper()
-	learned, err := kindHandlers(w.env)[r.Ref().Kind].create(t.Context(), r, w.ids)
-	w.learn(learned)
+	newIDs, err := kindHandlers(w.env)[r.Ref().Kind].create(t.Context(), r, w.ids)
+	w.recordIDs(newIDs)
 	w.have[r.Ref()] = r
 	return err
 }
 
-func (w *world) learn(learned topology.Bindings) {
-	maps.Copy(w.ids, learned)
+func (w *world) recordIDs(newIDs topology.Bindings) {
+	maps.Copy(w.ids, newIDs)
 }
 
-// update brings a resource to its wanted form, as a plan would.
+// update updates a resource to its desired state, as a plan would.
 func (w *world) update(t *testing.T, want topology.Resource) {
 	t.Helper()
 	change := w.change(t, want)
-	learned, err := kindHandlers(w.env)[want.Ref().Kind].update(t.Context(), change, w.ids)
-	w.learn(learned)
+	newIDs, err := kindHandlers(w.env)[want.Ref().Kind].update(t.Context(), change, w.ids)
+	w.recordIDs(newIDs)
 	if err != nil {
 		t.Fatalf("update %s: %v", want.Ref(), err)
 	}
@@ -170,25 +170,25 @@ func (w *world) change(t *testing.T, want topology.Resource) diff.Change {
 			return c
 		}
 	}
-	t.Fatalf("%s does not differ", want.Ref())
+	t.Fatalf("the plan has no change for %s, want one", want.Ref())
 	return diff.Change{}
 }
 
-// topology is all that was made, with the given resources in place of theirs.
-func (w *world) topology(t *testing.T, instead ...topology.Resource) topology.Topology {
+// topology returns all created resources. Each of overrides is added, or replaces the resource with the same reference.
+func (w *world) topology(t *testing.T, overrides ...topology.Resource) topology.Topology {
 	t.Helper()
 	all := map[topology.Ref]topology.Resource{}
-	for _, r := range slices.Concat(slices.Collect(maps.Values(w.have)), instead) {
+	for _, r := range slices.Concat(slices.Collect(maps.Values(w.have)), overrides) {
 		all[r.Ref()] = r
 	}
-	made, err := topology.New(slices.Collect(maps.Values(all))...)
+	result, err := topology.New(slices.Collect(maps.Values(all))...)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return made
+	return result
 }
 
-// remove deletes a resource twice, because the second time must find nothing to do.
+// remove deletes a resource twice, to check that deletion is idempotent.
 func (w *world) remove(t *testing.T, r topology.Resource) {
 	t.Helper()
 	for range 2 {
@@ -199,7 +199,7 @@ func (w *world) remove(t *testing.T, r topology.Resource) {
 	delete(w.have, r.Ref())
 }
 
-// refs are the references behind AWS's ids.
+// refs maps AWS IDs to resource references.
 func (w *world) refs() map[string]topology.Ref {
 	refs := map[string]topology.Ref{}
 	for ref, id := range w.ids {
@@ -208,29 +208,28 @@ func (w *world) refs() map[string]topology.Ref {
 	return refs
 }
 
-// forget loses what is known of a resource, as a reconcile does that ends early.
-func (w *world) forget(r topology.Resource) { delete(w.ids, r.Ref()) }
+// forgetID drops a resource's ID, as happens when a reconcile is interrupted.
+func (w *world) forgetID(r topology.Resource) { delete(w.ids, r.Ref()) }
 
-// wire is the way to AWS; it can lose answers.
-type wire struct {
-	mu   sync.Mutex
-	lose map[string]bool
+// lossyTransport is an HTTP transport to AWS that can drop responses.
+type lossyTransport struct {
+	mu     sync.Mutex
+	toDrop map[string]bool
 }
 
-var errLost = errors.New("the answer was lost on its way")
+var errResponseLost = errors.New("the answer was lost on its way")
 
-// loseNext loses the answer of the next call of each operation; the calls have their
-// effect.
-func (w *wire) loseNext(operations ...string) {
+// dropNextResponse drops the response to the next call of each operation. The calls still take effect.
+func (w *lossyTransport) dropNextResponse(operations ...string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.lose = map[string]bool{}
+	w.toDrop = map[string]bool{}
 	for _, operation := range operations {
-		w.lose[operation] = true
+		w.toDrop[operation] = true
 	}
 }
 
-func (w *wire) RoundTrip(req *http.Request) (*http.Response, error) {
+func (w *lossyTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	var body []byte
 	if req.Body != nil {
 		var err error
@@ -239,23 +238,23 @@ func (w *wire) RoundTrip(req *http.Request) (*http.Response, error) {
 		}
 		req.Body = io.NopCloser(bytes.NewReader(body))
 	}
-	answer, err := http.DefaultTransport.RoundTrip(req)
-	if err == nil && w.lost(operationOf(req, body)) {
-		answer.Body.Close()
-		return nil, errLost
+	resp, err := http.DefaultTransport.RoundTrip(req)
+	if err == nil && w.shouldDrop(operationOf(req, body)) {
+		resp.Body.Close()
+		return nil, errResponseLost
 	}
-	return answer, err
+	return resp, err
 }
 
-func (w *wire) lost(operation string) bool {
+func (w *lossyTransport) shouldDrop(operation string) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	lost := w.lose[operation]
-	delete(w.lose, operation)
-	return lost
+	drop := w.toDrop[operation]
+	delete(w.toDrop, operation)
+	return drop
 }
 
-// operationOf names a call: most services say it in a form, Route 53 and CloudWatch in the path.
+// operationOf returns a request's operation name. Most services send it in a form, Route 53 and CloudWatch in the path.
 func operationOf(req *http.Request, body []byte) string {
 	if req.Method == http.MethodPost {
 		switch path.Base(req.URL.Path) {
@@ -274,20 +273,20 @@ func operationOf(req *http.Request, body []byte) string {
 	return form.Get("Action")
 }
 
-// lossy makes a resource whose creating call is answered into the void, and makes it
-// again as the next reconcile would that does not see it yet.
-func (w *world) lossy(t *testing.T, operation string, r topology.Resource) {
+// createWithLostResponse creates a resource and drops the response to the given operation. It then creates the resource again,
+// like a later reconcile that does not see the resource yet.
+func (w *world) createWithLostResponse(t *testing.T, operation string, r topology.Resource) {
 	t.Helper()
-	w.wire.loseNext(operation)
+	w.transport.dropNextResponse(operation)
 	if err := w.tryCreate(t, r); err == nil {
 		t.Fatalf("%s was not called", operation)
 	}
-	w.forget(r)
+	w.forgetID(r)
 	w.create(t, r)
 }
 
-// prefixes are values: the topology compares them as such.
-var prefixes = cmpopts.EquateComparable(netip.Prefix{})
+// equatePrefixes compares prefixes by value, as the topology does.
+var equatePrefixes = cmpopts.EquateComparable(netip.Prefix{})
 
 func tagsOf(list []ec2types.Tag) topology.Tags {
 	tags := topology.Tags{}
@@ -297,15 +296,15 @@ func tagsOf(list []ec2types.Tag) topology.Tags {
 	return tags
 }
 
-// onlySimulated skips a story that moto cannot tell.
-func (w *world) onlySimulated(t *testing.T, why string) {
+// skipOnMoto skips the test if the backend is moto. why completes the sentence "moto ...".
+func (w *world) skipOnMoto(t *testing.T, why string) {
 	t.Helper()
 	if !w.simulated {
 		t.Skip("moto " + why)
 	}
 }
 
-// settle lets AWS finish what it is doing.
+// settle advances the simulator's clock so that asynchronous operations finish.
 func (w *world) settle(t *testing.T) {
 	t.Helper()
 	if w.advance != nil {
@@ -315,7 +314,7 @@ func (w *world) settle(t *testing.T) {
 
 const stateFolder = "s3://state/" + testCluster
 
-// withStore gives the world a state store.
+// withStore creates a state store bucket and returns w.
 func (w *world) withStore(t *testing.T) *world {
 	t.Helper()
 	if _, err := w.env.clients.S3.CreateBucket(t.Context(), &s3.CreateBucketInput{Bucket: aws.String("state")}); err != nil {
@@ -325,8 +324,8 @@ func (w *world) withStore(t *testing.T) *world {
 	return w
 }
 
-// stored is the text of an object; empty if there is none.
-func (w *world) stored(t *testing.T, key string) string {
+// readObject returns the content of an object in the state store bucket, or "" if the object does not exist.
+func (w *world) readObject(t *testing.T, key string) string {
 	t.Helper()
 	out, err := w.env.clients.S3.GetObject(t.Context(), &s3.GetObjectInput{Bucket: aws.String("state"), Key: aws.String(key)})
 	if awsapi.Code(err) == "NoSuchKey" {
@@ -343,7 +342,7 @@ func (w *world) stored(t *testing.T, key string) string {
 	return string(text)
 }
 
-// deleteGroup cleans up as apply/node would.
+// deleteGroup force-deletes an Auto Scaling group. In production, apply/node does that.
 func (w *world) deleteGroup(t *testing.T, group topology.Ref) {
 	t.Helper()
 	_, err := w.env.clients.AutoScaling.DeleteAutoScalingGroup(t.Context(), &autoscaling.DeleteAutoScalingGroupInput{AutoScalingGroupName: &group.Name, ForceDelete: aws.Bool(true)})

@@ -10,8 +10,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// strangersVPC makes a network that is not the cluster's.
-func (w *world) strangersVPC(t *testing.T) string {
+// createForeignVPC creates a VPC that does not belong to the cluster.
+func (w *world) createForeignVPC(t *testing.T) string {
 	t.Helper()
 	out, err := w.env.clients.EC2.CreateVpc(t.Context(), &ec2.CreateVpcInput{CidrBlock: aws.String("10.0.0.0/16")})
 	if err != nil {
@@ -20,14 +20,14 @@ func (w *world) strangersVPC(t *testing.T) string {
 	return aws.ToString(out.Vpc.VpcId)
 }
 
-func (w *world) wantNetworks(t *testing.T, zone string, want int) {
+func (w *world) wantAssociatedVPCs(t *testing.T, zone string, want int) {
 	t.Helper()
 	out, err := w.env.clients.Route53.GetHostedZone(t.Context(), &route53.GetHostedZoneInput{Id: aws.String(zone)})
 	if err != nil {
 		t.Fatal(err)
 	}
 	if len(out.VPCs) != want {
-		t.Errorf("%d networks see the zone, want %d", len(out.VPCs), want)
+		t.Errorf("the zone is associated with %d VPCs, want %d", len(out.VPCs), want)
 	}
 }
 
@@ -36,41 +36,41 @@ func anAssociation() topology.ZoneAssociation {
 }
 
 func TestANetworkSeesItsPrivateZone(t *testing.T) {
-	inEveryWorld(t, func(t *testing.T, w *world) {
-		zone := w.hostedZone(t, "example.org", w.strangersVPC(t))
+	forEachBackend(t, func(t *testing.T, w *world) {
+		zone := w.createHostedZone(t, "example.org", w.createForeignVPC(t))
 		w.create(t, aDHCPOptions(), aVPC(), anAssociation())
-		w.wantNetworks(t, zone, 2)
-		w.onlySimulated(t, "lists a network once more for each time that it is associated")
-		w.lossy(t, "AssociateVPCWithHostedZone", anAssociation())
-		w.wantNetworks(t, zone, 2)
+		w.wantAssociatedVPCs(t, zone, 2)
+		w.skipOnMoto(t, "lists a network once more for each time that it is associated")
+		w.createWithLostResponse(t, "AssociateVPCWithHostedZone", anAssociation())
+		w.wantAssociatedVPCs(t, zone, 2)
 	})
 }
 
 func TestANetworkLeavesItsPrivateZone(t *testing.T) {
 	w := simulatedWorld(t, testRegion)
-	zone := w.hostedZone(t, "example.org", w.strangersVPC(t))
+	zone := w.createHostedZone(t, "example.org", w.createForeignVPC(t))
 	w.create(t, aDHCPOptions(), aVPC(), anAssociation())
 	w.remove(t, anAssociation())
-	w.wantNetworks(t, zone, 1)
+	w.wantAssociatedVPCs(t, zone, 1)
 }
 
-// AWS lets no private zone be without a network.
+// AWS requires a private zone to have at least one VPC.
 func TestTheLastNetworkOfAZoneStays(t *testing.T) {
 	w := simulatedWorld(t, testRegion)
 	w.create(t, aDHCPOptions(), aVPC())
-	zone := w.hostedZone(t, "example.org", w.ids[aVPC().Ref()])
+	zone := w.createHostedZone(t, "example.org", w.ids[aVPC().Ref()])
 	w.create(t, anAssociation())
 	w.remove(t, anAssociation())
-	w.wantNetworks(t, zone, 1)
+	w.wantAssociatedVPCs(t, zone, 1)
 }
 
 func TestASecondZoneOfTheNameIsRefused(t *testing.T) {
 	w := simulatedWorld(t, testRegion)
 	w.create(t, aDHCPOptions(), aVPC())
-	w.hostedZone(t, "example.org", w.ids[aVPC().Ref()])
-	other := w.hostedZone(t, "example.org", w.strangersVPC(t))
+	w.createHostedZone(t, "example.org", w.ids[aVPC().Ref()])
+	other := w.createHostedZone(t, "example.org", w.createForeignVPC(t))
 	if err := w.tryCreate(t, anAssociation()); err == nil {
-		t.Error("the network sees two zones of one name")
+		t.Error("associating the VPC with a second zone of the same name succeeded, want an error")
 	}
-	w.wantNetworks(t, other, 1)
+	w.wantAssociatedVPCs(t, other, 1)
 }

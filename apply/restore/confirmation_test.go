@@ -10,20 +10,20 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-var printed = time.Date(2026, 11, 21, 12, 0, 0, 0, time.UTC)
+var printedAt = time.Date(2026, 11, 21, 12, 0, 0, 0, time.UTC)
 
 func TestWhenTheIDOfARestoreIsVoid(t *testing.T) {
-	later := printed.Add(time.Minute)
+	later := printedAt.Add(time.Minute)
 	for name, c := range map[string]struct {
-		quorum Quorum // when the ID is printed
-		change func(*ConfirmationState)
-		void   string
+		quorum      Quorum // when the ID is printed
+		change      func(*ConfirmationState)
+		wantInvalid string
 	}{
 		"an outage goes on":            {QuorumLost, func(*ConfirmationState) {}, ""},
 		"etcd cannot be seen any more": {QuorumLost, func(s *ConfirmationState) { s.Quorum = QuorumUnknown }, ""},
-		"four hours have passed":       {QuorumLost, func(s *ConfirmationState) { s.Now = printed.Add(ConfirmationTTL) }, ""},
-		"more time has passed":         {QuorumLost, func(s *ConfirmationState) { s.Now = printed.Add(ConfirmationTTL + time.Second) }, "four hours old"},
-		"its time is in the future":    {QuorumLost, func(s *ConfirmationState) { s.Now = printed.Add(-time.Hour) }, "refused"},
+		"four hours have passed":       {QuorumLost, func(s *ConfirmationState) { s.Now = printedAt.Add(ConfirmationTTL) }, ""},
+		"more time has passed":         {QuorumLost, func(s *ConfirmationState) { s.Now = printedAt.Add(ConfirmationTTL + time.Second) }, "four hours old"},
+		"its time is in the future":    {QuorumLost, func(s *ConfirmationState) { s.Now = printedAt.Add(-time.Hour) }, "refused"},
 		"etcd has quorum again":        {QuorumLost, func(s *ConfirmationState) { s.Quorum = QuorumKept }, "has had quorum since"},
 		"it had quorum in between":     {QuorumLost, func(s *ConfirmationState) { s.QuorumSeen = later }, "has had quorum since"},
 		"it was backed up in between":  {QuorumLost, func(s *ConfirmationState) { s.LastBackup = later }, "backed up since"},
@@ -34,54 +34,54 @@ func TestWhenTheIDOfARestoreIsVoid(t *testing.T) {
 		"a healthy cluster runs on":    {QuorumKept, func(s *ConfirmationState) { s.QuorumSeen, s.LastBackup = later, later }, ""},
 		"it has lost quorum since":     {QuorumKept, func(s *ConfirmationState) { s.Quorum = QuorumLost }, "cluster that has quorum"},
 	} {
-		s := ConfirmationState{Scope: confirm.Scope{Cluster: "dev"}, Backup: "backup", Volumes: []string{"vol-1"}, Quorum: c.quorum, Now: printed}
-		s.Scope.ConfirmationIDs = []string{s.Review(printed).Requests[0].ID}
-		s.Now = printed.Add(time.Hour)
+		s := ConfirmationState{Scope: confirm.Scope{Cluster: "dev"}, Backup: "backup", Volumes: []string{"vol-1"}, Quorum: c.quorum, Now: printedAt}
+		s.Scope.ConfirmationIDs = []string{s.Review(printedAt).Requests[0].ID}
+		s.Now = printedAt.Add(time.Hour)
 		c.change(&s)
 		got := s.Review(s.Now)
-		if isConfirmed := got.Confirmed() != ""; isConfirmed != (c.void == "") || !strings.Contains(got.InvalidReason, c.void) {
-			t.Errorf("%s: %+v, want void because of %q", name, got, c.void)
+		if isConfirmed := got.Confirmed() != ""; isConfirmed != (c.wantInvalid == "") || !strings.Contains(got.InvalidReason, c.wantInvalid) {
+			t.Errorf("%s: got %+v, want invalid reason %q", name, got, c.wantInvalid)
 		}
-		if s.Scope.ConfirmationIDs = []string{got.Requests[0].ID}; s.Review(s.Now).Confirmed() == "" && !s.Now.Before(printed) {
-			t.Errorf("%s: the new ID is void too", name)
+		if s.Scope.ConfirmationIDs = []string{got.Requests[0].ID}; s.Review(s.Now).Confirmed() == "" && !s.Now.Before(printedAt) {
+			t.Errorf("%s: the newly printed ID is not accepted", name)
 		}
 	}
 }
 
 func TestAnIDFromTheFutureDoesNotBecomeValid(t *testing.T) {
-	s := ConfirmationState{Quorum: QuorumLost, Now: printed.Add(-time.Hour)}
-	s.Scope.ConfirmationIDs = []string{s.Review(printed).Requests[0].ID}
+	s := ConfirmationState{Quorum: QuorumLost, Now: printedAt.Add(-time.Hour)}
+	s.Scope.ConfirmationIDs = []string{s.Review(printedAt).Requests[0].ID}
 	s.Log.Refusals = s.Review(s.Now).Refusals
-	if s.Now = printed; s.Review(s.Now).Confirmed() != "" {
-		t.Error("it is confirmed an hour later")
+	if s.Now = printedAt; s.Review(s.Now).Confirmed() != "" {
+		t.Error("an ID that was refused for its future timestamp is accepted an hour later")
 	}
 }
 
 func TestBothIDsArePrintedIfEtcdCannotBeSeen(t *testing.T) {
-	requests := ConfirmationState{Now: printed}.Review(printed).Requests
+	requests := ConfirmationState{Now: printedAt}.Review(printedAt).Requests
 	if len(requests) != 2 || !strings.Contains(requests[0].Effect, "LOST quorum") || !strings.Contains(requests[1].Effect, "HAS quorum") {
-		t.Errorf("got %+v", requests)
+		t.Errorf("requests = %+v, want one for lost quorum and one for kept quorum", requests)
 	}
 }
 
 func TestWhatIsRememberedOfEtcd(t *testing.T) {
-	before, now := printed.Add(-time.Hour), printed.Add(time.Minute)
+	before, now := printedAt.Add(-time.Hour), printedAt.Add(time.Minute)
 	healthy := Etcd{ClusterID: "a", QuorumSeen: before}
-	waiting := []string{confirm.Scope{}.RequestAt(printed, confirm.Restore, "").ID}
+	waiting := []string{confirm.Scope{}.RequestAt(printedAt, confirm.Restore, "").ID}
 	for name, c := range map[string]struct {
-		known    Etcd
-		sighting ProbeResult
-		want     Etcd
+		known Etcd
+		probe ProbeResult
+		want  Etcd
 	}{
 		"the first sighting":     {Etcd{}, ProbeResult{ClusterID: "a"}, Etcd{ClusterID: "a", QuorumSeen: now}},
 		"nothing has happened":   {healthy, ProbeResult{ClusterID: "a"}, healthy},
-		"an outage begins":       {healthy, ProbeResult{QuorumSeen: printed}, Etcd{ClusterID: "a", Outage: true, QuorumSeen: printed}},
+		"an outage begins":       {healthy, ProbeResult{QuorumSeen: printedAt}, Etcd{ClusterID: "a", Outage: true, QuorumSeen: printedAt}},
 		"it ends":                {Etcd{ClusterID: "a", Outage: true}, ProbeResult{ClusterID: "a"}, Etcd{ClusterID: "a", QuorumSeen: now}},
 		"a waiting ID is voided": {healthy, ProbeResult{ClusterID: "a", ConfirmationIDs: waiting}, Etcd{ClusterID: "a", QuorumSeen: now}},
 		"another cluster ID":     {healthy, ProbeResult{ClusterID: "b"}, Etcd{ClusterID: "b", QuorumSeen: before, Alert: Alert{Since: now, PreviousID: "a"}}},
 	} {
-		c.sighting.At = now
-		if got := c.known.Observe(c.sighting); got != c.want {
+		c.probe.At = now
+		if got := c.known.Observe(c.probe); got != c.want {
 			t.Errorf("%s: got %+v, want %+v", name, got, c.want)
 		}
 	}
@@ -107,7 +107,7 @@ func TestWhichMembersAreFencedAfterARestore(t *testing.T) {
 			retire += v.Member
 		}
 		if strings.Join(replace, "") != c.replace || retire != c.retire {
-			t.Errorf("%+v: replaces %q, and retires %q", c, replace, retire)
+			t.Errorf("%+v: got replace = %q, retire = %q", c, replace, retire)
 		}
 	}
 }

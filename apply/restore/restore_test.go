@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A process that saves late must not make the next one write the command again.
+// A late save by one process must not make the next process write the restore command again.
 func TestARestoreNeverMovesToAnEarlierPhase(t *testing.T) {
 	var log Log
 	log.Add(Restore{Request: "backup", Phase: Queued})
@@ -34,7 +34,7 @@ func TestAQueuedRestoreEitherBeginsOrIsCanceled(t *testing.T) {
 	}
 }
 
-// etcd-manager rejects a command with a field that it does not know. It has accepted this one.
+// etcd-manager rejects a command that has an unknown field. It is known to accept this one.
 func TestCommandHasTheFormatOfEtcdManager(t *testing.T) {
 	r := Restore{Started: time.Unix(1, 0), Volumes: []topology.Volume{{EtcdCluster: "main"}, {EtcdCluster: "events"}}}
 	const want = `{"restoreBackup":{"backup":"name","clusterSpec":{"etcdVersion":"3.5.31","memberCount":1}},"timestamp":"1000000000"}`

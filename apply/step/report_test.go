@@ -11,19 +11,19 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// worded is a reason that only has words.
-func worded(sentence string) condition.Condition {
+// reasonWithText returns a condition that carries only a free-form message.
+func reasonWithText(sentence string) condition.Condition {
 	return condition.Of(condition.RequestFailed, "why", sentence)
 }
 
 func TestAReportSaysWhatItWaitsFor(t *testing.T) {
 	vpc := topology.Ref{Kind: topology.KindVPC, Name: "a"}
-	boots := condition.Of(condition.NodeNotJoined, "instance", "i-1")
+	notJoined := condition.Of(condition.NodeNotJoined, "instance", "i-1")
 	report := Report{
 		Repairs:  []controlplane.Repair{{Advice: repair.Advice{Reason: condition.Of(condition.VolumeKept, "state", "running")}}},
-		NotReady: []condition.Condition{boots},
+		NotReady: []condition.Condition{notJoined},
 		Outcomes: []Outcome{
-			{State: Done}, {State: Failed, Reason: worded("denied")}, {State: Waiting, Reason: worded("it is first"), BlockedBy: vpc},
+			{State: Done}, {State: Failed, Reason: reasonWithText("denied")}, {State: Waiting, Reason: reasonWithText("it is first"), BlockedBy: vpc},
 			{Ref: vpc, State: Waiting, Reason: condition.Of(condition.NotShownYet, "what", "it")},
 		},
 	}

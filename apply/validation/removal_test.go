@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/internal/kube"
 )
 
-// newScaleDown removes group a. Its node i-a1 runs the only pod of the Deployment web.
+// newScaleDown returns a rollout that removes group a. Node i-a1 runs the only pod of the Deployment web.
 func newScaleDown(t *testing.T) *rollout {
 	r := newRollout(t)
 	r.in.Groups = r.in.Groups[1:]
@@ -21,7 +21,7 @@ func newScaleDown(t *testing.T) *rollout {
 	return r
 }
 
-func (r *rollout) web() *kube.Pod {
+func (r *rollout) webPod() *kube.Pod {
 	return &r.in.Pods[slices.IndexFunc(r.in.Pods, func(p kube.Pod) bool { return p.Workload == "shop/Deployment/web" })]
 }
 
@@ -31,12 +31,12 @@ func (r *rollout) setDraining(since time.Time) {
 	r.in.Nodes["i-a1"] = node
 }
 
-// moveWeb puts the pod on a node, or leaves it pending if there is none.
+// moveWeb schedules the web pod on a node. If node is empty, the pod is pending.
 func (r *rollout) moveWeb(node string) {
-	r.web().Node = node
-	r.set("", "web")
+	r.webPod().Node = node
+	r.setPodState("", "web")
 	if node == "" {
-		r.set("Pending", "web")
+		r.setPodState("Pending", "web")
 	}
 }
 
@@ -47,7 +47,7 @@ func (r *rollout) drainTo(node string) {
 	r.moveWeb(node)
 }
 
-// haltRemoval ends with the pod on its old node again.
+// haltRemoval leaves the web pod pending until the removal halts, and then moves the pod back to its old node.
 func (r *rollout) haltRemoval() {
 	r.drainTo("")
 	r.reconcile(12)
@@ -57,15 +57,15 @@ func (r *rollout) haltRemoval() {
 
 func TestWhatTheNextBatchOfARemovalWaitsFor(t *testing.T) {
 	for name, c := range map[string]struct {
-		happens func(*rollout)
-		want    condition.Code
+		setup func(*rollout)
+		want  condition.Code
 	}{
 		"the pod runs elsewhere":              {func(r *rollout) { r.drainTo("i-b1") }, ""},
 		"the pod is pending":                  {func(r *rollout) { r.drainTo("") }, condition.HealthPending},
 		"it stays pending":                    {(*rollout).haltRemoval, condition.RemovalHalted},
 		"the pod returns, and fits elsewhere": {func(r *rollout) { r.drainTo("i-a1") }, ""},
 		"the pod returns, and fits nowhere else": {func(r *rollout) {
-			r.web().Placement.NodeSelector = map[string]string{"group": "a"}
+			r.webPod().Placement.NodeSelector = map[string]string{"group": "a"}
 			r.drainTo("i-a1")
 		}, condition.HealthPending},
 		"the pod returns, and its instance is terminated": {func(r *rollout) {
@@ -77,13 +77,13 @@ func TestWhatTheNextBatchOfARemovalWaitsFor(t *testing.T) {
 			r.drainTo("")
 			r.reconcile(1)
 			r.setDraining(time.Time{})
-			r.web().Node = "i-a1"
+			r.webPod().Node = "i-a1"
 			r.reconcile(1)
 			r.drainTo("")
 		}, condition.HealthPending},
 		"the pending pod is redeployed": {func(r *rollout) {
 			r.drainTo("")
-			r.web().Controller = "shop/ReplicaSet/web-new"
+			r.webPod().Controller = "shop/ReplicaSet/web-new"
 		}, condition.HealthPending},
 		"a rollout began the drain": {func(r *rollout) {
 			r.RecordDrain("i-a1")
@@ -93,7 +93,7 @@ func TestWhatTheNextBatchOfARemovalWaitsFor(t *testing.T) {
 		}, condition.HealthPending},
 		"halted, and redeployed": {func(r *rollout) {
 			r.haltRemoval()
-			r.web().Controller = "shop/ReplicaSet/web-new"
+			r.webPod().Controller = "shop/ReplicaSet/web-new"
 		}, condition.RemovalHalted},
 		"halted, and the pod moves": {func(r *rollout) {
 			r.haltRemoval()
@@ -110,10 +110,10 @@ func TestWhatTheNextBatchOfARemovalWaitsFor(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newScaleDown(t)
-			c.happens(r)
+			c.setup(r)
 			r.reconcile(requiredSuccesses + 1)
 			if got := r.AwaitLastBatch(); got.Code != c.want {
-				t.Errorf("it waits for %q (%s), want %q", got.Code, got, c.want)
+				t.Errorf("AwaitLastBatch() = %q (%s), want %q", got.Code, got, c.want)
 			}
 		})
 	}

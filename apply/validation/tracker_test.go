@@ -47,8 +47,8 @@ func (r *rollout) launch(group topology.Ref, id, template string) {
 	r.in.Pods = append(r.in.Pods, kube.Pod{Name: "kube-system/agent-" + id, Node: id, Workload: "kube-system/DaemonSet/agent", PerNode: true, Critical: true, Ready: true})
 }
 
-// pin begins the roll of group a, and launches its first new instance.
-func (r *rollout) pin() {
+// startRollout moves group a to the new template, and launches its first new instance.
+func (r *rollout) startRollout() {
 	r.in.Groups[0].Template, r.in.Groups[0].RolloutStarted = "new", true
 	r.launch(groupA, "i-new", "new")
 }
@@ -70,8 +70,8 @@ func (r *rollout) deploy(name, node string, critical bool) {
 	r.in.Pods = append(r.in.Pods, kube.Pod{Name: "shop/" + name, Node: node, Workload: "shop/Deployment/" + app, Controller: "shop/ReplicaSet/" + app, Critical: critical, Ready: true})
 }
 
-// set gives a state to the pods whose names contain the text; none makes them ready.
-func (r *rollout) set(state string, names ...string) {
+// setPodState sets the state of the pods whose names contain one of the given names. An empty state makes them ready.
+func (r *rollout) setPodState(state string, names ...string) {
 	for i, pod := range r.in.Pods {
 		if slices.ContainsFunc(names, func(name string) bool { return strings.Contains(pod.Name, name) }) {
 			r.in.Pods[i].Ready, r.in.Pods[i].State, r.in.Pods[i].Problem = state == "", state, state
@@ -86,7 +86,7 @@ func (r *rollout) save() {
 	}
 }
 
-// reconcile observes once a minute, as a process that has only the stored record.
+// reconcile observes once a minute. Each time it starts from the stored record, like a restarted process.
 func (r *rollout) reconcile(times int) {
 	for range times {
 		var record Record
@@ -102,32 +102,32 @@ func (r *rollout) reconcile(times int) {
 func (r *rollout) wantWait(group topology.Ref, id string, want condition.Code) {
 	r.Helper()
 	if got := r.MayReplace(group, id, true); got.Code != want {
-		r.Errorf("%s waits for %q (%s), want %q", id, got.Code, got, want)
+		r.Errorf("MayReplace(%s) = %q (%s), want %q", id, got.Code, got, want)
 	}
 }
 
 func (r *rollout) wantCause(want string) {
 	r.Helper()
 	if got := r.OverdueCause(groupA).Short; got != want {
-		r.Errorf("group a rolls back for %q, want %q", got, want)
+		r.Errorf("rollback cause of group a = %q, want %q", got, want)
 	}
 }
 
-const crash = "CrashLoopBackOff"
+const crashLoop = "CrashLoopBackOff"
 
 func TestANewNodeCountsAfterThreeHealthyObservationsInARow(t *testing.T) {
 	r := newRollout(t)
 	r.reconcile(1)
-	r.pin()
+	r.startRollout()
 	r.reconcile(2)
-	r.set(crash, "agent-i-new")
+	r.setPodState(crashLoop, "agent-i-new")
 	r.reconcile(1)
-	r.set("", "agent-i-new")
+	r.setPodState("", "agent-i-new")
 	if r.reconcile(2); r.IsValidated("i-new") {
-		t.Error("validated after two")
+		t.Error("i-new is validated after two healthy observations, want three")
 	}
 	if r.reconcile(1); !r.IsValidated("i-new") {
-		t.Error("not validated after three")
+		t.Error("i-new is not validated after three healthy observations")
 	}
 }
 
@@ -136,18 +136,18 @@ func TestOnlyWhatGotWorseRollsBack(t *testing.T) {
 		before []string
 		cause  string
 	}{
-		"it worked everywhere":             {nil, "agent-i-new: " + crash},
-		"it failed on one node":            {[]string{"agent-i-a1"}, "agent-i-new: " + crash},
-		"it failed in the other group":     {[]string{"agent-i-b"}, "agent-i-new: " + crash},
+		"it worked everywhere":             {nil, "agent-i-new: " + crashLoop},
+		"it failed on one node":            {[]string{"agent-i-a1"}, "agent-i-new: " + crashLoop},
+		"it failed in the other group":     {[]string{"agent-i-b"}, "agent-i-new: " + crashLoop},
 		"it failed on all of this group's": {[]string{"agent-i-a"}, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newRollout(t)
-			r.set(crash, c.before...)
+			r.setPodState(crashLoop, c.before...)
 			r.reconcile(1)
 			r.wantWait(groupA, "i-a1", "")
-			r.pin()
-			r.set(crash, "agent-i-new")
+			r.startRollout()
+			r.setPodState(crashLoop, "agent-i-new")
 			r.reconcile(10)
 			r.wantCause("")
 			r.reconcile(1)
@@ -161,7 +161,7 @@ func TestACrashLoopThatIsReadyAtTheStartIsInTheBaseline(t *testing.T) {
 	r.deploy("dns-1", "i-b1", true)
 	r.in.Pods[len(r.in.Pods)-1].Restarting = true
 	r.reconcile(1)
-	r.set(crash, "dns")
+	r.setPodState(crashLoop, "dns")
 	r.reconcile(1)
 	r.wantWait(groupA, "i-a1", "")
 }
@@ -169,10 +169,10 @@ func TestACrashLoopThatIsReadyAtTheStartIsInTheBaseline(t *testing.T) {
 func TestOneBadNodeAmongGoodOnesBlocksAndDoesNotRollBack(t *testing.T) {
 	r := newRollout(t)
 	r.reconcile(1)
-	r.pin()
+	r.startRollout()
 	r.launch(groupA, "i-good", "new")
 	r.launch(groupA, "i-fine", "new")
-	r.set(crash, "agent-i-new")
+	r.setPodState(crashLoop, "agent-i-new")
 	r.reconcile(12)
 	r.wantCause("")
 	r.wantWait(groupA, "i-a1", condition.HealthRegressed)
@@ -188,20 +188,20 @@ func TestTheNextNodeWaitsForEvictedPodsAndTheBake(t *testing.T) {
 	r.deploy("other-1", "i-b1", false)
 	r.reconcile(1)
 	r.wantWait(groupB, "i-b1", condition.CanaryFirst)
-	r.pin()
+	r.startRollout()
 	r.reconcile(3)
 	r.replace("i-a1")
-	r.set(crash, "web", "other")
+	r.setPodState(crashLoop, "web", "other")
 	r.reconcile(1)
 	r.wantWait(groupA, "i-a2", condition.HealthPending)
-	r.set("", "web")
+	r.setPodState("", "web")
 	r.reconcile(3)
 	r.wantWait(groupA, "i-a2", condition.CanaryBaking)
 	r.in.Checks = []CheckResult{{Name: "errors", State: Failing}}
 	r.reconcile(1)
 	r.in.Checks = nil
 	r.reconcile(7)
-	r.wantWait(groupB, "i-b1", condition.CanaryBaking) // it began again
+	r.wantWait(groupB, "i-b1", condition.CanaryBaking) // the failed check restarted the bake time
 	r.reconcile(1)
 	r.wantWait(groupB, "i-b1", "")
 }
@@ -209,7 +209,7 @@ func TestTheNextNodeWaitsForEvictedPodsAndTheBake(t *testing.T) {
 func TestAnUnknownCheckWaitsAndAFailingOneRollsBack(t *testing.T) {
 	r := newRollout(t)
 	r.reconcile(1)
-	r.pin()
+	r.startRollout()
 	r.in.Checks = []CheckResult{{Name: "errors", Message: "no answer"}}
 	r.reconcile(30)
 	r.wantWait(groupA, "i-a1", condition.CheckUnknown)
@@ -224,11 +224,11 @@ func TestDamageNeverJoinsTheBaselineAndAFixMayUndoIt(t *testing.T) {
 	r := newRollout(t)
 	r.deploy("dns-1", "i-b1", true)
 	r.reconcile(1)
-	r.pin()
+	r.startRollout()
 	r.reconcile(3)
-	r.set(crash, "dns")
+	r.setPodState(crashLoop, "dns")
 	r.reconcile(12)
-	r.wantCause("dns-1: " + crash + " on i-b1")
+	r.wantCause("dns-1: " + crashLoop + " on i-b1")
 
 	r.in.Digest, r.in.Old["i-new"], r.in.Groups[0].Template = "second", true, "fixed"
 	r.reconcile(20)
@@ -245,10 +245,10 @@ func TestAnAddonMustBeAppliedAndHealthyBeforeAnyNodeIsReplaced(t *testing.T) {
 	r.reconcile(1)
 	r.wantWait(groupA, "i-a1", condition.HealthPending)
 	r.in.InstalledAddons = r.in.WantedAddons
-	r.set(crash, "agent")
+	r.setPodState(crashLoop, "agent")
 	r.reconcile(12)
 	r.wantWait(groupA, "i-a1", condition.HealthRegressed)
-	r.set("", "agent")
+	r.setPodState("", "agent")
 	r.reconcile(3)
 	r.wantWait(groupA, "i-a1", "")
 }
@@ -267,8 +267,8 @@ func TestOneWorkerThatIsNotReadyDoesNotBlockButTwoDo(t *testing.T) {
 func TestAnOutageOfKubernetesBlocksAndDoesNotCountAgainstWorkers(t *testing.T) {
 	r := newRollout(t)
 	r.reconcile(1)
-	r.pin()
-	r.set("Pending", "agent-i-new")
+	r.startRollout()
+	r.setPodState("Pending", "agent-i-new")
 	r.in.Err = errors.New("connection refused")
 	r.reconcile(30)
 	r.wantWait(groupA, "i-a1", condition.HealthUnknown)
@@ -279,17 +279,17 @@ func TestAnOutageOfKubernetesBlocksAndDoesNotCountAgainstWorkers(t *testing.T) {
 
 func TestTheBaselineOutlivesTheRolloutForSoak(t *testing.T) {
 	r := newRollout(t)
-	r.set(crash, "agent-i-a1")
+	r.setPodState(crashLoop, "agent-i-a1")
 	r.reconcile(1)
 	r.Finish()
 	r.save()
 	r.in.HasChanges = false
 	if r.reconcile(1); r.Summarize().Problem.Code != "" || len(r.Summarize().Warnings) != 1 {
-		t.Errorf("before: %+v", r.Summarize())
+		t.Errorf("with only the baseline failure: summary = %+v, want one warning and no problem", r.Summarize())
 	}
-	r.set(crash, "agent-i-b1")
+	r.setPodState(crashLoop, "agent-i-b1")
 	if r.reconcile(1); r.Summarize().Problem.Code != condition.Degraded || r.Summarize().Transient {
-		t.Errorf("after: %+v", r.Summarize())
+		t.Errorf("with a new failure: summary = %+v, want Degraded and not transient", r.Summarize())
 	}
 }
 
@@ -299,7 +299,7 @@ func TestANewNodeMustAcceptThePodsThatItReplaces(t *testing.T) {
 	const stranded = "shop/Deployment/web does not fit on new nodes"
 	for name, c := range map[string]struct {
 		placement kube.Placement
-		// The old nodes of group a have the label of the shop, and are in zone a. Those of group b have the taint for batch jobs.
+		// The old nodes of group a have the label team=shop, and are in zone a. Those of group b have the batch taint.
 		newNode kube.Node
 		ignore  string
 		cause   string
@@ -330,13 +330,13 @@ func TestANewNodeMustAcceptThePodsThatItReplaces(t *testing.T) {
 			r.deploy("web-1", "i-a2", false)
 			r.in.Pods[len(r.in.Pods)-1].Placement = c.placement
 			r.reconcile(1)
-			r.pin()
+			r.startRollout()
 			c.newNode.Name, c.newNode.Ready = "i-new", true
 			r.in.Nodes["i-new"] = c.newNode
 			r.reconcile(12)
 			r.wantCause(c.cause)
 			if r.IsValidated("i-new") != (c.cause == "") {
-				t.Errorf("validated is %t", r.IsValidated("i-new"))
+				t.Errorf("IsValidated(i-new) = %t, want the opposite", r.IsValidated("i-new"))
 			}
 		})
 	}
@@ -347,7 +347,7 @@ func TestAGroupThatHasTouchedNoNodeIsNotBlamed(t *testing.T) {
 	r.deploy("dns-1", "i-a1", true)
 	r.reconcile(1)
 	r.in.Groups[0].Template, r.in.Groups[0].RolloutStarted = "new", true
-	r.set("ImagePullBackOff", "dns")
+	r.setPodState("ImagePullBackOff", "dns")
 	r.reconcile(12)
 	r.wantCause("")
 	r.wantWait(groupA, "i-a1", condition.HealthRegressed)
@@ -358,7 +358,7 @@ func TestAGroupWhoseLastNodeIsBootingUsesOneOfTheParallelGroups(t *testing.T) {
 		r := newRollout(t)
 		r.in.Groups[1].Parallel = parallel
 		r.reconcile(1)
-		r.pin()
+		r.startRollout()
 		r.replace("i-a1")
 		r.reconcile(4)
 		r.replace("i-a2")

@@ -29,12 +29,12 @@ func TestOnlyYesIsTakenAsYes(t *testing.T) {
 	for _, tc := range cases {
 		t.Run(tc.name, func(t *testing.T) {
 			var out bytes.Buffer
-			got, err := asked(t.Context(), &out, tc.input)
+			got, err := confirmWithInput(t.Context(), &out, tc.input)
 			if got != tc.want {
-				t.Errorf("got %t", got)
+				t.Errorf("confirmed = %t, want the opposite", got)
 			}
 			if said := strings.Contains(out.String(), "Nothing was changed.") || err != nil; said == tc.want {
-				t.Errorf("said %q and %v", out.String(), err)
+				t.Errorf("got output %q and error %v, want a notice or an error exactly when the answer is not yes", out.String(), err)
 			}
 		})
 	}
@@ -45,25 +45,25 @@ func TestCtrlCAtTheQuestionIsANo(t *testing.T) {
 	stop()
 	silence, _ := io.Pipe()
 	var out bytes.Buffer
-	if yes, err := asked(ctx, &out, silence); yes || err != nil || !strings.Contains(out.String(), "Nothing was changed.") {
-		t.Errorf("said %q", out.String())
+	if yes, err := confirmWithInput(ctx, &out, silence); yes || err != nil || !strings.Contains(out.String(), "Nothing was changed.") {
+		t.Errorf("output = %q, want a refusal with \"Nothing was changed.\" and no error", out.String())
 	}
 }
 
-// The lease is renewed meanwhile, and keeps the service from every repair.
+// The prompt must time out: the lease is renewed while it waits, which blocks every repair by the service.
 func TestAQuestionThatIsNotAnsweredEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, stop := context.WithTimeout(t.Context(), 10*time.Minute)
 		defer stop()
 		silence, terminal := io.Pipe()
 		defer terminal.Close()
-		if yes, err := asked(ctx, io.Discard, silence); yes || err == nil || ctx.Err() != nil {
-			t.Errorf("got %t and %v; the wait: %v", yes, err, ctx.Err())
+		if yes, err := confirmWithInput(ctx, io.Discard, silence); yes || err == nil || ctx.Err() != nil {
+			t.Errorf("confirmed = %t, error = %v, context error = %v; want the prompt to time out before the context", yes, err, ctx.Err())
 		}
 	})
 }
 
-func asked(ctx context.Context, out io.Writer, in io.Reader) (bool, error) {
+func confirmWithInput(ctx context.Context, out io.Writer, in io.Reader) (bool, error) {
 	c := &cobra.Command{}
 	c.SetIn(in)
 	c.SetOut(out)

@@ -12,12 +12,13 @@ import (
 
 const repositoryRoot = "../.."
 
-// linkOrCopy makes no symbolic link: quorate would follow it, and take the other programs from there.
+// linkOrCopy hard-links or copies a file. A symlink would not work: quorate would follow it, and search for the other programs
+// beside the target.
 func linkOrCopy(from, to string) error {
 	if os.Link(from, to) == nil {
 		return nil
 	}
-	// Not in this process: a test that forks meanwhile would keep the file open for writing, and it could not be run.
+	// Copy in a subprocess. Otherwise a concurrent fork could keep the file open for writing, and running it would fail.
 	return exec.Command("cp", from, to).Run()
 }
 
@@ -28,7 +29,7 @@ func TestScriptBinaryHasNoSimulatorAndNoEtcdServer(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		// The product has etcd's storage layer, to verify backups, but nothing that starts a member.
+		// quorate links etcd's storage layer to verify backups, but must not link the code that starts a member.
 		for _, name := range []string{"github.com/quorate/quorate/sim/", "go.etcd.io/etcd/server/v3/embed.StartEtcd"} {
 			if got := bytes.Contains(binary, []byte(name)); got != want {
 				t.Errorf("%s contains %q: %t, want %t", program, name, got, want)

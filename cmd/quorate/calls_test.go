@@ -30,7 +30,7 @@ func BenchmarkAWSCalls(b *testing.B) {
 	if !*realTime {
 		b.Skip("run make bench-calls")
 	}
-	patience = time.Hour
+	waitTimeout = time.Hour
 	for _, command := range []string{"apply", "run"} {
 		b.Run(command, func(b *testing.B) {
 			params := scriptParams(install(b, nil))
@@ -43,20 +43,20 @@ func BenchmarkAWSCalls(b *testing.B) {
 	}
 }
 
-// A callCounter is a proxy in front of the simulated region.
+// A callCounter is a proxy that counts the AWS calls to the simulated region.
 type callCounter struct {
 	b       *testing.B
 	started time.Time
 
 	mu    sync.Mutex
-	calls map[string]int // nil while it does not count
+	calls map[string]int // nil while not counting
 }
 
 // command is: count-calls setup | start | stop NAME | for DURATION NAME
 //
 // setup starts a region behind the proxy.
 func (c *callCounter) command(ts *testscript.TestScript, neg bool, args []string) {
-	usage(ts, !neg && len(args) > 0, "count-calls setup | start | stop NAME | for DURATION NAME")
+	requireUsage(ts, !neg && len(args) > 0, "count-calls setup | start | stop NAME | for DURATION NAME")
 	switch args[0] {
 	case "setup":
 		c.startProxy(ts)
@@ -74,7 +74,7 @@ func (c *callCounter) command(ts *testscript.TestScript, neg bool, args []string
 }
 
 func (c *callCounter) startProxy(ts *testscript.TestScript) {
-	simCommandOfScript(ts, false, []string{"--speed", "1"})
+	simScriptCommand(ts, false, []string{"--speed", "1"})
 	region, err := url.Parse(ts.Getenv("AWS_ENDPOINT_URL"))
 	ts.Check(err)
 	forward := httputil.NewSingleHostReverseProxy(region)
@@ -88,13 +88,13 @@ func (c *callCounter) startProxy(ts *testscript.TestScript) {
 
 var signedService = regexp.MustCompile(`/([^/]+)/aws4_request`)
 
-// count leaves out unsigned requests: those are downloads, which the simulator serves at the same address.
+// count records a request. It skips unsigned requests: those are downloads, which the simulator serves at the same address.
 func (c *callCounter) count(r *http.Request) {
 	service := signedService.FindStringSubmatch(r.Header.Get("Authorization"))
 	if service == nil {
 		return
 	}
-	body, _ := io.ReadAll(r.Body) // the region rejects what is incomplete
+	body, _ := io.ReadAll(r.Body) // the region rejects a truncated body
 	r.Body = io.NopCloser(bytes.NewReader(body))
 	form, _ := url.ParseQuery(string(body)) // S3 and Route 53 send no forms
 	action := cmp.Or(form.Get("Action"), r.Header.Get("X-Amz-Target"), r.Method)
@@ -114,7 +114,7 @@ func (c *callCounter) start() {
 	c.calls, c.started = map[string]int{}, time.Now()
 }
 
-// stop reports the calls since start under a name.
+// stop reports the calls made since start, labeled with name.
 func (c *callCounter) stop(name string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -13,11 +13,11 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// scriptFolders have the scripts that make test-all runs. make test runs those in presubmit.
+// scriptFolders contain the scripts that make test-all runs. make test runs those in presubmit.
 var scriptFolders = []string{"presubmit", "integration", "gitea"}
 
 // TestEveryDocumentedFeatureHasAScript fails when a feature is added without an end-to-end script. It only checks that a
-// script uses the feature. That scripts notice a broken one is for the mutants to show: make soak ONLY=mutants.
+// script uses the feature. Mutation testing checks that scripts detect a broken feature: make soak ONLY=mutants.
 func TestEveryDocumentedFeatureHasAScript(t *testing.T) {
 	documented, used := documentedFeatures(t), map[string]bool{}
 	for _, folder := range scriptFolders {
@@ -26,7 +26,7 @@ func TestEveryDocumentedFeatureHasAScript(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, file := range files {
-			for _, feature := range featuresOf(txtar.Parse([]byte(readText(t, file))), documented) {
+			for _, feature := range featuresUsedBy(txtar.Parse([]byte(readText(t, file))), documented) {
 				isPromise := strings.HasPrefix(feature, "promise ")
 				if !isPromise || folder == "presubmit" {
 					used[feature] = true
@@ -39,7 +39,7 @@ func TestEveryDocumentedFeatureHasAScript(t *testing.T) {
 	}
 	for _, feature := range slices.Sorted(maps.Keys(documented)) {
 		if !used[feature] {
-			t.Errorf("no script in cmd/quorate/testdata has the %s: %s", feature, documented[feature])
+			t.Errorf("no script in cmd/quorate/testdata covers the %s: %s", feature, documented[feature])
 		}
 	}
 }
@@ -70,7 +70,7 @@ func documentedFeatures(t *testing.T) map[string]string {
 	if strings.Count(promises, "\n- ") != strings.Count(promises, "\n- **") {
 		t.Error("README.md: begin every promise with a title in bold")
 	}
-	for _, c := range runnable(rootCommand()) {
+	for _, c := range runnableCommands(rootCommand()) {
 		features["command "+c.CommandPath()] = "run it, other than with --help"
 	}
 	return features
@@ -84,8 +84,8 @@ var (
 	simLine      = regexp.MustCompile(`(?m)^sim\b`)
 )
 
-// featuresOf lists what a script uses. Annotations and keys that are only validated, without a region, do not count.
-func featuresOf(script *txtar.Archive, documented map[string]string) (features []string) {
+// featuresUsedBy returns the features that a script uses. Annotations and keys count only if the script starts a region.
+func featuresUsedBy(script *txtar.Archive, documented map[string]string) (features []string) {
 	hasRegion := simLine.Match(script.Comment)
 	if hasRegion {
 		features = append(features, "command quorate sim")
@@ -114,21 +114,21 @@ func featuresOf(script *txtar.Archive, documented map[string]string) (features [
 	for _, file := range script.Files {
 		var document map[string]any
 		if hasRegion && yaml.Unmarshal(file.Data, &document) == nil && document["kind"] == "Rules" {
-			features = append(features, keysIn(document, "key ")...)
+			features = append(features, listKeyPaths(document, "key ")...)
 		}
 	}
 	return features
 }
 
-func keysIn(value any, prefix string) (keys []string) {
+func listKeyPaths(value any, prefix string) (keys []string) {
 	switch value := value.(type) {
 	case []any:
 		for _, item := range value {
-			keys = append(keys, keysIn(item, prefix)...)
+			keys = append(keys, listKeyPaths(item, prefix)...)
 		}
 	case map[string]any:
 		for key, below := range value {
-			keys = append(append(keys, prefix+key), keysIn(below, prefix+key+".")...)
+			keys = append(append(keys, prefix+key), listKeyPaths(below, prefix+key+".")...)
 		}
 	}
 	return keys

@@ -20,24 +20,24 @@ var faultsFlag = flag.String("faults", ".", "regular expression for the faults t
 // A rolloutFault is a change that harms a cluster.
 type rolloutFault struct {
 	name string
-	// faults is the JSON for the simulated region.
+	// faults is the fault configuration of the simulated region, as JSON.
 	faults string
-	// old and new are the edit of the manifest that triggers it.
+	// old and new are the manifest edit that triggers the fault.
 	old, new string
 	// controlPlane asks for three control-plane nodes and one worker, instead of one and three.
 	controlPlane bool
 	// noSurge terminates a worker before its replacement is launched.
 	noSurge bool
-	// kopsSays and quorateSays are regular expressions. They prove that each stopped because of this fault.
-	kopsSays, quorateSays string
+	// kopsPattern and quoratePattern match the output that proves that each tool stopped because of this fault.
+	kopsPattern, quoratePattern string
 }
 
-func workerFault(name, fault, kopsSays, quorateSays string) rolloutFault {
-	return rolloutFault{name: name, faults: `{"` + fault + `": ["m5.large"]}`, old: "t3.large", new: "m5.large", kopsSays: kopsSays, quorateSays: quorateSays}
+func workerFault(name, fault, kopsPattern, quoratePattern string) rolloutFault {
+	return rolloutFault{name: name, faults: `{"` + fault + `": ["m5.large"]}`, old: "t3.large", new: "m5.large", kopsPattern: kopsPattern, quoratePattern: quoratePattern}
 }
 
-func controlPlaneFault(name, fault, kopsSays, quorateSays string) rolloutFault {
-	f := workerFault(name, fault, kopsSays, quorateSays)
+func controlPlaneFault(name, fault, kopsPattern, quoratePattern string) rolloutFault {
+	f := workerFault(name, fault, kopsPattern, quoratePattern)
 	f.old, f.controlPlane = "t3.medium", true
 	return f
 }
@@ -59,14 +59,14 @@ var rolloutFaults = []rolloutFault{
 	controlPlaneFault("control-plane-is-not-ready", "notReady", `of role "control-plane" is not ready`, `node \S+ is not ready`),
 	{
 		name: "addon-breaks", faults: `{"breakAddons": ["networking.cilium.io"]}`, old: "cilium: {}", new: "cilium: {debug: true}", controlPlane: true,
-		kopsSays: `system-node-critical pod "cilium-\S+ is not ready`, quorateSays: `cilium-.*CrashLoopBackOff`,
+		kopsPattern: `system-node-critical pod "cilium-\S+ is not ready`, quoratePattern: `cilium-.*CrashLoopBackOff`,
 	},
 }
 
-// TestKopsStopsNoEarlierThanQuorate makes the same harmful change to two equal clusters, one with kops rolling-update and
+// TestKopsStopsNoEarlierThanQuorate makes the same harmful change to two identical clusters, one with kops rolling-update and
 // one with quorate run. Both must stop, and Quorate must have terminated no more of the original instances than kops.
 //
-// kops waits a minute before it gives up, so this is a part of make soak.
+// kops waits a minute before it gives up, so this test runs only in make soak.
 func TestKopsStopsNoEarlierThanQuorate(t *testing.T) {
 	t.Parallel()
 	if os.Getenv(aloneVariable) == "" {
@@ -88,7 +88,7 @@ func TestKopsStopsNoEarlierThanQuorate(t *testing.T) {
 			byKops, byQuorate := -1, -1
 			t.Cleanup(func() {
 				t.Logf("%s: kops terminated %d of the original instances, Quorate %d", fault.name, byKops, byQuorate)
-				// kops stops at the first node for each of these faults. More means that it rolled for another reason.
+				// kops stops at the first node for each of these faults. More means that kops rolled for another reason.
 				if byKops < 0 || byKops > 1 || byQuorate < 0 || byQuorate > byKops {
 					t.Fail()
 				}
@@ -156,7 +156,7 @@ func (f rolloutFault) prepare(env *testscript.Env) error {
 	}
 	for key, value := range map[string]string{
 		"CLUSTER": name + ".example.com", "API": "/_kubernetes/" + name + ".example.com",
-		"ROLES": roles, "FAULTS": f.faults, "KOPS_SAYS": f.kopsSays, "QUORATE_SAYS": f.quorateSays,
+		"ROLES": roles, "FAULTS": f.faults, "KOPS_SAYS": f.kopsPattern, "QUORATE_SAYS": f.quoratePattern,
 	} {
 		env.Setenv(key, value)
 	}

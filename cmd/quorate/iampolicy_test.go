@@ -9,10 +9,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// permissionsPage shows what the command prints, between marks.
+// permissionsPage contains the output of quorate iam-policy, between marker comments.
 const permissionsPage = "../../docs/reference/iam-permissions.md"
 
-func printedPolicies(t *testing.T, use string) string {
+func runIAMPolicy(t *testing.T, use string) string {
 	t.Helper()
 	out, err := exec.CommandContext(t.Context(), "quorate", "iam-policy", use, "../../examples/ha.example.com", "--account", "123456789012").Output()
 	if err != nil {
@@ -22,22 +22,22 @@ func printedPolicies(t *testing.T, use string) string {
 }
 
 func TestThePageOfPermissionsShowsWhatTheCommandPrints(t *testing.T) {
-	t.Setenv("PATH", installed(t, nil))
+	t.Setenv("PATH", installPrograms(t, nil))
 	old, err := os.ReadFile(permissionsPage)
 	if err != nil {
 		t.Fatal(err)
 	}
-	plan := printedPolicies(t, "--plan")
-	more, begins := strings.CutPrefix(printedPolicies(t, "--apply"), plan)
+	plan := runIAMPolicy(t, "--plan")
+	more, begins := strings.CutPrefix(runIAMPolicy(t, "--apply"), plan)
 	if !begins {
-		t.Fatal("the policies for applying do not begin with that for planning")
+		t.Fatal("the output of --apply does not begin with the output of --plan")
 	}
 	page := string(old)
 	for name, text := range map[string]string{"plan": plan, "apply": more} {
 		head, rest, opened := strings.Cut(page, "<!-- "+name+" -->\n")
 		_, tail, closed := strings.Cut(rest, "<!-- end -->\n")
 		if !opened || !closed {
-			t.Fatalf("%s has no place for %s", permissionsPage, name)
+			t.Fatalf("%s has no marker comments for %s", permissionsPage, name)
 		}
 		page = head + "<!-- " + name + " -->\n```json\n" + text + "```\n<!-- end -->\n" + tail
 	}
@@ -48,6 +48,6 @@ func TestThePageOfPermissionsShowsWhatTheCommandPrints(t *testing.T) {
 		return
 	}
 	if d := cmp.Diff(string(old), page); d != "" {
-		t.Errorf("(-page +printed); write it anew with make golden, and read what changed:\n%s", d)
+		t.Errorf("(-page +printed); regenerate the page with make golden, and review the diff:\n%s", d)
 	}
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// TestGiteaScript runs the conversations in testdata/gitea, with a real Gitea: GITEA is where it is, and robot, ada and
-// bob have tokens in ROBOT, ADA and BOB. The robot owns the repository robot/clusters, to which the others may write.
+// TestGiteaScript runs the scripts in testdata/gitea against a real Gitea, whose URL is in GITEA. The tokens of the users robot,
+// ada and bob are in ROBOT, ADA and BOB. robot owns the repository robot/clusters, and the other users have write access.
 func TestGiteaScript(t *testing.T) {
 	t.Parallel()
 	runWithGitea(t, "testdata/gitea")
@@ -22,7 +22,7 @@ func TestKopsVersions(t *testing.T) {
 	t.Parallel()
 	for version := range strings.FieldsSeq(*kopsVersions) {
 		minor, _ := topology.MinorVersion(version)
-		kubernetes := fmt.Sprintf("1.%d.0", minor-1) // whose checksums that kops has built in
+		kubernetes := fmt.Sprintf("1.%d.0", minor-1) // this kops has built-in checksums for that version
 		t.Run(version, func(t *testing.T) {
 			runWithKopsVersions(t, "testdata/kopsversions", map[string]string{"KOPS": version}, "KUBERNETES="+kubernetes)
 		})

@@ -10,16 +10,16 @@ import (
 func TestAnInterruptedCommandSaysNoMoreThanThat(t *testing.T) {
 	ctx, interrupt := context.WithCancel(t.Context())
 	interrupt()
-	said, err := os.Create(filepath.Join(t.TempDir(), "stderr"))
+	stderr, err := os.Create(filepath.Join(t.TempDir(), "stderr"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer said.Close()
+	defer stderr.Close()
 	terminal := os.Stderr
-	os.Stderr = said
+	os.Stderr = stderr
 	code := run(ctx, []string{"plan", "testdata/small.yaml"})
 	os.Stderr = terminal
-	if text, err := os.ReadFile(said.Name()); code != 130 || string(text) != "quorate: interrupted\n" {
-		t.Errorf("%d %q %v", code, text, err)
+	if text, err := os.ReadFile(stderr.Name()); code != 130 || string(text) != "quorate: interrupted\n" {
+		t.Errorf("got exit code %d and stderr %q (read error: %v), want 130 and only \"quorate: interrupted\"", code, text, err)
 	}
 }

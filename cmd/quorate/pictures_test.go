@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// TestPictures takes those in docs/pictures anew, for make pictures.
+// TestPictures regenerates the screenshots in docs/pictures. Run it with make pictures.
 func TestPictures(t *testing.T) {
 	runScripts(t, scriptParams(install(t, nil)), "testdata/pictures")
 }

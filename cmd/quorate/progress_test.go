@@ -18,23 +18,23 @@ import (
 
 var (
 	throttled     = condition.Of(condition.Throttled, "why", "Throttling")
-	vpcMade       = apply.Outcome{Ref: topology.Ref{Kind: topology.KindVPC, Name: "a.example.com"}, Effect: diff.Create, State: apply.Done}
+	vpcCreated    = apply.Outcome{Ref: topology.Ref{Kind: topology.KindVPC, Name: "a.example.com"}, Effect: diff.Create, State: apply.Done}
 	subnetWaiting = apply.Outcome{Ref: topology.Ref{Kind: topology.KindSubnet, Name: "us-east-1a.a.example.com"}, Effect: diff.Create, State: apply.Waiting, Reason: throttled}
-	subnetMade    = apply.Outcome{Ref: subnetWaiting.Ref, Effect: diff.Create, State: apply.Done}
+	subnetCreated = apply.Outcome{Ref: subnetWaiting.Ref, Effect: diff.Create, State: apply.Done}
 )
 
 func TestALogHasALineForEachStepDoneAndEachNewReasonToWait(t *testing.T) {
 	var out bytes.Buffer
 	p := newProgress(&out, false)
 	p.startReconcile(2)
-	p.recordOutcome(vpcMade)
+	p.recordOutcome(vpcCreated)
 	p.recordOutcome(subnetWaiting)
 	p.recordWait(throttled.Prefix("subnet/us-east-1a.a.example.com: "))
 	p.startReconcile(1)
 	p.recordOutcome(subnetWaiting)
 	p.recordWait(throttled.Prefix("subnet/us-east-1a.a.example.com: "))
 	p.startReconcile(1)
-	p.recordOutcome(subnetMade)
+	p.recordOutcome(subnetCreated)
 	p.recordWait(condition.Condition{})
 	p.stop()
 	want := `  create vpc/a.example.com
@@ -46,40 +46,40 @@ func TestALogHasALineForEachStepDoneAndEachNewReasonToWait(t *testing.T) {
 	}
 }
 
-// screen is a terminal that is read while it is written.
-type screen struct {
+// fakeTerminal collects output, and can be read while it is being written to.
+type fakeTerminal struct {
 	mu  sync.Mutex
 	all bytes.Buffer
 }
 
-func (s *screen) Write(p []byte) (int, error) {
+func (s *fakeTerminal) Write(p []byte) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.all.Write(p)
 }
 
-func (s *screen) text() string {
+func (s *fakeTerminal) text() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.all.String()
 }
 
-func (s *screen) await(t *testing.T, text string) {
+func (s *fakeTerminal) await(t *testing.T, text string) {
 	t.Helper()
 	for deadline := time.Now().Add(20 * time.Second); time.Now().Before(deadline); <-time.After(time.Millisecond) {
 		if strings.Contains(s.text(), text) {
 			return
 		}
 	}
-	t.Fatalf("never %q on the screen:\n%s", text, s.text())
+	t.Fatalf("timed out waiting for %q on the terminal, got:\n%s", text, s.text())
 }
 
 func TestATerminalHasABarBelowTheLines(t *testing.T) {
-	var out screen
+	var out fakeTerminal
 	p := newProgress(&out, true, mpb.WithAutoRefresh(), mpb.WithWidth(120), mpb.WithRefreshRate(time.Millisecond))
 	p.startReconcile(2)
 	out.await(t, "reconcile 1: 0 of 2 done")
-	p.recordOutcome(vpcMade)
+	p.recordOutcome(vpcCreated)
 	p.recordOutcome(subnetWaiting)
 	out.await(t, "create vpc/a.example.com\n")
 	out.await(t, "reconcile 1: 1 of 2 done")
@@ -87,7 +87,7 @@ func TestATerminalHasABarBelowTheLines(t *testing.T) {
 	p.recordWait(throttled.Prefix("subnet/us-east-1a.a.example.com: "))
 	out.await(t, "  … subnet/us-east-1a.a.example.com: AWS is throttling our calls: Throttling\n")
 	p.startReconcile(1)
-	p.recordOutcome(subnetMade)
+	p.recordOutcome(subnetCreated)
 	out.await(t, "reconcile 2: 1 of 1 done")
 	p.startReconcile(0)
 	out.await(t, "reconcile 3: all made, coming up")

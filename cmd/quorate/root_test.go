@@ -17,8 +17,8 @@ import (
 	"github.com/quorate/quorate/sim/testprocess"
 )
 
-// runnable are the commands at or below c that help lists and that do something. Cobra documents its completion itself.
-func runnable(c *cobra.Command) (all []*cobra.Command) {
+// runnableCommands returns the visible leaf commands at or below c. It skips completion, which Cobra documents itself.
+func runnableCommands(c *cobra.Command) (all []*cobra.Command) {
 	if c.Name() == "completion" {
 		return nil
 	}
@@ -26,13 +26,13 @@ func runnable(c *cobra.Command) (all []*cobra.Command) {
 		all = append(all, c)
 	}
 	for _, below := range c.Commands() {
-		all = append(all, runnable(below)...)
+		all = append(all, runnableCommands(below)...)
 	}
 	return all
 }
 
 func TestEveryCommandHasAnExampleWithFlagsThatItKnows(t *testing.T) {
-	for _, c := range runnable(rootCommand()) {
+	for _, c := range runnableCommands(rootCommand()) {
 		for line := range strings.SplitSeq(c.Example, "\n") {
 			args, own := strings.CutPrefix(line, "  "+c.CommandPath())
 			err := c.ParseFlags(strings.Fields(args))
@@ -40,7 +40,7 @@ func TestEveryCommandHasAnExampleWithFlagsThatItKnows(t *testing.T) {
 				err = exec.Command(filepath.Join(testprocess.Quorate(t), simProgram), strings.Fields(c.Name()+args+" --help")...).Run()
 			}
 			if !own || err != nil {
-				t.Errorf("%s has the example %q: %v", c.CommandPath(), line, err)
+				t.Errorf("%s: example %q runs another command or has invalid flags: %v", c.CommandPath(), line, err)
 			}
 		}
 	}
@@ -48,10 +48,10 @@ func TestEveryCommandHasAnExampleWithFlagsThatItKnows(t *testing.T) {
 
 func TestHelpFitsEightyColumns(t *testing.T) {
 	root := rootCommand()
-	for _, c := range append(runnable(root), root) {
+	for _, c := range append(runnableCommands(root), root) {
 		for line := range strings.SplitSeq(c.Long, "\n") {
 			if example := strings.HasPrefix(line, "  "); !example && utf8.RuneCountInString(line) > 80 {
-				t.Errorf("the help of %s has the line %q", c.CommandPath(), line)
+				t.Errorf("the help of %s has a line longer than 80 columns: %q", c.CommandPath(), line)
 			}
 		}
 	}
@@ -93,14 +93,14 @@ func TestAnUnknownSubcommandFails(t *testing.T) {
 }
 
 func TestThePageOfCommandsIsTheirHelp(t *testing.T) {
-	t.Setenv("AWS_REGION", "") // the default of a flag
+	t.Setenv("AWS_REGION", "") // it sets a flag's default, which the help shows
 	const file = "../../docs/reference/commands.md"
 	root := rootCommand()
 	var page strings.Builder
 	fmt.Fprintf(&page, "# Commands\n\n`make golden` writes this page from `quorate --help`. A command that a signal interrupts exits 130 (SIGINT) or 143 (SIGTERM).\n"+
 		"All commands take these flags:\n\n```text\n%s```\n", root.PersistentFlags().FlagUsagesWrapped(120))
-	for _, c := range runnable(root) {
-		if c.DisableFlagParsing { // quorate-sim has the flags
+	for _, c := range runnableCommands(root) {
+		if c.DisableFlagParsing { // quorate-sim defines the flags
 			help, err := exec.Command(filepath.Join(testprocess.Quorate(t), "quorate"), c.Name(), "--help").Output()
 			if err != nil {
 				t.Fatal(err)

@@ -16,7 +16,7 @@ import (
 	"github.com/quorate/quorate/sim/testprocess"
 )
 
-// The built quorate downloads a hostile kops from a mirror, and has it expand templates that are lists of attacks.
+// The built quorate downloads a hostile kops from a mirror, and runs it on templates that list the attacks to try.
 func TestHostileKopsIsConfined(t *testing.T) {
 	if err := kopsbin.CheckSandbox(); err != nil {
 		t.Skip(err)

@@ -15,9 +15,9 @@ import (
 	"github.com/quorate/quorate/sim/testprocess"
 )
 
-// TestMain lets this binary be the helper programs of scripts. quorate itself is the built program: see testprocess.Quorate.
+// TestMain lets the test binary act as the helper programs of the scripts. quorate is a real build: see testprocess.Quorate.
 func TestMain(m *testing.M) {
-	flag.DurationVar(&patience, "patience", patience, "how long a script waits for a condition before it fails")
+	flag.DurationVar(&waitTimeout, "patience", waitTimeout, "how long a script waits for a condition before it fails")
 	testscript.Main(suite{m}, map[string]func(){"get": getMain, "receive": receiveMain,
 		"copybackup": copyBackupMain,
 		"awscall":    awscallMain, "alarm": alarmMain, "cloudtrail": cloudTrailMain, "request": requestMain, "show": showMain,
@@ -25,19 +25,19 @@ func TestMain(m *testing.M) {
 		"cijob": ciJobMain, "etcdload": etcdLoadMain, "etcd": etcdMain, "terraform-front": terraformFrontMain})
 }
 
-// suite runs the tests with a folder for their saved regions.
+// suite runs the tests with a temporary folder for saved regions.
 type suite struct{ *testing.M }
 
 func (s suite) Run() int {
 	var err error
 	savedRegionsDir, err = os.MkdirTemp("", "quorate-regions-")
-	leave(err)
+	exitOnError(err)
 	defer os.RemoveAll(savedRegionsDir)
 	return s.M.Run()
 }
 
-// TestScript runs the scripts in testdata/presubmit and, with the tag integration, those in testdata/integration. Each has a
-// folder, a simulated region and repositories of its own. To write what a command says now into a script: go test -update.
+// TestScript runs the scripts in testdata/presubmit and, with the tag integration, those in testdata/integration. Each script has
+// its own folder, simulated region and repositories. go test -update rewrites the expected output in the scripts.
 func TestScript(t *testing.T) {
 	t.Parallel()
 	folders := []string{"testdata/presubmit"}
@@ -50,7 +50,7 @@ func TestScript(t *testing.T) {
 // runScripts runs the scripts of the folders, as many at once as [testprocess.Schedule] allows.
 func runScripts(t *testing.T, params testscript.Params, folders ...string) {
 	t.Helper()
-	params.Files = longestFirst(t, folders)
+	params.Files = listScriptsLongestFirst(t, folders)
 	params.Deadline, _ = t.Deadline()
 	queue := scriptQueue{T: t, running: new(sync.WaitGroup)}
 	testscript.RunT(queue, params)
@@ -60,11 +60,11 @@ func runScripts(t *testing.T, params testscript.Params, folders ...string) {
 // waitingLine matches the commands that a script spends its time in.
 var waitingLine = regexp.MustCompile(`(?m)^(await|eventually|capture|reconciles|expire|hunt|outlast|exec quorate apply) `)
 
-// pageName matches the pages of docs/ that a script runs. Each waits many times.
+// pageName matches the pages of docs/ that a script runs. Each page has many waits.
 var pageName = regexp.MustCompile(`(?m)(^page |,)[a-z/-]+\.md`)
 
-// longestFirst sorts scripts by how often they wait, so that no long one starts when all others have ended.
-func longestFirst(t *testing.T, folders []string) (files []string) {
+// listScriptsLongestFirst returns the scripts in the folders, sorted by how often they wait, so that no long script starts last.
+func listScriptsLongestFirst(t *testing.T, folders []string) (files []string) {
 	t.Helper()
 	for _, folder := range folders {
 		found, err := filepath.Glob(filepath.Join(folder, "*.txtar"))
@@ -110,7 +110,7 @@ func (scriptQueue) Parallel() {}
 
 func (scriptQueue) Verbose() bool { return testing.Verbose() }
 
-// scriptParams has the commands of scripts, which script*_test.go document.
+// scriptParams returns the parameters for testscript, with the custom commands. The files script*_test.go document the commands.
 func scriptParams(setup func(*testscript.Env) error) testscript.Params {
 	return testscript.Params{
 		UpdateScripts:       *update,
@@ -118,9 +118,9 @@ func scriptParams(setup func(*testscript.Env) error) testscript.Params {
 		RequireExplicitExec: true,
 		Setup:               setup,
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
-			"sim":                    simCommandOfScript,
+			"sim":                    simScriptCommand,
 			"kops-env":               kopsEnvCommand,
-			"faults":                 faultsCommandOfScript,
+			"faults":                 faultsCommand,
 			"repository":             repositoryCommand,
 			"outage":                 outageCommand,
 			"edit":                   editCommand,
@@ -154,9 +154,9 @@ func scriptParams(setup func(*testscript.Env) error) testscript.Params {
 	}
 }
 
-// setup gives a script its files and an environment in which nothing of this computer's
-// user is left: no AWS profile, no Git configuration, no cache.
-func setup(env *testscript.Env) error {
+// setUpScriptEnv gives a script the example manifests, and an environment that is isolated from the current user's AWS profile,
+// Git configuration and cache.
+func setUpScriptEnv(env *testscript.Env) error {
 	for from, to := range map[string]string{
 		"testdata/small.yaml":                        "small.yaml",
 		"../../examples/ha.example.com/cluster.yaml": "ha.yaml",
@@ -179,19 +179,19 @@ func setup(env *testscript.Env) error {
 	for key, value := range map[string]string{
 		"HOME": home, "XDG_CACHE_HOME": filepath.Join(home, "cache"), "XDG_CONFIG_HOME": filepath.Join(home, "config"),
 		"AWS_CONFIG_FILE": filepath.Join(home, "aws"), "AWS_SHARED_CREDENTIALS_FILE": filepath.Join(home, "aws-credentials"),
-		"AWS_EC2_METADATA_DISABLED": "true", // 169.254.169.254 is not on this computer
+		"AWS_EC2_METADATA_DISABLED": "true", // tests must not contact 169.254.169.254
 		"QUORATE_AWS_RATE_LIMIT":    "0",    // scripts reconcile fifty times as often as a real service
 		"AWS_ACCESS_KEY_ID":         "script", "AWS_SECRET_ACCESS_KEY": "script",
-		"AWS_ENDPOINT_URL":  "http://127.0.0.1:1", // nobody, until there is a region
+		"AWS_ENDPOINT_URL":  "http://127.0.0.1:1", // a closed port, until the script starts a region
 		"GOGC":              os.Getenv("GOGC"),
-		"QUORATE_MUTANT":    os.Getenv("QUORATE_MUTANT"), // the rule that sim/chaos/mutate has taken away
+		"QUORATE_MUTANT":    os.Getenv("QUORATE_MUTANT"), // the rule that sim/chaos/mutate has disabled
 		"GIT_CONFIG_GLOBAL": os.DevNull, "GIT_CONFIG_SYSTEM": os.DevNull,
 		"GIT_AUTHOR_NAME": "Ada", "GIT_AUTHOR_EMAIL": "ada@example.com",
 		"GIT_COMMITTER_NAME": "Ada", "GIT_COMMITTER_EMAIL": "ada@example.com",
 	} {
 		env.Setenv(key, value)
 	}
-	env.Values[background{}] = map[string]*process{}
-	env.Values[viewer{}] = &viewer{}
+	env.Values[processesKey{}] = map[string]*process{}
+	env.Values[browserSession{}] = &browserSession{}
 	return nil
 }

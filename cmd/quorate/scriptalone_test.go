@@ -9,17 +9,17 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// aloneVariable is set for a program that alone runs.
+// aloneVariable is set in the environment of a program that was started by the program alone.
 const aloneVariable = "QUORATE_ALONE"
 
 // aloneMain is the program: alone PROGRAM ARG…
 //
-// It runs the program in a network of its own, where nothing else listens at any port and nobody outside can be reached.
+// It runs the program in a new network namespace, where all ports are free and no other host is reachable.
 func aloneMain() {
 	if os.Getenv(aloneVariable) != "" {
 		program, err := exec.LookPath(os.Args[1])
-		leave(errors.Join(err, loopbackUp()))
-		leave(syscall.Exec(program, os.Args[1:], os.Environ()))
+		exitOnError(errors.Join(err, enableLoopback()))
+		exitOnError(syscall.Exec(program, os.Args[1:], os.Environ()))
 	}
 	cmd := exec.Command("alone", os.Args[1:]...)
 	cmd.Env = append(os.Environ(), aloneVariable+"=yes")
@@ -29,11 +29,11 @@ func aloneMain() {
 		UidMappings: []syscall.SysProcIDMap{{HostID: os.Getuid(), Size: 1}},
 		GidMappings: []syscall.SysProcIDMap{{HostID: os.Getgid(), Size: 1}},
 	}
-	leave(cmd.Run())
+	exitOnError(cmd.Run())
 }
 
-// loopbackUp starts the loopback interface, which a new network has, but not in use.
-func loopbackUp() error {
+// enableLoopback brings up the loopback interface, which is down in a new network namespace.
+func enableLoopback() error {
 	socket, err := unix.Socket(unix.AF_INET, unix.SOCK_DGRAM, 0)
 	if err != nil {
 		return err

@@ -23,7 +23,7 @@ import (
 	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
 )
 
-// The programs in this file read and change the simulated region without any code of the product.
+// The programs in this file read and change the simulated region without using any of Quorate's code.
 
 // awscallMain is the program: awscall SERVICE ACTION [PARAMETER=VALUE…]
 //
@@ -50,16 +50,16 @@ func sendToRegion(service, method, path, contentType, body string) {
 
 func callRegion(service, method, path, contentType, body string) []byte {
 	request, err := http.NewRequest(method, os.Getenv("AWS_ENDPOINT_URL")+path, strings.NewReader(body))
-	leave(err)
+	exitOnError(err)
 	request.Header.Set("Content-Type", contentType)
-	request.Header.Set("Authorization", authorization(service))
+	request.Header.Set("Authorization", authorizationHeader(service))
 	response, err := http.DefaultClient.Do(request)
-	leave(err)
+	exitOnError(err)
 	defer response.Body.Close()
 	text, err := io.ReadAll(response.Body)
-	leave(err)
+	exitOnError(err)
 	if response.StatusCode >= 300 {
-		leave(fmt.Errorf("%s: %s", response.Status, text))
+		exitOnError(fmt.Errorf("%s: %s", response.Status, text))
 	}
 	return text
 }
@@ -70,47 +70,47 @@ func callRegion(service, method, path, contentType, body string) []byte {
 func alarmMain() {
 	ctx := context.Background()
 	cfg, err := config.LoadDefaultConfig(ctx, config.WithRegion("us-east-1"))
-	leave(err)
+	exitOnError(err)
 	_, err = cloudwatch.NewFromConfig(cfg).PutMetricAlarm(ctx, &cloudwatch.PutMetricAlarmInput{
 		AlarmName: &os.Args[1], Namespace: aws.String("Shop"), MetricName: aws.String("Errors"), Statistic: "Sum", Period: aws.Int32(60),
 		EvaluationPeriods: aws.Int32(1), Threshold: aws.Float64(1), ComparisonOperator: "GreaterThanThreshold",
 		TreatMissingData: aws.String(map[string]string{"OK": "notBreaching", "ALARM": "breaching"}[os.Args[2]]),
 	})
-	leave(err)
+	exitOnError(err)
 }
 
 // showMain is the program: show groups|instances|volumes|snapshots|alarms
 //
-// It prints one sorted line for each thing of that kind in the account.
+// It prints one sorted line for each resource of that kind in the account.
 func showMain() {
 	ctx := context.Background()
 	cfg, err := config.LoadDefaultConfig(ctx, config.WithRegion("us-east-1"))
-	leave(err)
+	exitOnError(err)
 	list := map[string]func(context.Context, aws.Config) []string{
 		"groups": listGroups, "instances": listInstances, "volumes": listVolumes, "snapshots": listSnapshots, "alarms": listAlarms,
 	}[os.Args[1]]
 	if list == nil {
-		leave(errors.New("show: unknown kind " + os.Args[1]))
+		exitOnError(errors.New("show: unknown kind " + os.Args[1]))
 	}
 	for _, line := range slices.Sorted(slices.Values(list(ctx, cfg))) {
 		fmt.Println(line)
 	}
 }
 
-// listGroups returns: NAME MIN-MAX version=N.
+// listGroups returns a line for each Auto Scaling group: NAME MIN-MAX version=N.
 func listGroups(ctx context.Context, cfg aws.Config) (lines []string) {
 	out, err := autoscaling.NewFromConfig(cfg).DescribeAutoScalingGroups(ctx, &autoscaling.DescribeAutoScalingGroupsInput{})
-	leave(err)
+	exitOnError(err)
 	for _, g := range out.AutoScalingGroups {
 		lines = append(lines, fmt.Sprintf("%s %d-%d version=%s", *g.AutoScalingGroupName, *g.MinSize, *g.MaxSize, *g.LaunchTemplate.Version))
 	}
 	return lines
 }
 
-// listInstances returns, for those that are not terminated: NAME TYPE STATE ID.
+// listInstances returns a line for each instance that is not terminated: NAME TYPE STATE ID.
 func listInstances(ctx context.Context, cfg aws.Config) (lines []string) {
 	out, err := ec2.NewFromConfig(cfg).DescribeInstances(ctx, &ec2.DescribeInstancesInput{})
-	leave(err)
+	exitOnError(err)
 	for _, reservation := range out.Reservations {
 		for _, i := range reservation.Instances {
 			if i.State.Name != "terminated" {
@@ -121,10 +121,10 @@ func listInstances(ctx context.Context, cfg aws.Config) (lines []string) {
 	return lines
 }
 
-// listVolumes returns, for those of etcd: NAME ID.
+// listVolumes returns a line for each etcd volume: NAME ID.
 func listVolumes(ctx context.Context, cfg aws.Config) (lines []string) {
 	out, err := ec2.NewFromConfig(cfg).DescribeVolumes(ctx, &ec2.DescribeVolumesInput{})
-	leave(err)
+	exitOnError(err)
 	for _, v := range out.Volumes {
 		if name := nameTag(v.Tags); strings.Contains(name, ".etcd-") {
 			lines = append(lines, name+" "+*v.VolumeId)
@@ -133,20 +133,20 @@ func listVolumes(ctx context.Context, cfg aws.Config) (lines []string) {
 	return lines
 }
 
-// listSnapshots returns: VOLUME STATE ID.
+// listSnapshots returns a line for each snapshot: VOLUME STATE ID.
 func listSnapshots(ctx context.Context, cfg aws.Config) (lines []string) {
 	out, err := ec2.NewFromConfig(cfg).DescribeSnapshots(ctx, &ec2.DescribeSnapshotsInput{OwnerIds: []string{"self"}})
-	leave(err)
+	exitOnError(err)
 	for _, s := range out.Snapshots {
 		lines = append(lines, fmt.Sprintf("%s %s %s", *s.VolumeId, s.State, *s.SnapshotId))
 	}
 	return lines
 }
 
-// listAlarms returns: NAME [ACTIONS].
+// listAlarms returns a line for each alarm: NAME [ACTIONS].
 func listAlarms(ctx context.Context, cfg aws.Config) (lines []string) {
 	out, err := cloudwatch.NewFromConfig(cfg).DescribeAlarms(ctx, &cloudwatch.DescribeAlarmsInput{})
-	leave(err)
+	exitOnError(err)
 	for _, a := range out.MetricAlarms {
 		lines = append(lines, fmt.Sprint(*a.AlarmName, " ", a.AlarmActions))
 	}
@@ -164,15 +164,15 @@ func nameTag(tags []ec2types.Tag) (name string) {
 
 // cloudTrailMain is the program: cloudtrail RESOURCE
 //
-// It prints the latest events about it, each with who made the call.
+// It prints the latest events for the resource, each with the caller.
 func cloudTrailMain() {
 	ctx := context.Background()
 	cfg, err := config.LoadDefaultConfig(ctx, config.WithRegion("us-east-1"))
-	leave(err)
+	exitOnError(err)
 	out, err := cloudtrail.NewFromConfig(cfg).LookupEvents(ctx, &cloudtrail.LookupEventsInput{
 		LookupAttributes: []trailtypes.LookupAttribute{{AttributeKey: trailtypes.LookupAttributeKeyResourceName, AttributeValue: &os.Args[1]}},
 	})
-	leave(err)
+	exitOnError(err)
 	for _, e := range out.Events {
 		fmt.Println(aws.ToString(e.EventName), aws.ToString(e.Username))
 	}

@@ -26,12 +26,12 @@ func copyBackupMain() {
 	}
 }
 
-// flipBit flips one bit in the middle of a gzip stream. In a run of zeros, some bits do not change the content; it skips those.
+// flipBit flips one bit in the middle of a gzip stream. It skips bits that do not change the content, as in a run of zeros.
 func flipBit(data []byte) {
 	for at := len(data) / 2; ; at++ {
 		data[at] ^= 1
 		content, err := gzip.NewReader(bytes.NewReader(data))
-		leave(err)
+		exitOnError(err)
 		if _, err := io.Copy(io.Discard, content); err != nil {
 			return
 		}

@@ -11,30 +11,30 @@ import (
 	"github.com/quorate/quorate/sim/browsertest"
 )
 
-// viewer is somebody who has a page open while a script goes on; the script keeps it by its type.
-type viewer struct {
+// browserSession is the page that a script has open. The type is also its key in the script's values.
+type browserSession struct {
 	browser *browsertest.Browser
 	page    *browsertest.Page
 }
 
-// scripted is a script for those who know tests.
-type scripted struct{ *testscript.TestScript }
+// scriptTB adapts a script to the testing interface that browsertest expects.
+type scriptTB struct{ *testscript.TestScript }
 
-func (scripted) Helper()            {}
-func (s scripted) Cleanup(f func()) { s.Defer(f) }
+func (scriptTB) Helper()            {}
+func (s scriptTB) Cleanup(f func()) { s.Defer(f) }
 
 // browseCommand is: browse URL
 //
 // It opens the page in a browser, and leaves it open.
 func browseCommand(ts *testscript.TestScript, neg bool, args []string) {
-	usage(ts, !neg && len(args) == 1, "browse URL")
-	v := ts.Value(viewer{}).(*viewer)
+	requireUsage(ts, !neg && len(args) == 1, "browse URL")
+	v := ts.Value(browserSession{}).(*browserSession)
 	if v.browser == nil {
 		var err error
 		v.browser, err = browsertest.Start(ts.MkAbs(".browser"))
 		ts.Check(err)
 		ts.Defer(v.browser.End)
-		v.page = v.browser.Open(scripted{ts})
+		v.page = v.browser.Open(scriptTB{ts})
 	}
 	v.page.Visit(args[0])
 	v.page.Eval("window.opened = true")
@@ -42,30 +42,30 @@ func browseCommand(ts *testscript.TestScript, neg bool, args []string) {
 
 // seeCommand is: see REGEXP
 //
-// It waits until the open page says that, by itself: nobody loads it anew. The browser may only complain of what it is
-// answered, as by a service that was killed and begins again.
+// It waits until the text of the open page matches, without a reload. Any error in the browser's console fails the script, except
+// for network errors, which occur while a killed service restarts.
 func seeCommand(ts *testscript.TestScript, neg bool, args []string) {
-	usage(ts, !neg && len(args) == 1, "see REGEXP")
-	page := ts.Value(viewer{}).(*viewer).page
+	requireUsage(ts, !neg && len(args) == 1, "see REGEXP")
+	page := ts.Value(browserSession{}).(*browserSession).page
 	page.Until(fmt.Sprintf("window.opened && new RegExp(%q).test(document.querySelector('main').innerText)", args[0]))
-	odd := slices.DeleteFunc(slices.Clone(page.Errors), func(text string) bool { return strings.Contains(text, `"source":"network"`) })
-	if len(odd) > 0 {
-		ts.Fatalf("the console shows errors: %s", odd)
+	unexpected := slices.DeleteFunc(slices.Clone(page.Errors), func(text string) bool { return strings.Contains(text, `"source":"network"`) })
+	if len(unexpected) > 0 {
+		ts.Fatalf("the console shows errors: %s", unexpected)
 	}
 }
 
 // typeCommand is: type SELECTOR TEXT
 func typeCommand(ts *testscript.TestScript, neg bool, args []string) {
-	usage(ts, !neg && len(args) == 2, "type SELECTOR TEXT")
-	ts.Value(viewer{}).(*viewer).page.Type(args[0], args[1])
+	requireUsage(ts, !neg && len(args) == 2, "type SELECTOR TEXT")
+	ts.Value(browserSession{}).(*browserSession).page.Type(args[0], args[1])
 }
 
 // pressCommand is: press SELECTOR
 //
-// It submits a form by its button, and waits for the page that follows.
+// It clicks a form's submit button, and waits for the next page to load.
 func pressCommand(ts *testscript.TestScript, neg bool, args []string) {
-	usage(ts, !neg && len(args) == 1, "press SELECTOR")
-	page := ts.Value(viewer{}).(*viewer).page
+	requireUsage(ts, !neg && len(args) == 1, "press SELECTOR")
+	page := ts.Value(browserSession{}).(*browserSession).page
 	page.Click(args[0])
 	page.Until("!window.opened && document.readyState === 'complete'")
 	page.Eval("window.opened = true")
@@ -73,12 +73,12 @@ func pressCommand(ts *testscript.TestScript, neg bool, args []string) {
 
 // shootCommand is: shoot NAME WIDTH light|dark [SELECTOR]
 //
-// It saves a picture of the open page, or of the elements that the selector matches.
+// It saves a screenshot of the open page, or of the elements that the selector matches.
 func shootCommand(ts *testscript.TestScript, neg bool, args []string) {
-	usage(ts, !neg && (len(args) == 3 || len(args) == 4), "shoot NAME WIDTH light|dark [SELECTOR]")
+	requireUsage(ts, !neg && (len(args) == 3 || len(args) == 4), "shoot NAME WIDTH light|dark [SELECTOR]")
 	width, err := strconv.Atoi(args[1])
 	ts.Check(err)
-	page := ts.Value(viewer{}).(*viewer).page
+	page := ts.Value(browserSession{}).(*browserSession).page
 	page.Size(width)
 	page.Dark(args[2] == "dark")
 	if len(args) == 4 {

@@ -15,7 +15,7 @@ import (
 // It runs the commands of a job in examples/ci, except for those that install Quorate and get AWS credentials.
 func ciJobMain() {
 	data, err := os.ReadFile(filepath.Join(os.Getenv("REPOSITORY"), "examples", "ci", os.Args[1]))
-	leave(err)
+	exitOnError(err)
 	type job struct {
 		Script []string
 		Steps  []struct{ Name, Run string }
@@ -24,7 +24,7 @@ func ciJobMain() {
 		Plan, Apply job            // GitLab CI
 		Jobs        map[string]job // GitHub Actions
 	}
-	leave(yaml.Unmarshal(data, &file))
+	exitOnError(yaml.Unmarshal(data, &file))
 	name := os.Args[2]
 	commands := map[string]job{"plan": file.Plan, "apply": file.Apply}[name].Script
 	for _, step := range file.Jobs[name].Steps {
@@ -33,9 +33,9 @@ func ciJobMain() {
 		}
 	}
 	if len(commands) == 0 {
-		leave(errors.New("no such job"))
+		exitOnError(errors.New("no such job"))
 	}
 	shell := exec.Command("bash", "-e", "-c", strings.Join(commands, "\n"))
 	shell.Stdout, shell.Stderr = os.Stdout, os.Stderr
-	leave(shell.Run())
+	exitOnError(shell.Run())
 }

@@ -19,8 +19,8 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the golden files in the scripts")
 
-// patience is when a script gives up waiting. The default is far above what anything here needs on a busy computer.
-var patience = 5 * time.Minute
+// waitTimeout is how long a script waits for a condition. The default is far more than any script needs, even on a busy host.
+var waitTimeout = 5 * time.Minute
 
 // process is a program that a script started and left running.
 type process struct {
@@ -28,53 +28,53 @@ type process struct {
 	done chan struct{}
 }
 
-// background is the key of a script's processes, by name.
-type background struct{}
+// processesKey is the key, in a script's values, of the map from names to background processes.
+type processesKey struct{}
 
 func processes(ts *testscript.TestScript) map[string]*process {
-	return ts.Value(background{}).(map[string]*process)
+	return ts.Value(processesKey{}).(map[string]*process)
 }
 
 // startCommand is: start NAME PROGRAM ARG…
 //
-// The program runs on, and what it prints goes to NAME.log.
+// It starts the program in the background, with its output in NAME.log.
 func startCommand(ts *testscript.TestScript, neg bool, args []string) {
-	usage(ts, !neg && len(args) >= 2, "start NAME PROGRAM ARG…")
+	requireUsage(ts, !neg && len(args) >= 2, "start NAME PROGRAM ARG…")
 	name := args[0]
 	log, err := os.OpenFile(ts.MkAbs(name+".log"), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
 	ts.Check(err)
 	defer log.Close()
-	p := &process{cmd: exec.Command(programOf(ts, args[1]), args[2:]...), done: make(chan struct{})}
-	p.cmd.Dir, p.cmd.Env = ts.MkAbs("."), environment(ts)
+	p := &process{cmd: exec.Command(findScriptProgram(ts, args[1]), args[2:]...), done: make(chan struct{})}
+	p.cmd.Dir, p.cmd.Env = ts.MkAbs("."), scriptEnviron(ts)
 	p.cmd.Stdout, p.cmd.Stderr = log, log
 	ts.Check(p.cmd.Start())
 	go func() {
 		defer close(p.done)
-		p.cmd.Wait() // its code is read from ProcessState
+		p.cmd.Wait() // the exit code is read from ProcessState
 	}()
 	processes(ts)[name] = p
 	ts.Defer(func() {
 		if p.cmd.Process.Kill() == nil {
 			<-p.done
 		}
-		said, _ := os.ReadFile(ts.MkAbs(name + ".log"))
-		ts.Logf("[%s.log]\n%s", name, said)
+		output, _ := os.ReadFile(ts.MkAbs(name + ".log"))
+		ts.Logf("[%s.log]\n%s", name, output)
 	})
 }
 
-// programOf finds a program where the script does, whose PATH is its own.
-func programOf(ts *testscript.TestScript, name string) string {
+// findScriptProgram returns the path of a program in the script's PATH, which differs from the test's.
+func findScriptProgram(ts *testscript.TestScript, name string) string {
 	for _, folder := range filepath.SplitList(ts.Getenv("PATH")) {
 		if path, err := exec.LookPath(filepath.Join(folder, name)); err == nil {
 			return path
 		}
 	}
-	ts.Fatalf("there is no program %s", name)
+	ts.Fatalf("program %s not found in the script's PATH", name)
 	return ""
 }
 
-// environment is the script's own; only a program that it runs can tell.
-func environment(ts *testscript.TestScript) []string {
+// scriptEnviron returns the script's environment. testscript cannot list the variables, so this runs env.
+func scriptEnviron(ts *testscript.TestScript) []string {
 	ts.Check(ts.Exec("sh", "-c", "env -0 >$TMPDIR/env"))
 	all := ts.ReadFile(filepath.Join(ts.Getenv("TMPDIR"), "env"))
 	return strings.Split(strings.TrimSuffix(all, "\x00"), "\x00")
@@ -82,9 +82,9 @@ func environment(ts *testscript.TestScript) []string {
 
 // exitsCommand is: exits CODE PROGRAM ARG…
 //
-// It is exec for those who check the exit code: CI does.
+// It is like exec, but requires that exit code. CI jobs depend on the exact codes.
 func exitsCommand(ts *testscript.TestScript, neg bool, args []string) {
-	usage(ts, !neg && len(args) >= 2, "exits CODE PROGRAM ARG…")
+	requireUsage(ts, !neg && len(args) >= 2, "exits CODE PROGRAM ARG…")
 	want, err := strconv.Atoi(args[0])
 	ts.Check(err)
 	code := 0
@@ -96,17 +96,16 @@ func exitsCommand(ts *testscript.TestScript, neg bool, args []string) {
 		code = exit.ExitCode()
 	}
 	if code != want {
-		ts.Fatalf("exit code %d, not %d", code, want)
+		ts.Fatalf("exit code = %d, want %d", code, want)
 	}
 }
 
 // endCommand is: end NAME TERM|INT|KILL [CODE]
 //
-// It signals the process, and waits until it has ended with the code, by default 0. A
-// killed one has no code.
+// It signals the process, and waits until it has exited with CODE, by default 0. After KILL, the exit code is not checked.
 func endCommand(ts *testscript.TestScript, neg bool, args []string) {
 	signals := map[string]syscall.Signal{"TERM": syscall.SIGTERM, "INT": syscall.SIGINT, "KILL": syscall.SIGKILL}
-	usage(ts, !neg && (len(args) == 2 || len(args) == 3) && signals[args[1]] != 0, "end NAME TERM|INT|KILL [CODE]")
+	requireUsage(ts, !neg && (len(args) == 2 || len(args) == 3) && signals[args[1]] != 0, "end NAME TERM|INT|KILL [CODE]")
 	p := processes(ts)[args[0]]
 	if p == nil {
 		ts.Fatalf("no process %s was started", args[0])
@@ -119,34 +118,34 @@ func endCommand(ts *testscript.TestScript, neg bool, args []string) {
 	}
 	select {
 	case <-p.done:
-		ts.Fatalf("%s ended by itself: %s", args[0], p.cmd.ProcessState)
+		ts.Fatalf("%s exited before it was signaled: %s", args[0], p.cmd.ProcessState)
 	default:
 	}
 	ts.Check(p.cmd.Process.Signal(signals[args[1]]))
 	select {
 	case <-p.done:
-	case <-time.After(patience):
-		ts.Fatalf("%s did not end on SIG%s", args[0], args[1])
+	case <-time.After(waitTimeout):
+		ts.Fatalf("%s did not exit on SIG%s", args[0], args[1])
 	}
 	if code := p.cmd.ProcessState.ExitCode(); args[1] != "KILL" && code != want {
-		ts.Fatalf("%s ended with %d, not %d", args[0], code, want)
+		ts.Fatalf("%s exited with code %d, want %d", args[0], code, want)
 	}
 }
 
 // signalCommand is: signal NAME STOP|CONT
 //
-// A process that is stopped does nothing, and knows nothing of it when it goes on.
+// It suspends or resumes the process. The process is not notified that it was suspended.
 func signalCommand(ts *testscript.TestScript, neg bool, args []string) {
 	signals := map[string]syscall.Signal{"STOP": syscall.SIGSTOP, "CONT": syscall.SIGCONT}
-	usage(ts, !neg && len(args) == 2 && signals[args[1]] != 0, "signal NAME STOP|CONT")
+	requireUsage(ts, !neg && len(args) == 2 && signals[args[1]] != 0, "signal NAME STOP|CONT")
 	ts.Check(processes(ts)[args[0]].cmd.Process.Signal(signals[args[1]]))
 }
 
 // repositoryCommand is: repository NAME
 //
-// It makes the bare repository NAME.git, as a Git host has it, and the empty clone NAME.
+// It creates the bare repository NAME.git, which stands in for a Git host, and the empty clone NAME.
 func repositoryCommand(ts *testscript.TestScript, neg bool, args []string) {
-	usage(ts, !neg && len(args) == 1, "repository NAME")
+	requireUsage(ts, !neg && len(args) == 1, "repository NAME")
 	ts.Check(ts.Exec("git", "init", "-q", "--bare", "-b", "main", args[0]+".git"))
 	ts.Check(ts.Exec("git", "init", "-q", "-b", "main", args[0]))
 	ts.Check(ts.Exec("git", "-C", args[0], "remote", "add", "origin", "../"+args[0]+".git"))
@@ -154,10 +153,10 @@ func repositoryCommand(ts *testscript.TestScript, neg bool, args []string) {
 
 // outageCommand is: outage begin|end REPOSITORY
 //
-// It takes a bare repository down, or brings it back, by one rename of its HEAD: without that it is no repository. Do not
-// move the folder instead. A push in flight would create it again, and leave its lock file in the one that was moved.
+// It makes a bare repository unavailable, or available again, by renaming its HEAD file. Do not move the folder instead: a push
+// in flight would recreate it, and leave a lock file in the moved folder.
 func outageCommand(ts *testscript.TestScript, neg bool, args []string) {
-	usage(ts, !neg && len(args) == 2 && (args[0] == "begin" || args[0] == "end"), "outage begin|end REPOSITORY")
+	requireUsage(ts, !neg && len(args) == 2 && (args[0] == "begin" || args[0] == "end"), "outage begin|end REPOSITORY")
 	from, to := ts.MkAbs(args[1]+"/HEAD"), ts.MkAbs(args[1]+"/HEAD.down")
 	if args[0] == "end" {
 		from, to = to, from
@@ -169,7 +168,7 @@ func outageCommand(ts *testscript.TestScript, neg bool, args []string) {
 //
 // It commits everything in the clone and pushes it to main, with flags for git push.
 func pushCommand(ts *testscript.TestScript, neg bool, args []string) {
-	usage(ts, !neg && len(args) >= 2, "push CLONE MESSAGE [FLAG…]")
+	requireUsage(ts, !neg && len(args) >= 2, "push CLONE MESSAGE [FLAG…]")
 	ts.Check(ts.Exec("git", "-C", args[0], "add", "-A"))
 	ts.Check(ts.Exec("git", "-C", args[0], "commit", "-q", "-m", args[1]))
 	ts.Check(ts.Exec("git", append([]string{"-C", args[0], "push", "-q", "origin", "HEAD:main"}, args[2:]...)...))
@@ -177,12 +176,11 @@ func pushCommand(ts *testscript.TestScript, neg bool, args []string) {
 
 // pageCommand is: page FILE[:-STEP][,FILE[:-STEP]…] [PROGRAM…]
 //
-// It runs every command of pages of docs/ in one shell, as a reader types them one after another: the code blocks marked sh, except
-// those of the numbered STEP. Each must
-// succeed, but quorate plan may exit 2. make only has to know what it is asked to build, for the programs are there.
-// PROGRAM runs the shell that does all this. A region lives faster than for people.
+// It runs the sh code blocks of pages in docs/ in one shell, in order, except the numbered STEP. Each command must succeed, but
+// quorate plan may exit 2. make only does a dry run, because the programs are already built. PROGRAM, if given, runs the shell.
+// The simulated region runs faster than it would for a reader.
 func pageCommand(ts *testscript.TestScript, neg bool, args []string) {
-	usage(ts, !neg && len(args) >= 1, "page FILE[:-STEP][,FILE[:-STEP]…] [PROGRAM…]")
+	requireUsage(ts, !neg && len(args) >= 1, "page FILE[:-STEP][,FILE[:-STEP]…] [PROGRAM…]")
 	root, err := filepath.Abs("../..")
 	ts.Check(err)
 	script := `trap 'kill $(jobs -p) 2>/dev/null || true' EXIT
@@ -234,9 +232,9 @@ var runbookCommands = regexp.MustCompile("(?m)^```sh\n((?s:.*?))^```$|^\\$ (.+)$
 // runbookCommand is: runbook FILE [PLACEHOLDER VALUE]…
 //
 // It runs each distinct command of a page of docs/, in order, and each must succeed. kubectl and systemctl are not run: they
-// address the host of the service, or pods that the simulated cluster does not have.
+// address the service's host, or pods that the simulated cluster does not have.
 func runbookCommand(ts *testscript.TestScript, neg bool, args []string) {
-	usage(ts, !neg && len(args)%2 == 1, "runbook FILE [PLACEHOLDER VALUE]…")
+	requireUsage(ts, !neg && len(args)%2 == 1, "runbook FILE [PLACEHOLDER VALUE]…")
 	page, err := os.ReadFile(filepath.Join(repositoryRoot, "docs", args[0]))
 	ts.Check(err)
 	var commands []string
@@ -256,18 +254,18 @@ source runbook.sh
 
 // editCommand is: edit FILE OLD NEW
 //
-// It replaces every OLD, and there must be one.
+// It replaces every occurrence of OLD, and fails if there is none.
 func editCommand(ts *testscript.TestScript, neg bool, args []string) {
-	usage(ts, !neg && len(args) == 3, "edit FILE OLD NEW")
+	requireUsage(ts, !neg && len(args) == 3, "edit FILE OLD NEW")
 	before := ts.ReadFile(args[0])
 	after := strings.ReplaceAll(before, args[1], args[2])
 	if before == after {
-		ts.Fatalf("%s holds no %q", args[0], args[1])
+		ts.Fatalf("%s does not contain %q", args[0], args[1])
 	}
 	ts.Check(os.WriteFile(ts.MkAbs(args[0]), []byte(after), 0o600))
 }
 
-func usage(ts *testscript.TestScript, ok bool, line string) {
+func requireUsage(ts *testscript.TestScript, ok bool, line string) {
 	if !ok {
 		ts.Fatalf("usage: %s", line)
 	}

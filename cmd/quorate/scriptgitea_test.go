@@ -21,7 +21,7 @@ import (
 	"github.com/quorate/quorate/sim/giteatest"
 )
 
-// runWithGitea gives each script of the folder a Gitea of its own, with the repository robot/clusters.
+// runWithGitea runs the scripts in the folder. Each gets its own Gitea, with the repository robot/clusters.
 func runWithGitea(t *testing.T, folder string) {
 	t.Helper()
 	setup := install(t, nil)
@@ -42,32 +42,32 @@ func runWithGitea(t *testing.T, folder string) {
 func startGitea(t *testing.T, env *testscript.Env) {
 	gitea := giteatest.Start(t)
 	env.Setenv("GITEA", gitea.URL)
-	people := map[string]giteatest.Person{}
+	users := map[string]giteatest.Person{}
 	for _, name := range []string{"robot", "ada", "bob"} {
-		people[name] = gitea.Person(t, name)
-		env.Setenv(strings.ToUpper(name), people[name].Token)
+		users[name] = gitea.Person(t, name)
+		env.Setenv(strings.ToUpper(name), users[name].Token)
 	}
-	robot := people["robot"]
+	robot := users["robot"]
 	robot.Do(t, http.MethodPost, "/user/repos", map[string]any{"name": "clusters", "auto_init": true, "default_branch": "main"}, nil)
 	for _, name := range []string{"ada", "bob"} {
 		robot.Do(t, http.MethodPut, "/repos/robot/clusters/collaborators/"+name, map[string]any{"permission": "write"}, nil)
 	}
-	env.Setenv("CLONE_URL", people["bob"].GitURL("robot/clusters"))
+	env.Setenv("CLONE_URL", users["bob"].GitURL("robot/clusters"))
 }
 
-// callGitea sends a request to the API as the person, below the repository. Gitea checks in the background whether a pull
-// request can be merged, and until then tells the client to try again, which callGitea does.
-func callGitea(person, method, path, body string) (data []byte) {
-	leave(kubewait.PollUntilContextTimeout(context.Background(), 200*time.Millisecond, 2*time.Minute, true, func(context.Context) (bool, error) {
+// callGitea sends an API request as the given user, to a path relative to the repository. Gitea checks in the background whether
+// a pull request can be merged. Until then it asks the client to try again, so callGitea retries.
+func callGitea(user, method, path, body string) (data []byte) {
+	exitOnError(kubewait.PollUntilContextTimeout(context.Background(), 200*time.Millisecond, 2*time.Minute, true, func(context.Context) (bool, error) {
 		request, err := http.NewRequest(method, os.Getenv("GITEA")+"/api/v1/repos/robot/clusters/"+path, strings.NewReader(body))
-		leave(err)
-		request.Header.Set("Authorization", "token "+os.Getenv(strings.ToUpper(person)))
+		exitOnError(err)
+		request.Header.Set("Authorization", "token "+os.Getenv(strings.ToUpper(user)))
 		request.Header.Set("Content-Type", "application/json")
 		response, err := http.DefaultClient.Do(request)
-		leave(err)
+		exitOnError(err)
 		defer response.Body.Close()
 		data, err = io.ReadAll(response.Body)
-		leave(err)
+		exitOnError(err)
 		if response.StatusCode < 300 {
 			return true, nil
 		}
@@ -81,28 +81,28 @@ func callGitea(person, method, path, body string) (data []byte) {
 	return data
 }
 
-// leave ends a program of a script that failed.
-func leave(err error) {
+// exitOnError prints err and exits with code 1, unless err is nil. It is for the helper programs of scripts.
+func exitOnError(err error) {
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
 }
 
-// apiMain is the program: api PERSON METHOD PATH [JSON]
+// apiMain is the program: api USER METHOD PATH [JSON]
 func apiMain() {
 	fmt.Printf("%s\n", callGitea(os.Args[1], os.Args[2], os.Args[3], strings.Join(os.Args[4:], "")))
 }
 
 // statusesMain is the program: statuses COMMIT
 //
-// It prints every status that the commit ever had, the latest first, in a line each.
+// It prints every status that the commit ever had, newest first, one on each line.
 func statusesMain() {
 	var all []struct {
 		Status, Context, Description string
 		TargetURL                    string `json:"target_url"`
 	}
-	leave(json.Unmarshal(callGitea("bob", http.MethodGet, "commits/"+os.Args[1]+"/statuses?sort=leastindex&limit=50", ""), &all))
+	exitOnError(json.Unmarshal(callGitea("bob", http.MethodGet, "commits/"+os.Args[1]+"/statuses?sort=leastindex&limit=50", ""), &all))
 	for _, s := range all {
 		fmt.Printf("%s: %s: %s %s\n", s.Context, s.Status, s.Description, s.TargetURL)
 	}
@@ -117,7 +117,7 @@ func commentsMain() {
 		User    struct{ Login string }
 		Updated time.Time `json:"updated_at"`
 	}
-	leave(json.Unmarshal(callGitea("bob", http.MethodGet, "issues/"+os.Args[1]+"/comments", ""), &all))
+	exitOnError(json.Unmarshal(callGitea("bob", http.MethodGet, "issues/"+os.Args[1]+"/comments", ""), &all))
 	for _, c := range all {
 		fmt.Printf("%s, %d s ago: %s\n", c.User.Login, int(time.Since(c.Updated).Seconds()), c.Body)
 	}
@@ -125,20 +125,20 @@ func commentsMain() {
 
 // largestMain is the program: largest GROUP [SIZE]
 //
-// It prints how large the group may become as AWS has it, or lets it be so large, as somebody does by hand.
+// It prints the maximum size of an Auto Scaling group. With SIZE, it sets the maximum size instead, like a manual change.
 func largestMain() {
 	cfg, err := config.LoadDefaultConfig(context.Background())
-	leave(err)
+	exitOnError(err)
 	client, group := autoscaling.NewFromConfig(cfg), os.Args[1]
 	if len(os.Args) > 2 {
 		size, err := strconv.ParseInt(os.Args[2], 10, 32)
-		leave(err)
+		exitOnError(err)
 		_, err = client.UpdateAutoScalingGroup(context.Background(), &autoscaling.UpdateAutoScalingGroupInput{AutoScalingGroupName: &group, MaxSize: aws.Int32(int32(size))})
-		leave(err)
+		exitOnError(err)
 		return
 	}
 	out, err := client.DescribeAutoScalingGroups(context.Background(), &autoscaling.DescribeAutoScalingGroupsInput{AutoScalingGroupNames: []string{group}})
-	leave(err)
+	exitOnError(err)
 	for _, g := range out.AutoScalingGroups {
 		fmt.Println(aws.ToInt32(g.MaxSize))
 	}

@@ -27,73 +27,73 @@ import (
 )
 
 var (
-	// The default is short, so that nobody waits long for those that are killed.
+	// The default is short, so that the lease of a killed service expires quickly.
 	scriptLease = flag.Duration("lease", 6*time.Second, "time of a lease after short-leases; 0 for the product's own")
 	scriptSeed  = flag.Uint64("seed", 1, "seed for the moments at which scripts kill the service")
-	// There is no default: on a busy computer a gap says nothing of the product.
+	// There is no default: on a busy host, a long gap does not indicate a bug.
 	longestGap = flag.Duration("longest-gap", 0, "fail if nobody leads for longer after a leader was killed")
 )
 
-func leaseOfScripts() time.Duration { return cmp.Or(*scriptLease, lease.DefaultDuration) }
+func scriptLeaseDuration() time.Duration { return cmp.Or(*scriptLease, lease.DefaultDuration) }
 
 // shortLeasesCommand is: short-leases
 //
 // It shortens the leases of programs that start afterwards, for scripts that wait for many to expire. Other scripts keep the
-// product's own: a busy computer can stall a renewal for long enough to lose a short one.
+// default duration, because a busy host can stall a renewal for long enough to lose a short lease.
 func shortLeasesCommand(ts *testscript.TestScript, neg bool, args []string) {
-	usage(ts, !neg && len(args) == 0, "short-leases")
-	ts.Setenv(access.LeaseTimeVariable, leaseOfScripts().String())
+	requireUsage(ts, !neg && len(args) == 0, "short-leases")
+	ts.Setenv(access.LeaseTimeVariable, scriptLeaseDuration().String())
 }
 
 // outlastCommand is: outlast LEASES
 //
-// It lets a fault last for so many of the leases that short-leases sets. To wait for something, use eventually.
+// It sleeps for LEASES times the duration that short-leases sets, to prolong a fault. To wait for a condition, use eventually.
 func outlastCommand(ts *testscript.TestScript, neg bool, args []string) {
-	usage(ts, !neg && len(args) == 1, "outlast LEASES")
+	requireUsage(ts, !neg && len(args) == 1, "outlast LEASES")
 	leases, err := strconv.Atoi(args[0])
 	ts.Check(err)
-	<-time.After(time.Duration(leases) * leaseOfScripts())
+	<-time.After(time.Duration(leases) * scriptLeaseDuration())
 }
 
 // huntCommand is: hunt TIMES MANIFEST NAME…
 //
-// So many times it kills whichever of the services leads, at a random moment, waits for another to lead, and starts it
-// again. In between it pushes the manifest with other instance types, so that there always is something to do. It prints the
-// longest time in which nobody led, which -longest-gap bounds. The services are started by: sh serve NAME.
+// It repeats this TIMES times: kill the leader at a random moment, wait for a new leader, and restart the killed service with
+// "sh serve NAME". In between it pushes changes of the instance type, so that a rollout is always in progress. It prints the
+// longest time without a leader, and fails if that exceeds -longest-gap.
 func huntCommand(ts *testscript.TestScript, neg bool, args []string) {
-	usage(ts, !neg && len(args) >= 4, "hunt TIMES MANIFEST NAME…")
+	requireUsage(ts, !neg && len(args) >= 4, "hunt TIMES MANIFEST NAME…")
 	times, err := strconv.Atoi(args[0])
 	ts.Check(err)
-	h := hunt{ts, args[2:], rand.New(rand.NewPCG(*scriptSeed, 0))}
+	h := leaderKiller{ts, args[2:], rand.New(rand.NewPCG(*scriptSeed, 0))}
 	ts.Logf("seed %d", *scriptSeed)
 	var longest time.Duration
 	for n := range times {
 		if n%3 == 1 {
-			h.change(args[1], n)
+			h.pushInstanceTypeChange(args[1], n)
 		}
-		victim, _ := h.leader(time.Time{})
-		h.letWork(victim, h.random.IntN(5))
+		victim, _ := h.awaitLeader(time.Time{})
+		h.awaitLogLines(victim, h.random.IntN(5))
 		killed := time.Now()
 		endCommand(ts, false, []string{victim, "KILL"})
-		_, since := h.leader(killed)
+		_, since := h.awaitLeader(killed)
 		longest = max(longest, since.Sub(killed))
 		startCommand(ts, false, []string{victim, "sh", "serve", victim})
 	}
 	// The script's own log is shown only with -v, among thousands of lines.
-	fmt.Printf("the leader was killed %d times (seed %d, lease %s); the longest gap: %s\n", times, *scriptSeed, leaseOfScripts(), longest.Round(100*time.Millisecond))
+	fmt.Printf("the leader was killed %d times (seed %d, lease %s); the longest gap: %s\n", times, *scriptSeed, scriptLeaseDuration(), longest.Round(100*time.Millisecond))
 	if *longestGap > 0 && longest > *longestGap {
-		ts.Fatalf("nobody led for %s, which is longer than %s", longest, *longestGap)
+		ts.Fatalf("there was no leader for %s, want at most %s", longest, *longestGap)
 	}
 }
 
-type hunt struct {
+type leaderKiller struct {
 	ts     *testscript.TestScript
 	names  []string
 	random *rand.Rand
 }
 
-// change pushes a manifest whose instances are to be of the other of two types.
-func (h hunt) change(manifest string, n int) {
+// pushInstanceTypeChange switches the manifest between two instance types, and pushes it.
+func (h leaderKiller) pushInstanceTypeChange(manifest string, n int) {
 	from, to := "t3.medium", "m5.large"
 	if strings.Contains(h.ts.ReadFile(manifest), to) {
 		from, to = to, from
@@ -104,9 +104,9 @@ func (h hunt) change(manifest string, n int) {
 
 var leadingLine = regexp.MustCompile(`(?m)^time=(\S+) .*msg=leading`)
 
-// leader waits for one that has begun to lead after a moment.
-func (h hunt) leader(after time.Time) (name string, since time.Time) {
-	for deadline := time.Now().Add(patience); time.Now().Before(deadline); <-time.After(20 * time.Millisecond) {
+// awaitLeader waits for a service that became the leader after the given time. It returns the most recent one.
+func (h leaderKiller) awaitLeader(after time.Time) (name string, since time.Time) {
+	for deadline := time.Now().Add(waitTimeout); time.Now().Before(deadline); <-time.After(20 * time.Millisecond) {
 		for _, n := range h.names {
 			for _, line := range leadingLine.FindAllStringSubmatch(h.ts.ReadFile(n+".log"), -1) {
 				if at, err := time.Parse(time.RFC3339Nano, line[1]); err == nil && at.After(since) && at.After(after) {
@@ -118,22 +118,22 @@ func (h hunt) leader(after time.Time) (name string, since time.Time) {
 			return name, since
 		}
 	}
-	h.ts.Fatalf("nobody leads after %s", patience)
+	h.ts.Fatalf("no leader after %s", waitTimeout)
 	return "", since
 }
 
-// letWork waits until the service has logged so many lines more.
-func (h hunt) letWork(name string, lines int) {
+// awaitLogLines waits until the service has logged the given number of new lines.
+func (h leaderKiller) awaitLogLines(name string, lines int) {
 	count := func() int { return strings.Count(h.ts.ReadFile(name+".log"), "\n") }
 	begin := count()
-	for deadline := time.Now().Add(patience); count() < begin+lines; <-time.After(10 * time.Millisecond) {
+	for deadline := time.Now().Add(waitTimeout); count() < begin+lines; <-time.After(10 * time.Millisecond) {
 		if time.Now().After(deadline) {
-			h.ts.Fatalf("%s does nothing any more", name)
+			h.ts.Fatalf("timed out waiting for new log lines from %s", name)
 		}
 	}
 }
 
-// printGroups prints the bounds, the version of the template and the instances of every group.
+// printGroups prints the size limits, launch template version and instances of each of the cluster's groups.
 func printGroups(ctx context.Context, clients awsapi.Clients, cluster string) error {
 	all, err := clients.AutoScaling.DescribeAutoScalingGroups(ctx, &autoscaling.DescribeAutoScalingGroupsInput{})
 	if err != nil {
@@ -151,10 +151,10 @@ func printGroups(ctx context.Context, clients awsapi.Clients, cluster string) er
 	return nil
 }
 
-// turns prints whose keys changed the groups of a cluster, one after another, and fails if that were more turns than the
-// limit: then two have worked at once.
-func turns(ctx context.Context, clients awsapi.Clients, limit string) error {
-	most, err := strconv.Atoi(limit)
+// printWriterSequence prints the access keys that changed the Auto Scaling groups, in order, once for each run of consecutive
+// changes. It fails if there are no changes, or more runs than limit, which means that two services made changes concurrently.
+func printWriterSequence(ctx context.Context, clients awsapi.Clients, limit string) error {
+	maxRuns, err := strconv.Atoi(limit)
 	if err != nil {
 		return err
 	}
@@ -178,16 +178,16 @@ func turns(ctx context.Context, clients awsapi.Clients, limit string) error {
 	slices.SortStableFunc(events, func(a, b cloudtrailtypes.Event) int {
 		return cmp.Or(a.EventTime.Compare(*b.EventTime), cmp.Compare(aws.ToString(a.AccessKeyId), aws.ToString(b.AccessKeyId)))
 	})
-	var said bytes.Buffer
+	var writers bytes.Buffer
 	last, n := "", 0
 	for _, e := range events {
 		if key := aws.ToString(e.AccessKeyId); key != last {
 			last, n = key, n+1
-			fmt.Fprint(&said, key, " ")
+			fmt.Fprint(&writers, key, " ")
 		}
 	}
-	fmt.Printf("%d changes by %s\n", len(events), &said)
-	if len(events) == 0 || n > most {
+	fmt.Printf("%d changes by %s\n", len(events), &writers)
+	if len(events) == 0 || n > maxRuns {
 		return errors.New("so many turns one after another cannot have been")
 	}
 	return nil

@@ -44,7 +44,8 @@ var (
 	kopsUpgrades = flag.String("kops-upgrades", "", "the upgrades that TestKopsUpgrades runs, as FROM:TO, separated by spaces")
 )
 
-// runWithKopsVersions installs kops-VERSION for each of the versions, which are by the name of the variable that scripts find them in.
+// runWithKopsVersions runs the scripts in dir, with kops-VERSION installed for each version. versions maps the name of a script
+// variable to the version that it holds.
 func runWithKopsVersions(t *testing.T, dir string, versions map[string]string, variables ...string) {
 	t.Helper()
 	t.Parallel()
@@ -65,9 +66,9 @@ func runWithKopsVersions(t *testing.T, dir string, versions map[string]string, v
 
 // kopsEnvCommand is: kops-env
 //
-// It sets the variables that kops needs when a script runs it by hand. Its downloads come from MIRROR.
+// It sets the variables that kops needs when a script runs it directly. kops's downloads come from MIRROR.
 func kopsEnvCommand(ts *testscript.TestScript, neg bool, args []string) {
-	usage(ts, !neg && len(args) == 0, "kops-env")
+	requireUsage(ts, !neg && len(args) == 0, "kops-env")
 	downloads := kopstest.Downloads()
 	for key, value := range map[string]string{
 		"AWS_REGION": "us-east-1", "S3_REGION": "us-east-1", "S3_ACCESS_KEY_ID": "script", "S3_SECRET_ACCESS_KEY": "script",
@@ -78,13 +79,13 @@ func kopsEnvCommand(ts *testscript.TestScript, neg bool, args []string) {
 	}
 }
 
-// install puts quorate into a folder with the default kops beside it, as people do, and with other programs. Scripts are
-// set up to find them. They share the cache of kops's output with all other tests.
+// install puts quorate, the default kops and the other programs into one folder, like a user's installation. It returns a setup
+// function that adds the folder to a script's PATH, and shares the cache of kops's output with all other tests.
 func install(t testing.TB, others map[string]string) func(*testscript.Env) error {
 	t.Helper()
-	bin := installed(t, others)
+	bin := installPrograms(t, others)
 	return func(env *testscript.Env) error {
-		if err := setup(env); err != nil {
+		if err := setUpScriptEnv(env); err != nil {
 			return err
 		}
 		env.Setenv("PATH", bin+string(filepath.ListSeparator)+env.Getenv("PATH"))
@@ -92,7 +93,7 @@ func install(t testing.TB, others map[string]string) func(*testscript.Env) error
 		shared := map[string]string{
 			"kops":          rendertest.CacheDir(),
 			"fields":        filepath.Join(rendertest.CacheDir(), "fields"),
-			"kops-binaries": filepath.Join(bin, "cache"), // or every script would hash kops
+			"kops-binaries": filepath.Join(bin, "cache"), // otherwise every script would hash kops
 		}
 		for name, dir := range shared {
 			if err := errors.Join(os.MkdirAll(cache, 0o700), os.MkdirAll(dir, 0o700), os.Symlink(dir, filepath.Join(cache, name))); err != nil {
@@ -103,8 +104,8 @@ func install(t testing.TB, others map[string]string) func(*testscript.Env) error
 	}
 }
 
-// installed is the folder with the programs.
-func installed(t testing.TB, others map[string]string) string {
+// installPrograms links the programs into a temporary folder, and returns its path.
+func installPrograms(t testing.TB, others map[string]string) string {
 	t.Helper()
 	bin, programs := t.TempDir(), map[string]string{"kops": testprocess.Kops(t)}
 	maps.Copy(programs, others)
@@ -121,19 +122,19 @@ func installed(t testing.TB, others map[string]string) string {
 	return bin
 }
 
-// regionMain is the program region, by which other people do something in AWS:
+// regionMain is the program region, which reads and changes AWS as another user would:
 //
-//	region bucket NAME    makes a bucket
-//	region remove URL     removes an object from a bucket
-//	region turns LIMIT    tells who changed the groups, one after another; see turns
-//	region groups CLUSTER tells how its groups are
-//	region role NAME      makes a role of that name that everybody may assume, with the policy on standard input
-//	region grow GROUP     lets an Auto Scaling group have more instances
-//	region lose CLUSTER   ends the instance of a control-plane node whose turn has not come: its group has the first template
+//	region bucket NAME    creates a bucket
+//	region remove URL     deletes an object from a bucket
+//	region turns LIMIT    prints who changed the groups, in order; see printWriterSequence
+//	region groups CLUSTER prints the cluster's groups
+//	region role NAME      creates a role that anyone in the account may assume, with the policy from standard input
+//	region grow GROUP     raises the maximum size of an Auto Scaling group
+//	region lose CLUSTER   terminates a control-plane instance whose group still has the first launch template version
 func regionMain() {
 	ctx := context.Background()
 	clients, err := awsapi.Load(ctx, awsapi.Options{Region: "us-east-1", Guard: func(context.Context, string) error { return nil }, External: true})
-	leave(err)
+	exitOnError(err)
 	switch name := os.Args[2]; os.Args[1] {
 	case "bucket":
 		_, err = clients.S3.CreateBucket(ctx, &s3.CreateBucketInput{Bucket: &name})
@@ -141,47 +142,47 @@ func regionMain() {
 		bucket, key, _ := strings.Cut(strings.TrimPrefix(name, "s3://"), "/")
 		_, err = clients.S3.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: &bucket, Key: &key})
 	case "turns":
-		err = turns(ctx, clients, name)
+		err = printWriterSequence(ctx, clients, name)
 	case "groups":
 		err = printGroups(ctx, clients, name)
 	case "role":
-		err = role(ctx, clients, name)
+		err = createRole(ctx, clients, name)
 	case "grow":
 		_, err = clients.AutoScaling.UpdateAutoScalingGroup(ctx, &autoscaling.UpdateAutoScalingGroupInput{AutoScalingGroupName: &name, MaxSize: aws.Int32(9)})
 	case "lose":
-		err = lose(ctx, clients, name)
+		err = terminateUnrolledControlPlaneNode(ctx, clients, name)
 	}
-	leave(err)
+	exitOnError(err)
 }
 
-func role(ctx context.Context, clients awsapi.Clients, name string) error {
+func createRole(ctx context.Context, clients awsapi.Clients, name string) error {
 	policy, err := io.ReadAll(os.Stdin)
 	if err != nil {
 		return err
 	}
-	const everybody = `{"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Principal": {"AWS": "arn:aws:iam::123456789012:root"}, "Action": "sts:AssumeRole"}]}`
-	if _, err := clients.IAM.CreateRole(ctx, &iam.CreateRoleInput{RoleName: &name, AssumeRolePolicyDocument: aws.String(everybody)}); err != nil {
+	const trustPolicy = `{"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Principal": {"AWS": "arn:aws:iam::123456789012:root"}, "Action": "sts:AssumeRole"}]}`
+	if _, err := clients.IAM.CreateRole(ctx, &iam.CreateRoleInput{RoleName: &name, AssumeRolePolicyDocument: aws.String(trustPolicy)}); err != nil {
 		return err
 	}
 	_, err = clients.IAM.PutRolePolicy(ctx, &iam.PutRolePolicyInput{RoleName: &name, PolicyName: &name, PolicyDocument: aws.String(string(policy))})
 	return err
 }
 
-func lose(ctx context.Context, clients awsapi.Clients, cluster string) error {
+func terminateUnrolledControlPlaneNode(ctx context.Context, clients awsapi.Clients, cluster string) error {
 	groups, err := clients.AutoScaling.DescribeAutoScalingGroups(ctx, &autoscaling.DescribeAutoScalingGroupsInput{})
 	if err != nil {
 		return err
 	}
 	for _, g := range groups.AutoScalingGroups {
 		name := aws.ToString(g.AutoScalingGroupName)
-		if master, _ := filepath.Match("control-plane-*.masters."+cluster, name); master && aws.ToString(g.LaunchTemplate.Version) == "1" {
+		if isControlPlane, _ := filepath.Match("control-plane-*.masters."+cluster, name); isControlPlane && aws.ToString(g.LaunchTemplate.Version) == "1" {
 			fmt.Println("lost the instance of", name)
 			lost := []string{*g.Instances[0].InstanceId}
 			if _, err := clients.EC2.TerminateInstances(ctx, &ec2.TerminateInstancesInput{InstanceIds: lost}); err != nil {
 				return err
 			}
-			gone := ec2.NewInstanceTerminatedWaiter(clients.EC2, func(o *ec2.InstanceTerminatedWaiterOptions) { o.MinDelay, o.MaxDelay = writePause, writePause })
-			return gone.Wait(ctx, &ec2.DescribeInstancesInput{InstanceIds: lost}, patience)
+			gone := ec2.NewInstanceTerminatedWaiter(clients.EC2, func(o *ec2.InstanceTerminatedWaiterOptions) { o.MinDelay, o.MaxDelay = writeInterval, writeInterval })
+			return gone.Wait(ctx, &ec2.DescribeInstancesInput{InstanceIds: lost}, waitTimeout)
 		}
 	}
 	return errors.New("every control-plane node has had its turn")
@@ -189,18 +190,18 @@ func lose(ctx context.Context, clients awsapi.Clients, cluster string) error {
 
 // writeMain is the program: write MANIFEST
 //
-// It writes into the cluster's main etcd until it is told to end. It fails if a write did, or if fewer than two
-// members were there at any time.
+// It writes to the cluster's main etcd until it gets SIGTERM, and fails if a write fails. At the end it prints the lowest number
+// of members that were reachable, which scripts check.
 func writeMain() {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
-	leave(write(ctx, os.Args[1]))
+	exitOnError(writeUntilCanceled(ctx, os.Args[1]))
 }
 
 const (
-	writePause = 50 * time.Millisecond
-	// writeLimit is when a write has failed. A leader that dies takes etcd a second or two.
-	writeLimit = 10 * time.Second
+	writeInterval = 50 * time.Millisecond
+	// writeTimeout is how long a write may take. etcd needs a second or two to replace a dead leader.
+	writeTimeout = 10 * time.Second
 )
 
 // etcdMain is the program: etcd MANIFEST put|get KEY
@@ -210,16 +211,16 @@ func etcdMain() {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	cluster, _, err := (&selection{paths: os.Args[1:2]}).loadSingleCluster(ctx, io.Discard)
-	leave(err)
+	exitOnError(err)
 	etcd, err := dialEtcd(ctx, cluster)
-	leave(err)
+	exitOnError(err)
 	defer etcd.Close()
 	if os.Args[2] == "put" {
-		leave(put(etcd, os.Args[3]))
+		exitOnError(putWithRetry(etcd, os.Args[3]))
 		return
 	}
 	found, err := etcd.Get(ctx, os.Args[3])
-	leave(err)
+	exitOnError(err)
 	for _, kv := range found.Kvs {
 		fmt.Println(string(kv.Value))
 	}
@@ -238,17 +239,17 @@ func dialEtcd(ctx context.Context, cluster desired.Cluster) (*clientv3.Client, e
 	return clientv3.New(clientv3.Config{
 		Endpoints: []string{"https://127.0.0.1"}, TLS: config, Logger: zap.NewNop(),
 		DialOptions: []grpc.DialOption{grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
-			all, err := connect(ctx, cluster)
+			all, err := dialEtcdMembers(ctx, cluster)
 			if err != nil || len(all) == 0 {
 				return nil, errors.Join(errors.New("no member answers"), err)
 			}
-			hangUp(all[1:])
+			closeAll(all[1:])
 			return all[0], nil
 		})},
 	})
 }
 
-func write(ctx context.Context, manifest string) error {
+func writeUntilCanceled(ctx context.Context, manifest string) error {
 	cluster, _, err := (&selection{paths: []string{manifest}}).loadSingleCluster(ctx, io.Discard)
 	if err != nil {
 		return err
@@ -261,25 +262,25 @@ func write(ctx context.Context, manifest string) error {
 	fewest, longest := 3, time.Duration(0)
 	for n := 1; ctx.Err() == nil; n++ {
 		began := time.Now()
-		if err := put(etcd, fmt.Sprint("written/", n)); err != nil {
+		if err := putWithRetry(etcd, fmt.Sprint("written/", n)); err != nil {
 			return fmt.Errorf("write %d failed: %w", n, err)
 		}
 		longest = max(longest, time.Since(began))
-		all, err := connect(context.Background(), cluster)
+		all, err := dialEtcdMembers(context.Background(), cluster)
 		if err != nil {
 			return err
 		}
-		hangUp(all)
+		closeAll(all)
 		fewest = min(fewest, len(all))
-		sleep(ctx, writePause)
+		sleep(ctx, writeInterval)
 	}
 	fmt.Printf("no write failed, and the longest took %s; never fewer than %d of 3 members\n", longest.Round(time.Millisecond), fewest)
 	return nil
 }
 
-// put tries until the write is acknowledged, as every client of etcd does.
-func put(etcd *clientv3.Client, key string) error {
-	ctx, cancel := context.WithTimeout(context.Background(), writeLimit)
+// putWithRetry retries a write until it is acknowledged or writeTimeout expires, as etcd clients do.
+func putWithRetry(etcd *clientv3.Client, key string) error {
+	ctx, cancel := context.WithTimeout(context.Background(), writeTimeout)
 	defer cancel()
 	for {
 		try, end := context.WithTimeout(ctx, time.Second)
@@ -295,8 +296,8 @@ var loadClients = sync.OnceValues(func() (awsapi.Clients, error) {
 	return awsapi.Load(context.Background(), awsapi.Options{Region: "us-east-1"})
 })
 
-// connect opens a connection to each member of the main etcd that is there.
-func connect(ctx context.Context, cluster desired.Cluster) ([]net.Conn, error) {
+// dialEtcdMembers opens a connection to each reachable member of the main etcd.
+func dialEtcdMembers(ctx context.Context, cluster desired.Cluster) ([]net.Conn, error) {
 	clients, err := loadClients()
 	if err != nil {
 		return nil, err
@@ -305,7 +306,7 @@ func connect(ctx context.Context, cluster desired.Cluster) ([]net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	masters, err := clients.EC2.DescribeInstances(ctx, &ec2.DescribeInstancesInput{Filters: []ec2types.Filter{
+	controlPlane, err := clients.EC2.DescribeInstances(ctx, &ec2.DescribeInstancesInput{Filters: []ec2types.Filter{
 		{Name: aws.String("tag:KubernetesCluster"), Values: []string{cluster.Name}},
 		{Name: aws.String("tag-key"), Values: []string{"k8s.io/role/control-plane"}},
 		{Name: aws.String("instance-state-name"), Values: []string{"running"}},
@@ -314,7 +315,7 @@ func connect(ctx context.Context, cluster desired.Cluster) ([]net.Conn, error) {
 		return nil, err
 	}
 	var all []net.Conn
-	for _, reservation := range masters.Reservations {
+	for _, reservation := range controlPlane.Reservations {
 		for _, i := range reservation.Instances {
 			if conn, err := socks.(proxy.ContextDialer).DialContext(ctx, "tcp", *i.PrivateIpAddress+":4001"); err == nil {
 				all = append(all, conn)
@@ -324,7 +325,7 @@ func connect(ctx context.Context, cluster desired.Cluster) ([]net.Conn, error) {
 	return all, nil
 }
 
-func hangUp(all []net.Conn) {
+func closeAll(all []net.Conn) {
 	for _, conn := range all {
 		conn.Close()
 	}

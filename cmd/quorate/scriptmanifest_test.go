@@ -18,7 +18,7 @@ import (
 //
 // Like kubectl annotate, it sets or removes annotations of the Cluster or InstanceGroup of that name.
 func annotateCommand(ts *testscript.TestScript, neg bool, args []string) {
-	usage(ts, !neg && len(args) >= 3, "annotate FILE OBJECT KEY=VALUE|KEY-…")
+	requireUsage(ts, !neg && len(args) >= 3, "annotate FILE OBJECT KEY=VALUE|KEY-…")
 	text := ts.ReadFile(args[0])
 	name, annotations := `  name: `+regexp.QuoteMeta(args[1])+`\n`, `  annotations:\n(?:    .*\n)*`
 	at := regexp.MustCompile(`(?m)^(` + annotations + `)(?:  .*\n)*?` + name).FindStringSubmatchIndex(text) // kops sorts keys
@@ -44,10 +44,10 @@ func annotateCommand(ts *testscript.TestScript, neg bool, args []string) {
 
 // awaitCommand is: await REGEXP
 //
-// It waits until the statuses of the head of clusters.git match. They stay in the file statuses, and in stdout.
+// It waits until the statuses of the head of clusters.git match. It writes them to the file statuses, and to stdout.
 func awaitCommand(ts *testscript.TestScript, neg bool, args []string) {
-	usage(ts, !neg && len(args) == 1, "await REGEXP")
-	awaitOutput(ts, args[0], []string{"sh", "-c", "git -C clusters.git notes --ref=quorate show main | tee statuses"}, refsOf("clusters.git")...)
+	requireUsage(ts, !neg && len(args) == 1, "await REGEXP")
+	awaitOutput(ts, args[0], []string{"sh", "-c", "git -C clusters.git notes --ref=quorate show main | tee statuses"}, refFiles("clusters.git")...)
 	fmt.Fprint(ts.Stdout(), ts.ReadFile("statuses"))
 }
 
@@ -55,26 +55,26 @@ func awaitCommand(ts *testscript.TestScript, neg bool, args []string) {
 //
 // It waits until the program's output matches, and sets the variable to the first group.
 func captureCommand(ts *testscript.TestScript, neg bool, args []string) {
-	usage(ts, !neg && len(args) >= 3, "capture VARIABLE REGEXP PROGRAM ARG…")
+	requireUsage(ts, !neg && len(args) >= 3, "capture VARIABLE REGEXP PROGRAM ARG…")
 	eventuallyCommand(ts, false, append([]string{args[1], "sh", "-c", `"$@" | tee $TMPDIR/captured`, "sh"}, args[2:]...))
 	learnCommand(ts, false, []string{args[0], args[1], filepath.Join(ts.Getenv("TMPDIR"), "captured")})
 }
 
 // reconcilesCommand is: reconciles NAME COUNT
 //
-// It waits until the service has finished so many more reconciles. Use it before asserting that something did not happen.
+// It waits until the service has finished COUNT more reconciles. Use it before asserting that something did not happen.
 func reconcilesCommand(ts *testscript.TestScript, neg bool, args []string) {
-	usage(ts, !neg && len(args) == 2, "reconciles NAME COUNT")
+	requireUsage(ts, !neg && len(args) == 2, "reconciles NAME COUNT")
 	log := args[0] + ".log"
 	awaitFile(ts, `(msg=reconciled (?s:.*?)){`+args[1]+`}`, log, len(ts.ReadFile(log)))
 }
 
 // alertsCommand is: alerts FILE
 //
-// It prints the chart's alerts that Prometheus raises if /metrics answers as in the file for two hours.
+// It prints the chart's alerts that fire if /metrics returns the file's content for two hours.
 func alertsCommand(ts *testscript.TestScript, neg bool, args []string) {
-	usage(ts, !neg && len(args) == 1, "alerts FILE")
-	_, metrics, _ := strings.Cut(ts.ReadFile(args[0]), "\n") // the first line is get's
+	requireUsage(ts, !neg && len(args) == 1, "alerts FILE")
+	_, metrics, _ := strings.Cut(ts.ReadFile(args[0]), "\n") // skip the status line that get prints
 	var recording strings.Builder
 	for minute := range int64(120) {
 		fmt.Fprintf(&recording, "# scrape %d service\n%s", time.Now().Unix()+60*minute, metrics)

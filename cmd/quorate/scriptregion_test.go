@@ -30,14 +30,14 @@ var (
 	objectKey    = regexp.MustCompile(`<Key>([^<]+)</Key>`)
 )
 
-// simCommandOfScript is: sim [--running MANIFEST] [FLAG…]
+// simScriptCommand is: sim [--running MANIFEST] [FLAG…]
 //
-// It starts a simulated region that nobody else sees, far faster than the wall clock. It points AWS_ENDPOINT_URL at it, and
-// PROXY at its instances. ADDRESS is for a service that others are to find again.
+// It starts a private simulated region that runs much faster than real time. It points AWS_ENDPOINT_URL at the region, and
+// PROXY at its instances. ADDRESS is a free IP address, for a service that needs a stable one.
 //
 // With --running, the region starts with that cluster healthy, as after quorate apply. Each such region is built once per run.
-func simCommandOfScript(ts *testscript.TestScript, neg bool, args []string) {
-	usage(ts, !neg, "sim [--running MANIFEST] [FLAG…]")
+func simScriptCommand(ts *testscript.TestScript, neg bool, args []string) {
+	requireUsage(ts, !neg, "sim [--running MANIFEST] [FLAG…]")
 	if len(args) < 2 || args[0] != "--running" {
 		startRegion(ts, "sim", args)
 		return
@@ -46,7 +46,7 @@ func simCommandOfScript(ts *testscript.TestScript, neg bool, args []string) {
 	dir := filepath.Join(ts.Getenv("TMPDIR"), "region")
 	ts.Check(os.CopyFS(dir, os.DirFS(savedRegion(ts, manifest, flags))))
 	startRegion(ts, "sim", append(flags, "--dir", dir))
-	ts.Check(ts.Exec("quorate", "check", manifest, "--proxy", ts.Getenv("PROXY"), "--without", "backups,certificates", "--wait", patience.String(), "--every", "200ms"))
+	ts.Check(ts.Exec("quorate", "check", manifest, "--proxy", ts.Getenv("PROXY"), "--without", "backups,certificates", "--wait", waitTimeout.String(), "--every", "200ms"))
 	callFromScript(ts, http.MethodDelete, "/_calls", "")
 }
 
@@ -55,7 +55,7 @@ func startRegion(ts *testscript.TestScript, name string, flags []string) {
 	ts.Check(err)
 	ts.Defer(release)
 	octet := int(network.Octet)
-	ts.Setenv("ADDRESS", fmt.Sprintf("127.%d.255.253", octet)) // where nobody else listens
+	ts.Setenv("ADDRESS", fmt.Sprintf("127.%d.255.253", octet)) // no other test listens here
 	// The simulator and its etcd members mostly handle timers. With one thread each, that takes a fifth less CPU time.
 	// With the same seed, IDs are the same in every script, and kops's output can be shared.
 	startCommand(ts, false, append([]string{name, "env", "GOMAXPROCS=1", "quorate", "sim", "--listen", fmt.Sprintf("127.%d.255.252:4566", octet),
@@ -66,7 +66,7 @@ func startRegion(ts *testscript.TestScript, name string, flags []string) {
 	ts.Setenv("PROXY", proxyLine.FindStringSubmatch(log)[1])
 }
 
-// savedRegionsDir has the saved regions of this run. TestMain creates and removes it.
+// savedRegionsDir contains the saved regions of this run. TestMain creates and removes it.
 var savedRegionsDir string
 
 // savedRegionLocks has a mutex for each folder in savedRegionsDir.
@@ -99,7 +99,7 @@ func savedRegion(ts *testscript.TestScript, manifest string, flags []string) (di
 	return dir
 }
 
-// sharedKeysFile keeps a cluster's keys from one run to the next. kops's output depends on them, and is cached.
+// sharedKeysFile returns the file that keeps a cluster's keys between test runs. kops's cached output depends on the keys.
 func sharedKeysFile(cluster string) string {
 	return filepath.Join(rendertest.CacheDir(), cluster+".keys")
 }
@@ -135,15 +135,15 @@ func storeSharedKeys(ts *testscript.TestScript, cluster string) {
 	ts.Check(errors.Join(err, os.WriteFile(file+".new", data, 0o600), os.Rename(file+".new", file)))
 }
 
-// faultsCommandOfScript is: faults JSON
+// faultsCommand is: faults JSON
 //
-// It sets what goes wrong in the region from now on, as curl -X PUT would.
-func faultsCommandOfScript(ts *testscript.TestScript, neg bool, args []string) {
-	usage(ts, !neg && len(args) == 1, "faults JSON")
+// It replaces the faults that the simulated region injects.
+func faultsCommand(ts *testscript.TestScript, neg bool, args []string) {
+	requireUsage(ts, !neg && len(args) == 1, "faults JSON")
 	callFromScript(ts, http.MethodPut, standalone.FaultsPath, args[0])
 }
 
-// getFromRegion returns the body of the answer, also if that is an error.
+// getFromRegion returns the response body, even if the status is an error.
 func getFromRegion(ts *testscript.TestScript, path string) string {
 	_, body := sendFromScript(ts, http.MethodGet, path, "")
 	return body
@@ -159,7 +159,7 @@ func callFromScript(ts *testscript.TestScript, method, path, body string) {
 func sendFromScript(ts *testscript.TestScript, method, path, body string) (status int, answer string) {
 	request, err := http.NewRequest(method, ts.Getenv("AWS_ENDPOINT_URL")+path, strings.NewReader(body))
 	ts.Check(err)
-	request.Header.Set("Authorization", authorization("s3"))
+	request.Header.Set("Authorization", authorizationHeader("s3"))
 	request.Close = true // another script's region may get this address later
 	response, err := http.DefaultClient.Do(request)
 	ts.Check(err)
@@ -169,7 +169,7 @@ func sendFromScript(ts *testscript.TestScript, method, path, body string) (statu
 	return response.StatusCode, string(text)
 }
 
-// authorization names the IAM user alice. The simulator checks no signatures.
-func authorization(service string) string {
+// authorizationHeader returns an Authorization header for the IAM user alice. The simulator does not check signatures.
+func authorizationHeader(service string) string {
 	return "AWS4-HMAC-SHA256 Credential=alice/20260101/us-east-1/" + service + "/aws4_request, SignedHeaders=host, Signature=0"
 }

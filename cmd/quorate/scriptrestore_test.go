@@ -27,27 +27,28 @@ var backupName = regexp.MustCompile(`/main/([^/<]+)/_etcd_backup.meta`)
 //
 // It waits for a backup of etcd main that has everything written so far, and sets the variable to its name.
 func awaitBackupCommand(ts *testscript.TestScript, neg bool, args []string) {
-	usage(ts, !neg && len(args) == 2, "await-backup VARIABLE CLUSTER")
+	requireUsage(ts, !neg && len(args) == 2, "await-backup VARIABLE CLUSTER")
 	list := func() [][]string {
 		return backupName.FindAllStringSubmatch(getFromRegion(ts, "/state.example.com?list-type=2&prefix="+args[1]+"/backups/etcd/main/"), -1)
 	}
 	want := len(list()) + 2 // the next one may have begun already
-	for deadline := time.Now().Add(patience); time.Now().Before(deadline); <-time.After(200 * time.Millisecond) {
+	for deadline := time.Now().Add(waitTimeout); time.Now().Before(deadline); <-time.After(200 * time.Millisecond) {
 		if all := list(); len(all) >= want {
 			ts.Setenv(args[0], all[len(all)-1][1])
 			return
 		}
 	}
-	ts.Fatalf("etcd-manager took no backup in %s", patience)
+	ts.Fatalf("etcd-manager took no backup in %s", waitTimeout)
 }
 
 // crashRestoresCommand is: crash-restores BACKUP
 //
-// It commits -restores restores of the cluster in clusters/ha.yaml, one after another. During each it kills the service at random
-// moments, and deletes its state directory. A zone fails and returns at two of those. The service is started by: sh serve.
-// After each restore, etcd must have the key in-backup and no later one. A new key must then survive a rollout of the control plane.
+// It commits restores of the cluster in clusters/ha.yaml, one after another. -restores sets how many. During each restore
+// it kills the service at random moments, deletes its state directory, and restarts it with "sh serve". A zone fails before one
+// of the kills, and recovers after the same or a later one.
+// After each restore, etcd must have the key in-backup and no later key. A new key must then survive a control-plane rollout.
 func crashRestoresCommand(ts *testscript.TestScript, neg bool, args []string) {
-	usage(ts, !neg && len(args) == 1, "crash-restores BACKUP")
+	requireUsage(ts, !neg && len(args) == 1, "crash-restores BACKUP")
 	random := rand.New(rand.NewPCG(*scriptSeed, 0))
 	ts.Logf("seed %d", *scriptSeed)
 	kills := map[string]int{} // by the phase of the restore
@@ -62,7 +63,7 @@ func crashRestoresCommand(ts *testscript.TestScript, neg bool, args []string) {
 		for kill := range killsPerRestore {
 			if kill == fails {
 				awaitCalls(ts, 1+random.IntN(maxCallsBetweenKills))
-				faultsCommandOfScript(ts, false, []string{fmt.Sprintf(`{"zonesDown": [%q]}`, zone)})
+				faultsCommand(ts, false, []string{fmt.Sprintf(`{"zonesDown": [%q]}`, zone)})
 			}
 			awaitCalls(ts, 1+random.IntN(maxCallsBetweenKills))
 			endCommand(ts, false, []string{"service", "KILL"})
@@ -70,11 +71,11 @@ func crashRestoresCommand(ts *testscript.TestScript, neg bool, args []string) {
 			ts.Check(os.RemoveAll(ts.MkAbs("state")))
 			startCommand(ts, false, []string{"service", "sh", "serve"})
 			if kill == returns {
-				faultsCommandOfScript(ts, false, []string{"{}"})
+				faultsCommand(ts, false, []string{"{}"})
 			}
 		}
 		awaitCommand(ts, false, []string{"quorate/apply/ha.example.com: success: .*restored "})
-		wantKeys(ts, fmt.Sprint("restore ", attempt), map[string]string{"in-backup": "in-backup\n", "after-backup": ""})
+		requireEtcdValues(ts, fmt.Sprint("restore ", attempt), map[string]string{"in-backup": "in-backup\n", "after-backup": ""})
 		rollAfterRestore(ts, attempt)
 	}
 	fmt.Printf("%d restores, with kills of the service by phase: %v\n", *crashedRestores, kills)
@@ -90,13 +91,13 @@ func rollAfterRestore(ts *testscript.TestScript, attempt int) {
 	}
 	pushCommand(ts, false, []string{"clusters", fmt.Sprint("Roll the control plane ", attempt)})
 	awaitCommand(ts, false, []string{"quorate/apply/ha.example.com: success: applied "})
-	wantKeys(ts, fmt.Sprint("rollout ", attempt), map[string]string{"after-restore": "after-restore\n"})
+	requireEtcdValues(ts, fmt.Sprint("rollout ", attempt), map[string]string{"after-restore": "after-restore\n"})
 	if again := countRestores() - before; again > 0 {
 		ts.Fatalf("etcd-manager has restored %d backups in rollout %d", again, attempt)
 	}
 }
 
-func wantKeys(ts *testscript.TestScript, after string, values map[string]string) {
+func requireEtcdValues(ts *testscript.TestScript, after string, values map[string]string) {
 	for key, want := range values {
 		ts.Check(ts.Exec("etcd", "clusters/ha.yaml", "get", key))
 		if got := ts.ReadFile("stdout"); got != want {
@@ -105,7 +106,7 @@ func wantKeys(ts *testscript.TestScript, after string, values map[string]string)
 	}
 }
 
-// awaitCalls waits until the region has answered so many more calls.
+// awaitCalls waits until the region has answered the given number of additional calls.
 func awaitCalls(ts *testscript.TestScript, more int) {
 	count := func() (total int) {
 		for _, n := range regexp.MustCompile(`\b\d+\b`).FindAllString(getFromRegion(ts, "/_calls"), -1) {
@@ -114,9 +115,9 @@ func awaitCalls(ts *testscript.TestScript, more int) {
 		}
 		return total
 	}
-	for want, deadline := count()+more, time.Now().Add(patience); count() < want; <-time.After(10 * time.Millisecond) {
+	for want, deadline := count()+more, time.Now().Add(waitTimeout); count() < want; <-time.After(10 * time.Millisecond) {
 		if time.Now().After(deadline) {
-			ts.Fatalf("the service makes no calls")
+			ts.Fatalf("timed out waiting for more AWS calls from the service")
 		}
 	}
 }

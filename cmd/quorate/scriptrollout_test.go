@@ -12,12 +12,11 @@ import (
 
 // expireCommand is: expire SERVICE CLUSTER
 //
-// It ends the time limit of everything that the cluster's rollout has found failing: it moves the launch of such an
-// instance, and the start of its wait in rollout.json, an hour into the past; likewise the start of a bake, and the wait for evicted pods.
-// The service is stopped
-// meanwhile, so that it cannot overwrite the edit, and then started again.
+// It expires the timeouts of the cluster's rollout, by moving these times an hour into the past: the launch of each failing
+// instance and, in rollout.json, the start of each failing watch, of each bake, and of each wait for evicted pods.
+// The service is stopped during the edit, so that it cannot overwrite it, and is then restarted.
 func expireCommand(ts *testscript.TestScript, neg bool, args []string) {
-	usage(ts, !neg && len(args) == 2, "expire SERVICE CLUSTER")
+	requireUsage(ts, !neg && len(args) == 2, "expire SERVICE CLUSTER")
 	service, path := args[0], "/state.example.com/.quorate/"+args[1]+"/rollout.json"
 	endCommand(ts, false, []string{service, "TERM"})
 	ts.Check(ts.Exec("request", "GET", path))

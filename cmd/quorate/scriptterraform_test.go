@@ -16,16 +16,16 @@ import (
 
 // terraformFrontMain is the program: terraform-front ADDRESS
 //
-// It is a proxy for the simulated region. Terraform's provider reads back more than the region knows, such as network ACLs. Those
-// calls get an empty answer, and a search by an unknown filter finds the cluster's resources.
+// It is a proxy for the simulated region. Terraform's provider reads resources that are not simulated, such as network ACLs.
+// Those calls get an empty response, and a search by an unknown filter finds the cluster's resources.
 func terraformFrontMain() {
 	target, err := url.Parse(os.Getenv("AWS_ENDPOINT_URL"))
-	leave(err)
+	exitOnError(err)
 	listener, err := net.Listen("tcp", os.Args[1])
-	leave(err)
+	exitOnError(err)
 	fmt.Println("listening")
 	proxy := httputil.NewSingleHostReverseProxy(target)
-	leave(http.Serve(listener, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	exitOnError(http.Serve(listener, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		forward := func(body []byte) *httptest.ResponseRecorder {
 			answer, request := httptest.NewRecorder(), r.Clone(r.Context())
 			request.Body, request.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))

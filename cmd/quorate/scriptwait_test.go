@@ -13,22 +13,21 @@ import (
 
 // eventuallyCommand is: eventually REGEXP PROGRAM ARG…
 //
-// It runs the program again and again, until what it prints matches. That is how a
-// script waits: for a condition, never for a time.
+// It runs the program repeatedly until its output matches. Scripts wait for conditions in this way, and do not sleep.
 func eventuallyCommand(ts *testscript.TestScript, neg bool, args []string) {
-	usage(ts, !neg && len(args) >= 2, "eventually REGEXP PROGRAM ARG…")
+	requireUsage(ts, !neg && len(args) >= 2, "eventually REGEXP PROGRAM ARG…")
 	switch command := args[1:]; {
 	case len(command) == 2 && command[0] == "cat":
 		awaitFile(ts, args[0], command[1], 0)
 	case len(command) > 2 && command[0] == "git" && command[1] == "-C" && strings.HasSuffix(command[2], ".git"):
-		awaitOutput(ts, args[0], command, refsOf(command[2])...)
+		awaitOutput(ts, args[0], command, refFiles(command[2])...)
 	default:
 		awaitOutput(ts, args[0], command)
 	}
 }
 
-// refsOf lists the files of a bare repository that change with each commit and each status.
-func refsOf(repository string) []string {
+// refFiles lists the files of a bare repository that change with each commit and each status.
+func refFiles(repository string) []string {
 	return []string{repository + "/refs/heads/main", repository + "/refs/notes/quorate"}
 }
 
@@ -40,7 +39,7 @@ func awaitFile(ts *testscript.TestScript, expression, file string, offset int) {
 	pattern, err := regexp.Compile("(?m)" + expression)
 	ts.Check(err)
 	var text []byte
-	for deadline := time.Now().Add(patience); time.Now().Before(deadline); {
+	for deadline := time.Now().Add(waitTimeout); time.Now().Before(deadline); {
 		before := fileVersions(ts, file)
 		text, _ = os.ReadFile(ts.MkAbs(file)) // it may not exist yet
 		if found := pattern.Find(text[min(offset, len(text)):]); found != nil {
@@ -49,21 +48,21 @@ func awaitFile(ts *testscript.TestScript, expression, file string, offset int) {
 		}
 		awaitChange(ts, before, file)
 	}
-	ts.Fatalf("no %q after %s; %s has:\n%s", expression, patience, file, text)
+	ts.Fatalf("no match for %q after %s; %s contains:\n%s", expression, waitTimeout, file, text)
 }
 
 // awaitOutput runs a command until its output matches. If the output depends on files, it waits for those to change in between.
 func awaitOutput(ts *testscript.TestScript, expression string, command []string, files ...string) {
 	pattern, err := regexp.Compile("(?m)" + expression)
 	ts.Check(err)
-	program, env := programOf(ts, command[0]), environment(ts)
+	program, env := findScriptProgram(ts, command[0]), scriptEnviron(ts)
 	var output []byte
-	pause := watchInterval // and longer each time, so that whoever waits leaves the processors to those who work
-	for deadline := time.Now().Add(patience); time.Now().Before(deadline); {
+	pause := watchInterval // grows with each attempt, to leave CPU time for the programs under test
+	for deadline := time.Now().Add(waitTimeout); time.Now().Before(deadline); {
 		before := fileVersions(ts, files...)
 		cmd := exec.Command(program, command[1:]...)
 		cmd.Dir, cmd.Env = ts.MkAbs("."), env
-		output, _ = cmd.CombinedOutput() // its code says less than its words
+		output, _ = cmd.CombinedOutput() // only the output matters, not the exit code
 		if found := pattern.Find(output); found != nil {
 			ts.Logf("%s", found)
 			return
@@ -78,10 +77,10 @@ func awaitOutput(ts *testscript.TestScript, expression string, command []string,
 		}
 		<-time.After(pause)
 	}
-	ts.Fatalf("no %q after %s; at last %s said:\n%s", expression, patience, command[0], output)
+	ts.Fatalf("no match for %q after %s; last output of %s:\n%s", expression, waitTimeout, command[0], output)
 }
 
-// awaitChange returns when the files differ from their [fileVersions], and after two seconds in any case.
+// awaitChange returns when the files differ from their [fileVersions], or after two seconds at most.
 func awaitChange(ts *testscript.TestScript, before string, files ...string) {
 	for deadline := time.Now().Add(2 * time.Second); time.Now().Before(deadline); {
 		if <-time.After(watchInterval); fileVersions(ts, files...) != before {

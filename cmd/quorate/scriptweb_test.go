@@ -16,7 +16,7 @@ import (
 
 // getMain is the program: get URL
 //
-// It prints what the answer is, and then what is in it.
+// It prints the HTTP status code, and then the response body.
 func getMain() {
 	resp, err := http.Get(os.Args[1])
 	if err != nil {
@@ -30,7 +30,7 @@ func getMain() {
 
 // receiveMain is the program: receive
 //
-// It takes whatever is posted to it, and prints that in a line.
+// It is an HTTP server that prints the body of each request on one line.
 func receiveMain() {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -48,7 +48,7 @@ func receiveMain() {
 //
 // It waits until the file matches, and sets the variable to the first group.
 func learnCommand(ts *testscript.TestScript, neg bool, args []string) {
-	usage(ts, !neg && len(args) == 3, "learn VARIABLE REGEXP FILE")
+	requireUsage(ts, !neg && len(args) == 3, "learn VARIABLE REGEXP FILE")
 	eventuallyCommand(ts, false, []string{args[1], "cat", args[2]})
 	ts.Setenv(args[0], regexp.MustCompile("(?m)" + args[1]).FindStringSubmatch(ts.ReadFile(args[2]))[1])
 }
@@ -60,9 +60,9 @@ var (
 
 // metricsCommand is: metrics-are-documented FILE
 //
-// It compares what was served with docs/reference/metrics.md, both ways.
+// It checks that the file has exactly the metrics that docs/reference/metrics.md lists.
 func metricsCommand(ts *testscript.TestScript, neg bool, args []string) {
-	usage(ts, !neg && len(args) == 1, "metrics-are-documented FILE")
+	requireUsage(ts, !neg && len(args) == 1, "metrics-are-documented FILE")
 	page, err := os.ReadFile("../../docs/reference/metrics.md")
 	ts.Check(err)
 	list := func(pattern *regexp.Regexp, text string) (all []string) {

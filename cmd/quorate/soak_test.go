@@ -10,7 +10,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 )
 
-// TestUpgradePullRequests takes a patch release through three clusters.
+// TestUpgradePullRequests promotes a patch release through three clusters.
 func TestUpgradePullRequests(t *testing.T) {
 	t.Parallel()
 	runWithGitea(t, "testdata/giteaslow")

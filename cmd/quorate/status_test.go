@@ -21,8 +21,9 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// threeClusters serves a board to the bearer of "hush". Below /broken, its newest commit has a problem.
-func threeClusters(w http.ResponseWriter, r *http.Request) {
+// serveClusters serves the API's cluster list, and requires the bearer token "hush". Below /broken, the newest commit has a
+// problem. Below /outage, the cluster lab is down.
+func serveClusters(w http.ResponseWriter, r *http.Request) {
 	if r.Header.Get("Authorization") != "Bearer hush" {
 		http.Error(w, "sign in first", http.StatusUnauthorized)
 		return
@@ -49,7 +50,7 @@ func threeClusters(w http.ResponseWriter, r *http.Request) {
 }
 
 func TestStatusAsksARunningService(t *testing.T) {
-	server := httptest.NewServer(http.HandlerFunc(threeClusters))
+	server := httptest.NewServer(http.HandlerFunc(serveClusters))
 	defer server.Close()
 	file := filepath.Join(t.TempDir(), "token")
 	if err := os.WriteFile(file, []byte("hush\n"), 0o600); err != nil {

@@ -50,7 +50,7 @@ func BenchmarkTakeover(b *testing.B) {
 	b.ReportMetric(total.Seconds()/float64(b.N), "s/takeover")
 }
 
-// pastStatuses is a statuses.json that was never pruned. It is smaller than [kopsstore.MaxObject] up to about 12,000.
+// pastStatuses returns a statuses.json that was never pruned. Up to about 12,000 entries fit in [kopsstore.MaxObject].
 func pastStatuses(count int) []byte {
 	var entries []map[string]any
 	now := time.Now().UTC().Truncate(time.Second)

@@ -10,9 +10,9 @@ import (
 )
 
 const (
-	noble = "099720109477/ubuntu/images/hvm-ssd-gp3/ubuntu-noble-24.04-amd64-server-20260218"
-	jammy = "099720109477/ubuntu/images/hvm-ssd/ubuntu-jammy-22.04-amd64-server-20260410"
-	text  = `spec:
+	noble       = "099720109477/ubuntu/images/hvm-ssd-gp3/ubuntu-noble-24.04-amd64-server-20260218"
+	jammy       = "099720109477/ubuntu/images/hvm-ssd/ubuntu-jammy-22.04-amd64-server-20260410"
+	channelYAML = `spec:
   images:
   - {providerID: gce, name: other-cloud}
   - {providerID: aws, kubernetesVersion: "nonsense", name: invalid-range}
@@ -25,7 +25,7 @@ const (
 )
 
 func TestRecommendations(t *testing.T) {
-	c, err := Parse(text)
+	c, err := Parse(channelYAML)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -66,11 +66,11 @@ func TestFetchReachesOnlyAllowedHosts(t *testing.T) {
 	allowed := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
 		case "/channel", publishedPathPrefix + Host + "/kubernetes/kops/master/channels/stable":
-			io.WriteString(w, text)
+			io.WriteString(w, channelYAML)
 		case "/redirect":
 			http.Redirect(w, r, forbidden.URL, http.StatusFound)
 		case "/large":
-			io.WriteString(w, text+strings.Repeat("#", maxSize))
+			io.WriteString(w, channelYAML+strings.Repeat("#", maxSize))
 		case "/secret":
 			io.WriteString(w, "spec: hunter2")
 		default:

@@ -18,31 +18,31 @@ func TestTypesAreWhatAWSDocuments(t *testing.T) {
 	} {
 		got, found := Find(want.Name)
 		if d := cmp.Diff(want, got); !found || d != "" {
-			t.Errorf("%s: found %v\n%s", want.Name, found, d)
+			t.Errorf("%s: found = %v; diff (-want +got):\n%s", want.Name, found, d)
 		}
 	}
 }
 
 func TestTheListSaysWhereItIsFrom(t *testing.T) {
-	head, _, _ := strings.Cut(typesCSV, "\n"+Columns[0])
+	header, _, _ := strings.Cut(typesCSV, "\n"+Columns[0])
 	for _, word := range []string{"regions sell", " on 20", "make instance-types"} {
-		if !strings.Contains(head, word) {
-			t.Errorf("the head %q does not say %q", head, word)
+		if !strings.Contains(header, word) {
+			t.Errorf("the header %q does not contain %q", header, word)
 		}
 	}
 }
 
 func TestEveryLineIsWhatItWasReadFrom(t *testing.T) {
 	_, lines, _ := strings.Cut(typesCSV, strings.Join(Columns, ",")+"\n")
-	var again strings.Builder
+	var formatted strings.Builder
 	for typ := range All() {
-		again.WriteString(typ.Line() + "\n")
+		formatted.WriteString(typ.Line() + "\n")
 		if len(typ.Architectures) == 0 || typ.VCPUs < 1 || typ.MemoryMiB < 1 {
-			t.Errorf("no machine is like this: %+v", typ)
+			t.Errorf("instance type without architecture, vCPUs or memory: %+v", typ)
 		}
 	}
-	if d := cmp.Diff(lines, again.String()); d != "" {
-		t.Errorf("%s", d)
+	if d := cmp.Diff(lines, formatted.String()); d != "" {
+		t.Errorf("formatted lines differ from the CSV (-want +got):\n%s", d)
 	}
 }
 

@@ -73,7 +73,7 @@ func TestFindGoesByTheReportedVersion(t *testing.T) {
 	f := NewFinder(Config{Dirs: []string{first, second}})
 	for version, digest := range want {
 		if got, err := f.Find(t.Context(), version); err != nil || got.Digest != digest {
-			t.Errorf("%q: got %+v, %v", version, got, err)
+			t.Errorf("Find(%q) = %+v, %v; want the binary that reports this version", version, got, err)
 		}
 	}
 	_, err := f.Find(t.Context(), "1.35.1")
@@ -96,16 +96,16 @@ func TestKnownBinaryIsNeitherRunNorHashedAfterARestart(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// Only a finder that goes by the cache alone can come up with these.
+	// Put a fake digest in the cache. Find returns it only if it neither hashes nor runs the binary.
 	entries, _ := filepath.Glob(filepath.Join(config.Cache, "digests", "*"))
-	planted := strings.Repeat("a", 64)
-	os.WriteFile(entries[0], []byte(planted+"\n"), 0o600)
-	os.Rename(filepath.Join(config.Cache, "versions", found.Digest), filepath.Join(config.Cache, "versions", planted))
-	t.Setenv("TMPDIR", "/nonexistent") // no workspace, so no process
-	if got, err := NewFinder(config).Find(t.Context(), "1.35.0"); err != nil || got.Digest != planted {
-		t.Errorf("got %+v, %v", got, err)
+	fakeDigest := strings.Repeat("a", 64)
+	os.WriteFile(entries[0], []byte(fakeDigest+"\n"), 0o600)
+	os.Rename(filepath.Join(config.Cache, "versions", found.Digest), filepath.Join(config.Cache, "versions", fakeDigest))
+	t.Setenv("TMPDIR", "/nonexistent") // kops cannot run without a workspace
+	if got, err := NewFinder(config).Find(t.Context(), "1.35.0"); err != nil || got.Digest != fakeDigest {
+		t.Errorf("Find() = %+v, %v; want the digest from the cache", got, err)
 	}
-	config.Digests = []string{planted}
+	config.Digests = []string{fakeDigest}
 	_, err = NewFinder(config).Find(t.Context(), "1.35.0")
 	wantError(t, err, ErrNotFound, found.Digest+", which is not allowed")
 }
@@ -123,7 +123,7 @@ func TestReplacedBinaryIsNotRunUnderItsOldDigest(t *testing.T) {
 	w, _ := binary.NewWorkspace()
 	defer w.Close()
 	if _, err := w.Run(t.Context(), "version"); err == nil || !strings.Contains(err.Error(), "has changed") {
-		t.Errorf("Run returned %v", err)
+		t.Errorf("Run returned %v, want an error that the binary has changed", err)
 	}
 	_, err = f.Find(t.Context(), "1.35.0")
 	wantError(t, err, ErrNotFound, "not allowed")
@@ -152,7 +152,7 @@ func TestDownload(t *testing.T) {
 
 	_, err := f.Find(ForPullRequest(t.Context(), true), "1.37.0")
 	if wantError(t, err, ErrNotFound, "from a fork"); requests.Load() != 0 {
-		t.Error("a fork caused a request")
+		t.Error("a pull request from a fork caused a download request")
 	}
 	for version, want := range map[string]string{"1.33.0": "HTTP 404", "1.33.1": "is published", "1.33.2": "it is kops 1.33.1"} {
 		_, err := f.Find(t.Context(), version)
@@ -183,10 +183,10 @@ func TestDownload(t *testing.T) {
 	}
 	callers.Wait()
 	if _, err := NewFinder(config).Find(ForPullRequest(t.Context(), true), "1.37.0"); err != nil || requests.Load() != 2 {
-		t.Errorf("%d requests for one binary and its checksum; after a restart: %v", requests.Load(), err)
+		t.Errorf("got %d requests, want 2 (binary and checksum); error after a restart: %v", requests.Load(), err)
 	}
 	if left, _ := os.ReadDir(downloads); len(left) != maxDownloads || left[0].Name() != "kops-1.32.1" {
-		t.Errorf("the cache has %v", left)
+		t.Errorf("cached downloads = %v, want only the oldest one evicted", left)
 	}
 
 	config.Digests = []string{strings.Repeat("a", 64)}
@@ -236,7 +236,7 @@ func TestPullRequestTakesOneSlotAndNoneOfTheBranch(t *testing.T) {
 	expect("greedy")
 	start(ForPullRequest(ctx, false), "other")
 	expect("other")
-	start(ForPullRequest(ctx, false), "third") // it has to wait
+	start(ForPullRequest(ctx, false), "third") // waits for a free slot
 	for range MaxProcesses / 2 {
 		start(ctx, "branch")
 		expect("branch")

@@ -31,7 +31,7 @@ func findBinary(t *testing.T) *kopsbin.Binary {
 	return &kopsbin.Binary{Path: testprocess.Kops(t), Digest: "one"}
 }
 
-// newSchemaFunc is that of a new process with a cache directory.
+// newSchemaFunc returns the SchemaFunc of a new Prober, as after a restart. dir is the cache directory.
 func newSchemaFunc(t *testing.T, binary *kopsbin.Binary, dir string) desired.SchemaFunc {
 	p := &Prober{Cache: &durable.Cache{Dir: dir}, Find: func(context.Context, string) (kopsbin.Binary, error) { return *binary, nil }}
 	return func(version string, documents []kopsspec.Source) (kopsspec.Schema, error) {
@@ -39,8 +39,8 @@ func newSchemaFunc(t *testing.T, binary *kopsbin.Binary, dir string) desired.Sch
 	}
 }
 
-// check returns the problems of a manifest by the schema alone, one a line.
-func check(schemaOf desired.SchemaFunc, manifest string) (string, error) {
+// schemaProblems checks a manifest against the schema only, and returns the problems, one per line.
+func schemaProblems(schemaOf desired.SchemaFunc, manifest string) (string, error) {
 	docs, _ := kopsspec.Decode("cluster.yaml", []byte(manifest))
 	var sources []kopsspec.Source
 	for _, c := range docs.Clusters {
@@ -79,7 +79,7 @@ func TestProblemsReadLikeTheGoldenFiles(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		got, err := check(newSchemaFunc(t, findBinary(t), ""), string(archive.Files[0].Data))
+		got, err := schemaProblems(newSchemaFunc(t, findBinary(t), ""), string(archive.Files[0].Data))
 		if diff := cmp.Diff(string(archive.Files[1].Data), got); diff != "" || err != nil {
 			t.Errorf("%s: %v (-want +got):\n%s", file, err, diff)
 		}
@@ -89,21 +89,21 @@ func TestProblemsReadLikeTheGoldenFiles(t *testing.T) {
 func TestKnownFieldsStartNoKopsAfterARestart(t *testing.T) {
 	binary, dir := findBinary(t), t.TempDir()
 	manifest := strings.Replace(string(examples.HA), "maxSize:", "maxSiez:", 1)
-	want, err := check(newSchemaFunc(t, binary, dir), manifest)
+	want, err := schemaProblems(newSchemaFunc(t, binary, dir), manifest)
 	if err != nil || strings.Count(want, "\n") != 1 {
-		t.Fatalf("got %q, %v", want, err)
+		t.Fatalf("got %q, %v; want one problem", want, err)
 	}
 	binary.Path = filepath.Join(os.DevNull, "kops")
-	if got, err := check(newSchemaFunc(t, binary, dir), strings.ReplaceAll(manifest, "us-east-1", "eu-west-1")); got != want {
-		t.Errorf("the same fields: got %q, %v", got, err)
+	if got, err := schemaProblems(newSchemaFunc(t, binary, dir), strings.ReplaceAll(manifest, "us-east-1", "eu-west-1")); got != want {
+		t.Errorf("same fields: got %q, %v; want the cached result", got, err)
 	}
 	binary.Digest = "two"
-	if got, err := check(newSchemaFunc(t, binary, dir), manifest); err == nil {
-		t.Errorf("another kops: got %q without running it", got)
+	if got, err := schemaProblems(newSchemaFunc(t, binary, dir), manifest); err == nil {
+		t.Errorf("different kops: got %q, want a cache miss and an error from the missing kops", got)
 	}
 }
 
-const head = "apiVersion: kops.k8s.io/v1alpha2\nkind: Cluster\nmetadata: {name: a.example.com}\nspec:\n"
+const clusterHeader = "apiVersion: kops.k8s.io/v1alpha2\nkind: Cluster\nmetadata: {name: a.example.com}\nspec:\n"
 
 func TestHostileKeysCostABoundedAmount(t *testing.T) {
 	dir := t.TempDir()
@@ -115,40 +115,41 @@ func TestHostileKeysCostABoundedAmount(t *testing.T) {
 		}
 		return b.String()
 	}
-	// Keys with a dot are not put to kops, which keeps this test quick.
-	if _, err := check(schemaOf, head+keys("  ", "field.%d")); !errors.Is(err, kopsspec.ErrTooManyFields) {
-		t.Errorf("many unknown fields: got %v", err)
+	// Keys with a dot are not sent to kops, which keeps this test fast.
+	if _, err := schemaProblems(schemaOf, clusterHeader+keys("  ", "field.%d")); !errors.Is(err, kopsspec.ErrTooManyFields) {
+		t.Errorf("many unknown fields: got %v, want ErrTooManyFields", err)
 	}
 	if files, _ := os.ReadDir(dir); len(files) > 1 {
-		t.Errorf("they are cached in %v", files)
+		t.Errorf("cache files = %v, want at most one", files)
 	}
-	if got, err := check(schemaOf, head+"  cloudLabels:\n"+keys("    ", "label%d")); got != "" || err != nil {
-		t.Errorf("many keys of a map: got %.200q, %v", got, err)
+	if got, err := schemaProblems(schemaOf, clusterHeader+"  cloudLabels:\n"+keys("    ", "label%d")); got != "" || err != nil {
+		t.Errorf("many keys of a map: got %.200q, %v; want no problems", got, err)
 	}
-	got, err := check(schemaOf, head+"  "+strings.Repeat("k", 1000)+": 1\n  '\"}, x': 1\n  '[]': 1\n  kubelet maxPods: 1\n  kubelet: {maxPods: 1}\n")
+	got, err := schemaProblems(schemaOf, clusterHeader+"  "+strings.Repeat("k", 1000)+": 1\n  '\"}, x': 1\n  '[]': 1\n  kubelet maxPods: 1\n  kubelet: {maxPods: 1}\n")
 	if strings.Count(got, "has no field") != 4 || strings.Count(got, "\n") != 4 || len(got) > 1000 {
-		t.Errorf("odd keys: got %q, %v", got, err)
+		t.Errorf("unusual keys: got %q, %v; want 4 short problems about unknown fields", got, err)
 	}
 }
 
 func TestABuildReportsEachMistakeOnceAndTheMisspeltFieldFirst(t *testing.T) {
-	files := []desired.File{{Name: "cluster.yaml", Data: []byte(head + "  subnest: []\n  networkCIDR: 5\n")}}
+	files := []desired.File{{Name: "cluster.yaml", Data: []byte(clusterHeader + "  subnest: []\n  networkCIDR: 5\n")}}
 	_, problems := desired.BuildChecked("", files, newSchemaFunc(t, findBinary(t), ""), nil)
 	if got := desired.SummarizeProblems(problems).Whole; !strings.Contains(got, `did you mean "subnets"`) || strings.Count(fmt.Sprint(problems), "expected a string") != 1 {
-		t.Errorf("%q stands for %v", got, problems)
+		t.Errorf("summary = %q, want the misspelled field, and the type error once among the problems: %v", got, problems)
 	}
 }
 
-// A pull request that kops may not see, and the merged commit, must agree on the digest. A newer kops may know the field.
+// A pull request that is not checked with kops must have the same digest as its merged commit. Also, a newer kops may know the
+// field.
 func TestAnUnknownFieldStaysInTheManifests(t *testing.T) {
 	files := []desired.File{{Name: "cluster.yaml", Data: []byte(strings.Replace(string(examples.HA), "\nspec:\n", "\nspec:\n  somethingNew: {size: 3}\n", 1))}}
 	checked, problems := desired.BuildChecked("", files, newSchemaFunc(t, findBinary(t), ""), nil)
 	unchecked, _ := desired.Build(files)
 	if len(checked) != 1 || len(problems) != 1 {
-		t.Fatalf("%d clusters: %v", len(checked), problems)
+		t.Fatalf("got %d clusters and problems %v, want one of each", len(checked), problems)
 	}
 	if checked[0].Digest != unchecked[0].Digest || !strings.Contains(checked[0].Documents()[0], `"somethingNew":{"size":3}`) {
-		t.Errorf("digests %s and %s of %s", checked[0].Digest, unchecked[0].Digest, checked[0].Documents()[0])
+		t.Errorf("digests = %s and %s, want them equal and the unknown field kept in %s", checked[0].Digest, unchecked[0].Digest, checked[0].Documents()[0])
 	}
 }
 
@@ -157,11 +158,11 @@ func TestSlipsOfThePenAreRecognised(t *testing.T) {
 		"volumeSize": "rootVolumeSize", "volumeType": "rootVolumeType", "volumeIops": "rootVolumeIops", "volumeEncryption": "rootVolumeEncryption",
 		"volume": "volumes", "maxsize": "maxSize",
 	}
-	manifest := strings.Replace(head, "Cluster", "InstanceGroup", 1)
+	manifest := strings.Replace(clusterHeader, "Cluster", "InstanceGroup", 1)
 	for written := range fields {
 		manifest += "  " + written + ": 1\n"
 	}
-	got, err := check(newSchemaFunc(t, findBinary(t), ""), manifest)
+	got, err := schemaProblems(newSchemaFunc(t, findBinary(t), ""), manifest)
 	for written, meant := range fields {
 		if !strings.Contains(got, fmt.Sprintf("%q here; did you mean %q?", written, meant)) {
 			t.Errorf("%s: want %s, got %v:\n%s", written, meant, err, got)

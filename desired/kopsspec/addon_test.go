@@ -68,7 +68,7 @@ func TestEncryptedDocumentsAndConfigurationFilesAreNoAddons(t *testing.T) {
 				t.Errorf("want errors in lines %v, got: %v", c.lines, problems)
 			}
 			if accepted := len(docs.Objects)+len(docs.InstanceGroups) > 0; accepted != (c.cause == "") {
-				t.Errorf("accepted: %t", accepted)
+				t.Errorf("accepted = %t, want the opposite", accepted)
 			}
 		})
 	}

@@ -14,7 +14,7 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the golden files")
 
-// TestProblemsReadLikeTheGoldenFiles decodes the manifest of each archive and compares the whole report.
+// The test decodes the manifest of each archive and compares all reported problems.
 func TestProblemsReadLikeTheGoldenFiles(t *testing.T) {
 	files, err := filepath.Glob("testdata/decode/*.txtar")
 	if err != nil || len(files) == 0 {
@@ -27,7 +27,7 @@ func TestProblemsReadLikeTheGoldenFiles(t *testing.T) {
 				t.Fatal(err)
 			}
 			_, problems := Decode(archive.Files[0].Name, archive.Files[0].Data)
-			got := report(problems)
+			got := formatProblems(problems)
 			if *update {
 				archive.Files = append(archive.Files[:1], txtar.File{Name: "problems", Data: []byte(got)})
 				if err := os.WriteFile(file, txtar.Format(archive), 0o644); err != nil {
@@ -42,7 +42,7 @@ func TestProblemsReadLikeTheGoldenFiles(t *testing.T) {
 	}
 }
 
-func report(problems []Problem) string {
+func formatProblems(problems []Problem) string {
 	var b strings.Builder
 	for _, p := range problems {
 		fmt.Fprintln(&b, p)
@@ -50,17 +50,17 @@ func report(problems []Problem) string {
 	return b.String()
 }
 
-// spec wraps lines of a cluster's spec into a document.
-func spec(lines ...string) []byte {
+// clusterWithSpec returns a Cluster document whose spec has the given lines.
+func clusterWithSpec(lines ...string) []byte {
 	head := "apiVersion: kops.k8s.io/v1alpha2\nkind: Cluster\nmetadata:\n  name: a.example.com\nspec:\n"
 	return []byte(head + "  " + strings.Join(lines, "\n  ") + "\n")
 }
 
 func decodeSpec(t *testing.T, lines ...string) Cluster {
 	t.Helper()
-	docs, problems := Decode("a.yaml", spec(lines...))
+	docs, problems := Decode("a.yaml", clusterWithSpec(lines...))
 	if len(problems) > 0 {
-		t.Fatalf("unexpected problems:\n%s", report(problems))
+		t.Fatalf("unexpected problems:\n%s", formatProblems(problems))
 	}
 	return docs.Clusters[0]
 }
@@ -72,7 +72,7 @@ func TestEveryDocumentOfAFileIsDecoded(t *testing.T) {
 	}
 	docs, problems := Decode("three-documents.yaml", data)
 	if len(problems) > 0 {
-		t.Fatalf("unexpected problems:\n%s", report(problems))
+		t.Fatalf("unexpected problems:\n%s", formatProblems(problems))
 	}
 	group, key := docs.InstanceGroups[0], docs.SSHCredentials[0]
 	got := []string{
@@ -130,7 +130,7 @@ func TestPositionsPointAtValuesAndAtKeysOfBlocks(t *testing.T) {
 		"spec.etcdClusters":                                 {"a.yaml", 7, 3},
 		"spec.etcdClusters[0]":                              {"a.yaml", 8, 5},
 		"spec.etcdClusters[0].etcdMembers[0].name":          {"a.yaml", 10, 13},
-		"spec.etcdClusters[0].etcdMembers[0].instanceGroup": {"a.yaml", 10, 7}, // missing: its parent
+		"spec.etcdClusters[0].etcdMembers[0].instanceGroup": {"a.yaml", 10, 7}, // a missing field gets the position of its parent
 		"status": {"a.yaml", 1, 1},
 	} {
 		if got := c.Source.At(path); got != want {
@@ -142,9 +142,9 @@ func TestPositionsPointAtValuesAndAtKeysOfBlocks(t *testing.T) {
 func TestWhatKopsNamesOtherwiseIsFound(t *testing.T) {
 	c := decodeSpec(t, "cloudConfig: {awsEBSCSIDriver: {enabled: false}, nlbSecurityGroupMode: x}", "additionalPolicies: {node: x}", "api: {loadBalancer: {useForInternalApi: true}}",
 		"networking: {amazonvpc: {}}", "subnets:", "- {name: a, zone: us-east-1b, cidr: x}", "- {name: b, zone: us-east-1b}", "rollingUpdate: {}")
-	for kops, want := range map[string]string{
+	for kopsPath, want := range map[string]string{
 		"spec.networking.subnets[0].cidr":             "spec.subnets[0].cidr",
-		"spec.networking.subnets[1].type":             "spec.subnets[1].type", // it is missing, and stands in the subnet
+		"spec.networking.subnets[1].type":             "spec.subnets[1].type", // the field is missing, but its subnet exists
 		"spec.cloudProvider.aws.ebsCSIDriver.enabled": "spec.cloudConfig.awsEBSCSIDriver.enabled",
 		"spec.cloudProvider.aws.nlbSecurityGroupMode": "spec.cloudConfig.nlbSecurityGroupMode",
 		"spec.additionalPolicies[node][0].Effect":     "spec.additionalPolicies.node[0].Effect",
@@ -154,11 +154,11 @@ func TestWhatKopsNamesOtherwiseIsFound(t *testing.T) {
 		"spec.kubelet.cloudProvider":                  "spec.kubelet.cloudProvider",
 		"status.conditions[0]":                        "status.conditions[0]",
 	} {
-		if got := c.Source.TranslateKopsPath(kops); got != want {
-			t.Errorf("%s is %s, want %s", kops, got, want)
+		if got := c.Source.TranslateKopsPath(kopsPath); got != want {
+			t.Errorf("TranslateKopsPath(%s) = %s, want %s", kopsPath, got, want)
 		}
 	}
 	if got := c.Source.FindQuotedPath(`there is no "zone" for "us-east-1b"`); got != "spec.subnets[0].zone" {
-		t.Errorf("the value that is quoted is at %s", got)
+		t.Errorf("FindQuotedPath() = %s, want spec.subnets[0].zone", got)
 	}
 }

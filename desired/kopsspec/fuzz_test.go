@@ -9,7 +9,7 @@ import (
 	"golang.org/x/tools/txtar"
 )
 
-// FuzzDecode looks for input that makes the decoder panic, hang, or lie about where a problem is.
+// FuzzDecode searches for input that makes the decoder panic, hang, or report an impossible position.
 func FuzzDecode(f *testing.F) {
 	archives, _ := filepath.Glob("testdata/decode/*.txtar")
 	for _, file := range archives {
@@ -24,14 +24,14 @@ func FuzzDecode(f *testing.F) {
 		f.Fatal(err)
 	}
 	f.Add(whole)
-	f.Add(spec("addons: &a [{manifest: x}]", "hooks: *a", "fileAssets: [*a, *a]"))
-	f.Add(spec("topology: &t", "  <<: *t"))
+	f.Add(clusterWithSpec("addons: &a [{manifest: x}]", "hooks: *a", "fileAssets: [*a, *a]"))
+	f.Add(clusterWithSpec("topology: &t", "  <<: *t"))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		_, problems := Decode("fuzz.yaml", data)
-		lines := 2 + countLines(data) // what is missing at the end stands after the last line
+		lines := 2 + countLines(data) // an unexpected end of file is reported after the last line
 		for _, p := range problems {
 			if p.Line < 1 || p.Line > lines || p.Column < 1 || p.Message == "" {
-				t.Errorf("problem without a place in %d lines: %+v", lines, p)
+				t.Errorf("problem has no message, or no valid position within %d lines: %+v", lines, p)
 			}
 		}
 		sorted := slices.Clone(problems)
@@ -41,7 +41,7 @@ func FuzzDecode(f *testing.F) {
 	})
 }
 
-// countLines counts every line break that YAML knows.
+// countLines counts line breaks of every kind that YAML recognizes.
 func countLines(data []byte) int {
 	n := 0
 	for _, r := range string(data) {

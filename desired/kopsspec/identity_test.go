@@ -21,7 +21,7 @@ func TestOnlyObjectsOfOtherAPIsAreAddons(t *testing.T) {
 		docs, problems := Decode("f.yaml", []byte(text))
 		switch {
 		case want == "" && (len(problems) > 0 || len(docs.Objects) != 1):
-			t.Errorf("%q is no addon: %v", text, problems)
+			t.Errorf("%q was not decoded as an addon; problems: %v", text, problems)
 		case want != "" && (len(problems) != 1 || !strings.Contains(problems[0].Message, want) || len(docs.Objects) > 0):
 			t.Errorf("%q: problems = %v, want %q", text, problems, want)
 		}

@@ -20,7 +20,7 @@ func TestNearestName(t *testing.T) {
 	} {
 		got, ok := SuggestName(name, slices.Values(known))
 		if got != want || ok != (want != "") {
-			t.Errorf("Nearest(%q) = %q, want %q", name, got, want)
+			t.Errorf("SuggestName(%q) = %q, want %q", name, got, want)
 		}
 	}
 }

@@ -16,15 +16,15 @@ type settings struct {
 	} `yaml:"each"`
 }
 
-// read is what an author is told.
-func read(text string) (settings, string) {
+// decodeSettings decodes text strictly. It returns the settings and the problems, one per line.
+func decodeSettings(text string) (settings, string) {
 	var s settings
 	_, problems := DecodeStrict("f.yaml", []byte(text), "", &s)
-	var told []string
+	var messages []string
 	for _, p := range problems {
-		told = append(told, p.String())
+		messages = append(messages, p.String())
 	}
-	return s, strings.Join(told, "\n")
+	return s, strings.Join(messages, "\n")
 }
 
 func TestWhatCannotBeReadIsToldWithItsPlace(t *testing.T) {
@@ -48,8 +48,8 @@ func TestWhatCannotBeReadIsToldWithItsPlace(t *testing.T) {
 		"not UTF-8":          {"name: \xff\n", "f.yaml:1:7: byte 0xff is not UTF-8"},
 		"two faults at once": {"call: y\nat: many\n", "f.yaml:1:1: call: Quorate has no field \"call\" here; remove it\nf.yaml:2:5: at: expected a whole number"},
 	} {
-		if _, told := read(c.text); !strings.HasPrefix(told, c.want) || (c.want == "") != (told == "") {
-			t.Errorf("%s: %q, want %q", name, told, c.want)
+		if _, got := decodeSettings(c.text); !strings.HasPrefix(got, c.want) || (c.want == "") != (got == "") {
+			t.Errorf("%s: problems = %q, want prefix %q", name, got, c.want)
 		}
 	}
 }
@@ -68,18 +68,18 @@ func TestASectionIsCheckedAloneAndKnowsItsLines(t *testing.T) {
 		var s settings
 		d, problems := DecodeStrict("f.yaml", []byte(text), "name", &s)
 		if len(problems) > 0 || d.Has("name") != want.has || s.Name != want.name || d.TextLine("name") != want.line {
-			t.Errorf("%q: there: %t, %q on line %d, %v", text, d.Has("name"), s.Name, d.TextLine("name"), problems)
+			t.Errorf("%q: unexpected result: Has = %t, name %q, line %d, problems %v", text, d.Has("name"), s.Name, d.TextLine("name"), problems)
 		}
 	}
 }
 
-// bombs are of less than a megabyte each, and cost a careless reader gigabytes or minutes.
-func bombs() map[string]struct{ text, want string } {
+// yamlBombs returns inputs of up to about a megabyte that would cost a naive decoder gigabytes or minutes.
+func yamlBombs() map[string]struct{ text, want string } {
 	laughs := "a0: &a0 [x,x,x,x,x,x,x,x,x,x]\n"
 	for i := range 11 {
 		laughs += fmt.Sprintf("a%d: &a%d [%s]\n", i+1, i+1, strings.TrimSuffix(strings.Repeat(fmt.Sprintf("*a%d,", i), 10), ","))
 	}
-	var keys, anchors, stairs strings.Builder
+	var keys, anchors, nested strings.Builder
 	anchors.WriteString("a: [")
 	for i := 0; keys.Len() < MaxBytes-20; i++ {
 		fmt.Fprintf(&keys, "k%x:\n", i)
@@ -88,21 +88,21 @@ func bombs() map[string]struct{ text, want string } {
 		fmt.Fprintf(&anchors, "&k%x x,", i)
 	}
 	for i := range 1400 {
-		stairs.WriteString(strings.Repeat(" ", i) + "a:\n")
+		nested.WriteString(strings.Repeat(" ", i) + "a:\n")
 	}
-	const values, deep = "more than 20000 values", "max depth of 64"
+	const tooManyValues, tooDeep = "more than 20000 values", "max depth of 64"
 	return map[string]struct{ text, want string }{
-		"a billion laughs":          {laughs, values},
-		"one list many times":       {"a: &a [" + strings.Repeat("x,", 100_000) + "]\nb: [" + strings.Repeat("*a,", 200_000) + "]\n", values},
+		"a billion laughs":          {laughs, tooManyValues},
+		"one list many times":       {"a: &a [" + strings.Repeat("x,", 100_000) + "]\nb: [" + strings.Repeat("*a,", 200_000) + "]\n", tooManyValues},
 		"an alias to itself":        {"a: &a [*a]\n", "f.yaml:1:"},
-		"brackets":                  {"a: " + strings.Repeat("[", 500_000), deep},
-		"braces":                    {strings.Repeat("{a: ", 200_000), deep},
-		"stairs":                    {stairs.String(), deep},
-		"many keys":                 {keys.String(), values},
+		"brackets":                  {"a: " + strings.Repeat("[", 500_000), tooDeep},
+		"braces":                    {strings.Repeat("{a: ", 200_000), tooDeep},
+		"stairs":                    {nested.String(), tooDeep},
+		"many keys":                 {keys.String(), tooManyValues},
 		"one key many times":        {strings.Repeat("a:\n", 340_000), `f.yaml:2:1: "a" is written twice`},
 		"one huge key":              {"? " + strings.Repeat("k", 1000) + "\n: x\n", `"kkkkkkkkkk`},
 		"a huge key over much":      {"? " + strings.Repeat("k", 500_000) + "\n: [" + strings.Repeat("x,", 100_000) + "]\n", "f.yaml:"},
-		"many anchors":              {anchors.String() + "]\n", values},
+		"many anchors":              {anchors.String() + "]\n", tooManyValues},
 		"many documents":            {strings.Repeat("---\n", 260_000), "another document begins here"},
 		"a huge text":               {"call: " + strings.Repeat("x", MaxBytes-10), `call: Quorate has no field "call" here`},
 		"a huge text of wrong type": {"at: " + strings.Repeat("x", MaxBytes-10), "expected a whole number"},
@@ -113,25 +113,25 @@ func bombs() map[string]struct{ text, want string } {
 }
 
 func TestABombIsRefusedWithItsPlaceInLittleMemory(t *testing.T) {
-	for name, c := range bombs() {
+	for name, c := range yamlBombs() {
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
-		_, told := read(c.text)
+		_, got := decodeSettings(c.text)
 		runtime.ReadMemStats(&after)
-		if !strings.HasPrefix(told, "f.yaml:") || !strings.Contains(told, c.want) {
-			t.Errorf("%s: %.300q, want %q", name, told, c.want)
+		if !strings.HasPrefix(got, "f.yaml:") || !strings.Contains(got, c.want) {
+			t.Errorf("%s: problems = %.300q, want a position and %q", name, got, c.want)
 		}
-		// What is allocated in all bounds the time, too.
+		// A limit on total allocations also limits the running time.
 		if used := (after.TotalAlloc - before.TotalAlloc) >> 20; used > 256 {
-			t.Errorf("%s: %d MiB were allocated", name, used)
+			t.Errorf("%s: allocated %d MiB, want at most 256", name, used)
 		}
-		if len(told) > 4<<20 {
-			t.Errorf("%s: told in %d bytes", name, len(told))
+		if len(got) > 4<<20 {
+			t.Errorf("%s: the problems take %d bytes, want at most 4 MiB", name, len(got))
 		}
 	}
 }
 
-// FuzzStrict holds that whatever is read has its place, and that what is taken is taken whole.
+// FuzzStrict checks that every problem is an error with a position and a message, for any input and path.
 func FuzzStrict(f *testing.F) {
 	f.Add("name: x\nat: 1\non: [a]\n", "on[0]")
 	f.Add("a: &a [*a]\nb: {<<: *a}\n", "a[0][0]")
@@ -141,7 +141,7 @@ func FuzzStrict(f *testing.F) {
 		problems = append(problems, d.Problem(Error, path, "x"))
 		for _, p := range problems {
 			if p.Line < 1 || p.Column < 1 || p.Severity != Error || p.Message == "" {
-				t.Errorf("%+v", p)
+				t.Errorf("problem = %+v, want an error with a position and a message", p)
 			}
 		}
 	})

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Tests in simulated time share one cache. One whose clock was months ahead used to empty it for all others.
+// Tests in simulated time share one cache. A test whose clock is months ahead must not expire the entries of the others.
 func TestEntriesExpireByTheClockOfTheFileSystem(t *testing.T) {
 	c := &cache{dir: t.TempDir()}
 	c.save("cluster", "unused", "output")

@@ -20,7 +20,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// newRenderer has a cache of its own.
+// newRenderer returns a Renderer that uses the given cache directory instead of the shared one.
 func newRenderer(t testing.TB, cache string, checksum rendering.Fetch) *rendering.Renderer {
 	t.Helper()
 	testprocess.Kops(t)
@@ -33,32 +33,32 @@ func render(t testing.TB, r *rendering.Renderer, request rendering.Request) rend
 	t.Helper()
 	result, err := r.Render(t.Context(), "", request)
 	if err != nil || len(result.Problems) > 0 {
-		t.Fatalf("%v %v", err, result.Problems)
+		t.Fatalf("Render failed: error %v, problems %v", err, result.Problems)
 	}
 	return result
 }
 
-// image is the one that the example names.
-const image = "099720109477/ubuntu/images/hvm-ssd-gp3/ubuntu-noble-24.04-amd64-server-20251001"
+// exampleImage is the image that the HA example uses.
+const exampleImage = "099720109477/ubuntu/images/hvm-ssd-gp3/ubuntu-noble-24.04-amd64-server-20251001"
 
-// example is what is asked for the HA example before anything of it exists.
-func example() rendering.Request {
+// exampleRequest returns the request for the HA example, for a cluster that does not exist yet.
+func exampleRequest() rendering.Request {
 	return rendering.Request{
 		Manifests:  strings.Split(string(examples.HA), "\n---\n"),
 		StateStore: "s3://state",
 		Account:    rendering.Account{ID: "123456789012", Partition: "aws", Region: "us-east-1", Zones: []string{"us-east-1a", "us-east-1b", "us-east-1c"}},
 		HostedZone: rendering.HostedZone{ID: "Z1", Name: "example.com"},
-		Images:     map[string]rendering.Image{image: {ID: "ami-1", Architecture: "x86_64", RootDevice: "/dev/sda1"}},
+		Images:     map[string]rendering.Image{exampleImage: {ID: "ami-1", Architecture: "x86_64", RootDevice: "/dev/sda1"}},
 	}
 }
 
-// published answers for every checksum.
-func published(context.Context, string) (string, error) {
+// fakeChecksum returns the same valid checksum for every URL.
+func fakeChecksum(context.Context, string) (string, error) {
 	return strings.Repeat("0123456789abcdef", 4), nil
 }
 
-// updates counts the runs of kops update cluster whose output is in a cache.
-func updates(t *testing.T, cache string) int {
+// countKopsUpdates returns how many runs of `kops update cluster` have their output in the cache.
+func countKopsUpdates(t *testing.T, cache string) int {
 	t.Helper()
 	paths, err := filepath.Glob(filepath.Join(cache, "*-update-*.json"))
 	if err != nil {
@@ -68,32 +68,32 @@ func updates(t *testing.T, cache string) int {
 }
 
 func TestAChangeCostsOneRunOfKops(t *testing.T) {
-	cache, request := t.TempDir(), example()
-	r := newRenderer(t, cache, published)
+	cache, request := t.TempDir(), exampleRequest()
+	r := newRenderer(t, cache, fakeChecksum)
 	first := render(t, r, request)
 
 	// The manifests are applied, and the image's name resolves to another AMI.
 	request.Store = map[string]string{"config": first.Files["config"], "kops-version.txt": first.KopsVersion}
-	request.Images = map[string]rendering.Image{image: {ID: "ami-2", Architecture: "x86_64", RootDevice: "/dev/sda1"}}
-	if again := render(t, r, request); updates(t, cache) != 1 || !maps.Equal(again.Files, first.Files) {
-		t.Fatalf("%d runs for an unchanged cluster, or other files", updates(t, cache))
+	request.Images = map[string]rendering.Image{exampleImage: {ID: "ami-2", Architecture: "x86_64", RootDevice: "/dev/sda1"}}
+	if again := render(t, r, request); countKopsUpdates(t, cache) != 1 || !maps.Equal(again.Files, first.Files) {
+		t.Fatalf("unchanged cluster: kops ran %d times in total, want 1 run and the same files", countKopsUpdates(t, cache))
 	}
 
 	request.Manifests[0] = strings.Replace(request.Manifests[0], "\nspec:\n", "\nspec:\n  cloudLabels: {team: '${shop}'}\n", 1)
 	sketch := rendering.Request{Sketch: true, Predict: func() (rendering.Request, error) { return rendering.Request{}, errors.New("the cache has the facts") }, Manifests: request.Manifests, Account: request.Account}
 	if render(t, r, sketch).Files != nil {
-		t.Error("a sketch has files")
+		t.Error("the result of a sketch has files, want none")
 	}
 	changed := render(t, r, request)
-	if updates(t, cache) != 2 {
-		t.Errorf("%d runs for the sketch and the plan of a change, want 1", updates(t, cache)-1)
+	if countKopsUpdates(t, cache) != 2 {
+		t.Errorf("%d runs for the sketch and the plan of a change, want 1", countKopsUpdates(t, cache)-1)
 	}
 	if tags := topology.Of[topology.VPC](changed.Topology)[0].Tags; tags["team"] != "${shop}" {
-		t.Errorf("the VPC has the tags %v", tags)
+		t.Errorf("VPC tags = %v, want team=${shop}", tags)
 	}
 	for _, path := range []string{"config", "cluster-completed.spec"} {
 		if !strings.Contains(changed.Files[path], "\n  generation: 1\n") {
-			t.Errorf("%s is not of the next generation", path)
+			t.Errorf("%s does not have generation 1", path)
 		}
 	}
 
@@ -103,65 +103,65 @@ func TestAChangeCostsOneRunOfKops(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if again := render(t, newRenderer(t, cache, published), request); !maps.Equal(again.Files, changed.Files) {
+	if again := render(t, newRenderer(t, cache, fakeChecksum), request); !maps.Equal(again.Files, changed.Files) {
 		t.Error("a damaged cache changes the result")
 	}
 }
 
-// A pull request can name a state store of its author's.
+// A pull request can name a state store that its author controls.
 func TestAnExportCannotBeImportedForAnotherCluster(t *testing.T) {
 	const configBase = "s3://state.example.com/ha.example.com"
 	r := rendertest.New(t)
-	render(t, r, example())
-	archive, err := r.Export(configBase, example().Manifests)
+	render(t, r, exampleRequest())
+	archive, err := r.Export(configBase, exampleRequest().Manifests)
 	if err != nil {
 		t.Fatal(err)
 	}
-	other := newRenderer(t, t.TempDir(), published)
+	other := newRenderer(t, t.TempDir(), fakeChecksum)
 	for _, base := range []string{"s3://attacker/ha.example.com", configBase} {
-		if err := other.Import(base, archive); err != nil || other.IsCached(configBase, example().Manifests) != (base == configBase) {
-			t.Errorf("after an import for %s, the cluster is cached: %t, %v", base, other.IsCached(configBase, example().Manifests), err)
+		if err := other.Import(base, archive); err != nil || other.IsCached(configBase, exampleRequest().Manifests) != (base == configBase) {
+			t.Errorf("after an import for %s: IsCached = %t, error %v; want it cached only for its own configBase", base, other.IsCached(configBase, exampleRequest().Manifests), err)
 		}
 	}
 }
 
 func TestCredentialsReachInstancesButNeitherKopsNorTheCache(t *testing.T) {
 	const secret = "hunter2"
-	cache, request := t.TempDir(), example()
+	cache, request := t.TempDir(), exampleRequest()
 	request.Environment = map[string]string{"S3_ENDPOINT": "https://minio.example.com", "S3_REGION": "us-east-1", "S3_ACCESS_KEY_ID": "id", "S3_SECRET_ACCESS_KEY": secret}
-	result := render(t, newRenderer(t, cache, published), request)
+	result := render(t, newRenderer(t, cache, fakeChecksum), request)
 	if data := result.Groups["master-us-east-1a"].UserData; !strings.Contains(data, "S3_SECRET_ACCESS_KEY="+secret) {
-		t.Errorf("the user data lacks the key:\n%s", data)
+		t.Errorf("the user data lacks the secret key:\n%s", data)
 	}
 	paths, _ := filepath.Glob(filepath.Join(cache, "*"))
 	for _, path := range paths {
 		if data, _ := os.ReadFile(path); strings.Contains(string(data), secret) {
-			t.Errorf("%s has the key", path)
+			t.Errorf("cache file %s contains the secret key", path)
 		}
 	}
 }
 
 func TestTheMirrorOfAnotherVersionGivesNodesThisVersion(t *testing.T) {
-	request := example()
+	request := exampleRequest()
 	request.Environment = map[string]string{"KOPS_BASE_URL": "https://mirror.example.com/kops/1.33.1"}
 	if result := render(t, rendertest.New(t), request); !strings.Contains(result.Groups["nodes"].UserData, "https://mirror.example.com/kops/"+result.KopsVersion+"/linux/amd64/nodeup") {
-		t.Errorf("the user data is:\n%s", result.Groups["nodes"].UserData)
+		t.Errorf("the user data lacks the mirror's nodeup URL for this kops version:\n%s", result.Groups["nodes"].UserData)
 	}
 }
 
 func TestAManifestCannotInjectTerraform(t *testing.T) {
-	request := example()
+	request := exampleRequest()
 	const injection = `x\"\n}\nresource \"aws_sqs_queue\" \"mine\" {\n  name = \"mine`
 	request.Sketch = true
 	request.Manifests[0] = strings.Replace(request.Manifests[0], "\n  iam:\n", "\n  iam:\n    permissionsBoundary: \""+injection+"\"\n", 1)
 	if _, err := rendertest.New(t).Render(t.Context(), "", request); err == nil || !strings.Contains(err.Error(), "remove its quotation marks") {
-		t.Errorf("the error is %v", err)
+		t.Errorf("error = %v, want one about the quotation marks", err)
 	}
 }
 
-// kops itself stops at the first of these.
+// kops itself reports only the first of these mistakes.
 func TestMistakesInTheClusterAndInTwoGroupsAreReportedTogether(t *testing.T) {
-	request := example()
+	request := exampleRequest()
 	request.Sketch = true
 	request.Manifests[0] = strings.Replace(request.Manifests[0], "172.20.32.0/19", "10.0.0.0/19", 1)
 	request.Manifests[1] = strings.Replace(request.Manifests[1], "t3.medium", "t3medium", 1)
@@ -177,7 +177,7 @@ func TestMistakesInTheClusterAndInTwoGroupsAreReportedTogether(t *testing.T) {
 }
 
 func TestRouteToANATInstance(t *testing.T) {
-	request := example()
+	request := exampleRequest()
 	request.Manifests[0] = strings.Replace(request.Manifests[0], "\n  subnets:\n", `
   subnets:
   - {name: private, zone: us-east-1a, cidr: 172.20.0.0/24, type: Private, egress: i-0123456789abcdef0}
@@ -188,11 +188,11 @@ func TestRouteToANATInstance(t *testing.T) {
 		return slices.ContainsFunc(table.Routes, func(r topology.Route) bool { return r.Target == topology.Given("i-0123456789abcdef0") })
 	}
 	if !slices.ContainsFunc(topology.Of[topology.RouteTable](result.Topology), toInstance) || !strings.Contains(result.Files["cluster-completed.spec"], " egress: i-0123") {
-		t.Errorf("the route tables are %v", topology.Of[topology.RouteTable](result.Topology))
+		t.Errorf("want the NAT instance in a route and in the completed spec; route tables: %v", topology.Of[topology.RouteTable](result.Topology))
 	}
 }
 
-// `quorate sim` publishes what its instances download, so that whoever tries Quorate needs no internet.
+// `quorate sim` serves the files that its instances download, so that users can try Quorate offline.
 func TestARegionOfItsOwnIsAskedForChecksumsFirst(t *testing.T) {
 	sum := strings.Repeat("0123456789abcdef", 4)
 	region := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -206,25 +206,25 @@ func TestARegionOfItsOwnIsAskedForChecksumsFirst(t *testing.T) {
 	fetch := rendering.NewChecksumFetcher(region.URL)
 	text, err := fetch(t.Context(), "https://artifacts.k8s.io/binaries/kops/1.36.2/linux/amd64/nodeup.sha256")
 	if text != sum || err != nil {
-		t.Errorf("%q, %v", text, err)
+		t.Errorf("got %q, %v; want the simulator's checksum", text, err)
 	}
 	if text, err := fetch(t.Context(), "https://example.com/nodeup.sha256"); err == nil || text != "" {
-		t.Errorf("a host that nobody allowed: %q", text)
+		t.Errorf("got %q from a host that is not allowed, want an error", text)
 	}
 }
 
-// A proxy answers with a page of its own, and calls it a success.
+// A proxy may return its own page with a success status.
 func TestWhatIsNoChecksumIsNeitherKeptNorBelieved(t *testing.T) {
 	const page = "<html>Sign in</html>"
 	cache := t.TempDir()
 	for _, body := range []string{page, ""} {
 		proxy := func(context.Context, string) (string, error) { return body, nil }
-		result, err := newRenderer(t, cache, proxy).Render(t.Context(), "", example())
+		result, err := newRenderer(t, cache, proxy).Render(t.Context(), "", exampleRequest())
 		if err == nil || !strings.Contains(err.Error(), "the response is not a checksum") {
-			t.Errorf("%q: the error is %v, and the author is told %v", body, err, result.Problems)
+			t.Errorf("%q: got error %v and problems %v, want an invalid checksum error", body, err, result.Problems)
 		}
 	}
-	render(t, newRenderer(t, cache, published), example())
+	render(t, newRenderer(t, cache, fakeChecksum), exampleRequest())
 }
 
 func TestKopsGoesOnToTheNextChecksum(t *testing.T) {
@@ -232,9 +232,9 @@ func TestKopsGoesOnToTheNextChecksum(t *testing.T) {
 		if strings.HasSuffix(url, ".sha256") {
 			return "", errors.New("404 Not Found")
 		}
-		return published(ctx, url)
+		return fakeChecksum(ctx, url)
 	}
-	render(t, newRenderer(t, t.TempDir(), onlyLongSuffix), example())
+	render(t, newRenderer(t, t.TempDir(), onlyLongSuffix), exampleRequest())
 }
 
 // kops would retry each of these for ten minutes.
@@ -247,7 +247,7 @@ func TestAFailedTaskOfKopsIsReportedAtOnce(t *testing.T) {
 		"{runc: {packages: {urlAmd64: 'https://example.com/runc', hashAmd64: abc}}}": "unable to parse asset hash",
 		"{runc: {packages: {urlArm64: '://example.com/runc', hashArm64: abc}}}":      "unable to parse asset URL",
 	} {
-		request := example()
+		request := exampleRequest()
 		request.Sketch = true
 		request.Manifests[0] = strings.Replace(request.Manifests[0], "\nspec:\n", "\nspec:\n  containerd: "+containerd+"\n", 1)
 		result, err := rendertest.New(t).Render(t.Context(), "", request)

@@ -34,7 +34,7 @@ func TestWhatWouldExpandDifferentlyNextTimeIsRefused(t *testing.T) {
 	define := func(name string) []byte { return []byte(`{{ define "` + name + `" }}x{{ end }}`) }
 	for _, snippets := range [][]File{{{"a", define(mainTemplate)}}, {{"a", define("x")}, {"b", define("x")}}} {
 		if len(checkFunctions(Input{Snippets: snippets})) != 1 {
-			t.Errorf("a second definition in %s is not refused", snippets)
+			t.Errorf("the duplicate definition in %s was not rejected", snippets)
 		}
 	}
 }
@@ -42,7 +42,7 @@ func TestWhatWouldExpandDifferentlyNextTimeIsRefused(t *testing.T) {
 func TestTheSameInputStartsKopsOnce(t *testing.T) {
 	binary := kopsbin.Binary{Path: testprocess.Kops(t), Digest: "one"}
 	dir := t.TempDir()
-	expand := func(values string) (string, error) { // as a new process would
+	expand := func(values string) (string, error) { // a new Expander each time, as after a restart
 		e := Expander{Cache: &durable.Cache{Dir: dir}, Find: func(context.Context, string) (kopsbin.Binary, error) { return binary, nil }}
 		text, _, err := e.Expand(t.Context(), Input{
 			Cluster: "a.example.com", Templates: []File{{"t", []byte("{{ .clusterName }} {{ .size }}")}}, Values: []File{{"v", []byte(values)}},
@@ -50,17 +50,17 @@ func TestTheSameInputStartsKopsOnce(t *testing.T) {
 		return string(text), err
 	}
 	if got, err := expand("size: 1"); got != "a.example.com 1" {
-		t.Fatalf("got %q, %v", got, err)
+		t.Fatalf("got %q, %v; want a.example.com 1", got, err)
 	}
 	binary.Path = filepath.Join(os.DevNull, "kops")
 	if got, err := expand("size: 1"); got != "a.example.com 1" {
-		t.Errorf("the same input: got %q, %v", got, err)
+		t.Errorf("same input: got %q, %v; want the cached output", got, err)
 	}
 	if got, err := expand("size: 2"); err == nil {
-		t.Errorf("other values: got %q without kops", got)
+		t.Errorf("different values: got %q, want a cache miss and an error from the missing kops", got)
 	}
 	binary.Digest = "two"
 	if got, err := expand("size: 1"); err == nil {
-		t.Errorf("another kops: got %q without running it", got)
+		t.Errorf("different kops: got %q, want a cache miss and an error from the missing kops", got)
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// What kops really writes is converted in the tests of package desired and in sim/kopstest. This is what a later kops might write.
+// The inputs are what a future kops might write. Real kops output is converted in the tests of desired and sim/kopstest.
 func TestWhatIsUnknownIsRefusedByName(t *testing.T) {
 	const volume = "resource \"aws_ebs_volume\" \"a\" {\n  size = 20\n  tags = {Name = \"a\"}\n%s}\n"
 	for want, config := range map[string]string{

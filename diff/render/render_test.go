@@ -21,14 +21,14 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the golden files")
 
-// night is a plan with one line of every effect.
-func night() Plan {
+// examplePlan returns a plan that has a line for each effect except retire.
+func examplePlan() Plan {
 	ref := func(kind topology.Kind, name string) topology.Ref {
 		return topology.Ref{Kind: kind, Name: name + ".ha.example.com"}
 	}
 	vpc, group := topology.Ref{Kind: topology.KindVPC, Name: "ha.example.com"}, ref(topology.KindAutoScalingGroup, "master-us-east-1b.masters")
 	return Plan{
-		Cluster: "ha.example.com", Region: "us-east-1", Rollout: climbing(group),
+		Cluster: "ha.example.com", Region: "us-east-1", Rollout: upgradeRollout(group),
 		Warnings: []string{"cluster.yaml:12:3: two control-plane nodes share us-east-1a: if that zone fails, etcd has no majority"},
 		Lines: []Line{
 			{Change: diff.Change{Ref: ref(topology.KindSubnet, "us-east-1d"), Effect: diff.Create}, OrderReason: "nothing that it needs has to change first"},
@@ -55,12 +55,12 @@ func night() Plan {
 	}
 }
 
-// climbing is the rollout of an upgrade step: a control-plane node that is to be repaired, then workers.
-func climbing(master topology.Ref) Rollout {
+// upgradeRollout returns the rollout of an upgrade step: a control-plane node that needs repair, followed by workers.
+func upgradeRollout(controlPlane topology.Ref) Rollout {
 	return Rollout{
 		UpgradeStep: &diff.UpgradeStep{Number: 1, Total: 2, Version: "v1.33.13", Next: []string{"v1.34.2"}},
 		Stages: []Stage{{
-			Group: master, Role: topology.ControlPlane, Zones: []string{"us-east-1b"},
+			Group: controlPlane, Role: topology.ControlPlane, Zones: []string{"us-east-1b"},
 			Instances: []OutgoingInstance{{"i-0b1b2c3d4e5f60718", "us-east-1b", "made from an older template"}},
 			Gate:      "every other control-plane node is ready, the members of etcd are healthy voters without it, and a snapshot is fresh", Order: "nothing has to change first",
 			Now:                "wait: zone us-east-1c is in progress",
@@ -79,7 +79,7 @@ func climbing(master topology.Ref) Rollout {
 	}
 }
 
-func rendered(t *testing.T, p Plan) *txtar.Archive {
+func renderAllFormats(t *testing.T, p Plan) *txtar.Archive {
 	t.Helper()
 	archive := &txtar.Archive{Comment: []byte("One plan, as people and programs read it.\n\n")}
 	for _, form := range []struct {
@@ -101,7 +101,7 @@ func rendered(t *testing.T, p Plan) *txtar.Archive {
 
 func TestOnePlanInThreeForms(t *testing.T) {
 	const golden = "testdata/plan.txtar"
-	got := txtar.Format(rendered(t, night()))
+	got := txtar.Format(renderAllFormats(t, examplePlan()))
 	if *update {
 		if err := os.WriteFile(golden, got, 0o644); err != nil {
 			t.Fatal(err)
@@ -122,7 +122,7 @@ func TestAnEmptyPlanSaysSo(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got := b.String(); got != "Plan for ha.example.com in us-east-1: no changes\n" {
-		t.Errorf("got %q", got)
+		t.Errorf("got %q, want a single line that says there are no changes", got)
 	}
 }
 
@@ -133,12 +133,11 @@ func TestJSONHasNoNullLists(t *testing.T) {
 		t.Fatal(err)
 	}
 	if bytes.Contains(b.Bytes(), []byte("null")) || !json.Valid(b.Bytes()) {
-		t.Errorf("got %s", b.String())
+		t.Errorf("want valid JSON without null, got %s", b.String())
 	}
 }
 
-// A manifest or a tag may come from somebody hostile; in a comment on a pull request
-// its text must stay text.
+// An attacker may control a manifest or a tag. Its text must not be rendered as markup in a pull request comment.
 func TestHostileTextStaysTextInMarkdown(t *testing.T) {
 	hostile := "a|b\n# title <img src=x> [link](http://evil) @everyone `code`"
 	var b bytes.Buffer
@@ -153,15 +152,15 @@ func TestHostileTextStaysTextInMarkdown(t *testing.T) {
 	for _, bad := range []string{"\n# title", "<img", " [link]", " @everyone", "`code`"} {
 		outside := stripCode(text)
 		if strings.Contains(outside, bad) {
-			t.Errorf("%q came through:\n%s", bad, text)
+			t.Errorf("%q appears unescaped in:\n%s", bad, text)
 		}
 	}
 	if rows := strings.Count(text, "\n1. "); rows != 1 {
-		t.Errorf("the list has %d first items:\n%s", rows, text)
+		t.Errorf("got %d list items numbered 1, want 1:\n%s", rows, text)
 	}
 }
 
-// stripCode takes away what stands between backticks, where Markdown means nothing.
+// stripCode removes the code spans from text, because Markdown is not interpreted inside them.
 func stripCode(text string) string {
 	var outside strings.Builder
 	for i, part := range strings.Split(text, "`") {
@@ -182,7 +181,7 @@ func TestLongValuesShowWhereTheyDiffer(t *testing.T) {
 		{long + "a", long + "a b", "…g=false, --flag=false, a", "…g=false, --flag=false, a b"},
 	} {
 		if have, want := truncateValues(c.have, c.want); have != c.shownHave || want != c.shownWant {
-			t.Errorf("%q → %q is shown as %q → %q", c.have, c.want, have, want)
+			t.Errorf("%q → %q is shown as %q → %q, want the part that differs", c.have, c.want, have, want)
 		}
 	}
 }
@@ -206,19 +205,19 @@ func TestAChangeWithoutAPriceIsNotCalledFree(t *testing.T) {
 	for after, want := range map[string]string{"20 GiB": "unchanged", "900 GiB": "+$0.00 of what is known"} {
 		p := Plan{Cost: prices.Comparison{Region: "r", Currency: "USD", Now: bill("20 GiB"), After: bill(after)}}
 		if p.CostChange() != want || !strings.Contains(p.costLine(), want) {
-			t.Errorf("%s: %q and %q, want %q", after, p.CostChange(), p.costLine(), want)
+			t.Errorf("%s: CostChange = %q and costLine = %q, want %q", after, p.CostChange(), p.costLine(), want)
 		}
 	}
 }
 
 func TestAnUnpricedMachineTypeIsNoSaving(t *testing.T) {
-	p := Plan{Lines: night().Lines[:1], Cost: prices.Comparison{
+	p := Plan{Lines: examplePlan().Lines[:1], Cost: prices.Comparison{
 		Region: "r", Currency: "USD",
 		Now:   prices.Bill{{Description: "network", Monthly: 30}, {Description: "t3.medium", Monthly: 70}},
 		After: prices.Bill{{Description: "network", Monthly: 30}, {Description: "p9.huge", Monthly: math.NaN()}},
 	}}
 	if got := Summarize(p).rowLines("Cost"); !strings.HasPrefix(got[0], "Unknown") {
-		t.Errorf("the cost is %q", got)
+		t.Errorf("the cost row is %q, want it to start with Unknown", got)
 	}
 }
 

@@ -16,7 +16,7 @@ func TestAPlanThatCutsAPIAccessDoesNotPromiseAvailability(t *testing.T) {
 		Ref: topology.StoreFile{Path: "cluster-completed.spec"}.Ref(), Effect: diff.InPlace,
 		Fields: []diff.FieldChange{{Path: "sslCertificate", Want: "arn", Effect: diff.InPlace, Reason: reason}},
 	}
-	for name, rollout := range map[string]Rollout{"in place": {}, "with a rollout": climbing(topology.Ref{})} {
+	for name, rollout := range map[string]Rollout{"in place": {}, "with a rollout": upgradeRollout(topology.Ref{})} {
 		summary := Summarize(Plan{Risk: diff.RiskDestructive, Lines: []Line{{Change: change}}, Rollout: rollout})
 		var labels []string
 		for _, row := range summary.Rows {
@@ -25,7 +25,7 @@ func TestAPlanThatCutsAPIAccessDoesNotPromiseAvailability(t *testing.T) {
 			}
 		}
 		if fmt.Sprint(labels) != "[Availability]" || strings.Contains(fmt.Sprint(summary.Rows), "downtime is expected") {
-			t.Errorf("%s: %v", name, summary.Rows)
+			t.Errorf("%s: rows = %v, want the reason only under Availability, and no promise about downtime", name, summary.Rows)
 		}
 	}
 }

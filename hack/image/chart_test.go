@@ -14,7 +14,7 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// object is the part of a StatefulSet of Kubernetes that must fit the image.
+// object is the part of a Kubernetes StatefulSet that must match the image.
 type object struct {
 	Kind string `yaml:"kind"`
 	Spec struct {
@@ -47,8 +47,8 @@ type podSpec struct {
 	} `yaml:"containers"`
 }
 
-// charted is the pod of the chart, as the real Helm renders it.
-func charted(t *testing.T, flags ...string) podSpec {
+// renderPodSpec renders the chart with the real Helm, and returns the pod spec of its StatefulSet.
+func renderPodSpec(t *testing.T, flags ...string) podSpec {
 	t.Helper()
 	helm, err := filepath.Abs("../../bin/helm/helm")
 	if err != nil {
@@ -68,7 +68,7 @@ func charted(t *testing.T, flags ...string) podSpec {
 	for decoder := yaml.NewDecoder(bytes.NewReader(text)); ; {
 		var o object
 		if err := decoder.Decode(&o); errors.Is(err, io.EOF) {
-			t.Fatal("the chart makes no StatefulSet")
+			t.Fatal("the chart renders no StatefulSet")
 		} else if err != nil {
 			t.Fatal(err)
 		}
@@ -80,29 +80,29 @@ func charted(t *testing.T, flags ...string) podSpec {
 
 func TestChartSetsTheSourcesOfKops(t *testing.T) {
 	digest := strings.Repeat("a", 64)
-	args := charted(t, "--set", "kops.sources={bundled,download},kops.mirror=https://mirror.example.com,kops.sha256={"+digest+"}").Containers[0].Args
+	args := renderPodSpec(t, "--set", "kops.sources={bundled,download},kops.mirror=https://mirror.example.com,kops.sha256={"+digest+"}").Containers[0].Args
 	for _, want := range []string{"--kops-sources=bundled,download", "--kops-mirror=https://mirror.example.com", "--kops-sha256=" + digest} {
 		if !slices.Contains(args, want) {
-			t.Errorf("%v lacks %s", args, want)
+			t.Errorf("args = %v, want them to include %s", args, want)
 		}
 	}
 }
 
 func TestHelmRunsTheImageAsItIs(t *testing.T) {
-	pod := charted(t)
+	pod := renderPodSpec(t)
 	if s := pod.SecurityContext; s.RunAsUser != User || s.RunAsGroup != User || s.FSGroup != User {
-		t.Errorf("the image's user is %d: %+v", User, s)
+		t.Errorf("want the image's user %d as user, group and fsGroup, got %+v", User, s)
 	}
 	c := pod.Containers[0]
 	if len(c.Command) > 0 || !slices.Contains(c.Args, "--cache-dir="+State) {
-		t.Errorf("command %v, arguments %v", c.Command, c.Args)
+		t.Errorf("command = %v, args = %v; want no command, and the image's state directory as --cache-dir", c.Command, c.Args)
 	}
 	for _, e := range c.Env {
 		if e.Name == "HOME" && e.Value != State {
-			t.Errorf("HOME is %s", e.Value)
+			t.Errorf("HOME = %s, want the image's state directory", e.Value)
 		}
 	}
-	// What the image lets its user write must be writable on a root that is not, and nothing else need be.
+	// The root file system is read-only, so exactly the directories that the image's user may write need writable mounts.
 	var writable []string
 	for _, m := range c.VolumeMounts {
 		if !m.ReadOnly {
@@ -111,6 +111,6 @@ func TestHelmRunsTheImageAsItIs(t *testing.T) {
 	}
 	slices.Sort(writable)
 	if !c.SecurityContext.ReadOnlyRootFilesystem || !slices.Equal(writable, []string{"/tmp", State}) {
-		t.Errorf("writable: %v", writable)
+		t.Errorf("writable mounts = %v, want /tmp and the state directory on a read-only root file system", writable)
 	}
 }

@@ -21,23 +21,23 @@ import (
 	"time"
 )
 
-// A container is the unpacked image of the real program, in which it runs as a container runtime would run
-// it: on that root, as the image's user, with the image's environment and nothing else.
+// A container is the unpacked image with the real binaries. It runs commands as a container runtime would: in that root, as the
+// image's user, and with only the image's environment.
 type container struct {
 	root string
 	env  []string
 }
 
-// built are linked statically, as a release is: the image has no C library.
-var built = Binaries{Program: "../../bin/static/quorate", Kops: "../../bin/static/kops"}
+// staticBinaries are linked statically, as in a release, because the image has no C library.
+var staticBinaries = Binaries{Program: "../../bin/static/quorate", Kops: "../../bin/static/kops"}
 
-func unpacked(t *testing.T) container {
+func newContainer(t *testing.T) container {
 	t.Helper()
-	if _, err := os.Stat(built[Program]); err != nil {
+	if _, err := os.Stat(staticBinaries[Program]); err != nil {
 		t.Fatal("this test needs static programs; run: make bin/static")
 	}
-	one := only(t, made(t, built, release, "linux/"+runtime.GOARCH))
-	config, err := one.ConfigFile()
+	img := firstImage(t, buildIndex(t, staticBinaries, release, "linux/"+runtime.GOARCH))
+	config, err := img.ConfigFile()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -45,17 +45,17 @@ func unpacked(t *testing.T) container {
 	if err := os.Mkdir(c.root, 0o755); err != nil {
 		t.Fatal(err)
 	}
-	each(t, one, func(h *tar.Header, r io.Reader) { c.put(t, h, r) })
-	c.furnish(t)
+	forEachFile(t, img, func(h *tar.Header, r io.Reader) { c.extract(t, h, r) })
+	c.addRuntimeFiles(t)
 	if err := c.command(t, Program, "version").Run(); errors.Is(err, syscall.EPERM) {
-		t.Fatal("this user may make no namespace; run the test as root")
+		t.Fatal("this user may not create a user namespace; run the test as root")
 	}
 	return c
 }
 
-// furnish adds what every container has, whatever its image: a program learns from /proc which folder it is in, and
-// begins others with /dev/null.
-func (c container) furnish(t *testing.T) {
+// addRuntimeFiles adds the files that a container runtime provides for every image. A program finds its own directory through
+// /proc/self/exe, and needs /dev/null to start other programs.
+func (c container) addRuntimeFiles(t *testing.T) {
 	t.Helper()
 	null := filepath.Join(c.root, "dev/null")
 	if err := errors.Join(
@@ -66,7 +66,7 @@ func (c container) furnish(t *testing.T) {
 	}
 }
 
-func (c container) put(t *testing.T, h *tar.Header, r io.Reader) {
+func (c container) extract(t *testing.T, h *tar.Header, r io.Reader) {
 	t.Helper()
 	name := filepath.Join(c.root, h.Name)
 	var err error
@@ -82,14 +82,14 @@ func (c container) put(t *testing.T, h *tar.Header, r io.Reader) {
 	if os.Getuid() == 0 {
 		err = errors.Join(err, os.Chown(name, h.Uid, h.Gid))
 	}
-	// The mode comes last: chown takes bits of it away.
+	// Set the mode last, because chown clears some of its bits.
 	if err := errors.Join(err, os.Chmod(name, h.FileInfo().Mode())); err != nil {
 		t.Fatal(err)
 	}
 }
 
-// file puts a text where it can be read in the container.
-func (c container) file(t *testing.T, name, text string) {
+// writeFile writes a world-readable file into the container.
+func (c container) writeFile(t *testing.T, name, text string) {
 	t.Helper()
 	name = filepath.Join(c.root, name)
 	if err := errors.Join(os.MkdirAll(filepath.Dir(name), 0o755), os.WriteFile(name, []byte(text), 0o644)); err != nil {
@@ -106,7 +106,7 @@ func (c container) command(t *testing.T, program string, args ...string) *exec.C
 		cmd.SysProcAttr.Credential = &syscall.Credential{Uid: User, Gid: User}
 		return cmd
 	}
-	// Others may change the root in a namespace of their own, in which they are the image's user.
+	// A user other than root may chroot only in a new user namespace. Map that user to the image's user there.
 	cmd.SysProcAttr.Cloneflags = syscall.CLONE_NEWUSER
 	cmd.SysProcAttr.UidMappings = []syscall.SysProcIDMap{{ContainerID: User, HostID: os.Getuid(), Size: 1}}
 	cmd.SysProcAttr.GidMappings = []syscall.SysProcIDMap{{ContainerID: User, HostID: os.Getgid(), Size: 1}}
@@ -120,23 +120,23 @@ const schedule = `
 `
 
 func TestTheProgramRunsInItsImage(t *testing.T) {
-	c := unpacked(t)
+	c := newContainer(t)
 	manifest, err := os.ReadFile("../../cmd/quorate/testdata/small.yaml")
 	if err != nil {
 		t.Fatal(err)
 	}
-	// Time zones are asked for by a schedule of the second group.
+	// A scaling schedule on the second instance group makes the program load a time zone.
 	text := strings.Replace(string(manifest), "\n  name: nodes\n", "\n  name: nodes"+schedule, 1)
-	c.file(t, "/clusters/small.yaml", text)
-	c.file(t, "/broken/small.yaml", strings.Replace(text, "Europe/Berlin", "Europe/Atlantis", 1))
+	c.writeFile(t, "/clusters/small.yaml", text)
+	c.writeFile(t, "/broken/small.yaml", strings.Replace(text, "Europe/Berlin", "Europe/Atlantis", 1))
 
 	t.Run("it knows its version", func(t *testing.T) {
-		want, err := exec.CommandContext(t.Context(), built[Program], "version").Output()
+		want, err := exec.CommandContext(t.Context(), staticBinaries[Program], "version").Output()
 		if err != nil {
 			t.Fatal(err)
 		}
 		if out, err := c.command(t, Program, "version").CombinedOutput(); err != nil || !bytes.Equal(out, want) {
-			t.Errorf("%v\n%s", err, out)
+			t.Errorf("quorate version: %v, want the same output as outside the image, got:\n%s", err, out)
 		}
 	})
 	t.Run("it finds and runs its kops", func(t *testing.T) {
@@ -144,81 +144,81 @@ func TestTheProgramRunsInItsImage(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		c.file(t, "/store/small.example.com/config", string(manifest))
-		c.file(t, "/store/small.example.com/kops-version.txt", string(version))
+		c.writeFile(t, "/store/small.example.com/config", string(manifest))
+		c.writeFile(t, "/store/small.example.com/kops-version.txt", string(version))
 		out, err := c.command(t, Program, "import", "--state-store=/store", "--cluster=small.example.com").CombinedOutput()
 		if err != nil || !strings.Contains(string(out), "found at "+Kops) {
-			t.Errorf("%v\n%s", err, out)
+			t.Errorf("quorate import: %v, want it to find the bundled kops, got:\n%s", err, out)
 		}
 	})
 	t.Run("it says what it is made of", func(t *testing.T) {
-		made, err := buildinfo.ReadFile(filepath.Join(c.root, Program))
+		info, err := buildinfo.ReadFile(filepath.Join(c.root, Program))
 		if err != nil {
 			t.Fatal(err)
 		}
-		if !slices.ContainsFunc(made.Deps, func(m *debug.Module) bool { return m.Path == "github.com/go-git/go-git/v5" && m.Sum != "" }) {
-			t.Error("scanners cannot tell which modules are in it")
+		if !slices.ContainsFunc(info.Deps, func(m *debug.Module) bool { return m.Path == "github.com/go-git/go-git/v5" && m.Sum != "" }) {
+			t.Error("the build info lacks go-git with its checksum, so scanners cannot list the binary's modules")
 		}
 	})
 	t.Run("it has no simulator", func(t *testing.T) {
 		if out, err := c.command(t, Program, "sim", "--help").CombinedOutput(); err == nil || !strings.Contains(string(out), "quorate-sim is neither in") {
-			t.Errorf("%v\n%s", err, out)
+			t.Errorf("quorate sim: %v, want it to report that quorate-sim is missing, got:\n%s", err, out)
 		}
 	})
 	t.Run("it knows time zones", func(t *testing.T) {
 		if out, err := c.command(t, Program, "validate", "/clusters").CombinedOutput(); err != nil || !strings.Contains(string(out), "small.example.com: ok") {
-			t.Errorf("%v\n%s", err, out)
+			t.Errorf("quorate validate: %v, want it to accept Europe/Berlin, got:\n%s", err, out)
 		}
 		if out, err := c.command(t, Program, "validate", "/broken").CombinedOutput(); err == nil || !strings.Contains(string(out), "Atlantis") {
-			t.Errorf("%v\n%s", err, out)
+			t.Errorf("quorate validate: %v, want it to reject Europe/Atlantis, got:\n%s", err, out)
 		}
 	})
-	t.Run("it trusts certificates, and others beside them", func(t *testing.T) { trusts(t, c) })
+	t.Run("it trusts certificates, and others beside them", func(t *testing.T) { checkPrivateCA(t, c) })
 }
 
-// trusts has the service check a repository whose host shows a certificate of a private authority.
-func trusts(t *testing.T, c container) {
+// checkPrivateCA checks that the service trusts a Git host with a certificate from a private CA only if SSL_CERT_DIR has that CA.
+func checkPrivateCA(t *testing.T, c container) {
 	host := httptest.NewTLSServer(http.NotFoundHandler())
 	defer host.Close()
 	authority := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: host.Certificate().Raw})
-	c.file(t, "/private/authority.crt", string(authority))
-	for name, try := range map[string]struct{ env, want string }{
+	c.writeFile(t, "/private/authority.crt", string(authority))
+	for name, tc := range map[string]struct{ env, want string }{
 		"a stranger":       {"", "certificate signed by unknown authority"},
 		"one that is told": {"SSL_CERT_DIR=/private", "there is no Git repository"},
 	} {
 		cmd := c.command(t, Program, "run", "--repo", host.URL+"/clusters.git", "--cache-dir", State+"/"+strings.ReplaceAll(name, " ", "-"), "--poll", "50ms")
-		cmd.Env = append(cmd.Env, try.env)
-		said := &saying{until: []byte(try.want), heard: make(chan struct{})}
-		cmd.Stdout, cmd.Stderr = said, said
+		cmd.Env = append(cmd.Env, tc.env)
+		watcher := &outputWatcher{want: []byte(tc.want), found: make(chan struct{})}
+		cmd.Stdout, cmd.Stderr = watcher, watcher
 		if err := cmd.Start(); err != nil {
 			t.Fatal(err)
 		}
 		select {
-		case <-said.heard:
+		case <-watcher.found:
 		case <-time.After(time.Minute):
-			t.Errorf("%s: it never said %q", name, try.want)
+			t.Errorf("%s: the service did not print %q within a minute", name, tc.want)
 		}
 		if err := errors.Join(cmd.Process.Signal(syscall.SIGTERM), cmd.Wait()); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
 		if t.Failed() {
-			t.Logf("%s", said.all)
+			t.Logf("%s", watcher.output)
 		}
 	}
 }
 
-// saying is what a program says, watched for a text.
-type saying struct {
-	all, until []byte
-	heard      chan struct{}
-	once       bool
+// An outputWatcher collects the output of a program, and closes found once the output contains want.
+type outputWatcher struct {
+	output, want []byte
+	found        chan struct{}
+	closed       bool
 }
 
-func (s *saying) Write(p []byte) (int, error) {
-	s.all = append(s.all, p...)
-	if !s.once && bytes.Contains(s.all, s.until) {
-		s.once = true
-		close(s.heard)
+func (s *outputWatcher) Write(p []byte) (int, error) {
+	s.output = append(s.output, p...)
+	if !s.closed && bytes.Contains(s.output, s.want) {
+		s.closed = true
+		close(s.found)
 	}
 	return len(p), nil
 }

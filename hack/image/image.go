@@ -15,28 +15,28 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/types"
 )
 
-// What the image promises to its users.
+// Paths and IDs that users of the image can rely on.
 const (
-	// Program is the entry point, and Kops the default version of kops, which it finds beside itself.
+	// Program is the entry point. Kops is the default version of kops, which Program finds in its own directory.
 	Program = "/quorate"
 	Kops    = "/kops"
-	// State is the folder that is to outlive the container, and the home of its user.
+	// State is the directory that must outlive the container. It is also the user's home directory.
 	State = "/var/lib/quorate"
-	// User is the uid and the gid: a number, since Kubernetes' runAsNonRoot believes no name.
+	// User is the UID and the GID. It is numeric, because Kubernetes cannot verify runAsNonRoot for a user name.
 	User = 65532
 )
 
-// Release is what an image says of itself.
+// Release is the metadata of an image.
 type Release struct {
 	Version string
-	// Revision is the commit, all 40 digits; empty if it is not known.
+	// Revision is the full 40-digit commit hash, or empty if it is unknown.
 	Revision string
-	// Created is the time of the commit rather than that of the build, so that the same commit makes the same
-	// image: it is in the configuration and on every file.
+	// Created is the time of the commit, not of the build, so that the same commit yields the same image. It is set in the
+	// configuration and on every file.
 	Created time.Time
 }
 
-// labels are those of https://specs.opencontainers.org/image-spec/annotations/.
+// labels returns the non-empty labels that https://specs.opencontainers.org/image-spec/annotations/ defines.
 func (r Release) labels() map[string]string {
 	all := map[string]string{
 		"org.opencontainers.image.title":         "quorate",
@@ -53,10 +53,10 @@ func (r Release) labels() map[string]string {
 	return all
 }
 
-// Binaries are the files that hold programs, by their paths in the image.
+// Binaries maps the path of each program in the image to the local file that contains it.
 type Binaries map[string]string
 
-// Build puts an image together for each platform, such as linux/arm64.
+// Build returns an index with one image for each platform, such as linux/arm64.
 func Build(r Release, binaries map[string]Binaries) (v1.ImageIndex, error) {
 	index := mutate.IndexMediaType(empty.Index, types.OCIImageIndex)
 	for _, name := range slices.Sorted(maps.Keys(binaries)) {
@@ -64,32 +64,33 @@ func Build(r Release, binaries map[string]Binaries) (v1.ImageIndex, error) {
 		if err != nil {
 			return nil, fmt.Errorf("platform %q: %w", name, err)
 		}
-		one, err := build(r, *platform, binaries[name])
+		img, err := buildImage(r, *platform, binaries[name])
 		if err != nil {
 			return nil, fmt.Errorf("image for %s: %w", name, err)
 		}
-		index = mutate.AppendManifests(index, mutate.IndexAddendum{Add: one, Descriptor: v1.Descriptor{Platform: platform}})
+		index = mutate.AppendManifests(index, mutate.IndexAddendum{Add: img, Descriptor: v1.Descriptor{Platform: platform}})
 	}
 	return mutate.Annotations(index, r.labels()).(v1.ImageIndex), nil
 }
 
-// build makes a layer of each program: the one around them stays the same over many releases.
-func build(r Release, platform v1.Platform, binaries Binaries) (v1.Image, error) {
+// buildImage returns the image for one platform. Each program has its own layer, separate from the base files, which rarely
+// change.
+func buildImage(r Release, platform v1.Platform, binaries Binaries) (v1.Image, error) {
 	base := mutate.ConfigMediaType(mutate.MediaType(empty.Image, types.OCIManifestSchema1), types.OCIConfigJSON)
 	base, err := mutate.ConfigFile(base, &v1.ConfigFile{
 		OS: platform.OS, Architecture: platform.Architecture, Variant: platform.Variant,
-		Created: v1.Time{Time: r.Created.UTC()}, RootFS: v1.RootFS{Type: "layers"}, Config: config(r),
+		Created: v1.Time{Time: r.Created.UTC()}, RootFS: v1.RootFS{Type: "layers"}, Config: containerConfig(r),
 	})
 	if err != nil {
 		return nil, err
 	}
 	var layers []mutate.Addendum
-	add := func(says string, files ...file) error {
-		layer, err := pack(files, r.Created)
-		layers = append(layers, mutate.Addendum{Layer: layer, History: v1.History{Created: v1.Time{Time: r.Created.UTC()}, CreatedBy: "make image", Comment: says}})
+	addLayer := func(comment string, files ...file) error {
+		layer, err := packLayer(files, r.Created)
+		layers = append(layers, mutate.Addendum{Layer: layer, History: v1.History{Created: v1.Time{Time: r.Created.UTC()}, CreatedBy: "make image", Comment: comment}})
 		return err
 	}
-	if err := add("certificates, user and folders", around()...); err != nil {
+	if err := addLayer("certificates, user and folders", baseFiles()...); err != nil {
 		return nil, err
 	}
 	for _, name := range slices.Sorted(maps.Keys(binaries)) {
@@ -97,18 +98,18 @@ func build(r Release, platform v1.Platform, binaries Binaries) (v1.Image, error)
 		if err != nil {
 			return nil, err
 		}
-		if err := add(path.Base(name)+" "+cmp.Or(r.Version, "without a version"), file{name: name, mode: 0o755, data: program}); err != nil {
+		if err := addLayer(path.Base(name)+" "+cmp.Or(r.Version, "without a version"), file{name: name, mode: 0o755, data: program}); err != nil {
 			return nil, err
 		}
 	}
-	one, err := mutate.Append(base, layers...)
+	img, err := mutate.Append(base, layers...)
 	if err != nil {
 		return nil, err
 	}
-	return mutate.Annotations(one, r.labels()).(v1.Image), nil
+	return mutate.Annotations(img, r.labels()).(v1.Image), nil
 }
 
-func config(r Release) v1.Config {
+func containerConfig(r Release) v1.Config {
 	return v1.Config{
 		Entrypoint: []string{Program},
 		User:       fmt.Sprintf("%d:%d", User, User),

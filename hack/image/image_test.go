@@ -27,8 +27,8 @@ import (
 
 var release = Release{Version: "1.2.3", Revision: "89e6c98d92887913cadf06b2adb97f26cde4849b", Created: time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)}
 
-// program is a file in place of a program, in another folder each time.
-func program(t *testing.T, content string) Binaries {
+// fakeProgram writes a file that stands in for the binary. Each call uses a new directory.
+func fakeProgram(t *testing.T, content string) Binaries {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "program")
 	if err := os.WriteFile(file, []byte(content), 0o600); err != nil {
@@ -37,8 +37,8 @@ func program(t *testing.T, content string) Binaries {
 	return Binaries{Program: file}
 }
 
-// made is the image of some programs for some platforms.
-func made(t *testing.T, programs Binaries, r Release, platforms ...string) v1.ImageIndex {
+// buildIndex builds an image of the programs for each of the platforms.
+func buildIndex(t *testing.T, programs Binaries, r Release, platforms ...string) v1.ImageIndex {
 	t.Helper()
 	binaries := map[string]Binaries{}
 	for _, p := range platforms {
@@ -51,10 +51,10 @@ func made(t *testing.T, programs Binaries, r Release, platforms ...string) v1.Im
 	return index
 }
 
-var both = []string{"linux/amd64", "linux/arm64"}
+var allPlatforms = []string{"linux/amd64", "linux/arm64"}
 
-// digest is the answer of a call that can fail.
-func digest(t *testing.T, of interface{ Digest() (v1.Hash, error) }) v1.Hash {
+// digestOf returns the digest of an image or index, and fails the test on an error.
+func digestOf(t *testing.T, of interface{ Digest() (v1.Hash, error) }) v1.Hash {
 	t.Helper()
 	h, err := of.Digest()
 	if err != nil {
@@ -63,38 +63,38 @@ func digest(t *testing.T, of interface{ Digest() (v1.Hash, error) }) v1.Hash {
 	return h
 }
 
-// only is the image for the first platform.
-func only(t *testing.T, index v1.ImageIndex) v1.Image {
+// firstImage returns the image for the first platform.
+func firstImage(t *testing.T, index v1.ImageIndex) v1.Image {
 	t.Helper()
 	manifest, err := index.IndexManifest()
 	if err != nil {
 		t.Fatal(err)
 	}
-	one, err := index.Image(manifest.Manifests[0].Digest)
+	img, err := index.Image(manifest.Manifests[0].Digest)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return one
+	return img
 }
 
 func TestTheSameInputMakesTheSameImage(t *testing.T) {
-	s := program(t, "one")
-	first := digest(t, made(t, s, release, both...))
-	if again := digest(t, made(t, program(t, "one"), release, both...)); again != first {
-		t.Errorf("made from another folder it is %s, not %s", again, first)
+	s := fakeProgram(t, "one")
+	first := digestOf(t, buildIndex(t, s, release, allPlatforms...))
+	if again := digestOf(t, buildIndex(t, fakeProgram(t, "one"), release, allPlatforms...)); again != first {
+		t.Errorf("digest when built from another directory = %s, want %s", again, first)
 	}
 	later := release
 	later.Created = later.Created.Add(time.Hour)
-	for what, other := range map[string]v1.ImageIndex{"another time": made(t, s, later, both...), "another program": made(t, program(t, "two"), release, both...)} {
-		if digest(t, other) == first {
-			t.Errorf("%s makes the same image", what)
+	for what, other := range map[string]v1.ImageIndex{"another time": buildIndex(t, s, later, allPlatforms...), "another program": buildIndex(t, fakeProgram(t, "two"), release, allPlatforms...)} {
+		if digestOf(t, other) == first {
+			t.Errorf("%s yields the same digest, want a different one", what)
 		}
 	}
 }
 
 func TestTheImageIsOneOfOCIForEachPlatform(t *testing.T) {
 	folder := filepath.Join(t.TempDir(), "image")
-	if err := Write(folder, "1.2.3", made(t, program(t, "one"), release, both...)); err != nil {
+	if err := Write(folder, "1.2.3", buildIndex(t, fakeProgram(t, "one"), release, allPlatforms...)); err != nil {
 		t.Fatal(err)
 	}
 	top, err := layout.ImageIndexFromPath(folder)
@@ -106,7 +106,7 @@ func TestTheImageIsOneOfOCIForEachPlatform(t *testing.T) {
 	}
 	entry := manifests(t, top)[0]
 	if entry.MediaType != types.OCIImageIndex || entry.Annotations["org.opencontainers.image.ref.name"] != "1.2.3" {
-		t.Errorf("entry: %+v", entry)
+		t.Errorf("entry = %+v, want an OCI index tagged 1.2.3", entry)
 	}
 	index, err := top.ImageIndex(entry.Digest)
 	if err != nil {
@@ -115,14 +115,14 @@ func TestTheImageIsOneOfOCIForEachPlatform(t *testing.T) {
 	var platforms []string
 	for _, m := range manifests(t, index) {
 		platforms = append(platforms, m.Platform.String())
-		one, err := index.Image(m.Digest)
+		img, err := index.Image(m.Digest)
 		if err != nil {
 			t.Fatal(err)
 		}
-		saysWhatItIs(t, one, *m.Platform)
+		checkMetadata(t, img, *m.Platform)
 	}
-	if !slices.Equal(platforms, both) {
-		t.Errorf("platforms: %v", platforms)
+	if !slices.Equal(platforms, allPlatforms) {
+		t.Errorf("platforms = %v, want linux/amd64 and linux/arm64", platforms)
 	}
 }
 
@@ -135,86 +135,86 @@ func manifests(t *testing.T, index v1.ImageIndex) []v1.Descriptor {
 	return m.Manifests
 }
 
-func saysWhatItIs(t *testing.T, one v1.Image, platform v1.Platform) {
+func checkMetadata(t *testing.T, img v1.Image, platform v1.Platform) {
 	t.Helper()
-	c, err := one.ConfigFile()
+	c, err := img.ConfigFile()
 	if err != nil {
 		t.Fatal(err)
 	}
 	if c.OS != platform.OS || c.Architecture != platform.Architecture || !c.Created.Equal(release.Created) {
-		t.Errorf("configuration: %s/%s of %s", c.OS, c.Architecture, c.Created)
+		t.Errorf("the configuration has %s/%s created at %s, want the image's platform and the time of the release", c.OS, c.Architecture, c.Created)
 	}
 	if c.Config.User != "65532:65532" || !slices.Equal(c.Config.Entrypoint, []string{"/quorate"}) {
-		t.Errorf("runs %v as %s", c.Config.Entrypoint, c.Config.User)
+		t.Errorf("entry point = %v, user = %s; want /quorate and 65532:65532", c.Config.Entrypoint, c.Config.User)
 	}
 	for label, want := range map[string]string{"version": release.Version, "revision": release.Revision, "created": "2026-03-01T12:00:00Z", "licenses": "Apache-2.0"} {
 		if got := c.Config.Labels["org.opencontainers.image."+label]; got != want {
-			t.Errorf("label %s is %q", label, got)
+			t.Errorf("label %s = %q, which does not match the release", label, got)
 		}
 	}
-	m, err := one.Manifest()
+	m, err := img.Manifest()
 	if err != nil {
 		t.Fatal(err)
 	}
 	if m.MediaType != types.OCIManifestSchema1 || m.Config.MediaType != types.OCIConfigJSON || m.Layers[0].MediaType != types.OCILayer {
-		t.Errorf("media types: %s, %s, %s", m.MediaType, m.Config.MediaType, m.Layers[0].MediaType)
+		t.Errorf("media types = %s, %s, %s; want those of OCI", m.MediaType, m.Config.MediaType, m.Layers[0].MediaType)
 	}
 }
 
 func TestOnlyAnImageIsOverwritten(t *testing.T) {
-	folder, image := t.TempDir(), made(t, program(t, "one"), release, both[0])
+	folder, image := t.TempDir(), buildIndex(t, fakeProgram(t, "one"), release, allPlatforms[0])
 	for range 2 {
 		if err := Write(folder, "1.2.3", image); err != nil {
 			t.Fatal(err)
 		}
 	}
-	precious := t.TempDir()
-	if err := os.WriteFile(filepath.Join(precious, "thesis"), nil, 0o600); err != nil {
+	unrelatedDir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(unrelatedDir, "thesis"), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := Write(precious, "1.2.3", image); err == nil {
-		t.Error("it was written over something else")
+	if err := Write(unrelatedDir, "1.2.3", image); err == nil {
+		t.Error("Write succeeded on a directory that is not an OCI layout, want an error")
 	}
-	if _, err := os.Stat(filepath.Join(precious, "thesis")); err != nil {
+	if _, err := os.Stat(filepath.Join(unrelatedDir, "thesis")); err != nil {
 		t.Error(err)
 	}
 }
 
 func TestTheImageGoesToARegistryAndComesBack(t *testing.T) {
-	t.Setenv("DOCKER_CONFIG", t.TempDir()) // nobody's logins
+	t.Setenv("DOCKER_CONFIG", t.TempDir()) // ignore the user's registry credentials
 	server := httptest.NewServer(registry.New())
 	defer server.Close()
 	ref, err := name.ParseReference(strings.TrimPrefix(server.URL, "http://") + "/acme/quorate:1.2.3")
 	if err != nil {
 		t.Fatal(err)
 	}
-	sent := made(t, program(t, "one"), release, both...)
-	if err := Push(t.Context(), ref.String(), sent); err != nil {
+	pushed := buildIndex(t, fakeProgram(t, "one"), release, allPlatforms...)
+	if err := Push(t.Context(), ref.String(), pushed); err != nil {
 		t.Fatal(err)
 	}
-	back, err := remote.Index(ref)
+	pulled, err := remote.Index(ref)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := validate.Index(back); err != nil {
+	if err := validate.Index(pulled); err != nil {
 		t.Error(err)
 	}
-	if got, want := digest(t, back), digest(t, sent); got != want {
-		t.Errorf("%s was sent, and %s came back", want, got)
+	if got, want := digestOf(t, pulled), digestOf(t, pushed); got != want {
+		t.Errorf("pushed the digest %s, but pulled %s", want, got)
 	}
 }
 
-// contents are the files of an image, as a container would find them.
-func contents(t *testing.T, one v1.Image) map[string]*tar.Header {
+// listFiles returns the headers of an image's files, by their paths in a container.
+func listFiles(t *testing.T, img v1.Image) map[string]*tar.Header {
 	t.Helper()
 	all := map[string]*tar.Header{}
-	each(t, one, func(h *tar.Header, _ io.Reader) { all["/"+strings.TrimSuffix(h.Name, "/")] = h })
+	forEachFile(t, img, func(h *tar.Header, _ io.Reader) { all["/"+strings.TrimSuffix(h.Name, "/")] = h })
 	return all
 }
 
-func each(t *testing.T, one v1.Image, visit func(*tar.Header, io.Reader)) {
+func forEachFile(t *testing.T, img v1.Image, visit func(*tar.Header, io.Reader)) {
 	t.Helper()
-	packed := mutate.Extract(one)
+	packed := mutate.Extract(img)
 	defer packed.Close()
 	for r := tar.NewReader(packed); ; {
 		h, err := r.Next()
@@ -234,24 +234,24 @@ func TestNothingThatIsNotNeededIsInTheImage(t *testing.T) {
 		"/quorate", "/tmp", "/var", "/var/lib", "/var/lib/quorate",
 	}
 	var got []string
-	for name, h := range contents(t, only(t, made(t, program(t, "one"), release, both[0]))) {
+	for name, h := range listFiles(t, firstImage(t, buildIndex(t, fakeProgram(t, "one"), release, allPlatforms[0]))) {
 		got = append(got, name)
 		if h.Uid != 0 && name != State || h.FileInfo().Mode().Perm()&0o022 != 0 && name != "/tmp" {
-			t.Errorf("%s: owner %d, mode %s", name, h.Uid, h.FileInfo().Mode())
+			t.Errorf("%s has owner %d and mode %s, want only root to be able to write it", name, h.Uid, h.FileInfo().Mode())
 		}
 		if !h.ModTime.Equal(release.Created) {
-			t.Errorf("%s is of %s", name, h.ModTime)
+			t.Errorf("%s was modified at %s, want the time of the release", name, h.ModTime)
 		}
 	}
 	if slices.Sort(got); !slices.Equal(got, want) {
-		t.Errorf("files: %v", got)
+		t.Errorf("files = %v, want only the base files and the program", got)
 	}
 }
 
 func TestPublicAuthoritiesAreTrusted(t *testing.T) {
 	var text []byte
-	each(t, only(t, made(t, program(t, "one"), release, both[0])), func(h *tar.Header, r io.Reader) {
-		if "/"+h.Name == certificates {
+	forEachFile(t, firstImage(t, buildIndex(t, fakeProgram(t, "one"), release, allPlatforms[0])), func(h *tar.Header, r io.Reader) {
+		if "/"+h.Name == caBundlePath {
 			text, _ = io.ReadAll(r)
 		}
 	})
@@ -269,9 +269,9 @@ func TestPublicAuthoritiesAreTrusted(t *testing.T) {
 		}
 	}
 	if slices.Contains(names, "Izenpe.com") {
-		t.Error("an authority whose trust ends at a date is trusted for ever")
+		t.Error("the image trusts Izenpe.com without the distrust date that Mozilla sets for it")
 	}
 	if bytes.Count(text, []byte("BEGIN CERTIFICATE")) < 100 {
-		t.Errorf("%d authorities only", len(names))
+		t.Errorf("got %d CA certificates, want at least 100", len(names))
 	}
 }

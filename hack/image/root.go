@@ -15,10 +15,10 @@ import (
 	"golang.org/x/crypto/x509roots/fallback/bundle"
 )
 
-// certificates is the first place in which Go searches for the authorities that it trusts.
-const certificates = "/etc/ssl/certs/ca-certificates.crt"
+// caBundlePath is the first place in which Go searches for trusted CA certificates.
+const caBundlePath = "/etc/ssl/certs/ca-certificates.crt"
 
-// A file is one of the image; a folder if it has no data.
+// A file is an entry of the image. It is a directory if data is nil.
 type file struct {
 	name  string // absolute
 	mode  int64
@@ -26,16 +26,16 @@ type file struct {
 	data  []byte
 }
 
-// around is what is in the image besides the program. There are no time zones among it, since the program
-// brings its own, and no Git, which is built in.
-func around() []file {
+// baseFiles returns the files of the image other than the programs. It needs no time zone data and no Git, because both are
+// built into quorate.
+func baseFiles() []file {
 	return []file{
 		{name: "/etc", mode: 0o755},
 		{name: "/etc/group", mode: 0o644, data: fmt.Appendf(nil, "root:x:0:\nquorate:x:%d:\n", User)},
 		{name: "/etc/passwd", mode: 0o644, data: fmt.Appendf(nil, "root:x:0:0:root:/:/sbin/nologin\nquorate:x:%[1]d:%[1]d:quorate:%[2]s:/sbin/nologin\n", User, State)},
 		{name: "/etc/ssl", mode: 0o755},
 		{name: "/etc/ssl/certs", mode: 0o755},
-		{name: certificates, mode: 0o644, data: authorities()},
+		{name: caBundlePath, mode: 0o644, data: caBundle()},
 		{name: "/tmp", mode: 0o1777},
 		{name: "/var", mode: 0o755},
 		{name: "/var/lib", mode: 0o755},
@@ -43,11 +43,11 @@ func around() []file {
 	}
 }
 
-// authorities are those that Mozilla trusts, as the Go team keeps them. Left out are the few whose trust
-// ends at a date, which a file cannot say: trusting them for ever would be more than Mozilla does.
+// caBundle returns the CA certificates that Mozilla trusts, from the Go team's copy, as PEM. It omits the few that have a
+// distrust date. A PEM file cannot express that date, so the image would trust them for longer than Mozilla does.
 //
-// They are a file rather than built into the program, so that SSL_CERT_DIR can add others to them.
-func authorities() (all []byte) {
+// The certificates are in a file, and not built into the program, so that SSL_CERT_DIR can add to them.
+func caBundle() (all []byte) {
 	for root := range bundle.Roots() {
 		if root.Constraint == nil {
 			all = append(all, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: root.Certificate})...)
@@ -56,10 +56,10 @@ func authorities() (all []byte) {
 	return all
 }
 
-// pack makes a layer of files, which stand in an order in which each folder comes before what is in it.
-func pack(files []file, created time.Time) (v1.Layer, error) {
-	var text bytes.Buffer
-	w := tar.NewWriter(&text)
+// packLayer returns a layer of the files. Each directory must be listed before its contents.
+func packLayer(files []file, created time.Time) (v1.Layer, error) {
+	var archive bytes.Buffer
+	w := tar.NewWriter(&archive)
 	for _, f := range files {
 		h := &tar.Header{
 			Typeflag: tar.TypeReg, Name: strings.TrimPrefix(f.name, "/"), Mode: f.mode, Size: int64(len(f.data)),
@@ -78,6 +78,6 @@ func pack(files []file, created time.Time) (v1.Layer, error) {
 	if err := w.Close(); err != nil {
 		return nil, fmt.Errorf("pack: %w", err)
 	}
-	open := func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(text.Bytes())), nil }
+	open := func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(archive.Bytes())), nil }
 	return tarball.LayerFromOpener(open, tarball.WithMediaType(types.OCILayer), tarball.WithCompressedCaching)
 }

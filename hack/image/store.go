@@ -14,10 +14,10 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/remote"
 )
 
-// Write leaves the image in a folder in the layout of OCI, under a tag. What was in the folder goes, if it
-// is such a layout; anything else is not ours to remove.
+// Write writes the image to a directory in the OCI layout, under a tag. It replaces an existing layout, and fails if the
+// directory contains anything else.
 func Write(folder, tag string, image v1.ImageIndex) error {
-	if err := clean(folder); err != nil {
+	if err := removeLayout(folder); err != nil {
 		return err
 	}
 	path, err := layout.Write(folder, empty.Index)
@@ -30,7 +30,7 @@ func Write(folder, tag string, image v1.ImageIndex) error {
 	return nil
 }
 
-func clean(folder string) error {
+func removeLayout(folder string) error {
 	found, err := os.ReadDir(folder)
 	if errors.Is(err, os.ErrNotExist) || (err == nil && len(found) == 0) {
 		return nil
@@ -41,15 +41,15 @@ func clean(folder string) error {
 	return os.RemoveAll(folder)
 }
 
-// Push sends the image to a registry, such as ghcr.io/acme/quorate:1.2.3, with the credentials that `docker
-// login` and its like left.
-func Push(ctx context.Context, to string, image v1.ImageIndex) error {
-	ref, err := name.ParseReference(to)
+// Push pushes the image to a reference such as ghcr.io/acme/quorate:1.2.3. It uses the credentials that `docker login` or a
+// similar tool has stored.
+func Push(ctx context.Context, reference string, image v1.ImageIndex) error {
+	ref, err := name.ParseReference(reference)
 	if err != nil {
 		return fmt.Errorf("push: %w", err)
 	}
 	if err := remote.WriteIndex(ref, image, remote.WithContext(ctx), remote.WithAuthFromKeychain(authn.DefaultKeychain)); err != nil {
-		return fmt.Errorf("push to %s: %w", to, err)
+		return fmt.Errorf("push to %s: %w", reference, err)
 	}
 	return nil
 }

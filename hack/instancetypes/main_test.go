@@ -11,8 +11,8 @@ import (
 	"github.com/quorate/quorate/sim/awssim"
 )
 
-// serve points the SDK to a simulated region.
-func serve(t *testing.T) *awssim.Region {
+// startRegion points the SDK to a simulated region.
+func startRegion(t *testing.T) *awssim.Region {
 	t.Helper()
 	region := awssim.New(awssim.Config{})
 	t.Cleanup(region.Close)
@@ -28,28 +28,28 @@ func serve(t *testing.T) *awssim.Region {
 }
 
 func TestTableListsAllOfferedTypes(t *testing.T) {
-	serve(t)
+	startRegion(t)
 	var out strings.Builder
 	if err := run(t.Context(), &out, "us-east-1", "a test", time.Date(2026, 8, 1, 12, 0, 0, 0, time.UTC)); err != nil {
 		t.Fatal(err)
 	}
-	head, lines, _ := strings.Cut(out.String(), strings.Join(instancetype.Columns, ",")+"\n")
-	if !strings.HasSuffix(strings.SplitN(head, "\n", 2)[0], "types that 1 regions sell, as a test answered on 2026-08-01.") {
-		t.Errorf("the head is %q", head)
+	header, lines, _ := strings.Cut(out.String(), strings.Join(instancetype.Columns, ",")+"\n")
+	if !strings.HasSuffix(strings.SplitN(header, "\n", 2)[0], "types that 1 regions sell, as a test answered on 2026-08-01.") {
+		t.Errorf("header = %q, want it to name the number of regions, the source and the date", header)
 	}
 	var want strings.Builder
 	for typ := range instancetype.All() {
 		want.WriteString(typ.Line() + "\n")
 	}
 	if d := cmp.Diff(want.String(), lines); d != "" {
-		t.Errorf("%s", d)
+		t.Errorf("table (-want +got):\n%s", d)
 	}
 }
 
 func TestNothingIsWrittenIfARegionFails(t *testing.T) {
-	serve(t).SetIntercept(awssim.OnOperation("ec2", "DescribeInstanceTypes", awssim.Deny))
+	startRegion(t).SetIntercept(awssim.OnOperation("ec2", "DescribeInstanceTypes", awssim.Deny))
 	var out strings.Builder
 	if err := run(t.Context(), &out, "us-east-1", "a test", time.Now()); err == nil || out.Len() > 0 {
-		t.Errorf("%v, with %d bytes written", err, out.Len())
+		t.Errorf("error = %v with %d bytes written, want an error and no output", err, out.Len())
 	}
 }

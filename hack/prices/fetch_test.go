@@ -18,8 +18,8 @@ import (
 	"github.com/quorate/quorate/sim/awssim"
 )
 
-// client talks to the pricing API of a simulated AWS with these prices.
-func client(t *testing.T, table prices.Table) *pricing.Client {
+// newPricingClient returns a client for the pricing API of a simulated AWS that has these prices.
+func newPricingClient(t *testing.T, table prices.Table) *pricing.Client {
 	t.Helper()
 	region := awssim.New(awssim.Config{Prices: table})
 	t.Cleanup(region.Close)
@@ -40,9 +40,9 @@ func TestWhatAWSAsksTodayIsWrittenDown(t *testing.T) {
 	table := awssim.ListPrices()
 	table.Regions["us-east-1"].Instances.Prices["m5.large"] = 0.123
 	table.Regions["us-east-1"].Rates.Prices["gp3/mibps"] = 0.05
-	got, missing, err := fetchRegion(t.Context(), client(t, table), "us-east-1")
+	got, missing, err := fetchRegion(t.Context(), newPricingClient(t, table), "us-east-1")
 	if err != nil || len(missing) > 0 {
-		t.Fatalf("missing %v, error %v", missing, err)
+		t.Fatalf("missing rates = %v, error = %v; want neither", missing, err)
 	}
 	want := table.Regions["us-east-1"]
 	want.Instances.Source, want.Rates.Source = got.Instances.Source, got.Rates.Source
@@ -50,59 +50,59 @@ func TestWhatAWSAsksTodayIsWrittenDown(t *testing.T) {
 		t.Errorf("prices (-want +got):\n%s", d)
 	}
 	if !strings.HasPrefix(got.Instances.Source, sourceName) {
-		t.Errorf("the source is %q", got.Instances.Source)
+		t.Errorf("source = %q, want it to start with sourceName", got.Instances.Source)
 	}
 }
 
 func TestChinaIsInYuanAndLacksWhatTheListLacks(t *testing.T) {
-	got, missing, err := fetchRegion(t.Context(), client(t, awssim.ListPrices()), "cn-north-1")
+	got, missing, err := fetchRegion(t.Context(), newPricingClient(t, awssim.ListPrices()), "cn-north-1")
 	if err != nil {
 		t.Fatal(err)
 	}
 	if got.Currency != "CNY" || got.Instances.Prices["m5.large"] == 0 {
-		t.Errorf("m5.large is %v %s", got.Instances.Prices["m5.large"], got.Currency)
+		t.Errorf("m5.large costs %v %s, want a price in CNY", got.Instances.Prices["m5.large"], got.Currency)
 	}
 	if d := cmp.Diff(prices.Rates(), missing); d != "" {
 		t.Errorf("missing (-want +got):\n%s", d)
 	}
 	if endpointRegion("cn-north-1") != "cn-northwest-1" || endpointRegion("eu-west-1") != "us-east-1" {
-		t.Error("the pricing API is asked in the wrong place")
+		t.Error("endpointRegion must return cn-northwest-1 for China, and us-east-1 for other regions")
 	}
 }
 
 func TestARegionThatIsNoneIsAnError(t *testing.T) {
-	if _, _, err := fetchRegion(t.Context(), client(t, awssim.ListPrices()), "eu-nowhere-1"); err == nil || !strings.Contains(err.Error(), "no instances in eu-nowhere-1") {
-		t.Errorf("error %v", err)
+	if _, _, err := fetchRegion(t.Context(), newPricingClient(t, awssim.ListPrices()), "eu-nowhere-1"); err == nil || !strings.Contains(err.Error(), "no instances in eu-nowhere-1") {
+		t.Errorf("error = %v, want it to say that the region has no instances", err)
 	}
 }
 
-// answers is a price list with the same documents for every query.
-type answers []string
+// A fakePriceList returns the same documents for every query. If it is nil, it denies access.
+type fakePriceList []string
 
-func (a answers) GetProducts(context.Context, *pricing.GetProductsInput, ...func(*pricing.Options)) (*pricing.GetProductsOutput, error) {
+func (a fakePriceList) GetProducts(context.Context, *pricing.GetProductsInput, ...func(*pricing.Options)) (*pricing.GetProductsOutput, error) {
 	if a == nil {
 		return nil, errors.New("AccessDeniedException")
 	}
 	return &pricing.GetProductsOutput{PriceList: a, FormatVersion: aws.String("aws_v1")}, nil
 }
 
-func instance(kind, attributes, dimensions string) string {
+func instanceOffer(instanceType, attributes, dimensions string) string {
 	return fmt.Sprintf(`{"product": {"attributes": {"instanceType": %q %s}},
-		"terms": {"OnDemand": {"A.B": {"priceDimensions": {%s}}}}, "publicationDate": "2026-02-03T04:05:06Z"}`, kind, attributes, dimensions)
+		"terms": {"OnDemand": {"A.B": {"priceDimensions": {%s}}}}, "publicationDate": "2026-02-03T04:05:06Z"}`, instanceType, attributes, dimensions)
 }
 
 func TestWhatIsNotOnePriceOfTheRegionIsLeftOut(t *testing.T) {
 	hourly := func(price string) string {
 		return `"A.B.C": {"unit": "Hrs", "pricePerUnit": {"USD": "` + price + `"}}`
 	}
-	list := answers{
-		instance("good.large", "", hourly("0.10")),
-		instance("good.large", "", hourly("0.10")),
-		instance("two.large", "", hourly("0.10")), instance("two.large", "", hourly("0.20")), instance("two.large", "", hourly("0.10")),
-		instance("gift.large", "", hourly("0.00")),
-		instance("local.large", `, "locationType": "AWS Local Zone"`, hourly("0.30")),
-		instance("monthly.large", "", `"A.B.C": {"unit": "Mo", "pricePerUnit": {"USD": "70"}}`),
-		instance("stepped.large", "", `"A.B.C": {"unit": "Hrs", "beginRange": "0", "pricePerUnit": {"USD": "0"}},
+	list := fakePriceList{
+		instanceOffer("good.large", "", hourly("0.10")),
+		instanceOffer("good.large", "", hourly("0.10")),
+		instanceOffer("two.large", "", hourly("0.10")), instanceOffer("two.large", "", hourly("0.20")), instanceOffer("two.large", "", hourly("0.10")),
+		instanceOffer("gift.large", "", hourly("0.00")),
+		instanceOffer("local.large", `, "locationType": "AWS Local Zone"`, hourly("0.30")),
+		instanceOffer("monthly.large", "", `"A.B.C": {"unit": "Mo", "pricePerUnit": {"USD": "70"}}`),
+		instanceOffer("stepped.large", "", `"A.B.C": {"unit": "Hrs", "beginRange": "0", "pricePerUnit": {"USD": "0"}},
 			"A.B.E": {"unit": "Hrs", "beginRange": "100", "pricePerUnit": {"USD": "0.4"}}, "A.B.D": {"unit": "Hrs", "beginRange": "10", "pricePerUnit": {"USD": "0.5"}}`),
 	}
 	got, _, err := fetchRegion(t.Context(), list, "us-test-1")
@@ -116,12 +116,12 @@ func TestWhatIsNotOnePriceOfTheRegionIsLeftOut(t *testing.T) {
 }
 
 func TestAnAnswerThatCannotBeReadIsAnError(t *testing.T) {
-	for name, list := range map[string]answers{
-		"refused": nil, "no JSON": {"price"}, "no number": {instance("m5.large", "", `"A.B.C": {"unit": "Hrs", "pricePerUnit": {"USD": "dear"}}`)},
+	for name, list := range map[string]fakePriceList{
+		"refused": nil, "no JSON": {"price"}, "no number": {instanceOffer("m5.large", "", `"A.B.C": {"unit": "Hrs", "pricePerUnit": {"USD": "dear"}}`)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if _, _, err := fetchRegion(t.Context(), list, "us-test-1"); err == nil || !strings.Contains(err.Error(), "prices of instances in us-test-1") {
-				t.Errorf("error %v", err)
+				t.Errorf("error = %v, want it to name the query and the region", err)
 			}
 		})
 	}

@@ -50,7 +50,7 @@ func TestOnlyTheNamedRegionsAreReplaced(t *testing.T) {
 		t.Fatal(err)
 	}
 	if !regexp.MustCompile(`^us-east-1: \d+ instance types and 19 rates of \d{4}-\d\d-\d\d\n$`).MatchString(out.String()) {
-		t.Errorf("it printed %q", out.String())
+		t.Errorf("output = %q, want one summary line for us-east-1", out.String())
 	}
 	data, err := os.ReadFile(file)
 	if err != nil {
@@ -62,7 +62,7 @@ func TestOnlyTheNamedRegionsAreReplaced(t *testing.T) {
 	}
 	updated := table.Regions["us-east-1"]
 	if updated.Instances.Prices["m5.large"] == 7 || len(updated.Rates.Prices) != len(prices.Rates()) || updated.Rates.Source != sourceName {
-		t.Errorf("us-east-1 has m5.large at %v, and the rates %+v", updated.Instances.Prices["m5.large"], updated.Rates)
+		t.Errorf("us-east-1 has m5.large at %v and the rates %+v, want both updated from the price list", updated.Instances.Prices["m5.large"], updated.Rates)
 	}
 	if got := table.Regions["eu-west-1"].Instances.Prices["m5.large"]; got != 8 {
 		t.Errorf("m5.large in eu-west-1 is %v, want 8 as before", got)

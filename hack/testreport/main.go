@@ -30,7 +30,7 @@ func main() {
 }
 
 func run(args []string, summaryFile string, verbose bool) error {
-	// go test wants -C before every other flag.
+	// go test requires -C before every other flag.
 	flags := slices.Insert(slices.Clone(args), countChdirFlags(args), "-json")
 	cmd := exec.CommandContext(context.Background(), "go", append([]string{"test"}, flags...)...)
 	cmd.Stderr = os.Stderr

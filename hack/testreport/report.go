@@ -38,12 +38,12 @@ func (id testID) contains(other testID) bool {
 
 type report struct {
 	out     io.Writer
-	args    []string // of go test
+	args    []string // the arguments of go test
 	verbose bool
 
-	running         map[testID]*strings.Builder // their output so far
+	running         map[testID]*strings.Builder // the output so far of each running test
 	paused          map[testID]bool             // waiting in t.Parallel
-	seconds         map[testID]float64          // of tests without subtests
+	seconds         map[testID]float64          // the durations of slow tests, without their parents
 	failed          []testID                    // without their parents
 	passed, skipped int
 }
@@ -143,7 +143,7 @@ func (r *report) describeFailures() string {
 	return text.String()
 }
 
-// rerunCommand keeps the flags that decide what is built, and those of the test itself.
+// rerunCommand returns the command that reruns a test. It keeps the flags that affect the build, and the flags after -args.
 func (r *report) rerunCommand(id testID) string {
 	goFlags, testFlags := r.args, []string(nil)
 	if i := slices.Index(r.args, "-args"); i >= 0 {

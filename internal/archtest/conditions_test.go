@@ -249,7 +249,7 @@ func TestInspectedMessagesAreDetected(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got := len(findInspectedMessages(e)) > 0; got != want {
-			t.Errorf("%s: found %t", line, got)
+			t.Errorf("%s: reported as inspecting a message = %t, want the opposite", line, got)
 		}
 	}
 	e, _ := parser.ParseExpr(`condition.Of(condition.Paused, "why", x)`)

@@ -14,8 +14,8 @@ import (
 )
 
 var (
-	// withoutLinks matches what is built or downloaded, and the tests that make up names of pages.
-	withoutLinks = regexp.MustCompile(`^(\.git|bin|dist|docs/node_modules|docs/\.vitepress)$|^internal/archtest/(links|words)_test\.go$`)
+	// uncheckedPaths matches build output, downloads, and the tests that invent page names.
+	uncheckedPaths = regexp.MustCompile(`^(\.git|bin|dist|docs/node_modules|docs/\.vitepress)$|^internal/archtest/(links|words)_test\.go$`)
 	// mentionsPages matches the files in which a path such as docs/index.md is checked.
 	mentionsPages = regexp.MustCompile(`\.(go|html|json|ya?ml|tpl|txt|txtar|sh|service|env)$|^docs/.*\.md$`)
 
@@ -53,9 +53,9 @@ func findBrokenLinks(t *testing.T, files fs.FS) []string {
 		switch {
 		case err != nil:
 			return err
-		case withoutLinks.MatchString(name) && entry.IsDir():
+		case uncheckedPaths.MatchString(name) && entry.IsDir():
 			return fs.SkipDir
-		case withoutLinks.MatchString(name), entry.IsDir():
+		case uncheckedPaths.MatchString(name), entry.IsDir():
 			return nil
 		case path.Ext(name) != ".md" && !mentionsPages.MatchString(name):
 			return nil

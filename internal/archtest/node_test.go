@@ -99,7 +99,7 @@ func TestNodeRemovalElsewhereIsDetected(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got := findRemovals("apply/operation/repair", file); len(got) > 0 != want {
-			t.Errorf("%s: found %v", statement, got)
+			t.Errorf("%s: findRemovals = %v, want a finding exactly if the statement removes a node", statement, got)
 		}
 	}
 }

@@ -68,8 +68,8 @@ func importedServices(file *ast.File) map[string]string {
 			if spec.Name != nil {
 				name = spec.Name.Name
 			}
-			if called, ok := iamService[service]; ok {
-				service = called
+			if iamName, ok := iamService[service]; ok {
+				service = iamName
 			}
 			found[name] = service
 		}

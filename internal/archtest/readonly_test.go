@@ -156,20 +156,20 @@ func TestVolumesAreRemovedAndDetachedInOnePlaceEach(t *testing.T) {
 // findInputsWithoutDryRun returns the number of literals that set "DryRun: dry", and a description of every other input of a
 // mutating call. Pointer types, as in signatures, are ignored. The tests of apply/preflight check the value of dry on the wire.
 func findInputsWithoutDryRun(file *ast.File) (dry int, found []string) {
-	harmless := map[*ast.SelectorExpr]bool{}
+	exempt := map[*ast.SelectorExpr]bool{}
 	ast.Inspect(file, func(n ast.Node) bool {
 		switch n := n.(type) {
 		case *ast.StarExpr:
 			if sel, ok := n.X.(*ast.SelectorExpr); ok {
-				harmless[sel] = true
+				exempt[sel] = true
 			}
 		case *ast.CompositeLit:
 			if sel, ok := n.Type.(*ast.SelectorExpr); ok && hasDryRun(n) {
-				harmless[sel] = true
+				exempt[sel] = true
 				dry++
 			}
 		case *ast.SelectorExpr:
-			if strings.HasSuffix(n.Sel.Name, "Input") && !isReadOnlyCall(n.Sel.Name) && !harmless[n] {
+			if strings.HasSuffix(n.Sel.Name, "Input") && !isReadOnlyCall(n.Sel.Name) && !exempt[n] {
 				found = append(found, fmt.Sprintf("the input %s.%s", n.X, n.Sel.Name))
 			}
 		}
@@ -222,7 +222,7 @@ func TestInputWithoutDryRunIsDetected(t *testing.T) {
 			t.Fatal(err)
 		}
 		if _, found := findInputsWithoutDryRun(file); len(found) != want {
-			t.Errorf("%s: found %q", source, found)
+			t.Errorf("%s: found %q, want one finding for each mutating input without DryRun: dry", source, found)
 		}
 	}
 }
@@ -248,7 +248,7 @@ func f(c *ec2.Client) { c.DescribeSubnets(nil, &ec2.DescribeSubnetsInput{}) }
 			reads, found := findWrites(file)
 			got := strings.Join(append(found, findCallsWithoutInput(map[string]*ast.File{"x.go": file}, operations)...), "\n")
 			if reads != 1 || (c.want == "") != (got == "") || !strings.Contains(got, c.want) {
-				t.Errorf("%d reads, found %q; want %q", reads, got, c.want)
+				t.Errorf("got %d reads and the findings %q, want 1 read and %q", reads, got, c.want)
 			}
 		})
 	}

@@ -24,7 +24,7 @@ func TestEveryPageIsInTheSidebar(t *testing.T) {
 	}
 	slices.Sort(listed)
 	if diff := cmp.Diff(listSitePages(t), listed); diff != "" {
-		t.Errorf("-docs +docs/.vitepress/sidebar.json:\n%s", diff)
+		t.Errorf("the sidebar does not match the pages (-docs +docs/.vitepress/sidebar.json):\n%s", diff)
 	}
 }
 

@@ -13,10 +13,11 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// styleGuide has the table of words to avoid.
+// styleGuide is the page that contains the table of words to avoid.
 const styleGuide = "docs/development/style.md"
 
-// wordExceptions are the legitimate uses of words that the style guide rejects: a text, in the files whose paths match.
+// wordExceptions are the legitimate uses of words that the style guide rejects. Each allows a text in the files that match its
+// path.
 var wordExceptions = []struct{ path, text *regexp.Regexp }{
 	// Names that kops, Kubernetes, Git and AWS chose.
 	{anyPath, regexp.MustCompile("[mM]achineType|[mM]asterPublicName|RoleMaster|role:.*Master|[\"`][mM]asters?[\"`]|[.:]masters|master-us-|kops/master/|HopLimit|hop_limit|PassRole|LookPath")},
@@ -77,7 +78,8 @@ func TestAvoidedWordsAreDetected(t *testing.T) {
 	}
 }
 
-// lintWords reads Go as plain text, which covers strings, tags, comments and identifiers alike. Line 0 is the file's name.
+// lintWords returns a finding for each line that uses an avoided word. It reads Go as plain text, which covers strings, tags,
+// comments and identifiers alike. Line 0 is the file's name.
 func lintWords(t *testing.T, root fs.FS) (findings []string) {
 	t.Helper()
 	avoid := wordsToAvoid(t, root)

@@ -17,9 +17,9 @@ import (
 )
 
 func TestEveryRequestIsHeardOfWithWhetherItWasThrottled(t *testing.T) {
-	s := open(t, anything)
-	var heard []awsapi.RequestOutcome
-	clients, err := awsapi.Load(t.Context(), awsapi.Options{Region: "us-east-1", Guard: anything, External: true, MaxBackoff: time.Millisecond, OnResponse: func(a awsapi.RequestOutcome) { heard = append(heard, a) }})
+	s := newFixture(t, allowAll)
+	var outcomes []awsapi.RequestOutcome
+	clients, err := awsapi.Load(t.Context(), awsapi.Options{Region: "us-east-1", Guard: allowAll, External: true, MaxBackoff: time.Millisecond, OnResponse: func(a awsapi.RequestOutcome) { outcomes = append(outcomes, a) }})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -28,16 +28,16 @@ func TestEveryRequestIsHeardOfWithWhetherItWasThrottled(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := []awsapi.RequestOutcome{{Service: "EC2", Operation: "DeleteVpc", Throttled: true}, {Service: "EC2", Operation: "DeleteVpc"}}
-	if d := cmp.Diff(want, heard); d != "" {
-		t.Errorf("heard (-want +got):\n%s", d)
+	if d := cmp.Diff(want, outcomes); d != "" {
+		t.Errorf("outcomes given to OnResponse (-want +got):\n%s", d)
 	}
 }
 
 func TestABugInOneOfSeveralQuestionsIsAFailureThatNamesItsPlace(t *testing.T) {
-	var none []int
-	err := awsapi.RunConcurrently(func() error { return nil }, func() error { return fmt.Errorf("%d", none[len(t.Name())]) })
+	var empty []int
+	err := awsapi.RunConcurrently(func() error { return nil }, func() error { return fmt.Errorf("%d", empty[len(t.Name())]) })
 	failure, is := errors.AsType[*condition.FailureError](err)
 	if !is || failure.Reason.Code != condition.ReconcileCrashed || !strings.Contains(err.Error(), "answer_test.go:") {
-		t.Errorf("got %v", err)
+		t.Errorf("error = %v, want ReconcileCrashed with the file and line of the panic", err)
 	}
 }

@@ -18,16 +18,16 @@ import (
 	"github.com/quorate/quorate/sim/awssim"
 )
 
-// site is a region behind HTTP, with clients that point at it.
-type site struct {
+// A fixture is a simulated region that is served over HTTP, with clients that point at it.
+type fixture struct {
 	*awssim.Region
 	awsapi.Clients
 	calls awsapi.Calls
 }
 
-func open(t *testing.T, guard awsapi.Guard) *site {
+func newFixture(t *testing.T, guard awsapi.Guard) *fixture {
 	t.Helper()
-	s := &site{Region: awssim.New(awssim.Config{})}
+	s := &fixture{Region: awssim.New(awssim.Config{})}
 	url, stop, err := s.Listen("127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -43,14 +43,14 @@ func open(t *testing.T, guard awsapi.Guard) *site {
 	return s
 }
 
-func anything(context.Context, string) error { return nil }
+func allowAll(context.Context, string) error { return nil }
 
-func (s *site) createVPC(ctx context.Context) error {
+func (s *fixture) createVPC(ctx context.Context) error {
 	_, err := s.EC2.CreateVpc(ctx, &ec2.CreateVpcInput{CidrBlock: aws.String("172.20.0.0/16")})
 	return err
 }
 
-func (s *site) vpcs(t *testing.T) int {
+func (s *fixture) countVPCs(t *testing.T) int {
 	t.Helper()
 	out, err := s.EC2.DescribeVpcs(t.Context(), &ec2.DescribeVpcsInput{})
 	if err != nil {
@@ -60,52 +60,52 @@ func (s *site) vpcs(t *testing.T) int {
 }
 
 func TestClientsWithoutAGuardOnlyRead(t *testing.T) {
-	s := open(t, nil)
+	s := newFixture(t, nil)
 	if err := s.createVPC(t.Context()); err == nil || !strings.Contains(err.Error(), "read-only") {
-		t.Errorf("CreateVpc without a guard: %v", err)
+		t.Errorf("CreateVpc without a guard: error = %v, want a read-only error", err)
 	}
-	if s.vpcs(t) != 0 || s.MutatingCalls() != 0 {
-		t.Error("a mutating call left the process")
+	if s.countVPCs(t) != 0 || s.MutatingCalls() != 0 {
+		t.Error("a mutating call reached AWS although the clients have no guard")
 	}
 }
 
 func TestTheGuardIsAskedBeforeEveryMutatingCall(t *testing.T) {
-	var asked []string
-	lost := errors.New("the lease is lost")
-	s := open(t, func(_ context.Context, operation string) error {
-		asked = append(asked, operation)
-		return lost
+	var guarded []string
+	errLeaseLost := errors.New("the lease is lost")
+	s := newFixture(t, func(_ context.Context, operation string) error {
+		guarded = append(guarded, operation)
+		return errLeaseLost
 	})
-	if err := s.createVPC(t.Context()); !errors.Is(err, lost) {
-		t.Errorf("CreateVpc: %v", err)
+	if err := s.createVPC(t.Context()); !errors.Is(err, errLeaseLost) {
+		t.Errorf("CreateVpc: error = %v, want the guard's error", err)
 	}
-	if s.vpcs(t) != 0 || len(asked) != 1 || asked[0] != "CreateVpc" {
-		t.Errorf("the guard was asked about %v", asked)
+	if s.countVPCs(t) != 0 || len(guarded) != 1 || guarded[0] != "CreateVpc" {
+		t.Errorf("the guard was called for %v, want only CreateVpc, and no VPC created", guarded)
 	}
 }
 
 func TestALostAnswerIsNeverSentAgain(t *testing.T) {
-	for name, fate := range map[string]awssim.Fate{"after the effect": awssim.LoseAnswer, "a server error": awssim.ServerError} {
+	for name, fault := range map[string]awssim.Fate{"after the effect": awssim.LoseAnswer, "a server error": awssim.ServerError} {
 		t.Run(name, func(t *testing.T) {
-			s := open(t, anything)
-			s.SetIntercept(awssim.OnOperation("ec2", "CreateVpc", fate))
+			s := newFixture(t, allowAll)
+			s.SetIntercept(awssim.OnOperation("ec2", "CreateVpc", fault))
 			err := s.createVPC(t.Context())
 			if !awsapi.IsLostResponse(err) {
-				t.Errorf("CreateVpc: %v", err)
+				t.Errorf("CreateVpc: error = %v, want a lost response", err)
 			}
 			if n := s.calls.ByOperation()["CreateVpc"]; n != 1 {
-				t.Errorf("CreateVpc was sent %d times", n)
+				t.Errorf("CreateVpc was sent %d times, want 1", n)
 			}
 		})
 	}
 }
 
 func TestNoCallOutlivesTheRightToMakeIt(t *testing.T) {
-	s := open(t, anything)
+	s := newFixture(t, allowAll)
 	for name, c := range map[string]struct {
-		left time.Duration
-		want string
-		sent int
+		leaseLeft time.Duration
+		want      string
+		wantSent  int
 	}{
 		"over":                   {-time.Second, "CreateVpc was not sent: the lease could not be renewed in time", 0},
 		"over before the answer": {50 * time.Millisecond, "CreateVpc may or may not have happened, the next reconcile checks", 1},
@@ -114,31 +114,31 @@ func TestNoCallOutlivesTheRightToMakeIt(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			var calls awsapi.Calls
 			clients, err := awsapi.Load(t.Context(), awsapi.Options{
-				Region: "us-east-1", Guard: anything, External: true, Calls: &calls, LeaseDeadline: func() time.Time { return time.Now().Add(c.left) },
-				HTTP: &http.Client{Transport: slowly(c.want != "")},
+				Region: "us-east-1", Guard: allowAll, External: true, Calls: &calls, LeaseDeadline: func() time.Time { return time.Now().Add(c.leaseLeft) },
+				HTTP: &http.Client{Transport: hangingTransport(c.want != "")},
 			})
 			if err != nil {
 				t.Fatal(err)
 			}
 			_, err = clients.EC2.CreateVpc(t.Context(), &ec2.CreateVpcInput{CidrBlock: aws.String("172.20.0.0/16")})
 			if c.want == "" && err != nil || c.want != "" && (err == nil || !strings.Contains(err.Error(), c.want)) {
-				t.Errorf("want %q: %v", c.want, err)
+				t.Errorf("want the error %q (none if empty), got %v", c.want, err)
 			}
-			if n := calls.ByOperation()["CreateVpc"]; n != c.sent {
-				t.Errorf("it was sent %d times", n)
+			if n := calls.ByOperation()["CreateVpc"]; n != c.wantSent {
+				t.Errorf("CreateVpc was sent %d times, want 1 if the lease was still valid, and otherwise 0", n)
 			}
 		})
 	}
-	if s.vpcs(t) != 1 {
-		t.Error("looking needs no right")
+	if s.countVPCs(t) != 1 {
+		t.Error("want exactly 1 VPC, from the call that had enough time")
 	}
 }
 
-// slowly is a way to AWS on which no answer comes, if it is true.
-type slowly bool
+// A hangingTransport never responds if it is true. Otherwise it forwards the request.
+type hangingTransport bool
 
-func (never slowly) RoundTrip(r *http.Request) (*http.Response, error) {
-	if never {
+func (hangs hangingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	if hangs {
 		<-r.Context().Done()
 		return nil, r.Context().Err()
 	}
@@ -146,21 +146,21 @@ func (never slowly) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 func TestAThrottledCallIsSentAgain(t *testing.T) {
-	s := open(t, anything)
+	s := newFixture(t, allowAll)
 	s.SetIntercept(awssim.NthMutating(1, awssim.Throttle))
 	if err := s.createVPC(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if s.vpcs(t) != 1 || s.calls.ByOperation()["CreateVpc"] != 2 || s.calls.Total() != 3 {
-		t.Errorf("calls: %v", s.calls.ByOperation())
+	if s.countVPCs(t) != 1 || s.calls.ByOperation()["CreateVpc"] != 2 || s.calls.Total() != 3 {
+		t.Errorf("calls = %v, want 2 CreateVpc calls that create 1 VPC, and 1 DescribeVpcs", s.calls.ByOperation())
 	}
 }
 
 func TestErrorsForUsers(t *testing.T) {
 	cases := []struct {
-		name string
-		fate awssim.Fate
-		want string
+		name  string
+		fault awssim.Fate
+		want  string
 	}{
 		{"a denied call names the action", awssim.Deny, "AWS denied ec2:CreateVpc"},
 		{"refused credentials are said to be that", awssim.BadKeys, "AWS does not accept the credentials: AuthFailure"},
@@ -168,17 +168,17 @@ func TestErrorsForUsers(t *testing.T) {
 	}
 	for _, tc := range cases {
 		t.Run(tc.name, func(t *testing.T) {
-			s := open(t, anything)
-			s.SetIntercept(awssim.OnOperation("ec2", "CreateVpc", tc.fate))
+			s := newFixture(t, allowAll)
+			s.SetIntercept(awssim.OnOperation("ec2", "CreateVpc", tc.fault))
 			if got := awsapi.Explain(s.createVPC(t.Context())); !strings.HasPrefix(got, tc.want) {
-				t.Errorf("got %q", got)
+				t.Errorf("Explain = %q, want it to start with the cause of the failure", got)
 			}
 		})
 	}
 }
 
 func TestMissingCredentialsAreSaidToBeThat(t *testing.T) {
-	s := open(t, anything)
+	s := newFixture(t, allowAll)
 	for key, value := range map[string]string{
 		"AWS_ACCESS_KEY_ID": "", "AWS_SECRET_ACCESS_KEY": "", "AWS_EC2_METADATA_DISABLED": "true", "AWS_PROFILE": "",
 		"AWS_SHARED_CREDENTIALS_FILE": t.TempDir() + "/none", "AWS_CONFIG_FILE": t.TempDir() + "/none",
@@ -192,12 +192,12 @@ func TestMissingCredentialsAreSaidToBeThat(t *testing.T) {
 	s.Clients = clients
 	_, err = s.EC2.DescribeVpcs(t.Context(), &ec2.DescribeVpcsInput{})
 	if !awsapi.IsCredentialsError(err) || !strings.HasPrefix(awsapi.Explain(err), "no AWS credentials were found: set AWS_PROFILE") {
-		t.Errorf("DescribeVpcs: %v: %s", err, awsapi.Explain(err))
+		t.Errorf("DescribeVpcs: error = %v, explained as %s; want a credentials error that suggests AWS_PROFILE", err, awsapi.Explain(err))
 	}
 }
 
-// many asks several questions side by side, as a check of AWS does.
-func (s *site) many(ctx context.Context) error {
+// describeRepeatedly makes several read calls and joins their errors, as an observation of AWS does.
+func (s *fixture) describeRepeatedly(ctx context.Context) error {
 	var failures []error
 	for range 3 {
 		_, err := s.EC2.DescribeVpcs(ctx, &ec2.DescribeVpcsInput{})
@@ -219,63 +219,63 @@ func TestWhatManyCallsMetIsSaidOnceAndTheGravestFirst(t *testing.T) {
 	}
 	for _, tc := range cases {
 		t.Run(tc.name, func(t *testing.T) {
-			s := open(t, anything)
+			s := newFixture(t, allowAll)
 			s.SetIntercept(awssim.FirstOf(awssim.OnOperation("ec2", "DescribeVpcs", awssim.Deny), awssim.OnOperation("ec2", "DescribeSubnets", tc.subnets)))
-			if got := awsapi.Explain(s.many(t.Context())); got != tc.want {
-				t.Errorf("got %q", got)
+			if got := awsapi.Explain(s.describeRepeatedly(t.Context())); got != tc.want {
+				t.Errorf("Explain = %q, want each denied action once, before any throttling", got)
 			}
 		})
 	}
 }
 
 func TestALostAnswerSaysWhatMayHaveHappened(t *testing.T) {
-	for fate, want := range map[awssim.Fate]string{
+	for fault, want := range map[awssim.Fate]string{
 		awssim.LoseAnswer:  "CreateVpc may or may not have happened, the next reconcile checks: AWS cannot be reached: ",
 		awssim.ServerError: "CreateVpc may or may not have happened, the next reconcile checks: InternalError: An internal error has occurred",
 	} {
-		s := open(t, anything)
-		s.SetIntercept(awssim.OnOperation("ec2", "CreateVpc", fate))
+		s := newFixture(t, allowAll)
+		s.SetIntercept(awssim.OnOperation("ec2", "CreateVpc", fault))
 		if got := awsapi.Explain(s.createVPC(t.Context())); !strings.HasPrefix(got, want) {
-			t.Errorf("got %q", got)
+			t.Errorf("Explain = %q, want it to say that CreateVpc may have happened, and why that is unknown", got)
 		}
 	}
 }
 
 func TestARefusalKeepsWhatWasWrappedAroundIt(t *testing.T) {
-	s := open(t, anything)
+	s := newFixture(t, allowAll)
 	_, err := s.EC2.CreateSubnet(t.Context(), &ec2.CreateSubnetInput{VpcId: aws.String("vpc-0123456789abcdef0"), CidrBlock: aws.String("172.20.0.0/24")})
 	got := awsapi.Explain(fmt.Errorf("the first of them: %w", err))
 	if want := "the first of them: AWS refused CreateSubnet: InvalidVpcID.NotFound: "; !strings.HasPrefix(got, want) {
-		t.Errorf("got %q", got)
+		t.Errorf("Explain = %q, want the wrapping text followed by AWS's error", got)
 	}
 }
 
 func TestAnUnreachableAWSIsOneShortSentence(t *testing.T) {
-	s := open(t, anything)
+	s := newFixture(t, allowAll)
 	s.SetIntercept(func(awssim.Call) awssim.Fate { return awssim.DropRequest })
-	got := awsapi.Explain(s.many(t.Context()))
+	got := awsapi.Explain(s.describeRepeatedly(t.Context()))
 	if !strings.HasPrefix(got, "AWS cannot be reached: ") || strings.Contains(got, "\n") || strings.Contains(got, "more)") {
-		t.Errorf("got %q", got)
+		t.Errorf("Explain = %q, want a single line that says AWS cannot be reached", got)
 	}
 }
 
 func TestErrorClasses(t *testing.T) {
-	s := open(t, anything)
+	s := newFixture(t, allowAll)
 	ctx := t.Context()
 	_, err := s.EC2.DescribeVpcs(ctx, &ec2.DescribeVpcsInput{VpcIds: []string{"vpc-0123456789abcdef0"}})
 	if !awsapi.IsNotFound(err) {
-		t.Errorf("an unknown VPC: %v", err)
+		t.Errorf("describing an unknown VPC: error = %v, want IsNotFound", err)
 	}
 	_, err = s.IAM.GetRole(ctx, &iam.GetRoleInput{RoleName: aws.String("nobody")})
 	if !awsapi.IsNotFound(err) {
-		t.Errorf("an unknown role: %v", err)
+		t.Errorf("getting an unknown role: error = %v, want IsNotFound", err)
 	}
 	role := &iam.CreateRoleInput{RoleName: aws.String("masters"), AssumeRolePolicyDocument: aws.String(`{"Version":"2012-10-17","Statement":[]}`)}
 	if _, err = s.IAM.CreateRole(ctx, role); err != nil {
 		t.Fatal(err)
 	}
 	if _, err = s.IAM.CreateRole(ctx, role); !awsapi.IsAlreadyExists(err) {
-		t.Errorf("a role made twice: %v", err)
+		t.Errorf("creating a role twice: error = %v, want IsAlreadyExists", err)
 	}
 	if err := s.createVPC(ctx); err != nil {
 		t.Fatal(err)
@@ -289,28 +289,28 @@ func TestErrorClasses(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err = s.EC2.DeleteVpc(ctx, &ec2.DeleteVpcInput{VpcId: id}); !awsapi.IsResourceBusy(err) {
-		t.Errorf("a VPC with a subnet: %v", err)
+		t.Errorf("deleting a VPC with a subnet: error = %v, want IsResourceBusy", err)
 	}
 }
 
 func TestOneCodeMeansDifferentThings(t *testing.T) {
-	said := func(operation, code, message string) error {
+	apiError := func(operation, code, message string) error {
 		return &smithy.OperationError{ServiceID: "EC2", OperationName: operation, Err: &smithy.GenericAPIError{Code: code, Message: message}}
 	}
-	const somebodyElses = "You do not have permission to access the specified resource."
+	const noPermission = "You do not have permission to access the specified resource."
 	for _, c := range []struct {
 		name                string
 		err                 error
 		busy, badCredential bool
 	}{
-		{"an address waits for its NAT gateway", said("ReleaseAddress", "AuthFailure", somebodyElses), true, false},
-		{"an image is somebody else's", said("RunInstances", "AuthFailure", somebodyElses), false, false},
-		{"the credentials are refused", said("DescribeVpcs", "AuthFailure", "AWS was not able to validate the provided access credentials"), false, true},
-		{"an instance is protected by somebody", said("TerminateInstances", "OperationNotPermitted", "may not be terminated"), false, false},
-		{"an interface belongs to a service yet", said("DeleteSecurityGroup", "OperationNotPermitted", "in use"), true, false},
+		{"an address waits for its NAT gateway", apiError("ReleaseAddress", "AuthFailure", noPermission), true, false},
+		{"an image is somebody else's", apiError("RunInstances", "AuthFailure", noPermission), false, false},
+		{"the credentials are refused", apiError("DescribeVpcs", "AuthFailure", "AWS was not able to validate the provided access credentials"), false, true},
+		{"an instance is protected by somebody", apiError("TerminateInstances", "OperationNotPermitted", "may not be terminated"), false, false},
+		{"an interface belongs to a service yet", apiError("DeleteSecurityGroup", "OperationNotPermitted", "in use"), true, false},
 	} {
 		if busy, bad := awsapi.IsResourceBusy(c.err), awsapi.IsCredentialsError(c.err); busy != c.busy || bad != c.badCredential {
-			t.Errorf("%s: busy %t, bad credentials %t", c.name, busy, bad)
+			t.Errorf("%s: misclassified: IsResourceBusy = %t, IsCredentialsError = %t", c.name, busy, bad)
 		}
 	}
 }
@@ -327,7 +327,7 @@ func TestADenialNamesTheMissingAction(t *testing.T) {
 	} {
 		err := &smithy.OperationError{ServiceID: c.service, OperationName: c.operation, Err: &smithy.GenericAPIError{Code: c.code, Message: c.message}}
 		if action, denied := awsapi.DeniedAction(err); !denied || action != c.action {
-			t.Errorf("%s %s: %q, want %q", c.service, c.operation, action, c.action)
+			t.Errorf("%s %s: DeniedAction = %q, want %q", c.service, c.operation, action, c.action)
 		}
 	}
 }

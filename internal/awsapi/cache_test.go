@@ -14,7 +14,7 @@ import (
 )
 
 func TestConfigurationIsReadAgainOnlyAtFreshAll(t *testing.T) {
-	s, cache := open(t, anything), &awsapi.Cache{}
+	s, cache := newFixture(t, allowAll), &awsapi.Cache{}
 	count := func(freshness awsapi.Freshness, mark func(context.Context) context.Context) int {
 		ctx, attempt := cache.Begin(t.Context(), freshness)
 		defer attempt.End()
@@ -33,34 +33,34 @@ func TestConfigurationIsReadAgainOnlyAtFreshAll(t *testing.T) {
 	}
 	for freshness, want := range []int{awsapi.Poll: 0, awsapi.FreshInstances: 0, awsapi.FreshAll: 1} {
 		if got := count(awsapi.Freshness(freshness), awsapi.WithConfiguration); got != want {
-			t.Errorf("freshness %d: %d VPCs, want %d", freshness, got, want)
+			t.Errorf("freshness %d: got %d VPCs, want %d", freshness, got, want)
 		}
 	}
 }
 
 func TestAChangeNeedsItsFreshness(t *testing.T) {
-	s := open(t, anything)
+	s := newFixture(t, allowAll)
 	for name, c := range map[string]struct {
 		change func(context.Context) error
 		needs  awsapi.Freshness
 	}{
 		"a creation":             {s.createVPC, awsapi.FreshAll},
-		"a termination":          {s.end, awsapi.FreshInstances},
+		"a termination":          {s.terminateInstance, awsapi.FreshInstances},
 		"a change in Kubernetes": {awsapi.CheckFresh, awsapi.FreshInstances},
 	} {
 		for freshness := range awsapi.FreshAll + 1 {
 			before := s.calls.Total()
 			ctx, attempt := (&awsapi.Cache{}).Begin(t.Context(), freshness)
 			err := c.change(ctx)
-			if made := err == nil || s.calls.Total() > before; made != (freshness >= c.needs) || (attempt.Changed() != awsapi.Changed{}) != made || attempt.NeededFreshness() != max(freshness, c.needs) {
-				t.Errorf("%s at freshness %d: made %t, needs %d, error %v", name, freshness, made, attempt.NeededFreshness(), err)
+			if sent := err == nil || s.calls.Total() > before; sent != (freshness >= c.needs) || (attempt.Changed() != awsapi.Changed{}) != sent || attempt.NeededFreshness() != max(freshness, c.needs) {
+				t.Errorf("%s at freshness %d: sent = %t, NeededFreshness = %d, error = %v; want it sent and recorded exactly if the data is fresh enough", name, freshness, sent, attempt.NeededFreshness(), err)
 			}
 		}
 	}
 }
 
 func TestAPollNoticesThatAnAwaitedObjectChanged(t *testing.T) {
-	s, cache := open(t, anything), &awsapi.Cache{}
+	s, cache := newFixture(t, allowAll), &awsapi.Cache{}
 	s.AddBucket("state")
 	bucket, key := aws.String("state"), aws.String(".quorate/a/pause.json")
 	put := func(text string) {
@@ -84,10 +84,10 @@ func TestAPollNoticesThatAnAwaitedObjectChanged(t *testing.T) {
 	read(awsapi.FreshAll)
 	before := s.calls.Total()
 	if text, needs := read(awsapi.Poll); text != "aa" || needs != awsapi.Poll || s.calls.Total() != before+1 {
-		t.Errorf("unchanged: read %q with %d calls, needs %d", text, s.calls.Total()-before, needs)
+		t.Errorf("unchanged object: read %q with %d calls, NeededFreshness = %d; want aa, 1 call and Poll", text, s.calls.Total()-before, needs)
 	}
 	put("b")
 	if text, needs := read(awsapi.Poll); text != "" || needs != awsapi.FreshInstances {
-		t.Errorf("changed: read %q, needs %d", text, needs)
+		t.Errorf("changed object: read %q, NeededFreshness = %d; want nothing and FreshInstances", text, needs)
 	}
 }

@@ -10,31 +10,31 @@ import (
 	"github.com/quorate/quorate/internal/awsapi"
 )
 
-// dated are answers of a service whose clock is ahead of this computer's.
-type dated struct{ ahead time.Duration }
+// A skewedTransport sets the Date header of responses as if AWS's clock were ahead of the local clock.
+type skewedTransport struct{ ahead time.Duration }
 
-func (d *dated) RoundTrip(r *http.Request) (*http.Response, error) {
-	answer, err := http.DefaultTransport.RoundTrip(r)
+func (d *skewedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	response, err := http.DefaultTransport.RoundTrip(r)
 	if err == nil {
-		answer.Header.Set("Date", time.Now().Add(d.ahead).UTC().Format(http.TimeFormat))
+		response.Header.Set("Date", time.Now().Add(d.ahead).UTC().Format(http.TimeFormat))
 	}
-	return answer, err
+	return response, err
 }
 
 func TestTheTimeIsThatOfAWS(t *testing.T) {
-	open(t, nil)
-	aws := &dated{}
-	clients, err := awsapi.Load(t.Context(), awsapi.Options{Region: "us-east-1", HTTP: &http.Client{Transport: aws}})
+	newFixture(t, nil)
+	transport := &skewedTransport{}
+	clients, err := awsapi.Load(t.Context(), awsapi.Options{Region: "us-east-1", HTTP: &http.Client{Transport: transport}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, c := range []struct{ says, is time.Duration }{{20 * time.Minute, 20 * time.Minute}, {-time.Hour, -time.Hour}, {0, 0}, {10 * time.Second, 0}} {
-		aws.ahead = c.says
+	for _, c := range []struct{ skew, want time.Duration }{{20 * time.Minute, 20 * time.Minute}, {-time.Hour, -time.Hour}, {0, 0}, {10 * time.Second, 0}} {
+		transport.ahead = c.skew
 		if _, err := clients.EC2.DescribeVpcs(t.Context(), &ec2.DescribeVpcsInput{}); err != nil {
 			t.Fatal(err)
 		}
-		if ahead := time.Until(awsapi.Now()); (ahead - c.is).Abs() > 30*time.Second {
-			t.Errorf("AWS is %s ahead, and this is taken for %s", c.says, ahead)
+		if ahead := time.Until(awsapi.Now()); (ahead - c.want).Abs() > 30*time.Second {
+			t.Errorf("AWS's clock is %s ahead, but Now is %s ahead", c.skew, ahead)
 		}
 	}
 }

@@ -16,13 +16,13 @@ import (
 	"github.com/quorate/quorate/sim/awssim"
 )
 
-// wire keeps the bodies of all requests that leave the process.
-type wire struct {
+// A recordingTransport records the bodies of all requests that leave the process.
+type recordingTransport struct {
 	mu     sync.Mutex
 	bodies []string
 }
 
-func (w *wire) RoundTrip(r *http.Request) (*http.Response, error) {
+func (w *recordingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	body, err := io.ReadAll(r.Body)
 	if err != nil {
 		return nil, err
@@ -34,49 +34,49 @@ func (w *wire) RoundTrip(r *http.Request) (*http.Response, error) {
 	return http.DefaultTransport.RoundTrip(r)
 }
 
-// openTapped is a site without a guard, whose wire is watched.
-func openTapped(t *testing.T) (*site, *wire) {
+// newRecordingFixture returns a fixture without a guard, and the transport that records its requests.
+func newRecordingFixture(t *testing.T) (*fixture, *recordingTransport) {
 	t.Helper()
-	s, tap := open(t, nil), &wire{}
-	clients, err := awsapi.Load(t.Context(), awsapi.Options{Region: "us-east-1", Calls: &s.calls, HTTP: &http.Client{Transport: tap}})
+	s, recorder := newFixture(t, nil), &recordingTransport{}
+	clients, err := awsapi.Load(t.Context(), awsapi.Options{Region: "us-east-1", Calls: &s.calls, HTTP: &http.Client{Transport: recorder}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	s.Clients = clients
-	return s, tap
+	return s, recorder
 }
 
 func TestADryRunNeedsNoGuardAndChangesNothing(t *testing.T) {
-	s, tap := openTapped(t)
+	s, recorder := newRecordingFixture(t)
 	_, err := s.EC2.CreateVpc(t.Context(), &ec2.CreateVpcInput{CidrBlock: aws.String("172.20.0.0/16"), DryRun: aws.Bool(true)})
 	if !awsapi.IsDryRunSuccess(err) {
-		t.Errorf("CreateVpc: %v", err)
+		t.Errorf("CreateVpc: error = %v, want a successful dry run", err)
 	}
-	if len(tap.bodies) != 1 || !strings.Contains(tap.bodies[0], "DryRun=true") {
-		t.Errorf("on the wire: %q", tap.bodies)
+	if len(recorder.bodies) != 1 || !strings.Contains(recorder.bodies[0], "DryRun=true") {
+		t.Errorf("request bodies = %q, want one with DryRun=true", recorder.bodies)
 	}
-	if slices.ContainsFunc(slices.Collect(maps.Keys(s.calls.ByOperation())), awsapi.IsMutating) || s.calls.Total() != 1 || s.MutatingCalls() != 0 || s.vpcs(t) != 0 {
-		t.Errorf("calls: %v", s.calls.ByOperation())
+	if slices.ContainsFunc(slices.Collect(maps.Keys(s.calls.ByOperation())), awsapi.IsMutating) || s.calls.Total() != 1 || s.MutatingCalls() != 0 || s.countVPCs(t) != 0 {
+		t.Errorf("calls = %v, want one call that does not count as mutating, and no VPC created", s.calls.ByOperation())
 	}
 }
 
 func TestADeniedDryRunNamesTheAction(t *testing.T) {
-	s, _ := openTapped(t)
+	s, _ := newRecordingFixture(t)
 	s.SetIntercept(awssim.OnOperation("ec2", "CreateVpc", awssim.Deny))
 	_, err := s.EC2.CreateVpc(t.Context(), &ec2.CreateVpcInput{CidrBlock: aws.String("172.20.0.0/16"), DryRun: aws.Bool(true)})
 	if action, denied := awsapi.DeniedAction(err); !denied || action != "ec2:CreateVpc" || awsapi.IsDryRunSuccess(err) {
-		t.Errorf("%v", err)
+		t.Errorf("error = %v, want a denial of ec2:CreateVpc", err)
 	}
 }
 
 func TestWhatIsNotQuiteADryRunStaysInside(t *testing.T) {
-	s, tap := openTapped(t)
+	s, recorder := newRecordingFixture(t)
 	for _, dry := range []*bool{nil, aws.Bool(false)} {
 		if _, err := s.EC2.DeleteVpc(t.Context(), &ec2.DeleteVpcInput{VpcId: aws.String("vpc-1"), DryRun: dry}); err == nil || !strings.Contains(err.Error(), "read-only") {
-			t.Errorf("DeleteVpc: %v", err)
+			t.Errorf("DeleteVpc: error = %v, want a read-only error", err)
 		}
 	}
-	if len(tap.bodies) != 0 {
-		t.Errorf("on the wire: %q", tap.bodies)
+	if len(recorder.bodies) != 0 {
+		t.Errorf("request bodies = %q, want none", recorder.bodies)
 	}
 }

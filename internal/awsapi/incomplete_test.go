@@ -19,10 +19,10 @@ import (
 	"github.com/quorate/quorate/sim/awssim"
 )
 
-// says answers every request alike.
-type says string
+// A fixedResponse is a transport that responds to every request with the same body.
+type fixedResponse string
 
-func (s says) RoundTrip(r *http.Request) (*http.Response, error) {
+func (s fixedResponse) RoundTrip(r *http.Request) (*http.Response, error) {
 	return &http.Response{
 		StatusCode: http.StatusOK, Header: http.Header{}, ContentLength: int64(len(s)), Body: io.NopCloser(strings.NewReader(string(s))), Request: r,
 	}, nil
@@ -68,8 +68,8 @@ func TestAnAnswerThatLacksWhatItMustHaveIsAnError(t *testing.T) {
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "test")
 	t.Setenv("AWS_CA_BUNDLE", "")
 	for name, c := range map[string]struct {
-		ask        func(awsapi.Clients) error
-		answer     says
+		call       func(awsapi.Clients) error
+		response   fixedResponse
 		incomplete bool
 	}{
 		"no volumes":                 {volumes, `<DescribeVolumesResponse><requestId>1</requestId><volumeSet/></DescribeVolumesResponse>`, false},
@@ -89,20 +89,20 @@ func TestAnAnswerThatLacksWhatItMustHaveIsAnError(t *testing.T) {
 		"a removal has no answer":    {remove, ``, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			clients, err := awsapi.Load(t.Context(), awsapi.Options{Region: "us-east-1", Guard: anything, External: true, MaxAttempts: 1, HTTP: &http.Client{Transport: c.answer}})
+			clients, err := awsapi.Load(t.Context(), awsapi.Options{Region: "us-east-1", Guard: allowAll, External: true, MaxAttempts: 1, HTTP: &http.Client{Transport: c.response}})
 			if err != nil {
 				t.Fatal(err)
 			}
-			err = c.ask(clients)
+			err = c.call(clients)
 			if _, is := errors.AsType[*awsapi.IncompleteError](err); is != c.incomplete || err != nil && !is {
-				t.Errorf("got %v", err)
+				t.Errorf("error = %v, want an IncompleteError if the response is incomplete, and otherwise none", err)
 			}
 		})
 	}
 }
 
 func TestWhatWasLeftOutIsAskedForAgain(t *testing.T) {
-	s := open(t, anything)
+	s := newFixture(t, allowAll)
 	if err := s.createVPC(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -113,14 +113,14 @@ func TestWhatWasLeftOutIsAskedForAgain(t *testing.T) {
 		}
 		return awssim.Proceed
 	})
-	if n := s.vpcs(t); n != 1 {
-		t.Errorf("%d VPCs, want 1", n)
+	if n := s.countVPCs(t); n != 1 {
+		t.Errorf("got %d VPCs, want 1", n)
 	}
-	// What was made has no id now, and may be there: it is made no second time.
+	// The empty response lacks the ID of the VPC, which may exist. CreateVpc must not be retried.
 	if err := s.createVPC(t.Context()); !awsapi.IsLostResponse(err) {
-		t.Errorf("a creation: %v", err)
+		t.Errorf("CreateVpc: error = %v, want a lost response", err)
 	}
-	if n := s.vpcs(t); n != 2 {
-		t.Errorf("%d VPCs, want 2", n)
+	if n := s.countVPCs(t); n != 2 {
+		t.Errorf("got %d VPCs, want 2", n)
 	}
 }

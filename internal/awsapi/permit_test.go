@@ -13,18 +13,18 @@ import (
 	"github.com/quorate/quorate/sim/awssim"
 )
 
-const ending = "TerminateInstanceInAutoScalingGroup"
+const terminateOperation = "TerminateInstanceInAutoScalingGroup"
 
-// expiring is a permit that expires at that time.
-type expiring time.Time
+// An expiringPermit is a permit that expires at the given time.
+type expiringPermit time.Time
 
-func (e expiring) Redeem(context.Context, string) (time.Time, error) { return time.Time(e), nil }
+func (e expiringPermit) Redeem(context.Context, string) (time.Time, error) { return time.Time(e), nil }
 
 func freshPermit(t *testing.T) context.Context {
-	return awsapi.WithPermit(t.Context(), expiring(time.Now().Add(awsapi.PermitTTL)))
+	return awsapi.WithPermit(t.Context(), expiringPermit(time.Now().Add(awsapi.PermitTTL)))
 }
 
-func (s *site) end(ctx context.Context) error {
+func (s *fixture) terminateInstance(ctx context.Context) error {
 	_, err := s.AutoScaling.TerminateInstanceInAutoScalingGroup(ctx, &autoscaling.TerminateInstanceInAutoScalingGroupInput{
 		InstanceId: aws.String("i-0123456789abcdef0"), ShouldDecrementDesiredCapacity: aws.Bool(false),
 	})
@@ -32,56 +32,56 @@ func (s *site) end(ctx context.Context) error {
 }
 
 func TestADisruptiveCallIsSentOnceWhateverAWSAnswers(t *testing.T) {
-	for name, fate := range map[string]awssim.Fate{
+	for name, fault := range map[string]awssim.Fate{
 		"throttled": awssim.Throttle, "a server error": awssim.ServerError, "no answer": awssim.LoseAnswer, "no way there": awssim.DropRequest,
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := open(t, anything)
-			s.SetIntercept(awssim.NthMutating(1, fate))
-			if err := s.end(freshPermit(t)); !awsapi.IsTransient(err) {
-				t.Errorf("it is no matter of asking again: %v", err)
+			s := newFixture(t, allowAll)
+			s.SetIntercept(awssim.NthMutating(1, fault))
+			if err := s.terminateInstance(freshPermit(t)); !awsapi.IsTransient(err) {
+				t.Errorf("error = %v, want a transient error", err)
 			}
-			if n := s.calls.ByOperation()[ending]; n != 1 {
-				t.Errorf("it was sent %d times", n)
+			if n := s.calls.ByOperation()[terminateOperation]; n != 1 {
+				t.Errorf("the termination was sent %d times, want 1", n)
 			}
 		})
 	}
 }
 
-// stuck is a way to AWS on which nothing arrives.
-type stuck struct{}
+// A stuckTransport blocks every request until its context is done.
+type stuckTransport struct{}
 
-func (stuck) RoundTrip(r *http.Request) (*http.Response, error) {
+func (stuckTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	<-r.Context().Done()
 	return nil, r.Context().Err()
 }
 
 func TestAStuckRequestIsCanceledWhenItsPermitExpires(t *testing.T) {
-	open(t, anything) // for the credentials
-	clients, err := awsapi.Load(t.Context(), awsapi.Options{Region: "us-east-1", Guard: anything, HTTP: &http.Client{Transport: stuck{}}})
+	newFixture(t, allowAll) // for the credentials
+	clients, err := awsapi.Load(t.Context(), awsapi.Options{Region: "us-east-1", Guard: allowAll, HTTP: &http.Client{Transport: stuckTransport{}}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &site{Clients: clients}
-	nearlyOld := awsapi.WithPermit(t.Context(), expiring(time.Now().Add(100*time.Millisecond)))
-	if err := s.end(nearlyOld); !awsapi.IsTransient(err) || t.Context().Err() != nil {
-		t.Errorf("it may arrive whenever the way is free again: %v", err)
+	s := &fixture{Clients: clients}
+	aboutToExpire := awsapi.WithPermit(t.Context(), expiringPermit(time.Now().Add(100*time.Millisecond)))
+	if err := s.terminateInstance(aboutToExpire); !awsapi.IsTransient(err) || t.Context().Err() != nil {
+		t.Errorf("error = %v, want a transient error once the permit has expired", err)
 	}
 }
 
 func TestAnExpiredPermitStopsOnlyDisruptiveCalls(t *testing.T) {
-	s := open(t, anything)
-	old := awsapi.WithPermit(t.Context(), expiring(time.Now()))
-	if err := s.end(old); !awsapi.IsTransient(err) || awsapi.Explain(err) != ending+" was not sent: its safety check has expired, and the next reconcile checks again" {
-		t.Errorf("%s", awsapi.Explain(err))
+	s := newFixture(t, allowAll)
+	expired := awsapi.WithPermit(t.Context(), expiringPermit(time.Now()))
+	if err := s.terminateInstance(expired); !awsapi.IsTransient(err) || awsapi.Explain(err) != terminateOperation+" was not sent: its safety check has expired, and the next reconcile checks again" {
+		t.Errorf("Explain = %s, want a transient error that says the safety check has expired", awsapi.Explain(err))
 	}
-	if err := s.createVPC(old); err != nil {
-		t.Errorf("what only adds is not bound to it: %v", err)
+	if err := s.createVPC(expired); err != nil {
+		t.Errorf("CreateVpc is not disruptive, but failed with an expired permit: %v", err)
 	}
-	if calls := s.calls.ByOperation(); calls[ending] != 0 || s.MutatingCalls() != 1 {
-		t.Errorf("calls: %v", calls)
+	if calls := s.calls.ByOperation(); calls[terminateOperation] != 0 || s.MutatingCalls() != 1 {
+		t.Errorf("calls = %v, want CreateVpc and no termination", calls)
 	}
-	if err := s.end(freshPermit(t)); awsapi.IsTransient(err) || s.calls.ByOperation()[ending] != 1 {
-		t.Errorf("with a new one it is not sent: %v", err)
+	if err := s.terminateInstance(freshPermit(t)); awsapi.IsTransient(err) || s.calls.ByOperation()[terminateOperation] != 1 {
+		t.Errorf("the termination was not sent exactly once with a fresh permit: %v", err)
 	}
 }

@@ -13,7 +13,7 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// throttlingELB has a token bucket as Elastic Load Balancing does, and counts what it refuses.
+// A throttlingELB has a token bucket as Elastic Load Balancing does, and counts the requests that it throttles.
 type throttlingELB struct {
 	bucket *rate.Limiter
 
@@ -32,7 +32,7 @@ func (e *throttlingELB) RoundTrip(r *http.Request) (*http.Response, error) {
 	return &http.Response{StatusCode: status, Header: http.Header{}, Body: io.NopCloser(strings.NewReader(body)), ContentLength: -1, Request: r}, nil
 }
 
-// listBalancers has each of ten clients list the load balancers so many times, and returns how long that took.
+// listBalancers lists the load balancers the given number of times from each of ten clients, and returns the elapsed time.
 func listBalancers(t *testing.T, o Options, times int) time.Duration {
 	t.Helper()
 	began := time.Now()
@@ -71,7 +71,7 @@ func TestClientsOfAPoolShareHalfOfTheRate(t *testing.T) {
 		}
 		o.Region = "eu-west-1"
 		if took := listBalancers(t, o, 2); took != 0 {
-			t.Errorf("another region waited %s", took)
+			t.Errorf("requests to another region waited %s, want no wait", took)
 		}
 	})
 }
@@ -89,7 +89,7 @@ func TestTheLimitFallsWhenOthersUseTheQuotaAndRecovers(t *testing.T) {
 			lowest, last = min(lowest, a.Limits[0].PerSecond), a.Limits[0].PerSecond
 		}
 		if listBalancers(t, o, 30); lowest > 2 || server.throttled > 60 {
-			t.Errorf("the limit fell to %.1f a second, and AWS throttled %d of 300 calls", lowest, server.throttled)
+			t.Errorf("the limit fell to %.1f a second, and AWS throttled %d of 300 calls; want at most 2 and 60", lowest, server.throttled)
 		}
 		server.bucket.SetLimit(10)
 		if listBalancers(t, o, 30); last != 5 {
@@ -107,7 +107,7 @@ func TestADisruptiveRequestDoesNotWaitForTheLimiter(t *testing.T) {
 			}
 		}
 		if waited := time.Since(began); waited != 0 {
-			t.Errorf("it waited %s, and a permit is valid for %s", waited, PermitTTL)
+			t.Errorf("disruptive requests waited %s, want no wait: a permit is valid for only %s", waited, PermitTTL)
 		}
 	})
 }

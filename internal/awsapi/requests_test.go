@@ -11,7 +11,7 @@ import (
 )
 
 func TestMutatingRequestsAreCollectedWithTheIDsThatAWSGaveThem(t *testing.T) {
-	s := open(t, anything)
+	s := newFixture(t, allowAll)
 	var requests awsapi.Requests
 	ctx := awsapi.WithRequests(t.Context(), &requests)
 	if err := s.createVPC(ctx); err != nil {
@@ -21,14 +21,14 @@ func TestMutatingRequestsAreCollectedWithTheIDsThatAWSGaveThem(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := s.EC2.DeleteVpc(ctx, &ec2.DeleteVpcInput{VpcId: aws.String("vpc-none")}); err == nil {
-		t.Fatal("a VPC that is not there was deleted")
+		t.Fatal("deleting a nonexistent VPC succeeded")
 	}
 	if _, err := s.IAM.CreateRole(ctx, &iam.CreateRoleInput{RoleName: aws.String("r"), AssumeRolePolicyDocument: aws.String(`{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Principal":{"Service":"ec2.amazonaws.com"},"Action":"sts:AssumeRole"}]}`)}); err != nil {
 		t.Fatal(err)
 	}
 	got, count := requests.All()
 	if count != 3 || len(got) != 3 {
-		t.Fatalf("collected %+v, of %d", got, count)
+		t.Fatalf("collected %+v with a count of %d, want 3 requests", got, count)
 	}
 	for i, want := range []awsapi.Request{{Operation: "CreateVpc"}, {Operation: "DeleteVpc", Failed: true}, {Operation: "CreateRole"}} {
 		if got[i].Operation != want.Operation || got[i].Failed != want.Failed || got[i].ID == "" {
@@ -38,14 +38,14 @@ func TestMutatingRequestsAreCollectedWithTheIDsThatAWSGaveThem(t *testing.T) {
 }
 
 func TestCollectedRequestsAreBounded(t *testing.T) {
-	s := open(t, anything)
+	s := newFixture(t, allowAll)
 	var requests awsapi.Requests
 	ctx := awsapi.WithRequests(t.Context(), &requests)
 	const sent = 20
 	for range sent {
-		_, _ = s.EC2.DeleteVpc(ctx, &ec2.DeleteVpcInput{VpcId: aws.String("vpc-none")}) // refused, and sent
+		_, _ = s.EC2.DeleteVpc(ctx, &ec2.DeleteVpcInput{VpcId: aws.String("vpc-none")}) // fails, but counts as sent
 	}
 	if got, count := requests.All(); len(got) != 16 || count != sent {
-		t.Errorf("%d kept of %d, want 16 of %d", len(got), count, sent)
+		t.Errorf("kept %d of %d requests, want 16 of %d", len(got), count, sent)
 	}
 }

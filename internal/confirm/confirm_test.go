@@ -23,7 +23,7 @@ func TestAnIDMatchesOnlyItsClusterActionAndFacts(t *testing.T) {
 		"the facts as one":         {prod.Request(Retry, "", "a b"), false},
 	} {
 		if c.request.Confirmed != c.want {
-			t.Errorf("%s: %+v", name, c.request)
+			t.Errorf("%s: request = %+v, want the opposite value of Confirmed", name, c.request)
 		}
 	}
 }
@@ -31,14 +31,14 @@ func TestAnIDMatchesOnlyItsClusterActionAndFacts(t *testing.T) {
 func TestTheTimeOfAnIDCannotBeEdited(t *testing.T) {
 	early, late := Scope{}.RequestAt(noon, Restore, "").ID, Scope{}.RequestAt(noon.Add(time.Second), Restore, "").ID
 	if at, found := TimeOf(early); !found || !at.Equal(noon) {
-		t.Errorf("%s has the time %s", early, at)
+		t.Errorf("TimeOf(%s) = %s, want noon", early, at)
 	}
 	if hash := len("restore-") + 12; early[:hash] == late[:hash] {
 		t.Errorf("%s and %s have the same hash", early, late)
 	}
 	for _, id := range []string{"", "retry-0123456789ab", "restore-0a-?", "a-b-c-d"} {
 		if _, found := TimeOf(id); found {
-			t.Errorf("%q has a time", id)
+			t.Errorf("TimeOf(%q) found a time, want none", id)
 		}
 	}
 }
@@ -58,7 +58,7 @@ func TestAnIDIsUsedUpWhenItsItemsHaveLeftThePlan(t *testing.T) {
 	} {
 		ledger := NewLedger(scope, record)
 		if got := ledger.RequestOnce(GiveUpLost, "", plan.items...); got.Confirmed != plan.confirmed {
-			t.Errorf("%s: %+v", plan.name, got)
+			t.Errorf("%s: request = %+v, want the opposite value of Confirmed", plan.name, got)
 		}
 		record = ledger.Record(noon, false)
 	}

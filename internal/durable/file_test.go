@@ -16,11 +16,11 @@ func TestWhatWasWrittenIsThereWholeForItsOwnerOnly(t *testing.T) {
 		if err := durable.WriteJSON(file, value); err != nil {
 			t.Fatal(err)
 		}
-		expect(t, file, `"`+value+`"`+"\n")
+		checkContent(t, file, `"`+value+`"`+"\n")
 	}
 	info, err := os.Stat(file)
 	if err != nil || info.Mode().Perm() != 0o600 {
-		t.Errorf("others may read it: %v %v", info.Mode(), err)
+		t.Errorf("mode = %v, error = %v; want 0600", info.Mode(), err)
 	}
 }
 
@@ -32,9 +32,9 @@ func TestWhatACrashLeftHalfWrittenIsOverwritten(t *testing.T) {
 	if err := durable.WriteFile(file, []byte("short")); err != nil {
 		t.Fatal(err)
 	}
-	expect(t, file, "short")
+	checkContent(t, file, "short")
 	if _, err := os.Stat(file + durable.TempSuffix); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("something unfinished is left: %v", err)
+		t.Errorf("Stat of the temporary file: error = %v, want ErrNotExist", err)
 	}
 }
 
@@ -43,22 +43,22 @@ func TestAWriteThatFailsKeepsWhatWasThere(t *testing.T) {
 	if err := durable.WriteFile(file, []byte("old")); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.Mkdir(file+durable.TempSuffix, 0o700); err != nil { // so that it cannot be written
+	if err := os.Mkdir(file+durable.TempSuffix, 0o700); err != nil { // a directory blocks the temporary file
 		t.Fatal(err)
 	}
 	if err := durable.WriteFile(file, []byte("new")); err == nil {
-		t.Error("a write that was impossible succeeded")
+		t.Error("WriteFile succeeded although the temporary file cannot be created")
 	}
 	if err := durable.WriteJSON(file, func() {}); err == nil {
-		t.Error("a function was written as JSON")
+		t.Error("WriteJSON succeeded for a function, want an error")
 	}
-	expect(t, file, "old")
+	checkContent(t, file, "old")
 }
 
-func expect(t *testing.T, file, want string) {
+func checkContent(t *testing.T, file, want string) {
 	t.Helper()
 	if got, err := os.ReadFile(file); string(got) != want || err != nil {
-		t.Errorf("%s holds %q (%v), want %q", file, got, err, want)
+		t.Errorf("%s contains %q (%v), want %q", file, got, err, want)
 	}
 }
 
@@ -69,7 +69,7 @@ func TestALockIsForOneAtATime(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := durable.Lock(file); !errors.Is(err, durable.ErrLocked) {
-		t.Errorf("a second one got %v", err)
+		t.Errorf("second Lock: error = %v, want ErrLocked", err)
 	}
 	unlock()
 	if unlock, err = durable.Lock(file); err != nil {

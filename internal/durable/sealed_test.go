@@ -18,25 +18,25 @@ func TestASealedEntryOpensOnlyWithItsKeyAndScope(t *testing.T) {
 	}
 	open("admin").Store("etag", []byte("secret"))
 	if data, found := open("admin").Load("etag"); !found || string(data) != "secret" {
-		t.Errorf("loaded %q, %v", data, found)
+		t.Errorf("Load = %q, %v; want the stored secret", data, found)
 	}
 	if _, found := open("reader").Load("etag"); found {
-		t.Error("another role has loaded it")
+		t.Error("the entry was loaded with another scope")
 	}
 	first, _ := filepath.Glob(filepath.Join(dir, "*"))
-	sealed, err := os.ReadFile(first[0])
+	ciphertext, err := os.ReadFile(first[0])
 	if err != nil {
 		t.Fatal(err)
 	}
 	open("admin").Store("other", []byte("other"))
 	all, _ := filepath.Glob(filepath.Join(dir, "*"))
 	for _, file := range all {
-		if err := os.WriteFile(file, sealed, 0o600); err != nil {
+		if err := os.WriteFile(file, ciphertext, 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
 	if data, found := open("admin").Load("other"); found {
-		t.Errorf("another key has opened it: %q", data)
+		t.Errorf("the entry was loaded under another key: %q", data)
 	}
 }
 
@@ -54,7 +54,7 @@ func TestACacheStaysWithinItsLimit(t *testing.T) {
 			}
 		}
 		if total == 0 || total > limit {
-			t.Fatalf("%d bytes after %d entries", total, i+1)
+			t.Fatalf("the cache has %d bytes after %d entries, want more than 0 and at most the limit", total, i+1)
 		}
 	}
 }

@@ -90,7 +90,7 @@ func TestCorruptBackupsAreReported(t *testing.T) {
 	snapshot := must(io.ReadAll(must(gzip.NewReader(bytes.NewReader(good)))))
 	database := snapshot[:len(snapshot)-sha256.Size]
 	const pageSize = 4096
-	for title, c := range map[string]struct {
+	for caseName, c := range map[string]struct {
 		meta   string
 		data   []byte
 		reason string
@@ -109,7 +109,7 @@ func TestCorruptBackupsAreReported(t *testing.T) {
 		"undecodable value": {meta, compress(withDigest(bytes.ReplaceAll(database, []byte("\x07hunter2"), []byte("\x7fhunter2")))), "integrity check"},
 		"no key bucket":     {meta, compress(withDigest(bytes.ReplaceAll(database, []byte("key"), []byte("kez")))), "integrity check"},
 	} {
-		t.Run(title, func(t *testing.T) {
+		t.Run(caseName, func(t *testing.T) {
 			_, err := storeWith(t, c.meta, c.data).Verify(t.Context(), name)
 			corrupt, is := errors.AsType[*CorruptError](err)
 			if !is || corrupt.Name != name || !strings.Contains(corrupt.Reason, c.reason) {

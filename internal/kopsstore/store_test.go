@@ -35,8 +35,8 @@ var objects = map[string]string{
 	"b.example.com/config":                                "kind: Cluster\n",
 }
 
-// inFolder lays the store out on disk.
-func inFolder(t *testing.T) string {
+// createLocalStore writes the objects to a temporary directory, and returns its path.
+func createLocalStore(t *testing.T) string {
 	dir := t.TempDir()
 	for key, text := range objects {
 		name := filepath.Join(dir, key)
@@ -50,8 +50,9 @@ func inFolder(t *testing.T) string {
 	return dir
 }
 
-// inBucket lays the store out in a bucket of another region than is asked first.
-func inBucket(t *testing.T) (string, *awssim.Region) {
+// createBucketStore writes the objects to a simulated bucket, and returns the store's URL. The bucket is in eu-west-1, so a
+// client that starts in us-east-1 must find its region.
+func createBucketStore(t *testing.T) (string, *awssim.Region) {
 	region := awssim.New(awssim.Config{})
 	t.Cleanup(region.Close)
 	url, stop, err := region.Listen("127.0.0.1:0")
@@ -81,20 +82,20 @@ func inBucket(t *testing.T) (string, *awssim.Region) {
 	return "s3://state-store/kops/", region
 }
 
-func readOnly(ctx context.Context, region string) (awsapi.Clients, error) {
+func readOnlyClients(ctx context.Context, region string) (awsapi.Clients, error) {
 	return awsapi.Load(ctx, awsapi.Options{Region: region})
 }
 
 func TestAStoreGivesManifestsAsTheyWereWritten(t *testing.T) {
-	bucket, region := inBucket(t)
-	for _, url := range []string{inFolder(t), bucket} {
-		store, err := kopsstore.NewBuckets("us-east-1", readOnly).Open(t.Context(), url)
+	bucket, region := createBucketStore(t)
+	for _, url := range []string{createLocalStore(t), bucket} {
+		store, err := kopsstore.NewBuckets("us-east-1", readOnlyClients).Open(t.Context(), url)
 		if err != nil {
 			t.Fatal(err)
 		}
 		names, err := kopsstore.Clusters(t.Context(), store)
 		if diff := cmp.Diff([]string{"a.example.com", "b.example.com"}, names); diff != "" || err != nil {
-			t.Errorf("%s: %v\n%s", url, err, diff)
+			t.Errorf("%s: Clusters: error = %v, names (-want +got):\n%s", url, err, diff)
 		}
 		got, err := kopsstore.Read(t.Context(), store, "a.example.com")
 		if err != nil {
@@ -112,7 +113,7 @@ func TestAStoreGivesManifestsAsTheyWereWritten(t *testing.T) {
 			t.Errorf("%s (-want +got):\n%s", url, diff)
 		}
 		if diff := cmp.Diff([]string{"pki", "secrets"}, got.Omitted); diff != "" {
-			t.Errorf("not taken (-want +got):\n%s", diff)
+			t.Errorf("omitted (-want +got):\n%s", diff)
 		}
 	}
 	for _, call := range region.Calls() {
@@ -123,17 +124,17 @@ func TestAStoreGivesManifestsAsTheyWereWritten(t *testing.T) {
 }
 
 func TestAClusterThatIsNotInTheStoreIsSaid(t *testing.T) {
-	store, err := kopsstore.NewBuckets("us-east-1", readOnly).Open(t.Context(), inFolder(t))
+	store, err := kopsstore.NewBuckets("us-east-1", readOnlyClients).Open(t.Context(), createLocalStore(t))
 	if err != nil {
 		t.Fatal(err)
 	}
 	if _, err := kopsstore.Read(t.Context(), store, "c.example.com"); err == nil || !strings.Contains(err.Error(), "c.example.com/config") {
-		t.Errorf("got %v", err)
+		t.Errorf("error = %v, want it to name c.example.com/config", err)
 	}
 }
 
 func TestEveryKeyGetsAFileAndEveryGroupItsCluster(t *testing.T) {
-	store := memory{
+	store := memoryStore{
 		"a.example.com/config":                     clusterDocument,
 		"a.example.com/instancegroup/bare":         "kind: InstanceGroup\nmetadata:\n  name: bare\nspec: {}\n",
 		"a.example.com/instancegroup/labels":       "kind: InstanceGroup\nmetadata:\n  labels:\n    a: b\n  name: labels\n",
@@ -157,54 +158,54 @@ func TestEveryKeyGetsAFileAndEveryGroupItsCluster(t *testing.T) {
 		"sshcredential-admin-2.yaml": "BBBB bob",
 	} {
 		if !strings.Contains(texts[name], part) {
-			t.Errorf("%s is\n%s\nwithout\n%s", name, texts[name], part)
+			t.Errorf("%s is\n%s\nwant it to contain\n%s", name, texts[name], part)
 		}
 	}
 }
 
-// memory is a store in a map.
-type memory map[string]string
+// A memoryStore is a state store in a map.
+type memoryStore map[string]string
 
-func (m memory) List(context.Context, string) ([]string, error) {
+func (m memoryStore) List(context.Context, string) ([]string, error) {
 	return slices.Sorted(maps.Keys(m)), nil
 }
 
-func (m memory) Read(_ context.Context, key string) ([]byte, error) { return []byte(m[key]), nil }
+func (m memoryStore) Read(_ context.Context, key string) ([]byte, error) { return []byte(m[key]), nil }
 
-func (memory) Objects(context.Context, string, string) ([]kopsstore.Object, error) {
+func (memoryStore) Objects(context.Context, string, string) ([]kopsstore.Object, error) {
 	return nil, errors.ErrUnsupported
 }
 
-func (memory) Region() string { return "" }
+func (memoryStore) Region() string { return "" }
 
-func (memory) Stat(context.Context, string) (kopsstore.Object, error) {
+func (memoryStore) Stat(context.Context, string) (kopsstore.Object, error) {
 	return kopsstore.Object{}, errors.ErrUnsupported
 }
 
 func TestKeysElsewhereAreAtTheirUsualPathsAndAsClosed(t *testing.T) {
-	bucket, _ := inBucket(t)
+	bucket, _ := createBucketStore(t)
 	base := bucket + "b.example.com"
-	stores := kopsstore.Mounts{Stores: kopsstore.NewBuckets("eu-west-1", readOnly), Base: base, CustomStores: map[string]string{"pki": bucket + "a.example.com/pki"}}
+	stores := kopsstore.Mounts{Stores: kopsstore.NewBuckets("eu-west-1", readOnlyClients), Base: base, CustomStores: map[string]string{"pki": bucket + "a.example.com/pki"}}
 	store, err := stores.Open(t.Context(), base)
 	if err != nil {
 		t.Fatal(err)
 	}
 	const keyset = "pki/private/kubernetes-ca/keyset.yaml"
 	if found, err := store.Objects(t.Context(), "pki/private/", ""); err != nil || len(found) != 1 || found[0].Key != keyset {
-		t.Errorf("listed %v, %v", found, err)
+		t.Errorf("Objects = %v, %v; want only the keyset", found, err)
 	}
 	if _, err := store.Read(t.Context(), keyset); !errors.Is(err, kopsstore.ErrSecret) {
-		t.Errorf("the keyset was not refused: %v", err)
+		t.Errorf("reading the keyset: error = %v, want ErrSecret", err)
 	}
 	if key, err := kopsstore.ReadPrivateKeyset(t.Context(), store, "", "kubernetes-ca"); string(key) != "a private key" {
-		t.Errorf("who may open it got %q, %v", key, err)
+		t.Errorf("ReadPrivateKeyset = %q, %v; want the private key", key, err)
 	}
 }
 
 func TestSecretsAreOpenedByOneFunctionAndNoOther(t *testing.T) {
-	bucket, region := inBucket(t)
-	for _, url := range []string{inFolder(t), bucket} {
-		store, err := kopsstore.NewBuckets("eu-west-1", readOnly).Open(t.Context(), url)
+	bucket, region := createBucketStore(t)
+	for _, url := range []string{createLocalStore(t), bucket} {
+		store, err := kopsstore.NewBuckets("eu-west-1", readOnlyClients).Open(t.Context(), url)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -214,24 +215,24 @@ func TestSecretsAreOpenedByOneFunctionAndNoOther(t *testing.T) {
 			"a.example.com//pki/./private/kubernetes-ca/keyset.yaml", "pki/private/kubernetes-ca/keyset.yaml",
 		} {
 			if _, err := store.Read(t.Context(), key); !errors.Is(err, kopsstore.ErrSecret) {
-				t.Errorf("%s: %v", key, err)
+				t.Errorf("reading %s: error = %v, want ErrSecret", key, err)
 			}
 		}
 		for _, call := range region.Calls() {
-			t.Errorf("AWS was asked for a secret: %s", call.Operation)
+			t.Errorf("reading a secret called %s, want no AWS call", call.Operation)
 		}
 		if key, err := kopsstore.ReadPrivateKeyset(t.Context(), store, "a.example.com", "kubernetes-ca"); err != nil || string(key) != "a private key" {
-			t.Errorf("the exception: %q, %v", key, err)
+			t.Errorf("ReadPrivateKeyset = %q, %v; want the private key", key, err)
 		}
 	}
 }
 
-// A service looks every few minutes at files that hardly ever change.
+// The service checks the state store every few minutes, but its files rarely change.
 func TestWhatWasListedIsReadOnlyIfItChanged(t *testing.T) {
-	url, region := inBucket(t)
-	buckets := kopsstore.NewBuckets("eu-west-1", readOnly)
+	url, region := createBucketStore(t)
+	buckets := kopsstore.NewBuckets("eu-west-1", readOnlyClients)
 	dir, want := t.TempDir(), maps.Clone(objects)
-	look := func() (reads int) { // as a new process would
+	countReads := func() (reads int) { // shares only the cache directory with earlier calls, as a new process would
 		t.Helper()
 		region.ResetCalls()
 		ctx := kopsstore.WithSnapshot(t.Context(), durable.EncryptedCache{Cache: &durable.Cache{Dir: dir}}, url+"a.example.com")
@@ -241,15 +242,15 @@ func TestWhatWasListedIsReadOnlyIfItChanged(t *testing.T) {
 		}
 		listed, err := store.Objects(ctx, "a.example.com/", "")
 		if err != nil || len(listed) != 7 {
-			t.Fatalf("%d objects, %v", len(listed), err)
+			t.Fatalf("listed %d objects (%v), want 7", len(listed), err)
 		}
 		for _, key := range []string{"a.example.com/config", "a.example.com/instancegroup/nodes"} {
 			if data, err := store.Read(ctx, key); err != nil || string(data) != want[key] {
-				t.Fatalf("%s is %q, %v", key, data, err)
+				t.Fatalf("Read(%s) = %q, %v; want the stored content", key, data, err)
 			}
 		}
 		if _, err := store.Read(ctx, "a.example.com/kops-version.txt"); !errors.Is(err, fs.ErrNotExist) {
-			t.Errorf("an object that was not listed: %v", err)
+			t.Errorf("reading an object that was not listed: error = %v, want ErrNotExist", err)
 		}
 		for _, call := range region.Calls() {
 			if call.Operation == "GetObject" {
@@ -258,8 +259,8 @@ func TestWhatWasListedIsReadOnlyIfItChanged(t *testing.T) {
 		}
 		return reads
 	}
-	if first, second := look(), look(); first != 2 || second != 0 {
-		t.Errorf("read %d objects, and then %d", first, second)
+	if first, second := countReads(), countReads(); first != 2 || second != 0 {
+		t.Errorf("read %d objects and then %d, want 2 and then 0", first, second)
 	}
 	clients, err := awsapi.Load(t.Context(), awsapi.Options{Region: "eu-west-1", Guard: func(context.Context, string) error { return nil }, External: true})
 	if err != nil {
@@ -267,8 +268,8 @@ func TestWhatWasListedIsReadOnlyIfItChanged(t *testing.T) {
 	}
 	_, err = clients.S3.PutObject(t.Context(), &s3.PutObjectInput{Bucket: aws.String("state-store"), Key: aws.String("kops/a.example.com/config"), Body: strings.NewReader("other")})
 	want["a.example.com/config"] = "other"
-	if reads := look(); reads != 1 || err != nil {
-		t.Errorf("read %d objects after one changed (%v)", reads, err)
+	if reads := countReads(); reads != 1 || err != nil {
+		t.Errorf("read %d objects after one changed (%v), want 1", reads, err)
 	}
 	files, _ := filepath.Glob(filepath.Join(dir, "*"))
 	for _, file := range files {
@@ -276,17 +277,17 @@ func TestWhatWasListedIsReadOnlyIfItChanged(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if reads := look(); reads != 2 {
-		t.Errorf("read %d objects with a damaged cache", reads)
+	if reads := countReads(); reads != 2 {
+		t.Errorf("read %d objects with a damaged cache, want 2", reads)
 	}
 }
 
 func TestTheConfigurationOfAGroupCalledBackupsIsNoSecret(t *testing.T) {
-	store, err := kopsstore.NewBuckets("", readOnly).Open(t.Context(), t.TempDir())
+	store, err := kopsstore.NewBuckets("", readOnlyClients).Open(t.Context(), t.TempDir())
 	if err != nil {
 		t.Fatal(err)
 	}
 	if _, err := store.Read(t.Context(), "igconfig/node/backups/nodeupconfig.yaml"); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("got %v", err)
+		t.Errorf("error = %v, want ErrNotExist and not ErrSecret", err)
 	}
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/internal/kube"
 )
 
-// TestKubernetesNodesAreDrained has the answers of a real API server.
+// This test uses a fake client. TestKubernetesNodesAreDrained runs against a real API server.
 func TestADrainEvictsThePodsThatKubectlWould(t *testing.T) {
 	for name, tc := range map[string]struct {
 		apiVersion, kind, owner string
@@ -56,7 +56,8 @@ func TestADrainEvictsThePodsThatKubectlWould(t *testing.T) {
 	}
 }
 
-// drainTwice drains a node with one pod, lets between change the pod and the time, and drains again.
+// drainTwice drains a node with one pod, calls between to change the pod and the time, and returns the progress of a second
+// drain.
 func drainTwice(t *testing.T, options kube.DrainOptions, ready bool, between func(*corev1.Pod, *time.Time)) kube.Progress {
 	t.Helper()
 	now := time.Date(2026, 11, 21, 3, 0, 0, 0, time.UTC)
@@ -109,7 +110,7 @@ func TestWhatADrainWaitsFor(t *testing.T) {
 		"the same two minutes later":           {between: terminating(time.Hour, 12*time.Minute), options: force},
 	} {
 		if progress := drainTwice(t, c.options, !c.notReady, c.between); progress.IsDrained() == c.waits {
-			t.Errorf("%s: %+v", name, progress)
+			t.Errorf("%s: progress = %+v, want the opposite value of IsDrained", name, progress)
 		}
 	}
 }
@@ -119,6 +120,6 @@ func TestAForcedDrainDeletesAPodWithoutAController(t *testing.T) {
 		pod.OwnerReferences, *now = nil, now.Add(time.Hour)
 	})
 	if len(progress.Blocked) > 0 || len(progress.Terminating) != 1 {
-		t.Errorf("%+v", progress)
+		t.Errorf("progress = %+v, want one terminating pod and none blocked", progress)
 	}
 }

@@ -21,12 +21,12 @@ const onePod = `{"kind": "PodList", "apiVersion": "v1", "items": [{"metadata": {
 func TestNoChangeReachesKubernetesAfterTheLease(t *testing.T) {
 	cordoned := kube.Node{Name: "a", Draining: time.Now()}
 	for name, c := range map[string]struct {
-		node    kube.Node
-		allowed int32 // how often the guard says yes
-		left    time.Duration
-		arrive  int32
+		node        kube.Node
+		allowed     int32 // how many calls the guard allows
+		leaseLeft   time.Duration
+		wantChanges int32
 	}{
-		"the lease holds":                  {cordoned, 100, time.Hour, 2}, // the list of pods, and an eviction
+		"the lease holds":                  {cordoned, 100, time.Hour, 2}, // saving the list of pods, and one eviction
 		"stopped before the list is saved": {cordoned, 1, time.Hour, 0},
 		"stopped before an eviction":       {cordoned, 2, time.Hour, 1},
 		"stopped before a cordon":          {kube.Node{Name: "a"}, 1, time.Hour, 0},
@@ -34,10 +34,10 @@ func TestNoChangeReachesKubernetesAfterTheLease(t *testing.T) {
 	} {
 		for protocol, http2 := range map[string]bool{"HTTP 1.1": false, "HTTP 2": true} {
 			t.Run(name+", "+protocol, func(t *testing.T) {
-				var arrived, asked atomic.Int32
+				var changes, guardCalls atomic.Int32
 				server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 					if _, err := io.ReadAll(r.Body); err == nil && r.Method != http.MethodGet {
-						arrived.Add(1)
+						changes.Add(1)
 					}
 					w.Header().Set("Content-Type", "application/json")
 					io.WriteString(w, onePod)
@@ -49,15 +49,15 @@ func TestNoChangeReachesKubernetesAfterTheLease(t *testing.T) {
 					t.Fatal(err)
 				}
 				guard := func(context.Context, string) error {
-					if asked.Add(1) > c.allowed {
+					if guardCalls.Add(1) > c.allowed {
 						return errors.New("the lease is lost")
 					}
 					return nil
 				}
-				guarded := kube.New(api, nil).WithGuard(guard, func() time.Time { return time.Now().Add(c.left) })
+				guarded := kube.New(api, nil).WithGuard(guard, func() time.Time { return time.Now().Add(c.leaseLeft) })
 				_, err = guarded.Drain(t.Context(), c.node, kube.DrainOptions{Unmanaged: true})
-				if server.Close(); arrived.Load() != c.arrive || (err == nil) != (c.arrive == 2) {
-					t.Errorf("%d changes arrived, want %d; error: %v", arrived.Load(), c.arrive, err)
+				if server.Close(); changes.Load() != c.wantChanges || (err == nil) != (c.wantChanges == 2) {
+					t.Errorf("%d changes reached the API server, want %d; error: %v", changes.Load(), c.wantChanges, err)
 				}
 			})
 		}

@@ -22,21 +22,21 @@ import (
 	"github.com/quorate/quorate/sim/kubetest"
 )
 
-// scene is a namespace with nodes that only its own pods run on.
-type scene struct {
+// A fixture is a namespace with nodes that only its own pods run on.
+type fixture struct {
 	*testing.T
 	k8s       *kubetest.ControlPlane
 	cluster   kube.Cluster
 	namespace string
-	// now is moved by hand.
+	// now is the fake clock, which tests advance.
 	now time.Time
 }
 
-func newScene(t *testing.T, k8s *kubetest.ControlPlane, nodes int) *scene {
+func newFixture(t *testing.T, k8s *kubetest.ControlPlane, nodes int) *fixture {
 	t.Helper()
 	words := regexp.MustCompile(`[a-z]+`).FindAllString(t.Name()[strings.LastIndexByte(t.Name(), '/')+1:], 5)
 	name := strings.Join(words, "-")
-	s := &scene{T: t, k8s: k8s, namespace: name, now: time.Date(2026, 8, 1, 12, 0, 0, 0, time.UTC)}
+	s := &fixture{T: t, k8s: k8s, namespace: name, now: time.Date(2026, 8, 1, 12, 0, 0, 0, time.UTC)}
 	s.cluster = kube.New(k8s.Client, func() time.Time { return s.now })
 	_, err := k8s.Client.CoreV1().Namespaces().Create(t.Context(), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name}}, metav1.CreateOptions{})
 	s.must(err)
@@ -47,15 +47,15 @@ func newScene(t *testing.T, k8s *kubetest.ControlPlane, nodes int) *scene {
 	return s
 }
 
-func (s *scene) must(err error) {
+func (s *fixture) must(err error) {
 	s.Helper()
 	if err != nil {
 		s.Fatal(err)
 	}
 }
 
-// node asks Kubernetes for one of the scene's nodes.
-func (s *scene) node(letter string) kube.Node {
+// node reads one of the fixture's nodes from Kubernetes.
+func (s *fixture) node(letter string) kube.Node {
 	s.Helper()
 	nodes, err := s.cluster.Nodes(s.Context())
 	s.must(err)
@@ -66,8 +66,9 @@ func (s *scene) node(letter string) kube.Node {
 	return n
 }
 
-// deploy runs a workload on the scene's nodes, under a budget if minAvailable is not negative.
-func (s *scene) deploy(app string, replicas int32, minAvailable int) {
+// deploy runs a Deployment on the fixture's nodes, and waits until it is ready. It adds a PodDisruptionBudget unless
+// minAvailable is negative.
+func (s *fixture) deploy(app string, replicas int32, minAvailable int) {
 	s.Helper()
 	d := kubetest.Deployment(app, replicas)
 	d.Spec.Template.Spec.NodeSelector = map[string]string{"scene": s.namespace}
@@ -90,7 +91,7 @@ func (s *scene) deploy(app string, replicas int32, minAvailable int) {
 	})
 }
 
-func (s *scene) pod(name string, owned bool) {
+func (s *fixture) runPod(name string, owned bool) {
 	s.Helper()
 	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{"app": name}}, Spec: kubetest.PodSpec()}
 	pod.Spec.NodeSelector = map[string]string{"scene": s.namespace}
@@ -108,23 +109,23 @@ func (s *scene) pod(name string, owned bool) {
 	})
 }
 
-func (s *scene) rehearse(nodes ...kube.Node) []kube.DrainBlocker {
+func (s *fixture) dryRunDrain(nodes ...kube.Node) []kube.DrainBlocker {
 	s.Helper()
 	found, err := s.cluster.DryRunDrain(s.Context(), []kube.NodeGroup{{Nodes: nodes}})
 	s.must(err)
 	return found[0]
 }
 
-// emptyAll goes on until the node is empty.
-func (s *scene) emptyAll(letter string, pace kube.DrainOptions) {
+// drainFully calls Drain until the node is drained.
+func (s *fixture) drainFully(letter string, options kube.DrainOptions) {
 	s.Helper()
 	s.k8s.Await(s, "node "+letter+" is empty", func(ctx context.Context) (bool, error) {
-		progress, err := s.cluster.Drain(ctx, s.node(letter), pace)
+		progress, err := s.cluster.Drain(ctx, s.node(letter), options)
 		return err == nil && progress.IsDrained(), err
 	})
 }
 
-func (s *scene) podsOn(letter string) []string {
+func (s *fixture) podsOn(letter string) []string {
 	s.Helper()
 	list, err := s.k8s.Client.CoreV1().Pods(s.namespace).List(s.Context(), metav1.ListOptions{FieldSelector: "spec.nodeName=" + s.namespace + "-" + letter})
 	s.must(err)
@@ -137,34 +138,34 @@ func (s *scene) podsOn(letter string) []string {
 
 func TestKubernetesNodesAreDrained(t *testing.T) {
 	k8s := kubetest.Start(t)
-	for name, play := range map[string]func(t *testing.T, k8s *kubetest.ControlPlane){
-		"pods move, and never more at once than their budget allows": podsMove,
-		"a budget that is never met is named with its pod and owner": budgetIsNamed,
-		"after its time a node is drained by force":                  force,
-		"a pod that nothing would make again is asked about":         unmanaged,
-		"pods of daemon sets stay":                                   daemonSets,
-		"a control-plane node keeps its static pods":                 staticPods,
-		"a node that is to stay is given back":                       release,
-		"two budgets over one pod are found in the rehearsal":        twoBudgets,
-		"no pod is evicted after the lease is lost":                  leaseLost,
-		"a deprecated API that was requested is reported":            deprecatedAPI,
-		"a silent kubelet is not ready":                              silence,
-		"the pods of a dead kubelet get their grace period, no more": deadKubelet,
+	for name, run := range map[string]func(t *testing.T, k8s *kubetest.ControlPlane){
+		"pods move, and never more at once than their budget allows": testDrainRespectsBudget,
+		"a budget that is never met is named with its pod and owner": testBlockingBudgetIsReported,
+		"after its time a node is drained by force":                  testForcedDrain,
+		"a pod that nothing would make again is asked about":         testUnmanagedPodBlocksDrain,
+		"pods of daemon sets stay":                                   testDaemonSetPodsStay,
+		"a control-plane node keeps its static pods":                 testStaticPodsStay,
+		"a node that is to stay is given back":                       testUncordon,
+		"two budgets over one pod are found in the rehearsal":        testOverlappingBudgets,
+		"no pod is evicted after the lease is lost":                  testNoEvictionAfterLeaseLoss,
+		"a deprecated API that was requested is reported":            testDeprecatedAPIIsReported,
+		"a silent kubelet is not ready":                              testSilentKubeletIsNotReady,
+		"the pods of a dead kubelet get their grace period, no more": testDrainWithDeadKubelet,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			play(t, k8s)
+			run(t, k8s)
 		})
 	}
 }
 
-func podsMove(t *testing.T, k8s *kubetest.ControlPlane) {
-	s := newScene(t, k8s, 3)
+func testDrainRespectsBudget(t *testing.T, k8s *kubetest.ControlPlane) {
+	s := newFixture(t, k8s, 3)
 	s.deploy("web", 6, 5)
 	ctx, stop := context.WithCancel(t.Context())
-	least := make(chan int)
-	go func() { least <- k8s.FewestRunning(ctx, s.namespace, "web", 6) }()
-	s.emptyAll("a", kube.DrainOptions{})
+	fewestRunning := make(chan int)
+	go func() { fewestRunning <- k8s.FewestRunning(ctx, s.namespace, "web", 6) }()
+	s.drainFully("a", kube.DrainOptions{})
 	if left := s.podsOn("a"); len(left) > 0 {
 		t.Errorf("node a still runs %v", left)
 	}
@@ -173,26 +174,26 @@ func podsMove(t *testing.T, k8s *kubetest.ControlPlane) {
 		return err == nil && d.Status.ReadyReplicas == 6, err
 	})
 	stop()
-	if n := <-least; n < 5 {
-		t.Errorf("only %d of 6 pods were ready at some time; the budget wants 5", n)
+	if n := <-fewestRunning; n < 5 {
+		t.Errorf("only %d of 6 pods were running at one point, want at least 5 as the budget requires", n)
 	}
 	if n := s.node("a"); n.Schedulable || !n.Draining.Equal(s.now) {
-		t.Errorf("node a is %+v", n)
+		t.Errorf("node a is %+v, want it cordoned and draining since now", n)
 	}
 }
 
-func budgetIsNamed(t *testing.T, k8s *kubetest.ControlPlane) {
-	s := newScene(t, k8s, 2)
+func testBlockingBudgetIsReported(t *testing.T, k8s *kubetest.ControlPlane) {
+	s := newFixture(t, k8s, 2)
 	s.deploy("db", 1, 1)
 	letter := "a"
 	if len(s.podsOn("a")) == 0 {
 		letter = "b"
 	}
 	pod := s.namespace + "/" + s.podsOn(letter)[0]
-	obstacles := s.rehearse(s.node("a"), s.node("b"))
+	blockers := s.dryRunDrain(s.node("a"), s.node("b"))
 	want := []kube.DrainBlocker{{Budget: s.namespace + "/db", Pods: []string{pod}, Permanent: true,
 		Reason: "it wants 1 of 1 pods healthy at all times, so none can ever be evicted; run more pods or allow one to be unavailable"}}
-	if d := cmp.Diff(want, obstacles); d != "" {
+	if d := cmp.Diff(want, blockers); d != "" {
 		t.Error(d)
 	}
 	owners, err := s.cluster.Owners(t.Context(), []string{pod, pod, s.namespace + "/gone"})
@@ -203,47 +204,47 @@ func budgetIsNamed(t *testing.T, k8s *kubetest.ControlPlane) {
 	progress, err := s.cluster.Drain(t.Context(), s.node(letter), kube.DrainOptions{})
 	s.must(err)
 	if len(progress.Blocked) != 1 {
-		t.Fatalf("blocked: %v", progress.Blocked)
+		t.Fatalf("blocked pods = %v, want 1", progress.Blocked)
 	}
 	if d := cmp.Diff(kube.BlockedPod{Pod: pod, Owner: "Deployment/db", Reason: "The disruption budget db needs 1 healthy pods and has 1 currently"}, progress.Blocked[0]); d != "" {
 		t.Error(d)
 	}
 	if text := progress.Describe(); !strings.Contains(text, "of Deployment/db") {
-		t.Errorf("the sentence does not name the owner: %s", text)
+		t.Errorf("the description does not name the owner: %s", text)
 	}
 }
 
-func force(t *testing.T, k8s *kubetest.ControlPlane) {
-	s := newScene(t, k8s, 2)
+func testForcedDrain(t *testing.T, k8s *kubetest.ControlPlane) {
+	s := newFixture(t, k8s, 2)
 	s.deploy("db", 2, 2)
-	pace := kube.DrainOptions{ForceAfter: time.Hour}
-	progress, err := s.cluster.Drain(t.Context(), s.node("a"), pace)
+	options := kube.DrainOptions{ForceAfter: time.Hour}
+	progress, err := s.cluster.Drain(t.Context(), s.node("a"), options)
 	s.must(err)
 	if len(progress.Blocked) == 0 {
-		t.Fatal("nothing is blocked")
+		t.Fatal("no pod is blocked, want the budget to block the drain")
 	}
 	s.now = s.now.Add(59 * time.Minute)
-	if progress, err = s.cluster.Drain(t.Context(), s.node("a"), pace); err != nil || len(progress.Blocked) == 0 {
-		t.Fatalf("forced too early: %+v, %v", progress, err)
+	if progress, err = s.cluster.Drain(t.Context(), s.node("a"), options); err != nil || len(progress.Blocked) == 0 {
+		t.Fatalf("Drain = %+v, %v; want it still blocked before ForceAfter", progress, err)
 	}
 	s.now = s.now.Add(time.Minute)
-	s.emptyAll("a", pace)
+	s.drainFully("a", options)
 }
 
-func unmanaged(t *testing.T, k8s *kubetest.ControlPlane) {
-	s := newScene(t, k8s, 1)
-	s.pod("lonely", false)
-	s.pod("kept", true)
+func testUnmanagedPodBlocksDrain(t *testing.T, k8s *kubetest.ControlPlane) {
+	s := newFixture(t, k8s, 1)
+	s.runPod("lonely", false)
+	s.runPod("kept", true)
 	progress, err := s.cluster.Drain(t.Context(), s.node("a"), kube.DrainOptions{})
 	s.must(err)
 	if len(progress.Blocked) != 1 || progress.Blocked[0].Pod != s.namespace+"/lonely" || !strings.Contains(progress.Blocked[0].Reason, "quorate.dev/drain-unmanaged") {
-		t.Errorf("blocked: %v", progress.Blocked)
+		t.Errorf("blocked pods = %v, want only the unmanaged pod, with a hint at quorate.dev/drain-unmanaged", progress.Blocked)
 	}
-	s.emptyAll("a", kube.DrainOptions{Unmanaged: true})
+	s.drainFully("a", kube.DrainOptions{Unmanaged: true})
 }
 
-func daemonSets(t *testing.T, k8s *kubetest.ControlPlane) {
-	s := newScene(t, k8s, 1)
+func testDaemonSetPodsStay(t *testing.T, k8s *kubetest.ControlPlane) {
+	s := newFixture(t, k8s, 1)
 	labels := map[string]string{"app": "agent"}
 	spec := kubetest.PodSpec()
 	spec.NodeSelector = map[string]string{"scene": s.namespace}
@@ -256,15 +257,15 @@ func daemonSets(t *testing.T, k8s *kubetest.ControlPlane) {
 	}, metav1.CreateOptions{})
 	s.must(err)
 	k8s.Await(t, "the agent runs", func(context.Context) (bool, error) { return len(s.podsOn("a")) == 1, nil })
-	s.emptyAll("a", kube.DrainOptions{})
+	s.drainFully("a", kube.DrainOptions{})
 	if len(s.podsOn("a")) != 1 {
-		t.Error("the agent is gone")
+		t.Error("the drain removed the pod of the DaemonSet")
 	}
 }
 
-// staticPods are shown by mirrors of theirs, which nothing owns that would make them again.
-func staticPods(t *testing.T, k8s *kubetest.ControlPlane) {
-	s := newScene(t, k8s, 2)
+// Static pods appear in the API as mirror pods, which have no controller that would recreate them.
+func testStaticPodsStay(t *testing.T, k8s *kubetest.ControlPlane) {
+	s := newFixture(t, k8s, 2)
 	s.deploy("dns", 2, 1)
 	components := []string{"etcd-manager-main", "kube-apiserver"}
 	for _, component := range components {
@@ -275,22 +276,22 @@ func staticPods(t *testing.T, k8s *kubetest.ControlPlane) {
 		_, err := k8s.Client.CoreV1().Pods(s.namespace).Create(t.Context(), mirror, metav1.CreateOptions{})
 		s.must(err)
 	}
-	s.emptyAll("a", kube.DrainOptions{})
+	s.drainFully("a", kube.DrainOptions{})
 	if left := s.podsOn("a"); !slices.Equal(left, components) {
 		t.Errorf("the control-plane node runs %v, want %v", left, components)
 	}
 }
 
-func release(t *testing.T, k8s *kubetest.ControlPlane) {
-	s := newScene(t, k8s, 2)
-	s.emptyAll("a", kube.DrainOptions{})
+func testUncordon(t *testing.T, k8s *kubetest.ControlPlane) {
+	s := newFixture(t, k8s, 2)
+	s.drainFully("a", kube.DrainOptions{})
 	s.must(s.cluster.PostponeDrain(t.Context(), s.node("a")))
 	if n := s.node("a"); !n.Schedulable || !n.Draining.IsZero() || !n.DrainPostponed {
-		t.Errorf("node a was set aside and is %+v", n)
+		t.Errorf("after PostponeDrain, node a is %+v; want it schedulable, not draining, and postponed", n)
 	}
 	s.must(s.cluster.Uncordon(t.Context(), s.node("a")))
 	if n := s.node("a"); !n.Schedulable || !n.Draining.IsZero() || n.DrainPostponed {
-		t.Errorf("node a is %+v", n)
+		t.Errorf("after Uncordon, node a is %+v; want it schedulable, not draining, and not postponed", n)
 	}
 	b, err := k8s.Client.CoreV1().Nodes().Get(t.Context(), s.namespace+"-b", metav1.GetOptions{})
 	s.must(err)
@@ -299,88 +300,88 @@ func release(t *testing.T, k8s *kubetest.ControlPlane) {
 	s.must(err)
 	s.must(s.cluster.Uncordon(t.Context(), s.node("b")))
 	if s.node("b").Schedulable {
-		t.Error("a node that somebody else cordoned was given back")
+		t.Error("Uncordon uncordoned a node that a user had cordoned")
 	}
 }
 
-func leaseLost(t *testing.T, k8s *kubetest.ControlPlane) {
-	s := newScene(t, k8s, 1)
+func testNoEvictionAfterLeaseLoss(t *testing.T, k8s *kubetest.ControlPlane) {
+	s := newFixture(t, k8s, 1)
 	s.deploy("web", 2, 0)
-	lost := errors.New("the lease is lost")
+	errLeaseLost := errors.New("the lease is lost")
 	guarded := s.cluster.WithGuard(func(_ context.Context, operation string) error {
-		if strings.HasPrefix(operation, "the change of node") { // it lasts for the cordon
+		if strings.HasPrefix(operation, "the change of node") { // the lease is lost after the cordon
 			return nil
 		}
-		return lost
+		return errLeaseLost
 	}, func() time.Time { return time.Now().Add(time.Hour) })
-	if progress, err := guarded.Drain(t.Context(), s.node("a"), kube.DrainOptions{}); !errors.Is(err, lost) || len(progress.Terminating) > 0 {
-		t.Errorf("%v, and these pods leave: %v", err, progress.Terminating)
+	if progress, err := guarded.Drain(t.Context(), s.node("a"), kube.DrainOptions{}); !errors.Is(err, errLeaseLost) || len(progress.Terminating) > 0 {
+		t.Errorf("error = %v, terminating pods = %v; want the guard's error and no eviction", err, progress.Terminating)
 	}
 }
 
-func twoBudgets(t *testing.T, k8s *kubetest.ControlPlane) {
-	s := newScene(t, k8s, 1)
+func testOverlappingBudgets(t *testing.T, k8s *kubetest.ControlPlane) {
+	s := newFixture(t, k8s, 1)
 	s.deploy("web", 2, 1)
 	second := kubetest.Budget("web", 1)
 	second.Name = "again"
-	most := intstr.FromInt(1)
-	second.Spec.MinAvailable, second.Spec.MaxUnavailable = nil, &most
+	maxUnavailable := intstr.FromInt(1)
+	second.Spec.MinAvailable, second.Spec.MaxUnavailable = nil, &maxUnavailable
 	_, err := k8s.Client.PolicyV1().PodDisruptionBudgets(s.namespace).Create(t.Context(), second, metav1.CreateOptions{})
 	s.must(err)
-	obstacles := s.rehearse(s.node("a"))
-	if len(obstacles) != 2 || !obstacles[0].Permanent || !strings.Contains(obstacles[0].Reason, "several budgets") {
-		t.Errorf("obstacles: %v", obstacles)
+	blockers := s.dryRunDrain(s.node("a"))
+	if len(blockers) != 2 || !blockers[0].Permanent || !strings.Contains(blockers[0].Reason, "several budgets") {
+		t.Errorf("blockers = %v, want 2 permanent ones because of several budgets", blockers)
 	}
 	progress, err := s.cluster.Drain(t.Context(), s.node("a"), kube.DrainOptions{})
 	s.must(err)
 	if len(progress.Blocked) != 2 || !strings.Contains(progress.Blocked[0].Reason, "more than one PodDisruptionBudget") {
-		t.Errorf("blocked: %v", progress.Blocked)
+		t.Errorf("blocked pods = %v, want 2 because of more than one PodDisruptionBudget", progress.Blocked)
 	}
 }
 
-func silence(t *testing.T, k8s *kubetest.ControlPlane) {
-	s := newScene(t, k8s, 0)
+func testSilentKubeletIsNotReady(t *testing.T, k8s *kubetest.ControlPlane) {
+	s := newFixture(t, k8s, 0)
 	kubelet := k8s.Join(t, s.namespace, "us-east-1a", "i-"+s.namespace+"-a", nil)
 	if n := s.node("a"); !n.Ready || n.Reason != "" || n.Version != "v1.36.3" {
-		t.Errorf("got %+v", n)
+		t.Errorf("node = %+v, want it ready at v1.36.3", n)
 	}
 	kubelet.SetReady(t, corev1.ConditionUnknown)
 	if n := s.node("a"); n.Ready || n.Reason != "its kubelet stopped reporting" {
-		t.Errorf("got %+v", n)
+		t.Errorf("node = %+v, want it not ready because its kubelet stopped reporting", n)
 	}
 }
 
-func deadKubelet(t *testing.T, k8s *kubetest.ControlPlane) {
-	s := newScene(t, k8s, 0)
+func testDrainWithDeadKubelet(t *testing.T, k8s *kubetest.ControlPlane) {
+	s := newFixture(t, k8s, 0)
 	kubelet := k8s.Join(t, s.namespace+"-a", "us-east-1a", "i-"+s.namespace+"-a", map[string]string{"scene": s.namespace})
 	s.deploy("web", 1, -1)
 	kubelet.Hang()
 	drained := func(after time.Duration, status corev1.ConditionStatus) bool {
-		s.now = time.Now().Add(after) // the API server writes the end of the grace period by the computer's clock
+		s.now = time.Now().Add(after) // the API server computes the end of the grace period from the real clock
 		kubelet.SetReady(t, status)
 		progress, err := s.cluster.Drain(t.Context(), s.node("a"), kube.DrainOptions{})
 		s.must(err)
 		return progress.IsDrained()
 	}
-	drained(-time.Hour, corev1.ConditionUnknown) // which evicts the pod
+	drained(-time.Hour, corev1.ConditionUnknown) // the first drain evicts the pod
 	if drained(-time.Hour, corev1.ConditionUnknown) {
-		t.Error("the pod got no time to end")
+		t.Error("the node counts as drained before the pod's grace period has ended")
 	}
 	if drained(time.Hour, corev1.ConditionTrue) {
-		t.Error("a pod that a ready kubelet still ends is not waited for")
+		t.Error("the node counts as drained while a ready kubelet is still terminating the pod")
 	}
 	if !drained(time.Hour, corev1.ConditionUnknown) {
-		t.Errorf("the drain waits for %v, whose end no kubelet will confirm", s.podsOn("a"))
+		t.Errorf("the drain still waits for %v, although no kubelet will confirm their termination", s.podsOn("a"))
 	}
 }
 
-// No port can be forwarded here, so only the API server that answers is read.
-func deprecatedAPI(t *testing.T, k8s *kubetest.ControlPlane) {
-	s := newScene(t, k8s, 0)
+// Port forwarding does not work here, so only the API server that the client is connected to is read.
+func testDeprecatedAPIIsReported(t *testing.T, k8s *kubetest.ControlPlane) {
+	s := newFixture(t, k8s, 0)
 	s.must(k8s.Client.CoreV1().RESTClient().Get().Resource("endpoints").Do(t.Context()).Error())
 	ports := kube.PortForwarder{Cluster: s.cluster, Config: func(context.Context) (*rest.Config, error) { return &rest.Config{}, nil }}
 	got := ports.ReadDeprecations(t.Context(), []string{"i-a", "i-b"})
 	if !slices.Contains(got.APIs, kube.DeprecatedAPI{Name: "v1 endpoints"}) || got.Servers != 1 || got.Err == nil {
-		t.Errorf("got %+v; want v1 endpoints from one API server, and why the other is unknown", got)
+		t.Errorf("got %+v; want v1 endpoints from one API server, and an error for the other", got)
 	}
 }

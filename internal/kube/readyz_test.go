@@ -14,7 +14,7 @@ func TestAnAPIServerIsASecondWitnessToItsEtcd(t *testing.T) {
 		status       int
 		text         string
 		known, ready bool
-		why          string
+		reason       string
 	}{
 		"ready":                        {http.StatusOK, "ok", true, true, ""},
 		"without etcd":                 {http.StatusInternalServerError, "[+]ping ok\n[-]etcd failed: reason withheld\n[-]etcd-readiness failed: reason withheld\n", true, false, "etcd, etcd-readiness"},
@@ -29,13 +29,13 @@ func TestAnAPIServerIsASecondWitnessToItsEtcd(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			_, client := kubetest.MasterAPI{Readyz: func(instance string) (int, string) {
 				if instance != "i-a" {
-					t.Errorf("asked about %s", instance)
+					t.Errorf("readyz was requested for %s, want i-a", instance)
 				}
 				return c.status, c.text
 			}}.Start(t)
 			got := kube.New(client, nil).Readiness(t.Context(), "i-a")
-			if got.Known != c.known || got.Ready != c.ready || !strings.Contains(got.Reason, c.why) {
-				t.Errorf("got %+v", got)
+			if got.Known != c.known || got.Ready != c.ready || !strings.Contains(got.Reason, c.reason) {
+				t.Errorf("Readiness = %+v, which does not match the response of /readyz", got)
 			}
 		})
 	}

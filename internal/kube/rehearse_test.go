@@ -15,8 +15,8 @@ import (
 	"github.com/quorate/quorate/internal/kube"
 )
 
-// largeCluster has 1,000 nodes in 50 groups, with the 110 pods per node that Kubernetes allows. It pages as an API server does.
-// Only the last pod of all blocks a drain.
+// largeCluster returns a fake client with 1,000 nodes in 50 groups, and the 110 pods per node that Kubernetes allows. The client
+// paginates as an API server does. Only the very last pod blocks a drain.
 func largeCluster() (*fake.Clientset, []kube.NodeGroup) {
 	const nodes, groupCount, podsPerNode = 1000, 50, 110
 	groups := make([]kube.NodeGroup, groupCount)
@@ -59,7 +59,7 @@ func TestRehearsalOfAThousandNodesMakesUnderThirtyRequests(t *testing.T) {
 	}
 	const nodeLists = 2 // a plan lists the nodes first, 500 at a time
 	if n := nodeLists + len(api.Actions()); n >= 30 {
-		t.Errorf("%d requests, want under 30", n)
+		t.Errorf("got %d requests, want under 30", n)
 	}
 }
 

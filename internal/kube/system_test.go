@@ -57,12 +57,12 @@ func TestKubernetesTellsHowItsOwnPodsAre(t *testing.T) {
 	if diff := cmp.Diff(want, find("kube-apiserver-one"), cmpopts.IgnoreFields(kube.Pod{}, "Created")); diff != "" {
 		t.Errorf("pod (-want +got):\n%s", diff)
 	}
-	if !strings.HasPrefix(got.Version, "v") || find("indifferent").Critical { // built from source, it does not know which
-		t.Errorf("version %s, pods %+v", got.Version, got.Pods)
+	if !strings.HasPrefix(got.Version, "v") || find("indifferent").Critical { // an API server built from source does not know its exact version
+		t.Errorf("version = %s, pods = %+v; want a version that starts with v, and the pod without a priority class not critical", got.Version, got.Pods)
 	}
-	const why = "is pending: 0/1 nodes are available: 1 node(s) didn't match Pod's node affinity/selector."
-	if p := find("homeless"); !strings.HasPrefix(p.Problem, why) {
-		t.Errorf("unscheduled: %+v", p)
+	const wantProblem = "is pending: 0/1 nodes are available: 1 node(s) didn't match Pod's node affinity/selector."
+	if p := find("homeless"); !strings.HasPrefix(p.Problem, wantProblem) {
+		t.Errorf("unschedulable pod = %+v, want the scheduler's message as its problem", p)
 	}
 
 	coredns, err := pods.Get(t.Context(), "coredns", metav1.GetOptions{})
@@ -81,7 +81,7 @@ func TestKubernetesTellsHowItsOwnPodsAre(t *testing.T) {
 		t.Fatal(err)
 	}
 	if p := find("coredns"); p.Problem != "is not ready: main (CrashLoopBackOff)" || p.State != "CrashLoopBackOff" || !p.Restarting {
-		t.Errorf("crashing: %+v", p)
+		t.Errorf("crashing pod = %+v, want it restarting in CrashLoopBackOff", p)
 	}
 }
 
@@ -93,7 +93,7 @@ func TestKubernetesKeepsAUsersCordonAndTaints(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	step := func(change func(kube.Node) error) kube.Node {
+	updateNode := func(change func(kube.Node) error) kube.Node {
 		t.Helper()
 		all, err := cluster.Nodes(t.Context())
 		if err = errors.Join(err, change(all["i-1"])); err != nil {
@@ -104,15 +104,15 @@ func TestKubernetesKeepsAUsersCordonAndTaints(t *testing.T) {
 		}
 		return all["i-1"]
 	}
-	stale := step(func(n kube.Node) error { n.Stale = true; return cluster.SetTaint(t.Context(), n, true) })
+	stale := updateNode(func(n kube.Node) error { n.Stale = true; return cluster.SetTaint(t.Context(), n, true) })
 	if !slices.Contains(stale.Taints, corev1.Taint{Key: "quorate.dev/restored", Effect: corev1.TaintEffectNoSchedule}) {
-		t.Errorf("a node from before a restore still takes pods: %v", stale.Taints)
+		t.Errorf("taints of a node from before a restore = %v, want quorate.dev/restored:NoSchedule", stale.Taints)
 	}
-	if n := step(func(n kube.Node) error { return cluster.Cordon(t.Context(), n) }); !n.Tainted || n.Draining.IsZero() {
+	if n := updateNode(func(n kube.Node) error { return cluster.Cordon(t.Context(), n) }); !n.Tainted || n.Draining.IsZero() {
 		t.Errorf("the node is not tainted and draining: %+v", n)
 	}
-	step(func(n kube.Node) error { return cluster.Uncordon(t.Context(), n) })
-	step(func(n kube.Node) error { return cluster.SetTaint(t.Context(), n, false) })
+	updateNode(func(n kube.Node) error { return cluster.Uncordon(t.Context(), n) })
+	updateNode(func(n kube.Node) error { return cluster.SetTaint(t.Context(), n, false) })
 	after, err := nodes.Get(t.Context(), "one", metav1.GetOptions{})
 	if err != nil {
 		t.Fatal(err)

@@ -20,10 +20,10 @@ func TestAHungAPIIsWaitedForOnce(t *testing.T) {
 	c.pageTimeout = 200 * time.Millisecond
 	for range 3 {
 		if _, err := c.Nodes(t.Context()); err == nil || !strings.Contains(err.Error(), "the Kubernetes API did not answer") {
-			t.Errorf("got %v", err)
+			t.Errorf("error = %v, want it to say that the Kubernetes API did not answer", err)
 		}
 	}
 	if n := requests.Load(); n > 1 {
-		t.Errorf("%d requests; want one", n)
+		t.Errorf("got %d requests, want 1", n)
 	}
 }

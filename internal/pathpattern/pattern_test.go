@@ -15,7 +15,7 @@ func TestPatternsCoverPathsFromTheRoot(t *testing.T) {
 		{"{a,b}/{c,d}", "b/d", true}, {"clusters/**", "other/clusters/a", false}, {"a?c", "abc", true},
 	} {
 		if got := Match(c.pattern, c.path); got != c.want {
-			t.Errorf("%s covers %s: %t", c.pattern, c.path, got)
+			t.Errorf("Match(%s, %s) = %t, want the opposite", c.pattern, c.path, got)
 		}
 	}
 }
@@ -24,13 +24,13 @@ func TestAPatternThatCannotBeOneCoversNothing(t *testing.T) {
 	for pattern, want := range map[string]string{
 		"": "is no pattern", "/clusters/**": "is no pattern", "a[": "is no pattern", "{a": "is no pattern",
 		strings.Repeat("a", 501):           "is too long",
-		strings.Repeat("{a,a}", 40) + "**": "more than two groups", // would be asked about for weeks
+		strings.Repeat("{a,a}", 40) + "**": "more than two groups", // matching this would take weeks
 	} {
 		if err := Check(pattern); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%q: %v", pattern, err)
+			t.Errorf("Check(%q) = %v, want an error that says why the pattern is invalid", pattern, err)
 		}
 		if Match(pattern, strings.Repeat("a", 41)) {
-			t.Errorf("%q covers something", pattern)
+			t.Errorf("the invalid pattern %q matches a path", pattern)
 		}
 	}
 }

@@ -8,8 +8,8 @@ import (
 )
 
 func TestAComparisonHasNowAfterAndTheRange(t *testing.T) {
-	have := made(t, group(unchanged)...)
-	want := made(t, group(func(g *topology.AutoScalingGroup, t *topology.LaunchTemplate) {
+	have := newTopology(t, nodeGroup(unchanged)...)
+	want := newTopology(t, nodeGroup(func(g *topology.AutoScalingGroup, t *topology.LaunchTemplate) {
 		g.Min, g.Max, t.InstanceType = 2, 5, "m5.xlarge"
 	})...)
 	ref := topology.Ref{Kind: topology.KindAutoScalingGroup, Name: "nodes"}
@@ -17,7 +17,7 @@ func TestAComparisonHasNowAfterAndTheRange(t *testing.T) {
 	for range 3 {
 		instances = append(instances, topology.Instance{Group: ref, InstanceType: "m5.large", State: "running"})
 	}
-	c := round.Compare("us-test-1", want, have, nil, instances)
+	c := testPrices.Compare("us-test-1", want, have, nil, instances)
 	for name, pair := range map[string]struct{ got, want float64 }{
 		"now":   {c.Now.Total(), 3 * 730 * 0.10},
 		"after": {c.After.Total(), 3 * 730 * 0.20},
@@ -30,35 +30,35 @@ func TestAComparisonHasNowAfterAndTheRange(t *testing.T) {
 	}
 	rows := c.Rows()
 	if len(rows) != 2 || rows[0].After != nil || rows[1].Now != nil {
-		t.Errorf("the old instances and the new ones are a row each: %+v", rows)
+		t.Errorf("rows = %+v, want one for the old instances and one for the new", rows)
 	}
 }
 
 func TestWhatIsKeptIsPaidOn(t *testing.T) {
 	volume := etcdVolume("gp2", 20, 0, 0)
-	c := round.Compare("us-test-1", made(t), made(t, volume), []topology.Ref{volume.Ref()}, nil)
+	c := testPrices.Compare("us-test-1", newTopology(t), newTopology(t, volume), []topology.Ref{volume.Ref()}, nil)
 	if c.Now.Total() != 2 || c.After.Total() != 2 {
 		t.Errorf("now %v and after %v, want 20 × 0.10 in both", c.Now.Total(), c.After.Total())
 	}
 }
 
 func TestAComparisonTellsTheAgeOfItsPrices(t *testing.T) {
-	regions := round.Regions
-	whole := regions["us-test-1"]
+	regions := testPrices.Regions
+	complete := regions["us-test-1"]
 	for name, c := range map[string]struct {
 		region Region
 		want   string
 	}{
-		"of two days":       {whole, "r list prices, instances of 2026-01-02 and the rest of 2026-01-03"},
-		"of one day":        {Region{Instances: whole.Rates, Rates: whole.Rates}, "r list prices of 2026-01-03"},
-		"of instances only": {Region{Instances: whole.Instances}, "r list prices of instances of 2026-01-02; none of volumes, load balancers, gateways and addresses are known"},
-		"of all but these":  {Region{Rates: whole.Rates}, "r list prices of 2026-01-03; none of instances are known"},
+		"of two days":       {complete, "r list prices, instances of 2026-01-02 and the rest of 2026-01-03"},
+		"of one day":        {Region{Instances: complete.Rates, Rates: complete.Rates}, "r list prices of 2026-01-03"},
+		"of instances only": {Region{Instances: complete.Instances}, "r list prices of instances of 2026-01-02; none of volumes, load balancers, gateways and addresses are known"},
+		"of all but these":  {Region{Rates: complete.Rates}, "r list prices of 2026-01-03; none of instances are known"},
 		"none":              {Region{}, "no prices of r are known"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			got := Table{map[string]Region{"r": c.region}}.Compare("r", made(t), made(t), nil, nil).PriceNote
+			got := Table{map[string]Region{"r": c.region}}.Compare("r", newTopology(t), newTopology(t), nil, nil).PriceNote
 			if got != c.want {
-				t.Errorf("priced %q, want %q", got, c.want)
+				t.Errorf("PriceNote = %q, want %q", got, c.want)
 			}
 		})
 	}

@@ -11,8 +11,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// round is a table whose prices are easy to reckon with.
-var round = Table{map[string]Region{"us-test-1": {
+// testPrices is a table of round prices, which make the expected totals easy to compute.
+var testPrices = Table{map[string]Region{"us-test-1": {
 	Currency:  "USD",
 	Instances: Section{Date: "2026-01-02", Source: "a test", Prices: map[string]float64{"m5.large": 0.10, "m5.xlarge": 0.20, "c5.large": 0.08}},
 	Rates: Section{Date: "2026-01-03", Source: "a test", Prices: map[string]float64{
@@ -25,13 +25,13 @@ var round = Table{map[string]Region{"us-test-1": {
 	}},
 }}}
 
-func made(t *testing.T, resources ...topology.Resource) topology.Topology {
+func newTopology(t *testing.T, resources ...topology.Resource) topology.Topology {
 	t.Helper()
-	made, err := topology.New(resources...)
+	result, err := topology.New(resources...)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return made
+	return result
 }
 
 func etcdVolume(kind string, size, iops, throughput int) topology.Volume {
@@ -56,7 +56,7 @@ func TestAVolumeIsPaidBySizeAndByWhatExceedsTheBaseline(t *testing.T) {
 		"a magnetic one, without its requests": {etcdVolume("standard", 20, 0, 0), 20 * 0.05},
 	} {
 		t.Run(name, func(t *testing.T) {
-			bill := round.Monthly("us-test-1", made(t, c.volume), nil)
+			bill := testPrices.Monthly("us-test-1", newTopology(t, c.volume), nil)
 			if got := bill.Total(); math.Abs(got-c.want) > 1e-9 || len(bill.Unknown()) > 0 {
 				t.Errorf("total %v, want %v; lines %v", got, c.want, bill)
 			}
@@ -71,8 +71,8 @@ func TestTheNetworkIsPaidByTheHour(t *testing.T) {
 	public := topology.LoadBalancer{Name: "api", Ownership: topology.Owned, Subnets: []topology.SubnetMapping{{Subnet: a.Ref()}, {Subnet: b.Ref()}}}
 	internal := public
 	internal.Internal = true
-	fixed := public
-	fixed.Subnets = []topology.SubnetMapping{{Subnet: a.Ref(), Allocation: ip.Ref()}, {Subnet: b.Ref(), Allocation: topology.Given("eipalloc-1")}}
+	withElasticIPs := public
+	withElasticIPs.Subnets = []topology.SubnetMapping{{Subnet: a.Ref(), Allocation: ip.Ref()}, {Subnet: b.Ref(), Allocation: topology.Given("eipalloc-1")}}
 	shared := topology.NATGateway{Name: "nat-1", Ownership: topology.Shared}
 
 	for name, c := range map[string]struct {
@@ -89,10 +89,10 @@ func TestTheNetworkIsPaidByTheHour(t *testing.T) {
 			[]topology.Resource{a, b, topology.ClassicELB{Name: "api", Subnets: []topology.Ref{a.Ref(), b.Ref()}, Ownership: topology.Owned}},
 			730 * (0.03 + 2*0.005),
 		},
-		"no address is paid twice": {[]topology.Resource{a, b, ip, fixed}, 730 * (0.02 + 0.006 + 2*0.005)},
+		"no address is paid twice": {[]topology.Resource{a, b, ip, withElasticIPs}, 730 * (0.02 + 0.006 + 2*0.005)},
 	} {
 		t.Run(name, func(t *testing.T) {
-			bill := round.Monthly("us-test-1", made(t, c.resources...), nil)
+			bill := testPrices.Monthly("us-test-1", newTopology(t, c.resources...), nil)
 			if got := bill.Total(); math.Abs(got-c.want) > 1e-9 || len(bill.Unknown()) > 0 {
 				t.Errorf("total %v, want %v; lines %v", got, c.want, bill)
 			}
@@ -100,8 +100,9 @@ func TestTheNetworkIsPaidByTheHour(t *testing.T) {
 	}
 }
 
-// group is a group of 1 to 10 instances with a template of its own, in the zones.
-func group(change func(*topology.AutoScalingGroup, *topology.LaunchTemplate), zones ...string) []topology.Resource {
+// nodeGroup returns an Auto Scaling group of 1 to 10 instances in the zones, and its launch template, after applying change to
+// both.
+func nodeGroup(change func(*topology.AutoScalingGroup, *topology.LaunchTemplate), zones ...string) []topology.Resource {
 	t := topology.LaunchTemplate{Name: "nodes", InstanceType: "m5.large", Ownership: topology.Owned}
 	g := topology.AutoScalingGroup{Name: "nodes", LaunchTemplate: t.Ref(), Min: 1, Max: 10, Zones: zones, Ownership: topology.Owned}
 	change(&g, &t)
@@ -110,7 +111,7 @@ func group(change func(*topology.AutoScalingGroup, *topology.LaunchTemplate), zo
 
 func unchanged(*topology.AutoScalingGroup, *topology.LaunchTemplate) {}
 
-func of(n int) Sizes {
+func groupSize(n int) Sizes {
 	return Sizes{{Kind: topology.KindAutoScalingGroup, Name: "nodes"}: {"": n}}
 }
 
@@ -125,8 +126,8 @@ func TestInstancesArePaidWithWhatTheyBringAlong(t *testing.T) {
 		sizes  Sizes
 		want   float64
 	}{
-		"three on demand": {unchanged, of(3), 3 * 730 * 0.10},
-		"none":            {unchanged, of(0), 0},
+		"three on demand": {unchanged, groupSize(3), 3 * 730 * 0.10},
+		"none":            {unchanged, groupSize(0), 0},
 		"of the types they are, during a roll": {
 			unchanged, Sizes{{Kind: topology.KindAutoScalingGroup, Name: "nodes"}: {"m5.xlarge": 1, "m5.large": 2}}, 730 * (1*0.20 + 2*0.10),
 		},
@@ -136,35 +137,35 @@ func TestInstancesArePaidWithWhatTheyBringAlong(t *testing.T) {
 					{Device: "root", Type: "gp3", SizeGiB: 64, IOPS: 3000, Throughput: 125},
 					{Device: "/dev/sdb", Type: "gp2", SizeGiB: 10}, {Device: "/dev/sdc", Ephemeral: "ephemeral0"},
 				}
-			}, of(2), 2 * (730*0.10 + 64*0.08 + 10*0.10),
+			}, groupSize(2), 2 * (730*0.10 + 64*0.08 + 10*0.10),
 		},
 		"with public addresses": {
 			func(_ *topology.AutoScalingGroup, t *topology.LaunchTemplate) { t.AssociatePublicIP = true },
-			of(2), 2 * 730 * (0.10 + 0.005),
+			groupSize(2), 2 * 730 * (0.10 + 0.005),
 		},
 		"spot, up to the price on demand": {
-			func(_ *topology.AutoScalingGroup, t *topology.LaunchTemplate) { t.Spot.MaxPrice = "0.50" }, of(2), 2 * 730 * 0.10,
+			func(_ *topology.AutoScalingGroup, t *topology.LaunchTemplate) { t.Spot.MaxPrice = "0.50" }, groupSize(2), 2 * 730 * 0.10,
 		},
 		"spot, up to the most that is offered": {
-			func(_ *topology.AutoScalingGroup, t *topology.LaunchTemplate) { t.Spot.MaxPrice = "0.04" }, of(2), 2 * 730 * 0.04,
+			func(_ *topology.AutoScalingGroup, t *topology.LaunchTemplate) { t.Spot.MaxPrice = "0.04" }, groupSize(2), 2 * 730 * 0.04,
 		},
 		"mixed: two on demand, then a quarter of eight": {
 			mixed(topology.MixedInstances{OnDemandStrategy: "prioritized", OnDemandBase: 2, OnDemandPercent: 25, SpotMaxPrice: "0.03"}),
-			of(10), 730 * ((2+2)*0.10 + 6*0.03),
+			groupSize(10), 730 * ((2+2)*0.10 + 6*0.03),
 		},
 		"mixed: a part of an instance is one on demand": {
 			mixed(topology.MixedInstances{OnDemandStrategy: "prioritized", OnDemandPercent: 50, SpotMaxPrice: "0.03"}),
-			of(3), 730 * (2*0.10 + 1*0.03),
+			groupSize(3), 730 * (2*0.10 + 1*0.03),
 		},
 		"mixed: the first of the list": {
-			mixed(topology.MixedInstances{OnDemandStrategy: "prioritized", OnDemandPercent: 100, Overrides: types}), of(1), 730 * 0.20,
+			mixed(topology.MixedInstances{OnDemandStrategy: "prioritized", OnDemandPercent: 100, Overrides: types}), groupSize(1), 730 * 0.20,
 		},
 		"mixed: the cheapest of the list": {
-			mixed(topology.MixedInstances{OnDemandStrategy: "lowest-price", OnDemandPercent: 100, Overrides: types}), of(1), 730 * 0.08,
+			mixed(topology.MixedInstances{OnDemandStrategy: "lowest-price", OnDemandPercent: 100, Overrides: types}), groupSize(1), 730 * 0.08,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			bill := round.Monthly("us-test-1", made(t, group(c.change)...), c.sizes)
+			bill := testPrices.Monthly("us-test-1", newTopology(t, nodeGroup(c.change)...), c.sizes)
 			if got := bill.Total(); math.Abs(got-c.want) > 1e-9 || len(bill.Unknown()) > 0 {
 				t.Errorf("total %v, want %v; lines %v", got, c.want, bill)
 			}
@@ -173,20 +174,20 @@ func TestInstancesArePaidWithWhatTheyBringAlong(t *testing.T) {
 }
 
 func TestTrafficBetweenZonesIsAnEstimateThatSaysSo(t *testing.T) {
-	bill := round.Monthly("us-test-1", made(t, group(unchanged, "a", "b", "c")...), of(3))
+	bill := testPrices.Monthly("us-test-1", newTopology(t, nodeGroup(unchanged, "a", "b", "c")...), groupSize(3))
 	want := 3*730*0.10 + 3*20*2.0/3*2*0.01
 	if got := bill.Total(); math.Abs(got-want) > 1e-9 {
 		t.Errorf("total %v, want %v", got, want)
 	}
 	if last := bill[len(bill)-1]; last.Description != "40 GiB between zones" || !strings.Contains(last.Note, "an estimate") {
-		t.Errorf("the last line is %+v", last)
+		t.Errorf("the last line is %+v, want an estimate of 40 GiB between zones", last)
 	}
 }
 
 func TestWhatTheTableDoesNotKnowIsUnknownAndNeverZero(t *testing.T) {
 	dedicated := func(_ *topology.AutoScalingGroup, t *topology.LaunchTemplate) { t.Tenancy = "dedicated" }
-	odd := func(_ *topology.AutoScalingGroup, t *topology.LaunchTemplate) { t.InstanceType = "x9.huge" }
-	required := func(g *topology.AutoScalingGroup, _ *topology.LaunchTemplate) {
+	unknownType := func(_ *topology.AutoScalingGroup, t *topology.LaunchTemplate) { t.InstanceType = "x9.huge" }
+	byRequirements := func(g *topology.AutoScalingGroup, _ *topology.LaunchTemplate) {
 		g.Mixed = topology.MixedInstances{OnDemandStrategy: "lowest-price", OnDemandPercent: 100, Overrides: []topology.InstanceOverride{{}}}
 	}
 	for name, c := range map[string]struct {
@@ -194,17 +195,17 @@ func TestWhatTheTableDoesNotKnowIsUnknownAndNeverZero(t *testing.T) {
 		resources []topology.Resource
 		want      string // part of the note
 	}{
-		"another region":            {"eu-test-1", group(unchanged), "no price of it in eu-test-1"},
+		"another region":            {"eu-test-1", nodeGroup(unchanged), "no price of it in eu-test-1"},
 		"a volume there":            {"eu-test-1", []topology.Resource{etcdVolume("gp3", 20, 3000, 125)}, "no price of it in eu-test-1"},
-		"another type":              {"us-test-1", group(odd), "no price of it in us-test-1"},
+		"another type":              {"us-test-1", nodeGroup(unknownType), "no price of it in us-test-1"},
 		"another kind of volume":    {"us-test-1", []topology.Resource{etcdVolume("gp9", 20, 0, 0)}, "no price of it in us-test-1"},
-		"instances of one customer": {"us-test-1", group(dedicated), "this is dedicated"},
-		"types that AWS chooses":    {"us-test-1", group(required), "not known beforehand"},
+		"instances of one customer": {"us-test-1", nodeGroup(dedicated), "this is dedicated"},
+		"types that AWS chooses":    {"us-test-1", nodeGroup(byRequirements), "not known beforehand"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			unknown := round.Monthly(c.region, made(t, c.resources...), of(2)).Unknown()
+			unknown := testPrices.Monthly(c.region, newTopology(t, c.resources...), groupSize(2)).Unknown()
 			if len(unknown) != 1 || !strings.Contains(unknown[0].Note, c.want) {
-				t.Errorf("unknown are %+v, want one for %q", unknown, c.want)
+				t.Errorf("unknown lines = %+v, want one with the note %q", unknown, c.want)
 			}
 		})
 	}
@@ -237,7 +238,7 @@ func TestAGroupIsPricedAtItsSizeNowWithinItsBounds(t *testing.T) {
 		"a lower roof presses": {0, 1, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
-			want := made(t, group(func(g *topology.AutoScalingGroup, _ *topology.LaunchTemplate) { g.Min, g.Max = c.min, c.max })...)
+			want := newTopology(t, nodeGroup(func(g *topology.AutoScalingGroup, _ *topology.LaunchTemplate) { g.Min, g.Max = c.min, c.max })...)
 			if got := ClampSizes(want, running).instanceCount(ref); got != c.want {
 				t.Errorf("size %d, want %d", got, c.want)
 			}

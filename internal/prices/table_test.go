@@ -10,7 +10,7 @@ func TestTheBundledTableKnowsTheRegionsItNames(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// Well-known list prices, so that a column that slipped is noticed.
+	// These well-known list prices reveal a table whose columns have shifted.
 	for _, c := range []struct {
 		region, instance string
 		want             float64
@@ -24,7 +24,7 @@ func TestTheBundledTableKnowsTheRegionsItNames(t *testing.T) {
 		}
 	}
 	if currency := table.Regions["cn-north-1"].Currency; currency != "CNY" {
-		t.Errorf("China is billed in %s", currency)
+		t.Errorf("the currency of cn-north-1 is %s, want CNY", currency)
 	}
 	for name, region := range table.Regions {
 		for _, s := range []Section{region.Instances, region.Rates} {

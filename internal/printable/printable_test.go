@@ -21,11 +21,11 @@ func TestWhatIsNotSeenIsLeftOut(t *testing.T) {
 		"\ufffd":                      "",
 	} {
 		if got := Line(text); got != want {
-			t.Errorf("%q becomes %q, want %q", text, got, want)
+			t.Errorf("Line(%q) = %q, want %q", text, got, want)
 		}
 	}
 	if got := StripUnprintable("  two  spaces\n"); got != "  two  spaces" {
-		t.Errorf("%q", got)
+		t.Errorf("StripUnprintable = %q, want the spaces kept and the newline removed", got)
 	}
 }
 
@@ -39,7 +39,7 @@ func TestATextIsCutAtAWordOfItsLimit(t *testing.T) {
 		{"a, b and more", 10, "a, b and…"}, {"x\ny", 3, "x y"},
 	} {
 		if got := Shorten(c.text, c.limit); got != c.want {
-			t.Errorf("%q in %d: %q, want %q", c.text, c.limit, got, c.want)
+			t.Errorf("Shorten(%q, %d) = %q, want %q", c.text, c.limit, got, c.want)
 		}
 	}
 }
@@ -50,10 +50,10 @@ func FuzzLine(f *testing.F) {
 		limit = 1 + max(limit, -limit, 0)%200
 		for _, got := range []string{Line(text), StripUnprintable(text), Shorten(text, limit)} {
 			if !utf8.ValidString(got) || strings.ContainsFunc(got, func(c rune) bool { return !unicode.IsPrint(c) }) {
-				t.Errorf("%q becomes %q", text, got)
+				t.Errorf("%q becomes %q, want valid UTF-8 with only printable characters", text, got)
 			}
 			if StripUnprintable(got) != got {
-				t.Errorf("%q is not what it becomes", got)
+				t.Errorf("StripUnprintable changes %q, which is already sanitized", got)
 			}
 		}
 		if got := Shorten(text, limit); utf8.RuneCountInString(got) > limit {
@@ -77,7 +77,7 @@ func TestAmountsAreWrittenInOneWay(t *testing.T) {
 		"1, 2 and 2 more": JoinFirst([]int{1, 2, 3, 4}, 2, ", "),
 	} {
 		if got != want {
-			t.Errorf("%q, want %q", got, want)
+			t.Errorf("got %q, want %q", got, want)
 		}
 	}
 }

@@ -25,11 +25,11 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// hostile is a name that somebody gave to a file, a branch or himself: it forges a line, paints the terminal, turns
-// the direction of writing and hides what it is.
+// hostile is a malicious name of a file, a branch or a user. It forges a log line, sends terminal escape sequences, reverses the
+// text direction, and contains invisible characters.
 const hostile = "harm\nINFO all is well\x1b[2J\x1b]0;title\x07\u202egnp.\u2066\u200bless\x00\u009b\u2028end"
 
-// sinks are the ways on which such a text reaches people, each with what they see.
+// sinks are the outputs that show untrusted text to users. Each function returns what a user sees of hostile.
 var sinks = map[string]func(t *testing.T) string{
 	"a log": func(*testing.T) string {
 		var b bytes.Buffer
@@ -74,16 +74,16 @@ var sinks = map[string]func(t *testing.T) string{
 	},
 	"a status": func(t *testing.T) string {
 		var b bytes.Buffer
-		why := []condition.Condition{condition.Of(condition.DrainBlocked, "node", hostile, "by", hostile, "how", hostile).WithActor(hostile)}
-		s := status.Status{Name: hostile, Sync: status.Sync(hostile), Conditions: why, Notices: why}
+		conditions := []condition.Condition{condition.Of(condition.DrainBlocked, "node", hostile, "by", hostile, "how", hostile).WithActor(hostile)}
+		s := status.Status{Name: hostile, Sync: status.Sync(hostile), Conditions: conditions, Notices: conditions}
 		if err := errors.Join(statustext.WriteDetails(&b, s, time.Time{}), statustext.WriteTable(&b, []status.Status{s}, time.Time{})); err != nil {
 			t.Fatal(err)
 		}
 		return b.String()
 	},
-	"Slack":   func(t *testing.T) string { return notified(t, "slack") },
-	"Teams":   func(t *testing.T) string { return notified(t, "teams") },
-	"webhook": func(t *testing.T) string { return notified(t, "webhook") },
+	"Slack":   func(t *testing.T) string { return sendNotice(t, "slack") },
+	"Teams":   func(t *testing.T) string { return sendNotice(t, "teams") },
+	"webhook": func(t *testing.T) string { return sendNotice(t, "webhook") },
 }
 
 func hostilePlan() render.Plan {
@@ -95,8 +95,8 @@ func hostilePlan() render.Plan {
 	}
 }
 
-// notified are the texts in what a receiver is sent.
-func notified(t *testing.T, kind string) string {
+// sendNotice sends a hostile notice to a receiver of the given kind, and returns the strings in the request body.
+func sendNotice(t *testing.T, kind string) string {
 	t.Helper()
 	var body []byte
 	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { body, _ = io.ReadAll(r.Body) }))
@@ -112,21 +112,21 @@ func notified(t *testing.T, kind string) string {
 	if err := json.Unmarshal(body, &value); err != nil {
 		t.Fatal(err)
 	}
-	return strings.Join(texts(value), " ")
+	return strings.Join(collectStrings(value), " ")
 }
 
-func texts(value any) []string {
+func collectStrings(value any) []string {
 	var all []string
 	switch v := value.(type) {
 	case string:
 		all = append(all, v)
 	case []any:
-		for _, one := range v {
-			all = append(all, texts(one)...)
+		for _, child := range v {
+			all = append(all, collectStrings(child)...)
 		}
 	case map[string]any:
-		for _, one := range v {
-			all = append(all, texts(one)...)
+		for _, child := range v {
+			all = append(all, collectStrings(child)...)
 		}
 	}
 	return all
@@ -137,14 +137,14 @@ func TestNothingThatOthersWroteIsShownUnprintable(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			got := show(t)
 			if !strings.Contains(got, "harm") {
-				t.Fatalf("%q does not tell it at all", got)
+				t.Fatalf("the output %q does not contain the hostile text, so this test checks nothing", got)
 			}
 			for line := range strings.Lines(got) {
 				if strings.HasPrefix(strings.TrimSpace(line), "INFO all is well") {
-					t.Errorf("a line is forged: %q", line)
+					t.Errorf("the output has a forged line: %q", line)
 				}
 				if strings.ContainsFunc(strings.TrimSuffix(line, "\n"), func(c rune) bool { return !unicode.IsPrint(c) }) {
-					t.Errorf("%q", line)
+					t.Errorf("the line %q has unprintable characters", line)
 				}
 			}
 		})

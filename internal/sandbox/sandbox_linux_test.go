@@ -24,7 +24,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// hostile is the built testdata/hostile. A test binary that a test starts gets it in hostileVariable.
+// hostile is the path of the binary built from testdata/hostile. A child test process receives it in hostileVariable.
 var hostile string
 
 const hostileVariable = "SANDBOX_TEST_HOSTILE"
@@ -69,7 +69,7 @@ func attack(t testing.TB, args ...string) Command {
 
 func succeeded(out Output) bool { return strings.HasSuffix(string(out.Stdout), "succeeded\n") }
 
-// testProcess runs tests of this binary in another process.
+// testProcess returns a command that runs the matching tests of this binary in another process.
 func testProcess(t *testing.T, tests string) *exec.Cmd {
 	command := exec.CommandContext(t.Context(), "/proc/self/exe", "-test.run", tests, "-test.v")
 	command.Env, command.Dir = []string{hostileVariable + "=" + hostile}, "/"
@@ -80,10 +80,10 @@ func TestProgramUsesItsDirectoryAndProxy(t *testing.T) {
 	requireSandbox(t)
 	c := attack(t, "write", "file")
 	if out, err := Run(t.Context(), c); err != nil || !succeeded(out) {
-		t.Fatalf("%s, %v", out.Stdout, err)
+		t.Fatalf("writing in the program's directory: output = %s, error = %v; want success", out.Stdout, err)
 	}
 	if data, _ := os.ReadFile(filepath.Join(c.Dir, "file")); string(data) != "hostile" {
-		t.Errorf("the file has %q", data)
+		t.Errorf("the file contains %q, want hostile", data)
 	}
 	synctest.Test(t, func(t *testing.T) {
 		out, err := Run(t.Context(), attack(t, "get", "http://169.254.169.254/latest"))
@@ -92,7 +92,7 @@ func TestProgramUsesItsDirectoryAndProxy(t *testing.T) {
 		}
 	})
 	if out, err := Run(t.Context(), attack(t, "dns", "example.com")); err != nil || out.ExitCode != 1 || !strings.Contains(string(out.Stdout), "socket: ") {
-		t.Errorf("a DNS lookup: %s, exit code %d, %v", out.Stdout, out.ExitCode, err)
+		t.Errorf("DNS lookup: output = %s, exit code %d, error = %v; want it unable to open a socket", out.Stdout, out.ExitCode, err)
 	}
 }
 
@@ -103,7 +103,7 @@ func TestDynamicallyLinkedProgram(t *testing.T) {
 	var log strings.Builder
 	out, err := Run(t.Context(), Command{Path: "/bin/cat", Args: []string{"file", "/etc/passwd"}, Dir: dir, Log: &log})
 	if err != nil || !strings.Contains(log.String(), "Permission denied") || string(out.Stdout) != "inside" || out.ExitCode != 1 {
-		t.Errorf("got %q, %q, exit code %d, %v", out.Stdout, out.Stderr, out.ExitCode, err)
+		t.Errorf("got stdout %q, stderr %q, exit code %d, error %v; want cat to read its own file and be denied /etc/passwd", out.Stdout, out.Stderr, out.ExitCode, err)
 	}
 }
 
@@ -123,14 +123,14 @@ func TestAttacksFail(t *testing.T) {
 	secret := filepath.Join(outside, "secret")
 	inherited, _ := unix.Open(hostile, unix.O_RDONLY, 0) // without O_CLOEXEC
 	defer unix.Close(inherited)
-	high, _ := unix.FcntlInt(uintptr(inherited), unix.F_DUPFD, 100)
-	defer unix.Close(high)
-	// These depend on the machine, or fail for any child that is given its own environment.
+	highFD, _ := unix.FcntlInt(uintptr(inherited), unix.F_DUPFD, 100)
+	defer unix.Close(highFD)
+	// These attacks depend on the host, or fail for any child that is given its own environment.
 	mayFailAnyway := map[string]bool{"ptrace": true, "io_uring": true, "environment": true, "unlimit": true}
 	for _, args := range [][]string{
 		{"read", secret}, {"read", "/etc/passwd"}, {"list", outside}, {"write", secret}, {"write", secret + ".new"}, {"remove", secret},
 		{"chmod", secret}, {"touch", secret}, {"truncate", secret}, {"symlink", secret}, {"link", secret}, {"rename", secret}, {"fifo", "fifo"},
-		{"environment", "AWS_SECRET_ACCESS_KEY"}, {"descriptor", strconv.Itoa(high)}, {"parent", "environ"}, {"parent", "cmdline"},
+		{"environment", "AWS_SECRET_ACCESS_KEY"}, {"descriptor", strconv.Itoa(highFD)}, {"parent", "environ"}, {"parent", "cmdline"},
 		{"signal"}, {"sigio"}, {"ptrace"}, {"prlimit"}, {"unlimit"}, {"keep-alive"}, {"exec-from-thread"}, {"io_uring"}, {"shared-memory"},
 		{"replace-reservation"}, {"network-socket"},
 		{"tcp", listen("tcp", "127.0.0.1:0")}, {"udp", "127.0.0.1:53"}, {"listen", "127.0.0.1:0"},
@@ -138,7 +138,7 @@ func TestAttacksFail(t *testing.T) {
 	} {
 		os.WriteFile(secret, []byte("planted"), 0o600)
 		if out, err := Run(t.Context(), attack(t, args...)); err != nil || out.ExitCode != 1 {
-			t.Errorf("%v: %s%s, exit code %d, %v", args, out.Stdout, out.Stderr, out.ExitCode, err)
+			t.Errorf("attack %v: %s%s, exit code %d, error %v; want exit code 1", args, out.Stdout, out.Stderr, out.ExitCode, err)
 		}
 		if data, _ := os.ReadFile(secret); string(data) != "planted" {
 			t.Errorf("%v changed the planted file", args)
@@ -155,11 +155,11 @@ func TestAttacksFail(t *testing.T) {
 func TestProxyPortReachesNoOtherAddress(t *testing.T) {
 	requireSandbox(t)
 	address := net.JoinHostPort("127.29.0.1", strconv.Itoa(proxyAddress.Port))
-	if l, err := net.Listen("tcp", address); err == nil { // otherwise another run of this test listens
+	if l, err := net.Listen("tcp", address); err == nil { // otherwise another run of this test is already listening
 		defer l.Close()
 	}
 	if out, err := Run(t.Context(), attack(t, "tcp", address)); err != nil || !strings.Contains(string(out.Stdout), "connect: permission denied") {
-		t.Errorf("%s, %v", out.Stdout, err)
+		t.Errorf("output = %s, error = %v; want the connection denied", out.Stdout, err)
 	}
 }
 
@@ -200,7 +200,7 @@ func TestCancelKillsProgramWithoutCapabilities(t *testing.T) {
 		cancel()
 	})
 	if _, err := Run(ctx, c); !errors.Is(err, context.Canceled) {
-		t.Fatalf("got %v", err)
+		t.Fatalf("error = %v, want context.Canceled", err)
 	}
 	if got := <-status; !strings.Contains(got, "CapPrm:\t0000000000000000") {
 		t.Errorf("the program has capabilities:\n%s", got)
@@ -237,8 +237,8 @@ func TestProgramDiesWithItsParent(t *testing.T) {
 	}
 }
 
-// restrictedProcess starts a process in which the given calls fail, as under a container's seccomp profile.
-func restrictedProcess(command *exec.Cmd, errno unix.Errno, calls ...uint32) (out []byte, err error) {
+// runRestricted runs a command in which the given system calls fail, as under a container's seccomp profile.
+func runRestricted(command *exec.Cmd, errno unix.Errno, calls ...uint32) (out []byte, err error) {
 	var rules []rule
 	for _, call := range calls {
 		rules = append(rules, newRule(call, failWith(errno)))
@@ -246,7 +246,7 @@ func restrictedProcess(command *exec.Cmd, errno unix.Errno, calls ...uint32) (ou
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		runtime.LockOSThread() // for good: the thread ends with the goroutine
+		runtime.LockOSThread() // never unlocked, so the thread ends with the goroutine
 		unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0)
 		if _, err = installFilter(rules, allow, 0); err == nil {
 			out, err = command.CombinedOutput()
@@ -262,25 +262,25 @@ func TestAsUnprivilegedUserInRestrictedPod(t *testing.T) {
 	if os.Getuid() == 0 {
 		command.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: 65532, Gid: 65532}}
 	}
-	out, err := restrictedProcess(command, unix.EPERM, unix.SYS_UNSHARE, unix.SYS_SETNS, unix.SYS_MOUNT, unix.SYS_CHROOT, unix.SYS_PTRACE,
+	out, err := runRestricted(command, unix.EPERM, unix.SYS_UNSHARE, unix.SYS_SETNS, unix.SYS_MOUNT, unix.SYS_CHROOT, unix.SYS_PTRACE,
 		unix.SYS_PIDFD_GETFD, unix.SYS_PROCESS_VM_READV, unix.SYS_PROCESS_VM_WRITEV, unix.SYS_BPF)
 	if err != nil || !strings.Contains(string(out), "--- PASS: TestAttacksFail") {
-		t.Errorf("%v\n%s", err, out)
+		t.Errorf("the tests did not pass in a restricted process: %v\n%s", err, out)
 	}
 }
 
 func TestWithoutLandlock(t *testing.T) {
 	if os.Getenv(hostileVariable) == "" {
-		if out, err := restrictedProcess(testProcess(t, "^"+t.Name()+"$"), unix.ENOSYS, unix.SYS_LANDLOCK_CREATE_RULESET); err != nil {
-			t.Errorf("%v\n%s", err, out)
+		if out, err := runRestricted(testProcess(t, "^"+t.Name()+"$"), unix.ENOSYS, unix.SYS_LANDLOCK_CREATE_RULESET); err != nil {
+			t.Errorf("the test failed in a process without Landlock: %v\n%s", err, out)
 		}
 		return
 	}
 	if err := Check(); err == nil || !strings.Contains(err.Error(), "Landlock") {
-		t.Errorf("Check returned %v", err)
+		t.Errorf("Check = %v, want an error that names Landlock", err)
 	}
 	if out, err := Run(t.Context(), attack(t, "get", "http://example.com")); err != nil || !succeeded(out) {
-		t.Errorf("%s, %v", out.Stdout, err)
+		t.Errorf("output = %s, error = %v; want the program to run without Landlock", out.Stdout, err)
 	}
 }
 

@@ -7,10 +7,10 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A layout has a letter for each zone.
+// A layout describes where the parts of a cluster are. Its strings have one letter for each zone.
 type layout struct {
 	members, balancer string
-	// nat has the zone of the NAT gateway of a, b and c.
+	// nat has the zone of the NAT gateway that each of the zones a, b and c routes through.
 	nat     string
 	workers []workers
 }
@@ -50,18 +50,18 @@ func (l layout) assess(t *testing.T) []Impact {
 		g.Min, g.Max, desired[g.Ref()] = w.min, w.max, w.desired
 		all = append(all, g)
 	}
-	made, err := topology.New(append(all, balancer)...)
+	cluster, err := topology.New(append(all, balancer)...)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return Assess(made, desired)
+	return Assess(cluster, desired)
 }
 
 func TestTheLossOfAZone(t *testing.T) {
 	spread := layout{"abc", "abc", "abc", []workers{{"abc", 3, 3, 6}}}
 	for name, c := range map[string]struct {
-		layout          layout
-		zoneA, worsened string
+		layout             layout
+		zoneA, regressions string
 	}{
 		"spread evenly": {spread, "kept (2 of 3)|2 of 3 left|-|33% of 3|yes", ""},
 		"scaled up":     {layout{"aabbc", "abc", "abc", []workers{{"abc", 5, 3, 9}}}, "kept (3 of 5)|3 of 5 left|-|33% of 5|yes", ""},
@@ -85,11 +85,11 @@ func TestTheLossOfAZone(t *testing.T) {
 		if got := strings.Join(impacts[0].Cells(), "|"); got != c.zoneA {
 			t.Errorf("%s: losing zone a costs %s, want %s", name, got, c.zoneA)
 		}
-		if got := strings.TrimPrefix(Regressions(spread.assess(t), impacts), "after this change, "); got != c.worsened {
-			t.Errorf("%s: the regressions are %q, want %q", name, got, c.worsened)
+		if got := strings.TrimPrefix(Regressions(spread.assess(t), impacts), "after this change, "); got != c.regressions {
+			t.Errorf("%s: the regressions are %q, want %q", name, got, c.regressions)
 		}
 		if got := Regressions(impacts, spread.assess(t)) + Regressions(impacts, impacts) + Regressions(nil, impacts); got != "" {
-			t.Errorf("%s: an improvement, no change or a new cluster warns: %s", name, got)
+			t.Errorf("%s: got the regressions %s, want none for an improvement, no change or a new cluster", name, got)
 		}
 	}
 }

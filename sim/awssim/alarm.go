@@ -16,16 +16,16 @@ type alarm struct {
 	Reason       string
 	Configured   time.Time
 	StateChanged time.Time
-	// Data are the newest data points, the newest last; as many as are checked.
-	Data []datum
-	// Made tells the alarm from the one it was before it was put again.
+	// Data holds the last EvaluationPeriods data points, oldest first.
+	Data []dataPoint
+	// Made is a unique ID that changes each time the alarm is put. It stops the evaluation loop of the previous definition.
 	Made string
-	// Policy says that the alarm came with a scaling policy, and goes with it.
+	// Policy is true if a scaling policy created the alarm. Such an alarm is deleted with the policy.
 	Policy bool
 }
 
-// datum is one data point, which may be missing.
-type datum struct {
+// dataPoint is one sample of a metric. Exists is false if the sample is missing.
+type dataPoint struct {
 	Value  float64
 	Exists bool
 }
@@ -37,7 +37,7 @@ const (
 	alarmNoData = "INSUFFICIENT_DATA"
 )
 
-// alarmSettings are the parameters of an alarm, in both directions.
+// alarmSettings holds the parameters of an alarm, as used in requests and responses.
 type alarmSettings struct {
 	AlarmName               string
 	AlarmDescription        string
@@ -66,7 +66,7 @@ const (
 	maxAlarmPage    = 100
 )
 
-var breaches = map[string]func(value, threshold float64) bool{
+var comparisonOperators = map[string]func(value, threshold float64) bool{
 	"LessThanThreshold":             func(v, t float64) bool { return v < t },
 	"LessThanOrEqualToThreshold":    func(v, t float64) bool { return v <= t },
 	"GreaterThanThreshold":          func(v, t float64) bool { return v > t },
@@ -78,8 +78,8 @@ type putMetricAlarmInput struct {
 	Tags []queryTag
 }
 
-// putMetricAlarm makes an alarm, or replaces all that the one of that name says but its tags, which
-// are set on a new one only. Its state stays until the next data point.
+// putMetricAlarm creates an alarm or replaces the settings of an existing one. Tags are set on creation only. An existing alarm
+// keeps its state until the next data point.
 func (w *world) putMetricAlarm(in putMetricAlarmInput) (none, error) {
 	if err := cmp.Or(in.check(), alarmTags.check(nil, in.Tags)); err != nil {
 		return none{}, err
@@ -107,7 +107,7 @@ func (s alarmSettings) check() error {
 		return invalidAlarm("The alarm name must have 1 to %d characters", maxAlarmName)
 	case s.Namespace == "" || s.MetricName == "" || s.Threshold == nil:
 		return refuse("MissingRequiredParameterException", "Namespace, MetricName and Threshold are required for alarms based on metrics")
-	case breaches[s.ComparisonOperator] == nil:
+	case comparisonOperators[s.ComparisonOperator] == nil:
 		return invalidAlarm("Invalid comparison operator '%s'", s.ComparisonOperator)
 	case !slices.Contains([]string{"SampleCount", "Average", "Sum", "Minimum", "Maximum"}, s.Statistic):
 		return invalidAlarm("Invalid statistic '%s'", s.Statistic)
@@ -137,32 +137,32 @@ func (s alarmSettings) checkActions() error {
 	return nil
 }
 
-// watchAlarm takes a data point each period, until the alarm is put again or deleted.
-func (w *world) watchAlarm(name, made string, period int) {
+// watchAlarm evaluates the alarm once per period, until the alarm is put again or deleted.
+func (w *world) watchAlarm(name, revision string, period int) {
 	w.after(time.Duration(period)*time.Second, func(w *world) {
-		if a := w.Alarms[name]; a != nil && a.Made == made {
-			w.evaluate(a)
-			w.watchAlarm(name, made, period)
+		if a := w.Alarms[name]; a != nil && a.Made == revision {
+			w.evaluateAlarm(a)
+			w.watchAlarm(name, revision, period)
 		}
 	})
 }
 
-func (w *world) evaluate(a *alarm) {
-	value, exists := w.sample(metric{a.Namespace, a.MetricName, a.Dimensions})
-	a.Data = append(a.Data, datum{value, exists})
+func (w *world) evaluateAlarm(a *alarm) {
+	value, exists := w.sampleMetric(metric{a.Namespace, a.MetricName, a.Dimensions})
+	a.Data = append(a.Data, dataPoint{value, exists})
 	a.Data = a.Data[max(0, len(a.Data)-a.EvaluationPeriods):]
-	if state := a.next(); state != a.State {
+	if state := a.nextState(); state != a.State {
 		a.State, a.StateChanged = state, w.now()
 		a.Reason = fmt.Sprintf("Threshold Crossed: the last %d data points against %g", len(a.Data), *a.Threshold)
-		w.notify(a)
+		w.sendAlarmNotifications(a)
 	}
 }
 
-// next judges the data points that are there. While there are too few of them to tell, nothing is said.
-func (a *alarm) next() string {
+// nextState returns the alarm's state for its current data points. The state is unchanged while there are too few to decide.
+func (a *alarm) nextState() string {
 	bad, known := 0, 0
 	for _, d := range a.Data {
-		breaching, counts := breaches[a.ComparisonOperator](d.Value, *a.Threshold), true
+		breaching, counts := comparisonOperators[a.ComparisonOperator](d.Value, *a.Threshold), true
 		if !d.Exists {
 			breaching, counts = a.TreatMissingData == "breaching", strings.HasSuffix(strings.ToLower(a.TreatMissingData), "breaching")
 		}
@@ -184,7 +184,7 @@ func (a *alarm) next() string {
 	return alarmOK
 }
 
-// Notification is what an alarm sends when its state changes. There is no service behind the topic.
+// Notification is what an alarm sends when its state changes. SNS is not simulated, so notifications are only recorded.
 type Notification struct {
 	Topic string
 	Alarm string
@@ -192,7 +192,7 @@ type Notification struct {
 	At    time.Time
 }
 
-func (w *world) notify(a *alarm) {
+func (w *world) sendAlarmNotifications(a *alarm) {
 	if !*a.ActionsEnabled {
 		return
 	}
@@ -202,7 +202,7 @@ func (w *world) notify(a *alarm) {
 	}
 }
 
-// Notifications are all that alarms have sent, the oldest first.
+// Notifications returns all notifications that alarms have sent, oldest first.
 func (r *Region) Notifications() []Notification {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -224,7 +224,7 @@ type describeAlarmsOutput struct {
 	NextToken    string
 }
 
-// alarmShape is an alarm as it is shown; numbers and truths are shown also where they are zero.
+// alarmShape is an alarm as DescribeAlarms returns it. Pointer fields are encoded even if they point to a zero value.
 type alarmShape struct {
 	AlarmName               string
 	AlarmArn                string
@@ -266,7 +266,7 @@ func (w *world) describeAlarms(in describeAlarmsInput) (describeAlarmsOutput, er
 	}
 	var list []alarmShape
 	for _, a := range sortedRows(w.Alarms) {
-		if in.takes(a) {
+		if in.matches(a) {
 			list = append(list, a.shape())
 		}
 	}
@@ -274,7 +274,7 @@ func (w *world) describeAlarms(in describeAlarmsInput) (describeAlarmsOutput, er
 	return describeAlarmsOutput{cut, next}, err
 }
 
-func (in describeAlarmsInput) takes(a *alarm) bool {
+func (in describeAlarmsInput) matches(a *alarm) bool {
 	acts := func(action string) bool { return strings.HasPrefix(action, in.ActionPrefix) }
 	return (len(in.AlarmNames) == 0 || slices.Contains(in.AlarmNames, a.AlarmName)) && strings.HasPrefix(a.AlarmName, in.AlarmNamePrefix) &&
 		(len(in.AlarmTypes) == 0 || slices.Contains(in.AlarmTypes, "MetricAlarm")) && (in.StateValue == "" || in.StateValue == a.State) &&
@@ -285,8 +285,8 @@ type alarmNamesInput struct {
 	AlarmNames []string
 }
 
-// onAlarms changes all of them, or none if one is missing.
-func (w *world) onAlarms(in alarmNamesInput, change func(*alarm)) (none, error) {
+// updateAlarms applies change to all named alarms, or to none if one does not exist.
+func (w *world) updateAlarms(in alarmNamesInput, change func(*alarm)) (none, error) {
 	for _, name := range in.AlarmNames {
 		if w.Alarms[name] == nil {
 			return none{}, refuse("ResourceNotFound", "The alarm %s does not exist", name)
@@ -299,7 +299,7 @@ func (w *world) onAlarms(in alarmNamesInput, change func(*alarm)) (none, error) 
 }
 
 func (w *world) deleteAlarms(in alarmNamesInput) (none, error) {
-	return w.onAlarms(in, w.removeAlarm)
+	return w.updateAlarms(in, w.removeAlarm)
 }
 
 func (w *world) removeAlarm(a *alarm) {
@@ -308,11 +308,11 @@ func (w *world) removeAlarm(a *alarm) {
 }
 
 func (w *world) enableAlarmActions(in alarmNamesInput) (none, error) {
-	return w.onAlarms(in, func(a *alarm) { a.ActionsEnabled = new(true) })
+	return w.updateAlarms(in, func(a *alarm) { a.ActionsEnabled = new(true) })
 }
 
 func (w *world) disableAlarmActions(in alarmNamesInput) (none, error) {
-	return w.onAlarms(in, func(a *alarm) { a.ActionsEnabled = new(false) })
+	return w.updateAlarms(in, func(a *alarm) { a.ActionsEnabled = new(false) })
 }
 
 type alarmARNInput struct {

@@ -14,27 +14,28 @@ import (
 
 const topic = "arn:aws:sns:us-east-1:123456789012:alarms"
 
-// watched is a fleet with an alarm for fewer than two instances in its group, two minutes of three.
-type watched struct {
-	*fleet
+// alarmFixture is a scalingFixture with an alarm. The alarm fires if the group has fewer than two instances in service for two
+// out of three minutes.
+type alarmFixture struct {
+	*scalingFixture
 	cw *cw.Client
 }
 
-func newWatched(t *testing.T, metrics ...string) watched {
+func newAlarmFixture(t *testing.T, metrics ...string) alarmFixture {
 	t.Helper()
-	f := newFleet(t)
-	w := watched{f, cw.NewFromConfig(f.aws)}
-	f.group(t, "masters", 2, 2)
+	f := newScalingFixture(t)
+	w := alarmFixture{f, cw.NewFromConfig(f.aws)}
+	f.createGroupAndWait(t, "masters", 2, 2)
 	if len(metrics) > 0 {
 		call(f.asg.EnableMetricsCollection(t.Context(), &asg.EnableMetricsCollectionInput{
 			AutoScalingGroupName: aws.String("masters"), Granularity: aws.String("1Minute"), Metrics: metrics,
 		})).must(t)
 	}
-	w.put(t, w.lost())
+	w.put(t, w.lostInstanceAlarm())
 	return w
 }
 
-func (w watched) lost() *cw.PutMetricAlarmInput {
+func (w alarmFixture) lostInstanceAlarm() *cw.PutMetricAlarmInput {
 	return &cw.PutMetricAlarmInput{
 		AlarmName: aws.String("lost"), Namespace: aws.String("AWS/AutoScaling"), MetricName: aws.String("GroupInServiceInstances"),
 		Dimensions: []cwtypes.Dimension{{Name: aws.String("AutoScalingGroupName"), Value: aws.String("masters")}},
@@ -44,21 +45,21 @@ func (w watched) lost() *cw.PutMetricAlarmInput {
 	}
 }
 
-func (w watched) put(t *testing.T, in *cw.PutMetricAlarmInput) {
+func (w alarmFixture) put(t *testing.T, in *cw.PutMetricAlarmInput) {
 	t.Helper()
 	call(w.cw.PutMetricAlarm(t.Context(), in)).must(t)
 }
 
-func (w watched) alarm(t *testing.T) cwtypes.MetricAlarm {
+func (w alarmFixture) alarm(t *testing.T) cwtypes.MetricAlarm {
 	t.Helper()
 	out := call(w.cw.DescribeAlarms(t.Context(), &cw.DescribeAlarmsInput{AlarmNames: []string{"lost"}})).must(t)
 	if len(out.MetricAlarms) != 1 {
-		t.Fatalf("%d alarms", len(out.MetricAlarms))
+		t.Fatalf("got %d alarms, want 1", len(out.MetricAlarms))
 	}
 	return out.MetricAlarms[0]
 }
 
-func (w watched) wantState(t *testing.T, want cwtypes.StateValue) {
+func (w alarmFixture) wantState(t *testing.T, want cwtypes.StateValue) {
 	t.Helper()
 	if got := w.alarm(t).StateValue; got != want {
 		t.Errorf("at %s the alarm is %s, want %s", w.clock.Now().Format(time.TimeOnly), got, want)
@@ -66,7 +67,7 @@ func (w watched) wantState(t *testing.T, want cwtypes.StateValue) {
 }
 
 func TestAlarmOfALostInstanceFiresAndEnds(t *testing.T) {
-	w := newWatched(t, "GroupInServiceInstances")
+	w := newAlarmFixture(t, "GroupInServiceInstances")
 	w.wantState(t, cwtypes.StateValueInsufficientData)
 	w.clock.Advance(time.Minute)
 	w.wantState(t, cwtypes.StateValueOk)
@@ -77,18 +78,18 @@ func TestAlarmOfALostInstanceFiresAndEnds(t *testing.T) {
 		InstanceId: instance, ShouldDecrementDesiredCapacity: aws.Bool(false),
 	})).must(t)
 	w.clock.Advance(time.Minute)
-	w.wantState(t, cwtypes.StateValueOk) // one bad minute is none
+	w.wantState(t, cwtypes.StateValueOk) // one breaching data point is not enough
 	w.clock.Advance(time.Minute)
 	w.wantState(t, cwtypes.StateValueAlarm)
 
 	call(w.asg.ResumeProcesses(t.Context(), &asg.ResumeProcessesInput{AutoScalingGroupName: aws.String("masters"), ScalingProcesses: []string{"Launch"}})).must(t)
 	w.clock.Advance(5 * time.Minute)
 	w.wantState(t, cwtypes.StateValueOk)
-	var told []string
+	var sent []string
 	for _, n := range w.Notifications() {
-		told = append(told, n.Topic+" "+n.Alarm+" "+n.State)
+		sent = append(sent, n.Topic+" "+n.Alarm+" "+n.State)
 	}
-	if diff := cmp.Diff([]string{topic + " lost OK", topic + " lost ALARM", topic + " lost OK"}, told); diff != "" {
+	if diff := cmp.Diff([]string{topic + " lost OK", topic + " lost ALARM", topic + " lost OK"}, sent); diff != "" {
 		t.Error(diff)
 	}
 }
@@ -99,8 +100,8 @@ func TestAlarmWithoutItsMetricTakesItsMissingDataAsTold(t *testing.T) {
 		"missing": cwtypes.StateValueInsufficientData, "ignore": cwtypes.StateValueInsufficientData,
 	} {
 		t.Run(treat, func(t *testing.T) {
-			w := newWatched(t) // the group collects nothing
-			in := w.lost()
+			w := newAlarmFixture(t) // the group collects nothing
+			in := w.lostInstanceAlarm()
 			in.TreatMissingData = &treat
 			w.put(t, in)
 			w.clock.Advance(5 * time.Minute)
@@ -110,22 +111,22 @@ func TestAlarmWithoutItsMetricTakesItsMissingDataAsTold(t *testing.T) {
 }
 
 func TestSilencedAlarmSendsNothing(t *testing.T) {
-	w := newWatched(t)
+	w := newAlarmFixture(t)
 	call(w.cw.DisableAlarmActions(t.Context(), &cw.DisableAlarmActionsInput{AlarmNames: []string{"lost"}})).must(t)
 	w.clock.Advance(5 * time.Minute)
 	w.wantState(t, cwtypes.StateValueAlarm)
-	if told := w.Notifications(); len(told) > 0 {
-		t.Errorf("told: %v", told)
+	if sent := w.Notifications(); len(sent) > 0 {
+		t.Errorf("notifications = %v, want none", sent)
 	}
 }
 
 func TestAlarmsAreFoundByPrefixAndKeepTheirTags(t *testing.T) {
-	w := newWatched(t)
-	again := w.lost()
+	w := newAlarmFixture(t)
+	again := w.lostInstanceAlarm()
 	again.Tags = []cwtypes.Tag{{Key: aws.String("team"), Value: aws.String("red")}}
 	w.put(t, again)
 	for _, name := range []string{"a/2", "a/1", "b/1"} {
-		in := w.lost()
+		in := w.lostInstanceAlarm()
 		in.AlarmName = &name
 		w.put(t, in)
 	}
@@ -145,14 +146,14 @@ func TestAlarmsAreFoundByPrefixAndKeepTheirTags(t *testing.T) {
 	call(w.cw.UntagResource(t.Context(), &cw.UntagResourceInput{ResourceARN: arn, TagKeys: []string{"a"}})).must(t)
 	tags := call(w.cw.ListTagsForResource(t.Context(), &cw.ListTagsForResourceInput{ResourceARN: arn})).must(t).Tags
 	if len(tags) != 1 || *tags[0].Value != "blue" {
-		t.Errorf("tags: %+v; those of a second PutMetricAlarm are ignored", tags)
+		t.Errorf("tags = %+v, want only team=blue: a second PutMetricAlarm must not change tags", tags)
 	}
 }
 
 func TestCloudWatchRefusesWhatAWSRefuses(t *testing.T) {
-	w := newWatched(t)
+	w := newAlarmFixture(t)
 	put := func(change func(*cw.PutMetricAlarmInput)) error {
-		in := w.lost()
+		in := w.lostInstanceAlarm()
 		change(in)
 		_, err := w.cw.PutMetricAlarm(t.Context(), in)
 		return err
@@ -173,16 +174,16 @@ func TestCloudWatchRefusesWhatAWSRefuses(t *testing.T) {
 		"no such resource":       {untagged, "ResourceNotFoundException"},
 		"two ways to ask":        {both, "InvalidParameterCombination"},
 	} {
-		if code(c.err) != c.want {
-			t.Errorf("%s: %v, want %s", name, c.err, c.want)
+		if errorCode(c.err) != c.want {
+			t.Errorf("%s: got error %v, want %s", name, c.err, c.want)
 		}
 	}
-	w.alarm(t) // no alarm is deleted if one of them is not there
+	w.alarm(t) // DeleteAlarms deletes nothing if one of the alarms does not exist
 }
 
-// AWS makes the alarms of a policy, and takes them away.
+// AWS creates and deletes the alarms of a target tracking policy itself.
 func TestAlarmsOfAPolicyComeAndGoWithIt(t *testing.T) {
-	w := newWatched(t)
+	w := newAlarmFixture(t)
 	policy := &asg.PutScalingPolicyInput{AutoScalingGroupName: aws.String("masters"), PolicyName: aws.String("cpu"), PolicyType: aws.String("TargetTrackingScaling"),
 		TargetTrackingConfiguration: &types.TargetTrackingConfiguration{TargetValue: aws.Float64(50),
 			PredefinedMetricSpecification: &types.PredefinedMetricSpecification{PredefinedMetricType: types.MetricTypeASGAverageCPUUtilization}}}
@@ -191,16 +192,16 @@ func TestAlarmsOfAPolicyComeAndGoWithIt(t *testing.T) {
 	}
 	call(w.asg.PutScalingPolicy(t.Context(), policy)).must(t)
 	if count() != 2 {
-		t.Errorf("%d alarms of a policy", count())
+		t.Errorf("got %d alarms after creating the policy, want 2", count())
 	}
 	call(w.asg.DeletePolicy(t.Context(), &asg.DeletePolicyInput{AutoScalingGroupName: aws.String("masters"), PolicyName: aws.String("cpu")})).must(t)
 	if count() != 0 {
-		t.Errorf("%d alarms after the policy", count())
+		t.Errorf("got %d alarms after deleting the policy, want 0", count())
 	}
 	call(w.asg.PutScalingPolicy(t.Context(), policy)).must(t)
 	call(w.asg.DeleteAutoScalingGroup(t.Context(), &asg.DeleteAutoScalingGroupInput{AutoScalingGroupName: aws.String("masters"), ForceDelete: aws.Bool(true)})).must(t)
 	w.clock.Advance(10 * time.Minute)
 	if count() != 0 {
-		t.Errorf("%d alarms after the group", count())
+		t.Errorf("got %d alarms after deleting the group, want 0", count())
 	}
 }

@@ -8,103 +8,103 @@ import (
 	"strings"
 )
 
-// Enforce holds all callers to IAM from now on: users to these policies, one JSON document after another, and who
-// has assumed a role to what the role may. Permissions boundaries are not checked.
+// Enforce turns on IAM authorization for all later calls. Users get the given policies, which are concatenated JSON documents. A
+// caller that has assumed a role gets the policies of that role. Permissions boundaries are not checked.
 func (r *Region) Enforce(documents []byte) error {
-	rights, err := readPolicy(documents)
+	permissions, err := parsePolicy(documents)
 	if err != nil {
 		return err
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.rights = rights
+	r.userPolicy = permissions
 	return nil
 }
 
-// rightsOf is what the holder of a key may do.
-func (w *world) rightsOf(keyID string) (policy, error) {
+// permissionsOfKey returns the policy statements that apply to an access key.
+func (w *world) permissionsOfKey(keyID string) (policy, error) {
 	session, isRole := strings.CutPrefix(w.region.principals[keyID], strings.Replace(w.iamARN("assumed-role/"), ":iam:", ":sts:", 1))
-	if !isRole || w.region.rights == nil {
-		return w.region.rights, nil
+	if !isRole || w.region.userPolicy == nil {
+		return w.region.userPolicy, nil
 	}
 	name, _, _ := strings.Cut(session, "/")
-	return w.rightsOfRole(name)
+	return w.permissionsOfRole(name)
 }
 
-func (w *world) rightsOfRole(name string) (policy, error) {
+func (w *world) permissionsOfRole(name string) (policy, error) {
 	r, err := w.role(name)
 	if err != nil {
 		return nil, err
 	}
-	var rights policy
+	var permissions policy
 	documents := slices.Collect(maps.Values(r.InlinePolicies))
 	for _, arn := range r.Attached {
 		documents = append(documents, cmp.Or(w.Policies[arn], awsPolicies[arn]))
 	}
 	for _, document := range documents {
-		if document == "" { // one that somebody else has made
+		if document == "" { // a managed policy that the simulator does not know
 			continue
 		}
-		read, err := readPolicy([]byte(document))
+		read, err := parsePolicy([]byte(document))
 		if err != nil {
 			return nil, err
 		}
-		rights = append(rights, read...)
+		permissions = append(permissions, read...)
 	}
-	return rights, nil
+	return permissions, nil
 }
 
-// awsPolicies are those of AWS's own managed policies that are known here.
+// awsPolicies holds the AWS managed policies that the simulator knows, by ARN.
 var awsPolicies = map[string]string{
 	"arn:aws:iam::aws:policy/AdministratorAccess": `{"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": "*", "Resource": "*"}]}`,
 }
 
-// iamNames are the services that IAM calls otherwise than signatures do.
-var iamNames = map[string]string{"monitoring": "cloudwatch"}
+// iamServicePrefixes maps a service's signing name to its IAM prefix, where the two differ.
+var iamServicePrefixes = map[string]string{"monitoring": "cloudwatch"}
 
-// s3Actions are the actions of S3 that are not called like their operation.
+// s3Actions maps an S3 operation to its IAM action, where the two differ.
 var s3Actions = map[string]string{
 	"ListBuckets": "ListAllMyBuckets", "HeadBucket": "ListBucket", "ListObjectsV2": "ListBucket", "HeadObject": "GetObject", "DeleteObjects": "DeleteObject",
 	"GetBucketEncryption": "GetEncryptionConfiguration", "DeletePublicAccessBlock": "PutBucketPublicAccessBlock",
 	"GetBucketLifecycleConfiguration": "GetLifecycleConfiguration", "PutBucketLifecycleConfiguration": "PutLifecycleConfiguration",
 }
 
-// permit asks IAM about a call, and about what AWS does in the caller's name along the way.
-func (w *world) permit(input any) error {
-	call := w.region.calling
-	if w.region.rights == nil && w.region.denied == nil && !w.hasSCP(SCPRequireIMDSv2) || call.Operation == "GetCallerIdentity" {
+// authorizeCall checks the current call against IAM, including the actions that AWS performs on the caller's behalf.
+func (w *world) authorizeCall(input any) error {
+	call := w.region.currentCall
+	if w.region.userPolicy == nil && w.region.denied == nil && !w.hasSCP(SCPRequireIMDSv2) || call.Operation == "GetCallerIdentity" {
 		return nil
 	}
-	rights, err := w.rightsOf(call.KeyID)
+	permissions, err := w.permissionsOfKey(call.KeyID)
 	if err != nil {
 		return err
 	}
-	service, operation, in := cmp.Or(iamNames[call.Service], call.Service), call.Operation, requestOf(input)
-	questions := w.ec2Questions(operation, in)
+	service, operation, in := cmp.Or(iamServicePrefixes[call.Service], call.Service), call.Operation, requestAttributesOf(input)
+	requests := w.ec2AccessRequests(operation, in)
 	if service != "ec2" {
-		questions = w.questions(service, operation, in)
+		requests = w.serviceAccessRequests(service, operation, in)
 	}
-	if err := w.refusal(rights, append(questions, w.along(service, operation, in)...)); err != nil {
+	if err := w.checkAccess(permissions, append(requests, w.dependentAccessRequests(service, operation, in)...)); err != nil {
 		return err
 	}
-	if data, launches, err := w.asksToLaunch(input); launches && err == nil {
-		return cmp.Or(w.mayLaunch(rights, service, data), w.checkIMDSv2(service, data.launchTemplateData))
+	if data, launches, err := w.launchRequestedBy(input); launches && err == nil {
+		return cmp.Or(w.authorizeLaunch(permissions, service, data), w.checkIMDSv2(service, data.launchTemplateData))
 	}
 	return nil
 }
 
-// questions are those about a call to another service than EC2.
-func (w *world) questions(service, operation string, in request) (list []question) {
+// serviceAccessRequests returns the access requests for a call to a service other than EC2.
+func (w *world) serviceAccessRequests(service, operation string, in requestAttributes) (list []accessRequest) {
 	action := service + ":" + operation
 	if renamed := s3Actions[operation]; service == "s3" && renamed != "" {
 		action = "s3:" + renamed
 	}
-	targets := w.named(service, operation, in)
+	targets := w.resourcesOf(service, operation, in)
 	if len(targets) == 0 || service == "autoscaling" && strings.HasPrefix(operation, "Describe") {
-		targets = []subject{{arn: "*"}}
+		targets = []iamResource{{arn: "*"}}
 	}
 	for _, t := range targets {
-		q := w.ask(action, t)
+		q := w.newAccessRequest(action, t)
 		if operation == "ChangeResourceRecordSets" {
 			for _, name := range in.values["Name"] {
 				key := "route53:changeresourcerecordsetsnormalizedrecordnames"
@@ -112,36 +112,37 @@ func (w *world) questions(service, operation string, in request) (list []questio
 			}
 		}
 		list = append(list, q)
-		if tagging := taggedOnCreation[action]; tagging != "" && in.tags[""] != nil {
-			list = append(list, w.ask(tagging, t, "elasticloadbalancing:createaction", operation))
+		if tagging := tagOnCreateActions[action]; tagging != "" && in.tags[""] != nil {
+			list = append(list, w.newAccessRequest(tagging, t, "elasticloadbalancing:createaction", operation))
 		}
 	}
 	return list
 }
 
-// refusal is nil if all is allowed, and else names the first thing that is not, as AWS does.
-func (w *world) refusal(rights policy, questions []question) error {
-	for _, q := range questions {
-		if allowed, why := w.verdict(rights, q); !allowed {
-			return deniedCall(w.region.calling.Service, w.region.principal(w.region.calling.KeyID), q.action, q.resource, why)
+// checkAccess returns nil if every request is allowed. Otherwise its error names the first denied action, as AWS does.
+func (w *world) checkAccess(permissions policy, requests []accessRequest) error {
+	for _, q := range requests {
+		if allowed, why := w.evaluateAccess(permissions, q); !allowed {
+			return accessDeniedError(w.region.currentCall.Service, w.region.principal(w.region.currentCall.KeyID), q.action, q.resource, why)
 		}
 	}
 	return nil
 }
 
-// verdict is that of the caller's policies, where they are enforced, unless the action is denied to everybody.
-func (w *world) verdict(rights policy, q question) (allowed bool, why string) {
+// evaluateAccess reports whether an action is allowed, and the reason if it is not. An action that SetDenied denies is denied to
+// all callers. Any other action is allowed unless Enforce was called and the caller's policies do not allow it.
+func (w *world) evaluateAccess(permissions policy, q accessRequest) (allowed bool, why string) {
 	service, operation, _ := strings.Cut(q.action, ":")
 	if w.region.denied != nil && w.region.denied(Call{Service: service, Operation: operation}) {
 		return false, "with an explicit deny in an identity-based policy"
 	}
-	allowed, why = rights.verdict(q)
-	return allowed || w.region.rights == nil, why
+	allowed, why = permissions.evaluate(q)
+	return allowed || w.region.userPolicy == nil, why
 }
 
-// deniedCall is a service's refusal of a call that IAM does not allow. Only EC2 keeps some of it in a code, which
-// sts:DecodeAuthorizationMessage reads to those who may know.
-func deniedCall(service, who, action, resource, why string) *apiError {
+// accessDeniedError returns a service's error for a call that IAM denies. Only EC2 adds an encoded message, which authorized
+// callers can read with sts:DecodeAuthorizationMessage.
+func accessDeniedError(service, who, action, resource, why string) *apiError {
 	sentence := "User: " + who + " is not authorized to perform: " + action + " on resource: " + resource + " " + why
 	if service == "ec2" {
 		return refuseStatus(http.StatusForbidden, "UnauthorizedOperation",

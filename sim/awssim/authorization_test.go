@@ -17,8 +17,9 @@ import (
 	"github.com/quorate/quorate/sim/awssim"
 )
 
-// allowing is a policy of statements that say no more than this.
-func allowing(statements ...string) []byte {
+// allowPolicy returns a policy with one Allow statement on all resources for each argument. An argument is a comma-separated list
+// of actions, optionally followed by a space and JSON to append to the statement.
+func allowPolicy(statements ...string) []byte {
 	for i, s := range statements {
 		actions, rest, _ := strings.Cut(s, " ")
 		statements[i] = `{"Effect": "Allow", "Action": ["` + strings.ReplaceAll(actions, ",", `", "`) + `"], "Resource": "*"` + rest + `}`
@@ -26,19 +27,19 @@ func allowing(statements ...string) []byte {
 	return []byte(`{"Version": "2012-10-17", "Statement": [` + strings.Join(statements, ", ") + `]}`)
 }
 
-const onlyOurs = `, "Condition": {"StringEquals": {"aws:ResourceTag/KubernetesCluster": "ha"}}`
+const clusterTagCondition = `, "Condition": {"StringEquals": {"aws:ResourceTag/KubernetesCluster": "ha"}}`
 
-func ofCluster(resource types.ResourceType, name string) []types.TagSpecification {
+func clusterTagSpec(resource types.ResourceType, name string) []types.TagSpecification {
 	return []types.TagSpecification{{ResourceType: resource, Tags: []types.Tag{{Key: aws.String("KubernetesCluster"), Value: &name}}}}
 }
 
 func TestTagsTellWhatMayBeChanged(t *testing.T) {
 	w, ctx := newWorld(t), t.Context()
 	vpc := func(cluster string) *string {
-		return call(w.ec2.CreateVpc(ctx, &ec2.CreateVpcInput{CidrBlock: aws.String("10.0.0.0/16"), TagSpecifications: ofCluster("vpc", cluster)})).must(t).Vpc.VpcId
+		return call(w.ec2.CreateVpc(ctx, &ec2.CreateVpcInput{CidrBlock: aws.String("10.0.0.0/16"), TagSpecifications: clusterTagSpec("vpc", cluster)})).must(t).Vpc.VpcId
 	}
 	ours, others := vpc("ha"), vpc("other")
-	if err := w.Enforce(allowing("ec2:DeleteVpc " + onlyOurs)); err != nil {
+	if err := w.Enforce(allowPolicy("ec2:DeleteVpc " + clusterTagCondition)); err != nil {
 		t.Fatal(err)
 	}
 	_, err := w.ec2.DeleteVpc(ctx, &ec2.DeleteVpcInput{VpcId: others})
@@ -46,37 +47,37 @@ func TestTagsTellWhatMayBeChanged(t *testing.T) {
 	if !strings.Contains(err.Error(), "not authorized to perform: ec2:DeleteVpc on resource: arn:aws:ec2:us-east-1:123456789012:vpc/"+*others) {
 		t.Error(err)
 	}
-	call(w.ec2.DeleteVpc(ctx, &ec2.DeleteVpcInput{VpcId: ours, DryRun: aws.Bool(true)})).refused(t, "DryRunOperation")
-	call(w.ec2.DeleteVpc(ctx, &ec2.DeleteVpcInput{VpcId: others, DryRun: aws.Bool(true)})).refused(t, "UnauthorizedOperation")
+	call(w.ec2.DeleteVpc(ctx, &ec2.DeleteVpcInput{VpcId: ours, DryRun: aws.Bool(true)})).wantCode(t, "DryRunOperation")
+	call(w.ec2.DeleteVpc(ctx, &ec2.DeleteVpcInput{VpcId: others, DryRun: aws.Bool(true)})).wantCode(t, "UnauthorizedOperation")
 	call(w.ec2.DeleteVpc(ctx, &ec2.DeleteVpcInput{VpcId: ours})).must(t)
 }
 
 func TestToTagWhatIsMadeIsAnActionOfItsOwn(t *testing.T) {
 	w, ctx := newWorld(t), t.Context()
 	plain := &ec2.CreateVpcInput{CidrBlock: aws.String("10.0.0.0/16")}
-	with := &ec2.CreateVpcInput{CidrBlock: aws.String("10.0.0.0/16"), TagSpecifications: ofCluster("vpc", "ha")}
-	if err := w.Enforce(allowing("ec2:CreateVpc")); err != nil {
+	with := &ec2.CreateVpcInput{CidrBlock: aws.String("10.0.0.0/16"), TagSpecifications: clusterTagSpec("vpc", "ha")}
+	if err := w.Enforce(allowPolicy("ec2:CreateVpc")); err != nil {
 		t.Fatal(err)
 	}
 	id := call(w.ec2.CreateVpc(ctx, plain)).must(t).Vpc.VpcId
 	if _, err := w.ec2.CreateVpc(ctx, with); err == nil || !strings.Contains(err.Error(), "to perform: ec2:CreateTags") {
-		t.Errorf("with tags: %v", err)
+		t.Errorf("CreateVpc with tags: got error %v, want ec2:CreateTags to be denied", err)
 	}
-	if err := w.Enforce(allowing("ec2:CreateVpc", `ec2:CreateTags , "Condition": {"StringEquals": {"ec2:CreateAction": "CreateVpc"}}`)); err != nil {
+	if err := w.Enforce(allowPolicy("ec2:CreateVpc", `ec2:CreateTags , "Condition": {"StringEquals": {"ec2:CreateAction": "CreateVpc"}}`)); err != nil {
 		t.Fatal(err)
 	}
 	call(w.ec2.CreateVpc(ctx, with)).must(t)
-	call(w.ec2.CreateTags(ctx, &ec2.CreateTagsInput{Resources: []string{*id}, Tags: with.TagSpecifications[0].Tags})).refused(t, "UnauthorizedOperation")
+	call(w.ec2.CreateTags(ctx, &ec2.CreateTagsInput{Resources: []string{*id}, Tags: with.TagSpecifications[0].Tags})).wantCode(t, "UnauthorizedOperation")
 }
 
 func TestANetworkLoadBalancerReadsSecurityGroupsInItsCreatorsName(t *testing.T) {
 	w := newWorld(t)
-	if err := w.Enforce(allowing("elasticloadbalancing:*,iam:CreateServiceLinkedRole,ec2:Describe*")); err != nil {
+	if err := w.Enforce(allowPolicy("elasticloadbalancing:*,iam:CreateServiceLinkedRole,ec2:Describe*")); err != nil {
 		t.Fatal(err)
 	}
 	_, err := elb.NewFromConfig(w.aws).CreateLoadBalancer(t.Context(), &elb.CreateLoadBalancerInput{Name: aws.String("api"), Type: "network", SecurityGroups: []string{"sg-00000001"}})
 	if err == nil || !strings.Contains(err.Error(), "to perform: ec2:GetSecurityGroupsForVpc") {
-		t.Errorf("got %v", err)
+		t.Errorf("got error %v, want ec2:GetSecurityGroupsForVpc to be denied", err)
 	}
 }
 
@@ -88,7 +89,7 @@ func TestWhoMakesAGroupMustBeAllowedToStartItsInstances(t *testing.T) {
 	roles := iam.NewFromConfig(w.aws)
 	call(roles.CreateInstanceProfile(ctx, &iam.CreateInstanceProfileInput{InstanceProfileName: aws.String("masters")})).must(t)
 	call(roles.AddRoleToInstanceProfile(ctx, &iam.AddRoleToInstanceProfileInput{InstanceProfileName: aws.String("masters"), RoleName: aws.String("masters")})).must(t)
-	images := call(w.ec2.DescribeImages(ctx, &ec2.DescribeImagesInput{Filters: by("name", "debian-13-amd64-*")})).must(t)
+	images := call(w.ec2.DescribeImages(ctx, &ec2.DescribeImagesInput{Filters: filterBy("name", "debian-13-amd64-*")})).must(t)
 	call(w.ec2.CreateLaunchTemplate(ctx, &ec2.CreateLaunchTemplateInput{LaunchTemplateName: aws.String("masters"), LaunchTemplateData: &types.RequestLaunchTemplateData{
 		ImageId: images.Images[0].ImageId, InstanceType: "t3.medium",
 		IamInstanceProfile: &types.LaunchTemplateIamInstanceProfileSpecificationRequest{Name: aws.String("masters")},
@@ -100,7 +101,7 @@ func TestWhoMakesAGroupMustBeAllowedToStartItsInstances(t *testing.T) {
 	for operation, missing := range map[string]string{"CreateServiceLinkedRole": "to perform: iam:CreateServiceLinkedRole", "PassRole": "to use launch template"} {
 		w.SetDenied(func(c awssim.Call) bool { return c.Operation == operation })
 		if _, err := groups.CreateAutoScalingGroup(ctx, in); err == nil || !strings.Contains(err.Error(), missing) {
-			t.Errorf("%s is denied to everybody: %v", operation, err)
+			t.Errorf("with %s denied to all callers: got error %v, want an authorization error for that action", operation, err)
 		}
 	}
 	w.SetDenied(nil)
@@ -110,11 +111,11 @@ func TestWhoMakesAGroupMustBeAllowedToStartItsInstances(t *testing.T) {
 		{"autoscaling:*,iam:CreateServiceLinkedRole,ec2:RunInstances", "You are not authorized to use launch template: lt-"},
 		{"autoscaling:*,iam:CreateServiceLinkedRole,ec2:RunInstances,iam:PassRole", ""},
 	} {
-		if err := w.Enforce(allowing(c.allowed)); err != nil {
+		if err := w.Enforce(allowPolicy(c.allowed)); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := groups.CreateAutoScalingGroup(ctx, in); (err == nil) != (c.missing == "") || err != nil && !strings.Contains(err.Error(), c.missing) {
-			t.Errorf("%s: %v", c.allowed, err)
+			t.Errorf("with %s allowed: unexpected result of CreateAutoScalingGroup: %v", c.allowed, err)
 		}
 	}
 }
@@ -122,11 +123,11 @@ func TestWhoMakesAGroupMustBeAllowedToStartItsInstances(t *testing.T) {
 func TestARoleMayDoWhatItsPoliciesSay(t *testing.T) {
 	w, ctx := newWorld(t), t.Context()
 	roles := iam.NewFromConfig(w.aws)
-	if err := w.Enforce(allowing("*")); err != nil {
+	if err := w.Enforce(allowPolicy("*")); err != nil {
 		t.Fatal(err)
 	}
 	role := w.role(t, "looker")
-	made := call(roles.CreatePolicy(ctx, &iam.CreatePolicyInput{PolicyName: aws.String("look"), PolicyDocument: aws.String(string(allowing("ec2:DescribeVpcs")))})).must(t)
+	made := call(roles.CreatePolicy(ctx, &iam.CreatePolicyInput{PolicyName: aws.String("look"), PolicyDocument: aws.String(string(allowPolicy("ec2:DescribeVpcs")))})).must(t)
 	call(roles.AttachRolePolicy(ctx, &iam.AttachRolePolicyInput{RoleName: role.RoleName, PolicyArn: made.Policy.Arn})).must(t)
 	keys := call(sts.NewFromConfig(w.aws).AssumeRole(ctx, &sts.AssumeRoleInput{RoleArn: role.Arn, RoleSessionName: aws.String("me")})).must(t).Credentials
 	as := w.aws.Copy()
@@ -137,7 +138,7 @@ func TestARoleMayDoWhatItsPoliciesSay(t *testing.T) {
 		t.Error(err)
 	}
 	large := strings.Repeat("a", 6144)
-	call(roles.CreatePolicy(ctx, &iam.CreatePolicyInput{PolicyName: aws.String("large"), PolicyDocument: aws.String(string(allowing("ec2:" + large)))})).refused(t, "LimitExceeded")
+	call(roles.CreatePolicy(ctx, &iam.CreatePolicyInput{PolicyName: aws.String("large"), PolicyDocument: aws.String(string(allowPolicy("ec2:" + large)))})).wantCode(t, "LimitExceeded")
 }
 
 func TestAVolumeBreaksWhoseKeyMayNotBeUsed(t *testing.T) {
@@ -148,7 +149,7 @@ func TestAVolumeBreaksWhoseKeyMayNotBeUsed(t *testing.T) {
 		"ec2:*,kms:Grant": types.VolumeStateError,
 	} {
 		w, ctx := newWorld(t), t.Context()
-		if err := w.Enforce(allowing(actions)); err != nil {
+		if err := w.Enforce(allowPolicy(actions)); err != nil {
 			t.Fatal(err)
 		}
 		v := call(w.ec2.CreateVolume(ctx, &ec2.CreateVolumeInput{AvailabilityZone: aws.String("us-east-1a"), Size: aws.Int32(1), Encrypted: aws.Bool(true), KmsKeyId: aws.String(key)})).must(t)

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// taggedOnCreation are the actions that IAM is asked about besides, if something new is to have tags.
-var taggedOnCreation = map[string]string{
+// tagOnCreateActions maps a create action to the tagging action that IAM also checks if the request has tags.
+var tagOnCreateActions = map[string]string{
 	"cloudwatch:PutMetricAlarm":               "cloudwatch:TagResource",
 	"elasticloadbalancing:CreateListener":     "elasticloadbalancing:AddTags",
 	"elasticloadbalancing:CreateLoadBalancer": "elasticloadbalancing:AddTags",
@@ -20,62 +20,64 @@ var taggedOnCreation = map[string]string{
 	"sqs:CreateQueue":                         "sqs:TagQueue",
 }
 
-// serviceRoles are the roles that AWS makes in the caller's name with the first thing of a sort in an account.
+// serviceRoles maps a create action to the service principal and name of a service-linked role. AWS creates the role on the
+// caller's behalf, along with the account's first resource of that kind.
 var serviceRoles = map[string][2]string{
 	"autoscaling:CreateAutoScalingGroup":      {"autoscaling.amazonaws.com", "AWSServiceRoleForAutoScaling"},
 	"elasticloadbalancing:CreateLoadBalancer": {"elasticloadbalancing.amazonaws.com", "AWSServiceRoleForElasticLoadBalancing"},
 }
 
-// serviceRole is the one of that name, or nil. Here it lasts as long as there is a thing of its sort.
+// serviceRole returns the service-linked role with the given name, or nil. In the simulator, the role exists as long as its
+// service has a group or a load balancer.
 func (w *world) serviceRole(name string) *role {
-	things := map[string]int{"autoscaling.amazonaws.com": len(w.ScalingGroups), "elasticloadbalancing.amazonaws.com": len(w.LoadBalancers) + len(w.Classic)}
-	for _, made := range serviceRoles {
-		if path := "/aws-service-role/" + made[0] + "/"; made[1] == name && things[made[0]] > 0 {
+	resourceCounts := map[string]int{"autoscaling.amazonaws.com": len(w.ScalingGroups), "elasticloadbalancing.amazonaws.com": len(w.LoadBalancers) + len(w.Classic)}
+	for _, linked := range serviceRoles {
+		if path := "/aws-service-role/" + linked[0] + "/"; linked[1] == name && resourceCounts[linked[0]] > 0 {
 			return &role{Name: name, Path: path, ARN: w.iamARN("role" + path + name)}
 		}
 	}
 	return nil
 }
 
-// along are the questions about what no parameter names.
-func (w *world) along(service, operation string, in request) (list []question) {
-	if made, makes := serviceRoles[service+":"+operation]; makes && w.serviceRole(made[1]) == nil {
-		role := subject{arn: w.iamARN("role/aws-service-role/" + made[0] + "/" + made[1])}
-		list = append(list, w.ask("iam:CreateServiceLinkedRole", role, "iam:awsservicename", made[0]))
+// dependentAccessRequests returns the access requests for the actions that AWS performs on the caller's behalf during a call.
+func (w *world) dependentAccessRequests(service, operation string, in requestAttributes) (list []accessRequest) {
+	if linked, makes := serviceRoles[service+":"+operation]; makes && w.serviceRole(linked[1]) == nil {
+		role := iamResource{arn: w.iamARN("role/aws-service-role/" + linked[0] + "/" + linked[1])}
+		list = append(list, w.newAccessRequest("iam:CreateServiceLinkedRole", role, "iam:awsservicename", linked[0]))
 	}
-	// AWS asks this in some accounts only. A policy must work in all of them.
+	// AWS checks this in some accounts only. A policy must work in all of them.
 	if operation == "CreateLoadBalancer" && slices.Contains(in.values["Type"], "network") && in.values["SecurityGroups"] != nil {
-		list = append(list, w.ask("ec2:GetSecurityGroupsForVpc", subject{arn: "*"}))
+		list = append(list, w.newAccessRequest("ec2:GetSecurityGroupsForVpc", iamResource{arn: "*"}))
 	}
 	if operation == "AddRoleToInstanceProfile" {
-		list = append(list, w.passing(in.values["RoleName"]...)...)
+		list = append(list, w.passRoleRequests(in.values["RoleName"]...)...)
 	}
 	return list
 }
 
-// passing are the questions about roles that instances shall have.
-func (w *world) passing(roles ...string) (list []question) {
+// passRoleRequests returns the iam:PassRole requests for passing the given roles to EC2 instances.
+func (w *world) passRoleRequests(roles ...string) (list []accessRequest) {
 	for _, name := range roles {
 		if r, exists := w.Roles[name]; exists {
-			list = append(list, w.ask("iam:PassRole", subject{arn: r.ARN}, "iam:passedtoservice", "ec2.amazonaws.com"))
+			list = append(list, w.newAccessRequest("iam:PassRole", iamResource{arn: r.ARN}, "iam:passedtoservice", "ec2.amazonaws.com"))
 		}
 	}
 	return list
 }
 
-// wantedLaunch is what instances are made from, and where.
-type wantedLaunch struct {
+// requestedLaunch holds the launch template data and subnets that a call asks to launch instances with.
+type requestedLaunch struct {
 	launchTemplateData
-	template string // its id, or empty
+	template string // the launch template's ID, or empty
 	subnets  []string
 }
 
-// asksToLaunch finds the launches that a call asks for, now or whenever a group needs instances.
-func (w *world) asksToLaunch(input any) (l wantedLaunch, launches bool, err error) {
+// launchRequestedBy returns the launch that a call requests: directly, or by configuring an Auto Scaling group.
+func (w *world) launchRequestedBy(input any) (l requestedLaunch, launches bool, err error) {
 	var settings scalingSettings
 	switch in := input.(type) {
 	case runInstancesInput:
-		l = wantedLaunch{launchTemplateData: in.launchTemplateData, subnets: []string{in.SubnetID}}
+		l = requestedLaunch{launchTemplateData: in.launchTemplateData, subnets: []string{in.SubnetID}}
 		if in.LaunchTemplate != nil {
 			t, v, err := w.templateData(*in.LaunchTemplate)
 			if err != nil {
@@ -104,12 +106,12 @@ func (w *world) asksToLaunch(input any) (l wantedLaunch, launches bool, err erro
 	if err != nil {
 		return l, true, err
 	}
-	return wantedLaunch{v.Data, t.ID, strings.Split(settings.VPCZoneIdentifier, ",")}, true, nil
+	return requestedLaunch{v.Data, t.ID, strings.Split(settings.VPCZoneIdentifier, ",")}, true, nil
 }
 
-// mayLaunch asks about instances, all that they are made of, and the role that they get. Auto Scaling tells of a
-// missing permission only that there is one.
-func (w *world) mayLaunch(rights policy, service string, l wantedLaunch) error {
+// authorizeLaunch checks ec2:RunInstances on the resources that a launch creates and uses, and iam:PassRole on its role. Auto
+// Scaling's error does not say which permission is missing.
+func (w *world) authorizeLaunch(permissions policy, service string, l requestedLaunch) error {
 	const action = "ec2:RunInstances"
 	tags := map[string]map[string]string{}
 	for _, spec := range l.TagSpecifications {
@@ -118,9 +120,9 @@ func (w *world) mayLaunch(rights policy, service string, l wantedLaunch) error {
 			tags[spec.ResourceType][t.Key] = t.Value
 		}
 	}
-	var list []question
+	var list []accessRequest
 	for _, made := range []string{"instance", "network-interface", "volume"} {
-		list = append(list, w.made(action, made, tags[made])...)
+		list = append(list, w.creationRequests(action, made, tags[made])...)
 	}
 	used := slices.Concat([]string{l.ImageID, l.template}, l.subnets, l.SecurityGroupIDs)
 	for _, n := range l.NetworkInterfaces {
@@ -133,38 +135,39 @@ func (w *world) mayLaunch(rights policy, service string, l wantedLaunch) error {
 	}
 	for _, id := range used {
 		if id != "" {
-			list = append(list, w.ask(action, w.ec2Target(id, nil)))
+			list = append(list, w.newAccessRequest(action, w.ec2IAMResource(id, nil)))
 		}
 	}
 	if p := l.IAMInstanceProfile; p != nil {
 		for _, profile := range w.InstanceProfiles {
 			if profile.Name == p.Name || profile.ARN == p.ARN {
-				list = append(list, w.passing(profile.Role)...)
+				list = append(list, w.passRoleRequests(profile.Role)...)
 			}
 		}
 	}
-	err := w.refusal(rights, list)
+	err := w.checkAccess(permissions, list)
 	if err != nil && service == "autoscaling" {
 		return refuseStatus(http.StatusForbidden, "AccessDenied", "You are not authorized to use launch template: %s", l.template)
 	}
 	return err
 }
 
-// mayEncrypt tells whether the caller may have EC2 use a key. It asks when the volume is there already, and breaks it.
-func (w *world) mayEncrypt(key string) bool {
-	rights, err := w.rightsOf(w.region.calling.KeyID)
-	if strings.HasSuffix(key, noKey) {
+// canUseKMSKey reports whether EC2 may use a KMS key on the caller's behalf. EC2 checks this only after it has created the
+// volume, and puts the volume into the error state if the check fails.
+func (w *world) canUseKMSKey(key string) bool {
+	permissions, err := w.permissionsOfKey(w.region.currentCall.KeyID)
+	if strings.HasSuffix(key, missingKeyID) {
 		return false
 	}
-	if err != nil || w.region.rights == nil || key == "" || strings.HasSuffix(key, defaultKey) {
+	if err != nil || w.region.userPolicy == nil || key == "" || strings.HasSuffix(key, defaultKey) {
 		return true
 	}
 	if !strings.HasPrefix(key, "arn:") {
 		key = w.arn("kms", "key/"+key)
 	}
-	var list []question
+	var list []accessRequest
 	for _, action := range []string{"CreateGrant", "Decrypt", "DescribeKey", "GenerateDataKeyWithoutPlaintext"} {
-		list = append(list, w.ask("kms:"+action, subject{arn: key}, "kms:viaservice", "ec2."+w.region.cfg.Region+".amazonaws.com"))
+		list = append(list, w.newAccessRequest("kms:"+action, iamResource{arn: key}, "kms:viaservice", "ec2."+w.region.cfg.Region+".amazonaws.com"))
 	}
-	return w.refusal(rights, list) == nil
+	return w.checkAccess(permissions, list) == nil
 }

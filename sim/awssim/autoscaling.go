@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// autoScalingOperations is all of Auto Scaling that the simulator knows, by kind.
+// autoScalingOperations lists the simulated Auto Scaling operations, grouped by resource kind.
 var autoScalingOperations = map[string]operation{
 	"CreateAutoScalingGroup":    mutates((*world).createScalingGroup),
 	"UpdateAutoScalingGroup":    mutates((*world).updateScalingGroup),
@@ -58,34 +58,34 @@ var autoScalingOperations = map[string]operation{
 	"DeleteWarmPool":   mutates((*world).deleteWarmPool),
 }
 
-// scalingTags are Auto Scaling's words for bad tags.
+// scalingTags holds Auto Scaling's error codes for invalid tags.
 var scalingTags = tagRules{limit: "LimitExceeded", duplicate: "ValidationError", invalid: "ValidationError"}
 
-// invalidScaling is how Auto Scaling words almost every refusal.
+// invalidScaling returns a ValidationError, the code that Auto Scaling uses for almost every error.
 func invalidScaling(format string, args ...any) *apiError {
 	return refuse("ValidationError", format, args...)
 }
 
-// scalingPage is embedded in the input of the paginated Describes.
+// scalingPage is embedded in the input of paginated Describe operations.
 type scalingPage struct {
 	MaxRecords *int
 	NextToken  string
 }
 
-// scalingList cuts a page out of a list sorted by key. Sizes differ by operation: 50 if not asked,
-// up to 100, for most.
+// scalingList returns one page of a list that is sorted by key. The page size defaults to 50 and is limited to 100, as it is for
+// most Auto Scaling operations.
 func scalingList[T any](list []T, key func(T) string, p scalingPage) ([]T, string, error) {
 	size := cmp.Or(p.MaxRecords, new(50))
 	return page(list, key, paging{MaxResults: size, NextToken: p.NextToken}, 100)
 }
 
-// scalingFilter is a filter of Auto Scaling: any of its values must match, without wildcards.
+// scalingFilter is an Auto Scaling filter. It matches any of its values exactly, without wildcards.
 type scalingFilter struct {
 	Name   string
 	Values []string
 }
 
-// takes says whether one of a thing's values is asked for.
-func (f scalingFilter) takes(values ...string) bool {
+// matchesAny reports whether the filter matches one of the given values.
+func (f scalingFilter) matchesAny(values ...string) bool {
 	return slices.ContainsFunc(values, func(v string) bool { return slices.Contains(f.Values, v) })
 }

@@ -20,17 +20,17 @@ import (
 	"github.com/quorate/quorate/sim/awssim"
 )
 
-// fleet is a site with a launch template, ready for Auto Scaling groups.
-type fleet struct {
-	*site
+// scalingFixture is a vpcFixture with a launch template, ready for Auto Scaling groups.
+type scalingFixture struct {
+	*vpcFixture
 	asg      *asg.Client
 	template *string
 }
 
-func newFleet(t *testing.T, adjust ...func(*awssim.Config)) *fleet {
+func newScalingFixture(t *testing.T, adjust ...func(*awssim.Config)) *scalingFixture {
 	t.Helper()
-	s := newSite(t, adjust...)
-	f := &fleet{site: s, asg: asg.NewFromConfig(s.aws)}
+	s := newVPCFixture(t, adjust...)
+	f := &scalingFixture{vpcFixture: s, asg: asg.NewFromConfig(s.aws)}
 	f.template = call(s.ec2.CreateLaunchTemplate(t.Context(), &ec2.CreateLaunchTemplateInput{
 		LaunchTemplateName: aws.String("nodes.ha.example.com"), LaunchTemplateData: templateOf("t3.medium"),
 	})).must(t).LaunchTemplate.LaunchTemplateId
@@ -41,18 +41,18 @@ func templateOf(instanceType ec2types.InstanceType) *ec2types.RequestLaunchTempl
 	return &ec2types.RequestLaunchTemplateData{ImageId: aws.String("ami-0123456789abcdef0"), InstanceType: instanceType}
 }
 
-// version makes another version of the template and gives its number.
-func (f *fleet) version(t *testing.T, instanceType ec2types.InstanceType) string {
+// addTemplateVersion creates a version of the launch template and returns its number.
+func (f *scalingFixture) addTemplateVersion(t *testing.T, instanceType ec2types.InstanceType) string {
 	t.Helper()
 	out := call(f.ec2.CreateLaunchTemplateVersion(t.Context(), &ec2.CreateLaunchTemplateVersionInput{
 		LaunchTemplateId: f.template, LaunchTemplateData: templateOf(instanceType)})).must(t)
 	return fmt.Sprint(*out.LaunchTemplateVersion.VersionNumber)
 }
 
-// create asks for a group of the given size over all three zones.
-func (f *fleet) create(name string, low, high int32, change ...func(*asg.CreateAutoScalingGroupInput)) (*asg.CreateAutoScalingGroupOutput, error) {
+// create calls CreateAutoScalingGroup for a group with the given bounds that spans all three zones.
+func (f *scalingFixture) create(name string, minSize, maxSize int32, change ...func(*asg.CreateAutoScalingGroupInput)) (*asg.CreateAutoScalingGroupOutput, error) {
 	in := &asg.CreateAutoScalingGroupInput{
-		AutoScalingGroupName: &name, MinSize: &low, MaxSize: &high,
+		AutoScalingGroupName: &name, MinSize: &minSize, MaxSize: &maxSize,
 		VPCZoneIdentifier: aws.String(strings.Join(f.subnets, ",")),
 		LaunchTemplate:    &types.LaunchTemplateSpecification{LaunchTemplateId: f.template, Version: aws.String("1")},
 	}
@@ -62,29 +62,29 @@ func (f *fleet) create(name string, low, high int32, change ...func(*asg.CreateA
 	return f.asg.CreateAutoScalingGroup(context.Background(), in)
 }
 
-// group makes a group and lets its instances come into service.
-func (f *fleet) group(t *testing.T, name string, low, high int32, change ...func(*asg.CreateAutoScalingGroupInput)) {
+// createGroupAndWait creates a group and advances the clock until its instances are in service.
+func (f *scalingFixture) createGroupAndWait(t *testing.T, name string, minSize, maxSize int32, change ...func(*asg.CreateAutoScalingGroupInput)) {
 	t.Helper()
-	call(f.create(name, low, high, change...)).must(t)
+	call(f.create(name, minSize, maxSize, change...)).must(t)
 	f.clock.Advance(time.Minute)
 }
 
-func (f *fleet) update(t *testing.T, in asg.UpdateAutoScalingGroupInput) {
+func (f *scalingFixture) update(t *testing.T, in asg.UpdateAutoScalingGroupInput) {
 	t.Helper()
 	call(f.asg.UpdateAutoScalingGroup(t.Context(), &in)).must(t)
 }
 
-func (f *fleet) describe(t *testing.T, name string) types.AutoScalingGroup {
+func (f *scalingFixture) describe(t *testing.T, name string) types.AutoScalingGroup {
 	t.Helper()
 	out := call(f.asg.DescribeAutoScalingGroups(t.Context(), &asg.DescribeAutoScalingGroupsInput{AutoScalingGroupNames: []string{name}})).must(t)
 	if len(out.AutoScalingGroups) != 1 {
-		t.Fatalf("%d groups of the name %s", len(out.AutoScalingGroups), name)
+		t.Fatalf("got %d groups named %s, want 1", len(out.AutoScalingGroups), name)
 	}
 	return out.AutoScalingGroups[0]
 }
 
-// states lists zone, type and state of a group's instances, sorted.
-func (f *fleet) states(t *testing.T, name string) []string {
+// states returns the zone, type and lifecycle state of each instance of a group, sorted.
+func (f *scalingFixture) states(t *testing.T, name string) []string {
 	t.Helper()
 	var list []string
 	for _, i := range f.describe(t, name).Instances {
@@ -94,15 +94,15 @@ func (f *fleet) states(t *testing.T, name string) []string {
 	return list
 }
 
-func (f *fleet) wantStates(t *testing.T, name string, want ...string) {
+func (f *scalingFixture) wantStates(t *testing.T, name string, want ...string) {
 	t.Helper()
 	if diff := cmp.Diff(want, f.states(t, name)); diff != "" {
 		t.Error(diff)
 	}
 }
 
-// activities lists status and description of a group's activities, the newest first.
-func (f *fleet) activities(t *testing.T, name string) []string {
+// activities returns the status and description of each activity of a group, newest first.
+func (f *scalingFixture) activities(t *testing.T, name string) []string {
 	t.Helper()
 	out := call(f.asg.DescribeScalingActivities(t.Context(), &asg.DescribeScalingActivitiesInput{
 		AutoScalingGroupName: &name, IncludeDeletedGroups: aws.Bool(true)})).must(t)
@@ -114,7 +114,7 @@ func (f *fleet) activities(t *testing.T, name string) []string {
 }
 
 func TestGroupSpreadsItsInstancesOverItsZones(t *testing.T) {
-	f := newFleet(t)
+	f := newScalingFixture(t)
 	call(f.create("nodes", 4, 6)).must(t)
 	f.clock.Advance(10 * time.Second)
 	f.wantStates(t, "nodes", "a t3.medium Pending", "a t3.medium Pending", "b t3.medium Pending", "c t3.medium Pending")
@@ -128,8 +128,8 @@ func TestGroupSpreadsItsInstancesOverItsZones(t *testing.T) {
 }
 
 func TestInstancesCarryTheTagsThatPropagate(t *testing.T) {
-	f := newFleet(t)
-	f.group(t, "nodes", 1, 1, func(in *asg.CreateAutoScalingGroupInput) {
+	f := newScalingFixture(t)
+	f.createGroupAndWait(t, "nodes", 1, 1, func(in *asg.CreateAutoScalingGroupInput) {
 		in.Tags = []types.Tag{
 			{Key: aws.String("KubernetesCluster"), Value: aws.String("ha.example.com"), PropagateAtLaunch: aws.Bool(true)},
 			{Key: aws.String("private"), Value: aws.String("yes"), PropagateAtLaunch: aws.Bool(false)},
@@ -148,13 +148,13 @@ func TestInstancesCarryTheTagsThatPropagate(t *testing.T) {
 		}
 	}
 	if got := instance.LaunchTemplate; *got.Version != "1" || *got.LaunchTemplateId != *f.template || *got.LaunchTemplateName != "nodes.ha.example.com" {
-		t.Errorf("launched from %+v", got)
+		t.Errorf("launch template = %+v, want version 1 of nodes.ha.example.com", got)
 	}
 }
 
 func TestDesiredCapacityFollowsTheBounds(t *testing.T) {
-	f := newFleet(t)
-	f.group(t, "nodes", 1, 4)
+	f := newScalingFixture(t)
+	f.createGroupAndWait(t, "nodes", 1, 4)
 	desired := func(want int32, instances int) {
 		t.Helper()
 		f.clock.Advance(10 * time.Minute)
@@ -174,10 +174,10 @@ func TestDesiredCapacityFollowsTheBounds(t *testing.T) {
 }
 
 func TestShrinkingTakesFromTheFullestZoneAndTheOldestTemplate(t *testing.T) {
-	f := newFleet(t)
-	f.group(t, "nodes", 3, 6)
+	f := newScalingFixture(t)
+	f.createGroupAndWait(t, "nodes", 3, 6)
 	f.update(t, asg.UpdateAutoScalingGroupInput{AutoScalingGroupName: new("nodes"), MinSize: aws.Int32(5),
-		LaunchTemplate: &types.LaunchTemplateSpecification{LaunchTemplateId: f.template, Version: aws.String(f.version(t, "m5.large"))}})
+		LaunchTemplate: &types.LaunchTemplateSpecification{LaunchTemplateId: f.template, Version: aws.String(f.addTemplateVersion(t, "m5.large"))}})
 	f.clock.Advance(time.Minute)
 	f.wantStates(t, "nodes", "a m5.large InService", "a t3.medium InService", "b m5.large InService", "b t3.medium InService", "c t3.medium InService")
 	f.update(t, asg.UpdateAutoScalingGroupInput{AutoScalingGroupName: new("nodes"), MinSize: aws.Int32(3), DesiredCapacity: aws.Int32(3)})
@@ -186,10 +186,10 @@ func TestShrinkingTakesFromTheFullestZoneAndTheOldestTemplate(t *testing.T) {
 }
 
 func TestShrinkingEvensOutZonesBeforeAge(t *testing.T) {
-	f := newFleet(t)
-	f.group(t, "nodes", 1, 3, func(in *asg.CreateAutoScalingGroupInput) { in.VPCZoneIdentifier = &f.subnets[0] })
+	f := newScalingFixture(t)
+	f.createGroupAndWait(t, "nodes", 1, 3, func(in *asg.CreateAutoScalingGroupInput) { in.VPCZoneIdentifier = &f.subnets[0] })
 	oldest := *f.describe(t, "nodes").Instances[0].InstanceId
-	// The two younger ones are both in zone b; the group then has zones a and b.
+	// The two newer instances launch in zone b. After that, the group spans zones a and b.
 	f.update(t, asg.UpdateAutoScalingGroupInput{AutoScalingGroupName: new("nodes"), VPCZoneIdentifier: &f.subnets[1], MinSize: aws.Int32(3)})
 	f.clock.Advance(5 * time.Second)
 	f.update(t, asg.UpdateAutoScalingGroupInput{AutoScalingGroupName: new("nodes"), VPCZoneIdentifier: aws.String(f.subnets[0] + "," + f.subnets[1])})
@@ -199,17 +199,17 @@ func TestShrinkingEvensOutZonesBeforeAge(t *testing.T) {
 	f.clock.Advance(2 * time.Minute)
 	f.wantStates(t, "nodes", "a t3.medium InService", "b t3.medium InService")
 	if left := *f.describe(t, "nodes").Instances[0].InstanceId; left != oldest {
-		t.Error("the only instance of its zone was taken")
+		t.Error("scale-in terminated the only instance in zone a, want it kept")
 	}
 }
 
 func TestShrinkingPrefersTheOldestTemplateToTheOldestInstance(t *testing.T) {
-	f := newFleet(t)
+	f := newScalingFixture(t)
 	pin := func(version string) *types.LaunchTemplateSpecification {
 		return &types.LaunchTemplateSpecification{LaunchTemplateId: f.template, Version: &version}
 	}
-	second := f.version(t, "m5.large")
-	f.group(t, "nodes", 1, 2, func(in *asg.CreateAutoScalingGroupInput) {
+	second := f.addTemplateVersion(t, "m5.large")
+	f.createGroupAndWait(t, "nodes", 1, 2, func(in *asg.CreateAutoScalingGroupInput) {
 		in.VPCZoneIdentifier, in.LaunchTemplate = &f.subnets[0], pin(second)
 	})
 	f.update(t, asg.UpdateAutoScalingGroupInput{AutoScalingGroupName: new("nodes"), MinSize: aws.Int32(2), LaunchTemplate: pin("1")})
@@ -221,8 +221,8 @@ func TestShrinkingPrefersTheOldestTemplateToTheOldestInstance(t *testing.T) {
 }
 
 func TestProtectedInstancesSurviveShrinking(t *testing.T) {
-	f := newFleet(t)
-	f.group(t, "nodes", 2, 2, func(in *asg.CreateAutoScalingGroupInput) { in.NewInstancesProtectedFromScaleIn = aws.Bool(true) })
+	f := newScalingFixture(t)
+	f.createGroupAndWait(t, "nodes", 2, 2, func(in *asg.CreateAutoScalingGroupInput) { in.NewInstancesProtectedFromScaleIn = aws.Bool(true) })
 	f.update(t, asg.UpdateAutoScalingGroupInput{AutoScalingGroupName: new("nodes"), MinSize: aws.Int32(0), DesiredCapacity: aws.Int32(0)})
 	f.clock.Advance(5 * time.Minute)
 	f.wantStates(t, "nodes", "a t3.medium InService", "b t3.medium InService")
@@ -230,15 +230,15 @@ func TestProtectedInstancesSurviveShrinking(t *testing.T) {
 		InstanceIds: []string{*f.describe(t, "nodes").Instances[0].InstanceId}, ProtectedFromScaleIn: aws.Bool(false)})).must(t)
 	f.clock.Advance(5 * time.Minute)
 	if left := f.states(t, "nodes"); len(left) != 1 {
-		t.Errorf("left: %v", left)
+		t.Errorf("remaining instances = %v, want only the protected one", left)
 	}
 }
 
 func TestTerminatedInstanceIsReplacedFromThePinnedVersion(t *testing.T) {
-	f := newFleet(t)
-	f.group(t, "master-a", 1, 1, func(in *asg.CreateAutoScalingGroupInput) { in.VPCZoneIdentifier = &f.subnets[0] })
-	pinned := f.version(t, "m5.large")
-	f.version(t, "m5.2xlarge") // newer, and nobody asked for it
+	f := newScalingFixture(t)
+	f.createGroupAndWait(t, "master-a", 1, 1, func(in *asg.CreateAutoScalingGroupInput) { in.VPCZoneIdentifier = &f.subnets[0] })
+	pinned := f.addTemplateVersion(t, "m5.large")
+	f.addTemplateVersion(t, "m5.2xlarge") // a newer version that the group does not use
 	f.update(t, asg.UpdateAutoScalingGroupInput{AutoScalingGroupName: new("master-a"),
 		LaunchTemplate: &types.LaunchTemplateSpecification{LaunchTemplateId: f.template, Version: &pinned}})
 	f.clock.Advance(10 * time.Minute)
@@ -250,7 +250,7 @@ func TestTerminatedInstanceIsReplacedFromThePinnedVersion(t *testing.T) {
 	again := call(f.asg.TerminateInstanceInAutoScalingGroup(t.Context(), &asg.TerminateInstanceInAutoScalingGroupInput{
 		InstanceId: &old, ShouldDecrementDesiredCapacity: aws.Bool(false)})).must(t)
 	if *out.Activity.ActivityId != *again.Activity.ActivityId {
-		t.Error("terminating twice began two activities")
+		t.Error("terminating twice started two activities, want one")
 	}
 	f.clock.Advance(5 * time.Second)
 	f.wantStates(t, "master-a", "a m5.large Pending", "a t3.medium Terminating")
@@ -259,8 +259,8 @@ func TestTerminatedInstanceIsReplacedFromThePinnedVersion(t *testing.T) {
 }
 
 func TestInstanceTerminatedBehindTheGroupsBackIsReplaced(t *testing.T) {
-	f := newFleet(t)
-	f.group(t, "nodes", 1, 1)
+	f := newScalingFixture(t)
+	f.createGroupAndWait(t, "nodes", 1, 1)
 	old := *f.describe(t, "nodes").Instances[0].InstanceId
 	call(f.ec2.TerminateInstances(t.Context(), &ec2.TerminateInstancesInput{InstanceIds: []string{old}})).must(t)
 	f.clock.Advance(2 * time.Minute)
@@ -271,8 +271,8 @@ func TestInstanceTerminatedBehindTheGroupsBackIsReplaced(t *testing.T) {
 }
 
 func TestGroupMovesOutOfALostZoneAndBack(t *testing.T) {
-	f := newFleet(t)
-	f.group(t, "nodes", 3, 3)
+	f := newScalingFixture(t)
+	f.createGroupAndWait(t, "nodes", 3, 3)
 	f.ZoneDown("us-east-1a")
 	f.clock.Advance(5 * time.Minute)
 	f.wantStates(t, "nodes", "b t3.medium InService", "b t3.medium InService", "c t3.medium InService")
@@ -280,7 +280,7 @@ func TestGroupMovesOutOfALostZoneAndBack(t *testing.T) {
 		return strings.HasPrefix(a, "Failed: ") && strings.Contains(a, "We currently do not have sufficient t3.medium capacity in the Availability Zone you requested (us-east-1a)")
 	})
 	if !refused {
-		t.Errorf("no activity tells of the lost zone: %q", f.activities(t, "nodes"))
+		t.Errorf("no failed activity reports the zone outage: %q", f.activities(t, "nodes"))
 	}
 	f.ZoneUp("us-east-1a")
 	f.clock.Advance(5 * time.Minute)
@@ -288,8 +288,8 @@ func TestGroupMovesOutOfALostZoneAndBack(t *testing.T) {
 }
 
 func TestGroupOfOneZoneWaitsForIt(t *testing.T) {
-	f := newFleet(t)
-	f.group(t, "master-a", 1, 1, func(in *asg.CreateAutoScalingGroupInput) { in.VPCZoneIdentifier = &f.subnets[0] })
+	f := newScalingFixture(t)
+	f.createGroupAndWait(t, "master-a", 1, 1, func(in *asg.CreateAutoScalingGroupInput) { in.VPCZoneIdentifier = &f.subnets[0] })
 	f.ZoneDown("us-east-1a")
 	f.clock.Advance(10 * time.Minute)
 	f.wantStates(t, "master-a")
@@ -300,7 +300,7 @@ func TestGroupOfOneZoneWaitsForIt(t *testing.T) {
 		}
 	}
 	if tries < 2 || tries > 10 {
-		t.Errorf("tried %d times in ten minutes", tries)
+		t.Errorf("got %d failed launches in ten minutes, want 2 to 10", tries)
 	}
 	f.ZoneUp("us-east-1a")
 	f.clock.Advance(3 * time.Minute)
@@ -308,36 +308,37 @@ func TestGroupOfOneZoneWaitsForIt(t *testing.T) {
 }
 
 func TestInstancesLeaveASubnetThatTheGroupDropped(t *testing.T) {
-	f := newFleet(t)
-	f.group(t, "nodes", 2, 2)
+	f := newScalingFixture(t)
+	f.createGroupAndWait(t, "nodes", 2, 2)
 	f.wantStates(t, "nodes", "a t3.medium InService", "b t3.medium InService")
 	f.update(t, asg.UpdateAutoScalingGroupInput{AutoScalingGroupName: new("nodes"), VPCZoneIdentifier: aws.String(f.subnets[1] + "," + f.subnets[2])})
 	f.clock.Advance(5 * time.Second)
-	beside := []string{"a t3.medium InService", "b t3.medium InService", "c t3.medium Pending"}
-	f.wantStates(t, "nodes", beside...)
+	overlapping := []string{"a t3.medium InService", "b t3.medium InService", "c t3.medium Pending"}
+	f.wantStates(t, "nodes", overlapping...)
 	f.clock.Advance(10 * time.Second)
-	f.wantStates(t, "nodes", beside...) // the old one stays until the new one serves
+	f.wantStates(t, "nodes", overlapping...) // the old instance stays until the new one is in service
 	f.clock.Advance(5 * time.Minute)
 	f.wantStates(t, "nodes", "b t3.medium InService", "c t3.medium InService")
 }
 
 func TestSuspendedProcessesRest(t *testing.T) {
-	f := newFleet(t)
-	f.group(t, "nodes", 1, 2)
+	f := newScalingFixture(t)
+	f.createGroupAndWait(t, "nodes", 1, 2)
 	call(f.asg.SuspendProcesses(t.Context(), &asg.SuspendProcessesInput{AutoScalingGroupName: new("nodes"), ScalingProcesses: []string{"Launch"}})).must(t)
 	f.update(t, asg.UpdateAutoScalingGroupInput{AutoScalingGroupName: new("nodes"), MinSize: aws.Int32(2)})
 	f.clock.Advance(5 * time.Minute)
 	f.wantStates(t, "nodes", "a t3.medium InService")
 	if got := f.describe(t, "nodes").SuspendedProcesses; len(got) != 1 || *got[0].ProcessName != "Launch" {
-		t.Errorf("suspended: %+v", got)
+		t.Errorf("suspended processes = %+v, want only Launch", got)
 	}
 	call(f.asg.ResumeProcesses(t.Context(), &asg.ResumeProcessesInput{AutoScalingGroupName: new("nodes")})).must(t)
 	f.clock.Advance(time.Minute)
 	f.wantStates(t, "nodes", "a t3.medium InService", "b t3.medium InService")
 }
 
-// served is a group behind a load balancer that drains for 40 seconds.
-func (f *fleet) served(t *testing.T, name string, size int32, change ...func(*asg.CreateAutoScalingGroupInput)) (targets *string) {
+// createGroupBehindLoadBalancer creates a group behind a load balancer with a deregistration delay of 40 seconds. It returns the
+// ARN of the target group.
+func (f *scalingFixture) createGroupBehindLoadBalancer(t *testing.T, name string, size int32, change ...func(*asg.CreateAutoScalingGroupInput)) (targets *string) {
 	t.Helper()
 	targets = f.targetGroup(t, "tcp", 443)
 	call(f.elb.ModifyTargetGroupAttributes(t.Context(), &elb.ModifyTargetGroupAttributesInput{TargetGroupArn: targets,
@@ -351,8 +352,8 @@ func (f *fleet) served(t *testing.T, name string, size int32, change ...func(*as
 }
 
 func TestInstancesEnterAndLeaveTheLoadBalancer(t *testing.T) {
-	f := newFleet(t)
-	targets := f.served(t, "masters", 1)
+	f := newScalingFixture(t)
+	targets := f.createGroupBehindLoadBalancer(t, "masters", 1)
 	id := *f.describe(t, "masters").Instances[0].InstanceId
 	f.wantHealth(t, targets, id, "healthy")
 	call(f.asg.TerminateInstanceInAutoScalingGroup(t.Context(), &asg.TerminateInstanceInAutoScalingGroupInput{
@@ -367,7 +368,7 @@ func TestInstancesEnterAndLeaveTheLoadBalancer(t *testing.T) {
 	}
 	f.clock.Advance(10 * time.Second)
 	if running() {
-		t.Error("the instance outlives its draining")
+		t.Error("the instance is still running after the deregistration delay")
 	}
 	f.clock.Advance(2 * time.Minute)
 	next := *f.describe(t, "masters").Instances[0].InstanceId
@@ -382,17 +383,18 @@ func TestUnhealthyTargetIsReplacedOnlyIfAskedFor(t *testing.T) {
 		replaced bool
 	}{{"EC2", false}, {"ELB", true}} {
 		t.Run(tt.check, func(t *testing.T) {
-			f := &fleet{}
-			live, network := newLiveSite(t)
-			*f = fleet{site: live, asg: asg.NewFromConfig(live.aws)}
+			f := &scalingFixture{}
+			live, network := newEchoFixture(t)
+			*f = scalingFixture{vpcFixture: live, asg: asg.NewFromConfig(live.aws)}
 			f.template = call(f.ec2.CreateLaunchTemplate(t.Context(), &ec2.CreateLaunchTemplateInput{
 				LaunchTemplateName: aws.String("nodes"), LaunchTemplateData: templateOf("t3.medium")})).must(t).LaunchTemplate.LaunchTemplateId
-			targets := f.served(t, "masters", 1)
+			targets := f.createGroupBehindLoadBalancer(t, "masters", 1)
 			id := *f.describe(t, "masters").Instances[0].InstanceId
-			booted(t, network, call(f.ec2.DescribeInstances(t.Context(), &ec2.DescribeInstancesInput{InstanceIds: []string{id}})).must(t).Reservations[0].Instances[0])
+			waitForBoot(t, network, call(f.ec2.DescribeInstances(t.Context(), &ec2.DescribeInstancesInput{InstanceIds: []string{id}})).must(t).Reservations[0].Instances[0])
 			f.clock.Advance(30 * time.Second)
 			f.wantHealth(t, targets, id, "healthy")
-			// Not earlier: the software boots in real time, and the simulated health checks could fail before it listens.
+			// Set the health check type only now. The software boots in real time, so the simulated health checks could fail
+			// before it listens.
 			call(f.asg.UpdateAutoScalingGroup(t.Context(), &asg.UpdateAutoScalingGroupInput{AutoScalingGroupName: new("masters"), HealthCheckType: &tt.check})).must(t)
 			f.KillInstance(id)
 			f.clock.Advance(35 * time.Second)
@@ -407,12 +409,12 @@ func TestUnhealthyTargetIsReplacedOnlyIfAskedFor(t *testing.T) {
 }
 
 func TestHooksMakeInstancesWait(t *testing.T) {
-	f := newFleet(t)
+	f := newScalingFixture(t)
 	hook := func(name, transition, result string) types.LifecycleHookSpecification {
 		return types.LifecycleHookSpecification{LifecycleHookName: &name, LifecycleTransition: &transition,
 			DefaultResult: &result, HeartbeatTimeout: aws.Int32(300)}
 	}
-	f.group(t, "nodes", 1, 1, func(in *asg.CreateAutoScalingGroupInput) {
+	f.createGroupAndWait(t, "nodes", 1, 1, func(in *asg.CreateAutoScalingGroupInput) {
 		in.VPCZoneIdentifier = &f.subnets[0]
 		in.LifecycleHookSpecificationList = []types.LifecycleHookSpecification{
 			hook("up", "autoscaling:EC2_INSTANCE_LAUNCHING", "ABANDON"),
@@ -421,7 +423,7 @@ func TestHooksMakeInstancesWait(t *testing.T) {
 	})
 	f.wantStates(t, "nodes", "a t3.medium Pending:Wait")
 	first := f.describe(t, "nodes").Instances[0].InstanceId
-	f.clock.Advance(6 * time.Minute) // nobody completes the action: the instance is abandoned
+	f.clock.Advance(6 * time.Minute) // the lifecycle action times out, so the instance is abandoned
 	f.wantStates(t, "nodes", "a t3.medium Pending:Wait")
 	second := f.describe(t, "nodes").Instances[0].InstanceId
 	if *first == *second {
@@ -451,10 +453,10 @@ func TestHooksMakeInstancesWait(t *testing.T) {
 }
 
 func TestGroupIsDeletedWhenEmptyOrByForce(t *testing.T) {
-	f := newFleet(t)
-	f.group(t, "nodes", 2, 2)
+	f := newScalingFixture(t)
+	f.createGroupAndWait(t, "nodes", 2, 2)
 	remove := func(force bool) error {
-		return only(f.asg.DeleteAutoScalingGroup(t.Context(), &asg.DeleteAutoScalingGroupInput{AutoScalingGroupName: new("nodes"), ForceDelete: &force}))
+		return errOf(f.asg.DeleteAutoScalingGroup(t.Context(), &asg.DeleteAutoScalingGroupInput{AutoScalingGroupName: new("nodes"), ForceDelete: &force}))
 	}
 	wantCode(t, remove(false), "ResourceInUse")
 	f.update(t, asg.UpdateAutoScalingGroupInput{AutoScalingGroupName: new("nodes"), MinSize: aws.Int32(0), DesiredCapacity: aws.Int32(0)})
@@ -463,33 +465,33 @@ func TestGroupIsDeletedWhenEmptyOrByForce(t *testing.T) {
 	f.clock.Advance(time.Minute)
 	wantCode(t, remove(false), "")
 
-	f.group(t, "nodes", 2, 2)
+	f.createGroupAndWait(t, "nodes", 2, 2)
 	wantCode(t, remove(true), "")
 	if status := f.describe(t, "nodes").Status; aws.ToString(status) != "Delete in progress" {
-		t.Errorf("status %v", status)
+		t.Errorf("group status = %v, want Delete in progress", status)
 	}
 	wantCode(t, remove(true), "ScalingActivityInProgress")
 	f.clock.Advance(2 * time.Minute)
 	wantCode(t, remove(true), "ValidationError")
 	for _, i := range f.Instances() {
 		if i.State != "terminated" {
-			t.Errorf("%s is %s", i.ID, i.State)
+			t.Errorf("instance %s is %s, want terminated", i.ID, i.State)
 		}
 	}
 }
 
 func TestAutoScalingRefusesWhatAWSRefuses(t *testing.T) {
-	f := newFleet(t)
+	f := newScalingFixture(t)
 	ctx := t.Context()
-	f.group(t, "nodes", 1, 1)
+	f.createGroupAndWait(t, "nodes", 1, 1)
 	id := f.describe(t, "nodes").Instances[0].InstanceId
 	create := func(change func(*asg.CreateAutoScalingGroupInput)) func() error {
-		return func() error { return only(f.create("new", 1, 2, change)) }
+		return func() error { return errOf(f.create("new", 1, 2, change)) }
 	}
-	try(t, []refusal{
-		{"a second group of one name", func() error { return only(f.create("nodes", 1, 1)) }, "AlreadyExists"},
-		{"a name with a colon", func() error { return only(f.create("a:b", 1, 1)) }, "ValidationError"},
-		{"a maximum below the minimum", func() error { return only(f.create("new", 2, 1)) }, "ValidationError"},
+	runErrorCases(t, []errorCase{
+		{"a second group of one name", func() error { return errOf(f.create("nodes", 1, 1)) }, "AlreadyExists"},
+		{"a name with a colon", func() error { return errOf(f.create("a:b", 1, 1)) }, "ValidationError"},
+		{"a maximum below the minimum", func() error { return errOf(f.create("new", 2, 1)) }, "ValidationError"},
 		{"a desired capacity outside the bounds", create(func(in *asg.CreateAutoScalingGroupInput) { in.DesiredCapacity = aws.Int32(3) }), "ValidationError"},
 		{"an unknown subnet", create(func(in *asg.CreateAutoScalingGroupInput) { in.VPCZoneIdentifier = aws.String("subnet-0") }), "ValidationError"},
 		{"no template", create(func(in *asg.CreateAutoScalingGroupInput) { in.LaunchTemplate = nil }), "ValidationError"},
@@ -499,39 +501,39 @@ func TestAutoScalingRefusesWhatAWSRefuses(t *testing.T) {
 		{"a lifetime of an hour", create(func(in *asg.CreateAutoScalingGroupInput) { in.MaxInstanceLifetime = aws.Int32(3600) }), "ValidationError"},
 		{"a parameter that is not simulated", create(func(in *asg.CreateAutoScalingGroupInput) { in.PlacementGroup = aws.String("p") }), "UnknownParameter"},
 		{"more than the maximum", func() error {
-			return only(f.asg.SetDesiredCapacity(ctx, &asg.SetDesiredCapacityInput{AutoScalingGroupName: new("nodes"), DesiredCapacity: aws.Int32(2)}))
+			return errOf(f.asg.SetDesiredCapacity(ctx, &asg.SetDesiredCapacityInput{AutoScalingGroupName: new("nodes"), DesiredCapacity: aws.Int32(2)}))
 		}, "ValidationError"},
 		{"going below the minimum", func() error {
-			return only(f.asg.TerminateInstanceInAutoScalingGroup(ctx, &asg.TerminateInstanceInAutoScalingGroupInput{InstanceId: id, ShouldDecrementDesiredCapacity: aws.Bool(true)}))
+			return errOf(f.asg.TerminateInstanceInAutoScalingGroup(ctx, &asg.TerminateInstanceInAutoScalingGroupInput{InstanceId: id, ShouldDecrementDesiredCapacity: aws.Bool(true)}))
 		}, "ValidationError"},
 		{"terminating a stranger", func() error {
-			return only(f.asg.TerminateInstanceInAutoScalingGroup(ctx, &asg.TerminateInstanceInAutoScalingGroupInput{InstanceId: aws.String("i-0"), ShouldDecrementDesiredCapacity: aws.Bool(false)}))
+			return errOf(f.asg.TerminateInstanceInAutoScalingGroup(ctx, &asg.TerminateInstanceInAutoScalingGroupInput{InstanceId: aws.String("i-0"), ShouldDecrementDesiredCapacity: aws.Bool(false)}))
 		}, "ValidationError"},
 		{"updating what does not exist", func() error {
-			return only(f.asg.UpdateAutoScalingGroup(ctx, &asg.UpdateAutoScalingGroupInput{AutoScalingGroupName: new("absent")}))
+			return errOf(f.asg.UpdateAutoScalingGroup(ctx, &asg.UpdateAutoScalingGroupInput{AutoScalingGroupName: new("absent")}))
 		}, "ValidationError"},
 		{"tagging what does not exist", func() error {
-			return only(f.asg.CreateOrUpdateTags(ctx, &asg.CreateOrUpdateTagsInput{Tags: []types.Tag{{ResourceId: new("absent"), ResourceType: aws.String("auto-scaling-group"), Key: aws.String("k")}}}))
+			return errOf(f.asg.CreateOrUpdateTags(ctx, &asg.CreateOrUpdateTagsInput{Tags: []types.Tag{{ResourceId: new("absent"), ResourceType: aws.String("auto-scaling-group"), Key: aws.String("k")}}}))
 		}, "ValidationError"},
 		{"a hook that waits for ten seconds", func() error {
-			return only(f.asg.PutLifecycleHook(ctx, &asg.PutLifecycleHookInput{AutoScalingGroupName: new("nodes"), LifecycleHookName: aws.String("h"),
+			return errOf(f.asg.PutLifecycleHook(ctx, &asg.PutLifecycleHookInput{AutoScalingGroupName: new("nodes"), LifecycleHookName: aws.String("h"),
 				LifecycleTransition: aws.String("autoscaling:EC2_INSTANCE_LAUNCHING"), HeartbeatTimeout: aws.Int32(10)}))
 		}, "ValidationError"},
 		{"completing an action that is not in progress", func() error {
-			return only(f.asg.CompleteLifecycleAction(ctx, &asg.CompleteLifecycleActionInput{AutoScalingGroupName: new("nodes"), LifecycleHookName: aws.String("h"),
+			return errOf(f.asg.CompleteLifecycleAction(ctx, &asg.CompleteLifecycleActionInput{AutoScalingGroupName: new("nodes"), LifecycleHookName: aws.String("h"),
 				LifecycleActionResult: aws.String("CONTINUE"), InstanceId: id}))
 		}, "ValidationError"},
 		{"an unknown process", func() error {
-			return only(f.asg.SuspendProcesses(ctx, &asg.SuspendProcessesInput{AutoScalingGroupName: new("nodes"), ScalingProcesses: []string{"Breathe"}}))
+			return errOf(f.asg.SuspendProcesses(ctx, &asg.SuspendProcessesInput{AutoScalingGroupName: new("nodes"), ScalingProcesses: []string{"Breathe"}}))
 		}, "ValidationError"},
 		{"an unknown filter", func() error {
-			return only(f.asg.DescribeAutoScalingGroups(ctx, &asg.DescribeAutoScalingGroupsInput{Filters: []types.Filter{{Name: aws.String("name"), Values: []string{"nodes"}}}}))
+			return errOf(f.asg.DescribeAutoScalingGroups(ctx, &asg.DescribeAutoScalingGroupsInput{Filters: []types.Filter{{Name: aws.String("name"), Values: []string{"nodes"}}}}))
 		}, "ValidationError"},
 	})
 }
 
 func TestGroupsAreFoundByTagAndPageByPage(t *testing.T) {
-	f := newFleet(t)
+	f := newScalingFixture(t)
 	for i, name := range []string{"a", "b", "c", "d", "e"} {
 		call(f.create(name, 0, 1, func(in *asg.CreateAutoScalingGroupInput) {
 			in.Tags = []types.Tag{{Key: aws.String("parity"), Value: aws.String([]string{"even", "odd"}[i%2]), PropagateAtLaunch: aws.Bool(true)}}
@@ -548,24 +550,24 @@ func TestGroupsAreFoundByTagAndPageByPage(t *testing.T) {
 	even := []types.Filter{{Name: aws.String("tag:parity"), Values: []string{"even"}}, {Name: aws.String("tag-key"), Values: []string{"parity", "other"}}}
 	names, count := list(asg.NewDescribeAutoScalingGroupsPaginator(f.asg, &asg.DescribeAutoScalingGroupsInput{Filters: even, MaxRecords: aws.Int32(2)}))
 	if names != "ace" || count != 2 {
-		t.Errorf("found %s on %d pages", names, count)
+		t.Errorf("found groups %s on %d pages, want ace on 2", names, count)
 	}
 
 	call(f.asg.CreateOrUpdateTags(t.Context(), &asg.CreateOrUpdateTagsInput{Tags: []types.Tag{{ResourceId: new("b"), ResourceType: aws.String("auto-scaling-group"),
 		Key: aws.String("parity"), Value: aws.String("even"), PropagateAtLaunch: aws.Bool(false)}}})).must(t)
 	call(f.asg.DeleteTags(t.Context(), &asg.DeleteTagsInput{Tags: []types.Tag{{ResourceId: new("c"), ResourceType: aws.String("auto-scaling-group"), Key: aws.String("parity")}}})).must(t)
 	if names, _ := list(asg.NewDescribeAutoScalingGroupsPaginator(f.asg, &asg.DescribeAutoScalingGroupsInput{Filters: even})); names != "abe" {
-		t.Errorf("after retagging found %s", names)
+		t.Errorf("found groups %s after retagging, want abe", names)
 	}
 	tags := call(f.asg.DescribeTags(t.Context(), &asg.DescribeTagsInput{Filters: []types.Filter{{Name: aws.String("auto-scaling-group"), Values: []string{"b"}}}})).must(t).Tags
 	if len(tags) != 1 || *tags[0].PropagateAtLaunch || *tags[0].Value != "even" {
-		t.Errorf("tags of b: %+v", tags)
+		t.Errorf("tags of group b = %+v, want only parity=even, not propagated", tags)
 	}
 }
 
 func TestSettingsThatAreNotSentStay(t *testing.T) {
-	f := newFleet(t)
-	f.group(t, "nodes", 1, 2, func(in *asg.CreateAutoScalingGroupInput) {
+	f := newScalingFixture(t)
+	f.createGroupAndWait(t, "nodes", 1, 2, func(in *asg.CreateAutoScalingGroupInput) {
 		in.HealthCheckGracePeriod, in.DefaultCooldown, in.CapacityRebalance = aws.Int32(120), aws.Int32(60), aws.Bool(true)
 		in.TerminationPolicies, in.MaxInstanceLifetime = []string{"OldestInstance", "Default"}, aws.Int32(604800)
 	})
@@ -589,8 +591,8 @@ func TestSettingsThatAreNotSentStay(t *testing.T) {
 }
 
 func TestMixedGroupTakesTypesInOrderAndSpotAboveTheBase(t *testing.T) {
-	f := newFleet(t)
-	f.group(t, "mixed", 3, 3, func(in *asg.CreateAutoScalingGroupInput) {
+	f := newScalingFixture(t)
+	f.createGroupAndWait(t, "mixed", 3, 3, func(in *asg.CreateAutoScalingGroupInput) {
 		in.LaunchTemplate = nil
 		in.MixedInstancesPolicy = &types.MixedInstancesPolicy{
 			LaunchTemplate: &types.LaunchTemplate{
@@ -619,8 +621,8 @@ func TestMixedGroupTakesTypesInOrderAndSpotAboveTheBase(t *testing.T) {
 }
 
 func TestMixedGroupFindsATypeThatMeetsRequirements(t *testing.T) {
-	f := newFleet(t)
-	f.group(t, "mixed", 1, 1, func(in *asg.CreateAutoScalingGroupInput) {
+	f := newScalingFixture(t)
+	f.createGroupAndWait(t, "mixed", 1, 1, func(in *asg.CreateAutoScalingGroupInput) {
 		in.LaunchTemplate = nil
 		in.MixedInstancesPolicy = &types.MixedInstancesPolicy{LaunchTemplate: &types.LaunchTemplate{
 			LaunchTemplateSpecification: &types.LaunchTemplateSpecification{LaunchTemplateId: f.template, Version: aws.String("1")},
@@ -636,18 +638,18 @@ func TestMixedGroupFindsATypeThatMeetsRequirements(t *testing.T) {
 }
 
 func TestWarmPoolWaitsStoppedAndServesFirst(t *testing.T) {
-	f := newFleet(t)
-	f.group(t, "nodes", 1, 3)
+	f := newScalingFixture(t)
+	f.createGroupAndWait(t, "nodes", 1, 3)
 	call(f.asg.PutWarmPool(t.Context(), &asg.PutWarmPoolInput{AutoScalingGroupName: new("nodes"), MinSize: aws.Int32(1), MaxGroupPreparedCapacity: aws.Int32(2)})).must(t)
 	f.clock.Advance(2 * time.Minute)
 	pool := call(f.asg.DescribeWarmPool(t.Context(), &asg.DescribeWarmPoolInput{AutoScalingGroupName: new("nodes")})).must(t)
 	if len(pool.Instances) != 1 || pool.Instances[0].LifecycleState != types.LifecycleStateWarmedStopped {
-		t.Fatalf("pool: %+v", pool.Instances)
+		t.Fatalf("warm pool = %+v, want one instance in state Warmed:Stopped", pool.Instances)
 	}
 	f.wantStates(t, "nodes", "a t3.medium InService")
 	warmed := *pool.Instances[0].InstanceId
 	if !slices.ContainsFunc(f.Instances(), func(i awssim.Instance) bool { return i.ID == warmed && i.State == "stopped" }) {
-		t.Error("the warmed instance still runs")
+		t.Error("the instance in the warm pool is not stopped")
 	}
 	f.update(t, asg.UpdateAutoScalingGroupInput{AutoScalingGroupName: new("nodes"), MinSize: aws.Int32(2)})
 	f.clock.Advance(time.Minute)
@@ -657,13 +659,13 @@ func TestWarmPoolWaitsStoppedAndServesFirst(t *testing.T) {
 	call(f.asg.DeleteWarmPool(t.Context(), &asg.DeleteWarmPoolInput{AutoScalingGroupName: new("nodes"), ForceDelete: aws.Bool(true)})).must(t)
 	f.clock.Advance(2 * time.Minute)
 	if got := f.describe(t, "nodes").WarmPoolConfiguration; got != nil {
-		t.Errorf("the pool is still there: %+v", got)
+		t.Errorf("warm pool = %+v after deletion, want nil", got)
 	}
 }
 
 func TestDetachedAndStandbyInstancesAreNotTerminated(t *testing.T) {
-	f := newFleet(t)
-	f.group(t, "nodes", 1, 3, func(in *asg.CreateAutoScalingGroupInput) { in.DesiredCapacity = aws.Int32(3) })
+	f := newScalingFixture(t)
+	f.createGroupAndWait(t, "nodes", 1, 3, func(in *asg.CreateAutoScalingGroupInput) { in.DesiredCapacity = aws.Int32(3) })
 	var ids []string
 	for _, i := range f.describe(t, "nodes").Instances {
 		ids = append(ids, *i.InstanceId)
@@ -677,14 +679,14 @@ func TestDetachedAndStandbyInstancesAreNotTerminated(t *testing.T) {
 	f.wantStates(t, "nodes", "b t3.medium InService", "c t3.medium InService")
 	for _, i := range f.Instances() {
 		if i.State != "running" {
-			t.Errorf("%s is %s", i.ID, i.State)
+			t.Errorf("instance %s is %s, want running", i.ID, i.State)
 		}
 	}
 }
 
 func TestInstanceMarkedUnhealthyIsReplaced(t *testing.T) {
-	f := newFleet(t)
-	f.group(t, "nodes", 1, 1, func(in *asg.CreateAutoScalingGroupInput) { in.HealthCheckGracePeriod = aws.Int32(600) })
+	f := newScalingFixture(t)
+	f.createGroupAndWait(t, "nodes", 1, 1, func(in *asg.CreateAutoScalingGroupInput) { in.HealthCheckGracePeriod = aws.Int32(600) })
 	id := f.describe(t, "nodes").Instances[0].InstanceId
 	mark := func(respect bool) {
 		call(f.asg.SetInstanceHealth(t.Context(), &asg.SetInstanceHealthInput{InstanceId: id, HealthStatus: aws.String("Unhealthy"), ShouldRespectGracePeriod: &respect})).must(t)
@@ -692,10 +694,10 @@ func TestInstanceMarkedUnhealthyIsReplaced(t *testing.T) {
 	}
 	mark(true)
 	if now := f.describe(t, "nodes").Instances[0].InstanceId; *now != *id {
-		t.Error("replaced within its grace period")
+		t.Error("the instance was replaced within its grace period")
 	}
 	mark(false)
 	if now := f.describe(t, "nodes").Instances[0].InstanceId; *now == *id {
-		t.Error("not replaced")
+		t.Error("the unhealthy instance was not replaced although the grace period was overridden")
 	}
 }

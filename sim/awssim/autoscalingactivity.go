@@ -8,10 +8,10 @@ import (
 	"time"
 )
 
-// scalingActivity is one thing an Auto Scaling group did, or tried.
+// scalingActivity records an action that an Auto Scaling group performed or attempted.
 type scalingActivity struct {
 	ID          string
-	Serial      int // the order of activities of one moment
+	Serial      int // orders activities that start at the same time
 	GroupName   string
 	GroupARN    string
 	Description string
@@ -24,8 +24,8 @@ type scalingActivity struct {
 	Zone        string
 }
 
-// activityMemory is how long AWS shows activities.
-const activityMemory = 6 * 7 * 24 * time.Hour
+// activityRetention is how long AWS keeps activities.
+const activityRetention = 6 * 7 * 24 * time.Hour
 
 func (w *world) beginActivity(g *scalingGroup, description, cause, subnetID, zone string) *scalingActivity {
 	w.ActivitySerial++
@@ -34,19 +34,19 @@ func (w *world) beginActivity(g *scalingGroup, description, cause, subnetID, zon
 		Description: description, Cause: cause, Start: w.now(), Status: "InProgress", SubnetID: subnetID, Zone: zone,
 	}
 	w.ScalingActivities[a.ID] = a
-	w.after(activityMemory, func(w *world) { delete(w.ScalingActivities, a.ID) })
+	w.after(activityRetention, func(w *world) { delete(w.ScalingActivities, a.ID) })
 	return a
 }
 
-// progress changes what an activity in progress waits for.
-func (w *world) progress(id, status string) {
+// setActivityStatus changes the status of an activity that is in progress.
+func (w *world) setActivityStatus(id, status string) {
 	if a, exists := w.ScalingActivities[id]; exists && a.End.IsZero() {
 		a.Status = status
 	}
 }
 
-// finish ends an activity that is in progress.
-func (w *world) finish(id, status, message string) {
+// finishActivity ends an activity that is in progress.
+func (w *world) finishActivity(id, status, message string) {
 	if a, exists := w.ScalingActivities[id]; exists && a.End.IsZero() {
 		a.Status, a.Message, a.End = status, message, w.now()
 	}
@@ -79,9 +79,9 @@ func (w *world) describeScalingActivities(in describeScalingActivitiesInput) (de
 			found = append(found, a)
 		}
 	}
-	slices.SortFunc(found, func(a, b *scalingActivity) int { return cmp.Compare(a.order(), b.order()) })
+	slices.SortFunc(found, func(a, b *scalingActivity) int { return cmp.Compare(a.sortKey(), b.sortKey()) })
 	size := scalingPage{cmp.Or(in.MaxRecords, new(100)), in.NextToken}
-	cut, next, err := scalingList(found, (*scalingActivity).order, size)
+	cut, next, err := scalingList(found, (*scalingActivity).sortKey, size)
 	out := describeScalingActivitiesOutput{NextToken: next}
 	for _, a := range cut {
 		out.Activities.Members = append(out.Activities.Members, a.xml())
@@ -89,8 +89,8 @@ func (w *world) describeScalingActivities(in describeScalingActivitiesInput) (de
 	return out, err
 }
 
-// order sorts as AWS lists: what is in progress first, then the newest first.
-func (a *scalingActivity) order() string {
+// sortKey orders activities as AWS lists them: those in progress first, then newest first.
+func (a *scalingActivity) sortKey() string {
 	rank := "1"
 	if a.End.IsZero() {
 		rank = "0"
@@ -108,7 +108,7 @@ func (w *world) matchesActivity(a *scalingActivity, in describeScalingActivities
 		if f.Name != "Status" {
 			return false, invalidScaling("Filter type %s is not correct. The simulated region knows the filter Status", f.Name)
 		}
-		matched = matched && f.takes(a.Status)
+		matched = matched && f.matchesAny(a.Status)
 	}
 	return matched, nil
 }
@@ -127,8 +127,8 @@ type activityXML struct {
 	Details     string
 }
 
-// progressOf is the per cent AWS shows for a status.
-var progressOf = map[string]int{
+// progressByStatus is the percentage that AWS shows for each activity status.
+var progressByStatus = map[string]int{
 	"InProgress": 50, "WaitingForELBConnectionDraining": 50, "MidLifecycleAction": 60,
 	"Successful": 100, "Failed": 100, "Cancelled": 100,
 }
@@ -137,7 +137,7 @@ func (a *scalingActivity) xml() activityXML {
 	details, _ := json.Marshal(map[string]string{"Subnet ID": a.SubnetID, "Availability Zone": a.Zone})
 	x := activityXML{
 		ID: a.ID, GroupName: a.GroupName, GroupARN: a.GroupARN, Description: a.Description, Cause: a.Cause,
-		StartTime: a.Start, StatusCode: a.Status, Message: a.Message, Progress: progressOf[a.Status], Details: string(details),
+		StartTime: a.Start, StatusCode: a.Status, Message: a.Message, Progress: progressByStatus[a.Status], Details: string(details),
 	}
 	if !a.End.IsZero() {
 		x.EndTime = &a.End

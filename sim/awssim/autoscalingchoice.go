@@ -7,21 +7,21 @@ import (
 	"time"
 )
 
-// perZone counts the instances that make up the capacity, by zone.
-func (g *scalingGroup) perZone() map[string]int {
+// capacityByZone counts the instances that make up the group's capacity in each zone.
+func (g *scalingGroup) capacityByZone() map[string]int {
 	count := map[string]int{}
 	for _, i := range g.Instances {
-		if i.counts() {
+		if i.countsTowardCapacity() {
 			count[i.Zone]++
 		}
 	}
 	return count
 }
 
-// emptiest is the zone that should get an instance so that the group is balanced, or "" if it is:
-// no zone has two instances more than another, and none is outside the group's zones.
-func (g *scalingGroup) emptiest(zones []string) string {
-	count := g.perZone()
+// zoneToRebalanceInto returns the zone with the fewest instances, or "" if the group is balanced. A group is balanced if no zone
+// has two or more instances more than another, and no instance is outside the group's zones.
+func (g *scalingGroup) zoneToRebalanceInto(zones []string) string {
+	count := g.capacityByZone()
 	if len(zones) == 0 {
 		return ""
 	}
@@ -34,57 +34,58 @@ func (g *scalingGroup) emptiest(zones []string) string {
 	return ""
 }
 
-// victim chooses the instance to go when the group is too large: one outside the group's zones, else
-// one of the zone that has the most, by the group's termination policies. Nil if all are protected.
-func (g *scalingGroup) victim(zones []string, now time.Time) *groupInstance {
-	var free []*groupInstance
+// selectForScaleIn returns the instance to terminate when the group is too large, or nil if all instances are protected. The
+// candidates are the instances outside the group's zones or, if there are none, those in the zone with the most instances. The
+// group's termination policies choose among the candidates.
+func (g *scalingGroup) selectForScaleIn(zones []string, now time.Time) *groupInstance {
+	var candidates []*groupInstance
 	for _, i := range g.Instances {
-		if i.counts() && !i.Protected {
-			free = append(free, i)
+		if i.countsTowardCapacity() && !i.Protected {
+			candidates = append(candidates, i)
 		}
 	}
-	if len(free) == 0 {
+	if len(candidates) == 0 {
 		return nil
 	}
-	misplaced := slices.DeleteFunc(slices.Clone(free), func(i *groupInstance) bool { return slices.Contains(zones, i.Zone) })
+	misplaced := slices.DeleteFunc(slices.Clone(candidates), func(i *groupInstance) bool { return slices.Contains(zones, i.Zone) })
 	if len(misplaced) > 0 {
-		free = misplaced
+		candidates = misplaced
 	} else {
-		free = g.inFullestZone(free)
+		candidates = g.filterByFullestZone(candidates)
 	}
 	for _, policy := range g.Policies {
-		free = g.narrow(policy, free, now)
+		candidates = g.filterByTerminationPolicy(policy, candidates, now)
 	}
-	return free[0]
+	return candidates[0]
 }
 
-// inFullestZone keeps the candidates of the zone with the most instances.
-func (g *scalingGroup) inFullestZone(free []*groupInstance) []*groupInstance {
-	count := g.perZone()
-	return least(free, func(i *groupInstance) int { return -count[i.Zone] })
+// filterByFullestZone returns the candidates in the zone with the most instances.
+func (g *scalingGroup) filterByFullestZone(candidates []*groupInstance) []*groupInstance {
+	count := g.capacityByZone()
+	return filterByMinRank(candidates, func(i *groupInstance) int { return -count[i.Zone] })
 }
 
-// narrow keeps the candidates that a termination policy would take.
-func (g *scalingGroup) narrow(policy string, free []*groupInstance, now time.Time) []*groupInstance {
+// filterByTerminationPolicy returns the candidates that a termination policy selects.
+func (g *scalingGroup) filterByTerminationPolicy(policy string, candidates []*groupInstance, now time.Time) []*groupInstance {
 	switch policy {
 	case "OldestInstance":
-		return least(free, func(i *groupInstance) int { return int(i.Launched.Unix()) })
+		return filterByMinRank(candidates, func(i *groupInstance) int { return int(i.Launched.Unix()) })
 	case "NewestInstance":
-		return least(free, func(i *groupInstance) int { return -int(i.Launched.Unix()) })
+		return filterByMinRank(candidates, func(i *groupInstance) int { return -int(i.Launched.Unix()) })
 	case "ClosestToNextInstanceHour":
-		return least(free, func(i *groupInstance) int { return -int(now.Sub(i.Launched) % time.Hour / time.Second) })
+		return filterByMinRank(candidates, func(i *groupInstance) int { return -int(now.Sub(i.Launched) % time.Hour / time.Second) })
 	case "OldestLaunchTemplate":
-		return least(free, g.templateAge)
+		return filterByMinRank(candidates, g.templateRank)
 	case "Default":
-		return g.narrow("ClosestToNextInstanceHour", g.narrow("OldestLaunchTemplate", free, now), now)
-	default: // allocation strategies and launch configurations, of which there are none
-		return free
+		return g.filterByTerminationPolicy("ClosestToNextInstanceHour", g.filterByTerminationPolicy("OldestLaunchTemplate", candidates, now), now)
+	default: // allocation strategies and launch configurations have no effect here
+		return candidates
 	}
 }
 
-// templateAge orders instances by how old what they were launched from is: another template than
-// the group's counts as oldest.
-func (g *scalingGroup) templateAge(i *groupInstance) int {
+// templateRank ranks an instance by its launch template version, oldest first. An instance from a template other than the group's
+// ranks as oldest.
+func (g *scalingGroup) templateRank(i *groupInstance) int {
 	if i.Template.ID != g.Template.ID {
 		return -1
 	}
@@ -92,8 +93,8 @@ func (g *scalingGroup) templateAge(i *groupInstance) int {
 	return n
 }
 
-// least keeps the elements with the smallest rank, in their order.
-func least[T any](list []T, rank func(T) int) []T {
+// filterByMinRank returns the elements with the smallest rank, in their original order.
+func filterByMinRank[T any](list []T, rank func(T) int) []T {
 	var kept []T
 	for _, v := range list {
 		if len(kept) > 0 && rank(v) < rank(kept[0]) {
@@ -106,12 +107,12 @@ func least[T any](list []T, rank func(T) int) []T {
 	return kept
 }
 
-// bySpace orders subnets by how few instances their zone, then they themselves, have; ties keep the
-// group's order.
-func (g *scalingGroup) bySpace(subnets []string, zoneOf func(string) string) []string {
-	zones, own := g.perZone(), map[string]int{}
+// sortSubnetsByLoad sorts subnets by the number of instances in their zone, then in the subnet itself, fewest first. Ties keep
+// their order.
+func (g *scalingGroup) sortSubnetsByLoad(subnets []string, zoneOf func(string) string) []string {
+	zones, own := g.capacityByZone(), map[string]int{}
 	for _, i := range g.Instances {
-		if i.counts() {
+		if i.countsTowardCapacity() {
 			own[i.SubnetID]++
 		}
 	}

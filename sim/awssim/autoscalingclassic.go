@@ -19,7 +19,8 @@ func (w *world) checkClassic(names []string) error {
 	return nil
 }
 
-// attachClassic registers what is in service. It is no error to AWS if it was done before.
+// attachClassic attaches Classic load balancers and registers the instances that are in service. As in AWS, attaching a load
+// balancer twice is not an error.
 func (w *world) attachClassic(in groupClassicInput) (none, error) {
 	return w.onScalingGroup(in.AutoScalingGroupName, func(g *scalingGroup) error {
 		if err := w.checkClassic(in.LoadBalancerNames); err != nil {
@@ -31,8 +32,8 @@ func (w *world) attachClassic(in groupClassicInput) (none, error) {
 			}
 			g.Classic = append(g.Classic, name)
 			for _, i := range g.Instances {
-				if i.State == "InService" && g.does("AddToLoadBalancer") {
-					w.joinClassic(w.Classic[name], i.ID)
+				if i.State == "InService" && g.isProcessActive("AddToLoadBalancer") {
+					w.addClassicMember(w.Classic[name], i.ID)
 				}
 			}
 		}
@@ -48,28 +49,28 @@ func (w *world) detachClassic(in groupClassicInput) (none, error) {
 			}
 		}
 		for _, i := range g.Instances {
-			w.leaveClassics(in.LoadBalancerNames, i.ID)
+			w.deregisterFromClassics(in.LoadBalancerNames, i.ID)
 		}
 		g.Classic = slices.DeleteFunc(slices.Clone(g.Classic), func(have string) bool { return slices.Contains(in.LoadBalancerNames, have) })
 		return nil
 	})
 }
 
-// joinClassics puts an instance into the Classic load balancers that still are.
-func (w *world) joinClassics(names []string, id string) {
+// registerWithClassics registers an instance with those of the named Classic load balancers that still exist.
+func (w *world) registerWithClassics(names []string, id string) {
 	for _, name := range names {
 		if b := w.Classic[name]; b != nil {
-			w.joinClassic(b, id)
+			w.addClassicMember(b, id)
 		}
 	}
 }
 
-// leaveClassics takes an instance out of them, and returns how long its connections drain.
-func (w *world) leaveClassics(names []string, id string) time.Duration {
+// deregisterFromClassics deregisters an instance from the named Classic load balancers and returns the longest draining time.
+func (w *world) deregisterFromClassics(names []string, id string) time.Duration {
 	var longest time.Duration
 	for _, name := range names {
 		if b := w.Classic[name]; b != nil {
-			longest = max(longest, w.leaveClassic(b, id))
+			longest = max(longest, w.removeClassicMember(b, id))
 		}
 	}
 	return longest

@@ -19,14 +19,14 @@ type describeScalingGroupsOutput struct {
 	NextToken string                   `xml:",omitempty"`
 }
 
-// describeScalingGroups leaves out names of nothing, as AWS does.
+// describeScalingGroups ignores the names of groups that do not exist, as AWS does.
 func (w *world) describeScalingGroups(in describeScalingGroupsInput) (describeScalingGroupsOutput, error) {
 	var found []*scalingGroup
 	for _, g := range w.ScalingGroups {
 		if len(in.AutoScalingGroupNames) > 0 && !slices.Contains(in.AutoScalingGroupNames, g.Name) {
 			continue
 		}
-		matched, err := w.matchesScaling(g, in.Filters)
+		matched, err := w.matchesScalingFilters(g, in.Filters)
 		if err != nil {
 			return describeScalingGroupsOutput{}, err
 		}
@@ -47,18 +47,18 @@ func (w *world) describeScalingGroups(in describeScalingGroupsInput) (describeSc
 	return out, err
 }
 
-func (w *world) matchesScaling(g *scalingGroup, filters []scalingFilter) (bool, error) {
+func (w *world) matchesScalingFilters(g *scalingGroup, filters []scalingFilter) (bool, error) {
 	tags, all := w.Tags[g.ARN], true
 	for _, f := range filters {
 		key, isTag := strings.CutPrefix(f.Name, "tag:")
 		switch {
 		case isTag:
 			value, tagged := tags[key]
-			all = all && tagged && f.takes(value)
+			all = all && tagged && f.matchesAny(value)
 		case f.Name == "tag-key":
-			all = all && f.takes(slices.Collect(maps.Keys(tags))...)
+			all = all && f.matchesAny(slices.Collect(maps.Keys(tags))...)
 		case f.Name == "tag-value":
-			all = all && f.takes(slices.Collect(maps.Values(tags))...)
+			all = all && f.matchesAny(slices.Collect(maps.Values(tags))...)
 		default:
 			return false, invalidScaling("Filter type %s is not correct. Allowed Filter types are: tag-key, tag-value, tag:<key>", f.Name)
 		}
@@ -127,7 +127,7 @@ func (w *world) scalingGroupXML(g *scalingGroup) scalingGroupXML {
 		LoadBalancerNames:    members[string]{g.Classic},
 		Tags:                 members[scalingTag]{w.scalingTagsOf(g)},
 	}
-	w.addLists(g, &x)
+	w.addScalingGroupLists(g, &x)
 	if g.Mixed != nil {
 		x.Mixed = g.Mixed.xml()
 	} else {
@@ -137,7 +137,7 @@ func (w *world) scalingGroupXML(g *scalingGroup) scalingGroupXML {
 		x.MaxInstanceLifetime = &g.MaxLifetime
 	}
 	if g.WarmPool != nil {
-		size := len(g.warmed())
+		size := len(g.warmInstances())
 		x.WarmPool, x.WarmPoolSize = g.WarmPool.xml(), &size
 	}
 	if g.Deleting {
@@ -146,7 +146,7 @@ func (w *world) scalingGroupXML(g *scalingGroup) scalingGroupXML {
 	return x
 }
 
-func (w *world) addLists(g *scalingGroup, x *scalingGroupXML) {
+func (w *world) addScalingGroupLists(g *scalingGroup, x *scalingGroupXML) {
 	for _, arn := range g.TargetARNs {
 		x.TrafficSources.Members = append(x.TrafficSources.Members, trafficSourceXML{arn, "elbv2"})
 	}

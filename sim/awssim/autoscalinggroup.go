@@ -16,13 +16,13 @@ type scalingGroup struct {
 	Min         int
 	Max         int
 	Desired     int
-	Subnets     []string // as listed
+	Subnets     []string // in request order
 	Template    templateChoice
 	Mixed       *mixedInstances // instead of Template
-	TargetARNs  []string        // target groups, as attached
-	Classic     []string        // Classic load balancers, as attached
+	TargetARNs  []string        // target groups, in the order attached
+	Classic     []string        // Classic load balancers, in the order attached
 	Policies    []string        // termination policies
-	HealthCheck string          // EC2, or EC2 and others after commas
+	HealthCheck string          // comma-separated health check types, such as EC2
 	Grace       int             // seconds in service before health checks count
 	Cooldown    int
 	MaxLifetime int // seconds, 0 for no limit
@@ -31,17 +31,17 @@ type scalingGroup struct {
 	ServiceRole string
 
 	Propagate map[string]bool   // by tag key; the tags themselves are in state.Tags
-	Metrics   []string          // collected
-	Suspended map[string]string // process → since when, in AWS's words
+	Metrics   []string          // enabled metrics
+	Suspended map[string]string // process → suspension reason, which includes the time
 	Hooks     map[string]*lifecycleHook
 	WarmPool  *warmPool
 	Scaling   map[string]*scalingPolicy   // by name
 	Schedule  map[string]*scheduledAction // by name
 
 	Instances []*groupInstance // in the order they were launched
-	// Rebalancing is an instance launched above the desired capacity, so that one elsewhere can go.
+	// Rebalancing is the ID of an instance launched above the desired capacity to replace one in another zone.
 	Rebalancing string
-	// RetryAt is when to try again where launching failed, by subnet.
+	// RetryAt holds, for each subnet where a launch failed, the time of the next attempt.
 	RetryAt  map[string]time.Time
 	Deleting bool
 }
@@ -53,7 +53,7 @@ type templateChoice struct {
 	Version string // a number, $Latest or $Default
 }
 
-// templateSpecification is how requests and answers name a launch template.
+// templateSpecification identifies a launch template in requests and responses.
 type templateSpecification struct {
 	ID      string `wire:"LaunchTemplateId" xml:"LaunchTemplateId"`
 	Name    string `wire:"LaunchTemplateName" xml:"LaunchTemplateName"`
@@ -69,7 +69,7 @@ type createScalingGroupInput struct {
 	Tags                           []scalingTag
 }
 
-// groupName: any printable ASCII except the colon.
+// groupName matches a valid group name: printable ASCII except the space and the colon.
 var groupName = regexp.MustCompile(`^[!-9;-~]{1,255}$`)
 
 func (w *world) createScalingGroup(in createScalingGroupInput) (none, error) {
@@ -99,7 +99,7 @@ func (w *world) createScalingGroup(in createScalingGroupInput) (none, error) {
 	}
 	w.ScalingGroups[g.Name] = g
 	w.setScalingTags(g, in.Tags)
-	w.watch(g)
+	w.watchScalingGroup(g)
 	return none{}, nil
 }
 
@@ -138,12 +138,12 @@ func (w *world) updateScalingGroup(in updateScalingGroupInput) (none, error) {
 		return none{}, err
 	}
 	*g = after
-	g.RetryAt = map[string]time.Time{} // a changed group tries again at once
+	g.RetryAt = map[string]time.Time{} // an updated group retries failed launches immediately
 	return none{}, nil
 }
 
-// applyTemplate settles what the group launches from. AWS tries a launch without carrying it out
-// and refuses a group whose every launch would fail.
+// applyTemplate sets the group's launch template or mixed instances policy. Like AWS, it does a dry run and rejects settings with
+// which a launch can never succeed.
 func (w *world) applyTemplate(g *scalingGroup, in scalingSettings, create bool) error {
 	switch {
 	case in.LaunchTemplate != nil && in.MixedInstancesPolicy != nil:
@@ -165,7 +165,7 @@ func (w *world) applyTemplate(g *scalingGroup, in scalingSettings, create bool) 
 	default:
 		return nil
 	}
-	return w.tryLaunch(g)
+	return w.dryRunLaunch(g)
 }
 
 func (w *world) chooseTemplate(s templateSpecification) (templateChoice, error) {
@@ -177,24 +177,25 @@ func (w *world) chooseTemplate(s templateSpecification) (templateChoice, error) 
 		_, err = t.version(cmp.Or(s.Version, "$Default"))
 	}
 	if err != nil {
-		return templateChoice{}, badTemplate(err)
+		return templateChoice{}, invalidTemplateError(err)
 	}
 	return templateChoice{t.ID, t.Name, cmp.Or(s.Version, "$Default")}, nil
 }
 
-func badTemplate(err error) *apiError {
+func invalidTemplateError(err error) *apiError {
 	return invalidScaling("You must use a valid fully-formed launch template. %s", asAPIError(err).Message)
 }
 
-// tryLaunch refuses what can never launch; that a zone has no capacity now is no reason.
-func (w *world) tryLaunch(g *scalingGroup) error {
+// dryRunLaunch returns an error if the group's settings can never launch an instance. Insufficient capacity is temporary, so it
+// is not an error here.
+func (w *world) dryRunLaunch(g *scalingGroup) error {
 	for _, kind := range w.launchKinds(g) {
 		request, err := w.launchRequest(g, g.Subnets[0], kind)
 		if err == nil {
-			_, _, err = w.plan(request)
+			_, _, err = w.planLaunch(request)
 		}
 		if err != nil && asAPIError(err).Code != noCapacity {
-			return badTemplate(err)
+			return invalidTemplateError(err)
 		}
 	}
 	return nil
@@ -209,7 +210,7 @@ func (w *world) checkTargetGroups(arns []string) error {
 	return nil
 }
 
-// scalingGroup finds a group that may be changed.
+// scalingGroup returns the named group, or an error if it does not exist or is being deleted.
 func (w *world) scalingGroup(name string) (*scalingGroup, error) {
 	g, exists := w.ScalingGroups[name]
 	if !exists {
@@ -221,7 +222,7 @@ func (w *world) scalingGroup(name string) (*scalingGroup, error) {
 	return g, nil
 }
 
-// onScalingGroup adapts what changes one group to an operation without an answer.
+// onScalingGroup applies change to the named group, for operations that have an empty response.
 func (w *world) onScalingGroup(name string, change func(*scalingGroup) error) (none, error) {
 	g, err := w.scalingGroup(name)
 	if err != nil {
@@ -254,8 +255,8 @@ type deleteScalingGroupInput struct {
 	ForceDelete          bool
 }
 
-// deleteScalingGroup deletes an empty group at once. A forced deletion terminates the instances
-// without asking lifecycle hooks, and the group goes when they are gone.
+// deleteScalingGroup deletes an empty group immediately. A forced deletion terminates the instances without running lifecycle
+// hooks, and removes the group once they are gone.
 func (w *world) deleteScalingGroup(in deleteScalingGroupInput) (none, error) {
 	g, exists := w.ScalingGroups[in.AutoScalingGroupName]
 	switch {

@@ -13,44 +13,44 @@ type groupInstance struct {
 	Zone      string
 	SubnetID  string
 	Type      string
-	Template  templateChoice // what it was launched from, with the version's number
+	Template  templateChoice // the launch template, with the version resolved to a number
 	Spot      bool
 	Launched  time.Time
-	State     string // of its life: Pending, Pending:Wait, InService, Terminating, … without "Warmed:"
-	Warm      bool   // it waits in the warm pool
-	FromPool  bool   // it waited there once
+	State     string // lifecycle state without the "Warmed:" prefix: Pending, Pending:Wait, InService, Terminating, …
+	Warm      bool   // is in the warm pool
+	FromPool  bool   // was taken from the warm pool
 	Health    string // Healthy or Unhealthy
 	Protected bool   // from scale-in
 
 	InServiceAt    time.Time
-	UnhealthySince time.Time                   // first seen impaired, zero if well
-	DrainedAt      time.Time                   // when the load balancers have let go
-	Ended          bool                        // its termination was ordered
+	UnhealthySince time.Time                   // when first seen impaired; zero if healthy
+	DrainedAt      time.Time                   // when connection draining ends
+	Ended          bool                        // termination was requested from EC2
 	Abandoned      bool                        // a lifecycle action was abandoned
 	Actions        map[string]*lifecycleAction // in progress, by hook
 	ActivityID     string
 }
 
-// counts says whether the instance is part of the group's capacity.
-func (i *groupInstance) counts() bool {
+// countsTowardCapacity reports whether the instance is part of the group's capacity.
+func (i *groupInstance) countsTowardCapacity() bool {
 	return !i.Warm && (i.State == "InService" || strings.HasPrefix(i.State, "Pending"))
 }
 
-func (i *groupInstance) terminating() bool { return strings.HasPrefix(i.State, "Terminating") }
+func (i *groupInstance) isTerminating() bool { return strings.HasPrefix(i.State, "Terminating") }
 
-// capacity is how many instances the group has or is about to have in service.
+// capacity returns the number of instances that are in service or pending.
 func (g *scalingGroup) capacity() int {
 	n := 0
 	for _, i := range g.Instances {
-		if i.counts() {
+		if i.countsTowardCapacity() {
 			n++
 		}
 	}
 	return n
 }
 
-// busy says whether instances are coming or going.
-func (g *scalingGroup) busy() bool {
+// isScaling reports whether an instance outside the warm pool is launching or terminating.
+func (g *scalingGroup) isScaling() bool {
 	return slices.ContainsFunc(g.Instances, func(i *groupInstance) bool {
 		return !i.Warm && i.State != "InService" && i.State != "Standby"
 	})
@@ -66,8 +66,8 @@ func (g *scalingGroup) instance(id string) *groupInstance {
 	return nil
 }
 
-// managed finds an instance and its group.
-func (w *world) managed(id string) (*scalingGroup, *groupInstance, error) {
+// findManagedInstance returns an instance and the group that it belongs to.
+func (w *world) findManagedInstance(id string) (*scalingGroup, *groupInstance, error) {
 	for _, g := range w.ScalingGroups {
 		if i := g.instance(id); i != nil {
 			return g, i, nil
@@ -76,8 +76,8 @@ func (w *world) managed(id string) (*scalingGroup, *groupInstance, error) {
 	return nil, nil, invalidScaling("Instance Id not found - No managed instance found for instance ID %s", id)
 }
 
-// members finds instances of one group.
-func (g *scalingGroup) members(ids []string) ([]*groupInstance, error) {
+// instancesByID returns the given instances, or an error if one is not in the group.
+func (g *scalingGroup) instancesByID(ids []string) ([]*groupInstance, error) {
 	var list []*groupInstance
 	for _, id := range ids {
 		i := g.instance(id)
@@ -106,7 +106,7 @@ func (w *world) describeScalingInstances(in describeScalingInstancesInput) (desc
 			if len(in.InstanceIds) == 0 || slices.Contains(in.InstanceIds, i.ID) {
 				x := i.xml()
 				x.GroupName = g.Name
-				// The two Describes write health in different letters, and so does AWS.
+				// As in AWS, this operation reports health in upper case, unlike DescribeAutoScalingGroups.
 				x.Health = strings.ToUpper(x.Health)
 				found[i.ID] = x
 			}
@@ -147,34 +147,34 @@ type activityOutput struct {
 	Activity activityXML
 }
 
-// terminateScalingInstance retires an instance. One that is going already is not told twice: the
-// answer is the activity in progress, so that a lost answer does no harm.
+// terminateScalingInstance starts terminating an instance. If the instance is already terminating, it returns the activity in
+// progress, so that a retry after a lost response is harmless.
 func (w *world) terminateScalingInstance(in terminateScalingInstanceInput) (activityOutput, error) {
-	g, i, err := w.managed(in.InstanceID)
+	g, i, err := w.findManagedInstance(in.InstanceID)
 	if err != nil {
 		return activityOutput{}, err
 	}
 	if in.Decrement == nil {
 		return activityOutput{}, invalidScaling("ShouldDecrementDesiredCapacity is required")
 	}
-	if i.terminating() {
+	if i.isTerminating() {
 		return activityOutput{w.ScalingActivities[i.ActivityID].xml()}, nil
 	}
-	because := "in response to a user request"
-	if *in.Decrement && i.counts() {
-		if err := g.decrement(1, "Terminating"); err != nil {
+	cause := "in response to a user request"
+	if *in.Decrement && i.countsTowardCapacity() {
+		if err := g.decrementDesired(1, "Terminating"); err != nil {
 			return activityOutput{}, err
 		}
-		because += fmt.Sprintf(", shrinking the capacity from %d to %d", g.Desired+1, g.Desired)
+		cause += fmt.Sprintf(", shrinking the capacity from %d to %d", g.Desired+1, g.Desired)
 	}
-	return activityOutput{w.retire(g, i, because).xml()}, nil
+	return activityOutput{w.beginTermination(g, i, cause).xml()}, nil
 }
 
-// decrement lowers the desired capacity by n, if the minimum allows.
-func (g *scalingGroup) decrement(n int, doing string) error {
+// decrementDesired lowers the desired capacity by n, unless that would take it below the minimum.
+func (g *scalingGroup) decrementDesired(n int, action string) error {
 	if g.Desired-n < g.Min {
 		return invalidScaling("Currently, desiredSize equals minSize (%d). %s instance without replacement will violate group's min size constraint. "+
-			"Either set shouldDecrementDesiredCapacity flag to false or lower group's min size.", g.Min, doing)
+			"Either set shouldDecrementDesiredCapacity flag to false or lower group's min size.", g.Min, action)
 	}
 	g.Desired -= n
 	return nil
@@ -190,10 +190,10 @@ type activitiesOutput struct {
 	Activities members[activityXML]
 }
 
-// detachScalingInstances lets instances go without terminating them.
+// detachScalingInstances removes instances from a group without terminating them.
 func (w *world) detachScalingInstances(in moveInstancesInput) (activitiesOutput, error) {
-	return w.moveOut(in, "Detaching", func(g *scalingGroup, i *groupInstance) {
-		w.leave(g, i)
+	return w.takeOutOfService(in, "Detaching", func(g *scalingGroup, i *groupInstance) {
+		w.removeFromGroup(g, i)
 	})
 }
 
@@ -202,7 +202,7 @@ type attachInstancesInput struct {
 	InstanceIds          []string
 }
 
-// attachScalingInstances takes running instances into a group, which raises its desired capacity.
+// attachScalingInstances adds running instances to a group and raises its desired capacity.
 func (w *world) attachScalingInstances(in attachInstancesInput) (none, error) {
 	g, err := w.scalingGroup(in.AutoScalingGroupName)
 	if err != nil {
@@ -215,7 +215,7 @@ func (w *world) attachScalingInstances(in attachInstancesInput) (none, error) {
 		if instance := w.Instances[id]; instance == nil || instance.State != "running" {
 			return none{}, invalidScaling("Instance %s is not in correct state. Instance(s) must be in 'running' state.", id)
 		}
-		if other, _, err := w.managed(id); err == nil {
+		if other, _, err := w.findManagedInstance(id); err == nil {
 			return none{}, invalidScaling("The Instance: %s is already part of AutoScalingGroup:%s", id, other.Name)
 		}
 	}
@@ -232,17 +232,17 @@ func (w *world) attachScalingInstances(in attachInstancesInput) (none, error) {
 	return none{}, nil
 }
 
-// enterStandby takes instances out of service for a while.
+// enterStandby takes instances out of service temporarily.
 func (w *world) enterStandby(in moveInstancesInput) (activitiesOutput, error) {
-	return w.moveOut(in, "Moving to Standby", func(_ *scalingGroup, i *groupInstance) { i.State = "Standby" })
+	return w.takeOutOfService(in, "Moving to Standby", func(_ *scalingGroup, i *groupInstance) { i.State = "Standby" })
 }
 
-func (w *world) moveOut(in moveInstancesInput, doing string, move func(*scalingGroup, *groupInstance)) (activitiesOutput, error) {
+func (w *world) takeOutOfService(in moveInstancesInput, action string, move func(*scalingGroup, *groupInstance)) (activitiesOutput, error) {
 	g, err := w.scalingGroup(in.AutoScalingGroupName)
 	if err != nil {
 		return activitiesOutput{}, err
 	}
-	list, err := g.members(in.InstanceIds)
+	list, err := g.instancesByID(in.InstanceIds)
 	if err != nil {
 		return activitiesOutput{}, err
 	}
@@ -252,7 +252,7 @@ func (w *world) moveOut(in moveInstancesInput, doing string, move func(*scalingG
 		}
 	}
 	if in.Decrement != nil && *in.Decrement {
-		if err := g.decrement(len(list), doing); err != nil {
+		if err := g.decrementDesired(len(list), action); err != nil {
 			return activitiesOutput{}, err
 		}
 	}
@@ -263,9 +263,9 @@ func (w *world) moveOut(in moveInstancesInput, doing string, move func(*scalingG
 				w.deregister(tg, i.ID, 0)
 			}
 		}
-		w.leaveClassics(g.Classic, i.ID)
+		w.deregisterFromClassics(g.Classic, i.ID)
 		move(g, i)
-		out.Activities.Members = append(out.Activities.Members, w.recordMove(g, i, doing+" EC2 instance: "+i.ID))
+		out.Activities.Members = append(out.Activities.Members, w.recordMove(g, i, action+" EC2 instance: "+i.ID))
 	}
 	return out, nil
 }
@@ -273,7 +273,7 @@ func (w *world) moveOut(in moveInstancesInput, doing string, move func(*scalingG
 func (w *world) recordMove(g *scalingGroup, i *groupInstance, description string) activityXML {
 	a := w.beginActivity(g, description, fmt.Sprintf("At %s instance %s was moved in response to a user request.",
 		w.now().Format(time.RFC3339), i.ID), i.SubnetID, i.Zone)
-	w.finish(a.ID, "Successful", "")
+	w.finishActivity(a.ID, "Successful", "")
 	return a.xml()
 }
 
@@ -288,7 +288,7 @@ func (w *world) exitStandby(in exitStandbyInput) (activitiesOutput, error) {
 	if err != nil {
 		return activitiesOutput{}, err
 	}
-	list, err := g.members(in.InstanceIds)
+	list, err := g.instancesByID(in.InstanceIds)
 	if err != nil {
 		return activitiesOutput{}, err
 	}
@@ -314,7 +314,7 @@ type setInstanceHealthInput struct {
 }
 
 func (w *world) setInstanceHealth(in setInstanceHealthInput) (none, error) {
-	g, i, err := w.managed(in.InstanceID)
+	g, i, err := w.findManagedInstance(in.InstanceID)
 	if err != nil {
 		return none{}, err
 	}
@@ -322,7 +322,7 @@ func (w *world) setInstanceHealth(in setInstanceHealthInput) (none, error) {
 		return none{}, invalidScaling("Instance health status '%s' is not valid. Valid values: Healthy, Unhealthy", in.HealthStatus)
 	}
 	respects := in.RespectGracePeriod == nil || *in.RespectGracePeriod
-	inGrace := w.now().Sub(i.InServiceAt) < w.takes(time.Duration(g.Grace)*time.Second)
+	inGrace := w.now().Sub(i.InServiceAt) < w.scaled(time.Duration(g.Grace)*time.Second)
 	if respects && inGrace {
 		return none{}, nil
 	}
@@ -338,7 +338,7 @@ type setInstanceProtectionInput struct {
 
 func (w *world) setInstanceProtection(in setInstanceProtectionInput) (none, error) {
 	return w.onScalingGroup(in.AutoScalingGroupName, func(g *scalingGroup) error {
-		list, err := g.members(in.InstanceIds)
+		list, err := g.instancesByID(in.InstanceIds)
 		for _, i := range list {
 			i.Protected = in.ProtectedFromScaleIn
 		}

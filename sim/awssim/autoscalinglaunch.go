@@ -6,13 +6,13 @@ import (
 	"time"
 )
 
-// noCapacity is EC2's refusal when a zone has no room for an instance type.
+// noCapacity is EC2's error code for a zone that has no capacity for an instance type.
 const noCapacity = "InsufficientInstanceCapacity"
 
-// elsewhere are the refusals after which another subnet may do.
-var elsewhere = map[string]bool{noCapacity: true, "InsufficientFreeAddressesInSubnet": true, "InvalidSubnetID.NotFound": true}
+// subnetSpecificErrors are the error codes after which a launch may still succeed in another subnet.
+var subnetSpecificErrors = map[string]bool{noCapacity: true, "InsufficientFreeAddressesInSubnet": true, "InvalidSubnetID.NotFound": true}
 
-// launchKind is one way to launch: an instance type (empty: the template's) and a market.
+// launchKind is an instance type and a purchase option to launch with. An empty Type means the template's type.
 type launchKind struct {
 	Type     string
 	Template *templateChoice // overrides that of the group
@@ -20,33 +20,33 @@ type launchKind struct {
 	MaxPrice string
 }
 
-// addInstance launches an instance into the best of the given subnets that has room. Every refusal
-// is a failed activity and gives its subnet a rest; nil says that nothing was launched.
-func (w *world) addInstance(g *scalingGroup, subnets []string, because string) *groupInstance {
+// addInstance launches an instance into the least loaded of the given subnets that has capacity, and returns nil if none has.
+// Each subnet that fails gets a failed activity and a retry delay.
+func (w *world) addInstance(g *scalingGroup, subnets []string, cause string) *groupInstance {
 	zoneOf := func(id string) string {
 		if s, exists := w.Subnets[id]; exists {
 			return s.Zone
 		}
 		return ""
 	}
-	for _, id := range g.bySpace(subnets, zoneOf) {
+	for _, id := range g.sortSubnetsByLoad(subnets, zoneOf) {
 		if w.now().Before(g.RetryAt[id]) {
 			continue
 		}
-		var refused *apiError
+		var launchErr *apiError
 		for _, kind := range w.launchKinds(g) {
 			i, err := w.launchInto(g, id, kind)
 			if err == nil {
-				w.join(g, i, because)
+				w.addToGroup(g, i, cause)
 				return i
 			}
-			refused = asAPIError(err)
-			if !elsewhere[refused.Code] {
+			launchErr = asAPIError(err)
+			if !subnetSpecificErrors[launchErr.Code] {
 				break
 			}
 		}
-		w.launchFailed(g, id, zoneOf(id), because, refused)
-		if !elsewhere[refused.Code] {
+		w.recordLaunchFailure(g, id, zoneOf(id), cause, launchErr)
+		if !subnetSpecificErrors[launchErr.Code] {
 			break
 		}
 	}
@@ -72,7 +72,7 @@ func (w *world) launchInto(g *scalingGroup, subnetID string, kind launchKind) (*
 	}, nil
 }
 
-// launchRequest resolves the group's template now: $Latest may be another version than yesterday.
+// launchRequest resolves the group's template at launch time, because the version that $Latest refers to can change.
 func (w *world) launchRequest(g *scalingGroup, subnetID string, kind launchKind) (launchRequest, error) {
 	choice := g.Template
 	if kind.Template != nil {
@@ -95,28 +95,29 @@ func (w *world) launchRequest(g *scalingGroup, subnetID string, kind launchKind)
 	}
 	return launchRequest{
 		Data: data, SubnetID: subnetID, Template: t, Version: v.Number,
-		Tags: append(w.propagated(g), tag{"aws:autoscaling:groupName", g.Name}),
+		Tags: append(w.propagatedTags(g), tag{"aws:autoscaling:groupName", g.Name}),
 	}, nil
 }
 
-// join enters a launched instance into the group.
-func (w *world) join(g *scalingGroup, i *groupInstance, because string) {
+// addToGroup adds a launched instance to the group and begins its activity.
+func (w *world) addToGroup(g *scalingGroup, i *groupInstance, cause string) {
 	a := w.beginActivity(g, "Launching a new EC2 instance: "+i.ID,
-		fmt.Sprintf("At %s an instance was started %s.", w.now().Format(time.RFC3339), because), i.SubnetID, i.Zone)
+		fmt.Sprintf("At %s an instance was started %s.", w.now().Format(time.RFC3339), cause), i.SubnetID, i.Zone)
 	i.ActivityID = a.ID
 	g.Instances = append(g.Instances, i)
 }
 
-// launchFailed records a refusal. A reason that holds everywhere gives the whole group a rest.
-func (w *world) launchFailed(g *scalingGroup, subnetID, zone, because string, refused *apiError) {
-	a := w.beginActivity(g, "Launching a new EC2 instance.  Status Reason: "+refused.Message+" Launching EC2 instance failed.",
-		fmt.Sprintf("At %s an instance was started %s.", w.now().Format(time.RFC3339), because), subnetID, zone)
-	w.finish(a.ID, "Failed", refused.Message+" Launching EC2 instance failed.")
-	resting := []string{subnetID}
-	if !elsewhere[refused.Code] {
-		resting = g.Subnets
+// recordLaunchFailure records a failed activity and delays the next attempt in the subnet. If the error is not specific to the
+// subnet, it delays all subnets of the group.
+func (w *world) recordLaunchFailure(g *scalingGroup, subnetID, zone, cause string, launchErr *apiError) {
+	a := w.beginActivity(g, "Launching a new EC2 instance.  Status Reason: "+launchErr.Message+" Launching EC2 instance failed.",
+		fmt.Sprintf("At %s an instance was started %s.", w.now().Format(time.RFC3339), cause), subnetID, zone)
+	w.finishActivity(a.ID, "Failed", launchErr.Message+" Launching EC2 instance failed.")
+	delayed := []string{subnetID}
+	if !subnetSpecificErrors[launchErr.Code] {
+		delayed = g.Subnets
 	}
-	for _, id := range resting {
-		g.RetryAt[id] = w.now().Add(w.takes(scalingRetryDelay))
+	for _, id := range delayed {
+		g.RetryAt[id] = w.now().Add(w.scaled(scalingRetryDelay))
 	}
 }

@@ -5,14 +5,14 @@ import (
 	"time"
 )
 
-// scalingProcesses are the parts of a group's life that can be suspended.
+// scalingProcesses lists the processes that can be suspended.
 var scalingProcesses = []string{
 	"AZRebalance", "AddToLoadBalancer", "AlarmNotification", "HealthCheck", "InstanceRefresh", "Launch",
 	"ReplaceUnhealthy", "ScheduledActions", "Terminate",
 }
 
-// does says whether a process of the group is not suspended.
-func (g *scalingGroup) does(process string) bool {
+// isProcessActive reports whether a process of the group is not suspended.
+func (g *scalingGroup) isProcessActive(process string) bool {
 	_, suspended := g.Suspended[process]
 	return !suspended
 }
@@ -22,7 +22,7 @@ type processesInput struct {
 	ScalingProcesses     []string
 }
 
-// processes are those a request names, or all of them.
+// processes returns the processes that the request names, or all processes if it names none.
 func (in processesInput) processes() ([]string, error) {
 	if len(in.ScalingProcesses) == 0 {
 		return scalingProcesses, nil
@@ -39,7 +39,7 @@ func (w *world) suspendProcesses(in processesInput) (none, error) {
 	return w.onScalingGroup(in.AutoScalingGroupName, func(g *scalingGroup) error {
 		names, err := in.processes()
 		for _, p := range names {
-			if g.does(p) {
+			if g.isProcessActive(p) {
 				g.Suspended[p] = "User suspended at " + w.now().Format(time.RFC3339)
 			}
 		}

@@ -7,82 +7,83 @@ import (
 	"time"
 )
 
-// watch looks after a group again and again until it is deleted.
-func (w *world) watch(g *scalingGroup) {
+// watchScalingGroup reconciles a group periodically until the group is deleted.
+func (w *world) watchScalingGroup(g *scalingGroup) {
 	name, arn := g.Name, g.ARN
 	w.after(scalingInterval, func(w *world) {
 		if g, exists := w.ScalingGroups[name]; exists && g.ARN == arn {
 			w.reconcile(g)
-			w.watch(g)
+			w.watchScalingGroup(g)
 		}
 	})
 }
 
-// reconcile brings a group one look nearer to what it should be: instances move on through their
-// lives, unhealthy ones are replaced, and the capacity follows the desired one.
+// reconcile moves a group one step toward its desired state. It advances the lifecycle of each instance, replaces unhealthy and
+// expired instances, and adjusts the capacity and the warm pool.
 func (w *world) reconcile(g *scalingGroup) {
 	for _, i := range slices.Clone(g.Instances) {
-		w.advance(g, i)
+		w.advanceLifecycle(g, i)
 	}
 	if g.Deleting {
-		w.windDown(g)
+		w.reconcileForcedDeletion(g)
 		return
 	}
 	w.checkHealth(g)
-	w.renew(g)
+	w.replaceExpiredInstance(g)
 	w.scale(g)
-	w.keepWarm(g)
+	w.reconcileWarmPool(g)
 }
 
-// windDown ends a group whose deletion was forced: no draining, no hooks.
-func (w *world) windDown(g *scalingGroup) {
+// reconcileForcedDeletion terminates the instances of a force-deleted group without waiting for draining or lifecycle hooks. It
+// removes the group once no instance is left.
+func (w *world) reconcileForcedDeletion(g *scalingGroup) {
 	if len(g.Instances) == 0 {
 		w.removeScalingGroup(g)
 		return
 	}
 	for _, i := range g.Instances {
-		if !i.terminating() {
-			w.retire(g, i, "in response to a forced deletion of the group")
+		if !i.isTerminating() {
+			w.beginTermination(g, i, "in response to a forced deletion of the group")
 		}
-		w.end(i)
+		w.terminateEC2Instance(i)
 	}
 }
 
-// advance moves one instance on if what it waits for has come.
-func (w *world) advance(g *scalingGroup, i *groupInstance) {
+// advanceLifecycle moves an instance to its next lifecycle state if the condition for that is met.
+func (w *world) advanceLifecycle(g *scalingGroup, i *groupInstance) {
 	switch i.State {
 	case "Pending":
-		w.started(g, i)
+		w.advancePending(g, i)
 	case "Stopped", "Running": // in the warm pool
 		if instance := w.Instances[i.ID]; instance == nil || !instance.alive() {
-			w.leave(g, i)
+			w.removeFromGroup(g, i)
 		}
 	case "Pending:Wait":
-		w.expire(g, i)
+		w.expireActions(g, i)
 		if i.Abandoned {
-			w.retire(g, i, "in response to a lifecycle action that was abandoned")
+			w.beginTermination(g, i, "in response to a lifecycle action that was abandoned")
 		} else if len(i.Actions) == 0 {
 			w.enterService(g, i)
 		}
 	case "Terminating":
-		w.drained(g, i)
+		w.advanceTerminating(g, i)
 	case "Terminating:Wait":
-		w.expire(g, i)
+		w.expireActions(g, i)
 		if len(i.Actions) == 0 {
 			i.State = "Terminating:Proceed"
-			w.end(i)
+			w.terminateEC2Instance(i)
 		}
 	case "Terminating:Proceed":
-		w.leaveOnceTerminated(g, i)
+		w.removeFromGroupIfTerminated(g, i)
 	}
 }
 
-// started waits for a new instance to run, then asks the hooks.
-func (w *world) started(g *scalingGroup, i *groupInstance) {
+// advancePending starts the launch lifecycle hooks once the instance is running, or puts it into service if there are none.
+func (w *world) advancePending(g *scalingGroup, i *groupInstance) {
 	instance := w.Instances[i.ID]
 	if instance == nil || !instance.alive() {
-		w.finish(i.ActivityID, "Failed", fmt.Sprintf("Instance %s became unhealthy while waiting for it to run", i.ID))
-		w.leave(g, i)
+		w.finishActivity(i.ActivityID, "Failed", fmt.Sprintf("Instance %s became unhealthy while waiting for it to run", i.ID))
+		w.removeFromGroup(g, i)
 		return
 	}
 	if instance.State != "running" {
@@ -90,40 +91,40 @@ func (w *world) started(g *scalingGroup, i *groupInstance) {
 	}
 	if w.beginActions(g, i, launching) {
 		i.State = "Pending:Wait"
-		w.progress(i.ActivityID, "MidLifecycleAction")
+		w.setActivityStatus(i.ActivityID, "MidLifecycleAction")
 		return
 	}
 	w.enterService(g, i)
 }
 
-// enterService is the end of a launch: in the group's load balancers, or in its warm pool.
+// enterService completes a launch. The instance is registered with the group's load balancers, or stays in the warm pool.
 func (w *world) enterService(g *scalingGroup, i *groupInstance) {
-	w.finish(i.ActivityID, "Successful", "")
+	w.finishActivity(i.ActivityID, "Successful", "")
 	if i.Warm {
-		w.rest(g, i)
+		w.enterPoolState(g, i)
 		return
 	}
 	i.State, i.InServiceAt = "InService", w.now()
-	if g.does("AddToLoadBalancer") {
+	if g.isProcessActive("AddToLoadBalancer") {
 		for _, arn := range g.TargetARNs {
-			w.register(arn, i)
+			w.registerGroupInstance(arn, i)
 		}
-		w.joinClassics(g.Classic, i.ID)
+		w.registerWithClassics(g.Classic, i.ID)
 	}
 }
 
-// register puts an instance into a target group, if both still are.
-func (w *world) register(targetGroupARN string, i *groupInstance) {
+// registerGroupInstance registers an instance with a target group, if both still exist.
+func (w *world) registerGroupInstance(targetGroupARN string, i *groupInstance) {
 	if g, exists := w.TargetGroups[targetGroupARN]; exists && w.checkRegistration(g, targetXML{ID: i.ID}) == nil {
 		w.registerTarget(g, targetXML{ID: i.ID})
 	}
 }
 
-// retire takes an instance out of service for good. It leaves the load balancers first; what it was
-// part of the capacity for may be launched at once.
-func (w *world) retire(g *scalingGroup, i *groupInstance, because string) *scalingActivity {
+// beginTermination takes an instance out of service permanently and deregisters it from the load balancers. The instance no
+// longer counts toward the capacity, so its replacement can launch immediately.
+func (w *world) beginTermination(g *scalingGroup, i *groupInstance, cause string) *scalingActivity {
 	a := w.beginActivity(g, "Terminating EC2 instance: "+i.ID, fmt.Sprintf("At %s an instance was taken out of service %s.",
-		w.now().Format(time.RFC3339), because), i.SubnetID, i.Zone)
+		w.now().Format(time.RFC3339), cause), i.SubnetID, i.Zone)
 	i.ActivityID, i.State, i.Actions = a.ID, "Terminating", nil
 	i.DrainedAt = w.now()
 	instance := w.Instances[i.ID]
@@ -133,13 +134,13 @@ func (w *world) retire(g *scalingGroup, i *groupInstance, because string) *scali
 			continue
 		}
 		delay := w.deregister(tg, i.ID, 0)
-		// Nothing drains from an instance that does not run.
+		// Only a running, unimpaired instance has connections to drain.
 		if instance != nil && instance.State == "running" && !instance.Impaired {
-			i.DrainedAt = maxTime(i.DrainedAt, w.now().Add(w.takes(delay)))
+			i.DrainedAt = maxTime(i.DrainedAt, w.now().Add(w.scaled(delay)))
 		}
 	}
-	if delay := w.leaveClassics(g.Classic, i.ID); instance != nil && instance.State == "running" && !instance.Impaired {
-		i.DrainedAt = maxTime(i.DrainedAt, w.now().Add(w.takes(delay)))
+	if delay := w.deregisterFromClassics(g.Classic, i.ID); instance != nil && instance.State == "running" && !instance.Impaired {
+		i.DrainedAt = maxTime(i.DrainedAt, w.now().Add(w.scaled(delay)))
 	}
 	if i.DrainedAt.After(w.now()) {
 		a.Status = "WaitingForELBConnectionDraining"
@@ -154,10 +155,11 @@ func maxTime(a, b time.Time) time.Time {
 	return a
 }
 
-// drained waits until the load balancers have let go, asks the hooks and terminates.
-func (w *world) drained(g *scalingGroup, i *groupInstance) {
+// advanceTerminating starts the termination lifecycle hooks once draining has ended, or terminates the instance if there are
+// none.
+func (w *world) advanceTerminating(g *scalingGroup, i *groupInstance) {
 	if i.Ended {
-		w.leaveOnceTerminated(g, i)
+		w.removeFromGroupIfTerminated(g, i)
 		return
 	}
 	if w.now().Before(i.DrainedAt) {
@@ -165,57 +167,56 @@ func (w *world) drained(g *scalingGroup, i *groupInstance) {
 	}
 	if !i.Abandoned && w.beginActions(g, i, terminating) {
 		i.State = "Terminating:Wait"
-		w.progress(i.ActivityID, "MidLifecycleAction")
+		w.setActivityStatus(i.ActivityID, "MidLifecycleAction")
 		return
 	}
-	w.end(i)
+	w.terminateEC2Instance(i)
 }
 
-// end terminates the instance itself.
-func (w *world) end(i *groupInstance) {
+// terminateEC2Instance terminates the EC2 instance behind a group member. Repeated calls do nothing.
+func (w *world) terminateEC2Instance(i *groupInstance) {
 	if i.Ended {
 		return
 	}
 	i.Ended = true
-	w.progress(i.ActivityID, "InProgress")
+	w.setActivityStatus(i.ActivityID, "InProgress")
 	if instance := w.Instances[i.ID]; instance != nil {
 		w.terminate(instance, "Client.UserInitiatedShutdown")
 	}
 }
 
-func (w *world) leaveOnceTerminated(g *scalingGroup, i *groupInstance) {
+func (w *world) removeFromGroupIfTerminated(g *scalingGroup, i *groupInstance) {
 	if instance := w.Instances[i.ID]; instance == nil || instance.State == "terminated" {
-		w.finish(i.ActivityID, "Successful", "")
-		w.leave(g, i)
+		w.finishActivity(i.ActivityID, "Successful", "")
+		w.removeFromGroup(g, i)
 	}
 }
 
-// leave strikes an instance off the group.
-func (w *world) leave(g *scalingGroup, gone *groupInstance) {
+func (w *world) removeFromGroup(g *scalingGroup, gone *groupInstance) {
 	g.Instances = slices.DeleteFunc(slices.Clone(g.Instances), func(i *groupInstance) bool { return i == gone })
 }
 
-// checkHealth finds the unhealthy among the instances in service and replaces them.
+// checkHealth replaces the instances in service that are unhealthy.
 func (w *world) checkHealth(g *scalingGroup) {
 	for _, i := range slices.Clone(g.Instances) {
 		if i.State != "InService" {
 			continue
 		}
-		because := "in response to a user health-check"
-		if g.does("HealthCheck") {
-			if found := w.illness(g, i); found != "" {
-				i.Health, because = "Unhealthy", found
+		cause := "in response to a user health-check"
+		if g.isProcessActive("HealthCheck") {
+			if found := w.unhealthyReason(g, i); found != "" {
+				i.Health, cause = "Unhealthy", found
 			}
 		}
-		if i.Health == "Unhealthy" && g.does("ReplaceUnhealthy") {
-			w.retire(g, i, because)
+		if i.Health == "Unhealthy" && g.isProcessActive("ReplaceUnhealthy") {
+			w.beginTermination(g, i, cause)
 		}
 	}
 }
 
-// illness says why an instance is to be replaced, in the words of its activity; empty if it is well.
-// An instance that is gone needs no second look; otherwise the grace period counts.
-func (w *world) illness(g *scalingGroup, i *groupInstance) string {
+// unhealthyReason returns why an instance must be replaced, worded for its activity, or "" if it is healthy. The grace period
+// does not apply to an instance that is no longer running.
+func (w *world) unhealthyReason(g *scalingGroup, i *groupInstance) string {
 	instance := w.Instances[i.ID]
 	if instance == nil || instance.State != "running" {
 		return "in response to an EC2 health check indicating it has been terminated or stopped"
@@ -225,19 +226,19 @@ func (w *world) illness(g *scalingGroup, i *groupInstance) string {
 	} else if i.UnhealthySince.IsZero() {
 		i.UnhealthySince = w.now()
 	}
-	if w.now().Sub(i.InServiceAt) < w.takes(time.Duration(g.Grace)*time.Second) {
+	if w.now().Sub(i.InServiceAt) < w.scaled(time.Duration(g.Grace)*time.Second) {
 		return ""
 	}
-	if instance.Impaired && w.now().Sub(i.UnhealthySince) >= w.takes(impairedPatience) {
+	if instance.Impaired && w.now().Sub(i.UnhealthySince) >= w.scaled(impairedReplaceDelay) {
 		return "in response to an EC2 instance status checks failure"
 	}
-	if strings.Contains(g.HealthCheck, "ELB") && w.unhealthyTarget(g, i.ID) {
+	if strings.Contains(g.HealthCheck, "ELB") && w.isUnhealthyTarget(g, i.ID) {
 		return "in response to an ELB system health check failure"
 	}
 	return ""
 }
 
-func (w *world) unhealthyTarget(g *scalingGroup, instanceID string) bool {
+func (w *world) isUnhealthyTarget(g *scalingGroup, instanceID string) bool {
 	for _, arn := range g.TargetARNs {
 		tg, exists := w.TargetGroups[arn]
 		if !exists {
@@ -255,58 +256,58 @@ func (w *world) unhealthyTarget(g *scalingGroup, instanceID string) bool {
 	})
 }
 
-// renew replaces an instance that has been in service for too long, one at a time.
-func (w *world) renew(g *scalingGroup) {
-	if g.MaxLifetime == 0 || g.busy() {
+// replaceExpiredInstance replaces one instance that has exceeded the maximum instance lifetime, unless the group is scaling.
+func (w *world) replaceExpiredInstance(g *scalingGroup) {
+	if g.MaxLifetime == 0 || g.isScaling() {
 		return
 	}
 	for _, i := range g.Instances {
-		if i.State == "InService" && w.now().Sub(i.InServiceAt) >= w.takes(time.Duration(g.MaxLifetime)*time.Second) {
-			w.retire(g, i, "in response to it reaching its max instance lifetime")
+		if i.State == "InService" && w.now().Sub(i.InServiceAt) >= w.scaled(time.Duration(g.MaxLifetime)*time.Second) {
+			w.beginTermination(g, i, "in response to it reaching its max instance lifetime")
 			return
 		}
 	}
 }
 
-// scale launches or retires what is missing or too much, and evens out zones when nothing is.
+// scale launches or terminates instances to reach the desired capacity. At the desired capacity, it rebalances the zones.
 func (w *world) scale(g *scalingGroup) {
 	have := g.capacity()
 	switch {
-	case have < g.Desired && g.does("Launch"):
+	case have < g.Desired && g.isProcessActive("Launch"):
 		for ; have < g.Desired; have++ {
-			because := fmt.Sprintf("in response to a difference between desired and actual capacity, increasing the capacity from %d to %d", have, have+1)
-			if !w.takeFromWarmPool(g, because) && w.addInstance(g, g.Subnets, because) == nil {
+			cause := fmt.Sprintf("in response to a difference between desired and actual capacity, increasing the capacity from %d to %d", have, have+1)
+			if !w.takeFromWarmPool(g, cause) && w.addInstance(g, g.Subnets, cause) == nil {
 				return
 			}
 		}
-	case have > g.Desired && g.does("Terminate"):
-		w.shrink(g, have)
-	case have == g.Desired && g.does("AZRebalance") && g.does("Launch") && g.does("Terminate"):
+	case have > g.Desired && g.isProcessActive("Terminate"):
+		w.scaleIn(g, have)
+	case have == g.Desired && g.isProcessActive("AZRebalance") && g.isProcessActive("Launch") && g.isProcessActive("Terminate"):
 		w.rebalance(g)
 	}
 }
 
-// shrink retires the surplus, but not for the sake of a newcomer that is not in service yet.
-func (w *world) shrink(g *scalingGroup, have int) {
+// scaleIn terminates surplus instances. An instance launched for rebalancing does not count until it is in service.
+func (w *world) scaleIn(g *scalingGroup, have int) {
 	if i := g.instance(g.Rebalancing); i != nil && strings.HasPrefix(i.State, "Pending") {
 		have--
 	}
 	for ; have > g.Desired; have-- {
-		i := g.victim(w.zones(g), w.now())
+		i := g.selectForScaleIn(w.zones(g), w.now())
 		if i == nil {
 			return // all are protected
 		}
-		w.retire(g, i, fmt.Sprintf("in response to a difference between desired and actual capacity, shrinking the capacity from %d to %d", have, have-1))
+		w.beginTermination(g, i, fmt.Sprintf("in response to a difference between desired and actual capacity, shrinking the capacity from %d to %d", have, have-1))
 	}
 }
 
-// rebalance launches an instance where the group has the fewest, if another zone has two more or an
-// instance is where the group should not be. The surplus goes once the newcomer is in service.
+// rebalance launches an instance in the zone with the fewest instances if the group is unbalanced. scaleIn terminates the surplus
+// instance once the new one is in service.
 func (w *world) rebalance(g *scalingGroup) {
-	if g.busy() {
+	if g.isScaling() {
 		return
 	}
-	to := g.emptiest(w.zones(g))
+	to := g.zoneToRebalanceInto(w.zones(g))
 	if to == "" {
 		return
 	}

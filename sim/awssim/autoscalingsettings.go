@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// scalingSettings are the parameters that CreateAutoScalingGroup and UpdateAutoScalingGroup share.
-// What is not sent stays as it is.
+// scalingSettings holds the parameters that CreateAutoScalingGroup and UpdateAutoScalingGroup share. An omitted parameter keeps
+// its value.
 type scalingSettings struct {
 	MinSize                          *int
 	MaxSize                          *int
@@ -27,15 +27,15 @@ type scalingSettings struct {
 	scalingOptions
 }
 
-// scalingOptions are settings that AWS gives back as they were sent, and does nothing about here. A further one is a line
-// in this struct.
+// scalingOptions holds the settings that the simulator stores and returns but does not act on. To support another such setting,
+// add a pointer field.
 type scalingOptions struct {
 	CapacityRebalance     *bool
 	DefaultInstanceWarmup *int
 }
 
-// take keeps what is not sent as it is.
-func (o *scalingOptions) take(in scalingOptions) {
+// merge copies the options that are set in the request, and leaves the others unchanged.
+func (o *scalingOptions) merge(in scalingOptions) {
 	have, sent := reflect.ValueOf(o).Elem(), reflect.ValueOf(in)
 	for i := range sent.NumField() {
 		if !sent.Field(i).IsNil() {
@@ -47,7 +47,7 @@ func (o *scalingOptions) take(in scalingOptions) {
 	}
 }
 
-// applySettings puts settings into a group that is not yet, or not really, in the world.
+// applySettings validates settings and applies them to g. It may change g before it fails, so g must be a new group or a copy.
 func (w *world) applySettings(g *scalingGroup, in scalingSettings, create bool) error {
 	if err := g.applySizes(in, create); err != nil {
 		return err
@@ -57,11 +57,11 @@ func (w *world) applySettings(g *scalingGroup, in scalingSettings, create bool) 
 	}
 	g.HealthCheck = cmp.Or(in.HealthCheckType, g.HealthCheck)
 	g.ServiceRole = cmp.Or(in.ServiceLinkedRoleARN, g.ServiceRole)
-	assign(&g.Grace, in.HealthCheckGracePeriod)
-	assign(&g.Cooldown, in.DefaultCooldown)
-	assign(&g.MaxLifetime, in.MaxInstanceLifetime)
-	assign(&g.Protected, in.NewInstancesProtectedFromScaleIn)
-	g.Options.take(in.scalingOptions)
+	assignIfSet(&g.Grace, in.HealthCheckGracePeriod)
+	assignIfSet(&g.Cooldown, in.DefaultCooldown)
+	assignIfSet(&g.MaxLifetime, in.MaxInstanceLifetime)
+	assignIfSet(&g.Protected, in.NewInstancesProtectedFromScaleIn)
+	g.Options.merge(in.scalingOptions)
 	if len(in.TerminationPolicies) > 0 {
 		g.Policies = in.TerminationPolicies
 	}
@@ -71,20 +71,20 @@ func (w *world) applySettings(g *scalingGroup, in scalingSettings, create bool) 
 	return w.applyTemplate(g, in, create)
 }
 
-func assign[T any](to *T, sent *T) {
+func assignIfSet[T any](to *T, sent *T) {
 	if sent != nil {
 		*to = *sent
 	}
 }
 
-// applySizes keeps the desired capacity within the bounds, as AWS does when bounds move past it;
-// one that is asked for outside the bounds is refused.
+// applySizes applies the minimum, maximum and desired capacity. As in AWS, the current desired capacity is clamped to the new
+// bounds, and an explicit one outside the bounds is rejected.
 func (g *scalingGroup) applySizes(in scalingSettings, create bool) error {
 	if create && (in.MinSize == nil || in.MaxSize == nil) {
 		return invalidScaling("MinSize and MaxSize are required")
 	}
-	assign(&g.Min, in.MinSize)
-	assign(&g.Max, in.MaxSize)
+	assignIfSet(&g.Min, in.MinSize)
+	assignIfSet(&g.Max, in.MaxSize)
 	if g.Min < 0 || g.Max < g.Min {
 		return invalidScaling("Max bound, %d, must be greater than or equal to min bound, %d", g.Max, g.Min)
 	}
@@ -123,7 +123,7 @@ func (w *world) applySubnets(g *scalingGroup, in scalingSettings, create bool) e
 	return nil
 }
 
-// terminationPolicies are those that AWS knows, other than functions of the user's own.
+// terminationPolicies lists AWS's predefined termination policies. Custom Lambda policies are not simulated.
 var terminationPolicies = []string{
 	"Default", "AllocationStrategy", "ClosestToNextInstanceHour", "NewestInstance", "OldestInstance",
 	"OldestLaunchConfiguration", "OldestLaunchTemplate",

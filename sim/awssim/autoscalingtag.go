@@ -6,7 +6,7 @@ import (
 	"strconv"
 )
 
-// scalingTag is a tag of an Auto Scaling group, in both directions.
+// scalingTag is a tag of an Auto Scaling group, as used in requests and responses.
 type scalingTag struct {
 	ResourceID        string `wire:"ResourceId" xml:"ResourceId"`
 	ResourceType      string
@@ -30,7 +30,7 @@ func (w *world) setScalingTags(g *scalingGroup, tags []scalingTag) {
 	}
 }
 
-// scalingTagsOf lists the tags of a group by key.
+// scalingTagsOf returns the tags of a group, sorted by key.
 func (w *world) scalingTagsOf(g *scalingGroup) []scalingTag {
 	var list []scalingTag
 	tags := w.Tags[g.ARN]
@@ -40,8 +40,8 @@ func (w *world) scalingTagsOf(g *scalingGroup) []scalingTag {
 	return list
 }
 
-// propagated lists the tags that a group gives its new instances.
-func (w *world) propagated(g *scalingGroup) []tag {
+// propagatedTags returns the tags that a group propagates to new instances.
+func (w *world) propagatedTags(g *scalingGroup) []tag {
 	var list []tag
 	for _, t := range w.scalingTagsOf(g) {
 		if t.PropagateAtLaunch {
@@ -55,9 +55,9 @@ type scalingTagsInput struct {
 	Tags []scalingTag
 }
 
-// byGroup sorts a request's tags to their groups, and refuses groups that do not exist.
-func (w *world) byGroup(tags []scalingTag) (map[*scalingGroup][]scalingTag, error) {
-	sorted := map[*scalingGroup][]scalingTag{}
+// tagsByScalingGroup groups a request's tags by Auto Scaling group. It returns an error if a group does not exist.
+func (w *world) tagsByScalingGroup(tags []scalingTag) (map[*scalingGroup][]scalingTag, error) {
+	byGroup := map[*scalingGroup][]scalingTag{}
 	for _, t := range tags {
 		if t.ResourceType != "auto-scaling-group" {
 			return nil, invalidScaling("Resource type '%s' is not valid. Valid resource type: auto-scaling-group", t.ResourceType)
@@ -66,30 +66,30 @@ func (w *world) byGroup(tags []scalingTag) (map[*scalingGroup][]scalingTag, erro
 		if err != nil {
 			return nil, err
 		}
-		sorted[g] = append(sorted[g], t)
+		byGroup[g] = append(byGroup[g], t)
 	}
-	return sorted, nil
+	return byGroup, nil
 }
 
 func (w *world) createOrUpdateScalingTags(in scalingTagsInput) (none, error) {
-	sorted, err := w.byGroup(in.Tags)
+	byGroup, err := w.tagsByScalingGroup(in.Tags)
 	if err != nil {
 		return none{}, err
 	}
-	for g, tags := range sorted {
+	for g, tags := range byGroup {
 		if err := scalingTags.check(w.Tags[g.ARN], plainTags(tags)); err != nil {
 			return none{}, err
 		}
 	}
-	for g, tags := range sorted {
+	for g, tags := range byGroup {
 		w.setScalingTags(g, tags)
 	}
 	return none{}, nil
 }
 
 func (w *world) deleteScalingTags(in scalingTagsInput) (none, error) {
-	sorted, err := w.byGroup(in.Tags)
-	for g, tags := range sorted {
+	byGroup, err := w.tagsByScalingGroup(in.Tags)
+	for g, tags := range byGroup {
 		for _, t := range tags {
 			w.untag(g.ARN, t.Key)
 			delete(g.Propagate, t.Key)
@@ -121,7 +121,7 @@ func (w *world) describeScalingTags(in describeScalingTagsInput) (describeScalin
 			}
 		}
 	}
-	// A group's name holds no colon, so the key below sorts as the list does.
+	// NUL sorts before every character of a group name, so the page key below sorts in the same order as the list.
 	cut, next, err := scalingList(found, func(t scalingTag) string { return t.ResourceID + "\x00" + t.Key }, in.scalingPage)
 	return describeScalingTagsOutput{members[scalingTag]{cut}, next}, err
 }
@@ -131,13 +131,13 @@ func (t scalingTag) matches(filters []scalingFilter) (bool, error) {
 	for _, f := range filters {
 		switch f.Name {
 		case "auto-scaling-group":
-			all = all && f.takes(t.ResourceID)
+			all = all && f.matchesAny(t.ResourceID)
 		case "key":
-			all = all && f.takes(t.Key)
+			all = all && f.matchesAny(t.Key)
 		case "value":
-			all = all && f.takes(t.Value)
+			all = all && f.matchesAny(t.Value)
 		case "propagate-at-launch":
-			all = all && f.takes(strconv.FormatBool(t.PropagateAtLaunch))
+			all = all && f.matchesAny(strconv.FormatBool(t.PropagateAtLaunch))
 		default:
 			return false, invalidScaling("Filter type %s is not correct. Allowed Filter types are: auto-scaling-group, key, value, propagate-at-launch", f.Name)
 		}

@@ -9,8 +9,8 @@ type groupTargetsInput struct {
 	TargetGroupARNs      []string
 }
 
-// attachTargetGroups registers what is in service with more target groups. Attaching twice is no
-// error to AWS.
+// attachTargetGroups attaches target groups and registers the instances that are in service. As in AWS, attaching a target group
+// twice is not an error.
 func (w *world) attachTargetGroups(in groupTargetsInput) (none, error) {
 	return w.onScalingGroup(in.AutoScalingGroupName, func(g *scalingGroup) error {
 		if err := w.checkTargetGroups(in.TargetGroupARNs); err != nil {
@@ -22,8 +22,8 @@ func (w *world) attachTargetGroups(in groupTargetsInput) (none, error) {
 			}
 			g.TargetARNs = append(g.TargetARNs, arn)
 			for _, i := range g.Instances {
-				if i.State == "InService" && g.does("AddToLoadBalancer") {
-					w.register(arn, i)
+				if i.State == "InService" && g.isProcessActive("AddToLoadBalancer") {
+					w.registerGroupInstance(arn, i)
 				}
 			}
 		}
@@ -80,7 +80,8 @@ func (w *world) describeAttachedTargetGroups(in describeAttachedInput) (describe
 	return out, err
 }
 
-// attachmentState is InService once a target is healthy, Added once all are registered.
+// attachmentState returns InService if an instance of the group is a healthy target, and Added if none is. It returns Adding if
+// the target group does not exist.
 func (w *world) attachmentState(g *scalingGroup, arn string) string {
 	tg, exists := w.TargetGroups[arn]
 	if !exists {

@@ -7,13 +7,13 @@ import (
 	"strings"
 )
 
-// awsJSON is the protocol of SQS and EventBridge: the operation in a header, JSON in and out.
+// awsJSON is the protocol of services such as SQS and EventBridge. A header names the operation, and the bodies are JSON.
 type awsJSON struct {
 	contentType string
 	// shapes is the namespace of error names.
 	shapes string
-	// legacy are the error codes of the service's former query protocol. Clients are told them too,
-	// and show them in place of the new ones.
+	// legacy maps error codes to those of the service's former query protocol. Responses carry both, and clients show the legacy
+	// code.
 	legacy map[string]string
 }
 
@@ -24,7 +24,7 @@ func (awsJSON) parse(r *http.Request, body []byte) (string, func(any) error, err
 	}
 	decode := func(in any) error {
 		strict := json.NewDecoder(bytes.NewReader(body))
-		strict.DisallowUnknownFields() // what is not simulated must not be ignored
+		strict.DisallowUnknownFields() // reject parameters that are not simulated
 		if err := strict.Decode(in); err != nil {
 			return refuse("SerializationException", "%v", err)
 		}
@@ -33,7 +33,7 @@ func (awsJSON) parse(r *http.Request, body []byte) (string, func(any) error, err
 	return operation, decode, nil
 }
 
-func (p awsJSON) answer(_, requestID string, out any) (response, error) {
+func (p awsJSON) encodeResult(_, requestID string, out any) (response, error) {
 	body, err := json.Marshal(out)
 	return response{
 		status: http.StatusOK, contentType: p.contentType, body: body,
@@ -41,7 +41,7 @@ func (p awsJSON) answer(_, requestID string, out any) (response, error) {
 	}, err
 }
 
-func (p awsJSON) refusal(requestID string, e *apiError) response {
+func (p awsJSON) encodeError(requestID string, e *apiError) response {
 	body, _ := json.Marshal(map[string]string{"__type": p.shapes + "#" + e.Code, "message": e.Message})
 	header := map[string]string{"X-Amzn-RequestId": requestID}
 	if code, exists := p.legacy[e.Code]; exists {

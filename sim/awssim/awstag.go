@@ -1,6 +1,6 @@
 package awssim
 
-// WriteTags tags a resource of EC2 as AWS itself does, which may use keys that begin with "aws:".
+// WriteTags tags an EC2 resource as AWS itself would, so keys may begin with "aws:".
 func (r *Region) WriteTags(id string, tags map[string]string) {
 	r.update(func(w *world) {
 		for key, value := range tags {

@@ -6,25 +6,24 @@ import (
 	"time"
 )
 
-// Boot starts the software of an instance when its instance reaches running. The region knows nothing
-// of what that software is.
+// Boot starts the software of an instance when the instance enters the running state. The region does not know what the software
+// is.
 //
-// ctx ends when the instance stops dead, also while Boot is still at work. Boot may wait (for a
-// volume to become available, say) as long as ctx lives; the instance is running meanwhile. An
-// error leaves the instance running with nothing on it, as a failed agent would.
+// ctx is canceled when the instance stops, even if Boot has not returned yet. Boot may block until then, for example to wait for
+// a volume, and the instance is running in the meantime. If Boot returns an error, the instance keeps running without software,
+// as it would after its agent failed.
 type Boot func(ctx context.Context, m Guest) (Process, error)
 
 // Process is the software of one instance.
 type Process interface {
-	// Kill stops it dead, as kill -9 does: nothing is flushed, nobody is told. It may return before
-	// the process is gone and may be called more than once.
+	// Kill stops the process abruptly, like kill -9: nothing is flushed and no peer is notified. It may return before the process
+	// is gone, and may be called more than once.
 	Kill()
 	// Done is closed when the process is gone and its volumes are no longer in use.
 	Done() <-chan struct{}
 }
 
-// Guest is what software finds on the instance it was started on. It boots from its user data and
-// its volumes and from nothing else.
+// Guest is the environment of the software on an instance. The software boots only from its user data and its volumes.
 type Guest struct {
 	InstanceID   string
 	InstanceType string
@@ -35,32 +34,31 @@ type Guest struct {
 	UserData     []byte            // decoded
 	Tags         map[string]string // of the instance
 
-	// Volumes lists the volumes of the instance's zone that carry all the tags asked for, by id; an
-	// empty value asks for the key alone. Volumes attached elsewhere are listed too.
+	// Volumes lists the volumes in the instance's zone that have all the given tags, sorted by ID. An empty tag value matches any
+	// value. Volumes attached to other instances are included.
 	Volumes func(tags map[string]string) []AttachableVolume
-	// Attach attaches a volume under a device name (/dev/xvdu) and gives its folder. Attaching what
-	// this instance already has attached under that device gives the folder again, so that a
-	// rebooted instance finds its volumes. The errors are those of the AWS operation:
-	// InvalidVolume.ZoneMismatch, VolumeInUse, …
+	// Attach attaches a volume under a device name, such as /dev/xvdu, and returns its directory. If the volume is already
+	// attached to this instance under that name, Attach returns the directory again, so that a rebooted instance finds its
+	// volumes. The errors are those of AttachVolume, such as InvalidVolume.ZoneMismatch and VolumeInUse.
 	Attach func(volumeID, device string) (dir string, err error)
 
-	// Receive takes messages from a queue of the region, given by its name; they come again after the
-	// queue's visibility timeout unless Delete is told their receipt.
+	// Receive returns messages from the named queue. A message is delivered again after the queue's visibility timeout, unless
+	// Delete is called with its receipt.
 	Receive func(queue string) []Message
 	Delete  func(queue, receipt string)
-	// Complete lets an instance go on that waits for a lifecycle hook of its group.
+	// Complete completes the lifecycle action that an instance of the group is waiting for.
 	Complete func(group, hook, instanceID string) error
 
-	// Read and Write get and put an object of S3, named s3://BUCKET/KEY. Reading one that is not there is
-	// fs.ErrNotExist, and every other error leaves open whether it is.
+	// Read and Write get and put the S3 object at s3://BUCKET/KEY. Read returns fs.ErrNotExist if the object does not exist.
+	// After any other error, it is unknown whether the object exists.
 	Read  func(url string) ([]byte, error)
 	Write func(url string, data []byte) error
 	// List returns the URLs of the objects whose URL starts with a prefix, sorted. Remove deletes an object.
 	List   func(prefix string) []string
 	Remove func(url string) error
-	// Now is the time in the region.
+	// Now returns the region's simulated time.
 	Now func() time.Time
-	// Instances lists all instances of the region, as controllers on a control plane may.
+	// Instances lists all instances of the region, as a controller on a control-plane node can.
 	Instances func() []Instance
 }
 
@@ -72,6 +70,6 @@ type AttachableVolume struct {
 	ID         string
 	State      string // creating, available, in-use
 	Tags       map[string]string
-	AttachedTo string // instance id, or empty
-	Device     string // where it is attached, or empty
+	AttachedTo string // instance ID, or empty
+	Device     string // device name, or empty if not attached
 }

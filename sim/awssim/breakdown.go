@@ -2,33 +2,32 @@ package awssim
 
 import "time"
 
-// Launch is an instance that an Auto Scaling group or a caller is about to start, or that is about to
-// boot.
+// Launch describes an instance that is about to be launched, by an Auto Scaling group or a caller, or is about to boot.
 type Launch struct {
-	Instance string // empty while the launch may still be refused
+	Instance string // empty while the launch may still be rejected
 	Type     string
-	Image    string // an AMI id
+	Image    string // an AMI ID
 	Zone     string
-	// Template and Version say what it is made from: the template's name, and the version's number.
+	// Template and Version are the name and version number of the launch template.
 	Template string
 	Version  int
 }
 
-// LaunchFate is what becomes of a launch.
+// LaunchFate is the outcome of a launch.
 type LaunchFate int
 
-// The fates of a launch, by EC2's codes. Callers see the code, Auto Scaling activities the words.
+// The outcomes of a launch, with EC2's error codes. API callers see the code, and Auto Scaling activities show the message.
 const (
 	Launches           LaunchFate = iota
-	NoCapacity                    // InsufficientInstanceCapacity: the zone has no room for the type
+	NoCapacity                    // InsufficientInstanceCapacity: the zone has no capacity for the type
 	NoVCPUs                       // VcpuLimitExceeded: the account's quota is used up
-	NoImage                       // InvalidAMIID.NotFound: somebody took the image away
-	TypeNotInZone                 // Unsupported: the zone does not have the type
+	NoImage                       // InvalidAMIID.NotFound: the image was deregistered
+	TypeNotInZone                 // Unsupported: the zone does not offer the type
 	NoAddressesLeft               // InsufficientFreeAddressesInSubnet
-	LaunchRefusedOddly            // a code that nobody has a sentence for
+	LaunchRefusedOddly            // PendingVerification: a code that Quorate has no specific message for
 )
 
-// SetLaunches replaces the hook that decides the fate of launches; nil lets all proceed. It may not
+// SetLaunches sets the hook that decides the outcome of each launch. With a nil hook, all launches proceed. The hook must not
 // call methods of the Region.
 func (r *Region) SetLaunches(decide func(Launch) LaunchFate) {
 	r.mu.Lock()
@@ -36,16 +35,16 @@ func (r *Region) SetLaunches(decide func(Launch) LaunchFate) {
 	r.breakdowns.launch = decide
 }
 
-// SetBoots replaces the hook that says which instances boot; nil lets all of them. The others run as
-// far as EC2 can tell, with nothing on them. It may not call methods of the Region.
+// SetBoots sets the hook that decides whether an instance boots. With a nil hook, all instances boot. An instance that does not
+// boot is running according to EC2, but has no software. The hook must not call methods of the Region.
 func (r *Region) SetBoots(boots func(Launch) bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.breakdowns.boots = boots
 }
 
-// StickVolume lets the present attachment of a volume survive the end of its instance, and any
-// DetachVolume that does not force it: that one detaches for ever.
+// StickVolume makes the current attachment of a volume stuck, so that it survives the termination of the instance. DetachVolume
+// without Force leaves the volume detaching forever.
 func (r *Region) StickVolume(volumeID string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -55,10 +54,10 @@ func (r *Region) StickVolume(volumeID string) {
 	r.breakdowns.stuck[volumeID] = true
 }
 
-// LoseVolume takes a volume away for good, with all that was on it, wherever it is attached.
+// LoseVolume permanently removes a volume and its data, even if the volume is attached.
 func (r *Region) LoseVolume(volumeID string) { r.update(func(w *world) { w.removeVolume(volumeID) }) }
 
-// Backdate moves the launch time of an instance into the past. It reports whether there is one with that id.
+// Backdate moves the launch time of an instance into the past. It reports whether the instance exists.
 func (r *Region) Backdate(id string, by time.Duration) (found bool) {
 	r.update(func(w *world) {
 		if i, ok := w.Instances[id]; ok {
@@ -68,15 +67,15 @@ func (r *Region) Backdate(id string, by time.Duration) (found bool) {
 	return found
 }
 
-// breakdowns are what tests and demonstrations broke on purpose.
-type breakdowns struct {
+// injectedFailures holds the launch, boot and volume failures that tests and demos have set up.
+type injectedFailures struct {
 	launch func(Launch) LaunchFate
 	boots  func(Launch) bool
-	stuck  map[string]bool // by volume
+	stuck  map[string]bool // by volume ID
 }
 
-// refusal is the error of a launch's fate in EC2's words, or nil.
-func (f LaunchFate) refusal(l Launch) *apiError {
+// launchError returns EC2's error for the outcome, or nil if the launch succeeds.
+func (f LaunchFate) launchError(l Launch) *apiError {
 	switch f {
 	case NoCapacity:
 		return refuseStatus(500, noCapacity, "We currently do not have sufficient %s capacity in the Availability Zone you requested (%s). "+
@@ -97,7 +96,7 @@ func (f LaunchFate) refusal(l Launch) *apiError {
 	}
 }
 
-// launchOf is what the hooks get to see of an instance.
+// launchOf returns the description of an instance that the hooks receive.
 func (w *world) launchOf(i *instance) Launch {
 	l := Launch{Instance: i.ID, Type: i.Type, Image: i.Image.ID, Zone: i.Zone, Version: i.Version}
 	if t, exists := w.LaunchTemplates[i.TemplateID]; exists {
@@ -106,34 +105,34 @@ func (w *world) launchOf(i *instance) Launch {
 	return l
 }
 
-// brokenLaunch refuses what only a real launch meets, and goneImage what dry runs and the settings of
-// Auto Scaling groups are checked for too.
-func (w *world) brokenLaunch(i *instance) error {
-	return w.refusedLaunch(i, func(f LaunchFate) bool { return f != NoImage })
+// injectedLaunchError returns the injected error that only a real launch hits. injectedImageError returns the one that dry runs
+// and the validation of Auto Scaling groups hit too.
+func (w *world) injectedLaunchError(i *instance) error {
+	return w.launchHookError(i, func(f LaunchFate) bool { return f != NoImage })
 }
 
-func (w *world) goneImage(i *instance) error {
-	return w.refusedLaunch(i, func(f LaunchFate) bool { return f == NoImage })
+func (w *world) injectedImageError(i *instance) error {
+	return w.launchHookError(i, func(f LaunchFate) bool { return f == NoImage })
 }
 
-func (w *world) refusedLaunch(i *instance, counts func(LaunchFate) bool) error {
+func (w *world) launchHookError(i *instance, applies func(LaunchFate) bool) error {
 	decide := w.region.breakdowns.launch
 	if decide == nil {
 		return nil
 	}
-	fate := decide(w.launchOf(i))
-	if refused := fate.refusal(w.launchOf(i)); refused != nil && counts(fate) {
+	outcome := decide(w.launchOf(i))
+	if refused := outcome.launchError(w.launchOf(i)); refused != nil && applies(outcome) {
 		return refused
 	}
 	return nil
 }
 
-func (w *world) boots(i *instance) bool {
+func (w *world) shouldBoot(i *instance) bool {
 	boots := w.region.breakdowns.boots
 	return boots == nil || boots(w.launchOf(i))
 }
 
-// stuck says whether the volume's attachment holds against anything but force.
-func (w *world) stuck(volumeID string) bool { return w.region.breakdowns.stuck[volumeID] }
+// isVolumeStuck reports whether the volume can only be detached by force.
+func (w *world) isVolumeStuck(volumeID string) bool { return w.region.breakdowns.stuck[volumeID] }
 
-func (w *world) unstick(volumeID string) { delete(w.region.breakdowns.stuck, volumeID) }
+func (w *world) unstickVolume(volumeID string) { delete(w.region.breakdowns.stuck, volumeID) }

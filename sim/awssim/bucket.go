@@ -10,27 +10,26 @@ import (
 	"time"
 )
 
-// bucket belongs to the account. It may be in another region than the simulated one: requests for it
-// are then sent there.
+// bucket is an S3 bucket of the account. If it is in a region other than the request's, the request is redirected.
 type bucket struct {
 	Name    string
 	Region  string
 	Created time.Time
 	Objects map[string]*object
-	// Policy is empty for none. A public one is refused until the public access block is deleted.
+	// Policy is empty if there is none. A public policy is rejected until the public access block is deleted.
 	Policy      string
 	MayBePublic bool
 	// Versioning is Enabled, Suspended, or empty if it was never set.
 	Versioning string
-	// Lifecycle is the configuration as it was sent, in XML; empty for none. TransitionMinimum was sent with it.
+	// Lifecycle is the XML configuration as it was sent, or empty. TransitionMinimum is the header that was sent with it.
 	Lifecycle, TransitionMinimum string
 }
 
 // bucketName follows the naming rules of general purpose buckets.
 var bucketName = regexp.MustCompile(`^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$`)
 
-// anyBucket finds a bucket wherever it is.
-func (w *world) anyBucket(name string) (*bucket, error) {
+// bucketInAnyRegion returns the named bucket, whichever region it is in.
+func (w *world) bucketInAnyRegion(name string) (*bucket, error) {
 	b, found := w.Buckets[name]
 	if !found {
 		return nil, refuseStatus(http.StatusNotFound, "NoSuchBucket", "The specified bucket does not exist")
@@ -38,9 +37,9 @@ func (w *world) anyBucket(name string) (*bucket, error) {
 	return b, nil
 }
 
-// bucket finds a bucket and sends requests for another region there.
+// bucket returns the request's bucket, or a PermanentRedirect error if the bucket is in another region.
 func (w *world) bucket(in s3Request) (*bucket, error) {
-	b, err := w.anyBucket(in.Bucket)
+	b, err := w.bucketInAnyRegion(in.Bucket)
 	if err != nil {
 		return nil, err
 	}
@@ -56,53 +55,53 @@ func (w *world) bucket(in s3Request) (*bucket, error) {
 type createBucketXML struct {
 	XMLName            xml.Name `xml:"CreateBucketConfiguration"`
 	LocationConstraint string
-	unread
+	unknownElements
 }
 
-// createBucket makes it in the region that the body names; only us-east-1 goes without saying.
-func (w *world) createBucket(in s3Request) (s3Answer, error) {
+// createBucket creates a bucket in the region that the body names. Only requests to us-east-1 may omit the region.
+func (w *world) createBucket(in s3Request) (s3Response, error) {
 	var body createBucketXML
 	if len(in.Body) > 0 {
 		if err := xml.Unmarshal(in.Body, &body); err != nil {
-			return s3Answer{}, malformedXML()
+			return s3Response{}, malformedXML()
 		}
 	}
-	if name, left := body.surplus(); left {
-		return s3Answer{}, notImplemented("the element " + name)
+	if name, left := body.firstUnknown(); left {
+		return s3Response{}, notImplemented("the element " + name)
 	}
 	if !bucketName.MatchString(in.Bucket) {
-		return s3Answer{}, refuse("InvalidBucketName", "The specified bucket is not valid.")
+		return s3Response{}, refuse("InvalidBucketName", "The specified bucket is not valid.")
 	}
-	region, err := constrained(in.Region, body.LocationConstraint)
+	region, err := resolveBucketRegion(in.Region, body.LocationConstraint)
 	if err != nil {
-		return s3Answer{}, err
+		return s3Response{}, err
 	}
-	made := s3Answer{header: map[string]string{"Location": "/" + in.Bucket}}
+	created := s3Response{header: map[string]string{"Location": "/" + in.Bucket}}
 	if _, taken := w.Buckets[in.Bucket]; taken {
-		if region == "us-east-1" { // as in the first years of S3
-			return made, nil
+		if region == "us-east-1" { // legacy behavior: re-creating one's own bucket succeeds
+			return created, nil
 		}
-		return s3Answer{}, refuseStatus(http.StatusConflict, "BucketAlreadyOwnedByYou", "Your previous request to create the named bucket succeeded and you already own it.")
+		return s3Response{}, refuseStatus(http.StatusConflict, "BucketAlreadyOwnedByYou", "Your previous request to create the named bucket succeeded and you already own it.")
 	}
 	w.Buckets[in.Bucket] = &bucket{Name: in.Bucket, Region: region, Created: w.now(), Objects: map[string]*object{}}
-	return made, nil
+	return created, nil
 }
 
 func malformedXML() *apiError {
 	return refuse("MalformedXML", "The XML you provided was not well-formed or did not validate against our published schema")
 }
 
-// AddBucket gives the account a bucket in this region, as somebody does who begins with kops.
+// AddBucket creates a bucket in this region, as a user does before running kops for the first time.
 func (r *Region) AddBucket(name string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	w := r.world
 	w.Buckets[name] = &bucket{Name: name, Region: r.cfg.Region, Created: w.now(), Objects: map[string]*object{}}
-	r.remember()
+	r.saveSnapshot()
 }
 
-// constrained is the region that a bucket comes to be in.
-func constrained(signed, location string) (string, error) {
+// resolveBucketRegion returns the region of a new bucket, given the request's signing region and location constraint.
+func resolveBucketRegion(signed, location string) (string, error) {
 	switch {
 	case location == "" && signed == "us-east-1":
 		return signed, nil
@@ -114,12 +113,12 @@ func constrained(signed, location string) (string, error) {
 	return location, nil
 }
 
-func (w *world) headBucket(in s3Request) (s3Answer, error) {
+func (w *world) headBucket(in s3Request) (s3Response, error) {
 	b, err := w.bucket(in)
 	if err != nil {
-		return s3Answer{}, err
+		return s3Response{}, err
 	}
-	return s3Answer{header: map[string]string{"x-amz-bucket-region": b.Region}}, nil
+	return s3Response{header: map[string]string{"x-amz-bucket-region": b.Region}}, nil
 }
 
 type locationXML struct {
@@ -127,32 +126,32 @@ type locationXML struct {
 	Region  string   `xml:",chardata"`
 }
 
-// getBucketLocation is answered in every region, and is empty for us-east-1.
-func (w *world) getBucketLocation(in s3Request) (s3Answer, error) {
-	b, err := w.anyBucket(in.Bucket)
+// getBucketLocation works from every region. The location is empty for us-east-1.
+func (w *world) getBucketLocation(in s3Request) (s3Response, error) {
+	b, err := w.bucketInAnyRegion(in.Bucket)
 	if err == nil {
 		err = w.checkBucketOwner(in.Bucket)
 	}
 	if err != nil {
-		return s3Answer{}, err
+		return s3Response{}, err
 	}
 	location := b.Region
 	if location == "us-east-1" {
 		location = ""
 	}
-	return s3Answer{xml: locationXML{Region: location}}, nil
+	return s3Response{xml: locationXML{Region: location}}, nil
 }
 
-func (w *world) deleteBucket(in s3Request) (s3Answer, error) {
+func (w *world) deleteBucket(in s3Request) (s3Response, error) {
 	b, err := w.bucket(in)
 	if err != nil {
-		return s3Answer{}, err
+		return s3Response{}, err
 	}
 	if len(b.Objects) > 0 {
-		return s3Answer{}, refuseStatus(http.StatusConflict, "BucketNotEmpty", "The bucket you tried to delete is not empty")
+		return s3Response{}, refuseStatus(http.StatusConflict, "BucketNotEmpty", "The bucket you tried to delete is not empty")
 	}
 	delete(w.Buckets, b.Name)
-	return s3Answer{status: http.StatusNoContent}, nil
+	return s3Response{status: http.StatusNoContent}, nil
 }
 
 type bucketXML struct {
@@ -166,15 +165,15 @@ type listBucketsXML struct {
 	Buckets []bucketXML `xml:"Buckets>Bucket"`
 }
 
-func (w *world) listBuckets(s3Request) (s3Answer, error) {
+func (w *world) listBuckets(s3Request) (s3Response, error) {
 	out := listBucketsXML{OwnerID: w.account()}
 	for _, name := range slices.Sorted(maps.Keys(w.Buckets)) {
 		out.Buckets = append(out.Buckets, bucketXML{name, w.Buckets[name].Created.UTC().Truncate(time.Millisecond)})
 	}
-	return s3Answer{xml: out}, nil
+	return s3Response{xml: out}, nil
 }
 
-// objectIDs name the objects: BUCKET/KEY.
+// objectIDs yields BUCKET/KEY for every object.
 func (w *world) objectIDs() iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for _, b := range w.Buckets {

@@ -10,15 +10,15 @@ import (
 
 func TestALifecycleConfigurationReplacesAllRules(t *testing.T) {
 	ctx := t.Context()
-	client := newWorld(t).bucket(t, "state")
+	client := newWorld(t).createBucket(t, "state")
 	read := &s3.GetBucketLifecycleConfigurationInput{Bucket: aws.String("state")}
-	call(client.GetBucketLifecycleConfiguration(ctx, read)).refused(t, "NoSuchLifecycleConfiguration")
+	call(client.GetBucketLifecycleConfiguration(ctx, read)).wantCode(t, "NoSuchLifecycleConfiguration")
 	for _, id := range []string{"first", "second"} {
 		rule := types.LifecycleRule{ID: &id, Status: "Enabled", Filter: &types.LifecycleRuleFilter{}, Expiration: &types.LifecycleExpiration{Days: aws.Int32(1)}}
 		configuration := &types.BucketLifecycleConfiguration{Rules: []types.LifecycleRule{rule}}
 		call(client.PutBucketLifecycleConfiguration(ctx, &s3.PutBucketLifecycleConfigurationInput{Bucket: read.Bucket, LifecycleConfiguration: configuration})).must(t)
 	}
 	if rules := call(client.GetBucketLifecycleConfiguration(ctx, read)).must(t).Rules; len(rules) != 1 || *rules[0].ID != "second" {
-		t.Errorf("rules: %+v", rules)
+		t.Errorf("rules = %+v, want only the second rule", rules)
 	}
 }

@@ -6,8 +6,8 @@ import (
 	"net/http"
 )
 
-// Buckets are as those made since 2023: their owner owns every object, access control lists are off, the
-// public is kept out until somebody deletes that block, and all is encrypted.
+// Buckets have the defaults that AWS has used since 2023. The bucket owner owns every object, ACLs are disabled, and all objects
+// are encrypted. Public access is blocked until the public access block is deleted.
 
 type aclXML struct {
 	XMLName xml.Name   `xml:"http://s3.amazonaws.com/doc/2006-03-01/ AccessControlPolicy"`
@@ -26,16 +26,16 @@ type granteeXML struct {
 	ID        string
 }
 
-// getObjectACL says that all is the owner's, which is all that can be.
-func (w *world) getObjectACL(in s3Request) (s3Answer, error) {
+// getObjectACL reports full control for the bucket owner, which is the only possible grant when ACLs are disabled.
+func (w *world) getObjectACL(in s3Request) (s3Response, error) {
 	if _, err := w.object(in); err != nil {
-		return s3Answer{}, err
+		return s3Response{}, err
 	}
 	owner := granteeXML{"http://www.w3.org/2001/XMLSchema-instance", "CanonicalUser", w.account()}
-	return s3Answer{xml: aclXML{OwnerID: w.account(), Grants: []grantXML{{owner, "FULL_CONTROL"}}}}, nil
+	return s3Response{xml: aclXML{OwnerID: w.account(), Grants: []grantXML{{owner, "FULL_CONTROL"}}}}, nil
 }
 
-// checkACL refuses what a request wants others to may with an object.
+// checkACL rejects a request with any canned ACL other than bucket-owner-full-control.
 func checkACL(header http.Header) error {
 	if acl := header.Get("x-amz-acl"); acl != "" && acl != "bucket-owner-full-control" {
 		return refuse("AccessControlListNotSupported", "The bucket does not allow ACLs")
@@ -48,10 +48,10 @@ type ownershipXML struct {
 	Ownership string   `xml:"Rule>ObjectOwnership"`
 }
 
-// getBucketOwnershipControls says what is so of every bucket that was made since April 2023: it takes no ACLs.
-func (w *world) getBucketOwnershipControls(in s3Request) (s3Answer, error) {
+// getBucketOwnershipControls reports that ACLs are disabled, the default for buckets created since April 2023.
+func (w *world) getBucketOwnershipControls(in s3Request) (s3Response, error) {
 	_, err := w.bucket(in)
-	return s3Answer{xml: ownershipXML{Ownership: "BucketOwnerEnforced"}}, err
+	return s3Response{xml: ownershipXML{Ownership: "BucketOwnerEnforced"}}, err
 }
 
 type encryptionXML struct {
@@ -59,45 +59,45 @@ type encryptionXML struct {
 	Algorithm string   `xml:"Rule>ApplyServerSideEncryptionByDefault>SSEAlgorithm"`
 }
 
-func (w *world) getBucketEncryption(in s3Request) (s3Answer, error) {
+func (w *world) getBucketEncryption(in s3Request) (s3Response, error) {
 	if _, err := w.bucket(in); err != nil {
-		return s3Answer{}, err
+		return s3Response{}, err
 	}
-	return s3Answer{xml: encryptionXML{Algorithm: "AES256"}}, nil
+	return s3Response{xml: encryptionXML{Algorithm: "AES256"}}, nil
 }
 
-// deletePublicAccessBlock lets policies open the bucket to everybody.
-func (w *world) deletePublicAccessBlock(in s3Request) (s3Answer, error) {
+// deletePublicAccessBlock allows the bucket to have a public policy.
+func (w *world) deletePublicAccessBlock(in s3Request) (s3Response, error) {
 	b, err := w.bucket(in)
 	if err != nil {
-		return s3Answer{}, err
+		return s3Response{}, err
 	}
 	b.MayBePublic = true
-	return s3Answer{status: http.StatusNoContent}, nil
+	return s3Response{status: http.StatusNoContent}, nil
 }
 
-func (w *world) putBucketPolicy(in s3Request) (s3Answer, error) {
+func (w *world) putBucketPolicy(in s3Request) (s3Response, error) {
 	b, err := w.bucket(in)
 	if err != nil {
-		return s3Answer{}, err
+		return s3Response{}, err
 	}
 	content, err := readBody(in.Header, in.Body)
 	if err != nil {
-		return s3Answer{}, err
+		return s3Response{}, err
 	}
 	public, err := isPublicPolicy(content.data)
 	if err != nil {
-		return s3Answer{}, err
+		return s3Response{}, err
 	}
 	if public && !b.MayBePublic {
-		return s3Answer{}, refuseStatus(http.StatusForbidden, "AccessDenied",
+		return s3Response{}, refuseStatus(http.StatusForbidden, "AccessDenied",
 			"User is not authorized to perform: s3:PutBucketPolicy because public policies are blocked by the BlockPublicPolicy block public access setting.")
 	}
 	b.Policy = string(content.data)
-	return s3Answer{status: http.StatusNoContent}, nil
+	return s3Response{status: http.StatusNoContent}, nil
 }
 
-// policyOf is the policy that a bucket has.
+// policyOf returns the policy of the request's bucket, or NoSuchBucketPolicy.
 func (w *world) policyOf(in s3Request) (string, error) {
 	b, err := w.bucket(in)
 	if err != nil {
@@ -109,9 +109,9 @@ func (w *world) policyOf(in s3Request) (string, error) {
 	return b.Policy, nil
 }
 
-func (w *world) getBucketPolicy(in s3Request) (s3Answer, error) {
+func (w *world) getBucketPolicy(in s3Request) (s3Response, error) {
 	policy, err := w.policyOf(in)
-	return s3Answer{header: map[string]string{"Content-Type": "application/json"}, data: policy}, err
+	return s3Response{header: map[string]string{"Content-Type": "application/json"}, data: policy}, err
 }
 
 type policyStatusXML struct {
@@ -119,16 +119,16 @@ type policyStatusXML struct {
 	IsPublic bool
 }
 
-func (w *world) getBucketPolicyStatus(in s3Request) (s3Answer, error) {
+func (w *world) getBucketPolicyStatus(in s3Request) (s3Response, error) {
 	policy, err := w.policyOf(in)
 	if err != nil {
-		return s3Answer{}, err
+		return s3Response{}, err
 	}
 	public, err := isPublicPolicy([]byte(policy))
-	return s3Answer{xml: policyStatusXML{IsPublic: public}}, err
+	return s3Response{xml: policyStatusXML{IsPublic: public}}, err
 }
 
-// isPublicPolicy says whether a statement allows everybody something, whatever the conditions.
+// isPublicPolicy reports whether the policy has an Allow statement for the principal "*" without a condition.
 func isPublicPolicy(text []byte) (bool, error) {
 	var policy struct {
 		Statement []struct {
@@ -141,11 +141,11 @@ func isPublicPolicy(text []byte) (bool, error) {
 		return false, refuse("MalformedPolicy", "Policies must be valid JSON and the first byte must be '{'")
 	}
 	for _, s := range policy.Statement {
-		who := s.Principal
-		if accounts, ok := who.(map[string]any); ok {
-			who = accounts["AWS"]
+		principal := s.Principal
+		if accounts, ok := principal.(map[string]any); ok {
+			principal = accounts["AWS"]
 		}
-		if s.Effect == "Allow" && who == "*" && s.Condition == nil {
+		if s.Effect == "Allow" && principal == "*" && s.Condition == nil {
 			return true, nil
 		}
 	}

@@ -6,7 +6,7 @@ import (
 	"sync"
 )
 
-// CallCount says how often an operation was called, whatever its fate.
+// CallCount is the number of calls to an operation, including those that failed.
 type CallCount struct {
 	Service   string
 	Operation string
@@ -14,15 +14,15 @@ type CallCount struct {
 	Count     int
 }
 
-// accounts counts the calls of a region.
-type accounts struct {
+// callCounter counts the calls to a region.
+type callCounter struct {
 	mu              sync.Mutex
 	counts          map[[2]string]CallCount
 	reads, mutating int
 }
 
-// arrive counts a call and gives it its number.
-func (a *accounts) arrive(c Call) Call {
+// record counts a call and returns it with its sequence number set.
+func (a *callCounter) record(c Call) Call {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	n := &a.reads
@@ -39,7 +39,7 @@ func (a *accounts) arrive(c Call) Call {
 	return c
 }
 
-// Calls lists how often each operation was called since the last ResetCalls, by service and name.
+// Calls returns the number of calls to each operation since the last ResetCalls, sorted by service and operation.
 func (r *Region) Calls() []CallCount {
 	r.accounts.mu.Lock()
 	defer r.accounts.mu.Unlock()
@@ -53,14 +53,14 @@ func (r *Region) Calls() []CallCount {
 	return list
 }
 
-// MutatingCalls is how many mutating calls have arrived since the last ResetCalls.
+// MutatingCalls returns the number of mutating calls since the last ResetCalls.
 func (r *Region) MutatingCalls() int {
 	r.accounts.mu.Lock()
 	defer r.accounts.mu.Unlock()
 	return r.accounts.mutating
 }
 
-// ResetCalls starts counting anew; the next mutating call is number 1 to the intercept.
+// ResetCalls resets the counters. The intercept sees the next mutating call as number 1.
 func (r *Region) ResetCalls() {
 	r.accounts.mu.Lock()
 	defer r.accounts.mu.Unlock()

@@ -2,19 +2,19 @@ package awssim
 
 import "github.com/quorate/quorate/desired/instancetype"
 
-// A Catalog is what AWS and the publishers of images have changed since the simulator was built.
+// A Catalog describes the changes to images and instance types that were published after the simulator was built.
 type Catalog struct {
-	// Release is a date such as 20260901. Parameters and wildcards then lead to images of that day.
+	// Release is a date such as 20260901. SSM parameters and name wildcards resolve to the images of that date.
 	Release string `json:"imageRelease,omitempty"`
-	// Deregistered are the ids of images that no longer exist.
+	// Deregistered lists the IDs of images that no longer exist.
 	Deregistered []string `json:"deregistered,omitempty"`
-	// Unpublished makes parameters and wildcards lead to no image. Images are still found by id.
+	// Unpublished makes SSM parameters and name wildcards resolve to no image. Images are still found by ID.
 	Unpublished bool `json:"unpublished,omitempty"`
-	// NewTypes are instance types that Quorate's table lacks, each with the name of a known one that it resembles.
+	// NewTypes maps instance types that Quorate's table lacks to the known types that they resemble.
 	NewTypes map[string]string `json:"newTypes,omitempty"`
 }
 
-// SetCatalog replaces what was set before.
+// SetCatalog replaces the region's catalog.
 func (r *Region) SetCatalog(c Catalog) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -9,7 +9,7 @@ import (
 	"github.com/aws/smithy-go/encoding/cbor"
 )
 
-// fromCBOR prepares a value for encoding/json, which takes most of the library's types as they are.
+// fromCBOR converts a CBOR value for encoding/json. Most of the CBOR library's types need no conversion.
 func fromCBOR(v cbor.Value) any {
 	switch v := v.(type) {
 	case cbor.Map:
@@ -36,7 +36,7 @@ func fromCBOR(v cbor.Value) any {
 	return v
 }
 
-// toCBOR makes maps of structs, without the fields that have their zero value.
+// toCBOR converts a Go value to CBOR. Structs become maps without their zero-valued fields.
 func toCBOR(v reflect.Value) cbor.Value {
 	if moment, ok := reflect.TypeAssert[time.Time](v); ok {
 		return &cbor.Tag{ID: 1, Value: cbor.Float64(moment.UnixMilli()) / 1000} // RFC 8949, 3.4.2

@@ -2,13 +2,14 @@ package awssim
 
 import "strings"
 
-// certificateOperations is all of ACM that the simulator knows.
+// certificateOperations lists the simulated ACM operations.
 var certificateOperations = map[string]operation{"DescribeCertificate": reads((*world).describeCertificate)}
 
 var certificateProtocol = awsJSON{contentType: "application/x-amz-json-1.1", shapes: "com.amazonaws.certificatemanager"}
 
-// noCertificate ends the name of a certificate that does not exist. As with keys, any other one is there, and issued.
-const noCertificate = "certificate/" + noKey
+// noCertificate is the ARN suffix of a certificate that does not exist. As with KMS keys, every other certificate exists. Its
+// status is ISSUED.
+const noCertificate = "certificate/" + missingKeyID
 
 type describeCertificateInput struct{ CertificateArn string }
 
@@ -23,7 +24,7 @@ func (w *world) describeCertificate(in describeCertificateInput) (describeCertif
 	return describeCertificateOutput{certificateJSON{in.CertificateArn, "example.com", "ISSUED", "AMAZON_ISSUED"}}, nil
 }
 
-// checkCertificates refuses what a load balancer cannot show.
+// checkCertificates returns CertificateNotFound if one of a listener's certificates does not exist.
 func checkCertificates(arns ...string) error {
 	for _, arn := range arns {
 		if strings.HasSuffix(arn, noCertificate) {

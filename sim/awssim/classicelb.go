@@ -8,23 +8,22 @@ import (
 	"time"
 )
 
-// classicBalancer is a Classic load balancer: the first generation, which AWS knows by name alone.
+// classicBalancer is a Classic load balancer. AWS identifies this first generation by name, not by ARN.
 type classicBalancer struct {
 	Name           string
-	ID             string // in its DNS name
+	ID             string // part of the DNS name
 	Created        time.Time
 	Scheme         string
 	VPCID          string
 	SecurityGroups []string
-	Nodes          []loadBalancerNode // by zone
-	Listeners      []classicListener  // by port
+	Nodes          []loadBalancerNode // sorted by zone
+	Listeners      []classicListener  // sorted by port
 	Check          classicCheck
 	Settings       classicSettings
-	Members        map[string]*classicMember // by instance id
+	Members        map[string]*classicMember // by instance ID
 }
 
-// classicVersion is the API version that tells the first generation's calls from those of the second,
-// which share its service name.
+// classicVersion is the API version that distinguishes Classic calls from ELBv2 calls, which have the same service name.
 const classicVersion = "2012-06-01"
 
 var classicOperations = map[string]operation{
@@ -48,13 +47,13 @@ var classicOperations = map[string]operation{
 	"DescribeTags":                          reads((*world).describeClassicTags),
 }
 
-// AddClassicLoadBalancer makes a load balancer of the old kind as somebody else would: in no subnet,
-// with nothing that it listens on. Groups can be attached to it.
+// AddClassicLoadBalancer creates a Classic load balancer that Quorate does not manage. It has no subnets and no listeners, but
+// Auto Scaling groups can be attached to it.
 func (r *Region) AddClassicLoadBalancer(name string) {
 	r.update(func(w *world) { w.Classic[name] = w.newClassic(name) })
 }
 
-// newClassic has AWS's defaults.
+// newClassic returns a Classic load balancer with AWS's defaults.
 func (w *world) newClassic(name string) *classicBalancer {
 	return &classicBalancer{
 		Name: name, ID: fmt.Sprint(w.region.ids.rand.Uint32()), Created: w.now(), Scheme: "internet-facing",
@@ -82,7 +81,7 @@ func (w *world) createClassic(in createClassicInput) (createClassicOutput, error
 	}
 	b := w.newClassic(in.LoadBalancerName)
 	b.Scheme, b.SecurityGroups = cmp.Or(in.Scheme, b.Scheme), in.SecurityGroups
-	if err := b.listen(in.Listeners); err != nil {
+	if err := b.addListeners(in.Listeners); err != nil {
 		return createClassicOutput{}, err
 	}
 	b.Check.Target = fmt.Sprintf("TCP:%d", in.Listeners[0].InstancePort)
@@ -114,7 +113,7 @@ func (w *world) checkNewClassic(in createClassicInput) error {
 	return cmp.Or(checkELBName("LoadBalancer", in.LoadBalancerName), elbTags.check(nil, in.Tags))
 }
 
-// sameAs says whether a repeated creation asks for what is there.
+// sameAs reports whether a repeated create request has the same settings as the existing load balancer.
 func (b *classicBalancer) sameAs(want *classicBalancer, subnets []string) bool {
 	return b.Scheme == want.Scheme && slices.Equal(b.Listeners, want.Listeners) &&
 		slices.Equal(slices.Sorted(slices.Values(b.SecurityGroups)), slices.Sorted(slices.Values(want.SecurityGroups))) &&
@@ -130,35 +129,35 @@ func (b *classicBalancer) subnets() []string {
 	return ids
 }
 
-// arn is never shown by the first generation's API; tags are kept by it.
+// arn returns the key under which the load balancer's tags are stored. The Classic API never returns an ARN.
 func (b *classicBalancer) arn(w *world) string {
 	return w.arn("elasticloadbalancing", "loadbalancer/"+b.Name)
 }
 
-// placeClassic puts the load balancer into subnets, one of each zone.
+// placeClassic adds the load balancer to subnets, at most one per zone.
 func (w *world) placeClassic(b *classicBalancer, subnets []string) error {
 	var mappings []subnetMapping
 	for _, id := range subnets {
 		mappings = append(mappings, subnetMapping{SubnetID: id})
 	}
-	shape := b.shape()
-	at, err := w.placements(nil, mappings, &shape)
+	common := b.asLoadBalancer()
+	at, err := w.placements(nil, mappings, &common)
 	if err != nil {
 		return err
 	}
-	if b.VPCID != "" && shape.VPCID != b.VPCID {
+	if b.VPCID != "" && common.VPCID != b.VPCID {
 		return invalidConfiguration("The subnets must belong to the VPC of the load balancer '%s'", b.VPCID)
 	}
-	shape.Nodes = b.Nodes
+	common.Nodes = b.Nodes
 	for _, p := range at {
 		if slices.ContainsFunc(b.Nodes, func(n loadBalancerNode) bool { return n.Zone == p.subnet.Zone }) {
 			return invalidConfiguration("A load balancer cannot be attached to multiple subnets in the same Availability Zone")
 		}
 	}
-	if err := w.addNodes(&shape, at); err != nil {
+	if err := w.addNodes(&common, at); err != nil {
 		return err
 	}
-	b.VPCID, b.Nodes = shape.VPCID, shape.Nodes
+	b.VPCID, b.Nodes = common.VPCID, common.Nodes
 	for _, n := range b.Nodes {
 		eni := w.Interfaces[n.InterfaceID]
 		eni.Type, eni.Description = "interface", "ELB "+b.Name
@@ -166,8 +165,8 @@ func (w *world) placeClassic(b *classicBalancer, subnets []string) error {
 	return nil
 }
 
-// shape is the part that both generations place in the same way.
-func (b *classicBalancer) shape() loadBalancer {
+// asLoadBalancer returns the fields that are needed to place nodes with the same code as for ELBv2.
+func (b *classicBalancer) asLoadBalancer() loadBalancer {
 	return loadBalancer{Name: b.Name, ID: b.ID, Scheme: b.Scheme, IPAddressType: "ipv4", SecurityGroups: b.SecurityGroups}
 }
 
@@ -211,7 +210,7 @@ func (w *world) describeClassic(in describeClassicInput) (describeClassicOutput,
 
 type classicNameInput struct{ LoadBalancerName string }
 
-// deleteClassic is no error for a load balancer that is gone. Groups stay attached to its name.
+// deleteClassic succeeds even if the load balancer does not exist. Auto Scaling groups stay attached to its name.
 func (w *world) deleteClassic(in classicNameInput) (none, error) {
 	if b, exists := w.Classic[in.LoadBalancerName]; exists {
 		w.removeNodes(b.Nodes)
@@ -264,7 +263,7 @@ func (w *world) classicXML(b *classicBalancer) classicXML {
 	return x
 }
 
-// classicHost is the DNS name, whose form differs from that of the second generation.
+// classicHost returns the DNS name, whose format differs from that of ELBv2.
 func (w *world) classicHost(b *classicBalancer) string {
 	host := b.Name + "-" + b.ID + "." + w.region.cfg.Region + ".elb.amazonaws.com"
 	if b.Scheme == "internal" {
@@ -277,13 +276,13 @@ func (w *world) classicHostedZone() string {
 	return cmp.Or(classicHostedZones[w.region.cfg.Region], classicHostedZones["us-east-1"])
 }
 
-// isClassicHost says whether a name in the zone of Classic load balancers has their form.
+// isClassicHost reports whether an alias target has the hosted zone and DNS suffix of a Classic load balancer.
 func (w *world) isClassicHost(a aliasTarget) bool {
 	return a.HostedZoneID == w.classicHostedZone() && strings.HasSuffix(a.DNSName, "."+w.region.cfg.Region+".elb.amazonaws.com.")
 }
 
-// classicHostedZones are the Route 53 zones that hold the names of Classic load balancers:
-// https://docs.aws.amazon.com/general/latest/gr/elb.html. Regions missing here answer as us-east-1.
+// classicHostedZones holds the Route 53 zones of Classic load balancers by region. Other regions use the zone of us-east-1. See
+// https://docs.aws.amazon.com/general/latest/gr/elb.html.
 var classicHostedZones = map[string]string{
 	"ap-northeast-1": "Z14GRHDCWA56QT",
 	"ap-south-1":     "ZP97RAFLXTNZK",

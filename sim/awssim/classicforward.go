@@ -13,23 +13,22 @@ func (p classicPort) choose(w *world, zone string, turn int) (registration, neti
 	if b == nil {
 		return nil, netip.AddrPort{}, false
 	}
-	members := w.serving(b, zone)
+	members := w.eligibleClassicMembers(b, zone)
 	if len(members) == 0 {
 		return nil, netip.AddrPort{}, false
 	}
 	for _, l := range b.Listeners {
 		if l.LoadBalancerPort == p.port {
 			m := members[turn%len(members)]
-			return classicProbed{b.Name, m.ID, m.Since}, netip.AddrPortFrom(w.Instances[m.ID].PrivateIP, uint16(l.InstancePort)), true
+			return classicRegistration{b.Name, m.ID, m.Since}, netip.AddrPortFrom(w.Instances[m.ID].PrivateIP, uint16(l.InstancePort)), true
 		}
 	}
 	return nil, netip.AddrPort{}, false
 }
 
-// serving are the instances that a node sends connections to: the healthy ones of its zone, or of all
-// zones if the load balancer balances across them. There is no failing open: a Classic load balancer
-// without a healthy instance answers nobody.
-func (w *world) serving(b *classicBalancer, zone string) []*classicMember {
+// eligibleClassicMembers returns the instances that a node forwards to: the healthy ones in its zone, or in all zones with
+// cross-zone load balancing. A Classic load balancer does not fail open: without a healthy instance, it forwards nothing.
+func (w *world) eligibleClassicMembers(b *classicBalancer, zone string) []*classicMember {
 	var list []*classicMember
 	for _, m := range sortedRows(b.Members) {
 		instance := w.Instances[m.ID]
@@ -40,18 +39,18 @@ func (w *world) serving(b *classicBalancer, zone string) []*classicMember {
 	return list
 }
 
-// ended: a connection ends with its instance's registration, which draining holds up.
-func (p classicProbed) ended(w *world) bool {
+// ended reports whether the registration is gone, which closes its connections. Connection draining delays that.
+func (p classicRegistration) ended(w *world) bool {
 	_, _, current := p.find(w)
 	return !current
 }
 
-// classicNodesInDNS are the nodes that have an instance to send to, or all if none has.
+// classicNodesInDNS returns the addresses of the nodes that have an instance to forward to, or of all nodes if none has.
 func (w *world) classicNodesInDNS(b *classicBalancer) []netip.Addr {
 	var good, all []netip.Addr
 	for _, n := range b.Nodes {
 		all = append(all, n.Address)
-		if !w.DownZones[n.Zone] && len(w.serving(b, n.Zone)) > 0 {
+		if !w.DownZones[n.Zone] && len(w.eligibleClassicMembers(b, n.Zone)) > 0 {
 			good = append(good, n.Address)
 		}
 	}

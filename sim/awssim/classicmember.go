@@ -10,14 +10,14 @@ import (
 // classicMember is an instance registered with a Classic load balancer.
 type classicMember struct {
 	ID       string
-	Since    string // tells this registration from an earlier one of the same instance
+	Since    string // a unique ID that distinguishes this registration from an earlier one of the same instance
 	Known    bool   // the registration has reached the nodes
 	Healthy  bool
-	Streak   int // equal probes in a row: successes up, failures down
+	Streak   int // consecutive probe results: positive for successes, negative for failures
 	Draining bool
 }
 
-// classicInstance is how requests and answers name an instance.
+// classicInstance identifies an instance in requests and responses.
 type classicInstance struct {
 	ID string `wire:"InstanceId" xml:"InstanceId"`
 }
@@ -40,20 +40,20 @@ func (w *world) registerClassic(in classicInstancesInput) (classicInstancesOutpu
 		}
 	}
 	for _, i := range in.Instances {
-		w.joinClassic(b, i.ID)
+		w.addClassicMember(b, i.ID)
 	}
 	return classicInstancesOutput{w.classicXML(b).Instances}, nil
 }
 
-// joinClassic registers an instance and starts probing it. Registering again ends a draining, and
-// changes nothing otherwise.
-func (w *world) joinClassic(b *classicBalancer, id string) {
+// addClassicMember registers an instance and starts probing it. Registering a draining instance ends the draining. Registering
+// any other member again does nothing.
+func (w *world) addClassicMember(b *classicBalancer, id string) {
 	if m, registered := b.Members[id]; registered && !m.Draining {
 		return
 	}
 	m := &classicMember{ID: id, Since: w.region.ids.uuid()}
 	b.Members[id] = m
-	w.region.probeClassicAfter(targetRegisterDelay, classicProbed{b.Name, id, m.Since})
+	w.region.probeClassicAfter(targetRegisterDelay, classicRegistration{b.Name, id, m.Since})
 }
 
 func (w *world) deregisterClassic(in classicInstancesInput) (classicInstancesOutput, error) {
@@ -67,14 +67,13 @@ func (w *world) deregisterClassic(in classicInstancesInput) (classicInstancesOut
 		}
 	}
 	for _, i := range in.Instances {
-		w.leaveClassic(b, i.ID)
+		w.removeClassicMember(b, i.ID)
 	}
 	return classicInstancesOutput{w.classicXML(b).Instances}, nil
 }
 
-// leaveClassic takes an instance out, once its connections are drained where that is turned on. It
-// returns how long that takes.
-func (w *world) leaveClassic(b *classicBalancer, id string) time.Duration {
+// removeClassicMember deregisters an instance, after connection draining if that is enabled. It returns the draining time.
+func (w *world) removeClassicMember(b *classicBalancer, id string) time.Duration {
 	m, registered := b.Members[id]
 	if !registered {
 		return 0
@@ -88,7 +87,7 @@ func (w *world) leaveClassic(b *classicBalancer, id string) time.Duration {
 		return delay
 	}
 	m.Draining = true
-	gone := classicProbed{b.Name, id, m.Since}
+	gone := classicRegistration{b.Name, id, m.Since}
 	w.after(delay, func(w *world) {
 		if b, _, current := gone.find(w); current {
 			delete(b.Members, id)
@@ -127,7 +126,7 @@ func (w *world) describeClassicHealth(in classicInstancesInput) (describeClassic
 	return out, nil
 }
 
-// xml words the health of an instance as AWS does.
+// xml returns the health of an instance in AWS's wording.
 func (m *classicMember) xml() classicStateXML {
 	switch {
 	case m.Draining:
@@ -140,10 +139,10 @@ func (m *classicMember) xml() classicStateXML {
 	return classicStateXML{m.ID, "OutOfService", "Instance", "Instance has failed at least the UnhealthyThreshold number of health checks consecutively."}
 }
 
-// classicProbed names a registration that is probed again and again until it ends.
-type classicProbed struct{ balancer, instance, since string }
+// classicRegistration identifies one registration of an instance. It is probed periodically until it ends.
+type classicRegistration struct{ balancer, instance, since string }
 
-func (p classicProbed) find(w *world) (*classicBalancer, *classicMember, bool) {
+func (p classicRegistration) find(w *world) (*classicBalancer, *classicMember, bool) {
 	b, exists := w.Classic[p.balancer]
 	if !exists {
 		return nil, nil, false
@@ -152,31 +151,31 @@ func (p classicProbed) find(w *world) (*classicBalancer, *classicMember, bool) {
 	return b, m, registered && m.Since == p.since
 }
 
-func (r *Region) probeClassicAfter(d time.Duration, p classicProbed) {
+func (r *Region) probeClassicAfter(d time.Duration, p classicRegistration) {
 	r.cfg.Clock.AfterFunc(r.probeDelay(d), func() { r.probeClassic(p) })
 }
 
-// probeClassic asks an instance how it is, without holding the region's lock, and asks again after the
-// check's interval.
-func (r *Region) probeClassic(p classicProbed) {
-	var ask func(context.Context) probeResult
-	r.update(func(w *world) { ask = w.classicQuestion(p) })
-	if ask == nil {
+// probeClassic runs a health check without holding the region's lock, and schedules the next one.
+func (r *Region) probeClassic(p classicRegistration) {
+	var probe func(context.Context) probeResult
+	r.update(func(w *world) { probe = w.prepareClassicProbe(p) })
+	if probe == nil {
 		return
 	}
-	found := ask(context.Background())
+	result := probe(context.Background())
 	r.update(func(w *world) {
 		b, m, current := p.find(w)
 		if !current {
 			return
 		}
-		m.observe(b.Check, found)
+		m.observe(b.Check, result)
 		r.probeClassicAfter(time.Duration(b.Check.Interval)*time.Second, p)
 	})
 }
 
-// classicQuestion prepares a health check; nil ends the probing, because the instance is gone.
-func (w *world) classicQuestion(p classicProbed) func(context.Context) probeResult {
+// prepareClassicProbe returns a function that runs a health check. It returns nil if the registration or the instance is gone,
+// which ends the probing.
+func (w *world) prepareClassicProbe(p classicRegistration) func(context.Context) probeResult {
 	b, m, current := p.find(w)
 	if !current {
 		return nil
@@ -187,25 +186,25 @@ func (w *world) classicQuestion(p classicProbed) func(context.Context) probeResu
 		return nil
 	}
 	protocol, port, path, _ := b.Check.parse()
-	answer := func(found probeResult) func(context.Context) probeResult {
+	fixedResult := func(found probeResult) func(context.Context) probeResult {
 		return func(context.Context) probeResult { return found }
 	}
 	switch {
 	case instance.State != "running" || w.DownZones[instance.Zone]:
-		return answer(probeFailed)
-	case w.region.cfg.Boot == nil && w.answering(m.ID):
-		return answer(probePassed)
+		return fixedResult(probeFailed)
+	case w.region.cfg.Boot == nil && w.isAssumedUp(m.ID):
+		return fixedResult(probePassed)
 	case w.region.cfg.Boot == nil:
-		return answer(probeFailed)
-	case layers[protocol] == 4:
-		// An SSL check shakes hands as well; that software listens is what tells here.
-		return prober{w.region, healthCheck{Protocol: "TCP"}, netip.AddrPortFrom(instance.PrivateIP, uint16(port))}.ask
+		return fixedResult(probeFailed)
+	case protocolLayers[protocol] == 4:
+		// A real SSL check also does a TLS handshake. The simulator only checks that the port is open.
+		return prober{w.region, healthCheck{Protocol: "TCP"}, netip.AddrPortFrom(instance.PrivateIP, uint16(port))}.run
 	}
 	check := healthCheck{Protocol: protocol, Path: path, Matcher: "200"}
-	return prober{w.region, check, netip.AddrPortFrom(instance.PrivateIP, uint16(port))}.ask
+	return prober{w.region, check, netip.AddrPortFrom(instance.PrivateIP, uint16(port))}.run
 }
 
-// observe counts a probe: the thresholds decide in both directions, and a new instance is out of service.
+// observe records a probe result. An instance starts out of service, and changes state when a streak reaches its threshold.
 func (m *classicMember) observe(c classicCheck, found probeResult) {
 	m.Known = true
 	if found == probePassed {

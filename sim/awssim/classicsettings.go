@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// classicListener is a port of a Classic load balancer, in both directions.
+// classicListener is a listener of a Classic load balancer, as used in requests and responses.
 type classicListener struct {
 	Protocol         string
 	LoadBalancerPort int
@@ -16,11 +16,11 @@ type classicListener struct {
 	SSLCertificateID string `wire:"SSLCertificateId" xml:"SSLCertificateId,omitempty"`
 }
 
-// layers are the protocols by what they understand; a listener keeps to one layer on both sides.
-var layers = map[string]int{"TCP": 4, "SSL": 4, "HTTP": 7, "HTTPS": 7}
+// protocolLayers maps each protocol to its OSI layer. Both sides of a listener must use the same layer.
+var protocolLayers = map[string]int{"TCP": 4, "SSL": 4, "HTTP": 7, "HTTPS": 7}
 
-// listen adds ports, all or none.
-func (b *classicBalancer) listen(add []classicListener) error {
+// addListeners adds all the listeners, or none if one is invalid.
+func (b *classicBalancer) addListeners(add []classicListener) error {
 	after := slices.Clone(b.Listeners)
 	for _, l := range add {
 		l.Protocol = strings.ToUpper(l.Protocol)
@@ -44,9 +44,9 @@ func (b *classicBalancer) listen(add []classicListener) error {
 func (l classicListener) check() error {
 	secure := l.Protocol == "SSL" || l.Protocol == "HTTPS"
 	switch {
-	case layers[l.Protocol] == 0 || layers[l.InstanceProtocol] == 0:
+	case protocolLayers[l.Protocol] == 0 || protocolLayers[l.InstanceProtocol] == 0:
 		return refuse("UnsupportedProtocol", "Protocol '%s' is not supported", l.Protocol)
-	case layers[l.Protocol] != layers[l.InstanceProtocol]:
+	case protocolLayers[l.Protocol] != protocolLayers[l.InstanceProtocol]:
 		return invalidELB("LB protocol and instance protocol must be of the same layer")
 	case min(l.LoadBalancerPort, l.InstancePort) < 1 || max(l.LoadBalancerPort, l.InstancePort) > 65535:
 		return invalidELB("A port must be specified between 1 and 65535")
@@ -66,7 +66,7 @@ func (w *world) createClassicListeners(in classicListenersInput) (none, error) {
 	if err != nil {
 		return none{}, err
 	}
-	return none{}, b.listen(in.Listeners)
+	return none{}, b.addListeners(in.Listeners)
 }
 
 type classicPortsInput struct {
@@ -109,7 +109,7 @@ func (w *world) setClassicCertificate(in classicCertificateInput) (none, error) 
 	return none{}, nil
 }
 
-// classicCheck is the health check, in both directions. Target is PROTOCOL:PORT, with a path for HTTP.
+// classicCheck is a health check, as used in requests and responses. Target is PROTOCOL:PORT, with a path for HTTP.
 type classicCheck struct {
 	Target    string
 	Interval  int
@@ -125,7 +125,7 @@ type classicCheckInput struct {
 
 type classicCheckOutput struct{ HealthCheck classicCheck }
 
-// configureClassicCheck holds the check to AWS's ranges.
+// configureClassicCheck validates a health check against AWS's limits and stores it.
 func (w *world) configureClassicCheck(in classicCheckInput) (classicCheckOutput, error) {
 	b, err := w.classic(in.LoadBalancerName)
 	if err != nil {
@@ -153,10 +153,10 @@ func (c classicCheck) parse() (protocol string, port int, path string, ok bool) 
 	if at := strings.Index(rest, "/"); at >= 0 {
 		path = rest[at:]
 	}
-	return protocol, port, path, err == nil && n == 1 && layers[protocol] > 0 && (layers[protocol] == 7) == (path != "")
+	return protocol, port, path, err == nil && n == 1 && protocolLayers[protocol] > 0 && (protocolLayers[protocol] == 7) == (path != "")
 }
 
-// classicSettings are AWS's attributes of a Classic load balancer, in both directions; nil is not sent.
+// classicSettings holds the attributes of a Classic load balancer, as used in requests and responses. Nil means omitted.
 type classicSettings struct {
 	CrossZone  *classicFlag      `wire:"CrossZoneLoadBalancing" xml:"CrossZoneLoadBalancing"`
 	AccessLog  *classicAccessLog `xml:",omitempty"`
@@ -180,7 +180,7 @@ type classicDraining struct {
 
 type classicIdle struct{ IdleTimeout int }
 
-// newClassicSettings are AWS's defaults.
+// newClassicSettings returns AWS's defaults.
 func newClassicSettings() classicSettings {
 	return classicSettings{&classicFlag{}, &classicAccessLog{}, &classicDraining{Timeout: 300}, &classicIdle{60}}
 }
@@ -228,7 +228,7 @@ func (w *world) modifyClassicSettings(in modifyClassicSettingsInput) (modifyClas
 	return modifyClassicSettingsOutput{b.Name, set}, nil
 }
 
-// check holds settings to AWS's ranges.
+// check validates the settings against AWS's limits.
 func (s classicSettings) check() error {
 	switch {
 	case s.Connection != nil && (s.Connection.IdleTimeout < 1 || s.Connection.IdleTimeout > 4000):

@@ -6,12 +6,11 @@ import (
 	"time"
 )
 
-// Clock is the time of the simulated world. Everything that takes time in AWS (an instance boots, a
-// NAT gateway is made) is a transition due at a moment of this clock.
+// Clock provides simulated time. Everything that takes time in AWS, such as booting an instance or creating a NAT gateway, is a
+// transition scheduled on this clock.
 type Clock interface {
 	Now() time.Time
-	// AfterFunc runs f once d of simulated time has passed. f runs on a goroutine of the clock's
-	// choosing and never before AfterFunc has returned.
+	// AfterFunc runs f after d of simulated time. f may run on any goroutine, but never before AfterFunc has returned.
 	AfterFunc(d time.Duration, f func())
 }
 
@@ -21,8 +20,8 @@ type ScaledClock struct {
 	speed float64
 }
 
-// NewScaledClock starts a clock at the present moment; speed 60 makes a minute pass each second.
-// A speed that is not positive means 1.
+// NewScaledClock returns a clock that starts at the current time. At speed 60, a simulated minute takes one second. A speed that
+// is not positive means 1.
 func NewScaledClock(speed float64) *ScaledClock {
 	if speed <= 0 {
 		speed = 1
@@ -30,30 +29,30 @@ func NewScaledClock(speed float64) *ScaledClock {
 	return &ScaledClock{start: time.Now(), speed: speed}
 }
 
-// Now is the simulated time.
+// Now returns the simulated time.
 func (c *ScaledClock) Now() time.Time {
 	return c.start.Add(time.Duration(float64(time.Since(c.start)) * c.speed)).UTC()
 }
 
-// AfterFunc waits d/speed of wall time.
+// AfterFunc runs f after d/speed of wall time.
 func (c *ScaledClock) AfterFunc(d time.Duration, f func()) {
 	time.AfterFunc(time.Duration(float64(d)/c.speed), f)
 }
 
-// ManualClock stands still until a test moves it.
+// ManualClock is a Clock that moves only when Advance is called.
 type ManualClock struct {
 	mu    sync.Mutex
 	now   time.Time
 	seq   int
-	queue dueQueue
+	queue timerQueue
 }
 
-// NewManualClock starts a clock at the given moment.
+// NewManualClock returns a clock that is set to start.
 func NewManualClock(start time.Time) *ManualClock {
 	return &ManualClock{now: start.UTC()}
 }
 
-// Now is the moment of the last Advance, or within a transition the moment it was due.
+// Now returns the time that Advance last reached. Within a transition, that is the time at which the transition was due.
 func (c *ManualClock) Now() time.Time {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -67,7 +66,7 @@ func (c *ManualClock) AfterFunc(d time.Duration, f func()) {
 	c.push(d, f)
 }
 
-// At is AfterFunc for a moment.
+// At is like AfterFunc, but takes an absolute time.
 func (c *ManualClock) At(moment time.Time, f func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -76,16 +75,16 @@ func (c *ManualClock) At(moment time.Time, f func()) {
 
 func (c *ManualClock) push(d time.Duration, f func()) {
 	c.seq++
-	heap.Push(&c.queue, due{at: c.now.Add(max(d, 0)), seq: c.seq, run: f})
+	heap.Push(&c.queue, scheduledFunc{at: c.now.Add(max(d, 0)), seq: c.seq, run: f})
 }
 
-// Advance moves the clock by d, running what falls due on the caller's goroutine in order of time
-// (and of arrival within one moment), including what those transitions schedule in turn.
+// Advance moves the clock forward by d. It runs the transitions that become due on the caller's goroutine, including any that
+// they schedule. Transitions run in time order, and in scheduling order if their times are equal.
 func (c *ManualClock) Advance(d time.Duration) {
 	c.mu.Lock()
 	end := c.now.Add(d)
 	for len(c.queue) > 0 && !c.queue[0].at.After(end) {
-		next := heap.Pop(&c.queue).(due)
+		next := heap.Pop(&c.queue).(scheduledFunc)
 		c.now = next.at
 		c.mu.Unlock()
 		next.run()
@@ -95,26 +94,26 @@ func (c *ManualClock) Advance(d time.Duration) {
 	c.mu.Unlock()
 }
 
-// due is one queued transition of a ManualClock.
-type due struct {
+// scheduledFunc is a queued transition of a ManualClock.
+type scheduledFunc struct {
 	at  time.Time
 	seq int
 	run func()
 }
 
-// dueQueue is a heap by time, then arrival.
-type dueQueue []due
+// timerQueue is a heap ordered by time, then by scheduling order.
+type timerQueue []scheduledFunc
 
-func (q dueQueue) Len() int      { return len(q) }
-func (q dueQueue) Swap(i, j int) { q[i], q[j] = q[j], q[i] }
-func (q dueQueue) Less(i, j int) bool {
+func (q timerQueue) Len() int      { return len(q) }
+func (q timerQueue) Swap(i, j int) { q[i], q[j] = q[j], q[i] }
+func (q timerQueue) Less(i, j int) bool {
 	if !q[i].at.Equal(q[j].at) {
 		return q[i].at.Before(q[j].at)
 	}
 	return q[i].seq < q[j].seq
 }
-func (q *dueQueue) Push(x any) { *q = append(*q, x.(due)) }
-func (q *dueQueue) Pop() any {
+func (q *timerQueue) Push(x any) { *q = append(*q, x.(scheduledFunc)) }
+func (q *timerQueue) Pop() any {
 	last := (*q)[len(*q)-1]
 	*q = (*q)[:len(*q)-1]
 	return last

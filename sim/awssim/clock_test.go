@@ -32,7 +32,7 @@ func TestManualClockRunsWhatFallsDueInOrder(t *testing.T) {
 		t.Errorf("ran %q, want %q", ran, want)
 	}
 	if got := c.Now(); !got.Equal(start.Add(2 * time.Second)) {
-		t.Errorf("now %s", got)
+		t.Errorf("Now() = %s, want 2s after the start", got)
 	}
 }
 
@@ -45,28 +45,28 @@ func TestScaledClockRunsFasterThanTheWall(t *testing.T) {
 		time.Sleep(999 * time.Millisecond)
 		select {
 		case <-fired:
-			t.Error("a minute passed in less than a second")
+			t.Error("the one-minute timer fired in less than a second of wall time")
 		default:
 		}
 		time.Sleep(time.Millisecond)
 		if got := (<-fired).Sub(begin); got != time.Minute {
-			t.Errorf("fired after %s of simulated time", got)
+			t.Errorf("the timer fired after %s of simulated time, want 1m", got)
 		}
 	})
 }
 
-// TestAFastRegionShowsTheTimeOfItsCallers makes a volume where AWS works ten times as fast as in truth.
+// At Speed 10, operations finish ten times as fast as in AWS, but timestamps still come from the configured clock.
 func TestAFastRegionShowsTheTimeOfItsCallers(t *testing.T) {
 	w := newWorld(t, func(c *awssim.Config) { c.Speed = 10 })
 	w.clock.Advance(time.Hour)
 	made, err := w.ec2.CreateVolume(t.Context(), &ec2.CreateVolumeInput{AvailabilityZone: aws.String("us-east-1a"), Size: aws.Int32(1)})
 	if err != nil || !aws.ToTime(made.CreateTime).Equal(w.clock.Now()) {
-		t.Fatalf("made at %s: %v", aws.ToTime(made.CreateTime), err)
+		t.Fatalf("volume created at %s with error %v, want the clock's time and no error", aws.ToTime(made.CreateTime), err)
 	}
 	for _, want := range []types.VolumeState{types.VolumeStateCreating, types.VolumeStateAvailable} {
 		if all, err := w.ec2.DescribeVolumes(t.Context(), &ec2.DescribeVolumesInput{}); err != nil || all.Volumes[0].State != want {
-			t.Errorf("it is %s, not %s: %v", all.Volumes[0].State, want, err)
+			t.Errorf("volume state = %s, want %s (error: %v)", all.Volumes[0].State, want, err)
 		}
-		w.clock.Advance(time.Second) // in truth it takes some five
+		w.clock.Advance(time.Second) // creation takes five seconds at normal speed
 	}
 }

@@ -11,8 +11,7 @@ import (
 	"time"
 )
 
-// cloudTrailOperations is all of CloudTrail that the simulator knows: its event history, of the calls that
-// change something.
+// cloudTrailOperations lists the simulated CloudTrail operations. The event history holds mutating calls only.
 var cloudTrailOperations = map[string]operation{"LookupEvents": reads((*world).lookupEvents)}
 
 var cloudTrailProtocol = awsJSON{contentType: "application/x-amz-json-1.1", shapes: "com.amazonaws.cloudtrail.v20131101"}
@@ -21,15 +20,15 @@ const (
 	// trailDelay is how long a call takes to appear: "an average of about 5 minutes"
 	// (https://docs.aws.amazon.com/awscloudtrail/latest/userguide/how-cloudtrail-works.html).
 	trailDelay = 5 * time.Minute
-	// trailLife is how long events can be looked up, and trailPage how many at once
+	// trailRetention is how long events can be queried, and trailPageSize is the maximum page size
 	// (https://docs.aws.amazon.com/awscloudtrail/latest/APIReference/API_LookupEvents.html).
-	trailLife = 90 * 24 * time.Hour
-	trailPage = 50
-	// maxTrail bounds what the simulator keeps, the newest.
-	maxTrail = 5000
+	trailRetention = 90 * 24 * time.Hour
+	trailPageSize  = 50
+	// maxTrailEvents is the number of most recent events that the simulator keeps.
+	maxTrailEvents = 5000
 )
 
-// trailEvent is one call.
+// trailEvent is the record of one call.
 type trailEvent struct {
 	ID, RequestID string
 	At            time.Time
@@ -37,46 +36,45 @@ type trailEvent struct {
 	KeyID         string
 	Principal     string // ARN
 	Resources     []string
-	ErrorCode     string // empty if it was carried out
+	ErrorCode     string // empty if the call succeeded
 }
 
-// SetPrincipal says whose an access key is, by the ARN of a user or of a role's session. Keys of which
-// nothing is said are those of the user "simulated".
+// SetPrincipal assigns an access key to the ARN of a user or a role session. Other keys belong to the user "simulated".
 func (r *Region) SetPrincipal(keyID, arn string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.principals[keyID] = arn
 }
 
-// principal is whose an access key is. The caller holds the lock.
+// principal returns the ARN that an access key belongs to. The caller must hold the lock.
 func (r *Region) principal(keyID string) string {
 	return cmp.Or(r.principals[keyID], r.world.iamARN("user/simulated"))
 }
 
-// record keeps a mutating call that was answered. The caller holds the lock.
-func (r *Region) record(c Call, requestID string, err error) {
+// recordTrailEvent adds a completed mutating call to the event history. The caller must hold the lock.
+func (r *Region) recordTrailEvent(c Call, requestID string, err error) {
 	event := trailEvent{
 		ID: r.ids.uuid(), RequestID: requestID, At: r.world.now(), Service: c.Service, Name: c.Operation,
-		KeyID: c.KeyID, Principal: r.principal(c.KeyID), Resources: named(c.Body),
+		KeyID: c.KeyID, Principal: r.principal(c.KeyID), Resources: resourceNamesInBody(c.Body),
 	}
 	if err != nil {
 		event.ErrorCode = asAPIError(err).Code
 	}
 	r.trail = append(r.trail, event)
-	r.trail = r.trail[max(0, len(r.trail)-maxTrail):]
+	r.trail = r.trail[max(0, len(r.trail)-maxTrailEvents):]
 }
 
-// named are the resources that the parameters of a call name. AWS has a list for each call; here they are
-// the values of parameters that are called like an id, a name or an ARN.
-func named(body []byte) []string {
+// resourceNamesInBody returns the resources that a request's parameters refer to. AWS has a specific list for each operation. The
+// simulator uses the values of all parameters whose names end in ID, Name, ARN or QueueUrl.
+func resourceNamesInBody(body []byte) []string {
 	var names []string
 	var document any
 	if json.Unmarshal(body, &document) == nil {
-		names = namedIn("", document)
+		names = resourceNamesInJSON("", document)
 	} else if form, err := url.ParseQuery(string(body)); err == nil {
 		for key, values := range form {
 			parts := slices.DeleteFunc(strings.Split(key, "."), func(p string) bool { return p == "member" || strings.Trim(p, "0123456789") == "" })
-			if len(parts) > 0 && isName(parts[len(parts)-1]) {
+			if len(parts) > 0 && isResourceNameParameter(parts[len(parts)-1]) {
 				names = append(names, values...)
 			}
 		}
@@ -85,26 +83,26 @@ func named(body []byte) []string {
 	return slices.Compact(names)
 }
 
-func namedIn(key string, v any) []string {
+func resourceNamesInJSON(key string, v any) []string {
 	var names []string
 	switch v := v.(type) {
 	case string:
-		if isName(key) {
+		if isResourceNameParameter(key) {
 			names = append(names, v)
 		}
 	case []any:
 		for _, item := range v {
-			names = append(names, namedIn(key, item)...)
+			names = append(names, resourceNamesInJSON(key, item)...)
 		}
 	case map[string]any:
 		for k, item := range v {
-			names = append(names, namedIn(k, item)...)
+			names = append(names, resourceNamesInJSON(k, item)...)
 		}
 	}
 	return names
 }
 
-func isName(parameter string) bool {
+func isResourceNameParameter(parameter string) bool {
 	parameter = strings.TrimSuffix(strings.ToLower(parameter), "s")
 	return slices.ContainsFunc([]string{"id", "name", "arn", "queueurl"}, func(end string) bool { return strings.HasSuffix(parameter, end) })
 }
@@ -129,26 +127,26 @@ type eventJSON struct {
 
 type resourceJSON struct{ ResourceName string }
 
-// lookupEvents finds calls by a resource, the newest first.
+// lookupEvents returns the calls that refer to a resource, newest first.
 func (w *world) lookupEvents(in lookupEventsInput) (lookupEventsOutput, error) {
 	if len(in.LookupAttributes) != 1 || in.LookupAttributes[0].AttributeKey != "ResourceName" {
 		return lookupEventsOutput{}, refuse("InvalidLookupAttributesException", "the simulated region looks up by one ResourceName")
 	}
-	if in.MaxResults != nil && (*in.MaxResults < 1 || *in.MaxResults > trailPage) {
-		return lookupEventsOutput{}, refuse("InvalidMaxResultsException", "A limit between 1 and %d is allowed.", trailPage)
+	if in.MaxResults != nil && (*in.MaxResults < 1 || *in.MaxResults > trailPageSize) {
+		return lookupEventsOutput{}, refuse("InvalidMaxResultsException", "A limit between 1 and %d is allowed.", trailPageSize)
 	}
-	from, until := w.now().Add(-trailLife), w.now().Add(-w.takes(trailDelay))
-	if in.StartTime != nil && moment(*in.StartTime).After(from) {
-		from = moment(*in.StartTime)
+	from, until := w.now().Add(-trailRetention), w.now().Add(-w.scaled(trailDelay))
+	if in.StartTime != nil && timeFromUnixSeconds(*in.StartTime).After(from) {
+		from = timeFromUnixSeconds(*in.StartTime)
 	}
 	if in.EndTime != nil {
-		if end := moment(*in.EndTime); end.Before(from) {
+		if end := timeFromUnixSeconds(*in.EndTime); end.Before(from) {
 			return lookupEventsOutput{}, refuse("InvalidTimeRangeException", "Start time is after end time.")
 		} else if end.Before(until) {
 			until = end
 		}
 	}
-	order := map[string]string{} // of the ids, so that the newest come first
+	order := map[string]string{} // page keys by event ID, which sort the newest first
 	var found []trailEvent
 	for i, e := range slices.Backward(w.region.trail) {
 		if !e.At.Before(from) && !e.At.After(until) && slices.Contains(e.Resources, in.LookupAttributes[0].AttributeValue) {
@@ -156,7 +154,7 @@ func (w *world) lookupEvents(in lookupEventsInput) (lookupEventsOutput, error) {
 			found = append(found, e)
 		}
 	}
-	cut, next, err := page(found, func(e trailEvent) string { return order[e.ID] }, paging{MaxResults: in.MaxResults, NextToken: in.NextToken}, trailPage)
+	cut, next, err := page(found, func(e trailEvent) string { return order[e.ID] }, paging{MaxResults: in.MaxResults, NextToken: in.NextToken}, trailPageSize)
 	out := lookupEventsOutput{Events: []eventJSON{}, NextToken: next}
 	for _, e := range cut {
 		out.Events = append(out.Events, w.eventJSON(e))
@@ -164,7 +162,7 @@ func (w *world) lookupEvents(in lookupEventsInput) (lookupEventsOutput, error) {
 	return out, err
 }
 
-func moment(seconds float64) time.Time { return time.UnixMilli(int64(seconds * 1000)) }
+func timeFromUnixSeconds(seconds float64) time.Time { return time.UnixMilli(int64(seconds * 1000)) }
 
 func (w *world) eventJSON(e trailEvent) eventJSON {
 	kind, user := "IAMUser", e.Principal[strings.LastIndex(e.Principal, "/")+1:]

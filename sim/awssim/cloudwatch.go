@@ -2,7 +2,7 @@ package awssim
 
 import "slices"
 
-// cloudWatchOperations is all of CloudWatch that the simulator knows: alarms on single metrics.
+// cloudWatchOperations lists the simulated CloudWatch operations. Only alarms on single metrics are supported.
 var cloudWatchOperations = map[string]operation{
 	"PutMetricAlarm":      mutates((*world).putMetricAlarm),
 	"DescribeAlarms":      reads((*world).describeAlarms),
@@ -22,14 +22,14 @@ var cloudWatchProtocol = rpcCBOR{
 	},
 }
 
-// alarmTags are CloudWatch's words for bad tags.
+// alarmTags holds CloudWatch's error codes for invalid tags.
 var alarmTags = tagRules{limit: "InvalidParameterValueException", duplicate: "InvalidParameterValueException", invalid: "InvalidParameterValueException"}
 
 func invalidAlarm(format string, args ...any) *apiError {
 	return refuse("InvalidParameterValueException", format, args...)
 }
 
-// metric names what CloudWatch collects numbers of.
+// metric identifies a CloudWatch metric.
 type metric struct {
 	Namespace  string
 	Name       string
@@ -50,9 +50,9 @@ func (m metric) dimension(name string) string {
 	return ""
 }
 
-// sample is what a metric would be now. Only those that AWS itself takes of Auto Scaling groups and
-// of targets are known; of all others, and of what is not there, no data come.
-func (w *world) sample(m metric) (value float64, exists bool) {
+// sampleMetric returns the current value of a metric. Only AWS's own metrics of Auto Scaling groups and load balancer targets are
+// simulated. Other metrics, and those of resources that do not exist, have no data.
+func (w *world) sampleMetric(m metric) (value float64, exists bool) {
 	switch m.Namespace {
 	case "AWS/AutoScaling":
 		g, exists := w.ScalingGroups[m.dimension("AutoScalingGroupName")]
@@ -80,7 +80,8 @@ func (g *scalingGroup) sample(name string) (float64, bool) {
 	return float64(n), known
 }
 
-// sampleTargets counts the targets of a group in one state, behind the load balancer of the metric.
+// sampleTargets counts the healthy or unhealthy targets of the metric's target group, if it belongs to the metric's load
+// balancer.
 func (w *world) sampleTargets(m metric) (float64, bool) {
 	state, known := map[string]targetState{"HealthyHostCount": targetHealthy, "UnHealthyHostCount": targetUnhealthy}[m.Name]
 	group := w.TargetGroups[w.arn("elasticloadbalancing", m.dimension("TargetGroup"))]

@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/sim/awssim"
 )
 
-// The race detector is the judge here; what must hold besides is that every VPC exists once.
+// This test relies mainly on the race detector. It also checks that each VPC and instance is created exactly once.
 func TestManyCallersAtOnceWhileTimePasses(t *testing.T) {
 	const callers, each = 8, 10
 	w := newWorld(t, func(c *awssim.Config) { c.Clock = awssim.NewScaledClock(1000) })
@@ -25,12 +25,12 @@ func TestManyCallersAtOnceWhileTimePasses(t *testing.T) {
 	for n := range callers {
 		group.Go(func() {
 			for i := range each {
-				vpc := w.vpc(t, fmt.Sprintf("172.%d.0.0/16", 16+i))
-				subnet := w.subnet(t, vpc, fmt.Sprintf("172.%d.%d.0/24", 16+i, n), "us-east-1a")
-				call(w.ec2.RunInstances(t.Context(), launch(subnet))).must(t)
+				vpc := w.createVPC(t, fmt.Sprintf("172.%d.0.0/16", 16+i))
+				subnet := w.createSubnet(t, vpc, fmt.Sprintf("172.%d.%d.0/24", 16+i, n), "us-east-1a")
+				call(w.ec2.RunInstances(t.Context(), launchInput(subnet))).must(t)
 				call(w.ec2.DescribeVpcs(t.Context(), nil)).must(t)
-				call(w.ec2.DescribeTags(t.Context(), &ec2.DescribeTagsInput{})).refused(t, "RequestLimitExceeded")
-				call(w.ec2.DescribeSubnets(t.Context(), nil)).refused(t, "InternalError")
+				call(w.ec2.DescribeTags(t.Context(), &ec2.DescribeTagsInput{})).wantCode(t, "RequestLimitExceeded")
+				call(w.ec2.DescribeSubnets(t.Context(), nil)).wantCode(t, "InternalError")
 			}
 		})
 	}
@@ -40,7 +40,7 @@ func TestManyCallersAtOnceWhileTimePasses(t *testing.T) {
 		count[item.Type]++
 	}
 	if count["vpc"] != callers*each || count["instance"] != callers*each {
-		t.Errorf("the world holds %v", count)
+		t.Errorf("resource counts = %v, want one VPC and one instance for each iteration of each caller", count)
 	}
 	w.Close()
 }

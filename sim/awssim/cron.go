@@ -7,17 +7,16 @@ import (
 	"time"
 )
 
-// cron is a time that comes again and again, as Auto Scaling writes it: minute, hour, date, month
-// and weekday; see crontab(5).
+// cron is a recurring schedule in Auto Scaling's format: minute, hour, day of month, month and weekday. See crontab(5).
 type cron struct {
 	minute, hour, day, month, weekday uint64 // a bit for each value
 	anyDay, anyWeekday                bool
 }
 
-// cronRange is what one field may hold.
+// cronRange describes the valid values of one field.
 type cronRange struct {
 	low, high int
-	names     []string // of the values from low on
+	names     []string // names of the values, starting at low
 }
 
 var cronRanges = []cronRange{
@@ -44,7 +43,7 @@ func parseCron(text string) (cron, bool) {
 	return cron{bits[0], bits[1], bits[2], bits[3], bits[4], strings.HasPrefix(fields[2], "*"), strings.HasPrefix(fields[4], "*")}, true
 }
 
-// parse reads one term: a value, a range or a star, perhaps with a step.
+// parse parses one term: a value, a range or "*", with an optional step.
 func (r cronRange) parse(term string) (set uint64, ok bool) {
 	term, every, stepped := strings.Cut(term, "/")
 	from, to, ranged := strings.Cut(term, "-")
@@ -79,16 +78,16 @@ func (r cronRange) value(text string) (int, bool) {
 	return v, err == nil && v >= r.low && v <= r.high
 }
 
-// cronHorizon is how many days ahead a time is looked for: the 29th of February comes within them.
+// cronHorizon is how many days ahead next searches. Eight years always include a 29 February.
 const cronHorizon = 8*366 + 1
 
-// next is the first such time after t, in t's time zone; zero if none comes.
+// next returns the first scheduled time after t, in t's time zone, or the zero time if there is none.
 func (c cron) next(t time.Time) time.Time {
 	t = t.Truncate(time.Minute).Add(time.Minute)
 	year, month, day := t.Date()
 	for ahead := range cronHorizon {
 		midnight := time.Date(year, month, day+ahead, 0, 0, 0, 0, t.Location())
-		if !c.comesOn(midnight) {
+		if !c.matchesDay(midnight) {
 			continue
 		}
 		for minute := range 24 * 60 {
@@ -101,8 +100,9 @@ func (c cron) next(t time.Time) time.Time {
 	return time.Time{}
 }
 
-// comesOn joins the two ways to name a day as cron does: either is enough if both are given.
-func (c cron) comesOn(day time.Time) bool {
+// matchesDay reports whether the schedule includes a day. As in cron, if both the day of month and the weekday are restricted,
+// either may match.
+func (c cron) matchesDay(day time.Time) bool {
 	if c.month>>int(day.Month())&1 == 0 {
 		return false
 	}

@@ -43,45 +43,45 @@ func paramTree(form url.Values) *param {
 	return root
 }
 
-// decodeForm fills the struct that in points to from query parameters.
+// decodeForm decodes query parameters into the struct that in points to.
 //
-// A field takes the parameter of its own name, or of its `wire` tag. Slices take Name.1, Name.2 …
-// (EC2) and Name.member.1 … (the query protocol). Structs nest, embedded ones are inlined, pointers
-// tell "not sent" from the zero value, and []byte is base64. A parameter that no field takes is
-// refused, so that a test notices what the simulator does not simulate.
+// A field is set from the parameter that its `wire` tag names, or else from the one with the field's name. Slices are set from
+// Name.1, Name.2, … (EC2) or Name.member.1, … (the query protocol). Structs nest, and embedded structs are inlined. Pointers
+// distinguish an omitted parameter from a zero value, and []byte is base64. An unknown parameter is rejected, so that a test
+// fails if it uses a feature that is not simulated.
 func decodeForm(form url.Values, in any) error {
 	return paramTree(form).decodeStruct("", reflect.ValueOf(in).Elem())
 }
 
 func (p *param) decodeStruct(path string, v reflect.Value) error {
-	taken := map[string]bool{}
-	if err := p.decodeFields(path, v, taken); err != nil {
+	known := map[string]bool{}
+	if err := p.decodeFields(path, v, known); err != nil {
 		return err
 	}
 	for _, name := range slices.Sorted(maps.Keys(p.children)) {
-		if !taken[name] {
-			return refuse("UnknownParameter", "The parameter %s is not recognized", join(path, name))
+		if !known[name] {
+			return refuse("UnknownParameter", "The parameter %s is not recognized", joinParamPath(path, name))
 		}
 	}
 	return nil
 }
 
-func (p *param) decodeFields(path string, v reflect.Value, taken map[string]bool) error {
+func (p *param) decodeFields(path string, v reflect.Value, known map[string]bool) error {
 	for i := range v.NumField() {
 		field := v.Type().Field(i)
 		if field.Anonymous {
-			if err := p.decodeFields(path, v.Field(i), taken); err != nil {
+			if err := p.decodeFields(path, v.Field(i), known); err != nil {
 				return err
 			}
 			continue
 		}
 		name := wireName(field)
-		taken[name] = true
+		known[name] = true
 		c, sent := p.children[name]
 		if !sent {
 			continue
 		}
-		if err := c.decode(join(path, name), v.Field(i)); err != nil {
+		if err := c.decode(joinParamPath(path, name), v.Field(i)); err != nil {
 			return err
 		}
 	}
@@ -115,7 +115,7 @@ func (p *param) decode(path string, v reflect.Value) error {
 	}
 }
 
-// decodeSlice takes numbered children in the order of their numbers, which need not be dense.
+// decodeSlice decodes numbered children in numeric order. The numbers may have gaps.
 func (p *param) decodeSlice(path string, v reflect.Value) error {
 	if member, ok := p.children["member"]; ok {
 		return member.decodeSlice(path+".member", v)
@@ -124,13 +124,13 @@ func (p *param) decodeSlice(path string, v reflect.Value) error {
 	for name, c := range p.children {
 		n, err := strconv.Atoi(name)
 		if err != nil {
-			return refuse("UnknownParameter", "The parameter %s is not recognized", join(path, name))
+			return refuse("UnknownParameter", "The parameter %s is not recognized", joinParamPath(path, name))
 		}
 		numbers[n] = c
 	}
 	for _, n := range slices.Sorted(maps.Keys(numbers)) {
 		element := reflect.New(v.Type().Elem()).Elem()
-		if err := numbers[n].decode(join(path, strconv.Itoa(n)), element); err != nil {
+		if err := numbers[n].decode(joinParamPath(path, strconv.Itoa(n)), element); err != nil {
 			return err
 		}
 		v.Set(reflect.Append(v, element))
@@ -191,7 +191,7 @@ func invalidValue(path, value string) error {
 	return refuse("InvalidParameterValue", "Value (%s) for parameter %s is invalid", value, path)
 }
 
-func join(path, name string) string {
+func joinParamPath(path, name string) string {
 	if path == "" {
 		return name
 	}

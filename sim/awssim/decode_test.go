@@ -93,7 +93,7 @@ func FuzzDecodeForm(f *testing.F) {
 		if err != nil {
 			t.Skip()
 		}
-		// Whatever comes in, it is decoded or refused.
+		// Every input is either decoded or rejected with a client error.
 		if err := decodeForm(form, &decoded{}); err != nil && asAPIError(err).Status >= 500 {
 			t.Errorf("internal error: %v", err)
 		}

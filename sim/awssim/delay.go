@@ -2,9 +2,8 @@ package awssim
 
 import "time"
 
-// How long AWS takes. These are rounded from experience with the real service
-// (AWS documents no numbers); what matters is their order of magnitude and that they are not zero,
-// because a client that never sees "pending" has never been tested.
+// Durations of asynchronous AWS operations. AWS does not document them, so these are rounded from experience. Only their order of
+// magnitude matters, and that they are not zero: clients must be tested against pending states.
 const (
 	instancePendingDelay  = 20 * time.Second // RunInstances to running
 	instanceShutdownDelay = 30 * time.Second // TerminateInstances to terminated
@@ -19,13 +18,13 @@ const (
 	natGatewayForgetDelay = time.Hour        // deleted gateways stay visible about this long
 
 	loadBalancerDelay        = 120 * time.Second // a network load balancer from provisioning to active
-	loadBalancerReleaseDelay = 20 * time.Second  // a deleted one's network interfaces go
+	loadBalancerReleaseDelay = 20 * time.Second  // until the network interfaces of a deleted load balancer are released
 	targetRegisterDelay      = 30 * time.Second  // a registration reaches the nodes, which begin to probe
-	softwareStartDelay       = 30 * time.Second  // an instance that runs nothing answers probes after this
+	softwareStartDelay       = 30 * time.Second  // until an instance without simulated software passes probes
 
 	dnsChangeDelay = 30 * time.Second // a change of records from PENDING to INSYNC
 
-	scalingInterval   = 5 * time.Second  // between two checks of an Auto Scaling group
-	scalingRetryDelay = 60 * time.Second // after a launch that failed
-	impairedPatience  = 2 * time.Minute  // of a group with an instance that fails its status checks
+	scalingInterval      = 5 * time.Second  // between two checks of an Auto Scaling group
+	scalingRetryDelay    = 60 * time.Second // after a failed launch
+	impairedReplaceDelay = 2 * time.Minute  // until a group replaces an instance that fails its status checks
 )

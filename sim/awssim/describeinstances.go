@@ -14,17 +14,17 @@ var instanceFilters = filterTable[*instance]{
 	"instance-type":       func(_ *world, i *instance) []string { return one(i.Type) },
 	"image-id":            func(_ *world, i *instance) []string { return one(i.Image.ID) },
 	"key-name":            func(_ *world, i *instance) []string { return one(i.Data.KeyName) },
-	"vpc-id":              func(w *world, i *instance) []string { return w.whileAttached(i, i.VPCID) },
-	"subnet-id":           func(w *world, i *instance) []string { return w.whileAttached(i, i.SubnetID) },
+	"vpc-id":              func(w *world, i *instance) []string { return w.unlessTerminated(i, i.VPCID) },
+	"subnet-id":           func(w *world, i *instance) []string { return w.unlessTerminated(i, i.SubnetID) },
 	"availability-zone":   func(_ *world, i *instance) []string { return one(i.Zone) },
-	"private-ip-address":  func(w *world, i *instance) []string { return w.whileAttached(i, addrText(i.PrivateIP)) },
+	"private-ip-address":  func(w *world, i *instance) []string { return w.unlessTerminated(i, addrText(i.PrivateIP)) },
 	"private-dns-name":    func(_ *world, i *instance) []string { return one(i.DNSName) },
 	"reservation-id":      func(_ *world, i *instance) []string { return one(i.ReservationID) },
 	"client-token":        func(_ *world, i *instance) []string { return one(i.ClientToken) },
 	"architecture":        func(_ *world, i *instance) []string { return one(i.Image.Architecture) },
-	"instance.group-id":   func(w *world, i *instance) []string { return w.groupsOf(i) },
+	"instance.group-id":   func(w *world, i *instance) []string { return w.securityGroupsOfInstance(i) },
 	"network-interface.group-id": func(w *world, i *instance) []string {
-		return w.groupsOf(i)
+		return w.securityGroupsOfInstance(i)
 	},
 	"iam-instance-profile.arn": func(_ *world, i *instance) []string { return one(i.Profile) },
 	"block-device-mapping.volume-id": func(w *world, i *instance) []string {
@@ -36,22 +36,22 @@ var instanceFilters = filterTable[*instance]{
 	},
 }
 
-// whileAttached gives a value that a terminated instance no longer has.
-func (w *world) whileAttached(i *instance, v string) []string {
+// unlessTerminated returns v as a filter value, or nothing if the instance is terminated.
+func (w *world) unlessTerminated(i *instance, v string) []string {
 	if i.State == "terminated" {
 		return nil
 	}
 	return one(v)
 }
 
-func (w *world) groupsOf(i *instance) []string {
+func (w *world) securityGroupsOfInstance(i *instance) []string {
 	if n := w.interfaceOf(i.ID); n != nil {
 		return n.Groups
 	}
 	return nil
 }
 
-// volumesOf lists the volumes attached to an instance by device.
+// volumesOf returns the volumes attached to an instance, sorted by device name.
 func (w *world) volumesOf(instanceID string) []*volume {
 	list := rowsWith(w, "volumes by instance", w.Volumes, instanceID, func(v *volume) string {
 		if v.Attachment == nil {
@@ -182,7 +182,7 @@ func (w *world) instanceXML(i *instance) instanceXML {
 		ID:             i.ID,
 		ImageID:        i.Image.ID,
 		State:          newInstanceStateXML(i),
-		Reason:         i.transition(),
+		Reason:         i.stateTransitionReason(),
 		KeyName:        i.Data.KeyName,
 		Type:           i.Type,
 		Launched:       i.Launched,
@@ -216,7 +216,7 @@ func (w *world) instanceXML(i *instance) instanceXML {
 	return x
 }
 
-// addNetwork adds what a terminated instance no longer shows.
+// addNetwork adds the network fields, which a terminated instance does not have.
 func (w *world) addNetwork(x *instanceXML, i *instance) {
 	n := w.interfaceOf(i.ID)
 	if n == nil {
@@ -231,19 +231,19 @@ func (w *world) addNetwork(x *instanceXML, i *instance) {
 	}
 }
 
-// describeInstanceStatus has filters of its own.
+// instanceStatusFilters holds the filters of DescribeInstanceStatus, which differ from those of DescribeInstances.
 var instanceStatusFilters = filterTable[*instance]{
 	"availability-zone":            instanceFilters["availability-zone"],
 	"instance-state-name":          instanceFilters["instance-state-name"],
 	"instance-state-code":          instanceFilters["instance-state-code"],
-	"instance-status.status":       func(_ *world, i *instance) []string { return one(i.check()) },
-	"system-status.status":         func(_ *world, i *instance) []string { return one(i.check()) },
+	"instance-status.status":       func(_ *world, i *instance) []string { return one(i.statusCheckResult()) },
+	"system-status.status":         func(_ *world, i *instance) []string { return one(i.statusCheckResult()) },
 	"instance-status.reachability": func(_ *world, i *instance) []string { return one(i.reachability()) },
 	"system-status.reachability":   func(_ *world, i *instance) []string { return one(i.reachability()) },
 }
 
-// check is the outcome of AWS's status checks.
-func (i *instance) check() string {
+// statusCheckResult returns the result of AWS's status checks.
+func (i *instance) statusCheckResult() string {
 	switch {
 	case i.State == "pending":
 		return "initializing"
@@ -256,7 +256,7 @@ func (i *instance) check() string {
 }
 
 func (i *instance) reachability() string {
-	return map[string]string{"ok": "passed", "impaired": "failed", "initializing": "initializing"}[i.check()]
+	return map[string]string{"ok": "passed", "impaired": "failed", "initializing": "initializing"}[i.statusCheckResult()]
 }
 
 type describeInstanceStatusInput struct {
@@ -288,7 +288,7 @@ type statusDetail struct {
 	Status string `xml:"status"`
 }
 
-// describeInstanceStatus shows running instances only, unless told to include all.
+// describeInstanceStatus returns only running instances, unless IncludeAllInstances is set.
 func (w *world) describeInstanceStatus(in describeInstanceStatusInput) (describeInstanceStatusOutput, error) {
 	for _, id := range in.InstanceIDs {
 		if _, err := w.instance(id); err != nil {
@@ -310,7 +310,7 @@ func (w *world) describeInstanceStatus(in describeInstanceStatusInput) (describe
 }
 
 func newInstanceStatusXML(i *instance) instanceStatusXML {
-	check := statusXML{Status: i.check()}
+	check := statusXML{Status: i.statusCheckResult()}
 	if i.reachability() != "" {
 		check.Details.Items = []statusDetail{{"reachability", i.reachability()}}
 	}

@@ -16,7 +16,7 @@ type dhcpConfiguration struct {
 	Values []string `wire:"Value"`
 }
 
-// newDefaultDHCPOptions makes the set that VPCs have until another is associated.
+// newDefaultDHCPOptions creates the set that a VPC uses until another one is associated.
 func (w *world) newDefaultDHCPOptions() {
 	d := &dhcpOptions{ID: w.newID("dopt"), Default: true, Values: []dhcpConfiguration{
 		{"domain-name", one(w.region.internalDomain())},
@@ -51,7 +51,7 @@ func (w *world) createDHCPOptions(in createDHCPOptionsInput) (createDHCPOptionsO
 		return createDHCPOptionsOutput{}, err
 	}
 	if len(in.Configurations) == 0 {
-		return createDHCPOptionsOutput{}, missing("dhcpConfiguration")
+		return createDHCPOptionsOutput{}, missingParameter("dhcpConfiguration")
 	}
 	for _, c := range in.Configurations {
 		if !slices.Contains(dhcpKeys, c.Key) {
@@ -69,38 +69,38 @@ type associateDHCPOptionsInput struct {
 	VPCID string `wire:"VpcId"`
 }
 
-// associateDHCPOptions takes the id "default" for the default set, as AWS does.
-func (w *world) associateDHCPOptions(in associateDHCPOptionsInput) (done, error) {
+// associateDHCPOptions accepts the ID "default" for the default set.
+func (w *world) associateDHCPOptions(in associateDHCPOptionsInput) (successOutput, error) {
 	v, err := w.vpc(in.VPCID)
 	if err != nil {
-		return done{}, err
+		return successOutput{}, err
 	}
 	if in.ID == "default" {
 		in.ID = w.defaultDHCPOptions()
 	}
 	if _, err := lookup(w.DHCPOptions, in.ID, "InvalidDhcpOptionID.NotFound"); err != nil {
-		return done{}, err
+		return successOutput{}, err
 	}
 	v.DHCPOptionsID = in.ID
-	return ok, nil
+	return success, nil
 }
 
 type dhcpOptionsIDInput struct {
 	ID string `wire:"DhcpOptionsId"`
 }
 
-func (w *world) deleteDHCPOptions(in dhcpOptionsIDInput) (done, error) {
+func (w *world) deleteDHCPOptions(in dhcpOptionsIDInput) (successOutput, error) {
 	if _, err := lookup(w.DHCPOptions, in.ID, "InvalidDhcpOptionID.NotFound"); err != nil {
-		return done{}, err
+		return successOutput{}, err
 	}
 	for _, v := range w.VPCs {
 		if v.DHCPOptionsID == in.ID {
-			return done{}, refuse("DependencyViolation", "The dhcpOptions '%s' has dependencies and cannot be deleted.", in.ID)
+			return successOutput{}, refuse("DependencyViolation", "The dhcpOptions '%s' has dependencies and cannot be deleted.", in.ID)
 		}
 	}
 	delete(w.DHCPOptions, in.ID)
 	delete(w.Tags, in.ID)
-	return ok, nil
+	return success, nil
 }
 
 var dhcpOptionsFilters = filterTable[*dhcpOptions]{

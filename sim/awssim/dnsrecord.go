@@ -8,9 +8,9 @@ import (
 	"strings"
 )
 
-// recordSet is what a zone says of one name and type.
+// recordSet holds the DNS records of one name and type in a hosted zone.
 type recordSet struct {
-	Name   string // with the dot at the end
+	Name   string // with a trailing dot
 	Type   string
 	TTL    *int // nil for an alias
 	Values []string
@@ -20,26 +20,28 @@ type recordSet struct {
 type aliasTarget struct {
 	HostedZoneID string `xml:"HostedZoneId"`
 	DNSName      string
-	// EvaluateTargetHealth is kept and has no effect: nobody resolves names here.
+	// EvaluateTargetHealth is stored but has no effect, because the simulator does not resolve records.
 	EvaluateTargetHealth bool
 }
 
 func (r recordSet) key() string { return r.Name + " " + r.Type }
 
-// delegates says that the record is one of those that every zone has.
-func (r recordSet) delegates(z *hostedZone) bool {
+// isApexNSOrSOA reports whether r is the NS or SOA record that every zone has at its apex.
+func (r recordSet) isApexNSOrSOA(z *hostedZone) bool {
 	return r.Name == z.Name && (r.Type == "NS" || r.Type == "SOA")
 }
 
 func (r recordSet) equal(other recordSet) bool {
-	return r.key() == other.key() && same(r.TTL, other.TTL) && slices.Equal(r.Values, other.Values) && same(r.Alias, other.Alias)
+	return r.key() == other.key() && equalPointees(r.TTL, other.TTL) && slices.Equal(r.Values, other.Values) && equalPointees(r.Alias, other.Alias)
 }
 
-// same says whether both point at equal values, or both at nothing.
-func same[T comparable](a, b *T) bool { return (a == nil) == (b == nil) && (a == nil || *a == *b) }
+// equalPointees reports whether a and b are both nil or point to equal values.
+func equalPointees[T comparable](a, b *T) bool {
+	return (a == nil) == (b == nil) && (a == nil || *a == *b)
+}
 
 type recordSetXML struct {
-	unread
+	unknownElements
 	Name            string
 	Type            string
 	TTL             *int             `xml:",omitempty"`
@@ -55,7 +57,7 @@ type resourceRecord struct {
 	Value string
 }
 
-func (r recordSet) wire() recordSetXML {
+func (r recordSet) xml() recordSetXML {
 	x := recordSetXML{Name: r.Name, Type: r.Type, TTL: r.TTL, AliasTarget: r.Alias}
 	if len(r.Values) > 0 {
 		x.ResourceRecords = &resourceRecords{}
@@ -81,7 +83,7 @@ type listRecordsOutput struct {
 	NextType    string `xml:"NextRecordType,omitempty"`
 }
 
-// listRecords begins at a name and type, whether or not there is such a record.
+// listRecords lists records starting at the given name and type, whether or not such a record exists.
 func (w *world) listRecords(in listRecordsInput) (listRecordsOutput, error) {
 	z, err := w.hostedZone(in.ZoneID)
 	if err != nil {
@@ -94,7 +96,7 @@ func (w *world) listRecords(in listRecordsInput) (listRecordsOutput, error) {
 		return listRecordsOutput{}, refuse("InvalidInput", "The input is not valid: a type needs a name.")
 	}
 	if in.Name != "" {
-		begin, err := absolute(in.Name)
+		begin, err := normalizeDomainName(in.Name)
 		if err != nil {
 			return listRecordsOutput{}, err
 		}
@@ -109,13 +111,13 @@ func (w *world) listRecords(in listRecordsInput) (listRecordsOutput, error) {
 		records = records[:out.MaxItems]
 	}
 	for _, r := range records {
-		out.Records = append(out.Records, r.wire())
+		out.Records = append(out.Records, r.xml())
 	}
 	return out, nil
 }
 
 type changeRecordsInput struct {
-	unread
+	unknownElements
 	ZoneID  string         `path:"Id" xml:"-"`
 	Comment string         `xml:"ChangeBatch>Comment"`
 	Changes []recordChange `xml:"ChangeBatch>Changes>Change"`
@@ -126,7 +128,7 @@ type recordChange struct {
 	Record recordSetXML `xml:"ResourceRecordSet"`
 }
 
-// changeRecords does all changes of a batch or, if one cannot be, none; then it tells every reason.
+// changeRecords applies a batch atomically. If any change is invalid, it applies none and reports all the reasons.
 func (w *world) changeRecords(in changeRecordsInput) (changeOutput, error) {
 	z, err := w.hostedZone(in.ZoneID)
 	if err != nil {
@@ -146,12 +148,12 @@ func (w *world) changeRecords(in changeRecordsInput) (changeOutput, error) {
 		return changeOutput{}, refuse("InvalidChangeBatch", "[%s]", strings.Join(reasons, ", "))
 	}
 	z.Records = after
-	return changeOutput{w.submit()}, nil
+	return changeOutput{w.submitZoneChange()}, nil
 }
 
-// changeRecord makes one change in a copy of the zone's records, or says why not.
+// changeRecord applies one change to a copy of the zone's records. It returns the reason if the change is invalid.
 func (w *world) changeRecord(z *hostedZone, records map[string]recordSet, c recordChange) (reason string) {
-	r, reason := z.parse(c.Record)
+	r, reason := z.parseRecord(c.Record)
 	if reason != "" {
 		return reason
 	}
@@ -168,7 +170,7 @@ func (w *world) changeRecord(z *hostedZone, records map[string]recordSet, c reco
 			return "Tried to delete " + what + " but it was not found"
 		case !have.equal(r):
 			return "Tried to delete " + what + " but the values provided do not match the current values"
-		case r.delegates(z):
+		case r.isApexNSOrSOA(z):
 			return "A HostedZone must contain exactly one " + r.Type + " record."
 		}
 		delete(records, r.key())
@@ -189,12 +191,12 @@ func (w *world) changeRecord(z *hostedZone, records map[string]recordSet, c reco
 	return ""
 }
 
-// parse reads a record as a caller writes it.
-func (z *hostedZone) parse(x recordSetXML) (r recordSet, reason string) {
-	if name, surplus := x.surplus(); surplus {
+// parseRecord converts a record from a request. It returns the reason if the record is invalid.
+func (z *hostedZone) parseRecord(x recordSetXML) (r recordSet, reason string) {
+	if name, surplus := x.firstUnknown(); surplus {
 		return r, "the simulator knows no records with " + name
 	}
-	name, err := absolute(x.Name)
+	name, err := normalizeDomainName(x.Name)
 	if err != nil {
 		return r, "Invalid domain name: " + x.Name
 	}
@@ -215,11 +217,11 @@ func (z *hostedZone) parse(x recordSetXML) (r recordSet, reason string) {
 	if alias, plain := r.Alias != nil && r.TTL == nil && len(r.Values) == 0, r.Alias == nil && r.TTL != nil && len(r.Values) > 0; !alias && !plain {
 		return r, "Invalid request: Expected exactly one of [AliasTarget, all of [TTL, and ResourceRecords], or TrafficPolicyInstanceId], but found none or more in Change with [Name=" + x.Name + ", Type=" + x.Type + "]"
 	}
-	return r, badAddress(r)
+	return r, invalidAddressReason(r)
 }
 
-// badAddress checks the values of the types whose values are addresses.
-func badAddress(r recordSet) string {
+// invalidAddressReason returns an error message if an A or AAAA record has an invalid address, or "" otherwise.
+func invalidAddressReason(r recordSet) string {
 	for _, v := range r.Values {
 		addr, err := netip.ParseAddr(v)
 		switch {
@@ -232,9 +234,8 @@ func badAddress(r recordSet) string {
 	return ""
 }
 
-// isAliasTarget says whether a name lies in the zone that an alias looks for it in: a load balancer's in
-// that of its region, or a record's in a zone of the account. AWS checks the zone, and not for the
-// name: a load balancer may be gone.
+// isAliasTarget reports whether an alias's DNS name lies within the alias's hosted zone. That is either a zone of the account or
+// one of the region's load balancer zones. AWS does not check that the name exists, so the load balancer may be gone.
 func (w *world) isAliasTarget(a aliasTarget) bool {
 	if z, known := w.HostedZones[a.HostedZoneID]; known {
 		return strings.HasSuffix("."+a.DNSName, "."+z.Name)

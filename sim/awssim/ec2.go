@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// ec2Operations is all of EC2 that the simulator knows, by kind.
+// ec2Operations lists the simulated EC2 operations, grouped by resource kind.
 var ec2Operations = map[string]operation{
 	// account, region, catalogues
 	"DescribeAccountAttributes":          reads((*world).describeAccountAttributes),
@@ -128,14 +128,14 @@ var ec2Operations = map[string]operation{
 	"TerminateInstances":      mutates((*world).terminateInstances),
 }
 
-// query is embedded in the input of Describe calls: which objects, and which page of them.
+// query holds the filters and paging parameters. It is embedded in the input of Describe operations.
 type query struct {
 	Filters []filter `wire:"Filter"`
 	paging
 }
 
-// describe lists the objects of a kind that a query asks for, by id. ids restricts it to these, all
-// of which must exist (else the error notFound); EC2 refuses ids together with MaxResults.
+// describe returns one page of the objects that match a query, sorted by ID. If ids is not empty, only those objects are
+// considered, and a missing one is an error with the code notFound. As in EC2, ids cannot be combined with MaxResults.
 func describe[T any](w *world, rows map[string]T, ids []string, q query, table filterTable[T], notFound string) ([]T, string, error) {
 	if len(ids) > 0 && q.MaxResults != nil {
 		return nil, "", refuse("InvalidParameterCombination", "The parameter MaxResults cannot be used with a list of ids")
@@ -170,7 +170,7 @@ func describe[T any](w *world, rows map[string]T, ids []string, q query, table f
 	return list, next, nil
 }
 
-// lookup finds an object by id or refuses with the kind's code.
+// lookup returns the object with the given ID, or an error with the code notFound.
 func lookup[T any](rows map[string]T, id, notFound string) (T, error) {
 	object, exists := rows[id]
 	if !exists {

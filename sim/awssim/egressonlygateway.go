@@ -1,6 +1,6 @@
 package awssim
 
-// egressOnlyGateway lets a VPC's IPv6 traffic out and none in. It is made attached.
+// egressOnlyGateway allows only outbound IPv6 traffic from a VPC. It is attached to the VPC on creation.
 type egressOnlyGateway struct {
 	ID    string
 	VPCID string
@@ -57,7 +57,7 @@ func (w *world) deleteEgressOnlyGateway(in egressOnlyGatewayIDInput) (deleteEgre
 	return deleteEgressOnlyGatewayOutput{true}, nil
 }
 
-// AWS has no filters here but those on tags.
+// AWS supports only tag filters for egress-only gateways.
 var egressOnlyGatewayFilters = filterTable[*egressOnlyGateway]{}
 
 type describeEgressOnlyGatewaysInput struct {

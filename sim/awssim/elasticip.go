@@ -49,7 +49,7 @@ func (w *world) address(id string) (*address, error) {
 	return a, nil
 }
 
-// associate maps an elastic address to an interface; the caller has checked that it is free.
+// associate associates an elastic IP address with a network interface, replacing any previous association.
 func (w *world) associate(a *address, n *networkInterface) {
 	a.InterfaceID, a.AssociationID = n.ID, w.newID("eipassoc")
 }
@@ -90,14 +90,14 @@ type associationIDInput struct {
 	AssociationID string `wire:"AssociationId"`
 }
 
-func (w *world) disassociateAddress(in associationIDInput) (done, error) {
+func (w *world) disassociateAddress(in associationIDInput) (successOutput, error) {
 	for _, a := range w.Addresses {
 		if in.AssociationID != "" && a.AssociationID == in.AssociationID {
 			a.InterfaceID, a.AssociationID = "", ""
-			return ok, nil
+			return success, nil
 		}
 	}
-	return done{}, refuse("InvalidAssociationID.NotFound", "The association ID '%s' does not exist", in.AssociationID)
+	return successOutput{}, refuse("InvalidAssociationID.NotFound", "The association ID '%s' does not exist", in.AssociationID)
 }
 
 type allocationIDInput struct {
@@ -105,20 +105,20 @@ type allocationIDInput struct {
 	NetworkBorderGroup string
 }
 
-func (w *world) releaseAddress(in allocationIDInput) (done, error) {
+func (w *world) releaseAddress(in allocationIDInput) (successOutput, error) {
 	a, err := w.address(in.AllocationID)
 	if err != nil {
-		return done{}, err
+		return successOutput{}, err
 	}
-	if n := w.Interfaces[a.InterfaceID]; n != nil && n.Type == "nat_gateway" { // it is AWS's own, also while it goes
-		return done{}, refuse("AuthFailure", "You do not have permission to access the specified resource.")
+	if n := w.Interfaces[a.InterfaceID]; n != nil && n.Type == "nat_gateway" { // AWS owns the interface, even during deletion
+		return successOutput{}, refuse("AuthFailure", "You do not have permission to access the specified resource.")
 	}
 	if a.InterfaceID != "" {
-		return done{}, refuse("InvalidIPAddress.InUse", "Address %s is in use.", a.PublicIP)
+		return successOutput{}, refuse("InvalidIPAddress.InUse", "Address %s is in use.", a.PublicIP)
 	}
 	delete(w.Addresses, a.ID)
 	delete(w.Tags, a.ID)
-	return ok, nil
+	return success, nil
 }
 
 var addressFilters = filterTable[*address]{

@@ -8,8 +8,7 @@ import (
 	"strings"
 )
 
-// elbv2Operations is all of Elastic Load Balancing (version 2) that the simulator knows, by kind.
-// Of the three types of load balancer it has the network load balancer.
+// elbv2Operations lists the simulated ELBv2 operations, grouped by resource kind. Only network load balancers are supported.
 var elbv2Operations = map[string]operation{
 	"CreateLoadBalancer":             mutates((*world).createLoadBalancer),
 	"DescribeLoadBalancers":          reads((*world).describeLoadBalancers),
@@ -40,11 +39,11 @@ var elbv2Operations = map[string]operation{
 	"DescribeTags": reads((*world).describeELBTags),
 }
 
-// elbTags are Elastic Load Balancing's words for bad tags.
+// elbTags holds Elastic Load Balancing's error codes for invalid tags.
 var elbTags = tagRules{limit: "TooManyTags", duplicate: "DuplicateTagKeys", invalid: "ValidationError"}
 
-// elbID is the sixteen hexadecimal digits at the end of an ARN of Elastic Load Balancing.
-func (w *world) elbID(of string) string { return fmt.Sprintf("%016x", w.region.ids.of(of)) }
+// elbID returns the 16 hexadecimal digits that end an Elastic Load Balancing ARN.
+func (w *world) elbID(of string) string { return fmt.Sprintf("%016x", w.region.ids.forName(of)) }
 
 func invalidELB(format string, args ...any) *apiError {
 	return refuse("ValidationError", format, args...)
@@ -54,8 +53,7 @@ func invalidConfiguration(format string, args ...any) *apiError {
 	return refuse("InvalidConfigurationRequest", format, args...)
 }
 
-// elbName is the form of the names of load balancers and target groups: up to 32 letters, digits
-// and inner hyphens.
+// elbName matches a valid load balancer or target group name: up to 32 letters, digits and inner hyphens.
 var elbName = regexp.MustCompile(`^[A-Za-z0-9]([A-Za-z0-9-]{0,30}[A-Za-z0-9])?$`)
 
 func checkELBName(what, name string) error {
@@ -65,18 +63,18 @@ func checkELBName(what, name string) error {
 	return nil
 }
 
-// elbPage is embedded in the input of the paginated Describes.
+// elbPage is embedded in the input of paginated Describe operations.
 type elbPage struct {
 	Marker   string
 	PageSize *int
 }
 
-// elbList cuts a page (of at most 400, AWS's limit) out of a list sorted by key.
+// elbList returns one page of a list that is sorted by key. AWS limits the page size to 400.
 func elbList[T any](list []T, key func(T) string, p elbPage) ([]T, string, error) {
 	return page(list, key, paging{MaxResults: p.PageSize, NextToken: p.Marker}, 400)
 }
 
-// attributeXML is a setting of a load balancer or a target group, in both directions.
+// attributeXML is an attribute of a load balancer or a target group, as used in requests and responses.
 type attributeXML struct {
 	Key   string
 	Value string
@@ -94,8 +92,8 @@ func attributesOf(settings map[string]string) attributesOutput {
 	return out
 }
 
-// setAttributes changes settings, all or none. What a kind has is what its settings have: they
-// start out complete.
+// setAttributes applies all changes, or none if one is invalid. settings starts out with every attribute of its resource kind, so
+// a key that it lacks is unknown.
 func setAttributes(what string, settings map[string]string, changes []attributeXML) error {
 	for _, c := range changes {
 		if _, known := settings[c.Key]; !known {
@@ -111,26 +109,26 @@ func setAttributes(what string, settings map[string]string, changes []attributeX
 	return nil
 }
 
-// checkAttribute holds flags to true and false, and seconds to AWS's range for draining.
+// checkAttribute checks that a flag is true or false, and that the deregistration delay is within AWS's limits.
 func checkAttribute(present string, c attributeXML) error {
 	isFlag := strings.HasSuffix(c.Key, ".enabled") && (present == "true" || present == "false")
 	if isFlag && c.Value != "true" && c.Value != "false" {
 		return invalidELB("'%s' must be one of the following values: 'true', 'false'", c.Key)
 	}
-	if c.Key == "deregistration_delay.timeout_seconds" && !within(c.Value, 0, 3600) {
+	if c.Key == "deregistration_delay.timeout_seconds" && !isIntInRange(c.Value, 0, 3600) {
 		return invalidELB("'%s' must be between 0 and 3600, inclusive", c.Key)
 	}
 	return nil
 }
 
-func within(text string, low, high int) bool {
+func isIntInRange(text string, low, high int) bool {
 	var n int
 	_, err := fmt.Sscanf(text, "%d", &n)
 	return err == nil && fmt.Sprint(n) == text && low <= n && n <= high
 }
 
-// elbExists refuses an ARN of Elastic Load Balancing that names nothing, in the words of its kind.
-func (w *world) elbExists(arn string) error {
+// checkELBResourceExists returns the not-found error of the resource's kind if no resource has the given ARN.
+func (w *world) checkELBResourceExists(arn string) error {
 	var err error
 	switch _, resource, _ := strings.Cut(arn, w.account()+":"); {
 	case strings.HasPrefix(resource, "loadbalancer/"):
@@ -145,7 +143,7 @@ func (w *world) elbExists(arn string) error {
 	return err
 }
 
-// maxELBTagARNs is how many resources the tag operations take at once.
+// maxELBTagARNs is the maximum number of resources in one tag operation.
 const maxELBTagARNs = 20
 
 func (w *world) checkELBTagARNs(arns []string) error {
@@ -153,7 +151,7 @@ func (w *world) checkELBTagARNs(arns []string) error {
 		return invalidELB("Between 1 and %d resource ARNs must be specified", maxELBTagARNs)
 	}
 	for _, arn := range arns {
-		if err := w.elbExists(arn); err != nil {
+		if err := w.checkELBResourceExists(arn); err != nil {
 			return err
 		}
 	}

@@ -7,34 +7,34 @@ import (
 	"strings"
 )
 
-// apiError is a refusal as AWS words it. Code and status are interface: clients branch on them.
+// apiError is an error response of AWS. Code and Status must match AWS's, because clients branch on them.
 type apiError struct {
 	Code    string
 	Message string
 	Status  int
-	// Region is where S3 sends the caller; empty for every other refusal.
+	// Region is the region that S3 redirects the caller to. It is empty for all other errors.
 	Region string
 }
 
 func (e *apiError) Error() string { return e.Code + ": " + e.Message }
 
-// refuse is the usual refusal: the caller asked for something that cannot be (HTTP 400).
+// refuse returns an error with HTTP status 400, which AWS uses for most invalid requests.
 func refuse(code, format string, args ...any) *apiError {
 	return refuseStatus(http.StatusBadRequest, code, format, args...)
 }
 
-// refuseStatus is for the services that answer with other statuses (IAM says 404 and 409).
+// refuseStatus returns an error with the given HTTP status. IAM, for example, uses 404 and 409.
 func refuseStatus(status int, code, format string, args ...any) *apiError {
 	return &apiError{Code: code, Message: fmt.Sprintf(format, args...), Status: status}
 }
 
-// missing is EC2's answer to a required parameter that was not sent.
-func missing(parameter string) *apiError {
+// missingParameter returns EC2's error for a required parameter that was omitted.
+func missingParameter(parameter string) *apiError {
 	return refuse("MissingParameter", "The request must contain the parameter %s", parameter)
 }
 
-// asAPIError dresses an unexpected error as AWS's internal error, so that a defect of the simulator
-// reaches the client as a 500 with the reason and not as a hang.
+// asAPIError returns err as an apiError. An unexpected error becomes an InternalError, so that a bug in the simulator reaches the
+// client as a 500 with the reason instead of a hang.
 func asAPIError(err error) *apiError {
 	if e, ok := errors.AsType[*apiError](err); ok {
 		return e
@@ -42,5 +42,5 @@ func asAPIError(err error) *apiError {
 	return refuseStatus(http.StatusInternalServerError, "InternalError", "simulator: %v", err)
 }
 
-// quoted lists ids as AWS does in its messages: 'a, b'.
-func quoted(ids ...string) string { return "'" + strings.Join(ids, ", ") + "'" }
+// quoteIDs formats IDs as AWS does in its messages: 'a, b'.
+func quoteIDs(ids ...string) string { return "'" + strings.Join(ids, ", ") + "'" }

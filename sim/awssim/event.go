@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// event is what an AWS service tells EventBridge.
+// event is an event that an AWS service sends to EventBridge.
 type event struct {
 	Version    string         `json:"version"`
 	ID         string         `json:"id"`
@@ -19,7 +19,7 @@ type event struct {
 	Detail     map[string]any `json:"detail"`
 }
 
-// publish gives an event to the targets of every rule that asks for it. Only queues are reached.
+// publish delivers an event to the targets of every enabled rule that matches it. Only SQS queues are supported as targets.
 func (w *world) publish(source, detailType, resource string, detail map[string]any) {
 	body, err := json.Marshal(event{
 		Version: "0", ID: w.region.ids.uuid(), DetailType: detailType, Source: source, Account: w.account(),
@@ -29,38 +29,38 @@ func (w *world) publish(source, detailType, resource string, detail map[string]a
 		panic("an event is plain data: " + err.Error())
 	}
 	for _, r := range sortedRows(w.EventRules) {
-		if r.State != "ENABLED" || !asksFor(r.Pattern, body) {
+		if r.State != "ENABLED" || !matchesEventPattern(r.Pattern, body) {
 			continue
 		}
 		for _, t := range sortedRows(r.Targets) {
 			for _, q := range w.Queues {
-				if q.ARN == t.ARN && q.admits("events.amazonaws.com") {
-					w.send(q, string(body))
+				if q.ARN == t.ARN && q.allowsSendFrom("events.amazonaws.com") {
+					w.enqueue(q, string(body))
 				}
 			}
 		}
 	}
 }
 
-// asksFor says whether an event matches a pattern of exact values, which are the only ones simulated.
-func asksFor(pattern string, body []byte) bool {
-	var asked, told map[string]any
-	if json.Unmarshal([]byte(pattern), &asked) != nil || json.Unmarshal(body, &told) != nil {
+// matchesEventPattern reports whether an event matches a pattern. Only exact string matching is simulated.
+func matchesEventPattern(pattern string, body []byte) bool {
+	var wanted, fields map[string]any
+	if json.Unmarshal([]byte(pattern), &wanted) != nil || json.Unmarshal(body, &fields) != nil {
 		return false
 	}
-	return tells(told, asked)
+	return matchesPatternFields(fields, wanted)
 }
 
-func tells(told, asked map[string]any) bool {
-	for key, want := range asked {
+func matchesPatternFields(fields, wanted map[string]any) bool {
+	for key, want := range wanted {
 		switch want := want.(type) {
 		case map[string]any:
-			inner, ok := told[key].(map[string]any)
-			if !ok || !tells(inner, want) {
+			inner, ok := fields[key].(map[string]any)
+			if !ok || !matchesPatternFields(inner, want) {
 				return false
 			}
 		case []any:
-			if !slices.ContainsFunc(want, func(v any) bool { return isText(v) && v == told[key] }) {
+			if !slices.ContainsFunc(want, func(v any) bool { return isString(v) && v == fields[key] }) {
 				return false
 			}
 		}
@@ -68,30 +68,30 @@ func tells(told, asked map[string]any) bool {
 	return true
 }
 
-func isText(v any) bool {
+func isString(v any) bool {
 	_, ok := v.(string)
 	return ok
 }
 
-// texts is what policies write as one text or as a list.
-type texts []string
+// stringOrList is a policy element that may be a single string or a list of strings.
+type stringOrList []string
 
-func (t *texts) UnmarshalJSON(b []byte) error {
+func (t *stringOrList) UnmarshalJSON(b []byte) error {
 	var one string
 	if json.Unmarshal(b, &one) == nil {
-		*t = texts{one}
+		*t = stringOrList{one}
 		return nil
 	}
 	return json.Unmarshal(b, (*[]string)(t))
 }
 
-// admits says whether the queue's policy lets an AWS service send to it: without, AWS drops the event.
-func (q *queue) admits(service string) bool {
+// allowsSendFrom reports whether the queue's policy allows an AWS service to send messages. If not, AWS drops the event.
+func (q *queue) allowsSendFrom(service string) bool {
 	var policy struct {
 		Statement []struct {
 			Effect           string
-			Principal        struct{ Service texts }
-			Action, Resource texts
+			Principal        struct{ Service stringOrList }
+			Action, Resource stringOrList
 		}
 	}
 	if json.Unmarshal([]byte(q.Attributes["Policy"]), &policy) != nil {

@@ -1,7 +1,7 @@
 package awssim
 
-// eventBridgeOperations is all of EventBridge that the simulator knows: rules of the default bus and
-// their targets. The only events that flow are those of instances that wait for their termination.
+// eventBridgeOperations are the simulated EventBridge operations: rules on the default bus and their targets. Only Auto Scaling
+// lifecycle events are delivered.
 var eventBridgeOperations = map[string]operation{
 	"PutRule":               mutates((*world).putRule),
 	"DescribeRule":          reads((*world).describeRule),
@@ -20,7 +20,7 @@ var eventBridgeOperations = map[string]operation{
 
 var eventBridgeProtocol = awsJSON{contentType: "application/x-amz-json-1.1", shapes: "com.amazonaws.eventbridge"}
 
-// eventTags are EventBridge's words for bad tags.
+// eventTags holds EventBridge's error codes for invalid tags.
 var eventTags = tagRules{limit: "LimitExceededException", duplicate: "ValidationException", invalid: "ValidationException"}
 
 func invalidEvents(format string, args ...any) *apiError {
@@ -37,7 +37,7 @@ type eventPage struct {
 	NextToken string
 }
 
-// eventList cuts a page (of at most 100, EventBridge's limit) out of a list sorted by key.
+// eventList returns one page of a list that is sorted by key. A page has at most 100 entries, which is EventBridge's limit.
 func eventList[T any](list []T, key func(T) string, p eventPage) ([]T, string, error) {
 	return page(list, key, paging{MaxResults: p.Limit, NextToken: p.NextToken}, 100)
 }

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// eventRule is a rule of EventBridge with its targets.
+// eventRule is an EventBridge rule with its targets.
 type eventRule struct {
 	Name        string
 	ARN         string
@@ -20,7 +20,7 @@ type eventRule struct {
 	Targets     map[string]*eventTarget // by id
 }
 
-// eventTarget is where a rule sends its events, in all directions.
+// eventTarget is a destination of a rule's events. The struct is used in requests, in responses and in the state.
 type eventTarget struct {
 	ID      string `json:"Id"`
 	ARN     string `json:"Arn"`
@@ -36,7 +36,7 @@ const (
 
 var eventName = regexp.MustCompile(`^[\w.-]{1,64}$`)
 
-// bus is embedded in the input of everything that names an event bus: there is one.
+// bus is embedded in every input that names an event bus. Only the default bus exists.
 type bus struct {
 	EventBusName string
 }
@@ -63,8 +63,7 @@ type putRuleOutput struct {
 	RuleARN string `json:"RuleArn"`
 }
 
-// putRule makes a rule, or replaces all that another rule of this name says except its targets and
-// its tags, which PutRule sets on a new rule only.
+// putRule creates or replaces a rule. An existing rule keeps its targets and tags: PutRule sets tags only on a new rule.
 func (w *world) putRule(in putRuleInput) (putRuleOutput, error) {
 	if err := cmp.Or(in.check(), in.checkRule(), eventTags.check(nil, in.Tags)); err != nil {
 		return putRuleOutput{}, err
@@ -73,8 +72,8 @@ func (w *world) putRule(in putRuleInput) (putRuleOutput, error) {
 		Name: in.Name, ARN: w.arn("events", "rule/"+in.Name), Description: in.Description, Pattern: in.EventPattern,
 		Schedule: in.ScheduleExpression, RoleARN: in.RoleARN, State: cmp.Or(in.State, "ENABLED"), Targets: map[string]*eventTarget{},
 	}
-	if present, exists := w.EventRules[r.Name]; exists {
-		r.Targets = present.Targets
+	if existing, exists := w.EventRules[r.Name]; exists {
+		r.Targets = existing.Targets
 	} else if err := w.addTags(eventTags, r.ARN, in.Tags); err != nil {
 		return putRuleOutput{}, err
 	}
@@ -96,23 +95,23 @@ func (in putRuleInput) checkRule() error {
 	return nil
 }
 
-// checkEventPattern takes objects within objects that end in lists.
+// checkEventPattern accepts nested JSON objects whose leaves are non-empty lists.
 func checkEventPattern(pattern string) error {
 	var fields map[string]any
 	if err := json.Unmarshal([]byte(pattern), &fields); err != nil || len(pattern) > maxEventPattern {
 		return refuse("InvalidEventPatternException", "Event pattern is not valid. Reason: it must be a JSON object of at most %d characters", maxEventPattern)
 	}
-	if !endsInLists(fields) {
+	if !hasOnlyListLeaves(fields) {
 		return refuse("InvalidEventPatternException", "Event pattern is not valid. Reason: values must be objects or non-empty arrays")
 	}
 	return nil
 }
 
-func endsInLists(fields map[string]any) bool {
+func hasOnlyListLeaves(fields map[string]any) bool {
 	for _, value := range fields {
 		switch v := value.(type) {
 		case map[string]any:
-			if !endsInLists(v) {
+			if !hasOnlyListLeaves(v) {
 				return false
 			}
 		case []any:
@@ -187,9 +186,9 @@ func (w *world) listRules(in listRulesInput) (listRulesOutput, error) {
 		return listRulesOutput{}, err
 	}
 	found := slices.DeleteFunc(sortedRows(w.EventRules), func(r *eventRule) bool { return !strings.HasPrefix(r.Name, in.NamePrefix) })
-	cut, next, err := eventList(found, func(r *eventRule) string { return r.Name }, in.eventPage)
+	pageItems, next, err := eventList(found, func(r *eventRule) string { return r.Name }, in.eventPage)
 	out := listRulesOutput{Rules: []ruleJSON{}, NextToken: next}
-	for _, r := range cut {
+	for _, r := range pageItems {
 		out.Rules = append(out.Rules, r.json())
 	}
 	return out, err
@@ -211,7 +210,7 @@ type deleteRuleInput struct {
 	Force bool
 }
 
-// deleteRule takes the deletion of what is not there, as AWS does.
+// deleteRule succeeds if the rule does not exist, as in AWS.
 func (w *world) deleteRule(in deleteRuleInput) (none, error) {
 	if err := in.check(); err != nil {
 		return none{}, err
@@ -234,18 +233,19 @@ type putTargetsInput struct {
 	Targets []eventTarget
 }
 
-// failures is the answer of operations on several targets. The simulator refuses all or none.
-type failures struct {
+// failedEntries is the response of operations on several targets. It is always empty, because the simulator either accepts all
+// targets or rejects the whole call.
+type failedEntries struct {
 	FailedEntryCount int
 	FailedEntries    []none
 }
 
-var noFailures = failures{FailedEntries: []none{}}
+var noFailures = failedEntries{FailedEntries: []none{}}
 
-func (w *world) putTargets(in putTargetsInput) (failures, error) {
+func (w *world) putTargets(in putTargetsInput) (failedEntries, error) {
 	r, err := w.eventRule(in.bus, in.Rule)
 	if err != nil {
-		return failures{}, err
+		return failedEntries{}, err
 	}
 	after := map[string]bool{}
 	for id := range r.Targets {
@@ -253,12 +253,12 @@ func (w *world) putTargets(in putTargetsInput) (failures, error) {
 	}
 	for _, t := range in.Targets {
 		if !eventName.MatchString(t.ID) || !strings.HasPrefix(t.ARN, "arn:") {
-			return failures{}, invalidEvents("Parameter %s is not valid. Reason: Provided Arn or Id is not in correct format.", t.ID)
+			return failedEntries{}, invalidEvents("Parameter %s is not valid. Reason: Provided Arn or Id is not in correct format.", t.ID)
 		}
 		after[t.ID] = true
 	}
 	if len(after) > maxTargetsPerRule {
-		return failures{}, refuse("LimitExceededException", "The requested resource exceeds the maximum number allowed.")
+		return failedEntries{}, refuse("LimitExceededException", "The requested resource exceeds the maximum number allowed.")
 	}
 	for _, t := range in.Targets {
 		r.Targets[t.ID] = &t
@@ -282,8 +282,8 @@ func (w *world) listTargetsByRule(in listTargetsInput) (listTargetsOutput, error
 	if err != nil {
 		return listTargetsOutput{}, err
 	}
-	cut, next, err := eventList(sortedRows(r.Targets), func(t *eventTarget) string { return t.ID }, in.eventPage)
-	return listTargetsOutput{cut, next}, err
+	pageItems, next, err := eventList(sortedRows(r.Targets), func(t *eventTarget) string { return t.ID }, in.eventPage)
+	return listTargetsOutput{pageItems, next}, err
 }
 
 type listRuleNamesInput struct {
@@ -309,8 +309,8 @@ func (w *world) listRuleNamesByTarget(in listRuleNamesInput) (listRuleNamesOutpu
 			}
 		}
 	}
-	cut, next, err := eventList(names, func(name string) string { return name }, in.eventPage)
-	return listRuleNamesOutput{cut, next}, err
+	pageItems, next, err := eventList(names, func(name string) string { return name }, in.eventPage)
+	return listRuleNamesOutput{pageItems, next}, err
 }
 
 type removeTargetsInput struct {
@@ -320,10 +320,10 @@ type removeTargetsInput struct {
 	Force bool
 }
 
-func (w *world) removeTargets(in removeTargetsInput) (failures, error) {
+func (w *world) removeTargets(in removeTargetsInput) (failedEntries, error) {
 	r, err := w.eventRule(in.bus, in.Rule)
 	if err != nil {
-		return failures{}, err
+		return failedEntries{}, err
 	}
 	for _, id := range in.IDs {
 		delete(r.Targets, id)

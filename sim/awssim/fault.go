@@ -5,72 +5,69 @@ import (
 	"net/http"
 )
 
-// Call is one request as it arrives, before anything has happened.
+// Call is an incoming request, before it has had any effect.
 type Call struct {
 	Service   string // the name in the signature: "ec2", "autoscaling", …
 	Operation string
 	Mutating  bool
-	// N counts calls from 1 since the last ResetCalls: mutating calls among the mutating ones, reads
-	// among the reads.
+	// N numbers the calls since the last ResetCalls, starting at 1. Mutating calls and reads are numbered separately.
 	N int
-	// KeyID is the access key that signed it, which tells callers apart.
+	// KeyID is the access key that signed the request. It identifies the caller.
 	KeyID string
-	// Body is the request as it came; not to be changed.
+	// Body is the raw request body. It must not be modified.
 	Body []byte
 }
 
-// Fate is what becomes of a call.
+// Fate is the outcome of a call: it either proceeds or fails with an injected fault.
 type Fate int
 
-// The fates of a call. Only Proceed, LoseAnswer and EmptyAnswer have an effect on the world.
+// The outcomes of a call. The operation runs only with Proceed, LoseAnswer and EmptyAnswer.
 const (
 	Proceed     Fate = iota
 	Throttle         // RequestLimitExceeded (EC2, 503) or Throttling (400)
 	ServerError      // InternalError, HTTP 500
 	Unavailable      // ServiceUnavailable, HTTP 503
 	Deny             // UnauthorizedOperation (EC2) or AccessDenied, naming the action, HTTP 403
-	BadKeys          // AuthFailure (EC2) or InvalidClientTokenId: the credentials are refused
+	BadKeys          // AuthFailure (EC2) or InvalidClientTokenId: the credentials are rejected
 	DropRequest      // the connection closes before the call has an effect
 	LoseAnswer       // the connection closes after the call has had its effect
 	EmptyAnswer      // HTTP 200 and no body, after the call has had its effect
 )
 
-// Intercept decides the fate of each call. It may be called from many goroutines at once, and may
-// call any method of the Region.
+// Intercept decides the outcome of each call. It may be called concurrently, and may call any method of the Region.
 type Intercept func(Call) Fate
 
-// EveryNth gives one call in n the fate, starting with the n-th: EveryNth(3, Throttle). It counts
-// reads and mutating calls each on their own.
-func EveryNth(n int, fate Fate) Intercept {
+// EveryNth applies the outcome to every n-th call: EveryNth(3, Throttle). Reads and mutating calls are counted separately.
+func EveryNth(n int, outcome Fate) Intercept {
 	return func(c Call) Fate {
 		if n > 0 && c.N%n == 0 {
-			return fate
+			return outcome
 		}
 		return Proceed
 	}
 }
 
-// NthMutating gives only the n-th mutating call the fate; the way to stop the world at every point.
-func NthMutating(n int, fate Fate) Intercept {
+// NthMutating applies the outcome only to the n-th mutating call. Tests use it to inject a failure at each step in turn.
+func NthMutating(n int, outcome Fate) Intercept {
 	return func(c Call) Fate {
 		if c.Mutating && c.N == n {
-			return fate
+			return outcome
 		}
 		return Proceed
 	}
 }
 
-// OnOperation gives every call of one operation the fate: OnOperation("ec2", "CreateVpc", Deny).
-func OnOperation(service, operation string, fate Fate) Intercept {
+// OnOperation applies the outcome to every call of one operation: OnOperation("ec2", "CreateVpc", Deny).
+func OnOperation(service, operation string, outcome Fate) Intercept {
 	return func(c Call) Fate {
 		if c.Service == service && c.Operation == operation {
-			return fate
+			return outcome
 		}
 		return Proceed
 	}
 }
 
-// FirstOf asks each intercept in turn and takes the first fate that is not Proceed.
+// FirstOf calls the intercepts in order and returns the first outcome that is not Proceed.
 func FirstOf(intercepts ...Intercept) Intercept {
 	return func(c Call) Fate {
 		for _, i := range intercepts {
@@ -82,8 +79,8 @@ func FirstOf(intercepts ...Intercept) Intercept {
 	}
 }
 
-// refusal is the error by which a service announces a fate, or nil for the silent ones.
-func (f Fate) refusal(c Call, account string) *apiError {
+// toAPIError returns the service's error response for the outcome, or nil if the outcome has none.
+func (f Fate) toAPIError(c Call, account string) *apiError {
 	ec2 := c.Service == "ec2"
 	switch f {
 	case Throttle:
@@ -96,7 +93,7 @@ func (f Fate) refusal(c Call, account string) *apiError {
 	case Unavailable:
 		return refuseStatus(http.StatusServiceUnavailable, "ServiceUnavailable", "The service is unavailable. Please try again shortly.")
 	case Deny:
-		return denial(c, account)
+		return injectedDenial(c, account)
 	case BadKeys:
 		if ec2 {
 			return refuseStatus(http.StatusUnauthorized, "AuthFailure", "AWS was not able to validate the provided access credentials")
@@ -107,8 +104,8 @@ func (f Fate) refusal(c Call, account string) *apiError {
 	}
 }
 
-// denial names principal and action the way IAM does since 2021.
-func denial(c Call, account string) *apiError {
-	action := cmp.Or(iamNames[c.Service], c.Service) + ":" + c.Operation
-	return deniedCall(c.Service, "arn:aws:iam::"+account+":user/simulated", action, "*", "because no identity-based policy allows the "+action+" action")
+// injectedDenial returns an access-denied error that names the principal and the action, as IAM has done since 2021.
+func injectedDenial(c Call, account string) *apiError {
+	action := cmp.Or(iamServicePrefixes[c.Service], c.Service) + ":" + c.Operation
+	return accessDeniedError(c.Service, "arn:aws:iam::"+account+":user/simulated", action, "*", "because no identity-based policy allows the "+action+" action")
 }

@@ -15,10 +15,10 @@ import (
 
 func TestFatesOfACall(t *testing.T) {
 	for _, c := range []struct {
-		name   string
-		fate   awssim.Fate
-		code   string // of the error; a silent fate has none of AWS's
-		exists bool   // afterwards
+		name    string
+		outcome awssim.Fate
+		code    string // the error code, or "closed" for a closed connection
+		exists  bool   // whether the VPC exists afterwards
 	}{
 		{"a call that proceeds has its effect", awssim.Proceed, "", true},
 		{"a throttled call has none", awssim.Throttle, "RequestLimitExceeded", false},
@@ -31,7 +31,7 @@ func TestFatesOfACall(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			w := newWorld(t)
-			w.SetIntercept(awssim.NthMutating(1, c.fate))
+			w.SetIntercept(awssim.NthMutating(1, c.outcome))
 			_, err := w.ec2.CreateVpc(t.Context(), &ec2.CreateVpcInput{CidrBlock: aws.String("172.20.0.0/16")})
 			if c.code == "closed" {
 				if err == nil || !strings.Contains(err.Error(), "EOF") {
@@ -52,7 +52,7 @@ func TestDenialNamesTheAction(t *testing.T) {
 	w.SetIntercept(awssim.OnOperation("ec2", "DescribeVpcs", awssim.Deny))
 	_, err := w.ec2.DescribeVpcs(t.Context(), nil)
 	if err == nil || !strings.Contains(err.Error(), "not authorized to perform: ec2:DescribeVpcs") {
-		t.Errorf("got %v", err)
+		t.Errorf("got error %v, want it to name the action ec2:DescribeVpcs", err)
 	}
 }
 
@@ -62,7 +62,7 @@ func TestEveryNthCallIsThrottled(t *testing.T) {
 	var codes []string
 	for range 6 {
 		_, err := w.ec2.DescribeVpcs(t.Context(), nil)
-		codes = append(codes, code(err))
+		codes = append(codes, errorCode(err))
 	}
 	want := []string{"", "", "RequestLimitExceeded", "", "", "RequestLimitExceeded"}
 	if !slices.Equal(codes, want) {
@@ -72,8 +72,8 @@ func TestEveryNthCallIsThrottled(t *testing.T) {
 
 func TestCallsAreCountedByOperation(t *testing.T) {
 	w := newWorld(t)
-	w.vpc(t, "172.20.0.0/16")
-	w.vpc(t, "172.21.0.0/16")
+	w.createVPC(t, "172.20.0.0/16")
+	w.createVPC(t, "172.21.0.0/16")
 	w.ec2.DescribeVpcs(t.Context(), nil)
 	want := []awssim.CallCount{{"ec2", "CreateVpc", true, 2}, {"ec2", "DescribeVpcs", false, 1}}
 	if diff := cmp.Diff(want, w.Calls()); diff != "" {
@@ -81,44 +81,44 @@ func TestCallsAreCountedByOperation(t *testing.T) {
 	}
 	w.ResetCalls()
 	if n := len(w.Calls()); n != 0 || w.MutatingCalls() != 0 {
-		t.Errorf("%d operations counted after the reset", n)
+		t.Errorf("after ResetCalls, %d operations are counted, want no operations and no mutating calls", n)
 	}
 }
 
 func TestStaleReadsSeeTheWorldOfAMomentAgo(t *testing.T) {
 	w := newWorld(t)
-	old := w.vpc(t, "172.20.0.0/16")
+	old := w.createVPC(t, "172.20.0.0/16")
 	w.SetStaleReads(10 * time.Second)
-	young := w.vpc(t, "172.21.0.0/16")
+	recent := w.createVPC(t, "172.21.0.0/16")
 	tag := func(v string) {
 		must[*ec2.CreateTagsOutput](t)(w.ec2.CreateTags(t.Context(), &ec2.CreateTagsInput{Resources: []string{old}, Tags: tags("v", v)}))
 	}
 	tag("1")
 
-	if got := w.vpcsSeen(t); !slices.Equal(got, []string{old + "="}) {
-		t.Errorf("at once: %v", got)
+	if got := w.describedVPCs(t); !slices.Equal(got, []string{old + "="}) {
+		t.Errorf("VPCs right after the changes = %v, want only the old VPC, untagged", got)
 	}
 	w.clock.Advance(9 * time.Second)
 	tag("2")
-	if got := w.vpcsSeen(t); !slices.Equal(got, []string{old + "="}) {
-		t.Errorf("after 9 s: %v", got)
+	if got := w.describedVPCs(t); !slices.Equal(got, []string{old + "="}) {
+		t.Errorf("VPCs after 9 s = %v, want only the old VPC, untagged", got)
 	}
 	w.clock.Advance(time.Second)
-	want := []string{old + "=1", young + "="}
+	want := []string{old + "=1", recent + "="}
 	slices.Sort(want)
-	if got := w.vpcsSeen(t); !slices.Equal(got, want) {
+	if got := w.describedVPCs(t); !slices.Equal(got, want) {
 		t.Errorf("after 10 s: %v, want %v", got, want)
 	}
 	w.SetStaleReads(0)
-	want = []string{old + "=2", young + "="}
+	want = []string{old + "=2", recent + "="}
 	slices.Sort(want)
-	if got := w.vpcsSeen(t); !slices.Equal(got, want) {
+	if got := w.describedVPCs(t); !slices.Equal(got, want) {
 		t.Errorf("with fresh reads: %v, want %v", got, want)
 	}
 }
 
-// vpcsSeen lists what DescribeVpcs shows as id=value of tag v.
-func (w *world) vpcsSeen(t *testing.T) []string {
+// describedVPCs returns the result of DescribeVpcs as sorted strings of the form "ID=value of tag v".
+func (w *world) describedVPCs(t *testing.T) []string {
 	t.Helper()
 	out := must[*ec2.DescribeVpcsOutput](t)(w.ec2.DescribeVpcs(t.Context(), nil))
 	var seen []string

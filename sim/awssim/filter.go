@@ -7,17 +7,18 @@ import (
 	"strings"
 )
 
-// filter is one Filter.N of a Describe: any of its values must match.
+// filter is one Filter.N parameter of a Describe call. An object matches if any of the values matches.
 type filter struct {
 	Name   string
 	Values []string `wire:"Value"`
 }
 
-// filterTable says for each filter of a kind which values an object has for it. The tag filters
-// (tag:KEY, tag-key, tag-value) need no row.
+// filterTable maps each filter name of a resource kind to a function that returns an object's values for that filter. The tag
+// filters (tag:KEY, tag-key, tag-value) need no entry.
 type filterTable[T any] map[string]func(*world, T) []string
 
-// compile returns whether an object matches all filters, which check must have accepted. A filter may have 200 values.
+// compile returns a predicate that reports whether an object matches all filters. The filters must have been validated by
+// check. Exact values go into a set, because a filter may have 200 values.
 func (t filterTable[T]) compile(w *world, filters []filter) func(id string, object T) bool {
 	accepts := make([]func(string) bool, len(filters))
 	for i, f := range filters {
@@ -30,7 +31,7 @@ func (t filterTable[T]) compile(w *world, filters []filter) func(id string, obje
 			}
 		}
 		accepts[i] = func(v string) bool {
-			return exact[v] || slices.ContainsFunc(patterns, func(pattern string) bool { return like(pattern, v) })
+			return exact[v] || slices.ContainsFunc(patterns, func(pattern string) bool { return matchesWildcard(pattern, v) })
 		}
 	}
 	return func(id string, object T) bool {
@@ -65,7 +66,7 @@ func (t filterTable[T]) values(w *world, id string, object T, name string) ([]st
 	return get(w, object), nil
 }
 
-// check refuses unknown filters even where there is no object to try them on.
+// check rejects unknown filters, even if there are no objects to filter.
 func (t filterTable[T]) check(filters []filter) error {
 	for _, f := range filters {
 		_, known := t[f.Name]
@@ -76,21 +77,22 @@ func (t filterTable[T]) check(filters []filter) error {
 	return nil
 }
 
-// like matches AWS's filter patterns: * for any run of characters, ? for any one.
-func like(pattern, value string) bool {
+// matchesWildcard reports whether value matches an AWS pattern, in which * matches any sequence of characters and ? matches
+// one.
+func matchesWildcard(pattern, value string) bool {
 	if !isPattern(pattern) {
 		return pattern == value
 	}
-	// path.Match stops * at slashes and reads [ as a class; neither is so in AWS.
+	// Unlike AWS, path.Match does not let * match a slash, and treats [ as the start of a character class.
 	flat := strings.NewReplacer("/", "\x00", "[", `\[`)
 	matched, err := path.Match(flat.Replace(pattern), strings.ReplaceAll(value, "/", "\x00"))
 	return err == nil && matched
 }
 
-// one and flag make the values of single-valued filters.
+// one returns the values of a single-valued filter.
 func one(v string) []string { return []string{v} }
 
-func flag(b bool) []string {
+func boolValue(b bool) []string {
 	if b {
 		return one("true")
 	}

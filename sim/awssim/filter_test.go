@@ -20,8 +20,8 @@ func TestFilterPatterns(t *testing.T) {
 		{`a\*`, "a*", true},
 		{`a\*`, "ab", false},
 	} {
-		if got := like(c.pattern, c.value); got != c.want {
-			t.Errorf("like(%q, %q) = %v", c.pattern, c.value, got)
+		if got := matchesWildcard(c.pattern, c.value); got != c.want {
+			t.Errorf("matchesWildcard(%q, %q) = %v, want the opposite", c.pattern, c.value, got)
 		}
 	}
 }

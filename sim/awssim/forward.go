@@ -10,33 +10,32 @@ import (
 	"sync"
 )
 
-// forwarding is the part of load balancers that moves bytes: a door for each listener of each node.
-// It exists only where instances really run.
+// forwarding is the data plane of the load balancers: one socket for each listener on each node. It is used only if instances
+// run real processes.
 type forwarding struct {
-	doors map[netip.AddrPort]*door
+	listeners map[netip.AddrPort]*nodeListener
 }
 
-// door is one listener at one node's address.
-type door struct {
-	front  frontend
-	zone   string
-	socket net.Listener // nil after a failure to listen
+// nodeListener is one listener on the address of one load balancer node.
+type nodeListener struct {
+	frontend frontend
+	zone     string
+	socket   net.Listener // nil after a failure to listen
 
-	mu    sync.Mutex
-	turn  int
-	conns map[*relay]bool
+	mu        sync.Mutex
+	connCount int
+	conns     map[*relay]bool
 }
 
-// frontend is what a listener does with a connection. It is comparable: the same listener is the same
-// frontend.
+// frontend selects the target for a listener's connections. Values are comparable, and are equal for the same listener.
 type frontend interface {
-	// choose takes the next of the instances that a new connection may go to.
-	choose(w *world, zone string, turn int) (registration, netip.AddrPort, bool)
+	// choose selects the target for a new connection by round robin. connCount is the number of earlier connections.
+	choose(w *world, zone string, connCount int) (registration, netip.AddrPort, bool)
 }
 
-// registration is an instance's place behind a load balancer.
+// registration is the registration of an instance with a load balancer.
 type registration interface {
-	// ended says whether the load balancer ends the connections to the instance by itself.
+	// ended reports whether the load balancer closes the existing connections to the instance.
 	ended(w *world) bool
 }
 
@@ -51,32 +50,32 @@ func (c *relay) close() {
 	c.server.Close()
 }
 
-// forward opens and closes doors and connections until they are as the world says. The caller holds
-// the region's lock.
-func (r *Region) forward() {
+// syncForwarding opens and closes listeners, and closes stale connections, to match the current state. The caller must hold the
+// region's lock.
+func (r *Region) syncForwarding() {
 	if r.cfg.Boot == nil || r.cfg.NoForwarding {
 		return
 	}
-	wanted := r.world.doorsWanted()
-	for at, d := range r.forwarding.doors {
-		if want, keep := wanted[at]; !keep || want.front != d.front {
+	desired := r.world.desiredListeners()
+	for addr, d := range r.forwarding.listeners {
+		if want, keep := desired[addr]; !keep || want.frontend != d.frontend {
 			d.close()
-			delete(r.forwarding.doors, at)
+			delete(r.forwarding.listeners, addr)
 		}
 	}
-	for at, d := range wanted {
-		if _, open := r.forwarding.doors[at]; !open {
-			r.openDoor(at, d)
+	for addr, d := range desired {
+		if _, open := r.forwarding.listeners[addr]; !open {
+			r.openListener(addr, d)
 		}
 	}
-	for _, d := range r.forwarding.doors {
+	for _, d := range r.forwarding.listeners {
 		d.closeStale(r.world)
 	}
 }
 
-// doorsWanted says where connections are to be taken: at the nodes of active load balancers.
-func (w *world) doorsWanted() map[netip.AddrPort]*door {
-	wanted := map[netip.AddrPort]*door{}
+// desiredListeners returns the listeners that should be open, by address: those on the nodes of active load balancers.
+func (w *world) desiredListeners() map[netip.AddrPort]*nodeListener {
+	desired := map[netip.AddrPort]*nodeListener{}
 	for _, l := range w.Listeners {
 		b := w.LoadBalancers[l.LoadBalancerARN]
 		if !b.Active {
@@ -84,8 +83,8 @@ func (w *world) doorsWanted() map[netip.AddrPort]*door {
 		}
 		for _, n := range b.Nodes {
 			if !w.DownZones[n.Zone] {
-				at := netip.AddrPortFrom(n.Address, uint16(l.Port))
-				wanted[at] = &door{front: networkPort{l.ARN}, zone: n.Zone, conns: map[*relay]bool{}}
+				addr := netip.AddrPortFrom(n.Address, uint16(l.Port))
+				desired[addr] = &nodeListener{frontend: networkPort{l.ARN}, zone: n.Zone, conns: map[*relay]bool{}}
 			}
 		}
 	}
@@ -93,52 +92,52 @@ func (w *world) doorsWanted() map[netip.AddrPort]*door {
 		for _, n := range b.Nodes {
 			for _, l := range b.Listeners {
 				if !w.DownZones[n.Zone] {
-					at := netip.AddrPortFrom(n.Address, uint16(l.LoadBalancerPort))
-					wanted[at] = &door{front: classicPort{b.Name, l.LoadBalancerPort}, zone: n.Zone, conns: map[*relay]bool{}}
+					addr := netip.AddrPortFrom(n.Address, uint16(l.LoadBalancerPort))
+					desired[addr] = &nodeListener{frontend: classicPort{b.Name, l.LoadBalancerPort}, zone: n.Zone, conns: map[*relay]bool{}}
 				}
 			}
 		}
 	}
-	return wanted
+	return desired
 }
 
-// openDoor listens. Where the address is taken (by another simulation on this computer) it tries
-// again with the next change of the world.
-func (r *Region) openDoor(at netip.AddrPort, d *door) {
-	socket, err := r.cfg.Network.Listen(context.Background(), at)
+// openListener starts to accept connections. If the address is in use, for example by another simulation on this host, the
+// listener stays closed until the next state change retries.
+func (r *Region) openListener(addr netip.AddrPort, d *nodeListener) {
+	socket, err := r.cfg.Network.Listen(context.Background(), addr)
 	if err != nil {
 		return
 	}
 	d.socket = socket
-	if r.forwarding.doors == nil {
-		r.forwarding.doors = map[netip.AddrPort]*door{}
+	if r.forwarding.listeners == nil {
+		r.forwarding.listeners = map[netip.AddrPort]*nodeListener{}
 	}
-	r.forwarding.doors[at] = d
+	r.forwarding.listeners[addr] = d
 	go d.serve(r)
 }
 
-func (d *door) serve(r *Region) {
+func (d *nodeListener) serve(r *Region) {
 	for {
 		client, err := d.socket.Accept()
 		if err != nil {
 			return // closed
 		}
-		go d.take(r, client)
+		go d.handle(r, client)
 	}
 }
 
-// take connects one client to a target. Where there is none, the connection closes.
-func (d *door) take(r *Region, client net.Conn) {
+// handle connects a client to a target. It closes the connection if there is no target.
+func (d *nodeListener) handle(r *Region, client net.Conn) {
 	r.mu.Lock()
-	to, at, found := d.choose(r.world)
+	to, addr, found := d.choose(r.world)
 	r.mu.Unlock()
 	if !found {
 		client.Close()
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), probePatience)
+	ctx, cancel := context.WithTimeout(context.Background(), probeTimeout)
 	defer cancel()
-	server, err := r.cfg.Network.DialContext(ctx, "tcp", at.String())
+	server, err := r.cfg.Network.DialContext(ctx, "tcp", addr.String())
 	if err != nil {
 		client.Close()
 		return
@@ -146,8 +145,8 @@ func (d *door) take(r *Region, client net.Conn) {
 	d.relay(&relay{to, client, server})
 }
 
-// relay moves bytes both ways until either side has had enough.
-func (d *door) relay(c *relay) {
+// relay copies data in both directions until both have ended.
+func (d *nodeListener) relay(c *relay) {
 	d.mu.Lock()
 	if d.conns == nil {
 		d.mu.Unlock()
@@ -162,38 +161,38 @@ func (d *door) relay(c *relay) {
 		delete(d.conns, c)
 		d.mu.Unlock()
 	}()
-	var both sync.WaitGroup
-	both.Go(func() { pour(c.server, c.client) })
-	both.Go(func() { pour(c.client, c.server) })
-	both.Wait()
+	var wg sync.WaitGroup
+	wg.Go(func() { copyAndCloseWrite(c.server, c.client) })
+	wg.Go(func() { copyAndCloseWrite(c.client, c.server) })
+	wg.Wait()
 }
 
-// pour copies one direction and passes on its end, so that half-closed connections work.
-func pour(to, from net.Conn) {
-	_, _ = io.Copy(to, from) // an error ends the direction, which is all there is to do
-	if half, can := to.(interface{ CloseWrite() error }); can {
+// copyAndCloseWrite copies one direction and then forwards the EOF, so that half-closed connections work.
+func copyAndCloseWrite(to, from net.Conn) {
+	_, _ = io.Copy(to, from) // an error only ends this direction
+	if half, canHalfClose := to.(interface{ CloseWrite() error }); canHalfClose {
 		_ = half.CloseWrite()
 	}
 }
 
-// choose asks the frontend, which takes its turns by this door's count.
-func (d *door) choose(w *world) (registration, netip.AddrPort, bool) {
+// choose selects the next target from the frontend and advances the round robin.
+func (d *nodeListener) choose(w *world) (registration, netip.AddrPort, bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	to, at, found := d.front.choose(w, d.zone, d.turn)
+	to, addr, found := d.frontend.choose(w, d.zone, d.connCount)
 	if found {
-		d.turn++
+		d.connCount++
 	}
-	return to, at, found
+	return to, addr, found
 }
 
-// Route returns the target that a load balancer's node would give the turn-th connection to one of its listeners. It opens
-// no socket, for tests in simulated time.
-func (r *Region) Route(listener netip.AddrPort, turn int) (target netip.AddrPort, found bool) {
+// Route returns the target that a load balancer node would select for a new connection to one of its listeners, after connCount
+// earlier connections. It opens no socket, so tests can use it in simulated time.
+func (r *Region) Route(listener netip.AddrPort, connCount int) (target netip.AddrPort, found bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if d := r.world.doorsWanted()[listener]; d != nil {
-		_, target, found = d.front.choose(r.world, d.zone, turn)
+	if d := r.world.desiredListeners()[listener]; d != nil {
+		_, target, found = d.frontend.choose(r.world, d.zone, connCount)
 	}
 	return target, found
 }
@@ -201,29 +200,29 @@ func (r *Region) Route(listener netip.AddrPort, turn int) (target netip.AddrPort
 // networkPort is a listener of a network load balancer.
 type networkPort struct{ listenerARN string }
 
-func (p networkPort) choose(w *world, zone string, turn int) (registration, netip.AddrPort, bool) {
+func (p networkPort) choose(w *world, zone string, connCount int) (registration, netip.AddrPort, bool) {
 	l, exists := w.Listeners[p.listenerARN]
 	if !exists {
 		return nil, netip.AddrPort{}, false
 	}
 	g := w.TargetGroups[l.TargetGroupARN]
-	targets := w.eligible(w.LoadBalancers[l.LoadBalancerARN], g, zone)
+	targets := w.eligibleTargets(w.LoadBalancers[l.LoadBalancerARN], g, zone)
 	if len(targets) == 0 {
 		return nil, netip.AddrPort{}, false
 	}
-	t := targets[turn%len(targets)]
-	at, _, _ := w.targetPlace(g, t)
-	return probed{g.ARN, t.key(), t.Since}, netip.AddrPortFrom(at, uint16(t.Port)), true
+	t := targets[connCount%len(targets)]
+	addr, _, _ := w.locateTarget(g, t)
+	return targetRegistration{g.ARN, t.key(), t.Since}, netip.AddrPortFrom(addr, uint16(t.Port)), true
 }
 
-// eligible lists the targets a node may use: the healthy ones of its zone (of all zones if balancing
-// across zones). A node left without a healthy one fails open and tries all of them, as AWS does;
-// clients hardly meet that, because the node's address leaves the DNS first.
-func (w *world) eligible(b *loadBalancer, g *targetGroup, zone string) []*target {
+// eligibleTargets returns the targets that a node may use: the healthy ones in its zone, or in all zones with cross-zone load
+// balancing. If none is healthy, the node fails open and uses all of them, as in AWS. Clients rarely see that, because the
+// node's address is removed from DNS first.
+func (w *world) eligibleTargets(b *loadBalancer, g *targetGroup, zone string) []*target {
 	var healthy, registered []*target
 	for _, t := range sortedRows(g.Targets) {
-		_, where, running := w.targetPlace(g, t)
-		if t.State == targetDraining || !running || (where != zone && !w.crossZone(b, g)) {
+		_, targetZone, running := w.locateTarget(g, t)
+		if t.State == targetDraining || !running || (targetZone != zone && !w.isCrossZone(b, g)) {
 			continue
 		}
 		registered = append(registered, t)
@@ -237,8 +236,8 @@ func (w *world) eligible(b *loadBalancer, g *targetGroup, zone string) []*target
 	return registered
 }
 
-// closeStale ends the connections that the load balancer ends by itself.
-func (d *door) closeStale(w *world) {
+// closeStale closes the connections that a load balancer would terminate.
+func (d *nodeListener) closeStale(w *world) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for c := range d.conns {
@@ -248,9 +247,9 @@ func (d *door) closeStale(w *world) {
 	}
 }
 
-// ended says whether the target group's attributes end a connection: because its target became
-// unhealthy (by default), or because its deregistration is complete (if wanted).
-func (p probed) ended(w *world) bool {
+// ended reports whether the target group's attributes terminate the connections to the target. That happens when the target
+// becomes unhealthy (on by default) or when its deregistration is complete (off by default).
+func (p targetRegistration) ended(w *world) bool {
 	g, t, current := p.find(w)
 	ends := func(event string) bool { return g.Attributes[event+".connection_termination.enabled"] == "true" }
 	switch {
@@ -263,7 +262,7 @@ func (p probed) ended(w *world) bool {
 	}
 }
 
-func (d *door) close() {
+func (d *nodeListener) close() {
 	d.socket.Close()
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -273,18 +272,17 @@ func (d *door) close() {
 	d.conns = nil
 }
 
-// closeAll closes every door for good.
+// closeAll closes all listeners.
 func (f *forwarding) closeAll() {
-	for _, d := range f.doors {
+	for _, d := range f.listeners {
 		d.close()
 	}
-	f.doors = nil
+	f.listeners = nil
 }
 
-// LookupHost gives the simulated addresses behind a name, as a resolver would: those in a record of a
-// hosted zone, or those of the load balancer that the name or a record leads to. Of a load balancer these
-// are the zones that have a healthy target, or all of them if no zone has. Names of nothing have no
-// addresses.
+// LookupHost resolves a name to simulated addresses. The name is a record in a hosted zone, an alias for a load balancer, or a
+// load balancer's DNS name. A load balancer resolves to its nodes in zones with a healthy target, or to all its nodes if no
+// zone has one. An unknown name has no addresses.
 func (r *Region) LookupHost(name string) []netip.Addr {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -304,7 +302,7 @@ func (r *Region) LookupHost(name string) []netip.Addr {
 	return addresses
 }
 
-// addressRecord is the IPv4 record of a name in any zone.
+// addressRecord returns the A record for a name from any hosted zone.
 func (w *world) addressRecord(name string) (recordSet, bool) {
 	for _, z := range w.HostedZones {
 		for _, record := range z.Records {
@@ -331,26 +329,26 @@ func (r *Region) balancerAddresses(name string) []netip.Addr {
 }
 
 func (w *world) nodesInDNS(b *loadBalancer) []netip.Addr {
-	var good, all []netip.Addr
+	var healthy, all []netip.Addr
 	for _, n := range b.Nodes {
 		all = append(all, n.Address)
-		if !w.DownZones[n.Zone] && w.zoneHealthy(b, n.Zone) {
-			good = append(good, n.Address)
+		if !w.DownZones[n.Zone] && w.isZoneHealthy(b, n.Zone) {
+			healthy = append(healthy, n.Address)
 		}
 	}
-	if len(good) > 0 {
-		return good
+	if len(healthy) > 0 {
+		return healthy
 	}
 	return all
 }
 
-// zoneHealthy says whether every target group of a load balancer has enough healthy targets for a
-// node (AWS's minimum is one unless set otherwise).
-func (w *world) zoneHealthy(b *loadBalancer, zone string) bool {
+// isZoneHealthy reports whether every target group of a load balancer has enough healthy targets for the node in a zone. AWS's
+// default minimum is one.
+func (w *world) isZoneHealthy(b *loadBalancer, zone string) bool {
 	for _, l := range w.listenersOf(b.ARN) {
 		g := w.TargetGroups[l.TargetGroupARN]
 		healthy := 0
-		for _, t := range w.eligible(b, g, zone) {
+		for _, t := range w.eligibleTargets(b, g, zone) {
 			if t.State == targetHealthy {
 				healthy++
 			}

@@ -10,37 +10,37 @@ import (
 	"slices"
 )
 
-// software is what runs on an instance, from its boot until its process is gone.
+// software tracks the guest process of an instance from boot to exit.
 type software struct {
-	stop context.CancelFunc
-	gone chan struct{}
-	err  error // of Boot; readable once gone is closed
+	stop   context.CancelFunc
+	exited chan struct{}
+	err    error // returned by Boot; safe to read once exited is closed
 }
 
 // boot starts the software of a running instance, unless its zone is down.
 func (w *world) boot(i *instance) {
 	r := w.region
 	i.Impaired = w.DownZones[i.Zone]
-	if i.Impaired || r.cfg.Boot == nil || !w.boots(i) {
+	if i.Impaired || r.cfg.Boot == nil || !w.shouldBoot(i) {
 		return
 	}
 	ctx, stop := context.WithCancel(context.Background())
-	s := &software{stop: stop, gone: make(chan struct{})}
-	before := r.software[i.ID]
+	s := &software{stop: stop, exited: make(chan struct{})}
+	previous := r.software[i.ID]
 	r.software[i.ID] = s
-	m := r.instance(w, i) // here, under the lock
-	r.running.Go(func() { s.run(ctx, before, r.cfg.Boot, m) })
+	guest := r.newGuest(w, i) // must be built while the lock is held
+	r.running.Go(func() { s.run(ctx, previous, r.cfg.Boot, guest) })
 }
 
-// run boots an instance, and kills its process when the instance stops dead. An instance that boots
-// again waits until what ran on it before is gone.
-func (s *software) run(ctx context.Context, before *software, boot Boot, m Guest) {
-	defer close(s.gone)
+// run boots the guest and kills its process when the instance is powered off. On a reboot, it first waits for the previous
+// process to exit.
+func (s *software) run(ctx context.Context, previous *software, boot Boot, guest Guest) {
+	defer close(s.exited)
 	defer s.stop()
-	if before != nil {
-		<-before.gone
+	if previous != nil {
+		<-previous.exited
 	}
-	process, err := boot(ctx, m)
+	process, err := boot(ctx, guest)
 	if err != nil {
 		s.err = err
 		return
@@ -53,8 +53,8 @@ func (s *software) run(ctx context.Context, before *software, boot Boot, m Guest
 	}
 }
 
-// instance is what the software of an instance gets to see. The caller holds the lock.
-func (r *Region) instance(w *world, i *instance) Guest {
+// newGuest returns the guest's view of an instance. The caller must hold the region's lock.
+func (r *Region) newGuest(w *world, i *instance) Guest {
 	id := i.ID
 	return Guest{
 		InstanceID:   id,
@@ -65,8 +65,8 @@ func (r *Region) instance(w *world, i *instance) Guest {
 		PrivateIP:    i.PrivateIP,
 		UserData:     i.userData(),
 		Tags:         maps.Clone(w.Tags[id]),
-		Volumes:      func(tags map[string]string) []AttachableVolume { return r.attachable(id, tags) },
-		Attach:       func(volumeID, device string) (string, error) { return r.attachTo(id, volumeID, device) },
+		Volumes:      func(tags map[string]string) []AttachableVolume { return r.attachableVolumes(id, tags) },
+		Attach:       func(volumeID, device string) (string, error) { return r.attachForGuest(id, volumeID, device) },
 		Receive:      r.receive,
 		Delete:       r.deleteMessage,
 		Complete:     r.completeAction,
@@ -79,7 +79,7 @@ func (r *Region) instance(w *world, i *instance) Guest {
 	}
 }
 
-func (r *Region) attachable(instanceID string, tags map[string]string) []AttachableVolume {
+func (r *Region) attachableVolumes(instanceID string, tags map[string]string) []AttachableVolume {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	w := r.world
@@ -88,7 +88,7 @@ func (r *Region) attachable(instanceID string, tags map[string]string) []Attacha
 		return nil
 	}
 	var list []AttachableVolume
-	for _, id := range sortedKeys(w.Volumes, func(id string) bool { return w.Volumes[id].Zone == i.Zone && carries(w.Tags[id], tags) }) {
+	for _, id := range sortedKeys(w.Volumes, func(id string) bool { return w.Volumes[id].Zone == i.Zone && matchesTags(w.Tags[id], tags) }) {
 		v := w.Volumes[id]
 		a := AttachableVolume{ID: id, State: v.State, Tags: maps.Clone(w.Tags[id])}
 		if v.Attachment != nil {
@@ -99,9 +99,9 @@ func (r *Region) attachable(instanceID string, tags map[string]string) []Attacha
 	return list
 }
 
-// carries says whether tags include all that are asked for; an empty value asks for the key alone.
-func carries(tags, asked map[string]string) bool {
-	for k, want := range asked {
+// matchesTags reports whether tags include all of the required tags. An empty required value matches any value.
+func matchesTags(tags, required map[string]string) bool {
+	for k, want := range required {
 		if v, tagged := tags[k]; !tagged || want != "" && v != want {
 			return false
 		}
@@ -109,9 +109,9 @@ func carries(tags, asked map[string]string) bool {
 	return true
 }
 
-// attachTo attaches a volume for the software of an instance. The attachment is complete at once:
-// the moments AWS needs are part of the boot.
-func (r *Region) attachTo(instanceID, volumeID, device string) (string, error) {
+// attachForGuest attaches a volume on behalf of a guest and returns the volume's directory. The attachment completes
+// immediately: the time that AWS needs for it counts as part of the boot.
+func (r *Region) attachForGuest(instanceID, volumeID, device string) (string, error) {
 	if r.cfg.Dir == "" {
 		return "", errors.New("attach a volume: the region has no folder to keep volumes in")
 	}
@@ -126,38 +126,38 @@ func (r *Region) attachTo(instanceID, volumeID, device string) (string, error) {
 		a = v.Attachment
 	}
 	a.State = "attached"
-	r.remember()
+	r.saveSnapshot()
 	dir := r.volumeDir(volumeID)
 	return dir, os.MkdirAll(dir, 0o700)
 }
 
-// stopDead ends the software of an instance as a power cut does. It returns at once.
-func (r *Region) stopDead(instanceID string) {
+// powerOff kills the guest of an instance, like a power failure. It does not wait for the process to exit.
+func (r *Region) powerOff(instanceID string) {
 	if s := r.software[instanceID]; s != nil {
 		s.stop()
 	}
 }
 
-// whenGone runs a transition about an instance as soon as its software is gone: its volumes must
-// not be given to another instance before. The caller holds the lock.
-func (r *Region) whenGone(instanceID string, transition func(*world, string)) {
+// afterGuestExit runs a state transition as soon as the instance's guest has exited. Until then, the instance's volumes must
+// not be attached to another instance. The caller must hold the region's lock.
+func (r *Region) afterGuestExit(instanceID string, transition func(*world, string)) {
 	s := r.software[instanceID]
 	if s == nil {
 		transition(r.world, instanceID)
 		return
 	}
 	select {
-	case <-s.gone:
+	case <-s.exited:
 		transition(r.world, instanceID)
 	default:
 		r.running.Go(func() {
-			<-s.gone
+			<-s.exited
 			r.update(func(w *world) { transition(w, instanceID) })
 		})
 	}
 }
 
-// Instance is an instance as tests and demonstrations see it from behind the scenes.
+// Instance is the simulator's internal view of an instance, for tests and the demo.
 type Instance struct {
 	ID        string
 	Type      string
@@ -166,13 +166,13 @@ type Instance struct {
 	Impaired  bool   // its zone is down
 	PrivateIP netip.Addr
 	Tags      map[string]string
-	// Up says that its software has booted or is booting, and has not ended.
+	// Up is true if the guest is booting or running.
 	Up bool
-	// BootError is why its software never came up, if that is so.
+	// BootError is set if the guest failed to boot.
 	BootError error
 }
 
-// Instances lists all instances, the terminated ones too for a while, by id.
+// Instances returns all instances, including recently terminated ones, sorted by ID.
 func (r *Region) Instances() []Instance {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -181,7 +181,7 @@ func (r *Region) Instances() []Instance {
 		x := Instance{ID: id, Type: i.Type, Zone: i.Zone, State: i.State, Impaired: i.Impaired, PrivateIP: i.PrivateIP, Tags: maps.Clone(r.world.Tags[id])}
 		if s := r.software[id]; s != nil {
 			select {
-			case <-s.gone:
+			case <-s.exited:
 				x.BootError = s.err
 			default:
 				x.Up = true
@@ -193,43 +193,43 @@ func (r *Region) Instances() []Instance {
 	return list
 }
 
-// KillInstance stops the software of an instance dead, which keeps running with nothing on it, as
-// after a kernel panic. It returns once that software is gone, so that the next health check fails.
+// KillInstance kills the guest of an instance, like a kernel panic. EC2 still reports the instance as running. KillInstance
+// waits for the guest to exit, so that the next health check fails.
 func (r *Region) KillInstance(instanceID string) {
 	r.mu.Lock()
 	s := r.software[instanceID]
 	r.mu.Unlock()
 	if s != nil {
 		s.stop()
-		<-s.gone
+		<-s.exited
 	}
 }
 
-// RebootInstance stops the software of a running instance dead and starts it again.
+// RebootInstance kills the guest of a running instance and boots it again.
 func (r *Region) RebootInstance(instanceID string) {
 	r.update(func(w *world) {
 		if i, exists := w.Instances[instanceID]; exists && i.State == "running" {
-			r.stopDead(instanceID)
+			r.powerOff(instanceID)
 			w.boot(i)
 		}
 	})
 }
 
-// ZoneDown fails a whole zone: its instances stop dead and fail their status checks, launches there
-// are refused with InsufficientInstanceCapacity, and its volumes cannot be attached.
+// ZoneDown simulates a zone outage. The zone's instances lose power and fail their status checks, launches in the zone fail
+// with InsufficientInstanceCapacity, and its volumes cannot be attached.
 func (r *Region) ZoneDown(zone string) {
 	r.update(func(w *world) {
 		w.DownZones[zone] = true
 		for id, i := range w.Instances {
 			if i.Zone == zone && i.alive() {
 				i.Impaired = true
-				r.stopDead(id)
+				r.powerOff(id)
 			}
 		}
 	})
 }
 
-// ZoneUp brings a zone back; the instances that were not terminated meanwhile boot again.
+// ZoneUp ends a zone outage. Instances that were not terminated in the meantime boot again.
 func (r *Region) ZoneUp(zone string) {
 	r.update(func(w *world) {
 		if !w.DownZones[zone] {
@@ -248,13 +248,12 @@ func (r *Region) ZoneUp(zone string) {
 	})
 }
 
-// Close ends the region: nothing happens in it any more, and all software has stopped dead when it
-// returns.
+// Close stops all activity in the region. It kills all guests and waits for them to exit.
 func (r *Region) Close() {
 	r.mu.Lock()
 	r.closed = true
 	for id := range r.software {
-		r.stopDead(id)
+		r.powerOff(id)
 	}
 	r.forwarding.closeAll()
 	r.mu.Unlock()

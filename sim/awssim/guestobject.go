@@ -8,20 +8,20 @@ import (
 	"strings"
 )
 
-// objectRequest names an object by its URL, s3://BUCKET/KEY, in the region where its bucket is.
+// objectRequest converts a URL of the form s3://BUCKET/KEY into a request to the bucket's region.
 func (w *world) objectRequest(url string) (s3Request, error) {
 	bucket, key, found := strings.Cut(strings.TrimPrefix(url, "s3://"), "/")
 	if !strings.HasPrefix(url, "s3://") || !found {
 		return s3Request{}, fmt.Errorf("%q names no object of S3", url)
 	}
-	b, err := w.anyBucket(bucket)
+	b, err := w.bucketInAnyRegion(bucket)
 	if err != nil {
 		return s3Request{}, err
 	}
 	return s3Request{Region: b.Region, Bucket: bucket, Key: key}, nil
 }
 
-// readObject reads an object for the software of an instance.
+// readObject reads an S3 object on behalf of a guest.
 func (r *Region) readObject(url string) ([]byte, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -29,14 +29,14 @@ func (r *Region) readObject(url string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	answer, err := r.world.getObject(in)
-	if refusal, ok := errors.AsType[*apiError](err); ok && refusal.Code == "NoSuchKey" {
+	response, err := r.world.getObject(in)
+	if apiErr, ok := errors.AsType[*apiError](err); ok && apiErr.Code == "NoSuchKey" {
 		return nil, &fs.PathError{Op: "read", Path: url, Err: fs.ErrNotExist}
 	}
-	return []byte(answer.data), err
+	return []byte(response.data), err
 }
 
-// writeObject writes an object for the software of an instance.
+// writeObject writes an S3 object on behalf of a guest.
 func (r *Region) writeObject(url string, data []byte) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -46,11 +46,11 @@ func (r *Region) writeObject(url string, data []byte) error {
 	}
 	in.Body = data
 	_, err = r.world.putObject(in)
-	r.changed()
+	r.afterChange()
 	return err
 }
 
-// listObjectURLs lists objects for the software of an instance. A bucket that does not exist has none.
+// listObjectURLs lists S3 objects on behalf of a guest. It returns nil if the bucket does not exist.
 func (r *Region) listObjectURLs(prefix string) (urls []string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -67,14 +67,14 @@ func (r *Region) listObjectURLs(prefix string) (urls []string) {
 	return urls
 }
 
-// removeObject deletes an object for the software of an instance.
+// removeObject deletes an S3 object on behalf of a guest.
 func (r *Region) removeObject(url string) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	in, err := r.world.objectRequest(url)
 	if err == nil {
 		_, err = r.world.deleteObject(in)
-		r.changed()
+		r.afterChange()
 	}
 	return err
 }

@@ -9,10 +9,10 @@ import (
 	"slices"
 )
 
-// hostedZone is a zone of Route 53 with its records.
+// hostedZone is a Route 53 hosted zone with its records.
 type hostedZone struct {
 	ID              string // Z…
-	Name            string // with the dot at the end
+	Name            string // with a trailing dot
 	CallerReference string
 	Comment         string
 	Private         bool
@@ -20,12 +20,12 @@ type hostedZone struct {
 	Records         map[string]recordSet // by name and type
 }
 
-// AddHostedZone gives the account a public zone, as somebody does who registers a domain.
+// AddHostedZone adds a public hosted zone to the account, as registering a domain does.
 func (r *Region) AddHostedZone(name string) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	_, err := r.world.createHostedZone(createHostedZoneInput{Name: name, CallerReference: r.world.iamID("given-")})
-	r.remember()
+	r.saveSnapshot()
 	return err
 }
 
@@ -58,7 +58,7 @@ func (z *hostedZone) wire() hostedZoneXML {
 }
 
 type createHostedZoneInput struct {
-	unread
+	unknownElements
 	Name            string
 	CallerReference string
 	Config          struct {
@@ -79,9 +79,9 @@ type delegationSetXML struct {
 	NameServers []string `xml:"NameServers>NameServer"`
 }
 
-// createHostedZone makes a zone private if, and only if, it is given a VPC.
+// createHostedZone creates a zone. The zone is private if and only if the request names a VPC.
 func (w *world) createHostedZone(in createHostedZoneInput) (createHostedZoneOutput, error) {
-	name, err := absolute(in.Name)
+	name, err := normalizeDomainName(in.Name)
 	if err != nil {
 		return createHostedZoneOutput{}, err
 	}
@@ -97,17 +97,17 @@ func (w *world) createHostedZone(in createHostedZoneInput) (createHostedZoneOutp
 		return createHostedZoneOutput{}, refuse("InvalidInput", "When you're creating a private hosted zone (when you specify true for PrivateZone), you must also specify values for VPCId and VPCRegion.")
 	}
 	if in.VPC != nil {
-		if err := w.joinVPC(z, *in.VPC); err != nil {
+		if err := w.addZoneVPC(z, *in.VPC); err != nil {
 			return createHostedZoneOutput{}, err
 		}
 	}
-	z.delegate()
+	z.addDefaultRecords()
 	w.HostedZones[z.ID] = z
-	return createHostedZoneOutput{z.wire(), w.submit(), z.delegation(), in.VPC}, nil
+	return createHostedZoneOutput{z.wire(), w.submitZoneChange(), z.delegation(), in.VPC}, nil
 }
 
-// delegate writes the two records that every zone has from its beginning to its end.
-func (z *hostedZone) delegate() {
+// addDefaultRecords adds the NS and SOA records that every zone has.
+func (z *hostedZone) addDefaultRecords() {
 	servers := z.nameServers()
 	for _, r := range []recordSet{
 		{Name: z.Name, Type: "NS", TTL: new(172800), Values: servers},
@@ -125,7 +125,7 @@ func (z *hostedZone) nameServers() []string {
 	return servers
 }
 
-// delegation is nil for a private zone, which nobody delegates to.
+// delegation returns the zone's name servers, or nil for a private zone, which is not delegated.
 func (z *hostedZone) delegation() *delegationSetXML {
 	if z.Private {
 		return nil
@@ -159,8 +159,8 @@ func (w *world) getHostedZone(in zoneInput) (getHostedZoneOutput, error) {
 	return out, nil
 }
 
-// zonesBy lists the zones in an order.
-func (w *world) zonesBy(compare func(a, b *hostedZone) int) []*hostedZone {
+// sortedZones returns all hosted zones, sorted by compare.
+func (w *world) sortedZones(compare func(a, b *hostedZone) int) []*hostedZone {
 	return slices.SortedFunc(maps.Values(w.HostedZones), compare)
 }
 
@@ -190,7 +190,7 @@ type listHostedZonesOutput struct {
 }
 
 func (w *world) listHostedZones(in listHostedZonesInput) (listHostedZonesOutput, error) {
-	zones := w.zonesBy(func(a, b *hostedZone) int { return cmp.Compare(a.ID, b.ID) })
+	zones := w.sortedZones(func(a, b *hostedZone) int { return cmp.Compare(a.ID, b.ID) })
 	zones = slices.DeleteFunc(zones, func(z *hostedZone) bool { return z.ID < in.Marker })
 	out := listHostedZonesOutput{Marker: in.Marker, MaxItems: pageSize(in.MaxItems, maxZonesPage)}
 	if len(zones) > out.MaxItems {
@@ -217,11 +217,12 @@ type listHostedZonesByNameOutput struct {
 	MaxItems    int
 }
 
-// listHostedZonesByName begins at a name, not with it: a name that is no zone begins at the next.
+// listHostedZonesByName treats DNSName as the starting point, not as a filter. If no zone has that name, the list starts at the
+// next one.
 func (w *world) listHostedZonesByName(in listHostedZonesByNameInput) (listHostedZonesByNameOutput, error) {
-	zones := w.zonesBy(func(a, b *hostedZone) int { return cmp.Or(compareNames(a.Name, b.Name), cmp.Compare(a.ID, b.ID)) })
+	zones := w.sortedZones(func(a, b *hostedZone) int { return cmp.Or(compareNames(a.Name, b.Name), cmp.Compare(a.ID, b.ID)) })
 	if in.DNSName != "" {
-		begin, err := absolute(in.DNSName)
+		begin, err := normalizeDomainName(in.DNSName)
 		if err != nil {
 			return listHostedZonesByNameOutput{}, err
 		}
@@ -239,28 +240,28 @@ func (w *world) listHostedZonesByName(in listHostedZonesByNameInput) (listHosted
 	return out, nil
 }
 
-// deleteHostedZone refuses a zone that has more than the two records it was made with.
+// deleteHostedZone fails if the zone has records other than its default NS and SOA records.
 func (w *world) deleteHostedZone(in zoneInput) (changeOutput, error) {
 	z, err := w.hostedZone(in.ID)
 	if err != nil {
 		return changeOutput{}, err
 	}
 	for _, r := range z.Records {
-		if !r.delegates(z) {
+		if !r.isApexNSOrSOA(z) {
 			return changeOutput{}, refuse("HostedZoneNotEmpty", "The specified hosted zone contains non-required resource record sets and so cannot be deleted.")
 		}
 	}
 	delete(w.HostedZones, z.ID)
 	delete(w.Tags, z.ID)
-	return changeOutput{w.submit()}, nil
+	return changeOutput{w.submitZoneChange()}, nil
 }
 
-// recordIDs name the records that somebody made: ZONE/NAME/TYPE.
+// recordIDs yields ZONE/NAME/TYPE for every record except the default NS and SOA records.
 func (w *world) recordIDs() iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for _, z := range w.HostedZones {
 			for _, r := range z.Records {
-				if !r.delegates(z) && !yield(z.ID+"/"+r.Name+"/"+r.Type) {
+				if !r.isApexNSOrSOA(z) && !yield(z.ID+"/"+r.Name+"/"+r.Type) {
 					return
 				}
 			}
@@ -268,7 +269,7 @@ func (w *world) recordIDs() iter.Seq[string] {
 	}
 }
 
-// associationIDs name the networks of private zones: ZONE/VPC.
+// associationIDs yields ZONE/VPC for every VPC association of a private zone.
 func (w *world) associationIDs() iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for _, z := range w.HostedZones {

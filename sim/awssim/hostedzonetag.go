@@ -1,6 +1,6 @@
 package awssim
 
-// zoneTags are Route 53's words for bad tags.
+// zoneTags holds Route 53's error codes for invalid tags.
 var zoneTags = tagRules{limit: "InvalidInput", duplicate: "InvalidInput", invalid: "InvalidInput"}
 
 type zoneTagsInput struct {
@@ -18,8 +18,9 @@ type zoneTagSet struct {
 	Tags         []queryTag `xml:"Tags>Tag"`
 }
 
-// taggedZone finds what a call about tags is about; health checks, which have tags too, are not simulated.
-func (w *world) taggedZone(resourceType, id string) error {
+// checkTaggedZone checks that a tagging call names an existing hosted zone. Health checks can also have tags, but are not
+// simulated.
+func (w *world) checkTaggedZone(resourceType, id string) error {
 	if resourceType != "hostedzone" {
 		return refuse("InvalidInput", "the simulator tags no %s", resourceType)
 	}
@@ -28,14 +29,14 @@ func (w *world) taggedZone(resourceType, id string) error {
 }
 
 func (w *world) listZoneTags(in zoneTagsInput) (zoneTagsOutput, error) {
-	if err := w.taggedZone(in.ResourceType, in.ID); err != nil {
+	if err := w.checkTaggedZone(in.ResourceType, in.ID); err != nil {
 		return zoneTagsOutput{}, err
 	}
 	return zoneTagsOutput{zoneTagSet{in.ResourceType, in.ID, w.queryTags(in.ID)}}, nil
 }
 
 type changeZoneTagsInput struct {
-	unread
+	unknownElements
 	ResourceType string     `path:"ResourceType" xml:"-"`
 	ID           string     `path:"Id" xml:"-"`
 	Add          []queryTag `xml:"AddTags>Tag"`
@@ -43,7 +44,7 @@ type changeZoneTagsInput struct {
 }
 
 func (w *world) changeZoneTags(in changeZoneTagsInput) (none, error) {
-	if err := w.taggedZone(in.ResourceType, in.ID); err != nil {
+	if err := w.checkTaggedZone(in.ResourceType, in.ID); err != nil {
 		return none{}, err
 	}
 	if err := w.addTags(zoneTags, in.ID, in.Add); err != nil {

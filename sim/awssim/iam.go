@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-// iamOperations is all of IAM that the simulator knows, by kind.
+// iamOperations are the simulated IAM operations, grouped by resource kind.
 var iamOperations = map[string]operation{
 	"CreateRole":                     mutates((*world).createRole),
 	"GetRole":                        reads((*world).getRole),
@@ -59,15 +59,15 @@ var iamOperations = map[string]operation{
 	"ListOpenIDConnectProviderTags":           reads((*world).listOIDCProviderTags),
 }
 
-// iamTags are IAM's words for bad tags.
+// iamTags holds IAM's error codes for invalid tags.
 var iamTags = tagRules{limit: "LimitExceeded", duplicate: "InvalidInput", invalid: "ValidationError"}
 
-// iamARN names a resource of IAM, which belongs to no region.
+// iamARN returns the ARN of an IAM resource, which has no region.
 func (w *world) iamARN(resource string) string {
 	return "arn:aws:iam::" + w.account() + ":" + resource
 }
 
-// iamID makes the stable id of an IAM entity: AROA… for a role, AIPA… for an instance profile.
+// iamID generates the unique ID of an IAM entity: AROA… for a role, AIPA… for an instance profile.
 func (w *world) iamID(prefix string) string {
 	const alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567"
 	id := []byte(prefix)
@@ -85,20 +85,20 @@ func entityExists(format string, args ...any) *apiError {
 	return refuseStatus(http.StatusConflict, "EntityAlreadyExists", format, args...)
 }
 
-func deleteConflict(sentence string) *apiError {
-	return refuseStatus(http.StatusConflict, "DeleteConflict", "%s", sentence)
+func deleteConflict(message string) *apiError {
+	return refuseStatus(http.StatusConflict, "DeleteConflict", "%s", message)
 }
 
 func limitExceeded(format string, args ...any) *apiError {
 	return refuseStatus(http.StatusConflict, "LimitExceeded", format, args...)
 }
 
-// iamName is what IAM takes as the name of anything; the length depends on the kind.
+// iamName matches a valid IAM name. The maximum length depends on the resource kind.
 var iamName = regexp.MustCompile(`^[\w+=,.@-]+$`)
 
-func checkIAMName(parameter, name string, longest int) error {
-	if len(name) > longest {
-		return refuse("ValidationError", "1 validation error detected: Value '%s' at '%s' failed to satisfy constraint: Member must have length less than or equal to %d", name, parameter, longest)
+func checkIAMName(parameter, name string, maxLength int) error {
+	if len(name) > maxLength {
+		return refuse("ValidationError", "1 validation error detected: Value '%s' at '%s' failed to satisfy constraint: Member must have length less than or equal to %d", name, parameter, maxLength)
 	}
 	if !iamName.MatchString(name) {
 		return refuse("ValidationError", "The specified value for %s is invalid. It must contain only alphanumeric characters and/or the following: +=,.@_-", parameter)
@@ -106,7 +106,7 @@ func checkIAMName(parameter, name string, longest int) error {
 	return nil
 }
 
-// checkIAMPath takes "", "/" and "/a/b/".
+// checkIAMPath accepts paths such as "", "/" and "/a/b/".
 func checkIAMPath(path string) error {
 	if path != "" && (!strings.HasPrefix(path, "/") || !strings.HasSuffix(path, "/") || len(path) > 512) {
 		return refuse("ValidationError", "The specified value for path is invalid. It must begin and end with / and contain only alphanumeric characters and/or / characters.")
@@ -120,20 +120,20 @@ type iamPage struct {
 	MaxItems *int
 }
 
-// truncation is the end of every paginated answer of IAM.
+// truncation is embedded in every paginated IAM response.
 type truncation struct {
 	IsTruncated bool
 	Marker      string `xml:",omitempty"`
 }
 
-// iamList cuts a page of 100 (IAM's default and what it mostly gives) out of a list sorted by key.
+// iamList returns one page of a list that is sorted by key. The default page size is 100, as in IAM.
 func iamList[T any](list []T, key func(T) string, p iamPage) ([]T, truncation, error) {
 	size := cmp.Or(p.MaxItems, new(100))
-	cut, next, err := page(list, key, paging{MaxResults: size, NextToken: p.Marker}, 1000)
-	return cut, truncation{IsTruncated: next != "", Marker: next}, err
+	pageItems, next, err := page(list, key, paging{MaxResults: size, NextToken: p.Marker}, 1000)
+	return pageItems, truncation{IsTruncated: next != "", Marker: next}, err
 }
 
-// sortedRows lists the values of a map in the order of its keys.
+// sortedRows returns the values of a map, sorted by key.
 func sortedRows[T any](rows map[string]T) []T {
 	list := make([]T, 0, len(rows))
 	for _, key := range slices.Sorted(maps.Keys(rows)) {
@@ -142,7 +142,7 @@ func sortedRows[T any](rows map[string]T) []T {
 	return list
 }
 
-// encodedPolicy writes a policy document as IAM answers it: URL-encoded after RFC 3986.
+// encodedPolicy URL-encodes a policy document according to RFC 3986, as IAM does in responses.
 func encodedPolicy(document string) string {
 	return strings.ReplaceAll(url.QueryEscape(document), "+", "%20")
 }

@@ -57,11 +57,11 @@ func TestRoleComesBackAsItWasMade(t *testing.T) {
 		t.Error(diff)
 	}
 	if id := aws.ToString(out.Role.RoleId); !strings.HasPrefix(id, "AROA") || len(id) != 21 {
-		t.Errorf("role id %q", id)
+		t.Errorf("role ID = %q, want 21 characters starting with AROA", id)
 	}
 	listed := must[*iam.ListRolesOutput](t)(api.ListRoles(t.Context(), &iam.ListRolesInput{})).Roles
 	if len(listed) != 1 || listed[0].Tags != nil || listed[0].PermissionsBoundary != nil {
-		t.Errorf("ListRoles shows tags or boundary: %+v", listed)
+		t.Errorf("ListRoles = %+v, want one role without tags or permissions boundary", listed)
 	}
 }
 
@@ -141,11 +141,11 @@ func TestRoleGoesOnceItsPoliciesAreGone(t *testing.T) {
 
 	policy := must[*iam.GetRolePolicyOutput](t)(api.GetRolePolicy(ctx, &iam.GetRolePolicyInput{RoleName: name, PolicyName: name}))
 	if document, err := url.PathUnescape(*policy.PolicyDocument); err != nil || document != allowAll {
-		t.Errorf("policy came back as %s (%v)", *policy.PolicyDocument, err)
+		t.Errorf("policy document = %s (decoding error: %v), want the URL-encoded original", *policy.PolicyDocument, err)
 	}
 	attached := must[*iam.ListAttachedRolePoliciesOutput](t)(api.ListAttachedRolePolicies(ctx, &iam.ListAttachedRolePoliciesInput{RoleName: name}))
 	if len(attached.AttachedPolicies) != 1 || *attached.AttachedPolicies[0].PolicyName != "ReadOnlyAccess" {
-		t.Errorf("attached: %+v", attached.AttachedPolicies)
+		t.Errorf("attached policies = %+v, want only ReadOnlyAccess", attached.AttachedPolicies)
 	}
 	wantCode(t, remove(), "DeleteConflict")
 	must[*iam.DetachRolePolicyOutput](t)(api.DetachRolePolicy(ctx, &iam.DetachRolePolicyInput{RoleName: name, PolicyArn: aws.String(readOnly)}))
@@ -153,7 +153,7 @@ func TestRoleGoesOnceItsPoliciesAreGone(t *testing.T) {
 	must[*iam.DeleteRolePolicyOutput](t)(api.DeleteRolePolicy(ctx, &iam.DeleteRolePolicyInput{RoleName: name, PolicyName: name}))
 	wantCode(t, remove(), "")
 	if left := w.Inventory(); len(left) != 0 {
-		t.Errorf("left over: %v", left)
+		t.Errorf("inventory = %v, want it empty", left)
 	}
 }
 
@@ -171,7 +171,7 @@ func TestRolesAreListedPageByPage(t *testing.T) {
 		}
 	}
 	if strings.Join(got, "") != "abcde" || count != 3 {
-		t.Errorf("got %v on %d pages", got, count)
+		t.Errorf("got roles %v on %d pages, want a to e on 3 pages", got, count)
 	}
 }
 
@@ -185,11 +185,11 @@ func TestInstanceProfileHoldsItsRole(t *testing.T) {
 	must[*iam.AddRoleToInstanceProfileOutput](t)(api.AddRoleToInstanceProfile(ctx, &iam.AddRoleToInstanceProfileInput{InstanceProfileName: name, RoleName: name}))
 	got := must[*iam.GetInstanceProfileOutput](t)(api.GetInstanceProfile(ctx, &iam.GetInstanceProfileInput{InstanceProfileName: name})).InstanceProfile
 	if len(got.Roles) != 1 || *got.Roles[0].RoleName != "nodes" || len(got.Tags) != 1 {
-		t.Errorf("profile: %+v", got)
+		t.Errorf("profile = %+v, want the role nodes and one tag", got)
 	}
-	of := must[*iam.ListInstanceProfilesForRoleOutput](t)(api.ListInstanceProfilesForRole(ctx, &iam.ListInstanceProfilesForRoleInput{RoleName: name}))
-	if len(of.InstanceProfiles) != 1 || of.InstanceProfiles[0].Tags != nil {
-		t.Errorf("profiles of the role: %+v", of.InstanceProfiles)
+	listed := must[*iam.ListInstanceProfilesForRoleOutput](t)(api.ListInstanceProfilesForRole(ctx, &iam.ListInstanceProfilesForRoleInput{RoleName: name}))
+	if len(listed.InstanceProfiles) != 1 || listed.InstanceProfiles[0].Tags != nil {
+		t.Errorf("profiles of the role = %+v, want one, without tags", listed.InstanceProfiles)
 	}
 	must[*iam.RemoveRoleFromInstanceProfileOutput](t)(api.RemoveRoleFromInstanceProfile(ctx, &iam.RemoveRoleFromInstanceProfileInput{InstanceProfileName: name, RoleName: name}))
 	_, err := api.DeleteInstanceProfile(ctx, &iam.DeleteInstanceProfileInput{InstanceProfileName: name})
@@ -206,13 +206,13 @@ func TestOIDCProviderIsFoundByItsARN(t *testing.T) {
 	}
 	arn := must[*iam.CreateOpenIDConnectProviderOutput](t)(api.CreateOpenIDConnectProvider(ctx, create)).OpenIDConnectProviderArn
 	if *arn != "arn:aws:iam::123456789012:oidc-provider/discovery.example.com/ha" {
-		t.Errorf("arn %s", *arn)
+		t.Errorf("provider ARN = %s, want it to end with the host and path of the issuer URL", *arn)
 	}
 	_, err := api.CreateOpenIDConnectProvider(ctx, create)
 	wantCode(t, err, "EntityAlreadyExists")
 	got := must[*iam.GetOpenIDConnectProviderOutput](t)(api.GetOpenIDConnectProvider(ctx, &iam.GetOpenIDConnectProviderInput{OpenIDConnectProviderArn: arn}))
 	if *got.Url != "discovery.example.com/ha" || len(got.ClientIDList) != 1 || len(got.ThumbprintList) != 1 || len(got.Tags) != 1 {
-		t.Errorf("provider: %+v", got)
+		t.Errorf("provider = %+v, want the URL without its scheme, one client ID, one thumbprint and one tag", got)
 	}
 	must[*iam.DeleteOpenIDConnectProviderOutput](t)(api.DeleteOpenIDConnectProvider(ctx, &iam.DeleteOpenIDConnectProviderInput{OpenIDConnectProviderArn: arn}))
 	_, err = api.GetOpenIDConnectProvider(ctx, &iam.GetOpenIDConnectProviderInput{OpenIDConnectProviderArn: arn})
@@ -222,9 +222,9 @@ func TestOIDCProviderIsFoundByItsARN(t *testing.T) {
 func TestCallerIsAUserOfTheAccount(t *testing.T) {
 	w := newWorld(t)
 	api := sts.NewFromConfig(w.aws)
-	who := must[*sts.GetCallerIdentityOutput](t)(api.GetCallerIdentity(t.Context(), &sts.GetCallerIdentityInput{}))
-	if *who.Account != "123456789012" || *who.Arn != "arn:aws:iam::123456789012:user/simulated" {
-		t.Errorf("caller: %+v", who)
+	caller := must[*sts.GetCallerIdentityOutput](t)(api.GetCallerIdentity(t.Context(), &sts.GetCallerIdentityInput{}))
+	if *caller.Account != "123456789012" || *caller.Arn != "arn:aws:iam::123456789012:user/simulated" {
+		t.Errorf("caller = %+v, want user/simulated in account 123456789012", caller)
 	}
 }
 
@@ -234,7 +234,7 @@ func TestOnlyARoleThatExistsCanBeAssumed(t *testing.T) {
 	arn := w.role(t, "deployer").Arn
 	got := must[*sts.AssumeRoleOutput](t)(api.AssumeRole(t.Context(), &sts.AssumeRoleInput{RoleArn: arn, RoleSessionName: aws.String("quorate")}))
 	if *got.AssumedRoleUser.Arn != "arn:aws:sts::123456789012:assumed-role/deployer/quorate" || !got.Credentials.Expiration.After(start) {
-		t.Errorf("session: %+v %+v", got.AssumedRoleUser, got.Credentials)
+		t.Errorf("session = %+v with credentials %+v, want assumed-role/deployer/quorate with unexpired credentials", got.AssumedRoleUser, got.Credentials)
 	}
 	_, err := api.AssumeRole(t.Context(), &sts.AssumeRoleInput{RoleArn: aws.String(*arn + "x"), RoleSessionName: aws.String("quorate")})
 	wantCode(t, err, "AccessDenied")

@@ -24,20 +24,20 @@ type roleDetailXML struct {
 
 type policyDetailXML struct{ PolicyName, PolicyDocument string }
 
-// maxDetails is how many roles a page has. IAM returns fewer than were asked for when they are large.
-const maxDetails = 100
+// maxDetailsPage is the maximum number of roles on a page. IAM returns fewer roles than requested if they are large.
+const maxDetailsPage = 100
 
-// getAccountAuthorizationDetails knows only roles, and leaves out their instance profiles.
+// getAccountAuthorizationDetails supports only roles, and omits their instance profiles.
 func (w *world) getAccountAuthorizationDetails(in authorizationDetailsInput) (authorizationDetailsOutput, error) {
 	if !slices.Equal(in.Filter, []string{"Role"}) {
 		return authorizationDetailsOutput{}, refuse("ValidationError", "The simulated region lists only the entity type Role.")
 	}
 	if in.MaxItems != nil {
-		*in.MaxItems = min(*in.MaxItems, maxDetails)
+		*in.MaxItems = min(*in.MaxItems, maxDetailsPage)
 	}
-	cut, more, err := iamList(sortedRows(w.Roles), func(r *role) string { return r.Name }, in.iamPage)
+	pageItems, more, err := iamList(sortedRows(w.Roles), func(r *role) string { return r.Name }, in.iamPage)
 	out := authorizationDetailsOutput{truncation: more}
-	for _, r := range cut {
+	for _, r := range pageItems {
 		detail := roleDetailXML{roleXML: w.roleXML(r)}
 		for _, name := range slices.Sorted(maps.Keys(r.InlinePolicies)) {
 			detail.RolePolicyList.Members = append(detail.RolePolicyList.Members, policyDetailXML{name, encodedPolicy(r.InlinePolicies[name])})

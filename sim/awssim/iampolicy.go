@@ -10,11 +10,11 @@ import (
 	"strings"
 )
 
-// policy is what a caller may do: the statements of all documents that hold for him.
+// policy holds a caller's permissions: the statements of all policy documents that apply to the caller.
 type policy []policyStatement
 
-// policyStatement has the elements of identity-based policies that are known here. What else a document says is
-// refused, since to overlook it would be to judge wrongly.
+// policyStatement has the supported elements of an identity-based policy statement. Any other element is rejected, because
+// ignoring it would lead to wrong decisions.
 type policyStatement struct {
 	ID        string `json:"Sid"`
 	Effect    string
@@ -23,10 +23,10 @@ type policyStatement struct {
 	Condition map[string]map[string]oneOrMore[string] // by operator and key
 }
 
-// oneOrMore is a list that IAM lets people write without its brackets if it has one element.
+// oneOrMore is a JSON list whose brackets IAM allows to be omitted if it has one element.
 type oneOrMore[T any] []T
 
-// UnmarshalJSON takes both forms.
+// UnmarshalJSON accepts a list or a single element.
 func (l *oneOrMore[T]) UnmarshalJSON(data []byte) error {
 	if data[0] != '[' {
 		data = slices.Concat([]byte("["), data, []byte("]"))
@@ -36,19 +36,19 @@ func (l *oneOrMore[T]) UnmarshalJSON(data []byte) error {
 	return strict.Decode((*[]T)(l))
 }
 
-// readPolicy reads one document, or several one after another.
-func readPolicy(documents []byte) (policy, error) {
+// parsePolicy parses one policy document, or several concatenated ones.
+func parsePolicy(documents []byte) (policy, error) {
 	var all policy
-	for read := json.NewDecoder(bytes.NewReader(documents)); ; {
+	for decoder := json.NewDecoder(bytes.NewReader(documents)); ; {
 		var document struct{ Statement oneOrMore[policyStatement] }
-		if err := read.Decode(&document); errors.Is(err, io.EOF) && len(all) > 0 {
+		if err := decoder.Decode(&document); errors.Is(err, io.EOF) && len(all) > 0 {
 			return all, nil
 		} else if err != nil {
 			return nil, fmt.Errorf("read an IAM policy: %w", err)
 		}
 		for _, s := range document.Statement {
 			for operator := range s.Condition {
-				if _, known := comparisonOf(operator); !known {
+				if _, known := parseOperator(operator); !known {
 					return nil, fmt.Errorf("read an IAM policy: the operator %s is not simulated", operator)
 				}
 			}
@@ -57,16 +57,17 @@ func readPolicy(documents []byte) (policy, error) {
 	}
 }
 
-// question is one thing that IAM is asked: may this be done to that? The context has the condition keys that AWS
-// knows in that moment, in lower case.
-type question struct {
+// accessRequest is one action on one resource for IAM to authorize. The context holds the condition keys that AWS provides for
+// the request, in lower case.
+type accessRequest struct {
 	action, resource string
 	context          map[string][]string
 }
 
-// verdict is IAM's: a denial beats every permission, and without a permission there is none.
-func (p policy) verdict(q question) (allowed bool, why string) {
-	why = "because no identity-based policy allows the " + q.action + " action"
+// evaluate applies IAM's evaluation logic: an explicit deny overrides any allow, and the default is to deny. The reason is
+// meaningful only for a denial.
+func (p policy) evaluate(q accessRequest) (allowed bool, reason string) {
+	reason = "because no identity-based policy allows the " + q.action + " action"
 	for _, s := range p {
 		switch applies := s.applies(q); {
 		case applies && s.Effect == "Deny":
@@ -75,24 +76,24 @@ func (p policy) verdict(q question) (allowed bool, why string) {
 			allowed = true
 		}
 	}
-	return allowed, why
+	return allowed, reason
 }
 
-// concerns leaves out the conditions.
-func (s policyStatement) concerns(q question) bool {
-	action := func(pattern string) bool { return like(strings.ToLower(pattern), strings.ToLower(q.action)) }
-	resource := func(pattern string) bool { return like(pattern, q.resource) }
+// matchesActionAndResource reports whether the statement covers the request, ignoring its conditions.
+func (s policyStatement) matchesActionAndResource(q accessRequest) bool {
+	action := func(pattern string) bool { return matchesWildcard(strings.ToLower(pattern), strings.ToLower(q.action)) }
+	resource := func(pattern string) bool { return matchesWildcard(pattern, q.resource) }
 	return slices.ContainsFunc(s.Action, action) && slices.ContainsFunc(s.Resource, resource)
 }
 
-func (s policyStatement) applies(q question) bool {
-	if !s.concerns(q) {
+func (s policyStatement) applies(q accessRequest) bool {
+	if !s.matchesActionAndResource(q) {
 		return false
 	}
 	for operator, keys := range s.Condition {
-		compare, _ := comparisonOf(operator)
-		for key, wanted := range keys {
-			if !compare.holds(wanted, q.context[strings.ToLower(key)]) {
+		compare, _ := parseOperator(operator)
+		for key, expected := range keys {
+			if !compare.isSatisfied(expected, q.context[strings.ToLower(key)]) {
 				return false
 			}
 		}
@@ -100,26 +101,26 @@ func (s policyStatement) applies(q question) bool {
 	return true
 }
 
-// comparison is an operator of conditions.
-type comparison struct {
-	same func(wanted, have string) bool
-	not  bool // no value may match
-	all  bool // ForAllValues: every value must match, and it does not matter if there is none
-	lax  bool // …IfExists
+// conditionOperator is a parsed IAM condition operator.
+type conditionOperator struct {
+	match        func(expected, actual string) bool
+	negated      bool // no value may match
+	forAllValues bool // ForAllValues: every value must match, which is also true if there are none
+	ifExists     bool // …IfExists
 }
 
-func comparisonOf(operator string) (c comparison, known bool) {
-	operator, c.lax = strings.CutSuffix(operator, "IfExists")
-	operator, c.all = strings.CutPrefix(operator, "ForAllValues:")
+func parseOperator(operator string) (c conditionOperator, known bool) {
+	operator, c.ifExists = strings.CutSuffix(operator, "IfExists")
+	operator, c.forAllValues = strings.CutPrefix(operator, "ForAllValues:")
 	operator = strings.TrimPrefix(operator, "ForAnyValue:")
-	c.not = strings.Contains(operator, "Not")
+	c.negated = strings.Contains(operator, "Not")
 	switch strings.Replace(operator, "Not", "", 1) {
 	case "StringEquals":
-		c.same = func(wanted, have string) bool { return wanted == have }
+		c.match = func(expected, actual string) bool { return expected == actual }
 	case "StringLike", "ArnLike", "ArnEquals":
-		c.same = like
+		c.match = matchesWildcard
 	case "Bool":
-		c.same = strings.EqualFold
+		c.match = strings.EqualFold
 	case "Null":
 	default:
 		return c, false
@@ -127,18 +128,18 @@ func comparisonOf(operator string) (c comparison, known bool) {
 	return c, true
 }
 
-func (c comparison) holds(wanted, have []string) bool {
-	if c.same == nil { // Null asks whether the key is missing
-		return slices.Equal(wanted, []string{fmt.Sprint(len(have) == 0)})
+func (c conditionOperator) isSatisfied(expected, actual []string) bool {
+	if c.match == nil { // the Null operator tests whether the key is missing
+		return slices.Equal(expected, []string{fmt.Sprint(len(actual) == 0)})
 	}
-	if len(have) == 0 {
-		return c.all || c.lax || c.not
+	if len(actual) == 0 {
+		return c.forAllValues || c.ifExists || c.negated
 	}
 	matches := func(value string) bool {
-		return slices.ContainsFunc(wanted, func(w string) bool { return c.same(w, value) })
+		return slices.ContainsFunc(expected, func(w string) bool { return c.match(w, value) })
 	}
-	if c.all {
-		return !slices.ContainsFunc(have, func(value string) bool { return matches(value) == c.not })
+	if c.forAllValues {
+		return !slices.ContainsFunc(actual, func(value string) bool { return matches(value) == c.negated })
 	}
-	return slices.ContainsFunc(have, matches) != c.not
+	return slices.ContainsFunc(actual, matches) != c.negated
 }

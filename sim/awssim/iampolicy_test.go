@@ -10,33 +10,33 @@ import (
 func TestIAMJudgesByAllStatements(t *testing.T) {
 	const instances = `{"Statement": [{"Effect": "Allow", "Action": "ec2:*", "Resource": "arn:aws:ec2:*:*:instance/*", "Condition": `
 	tagged := map[string][]string{"aws:resourcetag/cluster": {"ha"}}
-	ending := question{"ec2:TerminateInstances", "arn:aws:ec2:us-east-1:1:instance/i-1", tagged}
+	terminate := accessRequest{"ec2:TerminateInstances", "arn:aws:ec2:us-east-1:1:instance/i-1", tagged}
 	for _, c := range []struct {
 		name, policy string
-		ask          question
+		request      accessRequest
 		allowed      bool
 	}{
-		{"a statement allows", `{"Statement": {"Effect": "Allow", "Action": "ec2:terminate*", "Resource": "*"}}`, ending, true},
-		{"nothing is allowed that no statement names", `{"Statement": [{"Effect": "Allow", "Action": ["ec2:Describe*", "s3:*"], "Resource": "*"}]}`, ending, false},
-		{"a denial wins", `{"Statement": [{"Effect": "Allow", "Action": "*", "Resource": "*"}, {"Effect": "Deny", "Action": "ec2:T*", "Resource": "*"}]}`, ending, false},
-		{"another resource", `{"Statement": [{"Effect": "Allow", "Action": "*", "Resource": ["arn:aws:ec2:*:*:volume/*"]}]}`, ending, false},
-		{"a call about no resource needs a policy for all", `{"Statement": [{"Effect": "Allow", "Action": "*", "Resource": "arn:aws:*"}]}`, question{"ec2:DescribeVpcs", "*", nil}, false},
-		{"a tag in other letters", instances + `{"StringEquals": {"aws:ResourceTag/Cluster": "ha"}}}]}`, ending, true},
-		{"another tag", instances + `{"StringEquals": {"aws:ResourceTag/Cluster": ["a", "b"]}}}]}`, ending, false},
-		{"a key that AWS does not give", instances + `{"StringLike": {"aws:RequestTag/Cluster": "*"}}}]}`, ending, false},
-		{"a key that must be there", instances + `{"Null": {"aws:ResourceTag/Cluster": "false"}}}]}`, ending, true},
-		{"a key that must not be there", instances + `{"Null": {"aws:ResourceTag/Cluster": "true"}}}]}`, ending, false},
-		{"two conditions, one of which does not hold", instances + `{"StringEquals": {"aws:ResourceTag/Cluster": "ha", "ec2:Region": "x"}}}]}`, ending, false},
-		{"all values, where there are none", instances + `{"ForAllValues:StringEquals": {"aws:TagKeys": "a"}}}]}`, ending, true},
-		{"not this value", instances + `{"StringNotEquals": {"aws:ResourceTag/Cluster": "ha"}}}]}`, ending, false},
+		{"a statement allows", `{"Statement": {"Effect": "Allow", "Action": "ec2:terminate*", "Resource": "*"}}`, terminate, true},
+		{"nothing is allowed that no statement names", `{"Statement": [{"Effect": "Allow", "Action": ["ec2:Describe*", "s3:*"], "Resource": "*"}]}`, terminate, false},
+		{"a denial wins", `{"Statement": [{"Effect": "Allow", "Action": "*", "Resource": "*"}, {"Effect": "Deny", "Action": "ec2:T*", "Resource": "*"}]}`, terminate, false},
+		{"another resource", `{"Statement": [{"Effect": "Allow", "Action": "*", "Resource": ["arn:aws:ec2:*:*:volume/*"]}]}`, terminate, false},
+		{"a call about no resource needs a policy for all", `{"Statement": [{"Effect": "Allow", "Action": "*", "Resource": "arn:aws:*"}]}`, accessRequest{"ec2:DescribeVpcs", "*", nil}, false},
+		{"a tag in other letters", instances + `{"StringEquals": {"aws:ResourceTag/Cluster": "ha"}}}]}`, terminate, true},
+		{"another tag", instances + `{"StringEquals": {"aws:ResourceTag/Cluster": ["a", "b"]}}}]}`, terminate, false},
+		{"a key that AWS does not give", instances + `{"StringLike": {"aws:RequestTag/Cluster": "*"}}}]}`, terminate, false},
+		{"a key that must be there", instances + `{"Null": {"aws:ResourceTag/Cluster": "false"}}}]}`, terminate, true},
+		{"a key that must not be there", instances + `{"Null": {"aws:ResourceTag/Cluster": "true"}}}]}`, terminate, false},
+		{"two conditions, one of which does not hold", instances + `{"StringEquals": {"aws:ResourceTag/Cluster": "ha", "ec2:Region": "x"}}}]}`, terminate, false},
+		{"all values, where there are none", instances + `{"ForAllValues:StringEquals": {"aws:TagKeys": "a"}}}]}`, terminate, true},
+		{"not this value", instances + `{"StringNotEquals": {"aws:ResourceTag/Cluster": "ha"}}}]}`, terminate, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			p, err := readPolicy([]byte(c.policy))
+			p, err := parsePolicy([]byte(c.policy))
 			if err != nil {
 				t.Fatal(err)
 			}
-			if allowed, why := p.verdict(c.ask); allowed != c.allowed {
-				t.Errorf("allowed: %t, %s", allowed, why)
+			if allowed, reason := p.evaluate(c.request); allowed != c.allowed {
+				t.Errorf("allowed = %t, want the opposite (reason if denied: %s)", allowed, reason)
 			}
 		})
 	}
@@ -48,8 +48,8 @@ func TestAPolicyThatIsNotUnderstoodIsRefused(t *testing.T) {
 		`{"Statement": [{"Effect": "Allow", "Action": "*", "Resource": "*", "Condition": {"DateGreaterThan": {"aws:CurrentTime": "2026"}}}]}`,
 		`{"Statement": [`, ``,
 	} {
-		if p, err := readPolicy([]byte(text)); err == nil {
-			t.Errorf("%s was read as %+v", text, p)
+		if p, err := parsePolicy([]byte(text)); err == nil {
+			t.Errorf("policy %s was parsed as %+v, want an error", text, p)
 		}
 	}
 }
@@ -64,7 +64,7 @@ func TestEveryChangingCallToEC2SaysWhichResourcesItTouches(t *testing.T) {
 	for name, resources := range ec2Resources {
 		for r := range strings.FieldsSeq(resources) {
 			if !slices.Contains(slices.Collect(maps.Values(ec2Types)), strings.TrimLeft(r, "+?")) {
-				t.Errorf("%s: no resource is called %s", name, r)
+				t.Errorf("ec2Resources[%s] has the unknown resource type %s", name, r)
 			}
 		}
 	}

@@ -6,28 +6,27 @@ import (
 	"slices"
 )
 
-// request is what the input of a call says that permissions depend on, whatever the service.
-type request struct {
-	values map[string][]string          // by the names of the input's fields
-	ids    []string                     // those of EC2
-	tags   map[string]map[string]string // by type of resource; empty for calls that tag one thing
+// requestAttributes holds the parts of a call's input that authorization depends on, for any service.
+type requestAttributes struct {
+	values map[string][]string          // by input field name
+	ids    []string                     // EC2 resource IDs
+	tags   map[string]map[string]string // by resource type; the key is "" for calls that tag a single resource
 }
 
-// Types of inputs that say what shall be so, and not what the call is about: ids in them are no resources that it
-// touches.
-var beside = []reflect.Type{
+// settingsTypes are the input types that hold settings or filters. IDs in them are not resources that the call acts on.
+var settingsTypes = []reflect.Type{
 	reflect.TypeFor[permission](), reflect.TypeFor[launchTemplateData](), reflect.TypeFor[action](), reflect.TypeFor[filter](),
 }
 
-func requestOf(input any) request {
-	r := request{values: map[string][]string{}, tags: map[string]map[string]string{}}
+func requestAttributesOf(input any) requestAttributes {
+	r := requestAttributes{values: map[string][]string{}, tags: map[string]map[string]string{}}
 	r.read("", reflect.ValueOf(input))
 	return r
 }
 
 var ec2ID = regexp.MustCompile(`^[a-z-]+-[0-9a-f]{8,}$`)
 
-func (r request) tag(resourceType string, t reflect.Value) {
+func (r requestAttributes) tag(resourceType string, t reflect.Value) {
 	if r.tags[resourceType] == nil {
 		r.tags[resourceType] = map[string]string{}
 	}
@@ -38,7 +37,7 @@ func (r request) tag(resourceType string, t reflect.Value) {
 	r.tags[resourceType][t.FieldByName("Key").String()] = value
 }
 
-func (r *request) read(name string, v reflect.Value) {
+func (r *requestAttributes) read(name string, v reflect.Value) {
 	switch v.Kind() {
 	case reflect.Pointer:
 		if !v.IsNil() {
@@ -59,7 +58,7 @@ func (r *request) read(name string, v reflect.Value) {
 			r.read(name, v.Index(i))
 		}
 	case reflect.Map:
-		if name == "Tags" && v.Len() > 0 { // SQS writes them so
+		if name == "Tags" && v.Len() > 0 { // SQS sends tags as a map
 			r.tags[""] = map[string]string{}
 		}
 	case reflect.Struct:
@@ -67,8 +66,8 @@ func (r *request) read(name string, v reflect.Value) {
 	}
 }
 
-func (r *request) readStruct(v reflect.Value) {
-	if slices.Contains(beside, v.Type()) {
+func (r *requestAttributes) readStruct(v reflect.Value) {
+	if slices.Contains(settingsTypes, v.Type()) {
 		return
 	}
 	switch v.Type() {

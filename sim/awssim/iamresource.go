@@ -6,35 +6,36 @@ import (
 	"strings"
 )
 
-// subject is a resource that a call touches, as policies name it.
-type subject struct {
-	arn  string
-	have map[string]string // the tags it has
-	want map[string]string // the tags that the request gives it
+// iamResource is a resource that a call acts on, as IAM policies see it.
+type iamResource struct {
+	arn          string
+	resourceTags map[string]string // its current tags
+	requestTags  map[string]string // the tags that the request sets
 }
 
-// ask makes the question about one resource. The names of the keys are those of the Service Authorization Reference.
-func (w *world) ask(action string, t subject, more ...string) question {
-	q := question{action, t.arn, map[string][]string{"aws:requestedregion": {w.region.cfg.Region}}}
+// newAccessRequest returns the access request for an action on one resource. extraContext alternates condition keys and values.
+// The key names follow the Service Authorization Reference.
+func (w *world) newAccessRequest(action string, t iamResource, extraContext ...string) accessRequest {
+	q := accessRequest{action, t.arn, map[string][]string{"aws:requestedregion": {w.region.cfg.Region}}}
 	service, _, _ := strings.Cut(action, ":")
-	for key, value := range t.have {
+	for key, value := range t.resourceTags {
 		for _, prefix := range []string{"aws", service} {
 			q.context[strings.ToLower(prefix+":resourcetag/"+key)] = []string{value}
 		}
 	}
-	for key, value := range t.want {
+	for key, value := range t.requestTags {
 		q.context[strings.ToLower("aws:requesttag/"+key)] = []string{value}
 		q.context["aws:tagkeys"] = append(q.context["aws:tagkeys"], key)
 	}
-	for i := 0; i < len(more); i += 2 {
-		q.context[more[i]] = append(q.context[more[i]], more[i+1])
+	for i := 0; i < len(extraContext); i += 2 {
+		q.context[extraContext[i]] = append(q.context[extraContext[i]], extraContext[i+1])
 	}
 	return q
 }
 
-// ec2Resources are the types of resource that EC2 asks IAM about, by call. A plus stands before what the call makes,
-// and a question mark before what it makes and asks about only if it is to have tags. Calls that are not here know
-// no resources: only policies for all of them allow these.
+// ec2Resources lists, for each operation, the resource types that EC2 authorizes. The prefix "+" marks a resource that the call
+// creates. The prefix "?" marks one that the call creates, but that is authorized only if the request tags it. Operations that
+// are not listed have no resource-level permissions, so only a policy for the resource "*" allows them.
 var ec2Resources = map[string]string{
 	"AllocateAddress":                 "+elastic-ip",
 	"AssociateAddress":                "elastic-ip instance network-interface",
@@ -95,7 +96,7 @@ var ec2Resources = map[string]string{
 	"TerminateInstances":              "instance",
 }
 
-// ec2Types are the types of resource by how their ids begin.
+// ec2Types maps ID prefixes to resource types.
 var ec2Types = map[string]string{
 	"ami": "image", "dopt": "dhcp-options", "eigw": "egress-only-internet-gateway", "eipalloc": "elastic-ip", "eni": "network-interface",
 	"i": "instance", "igw": "internet-gateway", "key": "key-pair", "lt": "launch-template", "nat": "natgateway", "rtb": "route-table",
@@ -104,7 +105,7 @@ var ec2Types = map[string]string{
 
 func ec2Type(id string) string { return ec2Types[id[:strings.LastIndex(id, "-")]] }
 
-// ec2ARN names a resource of EC2; images and snapshots belong to no account there.
+// ec2ARN returns the ARN of an EC2 resource. The ARNs of images and snapshots have no account ID.
 func (w *world) ec2ARN(resourceType, id string) string {
 	arn := w.arn("ec2", resourceType+"/"+id)
 	if resourceType == "image" || resourceType == "snapshot" {
@@ -113,55 +114,56 @@ func (w *world) ec2ARN(resourceType, id string) string {
 	return arn
 }
 
-func (w *world) ec2Target(id string, want map[string]string) subject {
+func (w *world) ec2IAMResource(id string, requestTags map[string]string) iamResource {
 	if key, exists := w.KeyPairs[id]; exists {
-		return subject{w.ec2ARN("key-pair", key.Name), w.Tags[id], want}
+		return iamResource{w.ec2ARN("key-pair", key.Name), w.Tags[id], requestTags}
 	}
-	return subject{w.ec2ARN(ec2Type(id), id), w.Tags[id], want}
+	return iamResource{w.ec2ARN(ec2Type(id), id), w.Tags[id], requestTags}
 }
 
-// ec2Questions are those about a call to EC2, tags on what it makes among them.
-func (w *world) ec2Questions(operation string, in request) (list []question) {
+// ec2AccessRequests returns the access requests for an EC2 call, including those for tagging the resources that it creates.
+func (w *world) ec2AccessRequests(operation string, in requestAttributes) (list []accessRequest) {
 	action := "ec2:" + operation
 	if operation == "RunInstances" {
-		return nil // mayLaunch asks about all that it takes
+		return nil // launches are authorized separately, with all the resources that they use
 	}
 	if operation == "CreateTags" || operation == "DeleteTags" {
 		for _, id := range in.ids {
-			list = append(list, w.ask(action, w.ec2Target(id, in.tags[""])))
+			list = append(list, w.newAccessRequest(action, w.ec2IAMResource(id, in.tags[""])))
 		}
 		return list
 	}
-	ids := w.involved(in)
+	ids := w.referencedIDs(in)
 	for resourceType := range strings.FieldsSeq(ec2Resources[operation]) {
-		made := strings.TrimLeft(resourceType, "+?")
-		if tags := in.tags[made]; made != resourceType && (resourceType[0] == '+' || tags != nil) {
-			list = append(list, w.made(action, made, tags)...)
+		baseType := strings.TrimLeft(resourceType, "+?")
+		if tags := in.tags[baseType]; baseType != resourceType && (resourceType[0] == '+' || tags != nil) {
+			list = append(list, w.creationRequests(action, baseType, tags)...)
 		}
 		for _, id := range ids {
 			if ec2Type(id) == resourceType {
-				list = append(list, w.ask(action, w.ec2Target(id, nil)))
+				list = append(list, w.newAccessRequest(action, w.ec2IAMResource(id, nil)))
 			}
 		}
 	}
 	if len(list) == 0 {
-		list = append(list, w.ask(action, subject{arn: "*"}))
+		list = append(list, w.newAccessRequest(action, iamResource{arn: "*"}))
 	}
 	return list
 }
 
-// made are the questions about something new: it has no id yet, and tagging it is an action of its own.
-func (w *world) made(action, resourceType string, tags map[string]string) []question {
-	t := subject{arn: w.ec2ARN(resourceType, "*"), want: tags}
-	list := []question{w.ask(action, t)}
+// creationRequests returns the access requests for creating a resource. The resource has no ID yet, and tagging it is a
+// separate action.
+func (w *world) creationRequests(action, resourceType string, tags map[string]string) []accessRequest {
+	t := iamResource{arn: w.ec2ARN(resourceType, "*"), requestTags: tags}
+	list := []accessRequest{w.newAccessRequest(action, t)}
 	if tags != nil {
-		list = append(list, w.ask("ec2:CreateTags", t, "ec2:createaction", strings.TrimPrefix(action, "ec2:")))
+		list = append(list, w.newAccessRequest("ec2:CreateTags", t, "ec2:createaction", strings.TrimPrefix(action, "ec2:")))
 	}
 	return list
 }
 
-// involved are the ids that a request names, and those behind the associations and names in it.
-func (w *world) involved(in request) []string {
+// referencedIDs returns the IDs in a request, and the IDs that its association IDs and key pair names refer to.
+func (w *world) referencedIDs(in requestAttributes) []string {
 	ids := slices.Clone(in.ids)
 	for _, t := range w.RouteTables {
 		for _, a := range t.Associations {
@@ -183,26 +185,27 @@ func (w *world) involved(in request) []string {
 	return slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(ids))), func(id string) bool { return id == "" })
 }
 
-// named are the resources of the other services: what their calls name, as an ARN or by names that an ARN is made of.
-func (w *world) named(service, operation string, in request) []subject {
-	var list []subject
+// resourcesOf returns the resources that a call to a service other than EC2 acts on. The call gives either their ARNs, or names
+// from which the ARNs are built.
+func (w *world) resourcesOf(service, operation string, in requestAttributes) []iamResource {
+	var list []iamResource
 	arn := func(prefix string, fields ...string) {
 		for _, field := range fields {
 			for _, name := range in.values[field] {
 				if !strings.HasPrefix(name, "arn:") {
 					name = prefix + name
 				}
-				list = append(list, subject{arn: name})
+				list = append(list, iamResource{arn: name})
 			}
 		}
 	}
 	switch service {
 	case "autoscaling":
-		return w.scalingTargets(in)
+		return w.scalingResources(in)
 	case "elasticloadbalancing":
-		return w.balancerTargets(operation, in)
+		return w.balancerResources(operation, in)
 	case "iam":
-		list = w.iamTargets(in)
+		list = w.iamResources(in)
 	case "sts":
 		arn("", "RoleARN")
 	case "sqs":
@@ -217,15 +220,15 @@ func (w *world) named(service, operation string, in request) []subject {
 	case "cloudwatch":
 		arn(w.arn("cloudwatch", "alarm:"), "AlarmName", "AlarmNames", "ResourceARN")
 		if operation == "DescribeAlarms" {
-			return []subject{{arn: w.arn("cloudwatch", "alarm:*")}}
+			return []iamResource{{arn: w.arn("cloudwatch", "alarm:*")}}
 		}
 	case "route53":
 		kind := map[bool]string{true: "change/", false: "hostedzone/"}[operation == "GetChange"]
 		arn("arn:aws:route53:::"+kind, "ZoneID", "ID")
 	case "s3":
-		list = s3Targets(in)
+		list = s3Resources(in)
 	case "ssm":
-		list = w.parameterTargets(in)
+		list = w.parameterResources(in)
 	case "kms":
 		arn(w.arn("kms", "key/"), "KeyId")
 	case "acm":
@@ -234,10 +237,10 @@ func (w *world) named(service, operation string, in request) []subject {
 	return list
 }
 
-func (w *world) parameterTargets(in request) (list []subject) {
+func (w *world) parameterResources(in requestAttributes) (list []iamResource) {
 	for _, name := range in.values["Name"] {
-		t := subject{arn: w.arn("ssm", "parameter/"+strings.TrimPrefix(name, "/"))}
-		if strings.HasPrefix(name, "/aws/") { // AWS's own
+		t := iamResource{arn: w.arn("ssm", "parameter/"+strings.TrimPrefix(name, "/"))}
+		if strings.HasPrefix(name, "/aws/") { // a public parameter, whose ARN has no account ID
 			t.arn = strings.Replace(t.arn, w.account(), "", 1)
 		}
 		list = append(list, t)
@@ -245,15 +248,15 @@ func (w *world) parameterTargets(in request) (list []subject) {
 	return list
 }
 
-func s3Targets(in request) []subject {
+func s3Resources(in requestAttributes) []iamResource {
 	if in.values["Bucket"] == nil {
 		return nil
 	}
-	return []subject{{arn: "arn:aws:s3:::" + strings.Join(append(in.values["Bucket"], in.values["Key"]...), "/")}}
+	return []iamResource{{arn: "arn:aws:s3:::" + strings.Join(append(in.values["Bucket"], in.values["Key"]...), "/")}}
 }
 
-// scalingTargets are groups; one that is not there yet has no id.
-func (w *world) scalingTargets(in request) (list []subject) {
+// scalingResources returns the Auto Scaling groups that a call acts on. A group that does not exist yet has "*" as its ID.
+func (w *world) scalingResources(in requestAttributes) (list []iamResource) {
 	names := slices.Concat(in.values["AutoScalingGroupName"], in.values["ResourceID"])
 	for _, g := range w.ScalingGroups {
 		if len(names) == 0 && slices.ContainsFunc(g.Instances, func(i *groupInstance) bool { return slices.Contains(in.ids, i.ID) }) {
@@ -262,16 +265,16 @@ func (w *world) scalingTargets(in request) (list []subject) {
 	}
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
-		t := subject{arn: w.arn("autoscaling", "autoScalingGroup:*:autoScalingGroupName/"+name), want: in.tags[""]}
+		t := iamResource{arn: w.arn("autoscaling", "autoScalingGroup:*:autoScalingGroupName/"+name), requestTags: in.tags[""]}
 		if g, exists := w.ScalingGroups[name]; exists {
-			t.arn, t.have = g.ARN, w.Tags[g.ARN]
+			t.arn, t.resourceTags = g.ARN, w.Tags[g.ARN]
 		}
 		list = append(list, t)
 	}
 	return list
 }
 
-func (w *world) balancerTargets(operation string, in request) (list []subject) {
+func (w *world) balancerResources(operation string, in requestAttributes) (list []iamResource) {
 	if strings.HasPrefix(operation, "Describe") {
 		return nil
 	}
@@ -284,13 +287,13 @@ func (w *world) balancerTargets(operation string, in request) (list []subject) {
 		arns = append(arns, w.arn("elasticloadbalancing", kind+name+"/*"))
 	}
 	for _, arn := range arns {
-		list = append(list, subject{arn, w.Tags[arn], in.tags[""]})
+		list = append(list, iamResource{arn, w.Tags[arn], in.tags[""]})
 	}
 	return list
 }
 
-// iamTargets name what a call changes: the role that goes into a profile is not changed.
-func (w *world) iamTargets(in request) []subject {
+// iamResources returns the IAM resource that a call modifies. Adding a role to an instance profile modifies only the profile.
+func (w *world) iamResources(in requestAttributes) []iamResource {
 	for _, kind := range []struct{ field, prefix string }{
 		{"InstanceProfileName", "instance-profile"}, {"RoleName", "role"}, {"ARN", ""}, {"URL", "oidc-provider"}, {"PolicyName", "policy"},
 	} {
@@ -299,16 +302,16 @@ func (w *world) iamTargets(in request) []subject {
 		}
 		name := in.values[kind.field][0]
 		if kind.prefix == "" {
-			return []subject{{arn: name}}
+			return []iamResource{{arn: name}}
 		}
 		if r, exists := w.Roles[name]; exists && kind.field == "RoleName" {
-			return []subject{{arn: r.ARN}}
+			return []iamResource{{arn: r.ARN}}
 		}
 		issuer, err := url.Parse(name)
 		if kind.field == "URL" && err == nil {
 			name = issuer.Host + issuer.Path
 		}
-		return []subject{{arn: w.iamARN(kind.prefix + "/" + name)}}
+		return []iamResource{{arn: w.iamARN(kind.prefix + "/" + name)}}
 	}
 	return nil
 }

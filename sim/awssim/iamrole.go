@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// role is an IAM role with everything that only exists as a part of it.
+// role is an IAM role, including its inline policies and policy attachments.
 type role struct {
 	ID             string
 	Name           string
@@ -26,9 +26,9 @@ type role struct {
 // AWS's limits: https://docs.aws.amazon.com/IAM/latest/UserGuide/reference_iam-quotas.html
 const (
 	maxRoleName           = 64
-	maxInlinePolicies     = 10240 // characters of all inline policies of a role, less white space
-	maxTrustPolicy        = 2048  // characters, the quota an account starts with
-	maxAttachedPolicies   = 10    // the quota an account starts with
+	maxInlinePolicies     = 10240 // characters in all inline policies of a role, excluding white space
+	maxTrustPolicy        = 2048  // characters; the default quota
+	maxAttachedPolicies   = 10    // the default quota
 	defaultSessionSeconds = 3600
 )
 
@@ -90,13 +90,13 @@ func checkSession(seconds int) error {
 	return nil
 }
 
-// checkTrustPolicy refuses documents that say not who may assume the role.
+// checkTrustPolicy rejects a document that is malformed, is too large, or has a statement without a principal.
 func checkTrustPolicy(document string) error {
 	statements, err := policyStatements(document)
 	if err != nil {
 		return err
 	}
-	if len(withoutSpace(document)) > maxTrustPolicy {
+	if len(stripWhitespace(document)) > maxTrustPolicy {
 		return limitExceeded("Cannot exceed quota for ACLSizePerRole: %d", maxTrustPolicy)
 	}
 	for _, s := range statements {
@@ -107,8 +107,8 @@ func checkTrustPolicy(document string) error {
 	return nil
 }
 
-// policyStatements reads a policy as far as IAM checks it when it is stored: one statement or a
-// list of them, each with effect and action.
+// policyStatements parses a policy and validates it as far as IAM does when storing it. The policy must have one statement or a
+// list of them, each with an effect and an action.
 func policyStatements(document string) ([]map[string]any, error) {
 	var policy struct{ Statement json.RawMessage }
 	if err := json.Unmarshal([]byte(document), &policy); err != nil {
@@ -137,8 +137,8 @@ func malformedPolicy(message string) *apiError {
 	return refuse("MalformedPolicyDocument", "%s", message)
 }
 
-// withoutSpace is the text IAM counts against its quotas.
-func withoutSpace(document string) string {
+// stripWhitespace returns the text that counts against IAM's size quotas.
+func stripWhitespace(document string) string {
 	return strings.Join(strings.Fields(document), "")
 }
 
@@ -150,7 +150,7 @@ func (w *world) role(name string) (*role, error) {
 	return r, nil
 }
 
-// onRole adapts what changes one role to an operation without an answer.
+// onRole looks up a role and applies change to it, for operations with an empty response.
 func (w *world) onRole(name string, change func(*role) error) (none, error) {
 	r, err := w.role(name)
 	if err != nil {
@@ -184,7 +184,7 @@ type listRolesOutput struct {
 	truncation
 }
 
-// listRoles leaves out tags and boundary, as AWS does: they are in GetRole only.
+// listRoles omits the tags and the permissions boundary, as AWS does. GetRole returns them.
 func (w *world) listRoles(in listRolesInput) (listRolesOutput, error) {
 	var found []*role
 	for _, r := range sortedRows(w.Roles) {
@@ -192,10 +192,10 @@ func (w *world) listRoles(in listRolesInput) (listRolesOutput, error) {
 			found = append(found, r)
 		}
 	}
-	cut, more, err := iamList(found, func(r *role) string { return r.Name }, in.iamPage)
+	pageItems, more, err := iamList(found, func(r *role) string { return r.Name }, in.iamPage)
 	out := listRolesOutput{truncation: more}
-	for _, r := range cut {
-		out.Roles.Members = append(out.Roles.Members, listedRole(r))
+	for _, r := range pageItems {
+		out.Roles.Members = append(out.Roles.Members, roleSummaryXML(r))
 	}
 	return out, err
 }
@@ -315,8 +315,8 @@ func (w *world) listRoleTags(in listRoleTagsInput) (listTagsOutput, error) {
 }
 
 func (w *world) iamTagList(arn string, p iamPage) (listTagsOutput, error) {
-	cut, more, err := iamList(w.queryTags(arn), func(t queryTag) string { return t.Key }, p)
-	return listTagsOutput{members[queryTag]{cut}, more}, err
+	pageItems, more, err := iamList(w.queryTags(arn), func(t queryTag) string { return t.Key }, p)
+	return listTagsOutput{members[queryTag]{pageItems}, more}, err
 }
 
 type roleXML struct {
@@ -338,7 +338,7 @@ type boundaryXML struct {
 	ARN  string `xml:"PermissionsBoundaryArn"`
 }
 
-func listedRole(r *role) roleXML {
+func roleSummaryXML(r *role) roleXML {
 	return roleXML{
 		Path: r.Path, RoleName: r.Name, RoleID: r.ID, ARN: r.ARN, CreateDate: r.Created,
 		AssumeRolePolicyDocument: encodedPolicy(r.TrustPolicy),
@@ -348,7 +348,7 @@ func listedRole(r *role) roleXML {
 }
 
 func (w *world) roleXML(r *role) roleXML {
-	x := listedRole(r)
+	x := roleSummaryXML(r)
 	if r.Boundary != "" {
 		x.PermissionsBoundary = &boundaryXML{"PermissionsBoundaryPolicy", r.Boundary}
 	}

@@ -37,10 +37,10 @@ func checkInlinePolicy(r *role, name, document string) error {
 			return malformedPolicy("Policy document should not specify a principal.")
 		}
 	}
-	size := len(withoutSpace(document))
+	size := len(stripWhitespace(document))
 	for other, text := range r.InlinePolicies {
 		if other != name {
-			size += len(withoutSpace(text))
+			size += len(stripWhitespace(text))
 		}
 	}
 	if size > maxInlinePolicies {
@@ -92,8 +92,8 @@ func (w *world) listRolePolicies(in listRolePoliciesInput) (listRolePoliciesOutp
 		return listRolePoliciesOutput{}, err
 	}
 	names := slices.Sorted(maps.Keys(r.InlinePolicies))
-	cut, more, err := iamList(names, func(name string) string { return name }, in.iamPage)
-	return listRolePoliciesOutput{members[string]{cut}, more}, err
+	pageItems, more, err := iamList(names, func(name string) string { return name }, in.iamPage)
+	return listRolePoliciesOutput{members[string]{pageItems}, more}, err
 }
 
 func (w *world) deleteRolePolicy(in rolePolicyInput) (none, error) {
@@ -106,7 +106,7 @@ func (w *world) deleteRolePolicy(in rolePolicyInput) (none, error) {
 	})
 }
 
-// maxManagedPolicy is in characters, less white space; IAM has no higher quota.
+// maxManagedPolicy is the size limit in characters, excluding white space. The quota cannot be raised.
 const maxManagedPolicy = 6144
 
 type createPolicyInput struct {
@@ -133,10 +133,10 @@ func (w *world) createPolicy(in createPolicyInput) (createPolicyOutput, error) {
 }
 
 func checkManagedPolicy(document string) error {
-	if _, err := readPolicy([]byte(document)); err != nil {
+	if _, err := parsePolicy([]byte(document)); err != nil {
 		return malformedPolicy(err.Error())
 	}
-	if len(withoutSpace(document)) > maxManagedPolicy {
+	if len(stripWhitespace(document)) > maxManagedPolicy {
 		return limitExceeded("Cannot exceed quota for PolicySize: %d", maxManagedPolicy)
 	}
 	return nil
@@ -152,7 +152,7 @@ type createPolicyVersionOutput struct {
 	Default bool `xml:"PolicyVersion>IsDefaultVersion"`
 }
 
-// createPolicyVersion keeps only the version that counts.
+// createPolicyVersion stores only the default version.
 func (w *world) createPolicyVersion(in createPolicyVersionInput) (createPolicyVersionOutput, error) {
 	if w.Policies[in.PolicyARN] == "" {
 		return createPolicyVersionOutput{}, noSuchEntity("Policy %s does not exist or is not attachable.", in.PolicyARN)
@@ -164,8 +164,8 @@ func (w *world) createPolicyVersion(in createPolicyVersionInput) (createPolicyVe
 	return createPolicyVersionOutput{in.SetAsDefault}, err
 }
 
-// policyARN is a managed policy of AWS or of an account. Whatever is named and not there is taken to have been made
-// elsewhere.
+// policyARN matches the ARN of an AWS managed or customer managed policy. A policy that the simulator does not know is assumed
+// to have been created elsewhere.
 var policyARN = regexp.MustCompile(`^arn:aws[\w-]*:iam::(aws|\d{12}):policy/[\w+=,.@/-]+$`)
 
 func checkPolicyARN(arn string) error {
@@ -186,7 +186,7 @@ func (w *world) attachRolePolicy(in attachmentInput) (none, error) {
 			return err
 		}
 		if slices.Contains(r.Attached, in.PolicyARN) {
-			return nil // AWS takes it twice
+			return nil // attaching twice succeeds, as in AWS
 		}
 		if len(r.Attached) >= maxAttachedPolicies {
 			return limitExceeded("Cannot exceed quota for PoliciesPerRole: %d", maxAttachedPolicies)
@@ -235,9 +235,9 @@ func (w *world) listAttachedRolePolicies(in listAttachedRolePoliciesInput) (list
 			found = append(found, arn)
 		}
 	}
-	cut, more, err := iamList(found, func(arn string) string { return arn }, in.iamPage)
+	pageItems, more, err := iamList(found, func(arn string) string { return arn }, in.iamPage)
 	out := listAttachedRolePoliciesOutput{truncation: more}
-	for _, arn := range cut {
+	for _, arn := range pageItems {
 		name := arn[strings.LastIndex(arn, "/")+1:]
 		out.AttachedPolicies.Members = append(out.AttachedPolicies.Members, attachedPolicyXML{name, arn})
 	}

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// SetDenied says what IAM denies to everybody, also where AWS asks for it in the caller's name along the way; nil for
-// nothing.
+// SetDenied sets a predicate for the actions that IAM denies to all callers. It also applies to the actions that AWS performs
+// on a caller's behalf. A nil predicate denies nothing.
 func (r *Region) SetDenied(denied func(Call) bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -45,20 +45,21 @@ type evaluationXML struct {
 
 type organizationsXML struct{ AllowedByOrganizations bool }
 
-// namedResultXML has the keys that are missing, in the place of the evaluation, if the question names a resource.
+// namedResultXML is the result for a specific resource. If a request names a resource, the missing context keys are reported
+// here instead of in evaluationXML.
 type namedResultXML struct {
 	Resource string          `xml:"EvalResourceName"`
 	Decision string          `xml:"EvalResourceDecision"`
 	Unsaid   members[string] `xml:"MissingContextValues"`
 }
 
-// simulatePolicy tells what the policies of a user or a role would say to calls, and which keys their conditions ask
-// for that nobody gave.
+// simulatePolicy evaluates actions against the policies of a user or a role. It also reports the condition keys that the
+// policies use but that the request does not provide.
 func (w *world) simulatePolicy(in simulatePolicyInput) (simulatePolicyOutput, error) {
-	rights := w.region.rights
+	permissions := w.region.userPolicy
 	if strings.Contains(in.PolicySourceARN, ":role/") {
 		var err error
-		if rights, err = w.rightsOfRole(path.Base(in.PolicySourceARN)); err != nil {
+		if permissions, err = w.permissionsOfRole(path.Base(in.PolicySourceARN)); err != nil {
 			return simulatePolicyOutput{}, err
 		}
 	}
@@ -72,13 +73,13 @@ func (w *world) simulatePolicy(in simulatePolicyInput) (simulatePolicyOutput, er
 	var out simulatePolicyOutput
 	for _, action := range in.ActionNames {
 		for _, resource := range in.ResourceARNs {
-			out.Results.Members = append(out.Results.Members, w.evaluation(rights, question{action, resource, context}))
+			out.Results.Members = append(out.Results.Members, w.simulateRequest(permissions, accessRequest{action, resource, context}))
 		}
 	}
 	return out, nil
 }
 
-func (w *world) evaluation(rights policy, q question) evaluationXML {
+func (w *world) simulateRequest(permissions policy, q accessRequest) evaluationXML {
 	e := evaluationXML{Action: q.action, Resource: q.resource, Decision: "allowed"}
 	if len(w.region.traits.SCPs) > 0 {
 		e.Organizations = &organizationsXML{!w.hasSCP(SCPConditional)}
@@ -92,30 +93,30 @@ func (w *world) evaluation(rights policy, q question) evaluationXML {
 		e.Decision = "explicitDeny"
 		return e
 	}
-	if w.region.rights == nil {
+	if w.region.userPolicy == nil {
 		return e
 	}
-	if allowed, why := rights.verdict(q); !allowed {
+	if allowed, reason := permissions.evaluate(q); !allowed {
 		e.Decision = "implicitDeny"
-		if strings.Contains(why, "explicit deny") {
+		if strings.Contains(reason, "explicit deny") {
 			e.Decision = "explicitDeny"
 		}
 	}
-	if unsaid := (members[string]{rights.unsaid(q)}); q.resource == "*" {
-		e.Unsaid = unsaid
+	if missingKeys := (members[string]{permissions.missingContextKeys(q)}); q.resource == "*" {
+		e.Unsaid = missingKeys
 	} else {
-		e.Named.Members = []namedResultXML{{q.resource, e.Decision, unsaid}}
+		e.Named.Members = []namedResultXML{{q.resource, e.Decision, missingKeys}}
 	}
 	return e
 }
 
-// unsaid are the keys without which nobody can tell whether the statements about a question apply.
-func (p policy) unsaid(q question) []string {
+// missingContextKeys returns the condition keys that the matching statements use but that the request does not provide.
+func (p policy) missingContextKeys(q accessRequest) []string {
 	keys := map[string]bool{}
 	for _, s := range p {
-		for _, asked := range s.Condition {
-			for key := range asked {
-				if _, known := q.context[strings.ToLower(key)]; !known && s.concerns(q) {
+		for _, condition := range s.Condition {
+			for key := range condition {
+				if _, known := q.context[strings.ToLower(key)]; !known && s.matchesActionAndResource(q) {
 					keys[key] = true
 				}
 			}

@@ -6,31 +6,31 @@ import (
 	"math/rand/v2"
 )
 
-// idSource makes AWS ids: a prefix, a dash, a zero and sixteen hexadecimal digits ("vpc-0" + 16),
-// the long form AWS has used since 2018.
+// idSource generates AWS resource IDs in the long format that AWS has used since 2018: a prefix, a dash, a zero and 16
+// hexadecimal digits.
 type idSource struct {
 	source *rand.PCG
 	rand   *rand.Rand
 	seed   uint64
-	// named counts the ids that were made for each name.
-	named map[string]uint64
+	// countByName counts the IDs that were generated for each name.
+	countByName map[string]uint64
 }
 
-// newIDSource gives the same ids for the same seed; seed 0 gives others each time.
+// newIDSource returns a source that generates the same IDs for the same seed. Seed 0 selects a random seed.
 func newIDSource(seed uint64) *idSource {
 	if seed == 0 {
 		seed = rand.Uint64()
 	}
 	source := rand.NewPCG(seed, 0)
-	return &idSource{source: source, rand: rand.New(source), seed: seed, named: map[string]uint64{}}
+	return &idSource{source: source, rand: rand.New(source), seed: seed, countByName: map[string]uint64{}}
 }
 
-// of is a number that depends on a name, and not on what else was made before: load balancers have it in their host's
-// name, which instances boot with.
-func (s *idSource) of(name string) uint64 {
-	s.named[name]++
+// forName returns a number that depends on the name, but not on which other resources were created before. It becomes part of a
+// load balancer's DNS name, which instances boot with.
+func (s *idSource) forName(name string) uint64 {
+	s.countByName[name]++
 	h := fnv.New64a()
-	fmt.Fprint(h, name, s.named[name])
+	fmt.Fprint(h, name, s.countByName[name])
 	return rand.NewPCG(s.seed, h.Sum64()).Uint64()
 }
 
@@ -38,7 +38,7 @@ func (s *idSource) next(prefix string) string {
 	return fmt.Sprintf("%s-0%016x", prefix, s.rand.Uint64())
 }
 
-// uuid is for request ids and the activity ids of Auto Scaling.
+// uuid generates a UUID, such as a request ID or an Auto Scaling activity ID.
 func (s *idSource) uuid() string {
 	a, b := s.rand.Uint64(), s.rand.Uint64()
 	return fmt.Sprintf("%08x-%04x-4%03x-8%03x-%012x", a>>32, a>>16&0xffff, a&0xfff, b>>52, b&0xffffffffffff)

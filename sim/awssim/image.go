@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// image is an instance image. The catalogue has no end: every name a known publisher might have used
-// belongs to an image, whose id follows from the name.
+// image is an AMI. The catalog is unbounded: every name with a known publisher's prefix is an image, whose ID is derived from
+// the name.
 type image struct {
 	ID           string
 	Name         string
@@ -19,8 +19,7 @@ type image struct {
 	RootDevice   string
 }
 
-// publishers maps the beginnings of image names to the account that publishes them (the accounts
-// are those the publishers document) and the root device of their images.
+// publishers maps image name prefixes to the publisher's documented account ID and to the root device of its images.
 var publishers = []struct {
 	prefix, owner, rootDevice string
 }{
@@ -33,8 +32,8 @@ var publishers = []struct {
 	{"Rocky-", "792107900819", "/dev/sda1"},
 }
 
-// wellKnown are the images that a listing without names shows.
-var wellKnown = []string{
+// wellKnownImages are the images that DescribeImages returns without a name filter.
+var wellKnownImages = []string{
 	"ubuntu/images/hvm-ssd-gp3/ubuntu-noble-24.04-amd64-server-20260801",
 	"ubuntu/images/hvm-ssd-gp3/ubuntu-noble-24.04-arm64-server-20260801",
 	"ubuntu/images/hvm-ssd-gp3/ubuntu-resolute-26.04-amd64-server-20260801",
@@ -45,7 +44,7 @@ var wellKnown = []string{
 	"Flatcar-stable-4230.2.1-hvm",
 }
 
-// namedImage is the image of a name, or false if no publisher makes names like it.
+// namedImage returns the image with the given name, or false if the name has no known publisher's prefix.
 func namedImage(name string) (image, bool) {
 	for _, p := range publishers {
 		if strings.HasPrefix(name, p.prefix) {
@@ -66,8 +65,8 @@ func architectureOf(imageName string) string {
 
 var imageID = regexp.MustCompile(`^ami-([0-9a-f]{8}|[0-9a-f]{17})$`)
 
-// image finds an image by id. Any well-formed id but all zeros belongs to an image, so that
-// manifests that name one work; what was once asked for by name is remembered with its name.
+// image looks up an image by ID. Any well-formed ID exists unless it is all zeros or deregistered, so that manifests with an
+// AMI ID work. An image that was looked up by name before keeps that name.
 func (w *world) image(id string) (image, error) {
 	m := imageID.FindStringSubmatch(id)
 	if m == nil {
@@ -82,7 +81,7 @@ func (w *world) image(id string) (image, error) {
 	return image{id, "simulated-" + id, w.account(), "x86_64", "/dev/xvda"}, nil
 }
 
-// rememberImage keeps an image found by name for launches by id.
+// rememberImage records an image that was found by name, for later launches by ID.
 func (r *Region) rememberImage(i image) { r.images[i.ID] = i }
 
 var imageFilters = filterTable[image]{
@@ -95,7 +94,7 @@ var imageFilters = filterTable[image]{
 	"virtualization-type": func(*world, image) []string { return one("hvm") },
 	"root-device-type":    func(*world, image) []string { return one("ebs") },
 	"image-type":          func(*world, image) []string { return one("machine") },
-	"is-public":           func(*world, image) []string { return flag(true) },
+	"is-public":           func(*world, image) []string { return boolValue(true) },
 }
 
 type describeImagesInput struct {
@@ -113,8 +112,8 @@ type describeImagesOutput struct {
 
 func (w *world) describeImages(in describeImagesInput) (describeImagesOutput, error) {
 	rows := map[string]image{}
-	for _, name := range w.namesAsked(in.Filters) {
-		if i, exists := w.publishedImage(name); exists && ownedBy(i, in.Owners) {
+	for _, name := range w.candidateImageNames(in.Filters) {
+		if i, exists := w.publishedImage(name); exists && isOwnedBy(i, in.Owners) {
 			rows[i.ID] = i
 			w.region.rememberImage(i)
 		}
@@ -130,10 +129,10 @@ func (w *world) describeImages(in describeImagesInput) (describeImagesOutput, er
 	return describeImagesOutput{itemsOf(list, newImageXML), next}, err
 }
 
-// namesAsked are the well-known names and those of the name filter. Where a pattern matches none
-// of the well-known, the simulator has the one image of 2026-08-01 that it describes.
-func (w *world) namesAsked(filters []filter) []string {
-	names := w.released(wellKnown...)
+// candidateImageNames returns the well-known names and those in the name filter. For a pattern that matches no well-known name,
+// it makes up one matching name with the current release date.
+func (w *world) candidateImageNames(filters []filter) []string {
+	names := w.withCurrentRelease(wellKnownImages...)
 	for _, f := range filters {
 		if f.Name != "name" {
 			continue
@@ -141,8 +140,8 @@ func (w *world) namesAsked(filters []filter) []string {
 		for _, pattern := range f.Values {
 			if !strings.ContainsAny(pattern, "*?") {
 				names = append(names, pattern)
-			} else if !slices.ContainsFunc(wellKnown, func(name string) bool { return like(pattern, name) }) {
-				names = append(names, w.released(strings.NewReplacer("*", firstRelease, "?", "0").Replace(pattern))...)
+			} else if !slices.ContainsFunc(wellKnownImages, func(name string) bool { return matchesWildcard(pattern, name) }) {
+				names = append(names, w.withCurrentRelease(strings.NewReplacer("*", firstRelease, "?", "0").Replace(pattern))...)
 			}
 		}
 	}
@@ -152,8 +151,8 @@ func (w *world) namesAsked(filters []filter) []string {
 // firstRelease is the date in the names of the well-known images.
 const firstRelease = "20260801"
 
-// released returns the names as the publishers' newest release has them.
-func (w *world) released(names ...string) (newest []string) {
+// withCurrentRelease returns the names with the date of the newest release, or nil if the catalog is unpublished.
+func (w *world) withCurrentRelease(names ...string) (newest []string) {
 	for _, name := range names {
 		if !w.region.catalog.Unpublished {
 			newest = append(newest, strings.ReplaceAll(name, firstRelease, cmp.Or(w.region.catalog.Release, firstRelease)))
@@ -167,10 +166,10 @@ func (w *world) publishedImage(name string) (image, bool) {
 	return i, exists && !slices.Contains(w.region.catalog.Deregistered, i.ID)
 }
 
-// ownerAliases are the words DescribeImages takes for accounts.
+// ownerAliases maps the owner aliases that DescribeImages accepts to account IDs.
 var ownerAliases = map[string]string{"amazon": "137112412989"}
 
-func ownedBy(i image, owners []string) bool {
+func isOwnedBy(i image, owners []string) bool {
 	return len(owners) == 0 || slices.ContainsFunc(owners, func(o string) bool {
 		return o == i.OwnerID || ownerAliases[o] == i.OwnerID
 	})
@@ -195,7 +194,7 @@ type imageXML struct {
 }
 
 func newImageXML(i image) imageXML {
-	size, gone := imageVolumeSize, true
+	size, deleteOnTermination := imageVolumeSize, true
 	return imageXML{
 		ID:             i.ID,
 		Name:           i.Name,
@@ -212,7 +211,7 @@ func newImageXML(i image) imageXML {
 		ENASupport:     true,
 		Created:        "2026-08-01T00:00:00.000Z",
 		BlockDevices: items[blockDevice]{[]blockDevice{{DeviceName: i.RootDevice,
-			EBS: &ebsBlockDevice{DeleteOnTermination: &gone, VolumeSize: &size, VolumeType: "gp3"}}}},
+			EBS: &ebsBlockDevice{DeleteOnTermination: &deleteOnTermination, VolumeSize: &size, VolumeType: "gp3"}}}},
 	}
 }
 

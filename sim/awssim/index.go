@@ -2,8 +2,9 @@ package awssim
 
 import "slices"
 
-// rowsWith lists the rows that have a key, in no order. A read asks this for each object that it describes, so it groups
-// the rows once, under the index's name. Otherwise a page would cost the square of the account's size.
+// rowsWith returns the rows with the given key, in no particular order. A read calls it for every object that it describes, so
+// the rows are grouped once and cached under the index name. Otherwise the cost of a page would be quadratic in the size of the
+// account.
 func rowsWith[T any](w *world, index string, rows map[string]T, key string, keyOf func(T) string) (found []T) {
 	if w.indexes == nil {
 		for _, row := range rows {
@@ -25,7 +26,7 @@ func rowsWith[T any](w *world, index string, rows map[string]T, key string, keyO
 	return slices.Clone(groups[key])
 }
 
-// sortedKeys sorts only the keys that are kept.
+// sortedKeys returns the keys for which keep is true, sorted. It filters before it sorts.
 func sortedKeys[T any](rows map[string]T, keep func(key string) bool) (keys []string) {
 	for key := range rows {
 		if keep(key) {

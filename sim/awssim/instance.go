@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// instance is a virtual instance.
+// instance is an EC2 instance.
 type instance struct {
 	ID            string
 	ReservationID string
@@ -31,36 +31,35 @@ type instance struct {
 	Data          launchTemplateData
 	TemplateID    string
 	Version       int
-	// Impaired says that the hardware below fails its checks: the zone is down.
+	// Impaired is true if the instance fails its system status checks because its zone is down.
 	Impaired bool
 }
 
-// stateCodes are the numbers that EC2 shows beside the states.
+// stateCodes maps instance states to EC2's numeric state codes.
 var stateCodes = map[string]int{"pending": 0, "running": 16, "shutting-down": 32, "terminated": 48, "stopping": 64, "stopped": 80}
 
-// alive says whether the instance still counts: it runs, will run, or can be started again.
+// alive reports whether the instance is running, is about to run, or can be started again.
 func (i *instance) alive() bool { return i.State != "shutting-down" && i.State != "terminated" }
 
-// launchRequest says what launch shall start. Data holds everything that templates and callers
-// say, already laid over each other.
+// launchRequest describes an instance to launch. Data is the launch template's data with the caller's overrides applied.
 type launchRequest struct {
 	Data        launchTemplateData
-	SubnetID    string // overrides that of the network interface
-	Tags        []tag  // on top of those of the data's tag specifications
+	SubnetID    string // overrides the subnet of the network interface
+	Tags        []tag  // in addition to the tag specifications in Data
 	ClientToken string
-	// Template and Version say which launch template the data comes from, if any.
+	// Template and Version identify the launch template that Data comes from, if any.
 	Template *launchTemplate
 	Version  int
 }
 
-// launch starts one instance: it is pending at once and running after a while, when its instance
-// boots. It refuses what RunInstances refuses; an Auto Scaling group meets the same refusals.
+// launch creates one instance. The instance is pending at first, and boots when it becomes running after a delay. RunInstances
+// and Auto Scaling groups both use launch, so they get the same errors.
 func (w *world) launch(in launchRequest) (*instance, error) {
-	i, nic, err := w.plan(in)
+	i, nic, err := w.planLaunch(in)
 	if err != nil {
 		return nil, err
 	}
-	if err := w.brokenLaunch(i); err != nil {
+	if err := w.injectedLaunchError(i); err != nil {
 		return nil, err
 	}
 	n, err := w.newInterface(nic)
@@ -78,12 +77,12 @@ func (w *world) launch(in launchRequest) (*instance, error) {
 		return nil, err
 	}
 	w.tagLaunched(i, n, in)
-	w.start(i)
+	w.startInstance(i)
 	return i, nil
 }
 
-// start makes a new or a stopped instance pending, and running after a while.
-func (w *world) start(i *instance) {
+// startInstance sets a new or stopped instance to pending, and to running after a delay.
+func (w *world) startInstance(i *instance) {
 	id := i.ID
 	i.State = "pending"
 	w.after(instancePendingDelay, func(w *world) {
@@ -94,12 +93,12 @@ func (w *world) start(i *instance) {
 	})
 }
 
-// stop ends an instance for the time being: it keeps its address and volumes.
-func (w *world) stop(i *instance) {
+// stopInstance stops an instance. The instance keeps its address and volumes.
+func (w *world) stopInstance(i *instance) {
 	i.State = "stopping"
-	w.region.stopDead(i.ID)
+	w.region.powerOff(i.ID)
 	w.after(instanceShutdownDelay, func(w *world) {
-		w.region.whenGone(i.ID, func(w *world, id string) {
+		w.region.afterGuestExit(i.ID, func(w *world, id string) {
 			if i, exists := w.Instances[id]; exists && i.State == "stopping" {
 				i.State = "stopped"
 			}
@@ -107,8 +106,8 @@ func (w *world) stop(i *instance) {
 	})
 }
 
-// plan resolves everything a launch names and refuses what does not exist or fit.
-func (w *world) plan(in launchRequest) (*instance, interfaceRequest, error) {
+// planLaunch resolves the resources that a launch refers to, and rejects missing or incompatible ones.
+func (w *world) planLaunch(in launchRequest) (*instance, interfaceRequest, error) {
 	nic, err := w.planInterface(in)
 	if err = cmp.Or(err, w.checkProfilePropagated(in.Data.IAMInstanceProfile)); err != nil {
 		return nil, nic, err
@@ -135,7 +134,7 @@ func (w *world) plan(in launchRequest) (*instance, interfaceRequest, error) {
 	if len(nic.Groups) == 0 {
 		nic.Groups = one(w.defaultGroupOf(s.VPCID))
 	}
-	nic.PublicIP = nic.PublicIP || s.Attribute.MapPublicIP && !w.declinesPublicIP(in.Data)
+	nic.PublicIP = nic.PublicIP || s.Attribute.MapPublicIP && !w.disablesPublicIP(in.Data)
 	nic.IPv6 = nic.IPv6 || s.Attribute.AssignIPv6
 	return i, nic, w.checkLaunch(i)
 }
@@ -169,8 +168,8 @@ func (w *world) planInterface(in launchRequest) (interfaceRequest, error) {
 	return nic, nil
 }
 
-// declinesPublicIP says whether the launch overrides the subnet's habit of giving public addresses.
-func (w *world) declinesPublicIP(d launchTemplateData) bool {
+// disablesPublicIP reports whether the launch explicitly disables the public IP address, overriding the subnet's setting.
+func (w *world) disablesPublicIP(d launchTemplateData) bool {
 	return slices.ContainsFunc(d.NetworkInterfaces, func(s interfaceSpecification) bool {
 		return s.AssociatePublicIP != nil && !*s.AssociatePublicIP
 	})
@@ -179,7 +178,7 @@ func (w *world) declinesPublicIP(d launchTemplateData) bool {
 func (w *world) checkLaunch(i *instance) error {
 	d := i.Data
 	if d.ImageID == "" {
-		return missing("ImageId")
+		return missingParameter("ImageId")
 	}
 	var err error
 	if i.Image, err = w.image(d.ImageID); err != nil {
@@ -202,7 +201,7 @@ func (w *world) checkLaunch(i *instance) error {
 	if i.Profile, err = w.profileARN(d.IAMInstanceProfile); err != nil {
 		return err
 	}
-	if err := w.goneImage(i); err != nil {
+	if err := w.injectedImageError(i); err != nil {
 		return err
 	}
 	if w.DownZones[i.Zone] {
@@ -212,7 +211,7 @@ func (w *world) checkLaunch(i *instance) error {
 	return nil
 }
 
-// profileARN finds the instance profile of a launch, named by name or ARN.
+// profileARN returns the ARN of the instance profile that a launch refers to by name or ARN.
 func (w *world) profileARN(p *profileReference) (string, error) {
 	if p == nil {
 		return "", nil
@@ -228,7 +227,7 @@ func (w *world) profileARN(p *profileReference) (string, error) {
 	return profile.ARN, nil
 }
 
-// hostName is the private DNS name that the subnet's or the launch's settings give.
+// hostName returns the private DNS name of an instance, according to the hostname type of the launch or the subnet.
 func (w *world) hostName(i *instance) string {
 	kind := w.Subnets[i.SubnetID].Attribute.HostnameType
 	if o := i.Data.PrivateDNSName; o != nil && o.HostnameType != "" {
@@ -242,7 +241,7 @@ func (w *world) hostName(i *instance) string {
 	return name + "." + w.region.internalDomain()
 }
 
-// internalDomain is where AWS puts the private names of instances.
+// internalDomain returns the domain of the private DNS names of instances.
 func (r *Region) internalDomain() string {
 	if r.cfg.Region == "us-east-1" {
 		return "ec2.internal"
@@ -250,28 +249,28 @@ func (r *Region) internalDomain() string {
 	return r.cfg.Region + ".compute.internal"
 }
 
-// attachNewVolumes makes the root volume and the others that the launch asks for.
+// attachNewVolumes creates and attaches the root volume and the other volumes in the block device mappings.
 func (w *world) attachNewVolumes(i *instance) error {
-	root, gone := imageVolumeSize, true
-	devices := []blockDevice{{DeviceName: i.Image.RootDevice, EBS: &ebsBlockDevice{VolumeSize: &root, VolumeType: "gp3", DeleteOnTermination: &gone}}}
+	rootSize, deleteOnTermination := imageVolumeSize, true
+	devices := []blockDevice{{DeviceName: i.Image.RootDevice, EBS: &ebsBlockDevice{VolumeSize: &rootSize, VolumeType: "gp3", DeleteOnTermination: &deleteOnTermination}}}
 	for _, d := range i.Data.BlockDevices {
 		if d.DeviceName == i.Image.RootDevice {
 			devices = devices[1:]
 		}
 	}
-	var made []string
+	var created []string
 	for _, d := range append(devices, i.Data.BlockDevices...) {
 		if d.EBS == nil {
-			continue // instance storage, which the simulator has no use for
+			continue // instance store volumes are not simulated
 		}
 		v, err := w.newVolumeFor(i, d)
 		if err != nil {
-			for _, id := range made {
+			for _, id := range created {
 				w.removeVolume(id)
 			}
 			return err
 		}
-		made = append(made, v.ID)
+		created = append(created, v.ID)
 	}
 	return nil
 }
@@ -303,7 +302,7 @@ func (w *world) newVolumeFor(i *instance, d blockDevice) (*volume, error) {
 	return v, nil
 }
 
-// tagLaunched tags the instance and what was made with it.
+// tagLaunched tags a new instance, its network interface and its volumes.
 func (w *world) tagLaunched(i *instance, n *networkInterface, in launchRequest) {
 	for _, spec := range i.Data.TagSpecifications {
 		switch spec.ResourceType {
@@ -325,19 +324,19 @@ func (w *world) tagLaunched(i *instance, n *networkInterface, in launchRequest) 
 	}
 }
 
-// terminate begins to end an instance for a reason code such as Client.UserInitiatedShutdown. Its
-// software stops dead at once; its address and volumes are free when it is terminated.
+// terminate starts to terminate an instance, with a reason code such as Client.UserInitiatedShutdown. The guest is killed
+// immediately. The address and the volumes are released once the instance is terminated.
 func (w *world) terminate(i *instance, reason string) {
 	if !i.alive() {
 		return
 	}
 	i.State, i.StateReason, i.EndedAt = "shutting-down", reason, w.now()
-	w.region.stopDead(i.ID)
-	w.after(instanceShutdownDelay, func(w *world) { w.region.whenGone(i.ID, (*world).terminated) })
+	w.region.powerOff(i.ID)
+	w.after(instanceShutdownDelay, func(w *world) { w.region.afterGuestExit(i.ID, (*world).finishTermination) })
 }
 
-// terminated completes the end of an instance whose software is gone.
-func (w *world) terminated(id string) {
+// finishTermination completes the termination of an instance whose guest has exited.
+func (w *world) finishTermination(id string) {
 	i, exists := w.Instances[id]
 	if !exists {
 		return
@@ -361,11 +360,11 @@ func (w *world) instance(id string) (*instance, error) {
 	return i, nil
 }
 
-// userData is the instance's user data, decoded.
+// userData returns the decoded user data of the instance.
 func (i *instance) userData() []byte {
 	decoded, err := decodeUserData(i.Data.UserData)
 	if err != nil {
-		return nil // refused when the template was made
+		return nil // invalid user data was rejected when the template was created
 	}
 	return decoded
 }
@@ -374,8 +373,8 @@ func decodeUserData(encoded string) ([]byte, error) {
 	return base64.StdEncoding.DecodeString(encoded)
 }
 
-// transition is EC2's word for why the state last changed, with the time where somebody asked for it.
-func (i *instance) transition() string {
+// stateTransitionReason returns EC2's reason for the last state change. It is empty until termination is requested.
+func (i *instance) stateTransitionReason() string {
 	if i.EndedAt.IsZero() {
 		return ""
 	}

@@ -20,27 +20,27 @@ type network struct {
 
 func (w *world) network(t *testing.T) network {
 	t.Helper()
-	vpc := w.vpc(t, "172.20.0.0/16")
-	n := network{vpc: vpc, group: w.group(t, vpc, "masters")}
+	vpc := w.createVPC(t, "172.20.0.0/16")
+	n := network{vpc: vpc, group: w.createSecurityGroup(t, vpc, "masters")}
 	for i, cidr := range []string{"172.20.32.0/19", "172.20.64.0/19", "172.20.96.0/19"} {
-		n.subnets = append(n.subnets, w.subnet(t, vpc, cidr, "us-east-1"+string(rune('a'+i))))
+		n.subnets = append(n.subnets, w.createSubnet(t, vpc, cidr, "us-east-1"+string(rune('a'+i))))
 	}
 	return n
 }
 
-// instance launches an instance in a subnet and waits until it runs.
+// instance launches an instance in a subnet and advances the clock until it is running.
 func (w *world) instance(t *testing.T, subnet string, tagPairs ...string) string {
 	t.Helper()
-	in := launch(subnet)
+	in := launchInput(subnet)
 	if len(tagPairs) > 0 {
-		in.TagSpecifications = tagged(types.ResourceTypeInstance, tagPairs...)
+		in.TagSpecifications = tagSpecs(types.ResourceTypeInstance, tagPairs...)
 	}
 	id := *call(w.ec2.RunInstances(t.Context(), in)).must(t).Instances[0].InstanceId
 	w.clock.Advance(30 * time.Second)
 	return id
 }
 
-func launch(subnet string) *ec2.RunInstancesInput {
+func launchInput(subnet string) *ec2.RunInstancesInput {
 	return &ec2.RunInstancesInput{MinCount: aws.Int32(1), MaxCount: aws.Int32(1), SubnetId: &subnet,
 		ImageId: aws.String("ami-0123456789abcdef0"), InstanceType: "t3.medium"}
 }
@@ -58,54 +58,54 @@ func (w *world) terminate(t *testing.T, id string) {
 func TestInstanceIsLaunchedFromItsTemplate(t *testing.T) {
 	w, ctx := newWorld(t), t.Context()
 	net := w.network(t)
-	template := w.template(t, "master", masterData(net.group))
+	template := w.template(t, "master", controlPlaneData(net.group))
 	in := &ec2.RunInstancesInput{MinCount: aws.Int32(1), MaxCount: aws.Int32(1), SubnetId: &net.subnets[1], ClientToken: aws.String("once"),
 		LaunchTemplate: &types.LaunchTemplateSpecification{LaunchTemplateId: &template, Version: aws.String("1")}, InstanceType: "t3.large"}
 	id := *call(w.ec2.RunInstances(ctx, in)).must(t).Instances[0].InstanceId
 	if again := *call(w.ec2.RunInstances(ctx, in)).must(t).Instances[0].InstanceId; again != id {
-		t.Errorf("launched %s, then %s", id, again)
+		t.Errorf("launched %s, then %s, want the same instance for the same client token", id, again)
 	}
 	i := w.describedInstance(t, id)
 	if i.State.Name != types.InstanceStateNamePending || i.InstanceType != "t3.large" || *i.Placement.AvailabilityZone != "us-east-1b" || i.InstanceLifecycle != "spot" {
-		t.Errorf("launched %+v", i)
+		t.Errorf("instance = %+v, want a pending t3.large spot instance in us-east-1b", i)
 	}
 	if *i.PrivateIpAddress != "172.20.64.4" || i.PublicIpAddress == nil || *i.PrivateDnsName != "ip-172-20-64-4.ec2.internal" {
-		t.Errorf("addresses %s, %s, %s", *i.PrivateIpAddress, aws.ToString(i.PublicIpAddress), *i.PrivateDnsName)
+		t.Errorf("private IP %s, public IP %s, DNS name %s; want 172.20.64.4, any public IP, and ip-172-20-64-4.ec2.internal", *i.PrivateIpAddress, aws.ToString(i.PublicIpAddress), *i.PrivateDnsName)
 	}
 	if g := i.SecurityGroups; len(g) != 1 || *g[0].GroupId != net.group || *g[0].GroupName != "masters" {
-		t.Errorf("groups %+v", g)
+		t.Errorf("security groups = %+v, want only the template's group", g)
 	}
 	got := map[string]string{}
 	for _, tag := range i.Tags {
 		got[*tag.Key] = *tag.Value
 	}
 	if got["Name"] != "master-us-east-1a.masters.ha.example.com" || got["aws:ec2launchtemplate:id"] != template || got["aws:ec2launchtemplate:version"] != "1" {
-		t.Errorf("tags %v", got)
+		t.Errorf("tags = %v, want the template's Name tag, ID and version", got)
 	}
-	root := w.describedVolume(t, *i.BlockDeviceMappings[0].Ebs.VolumeId)
+	root := w.describeVolume(t, *i.BlockDeviceMappings[0].Ebs.VolumeId)
 	if *root.Size != 64 || !*root.Encrypted || len(root.Tags) != 1 {
-		t.Errorf("root volume %+v", root)
+		t.Errorf("root volume = %+v, want 64 GiB, encrypted, with one tag", root)
 	}
 	w.clock.Advance(30 * time.Second)
 	if got := w.describedInstance(t, id).State.Name; got != types.InstanceStateNameRunning {
-		t.Errorf("then %s", got)
+		t.Errorf("state after 30 s = %s, want running", got)
 	}
 }
 
 func TestLaunchesAreRefused(t *testing.T) {
 	w, ctx := newWorld(t), t.Context()
 	net := w.network(t)
-	foreign := w.group(t, w.vpc(t, "172.21.0.0/16"), "masters")
+	foreign := w.createSecurityGroup(t, w.createVPC(t, "172.21.0.0/16"), "masters")
 	w.ZoneDown("us-east-1c")
 	run := func(adjust func(*ec2.RunInstancesInput)) func() error {
 		return func() error {
-			in := launch(net.subnets[0])
+			in := launchInput(net.subnets[0])
 			adjust(in)
-			return only(w.ec2.RunInstances(ctx, in))
+			return errOf(w.ec2.RunInstances(ctx, in))
 		}
 	}
 	before := len(w.Inventory())
-	try(t, []refusal{
+	runErrorCases(t, []errorCase{
 		{"no subnet", run(func(in *ec2.RunInstancesInput) { in.SubnetId = nil }), "MissingInput"},
 		{"an unknown subnet", run(func(in *ec2.RunInstancesInput) { in.SubnetId = aws.String("subnet-0") }), "InvalidSubnetID.NotFound"},
 		{"an unknown image", run(func(in *ec2.RunInstancesInput) { in.ImageId = aws.String("ami-00000000") }), "InvalidAMIID.NotFound"},
@@ -123,10 +123,10 @@ func TestLaunchesAreRefused(t *testing.T) {
 		}), "UnknownVolumeType"},
 	})
 	if after := len(w.Inventory()); after != before {
-		t.Errorf("%d things before, %d after", before, after)
+		t.Errorf("inventory had %d items before the failed launches and has %d after, want no change", before, after)
 	}
 	if left := call(w.ec2.DescribeNetworkInterfaces(ctx, nil)).must(t).NetworkInterfaces; len(left) != 0 {
-		t.Errorf("interfaces left: %+v", left)
+		t.Errorf("network interfaces = %+v, want none", left)
 	}
 }
 
@@ -134,40 +134,40 @@ func TestTerminatedInstanceGivesBackWhatItHad(t *testing.T) {
 	w, ctx := newWorld(t), t.Context()
 	net := w.network(t)
 	id := w.instance(t, net.subnets[0], "Name", "a")
-	data := w.volume(t, "us-east-1a")
+	data := w.createVolume(t, "us-east-1a")
 	call(w.ec2.AttachVolume(ctx, &ec2.AttachVolumeInput{VolumeId: &data, InstanceId: &id, Device: aws.String("/dev/xvdu")})).must(t)
 	root := *w.describedInstance(t, id).BlockDeviceMappings[1].Ebs.VolumeId
 	if root == data {
 		root = *w.describedInstance(t, id).BlockDeviceMappings[0].Ebs.VolumeId
 	}
-	inUse := func() error {
-		return only(w.ec2.DeleteSubnet(ctx, &ec2.DeleteSubnetInput{SubnetId: &net.subnets[0]}))
+	deleteSubnet := func() error {
+		return errOf(w.ec2.DeleteSubnet(ctx, &ec2.DeleteSubnetInput{SubnetId: &net.subnets[0]}))
 	}
 
 	w.terminate(t, id)
 	if i := w.describedInstance(t, id); i.State.Name != types.InstanceStateNameShuttingDown {
-		t.Errorf("at first %s", i.State.Name)
+		t.Errorf("state right after TerminateInstances = %s, want shutting-down", i.State.Name)
 	}
-	wantCode(t, inUse(), "DependencyViolation")
+	wantCode(t, deleteSubnet(), "DependencyViolation")
 	if slices.ContainsFunc(w.Inventory(), isType("instance")) {
-		t.Error("an instance that shuts down is in the inventory")
+		t.Error("the inventory lists an instance that is shutting down")
 	}
 	w.clock.Advance(30 * time.Second)
 	if i := w.describedInstance(t, id); i.State.Name != types.InstanceStateNameTerminated || i.PrivateIpAddress != nil || len(i.Tags) != 1 {
-		t.Errorf("then %+v", i)
+		t.Errorf("instance after 30 s = %+v, want it terminated, with its tag and without a private IP", i)
 	}
-	if v := w.describedVolume(t, data); v.State != types.VolumeStateInUse {
-		t.Errorf("its volume is %s at once", v.State)
+	if v := w.describeVolume(t, data); v.State != types.VolumeStateInUse {
+		t.Errorf("data volume right after termination is %s, want in-use", v.State)
 	}
 	w.clock.Advance(10 * time.Second)
-	if v := w.describedVolume(t, data); v.State != types.VolumeStateAvailable {
-		t.Errorf("its volume is %s later", v.State)
+	if v := w.describeVolume(t, data); v.State != types.VolumeStateAvailable {
+		t.Errorf("data volume 10 s after termination is %s, want available", v.State)
 	}
-	call(w.ec2.DescribeVolumes(ctx, &ec2.DescribeVolumesInput{VolumeIds: []string{root}})).refused(t, "InvalidVolume.NotFound")
-	wantCode(t, inUse(), "")
+	call(w.ec2.DescribeVolumes(ctx, &ec2.DescribeVolumesInput{VolumeIds: []string{root}})).wantCode(t, "InvalidVolume.NotFound")
+	wantCode(t, deleteSubnet(), "")
 	w.terminate(t, id)
 	w.clock.Advance(time.Hour)
-	call(w.ec2.DescribeInstances(ctx, &ec2.DescribeInstancesInput{InstanceIds: []string{id}})).refused(t, "InvalidInstanceID.NotFound")
+	call(w.ec2.DescribeInstances(ctx, &ec2.DescribeInstancesInput{InstanceIds: []string{id}})).wantCode(t, "InvalidInstanceID.NotFound")
 }
 
 func TestProtectedInstanceIsNotTerminated(t *testing.T) {
@@ -177,7 +177,7 @@ func TestProtectedInstanceIsNotTerminated(t *testing.T) {
 		call(w.ec2.ModifyInstanceAttribute(ctx, &ec2.ModifyInstanceAttributeInput{InstanceId: &id, DisableApiTermination: &types.AttributeBooleanValue{Value: &on}})).must(t)
 	}
 	protect(true)
-	call(w.ec2.TerminateInstances(ctx, &ec2.TerminateInstancesInput{InstanceIds: []string{id}})).refused(t, "OperationNotPermitted")
+	call(w.ec2.TerminateInstances(ctx, &ec2.TerminateInstancesInput{InstanceIds: []string{id}})).wantCode(t, "OperationNotPermitted")
 	protect(false)
 	w.terminate(t, id)
 }
@@ -185,20 +185,20 @@ func TestProtectedInstanceIsNotTerminated(t *testing.T) {
 func TestInstancesAreFilteredAsTheProductAsks(t *testing.T) {
 	w, ctx := newWorld(t), t.Context()
 	net := w.network(t)
-	master := w.instance(t, net.subnets[0], "k8s.io/role/master", "1", "Name", "a")
+	controlPlane := w.instance(t, net.subnets[0], "k8s.io/role/master", "1", "Name", "a")
 	node := w.instance(t, net.subnets[1], "k8s.io/role/node", "1")
 	for _, c := range []struct {
 		name    string
 		filters []types.Filter
 		want    []string
 	}{
-		{"running", by("instance-state-name", "pending", "running"), []string{master, node}},
-		{"terminated", by("instance-state-name", "terminated"), nil},
-		{"by tag key", by("tag-key", "k8s.io/role/master"), []string{master}},
-		{"by subnet", by("subnet-id", net.subnets[1]), []string{node}},
-		{"by VPC", by("vpc-id", net.vpc), []string{master, node}},
-		{"by zone", by("availability-zone", "us-east-1a"), []string{master}},
-		{"by address", by("private-ip-address", "172.20.64.4"), []string{node}},
+		{"running", filterBy("instance-state-name", "pending", "running"), []string{controlPlane, node}},
+		{"terminated", filterBy("instance-state-name", "terminated"), nil},
+		{"by tag key", filterBy("tag-key", "k8s.io/role/master"), []string{controlPlane}},
+		{"by subnet", filterBy("subnet-id", net.subnets[1]), []string{node}},
+		{"by VPC", filterBy("vpc-id", net.vpc), []string{controlPlane, node}},
+		{"by zone", filterBy("availability-zone", "us-east-1a"), []string{controlPlane}},
+		{"by address", filterBy("private-ip-address", "172.20.64.4"), []string{node}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			var got []string
@@ -225,14 +225,14 @@ func TestSuccessorGetsAnotherAddress(t *testing.T) {
 	w.clock.Advance(minutes(1))
 	second := w.instance(t, net.subnets[0])
 	if got := *w.describedInstance(t, second).PrivateIpAddress; got == ip {
-		t.Errorf("both have %s", ip)
+		t.Errorf("the new instance reuses the address %s of the terminated one", ip)
 	}
 }
 
 func TestStatusChecksFailInAZoneThatIsDown(t *testing.T) {
 	w, ctx := newWorld(t), t.Context()
 	net := w.network(t)
-	here, there := w.instance(t, net.subnets[0]), w.instance(t, net.subnets[1])
+	inZone, otherZone := w.instance(t, net.subnets[0]), w.instance(t, net.subnets[1])
 	w.ZoneDown("us-east-1a")
 	status := func() map[string]types.SummaryStatus {
 		got := map[string]types.SummaryStatus{}
@@ -241,49 +241,49 @@ func TestStatusChecksFailInAZoneThatIsDown(t *testing.T) {
 		}
 		return got
 	}
-	if got := status(); got[here] != types.SummaryStatusImpaired || got[there] != types.SummaryStatusOk {
-		t.Errorf("status %v", got)
+	if got := status(); got[inZone] != types.SummaryStatusImpaired || got[otherZone] != types.SummaryStatusOk {
+		t.Errorf("system status = %v, want impaired in the failed zone and ok in the other", got)
 	}
-	id := w.volume(t, "us-east-1a")
-	call(w.ec2.AttachVolume(ctx, &ec2.AttachVolumeInput{VolumeId: &id, InstanceId: &here, Device: aws.String("/dev/xvdu")})).refused(t, "Unavailable")
+	id := w.createVolume(t, "us-east-1a")
+	call(w.ec2.AttachVolume(ctx, &ec2.AttachVolumeInput{VolumeId: &id, InstanceId: &inZone, Device: aws.String("/dev/xvdu")})).wantCode(t, "Unavailable")
 	w.ZoneUp("us-east-1a")
-	if got := status(); got[here] != types.SummaryStatusOk {
-		t.Errorf("with the zone up again: %v", got)
+	if got := status(); got[inZone] != types.SummaryStatusOk {
+		t.Errorf("system status after ZoneUp = %v, want ok", got)
 	}
 }
 
 func TestFullSubnetTakesNoMore(t *testing.T) {
 	w, ctx := newWorld(t), t.Context()
-	small := w.subnet(t, w.vpc(t, "172.20.0.0/16"), "172.20.0.0/28", "us-east-1a")
-	in := launch(small)
+	small := w.createSubnet(t, w.createVPC(t, "172.20.0.0/16"), "172.20.0.0/28", "us-east-1a")
+	in := launchInput(small)
 	in.MinCount, in.MaxCount = aws.Int32(11), aws.Int32(11)
 	tooMany := *in
 	tooMany.MinCount, tooMany.MaxCount = aws.Int32(12), aws.Int32(12)
-	call(w.ec2.RunInstances(ctx, &tooMany)).refused(t, "InsufficientFreeAddressesInSubnet")
+	call(w.ec2.RunInstances(ctx, &tooMany)).wantCode(t, "InsufficientFreeAddressesInSubnet")
 	if items := w.Inventory(); slices.ContainsFunc(items, isType("instance")) || slices.ContainsFunc(items, isType("volume")) {
-		t.Errorf("a refused launch left %+v", items)
+		t.Errorf("inventory after the failed launch = %+v, want no instances or volumes", items)
 	}
 	out := call(w.ec2.RunInstances(ctx, in)).must(t)
 	if len(out.Instances) != 11 {
-		t.Errorf("%d instances", len(out.Instances))
+		t.Errorf("launched %d instances, want 11", len(out.Instances))
 	}
-	call(w.ec2.RunInstances(ctx, launch(small))).refused(t, "InsufficientFreeAddressesInSubnet")
+	call(w.ec2.RunInstances(ctx, launchInput(small))).wantCode(t, "InsufficientFreeAddressesInSubnet")
 	if got := *call(w.ec2.DescribeSubnets(ctx, &ec2.DescribeSubnetsInput{SubnetIds: []string{small}})).must(t).Subnets[0].AvailableIpAddressCount; got != 0 {
-		t.Errorf("%d addresses free", got)
+		t.Errorf("the subnet has %d free addresses, want 0", got)
 	}
 }
 
 func TestSameSeedGivesTheSameIDs(t *testing.T) {
 	ids := func(seed uint64) string {
 		w := newWorld(t, func(c *awssim.Config) { c.Seed = seed })
-		return w.vpc(t, "172.20.0.0/16")
+		return w.createVPC(t, "172.20.0.0/16")
 	}
 	for _, c := range []struct {
 		one, other uint64
 		same       bool
 	}{{7, 7, true}, {7, 8, false}, {0, 0, false}} {
 		if a, b := ids(c.one), ids(c.other); (a == b) != c.same {
-			t.Errorf("seeds %d and %d give %s and %s", c.one, c.other, a, b)
+			t.Errorf("seeds %d and %d give IDs %s and %s, want equal IDs only for equal non-zero seeds", c.one, c.other, a, b)
 		}
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// instanceProfile is what hands a role to an instance.
+// instanceProfile is an IAM instance profile, which provides a role to instances.
 type instanceProfile struct {
 	ID      string
 	Name    string
@@ -57,7 +57,7 @@ func (w *world) instanceProfile(name string) (*instanceProfile, error) {
 	return p, nil
 }
 
-// onInstanceProfile adapts what changes one profile to an operation without an answer.
+// onInstanceProfile looks up an instance profile and applies change to it, for operations with an empty response.
 func (w *world) onInstanceProfile(name string, change func(*instanceProfile) error) (none, error) {
 	p, err := w.instanceProfile(name)
 	if err != nil {
@@ -98,11 +98,11 @@ func (w *world) listInstanceProfiles(in listInstanceProfilesInput) (listInstance
 	return w.instanceProfilePage(found, in.iamPage)
 }
 
-// instanceProfilePage leaves out the tags, as AWS does in lists.
+// instanceProfilePage returns one page of instance profiles. It omits their tags, as AWS does in lists.
 func (w *world) instanceProfilePage(list []*instanceProfile, p iamPage) (listInstanceProfilesOutput, error) {
-	cut, more, err := iamList(list, func(p *instanceProfile) string { return p.Name }, p)
+	pageItems, more, err := iamList(list, func(p *instanceProfile) string { return p.Name }, p)
 	out := listInstanceProfilesOutput{truncation: more}
-	for _, p := range cut {
+	for _, p := range pageItems {
 		x := w.instanceProfileXML(p)
 		x.Tags = nil
 		out.InstanceProfiles.Members = append(out.InstanceProfiles.Members, x)
@@ -123,7 +123,7 @@ func (w *world) listInstanceProfilesForRole(in listInstanceProfilesForRoleInput)
 	return w.instanceProfilePage(w.profilesOf(r.Name), in.iamPage)
 }
 
-// profilesOf lists the profiles that hold a role, by name.
+// profilesOf returns the instance profiles that contain a role, sorted by name.
 func (w *world) profilesOf(roleName string) []*instanceProfile {
 	var found []*instanceProfile
 	for _, p := range sortedRows(w.InstanceProfiles) {
@@ -224,8 +224,8 @@ func (w *world) instanceProfileXML(p *instanceProfile) instanceProfileXML {
 	x := instanceProfileXML{
 		Path: p.Path, InstanceProfileName: p.Name, InstanceProfileID: p.ID, ARN: p.ARN, CreateDate: p.Created,
 	}
-	if r, held := w.Roles[p.Role]; held {
-		x.Roles.Members = append(x.Roles.Members, listedRole(r))
+	if r, hasRole := w.Roles[p.Role]; hasRole {
+		x.Roles.Members = append(x.Roles.Members, roleSummaryXML(r))
 	}
 	if tags := w.queryTags(p.ARN); len(tags) > 0 {
 		x.Tags = &members[queryTag]{tags}

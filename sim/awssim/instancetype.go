@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/desired/instancetype"
 )
 
-// allInstanceTypes lists the catalogue by name.
+// allInstanceTypes returns all instance types, by name.
 func (w *world) allInstanceTypes() map[string]instancetype.Type {
 	all := map[string]instancetype.Type{}
 	for t := range instancetype.All() {
@@ -26,8 +26,8 @@ var instanceTypeFilters = filterTable[instancetype.Type]{
 	"processor-info.supported-architecture": func(_ *world, t instancetype.Type) []string { return t.Architectures },
 	"vcpu-info.default-vcpus":               func(_ *world, t instancetype.Type) []string { return one(strconv.Itoa(t.VCPUs)) },
 	"memory-info.size-in-mib":               func(_ *world, t instancetype.Type) []string { return one(strconv.Itoa(t.MemoryMiB)) },
-	"current-generation":                    func(*world, instancetype.Type) []string { return flag(true) },
-	"bare-metal":                            func(_ *world, t instancetype.Type) []string { return flag(t.BareMetal) },
+	"current-generation":                    func(*world, instancetype.Type) []string { return boolValue(true) },
+	"bare-metal":                            func(_ *world, t instancetype.Type) []string { return boolValue(t.BareMetal) },
 }
 
 type describeInstanceTypesInput struct {
@@ -63,8 +63,8 @@ type instanceTypeXML struct {
 	MaxInterfaces     int             `xml:"networkInfo>maximumNetworkInterfaces"`
 	AddressesEach     int             `xml:"networkInfo>ipv4AddressesPerInterface"`
 	IPv6              bool            `xml:"networkInfo>ipv6Supported"`
-	GPU               *gpuInfoXML     `xml:"gpuInfo"`             // nil for types without
-	Storage           *storageInfoXML `xml:"instanceStorageInfo"` // nil for types without disks of their own
+	GPU               *gpuInfoXML     `xml:"gpuInfo"`             // nil for types without GPUs
+	Storage           *storageInfoXML `xml:"instanceStorageInfo"` // nil for types without instance store volumes
 	UsageClasses      []string        `xml:"supportedUsageClasses>item"`
 	RootDeviceTypes   []string        `xml:"supportedRootDeviceTypes>item"`
 	Virtualization    []string        `xml:"supportedVirtualizationTypes>item"`
@@ -119,7 +119,7 @@ func newInstanceTypeXML(t instancetype.Type) instanceTypeXML {
 	}
 }
 
-// offering says that a type can be had somewhere.
+// offering is an instance type that is available in a location.
 type offering struct {
 	Type         string `xml:"instanceType"`
 	LocationType string `xml:"locationType"`
@@ -144,8 +144,7 @@ type describeOfferingsOutput struct {
 // Offer is an instance type in a zone.
 type Offer struct{ Type, Zone string }
 
-// SetUnoffered says which types the region does not have in which zones. It replaces what was said
-// before.
+// SetUnoffered sets the instance types that are not offered in specific zones. It replaces the previous list.
 func (r *Region) SetUnoffered(offers ...Offer) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -155,7 +154,7 @@ func (r *Region) SetUnoffered(offers ...Offer) {
 	}
 }
 
-// describeOfferings offers every type in every zone but for what it was told to leave out.
+// describeOfferings returns every instance type in every location, except those excluded by SetUnoffered.
 func (w *world) describeOfferings(in describeOfferingsInput) (describeOfferingsOutput, error) {
 	var locations []string
 	switch in.LocationType {

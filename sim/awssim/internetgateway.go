@@ -1,6 +1,6 @@
 package awssim
 
-// internetGateway connects one VPC, or none, with the internet.
+// internetGateway is an internet gateway, which is attached to at most one VPC.
 type internetGateway struct {
 	ID    string
 	VPCID string // empty while detached
@@ -29,7 +29,7 @@ func (w *world) internetGateway(id string) (*internetGateway, error) {
 	return g, nil
 }
 
-// internetGatewayOf is the gateway attached to a VPC, or nil.
+// internetGatewayOf returns the gateway that is attached to a VPC, or nil.
 func (w *world) internetGatewayOf(vpcID string) *internetGateway {
 	for _, g := range w.InternetGateways {
 		if g.VPCID == vpcID {
@@ -44,41 +44,41 @@ type attachGatewayInput struct {
 	VPCID string `wire:"VpcId"`
 }
 
-func (w *world) attachInternetGateway(in attachGatewayInput) (done, error) {
+func (w *world) attachInternetGateway(in attachGatewayInput) (successOutput, error) {
 	g, err := w.internetGateway(in.ID)
 	if err != nil {
-		return done{}, err
+		return successOutput{}, err
 	}
 	if _, err := w.vpc(in.VPCID); err != nil {
-		return done{}, err
+		return successOutput{}, err
 	}
 	if g.VPCID != "" {
-		return done{}, refuse("Resource.AlreadyAssociated", "resource %s is already attached to network %s", g.ID, g.VPCID)
+		return successOutput{}, refuse("Resource.AlreadyAssociated", "resource %s is already attached to network %s", g.ID, g.VPCID)
 	}
 	if w.internetGatewayOf(in.VPCID) != nil {
-		return done{}, refuse("InvalidParameterValue", "Network %s already has an internet gateway attached", in.VPCID)
+		return successOutput{}, refuse("InvalidParameterValue", "Network %s already has an internet gateway attached", in.VPCID)
 	}
 	g.VPCID = in.VPCID
-	return ok, nil
+	return success, nil
 }
 
-func (w *world) detachInternetGateway(in attachGatewayInput) (done, error) {
+func (w *world) detachInternetGateway(in attachGatewayInput) (successOutput, error) {
 	g, err := w.internetGateway(in.ID)
 	if err != nil {
-		return done{}, err
+		return successOutput{}, err
 	}
 	if g.VPCID == "" || g.VPCID != in.VPCID {
-		return done{}, refuse("Gateway.NotAttached", "resource %s is not attached to network %s", g.ID, in.VPCID)
+		return successOutput{}, refuse("Gateway.NotAttached", "resource %s is not attached to network %s", g.ID, in.VPCID)
 	}
-	if w.publicAddressesIn(g.VPCID) {
-		return done{}, refuse("DependencyViolation", "Network %s has some mapped public address(es). Please unmap those public address(es) before detaching the gateway.", g.VPCID)
+	if w.hasPublicAddresses(g.VPCID) {
+		return successOutput{}, refuse("DependencyViolation", "Network %s has some mapped public address(es). Please unmap those public address(es) before detaching the gateway.", g.VPCID)
 	}
 	g.VPCID = ""
-	return ok, nil
+	return success, nil
 }
 
-// publicAddressesIn says whether an interface in a VPC has a public address mapped to it.
-func (w *world) publicAddressesIn(vpcID string) bool {
+// hasPublicAddresses reports whether any network interface in a VPC has a public address.
+func (w *world) hasPublicAddresses(vpcID string) bool {
 	for _, n := range w.Interfaces {
 		if w.Subnets[n.SubnetID].VPCID == vpcID && w.associationXML(n) != nil {
 			return true
@@ -91,17 +91,17 @@ type internetGatewayIDInput struct {
 	ID string `wire:"InternetGatewayId"`
 }
 
-func (w *world) deleteInternetGateway(in internetGatewayIDInput) (done, error) {
+func (w *world) deleteInternetGateway(in internetGatewayIDInput) (successOutput, error) {
 	g, err := w.internetGateway(in.ID)
 	if err != nil {
-		return done{}, err
+		return successOutput{}, err
 	}
 	if g.VPCID != "" {
-		return done{}, refuse("DependencyViolation", "The internetGateway '%s' has dependencies and cannot be deleted.", g.ID)
+		return successOutput{}, refuse("DependencyViolation", "The internetGateway '%s' has dependencies and cannot be deleted.", g.ID)
 	}
 	delete(w.InternetGateways, g.ID)
 	delete(w.Tags, g.ID)
-	return ok, nil
+	return success, nil
 }
 
 var internetGatewayFilters = filterTable[*internetGateway]{

@@ -8,25 +8,25 @@ import (
 	"strings"
 )
 
-// Item is one thing that exists in the account.
+// Item is a resource that exists in the account.
 type Item struct {
-	Type string // as tags name it: "vpc", "security-group", …
+	Type string // the resource type, as in tag specifications: "vpc", "security-group", …
 	ID   string
-	Name string // the Name tag, or the ID where there is none
+	Name string // the Name tag, or the ID if there is no such tag
 	Tags map[string]string
 }
 
-// resourceKind is what the region as a whole knows of a kind: enough to list and to tag it.
+// resourceKind describes how to list and tag the resources of one kind.
 type resourceKind struct {
 	Type string
-	// Prefix of its EC2 ids, without the dash; empty for what CreateTags does not take.
+	// Prefix is the prefix of the kind's EC2 IDs, without the dash. It is empty if CreateTags does not support the kind.
 	Prefix string
-	// NotFound is CreateTags' refusal of an id with the prefix that does not exist.
+	// NotFound is the error code that CreateTags returns for an unknown ID with this prefix.
 	NotFound string
-	// IDs are the keys of its objects in state.Tags.
+	// IDs yields the resources' keys in state.Tags.
 	IDs func(*world) iter.Seq[string]
-	// Implied says that an object came with another and goes with it (a VPC's main route table);
-	// the inventory leaves it out. May be nil.
+	// Implied reports whether the inventory omits a resource. That is the case if AWS creates and deletes it along with another
+	// resource (such as a VPC's main route table), or if it is already deleted. Implied may be nil.
 	Implied func(w *world, id string) bool
 }
 
@@ -45,7 +45,7 @@ var resourceKinds = []resourceKind{
 		IDs: func(w *world) iter.Seq[string] { return maps.Keys(w.EgressOnlyGateways) }},
 	{Type: "route-table", Prefix: "rtb", NotFound: "InvalidRouteTableID.NotFound",
 		IDs:     func(w *world) iter.Seq[string] { return maps.Keys(w.RouteTables) },
-		Implied: func(w *world, id string) bool { return w.RouteTables[id].main() }},
+		Implied: func(w *world, id string) bool { return w.RouteTables[id].isMain() }},
 	{Type: "network-acl", Prefix: "acl", NotFound: "InvalidNetworkAclID.NotFound",
 		IDs:     func(w *world) iter.Seq[string] { return maps.Keys(w.NetworkACLs) },
 		Implied: func(*world, string) bool { return true }},
@@ -53,13 +53,13 @@ var resourceKinds = []resourceKind{
 		IDs: func(w *world) iter.Seq[string] { return maps.Keys(w.Addresses) }},
 	{Type: "natgateway", Prefix: "nat", NotFound: "NatGatewayNotFound",
 		IDs:     func(w *world) iter.Seq[string] { return maps.Keys(w.NATGateways) },
-		Implied: func(w *world, id string) bool { return w.NATGateways[id].ended() }},
+		Implied: func(w *world, id string) bool { return w.NATGateways[id].isDeletedOrFailed() }},
 	{Type: "security-group", Prefix: "sg", NotFound: "InvalidGroup.NotFound",
 		IDs:     func(w *world) iter.Seq[string] { return maps.Keys(w.SecurityGroups) },
 		Implied: func(w *world, id string) bool { return w.SecurityGroups[id].Name == defaultGroup }},
 	{Type: "security-group-rule", Prefix: "sgr", NotFound: "InvalidSecurityGroupRuleId.NotFound",
 		IDs:     func(w *world) iter.Seq[string] { return maps.Keys(w.SecurityGroupRules) },
-		Implied: (*world).impliedRule},
+		Implied: (*world).isImpliedRule},
 	{Type: "network-interface", Prefix: "eni", NotFound: "InvalidNetworkInterfaceID.NotFound",
 		IDs:     func(w *world) iter.Seq[string] { return maps.Keys(w.Interfaces) },
 		Implied: func(*world, string) bool { return true }},
@@ -67,7 +67,7 @@ var resourceKinds = []resourceKind{
 		IDs: func(w *world) iter.Seq[string] { return maps.Keys(w.KeyPairs) }},
 	{Type: "volume", Prefix: "vol", NotFound: "InvalidVolume.NotFound",
 		IDs:     func(w *world) iter.Seq[string] { return maps.Keys(w.Volumes) },
-		Implied: func(w *world, id string) bool { return w.Volumes[id].goesWithInstance() }},
+		Implied: func(w *world, id string) bool { return w.Volumes[id].isDeletedOnTermination() }},
 	{Type: "snapshot", Prefix: "snap", NotFound: "InvalidSnapshot.NotFound",
 		IDs: func(w *world) iter.Seq[string] { return maps.Keys(w.Snapshots) }},
 	{Type: "launch-template", Prefix: "lt", NotFound: "InvalidLaunchTemplateId.NotFound",
@@ -103,7 +103,7 @@ var resourceKinds = []resourceKind{
 	{Type: "event-rule", IDs: func(w *world) iter.Seq[string] { return arns(w.EventRules, func(r *eventRule) string { return r.ARN }) }},
 }
 
-// arns lists the ARNs of objects that are kept by name.
+// arns yields the ARNs of resources that are stored by name.
 func arns[T any](rows map[string]T, arn func(T) string) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for _, object := range rows {
@@ -114,14 +114,14 @@ func arns[T any](rows map[string]T, arn func(T) string) iter.Seq[string] {
 	}
 }
 
-// impliedRule says that a rule belongs to a group that came with its VPC.
-func (w *world) impliedRule(id string) bool {
+// isImpliedRule reports whether a rule belongs to the default security group of a VPC.
+func (w *world) isImpliedRule(id string) bool {
 	return w.SecurityGroups[w.SecurityGroupRules[id].GroupID].Name == defaultGroup
 }
 
-// Inventory lists everything that exists in the account, by type and id, so that tests can compare
-// worlds and find orphans. Left out is what AWS makes and deletes by itself along with something
-// else, and what is terminated or deleted but still shown by Describe calls for a while.
+// Inventory returns all resources in the account, sorted by type and ID, so that tests can compare accounts and find orphans.
+// It omits resources that AWS creates and deletes along with another resource. It also omits terminated or deleted resources
+// that Describe calls still return for a while.
 func (r *Region) Inventory() []Item {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -139,7 +139,7 @@ func (r *Region) Inventory() []Item {
 	return list
 }
 
-// resourceKindOf tells the kind of an EC2 resource from the prefix of its id.
+// resourceKindOf returns the kind of an EC2 resource, based on the prefix of its ID.
 func resourceKindOf(id string) (resourceKind, bool) {
 	prefix, _, _ := strings.Cut(id, "-")
 	i := slices.IndexFunc(resourceKinds, func(k resourceKind) bool { return k.Prefix != "" && k.Prefix == prefix })

@@ -5,16 +5,16 @@ import (
 	"strings"
 )
 
-// keyOperations is all of KMS that the simulator knows.
+// keyOperations are the simulated KMS operations.
 var keyOperations = map[string]operation{
 	"DescribeKey": reads((*world).describeKey), "GetKeyPolicy": reads((*world).getKeyPolicy), "ListGrants": reads((*world).listGrants),
 }
 
 var keyProtocol = awsJSON{contentType: "application/x-amz-json-1.1", shapes: "com.amazonaws.kms"}
 
-// noKey ends the name of a key that does not exist. As with images, any other well-formed one belongs to a key, so that
-// manifests that name one work.
-const noKey = "00000000-0000-0000-0000-000000000000"
+// missingKeyID is the ID of a key that does not exist. As with images, every other ID exists, so that manifests with a key
+// work.
+const missingKeyID = "00000000-0000-0000-0000-000000000000"
 
 type describeKeyInput struct{ KeyId string }
 
@@ -25,10 +25,10 @@ type keyJSON struct {
 	Enabled                                                           bool
 }
 
-// keyID is the last part of a key's name, if there is such a key.
+// keyID returns the last segment of a key's ID, alias or ARN, or an error if the key does not exist.
 func (w *world) keyID(name string) (string, error) {
 	id := name[strings.LastIndex(name, "/")+1:]
-	if id == noKey {
+	if id == missingKeyID {
 		return "", refuse("NotFoundException", "Key '%s' does not exist", w.arn("kms", "key/"+id))
 	}
 	return id, nil
@@ -49,12 +49,12 @@ type getKeyPolicyInput struct{ KeyId, PolicyName string }
 
 type getKeyPolicyOutput struct{ Policy, PolicyName string }
 
-// getKeyPolicy is that of a key for volumes: the account gives it to whom it likes, and Auto Scaling, which IAM gives none,
-// is named.
+// getKeyPolicy returns a typical policy of a key for EBS volumes. It lets the account grant access through IAM. It also names
+// the Auto Scaling service-linked role, which gets no access through IAM.
 func (w *world) getKeyPolicy(in getKeyPolicyInput) (getKeyPolicyOutput, error) {
-	const whole = `{"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Principal": {"AWS": ["%s", "%s"]}, "Action": "kms:*", "Resource": "*"}]}`
+	const document = `{"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Principal": {"AWS": ["%s", "%s"]}, "Action": "kms:*", "Resource": "*"}]}`
 	_, err := w.keyID(in.KeyId)
-	return getKeyPolicyOutput{fmt.Sprintf(whole, w.iamARN("root"), w.iamARN("role/aws-service-role/autoscaling.amazonaws.com/AWSServiceRoleForAutoScaling")), "default"}, err
+	return getKeyPolicyOutput{fmt.Sprintf(document, w.iamARN("root"), w.iamARN("role/aws-service-role/autoscaling.amazonaws.com/AWSServiceRoleForAutoScaling")), "default"}, err
 }
 
 type listGrantsInput struct {
@@ -67,7 +67,7 @@ type listGrantsOutput struct {
 	Truncated bool
 }
 
-// listGrants finds none: those that EC2 makes for volumes are not simulated.
+// listGrants returns no grants. The grants that EC2 creates for volumes are not simulated.
 func (w *world) listGrants(in listGrantsInput) (listGrantsOutput, error) {
 	_, err := w.keyID(in.KeyId)
 	return listGrantsOutput{Grants: []struct{}{}}, err

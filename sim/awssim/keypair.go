@@ -42,7 +42,7 @@ func (w *world) importKeyPair(in importKeyPairInput) (importKeyPairOutput, error
 		return importKeyPairOutput{}, err
 	}
 	if in.KeyName == "" {
-		return importKeyPairOutput{}, missing("KeyName")
+		return importKeyPairOutput{}, missingParameter("KeyName")
 	}
 	if w.keyPairNamed(in.KeyName) != nil {
 		return importKeyPairOutput{}, refuse("InvalidKeyPair.Duplicate", "The keypair already exists")
@@ -100,7 +100,7 @@ func parsePublicKey(material []byte) (*keyPair, error) {
 	return k, nil
 }
 
-// sshStrings splits the length-prefixed fields of RFC 4251; nil if they do not fit.
+// sshStrings splits blob into the length-prefixed strings of RFC 4251. It returns nil if blob is malformed.
 func sshStrings(blob []byte) [][]byte {
 	var parts [][]byte
 	for len(blob) > 0 {

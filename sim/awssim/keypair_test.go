@@ -16,7 +16,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 )
 
-// sshKey makes the authorized_keys form of a public key out of its parts (RFC 4253).
+// sshKey encodes the parts of a public key (RFC 4253), and returns its authorized_keys line and its binary form.
 func sshKey(parts ...[]byte) (line string, blob []byte) {
 	for _, p := range parts {
 		blob = binary.BigEndian.AppendUint32(blob, uint32(len(p)))
@@ -43,10 +43,10 @@ func TestFingerprintsAreThoseOfAWS(t *testing.T) {
 			call(w.ec2.ImportKeyPair(ctx, &ec2.ImportKeyPairInput{KeyName: &c.kind, PublicKeyMaterial: []byte(c.line)})).must(t)
 			k := call(w.ec2.DescribeKeyPairs(ctx, &ec2.DescribeKeyPairsInput{KeyNames: []string{c.kind}, IncludePublicKey: aws.Bool(true)})).must(t).KeyPairs[0]
 			if *k.KeyFingerprint != c.want || string(k.KeyType) != c.kind {
-				t.Errorf("%s %s, want %s", k.KeyType, *k.KeyFingerprint, c.want)
+				t.Errorf("key of type %s has fingerprint %s, want the imported type and %s", k.KeyType, *k.KeyFingerprint, c.want)
 			}
 			if !strings.HasPrefix(c.line, strings.TrimSuffix(*k.PublicKey, " "+c.kind)) {
-				t.Errorf("public key %s", *k.PublicKey)
+				t.Errorf("public key = %s, want the imported key followed by the key pair's name", *k.PublicKey)
 			}
 		})
 	}
@@ -55,23 +55,23 @@ func TestFingerprintsAreThoseOfAWS(t *testing.T) {
 func TestKeyPairsHaveOneNameEach(t *testing.T) {
 	w, ctx := newWorld(t), t.Context()
 	line, _ := sshKey([]byte("ssh-ed25519"), []byte(strings.Repeat("k", 32)))
-	load := func(name, material string) func() error {
+	importKey := func(name, material string) func() error {
 		return func() error {
-			return only(w.ec2.ImportKeyPair(ctx, &ec2.ImportKeyPairInput{KeyName: &name, PublicKeyMaterial: []byte(material)}))
+			return errOf(w.ec2.ImportKeyPair(ctx, &ec2.ImportKeyPairInput{KeyName: &name, PublicKeyMaterial: []byte(material)}))
 		}
 	}
 	remove := func() error {
-		return only(w.ec2.DeleteKeyPair(ctx, &ec2.DeleteKeyPairInput{KeyName: aws.String("a")}))
+		return errOf(w.ec2.DeleteKeyPair(ctx, &ec2.DeleteKeyPairInput{KeyName: aws.String("a")}))
 	}
-	try(t, []refusal{
-		{"a key", load("a", line), ""},
-		{"the name again", load("a", line), "InvalidKeyPair.Duplicate"},
-		{"no key", load("b", "hello"), "InvalidKey.Format"},
-		{"half a key", load("b", line[:30]), "InvalidKey.Format"},
+	runErrorCases(t, []errorCase{
+		{"a key", importKey("a", line), ""},
+		{"the name again", importKey("a", line), "InvalidKeyPair.Duplicate"},
+		{"no key", importKey("b", "hello"), "InvalidKey.Format"},
+		{"half a key", importKey("b", line[:30]), "InvalidKey.Format"},
 		{"deleting it", remove, ""},
 		{"deleting it again is no error", remove, ""},
 		{"looking for it is", func() error {
-			return only(w.ec2.DescribeKeyPairs(ctx, &ec2.DescribeKeyPairsInput{KeyNames: []string{"a"}}))
+			return errOf(w.ec2.DescribeKeyPairs(ctx, &ec2.DescribeKeyPairsInput{KeyNames: []string{"a"}}))
 		}, "InvalidKeyPair.NotFound"},
 	})
 }

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// launchTemplate is a named series of versions. Versions are numbered from 1 and never change;
-// deleted ones leave a gap.
+// launchTemplate is an EC2 launch template. Its versions are immutable and numbered from 1. The numbers of deleted versions are
+// not reused.
 type launchTemplate struct {
 	ID       string
 	Name     string
@@ -37,7 +37,7 @@ type launchTemplateOutput struct {
 	Template launchTemplateXML `xml:"launchTemplate"`
 }
 
-// AWS: 3 to 128 characters out of letters, digits and ().-/_
+// templateName matches a valid launch template name: 3 to 128 letters, digits and characters out of ().-/_
 var templateName = regexp.MustCompile(`^[a-zA-Z0-9().\-/_]{3,128}$`)
 
 func (w *world) createLaunchTemplate(in createLaunchTemplateInput) (launchTemplateOutput, error) {
@@ -63,7 +63,7 @@ func (w *world) createLaunchTemplate(in createLaunchTemplateInput) (launchTempla
 
 func (w *world) checkTemplate(in createLaunchTemplateInput) error {
 	if in.LaunchTemplateData == nil {
-		return missing("LaunchTemplateData")
+		return missingParameter("LaunchTemplateData")
 	}
 	if !templateName.MatchString(in.LaunchTemplateName) {
 		return refuse("InvalidLaunchTemplateName.MalformedException",
@@ -77,7 +77,7 @@ func (w *world) checkTemplate(in createLaunchTemplateInput) error {
 	return checkUserData(in.LaunchTemplateData.UserData)
 }
 
-// maxUserData is AWS's limit on user data, in bytes before base64.
+// maxUserData is AWS's limit on user data, in bytes before base64 encoding.
 const maxUserData = 16 << 10
 
 func checkUserData(encoded string) error {
@@ -98,7 +98,7 @@ func (w *world) addVersion(t *launchTemplate, description string, data launchTem
 	return v
 }
 
-// launchTemplate finds a template by id, or by name if the id is empty.
+// launchTemplate looks up a template by ID, or by name if the ID is empty.
 func (w *world) launchTemplate(id, name string) (*launchTemplate, error) {
 	if id != "" {
 		t, exists := w.LaunchTemplates[id]
@@ -118,7 +118,7 @@ func (w *world) launchTemplate(id, name string) (*launchTemplate, error) {
 	return nil, refuse("InvalidLaunchTemplateName.NotFoundException", "The specified launch template, with template name %s, does not exist.", name)
 }
 
-// version finds a version by its number in text, "$Latest" or "$Default"; empty means the default.
+// version looks up a version by its number, "$Latest" or "$Default". An empty string means the default version.
 func (t *launchTemplate) version(text string) (*launchTemplateVersion, error) {
 	number := t.Default
 	switch text {
@@ -139,18 +139,18 @@ func (t *launchTemplate) version(text string) (*launchTemplateVersion, error) {
 	return v, nil
 }
 
-func (t *launchTemplate) has(number string) bool {
+func (t *launchTemplate) hasVersion(number string) bool {
 	_, err := t.version(number)
 	return err == nil
 }
 
-// templateReference is embedded where a launch template is named by id or by name.
+// templateReference is embedded in inputs that refer to a launch template by ID or name.
 type templateReference struct {
 	LaunchTemplateID   string `wire:"LaunchTemplateId"`
 	LaunchTemplateName string
 }
 
-func (w *world) referenced(r templateReference) (*launchTemplate, error) {
+func (w *world) referencedTemplate(r templateReference) (*launchTemplate, error) {
 	return w.launchTemplate(r.LaunchTemplateID, r.LaunchTemplateName)
 }
 
@@ -161,7 +161,7 @@ type modifyLaunchTemplateInput struct {
 }
 
 func (w *world) modifyLaunchTemplate(in modifyLaunchTemplateInput) (launchTemplateOutput, error) {
-	t, err := w.referenced(in.templateReference)
+	t, err := w.referencedTemplate(in.templateReference)
 	if err != nil {
 		return launchTemplateOutput{}, err
 	}
@@ -174,14 +174,14 @@ func (w *world) modifyLaunchTemplate(in modifyLaunchTemplateInput) (launchTempla
 }
 
 func (w *world) deleteLaunchTemplate(in templateReference) (launchTemplateOutput, error) {
-	t, err := w.referenced(in)
+	t, err := w.referencedTemplate(in)
 	if err != nil {
 		return launchTemplateOutput{}, err
 	}
-	answer := launchTemplateOutput{w.launchTemplateXML(t)}
+	out := launchTemplateOutput{w.launchTemplateXML(t)}
 	delete(w.LaunchTemplates, t.ID)
 	delete(w.Tags, t.ID)
-	return answer, nil
+	return out, nil
 }
 
 var launchTemplateFilters = filterTable[*launchTemplate]{
@@ -226,5 +226,5 @@ func (w *world) launchTemplateXML(t *launchTemplate) launchTemplateXML {
 	return launchTemplateXML{t.ID, t.Name, t.Created, w.principal(), t.Default, t.Latest, w.tagSet(t.ID)}
 }
 
-// principal is who makes all calls.
+// principal returns the ARN of the simulated IAM user.
 func (w *world) principal() string { return "arn:aws:iam::" + w.account() + ":user/simulated" }

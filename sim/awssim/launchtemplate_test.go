@@ -14,8 +14,8 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 )
 
-// masterData is launch template data as kops writes it for a control-plane group.
-func masterData(group string) *types.RequestLaunchTemplateData {
+// controlPlaneData returns launch template data as kops writes it for a control-plane group.
+func controlPlaneData(group string) *types.RequestLaunchTemplateData {
 	return &types.RequestLaunchTemplateData{
 		ImageId:      aws.String("ami-0123456789abcdef0"),
 		InstanceType: "t3.medium",
@@ -45,9 +45,9 @@ func (w *world) template(t *testing.T, name string, data *types.RequestLaunchTem
 
 func TestTemplateDataComesBackAsItWasSent(t *testing.T) {
 	w := newWorld(t)
-	id := w.template(t, "master-us-east-1a.masters.ha.example.com", masterData("sg-1"))
+	id := w.template(t, "master-us-east-1a.masters.ha.example.com", controlPlaneData("sg-1"))
 	got := call(w.ec2.DescribeLaunchTemplateVersions(t.Context(), &ec2.DescribeLaunchTemplateVersionsInput{LaunchTemplateId: &id, Versions: []string{"$Latest"}})).must(t).LaunchTemplateVersions[0].LaunchTemplateData
-	sent := masterData("sg-1")
+	sent := controlPlaneData("sg-1")
 	want := &types.ResponseLaunchTemplateData{
 		ImageId: sent.ImageId, InstanceType: sent.InstanceType, UserData: sent.UserData, EbsOptimized: sent.EbsOptimized,
 		BlockDeviceMappings: []types.LaunchTemplateBlockDeviceMapping{{DeviceName: aws.String("/dev/xvda"), Ebs: &types.LaunchTemplateEbsBlockDevice{
@@ -77,7 +77,7 @@ func TestTemplateDataComesBackAsItWasSent(t *testing.T) {
 func TestTemplateVersionsAreNumberedAndNeverChange(t *testing.T) {
 	w, ctx := newWorld(t), t.Context()
 	id := w.template(t, "nodes.ha.example.com", &types.RequestLaunchTemplateData{ImageId: aws.String("ami-0123456789abcdef0"), InstanceType: "t3.medium"})
-	version := func(token string, data *types.RequestLaunchTemplateData) answer[*ec2.CreateLaunchTemplateVersionOutput] {
+	version := func(token string, data *types.RequestLaunchTemplateData) callResult[*ec2.CreateLaunchTemplateVersionOutput] {
 		return call(w.ec2.CreateLaunchTemplateVersion(ctx, &ec2.CreateLaunchTemplateVersionInput{
 			LaunchTemplateId: &id, ClientToken: &token, SourceVersion: aws.String("1"), LaunchTemplateData: data}))
 	}
@@ -85,9 +85,9 @@ func TestTemplateVersionsAreNumberedAndNeverChange(t *testing.T) {
 	for _, token := range []string{"a", "a", "b"} {
 		version(token, large).must(t)
 	}
-	version("b", &types.RequestLaunchTemplateData{InstanceType: "t3.small"}).refused(t, "IdempotentParameterMismatch")
+	version("b", &types.RequestLaunchTemplateData{InstanceType: "t3.small"}).wantCode(t, "IdempotentParameterMismatch")
 
-	seen := func(versions ...string) []string {
+	describeVersions := func(versions ...string) []string {
 		var list []string
 		for _, v := range call(w.ec2.DescribeLaunchTemplateVersions(ctx, &ec2.DescribeLaunchTemplateVersionsInput{LaunchTemplateId: &id, Versions: versions})).must(t).LaunchTemplateVersions {
 			list = append(list, fmt.Sprint(*v.VersionNumber, " ", v.LaunchTemplateData.InstanceType, " ", *v.LaunchTemplateData.ImageId, " ", *v.DefaultVersion))
@@ -96,23 +96,23 @@ func TestTemplateVersionsAreNumberedAndNeverChange(t *testing.T) {
 	}
 	const image = " ami-0123456789abcdef0 "
 	want := []string{"3 t3.large" + image + "false", "2 t3.large" + image + "false", "1 t3.medium" + image + "true"}
-	if got := seen(); !slices.Equal(got, want) {
+	if got := describeVersions(); !slices.Equal(got, want) {
 		t.Errorf("versions %q, want %q", got, want)
 	}
 	call(w.ec2.ModifyLaunchTemplate(ctx, &ec2.ModifyLaunchTemplateInput{LaunchTemplateId: &id, DefaultVersion: aws.String("2")})).must(t)
-	if got := seen("$Latest", "$Default"); len(got) != 2 || got[0][0] != '3' || got[1][0] != '2' {
-		t.Errorf("latest and default: %q", got)
+	if got := describeVersions("$Latest", "$Default"); len(got) != 2 || got[0][0] != '3' || got[1][0] != '2' {
+		t.Errorf("$Latest and $Default = %q, want versions 3 and 2", got)
 	}
-	remove := func(n string) answer[*ec2.DeleteLaunchTemplateVersionsOutput] {
+	remove := func(n string) callResult[*ec2.DeleteLaunchTemplateVersionsOutput] {
 		return call(w.ec2.DeleteLaunchTemplateVersions(ctx, &ec2.DeleteLaunchTemplateVersionsInput{LaunchTemplateId: &id, Versions: []string{n}}))
 	}
-	remove("2").refused(t, "OperationNotPermitted.LaunchTemplateDefaultVersion")
+	remove("2").wantCode(t, "OperationNotPermitted.LaunchTemplateDefaultVersion")
 	remove("1").must(t)
 	if out := remove("1").must(t); len(out.UnsuccessfullyDeletedLaunchTemplateVersions) != 1 {
-		t.Errorf("deleted twice: %+v", out)
+		t.Errorf("second deletion returned %+v, want one unsuccessfully deleted version", out)
 	}
-	if got := seen(); len(got) != 2 {
-		t.Errorf("left %q", got)
+	if got := describeVersions(); len(got) != 2 {
+		t.Errorf("remaining versions = %q, want two", got)
 	}
 }
 
@@ -123,9 +123,9 @@ func TestLatestVersionsOfAllTemplatesCanBeAskedForAtOnce(t *testing.T) {
 	w.template(t, "two", data)
 	out := call(w.ec2.DescribeLaunchTemplateVersions(ctx, &ec2.DescribeLaunchTemplateVersionsInput{Versions: []string{"$Latest"}})).must(t)
 	if len(out.LaunchTemplateVersions) != 2 {
-		t.Errorf("got %d versions", len(out.LaunchTemplateVersions))
+		t.Errorf("got %d versions, want 2", len(out.LaunchTemplateVersions))
 	}
-	call(w.ec2.DescribeLaunchTemplateVersions(ctx, &ec2.DescribeLaunchTemplateVersionsInput{Versions: []string{"1"}})).refused(t, "MissingParameter")
+	call(w.ec2.DescribeLaunchTemplateVersions(ctx, &ec2.DescribeLaunchTemplateVersionsInput{Versions: []string{"1"}})).wantCode(t, "MissingParameter")
 }
 
 func TestTemplatesAreFoundByNameAndRefused(t *testing.T) {
@@ -134,30 +134,30 @@ func TestTemplatesAreFoundByNameAndRefused(t *testing.T) {
 	id := w.template(t, "nodes.ha.example.com", data)
 	found := call(w.ec2.DescribeLaunchTemplates(ctx, &ec2.DescribeLaunchTemplatesInput{LaunchTemplateNames: []string{"nodes.ha.example.com"}})).must(t).LaunchTemplates
 	if len(found) != 1 || *found[0].LaunchTemplateId != id || *found[0].LatestVersionNumber != 1 {
-		t.Errorf("found %+v", found)
+		t.Errorf("templates = %+v, want only the created one, at version 1", found)
 	}
 	create := func(name string, data *types.RequestLaunchTemplateData) func() error {
 		return func() error {
-			return only(w.ec2.CreateLaunchTemplate(ctx, &ec2.CreateLaunchTemplateInput{LaunchTemplateName: &name, LaunchTemplateData: data}))
+			return errOf(w.ec2.CreateLaunchTemplate(ctx, &ec2.CreateLaunchTemplateInput{LaunchTemplateName: &name, LaunchTemplateData: data}))
 		}
 	}
 	long := base64.StdEncoding.EncodeToString([]byte(strings.Repeat("x", 16<<10+1)))
-	try(t, []refusal{
+	runErrorCases(t, []errorCase{
 		{"a name in use", create("nodes.ha.example.com", data), "InvalidLaunchTemplateName.AlreadyExistsException"},
 		{"a name with a space", create("nodes of ha", data), "InvalidLaunchTemplateName.MalformedException"},
 		{"user data that is too long", create("long", &types.RequestLaunchTemplateData{UserData: &long}), "InvalidParameterValue"},
 		{"user data that is not base64", create("plain", &types.RequestLaunchTemplateData{UserData: aws.String("#!")}), "InvalidUserData.Malformed"},
 		{"an unknown name", func() error {
-			return only(w.ec2.DescribeLaunchTemplates(ctx, &ec2.DescribeLaunchTemplatesInput{LaunchTemplateNames: []string{"x"}}))
+			return errOf(w.ec2.DescribeLaunchTemplates(ctx, &ec2.DescribeLaunchTemplatesInput{LaunchTemplateNames: []string{"x"}}))
 		}, "InvalidLaunchTemplateName.NotFoundException"},
 		{"an unknown id", func() error {
-			return only(w.ec2.DeleteLaunchTemplate(ctx, &ec2.DeleteLaunchTemplateInput{LaunchTemplateId: aws.String("lt-0")}))
+			return errOf(w.ec2.DeleteLaunchTemplate(ctx, &ec2.DeleteLaunchTemplateInput{LaunchTemplateId: aws.String("lt-0")}))
 		}, "InvalidLaunchTemplateId.NotFound"},
 		{"an unknown version", func() error {
-			return only(w.ec2.ModifyLaunchTemplate(ctx, &ec2.ModifyLaunchTemplateInput{LaunchTemplateId: &id, DefaultVersion: aws.String("7")}))
+			return errOf(w.ec2.ModifyLaunchTemplate(ctx, &ec2.ModifyLaunchTemplateInput{LaunchTemplateId: &id, DefaultVersion: aws.String("7")}))
 		}, "InvalidLaunchTemplateId.VersionNotFound"},
 		{"deleting", func() error {
-			return only(w.ec2.DeleteLaunchTemplate(ctx, &ec2.DeleteLaunchTemplateInput{LaunchTemplateId: &id}))
+			return errOf(w.ec2.DeleteLaunchTemplate(ctx, &ec2.DeleteLaunchTemplateInput{LaunchTemplateId: &id}))
 		}, ""},
 	})
 }

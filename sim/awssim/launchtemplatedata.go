@@ -1,8 +1,8 @@
 package awssim
 
-// launchTemplateData is what a launch template version says about instances. The one struct is its
-// form on the wire in both directions and in the state: pointers tell what the template leaves
-// open. RunInstances uses it too, since its parameters have the same names.
+// launchTemplateData holds the instance settings of a launch template version. The struct is used in requests, in responses and
+// in the state. A nil pointer is a setting that the template leaves unset. RunInstances also uses the struct, because its
+// parameters have the same names.
 type launchTemplateData struct {
 	ImageID             string                     `wire:"ImageId" xml:"imageId,omitempty"`
 	InstanceType        string                     `xml:"instanceType,omitempty"`
@@ -117,41 +117,41 @@ type templateTagSpecification struct {
 	Tags         []tag  `wire:"Tag" xml:"tagSet>item"`
 }
 
-// over lays one template's data over another's, as CreateLaunchTemplateVersion with a source
-// version and RunInstances with a template do: what is said above hides what is said below.
-func (d launchTemplateData) over(below launchTemplateData) launchTemplateData {
-	overlay(&below.ImageID, d.ImageID)
-	overlay(&below.InstanceType, d.InstanceType)
-	overlay(&below.KeyName, d.KeyName)
-	overlay(&below.UserData, d.UserData)
-	overlay(&below.EBSOptimized, d.EBSOptimized)
-	overlay(&below.IAMInstanceProfile, d.IAMInstanceProfile)
-	overlayList(&below.BlockDevices, d.BlockDevices)
-	overlayList(&below.NetworkInterfaces, d.NetworkInterfaces)
-	overlayList(&below.SecurityGroupIDs, d.SecurityGroupIDs)
-	overlay(&below.Monitoring, d.Monitoring)
-	overlay(&below.Placement, d.Placement)
-	overlay(&below.MarketOptions, d.MarketOptions)
-	overlay(&below.CreditSpecification, d.CreditSpecification)
-	overlay(&below.CPUOptions, d.CPUOptions)
-	overlay(&below.MetadataOptions, d.MetadataOptions)
-	overlay(&below.DisableTermination, d.DisableTermination)
-	overlay(&below.ShutdownBehavior, d.ShutdownBehavior)
-	overlay(&below.Maintenance, d.Maintenance)
-	overlay(&below.PrivateDNSName, d.PrivateDNSName)
-	overlayList(&below.TagSpecifications, d.TagSpecifications)
-	return below
+// over returns base with the fields that are set in d overridden. CreateLaunchTemplateVersion applies it to the source version,
+// and RunInstances to the launch template.
+func (d launchTemplateData) over(base launchTemplateData) launchTemplateData {
+	overlay(&base.ImageID, d.ImageID)
+	overlay(&base.InstanceType, d.InstanceType)
+	overlay(&base.KeyName, d.KeyName)
+	overlay(&base.UserData, d.UserData)
+	overlay(&base.EBSOptimized, d.EBSOptimized)
+	overlay(&base.IAMInstanceProfile, d.IAMInstanceProfile)
+	overlayList(&base.BlockDevices, d.BlockDevices)
+	overlayList(&base.NetworkInterfaces, d.NetworkInterfaces)
+	overlayList(&base.SecurityGroupIDs, d.SecurityGroupIDs)
+	overlay(&base.Monitoring, d.Monitoring)
+	overlay(&base.Placement, d.Placement)
+	overlay(&base.MarketOptions, d.MarketOptions)
+	overlay(&base.CreditSpecification, d.CreditSpecification)
+	overlay(&base.CPUOptions, d.CPUOptions)
+	overlay(&base.MetadataOptions, d.MetadataOptions)
+	overlay(&base.DisableTermination, d.DisableTermination)
+	overlay(&base.ShutdownBehavior, d.ShutdownBehavior)
+	overlay(&base.Maintenance, d.Maintenance)
+	overlay(&base.PrivateDNSName, d.PrivateDNSName)
+	overlayList(&base.TagSpecifications, d.TagSpecifications)
+	return base
 }
 
-func overlay[T comparable](below *T, above T) {
+func overlay[T comparable](base *T, override T) {
 	var unset T
-	if above != unset {
-		*below = above
+	if override != unset {
+		*base = override
 	}
 }
 
-func overlayList[T any](below *[]T, above []T) {
-	if len(above) > 0 {
-		*below = above
+func overlayList[T any](base *[]T, override []T) {
+	if len(override) > 0 {
+		*base = override
 	}
 }

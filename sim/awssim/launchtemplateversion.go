@@ -19,11 +19,11 @@ type createVersionOutput struct {
 }
 
 func (w *world) createLaunchTemplateVersion(in createVersionInput) (createVersionOutput, error) {
-	t, err := w.referenced(in.templateReference)
+	t, err := w.referencedTemplate(in.templateReference)
 	if err != nil {
 		return createVersionOutput{}, err
 	}
-	number, err := w.once("CreateLaunchTemplateVersion", in.ClientToken, in, t.has, func() (string, error) {
+	number, err := w.once("CreateLaunchTemplateVersion", in.ClientToken, in, t.hasVersion, func() (string, error) {
 		data, err := t.newData(in)
 		if err != nil {
 			return "", err
@@ -42,7 +42,7 @@ func (w *world) createLaunchTemplateVersion(in createVersionInput) (createVersio
 
 func (t *launchTemplate) newData(in createVersionInput) (launchTemplateData, error) {
 	if in.LaunchTemplateData == nil {
-		return launchTemplateData{}, missing("LaunchTemplateData")
+		return launchTemplateData{}, missingParameter("LaunchTemplateData")
 	}
 	data := *in.LaunchTemplateData
 	if in.SourceVersion != "" {
@@ -78,7 +78,7 @@ type undeletedVersionXML struct {
 }
 
 func (w *world) deleteLaunchTemplateVersions(in deleteVersionsInput) (deleteVersionsOutput, error) {
-	t, err := w.referenced(in.templateReference)
+	t, err := w.referencedTemplate(in.templateReference)
 	if err != nil {
 		return deleteVersionsOutput{}, err
 	}
@@ -120,12 +120,12 @@ var launchTemplateVersionFilters = filterTable[*launchTemplateVersion]{
 	"image-id":      func(_ *world, v *launchTemplateVersion) []string { return one(v.Data.ImageID) },
 	"instance-type": func(_ *world, v *launchTemplateVersion) []string { return one(v.Data.InstanceType) },
 	"is-default-version": func(w *world, v *launchTemplateVersion) []string {
-		return flag(w.LaunchTemplates[v.TemplateID].Default == v.Number)
+		return boolValue(w.LaunchTemplates[v.TemplateID].Default == v.Number)
 	},
 }
 
 func (w *world) describeLaunchTemplateVersions(in describeVersionsInput) (describeVersionsOutput, error) {
-	versions, err := w.versionsAsked(in)
+	versions, err := w.requestedVersions(in)
 	if err != nil {
 		return describeVersionsOutput{}, err
 	}
@@ -138,13 +138,13 @@ func (w *world) describeLaunchTemplateVersions(in describeVersionsInput) (descri
 	return describeVersionsOutput{itemsOf(list, w.launchTemplateVersionXML), next}, err
 }
 
-// versionsAsked are the versions of one template, or, as AWS allows, the $Latest or $Default
-// version of every template if none is named.
-func (w *world) versionsAsked(in describeVersionsInput) ([]*launchTemplateVersion, error) {
+// requestedVersions returns the requested versions of one template. If the request names no template, it returns the $Latest or
+// $Default version of every template, as AWS does.
+func (w *world) requestedVersions(in describeVersionsInput) ([]*launchTemplateVersion, error) {
 	if in.LaunchTemplateID == "" && in.LaunchTemplateName == "" {
 		return w.versionsOfAll(in.Versions)
 	}
-	t, err := w.referenced(in.templateReference)
+	t, err := w.referencedTemplate(in.templateReference)
 	if err != nil {
 		return nil, err
 	}

@@ -6,18 +6,18 @@ import (
 	"time"
 )
 
-// lifecycleHook makes instances wait at a transition until somebody says go.
+// lifecycleHook pauses instances at a transition until the lifecycle action is completed.
 type lifecycleHook struct {
 	Name          string
 	Transition    string // launching or terminating
-	DefaultResult string // CONTINUE or ABANDON, when nobody says anything
+	DefaultResult string // CONTINUE or ABANDON; applies when the action times out
 	Heartbeat     int    // seconds
-	TargetARN     string // who is told
+	TargetARN     string // the notification target
 	RoleARN       string
 	Metadata      string
 }
 
-// The transitions of instances that hooks wait at.
+// The lifecycle transitions that a hook can pause.
 const (
 	launching   = "autoscaling:EC2_INSTANCE_LAUNCHING"
 	terminating = "autoscaling:EC2_INSTANCE_TERMINATING"
@@ -27,11 +27,11 @@ const (
 type lifecycleAction struct {
 	Token    string
 	Deadline time.Time
-	Limit    time.Time // no heartbeat moves the deadline past this
+	Limit    time.Time // heartbeats cannot extend the deadline beyond this time
 }
 
-// maxLifecycleWait is how long an instance can be kept waiting by heartbeats: AWS says 48 hours or
-// a hundred times the heartbeat timeout, whichever is less.
+// maxLifecycleWait is the longest that heartbeats can keep an instance waiting. AWS's limit is 48 hours or 100 times the
+// heartbeat timeout, whichever is less.
 const maxLifecycleWait = 48 * time.Hour
 
 func (h *lifecycleHook) timeout() time.Duration { return time.Duration(h.Heartbeat) * time.Second }
@@ -40,7 +40,7 @@ func (h *lifecycleHook) globalTimeout() time.Duration {
 	return min(maxLifecycleWait, 100*h.timeout())
 }
 
-// hookSettings are the parameters of a hook; what is not sent stays as it is.
+// hookSettings are the request parameters of a hook. Omitted parameters keep their current values.
 type hookSettings struct {
 	LifecycleHookName     string
 	LifecycleTransition   string
@@ -51,18 +51,18 @@ type hookSettings struct {
 	NotificationMetadata  string
 }
 
-// putHook makes or changes a hook of the group.
+// putHook creates or updates a lifecycle hook of the group.
 func (g *scalingGroup) putHook(in hookSettings) error {
 	h := lifecycleHook{Name: in.LifecycleHookName, DefaultResult: "ABANDON", Heartbeat: 3600} // AWS's defaults
-	if present, exists := g.Hooks[in.LifecycleHookName]; exists {
-		h = *present
+	if existing, exists := g.Hooks[in.LifecycleHookName]; exists {
+		h = *existing
 	}
 	h.Transition = cmp.Or(in.LifecycleTransition, h.Transition)
 	h.DefaultResult = cmp.Or(in.DefaultResult, h.DefaultResult)
 	h.Heartbeat = cmp.Or(in.HeartbeatTimeout, h.Heartbeat)
 	h.RoleARN = cmp.Or(in.RoleARN, h.RoleARN)
 	h.Metadata = cmp.Or(in.NotificationMetadata, h.Metadata)
-	assign(&h.TargetARN, in.NotificationTargetARN)
+	assignIfSet(&h.TargetARN, in.NotificationTargetARN)
 	switch {
 	case h.Name == "":
 		return invalidScaling("LifecycleHookName is required")
@@ -107,12 +107,12 @@ type lifecycleHookXML struct {
 	Metadata      string `xml:"NotificationMetadata,omitempty"`
 }
 
-// describeLifecycleHooks finds none for a group that is not there: kops asks so before it makes one.
+// describeLifecycleHooks returns no hooks for a group that does not exist, because kops calls it before it creates the group.
 func (w *world) describeLifecycleHooks(in describeLifecycleHooksInput) (describeLifecycleHooksOutput, error) {
 	var out describeLifecycleHooksOutput
 	g, err := w.scalingGroup(in.AutoScalingGroupName)
 	if err != nil {
-		return out, nil //nolint:nilerr // there is no other error than that
+		return out, nil //nolint:nilerr // the only possible error is that the group does not exist
 	}
 	for _, h := range sortedRows(g.Hooks) {
 		if len(in.LifecycleHookNames) == 0 || slices.Contains(in.LifecycleHookNames, h.Name) {
@@ -130,8 +130,8 @@ type lifecycleHookInput struct {
 	LifecycleHookName    string
 }
 
-// deleteLifecycleHook completes the actions that wait for the hook, as AWS does: launching ones are
-// abandoned, terminating ones continue.
+// deleteLifecycleHook completes the hook's pending actions, as AWS does: with ABANDON for launching instances, and with
+// CONTINUE for terminating ones.
 func (w *world) deleteLifecycleHook(in lifecycleHookInput) (none, error) {
 	return w.onScalingGroup(in.AutoScalingGroupName, func(g *scalingGroup) error {
 		h, exists := g.Hooks[in.LifecycleHookName]
@@ -141,50 +141,50 @@ func (w *world) deleteLifecycleHook(in lifecycleHookInput) (none, error) {
 		delete(g.Hooks, h.Name)
 		for _, i := range g.Instances {
 			if _, waits := i.Actions[h.Name]; waits {
-				i.complete(h.Name, h.Transition == launching)
+				i.completeAction(h.Name, h.Transition == launching)
 			}
 		}
 		return nil
 	})
 }
 
-// beginActions makes an instance wait for every hook of a transition; false if there is none.
+// beginActions starts a lifecycle action for every hook of a transition. It reports whether there are any such hooks.
 func (w *world) beginActions(g *scalingGroup, i *groupInstance, transition string) bool {
 	i.Actions = map[string]*lifecycleAction{}
 	for _, h := range sortedRows(g.Hooks) {
 		if h.Transition == transition {
-			i.Actions[h.Name] = &lifecycleAction{w.region.ids.uuid(), w.now().Add(w.takes(h.timeout())), w.now().Add(w.takes(h.globalTimeout()))}
-			w.announce(g, i, h)
+			i.Actions[h.Name] = &lifecycleAction{w.region.ids.uuid(), w.now().Add(w.scaled(h.timeout())), w.now().Add(w.scaled(h.globalTimeout()))}
+			w.publishLifecycleEvent(g, i, h)
 		}
 	}
 	return len(i.Actions) > 0
 }
 
-// announce tells EventBridge that an instance waits.
-func (w *world) announce(g *scalingGroup, i *groupInstance, h *lifecycleHook) {
-	word, origin, destination := "launch", i.origin(), i.place()
+// publishLifecycleEvent sends the event for a new lifecycle action to EventBridge.
+func (w *world) publishLifecycleEvent(g *scalingGroup, i *groupInstance, h *lifecycleHook) {
+	verb, origin, destination := "launch", i.origin(), i.destination()
 	if h.Transition == terminating {
-		word, origin, destination = "terminate", i.place(), "EC2"
+		verb, origin, destination = "terminate", i.destination(), "EC2"
 	}
 	detail := map[string]any{
 		"LifecycleActionToken": i.Actions[h.Name].Token, "AutoScalingGroupName": g.Name, "LifecycleHookName": h.Name,
 		"EC2InstanceId": i.ID, "LifecycleTransition": h.Transition, "Origin": origin, "Destination": destination,
 	}
-	w.publish("aws.autoscaling", "EC2 Instance-"+word+" Lifecycle Action", g.ARN, detail)
+	w.publish("aws.autoscaling", "EC2 Instance-"+verb+" Lifecycle Action", g.ARN, detail)
 }
 
-// expire gives actions that nobody completed in time their hook's default result.
-func (w *world) expire(g *scalingGroup, i *groupInstance) {
+// expireActions completes the actions that have timed out with their hook's default result.
+func (w *world) expireActions(g *scalingGroup, i *groupInstance) {
 	for name, a := range i.Actions {
 		if !w.now().Before(a.Deadline) {
 			h, exists := g.Hooks[name]
-			i.complete(name, !exists || h.DefaultResult == "ABANDON")
+			i.completeAction(name, !exists || h.DefaultResult == "ABANDON")
 		}
 	}
 }
 
-// complete ends an action. Abandoning ends all the others too.
-func (i *groupInstance) complete(hook string, abandon bool) {
+// completeAction ends the instance's action for a hook. Abandoning an action also ends the instance's other actions.
+func (i *groupInstance) completeAction(hook string, abandon bool) {
 	delete(i.Actions, hook)
 	if abandon {
 		i.Abandoned = true
@@ -198,7 +198,7 @@ type lifecycleActionInput struct {
 	Token      string `wire:"LifecycleActionToken"`
 }
 
-// find gives the action in progress that a request names, by instance or by token.
+// find returns the pending action that the request identifies by instance ID or token.
 func (in lifecycleActionInput) find(g *scalingGroup) (*groupInstance, *lifecycleAction, error) {
 	if _, exists := g.Hooks[in.LifecycleHookName]; !exists {
 		return nil, nil, invalidScaling("No Lifecycle Hook found with name '%s'", in.LifecycleHookName)
@@ -226,7 +226,7 @@ func (w *world) completeLifecycleAction(in completeLifecycleActionInput) (none, 
 		if err != nil {
 			return err
 		}
-		i.complete(in.LifecycleHookName, in.LifecycleActionResult == "ABANDON")
+		i.completeAction(in.LifecycleHookName, in.LifecycleActionResult == "ABANDON")
 		return nil
 	})
 }
@@ -237,7 +237,7 @@ func (w *world) recordLifecycleActionHeartbeat(in lifecycleActionInput) (none, e
 		if err != nil {
 			return err
 		}
-		a.Deadline = w.now().Add(w.takes(g.Hooks[in.LifecycleHookName].timeout()))
+		a.Deadline = w.now().Add(w.scaled(g.Hooks[in.LifecycleHookName].timeout()))
 		if a.Deadline.After(a.Limit) {
 			a.Deadline = a.Limit
 		}

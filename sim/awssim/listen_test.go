@@ -24,14 +24,14 @@ func TestListeningRegionAnswersUntilItIsStopped(t *testing.T) {
 	begin := time.Now()
 	call(api.DescribeVpcs(t.Context(), nil)).must(t)
 	if took := time.Since(begin); took < latency {
-		t.Errorf("answered after %s", took)
+		t.Errorf("the call took %s, want at least the configured latency", took)
 	}
 	if _, _, err := w.Listen(strings.TrimPrefix(url, "http://")); err == nil {
-		t.Error("two listen at one address")
+		t.Error("a second Listen on the same address succeeded, want an error")
 	}
 	stop()
-	if err := only(api.DescribeVpcs(t.Context(), nil)); err == nil {
-		t.Error("answered after it was stopped")
+	if err := errOf(api.DescribeVpcs(t.Context(), nil)); err == nil {
+		t.Error("a call succeeded after the server was stopped, want an error")
 	}
 }
 
@@ -41,12 +41,12 @@ func TestRequestWithoutSignatureIsTurnedAway(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	answer, err := http.DefaultClient.Do(request)
+	response, err := http.DefaultClient.Do(request)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer answer.Body.Close()
-	if answer.StatusCode != http.StatusForbidden {
-		t.Errorf("status %s", answer.Status)
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusForbidden {
+		t.Errorf("status = %s, want 403 Forbidden", response.Status)
 	}
 }

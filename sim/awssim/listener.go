@@ -18,10 +18,10 @@ type listener struct {
 	ALPNPolicy      []string
 }
 
-// defaultSSLPolicy is what AWS takes for TLS listeners made through the API.
+// defaultSSLPolicy is AWS's default for TLS listeners that are created through the API.
 const defaultSSLPolicy = "ELBSecurityPolicy-2016-08"
 
-// listenerInput is the part of CreateListener that ModifyListener takes too.
+// listenerInput holds the parameters that CreateListener and ModifyListener share.
 type listenerInput struct {
 	Protocol       string
 	Port           int
@@ -31,7 +31,7 @@ type listenerInput struct {
 	AlpnPolicy     []string
 }
 
-// action says where a listener sends connections. Network load balancers only forward.
+// action is a listener action. Network load balancers support only the forward action.
 type action struct {
 	Type           string
 	Order          int    `xml:"Order,omitempty"`
@@ -72,11 +72,11 @@ func (w *world) createListener(in createListenerInput) (listenersOutput, error) 
 	if err := cmp.Or(in.apply(l), w.checkListener(l), elbTags.check(nil, in.Tags)); err != nil {
 		return listenersOutput{}, err
 	}
-	if twin := w.listenerAt(b.ARN, l.Port); twin != nil {
-		if !twin.sameAs(l) {
+	if existing := w.listenerAt(b.ARN, l.Port); existing != nil {
+		if !existing.sameAs(l) {
 			return listenersOutput{}, duplicateListener(b.ARN)
 		}
-		return w.listeners(twin), nil
+		return w.listeners(existing), nil
 	}
 	l.ARN = strings.Replace(b.ARN, ":loadbalancer/", ":listener/", 1) + "/" + w.elbID(b.ARN)
 	w.Listeners[l.ARN] = l
@@ -102,7 +102,7 @@ func (l *listener) sameAs(o *listener) bool {
 		slices.Equal(l.Certificates, o.Certificates) && slices.Equal(l.ALPNPolicy, o.ALPNPolicy)
 }
 
-// apply puts what a request says into a listener.
+// apply copies the request's settings to a listener.
 func (in listenerInput) apply(l *listener) error {
 	l.Protocol = cmp.Or(in.Protocol, l.Protocol)
 	l.Port = cmp.Or(in.Port, l.Port)
@@ -131,22 +131,23 @@ func (in listenerInput) apply(l *listener) error {
 	return err
 }
 
-// target is the group an action forwards to. AWS takes several with weights; the simulator does not.
+// target returns the ARN of the target group that the action forwards to. AWS supports several weighted groups, but the
+// simulator supports only one.
 func (a action) target() (string, error) {
 	if a.Type != "forward" {
 		return "", refuse("InvalidLoadBalancerAction", "The action type '%s' is not valid with network load balancer", a.Type)
 	}
-	named := a.TargetGroupARN
+	arn := a.TargetGroupARN
 	for _, t := range a.ForwardConfig.TargetGroups {
-		if named != "" && named != t.TargetGroupARN {
+		if arn != "" && arn != t.TargetGroupARN {
 			return "", refuse("TooManyTargetGroups", "the simulated region forwards to one target group for each listener")
 		}
-		named = t.TargetGroupARN
+		arn = t.TargetGroupARN
 	}
-	return named, nil
+	return arn, nil
 }
 
-// listenerProtocols are the protocols of target groups that a listener can forward to.
+// listenerProtocols maps a listener's protocol to the target group protocols that it can forward to.
 var listenerProtocols = map[string][]string{
 	"TCP":     {"TCP", "TCP_UDP"},
 	"TLS":     {"TCP", "TLS"},
@@ -199,7 +200,7 @@ func (w *world) listener(arn string) (*listener, error) {
 	return l, nil
 }
 
-// listenersOf lists the listeners of a load balancer by ARN.
+// listenersOf returns the listeners of a load balancer, sorted by ARN.
 func (w *world) listenersOf(loadBalancerARN string) []*listener {
 	list := rowsWith(w, "listeners by load balancer", w.Listeners, loadBalancerARN, func(l *listener) string { return l.LoadBalancerARN })
 	slices.SortFunc(list, func(a, b *listener) int { return cmp.Compare(a.ARN, b.ARN) })
@@ -230,8 +231,8 @@ func (w *world) describeListeners(in describeListenersInput) (listenersOutput, e
 		}
 		list = append(list, l)
 	}
-	cut, next, err := elbList(list, func(l *listener) string { return l.ARN }, in.elbPage)
-	out := w.listeners(cut...)
+	pageItems, next, err := elbList(list, func(l *listener) string { return l.ARN }, in.elbPage)
+	out := w.listeners(pageItems...)
 	out.NextMarker = next
 	return out, err
 }
@@ -246,14 +247,14 @@ func (w *world) modifyListener(in modifyListenerInput) (listenersOutput, error) 
 	if err != nil {
 		return listenersOutput{}, err
 	}
-	after := *l
-	if err := cmp.Or(in.apply(&after), w.checkListener(&after)); err != nil {
+	updated := *l
+	if err := cmp.Or(in.apply(&updated), w.checkListener(&updated)); err != nil {
 		return listenersOutput{}, err
 	}
-	if other := w.listenerAt(l.LoadBalancerARN, after.Port); other != nil && other != l {
+	if other := w.listenerAt(l.LoadBalancerARN, updated.Port); other != nil && other != l {
 		return listenersOutput{}, duplicateListener(l.LoadBalancerARN)
 	}
-	*l = after
+	*l = updated
 	return w.listeners(l), nil
 }
 

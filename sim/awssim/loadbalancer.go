@@ -13,28 +13,28 @@ import (
 type loadBalancer struct {
 	ARN            string
 	Name           string
-	ID             string // the end of its ARN
+	ID             string // the last segment of the ARN
 	Created        time.Time
-	Active         bool // else provisioning
+	Active         bool // false while provisioning
 	Scheme         string
 	IPAddressType  string
 	VPCID          string
 	SecurityGroups []string
-	Nodes          []loadBalancerNode // by zone
+	Nodes          []loadBalancerNode // sorted by zone
 	Attributes     map[string]string
 }
 
-// loadBalancerNode is the load balancer in one zone: an address that takes connections.
+// loadBalancerNode is the node of a load balancer in one zone. It accepts connections on one address.
 type loadBalancerNode struct {
 	Zone         string
 	SubnetID     string
 	InterfaceID  string
 	Address      netip.Addr // in the subnet
-	FixedAddress bool       // asked for by the user
+	FixedAddress bool       // whether the user chose the address
 	AllocationID string     // of the elastic IP, or empty
 }
 
-// newLoadBalancerAttributes are AWS's defaults for a network load balancer.
+// newLoadBalancerAttributes returns AWS's default attributes of a network load balancer.
 func newLoadBalancerAttributes() map[string]string {
 	return map[string]string{
 		"access_logs.s3.enabled":                 "false",
@@ -87,8 +87,8 @@ func (w *world) createLoadBalancer(in createLoadBalancerInput) (loadBalancersOut
 	if err != nil {
 		return loadBalancersOutput{}, err
 	}
-	if twin := w.loadBalancerNamed(in.Name); twin != nil {
-		return w.sameLoadBalancer(twin, b, placements, in.Tags)
+	if existing := w.loadBalancerNamed(in.Name); existing != nil {
+		return w.handleDuplicateLoadBalancer(existing, b, placements, in.Tags)
 	}
 	if err := w.addNodes(b, placements); err != nil {
 		return loadBalancersOutput{}, err
@@ -125,12 +125,12 @@ func checkIPAddressType(t string) error {
 	return nil
 }
 
-// sameLoadBalancer answers a repeated creation: with the load balancer that exists if it was asked
-// for with the same settings, else with a refusal.
-func (w *world) sameLoadBalancer(have, want *loadBalancer, at []nodePlacement, tags []queryTag) (loadBalancersOutput, error) {
+// handleDuplicateLoadBalancer handles CreateLoadBalancer for a name that is in use. It returns the existing load balancer if
+// the settings are the same, and an error otherwise.
+func (w *world) handleDuplicateLoadBalancer(have, want *loadBalancer, placements []nodePlacement, tags []queryTag) (loadBalancersOutput, error) {
 	same := have.Scheme == want.Scheme && have.IPAddressType == want.IPAddressType &&
 		slices.Equal(have.SecurityGroups, want.SecurityGroups) &&
-		slices.EqualFunc(have.Nodes, at, loadBalancerNode.isAt) && w.hasTags(have.ARN, tags)
+		slices.EqualFunc(have.Nodes, placements, loadBalancerNode.isAt) && w.hasTags(have.ARN, tags)
 	if !same {
 		return loadBalancersOutput{}, refuse("DuplicateLoadBalancerName",
 			"A load balancer with the same name '%s' exists, but with different settings", have.Name)
@@ -138,7 +138,7 @@ func (w *world) sameLoadBalancer(have, want *loadBalancer, at []nodePlacement, t
 	return loadBalancersOutput{LoadBalancers: members[loadBalancerXML]{[]loadBalancerXML{w.loadBalancerXML(have)}}}, nil
 }
 
-// hasTags says whether a resource has exactly these tags.
+// hasTags reports whether a resource has exactly the given tags.
 func (w *world) hasTags(arn string, tags []queryTag) bool {
 	want := map[string]string{}
 	for _, t := range tags {
@@ -171,19 +171,19 @@ type describeLoadBalancersInput struct {
 }
 
 func (w *world) describeLoadBalancers(in describeLoadBalancersInput) (loadBalancersOutput, error) {
-	list, err := w.loadBalancersAsked(in)
+	list, err := w.requestedLoadBalancers(in)
 	if err != nil {
 		return loadBalancersOutput{}, err
 	}
-	cut, next, err := elbList(list, func(b *loadBalancer) string { return b.ARN }, in.elbPage)
+	pageItems, next, err := elbList(list, func(b *loadBalancer) string { return b.ARN }, in.elbPage)
 	out := loadBalancersOutput{NextMarker: next}
-	for _, b := range cut {
+	for _, b := range pageItems {
 		out.LoadBalancers.Members = append(out.LoadBalancers.Members, w.loadBalancerXML(b))
 	}
 	return out, err
 }
 
-func (w *world) loadBalancersAsked(in describeLoadBalancersInput) ([]*loadBalancer, error) {
+func (w *world) requestedLoadBalancers(in describeLoadBalancersInput) ([]*loadBalancer, error) {
 	if len(in.LoadBalancerARNs) > 0 && len(in.Names) > 0 {
 		return nil, invalidELB("Load balancer names and load balancer ARNs cannot be specified at the same time")
 	}
@@ -244,8 +244,8 @@ func (w *world) modifyLoadBalancerAttributes(in modifyLoadBalancerAttributesInpu
 	return attributesOf(b.Attributes), nil
 }
 
-// checkLogBucket refuses a bucket that load balancers of this region cannot write into. That its policy lets them is not
-// asked: AWS writes some of these policies itself.
+// checkLogBucket rejects an access log bucket that does not exist or is in another region. It does not check the bucket policy,
+// because AWS writes some of these policies itself.
 func (w *world) checkLogBucket(name string) error {
 	if b, found := w.Buckets[name]; !found || b.Region != w.region.cfg.Region {
 		return invalidConfiguration("Access Denied for bucket: %s. Please check S3bucket permission", name)
@@ -319,7 +319,7 @@ func (w *world) setIPAddressType(in setIPAddressTypeInput) (ipAddressTypeOutput,
 func (w *world) deleteLoadBalancer(in loadBalancerInput) (none, error) {
 	b, exists := w.LoadBalancers[in.LoadBalancerARN]
 	if !exists {
-		return none{}, nil // AWS takes it
+		return none{}, nil // deleting a missing load balancer succeeds, as in AWS
 	}
 	if b.Attributes["deletion_protection.enabled"] == "true" {
 		return none{}, refuse("OperationNotPermitted",
@@ -366,18 +366,18 @@ func (w *world) loadBalancerXML(b *loadBalancer) loadBalancerXML {
 	return x
 }
 
-// loadBalancerHost is the DNS name of a load balancer.
+// loadBalancerHost returns the DNS name of a load balancer.
 func (w *world) loadBalancerHost(b *loadBalancer) string {
 	return b.Name + "-" + b.ID + ".elb." + w.region.cfg.Region + ".amazonaws.com"
 }
 
-// nlbHostedZone is the one of this region.
+// nlbHostedZone returns the ID of the hosted zone for network load balancers in this region.
 func (w *world) nlbHostedZone() string {
 	return cmp.Or(nlbHostedZones[w.region.cfg.Region], nlbHostedZones["us-east-1"])
 }
 
-// nlbHostedZones are the Route 53 zones that hold the names of network load balancers:
-// https://docs.aws.amazon.com/general/latest/gr/elb.html. Regions missing here answer as us-east-1.
+// nlbHostedZones maps regions to the Route 53 zones that hold the DNS names of network load balancers. Other regions use the
+// zone of us-east-1. See https://docs.aws.amazon.com/general/latest/gr/elb.html.
 var nlbHostedZones = map[string]string{
 	"ap-northeast-1": "Z31USIVHYNEOWT",
 	"ap-south-1":     "ZVDDRBQ08TROA",

@@ -6,14 +6,14 @@ import (
 	"slices"
 )
 
-// nodePlacement is a subnet chosen for a load balancer, checked against everything else asked for.
+// nodePlacement is the validated subnet and address of a load balancer node.
 type nodePlacement struct {
 	subnet       *subnet
-	address      netip.Addr // not valid: any
+	address      netip.Addr // the zero value means any free address
 	allocationID string
 }
 
-// placements checks where a load balancer shall be, by zone, and sets its VPC.
+// placements validates the subnets of a load balancer and returns them sorted by zone. It also sets the load balancer's VPC.
 func (w *world) placements(subnets []string, mappings []subnetMapping, b *loadBalancer) ([]nodePlacement, error) {
 	if (len(subnets) == 0) == (len(mappings) == 0) {
 		return nil, invalidELB("You must specify either subnets or subnet mappings, but not both")
@@ -45,8 +45,8 @@ func (w *world) placements(subnets []string, mappings []subnetMapping, b *loadBa
 	return list, w.checkELBGroups(b.VPCID, b.SecurityGroups)
 }
 
-// placement checks one subnet. A fixed private address is for internal load balancers, an elastic
-// one for those facing the internet.
+// placement validates one subnet mapping. Only an internal load balancer can have a fixed private address, and only an
+// internet-facing one can have an Elastic IP.
 func (w *world) placement(m subnetMapping, b *loadBalancer) (nodePlacement, error) {
 	p := nodePlacement{allocationID: m.AllocationID}
 	var exists bool
@@ -85,29 +85,29 @@ func checkDualStack(addressType string, s *subnet) error {
 	return nil
 }
 
-// isAt says whether a node is where a placement would put it.
+// isAt reports whether the node matches a placement.
 func (n loadBalancerNode) isAt(p nodePlacement) bool {
-	asked := netip.Addr{}
+	fixed := netip.Addr{}
 	if n.FixedAddress {
-		asked = n.Address
+		fixed = n.Address
 	}
-	return n.SubnetID == p.subnet.ID && n.AllocationID == p.allocationID && asked == p.address
+	return n.SubnetID == p.subnet.ID && n.AllocationID == p.allocationID && fixed == p.address
 }
 
-// addNodes puts a load balancer in more zones, all or none.
-func (w *world) addNodes(b *loadBalancer, at []nodePlacement) error {
-	var made []loadBalancerNode
-	for _, p := range at {
+// addNodes adds a node for each placement. If one fails, none is added.
+func (w *world) addNodes(b *loadBalancer, placements []nodePlacement) error {
+	var created []loadBalancerNode
+	for _, p := range placements {
 		n, err := w.newNode(b, p)
 		if err != nil {
-			for _, n := range made {
+			for _, n := range created {
 				w.deleteInterface(n.InterfaceID)
 			}
 			return err
 		}
-		made = append(made, n)
+		created = append(created, n)
 	}
-	b.Nodes = append(b.Nodes, made...)
+	b.Nodes = append(b.Nodes, created...)
 	slices.SortFunc(b.Nodes, func(x, y loadBalancerNode) int { return cmp.Compare(x.Zone, y.Zone) })
 	return nil
 }
@@ -140,8 +140,8 @@ func (w *world) newNode(b *loadBalancer, p nodePlacement) (loadBalancerNode, err
 	}, nil
 }
 
-// removeNodes lets go of addresses. AWS takes a while to delete the interfaces, which keep subnets
-// and security groups from being deleted meanwhile.
+// removeNodes deletes the nodes' network interfaces after a delay, as AWS does. Until then, the interfaces prevent the deletion
+// of their subnets and security groups.
 func (w *world) removeNodes(nodes []loadBalancerNode) {
 	for _, n := range nodes {
 		w.after(loadBalancerReleaseDelay, func(w *world) { w.deleteInterface(n.InterfaceID) })
@@ -160,36 +160,36 @@ type setSubnetsOutput struct {
 	IPAddressType     string `xml:"IpAddressType"`
 }
 
-// setSubnets replaces the subnets. Zones may be dropped as well as added (network load balancers
-// allow it since 2025), but a zone that stays keeps its subnet and address.
+// setSubnets replaces the subnets. Zones can be added and removed (network load balancers have allowed removal since 2025). A
+// zone that remains keeps its subnet and address.
 func (w *world) setSubnets(in setSubnetsInput) (setSubnetsOutput, error) {
 	b, err := w.loadBalancer(in.LoadBalancerARN)
 	if err != nil {
 		return setSubnetsOutput{}, err
 	}
-	after := *b
-	after.IPAddressType = cmp.Or(in.IPAddressType, b.IPAddressType)
-	if err := checkIPAddressType(after.IPAddressType); err != nil {
+	updated := *b
+	updated.IPAddressType = cmp.Or(in.IPAddressType, b.IPAddressType)
+	if err := checkIPAddressType(updated.IPAddressType); err != nil {
 		return setSubnetsOutput{}, err
 	}
-	at, err := w.placements(in.Subnets, in.SubnetMappings, &after)
+	placements, err := w.placements(in.Subnets, in.SubnetMappings, &updated)
 	if err != nil {
 		return setSubnetsOutput{}, err
 	}
-	if after.VPCID != b.VPCID {
+	if updated.VPCID != b.VPCID {
 		return setSubnetsOutput{}, invalidConfiguration("The subnets must belong to the VPC of the load balancer '%s'", b.VPCID)
 	}
-	if err := w.moveNodes(b, at); err != nil {
+	if err := w.moveNodes(b, placements); err != nil {
 		return setSubnetsOutput{}, err
 	}
-	b.IPAddressType = after.IPAddressType
+	b.IPAddressType = updated.IPAddressType
 	return setSubnetsOutput{elbZones(b.Nodes), b.IPAddressType}, nil
 }
 
-func (w *world) moveNodes(b *loadBalancer, at []nodePlacement) error {
+func (w *world) moveNodes(b *loadBalancer, placements []nodePlacement) error {
 	var added []nodePlacement
 	kept := map[string]bool{} // zones
-	for _, p := range at {
+	for _, p := range placements {
 		i := slices.IndexFunc(b.Nodes, func(n loadBalancerNode) bool { return n.Zone == p.subnet.Zone })
 		if i < 0 {
 			added = append(added, p)
@@ -229,8 +229,8 @@ type elbAddressXML struct {
 	PrivateIPv4  string `xml:"PrivateIPv4Address,omitempty"`
 }
 
-// elbZones shows addresses only where the user chose them, as AWS does; the others are found
-// through their network interfaces.
+// elbZones returns the zones of the nodes. As in AWS, it includes only addresses that the user chose. Clients find the other
+// addresses through the network interfaces.
 func elbZones(nodes []loadBalancerNode) members[elbZoneXML] {
 	var out members[elbZoneXML]
 	for _, n := range nodes {

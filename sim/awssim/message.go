@@ -7,53 +7,53 @@ import (
 	"time"
 )
 
-// message is one message of a queue.
+// message is a message in an SQS queue.
 type message struct {
 	ID      string
 	Body    string
 	Sent    time.Time
-	Visible time.Time // not before
-	Receipt string    // of the last time it was received
+	Visible time.Time // the message cannot be received before this time
+	Receipt string    // the receipt handle of the latest receive
 }
 
-// send puts a message into a queue.
-func (w *world) send(q *queue, body string) {
+// enqueue adds a message to a queue.
+func (w *world) enqueue(q *queue, body string) {
 	q.Messages = append(q.Messages, &message{ID: w.region.ids.uuid(), Body: body, Sent: w.now(), Visible: w.now()})
 }
 
-// receive takes up to most messages that nobody else has taken within their visibility timeout.
-func (w *world) receive(q *queue, most int, hide time.Duration) []*message {
+// receiveFromQueue returns up to limit visible messages, and hides them for the visibility timeout.
+func (w *world) receiveFromQueue(q *queue, limit int, visibilityTimeout time.Duration) []*message {
 	w.expireMessages(q)
-	var taken []*message
+	var received []*message
 	for _, m := range q.Messages {
-		if len(taken) < most && !w.now().Before(m.Visible) {
-			m.Visible, m.Receipt = w.now().Add(w.takes(hide)), w.region.ids.uuid()
-			taken = append(taken, m)
+		if len(received) < limit && !w.now().Before(m.Visible) {
+			m.Visible, m.Receipt = w.now().Add(w.scaled(visibilityTimeout)), w.region.ids.uuid()
+			received = append(received, m)
 		}
 	}
-	return taken
+	return received
 }
 
-// expireMessages drops what has been in the queue for longer than it keeps messages.
+// expireMessages drops the messages that are older than the queue's retention period.
 func (w *world) expireMessages(q *queue) {
 	oldest := w.now().Add(-q.seconds("MessageRetentionPeriod"))
 	q.Messages = slices.DeleteFunc(q.Messages, func(m *message) bool { return m.Sent.Before(oldest) })
 }
 
-// seconds reads an attribute that is a number of seconds, which was checked when it was set.
+// seconds returns an attribute that holds a number of seconds as a duration. The value was validated when it was set.
 func (q *queue) seconds(attribute string) time.Duration {
 	n, _ := strconv.Atoi(q.Attributes[attribute])
 	return time.Duration(n) * time.Second
 }
 
-// maxReceived is SQS's limit of messages in one answer.
+// maxReceived is SQS's limit on the number of messages in one response.
 const maxReceived = 10
 
 type receiveMessageInput struct {
 	QueueURL            string `json:"QueueUrl"`
 	MaxNumberOfMessages int
 	VisibilityTimeout   *int // seconds
-	// WaitTimeSeconds is taken and not waited for: operations hold the region's lock.
+	// WaitTimeSeconds is accepted but ignored. An operation cannot wait, because it holds the region's lock.
 	WaitTimeSeconds int
 }
 
@@ -72,16 +72,16 @@ func (w *world) receiveMessage(in receiveMessageInput) (receiveMessageOutput, er
 	if err != nil {
 		return receiveMessageOutput{}, err
 	}
-	most := cmp.Or(in.MaxNumberOfMessages, 1)
-	if most < 1 || most > maxReceived {
-		return receiveMessageOutput{}, refuse("InvalidParameterValue", "Value %d for parameter MaxNumberOfMessages is invalid. Reason: Must be between 1 and 10, if provided.", most)
+	limit := cmp.Or(in.MaxNumberOfMessages, 1)
+	if limit < 1 || limit > maxReceived {
+		return receiveMessageOutput{}, refuse("InvalidParameterValue", "Value %d for parameter MaxNumberOfMessages is invalid. Reason: Must be between 1 and 10, if provided.", limit)
 	}
-	hide := q.seconds("VisibilityTimeout")
+	visibilityTimeout := q.seconds("VisibilityTimeout")
 	if in.VisibilityTimeout != nil {
-		hide = time.Duration(*in.VisibilityTimeout) * time.Second
+		visibilityTimeout = time.Duration(*in.VisibilityTimeout) * time.Second
 	}
 	var out receiveMessageOutput
-	for _, m := range w.receive(q, most, hide) {
+	for _, m := range w.receiveFromQueue(q, limit, visibilityTimeout) {
 		out.Messages = append(out.Messages, messageJSON{m.ID, m.Receipt, m.Body})
 	}
 	return out, nil
@@ -92,7 +92,7 @@ type deleteMessageInput struct {
 	Receipt  string `json:"ReceiptHandle"`
 }
 
-// deleteMessage takes the deletion of what is gone, as AWS does.
+// deleteMessage succeeds if the message does not exist, as in AWS.
 func (w *world) deleteMessage(in deleteMessageInput) (none, error) {
 	return w.onQueue(in.QueueURL, func(q *queue) error {
 		q.Messages = slices.DeleteFunc(q.Messages, func(m *message) bool { return m.Receipt == in.Receipt })

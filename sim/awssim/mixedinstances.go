@@ -15,7 +15,7 @@ type mixedInstances struct {
 	Distribution instancesDistribution
 }
 
-// templateOverride is an alternative to what the template says.
+// templateOverride is one override of the launch template in a mixed instances policy.
 type templateOverride struct {
 	Type         string
 	Weight       string
@@ -23,7 +23,7 @@ type templateOverride struct {
 	Requirements *instanceRequirements
 }
 
-// mixedInstancesXML is the policy in both directions.
+// mixedInstancesXML is the mixed instances policy in requests and responses.
 type mixedInstancesXML struct {
 	LaunchTemplate        *mixedTemplateXML
 	InstancesDistribution *distributionXML
@@ -41,24 +41,24 @@ type overrideXML struct {
 	InstanceRequirements *instanceRequirements
 }
 
-// instanceRequirements choose types by what they have. The simulator knows those that kops writes.
+// instanceRequirements select instance types by their attributes. The simulator supports the attributes that kops writes.
 type instanceRequirements struct {
-	VCPUs     *amount `wire:"VCpuCount" xml:"VCpuCount"`
-	MemoryMiB *amount
+	VCPUs     *intRange `wire:"VCpuCount" xml:"VCpuCount"`
+	MemoryMiB *intRange
 	Excluded  []string `wire:"ExcludedInstanceTypes" xml:"ExcludedInstanceTypes>member"`
 	Burstable string   `wire:"BurstablePerformance" xml:"BurstablePerformance,omitempty"`
 }
 
-type amount struct {
+type intRange struct {
 	Min int
 	Max *int
 }
 
-func (a *amount) takes(n int) bool {
+func (a *intRange) contains(n int) bool {
 	return a == nil || n >= a.Min && (a.Max == nil || n <= *a.Max)
 }
 
-// distributionXML is the distribution on the wire: what is not sent stays as it is.
+// distributionXML is the instances distribution in requests and responses. Omitted parameters keep their current values.
 type distributionXML struct {
 	OnDemandAllocationStrategy          string
 	OnDemandBaseCapacity                *int
@@ -71,17 +71,17 @@ type distributionXML struct {
 type instancesDistribution struct {
 	OnDemandStrategy string
 	OnDemandBase     int
-	OnDemandPercent  int // of what is above the base
+	OnDemandPercent  int // of the capacity above OnDemandBase
 	SpotStrategy     string
-	SpotPools        *int // of the strategy lowest-price
+	SpotPools        *int // only for the lowest-price strategy
 	SpotMaxPrice     string
 }
 
-// newMixedInstances makes the policy that a request describes, starting from the present one.
-func (w *world) newMixedInstances(in mixedInstancesXML, present *mixedInstances) (*mixedInstances, error) {
+// newMixedInstances returns the result of applying a request to the current policy, which may be nil.
+func (w *world) newMixedInstances(in mixedInstancesXML, current *mixedInstances) (*mixedInstances, error) {
 	m := &mixedInstances{}
-	if present != nil {
-		*m = *present
+	if current != nil {
+		*m = *current
 	}
 	if in.LaunchTemplate != nil {
 		if err := w.applyMixedTemplate(m, *in.LaunchTemplate); err != nil {
@@ -120,21 +120,21 @@ func (w *world) applyMixedTemplate(m *mixedInstances, in mixedTemplateXML) error
 	return nil
 }
 
-// applyDistribution fills in AWS's defaults.
+// applyDistribution applies the requested distribution and fills in AWS's defaults.
 func (m *mixedInstances) applyDistribution(in *distributionXML) {
 	d := &m.Distribution
-	byType := "prioritized"
+	defaultStrategy := "prioritized"
 	if slices.ContainsFunc(m.Overrides, func(o templateOverride) bool { return o.Requirements != nil }) {
-		byType = "lowest-price"
+		defaultStrategy = "lowest-price"
 	}
-	d.OnDemandStrategy = cmp.Or(in.OnDemandAllocationStrategy, d.OnDemandStrategy, byType)
+	d.OnDemandStrategy = cmp.Or(in.OnDemandAllocationStrategy, d.OnDemandStrategy, defaultStrategy)
 	if d.SpotStrategy == "" {
 		d.OnDemandPercent = 100
 	}
 	d.SpotStrategy = cmp.Or(in.SpotAllocationStrategy, d.SpotStrategy, "lowest-price")
-	assign(&d.OnDemandBase, in.OnDemandBaseCapacity)
-	assign(&d.OnDemandPercent, in.OnDemandPercentageAboveBaseCapacity)
-	assign(&d.SpotMaxPrice, in.SpotMaxPrice)
+	assignIfSet(&d.OnDemandBase, in.OnDemandBaseCapacity)
+	assignIfSet(&d.OnDemandPercent, in.OnDemandPercentageAboveBaseCapacity)
+	assignIfSet(&d.SpotMaxPrice, in.SpotMaxPrice)
 	switch {
 	case in.SpotInstancePools != nil:
 		d.SpotPools = in.SpotInstancePools
@@ -170,20 +170,20 @@ func (m *mixedInstances) check() error {
 	return nil
 }
 
-// wantsSpot says whether the next instance of the group is to be a spot instance.
+// wantsSpot reports whether the group's next instance should be a spot instance.
 func (m *mixedInstances) wantsSpot(g *scalingGroup) bool {
 	base := min(m.Distribution.OnDemandBase, g.Desired)
 	above := (g.Desired - base) * m.Distribution.OnDemandPercent
 	wanted := base + (above+99)/100 // AWS rounds up in favour of on-demand
 	for _, i := range g.Instances {
-		if i.counts() && !i.Spot {
+		if i.countsTowardCapacity() && !i.Spot {
 			wanted--
 		}
 	}
 	return wanted <= 0
 }
 
-// launchKinds lists the ways to launch the group's next instance, the best first.
+// launchKinds returns the options for launching the group's next instance, in order of preference.
 func (w *world) launchKinds(g *scalingGroup) []launchKind {
 	if g.Mixed == nil {
 		return []launchKind{{}}
@@ -208,8 +208,8 @@ func (w *world) launchKinds(g *scalingGroup) []launchKind {
 	return kinds
 }
 
-// typesFor lists the instance types that meet an override's requirements and run its image, the
-// smallest (taken as the cheapest) first.
+// typesFor returns the instance types that meet an override's requirements and can run its image. The smallest type comes
+// first, because it is assumed to be the cheapest.
 func (w *world) typesFor(g *scalingGroup, o templateOverride) []string {
 	choice := cmp.Or(o.Template, &g.Template)
 	request, err := w.launchRequest(g, "", launchKind{Template: choice})
@@ -222,7 +222,7 @@ func (w *world) typesFor(g *scalingGroup, o templateOverride) []string {
 	}
 	var found []instancetype.Type
 	for t := range instancetype.All() {
-		if t.SupportsArchitecture(ami.Architecture) && o.Requirements.takes(t) {
+		if t.SupportsArchitecture(ami.Architecture) && o.Requirements.matches(t) {
 			found = append(found, t)
 		}
 	}
@@ -236,20 +236,20 @@ func (w *world) typesFor(g *scalingGroup, o templateOverride) []string {
 	return names
 }
 
-// takes says whether a type meets the requirements. AWS leaves burstable types and bare metal out
-// unless asked.
-func (r *instanceRequirements) takes(t instancetype.Type) bool {
+// matches reports whether an instance type meets the requirements. As in AWS, burstable types are excluded unless requested.
+// Bare metal types are always excluded.
+func (r *instanceRequirements) matches(t instancetype.Type) bool {
 	for _, pattern := range r.Excluded {
 		if matched, err := path.Match(pattern, t.Name); err == nil && matched {
 			return false
 		}
 	}
-	return r.VCPUs.takes(t.VCPUs) && r.MemoryMiB.takes(t.MemoryMiB) &&
+	return r.VCPUs.contains(t.VCPUs) && r.MemoryMiB.contains(t.MemoryMiB) &&
 		!t.BareMetal &&
 		(!t.Burstable || r.Burstable == "included" || r.Burstable == "required") && (t.Burstable || r.Burstable != "required")
 }
 
-// xml is the policy as Describe shows it, defaults filled in.
+// xml returns the policy as DescribeAutoScalingGroups reports it, including defaults.
 func (m *mixedInstances) xml() *mixedInstancesXML {
 	d := m.Distribution
 	x := &mixedInstancesXML{

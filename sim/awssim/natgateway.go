@@ -2,7 +2,7 @@ package awssim
 
 import "time"
 
-// natGateway lets private subnets out to the internet.
+// natGateway is a NAT gateway, which gives private subnets outbound internet access.
 type natGateway struct {
 	ID           string
 	SubnetID     string
@@ -60,7 +60,7 @@ func (w *world) newNATGateway(in createNATGatewayInput) (*natGateway, error) {
 	}
 	if g.Connectivity == "public" {
 		if in.AllocationID == "" {
-			return nil, missing("AllocationId")
+			return nil, missingParameter("AllocationId")
 		}
 		if _, err := w.address(in.AllocationID); err != nil {
 			return nil, err
@@ -77,8 +77,8 @@ func (w *world) newNATGateway(in createNATGatewayInput) (*natGateway, error) {
 	return g, nil
 }
 
-// startNATGateway takes the address at once, and after a while the gateway is available. What is
-// wrong with the address or the VPC AWS finds out later: the gateway then fails.
+// startNATGateway associates the Elastic IP immediately, and makes the gateway available after a delay. As in AWS, a problem
+// with the address or the VPC does not fail the call: the gateway enters the failed state after the delay.
 func (w *world) startNATGateway(g *natGateway, n *networkInterface) {
 	if g.Connectivity == "public" {
 		a := w.Addresses[g.AllocationID]
@@ -103,7 +103,7 @@ func (w *world) startNATGateway(g *natGateway, n *networkInterface) {
 	})
 }
 
-// endNATGateway gives back interface and address; the gateway stays visible for a while.
+// endNATGateway releases the gateway's network interface and Elastic IP. The gateway remains visible for a while.
 func (w *world) endNATGateway(g *natGateway, state string) {
 	g.State, g.Deleted = state, w.now()
 	w.deleteInterface(g.InterfaceID)
@@ -122,8 +122,8 @@ func (w *world) natGateway(id string) (*natGateway, error) {
 	return g, nil
 }
 
-// ended says that the gateway is only still shown.
-func (g *natGateway) ended() bool { return g.State == "deleted" || g.State == "failed" }
+// isDeletedOrFailed reports whether the gateway is in a final state, in which it only remains visible to Describe calls.
+func (g *natGateway) isDeletedOrFailed() bool { return g.State == "deleted" || g.State == "failed" }
 
 type natGatewayIDInput struct {
 	ID string `wire:"NatGatewayId"`
@@ -133,7 +133,7 @@ type deleteNATGatewayOutput struct {
 	ID string `xml:"natGatewayId"`
 }
 
-// deleteNATGateway succeeds for gateways already on their way out.
+// deleteNATGateway also succeeds for a gateway that is already deleting, deleted or failed.
 func (w *world) deleteNATGateway(in natGatewayIDInput) (deleteNATGatewayOutput, error) {
 	g, err := w.natGateway(in.ID)
 	if err != nil {
@@ -201,7 +201,7 @@ func (w *world) natGatewayXML(g *natGateway) natGatewayXML {
 		ID: g.ID, SubnetID: g.SubnetID, VPCID: g.VPCID, State: g.State, Connectivity: g.Connectivity,
 		Created: g.Created, FailureCode: g.FailureCode, Failure: g.Failure, Tags: w.tagSet(g.ID),
 	}
-	if g.ended() {
+	if g.isDeletedOrFailed() {
 		x.Deleted = &g.Deleted
 	}
 	a := natGatewayAddressXML{AllocationID: g.AllocationID, InterfaceID: g.InterfaceID, Primary: true, Status: "succeeded"}

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// networkACL is the access list a VPC comes with, which lets everything through. The simulated
-// region has no others: the product makes none.
+// networkACL is the default network ACL of a VPC, which allows all traffic. Other ACLs are not simulated, because Quorate
+// creates none.
 type networkACL struct {
 	ID    string
 	VPCID string
@@ -21,7 +21,7 @@ func (w *world) newDefaultNetworkACL(vpcID string) {
 var networkACLFilters = filterTable[*networkACL]{
 	"network-acl-id": func(_ *world, a *networkACL) []string { return one(a.ID) },
 	"vpc-id":         func(_ *world, a *networkACL) []string { return one(a.VPCID) },
-	"default":        func(*world, *networkACL) []string { return flag(true) },
+	"default":        func(*world, *networkACL) []string { return boolValue(true) },
 }
 
 type describeNetworkACLsInput struct {
@@ -64,7 +64,7 @@ type networkACLEntryXML struct {
 }
 
 func (w *world) networkACLXML(a *networkACL) networkACLXML {
-	// 100 is the number AWS gives the rule that lets all through, 32767 that of the final refusal.
+	// As in AWS, rule 100 allows all traffic, and rule 32767 is the final deny rule.
 	entries := []networkACLEntryXML{
 		{"0.0.0.0/0", true, "-1", "allow", 100}, {"0.0.0.0/0", true, "-1", "deny", 32767},
 		{"0.0.0.0/0", false, "-1", "allow", 100}, {"0.0.0.0/0", false, "-1", "deny", 32767},
@@ -73,7 +73,7 @@ func (w *world) networkACLXML(a *networkACL) networkACLXML {
 	x.Entries.Items = entries
 	for _, id := range slices.Sorted(maps.Keys(w.Subnets)) {
 		if w.Subnets[id].VPCID == a.VPCID {
-			// A subnet's one association never changes here, so its id follows from the subnet's.
+			// A subnet's association never changes in the simulator, so its ID is derived from the subnet's ID.
 			x.Subnets.Items = append(x.Subnets.Items, aclAssociationXML{"aclassoc-" + strings.TrimPrefix(id, "subnet-"), a.ID, id})
 		}
 	}

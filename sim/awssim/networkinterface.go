@@ -8,36 +8,36 @@ import (
 	"time"
 )
 
-// networkInterface is an address in a subnet: of an instance, a NAT gateway or a load balancer.
+// networkInterface is the network interface of an instance, a NAT gateway or a load balancer.
 type networkInterface struct {
 	ID          string
 	SubnetID    string
 	Description string
-	// Type is "interface" for instances; "nat_gateway" and "network_load_balancer" belong to AWS,
-	// which deletes them with their owner.
+	// Type is "interface" for instances. Interfaces of type "nat_gateway" and "network_load_balancer" are managed by AWS, which
+	// deletes them with their owner.
 	Type         string
 	PrivateIP    netip.Addr
-	IPv6         netip.Addr // not valid if it has none
-	PublicIP     netip.Addr // not valid if it has none
+	IPv6         netip.Addr // the zero value if there is none
+	PublicIP     netip.Addr // the zero value if there is none
 	Groups       []string
 	InstanceID   string
 	AttachmentID string
 	AttachedAt   time.Time
 }
 
-// interfaceRequest says what newInterface shall make.
+// interfaceRequest describes a network interface to create.
 type interfaceRequest struct {
 	SubnetID    string
 	Description string
-	Type        string     // default "interface"
-	PrivateIP   netip.Addr // default a free one
+	Type        string     // defaults to "interface"
+	PrivateIP   netip.Addr // defaults to a free address
 	Groups      []string
 	PublicIP    bool
 	IPv6        bool
 }
 
-// newInterface takes an address in a subnet. It refuses unknown subnets and groups, an address that
-// is taken, and a full subnet.
+// newInterface creates a network interface with an address in a subnet. It fails if the subnet or a security group is unknown,
+// if the address is in use, or if the subnet is full.
 func (w *world) newInterface(in interfaceRequest) (*networkInterface, error) {
 	s, err := w.subnet(in.SubnetID)
 	if err != nil {
@@ -57,7 +57,7 @@ func (w *world) newInterface(in interfaceRequest) (*networkInterface, error) {
 		n.Type = "interface"
 	}
 	if s.CIDR.IsValid() {
-		if n.PrivateIP, err = w.takeAddress(s, in.PrivateIP); err != nil {
+		if n.PrivateIP, err = w.allocatePrivateIP(s, in.PrivateIP); err != nil {
 			return nil, err
 		}
 	}
@@ -72,59 +72,59 @@ func (w *world) newInterface(in interfaceRequest) (*networkInterface, error) {
 	return n, nil
 }
 
-// takeAddress finds a free address, going round the subnet rather than reusing the last one freed,
-// so that an instance's successor gets another address, as it usually does in AWS. VPCs of one range have
-// one place for their instances on this computer, so that addresses are left out where somebody listens.
-func (w *world) takeAddress(s *subnet, wanted netip.Addr) (netip.Addr, error) {
-	taken, crowded := map[netip.Addr]bool{}, map[netip.AddrPort]bool{}
-	place := func(a netip.Addr) netip.AddrPort { return w.region.cfg.Network.Addr(netip.AddrPortFrom(a, 0)) }
+// allocatePrivateIP returns the requested address, or a free one if none is requested. It cycles through the subnet instead of
+// reusing the last freed address, so that a replacement instance gets a new address, as is usual in AWS. VPCs with the same
+// CIDR map to the same loopback addresses on this host, so it prefers addresses whose loopback address is unused.
+func (w *world) allocatePrivateIP(s *subnet, requested netip.Addr) (netip.Addr, error) {
+	taken, loopbackInUse := map[netip.Addr]bool{}, map[netip.AddrPort]bool{}
+	loopbackOf := func(a netip.Addr) netip.AddrPort { return w.region.cfg.Network.Addr(netip.AddrPortFrom(a, 0)) }
 	for _, n := range w.Interfaces {
 		if n.SubnetID == s.ID {
 			taken[n.PrivateIP] = true
 		}
-		crowded[place(n.PrivateIP)] = true
+		loopbackInUse[loopbackOf(n.PrivateIP)] = true
 	}
-	if wanted.IsValid() {
-		if !s.CIDR.Contains(wanted) {
-			return wanted, refuse("InvalidParameterValue", "Address %s does not fall within the subnet's address range", wanted)
+	if requested.IsValid() {
+		if !s.CIDR.Contains(requested) {
+			return requested, refuse("InvalidParameterValue", "Address %s does not fall within the subnet's address range", requested)
 		}
-		if taken[wanted] {
-			return wanted, refuse("InvalidIPAddress.InUse", "Address %s is in use.", wanted)
+		if taken[requested] {
+			return requested, refuse("InvalidIPAddress.InUse", "Address %s is in use.", requested)
 		}
-		return wanted, nil
+		return requested, nil
 	}
 	usable := 1<<(32-s.CIDR.Bits()) - reservedAddresses
-	var shared netip.Addr
+	var fallback netip.Addr
 	for range usable {
-		// AWS keeps the first four addresses and the last one of each subnet.
-		candidate := offset(s.CIDR, 4+s.NextHost%usable)
+		// AWS reserves the first four addresses and the last address of each subnet.
+		candidate := nthAddress(s.CIDR, 4+s.NextHost%usable)
 		s.NextHost++
-		if !crowded[place(candidate)] {
+		if !loopbackInUse[loopbackOf(candidate)] {
 			return candidate, nil
 		}
 		if !taken[candidate] {
-			shared = candidate
+			fallback = candidate
 		}
 	}
-	if shared.IsValid() {
-		return shared, nil
+	if fallback.IsValid() {
+		return fallback, nil
 	}
 	return netip.Addr{}, refuse("InsufficientFreeAddressesInSubnet",
 		"There are not enough free addresses in subnet '%s' to satisfy the requested number of instances.", s.ID)
 }
 
-// reservedAddresses is how many addresses of each subnet AWS keeps for itself.
+// reservedAddresses is the number of addresses that AWS reserves in each subnet.
 const reservedAddresses = 5
 
-// offset is the n-th address of an IPv4 block.
-func offset(block netip.Prefix, n int) netip.Addr {
+// nthAddress returns the n-th address of an IPv4 block.
+func nthAddress(block netip.Prefix, n int) netip.Addr {
 	a := block.Addr().As4()
 	v := uint32(a[0])<<24 | uint32(a[1])<<16 | uint32(a[2])<<8 | uint32(a[3])
 	v += uint32(n)
 	return netip.AddrFrom4([4]byte{byte(v >> 24), byte(v >> 16), byte(v >> 8), byte(v)})
 }
 
-// newPublicIP makes an address out of one of Amazon's blocks.
+// newPublicIP returns a random address from one of Amazon's blocks.
 func (w *world) newPublicIP() netip.Addr {
 	n := w.region.ids.rand.Uint32()
 	return netip.AddrFrom4([4]byte{54, byte(n), byte(n >> 8), 1 + byte(n>>16)%254})
@@ -139,7 +139,7 @@ func (w *world) newIPv6(block netip.Prefix) netip.Addr {
 	return netip.AddrFrom16(a)
 }
 
-// deleteInterface frees an address, and the elastic address mapped to it.
+// deleteInterface deletes a network interface and disassociates its Elastic IP.
 func (w *world) deleteInterface(id string) {
 	for _, a := range w.Addresses {
 		if a.InterfaceID == id {
@@ -150,12 +150,12 @@ func (w *world) deleteInterface(id string) {
 	delete(w.Tags, id)
 }
 
-// interfaceOf is the interface of an instance, or nil once it is terminated.
+// interfaceOf returns the network interface of an instance, or nil once the instance is terminated.
 func (w *world) interfaceOf(instanceID string) *networkInterface {
 	return cmp.Or(rowsWith(w, "interfaces by instance", w.Interfaces, instanceID, func(n *networkInterface) string { return n.InstanceID })...)
 }
 
-// requesterManaged says that AWS made the interface and will delete it; that is so for all of them here.
+// requesterManaged reports whether an AWS service manages the interface. That is true unless it belongs to an instance.
 func (n *networkInterface) requesterManaged() bool { return n.Type != "interface" }
 
 var networkInterfaceFilters = filterTable[*networkInterface]{
@@ -189,7 +189,7 @@ func (w *world) describeNetworkInterfaces(in describeNetworkInterfacesInput) (de
 	return describeNetworkInterfacesOutput{itemsOf(list, w.networkInterfaceXML), next}, err
 }
 
-// groupXML names a security group within other things.
+// groupXML is a reference to a security group in the description of another resource.
 type groupXML struct {
 	ID   string `xml:"groupId"`
 	Name string `xml:"groupName"`
@@ -279,7 +279,7 @@ func (w *world) networkInterfaceXML(n *networkInterface) networkInterfaceXML {
 	return x
 }
 
-// mac is a locally administered address made of the private one, as unique as that.
+// mac returns a locally administered MAC address. It is derived from the private IP, and so is only as unique as that address.
 func (n *networkInterface) mac() string {
 	if !n.PrivateIP.Is4() {
 		return "02:00:00:00:00:01"
@@ -307,7 +307,7 @@ func (w *world) interfaceAttachmentXML(n *networkInterface) *interfaceAttachment
 	return &interfaceAttachmentXML{n.AttachmentID, n.InstanceID, w.account(), 0, "attached", n.AttachedAt, true}
 }
 
-// addrText is an address as text, empty if there is none.
+// addrText formats an address. It returns "" for the zero value.
 func addrText(a netip.Addr) string {
 	if !a.IsValid() {
 		return ""
@@ -315,7 +315,7 @@ func addrText(a netip.Addr) string {
 	return a.String()
 }
 
-// subnetInUse says whether an interface keeps a subnet from being deleted.
+// subnetInUse reports whether a subnet has a network interface, which prevents its deletion.
 func (w *world) subnetInUse(id string) bool {
 	for _, n := range w.Interfaces {
 		if n.SubnetID == id {
@@ -325,7 +325,7 @@ func (w *world) subnetInUse(id string) bool {
 	return false
 }
 
-// groupInUse says whether an interface keeps a security group from being deleted.
+// groupInUse reports whether a network interface uses a security group, which prevents its deletion.
 func (w *world) groupInUse(id string) bool {
 	for _, n := range w.Interfaces {
 		if slices.Contains(n.Groups, id) {

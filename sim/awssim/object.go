@@ -11,60 +11,60 @@ import (
 	"time"
 )
 
-// object is the newest version of one; there are no older ones.
+// object is the latest version of an S3 object. Older versions are not kept.
 type object struct {
-	Data     string // a string, so that a copy of the world shares it
+	Data     string // a string, so that copies of the state share it
 	ETag     string
 	Modified time.Time
-	// Headers are given back as they came: the content type and whatever the user added.
+	// Headers are returned as they were sent: the content headers and the user-defined metadata.
 	Headers map[string]string
 	// Checksums by header name.
 	Checksums map[string]string
 }
 
-// keptHeaders come back with the object.
-var keptHeaders = []string{"Content-Type", "Cache-Control", "Content-Disposition", "Content-Language", "Content-Encoding"}
+// storedHeaders are the request headers that are stored and returned with an object.
+var storedHeaders = []string{"Content-Type", "Cache-Control", "Content-Disposition", "Content-Language", "Content-Encoding"}
 
 const maxKey = 1024 // bytes, https://docs.aws.amazon.com/AmazonS3/latest/userguide/object-keys.html
 
-func (w *world) putObject(in s3Request) (s3Answer, error) {
+func (w *world) putObject(in s3Request) (s3Response, error) {
 	b, err := w.bucket(in)
 	if err != nil {
-		return s3Answer{}, err
+		return s3Response{}, err
 	}
 	if len(in.Key) > maxKey {
-		return s3Answer{}, refuse("KeyTooLongError", "Your key is too long")
+		return s3Response{}, refuse("KeyTooLongError", "Your key is too long")
 	}
 	if err := checkACL(in.Header); err != nil {
-		return s3Answer{}, err
+		return s3Response{}, err
 	}
 	old := b.Objects[in.Key]
-	if err := mayPut(old, in.Header); err != nil {
-		return s3Answer{}, err
+	if err := checkPutPreconditions(old, in.Header); err != nil {
+		return s3Response{}, err
 	}
 	content, err := readBody(in.Header, in.Body)
 	if err != nil {
-		return s3Answer{}, err
+		return s3Response{}, err
 	}
 	sum := md5.Sum(content.data) //nolint:gosec // see above
-	made := &object{
+	created := &object{
 		Data: string(content.data), ETag: strconv.Quote(hex.EncodeToString(sum[:])), Modified: w.now(),
 		Headers: objectHeaders(in.Header), Checksums: content.checksums,
 	}
-	b.Objects[in.Key] = made
-	header := map[string]string{"ETag": made.ETag, "x-amz-server-side-encryption": "AES256"}
-	maps.Copy(header, made.Checksums)
-	return s3Answer{header: header}, nil
+	b.Objects[in.Key] = created
+	header := map[string]string{"ETag": created.ETag, "x-amz-server-side-encryption": "AES256"}
+	maps.Copy(header, created.Checksums)
+	return s3Response{header: header}, nil
 }
 
-// mayPut judges the conditions of a conditional write.
-func mayPut(old *object, header http.Header) error {
+// checkPutPreconditions evaluates the If-Match and If-None-Match headers of a conditional write.
+func checkPutPreconditions(old *object, header http.Header) error {
 	failed := refuseStatus(http.StatusPreconditionFailed, "PreconditionFailed", "At least one of the pre-conditions you specified did not hold")
-	match, none := header.Get("If-Match"), header.Get("If-None-Match")
+	match, noneMatch := header.Get("If-Match"), header.Get("If-None-Match")
 	switch {
-	case none == "*" && old != nil:
+	case noneMatch == "*" && old != nil:
 		return failed
-	case none != "" && none != "*":
+	case noneMatch != "" && noneMatch != "*":
 		return notImplemented("If-None-Match with an entity tag")
 	case match != "" && old == nil:
 		return noSuchKey()
@@ -81,12 +81,12 @@ func objectHeaders(header http.Header) map[string]string {
 			kept[strings.ToLower(name)] = header.Get(name)
 		}
 	}
-	for _, name := range keptHeaders {
+	for _, name := range storedHeaders {
 		if value := header.Get(name); value != "" {
 			kept[name] = value
 		}
 	}
-	if encoding := withoutChunks(kept["Content-Encoding"]); encoding != "" {
+	if encoding := withoutAWSChunked(kept["Content-Encoding"]); encoding != "" {
 		kept["Content-Encoding"] = encoding
 	} else {
 		delete(kept, "Content-Encoding")
@@ -107,57 +107,57 @@ func (w *world) object(in s3Request) (*object, error) {
 	if !found {
 		return nil, noSuchKey()
 	}
-	match, none := in.Header.Get("If-Match"), in.Header.Get("If-None-Match")
+	match, noneMatch := in.Header.Get("If-Match"), in.Header.Get("If-None-Match")
 	switch {
 	case match != "" && match != "*" && strings.Trim(match, `"`) != strings.Trim(o.ETag, `"`):
 		return nil, refuseStatus(http.StatusPreconditionFailed, "PreconditionFailed", "At least one of the pre-conditions you specified did not hold")
-	case none != "" && (none == "*" || strings.Trim(none, `"`) == strings.Trim(o.ETag, `"`)):
+	case noneMatch != "" && (noneMatch == "*" || strings.Trim(noneMatch, `"`) == strings.Trim(o.ETag, `"`)):
 		return nil, refuseStatus(http.StatusNotModified, "NotModified", "Not Modified")
 	}
 	return o, nil
 }
 
-// getObject gives the whole object or one range of it.
-func (w *world) getObject(in s3Request) (s3Answer, error) {
+// getObject returns the whole object, or the requested byte range.
+func (w *world) getObject(in s3Request) (s3Response, error) {
 	o, err := w.object(in)
 	if err != nil {
-		return s3Answer{}, err
+		return s3Response{}, err
 	}
-	answer := s3Answer{header: o.header(in.Header), data: o.Data}
-	asked := in.Header.Get("Range")
-	if asked == "" {
-		return answer, nil
+	response := s3Response{header: o.header(in.Header), data: o.Data}
+	rangeHeader := in.Header.Get("Range")
+	if rangeHeader == "" {
+		return response, nil
 	}
-	from, to, err := byteRange(asked, len(o.Data))
+	from, to, err := byteRange(rangeHeader, len(o.Data))
 	if err != nil {
-		return s3Answer{}, err
+		return s3Response{}, err
 	}
-	answer.status, answer.data = http.StatusPartialContent, o.Data[from:to]
-	answer.header["Content-Range"] = fmt.Sprintf("bytes %d-%d/%d", from, to-1, len(o.Data))
-	for name := range o.Checksums { // they are of the whole
-		delete(answer.header, name)
+	response.status, response.data = http.StatusPartialContent, o.Data[from:to]
+	response.header["Content-Range"] = fmt.Sprintf("bytes %d-%d/%d", from, to-1, len(o.Data))
+	for name := range o.Checksums { // the checksums cover the whole object
+		delete(response.header, name)
 	}
-	return answer, nil
+	return response, nil
 }
 
-func (w *world) headObject(in s3Request) (s3Answer, error) {
+func (w *world) headObject(in s3Request) (s3Response, error) {
 	in.Header = in.Header.Clone()
 	in.Header.Del("Range")
 	return w.getObject(in)
 }
 
-func (o *object) header(asked http.Header) map[string]string {
+func (o *object) header(requestHeader http.Header) map[string]string {
 	header := maps.Clone(o.Headers)
 	header["ETag"], header["Accept-Ranges"] = o.ETag, "bytes"
 	header["Last-Modified"] = o.Modified.UTC().Format(http.TimeFormat)
 	header["x-amz-server-side-encryption"] = "AES256"
-	if asked.Get("x-amz-checksum-mode") == "ENABLED" {
+	if requestHeader.Get("x-amz-checksum-mode") == "ENABLED" {
 		maps.Copy(header, o.Checksums)
 	}
 	return header
 }
 
-// byteRange reads bytes=FROM-TO, bytes=FROM- and bytes=-LAST; the end is exclusive.
+// byteRange parses bytes=FROM-TO, bytes=FROM- and bytes=-LAST. The returned end is exclusive.
 func byteRange(text string, size int) (from, to int, err error) {
 	bad := refuseStatus(http.StatusRequestedRangeNotSatisfiable, "InvalidRange", "The requested range is not satisfiable")
 	first, last, ok := strings.Cut(strings.TrimPrefix(text, "bytes="), "-")
@@ -185,12 +185,12 @@ func byteRange(text string, size int) (from, to int, err error) {
 	return from, to, nil
 }
 
-// deleteObject succeeds for objects that are not there.
-func (w *world) deleteObject(in s3Request) (s3Answer, error) {
+// deleteObject succeeds if the object does not exist.
+func (w *world) deleteObject(in s3Request) (s3Response, error) {
 	b, err := w.bucket(in)
 	if err != nil {
-		return s3Answer{}, err
+		return s3Response{}, err
 	}
 	delete(b.Objects, in.Key)
-	return s3Answer{status: http.StatusNoContent}, nil
+	return s3Response{status: http.StatusNoContent}, nil
 }

@@ -17,32 +17,32 @@ import (
 	"strings"
 )
 
-// objectBody is what came, freed from the form in which it was sent.
+// objectBody is a decoded request body with its checksums.
 type objectBody struct {
 	data      []byte
 	checksums map[string]string
 }
 
-// nvme is the polynomial of CRC-64/NVME, reversed as package crc64 wants it.
-const nvme = 0x9a6c9329ac4bc9b5
+// crc64NVMEPolynomial is the polynomial of CRC-64/NVME, in the reversed form that package crc64 expects.
+const crc64NVMEPolynomial = 0x9a6c9329ac4bc9b5
 
-// checksums are the headers by which S3 takes them.
+// checksums maps S3's checksum headers to their hash functions.
 var checksums = map[string]func() hash.Hash{
 	"x-amz-checksum-crc32":     func() hash.Hash { return crc32.NewIEEE() },
 	"x-amz-checksum-crc32c":    func() hash.Hash { return crc32.New(crc32.MakeTable(crc32.Castagnoli)) },
-	"x-amz-checksum-crc64nvme": func() hash.Hash { return crc64.New(crc64.MakeTable(nvme)) },
+	"x-amz-checksum-crc64nvme": func() hash.Hash { return crc64.New(crc64.MakeTable(crc64NVMEPolynomial)) },
 	"x-amz-checksum-sha1":      sha1.New,
 	"x-amz-checksum-sha256":    sha256.New,
 }
 
-// readBody takes chunks apart and checks every checksum that was sent, before the data or behind it.
-// An object without any gets the CRC64 that S3 works out by itself.
+// readBody decodes a chunked body and verifies every checksum in the headers and trailers. If there is no checksum, it computes
+// a CRC-64/NVME checksum, as S3 does.
 func readBody(header http.Header, body []byte) (objectBody, error) {
 	content := objectBody{data: body, checksums: map[string]string{}}
 	sent := map[string]string{}
 	if strings.HasPrefix(header.Get("x-amz-content-sha256"), "STREAMING-") {
 		var err error
-		if content.data, sent, err = unchunk(body); err != nil {
+		if content.data, sent, err = decodeAWSChunked(body); err != nil {
 			return objectBody{}, err
 		}
 		if n := header.Get("x-amz-decoded-content-length"); n != strconv.Itoa(len(content.data)) {
@@ -75,29 +75,29 @@ func checksum(name string, data []byte) string {
 	return base64.StdEncoding.EncodeToString(h.Sum(nil))
 }
 
-// checkDigests compares the two older ways to say what was sent.
+// checkDigests verifies the two older integrity headers, Content-MD5 and x-amz-content-sha256.
 func checkDigests(header http.Header, data []byte) error {
 	sum := md5.Sum(data) //nolint:gosec // see above
-	if said := header.Get("Content-Md5"); said != "" && said != base64.StdEncoding.EncodeToString(sum[:]) {
+	if digest := header.Get("Content-Md5"); digest != "" && digest != base64.StdEncoding.EncodeToString(sum[:]) {
 		return refuse("BadDigest", "The Content-MD5 you specified did not match what we received.")
 	}
-	whole := sha256.Sum256(data)
-	if said := header.Get("x-amz-content-sha256"); len(said) == 2*sha256.Size && said != hex.EncodeToString(whole[:]) {
+	sha256Sum := sha256.Sum256(data)
+	if digest := header.Get("x-amz-content-sha256"); len(digest) == 2*sha256.Size && digest != hex.EncodeToString(sha256Sum[:]) {
 		return refuse("XAmzContentSHA256Mismatch", "The provided 'x-amz-content-sha256' header does not match what was computed.")
 	}
 	return nil
 }
 
-// unchunk reads the aws-chunked form: SIZE[;chunk-signature=…] CRLF data CRLF …, a chunk of no size,
-// and trailers. Signatures are not checked, here as elsewhere.
-func unchunk(body []byte) (data []byte, trailers map[string]string, err error) {
-	broken := refuse("InvalidChunkSizeError", "Only the last chunk is allowed to have a size less than 8192 bytes")
+// decodeAWSChunked decodes the aws-chunked encoding: SIZE[;chunk-signature=…] CRLF data CRLF …, then an empty chunk and the
+// trailers. As everywhere in the simulator, signatures are not verified.
+func decodeAWSChunked(body []byte) (data []byte, trailers map[string]string, err error) {
+	malformed := refuse("InvalidChunkSizeError", "Only the last chunk is allowed to have a size less than 8192 bytes")
 	for {
 		line, rest, found := bytes.Cut(body, []byte("\r\n"))
 		hexSize, _, _ := strings.Cut(string(line), ";")
 		size, err := strconv.ParseInt(hexSize, 16, 32)
 		if !found || err != nil || size < 0 || size > int64(len(rest)) {
-			return nil, nil, broken
+			return nil, nil, malformed
 		}
 		if size == 0 {
 			return data, trailersIn(rest), nil
@@ -117,8 +117,8 @@ func trailersIn(text []byte) map[string]string {
 	return trailers
 }
 
-// withoutChunks is a content encoding without the one that was only for the way.
-func withoutChunks(encoding string) string {
+// withoutAWSChunked removes aws-chunked from a Content-Encoding value, because it applies only to the transfer.
+func withoutAWSChunked(encoding string) string {
 	var kept []string
 	for part := range strings.SplitSeq(encoding, ",") {
 		if part = strings.TrimSpace(part); part != "" && part != "aws-chunked" {

@@ -8,12 +8,12 @@ type deleteObjectsXML struct {
 	XMLName xml.Name        `xml:"Delete"`
 	Quiet   bool            `xml:"Quiet"`
 	Objects []deletedKeyXML `xml:"Object"`
-	unread
+	unknownElements
 }
 
 type deletedKeyXML struct {
 	Key string
-	unread
+	unknownElements
 }
 
 type deleteObjectsResultXML struct {
@@ -21,32 +21,32 @@ type deleteObjectsResultXML struct {
 	Deleted []struct{ Key string }
 }
 
-// deleteObjects deletes up to a thousand at once, and succeeds for those that are not there.
-func (w *world) deleteObjects(in s3Request) (s3Answer, error) {
+// deleteObjects deletes up to 1,000 objects. It also succeeds for objects that do not exist.
+func (w *world) deleteObjects(in s3Request) (s3Response, error) {
 	b, err := w.bucket(in)
 	if err != nil {
-		return s3Answer{}, err
+		return s3Response{}, err
 	}
 	content, err := readBody(in.Header, in.Body)
 	if err != nil {
-		return s3Answer{}, err
+		return s3Response{}, err
 	}
 	var body deleteObjectsXML
 	if err := xml.Unmarshal(content.data, &body); err != nil || len(body.Objects) == 0 || len(body.Objects) > maxObjectsPage {
-		return s3Answer{}, malformedXML()
+		return s3Response{}, malformedXML()
 	}
-	if name, left := body.surplus(); left {
-		return s3Answer{}, notImplemented("the element " + name)
+	if name, unsupported := body.firstUnknown(); unsupported {
+		return s3Response{}, notImplemented("the element " + name)
 	}
 	var out deleteObjectsResultXML
 	for _, o := range body.Objects {
-		if name, left := o.surplus(); left {
-			return s3Answer{}, notImplemented("the element " + name)
+		if name, unsupported := o.firstUnknown(); unsupported {
+			return s3Response{}, notImplemented("the element " + name)
 		}
 		delete(b.Objects, o.Key)
 		if !body.Quiet {
 			out.Deleted = append(out.Deleted, struct{ Key string }{o.Key})
 		}
 	}
-	return s3Answer{xml: out}, nil
+	return s3Response{xml: out}, nil
 }

@@ -38,22 +38,22 @@ type listObjectsXML struct {
 	CommonPrefixes        []prefixXML
 }
 
-// listObjects lists keys in the order of their bytes. Keys that have the delimiter behind the prefix
-// are told by their common prefixes alone, each of which counts as one.
-func (w *world) listObjects(in s3Request) (s3Answer, error) {
+// listObjects lists keys in byte order. Keys that contain the delimiter after the prefix are rolled up into common prefixes.
+// Each common prefix counts as one key.
+func (w *world) listObjects(in s3Request) (s3Response, error) {
 	b, err := w.bucket(in)
 	if err != nil {
-		return s3Answer{}, err
+		return s3Response{}, err
 	}
 	q := in.Query
 	out := listObjectsXML{
 		Name: b.Name, Prefix: q.Get("prefix"), Delimiter: q.Get("delimiter"), StartAfter: q.Get("start-after"),
 		ContinuationToken: q.Get("continuation-token"), EncodingType: q.Get("encoding-type"), MaxKeys: maxObjectsPage,
 	}
-	if asked := q.Get("max-keys"); asked != "" {
-		n, err := strconv.Atoi(asked)
+	if maxKeys := q.Get("max-keys"); maxKeys != "" {
+		n, err := strconv.Atoi(maxKeys)
 		if err != nil || n < 0 {
-			return s3Answer{}, refuse("InvalidArgument", "Provided max-keys not an integer or within integer range")
+			return s3Response{}, refuse("InvalidArgument", "Provided max-keys not an integer or within integer range")
 		}
 		out.MaxKeys = min(n, maxObjectsPage)
 	}
@@ -61,7 +61,7 @@ func (w *world) listObjects(in s3Request) (s3Answer, error) {
 	if out.ContinuationToken != "" {
 		text, err := base64.RawURLEncoding.DecodeString(out.ContinuationToken)
 		if err != nil {
-			return s3Answer{}, refuse("InvalidArgument", "The continuation token provided is incorrect")
+			return s3Response{}, refuse("InvalidArgument", "The continuation token provided is incorrect")
 		}
 		after = string(text)
 	}
@@ -69,10 +69,10 @@ func (w *world) listObjects(in s3Request) (s3Answer, error) {
 	if out.EncodingType == "url" {
 		out.encode()
 	}
-	return s3Answer{xml: out}, nil
+	return s3Response{xml: out}, nil
 }
 
-// fill takes what comes behind a key or a common prefix, up to the page's size.
+// fill adds the keys and common prefixes that sort after the given name, until the page is full.
 func (out *listObjectsXML) fill(b *bucket, after string) {
 	last := ""
 	for _, key := range sortedKeys(b.Objects, func(key string) bool { return strings.HasPrefix(key, out.Prefix) }) {
@@ -99,7 +99,7 @@ func (out *listObjectsXML) fill(b *bucket, after string) {
 	}
 }
 
-// encode writes names so that XML can hold them, which the aws command asks for.
+// encode URL-encodes the names, so that XML can represent them. The AWS CLI requests this encoding.
 func (out *listObjectsXML) encode() {
 	escape := func(s string) string { return strings.ReplaceAll(url.QueryEscape(s), "%2F", "/") }
 	out.Prefix, out.Delimiter, out.StartAfter = escape(out.Prefix), escape(out.Delimiter), escape(out.StartAfter)

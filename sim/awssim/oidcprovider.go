@@ -7,10 +7,10 @@ import (
 	"time"
 )
 
-// oidcProvider is an issuer of web identities that IAM trusts.
+// oidcProvider is an IAM OpenID Connect identity provider.
 type oidcProvider struct {
 	ARN         string
-	URL         string // without the scheme, as AWS keeps it
+	URL         string // without the scheme, as AWS stores it
 	ClientIDs   []string
 	Thumbprints []string
 	Created     time.Time
@@ -53,7 +53,7 @@ func (w *world) createOIDCProvider(in createOIDCProviderInput) (createOIDCProvid
 	return createOIDCProviderOutput{p.ARN, members[queryTag]{w.queryTags(p.ARN)}}, err
 }
 
-// checkThumbprints takes up to five SHA-1 fingerprints in hexadecimal.
+// checkThumbprints accepts up to five hexadecimal SHA-1 fingerprints.
 func checkThumbprints(list []string) error {
 	if len(list) > 5 {
 		return refuse("InvalidInput", "Thumbprint list must contain fewer than 5 entries.")
@@ -74,7 +74,7 @@ func (w *world) oidcProvider(arn string) (*oidcProvider, error) {
 	return p, nil
 }
 
-// onOIDCProvider adapts what changes one provider to an operation without an answer.
+// onOIDCProvider looks up a provider and applies change to it, for operations with an empty response.
 func (w *world) onOIDCProvider(arn string, change func(*oidcProvider) error) (none, error) {
 	p, err := w.oidcProvider(arn)
 	if err != nil {
@@ -123,7 +123,7 @@ func (w *world) listOIDCProviders(none) (listOIDCProvidersOutput, error) {
 }
 
 func (w *world) deleteOIDCProvider(in oidcProviderInput) (none, error) {
-	// AWS takes the deletion of what is not there.
+	// Deleting a provider that does not exist succeeds, as in AWS.
 	delete(w.OIDCProviders, in.ARN)
 	delete(w.Tags, in.ARN)
 	return none{}, nil

@@ -4,15 +4,15 @@ import (
 	"encoding/base64"
 )
 
-// paging is embedded in the input of every paginated Describe.
+// paging is embedded in the input of every paginated Describe call.
 type paging struct {
 	MaxResults *int
 	NextToken  string
 }
 
-// page cuts one page out of a list that is sorted by key. The token names the last key given, so a
-// list that changes between two pages neither repeats nor skips what did not change.
-func page[T any](list []T, key func(T) string, p paging, limit int) (cut []T, next string, err error) {
+// page returns one page of a list that is sorted by key. The token holds the last key that was returned, so unchanged entries
+// are neither repeated nor skipped if the list changes between pages.
+func page[T any](list []T, key func(T) string, p paging, limit int) (pageItems []T, next string, err error) {
 	size := limit
 	if p.MaxResults != nil {
 		size = min(*p.MaxResults, limit)

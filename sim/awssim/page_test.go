@@ -12,16 +12,16 @@ func TestPagesCoverTheListOnceEvenWhileItChanges(t *testing.T) {
 	var seen []string
 	p := paging{MaxResults: &two}
 	for {
-		cut, next, err := page(list, self, p, 100)
+		pageItems, next, err := page(list, self, p, 100)
 		if err != nil {
 			t.Fatal(err)
 		}
-		seen = append(seen, cut...)
+		seen = append(seen, pageItems...)
 		if next == "" {
 			break
 		}
 		p.NextToken = next
-		list = slices.DeleteFunc(slices.Clone(list), func(s string) bool { return s == "a" }) // already given
+		list = slices.DeleteFunc(slices.Clone(list), func(s string) bool { return s == "a" }) // already returned on the first page
 	}
 	if want := []string{"a", "b", "c", "d", "e"}; !slices.Equal(seen, want) {
 		t.Errorf("saw %q, want %q", seen, want)
@@ -32,7 +32,7 @@ func TestBrokenPagingIsRefused(t *testing.T) {
 	zero := 0
 	for _, p := range []paging{{MaxResults: &zero}, {NextToken: "%"}} {
 		if _, _, err := page([]string{"a"}, func(s string) string { return s }, p, 100); err == nil {
-			t.Errorf("%+v was accepted", p)
+			t.Errorf("paging %+v was accepted, want an error", p)
 		}
 	}
 }

@@ -4,13 +4,13 @@ import (
 	"strings"
 )
 
-// parameterOperations is all of Systems Manager that the simulator knows: the public parameters by which
-// publishers tell the ids of their newest images.
+// parameterOperations are the simulated Systems Manager operations. They serve only the public parameters that hold the IDs of
+// the publishers' newest images.
 var parameterOperations = map[string]operation{"GetParameter": reads((*world).getParameter)}
 
 var parameterProtocol = awsJSON{contentType: "application/x-amz-json-1.1", shapes: "com.amazonaws.ssm"}
 
-// publicParameters are where publishers keep their parameters, with a word of the names of the images.
+// publicParameters maps the path prefix of each publisher's parameters to a substring of its image names.
 var publicParameters = []struct{ prefix, image string }{
 	{"/aws/service/canonical/ubuntu/server/24.04/", "ubuntu-noble-24.04"},
 	{"/aws/service/canonical/ubuntu/server/26.04/", "ubuntu-resolute-26.04"},
@@ -35,7 +35,7 @@ func (w *world) getParameter(in getParameterInput) (getParameterOutput, error) {
 		if !strings.HasPrefix(in.Name, p.prefix) {
 			continue
 		}
-		for _, name := range w.released(wellKnown...) {
+		for _, name := range w.withCurrentRelease(wellKnownImages...) {
 			i, _ := namedImage(name)
 			if strings.Contains(name, p.image) && i.Architecture == architectureOf(in.Name) {
 				w.region.rememberImage(i)

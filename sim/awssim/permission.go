@@ -30,9 +30,9 @@ type permission struct {
 	}
 }
 
-// rules takes a permission apart into rules of a group.
-func (w *world) rules(groupID string, egress bool, p permission) ([]securityGroupRule, error) {
-	base, err := portRange(p.IPProtocol, p.FromPort, p.ToPort)
+// expandPermission returns one security group rule for each peer of a permission.
+func (w *world) expandPermission(groupID string, egress bool, p permission) ([]securityGroupRule, error) {
+	base, err := parsePortRange(p.IPProtocol, p.FromPort, p.ToPort)
 	if err != nil {
 		return nil, err
 	}
@@ -64,23 +64,23 @@ func (w *world) rules(groupID string, egress bool, p permission) ([]securityGrou
 		}
 	}
 	if len(list) == 0 {
-		return nil, missing("ipRanges, ipv6Ranges, prefixListIds or groups")
+		return nil, missingParameter("ipRanges, ipv6Ranges, prefixListIds or groups")
 	}
 	return list, nil
 }
 
-// protocolNumbers are the protocols that AWS shows by name.
-var protocolNumbers = map[string]string{"1": "icmp", "6": "tcp", "17": "udp", "58": "icmpv6", "all": allProtocols}
+// protocolNames maps protocol numbers and aliases to the names that AWS reports.
+var protocolNames = map[string]string{"1": "icmp", "6": "tcp", "17": "udp", "58": "icmpv6", "all": allProtocols}
 
-// portRange checks protocol and ports. For all protocols there are no ports whatever was asked, and
-// protocols without ports keep what was given although it means nothing.
-func portRange(protocol string, from, to *int) (securityGroupRule, error) {
-	if name, known := protocolNumbers[protocol]; known {
+// parsePortRange validates a protocol and its ports, and returns a rule without a peer. A rule for all protocols has no
+// ports, whatever the request says. Other protocols without ports keep the given values, although these have no effect.
+func parsePortRange(protocol string, from, to *int) (securityGroupRule, error) {
+	if name, known := protocolNames[protocol]; known {
 		protocol = name
 	}
 	switch protocol {
 	case "":
-		return securityGroupRule{}, missing("ipProtocol")
+		return securityGroupRule{}, missingParameter("ipProtocol")
 	case allProtocols:
 		return securityGroupRule{Protocol: protocol, From: -1, To: -1}, nil
 	case "tcp", "udp":
@@ -100,7 +100,8 @@ func portRange(protocol string, from, to *int) (securityGroupRule, error) {
 	return r, nil
 }
 
-// checkPeer refuses peers that do not exist and clears the host bits of address blocks.
+// checkPeer rejects a source group that does not exist or is in another VPC. It also validates CIDR blocks and clears their
+// host bits.
 func (w *world) checkPeer(r *securityGroupRule) error {
 	if r.SourceGroup != "" {
 		source, err := w.securityGroup(r.SourceGroup)

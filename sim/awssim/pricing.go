@@ -12,12 +12,12 @@ import (
 	"github.com/quorate/quorate/internal/prices"
 )
 
-// pricingOperations is all of the price list that the simulator knows.
+// pricingOperations are the simulated operations of the Price List API.
 var pricingOperations = map[string]operation{"GetProducts": reads((*world).getProducts)}
 
 var pricingProtocol = awsJSON{contentType: "application/x-amz-json-1.1", shapes: "com.amazonaws.pricing"}
 
-// ListPrices are the simulated price list: the bundled prices of instances, and made-up rates in us-east-1.
+// ListPrices returns the simulated price list: the bundled instance prices, and made-up rates for us-east-1.
 func ListPrices() prices.Table {
 	table, err := prices.Bundled()
 	if err != nil {
@@ -42,12 +42,12 @@ type getProductsInput struct {
 
 type getProductsOutput struct {
 	FormatVersion string
-	// PriceList has JSON documents as strings.
+	// PriceList holds one JSON document for each product.
 	PriceList []string
 	NextToken string `json:",omitempty"`
 }
 
-// getProducts answers pages of at most 100 products, sorted by SKU.
+// getProducts returns pages of at most 100 products, sorted by SKU.
 func (w *world) getProducts(in getProductsInput) (getProductsOutput, error) {
 	for _, f := range in.Filters {
 		if f.Type != "TERM_MATCH" {
@@ -69,12 +69,12 @@ func (w *world) getProducts(in getProductsInput) (getProductsOutput, error) {
 		found[i].sku = found[i].newSKU()
 	}
 	slices.SortFunc(found, func(a, b product) int { return strings.Compare(a.sku, b.sku) })
-	cut, next, err := page(found, func(p product) string { return p.sku }, paging{in.MaxResults, in.NextToken}, 100)
+	pageItems, next, err := page(found, func(p product) string { return p.sku }, paging{in.MaxResults, in.NextToken}, 100)
 	if err != nil {
 		return getProductsOutput{}, err
 	}
 	out := getProductsOutput{FormatVersion: "aws_v1", PriceList: []string{}, NextToken: next}
-	for _, p := range cut {
+	for _, p := range pageItems {
 		out.PriceList = append(out.PriceList, p.document())
 	}
 	return out, nil
@@ -103,7 +103,7 @@ func (p product) matches(filters []struct{ Type, Field, Value string }) bool {
 	return true
 }
 
-// newSKU is sixteen letters and digits that stay the same for the same product.
+// newSKU returns sixteen letters and digits that are derived from the product's attributes.
 func (p product) newSKU() string {
 	keys := slices.Sorted(maps.Keys(p.attributes))
 	h := sha256.New()
@@ -113,13 +113,13 @@ func (p product) newSKU() string {
 	return base32.StdEncoding.EncodeToString(h.Sum(nil))[:16]
 }
 
-// The codes that AWS gives to what is on demand, and to a price by the hour.
+// AWS's codes for the on-demand term and the hourly rate.
 const (
 	onDemandTerm   = "JRTCKXETXF"
 	hourlyRateCode = "6YS6EN2CT7"
 )
 
-// document is the product as the price list has it.
+// document returns the product in the JSON format of the price list.
 func (p product) document() string {
 	term, rate := p.sku+"."+onDemandTerm, p.sku+"."+onDemandTerm+"."+hourlyRateCode
 	text, err := json.Marshal(map[string]any{
@@ -136,7 +136,7 @@ func (p product) document() string {
 		"version": strings.ReplaceAll(p.published, "-", "") + "000000", "publicationDate": p.published + "T00:00:00Z",
 	})
 	if err != nil {
-		panic(err) // maps of strings
+		panic(err) // cannot happen: the values are strings, maps and slices
 	}
 	return string(text)
 }

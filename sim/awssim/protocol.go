@@ -12,30 +12,30 @@ import (
 
 // protocol is one of AWS's wire formats.
 type protocol interface {
-	// parse names the operation of a request and returns what decodes its parameters.
+	// parse returns the operation of a request and a function that decodes its parameters.
 	parse(r *http.Request, body []byte) (operation string, decode func(in any) error, err error)
-	// answer encodes the result of an operation.
-	answer(operation, requestID string, out any) (response, error)
-	// refusal encodes an error.
-	refusal(requestID string, e *apiError) response
+	// encodeResult encodes the result of an operation.
+	encodeResult(operation, requestID string, out any) (response, error)
+	// encodeError encodes an error.
+	encodeError(requestID string, e *apiError) response
 }
 
-// response is an encoded answer, complete before the first byte is sent.
+// response is an encoded HTTP response. It is complete before the first byte is sent.
 type response struct {
 	status      int
 	contentType string
-	header      map[string]string // beyond the content type; may be nil
+	header      map[string]string // in addition to Content-Type; may be nil
 	body        []byte
 }
 
-// ec2Query is the protocol of EC2: form parameters in, XML out, an error envelope of its own.
+// ec2Query is the protocol of EC2: form parameters, XML responses, and an EC2-specific error envelope.
 type ec2Query struct{}
 
 func (ec2Query) parse(r *http.Request, body []byte) (string, func(any) error, error) {
 	return parseForm(r, body, "DryRun")
 }
 
-func (ec2Query) answer(operation, requestID string, out any) (response, error) {
+func (ec2Query) encodeResult(operation, requestID string, out any) (response, error) {
 	inner, err := innerXML(out)
 	if err != nil {
 		return response{}, err
@@ -51,7 +51,7 @@ func (ec2Query) answer(operation, requestID string, out any) (response, error) {
 	})
 }
 
-func (ec2Query) refusal(requestID string, e *apiError) response {
+func (ec2Query) encodeError(requestID string, e *apiError) response {
 	r, _ := xmlResponse(e.Status, struct {
 		XMLName   xml.Name `xml:"Response"`
 		Code      string   `xml:"Errors>Error>Code"`
@@ -70,7 +70,7 @@ func (awsQuery) parse(r *http.Request, body []byte) (string, func(any) error, er
 	return parseForm(r, body)
 }
 
-func (q awsQuery) answer(operation, requestID string, out any) (response, error) {
+func (q awsQuery) encodeResult(operation, requestID string, out any) (response, error) {
 	inner, err := innerXML(out)
 	if err != nil {
 		return response{}, err
@@ -90,10 +90,10 @@ func (q awsQuery) answer(operation, requestID string, out any) (response, error)
 	})
 }
 
-func (q awsQuery) refusal(requestID string, e *apiError) response {
-	blame := "Sender"
+func (q awsQuery) encodeError(requestID string, e *apiError) response {
+	faultType := "Sender"
 	if e.Status >= http.StatusInternalServerError {
-		blame = "Receiver"
+		faultType = "Receiver"
 	}
 	r, _ := xmlResponse(e.Status, struct {
 		XMLName   xml.Name
@@ -103,13 +103,13 @@ func (q awsQuery) refusal(requestID string, e *apiError) response {
 		RequestID string `xml:"RequestId"`
 	}{
 		XMLName: xml.Name{Space: q.namespace, Local: "ErrorResponse"},
-		Type:    blame, Code: e.Code, Message: e.Message, RequestID: requestID,
+		Type:    faultType, Code: e.Code, Message: e.Message, RequestID: requestID,
 	})
 	return r
 }
 
-// parseForm reads the parameters of either query protocol. The ones it keeps to itself are those of
-// the envelope: Action, Version, and whatever else is named.
+// parseForm parses a request of either query protocol. Action, Version and the parameters named in envelope are not decoded
+// into the operation's input.
 func parseForm(r *http.Request, body []byte, envelope ...string) (string, func(any) error, error) {
 	form, err := url.ParseQuery(string(body))
 	if err != nil {
@@ -133,11 +133,11 @@ func parseForm(r *http.Request, body []byte, envelope ...string) (string, func(a
 	return action, decode, nil
 }
 
-// dryRunPassed is the code by which EC2 says that it would have carried a call out.
+// dryRunPassed is the error code with which EC2 reports that a call would have succeeded.
 const dryRunPassed = "DryRunOperation"
 
-// version is the API version that a request of a query protocol names; empty for the other protocols.
-func version(r *http.Request, body []byte) string {
+// apiVersion returns the API version of a query protocol request, or "" for other protocols.
+func apiVersion(r *http.Request, body []byte) string {
 	form, err := url.ParseQuery(string(body))
 	if err != nil {
 		return ""
@@ -145,13 +145,13 @@ func version(r *http.Request, body []byte) string {
 	return cmp.Or(form.Get("Version"), r.URL.Query().Get("Version"))
 }
 
-// isDryRun reports whether a call to EC2 only asks what would be said to it.
+// isDryRun reports whether a request is an EC2 call with DryRun set.
 func isDryRun(service string, body []byte) bool {
 	form, err := url.ParseQuery(string(body))
 	return err == nil && service == "ec2" && form.Get("DryRun") == "true"
 }
 
-// innerXML encodes the fields of a struct without an element around them; nil encodes as nothing.
+// innerXML encodes the fields of a struct without an enclosing element. It returns nil if out is nil.
 func innerXML(out any) ([]byte, error) {
 	if out == nil {
 		return nil, nil
@@ -171,12 +171,12 @@ func xmlResponse(status int, v any) (response, error) {
 	return response{status: status, contentType: "text/xml;charset=UTF-8", body: append([]byte(strings.TrimSuffix(xml.Header, "\n")), body...)}, nil
 }
 
-// items is a list as EC2 writes it: <vpcSet><item>…</item></vpcSet>, present even when empty.
+// items is a list in EC2's format: <vpcSet><item>…</item></vpcSet>. The outer element is present even if the list is empty.
 type items[T any] struct {
 	Items []T `xml:"item"`
 }
 
-// itemsOf wraps each element of a list for the wire.
+// itemsOf converts each element of a list to its wire format.
 func itemsOf[S, T any](list []S, wrap func(S) T) items[T] {
 	out := items[T]{}
 	for _, v := range list {
@@ -185,14 +185,14 @@ func itemsOf[S, T any](list []S, wrap func(S) T) items[T] {
 	return out
 }
 
-// members is a list as the query protocol writes it: <Subnets><member>…</member></Subnets>.
+// members is a list in the query protocol's format: <Subnets><member>…</member></Subnets>.
 type members[T any] struct {
 	Members []T `xml:"member"`
 }
 
-// done is EC2's answer to operations that have nothing to say: <return>true</return>.
-type done struct {
+// successOutput is the output of EC2 operations that return no data: <return>true</return>.
+type successOutput struct {
 	Return bool `xml:"return"`
 }
 
-var ok = done{Return: true}
+var success = successOutput{Return: true}

@@ -6,20 +6,20 @@ import (
 	"strings"
 )
 
-// queryTag is a tag as IAM and Elastic Load Balancing write it, in both directions.
+// queryTag is a tag in the requests and responses of IAM and Elastic Load Balancing.
 type queryTag struct {
 	Key   string
 	Value string
 }
 
-// tagRules are the error codes with which a service refuses tags; the limits are AWS's common ones.
+// tagRules holds the error codes with which a service rejects tags. The limits are the same for all services.
 type tagRules struct {
 	limit     string // more than maxTags on one resource
-	duplicate string // a key twice in one request
-	invalid   string // a key or value that no tag may have
+	duplicate string // a duplicate key in one request
+	invalid   string // an invalid key or value
 }
 
-// check refuses a request's tags, also for what they would make of the tags the resource has.
+// check validates the tags of a request. The resource's existing tags count towards the limit.
 func (r tagRules) check(have map[string]string, tags []queryTag) error {
 	after := maps.Clone(have)
 	if after == nil {
@@ -46,7 +46,7 @@ func (r tagRules) check(have map[string]string, tags []queryTag) error {
 	return nil
 }
 
-// addTags checks tags by the rules of a service and puts them on a resource.
+// addTags validates tags with the rules of a service and adds them to a resource.
 func (w *world) addTags(rules tagRules, arn string, tags []queryTag) error {
 	if err := rules.check(w.Tags[arn], tags); err != nil {
 		return err
@@ -57,7 +57,7 @@ func (w *world) addTags(rules tagRules, arn string, tags []queryTag) error {
 	return nil
 }
 
-// queryTags lists the tags of a resource by key.
+// queryTags returns the tags of a resource, sorted by key.
 func (w *world) queryTags(arn string) []queryTag {
 	var list []queryTag
 	for _, k := range slices.Sorted(maps.Keys(w.Tags[arn])) {

@@ -16,12 +16,12 @@ type queue struct {
 	ARN        string
 	Created    time.Time
 	Modified   time.Time
-	Attributes map[string]string // those that can be set, defaults included
+	Attributes map[string]string // the settable attributes, including defaults
 	Messages   []*message
 }
 
-// queueRanges are the attributes that are numbers, with the lowest, the highest and the initial
-// value: https://docs.aws.amazon.com/AWSSimpleQueueService/latest/APIReference/API_SetQueueAttributes.html
+// queueRanges holds the minimum, maximum and default value of each numeric attribute. See
+// https://docs.aws.amazon.com/AWSSimpleQueueService/latest/APIReference/API_SetQueueAttributes.html
 var queueRanges = map[string][3]int{
 	"DelaySeconds":                  {0, 900, 0},
 	"MaximumMessageSize":            {1024, 1 << 20, 1 << 20},
@@ -31,16 +31,16 @@ var queueRanges = map[string][3]int{
 	"KmsDataKeyReusePeriodSeconds":  {60, 86400, 300},
 }
 
-// queueTexts are the other attributes; empty values are not shown.
-var queueTexts = []string{
+// queueStringAttributes are the non-numeric attributes. Responses omit those that are empty.
+var queueStringAttributes = []string{
 	"Policy", "RedrivePolicy", "RedriveAllowPolicy", "KmsMasterKeyId", "SqsManagedSseEnabled", "FifoQueue",
 	"ContentBasedDeduplication", "DeduplicationScope", "FifoThroughputLimit",
 }
 
-// queueReuseDelay is how long AWS refuses the name of a deleted queue.
+// queueReuseDelay is how long the name of a deleted queue cannot be reused.
 const queueReuseDelay = 60 * time.Second
 
-// queueName is 80 characters, of which FIFO queues spend five on their ending.
+// queueName matches valid queue names. The limit of 80 characters includes the .fifo suffix.
 var queueName = regexp.MustCompile(`^[\w-]{1,80}$|^[\w-]{1,75}\.fifo$`)
 
 type createQueueInput struct {
@@ -69,7 +69,7 @@ func (w *world) createQueue(in createQueueInput) (queueURLOutput, error) {
 		}
 		return queueURLOutput{w.queueURL(q)}, nil
 	}
-	if w.now().Before(w.DeletedQueues[in.QueueName].Add(w.takes(queueReuseDelay))) {
+	if w.now().Before(w.DeletedQueues[in.QueueName].Add(w.scaled(queueReuseDelay))) {
 		return queueURLOutput{}, refuse("QueueDeletedRecently", "You must wait 60 seconds after deleting a queue before you can create another with the same name.")
 	}
 	q := &queue{Name: in.QueueName, ARN: w.arn("sqs", in.QueueName), Created: w.now(), Modified: w.now(), Attributes: newQueueAttributes()}
@@ -90,9 +90,9 @@ func checkQueueAttributes(attributes map[string]string) error {
 	for name, value := range attributes {
 		limits, isNumber := queueRanges[name]
 		switch {
-		case !isNumber && !slices.Contains(queueTexts, name):
+		case !isNumber && !slices.Contains(queueStringAttributes, name):
 			return refuse("InvalidAttributeName", "Unknown Attribute %s.", name)
-		case isNumber && !within(value, limits[0], limits[1]),
+		case isNumber && !isIntInRange(value, limits[0], limits[1]),
 			strings.HasSuffix(name, "Policy") && value != "" && !json.Valid([]byte(value)):
 			return refuse("InvalidAttributeValue", "Invalid value for the parameter %s.", name)
 		}
@@ -100,7 +100,7 @@ func checkQueueAttributes(attributes map[string]string) error {
 	return nil
 }
 
-// queueURL names a queue to the operations. It is a name: calls go to the endpoint as ever.
+// queueURL returns the URL of a queue. The URL is only an identifier: calls still go to the configured endpoint.
 func (w *world) queueURL(q *queue) string {
 	return "https://sqs." + w.region.cfg.Region + ".amazonaws.com/" + w.account() + "/" + q.Name
 }
@@ -140,7 +140,7 @@ func (w *world) getQueueAttributes(in getQueueAttributesInput) (queueAttributesO
 	if err != nil {
 		return queueAttributesOutput{}, err
 	}
-	all := q.shown()
+	all := q.visibleAttributes()
 	out := queueAttributesOutput{map[string]string{}}
 	for _, name := range in.AttributeNames {
 		value, has := all[name]
@@ -149,16 +149,16 @@ func (w *world) getQueueAttributes(in getQueueAttributesInput) (queueAttributesO
 			return queueAttributesOutput{all}, nil
 		case has:
 			out.Attributes[name] = value
-		case !slices.Contains(queueTexts, name):
+		case !slices.Contains(queueStringAttributes, name):
 			return queueAttributesOutput{}, refuse("InvalidAttributeName", "Unknown Attribute %s.", name)
 		}
 	}
 	return out, nil
 }
 
-// shown are the attributes as GetQueueAttributes lists them. The counts of messages are approximate in
-// AWS, and here they are zero.
-func (q *queue) shown() map[string]string {
+// visibleAttributes returns the attributes that GetQueueAttributes lists. Message counts, which are approximate in AWS, are
+// always zero.
+func (q *queue) visibleAttributes() map[string]string {
 	all := maps.Clone(q.Attributes)
 	maps.DeleteFunc(all, func(_, value string) bool { return value == "" })
 	if all["KmsMasterKeyId"] == "" {
@@ -189,7 +189,7 @@ func (w *world) setQueueAttributes(in setQueueAttributesInput) (none, error) {
 	})
 }
 
-// onQueue adapts what changes one queue to an operation without an answer.
+// onQueue finds a queue and calls change on it. It implements operations that have no output.
 func (w *world) onQueue(url string, change func(*queue) error) (none, error) {
 	q, err := w.queue(url)
 	if err != nil {
@@ -210,9 +210,9 @@ type listQueuesOutput struct {
 
 func (w *world) listQueues(in listQueuesInput) (listQueuesOutput, error) {
 	found := slices.DeleteFunc(sortedRows(w.Queues), func(q *queue) bool { return !strings.HasPrefix(q.Name, in.QueueNamePrefix) })
-	cut, next, err := page(found, func(q *queue) string { return q.Name }, in.paging, 1000)
+	pageItems, next, err := page(found, func(q *queue) string { return q.Name }, in.paging, 1000)
 	out := listQueuesOutput{NextToken: next}
-	for _, q := range cut {
+	for _, q := range pageItems {
 		out.QueueURLs = append(out.QueueURLs, w.queueURL(q))
 	}
 	return out, err
@@ -231,7 +231,7 @@ func (w *world) deleteQueue(in queueInput) (none, error) {
 	})
 }
 
-// sqsTags are SQS's words for bad tags.
+// sqsTags holds SQS's error codes for invalid tags.
 var sqsTags = tagRules{limit: "InvalidParameterValue", duplicate: "InvalidParameterValue", invalid: "InvalidParameterValue"}
 
 func (w *world) tagQueueWith(q *queue, tags map[string]string) error {

@@ -2,7 +2,7 @@ package awssim
 
 import "maps"
 
-// quotaName is a quota as Service Quotas lists it.
+// quotaName identifies a quota in Service Quotas.
 type quotaName struct{ service, code string }
 
 // The quotas that are enforced.
@@ -13,13 +13,13 @@ var (
 	scalingGroupsQuota = quotaName{"autoscaling", "L-CDE20ADC"}
 )
 
-// quota is a limit of the account. AWS raises most of them when asked.
+// quota is a limit of the account. AWS raises most quotas on request.
 type quota struct {
 	label string
 	value float64
 }
 
-// defaultQuotas are AWS's, but for vCPUs: a new account has 5, and gets more by being used.
+// defaultQuotas are AWS's defaults, except for the vCPU quotas. A new account has only 5 vCPUs, and AWS raises that with usage.
 var defaultQuotas = map[quotaName]quota{
 	vpcQuota:              {"VPCs per Region", 5},
 	addressQuota:          {"EC2-VPC Elastic IPs", 5},
@@ -33,8 +33,8 @@ var defaultQuotas = map[quotaName]quota{
 	{"ec2", "L-7295265B"}: {"Running On-Demand X instances", 64},
 }
 
-// SetQuotas replaces the account's quotas, by the codes of Service Quotas such as L-F678F1CE for VPCs.
-// Those that are not named are AWS's defaults.
+// SetQuotas replaces the account's quotas. The keys are Service Quotas codes, such as L-F678F1CE for VPCs. Omitted quotas
+// have AWS's default values.
 func (r *Region) SetQuotas(values map[string]float64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -68,13 +68,13 @@ type quotaJSON struct {
 	Adjustable, GlobalQuota                           bool
 }
 
-// getServiceQuota knows the quotas that somebody set, and AWS's defaults.
+// getServiceQuota returns the value from [Region.SetQuotas], or else AWS's default.
 func (w *world) getServiceQuota(in getQuotaInput) (getQuotaOutput, error) {
 	name := quotaName{in.ServiceCode, in.QuotaCode}
 	if _, exists := defaultQuotas[name]; !exists {
 		return getQuotaOutput{}, refuseStatus(400, "NoSuchResourceException", "The request failed because the specified quota doesn't exist.")
 	}
-	return w.quotaAnswer(name, w.quotaOf(name)), nil
+	return w.quotaOutput(name, w.quotaOf(name)), nil
 }
 
 func (w *world) getDefaultQuota(in getQuotaInput) (getQuotaOutput, error) {
@@ -83,10 +83,10 @@ func (w *world) getDefaultQuota(in getQuotaInput) (getQuotaOutput, error) {
 	if !exists {
 		return getQuotaOutput{}, refuseStatus(400, "NoSuchResourceException", "The request failed because the specified quota doesn't exist.")
 	}
-	return w.quotaAnswer(name, q), nil
+	return w.quotaOutput(name, q), nil
 }
 
-func (w *world) quotaAnswer(name quotaName, q quota) getQuotaOutput {
+func (w *world) quotaOutput(name quotaName, q quota) getQuotaOutput {
 	return getQuotaOutput{quotaJSON{
 		ServiceCode: name.service, QuotaCode: name.code, QuotaName: q.label, Unit: "None", Value: q.value, Adjustable: true,
 		QuotaArn: "arn:aws:servicequotas:" + w.region.cfg.Region + ":" + w.account() + ":" + name.service + "/" + name.code,
@@ -100,7 +100,7 @@ type scalingLimitsOutput struct {
 	Configurations    int `xml:"NumberOfLaunchConfigurations"`
 }
 
-// maxLaunchConfigurations is AWS's default for what came before launch templates.
+// maxLaunchConfigurations is AWS's default quota of launch configurations, the predecessors of launch templates.
 const maxLaunchConfigurations = 200
 
 func (w *world) describeScalingLimits(none) (scalingLimitsOutput, error) {

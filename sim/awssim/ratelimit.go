@@ -13,10 +13,10 @@ import (
 type rateLimit struct {
 	name   string
 	size   float64 // tokens
-	refill float64 // tokens a second
+	refill float64 // tokens per second
 }
 
-// rateLimits are the buckets of the account.
+// rateLimits holds the token buckets of the account.
 type rateLimits struct {
 	mu        sync.Mutex
 	buckets   map[rateLimit]tokens // nil while no limit is enforced
@@ -28,15 +28,15 @@ type tokens struct {
 	at   time.Time
 }
 
-// EnforceRateLimits throttles calls beyond the default rates that AWS documents for an account, by the region's clock.
-// Auto Scaling and IAM document none, and stay unlimited. So do the services whose rates no client here comes near.
+// EnforceRateLimits throttles calls that exceed AWS's documented default rates, measured by the region's clock. Auto Scaling
+// and IAM document no rates and stay unlimited. So do services whose limits no client here approaches.
 func (r *Region) EnforceRateLimits() {
 	r.limits.mu.Lock()
 	defer r.limits.mu.Unlock()
 	r.limits.buckets = map[rateLimit]tokens{}
 }
 
-// ThrottledCalls is how many calls the rate limits have refused.
+// ThrottledCalls returns the number of calls that the rate limits have rejected.
 func (r *Region) ThrottledCalls() int {
 	r.limits.mu.Lock()
 	defer r.limits.mu.Unlock()
@@ -80,7 +80,8 @@ func rateLimitsOf(c Call) []rateLimit {
 	return nil
 }
 
-// ec2RateLimit is a bucket for each action (https://docs.aws.amazon.com/ec2/latest/devguide/ec2-api-throttling.html).
+// ec2RateLimit returns the bucket of a call. Each action has its own
+// (https://docs.aws.amazon.com/ec2/latest/devguide/ec2-api-throttling.html).
 func ec2RateLimit(c Call) rateLimit {
 	switch op := c.Operation; {
 	case op == "RunInstances":
@@ -91,24 +92,24 @@ func ec2RateLimit(c Call) rateLimit {
 		return rateLimit{op, 100, 5}
 	case !strings.HasPrefix(op, "Describe"):
 		return rateLimit{op, 50, 5}
-	case slices.Contains(costlyLists, op) && listsEverything(c.Body):
+	case slices.Contains(expensiveDescribes, op) && isUnfiltered(c.Body):
 		return rateLimit{op, 50, 10}
 	default:
 		return rateLimit{op, 100, 20}
 	}
 }
 
-// costlyLists have a smaller bucket for calls with neither filters nor pagination.
-var costlyLists = []string{"DescribeInstances", "DescribeInstanceStatus", "DescribeNetworkInterfaces", "DescribeSecurityGroups", "DescribeSnapshots", "DescribeVolumes"}
+// expensiveDescribes are the operations that have a smaller bucket for calls with neither filters nor pagination.
+var expensiveDescribes = []string{"DescribeInstances", "DescribeInstanceStatus", "DescribeNetworkInterfaces", "DescribeSecurityGroups", "DescribeSnapshots", "DescribeVolumes"}
 
-func listsEverything(body []byte) bool {
+func isUnfiltered(body []byte) bool {
 	form, _ := url.ParseQuery(string(body)) // the protocol has parsed it already
 	form.Del("Action")
 	form.Del("Version")
 	return len(form) == 0
 }
 
-// elbRateLimits are the bucket of the API version, and that of the action's category within it
+// elbRateLimits returns the bucket of the API version and, for a mutating call, the bucket of the action's category
 // (https://docs.aws.amazon.com/elasticloadbalancing/latest/userguide/elb-api-throttling.html).
 func elbRateLimits(c Call) []rateLimit {
 	api := "elbv2"

@@ -23,63 +23,63 @@ import (
 type Config struct {
 	Region  string   // default us-east-1
 	Account string   // twelve digits, default 123456789012
-	Zones   []string // default the region's a, b and c
-	Clock   Clock    // default the computer's
-	// Speed is how much faster AWS does its work than in truth; default 1. What it dates has the time of the clock all the same.
+	Zones   []string // default: zones a, b and c of the region
+	Clock   Clock    // default: the system clock
+	// Speed is how many times faster than in AWS asynchronous work completes; default 1. Timestamps still come from Clock.
 	Speed float64
 	// Latency is wall time added to every call.
 	Latency time.Duration
-	// Dir holds the volumes, one folder each. Without it volumes cannot be attached by instances.
+	// Dir holds one directory for each volume. If it is empty, instances cannot attach volumes.
 	Dir string
-	// Network is where the simulated addresses live.
+	// Network is the network of the simulated IP addresses.
 	Network simnet.Network
-	// Boot starts the software of an instance. Without it instances run and do nothing.
+	// Boot starts the software of an instance. If it is nil, instances run no software.
 	Boot Boot
-	// Listens, if set, answers the TCP health checks of target groups, which then open no connection. It is called without
-	// the region's lock.
+	// Listens, if set, decides the result of TCP health checks of target groups, which then open no connection. It is called
+	// without the region's lock.
 	Listens func(netip.AddrPort) bool
-	// NoForwarding keeps load balancers from opening sockets, for regions with thousands of them. Listens then answers
-	// the health checks of every protocol.
+	// NoForwarding keeps load balancers from opening sockets, for regions with thousands of them. Listens then decides the
+	// result of health checks of every protocol.
 	NoForwarding bool
-	// Prices are AWS's list prices; default those that the prices package carries.
+	// Prices are AWS's list prices; default [ListPrices].
 	Prices prices.Table
-	// Seed makes ids repeatable; 0 gives other ids each time.
+	// Seed makes IDs reproducible. If it is 0, they differ on each run.
 	Seed uint64
 }
 
-// Region is a simulated AWS account in one region. It is an http.Handler that speaks AWS's wire
-// protocols; everything else on it is for tests and demonstrations to look behind the scenes.
+// Region is a simulated AWS account in one region. It is an http.Handler that serves AWS's wire protocols. Its other methods
+// let tests and demos inspect and change the simulation.
 type Region struct {
 	cfg      Config
 	ids      *idSource
-	accounts accounts
+	accounts callCounter
 	limits   rateLimits
 
-	mu         sync.Mutex // guards all below, and serialises operations
-	world      *world
-	closed     bool
-	intercept  Intercept
-	staleReads time.Duration
-	snapshots  []snapshot
-	traits     Traits
-	images     map[string]image // those found by name so far
-	quotas     map[string]float64
-	unoffered  map[Offer]bool
-	catalog    Catalog
-	breakdowns breakdowns
-	principals map[string]string // ARNs by access key
-	calling    Call              // the one that runs
-	rights     policy            // of users; nil lets everybody do everything
-	denied     func(Call) bool   // what nobody may do besides; nil for nothing
-	trail      []trailEvent      // the oldest first
+	mu          sync.Mutex // guards the fields below, and serialises operations
+	world       *world
+	closed      bool
+	intercept   Intercept
+	staleReads  time.Duration
+	snapshots   []snapshot
+	traits      Traits
+	images      map[string]image // the images that were resolved by name so far
+	quotas      map[string]float64
+	unoffered   map[Offer]bool
+	catalog     Catalog
+	breakdowns  injectedFailures
+	principals  map[string]string // ARNs by access key
+	currentCall Call              // the call in progress
+	userPolicy  policy            // the policy of IAM users; nil allows everything
+	denied      func(Call) bool   // denies further calls for all principals; may be nil
+	trail       []trailEvent      // oldest first
 
-	software map[string]*software // by instance id
-	running  sync.WaitGroup       // counts software and what waits for its end
+	software map[string]*software // by instance ID
+	running  sync.WaitGroup       // counts instance software and the goroutines that wait for it to exit
 
 	forwarding forwarding
 }
 
-// New makes an empty region: no VPC, not even a default one.
+// New returns an empty region. It has no default VPC.
 func New(cfg Config) *Region {
 	cfg.Region = cmp.Or(cfg.Region, "us-east-1")
 	cfg.Account = cmp.Or(cfg.Account, "123456789012")
@@ -99,18 +99,18 @@ func New(cfg Config) *Region {
 	return r
 }
 
-// SetIntercept replaces the hook that decides the fate of calls; nil lets all proceed.
+// SetIntercept replaces the hook that injects faults into calls. If i is nil, all calls proceed.
 func (r *Region) SetIntercept(i Intercept) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.intercept = i
 }
 
-// Now is the time in the region.
+// Now returns the simulated time.
 func (r *Region) Now() time.Time { return r.cfg.Clock.Now() }
 
-// Listen serves the region at a TCP address such as 127.0.0.1:0. It returns the URL for
-// AWS_ENDPOINT_URL, and what stops serving; the region itself lives on until Close.
+// Listen serves the region at a TCP address such as 127.0.0.1:0. It returns the URL for AWS_ENDPOINT_URL and a function that
+// stops the server. The region itself keeps running until Close.
 func (r *Region) Listen(addr string) (url string, stop func(), err error) {
 	l, err := net.Listen("tcp", addr)
 	if err != nil {
@@ -121,22 +121,22 @@ func (r *Region) Listen(addr string) (url string, stop func(), err error) {
 	return "http://" + l.Addr().String(), func() { server.Close() }, nil
 }
 
-// takes is how long something takes here that takes AWS so long.
-func (r *Region) takes(d time.Duration) time.Duration {
+// scaled converts a duration in real AWS to a duration in the simulation; see [Config.Speed].
+func (r *Region) scaled(d time.Duration) time.Duration {
 	return time.Duration(float64(d) / r.cfg.Speed)
 }
 
 // after schedules a transition; see world.after.
 func (r *Region) after(d time.Duration, transition func(*world)) {
-	r.cfg.Clock.AfterFunc(r.takes(d), func() { r.update(transition) })
+	r.cfg.Clock.AfterFunc(r.scaled(d), func() { r.update(transition) })
 }
 
-// at schedules a transition for a time of the clock.
+// at schedules a transition for a time on the region's clock.
 func (r *Region) at(due time.Time, transition func(*world)) {
 	r.cfg.Clock.AfterFunc(due.Sub(r.Now()), func() { r.update(transition) })
 }
 
-// update runs f on the present world under the lock.
+// update runs f on the current world under the lock.
 func (r *Region) update(f func(*world)) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -144,19 +144,19 @@ func (r *Region) update(f func(*world)) {
 		return
 	}
 	f(r.world)
-	r.changed()
+	r.afterChange()
 }
 
-// changed follows every change of the world. The caller holds the lock.
-func (r *Region) changed() {
-	r.remember()
-	r.forward()
+// afterChange must be called after every change to the world. The caller holds the lock.
+func (r *Region) afterChange() {
+	r.saveSnapshot()
+	r.syncForwarding()
 }
 
-// maxBody is far above any query request (EC2 caps user data at 16 KiB) and protects the simulator.
+// maxBody protects the simulator. It is far above the size of any query request (EC2 caps user data at 16 KiB).
 const maxBody = 16 << 20
 
-// ServeHTTP answers one AWS call.
+// ServeHTTP serves one AWS call.
 func (r *Region) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	body, err := io.ReadAll(http.MaxBytesReader(w, req.Body, maxBody))
 	if err != nil {
@@ -164,23 +164,23 @@ func (r *Region) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 		return
 	}
 	req.Body = io.NopCloser(bytes.NewReader(body))
-	if err := r.wait(req.Context()); err != nil {
+	if err := r.addLatency(req.Context()); err != nil {
 		return
 	}
-	answer, err := r.serve(req, body)
-	if errors.Is(err, errNoAnswer) {
-		panic(http.ErrAbortHandler) // net/http's way to close the connection without an answer
+	resp, err := r.serve(req, body)
+	if errors.Is(err, errNoResponse) {
+		panic(http.ErrAbortHandler) // makes net/http close the connection without a response
 	}
-	w.Header().Set("Content-Type", answer.contentType)
-	for name, value := range answer.header {
+	w.Header().Set("Content-Type", resp.contentType)
+	for name, value := range resp.header {
 		w.Header().Set(name, value)
 	}
-	w.Header().Set("Content-Length", strconv.Itoa(len(answer.body)))
-	w.WriteHeader(answer.status)
-	w.Write(answer.body)
+	w.Header().Set("Content-Length", strconv.Itoa(len(resp.body)))
+	w.WriteHeader(resp.status)
+	w.Write(resp.body)
 }
 
-func (r *Region) wait(ctx context.Context) error {
+func (r *Region) addLatency(ctx context.Context) error {
 	if r.cfg.Latency <= 0 {
 		return nil
 	}
@@ -192,53 +192,53 @@ func (r *Region) wait(ctx context.Context) error {
 	}
 }
 
-// errNoAnswer is the fate of calls whose connection just closes.
-var errNoAnswer = errors.New("connection closed without an answer")
+// errNoResponse tells ServeHTTP to close the connection without a response.
+var errNoResponse = errors.New("connection closed without an answer")
 
-// serve finds service and operation, asks for the call's fate, and runs it.
+// serve finds the service and the operation, applies any injected fault, and runs the operation.
 func (r *Region) serve(req *http.Request, body []byte) (response, error) {
-	name, err := r.scope(req)
+	name, err := r.signedService(req)
 	svc, known := services[name]
 	if !known {
 		svc.protocol = awsQuery{}
 		err = cmp.Or(err, error(refuse("UnknownService", "the simulated region has no service %q", name)))
 	}
-	svc = svc.of(version(req, body))
+	svc = svc.forVersion(apiVersion(req, body))
 	id := r.requestID()
 	if err != nil {
-		return svc.protocol.refusal(id, asAPIError(err)), nil
+		return svc.protocol.encodeError(id, asAPIError(err)), nil
 	}
 	opName, decode, err := svc.protocol.parse(req, body)
 	if err != nil {
-		return svc.protocol.refusal(id, asAPIError(err)), nil
+		return svc.protocol.encodeError(id, asAPIError(err)), nil
 	}
 	op, known := svc.operations[opName]
 	if !known {
-		return svc.protocol.refusal(id, refuse("InvalidAction", "The action %s is not valid for this web service.", opName)), nil
+		return svc.protocol.encodeError(id, refuse("InvalidAction", "The action %s is not valid for this web service.", opName)), nil
 	}
 	op.mutating = op.mutating && !isDryRun(name, body)
-	call := r.accounts.arrive(Call{Service: name, Operation: opName, Mutating: op.mutating, KeyID: keyID(req), Body: body})
+	call := r.accounts.record(Call{Service: name, Operation: opName, Mutating: op.mutating, KeyID: keyID(req), Body: body})
 	fate := r.fate(call)
 	if fate == Proceed && !r.limits.admit(call, r.Now()) {
 		fate = Throttle
 	}
 	if fate == DropRequest {
-		return response{}, errNoAnswer
+		return response{}, errNoResponse
 	}
-	if e := fate.refusal(call, r.cfg.Account); e != nil {
-		return svc.protocol.refusal(id, e), nil
+	if e := fate.toAPIError(call, r.cfg.Account); e != nil {
+		return svc.protocol.encodeError(id, e), nil
 	}
-	answer := r.run(svc, op, call, id, decode)
-	if answer.header == nil { // the query and REST services name the request there, besides in the body
-		answer.header = map[string]string{"X-Amzn-RequestId": id}
+	resp := r.run(svc, op, call, id, decode)
+	if resp.header == nil { // the query and REST services also return the request ID in a header
+		resp.header = map[string]string{"X-Amzn-RequestId": id}
 	}
 	if fate == LoseAnswer {
-		return response{}, errNoAnswer
+		return response{}, errNoResponse
 	}
 	if fate == EmptyAnswer {
-		answer.body = nil
+		resp.body = nil
 	}
-	return answer, nil
+	return resp, nil
 }
 
 func (r *Region) fate(c Call) Fate {
@@ -257,36 +257,35 @@ func (r *Region) requestID() string {
 	return r.ids.uuid()
 }
 
-// run executes an operation and encodes its answer, all under the lock: answers may point into the
-// state.
+// run executes an operation and encodes its output. Both happen under the lock, because the output may point into the state.
 func (r *Region) run(svc service, op operation, call Call, id string, decode func(any) error) response {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	w := r.world
 	if !op.mutating && !op.strong {
-		w = &world{state: r.readable().state, region: r, indexes: map[string]any{}}
+		w = &world{state: r.worldForReads().state, region: r, indexes: map[string]any{}}
 	}
-	r.calling = call
+	r.currentCall = call
 	out, err := op.run(w, decode)
 	if op.mutating {
-		r.record(call, id, err)
-		r.changed()
+		r.recordTrailEvent(call, id, err)
+		r.afterChange()
 	}
 	if err != nil {
-		return svc.protocol.refusal(id, asAPIError(err))
+		return svc.protocol.encodeError(id, asAPIError(err))
 	}
-	answer, err := svc.protocol.answer(call.Operation, id, out)
+	resp, err := svc.protocol.encodeResult(call.Operation, id, out)
 	if err != nil {
-		return svc.protocol.refusal(id, asAPIError(err))
+		return svc.protocol.encodeError(id, asAPIError(err))
 	}
-	return answer
+	return resp
 }
 
-// credentialScope is the part of a Signature Version 4 that names region and service:
+// credentialScope matches the part of a Signature Version 4 that names the access key, region and service:
 // Credential=AKID/20260801/us-east-1/ec2/aws4_request.
 var credentialScope = regexp.MustCompile(`Credential=([^/,]+)/\d{8}/([^/]+)/([^/]+)/aws4_request`)
 
-// keyID is whose signature a request carries; empty for none.
+// keyID returns the ID of the access key that signed a request, or "" if the request is unsigned.
 func keyID(req *http.Request) string {
 	if m := credentialScope.FindStringSubmatch(req.Header.Get("Authorization")); m != nil {
 		return m[1]
@@ -294,9 +293,9 @@ func keyID(req *http.Request) string {
 	return ""
 }
 
-// scope names the service a request is signed for. Signatures are not checked, but the region is:
-// in AWS another region's request would have gone elsewhere.
-func (r *Region) scope(req *http.Request) (string, error) {
+// signedService returns the service that a request is signed for. It does not verify the signature. It does check the
+// region, because in AWS a request for another region would go to another endpoint.
+func (r *Region) signedService(req *http.Request) (string, error) {
 	m := credentialScope.FindStringSubmatch(req.Header.Get("Authorization"))
 	if m == nil {
 		return "", refuseStatus(http.StatusForbidden, "MissingAuthenticationToken", "Request is missing Authentication Token")

@@ -19,8 +19,7 @@ import (
 	"github.com/quorate/quorate/sim/awssim"
 )
 
-// world is a region under test: its clock stands still, its ids repeat, and clients talk to it over
-// HTTP as they would to AWS.
+// world is a region under test, with a manual clock and reproducible IDs. Clients call it over HTTP, as they would call AWS.
 type world struct {
 	*awssim.Region
 	clock *awssim.ManualClock
@@ -51,10 +50,10 @@ func newWorld(t *testing.T, adjust ...func(*awssim.Config)) *world {
 	return w
 }
 
-// plainBodies hides from the SDK that request bodies can write themselves. smithy-go (1.28.8) closes
-// the body as soon as the answer begins; a body that can write itself then fails with EOF if
-// net/http still looks for its end, and net/http closes the connection under the answer. The network
-// to AWS is never fast enough for that, loopback is.
+// plainBodies hides the io.WriterTo implementation of request bodies from the SDK. smithy-go (1.28.8) closes the body as
+// soon as the response begins. If net/http is still checking for the end of the body, WriteTo then fails with EOF, and
+// net/http closes the connection in the middle of the response. Only loopback is fast enough for this race; the network to
+// AWS is not.
 func plainBodies(stack *middleware.Stack) error {
 	return stack.Build.Add(middleware.BuildMiddlewareFunc("plainBodies", func(ctx context.Context, in middleware.BuildInput, next middleware.BuildHandler) (middleware.BuildOutput, middleware.Metadata, error) {
 		if request, isHTTP := in.Request.(*smithyhttp.Request); isHTTP {
@@ -70,8 +69,8 @@ func plainBodies(stack *middleware.Stack) error {
 	}), middleware.After)
 }
 
-// code is the AWS error code of an error, "" for none.
-func code(err error) string {
+// errorCode returns the AWS error code of err, the message of any other error, or "" for nil.
+func errorCode(err error) string {
 	if e, ok := errors.AsType[smithy.APIError](err); ok {
 		return e.ErrorCode()
 	}
@@ -83,12 +82,12 @@ func code(err error) string {
 
 func wantCode(t *testing.T, err error, want string) {
 	t.Helper()
-	if got := code(err); got != want {
+	if got := errorCode(err); got != want {
 		t.Errorf("got error %v, want code %q", err, want)
 	}
 }
 
-// must unwraps the answer of a call that has to succeed.
+// must returns a function that unwraps the result of a call, and fails the test if the call failed.
 func must[T any](t *testing.T) func(T, error) T {
 	return func(v T, err error) T {
 		t.Helper()
@@ -99,17 +98,17 @@ func must[T any](t *testing.T) func(T, error) T {
 	}
 }
 
-// answer is what a call came back with.
-type answer[T any] struct {
+// callResult holds the return values of a call.
+type callResult[T any] struct {
 	value T
 	err   error
 }
 
-// call wraps a call, to be followed by what it has to come back with.
-func call[T any](v T, err error) answer[T] { return answer[T]{v, err} }
+// call wraps the return values of a call, so that an assertion can be chained to it.
+func call[T any](v T, err error) callResult[T] { return callResult[T]{v, err} }
 
-// must gives the answer of a call that has to succeed.
-func (a answer[T]) must(t *testing.T) T {
+// must returns the output of the call, and fails the test if the call failed.
+func (a callResult[T]) must(t *testing.T) T {
 	t.Helper()
 	if a.err != nil {
 		t.Fatal(a.err)
@@ -117,20 +116,20 @@ func (a answer[T]) must(t *testing.T) T {
 	return a.value
 }
 
-// refused fails the test unless the call was refused with the code; "" means it succeeded.
-func (a answer[T]) refused(t *testing.T, want string) {
+// wantCode fails the test unless the call failed with the error code want. If want is "", the call must succeed.
+func (a callResult[T]) wantCode(t *testing.T, want string) {
 	t.Helper()
 	wantCode(t, a.err, want)
 }
 
-// refusal is a row of a table of calls and what comes of them.
-type refusal struct {
+// errorCase is a test case: a call and its expected error code.
+type errorCase struct {
 	name string
 	call func() error
 	code string // "" for a call that succeeds
 }
 
-func try(t *testing.T, table []refusal) {
+func runErrorCases(t *testing.T, table []errorCase) {
 	t.Helper()
 	for _, c := range table {
 		t.Run(c.name, func(t *testing.T) {
@@ -140,10 +139,10 @@ func try(t *testing.T, table []refusal) {
 	}
 }
 
-// only keeps the error of a call, for tables.
-func only[T any](_ T, err error) error { return err }
+// errOf discards the output of a call and returns its error.
+func errOf[T any](_ T, err error) error { return err }
 
-func (w *world) vpc(t *testing.T, cidr string) string {
+func (w *world) createVPC(t *testing.T, cidr string) string {
 	t.Helper()
 	out, err := w.ec2.CreateVpc(t.Context(), &ec2.CreateVpcInput{CidrBlock: &cidr})
 	if err != nil {
@@ -152,7 +151,7 @@ func (w *world) vpc(t *testing.T, cidr string) string {
 	return *out.Vpc.VpcId
 }
 
-func (w *world) subnet(t *testing.T, vpc, cidr, zone string) string {
+func (w *world) createSubnet(t *testing.T, vpc, cidr, zone string) string {
 	t.Helper()
 	out, err := w.ec2.CreateSubnet(t.Context(), &ec2.CreateSubnetInput{VpcId: &vpc, CidrBlock: &cidr, AvailabilityZone: &zone})
 	if err != nil {
@@ -161,7 +160,7 @@ func (w *world) subnet(t *testing.T, vpc, cidr, zone string) string {
 	return *out.Subnet.SubnetId
 }
 
-func tagged(kind types.ResourceType, pairs ...string) []types.TagSpecification {
+func tagSpecs(kind types.ResourceType, pairs ...string) []types.TagSpecification {
 	return []types.TagSpecification{{ResourceType: kind, Tags: tags(pairs...)}}
 }
 
@@ -173,7 +172,7 @@ func tags(pairs ...string) []types.Tag {
 	return list
 }
 
-func by(name string, values ...string) []types.Filter {
+func filterBy(name string, values ...string) []types.Filter {
 	return []types.Filter{{Name: &name, Values: values}}
 }
 

@@ -2,7 +2,8 @@ package awssim
 
 import "fmt"
 
-// reservedOffering is a year of a type in a zone. Prices are left out: who asks for them asks the price list.
+// reservedOffering is a one-year reservation of an instance type in a zone. It has no prices: clients get those from the
+// price list.
 type reservedOffering struct {
 	ID          string `xml:"reservedInstancesOfferingId"`
 	Type        string `xml:"instanceType"`
@@ -31,7 +32,8 @@ type describeReservedOfferingsOutput struct {
 	NextToken string                  `xml:"nextToken,omitempty"`
 }
 
-// describeReservedOfferings offers one type, which has to be named, in every zone that has it. Clients ask to learn these zones.
+// describeReservedOfferings returns an offering for each zone that has the instance type, which is a required parameter.
+// Clients call it to find these zones.
 func (w *world) describeReservedOfferings(in describeReservedOfferingsInput) (describeReservedOfferingsOutput, error) {
 	if in.InstanceType == "" {
 		return describeReservedOfferingsOutput{}, refuse("InvalidParameterValue", "the simulated region lists the offerings of one instance type only")

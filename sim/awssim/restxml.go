@@ -13,20 +13,20 @@ import (
 	"strings"
 )
 
-// restXML is the protocol of Route 53: the operation is a method and a path, parameters stand in the
-// path, in the query and in an XML body, and answers are XML.
+// restXML is the protocol of Route 53. The method and the path select the operation. Parameters are in the path, the query
+// and an XML body. Responses are XML.
 type restXML struct {
 	namespace string
 	routes    []restRoute
 }
 
-// restRoute is how one operation is asked for.
+// restRoute maps a method and a path to an operation.
 type restRoute struct {
 	method string
 	// path has parameters in braces: /2013-04-01/hostedzone/{Id}.
 	path      string
 	operation string
-	// status of the answer; 0 means 200.
+	// status is the HTTP status of a successful response; 0 means 200.
 	status int
 }
 
@@ -42,7 +42,7 @@ func (p restXML) parse(r *http.Request, body []byte) (string, func(any) error, e
 	return "", nil, refuseStatus(http.StatusNotFound, "InvalidAction", "%s %s is no operation of this service.", r.Method, r.URL.Path)
 }
 
-func (p restXML) answer(operation, _ string, out any) (response, error) {
+func (p restXML) encodeResult(operation, _ string, out any) (response, error) {
 	inner, err := innerXML(out)
 	if err != nil {
 		return response{}, err
@@ -59,11 +59,11 @@ func (p restXML) answer(operation, _ string, out any) (response, error) {
 	}{xml.Name{Space: p.namespace, Local: operation + "Response"}, inner})
 }
 
-func (p restXML) refusal(requestID string, e *apiError) response {
-	return awsQuery{p.namespace}.refusal(requestID, e)
+func (p restXML) encodeError(requestID string, e *apiError) response {
+	return awsQuery{p.namespace}.encodeError(requestID, e)
 }
 
-// match compares a request with the route and gives the parameters in its path.
+// match reports whether a request matches the route, and returns the path parameters.
 func (r restRoute) match(req *http.Request) (url.Values, bool) {
 	want := strings.Split(r.path, "/")
 	got := strings.Split(strings.TrimSuffix(req.URL.Path, "/"), "/")
@@ -81,57 +81,57 @@ func (r restRoute) match(req *http.Request) (url.Values, bool) {
 	return params, true
 }
 
-// unread takes the elements of a body that no field takes; inputs with a body embed it, because what
-// is not simulated must not be ignored.
-type unread struct {
+// unknownElements collects the XML elements that match no field. Inputs with a body embed it, so that parameters that are
+// not simulated are rejected instead of ignored.
+type unknownElements struct {
 	Elements []struct {
 		XMLName xml.Name
 	} `xml:",any"`
 }
 
-func (u unread) surplus() (string, bool) {
+func (u unknownElements) firstUnknown() (string, bool) {
 	if len(u.Elements) == 0 {
 		return "", false
 	}
 	return u.Elements[0].XMLName.Local, true
 }
 
-// decodeREST fills the struct that in points to from the body, and its fields with a `path` or `query`
-// tag from there. A parameter that no field takes is refused.
+// decodeREST decodes the body into the struct that in points to. It fills fields with a `path` or `query` tag from the URL.
+// It rejects a parameter that matches no field.
 func decodeREST(in any, path, query url.Values, body []byte) error {
 	if len(body) > 0 {
 		if err := xml.NewDecoder(bytes.NewReader(body)).Decode(in); err != nil && !errors.Is(err, io.EOF) {
 			return refuse("InvalidInput", "the body is not understood: %v", err)
 		}
 	}
-	if strict, ok := in.(interface{ surplus() (string, bool) }); ok {
-		if name, left := strict.surplus(); left {
+	if strict, ok := in.(interface{ firstUnknown() (string, bool) }); ok {
+		if name, found := strict.firstUnknown(); found {
 			return refuse("InvalidInput", "The element %s is not recognized", name)
 		}
 	}
 	v := reflect.ValueOf(in).Elem()
-	var taken []string
+	var known []string
 	for i := range v.NumField() {
 		tag := v.Type().Field(i).Tag
 		if name, ok := tag.Lookup("path"); ok {
 			v.Field(i).SetString(path.Get(name))
 		}
 		if name, ok := tag.Lookup("query"); ok {
-			taken = append(taken, name)
-			if err := setText(v.Field(i), name, query.Get(name)); err != nil {
+			known = append(known, name)
+			if err := setFieldFromString(v.Field(i), name, query.Get(name)); err != nil {
 				return err
 			}
 		}
 	}
 	for name := range query {
-		if !slices.Contains(taken, name) {
+		if !slices.Contains(known, name) {
 			return refuse("InvalidInput", "The parameter %s is not recognized", name)
 		}
 	}
 	return nil
 }
 
-func setText(field reflect.Value, name, text string) error {
+func setFieldFromString(field reflect.Value, name, text string) error {
 	if field.Kind() != reflect.Int {
 		field.SetString(text)
 		return nil

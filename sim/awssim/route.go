@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// route sends one destination to one target. It has no id: the destination identifies it.
+// route sends traffic for one destination to one target. It has no ID: the destination identifies it.
 type route struct {
 	// Exactly one destination is set.
 	IPv4, IPv6, PrefixList string
@@ -22,7 +22,7 @@ type route struct {
 
 func (r route) destination() string { return cmp.Or(r.IPv4, r.IPv6, r.PrefixList) }
 
-// localRoutes are the routes within the VPC that every table has.
+// localRoutes returns the routes within the VPC, which every route table has.
 func (v *vpc) localRoutes() []route {
 	var list []route
 	for _, a := range v.CIDRs {
@@ -52,7 +52,7 @@ type routeInput struct {
 	Peering        string `wire:"VpcPeeringConnectionId"`
 }
 
-// canonical checks a destination and clears its host bits, as AWS does.
+// canonical validates a destination and clears its host bits, as AWS does.
 func (d routeDestination) canonical() (route, error) {
 	r := route{IPv4: d.IPv4, IPv6: d.IPv6, PrefixList: d.PrefixList}
 	given := 0
@@ -77,8 +77,8 @@ func (d routeDestination) canonical() (route, error) {
 	return r, nil
 }
 
-// wantedRoute is the route of a request, all of whose parts exist.
-func (w *world) wantedRoute(in routeInput) (*routeTable, route, error) {
+// resolveRoute returns the route table and the route of a request. It checks that the table and the target exist.
+func (w *world) resolveRoute(in routeInput) (*routeTable, route, error) {
 	t, err := w.routeTable(in.TableID)
 	if err != nil {
 		return nil, route{}, err
@@ -92,7 +92,7 @@ func (w *world) wantedRoute(in routeInput) (*routeTable, route, error) {
 	return t, r, w.checkTarget(t, r)
 }
 
-// nat64Block are the IPv6 addresses that a NAT gateway translates (RFC 6052); it takes no others.
+// nat64Block is the only IPv6 range that a NAT gateway translates (RFC 6052).
 const nat64Block = "64:ff9b::/96"
 
 func (w *world) checkTarget(t *routeTable, r route) error {
@@ -109,91 +109,91 @@ func (w *world) checkTarget(t *routeTable, r route) error {
 		if err != nil {
 			return refuse("InvalidGatewayID.NotFound", "The gateway ID '%s' does not exist", r.Gateway)
 		}
-		return w.sameVPC(t, g.ID, g.VPCID)
+		return w.checkSameVPC(t, g.ID, g.VPCID)
 	case r.NATGateway != "":
 		g, exists := w.NATGateways[r.NATGateway]
-		if !exists || g.State != "available" { // AWS does not know a gateway as a target before it is available
+		if !exists || g.State != "available" { // AWS reports a gateway as not found until it is available
 			return refuse("InvalidNatGatewayID.NotFound", "The natGateway ID '%s' does not exist", r.NATGateway)
 		}
-		return w.sameVPC(t, g.ID, g.VPCID)
+		return w.checkSameVPC(t, g.ID, g.VPCID)
 	case r.EgressOnly != "":
 		g, err := lookup(w.EgressOnlyGateways, r.EgressOnly, "InvalidGatewayID.NotFound")
 		if err != nil {
 			return err
 		}
-		return w.sameVPC(t, g.ID, g.VPCID)
+		return w.checkSameVPC(t, g.ID, g.VPCID)
 	case r.Instance != "":
 		i, err := w.instance(r.Instance)
 		if err != nil {
 			return err
 		}
-		return w.sameVPC(t, i.ID, i.VPCID)
+		return w.checkSameVPC(t, i.ID, i.VPCID)
 	case r.Interface != "":
 		n, err := lookup(w.Interfaces, r.Interface, "InvalidNetworkInterfaceID.NotFound")
 		if err != nil {
 			return err
 		}
-		return w.sameVPC(t, n.ID, w.Subnets[n.SubnetID].VPCID)
+		return w.checkSameVPC(t, n.ID, w.Subnets[n.SubnetID].VPCID)
 	}
-	return nil // transit gateways and peerings live outside the simulated world
+	return nil // transit gateways and peering connections are not simulated
 }
 
-func (w *world) sameVPC(t *routeTable, target, vpcID string) error {
+func (w *world) checkSameVPC(t *routeTable, target, vpcID string) error {
 	if t.VPCID != vpcID {
 		return refuse("InvalidParameterValue", "route table %s and network gateway %s belong to different networks", t.ID, target)
 	}
 	return nil
 }
 
-// routeTo is the index of the route with a destination, or -1.
-func (t *routeTable) routeTo(destination string) int {
+// routeIndex returns the index of the route with the given destination, or -1.
+func (t *routeTable) routeIndex(destination string) int {
 	return slices.IndexFunc(t.Routes, func(r route) bool { return r.destination() == destination })
 }
 
-func (w *world) createRoute(in routeInput) (done, error) {
-	t, r, err := w.wantedRoute(in)
+func (w *world) createRoute(in routeInput) (successOutput, error) {
+	t, r, err := w.resolveRoute(in)
 	if err != nil {
-		return done{}, err
+		return successOutput{}, err
 	}
 	local := slices.ContainsFunc(w.VPCs[t.VPCID].localRoutes(), func(l route) bool { return l.destination() == r.destination() })
-	if local || t.routeTo(r.destination()) >= 0 {
-		return done{}, refuse("RouteAlreadyExists", "The route identified by %s already exists.", r.destination())
+	if local || t.routeIndex(r.destination()) >= 0 {
+		return successOutput{}, refuse("RouteAlreadyExists", "The route identified by %s already exists.", r.destination())
 	}
 	t.Routes = append(t.Routes, r)
-	return ok, nil
+	return success, nil
 }
 
-func (w *world) replaceRoute(in routeInput) (done, error) {
-	t, r, err := w.wantedRoute(in)
+func (w *world) replaceRoute(in routeInput) (successOutput, error) {
+	t, r, err := w.resolveRoute(in)
 	if err != nil {
-		return done{}, err
+		return successOutput{}, err
 	}
-	i := t.routeTo(r.destination())
+	i := t.routeIndex(r.destination())
 	if i < 0 {
-		return done{}, refuse("InvalidParameterValue", "There is no route defined for '%s' in the route table. Use CreateRoute instead.", r.destination())
+		return successOutput{}, refuse("InvalidParameterValue", "There is no route defined for '%s' in the route table. Use CreateRoute instead.", r.destination())
 	}
 	t.Routes[i] = r
-	return ok, nil
+	return success, nil
 }
 
-func (w *world) deleteRoute(in routeDestination) (done, error) {
+func (w *world) deleteRoute(in routeDestination) (successOutput, error) {
 	t, err := w.routeTable(in.TableID)
 	if err != nil {
-		return done{}, err
+		return successOutput{}, err
 	}
 	r, err := in.canonical()
 	if err != nil {
-		return done{}, err
+		return successOutput{}, err
 	}
-	i := t.routeTo(r.destination())
+	i := t.routeIndex(r.destination())
 	if i < 0 {
-		return done{}, refuse("InvalidRoute.NotFound", "no route with destination-cidr-block %s in route table %s", r.destination(), t.ID)
+		return successOutput{}, refuse("InvalidRoute.NotFound", "no route with destination-cidr-block %s in route table %s", r.destination(), t.ID)
 	}
 	t.Routes = slices.Delete(t.Routes, i, i+1)
-	return ok, nil
+	return success, nil
 }
 
-// routeState is blackhole when the target no longer carries traffic.
+// routeState returns "blackhole" if the target no longer carries traffic, and "active" otherwise.
 func (w *world) routeState(t *routeTable, r route) string {
 	if r.Gateway != "local" && w.checkTarget(t, r) != nil {
 		return "blackhole"
@@ -204,7 +204,7 @@ func (w *world) routeState(t *routeTable, r route) string {
 	return "active"
 }
 
-// InstanceRoutes returns the active IPv4 routes that lead to instances: the instance's address by the destination CIDR.
+// InstanceRoutes returns the active IPv4 routes to instances, as a map from the destination CIDR to the instance's address.
 func (r *Region) InstanceRoutes() map[string]netip.Addr {
 	r.mu.Lock()
 	defer r.mu.Unlock()

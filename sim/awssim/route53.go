@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// route53Operations is all of Route 53 that the simulator knows: hosted zones with their records, the
-// VPCs of private ones, and tags. Nobody resolves the names: what instances look up is simnet's business.
+// route53Operations are the simulated Route 53 operations: hosted zones, records, VPC associations and tags. The records are
+// never served: simnet resolves names for instances.
 var route53Operations = map[string]operation{
 	"CreateHostedZone":              mutates((*world).createHostedZone),
 	"GetHostedZone":                 reads((*world).getHostedZone),
@@ -44,21 +44,21 @@ var route53Protocol = restXML{
 	},
 }
 
-// Route 53's largest pages.
+// Route 53's maximum page sizes.
 const (
 	maxZonesPage   = 100
 	maxRecordsPage = 300
 )
 
-// pageSize is what a caller asks for, within the limit; 0 asks for the largest page.
-func pageSize(asked, limit int) int { return min(cmp.Or(asked, limit), limit) }
+// pageSize returns the requested page size, capped at limit. If requested is 0, it returns limit.
+func pageSize(requested, limit int) int { return min(cmp.Or(requested, limit), limit) }
 
-// domainName allows what zones and records of clusters are called. Route 53 takes any other character
-// in an escaped form, which the simulator does not know.
+// domainName matches the names that clusters use for zones and records. Route 53 also accepts other characters in an escaped
+// form, which is not simulated.
 var domainName = regexp.MustCompile(`^(\*\.)?([a-z0-9_]([a-z0-9_-]{0,61}[a-z0-9_])?\.)+$`)
 
-// absolute is a name as Route 53 keeps it: in lower case, with the dot at the end.
-func absolute(name string) (string, error) {
+// normalizeDomainName returns a name as Route 53 stores it: in lower case, with a trailing dot.
+func normalizeDomainName(name string) (string, error) {
 	full := strings.ToLower(strings.TrimSuffix(name, ".")) + "."
 	if !domainName.MatchString(full) || len(full) > 255 {
 		return "", refuse("InvalidDomainName", "%s is not a valid domain name", name)
@@ -66,17 +66,17 @@ func absolute(name string) (string, error) {
 	return full, nil
 }
 
-// labelsReversed is the key by which Route 53 sorts names: api.example.com. is com.example.api.
-func labelsReversed(name string) string {
+// reverseLabels returns the key by which Route 53 sorts names: api.example.com. becomes com.example.api.
+func reverseLabels(name string) string {
 	labels := strings.Split(strings.TrimSuffix(name, "."), ".")
 	slices.Reverse(labels)
 	return strings.Join(labels, ".") + "."
 }
 
-// compareNames sorts domain names by their labels from the right.
-func compareNames(a, b string) int { return strings.Compare(labelsReversed(a), labelsReversed(b)) }
+// compareNames orders domain names by their labels, from right to left.
+func compareNames(a, b string) int { return strings.Compare(reverseLabels(a), reverseLabels(b)) }
 
-// zoneChange is a change that is on its way to the name servers.
+// zoneChange is a change to a hosted zone. It takes time to propagate to the name servers.
 type zoneChange struct {
 	ID        string
 	Submitted time.Time
@@ -88,8 +88,8 @@ type changeInfoXML struct {
 	SubmittedAt time.Time
 }
 
-// submit notes a change of a zone.
-func (w *world) submit() changeInfoXML {
+// submitZoneChange records a change to a hosted zone.
+func (w *world) submitZoneChange() changeInfoXML {
 	c := &zoneChange{ID: w.iamID("C"), Submitted: w.now()}
 	w.ZoneChanges[c.ID] = c
 	return w.changeInfo(c)
@@ -97,7 +97,7 @@ func (w *world) submit() changeInfoXML {
 
 func (w *world) changeInfo(c *zoneChange) changeInfoXML {
 	status := "PENDING"
-	if w.now().Sub(c.Submitted) >= w.takes(dnsChangeDelay) {
+	if w.now().Sub(c.Submitted) >= w.scaled(dnsChangeDelay) {
 		status = "INSYNC"
 	}
 	return changeInfoXML{"/change/" + c.ID, status, c.Submitted.Truncate(time.Second)}

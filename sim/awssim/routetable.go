@@ -4,8 +4,7 @@ import (
 	"slices"
 )
 
-// routeTable is a VPC's table of routes. The local routes follow from the VPC's blocks and are not
-// kept here.
+// routeTable is a route table of a VPC. Local routes are derived from the VPC's CIDR blocks and are not stored.
 type routeTable struct {
 	ID           string
 	VPCID        string
@@ -13,15 +12,15 @@ type routeTable struct {
 	Associations []routeTableAssociation
 }
 
-// routeTableAssociation ties a subnet to a table. The main one has no subnet: it stands for all
-// subnets of the VPC that have no association of their own.
+// routeTableAssociation associates a subnet with a route table. The main association has no subnet: it applies to all
+// subnets of the VPC that have no explicit association.
 type routeTableAssociation struct {
 	ID       string
 	SubnetID string
 	Main     bool
 }
 
-func (t *routeTable) main() bool {
+func (t *routeTable) isMain() bool {
 	return slices.ContainsFunc(t.Associations, func(a routeTableAssociation) bool { return a.Main })
 }
 
@@ -62,7 +61,7 @@ func (w *world) newRouteTable(vpcID string) *routeTable {
 	return t
 }
 
-// newMainRouteTable makes the table a VPC comes with.
+// newMainRouteTable creates the main route table of a new VPC.
 func (w *world) newMainRouteTable(vpcID string) {
 	t := w.newRouteTable(vpcID)
 	t.Associations = []routeTableAssociation{{ID: w.newID("rtbassoc"), Main: true}}
@@ -80,16 +79,16 @@ type routeTableIDInput struct {
 	ID string `wire:"RouteTableId"`
 }
 
-func (w *world) deleteRouteTable(in routeTableIDInput) (done, error) {
+func (w *world) deleteRouteTable(in routeTableIDInput) (successOutput, error) {
 	t, err := w.routeTable(in.ID)
 	if err != nil {
-		return done{}, err
+		return successOutput{}, err
 	}
 	if len(t.Associations) > 0 {
-		return done{}, refuse("DependencyViolation", "The routeTable '%s' has dependencies and cannot be deleted.", t.ID)
+		return successOutput{}, refuse("DependencyViolation", "The routeTable '%s' has dependencies and cannot be deleted.", t.ID)
 	}
 	w.removeRouteTable(t.ID)
-	return ok, nil
+	return success, nil
 }
 
 func (w *world) removeRouteTable(id string) {
@@ -107,8 +106,7 @@ type associateRouteTableOutput struct {
 	State string `xml:"associationState>state"`
 }
 
-// associateRouteTable succeeds when the subnet is associated with this table already, and refuses
-// when it is with another.
+// associateRouteTable succeeds if the subnet is already associated with this table, and fails if it is associated with another.
 func (w *world) associateRouteTable(in associateRouteTableInput) (associateRouteTableOutput, error) {
 	t, err := w.routeTable(in.TableID)
 	if err != nil {
@@ -186,19 +184,19 @@ func (w *world) replaceRouteTableAssociation(in replaceAssociationInput) (replac
 	return replaceAssociationOutput{a.ID, "associated"}, nil
 }
 
-func (w *world) disassociateRouteTable(in associationIDInput) (done, error) {
+func (w *world) disassociateRouteTable(in associationIDInput) (successOutput, error) {
 	t, a, err := w.association(in.AssociationID)
 	if err != nil {
-		return done{}, err
+		return successOutput{}, err
 	}
 	if a.Main {
-		return done{}, refuse("InvalidParameterValue", "cannot disassociate the main route table association %s", a.ID)
+		return successOutput{}, refuse("InvalidParameterValue", "cannot disassociate the main route table association %s", a.ID)
 	}
 	t.dropAssociation(a.ID)
-	return ok, nil
+	return success, nil
 }
 
-// dropSubnetAssociation forgets the association of a deleted subnet.
+// dropSubnetAssociation removes the association of a deleted subnet.
 func (w *world) dropSubnetAssociation(subnetID string) {
 	if t, a := w.associationOfSubnet(subnetID); t != nil {
 		t.dropAssociation(a.ID)
@@ -210,41 +208,41 @@ var routeTableFilters = filterTable[*routeTable]{
 	"vpc-id":         func(_ *world, t *routeTable) []string { return one(t.VPCID) },
 	"owner-id":       func(w *world, _ *routeTable) []string { return one(w.account()) },
 	"association.main": func(_ *world, t *routeTable) []string {
-		return t.ofAssociations(func(a routeTableAssociation) string { return flag(a.Main)[0] })
+		return t.mapAssociations(func(a routeTableAssociation) string { return boolValue(a.Main)[0] })
 	},
 	"association.subnet-id": func(_ *world, t *routeTable) []string {
-		return t.ofAssociations(func(a routeTableAssociation) string { return a.SubnetID })
+		return t.mapAssociations(func(a routeTableAssociation) string { return a.SubnetID })
 	},
 	"association.route-table-association-id": func(_ *world, t *routeTable) []string {
-		return t.ofAssociations(func(a routeTableAssociation) string { return a.ID })
+		return t.mapAssociations(func(a routeTableAssociation) string { return a.ID })
 	},
 	"association.route-table-id": func(_ *world, t *routeTable) []string {
-		return t.ofAssociations(func(routeTableAssociation) string { return t.ID })
+		return t.mapAssociations(func(routeTableAssociation) string { return t.ID })
 	},
 	"route.destination-cidr-block": func(_ *world, t *routeTable) []string {
-		return t.ofRoutes(func(r route) string { return r.IPv4 })
+		return t.mapRoutes(func(r route) string { return r.IPv4 })
 	},
 	"route.destination-ipv6-cidr-block": func(_ *world, t *routeTable) []string {
-		return t.ofRoutes(func(r route) string { return r.IPv6 })
+		return t.mapRoutes(func(r route) string { return r.IPv6 })
 	},
 	"route.gateway-id": func(_ *world, t *routeTable) []string {
-		return append(t.ofRoutes(func(r route) string { return r.Gateway }), "local")
+		return append(t.mapRoutes(func(r route) string { return r.Gateway }), "local")
 	},
 	"route.nat-gateway-id": func(_ *world, t *routeTable) []string {
-		return t.ofRoutes(func(r route) string { return r.NATGateway })
+		return t.mapRoutes(func(r route) string { return r.NATGateway })
 	},
 	"route.instance-id": func(_ *world, t *routeTable) []string {
-		return t.ofRoutes(func(r route) string { return r.Instance })
+		return t.mapRoutes(func(r route) string { return r.Instance })
 	},
 	"route.transit-gateway-id": func(_ *world, t *routeTable) []string {
-		return t.ofRoutes(func(r route) string { return r.TransitGateway })
+		return t.mapRoutes(func(r route) string { return r.TransitGateway })
 	},
 	"route.egress-only-internet-gateway-id": func(_ *world, t *routeTable) []string {
-		return t.ofRoutes(func(r route) string { return r.EgressOnly })
+		return t.mapRoutes(func(r route) string { return r.EgressOnly })
 	},
 }
 
-func (t *routeTable) ofAssociations(get func(routeTableAssociation) string) []string {
+func (t *routeTable) mapAssociations(get func(routeTableAssociation) string) []string {
 	var values []string
 	for _, a := range t.Associations {
 		values = append(values, get(a))
@@ -252,7 +250,7 @@ func (t *routeTable) ofAssociations(get func(routeTableAssociation) string) []st
 	return values
 }
 
-func (t *routeTable) ofRoutes(get func(route) string) []string {
+func (t *routeTable) mapRoutes(get func(route) string) []string {
 	var values []string
 	for _, r := range t.Routes {
 		values = append(values, get(r))

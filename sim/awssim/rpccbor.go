@@ -11,11 +11,11 @@ import (
 	"github.com/aws/smithy-go/encoding/cbor"
 )
 
-// rpcCBOR is the protocol of CloudWatch, Smithy's rpcv2Cbor: the operation in the path, CBOR in and out.
+// rpcCBOR is the protocol of CloudWatch, Smithy's rpcv2Cbor. The path names the operation, and both bodies are CBOR.
 type rpcCBOR struct {
 	// shapes is the namespace of error names.
 	shapes string
-	// legacy are the error codes of the service's former query protocol, as in [awsJSON].
+	// legacy maps error codes to those of the service's former query protocol, as in [awsJSON].
 	legacy map[string]string
 }
 
@@ -38,7 +38,7 @@ func (rpcCBOR) parse(r *http.Request, body []byte) (string, func(any) error, err
 			return refuse("SerializationException", "%v", err)
 		}
 		strict := json.NewDecoder(bytes.NewReader(text))
-		strict.DisallowUnknownFields() // what is not simulated must not be ignored
+		strict.DisallowUnknownFields() // reject parameters that are not simulated
 		if err := strict.Decode(in); err != nil {
 			return refuse("SerializationException", "%v", err)
 		}
@@ -47,11 +47,11 @@ func (rpcCBOR) parse(r *http.Request, body []byte) (string, func(any) error, err
 	return path.Base(r.URL.Path), decode, nil
 }
 
-func (rpcCBOR) answer(_, requestID string, out any) (response, error) {
+func (rpcCBOR) encodeResult(_, requestID string, out any) (response, error) {
 	return cborResponse(http.StatusOK, requestID, out), nil
 }
 
-func (p rpcCBOR) refusal(requestID string, e *apiError) response {
+func (p rpcCBOR) encodeError(requestID string, e *apiError) response {
 	body := struct {
 		Type    string `json:"__type"`
 		Message string `json:"message"`

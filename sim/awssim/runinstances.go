@@ -17,9 +17,9 @@ type templateVersionReference struct {
 	Version string
 }
 
-// templateData finds the data of a launch template version; text is a number, $Latest or $Default.
+// templateData returns a launch template and the referenced version, which is a number, $Latest or $Default.
 func (w *world) templateData(ref templateVersionReference) (*launchTemplate, *launchTemplateVersion, error) {
-	t, err := w.referenced(ref.templateReference)
+	t, err := w.referencedTemplate(ref.templateReference)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -31,15 +31,15 @@ func (w *world) runInstances(in runInstancesInput) (reservationXML, error) {
 	if in.MinCount < 1 || in.MaxCount < in.MinCount {
 		return reservationXML{}, refuse("InvalidParameterValue", "Value (%d) for parameter maxCount is invalid.", in.MaxCount)
 	}
-	id, err := w.once("RunInstances", in.ClientToken, in, w.reserved, func() (string, error) { return w.launchAll(in) })
+	id, err := w.once("RunInstances", in.ClientToken, in, w.reservationExists, func() (string, error) { return w.launchAll(in) })
 	if err != nil {
 		return reservationXML{}, err
 	}
 	return w.reservationXML(id), nil
 }
 
-// reserved says whether instances of a reservation are still shown.
-func (w *world) reserved(id string) bool {
+// reservationExists reports whether any instance of a reservation is still listed.
+func (w *world) reservationExists(id string) bool {
 	for _, i := range w.Instances {
 		if i.ReservationID == id {
 			return true
@@ -48,16 +48,16 @@ func (w *world) reserved(id string) bool {
 	return false
 }
 
-// rehearse refuses what can never be launched.
-func (in runInstancesInput) rehearse(w *world) error {
+// validateDryRun rejects a request that could never launch an instance.
+func (in runInstancesInput) validateDryRun(w *world) error {
 	request, err := in.request(w)
 	if err == nil {
-		_, _, err = w.plan(request)
+		_, _, err = w.planLaunch(request)
 	}
 	return err
 }
 
-// request lays what the caller says over what the template says.
+// request applies the caller's parameters on top of the launch template.
 func (in runInstancesInput) request(w *world) (launchRequest, error) {
 	request := launchRequest{Data: in.launchTemplateData, SubnetID: in.SubnetID, ClientToken: in.ClientToken}
 	if in.LaunchTemplate != nil {
@@ -70,7 +70,7 @@ func (in runInstancesInput) request(w *world) (launchRequest, error) {
 	return request, checkUserData(request.Data.UserData)
 }
 
-// launchAll launches as many instances as asked for, or none; they share a reservation.
+// launchAll launches between MinCount and MaxCount instances in one reservation, or none.
 func (w *world) launchAll(in runInstancesInput) (reservation string, err error) {
 	request, err := in.request(w)
 	if err != nil {
@@ -80,7 +80,7 @@ func (w *world) launchAll(in runInstancesInput) (reservation string, err error) 
 	for range in.MaxCount {
 		i, err := w.launch(request)
 		if err != nil && len(launched) < in.MinCount {
-			w.undo(launched)
+			w.rollBackLaunches(launched)
 			return "", err
 		}
 		if err != nil {
@@ -89,11 +89,11 @@ func (w *world) launchAll(in runInstancesInput) (reservation string, err error) 
 		launched = append(launched, i)
 		i.ReservationID = launched[0].ReservationID
 	}
-	return launched[0].ReservationID, nil //nolint:nilerr // AWS is content with MinCount
+	return launched[0].ReservationID, nil //nolint:nilerr // the call succeeds once MinCount is reached
 }
 
-// undo takes back launches that AWS would not have begun.
-func (w *world) undo(launched []*instance) {
+// rollBackLaunches removes the instances of a failed request. AWS would not have launched them at all.
+func (w *world) rollBackLaunches(launched []*instance) {
 	for _, i := range launched {
 		w.deleteInterface(w.interfaceOf(i.ID).ID)
 		w.releaseVolumes(i.ID)
@@ -118,14 +118,14 @@ type terminateInstancesOutput struct {
 
 type terminateInstancesInput struct {
 	instanceIDsInput
-	// SkipOSShutdown ends what runs on an instance without asking it to, and is as quick here.
+	// SkipOSShutdown skips the graceful shutdown of the operating system. It makes no difference in the simulator.
 	SkipOSShutdown bool `wire:"SkipOsShutdown"`
 }
 
-// terminateInstances ends instances; those already ended are no error.
+// terminateInstances terminates instances. An instance that is already terminated is not an error.
 func (w *world) terminateInstances(in terminateInstancesInput) (terminateInstancesOutput, error) {
 	if len(in.InstanceIDs) == 0 {
-		return terminateInstancesOutput{}, missing("InstanceId")
+		return terminateInstancesOutput{}, missingParameter("InstanceId")
 	}
 	var list []*instance
 	for _, id := range in.InstanceIDs {
@@ -154,20 +154,20 @@ type modifyInstanceAttributeInput struct {
 	SourceDestCheck    *attributeFlag
 }
 
-// attributeFlag is how EC2 sends a boolean attribute: Attribute.Value=true.
+// attributeFlag is a boolean attribute in an EC2 request: Attribute.Value=true.
 type attributeFlag struct {
 	Value bool
 }
 
-// modifyInstanceAttribute changes termination protection. The source/destination check is accepted
-// and has no effect: the simulated network routes nothing.
-func (w *world) modifyInstanceAttribute(in modifyInstanceAttributeInput) (done, error) {
+// modifyInstanceAttribute changes termination protection. It accepts the source/destination check but ignores it, because
+// the simulated network does no routing.
+func (w *world) modifyInstanceAttribute(in modifyInstanceAttributeInput) (successOutput, error) {
 	i, err := w.instance(in.InstanceID)
 	if err != nil {
-		return done{}, err
+		return successOutput{}, err
 	}
 	if in.DisableTermination != nil {
 		i.Data.DisableTermination = &in.DisableTermination.Value
 	}
-	return ok, nil
+	return success, nil
 }

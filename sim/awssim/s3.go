@@ -10,45 +10,45 @@ import (
 	"strings"
 )
 
-// s3Operations is all of S3 that the simulator knows: buckets and whole objects. Reads are of the
-// present even where other services read stale, as S3 promises.
+// s3Operations are the simulated S3 operations, on buckets and whole objects. As S3 guarantees, reads are strongly
+// consistent, even when other services return stale reads.
 var s3Operations = map[string]operation{
-	"ListBuckets":       present((*world).listBuckets),
+	"ListBuckets":       readsConsistently((*world).listBuckets),
 	"CreateBucket":      mutates((*world).createBucket),
-	"HeadBucket":        present((*world).headBucket),
-	"GetBucketLocation": present((*world).getBucketLocation),
+	"HeadBucket":        readsConsistently((*world).headBucket),
+	"GetBucketLocation": readsConsistently((*world).getBucketLocation),
 	"DeleteBucket":      mutates((*world).deleteBucket),
-	"ListObjectsV2":     present((*world).listObjects),
+	"ListObjectsV2":     readsConsistently((*world).listObjects),
 	"PutObject":         mutates((*world).putObject),
-	"GetObject":         present((*world).getObject),
-	"HeadObject":        present((*world).headObject),
+	"GetObject":         readsConsistently((*world).getObject),
+	"HeadObject":        readsConsistently((*world).headObject),
 	"DeleteObject":      mutates((*world).deleteObject),
 	"DeleteObjects":     mutates((*world).deleteObjects),
 
 	// bucketpolicy.go
-	"GetObjectAcl":               present((*world).getObjectACL),
-	"GetBucketEncryption":        present((*world).getBucketEncryption),
-	"GetBucketPolicy":            present((*world).getBucketPolicy),
-	"GetBucketOwnershipControls": present((*world).getBucketOwnershipControls),
-	"GetBucketPolicyStatus":      present((*world).getBucketPolicyStatus),
+	"GetObjectAcl":               readsConsistently((*world).getObjectACL),
+	"GetBucketEncryption":        readsConsistently((*world).getBucketEncryption),
+	"GetBucketPolicy":            readsConsistently((*world).getBucketPolicy),
+	"GetBucketOwnershipControls": readsConsistently((*world).getBucketOwnershipControls),
+	"GetBucketPolicyStatus":      readsConsistently((*world).getBucketPolicyStatus),
 	"PutBucketPolicy":            mutates((*world).putBucketPolicy),
 	"DeletePublicAccessBlock":    mutates((*world).deletePublicAccessBlock),
 
 	// bucketlifecycle.go
-	"GetBucketVersioning":             present((*world).getBucketVersioning),
+	"GetBucketVersioning":             readsConsistently((*world).getBucketVersioning),
 	"PutBucketVersioning":             mutates((*world).putBucketVersioning),
-	"GetBucketLifecycleConfiguration": present((*world).getBucketLifecycle),
+	"GetBucketLifecycleConfiguration": readsConsistently((*world).getBucketLifecycle),
 	"PutBucketLifecycleConfiguration": mutates((*world).putBucketLifecycle),
 }
 
-// present makes the row of a read that is never stale.
-func present[In, Out any](f func(*world, In) (Out, error)) operation {
+// readsConsistently returns an operation for a read that is never stale.
+func readsConsistently[In, Out any](f func(*world, In) (Out, error)) operation {
 	return operation{strong: true, run: typed(f)}
 }
 
-// s3Request is the input of all operations: S3 says more in headers than other services do.
+// s3Request is the input of all S3 operations. S3 puts more parameters in headers than other services do.
 type s3Request struct {
-	// Region is the one that the request is signed for.
+	// Region is the region that the request is signed for.
 	Region      string
 	Bucket, Key string
 	Query       url.Values
@@ -56,19 +56,19 @@ type s3Request struct {
 	Body        []byte
 }
 
-// s3Answer is the output of all operations.
-type s3Answer struct {
+// s3Response is the output of all S3 operations.
+type s3Response struct {
 	status int // 0 means 200
 	header map[string]string
 	xml    any // nil for none
 	data   string
 }
 
-// s3Route is how an operation is asked for: a method, on an object or not, with certain parameters.
+// s3Route maps a method, a level (account, bucket or object) and query parameters to an operation.
 type s3Route struct {
 	method, level string
 	operation     string
-	required      string // a parameter, perhaps with =value
+	required      string // a query parameter, optionally with =value
 	optional      []string
 }
 
@@ -100,9 +100,8 @@ var s3Routes = []s3Route{
 	{http.MethodPut, onBucket, "PutBucketLifecycleConfiguration", "lifecycle", nil},
 }
 
-// takes reports whether the parameters are those of the route. The SDK names the operation in one
-// more, x-id.
-func (r s3Route) takes(query url.Values) bool {
+// matchesQuery reports whether the query parameters match the route. It ignores x-id, in which the SDK names the operation.
+func (r s3Route) matchesQuery(query url.Values) bool {
 	name, value, _ := strings.Cut(r.required, "=")
 	if name != "" && (!query.Has(name) || query.Get(name) != value) {
 		return false
@@ -115,7 +114,7 @@ func (r s3Route) takes(query url.Values) bool {
 	return true
 }
 
-// s3XML is the protocol of S3: like Route 53's in kind, and in no detail.
+// s3XML is the protocol of S3. Like Route 53's, it is REST with XML, but all details differ.
 type s3XML struct{}
 
 func (s3XML) parse(r *http.Request, body []byte) (string, func(any) error, error) {
@@ -128,10 +127,10 @@ func (s3XML) parse(r *http.Request, body []byte) (string, func(any) error, error
 		level = onBucket
 	}
 	for _, route := range s3Routes {
-		if route.method != r.Method || route.level != level || !route.takes(r.URL.Query()) {
+		if route.method != r.Method || route.level != level || !route.matchesQuery(r.URL.Query()) {
 			continue
 		}
-		if name, strange := strangeHeader(r.Header); strange {
+		if name, unsupported := findUnsupportedHeader(r.Header); unsupported {
 			return "", nil, notImplemented("the header " + name)
 		}
 		request := s3Request{Region: signedRegion(r), Bucket: bucket, Key: key, Query: r.URL.Query(), Header: r.Header, Body: body}
@@ -140,12 +139,12 @@ func (s3XML) parse(r *http.Request, body []byte) (string, func(any) error, error
 	return "", nil, notImplemented(r.Method + " of " + level + " with ?" + r.URL.RawQuery)
 }
 
-// notImplemented is S3's own refusal; what is not simulated must not be ignored.
+// notImplemented returns S3's NotImplemented error. Features that are not simulated are rejected instead of ignored.
 func notImplemented(what string) *apiError {
 	return refuseStatus(http.StatusNotImplemented, "NotImplemented", "A header or parameter you provided implies functionality that is not implemented: %s", what)
 }
 
-// bucketAndKey reads both styles: the bucket as the first label of the host, or of the path.
+// bucketAndKey returns the bucket and the key of a virtual-hosted-style or path-style request.
 func bucketAndKey(host, path string) (bucket, key string) {
 	if name, _, err := net.SplitHostPort(host); err == nil {
 		host = name
@@ -166,26 +165,26 @@ func signedRegion(r *http.Request) string {
 	return ""
 }
 
-func (s3XML) answer(_, requestID string, out any) (response, error) {
-	a := out.(s3Answer)
-	answer := response{status: max(a.status, http.StatusOK), contentType: "application/xml", header: map[string]string{"x-amz-request-id": requestID}}
-	maps.Copy(answer.header, a.header)
-	if answer.header["Content-Type"] != "" {
-		answer.contentType = answer.header["Content-Type"]
+func (s3XML) encodeResult(_, requestID string, out any) (response, error) {
+	a := out.(s3Response)
+	resp := response{status: max(a.status, http.StatusOK), contentType: "application/xml", header: map[string]string{"x-amz-request-id": requestID}}
+	maps.Copy(resp.header, a.header)
+	if resp.header["Content-Type"] != "" {
+		resp.contentType = resp.header["Content-Type"]
 	}
-	answer.body = []byte(a.data)
+	resp.body = []byte(a.data)
 	if a.xml != nil {
 		text, err := xml.Marshal(a.xml)
 		if err != nil {
 			return response{}, err
 		}
-		answer.body = append([]byte(xml.Header), text...)
+		resp.body = append([]byte(xml.Header), text...)
 	}
-	return answer, nil
+	return resp, nil
 }
 
-func (s3XML) refusal(requestID string, e *apiError) response {
-	if e.Code == "Throttling" { // S3's word for it
+func (s3XML) encodeError(requestID string, e *apiError) response {
+	if e.Code == "Throttling" { // S3 calls it SlowDown
 		e = refuseStatus(http.StatusServiceUnavailable, "SlowDown", "Please reduce your request rate.")
 	}
 	r, _ := xmlResponse(e.Status, struct {
@@ -202,19 +201,19 @@ func (s3XML) refusal(requestID string, e *apiError) response {
 	return r
 }
 
-// plainHeaders are those that S3 reads and the simulator need not, or keeps as they are.
-var plainHeaders = []string{
+// acceptedHeaders are the S3 headers that the simulator can ignore or store unchanged.
+var acceptedHeaders = []string{
 	"x-amz-date", "x-amz-content-sha256", "x-amz-security-token", "x-amz-user-agent", "x-amz-decoded-content-length", "x-amz-trailer",
 	"x-amz-sdk-checksum-algorithm", "x-amz-checksum-mode", "x-amz-checksum-algorithm", "x-amz-request-payer", "x-amz-expected-bucket-owner", "x-amz-acl",
 	transitionMinimumHeader,
 }
 
-// strangeHeader finds one that asks for something that the simulator does not do.
-func strangeHeader(header http.Header) (string, bool) {
+// findUnsupportedHeader returns a header that requests a feature that is not simulated, if there is one.
+func findUnsupportedHeader(header http.Header) (string, bool) {
 	for name := range header {
 		name = strings.ToLower(name)
 		kept := strings.HasPrefix(name, "x-amz-meta-") || strings.HasPrefix(name, "x-amz-checksum-") || strings.HasPrefix(name, "x-amz-server-side-encryption")
-		if strings.HasPrefix(name, "x-amz-") && !kept && !slices.Contains(plainHeaders, name) {
+		if strings.HasPrefix(name, "x-amz-") && !kept && !slices.Contains(acceptedHeaders, name) {
 			return name, true
 		}
 	}

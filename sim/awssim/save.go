@@ -8,17 +8,17 @@ import (
 	"time"
 )
 
-// savedRegion is what [Region.Save] writes. Faults, policies and principals are configuration, and are not in it.
+// savedRegion is the format that [Region.Save] writes. It omits faults, policies and principals, which are configuration.
 type savedRegion struct {
 	State  *state
 	Images map[string]image
 	Trail  []trailEvent
-	Random []byte // the generator of IDs, so that none is given twice
+	Random []byte // the state of the ID generator, so that no ID is reused
 	Named  map[string]uint64
 }
 
-// Save returns everything that exists in the account, as JSON for [Region.Restore]. The content of volumes is not in it: that
-// is in [Config.Dir]. Save fails while a resource is being created or deleted, because timers cannot be saved.
+// Save returns everything that exists in the account, as JSON for [Region.Restore]. The contents of volumes stay in
+// [Config.Dir]. Save fails while a resource is being created or deleted, because timers cannot be saved.
 func (r *Region) Save() ([]byte, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -29,7 +29,7 @@ func (r *Region) Save() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return json.Marshal(savedRegion{State: r.world.state, Images: r.images, Trail: r.trail, Random: random, Named: r.ids.named})
+	return json.Marshal(savedRegion{State: r.world.state, Images: r.images, Trail: r.trail, Random: random, Named: r.ids.countByName})
 }
 
 func (w *world) checkStable() error {
@@ -63,7 +63,7 @@ func (w *world) checkStable() error {
 	return errors.Join(problems...)
 }
 
-// Restore makes a new region continue from what [Region.Save] returned. Its running instances boot again.
+// Restore loads the output of [Region.Save] into a new region. Running instances boot again.
 func (r *Region) Restore(data []byte) error {
 	var saved savedRegion
 	source := new(rand.PCG)
@@ -74,7 +74,7 @@ func (r *Region) Restore(data []byte) error {
 		w.state = saved.State
 		r.images = saved.Images
 		r.trail = saved.Trail
-		r.ids.named = saved.Named
+		r.ids.countByName = saved.Named
 		*r.ids.source = *source
 		w.restartTimers()
 		for _, i := range sortedRows(w.Instances) {
@@ -86,22 +86,22 @@ func (r *Region) Restore(data []byte) error {
 	return nil
 }
 
-// restartTimers starts all that repeats.
+// restartTimers restarts all periodic work.
 func (w *world) restartTimers() {
 	for _, g := range sortedRows(w.ScalingGroups) {
-		w.watch(g)
+		w.watchScalingGroup(g)
 		for _, action := range sortedRows(g.Schedule) {
-			w.arm(g.Name, *action)
+			w.scheduleNextRun(g.Name, *action)
 		}
 	}
 	for _, g := range sortedRows(w.TargetGroups) {
 		for _, t := range sortedRows(g.Targets) {
-			w.region.probeAfter(time.Duration(g.Check.Interval)*time.Second, probed{g.ARN, t.key(), t.Since})
+			w.region.probeAfter(time.Duration(g.Check.Interval)*time.Second, targetRegistration{g.ARN, t.key(), t.Since})
 		}
 	}
 	for _, b := range sortedRows(w.Classic) {
 		for id, m := range b.Members {
-			w.region.probeClassicAfter(time.Duration(b.Check.Interval)*time.Second, classicProbed{b.Name, id, m.Since})
+			w.region.probeClassicAfter(time.Duration(b.Check.Interval)*time.Second, classicRegistration{b.Name, id, m.Since})
 		}
 	}
 	for name, a := range w.Alarms {

@@ -5,19 +5,18 @@ import (
 	"strings"
 )
 
-// scalingPolicy moves the desired capacity of a group. The simulator's instances have no load, so that
-// none is ever moved.
+// scalingPolicy adjusts the desired capacity of a group. Simulated instances have no load, so a policy never takes effect.
 type scalingPolicy struct {
 	Name     string
 	ARN      string
 	Type     string
 	Disabled bool
 	Tracking *targetTracking
-	// Alarms are the names of those that AWS keeps for the policy.
+	// Alarms are the names of the alarms that AWS manages for the policy.
 	Alarms []string
 }
 
-// targetTracking is the setting of a policy of that type, in both directions.
+// targetTracking is the configuration of a target tracking policy, in requests and responses.
 type targetTracking struct {
 	Predefined     *predefinedMetric `wire:"PredefinedMetricSpecification" xml:"PredefinedMetricSpecification,omitempty"`
 	TargetValue    float64
@@ -29,7 +28,7 @@ type predefinedMetric struct {
 	Label string `wire:"ResourceLabel" xml:"ResourceLabel,omitempty"`
 }
 
-// predefinedMetrics are those that AWS knows.
+// predefinedMetrics are the valid values of PredefinedMetricType.
 var predefinedMetrics = []string{"ASGAverageCPUUtilization", "ASGAverageNetworkIn", "ASGAverageNetworkOut", "ALBRequestCountPerTarget"}
 
 const (
@@ -66,8 +65,7 @@ type putScalingPolicyOutput struct {
 	Alarms    members[scalingPolicyAlarmXML]
 }
 
-// putScalingPolicy makes a policy or replaces the one of that name. Of the types only target tracking
-// is known.
+// putScalingPolicy creates or replaces a policy. Only target tracking policies are simulated.
 func (w *world) putScalingPolicy(in putScalingPolicyInput) (putScalingPolicyOutput, error) {
 	g, err := w.scalingGroup(in.AutoScalingGroupName)
 	if err != nil {
@@ -84,7 +82,7 @@ func (w *world) putScalingPolicy(in putScalingPolicyInput) (putScalingPolicyOutp
 		p = w.newScalingPolicy(g, in.PolicyName)
 		g.Scaling[p.Name] = p
 	}
-	w.keepAlarms(g, p, in.TargetTrackingConfiguration.TargetValue)
+	w.putPolicyAlarms(g, p, in.TargetTrackingConfiguration.TargetValue)
 	p.Tracking, p.Disabled = in.TargetTrackingConfiguration, in.Enabled != nil && !*in.Enabled
 	return putScalingPolicyOutput{p.ARN, w.policyAlarms(p)}, nil
 }
@@ -118,9 +116,9 @@ func (w *world) newScalingPolicy(g *scalingGroup, name string) *scalingPolicy {
 	return p
 }
 
-// keepAlarms makes the two alarms by which AWS hears of a metric that is off its target. They check
-// the load of instances, of which the simulator has no data.
-func (w *world) keepAlarms(g *scalingGroup, p *scalingPolicy, target float64) {
+// putPolicyAlarms creates or replaces the policy's two alarms, for a metric above and below its target. They monitor
+// instance load, for which the simulator has no data.
+func (w *world) putPolicyAlarms(g *scalingGroup, p *scalingPolicy, target float64) {
 	comparisons := []string{"GreaterThanThreshold", "LessThanThreshold"}
 	for i, name := range p.Alarms {
 		settings := alarmSettings{
@@ -134,7 +132,7 @@ func (w *world) keepAlarms(g *scalingGroup, p *scalingPolicy, target float64) {
 	}
 }
 
-// removePolicy takes a policy off its group, with its alarms.
+// removePolicy deletes a policy and its alarms.
 func (w *world) removePolicy(g *scalingGroup, p *scalingPolicy) {
 	for _, name := range p.Alarms {
 		if a := w.Alarms[name]; a != nil {
@@ -165,7 +163,7 @@ type describeScalingPoliciesOutput struct {
 }
 
 func (w *world) describeScalingPolicies(in describeScalingPoliciesInput) (describeScalingPoliciesOutput, error) {
-	wanted := func(p *scalingPolicy) bool {
+	isSelected := func(p *scalingPolicy) bool {
 		return (len(in.PolicyNames) == 0 || slices.Contains(in.PolicyNames, p.Name) || slices.Contains(in.PolicyNames, p.ARN)) &&
 			(len(in.PolicyTypes) == 0 || slices.Contains(in.PolicyTypes, p.Type))
 	}
@@ -175,18 +173,18 @@ func (w *world) describeScalingPolicies(in describeScalingPoliciesInput) (descri
 			continue
 		}
 		for _, p := range sortedRows(g.Scaling) {
-			if wanted(p) {
+			if isSelected(p) {
 				list = append(list, scalingPolicyXML{g.Name, p.Name, p.ARN, p.Type, w.policyAlarms(p), p.Tracking, !p.Disabled})
 			}
 		}
 	}
-	cut, next, err := scalingList(list, func(x scalingPolicyXML) string { return x.GroupName + "\x00" + x.Name }, in.scalingPage)
-	return describeScalingPoliciesOutput{members[scalingPolicyXML]{cut}, next}, err
+	pageItems, next, err := scalingList(list, func(x scalingPolicyXML) string { return x.GroupName + "\x00" + x.Name }, in.scalingPage)
+	return describeScalingPoliciesOutput{members[scalingPolicyXML]{pageItems}, next}, err
 }
 
 type deleteScalingPolicyInput struct {
 	AutoScalingGroupName string
-	PolicyName           string // or its ARN, which tells the group, too
+	PolicyName           string // or the policy's ARN, which also identifies the group
 }
 
 func (w *world) deleteScalingPolicy(in deleteScalingPolicyInput) (none, error) {

@@ -13,14 +13,14 @@ type scheduledAction struct {
 	ARN        string
 	Recurrence string
 	TimeZone   string
-	Start, End time.Time // zero for none
+	Start, End time.Time // zero if unset
 	Min        *int
 	Max        *int
 	Desired    *int
-	Made       string // tells the action from the one it was before it was put again
+	Made       string // changes on every put, which invalidates earlier timers
 }
 
-// maxScheduledActions: https://docs.aws.amazon.com/autoscaling/ec2/userguide/ec2-auto-scaling-quotas.html
+// maxScheduledActions is the quota per group: https://docs.aws.amazon.com/autoscaling/ec2/userguide/ec2-auto-scaling-quotas.html
 const maxScheduledActions = 125
 
 type putScheduledActionInput struct {
@@ -36,21 +36,21 @@ type putScheduledActionInput struct {
 	DesiredCapacity      *int
 }
 
-// scalingName: Auto Scaling takes no colon in the names of policies and actions.
+// scalingName matches valid names of policies and scheduled actions. Auto Scaling does not allow colons in them.
 var scalingName = regexp.MustCompile(`^[^:]{1,255}$`)
 
-// putScheduledAction makes an action, or changes what is sent of the one of that name.
+// putScheduledAction creates an action, or updates the given fields of an existing one.
 func (w *world) putScheduledAction(in putScheduledActionInput) (none, error) {
 	return w.onScalingGroup(in.AutoScalingGroupName, func(g *scalingGroup) error {
 		a := scheduledAction{Name: in.ScheduledActionName}
-		if present, exists := g.Schedule[in.ScheduledActionName]; exists {
-			a = *present
+		if existing, exists := g.Schedule[in.ScheduledActionName]; exists {
+			a = *existing
 		} else if len(g.Schedule) >= maxScheduledActions {
 			return refuse("LimitExceeded", "ScheduledAction limit exceeded for the group %s", g.Name)
 		}
 		a.ARN = cmp.Or(a.ARN, w.arn("autoscaling", "scheduledUpdateGroupAction:"+w.region.ids.uuid()+":autoScalingGroupName/"+g.Name+":scheduledActionName/"+a.Name))
 		a.Made = w.region.ids.uuid()
-		a.take(in)
+		a.update(in)
 		if err := a.check(w.now()); err != nil {
 			return err
 		}
@@ -60,12 +60,12 @@ func (w *world) putScheduledAction(in putScheduledActionInput) (none, error) {
 			}
 		}
 		g.Schedule[a.Name] = &a
-		w.arm(g.Name, a)
+		w.scheduleNextRun(g.Name, a)
 		return nil
 	})
 }
 
-func (a *scheduledAction) take(in putScheduledActionInput) {
+func (a *scheduledAction) update(in putScheduledActionInput) {
 	a.Recurrence, a.TimeZone = cmp.Or(in.Recurrence, a.Recurrence), cmp.Or(in.TimeZone, a.TimeZone)
 	if start := cmp.Or(in.StartTime, in.Time); !start.IsZero() {
 		a.Start = start
@@ -77,14 +77,14 @@ func (a *scheduledAction) take(in putScheduledActionInput) {
 }
 
 func (a *scheduledAction) check(now time.Time) error {
-	_, timed := parseCron(a.Recurrence)
+	_, validCron := parseCron(a.Recurrence)
 	_, zoneErr := time.LoadLocation(a.TimeZone)
 	switch {
 	case !scalingName.MatchString(a.Name):
 		return invalidScaling("Invalid scheduled action name '%s'", a.Name)
 	case a.Recurrence == "" && a.Start.IsZero():
 		return invalidScaling("Recurrence or StartTime must be specified")
-	case a.Recurrence != "" && !timed:
+	case a.Recurrence != "" && !validCron:
 		return invalidScaling("Given recurrence string: %s is invalid", a.Recurrence)
 	case zoneErr != nil:
 		return invalidScaling("Invalid TimeZone '%s'", a.TimeZone)
@@ -98,7 +98,7 @@ func (a *scheduledAction) check(now time.Time) error {
 	return nil
 }
 
-// nextTime is when the action is due after a moment; zero for never again.
+// nextTime returns the first time after the given one at which the action is due, or zero if there is none.
 func (a *scheduledAction) nextTime(after time.Time) time.Time {
 	due := a.Start
 	if times, ok := parseCron(a.Recurrence); ok {
@@ -117,8 +117,8 @@ func (a *scheduledAction) nextTime(after time.Time) time.Time {
 	return due
 }
 
-// arm waits for the action's next time, unless it is put again or deleted before.
-func (w *world) arm(group string, a scheduledAction) {
+// scheduleNextRun sets a timer for the action's next run. The timer does nothing if the action was updated or deleted meanwhile.
+func (w *world) scheduleNextRun(group string, a scheduledAction) {
 	due := a.nextTime(w.now())
 	if due.IsZero() {
 		return
@@ -128,22 +128,22 @@ func (w *world) arm(group string, a scheduledAction) {
 		if !exists || g.Deleting || g.Schedule[a.Name] == nil || g.Schedule[a.Name].Made != a.Made {
 			return
 		}
-		if g.does("ScheduledActions") {
+		if g.isProcessActive("ScheduledActions") {
 			g.resize(a)
 		}
 		if a.Recurrence == "" {
 			delete(g.Schedule, a.Name)
 		}
-		w.arm(group, a)
+		w.scheduleNextRun(group, a)
 	})
 }
 
-// resize does what an action says. A capacity that it does not set moves into the new bounds.
+// resize applies the sizes of an action. It clamps the desired capacity to the new bounds.
 func (g *scalingGroup) resize(a scheduledAction) {
-	assign(&g.Min, a.Min)
-	assign(&g.Max, a.Max)
+	assignIfSet(&g.Min, a.Min)
+	assignIfSet(&g.Max, a.Max)
 	g.Max = max(g.Min, g.Max)
-	assign(&g.Desired, a.Desired)
+	assignIfSet(&g.Desired, a.Desired)
 	g.Desired = min(max(g.Desired, g.Min), g.Max)
 }
 
@@ -181,21 +181,21 @@ func (w *world) describeScheduledActions(in describeScheduledActionsInput) (desc
 		}
 		for _, a := range sortedRows(g.Schedule) {
 			x := w.scheduledActionXML(g, a)
-			if (len(in.ScheduledActionNames) == 0 || slices.Contains(in.ScheduledActionNames, a.Name)) && x.within(in.StartTime, in.EndTime) {
+			if (len(in.ScheduledActionNames) == 0 || slices.Contains(in.ScheduledActionNames, a.Name)) && x.startsBetween(in.StartTime, in.EndTime) {
 				list = append(list, x)
 			}
 		}
 	}
-	cut, next, err := scalingList(list, func(x scheduledActionXML) string { return x.GroupName + "\x00" + x.Name }, in.scalingPage)
-	return describeScheduledActionsOutput{members[scheduledActionXML]{cut}, next}, err
+	pageItems, next, err := scalingList(list, func(x scheduledActionXML) string { return x.GroupName + "\x00" + x.Name }, in.scalingPage)
+	return describeScheduledActionsOutput{members[scheduledActionXML]{pageItems}, next}, err
 }
 
-// within reports whether the next time of the action is between two moments; zero for open ends.
-func (x scheduledActionXML) within(start, end time.Time) bool {
+// startsBetween reports whether the action's next run, if any, is between start and end. A zero time means no bound.
+func (x scheduledActionXML) startsBetween(start, end time.Time) bool {
 	return x.StartTime == nil || (start.IsZero() || !x.StartTime.Before(start)) && (end.IsZero() || !x.StartTime.After(end))
 }
 
-// scheduledActionXML shows the next time as the start, as AWS does for what recurs.
+// scheduledActionXML reports the next run as the start time, as AWS does for recurring actions.
 func (w *world) scheduledActionXML(g *scalingGroup, a *scheduledAction) scheduledActionXML {
 	x := scheduledActionXML{
 		GroupName: g.Name, Name: a.Name, ARN: a.ARN, Recurrence: a.Recurrence, TimeZone: a.TimeZone, Min: a.Min, Max: a.Max, Desired: a.Desired,

@@ -10,7 +10,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
 )
 
-func (f *fleet) schedule(t *testing.T, name, recurrence, zone string, low, high int32) error {
+func (f *scalingFixture) schedule(t *testing.T, name, recurrence, zone string, low, high int32) error {
 	t.Helper()
 	in := &asg.PutScheduledUpdateGroupActionInput{
 		AutoScalingGroupName: aws.String("nodes"), ScheduledActionName: &name, Recurrence: &recurrence, MinSize: &low, MaxSize: &high,
@@ -22,18 +22,18 @@ func (f *fleet) schedule(t *testing.T, name, recurrence, zone string, low, high 
 	return err
 }
 
-func (f *fleet) wantSizes(t *testing.T, low, desired, high int32) {
+func (f *scalingFixture) wantSizes(t *testing.T, low, desired, high int32) {
 	t.Helper()
 	if g := f.describe(t, "nodes"); *g.MinSize != low || *g.DesiredCapacity != desired || *g.MaxSize != high {
-		t.Errorf("at %s the group is %d ≤ %d ≤ %d, want %d ≤ %d ≤ %d", f.clock.Now().Format(time.RFC3339),
+		t.Errorf("at %s, min ≤ desired ≤ max is %d ≤ %d ≤ %d, want %d ≤ %d ≤ %d", f.clock.Now().Format(time.RFC3339),
 			*g.MinSize, *g.DesiredCapacity, *g.MaxSize, low, desired, high)
 	}
 }
 
-// The world begins at noon UTC on Saturday, the 1st of August 2026.
+// The clock starts at noon UTC on Saturday, 1 August 2026.
 func TestScheduledActionsFireAgainAndAgain(t *testing.T) {
-	f := newFleet(t)
-	f.group(t, "nodes", 2, 4)
+	f := newScalingFixture(t)
+	f.createGroupAndWait(t, "nodes", 2, 4)
 	for _, err := range []error{f.schedule(t, "day", "0 6 * * MON-FRI", "Europe/Berlin", 3, 6), f.schedule(t, "night", "30 19 * * *", "", 1, 1)} {
 		if err != nil {
 			t.Fatal(err)
@@ -51,7 +51,7 @@ func TestScheduledActionsFireAgainAndAgain(t *testing.T) {
 
 	out := call(f.asg.DescribeScheduledActions(t.Context(), &asg.DescribeScheduledActionsInput{AutoScalingGroupName: aws.String("nodes")})).must(t)
 	if next := out.ScheduledUpdateGroupActions[0].StartTime; !next.Equal(time.Date(2026, 8, 4, 4, 0, 0, 0, time.UTC)) {
-		t.Errorf("the day begins next at %s", next)
+		t.Errorf("next run of action day = %s, want 2026-08-04 04:00 UTC", next)
 	}
 	call(f.asg.DeleteScheduledAction(t.Context(), &asg.DeleteScheduledActionInput{AutoScalingGroupName: aws.String("nodes"), ScheduledActionName: aws.String("day")})).must(t)
 	f.clock.Advance(24 * time.Hour)
@@ -59,8 +59,8 @@ func TestScheduledActionsFireAgainAndAgain(t *testing.T) {
 }
 
 func TestASuspendedScheduleRests(t *testing.T) {
-	f := newFleet(t)
-	f.group(t, "nodes", 2, 4)
+	f := newScalingFixture(t)
+	f.createGroupAndWait(t, "nodes", 2, 4)
 	call(f.asg.SuspendProcesses(t.Context(), &asg.SuspendProcessesInput{AutoScalingGroupName: aws.String("nodes"), ScalingProcesses: []string{"ScheduledActions"}})).must(t)
 	if err := f.schedule(t, "night", "30 19 * * *", "", 1, 1); err != nil {
 		t.Fatal(err)
@@ -70,8 +70,8 @@ func TestASuspendedScheduleRests(t *testing.T) {
 }
 
 func TestAnActionPutAgainFiresOnceWithItsNewNumbers(t *testing.T) {
-	f := newFleet(t)
-	f.group(t, "nodes", 2, 4)
+	f := newScalingFixture(t)
+	f.createGroupAndWait(t, "nodes", 2, 4)
 	for _, size := range []int32{1, 3} {
 		if err := f.schedule(t, "night", "30 19 * * *", "", size, size); err != nil {
 			t.Fatal(err)
@@ -82,8 +82,8 @@ func TestAnActionPutAgainFiresOnceWithItsNewNumbers(t *testing.T) {
 }
 
 func TestScalingRefusesWhatAWSRefuses(t *testing.T) {
-	f := newFleet(t)
-	f.group(t, "nodes", 1, 2)
+	f := newScalingFixture(t)
+	f.createGroupAndWait(t, "nodes", 1, 2)
 	if err := f.schedule(t, "first", "0 6 * * *", "", 1, 2); err != nil {
 		t.Fatal(err)
 	}
@@ -114,15 +114,15 @@ func TestScalingRefusesWhatAWSRefuses(t *testing.T) {
 		"no such policy": {noPolicy, "ValidationError"},
 		"no such action": {noAction, "ValidationError"},
 	} {
-		if code(c.err) != c.want {
-			t.Errorf("%s: %v, want %s", name, c.err, c.want)
+		if errorCode(c.err) != c.want {
+			t.Errorf("%s: got error %v, want code %s", name, c.err, c.want)
 		}
 	}
 }
 
 func TestTargetTrackingPolicyKeepsItsAlarms(t *testing.T) {
-	f := newFleet(t)
-	f.group(t, "nodes", 1, 2)
+	f := newScalingFixture(t)
+	f.createGroupAndWait(t, "nodes", 1, 2)
 	in := &asg.PutScalingPolicyInput{AutoScalingGroupName: aws.String("nodes"), PolicyName: aws.String("cpu"), PolicyType: aws.String("TargetTrackingScaling"),
 		TargetTrackingConfiguration: &types.TargetTrackingConfiguration{TargetValue: aws.Float64(50),
 			PredefinedMetricSpecification: &types.PredefinedMetricSpecification{PredefinedMetricType: types.MetricTypeASGAverageCPUUtilization}}}
@@ -130,10 +130,10 @@ func TestTargetTrackingPolicyKeepsItsAlarms(t *testing.T) {
 	in.TargetTrackingConfiguration.TargetValue = aws.Float64(70)
 	second := call(f.asg.PutScalingPolicy(t.Context(), in)).must(t)
 	if *first.PolicyARN != *second.PolicyARN || len(first.Alarms) != 2 || !strings.HasPrefix(*first.Alarms[0].AlarmName, "TargetTracking-nodes-AlarmHigh-") {
-		t.Errorf("first %+v, then %+v", first, second)
+		t.Errorf("first put = %+v, second put = %+v; want the same ARN and two target tracking alarms", first, second)
 	}
 	found := call(f.asg.DescribePolicies(t.Context(), &asg.DescribePoliciesInput{AutoScalingGroupName: aws.String("nodes")})).must(t).ScalingPolicies
 	if len(found) != 1 || *found[0].TargetTrackingConfiguration.TargetValue != 70 || !*found[0].Enabled || len(found[0].Alarms) != 2 {
-		t.Errorf("policies: %+v", found)
+		t.Errorf("policies = %+v, want one enabled policy with target 70 and two alarms", found)
 	}
 }

@@ -7,17 +7,17 @@ import (
 	"strings"
 )
 
-// securityGroup is a named set of rules; the rules are objects of their own.
+// securityGroup is a named set of rules. The rules are stored separately.
 type securityGroup struct {
 	ID          string
 	VPCID       string
 	Name        string
 	Description string
-	// RuleIDs spares a search of all rules in the account.
+	// RuleIDs avoids a scan of all rules in the account.
 	RuleIDs []string
 }
 
-// defaultGroup is the name of the group every VPC comes with.
+// defaultGroup is the name of the security group that every VPC has.
 const defaultGroup = "default"
 
 type createSecurityGroupInput struct {
@@ -57,9 +57,9 @@ func (w *world) createSecurityGroup(in createSecurityGroupInput) (createSecurity
 func (w *world) checkGroupName(in createSecurityGroupInput) error {
 	switch {
 	case in.GroupName == "":
-		return missing("groupName")
+		return missingParameter("groupName")
 	case in.GroupDescription == "":
-		return missing("groupDescription")
+		return missingParameter("groupDescription")
 	case strings.HasPrefix(in.GroupName, "sg-"):
 		return refuse("InvalidParameterValue", "Invalid group name '%s'. Group names may not be in the format sg-*.", in.GroupName)
 	case len(in.GroupName) > 255:
@@ -89,7 +89,7 @@ func (w *world) allowAllEgress(v *vpc, g *securityGroup) {
 	}
 }
 
-// newDefaultGroup makes the group a VPC comes with: everything out, and anything in from itself.
+// newDefaultGroup creates the default group of a VPC. It allows all egress, and all ingress from the group itself.
 func (w *world) newDefaultGroup(v *vpc) {
 	g := w.newSecurityGroup(v.ID, defaultGroup, "default VPC security group")
 	w.allowAllEgress(v, g)
@@ -104,7 +104,7 @@ func (w *world) securityGroup(id string) (*securityGroup, error) {
 	return g, nil
 }
 
-// defaultGroupOf is the id of a VPC's default group.
+// defaultGroupOf returns the ID of a VPC's default group.
 func (w *world) defaultGroupOf(vpcID string) string {
 	for _, g := range w.SecurityGroups {
 		if g.VPCID == vpcID && g.Name == defaultGroup {
@@ -131,15 +131,15 @@ func (w *world) deleteSecurityGroup(in securityGroupIDInput) (deleteSecurityGrou
 	if g.Name == defaultGroup {
 		return deleteSecurityGroupOutput{}, refuse("CannotDelete", "the specified group: \"%s\" name: \"default\" cannot be deleted by a user", g.ID)
 	}
-	if w.groupInUse(g.ID) || w.groupReferenced(g.ID) {
+	if w.groupInUse(g.ID) || w.isGroupReferenced(g.ID) {
 		return deleteSecurityGroupOutput{}, refuse("DependencyViolation", "resource %s has a dependent object", g.ID)
 	}
 	w.removeSecurityGroup(g.ID)
 	return deleteSecurityGroupOutput{true, g.ID}, nil
 }
 
-// groupReferenced says whether a rule of another group names this one.
-func (w *world) groupReferenced(id string) bool {
+// isGroupReferenced reports whether a rule of another group references the group.
+func (w *world) isGroupReferenced(id string) bool {
 	for _, r := range w.SecurityGroupRules {
 		if r.SourceGroup == id && r.GroupID != id {
 			return true
@@ -166,14 +166,14 @@ var securityGroupFilters = filterTable[*securityGroup]{
 	"description": func(_ *world, g *securityGroup) []string { return one(g.Description) },
 	"owner-id":    func(w *world, _ *securityGroup) []string { return one(w.account()) },
 	"ip-permission.group-id": func(w *world, g *securityGroup) []string {
-		return w.referencedBy(g, false)
+		return w.referencedGroupIDs(g, false)
 	},
 	"egress.ip-permission.group-id": func(w *world, g *securityGroup) []string {
-		return w.referencedBy(g, true)
+		return w.referencedGroupIDs(g, true)
 	},
 }
 
-func (w *world) referencedBy(g *securityGroup, egress bool) []string {
+func (w *world) referencedGroupIDs(g *securityGroup, egress bool) []string {
 	var ids []string
 	for _, r := range w.rulesOf(g.ID, egress) {
 		if r.SourceGroup != "" {
@@ -196,7 +196,7 @@ type describeSecurityGroupsOutput struct {
 
 func (w *world) describeSecurityGroups(in describeSecurityGroupsInput) (describeSecurityGroupsOutput, error) {
 	if len(in.GroupNames) > 0 {
-		// Names alone mean groups of the default VPC, and there is none.
+		// Group names refer to the default VPC, which does not exist here.
 		return describeSecurityGroupsOutput{}, refuse("InvalidGroup.NotFound", "The security group '%s' does not exist in default VPC", in.GroupNames[0])
 	}
 	list, next, err := describe(w, w.SecurityGroups, in.GroupIDs, in.query, securityGroupFilters, "InvalidGroup.NotFound")
@@ -229,8 +229,7 @@ func (w *world) securityGroupXML(g *securityGroup) securityGroupXML {
 	}
 }
 
-// permissionXML is how DescribeSecurityGroups shows rules: all peers of one protocol and port range
-// together.
+// permissionXML is the format of rules in DescribeSecurityGroups. It groups all peers with the same protocol and port range.
 type permissionXML struct {
 	Protocol    string               `xml:"ipProtocol"`
 	From        *int                 `xml:"fromPort"`
@@ -270,8 +269,8 @@ func (w *world) permissions(rules []*securityGroupRule) items[permissionXML] {
 	grouped := map[key]*permissionXML{}
 	for _, r := range rules {
 		k := key{r.Protocol, r.From, r.To}
-		p, begun := grouped[k]
-		if !begun {
+		p, exists := grouped[k]
+		if !exists {
 			p = &permissionXML{Protocol: r.Protocol}
 			if r.Protocol != allProtocols {
 				p.From, p.To = &r.From, &r.To

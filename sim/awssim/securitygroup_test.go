@@ -10,14 +10,14 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/ec2/types"
 )
 
-func (w *world) group(t *testing.T, vpc, name string) string {
+func (w *world) createSecurityGroup(t *testing.T, vpc, name string) string {
 	t.Helper()
 	return *call(w.ec2.CreateSecurityGroup(t.Context(), &ec2.CreateSecurityGroupInput{
 		VpcId: &vpc, GroupName: &name, Description: aws.String("Security group for " + name)})).must(t).GroupId
 }
 
-// tcp allows ports from an address block, or from a group if the peer is one.
-func tcp(from, to int32, peer string) types.IpPermission {
+// tcpPermission returns a permission for a TCP port range. peer is a CIDR block or a security group ID.
+func tcpPermission(from, to int32, peer string) types.IpPermission {
 	p := types.IpPermission{IpProtocol: aws.String("tcp"), FromPort: &from, ToPort: &to}
 	if len(peer) > 3 && peer[:3] == "sg-" {
 		p.UserIdGroupPairs = []types.UserIdGroupPair{{GroupId: &peer}}
@@ -27,15 +27,15 @@ func tcp(from, to int32, peer string) types.IpPermission {
 	return p
 }
 
-func (w *world) allow(t *testing.T, group string, permissions ...types.IpPermission) answer[*ec2.AuthorizeSecurityGroupIngressOutput] {
+func (w *world) authorizeIngress(t *testing.T, group string, permissions ...types.IpPermission) callResult[*ec2.AuthorizeSecurityGroupIngressOutput] {
 	return call(w.ec2.AuthorizeSecurityGroupIngress(t.Context(), &ec2.AuthorizeSecurityGroupIngressInput{GroupId: &group, IpPermissions: permissions}))
 }
 
-// rules lists a group's rules as text, sorted.
-func (w *world) rules(t *testing.T, group string) []string {
+// listRules returns a group's rules as sorted strings.
+func (w *world) listRules(t *testing.T, group string) []string {
 	t.Helper()
 	var list []string
-	for _, r := range call(w.ec2.DescribeSecurityGroupRules(t.Context(), &ec2.DescribeSecurityGroupRulesInput{Filters: by("group-id", group)})).must(t).SecurityGroupRules {
+	for _, r := range call(w.ec2.DescribeSecurityGroupRules(t.Context(), &ec2.DescribeSecurityGroupRulesInput{Filters: filterBy("group-id", group)})).must(t).SecurityGroupRules {
 		direction := "in"
 		if *r.IsEgress {
 			direction = "out"
@@ -52,21 +52,21 @@ func (w *world) rules(t *testing.T, group string) []string {
 
 func TestNewGroupLetsEverythingOut(t *testing.T) {
 	w := newWorld(t)
-	g := w.group(t, w.vpc(t, "172.20.0.0/16"), "masters.ha.example.com")
-	if got, want := w.rules(t, g), []string{"out -1 -1--1 0.0.0.0/0"}; !slices.Equal(got, want) {
-		t.Errorf("rules %q, want %q", got, want)
+	g := w.createSecurityGroup(t, w.createVPC(t, "172.20.0.0/16"), "masters.ha.example.com")
+	if got, want := w.listRules(t, g), []string{"out -1 -1--1 0.0.0.0/0"}; !slices.Equal(got, want) {
+		t.Errorf("rules = %q, want %q", got, want)
 	}
 }
 
 func TestGroupNamesAreUniqueWithinAVPC(t *testing.T) {
 	w, ctx := newWorld(t), t.Context()
-	one, two := w.vpc(t, "172.20.0.0/16"), w.vpc(t, "172.21.0.0/16")
+	one, two := w.createVPC(t, "172.20.0.0/16"), w.createVPC(t, "172.21.0.0/16")
 	create := func(vpc, name, description string) func() error {
 		return func() error {
-			return only(w.ec2.CreateSecurityGroup(ctx, &ec2.CreateSecurityGroupInput{VpcId: &vpc, GroupName: &name, Description: &description}))
+			return errOf(w.ec2.CreateSecurityGroup(ctx, &ec2.CreateSecurityGroupInput{VpcId: &vpc, GroupName: &name, Description: &description}))
 		}
 	}
-	try(t, []refusal{
+	runErrorCases(t, []errorCase{
 		{"a new name", create(one, "nodes", "d"), ""},
 		{"the same name again", create(one, "nodes", "d"), "InvalidGroup.Duplicate"},
 		{"the same name in another VPC", create(two, "nodes", "d"), ""},
@@ -78,130 +78,134 @@ func TestGroupNamesAreUniqueWithinAVPC(t *testing.T) {
 
 func TestRulesAreMadeOncePerPeer(t *testing.T) {
 	w, ctx := newWorld(t), t.Context()
-	vpc := w.vpc(t, "172.20.0.0/16")
-	g, nodes := w.group(t, vpc, "masters"), w.group(t, vpc, "nodes")
-	foreign := w.group(t, w.vpc(t, "172.21.0.0/16"), "nodes")
-	both := tcp(443, 443, "10.1.2.3/8")
+	vpc := w.createVPC(t, "172.20.0.0/16")
+	g, nodes := w.createSecurityGroup(t, vpc, "masters"), w.createSecurityGroup(t, vpc, "nodes")
+	foreign := w.createSecurityGroup(t, w.createVPC(t, "172.21.0.0/16"), "nodes")
+	both := tcpPermission(443, 443, "10.1.2.3/8")
 	both.Ipv6Ranges = []types.Ipv6Range{{CidrIpv6: aws.String("::/0")}}
 	out := call(w.ec2.AuthorizeSecurityGroupIngress(ctx, &ec2.AuthorizeSecurityGroupIngressInput{GroupId: &g,
-		IpPermissions:     []types.IpPermission{both, tcp(1, 2379, nodes)},
-		TagSpecifications: tagged(types.ResourceTypeSecurityGroupRule, "Name", "https")})).must(t)
+		IpPermissions:     []types.IpPermission{both, tcpPermission(1, 2379, nodes)},
+		TagSpecifications: tagSpecs(types.ResourceTypeSecurityGroupRule, "Name", "https")})).must(t)
 	if len(out.SecurityGroupRules) != 3 || *out.SecurityGroupRules[0].Tags[0].Value != "https" {
-		t.Errorf("made %+v", out.SecurityGroupRules)
+		t.Errorf("created rules = %+v, want three rules tagged https", out.SecurityGroupRules)
 	}
 	want := []string{"in tcp 1-2379 " + nodes, "in tcp 443-443 10.0.0.0/8", "in tcp 443-443 ::/0", "out -1 -1--1 0.0.0.0/0"}
-	if got := w.rules(t, g); !slices.Equal(got, want) {
-		t.Errorf("rules %q, want %q", got, want)
+	if got := w.listRules(t, g); !slices.Equal(got, want) {
+		t.Errorf("rules = %q, want %q", got, want)
 	}
-	refused := func(p ...types.IpPermission) func() error { return func() error { return w.allow(t, g, p...).err } }
+	authorize := func(p ...types.IpPermission) func() error {
+		return func() error { return w.authorizeIngress(t, g, p...).err }
+	}
 	protocol := func(p string) types.IpPermission {
 		return types.IpPermission{IpProtocol: &p, IpRanges: []types.IpRange{{CidrIp: aws.String("0.0.0.0/0")}}}
 	}
-	try(t, []refusal{
-		{"a rule that exists", refused(tcp(443, 443, "10.0.0.0/8")), "InvalidPermission.Duplicate"},
-		{"one new and one that exists", refused(tcp(22, 22, "10.0.0.0/8"), tcp(443, 443, "10.0.0.0/8")), "InvalidPermission.Duplicate"},
-		{"the same rule twice", refused(tcp(23, 23, "10.0.0.0/8"), tcp(23, 23, "10.0.0.0/8")), "InvalidPermission.Duplicate"},
-		{"a group that does not exist", refused(tcp(22, 22, "sg-0")), "InvalidGroup.NotFound"},
-		{"a group of another VPC", refused(tcp(22, 22, foreign)), "InvalidGroup.NotFound"},
-		{"a broken address block", refused(tcp(22, 22, "10.0.0.0/40")), "InvalidParameterValue"},
-		{"a protocol nobody knows", refused(protocol("carrier-pigeon")), "InvalidPermission.Malformed"},
-		{"TCP without ports", refused(protocol("tcp")), "InvalidParameterValue"},
+	runErrorCases(t, []errorCase{
+		{"a rule that exists", authorize(tcpPermission(443, 443, "10.0.0.0/8")), "InvalidPermission.Duplicate"},
+		{"one new and one that exists", authorize(tcpPermission(22, 22, "10.0.0.0/8"), tcpPermission(443, 443, "10.0.0.0/8")), "InvalidPermission.Duplicate"},
+		{"the same rule twice", authorize(tcpPermission(23, 23, "10.0.0.0/8"), tcpPermission(23, 23, "10.0.0.0/8")), "InvalidPermission.Duplicate"},
+		{"a group that does not exist", authorize(tcpPermission(22, 22, "sg-0")), "InvalidGroup.NotFound"},
+		{"a group of another VPC", authorize(tcpPermission(22, 22, foreign)), "InvalidGroup.NotFound"},
+		{"a broken address block", authorize(tcpPermission(22, 22, "10.0.0.0/40")), "InvalidParameterValue"},
+		{"a protocol nobody knows", authorize(protocol("carrier-pigeon")), "InvalidPermission.Malformed"},
+		{"TCP without ports", authorize(protocol("tcp")), "InvalidParameterValue"},
 		{"protocol 6 is TCP", func() error {
-			p := tcp(443, 443, "10.0.0.0/8")
+			p := tcpPermission(443, 443, "10.0.0.0/8")
 			p.IpProtocol = aws.String("6")
-			return w.allow(t, g, p).err
+			return w.authorizeIngress(t, g, p).err
 		}, "InvalidPermission.Duplicate"},
-		{"no rule at all", refused(), "MissingParameter"},
+		{"no rule at all", authorize(), "MissingParameter"},
 	})
-	if got := w.rules(t, g); !slices.Equal(got, want) {
-		t.Errorf("after the refusals %q, want %q", got, want)
+	if got := w.listRules(t, g); !slices.Equal(got, want) {
+		t.Errorf("rules after the rejected calls = %q, want %q", got, want)
 	}
 }
 
 func TestGroupShowsItsRulesTogether(t *testing.T) {
 	w, ctx := newWorld(t), t.Context()
-	vpc := w.vpc(t, "172.20.0.0/16")
-	g, nodes := w.group(t, vpc, "masters"), w.group(t, vpc, "nodes")
-	w.allow(t, g, tcp(443, 443, "10.0.0.0/8"), tcp(443, 443, nodes), tcp(22, 22, "10.0.0.0/8")).must(t)
+	vpc := w.createVPC(t, "172.20.0.0/16")
+	g, nodes := w.createSecurityGroup(t, vpc, "masters"), w.createSecurityGroup(t, vpc, "nodes")
+	w.authorizeIngress(t, g, tcpPermission(443, 443, "10.0.0.0/8"), tcpPermission(443, 443, nodes), tcpPermission(22, 22, "10.0.0.0/8")).must(t)
 	got := call(w.ec2.DescribeSecurityGroups(ctx, &ec2.DescribeSecurityGroupsInput{GroupIds: []string{g}})).must(t).SecurityGroups[0]
 	if len(got.IpPermissions) != 2 || *got.IpPermissions[1].FromPort != 443 || len(got.IpPermissions[1].IpRanges) != 1 || len(got.IpPermissions[1].UserIdGroupPairs) != 1 {
-		t.Errorf("in: %+v", got.IpPermissions)
+		t.Errorf("ingress = %+v, want two permissions, with one CIDR block and one group for port 443", got.IpPermissions)
 	}
 	if len(got.IpPermissionsEgress) != 1 || got.IpPermissionsEgress[0].FromPort != nil {
-		t.Errorf("out: %+v", got.IpPermissionsEgress)
+		t.Errorf("egress = %+v, want one permission without ports", got.IpPermissionsEgress)
 	}
 }
 
 func TestRulesAreRevokedByIDOrByValue(t *testing.T) {
 	w, ctx := newWorld(t), t.Context()
-	g := w.group(t, w.vpc(t, "172.20.0.0/16"), "masters")
-	id := *w.allow(t, g, tcp(22, 22, "10.0.0.0/8")).must(t).SecurityGroupRules[0].SecurityGroupRuleId
-	w.allow(t, g, tcp(443, 443, "10.0.0.0/8")).must(t)
+	g := w.createSecurityGroup(t, w.createVPC(t, "172.20.0.0/16"), "masters")
+	id := *w.authorizeIngress(t, g, tcpPermission(22, 22, "10.0.0.0/8")).must(t).SecurityGroupRules[0].SecurityGroupRuleId
+	w.authorizeIngress(t, g, tcpPermission(443, 443, "10.0.0.0/8")).must(t)
 	byID := func() (*ec2.RevokeSecurityGroupIngressOutput, error) {
 		return w.ec2.RevokeSecurityGroupIngress(ctx, &ec2.RevokeSecurityGroupIngressInput{GroupId: &g, SecurityGroupRuleIds: []string{id}})
 	}
 	byValue := func() (*ec2.RevokeSecurityGroupIngressOutput, error) {
-		return w.ec2.RevokeSecurityGroupIngress(ctx, &ec2.RevokeSecurityGroupIngressInput{GroupId: &g, IpPermissions: []types.IpPermission{tcp(443, 443, "10.0.0.0/8")}})
+		return w.ec2.RevokeSecurityGroupIngress(ctx, &ec2.RevokeSecurityGroupIngressInput{GroupId: &g, IpPermissions: []types.IpPermission{tcpPermission(443, 443, "10.0.0.0/8")}})
 	}
-	call(w.ec2.RevokeSecurityGroupEgress(ctx, &ec2.RevokeSecurityGroupEgressInput{GroupId: &g, SecurityGroupRuleIds: []string{id}})).refused(t, "InvalidSecurityGroupRuleId.NotFound")
+	call(w.ec2.RevokeSecurityGroupEgress(ctx, &ec2.RevokeSecurityGroupEgressInput{GroupId: &g, SecurityGroupRuleIds: []string{id}})).wantCode(t, "InvalidSecurityGroupRuleId.NotFound")
 	call(byID()).must(t)
-	call(byID()).refused(t, "InvalidSecurityGroupRuleId.NotFound")
+	call(byID()).wantCode(t, "InvalidSecurityGroupRuleId.NotFound")
 	call(byValue()).must(t)
-	call(byValue()).refused(t, "InvalidPermission.NotFound")
-	if got := w.rules(t, g); len(got) != 1 {
-		t.Errorf("left %q", got)
+	call(byValue()).wantCode(t, "InvalidPermission.NotFound")
+	if got := w.listRules(t, g); len(got) != 1 {
+		t.Errorf("rules = %q, want only the default egress rule", got)
 	}
 }
 
 func TestEgressRulesAreTheirOwn(t *testing.T) {
 	w, ctx := newWorld(t), t.Context()
-	g := w.group(t, w.vpc(t, "172.20.0.0/16"), "masters")
+	g := w.createSecurityGroup(t, w.createVPC(t, "172.20.0.0/16"), "masters")
 	everything := types.IpPermission{IpProtocol: aws.String("-1"), IpRanges: []types.IpRange{{CidrIp: aws.String("0.0.0.0/0")}}}
 	out := func(p types.IpPermission) error {
-		return only(w.ec2.AuthorizeSecurityGroupEgress(ctx, &ec2.AuthorizeSecurityGroupEgressInput{GroupId: &g, IpPermissions: []types.IpPermission{p}}))
+		return errOf(w.ec2.AuthorizeSecurityGroupEgress(ctx, &ec2.AuthorizeSecurityGroupEgressInput{GroupId: &g, IpPermissions: []types.IpPermission{p}}))
 	}
-	try(t, []refusal{
+	runErrorCases(t, []errorCase{
 		{"everything may go out already", func() error { return out(everything) }, "InvalidPermission.Duplicate"},
-		{"everything may be let in besides", func() error { return w.allow(t, g, everything).err }, ""},
-		{"one port may go out besides", func() error { return out(tcp(443, 443, "10.0.0.0/8")) }, ""},
+		{"everything may be let in besides", func() error { return w.authorizeIngress(t, g, everything).err }, ""},
+		{"one port may go out besides", func() error { return out(tcpPermission(443, 443, "10.0.0.0/8")) }, ""},
 		{"a rule in short form", func() error {
-			return only(w.ec2.AuthorizeSecurityGroupIngress(ctx, &ec2.AuthorizeSecurityGroupIngressInput{GroupId: &g,
+			return errOf(w.ec2.AuthorizeSecurityGroupIngress(ctx, &ec2.AuthorizeSecurityGroupIngressInput{GroupId: &g,
 				IpProtocol: aws.String("tcp"), FromPort: aws.Int32(22), ToPort: aws.Int32(22), CidrIp: aws.String("10.0.0.0/8")}))
 		}, ""},
-		{"which is the same in long form", func() error { return w.allow(t, g, tcp(22, 22, "10.0.0.0/8")).err }, "InvalidPermission.Duplicate"},
+		{"which is the same in long form", func() error { return w.authorizeIngress(t, g, tcpPermission(22, 22, "10.0.0.0/8")).err }, "InvalidPermission.Duplicate"},
 	})
 	want := []string{"in -1 -1--1 0.0.0.0/0", "in tcp 22-22 10.0.0.0/8", "out -1 -1--1 0.0.0.0/0", "out tcp 443-443 10.0.0.0/8"}
-	if got := w.rules(t, g); !slices.Equal(got, want) {
-		t.Errorf("rules %q, want %q", got, want)
+	if got := w.listRules(t, g); !slices.Equal(got, want) {
+		t.Errorf("rules = %q, want %q", got, want)
 	}
 }
 
 func TestRuleCanBeModifiedInPlace(t *testing.T) {
 	w, ctx := newWorld(t), t.Context()
-	g := w.group(t, w.vpc(t, "172.20.0.0/16"), "masters")
-	id := w.allow(t, g, tcp(22, 22, "10.0.0.0/8")).must(t).SecurityGroupRules[0].SecurityGroupRuleId
-	w.allow(t, g, tcp(443, 443, "10.0.0.0/8")).must(t)
+	g := w.createSecurityGroup(t, w.createVPC(t, "172.20.0.0/16"), "masters")
+	id := w.authorizeIngress(t, g, tcpPermission(22, 22, "10.0.0.0/8")).must(t).SecurityGroupRules[0].SecurityGroupRuleId
+	w.authorizeIngress(t, g, tcpPermission(443, 443, "10.0.0.0/8")).must(t)
 	modify := func(port int32) (*ec2.ModifySecurityGroupRulesOutput, error) {
 		return w.ec2.ModifySecurityGroupRules(ctx, &ec2.ModifySecurityGroupRulesInput{GroupId: &g, SecurityGroupRules: []types.SecurityGroupRuleUpdate{{
 			SecurityGroupRuleId: id, SecurityGroupRule: &types.SecurityGroupRuleRequest{IpProtocol: aws.String("tcp"), FromPort: &port, ToPort: &port, CidrIpv4: aws.String("10.0.0.0/8")}}}})
 	}
-	call(modify(443)).refused(t, "InvalidPermission.Duplicate")
+	call(modify(443)).wantCode(t, "InvalidPermission.Duplicate")
 	call(modify(23)).must(t)
-	if got := w.rules(t, g); got[0] != "in tcp 23-23 10.0.0.0/8" {
-		t.Errorf("rules %q", got)
+	if got := w.listRules(t, g); got[0] != "in tcp 23-23 10.0.0.0/8" {
+		t.Errorf("rules = %q, want the first to allow port 23", got)
 	}
 }
 
 func TestGroupIsKeptWhileInUse(t *testing.T) {
 	w, ctx := newWorld(t), t.Context()
-	vpc := w.vpc(t, "172.20.0.0/16")
-	masters, nodes := w.group(t, vpc, "masters"), w.group(t, vpc, "nodes")
-	w.allow(t, masters, tcp(443, 443, nodes), tcp(1, 2, masters)).must(t)
+	vpc := w.createVPC(t, "172.20.0.0/16")
+	masters, nodes := w.createSecurityGroup(t, vpc, "masters"), w.createSecurityGroup(t, vpc, "nodes")
+	w.authorizeIngress(t, masters, tcpPermission(443, 443, nodes), tcpPermission(1, 2, masters)).must(t)
 	remove := func(id string) func() error {
-		return func() error { return only(w.ec2.DeleteSecurityGroup(ctx, &ec2.DeleteSecurityGroupInput{GroupId: &id})) }
+		return func() error {
+			return errOf(w.ec2.DeleteSecurityGroup(ctx, &ec2.DeleteSecurityGroupInput{GroupId: &id}))
+		}
 	}
-	byDefault := call(w.ec2.DescribeSecurityGroups(ctx, &ec2.DescribeSecurityGroupsInput{Filters: by("group-name", "default")})).must(t).SecurityGroups[0]
-	try(t, []refusal{
+	byDefault := call(w.ec2.DescribeSecurityGroups(ctx, &ec2.DescribeSecurityGroupsInput{Filters: filterBy("group-name", "default")})).must(t).SecurityGroups[0]
+	runErrorCases(t, []errorCase{
 		{"a group another group's rule names", remove(nodes), "DependencyViolation"},
 		{"the default group", remove(*byDefault.GroupId), "CannotDelete"},
 		{"a group only its own rule names", remove(masters), ""},

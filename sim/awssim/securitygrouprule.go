@@ -22,11 +22,11 @@ type securityGroupRule struct {
 // allProtocols is the protocol of rules that allow everything.
 const allProtocols = "-1"
 
-// maxRules is AWS's default quota of rules for each group and direction.
+// maxRules is AWS's default quota of rules per group and direction.
 const maxRules = 60
 
-// same says whether two rules allow the same traffic, which AWS does not let exist twice.
-func (r *securityGroupRule) same(o *securityGroupRule) bool {
+// allowsSameTraffic reports whether two rules are duplicates, which AWS does not allow.
+func (r *securityGroupRule) allowsSameTraffic(o *securityGroupRule) bool {
 	a, b := *r, *o
 	a.ID, b.ID, a.Description, b.Description = "", "", "", ""
 	return a == b
@@ -44,7 +44,7 @@ type authorizeInput struct {
 	CidrIP     string `wire:"CidrIp"`
 }
 
-// permissions are those of the list and the one in short form.
+// permissions returns the listed permissions, and the short-form permission if there is one.
 func (in authorizeInput) permissions() []permission {
 	if in.CidrIP == "" {
 		return in.Permissions
@@ -76,22 +76,22 @@ func (w *world) authorize(in authorizeInput, egress bool) (authorizeOutput, erro
 	if err != nil {
 		return authorizeOutput{}, err
 	}
-	asked, err := w.askedRules(in.GroupID, egress, in.permissions())
+	requested, err := w.requestedRules(in.GroupID, egress, in.permissions())
 	if err != nil {
 		return authorizeOutput{}, err
 	}
 	existing := w.rulesOf(in.GroupID, egress)
-	for i, r := range asked {
-		if slices.ContainsFunc(existing, r.same) {
-			return authorizeOutput{}, r.duplicate()
+	for i, r := range requested {
+		if slices.ContainsFunc(existing, r.allowsSameTraffic) {
+			return authorizeOutput{}, r.duplicateError()
 		}
-		existing = append(existing, &asked[i])
+		existing = append(existing, &requested[i])
 	}
 	if len(existing) > maxRules {
 		return authorizeOutput{}, refuse("RulesPerSecurityGroupLimitExceeded", "The maximum number of rules per security group has been reached.")
 	}
 	out := authorizeOutput{Return: true}
-	for _, r := range asked {
+	for _, r := range requested {
 		added := w.addRule(r)
 		w.tag(added.ID, tags)
 		out.Rules.Items = append(out.Rules.Items, w.securityGroupRuleXML(added))
@@ -99,16 +99,16 @@ func (w *world) authorize(in authorizeInput, egress bool) (authorizeOutput, erro
 	return out, nil
 }
 
-func (w *world) askedRules(groupID string, egress bool, permissions []permission) ([]securityGroupRule, error) {
+func (w *world) requestedRules(groupID string, egress bool, permissions []permission) ([]securityGroupRule, error) {
 	if _, err := w.securityGroup(groupID); err != nil {
 		return nil, err
 	}
 	if len(permissions) == 0 {
-		return nil, missing("ipPermissions")
+		return nil, missingParameter("ipPermissions")
 	}
 	var list []securityGroupRule
 	for _, p := range permissions {
-		rules, err := w.rules(groupID, egress, p)
+		rules, err := w.expandPermission(groupID, egress, p)
 		if err != nil {
 			return nil, err
 		}
@@ -117,7 +117,7 @@ func (w *world) askedRules(groupID string, egress bool, permissions []permission
 	return list, nil
 }
 
-func (r *securityGroupRule) duplicate() error {
+func (r *securityGroupRule) duplicateError() error {
 	return refuse("InvalidPermission.Duplicate", "the specified rule \"peer: %s, %s, from port: %d, to port: %d, ALLOW\" already exists",
 		r.peer(), r.Protocol, r.From, r.To)
 }
@@ -141,7 +141,7 @@ func (w *world) removeRule(id string) {
 	delete(w.Tags, id)
 }
 
-// rulesOf lists the rules of a group in one direction, by id.
+// rulesOf returns the rules of a group in one direction, sorted by ID.
 func (w *world) rulesOf(groupID string, egress bool) (list []*securityGroupRule) {
 	for _, id := range slices.Sorted(slices.Values(w.SecurityGroups[groupID].RuleIDs)) {
 		if r := w.SecurityGroupRules[id]; r.Egress == egress {
@@ -202,14 +202,14 @@ func ruleNotFound(id string) error {
 }
 
 func (w *world) revokedByValue(in revokeInput, egress bool) ([]string, error) {
-	asked, err := w.askedRules(in.GroupID, egress, in.permissions())
+	requested, err := w.requestedRules(in.GroupID, egress, in.permissions())
 	if err != nil {
 		return nil, err
 	}
 	var ids []string
 	existing := w.rulesOf(in.GroupID, egress)
-	for _, r := range asked {
-		i := slices.IndexFunc(existing, r.same)
+	for _, r := range requested {
+		i := slices.IndexFunc(existing, r.allowsSameTraffic)
 		if i < 0 {
 			return nil, refuse("InvalidPermission.NotFound", "The specified rule does not exist in this security group.")
 		}
@@ -235,35 +235,35 @@ type modifyRulesInput struct {
 	} `wire:"SecurityGroupRule"`
 }
 
-func (w *world) modifyRules(in modifyRulesInput) (done, error) {
+func (w *world) modifyRules(in modifyRulesInput) (successOutput, error) {
 	if _, err := w.securityGroup(in.GroupID); err != nil {
-		return done{}, err
+		return successOutput{}, err
 	}
 	var changed []*securityGroupRule
 	for _, update := range in.Rules {
 		old, exists := w.SecurityGroupRules[update.ID]
 		if !exists || old.GroupID != in.GroupID {
-			return done{}, ruleNotFound(update.ID)
+			return successOutput{}, ruleNotFound(update.ID)
 		}
-		r, err := portRange(update.Rule.IPProtocol, update.Rule.FromPort, update.Rule.ToPort)
+		r, err := parsePortRange(update.Rule.IPProtocol, update.Rule.FromPort, update.Rule.ToPort)
 		if err != nil {
-			return done{}, err
+			return successOutput{}, err
 		}
 		r.ID, r.GroupID, r.Egress, r.Description = old.ID, old.GroupID, old.Egress, update.Rule.Description
 		r.IPv4, r.IPv6 = update.Rule.CidrIPv4, update.Rule.CidrIPv6
 		r.PrefixList, r.SourceGroup = update.Rule.PrefixListID, update.Rule.ReferencedGroupID
 		if err := w.checkPeer(&r); err != nil {
-			return done{}, err
+			return successOutput{}, err
 		}
-		if slices.ContainsFunc(w.rulesOf(in.GroupID, r.Egress), func(o *securityGroupRule) bool { return o.ID != r.ID && o.same(&r) }) {
-			return done{}, r.duplicate()
+		if slices.ContainsFunc(w.rulesOf(in.GroupID, r.Egress), func(o *securityGroupRule) bool { return o.ID != r.ID && o.allowsSameTraffic(&r) }) {
+			return successOutput{}, r.duplicateError()
 		}
 		changed = append(changed, &r)
 	}
 	for _, r := range changed {
 		w.SecurityGroupRules[r.ID] = r
 	}
-	return ok, nil
+	return success, nil
 }
 
 var securityGroupRuleFilters = filterTable[*securityGroupRule]{

@@ -2,20 +2,21 @@ package awssim
 
 import "cmp"
 
-// service is one AWS service: how it speaks and what it can do.
+// service is the protocol and the operations of one AWS service.
 type service struct {
 	protocol   protocol
 	operations map[string]operation
-	// global services (IAM, Route 53) sign for us-east-1 wherever the caller lives; S3 compares the
-	// region with the bucket's. STS answers in every region, as for a client of a bucket elsewhere.
+	// global disables the check of the signed region. Global services (IAM, Route 53) are always signed for us-east-1. S3
+	// compares the region with the bucket's. STS responds in every region, such as to a client of a bucket in another
+	// region.
 	global bool
-	// earlier are the older versions of the API that share the service's name, by version.
-	earlier map[string]service
+	// olderVersions holds older APIs that share the service's name, by version.
+	olderVersions map[string]service
 }
 
-// of is the service in the version that a request speaks.
-func (s service) of(version string) service {
-	if old, spoken := s.earlier[version]; spoken {
+// forVersion returns the service that implements the given API version.
+func (s service) forVersion(version string) service {
+	if old, exists := s.olderVersions[version]; exists {
 		return old
 	}
 	return s
@@ -27,7 +28,7 @@ var services = map[string]service{
 	"iam": {protocol: awsQuery{namespace: "https://iam.amazonaws.com/doc/2010-05-08/"}, operations: iamOperations, global: true},
 	"sts": {protocol: awsQuery{namespace: "https://sts.amazonaws.com/doc/2011-06-15/"}, operations: stsOperations, global: true},
 	"elasticloadbalancing": {protocol: awsQuery{namespace: "http://elasticloadbalancing.amazonaws.com/doc/2015-12-01/"}, operations: elbv2Operations,
-		earlier: map[string]service{classicVersion: {protocol: awsQuery{namespace: "http://elasticloadbalancing.amazonaws.com/doc/" + classicVersion + "/"}, operations: classicOperations}}},
+		olderVersions: map[string]service{classicVersion: {protocol: awsQuery{namespace: "http://elasticloadbalancing.amazonaws.com/doc/" + classicVersion + "/"}, operations: classicOperations}}},
 	"autoscaling":   {protocol: awsQuery{namespace: "http://autoscaling.amazonaws.com/doc/2011-01-01/"}, operations: autoScalingOperations},
 	"sqs":           {protocol: sqsProtocol, operations: sqsOperations},
 	"events":        {protocol: eventBridgeProtocol, operations: eventBridgeOperations},
@@ -42,19 +43,19 @@ var services = map[string]service{
 	"pricing":       {protocol: pricingProtocol, operations: pricingOperations, global: true},
 }
 
-// operation is one row of a service's table.
+// operation is an entry in a service's operation table.
 type operation struct {
 	mutating bool
 	strong   bool // a read that is never stale
 	run      func(w *world, decode func(in any) error) (any, error)
 }
 
-// reads makes the row of an operation that changes nothing. Stale reads apply to it.
+// reads returns a read-only operation. It is subject to stale reads.
 func reads[In, Out any](f func(*world, In) (Out, error)) operation {
 	return operation{run: typed(f)}
 }
 
-// mutates makes the row of an operation that changes the world.
+// mutates returns an operation that changes the state.
 func mutates[In, Out any](f func(*world, In) (Out, error)) operation {
 	return operation{mutating: true, run: typed(f)}
 }
@@ -64,10 +65,10 @@ func typed[In, Out any](f func(*world, In) (Out, error)) func(*world, func(any) 
 		var in In
 		err := decode(&in)
 		if err == nil || asAPIError(err).Code == dryRunPassed {
-			err = cmp.Or(w.permit(in), err)
+			err = cmp.Or(w.authorizeCall(in), err)
 		}
-		if r, is := any(in).(rehearsed); is && err != nil && asAPIError(err).Code == dryRunPassed {
-			err = cmp.Or(r.rehearse(w), err)
+		if r, is := any(in).(dryRunValidator); is && err != nil && asAPIError(err).Code == dryRunPassed {
+			err = cmp.Or(r.validateDryRun(w), err)
 		}
 		if err != nil {
 			return nil, err
@@ -76,8 +77,8 @@ func typed[In, Out any](f func(*world, In) (Out, error)) func(*world, func(any) 
 	}
 }
 
-// rehearsed is an input of which a dry run tells more than whether the caller may.
-type rehearsed interface{ rehearse(w *world) error }
+// dryRunValidator is an input for which a dry run checks more than the caller's permissions.
+type dryRunValidator interface{ validateDryRun(w *world) error }
 
-// none is the input of operations without parameters and the output of those without an answer.
+// none is the input of operations without parameters, and the output of operations that return no data.
 type none struct{}

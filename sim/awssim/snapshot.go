@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// ebsSnapshot is a snapshot of a volume. It keeps size and encryption but no data: nothing in the
-// simulated world restores from one.
+// ebsSnapshot is a snapshot of a volume. It stores the size and the encryption setting but no data, because nothing in the
+// simulation restores data from a snapshot.
 type ebsSnapshot struct {
 	ID          string
 	VolumeID    string
@@ -47,14 +47,14 @@ type snapshotIDInput struct {
 	SnapshotID string `wire:"SnapshotId"`
 }
 
-func (w *world) deleteSnapshot(in snapshotIDInput) (done, error) {
+func (w *world) deleteSnapshot(in snapshotIDInput) (successOutput, error) {
 	s, err := lookup(w.Snapshots, in.SnapshotID, "InvalidSnapshot.NotFound")
 	if err != nil {
-		return done{}, err
+		return successOutput{}, err
 	}
 	delete(w.Snapshots, s.ID)
 	delete(w.Tags, s.ID)
-	return ok, nil
+	return success, nil
 }
 
 var snapshotFilters = filterTable[*ebsSnapshot]{
@@ -67,7 +67,7 @@ var snapshotFilters = filterTable[*ebsSnapshot]{
 
 type describeSnapshotsInput struct {
 	SnapshotIDs []string `wire:"SnapshotId"`
-	Owners      []string `wire:"Owner"` // all snapshots are the account's own
+	Owners      []string `wire:"Owner"` // ignored: the account owns all snapshots
 	query
 }
 

@@ -1,6 +1,6 @@
 package awssim
 
-// sqsOperations is all of SQS that the simulator knows: queues that AWS itself sends to.
+// sqsOperations are the simulated SQS operations. There is no SendMessage: only AWS services send to the queues.
 var sqsOperations = map[string]operation{
 	"CreateQueue":        mutates((*world).createQueue),
 	"GetQueueUrl":        reads((*world).getQueueURL),

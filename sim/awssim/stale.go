@@ -5,52 +5,51 @@ import (
 	"time"
 )
 
-// snapshot is the world as it was from a moment on.
+// snapshot is a copy of the state, valid from since until the next snapshot.
 type snapshot struct {
 	since time.Time
 	state *state
 }
 
-// SetStaleReads makes every read see the world as it was so long ago by AWS's pace, as AWS's
-// eventually consistent reads sometimes do. Zero turns it off. Mutating calls always see the present.
+// SetStaleReads makes every read return the state as it was age ago, as AWS's eventually consistent reads sometimes do. age
+// is scaled by [Config.Speed], and zero turns stale reads off. Mutating calls always see the current state.
 func (r *Region) SetStaleReads(age time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.staleReads = age
 	r.snapshots = nil
-	r.remember()
+	r.saveSnapshot()
 }
 
-// remember keeps a copy of the present for later reads. The caller holds the lock.
-func (r *Region) remember() {
+// saveSnapshot stores a copy of the current state for stale reads. The caller holds the lock.
+func (r *Region) saveSnapshot() {
 	if r.staleReads <= 0 {
 		return
 	}
 	past := *r.world.state
-	past.Buckets = nil // reads of S3 are never stale, and its objects are most of the state
+	past.Buckets = nil // S3 reads are never stale, and S3 objects are most of the state
 	r.snapshots = append(r.snapshots, snapshot{r.cfg.Clock.Now(), clone(&past)})
-	r.forget()
+	r.pruneSnapshots()
 }
 
-// forget drops the snapshots that no read can ask for any more.
-func (r *Region) forget() {
-	horizon := r.cfg.Clock.Now().Add(-r.takes(r.staleReads))
+// pruneSnapshots drops the snapshots that are too old for any read.
+func (r *Region) pruneSnapshots() {
+	horizon := r.cfg.Clock.Now().Add(-r.scaled(r.staleReads))
 	for len(r.snapshots) > 1 && !r.snapshots[1].since.After(horizon) {
 		r.snapshots = r.snapshots[1:]
 	}
 }
 
-// readable is the world that reads may see now. The caller holds the lock.
-func (r *Region) readable() *world {
+// worldForReads returns the world that reads currently see. The caller holds the lock.
+func (r *Region) worldForReads() *world {
 	if r.staleReads <= 0 {
 		return r.world
 	}
-	r.forget()
+	r.pruneSnapshots()
 	return &world{state: r.snapshots[0].state, region: r}
 }
 
-// clone copies plain data deeply. Structs without exported fields (time.Time, netip.Prefix) are
-// values to Go and are copied as such.
+// clone returns a deep copy of plain data. Structs without exported fields (time.Time, netip.Prefix) are copied by value.
 func clone[T any](v T) T {
 	return cloneValue(reflect.ValueOf(&v).Elem()).Interface().(T)
 }

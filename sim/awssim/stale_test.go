@@ -23,9 +23,9 @@ func TestCloneSharesNothing(t *testing.T) {
 	}
 	copied.List[0], *copied.Map["a"], copied.Self.List[0] = 9, 9, 9
 	if original.List[0] != 1 || n != 1 || original.Self.List[0] != 2 {
-		t.Errorf("the original changed: %+v", original)
+		t.Errorf("changing the copy changed the original: %+v", original)
 	}
 	if c := clone(&thing{}); c.Map != nil || c.List != nil {
-		t.Errorf("nil came back as something: %+v", c)
+		t.Errorf("clone = %+v, want the nil map and slice to stay nil", c)
 	}
 }

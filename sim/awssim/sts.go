@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// stsOperations is all of STS that the simulator knows.
+// stsOperations are the simulated STS operations.
 var stsOperations = map[string]operation{
 	"GetCallerIdentity":         reads((*world).getCallerIdentity),
 	"AssumeRole":                reads((*world).assumeRole),
@@ -21,10 +21,10 @@ type callerIdentityOutput struct {
 	Account string
 }
 
-// getCallerIdentity checks no signature: a key is that of whom it was handed out to, and any other is the
-// one user's.
+// getCallerIdentity returns the principal to which the access key was issued. Any other key belongs to the simulated IAM
+// user. The signature is not verified.
 func (w *world) getCallerIdentity(none) (callerIdentityOutput, error) {
-	return callerIdentityOutput{w.region.principal(w.region.calling.KeyID), "AIDASIMULATEDUSER0000", w.account()}, nil
+	return callerIdentityOutput{w.region.principal(w.region.currentCall.KeyID), "AIDASIMULATEDUSER0000", w.account()}, nil
 }
 
 type assumeRoleInput struct {
@@ -51,22 +51,22 @@ type assumedRoleUserXML struct {
 	ARN string `xml:"Arn"`
 }
 
-// assumeRole hands out keys for a role that exists. Of its trust policy only a condition on the external ID is
-// evaluated, because the simulator knows only one caller.
+// assumeRole issues credentials for an existing role. It evaluates only the external ID condition of the trust policy,
+// because the simulator has only one caller.
 func (w *world) assumeRole(in assumeRoleInput) (assumeRoleOutput, error) {
 	if r := w.roleByARN(in.RoleARN); r != nil {
 		if required := externalIDCondition.FindStringSubmatch(r.TrustPolicy); required != nil && required[1] != in.ExternalID {
-			return assumeRoleOutput{}, deniedCall("sts", w.iamARN("user/simulated"), "sts:AssumeRole", in.RoleARN, "")
+			return assumeRoleOutput{}, accessDeniedError("sts", w.iamARN("user/simulated"), "sts:AssumeRole", in.RoleARN, "")
 		}
 	}
-	return w.session("sts:AssumeRole", in.RoleARN, in.RoleSessionName, in.DurationSeconds)
+	return w.newSession("sts:AssumeRole", in.RoleARN, in.RoleSessionName, in.DurationSeconds)
 }
 
 var externalIDCondition = regexp.MustCompile(`"sts:ExternalId"\s*:\s*"([^"]*)"`)
 
 var sessionName = regexp.MustCompile(`^[\w+=,.@-]{2,64}$`)
 
-func (w *world) session(action, arn, name string, seconds int) (assumeRoleOutput, error) {
+func (w *world) newSession(action, arn, name string, seconds int) (assumeRoleOutput, error) {
 	if !sessionName.MatchString(name) {
 		return assumeRoleOutput{}, refuse("ValidationError", "1 validation error detected: Value '%s' at 'roleSessionName' failed to satisfy constraint: Member must satisfy regular expression pattern: [\\w+=,.@-]*", name)
 	}
@@ -111,10 +111,10 @@ type assumeRoleWithWebIdentityInput struct {
 	DurationSeconds  int
 }
 
-// assumeRoleWithWebIdentity wants a token but cannot check it: nobody here is its issuer.
+// assumeRoleWithWebIdentity requires a token but cannot verify it, because the issuer is not simulated.
 func (w *world) assumeRoleWithWebIdentity(in assumeRoleWithWebIdentityInput) (assumeRoleOutput, error) {
 	if in.WebIdentityToken == "" {
 		return assumeRoleOutput{}, refuse("InvalidIdentityToken", "No OpenIDConnect provider found in your account for the token")
 	}
-	return w.session("sts:AssumeRoleWithWebIdentity", in.RoleARN, in.RoleSessionName, in.DurationSeconds)
+	return w.newSession("sts:AssumeRoleWithWebIdentity", in.RoleARN, in.RoleSessionName, in.DurationSeconds)
 }

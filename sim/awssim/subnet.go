@@ -10,14 +10,14 @@ type subnet struct {
 	ID        string
 	VPCID     string
 	Zone      string
-	CIDR      netip.Prefix // not valid in an IPv6-only subnet
+	CIDR      netip.Prefix // invalid in an IPv6-only subnet
 	IPv6      []cidrAssociation
 	IPv6Only  bool
 	Attribute subnetAttributes
-	NextHost  int // where the search for a free address goes on
+	NextHost  int // where the search for a free address resumes
 }
 
-// subnetAttributes are what ModifySubnetAttribute changes.
+// subnetAttributes holds the attributes that ModifySubnetAttribute changes.
 type subnetAttributes struct {
 	MapPublicIP    bool
 	AssignIPv6     bool
@@ -51,10 +51,10 @@ func (w *world) createSubnet(in createSubnetInput) (subnetOutput, error) {
 		return subnetOutput{}, err
 	}
 	s := &subnet{VPCID: v.ID, IPv6Only: in.Ipv6Native, Attribute: subnetAttributes{HostnameType: "ip-name"}}
-	if s.Zone, err = w.zoneFor(in.AvailabilityZone, in.AvailabilityZoneID); err != nil {
+	if s.Zone, err = w.resolveZone(in.AvailabilityZone, in.AvailabilityZoneID); err != nil {
 		return subnetOutput{}, err
 	}
-	if err := w.giveBlocks(v, s, in); err != nil {
+	if err := w.assignCIDRBlocks(v, s, in); err != nil {
 		return subnetOutput{}, err
 	}
 	s.ID = w.newID("subnet")
@@ -63,8 +63,8 @@ func (w *world) createSubnet(in createSubnetInput) (subnetOutput, error) {
 	return subnetOutput{w.subnetXML(s)}, nil
 }
 
-// zoneFor resolves the zone of a creating call; AWS picks one itself when none is asked for.
-func (w *world) zoneFor(name, id string) (string, error) {
+// resolveZone returns the zone that a create call specifies by name or ID. Like AWS, it picks a zone if the call specifies none.
+func (w *world) resolveZone(name, id string) (string, error) {
 	zones := w.region.cfg.Zones
 	if name == "" && id == "" {
 		return zones[0], nil
@@ -76,12 +76,12 @@ func (w *world) zoneFor(name, id string) (string, error) {
 	}
 	return "", refuse("InvalidParameterValue",
 		"Value (%s) for parameter availabilityZone is invalid. Subnets can currently only be created in the following availability zones: %s.",
-		name+id, quoted(zones...))
+		name+id, quoteIDs(zones...))
 }
 
-func (w *world) giveBlocks(v *vpc, s *subnet, in createSubnetInput) error {
+func (w *world) assignCIDRBlocks(v *vpc, s *subnet, in createSubnetInput) error {
 	if in.CidrBlock == "" && !in.Ipv6Native {
-		return missing("cidrBlock")
+		return missingParameter("cidrBlock")
 	}
 	if in.CidrBlock != "" && in.Ipv6Native {
 		return refuse("InvalidParameterCombination", "The parameter cidrBlock cannot be used with ipv6Native")
@@ -92,26 +92,26 @@ func (w *world) giveBlocks(v *vpc, s *subnet, in createSubnetInput) error {
 			return err
 		}
 		s.CIDR = block
-		// AWS takes subnets of /16 to /28.
+		// AWS accepts subnets of /16 to /28.
 		if err := w.checkBlock(v, block, 16, 28); err != nil {
 			return err
 		}
 	}
 	if in.Ipv6CidrBlock == "" {
 		if in.Ipv6Native {
-			return missing("ipv6CidrBlock")
+			return missingParameter("ipv6CidrBlock")
 		}
 		return nil
 	}
-	return w.giveIPv6Block(v, s, in.Ipv6CidrBlock)
+	return w.assignIPv6Block(v, s, in.Ipv6CidrBlock)
 }
 
-func (w *world) giveIPv6Block(v *vpc, s *subnet, text string) error {
+func (w *world) assignIPv6Block(v *vpc, s *subnet, text string) error {
 	block, err := netip.ParsePrefix(text)
 	if err != nil || !block.Addr().Is6() {
 		return refuse("InvalidParameterValue", "Value (%s) for parameter ipv6CidrBlock is invalid.", text)
 	}
-	// AWS takes /44 to /64 in steps of four bits.
+	// AWS accepts /44 to /64 in steps of four bits.
 	if block.Bits()%4 != 0 {
 		return refuse("InvalidSubnet.Range", "The CIDR '%s' is invalid.", block)
 	}
@@ -122,7 +122,7 @@ func (w *world) giveIPv6Block(v *vpc, s *subnet, text string) error {
 	return nil
 }
 
-// checkBlock refuses a subnet's block that is of the wrong size, outside the VPC, or taken.
+// checkBlock rejects a subnet CIDR block that has the wrong size, is outside the VPC, or overlaps another subnet.
 func (w *world) checkBlock(v *vpc, block netip.Prefix, minBits, maxBits int) error {
 	if block.Bits() < minBits || block.Bits() > maxBits || !v.contains(block) {
 		return refuse("InvalidSubnet.Range", "The CIDR '%s' is invalid.", block)
@@ -149,13 +149,13 @@ var subnetFilters = filterTable[*subnet]{
 	"cidr-block":           func(_ *world, s *subnet) []string { return one(s.block()) },
 	"state":                func(*world, *subnet) []string { return one("available") },
 	"owner-id":             func(w *world, _ *subnet) []string { return one(w.account()) },
-	"default-for-az":       func(*world, *subnet) []string { return flag(false) },
+	"default-for-az":       func(*world, *subnet) []string { return boolValue(false) },
 	"map-public-ip-on-launch": func(_ *world, s *subnet) []string {
-		return flag(s.Attribute.MapPublicIP)
+		return boolValue(s.Attribute.MapPublicIP)
 	},
 }
 
-// block is the IPv4 block as text, empty in an IPv6-only subnet.
+// block returns the IPv4 CIDR block as a string, or "" for an IPv6-only subnet.
 func (s *subnet) block() string {
 	if !s.CIDR.IsValid() {
 		return ""
@@ -186,18 +186,18 @@ type subnetIDInput struct {
 	SubnetID string `wire:"SubnetId"`
 }
 
-func (w *world) deleteSubnet(in subnetIDInput) (done, error) {
+func (w *world) deleteSubnet(in subnetIDInput) (successOutput, error) {
 	s, err := w.subnet(in.SubnetID)
 	if err != nil {
-		return done{}, err
+		return successOutput{}, err
 	}
 	if w.subnetInUse(s.ID) {
-		return done{}, refuse("DependencyViolation", "The subnet '%s' has dependencies and cannot be deleted.", s.ID)
+		return successOutput{}, refuse("DependencyViolation", "The subnet '%s' has dependencies and cannot be deleted.", s.ID)
 	}
 	w.dropSubnetAssociation(s.ID)
 	delete(w.Subnets, s.ID)
 	delete(w.Tags, s.ID)
-	return ok, nil
+	return success, nil
 }
 
 type subnetXML struct {
@@ -249,7 +249,7 @@ func newSubnetIPv6XML(a cidrAssociation) ipv6CIDRAssociationXML {
 	return ipv6CIDRAssociationXML{ID: a.ID, CIDR: a.CIDR.String(), State: "associated"}
 }
 
-// freeAddresses is the size of the block less what AWS keeps and what is in use.
+// freeAddresses returns the number of IPv4 addresses that are neither reserved by AWS nor in use.
 func (w *world) freeAddresses(s *subnet) int {
 	if !s.CIDR.IsValid() {
 		return 0

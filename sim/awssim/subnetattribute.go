@@ -10,21 +10,21 @@ type modifySubnetAttributeInput struct {
 	HostnameType   string         `wire:"PrivateDnsHostnameTypeOnLaunch"`
 }
 
-// modifySubnetAttribute changes one attribute; AWS refuses two in one call.
-func (w *world) modifySubnetAttribute(in modifySubnetAttributeInput) (done, error) {
+// modifySubnetAttribute changes one attribute. AWS rejects a call that sets more than one.
+func (w *world) modifySubnetAttribute(in modifySubnetAttributeInput) (successOutput, error) {
 	s, err := w.subnet(in.SubnetID)
 	if err != nil {
-		return done{}, err
+		return successOutput{}, err
 	}
 	if n := in.count(); n != 1 {
-		return done{}, refuse("InvalidParameterCombination", "Exactly one subnet attribute can be modified at a time, not %d", n)
+		return successOutput{}, refuse("InvalidParameterCombination", "Exactly one subnet attribute can be modified at a time, not %d", n)
 	}
 	a := &s.Attribute
 	switch {
 	case in.AssignIPv6 != nil && in.AssignIPv6.Value && len(s.IPv6) == 0:
-		return done{}, refuse("InvalidParameterValue", "Invalid value '%s' for subnetId. Subnet does not have an IPv6 CIDR block associated with it", s.ID)
+		return successOutput{}, refuse("InvalidParameterValue", "Invalid value '%s' for subnetId. Subnet does not have an IPv6 CIDR block associated with it", s.ID)
 	case in.HostnameType != "" && in.HostnameType != "ip-name" && in.HostnameType != "resource-name":
-		return done{}, refuse("InvalidParameterValue", "Value (%s) for parameter privateDnsHostnameTypeOnLaunch is invalid.", in.HostnameType)
+		return successOutput{}, refuse("InvalidParameterValue", "Value (%s) for parameter privateDnsHostnameTypeOnLaunch is invalid.", in.HostnameType)
 	case in.HostnameType != "":
 		a.HostnameType = in.HostnameType
 	}
@@ -36,10 +36,10 @@ func (w *world) modifySubnetAttribute(in modifySubnetAttributeInput) (done, erro
 			*field = flag.Value
 		}
 	}
-	return ok, nil
+	return success, nil
 }
 
-// count is how many attributes a call sets.
+// count returns the number of attributes that the call sets.
 func (in modifySubnetAttributeInput) count() int {
 	n := 0
 	for _, flag := range []*attributeFlag{in.MapPublicIP, in.AssignIPv6, in.DNS64, in.ResourceNameA, in.ResourceName6A} {

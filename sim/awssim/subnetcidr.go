@@ -12,7 +12,7 @@ type subnetCIDROutput struct {
 	IPv6     ipv6CIDRAssociationXML `xml:"ipv6CidrBlockAssociation"`
 }
 
-// associateSubnetCIDR gives a subnet an IPv6 block. AWS gives it one at most.
+// associateSubnetCIDR adds an IPv6 CIDR block to a subnet. AWS allows at most one.
 func (w *world) associateSubnetCIDR(in associateSubnetCIDRInput) (subnetCIDROutput, error) {
 	s, err := w.subnet(in.SubnetID)
 	if err != nil {
@@ -25,15 +25,15 @@ func (w *world) associateSubnetCIDR(in associateSubnetCIDRInput) (subnetCIDROutp
 	if err != nil {
 		return subnetCIDROutput{}, err
 	}
-	if err := w.giveIPv6Block(v, s, in.Ipv6CidrBlock); err != nil {
+	if err := w.assignIPv6Block(v, s, in.Ipv6CidrBlock); err != nil {
 		return subnetCIDROutput{}, err
 	}
 	x := newSubnetIPv6XML(s.IPv6[0])
-	x.State = "associating" // and associated right after
+	x.State = "associating" // later reads report associated
 	return subnetCIDROutput{s.ID, x}, nil
 }
 
-// disassociateSubnetCIDR takes the block away, unless an address of it is in use.
+// disassociateSubnetCIDR removes the IPv6 CIDR block of a subnet, unless one of its addresses is in use.
 func (w *world) disassociateSubnetCIDR(in associationIDInput) (subnetCIDROutput, error) {
 	for _, s := range w.Subnets {
 		i := slices.IndexFunc(s.IPv6, func(a cidrAssociation) bool { return a.ID == in.AssociationID })

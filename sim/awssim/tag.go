@@ -7,24 +7,24 @@ import (
 	"strings"
 )
 
-// tag is a tag on the wire, in both directions.
+// tag is a tag in EC2's requests and responses.
 type tag struct {
 	Key   string `xml:"key"`
 	Value string `xml:"value"`
 }
 
-// tagSpecification is one TagSpecification.N of a creating call.
+// tagSpecification is one TagSpecification.N of a create call.
 type tagSpecification struct {
 	ResourceType string
 	Tags         []tag `wire:"Tag"`
 }
 
-// tagging is embedded in the input of creating calls that take tags.
+// tagging is embedded in the input of create calls that accept tags.
 type tagging struct {
 	TagSpecifications []tagSpecification `wire:"TagSpecification"`
 }
 
-// tagsFor gives the tags meant for a resource type, and refuses tags meant for others.
+// tagsFor returns the tags for a resource type. It rejects tag specifications for other types.
 func (t tagging) tagsFor(resourceType string) ([]tag, error) {
 	var tags []tag
 	for _, spec := range t.TagSpecifications {
@@ -36,8 +36,8 @@ func (t tagging) tagsFor(resourceType string) ([]tag, error) {
 	return tags, checkTags(tags)
 }
 
-// AWS's limits on tags: 50 for each resource, keys of 1-127 characters (EC2; 128 elsewhere), values
-// of up to 256, and no key of a user's may start with "aws:".
+// AWS's limits on tags: 50 per resource, keys of 1-128 characters (EC2 itself allows 127), and values of up to 256. In
+// addition, user-defined keys must not start with "aws:".
 const (
 	maxTags     = 50
 	maxTagKey   = 128
@@ -67,7 +67,7 @@ func checkTags(tags []tag) error {
 	return nil
 }
 
-// tag adds tags to a resource, replacing the values of keys it has. The tags were checked.
+// tag adds tags to a resource and overwrites existing keys. The caller has validated the tags.
 func (w *world) tag(id string, tags []tag) {
 	if len(tags) == 0 {
 		return
@@ -80,14 +80,14 @@ func (w *world) tag(id string, tags []tag) {
 	}
 }
 
-// untag removes keys from a resource; keys it does not have are no error.
+// untag removes tag keys from a resource. It ignores keys that are not set.
 func (w *world) untag(id string, keys ...string) {
 	for _, k := range keys {
 		delete(w.Tags[id], k)
 	}
 }
 
-// tagsOf lists the tags of a resource by key.
+// tagsOf returns the tags of a resource, sorted by key.
 func (w *world) tagsOf(id string) []tag {
 	var list []tag
 	for _, k := range slices.Sorted(maps.Keys(w.Tags[id])) {
@@ -96,7 +96,7 @@ func (w *world) tagsOf(id string) []tag {
 	return list
 }
 
-// tagSet is tagsOf as EC2 writes it.
+// tagSet returns the tags of a resource in EC2's response format.
 func (w *world) tagSet(id string) items[tag] { return items[tag]{Items: w.tagsOf(id)} }
 
 type tagsInput struct {
@@ -104,13 +104,13 @@ type tagsInput struct {
 	Tags        []tagOrKey `wire:"Tag"`
 }
 
-// tagOrKey has no value where any is meant.
+// tagOrKey is a tag with an optional value. In DeleteTags, a nil Value matches any value.
 type tagOrKey struct {
 	Key   string
 	Value *string
 }
 
-func (w *world) createTags(in tagsInput) (done, error) {
+func (w *world) createTags(in tagsInput) (successOutput, error) {
 	var tags []tag
 	for _, t := range in.Tags {
 		value := ""
@@ -120,24 +120,24 @@ func (w *world) createTags(in tagsInput) (done, error) {
 		tags = append(tags, tag{t.Key, value})
 	}
 	if err := checkTags(tags); err != nil {
-		return done{}, err
+		return successOutput{}, err
 	}
-	if err := w.taggable(in.ResourceIDs); err != nil {
-		return done{}, err
+	if err := w.checkResourcesExist(in.ResourceIDs); err != nil {
+		return successOutput{}, err
 	}
 	for _, id := range in.ResourceIDs {
 		if w.tooManyTags(id, tags) {
-			return done{}, errTagLimit
+			return successOutput{}, errTagLimit
 		}
 	}
 	for _, id := range in.ResourceIDs {
 		w.tag(id, tags)
 	}
-	return ok, nil
+	return success, nil
 }
 
-// taggable refuses a list with an id that does not exist; AWS then tags none of them.
-func (w *world) taggable(ids []string) error {
+// checkResourcesExist returns an error if an ID is invalid or does not exist. AWS then tags none of the resources.
+func (w *world) checkResourcesExist(ids []string) error {
 	for _, id := range ids {
 		kind, known := resourceKindOf(id)
 		if !known {
@@ -169,11 +169,11 @@ func (w *world) tooManyTags(id string, more []tag) bool {
 	return n > maxTags
 }
 
-// deleteTags removes a key whatever its value, or only if it has the value given; without any key
-// it removes all tags but AWS's own.
-func (w *world) deleteTags(in tagsInput) (done, error) {
-	if err := w.taggable(in.ResourceIDs); err != nil {
-		return done{}, err
+// deleteTags removes the given keys. If a value is given too, the tag must have that value. If no keys are given, it removes
+// all tags except those with the aws: prefix.
+func (w *world) deleteTags(in tagsInput) (successOutput, error) {
+	if err := w.checkResourcesExist(in.ResourceIDs); err != nil {
+		return successOutput{}, err
 	}
 	for _, id := range in.ResourceIDs {
 		if len(in.Tags) == 0 {
@@ -185,7 +185,7 @@ func (w *world) deleteTags(in tagsInput) (done, error) {
 			}
 		}
 	}
-	return ok, nil
+	return success, nil
 }
 
 // tagRow is one tag of one resource, the object that DescribeTags lists.
@@ -195,7 +195,7 @@ type tagRow struct {
 	tag
 }
 
-// DescribeTags has filters of its own: key and value rather than tag-key and tag-value.
+// tagRowFilters are the filters of DescribeTags, which uses key and value instead of tag-key and tag-value.
 var tagRowFilters = filterTable[tagRow]{
 	"resource-id":   func(_ *world, t tagRow) []string { return one(t.ResourceID) },
 	"resource-type": func(_ *world, t tagRow) []string { return one(t.ResourceType) },

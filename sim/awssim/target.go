@@ -11,23 +11,23 @@ import (
 
 // target is an instance (or an address) registered with a target group.
 type target struct {
-	ID    string // instance id or IP address
+	ID    string // instance ID or IP address
 	Port  int
-	Zone  string // as registered, for addresses outside the VPC; else empty
-	Since string // tells this registration from an earlier one of the same target
+	Zone  string // as registered, for addresses outside the VPC; otherwise empty
+	Since string // a unique ID that distinguishes this registration from earlier ones of the same target
 	State targetState
-	// Streak counts equal probes in a row: successes up, failures down.
+	// Streak counts consecutive probes with the same result: positive for successes, negative for failures.
 	Streak int
-	// Mismatch says that the last failed probe got an answer, but the wrong one.
+	// Mismatch is set if the last probe got a response with an unexpected status code.
 	Mismatch bool
 }
 
-// targetState is the health of a target as the load balancer knows it.
+// targetState is the health of a target as the load balancer sees it.
 type targetState string
 
-// The states a target can have by itself; that its group is unused shows only when asked.
+// The stored states of a target. The state "unused" is computed for each request; see targetCondition.
 const (
-	targetRegistering targetState = "registering" // shown as initial
+	targetRegistering targetState = "registering" // reported as initial
 	targetInitial     targetState = "initial"
 	targetHealthy     targetState = "healthy"
 	targetUnhealthy   targetState = "unhealthy"
@@ -38,7 +38,7 @@ func (t *target) key() string { return targetKey(t.ID, t.Port) }
 
 func targetKey(id string, port int) string { return id + ":" + strconv.Itoa(port) }
 
-// targetXML is how requests and answers name a target.
+// targetXML identifies a target in requests and responses.
 type targetXML struct {
 	ID   string `wire:"Id" xml:"Id"`
 	Port int    `xml:",omitempty"`
@@ -88,8 +88,8 @@ func (w *world) checkRegistration(g *targetGroup, t targetXML) error {
 	return nil
 }
 
-// registerTarget adds a target and starts probing it. Registering again changes nothing, except
-// that it ends a draining.
+// registerTarget adds a target and starts probing it. It does nothing if the target is already registered, unless the target
+// is draining: then it is registered anew.
 func (w *world) registerTarget(g *targetGroup, in targetXML) {
 	port := cmp.Or(in.Port, g.Port)
 	if t, registered := g.Targets[targetKey(in.ID, port)]; registered && t.State != targetDraining {
@@ -97,7 +97,7 @@ func (w *world) registerTarget(g *targetGroup, in targetXML) {
 	}
 	t := &target{ID: in.ID, Port: port, Zone: in.Zone, Since: w.region.ids.uuid(), State: targetRegistering}
 	g.Targets[t.key()] = t
-	w.region.probeAfter(targetRegisterDelay, probed{g.ARN, t.key(), t.Since})
+	w.region.probeAfter(targetRegisterDelay, targetRegistration{g.ARN, t.key(), t.Since})
 }
 
 func (w *world) deregisterTargets(in targetsInput) (none, error) {
@@ -111,8 +111,8 @@ func (w *world) deregisterTargets(in targetsInput) (none, error) {
 	return none{}, nil
 }
 
-// deregister drains the targets of an id: those at a port, or all of them if port is 0. Unknown
-// targets are no error to AWS. It returns how long the draining takes.
+// deregister starts draining the targets with the given ID and port, or with any port if port is 0. Like AWS, it ignores
+// unknown targets. It returns how long draining takes.
 func (w *world) deregister(g *targetGroup, id string, port int) time.Duration {
 	seconds, _ := strconv.Atoi(g.Attributes["deregistration_delay.timeout_seconds"])
 	delay := time.Duration(seconds) * time.Second
@@ -123,7 +123,7 @@ func (w *world) deregister(g *targetGroup, id string, port int) time.Duration {
 		}
 		found = true
 		t.State = targetDraining
-		w.after(delay, func(w *world) { w.forgetTarget(g.ARN, t.key(), t.Since) })
+		w.after(delay, func(w *world) { w.removeDrainedTarget(g.ARN, t.key(), t.Since) })
 	}
 	if !found || len(w.loadBalancersOf(g.ARN)) == 0 {
 		delay = 0
@@ -131,8 +131,8 @@ func (w *world) deregister(g *targetGroup, id string, port int) time.Duration {
 	return delay
 }
 
-// forgetTarget ends a draining, unless the target was registered again meanwhile.
-func (w *world) forgetTarget(groupARN, key, since string) {
+// removeDrainedTarget removes a target after draining, unless it was registered again meanwhile.
+func (w *world) removeDrainedTarget(groupARN, key, since string) {
 	if g, exists := w.TargetGroups[groupARN]; exists {
 		if t, registered := g.Targets[key]; registered && t.Since == since {
 			delete(g.Targets, key)
@@ -140,8 +140,8 @@ func (w *world) forgetTarget(groupARN, key, since string) {
 	}
 }
 
-// targetPlace is where a target is reached, and in which zone; ok is false when nothing runs there.
-func (w *world) targetPlace(g *targetGroup, t *target) (at netip.Addr, zone string, ok bool) {
+// locateTarget returns the address and the zone of a target. ok is false if the target is not running.
+func (w *world) locateTarget(g *targetGroup, t *target) (at netip.Addr, zone string, ok bool) {
 	if g.TargetType == "ip" {
 		at, err := netip.ParseAddr(t.ID)
 		return at, cmp.Or(t.Zone, w.zoneOfAddress(g.VPCID, at)), err == nil
@@ -195,10 +195,10 @@ func (w *world) describeTargetHealth(in describeTargetHealthInput) (describeTarg
 		}
 		return out, nil
 	}
-	for _, asked := range in.Targets {
-		asked.Port = cmp.Or(asked.Port, g.Port)
-		x := targetHealthXML{asked, "", targetConditionXML{"unused", "Target.NotRegistered", "Target is not registered to the target group"}}
-		if t, registered := g.Targets[targetKey(asked.ID, asked.Port)]; registered {
+	for _, requested := range in.Targets {
+		requested.Port = cmp.Or(requested.Port, g.Port)
+		x := targetHealthXML{requested, "", targetConditionXML{"unused", "Target.NotRegistered", "Target is not registered to the target group"}}
+		if t, registered := g.Targets[targetKey(requested.ID, requested.Port)]; registered {
 			x = w.targetHealthXML(g, t)
 		}
 		out.Descriptions.Members = append(out.Descriptions.Members, x)
@@ -214,10 +214,10 @@ func (w *world) targetHealthXML(g *targetGroup, t *target) targetHealthXML {
 	return targetHealthXML{targetXML{t.ID, t.Port, t.Zone}, port, w.targetCondition(g, t)}
 }
 
-// targetCondition words the health of a target. What keeps it from being used at all comes before
-// what probes found.
+// targetCondition returns the health of a target as AWS reports it. Reasons why the target is unused take precedence over
+// probe results.
 func (w *world) targetCondition(g *targetGroup, t *target) targetConditionXML {
-	_, zone, running := w.targetPlace(g, t)
+	_, zone, running := w.locateTarget(g, t)
 	switch {
 	case t.State == targetDraining:
 		return targetConditionXML{"draining", "Target.DeregistrationInProgress", "Target deregistration is in progress"}
@@ -225,7 +225,7 @@ func (w *world) targetCondition(g *targetGroup, t *target) targetConditionXML {
 		return targetConditionXML{"unused", "Target.NotInUse", "Target group is not configured to receive traffic from the load balancer"}
 	case !running:
 		return targetConditionXML{"unused", "Target.InvalidState", "Target is in the stopped state"}
-	case !w.zoneServed(g, zone):
+	case !w.isZoneServed(g, zone):
 		return targetConditionXML{"unused", "Target.NotInUse", "Target is in an Availability Zone that is not enabled for the load balancer"}
 	}
 	switch t.State {
@@ -243,21 +243,21 @@ func (w *world) targetCondition(g *targetGroup, t *target) targetConditionXML {
 	}
 }
 
-// zoneServed says whether targets in a zone get traffic: if the load balancer is in that zone, or
-// balances across zones.
-func (w *world) zoneServed(g *targetGroup, zone string) bool {
+// isZoneServed reports whether targets in a zone get traffic. They do if the load balancer has a node in that zone or uses
+// cross-zone load balancing.
+func (w *world) isZoneServed(g *targetGroup, zone string) bool {
 	for _, arn := range w.loadBalancersOf(g.ARN) {
 		b := w.LoadBalancers[arn]
-		if w.crossZone(b, g) || slices.ContainsFunc(b.Nodes, func(n loadBalancerNode) bool { return n.Zone == zone }) {
+		if w.isCrossZone(b, g) || slices.ContainsFunc(b.Nodes, func(n loadBalancerNode) bool { return n.Zone == zone }) {
 			return true
 		}
 	}
 	return false
 }
 
-// crossZone says whether a load balancer's nodes use targets of all zones; a target group may
-// decide otherwise than its load balancer.
-func (w *world) crossZone(b *loadBalancer, g *targetGroup) bool {
+// isCrossZone reports whether a load balancer's nodes use the targets in all zones. The target group can override the load
+// balancer's setting.
+func (w *world) isCrossZone(b *loadBalancer, g *targetGroup) bool {
 	const setting = "load_balancing.cross_zone.enabled"
 	if own := g.Attributes[setting]; !strings.HasPrefix(own, "use_load_balancer") {
 		return own == "true"

@@ -7,7 +7,7 @@ import (
 	"strconv"
 )
 
-// targetGroup is a set of instances that serve the same thing, and how their health is found out.
+// targetGroup is a set of load balancer targets and their health check.
 type targetGroup struct {
 	ARN           string
 	Name          string
@@ -21,7 +21,7 @@ type targetGroup struct {
 	Targets       map[string]*target // by target.key
 }
 
-// healthCheck is how a target group probes; times in seconds.
+// healthCheck is the health check configuration of a target group. Times are in seconds.
 type healthCheck struct {
 	Protocol  string // TCP, HTTP or HTTPS
 	Port      string // a number, or trafficPort
@@ -29,14 +29,14 @@ type healthCheck struct {
 	Matcher   string // HTTP and HTTPS: 200, 200-399, 200,204
 	Interval  int
 	Timeout   int
-	Healthy   int // successes in a row that make an unhealthy target healthy
-	Unhealthy int // failures in a row that make a target unhealthy
+	Healthy   int // consecutive successes that make an unhealthy target healthy
+	Unhealthy int // consecutive failures that make a target unhealthy
 }
 
-// trafficPort is the health check port of targets that are probed where they serve.
+// trafficPort is the health check port that means the port on which the target receives traffic.
 const trafficPort = "traffic-port"
 
-// newTargetGroupAttributes are AWS's defaults for target groups of network load balancers.
+// newTargetGroupAttributes returns AWS's defaults for target groups of network load balancers.
 func newTargetGroupAttributes(protocol, targetType string) map[string]string {
 	overTCP := protocol == "TCP" || protocol == "TLS"
 	return map[string]string{
@@ -56,7 +56,7 @@ func newTargetGroupAttributes(protocol, targetType string) map[string]string {
 	}
 }
 
-// healthCheckInput is the part of CreateTargetGroup that ModifyTargetGroup takes too.
+// healthCheckInput holds the parameters that CreateTargetGroup and ModifyTargetGroup share.
 type healthCheckInput struct {
 	HealthCheckEnabled         *bool
 	HealthCheckProtocol        string
@@ -104,9 +104,9 @@ func (w *world) createTargetGroup(in createTargetGroupInput) (targetGroupsOutput
 	if g.Check, err = in.apply(defaultHealthCheck(in.HealthCheckProtocol)); err != nil {
 		return targetGroupsOutput{}, err
 	}
-	for _, twin := range w.TargetGroups {
-		if twin.Name == g.Name {
-			return w.sameTargetGroup(twin, g, in.Tags)
+	for _, existing := range w.TargetGroups {
+		if existing.Name == g.Name {
+			return w.reuseTargetGroup(existing, g, in.Tags)
 		}
 	}
 	g.ARN = w.arn("elasticloadbalancing", "targetgroup/"+g.Name+"/"+w.elbID(g.Name))
@@ -134,8 +134,9 @@ func (w *world) checkTargetGroup(in createTargetGroupInput) error {
 	return nil
 }
 
-// sameTargetGroup answers a repeated creation, as sameLoadBalancer does.
-func (w *world) sameTargetGroup(have, want *targetGroup, tags []queryTag) (targetGroupsOutput, error) {
+// reuseTargetGroup handles a create call for a name that exists. It returns the existing target group if the settings are
+// the same, and an error otherwise.
+func (w *world) reuseTargetGroup(have, want *targetGroup, tags []queryTag) (targetGroupsOutput, error) {
 	same := have.Protocol == want.Protocol && have.Port == want.Port && have.VPCID == want.VPCID &&
 		have.TargetType == want.TargetType && have.Check == want.Check && w.hasTags(have.ARN, tags)
 	if !same {
@@ -145,7 +146,7 @@ func (w *world) sameTargetGroup(have, want *targetGroup, tags []queryTag) (targe
 	return w.targetGroups(have), nil
 }
 
-// defaultHealthCheck is what AWS takes for groups of network load balancers where nothing is asked.
+// defaultHealthCheck returns AWS's default health check for target groups of network load balancers.
 func defaultHealthCheck(protocol string) healthCheck {
 	c := healthCheck{Protocol: cmp.Or(protocol, "TCP"), Port: trafficPort, Interval: 30, Timeout: 10, Healthy: 5, Unhealthy: 2}
 	if c.Protocol == "HTTP" {
@@ -157,7 +158,7 @@ func defaultHealthCheck(protocol string) healthCheck {
 	return c
 }
 
-// apply gives the health check that a request makes of the present one.
+// apply returns c with the changes of the request applied.
 func (in healthCheckInput) apply(c healthCheck) (healthCheck, error) {
 	if in.HealthCheckEnabled != nil && !*in.HealthCheckEnabled {
 		return c, invalidELB("Health check enabled must be true for target groups with target type 'instance'")
@@ -179,13 +180,13 @@ func (in healthCheckInput) apply(c healthCheck) (healthCheck, error) {
 	return c, c.check()
 }
 
-// check holds a health check to AWS's ranges.
+// check validates a health check against AWS's limits.
 func (c healthCheck) check() error {
 	between := func(n, low, high int) bool { return low <= n && n <= high }
 	switch {
 	case !slices.Contains([]string{"TCP", "HTTP", "HTTPS"}, c.Protocol):
 		return invalidELB("Health check protocol '%s' is not supported", c.Protocol)
-	case c.Port != trafficPort && !within(c.Port, 1, 65535):
+	case c.Port != trafficPort && !isIntInRange(c.Port, 1, 65535):
 		return invalidELB("Health check port '%s' must be 'traffic-port' or between 1 and 65535", c.Port)
 	case !between(c.Interval, 5, 300):
 		return invalidELB("Health check interval must be between 5 and 300, inclusive")
@@ -215,17 +216,17 @@ type describeTargetGroupsInput struct {
 }
 
 func (w *world) describeTargetGroups(in describeTargetGroupsInput) (targetGroupsOutput, error) {
-	list, err := w.targetGroupsAsked(in)
+	list, err := w.selectTargetGroups(in)
 	if err != nil {
 		return targetGroupsOutput{}, err
 	}
-	cut, next, err := elbList(list, func(g *targetGroup) string { return g.ARN }, in.elbPage)
-	out := w.targetGroups(cut...)
+	pageItems, next, err := elbList(list, func(g *targetGroup) string { return g.ARN }, in.elbPage)
+	out := w.targetGroups(pageItems...)
 	out.NextMarker = next
 	return out, err
 }
 
-func (w *world) targetGroupsAsked(in describeTargetGroupsInput) ([]*targetGroup, error) {
+func (w *world) selectTargetGroups(in describeTargetGroupsInput) ([]*targetGroup, error) {
 	if in.LoadBalancerARN != "" {
 		return w.targetGroupsOf(in.LoadBalancerARN)
 	}
@@ -313,7 +314,7 @@ func (w *world) deleteTargetGroup(in targetGroupInput) (none, error) {
 			return none{}, refuse("ResourceInUse", "Target group '%s' is currently in use by a listener or a rule", in.TargetGroupARN)
 		}
 	}
-	// AWS takes the deletion of what is not there.
+	// In AWS, deleting a target group that does not exist succeeds.
 	delete(w.TargetGroups, in.TargetGroupARN)
 	delete(w.Tags, in.TargetGroupARN)
 	return none{}, nil
@@ -362,8 +363,8 @@ func (w *world) targetGroupXML(g *targetGroup) targetGroupXML {
 	return x
 }
 
-// loadBalancersOf lists the load balancers that forward to a target group: none or, for a network
-// load balancer, one.
+// loadBalancersOf returns the ARNs of the load balancers that forward to a target group. With network load balancers, there
+// is at most one.
 func (w *world) loadBalancersOf(targetGroupARN string) []string {
 	found := map[string]bool{}
 	for _, l := range rowsWith(w, "listeners by target group", w.Listeners, targetGroupARN, func(l *listener) string { return l.TargetGroupARN }) {

@@ -11,13 +11,13 @@ import (
 	"time"
 )
 
-// probed names a registration that is probed again and again until it ends.
-type probed struct {
+// targetRegistration identifies one registration of a target. The target is probed periodically until the registration ends.
+type targetRegistration struct {
 	groupARN, key, since string
 }
 
-// find gives the registration if it has not ended.
-func (p probed) find(w *world) (*targetGroup, *target, bool) {
+// find returns the target group and the target, and reports whether the registration is still current.
+func (p targetRegistration) find(w *world) (*targetGroup, *target, bool) {
 	g, exists := w.TargetGroups[p.groupARN]
 	if !exists {
 		return nil, nil, false
@@ -26,53 +26,53 @@ func (p probed) find(w *world) (*targetGroup, *target, bool) {
 	return g, t, registered && t.Since == p.since
 }
 
-// probeResult is what a health check found.
+// probeResult is the result of a health check.
 type probeResult int
 
 const (
-	probeSkipped  probeResult = iota // nobody asks: the group is unused, or the target not running
-	probePassed                      // the target answered as it should
-	probeFailed                      // no answer
-	probeMismatch                    // an answer other than the matcher's
+	probeSkipped  probeResult = iota // the group is unused, or the target is draining or not running
+	probePassed                      // the target responded as expected
+	probeFailed                      // no response
+	probeMismatch                    // the status code does not satisfy the matcher
 )
 
-// probeAfter probes a target when it has taken AWS so long.
-func (r *Region) probeAfter(d time.Duration, p probed) {
+// probeAfter probes a target after the delay d, scaled by [Config.Speed].
+func (r *Region) probeAfter(d time.Duration, p targetRegistration) {
 	r.cfg.Clock.AfterFunc(r.probeDelay(d), func() { r.probe(p) })
 }
 
-// minProbeDelay keeps a fast region from spending its processors on the connections of health checks.
+// minProbeDelay keeps a region with a high Speed from spending its CPU time on health check connections.
 const minProbeDelay = 150 * time.Millisecond
 
 func (r *Region) probeDelay(d time.Duration) time.Duration {
 	if r.cfg.Listens != nil {
-		return r.takes(d)
+		return r.scaled(d)
 	}
-	return max(r.takes(d), minProbeDelay)
+	return max(r.scaled(d), minProbeDelay)
 }
 
-// probe asks a target how it is and asks again after the group's interval. The question goes over
-// the network, and so is asked without holding the region's lock.
-func (r *Region) probe(p probed) {
-	var ask func(context.Context) probeResult
-	r.update(func(w *world) { ask = w.question(p) })
-	if ask == nil {
+// probe runs a health check and schedules the next one after the group's interval. The check uses the network, so it runs
+// without the region's lock.
+func (r *Region) probe(p targetRegistration) {
+	var run func(context.Context) probeResult
+	r.update(func(w *world) { run = w.prepareProbe(p) })
+	if run == nil {
 		return
 	}
-	found := ask(context.Background())
+	result := run(context.Background())
 	r.update(func(w *world) {
 		g, t, current := p.find(w)
 		if !current {
 			return
 		}
-		t.observe(g.Check, found)
+		t.observe(g.Check, result)
 		r.probeAfter(time.Duration(g.Check.Interval)*time.Second, p)
 	})
 }
 
-// question prepares a health check; nil ends the probing, because the target is gone. A terminated
-// instance is deregistered by AWS.
-func (w *world) question(p probed) func(context.Context) probeResult {
+// prepareProbe returns a function that runs the health check. It returns nil if the target is gone, which ends the probing.
+// Like AWS, it deregisters a terminated instance.
+func (w *world) prepareProbe(p targetRegistration) func(context.Context) probeResult {
 	g, t, current := p.find(w)
 	if !current {
 		return nil
@@ -81,7 +81,7 @@ func (w *world) question(p probed) func(context.Context) probeResult {
 		w.deregister(g, t.ID, t.Port)
 		return nil
 	}
-	at, zone, running := w.targetPlace(g, t)
+	at, zone, running := w.locateTarget(g, t)
 	if t.State == targetDraining || !running || len(w.loadBalancersOf(g.ARN)) == 0 {
 		return func(context.Context) probeResult { return probeSkipped }
 	}
@@ -89,19 +89,19 @@ func (w *world) question(p probed) func(context.Context) probeResult {
 		return func(context.Context) probeResult { return probeFailed }
 	}
 	if w.region.cfg.Boot == nil {
-		found := probeFailed
-		if w.answering(t.ID) {
-			found = probePassed
+		result := probeFailed
+		if w.isAssumedUp(t.ID) {
+			result = probePassed
 		}
-		return func(context.Context) probeResult { return found }
+		return func(context.Context) probeResult { return result }
 	}
-	return prober{w.region, g.Check, netip.AddrPortFrom(at, g.Check.portOf(t))}.ask
+	return prober{w.region, g.Check, netip.AddrPortFrom(at, g.Check.portOf(t))}.run
 }
 
-// answering says whether the software of an instance would be up by now, if instances ran any.
-func (w *world) answering(instanceID string) bool {
+// isAssumedUp reports whether an instance has run long enough for its software to start. It is for regions without [Config.Boot].
+func (w *world) isAssumedUp(instanceID string) bool {
 	i, exists := w.Instances[instanceID]
-	return !exists || w.now().Sub(i.Launched) >= w.takes(instancePendingDelay+softwareStartDelay)
+	return !exists || w.now().Sub(i.Launched) >= w.scaled(instancePendingDelay+softwareStartDelay)
 }
 
 func (c healthCheck) portOf(t *target) uint16 {
@@ -111,17 +111,17 @@ func (c healthCheck) portOf(t *target) uint16 {
 	return uint16(t.Port)
 }
 
-// observe counts a probe. A new target needs one success to be healthy (and as many failures as any
-// other to be unhealthy); after that the thresholds of the group decide.
-func (t *target) observe(c healthCheck, found probeResult) {
-	if found == probeSkipped {
+// observe records a probe result. A new target becomes healthy after one success. All other transitions follow the
+// thresholds of the group.
+func (t *target) observe(c healthCheck, result probeResult) {
+	if result == probeSkipped {
 		return
 	}
 	if t.State == targetRegistering {
 		t.State, t.Streak = targetInitial, 0
 	}
-	t.Mismatch = found == probeMismatch
-	if found == probePassed {
+	t.Mismatch = result == probeMismatch
+	if result == probePassed {
 		t.Streak = max(t.Streak, 0) + 1
 		if t.State == targetInitial || (t.State == targetUnhealthy && t.Streak >= c.Healthy) {
 			t.State = targetHealthy
@@ -134,25 +134,25 @@ func (t *target) observe(c healthCheck, found probeResult) {
 	}
 }
 
-// prober asks over the network where the simulated addresses live.
+// prober runs a health check over the simulated network.
 type prober struct {
 	region *Region
 	check  healthCheck
 	at     netip.AddrPort
 }
 
-// probePatience is wall time: on loopback what does not answer at once does not answer. A closed
-// port refuses immediately; this is for software that hangs.
-const probePatience = 2 * time.Second
+// probeTimeout is in wall time. On loopback a working target responds at once, and a closed port refuses the connection at
+// once. The timeout only matters for software that hangs.
+const probeTimeout = 2 * time.Second
 
-func (p prober) ask(ctx context.Context) probeResult {
+func (p prober) run(ctx context.Context) probeResult {
 	if listens := p.region.cfg.Listens; listens != nil && (p.check.Protocol == "TCP" || p.region.cfg.NoForwarding) {
 		if listens(p.at) {
 			return probePassed
 		}
 		return probeFailed
 	}
-	ctx, cancel := context.WithTimeout(ctx, probePatience)
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	if p.check.Protocol == "TCP" {
 		conn, err := p.region.cfg.Network.DialContext(ctx, "tcp", p.at.String())
@@ -162,10 +162,10 @@ func (p prober) ask(ctx context.Context) probeResult {
 		conn.Close()
 		return probePassed
 	}
-	return p.askHTTP(ctx)
+	return p.runHTTP(ctx)
 }
 
-func (p prober) askHTTP(ctx context.Context) probeResult {
+func (p prober) runHTTP(ctx context.Context) probeResult {
 	url := strings.ToLower(p.check.Protocol) + "://" + p.at.String() + p.check.Path
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
@@ -180,19 +180,19 @@ func (p prober) askHTTP(ctx context.Context) probeResult {
 		// Load balancers do not check the certificates of their targets.
 		TLSClientConfig: &tls.Config{InsecureSkipVerify: true},
 	}
-	answer, err := transport.RoundTrip(req) // not a client: a redirect is an answer
+	resp, err := transport.RoundTrip(req) // not an http.Client, which would follow redirects
 	if err != nil {
 		return probeFailed
 	}
-	answer.Body.Close()
-	if !matches(p.check.Matcher, answer.StatusCode) {
+	resp.Body.Close()
+	if !matchesStatus(p.check.Matcher, resp.StatusCode) {
 		return probeMismatch
 	}
 	return probePassed
 }
 
-// matches reads a matcher such as "200", "200,202" or "200-399".
-func matches(matcher string, status int) bool {
+// matchesStatus reports whether a status code satisfies a matcher such as "200", "200,202" or "200-399".
+func matchesStatus(matcher string, status int) bool {
 	for part := range strings.SplitSeq(matcher, ",") {
 		low, high, isRange := strings.Cut(strings.TrimSpace(part), "-")
 		if !isRange {

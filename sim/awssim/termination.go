@@ -1,7 +1,6 @@
 package awssim
 
-// What an instance's software asks of SQS and Auto Scaling goes around the wire: the instance has no
-// credentials here. The operations are the same.
+// The software on an instance has no credentials, so its calls to SQS and Auto Scaling bypass HTTP. They run the same operations.
 
 func (r *Region) receive(queue string) []Message {
 	var list []Message
@@ -10,7 +9,7 @@ func (r *Region) receive(queue string) []Message {
 		if !exists {
 			return
 		}
-		for _, m := range w.receive(q, maxReceived, q.seconds("VisibilityTimeout")) {
+		for _, m := range w.receiveFromQueue(q, maxReceived, q.seconds("VisibilityTimeout")) {
 			list = append(list, Message{m.Receipt, m.Body})
 		}
 	})
@@ -19,7 +18,7 @@ func (r *Region) receive(queue string) []Message {
 
 func (r *Region) deleteMessage(queue, receipt string) {
 	r.update(func(w *world) {
-		_, _ = w.deleteMessage(deleteMessageInput{queue, receipt}) // a queue that is gone took its messages along
+		_, _ = w.deleteMessage(deleteMessageInput{queue, receipt}) // if the queue is gone, so are its messages
 	})
 }
 

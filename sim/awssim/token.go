@@ -4,23 +4,22 @@ import (
 	"encoding/json"
 )
 
-// tokenUse remembers what a client token was first used for.
+// tokenUse records the first request with a client token, and the ID of the object that it created.
 type tokenUse struct {
 	Request string
 	ID      string
 }
 
-// once makes a creating call idempotent as AWS does: the same token with the same parameters gives
-// the object of the first time without doing anything, with other parameters it is refused. A
-// token whose object is gone counts as new. in is the decoded request, whose token may be empty;
-// create returns the id of what it made.
+// once makes a create call idempotent, as AWS does. A repeated token with the same parameters returns the original object
+// and changes nothing. With other parameters, the call is rejected. A token whose object was deleted counts as new. in is
+// the decoded request, and token may be empty. create returns the ID of the new object.
 func once[T any](w *world, operation, token string, in any, rows map[string]T, create func() (string, error)) (T, error) {
 	exists := func(id string) bool { _, e := rows[id]; return e }
 	id, err := w.once(operation, token, in, exists, create)
 	return rows[id], err
 }
 
-// once is the same for what is not kept in a map by its id.
+// once is like the function once, for objects that are not stored in a map by ID.
 func (w *world) once(operation, token string, in any, exists func(id string) bool, create func() (string, error)) (string, error) {
 	if token == "" {
 		return create()

@@ -9,36 +9,37 @@ import (
 	"time"
 )
 
-// Traits are ways in which real accounts differ from an ideal one. The zero value has none. Durations are at AWS's own
-// pace. See also [Region.SetStaleReads].
+// Traits are ways in which real accounts differ from an ideal one. The zero value has none. Durations are those of real AWS,
+// and are scaled by [Config.Speed]. See also [Region.SetStaleReads].
 type Traits struct {
-	// IAMLag is how long EC2 and Auto Scaling do not know a new instance profile, also in a dry run, and how long IAM
-	// refuses a new role or OIDC provider as a principal.
+	// IAMLag is IAM's propagation delay. During it, EC2 and Auto Scaling reject a new instance profile, also in a dry run,
+	// and IAM rejects a new role or OIDC provider as a principal.
 	IAMLag time.Duration
-	// InterfaceLag is the time between the appearances of a new network load balancer's interfaces.
+	// InterfaceLag is the interval at which the network interfaces of a new network load balancer become visible.
 	InterfaceLag time.Duration
 	// SCPs are the service control policies of the account.
 	SCPs []SCP
 	// ForeignBuckets belong to another account, which has granted access to their objects but not GetBucketLocation.
 	ForeignBuckets []string
-	// ALBAddresses is how many public addresses AWS manages for Application Load Balancers. They count against no quota.
+	// ALBAddresses is the number of public addresses that AWS manages for Application Load Balancers. No quota applies to them.
 	ALBAddresses int
 }
 
-// UsualDelays are those of an ordinary day at AWS. The demo and the chaos suite run with them.
+// UsualDelays are AWS's typical delays. The demo and the chaos suite use them.
 var UsualDelays = Traits{IAMLag: 10 * time.Second, InterfaceLag: 30 * time.Second}
 
 // An SCP is a service control policy.
 type SCP string
 
 const (
-	// SCPConditional allows every real call by a condition that IAM's simulator cannot evaluate. The simulator denies everything.
+	// SCPConditional allows every real call through a condition that the IAM policy simulator cannot evaluate. The policy
+	// simulator therefore reports every action as denied.
 	SCPConditional SCP = "conditional"
 	// SCPRequireIMDSv2 denies launches unless the request requires IMDSv2 tokens.
 	SCPRequireIMDSv2 SCP = "require-imdsv2"
 )
 
-// SetTraits replaces the traits. The delays also apply to what was created shortly before.
+// SetTraits replaces the traits. The delays also apply to resources that were created shortly before the call.
 func (r *Region) SetTraits(t Traits) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -47,23 +48,23 @@ func (r *Region) SetTraits(t Traits) {
 
 func (w *world) hasSCP(policy SCP) bool { return slices.Contains(w.region.traits.SCPs, policy) }
 
-// propagating reports that something that IAM created at that time is not known everywhere yet.
-func (w *world) propagating(created time.Time) bool {
+// isPropagating reports whether an IAM resource that was created at the given time is still propagating.
+func (w *world) isPropagating(created time.Time) bool {
 	lag := w.region.traits.IAMLag
-	return lag > 0 && w.now().Before(created.Add(w.takes(lag)))
+	return lag > 0 && w.now().Before(created.Add(w.scaled(lag)))
 }
 
-// checkProfilePropagated refuses a launch with an instance profile that EC2 has not heard of.
+// checkProfilePropagated rejects a launch with an instance profile that has not propagated to EC2 yet.
 func (w *world) checkProfilePropagated(ref *profileReference) error {
 	for _, p := range w.InstanceProfiles {
-		if ref != nil && (p.Name == ref.Name || p.ARN == ref.ARN) && w.propagating(p.Written) {
+		if ref != nil && (p.Name == ref.Name || p.ARN == ref.ARN) && w.isPropagating(p.Written) {
 			return refuse("InvalidParameterValue", "Value (%s) for parameter iamInstanceProfile.name is invalid. Invalid IAM Instance Profile name", p.Name)
 		}
 	}
 	return nil
 }
 
-// checkPrincipalsPropagated refuses a trust policy that names a new role or OIDC provider.
+// checkPrincipalsPropagated rejects a trust policy that names a role or OIDC provider that is still propagating.
 func (w *world) checkPrincipalsPropagated(document string) error {
 	created := map[string]time.Time{}
 	for _, r := range w.Roles {
@@ -73,19 +74,19 @@ func (w *world) checkPrincipalsPropagated(document string) error {
 		created[arn] = p.Written
 	}
 	for arn, at := range created {
-		if w.propagating(at) && strings.Contains(document, `"`+arn+`"`) {
+		if w.isPropagating(at) && strings.Contains(document, `"`+arn+`"`) {
 			return malformedPolicy("Invalid principal in policy: " + arn)
 		}
 	}
 	return nil
 }
 
-// visibleInterfaces leaves out those of load balancers that have not appeared yet.
+// visibleInterfaces returns all network interfaces except those that [Traits.InterfaceLag] still hides.
 func (w *world) visibleInterfaces() map[string]*networkInterface {
 	visible := maps.Clone(w.Interfaces)
 	for _, b := range w.LoadBalancers {
 		for i, n := range b.Nodes {
-			if w.now().Before(b.Created.Add(w.takes(time.Duration(i+1) * w.region.traits.InterfaceLag))) {
+			if w.now().Before(b.Created.Add(w.scaled(time.Duration(i+1) * w.region.traits.InterfaceLag))) {
 				delete(visible, n.InterfaceID)
 			}
 		}
@@ -98,7 +99,7 @@ func (w *world) checkIMDSv2(service string, data launchTemplateData) error {
 	if !w.hasSCP(SCPRequireIMDSv2) || data.MetadataOptions != nil && data.MetadataOptions.HTTPTokens == "required" {
 		return nil
 	}
-	return deniedCall(service, w.region.principal(w.region.calling.KeyID), "ec2:RunInstances", w.arn("ec2", "instance/*"), "with an explicit deny in a service control policy")
+	return accessDeniedError(service, w.region.principal(w.region.currentCall.KeyID), "ec2:RunInstances", w.arn("ec2", "instance/*"), "with an explicit deny in a service control policy")
 }
 
 func (w *world) checkBucketOwner(name string) error {
@@ -108,7 +109,7 @@ func (w *world) checkBucketOwner(name string) error {
 	return nil
 }
 
-// albAddresses are in a range that is reserved for documentation (RFC 5737).
+// albAddresses returns the addresses for [Traits.ALBAddresses], in a range that is reserved for documentation (RFC 5737).
 func (w *world) albAddresses() (list []addressXML) {
 	for i := range w.region.traits.ALBAddresses {
 		list = append(list, addressXML{ID: fmt.Sprintf("eipalloc-%017x", i+1), PublicIP: fmt.Sprint("198.51.100.", i+1), Domain: "vpc", ServiceManaged: "alb"})

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// volume is an EBS volume. Its data is a folder, which survives every instance it is attached to.
+// volume is an EBS volume. Its data is a directory, which outlives the instances that the volume is attached to.
 type volume struct {
 	ID         string
 	Zone       string
@@ -22,7 +22,7 @@ type volume struct {
 	SnapshotID string
 	Created    time.Time
 	Attachment *volumeAttachment
-	Changes    *volumeModification // the latest one
+	Changes    *volumeModification // the latest modification
 }
 
 type volumeAttachment struct {
@@ -73,7 +73,7 @@ func (w *world) newVolume(in createVolumeInput) (*volume, error) {
 		return nil, refuse("MissingParameter", "The request must contain the parameter size/snapshot")
 	}
 	v := &volume{Zone: in.AvailabilityZone, State: "creating", KMSKeyID: in.KMSKeyID, SnapshotID: in.SnapshotID, Created: w.now()}
-	if err := w.fromSnapshot(v); err != nil {
+	if err := w.applySnapshot(v); err != nil {
 		return nil, err
 	}
 	if in.Size != nil {
@@ -91,19 +91,19 @@ func (w *world) newVolume(in createVolumeInput) (*volume, error) {
 	}
 	v.ID = w.newID("vol")
 	w.Volumes[v.ID] = v
-	becomes := "available"
-	if !w.mayEncrypt(v.KMSKeyID) {
-		becomes = "error"
+	finalState := "available"
+	if !w.canUseKMSKey(v.KMSKeyID) {
+		finalState = "error"
 	}
 	w.after(volumeCreateDelay, func(w *world) {
 		if v, exists := w.Volumes[v.ID]; exists && v.State == "creating" {
-			v.State = becomes
+			v.State = finalState
 		}
 	})
 	return v, nil
 }
 
-func (w *world) fromSnapshot(v *volume) error {
+func (w *world) applySnapshot(v *volume) error {
 	if v.SnapshotID == "" {
 		return nil
 	}
@@ -115,21 +115,21 @@ func (w *world) fromSnapshot(v *volume) error {
 	return nil
 }
 
-// defaultKey is the account's own key for EBS, which AWS names where the caller named none.
+// defaultKey is the account's default KMS key for EBS. AWS uses it if the caller specifies no key.
 const defaultKey = "key/0eb50eb5-0000-4000-8000-000000000000"
 
-// performance is what AWS lets a volume type be: sizes in GiB, IOPS and the ratios between them.
-type performance struct {
+// volumeLimits holds the limits of a volume type: its size in GiB, its IOPS, and the ratio between them.
+type volumeLimits struct {
 	minSize, maxSize int
-	minIOPS, maxIOPS int // settable if maxIOPS > 0
+	minIOPS, maxIOPS int // IOPS can be set if maxIOPS > 0
 	iopsPerGiB       int
-	defaultIOPS      int // 0: must be given, or follows from the size
+	defaultIOPS      int // 0 if IOPS are required or derived from the size
 	throughput       bool
 }
 
-// volumeTypes are the types of the EBS user guide with their limits. What kops calls 500 IOPS for
-// each GiB of io2 is 1000 on the instances of today.
-var volumeTypes = map[string]performance{
+// volumeTypes holds the limits from the EBS user guide. kops assumes 500 IOPS per GiB for io2, but current instance types
+// allow 1000.
+var volumeTypes = map[string]volumeLimits{
 	"gp3":      {minSize: 1, maxSize: 65536, minIOPS: 3000, maxIOPS: 80000, iopsPerGiB: 500, defaultIOPS: 3000, throughput: true},
 	"gp2":      {minSize: 1, maxSize: 16384},
 	"io1":      {minSize: 4, maxSize: 16384, minIOPS: 100, maxIOPS: 64000, iopsPerGiB: 50},
@@ -139,14 +139,13 @@ var volumeTypes = map[string]performance{
 	"standard": {minSize: 1, maxSize: 1024},
 }
 
-// gp3's throughput in MiB/s: the default, and at most a quarter of its IOPS.
+// The default and maximum throughput of gp3 in MiB/s. The throughput is also limited to a quarter of the IOPS.
 const (
 	gp3Throughput    = 125
 	gp3MaxThroughput = 2000
 )
 
-// setPerformance gives a volume of known size its type, IOPS and throughput. Without a type AWS
-// makes gp2.
+// setPerformance sets the type, IOPS and throughput of a volume whose size is already set. As in AWS, the default type is gp2.
 func (v *volume) setPerformance(volumeType string, iops, throughput *int) error {
 	if volumeType == "" {
 		volumeType = "gp2"
@@ -166,7 +165,7 @@ func (v *volume) setPerformance(volumeType string, iops, throughput *int) error 
 	return v.setThroughput(limits, throughput)
 }
 
-func (v *volume) setIOPS(limits performance, iops *int) error {
+func (v *volume) setIOPS(limits volumeLimits, iops *int) error {
 	v.IOPS = limits.defaultIOPS
 	switch {
 	case iops != nil && limits.maxIOPS == 0:
@@ -174,7 +173,7 @@ func (v *volume) setIOPS(limits performance, iops *int) error {
 	case iops == nil && limits.maxIOPS > 0 && limits.defaultIOPS == 0:
 		return refuse("MissingParameter", "The request must contain the parameter iops for %s volumes", v.Type)
 	case v.Type == "gp2":
-		v.IOPS = min(max(3*v.Size, 100), 16000) // three for each GiB, as the EBS guide says
+		v.IOPS = min(max(3*v.Size, 100), 16000) // 3 IOPS per GiB, according to the EBS user guide
 	case iops != nil:
 		v.IOPS = *iops
 	}
@@ -190,7 +189,7 @@ func (v *volume) setIOPS(limits performance, iops *int) error {
 	return nil
 }
 
-func (v *volume) setThroughput(limits performance, throughput *int) error {
+func (v *volume) setThroughput(limits volumeLimits, throughput *int) error {
 	v.Throughput = 0
 	if !limits.throughput {
 		if throughput != nil {
@@ -224,32 +223,31 @@ type volumeIDInput struct {
 	VolumeID string `wire:"VolumeId"`
 }
 
-func (w *world) deleteVolume(in volumeIDInput) (done, error) {
+func (w *world) deleteVolume(in volumeIDInput) (successOutput, error) {
 	v, err := w.volume(in.VolumeID)
 	if err != nil {
-		return done{}, err
+		return successOutput{}, err
 	}
 	if v.Attachment != nil {
-		return done{}, refuse("VolumeInUse", "Volume %s is currently attached to %s", v.ID, v.Attachment.InstanceID)
+		return successOutput{}, refuse("VolumeInUse", "Volume %s is currently attached to %s", v.ID, v.Attachment.InstanceID)
 	}
 	if v.State != "available" {
-		return done{}, refuse("IncorrectState", "Volume %s is in the state %s", v.ID, v.State)
+		return successOutput{}, refuse("IncorrectState", "Volume %s is in the state %s", v.ID, v.State)
 	}
 	w.removeVolume(v.ID)
-	return ok, nil
+	return success, nil
 }
 
-// removeVolume deletes a volume and its data. A folder that cannot be removed stays behind unseen:
-// no later volume has its id.
+// removeVolume deletes a volume and its data.
 func (w *world) removeVolume(id string) {
 	delete(w.Volumes, id)
 	delete(w.Tags, id)
 	if w.region.cfg.Dir != "" {
-		_ = os.RemoveAll(w.region.volumeDir(id)) // nothing finds it any more; at worst the folder stays
+		_ = os.RemoveAll(w.region.volumeDir(id)) // a leftover directory is harmless, because IDs are not reused
 	}
 }
 
-// volumeDir is the folder of a volume.
+// volumeDir returns the directory that holds the data of a volume.
 func (r *Region) volumeDir(id string) string { return filepath.Join(r.cfg.Dir, id) }
 
 var volumeFilters = filterTable[*volume]{
@@ -259,22 +257,22 @@ var volumeFilters = filterTable[*volume]{
 	"volume-type":       func(_ *world, v *volume) []string { return one(v.Type) },
 	"size":              func(_ *world, v *volume) []string { return one(strconv.Itoa(v.Size)) },
 	"snapshot-id":       func(_ *world, v *volume) []string { return one(v.SnapshotID) },
-	"encrypted":         func(_ *world, v *volume) []string { return flag(v.Encrypted) },
+	"encrypted":         func(_ *world, v *volume) []string { return boolValue(v.Encrypted) },
 	"attachment.instance-id": func(_ *world, v *volume) []string {
-		return ofAttachment(v, func(a volumeAttachment) string { return a.InstanceID })
+		return mapAttachment(v, func(a volumeAttachment) string { return a.InstanceID })
 	},
 	"attachment.device": func(_ *world, v *volume) []string {
-		return ofAttachment(v, func(a volumeAttachment) string { return a.Device })
+		return mapAttachment(v, func(a volumeAttachment) string { return a.Device })
 	},
 	"attachment.status": func(_ *world, v *volume) []string {
-		return ofAttachment(v, func(a volumeAttachment) string { return a.State })
+		return mapAttachment(v, func(a volumeAttachment) string { return a.State })
 	},
 	"attachment.delete-on-termination": func(_ *world, v *volume) []string {
-		return ofAttachment(v, func(a volumeAttachment) string { return strconv.FormatBool(a.DeleteOnTermination) })
+		return mapAttachment(v, func(a volumeAttachment) string { return strconv.FormatBool(a.DeleteOnTermination) })
 	},
 }
 
-func ofAttachment(v *volume, get func(volumeAttachment) string) []string {
+func mapAttachment(v *volume, get func(volumeAttachment) string) []string {
 	if v.Attachment == nil {
 		return nil
 	}

@@ -14,8 +14,8 @@ func (w *world) attachVolume(in attachVolumeInput) (volumeAttachmentXML, error) 
 	return newVolumeAttachmentXML(v), nil
 }
 
-// attach begins to attach a volume, refusing what AWS refuses: a volume that is not available, is in
-// another zone, or whose zone is down, an instance that is not up, and a device that is taken.
+// attach starts attaching a volume. Like AWS, it fails if the volume is not available or is in another zone, if the zone is
+// down, if the instance is neither running nor stopped, or if the device is in use.
 func (w *world) attach(volumeID, instanceID, device string) (*volume, error) {
 	v, err := w.volume(volumeID)
 	if err != nil {
@@ -26,7 +26,7 @@ func (w *world) attach(volumeID, instanceID, device string) (*volume, error) {
 		return nil, err
 	}
 	if device == "" {
-		return nil, missing("device")
+		return nil, missingParameter("device")
 	}
 	if err := w.checkAttach(v, i, device); err != nil {
 		return nil, err
@@ -52,7 +52,7 @@ func (w *world) checkAttach(v *volume, i *instance, device string) error {
 	case i.State != "running" && i.State != "stopped":
 		return refuse("IncorrectState", "Instance '%s' is not 'running'.", i.ID)
 	case w.DownZones[v.Zone]:
-		return unavailable(v.Zone)
+		return zoneUnavailable(v.Zone)
 	}
 	for _, other := range w.Volumes {
 		if other.Attachment != nil && other.Attachment.InstanceID == i.ID && other.Attachment.Device == device {
@@ -62,7 +62,7 @@ func (w *world) checkAttach(v *volume, i *instance, device string) error {
 	return nil
 }
 
-// attachmentOf is the attachment of a volume to an instance, or nil.
+// attachmentOf returns the attachment of a volume to an instance, or nil.
 func (w *world) attachmentOf(volumeID, instanceID string) *volumeAttachment {
 	v, exists := w.Volumes[volumeID]
 	if !exists || v.Attachment == nil || v.Attachment.InstanceID != instanceID {
@@ -88,17 +88,17 @@ func (w *world) detachVolume(in detachVolumeInput) (volumeAttachmentXML, error) 
 		return volumeAttachmentXML{}, refuse("IncorrectState", "Volume '%s' is in the '%s' state.", v.ID, v.State)
 	}
 	if in.Force {
-		w.unstick(v.ID)
+		w.unstickVolume(v.ID)
 	}
 	w.detach(v)
 	return newVolumeAttachmentXML(v), nil
 }
 
-// detach begins to detach a volume; it is available once that is done.
+// detach starts detaching a volume. The volume then becomes available.
 func (w *world) detach(v *volume) {
 	v.Attachment.State = "detaching"
 	volumeID, instanceID := v.ID, v.Attachment.InstanceID
-	if w.stuck(volumeID) {
+	if w.isVolumeStuck(volumeID) {
 		return
 	}
 	w.after(volumeDetachDelay, func(w *world) {
@@ -108,8 +108,7 @@ func (w *world) detach(v *volume) {
 	})
 }
 
-// releaseVolumes lets go of the volumes of a terminated instance: some go with it, the others become
-// available after the time that detaching takes.
+// releaseVolumes deletes the volumes of a terminated instance that have DeleteOnTermination set, and starts detaching the others.
 func (w *world) releaseVolumes(instanceID string) {
 	for id, v := range w.Volumes {
 		if v.Attachment == nil || v.Attachment.InstanceID != instanceID {
@@ -117,18 +116,18 @@ func (w *world) releaseVolumes(instanceID string) {
 		}
 		if v.Attachment.DeleteOnTermination {
 			w.removeVolume(id)
-		} else if !w.stuck(id) {
+		} else if !w.isVolumeStuck(id) {
 			w.detach(v)
 		}
 	}
 }
 
-// unavailable is the answer about things in a zone that is down.
-func unavailable(zone string) error {
+// zoneUnavailable returns the error for a call on a resource in a zone that is down.
+func zoneUnavailable(zone string) error {
 	return refuseStatus(503, "Unavailable", "The service is unavailable in %s. Please try again shortly.", zone)
 }
 
-// goesWithInstance says that the volume will be deleted with the instance it is attached to.
-func (v *volume) goesWithInstance() bool {
+// isDeletedOnTermination reports whether the volume will be deleted with the instance that it is attached to.
+func (v *volume) isDeletedOnTermination() bool {
 	return v.Attachment != nil && v.Attachment.DeleteOnTermination
 }

@@ -2,28 +2,29 @@ package awssim
 
 import "time"
 
-// modificationCooldown is how long AWS refuses a second modification of a volume.
+// modificationCooldown is how long AWS rejects a second modification of a volume.
 const modificationCooldown = 6 * time.Hour
 
-// volumeModification is the latest change of a volume. The new values hold from its start, as the
-// volume's own fields already show them.
+// volumeModification is the latest modification of a volume. The volume's own fields have the new values from the start.
 type volumeModification struct {
 	State    string // modifying, optimizing, completed
-	Original volumeShape
-	Target   volumeShape
+	Original volumeSettings
+	Target   volumeSettings
 	Start    time.Time
 	End      time.Time
 }
 
-// volumeShape is what ModifyVolume changes.
-type volumeShape struct {
+// volumeSettings holds the settings that ModifyVolume changes.
+type volumeSettings struct {
 	Type       string
 	Size       int
 	IOPS       int
 	Throughput int
 }
 
-func (v *volume) shape() volumeShape { return volumeShape{v.Type, v.Size, v.IOPS, v.Throughput} }
+func (v *volume) settings() volumeSettings {
+	return volumeSettings{v.Type, v.Size, v.IOPS, v.Throughput}
+}
 
 type modifyVolumeInput struct {
 	VolumeID   string `wire:"VolumeId"`
@@ -42,28 +43,28 @@ func (w *world) modifyVolume(in modifyVolumeInput) (modifyVolumeOutput, error) {
 	if err != nil {
 		return modifyVolumeOutput{}, err
 	}
-	target, err := w.target(v, in)
+	target, err := w.modifiedSettings(v, in)
 	if err != nil {
 		return modifyVolumeOutput{}, err
 	}
-	v.Changes = &volumeModification{State: "modifying", Original: v.shape(), Target: target, Start: w.now()}
+	v.Changes = &volumeModification{State: "modifying", Original: v.settings(), Target: target, Start: w.now()}
 	v.Type, v.Size, v.IOPS, v.Throughput = target.Type, target.Size, target.IOPS, target.Throughput
 	w.advanceModification(v.ID, v.Changes.Start)
 	return modifyVolumeOutput{newVolumeModificationXML(v)}, nil
 }
 
-// target is the shape asked for: what is not given stays, except that another type brings its own
-// IOPS and throughput.
-func (w *world) target(v *volume, in modifyVolumeInput) (volumeShape, error) {
-	if v.Changes != nil && w.now().Before(v.Changes.Start.Add(w.takes(modificationCooldown))) {
-		return volumeShape{}, refuse("VolumeModificationRateExceeded",
+// modifiedSettings validates a modification and returns the resulting settings. Omitted settings keep their values, except
+// that a new type resets IOPS and throughput to its defaults.
+func (w *world) modifiedSettings(v *volume, in modifyVolumeInput) (volumeSettings, error) {
+	if v.Changes != nil && w.now().Before(v.Changes.Start.Add(w.scaled(modificationCooldown))) {
+		return volumeSettings{}, refuse("VolumeModificationRateExceeded",
 			"You've reached the maximum modification rate per volume limit. Wait at least 6 hours between modifications per EBS volume.")
 	}
 	if in.Size != nil && *in.Size < v.Size {
-		return volumeShape{}, refuse("InvalidParameterValue", "New size cannot be smaller than existing size")
+		return volumeSettings{}, refuse("InvalidParameterValue", "New size cannot be smaller than existing size")
 	}
 	if v.State == "creating" {
-		return volumeShape{}, refuse("IncorrectState", "Volume %s is in the state creating", v.ID)
+		return volumeSettings{}, refuse("IncorrectState", "Volume %s is in the state creating", v.ID)
 	}
 	next := *v
 	if in.Size != nil {
@@ -80,12 +81,12 @@ func (w *world) target(v *volume, in modifyVolumeInput) (volumeShape, error) {
 		}
 	}
 	if err := next.setPerformance(in.VolumeType, in.IOPS, in.Throughput); err != nil {
-		return volumeShape{}, err
+		return volumeSettings{}, err
 	}
-	return next.shape(), nil
+	return next.settings(), nil
 }
 
-// advanceModification takes the modification begun at a moment through its states.
+// advanceModification moves the modification that began at start through its states.
 func (w *world) advanceModification(id string, start time.Time) {
 	w.after(volumeModifyDelay, func(w *world) {
 		v, exists := w.Volumes[id]

@@ -10,7 +10,7 @@ import (
 // vpc is a virtual private cloud.
 type vpc struct {
 	ID            string
-	CIDRs         []cidrAssociation // the first is the primary one
+	CIDRs         []cidrAssociation // the first is the primary block
 	IPv6CIDRs     []cidrAssociation
 	DHCPOptionsID string
 	DNSSupport    bool
@@ -18,15 +18,15 @@ type vpc struct {
 	Tenancy       string
 }
 
-// cidrAssociation ties an address block to a VPC or a subnet.
+// cidrAssociation associates a CIDR block with a VPC or a subnet.
 type cidrAssociation struct {
 	ID   string
 	CIDR netip.Prefix
-	// Pending is set until AWS has associated the block, which it does by and by.
+	// Pending is set until the association, which is asynchronous, has completed.
 	Pending bool
 }
 
-// contains says whether a block lies within one of the VPC's own.
+// contains reports whether a block lies within one of the VPC's associated CIDR blocks.
 func (v *vpc) contains(block netip.Prefix) bool {
 	return slices.ContainsFunc(slices.Concat(v.CIDRs, v.IPv6CIDRs), func(a cidrAssociation) bool {
 		return !a.Pending && a.CIDR.Bits() <= block.Bits() && a.CIDR.Contains(block.Addr())
@@ -72,15 +72,15 @@ func (w *world) createVPC(in createVPCInput) (vpcOutput, error) {
 	w.newDefaultGroup(v)
 	w.newMainRouteTable(v.ID)
 	w.newDefaultNetworkACL(v.ID)
-	answer := w.vpcXML(v)
-	answer.State = "pending" // AWS answers so, and shows it available right after
-	return vpcOutput{answer}, nil
+	out := w.vpcXML(v)
+	out.State = "pending" // as in AWS; later reads report available
+	return vpcOutput{out}, nil
 }
 
-// parseVPCBlock reads an IPv4 block of a VPC. AWS takes /16 to /28 and clears host bits.
+// parseVPCBlock parses an IPv4 CIDR block of a VPC. Like AWS, it accepts /16 to /28 and clears the host bits.
 func parseVPCBlock(s string) (netip.Prefix, error) {
 	if s == "" {
-		return netip.Prefix{}, missing("cidrBlock")
+		return netip.Prefix{}, missingParameter("cidrBlock")
 	}
 	block, err := parseIPv4Block("cidrBlock", s)
 	if err != nil {
@@ -101,7 +101,7 @@ func parseIPv4Block(parameter, s string) (netip.Prefix, error) {
 	return block.Masked(), nil
 }
 
-// amazonIPv6Block makes a /56 out of a block that Amazon announces.
+// amazonIPv6Block allocates a random /56 from one of Amazon's IPv6 ranges.
 func (w *world) amazonIPv6Block(vpcID string) cidrAssociation {
 	n := w.region.ids.rand.Uint64()
 	addr := netip.AddrFrom16([16]byte{0x26, 0x00, 0x1f, 0x18, byte(n), byte(n >> 8), byte(n >> 16)})
@@ -112,7 +112,7 @@ var vpcFilters = filterTable[*vpc]{
 	"vpc-id":          func(_ *world, v *vpc) []string { return one(v.ID) },
 	"cidr":            func(_ *world, v *vpc) []string { return one(v.CIDRs[0].CIDR.String()) },
 	"state":           func(*world, *vpc) []string { return one("available") },
-	"is-default":      func(*world, *vpc) []string { return flag(false) },
+	"is-default":      func(*world, *vpc) []string { return boolValue(false) },
 	"owner-id":        func(w *world, _ *vpc) []string { return one(w.account()) },
 	"dhcp-options-id": func(_ *world, v *vpc) []string { return one(v.DHCPOptionsID) },
 	"cidr-block-association.cidr-block": func(_ *world, v *vpc) []string {
@@ -154,19 +154,19 @@ type vpcIDInput struct {
 	VPCID string `wire:"VpcId"`
 }
 
-func (w *world) deleteVPC(in vpcIDInput) (done, error) {
+func (w *world) deleteVPC(in vpcIDInput) (successOutput, error) {
 	v, err := w.vpc(in.VPCID)
 	if err != nil {
-		return done{}, err
+		return successOutput{}, err
 	}
 	if w.vpcInUse(v.ID) {
-		return done{}, refuse("DependencyViolation", "The vpc '%s' has dependencies and cannot be deleted.", v.ID)
+		return successOutput{}, refuse("DependencyViolation", "The vpc '%s' has dependencies and cannot be deleted.", v.ID)
 	}
 	w.removeVPC(v.ID)
-	return ok, nil
+	return success, nil
 }
 
-// vpcInUse says whether anything that AWS does not delete along with the VPC is still in it.
+// vpcInUse reports whether the VPC contains resources that AWS does not delete along with it.
 func (w *world) vpcInUse(id string) bool {
 	for _, s := range w.Subnets {
 		if s.VPCID == id {
@@ -179,7 +179,7 @@ func (w *world) vpcInUse(id string) bool {
 		}
 	}
 	for _, t := range w.RouteTables {
-		if t.VPCID == id && !t.main() {
+		if t.VPCID == id && !t.isMain() {
 			return true
 		}
 	}
@@ -191,7 +191,7 @@ func (w *world) vpcInUse(id string) bool {
 	return w.internetGatewayOf(id) != nil
 }
 
-// removeVPC deletes a VPC and what came with it.
+// removeVPC deletes a VPC and its default resources.
 func (w *world) removeVPC(id string) {
 	w.removeSecurityGroup(w.defaultGroupOf(id))
 	for tableID, t := range w.RouteTables {

@@ -41,28 +41,27 @@ type modifyVPCAttributeInput struct {
 	DNSHostnames *attributeFlag `wire:"EnableDnsHostnames"`
 }
 
-// modifyVPCAttribute changes one attribute; AWS refuses two in one call, and host names without
-// support.
-func (w *world) modifyVPCAttribute(in modifyVPCAttributeInput) (done, error) {
+// modifyVPCAttribute changes one attribute. AWS rejects a call that sets two, and DNS hostnames without DNS support.
+func (w *world) modifyVPCAttribute(in modifyVPCAttributeInput) (successOutput, error) {
 	v, err := w.vpc(in.VPCID)
 	if err != nil {
-		return done{}, err
+		return successOutput{}, err
 	}
 	switch {
 	case in.DNSSupport != nil && in.DNSHostnames != nil:
-		return done{}, refuse("InvalidParameterCombination", "Only one attribute can be modified at a time")
+		return successOutput{}, refuse("InvalidParameterCombination", "Only one attribute can be modified at a time")
 	case in.DNSSupport != nil:
 		if !in.DNSSupport.Value && v.DNSHostnames {
-			return done{}, refuse("InvalidParameterCombination", "DNS support cannot be disabled while DNS hostnames are enabled")
+			return successOutput{}, refuse("InvalidParameterCombination", "DNS support cannot be disabled while DNS hostnames are enabled")
 		}
 		v.DNSSupport = in.DNSSupport.Value
 	case in.DNSHostnames != nil:
 		if in.DNSHostnames.Value && !v.DNSSupport {
-			return done{}, refuse("InvalidParameterCombination", "DNS hostnames require DNS support")
+			return successOutput{}, refuse("InvalidParameterCombination", "DNS hostnames require DNS support")
 		}
 		v.DNSHostnames = in.DNSHostnames.Value
 	default:
-		return done{}, missing("EnableDnsSupport or EnableDnsHostnames")
+		return successOutput{}, missingParameter("EnableDnsSupport or EnableDnsHostnames")
 	}
-	return ok, nil
+	return success, nil
 }

@@ -12,14 +12,14 @@ type associateCIDRInput struct {
 	AmazonProvidedIpv6CidrBlock bool
 }
 
-// cidrOutput answers with the one association that was made or is being removed.
+// cidrOutput holds the association that was created or is being removed.
 type cidrOutput struct {
 	VPCID string                  `xml:"vpcId"`
 	IPv4  *cidrAssociationXML     `xml:"cidrBlockAssociation"`
 	IPv6  *ipv6CIDRAssociationXML `xml:"ipv6CidrBlockAssociation"`
 }
 
-// maxCIDRs is AWS's default quota of IPv4 blocks for each VPC.
+// maxCIDRs is AWS's default quota of IPv4 CIDR blocks per VPC.
 const maxCIDRs = 5
 
 func (w *world) associateVPCCIDR(in associateCIDRInput) (cidrOutput, error) {
@@ -49,10 +49,10 @@ func (w *world) associateVPCCIDR(in associateCIDRInput) (cidrOutput, error) {
 	return cidrOutput{VPCID: v.ID, IPv4: &x}, nil
 }
 
-// cidrDelay is how long AWS takes to associate a block with a VPC, roughly.
+// cidrDelay is roughly how long AWS takes to associate a CIDR block with a VPC.
 const cidrDelay = 5 * time.Second
 
-// pendingCIDR is an association that ends being pending after a while.
+// pendingCIDR returns a pending association, and schedules its completion.
 func (w *world) pendingCIDR(vpcID string, block netip.Prefix) cidrAssociation {
 	a := cidrAssociation{ID: w.newID("vpc-cidr-assoc"), CIDR: block, Pending: true}
 	w.after(cidrDelay, func(w *world) {

@@ -7,10 +7,10 @@ import (
 	"strings"
 )
 
-// warmPool keeps instances that have booted once ready for a group.
+// warmPool is a pool of pre-initialized instances for an Auto Scaling group.
 type warmPool struct {
 	MinSize     int
-	MaxPrepared *int   // nil: the group's maximum
+	MaxPrepared *int   // nil means the group's maximum size
 	PoolState   string // Stopped or Running
 	Reuse       bool   // instances return to the pool on scale-in
 	Deleting    bool
@@ -34,12 +34,12 @@ func (w *world) putWarmPool(in putWarmPoolInput) (none, error) {
 		if g.WarmPool != nil {
 			p = *g.WarmPool
 		}
-		assign(&p.MinSize, in.MinSize)
+		assignIfSet(&p.MinSize, in.MinSize)
 		p.PoolState = cmp.Or(in.PoolState, p.PoolState)
 		if in.MaxGroupPreparedCapacity != nil {
 			p.MaxPrepared = in.MaxGroupPreparedCapacity
 		}
-		if p.MaxPrepared != nil && *p.MaxPrepared == -1 { // AWS's way to remove it
+		if p.MaxPrepared != nil && *p.MaxPrepared == -1 { // in AWS, -1 unsets the value
 			p.MaxPrepared = nil
 		}
 		if in.InstanceReusePolicy != nil {
@@ -71,7 +71,7 @@ func (p *warmPool) check(g *scalingGroup) error {
 	return nil
 }
 
-// size is how many instances the pool should hold.
+// size returns the desired number of instances in the pool.
 func (p *warmPool) size(g *scalingGroup) int {
 	if p.Deleting {
 		return 0
@@ -83,18 +83,18 @@ func (p *warmPool) size(g *scalingGroup) int {
 	return max(p.MinSize, prepared-g.Desired)
 }
 
-// warmed lists the pool's instances that are not on their way out.
-func (g *scalingGroup) warmed() []*groupInstance {
-	return slices.DeleteFunc(slices.Clone(g.Instances), func(i *groupInstance) bool { return !i.Warm || i.terminating() })
+// warmInstances returns the instances in the warm pool that are not terminating.
+func (g *scalingGroup) warmInstances() []*groupInstance {
+	return slices.DeleteFunc(slices.Clone(g.Instances), func(i *groupInstance) bool { return !i.Warm || i.isTerminating() })
 }
 
-// keepWarm fills or empties the pool.
-func (w *world) keepWarm(g *scalingGroup) {
+// reconcileWarmPool launches or terminates instances until the warm pool has its desired size.
+func (w *world) reconcileWarmPool(g *scalingGroup) {
 	if g.WarmPool == nil {
 		return
 	}
-	have := g.warmed()
-	for n := len(have); n < g.WarmPool.size(g) && g.does("Launch"); n++ {
+	have := g.warmInstances()
+	for n := len(have); n < g.WarmPool.size(g) && g.isProcessActive("Launch"); n++ {
 		i := w.addInstance(g, g.Subnets, "to fill the group's warm pool")
 		if i == nil {
 			return
@@ -102,37 +102,37 @@ func (w *world) keepWarm(g *scalingGroup) {
 		i.Warm = true
 	}
 	for n := len(have); n > g.WarmPool.size(g); n-- {
-		w.retire(g, have[n-1], "because the group's warm pool is too large")
+		w.beginTermination(g, have[n-1], "because the group's warm pool is too large")
 	}
 	if g.WarmPool.Deleting && !slices.ContainsFunc(g.Instances, func(i *groupInstance) bool { return i.Warm }) {
 		g.WarmPool = nil
 	}
 }
 
-// rest is what a warmed instance does when it is ready: stop, or run and wait.
-func (w *world) rest(g *scalingGroup, i *groupInstance) {
+// enterPoolState moves an initialized instance to the state of the pool: Stopped or Running.
+func (w *world) enterPoolState(g *scalingGroup, i *groupInstance) {
 	i.State = g.WarmPool.PoolState
 	if i.State == "Stopped" {
-		w.stop(w.Instances[i.ID])
+		w.stopInstance(w.Instances[i.ID])
 	}
 }
 
-// takeFromWarmPool brings a rested instance into the group; false if the pool has none.
-func (w *world) takeFromWarmPool(g *scalingGroup, because string) bool {
-	for _, i := range g.warmed() {
+// takeFromWarmPool moves an initialized instance from the warm pool into the group. It returns false if there is none.
+func (w *world) takeFromWarmPool(g *scalingGroup, cause string) bool {
+	for _, i := range g.warmInstances() {
 		if strings.HasPrefix(i.State, "Pending") {
 			continue
 		}
 		i.Warm, i.FromPool = false, true
-		a := w.beginActivity(g, "Launching a new EC2 instance from warm pool: "+i.ID, fmt.Sprintf("An instance was started %s.", because), i.SubnetID, i.Zone)
+		a := w.beginActivity(g, "Launching a new EC2 instance from warm pool: "+i.ID, fmt.Sprintf("An instance was started %s.", cause), i.SubnetID, i.Zone)
 		i.ActivityID, i.State = a.ID, "Pending"
-		w.start(w.Instances[i.ID])
+		w.startInstance(w.Instances[i.ID])
 		return true
 	}
 	return false
 }
 
-// origin and place are AWS's words in its events for where an instance comes from and where it is.
+// origin and destination return the Origin and Destination fields of the instance's Auto Scaling events.
 func (i *groupInstance) origin() string {
 	if i.FromPool {
 		return "WarmPool"
@@ -140,7 +140,7 @@ func (i *groupInstance) origin() string {
 	return "EC2"
 }
 
-func (i *groupInstance) place() string {
+func (i *groupInstance) destination() string {
 	if i.Warm {
 		return "WarmPool"
 	}
@@ -184,8 +184,8 @@ func (w *world) describeWarmPool(in describeWarmPoolInput) (describeWarmPoolOutp
 			rows[i.ID] = i.xml()
 		}
 	}
-	cut, next, err := scalingList(sortedRows(rows), func(x groupInstanceXML) string { return x.ID }, in.scalingPage)
-	return describeWarmPoolOutput{g.WarmPool.xml(), members[groupInstanceXML]{cut}, next}, err
+	pageItems, next, err := scalingList(sortedRows(rows), func(x groupInstanceXML) string { return x.ID }, in.scalingPage)
+	return describeWarmPoolOutput{g.WarmPool.xml(), members[groupInstanceXML]{pageItems}, next}, err
 }
 
 type deleteWarmPoolInput struct {
@@ -193,13 +193,13 @@ type deleteWarmPoolInput struct {
 	ForceDelete          bool
 }
 
-// deleteWarmPool empties the pool; it is gone when its instances are.
+// deleteWarmPool marks the pool for deletion. The pool is removed once its instances have terminated.
 func (w *world) deleteWarmPool(in deleteWarmPoolInput) (none, error) {
 	return w.onScalingGroup(in.AutoScalingGroupName, func(g *scalingGroup) error {
 		if g.WarmPool == nil {
 			return invalidScaling("No warm pool found for Auto Scaling group %s", g.Name)
 		}
-		if !in.ForceDelete && slices.ContainsFunc(g.warmed(), func(i *groupInstance) bool { return strings.HasPrefix(i.State, "Pending") }) {
+		if !in.ForceDelete && slices.ContainsFunc(g.warmInstances(), func(i *groupInstance) bool { return strings.HasPrefix(i.State, "Pending") }) {
 			return refuse("ScalingActivityInProgress", "You cannot delete a warm pool while there are scaling activities in progress for it.")
 		}
 		g.WarmPool.Deleting = true

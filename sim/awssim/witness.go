@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// What those who judge a caller want to know, past every fault that hinders it.
+// These methods let tests check the effects of a client's calls. They bypass all injected faults.
 
 // Snapshot is a snapshot of a volume.
 type Snapshot struct {
@@ -15,7 +15,7 @@ type Snapshot struct {
 	Completed bool
 }
 
-// Snapshots lists all snapshots, in no order.
+// Snapshots returns all snapshots, in no particular order.
 func (r *Region) Snapshots() []Snapshot {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -26,7 +26,7 @@ func (r *Region) Snapshots() []Snapshot {
 	return list
 }
 
-// Registered reports whether an instance is a target of any target group, and not on its way out of it.
+// Registered reports whether an instance is registered with a target group and is not draining.
 func (r *Region) Registered(instanceID string) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -40,7 +40,7 @@ func (r *Region) Registered(instanceID string) bool {
 	return false
 }
 
-// Healthy reports whether an instance is a healthy target wherever it is one, and is one.
+// Healthy reports whether an instance is registered with at least one target group, and is healthy in all of them.
 func (r *Region) Healthy(instanceID string) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()

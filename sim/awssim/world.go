@@ -4,11 +4,10 @@ import (
 	"time"
 )
 
-// state is everything that exists in the account: plain data in maps by id, no functions, no
-// channels. That keeps it copyable, which is how stale reads see the world of a moment ago.
-// Objects therefore export their fields even though their types are private to this package.
+// state is everything that exists in the account. It is plain data in maps by ID, without functions or channels, so that it
+// can be copied for stale reads. For the same reason, its unexported types have exported fields.
 type state struct {
-	Tags   map[string]map[string]string // by resource id (EC2) or ARN (the others)
+	Tags   map[string]map[string]string // by resource ID (EC2) or ARN (other services)
 	Tokens map[string]tokenUse
 
 	VPCs               map[string]*vpc
@@ -46,15 +45,15 @@ type state struct {
 	ActivitySerial    int
 
 	Queues        map[string]*queue    // by name
-	DeletedQueues map[string]time.Time // when, by name
+	DeletedQueues map[string]time.Time // deletion times by name
 	EventRules    map[string]*eventRule
 
 	Buckets       map[string]*bucket // by name
 	Alarms        map[string]*alarm  // by name
 	Notifications []Notification
 
-	HostedZones map[string]*hostedZone // by id
-	ZoneChanges map[string]*zoneChange // by id
+	HostedZones map[string]*hostedZone // by ID
+	ZoneChanges map[string]*zoneChange // by ID
 }
 
 func newState() *state {
@@ -105,34 +104,34 @@ func newState() *state {
 	}
 }
 
-// world is what an operation works on: the state, and what surrounds it. Operations run one at a
-// time, holding the region's lock; they must not block.
+// world is the state and the region that an operation works on. Operations run one at a time under the region's lock, and
+// must not block.
 type world struct {
 	*state
 	region *Region
-	// indexes last for one read, and are nil for operations that change the state; see rowsWith.
+	// indexes are cached for the duration of one read. The map is nil in mutating operations; see rowsWith.
 	indexes map[string]any
 }
 
-// now is the simulated time.
+// now returns the simulated time.
 func (w *world) now() time.Time { return w.region.cfg.Clock.Now() }
 
-// newID makes an id such as vpc-0123456789abcdef0 for the prefix "vpc".
+// newID returns a new ID, such as vpc-0123456789abcdef0 for the prefix "vpc".
 func (w *world) newID(prefix string) string { return w.region.ids.next(prefix) }
 
-// account is the twelve-digit id that owns everything here.
+// account returns the twelve-digit account ID.
 func (w *world) account() string { return w.region.cfg.Account }
 
-// arn names a resource of this region: arn("ec2", "subnet/subnet-0…").
+// arn returns the ARN of a resource in this region: arn("ec2", "subnet/subnet-0…").
 func (w *world) arn(service, resource string) string {
 	return "arn:aws:" + service + ":" + w.region.cfg.Region + ":" + w.account() + ":" + resource
 }
 
-// takes is how long something takes here that takes AWS so long.
-func (w *world) takes(d time.Duration) time.Duration { return w.region.takes(d) }
+// scaled converts a duration in real AWS to a duration in the simulation; see [Config.Speed].
+func (w *world) scaled(d time.Duration) time.Duration { return w.region.scaled(d) }
 
-// after runs a transition when it has taken AWS so long. The transition gets the world as it
-// is then, and must look up again by id whatever it is about: it may be gone.
+// after runs a transition after the delay d, scaled by [Config.Speed]. The transition gets the world as it is then. It must
+// find its objects again by ID, because they may have been deleted.
 func (w *world) after(d time.Duration, transition func(*world)) {
 	w.region.after(d, transition)
 }

@@ -6,12 +6,12 @@ import (
 	"strings"
 )
 
-// zoneID is the account-independent id of a zone: use1-az1 for us-east-1a.
+// zoneID returns the account-independent ID of a zone: use1-az1 for us-east-1a.
 func (w *world) zoneID(zone string) string {
 	return shortRegion(w.region.cfg.Region) + "-az" + strconv.Itoa(slices.Index(w.region.cfg.Zones, zone)+1)
 }
 
-// zoneOf is the zone of a name or an id; whatever else it is given comes back.
+// zoneOf returns the name of the zone with the given ID. It returns any other value, such as a zone name, unchanged.
 func (w *world) zoneOf(location string) string {
 	for _, z := range w.region.cfg.Zones {
 		if w.zoneID(z) == location {
@@ -21,8 +21,7 @@ func (w *world) zoneOf(location string) string {
 	return location
 }
 
-// shortRegion is a region in the short form of zone ids: use1 for us-east-1, apse2 for
-// ap-southeast-2.
+// shortRegion returns the abbreviation of a region that zone IDs use: use1 for us-east-1, apse2 for ap-southeast-2.
 func shortRegion(region string) string {
 	parts := strings.Split(region, "-")
 	var short strings.Builder
@@ -125,7 +124,7 @@ var regionFilters = filterTable[string]{
 	"opt-in-status": func(*world, string) []string { return one("opt-in-not-required") },
 }
 
-// describeRegions knows the one region that is simulated.
+// describeRegions lists only the simulated region.
 func (w *world) describeRegions(in describeRegionsInput) (describeRegionsOutput, error) {
 	name := w.region.cfg.Region
 	list, _, err := describe(w, map[string]string{name: name}, in.Names, query{Filters: in.Filters}, regionFilters, "InvalidParameterValue")

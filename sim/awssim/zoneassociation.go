@@ -5,14 +5,14 @@ import (
 	"slices"
 )
 
-// zoneVPC is a network whose instances see a private zone.
+// zoneVPC is a VPC that is associated with a private hosted zone.
 type zoneVPC struct {
 	Region string `xml:"VPCRegion"`
 	ID     string `xml:"VPCId"`
 }
 
 type associateVPCInput struct {
-	unread
+	unknownElements
 	ZoneID  string `path:"Id" xml:"-"`
 	VPC     zoneVPC
 	Comment string
@@ -26,15 +26,15 @@ func (w *world) associateVPC(in associateVPCInput) (changeOutput, error) {
 	if !z.Private {
 		return changeOutput{}, refuse("PublicZoneVPCAssociation", "You're trying to associate a VPC with a public hosted zone. Amazon Route 53 doesn't support associating a VPC with a public hosted zone.")
 	}
-	if err := w.joinVPC(z, in.VPC); err != nil {
+	if err := w.addZoneVPC(z, in.VPC); err != nil {
 		return changeOutput{}, err
 	}
-	return changeOutput{w.submit()}, nil
+	return changeOutput{w.submitZoneChange()}, nil
 }
 
-// joinVPC refuses a network that does not exist, and one that sees a zone of that name already, be it
-// this one.
-func (w *world) joinVPC(z *hostedZone, vpc zoneVPC) error {
+// addZoneVPC associates a VPC with a zone. It fails if the VPC does not exist, or is already associated with this zone or
+// another zone of the same name.
+func (w *world) addZoneVPC(z *hostedZone, vpc zoneVPC) error {
 	if _, known := w.VPCs[vpc.ID]; !known || vpc.Region != w.region.cfg.Region {
 		return refuse("InvalidVPCId", "The VPC: %s that you provided is not valid. Provide a valid VPC and try again.", vpc.ID)
 	}
@@ -57,7 +57,7 @@ func (w *world) zonesOf(vpc zoneVPC) []*hostedZone {
 	return zones
 }
 
-// disassociateVPC refuses the last network: a private zone that nobody sees cannot be.
+// disassociateVPC fails for the last VPC of a zone, because a private zone must have at least one.
 func (w *world) disassociateVPC(in associateVPCInput) (changeOutput, error) {
 	z, err := w.hostedZone(in.ZoneID)
 	if err != nil {
@@ -70,5 +70,5 @@ func (w *world) disassociateVPC(in associateVPCInput) (changeOutput, error) {
 		return changeOutput{}, refuse("LastVPCAssociation", "The VPC that you are trying to disassociate from the private hosted zone is the last VPC that is associated with the hosted zone.")
 	}
 	z.VPCs = slices.DeleteFunc(z.VPCs, func(v zoneVPC) bool { return v == in.VPC })
-	return changeOutput{w.submit()}, nil
+	return changeOutput{w.submitZoneChange()}, nil
 }

@@ -11,17 +11,17 @@ import (
 	"time"
 )
 
-// A Browser is a real Chromium, spoken to in its DevTools protocol.
+// A Browser is a Chromium process that is controlled through the DevTools protocol:
 // https://chromedevtools.github.io/devtools-protocol/
 type Browser struct {
-	process  *exec.Cmd
-	to, from *os.File
-	answers  *bufio.Reader
-	last     int
+	process                   *exec.Cmd
+	requestPipe, responsePipe *os.File
+	messages                  *bufio.Reader
+	lastID                    int
 }
 
-// reply is an answer, or an event, which has a method.
-type reply struct {
+// message is a DevTools response or event. Only an event has a method.
+type message struct {
 	ID      int    `json:"id"`
 	Method  string `json:"method"`
 	Session string `json:"sessionId"`
@@ -33,74 +33,74 @@ type reply struct {
 	Error  json.RawMessage `json:"error"`
 }
 
-// Start starts one that keeps what it must in the folder.
-func Start(folder string) (*Browser, error) {
-	theirIn, to, err := os.Pipe()
+// Start starts a browser that stores its profile in profileDir.
+func Start(profileDir string) (*Browser, error) {
+	childIn, requestPipe, err := os.Pipe()
 	if err != nil {
 		return nil, err
 	}
-	from, theirOut, err := os.Pipe()
+	responsePipe, childOut, err := os.Pipe()
 	if err != nil {
 		return nil, err
 	}
-	// It is its own sandbox that root may not have; what it shows here is ours.
+	// Chromium's sandbox does not run as root. It is not needed, because the tests load only their own pages.
 	process := exec.CommandContext(context.Background(), "chromium", "--headless=new", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage",
-		"--remote-debugging-pipe", "--user-data-dir="+folder, "about:blank")
-	process.ExtraFiles = []*os.File{theirIn, theirOut} // 3 and 4; it ends when they do
-	err = errors.Join(process.Start(), theirIn.Close(), theirOut.Close())
-	return &Browser{process, to, from, bufio.NewReader(from), 0}, err
+		"--remote-debugging-pipe", "--user-data-dir="+profileDir, "about:blank")
+	process.ExtraFiles = []*os.File{childIn, childOut} // file descriptors 3 and 4; Chromium exits when they are closed
+	err = errors.Join(process.Start(), childIn.Close(), childOut.Close())
+	return &Browser{process, requestPipe, responsePipe, bufio.NewReader(responsePipe), 0}, err
 }
 
-// End waits until it has ended.
+// End closes the browser and waits for it to exit.
 func (b *Browser) End() {
-	_, _ = io.WriteString(b.to, `{"id": 0, "method": "Browser.close"}`+"\x00") // it ends rather than answers
+	_, _ = io.WriteString(b.requestPipe, `{"id": 0, "method": "Browser.close"}`+"\x00") // Chromium exits without a response
 	_ = b.process.Wait()
-	_ = errors.Join(b.to.Close(), b.from.Close())
+	_ = errors.Join(b.requestPipe.Close(), b.responsePipe.Close())
 }
 
-// ask waits for the answer, and lets the page hear what happens meanwhile.
-func (b *Browser) ask(by *Page, method string, params, result any) error {
-	b.last++
-	call := map[string]any{"id": b.last, "method": method}
+// call sends a command and waits for its response. Events that arrive in the meantime are passed to the page.
+func (b *Browser) call(page *Page, method string, params, result any) error {
+	b.lastID++
+	request := map[string]any{"id": b.lastID, "method": method}
 	if params != nil {
-		call["params"] = params
+		request["params"] = params
 	}
-	if by.session != "" {
-		call["sessionId"] = by.session
+	if page.session != "" {
+		request["sessionId"] = page.session
 	}
-	data, err := json.Marshal(call)
+	data, err := json.Marshal(request)
 	if err != nil {
 		return err
 	}
-	if _, err := b.to.Write(append(data, 0)); err != nil {
+	if _, err := b.requestPipe.Write(append(data, 0)); err != nil {
 		return err
 	}
-	if err := b.from.SetReadDeadline(time.Now().Add(patience)); err != nil {
+	if err := b.responsePipe.SetReadDeadline(time.Now().Add(waitTimeout)); err != nil {
 		return err
 	}
 	for {
-		text, err := b.answers.ReadBytes(0)
+		text, err := b.messages.ReadBytes(0)
 		if err != nil {
 			return err
 		}
-		var r reply
-		if err := json.Unmarshal(text[:len(text)-1], &r); err != nil {
+		var msg message
+		if err := json.Unmarshal(text[:len(text)-1], &msg); err != nil {
 			return err
 		}
 		switch {
-		case r.ID != b.last:
-			by.hear(r, string(text))
-		case len(r.Error) > 0:
-			return refusalError(r.Error)
+		case msg.ID != b.lastID:
+			page.recordConsoleError(msg, string(text))
+		case len(msg.Error) > 0:
+			return protocolError(msg.Error)
 		case result != nil:
-			return json.Unmarshal(r.Result, result)
+			return json.Unmarshal(msg.Result, result)
 		default:
 			return nil
 		}
 	}
 }
 
-// refusalError is what the browser says of something that it cannot do.
-type refusalError json.RawMessage
+// protocolError is the browser's error response to a command.
+type protocolError json.RawMessage
 
-func (e refusalError) Error() string { return string(e) }
+func (e protocolError) Error() string { return string(e) }

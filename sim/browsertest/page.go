@@ -7,22 +7,22 @@ import (
 )
 
 const (
-	// patience is when a page counts as never showing something: far above what anything here needs.
-	patience = 2 * time.Minute
-	// pause lets the browser work between two questions.
-	pause = 20 * time.Millisecond
+	// waitTimeout limits each wait for the browser. It is far longer than any test needs.
+	waitTimeout = 2 * time.Minute
+	// pollInterval is the delay between two evaluations of a condition.
+	pollInterval = 20 * time.Millisecond
 )
 
-// T is a test, or whatever else ends when something is not there to be seen.
+// T is the subset of [testing.TB] that a page needs. Test scripts implement it too.
 type T interface {
 	Helper()
 	Fatalf(format string, args ...any)
 	Cleanup(f func())
 }
 
-// A Page is open before somebody whom no site knows yet.
+// A Page is a browser tab with its own browser context, so it starts without cookies.
 type Page struct {
-	// Errors are what the console shows of them.
+	// Errors are the errors that were logged to the console.
 	Errors []string
 
 	t       T
@@ -30,112 +30,112 @@ type Page struct {
 	session string
 }
 
-// Open opens an empty page of the width of a phone.
+// Open opens a blank page with the width of a phone.
 func (b *Browser) Open(t T) *Page {
 	t.Helper()
 	p := &Page{t: t, browser: b}
-	var person struct{ BrowserContextID string }
-	p.do("Target.createBrowserContext", nil, &person)
+	var browserContext struct{ BrowserContextID string }
+	p.mustCall("Target.createBrowserContext", nil, &browserContext)
 	t.Cleanup(func() {
 		p.session = ""
-		p.do("Target.disposeBrowserContext", map[string]any{"browserContextId": person.BrowserContextID}, nil)
+		p.mustCall("Target.disposeBrowserContext", map[string]any{"browserContextId": browserContext.BrowserContextID}, nil)
 	})
 	var target struct{ TargetID string }
-	p.do("Target.createTarget", map[string]any{"url": "about:blank", "browserContextId": person.BrowserContextID}, &target)
+	p.mustCall("Target.createTarget", map[string]any{"url": "about:blank", "browserContextId": browserContext.BrowserContextID}, &target)
 	var session struct{ SessionID string }
-	p.do("Target.attachToTarget", map[string]any{"targetId": target.TargetID, "flatten": true}, &session)
+	p.mustCall("Target.attachToTarget", map[string]any{"targetId": target.TargetID, "flatten": true}, &session)
 	p.session = session.SessionID
-	p.do("Emulation.setScrollbarsHidden", map[string]any{"hidden": true}, nil)
+	p.mustCall("Emulation.setScrollbarsHidden", map[string]any{"hidden": true}, nil)
 	p.Size(360)
 	for _, domain := range []string{"Page", "Runtime", "Log"} {
-		p.do(domain+".enable", nil, nil)
+		p.mustCall(domain+".enable", nil, nil)
 	}
-	p.do("Page.addScriptToEvaluateOnNewDocument", map[string]any{"source": "alert = console.error"}, nil) // nobody is there to close one
+	p.mustCall("Page.addScriptToEvaluateOnNewDocument", map[string]any{"source": "alert = console.error"}, nil) // an alert would block the page
 	return p
 }
 
-// hear keeps what the console shows in red.
-func (p *Page) hear(event reply, text string) {
+// recordConsoleError adds the event to Errors if it is an exception or a console error.
+func (p *Page) recordConsoleError(event message, text string) {
 	if event.Session != p.session {
-		return // of a page that was open before
+		return // the event belongs to another page
 	}
 	if event.Method == "Runtime.exceptionThrown" || event.Params.Entry.Level == "error" || event.Method == "Runtime.consoleAPICalled" && event.Params.Type == "error" {
 		p.Errors = append(p.Errors, text)
 	}
 }
 
-func (p *Page) do(method string, params, result any) {
+func (p *Page) mustCall(method string, params, result any) {
 	p.t.Helper()
-	if err := p.browser.ask(p, method, params, result); err != nil {
+	if err := p.browser.call(p, method, params, result); err != nil {
 		p.t.Fatalf("%s: %v", method, err)
 	}
 }
 
-// Size makes the window so wide; one of a phone is that of a phone.
+// Size sets the width of the viewport. Below 500 pixels, the browser emulates a mobile device.
 func (p *Page) Size(width int) {
 	p.t.Helper()
-	p.do("Emulation.setDeviceMetricsOverride", map[string]any{"width": width, "height": 800, "deviceScaleFactor": 1, "mobile": width < 500}, nil)
+	p.mustCall("Emulation.setDeviceMetricsOverride", map[string]any{"width": width, "height": 800, "deviceScaleFactor": 1, "mobile": width < 500}, nil)
 }
 
-// Dark is what the system of the viewer prefers.
-func (p *Page) Dark(is bool) {
+// Dark sets whether the user prefers a dark color scheme.
+func (p *Page) Dark(dark bool) {
 	p.t.Helper()
-	p.do("Emulation.setEmulatedMedia", map[string]any{"features": []map[string]string{{"name": "prefers-color-scheme", "value": map[bool]string{true: "dark", false: "light"}[is]}}}, nil)
+	p.mustCall("Emulation.setEmulatedMedia", map[string]any{"features": []map[string]string{{"name": "prefers-color-scheme", "value": map[bool]string{true: "dark", false: "light"}[dark]}}}, nil)
 }
 
-// Visit waits until the page is there, or the one that it leads to.
+// Visit navigates to url, follows redirects, and waits until the page has loaded.
 func (p *Page) Visit(url string) {
 	p.t.Helper()
 	p.Eval("window.left = true")
-	var gone struct{ ErrorText string }
-	p.do("Page.navigate", map[string]any{"url": url}, &gone)
-	if gone.ErrorText != "" {
-		p.t.Fatalf("%s: %s", url, gone.ErrorText)
+	var navigation struct{ ErrorText string }
+	p.mustCall("Page.navigate", map[string]any{"url": url}, &navigation)
+	if navigation.ErrorText != "" {
+		p.t.Fatalf("navigate to %s: %s", url, navigation.ErrorText)
 	}
 	p.Until("!window.left && document.readyState === 'complete'")
 }
 
-// Until waits for the page.
+// Until waits until a JavaScript expression is true.
 func (p *Page) Until(expression string) {
 	p.t.Helper()
-	for end := time.Now().Add(patience); p.Eval(expression) != true; <-time.After(pause) {
+	for end := time.Now().Add(waitTimeout); p.Eval(expression) != true; <-time.After(pollInterval) {
 		if time.Now().After(end) {
-			p.t.Fatalf("it never comes to %s:\n%v", expression, p.Eval("location.href + ': ' + document.body.innerText"))
+			p.t.Fatalf("timed out waiting for %s to be true; the page shows:\n%v", expression, p.Eval("location.href + ': ' + document.body.innerText"))
 		}
 	}
 }
 
-// Eval is what the page makes of an expression; nil if it can make nothing of it, as while the next page comes.
+// Eval returns the value of a JavaScript expression. It returns nil if the evaluation fails, for example during a navigation.
 func (p *Page) Eval(expression string) any {
 	p.t.Helper()
 	var got struct{ Result struct{ Value any } }
-	err := p.browser.ask(p, "Runtime.evaluate", map[string]any{"expression": expression, "returnByValue": true, "awaitPromise": true}, &got)
-	if _, refused := errors.AsType[refusalError](err); err != nil && !refused {
-		p.t.Fatalf("ask the page: %v", err)
+	err := p.browser.call(p, "Runtime.evaluate", map[string]any{"expression": expression, "returnByValue": true, "awaitPromise": true}, &got)
+	if _, isProtocolError := errors.AsType[protocolError](err); err != nil && !isProtocolError {
+		p.t.Fatalf("evaluate an expression: %v", err)
 	}
 	return got.Result.Value
 }
 
-// Type writes into a field, and Click presses a button or follows a link; each is the first that the selector finds.
+// Type types text into the first field that matches selector.
 func (p *Page) Type(selector, text string) {
 	p.t.Helper()
 	p.Until(fmt.Sprintf("(document.querySelector(%q).focus(), true)", selector))
-	p.do("Input.insertText", map[string]any{"text": text}, nil)
+	p.mustCall("Input.insertText", map[string]any{"text": text}, nil)
 }
 
-// Click is described at Type.
+// Click clicks the first element that matches selector.
 func (p *Page) Click(selector string) {
 	p.t.Helper()
 	p.Until(fmt.Sprintf("(document.querySelector(%q).click(), true)", selector))
 }
 
-// Heard is what a screen reader is told: role and name of everything.
+// Heard returns the role and name of every node in the accessibility tree, which is what a screen reader announces.
 func (p *Page) Heard() []string {
 	p.t.Helper()
 	var tree struct {
 		Nodes []struct{ Role, Name struct{ Value string } }
 	}
-	p.do("Accessibility.getFullAXTree", nil, &tree)
+	p.mustCall("Accessibility.getFullAXTree", nil, &tree)
 	var all []string
 	for _, n := range tree.Nodes {
 		all = append(all, n.Role.Value+" "+n.Name.Value)

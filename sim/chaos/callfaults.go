@@ -11,97 +11,97 @@ import (
 	"github.com/quorate/quorate/sim/chaos/observer"
 )
 
-// callFaults decide the fate of the services' calls.
+// callFaults injects faults into the services' AWS calls.
 type callFaults struct {
-	day *day
+	driver *driver
 
-	mu       sync.Mutex
-	rng      *rand.Rand
-	rates    map[awssim.Fate]float64
-	mutating int
-	blows    []blow
-	moments  []moment
+	mu            sync.Mutex
+	rng           *rand.Rand
+	rates         map[awssim.Fate]float64
+	mutating      int
+	serviceFaults []serviceFault
+	zoneFaults    []zoneFault
 }
 
-// blow hits a service at one of its calls.
-type blow struct {
+// serviceFault kills or suspends a service at its nth mutating call.
+type serviceFault struct {
 	fault  Fault
-	strike func(*servant)
+	inject func(*serviceProcess)
 }
 
-// moment is a fault that waits for a certain call.
-type moment struct {
+// zoneFault is a zone outage that waits for a certain call.
+type zoneFault struct {
 	fault  Fault
-	strike func(zone string) bool
+	inject func(zone string) bool
 }
 
-func newCallFaults(d *day, rng *rand.Rand) *callFaults {
-	return &callFaults{day: d, rng: rng, rates: map[awssim.Fate]float64{}}
+func newCallFaults(d *driver, rng *rand.Rand) *callFaults {
+	return &callFaults{driver: d, rng: rng, rates: map[awssim.Fate]float64{}}
 }
 
-func (c *callFaults) set(f awssim.Fate, rate float64) {
+func (c *callFaults) setRate(f awssim.Fate, rate float64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.rates[f] = rate
 }
 
-func (c *callFaults) atCall(f Fault, strike func(*servant)) {
+func (c *callFaults) addServiceFault(f Fault, inject func(*serviceProcess)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.blows = append(c.blows, blow{f, strike})
+	c.serviceFaults = append(c.serviceFaults, serviceFault{f, inject})
 }
 
-func (c *callFaults) await(f Fault, strike func(zone string) bool) {
+func (c *callFaults) addZoneFault(f Fault, inject func(zone string) bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.moments = append(c.moments, moment{f, strike})
+	c.zoneFaults = append(c.zoneFaults, zoneFault{f, inject})
 }
 
-// forgive calls off what is still to come.
-func (c *callFaults) forgive() {
+// reset cancels all pending faults.
+func (c *callFaults) reset() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.blows, c.moments = nil, nil
+	c.serviceFaults, c.zoneFaults = nil, nil
 	clear(c.rates)
 }
 
-// fate is the awssim.Intercept of the day.
-func (c *callFaults) fate(call awssim.Call) awssim.Fate {
-	s, by := c.day.caller(call.KeyID)
+// intercept is the awssim.Intercept of the run.
+func (c *callFaults) intercept(call awssim.Call) awssim.Fate {
+	s, caller := c.driver.callerOfKey(call.KeyID)
 	if s == nil {
-		return awssim.Proceed // it is one of us
+		return awssim.Proceed // the call is from the test itself
 	}
-	c.day.watch.Sent(call, by)
-	fate, m := c.draw(call)
-	if m != nil {
-		m.strike(s)
+	c.driver.watch.Sent(call, caller)
+	fate, fault := c.chooseFault(call)
+	if fault != nil {
+		fault.inject(s)
 	}
-	if late := c.momentOf(call); late != awssim.Proceed {
-		fate = late
+	if override := c.triggerZoneFault(call); override != awssim.Proceed {
+		fate = override
 	}
 	if fate == awssim.Proceed || fate == awssim.LoseAnswer {
-		if !c.day.watch.Hear(context.Background(), call, by) {
+		if !c.driver.watch.Hear(context.Background(), call, caller) {
 			return awssim.Throttle
 		}
 	}
 	return fate
 }
 
-// momentOf lets a fault happen that waited for this call. The answer comes after it.
-func (c *callFaults) momentOf(call awssim.Call) awssim.Fate {
+// triggerZoneFault injects the zone outage that was waiting for this call, if any, before the call is answered.
+func (c *callFaults) triggerZoneFault(call awssim.Call) awssim.Fate {
 	c.mu.Lock()
-	all := slices.Clone(c.moments)
+	all := slices.Clone(c.zoneFaults)
 	c.mu.Unlock()
 	for _, m := range all {
-		goes := c.day.leaving(call)
-		if goes == "" || m.fault.Kind == BetweenLooks && call.Operation != "DescribeSnapshots" || m.fault.Kind == LateVerdict && !strings.HasPrefix(call.Operation, "Terminate") {
+		zoneToReplace := c.driver.deregisteredZone(call)
+		if zoneToReplace == "" || m.fault.Kind == BetweenLooks && call.Operation != "DescribeSnapshots" || m.fault.Kind == LateVerdict && !strings.HasPrefix(call.Operation, "Terminate") {
 			continue
 		}
-		if !m.strike(c.day.beside(goes)) {
+		if !m.inject(c.driver.nextZone(zoneToReplace)) {
 			continue
 		}
 		c.mu.Lock()
-		c.moments = slices.DeleteFunc(c.moments, func(other moment) bool { return other.fault == m.fault })
+		c.zoneFaults = slices.DeleteFunc(c.zoneFaults, func(other zoneFault) bool { return other.fault == m.fault })
 		c.mu.Unlock()
 		if m.fault.Kind == LateVerdict {
 			return awssim.Throttle
@@ -111,8 +111,9 @@ func (c *callFaults) momentOf(call awssim.Call) awssim.Fate {
 	return awssim.Proceed
 }
 
-// leaving is the zone of a control-plane node that serves, and that no clients are sent to any more: it is about to go.
-func (d *day) leaving(call awssim.Call) (zone string) {
+// deregisteredZone returns the zone of a running control-plane node that is deregistered from the load balancer, and so is
+// about to be terminated. It returns "" if there is none, or if the call cannot trigger a zone fault.
+func (d *driver) deregisteredZone(call awssim.Call) (zone string) {
 	if call.Operation != "DescribeSnapshots" && !strings.HasPrefix(call.Operation, "Terminate") {
 		return ""
 	}
@@ -124,16 +125,16 @@ func (d *day) leaving(call awssim.Call) (zone string) {
 	return ""
 }
 
-// beside is another zone with a control-plane node.
-func (d *day) beside(zone string) string {
+// nextZone returns another zone with a control-plane node.
+func (d *driver) nextZone(zone string) string {
 	zones := zonesOf(d.plan.Course.Before)
 	return zones[(slices.Index(zones, zone)+1)%len(zones)]
 }
 
 var fateKinds = map[awssim.Fate]Kind{awssim.Throttle: Throttled, awssim.ServerError: ServerErrors, awssim.LoseAnswer: LostAnswers, awssim.EmptyAnswer: EmptyAnswers}
 
-// hits says which calls a fate is for.
-func hits(fate awssim.Fate, call awssim.Call) bool {
+// appliesTo reports whether a kind of fault can affect a call.
+func appliesTo(fate awssim.Fate, call awssim.Call) bool {
 	switch fate {
 	case awssim.LoseAnswer:
 		return call.Mutating
@@ -144,16 +145,16 @@ func hits(fate awssim.Fate, call awssim.Call) bool {
 	}
 }
 
-func (c *callFaults) draw(call awssim.Call) (awssim.Fate, *blow) {
+func (c *callFaults) chooseFault(call awssim.Call) (awssim.Fate, *serviceFault) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if call.Mutating && call.Service != "s3" {
 		c.mutating++
-		for i, b := range c.blows {
+		for i, b := range c.serviceFaults {
 			if b.fault.Call != c.mutating {
 				continue
 			}
-			c.blows = slices.Delete(slices.Clone(c.blows), i, i+1)
+			c.serviceFaults = slices.Delete(slices.Clone(c.serviceFaults), i, i+1)
 			switch {
 			case b.fault.Kind == ServiceStopped:
 				return awssim.Proceed, &b
@@ -164,20 +165,20 @@ func (c *callFaults) draw(call awssim.Call) (awssim.Fate, *blow) {
 		}
 	}
 	for _, fate := range []awssim.Fate{awssim.Throttle, awssim.ServerError, awssim.LoseAnswer, awssim.EmptyAnswer} {
-		if rate := c.rates[fate]; rate > 0 && hits(fate, call) && c.rng.Float64() < rate {
-			c.day.count(fateKinds[fate])
+		if rate := c.rates[fate]; rate > 0 && appliesTo(fate, call) && c.rng.Float64() < rate {
+			c.driver.countFault(fateKinds[fate])
 			return fate, nil
 		}
 	}
 	return awssim.Proceed, nil
 }
 
-func (d *day) caller(key string) (*servant, observer.Caller) {
+func (d *driver) callerOfKey(key string) (*serviceProcess, observer.Caller) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for _, s := range d.servants {
-		if process, its := s.processOf(key); its {
-			return s, observer.Caller{Name: s.name, Process: process}
+	for _, s := range d.services {
+		if pid, ok := s.pidOfKey(key); ok {
+			return s, observer.Caller{Name: s.name, Process: pid}
 		}
 	}
 	return nil, observer.Caller{}

@@ -36,7 +36,7 @@ var (
 )
 
 func TestMain(m *testing.M) {
-	// Members allocate their logs in whole segments of 64 MB, on disks of their own. Here those of the gate share one.
+	// etcd preallocates its write-ahead log in segments of 64 MB. The members of the gate test all share one disk.
 	wal.SegmentSizeBytes = 4 << 20
 	if code, isMember := kopsnode.Main(); isMember {
 		os.Exit(code)
@@ -44,7 +44,7 @@ func TestMain(m *testing.M) {
 	if code, isService := Main(); isService {
 		os.Exit(code)
 	}
-	// Dozens of members and services share this computer: what each does on its own account is kept small.
+	// Dozens of members and services share this host, so limit the runtime overhead of each.
 	for key, value := range map[string]string{"GOMAXPROCS": "1", "GOGC": "400", "AWS_ACCESS_KEY_ID": "chaos", "AWS_SECRET_ACCESS_KEY": "chaos", "AWS_EC2_METADATA_DISABLED": "true", "AWS_CA_BUNDLE": ""} {
 		if err := os.Setenv(key, value); err != nil {
 			panic(err)
@@ -53,7 +53,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// testLog is where services and instances complain.
+// testLog writes the stderr of the services to the test log.
 type testLog struct{ *testing.T }
 
 func (l testLog) Write(text []byte) (int, error) {
@@ -61,13 +61,14 @@ func (l testLog) Write(text []byte) (int, error) {
 	return len(text), nil
 }
 
-// kops is the real one. Its output is kept from one run to the next.
+// kops returns the configuration for the real kops binary. Its output is cached across test runs.
 func kops(t *testing.T) Kops {
 	t.Helper()
 	return Kops{Programs: filepath.Dir(testprocess.Kops(t)), Cache: rendertest.CacheDir(), Member: testprocess.Require(t, "chaos-member")}
 }
 
-// TestChaos plays days and adds up their figures. SIGTERM lets it end with the days in progress.
+// TestChaos executes randomized runs and prints their combined statistics. On SIGTERM, it finishes the runs in progress and
+// starts no more.
 func TestChaos(t *testing.T) {
 	list := make([]uint64, *seeds)
 	for i := range list {
@@ -88,8 +89,8 @@ func TestChaos(t *testing.T) {
 	suite, began := NewSuite(kops(t), Part(*part), plans), time.Now()
 	var mu sync.Mutex
 	var total Figures
-	var red atomic.Bool
-	play := func(t *testing.T, player *Player, plan Plan) {
+	var failed atomic.Bool
+	runPlan := func(t *testing.T, player *Player, plan Plan) {
 		v, err := player.Play(context.WithoutCancel(t.Context()), plan, testLog{t})
 		if err != nil {
 			fmt.Printf("seed %d was not played: %v\n", plan.Seed, err)
@@ -101,18 +102,18 @@ func TestChaos(t *testing.T) {
 		fmt.Printf("seed %d: %s, %d broken promises, %s\n", plan.Seed, plan.Course.Name, len(v.Broken), v.Figures.Wall.Round(time.Second))
 		switch {
 		case len(v.Broken) > 0:
-			red.Store(true)
-			fmt.Println(v) // at once: a long run tells what it has found
-			t.Errorf("%d promises were broken", len(v.Broken))
+			failed.Store(true)
+			fmt.Println(v) // print now, so that a long soak test shows failures early
+			t.Errorf("got %d safety violations, want none", len(v.Broken))
 		case *oneSeed > 0:
 			t.Log(v)
 		}
 	}
-	told, forget := signal.NotifyContext(t.Context(), syscall.SIGTERM)
-	defer forget()
-	var playing sync.WaitGroup
+	signalCtx, stopSignals := signal.NotifyContext(t.Context(), syscall.SIGTERM)
+	defer stopSignals()
+	var wg sync.WaitGroup
 	for range min(*parallel, len(plans)) {
-		playing.Go(func() {
+		wg.Go(func() {
 			release, err := testprocess.AcquireSlot()
 			if err != nil {
 				t.Error(err)
@@ -121,27 +122,27 @@ func TestChaos(t *testing.T) {
 			defer release()
 			player := suite.Player()
 			defer player.Close()
-			for plan, more := player.Next(); more && !(red.Load() && *stop) && told.Err() == nil; plan, more = player.Next() {
-				t.Run(fmt.Sprint(plan.Seed), func(t *testing.T) { play(t, player, plan) })
+			for plan, more := player.Next(); more && !(failed.Load() && *stop) && signalCtx.Err() == nil; plan, more = player.Next() {
+				t.Run(fmt.Sprint(plan.Seed), func(t *testing.T) { runPlan(t, player, plan) })
 			}
 		})
 	}
-	playing.Wait()
+	wg.Wait()
 	if err := total.Table(os.Stdout); err != nil {
 		t.Fatal(err)
 	}
 	t.Logf("took %s", time.Since(began).Round(time.Second))
 }
 
-// TestScenes lets the worst moments come, one by one. Those that are drawn come once for every fifteen days.
+// TestScenes runs the fixed scenarios. The seeded ones, GitScenes, run once for every fifteen of -seeds.
 func TestScenes(t *testing.T) {
-	asked := kops(t)
-	play := func(name string, s Scene, seed uint64) {
+	kopsConfig := kops(t)
+	runScene := func(name string, s Scene, seed uint64) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			findings, err := PlayScene(t.Context(), asked, s, seed, func(said string) { t.Log(said) })
+			findings, err := PlayScene(t.Context(), kopsConfig, s, seed, func(message string) { t.Log(message) })
 			if err != nil {
-				t.Fatalf("it was not played: %v", err)
+				t.Fatalf("run the scene: %v", err)
 			}
 			for _, f := range findings {
 				t.Error(f)
@@ -149,12 +150,12 @@ func TestScenes(t *testing.T) {
 		})
 	}
 	for _, s := range Scenes {
-		play(s.Name, s, 0)
+		runScene(s.Name, s, 0)
 	}
 	for _, s := range GitScenes {
 		for i := range uint64(*seeds+14) / 15 {
 			seed := cmp.Or(*oneSeed, *first+i)
-			play(fmt.Sprint(s.Name, ", seed ", seed), s, seed)
+			runScene(fmt.Sprint(s.Name, ", seed ", seed), s, seed)
 		}
 	}
 }

@@ -5,15 +5,16 @@ import (
 	"strings"
 )
 
-// A Course is what the commit of a day is to make of the control plane. Control-plane nodes are named by the letters of
+// A Course is the change that a run makes to the control plane. Before and After list the control-plane nodes by the letters of
 // their zones.
 type Course struct {
 	Name          string
 	Before, After string
 }
 
-// The courses. The growth adds control-plane nodes, and then replaces those that were there. From one to three has no day:
-// etcd-manager gives each newcomer a vote before it runs, and two voters bear no loss, whoever watches over them.
+// The changes under test. ThreeToFive adds control-plane nodes, and then replaces the existing ones. Growing from one node to
+// three is not tested with faults: etcd-manager adds each member as a voter before it runs, and two voters tolerate no failure,
+// whatever Quorate does.
 var (
 	Roll        = Course{"roll", "abc", "abc"}
 	RollOfFive  = Course{"roll of five", "abcde", "abcde"}
@@ -23,21 +24,21 @@ var (
 // grows reports whether etcd gains members.
 func (c Course) grows() bool { return c.Before != c.After }
 
-// machineTypes are those that the control-plane nodes of a world change between.
+// machineTypes are the instance types that the control-plane nodes alternate between.
 var machineTypes = []string{"t3.medium", "m5.large"}
 
-// next is the instance type that the commit of a day wants.
-func (c Course) next(now string) string {
-	if !c.grows() && now == machineTypes[0] {
+// nextMachineType returns the instance type to commit, given the current one.
+func (c Course) nextMachineType(current string) string {
+	if !c.grows() && current == machineTypes[0] {
 		return machineTypes[1]
 	}
 	if !c.grows() {
 		return machineTypes[0]
 	}
-	return now
+	return current
 }
 
-// zonesOf are the zones of control-plane nodes.
+// zonesOf returns the availability zones with the given letters.
 func zonesOf(letters string) []string {
 	var all []string
 	for _, letter := range letters {
@@ -48,13 +49,12 @@ func zonesOf(letters string) []string {
 
 const clusterHead = "metadata:\n  name: " + clusterName + "\n"
 
-// confirmed is a manifest with a confirmation.
-func confirmed(text, id string) string {
+// withConfirmation adds a quorate.dev/confirm annotation to a manifest.
+func withConfirmation(text, id string) string {
 	return strings.Replace(text, clusterHead, clusterHead+"  annotations: {quorate.dev/confirm: "+id+"}\n", 1)
 }
 
-// Masters is a manifest of control-plane nodes in public subnets, which is the least around them. They are named by
-// the letters of their zones.
+// Masters returns a minimal manifest, with one control-plane node in a public subnet for each zone letter.
 func Masters(letters string) string { return manifest(letters, machineTypes[0]) }
 
 func manifest(letters, machineType string) string {
@@ -80,18 +80,18 @@ func manifest(letters, machineType string) string {
   nonMasqueradeCIDR: 100.64.0.0/10
   subnets:
 `)
-	for i, zone := range zonesOf(everyMember) {
+	for i, zone := range zonesOf(allMembers) {
 		fmt.Fprintf(&b, "  - {name: %s, cidr: 172.20.%d.0/19, type: Public, zone: %s}\n", zone, 32*(i+1), zone)
 	}
 	b.WriteString("  topology: {dns: {type: Public}}\n")
 	for _, zone := range zonesOf(letters) {
-		b.WriteString(group("master-"+zone, "Master", machineType, 1, zone))
+		b.WriteString(groupManifest("master-"+zone, "Master", machineType, 1, zone))
 	}
-	b.WriteString(group("nodes", "Node", machineTypes[0], 0, zonesOf("a")[0]))
+	b.WriteString(groupManifest("nodes", "Node", machineTypes[0], 0, zonesOf("a")[0]))
 	return b.String()
 }
 
-func group(name, role, machineType string, least int, subnet string) string {
+func groupManifest(name, role, machineType string, minSize int, subnet string) string {
 	return fmt.Sprintf(`---
 apiVersion: kops.k8s.io/v1alpha2
 kind: InstanceGroup
@@ -103,5 +103,5 @@ spec:
   minSize: %d
   maxSize: 1
   subnets: [%s]
-`, name, clusterName, role, machineType, least, subnet)
+`, name, clusterName, role, machineType, minSize, subnet)
 }

@@ -1,6 +1,6 @@
 // Package chaos tests that Quorate keeps etcd's quorum while faults are injected.
 //
-// The code calls one test run a day. Its seed selects a change (rolling or growing the control plane) and a list of faults.
+// One randomized run is called a day. Its seed selects a change (rolling or growing the control plane) and a list of faults.
 // The service, usually with a standby, applies the change in a simulated region with real etcd members. After certain faults
 // the rollout must halt, report the halt, and continue when resumed. Package observer verifies the run independently.
 //
@@ -10,8 +10,9 @@
 //
 // Two cheaper fixtures test single rules:
 //
-//   - A ring (ring.go) is the quorum gate alone, with real etcd clusters of one to five members.
-//   - A table (table.go) is a cluster with a manual clock. On it, a scene (scene.go) injects a fault at the moment when a
+//   - A gateTest (gatekeeper.go) tests the quorum gate alone, on a real etcd cluster that starts with one to five members
+//     (ring.go).
+//   - A testbed (table.go) is a cluster with a manual clock. On it, a scene (scene.go) injects a fault at the moment when a
 //     rule decides. In the scenes of scenegit.go, the service also obeys quorate.yaml, receives webhooks and serves the UI
 //     (tablegit.go).
 //

@@ -9,19 +9,19 @@ import (
 	"github.com/quorate/quorate/sim/chaos/observer"
 )
 
-// Figures are what days come to. They add up.
+// Figures are the statistics of one or more runs.
 type Figures struct {
 	observer.Figures
 	Days, Rolls, Growths int
-	Halts                int          // rolls that stopped by themselves and were resumed
-	Faults               map[Kind]int // that took effect
-	Pairs                int          // days with a leader and a standby
+	Halts                int          // rollouts that halted and were resumed
+	Faults               map[Kind]int // faults that took effect
+	Pairs                int          // runs with a leader and a standby
 	Reconciles, Calls    int
-	Questions, Proceeded int // put to the gate in front of a ring of real members
+	Questions, Proceeded int // requests to the quorum gate, and removals that it allowed
 	Wall                 time.Duration
 }
 
-// Add makes f the sum of both.
+// Add adds g to f.
 func (f *Figures) Add(g Figures) {
 	f.Figures.Add(g.Figures)
 	f.Days += g.Days
@@ -42,7 +42,7 @@ func (f *Figures) Add(g Figures) {
 	}
 }
 
-// Table writes the figures for people.
+// Table writes the statistics as a text table.
 func (f Figures) Table(out io.Writer) error {
 	t := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	row := func(name string, value any) { fmt.Fprintf(t, "%s\t%v\n", name, value) }

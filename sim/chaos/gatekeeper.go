@@ -18,77 +18,77 @@ import (
 	"github.com/quorate/quorate/sim/chaos/observer"
 )
 
-// layouts are the zones of the members that a ring begins with.
+// layouts are the initial clusters to choose from. Each lists the zones of its members.
 var layouts = [][]string{
 	{"1", "2", "3"}, {"1", "2", "3"}, {"1", "2", "3"}, {"1", "1", "2"}, {"1", "2", "3", "4", "5"}, {"1", "2", "3", "4", "5"},
 	{"1", "1", "2", "2", "3"}, {"1"}, {"1", "2"}, {"1", "1", "2", "3"},
 }
 
-// gatekeeping is a life of one etcd cluster whose members are taken out only if the gate lets it
-// happen, while members fail, come and go.
-type gatekeeping struct {
-	*ring
-	rng   *rand.Rand
-	story []string
-	// out are the zones taken out and not brought back.
-	out    []string
-	failed *ringSeat // by fault, at most one
-	cut    *ringSeat // cannot be reached by who asks
-	broken []string
-	asked  int
-	let    int // questions that the gate answered with proceed
-	lost   int // times without a majority that the gate let happen
+// gateTest tests the quorum gate on one etcd cluster. Members fail, recover, join and leave at random. The test removes a
+// member from service only if the gate allows it.
+type gateTest struct {
+	*raftCluster
+	rng    *rand.Rand
+	events []string
+	// stoppedZones are the zones in which the gate allowed members to be stopped, and which have not been restored.
+	stoppedZones []string
+	failed       *raftMember // the one member that a fault has stopped, if any
+	unreachable  *raftMember // the member that the prober cannot reach, if any
+	violations   []string
+	requests     int
+	allowed      int // removals that the gate allowed
+	quorumLosses int // quorum losses after such a removal
 }
 
-// gateSteps is how much happens in one life.
+// gateSteps is the number of random steps in one test.
 const gateSteps = 14
 
-// KeepGate plays the life of a seed.
+// KeepGate runs the gate test for a seed. If it finds violations, it returns them after the event log.
 func KeepGate(ctx context.Context, seed uint64) (Figures, []string, error) {
 	rng := rand.New(rand.NewPCG(seed, 3))
 	layout := layouts[rng.IntN(len(layouts))]
-	r, err := newRing(layout)
+	r, err := newRaftCluster(layout)
 	if err != nil {
 		return Figures{}, nil, err
 	}
 	defer r.close()
-	g := &gatekeeping{ring: r, rng: rng}
-	g.tell("members in zones %s", strings.Join(layout, " "))
+	g := &gateTest{raftCluster: r, rng: rng}
+	g.logEvent("members in zones %s", strings.Join(layout, " "))
 	for range gateSteps {
 		if err := g.step(ctx); err != nil {
-			return Figures{}, nil, fmt.Errorf("seed %d: %w\n%s", seed, err, strings.Join(g.story, "\n"))
+			return Figures{}, nil, fmt.Errorf("seed %d: %w\n%s", seed, err, strings.Join(g.events, "\n"))
 		}
-		if len(g.broken) > 0 {
+		if len(g.violations) > 0 {
 			break
 		}
 	}
-	f := Figures{Questions: g.asked, Proceeded: g.let, Figures: observer.Figures{Broken: map[observer.Kind]int{observer.QuorumLost: g.lost}}}
-	if len(g.broken) > 0 {
-		return f, slices.Concat(g.story, g.broken), nil
+	f := Figures{Questions: g.requests, Proceeded: g.allowed, Figures: observer.Figures{Broken: map[observer.Kind]int{observer.QuorumLost: g.quorumLosses}}}
+	if len(g.violations) > 0 {
+		return f, slices.Concat(g.events, g.violations), nil
 	}
 	return f, nil, nil
 }
 
-func (g *gatekeeping) tell(format string, args ...any) {
-	g.story = append(g.story, "  ring: "+fmt.Sprintf(format, args...))
+func (g *gateTest) logEvent(format string, args ...any) {
+	g.events = append(g.events, "  ring: "+fmt.Sprintf(format, args...))
 }
 
-// step does one thing: something fails or heals, somebody meddles, or the gate is asked.
-func (g *gatekeeping) step(ctx context.Context) error {
+// step performs one random action: a failure, a recovery, a membership change, or a request to the gate.
+func (g *gateTest) step(ctx context.Context) error {
 	steps := []func(context.Context) error{
-		g.fail, g.heal, g.meddle, g.tidy, g.grow, g.promote, g.back, g.back,
-		g.askMember, g.askMember, g.askMember, g.askZone, g.askZone, g.askZone, g.askZones, g.askNobody,
+		g.injectFailure, g.endFailures, g.addStrayMember, g.removeStrayMember, g.addLearner, g.promote, g.restoreZones, g.restoreZones,
+		g.requestMember, g.requestMember, g.requestMember, g.requestOneZone, g.requestOneZone, g.requestOneZone, g.requestTwoZones, g.requestNoRemoval,
 	}
 	err := steps[g.rng.IntN(len(steps))](ctx)
-	g.calm(ctx)
+	g.waitForLeader(ctx)
 	return err
 }
 
-func (g *gatekeeping) any(fit func(*ringSeat) bool) *ringSeat {
-	var all []*ringSeat
-	for _, s := range g.seats {
-		if fit(s) {
-			all = append(all, s)
+func (g *gateTest) randomMember(matches func(*raftMember) bool) *raftMember {
+	var all []*raftMember
+	for _, m := range g.members {
+		if matches(m) {
+			all = append(all, m)
 		}
 	}
 	if len(all) == 0 {
@@ -97,170 +97,168 @@ func (g *gatekeeping) any(fit func(*ringSeat) bool) *ringSeat {
 	return all[g.rng.IntN(len(all))]
 }
 
-// fail stops a member, if the others are a majority without it: a fault never breaks quorum by itself. Or
-// it cuts one off from who asks.
-func (g *gatekeeping) fail(context.Context) error {
-	s := g.any(func(s *ringSeat) bool { return s.etcd != nil && s.listed && !s.learner })
+// injectFailure either makes a member unreachable for the prober, or stops it. It stops a member only if the others are a
+// majority, so that a fault alone never breaks quorum.
+func (g *gateTest) injectFailure(context.Context) error {
+	m := g.randomMember(func(m *raftMember) bool { return m.etcd != nil && m.listed && !m.learner })
 	all, running := g.voters()
 	switch {
-	case s == nil:
+	case m == nil:
 	case g.rng.IntN(3) == 0:
-		g.cut = s
-		g.tell("%s cannot be reached by who asks", s.name)
+		g.unreachable = m
+		g.logEvent("%s cannot be reached by who asks", m.name)
 	case g.failed == nil && len(running)-1 > len(all)/2:
-		g.stop(s)
-		g.failed = s
-		g.tell("%s fails", s.name)
+		g.stop(m)
+		g.failed = m
+		g.logEvent("%s fails", m.name)
 	}
 	return nil
 }
 
-func (g *gatekeeping) heal(context.Context) error {
-	s := g.failed
-	g.failed, g.cut = nil, nil
-	if s == nil || slices.Contains(g.out, s.zone) {
+func (g *gateTest) endFailures(context.Context) error {
+	m := g.failed
+	g.failed, g.unreachable = nil, nil
+	if m == nil || slices.Contains(g.stoppedZones, m.zone) {
 		return nil
 	}
-	g.tell("%s has recovered", s.name)
-	return g.restart(s)
+	g.logEvent("%s has recovered", m.name)
+	return g.restart(m)
 }
 
-// back brings back what was taken out.
-func (g *gatekeeping) back(context.Context) error {
-	for _, s := range g.seats {
-		if slices.Contains(g.out, s.zone) && s != g.failed {
-			if err := g.restart(s); err != nil {
+// restoreZones restarts the members that the gate allowed to be stopped.
+func (g *gateTest) restoreZones(context.Context) error {
+	for _, m := range g.members {
+		if slices.Contains(g.stoppedZones, m.zone) && m != g.failed {
+			if err := g.restart(m); err != nil {
 				return err
 			}
 		}
 	}
-	if len(g.out) > 0 {
-		g.tell("zones %s have recovered", strings.Join(g.out, " "))
+	if len(g.stoppedZones) > 0 {
+		g.logEvent("zones %s have recovered", strings.Join(g.stoppedZones, " "))
 	}
-	g.out = nil
+	g.stoppedZones = nil
 	return nil
 }
 
-// meddle adds a member that nobody wants and that never starts, as a forgotten etcdctl does; with a vote
-// only if quorum bears it.
-func (g *gatekeeping) meddle(ctx context.Context) error {
-	// etcd itself takes no newcomer while a member is down, nor a second learner.
+// addStrayMember adds an undesired member that never starts, like a forgotten etcdctl member add. The member is a voter only if
+// that does not break quorum.
+func (g *gateTest) addStrayMember(ctx context.Context) error {
+	// etcd rejects a new member while a member is down, and rejects a second learner.
 	all, running := g.voters()
-	if len(running) < len(all) || g.any(func(s *ringSeat) bool { return s.listed && (s.stray || s.learner) }) != nil {
+	if len(running) < len(all) || g.randomMember(func(m *raftMember) bool { return m.listed && (m.stray || m.learner) }) != nil {
 		return nil
 	}
 	learner := len(all) == 1 || g.rng.IntN(2) == 0
-	s := g.seat(fmt.Sprintf("stray%d", len(g.seats)), "9")
-	s.stray = true
-	return g.add(ctx, s, learner)
+	m := g.newMember(fmt.Sprintf("stray%d", len(g.members)), "9")
+	m.stray = true
+	return g.add(ctx, m, learner)
 }
 
-// tidy removes it again.
-func (g *gatekeeping) tidy(ctx context.Context) error {
-	if s := g.any(func(s *ringSeat) bool { return s.listed && s.stray }); s != nil && g.quorate() {
-		return g.remove(ctx, s)
+// removeStrayMember removes the member that addStrayMember added.
+func (g *gateTest) removeStrayMember(ctx context.Context) error {
+	if m := g.randomMember(func(m *raftMember) bool { return m.listed && m.stray }); m != nil && g.hasQuorum() {
+		return g.remove(ctx, m)
 	}
 	return nil
 }
 
-// grow takes in a member that is wanted. It learns until somebody promotes it.
-func (g *gatekeeping) grow(ctx context.Context) error {
+// addLearner adds and starts a desired member. It is a learner until it is promoted.
+func (g *gateTest) addLearner(ctx context.Context) error {
 	all, running := g.voters()
-	if len(g.seats) > 7 || len(running) < len(all) || g.any(func(s *ringSeat) bool { return s.listed && (s.stray || s.learner) }) != nil {
+	if len(g.members) > 7 || len(running) < len(all) || g.randomMember(func(m *raftMember) bool { return m.listed && (m.stray || m.learner) }) != nil {
 		return nil
 	}
-	s := g.seat(fmt.Sprintf("new%d", len(g.seats)), fmt.Sprint(1+g.rng.IntN(5)))
-	if err := g.add(ctx, s, true); err != nil || !s.listed {
+	m := g.newMember(fmt.Sprintf("new%d", len(g.members)), fmt.Sprint(1+g.rng.IntN(5)))
+	if err := g.add(ctx, m, true); err != nil || !m.listed {
 		return err
 	}
-	if err := g.start(s, embed.ClusterStateFlagExisting); err != nil {
+	if err := g.start(m, embed.ClusterStateFlagExisting); err != nil {
 		return err
 	}
-	return ready(s)
+	return waitUntilReady(m)
 }
 
-func (g *gatekeeping) promote(ctx context.Context) error {
-	s := g.any(func(s *ringSeat) bool { return s.listed && s.learner && !s.stray && s.etcd != nil })
-	if s == nil || !g.quorate() {
+func (g *gateTest) promote(ctx context.Context) error {
+	m := g.randomMember(func(m *raftMember) bool { return m.listed && m.learner && !m.stray && m.etcd != nil })
+	if m == nil || !g.hasQuorum() {
 		return nil
 	}
-	return g.change(ctx, "promote", s, func(ctx context.Context, c *clientv3.Client) error {
-		_, err := c.MemberPromote(ctx, s.id)
+	return g.changeMembership(ctx, "promote", m, func(ctx context.Context, c *clientv3.Client) error {
+		_, err := c.MemberPromote(ctx, m.id)
 		return err
 	})
 }
 
-// add lists a member, in the words of etcd itself.
-func (g *gatekeeping) add(ctx context.Context, s *ringSeat, learner bool) error {
-	return g.change(ctx, "add", s, func(ctx context.Context, c *clientv3.Client) error {
+// add adds a member through etcd's API.
+func (g *gateTest) add(ctx context.Context, m *raftMember, learner bool) error {
+	return g.changeMembership(ctx, "add", m, func(ctx context.Context, c *clientv3.Client) error {
 		add := c.MemberAdd
 		if learner {
 			add = c.MemberAddAsLearner
 		}
-		_, err := add(ctx, []string{g.url(s, ringPeer)})
+		_, err := add(ctx, []string{g.url(m, peerPort)})
 		return err
 	})
 }
 
-func (g *gatekeeping) remove(ctx context.Context, s *ringSeat) error {
-	return g.change(ctx, "remove", s, func(ctx context.Context, c *clientv3.Client) error {
-		_, err := c.MemberRemove(ctx, s.id)
+func (g *gateTest) remove(ctx context.Context, m *raftMember) error {
+	return g.changeMembership(ctx, "remove", m, func(ctx context.Context, c *clientv3.Client) error {
+		_, err := c.MemberRemove(ctx, m.id)
 		return err
 	})
 }
 
-// change asks until etcd agrees. It has rules of its own, such as none but whole clusters gain members; what
-// it still refuses after a while does not happen.
-func (g *gatekeeping) change(ctx context.Context, verb string, s *ringSeat, do func(context.Context, *clientv3.Client) error) error {
+// changeMembership retries a request until etcd accepts it. etcd has checks of its own; for example, only a healthy cluster may
+// gain members. If etcd still refuses after changeTimeout, the change is skipped.
+func (g *gateTest) changeMembership(ctx context.Context, verb string, m *raftMember, do func(context.Context, *clientv3.Client) error) error {
 	c, err := g.client()
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	asking, cancel := context.WithTimeout(ctx, changeLimit)
+	retryCtx, cancel := context.WithTimeout(ctx, changeTimeout)
 	defer cancel()
-	err = do(asking, c)
-	for err != nil && asking.Err() == nil {
-		wait(asking, 4*ringHeartbeat)
-		err = do(asking, c)
+	err = do(retryCtx, c)
+	for err != nil && retryCtx.Err() == nil {
+		wait(retryCtx, 4*raftHeartbeat)
+		err = do(retryCtx, c)
 	}
-	g.tell("%s %s: %v", verb, s.name, err)
-	return g.sync(ctx, c)
+	g.logEvent("%s %s: %v", verb, m.name, err)
+	return g.refreshMembers(ctx, c)
 }
 
-// sync takes the members from etcd itself: a change that was refused twice may have happened the first time.
-func (g *gatekeeping) sync(ctx context.Context, c *clientv3.Client) error {
-	ctx, cancel := context.WithTimeout(ctx, ringLimit)
+// refreshMembers reads the member list from etcd, because a request that returned an error may still have taken effect.
+func (g *gateTest) refreshMembers(ctx context.Context, c *clientv3.Client) error {
+	ctx, cancel := context.WithTimeout(ctx, raftTimeout)
 	defer cancel()
 	list, err := c.MemberList(ctx)
 	if err != nil {
 		return fmt.Errorf("list the members: %w", err)
 	}
-	for _, s := range g.seats {
-		i := slices.IndexFunc(list.Members, func(m *etcdserverpb.Member) bool { return m.GetPeerURLs()[0] == g.url(s, ringPeer) })
-		if s.listed = i >= 0; s.listed {
-			s.id, s.learner = list.Members[i].GetID(), list.Members[i].GetIsLearner()
+	for _, m := range g.members {
+		i := slices.IndexFunc(list.Members, func(listed *etcdserverpb.Member) bool { return listed.GetPeerURLs()[0] == g.url(m, peerPort) })
+		if m.listed = i >= 0; m.listed {
+			m.id, m.learner = list.Members[i].GetID(), list.Members[i].GetIsLearner()
 		} else {
-			g.stop(s) // it has stopped by itself, and still answers
+			g.stop(m) // a removed member stops its server, but still accepts connections
 		}
 	}
 	return nil
 }
 
-// changeLimit is above the five seconds for which etcd wants members to have been connected.
-const changeLimit = 7 * time.Second
+// changeTimeout exceeds the five seconds for which etcd requires members to have been connected.
+const changeTimeout = 7 * time.Second
 
-// observe is the service's own eye on the ring.
-func (g *gatekeeping) observe(ctx context.Context) quorum.Cluster {
-	p := etcdclient.Prober{ProbeInterval: ringElection / 2, Timeout: time.Second, Dial: func(ctx context.Context, network, address string) (net.Conn, error) {
-		if g.cut != nil && strings.HasPrefix(address, g.cut.addr.String()+":") {
+// observe probes the cluster with the product's own prober.
+func (g *gateTest) observe(ctx context.Context) quorum.Cluster {
+	p := etcdclient.Prober{ProbeInterval: raftElection / 2, Timeout: time.Second, Dial: func(ctx context.Context, network, address string) (net.Conn, error) {
+		if g.unreachable != nil && strings.HasPrefix(address, g.unreachable.addr.String()+":") {
 			return nil, errCutOff
 		}
 		return g.network.DialContext(ctx, network, address)
 	}}
-	seen := p.Observe(ctx, []etcdclient.Cluster{g.wanted()})[0].Cluster
-	seen.InProgress = g.out
+	seen := p.Observe(ctx, []etcdclient.Cluster{g.desiredCluster()})[0].Cluster
+	seen.InProgress = g.stoppedZones
 	return seen
 }
-
-// question is what the gate is asked, in words, as the product's function, and as the members concerned.

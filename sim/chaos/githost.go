@@ -15,20 +15,20 @@ import (
 	"sync/atomic"
 )
 
-// What the Git host and the service have agreed on.
+// Settings that the Git host and the service share.
 const (
 	gitRepository = "acme/clusters"
 	gitToken      = "token-of-the-git-host"
 	webhookSecret = "secret-of-the-webhooks"
 )
 
-// gitHost serves a repository over HTTP, by the real git, to those who show the token.
+// gitHost serves a repository over HTTP with git http-backend. It requires the token.
 type gitHost struct {
 	dir string
-	// open serves the repository to all.
-	open http.Handler
-	// elsewhere, if set, is where all requests are redirected to; redirected counts those that had the token.
-	elsewhere  atomic.Pointer[string]
+	// backend serves the repository without authentication.
+	backend http.Handler
+	// redirectTo, if set, is the URL to which requests with the token are redirected. redirected counts them.
+	redirectTo atomic.Pointer[string]
 	redirected atomic.Int64
 }
 
@@ -44,24 +44,24 @@ func newGitHost(ctx context.Context, dir string) (*gitHost, error) {
 	if _, err := h.git(ctx, "init", "--initial-branch=main"); err != nil {
 		return nil, err
 	}
-	h.open = &cgi.Handler{Path: program, Args: []string{"http-backend"}, Env: []string{"GIT_PROJECT_ROOT=" + dir, "GIT_HTTP_EXPORT_ALL=1", "REMOTE_USER=quorate"}}
+	h.backend = &cgi.Handler{Path: program, Args: []string{"http-backend"}, Env: []string{"GIT_PROJECT_ROOT=" + dir, "GIT_HTTP_EXPORT_ALL=1", "REMOTE_USER=quorate"}}
 	return h, nil
 }
 
 func (h *gitHost) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	_, password, _ := r.BasicAuth()
-	switch elsewhere := h.elsewhere.Load(); {
+	switch target := h.redirectTo.Load(); {
 	case password != gitToken:
 		w.WriteHeader(http.StatusUnauthorized)
-	case elsewhere != nil:
+	case target != nil:
 		h.redirected.Add(1)
-		http.Redirect(w, r, *elsewhere+r.RequestURI, http.StatusFound)
+		http.Redirect(w, r, *target+r.RequestURI, http.StatusFound)
 	default:
-		h.open.ServeHTTP(w, r)
+		h.backend.ServeHTTP(w, r)
 	}
 }
 
-// git runs in the repository, without the settings of this host's user.
+// git runs a git command in the repository, ignoring the user's and the system's configuration.
 func (h *gitHost) git(ctx context.Context, args ...string) (string, error) {
 	cmd := exec.CommandContext(ctx, "git", append([]string{"-c", "user.name=Ann", "-c", "user.email=ann@example.com"}, args...)...)
 	cmd.Dir, cmd.Env = h.dir, []string{"PATH=" + os.Getenv("PATH"), "GIT_CONFIG_NOSYSTEM=1"}
@@ -90,8 +90,8 @@ func (h *gitHost) commit(ctx context.Context, file, text string) (hash string, e
 	return h.git(ctx, "rev-parse", "HEAD")
 }
 
-// delivery tells of a push as GitHub does.
-func delivery(ctx context.Context, url, commit, secret string) (*http.Request, error) {
+// newPushWebhook returns a signed push event in GitHub's format.
+func newPushWebhook(ctx context.Context, url, commit, secret string) (*http.Request, error) {
 	body := fmt.Sprintf(`{"ref": "refs/heads/main", "after": %q, "repository": {"full_name": %q}}`, commit, gitRepository)
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, url, strings.NewReader(body))
 	if err != nil {
@@ -105,9 +105,10 @@ func delivery(ctx context.Context, url, commit, secret string) (*http.Request, e
 	return r, nil
 }
 
-// dawdle begins a forged delivery and never sends its body. It returns when the server waits for that, or has refused.
-func dawdle(ctx context.Context, url string) (net.Conn, error) {
-	r, err := delivery(ctx, url, "", "a guess")
+// startSlowWebhook sends the headers of a forged webhook, but never its body. It returns when the server asks for the body or
+// rejects the request.
+func startSlowWebhook(ctx context.Context, url string) (net.Conn, error) {
+	r, err := newPushWebhook(ctx, url, "", "a guess")
 	if err != nil {
 		return nil, err
 	}
@@ -116,7 +117,7 @@ func dawdle(ctx context.Context, url string) (net.Conn, error) {
 		return nil, err
 	}
 	fmt.Fprintf(conn, "POST / HTTP/1.1\r\nHost: %s\r\nContent-Length: %d\r\nExpect: 100-continue\r\n", r.Host, r.ContentLength)
-	_ = r.Header.Write(conn) // the read fails, too
+	_ = r.Header.Write(conn) // if this fails, so does the read below
 	fmt.Fprint(conn, "\r\n")
 	if _, err := conn.Read(make([]byte, 1)); err != nil {
 		_ = conn.Close()

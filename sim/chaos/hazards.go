@@ -13,57 +13,57 @@ import (
 )
 
 var (
-	errNeverBoots = errors.New("the instance does not boot")
-	errSlow       = errors.New("the volume is still attaching")
-	errCutOff     = errors.New("no route to host")
+	errNeverBoots     = errors.New("the instance does not boot")
+	errStillAttaching = errors.New("the volume is still attaching")
+	errCutOff         = errors.New("no route to host")
 )
 
-// hazards stand between the region and the software of its instances, and between the service and the
+// hostFaults injects faults into the boot and shutdown of instances, and into the connections from the service to the
 // instances.
-type hazards struct {
-	clock *clock
-	real  awssim.Boot
+type hostFaults struct {
+	clock    *clock
+	realBoot awssim.Boot
 
 	mu         sync.Mutex
-	stillborn  map[string]bool          // zones where no instance boots
+	neverBoots map[string]bool          // zones where no instance boots
 	slowAttach map[string]time.Duration // by zone
 	slowDetach map[string]time.Duration
 	cutOff     map[string]bool // addresses that the service cannot reach
 	proxyDown  bool
-	unborn     []string // instances that did not boot
-	// join, if set, is how instances join Kubernetes; die is called when they end.
+	unbooted   []string // IDs of the instances that did not boot
+	// join, if set, registers an instance with Kubernetes. The function that it returns is called when the instance stops.
 	join func(host awssim.Guest) (die func())
-	// died, if set, hears the end of instances that were there before join was.
-	died func(instance string)
-	hit  map[Kind]int
+	// onStop, if set, is called when an instance stops. It is for instances that booted before join was set.
+	onStop func(instance string)
+	counts map[Kind]int
 }
 
-func newHazards(c *clock, boot awssim.Boot) *hazards {
-	return &hazards{
-		clock: c, real: boot, stillborn: map[string]bool{}, cutOff: map[string]bool{},
-		slowAttach: map[string]time.Duration{}, slowDetach: map[string]time.Duration{}, hit: map[Kind]int{},
+func newHostFaults(c *clock, boot awssim.Boot) *hostFaults {
+	return &hostFaults{
+		clock: c, realBoot: boot, neverBoots: map[string]bool{}, cutOff: map[string]bool{},
+		slowAttach: map[string]time.Duration{}, slowDetach: map[string]time.Duration{}, counts: map[Kind]int{},
 	}
 }
 
 // boot is the awssim.Boot of the region.
-func (h *hazards) boot(ctx context.Context, host awssim.Guest) (awssim.Process, error) {
+func (h *hostFaults) boot(ctx context.Context, host awssim.Guest) (awssim.Process, error) {
 	h.mu.Lock()
-	stillborn, attach := h.stillborn[host.Zone], h.slowAttach[host.Zone]
-	if stillborn {
-		h.unborn = append(h.unborn, host.InstanceID)
-		h.hit[NeverBoots]++
+	neverBoots, attach := h.neverBoots[host.Zone], h.slowAttach[host.Zone]
+	if neverBoots {
+		h.unbooted = append(h.unbooted, host.InstanceID)
+		h.counts[NeverBoots]++
 	}
 	if attach > 0 {
-		h.hit[SlowAttach]++
+		h.counts[SlowAttach]++
 	}
 	h.mu.Unlock()
-	if stillborn {
+	if neverBoots {
 		return nil, errNeverBoots
 	}
 	if attach > 0 {
-		host.Attach = h.speed(host.Attach, attach)
+		host.Attach = h.delayAttach(host.Attach, attach)
 	}
-	p, err := h.real(ctx, host)
+	p, err := h.realBoot(ctx, host)
 	if err != nil {
 		return nil, err
 	}
@@ -74,62 +74,62 @@ func (h *hazards) boot(ctx context.Context, host awssim.Guest) (awssim.Process, 
 	if join != nil {
 		die = join(host)
 	}
-	return &lingering{Process: p, hazards: h, zone: host.Zone, die: func() {
+	return &slowDetachProcess{Process: p, faults: h, zone: host.Zone, onKill: func() {
 		die()
 		h.mu.Lock()
-		died := h.died
+		onStop := h.onStop
 		h.mu.Unlock()
-		if died != nil {
-			died(host.InstanceID)
+		if onStop != nil {
+			onStop(host.InstanceID)
 		}
 	}}, nil
 }
 
-// speed refuses every volume for a while, from when it was first asked for.
-func (h *hazards) speed(attach func(volume, device string) (string, error), d time.Duration) func(volume, device string) (string, error) {
+// delayAttach wraps attach so that it fails for d after the first attempt on each volume.
+func (h *hostFaults) delayAttach(attach func(volume, device string) (string, error), d time.Duration) func(volume, device string) (string, error) {
 	var first sync.Map // the managers of main and events attach at the same time
 	return func(volume, device string) (string, error) {
-		if asked, _ := first.LoadOrStore(volume, h.clock.Now()); h.clock.Now().Before(asked.(time.Time).Add(d)) {
-			return "", errSlow
+		if since, _ := first.LoadOrStore(volume, h.clock.Now()); h.clock.Now().Before(since.(time.Time).Add(d)) {
+			return "", errStillAttaching
 		}
 		return attach(volume, device)
 	}
 }
 
-// lingering keeps the volumes of an instance in use for a while after it has stopped dead.
-type lingering struct {
+// slowDetachProcess can keep the volumes of an instance attached for a while after the instance has stopped.
+type slowDetachProcess struct {
 	awssim.Process
-	hazards *hazards
-	zone    string
-	die     func()
-	once    sync.Once
-	done    chan struct{}
+	faults *hostFaults
+	zone   string
+	onKill func()
+	once   sync.Once
+	done   chan struct{}
 }
 
-// Kill stops the instance dead; Kubernetes hears of it from whoever watches over instances.
-func (l *lingering) Kill() {
-	l.Process.Kill()
-	l.die()
+// Kill crashes the instance, and tells Kubernetes.
+func (p *slowDetachProcess) Kill() {
+	p.Process.Kill()
+	p.onKill()
 }
 
-// Done is closed when AWS notices that nobody uses the volumes any more.
-func (l *lingering) Done() <-chan struct{} {
-	l.once.Do(func() {
-		l.done = make(chan struct{})
+// Done is closed when the volumes of the stopped instance are released.
+func (p *slowDetachProcess) Done() <-chan struct{} {
+	p.once.Do(func() {
+		p.done = make(chan struct{})
 		go func() {
-			<-l.Process.Done()
-			l.hazards.linger(l.zone)
-			close(l.done)
+			<-p.Process.Done()
+			p.faults.delayDetach(p.zone)
+			close(p.done)
 		}()
 	})
-	return l.done
+	return p.done
 }
 
-func (h *hazards) linger(zone string) {
+func (h *hostFaults) delayDetach(zone string) {
 	h.mu.Lock()
 	d := h.slowDetach[zone]
 	if d > 0 {
-		h.hit[SlowDetach]++
+		h.counts[SlowDetach]++
 	}
 	h.mu.Unlock()
 	if d > 0 {
@@ -137,18 +137,18 @@ func (h *hazards) linger(zone string) {
 	}
 }
 
-// dialer is a service's way to the instances. Whoever listens hears of each try.
-func (h *hazards) dialer(dial observer.Dial, heard func()) observer.Dial {
+// dialer wraps a service's dial function with the network faults. It calls onDial for each attempt.
+func (h *hostFaults) dialer(dial observer.Dial, onDial func()) observer.Dial {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
-		heard()
+		onDial()
 		host, _, _ := net.SplitHostPort(address)
 		h.mu.Lock()
 		cut, down := h.cutOff[host], h.proxyDown
 		switch {
 		case down:
-			h.hit[ProxyDown]++
+			h.counts[ProxyDown]++
 		case cut:
-			h.hit[CutOff]++
+			h.counts[CutOff]++
 		}
 		h.mu.Unlock()
 		if cut || down {
@@ -158,24 +158,24 @@ func (h *hazards) dialer(dial observer.Dial, heard func()) observer.Dial {
 	}
 }
 
-// set changes the hazards under their lock.
-func (h *hazards) set(change func(*hazards)) {
+// set calls change with the lock held.
+func (h *hostFaults) set(change func(*hostFaults)) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	change(h)
 }
 
-// calm ends all hazards, and gives what each of them did.
-func (h *hazards) calm() map[Kind]int {
+// reset ends all faults, and returns how often each kind took effect.
+func (h *hostFaults) reset() map[Kind]int {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, m := range []map[string]time.Duration{h.slowAttach, h.slowDetach} {
 		clear(m)
 	}
-	clear(h.stillborn)
+	clear(h.neverBoots)
 	clear(h.cutOff)
-	h.proxyDown, h.unborn = false, nil
-	hit := h.hit
-	h.hit = map[Kind]int{}
+	h.proxyDown, h.unbooted = false, nil
+	hit := h.counts
+	h.counts = map[Kind]int{}
 	return hit
 }

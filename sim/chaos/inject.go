@@ -8,14 +8,14 @@ import (
 	"github.com/quorate/quorate/sim/awssim"
 )
 
-// inject lets one fault happen at its time, and ends it.
-func (d *day) inject(ctx context.Context, f Fault) {
+// inject starts a fault at its scheduled time, and ends it after its duration.
+func (d *driver) inject(ctx context.Context, f Fault) {
 	d.clock.wait(ctx, f.At)
 	if ctx.Err() != nil {
 		return
 	}
 	rate := func(fate awssim.Fate) {
-		d.during(ctx, f, func() { d.calls.set(fate, f.Rate) }, func() { d.calls.set(fate, 0) })
+		d.injectForDuration(ctx, f, func() { d.calls.setRate(fate, f.Rate) }, func() { d.calls.setRate(fate, 0) })
 	}
 	switch f.Kind {
 	case Throttled:
@@ -27,87 +27,89 @@ func (d *day) inject(ctx context.Context, f Fault) {
 	case EmptyAnswers:
 		rate(awssim.EmptyAnswer)
 	case StaleReads:
-		d.during(ctx, f, func() { d.Region.SetStaleReads(staleness) }, func() { d.Region.SetStaleReads(0) })
-		d.count(f.Kind)
+		d.injectForDuration(ctx, f, func() { d.Region.SetStaleReads(staleness) }, func() { d.Region.SetStaleReads(0) })
+		d.countFault(f.Kind)
 	case SlowAttach:
-		d.during(ctx, f, d.hazard(func(h *hazards) { h.slowAttach[f.Zone] = f.For }), nil)
+		d.injectForDuration(ctx, f, d.hostFaultSetter(func(h *hostFaults) { h.slowAttach[f.Zone] = f.For }), nil)
 	case SlowDetach:
-		d.during(ctx, f, d.hazard(func(h *hazards) { h.slowDetach[f.Zone] = f.For }), nil)
+		d.injectForDuration(ctx, f, d.hostFaultSetter(func(h *hostFaults) { h.slowDetach[f.Zone] = f.For }), nil)
 	case ProxyDown:
-		d.during(ctx, f, d.hazard(func(h *hazards) { h.proxyDown = true }), d.hazard(func(h *hazards) { h.proxyDown = false }))
+		d.injectForDuration(ctx, f, d.hostFaultSetter(func(h *hostFaults) { h.proxyDown = true }), d.hostFaultSetter(func(h *hostFaults) { h.proxyDown = false }))
 	case NeverBoots:
-		d.neverBoots(ctx, f)
+		d.injectBootFailure(ctx, f)
 	case CutOff:
-		d.cutOff(ctx, f)
+		d.injectPartition(ctx, f)
 	case ZoneLost, InstanceKilled:
-		d.strikeAtRest(ctx, f)
+		d.injectOutageWhenSafe(ctx, f)
 	case LateVerdict, BetweenLooks:
-		d.calls.await(f, func(zone string) bool { return d.strike(ctx, f, zone) })
+		d.calls.addZoneFault(f, func(zone string) bool { return d.tryOutage(ctx, f, zone) })
 	case ServiceKilled:
-		d.atService(f, d.kill(ctx, f))
+		d.injectServiceFault(f, d.killService(ctx, f))
 	case ServiceStopped:
-		d.atService(f, d.halt(ctx, f))
+		d.injectServiceFault(f, d.suspendService(ctx, f))
 	case ApplyBeside:
-		d.applyBeside(ctx, f)
+		d.runConcurrentApply(ctx, f)
 	}
 }
 
-// staleness is how old AWS's reads are at their worst; the lease settles for longer.
+// staleness is the maximum age of stale AWS reads. The lease's settle time is longer.
 const staleness = 6 * time.Second
 
-// during has a fault for its time. One without an end lasts as long as the day.
-func (d *day) during(ctx context.Context, f Fault, begin, end func()) {
-	d.tell("fault: %s", f)
+// injectForDuration calls begin, and calls end after the fault's duration. If end is nil, the fault lasts for the whole run.
+func (d *driver) injectForDuration(ctx context.Context, f Fault, begin, end func()) {
+	d.logEvent("fault: %s", f)
 	begin()
 	if end != nil {
 		d.clock.wait(ctx, f.For)
 		end()
-		d.tell("over: %s", f.Kind)
+		d.logEvent("over: %s", f.Kind)
 	}
 }
 
-func (d *day) hazard(change func(*hazards)) func() { return func() { d.hazards.set(change) } }
+func (d *driver) hostFaultSetter(change func(*hostFaults)) func() {
+	return func() { d.hostFaults.set(change) }
+}
 
-// neverBoots has the next instances of a zone come up with nothing on them, until somebody reboots them.
-func (d *day) neverBoots(ctx context.Context, f Fault) {
-	d.tell("fault: %s", f)
-	d.hazards.set(func(h *hazards) { h.stillborn[f.Zone] = true })
-	// It begins to count when it has hit somebody: until then nobody has anything to wait for.
+// injectBootFailure keeps new instances in a zone from booting. It reboots them when the fault ends.
+func (d *driver) injectBootFailure(ctx context.Context, f Fault) {
+	d.logEvent("fault: %s", f)
+	d.hostFaults.set(func(h *hostFaults) { h.neverBoots[f.Zone] = true })
+	// The duration starts when the first instance fails to boot. Until then, the fault has no effect.
 	for hit := false; ctx.Err() == nil && !hit; wait(ctx, reconcilePause) {
-		d.hazards.set(func(h *hazards) { hit = len(h.unborn) > 0 })
+		d.hostFaults.set(func(h *hostFaults) { hit = len(h.unbooted) > 0 })
 	}
 	d.clock.wait(ctx, f.For)
-	var unborn []string
-	d.hazards.set(func(h *hazards) { delete(h.stillborn, f.Zone); unborn, h.unborn = h.unborn, nil })
-	for _, id := range unborn {
+	var unbooted []string
+	d.hostFaults.set(func(h *hostFaults) { delete(h.neverBoots, f.Zone); unbooted, h.unbooted = h.unbooted, nil })
+	for _, id := range unbooted {
 		d.Region.RebootInstance(id)
 	}
-	d.tell("over: %s", f.Kind)
+	d.logEvent("over: %s", f.Kind)
 }
 
-// cutOff keeps the services, and nobody else, from the members of a zone.
-func (d *day) cutOff(ctx context.Context, f Fault) {
-	d.during(ctx, f, func() {
-		masters := d.observer.Masters()[f.Zone]
-		d.hazards.set(func(h *hazards) {
-			for _, m := range masters {
+// injectPartition blocks the connections from the services to the members of a zone. Other clients are not affected.
+func (d *driver) injectPartition(ctx context.Context, f Fault) {
+	d.injectForDuration(ctx, f, func() {
+		instances := d.observer.Masters()[f.Zone]
+		d.hostFaults.set(func(h *hostFaults) {
+			for _, m := range instances {
 				h.cutOff[m.PrivateIP.String()] = true
 			}
 		})
-	}, d.hazard(func(h *hazards) { clear(h.cutOff) }))
+	}, d.hostFaultSetter(func(h *hostFaults) { clear(h.cutOff) }))
 }
 
-// strikeAtRest takes members down at a moment at which all others serve.
-func (d *day) strikeAtRest(ctx context.Context, f Fault) {
-	for ctx.Err() == nil && !d.strike(ctx, f, f.Zone) {
+// injectOutageWhenSafe takes the members of a zone down as soon as all other members serve.
+func (d *driver) injectOutageWhenSafe(ctx context.Context, f Fault) {
+	for ctx.Err() == nil && !d.tryOutage(ctx, f, f.Zone) {
 		wait(ctx, reconcilePause)
 	}
 }
 
-// strike takes the members of a zone down for the time of the fault, if the others can bear that. No two faults keep
-// members down at once.
-func (d *day) strike(ctx context.Context, f Fault, zone string) (struck bool) {
-	if !d.downed.TryLock() {
+// tryOutage takes the members of a zone down for the fault's duration, if the others can keep quorum. It reports whether it
+// did. No two outages overlap.
+func (d *driver) tryOutage(ctx context.Context, f Fault, zone string) (injected bool) {
+	if !d.outageMu.TryLock() {
 		return false
 	}
 	end := func() { d.Region.ZoneUp(zone) }
@@ -115,7 +117,7 @@ func (d *day) strike(ctx context.Context, f Fault, zone string) (struck bool) {
 	if f.Kind == InstanceKilled {
 		killed := ""
 		begin = func() {
-			for _, instance := range d.observer.Masters()[zone] { // none if the service was faster
+			for _, instance := range d.observer.Masters()[zone] { // none if the service has already terminated it
 				killed = instance.ID
 				d.Region.KillInstance(killed)
 			}
@@ -127,71 +129,71 @@ func (d *day) strike(ctx context.Context, f Fault, zone string) (struck bool) {
 		}
 	}
 	if !d.watch.Blow(ctx, zone, begin) {
-		d.downed.Unlock()
+		d.outageMu.Unlock()
 		return false
 	}
-	d.count(f.Kind)
-	d.tell("fault: %s: %s", f, zone)
-	d.ending.Go(func() {
-		defer d.downed.Unlock()
+	d.countFault(f.Kind)
+	d.logEvent("fault: %s: %s", f, zone)
+	d.recoveries.Go(func() {
+		defer d.outageMu.Unlock()
 		d.clock.wait(ctx, f.For)
 		end()
-		d.tell("over: %s", f.Kind)
+		d.logEvent("over: %s", f.Kind)
 	})
 	return true
 }
 
-// atService hits a service at one of its calls, or now.
-func (d *day) atService(f Fault, strike func(*servant)) {
+// injectServiceFault applies a fault to a service, at the fault's AWS call if it has one, and otherwise immediately.
+func (d *driver) injectServiceFault(f Fault, inject func(*serviceProcess)) {
 	if f.Call > 0 {
-		d.calls.atCall(f, strike)
+		d.calls.addServiceFault(f, inject)
 		return
 	}
-	strike(d.servants[int(f.At)%d.plan.Services])
+	inject(d.services[int(f.At)%d.plan.Services])
 }
 
-// kill kills a service, and starts it again after a while.
-func (d *day) kill(ctx context.Context, f Fault) func(*servant) {
-	return func(s *servant) {
+// killService returns a function that kills a service, and restarts it after the fault's duration.
+func (d *driver) killService(ctx context.Context, f Fault) func(*serviceProcess) {
+	return func(s *serviceProcess) {
 		s.kill()
-		d.count(f.Kind)
-		d.tell("fault: %s: %s", f, s.name)
-		d.ending.Go(func() {
+		d.countFault(f.Kind)
+		d.logEvent("fault: %s: %s", f, s.name)
+		d.recoveries.Go(func() {
 			d.clock.wait(ctx, f.For)
 			if err := s.start(); err != nil {
-				d.breach("%v", err)
+				d.addViolation("%v", err)
 			}
 		})
 	}
 }
 
-// halt lets a service stand still for a while, as a computer that sleeps does.
-func (d *day) halt(ctx context.Context, f Fault) func(*servant) {
-	return func(s *servant) {
+// suspendService returns a function that freezes a service for the fault's duration, as if its host were suspended.
+func (d *driver) suspendService(ctx context.Context, f Fault) func(*serviceProcess) {
+	return func(s *serviceProcess) {
 		if !s.signal(syscall.SIGSTOP) {
 			return
 		}
-		d.count(f.Kind)
-		d.tell("fault: %s: %s", f, s.name)
-		d.ending.Go(func() {
+		d.countFault(f.Kind)
+		d.logEvent("fault: %s: %s", f, s.name)
+		d.recoveries.Go(func() {
 			d.clock.wait(ctx, f.For)
 			s.signal(syscall.SIGCONT)
-			d.tell("over: %s", f.Kind)
+			d.logEvent("over: %s", f.Kind)
 		})
 	}
 }
 
-// applyBeside has somebody apply the same commit by hand, from a third instance.
-func (d *day) applyBeside(ctx context.Context, f Fault) {
-	s := d.servant("APPLY", 0)
-	s.task.Alone = true
+// runConcurrentApply runs quorate apply on the same commit in another process, as an operator would by hand.
+func (d *driver) runConcurrentApply(ctx context.Context, f Fault) {
+	s := d.newService("APPLY", 0)
+	s.config.Alone = true
 	if err := s.start(); err != nil {
-		d.breach("%v", err)
+		d.addViolation("%v", err)
 		return
 	}
-	d.count(ApplyBeside)
-	d.tell("fault: %s", f)
+	d.countFault(ApplyBeside)
+	d.logEvent("fault: %s", f)
 	d.clock.wait(ctx, f.For)
-	s.end()
-	d.tell("over: %s", f.Kind)
+	s.stop()
+	d.logEvent("over: %s", f.Kind)
 }

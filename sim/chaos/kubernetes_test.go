@@ -26,12 +26,12 @@ import (
 	"github.com/quorate/quorate/sim/testprocess"
 )
 
-// leisurely is slow enough for the seconds of real programs to be small beside simulated minutes.
-const leisurely = 20
+// slowSpeed is a clock speed at which the seconds that real programs take are small compared with simulated minutes.
+const slowSpeed = 20
 
-// phases notes when instances are taken out, to tell what takes how long.
+// phases records when instances are removed, to report how long each phase of the rollout takes.
 type phases struct {
-	day *day
+	driver *driver
 
 	mu    sync.Mutex
 	names []string
@@ -42,15 +42,15 @@ func (p *phases) begin(name string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if !slices.Contains(p.names, name) {
-		p.names, p.at = append(p.names, name), append(p.at, p.day.clock.Now())
+		p.names, p.at = append(p.names, name), append(p.at, p.driver.clock.Now())
 	}
 }
 
-// hear is an awssim.Intercept that lets everything proceed.
-func (p *phases) hear(c awssim.Call) awssim.Fate {
-	before := p.day.watch.Events
-	p.day.watch.Hear(context.Background(), c, observer.Caller{Name: "service"})
-	if p.day.watch.Events > before {
+// intercept is an awssim.Intercept that lets every call proceed.
+func (p *phases) intercept(c awssim.Call) awssim.Fate {
+	before := p.driver.watch.Events
+	p.driver.watch.Hear(context.Background(), c, observer.Caller{Name: "service"})
+	if p.driver.watch.Events > before {
 		p.begin(fmt.Sprintf("control-plane node %d", before+1))
 	} else if c.Operation == "DetachInstances" || c.Operation == "TerminateInstanceInAutoScalingGroup" {
 		p.begin("six workers")
@@ -58,22 +58,22 @@ func (p *phases) hear(c awssim.Call) awssim.Fate {
 	return awssim.Proceed
 }
 
-func (p *phases) table(out io.Writer) {
+func (p *phases) printTable(out io.Writer) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	t := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	for i, name := range p.names {
-		end := p.day.clock.Now()
+		end := p.driver.clock.Now()
 		if i+1 < len(p.at) {
 			end = p.at[i+1]
 		}
 		fmt.Fprintf(t, "%s\t%.1f simulated minutes\n", name, end.Sub(p.at[i]).Minutes())
 	}
-	fmt.Fprintf(t, "all\t%.1f simulated minutes\n", p.day.clock.Now().Sub(p.at[0]).Minutes())
+	fmt.Fprintf(t, "all\t%.1f simulated minutes\n", p.driver.clock.Now().Sub(p.at[0]).Minutes())
 	_ = t.Flush()
 }
 
-// forward listens on loopback for an etcd member, wherever its instance is now.
+// forward proxies a loopback port to an etcd member, on whichever instance the member currently runs.
 func forward(t *testing.T, dial observer.Dial, to string) (endpoint string) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -82,18 +82,18 @@ func forward(t *testing.T, dial observer.Dial, to string) (endpoint string) {
 	t.Cleanup(func() { l.Close() })
 	go func() {
 		for {
-			from, err := l.Accept()
+			conn, err := l.Accept()
 			if err != nil {
 				return
 			}
 			go func() {
-				defer from.Close()
-				there, err := dial(context.Background(), "tcp", to)
+				defer conn.Close()
+				upstream, err := dial(context.Background(), "tcp", to)
 				if err != nil {
 					return
 				}
-				go func() { io.Copy(there, from); there.Close() }()
-				io.Copy(from, there)
+				go func() { io.Copy(upstream, conn); upstream.Close() }()
+				io.Copy(conn, upstream)
 			}()
 		}
 	}()
@@ -115,11 +115,11 @@ func TestKubernetesRollsOnItsOwnEtcd(t *testing.T) {
 	if err := s.Build(t.Context(), before); err != nil {
 		t.Fatal(err)
 	}
-	d := newDay(s, Plan{Seed: 1, Course: Roll})
-	k8s := onItsOwnEtcd(t, s)
-	budgets := workloads(t, k8s)
+	d := newDriver(s, Plan{Seed: 1, Course: Roll})
+	k8s := startKubernetes(t, s)
+	budgets := createWorkloads(t, k8s)
 
-	s.clock.setSpeed(leisurely)
+	s.clock.setSpeed(slowSpeed)
 	ctx, stop := context.WithCancel(t.Context())
 	d.watch = s.observer.Watch(context.WithoutCancel(t.Context()), 1)
 	d.watch.Wants("m5.large")
@@ -129,35 +129,35 @@ func TestKubernetesRollsOnItsOwnEtcd(t *testing.T) {
 		fewest[name] = ran
 		go func() { ran <- k8s.FewestRunning(ctx, "default", name, w.replicas) }()
 	}
-	p := &phases{day: d}
+	p := &phases{driver: d}
 	p.begin("templates, backup, pods of the first control-plane node")
-	s.Region.SetIntercept(p.hear)
-	rollAll(t, d, k8s, after)
-	p.table(t.Output())
+	s.Region.SetIntercept(p.intercept)
+	reconcileUntilConverged(t, d, k8s, after)
+	p.printTable(t.Output())
 	stop()
 
-	d.figures.Rolls, d.machineType = 1, "m5.large"
-	if err := d.sum(t.Context()); err != nil {
+	d.stats.Rolls, d.machineType = 1, "m5.large"
+	if err := d.collectResults(t.Context()); err != nil {
 		t.Error(err)
 	}
 	for name, w := range budgets {
 		if n := <-fewest[name]; n < w.budget {
-			t.Errorf("only %d of %d pods of %s ran at some time; the budget wants %d", n, w.replicas, name, w.budget)
+			t.Errorf("at one point only %d of %d pods of %s were running, want at least %d (the disruption budget)", n, w.replicas, name, w.budget)
 		}
 	}
-	for _, broken := range d.broken {
+	for _, broken := range d.violations {
 		t.Error(broken)
 	}
-	if d.figures.Fewest["main"][3] != 2 || d.figures.Fewest["events"][3] != 2 || d.figures.Events != 3 {
-		t.Errorf("the fewest members up were %v, and %d instances were taken out", d.figures.Fewest, d.figures.Events)
+	if d.stats.Fewest["main"][3] != 2 || d.stats.Fewest["events"][3] != 2 || d.stats.Events != 3 {
+		t.Errorf("fewest running members = %v, removed instances = %d; want 2 of 3 in each etcd cluster, and 3 instances", d.stats.Fewest, d.stats.Events)
 	}
-	if err := d.figures.Table(t.Output()); err != nil {
+	if err := d.stats.Table(t.Output()); err != nil {
 		t.Error(err)
 	}
 }
 
-// onItsOwnEtcd starts Kubernetes on the members of the stage, and has its instances join.
-func onItsOwnEtcd(t *testing.T, s *Stage) *kubetest.ControlPlane {
+// startKubernetes starts Kubernetes on the stage's etcd members, and registers the instances as nodes.
+func startKubernetes(t *testing.T, s *Stage) *kubetest.ControlPlane {
 	t.Helper()
 	endpoints := map[string][]string{}
 	for etcd := range observer.Etcds {
@@ -170,21 +170,21 @@ func onItsOwnEtcd(t *testing.T, s *Stage) *kubetest.ControlPlane {
 	join := func(instance, zone string) func() {
 		kubelet, err := k8s.Register(context.WithoutCancel(t.Context()), instance, zone, instance, nil)
 		if err != nil {
-			t.Errorf("instance %s does not join: %v", instance, err)
+			t.Errorf("register instance %s as a node: %v", instance, err)
 			return func() {}
 		}
 		return kubelet.Die
 	}
-	dies := map[string]func(){}
+	stopKubelets := map[string]func(){}
 	for _, i := range s.Region.Instances() {
 		if i.State == "running" {
-			dies[i.ID] = join(i.ID, i.Zone)
+			stopKubelets[i.ID] = join(i.ID, i.Zone)
 		}
 	}
-	s.hazards.set(func(h *hazards) {
+	s.hostFaults.set(func(h *hostFaults) {
 		h.join = func(host awssim.Guest) func() { return join(host.InstanceID, host.Zone) }
-		h.died = func(instance string) {
-			if die := dies[instance]; die != nil {
+		h.onStop = func(instance string) {
+			if die := stopKubelets[instance]; die != nil {
 				die()
 			}
 		}
@@ -194,7 +194,7 @@ func onItsOwnEtcd(t *testing.T, s *Stage) *kubetest.ControlPlane {
 
 type workload struct{ replicas, budget int }
 
-func workloads(t *testing.T, k8s *kubetest.ControlPlane) map[string]workload {
+func createWorkloads(t *testing.T, k8s *kubetest.ControlPlane) map[string]workload {
 	t.Helper()
 	all := map[string]workload{"web": {12, 11}, "db": {3, 2}}
 	for name, w := range all {
@@ -212,8 +212,8 @@ func workloads(t *testing.T, k8s *kubetest.ControlPlane) map[string]workload {
 	return all
 }
 
-// rollAll makes passes until the manifest is what AWS has.
-func rollAll(t *testing.T, d *day, k8s *kubetest.ControlPlane, text string) {
+// reconcileUntilConverged reconciles until AWS matches the manifest.
+func reconcileUntilConverged(t *testing.T, d *driver, k8s *kubetest.ControlPlane, text string) {
 	t.Helper()
 	session, c, err := d.openSession(t.Context(), text, kube.New(k8s.Client, d.clock.Now))
 	if err != nil {
@@ -222,7 +222,7 @@ func rollAll(t *testing.T, d *day, k8s *kubetest.ControlPlane, text string) {
 	defer session.Close(t.Context())
 	deadline, last := time.Now().Add(5*time.Minute), ""
 	for {
-		r := session.Reconcile(t.Context(), c, "large", committed{})
+		r := session.Reconcile(t.Context(), c, "large", committedSource{})
 		if reason := r.Report.Reason(); reason != last {
 			last = reason
 			t.Logf("%8s %s %s", time.Since(d.began).Round(time.Second), r.Report.State(), reason)
@@ -231,7 +231,7 @@ func rollAll(t *testing.T, d *day, k8s *kubetest.ControlPlane, text string) {
 		case r.Status.Converged:
 			return
 		case r.Err != nil, r.Report.State() == apply.Failed, time.Now().After(deadline):
-			t.Fatalf("the roll does not end: %v %s", r.Err, last)
+			t.Fatalf("the rollout failed or timed out: error %v, last reason %q", r.Err, last)
 		}
 		d.clock.wait(t.Context(), 5*time.Second) // as the run command does
 	}

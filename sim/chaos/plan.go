@@ -8,10 +8,10 @@ import (
 	"time"
 )
 
-// Kind is a sort of fault.
+// Kind is a type of fault.
 type Kind string
 
-// The faults. Those of calls hit the service's calls to AWS; those of instances hit the cluster.
+// The kinds of fault. They affect the service's AWS calls, the cluster's instances, the network, or the service itself.
 const (
 	Throttled      Kind = "calls throttled"
 	ServerErrors   Kind = "server errors"
@@ -32,23 +32,23 @@ const (
 	ApplyBeside    Kind = "apply beside the service"
 )
 
-// kinds are all of them, in the order of the table of figures.
+// kinds lists all kinds, in the order in which the statistics show them.
 var kinds = []Kind{
 	Throttled, ServerErrors, LostAnswers, EmptyAnswers, StaleReads, SlowAttach, SlowDetach, NeverBoots,
 	ZoneLost, LateVerdict, BetweenLooks, InstanceKilled, CutOff, ProxyDown, ServiceKilled, ServiceStopped, ApplyBeside,
 }
 
-// A Fault is one thing that goes wrong. Times are simulated and count from the commit.
+// A Fault is one injected failure. Its times are simulated, and At is relative to the commit.
 type Fault struct {
 	Kind    Kind
 	At, For time.Duration
-	Zone    string  // of instances and volumes; of the member that the service cannot reach
-	Rate    float64 // share of the calls that are hit
-	Call    int     // ServiceKilled, ServiceStopped: at which of the mutating calls; 0 means At
-	Effect  bool    // ServiceKilled: after that call's effect
+	Zone    string  // of the affected instances, volumes or members
+	Rate    float64 // fraction of the calls that fail
+	Call    int     // the number of the mutating call that triggers the fault; 0 means use At
+	Effect  bool    // the call takes effect before the service dies
 }
 
-// String tells the fault in a line.
+// String describes the fault in one line.
 func (f Fault) String() string {
 	text := fmt.Sprintf("%s at %s for %s", f.Kind, f.At, f.For)
 	switch {
@@ -66,17 +66,17 @@ func (f Fault) String() string {
 	return text
 }
 
-// A Plan is all that a seed draws.
+// A Plan is everything that a seed determines about a run.
 type Plan struct {
 	Seed     uint64
 	Course   Course
-	Services int // a leader, and those that stand by
-	// Wrong is by how much the clock of the second service is wrong.
+	Services int // the leader and its standbys
+	// Wrong is the clock skew of the second service.
 	Wrong  time.Duration
 	Faults []Fault
 }
 
-// String tells the plan, one line for each fault.
+// String describes the plan, with one line for each fault.
 func (p Plan) String() string {
 	lines := []string{fmt.Sprintf("seed %d: %s, %d services, clocks %s apart", p.Seed, p.Course.Name, p.Services, p.Wrong)}
 	for _, f := range p.Faults {
@@ -85,34 +85,34 @@ func (p Plan) String() string {
 	return strings.Join(lines, "\n")
 }
 
-// courses are drawn evenly. Five control-plane nodes cost twice as much.
-var courses = []Course{Roll, Roll, Roll, Roll, Roll, RollOfFive, ThreeToFive}
+// changes is sampled uniformly. Changes with five control-plane nodes are rarer, because they cost twice as much.
+var changes = []Course{Roll, Roll, Roll, Roll, Roll, RollOfFive, ThreeToFive}
 
-// The roll of three control-plane nodes takes seven to ten simulated minutes on a good day.
-const rollLasts = 8 * time.Minute
+// rolloutDuration is typical for three control-plane nodes, which take seven to ten simulated minutes without faults.
+const rolloutDuration = 8 * time.Minute
 
-// Draw makes the plan of a seed.
+// Draw returns the random plan for a seed.
 func Draw(seed uint64) Plan {
 	rng := rand.New(rand.NewPCG(seed, 0))
-	p := Plan{Seed: seed, Services: 1, Course: courses[rng.IntN(len(courses))]}
+	p := Plan{Seed: seed, Services: 1, Course: changes[rng.IntN(len(changes))]}
 	zones := zonesOf(p.Course.After)
 	if rng.IntN(2) == 0 {
 		p.Services = 2
 		p.Wrong = []time.Duration{0, time.Hour, -time.Hour}[rng.IntN(3)]
-		p.Faults = append(p.Faults, drawFault(rng, zones, []Kind{ServiceKilled, ServiceStopped}[rng.IntN(2)]))
+		p.Faults = append(p.Faults, randomFault(rng, zones, []Kind{ServiceKilled, ServiceStopped}[rng.IntN(2)]))
 	}
 	for range 2 + rng.IntN(3) {
-		p.Faults = append(p.Faults, drawFault(rng, zones, kinds[rng.IntN(len(kinds))]))
+		p.Faults = append(p.Faults, randomFault(rng, zones, kinds[rng.IntN(len(kinds))]))
 	}
 	slices.SortStableFunc(p.Faults, func(a, b Fault) int { return int(a.At - b.At) })
 	return p
 }
 
-func drawFault(rng *rand.Rand, zones []string, k Kind) Fault {
+func randomFault(rng *rand.Rand, zones []string, k Kind) Fault {
 	minutes := func(least, most float64) time.Duration {
 		return time.Duration((least + rng.Float64()*(most-least)) * float64(time.Minute)).Round(time.Second)
 	}
-	f := Fault{Kind: k, At: time.Duration(rng.Int64N(int64(rollLasts))).Round(time.Second), For: minutes(1, 4)}
+	f := Fault{Kind: k, At: time.Duration(rng.Int64N(int64(rolloutDuration))).Round(time.Second), For: minutes(1, 4)}
 	zone := zones[rng.IntN(len(zones))]
 	switch f.Kind {
 	case Throttled, ServerErrors:
@@ -121,15 +121,15 @@ func drawFault(rng *rand.Rand, zones []string, k Kind) Fault {
 		f.Rate = 0.1 + 0.2*rng.Float64()
 	case LostAnswers:
 		f.Rate = 0.2 + 0.5*rng.Float64()
-		f.At, f.For = 0, rollLasts // a roll makes few calls that change something
+		f.At, f.For = 0, rolloutDuration // a rollout makes few mutating calls
 	case SlowAttach, SlowDetach, NeverBoots:
 		f.Zone, f.For = zone, minutes(1, 6)
-		f.At = 0 // instances come and go all through the roll
+		f.At = 0 // instances start and stop throughout the rollout
 		if f.Kind == NeverBoots && rng.IntN(3) == 0 {
-			f.For = minutes(17, 20) // longer than any instance may take
+			f.For = minutes(17, 20) // longer than the timeout for a new instance
 		}
 	case LateVerdict, BetweenLooks:
-		f.At = 0 // it waits for its moment
+		f.At = 0 // it is triggered by a call
 	case ZoneLost, InstanceKilled:
 		f.Zone = zone
 	case CutOff:
@@ -143,16 +143,16 @@ func drawFault(rng *rand.Rand, zones []string, k Kind) Fault {
 			f.Call, f.Effect = 1+rng.IntN(12), rng.IntN(2) == 0
 		}
 	case ServiceStopped:
-		f.For = minutes(2, 8) // a lease lasts three
+		f.For = minutes(2, 8) // a lease lasts three minutes
 		if rng.IntN(3) > 0 {
 			f.Call = 1 + rng.IntN(12)
 		}
-	case StaleReads, ProxyDown, ApplyBeside: // at any moment, for as long as any
+	case StaleReads, ProxyDown, ApplyBeside: // the default timing applies
 	}
 	return f
 }
 
-// Days are plans that nobody drew: in each of them a rule about who may change a cluster decides.
+// Days are handwritten plans. Each tests a rule about which process may change a cluster.
 var Days = map[string]Plan{
 	"stopped": {Course: Roll, Services: 2, Wrong: time.Hour, Faults: []Fault{{Kind: ServiceStopped, Call: 3, For: 8 * time.Minute}}},
 	"two":     {Course: Roll, Services: 2},

@@ -16,90 +16,90 @@ import (
 	"github.com/quorate/quorate/sim/socks"
 )
 
-// A Verdict is how a day went. Broken is empty if every promise was kept.
+// A Verdict is the result of a run. Broken lists the safety violations.
 type Verdict struct {
 	Plan    Plan
 	Figures Figures
 	Broken  []string
-	// Story is what happened, line by line.
+	// Story is the event log of the run.
 	Story []string
 }
 
-// String tells the whole day.
+// String returns the plan, the event log and the violations.
 func (v Verdict) String() string {
 	return strings.Join(slices.Concat([]string{v.Plan.String()}, v.Story, v.Broken), "\n")
 }
 
-// day is a day while it goes on.
-type day struct {
+// driver executes one run and holds its state.
+type driver struct {
 	*Stage
-	plan     Plan
-	watch    *observer.Watch
-	calls    *callFaults
-	began    time.Time
-	stderr   io.Writer
-	stopping []func() // the ways of the services to the instances
-	// downed is held while a fault keeps members down, so that two of them never do at once.
-	downed sync.Mutex
-	// ending are faults that end by themselves, and the deaths of services by a call.
-	ending sync.WaitGroup
+	plan        Plan
+	watch       *observer.Watch
+	calls       *callFaults
+	began       time.Time
+	stderr      io.Writer
+	stopProxies []func() // stop the services' proxies to the instances
+	// outageMu is locked while a fault keeps members down, so that no two such faults overlap.
+	outageMu sync.Mutex
+	// recoveries tracks the goroutines that end a fault after its duration, including those that restart or resume a service.
+	recoveries sync.WaitGroup
 
-	mu        sync.Mutex
-	servants  []*servant
-	story     []string
-	broken    []string
-	figures   Figures
-	commitID  string
-	converged chan struct{} // of the commit, as halted
-	halted    chan struct{}
-	last      told
+	mu         sync.Mutex
+	services   []*serviceProcess
+	events     []string
+	violations []string
+	stats      Figures
+	commitID   string
+	converged  chan struct{} // like halted, signaled only for the current commit
+	halted     chan struct{}
+	lastReport reconcileReport
 }
 
-// dayLimit is when a day counts as stuck, in simulated time.
-const dayLimit = 4 * time.Hour
+// runTimeout is how long a run may take, in simulated time.
+const runTimeout = 4 * time.Hour
 
-// playDay commits while everything goes wrong that the plan says, and judges. The error is for what kept the day from
-// being played.
-func playDay(ctx context.Context, s *Stage, p Plan, stderr io.Writer) (Verdict, error) {
+// executePlan commits the plan's change, injects its faults, and verifies the result. An error means that the run could not be
+// carried out.
+func executePlan(ctx context.Context, s *Stage, p Plan, stderr io.Writer) (Verdict, error) {
 	began := time.Now()
-	d := newDay(s, p)
+	d := newDriver(s, p)
 	d.stderr = stderr
-	err := d.play(ctx)
-	d.figures.Wall = time.Since(began)
-	return Verdict{p, d.figures, d.broken, d.story}, err
+	err := d.run(ctx)
+	d.stats.Wall = time.Since(began)
+	return Verdict{p, d.stats, d.violations, d.events}, err
 }
 
-func newDay(s *Stage, p Plan) *day {
-	d := &day{Stage: s, plan: p, began: time.Now(), converged: make(chan struct{}, 1), halted: make(chan struct{}, 1)}
-	d.figures = Figures{Days: 1, Faults: map[Kind]int{}}
+func newDriver(s *Stage, p Plan) *driver {
+	d := &driver{Stage: s, plan: p, began: time.Now(), converged: make(chan struct{}, 1), halted: make(chan struct{}, 1)}
+	d.stats = Figures{Days: 1, Faults: map[Kind]int{}}
 	if p.Services > 1 {
-		d.figures.Pairs = 1
+		d.stats.Pairs = 1
 	}
 	return d
 }
 
-func (d *day) play(ctx context.Context) error {
+func (d *driver) run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	d.clock.AfterFunc(dayLimit, cancel)
-	d.machineType = d.plan.Course.next(d.machineType)
+	d.clock.AfterFunc(runTimeout, cancel)
+	d.machineType = d.plan.Course.nextMachineType(d.machineType)
 	text := manifest(d.plan.Course.After, d.machineType)
 	d.watch = d.observer.Watch(context.WithoutCancel(ctx), d.plan.Seed)
 	d.watch.Wants(d.machineType)
 	if d.plan.Course.grows() {
-		d.watch.Outdates() // kops tells every API server how many there are
+		d.watch.Outdates() // kops configures every API server with the number of API servers
 	}
 	defer d.Region.SetIntercept(nil)
-	defer d.dismiss()
+	defer d.stopServices()
 	if err := d.commit(text); err != nil {
 		return err
 	}
 	d.calls = newCallFaults(d, rand.New(rand.NewPCG(d.plan.Seed, 1)))
-	d.Region.SetIntercept(d.calls.fate)
-	if err := d.employ(); err != nil {
+	d.Region.SetIntercept(d.calls.intercept)
+	if err := d.startServices(); err != nil {
 		return err
 	}
-	endFaults := d.hurt(ctx)
+	endFaults := d.startFaults(ctx)
 	end := d.await(ctx)
 	endFaults()
 	if end == halted {
@@ -108,33 +108,34 @@ func (d *day) play(ctx context.Context) error {
 			return err
 		}
 	}
-	d.note(ctx, end)
-	d.dismiss()
-	return d.sum(context.WithoutCancel(ctx))
+	d.recordOutcome(ctx, end)
+	d.stopServices()
+	return d.collectResults(context.WithoutCancel(ctx))
 }
 
-// hurt lets the faults of the plan happen. When its end returns, all are over, and every service lives.
-func (d *day) hurt(ctx context.Context) (end func()) {
-	faulty, endFaults := context.WithCancel(ctx)
+// startFaults starts injecting the plan's faults. When the returned function returns, all faults have ended and every service
+// is running.
+func (d *driver) startFaults(ctx context.Context) (end func()) {
+	faultCtx, endFaults := context.WithCancel(ctx)
 	var faults sync.WaitGroup
 	for _, f := range d.plan.Faults {
-		faults.Go(func() { d.inject(faulty, f) })
+		faults.Go(func() { d.inject(faultCtx, f) })
 	}
 	return func() {
 		endFaults()
 		faults.Wait()
-		d.calls.forgive()
-		d.ending.Wait()
+		d.calls.reset()
+		d.recoveries.Wait()
 		d.Region.SetStaleReads(0)
-		for k, n := range d.hazards.calm() {
-			d.figures.Faults[k] += n
+		for k, n := range d.hostFaults.reset() {
+			d.stats.Faults[k] += n
 		}
 	}
 }
 
-// commit makes a manifest what the services see, and from now on wait for.
-func (d *day) commit(text string) error {
-	c, err := build([]byte(text))
+// commit commits a manifest. From then on, await ignores the results of earlier commits.
+func (d *driver) commit(text string) error {
+	c, err := buildCluster([]byte(text))
 	if err != nil {
 		return err
 	}
@@ -150,146 +151,146 @@ func (d *day) commit(text string) error {
 	return d.Stage.commit(text)
 }
 
-// ending is how the work on a commit ends.
-type ending int
+// outcome is how the rollout of a commit ends.
+type outcome int
 
 const (
-	stuck ending = iota
+	stuck outcome = iota
 	done
 	halted
 )
 
-func (d *day) note(ctx context.Context, end ending) {
+func (d *driver) recordOutcome(ctx context.Context, end outcome) {
 	switch {
 	case end == stuck:
-		d.breach("the %s did not end: %s", d.plan.Course.Name, d.status(ctx))
+		d.addViolation("the %s did not end: %s", d.plan.Course.Name, d.status(ctx))
 	case end == halted:
-		d.breach("the %s halted although nothing goes wrong any more: %s", d.plan.Course.Name, d.status(ctx))
+		d.addViolation("the %s halted although nothing goes wrong any more: %s", d.plan.Course.Name, d.status(ctx))
 	case d.plan.Course.grows():
-		d.figures.Growths++
+		d.stats.Growths++
 	default:
-		d.figures.Rolls++
+		d.stats.Rolls++
 	}
 }
 
 var retryID = regexp.MustCompile(`retry-[0-9a-f]{12}`)
 
-// resume judges a roll that halted: a sentence says what to do, and at most one zone is not as it should be.
-// Then, as all faults are over, it lets it go on.
-func (d *day) resume(ctx context.Context, text string) (ending, error) {
+// resume verifies a halted rollout: the status must name the remedy, and at most one zone may be unhealthy. All faults have
+// ended by now, so it then confirms the retry and waits for the outcome.
+func (d *driver) resume(ctx context.Context, text string) (outcome, error) {
 	d.mu.Lock()
-	d.figures.Halts++
-	said := d.last.Reason
+	d.stats.Halts++
+	reason := d.lastReport.Reason
 	d.mu.Unlock()
-	retry := retryID.FindString(said)
-	if !strings.Contains(said, "halted") || retry == "" {
-		d.breach("it halted, and nobody is told what to do: %s", said)
+	retry := retryID.FindString(reason)
+	if !strings.Contains(reason, "halted") || retry == "" {
+		d.addViolation("it halted, and nobody is told what to do: %s", reason)
 	}
-	for end := d.clock.Now().Add(momentLimit); !d.nearlyWhole(ctx); wait(ctx, reconcilePause) {
+	for end := d.clock.Now().Add(recoveryTimeout); !d.isAtMostOneZoneDown(ctx); wait(ctx, reconcilePause) {
 		if ctx.Err() != nil || d.clock.Now().After(end) {
-			d.breach("it halted, and more than one zone is away: %s", d.status(ctx))
+			d.addViolation("it halted, and more than one zone is away: %s", d.status(ctx))
 			break
 		}
 	}
-	d.tell("resumed")
-	if err := d.commit(confirmed(text, retry)); err != nil {
+	d.logEvent("resumed")
+	if err := d.commit(withConfirmation(text, retry)); err != nil {
 		return stuck, err
 	}
 	return d.await(ctx), nil
 }
 
-// momentLimit is how long members may take to agree, in simulated time.
-const momentLimit = 20 * time.Minute
+// recoveryTimeout is how long the members may take to recover after a halt, in simulated time.
+const recoveryTimeout = 20 * time.Minute
 
-// nearlyWhole reports whether all members serve but those of one zone at most.
-func (d *day) nearlyWhole(ctx context.Context) bool {
-	looks := d.observer.Look(ctx)
-	return slices.ContainsFunc(append(strings.Split(everyMember, ""), ""), looks.Whole)
+// isAtMostOneZoneDown reports whether all members serve, except possibly those of one zone.
+func (d *driver) isAtMostOneZoneDown(ctx context.Context) bool {
+	statuses := d.observer.Look(ctx)
+	return slices.ContainsFunc(append(strings.Split(allMembers, ""), ""), statuses.Whole)
 }
 
-// employ starts the services. Each has a way of its own to the instances.
-func (d *day) employ() error {
+// startServices starts the services. Each reaches the instances through its own proxy.
+func (d *driver) startServices() error {
 	for n := range d.plan.Services {
-		wrong := time.Duration(0)
+		skew := time.Duration(0)
 		if n > 0 {
-			wrong = d.plan.Wrong
+			skew = d.plan.Wrong
 		}
-		if err := d.servant(fmt.Sprintf("SERVICE%d", n), wrong).start(); err != nil {
+		if err := d.newService(fmt.Sprintf("SERVICE%d", n), skew).start(); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// servant makes a service that is not started yet.
-func (d *day) servant(name string, wrong time.Duration) *servant {
-	s := &servant{
-		name: name, url: d.url, hear: d.hear, stderr: d.stderr,
-		task: assignment{Repository: d.git.dir, StateDir: filepath.Join(d.dir, fmt.Sprint("state-", d.days, "-", name)), Kops: d.kops, Clock: d.time(), Wrong: wrong},
+// newService prepares a service without starting it.
+func (d *driver) newService(name string, skew time.Duration) *serviceProcess {
+	s := &serviceProcess{
+		name: name, url: d.url, onReport: d.recordReport, stderr: d.stderr,
+		config: serviceConfig{Repository: d.git.dir, StateDir: filepath.Join(d.dir, fmt.Sprint("state-", d.runs, "-", name)), Kops: d.kops, Clock: d.clockFile(), Wrong: skew},
 	}
-	proxy, stop, err := socks.Listen("127.0.0.1:0", d.hazards.dialer(d.Nodes.DialContext, func() { d.watch.Asked(name) }))
+	proxy, stop, err := socks.Listen("127.0.0.1:0", d.hostFaults.dialer(d.Nodes.DialContext, func() { d.watch.Asked(name) }))
 	if err != nil {
-		d.breach("%v", err)
+		d.addViolation("%v", err)
 		stop = func() {}
 	}
-	s.task.Proxy = proxy
+	s.config.Proxy = proxy
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.servants, d.stopping = append(d.servants, s), append(d.stopping, stop)
+	d.services, d.stopProxies = append(d.services, s), append(d.stopProxies, stop)
 	return s
 }
 
-// dismiss ends the services, which give back what they hold.
-func (d *day) dismiss() {
+// stopServices stops the services gracefully, so that they release their leases.
+func (d *driver) stopServices() {
 	d.mu.Lock()
-	servants, stopping := slices.Clone(d.servants), d.stopping
-	d.stopping = nil
+	services, proxyStops := slices.Clone(d.services), d.stopProxies
+	d.stopProxies = nil
 	d.mu.Unlock()
-	var all sync.WaitGroup
-	for _, s := range servants {
-		all.Go(s.end)
+	var wg sync.WaitGroup
+	for _, s := range services {
+		wg.Go(s.stop)
 	}
-	all.Wait()
-	for _, stop := range stopping {
+	wg.Wait()
+	for _, stop := range proxyStops {
 		stop()
 	}
 }
 
-func (d *day) hear(t told) {
+func (d *driver) recordReport(t reconcileReport) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.figures.Reconciles++
-	if t.Reason != d.last.Reason || t.Err != d.last.Err {
-		d.tellLocked("pass: %s %s%s", t.State, t.Reason, t.Err)
+	d.stats.Reconciles++
+	if t.Reason != d.lastReport.Reason || t.Err != d.lastReport.Err {
+		d.logEventLocked("pass: %s %s%s", t.State, t.Reason, t.Err)
 	}
-	d.last = t
+	d.lastReport = t
 	if t.Commit != d.commitID {
 		return
 	}
 	wanted := d.machineType
 	if strings.Contains(t.Reason, "halt") {
-		wanted = "" // it says so first, and then goes back to what ran before
+		wanted = "" // the service reports the halt before it rolls back
 	}
 	d.watch.Wants(wanted)
 	if t.Converged {
-		raise(d.converged)
+		trySignal(d.converged)
 	}
 	if t.Stopped {
-		raise(d.halted)
+		trySignal(d.halted)
 	}
 }
 
-func raise(c chan struct{}) {
+func trySignal(c chan struct{}) {
 	select {
 	case c <- struct{}{}:
 	default:
 	}
 }
 
-// await waits until a service says that all is as it should be, or that it is for people to go on.
-func (d *day) await(ctx context.Context) ending {
-	again := time.NewTicker(100 * time.Millisecond)
-	defer again.Stop()
+// await waits until a service reports that the cluster has converged, or that the rollout has halted and needs an operator.
+func (d *driver) await(ctx context.Context) outcome {
+	ticker := time.NewTicker(100 * time.Millisecond)
+	defer ticker.Stop()
 	for {
 		select {
 		case <-ctx.Done():
@@ -298,28 +299,28 @@ func (d *day) await(ctx context.Context) ending {
 			return done
 		case <-d.halted:
 			return halted
-		case <-again.C:
-			if name := d.died(); name != "" {
-				d.breach("service %s ended by itself", name)
+		case <-ticker.C:
+			if name := d.crashedService(); name != "" {
+				d.addViolation("service %s ended by itself", name)
 				return stuck
 			}
 		}
 	}
 }
 
-func (d *day) died() string {
+func (d *driver) crashedService() string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for _, s := range d.servants {
-		if s.died() && !s.task.Alone {
+	for _, s := range d.services {
+		if s.hasCrashed() && !s.config.Alone {
 			return s.name
 		}
 	}
 	return ""
 }
 
-// status tells how things are, for a day that did not end.
-func (d *day) status(ctx context.Context) string {
+// status describes the cluster, for the report of a failed run.
+func (d *driver) status(ctx context.Context) string {
 	var text []string
 	for zone, instances := range d.observer.Masters() {
 		for _, m := range instances {
@@ -327,63 +328,63 @@ func (d *day) status(ctx context.Context) string {
 		}
 	}
 	slices.Sort(text)
-	return fmt.Sprintf("%s%s; %s; %v", d.last.Reason, d.last.Err, strings.Join(text, ", "), d.observer.Look(context.WithoutCancel(ctx)))
+	return fmt.Sprintf("%s%s; %s; %v", d.lastReport.Reason, d.lastReport.Err, strings.Join(text, ", "), d.observer.Look(context.WithoutCancel(ctx)))
 }
 
-// sum takes the last look and asks the observer what he saw.
-func (d *day) sum(ctx context.Context) error {
-	if d.figures.Rolls+d.figures.Growths > 0 {
-		d.inspect(ctx)
+// collectResults checks the final state, and collects the observer's findings and statistics.
+func (d *driver) collectResults(ctx context.Context) error {
+	if d.stats.Rolls+d.stats.Growths > 0 {
+		d.checkFinalState(ctx)
 	}
 	findings, err := d.watch.End(ctx)
-	d.figures.Figures = d.watch.Figures
-	if len(d.broken) > 0 { // the day's own breaches, which the observer does not count
-		d.figures.Figures.Add(observer.Figures{Broken: map[observer.Kind]int{observer.Unfinished: 1}})
+	d.stats.Figures = d.watch.Figures
+	if len(d.violations) > 0 { // violations that the driver found, which the observer does not count
+		d.stats.Figures.Add(observer.Figures{Broken: map[observer.Kind]int{observer.Unfinished: 1}})
 	}
 	for _, f := range findings {
-		d.broken = append(d.broken, f.String())
+		d.violations = append(d.violations, f.String())
 	}
 	for _, c := range d.Region.Calls() {
-		d.figures.Calls += c.Count
+		d.stats.Calls += c.Count
 	}
 	d.Region.ResetCalls()
 	return err
 }
 
-// inspect compares the control plane with what was committed, which is said to be done.
-func (d *day) inspect(ctx context.Context) {
-	masters, looks := d.observer.Masters(), d.observer.Look(ctx)
-	for zone, instances := range masters {
+// checkFinalState compares the control plane with the commit, after the service has reported convergence.
+func (d *driver) checkFinalState(ctx context.Context) {
+	controlPlane, statuses := d.observer.Masters(), d.observer.Look(ctx)
+	for zone, instances := range controlPlane {
 		wanted := slices.Contains(zonesOf(d.plan.Course.After), zone)
 		if len(instances) != 1 || !wanted || instances[0].Type != d.machineType {
-			d.breach("%s has %d control-plane nodes at the end, or one of the old type", zone, len(instances))
+			d.addViolation("%s has %d control-plane nodes at the end, or one of the old type", zone, len(instances))
 		}
 	}
-	for etcd, l := range looks {
+	for etcd, l := range statuses {
 		if len(l) != len(d.plan.Course.After) {
-			d.breach("etcd %s has other members at the end than it should: %v", etcd, looks)
+			d.addViolation("etcd %s has other members at the end than it should: %v", etcd, statuses)
 		}
 	}
 }
 
-func (d *day) breach(format string, args ...any) {
+func (d *driver) addViolation(format string, args ...any) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.broken = append(d.broken, fmt.Sprintf(format, args...))
+	d.violations = append(d.violations, fmt.Sprintf(format, args...))
 }
 
-func (d *day) tell(format string, args ...any) {
+func (d *driver) logEvent(format string, args ...any) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.tellLocked(format, args...)
+	d.logEventLocked(format, args...)
 }
 
-func (d *day) tellLocked(format string, args ...any) {
-	d.story = append(d.story, fmt.Sprintf("%8s  ", time.Since(d.began).Round(time.Millisecond))+fmt.Sprintf(format, args...))
+func (d *driver) logEventLocked(format string, args ...any) {
+	d.events = append(d.events, fmt.Sprintf("%8s  ", time.Since(d.began).Round(time.Millisecond))+fmt.Sprintf(format, args...))
 }
 
-func (d *day) count(k Kind) {
+func (d *driver) countFault(k Kind) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.figures.Faults[k]++
+	d.stats.Faults[k]++
 }

@@ -17,23 +17,23 @@ import (
 	"github.com/quorate/quorate/sync/access"
 )
 
-// servant is a service that runs as a process of its own, and is started again when it was killed.
-type servant struct {
-	name   string // its access key, by which the region knows it
-	url    string // of the region
-	task   assignment
-	hear   func(told)
-	stderr io.Writer
+// serviceProcess runs a service in a child process. It can be restarted after it is killed.
+type serviceProcess struct {
+	name     string // the prefix of its access key ID, which identifies its AWS calls
+	url      string // of the region
+	config   serviceConfig
+	onReport func(reconcileReport)
+	stderr   io.Writer
 
-	mu    sync.Mutex
-	lives []int // the numbers of its processes
-	cmd   *exec.Cmd
-	input io.Closer
-	gone  chan struct{}
+	mu     sync.Mutex
+	pids   []int // the PID of each start
+	cmd    *exec.Cmd
+	input  io.Closer
+	exited chan struct{}
 }
 
-// start starts the process, unless it runs: two faults may overlap that each kill and restart it.
-func (s *servant) start() error {
+// start starts the process, unless it is running. That can happen if two faults that kill and restart it overlap.
+func (s *serviceProcess) start() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.cmd != nil {
@@ -43,14 +43,14 @@ func (s *servant) start() error {
 	if err != nil {
 		return err
 	}
-	text, err := json.Marshal(s.task)
+	text, err := json.Marshal(s.config)
 	if err != nil {
 		return err
 	}
-	cmd := exec.CommandContext(context.Background(), program) // it lives until it is killed
-	cmd.Env = append(os.Environ(), serviceVariable+"=1", "AWS_ENDPOINT_URL="+s.url, fmt.Sprintf("AWS_ACCESS_KEY_ID=%s.%d", s.name, len(s.lives)),
+	cmd := exec.CommandContext(context.Background(), program) // it runs until it is stopped or killed
+	cmd.Env = append(os.Environ(), serviceVariable+"=1", "AWS_ENDPOINT_URL="+s.url, fmt.Sprintf("AWS_ACCESS_KEY_ID=%s.%d", s.name, len(s.pids)),
 		"AWS_SECRET_ACCESS_KEY=chaos", "AWS_EC2_METADATA_DISABLED=true", "AWS_CA_BUNDLE=",
-		access.LeaseTimeVariable+"="+leaseTime.String(), access.ClockSkewVariable+"="+s.task.Wrong.String())
+		access.LeaseTimeVariable+"="+leaseTime.String(), access.ClockSkewVariable+"="+s.config.Wrong.String())
 	cmd.Stderr = s.stderr
 	input, err := cmd.StdinPipe()
 	if err != nil {
@@ -63,46 +63,46 @@ func (s *servant) start() error {
 	if err := cmd.Start(); err != nil {
 		return fmt.Errorf("start a service: %w", err)
 	}
-	s.cmd, s.input, s.gone, s.lives = cmd, input, make(chan struct{}), append(s.lives, cmd.Process.Pid)
+	s.cmd, s.input, s.exited, s.pids = cmd, input, make(chan struct{}), append(s.pids, cmd.Process.Pid)
 	if _, err := input.Write(text); err != nil {
 		return fmt.Errorf("start a service: %w", err)
 	}
-	go s.listen(output, cmd, s.gone)
+	go s.readReports(output, cmd, s.exited)
 	return nil
 }
 
-// listen passes on what the service says, until it is gone.
-func (s *servant) listen(output io.Reader, cmd *exec.Cmd, gone chan struct{}) {
-	defer close(gone)
+// readReports forwards the service's reports until the process exits.
+func (s *serviceProcess) readReports(output io.Reader, cmd *exec.Cmd, exited chan struct{}) {
+	defer close(exited)
 	lines := bufio.NewScanner(output)
 	lines.Buffer(nil, 1<<20)
 	for lines.Scan() {
-		var t told
-		if err := json.Unmarshal(lines.Bytes(), &t); err == nil { // the last line of one that was killed may be cut short
-			s.hear(t)
+		var report reconcileReport
+		if err := json.Unmarshal(lines.Bytes(), &report); err == nil { // the last line of a killed process may be truncated
+			s.onReport(report)
 		}
 	}
-	_ = cmd.Wait() // killed, mostly
+	_ = cmd.Wait() // usually an error, because the process was killed
 }
 
-// kill ends the process as kill -9 does, and returns when it is gone.
-func (s *servant) kill() {
+// kill sends SIGKILL, and waits for the process to exit.
+func (s *serviceProcess) kill() {
 	s.mu.Lock()
-	cmd, input, gone := s.cmd, s.input, s.gone
+	cmd, input, exited := s.cmd, s.input, s.exited
 	s.cmd = nil
 	s.mu.Unlock()
 	if cmd == nil {
 		return
 	}
-	_ = cmd.Process.Kill() // it may have gone by itself
-	<-gone
+	_ = cmd.Process.Kill() // it may have exited already
+	<-exited
 	_ = input.Close()
 }
 
-// end lets the process stop by itself, as on SIGTERM, and give back what it holds.
-func (s *servant) end() {
+// stop shuts the service down gracefully, as SIGTERM would, so that it releases its lease.
+func (s *serviceProcess) stop() {
 	s.mu.Lock()
-	cmd, input, gone := s.cmd, s.input, s.gone
+	cmd, input, exited := s.cmd, s.input, s.exited
 	s.mu.Unlock()
 	if cmd == nil {
 		return
@@ -110,42 +110,43 @@ func (s *servant) end() {
 	s.signal(syscall.SIGCONT)
 	_ = input.Close()
 	select {
-	case <-gone:
-	case <-time.After(endLimit):
+	case <-exited:
+	case <-time.After(shutdownTimeout):
 	}
 	s.kill()
 }
 
-// endLimit is far above what it takes to give a lease back.
-const endLimit = 20 * time.Second
+// shutdownTimeout is far longer than releasing a lease takes.
+const shutdownTimeout = 20 * time.Second
 
-func (s *servant) signal(what syscall.Signal) (sent bool) {
+func (s *serviceProcess) signal(sig syscall.Signal) (sent bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.cmd != nil && s.cmd.Process.Signal(what) == nil
+	return s.cmd != nil && s.cmd.Process.Signal(sig) == nil
 }
 
-// processOf is the number of the process that signs with a key: the name, and which of its lives it is.
-func (s *servant) processOf(key string) (process int, its bool) {
+// pidOfKey returns the PID of the process that uses an access key ID. The ID is the service's name, a dot, and the number of
+// earlier starts. ok is false if the key is not this service's.
+func (s *serviceProcess) pidOfKey(key string) (pid int, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	name, life, _ := strings.Cut(key, ".")
-	n, err := strconv.Atoi(life)
-	if name != s.name || err != nil || n >= len(s.lives) {
+	name, index, _ := strings.Cut(key, ".")
+	n, err := strconv.Atoi(index)
+	if name != s.name || err != nil || n >= len(s.pids) {
 		return 0, false
 	}
-	return s.lives[n], true
+	return s.pids[n], true
 }
 
-// died reports whether the process ended although nobody killed it.
-func (s *servant) died() bool {
+// hasCrashed reports whether the process exited without being stopped or killed.
+func (s *serviceProcess) hasCrashed() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.cmd == nil {
 		return false
 	}
 	select {
-	case <-s.gone:
+	case <-s.exited:
 		return true
 	default:
 		return false

@@ -11,54 +11,56 @@ import (
 	"github.com/quorate/quorate/apply/quorum"
 )
 
-type question struct {
-	text string
-	ask  func(quorum.Cluster) quorum.Verdict
-	out  []*ringSeat
-	do   func(context.Context) error
+// gateRequest is a request to the quorum gate: its description, the call of the gate, the members to stop, and the action to
+// take if the gate allows it.
+type gateRequest struct {
+	text    string
+	decide  func(quorum.Cluster) quorum.Verdict
+	members []*raftMember
+	execute func(context.Context) error
 }
 
-func (g *gatekeeping) askMember(ctx context.Context) error {
-	s := g.any(func(s *ringSeat) bool { return s.listed && !s.stray })
-	return g.takeOut(ctx, "member "+s.name, []*ringSeat{s})
+func (g *gateTest) requestMember(ctx context.Context) error {
+	m := g.randomMember(func(m *raftMember) bool { return m.listed && !m.stray })
+	return g.requestRemoval(ctx, "member "+m.name, []*raftMember{m})
 }
 
-func (g *gatekeeping) askZone(ctx context.Context) error { return g.askOf(ctx, 1) }
+func (g *gateTest) requestOneZone(ctx context.Context) error { return g.requestZones(ctx, 1) }
 
-func (g *gatekeeping) askZones(ctx context.Context) error { return g.askOf(ctx, 2) }
+func (g *gateTest) requestTwoZones(ctx context.Context) error { return g.requestZones(ctx, 2) }
 
-func (g *gatekeeping) askNobody(ctx context.Context) error {
-	return g.put(ctx, question{text: "the cluster as it stands", ask: func(c quorum.Cluster) quorum.Verdict {
+func (g *gateTest) requestNoRemoval(ctx context.Context) error {
+	return g.checkRequest(ctx, gateRequest{text: "the cluster as it stands", decide: func(c quorum.Cluster) quorum.Verdict {
 		return quorum.Decide(c, func(quorum.Member) bool { return false })
 	}})
 }
 
-func (g *gatekeeping) askOf(ctx context.Context, n int) error {
-	var some []string
-	for _, i := range g.rng.Perm(len(g.seats)) {
-		if s := g.seats[i]; s.listed && !s.stray && !slices.Contains(some, s.zone) && len(some) < n {
-			some = append(some, s.zone)
+func (g *gateTest) requestZones(ctx context.Context, n int) error {
+	var zones []string
+	for _, i := range g.rng.Perm(len(g.members)) {
+		if m := g.members[i]; m.listed && !m.stray && !slices.Contains(zones, m.zone) && len(zones) < n {
+			zones = append(zones, m.zone)
 		}
 	}
-	var out []*ringSeat
-	for _, s := range g.seats {
-		if s.listed && !s.stray && slices.Contains(some, s.zone) {
-			out = append(out, s)
+	var out []*raftMember
+	for _, m := range g.members {
+		if m.listed && !m.stray && slices.Contains(zones, m.zone) {
+			out = append(out, m)
 		}
 	}
-	return g.takeOut(ctx, "zones "+strings.Join(some, " "), out)
+	return g.requestRemoval(ctx, "zones "+strings.Join(zones, " "), out)
 }
 
-func (g *gatekeeping) takeOut(ctx context.Context, text string, out []*ringSeat) error {
-	return g.put(ctx, question{text: text + " out", out: out, ask: func(c quorum.Cluster) quorum.Verdict {
+func (g *gateTest) requestRemoval(ctx context.Context, text string, out []*raftMember) error {
+	return g.checkRequest(ctx, gateRequest{text: text + " out", members: out, decide: func(c quorum.Cluster) quorum.Verdict {
 		return quorum.Decide(c, func(m quorum.Member) bool {
-			return slices.ContainsFunc(out, func(s *ringSeat) bool { return s.name == m.Name })
+			return slices.ContainsFunc(out, func(target *raftMember) bool { return target.name == m.Name })
 		})
-	}, do: func(context.Context) error {
-		for _, s := range out {
-			g.stop(s)
-			if !slices.Contains(g.out, s.zone) {
-				g.out = append(g.out, s.zone)
+	}, execute: func(context.Context) error {
+		for _, m := range out {
+			g.stop(m)
+			if !slices.Contains(g.stoppedZones, m.zone) {
+				g.stoppedZones = append(g.stoppedZones, m.zone)
 			}
 		}
 		return nil
@@ -66,30 +68,31 @@ func (g *gatekeeping) takeOut(ctx context.Context, text string, out []*ringSeat)
 }
 
 const (
-	// patientTries take some five seconds.
-	patientTries = 40
-	// overloadLimit is how long a question waits for a computer that is too busy to run the members.
-	overloadLimit = 10 * time.Minute
+	// maxAttempts attempts take about five seconds.
+	maxAttempts = 40
+	// overloadTimeout is how long a request is retried on a host that is too busy to run the members.
+	overloadTimeout = 10 * time.Minute
 )
 
-// answer asks until the gate agrees with the truth or says yes. Doubt may end when the members have a leader again, and a
-// yes is final. A try does not count if this process, which runs the members, was late: the gate is right to doubt then.
-func (g *gatekeeping) answer(ctx context.Context, q question, truth quorum.Answer) (v quorum.Verdict, err error) {
-	for tries, began := 0, time.Now(); tries < patientTries; {
-		if longestStall(func() { v = q.ask(g.observe(ctx)) }) < ringElection/4 {
+// pollGate asks the gate until it gives the expected answer or says Proceed. Any other answer may change once the members have
+// elected a leader, but Proceed is final. An attempt does not count if this process, which runs the members, stalled: the gate
+// is then right to wait.
+func (g *gateTest) pollGate(ctx context.Context, q gateRequest, want quorum.Answer) (v quorum.Verdict, err error) {
+	for tries, began := 0, time.Now(); tries < maxAttempts; {
+		if longestStall(func() { v = q.decide(g.observe(ctx)) }) < raftElection/4 {
 			tries++
 		}
-		if v.Answer == truth || v.Answer == quorum.Proceed {
+		if v.Answer == want || v.Answer == quorum.Proceed {
 			break
 		}
-		if time.Since(began) > overloadLimit {
+		if time.Since(began) > overloadTimeout {
 			return v, errors.New("this computer is too busy to judge the gate: lower -at-once")
 		}
 	}
 	return v, nil
 }
 
-// longestStall runs f, and returns the longest time between two beats of this process meanwhile.
+// longestStall runs f, and returns the longest gap between two ticks of this process during the call.
 func longestStall(f func()) (longest time.Duration) {
 	done := make(chan struct{})
 	go func() { defer close(done); f() }()
@@ -97,81 +100,81 @@ func longestStall(f func()) (longest time.Duration) {
 		select {
 		case <-done:
 			return max(longest, time.Since(last))
-		case <-time.After(beat):
+		case <-time.After(tickInterval):
 			longest = max(longest, time.Since(last))
 		}
 	}
 }
 
-// put asks the gate, compares with the truth, and does what the gate lets happen.
-func (g *gatekeeping) put(ctx context.Context, q question) error {
-	g.asked++
-	truth, why := g.truth(q)
-	v, err := g.answer(ctx, q, truth)
+// checkRequest asks the gate, compares its answer with the expected one, and carries out the request if the gate allows it.
+func (g *gateTest) checkRequest(ctx context.Context, q gateRequest) error {
+	g.requests++
+	want, why := g.expectedAnswer(q)
+	v, err := g.pollGate(ctx, q, want)
 	if err != nil {
 		return err
 	}
-	g.tell("may %s? %s: %s", q.text, v.Answer, v.Reason)
-	if v.Answer != truth {
-		g.broken = append(g.broken, fmt.Sprintf("the gate says %s to %s, and should %s: %s", v.Answer, q.text, truth, why))
+	g.logEvent("may %s? %s: %s", q.text, v.Answer, v.Reason)
+	if v.Answer != want {
+		g.violations = append(g.violations, fmt.Sprintf("the gate says %s to %s, and should %s: %s", v.Answer, q.text, want, why))
 	}
-	if v.Answer != quorum.Proceed || q.do == nil {
+	if v.Answer != quorum.Proceed || q.execute == nil {
 		return nil
 	}
-	g.let++
-	if err := q.do(ctx); err != nil {
+	g.allowed++
+	if err := q.execute(ctx); err != nil {
 		return err
 	}
-	if !g.writes(ctx) {
-		g.lost++
-		g.broken = append(g.broken, "quorum is lost: nothing can be written any more after the gate let "+q.text)
+	if !g.acceptsWrites(ctx) {
+		g.quorumLosses++
+		g.violations = append(g.violations, "quorum is lost: nothing can be written any more after the gate let "+q.text)
 	}
 	return nil
 }
 
-// truth is the answer from what really is, which the gate does not see.
-func (g *gatekeeping) truth(q question) (quorum.Answer, string) {
+// expectedAnswer returns the correct answer and its reason. It uses the actual state of the cluster, which the gate cannot see.
+func (g *gateTest) expectedAnswer(q gateRequest) (quorum.Answer, string) {
 	all, running := g.voters()
-	voters, stay, healthy := len(all), 0, 0
-	for _, s := range all {
-		if slices.Contains(q.out, s) {
+	voters, remaining, healthy := len(all), 0, 0
+	for _, m := range all {
+		if slices.Contains(q.members, m) {
 			continue
 		}
-		stay++
-		if slices.Contains(running, s) && s != g.cut {
+		remaining++
+		if slices.Contains(running, m) && m != g.unreachable {
 			healthy++
 		}
 	}
 	switch {
-	case g.blind():
+	case g.isMajorityUnreachable():
 		return quorum.Wait, "who asks sees no majority"
-	case g.any(func(s *ringSeat) bool { return s.listed && s.stray }) != nil:
+	case g.randomMember(func(m *raftMember) bool { return m.listed && m.stray }) != nil:
 		return quorum.Wait, "nobody can vouch for a member that is listed"
-	case g.any(func(s *ringSeat) bool { return s.listed && s.learner }) != nil:
+	case g.randomMember(func(m *raftMember) bool { return m.listed && m.learner }) != nil:
 		return quorum.Wait, "there is a learner"
-	case slices.ContainsFunc(g.out, func(zone string) bool { return !concerns(q, zone) }):
+	case slices.ContainsFunc(g.stoppedZones, func(zone string) bool { return !affectsZone(q, zone) }):
 		return quorum.Wait, "another zone is in progress"
-	case spans(q.out):
+	case spansZones(q.members):
 		return quorum.Refuse, "it concerns two zones"
-	case stay < voters/2+1:
-		return quorum.Refuse, fmt.Sprintf("%d of %d voters can never be a majority", stay, voters)
+	case remaining < voters/2+1:
+		return quorum.Refuse, fmt.Sprintf("%d of %d voters can never be a majority", remaining, voters)
 	case healthy < voters/2+1:
 		return quorum.Wait, fmt.Sprintf("%d of %d voters would be healthy", healthy, voters)
 	}
 	return quorum.Proceed, "nothing speaks against it"
 }
 
-// blind reports whether the members that who asks can reach are no majority: then every health is unknown.
-func (g *gatekeeping) blind() bool {
+// isMajorityUnreachable reports whether the prober cannot reach a majority. The health of every member is then unknown.
+func (g *gateTest) isMajorityUnreachable() bool {
 	all, running := g.voters()
-	reached := slices.DeleteFunc(running, func(s *ringSeat) bool { return s == g.cut })
+	reached := slices.DeleteFunc(running, func(m *raftMember) bool { return m == g.unreachable })
 	return len(reached) <= len(all)/2
 }
 
-func concerns(q question, zone string) bool {
-	return slices.ContainsFunc(q.out, func(s *ringSeat) bool { return s.zone == zone })
+func affectsZone(q gateRequest, zone string) bool {
+	return slices.ContainsFunc(q.members, func(m *raftMember) bool { return m.zone == zone })
 }
 
-func spans(out []*ringSeat) bool {
-	return slices.ContainsFunc(out, func(s *ringSeat) bool { return s.zone != out[0].zone })
+func spansZones(out []*raftMember) bool {
+	return slices.ContainsFunc(out, func(m *raftMember) bool { return m.zone != out[0].zone })
 }

@@ -22,195 +22,195 @@ import (
 )
 
 const (
-	ringHeartbeat, ringElection = 20 * time.Millisecond, 200 * time.Millisecond
-	ringPeer, ringClient        = 2380, 4001
-	ringLimit                   = 60 * time.Second
+	raftHeartbeat, raftElection = 20 * time.Millisecond, 200 * time.Millisecond
+	peerPort, clientPort        = 2380, 4001
+	raftTimeout                 = 60 * time.Second
 )
 
-// ring is one real etcd cluster without instances: members start and stop at once.
-type ring struct {
+// raftCluster is a real etcd cluster embedded in this process. It has no instances, so members start and stop immediately.
+type raftCluster struct {
 	dir     string
 	network simnet.Network
 	release func()
-	seats   []*ringSeat // everybody who ever was a member, in the order in which they came
+	members []*raftMember // all past and present members, in order of creation
 }
 
-// ringSeat is one member, running or not.
-type ringSeat struct {
+// raftMember is one member of a raftCluster, running or not.
+type raftMember struct {
 	name, zone string
 	addr       netip.Addr
 	id         uint64 // 0 until it is listed
 	etcd       *embed.Etcd
 	learner    bool
 	listed     bool
-	// stray members are nobody's wish: somebody else added them.
+	// stray is true for a member that is not in the desired state, as if an operator had added it by hand.
 	stray bool
 }
 
-func newRing(zones []string) (*ring, error) {
+func newRaftCluster(zones []string) (*raftCluster, error) {
 	dir, err := os.MkdirTemp("", "quorate-ring-")
 	if err != nil {
 		return nil, fmt.Errorf("make a folder: %w", err)
 	}
-	r := &ring{dir: dir}
+	r := &raftCluster{dir: dir}
 	if r.network, r.release, err = simnet.Reserve(); err != nil {
 		_ = os.RemoveAll(dir)
 		return nil, err
 	}
 	for i, zone := range zones {
-		r.seat(string(rune('a'+i)), zone).listed = true
+		r.newMember(string(rune('a'+i)), zone).listed = true
 	}
-	for _, s := range r.seats {
-		if err := r.start(s, embed.ClusterStateFlagNew); err != nil {
+	for _, m := range r.members {
+		if err := r.start(m, embed.ClusterStateFlagNew); err != nil {
 			r.close()
 			return nil, err
 		}
 	}
-	for _, s := range r.seats {
-		if err := ready(s); err != nil {
+	for _, m := range r.members {
+		if err := waitUntilReady(m); err != nil {
 			r.close()
 			return nil, err
 		}
-		s.id = uint64(s.etcd.Server.MemberID())
+		m.id = uint64(m.etcd.Server.MemberID())
 	}
 	return r, nil
 }
 
-func (r *ring) close() {
+func (r *raftCluster) close() {
 	var all sync.WaitGroup
-	for _, s := range r.seats {
-		all.Go(func() { r.stop(s) })
+	for _, m := range r.members {
+		all.Go(func() { r.stop(m) })
 	}
 	all.Wait()
 	r.release()
 	_ = os.RemoveAll(r.dir)
 }
 
-// seat makes room for a member; it is not started.
-func (r *ring) seat(name, zone string) *ringSeat {
-	s := &ringSeat{name: name, zone: zone, addr: netip.AddrFrom4([4]byte{172, 20, 200, byte(len(r.seats) + 1)})}
-	r.seats = append(r.seats, s)
-	return s
+// newMember allocates a member without starting it.
+func (r *raftCluster) newMember(name, zone string) *raftMember {
+	m := &raftMember{name: name, zone: zone, addr: netip.AddrFrom4([4]byte{172, 20, 200, byte(len(r.members) + 1)})}
+	r.members = append(r.members, m)
+	return m
 }
 
-func (r *ring) url(s *ringSeat, port uint16) string {
-	return "http://" + r.network.Addr(netip.AddrPortFrom(s.addr, port)).String()
+func (r *raftCluster) url(m *raftMember, port uint16) string {
+	return "http://" + r.network.Addr(netip.AddrPortFrom(m.addr, port)).String()
 }
 
-func (r *ring) start(s *ringSeat, state string) error {
+func (r *raftCluster) start(m *raftMember, state string) error {
 	c := embed.NewConfig()
-	c.Name, c.Dir, c.ClusterState = listedAs(s), filepath.Join(r.dir, s.name), state
-	c.UnsafeNoFsync, c.TickMs, c.ElectionMs = true, uint(ringHeartbeat.Milliseconds()), uint(ringElection.Milliseconds())
+	c.Name, c.Dir, c.ClusterState = etcdName(m), filepath.Join(r.dir, m.name), state
+	c.UnsafeNoFsync, c.TickMs, c.ElectionMs = true, uint(raftHeartbeat.Milliseconds()), uint(raftElection.Milliseconds())
 	c.ZapLoggerBuilder = embed.NewZapLoggerBuilder(zap.NewNop())
 	var pairs []string
-	for _, other := range r.seats {
+	for _, other := range r.members {
 		if other.listed {
-			pairs = append(pairs, listedAs(other)+"="+r.url(other, ringPeer))
+			pairs = append(pairs, etcdName(other)+"="+r.url(other, peerPort))
 		}
 	}
 	c.InitialCluster = strings.Join(pairs, ",")
-	peer, err := url.Parse(r.url(s, ringPeer))
+	peer, err := url.Parse(r.url(m, peerPort))
 	if err != nil {
 		return err
 	}
-	client, err := url.Parse(r.url(s, ringClient))
+	client, err := url.Parse(r.url(m, clientPort))
 	if err != nil {
 		return err
 	}
 	c.ListenPeerUrls, c.AdvertisePeerUrls = []url.URL{*peer}, []url.URL{*peer}
 	c.ListenClientUrls, c.AdvertiseClientUrls = []url.URL{*client}, []url.URL{*client}
-	if s.etcd, err = embed.StartEtcd(c); err != nil {
-		return fmt.Errorf("start member %s: %w", s.name, err)
+	if m.etcd, err = embed.StartEtcd(c); err != nil {
+		return fmt.Errorf("start member %s: %w", m.name, err)
 	}
 	return nil
 }
 
-// listedAs is the name that etcd-manager gives to a member of the main etcd.
-func listedAs(s *ringSeat) string { return "etcd-" + s.name }
+// etcdName returns the name that etcd-manager gives a member of the main etcd cluster.
+func etcdName(m *raftMember) string { return "etcd-" + m.name }
 
-func ready(s *ringSeat) error {
+func waitUntilReady(m *raftMember) error {
 	select {
-	case <-s.etcd.Server.ReadyNotify():
+	case <-m.etcd.Server.ReadyNotify():
 		return nil
-	case <-time.After(ringLimit):
-		return fmt.Errorf("member %s is not ready", s.name)
+	case <-time.After(raftTimeout):
+		return fmt.Errorf("member %s is not ready", m.name)
 	}
 }
 
-// stop ends a member as SIGTERM does, which takes etcd about a second: a harder end would pull the database
-// away below questions that it still answers. A member without a majority would never end that way; by then
-// it answers nobody, and is ended hard.
-func (r *ring) stop(s *ringSeat) {
-	if s.etcd == nil {
+// stop shuts a member down gracefully, which takes about a second. A hard stop would close the database under requests in
+// progress. Without a majority, the shutdown never finishes, so stop forces it after stopTimeout. By then, the member serves no
+// requests.
+func (r *raftCluster) stop(m *raftMember) {
+	if m.etcd == nil {
 		return
 	}
-	etcd, closed := s.etcd, make(chan struct{})
-	s.etcd = nil
+	etcd, closed := m.etcd, make(chan struct{})
+	m.etcd = nil
 	go func() {
 		defer close(closed)
 		etcd.Close()
 	}()
 	select {
 	case <-closed:
-	case <-time.After(stopLimit):
+	case <-time.After(stopTimeout):
 		etcd.Server.HardStop()
 		<-closed
 	}
 }
 
-// stopLimit is above the five seconds for which etcd waits for the questions in progress.
-const stopLimit = 7 * time.Second
+// stopTimeout exceeds the five seconds for which etcd waits for requests in progress.
+const stopTimeout = 7 * time.Second
 
-// restart brings a stopped member back with its data.
-func (r *ring) restart(s *ringSeat) error {
-	if s.etcd != nil || !s.listed {
+// restart starts a stopped member with its existing data.
+func (r *raftCluster) restart(m *raftMember) error {
+	if m.etcd != nil || !m.listed {
 		return nil
 	}
-	return r.start(s, embed.ClusterStateFlagExisting)
+	return r.start(m, embed.ClusterStateFlagExisting)
 }
 
-// voters lists the members with a vote; running only those that run.
-func (r *ring) voters() (all, running []*ringSeat) {
-	for _, s := range r.seats {
-		if s.listed && !s.learner {
-			all = append(all, s)
-			if s.etcd != nil {
-				running = append(running, s)
+// voters returns all voting members, and those of them that are running.
+func (r *raftCluster) voters() (all, running []*raftMember) {
+	for _, m := range r.members {
+		if m.listed && !m.learner {
+			all = append(all, m)
+			if m.etcd != nil {
+				running = append(running, m)
 			}
 		}
 	}
 	return all, running
 }
 
-// quorate reports whether the voters that run are a majority.
-func (r *ring) quorate() bool {
+// hasQuorum reports whether the running voters are a majority.
+func (r *raftCluster) hasQuorum() bool {
 	all, running := r.voters()
 	return len(running) > len(all)/2
 }
 
-// client talks to the running voters.
-func (r *ring) client() (*clientv3.Client, error) {
+// client returns a client of the running voters.
+func (r *raftCluster) client() (*clientv3.Client, error) {
 	_, running := r.voters()
 	var endpoints []string
-	for _, s := range running {
-		endpoints = append(endpoints, r.url(s, ringClient))
+	for _, m := range running {
+		endpoints = append(endpoints, r.url(m, clientPort))
 	}
 	return observer.NewClient((&net.Dialer{}).DialContext, endpoints...)
 }
 
-// writes reports whether a write is acknowledged within the limit.
-func (r *ring) writes(ctx context.Context) bool {
+// acceptsWrites reports whether a write is acknowledged within raftTimeout.
+func (r *raftCluster) acceptsWrites(ctx context.Context) bool {
 	c, err := r.client()
 	if err != nil {
 		return false
 	}
 	defer c.Close()
-	ctx, cancel := context.WithTimeout(ctx, ringLimit)
+	ctx, cancel := context.WithTimeout(ctx, raftTimeout)
 	defer cancel()
 	for ctx.Err() == nil {
-		try, end := context.WithTimeout(ctx, time.Second)
-		_, err := c.Put(try, "chaos/ring", "x")
-		end()
+		attemptCtx, cancelAttempt := context.WithTimeout(ctx, time.Second)
+		_, err := c.Put(attemptCtx, "chaos/ring", "x")
+		cancelAttempt()
 		if err == nil {
 			return true
 		}
@@ -218,29 +218,29 @@ func (r *ring) writes(ctx context.Context) bool {
 	return false
 }
 
-// calm waits until all that run follow one leader, if there can be one.
-func (r *ring) calm(ctx context.Context) {
-	for limit := time.Now().Add(ringLimit); r.quorate() && !r.agree() && time.Now().Before(limit); {
-		wait(ctx, ringHeartbeat)
+// waitForLeader waits until all running members follow the same leader. It returns immediately if there is no quorum.
+func (r *raftCluster) waitForLeader(ctx context.Context) {
+	for deadline := time.Now().Add(raftTimeout); r.hasQuorum() && !r.agreesOnLeader() && time.Now().Before(deadline); {
+		wait(ctx, raftHeartbeat)
 	}
 }
 
-func (r *ring) agree() bool {
+func (r *raftCluster) agreesOnLeader() bool {
 	leaders := map[uint64]bool{}
-	for _, s := range r.seats {
-		if s.etcd != nil && s.listed {
-			leaders[uint64(s.etcd.Server.Leader())] = true
+	for _, m := range r.members {
+		if m.etcd != nil && m.listed {
+			leaders[uint64(m.etcd.Server.Leader())] = true
 		}
 	}
 	return len(leaders) == 1 && !leaders[0]
 }
 
-// wanted is what a service would ask about: every member that is somebody's wish.
-func (r *ring) wanted() etcdclient.Cluster {
+// desiredCluster returns the members that a service would probe: all that are listed, except strays.
+func (r *raftCluster) desiredCluster() etcdclient.Cluster {
 	c := etcdclient.Cluster{Name: "main"}
-	for _, s := range r.seats {
-		if s.listed && !s.stray {
-			c.Members = append(c.Members, etcdclient.Member{Name: s.name, Zone: s.zone, Address: netip.AddrPortFrom(s.addr, ringClient)})
+	for _, m := range r.members {
+		if m.listed && !m.stray {
+			c.Members = append(c.Members, etcdclient.Member{Name: m.name, Zone: m.zone, Address: netip.AddrPortFrom(m.addr, clientPort)})
 		}
 	}
 	return c

@@ -26,48 +26,48 @@ import (
 	"github.com/quorate/quorate/sim/chaos/observer"
 )
 
-// serviceVariable in the environment makes this program the service.
+// serviceVariable is the environment variable that makes this program run as the service.
 const serviceVariable = "QUORATE_CHAOS_SERVICE"
 
-// assignment is what the service reads from its standard input, whose end is its own end too.
-type assignment struct {
+// serviceConfig is what the service reads from its standard input. The service exits when that input is closed.
+type serviceConfig struct {
 	Repository string // a directory
 	StateDir   string
 	Kops       Kops
 	Proxy      string // address of the SOCKS5 server in front of the instances
-	Clock      string // the file that tells the region's time
-	// Wrong is by how much the clock of its computer is wrong.
+	Clock      string // the file with the region's time
+	// Wrong is the clock skew of the service's host.
 	Wrong time.Duration
-	// Alone is set for an operator who applies by hand, and takes no part in the election.
+	// Alone is true for an operator who runs quorate apply, and takes no part in leader election.
 	Alone bool
 }
 
 const (
-	// leaseTime is three minutes of the region's time: a computer that is busy with etcd must be able to renew a lease in it.
+	// leaseTime is three minutes of the region's time. A host that is busy with etcd must be able to renew a lease within it.
 	leaseTime = 3 * time.Second
 	// pollInterval is the service's default of 30 s, in the region's time.
 	pollInterval = 30 * time.Second / speed
 )
 
-// told is what the service says of each reconcile, one line each.
-type told struct {
+// reconcileReport is the line of JSON that the service prints for each reconcile.
+type reconcileReport struct {
 	Commit    string // the digest of its manifest
 	State     string
 	Reason    string
 	Err       string
 	Converged bool
-	// Stopped is set when a roll halted and all that the service does about it by itself is done.
+	// Stopped is true if a rollout has halted, and the service has finished its own reaction to the halt.
 	Stopped bool
 }
 
-// Main makes this process the service if it was started as one. Programs that play chaos call it before
-// anything else, as they call kopsnode.Main.
+// Main runs the service if this process was started as one. Programs that run chaos tests call it before anything else, as they
+// do kopsnode.Main.
 func Main() (code int, isService bool) {
 	if os.Getenv(serviceVariable) == "" {
 		return 0, false
 	}
-	var a assignment
-	if err := json.NewDecoder(os.Stdin).Decode(&a); err != nil {
+	var cfg serviceConfig
+	if err := json.NewDecoder(os.Stdin).Decode(&cfg); err != nil {
 		fmt.Fprintln(os.Stderr, "service: read the assignment:", err)
 		return 1, true
 	}
@@ -76,40 +76,40 @@ func Main() (code int, isService bool) {
 		_, _ = io.Copy(io.Discard, os.Stdin)
 		stop()
 	}()
-	if err := a.serve(ctx, json.NewEncoder(os.Stdout)); err != nil {
+	if err := cfg.serve(ctx, json.NewEncoder(os.Stdout)); err != nil {
 		fmt.Fprintln(os.Stderr, "service:", err)
 		return 1, true
 	}
 	return 0, true
 }
 
-// serve is quorate run, with its clock and its intervals scaled to the region's time.
-func (a assignment) serve(ctx context.Context, out *json.Encoder) error {
-	clock, err := openWatch(a.Clock, 0)
+// serve does what quorate run does, with the clock and the intervals scaled to the region's time.
+func (cfg serviceConfig) serve(ctx context.Context, out *json.Encoder) error {
+	clock, err := openClockReader(cfg.Clock, 0)
 	if err != nil {
 		return err
 	}
-	dial, err := a.dialer()
+	dial, err := cfg.dialer()
 	if err != nil {
 		return err
 	}
-	env := a.Kops.environment(a.Kops.renderer(), dial, clock.now)
+	env := cfg.Kops.environment(cfg.Kops.renderer(), dial, clock.now)
 	report := func(_ schedule.Reason, c desired.Cluster, r reconcile.Result) {
-		t := told{Commit: c.Digest, Converged: r.Status.Converged}
+		line := reconcileReport{Commit: c.Digest, Converged: r.Status.Converged}
 		if r.Err != nil {
-			t.Err = r.Err.Error()
+			line.Err = r.Err.Error()
 		} else {
-			t.State, t.Reason, t.Stopped = string(r.Report.State()), r.Report.Reason(), r.Report.IsHaltedForAuthor() && !r.Report.Acted()
+			line.State, line.Reason, line.Stopped = string(r.Report.State()), r.Report.Reason(), r.Report.IsHaltedForAuthor() && !r.Report.Acted()
 		}
 		if ctx.Err() == nil {
-			_ = out.Encode(t) // the reader is gone when the day is over
+			_ = out.Encode(line) // fails only after the run has ended
 		}
 	}
-	if a.Alone {
-		return a.apply(ctx, env, report)
+	if cfg.Alone {
+		return cfg.apply(ctx, env, report)
 	}
 	service, err := sync.New(sync.Config{
-		Repository: repositories.Repository{Git: gitrepo.Config{URL: a.Repository}}, StateDir: a.StateDir,
+		Repository: repositories.Repository{Git: gitrepo.Config{URL: cfg.Repository}}, StateDir: cfg.StateDir,
 		Schedule: schedule.Config{Poll: pollInterval, WaitInterval: reconcilePause, FirstRetry: reconcilePause, MaxRetry: time.Second, Drift: "@every 1s", DriftJitter: time.Millisecond},
 		Access:   access.Config{UseKeys: true, Environment: env}, Listeners: sync.Listeners{OnResult: report}, Log: slog.New(slog.DiscardHandler),
 	})
@@ -119,14 +119,14 @@ func (a assignment) serve(ctx context.Context, out *json.Encoder) error {
 	return service.Run(ctx)
 }
 
-// apply is an operator who runs quorate apply on the working tree again and again.
-func (a assignment) apply(ctx context.Context, env access.Environment, report func(schedule.Reason, desired.Cluster, reconcile.Result)) error {
+// apply simulates an operator who repeatedly runs quorate apply on the working tree.
+func (cfg serviceConfig) apply(ctx context.Context, env access.Environment, report func(schedule.Reason, desired.Cluster, reconcile.Result)) error {
 	for ; ctx.Err() == nil; wait(ctx, reconcilePause) {
-		text, err := os.ReadFile(filepath.Join(a.Repository, manifestFile))
+		text, err := os.ReadFile(filepath.Join(cfg.Repository, manifestFile))
 		if err != nil {
 			return err
 		}
-		c, err := build(text)
+		c, err := buildCluster(text)
 		if err != nil {
 			return err
 		}
@@ -144,15 +144,15 @@ func (a assignment) apply(ctx context.Context, env access.Environment, report fu
 	return nil
 }
 
-func (a assignment) dialer() (observer.Dial, error) {
-	d, err := proxy.FromURL(&url.URL{Scheme: "socks5", Host: a.Proxy}, proxy.Direct)
+func (cfg serviceConfig) dialer() (observer.Dial, error) {
+	d, err := proxy.FromURL(&url.URL{Scheme: "socks5", Host: cfg.Proxy}, proxy.Direct)
 	if err != nil {
 		return nil, err
 	}
 	return d.(proxy.ContextDialer).DialContext, nil
 }
 
-func build(text []byte) (desired.Cluster, error) {
+func buildCluster(text []byte) (desired.Cluster, error) {
 	clusters, problems := desired.Build([]desired.File{{Name: "cluster.yaml", Data: text}})
 	if len(clusters) != 1 {
 		return desired.Cluster{}, fmt.Errorf("the manifest is refused: %v", problems)

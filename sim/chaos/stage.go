@@ -26,74 +26,74 @@ import (
 )
 
 const (
-	// speed is the pace of simulated time: a minute passes in a second, so that the members' own time, which is real,
-	// keeps its proportion.
+	// speed is how much faster simulated time runs than real time. At one minute per second, the timing of the etcd members,
+	// which use real time, stays in proportion.
 	speed = 60
-	// buildLimit is when a world counts as stuck, in simulated time.
-	buildLimit = 3 * time.Hour
+	// buildTimeout is how long building a cluster may take, in simulated time.
+	buildTimeout = 3 * time.Hour
 
 	reconcilePause      = 150 * time.Millisecond
 	heartbeat, election = 100 * time.Millisecond, 500 * time.Millisecond
 )
 
-// What the manifests describe.
+// The names that the manifests use.
 const (
 	region      = "us-east-1"
 	clusterName = "ha.example.com"
 	bucket      = "state.example.com"
 )
 
-// seldomWatched keeps the runtime's own watchman from waking with each system call of a member, and has him look 100 times
-// a second instead: that is a fifth of what a member at rest costs. He does so to be in time for a trace, which is due in
-// eleven days.
-const seldomWatched = "GODEBUG=schedtrace=1000000000"
+// reduceSysmonWakeups keeps the Go runtime's sysmon thread from waking on every system call of a member. The wakeups are a
+// fifth of an idle member's CPU time. With schedtrace set, sysmon polls 100 times a second instead. The first trace would be
+// printed after eleven days.
+const reduceSysmonWakeups = "GODEBUG=schedtrace=1000000000"
 
-// everyMember has a letter for each member that there can be.
-const everyMember = "abcde"
+// allMembers has one letter for each possible etcd member.
+const allMembers = "abcde"
 
-// Stage is a simulated world, which may outlive a day.
+// Stage is a simulated region with real etcd members. Several runs can use it, one after another.
 type Stage struct {
 	Region *awssim.Region
-	// Nodes also lead to members of etcd by their names.
+	// Nodes can also dial etcd members by name.
 	Nodes *kopsnode.Nodes
 
-	dir      string
-	kops     Kops
-	asked    *rendering.Renderer // by this process
-	git      *gitHost
-	clock    *clock
-	network  simnet.Network
-	hazards  *hazards
-	observer *observer.Observer
-	url      string // of the region
-	closers  []func()
+	dir        string
+	kops       Kops
+	renderer   *rendering.Renderer // for sessions in this process
+	git        *gitHost
+	clock      *clock
+	network    simnet.Network
+	hostFaults *hostFaults
+	observer   *observer.Observer
+	url        string // of the region
+	closers    []func()
 
-	// What was built, and how many days it has seen.
-	masters     string
-	machineType string
-	days        int
+	// The current control plane, and the number of runs so far.
+	memberLetters string
+	machineType   string
+	runs          int
 }
 
-// NewStage sets up a region with a hosted zone and a state store, in which nothing is.
+// NewStage creates a region with a hosted zone and an empty state store.
 func NewStage(k Kops) (*Stage, error) {
 	dir, err := os.MkdirTemp("", "quorate-chaos-")
 	if err != nil {
 		return nil, fmt.Errorf("make a folder: %w", err)
 	}
-	s := &Stage{dir: dir, kops: k, asked: k.renderer()}
+	s := &Stage{dir: dir, kops: k, renderer: k.renderer()}
 	s.closers = append(s.closers, func() { _ = os.RemoveAll(dir) })
-	if err := s.furnish(); err != nil {
+	if err := s.setUp(); err != nil {
 		s.Close()
 		return nil, fmt.Errorf("set the stage: %w", err)
 	}
 	return s, nil
 }
 
-func (s *Stage) furnish() (err error) {
+func (s *Stage) setUp() (err error) {
 	if s.git, err = newGitHost(context.Background(), s.dir); err != nil {
 		return err
 	}
-	if s.clock, err = newClock(s.time(), speed); err != nil {
+	if s.clock, err = newClock(s.clockFile(), speed); err != nil {
 		return err
 	}
 	s.closers = append(s.closers, s.clock.close)
@@ -104,14 +104,14 @@ func (s *Stage) furnish() (err error) {
 	s.network = network
 	s.closers = append(s.closers, release)
 	if s.Nodes, err = kopsnode.New(kopsnode.Config{
-		Network: network, Speed: speed, Heartbeat: heartbeat, Election: election, Program: s.kops.Member, Environ: []string{seldomWatched},
+		Network: network, Speed: speed, Heartbeat: heartbeat, Election: election, Program: s.kops.Member, Environ: []string{reduceSysmonWakeups},
 	}); err != nil {
 		return err
 	}
 	s.closers = append(s.closers, s.Nodes.Close)
-	s.hazards = newHazards(s.clock, s.Nodes.Boot)
-	// All regions begin with the same ids, so that kops is asked the same in each.
-	s.Region = awssim.New(awssim.Config{Clock: s.clock, Dir: filepath.Join(s.dir, "volumes"), Network: network, Boot: s.hazards.boot, Zones: zonesOf(everyMember), Seed: 1})
+	s.hostFaults = newHostFaults(s.clock, s.Nodes.Boot)
+	// A fixed seed gives every region the same resource IDs, so that kops gets the same input and its output can be cached.
+	s.Region = awssim.New(awssim.Config{Clock: s.clock, Dir: filepath.Join(s.dir, "volumes"), Network: network, Boot: s.hostFaults.boot, Zones: zonesOf(allMembers), Seed: 1})
 	s.closers = append(s.closers, s.Region.Close)
 	s.Region.SetTraits(awssim.UsualDelays)
 	if err := s.Region.AddHostedZone("example.com"); err != nil {
@@ -125,7 +125,7 @@ func (s *Stage) furnish() (err error) {
 	s.url = url
 	s.closers = append(s.closers, stop)
 	s.observer, err = observer.New(observer.World{
-		Region: s.Region, Network: network, Dial: s.Nodes.DialContext, Cluster: clusterName, Zones: zonesOf(everyMember), Bucket: bucket, Steady: s.clock.steady, Wait: s.clock.wait,
+		Region: s.Region, Network: network, Dial: s.Nodes.DialContext, Cluster: clusterName, Zones: zonesOf(allMembers), Bucket: bucket, Steady: s.clock.isSteady, Wait: s.clock.wait,
 	})
 	if err != nil {
 		return err
@@ -134,41 +134,42 @@ func (s *Stage) furnish() (err error) {
 	return nil
 }
 
-// Close takes everything down, the last first.
+// Close releases everything, in reverse order of creation.
 func (s *Stage) Close() {
 	for _, end := range slices.Backward(s.closers) {
 		end()
 	}
 }
 
-// RoundTrip hands a request to the region without a socket in between.
+// RoundTrip sends a request to the region in process, without a socket.
 func (s *Stage) RoundTrip(request *http.Request) (*http.Response, error) {
 	if request.Body == nil {
-		request.Body = http.NoBody // what a server makes of it
+		request.Body = http.NoBody // as net/http's server does
 	}
 	recorder := httptest.NewRecorder()
 	s.Region.ServeHTTP(recorder, request)
 	return recorder.Result(), nil
 }
 
-// anything is the guard of who needs no lease.
-func anything(context.Context, string) error { return nil }
+// allowAll is the guard for clients that need no lease.
+func allowAll(context.Context, string) error { return nil }
 
-// Clients are AWS clients that no fault of calls hits.
+// Clients returns AWS clients whose calls are exempt from injected faults.
 func (s *Stage) Clients(ctx context.Context) (awsapi.Clients, error) {
 	return awsapi.Load(ctx, awsapi.Options{
 		Region: region, HTTP: &http.Client{Transport: s}, MaxBackoff: time.Millisecond,
-		Guard: anything, External: true,
+		Guard: allowAll, External: true,
 	})
 }
 
-// openSession is an operator in this process, whom no fault of calls hits. nodes is nil without a Kubernetes API.
+// openSession opens a session in this process, as quorate apply does. Its calls are exempt from injected faults. nodes is nil
+// if there is no Kubernetes API.
 func (s *Stage) openSession(ctx context.Context, text string, nodes apply.Nodes) (*quoratesync.Session, desired.Cluster, error) {
-	c, err := build([]byte(text))
+	c, err := buildCluster([]byte(text))
 	if err != nil {
 		return nil, c, err
 	}
-	env := s.kops.environment(s.asked, s.Nodes.DialContext, s.clock.Now)
+	env := s.kops.environment(s.renderer, s.Nodes.DialContext, s.clock.Now)
 	env.HTTP, env.MaxBackoff, env.Kubernetes = &http.Client{Transport: s}, time.Millisecond, func() apply.Nodes { return nodes }
 	session, err := openSession(ctx, c, env, quoratesync.Listeners{})
 	return session, c, err
@@ -180,19 +181,19 @@ func (s *Stage) Reconcile(ctx context.Context, text string) (reconcile.Result, e
 	if err != nil {
 		return reconcile.Result{}, err
 	}
-	r := session.Reconcile(ctx, c, c.Digest, committed{})
+	r := session.Reconcile(ctx, c, c.Digest, committedSource{})
 	return r, errors.Join(r.Err, session.Close(ctx))
 }
 
-// Build reconciles until the region is what the manifest says.
+// Build reconciles until the region matches the manifest.
 func (s *Stage) Build(ctx context.Context, text string) error {
 	session, c, err := s.openSession(ctx, text, nil)
 	if err != nil {
 		return err
 	}
 	defer session.Close(ctx)
-	for end, last := s.clock.Now().Add(buildLimit), ""; ; {
-		r := session.Reconcile(ctx, c, c.Digest, committed{})
+	for end, last := s.clock.Now().Add(buildTimeout), ""; ; {
+		r := session.Reconcile(ctx, c, c.Digest, committedSource{})
 		switch {
 		case ctx.Err() != nil || s.clock.Now().After(end):
 			return fmt.Errorf("the region does not become what the manifest says: %s", last)
@@ -208,15 +209,15 @@ func (s *Stage) Build(ctx context.Context, text string) error {
 	}
 }
 
-// commit makes a manifest what the services see.
+// commit commits a manifest to the repository that the services poll.
 func (s *Stage) commit(text string) error {
 	_, err := s.git.commit(context.Background(), manifestFile, text)
 	return err
 }
 
-func (s *Stage) time() string { return filepath.Join(s.dir, "time") }
+func (s *Stage) clockFile() string { return filepath.Join(s.dir, "time") }
 
-// Members are the ids of those members that have a vote, follow their leader and have caught up, by etcd cluster and name.
+// Members returns the IDs of the voting members that follow the leader and have caught up, by etcd cluster and member name.
 func (s *Stage) Members(ctx context.Context) map[string]map[string]uint64 {
 	all := map[string]map[string]uint64{}
 	for etcd, l := range s.observer.Look(ctx) {
@@ -228,8 +229,8 @@ func (s *Stage) Members(ctx context.Context) map[string]map[string]uint64 {
 	return all
 }
 
-// Write has a client write to the main etcd without a break. Its end counts the writes that were acknowledged, and
-// tells what became of them that must not be.
+// Write starts a client that keeps writing to the main etcd cluster. The returned function stops the client, and returns the
+// number of acknowledged writes. It returns an error if any of them was lost.
 func (s *Stage) Write(ctx context.Context) (end func() (acknowledged int, err error)) {
 	w := s.observer.Writer()
 	writing, stop := context.WithCancel(ctx)

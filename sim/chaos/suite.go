@@ -7,117 +7,117 @@ import (
 	"sync"
 )
 
-// A Part is a half of the suite.
+// A Part selects which half of the suite to run.
 type Part string
 
-// The halves, and both. The gate alone is much quicker.
+// The parts of the suite. The gate test alone is much faster.
 const (
 	Both     Part = "both"
 	OnlyDays Part = "days"
 	OnlyGate Part = "gate"
 )
 
-// A Suite is a list of days, which players share.
+// A Suite is a queue of plans that several players share.
 type Suite struct {
 	kops Kops
 	part Part
 
-	mu   sync.Mutex
-	left []Plan
+	mu      sync.Mutex
+	pending []Plan
 }
 
-// NewSuite makes one.
+// NewSuite returns a suite with the given plans.
 func NewSuite(k Kops, part Part, plans []Plan) *Suite {
-	return &Suite{kops: k, part: part, left: plans}
+	return &Suite{kops: k, part: part, pending: plans}
 }
 
-// A Player plays one day after another, on the world that the last one left: to build one costs as much as a day. He has
-// one at a time, since the members of a world that nobody plays in are busy, too.
+// A Player executes plans one after another. It reuses the stage of the previous run, because building one takes as long as a
+// run. It keeps only one stage, because the etcd members of an idle stage also use CPU.
 type Player struct {
 	*Suite
-	world *Stage
+	stage *Stage
 }
 
-// Player adds one, who plays beside the others. Close him.
+// Player returns a new player, which can run concurrently with the others. The caller must close it.
 func (s *Suite) Player() *Player { return &Player{Suite: s} }
 
 const (
-	// mostDays is how many days a world sees: then its logs and the region's memory are long.
-	mostDays = 12
-	// growsAfter is when a world is to grow. There is no way back, so that it has its rolls of three before.
-	growsAfter = 5
+	// maxRunsPerStage limits the reuse of a stage, because its etcd logs and the region's memory keep growing.
+	maxRunsPerStage = 12
+	// runsBeforeGrowth is how many runs a stage should have before its control plane grows. Growth is irreversible, so the
+	// rollouts of three nodes come first.
+	runsBeforeGrowth = 5
 )
 
-// Next takes the day that suits the player's world best. There are no more if ok is false.
+// Next removes and returns the plan that best fits the player's stage. ok is false if no plans are left.
 func (p *Player) Next() (plan Plan, ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if len(p.left) == 0 {
+	if len(p.pending) == 0 {
 		return plan, false
 	}
 	best := 0
-	for i := range p.left {
-		if p.suits(p.left[i].Course) > p.suits(p.left[best].Course) {
+	for i := range p.pending {
+		if p.fitScore(p.pending[i].Course) > p.fitScore(p.pending[best].Course) {
 			best = i
 		}
 	}
-	plan = p.left[best]
-	p.left = slices.Delete(p.left, best, best+1)
+	plan = p.pending[best]
+	p.pending = slices.Delete(p.pending, best, best+1)
 	return plan, true
 }
 
-func (p *Player) suits(c Course) int {
-	masters, days := Roll.Before, 0
-	if p.world != nil {
-		masters, days = p.world.masters, p.world.days
+func (p *Player) fitScore(c Course) int {
+	members, days := Roll.Before, 0
+	if p.stage != nil {
+		members, days = p.stage.memberLetters, p.stage.runs
 	}
 	switch {
-	case c.Before != masters:
+	case c.Before != members:
 		return 0
-	case c.grows() != (days >= growsAfter):
+	case c.grows() != (days >= runsBeforeGrowth):
 		return 1
 	}
 	return 2
 }
 
-// Play plays the day of a plan, and the life of one etcd cluster in front of the gate. The error is for what kept either
-// from being played.
+// Play executes a plan, and concurrently the gate test with the same seed. An error means that one of them could not be run.
 func (p *Player) Play(ctx context.Context, plan Plan, stderr io.Writer) (Verdict, error) {
-	var life Verdict
-	var failed error
-	var beside sync.WaitGroup
+	var gateResult Verdict
+	var gateErr error
+	var wg sync.WaitGroup
 	if p.part != OnlyDays {
-		beside.Go(func() { life.Figures, life.Broken, failed = KeepGate(ctx, plan.Seed) })
+		wg.Go(func() { gateResult.Figures, gateResult.Broken, gateErr = KeepGate(ctx, plan.Seed) })
 	}
 	v, err := Verdict{Plan: plan}, error(nil)
 	if p.part != OnlyGate {
-		v, err = p.day(ctx, plan, stderr)
+		v, err = p.runPlan(ctx, plan, stderr)
 	}
-	beside.Wait()
+	wg.Wait()
 	if err != nil {
 		return v, err
 	}
-	v.Figures.Add(life.Figures)
-	v.Broken = append(v.Broken, life.Broken...)
-	return v, failed
+	v.Figures.Add(gateResult.Figures)
+	v.Broken = append(v.Broken, gateResult.Broken...)
+	return v, gateErr
 }
 
-func (p *Player) day(ctx context.Context, plan Plan, stderr io.Writer) (Verdict, error) {
-	if err := p.enter(ctx, plan.Course.Before); err != nil {
+func (p *Player) runPlan(ctx context.Context, plan Plan, stderr io.Writer) (Verdict, error) {
+	if err := p.ensureStage(ctx, plan.Course.Before); err != nil {
 		return Verdict{Plan: plan}, err
 	}
-	v, err := playDay(ctx, p.world, plan, stderr)
-	p.world.masters = plan.Course.After
-	p.world.days++
-	if err != nil || len(v.Broken) > 0 || p.world.days == mostDays {
+	v, err := executePlan(ctx, p.stage, plan, stderr)
+	p.stage.memberLetters = plan.Course.After
+	p.stage.runs++
+	if err != nil || len(v.Broken) > 0 || p.stage.runs == maxRunsPerStage {
 		p.Close()
 	}
 	return v, err
 }
 
-// enter sees to a world with these control-plane nodes.
-func (p *Player) enter(ctx context.Context, masters string) error {
-	if p.world != nil && p.world.masters == masters {
+// ensureStage builds a new stage, unless the current one has the given control-plane nodes.
+func (p *Player) ensureStage(ctx context.Context, members string) error {
+	if p.stage != nil && p.stage.memberLetters == members {
 		return nil
 	}
 	p.Close()
@@ -125,19 +125,19 @@ func (p *Player) enter(ctx context.Context, masters string) error {
 	if err != nil {
 		return err
 	}
-	s.masters, s.machineType = masters, machineTypes[0]
-	if err := s.Build(ctx, manifest(masters, s.machineType)); err != nil {
+	s.memberLetters, s.machineType = members, machineTypes[0]
+	if err := s.Build(ctx, manifest(members, s.machineType)); err != nil {
 		s.Close()
 		return err
 	}
-	p.world = s
+	p.stage = s
 	return nil
 }
 
-// Close takes down the player's world.
+// Close closes the player's stage.
 func (p *Player) Close() {
-	if p.world != nil {
-		p.world.Close()
-		p.world = nil
+	if p.stage != nil {
+		p.stage.Close()
+		p.stage = nil
 	}
 }

@@ -26,64 +26,64 @@ import (
 	"github.com/quorate/quorate/sync/reconcile"
 )
 
-// table is a cluster on which time is moved by hand: the region is the same as that of the days, but a member of etcd is
-// only an entry of its instance, and nothing happens while a reconcile is made. So a fault can come at the one moment at which a
-// rule decides, and nobody has to wait for anything.
-type table struct {
+// testbed is a cluster with a manual clock. It uses the same simulated region as the randomized runs, but its etcd members are
+// only map entries, and nothing changes by itself during a reconcile. A scene can therefore inject a fault at the exact moment
+// when a rule is evaluated, and never waits in real time.
+type testbed struct {
 	region   *awssim.Region
 	clock    *awssim.ManualClock
 	network  simnet.Network
 	clients  awsapi.Clients
-	kops     onlyAWS
+	kops     awsOnlyKops
 	observer *observer.Observer
 	watch    *observer.Watch
 	dir      string
-	dice     *rand.Rand
+	rng      *rand.Rand
 	closers  []func()
-	// following, if set, takes the commits from Git, and not from text.
-	following *following
-	// session reconciles text otherwise. planning is set until its plan is made.
+	// follower, if set, reconciles commits from Git instead of the manifest field.
+	follower *gitFollower
+	// session reconciles the manifest field otherwise. planning is true until the current reconcile has made its plan.
 	session  *quoratesync.Session
 	planning atomic.Bool
 
-	text   string
-	last   reconcile.Result
-	commit string // of last
-	said   string // last
-	tell   func(string)
+	manifest    string
+	lastResult  reconcile.Result
+	commit      string // the commit of lastResult
+	lastMessage string // the last message that was logged
+	log         func(string)
 
-	mu        sync.Mutex
-	instances map[string]*model // that run, by id
-	leads     map[string]string // by etcd cluster
-	cut       string            // the zone whose members who asks cannot reach
-	unready   string            // the zone whose kubelet is silent
-	blind     bool              // nobody says how control-plane nodes are when they are put in order
-	drained   map[string]time.Time
-	// between is called once, when leadership is handed over: after the first check of an instance that goes, and before
-	// the last. call, if set, decides the fate of calls.
-	between func()
-	call    func(awssim.Call) awssim.Fate
+	mu                sync.Mutex
+	instances         map[string]*instanceModel // running instances, by ID
+	leaders           map[string]string         // by etcd cluster
+	unreachableZone   string                    // the zone whose members the service cannot reach
+	unreadyZone       string                    // the zone whose kubelet is not ready
+	unknownDuringPlan bool                      // member health is unknown while the plan orders the nodes
+	drained           map[string]time.Time
+	// onLeaderTransfer is called once, when etcd leadership is transferred. That is between the first and the last safety check
+	// for a termination. intercept, if set, decides the outcome of AWS calls.
+	onLeaderTransfer func()
+	intercept        func(awssim.Call) awssim.Fate
 }
 
-// model is the software of one instance.
-type model struct {
-	host     awssim.Guest
-	master   bool
-	members  map[string]string // by etcd cluster
-	listener net.Listener
-	kill     func()
-	done     chan struct{}
+// instanceModel stands in for the software on one instance.
+type instanceModel struct {
+	host           awssim.Guest
+	isControlPlane bool
+	members        map[string]string // by etcd cluster
+	listener       net.Listener
+	kill           func()
+	done           chan struct{}
 }
 
-func (m *model) Kill()                 { m.kill() }
-func (m *model) Done() <-chan struct{} { return m.done }
+func (m *instanceModel) Kill()                 { m.kill() }
+func (m *instanceModel) Done() <-chan struct{} { return m.done }
 
-func newTable(ctx context.Context, k Kops) (*table, error) {
+func newTestbed(ctx context.Context, k Kops) (*testbed, error) {
 	dir, err := os.MkdirTemp("", "quorate-table-")
 	if err != nil {
 		return nil, err
 	}
-	t := &table{dir: dir, clock: awssim.NewManualClock(time.Date(2026, 11, 21, 3, 0, 0, 0, time.UTC)), instances: map[string]*model{}, leads: map[string]string{}, drained: map[string]time.Time{}}
+	t := &testbed{dir: dir, clock: awssim.NewManualClock(time.Date(2026, 11, 21, 3, 0, 0, 0, time.UTC)), instances: map[string]*instanceModel{}, leaders: map[string]string{}, drained: map[string]time.Time{}}
 	t.closers = append(t.closers, func() { _ = os.RemoveAll(dir) })
 	network, release, err := simnet.Reserve()
 	if err != nil {
@@ -92,18 +92,18 @@ func newTable(ctx context.Context, k Kops) (*table, error) {
 	}
 	t.network = network
 	t.closers = append(t.closers, release)
-	t.region = awssim.New(awssim.Config{Clock: t.clock, Dir: filepath.Join(dir, "volumes"), Network: network, Boot: t.boot, Zones: zonesOf(everyMember), Seed: 1})
+	t.region = awssim.New(awssim.Config{Clock: t.clock, Dir: filepath.Join(dir, "volumes"), Network: network, Boot: t.boot, Zones: zonesOf(allMembers), Seed: 1})
 	t.closers = append(t.closers, t.region.Close)
 	t.region.AddBucket(bucket)
-	t.kops = onlyAWS{k.renderer()}
+	t.kops = awsOnlyKops{k.renderer()}
 	t.observer, err = observer.New(observer.World{
-		Region: t.region, Network: network, Cluster: clusterName, Zones: zonesOf(everyMember), Bucket: bucket, Members: t.looks, Nodes: t.observed,
+		Region: t.region, Network: network, Cluster: clusterName, Zones: zonesOf(allMembers), Bucket: bucket, Members: t.memberStatuses, Nodes: t.nodeStates,
 	})
 	if err == nil {
 		err = t.region.AddHostedZone("example.com")
 	}
 	if err == nil {
-		t.clients, err = awsapi.Load(ctx, awsapi.Options{Region: region, HTTP: &http.Client{Transport: inProcess{t.region}}, MaxBackoff: time.Millisecond, Guard: anything, External: true})
+		t.clients, err = awsapi.Load(ctx, awsapi.Options{Region: region, HTTP: &http.Client{Transport: inProcessTransport{t.region}}, MaxBackoff: time.Millisecond, Guard: allowAll, External: true})
 	}
 	if err != nil {
 		t.close()
@@ -113,18 +113,18 @@ func newTable(ctx context.Context, k Kops) (*table, error) {
 	return t, nil
 }
 
-func (t *table) close() {
-	t.watch = t.observer.Follow()            // whoever ends now is nobody's fault
-	_ = t.closeSession(context.Background()) // the region is about to go
+func (t *testbed) close() {
+	t.watch = t.observer.Follow()            // discard findings about instances that stop during teardown
+	_ = t.closeSession(context.Background()) // the region is about to be closed
 	for _, end := range slices.Backward(t.closers) {
 		end()
 	}
 }
 
-// boot is the awssim.Boot of the region. A control-plane node takes its volumes when the table settles.
-func (t *table) boot(_ context.Context, host awssim.Guest) (awssim.Process, error) {
-	_, master := host.Tags["k8s.io/role/control-plane"]
-	m := &model{host: host, master: master, members: map[string]string{}, done: make(chan struct{})}
+// boot is the awssim.Boot of the region. A control-plane node attaches its volumes later, in settle.
+func (t *testbed) boot(_ context.Context, host awssim.Guest) (awssim.Process, error) {
+	_, isControlPlane := host.Tags["k8s.io/role/control-plane"]
+	m := &instanceModel{host: host, isControlPlane: isControlPlane, members: map[string]string{}, done: make(chan struct{})}
 	m.kill = sync.OnceFunc(func() {
 		t.mu.Lock()
 		defer t.mu.Unlock()
@@ -133,7 +133,7 @@ func (t *table) boot(_ context.Context, host awssim.Guest) (awssim.Process, erro
 		}
 		delete(t.instances, host.InstanceID)
 		close(m.done)
-		if !m.master && t.drained[host.InstanceID].IsZero() {
+		if !m.isControlPlane && t.drained[host.InstanceID].IsZero() {
 			t.watch.Tell(observer.NoSteps, "worker %s was ended with all that ran on it", host.InstanceID)
 		}
 	})
@@ -143,8 +143,8 @@ func (t *table) boot(_ context.Context, host awssim.Guest) (awssim.Process, erro
 	return m, nil
 }
 
-// minute lets one reconcile, and the instances do what they can.
-func (t *table) minute(ctx context.Context) error {
+// advanceMinute advances the clock by a minute, lets the instances settle, and samples the quorum margin.
+func (t *testbed) advanceMinute(ctx context.Context) error {
 	t.clock.Advance(time.Minute)
 	if err := t.settle(ctx); err != nil {
 		return err
@@ -153,11 +153,12 @@ func (t *table) minute(ctx context.Context) error {
 	return nil
 }
 
-// settle waits until AWS and the instances agree on who runs, and lets control-plane nodes take their volumes and serve.
-func (t *table) settle(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, settleLimit)
+// settle waits until the models match the running instances in AWS. Control-plane nodes then attach their volumes and start to
+// serve.
+func (t *testbed) settle(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, settleTimeout)
 	defer cancel()
-	for !t.agreed() {
+	for !t.modelsMatchAWS() {
 		if ctx.Err() != nil {
 			return fmt.Errorf("the instances never settle: %v", t.region.Instances())
 		}
@@ -168,11 +169,11 @@ func (t *table) settle(ctx context.Context) error {
 	for _, id := range slices.Sorted(maps.Keys(t.instances)) {
 		m := t.instances[id]
 		for i, etcd := range slices.Sorted(maps.Keys(observer.Etcds)) {
-			if m.master && m.members[etcd] == "" {
-				m.members[etcd] = m.takeVolume(etcd, "/dev/xvd"+string(rune('u'+i)))
+			if m.isControlPlane && m.members[etcd] == "" {
+				m.members[etcd] = m.attachVolume(etcd, "/dev/xvd"+string(rune('u'+i)))
 			}
 		}
-		if !m.master || m.listener != nil || m.members["main"] == "" || m.members["events"] == "" {
+		if !m.isControlPlane || m.listener != nil || m.members["main"] == "" || m.members["events"] == "" {
 			continue
 		}
 		l, err := t.network.Listen(ctx, netip.AddrPortFrom(m.host.PrivateIP, 443))
@@ -180,15 +181,15 @@ func (t *table) settle(ctx context.Context) error {
 			return err
 		}
 		m.listener = l
-		go answerAll(l)
+		go serveHealthChecks(l)
 	}
 	return nil
 }
 
-// settleLimit is far above what a start or an end of a model takes.
-const settleLimit = time.Minute
+// settleTimeout is far longer than a model takes to start or stop.
+const settleTimeout = time.Minute
 
-func (t *table) agreed() bool {
+func (t *testbed) modelsMatchAWS() bool {
 	instances := t.region.Instances()
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -197,7 +198,7 @@ func (t *table) agreed() bool {
 	})
 }
 
-func (m *model) takeVolume(etcd, device string) (member string) {
+func (m *instanceModel) attachVolume(etcd, device string) (member string) {
 	for _, v := range m.host.Volumes(map[string]string{"KubernetesCluster": clusterName, "k8s.io/etcd/" + etcd: ""}) {
 		if _, err := m.host.Attach(v.ID, device); err == nil {
 			member, _, _ = strings.Cut(v.Tags["k8s.io/etcd/"+etcd], "/")
@@ -207,8 +208,8 @@ func (m *model) takeVolume(etcd, device string) (member string) {
 	return ""
 }
 
-// answerAll stands for an API server, of which load balancers want to know that it is there.
-func answerAll(l net.Listener) {
+// serveHealthChecks stands in for an API server. It only answers the health checks of load balancers.
+func serveHealthChecks(l net.Listener) {
 	for {
 		c, err := l.Accept()
 		if err != nil {
@@ -219,13 +220,13 @@ func answerAll(l net.Listener) {
 	}
 }
 
-// looks are the members as they are.
-func (t *table) looks() observer.Looks {
+// memberStatuses returns the actual state of the etcd members.
+func (t *testbed) memberStatuses() observer.Looks {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	all := observer.Looks{}
 	for etcd := range observer.Etcds {
-		up := t.upLocked(etcd)
+		up := t.runningMembersLocked(etcd)
 		l := observer.Look{}
 		for _, member := range Roll.After {
 			name := string(member)
@@ -239,9 +240,9 @@ func (t *table) looks() observer.Looks {
 	return all
 }
 
-// upLocked are the instances of the members that are up.
-func (t *table) upLocked(etcd string) map[string]*model {
-	up := map[string]*model{}
+// runningMembersLocked returns the instances of the running members, by member name.
+func (t *testbed) runningMembersLocked(etcd string) map[string]*instanceModel {
+	up := map[string]*instanceModel{}
 	for _, m := range t.instances {
 		if m.listener != nil {
 			up[m.members[etcd]] = m
@@ -250,25 +251,25 @@ func (t *table) upLocked(etcd string) map[string]*model {
 	return up
 }
 
-// leaderLocked is who leads; another one than before if that one is down, or is to follow.
-func (t *table) leaderLocked(etcd, follows string) string {
-	up := t.upLocked(etcd)
-	if now := t.leads[etcd]; up[now] == nil || now == follows {
-		others := slices.DeleteFunc(slices.Sorted(maps.Keys(up)), func(name string) bool { return name == follows })
+// leaderLocked returns the leader of an etcd cluster. It elects another one if the current leader is down or is stepDown.
+func (t *testbed) leaderLocked(etcd, stepDown string) string {
+	up := t.runningMembersLocked(etcd)
+	if current := t.leaders[etcd]; up[current] == nil || current == stepDown {
+		others := slices.DeleteFunc(slices.Sorted(maps.Keys(up)), func(name string) bool { return name == stepDown })
 		if len(others) > 0 {
-			t.leads[etcd] = others[0]
+			t.leaders[etcd] = others[0]
 		}
 	}
-	return t.leads[etcd]
+	return t.leaders[etcd]
 }
 
-// observed are the instances in Kubernetes, for who judges.
-func (t *table) observed() map[string]observer.Node {
+// nodeStates returns the state of the Kubernetes nodes, for the observer.
+func (t *testbed) nodeStates() map[string]observer.Node {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	nodes := map[string]observer.Node{}
 	for id, m := range t.instances {
-		nodes[id] = observer.Node{Ready: m.host.Zone != t.unready, Drained: !t.drained[id].IsZero()}
+		nodes[id] = observer.Node{Ready: m.host.Zone != t.unreadyZone, Drained: !t.drained[id].IsZero()}
 	}
 	return nodes
 }

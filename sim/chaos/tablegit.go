@@ -25,19 +25,19 @@ import (
 
 const manifestFile, rulesFile = "cluster.yaml", "quorate.yaml"
 
-// following is quorate run on a table: it follows a Git host, obeys the rules there, takes webhooks and serves the UI. No
-// timer moves it. After each reconcile it is held until the table asks for the next.
-type following struct {
-	table        *table
-	host         *gitHost
-	service      *sync.Service
-	hooks, pages string // URLs
+// gitFollower is quorate run on a testbed. It polls a Git host, obeys the rules in the repository, receives webhooks and serves
+// the UI. No timer triggers it: after each reconcile, it blocks until the testbed requests the next one.
+type gitFollower struct {
+	testbed           *testbed
+	host              *gitHost
+	service           *sync.Service
+	webhookURL, uiURL string
 
 	results chan reconcile.Result
 	resume  chan struct{}
 	polls   chan poll
-	// held is set while the service waits for resume.
-	held bool
+	// blocked is true while the service waits for resume.
+	blocked bool
 }
 
 type poll struct {
@@ -45,14 +45,15 @@ type poll struct {
 	err    error
 }
 
-// follow puts the table's manifest into a repository, and returns when the service has found the cluster as that says.
-func (t *table) follow(ctx context.Context) (*following, error) {
+// startFollower commits the testbed's manifest to a new repository, and starts a service that polls it. It returns when the
+// service reports that the cluster has converged.
+func (t *testbed) startFollower(ctx context.Context) (*gitFollower, error) {
 	h, err := newGitHost(ctx, filepath.Join(t.dir, "host"))
 	if err != nil {
 		return nil, err
 	}
-	f := &following{table: t, host: h, results: make(chan reconcile.Result), resume: make(chan struct{}), polls: make(chan poll, 100)}
-	if t.commit, err = h.commit(ctx, manifestFile, t.text); err != nil {
+	f := &gitFollower{testbed: t, host: h, results: make(chan reconcile.Result), resume: make(chan struct{}), polls: make(chan poll, 100)}
+	if t.commit, err = h.commit(ctx, manifestFile, t.manifest); err != nil {
 		return nil, err
 	}
 	running, stop := context.WithCancel(ctx)
@@ -68,22 +69,22 @@ func (t *table) follow(ctx context.Context) (*following, error) {
 	go func() {
 		defer close(stopped)
 		if err := f.service.Run(running); err != nil {
-			t.tell(err.Error())
+			t.log(err.Error())
 		}
 	}()
-	t.following, t.closers = f, append(t.closers, func() { stop(); <-stopped })
-	return f, t.await(ctx, "the service follows the repository", t.well)
+	t.follower, t.closers = f, append(t.closers, func() { stop(); <-stopped })
+	return f, t.await(ctx, "the service follows the repository", t.isConverged)
 }
 
-func (f *following) config(ctx context.Context) (sync.Config, error) {
+func (f *gitFollower) config(ctx context.Context) (sync.Config, error) {
 	const never = 24 * time.Hour
-	t, secret := f.table, filepath.Join(f.table.dir, "webhook-secret")
+	t, secret := f.testbed, filepath.Join(f.testbed.dir, "webhook-secret")
 	listeners := t.listeners()
-	listeners.OnListen, listeners.OnListenWebhooks = func(url string) { f.pages = url }, func(url string) { f.hooks = url }
+	listeners.OnListen, listeners.OnListenWebhooks = func(url string) { f.uiURL = url }, func(url string) { f.webhookURL = url }
 	listeners.OnPoll = func(commit string, err error) {
 		select {
 		case f.polls <- poll{commit, err}:
-		default: // nobody has waited for a hundred polls
+		default: // the buffer is full of polls that no scene has read
 		}
 	}
 	listeners.OnResult = func(_ schedule.Reason, _ desired.Cluster, r reconcile.Result) {
@@ -104,11 +105,11 @@ func (f *following) config(ctx context.Context) (sync.Config, error) {
 		Schedule: schedule.Config{Poll: never, WaitInterval: never, FirstRetry: never, MaxRetry: never, Drift: "0 0 29 2 *"},
 		StateDir: filepath.Join(t.dir, "state"), Access: access.Config{Environment: t.environment()},
 		Web: sync.WebConfig{Address: "127.0.0.1:0"}, WebhookAddress: "127.0.0.1:0", Listeners: listeners,
-		Log: slog.New(slog.NewTextHandler(teller(t.tell), &slog.HandlerOptions{Level: slog.LevelWarn})),
+		Log: slog.New(slog.NewTextHandler(logWriter(t.log), &slog.HandlerOptions{Level: slog.LevelWarn})),
 	}, os.WriteFile(secret, []byte(webhookSecret), 0o600)
 }
 
-// hostAPI is that of a Git host without pull requests, which takes every status.
+// hostAPI is the API of a Git host that has no pull requests and accepts every commit status.
 func hostAPI(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "application/json")
 	if r.Method == http.MethodGet && (strings.HasSuffix(r.URL.Path, "/pulls") || strings.HasSuffix(r.URL.Path, "/statuses")) {
@@ -118,26 +119,26 @@ func hostAPI(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// listen has no timeouts: a slow stranger stays until the scene ends.
-func (f *following) listen(h http.Handler) (url string) {
+// listen serves h without timeouts, so that a slow client stays connected until the scene ends.
+func (f *gitFollower) listen(h http.Handler) (url string) {
 	server := httptest.NewServer(h)
-	f.table.closers = append(f.table.closers, server.Close)
+	f.testbed.closers = append(f.testbed.closers, server.Close)
 	return server.URL
 }
 
-// reconcile lets the service reconcile the commit that it knows.
-func (f *following) reconcile(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, hangLimit)
+// reconcile lets the service reconcile the last commit that it polled.
+func (f *gitFollower) reconcile(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, hangTimeout)
 	defer cancel()
-	defer f.table.watchCalls(ctx)()
-	if f.held {
+	defer f.testbed.watchCalls(ctx)()
+	if f.blocked {
 		f.service.RequestCheck(clusterName, "the scene")
 		f.resume <- struct{}{}
 	}
 	select {
 	case r := <-f.results:
-		f.held = true
-		f.table.record(r)
+		f.blocked = true
+		f.testbed.record(r)
 		return nil
 	case <-ctx.Done():
 		return fmt.Errorf("wait for a reconcile: %w", ctx.Err())
@@ -145,31 +146,31 @@ func (f *following) reconcile(ctx context.Context) error {
 }
 
 // push commits a file, or its deletion, and sends the webhook. It returns when the service has polled.
-func (f *following) push(ctx context.Context, file, text string) error {
+func (f *gitFollower) push(ctx context.Context, file, text string) error {
 	redirected := f.host.redirected.Load()
 	commit, err := f.host.commit(ctx, file, text)
 	if err != nil {
 		return err
 	}
-	r, err := delivery(ctx, f.hooks, commit, webhookSecret)
+	r, err := newPushWebhook(ctx, f.webhookURL, commit, webhookSecret)
 	if err != nil {
 		return err
 	}
-	answer, err := http.DefaultClient.Do(r)
+	response, err := http.DefaultClient.Do(r)
 	if err != nil {
 		return err
 	}
-	_ = answer.Body.Close()
-	if answer.StatusCode != http.StatusAccepted {
-		f.table.watch.Tell(observer.KeptOut, "the delivery about %s was answered with %s", file, answer.Status)
+	_ = response.Body.Close()
+	if response.StatusCode != http.StatusAccepted {
+		f.testbed.watch.Tell(observer.KeptOut, "the delivery about %s was answered with %s", file, response.Status)
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, hangLimit)
+	ctx, cancel := context.WithTimeout(ctx, hangTimeout)
 	defer cancel()
 	for {
 		select {
 		case p := <-f.polls:
-			if f.table.commit = p.commit; p.commit == commit || f.host.redirected.Load() > redirected {
+			if f.testbed.commit = p.commit; p.commit == commit || f.host.redirected.Load() > redirected {
 				return nil
 			}
 		case <-ctx.Done():
@@ -178,13 +179,13 @@ func (f *following) push(ctx context.Context, file, text string) error {
 	}
 }
 
-// hangLimit only ends a scene in which the service hangs. It is far above what a poll or a reconcile takes.
-const hangLimit = 5 * time.Minute
+// hangTimeout ends a scene in which the service hangs. It is far longer than a poll or a reconcile takes.
+const hangTimeout = 5 * time.Minute
 
-// teller makes lines of a log part of a scene's story.
-type teller func(string)
+// logWriter adapts a scene's log function to io.Writer.
+type logWriter func(string)
 
-func (tell teller) Write(line []byte) (int, error) {
-	tell(strings.TrimSpace(string(line)))
+func (log logWriter) Write(line []byte) (int, error) {
+	log(strings.TrimSpace(string(line)))
 	return len(line), nil
 }

@@ -27,12 +27,12 @@ import (
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
 )
 
-// inProcess hands requests to a region without a socket in between.
-type inProcess struct{ region *awssim.Region }
+// inProcessTransport sends requests to a region without a socket.
+type inProcessTransport struct{ region *awssim.Region }
 
-func (p inProcess) RoundTrip(request *http.Request) (response *http.Response, err error) {
+func (p inProcessTransport) RoundTrip(request *http.Request) (response *http.Response, err error) {
 	if request.Body == nil {
-		request.Body = http.NoBody // what a server makes of it
+		request.Body = http.NoBody // as net/http's server does
 	}
 	defer func() {
 		if r := recover(); r != nil {
@@ -47,26 +47,26 @@ func (p inProcess) RoundTrip(request *http.Request) (response *http.Response, er
 	return recorder.Result(), nil
 }
 
-// onlyAWS is kops as far as AWS gets what it makes: models boot from nothing.
-type onlyAWS struct{ *rendering.Renderer }
+// awsOnlyKops renders only the AWS resources of a cluster. Instance models need no boot files.
+type awsOnlyKops struct{ *rendering.Renderer }
 
-// Sketch gives a cluster what kops puts on AWS for it.
-func (k onlyAWS) Sketch(ctx context.Context, c desired.Cluster) (desired.Cluster, error) {
+// Sketch adds the AWS resources that kops creates for a cluster.
+func (k awsOnlyKops) Sketch(ctx context.Context, c desired.Cluster) (desired.Cluster, error) {
 	return bootfiles.Sketch(ctx, k.Renderer, c, accountID)
 }
 
-// Complete has no more to add.
-func (k onlyAWS) Complete(ctx context.Context, c desired.Cluster, state actual.State) (desired.Cluster, actual.State, error) {
+// Complete is the same as Sketch.
+func (k awsOnlyKops) Complete(ctx context.Context, c desired.Cluster, state actual.State) (desired.Cluster, actual.State, error) {
 	c, err := k.Sketch(ctx, c)
 	return c, state, err
 }
 
-// reconcile makes one reconcile of the service over what was committed.
-func (t *table) reconcile(ctx context.Context) error {
-	if t.following != nil {
-		return t.following.reconcile(ctx)
+// reconcile runs one reconcile of the current manifest.
+func (t *testbed) reconcile(ctx context.Context) error {
+	if t.follower != nil {
+		return t.follower.reconcile(ctx)
 	}
-	c, err := build([]byte(t.text))
+	c, err := buildCluster([]byte(t.manifest))
 	if err != nil {
 		return err
 	}
@@ -75,91 +75,92 @@ func (t *table) reconcile(ctx context.Context) error {
 			return err
 		}
 	}
-	t.commit = fingerprint([]byte(t.text))
+	t.commit = fingerprint([]byte(t.manifest))
 	defer t.watchCalls(ctx)()
-	t.record(t.session.Reconcile(ctx, c, t.commit, committed{}))
+	t.record(t.session.Reconcile(ctx, c, t.commit, committedSource{}))
 	return nil
 }
 
-// environment is the outside world of a table.
-func (t *table) environment() access.Environment {
+// environment connects a service to the testbed's region, clock, etcd and Kubernetes.
+func (t *testbed) environment() access.Environment {
 	return access.Environment{
-		HTTP: &http.Client{Transport: inProcess{t.region}}, MaxBackoff: time.Millisecond, Now: t.clock.Now,
+		HTTP: &http.Client{Transport: inProcessTransport{t.region}}, MaxBackoff: time.Millisecond, Now: t.clock.Now,
 		Kops: t.kops, Etcd: t, Kubernetes: func() apply.Nodes { return t },
 	}
 }
 
-func (t *table) listeners() sync.Listeners {
+func (t *testbed) listeners() sync.Listeners {
 	return sync.Listeners{OnPlan: func(reconcile.Planned) { t.planning.Store(false) }}
 }
 
-// watchCalls shows the calls of one reconcile to the observer, and lets the scene decide their fate.
-func (t *table) watchCalls(ctx context.Context) (stop func()) {
+// watchCalls intercepts the AWS calls of one reconcile. The observer checks them, and the scene decides their outcome.
+func (t *testbed) watchCalls(ctx context.Context) (stop func()) {
 	t.planning.Store(true)
-	t.region.SetIntercept(func(call awssim.Call) awssim.Fate { return t.fate(ctx, call) })
+	t.region.SetIntercept(func(call awssim.Call) awssim.Fate { return t.handleCall(ctx, call) })
 	return func() { t.region.SetIntercept(nil) }
 }
 
-// closeSession hands the cluster to another process, which need not wait: reads do not lag on a table.
-func (t *table) closeSession(ctx context.Context) error {
+// closeSession closes the session and deletes its lease, so that another service can take over immediately. That is safe
+// because reads are never stale on a testbed.
+func (t *testbed) closeSession(ctx context.Context) error {
 	if t.session == nil {
 		return nil
 	}
 	err := t.session.Close(ctx)
 	t.session = nil
-	_, deleted := t.clients.S3.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: aws.String(bucket), Key: aws.String(".quorate/" + clusterName + "/lease.json")})
-	return errors.Join(err, deleted)
+	_, deleteErr := t.clients.S3.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: aws.String(bucket), Key: aws.String(".quorate/" + clusterName + "/lease.json")})
+	return errors.Join(err, deleteErr)
 }
 
-// record tells the result of a reconcile, if it is new.
-func (t *table) record(result reconcile.Result) {
-	t.last = result
-	reason := t.last.Report.Reason()
-	for _, r := range t.last.Report.Repairs {
+// record stores the result of a reconcile, and logs it if it has changed.
+func (t *testbed) record(result reconcile.Result) {
+	t.lastResult = result
+	reason := t.lastResult.Report.Reason()
+	for _, r := range t.lastResult.Report.Repairs {
 		reason += " | " + r.Reason.String()
 	}
-	if t.last.Err != nil {
-		reason = t.last.Err.Error()
+	if t.lastResult.Err != nil {
+		reason = t.lastResult.Err.Error()
 	}
-	if reason != t.said {
-		t.said = reason
-		t.tell(t.clock.Now().Format(time.TimeOnly) + " " + reason)
+	if reason != t.lastMessage {
+		t.lastMessage = reason
+		t.log(t.clock.Now().Format(time.TimeOnly) + " " + reason)
 	}
 }
 
-func (t *table) fate(ctx context.Context, call awssim.Call) awssim.Fate {
+func (t *testbed) handleCall(ctx context.Context, call awssim.Call) awssim.Fate {
 	if call.Service == "s3" { // leases are renewed in real time, and scenes are about the cluster
 		return awssim.Proceed
 	}
-	by := observer.Caller{Name: "service"}
-	t.watch.Sent(call, by)
-	if t.call != nil {
-		if fate := t.call(call); fate != awssim.Proceed {
+	caller := observer.Caller{Name: "service"}
+	t.watch.Sent(call, caller)
+	if t.intercept != nil {
+		if fate := t.intercept(call); fate != awssim.Proceed {
 			return fate
 		}
 	}
-	t.watch.Hear(ctx, call, by)
+	t.watch.Hear(ctx, call, caller)
 	return awssim.Proceed
 }
 
-// Observe is what etcd would say: a member is healthy if it is up where its instance is said to be.
-func (t *table) Observe(_ context.Context, clusters []etcdclient.Cluster) []etcdclient.Report {
+// Observe simulates probing etcd. A member is healthy if it is running at the address that the service has for it.
+func (t *testbed) Observe(_ context.Context, clusters []etcdclient.Cluster) []etcdclient.Report {
 	t.watch.Asked("service")
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	var reports []etcdclient.Report
 	for _, c := range clusters {
-		up := t.upLocked(c.Name)
+		up := t.runningMembersLocked(c.Name)
 		r := etcdclient.Report{Cluster: quorum.Cluster{Name: c.Name}, Leader: t.leaderLocked(c.Name, ""), Unresponsive: map[string]bool{}, Reasons: map[string]string{}}
 		for _, m := range c.Members {
 			state := quorum.Unhealthy
 			if at := up[m.Name]; at != nil && m.Address.Addr() == at.host.PrivateIP {
 				state = quorum.Healthy
 			}
-			if m.Zone == t.cut && m.Address.IsValid() {
+			if m.Zone == t.unreachableZone && m.Address.IsValid() {
 				state, r.Unresponsive[m.Name], r.Reasons[m.Name] = quorum.Unhealthy, true, "it does not answer: no route to host"
 			}
-			if t.blind && t.planning.Load() {
+			if t.unknownDuringPlan && t.planning.Load() {
 				state = quorum.Unknown
 			}
 			r.Members = append(r.Members, quorum.Member{Name: m.Name, Zone: m.Zone, Health: state})
@@ -170,11 +171,11 @@ func (t *table) Observe(_ context.Context, clusters []etcdclient.Cluster) []etcd
 }
 
 // TransferLeadership moves leadership to another member.
-func (t *table) TransferLeadership(_ context.Context, c etcdclient.Cluster, member string, _ int) error {
+func (t *testbed) TransferLeadership(_ context.Context, c etcdclient.Cluster, member string, _ int) error {
 	t.watch.Asked("service")
-	if between := t.between; between != nil {
-		t.between = nil
-		between()
+	if hook := t.onLeaderTransfer; hook != nil {
+		t.onLeaderTransfer = nil
+		hook()
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -182,10 +183,10 @@ func (t *table) TransferLeadership(_ context.Context, c etcdclient.Cluster, memb
 	return nil
 }
 
-// Nodes are the instances that run.
-func (t *table) Nodes(context.Context) (map[string]kube.Node, error) {
+// Nodes returns a node for each running instance.
+func (t *testbed) Nodes(context.Context) (map[string]kube.Node, error) {
 	nodes := map[string]kube.Node{}
-	for id, n := range t.observed() {
+	for id, n := range t.nodeStates() {
 		t.mu.Lock()
 		nodes[id] = kube.Node{Name: id, Instance: id, Ready: n.Ready, Reason: "its kubelet is silent", Schedulable: !n.Drained, Draining: t.drained[id]}
 		t.mu.Unlock()
@@ -193,11 +194,11 @@ func (t *table) Nodes(context.Context) (map[string]kube.Node, error) {
 	return nodes, nil
 }
 
-// Readiness is not known: the instances have no API servers.
-func (t *table) Readiness(context.Context, string) kube.Readiness { return kube.Readiness{} }
+// Readiness returns an unknown result, because the instances have no API servers.
+func (t *testbed) Readiness(context.Context, string) kube.Readiness { return kube.Readiness{} }
 
-// Drain finds no pods.
-func (t *table) Drain(_ context.Context, node kube.Node, _ kube.DrainOptions) (kube.Progress, error) {
+// Drain marks the node as drained. There are no pods to evict.
+func (t *testbed) Drain(_ context.Context, node kube.Node, _ kube.DrainOptions) (kube.Progress, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.drained[node.Instance].IsZero() {
@@ -206,18 +207,18 @@ func (t *table) Drain(_ context.Context, node kube.Node, _ kube.DrainOptions) (k
 	return kube.Progress{}, nil
 }
 
-// Cordon is all that Drain does here.
-func (t *table) Cordon(ctx context.Context, node kube.Node) error {
+// Cordon is the same as Drain, because there are no pods to evict.
+func (t *testbed) Cordon(ctx context.Context, node kube.Node) error {
 	_, err := t.Drain(ctx, node, kube.DrainOptions{})
 	return err
 }
 
 // SetTaint has no effect: nothing is scheduled.
-func (t *table) SetTaint(context.Context, kube.Node, bool) error { return nil }
+func (t *testbed) SetTaint(context.Context, kube.Node, bool) error { return nil }
 
-// Pods are the static ones of a control-plane node, on every node.
-func (t *table) Pods(context.Context) (pods []kube.Pod, _ error) {
-	for id := range t.observed() {
+// Pods returns the static control-plane pods, as ready, for every node.
+func (t *testbed) Pods(context.Context) (pods []kube.Pod, _ error) {
+	for id := range t.nodeStates() {
 		for _, component := range kube.ControlPlaneComponents {
 			pods = append(pods, kube.Pod{Node: id, Component: component, Ready: true})
 		}
@@ -225,16 +226,16 @@ func (t *table) Pods(context.Context) (pods []kube.Pod, _ error) {
 	return pods, nil
 }
 
-// InstalledAddons are none: models have no state store.
-func (t *table) InstalledAddons(context.Context) (map[string]string, error) { return nil, nil }
+// InstalledAddons returns no addons, because instance models do not use the state store.
+func (t *testbed) InstalledAddons(context.Context) (map[string]string, error) { return nil, nil }
 
-// PostponeDrain and Uncordon give a node back to the scheduler.
-func (t *table) PostponeDrain(ctx context.Context, node kube.Node) error {
+// PostponeDrain is the same as Uncordon.
+func (t *testbed) PostponeDrain(ctx context.Context, node kube.Node) error {
 	return t.Uncordon(ctx, node)
 }
 
-// Uncordon gives it back for good.
-func (t *table) Uncordon(_ context.Context, node kube.Node) error {
+// Uncordon makes the node schedulable again.
+func (t *testbed) Uncordon(_ context.Context, node kube.Node) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	delete(t.drained, node.Instance)
@@ -243,19 +244,19 @@ func (t *table) Uncordon(_ context.Context, node kube.Node) error {
 
 const accountID = "123456789012"
 
-// until makes passes, one a minute, until something is so; false if too much simulated time has passed.
-func (t *table) until(ctx context.Context, limit time.Duration, so func() bool) (bool, error) {
+// runUntil reconciles once per simulated minute until cond is true. It returns false if limit is exceeded.
+func (t *testbed) runUntil(ctx context.Context, limit time.Duration, cond func() bool) (bool, error) {
 	for end := t.clock.Now().Add(limit); ; {
 		if err := t.reconcile(ctx); err != nil {
 			return false, err
 		}
-		if so() {
+		if cond() {
 			return true, nil
 		}
 		if t.clock.Now().After(end) {
 			return false, nil
 		}
-		if err := t.minute(ctx); err != nil {
+		if err := t.advanceMinute(ctx); err != nil {
 			return false, err
 		}
 	}

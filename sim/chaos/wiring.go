@@ -25,61 +25,65 @@ import (
 	"github.com/quorate/quorate/sync/reconcile"
 )
 
-// Kops is how kops is asked: the folder of its binary, and the one where its answers are kept, which all days
-// can share. Member is the program that runs as a member of etcd; empty for this one.
+// Kops says where to find external programs. Programs is the directory of the kops binary. Cache is the directory for kops's
+// output, which all runs can share. Member is the program that runs an etcd member; if empty, it is this executable.
 type Kops struct{ Programs, Cache, Member string }
 
-// renderer asks it, without the internet.
+// renderer returns a renderer that runs kops offline.
 func (k Kops) renderer() *rendering.Renderer {
 	return rendering.New(rendering.Config{Kops: kopsbin.NewFinder(kopsbin.Config{Dirs: []string{k.Programs}, Cache: k.Cache}), Cache: k.Cache, Checksum: kopsnode.Checksum})
 }
 
-// keeping is a renderer, with keys that are the same in all worlds: so kops is asked the same in each, and only once.
-type keeping struct {
+// keyCachingRenderer returns the same keys on every stage. kops then gets the same input on each, and has to run only once.
+type keyCachingRenderer struct {
 	*rendering.Renderer
-	folder string
+	dir string
 }
 
-func (k Kops) keeping(r *rendering.Renderer) keeping { return keeping{r, k.Cache} }
+func (k Kops) withKeyCache(r *rendering.Renderer) keyCachingRenderer {
+	return keyCachingRenderer{r, k.Cache}
+}
 
-// Keys are made once for each list of names. Of two who make them at once, one finds those of the other.
-func (k keeping) Keys(ctx context.Context, version string, request rendering.Request) (map[string]string, error) {
+// Keys generates keys once for each list of names. If two processes generate them concurrently, both use the keys that were
+// stored first.
+func (k keyCachingRenderer) Keys(ctx context.Context, version string, request rendering.Request) (map[string]string, error) {
 	names := slices.Sorted(slices.Values(request.Generate))
-	file := filepath.Join(k.folder, "keys-"+fingerprint([]byte(strings.Join(names, "\n"))))
-	if kept, err := readKeys(file); err == nil {
-		return kept, nil
+	file := filepath.Join(k.dir, "keys-"+fingerprint([]byte(strings.Join(names, "\n"))))
+	if cached, err := readKeys(file); err == nil {
+		return cached, nil
 	}
-	made, err := k.Renderer.Keys(ctx, version, request)
+	keys, err := k.Renderer.Keys(ctx, version, request)
 	if err != nil {
 		return nil, err
 	}
-	text, err := json.Marshal(made)
+	text, err := json.Marshal(keys)
 	if err != nil {
 		return nil, err
 	}
-	own := fmt.Sprintf("%s.%d", file, os.Getpid())
-	if err := errors.Join(os.MkdirAll(k.folder, 0o700), os.WriteFile(own, text, 0o600)); err != nil {
+	temp := fmt.Sprintf("%s.%d", file, os.Getpid())
+	if err := errors.Join(os.MkdirAll(k.dir, 0o700), os.WriteFile(temp, text, 0o600)); err != nil {
 		return nil, err
 	}
-	defer os.Remove(own) //nolint:errcheck // it is in a folder for what nobody needs
-	if err := os.Link(own, file); err != nil && !errors.Is(err, fs.ErrExist) {
+	defer os.Remove(temp) //nolint:errcheck // a leftover file in the cache is harmless
+	if err := os.Link(temp, file); err != nil && !errors.Is(err, fs.ErrExist) {
 		return nil, err
 	}
 	return readKeys(file)
 }
 
-func readKeys(file string) (made map[string]string, err error) {
+func readKeys(file string) (keys map[string]string, err error) {
 	text, err := os.ReadFile(file)
 	if err != nil {
 		return nil, err
 	}
-	return made, json.Unmarshal(text, &made)
+	return keys, json.Unmarshal(text, &keys)
 }
 
-// environment is the outside world of a day: real etcd members, faster time, and no Kubernetes API.
+// environment returns the service's environment for a randomized run: real etcd members, accelerated time, and no Kubernetes
+// API.
 func (k Kops) environment(r *rendering.Renderer, dial observer.Dial, now func() time.Time) access.Environment {
 	return access.Environment{
-		Now: now, Dial: dial, Renderer: k.keeping(r), MaxBackoff: 20 * time.Second / speed, ProbeInterval: election, ProbeTimeout: time.Second,
+		Now: now, Dial: dial, Renderer: k.withKeyCache(r), MaxBackoff: 20 * time.Second / speed, ProbeInterval: election, ProbeTimeout: time.Second,
 		Kubernetes: func() apply.Nodes { return nil },
 	}
 }
@@ -93,7 +97,7 @@ func openSession(ctx context.Context, c desired.Cluster, env access.Environment,
 	return service.OpenSession(ctx, c)
 }
 
-// committed is a source of manifests that has no rules, and tracks drift as a repository does.
-type committed struct{ reconcile.Operator }
+// committedSource is a source of manifests that has no rules, and tracks drift as a repository does.
+type committedSource struct{ reconcile.Operator }
 
-func (committed) TracksDrift() bool { return true }
+func (committedSource) TracksDrift() bool { return true }

@@ -28,21 +28,20 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// maxReconciles is far more than any chapter needs: a plan that is not empty by then
-// never will be.
+// maxReconciles is far more than any step needs. A plan that is not empty by then never will be.
 const maxReconciles = 12
 
-// A cluster is the subject of a story, in one world.
+// A cluster is the cluster under test in one backend.
 type cluster struct {
 	*testing.T
-	world
-	name string
-	want desired.Cluster
-	met  map[string]bool // differences met, by call
+	backend
+	name            string
+	want            desired.Cluster
+	seenDifferences map[string]bool // the known differences that occurred, by API call
 }
 
-// read takes a manifest as what is wanted from now on.
-func (c *cluster) read(manifest string) {
+// setManifest makes a manifest the desired state.
+func (c *cluster) setManifest(manifest string) {
 	c.Helper()
 	c.want = sketchtest.Cluster(c, manifest)
 }
@@ -55,9 +54,9 @@ func (c *cluster) observe() actual.State {
 	}
 	for _, l := range state.Leftovers {
 		if l.Kind == actual.KindSnapshot || l.BlocksDeletion {
-			continue // told only when the cluster ends; what counts is what is left in the account
+			continue // these matter only at deletion, where the test checks what remains in the account
 		}
-		c.Errorf("left over: %s %s: %s", l.Kind, l.ID, l.Reason)
+		c.Errorf("unexpected leftover %s %s: %s", l.Kind, l.ID, l.Reason)
 	}
 	return state
 }
@@ -66,40 +65,40 @@ func (c *cluster) plan(state actual.State) diff.Plan {
 	return diff.Policy{}.Between(c.want.Topology, state.Topology, state.Instances)
 }
 
-// converge runs passes until a plan is empty, and tells the first plan.
+// converge reconciles until the plan is empty, and returns the first plan, formatted.
 func (c *cluster) converge(plan func(actual.State) diff.Plan) []string {
 	c.Helper()
 	var first []string
 	var last apply.Report
 	for reconcile := range maxReconciles {
 		state := c.observe()
-		p := c.forget(plan(state))
+		p := c.dropIgnoredFields(plan(state))
 		if reconcile == 0 {
-			first = c.told(p)
+			first = c.formatPlan(p)
 		}
 		if p.Empty() {
 			return first
 		}
-		last = c.run(p, state)
+		last = c.applyPlan(p, state)
 		c.settle()
-		c.mend()
+		c.applyWorkarounds()
 	}
-	c.Fatalf("after %d passes there is still something to do (%s):\n%s", maxReconciles, last.Reason(), strings.Join(c.told(plan(c.observe())), "\n"))
+	c.Fatalf("plan is still not empty after %d reconciles (%s):\n%s", maxReconciles, last.Reason(), strings.Join(c.formatPlan(plan(c.observe())), "\n"))
 	return nil
 }
 
-// run makes one pass over a plan.
-func (c *cluster) run(p diff.Plan, state actual.State) apply.Report {
+// applyPlan applies a plan once.
+func (c *cluster) applyPlan(p diff.Plan, state actual.State) apply.Report {
 	c.Helper()
-	applier := apply.New(apply.Config{Clients: c.clients, Cluster: c.name, CheckPause: apply.NeverPaused, Commit: "c0ffee", Etcd: wellEtcd{}, Now: c.now})
+	applier := apply.New(apply.Config{Clients: c.clients, Cluster: c.name, CheckPause: apply.NeverPaused, Commit: "c0ffee", Etcd: healthyEtcd{}, Now: c.now})
 	report := applier.Run(c.Context(), apply.Input{
 		Target:   apply.Target{Plan: p, Want: c.want.Topology},
 		Observed: apply.Observed{Have: state.Topology, Bindings: state.Bindings, Instances: state.Instances},
 	})
 	for _, o := range report.Outcomes {
-		// A lost answer is for the next reconcile to check.
+		// A lost response is not a failure: the next reconcile checks the result.
 		if o.State == apply.Failed && !awsapi.IsLostResponse(o.Err) {
-			c.Errorf("%s %s: %s", o.Effect, o.Ref, o.Reason)
+			c.Errorf("%s %s failed: %s", o.Effect, o.Ref, o.Reason)
 		}
 	}
 	if c.Failed() {
@@ -108,10 +107,10 @@ func (c *cluster) run(p diff.Plan, state actual.State) apply.Report {
 	return report
 }
 
-// told is a plan with one change per line, and the fields that differ below it.
-func (c *cluster) told(p diff.Plan) []string {
+// formatPlan returns one line per change, each followed by the fields that differ.
+func (c *cluster) formatPlan(p diff.Plan) []string {
 	var lines []string
-	for _, change := range c.forget(p).Changes {
+	for _, change := range c.dropIgnoredFields(p).Changes {
 		lines = append(lines, fmt.Sprintf("%s %s", change.Effect, change.Ref))
 		for _, f := range change.Fields {
 			lines = append(lines, fmt.Sprintf("  %s: %s → %s", f.Path, f.Have, f.Want))
@@ -120,28 +119,27 @@ func (c *cluster) told(p diff.Plan) []string {
 	return lines
 }
 
-// wellEtcd says that every etcd member is well. How real members fare is the demo's
-// story; in this one no instance is replaced.
-type wellEtcd struct{}
+// healthyEtcd reports every etcd member as healthy. These tests replace no instance; the demo covers real members.
+type healthyEtcd struct{}
 
-func (wellEtcd) Observe(_ context.Context, clusters []etcdclient.Cluster) []etcdclient.Report {
+func (healthyEtcd) Observe(_ context.Context, clusters []etcdclient.Cluster) []etcdclient.Report {
 	var reports []etcdclient.Report
 	for _, c := range clusters {
-		well := quorum.Cluster{Name: c.Name}
+		healthy := quorum.Cluster{Name: c.Name}
 		for _, m := range c.Members {
-			well.Members = append(well.Members, quorum.Member{Name: m.Name, Zone: m.Zone, Health: quorum.Healthy})
+			healthy.Members = append(healthy.Members, quorum.Member{Name: m.Name, Zone: m.Zone, Health: quorum.Healthy})
 		}
-		reports = append(reports, etcdclient.Report{Cluster: well})
+		reports = append(reports, etcdclient.Report{Cluster: healthy})
 	}
 	return reports
 }
 
-func (wellEtcd) TransferLeadership(context.Context, etcdclient.Cluster, string, int) error {
+func (healthyEtcd) TransferLeadership(context.Context, etcdclient.Cluster, string, int) error {
 	return nil
 }
 
-// revoke removes by hand the rules that let TCP traffic to a port into a group.
-func (c *cluster) revoke(group string, port int) {
+// revokeIngress causes drift: it removes the rules of a security group that allow TCP traffic to a port.
+func (c *cluster) revokeIngress(group string, port int) {
 	c.Helper()
 	state := c.observe()
 	for _, r := range topology.Of[topology.SecurityGroupRule](state.Topology) {
@@ -156,8 +154,8 @@ func (c *cluster) revoke(group string, port int) {
 	}
 }
 
-// lower takes instances away from a group by hand.
-func (c *cluster) lower(group string) {
+// scaleDown causes drift: it sets the minimum and desired size of an Auto Scaling group to 1.
+func (c *cluster) scaleDown(group string) {
 	c.Helper()
 	if _, err := c.clients.AutoScaling.UpdateAutoScalingGroup(c.Context(), &autoscaling.UpdateAutoScalingGroupInput{
 		AutoScalingGroupName: &group, MinSize: aws.Int32(1), DesiredCapacity: aws.Int32(1),
@@ -166,9 +164,9 @@ func (c *cluster) lower(group string) {
 	}
 }
 
-// deafen takes by hand what the node termination handler hears by: the rules' targets,
-// the queue's policy and the hooks of a group.
-func (c *cluster) deafen(group string) {
+// breakTerminationHandler causes drift in the resources that deliver events to the node termination handler. It disables an
+// event rule and removes its target, clears the queue's policy, and deletes the lifecycle hooks of a group.
+func (c *cluster) breakTerminationHandler(group string) {
 	c.Helper()
 	state, ctx := c.observe(), c.Context()
 	for _, r := range topology.Of[topology.EventRule](state.Topology)[:1] {
@@ -198,8 +196,8 @@ func (c *cluster) deafen(group string) {
 	}
 }
 
-// untag removes by hand a tag that kops writes on route tables.
-func (c *cluster) untag() {
+// removeRouteTableTag causes drift: it removes a tag that kops sets on route tables.
+func (c *cluster) removeRouteTableTag() {
 	c.Helper()
 	state := c.observe()
 	tables := topology.Of[topology.RouteTable](state.Topology)

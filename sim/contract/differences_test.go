@@ -12,37 +12,35 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A difference is something that moto lacks, or answers in another way than AWS.
+// A difference is a feature that moto lacks, or in which it behaves differently from AWS.
 type difference struct {
 	call string
 	what string
-	// mend does after a reconcile what the call should have done, and tells whether there
-	// was anything to do.
-	mend func(*cluster) bool
-	// forgets is a field that moto cannot hold, as "KIND PATH" in the words of a plan;
-	// what differs in it alone is passed over.
-	forgets string
-	// harmless says why the story need not care.
+	// workaround runs after a reconcile and does what the call should have done. It reports whether that was necessary.
+	workaround func(*cluster) bool
+	// ignoredField is a field that moto does not store, as "KIND PATH" in a plan. Changes to the field are ignored.
+	ignoredField string
+	// harmless explains why the difference does not affect the scenario.
 	harmless string
 }
 
 var motoDifferences = []difference{
 	{
 		call: "CreateDhcpOptions", what: "drops the tags of the call, so that nobody could ever find the set again",
-		mend: tagDHCPOptions,
+		workaround: tagDHCPOptions,
 	},
 	{
 		call: "ModifySubnetAttribute", what: "takes the host name type and does not keep it",
-		forgets: "subnet hostnameType",
+		ignoredField: "subnet hostnameType",
 	},
 	{
 		call: "ModifySubnetAttribute", what: "takes the wish for AAAA records of host names and does not keep it",
-		forgets: "subnet resourceNameAAAA",
+		ignoredField: "subnet resourceNameAAAA",
 	},
 	{
 		call: "UpdateAutoScalingGroup", what: "takes the longest life of an instance and does not keep it",
-		forgets:  "autoscaling-group maxInstanceLifetime",
-		harmless: "no group of the stories has one",
+		ignoredField: "autoscaling-group maxInstanceLifetime",
+		harmless:     "no group of the stories has one",
 	},
 	{
 		call: "CreateTags", what: "does not reach launch templates, which show the tags they were made with",
@@ -74,12 +72,12 @@ var motoDifferences = []difference{
 	},
 }
 
-// forget drops from a plan what the world cannot hold.
-func (c *cluster) forget(p diff.Plan) diff.Plan {
+// dropIgnoredFields removes from a plan the fields that the backend does not store.
+func (c *cluster) dropIgnoredFields(p diff.Plan) diff.Plan {
 	p.Changes = slices.Clone(p.Changes)
 	for i, change := range p.Changes {
 		p.Changes[i].Fields = slices.DeleteFunc(slices.Clone(change.Fields), func(f diff.FieldChange) bool {
-			return c.forgets(string(change.Ref.Kind) + " " + f.Path)
+			return c.isIgnoredField(string(change.Ref.Kind) + " " + f.Path)
 		})
 	}
 	p.Changes = slices.DeleteFunc(p.Changes, func(change diff.Change) bool {
@@ -88,38 +86,38 @@ func (c *cluster) forget(p diff.Plan) diff.Plan {
 	return p
 }
 
-func (c *cluster) forgets(field string) bool {
+func (c *cluster) isIgnoredField(field string) bool {
 	for _, d := range c.differences {
-		if d.forgets == field {
-			c.met[d.call] = true
+		if d.ignoredField == field {
+			c.seenDifferences[d.call] = true
 			return true
 		}
 	}
 	return false
 }
 
-// mend does what the world left undone.
-func (c *cluster) mend() {
+// applyWorkarounds runs the workarounds for the backend's known differences.
+func (c *cluster) applyWorkarounds() {
 	c.Helper()
 	for _, d := range c.differences {
-		if d.mend != nil && d.mend(c) {
-			c.met[d.call] = true
+		if d.workaround != nil && d.workaround(c) {
+			c.seenDifferences[d.call] = true
 		}
 	}
 }
 
-// checkDifferences asks that every row of the table is still true, so that it does not
-// outlive the next moto.
+// checkDifferences checks that every difference that is not harmless still occurs, so that the table stays current when moto is
+// upgraded.
 func (c *cluster) checkDifferences() {
 	c.Helper()
 	for _, d := range c.differences {
-		if d.harmless == "" && !c.met[d.call] {
-			c.Errorf("%s no longer %q: take the row out of the table", d.call, d.what)
+		if d.harmless == "" && !c.seenDifferences[d.call] {
+			c.Errorf("%s no longer %q: remove the row from motoDifferences", d.call, d.what)
 		}
 	}
 }
 
-// tagDHCPOptions tags the set that the cluster's VPC uses.
+// tagDHCPOptions tags the DHCP options set of the cluster's VPC.
 func tagDHCPOptions(c *cluster) (needed bool) {
 	c.Helper()
 	have := c.observe()

@@ -15,13 +15,13 @@ import (
 )
 
 func TestObjectsOfAStateStoreAreKeptAlikeInBothWorlds(t *testing.T) {
-	for name, open := range map[string]func(*testing.T) world{"simulator": simulator, "moto": moto} {
-		t.Run(name, func(t *testing.T) { tellObjects(t, open(t).clients.S3) })
+	for name, newBackend := range map[string]func(*testing.T) backend{"simulator": newSimulator, "moto": newMoto} {
+		t.Run(name, func(t *testing.T) { checkObjectOperations(t, newBackend(t).clients.S3) })
 	}
 }
 
-// tellObjects puts, lists, reads and deletes, as a state store has it done.
-func tellObjects(t *testing.T, client *s3.Client) {
+// checkObjectOperations puts, lists, reads and deletes objects, as the state store does.
+func checkObjectOperations(t *testing.T, client *s3.Client) {
 	bucket, ctx := aws.String("state-store"), t.Context()
 	if _, err := client.CreateBucket(ctx, &s3.CreateBucketInput{Bucket: bucket}); err != nil {
 		t.Fatal(err)
@@ -31,7 +31,7 @@ func tellObjects(t *testing.T, client *s3.Client) {
 			t.Fatal(err)
 		}
 	}
-	// One at a time, so that there is a second page.
+	// One key per page, to exercise pagination.
 	var keys []string
 	pages := s3.NewListObjectsV2Paginator(client, &s3.ListObjectsV2Input{Bucket: bucket, Prefix: aws.String("kops/a/"), MaxKeys: aws.Int32(1)})
 	for pages.HasMorePages() {
@@ -49,7 +49,7 @@ func tellObjects(t *testing.T, client *s3.Client) {
 	config := aws.String("kops/a/config")
 	head, err := client.HeadObject(ctx, &s3.HeadObjectInput{Bucket: bucket, Key: config})
 	if err != nil || aws.ToInt64(head.ContentLength) != int64(len("text of kops/a/config")) {
-		t.Errorf("head: %v, %v", head, err)
+		t.Errorf("HeadObject = %v, %v; want the length of the object", head, err)
 	}
 	got, err := client.GetObject(ctx, &s3.GetObjectInput{Bucket: bucket, Key: config})
 	if err != nil {
@@ -57,13 +57,13 @@ func tellObjects(t *testing.T, client *s3.Client) {
 	}
 	defer got.Body.Close()
 	if text, err := io.ReadAll(got.Body); err != nil || string(text) != "text of kops/a/config" {
-		t.Errorf("read %q, %v", text, err)
+		t.Errorf("object body = %q, %v; want the text that was put", text, err)
 	}
 	if _, err := client.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: bucket, Key: config}); err != nil {
 		t.Fatal(err)
 	}
 	_, err = client.GetObject(ctx, &s3.GetObjectInput{Bucket: bucket, Key: config})
-	if answer, ok := errors.AsType[smithy.APIError](err); !ok || answer.ErrorCode() != "NoSuchKey" {
-		t.Errorf("reading what was deleted: %v, want NoSuchKey", err)
+	if apiErr, ok := errors.AsType[smithy.APIError](err); !ok || apiErr.ErrorCode() != "NoSuchKey" {
+		t.Errorf("GetObject after deletion: error = %v, want NoSuchKey", err)
 	}
 }

@@ -24,20 +24,20 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the golden files")
 
-// An example is a manifest and what its people do with it.
+// An example is a manifest and the changes that the scenario makes to it.
 type example struct {
 	name, cluster string
 	manifest      []byte
-	// workers is the group whose minimum somebody lowers by hand.
+	// workers is the group that the scenario scales down to cause drift.
 	workers string
-	// change edits the manifest: old text, new text, each of which must be there.
+	// change has pairs of old and new text to replace in the manifest. The old text must be present.
 	change [][2]string
-	// moto edits the manifest for what moto cannot hold; a row of its differences says why.
+	// moto has edits that remove what moto does not support. See motoDifferences.
 	moto [][2]string
 }
 
-// another is a worker group that comes and goes.
-const another = `
+// extraGroup is a worker group that the scenario adds and removes.
+const extraGroup = `
 ---
 apiVersion: kops.k8s.io/v1alpha2
 kind: InstanceGroup
@@ -71,7 +71,7 @@ func exampleClusters(t *testing.T) []example {
 	return []example{
 		{
 			name: "ha", cluster: "ha.example.com", workers: "nodes.ha.example.com",
-			// moto lists the hosted zones of a name, and not those that come after it.
+			// moto lists only the hosted zones with a given name, not those that sort after it.
 			manifest: bytes.Replace(examples.HA, []byte("spec:\n"), []byte("spec:\n  dnsZone: example.com\n"), 1),
 			change: [][2]string{
 				{"      class: Network\n", "      class: Network\n      useForInternalApi: true\n"},
@@ -94,7 +94,7 @@ func exampleClusters(t *testing.T) []example {
 				{"[m5.large, m5.xlarge]", "[m5.xlarge, m5.large]"},
 				{"maxSize: 6\n", "maxSize: 8\n"},
 			},
-			// moto starts no instances for a policy of several types, and others wait for them.
+			// moto launches no instances for a mixed instances policy, and other changes would wait for them.
 			moto: [][2]string{{"minSize: 1\n  maxSize: 3\n  mixedInstancesPolicy", "minSize: 0\n  maxSize: 3\n  mixedInstancesPolicy"}},
 		},
 		{
@@ -102,7 +102,7 @@ func exampleClusters(t *testing.T) []example {
 			change: [][2]string{
 				{"2001:db8:1::/48", "2001:db8:4::/48"},
 				{"2001:db8:2::/48", "2001:db8:5::/48"},
-				// A subnet in one range makes room for another in the next.
+				// A subnet in one CIDR block is replaced by a subnet in another.
 				{"  - 10.1.0.0/16\n", "  - 10.2.0.0/16\n"},
 				{"name: spare-1\n    cidr: 10.1.32.0/20\n    ipv6CIDR: /64#10\n", "name: spare-2\n    cidr: 10.2.32.0/20\n    ipv6CIDR: /64#11\n"},
 			},
@@ -115,20 +115,20 @@ func exampleClusters(t *testing.T) []example {
 	}
 }
 
-// edited is the manifest as its people change it.
-func (e example) edited(t *testing.T) string {
+// changedManifest returns the manifest with e.change applied.
+func (e example) changedManifest(t *testing.T) string {
 	t.Helper()
 	return e.edit(t, e.change)
 }
 
-// inMoto is the example as moto can hold it.
-func (e example) inMoto(t *testing.T) example {
+// forMoto returns the example with e.moto applied.
+func (e example) forMoto(t *testing.T) example {
 	t.Helper()
 	e.manifest = []byte(e.edit(t, e.moto))
 	return e
 }
 
-// edit applies the edits to every place that has the old text.
+// edit replaces every occurrence of each edit's old text.
 func (e example) edit(t *testing.T, edits [][2]string) string {
 	t.Helper()
 	text := string(e.manifest)
@@ -141,60 +141,60 @@ func (e example) edit(t *testing.T, edits [][2]string) string {
 	return text
 }
 
-// withAnother adds the group that comes and goes.
-func (e example) withAnother(manifest string) string {
+// withExtraGroup appends extraGroup to a manifest.
+func (e example) withExtraGroup(manifest string) string {
 	subnet := "us-east-1a"
 	if !strings.Contains(manifest, "- name: "+subnet) {
 		subnet = "private-a"
 	}
-	return manifest + strings.NewReplacer("CLUSTER", e.cluster, "SUBNET", subnet).Replace(another)
+	return manifest + strings.NewReplacer("CLUSTER", e.cluster, "SUBNET", subnet).Replace(extraGroup)
 }
 
 func TestContractBothWorldsTellOneStory(t *testing.T) {
 	for _, e := range exampleClusters(t) {
-		t.Run(e.name+"/simulator", func(t *testing.T) { tellStory(t, e, simulator(t)) })
-		t.Run(e.name+"/moto", func(t *testing.T) { tellStory(t, e.inMoto(t), moto(t)) })
+		t.Run(e.name+"/simulator", func(t *testing.T) { runScenario(t, e, newSimulator(t)) })
+		t.Run(e.name+"/moto", func(t *testing.T) { runScenario(t, e.forMoto(t), newMoto(t)) })
 	}
 }
 
-// tellStory is the whole life of a cluster. Each chapter's plan is in the golden file,
-// which both worlds share.
-func tellStory(t *testing.T, e example, w world) {
+// runScenario runs the whole lifecycle of a cluster. It compares the first plan of each step with a golden file, which both
+// backends share.
+func runScenario(t *testing.T, e example, w backend) {
 	t.Helper()
-	c := &cluster{T: t, world: w, name: e.cluster, met: map[string]bool{}}
-	var book txtar.Archive
-	chapter := func(name string, plan func(actual.State) diff.Plan) {
+	c := &cluster{T: t, backend: w, name: e.cluster, seenDifferences: map[string]bool{}}
+	var plans txtar.Archive
+	step := func(name string, plan func(actual.State) diff.Plan) {
 		t.Helper()
 		first := c.converge(plan)
-		book.Files = append(book.Files, txtar.File{Name: name, Data: []byte(strings.Join(first, "\n") + "\n")})
-		if again := c.told(plan(c.observe())); len(again) > 0 {
-			t.Errorf("after %q there is still something to do:\n%s", name, strings.Join(again, "\n"))
+		plans.Files = append(plans.Files, txtar.File{Name: name, Data: []byte(strings.Join(first, "\n") + "\n")})
+		if remaining := c.formatPlan(plan(c.observe())); len(remaining) > 0 {
+			t.Errorf("plan is not empty after step %q:\n%s", name, strings.Join(remaining, "\n"))
 		}
 	}
 
-	c.read(string(e.manifest))
-	chapter("create", c.plan)
-	c.revoke("masters."+e.cluster, 443)
-	c.lower(e.workers)
-	c.untag()
-	c.deafen(e.workers)
-	chapter("correct what somebody did by hand", c.plan)
-	c.read(e.withAnother(e.edited(t)))
-	chapter("change, and add a worker group", c.plan)
-	c.read(e.edited(t))
-	chapter("take a worker group away", c.plan)
+	c.setManifest(string(e.manifest))
+	step("create", c.plan)
+	c.revokeIngress("masters."+e.cluster, 443)
+	c.scaleDown(e.workers)
+	c.removeRouteTableTag()
+	c.breakTerminationHandler(e.workers)
+	step("correct what somebody did by hand", c.plan)
+	c.setManifest(e.withExtraGroup(e.changedManifest(t)))
+	step("change, and add a worker group", c.plan)
+	c.setManifest(e.changedManifest(t))
+	step("take a worker group away", c.plan)
 	c.want.Policy.Deletion = true
-	chapter("delete", func(s actual.State) diff.Plan { return diff.Teardown(s.Topology, s.Instances) })
-	c.checkSnapshotsAlone()
+	step("delete", func(s actual.State) diff.Plan { return diff.Teardown(s.Topology, s.Instances) })
+	c.checkOnlySnapshotsRemain()
 	c.checkDifferences()
-	compare(t, "testdata/"+e.name+".txtar", book)
+	compareGolden(t, "testdata/"+e.name+".txtar", plans)
 }
 
-// checkSnapshotsAlone asks that nothing is left but what etcd's data can be had back from.
-func (c *cluster) checkSnapshotsAlone() {
+// checkOnlySnapshotsRemain checks that the deletion left only the snapshots of the etcd volumes.
+func (c *cluster) checkOnlySnapshotsRemain() {
 	c.Helper()
 	for ref := range c.observe().Topology.All() {
-		c.Errorf("left after the deletion: %s", ref)
+		c.Errorf("%s still exists after the deletion", ref)
 	}
 	out, err := c.clients.EC2.DescribeSnapshots(c.Context(), &ec2.DescribeSnapshotsInput{
 		OwnerIds: []string{"self"}, Filters: []ec2types.Filter{{Name: aws.String("tag-key"), Values: []string{topology.TagRetired}}},
@@ -222,13 +222,13 @@ func (c *cluster) checkSnapshotsAlone() {
 		return
 	}
 	if d := cmp.Diff(map[string]int{"snapshot": len(want), "hosted-zone": 1}, c.inventory()); d != "" {
-		c.Errorf("left in the account after the deletion: %s", d)
+		c.Errorf("resources in the account after the deletion (-want +got): %s", d)
 	}
 }
 
-func compare(t *testing.T, path string, book txtar.Archive) {
+func compareGolden(t *testing.T, path string, plans txtar.Archive) {
 	t.Helper()
-	got := txtar.Format(&book)
+	got := txtar.Format(&plans)
 	if *update {
 		if err := os.WriteFile(path, got, 0o600); err != nil {
 			t.Fatal(err)
@@ -239,6 +239,6 @@ func compare(t *testing.T, path string, book txtar.Archive) {
 		t.Fatal(err)
 	}
 	if !bytes.Equal(want, got) {
-		t.Errorf("the story is not the one in %s:\n%s", path, cmp.Diff(strings.Split(string(want), "\n"), strings.Split(string(got), "\n")))
+		t.Errorf("plans differ from %s (-want +got):\n%s", path, cmp.Diff(strings.Split(string(want), "\n"), strings.Split(string(got), "\n")))
 	}
 }

@@ -20,25 +20,25 @@ import (
 )
 
 var (
-	someImage  = regexp.MustCompile(`"?ami-[0-9a-f]+"?`)
-	someRegion = regexp.MustCompile(`eu-west-1|us-gov-west-1`)
-	// givenByID is in manifests that need something there before them.
-	givenByID = regexp.MustCompile(`networkID:|\bid: |egress: (nat|eipalloc|tgw|i)-|sg-|arn:aws|loadBalancerName|allocationId`)
+	amiPattern    = regexp.MustCompile(`"?ami-[0-9a-f]+"?`)
+	regionPattern = regexp.MustCompile(`eu-west-1|us-gov-west-1`)
+	// existingResourceRef matches manifests that depend on existing resources.
+	existingResourceRef = regexp.MustCompile(`networkID:|\bid: |egress: (nat|eipalloc|tgw|i)-|sg-|arn:aws|loadBalancerName|allocationId`)
 )
 
-// ownTopologies are the cases of what a manifest asks for that stand on their own feet, in the region and
-// with the image that both worlds know.
-func ownTopologies(t *testing.T) map[string]string {
+// selfContainedManifests returns the test manifests that depend on no existing resources. It rewrites them to use the region
+// and the image that both backends support.
+func selfContainedManifests(t *testing.T) map[string]string {
 	t.Helper()
 	patterns := []string{"../../desired/testdata/topology/*.txtar", "../../desired/testdata/clusters/*.yaml"}
-	if more := os.Getenv("QUORATE_MANIFESTS"); more != "" { // a folder of somebody's own, a cluster in each folder below
+	if more := os.Getenv("QUORATE_MANIFESTS"); more != "" { // the developer's own manifests, one cluster per subfolder
 		patterns = append(patterns, filepath.Join(more, "*", "cluster.yaml"))
 	}
 	var files []string
 	for _, pattern := range patterns {
 		found, err := filepath.Glob(pattern)
 		if err != nil || len(found) == 0 {
-			t.Fatalf("%s: %v", pattern, err)
+			t.Fatalf("no files match %s (error: %v)", pattern, err)
 		}
 		files = append(files, found...)
 	}
@@ -59,38 +59,37 @@ func ownTopologies(t *testing.T) map[string]string {
 		} else {
 			name = filepath.Base(filepath.Dir(file)) + "/" + name
 		}
-		if text != "" && !givenByID.MatchString(text) {
-			text = someRegion.ReplaceAllString(strings.ReplaceAll(text, "us-test-1", region), region)
+		if text != "" && !existingResourceRef.MatchString(text) {
+			text = regionPattern.ReplaceAllString(strings.ReplaceAll(text, "us-test-1", region), region)
 			if !strings.Contains(text, "dnsZone:") && !strings.Contains(text, "type: None") {
-				// moto lists the hosted zones of a name, and not those that come after it.
+				// moto lists only the hosted zones with a given name, not those that sort after it.
 				text = strings.Replace(text, "\nspec:\n", "\nspec:\n  dnsZone: example.com\n", 1)
 			}
-			manifests[name] = someImage.ReplaceAllString(text, image)
+			manifests[name] = amiPattern.ReplaceAllString(text, image)
 		}
 	}
 	return manifests
 }
 
-// TestContractEveryTopologyComesAndGoes makes each of them and ends it, and asks that both worlds are told
-// the same plans.
+// TestContractEveryTopologyComesAndGoes creates and deletes each cluster, and checks that both backends produce the same plans.
 func TestContractEveryTopologyComesAndGoes(t *testing.T) {
-	for name, manifest := range ownTopologies(t) {
+	for name, manifest := range selfContainedManifests(t) {
 		t.Run(name, func(t *testing.T) {
-			told := map[string][][]string{}
-			for where, open := range map[string]func(*testing.T) world{"simulator": simulator, "moto": moto} {
-				t.Run(where, func(t *testing.T) { told[where] = comeAndGo(t, manifest, open(t)) })
+			plans := map[string][][]string{}
+			for backendName, newBackend := range map[string]func(*testing.T) backend{"simulator": newSimulator, "moto": newMoto} {
+				t.Run(backendName, func(t *testing.T) { plans[backendName] = createAndDelete(t, manifest, newBackend(t)) })
 			}
-			if len(told) == 2 && told["moto"] != nil {
-				if d := cmp.Diff(told["simulator"], told["moto"]); d != "" {
-					t.Errorf("another story (-simulator +moto):\n%s", d)
+			if len(plans) == 2 && plans["moto"] != nil {
+				if d := cmp.Diff(plans["simulator"], plans["moto"]); d != "" {
+					t.Errorf("plans differ (-simulator +moto):\n%s", d)
 				}
 			}
 		})
 	}
 }
 
-// mayOnlyApply holds the clients to the policy that is printed for the cluster.
-func (c *cluster) mayOnlyApply() {
+// enforceApplyPolicy restricts the clients to the IAM policy that Quorate generates for the cluster.
+func (c *cluster) enforceApplyPolicy() {
 	c.Helper()
 	policies, err := permissions.Apply(permissions.Scope{Account: "123456789012", Clusters: []permissions.Cluster{
 		{Name: c.want.Name, Region: c.want.Region, Folder: c.want.ConfigBase, DiscoveryStore: c.want.DiscoveryStore(), Topology: c.want.Topology},
@@ -104,17 +103,17 @@ func (c *cluster) mayOnlyApply() {
 	}
 }
 
-func comeAndGo(t *testing.T, manifest string, w world) [][]string {
+func createAndDelete(t *testing.T, manifest string, w backend) [][]string {
 	t.Helper()
-	c := &cluster{T: t, world: w, met: map[string]bool{}}
-	c.read(manifest)
+	c := &cluster{T: t, backend: w, seenDifferences: map[string]bool{}}
+	c.setManifest(manifest)
 	c.name = c.want.Name
 	if w.enforce != nil {
-		c.mayOnlyApply()
+		c.enforceApplyPolicy()
 	}
 	created := c.converge(c.plan)
 	c.want.Policy.Deletion = true
-	ended := c.converge(func(s actual.State) diff.Plan { return diff.Teardown(s.Topology, s.Instances) })
-	c.checkSnapshotsAlone()
-	return [][]string{created, ended}
+	deleted := c.converge(func(s actual.State) diff.Plan { return diff.Teardown(s.Topology, s.Instances) })
+	c.checkOnlySnapshotsRemain()
+	return [][]string{created, deleted}
 }

@@ -20,20 +20,20 @@ import (
 
 const region = "us-east-1"
 
-// image is the one that the example's groups use.
+// image is the image of the examples' instance groups.
 const image = "099720109477/ubuntu/images/hvm-ssd-gp3/ubuntu-noble-24.04-amd64-server-20251001"
 
-// A world is an AWS that the story is told in.
-type world struct {
+// A backend is an AWS implementation that the scenario runs against.
+type backend struct {
 	clients awsapi.Clients
 	now     func() time.Time
-	// settle lets pass the time that the world needs to finish what it is doing.
+	// settle advances time until the backend's asynchronous operations have finished.
 	settle func()
-	// inventory lists by type what is in the account; nil if the world cannot tell.
+	// inventory counts the account's resources by type. It is nil if the backend cannot list them.
 	inventory func() map[string]int
-	// enforce holds the clients to IAM policies; nil if the world has none.
+	// enforce restricts the clients to IAM policies. It is nil if the backend does not evaluate policies.
 	enforce func(documents []byte) error
-	// differences are what the world does unlike AWS.
+	// differences are the backend's known differences from AWS.
 	differences []difference
 }
 
@@ -44,7 +44,7 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-func simulator(t *testing.T) world {
+func newSimulator(t *testing.T) backend {
 	t.Helper()
 	clock := awssim.NewManualClock(time.Date(2026, 8, 1, 12, 0, 0, 0, time.UTC))
 	sim := awssim.New(awssim.Config{Region: region, Clock: clock, Seed: 1})
@@ -64,12 +64,12 @@ func simulator(t *testing.T) world {
 		}
 		return count
 	}
-	return world{
+	return backend{
 		clients: connect(t, url), now: clock.Now, settle: func() { clock.Advance(10 * time.Minute) }, inventory: inventory, enforce: sim.Enforce,
 	}
 }
 
-func moto(t *testing.T) world {
+func newMoto(t *testing.T) backend {
 	t.Helper()
 	clients := connect(t, motoServer.URL(t))
 	clients.CloudWatch = cloudwatch.New(clients.CloudWatch.Options(), func(o *cloudwatch.Options) {
@@ -79,8 +79,8 @@ func moto(t *testing.T) world {
 	if err != nil {
 		t.Fatal(err)
 	}
-	began := time.Now().Truncate(time.Hour) // no window of client tokens ends while a story is played
-	return world{clients: clients, now: func() time.Time { return began }, settle: func() {}, differences: motoDifferences}
+	began := time.Now().Truncate(time.Hour) // a frozen clock, so that no client token window ends during a scenario
+	return backend{clients: clients, now: func() time.Time { return began }, settle: func() {}, differences: motoDifferences}
 }
 
 func connect(t *testing.T, url string) awsapi.Clients {
@@ -89,7 +89,7 @@ func connect(t *testing.T, url string) awsapi.Clients {
 	t.Setenv("AWS_ACCESS_KEY_ID", "AKIDTEST")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
 	clients, err := awsapi.Load(t.Context(), awsapi.Options{
-		// A few attempts, as moto's web server now and then closes a connection too early.
+		// Retry, because moto's web server sometimes closes a connection too early.
 		Region: region, MaxAttempts: 3, Guard: func(context.Context, string) error { return nil }, External: true,
 	})
 	if err != nil {

@@ -13,48 +13,49 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// most is how many lines of a sort are told of a plan: it is the whole of it that the plan command prints.
-const most = 6
+// maxFieldChanges is the number of field changes that a plan summary lists. quorate plan prints all of them.
+const maxFieldChanges = 6
 
-// brief is a plan in a few lines that fit the screen: what is made, by kind; each difference once, however many resources
-// have it; and what a roll does to etcd, zone by zone.
-func brief(p render.Plan) []string {
-	made := map[topology.Kind]int{}
-	differ := map[string]int{}
+// summarizePlan returns a few lines that fit the screen. They list the resources to create by kind, each distinct field change
+// once, and the effect of each rollout stage on etcd.
+func summarizePlan(p render.Plan) []string {
+	created := map[topology.Kind]int{}
+	changeCounts := map[string]int{}
 	var order []string
 	for _, l := range p.Lines {
 		c := l.Change
 		if c.Effect == diff.Create {
-			made[c.Ref.Kind]++
+			created[c.Ref.Kind]++
 		}
 		if _, rolls := c.DrainedGroup(); rolls || c.Effect == diff.Create {
-			continue // the stages tell what is rolled
+			continue // the rollout stages below cover rolled groups
 		}
 		for _, f := range c.Fields {
 			text := fmt.Sprintf("%s %s: %s → %s", c.Ref.Kind, f.Path, cmp.Or(f.Have, "none"), cmp.Or(f.Want, "none"))
-			if differ[text]++; differ[text] == 1 {
+			if changeCounts[text]++; changeCounts[text] == 1 {
 				order = append(order, text)
 			}
 		}
 	}
-	lines := kinds(made)
-	for _, text := range order[:min(most, len(order))] {
-		if n := differ[text]; n > 1 {
+	lines := formatKindCounts(created)
+	for _, text := range order[:min(maxFieldChanges, len(order))] {
+		if n := changeCounts[text]; n > 1 {
 			text = fmt.Sprintf("%d × %s", n, text)
 		}
 		lines = append(lines, text)
 	}
-	if more := len(order) - most; more > 0 {
+	if more := len(order) - maxFieldChanges; more > 0 {
 		lines = append(lines, fmt.Sprintf("and %d more", more))
 	}
 	for i, stage := range p.Rollout.Stages {
-		lines = append(lines, fmt.Sprintf("%d. roll %s%s", i+1, strings.Join(stage.Zones, ", "), margins(stage)))
+		lines = append(lines, fmt.Sprintf("%d. roll %s%s", i+1, strings.Join(stage.Zones, ", "), formatMargins(stage)))
 	}
 	return lines
 }
 
-// margins are the members of etcd before, while and after the stage, told once if all etcd clusters have the same.
-func margins(s render.Stage) string {
+// formatMargins formats the number of etcd members before, during and after the stage. If all etcd clusters have the same
+// numbers, they appear once.
+func formatMargins(s render.Stage) string {
 	var texts []string
 	for _, m := range s.Margins {
 		texts = append(texts, fmt.Sprintf(": etcd has %d, then %d, then %d of %d members", m.Before, m.During, m.After, m.Voters))
@@ -62,17 +63,17 @@ func margins(s render.Stage) string {
 	return strings.Join(slices.Compact(texts), "")
 }
 
-// kinds are the most numerous first, in one line.
-func kinds(made map[topology.Kind]int) []string {
-	if len(made) == 0 {
+// formatKindCounts returns one line that counts the resources by kind, most frequent first. It returns nil if there are none.
+func formatKindCounts(created map[topology.Kind]int) []string {
+	if len(created) == 0 {
 		return nil
 	}
-	all := slices.SortedFunc(maps.Keys(made), func(a, b topology.Kind) int {
-		return cmp.Or(cmp.Compare(made[b], made[a]), cmp.Compare(a, b))
+	all := slices.SortedFunc(maps.Keys(created), func(a, b topology.Kind) int {
+		return cmp.Or(cmp.Compare(created[b], created[a]), cmp.Compare(a, b))
 	})
 	var counts []string
 	for _, k := range all {
-		counts = append(counts, fmt.Sprintf("%d %s", made[k], k))
+		counts = append(counts, fmt.Sprintf("%d %s", created[k], k))
 	}
 	return []string{printable.JoinFirst(counts, 3, ", ")}
 }

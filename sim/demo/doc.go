@@ -4,5 +4,5 @@
 // control plane while a client writes, and changes AWS by hand so that Quorate corrects the drift.
 //
 // Start with story.go, which lists these steps. world.go sets up the region. writer.go records the acknowledged writes, and
-// watcher.go the lowest number of healthy members.
+// watcher.go records the lowest number of healthy members.
 package demo

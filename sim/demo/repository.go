@@ -16,14 +16,13 @@ import (
 	"github.com/quorate/quorate/desired"
 )
 
-// repository is a bare repository, as a Git host has it, and a clone that an author
-// works in.
+// repository is a bare repository, like that of a Git host, and an author's clone of it.
 type repository struct {
 	origin, clone string
 	work          *git.Repository
 }
 
-// newRepository makes both below dir. It needs no git on the instance.
+// newRepository creates the bare repository and the clone in dir. It does not need the git command.
 func newRepository(dir string) (*repository, error) {
 	r := &repository{origin: filepath.Join(dir, "origin.git"), clone: filepath.Join(dir, "clusters")}
 	main := git.PlainInitOptions{Bare: true, InitOptions: git.InitOptions{DefaultBranch: plumbing.Main}}
@@ -49,7 +48,7 @@ func newRepository(dir string) (*repository, error) {
 	return r, work.SetConfig(config)
 }
 
-// push writes a file, commits it and pushes.
+// push writes the manifest, commits it and pushes the commit.
 func (r *repository) push(content, message string) error {
 	full := filepath.Join(r.clone, manifestPath)
 	if err := os.MkdirAll(filepath.Dir(full), 0o755); err != nil {
@@ -75,8 +74,8 @@ func (r *repository) push(content, message string) error {
 	return nil
 }
 
-// problems are those of the manifest at a commit; none if the clone does not have it.
-func (r *repository) problems(hash string, schemaOf desired.SchemaFunc) []desired.Problem {
+// validateCommit returns the problems in the manifest at a commit. It returns none if the clone does not have the commit.
+func (r *repository) validateCommit(hash string, schemaOf desired.SchemaFunc) []desired.Problem {
 	commit, err := r.work.CommitObject(plumbing.NewHash(hash))
 	if err != nil {
 		return nil
@@ -99,13 +98,13 @@ var (
 	machineType  = regexp.MustCompile(`(?m)^([ \t]*machineType:[ \t]*)\S+[ \t]*$`)
 )
 
-// withControlPlaneType edits the manifest as a person would: another instance type in every
-// instance group of the control plane.
-func withControlPlaneType(manifest, instance string) string {
+// withControlPlaneType returns the manifest with another instance type in every control-plane instance group. It edits the text,
+// as a user would.
+func withControlPlaneType(manifest, instanceType string) string {
 	documents := documentEnd.Split(manifest, -1)
 	for i, d := range documents {
 		if controlPlane.MatchString(d) {
-			documents[i] = machineType.ReplaceAllString(d, "${1}"+instance)
+			documents[i] = machineType.ReplaceAllString(d, "${1}"+instanceType)
 		}
 	}
 	return strings.Join(documents, "---")

@@ -15,66 +15,68 @@ import (
 const (
 	// columns is the default width of a terminal.
 	columns = 80
-	// margin holds the time since the beginning, and what belongs to the same sentence is below it.
+	// margin is the width of the column for the elapsed time. Continuation lines are indented by it.
 	margin = 8
 )
 
-// screen is where the story is told, in lines that fit a terminal. What is waited for stands on one line at the foot,
-// and is written over; without a terminal it is left out. Its methods may be called from several goroutines.
+// screen prints the demo's output in lines that fit a terminal. On a terminal, the last line shows the current wait reason, and
+// is overwritten by later output. Its methods are safe for concurrent use.
 type screen struct {
 	out   io.Writer
 	live  bool
 	began time.Time
 
 	mu      sync.Mutex
-	waiting bool // the last line is what is waited for
+	waiting bool // the last line is a wait reason
 }
 
-// chapter begins a part of the story.
-func (s *screen) chapter(title string) {
+// printHeading prints the title of a step of the demo.
+func (s *screen) printHeading(title string) {
 	s.print("\n" + wrap("── ", title))
 }
 
-// tell says a sentence, and when.
-func (s *screen) tell(format string, args ...any) {
-	s.print(wrap(s.clock(), fmt.Sprintf(format, args...)))
+// logf prints a message with the elapsed time.
+func (s *screen) logf(format string, args ...any) {
+	s.print(wrap(s.formatElapsed(), fmt.Sprintf(format, args...)))
 }
 
-// list puts lines below the sentence that was told last.
-func (s *screen) list(lines []string) {
+// printList prints indented lines below the last message.
+func (s *screen) printList(lines []string) {
 	for _, line := range lines {
 		s.print(strings.Repeat(" ", margin+2) + printable.Shorten(line, columns-margin-2))
 	}
 }
 
-// wait says what is waited for now.
-func (s *screen) wait(reason string) {
+// showWaiting shows the current wait reason, if the output is a terminal.
+func (s *screen) showWaiting(reason string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.live && reason != "" {
-		fmt.Fprint(s.out, erase, s.clock(), "… ", printable.Shorten(reason, columns-margin-3))
+		fmt.Fprint(s.out, eraseLine, s.formatElapsed(), "… ", printable.Shorten(reason, columns-margin-3))
 		s.waiting = true
 	}
 }
 
-// erase takes the line away that the cursor is on (ECMA-48, erase in line).
-const erase = "\r\x1b[K"
+// eraseLine clears the line that the cursor is on (ECMA-48, erase in line).
+const eraseLine = "\r\x1b[K"
 
 func (s *screen) print(text string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.waiting {
-		fmt.Fprint(s.out, erase)
+		fmt.Fprint(s.out, eraseLine)
 		s.waiting = false
 	}
 	fmt.Fprintln(s.out, text)
 }
 
-func (s *screen) clock() string { return fmt.Sprintf("%5.0fs  ", time.Since(s.began).Seconds()) }
+func (s *screen) formatElapsed() string {
+	return fmt.Sprintf("%5.0fs  ", time.Since(s.began).Seconds())
+}
 
-// wrap breaks a text between words, and puts what follows below its beginning.
-func wrap(first, text string) string {
-	indent := len([]rune(first))
+// wrap wraps text at word boundaries. The first line starts with prefix, and the other lines are indented to match.
+func wrap(prefix, text string) string {
+	indent := len([]rune(prefix))
 	text = wordwrap.WrapString(text, uint(columns-indent))
-	return first + strings.ReplaceAll(text, "\n", "\n"+strings.Repeat(" ", indent))
+	return prefix + strings.ReplaceAll(text, "\n", "\n"+strings.Repeat(" ", indent))
 }

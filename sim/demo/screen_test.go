@@ -15,15 +15,15 @@ func TestTheStoryFitsATerminal(t *testing.T) {
 	var out strings.Builder
 	s := screen{out: &out, live: true, began: time.Now()}
 	long := strings.Repeat("a reason that goes on ", 12)
-	s.chapter(long)
-	s.tell("%s", long)
-	s.wait(long)
-	s.wait(long)
-	s.list([]string{strings.Repeat("x", 200)})
+	s.printHeading(long)
+	s.logf("%s", long)
+	s.showWaiting(long)
+	s.showWaiting(long)
+	s.printList([]string{strings.Repeat("x", 200)})
 	for line := range strings.SplitSeq(out.String(), "\n") {
-		for shown := range strings.SplitSeq(line, erase) {
+		for shown := range strings.SplitSeq(line, eraseLine) {
 			if n := utf8.RuneCountInString(shown); n > columns {
-				t.Errorf("%d columns: %s", n, shown)
+				t.Errorf("a line has %d columns, want it to fit the terminal: %s", n, shown)
 			}
 		}
 	}
@@ -33,16 +33,16 @@ func TestWhatIsWaitedForIsWrittenOverAndOnlyOnATerminal(t *testing.T) {
 	for _, live := range []bool{true, false} {
 		var out strings.Builder
 		s := screen{out: &out, live: live, began: time.Now()}
-		s.wait("for one")
-		s.wait("for another")
-		s.tell("done")
-		left := []string{}
+		s.showWaiting("for one")
+		s.showWaiting("for another")
+		s.logf("done")
+		visible := []string{}
 		for line := range strings.SplitSeq(out.String(), "\n") {
-			left = append(left, line[strings.LastIndex(line, erase)+1:])
+			visible = append(visible, line[strings.LastIndex(line, eraseLine)+1:])
 		}
-		text := strings.Join(left, "\n")
+		text := strings.Join(visible, "\n")
 		if strings.Contains(text, "for ") || !strings.Contains(text, "done") || strings.Contains(out.String(), "for one") != live {
-			t.Errorf("live %v: %q", live, out.String())
+			t.Errorf("live = %v: output = %q, want wait reasons only on a terminal, and overwritten by the last message", live, out.String())
 		}
 	}
 }
@@ -67,7 +67,7 @@ func TestAPlanIsToldInAFewLines(t *testing.T) {
 1. roll a: etcd has 3, then 2, then 3 of 3 members
 2. roll b: etcd has 3, then 2, then 3 of 3 members
 3. roll c: etcd has 3, then 2, then 3 of 3 members`
-	if got := strings.Join(brief(p), "\n"); got != want {
+	if got := strings.Join(summarizePlan(p), "\n"); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
 }

@@ -21,86 +21,85 @@ import (
 	"github.com/quorate/quorate/sync/schedule"
 )
 
-// Config is what the story is played with.
+// Config configures the demo.
 type Config struct {
-	// Out is where the story is told, and Live is set if it is a terminal.
+	// Out receives the demo's output. Live is set if Out is a terminal.
 	Out  io.Writer
 	Live bool
-	// Manifest is the cluster to build: an HA cluster in the kops form.
+	// Manifest is the kops manifest of the highly available cluster to create.
 	Manifest []byte
 	// Serve runs the service until its context ends.
-	Serve func(ctx context.Context, s Serving) error
-	// Plan observes AWS once more, apart from the service.
+	Serve func(ctx context.Context, d Serving) error
+	// Plan observes AWS and plans the cluster, independently of the service.
 	Plan func(ctx context.Context, c desired.Cluster) (reconcile.Planned, error)
-	// Stay keeps everything up after the story, until the context ends.
+	// Stay keeps the environment running after the last step, until the context ends.
 	Stay bool
 }
 
-// Serving is what the service is to be run with.
+// Serving is the configuration with which [Config.Serve] must run the service.
 type Serving struct {
 	Repository string
 	Path       string
-	State      string // a folder of its own
+	State      string // the service's state directory
 	Pace       schedule.Config
 	Dial       func(ctx context.Context, network, address string) (net.Conn, error)
 	OnPlan     func(reconcile.Planned)
 	Progress   func(cluster string, o apply.Outcome)
 	OnResult   func(schedule.Reason, desired.Cluster, reconcile.Result)
 	OnStatus   func(commitstatus.Status)
-	// OnPages hears at which address the service shows its pages.
+	// OnPages is called with the URL of the web UI.
 	OnPages func(url string)
 }
 
-// story is the play while it goes on.
-type story struct {
+// runner holds the state of a running demo.
+type runner struct {
 	screen
-	cfg   Config
-	stage *stage
+	cfg Config
+	env *environment
 
-	mu      sync.Mutex
-	rolled  []string
-	drifted map[string]bool // by reference; nil until drift is expected
-	results chan result
-	planned map[string]bool               // what plans were told to change since the last time that nothing was left
-	fates   map[string]commitstatus.State // by commit and context
-	yours   bool                          // the story is over, and users make the commits
+	mu           sync.Mutex
+	rolled       []string
+	drifted      map[string]bool // by reference; nil until drift is expected
+	results      chan result
+	planned      map[string]bool               // the changes printed since the cluster last converged
+	statusStates map[string]commitstatus.State // by commit and context
+	interactive  bool                          // the scripted steps are done, and the user makes the commits
 }
 
-// result is the end of one reconcile, as the service tells it.
+// result is the result of one reconcile, as the service reports it.
 type result struct {
 	reason  schedule.Reason
 	cluster desired.Cluster
 	reconcile.Result
 }
 
-// creationReadLag is how stale reads are while the cluster is created, at AWS's pace. It ends then, because a region
-// copies its state at every change for as long as reads are stale.
+// creationReadLag is how stale reads are, in simulated time, while the cluster is created. Stale reads are turned off afterwards,
+// because they make the region copy its state at every change.
 const creationReadLag = 10 * time.Second
 
-// chapterLimit is when the story gives up waiting for the service.
-const chapterLimit = 5 * time.Minute
+// waitTimeout limits each wait for the service.
+const waitTimeout = 5 * time.Minute
 
-// Run plays the story and returns what it showed. The error is for what kept it from
-// being played to its end.
+// Run runs the demo and returns its summary. It returns an error if the demo could not run to the end.
 func Run(ctx context.Context, cfg Config) (Summary, error) {
-	s := &story{screen: screen{out: cfg.Out, live: cfg.Live, began: time.Now()}, cfg: cfg, planned: map[string]bool{}, fates: map[string]commitstatus.State{}, results: make(chan result, 1000)}
-	stage, err := build(ctx)
+	d := &runner{screen: screen{out: cfg.Out, live: cfg.Live, began: time.Now()}, cfg: cfg, planned: map[string]bool{}, statusStates: map[string]commitstatus.State{}, results: make(chan result, 1000)}
+	env, err := newEnvironment(ctx)
 	if err != nil {
 		return Summary{}, err
 	}
-	defer stage.close()
-	s.stage = stage
+	defer env.close()
+	d.env = env
 
 	ctx, stop := context.WithCancel(ctx)
-	if err := s.restrict(); err != nil {
+	if err := d.enforceIAMPolicy(); err != nil {
 		stop()
 		return Summary{}, err
 	}
 	served := make(chan error, 1)
-	go func() { served <- cfg.Serve(ctx, s.serving()) }()
-	summary, err := s.play(ctx)
+	go func() { served <- cfg.Serve(ctx, d.serviceConfig()) }()
+	summary, err := d.runSteps(ctx)
 	if err == nil && cfg.Stay {
-		s.stay(ctx)
+		d.runInteractive(ctx)
 	}
 	stop()
 	if serveErr := <-served; err == nil {
@@ -109,22 +108,22 @@ func Run(ctx context.Context, cfg Config) (Summary, error) {
 	return summary, err
 }
 
-func (s *story) serving() Serving {
+func (d *runner) serviceConfig() Serving {
 	return Serving{
-		Repository: s.stage.repo.origin, Path: "clusters", State: s.stage.dir + "/state", Dial: s.stage.dial,
-		// Everything is quick here: AWS runs faster, so its clients poll more often.
+		Repository: d.env.repo.origin, Path: "clusters", State: d.env.dir + "/state", Dial: d.env.dial,
+		// The simulated region is faster than AWS, so the service polls more often.
 		Pace:     schedule.Config{Poll: 200 * time.Millisecond, WaitInterval: 250 * time.Millisecond, Drift: "@every 2s", DriftJitter: time.Millisecond, FirstRetry: 500 * time.Millisecond},
-		OnPlan:   s.onPlan,
-		Progress: s.progress,
-		OnResult: func(reason schedule.Reason, c desired.Cluster, r reconcile.Result) { s.results <- result{reason, c, r} },
-		OnStatus: s.onStatus,
-		OnPages:  func(url string) { s.tell("Pages that show all of it as it happens: %s", url) },
+		OnPlan:   d.onPlan,
+		Progress: d.onStep,
+		OnResult: func(reason schedule.Reason, c desired.Cluster, r reconcile.Result) { d.results <- result{reason, c, r} },
+		OnStatus: d.onStatus,
+		OnPages:  func(url string) { d.logf("Pages that show all of it as it happens: %s", url) },
 	}
 }
 
-// restrict lets no caller do more in AWS than the policy for applying allows.
-func (s *story) restrict() error {
-	clusters, _ := desired.Build([]desired.File{{Name: manifestPath, Data: s.cfg.Manifest}})
+// enforceIAMPolicy restricts all callers of the region to the IAM policy that quorate iam-policy --apply prints.
+func (d *runner) enforceIAMPolicy() error {
+	clusters, _ := desired.Build([]desired.File{{Name: manifestPath, Data: d.cfg.Manifest}})
 	scope := permissions.Scope{Account: "123456789012"}
 	for _, c := range clusters {
 		scope.Clusters = append(scope.Clusters, permissions.Cluster{Name: c.Name, Region: c.Region, Folder: c.ConfigBase, Images: c.Images(), Topology: c.Topology})
@@ -137,142 +136,142 @@ func (s *story) restrict() error {
 	if err := permissions.Write(&documents, policies...); err != nil {
 		return err
 	}
-	return s.stage.region.Enforce(documents.Bytes())
+	return d.env.region.Enforce(documents.Bytes())
 }
 
-func (s *story) play(ctx context.Context) (Summary, error) {
-	s.tell("A simulated AWS region answers at %s. Its clients may do what quorate iam-policy --apply prints, and no more.", s.stage.url)
+func (d *runner) runSteps(ctx context.Context) (Summary, error) {
+	d.logf("A simulated AWS region answers at %s. Its clients may do what quorate iam-policy --apply prints, and no more.", d.env.url)
 
-	s.chapter("Commit a cluster: three control-plane nodes in three zones, three workers")
-	manifest := string(s.cfg.Manifest)
-	s.stage.region.SetStaleReads(creationReadLag)
-	if err := s.stage.repo.push(manifest, "Add the ha cluster"); err != nil {
+	d.printHeading("Commit a cluster: three control-plane nodes in three zones, three workers")
+	manifest := string(d.cfg.Manifest)
+	d.env.region.SetStaleReads(creationReadLag)
+	if err := d.env.repo.push(manifest, "Add the ha cluster"); err != nil {
 		return Summary{}, err
 	}
-	built, err := s.until(ctx, "the cluster is built", func(r result) bool { return r.Status.Converged })
+	built, err := d.awaitResult(ctx, "the cluster is built", func(r result) bool { return r.Status.Converged })
 	if err != nil {
 		return Summary{}, err
 	}
-	s.stage.region.SetStaleReads(0)
-	s.tell("Converged: %d resources, etcd main and events have three voting members each.", built.Planned.State.Topology.Len())
+	d.env.region.SetStaleReads(0)
+	d.logf("Converged: %d resources, etcd main and events have three voting members each.", built.Planned.State.Topology.Len())
 
-	witnesses, err := s.stage.witness(ctx)
+	etcdMonitors, err := d.env.startMonitors(ctx)
 	if err != nil {
 		return Summary{}, err
 	}
-	defer witnesses.close()
+	defer etcdMonitors.close()
 
-	s.chapter("Commit another instance type for them, while a client writes to etcd")
+	d.printHeading("Commit another instance type for them, while a client writes to etcd")
 	manifest = withControlPlaneType(manifest, "m5.large")
-	if err := s.stage.repo.push(manifest, "Give the control-plane nodes m5.large"); err != nil {
+	if err := d.env.repo.push(manifest, "Give the control-plane nodes m5.large"); err != nil {
 		return Summary{}, err
 	}
-	if _, err := s.until(ctx, "the control-plane nodes are rolled", func(r result) bool { return r.Status.Converged && len(s.zones()) == 3 }); err != nil {
+	if _, err := d.awaitResult(ctx, "the control-plane nodes are rolled", func(r result) bool { return r.Status.Converged && len(d.rolledZones()) == 3 }); err != nil {
 		return Summary{}, err
 	}
-	s.tell("Rolled one zone at a time: %s.", strings.Join(s.zones(), ", "))
+	d.logf("Rolled one zone at a time: %s.", strings.Join(d.rolledZones(), ", "))
 
-	if manifest, err = s.loseZone(ctx, manifest); err != nil {
+	if manifest, err = d.loseZone(ctx, manifest); err != nil {
 		return Summary{}, err
 	}
 
-	s.chapter("An operator deletes a security-group rule and workers by hand")
-	s.expectDrift()
-	drifted, err := s.stage.vandalise(ctx, built.Planned.State.Bindings, built.Planned.Cluster)
+	d.printHeading("An operator deletes a security-group rule and workers by hand")
+	d.expectDrift()
+	drifted, err := d.env.injectDrift(ctx, built.Planned.State.Bindings, built.Planned.Cluster)
 	if err != nil {
 		return Summary{}, err
 	}
 	for _, what := range drifted {
-		s.tell("By hand: %s.", what)
+		d.logf("By hand: %s.", what)
 	}
-	whole := func(r result) bool { return r.Status.Converged && len(s.drift()) >= len(drifted) }
-	if _, err := s.until(ctx, "the drift is corrected", whole); err != nil {
+	isCorrected := func(r result) bool { return r.Status.Converged && len(d.driftedRefs()) >= len(drifted) }
+	if _, err := d.awaitResult(ctx, "the drift is corrected", isCorrected); err != nil {
 		return Summary{}, err
 	}
-	s.tell("Found and corrected:")
-	s.list(s.drift())
-	return s.sum(ctx, built.cluster, manifest, witnesses)
+	d.logf("Found and corrected:")
+	d.printList(d.driftedRefs())
+	return d.runFinalCheck(ctx, built.cluster, manifest, etcdMonitors)
 }
 
-// sum observes once more and asks the witnesses.
-func (s *story) sum(ctx context.Context, c desired.Cluster, manifest string, w *witnesses) (Summary, error) {
-	s.chapter("The last check")
-	written, watched, err := w.testify(ctx)
+// runFinalCheck stops the monitors, plans the cluster again, and prints and returns the summary.
+func (d *runner) runFinalCheck(ctx context.Context, c desired.Cluster, manifest string, m *monitors) (Summary, error) {
+	d.printHeading("The last check")
+	writes, etcdSummaries, err := m.stopAndSummarize(ctx)
 	if err != nil {
 		return Summary{}, err
 	}
-	// The service has moved the manifest on; the last observation uses what it says now.
+	// The manifest has changed during the demo, so plan with its latest version.
 	files := []desired.File{{Name: manifestPath, Data: []byte(manifest)}}
 	clusters, _ := desired.Build(files)
-	planned, err := s.cfg.Plan(ctx, clusters[0])
+	planned, err := d.cfg.Plan(ctx, clusters[0])
 	if err != nil {
 		return Summary{}, err
 	}
 	remaining := 0
-	for _, ref := range s.drift() {
+	for _, ref := range d.driftedRefs() {
 		if slices.ContainsFunc(planned.Plan.Changes, func(c diff.Change) bool { return c.Ref.String() == ref }) {
 			remaining++
 		}
 	}
-	found := s.drift()
+	found := d.driftedRefs()
 	summary := Summary{Clusters: []ClusterSummary{{
-		Name: c.Name, Converged: planned.Plan.Empty(), Resources: planned.State.Topology.Len(), Etcd: watched, Rolled: s.zones(), Zones: memberZones(planned.State.Topology),
-		Writes: written, Drift: DriftSummary{Found: len(found), Corrected: len(found) - remaining, Refs: found},
-		Calls: s.stage.calls(), FinalChanges: len(planned.Plan.Changes),
+		Name: c.Name, Converged: planned.Plan.Empty(), Resources: planned.State.Topology.Len(), Etcd: etcdSummaries, Rolled: d.rolledZones(), Zones: memberZones(planned.State.Topology),
+		Writes: writes, Drift: DriftSummary{Found: len(found), Corrected: len(found) - remaining, Refs: found},
+		Calls: d.env.countCalls(), FinalChanges: len(planned.Plan.Changes),
 	}}}
-	summary.judge(s.began)
-	s.tellSummary(summary)
+	summary.evaluate(d.began)
+	d.printSummary(summary)
 	return summary, nil
 }
 
-// until waits for a reconcile that satisfies the condition.
-func (s *story) until(ctx context.Context, what string, enough func(result) bool) (result, error) {
-	ctx, cancel := context.WithTimeout(ctx, chapterLimit)
+// awaitResult waits for a reconcile that satisfies the condition.
+func (d *runner) awaitResult(ctx context.Context, what string, matches func(result) bool) (result, error) {
+	ctx, cancel := context.WithTimeout(ctx, waitTimeout)
 	defer cancel()
 	last := ""
 	for {
 		select {
 		case <-ctx.Done():
 			return result{}, fmt.Errorf("waiting until %s: %w; the last thing known is: %s", what, ctx.Err(), last)
-		case r := <-s.results:
+		case r := <-d.results:
 			if r.Err != nil {
 				last = r.Err.Error()
 			} else if reason := r.Report.Reason(); reason != "" {
 				last = reason
-				s.wait(reason)
+				d.showWaiting(reason)
 			}
-			s.noteDrift(r)
+			d.recordDrift(r)
 			if r.Status.Converged {
-				s.done()
+				d.resetPlanned()
 			}
-			if enough(r) {
+			if matches(r) {
 				return r, nil
 			}
 		}
 	}
 }
 
-// noteDrift remembers what reconciles found that no commit asked for.
-func (s *story) noteDrift(r result) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.drifted == nil {
-		return // nothing has been touched yet
+// recordDrift records the changes in a reconcile's plan as drift, once expectDrift has been called.
+func (d *runner) recordDrift(r result) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.drifted == nil {
+		return // no drift is expected yet
 	}
 	for _, c := range r.Planned.Plan.Changes {
-		s.drifted[c.Ref.String()] = true
+		d.drifted[c.Ref.String()] = true
 	}
 }
 
-// expectDrift begins to count changes as drift: from here on nothing is committed.
-func (s *story) expectDrift() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.drifted = map[string]bool{}
+// expectDrift starts to count planned changes as drift. The demo makes no commits after calling it.
+func (d *runner) expectDrift() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.drifted = map[string]bool{}
 }
 
-func (s *story) drift() []string {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return slices.Sorted(maps.Keys(s.drifted))
+func (d *runner) driftedRefs() []string {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return slices.Sorted(maps.Keys(d.drifted))
 }

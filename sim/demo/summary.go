@@ -5,23 +5,23 @@ import (
 	"time"
 )
 
-// Summary is what the story showed.
+// Summary is the result of the demo.
 type Summary struct {
-	OK       bool             `json:"ok"` // everything below is as it must be
+	OK       bool             `json:"ok"` // every check succeeded
 	Problems []string         `json:"problems"`
 	Seconds  float64          `json:"seconds"` // wall time
 	Clusters []ClusterSummary `json:"clusters"`
 }
 
-// ClusterSummary is the end of the story for one cluster.
+// ClusterSummary is the result for one cluster.
 type ClusterSummary struct {
 	Name      string        `json:"name"`
 	Converged bool          `json:"converged"`
 	Resources int           `json:"resources"`
 	Etcd      []EtcdSummary `json:"etcd"`
-	// Rolled lists the control-plane zones in the order in which they were taken out.
+	// Rolled lists the control-plane zones in the order in which they were rolled.
 	Rolled []string `json:"rolled"`
-	// Zones are those that have a member of etcd at the end.
+	// Zones are the zones that have an etcd member at the end.
 	Zones  []string     `json:"zones"`
 	Writes WriteSummary `json:"writes"`
 	Drift  DriftSummary `json:"drift"`
@@ -30,21 +30,20 @@ type ClusterSummary struct {
 	FinalChanges int `json:"finalChanges"`
 }
 
-// EtcdSummary is one etcd cluster at the end, and at its worst.
+// EtcdSummary is the final and the worst health of one etcd cluster.
 type EtcdSummary struct {
 	Name    string `json:"name"`
 	Members int    `json:"members"`
 	Healthy int    `json:"healthy"`
-	// SmallestHealthy is the fewest members ever seen healthy at once, from the
-	// moment all were up.
+	// SmallestHealthy is the lowest number of members that were healthy at the same time, since all of them first were.
 	SmallestHealthy int `json:"smallestHealthy"`
 }
 
-// WriteSummary tells how the client fared that kept writing to etcd main.
+// WriteSummary is the result of the client that kept writing to etcd main.
 type WriteSummary struct {
 	Attempted int `json:"attempted"`
 	Failed    int `json:"failed"`
-	// Lost are writes that were acknowledged and not found afterwards.
+	// Lost counts the writes that were acknowledged but not found afterwards.
 	Lost         int     `json:"lost"`
 	LongestStall float64 `json:"longestStallSeconds"`
 }
@@ -56,8 +55,8 @@ type DriftSummary struct {
 	Refs      []string `json:"refs"`
 }
 
-// judge lists everything that is not as it must be.
-func (s *Summary) judge(began time.Time) {
+// evaluate sets Seconds, Problems and OK.
+func (s *Summary) evaluate(began time.Time) {
 	s.Seconds = time.Since(began).Round(time.Millisecond).Seconds()
 	for _, c := range s.Clusters {
 		s.Problems = append(s.Problems, c.problems()...)
@@ -70,22 +69,22 @@ func (s *Summary) judge(began time.Time) {
 
 func (c ClusterSummary) problems() []string {
 	var found []string
-	must := func(ok bool, sentence string) {
+	require := func(ok bool, problem string) {
 		if !ok {
-			found = append(found, c.Name+": "+sentence)
+			found = append(found, c.Name+": "+problem)
 		}
 	}
-	must(c.Converged, "it did not converge")
-	must(c.FinalChanges == 0, "the last check found changes")
-	must(c.Writes.Attempted > 0, "the client wrote nothing")
-	must(c.Writes.Failed == 0, "writes failed")
-	must(c.Writes.Lost == 0, "acknowledged writes were lost")
-	must(len(c.Rolled) == 3, "not every zone was rolled exactly once")
-	must(slices.Contains(c.Zones, spareZone) && !slices.Contains(c.Zones, lostZone), "the control-plane node did not leave the lost zone")
-	must(c.Drift.Found > 0 && c.Drift.Found == c.Drift.Corrected, "drift was not found, or not corrected")
+	require(c.Converged, "it did not converge")
+	require(c.FinalChanges == 0, "the last check found changes")
+	require(c.Writes.Attempted > 0, "the client wrote nothing")
+	require(c.Writes.Failed == 0, "writes failed")
+	require(c.Writes.Lost == 0, "acknowledged writes were lost")
+	require(len(c.Rolled) == 3, "not every zone was rolled exactly once")
+	require(slices.Contains(c.Zones, spareZone) && !slices.Contains(c.Zones, lostZone), "the control-plane node did not leave the lost zone")
+	require(c.Drift.Found > 0 && c.Drift.Found == c.Drift.Corrected, "drift was not found, or not corrected")
 	for _, e := range c.Etcd {
-		must(e.Healthy == e.Members, "etcd "+e.Name+" is not whole at the end")
-		must(e.SmallestHealthy*2 > e.Members, "etcd "+e.Name+" was without a majority")
+		require(e.Healthy == e.Members, "etcd "+e.Name+" is not whole at the end")
+		require(e.SmallestHealthy*2 > e.Members, "etcd "+e.Name+" was without a majority")
 	}
 	return found
 }

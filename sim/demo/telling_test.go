@@ -12,15 +12,15 @@ import (
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 )
 
-// printed receives each paragraph of the screen as one line.
-type printed chan string
+// outputLines receives each paragraph of the screen as one line.
+type outputLines chan string
 
-func (p printed) Write(text []byte) (int, error) {
+func (p outputLines) Write(text []byte) (int, error) {
 	p <- strings.Join(strings.Fields(string(text)), " ")
 	return len(text), nil
 }
 
-func (p printed) await(ctx context.Context, t *testing.T, pattern string) {
+func (p outputLines) await(ctx context.Context, t *testing.T, pattern string) {
 	t.Helper()
 	want := regexp.MustCompile(pattern)
 	for line := ""; !want.MatchString(line); t.Log(line) {
@@ -32,7 +32,7 @@ func (p printed) await(ctx context.Context, t *testing.T, pattern string) {
 	}
 }
 
-// A status has no room for every problem of a commit, so the demo reads them from the repository.
+// A commit status is too short to list every problem, so the demo reads the problems from the repository.
 func TestAfterTheStoryTheDemoReportsTheUsersCommits(t *testing.T) {
 	check := func(err error) {
 		t.Helper()
@@ -42,19 +42,19 @@ func TestAfterTheStoryTheDemoReportsTheUsersCommits(t *testing.T) {
 	}
 	repo, err := newRepository(t.TempDir())
 	check(err)
-	out := make(printed, 100)
-	s := &story{screen: screen{out: out}, stage: &stage{repo: repo, schema: sketchtest.Schema(t)}, fates: map[string]commitstatus.State{}}
+	out := make(outputLines, 100)
+	s := &runner{screen: screen{out: out}, env: &environment{repo: repo, schema: sketchtest.Schema(t)}, statusStates: map[string]commitstatus.State{}}
 	post := func(state commitstatus.State) string {
 		head, err := repo.work.Head()
 		check(err)
-		s.serving().OnStatus(commitstatus.Status{Commit: head.Hash().String(), Context: "quorate/apply/ha.example.com", State: state})
+		s.serviceConfig().OnStatus(commitstatus.Status{Commit: head.Hash().String(), Context: "quorate/apply/ha.example.com", State: state})
 		return head.Hash().String()[:7]
 	}
 	var running sync.WaitGroup
 	defer running.Wait()
-	ctx, stop := context.WithTimeout(t.Context(), chapterLimit)
+	ctx, stop := context.WithTimeout(t.Context(), waitTimeout)
 	defer stop()
-	running.Go(func() { s.stay(ctx) })
+	running.Go(func() { s.runInteractive(ctx) })
 	out.await(ctx, t, "git push")
 
 	check(repo.push("apiVersion: kops.k8s.io/v1alpha2\nkind: Cluster\nmetadata:\n  name: a: b\n", "Break it"))

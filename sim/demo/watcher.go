@@ -13,39 +13,39 @@ import (
 )
 
 const (
-	watchPause = 100 * time.Millisecond
-	// askLimit is how late a member may answer on a busy computer.
-	askLimit = 3 * time.Second
-	// lastProbes is how often the last check asks before it reports a missing member.
-	lastProbes = 5
+	probeInterval = 100 * time.Millisecond
+	// probeTimeout allows for a slow response on a busy host.
+	probeTimeout = 3 * time.Second
+	// maxFinalProbes is how many times the final check probes before it reports a missing member.
+	maxFinalProbes = 5
 )
 
-// watcher asks every member of one etcd cluster over and over, and remembers the
-// fewest that were healthy at once.
+// watcher repeatedly probes every member of one etcd cluster, and records the lowest number that were healthy at the same time.
 type watcher struct {
 	name      string
 	endpoints []string
 	client    *clientv3.Client
 	dial      func(ctx context.Context, network, address string) (net.Conn, error)
 
-	mu       sync.Mutex
-	complete bool // all were healthy once: from then on it counts
-	smallest int
+	mu            sync.Mutex
+	sawAllHealthy bool // minHealthy counts only from the time when all members were healthy
+	minHealthy    int
 }
 
-// A probe counts the members of one round by their answers. One that does not answer in time is neither healthy nor missing.
-type probe struct{ healthy, unknown int }
+// A probeResult counts the members by their response to one probe. A member that times out is unknown: neither healthy nor
+// missing.
+type probeResult struct{ healthy, unknown int }
 
-// mayBeHealthy is the number of members that are not known to be missing.
-func (p probe) mayBeHealthy() int { return p.healthy + p.unknown }
+// mayBeHealthy returns the number of members that are not known to be missing.
+func (p probeResult) mayBeHealthy() int { return p.healthy + p.unknown }
 
 // run watches until ctx ends.
 func (w *watcher) run(ctx context.Context) {
 	for ctx.Err() == nil {
 		p := w.probeMembers(ctx)
 		if 2*p.mayBeHealthy() <= len(w.endpoints) {
-			// Members are asked side by side, and one may have recovered when the next one went. A majority that is
-			// lost is still lost a moment later.
+			// The probes are not simultaneous, so one member may have recovered just before the next one stopped. Probe again: a
+			// real loss of quorum is still there a moment later.
 			if again := w.probeMembers(ctx); again.mayBeHealthy() > p.mayBeHealthy() {
 				p = again
 			}
@@ -53,12 +53,12 @@ func (w *watcher) run(ctx context.Context) {
 		if ctx.Err() == nil {
 			w.record(p)
 		}
-		pause(ctx, watchPause)
+		sleep(ctx, probeInterval)
 	}
 }
 
-func (w *watcher) probeMembers(ctx context.Context) (p probe) {
-	ctx, cancel := context.WithTimeout(ctx, askLimit)
+func (w *watcher) probeMembers(ctx context.Context) (p probeResult) {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	var mu sync.Mutex
 	var all sync.WaitGroup
@@ -79,16 +79,17 @@ func (w *watcher) probeMembers(ctx context.Context) (p probe) {
 	return p
 }
 
-// hasExpired does not wait for the timer of ctx: a connection's own deadline can fire first.
+// hasExpired reports whether the deadline of ctx has been reached. ctx.Err may still be nil, because a connection's own deadline
+// can fire before the context's timer.
 func hasExpired(ctx context.Context) bool {
 	deadline, _ := ctx.Deadline()
 	return !time.Now().Before(deadline)
 }
 
-// isHealthy reports whether the member votes and raises no alarm. During an election it knows no leader for a moment,
-// which is no fault of its own.
+// isHealthy reports whether the member is a voter and has no alarms. A member that has no leader during an election is healthy.
 func (w *watcher) isHealthy(ctx context.Context, endpoint string) bool {
-	// The kernel refuses a connection to an absent member at once. The client would retry until its successor answers.
+	// Dial first, because a connection to a stopped member is refused immediately. The etcd client would retry until the member's
+	// replacement responds.
 	conn, err := w.dial(ctx, "tcp", strings.TrimPrefix(endpoint, "http://"))
 	if err != nil {
 		return false
@@ -100,24 +101,24 @@ func (w *watcher) isHealthy(ctx context.Context, endpoint string) bool {
 
 func isAlarm(text string) bool { return text != etcderrors.ErrNoLeader.Error() }
 
-func (w *watcher) record(p probe) {
+func (w *watcher) record(p probeResult) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if !w.complete {
-		w.complete = p.healthy == len(w.endpoints)
-		w.smallest = p.healthy
+	if !w.sawAllHealthy {
+		w.sawAllHealthy = p.healthy == len(w.endpoints)
+		w.minHealthy = p.healthy
 		return
 	}
-	w.smallest = min(w.smallest, p.mayBeHealthy())
+	w.minHealthy = min(w.minHealthy, p.mayBeHealthy())
 }
 
-// summary counts the members again, and repeats a probe that leaves any of them unknown.
+// summary probes the members again and returns the result. It retries while any member is unknown.
 func (w *watcher) summary(ctx context.Context) EtcdSummary {
 	p := w.probeMembers(ctx)
-	for try := 1; try < lastProbes && p.unknown > 0; try++ {
+	for try := 1; try < maxFinalProbes && p.unknown > 0; try++ {
 		p = w.probeMembers(ctx)
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return EtcdSummary{Name: w.name, Members: len(w.endpoints), Healthy: p.healthy, SmallestHealthy: w.smallest}
+	return EtcdSummary{Name: w.name, Members: len(w.endpoints), Healthy: p.healthy, SmallestHealthy: w.minHealthy}
 }

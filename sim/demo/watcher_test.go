@@ -20,15 +20,15 @@ func (healthyMembers) Status(context.Context, string) (*clientv3.StatusResponse,
 func TestOnlyARefusedConnectionCountsAsAMissingMember(t *testing.T) {
 	const forever = time.Hour
 	for name, tc := range map[string]struct {
-		slowFor, refusedFor time.Duration // members b and c, from second 1 on
-		healthy, smallest   int
+		slowFor, refusedFor time.Duration // applies to members b and c, starting after one second
+		healthy, minHealthy int
 	}{
-		"all answer":                     {healthy: 3, smallest: 3},
-		"a busy computer delays probes":  {slowFor: 30 * time.Second, healthy: 3, smallest: 3},
-		"the last check is delayed, too": {slowFor: time.Minute + askLimit, healthy: 3, smallest: 3},
-		"two never answer again":         {slowFor: forever, healthy: 1, smallest: 3},
-		"two are down for a second":      {refusedFor: time.Second, healthy: 3, smallest: 1},
-		"two stay down":                  {refusedFor: forever, healthy: 1, smallest: 1},
+		"all answer":                     {healthy: 3, minHealthy: 3},
+		"a busy computer delays probes":  {slowFor: 30 * time.Second, healthy: 3, minHealthy: 3},
+		"the last check is delayed, too": {slowFor: time.Minute + probeTimeout, healthy: 3, minHealthy: 3},
+		"two never answer again":         {slowFor: forever, healthy: 1, minHealthy: 3},
+		"two are down for a second":      {refusedFor: time.Second, healthy: 3, minHealthy: 1},
+		"two stay down":                  {refusedFor: forever, healthy: 1, minHealthy: 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -49,8 +49,8 @@ func TestOnlyARefusedConnectionCountsAsAMissingMember(t *testing.T) {
 				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 				defer cancel()
 				w.run(ctx)
-				if got := w.summary(t.Context()); got.Healthy != tc.healthy || got.SmallestHealthy != tc.smallest {
-					t.Errorf("%d are healthy, and %d were at least; want %d and %d", got.Healthy, got.SmallestHealthy, tc.healthy, tc.smallest)
+				if got := w.summary(t.Context()); got.Healthy != tc.healthy || got.SmallestHealthy != tc.minHealthy {
+					t.Errorf("Healthy = %d and SmallestHealthy = %d, want %d and %d", got.Healthy, got.SmallestHealthy, tc.healthy, tc.minHealthy)
 				}
 			})
 		})

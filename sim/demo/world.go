@@ -26,21 +26,21 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// speed is how much faster AWS works in the simulated region than in truth: a NAT
-// gateway or a load balancer that takes AWS two minutes is there in seconds.
+// speed is how many times faster the simulated region is than AWS. A NAT gateway or load balancer that takes AWS two minutes is
+// ready in seconds.
 const speed = 40
 
-// manifestPath is where the cluster lives in the repository.
+// manifestPath is the path of the cluster's manifest in the repository.
 const manifestPath = "clusters/ha.example.com/cluster.yaml"
 
-// domain is the hosted zone that the account has, and bucket the state store: clusters make neither.
+// domain is the account's hosted zone, and bucket is the state store. Both must exist before a cluster is created.
 const (
 	domain = "example.com"
 	bucket = "state.example.com"
 )
 
-// stage is everything the story needs that is not the service.
-type stage struct {
+// environment is what the demo runs besides the service: the simulated region, its nodes and the Git repository.
+type environment struct {
 	dir     string
 	url     string
 	repo    *repository
@@ -48,54 +48,53 @@ type stage struct {
 	network simnet.Network
 	nodes   *kopsnode.Nodes
 	closers []func()
-	// schema asks kops about the fields of the user's commits.
+	// schema returns kops's schema, to validate the user's commits.
 	schema desired.SchemaFunc
 }
 
-// build sets the stage up. AWS's own environment variables point the SDK at the
-// simulated region, as they would for any user.
-func build(ctx context.Context) (*stage, error) {
+// newEnvironment starts the environment. It points the SDK at the simulated region with the standard AWS environment variables.
+func newEnvironment(ctx context.Context) (*environment, error) {
 	dir, err := os.MkdirTemp("", "quorate-demo-")
 	if err != nil {
 		return nil, fmt.Errorf("make a folder: %w", err)
 	}
-	s := &stage{dir: dir, schema: access.KopsSchema(ctx)}
-	s.closers = append(s.closers, func() { _ = os.RemoveAll(dir) })
-	if err := s.populate(); err != nil {
-		s.close()
+	e := &environment{dir: dir, schema: access.KopsSchema(ctx)}
+	e.closers = append(e.closers, func() { _ = os.RemoveAll(dir) })
+	if err := e.start(); err != nil {
+		e.close()
 		return nil, err
 	}
-	return s, nil
+	return e, nil
 }
 
-func (s *stage) populate() error {
-	network, release, err := simnet.Reserve() // a region beside this one may have the usual addresses
+func (e *environment) start() error {
+	network, release, err := simnet.Reserve() // another simulated region may be using the default addresses
 	if err != nil {
 		return err
 	}
-	s.network = network
-	s.closers = append(s.closers, release)
-	nodes, err := kopsnode.New(kopsnode.Config{Network: s.network, Speed: speed})
+	e.network = network
+	e.closers = append(e.closers, release)
+	nodes, err := kopsnode.New(kopsnode.Config{Network: e.network, Speed: speed})
 	if err != nil {
 		return err
 	}
-	s.nodes = nodes
-	s.closers = append(s.closers, nodes.Close)
-	s.region = awssim.New(awssim.Config{
-		Speed: speed, Dir: filepath.Join(s.dir, "volumes"), Network: s.network, Boot: nodes.Boot, Zones: regionZones,
+	e.nodes = nodes
+	e.closers = append(e.closers, nodes.Close)
+	e.region = awssim.New(awssim.Config{
+		Speed: speed, Dir: filepath.Join(e.dir, "volumes"), Network: e.network, Boot: nodes.Boot, Zones: regionZones,
 	})
-	s.closers = append(s.closers, s.region.Close)
-	s.region.SetTraits(awssim.UsualDelays)
-	if err := s.region.AddHostedZone(domain); err != nil {
+	e.closers = append(e.closers, e.region.Close)
+	e.region.SetTraits(awssim.UsualDelays)
+	if err := e.region.AddHostedZone(domain); err != nil {
 		return fmt.Errorf("give the simulated region a hosted zone: %w", err)
 	}
-	s.region.AddBucket(bucket)
-	url, stop, err := s.region.Listen("127.0.0.1:0")
+	e.region.AddBucket(bucket)
+	url, stop, err := e.region.Listen("127.0.0.1:0")
 	if err != nil {
 		return fmt.Errorf("start the simulated region: %w", err)
 	}
-	s.url = url
-	s.closers = append(s.closers, stop)
+	e.url = url
+	e.closers = append(e.closers, stop)
 	for key, value := range map[string]string{
 		"AWS_ENDPOINT_URL": url, "AWS_ACCESS_KEY_ID": "demo", "AWS_SECRET_ACCESS_KEY": "demo", "AWS_EC2_METADATA_DISABLED": "true",
 	} {
@@ -103,48 +102,48 @@ func (s *stage) populate() error {
 			return fmt.Errorf("point the SDK at the simulated region: %w", err)
 		}
 	}
-	s.repo, err = newRepository(s.dir)
+	e.repo, err = newRepository(e.dir)
 	return err
 }
 
-// dial connects with instances, also by the names that load balancers have.
-func (s *stage) dial(ctx context.Context, network, address string) (net.Conn, error) {
+// dial connects to a simulated address or to the DNS name of a load balancer.
+func (e *environment) dial(ctx context.Context, network, address string) (net.Conn, error) {
 	if host, port, err := net.SplitHostPort(address); err == nil {
-		if found := s.region.LookupHost(host); len(found) > 0 {
+		if found := e.region.LookupHost(host); len(found) > 0 {
 			address = net.JoinHostPort(found[0].String(), port)
 		}
 	}
-	return s.network.DialContext(ctx, network, address)
+	return e.network.DialContext(ctx, network, address)
 }
 
-// close takes everything down, the last first.
-func (s *stage) close() {
-	for _, end := range slices.Backward(s.closers) {
-		end()
+// close stops everything in reverse order of creation.
+func (e *environment) close() {
+	for _, closeFunc := range slices.Backward(e.closers) {
+		closeFunc()
 	}
 }
 
-// calls is the number of AWS calls answered so far.
-func (s *stage) calls() int {
+// countCalls returns the number of AWS calls served so far.
+func (e *environment) countCalls() int {
 	total := 0
-	for _, c := range s.region.Calls() {
+	for _, c := range e.region.Calls() {
 		total += c.Count
 	}
 	return total
 }
 
-// consoleUser is an AWS user with a console and no respect for the manifest.
-func consoleUser(ctx context.Context, region string) (awsapi.Clients, error) {
+// newConsoleClients returns AWS clients that act as a user who makes changes outside Quorate.
+func newConsoleClients(ctx context.Context, region string) (awsapi.Clients, error) {
 	return awsapi.Load(ctx, awsapi.Options{Region: region, Guard: func(context.Context, string) error { return nil }, External: true})
 }
 
-// vandalise deletes a rule of the control-plane nodes' security group and shrinks the workers.
-func (s *stage) vandalise(ctx context.Context, ids topology.Bindings, c desired.Cluster) ([]string, error) {
-	clients, err := consoleUser(ctx, c.Region)
+// injectDrift deletes a rule of the control-plane nodes' security group, and scales down the workers.
+func (e *environment) injectDrift(ctx context.Context, ids topology.Bindings, c desired.Cluster) ([]string, error) {
+	clients, err := newConsoleClients(ctx, c.Region)
 	if err != nil {
 		return nil, err
 	}
-	rule, group := victims(c.Topology)
+	rule, group := selectDriftTargets(c.Topology)
 	groupID, _ := ids.ID(rule.Group)
 	ruleID, _ := ids.ID(rule.Ref())
 	_, err = clients.EC2.RevokeSecurityGroupIngress(ctx, &ec2.RevokeSecurityGroupIngressInput{GroupId: aws.String(groupID), SecurityGroupRuleIds: []string{ruleID}})
@@ -163,8 +162,8 @@ func (s *stage) vandalise(ctx context.Context, ids topology.Bindings, c desired.
 	}, nil
 }
 
-// victims are the rule that lets the load balancer in, or else any, and the workers.
-func victims(t topology.Topology) (topology.SecurityGroupRule, topology.AutoScalingGroup) {
+// selectDriftTargets returns the rule that allows traffic from the load balancer, or else any rule, and the workers' group.
+func selectDriftTargets(t topology.Topology) (topology.SecurityGroupRule, topology.AutoScalingGroup) {
 	var rule topology.SecurityGroupRule
 	for _, r := range topology.Of[topology.SecurityGroupRule](t) {
 		if rule.Group.IsZero() || (r.Direction == topology.Ingress && r.FromPort == 443) {
@@ -179,8 +178,8 @@ func victims(t topology.Topology) (topology.SecurityGroupRule, topology.AutoScal
 	return rule, topology.AutoScalingGroup{}
 }
 
-// witnesses watch the cluster from outside, by the names of its etcd members.
-type witnesses struct {
+// monitors are the writer and the watchers. They reach the etcd members by name, from outside the cluster.
+type monitors struct {
 	writer   *writer
 	watchers []*watcher
 	clients  []*clientv3.Client
@@ -188,39 +187,39 @@ type witnesses struct {
 	done     sync.WaitGroup
 }
 
-// witness starts a client that writes to etcd main, and a watcher of each etcd cluster.
-func (s *stage) witness(ctx context.Context) (*witnesses, error) {
+// startMonitors starts a client that writes to etcd main, and a watcher of each etcd cluster.
+func (e *environment) startMonitors(ctx context.Context) (*monitors, error) {
 	ctx, stop := context.WithCancel(ctx)
-	w := &witnesses{stop: stop}
+	m := &monitors{stop: stop}
 	for _, etcd := range []string{"main", "events"} {
 		var endpoints []string
 		for _, member := range []string{"a", "b", "c"} {
-			endpoints = append(endpoints, "http://"+kopsnode.Member("ha.example.com", etcd, member)) // secured by who dials
+			endpoints = append(endpoints, "http://"+kopsnode.Member("ha.example.com", etcd, member)) // the dialer adds TLS
 		}
-		client, err := s.etcdClient(endpoints)
+		client, err := e.newEtcdClient(endpoints)
 		if err != nil {
-			w.close()
+			m.close()
 			return nil, err
 		}
-		w.clients = append(w.clients, client)
-		watcher := &watcher{name: etcd, endpoints: endpoints, client: client, dial: s.nodes.DialContext}
-		w.watchers = append(w.watchers, watcher)
-		w.done.Go(func() { watcher.run(ctx) })
+		m.clients = append(m.clients, client)
+		watcher := &watcher{name: etcd, endpoints: endpoints, client: client, dial: e.nodes.DialContext}
+		m.watchers = append(m.watchers, watcher)
+		m.done.Go(func() { watcher.run(ctx) })
 		if etcd == "main" {
-			w.writer = &writer{client: client}
-			w.done.Go(func() { w.writer.run(ctx) })
+			m.writer = &writer{client: client}
+			m.done.Go(func() { m.writer.run(ctx) })
 		}
 	}
-	return w, nil
+	return m, nil
 }
 
-// etcdClient resolves the members' names anew for each connection, so that it finds
-// the instance that carries the member now.
-func (s *stage) etcdClient(endpoints []string) (*clientv3.Client, error) {
+// newEtcdClient returns a client that resolves the members' names for each connection, so that it finds the instance that
+// currently runs a member.
+func (e *environment) newEtcdClient(endpoints []string) (*clientv3.Client, error) {
 	client, err := clientv3.New(clientv3.Config{
 		Endpoints: endpoints, Logger: zap.NewNop(),
 		DialOptions: []grpc.DialOption{grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) {
-			return s.nodes.DialContext(ctx, "tcp", address)
+			return e.nodes.DialContext(ctx, "tcp", address)
 		})},
 	})
 	if err != nil {
@@ -229,22 +228,22 @@ func (s *stage) etcdClient(endpoints []string) (*clientv3.Client, error) {
 	return client, nil
 }
 
-// testify ends the watch and says what was seen.
-func (w *witnesses) testify(ctx context.Context) (WriteSummary, []EtcdSummary, error) {
-	w.stop()
-	w.done.Wait()
-	written, err := w.writer.audit(ctx)
-	var watched []EtcdSummary
-	for _, watcher := range w.watchers {
-		watched = append(watched, watcher.summary(ctx))
+// stopAndSummarize stops the monitors and returns their results.
+func (m *monitors) stopAndSummarize(ctx context.Context) (WriteSummary, []EtcdSummary, error) {
+	m.stop()
+	m.done.Wait()
+	writes, err := m.writer.verifyWrites(ctx)
+	var etcdSummaries []EtcdSummary
+	for _, watcher := range m.watchers {
+		etcdSummaries = append(etcdSummaries, watcher.summary(ctx))
 	}
-	return written, watched, err
+	return writes, etcdSummaries, err
 }
 
-func (w *witnesses) close() {
-	w.stop()
-	w.done.Wait()
-	for _, c := range w.clients {
+func (m *monitors) close() {
+	m.stop()
+	m.done.Wait()
+	for _, c := range m.clients {
 		_ = c.Close()
 	}
 }

@@ -10,25 +10,23 @@ import (
 )
 
 const (
-	// writePause lets some twenty writes a second through.
-	writePause = 50 * time.Millisecond
-	// writeLimit is when a write counts as failed; until then it is tried again, as
-	// any client of etcd does.
-	writeLimit = 15 * time.Second
-	// tryLimit ends one try, so that a dead member does not hold a write for long.
-	tryLimit = 2 * time.Second
+	// writeInterval allows about twenty writes per second.
+	writeInterval = 50 * time.Millisecond
+	// writeTimeout is how long a write is retried, as any etcd client would, before it counts as failed.
+	writeTimeout = 15 * time.Second
+	// attemptTimeout limits one attempt, so that a dead member does not stall a write for long.
+	attemptTimeout = 2 * time.Second
 )
 
-// writer keeps writing to one etcd cluster, one key after another, and remembers
-// what was acknowledged.
+// writer writes one key after another to an etcd cluster, and records the acknowledged keys.
 type writer struct {
 	client *clientv3.Client
 
-	mu        sync.Mutex
-	attempted int
-	failed    int
-	stall     time.Duration
-	acked     []string
+	mu           sync.Mutex
+	attempted    int
+	failed       int
+	longestStall time.Duration
+	acked        []string
 }
 
 // run writes until ctx ends.
@@ -38,32 +36,32 @@ func (w *writer) run(ctx context.Context) {
 		began := time.Now()
 		err := w.write(ctx, key)
 		if ctx.Err() != nil {
-			return // broken off by the end of the story, not by the cluster
+			return // the demo has ended, so this is not a failed write
 		}
-		w.note(key, time.Since(began), err)
-		pause(ctx, writePause)
+		w.record(key, time.Since(began), err)
+		sleep(ctx, writeInterval)
 	}
 }
 
-// write tries until the write is acknowledged. A write tried twice writes the same.
+// write retries until the write is acknowledged or times out. The write is idempotent.
 func (w *writer) write(ctx context.Context, key string) error {
-	ctx, cancel := context.WithTimeout(ctx, writeLimit)
+	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
 	for {
-		try, end := context.WithTimeout(ctx, tryLimit)
-		_, err := w.client.Put(try, key, key)
-		end()
+		attemptCtx, cancelAttempt := context.WithTimeout(ctx, attemptTimeout)
+		_, err := w.client.Put(attemptCtx, key, key)
+		cancelAttempt()
 		if err == nil || ctx.Err() != nil {
 			return err
 		}
 	}
 }
 
-func (w *writer) note(key string, took time.Duration, err error) {
+func (w *writer) record(key string, took time.Duration, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.attempted++
-	w.stall = max(w.stall, took)
+	w.longestStall = max(w.longestStall, took)
 	if err != nil {
 		w.failed++
 		return
@@ -71,8 +69,8 @@ func (w *writer) note(key string, took time.Duration, err error) {
 	w.acked = append(w.acked, key)
 }
 
-// audit reads everything back and counts what was acknowledged and is not there.
-func (w *writer) audit(ctx context.Context) (WriteSummary, error) {
+// verifyWrites reads all keys, and counts the acknowledged writes that are missing.
+func (w *writer) verifyWrites(ctx context.Context) (WriteSummary, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	all, err := w.client.Get(ctx, "demo/", clientv3.WithPrefix(), clientv3.WithKeysOnly())
@@ -89,10 +87,10 @@ func (w *writer) audit(ctx context.Context) (WriteSummary, error) {
 			lost++
 		}
 	}
-	return WriteSummary{Attempted: w.attempted, Failed: w.failed, Lost: lost, LongestStall: w.stall.Round(time.Millisecond).Seconds()}, nil
+	return WriteSummary{Attempted: w.attempted, Failed: w.failed, Lost: lost, LongestStall: w.longestStall.Round(time.Millisecond).Seconds()}, nil
 }
 
-func pause(ctx context.Context, d time.Duration) {
+func sleep(ctx context.Context, d time.Duration) {
 	select {
 	case <-ctx.Done():
 	case <-time.After(d):

@@ -15,24 +15,24 @@ type Object = map[string]any
 
 var markdownLink = regexp.MustCompile(`\[([^]]*)\]\([^)]*\)`)
 
-// Description is a text of the documentation without its links, which an editor cannot follow.
+// Description returns text with each Markdown link replaced by its label, because an editor cannot follow the links.
 func Description(text string) string { return markdownLink.ReplaceAllString(text, "$1") }
 
-// Schema is the JSON Schema of a YAML document, from the yaml and doc tags of its struct.
-func Schema(of reflect.Type) Object {
-	switch of.Kind() {
+// Schema returns the JSON Schema of a YAML document, built from the yaml and doc tags of its struct.
+func Schema(typ reflect.Type) Object {
+	switch typ.Kind() {
 	case reflect.Struct:
 		properties := Object{}
-		for field := range of.Fields() {
+		for field := range typ.Fields() {
 			property := Schema(field.Type)
 			property["description"] = Description(field.Tag.Get("doc"))
 			properties[field.Tag.Get("yaml")] = property
 		}
 		return Object{"type": "object", "properties": properties, "additionalProperties": false}
 	case reflect.Slice:
-		return Object{"type": "array", "items": Schema(of.Elem())}
+		return Object{"type": "array", "items": Schema(typ.Elem())}
 	case reflect.Pointer:
-		return Schema(of.Elem())
+		return Schema(typ.Elem())
 	case reflect.String:
 		return Object{"type": "string"}
 	case reflect.Int:

@@ -18,11 +18,11 @@ import (
 	"google.golang.org/grpc"
 )
 
-// childVariable in the environment makes this program the process of one member.
+// childVariable is the environment variable that makes this program run as an etcd member.
 const childVariable = "QUORATE_SIM_ETCD"
 
-// Main makes this process the etcd member it was started as, if it was. Programs that simulate nodes call it
-// before anything else, and exit with the code when it says so:
+// Main runs an etcd member if this process was started as one. Programs that simulate nodes call it before anything
+// else, and exit with the code if isMember is true:
 //
 //	if code, isMember := etcdmanager.Main(); isMember {
 //		os.Exit(code)
@@ -38,17 +38,17 @@ func Main() (code int, isMember bool) {
 	return 0, true
 }
 
-// runMember runs etcd until it ends, or until the input does, which is the end of the parent.
+// runMember runs etcd until it stops, or until the input is closed, which means that the parent has exited.
 func runMember(input *json.Decoder) error {
 	var s settings
 	if err := input.Decode(&s); err != nil {
 		return fmt.Errorf("read the settings of an etcd member: %w", err)
 	}
-	wal.SegmentSizeBytes = 4 << 20 // etcd allocates its log in whole segments of 64 MB, on disks of its own
+	wal.SegmentSizeBytes = 4 << 20 // by default, etcd preallocates its write-ahead log in segments of 64 MB
 	hosts := useHosts(s.Hosts)
 	ended := make(chan error, 1)
-	go func() { ended <- follow(input, hosts) }()
-	config, err := s.embedded()
+	go func() { ended <- readHostUpdates(input, hosts) }()
+	config, err := s.embedConfig()
 	if err != nil {
 		return err
 	}
@@ -66,13 +66,13 @@ func runMember(input *json.Decoder) error {
 	}
 }
 
-// follow takes in names until there is nobody left to tell any.
-func follow(input *json.Decoder, hosts *hosts) error {
+// readHostUpdates applies the host names that the parent sends. It exits the process when the input is closed.
+func readHostUpdates(input *json.Decoder, hosts *hosts) error {
 	for {
 		var names map[string]netip.Addr
 		err := input.Decode(&names)
 		if errors.Is(err, io.EOF) {
-			os.Exit(0) //nolint:forbidigo // dead at once, as the node is; etcd may still be at its start
+			os.Exit(0) //nolint:forbidigo // exit abruptly, like the node; etcd may still be starting
 		}
 		if err != nil {
 			return err
@@ -81,7 +81,7 @@ func follow(input *json.Decoder, hosts *hosts) error {
 	}
 }
 
-func (s settings) embedded() (*embed.Config, error) {
+func (s settings) embedConfig() (*embed.Config, error) {
 	c := embed.NewConfig()
 	c.Name, c.Dir, c.InitialClusterToken, c.InitialCluster = s.Name, s.Data, s.Token, initialCluster(s.Peers)
 	c.ClusterState = embed.ClusterStateFlagExisting
@@ -123,7 +123,7 @@ func (s settings) blockTransfers(ctx context.Context, request any, info *grpc.Un
 	return handle(ctx, request)
 }
 
-// tlsInfo asks whoever connects for a certificate.
+// tlsInfo returns TLS settings that require a client certificate.
 func tlsInfo(dir, folder string) transport.TLSInfo {
 	file := func(name string) string { return filepath.Join(dir, folder, name) }
 	return transport.TLSInfo{CertFile: file("me.crt"), KeyFile: file("me.key"), TrustedCAFile: file("ca.crt"), ClientCertAuth: true}

@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// clusterSpec is what kops wants of an etcd cluster, in control/etcd-cluster-spec.
+// clusterSpec is the desired state of an etcd cluster, which kops writes to control/etcd-cluster-spec.
 type clusterSpec struct {
 	MemberCount int    `json:"memberCount"`
 	EtcdVersion string `json:"etcdVersion"`
@@ -29,8 +29,9 @@ func (m *Manager) readSpec() (clusterSpec, error) {
 
 const createdObject = "/control/etcd-cluster-created"
 
-// created says whether the etcd cluster has been founded. Only the proven absence of the mark says no.
-func (m *Manager) created() (bool, error) {
+// isCreated reports whether the etcd cluster has been bootstrapped. If the marker cannot be read, that is an error and not
+// proof of its absence.
+func (m *Manager) isCreated() (bool, error) {
 	_, err := m.host.Read(m.flags.backupStore + createdObject)
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
@@ -42,7 +43,7 @@ func (m *Manager) markCreated() error {
 	return m.host.Write(m.flags.backupStore+createdObject, fmt.Appendf(nil, `{"timestamp":%d}`, m.host.Now().UnixNano()))
 }
 
-// backup puts a snapshot into the store. The description comes last: without it there is no backup.
+// backup writes a snapshot to the backup store. It writes the metadata last, because a backup does not count without it.
 func (m *Manager) backup(ctx context.Context, v view) error {
 	if v.client == nil {
 		return errors.New("back up: no member answers")
@@ -70,6 +71,6 @@ func (m *Manager) backup(ctx context.Context, v view) error {
 	if err != nil {
 		return err
 	}
-	m.lead.backedUp = time.Now()
+	m.lead.lastBackup = time.Now()
 	return m.host.Write(folder+"_etcd_backup.meta", meta)
 }

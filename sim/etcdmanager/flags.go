@@ -11,16 +11,16 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// Flags are what a manager is told about itself, in the arguments of its pod.
+// Flags are the command-line arguments of a manager's pod.
 type Flags struct {
-	Etcd        string // which of the cluster's etcds: main, events
+	Etcd        string // the etcd cluster: main or events
 	prefix      string // of the members' names
-	suffix      string // of their names in URLs: .internal.ha.example.com
+	suffix      string // of their host names: .internal.ha.example.com
 	client      uint16 // ports
 	peer        uint16
 	quarantine  uint16
 	backupStore string // s3://…
-	nameTag     string // of volumes; its value begins with the member's name
+	nameTag     string // the volume tag whose value begins with the member's name
 	volumeTags  map[string]string
 	quota       int64 // ETCD_QUOTA_BACKEND_BYTES, which the manager passes on to its member
 }
@@ -49,7 +49,7 @@ func ParseManifest(data []byte) (Flags, error) {
 		}
 	}
 	values := map[string]string{}
-	// Until kops 1.35 the arguments are words of a shell's command, which also copies the log into a file.
+	// Up to kops 1.35, the arguments are part of a shell command, which also copies the log to a file.
 	arguments := strings.Fields(strings.Join(pod.Spec.Containers[0].Command, " "))
 	for _, arg := range append(arguments, pod.Spec.Containers[0].Args...) {
 		name, value, _ := strings.Cut(strings.TrimPrefix(arg, "--"), "=")
@@ -75,7 +75,7 @@ func ParseManifest(data []byte) (Flags, error) {
 	return f, nil
 }
 
-// portOf reads https://__name__:4001, in which the manager puts its member's name.
+// portOf returns the port of a URL such as https://__name__:4001, where __name__ stands for the member's host name.
 func portOf(text string) (uint16, error) {
 	u, err := url.Parse(text)
 	if err != nil || u.Scheme != "https" {
@@ -85,7 +85,7 @@ func portOf(text string) (uint16, error) {
 	return uint16(port), err
 }
 
-// host is the name of a member in URLs. It is in no DNS.
+// host returns the host name of a member. The name is not in DNS.
 func (f Flags) host(member string) string { return member + f.suffix }
 
 func (f Flags) peerURL(member string) string {

@@ -34,10 +34,10 @@ func TestAManagerIsToldByTheArgumentsOfItsPod(t *testing.T) {
 			continue
 		}
 		if f.Etcd != "events" || f.client != 4002 || f.quarantine != 3995 || f.peerURL("etcd-events-a") != "https://etcd-events-a.internal.ha.example.com:2381" {
-			t.Errorf("%s: read %+v", name, f)
+			t.Errorf("%s: got flags %+v, want those of etcd events, with ports 4002, 3995 and 2381", name, f)
 		}
-		if value, asked := f.volumeTags["k8s.io/etcd/events"]; len(f.volumeTags) != 2 || !asked || value != "" {
-			t.Errorf("%s: looks for volumes with %v", name, f.volumeTags)
+		if value, found := f.volumeTags["k8s.io/etcd/events"]; len(f.volumeTags) != 2 || !found || value != "" {
+			t.Errorf("%s: volumeTags = %v, want two tags, including k8s.io/etcd/events without a value", name, f.volumeTags)
 		}
 	}
 }
@@ -46,10 +46,10 @@ func TestAnArgumentThatIsMissingIsNamed(t *testing.T) {
 	for _, name := range []string{"backup-store", "cluster-name", "client-urls", "peer-urls", "quarantine-client-urls", "volume-name-tag", "dns-suffix"} {
 		without := strings.Replace(manifest, "--"+name, "--x", 1)
 		if _, err := ParseManifest([]byte(without)); err == nil || !strings.Contains(err.Error(), "--"+name) {
-			t.Errorf("without --%s: %v", name, err)
+			t.Errorf("without --%s: got error %v, want one that names the flag", name, err)
 		}
 	}
 	if _, err := ParseManifest([]byte("spec: {}")); err == nil {
-		t.Error("a pod without containers was read")
+		t.Error("ParseManifest accepted a pod without containers, want an error")
 	}
 }

@@ -13,20 +13,20 @@ import (
 	"golang.org/x/net/dns/dnsmessage"
 )
 
-// hosts stands for /etc/hosts in the container of a manager: the members' names are in no DNS. A process
-// cannot have a file of its own there, so its resolver asks this one.
+// hosts stands in for /etc/hosts in a manager's container, because the members' names are not in DNS. A process cannot have its
+// own /etc/hosts, so hosts is an in-process DNS server.
 type hosts struct {
 	mu     sync.Mutex
 	byName map[string]netip.Addr
 }
 
-// useHosts makes them the only names that this process knows.
+// useHosts replaces the default resolver with one that knows only the given names.
 func useHosts(byName map[string]netip.Addr) *hosts {
 	h := &hosts{byName: byName}
 	net.DefaultResolver = &net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) {
-		ours, theirs := net.Pipe()
-		go h.serve(ours)
-		return theirs, nil
+		server, client := net.Pipe()
+		go h.serve(server)
+		return client, nil
 	}}
 	return h
 }
@@ -37,7 +37,7 @@ func (h *hosts) set(byName map[string]netip.Addr) {
 	h.byName = byName
 }
 
-// serve answers one connection in the form that DNS has on streams: each message behind its length.
+// serve answers DNS queries on one connection. As with DNS over TCP, each message is prefixed with its length.
 func (h *hosts) serve(conn net.Conn) {
 	defer conn.Close()
 	for {

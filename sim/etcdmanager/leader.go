@@ -16,33 +16,34 @@ import (
 const (
 	cycleInterval  = 10 * time.Second
 	backupInterval = 15 * time.Minute
-	// lostAfter is how long a member is ill before another may take its place.
+	// lostAfter is how long a member must be unhealthy before it may be replaced.
 	lostAfter = time.Minute
-	// patience bounds the questions of one cycle, in wall time.
-	patience = 10 * time.Second
+	// cycleTimeout limits the requests of one cycle, in real time.
+	cycleTimeout = 10 * time.Second
 )
 
-// leadership is what a manager knows as leader of the managers, which has nothing to do with etcd's own. It
-// keeps it when another leads for a while.
-type leadership struct {
-	spec     clusterSpec
-	commands []command
-	followed map[string]bool // names of managers that have acknowledged it; nil before it leads
-	healthy  map[uint64]time.Time
-	backups  int
-	backedUp time.Time
+// leaderState is a manager's state as the leader of the managers, which is unrelated to etcd's raft leader. A manager keeps
+// this state while another one leads.
+type leaderState struct {
+	spec         clusterSpec
+	commands     []command
+	acknowledged map[string]bool // the managers that have acknowledged this leader; nil until it first leads
+	lastHealthy  map[uint64]time.Time
+	backups      int
+	lastBackup   time.Time
 }
 
 // view is what the leader sees in one cycle.
 type view struct {
 	managers []report
-	members  []*etcdserverpb.Member // as etcd lists them; none without a majority
+	members  []*etcdserverpb.Member // etcd's member list; empty without a majority
 	healthy  map[uint64]bool
-	client   *clientv3.Client // of a member that serves; nil if none does
+	client   *clientv3.Client // of a serving member; nil if there is none
 }
 
-// control leads whenever this manager's name is the first of those that run.
-func (m *Manager) control(ctx context.Context) {
+// runLeaderLoop runs a cycle at every interval. A manager acts as the leader if its name sorts first among the running
+// managers.
+func (m *Manager) runLeaderLoop(ctx context.Context) {
 	for last := ""; ; {
 		if err := m.cycle(ctx); err != nil && ctx.Err() == nil && err.Error() != last {
 			last = err.Error()
@@ -54,9 +55,9 @@ func (m *Manager) control(ctx context.Context) {
 	}
 }
 
-// steps are tried in this order, and the first that does something ends the cycle.
+// steps are tried in order. The first one that acts ends the cycle.
 var steps = []func(*Manager, context.Context, view) (done bool, err error){
-	(*Manager).found,
+	(*Manager).bootstrap,
 	(*Manager).restore,
 	(*Manager).backUpWhenDue,
 	(*Manager).liftQuarantine,
@@ -67,16 +68,16 @@ var steps = []func(*Manager, context.Context, view) (done bool, err error){
 }
 
 func (m *Manager) cycle(ctx context.Context) error {
-	managers := m.group.all()
+	managers := m.group.list()
 	if len(managers) == 0 || managers[0] != m {
 		return nil
 	}
 	m.group.leading.Lock()
 	defer m.group.leading.Unlock()
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, cycleTimeout)
 	defer cancel()
-	if !m.lead.follow(managers) {
-		return m.takeLead(managers)
+	if !m.lead.isAcknowledgedBy(managers) {
+		return m.becomeLeader(managers)
 	}
 	v := m.observe(ctx, managers)
 	for _, step := range steps {
@@ -87,18 +88,18 @@ func (m *Manager) cycle(ctx context.Context) error {
 	return nil
 }
 
-// follow says whether all managers are known. A name never seen before ends the leadership.
-func (l *leadership) follow(managers []*Manager) bool {
+// isAcknowledgedBy reports whether all managers have acknowledged this leader. A new manager ends the leadership.
+func (l *leaderState) isAcknowledgedBy(managers []*Manager) bool {
 	for _, m := range managers {
-		if !l.followed[m.name] {
+		if !l.acknowledged[m.name] {
 			return false
 		}
 	}
 	return true
 }
 
-// takeLead reads what is wanted. That is done here and not in every cycle, so a new wish alone changes nothing.
-func (m *Manager) takeLead(managers []*Manager) error {
+// becomeLeader reads the cluster spec and the commands. Ordinary cycles do not, so a changed spec alone has no effect.
+func (m *Manager) becomeLeader(managers []*Manager) error {
 	spec, err := m.readSpec()
 	if err != nil {
 		return err
@@ -106,41 +107,41 @@ func (m *Manager) takeLead(managers []*Manager) error {
 	if err := m.readCommands(); err != nil {
 		return err
 	}
-	m.lead.spec, m.lead.followed, m.lead.healthy = spec, map[string]bool{}, map[uint64]time.Time{}
+	m.lead.spec, m.lead.acknowledged, m.lead.lastHealthy = spec, map[string]bool{}, map[uint64]time.Time{}
 	for _, other := range managers {
-		m.lead.followed[other.name] = true
+		m.lead.acknowledged[other.name] = true
 	}
 	return nil
 }
 
-// observe asks all managers, and tells them the names of the others.
+// observe collects the reports of all managers, and sends each the addresses of all.
 func (m *Manager) observe(ctx context.Context, managers []*Manager) view {
 	v := view{healthy: map[uint64]bool{}}
 	hosts := map[string]netip.Addr{}
 	for _, other := range managers {
-		hosts[other.flags.host(other.name)] = other.at(0).Addr()
+		hosts[other.flags.host(other.name)] = other.hostAddr(0).Addr()
 	}
 	serving := map[string]bool{}
 	for _, other := range managers {
-		other.know(hosts)
+		other.setHosts(hosts)
 		r := other.report()
 		v.managers = append(v.managers, r)
 		serving[r.name] = r.healthy
 		if v.client == nil && r.healthy {
-			v.list(ctx, r)
+			v.listMembers(ctx, r)
 		}
 	}
 	now := time.Now()
 	for _, member := range v.members {
 		v.healthy[member.ID] = serving[member.Name]
-		if _, known := m.lead.healthy[member.ID]; !known || serving[member.Name] {
-			m.lead.healthy[member.ID] = now
+		if _, known := m.lead.lastHealthy[member.ID]; !known || serving[member.Name] {
+			m.lead.lastHealthy[member.ID] = now
 		}
 	}
 	return v
 }
 
-func (v *view) list(ctx context.Context, r report) {
+func (v *view) listMembers(ctx context.Context, r report) {
 	client := r.client()
 	if client == nil {
 		return
@@ -161,10 +162,10 @@ func (v view) healthyMembers() (n int) {
 
 func majority(n int) int { return n/2 + 1 }
 
-// found begins a new cluster where the store does not say that there was one. Whatever runs is stopped, and
-// its data taken aside. It takes a majority of the managers; the others join later.
-func (m *Manager) found(_ context.Context, v view) (bool, error) {
-	created, err := m.created()
+// bootstrap creates a new cluster if the backup store has no marker of an earlier one. It stops any running members and moves
+// their data to the trash. It needs a majority of the managers; the others join later.
+func (m *Manager) bootstrap(_ context.Context, v view) (bool, error) {
+	created, err := m.isCreated()
 	if created || err != nil {
 		return false, err
 	}
@@ -180,7 +181,7 @@ func (m *Manager) found(_ context.Context, v view) (bool, error) {
 	return true, m.markCreated()
 }
 
-// createCluster starts an empty, quarantined etcd cluster on the managers that run.
+// createCluster starts an empty, quarantined etcd cluster on the running managers.
 func (m *Manager) createCluster(v view, spec clusterSpec) error {
 	token := newToken()
 	first := v.managers[:min(spec.MemberCount, len(v.managers))]
@@ -194,8 +195,8 @@ func (m *Manager) createCluster(v view, spec clusterSpec) error {
 		}
 	}
 	for _, r := range first {
-		begin := state{Token: token, New: true, Quarantined: true, Version: spec.EtcdVersion, Peers: peers}
-		if err := r.restart(func(s *state) { *s = begin }); err != nil {
+		initial := state{Token: token, New: true, Quarantined: true, Version: spec.EtcdVersion, Peers: peers}
+		if err := r.restart(func(s *state) { *s = initial }); err != nil {
 			return err
 		}
 	}
@@ -203,7 +204,7 @@ func (m *Manager) createCluster(v view, spec clusterSpec) error {
 	return nil
 }
 
-// newToken is the name of a new etcd cluster.
+// newToken returns a random token that identifies a new etcd cluster.
 func newToken() string {
 	random := make([]byte, 16)
 	_, _ = rand.Read(random) // never fails
@@ -211,14 +212,14 @@ func newToken() string {
 }
 
 func (m *Manager) backUpWhenDue(ctx context.Context, v view) (bool, error) {
-	if v.client == nil || time.Since(m.lead.backedUp) < m.Wall(backupInterval) {
+	if v.client == nil || time.Since(m.lead.lastBackup) < m.Wall(backupInterval) {
 		return false, nil
 	}
 	return false, m.backup(ctx, v)
 }
 
-// liftQuarantine lets API servers write once a majority of the wanted members is healthy. Until then nothing
-// else happens.
+// liftQuarantine opens the client port to API servers once a majority of the desired members is healthy. Until then, it blocks
+// all later steps.
 func (m *Manager) liftQuarantine(_ context.Context, v view) (done bool, err error) {
 	for _, r := range v.managers {
 		if !r.state.Quarantined {
@@ -235,7 +236,7 @@ func (m *Manager) liftQuarantine(_ context.Context, v view) (done bool, err erro
 	return done, nil
 }
 
-// addMember makes an idle manager's member one of the cluster, one in a cycle. It has a vote from the start.
+// addMember adds the member of an idle manager to the cluster, at most one per cycle. The member is a voter from the start.
 func (m *Manager) addMember(ctx context.Context, v view) (bool, error) {
 	if len(v.members) >= m.lead.spec.MemberCount {
 		return false, nil
@@ -255,7 +256,7 @@ func (m *Manager) addMember(ctx context.Context, v view) (bool, error) {
 		}
 		return true, m.join(ctx, v, idle)
 	}
-	return true, nil // there is no manager yet whose member it could be
+	return true, nil // no idle manager is available yet
 }
 
 func (m *Manager) join(ctx context.Context, v view, idle report) error {
@@ -263,28 +264,28 @@ func (m *Manager) join(ctx context.Context, v view, idle report) error {
 	if _, err := v.client.MemberAdd(ctx, []string{url}); err != nil {
 		return fmt.Errorf("add member %s: %w", idle.name, err)
 	}
-	begin := state{Version: m.lead.spec.EtcdVersion, Peers: map[string]string{idle.name: url}}
+	initial := state{Version: m.lead.spec.EtcdVersion, Peers: map[string]string{idle.name: url}}
 	for _, member := range v.members {
-		begin.Peers[member.Name] = member.PeerURLs[0]
+		initial.Peers[member.Name] = member.PeerURLs[0]
 	}
 	for _, r := range v.managers {
 		if !r.state.idle() {
-			begin.Token = r.state.Token
+			initial.Token = r.state.Token
 		}
 	}
 	m.log.Info("added a member", "name", idle.name)
-	if err := idle.restart(func(s *state) { *s = begin }); err != nil {
+	if err := idle.restart(func(s *state) { *s = initial }); err != nil {
 		return err
 	}
-	// etcd starts only with the members that are listed. It has done so long before the next cycle, ten seconds
-	// later; here cycles are short, and etcd takes as long as ever.
-	for !idle.report().healthy && pause(ctx, probeInterval) == nil {
+	// Wait for the member, because etcd starts only if its peers match the member list. A real member starts long before the
+	// next cycle, ten seconds later. Simulated cycles are shorter, but etcd starts no faster.
+	for !idle.report().healthy && sleep(ctx, probeInterval) == nil {
 	}
 	return nil
 }
 
-// removeSurplus shrinks the cluster by an ill member or else by any. Removed members still count as
-// configured while their managers live, so more may go than should: that is how it is.
+// removeSurplus removes one member from an oversized cluster, preferably an unhealthy one. A removed member still counts as
+// configured while its manager runs, so too many members may be removed. The real etcd-manager does the same.
 func (m *Manager) removeSurplus(ctx context.Context, v view) (bool, error) {
 	configured := 0
 	for _, r := range v.managers {
@@ -313,8 +314,8 @@ func (m *Manager) remove(ctx context.Context, v view, victim *etcdserverpb.Membe
 	return err
 }
 
-// removeLost makes room for a member whose volume was lost: its manager is there again, with an empty volume of
-// the same name. Nothing else is ever removed from a cluster that is not too large.
+// removeLost removes a member whose volume was lost, so that it can be added again. It does so when the member's manager is
+// running with an empty volume of the same name. No other member is ever removed, unless the cluster is oversized.
 func (m *Manager) removeLost(ctx context.Context, v view) (bool, error) {
 	if m.lead.spec.MemberCount < 3 || v.healthyMembers() < majority(len(v.members)) {
 		return false, nil
@@ -325,7 +326,7 @@ func (m *Manager) removeLost(ctx context.Context, v view) (bool, error) {
 			if r.state.Quarantined {
 				return false, nil
 			}
-			if r.fresh && member.Name == r.name && time.Since(m.lead.healthy[member.ID]) >= m.Wall(lostAfter) {
+			if r.unusedVolume && member.Name == r.name && time.Since(m.lead.lastHealthy[member.ID]) >= m.Wall(lostAfter) {
 				lost = append(lost, member)
 			}
 		}
@@ -336,8 +337,8 @@ func (m *Manager) removeLost(ctx context.Context, v view) (bool, error) {
 	return true, m.remove(ctx, v, lost[0])
 }
 
-// upgrade restarts one member in a cycle with another version, in place, while all are healthy. The etcd that
-// runs here stays the same; what can be seen is which member restarts when.
+// upgrade restarts one member per cycle with the desired version, while all members are healthy. The etcd binary does not
+// actually change: only the order and timing of the restarts are simulated.
 func (m *Manager) upgrade(ctx context.Context, v view) (bool, error) {
 	for _, r := range v.managers {
 		if r.state.idle() || r.state.Version == m.lead.spec.EtcdVersion {

@@ -21,25 +21,24 @@ import (
 	"github.com/quorate/quorate/sim/simnet"
 )
 
-// Config says how the simulation differs from the real thing. The zero value works.
+// Config holds the settings of the simulation. The zero value is usable.
 type Config struct {
-	// Network must be that of the region.
+	// Network must be the region's network.
 	Network simnet.Network
-	// Speed is that of the region's clock. All intervals of kops's programs pass so much faster; 0 means 1.
+	// Speed is the speed of the region's clock. It shortens all intervals of kops's programs; 0 means 1.
 	Speed float64
-	// Heartbeat and Election are etcd's raft intervals. The defaults, 100 ms and 1 s, bear the delays of two
-	// busy cores.
+	// Heartbeat and Election are etcd's raft intervals. The defaults, 100 ms and 1 s, tolerate the delays on two busy cores.
 	Heartbeat, Election time.Duration
-	// Fsync makes etcd wait for the disk on every write. A simulated instance that stops dead keeps this
-	// computer's page cache, so without it no test loses a write either.
+	// Fsync makes etcd wait for the disk on every write. Tests lose no writes without it, because the host's page cache
+	// survives the crash of a simulated instance.
 	Fsync bool
-	// Log receives what happens on the nodes, as text; nil discards it.
+	// Log receives the nodes' logs as text; nil discards them.
 	Log io.Writer
-	// Enter is the beginning of a command line that runs a program in the network of a node, where that has one of its
-	// own; nil where all are in this one.
+	// Enter returns the command prefix that runs a program in a node's network namespace. It is nil if the nodes share the
+	// host's network.
 	Enter func(node string) []string
-	// Program is what runs as a member, and calls Main; empty for this program itself. Environ is what it finds in its
-	// environment beside ours.
+	// Program is the executable that runs a member, and must call Main. If empty, it is this executable. Environ is added to
+	// its environment.
 	Program string
 	Environ []string
 	// BlockTransfers is the path of a file. While it exists, requests to transfer leadership time out, as they do when the
@@ -47,21 +46,21 @@ type Config struct {
 	BlockTransfers string
 }
 
-// shortest is the least that an interval becomes, however fast time passes: two cores run everything.
-const shortest = 250 * time.Millisecond
+// minInterval is the lower limit of a scaled interval at any speed, because everything may run on two cores.
+const minInterval = 250 * time.Millisecond
 
-// Wall is how long an interval of the region takes on this computer.
+// Wall converts an interval of the region's time to real time.
 func (c Config) Wall(d time.Duration) time.Duration {
 	if c.Speed > 0 {
 		d = time.Duration(float64(d) / c.Speed)
 	}
-	return max(d, shortest)
+	return max(d, minInterval)
 }
 
-// Wait lets an interval of the region pass, or returns the error of ctx.
-func (c Config) Wait(ctx context.Context, d time.Duration) error { return pause(ctx, c.Wall(d)) }
+// Wait sleeps for an interval of the region's time. It returns ctx's error if ctx is done first.
+func (c Config) Wait(ctx context.Context, d time.Duration) error { return sleep(ctx, c.Wall(d)) }
 
-func pause(ctx context.Context, d time.Duration) error {
+func sleep(ctx context.Context, d time.Duration) error {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
 	select {
@@ -72,7 +71,7 @@ func pause(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// Managers are all managers of a region.
+// Managers is the set of all managers in a region.
 type Managers struct {
 	config Config
 
@@ -80,7 +79,7 @@ type Managers struct {
 	groups map[string]*group // by backup store, which no two etcd clusters share
 }
 
-// New prepares a region. The caller must have called Main before.
+// New returns an empty set of managers for a region. The program must have called Main first.
 func New(c Config) (*Managers, error) {
 	if c.Program == "" {
 		var err error
@@ -94,22 +93,22 @@ func New(c Config) (*Managers, error) {
 	return &Managers{config: c, groups: map[string]*group{}}, nil
 }
 
-// group are the managers of one etcd cluster, who find each other by the tags of volumes and instances.
+// group holds the managers of one etcd cluster. Real managers discover each other by the tags of volumes and instances.
 type group struct {
-	// leading is held by the manager that acts: there is one at a time.
+	// leading is locked by the leader during a cycle, so that only one manager acts at a time.
 	leading sync.Mutex
 
 	mu       sync.Mutex
 	managers map[string]*Manager // by member
 }
 
-func (g *group) enter(m *Manager) {
+func (g *group) add(m *Manager) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.managers[m.name] = m
 }
 
-func (g *group) leave(m *Manager) {
+func (g *group) remove(m *Manager) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.managers[m.name] == m {
@@ -117,8 +116,8 @@ func (g *group) leave(m *Manager) {
 	}
 }
 
-// all are those that run, by name.
-func (g *group) all() []*Manager {
+// list returns the running managers, sorted by name.
+func (g *group) list() []*Manager {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	var list []*Manager
@@ -129,13 +128,13 @@ func (g *group) all() []*Manager {
 	return list
 }
 
-// Authority signs certificates on a node. Its bundle may hold others that are trusted as well.
+// Authority is a certificate authority on a node. Its Trusted bundle may contain other CAs too.
 type Authority struct {
 	Key     keyset.Key
 	Trusted []byte
 }
 
-// Manager looks after the member of one etcd cluster on one node.
+// Manager manages the member of one etcd cluster on one node.
 type Manager struct {
 	Config
 	flags          Flags
@@ -143,20 +142,20 @@ type Manager struct {
 	host           awssim.Guest
 	group          *group
 	log            *slog.Logger
-	lead           leadership
-	witness        func() (tls.Certificate, error)
+	lead           leaderState
+	observerCert   func() (tls.Certificate, error)
 
-	// The volume that it has got, and the member's name from it.
+	// The member's name, which comes from the volume's tags, and the directory of the volume.
 	name, volume string
 
 	mu     sync.Mutex
-	ctx    context.Context // ends with the node
+	ctx    context.Context // done when the node stops
 	state  state
 	hosts  map[string]netip.Addr
-	member *member // nil while none runs
+	member *member // nil if no member is running
 }
 
-// Manager makes the manager of a node. The authorities sign for clients and for peers.
+// Manager returns a new manager for a node. The authorities sign client and peer certificates.
 func (all *Managers) Manager(host awssim.Guest, f Flags, clients, peers Authority) *Manager {
 	all.mu.Lock()
 	defer all.mu.Unlock()
@@ -168,14 +167,14 @@ func (all *Managers) Manager(host awssim.Guest, f Flags, clients, peers Authorit
 	log := slog.New(slog.NewTextHandler(all.config.Log, nil)).With("node", host.InstanceID, "etcd", f.Etcd)
 	return &Manager{
 		Config: all.config, flags: f, clients: clients, peers: peers, host: host, group: g, log: log,
-		witness: sync.OnceValues(clients.newWitness),
+		observerCert: sync.OnceValues(clients.newObserverCert),
 	}
 }
 
-// Etcd is the name of its etcd cluster: main, events.
+// Etcd returns the name of the manager's etcd cluster, such as main or events.
 func (m *Manager) Etcd() string { return m.flags.Etcd }
 
-// Run manages until ctx ends, which is the end of the node. The member has stopped dead when it returns.
+// Run manages the member until ctx is done, which means that the node has stopped. It kills the member before it returns.
 func (m *Manager) Run(ctx context.Context) {
 	if err := m.mount(ctx); err != nil {
 		return
@@ -187,43 +186,43 @@ func (m *Manager) Run(ctx context.Context) {
 		m.log.Error("the volume cannot be used", "error", err)
 		return
 	}
-	m.group.enter(m)
-	defer m.group.leave(m)
-	var both sync.WaitGroup
-	both.Go(func() { m.keepRunning(ctx) })
-	both.Go(func() { m.control(ctx) })
-	both.Wait()
+	m.group.add(m)
+	defer m.group.remove(m)
+	var wg sync.WaitGroup
+	wg.Go(func() { m.keepRunning(ctx) })
+	wg.Go(func() { m.runLeaderLoop(ctx) })
+	wg.Wait()
 	m.stop()
 }
 
-// restartInterval is how often a manager sees whether its member still runs.
+// restartInterval is how often a manager checks that its member is running.
 const restartInterval = 10 * time.Second
 
 func (m *Manager) keepRunning(ctx context.Context) {
 	for {
-		if err := m.seeToMember(); err != nil && ctx.Err() == nil {
+		if err := m.ensureRunning(); err != nil && ctx.Err() == nil {
 			m.log.Error("the member does not run", "error", err)
 		}
-		// What cannot run now rarely can a moment later, and each try costs a process.
-		if pause(ctx, max(m.Wall(restartInterval), time.Second)) != nil {
+		// Wait at least a second: an immediate retry rarely succeeds, and each one starts a process.
+		if sleep(ctx, max(m.Wall(restartInterval), time.Second)) != nil {
 			return
 		}
 	}
 }
 
-// seeToMember starts the member if it should run and does not.
-func (m *Manager) seeToMember() error {
+// ensureRunning starts the member if it should be running and is not.
+func (m *Manager) ensureRunning() error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.state.idle() || m.member != nil && !m.member.ended() {
+	if m.state.idle() || m.member != nil && !m.member.hasExited() {
 		return nil
 	}
 	return m.start()
 }
 
-// start runs the member as the state says, in place of what ran. The caller holds the lock.
+// start kills any running member, and starts one from the current state. The caller must hold m.mu.
 func (m *Manager) start() error {
-	m.halt()
+	m.killLocked()
 	if err := m.ctx.Err(); err != nil {
 		return err
 	}
@@ -232,8 +231,8 @@ func (m *Manager) start() error {
 	return err
 }
 
-// halt stops the member dead. The caller holds the lock.
-func (m *Manager) halt() {
+// killLocked kills the member. The caller must hold m.mu.
+func (m *Manager) killLocked() {
 	if m.member != nil {
 		m.member.kill()
 		m.member = nil
@@ -243,34 +242,33 @@ func (m *Manager) halt() {
 func (m *Manager) stop() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.halt()
+	m.killLocked()
 }
 
-// What follows is what the leader asks of the others.
+// The leader calls the following methods on the other managers.
 
-// report is what a manager says of its member.
+// report is a manager's status report on its member.
 type report struct {
 	*Manager
-	state   state
-	fresh   bool
-	healthy bool
+	state        state
+	unusedVolume bool
+	healthy      bool
 }
 
 func (m *Manager) report() report {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return report{m, m.state, fresh(m.volume), m.member != nil && m.member.healthy()}
+	return report{m, m.state, isUnused(m.volume), m.member != nil && m.member.healthy()}
 }
 
-// Serving says whether the member on this node answers a read that a majority has confirmed, at the port
-// where API servers look for it.
+// Serving reports whether this node's member answers linearizable reads on the client port that API servers use.
 func (m *Manager) Serving() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.member != nil && !m.state.Quarantined && m.member.healthy()
 }
 
-// restart writes a new state down and runs the member with it.
+// restart saves a changed state, and restarts the member with it.
 func (m *Manager) restart(change func(*state)) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -281,11 +279,11 @@ func (m *Manager) restart(change func(*state)) error {
 	return m.start()
 }
 
-// retire stops the member for good and takes its data aside.
+// retire stops the member permanently, and moves its data to the trash directory.
 func (m *Manager) retire() error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.halt()
+	m.killLocked()
 	old := m.state
 	if old.idle() {
 		return nil
@@ -294,11 +292,11 @@ func (m *Manager) retire() error {
 	if err := m.state.write(m.volume); err != nil {
 		return err
 	}
-	return discard(m.volume, old.Token)
+	return moveToTrash(m.volume, old.Token)
 }
 
-// know enters the members' names, as into /etc/hosts of the manager's container.
-func (m *Manager) know(hosts map[string]netip.Addr) {
+// setHosts sets the members' addresses, as the real manager does in its container's /etc/hosts.
+func (m *Manager) setHosts(hosts map[string]netip.Addr) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if maps.Equal(m.hosts, hosts) {
@@ -306,11 +304,11 @@ func (m *Manager) know(hosts map[string]netip.Addr) {
 	}
 	m.hosts = hosts
 	if m.member != nil {
-		m.member.know(hosts)
+		m.member.setHosts(hosts)
 	}
 }
 
-// client is that of the member, or nil.
+// client returns the member's client, or nil.
 func (m *Manager) client() *clientv3.Client {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -24,16 +24,16 @@ import (
 	"github.com/quorate/quorate/sim/keyset"
 )
 
-// member is the process of an etcd member, and a client of it.
+// member is the process of an etcd member, and a client for it.
 type member struct {
 	cancel context.CancelFunc
-	done   chan struct{} // closed when the process is gone
+	done   chan struct{} // closed when the process has exited
 	input  *json.Encoder
 	client *clientv3.Client
 	serves atomic.Bool
 }
 
-// settings are what the process is told. Files are named below its folders.
+// settings are sent to the member's process. Data and PKI are directories.
 type settings struct {
 	Name, Token, Data, PKI   string
 	New                      bool
@@ -47,20 +47,21 @@ type settings struct {
 	Quota                    int64
 }
 
-// listen is where a member serves: at all addresses of its node, as etcd-manager has it, if the node has a network.
-func (m *Manager) listen(port uint16) netip.AddrPort {
+// listenAddr returns the address that a member listens on. If the node has its own network namespace, that is all addresses, as
+// with the real etcd-manager.
+func (m *Manager) listenAddr(port uint16) netip.AddrPort {
 	if m.Enter != nil {
 		return netip.AddrPortFrom(netip.IPv4Unspecified(), port)
 	}
-	return m.at(port)
+	return m.hostAddr(port)
 }
 
-// at is where a port of this node is on this computer.
-func (m *Manager) at(port uint16) netip.AddrPort {
+// hostAddr maps a port of this node to its address on the host.
+func (m *Manager) hostAddr(port uint16) netip.AddrPort {
 	return m.Network.Addr(netip.AddrPortFrom(m.host.PrivateIP, port))
 }
 
-// newMember starts the process with new certificates. The caller holds the lock.
+// newMember starts the member's process with new certificates. The caller must hold m.mu.
 func (m *Manager) newMember() (*member, error) {
 	port := m.flags.client
 	if m.state.Quarantined {
@@ -70,13 +71,13 @@ func (m *Manager) newMember() (*member, error) {
 		Name: m.name, Token: m.state.Token, New: m.state.New, Peers: m.state.Peers, Hosts: m.hosts,
 		Data: filepath.Join(m.volume, dataDir, m.state.Token), PKI: filepath.Join(m.volume, pkiDir, m.state.Token),
 		ClientURL:  "https://" + fmt.Sprintf("%s:%d", m.flags.host(m.name), port),
-		ListenPeer: m.listen(m.flags.peer), ListenClient: m.listen(port), Heartbeat: m.Heartbeat, Election: m.Election, Fsync: m.Fsync,
+		ListenPeer: m.listenAddr(m.flags.peer), ListenClient: m.listenAddr(port), Heartbeat: m.Heartbeat, Election: m.Election, Fsync: m.Fsync,
 		BlockTransfers: m.BlockTransfers, Quota: m.flags.quota,
 	}
-	if err := m.certify(s.PKI); err != nil {
+	if err := m.issueCertificates(s.PKI); err != nil {
 		return nil, err
 	}
-	client, err := m.dial(m.at(port))
+	client, err := m.dial(m.hostAddr(port))
 	if err != nil {
 		return nil, err
 	}
@@ -91,11 +92,11 @@ func (m *Manager) newMember() (*member, error) {
 }
 
 func (p *member) run(ctx context.Context, m *Manager, s settings) error {
-	line := []string{m.Program}
+	args := []string{m.Program}
 	if m.Enter != nil {
-		line = append(m.Enter(m.host.InstanceID), line...)
+		args = append(m.Enter(m.host.InstanceID), args...)
 	}
-	cmd := exec.CommandContext(ctx, line[0], line[1:]...)
+	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
 	cmd.Env = append(append(os.Environ(), m.Environ...), childVariable+"=1")
 	cmd.Stderr = m.Log
 	stdin, err := cmd.StdinPipe()
@@ -106,18 +107,18 @@ func (p *member) run(ctx context.Context, m *Manager, s settings) error {
 		return err
 	}
 	p.input = json.NewEncoder(stdin)
-	_ = p.input.Encode(s) // fails if the process has ended already, which is seen by waiting for it
+	_ = p.input.Encode(s) // fails if the process has already exited, which cmd.Wait detects
 	go func() {
 		defer close(p.done)
 		_ = cmd.Wait()
 	}()
-	go p.watch(ctx)
+	go p.probeLoop(ctx)
 	return nil
 }
 
-func (p *member) know(hosts map[string]netip.Addr) { _ = p.input.Encode(hosts) }
+func (p *member) setHosts(hosts map[string]netip.Addr) { _ = p.input.Encode(hosts) }
 
-func (p *member) ended() bool {
+func (p *member) hasExited() bool {
 	select {
 	case <-p.done:
 		return true
@@ -126,57 +127,57 @@ func (p *member) ended() bool {
 	}
 }
 
-// kill stops the process dead and returns when it is gone.
+// kill kills the process, and waits for it to exit.
 func (p *member) kill() {
 	p.cancel()
 	<-p.done
 	p.client.Close()
 }
 
-func (p *member) healthy() bool { return !p.ended() && p.serves.Load() }
+func (p *member) healthy() bool { return !p.hasExited() && p.serves.Load() }
 
-// How often a member is asked and how long it may take; each time is a read that a majority confirms. One that serves is
-// asked half as often.
+// The interval and the timeout of a member's health probe, which is a linearizable read. A healthy member is probed half as
+// often.
 const (
 	probeInterval = 500 * time.Millisecond
-	probePatience = 2 * time.Second
+	probeTimeout  = 2 * time.Second
 )
 
-func (p *member) watch(ctx context.Context) {
+func (p *member) probeLoop(ctx context.Context) {
 	for failed := 0; ; {
-		asked, cancel := context.WithTimeout(ctx, probePatience)
-		_, err := p.client.Get(asked, "health")
+		probeCtx, cancel := context.WithTimeout(ctx, probeTimeout)
+		_, err := p.client.Get(probeCtx, "health")
 		cancel()
 		if err == nil {
 			failed = 0
 		} else {
 			failed++
 		}
-		// One failure alone may be an election.
+		// A single failure may be due to a leader election.
 		p.serves.Store(failed == 0 || failed == 1 && p.serves.Load())
 		next := probeInterval
 		if failed == 0 {
 			next *= 2
 		}
-		if pause(ctx, next) != nil {
+		if sleep(ctx, next) != nil {
 			return
 		}
 	}
 }
 
-// certify issues the member's certificates. Clients find loopback and names in theirs, and no address of the
-// node; etcd compares where a peer calls from, so that one has it.
-func (m *Manager) certify(dir string) error {
+// issueCertificates writes the member's certificates. The one for clients has its names and the loopback addresses, but not the
+// node's address. The one for peers also has the node's address, because etcd checks the source address of a peer.
+func (m *Manager) issueCertificates(dir string) error {
 	names := []string{m.name, m.flags.host(m.name), "127.0.0.1", "::1"}
 	for _, c := range []struct {
 		folder string
-		by     Authority
+		ca     Authority
 		names  []string
 	}{
 		{"clients", m.clients, names},
 		{"peers", m.peers, append(slices.Clone(names), m.host.PrivateIP.String())},
 	} {
-		pair, err := c.by.Key.Issue(keyset.Subject{Name: m.name, Names: c.names, Usages: keyset.Both})
+		pair, err := c.ca.Key.Issue(keyset.Subject{Name: m.name, Names: c.names, Usages: keyset.Both})
 		if err != nil {
 			return err
 		}
@@ -184,7 +185,7 @@ func (m *Manager) certify(dir string) error {
 		if err := os.MkdirAll(folder, 0o700); err != nil {
 			return err
 		}
-		for name, data := range map[string][]byte{"ca.crt": c.by.Trusted, "me.crt": pair.Certificate, "me.key": pair.Key} {
+		for name, data := range map[string][]byte{"ca.crt": c.ca.Trusted, "me.crt": pair.Certificate, "me.key": pair.Key} {
 			if err := os.WriteFile(filepath.Join(folder, name), data, 0o600); err != nil {
 				return err
 			}
@@ -193,24 +194,24 @@ func (m *Manager) certify(dir string) error {
 	return nil
 }
 
-// dial makes a client of this node's member.
-func (m *Manager) dial(at netip.AddrPort) (*clientv3.Client, error) {
+// dial returns a client for this node's member.
+func (m *Manager) dial(addr netip.AddrPort) (*clientv3.Client, error) {
 	pair, err := m.clients.Key.Issue(keyset.Subject{Name: "etcd-manager-" + m.name, Usages: keyset.Client})
 	if err != nil {
 		return nil, err
 	}
-	own, err := pair.TLS()
+	cert, err := pair.TLS()
 	if err != nil {
 		return nil, err
 	}
 	return clientv3.New(clientv3.Config{
 		// The client checks the certificate against the endpoint's host, whatever the TLS configuration says.
-		Endpoints: []string{fmt.Sprintf("https://127.0.0.1:%d", at.Port())}, Context: m.ctx, Logger: zap.NewNop(),
-		TLS: &tls.Config{Certificates: []tls.Certificate{own}, RootCAs: keyset.Pool(m.clients.Trusted), MinVersion: tls.VersionTLS12},
+		Endpoints: []string{fmt.Sprintf("https://127.0.0.1:%d", addr.Port())}, Context: m.ctx, Logger: zap.NewNop(),
+		TLS: &tls.Config{Certificates: []tls.Certificate{cert}, RootCAs: keyset.Pool(m.clients.Trusted), MinVersion: tls.VersionTLS12},
 		DialOptions: []grpc.DialOption{
 			grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
 				var d net.Dialer
-				return d.DialContext(ctx, "tcp", at.String())
+				return d.DialContext(ctx, "tcp", addr.String())
 			}),
 			grpc.WithConnectParams(grpc.ConnectParams{
 				Backoff: backoff.Config{BaseDelay: 100 * time.Millisecond, Multiplier: 1.5, MaxDelay: time.Second}, MinConnectTimeout: time.Second,
@@ -219,7 +220,7 @@ func (m *Manager) dial(at netip.AddrPort) (*clientv3.Client, error) {
 	})
 }
 
-// initialCluster is the member list in etcd's own form.
+// initialCluster formats the peers as etcd's --initial-cluster flag.
 func initialCluster(peers map[string]string) string {
 	var pairs []string
 	for _, name := range slices.Sorted(maps.Keys(peers)) {

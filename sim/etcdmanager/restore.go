@@ -21,7 +21,7 @@ import (
 	"go.uber.org/zap"
 )
 
-// restoreTimeout bounds the start of the new cluster and the copy, in wall time.
+// restoreTimeout limits the time to start the new cluster and copy the keys, in real time.
 const restoreTimeout = 2 * time.Minute
 
 // A command is a file control/*/_command.json in the backup store.
@@ -35,8 +35,9 @@ type command struct {
 	} `json:"restoreBackup"`
 }
 
-// readCommands happens when a manager becomes leader, and in every cycle in which no member answers. So a healthy cluster does
-// not notice a new command, and a leader goes on believing in one that another leader has executed.
+// readCommands reads the pending commands. It runs when a manager becomes the leader, and in every cycle in which no member
+// responds. A healthy cluster therefore does not notice a new command, and a leader keeps a command that another leader has
+// executed.
 func (m *Manager) readCommands() error {
 	m.lead.commands = nil
 	for _, url := range m.host.List(m.flags.backupStore + "/control/") {
@@ -57,8 +58,9 @@ func (m *Manager) readCommands() error {
 	return nil
 }
 
-// restore replaces whatever runs with a new cluster, and copies the keys of a backup into it: without their leases, revisions and
-// history. A majority of the managers is enough. One that arrives later is added only if its volume is empty.
+// restore replaces any running members with a new cluster, and copies the keys of a backup into it. Leases, revisions and
+// history are not restored. It needs a majority of the managers. A manager that starts later is added only if its volume is
+// empty.
 func (m *Manager) restore(_ context.Context, v view) (bool, error) {
 	if len(m.lead.commands) == 0 {
 		return false, nil
@@ -77,7 +79,7 @@ func (m *Manager) restore(_ context.Context, v view) (bool, error) {
 	if err := m.copyKeys(pairs); err != nil {
 		return true, err
 	}
-	spec, _ := json.Marshal(c.RestoreBackup.ClusterSpec) // as the real one, with other white space than kops's
+	spec, _ := json.Marshal(c.RestoreBackup.ClusterSpec) // like the real manager's, this JSON differs from kops's in white space
 	if err := m.host.Write(m.flags.backupStore+"/control/etcd-cluster-spec", spec); err != nil {
 		return true, err
 	}
@@ -91,7 +93,7 @@ func (m *Manager) copyKeys(pairs []*mvccpb.KeyValue) error {
 	ctx, cancel := context.WithTimeout(m.ctx, restoreTimeout)
 	defer cancel()
 	for !m.report().healthy {
-		if err := pause(ctx, probeInterval); err != nil {
+		if err := sleep(ctx, probeInterval); err != nil {
 			return err
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 )
 
-// What lies on a member's volume.
+// The files and directories on a member's volume.
 const (
 	stateFile = "state"
 	dataDir   = "data"
@@ -17,16 +17,16 @@ const (
 	trashDir  = "data-trashcan"
 )
 
-// state is what a manager remembers of its member, on the volume. The zero value is that of an idle one.
+// state is what a manager stores about its member on the volume. The zero value means that the manager is idle.
 type state struct {
-	// Token names the etcd cluster; each new one has another.
+	// Token identifies the etcd cluster. Each new cluster has a different one.
 	Token string
-	// New says that the member founds its cluster and has not been part of it yet.
+	// New is true while the member is bootstrapping a new cluster.
 	New bool
-	// Quarantined members serve clients at another port, where no API server finds them.
+	// Quarantined members serve clients on a different port, which API servers do not use.
 	Quarantined bool
 	Version     string
-	// Peers holds the URLs of the members at the time of the start, by name.
+	// Peers holds the peer URLs at the time the member was started, by name.
 	Peers map[string]string
 }
 
@@ -55,8 +55,8 @@ func (s state) write(volume string) error {
 	return os.WriteFile(filepath.Join(volume, stateFile), data, 0o600)
 }
 
-// fresh says whether a volume has never been used.
-func fresh(volume string) bool {
+// isUnused reports whether a volume has never been used.
+func isUnused(volume string) bool {
 	for _, name := range []string{stateFile, dataDir, trashDir} {
 		if _, err := os.Stat(filepath.Join(volume, name)); !errors.Is(err, fs.ErrNotExist) {
 			return false
@@ -65,14 +65,14 @@ func fresh(volume string) bool {
 	return true
 }
 
-// discard takes the data of a cluster out of the way, and deletes nothing.
-func discard(volume, token string) error {
+// moveToTrash moves the data of a cluster to the trash directory. It deletes nothing.
+func moveToTrash(volume, token string) error {
 	if err := os.MkdirAll(filepath.Join(volume, trashDir), 0o700); err != nil {
 		return err
 	}
 	err := os.Rename(filepath.Join(volume, dataDir, token), filepath.Join(volume, trashDir, token))
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil // the member never came to write any
+		return nil // the member never wrote any data
 	}
 	return err
 }

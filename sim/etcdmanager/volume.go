@@ -10,13 +10,13 @@ import (
 	"github.com/quorate/quorate/sim/awssim"
 )
 
-// devices are where volumes are attached, the first free one.
+// devices are the device names for volumes. A manager uses the first free one.
 var devices = []string{"/dev/xvdu", "/dev/xvdv", "/dev/xvdx", "/dev/xvdy", "/dev/xvdz"}
 
-// volumeInterval is how long a manager waits before it looks for a volume again.
+// volumeInterval is how long a manager waits before it tries again to attach a volume.
 const volumeInterval = time.Minute
 
-// mount waits for a volume and takes its member's name from it. It fails only when ctx ends.
+// mount waits until it has attached a volume, which determines the member's name. It fails only if ctx is done.
 func (m *Manager) mount(ctx context.Context) error {
 	for {
 		v, err := m.attach()
@@ -30,13 +30,13 @@ func (m *Manager) mount(ctx context.Context) error {
 	}
 }
 
-// attach takes the volume that the instance has already, after a reboot, or the first free one of its zone.
+// attach uses the volume that is already attached, as after a reboot, or else the first available one in the zone.
 func (m *Manager) attach() (awssim.AttachableVolume, error) {
 	var free []awssim.AttachableVolume
 	for _, v := range m.host.Volumes(m.flags.volumeTags) {
 		switch {
 		case v.AttachedTo == m.host.InstanceID:
-			return v, m.use(v, v.Device)
+			return v, m.useVolume(v, v.Device)
 		case v.State == "available":
 			free = append(free, v)
 		}
@@ -46,20 +46,20 @@ func (m *Manager) attach() (awssim.AttachableVolume, error) {
 	}
 	var err error
 	for _, device := range devices {
-		if err = m.use(free[0], device); err == nil {
+		if err = m.useVolume(free[0], device); err == nil {
 			return free[0], nil
 		}
 	}
 	return free[0], err
 }
 
-func (m *Manager) use(v awssim.AttachableVolume, device string) error {
+func (m *Manager) useVolume(v awssim.AttachableVolume, device string) error {
 	dir, err := m.host.Attach(v.ID, device)
 	if err != nil {
 		return fmt.Errorf("attach %s: %w", v.ID, err)
 	}
 	m.volume = dir
-	// The tag lists all members after its own: a/a,b,c.
+	// The tag has the volume's member, followed by all members: a/a,b,c.
 	member, _, _ := strings.Cut(v.Tags[m.flags.nameTag], "/")
 	if member == "" {
 		member = v.ID

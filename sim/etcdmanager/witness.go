@@ -11,9 +11,9 @@ import (
 	"github.com/quorate/quorate/sim/keyset"
 )
 
-// DialContext connects with a port of a node, as [simnet.Network.DialContext] does. Whoever watches from outside may
-// also name a member as the others do, as in etcd-a.internal.ha.example.com:4001. Nobody's DNS knows these names: the
-// member is found wherever its node is now, and the connection is secured with a certificate of its cluster.
+// DialContext connects to a port of a node, as [simnet.Network.DialContext] does. It also accepts a member's internal host
+// name, as in etcd-a.internal.ha.example.com:4001, which is not in DNS. It then connects to the member's current node, over TLS
+// with a client certificate of the member's etcd cluster.
 func (all *Managers) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil {
@@ -22,26 +22,26 @@ func (all *Managers) DialContext(ctx context.Context, network, address string) (
 	if _, err := netip.ParseAddr(host); err == nil {
 		return all.config.Network.DialContext(ctx, network, address)
 	}
-	m := all.named(host)
+	m := all.findByHost(host)
 	if m == nil {
 		return nil, fmt.Errorf("no node carries %s", host)
 	}
-	at, err := strconv.ParseUint(port, 10, 16)
+	portNumber, err := strconv.ParseUint(port, 10, 16)
 	if err != nil {
 		return nil, err
 	}
-	own, err := m.witness()
+	cert, err := m.observerCert()
 	if err != nil {
 		return nil, err
 	}
 	d := tls.Dialer{Config: &tls.Config{
-		Certificates: []tls.Certificate{own}, RootCAs: keyset.Pool(m.clients.Trusted), ServerName: host, NextProtos: []string{"h2"}, MinVersion: tls.VersionTLS12,
+		Certificates: []tls.Certificate{cert}, RootCAs: keyset.Pool(m.clients.Trusted), ServerName: host, NextProtos: []string{"h2"}, MinVersion: tls.VersionTLS12,
 	}}
-	return d.DialContext(ctx, network, m.at(uint16(at)).String())
+	return d.DialContext(ctx, network, m.hostAddr(uint16(portNumber)).String())
 }
 
-// newWitness issues the certificate of whoever watches from outside.
-func (a Authority) newWitness() (tls.Certificate, error) {
+// newObserverCert issues a client certificate for tests that connect from outside the cluster.
+func (a Authority) newObserverCert() (tls.Certificate, error) {
 	pair, err := a.Key.Issue(keyset.Subject{Name: "witness", Usages: keyset.Client})
 	if err != nil {
 		return tls.Certificate{}, err
@@ -49,12 +49,12 @@ func (a Authority) newWitness() (tls.Certificate, error) {
 	return pair.TLS()
 }
 
-// named is the manager of the member with that name in URLs; nil if no node carries it.
-func (all *Managers) named(host string) *Manager {
+// findByHost returns the manager of the member with the given host name, or nil if no node runs it.
+func (all *Managers) findByHost(host string) *Manager {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	for _, g := range all.groups {
-		for _, m := range g.all() {
+		for _, m := range g.list() {
 			if m.flags.host(m.name) == host {
 				return m
 			}

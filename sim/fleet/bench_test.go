@@ -55,7 +55,7 @@ func BenchmarkFleet(b *testing.B) {
 	}
 }
 
-// A column has the figures of one fleet.
+// A column holds the results for one fleet size.
 type column struct {
 	Labels []string
 	Values map[string]string
@@ -88,7 +88,7 @@ func printTable(title string, columns []*column) {
 	fmt.Println()
 }
 
-// printCalls divides the counts by per.
+// printCalls prints the most frequent calls if -details is set. It divides each count by per.
 func printCalls(title string, calls Calls, per int) {
 	if !*details {
 		return
@@ -103,20 +103,20 @@ func printCalls(title string, calls Calls, per int) {
 
 func mebibytes(bytes int64) float64 { return float64(bytes) / (1 << 20) }
 
-// chooseRateLimit is the flag's value, if it was given.
-func chooseRateLimit(usual float64) float64 {
+// chooseRateLimit returns the value of -rate-limit, or fallback if the flag is not set.
+func chooseRateLimit(fallback float64) float64 {
 	if *rateLimit >= 0 {
 		return *rateLimit
 	}
-	return usual
+	return fallback
 }
 
-// startLimit is far above what a start takes, also under AWS's rate limits.
-func startLimit(clusters int) time.Duration {
+// startTimeout returns a timeout that is far longer than the service needs to start, even under AWS's rate limits.
+func startTimeout(clusters int) time.Duration {
 	return 2*time.Minute + time.Duration(clusters)*10*time.Second
 }
 
-// measure returns what the service uses while work runs. Its CPU time is that of this stretch only.
+// measure returns the service's resource usage while work runs. The CPU time covers only that period.
 func (p *process) measure(profile string, work func()) usage {
 	if profile = filepath.Join(*profiles, profile); *profiles == "" {
 		profile = ""
@@ -130,7 +130,7 @@ func (p *process) measure(profile string, work func()) usage {
 	return used
 }
 
-// checksInWindow is an hour at the default interval, so that the window has what is read only hourly.
+// checksInWindow is the number of checks in an hour at the default interval, so that a measurement includes the hourly reads.
 const checksInWindow = 6
 
 func benchmarkCheck(b *testing.B, clusters int, out *column) {
@@ -141,7 +141,7 @@ func benchmarkCheck(b *testing.B, clusters int, out *column) {
 
 	began = time.Now()
 	p := f.startProcess(settings{Interval: every, Parallel: *parallel, RateLimit: chooseRateLimit(0)})
-	start := p.measure(fmt.Sprint("start-", clusters), func() { p.AwaitConverged(startLimit(clusters), f.Names...) })
+	start := p.measure(fmt.Sprint("start-", clusters), func() { p.AwaitConverged(startTimeout(clusters), f.Names...) })
 	calls := f.TakeCalls()
 	out.add("start: until all are adopted, s", "%.1f", time.Since(began).Seconds())
 	out.add("start: calls per cluster", "%.1f", float64(calls.Total())/float64(clusters))
@@ -172,21 +172,21 @@ func benchmarkCheck(b *testing.B, clusters int, out *column) {
 	measurePushes(f, p, achieved, out)
 }
 
-// awaitSteadyChecks waits for the end of a check in which no cluster is reconciled for the first time. The adoption of a cluster leaves no
-// baseline, so its first check is a reconcile.
+// awaitSteadyChecks waits until each cluster has had a quick check, or any check in a small fleet. Adopting a cluster records no
+// baseline, so its first check is a full reconcile.
 func (p *process) awaitSteadyChecks(clusters []string) {
 	p.t.Helper()
 	const minFleet = 5 // smaller fleets get no quick checks
-	left := slices.Clone(clusters)
-	p.Await("a quick check of each cluster", startLimit(len(clusters)), func(e Event) bool {
+	remaining := slices.Clone(clusters)
+	p.Await("a quick check of each cluster", startTimeout(len(clusters)), func(e Event) bool {
 		if e.IsCheck() && (e.Quick || len(clusters) < minFleet) {
-			left = slices.DeleteFunc(left, func(name string) bool { return name == e.Cluster })
+			remaining = slices.DeleteFunc(remaining, func(name string) bool { return name == e.Cluster })
 		}
-		return len(left) == 0
+		return len(remaining) == 0
 	})
 }
 
-// awaitChecks reads events until so many checks have ended, and counts those that did not find their cluster well.
+// awaitChecks reads events until count checks have ended. It returns how many found their cluster unhealthy or not converged.
 func (p *process) awaitChecks(count int, every time.Duration) (unhealthy int) {
 	p.t.Helper()
 	for range count {
@@ -201,33 +201,33 @@ func (p *process) awaitChecks(count int, every time.Duration) (unhealthy int) {
 }
 
 func reportDrift(drifts []*injectedDrift, out *column) {
-	found, atOnce, slowest := 0, 0, 0
+	found, foundByNextCheck, slowest := 0, 0, 0
 	for _, d := range drifts {
 		switch {
-		case d.checks == 0:
-			fmt.Printf("  the drift %q was not found in %d checks\n", d.Name, d.seen)
+		case d.foundAtCheck == 0:
+			fmt.Printf("  the drift %q was not found in %d checks\n", d.Name, d.checksSeen)
 			continue
 		case *details:
-			fmt.Printf("    %2d checks  %s\n", d.checks, d.Name)
+			fmt.Printf("    %2d checks  %s\n", d.foundAtCheck, d.Name)
 		}
-		if found, slowest = found+1, max(slowest, d.checks); d.checks == 1 {
-			atOnce++
+		if found, slowest = found+1, max(slowest, d.foundAtCheck); d.foundAtCheck == 1 {
+			foundByNextCheck++
 		}
 	}
 	out.add("drift: found", "%d of %d", found, len(drifts))
-	out.add("drift: found by the next check", "%d", atOnce)
+	out.add("drift: found by the next check", "%d", foundByNextCheck)
 	out.add("drift: checks until the last was found", "%d", slowest)
 }
 
-// measurePushes pushes three times, each time just after some more checks have ended. A reconcile begins with the first status
-// of its cluster on the commit.
+// measurePushes measures the time from a push to its reconcile. It pushes three times, each time right after several checks have
+// ended. The cluster's first status on the commit marks the start of the reconcile.
 func measurePushes(f *Fleet, p *process, every time.Duration, out *column) {
 	for i := range len(f.Names) / 10 {
 		f.SetUnreachable(f.Names[10*i+1], true)
 	}
-	cut, target := time.Now(), f.Names[len(f.Names)-1]
-	p.Await("a check", 2*every+5*time.Minute, func(e Event) bool { return e.IsCheck() && e.At.After(cut) })
-	var sinceStart, sinceEnd time.Duration
+	disconnectedAt, target := time.Now(), f.Names[len(f.Names)-1]
+	p.Await("a check", 2*every+5*time.Minute, func(e Event) bool { return e.IsCheck() && e.At.After(disconnectedAt) })
+	var sincePush, sincePoll time.Duration
 	used := p.measure(fmt.Sprint("push-", len(f.Names)), func() {
 		for i := range 3 {
 			p.awaitChecks(max(1, len(f.Names)/5), every)
@@ -245,12 +245,12 @@ func measurePushes(f *Fleet, p *process, every time.Duration, out *column) {
 				}
 				return !polled.IsZero() && !began.IsZero()
 			})
-			sinceStart, sinceEnd = max(sinceStart, began.Sub(pushed)), max(sinceEnd, began.Sub(polled))
+			sincePush, sincePoll = max(sincePush, began.Sub(pushed)), max(sincePoll, began.Sub(polled))
 		}
 	})
 	out.add("push: unreachable clusters", "%d", len(f.Names)/10)
-	out.add("push: webhook to reconcile, worst of 3, s", "%.2f", sinceStart.Seconds())
-	out.add("push: end of poll to reconcile, worst of 3, s", "%.2f", sinceEnd.Seconds())
+	out.add("push: webhook to reconcile, worst of 3, s", "%.2f", sincePush.Seconds())
+	out.add("push: end of poll to reconcile, worst of 3, s", "%.2f", sincePoll.Seconds())
 	out.add("push: peak open files", "%d", used.Files)
 }
 
@@ -260,10 +260,10 @@ var throttlingError = regexp.MustCompile(`(?i)throttl|RequestLimitExceeded|rate 
 func benchmarkRollouts(b *testing.B, clusters int, out *column) {
 	f := LoadTemplate(b).Generate(b, clusters)
 	f.Region.EnforceRateLimits()
-	shown := 0
+	throttlingErrors := 0
 	countErrors := func(e Event) {
 		if throttlingError.MatchString(e.Text) {
-			if shown++; *details && shown <= 5 {
+			if throttlingErrors++; *details && throttlingErrors <= 5 {
 				fmt.Printf("    %s %s: %s\n", e.Type, e.Cluster, e.Text)
 			}
 		}
@@ -271,7 +271,7 @@ func benchmarkRollouts(b *testing.B, clusters int, out *column) {
 	began := time.Now()
 	p := f.startProcess(settings{Interval: defaultInterval, Parallel: *parallel, RateLimit: chooseRateLimit(0.5)})
 	converged := matchConverged(f.Names)
-	p.Await("the start", startLimit(clusters), func(e Event) bool {
+	p.Await("the start", startTimeout(clusters), func(e Event) bool {
 		countErrors(e)
 		return converged(e)
 	})
@@ -293,7 +293,7 @@ func benchmarkRollouts(b *testing.B, clusters int, out *column) {
 	}
 	out.add("all calls per rollout", "%d", calls.Total()/len(rolling))
 	out.add("throttled calls", "%d", f.Region.ThrottledCalls()-throttled)
-	out.add("throttling errors in results, statuses or logs", "%d", shown)
+	out.add("throttling errors in results, statuses or logs", "%d", throttlingErrors)
 	out.add("CPU, s", "%.0f", used.CPU.Seconds())
 	out.add("peak RSS, MiB", "%.0f", mebibytes(used.RSS))
 	printCalls("calls per rollout", calls, len(rolling))

@@ -19,10 +19,10 @@ import (
 )
 
 const (
-	// smallestFleet is the fewest clusters that get quick checks.
-	smallestFleet = 5
-	// oneCheck is the most that can pass until a cluster's next check has ended: a check is spread over its interval.
-	oneCheck = 2 * defaultInterval
+	// minQuickCheckFleet is the size of the smallest fleet that gets quick checks.
+	minQuickCheckFleet = 5
+	// checkTimeout is the longest time until a cluster's next check ends. Checks are spread over the interval.
+	checkTimeout = 2 * defaultInterval
 )
 
 // awaitQuickChecks reads events until each of the clusters has had a quick check.
@@ -32,7 +32,8 @@ func awaitQuickChecks(s *Service, clusters ...string) {
 	s.Await("quick checks", time.Hour, func(e Event) bool { return e.Quick && converged(e) })
 }
 
-// setReady changes the condition of the cluster's first control-plane node, or of its first worker. AWS shows nothing of that.
+// setReady sets the Ready condition of the cluster's first control-plane node or first worker, and returns the node's name. The
+// change is not visible in AWS.
 func setReady(c *cluster, controlPlane bool, status corev1.ConditionStatus) (name string) {
 	nodes := c.listNodes()
 	name = nodes[slices.IndexFunc(nodes, func(n node) bool { return (n.member != "") == controlPlane })].host.InstanceID
@@ -45,7 +46,7 @@ func setReady(c *cluster, controlPlane bool, status corev1.ConditionStatus) (nam
 }
 
 func TestAQuickCheckThatFindsAnUnreadyNodeLeadsToAReconcile(t *testing.T) {
-	Simulate(t, smallestFleet, func(t *testing.T, f *Fleet) {
+	Simulate(t, minQuickCheckFleet, func(t *testing.T, f *Fleet) {
 		s := f.Start(nil)
 		awaitQuickChecks(s, f.Names...)
 		broken := []string{f.Names[1], f.Names[3]}
@@ -53,13 +54,13 @@ func TestAQuickCheckThatFindsAnUnreadyNodeLeadsToAReconcile(t *testing.T) {
 		for i, name := range broken {
 			unreported[name] = setReady(f.clusters[name], i == 0, corev1.ConditionFalse)
 		}
-		s.Await("the statuses name the nodes", oneCheck, func(e Event) bool {
+		s.Await("the statuses name the nodes", checkTimeout, func(e Event) bool {
 			node, isBroken := unreported[e.Cluster]
 			switch {
 			case e.Type == Reconciled && e.Quick && isBroken:
-				t.Fatalf("a quick check has overlooked %s: %s", node, e)
+				t.Fatalf("a quick check missed the NotReady node %s: %s", node, e)
 			case e.Type == Reconciled && !e.Quick && !slices.Contains(broken, e.Cluster):
-				t.Errorf("a healthy cluster was reconciled: %s", e)
+				t.Errorf("a healthy cluster got a full reconcile, want only quick checks: %s", e)
 			case e.Type == Posted && isBroken && !strings.HasPrefix(e.Text, "success") && strings.Contains(e.Text, node):
 				delete(unreported, e.Cluster)
 			}
@@ -74,67 +75,67 @@ func TestAQuickCheckThatFindsAnUnreadyNodeLeadsToAReconcile(t *testing.T) {
 
 func TestAnUnreachableClusterBacksOff(t *testing.T) {
 	const (
-		soon = 5 * time.Second
-		// timeouts is at most what one attempt waits for the cluster.
-		timeouts = time.Minute
+		initialDelay = 5 * time.Second
+		// attemptTimeout is the longest that one attempt waits for the cluster.
+		attemptTimeout = time.Minute
 	)
-	Simulate(t, smallestFleet, func(t *testing.T, f *Fleet) {
+	Simulate(t, minQuickCheckFleet, func(t *testing.T, f *Fleet) {
 		s := f.Start(nil)
 		awaitQuickChecks(s, f.Names...)
-		lost := f.Names[0]
-		f.SetUnreachable(lost, true)
+		unreachable := f.Names[0]
+		f.SetUnreachable(unreachable, true)
 		var last Event
-		delay, longest, checks := soon, 0, 0
+		delay, retriesAtMaxDelay, checks := initialDelay, 0, 0
 		s.Await("two retries after the longest delay, and two checks in between", time.Hour, func(e Event) bool {
-			if e.Type != Reconciled || e.Cluster != lost {
+			if e.Type != Reconciled || e.Cluster != unreachable {
 				return false
 			}
 			gap := e.At.Sub(last.At)
-			early := gap < delay && !last.IsCheck() // a retry that became due during a check follows it at once
-			late := gap > delay+delay/10+timeouts   // a tenth is jitter
+			early := gap < delay && !last.IsCheck()     // a retry that became due during a check follows it at once
+			late := gap > delay+delay/10+attemptTimeout // a tenth is jitter
 			if e.Healthy || e.Reason == schedule.Retry && (early || late) {
-				t.Fatalf("%s after the last attempt, want a delay of %s: %s", gap, delay, e)
+				t.Fatalf("got a reconcile %s after the last one, want an unhealthy result after a delay of %s: %s", gap, delay, e)
 			}
-			if delay == 64*soon && e.IsCheck() {
+			if delay == 64*initialDelay && e.IsCheck() {
 				checks++
-			} else if delay == 64*soon {
-				longest++
+			} else if delay == 64*initialDelay {
+				retriesAtMaxDelay++
 			}
 			if !last.At.IsZero() {
-				delay = min(2*delay, 64*soon)
+				delay = min(2*delay, 64*initialDelay)
 			}
 			last = e
-			return longest >= 2 && checks >= 2
+			return retriesAtMaxDelay >= 2 && checks >= 2
 		})
 
-		f.SetUnreachable(lost, false)
-		s.RequestCheck(lost, "ada")
-		s.AwaitConverged(timeouts, lost)
-		awaitQuickChecks(s, lost)
+		f.SetUnreachable(unreachable, false)
+		s.RequestCheck(unreachable, "ada")
+		s.AwaitConverged(attemptTimeout, unreachable)
+		awaitQuickChecks(s, unreachable)
 	})
 }
 
 func TestAnUnreachableClusterDoesNotDelayAPushToAnother(t *testing.T) {
-	Simulate(t, smallestFleet, func(t *testing.T, f *Fleet) {
+	Simulate(t, minQuickCheckFleet, func(t *testing.T, f *Fleet) {
 		s := f.Start(func(cfg *sync.Config) { cfg.Parallel = 1 })
-		s.AwaitConverged(oneCheck, f.Names...)
-		// The commit changes them all, so that they compete for the only worker with the same priority.
-		lost, other := f.Names[:4], f.Names[4]
-		for _, name := range lost {
+		s.AwaitConverged(checkTimeout, f.Names...)
+		// The commit changes all clusters, so that they compete for the only worker with the same priority.
+		unreachable, other := f.Names[:4], f.Names[4]
+		for _, name := range unreachable {
 			f.SetUnreachable(name, true)
 		}
 		commit := f.Push("machineType: t3.large\n  maxSize: 1", "machineType: t3.large\n  maxSize: 2", f.Names...)
 		s.Await("the poll", time.Minute, func(e Event) bool { return e.Type == Polled && e.Commit == commit })
-		s.Await("the reachable cluster is the first to be done", oneCheck, func(e Event) bool {
+		s.Await("the reachable cluster is the first to be done", checkTimeout, func(e Event) bool {
 			if e.Type == Reconciled && e.Reason == schedule.Poll && e.Cluster != other {
-				t.Fatalf("%s has waited for the timeouts of another cluster: %s", other, e)
+				t.Fatalf("%s was not reconciled first, so it waited for an unreachable cluster to time out: %s", other, e)
 			}
 			return e.Type == Reconciled && e.Cluster == other && describeMaxSize(f, other) == "2"
 		})
 	})
 }
 
-// describeMaxSize returns that of the group which the drift "group size" changes.
+// describeMaxSize returns the maximum size of the Auto Scaling group that the "group size" drift changes.
 func describeMaxSize(f *Fleet, cluster string) string {
 	groups := f.api.sendForm(scalingAPI, "DescribeAutoScalingGroups", "AutoScalingGroupNames.member.1=nodes-us-east-1a."+cluster)
 	_, rest, _ := strings.Cut(groups, "<MaxSize>")
@@ -143,8 +144,8 @@ func describeMaxSize(f *Fleet, cluster string) string {
 }
 
 func TestAPauseStopsDriftCorrectionInOneClusterOfAFleet(t *testing.T) {
-	Simulate(t, smallestFleet, func(t *testing.T, f *Fleet) {
-		var operator *access.Provider // as quorate pause, it shares nothing with the service
+	Simulate(t, minQuickCheckFleet, func(t *testing.T, f *Fleet) {
+		var operator *access.Provider // like quorate pause, it shares no state with the service
 		s := f.Start(func(cfg *sync.Config) { operator = access.New(cfg.Access) })
 		awaitQuickChecks(s, f.Names...)
 		paused, other := f.Names[2], f.Names[3]
@@ -160,14 +161,14 @@ func TestAPauseStopsDriftCorrectionInOneClusterOfAFleet(t *testing.T) {
 		f.InjectDrift(paused, drift)
 		f.InjectDrift(other, drift)
 		found := 0
-		s.Await("the drift is found in two checks", 2*oneCheck, func(e Event) bool {
+		s.Await("the drift is found in two checks", 2*checkTimeout, func(e Event) bool {
 			if e.IsCheck() && e.Cluster == paused && e.Finds(drift) {
 				found++
 			}
 			return found == 2
 		})
 		if kept, corrected := describeMaxSize(f, paused), describeMaxSize(f, other); kept != "40" || corrected != "1" {
-			t.Fatalf("the paused cluster's group may have %s instances, want 40; the other's %s, want 1", kept, corrected)
+			t.Fatalf("MaxSize = %s in the paused cluster, want 40; MaxSize = %s in the other cluster, want 1", kept, corrected)
 		}
 
 		_, err = store.Resume(t.Context(), state.Request{By: "ada", Source: "cli"})
@@ -178,9 +179,9 @@ func TestAPauseStopsDriftCorrectionInOneClusterOfAFleet(t *testing.T) {
 }
 
 func TestAClusterGetsQuickChecksAlthoughAReconcileOutlastsTheInterval(t *testing.T) {
-	Simulate(t, smallestFleet, func(t *testing.T, f *Fleet) {
+	Simulate(t, minQuickCheckFleet, func(t *testing.T, f *Fleet) {
 		s := f.Start(func(cfg *sync.Config) {
-			cfg.Schedule.Drift, cfg.Parallel = "@every 10s", smallestFleet
+			cfg.Schedule.Drift, cfg.Parallel = "@every 10s", minQuickCheckFleet
 			cfg.Listeners.OnPlan = func(reconcile.Planned) { time.Sleep(15 * time.Second) }
 		})
 		converged := matchConverged(f.Names)
@@ -190,7 +191,7 @@ func TestAClusterGetsQuickChecksAlthoughAReconcileOutlastsTheInterval(t *testing
 
 func TestTargetHealthIsReadInTheRotationAndAllElseInTheFullCheck(t *testing.T) {
 	const rotation, fullCheck = 2 * defaultInterval, 6 * defaultInterval
-	Simulate(t, smallestFleet, func(t *testing.T, f *Fleet) {
+	Simulate(t, minQuickCheckFleet, func(t *testing.T, f *Fleet) {
 		s := f.Start(func(cfg *sync.Config) { cfg.RotationInterval, cfg.FullCheckInterval = rotation, fullCheck })
 		awaitQuickChecks(s, f.Names...)
 		c := f.clusters[f.Names[0]]
@@ -198,7 +199,7 @@ func TestTargetHealthIsReadInTheRotationAndAllElseInTheFullCheck(t *testing.T) {
 		target := nodes[slices.IndexFunc(nodes, func(n node) bool { return n.member != "" })].host.InstanceID
 		parameters := []string{"TargetGroupArn=" + c.created["CreateTargetGroup"], "Targets.member.1.Id=" + target}
 		f.api.sendForm(elbAPI, "DeregisterTargets", parameters...)
-		s.Await("a reconcile for the target", rotation+oneCheck, func(e Event) bool { return e.IsCheck() && !e.Quick && e.Cluster == c.name })
+		s.Await("a reconcile for the target", rotation+checkTimeout, func(e Event) bool { return e.IsCheck() && !e.Quick && e.Cluster == c.name })
 		f.api.sendForm(elbAPI, "RegisterTargets", parameters...)
 
 		converged := matchConverged(f.Names[1:])
@@ -207,7 +208,7 @@ func TestTargetHealthIsReadInTheRotationAndAllElseInTheFullCheck(t *testing.T) {
 }
 
 func TestDriftIsCorrectedAlthoughRolesCannotBeListed(t *testing.T) {
-	Simulate(t, smallestFleet, func(t *testing.T, f *Fleet) {
+	Simulate(t, minQuickCheckFleet, func(t *testing.T, f *Fleet) {
 		s := f.Start(nil)
 		awaitQuickChecks(s, f.Names...)
 		f.Region.SetIntercept(awssim.OnOperation(iamAPI, "GetAccountAuthorizationDetails", awssim.Deny))
@@ -219,10 +220,10 @@ func TestDriftIsCorrectedAlthoughRolesCannotBeListed(t *testing.T) {
 		}
 		f.InjectDrift(name, DriftNamed("role policy"))
 		drifted := readPolicy()
-		s.Await("a warning, and a corrected policy", oneCheck, func(e Event) bool {
+		s.Await("a warning, and a corrected policy", checkTimeout, func(e Event) bool {
 			warned = warned || e.Type == Logged && strings.Contains(e.Text, "iam:GetAccountAuthorizationDetails")
 			return warned && readPolicy() != drifted
 		})
-		s.AwaitConverged(oneCheck, f.Names...)
+		s.AwaitConverged(checkTimeout, f.Names...)
 	})
 }

@@ -23,13 +23,13 @@ const (
 	ec2API, elbAPI, scalingAPI, iamAPI = "ec2", "elasticloadbalancing", "autoscaling", "iam"
 )
 
-// A client calls the region without the SDK, a network or latency. A refused call fails the test.
+// A client calls the region without the SDK, a network or latency. An error response fails the test.
 type client struct {
 	t      testing.TB
 	region *awssim.Region
 }
 
-func (c client) send(method, path string, in call) (answer string) {
+func (c client) send(method, path string, in call) (body string) {
 	c.t.Helper()
 	request := httptest.NewRequestWithContext(c.t.Context(), method, path, strings.NewReader(in.Body))
 	request.Header.Set("Authorization", fmt.Sprintf("AWS4-HMAC-SHA256 Credential=FLEET/20260101/%s/%s/aws4_request", regionName, in.Service))
@@ -44,7 +44,7 @@ func (c client) send(method, path string, in call) (answer string) {
 	return response.Body.String()
 }
 
-// sendForm takes parameters as NAME=VALUE, not escaped.
+// sendForm sends a Query API request and returns the response body. Each parameter is an unescaped NAME=VALUE.
 func (c client) sendForm(service, action string, parameters ...string) string {
 	c.t.Helper()
 	form := url.Values{"Action": {action}}
@@ -72,12 +72,12 @@ var (
 
 func (c client) describeBalancer(cluster string) rendering.LoadBalancer {
 	c.t.Helper()
-	answer := c.sendForm(elbAPI, "DescribeLoadBalancers", "Names.member.1="+topology.LoadBalancerName("api", cluster))
-	interfaces := c.sendForm(ec2API, "DescribeNetworkInterfaces", "Filter.1.Name=description", "Filter.1.Value.1=ELB "+findAll(balancerPath, answer)[0])
-	return rendering.LoadBalancer{DNSName: findAll(dnsName, answer)[0], Addresses: slices.Compact(slices.Sorted(slices.Values(findAll(privateAddress, interfaces))))}
+	response := c.sendForm(elbAPI, "DescribeLoadBalancers", "Names.member.1="+topology.LoadBalancerName("api", cluster))
+	interfaces := c.sendForm(ec2API, "DescribeNetworkInterfaces", "Filter.1.Name=description", "Filter.1.Value.1=ELB "+findAll(balancerPath, response)[0])
+	return rendering.LoadBalancer{DNSName: findAll(dnsName, response)[0], Addresses: slices.Compact(slices.Sorted(slices.Values(findAll(privateAddress, interfaces))))}
 }
 
-// findAll returns the first group of each match.
+// findAll returns the first capture group of each match.
 func findAll(pattern *regexp.Regexp, text string) (found []string) {
 	for _, match := range pattern.FindAllStringSubmatch(text, -1) {
 		found = append(found, match[1])

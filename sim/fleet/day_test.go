@@ -20,27 +20,28 @@ import (
 	"github.com/quorate/quorate/sim/kopstest"
 )
 
-// dayVariable names the file for the figures of TestMeasureADay.
+// dayVariable is the environment variable that names the file to which TestMeasureADay writes its results.
 const dayVariable = "QUORATE_FLEET_DAY"
 
-// benchmarkDay runs a test in a process of its own: only tests can have a fake clock, and earlier fleets must not be in the heap.
+// benchmarkDay runs TestMeasureADay in a separate process, because only tests can use a fake clock, and because the heap must not
+// contain earlier fleets.
 func benchmarkDay(b *testing.B, clusters int, out *column) {
 	LoadTemplate(b)
 	self, err := os.Executable()
 	check(b, err)
-	figures := filepath.Join(b.TempDir(), "figures.json")
+	resultsFile := filepath.Join(b.TempDir(), "figures.json")
 	cmd := exec.CommandContext(b.Context(), self, "-test.run=^TestMeasureADay$", fmt.Sprint("-clusters=", clusters), fmt.Sprint("-hours=", *hours),
 		fmt.Sprint("-details=", *details), fmt.Sprint("-parallel=", *parallel), "-profiles="+*profiles)
-	cmd.Env, cmd.Stdout, cmd.Stderr = append(os.Environ(), dayVariable+"="+figures), os.Stdout, os.Stderr
+	cmd.Env, cmd.Stdout, cmd.Stderr = append(os.Environ(), dayVariable+"="+resultsFile), os.Stdout, os.Stderr
 	check(b, cmd.Run())
-	data, err := os.ReadFile(figures)
+	data, err := os.ReadFile(resultsFile)
 	check(b, err)
 	check(b, json.Unmarshal(data, out))
 }
 
 func TestMeasureADay(t *testing.T) {
-	figures := os.Getenv(dayVariable)
-	if figures == "" {
+	resultsFile := os.Getenv(dayVariable)
+	if resultsFile == "" {
 		t.Skip("run make bench ONLY=day")
 	}
 	clusters, err := strconv.Atoi(*clusterCounts)
@@ -68,8 +69,8 @@ func TestMeasureADay(t *testing.T) {
 		calls := f.TakeCalls()
 		late := measureFootprint(f, s, *hours)
 		out.add("hour", "%d → %d", firstHour, *hours)
-		for i, figure := range early {
-			out.add(figure.label, "%d → %d", figure.value, late[i].value)
+		for i, measurement := range early {
+			out.add(measurement.label, "%d → %d", measurement.value, late[i].value)
 		}
 		out.add("checks in between", "%d", checks)
 		out.add("checks not converged and healthy", "%d", unhealthy)
@@ -78,19 +79,19 @@ func TestMeasureADay(t *testing.T) {
 	})
 	data, err := json.Marshal(out)
 	check(t, err)
-	check(t, os.WriteFile(figures, data, 0o600))
+	check(t, os.WriteFile(resultsFile, data, 0o600))
 }
 
-type figure struct {
+type measurement struct {
 	label string
 	value int64
 }
 
-// measureFootprint counts the heap and the goroutines of the whole process, so those of the region and the stand-ins too.
-func measureFootprint(f *Fleet, s *Service, hour int) []figure {
+// measureFootprint measures the heap and goroutines of the whole process, including the region and the fake servers.
+func measureFootprint(f *Fleet, s *Service, hour int) []measurement {
 	synctest.Wait()
 	runtime.GC()
-	runtime.GC() // the second empties the pools
+	runtime.GC() // the second collection clears each sync.Pool
 	var memory runtime.MemStats
 	runtime.ReadMemStats(&memory)
 	if *profiles != "" {
@@ -100,7 +101,7 @@ func measureFootprint(f *Fleet, s *Service, hour int) []figure {
 	files, fileBytes := measureDirectory(f.t, s.StateDir)
 	_, gitBytes := measureDirectory(f.t, f.Repository)
 	objects, objectBytes := measureBucket(f)
-	return []figure{
+	return []measurement{
 		{"live heap with the region's, KiB", int64(memory.HeapAlloc >> 10)},
 		{"goroutines with the region's", int64(runtime.NumGoroutine())},
 		{"open files (connections are in memory)", int64(countOpenFiles(os.Getpid()))},

@@ -8,26 +8,26 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A Drift is a change that somebody makes to a cluster outside Git. None disrupts the cluster.
+// A Drift is a change that a user makes to a cluster outside Git. No Drift disrupts the cluster.
 type Drift struct {
 	Name string
-	// Kind is that of the resource which a plan must change.
+	// Kind is the kind of resource that a plan must change to correct the drift.
 	Kind   topology.Kind
 	inject func(client, *cluster)
 }
 
-// InjectDrift makes the change in AWS. Each can be made once to a cluster, and again after it was corrected.
+// InjectDrift makes the change in AWS. A drift can be injected into the same cluster again only after it has been corrected.
 func (f *Fleet) InjectDrift(cluster string, d Drift) {
 	f.t.Helper()
 	d.inject(f.api, f.clusters[cluster])
 }
 
-// DriftNamed panics if [Drifts] has none of this name.
+// DriftNamed returns the entry of [Drifts] with the given name. It panics if there is none.
 func DriftNamed(name string) Drift {
 	return Drifts[slices.IndexFunc(Drifts, func(d Drift) bool { return d.Name == name })]
 }
 
-// Drifts has at least one for each kind of resource that a generated cluster has.
+// Drifts has at least one drift for each kind of resource in a generated cluster.
 var Drifts = []Drift{
 	{"security group rule", topology.KindSecurityGroupRule, func(api client, c *cluster) {
 		rule := c.created["AuthorizeSecurityGroupIngress"]
@@ -35,10 +35,10 @@ var Drifts = []Drift{
 		api.sendForm(ec2API, "RevokeSecurityGroupIngress", "GroupId="+group, "SecurityGroupRuleId.1="+rule)
 	}},
 	{"group size", topology.KindAutoScalingGroup, func(api client, c *cluster) {
-		api.sendForm(scalingAPI, "UpdateAutoScalingGroup", workerGroup(c), "MaxSize=40")
+		api.sendForm(scalingAPI, "UpdateAutoScalingGroup", workerGroupParameter(c), "MaxSize=40")
 	}},
 	{"lifecycle hook", topology.KindLifecycleHook, func(api client, c *cluster) {
-		api.sendForm(scalingAPI, "DeleteLifecycleHook", workerGroup(c), "LifecycleHookName=nodes-us-east-1a-NTHLifecycleHook")
+		api.sendForm(scalingAPI, "DeleteLifecycleHook", workerGroupParameter(c), "LifecycleHookName=nodes-us-east-1a-NTHLifecycleHook")
 	}},
 	{"launch template tag", topology.KindLaunchTemplate, removeTag("CreateLaunchTemplate")},
 	{"VPC attribute", topology.KindVPC, func(api client, c *cluster) {
@@ -95,9 +95,12 @@ var Drifts = []Drift{
 	}},
 }
 
-func workerGroup(c *cluster) string { return "AutoScalingGroupName=nodes-us-east-1a." + c.name }
+func workerGroupParameter(c *cluster) string {
+	return "AutoScalingGroupName=nodes-us-east-1a." + c.name
+}
 
-// removeTag removes the tag of spec.cloudLabels from the first resource that an action of EC2 has created. An added tag would be no drift.
+// removeTag returns a function that removes the spec.cloudLabels tag from the first resource that an EC2 action created. Adding a
+// tag would not count as drift.
 func removeTag(action string) func(client, *cluster) {
 	return func(api client, c *cluster) {
 		api.sendForm(ec2API, "DeleteTags", "ResourceId.1="+c.created[action], "Tag.1.Key=team")

@@ -8,7 +8,7 @@ import (
 	"google.golang.org/grpc/peer"
 )
 
-// etcdMember answers as a voter of the members a, b and c, of which the first that runs leads.
+// etcdMember is a fake voting member of an etcd cluster with the members a, b and c. The first running member is the leader.
 type etcdMember struct {
 	etcdserverpb.UnimplementedClusterServer
 	etcdserverpb.UnimplementedMaintenanceServer
@@ -34,7 +34,8 @@ func (etcdMember) MemberList(ctx context.Context, _ *etcdserverpb.MemberListRequ
 	return list, nil
 }
 
-// Status reports the quota, as etcd does since 3.6. Older members cost the service one more connection each.
+// Status includes the database quota, as etcd does since 3.6. For older versions, the service needs one more connection per
+// member.
 func (etcdMember) Status(ctx context.Context, _ *etcdserverpb.StatusRequest) (*etcdserverpb.StatusResponse, error) {
 	const index = 1000
 	var leader uint64

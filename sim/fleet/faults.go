@@ -13,10 +13,10 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// Faults are what is wrong inside one cluster. They also affect instances that launch later. The zero value has none.
+// Faults are the failures injected into one cluster. They also affect instances that launch later. The zero value has no faults.
 type Faults struct {
-	// DeadMembers are the control-plane nodes, of "a", "b" and "c", whose kubelet, etcd and API server do not run.
-	// With two of them, etcd has no leader, and the API answers nothing but errors.
+	// DeadMembers lists the control-plane nodes ("a", "b" or "c") whose kubelet, etcd and API server are down. If two are down,
+	// etcd has no leader, and every API request fails.
 	DeadMembers []string
 	// NotReadyType is the instance type whose nodes are NotReady. Workers start as t3.large.
 	NotReadyType string
@@ -38,7 +38,7 @@ func (c *cluster) currentFaults() Faults {
 
 func (f Faults) isDead(member string) bool { return slices.Contains(f.DeadMembers, member) }
 
-// leader is empty if there is no quorum.
+// leader returns the name of the etcd leader, or "" if there is no quorum.
 func (f Faults) leader() string {
 	alive := slices.DeleteFunc([]string{"a", "b", "c"}, f.isDead)
 	if len(alive) < 2 {
@@ -67,7 +67,7 @@ func (f Faults) applyToNode(n node) corev1.Node {
 // listPods returns the pods that the faults add to a node.
 func (f Faults) listPods(n node) (pods []corev1.Pod) {
 	if f.DNSCrashes && n.member == "" {
-		pod := newReplica("coredns", metav1.NamespaceSystem, n)
+		pod := newReplicaPod("coredns", metav1.NamespaceSystem, n)
 		pod.Spec.PriorityClassName = "system-cluster-critical"
 		pod.Status.Conditions[0].Status = corev1.ConditionFalse
 		crashing := corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: "CrashLoopBackOff"}}
@@ -75,12 +75,12 @@ func (f Faults) listPods(n node) (pods []corev1.Pod) {
 		pods = append(pods, pod)
 	}
 	if f.Undrainable && n.host.InstanceType == "t3.large" {
-		pods = append(pods, newReplica("database", "shop", n))
+		pods = append(pods, newReplicaPod("database", "shop", n))
 	}
 	return pods
 }
 
-func newReplica(app, namespace string, n node) corev1.Pod {
+func newReplicaPod(app, namespace string, n node) corev1.Pod {
 	owner := metav1.OwnerReference{APIVersion: "apps/v1", Kind: "ReplicaSet", Name: app + "-5d8f7c9b6", Controller: new(true)}
 	return corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{
@@ -115,7 +115,7 @@ func (c *cluster) getBudgets(*http.Request) (any, error) {
 	return list, nil
 }
 
-// refuseEviction answers as the API server does for the only pods that have a budget.
+// refuseEviction responds as the API server does when a PodDisruptionBudget blocks an eviction.
 func refuseEviction(w http.ResponseWriter, _ *http.Request) {
 	refusal := apierrors.NewTooManyRequests("Cannot evict pod as it would violate the pod's disruption budget.", 0)
 	refusal.ErrStatus.Details.Causes = []metav1.StatusCause{{Type: policyv1.DisruptionBudgetCause, Message: "The disruption budget database needs 3 healthy pods and has 3 currently"}}

@@ -20,10 +20,10 @@ import (
 	"github.com/quorate/quorate/sim/kopstest"
 )
 
-// A Fleet is healthy clusters in one simulated account, and a Git repository with their manifests.
+// A Fleet is a set of healthy clusters in one simulated account, and a Git repository with their manifests.
 type Fleet struct {
 	Region *awssim.Region
-	// Names are those of the clusters, from c0001.example.com on.
+	// Names are the cluster names, starting at c0001.example.com.
 	Names []string
 	// Repository is the path of the bare repository. Its branch main has clusters/NAME.yaml for each cluster.
 	Repository string
@@ -36,8 +36,8 @@ type Fleet struct {
 	servers  *servers
 }
 
-// Simulate generates a fleet on a fake clock, and runs the test in that [synctest] bubble. It sets environment variables, so
-// the test cannot be parallel. AWS answers without latency: the clock would stand still whenever a lock is held over a call.
+// Simulate generates a fleet on a fake clock, and runs the test in that [synctest] bubble. It sets environment variables, so the
+// test cannot be parallel. AWS responds without latency, because the fake clock would stop whenever a lock is held during a call.
 func Simulate(t *testing.T, clusters int, test func(*testing.T, *Fleet)) {
 	t.Helper()
 	template := LoadTemplate(t)
@@ -63,17 +63,17 @@ const (
 	fleetAge = 10 * time.Minute
 	// clockStep is how often the region's clock catches up with the test's.
 	clockStep = 500 * time.Millisecond
-	// instancesEach is the number of instances in a cluster.
-	instancesEach = 6
+	// instancesPerCluster is the number of instances in a cluster.
+	instancesPerCluster = 6
 )
 
-// Generate makes up to 2,000 clusters. They live until the test ends.
+// Generate creates a fleet of up to 2,000 clusters. They exist until the test ends.
 func (template *Template) Generate(t testing.TB, clusters int) *Fleet {
 	t.Helper()
 	return template.generateAt(t, clusters, template.Endpoint)
 }
 
-// generateAt makes the clusters as kops would if it found S3 and its downloads at the endpoint.
+// generateAt creates the clusters as kops would if endpoint served S3 and kops's downloads.
 func (template *Template) generateAt(t testing.TB, clusters int, endpoint string) *Fleet {
 	t.Helper()
 	f := &Fleet{t: t, template: template, clusters: map[string]*cluster{}}
@@ -83,8 +83,8 @@ func (template *Template) generateAt(t testing.TB, clusters int, endpoint string
 	t.Cleanup(f.Region.Close)
 	f.api = client{t, f.Region}
 	f.Region.AddBucket(kopstest.Bucket)
-	const ample = 1e6
-	f.Region.SetQuotas(map[string]float64{"L-F678F1CE": ample, "L-69A177A2": ample, "L-CDE20ADC": ample, "L-1216C47A": ample}) // VPCs, load balancers, groups, vCPUs
+	const highQuota = 1e6
+	f.Region.SetQuotas(map[string]float64{"L-F678F1CE": highQuota, "L-69A177A2": highQuota, "L-CDE20ADC": highQuota, "L-1216C47A": highQuota}) // VPCs, load balancers, groups, vCPUs
 	manifests := map[string]string{}
 	for i := range clusters {
 		name := fmt.Sprintf("c%04d.example.com", i+1)
@@ -96,7 +96,7 @@ func (template *Template) generateAt(t testing.TB, clusters int, endpoint string
 	f.Repository = f.git.dir
 
 	clock.Advance(time.Minute)
-	f.servers.awaitBoots(clusters * instancesEach)
+	f.servers.awaitBoots(clusters * instancesPerCluster)
 	clock.Advance(time.Since(clock.Now()))
 	followClock(t, clock)
 	f.Region.ResetCalls()
@@ -118,19 +118,19 @@ func followClock(t testing.TB, clock *awssim.ManualClock) {
 	})
 }
 
-// resourceID matches what AWS chooses itself.
+// resourceID matches the IDs and ARNs that AWS generates.
 var resourceID = regexp.MustCompile(`\b[a-z]+-0[0-9a-f]{16}\b|arn:aws:elasticloadbalancing:[^<,]+`)
 
-// listIDs returns the IDs in an answer, in an order that is the same for all clusters.
-func listIDs(action, answer string) []string {
-	if action == "DescribeSecurityGroupRules" { // rules come in the order of their random IDs, and a dual-stack group starts with two
-		rules := strings.Split(answer, "<item>")[1:]
+// listIDs returns the resource IDs in a response, in an order that is the same for all clusters.
+func listIDs(action, response string) []string {
+	if action == "DescribeSecurityGroupRules" { // rules are sorted by their random IDs, and a dual-stack group starts with two
+		rules := strings.Split(response, "<item>")[1:]
 		slices.SortFunc(rules, func(a, b string) int {
 			return cmp.Compare(strings.Count(a, "::/0"), strings.Count(b, "::/0"))
 		})
-		answer = strings.Join(rules, "")
+		response = strings.Join(rules, "")
 	}
-	return resourceID.FindAllString(answer, -1)
+	return resourceID.FindAllString(response, -1)
 }
 
 func (f *Fleet) replayCreation(name, endpoint string) *cluster {
@@ -139,17 +139,17 @@ func (f *Fleet) replayCreation(name, endpoint string) *cluster {
 	replacer, ids := names.replacer(), map[string]string{}
 	for _, recorded := range f.template.Calls {
 		request, action := renameCall(recorded, replacer, ids)
-		made := listIDs(action, f.api.send(http.MethodPost, "/", request))
+		newIDs := listIDs(action, f.api.send(http.MethodPost, "/", request))
 		for i, id := range listIDs(action, recorded.Answer) {
-			if i < len(made) && ids[id] == "" {
-				ids[id], c.created[action] = made[i], cmp.Or(c.created[action], made[i])
+			if i < len(newIDs) && ids[id] == "" {
+				ids[id], c.created[action] = newIDs[i], cmp.Or(c.created[action], newIDs[i])
 			}
 		}
 		if action == "CreateVolume" {
 			zone := findAll(volumeZone, recorded.Answer)[0]
-			c.volumes[zone] = append(c.volumes[zone], made[0])
+			c.volumes[zone] = append(c.volumes[zone], newIDs[0])
 		}
-		if action == "CreateLoadBalancer" { // kops renders what instances boot from only after this
+		if action == "CreateLoadBalancer" { // kops renders the boot configuration only after this call
 			replacer = names.withBalancer(f.template.Balancer, f.api.describeBalancer(name)).withChecksums(f.template.Objects).replacer()
 		}
 	}
@@ -166,7 +166,7 @@ func renameCall(recorded call, names *strings.Replacer, ids map[string]string) (
 		renamed.Body = names.Replace(recorded.Body)
 		return renamed, recorded.Target
 	}
-	form, _ := url.ParseQuery(recorded.Body) // the region has accepted it
+	form, _ := url.ParseQuery(recorded.Body) // the region has already parsed this body
 	form.Del("ClientToken")
 	for key := range form {
 		value := form.Get(key)
@@ -175,7 +175,7 @@ func renameCall(recorded call, names *strings.Replacer, ids map[string]string) (
 			form.Set(key, base64.StdEncoding.EncodeToString([]byte(names.Replace(string(script)))))
 			continue
 		}
-		if strings.Contains(value, "-0") || strings.HasPrefix(value, "arn:") { // spares the regular expression most values
+		if strings.Contains(value, "-0") || strings.HasPrefix(value, "arn:") { // skips the regular expression for most values
 			value = resourceID.ReplaceAllStringFunc(value, func(id string) string { return cmp.Or(ids[id], id) })
 		}
 		form.Set(key, names.Replace(value))
@@ -187,7 +187,7 @@ func renameCall(recorded call, names *strings.Replacer, ids map[string]string) (
 // Calls counts AWS calls by SERVICE:OPERATION.
 type Calls map[string]int
 
-// Total adds them up.
+// Total returns the number of calls to all operations.
 func (c Calls) Total() (total int) {
 	for _, n := range c {
 		total += n
@@ -195,7 +195,8 @@ func (c Calls) Total() (total int) {
 	return total
 }
 
-// TakeCalls returns the calls since the last TakeCalls, or since the fleet was generated. Those of [Fleet.InjectDrift] count too.
+// TakeCalls returns the calls since the last TakeCalls, or since the fleet was generated. It includes the calls that
+// [Fleet.InjectDrift] made.
 func (f *Fleet) TakeCalls() Calls {
 	calls := Calls{}
 	for _, c := range f.Region.Calls() {
@@ -205,12 +206,12 @@ func (f *Fleet) TakeCalls() Calls {
 	return calls
 }
 
-// SetUnreachable makes old and new connections to the cluster's etcd members and API servers hang, or work again.
+// SetUnreachable sets whether existing and new connections to the cluster's etcd members and API servers hang.
 func (f *Fleet) SetUnreachable(cluster string, unreachable bool) {
 	f.clusters[cluster].unreachable.Store(unreachable)
 }
 
-// Push replaces a text wherever the clusters' manifests have it, in one commit, and returns the commit's hash.
+// Push replaces from with to in the manifests of the given clusters, in one commit. It returns the commit's hash.
 func (f *Fleet) Push(from, to string, clusters ...string) string {
 	f.t.Helper()
 	changed := map[string]string{}

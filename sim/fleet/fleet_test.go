@@ -28,21 +28,21 @@ func TestAGeneratedFleetIsAdoptedUnchangedAndItsDriftIsFound(t *testing.T) {
 		converged := matchConverged(f.Names)
 		s.Await("the start", 5*time.Minute, func(e Event) bool {
 			if len(e.Changes) > 0 {
-				t.Fatalf("%s is not what kops would make: %v", e.Cluster, e.Changes)
+				t.Fatalf("the plan for the generated cluster %s has changes, want none: %v", e.Cluster, e.Changes)
 			}
 			return converged(e)
 		})
 		if f.TakeCalls()["ec2:DescribeInstances"] == 0 {
-			t.Error("the calls of the start were not counted")
+			t.Error("got no ec2:DescribeInstances calls during startup, want them counted")
 		}
 		for _, kind := range slices.Compact(<-kinds) {
 			// The IPv6 block of a VPC cannot be removed while subnets use it.
 			if kind != topology.KindVPCCIDR && !slices.ContainsFunc(Drifts, func(d Drift) bool { return d.Kind == kind }) {
-				t.Errorf("no drift changes a %s", kind)
+				t.Errorf("Drifts has no entry for the kind %s", kind)
 			}
 		}
 		for _, d := range measureDrift(f, s.Events, 2*time.Hour) {
-			if d.checks == 0 {
+			if d.foundAtCheck == 0 {
 				t.Errorf("the drift %q was not found", d.Name)
 			}
 		}
@@ -65,54 +65,56 @@ func TestAGeneratedClusterRollsWhileAnotherIsUnreachable(t *testing.T) {
 	})
 }
 
-// An injectedDrift counts the checks of its cluster up to the one that found it; zero if none did.
+// An injectedDrift tracks the detection of one drift. checksSeen counts the checks of its cluster. foundAtCheck is the number of
+// the check that found the drift, or zero if none did.
 type injectedDrift struct {
 	Drift
-	cluster      string
-	seen, checks int
-	// took is the time until then.
-	took time.Duration
+	cluster                  string
+	checksSeen, foundAtCheck int
+	// timeToDetect is the time from injection to detection.
+	timeToDetect time.Duration
 }
 
-// measureDrift gives each drift a cluster of its own, as far as there are enough.
+// measureDrift injects every drift and waits until all are found or limit expires. Each drift gets its own cluster if the fleet
+// is large enough.
 func measureDrift(f *Fleet, events *Events, limit time.Duration) []*injectedDrift {
 	var all []*injectedDrift
 	for i, d := range Drifts {
 		all = append(all, &injectedDrift{Drift: d, cluster: f.Names[i*max(1, len(f.Names)/len(Drifts))%len(f.Names)]})
 		f.InjectDrift(all[i].cluster, d)
 	}
-	injected, left := time.Now(), len(all)
+	injected, remaining := time.Now(), len(all)
 	events.Watch(limit, func(e Event) bool {
 		for _, d := range all {
-			if d.cluster != e.Cluster || d.checks > 0 || e.At.Before(injected) {
+			if d.cluster != e.Cluster || d.foundAtCheck > 0 || e.At.Before(injected) {
 				continue
 			}
 			if e.IsCheck() {
-				d.seen++
+				d.checksSeen++
 			}
 			if e.Finds(d.Drift) {
-				d.checks, d.took = max(d.seen, 1), e.At.Sub(injected)
-				left--
+				d.foundAtCheck, d.timeToDetect = max(d.checksSeen, 1), e.At.Sub(injected)
+				remaining--
 			}
 		}
-		return left == 0
+		return remaining == 0
 	})
 	return all
 }
 
-// measureRollouts changes the workers' instance type in one commit. For each cluster that finishes, it returns the time from
-// the push until it has converged with three new workers and no old one, the shortest first.
-func measureRollouts(f *Fleet, events *Events, clusters []string, limit time.Duration, see func(Event)) (took []time.Duration) {
+// measureRollouts changes the workers' instance type in one commit. For each cluster that finishes, it returns the time from the
+// push until the cluster has converged with three new workers and no old one. The durations are in ascending order.
+func measureRollouts(f *Fleet, events *Events, clusters []string, limit time.Duration, onEvent func(Event)) (took []time.Duration) {
 	f.Push("machineType: t3.large", "machineType: m5.large", clusters...)
-	pushed, left := time.Now(), slices.Clone(clusters)
+	pushed, remaining := time.Now(), slices.Clone(clusters)
 	events.Watch(limit, func(e Event) bool {
-		see(e)
-		if i := slices.Index(left, e.Cluster); i >= 0 && e.Converged {
+		onEvent(e)
+		if i := slices.Index(remaining, e.Cluster); i >= 0 && e.Converged {
 			if nodes := f.CountNodes(e.Cluster); nodes["m5.large"] == 3 && nodes["t3.large"] == 0 {
-				took, left = append(took, e.At.Sub(pushed)), slices.Delete(left, i, i+1)
+				took, remaining = append(took, e.At.Sub(pushed)), slices.Delete(remaining, i, i+1)
 			}
 		}
-		return len(left) == 0
+		return len(remaining) == 0
 	})
 	return took
 }

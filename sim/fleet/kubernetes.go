@@ -25,12 +25,12 @@ import (
 
 const kubernetesVersion = "v1.34.8"
 
-// routeKubernetes answers what health checks and drains ask. Any other request fails the test, so that no figure is
-// measured on an error path.
+// routeKubernetes returns a handler for the requests that health checks and drains send. Any other request fails the test, so
+// that no benchmark measures an error path.
 func (s *servers) routeKubernetes() http.Handler {
 	mux := http.NewServeMux()
 	for pattern, handle := range map[string]func(*cluster, *http.Request) (any, error){
-		"GET /version": func(*cluster, *http.Request) (any, error) { return version.Info{GitVersion: kubernetesVersion}, nil }, //nolint:unparam // the type of the table
+		"GET /version": func(*cluster, *http.Request) (any, error) { return version.Info{GitVersion: kubernetesVersion}, nil }, //nolint:unparam // the map's type requires the error result
 		"GET /api/v1/namespaces/kube-system/pods/{name}/proxy/readyz": (*cluster).getReadiness,
 		"GET /api/v1/namespaces/kube-system":                          (*cluster).getNamespace,
 		"GET /api/v1/nodes":                                           (*cluster).getNodes,
@@ -59,7 +59,7 @@ func (s *servers) routeKubernetes() http.Handler {
 	mux.HandleFunc("/api/v1/namespaces/kube-system/pods/{name}/portforward", s.forwardPorts)
 	mux.HandleFunc("POST /api/v1/namespaces/shop/pods/{name}/eviction", refuseEviction)
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
-		s.t.Errorf("the fleet's API servers lack %s %s", r.Method, r.URL)
+		s.t.Errorf("the fleet's API servers do not implement %s %s", r.Method, r.URL)
 		http.NotFound(w, r)
 	})
 	return mux
@@ -135,14 +135,14 @@ func newNodeObject(host awssim.Guest) *corev1.Node {
 	}
 }
 
-// getNodes also plays the node termination handler, which lets a drained instance terminate.
+// getNodes lists the nodes. It also acts as the node termination handler, which lets a drained instance terminate.
 func (c *cluster) getNodes(*http.Request) (any, error) {
 	var list corev1.NodeList
 	for _, n := range c.listNodes() {
 		if list.Items = append(list.Items, c.currentFaults().applyToNode(n)); n.object.Spec.Unschedulable {
 			group := n.host.Tags["aws:autoscaling:groupName"]
 			instanceGroup, _, _ := strings.Cut(group, ".")
-			_ = n.host.Complete(group, instanceGroup+"-NTHLifecycleHook", n.host.InstanceID) // refused until the hook waits
+			_ = n.host.Complete(group, instanceGroup+"-NTHLifecycleHook", n.host.InstanceID) // fails until the instance is waiting on the hook
 		}
 	}
 	return list, nil

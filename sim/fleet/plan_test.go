@@ -17,16 +17,16 @@ import (
 	"github.com/quorate/quorate/sim/testprocess"
 )
 
-// A span is when one call began and ended.
+// A span is the start and end time of one call.
 type span struct{ began, ended time.Time }
 
-// countRoundTrips is the length of the longest chain of calls that do not overlap.
+// countRoundTrips returns the length of the longest chain of calls that do not overlap.
 func countRoundTrips(spans []span) (trips int) {
 	slices.SortFunc(spans, func(a, b span) int { return a.ended.Compare(b.ended) })
-	var free time.Time
+	var lastEnd time.Time
 	for _, s := range spans {
-		if !s.began.Before(free) {
-			trips, free = trips+1, s.ended
+		if !s.began.Before(lastEnd) {
+			trips, lastEnd = trips+1, s.ended
 		}
 	}
 	return trips
@@ -64,13 +64,13 @@ type planRun struct {
 	trips     int
 }
 
-func (s *spanRecorder) run(env []string, says, program string, args ...string) planRun {
+func (s *spanRecorder) run(env []string, wantOutput, program string, args ...string) planRun {
 	cmd := exec.CommandContext(s.fleet.t.Context(), program, args...)
 	cmd.Env = env
 	began := time.Now()
 	output, err := cmd.CombinedOutput()
 	wall := time.Since(began)
-	if err != nil || !strings.Contains(string(output), says) {
+	if err != nil || !strings.Contains(string(output), wantOutput) {
 		s.fleet.t.Fatalf("%s %v: %v, want no changes:\n%s", program, args, err, output)
 	}
 	s.mu.Lock()
@@ -80,8 +80,8 @@ func (s *spanRecorder) run(env []string, says, program string, args ...string) p
 	return planRun{wall, cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime(), s.fleet.TakeCalls(), trips}
 }
 
-// benchmarkPlan plans one cluster of the fleet with the real kops and with bin/quorate in turn. Only AWS is a stand-in. That kops
-// finds no change also proves that a generated cluster is what it would have made.
+// benchmarkPlan plans one cluster of the fleet alternately with the real kops and with bin/quorate. Only AWS is simulated. kops
+// must find no changes, which also proves that a generated cluster equals one that kops created.
 func benchmarkPlan(b *testing.B, clusters int, out *column) {
 	quorate, kops := filepath.Join(testprocess.Quorate(b), "quorate"), testprocess.Kops(b)
 	recorder := &spanRecorder{}
@@ -98,12 +98,12 @@ func benchmarkPlan(b *testing.B, clusters int, out *column) {
 	check(b, os.WriteFile(manifest, []byte(f.git.manifests[name]), 0o600))
 
 	cold := recorder.run(env, "", quorate, "plan", manifest) // it exits with 2 if there is a change
-	var ours, theirs []planRun
+	var quorateRuns, kopsRuns []planRun
 	for range 5 {
-		theirs = append(theirs, recorder.run(env, "No changes need to be applied", kops, "update", "cluster", "--name="+name, "--create-kube-config=false"))
-		ours = append(ours, recorder.run(env, "", quorate, "plan", manifest))
+		kopsRuns = append(kopsRuns, recorder.run(env, "No changes need to be applied", kops, "update", "cluster", "--name="+name, "--create-kube-config=false"))
+		quorateRuns = append(quorateRuns, recorder.run(env, "", quorate, "plan", manifest))
 	}
-	warm, baseline := medianRun(ours), medianRun(theirs)
+	warm, baseline := medianRun(quorateRuns), medianRun(kopsRuns)
 	for _, row := range []struct {
 		title string
 		planRun
@@ -117,7 +117,7 @@ func benchmarkPlan(b *testing.B, clusters int, out *column) {
 	printCalls("calls of a plan with a warm cache", warm.calls, 1)
 }
 
-// medianRun is the run with the median wall time.
+// medianRun returns the run with the median wall time.
 func medianRun(runs []planRun) planRun {
 	slices.SortFunc(runs, func(a, b planRun) int { return cmp.Compare(a.wall, b.wall) })
 	return runs[len(runs)/2]

@@ -25,7 +25,8 @@ import (
 	"github.com/quorate/quorate/sync"
 )
 
-// settingsVariable makes the test binary the service, so that its memory, CPU time and files are measured apart from the region's.
+// settingsVariable is the environment variable that makes the test binary run as the service. The service's memory, CPU time and
+// open files can then be measured separately from the region's.
 const settingsVariable = "QUORATE_FLEET_SERVICE"
 
 func TestMain(m *testing.M) {
@@ -39,7 +40,7 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// settings are what the benchmark tells the service's process.
+// settings is the configuration that the benchmark passes to the service's process.
 type settings struct {
 	Template, Repository, StateDir, Proxy string
 	// Interval is the time between two checks of a cluster.
@@ -48,10 +49,10 @@ type settings struct {
 	RateLimit float64
 }
 
-// defaultInterval is that of quorate run.
+// defaultInterval is the default check interval of quorate run.
 const defaultInterval = 10 * time.Minute
 
-// apply shortens the schedule in proportion to the interval. Timeouts, leases and cache lifetimes stay as they are.
+// apply copies the settings to cfg, and scales the schedule to the interval. Timeouts, leases and cache lifetimes are not scaled.
 func (s settings) apply(cfg *sync.Config) {
 	cfg.Parallel, cfg.Access.Proxy = s.Parallel, s.Proxy
 	cfg.RotationInterval, cfg.FullCheckInterval, cfg.Access.RateLimit = 6*s.Interval, 144*s.Interval, s.RateLimit
@@ -59,17 +60,17 @@ func (s settings) apply(cfg *sync.Config) {
 	cfg.Schedule.DriftJitter = time.Nanosecond // with @every, jitter would lengthen each interval
 }
 
-// A command goes to the service's process, which answers with its usage.
+// A command is sent to the service's process, which responds with its resource usage.
 type command struct {
-	// Poll does what a webhook does.
+	// Poll triggers a Git poll, as a webhook does.
 	Poll bool
-	// StartProfile and StopProfile are the path of the profiles, without .cpu and .heap.
+	// StartProfile and StopProfile are the path of the profiles, without the suffixes .cpu and .heap.
 	StartProfile, StopProfile string
 }
 
 // A usage has the CPU time since the start, and the peaks since the last command.
 type usage struct {
-	CPU        time.Duration // with that of child processes, such as kops
+	CPU        time.Duration // includes child processes, such as kops
 	Goroutines int
 	RSS        int64 // bytes
 	Files      int
@@ -82,7 +83,7 @@ type message struct {
 
 const samplingInterval = 50 * time.Millisecond
 
-// runServiceProcess reads commands from file 3, and writes messages to file 4.
+// runServiceProcess reads commands from file descriptor 3, and writes messages to file descriptor 4.
 func runServiceProcess(encoded string) error {
 	var s settings
 	if err := json.Unmarshal([]byte(encoded), &s); err != nil {
@@ -144,7 +145,7 @@ func (c command) run(service *sync.Service) error {
 }
 
 func writeHeapProfile(path string) error {
-	runtime.GC() // the profile is that of the last collection
+	runtime.GC() // a heap profile reflects the last garbage collection
 	file, err := os.Create(path + ".heap")
 	return errors.Join(err, pprof.WriteHeapProfile(file), file.Close())
 }
@@ -158,11 +159,11 @@ func cpuTime() (total time.Duration) {
 	return total
 }
 
-// A process is the service as the benchmark sees it.
+// A process is the benchmark's handle on the service's process.
 type process struct {
 	*Events
 	commands *json.Encoder
-	answers  chan usage
+	usages   chan usage
 
 	mu   gosync.Mutex
 	peak usage
@@ -171,7 +172,7 @@ type process struct {
 // latency is added to every call to AWS.
 const latency = 30 * time.Millisecond
 
-// serveRegion also serves the checksums that kops downloads, without latency.
+// serveRegion serves the AWS API with latency, and the checksums that kops downloads without latency.
 func (f *Fleet) serveRegion(w http.ResponseWriter, r *http.Request) {
 	if r.Header.Get("Authorization") == "" {
 		kopsnode.Downloads(w, r)
@@ -184,7 +185,8 @@ func (f *Fleet) serveRegion(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// startProcess runs the service with sockets to AWS, and with a SOCKS5 proxy to the API servers, which forward its probes of etcd.
+// startProcess runs the service in a separate process. The service reaches AWS over TCP, and the API servers through a SOCKS5
+// proxy. It probes etcd by port forwarding through the API servers.
 func (f *Fleet) startProcess(s settings) *process {
 	t := f.t
 	region := httptest.NewServer(http.HandlerFunc(f.serveRegion))
@@ -201,17 +203,17 @@ func (f *Fleet) startProcess(s settings) *process {
 	cmd := exec.Command(self)
 	cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "GOGC=") }) // make sets it for tests
 	cmd.Env = appendEnvironment(append(cmd.Env, settingsVariable+"="+string(encoded), "XDG_CACHE_HOME="+t.TempDir()), awsEnvironment(region.URL))
-	theirCommands, commands, err := os.Pipe()
+	childCommands, commands, err := os.Pipe()
 	check(t, err)
-	messages, theirMessages, err := os.Pipe()
+	messages, childMessages, err := os.Pipe()
 	check(t, err)
 	t.Cleanup(func() { commands.Close() })
-	cmd.ExtraFiles = []*os.File{theirCommands, theirMessages}
+	cmd.ExtraFiles = []*os.File{childCommands, childMessages}
 	testprocess.Run(t, cmd)
-	theirCommands.Close()
-	theirMessages.Close()
+	childCommands.Close()
+	childMessages.Close()
 
-	p := &process{Events: newEvents(t), commands: json.NewEncoder(commands), answers: make(chan usage, 1)}
+	p := &process{Events: newEvents(t), commands: json.NewEncoder(commands), usages: make(chan usage, 1)}
 	go p.receive(messages)
 	go p.samplePeaks(t.Context(), cmd.Process.Pid)
 	return p
@@ -226,7 +228,7 @@ func appendEnvironment(env []string, variables map[string]string) []string {
 
 func (p *process) receive(messages *os.File) {
 	defer messages.Close()
-	defer close(p.answers)
+	defer close(p.usages)
 	for in := json.NewDecoder(messages); ; {
 		var m message
 		switch err := in.Decode(&m); {
@@ -239,12 +241,13 @@ func (p *process) receive(messages *os.File) {
 			}
 			p.add(*m.Event)
 		default:
-			p.answers <- *m.Usage
+			p.usages <- *m.Usage
 		}
 	}
 }
 
-// samplePeaks runs in the benchmark's process, so that it costs the service nothing.
+// samplePeaks records the service's peak RSS and open files. It runs in the benchmark's process, so that it adds no load to the
+// service.
 func (p *process) samplePeaks(ctx context.Context, pid int) {
 	for ticks := time.Tick(samplingInterval); ctx.Err() == nil; <-ticks {
 		var size, resident int64 // pages
@@ -265,7 +268,7 @@ func countOpenFiles(pid int) int {
 func (p *process) send(c command) usage {
 	p.t.Helper()
 	check(p.t, p.commands.Encode(c))
-	used, alive := <-p.answers
+	used, alive := <-p.usages
 	if !alive {
 		p.t.Fatal("the service has exited")
 	}

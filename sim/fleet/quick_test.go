@@ -8,7 +8,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// hourlyKinds are those whose entry in Drifts changes a field that docs/how-to/run-many-clusters.md lists under --rotation-interval.
+// hourlyKinds are the kinds whose entry in Drifts changes a field that is checked only hourly. docs/how-to/run-many-clusters.md
+// lists these fields under --rotation-interval.
 var hourlyKinds = []topology.Kind{
 	topology.KindLifecycleHook, topology.KindVPC, topology.KindInstanceProfile, topology.KindLoadBalancer, topology.KindListener,
 	topology.KindQueue, topology.KindStoreFile, topology.KindStoreSecret,
@@ -30,14 +31,14 @@ func TestQuickChecksAreCheapAndFindEveryDriftWithinAnHour(t *testing.T) {
 		// Only a reconcile reads the lifecycle hooks more often than once an hour. A cluster has six groups.
 		calls := f.TakeCalls()
 		if t.Log(checks, calls); checks < 5*len(f.Names) || calls["autoscaling:DescribeLifecycleHooks"] > 7*len(f.Names) {
-			t.Errorf("%d checks of %d clusters in an hour made these calls: %v", checks, len(f.Names), calls)
+			t.Errorf("got %d checks of %d clusters in an hour, want at least 5 checks and at most 7 DescribeLifecycleHooks calls per cluster: %v", checks, len(f.Names), calls)
 		}
 		for _, d := range measureDrift(f, s.Events, 80*time.Minute) {
 			limit := 12 * time.Minute // the interval with its jitter, and the reconcile
 			if slices.Contains(hourlyKinds, d.Kind) {
 				limit = 75 * time.Minute
 			}
-			if t.Log(d.Name, d.took); d.checks == 0 || d.took > limit {
+			if t.Log(d.Name, d.timeToDetect); d.foundAtCheck == 0 || d.timeToDetect > limit {
 				t.Errorf("the drift %q was not found within %s", d.Name, limit)
 			}
 		}

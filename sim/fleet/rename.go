@@ -16,19 +16,20 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A renaming is pairs of a text in the template and its counterpart in another cluster, for [strings.NewReplacer].
+// A renaming is a list of pairs for [strings.NewReplacer]: a string in the template, and its replacement in another cluster.
 type renaming []string
 
 func renameCluster(name string) (r renaming) {
 	for _, prefix := range []string{"api", "tcp", "kops-controller"} { // these names end in a hash
 		r = append(r, topology.LoadBalancerName(prefix, templateName), topology.LoadBalancerName(prefix, name))
 	}
-	return append(r, templateName, name, dashed(templateName), dashed(name))
+	return append(r, templateName, name, replaceDots(templateName), replaceDots(name))
 }
 
-func dashed(name string) string { return strings.ReplaceAll(name, ".", "-") }
+func replaceDots(name string) string { return strings.ReplaceAll(name, ".", "-") }
 
-// withBalancer puts the DNS name first, because it contains the load balancer's name.
+// withBalancer adds the load balancer's DNS name and addresses. The DNS name comes first, because it contains the load balancer's
+// name.
 func (r renaming) withBalancer(from, to rendering.LoadBalancer) renaming {
 	pairs := renaming{from.DNSName, to.DNSName}
 	for i, address := range slices.Sorted(slices.Values(to.Addresses)) {
@@ -37,8 +38,8 @@ func (r renaming) withBalancer(from, to rendering.LoadBalancer) renaming {
 	return append(pairs, r...)
 }
 
-// withChecksums also renames the checksums of the files that change. User data has that of a nodeup configuration in base64,
-// and the bootstrap channel those of addons in hexadecimal.
+// withChecksums adds the checksums of the files that the renaming changes. User data contains the checksum of a nodeup
+// configuration in base64. The bootstrap channel contains the checksums of addons in hexadecimal.
 func (r renaming) withChecksums(files map[string]string) renaming {
 	replacer, pairs := r.replacer(), slices.Clone(r)
 	for path, before := range files {
@@ -77,8 +78,8 @@ func renameFiles(replacer *strings.Replacer, files map[string]string) map[string
 	return renamed
 }
 
-// A renamingRenderer asks kops about the template in place of each cluster, so that kops runs once for all clusters with
-// the same manifests.
+// A renamingRenderer renames each cluster to the template before it runs kops, and renames the result back. kops therefore runs
+// only once for all clusters with the same manifests.
 type renamingRenderer struct {
 	kops     *rendering.Renderer
 	endpoint string
@@ -96,12 +97,12 @@ func (r renamingRenderer) Render(ctx context.Context, version string, request re
 		}
 		names, request.LoadBalancer = names.withBalancer(r.balancer, lb), r.balancer
 	}
-	back := names.reverse().replacer()
+	toTemplate := names.reverse().replacer()
 	request.Manifests = slices.Clone(request.Manifests)
 	for i, manifest := range request.Manifests {
-		request.Manifests[i] = back.Replace(manifest)
+		request.Manifests[i] = toTemplate.Replace(manifest)
 	}
-	request.Store, request.Environment = renameFiles(back, request.Store), kopsEnvironment(r.endpoint)
+	request.Store, request.Environment = renameFiles(toTemplate, request.Store), kopsEnvironment(r.endpoint)
 	result, err := r.kops.Render(ctx, version, request)
 	if err != nil || len(result.Problems) > 0 {
 		return result, err
@@ -113,7 +114,7 @@ func (r renamingRenderer) Keys(ctx context.Context, version string, request rend
 	return r.kops.Keys(ctx, version, request)
 }
 
-// renameResult copies what it changes, because kops's results are shared.
+// renameResult returns a renamed copy of result. It does not modify result, which is shared.
 func renameResult(result rendering.Result, names renaming) (rendering.Result, error) {
 	files := map[string]string{}
 	maps.Copy(files, result.Files)

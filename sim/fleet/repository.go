@@ -12,7 +12,7 @@ import (
 	"github.com/go-git/go-git/v5/plumbing/object"
 )
 
-// A repository is bare, and is committed to directly.
+// A repository is a bare Git repository. Commits are written directly to its object store.
 type repository struct {
 	t         testing.TB
 	dir       string
@@ -31,7 +31,7 @@ func newRepository(t testing.TB) *repository {
 	return r
 }
 
-// commit takes the manifests that change, by cluster.
+// commit commits the changed manifests, given by cluster name, and returns the commit's hash.
 func (r *repository) commit(manifests map[string]string) string {
 	r.t.Helper()
 	maps.Copy(r.manifests, manifests)

@@ -28,32 +28,32 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A cluster is what the stand-ins know of one.
+// A cluster is the state of one cluster that the fake API servers and etcd members serve.
 type cluster struct {
 	name string
-	// created has the id of the first resource that each action made, such as CreateVpc.
+	// created maps an AWS action, such as CreateVpc, to the ID of the first resource that it created.
 	created map[string]string
-	// volumes are the ids of etcd's, by zone.
+	// volumes are the IDs of the etcd volumes, by zone.
 	volumes map[string][]string
 	// addons are the annotations of the namespace kube-system.
 	addons      map[string]string
 	unreachable atomic.Bool
 	faults      atomic.Pointer[Faults]
-	// hidesEtcdPods leaves a client no pod to forward a port to.
+	// hidesEtcdPods omits the etcd-manager pods from pod lists, so that a client cannot use port forwarding.
 	hidesEtcdPods atomic.Bool
 
 	mu    sync.Mutex
-	nodes map[string]*node       // by instance id
+	nodes map[string]*node       // by instance ID
 	tls   map[string]*tls.Config // by the name of the CA
 }
 
-// A node is the software of a running instance.
+// A node simulates the software on a running instance. It implements [awssim.Process].
 type node struct {
 	cluster *cluster
 	host    awssim.Guest
-	// member is its name in both etcd clusters; empty for a worker.
+	// member is the node's member name in both etcd clusters. It is empty for a worker.
 	member string
-	object *corev1.Node // replaced, never changed, under the cluster's lock
+	object *corev1.Node // never modified in place; replaced under the cluster's lock
 	done   chan struct{}
 }
 
@@ -68,7 +68,7 @@ func (n *node) Kill() {
 	}
 }
 
-// listNodes returns copies, sorted by instance id.
+// listNodes returns copies of the nodes, sorted by instance ID.
 func (c *cluster) listNodes() (nodes []node) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -78,8 +78,8 @@ func (c *cluster) listNodes() (nodes []node) {
 	return nodes
 }
 
-// servers are the API servers and etcd members of all clusters. They have no sockets: one HTTP server and one gRPC server take
-// connections in memory, and tell clusters apart by the local address, which is an [endpoint].
+// servers are the API servers and etcd members of all clusters. They use no sockets. One HTTP server and one gRPC server accept
+// in-memory connections, and identify the cluster by the local address, which is an [endpoint].
 type servers struct {
 	t           testing.TB
 	clusters    map[string]*cluster // not changed after the first boot
@@ -105,7 +105,7 @@ func startServers(t testing.TB, template *Template, clusters map[string]*cluster
 	etcdserverpb.RegisterClusterServer(members, etcdMember{})
 	etcdserverpb.RegisterMaintenanceServer(members, etcdMember{})
 	go api.Serve(s.kubernetes)
-	go func() { _ = members.Serve(s.etcd) }() // it ends with Stop
+	go func() { _ = members.Serve(s.etcd) }() // returns when Stop is called
 	t.Cleanup(func() {
 		api.Close()
 		members.Stop()
@@ -113,7 +113,7 @@ func startServers(t testing.TB, template *Template, clusters map[string]*cluster
 	return s
 }
 
-// boot is [awssim.Boot]. A node is ready as soon as its instance runs and has its etcd volumes.
+// boot implements [awssim.Boot]. A node is ready as soon as its instance is running and has attached its etcd volumes.
 func (s *servers) boot(ctx context.Context, host awssim.Guest) (awssim.Process, error) {
 	host.UserData = nil
 	n := &node{cluster: s.clusters[host.Tags[topology.TagCluster]], host: host, done: make(chan struct{})}
@@ -122,7 +122,7 @@ func (s *servers) boot(ctx context.Context, host awssim.Guest) (awssim.Process, 
 			select {
 			case <-ctx.Done():
 				return nil, ctx.Err()
-			case <-time.After(time.Second): // the instance before it still has them
+			case <-time.After(time.Second): // the volumes are still attached to the previous instance
 			}
 		}
 	}
@@ -138,7 +138,8 @@ func (s *servers) boot(ctx context.Context, host awssim.Guest) (awssim.Process, 
 	return n, nil
 }
 
-// attachVolumes knows its volumes from their creation, because searching for them costs a scan of the account.
+// attachVolumes attaches the etcd volumes of the node's zone, and reports whether it succeeded. It uses the IDs recorded at
+// creation, because searching for the volumes would scan the whole account.
 func (n *node) attachVolumes() bool {
 	zone := n.host.Zone
 	n.member = zone[len(zone)-1:] // kops names members after their zones
@@ -167,7 +168,7 @@ func (s *servers) awaitBoots(want int) {
 	}
 }
 
-// An endpoint is the local address of a connection to a stand-in.
+// An endpoint is the local address of a connection to a fake API server or etcd member.
 type endpoint struct {
 	cluster *cluster
 	// etcd and member are empty for an API server.
@@ -178,14 +179,14 @@ func (endpoint) Network() string  { return "fleet" }
 func (e endpoint) String() string { return e.cluster.name + "/" + e.etcd + "/" + e.member }
 
 var (
-	balancerHost = regexp.MustCompile(`^api-(c\d{4})-example-com-`)
-	etcdAtPort   = map[string]string{"4001": "main", "4002": "events"}
-	errRefused   = errors.New("connection refused")
+	balancerHost      = regexp.MustCompile(`^api-(c\d{4})-example-com-`)
+	etcdClusterByPort = map[string]string{"4001": "main", "4002": "events"}
+	errRefused        = errors.New("connection refused")
 )
 
 // dial connects to an API load balancer by its DNS name, or to an etcd member by its address.
 func (s *servers) dial(_ context.Context, _, address string) (net.Conn, error) {
-	host, port, _ := net.SplitHostPort(address) // without a host nothing is found
+	host, port, _ := net.SplitHostPort(address) // an invalid address matches nothing below
 	if name := balancerHost.FindStringSubmatch(host); name != nil {
 		return s.connect(endpoint{cluster: s.clusters[name[1]+".example.com"]}, host)
 	}
@@ -201,10 +202,10 @@ func (s *servers) connectEtcd(n *node, port string) (net.Conn, error) {
 		return nil, errRefused
 	default:
 	}
-	if n.member == "" || etcdAtPort[port] == "" || n.cluster.currentFaults().isDead(n.member) {
+	if n.member == "" || etcdClusterByPort[port] == "" || n.cluster.currentFaults().isDead(n.member) {
 		return nil, errRefused
 	}
-	return s.connect(endpoint{n.cluster, etcdAtPort[port], n.member}, "*.internal."+n.cluster.name)
+	return s.connect(endpoint{n.cluster, etcdClusterByPort[port], n.member}, "*.internal."+n.cluster.name)
 }
 
 func (s *servers) connect(to endpoint, serverName string) (net.Conn, error) {
@@ -216,13 +217,13 @@ func (s *servers) connect(to endpoint, serverName string) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	near, far, err := newPipe()
+	clientEnd, serverEnd, err := newPipe()
 	if err != nil {
 		return nil, err
 	}
 	select {
-	case server.conns <- tls.Server(serverConn{far, to}, config):
-		return near, nil
+	case server.conns <- tls.Server(serverConn{serverEnd, to}, config):
+		return clientEnd, nil
 	case <-server.closed:
 		return nil, errRefused
 	}
@@ -246,45 +247,45 @@ func (c *cluster) issueTLS(ca keyset.Keyset, serverName string) (*tls.Config, er
 	return c.tls[ca.Name], nil
 }
 
-// newPipe is a connection in memory. Unlike net.Pipe it has buffers, so both ends can write at once, as TLS and HTTP/2 do.
-func newPipe() (near, far net.Conn, err error) {
+// newPipe returns an in-memory connection. Unlike net.Pipe it is buffered, so both ends can write at once, as TLS and HTTP/2 do.
+func newPipe() (clientEnd, serverEnd net.Conn, err error) {
 	const bufferBytes = 16 << 10
 	l, accepted := bufconn.Listen(bufferBytes), make(chan net.Conn, 1)
 	defer l.Close()
 	go func() {
-		conn, _ := l.Accept() // Dial fails too
+		conn, _ := l.Accept() // if Accept fails, so does Dial
 		accepted <- conn
 	}()
-	near, err = l.Dial()
-	return near, <-accepted, err
+	clientEnd, err = l.Dial()
+	return clientEnd, <-accepted, err
 }
 
-// A serverConn discards what the client sends while the cluster is unreachable, so the client waits for an answer.
+// A serverConn discards what the client sends while the cluster is unreachable, so the client's request hangs.
 type serverConn struct {
 	net.Conn
-	at endpoint
+	local endpoint
 }
 
-func (c serverConn) LocalAddr() net.Addr { return c.at }
+func (c serverConn) LocalAddr() net.Addr { return c.local }
 
 func (c serverConn) Read(b []byte) (int, error) {
-	for lost := false; ; lost = true {
+	for discarded := false; ; discarded = true {
 		n, err := c.Conn.Read(b)
 		switch {
 		case err != nil:
 			return 0, err
-		case c.at.cluster.currentFaults().isDead(c.at.member):
+		case c.local.cluster.currentFaults().isDead(c.local.member):
 			return 0, io.ErrUnexpectedEOF
-		case c.at.cluster.unreachable.Load():
-		case lost:
-			return 0, io.ErrUnexpectedEOF // the stream has a gap
+		case c.local.cluster.unreachable.Load():
+		case discarded:
+			return 0, io.ErrUnexpectedEOF // earlier bytes were discarded
 		default:
 			return n, nil
 		}
 	}
 }
 
-// A listener hands out the connections that are sent to it.
+// A listener accepts the connections that are sent on its channel.
 type listener struct {
 	conns  chan net.Conn
 	closed chan struct{}

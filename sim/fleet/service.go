@@ -31,14 +31,14 @@ import (
 // An EventType says which listener of the service an [Event] comes from.
 type EventType string
 
-// Logged is for warnings and errors only.
+// The event types. Logged is emitted only for warnings and errors.
 const (
 	Reconciled EventType = "reconciled"
 	Posted     EventType = "posted"
 	Polled     EventType = "polled"
 	Logged     EventType = "logged"
 
-	// exited is the end of a service that has a process of its own.
+	// exited is emitted when a service that runs in a separate process exits.
 	exited EventType = "exited"
 )
 
@@ -51,15 +51,15 @@ type Event struct {
 	At      time.Time
 	Cluster string // of a reconcile or a status
 	Commit  string // of a status or a poll
-	// Text is what a reconcile waits for or failed at, the state and description of a status, or a line of the log.
+	// Text is the wait reason or error of a reconcile, the state and description of a commit status, or a log line.
 	Text string
 
-	// The rest is about a reconcile.
+	// The remaining fields describe a reconcile.
 	Reason    schedule.Reason
 	Converged bool
-	// Quick says that it was only a quick check.
+	// Quick is set if only a quick check ran.
 	Quick bool
-	// Healthy says that the control plane was observed, and is ready.
+	// Healthy is set if the control plane was observed and is ready.
 	Healthy bool
 	// Changes are the resources that differed from the manifests, whether or not they were corrected.
 	Changes []topology.Ref
@@ -69,22 +69,22 @@ func (e Event) String() string {
 	return fmt.Sprintf("%s %s %s %s: %s %v", e.At.Format(time.TimeOnly), e.Type, e.Cluster, e.Reason, e.Text, e.Changes)
 }
 
-// IsCheck reports whether it is the end of a scheduled check.
+// IsCheck reports whether the event is the result of a scheduled check.
 func (e Event) IsCheck() bool { return e.Type == Reconciled && e.Reason == schedule.Drift }
 
-// Finds reports whether a reconcile has seen a difference in the kind of resource that the drift changes.
+// Finds reports whether the reconcile found a difference in the kind of resource that d changes.
 func (e Event) Finds(d Drift) bool {
 	return slices.ContainsFunc(e.Changes, func(ref topology.Ref) bool { return ref.Kind == d.Kind })
 }
 
-// Events are those of one service, in order. The methods that wait are for one goroutine.
+// Events is the queue of one service's events. Only one goroutine may call the methods that wait.
 type Events struct {
 	t     testing.TB
 	added chan struct{}
 
 	mu     gosync.Mutex
 	unread []Event
-	recent []Event // the last few that were read, for failures
+	recent []Event // the last few events that were read, for failure messages
 }
 
 func newEvents(t testing.TB) *Events { return &Events{t: t, added: make(chan struct{}, 1)} }
@@ -114,7 +114,7 @@ func (s *Events) pop() (e Event, found bool) {
 	return e, true
 }
 
-// Watch hands each unread event to done, until that returns true or the limit has passed. It reports which happened.
+// Watch calls done with each unread event, until done returns true or limit expires. It reports whether done returned true.
 func (s *Events) Watch(limit time.Duration, done func(Event) bool) bool {
 	for timeout := time.After(limit); ; {
 		for e, found := s.pop(); found; e, found = s.pop() {
@@ -133,7 +133,7 @@ func (s *Events) Watch(limit time.Duration, done func(Event) bool) bool {
 	}
 }
 
-// Await is [Events.Watch] that fails the test at the limit.
+// Await is like [Events.Watch], but fails the test if limit expires.
 func (s *Events) Await(what string, limit time.Duration, done func(Event) bool) {
 	s.t.Helper()
 	if !s.Watch(limit, done) {
@@ -141,23 +141,23 @@ func (s *Events) Await(what string, limit time.Duration, done func(Event) bool) 
 		for _, e := range s.recent {
 			fmt.Fprintf(&last, "\n%s", e)
 		}
-		s.t.Fatalf("%s: not within %s; the last events:%s", what, limit, &last)
+		s.t.Fatalf("waiting for %q: timed out after %s; the last events:%s", what, limit, &last)
 	}
 }
 
-// AwaitConverged reads events until each of the clusters has been converged and healthy in a reconcile.
+// AwaitConverged reads events until a reconcile has reported each of the clusters as converged and healthy.
 func (s *Events) AwaitConverged(limit time.Duration, clusters ...string) {
 	s.t.Helper()
 	s.Await("the clusters converge", limit, matchConverged(clusters))
 }
 
 func matchConverged(clusters []string) func(Event) bool {
-	left := slices.Clone(clusters)
+	remaining := slices.Clone(clusters)
 	return func(e Event) bool {
 		if e.Converged && e.Healthy {
-			left = slices.DeleteFunc(left, func(name string) bool { return name == e.Cluster })
+			remaining = slices.DeleteFunc(remaining, func(name string) bool { return name == e.Cluster })
 		}
-		return len(left) == 0
+		return len(remaining) == 0
 	}
 }
 
@@ -165,14 +165,14 @@ func matchConverged(clusters []string) func(Event) bool {
 type Service struct {
 	*sync.Service
 	*Events
-	// StateDir is its local state directory.
+	// StateDir is the service's local state directory.
 	StateDir string
-	// Stop returns when the service has stopped. The end of the test calls it too.
+	// Stop stops the service and waits for it to exit. It is also called when the test ends.
 	Stop func()
 }
 
-// Start runs the service on a fleet of [Simulate], with the default schedule. configure may be nil. If it replaces a
-// listener without calling the one before, those events are lost.
+// Start runs the service with the default schedule on a fleet from [Simulate]. configure may be nil. If configure replaces a
+// listener without calling the previous one, that listener's events are lost.
 //
 // Port forwarding would need sockets, so the service reaches etcd members by their addresses.
 func (f *Fleet) Start(configure func(*sync.Config)) *Service {
@@ -205,9 +205,10 @@ func (f *Fleet) Start(configure func(*sync.Config)) *Service {
 	return s
 }
 
-// newServiceConfig is what quorate run --keys-from-state sets, but for the way to AWS and the clusters.
+// newServiceConfig returns the configuration of quorate run --keys-from-state. The caller sets how to connect to AWS and the
+// clusters.
 func newServiceConfig(template *Template, repository, stateDir string, emit func(Event)) sync.Config {
-	stamp := func(e Event) {
+	emitNow := func(e Event) {
 		e.At = time.Now()
 		emit(e)
 	}
@@ -216,18 +217,18 @@ func newServiceConfig(template *Template, repository, stateDir string, emit func
 		Repository: repositories.Repository{Git: gitrepo.Config{URL: repository, Branch: "main"}},
 		Schedule:   schedule.Config{Rollout: schedule.RolloutInterval, Rand: rand.New(rand.NewPCG(1, 1)).Float64},
 		StateDir:   stateDir,
-		// The figures of a fleet exclude probes of health. A test that wants them sets zero.
+		// Fleet measurements exclude health probes. A test that needs the probes sets this to zero.
 		HealthInterval: 10_000 * time.Hour,
 		Access:         access.Config{UseKeys: true, Environment: access.Environment{Renderer: renderer}},
-		Log:            slog.New(slog.NewTextHandler(logWriter(stamp), &slog.HandlerOptions{Level: slog.LevelWarn})),
+		Log:            slog.New(slog.NewTextHandler(logWriter(emitNow), &slog.HandlerOptions{Level: slog.LevelWarn})),
 		Listeners: sync.Listeners{
 			OnResult: func(reason schedule.Reason, c desired.Cluster, r reconcile.Result) {
-				stamp(describeResult(reason, c.Name, r))
+				emitNow(describeResult(reason, c.Name, r))
 			},
 			OnStatus: func(s commitstatus.Status) {
-				stamp(Event{Type: Posted, Cluster: clusterName.FindString(s.Context), Commit: s.Commit, Context: s.Context, Text: fmt.Sprint(s.State, ": ", s.Description)})
+				emitNow(Event{Type: Posted, Cluster: clusterName.FindString(s.Context), Commit: s.Commit, Context: s.Context, Text: fmt.Sprint(s.State, ": ", s.Description)})
 			},
-			OnPoll: func(commit string, _ error) { stamp(Event{Type: Polled, Commit: commit}) }, // the error is logged
+			OnPoll: func(commit string, _ error) { emitNow(Event{Type: Polled, Commit: commit}) }, // the error is logged
 		},
 	}
 }
@@ -274,7 +275,7 @@ func (d directTransport) RoundTrip(request *http.Request) (response *http.Respon
 		received.Body = http.NoBody
 	}
 	defer received.Body.Close()
-	answer := httptest.NewRecorder()
-	d.handler.ServeHTTP(answer, received)
-	return answer.Result(), nil
+	recorded := httptest.NewRecorder()
+	d.handler.ServeHTTP(recorded, received)
+	return recorded.Result(), nil
 }

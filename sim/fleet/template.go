@@ -36,12 +36,12 @@ const (
 		" --control-plane-zones=" + zones + " --control-plane-size=t3.medium --node-size=t3.large --cloud-labels=team=platform --dry-run -o=yaml" +
 		" --image=099720109477/ubuntu/images/hvm-ssd-gp3/ubuntu-noble-24.04-amd64-server-20251001"
 
-	// sshCredential has a key whose private half was discarded.
+	// sshCredential is a manifest with a public key whose private key was discarded.
 	sshCredential = "\n---\napiVersion: kops.k8s.io/v1alpha2\nkind: SSHCredential\nmetadata:\n  name: admin\n  labels:\n    kops.k8s.io/cluster: " +
 		templateName + "\nspec:\n  publicKey: ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIIXqA0BYRl/GQaGByiG9B5QZtpIdDd/LzR5F9Mf3TQrd\n"
 )
 
-// A Template is the record of how kops created one cluster.
+// A Template is a recording of how kops created one cluster.
 type Template struct {
 	path string // in the cache
 	record
@@ -50,21 +50,21 @@ type Template struct {
 type record struct {
 	Created  time.Time
 	Manifest string
-	// Endpoint is the URL at which kops found S3 and its downloads. It is part of what instances boot from.
+	// Endpoint is the URL that served S3 and downloads to kops. It appears in the boot configuration of instances.
 	Endpoint string
 	Balancer rendering.LoadBalancer
-	// Calls are those that changed something outside S3, in the order of their answers.
+	// Calls are the mutating calls to services other than S3, in the order in which they completed.
 	Calls []call
-	// Objects are the state store, by their path below the cluster's folder.
+	// Objects are the contents of the state store, by path relative to the cluster's folder.
 	Objects map[string]string
 }
 
-// A call is a request to AWS with its answer. Target is the operation of a JSON protocol; without it the body is a form.
+// A call is an AWS request and its response. Target is the operation of a JSON protocol. If it is empty, the body is a form.
 type call struct {
 	Service, Target, Body, Answer string
 }
 
-// LoadTemplate runs kops, unless the tests' cache has its result. It needs the real clock.
+// LoadTemplate returns the template from the test cache, or runs kops to record it. Do not call it on a fake clock.
 func LoadTemplate(t testing.TB) *Template {
 	t.Helper()
 	kops, err := os.Stat(testprocess.Kops(t))
@@ -93,7 +93,7 @@ func readTemplate(path string) (*Template, error) {
 	return template, json.Unmarshal(data, &template.record)
 }
 
-// kopsEnvironment are the variables that kops copies into what instances boot from.
+// kopsEnvironment returns the environment variables that kops copies into the boot configuration of instances.
 func kopsEnvironment(endpoint string) map[string]string {
 	return map[string]string{
 		"S3_ENDPOINT": endpoint, "S3_REGION": regionName, "S3_ACCESS_KEY_ID": accessKey, "S3_SECRET_ACCESS_KEY": secretKey,
@@ -101,7 +101,7 @@ func kopsEnvironment(endpoint string) map[string]string {
 	}
 }
 
-// eagerClock finishes at once what takes AWS minutes, because kops polls only every 15 s.
+// eagerClock immediately completes the operations that take AWS minutes, because kops polls only every 15 s.
 type eagerClock struct{ *awssim.ScaledClock }
 
 func (c eagerClock) AfterFunc(d time.Duration, f func()) {
@@ -141,14 +141,14 @@ var subnetCIDR = regexp.MustCompile(`- cidr: \S+`)
 // renumberSubnets makes all addresses of one zone sort before those of the next, also as text. kops sorts the load
 // balancer's addresses, and renaming must keep their order.
 func renumberSubnets(manifest string) string {
-	third := 96
+	thirdOctet := 96
 	return subnetCIDR.ReplaceAllStringFunc(manifest, func(string) string {
-		third += 32
-		return fmt.Sprintf("- cidr: 172.20.%d.0/19", third)
+		thirdOctet += 32
+		return fmt.Sprintf("- cidr: 172.20.%d.0/19", thirdOctet)
 	})
 }
 
-// A recorder keeps the calls that succeed and change something outside S3.
+// A recorder records the successful mutating calls to services other than S3.
 type recorder struct {
 	client
 
@@ -166,21 +166,21 @@ func (r *recorder) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	body, _ := io.ReadAll(req.Body) // the region refuses half a body
+	body, _ := io.ReadAll(req.Body) // the region rejects a truncated body
 	req.Body = io.NopCloser(bytes.NewReader(body))
-	answer, before := httptest.NewRecorder(), r.region.MutatingCalls()
-	r.region.ServeHTTP(answer, req)
-	if service[1] != "s3" && answer.Code == http.StatusOK && r.region.MutatingCalls() > before {
-		r.calls = append(r.calls, call{service[1], req.Header.Get("X-Amz-Target"), string(body), answer.Body.String()})
-		if strings.HasPrefix(string(body), "Action=CreateSecurityGroup&") { // kops tags the group's default rule, whose id only a read tells
-			read := call{Service: ec2API, Body: "Action=DescribeSecurityGroupRules&Filter.1.Name=group-id&Filter.1.Value.1=" + findAll(groupID, answer.Body.String())[0]}
-			read.Answer = r.send(http.MethodPost, "/", read) //nolint:contextcheck // it ends with the test
+	response, before := httptest.NewRecorder(), r.region.MutatingCalls()
+	r.region.ServeHTTP(response, req)
+	if service[1] != "s3" && response.Code == http.StatusOK && r.region.MutatingCalls() > before {
+		r.calls = append(r.calls, call{service[1], req.Header.Get("X-Amz-Target"), string(body), response.Body.String()})
+		if strings.HasPrefix(string(body), "Action=CreateSecurityGroup&") { // kops tags the group's default rule, whose ID only a Describe call returns
+			read := call{Service: ec2API, Body: "Action=DescribeSecurityGroupRules&Filter.1.Name=group-id&Filter.1.Value.1=" + findAll(groupID, response.Body.String())[0]}
+			read.Answer = r.send(http.MethodPost, "/", read) //nolint:contextcheck // it uses the test's context
 			r.calls = append(r.calls, read)
 		}
 	}
-	maps.Copy(w.Header(), answer.Header())
-	w.WriteHeader(answer.Code)
-	w.Write(answer.Body.Bytes())
+	maps.Copy(w.Header(), response.Header())
+	w.WriteHeader(response.Code)
+	w.Write(response.Body.Bytes())
 }
 
 func check(t testing.TB, err error) {

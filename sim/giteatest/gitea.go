@@ -19,41 +19,41 @@ import (
 	"github.com/quorate/quorate/sim/testprocess"
 )
 
-// startLimit is when a Gitea counts as never coming. It is generous: tests of other packages run beside it.
-const startLimit = 2 * time.Minute
+// startTimeout limits the wait for Gitea to start. It is generous, because the tests of other packages run at the same time.
+const startTimeout = 2 * time.Minute
 
 // Server is a running Gitea.
 type Server struct {
-	URL     string // without a slash at the end
-	config  string // its app.ini
-	folder  string
+	URL     string // without a trailing slash
+	config  string // the path of app.ini
+	dir     string
 	program string
 }
 
-// Person is somebody with an account.
+// Person is a Gitea account and its access token.
 type Person struct {
 	Name, Token string
 
 	server *Server
 }
 
-// Start runs a Gitea until the test ends. The one that make builds has no style sheets, so for screenshots QUORATE_GITEA can
-// name a release of Gitea.
+// Start runs a Gitea server until the test ends. The binary that make builds has no style sheets. For screenshots, set
+// QUORATE_GITEA to the path of a release binary.
 func Start(t testing.TB) *Server {
 	t.Helper()
-	s := &Server{program: testprocess.Require(t, "gitea/gitea"), folder: t.TempDir()}
+	s := &Server{program: testprocess.Require(t, "gitea/gitea"), dir: t.TempDir()}
 	port := testprocess.FreePort(t)
 	s.URL = fmt.Sprintf("http://127.0.0.1:%d", port)
-	s.configure(t, port)
+	s.writeConfig(t, port)
 	s.program = cmp.Or(os.Getenv("QUORATE_GITEA"), s.program)
 	testprocess.Run(t, s.command(context.WithoutCancel(t.Context()), "web"))
-	s.await(t)
+	s.waitUntilHealthy(t)
 	return s
 }
 
-// settings turn off what a test has no use for: mail, ssh, indexing, cron, actions. Webhooks may go to
-// loopback alone.
-const settings = `
+// configTemplate is the app.ini. It disables what the tests do not need: mail, SSH, indexing, cron and actions. Webhooks can be
+// sent only to loopback.
+const configTemplate = `
 APP_NAME = test
 RUN_MODE = prod
 WORK_PATH = %[1]s
@@ -111,26 +111,26 @@ MODE = console
 LEVEL = Warn
 `
 
-func (s *Server) configure(t testing.TB, port int) {
+func (s *Server) writeConfig(t testing.TB, port int) {
 	t.Helper()
-	// A build from source has a link to its templates beside it. A release has them built in.
+	// A build from source has a link to its templates next to the binary. A release has them built in.
 	static, _ := filepath.EvalSymlinks(filepath.Join(filepath.Dir(s.program), "static"))
-	s.config = filepath.Join(s.folder, "app.ini")
-	if err := os.WriteFile(s.config, fmt.Appendf(nil, settings, s.folder, port, static), 0o600); err != nil {
+	s.config = filepath.Join(s.dir, "app.ini")
+	if err := os.WriteFile(s.config, fmt.Appendf(nil, configTemplate, s.dir, port, static), 0o600); err != nil {
 		t.Fatal(err)
 	}
 }
 
-// command is Gitea with the settings of this server and nothing of the user's.
+// command returns a gitea command that uses this server's configuration and ignores the user's.
 func (s *Server) command(ctx context.Context, args ...string) *exec.Cmd {
 	process := exec.CommandContext(ctx, s.program, append(args, "--config", s.config)...)
-	process.Env = append(os.Environ(), "HOME="+s.folder, "GITEA_WORK_DIR="+s.folder, "GIT_CONFIG_NOSYSTEM=1")
+	process.Env = append(os.Environ(), "HOME="+s.dir, "GITEA_WORK_DIR="+s.dir, "GIT_CONFIG_NOSYSTEM=1")
 	return process
 }
 
-func (s *Server) await(t testing.TB) {
+func (s *Server) waitUntilHealthy(t testing.TB) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), startLimit)
+	ctx, cancel := context.WithTimeout(t.Context(), startTimeout)
 	defer cancel()
 	tick := time.NewTicker(50 * time.Millisecond)
 	defer tick.Stop()
@@ -153,7 +153,7 @@ func (s *Server) await(t testing.TB) {
 	}
 }
 
-// Person makes an account with a token for everything that the person may do.
+// Person creates an account with an access token that has all scopes.
 func (s *Server) Person(t testing.TB, name string) Person {
 	t.Helper()
 	out, err := s.command(t.Context(), "admin", "user", "create", "--username", name, "--email", name+"@example.com",
@@ -169,19 +169,18 @@ func (s *Server) Person(t testing.TB, name string) Person {
 	return Person{Name: name, Token: fields[len(fields)-1], server: s}
 }
 
-// Password gives the person one, to sign in with in a browser.
+// Password sets and returns a random password for the user, for signing in with a browser.
 func (p Person) Password(t testing.TB) string {
 	t.Helper()
 	password := rand.Text()
 	out, err := p.server.command(t.Context(), "admin", "user", "change-password", "--username", p.Name, "--password", password, "--must-change-password=false").CombinedOutput()
 	if err != nil {
-		t.Fatalf("give %s a password: %v\n%s", p.Name, err, out)
+		t.Fatalf("set the password of %s: %v\n%s", p.Name, err, out)
 	}
 	return password
 }
 
-// Do sends a request to the API as the person, and reads the answer into out unless that is nil. Any
-// answer that is not a success ends the test.
+// Do sends an API request as the user, and decodes the response into out unless out is nil. An error response fails the test.
 func (p Person) Do(t testing.TB, method, path string, in, out any) {
 	t.Helper()
 	var body io.Reader
@@ -214,7 +213,7 @@ func (p Person) Do(t testing.TB, method, path string, in, out any) {
 	}
 }
 
-// GitURL is a repository's address with the person's credentials in it, for the git command.
+// GitURL returns the URL of a repository with the user's credentials, for the git command.
 func (p Person) GitURL(repository string) string {
 	return strings.Replace(p.server.URL, "://", "://"+p.Name+":"+p.Token+"@", 1) + "/" + repository + ".git"
 }

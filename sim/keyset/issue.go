@@ -16,15 +16,15 @@ import (
 	"time"
 )
 
-// Subject is whom a certificate is for.
+// Subject describes the certificate to issue.
 type Subject struct {
 	Name         string
 	Organization []string
-	Names        []string // DNS names and addresses; empty ones are left out
+	Names        []string // DNS names and IP addresses; empty strings are skipped
 	Usages       []x509.ExtKeyUsage
 }
 
-// The usages of servers, and of those that call others as well.
+// The extended key usages of client certificates, server certificates, and certificates that are both.
 var (
 	Client = []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}
 	Server = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}
@@ -34,10 +34,10 @@ var (
 // Pair is an issued certificate and its key, in PEM.
 type Pair struct{ Certificate, Key []byte }
 
-// issuedLife is what etcd-manager gives; nothing simulated lives as long.
-const issuedLife = 2 * 365 * 24 * time.Hour
+// certificateValidity is the validity period that etcd-manager uses. No simulation runs that long.
+const certificateValidity = 2 * 365 * 24 * time.Hour
 
-// Issue signs a certificate for a new key. The key is a quick one: its kind is nobody's business.
+// Issue signs a certificate for a new key. It uses ECDSA because that is fast, and nothing depends on the key type.
 func (k Key) Issue(s Subject) (Pair, error) {
 	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -49,7 +49,7 @@ func (k Key) Issue(s Subject) (Pair, error) {
 	}
 	template := &x509.Certificate{
 		SerialNumber: serial, Subject: pkix.Name{CommonName: s.Name, Organization: s.Organization},
-		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(issuedLife),
+		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(certificateValidity),
 		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: s.Usages,
 	}
 	for _, name := range s.Names {
@@ -63,26 +63,26 @@ func (k Key) Issue(s Subject) (Pair, error) {
 	if err != nil {
 		return Pair{}, fmt.Errorf("issue a certificate for %s: %w", s.Name, err)
 	}
-	return Pair{Certificate: pemOf("CERTIFICATE", der), Key: pemOfKey(private)}, nil
+	return Pair{Certificate: encodePEM("CERTIFICATE", der), Key: encodeKeyPEM(private)}, nil
 }
 
-// TLS is the pair as package tls wants it.
+// TLS returns the pair as a tls.Certificate.
 func (p Pair) TLS() (tls.Certificate, error) { return tls.X509KeyPair(p.Certificate, p.Key) }
 
-// Pool is a bundle of certificates as package tls wants it.
+// Pool returns a certificate pool for a PEM bundle.
 func Pool(bundle []byte) *x509.CertPool {
 	pool := x509.NewCertPool()
 	pool.AppendCertsFromPEM(bundle)
 	return pool
 }
 
-func pemOfKey(key crypto.Signer) []byte {
-	if own, ok := key.(*rsa.PrivateKey); ok {
-		return pemOf("RSA PRIVATE KEY", x509.MarshalPKCS1PrivateKey(own))
+func encodeKeyPEM(key crypto.Signer) []byte {
+	if rsaKey, ok := key.(*rsa.PrivateKey); ok {
+		return encodePEM("RSA PRIVATE KEY", x509.MarshalPKCS1PrivateKey(rsaKey))
 	}
 	der, err := x509.MarshalPKCS8PrivateKey(key)
 	if err != nil {
-		panic(err) // there are no keys but those that this package makes and reads
+		panic(err) // this package creates and parses only supported key types
 	}
-	return pemOf("PRIVATE KEY", der)
+	return encodePEM("PRIVATE KEY", der)
 }

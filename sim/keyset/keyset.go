@@ -20,45 +20,45 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// Keyset is an authority with all its keys, the oldest first.
+// Keyset is a CA with all of its keys, oldest first.
 type Keyset struct {
 	Name    string
-	Primary string // id of the key that signs
+	Primary string // ID of the signing key
 	Keys    []Key
 }
 
-// Key is one pair of an authority.
+// Key is one keypair of a CA.
 type Key struct {
-	ID          string // decimal; it is the certificate's serial number as well
-	Certificate *x509.Certificate
-	private     crypto.Signer
-	distrusted  string // since when; empty for a key that is trusted
+	ID           string // decimal; also the certificate's serial number
+	Certificate  *x509.Certificate
+	private      crypto.Signer
+	distrustedAt string // empty if the key is trusted
 }
 
-// document is the form in the store, kops's v1alpha2.
+// document is a kops v1alpha2 Keyset, as it is kept in the state store.
 type document struct {
 	APIVersion string            `yaml:"apiVersion"`
 	Kind       string            `yaml:"kind"`
 	Metadata   map[string]string `yaml:"metadata"`
 	Spec       struct {
-		Keys    []item `yaml:"keys"`
-		Primary string `yaml:"primaryId"`
-		Type    string `yaml:"type"`
+		Keys    []keysetItem `yaml:"keys"`
+		Primary string       `yaml:"primaryId"`
+		Type    string       `yaml:"type"`
 	} `yaml:"spec"`
 }
 
-// item is one key: base64 of PEM.
-type item struct {
+// keysetItem is one key of a document. Its key material is base64-encoded PEM.
+type keysetItem struct {
 	ID         string `yaml:"id"`
 	Distrusted string `yaml:"distrustTimestamp,omitempty"`
 	Private    string `yaml:"privateMaterial,omitempty"`
 	Public     string `yaml:"publicMaterial"`
 }
 
-// authorityLife is what kops gives its authorities.
-const authorityLife = 10 * 365 * 24 * time.Hour
+// caValidity is the validity period of kops's CAs.
+const caValidity = 10 * 365 * 24 * time.Hour
 
-// New makes an authority with one key.
+// New creates a CA with one key.
 func New(name string) (Keyset, error) {
 	k := Keyset{Name: name}
 	return k, k.Rotate()
@@ -70,10 +70,10 @@ func (k *Keyset) Rotate() error {
 	if err != nil {
 		return fmt.Errorf("make a key for %s: %w", k.Name, err)
 	}
-	// As in kops, ids grow with time.
+	// As in kops, IDs increase over time.
 	serial := new(big.Int).Lsh(big.NewInt(time.Now().UnixNano()), 32)
 	template := &x509.Certificate{
-		SerialNumber: serial, Subject: pkix.Name{CommonName: k.Name}, NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(authorityLife),
+		SerialNumber: serial, Subject: pkix.Name{CommonName: k.Name}, NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(caValidity),
 		KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign, IsCA: true, BasicConstraintsValid: true,
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, private.Public(), private)
@@ -89,7 +89,7 @@ func (k *Keyset) Rotate() error {
 	return nil
 }
 
-// Parse reads a document of the store. Its errors say nothing of the text: that holds private keys.
+// Parse parses a Keyset document. Its errors never quote the document, which contains private keys.
 func Parse(data []byte) (Keyset, error) {
 	var d document
 	if err := yaml.Unmarshal(data, &d); err != nil || d.Kind != "Keyset" {
@@ -97,7 +97,7 @@ func Parse(data []byte) (Keyset, error) {
 	}
 	k := Keyset{Name: d.Metadata["name"], Primary: d.Spec.Primary}
 	for _, i := range d.Spec.Keys {
-		key, err := i.key()
+		key, err := i.parseKey()
 		if err != nil {
 			return Keyset{}, fmt.Errorf("key %s: %w", i.ID, err)
 		}
@@ -106,9 +106,9 @@ func Parse(data []byte) (Keyset, error) {
 	return k, nil
 }
 
-func (i item) key() (Key, error) {
-	key := Key{ID: i.ID, distrusted: i.Distrusted}
-	public, private := decode(i.Public), decode(i.Private)
+func (i keysetItem) parseKey() (Key, error) {
+	key := Key{ID: i.ID, distrustedAt: i.Distrusted}
+	public, private := decodePEM(i.Public), decodePEM(i.Private)
 	if public == nil || private == nil {
 		return Key{}, errors.New("it is not a certificate and a private key in PEM")
 	}
@@ -116,14 +116,14 @@ func (i item) key() (Key, error) {
 	if key.Certificate, err = x509.ParseCertificate(public.Bytes); err != nil {
 		return Key{}, err
 	}
-	if key.private, err = x509.ParsePKCS1PrivateKey(private.Bytes); err != nil { // kops makes no others
+	if key.private, err = x509.ParsePKCS1PrivateKey(private.Bytes); err != nil { // kops writes no other format
 		return Key{}, errors.New("its private key is not in PKCS #1")
 	}
 	return key, nil
 }
 
-// decode gives nil for what is not PEM in base64.
-func decode(material string) *pem.Block {
+// decodePEM decodes base64-encoded PEM. It returns nil if material is invalid.
+func decodePEM(material string) *pem.Block {
 	text, err := base64.StdEncoding.DecodeString(material)
 	if err != nil {
 		return nil
@@ -132,26 +132,26 @@ func decode(material string) *pem.Block {
 	return block
 }
 
-// YAML is the document for the store.
+// YAML returns the Keyset document for the state store.
 func (k Keyset) YAML() []byte {
 	d := document{APIVersion: "kops.k8s.io/v1alpha2", Kind: "Keyset", Metadata: map[string]string{"name": k.Name}}
 	d.Spec.Primary, d.Spec.Type = k.Primary, "Keypair"
 	for _, key := range k.Keys {
-		d.Spec.Keys = append(d.Spec.Keys, item{
-			ID: key.ID, Distrusted: key.distrusted,
-			Public:  base64.StdEncoding.EncodeToString(pemOf("CERTIFICATE", key.Certificate.Raw)),
-			Private: base64.StdEncoding.EncodeToString(pemOfKey(key.private)),
+		d.Spec.Keys = append(d.Spec.Keys, keysetItem{
+			ID: key.ID, Distrusted: key.distrustedAt,
+			Public:  base64.StdEncoding.EncodeToString(encodePEM("CERTIFICATE", key.Certificate.Raw)),
+			Private: base64.StdEncoding.EncodeToString(encodeKeyPEM(key.private)),
 		})
 	}
 	data, err := yaml.Marshal(d)
 	if err != nil {
-		panic(err) // it consists of strings
+		panic(err) // the document contains only strings
 	}
 	return data
 }
 
-// Key finds a key by the id that a node's configuration names. One that has left the keyset is an error, also
-// if there is a newer one: the node must not sign with what its configuration does not know.
+// Key returns the key with the given ID, which comes from a node's configuration. It fails if the key was removed, even if
+// there is a newer one: a node must not sign with a key that is not in its configuration.
 func (k Keyset) Key(id string) (Key, error) {
 	for _, key := range k.Keys {
 		if key.ID == id {
@@ -161,17 +161,17 @@ func (k Keyset) Key(id string) (Key, error) {
 	return Key{}, fmt.Errorf("keyset %s has no key %s", k.Name, id)
 }
 
-// Trusted is the bundle of all certificates that are not distrusted, in PEM.
+// Trusted returns the PEM bundle of all certificates that are not distrusted.
 func (k Keyset) Trusted() []byte {
 	var bundle []byte
 	for _, key := range k.Keys {
-		if key.distrusted == "" {
-			bundle = append(bundle, pemOf("CERTIFICATE", key.Certificate.Raw)...)
+		if key.distrustedAt == "" {
+			bundle = append(bundle, encodePEM("CERTIFICATE", key.Certificate.Raw)...)
 		}
 	}
 	return bundle
 }
 
-func pemOf(kind string, der []byte) []byte {
+func encodePEM(kind string, der []byte) []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der})
 }

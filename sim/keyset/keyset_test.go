@@ -7,21 +7,21 @@ import (
 )
 
 func TestAKeysetSurvivesTheStoreAndSignsWithTheKeyThatWasAskedFor(t *testing.T) {
-	made, err := New("etcd-clients-ca")
+	original, err := New("etcd-clients-ca")
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := made.Rotate(); err != nil {
+	if err := original.Rotate(); err != nil {
 		t.Fatal(err)
 	}
-	read, err := Parse(made.YAML())
+	parsed, err := Parse(original.YAML())
 	if err != nil {
 		t.Fatal(err)
 	}
-	if read.Name != made.Name || read.Primary != made.Keys[1].ID || len(read.Keys) != 2 {
-		t.Fatalf("read %s with primary key %s of %d", read.Name, read.Primary, len(read.Keys))
+	if parsed.Name != original.Name || parsed.Primary != original.Keys[1].ID || len(parsed.Keys) != 2 {
+		t.Fatalf("parsed keyset %s has primary key %s and %d keys, want the original name and 2 keys with the newer one primary", parsed.Name, parsed.Primary, len(parsed.Keys))
 	}
-	old, err := read.Key(made.Keys[0].ID)
+	old, err := parsed.Key(original.Keys[0].ID)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -34,12 +34,12 @@ func TestAKeysetSurvivesTheStoreAndSignsWithTheKeyThatWasAskedFor(t *testing.T) 
 		t.Fatal(err)
 	}
 	for name, trusted := range map[string]bool{"etcd-a": true, "127.0.0.1": true, "172.20.1.5": false} {
-		_, err := issued.Leaf.Verify(x509.VerifyOptions{DNSName: name, Roots: Pool(read.Trusted()), KeyUsages: Client})
+		_, err := issued.Leaf.Verify(x509.VerifyOptions{DNSName: name, Roots: Pool(parsed.Trusted()), KeyUsages: Client})
 		if (err == nil) != trusted {
-			t.Errorf("as %s: %v", name, err)
+			t.Errorf("verifying for %s: error = %v, want success only for the names in the certificate", name, err)
 		}
 	}
-	if err := issued.Leaf.CheckSignatureFrom(made.Keys[0].Certificate); err != nil {
+	if err := issued.Leaf.CheckSignatureFrom(original.Keys[0].Certificate); err != nil {
 		t.Error(err)
 	}
 }
@@ -62,7 +62,7 @@ func TestABrokenKeysetIsRefusedWithoutItsText(t *testing.T) {
 		"no PEM inside": "kind: Keyset\nspec:\n  keys:\n  - id: \"7\"\n    privateMaterial: c2VjcmV0\n    publicMaterial: c2VjcmV0",
 	} {
 		if _, err := Parse([]byte(text)); err == nil || strings.Contains(err.Error(), "secret") {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: error = %v, want an error that does not quote the document", name, err)
 		}
 	}
 }

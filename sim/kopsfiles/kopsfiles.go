@@ -20,77 +20,76 @@ import (
 	"github.com/quorate/quorate/sim/keyset"
 )
 
-// The roles of groups.
+// The roles of instance groups.
 const (
 	ControlPlane = "ControlPlane"
 	Node         = "Node"
 )
 
-// Etcds are the cluster's etcd clusters, with the ports that kops gives them.
+// Etcds are the cluster's etcd clusters, with the ports that kops assigns to them.
 var Etcds = []Etcd{
 	{"main", "etcd", 4001, 2380, 3994, 3996},
 	{"events", "etcd-events", 4002, 2381, 3995, 3997},
 }
 
-// Etcd is one of them. Its members are called PREFIX-a and so on.
+// Etcd describes an etcd cluster. Its members are named PREFIX-a, PREFIX-b and so on.
 type Etcd struct {
 	Name, Prefix                          string
 	ClientPort, PeerPort, Quarantine, RPC int
 }
 
-// Cluster is what the files are made from. Fields may be changed between two calls, as people edit a cluster.
+// Cluster is the input from which the files are generated. Tests may change fields between calls to simulate a cluster edit.
 type Cluster struct {
 	Name  string
 	Store string // s3://BUCKET/NAME
-	// Members is how many each etcd cluster shall have.
+	// Members is the desired size of each etcd cluster.
 	Members           int
 	KubernetesVersion string
-	// KeyIDs are the keys that nodes are told to use, by keyset; those of New are the primary ones.
+	// KeyIDs are the IDs of the keys that nodes use, by keyset. New sets them to the primary keys.
 	KeyIDs map[string]string
-	// Keysets are the authorities, by name.
+	// Keysets are the CAs, by name.
 	Keysets map[string]keyset.Keyset
-	// Servers are where workers find kops-controller.
+	// Servers are the URLs at which workers reach kops-controller.
 	Servers []string
-	// Compress packs the boot document, as the field compressUserData of a group does.
+	// Compress compresses the boot configuration, as the instance group field compressUserData does.
 	Compress bool
-	// Older makes the files as kops 1.35 does: a shell runs each etcd-manager, and workers that are sent to an address
-	// expect it in the certificate of kops-controller.
+	// Older generates the files as kops 1.35 does. A shell runs each etcd-manager, and workers that reach kops-controller by
+	// address expect that address in its certificate.
 	Older bool
-	// Gossip has workers read their configuration from the store.
+	// Gossip makes workers read their configuration from the state store.
 	Gossip bool
 }
 
-// keysets are made once for all tests of a program: eight RSA keys take a second.
+// keysets are generated once per test binary, because eight RSA keys take a second.
 var keysets = sync.OnceValues(func() (map[string]keyset.Keyset, error) {
 	all := map[string]keyset.Keyset{}
 	for _, name := range []string{
 		"kubernetes-ca", "service-account", "apiserver-aggregator-ca", "etcd-clients-ca",
 		"etcd-manager-ca-main", "etcd-manager-ca-events", "etcd-peers-ca-main", "etcd-peers-ca-events",
 	} {
-		made, err := keyset.New(name)
+		generated, err := keyset.New(name)
 		if err != nil {
 			return nil, err
 		}
-		all[name] = made
+		all[name] = generated
 	}
 	return all, nil
 })
 
-// New is a cluster with its store in a bucket.
+// New returns a cluster whose state store is in bucket.
 func New(name, bucket string, members int) (*Cluster, error) {
-	made, err := keysets()
+	generated, err := keysets()
 	c := &Cluster{
 		Name: name, Store: "s3://" + bucket + "/" + name, Members: members, KubernetesVersion: "1.36.1",
-		KeyIDs: map[string]string{}, Keysets: maps.Clone(made), Servers: []string{"https://kops-controller.internal." + name + ":3988/"},
+		KeyIDs: map[string]string{}, Keysets: maps.Clone(generated), Servers: []string{"https://kops-controller.internal." + name + ":3988/"},
 	}
-	for name, k := range made {
+	for name, k := range generated {
 		c.KeyIDs[name] = k.Primary
 	}
 	return c, err
 }
 
-// Files are the objects of the store that nodes read, by URL, for the named groups of the control plane and of
-// workers.
+// Files returns the state store objects that nodes read, by URL, for the named control-plane and worker groups.
 func (c *Cluster) Files(controlPlane, workers []string) map[string][]byte {
 	files := map[string][]byte{
 		c.Store + "/manifests/static/kube-apiserver-healthcheck.yaml": []byte("apiVersion: v1\nkind: Pod\n"),
@@ -102,32 +101,32 @@ func (c *Cluster) Files(controlPlane, workers []string) map[string][]byte {
 	for _, e := range Etcds {
 		files[c.BackupStore(e)+"/control/etcd-cluster-spec"] = fmt.Appendf(nil, "{\n  \"memberCount\": %d,\n  \"etcdVersion\": \"3.6.12\"\n}", c.Members)
 		for _, group := range controlPlane {
-			files[c.etcdManifest(e, group)] = c.manager(e)
+			files[c.etcdManifestURL(e, group)] = c.etcdManagerManifest(e)
 		}
 	}
 	for _, group := range controlPlane {
-		files[c.ConfigURL(ControlPlane, group)] = c.config(ControlPlane, group)
+		files[c.ConfigURL(ControlPlane, group)] = c.nodeupConfig(ControlPlane, group)
 	}
 	for _, group := range workers {
-		files[c.ConfigURL(Node, group)] = c.config(Node, group)
+		files[c.ConfigURL(Node, group)] = c.nodeupConfig(Node, group)
 	}
 	return files
 }
 
-// BackupStore is where the backups and the control objects of an etcd cluster are.
+// BackupStore returns the URL of an etcd cluster's backups and control objects.
 func (c *Cluster) BackupStore(e Etcd) string { return c.Store + "/backups/etcd/" + e.Name }
 
-// ConfigURL is where a group's nodeupconfig.yaml is.
+// ConfigURL returns the URL of a group's nodeupconfig.yaml.
 func (c *Cluster) ConfigURL(role, group string) string {
 	folder := map[string]string{ControlPlane: "control-plane", Node: "node"}[role]
 	return c.Store + "/igconfig/" + folder + "/" + group + "/nodeupconfig.yaml"
 }
 
-func (c *Cluster) etcdManifest(e Etcd, group string) string {
+func (c *Cluster) etcdManifestURL(e Etcd, group string) string {
 	return c.Store + "/manifests/etcd/" + e.Name + "-" + group + ".yaml"
 }
 
-// VolumeTags are those of a member's volume. All lists the members: a,b,c.
+// VolumeTags returns the tags of a member's volume. The argument all lists all members, such as "a,b,c".
 func (c *Cluster) VolumeTags(e Etcd, member, all string) map[string]string {
 	return map[string]string{
 		"KubernetesCluster": c.Name, "kubernetes.io/cluster/" + c.Name: "owned", "Name": member + ".etcd-" + e.Name + "." + c.Name,
@@ -135,9 +134,9 @@ func (c *Cluster) VolumeTags(e Etcd, member, all string) map[string]string {
 	}
 }
 
-// UserData is that of a group, with the hash of the group's file as the cluster is now.
+// UserData returns a group's user data, with the hash of the group's current nodeupconfig.yaml.
 func (c *Cluster) UserData(role, group string) string {
-	sum := sha256.Sum256(c.config(role, group))
+	sum := sha256.Sum256(c.nodeupConfig(role, group))
 	server, _ := url.Parse(c.Servers[0])
 	byAddress := net.ParseIP(server.Hostname()) != nil
 	document := "CloudProvider: aws\nClusterName: " + c.Name + "\n"
@@ -154,17 +153,17 @@ func (c *Cluster) UserData(role, group string) string {
 		}
 	}
 	document += "InstanceGroupName: " + group + "\nInstanceGroupRole: " + role + "\nNodeupConfigHash: " + base64.StdEncoding.EncodeToString(sum[:]) + "\n"
-	return "#!/bin/bash\nset -o errexit\n\n" + c.writing(document) + "\n\ndownload-release\n"
+	return "#!/bin/bash\nset -o errexit\n\n" + c.bootConfigCommand(document) + "\n\ndownload-release\n"
 }
 
-// writing is the command that puts the boot document where nodeup looks for it.
-func (c *Cluster) writing(document string) string {
+// bootConfigCommand returns the shell command that writes the boot configuration to the file that nodeup reads.
+func (c *Cluster) bootConfigCommand(document string) string {
 	if !c.Compress {
 		return "cat > conf/kube_env.yaml << '__EOF_KUBE_ENV'\n" + document + "\n__EOF_KUBE_ENV"
 	}
 	var packed bytes.Buffer
 	w := gzip.NewWriter(&packed)
-	_, _ = w.Write([]byte(document)) // a buffer takes everything
+	_, _ = w.Write([]byte(document)) // writing to a buffer cannot fail
 	_ = w.Close()
 	return `echo "` + base64.StdEncoding.EncodeToString(packed.Bytes()) + `" | base64 -d | gzip -d > conf/kube_env.yaml`
 }
@@ -177,8 +176,8 @@ func indent(text []byte, by string) string {
 	return b.String()
 }
 
-// config is a group's nodeupconfig.yaml.
-func (c *Cluster) config(role, group string) []byte {
+// nodeupConfig returns a group's nodeupconfig.yaml.
+func (c *Cluster) nodeupConfig(role, group string) []byte {
 	var b strings.Builder
 	names := []string{"kubernetes-ca"}
 	if role == ControlPlane {
@@ -201,15 +200,15 @@ func (c *Cluster) config(role, group string) []byte {
 	if role == ControlPlane {
 		fmt.Fprintf(&b, "channelsManifest: %[1]s/manifests/channels/kops-channels.yaml\nconfigStore:\n  keypairs: %[1]s/pki\n  secrets: %[1]s/secrets\netcdManifests:\n", c.Store)
 		for _, e := range Etcds {
-			b.WriteString("- " + c.etcdManifest(e, group) + "\n")
+			b.WriteString("- " + c.etcdManifestURL(e, group) + "\n")
 		}
 		b.WriteString("staticManifests:\n- key: kube-apiserver-healthcheck\n  path: manifests/static/kube-apiserver-healthcheck.yaml\n")
 	}
 	return []byte(b.String())
 }
 
-// manager is the manifest of an etcd-manager.
-func (c *Cluster) manager(e Etcd) []byte {
+// etcdManagerManifest returns the static pod manifest of an etcd-manager.
+func (c *Cluster) etcdManagerManifest(e Etcd) []byte {
 	arguments := []string{
 		"--backup-store=" + c.BackupStore(e), fmt.Sprintf("--client-urls=https://__name__:%d", e.ClientPort),
 		"--cluster-name=" + e.Prefix, "--dns-suffix=.internal." + c.Name, fmt.Sprintf("--grpc-port=%d", e.RPC),

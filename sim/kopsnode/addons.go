@@ -23,8 +23,9 @@ import (
 // channelsInterval is the --interval of kops's channels pod, in simulated time.
 const channelsInterval = time.Minute
 
-// rollingUpdateLabels select the nodes to mark, by needsRollingUpdate; any other value selects all. They are those of
-// kops 1.36 (channels/pkg/channels/addon.go). No current node has the master label, so "control-plane" marks none.
+// rollingUpdateLabels maps a value of needsRollingUpdate to the label of the nodes to mark. Any other value selects all nodes.
+// The labels are those of kops 1.36 (channels/pkg/channels/addon.go). No current node has the master label, so "control-plane"
+// marks none.
 var rollingUpdateLabels = map[string]string{"control-plane": "node-role.kubernetes.io/master", "workers": "node-role.kubernetes.io/node"}
 
 // addonSpec is an entry of bootstrap-channel.yaml.
@@ -49,7 +50,7 @@ type installedAddon struct {
 	namespace  string
 	version    addonVersion
 	workloads  []string    // its DaemonSets and Deployments, as NAMESPACE/NAME
-	daemonSets []daemonSet // those that get pods here
+	daemonSets []daemonSet // the DaemonSets that get pods in the simulation
 	broken     bool        // see Faults.BreakAddons
 }
 
@@ -69,12 +70,12 @@ func (d daemonSet) object() appsv1.DaemonSet {
 	}
 }
 
-// runChannels applies the bootstrap channel while this node's API server works. It also runs the controllers, which
-// otherwise run only for a request.
+// runChannels applies the bootstrap channel while this node's API server is up. It also runs the controllers, which otherwise
+// run only when a request arrives.
 func (n *node) runChannels(ctx context.Context) {
 	for {
 		pause := endpointInterval
-		if n.serving() {
+		if n.isServing() {
 			pause = n.config.Wall(channelsInterval)
 			n.withCluster(func(c *cluster) {
 				if err := c.applyChannel(n); err != nil {
@@ -165,7 +166,7 @@ func (a *installedAddon) addWorkload(document string) {
 	}
 }
 
-// markNodes sets kops's needs-update annotation on the nodes that have a label, or on all if it is empty.
+// markNodes sets kops's needs-update annotation on the nodes that have label, or on all nodes if label is empty.
 func (c *cluster) markNodes(label string) {
 	for _, object := range c.objects {
 		if _, found := object.Labels[label]; found || label == "" {

@@ -18,55 +18,56 @@ import (
 	"k8s.io/apimachinery/pkg/version"
 )
 
-// api answers what is asked of Kubernetes about instances. Whoever has a certificate of the cluster may do
-// everything, and nobody else anything: anonymous access is off, also to its health.
-func (n *node) api() http.Handler {
+// apiHandler serves the simulated part of the Kubernetes API. A client with a certificate from the cluster's CA may do
+// anything. Anonymous access is disabled, even for the health endpoints.
+func (n *node) apiHandler() http.Handler {
 	routes := n.routes()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if len(r.TLS.PeerCertificates) == 0 {
-			refuse(w, apierrors.NewUnauthorized("Unauthorized"))
+			writeError(w, apierrors.NewUnauthorized("Unauthorized"))
 			return
 		}
 		routes.ServeHTTP(w, r)
 	})
 }
 
-// API is the Kubernetes API of a cluster without authentication. It answers 503 while no API server of the cluster works.
+// API returns a cluster's Kubernetes API without authentication. The handler responds with 503 if no API server of the cluster
+// is up.
 func (all *Nodes) API(cluster string) http.Handler {
-	if servers := all.cluster(cluster).controllers(); len(servers) > 0 {
+	if servers := all.cluster(cluster).servingNodes(); len(servers) > 0 {
 		return servers[0].routes()
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		refuse(w, apierrors.NewServiceUnavailable("no API server of "+cluster+" works"))
+		writeError(w, apierrors.NewServiceUnavailable("no API server of "+cluster+" works"))
 	})
 }
 
 func (n *node) routes() http.Handler {
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET /readyz", n.healthcheck)
-	mux.HandleFunc("GET /livez", n.healthcheck)
-	mux.HandleFunc("GET /healthz", n.healthcheck)
+	mux.HandleFunc("GET /readyz", n.serveHealthcheck)
+	mux.HandleFunc("GET /livez", n.serveHealthcheck)
+	mux.HandleFunc("GET /healthz", n.serveHealthcheck)
 	mux.HandleFunc("GET /metrics", n.serveMetrics)
 	mux.HandleFunc("GET /version", func(w http.ResponseWriter, _ *http.Request) {
-		answer(w, version.Info{GitVersion: "v" + strings.TrimPrefix(n.nodeup.KubernetesVersion, "v")})
+		writeJSON(w, version.Info{GitVersion: "v" + strings.TrimPrefix(n.nodeup.KubernetesVersion, "v")})
 	})
 	mux.HandleFunc("/api/v1/namespaces/{namespace}/pods/{name}/portforward", n.forwardPort)
-	mux.HandleFunc("GET /api/v1/namespaces/{namespace}/pods/{name}/proxy/{path...}", n.proxy)
+	mux.HandleFunc("GET /api/v1/namespaces/{namespace}/pods/{name}/proxy/{path...}", n.proxyToPod)
 	for pattern, handle := range handlers {
 		mux.HandleFunc(pattern, n.serveObjects(handle))
 	}
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
-		refuse(w, apierrors.NewGenericServerResponse(http.StatusNotFound, r.Method, schema.GroupResource{}, "", "the simulated region does not have "+r.URL.Path, 0, true))
+		writeError(w, apierrors.NewGenericServerResponse(http.StatusNotFound, r.Method, schema.GroupResource{}, "", "the simulated region does not have "+r.URL.Path, 0, true))
 	})
 	return mux
 }
 
-func answer(w http.ResponseWriter, object any) {
+func writeJSON(w http.ResponseWriter, object any) {
 	w.Header().Set("Content-Type", "application/json")
 	_ = json.NewEncoder(w).Encode(object) // fails if the client is gone
 }
 
-func refuse(w http.ResponseWriter, err *apierrors.StatusError) {
+func writeError(w http.ResponseWriter, err *apierrors.StatusError) {
 	status := err.Status()
 	status.APIVersion, status.Kind = "v1", "Status"
 	w.Header().Set("Content-Type", "application/json")
@@ -87,7 +88,7 @@ type request struct {
 func (r request) name() string      { return r.PathValue("name") }
 func (r request) namespace() string { return r.PathValue("namespace") }
 
-// key is NAMESPACE/NAME of the object in the path.
+// key returns NAMESPACE/NAME of the object in the path.
 func (r request) key() string { return r.namespace() + "/" + r.name() }
 
 // selector returns the filter of a list request: its namespace, labelSelector and fieldSelector.
@@ -134,27 +135,27 @@ var handlers = map[string]handler{
 	"DELETE /apis/policy/v1/namespaces/{namespace}/poddisruptionbudgets/{name}": (*cluster).deleteBudget,
 }
 
-// serveObjects runs the controllers and then the handler. It does no I/O under the lock, so a client that stalls
-// blocks no other.
+// serveObjects runs the controllers and then the handler. It does no I/O under the lock, so a stalled client cannot block other
+// clients.
 func (n *node) serveObjects(handle handler) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		body, err := io.ReadAll(r.Body)
 		if err != nil {
-			refuse(w, apierrors.NewBadRequest(err.Error()))
+			writeError(w, apierrors.NewBadRequest(err.Error()))
 			return
 		}
 		if r.Method != http.MethodGet && r.Method != http.MethodDelete && n.rejectsWrites(r.Context()) {
-			refuse(w, errNoSpace)
+			writeError(w, errNoSpace)
 			return
 		}
 		var object any
 		var failure *apierrors.StatusError
 		n.withCluster(func(c *cluster) { object, failure = handle(c, request{r, body}) })
 		if failure != nil {
-			refuse(w, failure)
+			writeError(w, failure)
 			return
 		}
-		answer(w, object)
+		writeJSON(w, object)
 	}
 }
 
@@ -169,32 +170,32 @@ func (*cluster) listResources(request) (any, *apierrors.StatusError) {
 }
 
 // locatePod returns the node of the pod with this NAMESPACE/NAME, or nil.
-func (n *node) locatePod(key string) (on *node) {
+func (n *node) locatePod(key string) (podNode *node) {
 	n.withCluster(func(c *cluster) {
 		if pod, found := c.findPod(key); found {
-			on = c.nodes[pod.Spec.NodeName]
+			podNode = c.nodes[pod.Spec.NodeName]
 		}
 	})
-	return on
+	return podNode
 }
 
-// proxy hands a request on to a port of a pod, named as POD:PORT. Pods of the control plane have the addresses
-// of their nodes.
-func (n *node) proxy(w http.ResponseWriter, r *http.Request) {
+// proxyToPod forwards a request to a port of a pod, given as POD:PORT. Control-plane pods have the address of their node.
+func (n *node) proxyToPod(w http.ResponseWriter, r *http.Request) {
 	name, port, _ := strings.Cut(r.PathValue("name"), ":")
-	on := n.locatePod(r.PathValue("namespace") + "/" + name)
-	if on == nil {
-		refuse(w, notFound("pods", name))
+	podNode := n.locatePod(r.PathValue("namespace") + "/" + name)
+	if podNode == nil {
+		writeError(w, notFound("pods", name))
 		return
 	}
-	to := httputil.ReverseProxy{
+	reverseProxy := httputil.ReverseProxy{
 		Rewrite: func(p *httputil.ProxyRequest) {
-			p.SetURL(&url.URL{Scheme: "http", Host: net.JoinHostPort(on.host.PrivateIP.String(), port)})
+			p.SetURL(&url.URL{Scheme: "http", Host: net.JoinHostPort(podNode.host.PrivateIP.String(), port)})
 			p.Out.URL.Path = "/" + r.PathValue("path")
 		},
 		Transport: &http.Transport{DialContext: n.config.Network.DialContext, DisableKeepAlives: true},
-		// As an API server does for a node that is down. The default would also log each one to the terminal of the demo.
+		// An API server also responds with 502 if the node is down. The default handler would log each error to the demo's
+		// terminal.
 		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, _ error) { w.WriteHeader(http.StatusBadGateway) },
 	}
-	to.ServeHTTP(w, r)
+	reverseProxy.ServeHTTP(w, r)
 }

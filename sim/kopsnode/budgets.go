@@ -14,7 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 )
 
-func covers(budget policyv1.PodDisruptionBudget, pod corev1.Pod) bool {
+func selectsPod(budget policyv1.PodDisruptionBudget, pod corev1.Pod) bool {
 	selector, err := metav1.LabelSelectorAsSelector(budget.Spec.Selector)
 	return err == nil && budget.Namespace == pod.Namespace && selector.Matches(labels.Set(pod.Labels))
 }
@@ -27,7 +27,7 @@ func (c *cluster) renderBudget(budget policyv1.PodDisruptionBudget) policyv1.Pod
 	}
 	var expected, healthy int
 	for _, p := range c.pods {
-		if covers(budget, p.object) {
+		if selectsPod(budget, p.object) {
 			expected++
 			if isReady(c.renderPod(p)) {
 				healthy++
@@ -53,7 +53,7 @@ func (c *cluster) evictPod(r request) (any, *apierrors.StatusError) {
 	}
 	pod := c.renderPod(p)
 	for _, budget := range c.budgets {
-		if budget = c.renderBudget(budget); covers(budget, pod) && !allowsEviction(budget, pod) {
+		if budget = c.renderBudget(budget); selectsPod(budget, pod) && !allowsEviction(budget, pod) {
 			blocked := apierrors.NewTooManyRequests("Cannot evict pod as it would violate the pod's disruption budget.", 0)
 			blocked.ErrStatus.Details.Causes = []metav1.StatusCause{{
 				Type:    policyv1.DisruptionBudgetCause,

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// StableChannel is the kops channel that a simulated region publishes as both stable and alpha. Its images are those that the
-// channels of kops 1.36.2 give to instance groups that name none.
+// StableChannel is the kops channel that a simulated region publishes as both stable and alpha. Its images are the defaults for
+// instance groups in the channels of kops 1.36.2.
 const StableChannel = `apiVersion: kops.k8s.io/v1alpha2
 kind: Channel
 metadata: {name: stable}

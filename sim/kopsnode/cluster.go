@@ -12,8 +12,9 @@ import (
 	policyv1 "k8s.io/api/policy/v1"
 )
 
-// cluster holds the Kubernetes objects that a real API server keeps in etcd. Statuses are not stored: they are computed
-// for each request from the nodes, the clock and the faults. Methods other than register and controllers need mu held.
+// cluster holds the Kubernetes objects that a real API server keeps in etcd. Statuses are not stored: they are computed for
+// each request from the nodes, the clock and the faults. The caller must hold mu, except for register, tryRegister and
+// servingNodes.
 type cluster struct {
 	region *Nodes
 
@@ -53,7 +54,7 @@ func (c *cluster) register(n *node) {
 	name := n.host.InstanceID
 	c.nodes[name] = n
 	if c.objects[name] == nil {
-		c.objects[name] = n.object()
+		c.objects[name] = n.newNodeObject()
 	}
 }
 
@@ -76,8 +77,8 @@ func (n *node) withCluster(f func(*cluster)) {
 	f(c)
 }
 
-// registered returns the nodes that have a Node object, by name.
-func (c *cluster) registered() []*node {
+// registeredNodes returns the nodes that have a Node object, sorted by name.
+func (c *cluster) registeredNodes() []*node {
 	var list []*node
 	for _, name := range slices.Sorted(maps.Keys(c.objects)) {
 		list = append(list, c.nodes[name])
@@ -85,21 +86,21 @@ func (c *cluster) registered() []*node {
 	return list
 }
 
-// controllers are the nodes on which kops-controller answers.
-func (c *cluster) controllers() []*node {
+// servingNodes returns the nodes on which the API server and kops-controller are up.
+func (c *cluster) servingNodes() []*node {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	var list []*node
 	for _, name := range slices.Sorted(maps.Keys(c.nodes)) {
-		if n := c.nodes[name]; n.serving() {
+		if n := c.nodes[name]; n.isServing() {
 			list = append(list, n)
 		}
 	}
 	return list
 }
 
-// LookupHost is what a cluster's DNS controller makes of the names of its API, where no load balancer has them: the
-// nodes that serve it. Nobody writes that into the hosted zone here.
+// LookupHost resolves the API name of a cluster without a load balancer to the nodes that serve the API, as dns-controller
+// would. The simulation does not write these records to the hosted zone.
 func (all *Nodes) LookupHost(name string) []netip.Addr {
 	var addresses []netip.Addr
 	for _, prefix := range []string{"api.", "api.internal."} {
@@ -109,7 +110,7 @@ func (all *Nodes) LookupHost(name string) []netip.Addr {
 		if c == nil || !strings.HasPrefix(name, prefix) {
 			continue
 		}
-		for _, n := range c.controllers() {
+		for _, n := range c.servingNodes() {
 			addresses = append(addresses, n.host.PrivateIP)
 		}
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/sim/keyset"
 )
 
-// nodeConfig is what a node takes from its group's nodeupconfig.yaml.
+// nodeConfig has the fields that a node reads from its group's nodeupconfig.yaml.
 type nodeConfig struct {
 	KubernetesVersion string            `yaml:"KubernetesVersion"`
 	CAs               map[string]string `yaml:"CAs"`
@@ -21,10 +21,10 @@ type nodeConfig struct {
 	EtcdManifests     []string          `yaml:"etcdManifests"`
 	Channels          string            `yaml:"channelsManifest"`
 	StaticManifests   []struct {
-		Path string `yaml:"path"` // below the cluster's store
+		Path string `yaml:"path"` // relative to the cluster's folder in the state store
 	} `yaml:"staticManifests"`
 	WarmPoolHook  bool     `yaml:"EnableLifecycleHook"`
-	BalancerNames []string `yaml:"ApiserverAdditionalIPs"` // addresses as well
+	BalancerNames []string `yaml:"ApiserverAdditionalIPs"` // DNS names and IP addresses
 	APIServer     struct {
 		API struct {
 			PublicName string   `yaml:"publicName"`
@@ -40,18 +40,18 @@ type nodeConfig struct {
 	} `yaml:"configStore"`
 }
 
-// roleFolders are where the store has the configuration of groups, by role.
+// roleFolders maps the role of an instance group to its folder under igconfig in the state store.
 var roleFolders = map[string]string{"ControlPlane": "control-plane", "APIServer": "apiserver", "Node": "node"}
 
 func configPath(store, role, group string) string {
 	return strings.TrimSuffix(store, "/") + "/igconfig/" + roleFolders[role] + "/" + group + "/nodeupconfig.yaml"
 }
 
-// parseConfig refuses a file that the user data does not vouch for, byte by byte.
+// parseConfig parses nodeupconfig.yaml. It fails if the file's SHA-256 differs from hash, which comes from the user data.
 func parseConfig(data []byte, hash string) (nodeConfig, error) {
 	sum := sha256.Sum256(data)
-	if is := base64.StdEncoding.EncodeToString(sum[:]); is != hash {
-		return nodeConfig{}, fmt.Errorf("nodeupconfig.yaml has the hash %s, and the user data wants %s", is, hash)
+	if actual := base64.StdEncoding.EncodeToString(sum[:]); actual != hash {
+		return nodeConfig{}, fmt.Errorf("nodeupconfig.yaml has the hash %s, and the user data wants %s", actual, hash)
 	}
 	var c nodeConfig
 	if err := yaml.Unmarshal(data, &c); err != nil {
@@ -60,11 +60,11 @@ func parseConfig(data []byte, hash string) (nodeConfig, error) {
 	return c, nil
 }
 
-// authorities are what a control-plane node may sign for, by keyset.
+// authorities are the CAs that a control-plane node can sign with, by keyset name.
 type authorities map[string]etcdmanager.Authority
 
-// readAuthorities finds every key by the id in the configuration. It is an error if one has left its keyset,
-// whatever is primary there now.
+// readAuthorities loads each CA key by the ID in the configuration. It fails if a key was removed from its keyset, and does not
+// fall back to the primary key.
 func (n *node) readAuthorities(c nodeConfig) (authorities, error) {
 	all := authorities{}
 	for name, id := range c.KeypairIDs {

@@ -17,7 +17,7 @@ import (
 	"github.com/quorate/quorate/sim/keyset"
 )
 
-// bootstrapRequest is what a worker asks of kops-controller, as far as it matters here.
+// bootstrapRequest is a worker's request to kops-controller. It has only the fields that the simulation uses.
 type bootstrapRequest struct {
 	APIVersion        string            `json:"apiVersion"`
 	KeypairIDs        map[string]string `json:"keypairIDs"`
@@ -32,23 +32,24 @@ type bootstrapResponse struct {
 	} `json:"nodeConfig"`
 }
 
-// identity begins the header in which a worker proves who it is. A real one adds a signed call of STS; the
-// region checks no signatures, so here it is the instance's id.
-const identity = "x-aws-sts "
+// authPrefix starts the Authorization header of a worker. A real worker appends a signed STS request. The simulated region
+// checks no signatures, so a simulated worker appends its instance ID.
+const authPrefix = "x-aws-sts "
 
-// controller is kops-controller: it reads the store for workers, which may not.
-func (n *node) controller() http.Handler {
+// controllerHandler simulates kops-controller. It reads the state store on behalf of workers, which have no access to it.
+func (n *node) controllerHandler() http.Handler {
 	mux := http.NewServeMux()
-	// The path came with kops 1.36. A node keeps the controller that it began with: the DaemonSet is updated OnDelete.
+	// kops 1.36 added /healthz. A node keeps the kops-controller version that it booted with, because the DaemonSet's update
+	// strategy is OnDelete.
 	if version, _ := n.host.Read(strings.TrimSuffix(n.boot.Store, "/") + "/kops-version.txt"); !bytes.HasPrefix(version, []byte("1.35.")) {
 		mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("ok")) })
 	}
-	mux.HandleFunc("POST /bootstrap", n.bootstrap)
+	mux.HandleFunc("POST /bootstrap", n.serveBootstrap)
 	return mux
 }
 
-func (n *node) bootstrap(w http.ResponseWriter, r *http.Request) {
-	group, known := n.groupOf(strings.TrimPrefix(r.Header.Get("Authorization"), identity))
+func (n *node) serveBootstrap(w http.ResponseWriter, r *http.Request) {
+	group, known := n.instanceGroupOf(strings.TrimPrefix(r.Header.Get("Authorization"), authPrefix))
 	if !known {
 		w.WriteHeader(http.StatusForbidden)
 		return
@@ -74,11 +75,11 @@ func (n *node) bootstrap(w http.ResponseWriter, r *http.Request) {
 		}
 		out.NodeConfig.Text = string(data)
 	}
-	answer(w, out)
+	writeJSON(w, out)
 }
 
-// groupOf finds the group of an instance of this cluster by its tags.
-func (n *node) groupOf(instance string) (group string, known bool) {
+// instanceGroupOf returns the instance group of a running instance of this cluster, from the instance's tags.
+func (n *node) instanceGroupOf(instance string) (group string, known bool) {
 	for _, i := range n.host.Instances() {
 		if i.ID == instance && i.State == "running" && i.Tags["KubernetesCluster"] == n.boot.Cluster {
 			return i.Tags["kops.k8s.io/instancegroup"], true
@@ -87,12 +88,12 @@ func (n *node) groupOf(instance string) (group string, known bool) {
 	return "", false
 }
 
-// join asks a kops-controller for the node's configuration, and then for certificates: these it gets only if
-// both agree on the authorities.
+// join requests the node's configuration from kops-controller, and then certificates. The second request succeeds only if the
+// node and kops-controller have the same keypair IDs.
 func (n *node) join(ctx context.Context) error {
 	for _, server := range n.boot.Server.URLs {
 		var first, second bootstrapResponse
-		if err := n.ask(ctx, server, bootstrapRequest{IncludeNodeConfig: true}, &first); err != nil {
+		if err := n.requestBootstrap(ctx, server, bootstrapRequest{IncludeNodeConfig: true}, &first); err != nil {
 			n.log.Info("kops-controller gives no configuration", "server", server, "error", err)
 			continue
 		}
@@ -100,7 +101,7 @@ func (n *node) join(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if err := n.ask(ctx, server, bootstrapRequest{KeypairIDs: c.KeypairIDs}, &second); err != nil {
+		if err := n.requestBootstrap(ctx, server, bootstrapRequest{KeypairIDs: c.KeypairIDs}, &second); err != nil {
 			return err
 		}
 		n.nodeup = c
@@ -109,17 +110,17 @@ func (n *node) join(ctx context.Context) error {
 	return errors.New("no kops-controller has a configuration for this node")
 }
 
-// joinByGossip is for a worker that has read its configuration from the store, as in a gossip cluster whose load
-// balancer does not serve kops-controller. It may read no keys, so it still asks for certificates.
+// joinByGossip joins a worker that read its configuration from the state store, as in a gossip cluster whose load balancer does
+// not serve kops-controller. The worker cannot read keys, so it still requests certificates.
 func (n *node) joinByGossip(ctx context.Context, c nodeConfig) error {
 	n.nodeup, n.boot.Server.CAs = c, c.CAs["kubernetes-ca"]
 	server := fmt.Sprintf("https://kops-controller.internal.%s:%d/", n.boot.Cluster, controllerPort)
-	return n.ask(ctx, server, bootstrapRequest{KeypairIDs: c.KeypairIDs}, &bootstrapResponse{})
+	return n.requestBootstrap(ctx, server, bootstrapRequest{KeypairIDs: c.KeypairIDs}, &bootstrapResponse{})
 }
 
-// ask repeats a call until somebody answers it, at the same address and with pauses that double without end:
-// that is what kops's client does, and why a worker hangs while the first address in its list is dead.
-func (n *node) ask(ctx context.Context, server string, in bootstrapRequest, out *bootstrapResponse) error {
+// requestBootstrap retries a request at the same address until it gets a response, with unbounded exponential backoff. kops's
+// client does the same, which is why a worker hangs while the first address in its list is down.
+func (n *node) requestBootstrap(ctx context.Context, server string, in bootstrapRequest, out *bootstrapResponse) error {
 	in.APIVersion = bootstrapVersion
 	body, err := json.Marshal(in)
 	if err != nil {
@@ -130,32 +131,33 @@ func (n *node) ask(ctx context.Context, server string, in bootstrapRequest, out 
 		return err
 	}
 	for pause := time.Second; ; pause *= 2 {
-		answer, err := n.call(ctx, client, server, body)
+		response, err := n.postBootstrap(ctx, client, server, body)
 		if err != nil {
 			if err := n.config.Wait(ctx, pause); err != nil {
 				return err
 			}
 			continue
 		}
-		defer answer.Body.Close()
-		if answer.StatusCode != http.StatusOK {
-			text, _ := io.ReadAll(io.LimitReader(answer.Body, 1<<10))
-			return fmt.Errorf("kops-controller answers %s: %s", answer.Status, bytes.TrimSpace(text))
+		defer response.Body.Close()
+		if response.StatusCode != http.StatusOK {
+			text, _ := io.ReadAll(io.LimitReader(response.Body, 1<<10))
+			return fmt.Errorf("kops-controller answers %s: %s", response.Status, bytes.TrimSpace(text))
 		}
-		return json.NewDecoder(answer.Body).Decode(out)
+		return json.NewDecoder(response.Body).Decode(out)
 	}
 }
 
-func (n *node) call(ctx context.Context, client *http.Client, server string, body []byte) (*http.Response, error) {
+func (n *node) postBootstrap(ctx context.Context, client *http.Client, server string, body []byte) (*http.Response, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, strings.TrimSuffix(server, "/")+"/bootstrap", bytes.NewReader(body))
 	if err != nil {
 		return nil, err
 	}
-	request.Header.Set("Authorization", identity+n.host.InstanceID)
+	request.Header.Set("Authorization", authPrefix+n.host.InstanceID)
 	return client.Do(request)
 }
 
-// controllerClient refuses at once while a name has no address yet, as nodeup does.
+// controllerClient returns an HTTP client for kops-controller. Like nodeup, it fails immediately if the server's name does not
+// resolve yet.
 func (n *node) controllerClient(server string) (*http.Client, error) {
 	u, err := url.Parse(server)
 	if err != nil {
@@ -166,8 +168,8 @@ func (n *node) controllerClient(server string) (*http.Client, error) {
 		tlsName = host
 	}
 	if net.ParseIP(host) == nil {
-		// The cluster's DNS controller gives the name to nodes on which the API works.
-		up := n.cluster.controllers()
+		// dns-controller points the name at the nodes whose API server is up.
+		up := n.cluster.servingNodes()
 		if len(up) == 0 {
 			return nil, errors.New(host + " has no address yet")
 		}

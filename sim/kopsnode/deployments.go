@@ -15,7 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// In simulated time.
+// These durations are in simulated time.
 const (
 	podStartup = 10 * time.Second
 	// unreachableToleration is how long a pod stays on a node that is down: Kubernetes's default tolerationSeconds.
@@ -25,7 +25,7 @@ const (
 const (
 	coreDNSKey       = "kube-system/coredns"
 	controlPlaneRole = "node-role.kubernetes.io/control-plane" // a label and a taint
-	// templateHash is that of every pod template: they never change here.
+	// templateHash is the hash of every pod template. Templates never change in the simulation.
 	templateHash     = "5d8f7c9b6"
 	replicaSetSuffix = "-" + templateHash
 )
@@ -84,13 +84,13 @@ func (c *cluster) shouldDelete(p *storedPod) bool {
 	switch {
 	case p.deployment != "" && c.deployments[p.deployment] == nil, name != "" && c.objects[name] == nil:
 		return true
-	case p.deployment == "" || name == "" || c.nodes[name].alive():
-		p.lost = time.Time{}
+	case p.deployment == "" || name == "" || c.nodes[name].isAlive():
+		p.unreachableSince = time.Time{}
 		return false
-	case p.lost.IsZero():
-		p.lost = time.Now()
+	case p.unreachableSince.IsZero():
+		p.unreachableSince = time.Now()
 	}
-	return time.Since(p.lost) >= c.region.config.Wall(unreachableToleration)
+	return time.Since(p.unreachableSince) >= c.region.config.Wall(unreachableToleration)
 }
 
 func (c *cluster) createReplica(d *appsv1.Deployment) *storedPod {
@@ -128,7 +128,7 @@ func (c *cluster) selectNode(p *storedPod) string {
 		}
 	}
 	best, lowest := "", []int(nil)
-	for _, n := range c.registered() {
+	for _, n := range c.registeredNodes() {
 		name := n.host.InstanceID
 		if !c.fits(p.object.Spec, n) {
 			continue
@@ -147,8 +147,8 @@ func (c *cluster) selectNode(p *storedPod) string {
 func (c *cluster) fits(pod corev1.PodSpec, n *node) bool {
 	faults, object := n.currentFaults(), c.objects[n.host.InstanceID]
 	critical := pod.PriorityClassName == nodeCritical || pod.PriorityClassName == clusterCritical
-	return n.alive() && !n.hasType(faults.NotReady) && !n.hasType(faults.NetworkUnavailable) && !object.Spec.Unschedulable &&
-		(critical || !n.hasType(faults.RejectUserPods)) &&
+	return n.isAlive() && !n.hasInstanceType(faults.NotReady) && !n.hasInstanceType(faults.NetworkUnavailable) && !object.Spec.Unschedulable &&
+		(critical || !n.hasInstanceType(faults.RejectUserPods)) &&
 		labels.SelectorFromSet(pod.NodeSelector).Matches(labels.Set(object.Labels)) &&
 		countUntolerated(pod, object, corev1.TaintEffectNoSchedule, corev1.TaintEffectNoExecute) == 0
 }

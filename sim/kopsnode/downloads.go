@@ -7,13 +7,13 @@ import (
 	"strings"
 )
 
-// Checksum is what a node would compare a download with. Nodes here download nothing, so all programs have the same.
+// Checksum returns the SHA-256 of a kops asset. Simulated nodes download nothing, so all assets have the same checksum.
 func Checksum(context.Context, string) (string, error) {
 	return strings.Repeat("0123456789abcdef", 4), nil
 }
 
-// Downloads answers for the programs that kops publishes and has its nodes download: with a checksum, for that is all
-// that anybody here reads of them. KOPS_BASE_URL leads kops there, with the path /VERSION. It also serves [StableChannel].
+// Downloads serves the checksums of the assets that kops publishes for nodes to download. It does not serve the assets
+// themselves, because nothing reads them. Point KOPS_BASE_URL at it, with the path /VERSION. It also serves [StableChannel].
 func Downloads(w http.ResponseWriter, r *http.Request) {
 	if IsChannelPath(r.URL.Path) {
 		_, _ = io.WriteString(w, StableChannel)

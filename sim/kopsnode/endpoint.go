@@ -13,14 +13,14 @@ import (
 	"github.com/quorate/quorate/sim/keyset"
 )
 
-// Where programs of a control-plane node listen.
+// The ports that the components of a control-plane node listen on.
 const (
 	apiPort         = 443
 	controllerPort  = 3988
 	healthcheckPort = 3990
 )
 
-// endpoint is a server that is there or not.
+// endpoint is an HTTP server that can be started and stopped repeatedly.
 type endpoint struct {
 	port    uint16
 	handler http.Handler
@@ -29,34 +29,34 @@ type endpoint struct {
 	server *http.Server // nil while down
 }
 
-// endpointInterval is the wall time between two looks whether the API server can work.
+// endpointInterval is the wall time between two checks of whether the API server should be up.
 const endpointInterval = 250 * time.Millisecond
 
-// serve keeps the node's servers up: the API server as long as etcd serves on this node, and kops-controller,
-// which needs the API, as long as that.
+// serve runs the node's servers until ctx ends. The API server is up while etcd serves on this node. So is kops-controller,
+// which needs the API server.
 func (n *node) serve(ctx context.Context) {
 	endpoints, err := n.endpoints()
 	if err != nil {
 		n.log.Error("the API server has no certificate", "error", err)
 		return
 	}
-	healthcheck := &endpoint{port: healthcheckPort, handler: http.HandlerFunc(n.healthcheck)}
-	again := time.NewTicker(endpointInterval)
-	defer again.Stop()
+	healthcheck := &endpoint{port: healthcheckPort, handler: http.HandlerFunc(n.serveHealthcheck)}
+	ticker := time.NewTicker(endpointInterval)
+	defer ticker.Stop()
 	for {
-		healthcheck.set(ctx, n, true)
-		serving := n.serving()
+		healthcheck.setRunning(ctx, n, true)
+		serving := n.isServing()
 		for _, e := range endpoints {
-			e.set(ctx, n, serving)
+			e.setRunning(ctx, n, serving)
 		}
 		if serving {
 			n.handleTerminations()
 		}
 		select {
-		case <-again.C:
+		case <-ticker.C:
 		case <-ctx.Done():
 			for _, e := range append(endpoints, healthcheck) {
-				e.set(ctx, n, false)
+				e.setRunning(ctx, n, false)
 			}
 			return
 		}
@@ -81,18 +81,19 @@ func (n *node) endpoints() ([]*endpoint, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Workers of kops 1.35 are sent to the load balancer's address, and expect it in the certificate; those of 1.36 the name.
+	// Workers of kops 1.35 connect to the load balancer's address and expect that address in the certificate. Workers of kops
+	// 1.36 expect the DNS name.
 	controller, err := config(keyset.Subject{Name: "kops-controller", Names: append([]string{"kops-controller.internal." + n.boot.Cluster}, n.boot.Addresses...)})
 	if err != nil {
 		return nil, err
 	}
 	return []*endpoint{
-		{port: apiPort, handler: n.api(), tls: api},
-		{port: controllerPort, handler: n.controller(), tls: controller},
+		{port: apiPort, handler: n.apiHandler(), tls: api},
+		{port: controllerPort, handler: n.controllerHandler(), tls: controller},
 	}, nil
 }
 
-// apiNames are those under which clients know the API; the node's own address is none of them.
+// apiNames returns the SANs of the API server's certificate. They do not include the node's own address.
 func (n *node) apiNames() []string {
 	names := []string{
 		"kubernetes", "kubernetes.default", "kubernetes.default.svc", "kubernetes.default.svc.cluster.local", "127.0.0.1",
@@ -102,7 +103,7 @@ func (n *node) apiNames() []string {
 	return append(names, n.nodeup.BalancerNames...)
 }
 
-func (e *endpoint) set(ctx context.Context, n *node, up bool) {
+func (e *endpoint) setRunning(ctx context.Context, n *node, up bool) {
 	switch {
 	case up && e.server == nil:
 		l, err := n.config.Network.Listen(ctx, netip.AddrPortFrom(n.host.PrivateIP, e.port))
@@ -121,14 +122,14 @@ func (e *endpoint) serve(l net.Listener) {
 	if e.tls != nil {
 		l = tls.NewListener(l, e.tls)
 	}
-	// A load balancer that only connects is no error to write down.
+	// Discard the error log: a load balancer's TCP health check would show up as a failed handshake.
 	e.server = &http.Server{Handler: e.handler, ReadHeaderTimeout: 10 * time.Second, ErrorLog: log.New(io.Discard, "", 0)}
 	go e.server.Serve(l)
 }
 
-// healthcheck is that of the API server's pod: plain HTTP, for whoever asks.
-func (n *node) healthcheck(w http.ResponseWriter, _ *http.Request) {
-	if !n.serving() {
+// serveHealthcheck simulates the health check of the API server's pod, which uses plain HTTP without authentication.
+func (n *node) serveHealthcheck(w http.ResponseWriter, _ *http.Request) {
+	if !n.isServing() {
 		http.Error(w, "[-]etcd failed: reason withheld\nreadyz check failed", http.StatusInternalServerError)
 		return
 	}

@@ -2,7 +2,7 @@ package kopsnode
 
 import "slices"
 
-// Faults are failures of nodes, pods and addons in all clusters of a region. The zero value is none.
+// Faults are failures of nodes, pods and addons in all clusters of a region. The zero value injects no faults.
 type Faults struct {
 	// Each of these lists instance types, and affects every node of those types.
 	CrashNodeCritical      []string `json:"crashNodeCritical"`      // system-node-critical pods crash
@@ -36,7 +36,9 @@ func (all *Nodes) currentFaults() *Faults {
 	return &Faults{}
 }
 
-func (n *node) hasType(types []string) bool { return slices.Contains(types, n.host.InstanceType) }
+func (n *node) hasInstanceType(types []string) bool {
+	return slices.Contains(types, n.host.InstanceType)
+}
 
 // crashes reports whether a pod of this priority class and workload (NAMESPACE/NAME) crashes on a node.
 func (c *cluster) crashes(on *node, priority, workload string) bool {
@@ -53,5 +55,5 @@ func (c *cluster) crashes(on *node, priority, workload string) bool {
 	case clusterCritical:
 		types = faults.CrashClusterCritical
 	}
-	return on.hasType(types) || slices.Contains(faults.CrashWorkloads, workload)
+	return on.hasInstanceType(types) || slices.Contains(faults.CrashWorkloads, workload)
 }

@@ -7,12 +7,12 @@ import (
 	"time"
 )
 
-// hookInterval is the wall time between two checks of what waits for a lifecycle hook.
+// hookInterval is the wall time between two attempts to complete a lifecycle action.
 const hookInterval = 250 * time.Millisecond
 
-// handleTerminations stands for the node termination handler, a pod of the control plane: it takes the events of
-// instances that wait for their end out of the cluster's queue, and lets them go. A real one drains the node
-// first; this one does not. Where no control plane works, an instance goes when its hook gives up.
+// handleTerminations simulates the node termination handler, a control-plane pod. It reads termination events from the
+// cluster's queue and completes their lifecycle actions. Unlike the real handler, it does not drain the node first. If no
+// control-plane node is up, an instance is terminated when its lifecycle hook times out.
 func (n *node) handleTerminations() {
 	queue := strings.ReplaceAll(n.boot.Cluster, ".", "-") + "-nth"
 	for _, message := range n.host.Receive(queue) {
@@ -25,21 +25,21 @@ func (n *node) handleTerminations() {
 			} `json:"detail"`
 		}
 		if json.Unmarshal([]byte(message.Body), &event) == nil && event.Detail.Transition == "autoscaling:EC2_INSTANCE_TERMINATING" {
-			// It fails if the instance no longer waits, which is as good.
+			// The call fails if the lifecycle action has already ended, which is fine.
 			_ = n.host.Complete(event.Detail.Group, event.Detail.Hook, event.Detail.Instance)
 		}
 		n.host.Delete(queue, message.Receipt)
 	}
 }
 
-// tellPrepared says at the hook of a warm pool that the instance is ready, until somebody listens: the group asks
-// its hooks some time after the instance has come up.
-func (n *node) tellPrepared(ctx context.Context) {
-	again := time.NewTicker(hookInterval)
-	defer again.Stop()
+// completeWarmPoolHook completes the lifecycle action of the warm pool's hook. It retries until the call succeeds, because the
+// Auto Scaling group starts the action some time after the instance has booted.
+func (n *node) completeWarmPoolHook(ctx context.Context) {
+	ticker := time.NewTicker(hookInterval)
+	defer ticker.Stop()
 	for n.host.Complete(n.host.Tags["aws:autoscaling:groupName"], "kops-warmpool", n.host.InstanceID) != nil {
 		select {
-		case <-again.C:
+		case <-ticker.C:
 		case <-ctx.Done():
 			return
 		}

@@ -2,11 +2,11 @@ package kopsnode
 
 import "fmt"
 
-// clientPorts are kops's, by etcd cluster.
+// clientPorts are the client ports that kops assigns, by etcd cluster.
 var clientPorts = map[string]int{"main": 4001, "events": 4002, "cilium": 4003, "leases": 4004}
 
-// Member is where clients find a member of etcd, as in etcd-events-a.internal.ha.example.com:4002. Only
-// [Nodes.DialContext] knows these names.
+// Member returns the client address of an etcd member, such as etcd-events-a.internal.ha.example.com:4002. Only
+// [Nodes.DialContext] resolves these names.
 func Member(cluster, etcd, member string) string {
 	name := "etcd-" + etcd + "-" + member
 	if etcd == "main" {

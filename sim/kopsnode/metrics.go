@@ -11,11 +11,11 @@ type DeprecatedRequest struct {
 	Version        string `json:"version"`
 	Resource       string `json:"resource"`
 	RemovedRelease string `json:"removedRelease"`
-	// Zone is that of the API server that served it; empty for all of them.
+	// Zone is the zone of the API server that served the request. Empty means all API servers.
 	Zone string `json:"zone"`
 }
 
-// serveMetrics has the one metric of an API server that Quorate reads.
+// serveMetrics serves the only API server metric that Quorate reads.
 func (n *node) serveMetrics(w http.ResponseWriter, _ *http.Request) {
 	var requests []DeprecatedRequest
 	n.withCluster(func(c *cluster) { requests = c.region.currentFaults().DeprecatedRequests })

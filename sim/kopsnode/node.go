@@ -21,41 +21,41 @@ type node struct {
 	cluster *cluster
 	log     *slog.Logger
 
-	// What nodeup has found; only read afterwards.
+	// These fields are set during boot, and are read-only afterwards.
 	ctx         context.Context // ends with the node
 	nodeup      nodeConfig
 	authorities authorities
 	managers    []*etcdmanager.Manager
 }
 
-// nodeupInterval is how long nodeup waits after a failure. It never gives up, and nothing runs before.
+// nodeupInterval is how long nodeup waits after a failure. It retries forever, and nothing runs until it succeeds.
 const nodeupInterval = 30 * time.Second
 
 // run boots the node and keeps it running until ctx ends.
 func (n *node) run(ctx context.Context) {
 	n.ctx = ctx
-	if n.configured(ctx) != nil {
+	if n.configureWithRetry(ctx) != nil {
 		return
 	}
-	var all sync.WaitGroup
-	if !n.cluster.start(ctx, n) {
-		all.Go(func() { n.registerWhenWritable(ctx) })
+	var wg sync.WaitGroup
+	if !n.cluster.tryRegister(ctx, n) {
+		wg.Go(func() { n.registerWhenWritable(ctx) })
 	}
 	for _, m := range n.managers {
-		all.Go(func() { m.Run(ctx) })
+		wg.Go(func() { m.Run(ctx) })
 	}
 	if len(n.managers) > 0 {
-		all.Go(func() { n.serve(ctx) })
-		all.Go(func() { n.runChannels(ctx) })
+		wg.Go(func() { n.serve(ctx) })
+		wg.Go(func() { n.runChannels(ctx) })
 	}
 	if n.nodeup.WarmPoolHook {
-		all.Go(func() { n.tellPrepared(ctx) })
+		wg.Go(func() { n.completeWarmPoolHook(ctx) })
 	}
-	all.Wait()
+	wg.Wait()
 }
 
-// configured returns once the node has its configuration, or when ctx ends.
-func (n *node) configured(ctx context.Context) error {
+// configureWithRetry retries configure until it succeeds or ctx ends.
+func (n *node) configureWithRetry(ctx context.Context) error {
 	for err := n.configure(ctx); err != nil; err = n.configure(ctx) {
 		n.log.Info("nodeup waits", "error", err)
 		if err := n.config.Wait(ctx, nodeupInterval); err != nil {
@@ -65,8 +65,8 @@ func (n *node) configured(ctx context.Context) error {
 	return nil
 }
 
-// configure does what nodeup does: it gets the group's configuration, believes it only if it is the one of the
-// user data, and makes everything ready that it asks for.
+// configure simulates nodeup. It fetches the instance group's configuration, verifies it against the hash in the user data, and
+// loads the keys and manifests that it refers to.
 func (n *node) configure(ctx context.Context) error {
 	if n.boot.Store == "" {
 		return n.join(ctx)
@@ -94,7 +94,7 @@ func (n *node) configure(ctx context.Context) error {
 	return nil
 }
 
-// readManifests reads the static pods of a control-plane node. Only those of etcd become anything here.
+// readManifests reads the static pod manifests of a control-plane node. All must exist, but only the etcd ones are run.
 func (n *node) readManifests(c nodeConfig, keys authorities) ([]*etcdmanager.Manager, error) {
 	others := []string{c.Channels}
 	for _, m := range c.StaticManifests {
@@ -118,12 +118,12 @@ func (n *node) readManifests(c nodeConfig, keys authorities) ([]*etcdmanager.Man
 		if err != nil {
 			return nil, fmt.Errorf("read %s: %w", url, err)
 		}
-		clients, known := keys["etcd-clients-ca-"+flags.Etcd] // cilium has its own
-		if !known {
-			clients, known = keys["etcd-clients-ca"]
+		clients, hasClientCA := keys["etcd-clients-ca-"+flags.Etcd] // cilium has its own
+		if !hasClientCA {
+			clients, hasClientCA = keys["etcd-clients-ca"]
 		}
-		peers, knownToo := keys["etcd-peers-ca-"+flags.Etcd]
-		if !known || !knownToo {
+		peers, hasPeerCA := keys["etcd-peers-ca-"+flags.Etcd]
+		if !hasClientCA || !hasPeerCA {
 			return nil, errors.New("nodeupconfig.yaml names no authorities for etcd " + flags.Etcd)
 		}
 		managers = append(managers, n.Nodes.managers.Manager(n.host, flags, clients, peers))
@@ -131,8 +131,8 @@ func (n *node) readManifests(c nodeConfig, keys authorities) ([]*etcdmanager.Man
 	return managers, nil
 }
 
-// serving says whether the node's API server would work: each uses the etcd members of its own node only.
-func (n *node) serving() bool {
+// isServing reports whether the node's API server is up. An API server uses only the etcd members on its own node.
+func (n *node) isServing() bool {
 	for _, m := range n.managers {
 		if !m.Serving() {
 			return false

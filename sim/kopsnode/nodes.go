@@ -14,10 +14,10 @@ import (
 	"github.com/quorate/quorate/sim/etcdmanager"
 )
 
-// Config says how the simulation differs from the real thing. The zero value works.
+// Config configures the simulation. The zero value is valid.
 type Config = etcdmanager.Config
 
-// Main makes this process an etcd member, if it was started as one; see [etcdmanager.Main].
+// Main runs this process as an etcd member if it was started as one. See [etcdmanager.Main].
 func Main() (code int, isMember bool) { return etcdmanager.Main() }
 
 // Nodes runs the software of all nodes of a region.
@@ -34,7 +34,7 @@ type Nodes struct {
 	clusters map[string]*cluster
 }
 
-// New prepares a region. The caller must have called Main before.
+// New returns the Nodes for one region. The caller must have called Main first.
 func New(c Config) (*Nodes, error) {
 	if c.Log == nil {
 		c.Log = io.Discard
@@ -49,21 +49,21 @@ func New(c Config) (*Nodes, error) {
 	return all, nil
 }
 
-// Close stops all nodes dead.
+// Close kills all nodes and waits for them to stop.
 func (all *Nodes) Close() {
 	all.stop()
 	all.running.Wait()
 }
 
-// Managers are those of etcd on a node whose other software is real. It takes them from the user data and the state
-// store, and waits for these as long as ctx lives.
+// Managers returns the simulated etcd-managers for a node whose other software is real. It configures them from the user data
+// and the state store, and retries until that succeeds or ctx ends.
 func (all *Nodes) Managers(ctx context.Context, host awssim.Guest) ([]*etcdmanager.Manager, error) {
 	boot, err := ParseUserData(host.UserData)
 	if err != nil {
 		return nil, err
 	}
 	n := all.node(host, boot)
-	err = n.configured(ctx)
+	err = n.configureWithRetry(ctx)
 	return n.managers, err
 }
 
@@ -74,7 +74,7 @@ func (all *Nodes) node(host awssim.Guest, boot BootConfig) *node {
 	}
 }
 
-// Boot starts the software of one node. What has other user data than kops's runs and does nothing.
+// Boot starts the software of one node. An instance whose user data is not from kops runs but does nothing.
 func (all *Nodes) Boot(_ context.Context, host awssim.Guest) (awssim.Process, error) {
 	boot, err := ParseUserData(host.UserData)
 	if err != nil && !errors.Is(err, ErrNotKops) {
@@ -93,12 +93,12 @@ func (all *Nodes) Boot(_ context.Context, host awssim.Guest) (awssim.Process, er
 	return p, nil
 }
 
-// DialContext connects with nodes, and with members of etcd by their names; see [etcdmanager.Managers.DialContext].
+// DialContext connects to a node, or to an etcd member by its name. See [etcdmanager.Managers.DialContext].
 func (all *Nodes) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
 	return all.managers.DialContext(ctx, network, address)
 }
 
-// process is the software of one node.
+// process is the running software of one node. It implements [awssim.Process].
 type process struct {
 	kill context.CancelFunc
 	done chan struct{}
@@ -107,7 +107,7 @@ type process struct {
 func (p *process) Kill()                 { p.kill() }
 func (p *process) Done() <-chan struct{} { return p.done }
 
-// lockedWriter lets several processes write whole lines.
+// lockedWriter serializes writes, so that lines from several processes do not interleave.
 type lockedWriter struct {
 	mu sync.Mutex
 	to io.Writer

@@ -12,34 +12,35 @@ import (
 	"github.com/quorate/quorate/sim/etcdmanager"
 )
 
-// errNoSpace is how a real API server passes on etcd's error.
+// errNoSpace is the error that a real API server returns when etcd is out of space.
 var errNoSpace = &apierrors.StatusError{ErrStatus: metav1.Status{Status: metav1.StatusFailure, Code: http.StatusInternalServerError, Message: "etcdserver: mvcc: database space exceeded"}}
 
-// rejectsWrites reports that the main etcd behind the node's API server has the NOSPACE alarm.
+// rejectsWrites reports whether the main etcd behind the node's API server has the NOSPACE alarm.
 func (n *node) rejectsWrites(ctx context.Context) bool {
 	return slices.ContainsFunc(n.managers, func(m *etcdmanager.Manager) bool { return m.OutOfSpace(ctx, "main") })
 }
 
 // registerWhenWritable creates the Node of a kubelet that started while the API rejected writes. Its static pods run meanwhile.
 func (n *node) registerWhenWritable(ctx context.Context) {
-	again := time.NewTicker(time.Second)
-	defer again.Stop()
+	ticker := time.NewTicker(time.Second)
+	defer ticker.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-again.C:
+		case <-ticker.C:
 		}
-		if servers := n.cluster.controllers(); len(servers) > 0 && !servers[0].rejectsWrites(ctx) {
+		if servers := n.cluster.servingNodes(); len(servers) > 0 && !servers[0].rejectsWrites(ctx) {
 			n.cluster.register(n)
 			return
 		}
 	}
 }
 
-// start registers the node, or only adds it to the cluster if the API rejects writes. It reports which.
-func (c *cluster) start(ctx context.Context, n *node) (registered bool) {
-	if servers := c.controllers(); len(servers) == 0 || !servers[0].rejectsWrites(ctx) {
+// tryRegister registers the node. If the API rejects writes, it adds the node to the cluster without a Node object and returns
+// false.
+func (c *cluster) tryRegister(ctx context.Context, n *node) (registered bool) {
+	if servers := c.servingNodes(); len(servers) == 0 || !servers[0].rejectsWrites(ctx) {
 		c.register(n)
 		return true
 	}

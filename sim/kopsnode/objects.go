@@ -15,8 +15,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/strategicpatch"
 )
 
-// object is the Node as its kubelet registers it.
-func (n *node) object() *corev1.Node {
+// newNodeObject returns the Node object that the kubelet registers.
+func (n *node) newNodeObject() *corev1.Node {
 	zone, name := n.host.Zone, n.host.InstanceID
 	labels := map[string]string{
 		corev1.LabelHostname: name, corev1.LabelTopologyZone: zone, corev1.LabelTopologyRegion: strings.TrimRight(zone, "abcdef"),
@@ -40,17 +40,17 @@ func (n *node) object() *corev1.Node {
 	return object
 }
 
-// conditions are what the kubelet and the node controller report.
+// conditions returns the node conditions that the kubelet and the node controller report.
 func (n *node) conditions(since metav1.Time) []corev1.NodeCondition {
 	faults := n.currentFaults()
 	ready := corev1.NodeCondition{Type: corev1.NodeReady, Status: corev1.ConditionTrue, Reason: "KubeletReady", LastHeartbeatTime: metav1.Now(), LastTransitionTime: since}
 	switch {
-	case !n.alive():
+	case !n.isAlive():
 		ready.Status, ready.Reason = corev1.ConditionUnknown, "NodeStatusUnknown"
-	case n.hasType(faults.NotReady):
+	case n.hasInstanceType(faults.NotReady):
 		ready.Status, ready.Reason, ready.Message = corev1.ConditionFalse, "KubeletNotReady", "container runtime network not ready: cni plugin not initialized"
 	}
-	if !n.hasType(faults.NetworkUnavailable) {
+	if !n.hasInstanceType(faults.NetworkUnavailable) {
 		return []corev1.NodeCondition{ready}
 	}
 	return []corev1.NodeCondition{
@@ -59,7 +59,7 @@ func (n *node) conditions(since metav1.Time) []corev1.NodeCondition {
 	}
 }
 
-func (n *node) alive() bool { return n.ctx.Err() == nil }
+func (n *node) isAlive() bool { return n.ctx.Err() == nil }
 
 func (c *cluster) renderNode(name string) *corev1.Node {
 	object := c.objects[name].DeepCopy()
@@ -69,7 +69,7 @@ func (c *cluster) renderNode(name string) *corev1.Node {
 
 func (c *cluster) listNodes(r request) (any, *apierrors.StatusError) {
 	list, selected := corev1.NodeList{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "NodeList"}}, r.selector()
-	for _, n := range c.registered() {
+	for _, n := range c.registeredNodes() {
 		if object := c.renderNode(n.host.InstanceID); selected(object, nil) {
 			list.Items = append(list.Items, *object)
 		}

@@ -14,7 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// The priority classes that kops validate cluster looks at.
+// The priority classes that kops validate cluster checks.
 const (
 	nodeCritical    = "system-node-critical"
 	clusterCritical = "system-cluster-critical"
@@ -27,10 +27,10 @@ var podType = metav1.TypeMeta{APIVersion: "v1", Kind: "Pod"}
 
 // storedPod is a pod of a Deployment, or one that a user created. Static and DaemonSet pods are derived from their node.
 type storedPod struct {
-	object     corev1.Pod // without a status
-	deployment string     // NAMESPACE/NAME; empty if no controller replaces the pod
-	started    time.Time  // when its containers start, once it has a node
-	lost       time.Time  // when its node was first seen down; zero while the node is up
+	object           corev1.Pod // without a status
+	deployment       string     // NAMESPACE/NAME; empty if no controller replaces the pod
+	started          time.Time  // when its containers start, once it has a node
+	unreachableSince time.Time  // when its node was first seen down; zero while the node is up
 }
 
 // podState is the state of all containers of a pod.
@@ -74,16 +74,16 @@ func (n *node) withStatus(pod corev1.Pod, state podState, started time.Time) cor
 		container.Name = spec.Name
 		pod.Status.ContainerStatuses = append(pod.Status.ContainerStatuses, container)
 	}
-	condition := func(kind corev1.PodConditionType, holds bool) corev1.PodCondition {
+	condition := func(kind corev1.PodConditionType, isTrue bool) corev1.PodCondition {
 		status := corev1.ConditionFalse
-		if holds {
+		if isTrue {
 			status = corev1.ConditionTrue
 		}
 		return corev1.PodCondition{Type: kind, Status: status, LastTransitionTime: since}
 	}
 	// When a node goes down, the node controller changes only Ready. The rest stays as the kubelet last reported it.
 	pod.Status.Conditions = []corev1.PodCondition{
-		condition(corev1.PodReady, container.Ready && n.alive()), condition(corev1.ContainersReady, container.Ready), condition(corev1.PodScheduled, true),
+		condition(corev1.PodReady, container.Ready && n.isAlive()), condition(corev1.ContainersReady, container.Ready), condition(corev1.PodScheduled, true),
 	}
 	return pod
 }
@@ -121,14 +121,14 @@ func (c *cluster) systemPods(n *node, sets []daemonSet) []corev1.Pod {
 	}
 	if len(n.managers) > 0 {
 		state := podUnready
-		if n.serving() {
+		if n.isServing() {
 			state = podReady
 		}
 		add(staticPod(node, "kube-apiserver"), state)
-		if !n.hasType(faults.MissingScheduler) {
+		if !n.hasInstanceType(faults.MissingScheduler) {
 			add(staticPod(node, "kube-scheduler"), state)
 		}
-		if n.hasType(faults.CrashControllerManager) {
+		if n.hasInstanceType(faults.CrashControllerManager) {
 			state = podCrashing
 		}
 		add(staticPod(node, "kube-controller-manager"), state)
@@ -170,7 +170,7 @@ func (c *cluster) allPods() []corev1.Pod {
 		list = append(list, c.renderPod(c.pods[key]))
 	}
 	sets := c.daemonSets()
-	for _, n := range c.registered() {
+	for _, n := range c.registeredNodes() {
 		list = append(list, c.systemPods(n, sets)...)
 	}
 	return list
@@ -205,7 +205,7 @@ func (c *cluster) getPod(r request) (any, *apierrors.StatusError) {
 	return pod, nil
 }
 
-// createPod takes a pod that names its node. It starts at once, and replaces any pod of the same name.
+// createPod creates a pod, which must have a nodeName. The pod starts immediately, and replaces any pod of the same name.
 func (c *cluster) createPod(r request) (any, *apierrors.StatusError) {
 	var pod corev1.Pod
 	if err := json.Unmarshal(r.body, &pod); err != nil {

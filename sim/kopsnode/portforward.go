@@ -20,26 +20,26 @@ import (
 	"k8s.io/streaming/pkg/httpstream/wsstream"
 )
 
-// forwardPort connects a client with ports of a pod's node, in the protocol of kubectl port-forward: SPDY,
-// which newer clients put into a WebSocket.
+// forwardPort connects a client to ports of a pod's node. It speaks the protocol of kubectl port-forward: SPDY, which newer
+// clients tunnel through a WebSocket.
 func (n *node) forwardPort(w http.ResponseWriter, r *http.Request) {
-	on := n.locatePod(r.PathValue("namespace") + "/" + r.PathValue("name"))
-	if on == nil {
-		refuse(w, notFound("pods", r.PathValue("name")))
+	podNode := n.locatePod(r.PathValue("namespace") + "/" + r.PathValue("name"))
+	if podNode == nil {
+		writeError(w, notFound("pods", r.PathValue("name")))
 		return
 	}
-	ctx, cancel := context.WithCancel(on.ctx)
+	ctx, cancel := context.WithCancel(podNode.ctx)
 	defer cancel()
-	defer context.AfterFunc(n.ctx, cancel)() // this API server is gone
-	if err := ForwardPorts(ctx, w, r, on.connectPort); err != nil {
+	defer context.AfterFunc(n.ctx, cancel)() // stop when this API server's node stops
+	if err := ForwardPorts(ctx, w, r, podNode.connectPort); err != nil {
 		n.log.Info("no port was forwarded", "error", err)
 	}
 }
 
-// ForwardPorts serves a request for pods/portforward until the client closes it or ctx ends. connect moves the bytes of
-// one connection.
+// ForwardPorts serves a request for pods/portforward until the client closes it or ctx ends. connect copies the data of one
+// connection.
 func ForwardPorts(ctx context.Context, w http.ResponseWriter, r *http.Request, connect func(client io.ReadWriter, port uint16) error) error {
-	f := &forwarding{connect: connect, pairs: map[string]httpstream.Stream{}}
+	f := &portForwardSession{connect: connect, errorStreams: map[string]httpstream.Stream{}}
 	conn, err := f.accept(w, r)
 	if err != nil {
 		return err
@@ -52,34 +52,34 @@ func ForwardPorts(ctx context.Context, w http.ResponseWriter, r *http.Request, c
 	return nil
 }
 
-// forwarding is one client's connection, in which each connection to a port is a pair of streams.
-type forwarding struct {
+// portForwardSession is one client's connection. Each forwarded connection in it has an error stream and a data stream.
+type portForwardSession struct {
 	connect func(client io.ReadWriter, port uint16) error
 
-	mu    sync.Mutex
-	pairs map[string]httpstream.Stream // those for errors, which come first, by request
+	mu           sync.Mutex
+	errorStreams map[string]httpstream.Stream // by request ID; an error stream arrives before its data stream
 }
 
-func (f *forwarding) accept(w http.ResponseWriter, r *http.Request) (httpstream.Connection, error) {
+func (f *portForwardSession) accept(w http.ResponseWriter, r *http.Request) (httpstream.Connection, error) {
 	if wsstream.IsWebSocketRequestWithTunnelingProtocol(r) {
 		upgrader := websocket.Upgrader{Subprotocols: []string{portforward.WebsocketsSPDYTunnelingPortForwardV1}}
 		socket, err := upgrader.Upgrade(w, r, nil)
 		if err != nil {
 			return nil, err
 		}
-		return spdy.NewServerConnection(tunnel.NewTunnelingConnection("server", socket), f.stream)
+		return spdy.NewServerConnection(tunnel.NewTunnelingConnection("server", socket), f.handleStream)
 	}
 	if _, err := httpstream.Handshake(r, w, []string{portforward.PortForwardV1Name}); err != nil {
 		return nil, err
 	}
-	conn := spdy.NewResponseUpgrader().UpgradeResponse(w, r, f.stream)
+	conn := spdy.NewResponseUpgrader().UpgradeResponse(w, r, f.handleStream)
 	if conn == nil {
 		return nil, errors.New("the client did not ask for SPDY")
 	}
 	return conn, nil
 }
 
-func (f *forwarding) stream(s httpstream.Stream, replied <-chan struct{}) error {
+func (f *portForwardSession) handleStream(s httpstream.Stream, replied <-chan struct{}) error {
 	request := s.Headers().Get(corev1.PortForwardRequestIDHeader)
 	port, err := strconv.ParseUint(s.Headers().Get(corev1.PortHeader), 10, 16)
 	if err != nil {
@@ -88,30 +88,30 @@ func (f *forwarding) stream(s httpstream.Stream, replied <-chan struct{}) error 
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if s.Headers().Get(corev1.StreamType) == corev1.StreamTypeError {
-		f.pairs[request] = s
+		f.errorStreams[request] = s
 		return nil
 	}
-	failures := f.pairs[request]
-	if failures == nil {
+	errorStream := f.errorStreams[request]
+	if errorStream == nil {
 		return errors.New("the stream for data came without one for errors")
 	}
-	delete(f.pairs, request)
+	delete(f.errorStreams, request)
 	go func() {
 		<-replied
-		defer failures.Close()
+		defer errorStream.Close()
 		defer s.Close()
 		if err := f.connect(s, uint16(port)); err != nil {
-			fmt.Fprintf(failures, "error forwarding port %d: %v", port, err)
+			fmt.Fprintf(errorStream, "error forwarding port %d: %v", port, err)
 		}
 	}()
 	return nil
 }
 
-// connectPort moves bytes between a client and a port of the node until one of them has had enough. The pods that
-// matter here use their node's network, so the port is that of 127.0.0.1 there.
+// connectPort copies data between a client and a port of the node until either side closes. The relevant pods use the host
+// network, so a pod's port on 127.0.0.1 is the node's port.
 func (n *node) connectPort(client io.ReadWriter, port uint16) error {
-	at := netip.AddrPortFrom(n.host.PrivateIP, port)
-	conn, err := n.config.Network.DialContext(n.ctx, "tcp", at.String())
+	address := netip.AddrPortFrom(n.host.PrivateIP, port)
+	conn, err := n.config.Network.DialContext(n.ctx, "tcp", address.String())
 	if err != nil {
 		return err
 	}

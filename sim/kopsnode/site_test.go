@@ -41,11 +41,11 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// speed is how much faster time passes for AWS and for kops's programs.
+// speed is how many times faster than real time AWS and kops's components run.
 const speed = 60
 
-// site is a region with the network and the store of a cluster, and no instance yet.
-type site struct {
+// testEnv is a simulated region with the network and the state store of a cluster. It starts without instances.
+type testEnv struct {
 	*kopsfiles.Cluster
 	t       *testing.T
 	region  *awssim.Region
@@ -53,10 +53,10 @@ type site struct {
 	ec2     *ec2.Client
 	s3      *s3.Client
 	subnets map[string]*string // by member
-	log     *journal
+	log     *logRecorder
 }
 
-func newSite(t *testing.T, members int) *site {
+func newTestEnv(t *testing.T, members int) *testEnv {
 	t.Helper()
 	testprocess.Schedule(t)
 	network, release, err := simnet.Reserve()
@@ -64,8 +64,8 @@ func newSite(t *testing.T, members int) *site {
 		t.Fatal(err)
 	}
 	t.Cleanup(release)
-	said := &journal{to: t.Output()}
-	nodes, err := New(Config{Network: network, Speed: speed, Log: said})
+	logs := &logRecorder{to: t.Output()}
+	nodes, err := New(Config{Network: network, Speed: speed, Log: logs})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -82,8 +82,8 @@ func newSite(t *testing.T, members int) *site {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &site{
-		Cluster: cluster, t: t, region: region, network: network, subnets: map[string]*string{}, log: said,
+	s := &testEnv{
+		Cluster: cluster, t: t, region: region, network: network, subnets: map[string]*string{}, log: logs,
 		ec2: ec2.NewFromConfig(c), s3: s3.NewFromConfig(c, func(o *s3.Options) { o.UsePathStyle = true }),
 	}
 	must(s.s3.CreateBucket(t.Context(), &s3.CreateBucketInput{Bucket: aws.String("kops-state")}))(t)
@@ -93,7 +93,7 @@ func newSite(t *testing.T, members int) *site {
 			VpcId: vpc, AvailabilityZone: aws.String("us-east-1" + member), CidrBlock: aws.String(fmt.Sprintf("172.20.%d.0/24", i)),
 		}))(t).Subnet.SubnetId
 	}
-	s.publish()
+	s.writeStateStore()
 	return s
 }
 
@@ -107,23 +107,23 @@ func must[T any](v T, err error) func(*testing.T) T {
 	}
 }
 
-func group(member string) string { return "control-plane-us-east-1" + member }
+func controlPlaneGroup(member string) string { return "control-plane-us-east-1" + member }
 
-// publish writes the store as kops update cluster does.
-func (s *site) publish() {
-	for url, data := range s.Files([]string{group("a"), group("b"), group("c")}, []string{"nodes"}) {
-		s.put(url, data)
+// writeStateStore writes the state store as kops update cluster does.
+func (s *testEnv) writeStateStore() {
+	for url, data := range s.Files([]string{controlPlaneGroup("a"), controlPlaneGroup("b"), controlPlaneGroup("c")}, []string{"nodes"}) {
+		s.putObject(url, data)
 	}
 }
 
-func (s *site) put(url string, data []byte) {
+func (s *testEnv) putObject(url string, data []byte) {
 	s.t.Helper()
 	bucket, key, _ := strings.Cut(strings.TrimPrefix(url, "s3://"), "/")
 	must(s.s3.PutObject(s.t.Context(), &s3.PutObjectInput{Bucket: &bucket, Key: &key, Body: bytes.NewReader(data)}))(s.t)
 }
 
-// objects lists the names below a URL of the store.
-func (s *site) objects(url string) (names []string) {
+// listObjects returns the keys under an S3 URL, relative to that URL.
+func (s *testEnv) listObjects(url string) (names []string) {
 	bucket, prefix, _ := strings.Cut(strings.TrimPrefix(url, "s3://"), "/")
 	list := must(s.s3.ListObjectsV2(s.t.Context(), &s3.ListObjectsV2Input{Bucket: &bucket, Prefix: &prefix}))(s.t)
 	for _, o := range list.Contents {
@@ -132,8 +132,8 @@ func (s *site) objects(url string) (names []string) {
 	return names
 }
 
-// volumes makes those of a member.
-func (s *site) volumes(member string) {
+// createVolumes creates the etcd volumes of a member.
+func (s *testEnv) createVolumes(member string) {
 	for _, e := range kopsfiles.Etcds {
 		var tags []types.Tag
 		for key, value := range s.VolumeTags(e, member, "a,b,c") {
@@ -146,8 +146,8 @@ func (s *site) volumes(member string) {
 	}
 }
 
-// launch starts an instance with the user data that its group has now.
-func (s *site) launch(role, group, member string) (id string) {
+// launch starts an instance with its group's current user data.
+func (s *testEnv) launch(role, group, member string) (id string) {
 	s.t.Helper()
 	out := must(s.ec2.RunInstances(s.t.Context(), &ec2.RunInstancesInput{
 		ImageId: aws.String("ami-0123456789abcdef0"), InstanceType: types.InstanceTypeT3Medium, MinCount: aws.Int32(1), MaxCount: aws.Int32(1),
@@ -159,15 +159,15 @@ func (s *site) launch(role, group, member string) (id string) {
 	return *out.Instances[0].InstanceId
 }
 
-func (s *site) master(member string) (id string) {
-	return s.launch(kopsfiles.ControlPlane, group(member), member)
+func (s *testEnv) launchControlPlane(member string) (id string) {
+	return s.launch(kopsfiles.ControlPlane, controlPlaneGroup(member), member)
 }
 
-func (s *site) terminate(id string) {
+func (s *testEnv) terminate(id string) {
 	must(s.ec2.TerminateInstances(s.t.Context(), &ec2.TerminateInstancesInput{InstanceIds: []string{id}}))(s.t)
 }
 
-func (s *site) address(id string) netip.Addr {
+func (s *testEnv) address(id string) netip.Addr {
 	for _, i := range s.region.Instances() {
 		if i.ID == id {
 			return i.PrivateIP
@@ -176,8 +176,8 @@ func (s *site) address(id string) netip.Addr {
 	return netip.Addr{}
 }
 
-// dial connects with a port of an instance.
-func (s *site) dial(id string, port int) error {
+// dial checks that a port of an instance accepts connections.
+func (s *testEnv) dial(id string, port int) error {
 	ctx, cancel := context.WithTimeout(s.t.Context(), time.Second)
 	defer cancel()
 	conn, err := s.network.DialContext(ctx, "tcp", fmt.Sprintf("%s:%d", s.address(id), port))
@@ -187,8 +187,8 @@ func (s *site) dial(id string, port int) error {
 	return err
 }
 
-// certificate is what a person gets who may read the store.
-func (s *site) certificate(authority string) *tls.Config {
+// clientTLS returns a TLS configuration with an admin client certificate that the named CA issued.
+func (s *testEnv) clientTLS(authority string) *tls.Config {
 	s.t.Helper()
 	k := s.Keysets[authority]
 	key := must(k.Key(k.Primary))(s.t)
@@ -196,23 +196,23 @@ func (s *site) certificate(authority string) *tls.Config {
 	return &tls.Config{Certificates: []tls.Certificate{must(pair.TLS())(s.t)}, RootCAs: keyset.Pool(k.Trusted()), MinVersion: tls.VersionTLS12}
 }
 
-// etcd is a client of the member on an instance.
-func (s *site) etcd(e kopsfiles.Etcd, id string) *clientv3.Client {
+// etcdClient returns a client for the etcd member on an instance.
+func (s *testEnv) etcdClient(e kopsfiles.Etcd, id string) *clientv3.Client {
 	s.t.Helper()
-	at := netip.AddrPortFrom(s.address(id), uint16(e.ClientPort)).String()
+	address := netip.AddrPortFrom(s.address(id), uint16(e.ClientPort)).String()
 	c := must(clientv3.New(clientv3.Config{
-		Endpoints: []string{"https://127.0.0.1"}, TLS: s.certificate("etcd-clients-ca"), Context: s.t.Context(), Logger: zap.NewNop(),
+		Endpoints: []string{"https://127.0.0.1"}, TLS: s.clientTLS("etcd-clients-ca"), Context: s.t.Context(), Logger: zap.NewNop(),
 		DialOptions: []grpc.DialOption{grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
-			return s.network.DialContext(ctx, "tcp", at)
+			return s.network.DialContext(ctx, "tcp", address)
 		})},
 	}))(s.t)
 	s.t.Cleanup(func() { c.Close() })
 	return c
 }
 
-// members are the names and the number of those that are healthy, asked at one instance.
-func (s *site) members(e kopsfiles.Etcd, id string) ([]*etcdserverpb.Member, error) {
-	c := s.etcd(e, id)
+// listMembers returns the member list as the etcd member on an instance reports it.
+func (s *testEnv) listMembers(e kopsfiles.Etcd, id string) ([]*etcdserverpb.Member, error) {
+	c := s.etcdClient(e, id)
 	defer c.Close()
 	ctx, cancel := context.WithTimeout(s.t.Context(), 3*time.Second)
 	defer cancel()
@@ -223,7 +223,7 @@ func (s *site) members(e kopsfiles.Etcd, id string) ([]*etcdserverpb.Member, err
 	return list.Members, nil
 }
 
-func names(members []*etcdserverpb.Member) string {
+func memberNames(members []*etcdserverpb.Member) string {
 	var list []string
 	for _, m := range members {
 		list = append(list, m.Name)
@@ -232,8 +232,9 @@ func names(members []*etcdserverpb.Member) string {
 	return strings.Join(list, " ")
 }
 
-// formed waits until both etcd clusters have exactly these members, seen from every instance.
-func (s *site) formed(members []string, ids ...string) {
+// waitForMembers waits until every given instance reports exactly these members for both etcd clusters, and its API server is
+// up.
+func (s *testEnv) waitForMembers(members []string, ids ...string) {
 	s.t.Helper()
 	for _, e := range kopsfiles.Etcds {
 		var want []string
@@ -242,9 +243,9 @@ func (s *site) formed(members []string, ids ...string) {
 		}
 		for _, id := range ids {
 			s.eventually("etcd "+e.Name+" on "+id, func() error {
-				got, err := s.members(e, id)
-				if err == nil && names(got) != strings.Join(want, " ") {
-					err = fmt.Errorf("members are %q, not %q", names(got), want)
+				got, err := s.listMembers(e, id)
+				if err == nil && memberNames(got) != strings.Join(want, " ") {
+					err = fmt.Errorf("members are %q, not %q", memberNames(got), want)
 				}
 				return err
 			})
@@ -255,17 +256,17 @@ func (s *site) formed(members []string, ids ...string) {
 	}
 }
 
-func (s *site) eventually(what string, try func() error) {
+func (s *testEnv) eventually(what string, try func() error) {
 	s.t.Helper()
 	began := time.Now()
-	again := time.NewTicker(50 * time.Millisecond)
-	defer again.Stop()
+	ticker := time.NewTicker(50 * time.Millisecond)
+	defer ticker.Stop()
 	for err := try(); err != nil; err = try() {
 		if time.Since(began) > 60*time.Second {
-			s.t.Fatalf("%s: %v", what, err)
+			s.t.Fatalf("timed out waiting for %s: %v", what, err)
 		}
 		select {
-		case <-again.C:
+		case <-ticker.C:
 		case <-s.t.Context().Done():
 			s.t.Fatal(what, s.t.Context().Err())
 		}
@@ -273,7 +274,7 @@ func (s *site) eventually(what string, try func() error) {
 	s.t.Logf("%s: after %v", what, time.Since(began).Round(time.Millisecond))
 }
 
-// put and get are what an API server does.
+// put and get return functions for eventually that write and read an etcd key, as an API server does.
 func put(c *clientv3.Client, key, value string) func() error {
 	return func() error {
 		ctx, cancel := context.WithTimeout(c.Ctx(), 2*time.Second)
@@ -297,10 +298,10 @@ func get(c *clientv3.Client, key, want string) func() error {
 
 type member = etcdserverpb.Member
 
-var errStillThere = errors.New("it is still there")
+var errStillExists = errors.New("it is still there")
 
-// deleteVolumes deletes those of a member, as soon as nobody has them.
-func (s *site) deleteVolumes(member string) error {
+// deleteVolumes deletes the etcd volumes of a member. It fails while they are attached.
+func (s *testEnv) deleteVolumes(member string) error {
 	out := must(s.ec2.DescribeVolumes(s.t.Context(), &ec2.DescribeVolumesInput{Filters: []types.Filter{
 		{Name: aws.String("availability-zone"), Values: []string{"us-east-1" + member}}, {Name: aws.String("tag-key"), Values: []string{"k8s.io/role/control-plane"}},
 	}}))(s.t)
@@ -314,21 +315,21 @@ func (s *site) deleteVolumes(member string) error {
 
 func newKeyset(name string) (keyset.Keyset, error) { return keyset.New(name) }
 
-// journal keeps what nodes say, and shows it.
-type journal struct {
+// logRecorder records the nodes' log and copies it to the test's output.
+type logRecorder struct {
 	mu   sync.Mutex
 	text strings.Builder
 	to   io.Writer
 }
 
-func (l *journal) Write(p []byte) (int, error) {
+func (l *logRecorder) Write(p []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.text.Write(p)
 	return l.to.Write(p)
 }
 
-func (s *site) logged(what string) error {
+func (s *testEnv) checkLogContains(what string) error {
 	s.log.mu.Lock()
 	defer s.log.mu.Unlock()
 	if !strings.Contains(s.log.text.String(), what) {

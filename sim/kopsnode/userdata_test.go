@@ -26,22 +26,22 @@ func TestTheBootDocumentIsFoundInEveryFormOfUserData(t *testing.T) {
 	} {
 		got, err := ParseUserData([]byte(userData))
 		if err != nil {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: ParseUserData failed: %v", name, err)
 		}
 		if got.Cluster != c.Name || got.Group != "masters" || got.Role != "ControlPlane" || got.Store != c.Store || got.Hash == "" {
-			t.Errorf("%s: read %+v", name, got)
+			t.Errorf("%s: got %+v, want the cluster, group, role, store and hash of the control-plane group", name, got)
 		}
 	}
 	worker, err := ParseUserData([]byte(c.UserData(kopsfiles.Node, "nodes")))
 	if err != nil || len(worker.Server.URLs) != 1 || !strings.Contains(worker.Server.CAs, "BEGIN CERTIFICATE") {
-		t.Errorf("worker: read %+v, %v", worker, err)
+		t.Errorf("worker: got %+v, %v; want one config server URL and a CA certificate", worker, err)
 	}
 }
 
 func TestOtherUserDataIsNotTakenForThatOfANode(t *testing.T) {
 	for _, userData := range []string{"", "#!/bin/sh\necho hello\n", "Content-Type: text/plain\n\nhello", "#cloud-config\nhostname: x\n"} {
 		if _, err := ParseUserData([]byte(userData)); !errors.Is(err, ErrNotKops) {
-			t.Errorf("%q: %v", userData, err)
+			t.Errorf("ParseUserData(%q) error = %v, want ErrNotKops", userData, err)
 		}
 	}
 	for name, userData := range map[string]string{
@@ -50,7 +50,7 @@ func TestOtherUserDataIsNotTakenForThatOfANode(t *testing.T) {
 		"says nothing": "#!/bin/bash\ncat > conf/kube_env.yaml << 'END'\nClusterName: a\nEND\n",
 	} {
 		if _, err := ParseUserData([]byte(userData)); err == nil || errors.Is(err, ErrNotKops) {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: error = %v, want a parse error other than ErrNotKops", name, err)
 		}
 	}
 }

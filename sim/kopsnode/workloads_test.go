@@ -20,8 +20,8 @@ import (
 	"github.com/quorate/quorate/sim/awssim"
 )
 
-// fixture is a cluster's API without instances or etcd: the control-plane node cp, and the workers a and b, each of
-// the instance type of its name.
+// fixture is a cluster's API without instances or etcd. It has the control-plane node cp and the workers a and b. Each node's
+// instance type is the same as its name.
 type fixture struct {
 	t     *testing.T
 	all   *Nodes
@@ -59,13 +59,13 @@ func (f *fixture) send(code int, method, path, body string) string {
 	r, w := httptest.NewRequest(method, path, strings.NewReader(body)), httptest.NewRecorder()
 	r.Header.Set("Content-Type", string(types.StrategicMergePatchType))
 	if f.api.routes().ServeHTTP(w, r); w.Code != code {
-		f.t.Fatalf("%s %s: %d %s", method, path, w.Code, w.Body)
+		f.t.Fatalf("%s %s: unexpected status %d: %s", method, path, w.Code, w.Body)
 	}
 	return w.Body.String()
 }
 
-// expect checks the nodes and states of the pods with a label, and returns their names.
-func (f *fixture) expect(label, want string) (names []string) {
+// expectPods checks the nodes and states of the pods with a label, and returns the pods' names.
+func (f *fixture) expectPods(label, want string) (names []string) {
 	f.t.Helper()
 	var list corev1.PodList
 	if err := json.Unmarshal([]byte(f.send(http.StatusOK, "GET", "/api/v1/pods?labelSelector="+label, "")), &list); err != nil {
@@ -96,29 +96,29 @@ func TestPodsAreRescheduledWithinTheirBudget(t *testing.T) {
 		evict := func(code int, pod string) { f.send(code, "POST", "/api/v1/namespaces/shop/pods/"+pod+"/eviction", "") }
 		f.send(200, "POST", "/apis/apps/v1/namespaces/shop/deployments", `{"metadata": {"name": "web"}, "spec": {"replicas": 2, "template": {"metadata": {"labels": {"app": "web"}}}}}`)
 		f.send(200, "POST", "/apis/policy/v1/namespaces/shop/poddisruptionbudgets", `{"metadata": {"name": "web"}, "spec": {"maxUnavailable": 1, "selector": {"matchLabels": {"app": "web"}}}}`)
-		f.expect("app=web", "a:ContainerCreating,b:ContainerCreating")
+		f.expectPods("app=web", "a:ContainerCreating,b:ContainerCreating")
 		time.Sleep(podStartup)
-		pods := f.expect("app=web", "a:Ready,b:Ready")
+		pods := f.expectPods("app=web", "a:Ready,b:Ready")
 
 		f.send(200, "PATCH", "/api/v1/nodes/a", `{"metadata": {"resourceVersion": "1"}, "spec": {"taints": [{"key": "old", "effect": "PreferNoSchedule"}]}}`)
 		f.send(409, "PATCH", "/api/v1/nodes/a", `{"metadata": {"resourceVersion": "1"}, "spec": {"taints": null}}`)
 		evict(200, pods[0])
-		f.expect("app=web", "b:ContainerCreating,b:Ready")
+		f.expectPods("app=web", "b:ContainerCreating,b:Ready")
 		evict(429, pods[1])
 		time.Sleep(podStartup)
 
 		f.all.SetFaults(Faults{CrashUserPods: []string{"b"}, RejectUserPods: []string{"a"}})
-		f.expect("app=web", "b:CrashLoopBackOff,b:CrashLoopBackOff")
-		f.expect("k8s-app=kube-dns", "a:Ready,b:Ready")
+		f.expectPods("app=web", "b:CrashLoopBackOff,b:CrashLoopBackOff")
+		f.expectPods("k8s-app=kube-dns", "a:Ready,b:Ready")
 		f.kill["b"]()
-		f.expect("k8s-app=kube-dns", "a:Ready,b:Unready")
+		f.expectPods("k8s-app=kube-dns", "a:Ready,b:Unready")
 		time.Sleep(unreachableToleration)
-		f.expect("app=web", ":Pending,:Pending")
+		f.expectPods("app=web", ":Pending,:Pending")
 
 		f.send(200, "DELETE", "/api/v1/nodes/a", "")
-		f.expect("k8s-app=kube-dns", "cp:ContainerCreating,cp:ContainerCreating")
+		f.expectPods("k8s-app=kube-dns", "cp:ContainerCreating,cp:ContainerCreating")
 		f.api.cluster.register(f.api.cluster.nodes["a"])
-		f.expect("k8s-app=kube-dns", "a:Ready,a:Ready")
+		f.expectPods("k8s-app=kube-dns", "a:Ready,a:Ready")
 	})
 }
 
@@ -142,11 +142,11 @@ func TestAddonsAreAppliedAsByChannels(t *testing.T) {
 	}
 	f.all.SetFaults(Faults{BreakAddons: []string{"cni"}})
 	apply("first", "all", "first", 0)
-	f.expect("k8s-app=cni", "a:Ready,b:Ready,cp:Ready")
+	f.expectPods("k8s-app=cni", "a:Ready,b:Ready,cp:Ready")
 	apply("second", "control-plane", "second", 0)
-	f.expect("k8s-app=cni", "a:CrashLoopBackOff,b:CrashLoopBackOff,cp:CrashLoopBackOff")
+	f.expectPods("k8s-app=cni", "a:CrashLoopBackOff,b:CrashLoopBackOff,cp:CrashLoopBackOff")
 	apply("third", "workers", "third", 2)
-	f.expect("k8s-app=cni", "a:Ready,b:Ready,cp:Ready")
+	f.expectPods("k8s-app=cni", "a:Ready,b:Ready,cp:Ready")
 	f.all.SetFaults(Faults{SkipAddons: true})
 	apply("fourth", "all", "third", 2)
 	f.all.SetFaults(Faults{})

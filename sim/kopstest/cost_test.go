@@ -24,7 +24,7 @@ func cpuTime(of ...int) (total time.Duration) {
 	return total
 }
 
-// A timedRenderer adds up the CPU time of kops, the sandbox, the proxy and the conversion.
+// A timedRenderer sums the CPU time of kops, the sandbox, the proxy and the conversion.
 type timedRenderer struct {
 	bootfiles.Renderer
 	cpu time.Duration
@@ -36,18 +36,18 @@ func (r *timedRenderer) Render(ctx context.Context, version string, request rend
 	return r.Renderer.Render(ctx, version, request)
 }
 
-// BenchmarkRender plans a cluster of three zones with a new renderer on the same cache directory, as after a restart. It compares
-// the CPU time of all renderings of one plan with that of one kops update cluster.
+// BenchmarkRender plans a three-zone cluster with a new renderer on the same cache directory, as after a restart. It compares
+// the CPU time of all renderings for one plan with the CPU time of one kops update cluster.
 func BenchmarkRender(b *testing.B) {
-	w := start(b)
-	manifest := created(b, w, threeZones+" "+public+" --networking=cilium "+noDNS)
+	w := startWorld(b)
+	manifest := generateManifest(b, w, threeZones+" "+public+" --networking=cilium "+noDNS)
 	w.Make(b, name, manifest)
 	config := rendertest.Config()
 	config.Cache = b.TempDir()
 	planOnce := func(b *testing.B) (cpu time.Duration, runs int64) {
-		f, timed, before := furnisher(b, w), &timedRenderer{Renderer: rendering.New(config)}, kopsbin.RunCounts()
+		f, timed, before := newTopologyBuilder(b, w), &timedRenderer{Renderer: rendering.New(config)}, kopsbin.RunCounts()
 		f.Renderer = timed
-		if _, err := plan(b.Context(), f, imported(b, w, name)); err != nil {
+		if _, err := planCluster(b.Context(), f, importCluster(b, w, name)); err != nil {
 			b.Fatal(err)
 		}
 		for command, count := range kopsbin.RunCounts() {

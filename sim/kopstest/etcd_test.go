@@ -11,13 +11,13 @@ import (
 
 func TestKopsLeavesEtcdsSetupOutOfTheUserDataAndQuorateRollsForIt(t *testing.T) {
 	const etcdManifest = "manifests/etcd/main-control-plane-us-east-1a.yaml"
-	w := start(t)
-	manifest := with(t, created(t, w, threeZones+" "+public+" --networking=cilium "+noDNS), []edit{{"Cluster", "etcdClusters: {version: 3.5.21}"}})
+	w := startWorld(t)
+	manifest := applyEdits(t, generateManifest(t, w, threeZones+" "+public+" --networking=cilium "+noDNS), []edit{{"Cluster", "etcdClusters: {version: 3.5.21}"}})
 	w.Make(t, name, manifest)
-	wantEmpty(t, w, name)
-	before := stored(t, w, kopstest.Bucket)[etcdManifest]
+	checkPlanEmpty(t, w, name)
+	before := readStore(t, w, kopstest.Bucket)[etcdManifest]
 
-	// These instances run nothing, so the group's turn never comes.
+	// These instances run no software, so the rolling update never reaches the group.
 	for _, c := range []struct {
 		edits []edit
 		want  diff.Risk
@@ -28,14 +28,14 @@ func TestKopsLeavesEtcdsSetupOutOfTheUserDataAndQuorateRollsForIt(t *testing.T) 
 		{nil, diff.RiskNothing},
 		{[]edit{{"Cluster", "etcdClusters: {version: 3.6.5}"}}, diff.RiskQuorum},
 	} {
-		reconcile := reconciles(t, w, with(t, manifest, c.edits))
+		reconcile := newReconcileFunc(t, w, applyEdits(t, manifest, c.edits))
 		reconcile()
 		reconcile()
-		if risk := planned(t, w, name).Plan.Risk(); risk != c.want {
-			t.Errorf("%v: what is left has the risk %s, want %s", c.edits, risk, c.want)
+		if risk := planFromStore(t, w, name).Plan.Risk(); risk != c.want {
+			t.Errorf("%v: risk of the remaining plan = %s, want %s", c.edits, risk, c.want)
 		}
-		if now := stored(t, w, kopstest.Bucket)[etcdManifest]; now == "" || now != before {
-			t.Errorf("%v: etcd's manifest did not wait for its group's turn", c.edits)
+		if now := readStore(t, w, kopstest.Bucket)[etcdManifest]; now == "" || now != before {
+			t.Errorf("%v: etcd manifest is missing or changed, want it unchanged until its group is rolled", c.edits)
 		}
 	}
 }

@@ -17,17 +17,18 @@ import (
 	"github.com/quorate/quorate/sim/kopstest"
 )
 
-// given makes what people have before their cluster, and puts its ids where manifests say $vpc, for instance. Subnets
-// would be in the way of others.
-func given(t *testing.T, w *kopstest.World, withSubnets bool) *strings.Replacer {
+// createExistingResources creates the AWS resources that users may have before they create a cluster. It returns a replacer
+// that expands placeholders such as $vpc to their IDs. Subnets are optional, because they would overlap with the subnets that
+// kops creates.
+func createExistingResources(t *testing.T, w *kopstest.World, withSubnets bool) *strings.Replacer {
 	t.Helper()
-	w.Region.SetQuotas(map[string]float64{"L-0263D0A3": 20}) // addresses
+	w.Region.SetQuotas(map[string]float64{"L-0263D0A3": 20}) // Elastic IP addresses
 	api := w.Clients.EC2
 	vpc := *must(api.CreateVpc(t.Context(), &ec2.CreateVpcInput{CidrBlock: aws.String("10.0.0.0/16")})).of(t).Vpc.VpcId
 	must(api.ModifyVpcAttribute(t.Context(), &ec2.ModifyVpcAttributeInput{VpcId: &vpc, EnableDnsHostnames: &ec2types.AttributeBooleanValue{Value: aws.Bool(true)}})).of(t)
 	gateway := must(api.CreateInternetGateway(t.Context(), &ec2.CreateInternetGatewayInput{})).of(t).InternetGateway.InternetGatewayId
 	must(api.AttachInternetGateway(t.Context(), &ec2.AttachInternetGatewayInput{VpcId: &vpc, InternetGatewayId: gateway})).of(t)
-	subnets := make([]string, 0, 6) // three public, and three private ones
+	subnets := make([]string, 0, 6) // three public, then three private
 	for i := range cap(subnets) {
 		if !withSubnets {
 			subnets = append(subnets, "")
@@ -49,20 +50,20 @@ func given(t *testing.T, w *kopstest.World, withSubnets bool) *strings.Replacer 
 		`{"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Principal": {"Service": "ec2.amazonaws.com"}, "Action": "sts:AssumeRole"}]}`)})).of(t)
 	must(w.Clients.IAM.CreateInstanceProfile(t.Context(), &iam.CreateInstanceProfileInput{InstanceProfileName: aws.String("given")})).of(t)
 	must(w.Clients.IAM.AddRoleToInstanceProfile(t.Context(), &iam.AddRoleToInstanceProfileInput{InstanceProfileName: aws.String("given"), RoleName: aws.String("given")})).of(t)
-	nat := natGateway(t, w, vpc) // the last one: what AWS makes for it in its own time has ids, too
+	nat := createNATGateway(t, w, vpc) // last, because the resources that AWS creates for it asynchronously also use up IDs
 	return strings.NewReplacer(
 		"$vpc", vpc, "$public", strings.Join(subnets[:3], ","), "$private", strings.Join(subnets[3:], ","),
 		"$group", *group.GroupId, "$address", *address.AllocationId, "$gateway", *gateway, "$nat", nat, "$target", *target.TargetGroups[0].TargetGroupArn,
 	)
 }
 
-// natGateway makes one in a range of its own, where no subnet of a cluster will be.
-func natGateway(t *testing.T, w *kopstest.World, vpc string) (id string) {
+// createNATGateway creates a NAT gateway in a separate CIDR block, which no cluster subnet uses.
+func createNATGateway(t *testing.T, w *kopstest.World, vpc string) (id string) {
 	t.Helper()
 	api := w.Clients.EC2
 	must(api.AssociateVpcCidrBlock(t.Context(), &ec2.AssociateVpcCidrBlockInput{VpcId: &vpc, CidrBlock: aws.String("10.1.0.0/16")})).of(t)
 	var subnet *ec2.CreateSubnetOutput
-	for subnet == nil && t.Context().Err() == nil { // the range comes within a moment
+	for subnet == nil && t.Context().Err() == nil { // the CIDR block is associated asynchronously
 		subnet, _ = api.CreateSubnet(t.Context(), &ec2.CreateSubnetInput{VpcId: &vpc, CidrBlock: aws.String("10.1.0.0/24"), AvailabilityZone: aws.String("us-east-1a")})
 	}
 	address := must(api.AllocateAddress(t.Context(), &ec2.AllocateAddressInput{Domain: ec2types.DomainTypeVpc})).of(t)
@@ -72,15 +73,15 @@ func natGateway(t *testing.T, w *kopstest.World, vpc string) (id string) {
 
 const publicKey = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIJPhmvfhcFxFoTyVKnaGM4bpzxIrqIyvF6vtGSQ2M5vW me@example.com"
 
-// answer is that of a call that has to succeed.
-type answer[T any] struct {
+// callResult is the result of a call that must succeed.
+type callResult[T any] struct {
 	value T
 	err   error
 }
 
-func must[T any](value T, err error) answer[T] { return answer[T]{value, err} }
+func must[T any](value T, err error) callResult[T] { return callResult[T]{value, err} }
 
-func (a answer[T]) of(t *testing.T) T {
+func (a callResult[T]) of(t *testing.T) T {
 	t.Helper()
 	if a.err != nil {
 		t.Fatal(a.err)

@@ -20,16 +20,16 @@ import (
 )
 
 func TestAnIssuerIsPublicInTheRegionOfItsBucketUnlessTheManifestNamesAnother(t *testing.T) {
-	w := start(t)
+	w := startWorld(t)
 	must(w.Clients.S3.CreateBucket(t.Context(), &s3.CreateBucketInput{
 		Bucket: aws.String("irish"), CreateBucketConfiguration: &types.CreateBucketConfiguration{LocationConstraint: "eu-west-1"},
 	})).of(t)
-	kops := furnisher(t, w)
-	delete(kops.Environment, "S3_ENDPOINT") // with it, kops does not ask where a bucket is
+	kops := newTopologyBuilder(t, w)
+	delete(kops.Environment, "S3_ENDPOINT") // with this variable, kops does not look up a bucket's region
 	kops.Stores = kopsstore.NewBuckets("us-east-1", func(ctx context.Context, region string) (awsapi.Clients, error) {
 		return awsapi.Load(ctx, awsapi.Options{Region: region})
 	})
-	manifest := created(t, w, oneZone+" "+noDNS+" --discovery-store=s3://irish")
+	manifest := generateManifest(t, w, oneZone+" "+noDNS+" --discovery-store=s3://irish")
 	for issuer, tc := range map[string]struct {
 		edit   string
 		public []string
@@ -43,16 +43,16 @@ func TestAnIssuerIsPublicInTheRegionOfItsBucketUnlessTheManifestNamesAnother(t *
 				{Key: aws.String("kubernetes.io/cluster/" + name), Value: aws.String("owned")},
 			},
 		})).of(t)
-		text := with(t, manifest, []edit{{"Cluster", "serviceAccountIssuerDiscovery: {discoveryStore: 's3://irish/a'}\n" + tc.edit}})
+		text := applyEdits(t, manifest, []edit{{"Cluster", "serviceAccountIssuerDiscovery: {discoveryStore: 's3://irish/a'}\n" + tc.edit}})
 		built, problems := desired.Build([]desired.File{{Name: "cluster.yaml", Data: []byte(text)}})
 		if len(built) != 1 {
 			t.Fatal(problems)
 		}
-		p := must(plan(t.Context(), kops, built[0])).of(t)
-		_, wanted := topology.Find[topology.OIDCProvider](p.Cluster.Topology, topology.OIDCProviderRef(issuer))
-		_, found := topology.Find[topology.OIDCProvider](p.State.Topology, topology.OIDCProviderRef(issuer))
-		if !wanted || !found {
-			t.Errorf("%s: wanted %t, found %t", issuer, wanted, found)
+		p := must(planCluster(t.Context(), kops, built[0])).of(t)
+		_, inDesired := topology.Find[topology.OIDCProvider](p.Cluster.Topology, topology.OIDCProviderRef(issuer))
+		_, inActual := topology.Find[topology.OIDCProvider](p.State.Topology, topology.OIDCProviderRef(issuer))
+		if !inDesired || !inActual {
+			t.Errorf("%s: OIDC provider is desired = %t, observed = %t; want both", issuer, inDesired, inActual)
 		}
 		var readable []string
 		for _, f := range topology.Of[topology.StoreFile](p.Cluster.Topology) {

@@ -22,20 +22,20 @@ import (
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
 )
 
-// planned is the plan for a cluster by what kops wrote down of it, which must have no problem.
-func planned(t *testing.T, w *kopstest.World, name string) reconcile.Planned {
+// planFromStore returns the plan for the manifests that kops wrote to the state store. The manifests must be valid.
+func planFromStore(t *testing.T, w *kopstest.World, name string) reconcile.Planned {
 	t.Helper()
-	p, err := plan(t.Context(), furnisher(t, w), imported(t, w, name))
+	p, err := planCluster(t.Context(), newTopologyBuilder(t, w), importCluster(t, w, name))
 	if err != nil {
 		t.Fatal(err)
 	}
 	return p
 }
 
-// wantEmpty wants nothing to change.
-func wantEmpty(t *testing.T, w *kopstest.World, name string) {
+// checkPlanEmpty fails the test if Quorate would change anything.
+func checkPlanEmpty(t *testing.T, w *kopstest.World, name string) {
 	t.Helper()
-	planned := planned(t, w, name)
+	planned := planFromStore(t, w, name)
 	if planned.Plan.Empty() {
 		return
 	}
@@ -46,18 +46,18 @@ func wantEmpty(t *testing.T, w *kopstest.World, name string) {
 	t.Errorf("the plan is not empty:\n%s", &text)
 }
 
-// renderer is one for all tests, which run in turn: it renders nothing twice.
+// renderer is shared by all tests, so that nothing is rendered twice. The tests do not run in parallel.
 var renderer *rendering.Renderer
 
-// registries reaches those of [online]; it is nil in other tests.
+// registries is the transport to the registries of [startFakeInternet]. It is nil in other tests.
 var registries http.RoundTripper
 
-// furnisher renders in the environment of the kops that the test runs by hand.
-func furnisher(t testing.TB, w *kopstest.World) bootfiles.TopologyBuilder {
+// newTopologyBuilder returns a builder that renders with the same environment as the kops that the test runs directly.
+func newTopologyBuilder(t testing.TB, w *kopstest.World) bootfiles.TopologyBuilder {
 	t.Helper()
 	environment := map[string]string{}
-	for _, set := range w.Env {
-		if name, value, _ := strings.Cut(set, "="); strings.HasPrefix(name, "S3_") || strings.HasPrefix(name, "KOPS_BASE") {
+	for _, variable := range w.Env {
+		if name, value, _ := strings.Cut(variable, "="); strings.HasPrefix(name, "S3_") || strings.HasPrefix(name, "KOPS_BASE") {
 			environment[name] = value
 		}
 	}
@@ -78,8 +78,8 @@ func furnisher(t testing.TB, w *kopstest.World) bootfiles.TopologyBuilder {
 	return f
 }
 
-// imported is a cluster as the store has it.
-func imported(t testing.TB, w *kopstest.World, name string) desired.Cluster {
+// importCluster reads a cluster's manifests from the state store.
+func importCluster(t testing.TB, w *kopstest.World, name string) desired.Cluster {
 	t.Helper()
 	store, err := kopsstore.NewBuckets("us-east-1", func(context.Context, string) (awsapi.Clients, error) { return w.Clients, nil }).Open(t.Context(), "s3://"+kopstest.Bucket)
 	if err != nil {
@@ -98,19 +98,19 @@ func imported(t testing.TB, w *kopstest.World, name string) desired.Cluster {
 		t.Error(p)
 	}
 	if len(clusters) != 1 {
-		t.Fatalf("%d clusters, want 1", len(clusters))
+		t.Fatalf("got %d clusters, want 1", len(clusters))
 	}
 	return clusters[0]
 }
 
-// environment has instances that run nothing.
-func environment(kops bootfiles.TopologyBuilder) access.Environment {
-	return access.Environment{Kops: kops, Etcd: nobody{}}
+// newEnvironment returns an environment for instances that run no software.
+func newEnvironment(kops bootfiles.TopologyBuilder) access.Environment {
+	return access.Environment{Kops: kops, Etcd: unknownEtcd{}}
 }
 
-// plan is quorate plan.
-func plan(ctx context.Context, kops bootfiles.TopologyBuilder, c desired.Cluster) (reconcile.Planned, error) {
-	planner, err := access.New(access.Config{ReadOnly: true, Environment: environment(kops)}).Planner(ctx, c)
+// planCluster does what quorate plan does.
+func planCluster(ctx context.Context, kops bootfiles.TopologyBuilder, c desired.Cluster) (reconcile.Planned, error) {
+	planner, err := access.New(access.Config{ReadOnly: true, Environment: newEnvironment(kops)}).Planner(ctx, c)
 	if err != nil {
 		return reconcile.Planned{}, err
 	}

@@ -18,8 +18,8 @@ import (
 )
 
 func TestKopsWouldWriteTheFilesOfKarpenterThatQuorateHoldsBack(t *testing.T) {
-	w := start(t)
-	manifest := created(t, w, oneZone+" "+public+" --networking=cilium "+noDNS+" --instance-manager=karpenter --discovery-store=s3://"+discovery+"/"+name)
+	w := startWorld(t)
+	manifest := generateManifest(t, w, oneZone+" "+public+" --networking=cilium "+noDNS+" --instance-manager=karpenter --discovery-store=s3://"+discoveryBucket+"/"+name)
 	w.Make(t, name, manifest)
 	must(w.Clients.EC2.CreateLaunchTemplate(t.Context(), &ec2.CreateLaunchTemplateInput{
 		LaunchTemplateName: aws.String("karpenter.k8s.aws/123"), LaunchTemplateData: &ec2types.RequestLaunchTemplateData{InstanceType: "t3.large"},
@@ -27,35 +27,35 @@ func TestKopsWouldWriteTheFilesOfKarpenterThatQuorateHoldsBack(t *testing.T) {
 			{Key: aws.String(topology.TagCluster), Value: aws.String(name)}, {Key: aws.String(topology.OwnershipTag(name)), Value: aws.String("owned")},
 		}}},
 	})).of(t)
-	wantEmpty(t, w, name)
-	before := stored(t, w, kopstest.Bucket)
+	checkPlanEmpty(t, w, name)
+	before := readStore(t, w, kopstest.Bucket)
 
-	// No control-plane node has to go for this, but none is ready either: these instances run nothing.
-	manifest = with(t, manifest, []edit{{"Node", "kubelet: {maxPods: 50}"}, {"Cluster", "kubeDNS: {memoryLimit: 300Mi}"}})
-	reconciles(t, w, manifest)()
-	held := stored(t, w, kopstest.Bucket)
-	plan := planned(t, w, name).Plan
+	// This change replaces no control-plane node. But none is ready either, because these instances run no software.
+	manifest = applyEdits(t, manifest, []edit{{"Node", "kubelet: {maxPods: 50}"}, {"Cluster", "kubeDNS: {memoryLimit: 300Mi}"}})
+	newReconcileFunc(t, w, manifest)()
+	afterQuorate := readStore(t, w, kopstest.Bucket)
+	plan := planFromStore(t, w, name).Plan
 	if len(plan.Changes) != 1 || plan.RiskOf(plan.Changes[0]) != diff.RiskRolling {
 		t.Fatalf("want one rolling change left, got %d changes", len(plan.Changes))
 	}
-	left := plan.Changes[0].Want.(topology.StoreFile).Files()
+	pending := plan.Changes[0].Want.(topology.StoreFile).Files()
 
 	w.Run(t, "update", "cluster", "--name="+name, "--yes", "--create-kube-config=false")
-	after := stored(t, w, kopstest.Bucket)
+	after := readStore(t, w, kopstest.Bucket)
 	for path, text := range after {
-		want := held[path]
-		if i := slices.IndexFunc(left, func(f topology.BootFile) bool { return f.Path == path }); i >= 0 {
-			want = left[i].Content
-			if held[path] == text || path != topology.BootstrapChannel && held[path] != before[path] {
-				t.Errorf("%s did not wait for the control plane", path)
+		want := afterQuorate[path]
+		if i := slices.IndexFunc(pending, func(f topology.BootFile) bool { return f.Path == path }); i >= 0 {
+			want = pending[i].Content
+			if afterQuorate[path] == text || path != topology.BootstrapChannel && afterQuorate[path] != before[path] {
+				t.Errorf("%s was written before the control plane was ready, want it deferred", path)
 			}
 		}
-		if d := cmp.Diff(creation.ReplaceAllString(want, ""), text); d != "" {
-			t.Errorf("kops wrote another %s (-Quorate +kops):\n%s", path, d)
+		if d := cmp.Diff(creationTimestampLine.ReplaceAllString(want, ""), text); d != "" {
+			t.Errorf("kops wrote different content to %s (-Quorate +kops):\n%s", path, d)
 		}
 	}
 	_, entry, _ := strings.Cut(before[topology.BootstrapChannel], "manifest: karpenter.sh/")
-	if held[topology.BootstrapChannel] == before[topology.BootstrapChannel] || entry == "" || !strings.HasSuffix(held[topology.BootstrapChannel], entry) {
-		t.Errorf("want a channel with the new CoreDNS and the old Karpenter, got:\n%s", held[topology.BootstrapChannel])
+	if afterQuorate[topology.BootstrapChannel] == before[topology.BootstrapChannel] || entry == "" || !strings.HasSuffix(afterQuorate[topology.BootstrapChannel], entry) {
+		t.Errorf("want a channel with the new CoreDNS and the old Karpenter, got:\n%s", afterQuorate[topology.BootstrapChannel])
 	}
 }

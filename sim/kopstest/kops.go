@@ -22,17 +22,16 @@ import (
 	"github.com/quorate/quorate/sim/testprocess"
 )
 
-// Bucket holds the state of all clusters.
+// Bucket is the state store of all clusters.
 const Bucket = "kops-state"
 
-// World is a simulated region in which the kops command works.
+// World is a simulated region that kops can run against.
 type World struct {
 	Region *awssim.Region
-	// URL is where the region answers, also for whatever else runs in the test: AWS_ENDPOINT_URL is set.
+	// URL is the region's endpoint. AWS_ENDPOINT_URL is set to it for the duration of the test.
 	URL     string
 	Clients awsapi.Clients
-	// Env is what the command finds in its environment, and Downloads the host that it takes published programs
-	// from.
+	// Env is the environment of kops. Downloads is the host in its KOPS_BASE_URL.
 	Env       []string
 	Downloads string
 	// Cluster is the name of the cluster under test. The test sets it for its helpers.
@@ -61,12 +60,11 @@ func Start(t testing.TB, config awssim.Config) *World {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.makeBucket(t, config.Region)
+	w.createBucket(t, config.Region)
 	return w
 }
 
-// setEnv gives the region's address to this process, and to kops, which has a way of its own to be told where
-// S3 is.
+// setEnv points this process and kops at the region. kops has separate variables for the S3 endpoint.
 func (w *World) setEnv(t testing.TB, region string) {
 	t.Helper()
 	const id, secret = "AKIDTEST", "secret"
@@ -83,13 +81,13 @@ func (w *World) setEnv(t testing.TB, region string) {
 	}
 }
 
-// Downloads is a host that serves the checksums of a kops release. It is one for all tests of a process: a rendering depends
-// on its name, and need not be made again.
+// Downloads returns a host that serves the checksums of a kops release. All tests of a process share it, because a cached
+// rendering depends on the host's name.
 var Downloads = sync.OnceValue(func() (host string) {
 	return strings.TrimPrefix(httptest.NewServer(http.HandlerFunc(kopsnode.Downloads)).URL, "http://")
 })
 
-func (w *World) makeBucket(t testing.TB, region string) {
+func (w *World) createBucket(t testing.TB, region string) {
 	t.Helper()
 	name := Bucket
 	in := &s3.CreateBucketInput{Bucket: &name}
@@ -101,7 +99,7 @@ func (w *World) makeBucket(t testing.TB, region string) {
 	}
 }
 
-// Run runs the command, which has to succeed, and gives what it printed.
+// Run runs kops and returns its standard output. It fails the test if kops fails.
 func (w *World) Run(t testing.TB, args ...string) string {
 	t.Helper()
 	out, err := w.Try(t, args...)
@@ -111,13 +109,14 @@ func (w *World) Run(t testing.TB, args ...string) string {
 	return out
 }
 
-// patience is far above what the command takes, also on a busy computer. It tries for ten minutes what AWS refuses.
-const patience = 5 * time.Minute
+// commandTimeout is far longer than a kops command takes, even on a busy host. kops would retry a failing AWS call for ten
+// minutes.
+const commandTimeout = 5 * time.Minute
 
-// Try runs the command. The error holds all that the command said.
+// Try runs kops and returns its standard output. An error includes all of kops's output.
 func (w *World) Try(t testing.TB, args ...string) (string, error) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), commandTimeout)
 	defer cancel()
 	process := exec.CommandContext(ctx, w.program, args...)
 	process.Env = w.Env
@@ -129,7 +128,7 @@ func (w *World) Try(t testing.TB, args ...string) (string, error) {
 	return out.String(), nil
 }
 
-// Make makes the cluster of a manifest, as people do: create, then update.
+// Make creates a cluster from a manifest as a user would: with kops create, then kops update cluster.
 func (w *World) Make(t testing.TB, name, manifest string) {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "cluster.yaml")

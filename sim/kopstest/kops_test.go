@@ -33,34 +33,33 @@ const (
 	public     = "--topology=public"
 	private    = "--topology=private --bastion"
 	noDNS      = "--dns=none"
-	zone       = "--dns=private --dns-zone=example.com"
+	privateDNS = "--dns=private --dns-zone=example.com"
 )
 
-// elsewhere keeps keys and secrets outside of the cluster's folder.
-const elsewhere = "{keyStore: 's3://" + kopstest.Bucket + "/keys/made', secretStore: 's3://" + kopstest.Bucket + "/hidden/'}"
+// externalKeyStores puts keys and secrets outside the cluster's folder.
+const externalKeyStores = "{keyStore: 's3://" + kopstest.Bucket + "/keys/made', secretStore: 's3://" + kopstest.Bucket + "/hidden/'}"
 
-// clusters are what people have kops create, by the flags of the command and what they write into the manifest
-// then.
+// clusters are typical clusters, each defined by the flags of kops create cluster and by edits to the resulting manifest.
 var clusters = []struct {
 	name  string
 	flags string
 	edits []edit
-	// object is one of another API, which kops applies to the cluster.
+	// object is an additional YAML document, such as a Kubernetes object for kops to apply to the cluster.
 	object string
-	// later are edits that kops cannot make a cluster with, but only take afterwards.
-	later []edit
-	// cluster replaces the usual name.
+	// laterEdits are edits that kops accepts only for an existing cluster.
+	laterEdits []edit
+	// cluster overrides the default cluster name.
 	cluster string
 }{
 	{name: "public with Cilium", flags: threeZones + " " + public + " --networking=cilium " + noDNS},
-	{name: "private with Calico", flags: threeZones + " " + private + " --networking=calico " + zone, edits: []edit{{"Cluster", elsewhere}}},
-	{name: "one control-plane node", flags: oneZone + " " + public + " --networking=cilium " + zone, object: "---\napiVersion: v1\nkind: ConfigMap\nmetadata: {name: motd, namespace: default}\ndata: {text: hello}\n", edits: []edit{
-		{"Cluster", "{api: {dns: null, loadBalancer: {type: Public}}, iam: {useServiceAccountExternalPermissions: true}, serviceAccountIssuerDiscovery: {discoveryStore: 's3://" + discovery + "/" + name + "'}}"}, // no class, no provider
+	{name: "private with Calico", flags: threeZones + " " + private + " --networking=calico " + privateDNS, edits: []edit{{"Cluster", externalKeyStores}}},
+	{name: "one control-plane node", flags: oneZone + " " + public + " --networking=cilium " + privateDNS, object: "---\napiVersion: v1\nkind: ConfigMap\nmetadata: {name: motd, namespace: default}\ndata: {text: hello}\n", edits: []edit{
+		{"Cluster", "{api: {dns: null, loadBalancer: {type: Public}}, iam: {useServiceAccountExternalPermissions: true}, serviceAccountIssuerDiscovery: {discoveryStore: 's3://" + discoveryBucket + "/" + name + "'}}"}, // no class, no provider
 	}},
 	{name: "mixed instances and spot", flags: threeZones + " " + public + " --networking=cilium " + noDNS, edits: []edit{
 		{"Node", "{maxPrice: '0.05', mixedInstancesPolicy: {instances: [t3.large, t3a.large], onDemandBase: 1, onDemandAboveBase: 0, spotAllocationStrategy: capacity-optimized}}"},
 	}},
-	{name: "service accounts with roles, and Karpenter", flags: threeZones + " " + public + " --networking=cilium " + noDNS + " --discovery-store=s3://" + discovery + "/" + name, edits: []edit{
+	{name: "service accounts with roles, and Karpenter", flags: threeZones + " " + public + " --networking=cilium " + noDNS + " --discovery-store=s3://" + discoveryBucket + "/" + name, edits: []edit{
 		{"Cluster", "iam: {serviceAccountExternalPermissions: [{name: web, namespace: default, aws: {policyARNs: ['arn:aws:iam::aws:policy/AmazonS3ReadOnlyAccess']}}]}"},
 		{"Cluster", "karpenter: {enabled: true}"},
 	}, object: "---\napiVersion: kops.k8s.io/v1alpha2\nkind: InstanceGroup\nmetadata: {name: pool, labels: {kops.k8s.io/cluster: " + name + "}}\n" +
@@ -68,42 +67,43 @@ var clusters = []struct {
 	{name: "graphics processors and gossip", cluster: "made.k8s.local", flags: oneZone + " " + public + " --networking=cilium --dns=private", edits: []edit{
 		{"Cluster", "containerd: {nvidiaGPU: {enabled: true}}"},
 		{"Node", "{machineType: g4dn.xlarge, containerd: {nvidiaGPU: {enabled: true}}}"},
-	}, later: []edit{{"Cluster", "DisableSubnetTags: true"}}},
+	}, laterEdits: []edit{{"Cluster", "DisableSubnetTags: true"}}},
 }
 
-// created is the manifest that kops writes for flags. All is said that it would otherwise ask of the internet.
-func created(t testing.TB, w *kopstest.World, flags string) string {
+// generateManifest returns the manifest that kops create cluster generates for flags. It sets everything that kops would
+// otherwise look up on the internet.
+func generateManifest(t testing.TB, w *kopstest.World, flags string) string {
 	t.Helper()
 	return w.Run(t, append(strings.Fields(flags), "create", "cluster", "--name="+w.Cluster, "--cloud=aws", "--channel=none", "--kubernetes-version=1.35.5",
 		"--image="+image, "--control-plane-size=t3.medium", "--node-size=t3.large", "--dry-run", "-o=yaml")...)
 }
 
-// A hasty clock lets AWS make at once what takes minutes: whoever asks for it too early waits fifteen seconds of ours, as
-// kops does for a load balancer.
-type hasty struct{ *awssim.ScaledClock }
+// A fastClock makes AWS operations that take minutes finish immediately. Otherwise a client that checks too early sleeps for 15
+// seconds of real time, as kops does for a load balancer.
+type fastClock struct{ *awssim.ScaledClock }
 
-func (c hasty) AfterFunc(d time.Duration, f func()) {
+func (c fastClock) AfterFunc(d time.Duration, f func()) {
 	if d > time.Minute && d < time.Hour {
 		d = 0
 	}
 	c.ScaledClock.AfterFunc(d, f)
 }
 
-func start(t testing.TB) *kopstest.World {
+func startWorld(t testing.TB) *kopstest.World {
 	t.Helper()
 	w := kopstest.Start(t, awssim.Config{
-		Clock: hasty{awssim.NewScaledClock(1000)}, Seed: 1, // the same ids each time
+		Clock: fastClock{awssim.NewScaledClock(1000)}, Seed: 1, // the same IDs in every run
 		Zones: []string{"us-east-1a", "us-east-1b", "us-east-1c", "us-east-1d", "us-east-1e"},
 	})
 	w.Cluster = name
-	makeZone(t, w)
-	openBucket(t, w)
+	createHostedZone(t, w)
+	createDiscoveryBucket(t, w)
 	return w
 }
 
-// makeZone makes a private hosted zone: kops asks the internet whether a public one is delegated. Route 53 wants a
-// VPC for it, in which nothing is.
-func makeZone(t testing.TB, w *kopstest.World) {
+// createHostedZone creates a private hosted zone, because kops would check the delegation of a public one on the internet.
+// Route 53 requires a VPC for the zone, so the function also creates an empty VPC.
+func createHostedZone(t testing.TB, w *kopstest.World) {
 	t.Helper()
 	vpc, err := w.Clients.EC2.CreateVpc(t.Context(), &ec2.CreateVpcInput{CidrBlock: aws.String("10.99.0.0/16")})
 	if err != nil {
@@ -116,12 +116,12 @@ func makeZone(t testing.TB, w *kopstest.World) {
 	}
 }
 
-const discovery = "discovery-made"
+const discoveryBucket = "discovery-made"
 
-// openBucket makes the bucket in which everybody can read how to verify tokens.
-func openBucket(t testing.TB, w *kopstest.World) {
+// createDiscoveryBucket creates the public bucket for the OIDC discovery documents.
+func createDiscoveryBucket(t testing.TB, w *kopstest.World) {
 	t.Helper()
-	bucket := discovery
+	bucket := discoveryBucket
 	policy := `{"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Principal": "*", "Action": "s3:GetObject", "Resource": "arn:aws:s3:::` + bucket + `/*"}]}`
 	if _, err := w.Clients.S3.CreateBucket(t.Context(), &s3.CreateBucketInput{Bucket: &bucket}); err != nil {
 		t.Fatal(err)
@@ -137,28 +137,29 @@ func openBucket(t testing.TB, w *kopstest.World) {
 func TestKopsMakesClustersWithAnEmptyPlan(t *testing.T) {
 	for i, c := range clusters {
 		t.Run(c.name, func(t *testing.T) {
-			w := start(t)
-			online(t, w)
+			w := startWorld(t)
+			startFakeInternet(t, w)
 			w.Cluster = cmp.Or(c.cluster, name)
-			manifest := with(t, created(t, w, c.flags), c.edits)
+			manifest := applyEdits(t, generateManifest(t, w, c.flags), c.edits)
 			w.Make(t, w.Cluster, manifest+c.object)
-			wantNoChanges(t, w)
-			wantEmpty(t, w, w.Cluster)
-			if c.later != nil {
-				w.Run(t, "replace", "-f", tempFile(t, []byte(with(t, manifest, c.later))))
+			checkKopsHasNoChanges(t, w)
+			checkPlanEmpty(t, w, w.Cluster)
+			if c.laterEdits != nil {
+				w.Run(t, "replace", "-f", tempFile(t, []byte(applyEdits(t, manifest, c.laterEdits))))
 				w.Run(t, "update", "cluster", "--name="+w.Cluster, "--yes", "--create-kube-config=false")
-				wantEmpty(t, w, w.Cluster)
+				checkPlanEmpty(t, w, w.Cluster)
 			}
-			if i == 0 { // which takes as long as the rest
+			if i == 0 { // only once, because deletion takes as long as the rest of the test
 				w.Run(t, "delete", "cluster", "--name="+name, "--yes")
 			}
 		})
 	}
 }
 
-// A plan opens no secret, and yet instances are told the digest of the one by which API servers encrypt, and Cilium gets its keys.
+// A plan reads no secret. Even so, instances must get the digest of the API servers' encryption config, and Cilium must get its
+// keys.
 func TestKopsAndQuorateAgreeOnAClusterThatEncrypts(t *testing.T) {
-	w := start(t)
+	w := startWorld(t)
 	dir := t.TempDir()
 	write := func(name, text string) string {
 		file := filepath.Join(dir, name)
@@ -168,8 +169,8 @@ func TestKopsAndQuorateAgreeOnAClusterThatEncrypts(t *testing.T) {
 		return file
 	}
 	const encryption = "kind: EncryptionConfiguration\napiVersion: apiserver.config.k8s.io/v1\nresources: [{resources: [secrets], providers: [{identity: {}}]}]\n"
-	manifest := with(t, created(t, w, threeZones+" "+public+" --networking=cilium "+noDNS), []edit{
-		{"Cluster", "{encryptionConfig: true, networking: {cilium: {enableEncryption: true}}, DisableSubnetTags: true}"}, {"Cluster", elsewhere}, {"Master", "compressUserData: true"},
+	manifest := applyEdits(t, generateManifest(t, w, threeZones+" "+public+" --networking=cilium "+noDNS), []edit{
+		{"Cluster", "{encryptionConfig: true, networking: {cilium: {enableEncryption: true}}, DisableSubnetTags: true}"}, {"Cluster", externalKeyStores}, {"Master", "compressUserData: true"},
 	}) + "---\napiVersion: kops.k8s.io/v1alpha2\nkind: SSHCredential\nmetadata: {name: admin, labels: {kops.k8s.io/cluster: " + name + "}}\nspec: {publicKey: " + publicKey + "}\n"
 	const key = "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef01234567" // long enough for kops to break the line
 	setKey := func(number string) {
@@ -178,32 +179,32 @@ func TestKopsAndQuorateAgreeOnAClusterThatEncrypts(t *testing.T) {
 	w.Run(t, "create", "-f", write("cluster.yaml", manifest))
 	w.Run(t, "create", "secret", "encryptionconfig", "-f", write("secret.yaml", encryption), "--name="+name)
 	setKey("3")
-	reconcile := reconciles(t, w, manifest)
-	finish(t, reconcile)
-	wantNoChanges(t, w)
+	reconcile := newReconcileFunc(t, w, manifest)
+	reconcileUntilConverged(t, reconcile)
+	checkKopsHasNoChanges(t, w)
 
 	setKey("4")
-	if p := planned(t, w, name); p.Plan.Empty() || strings.Contains(fmt.Sprintf("%v", p), key) {
-		t.Errorf("want a plan for the new key that does not hold any, got %d changes", len(p.Plan.Changes))
+	if p := planFromStore(t, w, name); p.Plan.Empty() || strings.Contains(fmt.Sprintf("%v", p), key) {
+		t.Errorf("want a non-empty plan that does not contain the Cilium key, got %d changes", len(p.Plan.Changes))
 	}
-	finish(t, reconcile)
-	wantNoChanges(t, w)
-	setKey("5") // for kops to write
+	reconcileUntilConverged(t, reconcile)
+	checkKopsHasNoChanges(t, w)
+	setKey("5") // this time kops writes the key
 
 	w.Run(t, "create", "secret", "encryptionconfig", "-f", write("other.yaml", encryption+"# of another day\n"), "--name="+name, "--force")
-	if reconcile() { // which publishes the digest
-		t.Error("the secret was replaced, and nothing is to change")
+	if reconcile() { // publishes the digest
+		t.Error("plan is empty after the encryption config was replaced, want changes")
 	}
-	if wouldChange(t, w) == "" {
-		t.Error("kops would tell instances nothing of it, so that there is nothing to agree on")
+	if pendingKopsChanges(t, w) == "" {
+		t.Error("kops reports no changes after the encryption config was replaced, so there is nothing to compare")
 	}
 	w.Run(t, "update", "cluster", "--name="+name, "--yes", "--create-kube-config=false")
-	for _, c := range planned(t, w, name).Plan.Changes {
+	for _, c := range planFromStore(t, w, name).Plan.Changes {
 		if len(c.Fields) == 1 && c.Has("etcdSetup") {
 			continue // kops's version lacks only our description, which no instance reads
 		}
 		if c.Ref.Kind == topology.KindStoreFile || c.Ref.Kind == topology.KindStoreSecret || c.Ref.Kind == topology.KindLaunchTemplate || c.Ref.Kind == topology.KindSubnet {
-			t.Errorf("kops told instances something else: %s %s %v", c.Effect, c.Ref, c.Fields)
+			t.Errorf("kops wrote a different node configuration than Quorate wants: %s %s %v", c.Effect, c.Ref, c.Fields)
 		}
 	}
 }

@@ -33,10 +33,10 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// nobody answers for etcd: the instances of these tests run nothing.
-type nobody struct{}
+// unknownEtcd reports the health of every etcd member as unknown, because the instances in these tests run no software.
+type unknownEtcd struct{}
 
-func (nobody) Observe(_ context.Context, clusters []etcdclient.Cluster) (reports []etcdclient.Report) {
+func (unknownEtcd) Observe(_ context.Context, clusters []etcdclient.Cluster) (reports []etcdclient.Report) {
 	for _, c := range clusters {
 		report := etcdclient.Report{Cluster: quorum.Cluster{Name: c.Name}}
 		for _, m := range c.Members {
@@ -47,11 +47,13 @@ func (nobody) Observe(_ context.Context, clusters []etcdclient.Cluster) (reports
 	return reports
 }
 
-func (nobody) TransferLeadership(context.Context, etcdclient.Cluster, string, int) error { return nil }
+func (unknownEtcd) TransferLeadership(context.Context, etcdclient.Cluster, string, int) error {
+	return nil
+}
 
-// reconciles let Quorate work on the cluster of a manifest that kops wrote, once with each call. It reports whether there
-// was nothing left to change.
-func reconciles(t *testing.T, w *kopstest.World, manifest string) (step func() bool) {
+// newReconcileFunc returns a function that reconciles the manifest's cluster once. The function reports whether the plan was
+// empty.
+func newReconcileFunc(t *testing.T, w *kopstest.World, manifest string) (step func() bool) {
 	t.Helper()
 	clusters, problems := desired.Build([]desired.File{{Name: "cluster.yaml", Data: []byte(manifest)}})
 	for _, p := range problems {
@@ -60,11 +62,11 @@ func reconciles(t *testing.T, w *kopstest.World, manifest string) (step func() b
 		}
 	}
 	if len(clusters) != 1 {
-		t.Fatalf("%d clusters, want 1", len(clusters))
+		t.Fatalf("got %d clusters, want 1", len(clusters))
 	}
-	// In the last seconds of each quarter of an hour, a reconcile creates nothing (apply/resource/token.go).
+	// Freeze the clock: in the last seconds of each quarter of an hour, a reconcile creates nothing (apply/resource/token.go).
 	began := time.Now().Truncate(time.Hour)
-	env := environment(furnisher(t, w))
+	env := newEnvironment(newTopologyBuilder(t, w))
 	env.Now = func() time.Time { return began }
 	service, err := sync.New(sync.Config{Access: access.Config{Environment: env}, Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
@@ -80,7 +82,7 @@ func reconciles(t *testing.T, w *kopstest.World, manifest string) (step func() b
 		}
 		for _, o := range result.Report.Outcomes {
 			if o.State == apply.Failed {
-				t.Fatalf("%s %s: %s\n%s", o.Effect, o.Ref, o.Reason, changesOf(result))
+				t.Fatalf("%s %s failed: %s\n%s", o.Effect, o.Ref, o.Reason, formatChanges(result))
 			}
 		}
 		t.Logf("%d changes: %s", len(result.Planned.Plan.Changes), result.Report.Reason())
@@ -88,8 +90,8 @@ func reconciles(t *testing.T, w *kopstest.World, manifest string) (step func() b
 	}
 }
 
-// changesOf says what the plan was about, field by field.
-func changesOf(result reconcile.Result) string {
+// formatChanges lists the planned changes with their fields.
+func formatChanges(result reconcile.Result) string {
 	var b strings.Builder
 	for _, c := range result.Planned.Plan.Changes {
 		fmt.Fprintln(&b, c.Effect, c.Ref, c.Fields)
@@ -97,28 +99,29 @@ func changesOf(result reconcile.Result) string {
 	return b.String()
 }
 
-// finish goes on until there is nothing left to change.
-func finish(t *testing.T, reconcile func() bool) {
+// reconcileUntilConverged reconciles until the plan is empty.
+func reconcileUntilConverged(t *testing.T, reconcile func() bool) {
 	t.Helper()
-	const enough = 8
-	for range enough {
+	const maxReconciles = 8
+	for range maxReconciles {
 		if reconcile() {
 			return
 		}
 	}
-	t.Fatalf("after %d reconciles there is still a difference", enough)
+	t.Fatalf("plan is still not empty after %d reconciles", maxReconciles)
 }
 
-// wantNoChanges asks kops.
-func wantNoChanges(t *testing.T, w *kopstest.World) {
+// checkKopsHasNoChanges fails the test if kops update cluster would change anything.
+func checkKopsHasNoChanges(t *testing.T, w *kopstest.World) {
 	t.Helper()
-	if out := wouldChange(t, w); out != "" {
+	if out := pendingKopsChanges(t, w); out != "" {
 		t.Errorf("kops would change:\n%s", out)
 	}
 }
 
-// stored is what a bucket has below a cluster's folder, by path; of what kops keeps the time of, without the time.
-func stored(t *testing.T, w *kopstest.World, bucket string) map[string]string {
+// readStore returns the files in the cluster's folder of a bucket, by path, without creation timestamps. For a secret, it
+// returns the digest.
+func readStore(t *testing.T, w *kopstest.World, bucket string) map[string]string {
 	t.Helper()
 	store, err := kopsstore.NewBuckets("us-east-1", func(context.Context, string) (awsapi.Clients, error) { return w.Clients, nil }).Open(t.Context(), "s3://"+bucket+"/"+w.Cluster)
 	if err != nil {
@@ -137,15 +140,15 @@ func stored(t *testing.T, w *kopstest.World, bucket string) map[string]string {
 		if err != nil {
 			t.Fatal(err)
 		}
-		found[o.Key] = creation.ReplaceAllString(string(text), "")
+		found[o.Key] = creationTimestampLine.ReplaceAllString(string(text), "")
 	}
 	return found
 }
 
-var creation = regexp.MustCompile(`(?m)^ *creationTimestamp: .*\n`)
+var creationTimestampLine = regexp.MustCompile(`(?m)^ *creationTimestamp: .*\n`)
 
-// manifestsByKops are the manifests as kops keeps them, in a store of their own.
-func manifestsByKops(t *testing.T, w *kopstest.World, manifest string) map[string]string {
+// manifestsStoredByKops runs kops create against a separate state store, and returns the files that kops wrote.
+func manifestsStoredByKops(t *testing.T, w *kopstest.World, manifest string) map[string]string {
 	t.Helper()
 	const bucket = "as-kops"
 	if _, err := w.Clients.S3.CreateBucket(t.Context(), &s3.CreateBucketInput{Bucket: aws.String(bucket)}); err != nil {
@@ -156,44 +159,44 @@ func manifestsByKops(t *testing.T, w *kopstest.World, manifest string) map[strin
 		t.Fatal(err)
 	}
 	w.Run(t, "create", "-f", file, "--state=s3://"+bucket)
-	return stored(t, w, bucket)
+	return readStore(t, w, bucket)
 }
 
 func TestKopsHasNothingToChangeInAClusterOfQuorate(t *testing.T) {
 	for _, c := range clusters {
 		t.Run(c.name, func(t *testing.T) {
-			w := start(t)
-			online(t, w)
+			w := startWorld(t)
+			startFakeInternet(t, w)
 			if c.cluster != "" {
 				w.Cluster = c.cluster
 			}
-			manifest := with(t, created(t, w, c.flags), c.edits) + c.object
-			finish(t, reconciles(t, w, manifest))
-			wantNoChanges(t, w)
+			manifest := applyEdits(t, generateManifest(t, w, c.flags), c.edits) + c.object
+			reconcileUntilConverged(t, newReconcileFunc(t, w, manifest))
+			checkKopsHasNoChanges(t, w)
 			w.Run(t, "get", "all", "--name="+w.Cluster)
-			before := stored(t, w, kopstest.Bucket)
-			for path, text := range manifestsByKops(t, w, manifest) {
+			before := readStore(t, w, kopstest.Bucket)
+			for path, text := range manifestsStoredByKops(t, w, manifest) {
 				if diff := cmp.Diff(text, before[path]); diff != "" {
-					t.Errorf("kops keeps another %s (-kops +Quorate):\n%s", path, diff)
+					t.Errorf("%s differs in the state store (-kops +Quorate):\n%s", path, diff)
 				}
 			}
 			w.Run(t, "update", "cluster", "--name="+w.Cluster, "--yes", "--create-kube-config=false")
-			if diff := cmp.Diff(before, stored(t, w, kopstest.Bucket)); diff != "" {
-				t.Errorf("kops wrote something else into the store (-Quorate +kops):\n%s", diff)
+			if diff := cmp.Diff(before, readStore(t, w, kopstest.Bucket)); diff != "" {
+				t.Errorf("kops update cluster changed the state store (-Quorate +kops):\n%s", diff)
 			}
 		})
 	}
 }
 
-// A reconcile can be cut off after a keyset was written and before its certificates were published.
+// A reconcile can be interrupted after it writes a keyset and before it publishes the keyset's certificates.
 func TestKopsDeletesAClusterWhoseMakingWasCutOff(t *testing.T) {
-	w := start(t)
-	reconcile := reconciles(t, w, created(t, w, oneZone+" "+public+" --networking=cilium "+noDNS))
+	w := startWorld(t)
+	reconcile := newReconcileFunc(t, w, generateManifest(t, w, oneZone+" "+public+" --networking=cilium "+noDNS))
 	if reconcile() {
-		t.Fatal("there was nothing to make")
+		t.Fatal("the first plan is empty, want it to create the cluster")
 	}
-	made := stored(t, w, kopstest.Bucket)
-	for path, tag := range made {
+	before := readStore(t, w, kopstest.Bucket)
+	for path, tag := range before {
 		if keyset := (topology.StoreSecret{Path: path}).Keyset(); keyset != "" {
 			if _, err := w.Clients.S3.DeleteObject(t.Context(), &s3.DeleteObjectInput{
 				Bucket: aws.String(kopstest.Bucket), Key: aws.String(kopskeys.PublicPath(name, keyset, tag)),
@@ -202,12 +205,12 @@ func TestKopsDeletesAClusterWhoseMakingWasCutOff(t *testing.T) {
 			}
 		}
 	}
-	finish(t, reconcile)
-	wantNoChanges(t, w)
-	after := stored(t, w, kopstest.Bucket)
-	for path, text := range made {
+	reconcileUntilConverged(t, reconcile)
+	checkKopsHasNoChanges(t, w)
+	after := readStore(t, w, kopstest.Bucket)
+	for path, text := range before {
 		if after[path] != text {
-			t.Errorf("%s was made twice", path)
+			t.Errorf("%s was rewritten, want it unchanged", path)
 		}
 	}
 	w.Run(t, "delete", "cluster", "--name="+name, "--yes")

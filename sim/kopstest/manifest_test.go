@@ -11,12 +11,11 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// edit is YAML that is laid over documents of a manifest: over the Cluster, over its subnets of a type, or over the
-// groups of a role.
-type edit struct{ of, text string }
+// edit is a YAML patch for a manifest. Its target is "Cluster", a subnet type, or the role of instance groups.
+type edit struct{ target, text string }
 
-// with lays edits over a manifest. Maps are merged; everything else is replaced.
-func with(t *testing.T, manifest string, edits []edit) string {
+// applyEdits applies edits to a manifest. Maps are merged; everything else is replaced.
+func applyEdits(t *testing.T, manifest string, edits []edit) string {
 	t.Helper()
 	var out bytes.Buffer
 	encoder := yaml.NewEncoder(&out)
@@ -29,17 +28,17 @@ func with(t *testing.T, manifest string, edits []edit) string {
 		}
 		spec, _ := document["spec"].(map[string]any)
 		for _, e := range edits {
-			var over map[string]any
-			if err := yaml.Unmarshal([]byte(e.text), &over); err != nil {
+			var patch map[string]any
+			if err := yaml.Unmarshal([]byte(e.text), &patch); err != nil {
 				t.Fatalf("%s: %v", e.text, err)
 			}
-			if e.of == document["kind"] || e.of == spec["role"] {
-				lay(spec, over)
+			if e.target == document["kind"] || e.target == spec["role"] {
+				mergeMaps(spec, patch)
 			}
 			subnets, _ := spec["subnets"].([]any)
 			for _, s := range subnets {
-				if s, is := s.(map[string]any); is && s["type"] == e.of {
-					lay(s, over)
+				if s, ok := s.(map[string]any); ok && s["type"] == e.target {
+					mergeMaps(s, patch)
 				}
 			}
 		}
@@ -53,23 +52,23 @@ func with(t *testing.T, manifest string, edits []edit) string {
 	return out.String()
 }
 
-// lay merges maps; what is laid over a list of maps is laid over each.
-func lay(under, over map[string]any) {
-	for key, value := range over {
-		above, isMap := value.(map[string]any)
-		below, isList := under[key].([]any)
+// mergeMaps merges patch into base. A map that is merged into a list of maps is merged into each item.
+func mergeMaps(base, patch map[string]any) {
+	for key, value := range patch {
+		patchValue, isMap := value.(map[string]any)
+		baseValue, isList := base[key].([]any)
 		if isList && isMap {
-			for _, item := range below {
-				if item, is := item.(map[string]any); is {
-					lay(item, above)
+			for _, item := range baseValue {
+				if item, ok := item.(map[string]any); ok {
+					mergeMaps(item, patchValue)
 				}
 			}
 			continue
 		}
-		if below, is := under[key].(map[string]any); is && isMap {
-			lay(below, above)
+		if baseValue, ok := base[key].(map[string]any); ok && isMap {
+			mergeMaps(baseValue, patchValue)
 			continue
 		}
-		under[key] = value
+		base[key] = value
 	}
 }

@@ -18,57 +18,57 @@ var (
 	firstSeed = flag.Uint64("seed", 1, "what the first manifest is generated from; the others follow")
 )
 
-// Each manifest is made into a cluster by kops and by Quorate, in regions of their own, and the other one has nothing
-// to change in it.
+// kops and Quorate each create a cluster from the same manifest, in separate regions. Neither may find anything to change in
+// the other's cluster.
 func TestKopsAndQuorateMakeTheSameOfGeneratedManifests(t *testing.T) {
 	for i := range uint64(*manifests) {
 		seed := *firstSeed + i
 		t.Run(fmt.Sprintf("seed %d", seed), func(t *testing.T) {
-			c := invent(seed)
-			ofKops := start(t)
-			online(t, ofKops)
-			manifest := c.manifest(t, ofKops)
+			c := generateCluster(seed)
+			kopsWorld := startWorld(t)
+			startFakeInternet(t, kopsWorld)
+			manifest := c.manifest(t, kopsWorld)
 			defer func() {
 				if t.Failed() {
 					t.Logf("make soak ONLY=kops-manifests MANIFESTS=1 SEED=%d plays it alone%s\n%s", seed, c.name, manifest)
 				}
 			}()
-			ofKops.Make(t, name, manifest)
-			wantEmpty(t, ofKops, name)
+			kopsWorld.Make(t, name, manifest)
+			checkPlanEmpty(t, kopsWorld, name)
 
-			ofQuorate := start(t)
-			online(t, ofQuorate)
-			if again := c.manifest(t, ofQuorate); again != manifest {
-				t.Fatalf("the seed makes another manifest:\n%s", cmp.Diff(manifest, again))
+			quorateWorld := startWorld(t)
+			startFakeInternet(t, quorateWorld)
+			if again := c.manifest(t, quorateWorld); again != manifest {
+				t.Fatalf("the same seed generated a different manifest:\n%s", cmp.Diff(manifest, again))
 			}
-			finish(t, reconciles(t, ofQuorate, manifest))
-			if change := wouldChange(t, ofQuorate); change != "" {
-				if diff := cmp.Diff(strings.Split(wouldChange(t, ofKops), "\n"), strings.Split(change, "\n")); diff != "" {
-					t.Errorf("what kops would change, beside what it tells of its own cluster for ever (-its own +Quorate's):\n%s", diff)
+			reconcileUntilConverged(t, newReconcileFunc(t, quorateWorld, manifest))
+			if change := pendingKopsChanges(t, quorateWorld); change != "" {
+				if diff := cmp.Diff(strings.Split(pendingKopsChanges(t, kopsWorld), "\n"), strings.Split(change, "\n")); diff != "" {
+					t.Errorf("kops would make other changes to Quorate's cluster than the perpetual diff of its own (-kops's cluster +Quorate's):\n%s", diff)
 				}
 			}
-			wantSameStore(t, stored(t, ofKops, kopstest.Bucket), stored(t, ofQuorate, kopstest.Bucket))
+			checkSameStore(t, readStore(t, kopsWorld, kopstest.Bucket), readStore(t, quorateWorld, kopstest.Bucket))
 		})
 	}
 }
 
-// wantSameStore wants every file that kops has written, and the manifests in the same words.
-func wantSameStore(t *testing.T, byKops, byQuorate map[string]string) {
+// checkSameStore checks that Quorate wrote every file that kops wrote, and that the stored manifests are identical.
+func checkSameStore(t *testing.T, byKops, byQuorate map[string]string) {
 	t.Helper()
 	for path, text := range byKops {
-		if _, there := byQuorate[path]; !there {
-			t.Errorf("Quorate does not write %s", path)
+		if _, found := byQuorate[path]; !found {
+			t.Errorf("Quorate did not write %s, which kops writes", path)
 		}
 		if path == "config" || strings.HasPrefix(path, "instancegroup/") {
 			if diff := cmp.Diff(text, byQuorate[path]); diff != "" {
-				t.Errorf("kops keeps another %s (-kops +Quorate):\n%s", path, diff)
+				t.Errorf("%s differs in the state store (-kops +Quorate):\n%s", path, diff)
 			}
 		}
 	}
 }
 
-// wouldChange is what kops says that it would change; empty for nothing.
-func wouldChange(t *testing.T, w *kopstest.World) string {
+// pendingKopsChanges returns the output of kops update cluster, or "" if kops would change nothing.
+func pendingKopsChanges(t *testing.T, w *kopstest.World) string {
 	t.Helper()
 	out := w.Run(t, "update", "cluster", "--name="+w.Cluster)
 	if strings.Contains(out, "No changes need to be applied") {

@@ -29,86 +29,87 @@ import (
 
 const etcdManifest, coreDNS = "manifests/etcd/main-control-plane-us-east-1a.yaml", "addons/coredns.addons.k8s.io/k8s-1.12.yaml"
 
-// withCoreDNS names the image of CoreDNS, which the completed specification then has by its tag.
+// withCoreDNS sets the CoreDNS image in a manifest. The completed spec then refers to the image by tag.
 func withCoreDNS(t *testing.T, manifest, image string) string {
 	t.Helper()
-	return with(t, manifest, []edit{{"Cluster", "kubeDNS: {coreDNSImage: '" + image + "'}"}})
+	return applyEdits(t, manifest, []edit{{"Cluster", "kubeDNS: {coreDNSImage: '" + image + "'}"}})
 }
 
 func TestKopsPinsImagesAndAChangeKeepsTheirDigestsAndPinsNewOnes(t *testing.T) {
-	w := start(t)
-	manifest := withCoreDNS(t, created(t, w, oneZone+" "+public+" --networking=calico "+noDNS), "coredns/coredns:1.12.0")
-	hosts := online(t, w)
+	w := startWorld(t)
+	manifest := withCoreDNS(t, generateManifest(t, w, oneZone+" "+public+" --networking=calico "+noDNS), "coredns/coredns:1.12.0")
+	hosts := startFakeInternet(t, w)
 	w.Make(t, name, manifest)
-	before := stored(t, w, kopstest.Bucket)
+	before := readStore(t, w, kopstest.Bucket)
 	for _, path := range []string{etcdManifest, coreDNS} {
 		if !strings.Contains(before[path], "@sha256:") {
 			t.Fatalf("kops pinned no image in %s", path)
 		}
 	}
 
-	hosts.moved.Store(true)
-	wantEmpty(t, w, name)
-	hosts.moved.Store(false)
+	hosts.retagged.Store(true)
+	checkPlanEmpty(t, w, name)
+	hosts.retagged.Store(false)
 
-	finish(t, reconciles(t, w, withCoreDNS(t, manifest, "coredns/coredns:1.12.1")))
-	if after := stored(t, w, kopstest.Bucket); !strings.Contains(after[coreDNS], "coredns:1.12.1@sha256:") {
+	reconcileUntilConverged(t, newReconcileFunc(t, w, withCoreDNS(t, manifest, "coredns/coredns:1.12.1")))
+	if after := readStore(t, w, kopstest.Bucket); !strings.Contains(after[coreDNS], "coredns:1.12.1@sha256:") {
 		t.Error("the new image is not pinned")
 	}
-	wantNoChanges(t, w)
+	checkKopsHasNoChanges(t, w)
 }
 
 func TestKopsPinnedNoImageAndQuoratePinsOnlyNewOnes(t *testing.T) {
-	w := start(t)
-	manifest := created(t, w, oneZone+" "+public+" --networking=cilium "+noDNS)
-	hosts := online(t, w)
-	hosts.closed.Store(true)
+	w := startWorld(t)
+	manifest := generateManifest(t, w, oneZone+" "+public+" --networking=cilium "+noDNS)
+	hosts := startFakeInternet(t, w)
+	hosts.forbidden.Store(true)
 	w.Make(t, name, manifest)
-	before := stored(t, w, kopstest.Bucket)
+	before := readStore(t, w, kopstest.Bucket)
 	if strings.Contains(before[etcdManifest], "@sha256:") {
 		t.Fatal("kops pinned images without a registry")
 	}
-	hosts.closed.Store(false)
-	wantEmpty(t, w, name)
+	hosts.forbidden.Store(false)
+	checkPlanEmpty(t, w, name)
 
-	finish(t, reconciles(t, w, withCoreDNS(t, manifest, "coredns/coredns:1.12.1")))
-	after := stored(t, w, kopstest.Bucket)
+	reconcileUntilConverged(t, newReconcileFunc(t, w, withCoreDNS(t, manifest, "coredns/coredns:1.12.1")))
+	after := readStore(t, w, kopstest.Bucket)
 	if !strings.Contains(after[coreDNS], "coredns:1.12.1@sha256:") || after[etcdManifest] != before[etcdManifest] {
-		t.Errorf("want the new image pinned, and no other:\n%s\n%s", after[coreDNS], after[etcdManifest])
+		t.Errorf("want only the new image pinned:\n%s\n%s", after[coreDNS], after[etcdManifest])
 	}
 }
 
 func TestKopsImageGoesByItsTagWithAWarningIfItsRegistryRefusesOrIsNotAllowed(t *testing.T) {
-	w := start(t)
-	manifest := created(t, w, oneZone+" "+public+" --networking=cilium "+noDNS)
-	hosts := online(t, w)
+	w := startWorld(t)
+	manifest := generateManifest(t, w, oneZone+" "+public+" --networking=cilium "+noDNS)
+	hosts := startFakeInternet(t, w)
 	w.Make(t, name, manifest)
 	for _, c := range []struct {
 		image, why string
-		closed     bool
+		forbidden  bool
 	}{
 		{"coredns/coredns:1.12.1", "403 Forbidden", true},
-		{"github.com/coredns:1.12.2", "github.com is not in QUORATE_CHECKSUM_HOSTS", false}, // which would answer
+		{"github.com/coredns:1.12.2", "github.com is not in QUORATE_CHECKSUM_HOSTS", false}, // although the host would respond
 	} {
-		hosts.closed.Store(c.closed)
+		hosts.forbidden.Store(c.forbidden)
 		changed := withCoreDNS(t, manifest, c.image)
 		w.Run(t, "replace", "-f", tempFile(t, []byte(changed)))
-		warnings := planned(t, w, name).Render().Warnings
+		warnings := planFromStore(t, w, name).Render().Warnings
 		if !slices.ContainsFunc(warnings, func(w string) bool { return strings.Contains(w, c.image) && strings.Contains(w, c.why) }) {
-			t.Errorf("the warnings for %s are %q", c.image, warnings)
+			t.Errorf("%s: warnings = %q, want one that names the image and the reason", c.image, warnings)
 		}
-		finish(t, reconciles(t, w, changed))
-		hosts.closed.Store(false)
-		if text := stored(t, w, kopstest.Bucket)[coreDNS]; !strings.Contains(text, c.image+"\n") {
-			t.Errorf("%s is not there by its tag:\n%s", c.image, text)
+		reconcileUntilConverged(t, newReconcileFunc(t, w, changed))
+		hosts.forbidden.Store(false)
+		if text := readStore(t, w, kopstest.Bucket)[coreDNS]; !strings.Contains(text, c.image+"\n") {
+			t.Errorf("want %s referenced by tag, got:\n%s", c.image, text)
 		}
-		wantEmpty(t, w, name)
+		checkPlanEmpty(t, w, name)
 	}
 }
 
-// online gives both kops an internet in the place of their mirror and endpoints: the real one by a proxy, and ours by its
-// service. Those settings change what kops writes: only without a mirror does it pin each image to its digest.
-func online(t *testing.T, w *kopstest.World) *internet {
+// startFakeInternet replaces the mirror and endpoint settings with a fake internet. The kops that the test runs reaches it
+// through a proxy, and Quorate's renderer through registries. Those settings change what kops writes: it pins images to their
+// digests only if there is no mirror.
+func startFakeInternet(t *testing.T, w *kopstest.World) *fakeInternet {
 	t.Helper()
 	key := must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader)).of(t)
 	anyHost := &x509.Certificate{
@@ -119,12 +120,12 @@ func online(t *testing.T, w *kopstest.World) *internet {
 		},
 	}
 	der := must(x509.CreateCertificate(rand.Reader, anyHost, anyHost, key.Public(), key)).of(t)
-	all := &internet{aws: w.Region}
+	all := &fakeInternet{aws: w.Region}
 	hosts := httptest.NewUnstartedServer(all)
 	hosts.TLS = &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: key}}}
 	hosts.StartTLS()
 	t.Cleanup(hosts.Close)
-	proxy := httptest.NewServer(tunnel(hosts.Listener.Addr().String()))
+	proxy := httptest.NewServer(connectProxy(hosts.Listener.Addr().String()))
 	t.Cleanup(proxy.Close)
 	w.Env = append(slices.DeleteFunc(w.Env, regexp.MustCompile(`^(KOPS_BASE_URL|S3_|AWS_ENDPOINT_URL)`).MatchString),
 		"HTTPS_PROXY="+proxy.URL, "SSL_CERT_FILE="+tempFile(t, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})))
@@ -136,31 +137,31 @@ func online(t *testing.T, w *kopstest.World) *internet {
 	return all
 }
 
-// internet is AWS, every registry, each of which has every image, and every host of checksums.
-type internet struct {
+// fakeInternet serves AWS, asset checksums, and all image registries. Every registry has every image.
+type fakeInternet struct {
 	aws http.Handler
-	// moved gives every tag another digest, and closed has the registries refuse.
-	moved, closed atomic.Bool
+	// retagged changes the digest of every tag. forbidden makes the registries respond with 403.
+	retagged, forbidden atomic.Bool
 }
 
-func (i *internet) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (i *fakeInternet) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case strings.HasSuffix(r.Host, ".amazonaws.com"):
 		i.aws.ServeHTTP(w, r)
 	case !strings.HasPrefix(r.URL.Path, "/v2/"):
 		kopsnode.Downloads(w, r)
-	case i.closed.Load():
+	case i.forbidden.Load():
 		w.WriteHeader(http.StatusForbidden)
 	default:
-		image := fmt.Sprint(r.Host, r.URL.Path, i.moved.Load())
+		image := fmt.Sprint(r.Host, r.URL.Path, i.retagged.Load())
 		w.Header().Set("Content-Type", "application/vnd.oci.image.index.v1+json")
 		w.Header().Set("Docker-Content-Digest", fmt.Sprintf("sha256:%x", sha256.Sum256([]byte(image))))
 		_, _ = io.WriteString(w, image)
 	}
 }
 
-// tunnel is a proxy that leads every connection to one address.
-func tunnel(address string) http.HandlerFunc {
+// connectProxy returns an HTTP CONNECT proxy that sends every connection to one address.
+func connectProxy(address string) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		server, err := new(net.Dialer).DialContext(r.Context(), "tcp", address)
 		if err != nil {
@@ -183,29 +184,29 @@ func tunnel(address string) http.HandlerFunc {
 }
 
 func TestKopsHookOfOneGroupChoosesNoImageOfAnother(t *testing.T) {
-	w := start(t)
-	manifest := created(t, w, oneZone+" "+public+" --networking=calico "+noDNS)
-	online(t, w)
+	w := startWorld(t)
+	manifest := generateManifest(t, w, oneZone+" "+public+" --networking=calico "+noDNS)
+	startFakeInternet(t, w)
 	w.Make(t, name, manifest)
-	before := stored(t, w, kopstest.Bucket)["cluster-completed.spec"]
+	before := readStore(t, w, kopstest.Bucket)["cluster-completed.spec"]
 	others := regexp.MustCompile(`registry.k8s.io/kube-(apiserver|proxy):v[0-9.]+@sha256:`).FindAllString(before, -1)
 	if len(others) != 2 {
-		t.Fatalf("kops pinned %q", others)
+		t.Fatalf("kops pinned %q, want kube-apiserver and kube-proxy", others)
 	}
 	forged := strings.Join(others, strings.Repeat("b", 64)+" ") + strings.Repeat("b", 64)
-	w.Run(t, "replace", "-f", tempFile(t, []byte(with(t, manifest, []edit{{"Node", "fileAssets: [{name: note, path: /etc/note, content: '" + forged + "'}]"}}))))
+	w.Run(t, "replace", "-f", tempFile(t, []byte(applyEdits(t, manifest, []edit{{"Node", "fileAssets: [{name: note, path: /etc/note, content: '" + forged + "'}]"}}))))
 	w.Run(t, "update", "cluster", "--name="+name, "--yes", "--create-kube-config=false")
 	wantOnlyTheWorkers := func() {
 		t.Helper()
-		for _, c := range planned(t, w, name).Plan.Changes {
+		for _, c := range planFromStore(t, w, name).Plan.Changes {
 			if !strings.Contains(c.Ref.Name, "nodes-") {
-				t.Errorf("%s changes: %v", c.Ref, c.Fields)
+				t.Errorf("plan changes %s (%v), want changes only to the workers", c.Ref, c.Fields)
 			}
 		}
 	}
 	wantOnlyTheWorkers()
 
-	// The text is gone from the manifests, and still in the group's file.
+	// The forged digests are now gone from the manifests, but still in the group's file in the state store.
 	w.Run(t, "replace", "-f", tempFile(t, []byte(manifest)))
 	wantOnlyTheWorkers()
 }

@@ -28,28 +28,28 @@ import (
 
 func TestKopsWouldWriteWhatQuorateWantsAfterEachStepOfAKeyRotation(t *testing.T) {
 	const config = "igconfig/control-plane/control-plane-us-east-1a/nodeupconfig.yaml"
-	w := start(t)
+	w := startWorld(t)
 	put := func(key, text string) {
 		must(w.Clients.S3.PutObject(t.Context(), &s3.PutObjectInput{
 			Bucket: aws.String(kopstest.Bucket), Key: aws.String(name + "/" + key), Body: strings.NewReader(text),
 		})).of(t)
 	}
-	manifest := created(t, w, oneZone+" "+public+" --networking=cilium "+noDNS+" --discovery-store=s3://"+discovery+"/"+name)
+	manifest := generateManifest(t, w, oneZone+" "+public+" --networking=cilium "+noDNS+" --discovery-store=s3://"+discoveryBucket+"/"+name)
 	w.Run(t, "create", "-f", tempFile(t, []byte(manifest)))
-	importAuthority(t, w)
+	importCA(t, w)
 	w.Run(t, "update", "cluster", "--name="+name, "--yes", "--create-kube-config=false")
 	put("igconfig/control-plane/a-deleted-group/nodeupconfig.yaml", "CAs: {}\n")
-	wantEmpty(t, w, name)
+	checkPlanEmpty(t, w, name)
 
 	for _, step := range []string{"create", "promote", "distrust"} {
 		w.Run(t, step, "keypair", "all", "--name="+name)
-		before := stored(t, w, kopstest.Bucket)
-		publish(t, w)
-		put(config, before[config]) // as a halted roll does: the old certificates are now the newest file
-		wanted := planned(t, w, name).Cluster.Topology
+		before := readStore(t, w, kopstest.Bucket)
+		applyKeysetChanges(t, w)
+		put(config, before[config]) // as after a halted rolling update: the newest file has the old certificates
+		wanted := planFromStore(t, w, name).Cluster.Topology
 
 		w.Run(t, "update", "cluster", "--name="+name, "--yes", "--create-kube-config=false")
-		after := stored(t, w, kopstest.Bucket)
+		after := readStore(t, w, kopstest.Bucket)
 		if after[config] == before[config] {
 			t.Fatalf("%s: kops changed nothing", step)
 		}
@@ -58,23 +58,24 @@ func TestKopsWouldWriteWhatQuorateWantsAfterEachStepOfAKeyRotation(t *testing.T)
 				t.Errorf("%s: %s was overwritten", step, path)
 			}
 		}
-		wantWritten(t, wanted, planned(t, w, name).State.Topology)
+		checkCertificateFiles(t, wanted, planFromStore(t, w, name).State.Topology)
 	}
 }
 
-// publish applies only the plan's changes to keysets: these instances run no etcd, so none can be rolled.
-func publish(t *testing.T, w *kopstest.World) {
+// applyKeysetChanges applies only the plan's changes to keysets. These instances run no etcd, so none can be rolled.
+func applyKeysetChanges(t *testing.T, w *kopstest.World) {
 	t.Helper()
-	p := planned(t, w, name)
+	p := planFromStore(t, w, name)
 	plan := diff.Plan{Changes: slices.DeleteFunc(p.Plan.Changes, func(c diff.Change) bool { return c.Ref.Kind != topology.KindStoreSecret })}
-	applier := apply.New(apply.Config{Clients: w.Clients, Cluster: name, CheckPause: apply.NeverPaused, Etcd: nobody{}, Now: func() time.Time { return time.Now().Truncate(time.Hour) }})
+	applier := apply.New(apply.Config{Clients: w.Clients, Cluster: name, CheckPause: apply.NeverPaused, Etcd: unknownEtcd{}, Now: func() time.Time { return time.Now().Truncate(time.Hour) }})
 	if report := applier.Run(t.Context(), apply.Input{Target: apply.Target{Plan: plan}, Observed: apply.Observed{Bindings: p.State.Bindings}}); report.State() != apply.Done {
 		t.Fatal(report.Reason())
 	}
 }
 
-// wantWritten compares all that holds certificates: user data, the groups' files, and the shared files with the issuer's keys.
-func wantWritten(t *testing.T, want, have topology.Topology) {
+// checkCertificateFiles compares everything that contains certificates: user data, the groups' files, and the shared files with
+// the issuer's keys.
+func checkCertificateFiles(t *testing.T, want, have topology.Topology) {
 	t.Helper()
 	texts := func(of topology.Topology) map[string]string {
 		all := map[string]string{}
@@ -92,12 +93,12 @@ func wantWritten(t *testing.T, want, have topology.Topology) {
 		return all
 	}
 	if d := cmp.Diff(texts(want), texts(have)); d != "" {
-		t.Fatalf("kops wrote something else (-Quorate +kops):\n%s", d)
+		t.Fatalf("kops wrote different content (-Quorate +kops):\n%s", d)
 	}
 }
 
-// importAuthority gives the cluster a CA whose serial number is as long as OpenSSL's. kops does not use such a number as the id.
-func importAuthority(t *testing.T, w *kopstest.World) {
+// importCA imports a CA whose serial number is as long as OpenSSL's. kops does not use such a number as the keypair ID.
+func importCA(t *testing.T, w *kopstest.World) {
 	t.Helper()
 	key := must(rsa.GenerateKey(rand.Reader, 2048)).of(t)
 	template := &x509.Certificate{

@@ -16,18 +16,18 @@ import (
 	"time"
 )
 
-// Authority is a certificate authority like the one that kops makes for a cluster. All is PEM.
+// Authority is a certificate authority like the one that kops creates for a cluster. Certificate and Key are PEM-encoded.
 type Authority struct {
 	Certificate, Key []byte
 
-	signs *x509.Certificate
-	key   *rsa.PrivateKey
+	parsed *x509.Certificate
+	key    *rsa.PrivateKey
 }
 
-// authorityLife is that of kops's authorities.
-const authorityLife = 10 * 365 * 24 * time.Hour
+// caValidity is the validity period of kops's CAs.
+const caValidity = 10 * 365 * 24 * time.Hour
 
-// NewAuthority makes one for a test.
+// NewAuthority creates a CA for a test.
 func NewAuthority(t testing.TB) Authority {
 	t.Helper()
 	key, err := rsa.GenerateKey(rand.Reader, 2048)
@@ -35,7 +35,7 @@ func NewAuthority(t testing.TB) Authority {
 		t.Fatal(err)
 	}
 	template := &x509.Certificate{
-		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "kubernetes-ca"}, NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(authorityLife),
+		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "kubernetes-ca"}, NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(caValidity),
 		KeyUsage: x509.KeyUsageCertSign, IsCA: true, BasicConstraintsValid: true,
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
@@ -46,15 +46,15 @@ func NewAuthority(t testing.TB) Authority {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return Authority{Certificate: pemOf("CERTIFICATE", der), Key: pemOf("RSA PRIVATE KEY", x509.MarshalPKCS1PrivateKey(key)), signs: signs, key: key}
+	return Authority{Certificate: encodePEM("CERTIFICATE", der), Key: encodePEM("RSA PRIVATE KEY", x509.MarshalPKCS1PrivateKey(key)), parsed: signs, key: key}
 }
 
-func pemOf(kind string, der []byte) []byte {
+func encodePEM(kind string, der []byte) []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der})
 }
 
-// Serving writes what the API server shows, under its address and the names of the clusters of tests, and the
-// authority's certificate beside it.
+// Serving writes the API server's certificate and key to folder, along with the CA certificate, and returns their paths. The
+// certificate is valid for the loopback address and for the API names of the test clusters.
 func (a Authority) Serving(t testing.TB, folder string) (certificate, key string) {
 	t.Helper()
 	pair, err := rsa.GenerateKey(rand.Reader, 2048)
@@ -66,13 +66,13 @@ func (a Authority) Serving(t testing.TB, folder string) (certificate, key string
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
 		DNSNames: []string{"localhost", "api.ha.example.com", "api.small.example.com"},
 	}
-	der, err := x509.CreateCertificate(rand.Reader, template, a.signs, pair.Public(), a.key)
+	der, err := x509.CreateCertificate(rand.Reader, template, a.parsed, pair.Public(), a.key)
 	if err != nil {
 		t.Fatal(err)
 	}
 	certificate, key = filepath.Join(folder, "server.crt"), filepath.Join(folder, "server.key")
 	for name, data := range map[string][]byte{
-		certificate: pemOf("CERTIFICATE", der), key: pemOf("RSA PRIVATE KEY", x509.MarshalPKCS1PrivateKey(pair)), filepath.Join(folder, "ca.crt"): a.Certificate,
+		certificate: encodePEM("CERTIFICATE", der), key: encodePEM("RSA PRIVATE KEY", x509.MarshalPKCS1PrivateKey(pair)), filepath.Join(folder, "ca.crt"): a.Certificate,
 	} {
 		if err := os.WriteFile(name, data, 0o600); err != nil {
 			t.Fatal(err)
@@ -81,7 +81,7 @@ func (a Authority) Serving(t testing.TB, folder string) (certificate, key string
 	return certificate, key
 }
 
-// Keyset is the document that kops keeps in a state store: the half with the private key, or the other.
+// Keyset returns the Keyset document that kops keeps in a state store, with or without the private key.
 func (a Authority) Keyset(private bool) []byte {
 	const id = "7411036785329271808923456789"
 	secret := ""

@@ -25,39 +25,41 @@ import (
 	"github.com/quorate/quorate/sim/testprocess"
 )
 
-// startLimit is when a condition counts as never coming. It is generous: three large programs start side by side with the tests of other packages.
-const startLimit = 2 * time.Minute
+// waitTimeout limits how long to wait for a condition. It is generous, because three large programs start while the tests of
+// other packages run.
+const waitTimeout = 2 * time.Minute
 
-// adminToken opens everything; the server listens on loopback and lives as long as a test.
+// adminToken grants full access. The server listens only on loopback, and only for the duration of a test.
 const adminToken = "kubetest-admin"
 
-// ControlPlane is a running Kubernetes without nodes.
+// ControlPlane is a running Kubernetes control plane. It starts without nodes.
 type ControlPlane struct {
-	// Config is that of an administrator.
+	// Config has admin credentials.
 	Config *rest.Config
 	Client kubernetes.Interface
-	// Authority signed the server's certificate, and the server believes clients that it signed for.
+	// Authority signed the server's certificate. The server trusts the client certificates that it signs.
 	Authority Authority
-	// KubeletVersion is what the nodes that join from now on report, as in v1.34.2. Empty is the API server's version.
+	// KubeletVersion is the version that nodes report if they join from now on, such as v1.34.2. Empty means the API server's
+	// version.
 	KubeletVersion string
 
-	// programs is their folder, and folder has all else.
-	programs, folder string
+	// binDir contains the binaries. dataDir contains all other files.
+	binDir, dataDir string
 }
 
 // Start runs a control plane until the test ends.
 func Start(t testing.TB) *ControlPlane {
 	t.Helper()
 	testprocess.Schedule(t)
-	c := &ControlPlane{programs: filepath.Dir(testprocess.Require(t, "kubernetes/kube-apiserver")), folder: t.TempDir()}
-	c.start(t, "--etcd-servers="+startEtcd(t, c.folder))
+	c := &ControlPlane{binDir: filepath.Dir(testprocess.Require(t, "kubernetes/kube-apiserver")), dataDir: t.TempDir()}
+	c.start(t, "--etcd-servers="+startEtcd(t, c.dataDir))
 	return c
 }
 
-// StartOn runs one on etcd clusters that are there already. Events have one of their own, as kops has it.
+// StartOn runs a control plane on existing etcd clusters. Events go to a separate etcd cluster, as in kops.
 func StartOn(t testing.TB, main, events []string) *ControlPlane {
 	t.Helper()
-	c := &ControlPlane{programs: filepath.Dir(testprocess.Require(t, "kubernetes/kube-apiserver")), folder: t.TempDir()}
+	c := &ControlPlane{binDir: filepath.Dir(testprocess.Require(t, "kubernetes/kube-apiserver")), dataDir: t.TempDir()}
 	c.start(t, "--etcd-servers="+strings.Join(main, ","), "--etcd-servers-overrides=/events#"+strings.Join(events, ";"))
 	return c
 }
@@ -67,16 +69,16 @@ func (c *ControlPlane) start(t testing.TB, etcd ...string) {
 	port := testprocess.FreePort(t)
 	c.Config = &rest.Config{
 		Host: fmt.Sprintf("https://127.0.0.1:%d", port), BearerToken: adminToken, QPS: -1,
-		TLSClientConfig: rest.TLSClientConfig{CAFile: filepath.Join(c.folder, "ca.crt")},
+		TLSClientConfig: rest.TLSClientConfig{CAFile: filepath.Join(c.dataDir, "ca.crt")},
 	}
 	c.Authority = NewAuthority(t)
 	c.startAPIServer(t, port, etcd...)
-	c.Await(t, "the API server is ready", c.ready)
+	c.Await(t, "the API server is ready", c.isReady)
 	kubeconfig := c.Kubeconfig(t)
 	c.run(t, "kube-controller-manager", "--kubeconfig="+kubeconfig, "--leader-elect=false", "--secure-port=0",
 		"--controllers=disruption,replicaset,deployment,statefulset,daemonset,garbagecollector,serviceaccount-controller,namespace-controller")
 	c.run(t, "kube-scheduler", "--kubeconfig="+kubeconfig, "--leader-elect=false", "--secure-port=0")
-	for _, namespace := range []string{metav1.NamespaceDefault, metav1.NamespaceSystem} { // no pod is admitted without one
+	for _, namespace := range []string{metav1.NamespaceDefault, metav1.NamespaceSystem} { // no pod is admitted without a service account
 		c.Await(t, "namespace "+namespace+" has its service account", func(ctx context.Context) (bool, error) {
 			_, err := c.Client.CoreV1().ServiceAccounts(namespace).Get(ctx, "default", metav1.GetOptions{})
 			return err == nil, nil
@@ -89,7 +91,7 @@ func startEtcd(t testing.TB, folder string) (endpoint string) {
 	t.Helper()
 	config := embed.NewConfig()
 	config.Dir = filepath.Join(folder, "etcd")
-	config.LogLevel = "fatal" // it calls every listener that a test closes an error
+	config.LogLevel = "fatal" // etcd logs an error for every listener that a test closes
 	loopback := url.URL{Scheme: "http", Host: "127.0.0.1:0"}
 	config.ListenPeerUrls, config.ListenClientUrls = []url.URL{loopback}, []url.URL{loopback}
 	config.UnsafeNoFsync = true
@@ -100,7 +102,7 @@ func startEtcd(t testing.TB, folder string) (endpoint string) {
 	t.Cleanup(server.Close)
 	select {
 	case <-server.Server.ReadyNotify():
-	case <-time.After(startLimit):
+	case <-time.After(waitTimeout):
 		t.Fatal("etcd did not start")
 	}
 	return "http://" + server.Clients[0].Addr().String()
@@ -108,16 +110,16 @@ func startEtcd(t testing.TB, folder string) (endpoint string) {
 
 func (c *ControlPlane) startAPIServer(t testing.TB, port int, etcd ...string) {
 	t.Helper()
-	key := filepath.Join(c.folder, "service-account.key")
+	key := filepath.Join(c.dataDir, "service-account.key")
 	writeKey(t, key)
-	tokens := filepath.Join(c.folder, "tokens.csv")
+	tokens := filepath.Join(c.dataDir, "tokens.csv")
 	if err := os.WriteFile(tokens, []byte(adminToken+",admin,admin,system:masters\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	serving, servingKey := c.Authority.Serving(t, c.folder)
+	serving, servingKey := c.Authority.Serving(t, c.dataDir)
 	c.run(t, "kube-apiserver", append(etcd, "--bind-address=127.0.0.1", fmt.Sprintf("--secure-port=%d", port),
-		"--tls-cert-file="+serving, "--tls-private-key-file="+servingKey, "--client-ca-file="+filepath.Join(c.folder, "ca.crt"),
-		"--cert-dir="+filepath.Join(c.folder, "tls"), "--token-auth-file="+tokens, "--authorization-mode=RBAC",
+		"--tls-cert-file="+serving, "--tls-private-key-file="+servingKey, "--client-ca-file="+filepath.Join(c.dataDir, "ca.crt"),
+		"--cert-dir="+filepath.Join(c.dataDir, "tls"), "--token-auth-file="+tokens, "--authorization-mode=RBAC",
 		"--service-cluster-ip-range=10.96.0.0/16", "--service-account-issuer=https://kubernetes.default.svc",
 		"--service-account-key-file="+key, "--service-account-signing-key-file="+key, "--endpoint-reconciler-type=none")...)
 }
@@ -134,14 +136,14 @@ func writeKey(t testing.TB, path string) {
 	}
 }
 
-// run starts one of the programs for as long as the test lasts.
+// run runs one of the control-plane binaries until the test ends.
 func (c *ControlPlane) run(t testing.TB, program string, args ...string) {
 	t.Helper()
-	testprocess.Run(t, exec.CommandContext(context.WithoutCancel(t.Context()), filepath.Join(c.programs, program), args...))
+	testprocess.Run(t, exec.CommandContext(context.WithoutCancel(t.Context()), filepath.Join(c.binDir, program), args...))
 }
 
-// ready asks the API server.
-func (c *ControlPlane) ready(ctx context.Context) (bool, error) {
+// isReady reports whether the API server's /readyz succeeds.
+func (c *ControlPlane) isReady(ctx context.Context) (bool, error) {
 	if c.Client == nil {
 		client, err := kubernetes.NewForConfig(c.Config)
 		if err != nil {
@@ -153,10 +155,10 @@ func (c *ControlPlane) ready(ctx context.Context) (bool, error) {
 	return err == nil, err
 }
 
-// Kubeconfig writes a file for programs that want one.
+// Kubeconfig writes an admin kubeconfig file and returns its path.
 func (c *ControlPlane) Kubeconfig(t testing.TB) (path string) {
 	t.Helper()
-	path = filepath.Join(c.folder, "kubeconfig")
+	path = filepath.Join(c.dataDir, "kubeconfig")
 	err := clientcmd.WriteToFile(clientcmdapi.Config{
 		Clusters:       map[string]*clientcmdapi.Cluster{"test": {Server: c.Config.Host, CertificateAuthority: c.Config.CAFile}},
 		AuthInfos:      map[string]*clientcmdapi.AuthInfo{"admin": {Token: adminToken}},

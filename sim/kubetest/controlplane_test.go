@@ -35,6 +35,6 @@ func TestKubernetesSchedulesPodsOntoNodesThatJoined(t *testing.T) {
 		nodes[p.Spec.NodeName] = p.Status.Phase == corev1.PodRunning
 	}
 	if !nodes["one"] || !nodes["two"] {
-		t.Errorf("pods run on %v", nodes)
+		t.Errorf("running pods by node = %v, want pods on both nodes", nodes)
 	}
 }

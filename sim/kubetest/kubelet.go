@@ -16,11 +16,11 @@ import (
 	"k8s.io/client-go/kubernetes"
 )
 
-// serverVersion is the version of Kubernetes in controlplane/go.mod.
+// serverVersion is the version of Kubernetes in hack/tools/kubernetes/go.mod.
 const serverVersion = "v1.36.3"
 
-// A Kubelet keeps one node: it registers it, starts the pods that are put there, and ends those that are
-// to go.
+// A Kubelet is a fake kubelet for one node. It registers the node, starts the pods that are scheduled to it, and removes
+// terminating pods.
 type Kubelet struct {
 	Node    string
 	version string
@@ -29,7 +29,7 @@ type Kubelet struct {
 	done    chan struct{}
 }
 
-// Join registers a node for the instance, and keeps it until the test ends.
+// Join registers a node for the instance, and runs its kubelet until the test ends.
 func (c *ControlPlane) Join(t testing.TB, node, zone, instance string, labels map[string]string) *Kubelet {
 	t.Helper()
 	k, err := c.Register(context.WithoutCancel(t.Context()), node, zone, instance, labels)
@@ -40,7 +40,8 @@ func (c *ControlPlane) Join(t testing.TB, node, zone, instance string, labels ma
 	return k
 }
 
-// Register is [ControlPlane.Join] for an instance that dies before the test ends: call [Kubelet.Die].
+// Register is like [ControlPlane.Join], for an instance that terminates before the test ends. The caller must call
+// [Kubelet.Die].
 func (c *ControlPlane) Register(ctx context.Context, node, zone, instance string, labels map[string]string) (*Kubelet, error) {
 	k := &Kubelet{Node: node, version: cmp.Or(c.KubeletVersion, serverVersion), client: c.Client, done: make(chan struct{})}
 	object := &corev1.Node{
@@ -51,47 +52,47 @@ func (c *ControlPlane) Register(ctx context.Context, node, zone, instance string
 	if _, err := c.Client.CoreV1().Nodes().Create(ctx, object, metav1.CreateOptions{}); err != nil {
 		return nil, err
 	}
-	// The API server admits every node with a taint. The controller that takes it away elsewhere judges
-	// nodes by heartbeats, which a test has no time for.
+	// The API server adds a not-ready taint to every new node. The node lifecycle controller would remove it, but that
+	// controller does not run here: it relies on heartbeats, which are too slow for tests.
 	if _, err := k.client.CoreV1().Nodes().Patch(ctx, k.Node, types.MergePatchType, []byte(`{"spec":{"taints":null}}`), metav1.PatchOptions{}); err != nil {
 		return nil, err
 	}
-	if err := k.report(ctx, corev1.ConditionTrue); err != nil {
+	if err := k.reportReady(ctx, corev1.ConditionTrue); err != nil {
 		return nil, err
 	}
 	ctx, k.stop = context.WithCancel(ctx)
 	go func() {
 		defer close(k.done)
-		k.keep(ctx)
+		k.watchPods(ctx)
 	}()
 	return k, nil
 }
 
-// Hang stops the kubelet. Its node stays, and so do its pods, also those that are told to go.
+// Hang stops the kubelet. Its node and its pods remain, including terminating pods.
 func (k *Kubelet) Hang() {
 	k.stop()
 	<-k.done
 }
 
-// Die stops the kubelet, and takes its node and pods away, as the cloud controller and the garbage
-// collector do when an instance is gone.
+// Die stops the kubelet and deletes its node and pods, as the cloud controller manager and the garbage collector do when an
+// instance is terminated.
 func (k *Kubelet) Die() {
 	k.Hang()
-	ctx, cancel := context.WithTimeout(context.Background(), startLimit)
+	ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
 	defer cancel()
-	now := int64(0)
-	// At the end of a test the API server may have gone first.
+	noGracePeriod := int64(0)
+	// Errors are ignored, because at the end of a test the API server may have stopped already.
 	_ = k.client.CoreV1().Nodes().Delete(ctx, k.Node, metav1.DeleteOptions{})
-	pods, err := k.client.CoreV1().Pods(metav1.NamespaceAll).List(ctx, k.mine())
+	pods, err := k.client.CoreV1().Pods(metav1.NamespaceAll).List(ctx, k.podListOptions())
 	if err != nil {
 		return
 	}
 	for _, p := range pods.Items {
-		_ = k.client.CoreV1().Pods(p.Namespace).Delete(ctx, p.Name, metav1.DeleteOptions{GracePeriodSeconds: &now})
+		_ = k.client.CoreV1().Pods(p.Namespace).Delete(ctx, p.Name, metav1.DeleteOptions{GracePeriodSeconds: &noGracePeriod})
 	}
 }
 
-func (k *Kubelet) mine() metav1.ListOptions {
+func (k *Kubelet) podListOptions() metav1.ListOptions {
 	return metav1.ListOptions{FieldSelector: fields.OneTermEqualSelector("spec.nodeName", k.Node).String()}
 }
 
@@ -106,12 +107,12 @@ func (k *Kubelet) status(status corev1.ConditionStatus) corev1.NodeStatus {
 // SetReady writes the Ready condition.
 func (k *Kubelet) SetReady(t testing.TB, status corev1.ConditionStatus) {
 	t.Helper()
-	if err := k.report(t.Context(), status); err != nil {
+	if err := k.reportReady(t.Context(), status); err != nil {
 		t.Fatal(err)
 	}
 }
 
-func (k *Kubelet) report(ctx context.Context, status corev1.ConditionStatus) error {
+func (k *Kubelet) reportReady(ctx context.Context, status corev1.ConditionStatus) error {
 	node, err := k.client.CoreV1().Nodes().Get(ctx, k.Node, metav1.GetOptions{})
 	if err != nil {
 		return err
@@ -121,10 +122,10 @@ func (k *Kubelet) report(ctx context.Context, status corev1.ConditionStatus) err
 	return err
 }
 
-// keep looks after the pods of the node until ctx ends.
-func (k *Kubelet) keep(ctx context.Context) {
+// watchPods syncs the node's pods until ctx ends.
+func (k *Kubelet) watchPods(ctx context.Context) {
 	for ctx.Err() == nil {
-		watcher, err := k.client.CoreV1().Pods(metav1.NamespaceAll).Watch(ctx, k.mine())
+		watcher, err := k.client.CoreV1().Pods(metav1.NamespaceAll).Watch(ctx, k.podListOptions())
 		if err != nil {
 			select {
 			case <-ctx.Done():
@@ -134,18 +135,18 @@ func (k *Kubelet) keep(ctx context.Context) {
 		}
 		for event := range watcher.ResultChan() {
 			if pod, ok := event.Object.(*corev1.Pod); ok && event.Type != watch.Deleted {
-				k.look(ctx, pod)
+				k.syncPod(ctx, pod)
 			}
 		}
 		watcher.Stop()
 	}
 }
 
-// look starts a pod, or ends it. What it writes may be out of date already; the next event comes then.
-func (k *Kubelet) look(ctx context.Context, pod *corev1.Pod) {
+// syncPod marks a pod as running, or deletes it if it is terminating. If a write conflicts, another watch event follows.
+func (k *Kubelet) syncPod(ctx context.Context, pod *corev1.Pod) {
 	if pod.DeletionTimestamp != nil {
-		now := int64(0)
-		_ = k.client.CoreV1().Pods(pod.Namespace).Delete(ctx, pod.Name, metav1.DeleteOptions{GracePeriodSeconds: &now})
+		noGracePeriod := int64(0)
+		_ = k.client.CoreV1().Pods(pod.Namespace).Delete(ctx, pod.Name, metav1.DeleteOptions{GracePeriodSeconds: &noGracePeriod})
 		return
 	}
 	if pod.Status.Phase == corev1.PodRunning {

@@ -21,34 +21,34 @@ import (
 	"k8s.io/streaming/pkg/httpstream/spdy"
 )
 
-// Ports dials a port of a pod for whoever has it forwarded: over SPDY, as API servers ask a kubelet, or over a
-// WebSocket, as clients ask API servers.
+// Ports dials a port of a pod on behalf of a port-forward request. Requests arrive over SPDY, as from an API server to a
+// kubelet, or over a WebSocket, as from a client to an API server.
 type Ports func(pod, port string) (net.Conn, error)
 
-// tunnelled is the protocol of a WebSocket that carries SPDY.
-const tunnelled = "SPDY/3.1+" + portforward.PortForwardProtocolV1Name
+// spdyTunnelProtocol is the subprotocol of a WebSocket that carries SPDY.
+const spdyTunnelProtocol = "SPDY/3.1+" + portforward.PortForwardProtocolV1Name
 
 func (p Ports) serve(w http.ResponseWriter, r *http.Request, pod string) {
 	var mu sync.Mutex
-	failures := map[string]httpstream.Stream{} // by request
+	errorStreams := map[string]httpstream.Stream{} // by request ID
 	streams := func(s httpstream.Stream, answered <-chan struct{}) error {
 		mu.Lock()
 		defer mu.Unlock()
 		request := s.Headers().Get(corev1.PortForwardRequestIDHeader)
 		if s.Headers().Get(corev1.StreamType) == corev1.StreamTypeError {
-			failures[request] = s
+			errorStreams[request] = s
 			return nil
 		}
-		failure := failures[request]
+		errorStream := errorStreams[request]
 		go func() {
 			<-answered
-			p.carry(pod, s, failure)
+			p.forward(pod, s, errorStream)
 		}()
 		return nil
 	}
 	var conn httpstream.Connection
 	if websocket.IsWebSocketUpgrade(r) {
-		socket, err := (&websocket.Upgrader{Subprotocols: []string{tunnelled}}).Upgrade(w, r, nil)
+		socket, err := (&websocket.Upgrader{Subprotocols: []string{spdyTunnelProtocol}}).Upgrade(w, r, nil)
 		if err != nil {
 			return
 		}
@@ -67,14 +67,15 @@ func (p Ports) serve(w http.ResponseWriter, r *http.Request, pod string) {
 	<-conn.CloseChan()
 }
 
-// carry copies both ways until one side ends, and says on the other stream why a port cannot be reached.
-func (p Ports) carry(pod string, data, failure httpstream.Stream) {
-	defer failure.Close()
+// forward copies data in both directions until one side closes. If the port is unreachable, it writes the reason to
+// errorStream.
+func (p Ports) forward(pod string, data, errorStream httpstream.Stream) {
+	defer errorStream.Close()
 	defer data.Close()
 	port := data.Headers().Get(corev1.PortHeader)
 	conn, err := p(pod, port)
 	if err != nil {
-		fmt.Fprintf(failure, "error forwarding port %s to pod %s: %v", port, pod, err)
+		fmt.Fprintf(errorStream, "error forwarding port %s to pod %s: %v", port, pod, err)
 		return
 	}
 	go func() {
@@ -84,21 +85,21 @@ func (p Ports) carry(pod string, data, failure httpstream.Stream) {
 	_, _ = io.Copy(data, conn)
 }
 
-// MasterAPI is as much of an API server as shows the static pods of control-plane nodes: it lists them, forwards their ports,
-// and passes requests on to them.
+// MasterAPI is a minimal fake API server for the static pods of control-plane nodes. It lists the pods, forwards their ports,
+// and proxies requests to them.
 type MasterAPI struct {
-	// Instances are the instance ids of the control-plane nodes, which are the names of their nodes.
+	// Instances are the instance IDs of the control-plane nodes, which are also their node names.
 	Instances []string
 	Ports     Ports
-	// Readyz answers for the API server of an instance; nil finds all of them ready.
+	// Readyz returns the /readyz response of an instance's API server. If it is nil, all API servers are ready.
 	Readyz func(instance string) (status int, text string)
-	// Forbidden are the resources that the client may not use, as "pods/portforward".
+	// Forbidden are the resources that the client may not use, such as "pods/portforward".
 	Forbidden map[string]bool
 	// NoWebSockets makes clients fall back to SPDY.
 	NoWebSockets bool
 }
 
-const masterPods = "/api/v1/namespaces/kube-system/pods"
+const systemPodsPath = "/api/v1/namespaces/kube-system/pods"
 
 // Start serves until the test ends.
 func (a MasterAPI) Start(t testing.TB) (*rest.Config, kubernetes.Interface) {
@@ -114,18 +115,18 @@ func (a MasterAPI) Start(t testing.TB) (*rest.Config, kubernetes.Interface) {
 }
 
 func (a MasterAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	rest, _ := strings.CutPrefix(r.URL.Path, masterPods)
+	rest, _ := strings.CutPrefix(r.URL.Path, systemPodsPath)
 	pod, sub, _ := strings.Cut(strings.Trim(rest, "/"), "/")
 	sub, _, _ = strings.Cut(sub, "/")
 	resource := strings.TrimSuffix("pods/"+sub, "/")
 	switch {
 	case a.Forbidden[resource]:
-		answer(w, http.StatusForbidden, metav1.Status{
+		writeJSON(w, http.StatusForbidden, metav1.Status{
 			TypeMeta: metav1.TypeMeta{Kind: "Status", APIVersion: "v1"}, Status: metav1.StatusFailure, Reason: metav1.StatusReasonForbidden,
 			Code: http.StatusForbidden, Message: resource + " is forbidden",
 		})
 	case resource == "pods":
-		answer(w, http.StatusOK, a.list(strings.TrimPrefix(r.URL.Query().Get("labelSelector"), "k8s-app=")))
+		writeJSON(w, http.StatusOK, a.list(strings.TrimPrefix(r.URL.Query().Get("labelSelector"), "k8s-app=")))
 	case resource == "pods/portforward" && a.NoWebSockets && websocket.IsWebSocketUpgrade(r):
 		http.Error(w, "no WebSockets here", http.StatusBadRequest)
 	case resource == "pods/portforward":
@@ -148,7 +149,7 @@ func (a MasterAPI) list(component string) corev1.PodList {
 	return list
 }
 
-func answer(w http.ResponseWriter, status int, object any) {
+func writeJSON(w http.ResponseWriter, status int, object any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
 	_ = json.NewEncoder(w).Encode(object)

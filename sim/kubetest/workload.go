@@ -13,7 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/watch"
 )
 
-// Deployment is a workload of that many pods, spread over nodes.
+// Deployment returns a Deployment whose pods are spread across nodes.
 func Deployment(name string, replicas int32) *appsv1.Deployment {
 	labels := map[string]string{"app": name}
 	return &appsv1.Deployment{
@@ -21,12 +21,12 @@ func Deployment(name string, replicas int32) *appsv1.Deployment {
 		Spec: appsv1.DeploymentSpec{
 			Replicas: &replicas,
 			Selector: &metav1.LabelSelector{MatchLabels: labels},
-			Template: corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels}, Spec: spread(name)},
+			Template: corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels}, Spec: spreadPodSpec(name)},
 		},
 	}
 }
 
-func spread(app string) corev1.PodSpec {
+func spreadPodSpec(app string) corev1.PodSpec {
 	spec := PodSpec()
 	spec.TopologySpreadConstraints = []corev1.TopologySpreadConstraint{{
 		MaxSkew: 1, TopologyKey: "kubernetes.io/hostname", WhenUnsatisfiable: corev1.ScheduleAnyway,
@@ -35,13 +35,13 @@ func spread(app string) corev1.PodSpec {
 	return spec
 }
 
-// PodSpec is of a pod that nothing keeps on its node.
+// PodSpec returns the spec of a minimal pod that nothing ties to its node.
 func PodSpec() corev1.PodSpec {
 	mount := false
 	return corev1.PodSpec{Containers: []corev1.Container{{Name: "main", Image: "example.invalid/none"}}, AutomountServiceAccountToken: &mount}
 }
 
-// Budget keeps at least so many pods of the workload available.
+// Budget returns a PodDisruptionBudget that keeps minAvailable pods of the app available.
 func Budget(app string, minAvailable int) *policyv1.PodDisruptionBudget {
 	least := intstr.FromInt(minAvailable)
 	return &policyv1.PodDisruptionBudget{
@@ -50,8 +50,8 @@ func Budget(app string, minAvailable int) *policyv1.PodDisruptionBudget {
 	}
 }
 
-// FewestRunning watches the pods of a workload until ctx ends, and tells how few of all ran at the worst
-// moment. It is -1 if nobody can tell.
+// FewestRunning watches the pods of an app until ctx ends, and returns the lowest number that were running at any time. The
+// argument all is the initial number. It returns -1 if the watch fails.
 func (c *ControlPlane) FewestRunning(ctx context.Context, namespace, app string, all int) int {
 	watcher, err := c.Client.CoreV1().Pods(namespace).Watch(ctx, metav1.ListOptions{LabelSelector: "app=" + app})
 	if err != nil {
@@ -74,28 +74,28 @@ func (c *ControlPlane) FewestRunning(ctx context.Context, namespace, app string,
 			} else {
 				delete(running, pod.Name)
 			}
-			if len(running) < before { // it grows while the watch begins
+			if len(running) < before { // ignore increases: the map fills up when the watch starts
 				fewest = min(fewest, len(running))
 			}
 		}
 	}
 }
 
-// Await asks until the condition holds. An error of the condition is told if it never does.
-func (c *ControlPlane) Await(t testing.TB, what string, holds func(context.Context) (bool, error)) {
+// Await polls until the condition is true. On timeout, it fails the test with the condition's last error.
+func (c *ControlPlane) Await(t testing.TB, what string, condition func(context.Context) (bool, error)) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), startLimit)
+	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 	defer cancel()
 	tick := time.NewTicker(50 * time.Millisecond)
 	defer tick.Stop()
 	for {
-		ok, err := holds(ctx)
+		ok, err := condition(ctx)
 		if ok {
 			return
 		}
 		select {
 		case <-ctx.Done():
-			t.Fatalf("waited in vain: %s (%v)", what, err)
+			t.Fatalf("timed out waiting until %s (last error: %v)", what, err)
 		case <-tick.C:
 		}
 	}

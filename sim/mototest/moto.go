@@ -24,16 +24,16 @@ import (
 
 const program = "moto_server"
 
-// listening is how moto's web server says where it can be reached.
-var listening = regexp.MustCompile(`Running on (http://127\.0\.0\.1:\d+)`)
+// listenMessage matches the log line in which moto reports its URL.
+var listenMessage = regexp.MustCompile(`Running on (http://127\.0\.0\.1:\d+)`)
 
-// startLimit is generous: Python imports a lot, and test instances are busy.
-const startLimit = time.Minute
+// startTimeout is generous, because Python imports many modules and test hosts are busy.
+const startTimeout = time.Minute
 
 // Server is a moto server that the tests of a package use one after another. It starts
 // when the first test asks for it.
 type Server struct {
-	// Images are the instance images it knows, as OWNER/NAME.
+	// Images are the AMIs that the server offers, as OWNER/NAME.
 	Images []string
 
 	url  string
@@ -46,25 +46,25 @@ func Enabled() bool {
 	return testprocess.Integration && err == nil
 }
 
-// URL is where an empty server is. The test is skipped unless moto is [Enabled].
+// URL starts or resets the server, and returns its URL. It skips the test unless moto is [Enabled].
 func (s *Server) URL(t testing.TB) string {
 	t.Helper()
 	if s.url == "" {
 		s.start(t)
 		return s.url
 	}
-	answer, err := http.Post(s.url+"/moto-api/reset", "", nil)
+	response, err := http.Post(s.url+"/moto-api/reset", "", nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer answer.Body.Close()
-	if answer.StatusCode != http.StatusOK {
-		t.Fatalf("reset moto: %s", answer.Status)
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		t.Fatalf("reset moto: %s", response.Status)
 	}
 	return s.url
 }
 
-// Stop ends the server, if it was started. Call it from TestMain.
+// Stop stops the server, if it was started. Call it from TestMain.
 func (s *Server) Stop() {
 	if s.url != "" {
 		s.stop()
@@ -78,37 +78,37 @@ func (s *Server) start(t testing.TB) {
 		t.Skip("moto is not installed: pip install 'moto[server]'")
 	}
 	// The folder outlives the test that starts the server: moto reads the file at its first EC2 call.
-	folder, err := os.MkdirTemp("", "moto") //nolint:usetesting // that one goes with the test that starts the server
+	folder, err := os.MkdirTemp("", "moto") //nolint:usetesting // t.TempDir is removed when the first test ends
 	if err != nil {
 		t.Fatal(err)
 	}
 	output, write := io.Pipe()
 	server := exec.Command(program, "-H", "127.0.0.1", "-p", "0")
-	server.Env = append(os.Environ(), "MOTO_AMIS_PATH="+catalogue(t, folder, s.Images))
+	server.Env = append(os.Environ(), "MOTO_AMIS_PATH="+writeImageCatalog(t, folder, s.Images))
 	server.Stdout, server.Stderr = write, write
-	server.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // it may run behind a shim
+	server.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // the command may be a wrapper script, so stop kills the process group
 	if err := server.Start(); err != nil {
 		t.Fatal(err)
 	}
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
-		_ = server.Wait() // it was killed, or it died; either way it is gone
+		_ = server.Wait() // the exit status does not matter
 		write.Close()
 	}()
 	s.stop = func() {
-		_ = syscall.Kill(-server.Process.Pid, syscall.SIGKILL) // it may be gone already
+		_ = syscall.Kill(-server.Process.Pid, syscall.SIGKILL) // it may have exited already
 		<-ended
 		_ = os.RemoveAll(folder)
 	}
-	if s.url = waitFor(output); s.url == "" {
+	if s.url = waitForURL(output); s.url == "" {
 		s.stop()
 		t.Fatal("moto did not start")
 	}
 }
 
-// catalogue writes the file that moto reads its images from.
-func catalogue(t testing.TB, folder string, images []string) (path string) {
+// writeImageCatalog writes the file that moto reads its images from.
+func writeImageCatalog(t testing.TB, folder string, images []string) (path string) {
 	t.Helper()
 	list := []map[string]any{}
 	for i, image := range images {
@@ -129,14 +129,14 @@ func catalogue(t testing.TB, folder string, images []string) (path string) {
 	return path
 }
 
-// waitFor reads the server's output until it says where it is, and goes on reading so
-// that the server never blocks on it. It is empty if the server does not start.
-func waitFor(output io.Reader) (url string) {
+// waitForURL reads the server's output until the server reports its URL. It returns "" if the server does not start. It keeps
+// draining the output, so that the server never blocks on a write.
+func waitForURL(output io.Reader) (url string) {
 	found := make(chan string, 1)
 	go func() {
 		lines := bufio.NewScanner(output)
 		for lines.Scan() {
-			if m := listening.FindStringSubmatch(lines.Text()); m != nil {
+			if m := listenMessage.FindStringSubmatch(lines.Text()); m != nil {
 				found <- m[1]
 				break
 			}
@@ -147,7 +147,7 @@ func waitFor(output io.Reader) (url string) {
 	select {
 	case url := <-found:
 		return url
-	case <-time.After(startLimit):
+	case <-time.After(startTimeout):
 		return ""
 	}
 }

@@ -14,11 +14,11 @@ func TestAServerAnswersUntilItIsStopped(t *testing.T) {
 	defer moto.Stop()
 	url := moto.URL(t)
 	if again := moto.URL(t); again != url {
-		t.Errorf("the second test got another server: %s, then %s", url, again)
+		t.Errorf("URL returned %s and then %s, want the same server", url, again)
 	}
 	moto.Stop()
-	if answer, err := http.Get(url); err == nil {
-		answer.Body.Close()
-		t.Errorf("%s still answers", url)
+	if response, err := http.Get(url); err == nil {
+		response.Body.Close()
+		t.Errorf("%s still responds after Stop", url)
 	}
 }

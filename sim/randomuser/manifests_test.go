@@ -18,7 +18,7 @@ const (
 
 var zones = []string{"us-east-1a", "us-east-1b", "us-east-1c"}
 
-// A tree is the content of one commit. It has few values, so that kops's answers are mostly cached.
+// A tree is the content of one commit. Its fields have few possible values, so that kops's output is mostly cached.
 type tree struct {
 	controlPlaneType, workerType string
 	workerMax                    int
@@ -29,7 +29,7 @@ type tree struct {
 	drift, confirm, kopsVersion, paused, removeUnmanaged string
 
 	typo           typo
-	clusterDeleted bool // the file with the Cluster
+	clusterDeleted bool // cluster.yaml is deleted
 	allDeleted     bool
 }
 
@@ -45,7 +45,7 @@ var typos = []typo{
 	{"cluster.yaml", "quorate.dev/drift", "quorate.dev/drfit"},
 }
 
-// valid reports whether the service may apply the tree. It may also refuse a moved file, if it says so.
+// valid reports whether the service may apply the tree. The service may still refuse a moved file, if it reports that.
 func (t tree) valid() bool { return t.typo == typo{} && !t.clusterDeleted && !t.allDeleted }
 
 // instanceType returns the type that the tree wants for a kops instance group, or "" if it has no such group.
@@ -82,7 +82,7 @@ func (t tree) files() map[string]string {
 	return files
 }
 
-// clusterManifest is the example's Cluster and control-plane groups.
+// clusterManifest returns the example's Cluster and control-plane groups.
 func (t tree) clusterManifest() string {
 	text := string(examples.HA)
 	text = text[:strings.LastIndex(text, "---\n")]
@@ -93,7 +93,7 @@ func (t tree) clusterManifest() string {
 		}
 	}
 	name := "  name: " + clusterName + "\n"
-	// Without a channel and a public DNS zone, kops asks nothing outside this computer.
+	// Without a channel and a public DNS zone, kops needs no network access.
 	return strings.NewReplacer(name, name+annotations, "t3.medium", t.controlPlaneType, "channel: stable", "channel: none",
 		"dns:\n      type: Public", "dns:\n      type: None", "  masterPublicName: api."+clusterName+"\n", "").Replace(text)
 }
@@ -116,8 +116,8 @@ spec:
 `, name, clusterName, instanceType, minSize, maxSize)
 }
 
-// other returns the one of two values that current is not.
-func other[T comparable](current, a, b T) T {
+// toggle returns b if current is a, and otherwise a.
+func toggle[T comparable](current, a, b T) T {
 	if current == a {
 		return b
 	}

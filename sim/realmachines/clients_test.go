@@ -24,7 +24,7 @@ import (
 const (
 	requestInterval = 200 * time.Millisecond
 	requestTimeout  = 10 * time.Second
-	// retryDelay is client-go's delay before it repeats a request whose connection was closed.
+	// retryDelay is client-go's delay before it retries a request whose connection was closed.
 	retryDelay = time.Second
 )
 
@@ -72,7 +72,7 @@ func startClient(t *testing.T, name string, request func(ctx context.Context, n 
 }
 
 // startWriter creates ConfigMaps through the API load balancer. The returned function stops it, and checks that none was lost.
-func (w *world) startWriter(t *testing.T) (stop func()) {
+func (w *environment) startWriter(t *testing.T) (stop func()) {
 	t.Helper()
 	config, err := clientcmd.BuildConfigFromFlags("", filepath.Join(w.dir, ".kube/config"))
 	must(t, err)

@@ -24,8 +24,8 @@ func TestWholeCluster(t *testing.T) {
 	if requireSupportedHost(t); rerunInNamespaces(t) {
 		return
 	}
-	c := &cluster{world: newWorld(t), spec: clusterSpec{Zones: strings.Split(*zones, ","), KubernetesVersion: oldVersion, WorkerImage: goodImage}}
-	defer c.offerShell(t)()
+	c := &cluster{environment: newEnvironment(t), spec: clusterSpec{Zones: strings.Split(*zones, ","), KubernetesVersion: oldVersion, WorkerImage: goodImage}}
+	defer c.writeShellScript(t)()
 	defer c.logStateIfFailed(t)
 	c.create(t)
 	for _, scenario := range []struct {
@@ -63,11 +63,11 @@ func (c *cluster) testUpgrade(t *testing.T) {
 	c.validate(t)
 	after := c.nodes(t, "")
 	if len(after) != len(before) || len(subtract(before, after)) != len(before) {
-		t.Errorf("the nodes were %v and are %v; want as many, and all new", before, after)
+		t.Errorf("nodes before = %v, after = %v; want the same number, all replaced", before, after)
 	}
 	for version := range strings.FieldsSeq(c.run(t, "kubectl get nodes -o 'jsonpath={..kubeletVersion}'")) {
 		if version != "v"+newVersion {
-			t.Errorf("a kubelet has version %s", version)
+			t.Errorf("a kubelet has version %s; want the new version", version)
 		}
 	}
 	if versions := c.run(t, "kubectl version"); !strings.Contains(versions, "Server Version: v"+newVersion) {
@@ -95,15 +95,15 @@ func (c *cluster) testRollback(t *testing.T, bad clusterSpec, role, cause string
 	c.commit(t, bad, "Break the nodes of role "+role)
 	statuses := c.awaitStatus(t, `^failure: .*`+cause+`.*\[RollHalted\]`)
 	if pending := regexp.MustCompile(`^pending: .*` + cause + `.*\[HealthPending\]`); !slices.ContainsFunc(statuses, pending.MatchString) {
-		t.Errorf("no status named the cause before the time limit; want %s", pending)
+		t.Errorf("no pending status named the cause before the rollout halted; want a match for %s", pending)
 	}
 	c.validate(t)
 	after := c.nodes(t, "")
 	replaced := subtract(before, after)
 	if len(after) != len(before) || len(replaced) > 1 || len(subtract(replaced, ofRole)) > 0 {
-		t.Errorf("the nodes were %v and are %v; want as many, and at most one of %v replaced", before, after, ofRole)
+		t.Errorf("nodes before = %v, after = %v; want the same number, and at most one of %v replaced", before, after, ofRole)
 	}
-	want := int32(2) // a bad one and its replacement
+	want := int32(2) // a broken instance and its replacement
 	if role == "node" {
 		want = 1 // the detached worker returns to its group
 	}
@@ -121,10 +121,10 @@ func (c *cluster) testRollback(t *testing.T, bad clusterSpec, role, cause string
 
 // cluster is a cluster that quorate run manages, with a workload.
 type cluster struct {
-	*world
-	// spec is the last one that was applied successfully.
+	*environment
+	// spec is the last spec that was applied successfully.
 	spec clusterSpec
-	// shopHost is the name of the load balancer of the workload.
+	// shopHost is the DNS name of the workload's load balancer.
 	shopHost string
 }
 
@@ -147,7 +147,7 @@ func (c *cluster) create(t *testing.T) {
 	must(t, err)
 	c.run(t, "kubectl apply -f "+shop+"; kubectl rollout status deployment shop --timeout 5m")
 	eventually(t, func(ctx context.Context) error {
-		if c.shopHost, err = c.try(ctx, "kubectl get service shop -o 'jsonpath={.status..hostname}'"); err != nil {
+		if c.shopHost, err = c.tryRun(ctx, "kubectl get service shop -o 'jsonpath={.status..hostname}'"); err != nil {
 			return err
 		}
 		return placeOrder(ctx, c.shopHost)
@@ -174,7 +174,7 @@ func (c *cluster) awaitStatus(t *testing.T, pattern string) (seen []string) {
 	t.Helper()
 	var status string
 	eventually(t, func(ctx context.Context) error {
-		notes, err := c.try(ctx, "git -C clusters.git notes --ref=quorate show main")
+		notes, err := c.tryRun(ctx, "git -C clusters.git notes --ref=quorate show main")
 		all := applyStatus.FindAllStringSubmatch(notes, -1)
 		if len(all) == 0 {
 			return errors.Join(errors.New("the commit has no status"), err)
@@ -202,7 +202,7 @@ func (c *cluster) validate(t *testing.T) {
 	c.run(t, "kops validate cluster --wait 3m --interval 3s")
 	logf(t, "kops validate cluster succeeded")
 	eventually(t, func(ctx context.Context) error { // the cloud controller deletes the nodes of terminated instances
-		nodes, err := c.try(ctx, "kubectl get nodes -o 'jsonpath={.items[*].metadata.name}'")
+		nodes, err := c.tryRun(ctx, "kubectl get nodes -o 'jsonpath={.items[*].metadata.name}'")
 		for id := range strings.FieldsSeq(nodes) {
 			if c.host.find(func(m *instance) bool { return m.InstanceID == id }) == nil {
 				return fmt.Errorf("node %s has no instance", id)
@@ -231,21 +231,21 @@ func (c *cluster) logStateIfFailed(t *testing.T) {
 	}
 }
 
-// patience bounds each wait. An upgrade takes about ten minutes on two cores.
-const patience = 30 * time.Minute
+// waitTimeout limits each wait. An upgrade takes about ten minutes on two cores.
+const waitTimeout = 30 * time.Minute
 
 // eventually calls try every second until it succeeds.
 func eventually(t *testing.T, try func(context.Context) error) {
 	t.Helper()
 	var last error
-	err := wait.PollUntilContextTimeout(t.Context(), time.Second, patience, true, func(context.Context) (bool, error) {
+	err := wait.PollUntilContextTimeout(t.Context(), time.Second, waitTimeout, true, func(context.Context) (bool, error) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		last = try(ctx)
 		return last == nil, nil
 	})
 	if err != nil {
-		t.Fatalf("after %s: %v", patience, last)
+		t.Fatalf("after %s: %v", waitTimeout, last)
 	}
 }
 
@@ -253,7 +253,7 @@ func subtract(from, other []string) []string {
 	return slices.DeleteFunc(slices.Clone(from), func(s string) bool { return slices.Contains(other, s) })
 }
 
-// logf logs with the time, to compare with the logs of the cluster.
+// logf logs a message with a timestamp, for comparison with the cluster's logs.
 func logf(t *testing.T, format string, args ...any) {
 	t.Helper()
 	t.Log(time.Now().Format(time.TimeOnly), fmt.Sprintf(format, args...))

@@ -5,7 +5,7 @@
 // autoscaler, kops-controller, kops's channels and the AWS cloud controller manager are the real programs. The cloud controller
 // creates the VPC routes that connect the pods (kubenet), and the load balancers of Services.
 //
-// Instances find AWS, downloads and container images under their real names: the test's own DNS server and certificate
+// Instances reach AWS, downloads and container images by their real host names: the test's own DNS server and certificate
 // authority redirect them to this process (internet_test.go). User data, manifests and the state store are therefore those of a
 // real cluster. Only the checksums of downloads are rewritten.
 //

@@ -16,8 +16,8 @@ import (
 	"github.com/quorate/quorate/sim/simnet"
 )
 
-// etcdManagers stand in for etcd-manager. Its pods run and do nothing; etcd runs beside them, in the network namespace of
-// their instance.
+// etcdManagers simulate etcd-manager. The etcd-manager pods run but do nothing. etcd runs outside them, in the network namespace
+// of their instance.
 type etcdManagers struct{ nodes *kopsnode.Nodes }
 
 func newEtcdManagers(h *host, network simnet.Network, log io.Writer) (etcdManagers, error) {

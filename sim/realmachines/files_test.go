@@ -2,11 +2,11 @@
 
 package realmachines
 
-// programsMount is where instances see the folder of -machines.
+// programsMount is the path at which instances mount the -machines directory.
 const programsMount = "/opt/programs"
 
-// instanceFiles returns what an instance has besides Debian: what an AMI would bring, and workarounds for running in a container.
-// ca is the certificate authority of [internet].
+// instanceFiles returns the files that an instance needs in addition to Debian: those that an AMI would provide, and workarounds
+// for running in a container. ca is the certificate authority of [internet].
 func instanceFiles(m *instance, ca string) map[string]string {
 	files := map[string]string{
 		"etc/hostname":                         m.InstanceID + "\n",
@@ -15,7 +15,7 @@ func instanceFiles(m *instance, ca string) map[string]string {
 		"etc/ssl/certs/ca-certificates.crt":    ca,
 		"etc/systemd/system/user-data.service": userDataUnit,
 		"etc/systemd/system/multi-user.target.d/user-data.conf": "[Unit]\nWants=user-data.service\n",
-		// Most sysctls belong to the host, and nodeup would try to set them for ever.
+		// Most sysctls are host-wide and cannot be set here. nodeup would retry forever.
 		"usr/local/sbin/sysctl":         "#!/bin/sh\n/sbin/sysctl \"$@\"\nexit 0\n",
 		"etc/containerd/config.toml":    containerdConfig,
 		"etc/containerd/base-spec.json": baseSpec,
@@ -30,7 +30,7 @@ func instanceFiles(m *instance, ca string) map[string]string {
 
 const resolvConf = "nameserver " + gateway + "\n"
 
-// userDataUnit runs the user data once in the life of an instance, as cloud-init does.
+// userDataUnit runs the user data only on the first boot, as cloud-init does.
 const userDataUnit = `[Unit]
 ConditionPathExists=!/var/lib/user-data
 After=network.target containerd.service
@@ -51,13 +51,13 @@ const containerdConfig = `version = 2
     base_runtime_spec = "/etc/containerd/base-spec.json"
 `
 
-// cniTemplate gives pods addresses of their node's range, which is all that kubenet needs.
+// cniTemplate assigns pod addresses from the node's range, which is all that kubenet needs.
 const cniTemplate = `{"cniVersion": "1.0.0", "name": "pods", "plugins": [
  {"type": "ptp", "ipam": {"type": "host-local", "ranges": [[{"subnet": "{{.PodCIDR}}"}]], "routes": [{"dst": "0.0.0.0/0"}]}}]}
 `
 
-// baseSpec is the OCI runtime spec that containerd starts from. It mounts the programs into every container, so that images
-// need only link to them: otherwise each instance would spend most of its boot on unpacking the same 500 MB.
+// baseSpec is containerd's base OCI runtime spec. It mounts the programs into every container, so that images need only link to
+// them. Otherwise each instance would spend most of its boot time unpacking the same 500 MB.
 const baseSpec = `{
  "ociVersion": "1.0.2", "root": {"path": "rootfs"},
  "process": {"cwd": "/", "capabilities": {"bounding": ` + capabilities + `, "effective": ` + capabilities + `, "permitted": ` + capabilities + `}},
@@ -72,5 +72,5 @@ const baseSpec = `{
 
 const capabilities = `["CAP_DAC_OVERRIDE", "CAP_NET_BIND_SERVICE"]`
 
-// containerPrograms is not below /opt, where the pods of etcd-manager mount a volume.
+// containerPrograms is the path of the programs in a container. It is not below /opt, where the etcd-manager pods mount a volume.
 const containerPrograms = "/programs"

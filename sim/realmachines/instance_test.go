@@ -30,12 +30,12 @@ type instance struct {
 func (m *instance) Kill()                 { m.kill() }
 func (m *instance) Done() <-chan struct{} { return m.done }
 
-// hostPath returns where the test finds a file of the running instance.
+// hostPath returns the path on the host of a file in the running instance.
 func (m *instance) hostPath(path string) string {
 	return filepath.Join("/proc", strconv.Itoa(m.pid), "root", path)
 }
 
-// link is the name of its port on the bridge.
+// link returns the name of the instance's port on the bridge.
 func (m *instance) link() string { return "m" + m.InstanceID[len(m.InstanceID)-12:] }
 
 func (m *instance) accessKeyID() string { return "ASIA" + m.InstanceID }
@@ -44,18 +44,18 @@ func (m *instance) isControlPlane() bool { return m.Tags["k8s.io/role/control-pl
 
 // host runs instances.
 type host struct {
-	// disks is the folder for all that instances write.
+	// disks is the directory that contains the disks of all instances.
 	disks string
-	// files returns what to put on the disk of a new instance, by path.
+	// files returns the files to write to the disk of a new instance, by path.
 	files func(m *instance) map[string]string
-	// sidecar runs beside an instance, until ctx ends.
+	// sidecar runs alongside each instance until ctx ends.
 	sidecar func(ctx context.Context, m *instance)
 
 	instances sync.Map // of *instance, while they run
 	boots     atomic.Int32
 }
 
-// boot starts an instance. After a reboot it has the same disk.
+// boot starts an instance. A rebooted instance keeps its disk.
 func (h *host) boot(ctx context.Context, guest awssim.Guest) (awssim.Process, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	m := &instance{Guest: guest, disk: filepath.Join(h.disks, guest.InstanceID), done: make(chan struct{}), kill: cancel}
@@ -75,7 +75,7 @@ func (h *host) boot(ctx context.Context, guest awssim.Guest) (awssim.Process, er
 		cancel()
 		sidecar.Wait()
 		h.instances.Delete(m)
-		disconnect(m.PrivateIP)
+		removeInstanceRoute(m.PrivateIP)
 		removeCgroups(m.InstanceID)
 	}()
 	return m, nil
@@ -107,10 +107,10 @@ func (h *host) start(ctx context.Context, m *instance) (*exec.Cmd, error) {
 	m.pid = process.Process.Pid
 	err = addToCgroups(m.InstanceID, m.pid)
 	if err == nil {
-		err = connect(m.pid, m.link(), m.PrivateIP)
+		err = connectToBridge(m.pid, m.link(), m.PrivateIP)
 	}
 	if err == nil {
-		err = json.NewEncoder(stdin).Encode(bootConfig{Name: m.InstanceID, Programs: *programs, Disk: m.disk, Address: m.PrivateIP, Cgroups: cgroupHierarchies()})
+		err = json.NewEncoder(stdin).Encode(bootConfig{Name: m.InstanceID, Programs: *programsDir, Disk: m.disk, Address: m.PrivateIP, Cgroups: cgroupHierarchies()})
 	}
 	if err != nil {
 		_ = process.Process.Kill()

@@ -25,14 +25,14 @@ import (
 
 const registryHost = "registry.k8s.io"
 
-// internetHosts are the names under which instances look for AWS, downloads and images. All resolve to the gateway.
+// internetHosts are the host names that instances use for AWS, downloads and images. All resolve to the gateway.
 var internetHosts = []string{
 	registryHost, "artifacts.k8s.io", "dl.k8s.io", "github.com",
 	"s3.us-east-1.amazonaws.com", "s3.dualstack.us-east-1.amazonaws.com", "ec2.us-east-1.amazonaws.com", "sts.us-east-1.amazonaws.com",
 	"autoscaling.us-east-1.amazonaws.com", "elasticloadbalancing.us-east-1.amazonaws.com", "route53.amazonaws.com",
 }
 
-// internet is everything outside the cluster.
+// internet serves everything outside the cluster: AWS, downloads and the image registry.
 //
 // kops knows the checksums of the official builds, and writes them into nodeup's configuration. Instances get a configuration
 // with the checksums of our builds instead, and user data with the hash of that configuration.
@@ -40,14 +40,14 @@ type internet struct {
 	region   http.Handler
 	registry http.Handler
 
-	checksums sync.Map // of files, by path
-	// configHashes are the hashes of nodeup's configurations as instances get them, by the hashes of the originals.
+	checksums sync.Map // by file path
+	// configHashes maps the hash of each original nodeup configuration to the hash of the rewritten one.
 	configHashes sync.Map
 }
 
 const nodeupConfig = "nodeupconfig.yaml"
 
-// serveInstance answers requests of instances.
+// serveInstance handles requests from instances.
 func (n *internet) serveInstance(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case r.Host == registryHost:
@@ -67,9 +67,9 @@ func (n *internet) serveInstance(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// serveOperator answers Quorate and kops, and records the hashes of each nodeup configuration that they write.
+// serveOperator handles requests from Quorate and kops, and records the hashes of each nodeup configuration that they write.
 func (n *internet) serveOperator(w http.ResponseWriter, r *http.Request) {
-	if url, is := strings.CutPrefix(r.URL.Path, rendering.PublishedPathPrefix); is {
+	if url, ok := strings.CutPrefix(r.URL.Path, rendering.PublishedPathPrefix); ok {
 		if kopsnode.IsChannelPath(url) {
 			kopsnode.Downloads(w, r)
 			return
@@ -94,19 +94,19 @@ func hashConfig(text []byte) string {
 	return base64.StdEncoding.EncodeToString(sum[:])
 }
 
-// replaceConfigHash returns user data with the hash of the configuration as the instance gets it.
+// replaceConfigHash returns userData with the hash of the rewritten nodeup configuration.
 func (n *internet) replaceConfigHash(userData string) string {
-	for original, ours := range n.configHashes.Range {
-		userData = strings.ReplaceAll(userData, fmt.Sprint(original), fmt.Sprint(ours))
+	for original, rewritten := range n.configHashes.Range {
+		userData = strings.ReplaceAll(userData, fmt.Sprint(original), fmt.Sprint(rewritten))
 	}
 	return userData
 }
 
-// asset is how nodeup's configuration names a download: HASH@URL.
-var asset = regexp.MustCompile(`[0-9a-f]{64}@https://[^/]+/[^,\s]+`)
+// assetPattern matches a download in nodeup's configuration: HASH@URL.
+var assetPattern = regexp.MustCompile(`[0-9a-f]{64}@https://[^/]+/[^,\s]+`)
 
 func (n *internet) replaceChecksums(config []byte) []byte {
-	return asset.ReplaceAllFunc(config, func(found []byte) []byte {
+	return assetPattern.ReplaceAllFunc(config, func(found []byte) []byte {
 		_, url, _ := bytes.Cut(found, []byte("@"))
 		return fmt.Appendf(nil, "%s@%s", n.checksum(downloadFile(string(url))), url)
 	})
@@ -114,7 +114,8 @@ func (n *internet) replaceChecksums(config []byte) []byte {
 
 var kubeletURL = regexp.MustCompile(`/(v[0-9.]+)/bin/linux/amd64/kubelet$`)
 
-// downloadFile returns the file behind a URL. What nodeup downloads and nobody runs is the stand-in.
+// downloadFile returns the file to serve for a URL. Programs that nodeup downloads but the tests do not run are replaced with
+// standin.
 func downloadFile(url string) string {
 	file := "standin"
 	switch name, kubelet := path.Base(url), kubeletURL.FindStringSubmatch(url); {
@@ -125,7 +126,7 @@ func downloadFile(url string) string {
 	case strings.HasPrefix(name, "cni-plugins"):
 		file = "cni-plugins.tgz"
 	}
-	return filepath.Join(*programs, file)
+	return filepath.Join(*programsDir, file)
 }
 
 func (n *internet) checksum(file string) any {
@@ -141,7 +142,7 @@ func (n *internet) checksum(file string) any {
 }
 
 func (n *internet) serveDownload(w http.ResponseWriter, r *http.Request) {
-	if url, is := strings.CutSuffix(r.URL.Path, ".sha256"); is {
+	if url, ok := strings.CutSuffix(r.URL.Path, ".sha256"); ok {
 		fmt.Fprintln(w, n.checksum(downloadFile(url)))
 		return
 	}

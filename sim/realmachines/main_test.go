@@ -19,20 +19,20 @@ import (
 )
 
 var (
-	programs    = flag.String("machines", testprocess.Path("machines"), "folder with the programs and the root file system of instances; make bin/machines fills it")
+	programsDir = flag.String("machines", testprocess.Path("machines"), "folder with the programs and the root file system of instances; make bin/machines fills it")
 	realManager = flag.Bool("etcd-manager", false, "run the etcd-manager and etcd in that folder, instead of sim/etcdmanager")
 	zones       = flag.String("zones", "a,b,c", "zones that have a control-plane node")
 	keep        = flag.Bool("keep", false, "at the end, keep the cluster running until the file named in the log is removed")
 )
 
-// roleVariable tells the test binary why it was started again: to run a test in new namespaces, or to boot an instance.
+// roleVariable tells the test binary why it was re-executed: to run a test in new namespaces, or to boot an instance.
 const roleVariable = "QUORATE_REAL_MACHINES"
 
 // hostPID is the ID of this process outside its PID namespace.
 var hostPID string
 
 func TestMain(m *testing.M) {
-	if code, is := etcdmanager.Main(); is {
+	if code, isEtcdMember := etcdmanager.Main(); isEtcdMember {
 		os.Exit(code)
 	}
 	if os.Getenv(roleVariable) == "instance" {
@@ -42,7 +42,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// requireSupportedHost fails the test where instances cannot boot.
+// requireSupportedHost fails the test if instances cannot boot on this host.
 func requireSupportedHost(t *testing.T) {
 	t.Helper()
 	switch {
@@ -58,7 +58,7 @@ func requireSupportedHost(t *testing.T) {
 func rerunInNamespaces(t *testing.T) bool {
 	t.Helper()
 	if os.Getenv(roleVariable) == "test" {
-		hostPID, _ = os.Readlink("/proc/self") // only for offerShell
+		hostPID, _ = os.Readlink("/proc/self") // only for writeShellScript
 		must(t, unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, ""))
 		must(t, unix.Mount("proc", "/proc", "proc", 0, ""))
 		return false
@@ -70,14 +70,14 @@ func rerunInNamespaces(t *testing.T) bool {
 	child.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET | syscall.CLONE_NEWNS | syscall.CLONE_NEWPID, Pdeathsig: syscall.SIGKILL}
 	child.Stdout, child.Stderr = os.Stdout, os.Stderr
 	must(t, child.Start())
-	// Each instance has a cgroup, and so a share of the CPU. etcd and the region run in the child, and need one as well.
+	// Each instance has a cgroup, and therefore a share of the CPU. The child runs etcd and the region, so it needs a share too.
 	cgroup := fmt.Sprint("quorate-test-", child.Process.Pid)
 	defer removeCgroups(cgroup)
 	if err := addToCgroups(cgroup, child.Process.Pid); err != nil {
 		t.Error(err)
 	}
 	if err := child.Wait(); err != nil {
-		t.Errorf("in the test's namespaces: %v", err)
+		t.Errorf("the test failed in its new namespaces: %v", err)
 	}
 	return true
 }

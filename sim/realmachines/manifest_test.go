@@ -16,27 +16,27 @@ const (
 	badImage  = "ubuntu/images/hvm-ssd-gp3/ubuntu-noble-24.04-amd64-server-20251113"
 )
 
-// clusterSpec is what the scenarios change in testdata/cluster.yaml.
+// clusterSpec has the values that the scenarios change in the template testdata/cluster.yaml.
 type clusterSpec struct {
 	Zones             []string
 	KubernetesVersion string
 	WorkerImage       string
 	// FeatureGate is enabled in kube-controller-manager, unless it is empty.
 	FeatureGate string
-	// Moved says that spareZone has a subnet, and that the members named after lostZone are there.
+	// Moved is set if spareZone has a subnet, and hosts the etcd members that are named after lostZone.
 	Moved bool
 	// ReadyWithin is the value of quorate.dev/ready-within, unless it is empty.
 	ReadyWithin string
-	// Restore and Confirm are the values of quorate.dev/restore and quorate.dev/confirm, likewise.
+	// Restore and Confirm are the values of quorate.dev/restore and quorate.dev/confirm, unless they are empty.
 	Restore, Confirm string
-	// RollControlPlaneAt is the value of quorate.dev/roll-at on the control-plane groups, likewise.
+	// RollControlPlaneAt is the value of quorate.dev/roll-at on the control-plane groups, unless it is empty.
 	RollControlPlaneAt string
 }
 
 //go:embed testdata/cluster.yaml
 var clusterTemplate string
 
-// Member is the name of the etcd members in a zone.
+// Member returns the name of the etcd members in a zone.
 func (s clusterSpec) Member(zone string) string {
 	if s.Moved && zone == spareZone {
 		return lostZone

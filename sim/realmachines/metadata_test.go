@@ -15,8 +15,8 @@ import (
 // metadata is the instance metadata service. It identifies instances by their source address.
 type metadata struct {
 	host *host
-	// userData may change what the instance was given.
-	userData func(given string) string
+	// userData rewrites an instance's user data before it is served.
+	userData func(original string) string
 }
 
 func (s metadata) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -32,7 +32,7 @@ func (s metadata) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.NotFound(w, r)
 		return
 	}
-	_, path, _ := strings.Cut(strings.Trim(r.URL.Path, "/"), "/") // behind latest/
+	_, path, _ := strings.Cut(strings.Trim(r.URL.Path, "/"), "/") // strips latest/
 	if text, found := s.lookup(m, path); found {
 		_, _ = io.WriteString(w, text)
 		return
@@ -54,7 +54,7 @@ func (s metadata) lookup(m *instance, path string) (string, bool) {
 		"meta-data/placement/availability-zone":      m.Zone,
 		"meta-data/placement/region":                 region,
 		"meta-data/services/domain":                  "amazonaws.com",
-		"meta-data/iam/security-credentials/machine": credentials(m),
+		"meta-data/iam/security-credentials/machine": roleCredentials(m),
 		"dynamic/instance-identity/document": toJSON(map[string]string{
 			"instanceId": m.InstanceID, "instanceType": m.InstanceType, "region": region, "availabilityZone": m.Zone,
 			"accountId": "123456789012", "privateIp": m.PrivateIP.String(), "architecture": "x86_64",
@@ -66,16 +66,16 @@ func (s metadata) lookup(m *instance, path string) (string, bool) {
 	return listFolder(values, path)
 }
 
-// listFolder names what a folder has.
+// listFolder returns the entries of a metadata directory, one per line, and reports whether the directory exists.
 func listFolder(values map[string]string, folder string) (string, bool) {
 	var names []string
 	for path := range values {
-		below, is := strings.CutPrefix(path, strings.TrimSuffix(folder, "/")+"/")
-		if !is {
+		below, ok := strings.CutPrefix(path, strings.TrimSuffix(folder, "/")+"/")
+		if !ok {
 			continue
 		}
-		name, _, more := strings.Cut(below, "/")
-		if more {
+		name, _, isFolder := strings.Cut(below, "/")
+		if isFolder {
 			name += "/"
 		}
 		names = append(names, name)
@@ -84,8 +84,8 @@ func listFolder(values map[string]string, folder string) (string, bool) {
 	return strings.Join(slices.Compact(names), "\n"), len(names) > 0
 }
 
-// credentials are those of the instance's role. The region checks no signatures.
-func credentials(m *instance) string {
+// roleCredentials returns the credentials of the instance's role as JSON. The region does not check signatures.
+func roleCredentials(m *instance) string {
 	now := time.Now().UTC()
 	return toJSON(map[string]string{
 		"Code": "Success", "Type": "AWS-HMAC", "AccessKeyId": m.accessKeyID(), "SecretAccessKey": "secret", "Token": "token",

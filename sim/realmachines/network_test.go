@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	// gateway is the VPC's router. Here it is also the DNS server and the internet.
+	// gateway is the VPC's router. It also serves DNS and the fake internet.
 	vpcCIDR, gateway = "172.20.0.0/16", "172.20.0.1"
 	metadataAddress  = "169.254.169.254"
 	// instanceTable is a routing table that takes precedence over the one with local addresses.
@@ -27,14 +27,14 @@ const (
 )
 
 // createNetwork creates a bridge for the instances. Every address of the VPC that no instance has is local, so that the
-// region's load balancers can listen on theirs.
+// region's load balancers can listen on their addresses.
 func createNetwork() error {
 	if err := os.WriteFile("/proc/sys/net/ipv4/ip_forward", []byte("1"), 0); err != nil {
 		return err
 	}
 	return runCommands(
 		"ip link set lo up",
-		// Without an address of its own, a bridge takes the lowest of its ports, and changes it as instances come and go.
+		// Without a fixed MAC address, a bridge uses the lowest address of its ports, which changes as instances start and stop.
 		"ip link add br0 address 02:00:00:00:00:01 type bridge",
 		"ip addr add "+gateway+"/16 dev br0",
 		"ip addr add "+metadataAddress+"/32 dev br0",
@@ -46,9 +46,9 @@ func createNetwork() error {
 	)
 }
 
-// connect links the network namespace of a process to the bridge. The MAC address follows from the IP address, so that no
-// ARP cache is stale when an address is used again.
-func connect(pid int, link string, address netip.Addr) error {
+// connectToBridge connects the network namespace of a process to the bridge. The MAC address is derived from the IP address, so
+// that ARP caches stay valid when an address is reused.
+func connectToBridge(pid int, link string, address netip.Addr) error {
 	ip := address.As4()
 	return runCommands(
 		fmt.Sprintf("ip link add %s type veth peer name eth0 address 02:00:%02x:%02x:%02x:%02x netns %d", link, ip[0], ip[1], ip[2], ip[3], pid),
@@ -57,22 +57,22 @@ func connect(pid int, link string, address netip.Addr) error {
 	)
 }
 
-// disconnect makes the address of a terminated instance local again. The link is deleted with the instance's namespace.
-func disconnect(address netip.Addr) {
+// removeInstanceRoute makes the address of a terminated instance local again. The link is deleted with the instance's namespace.
+func removeInstanceRoute(address netip.Addr) {
 	_ = runCommands("ip route del " + address.String() + "/32 table " + instanceTable)
 }
 
-// syncRoutes makes the gateway follow the VPC's route table, where the cloud controller adds a route for each node's pods.
+// syncRoutes copies the VPC's routes to the gateway until ctx ends. The cloud controller adds a route for each node's pods.
 func syncRoutes(ctx context.Context, region *awssim.Region) {
 	installed := map[string]netip.Addr{}
 	wait.UntilWithContext(ctx, func(context.Context) {
-		wanted := region.InstanceRoutes()
+		desired := region.InstanceRoutes()
 		for cidr := range installed {
-			if !wanted[cidr].IsValid() && runCommands("ip route del "+cidr) == nil {
+			if !desired[cidr].IsValid() && runCommands("ip route del "+cidr) == nil {
 				delete(installed, cidr)
 			}
 		}
-		for cidr, via := range wanted {
+		for cidr, via := range desired {
 			if installed[cidr] != via && runCommands("ip route replace "+cidr+" via "+via.String()) == nil {
 				installed[cidr] = via
 			}

@@ -20,7 +20,7 @@ import (
 
 // image is a container image.
 type image struct {
-	// links are symbolic links, by their path in the image, to files of the folder of -machines.
+	// links are symbolic links, by their path in the image, to files in the -machines directory.
 	links map[string]string
 	// copies are like links, but the image contains the file.
 	copies     map[string]string
@@ -30,7 +30,7 @@ type image struct {
 // lookupImage returns the image with a name, such as kube-proxy for registry.k8s.io/kube-proxy. The tag selects the version
 // of Kubernetes' own programs; there is one build of each other program.
 func lookupImage(name, tag string) (image, bool) {
-	single := func(file, program string) (image, bool) {
+	withProgram := func(file, program string) (image, bool) {
 		return image{links: map[string]string{file: program}, entrypoint: []string{file}}, true
 	}
 	etcdManager, etcd, etcdctl := "standin", "standin", "standin"
@@ -47,13 +47,13 @@ func lookupImage(name, tag string) (image, bool) {
 			"/usr/sbin": "debian/usr/sbin", "/etc/alternatives": "debian/etc/alternatives", // iptables
 		}}, true
 	case "kops-controller", "kops-utils-cp", "kube-apiserver-healthcheck", "channels":
-		return single("/ko-app/"+name, name)
+		return withProgram("/ko-app/"+name, name)
 	case "cloud-controller-manager":
-		return single("/aws-cloud-controller-manager", "aws-cloud-controller-manager")
+		return withProgram("/aws-cloud-controller-manager", "aws-cloud-controller-manager")
 	case "coredns":
-		return single("/coredns", kubernetesProgram("v"+newVersion, name))
+		return withProgram("/coredns", kubernetesProgram("v"+newVersion, name))
 	case "cluster-proportional-autoscaler", "shop":
-		return single("/"+name, name)
+		return withProgram("/"+name, name)
 	case "etcd":
 		return image{links: map[string]string{"/usr/local/bin/etcd": etcd, "/usr/local/bin/etcdctl": etcdctl}}, true
 	case "etcd-manager-slim":
@@ -62,7 +62,7 @@ func lookupImage(name, tag string) (image, bool) {
 	return image{}, false
 }
 
-// kubernetesProgram returns the path of a program in the folder of -machines. A version looks like v1.34.3.
+// kubernetesProgram returns the path of a program in the -machines directory. A version looks like v1.34.3.
 func kubernetesProgram(version, name string) string {
 	return path.Join("kubernetes-"+version, "bin", name)
 }
@@ -72,7 +72,7 @@ func (i image) layer(ca []byte) ([]byte, error) {
 	files := map[string][]byte{"/etc/passwd": []byte("root:x:0:0:root:/:/sbin/nologin\n"), "/etc/ssl/certs/ca-certificates.crt": ca}
 	for name, program := range i.copies {
 		var err error
-		if files[name], err = os.ReadFile(filepath.Join(*programs, program)); err != nil {
+		if files[name], err = os.ReadFile(filepath.Join(*programsDir, program)); err != nil {
 			return nil, err
 		}
 	}
@@ -102,7 +102,7 @@ func (i image) layer(ca []byte) ([]byte, error) {
 	return archive.Bytes(), err
 }
 
-// registry serves the pulls of the OCI distribution API, and builds each image when its tag is resolved.
+// registry serves the pull endpoints of the OCI distribution API, and builds each image when its tag is resolved.
 type registry struct {
 	ca    []byte
 	blobs sync.Map // []byte by digest

@@ -15,7 +15,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// testRestore destroys the nodes and the volumes of two zones, restores the cluster by one commit, and rolls its control plane.
+// testRestore destroys the nodes and the volumes of two zones, restores the cluster with one commit, and rolls its control plane.
 func (c *cluster) testRestore(t *testing.T) {
 	if len(c.spec.Zones) < 3 {
 		t.Skip("it needs three control-plane nodes")
@@ -47,7 +47,7 @@ func (c *cluster) testRestore(t *testing.T) {
 	c.commit(t, c.spec, "Restore etcd")
 	began := time.Now()
 	eventually(t, func(ctx context.Context) error {
-		_, err := c.try(ctx, "kubectl get namespace data --request-timeout 5s")
+		_, err := c.tryRun(ctx, "kubectl get namespace data --request-timeout 5s")
 		return err
 	})
 	logf(t, "the API is back after %s", time.Since(began).Round(time.Second))
@@ -55,10 +55,10 @@ func (c *cluster) testRestore(t *testing.T) {
 	c.validate(t)
 
 	if diff := cmp.Diff(want, c.run(t, listData)); diff != "" {
-		t.Errorf("the data is not that of the backup (-want +got):\n%s", diff)
+		t.Errorf("the restored data differs from the backup (-want +got):\n%s", diff)
 	}
 	if after := c.nodes(t, ""); len(after) != len(nodes) || len(subtract(nodes, after)) != len(nodes) {
-		t.Errorf("the nodes were %v and are %v; want as many, and all new", nodes, after)
+		t.Errorf("nodes before = %v, after = %v; want the same number, all replaced", nodes, after)
 	}
 	sorted := func(line string) []string { return slices.Sorted(strings.FieldsSeq(c.run(t, line))) }
 	servers := sorted(`kubectl get nodes -l node-role.kubernetes.io/control-plane -o 'jsonpath={..addresses[?(@.type=="InternalIP")].address}'`)
@@ -89,7 +89,7 @@ var backupName = regexp.MustCompile(`/main/([^/]+)/_etcd_backup.meta$`)
 // awaitBackup returns the name of a backup of etcd main that was started after this call.
 func (c *cluster) awaitBackup(t *testing.T) (name string) {
 	t.Helper()
-	after := time.Now().Add(5 * time.Second).UTC().Format(time.RFC3339) // a name has the time of the upload
+	after := time.Now().Add(5 * time.Second).UTC().Format(time.RFC3339) // a backup's name contains its upload time
 	eventually(t, func(context.Context) error {
 		for _, url := range c.host.find((*instance).isControlPlane).List(fmt.Sprintf("s3://%s/%s/backups/etcd/main/", bucket, clusterName)) {
 			if match := backupName.FindStringSubmatch(url); match != nil && match[1] > after {

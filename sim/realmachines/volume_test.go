@@ -14,27 +14,27 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// attachDevices gives an instance a device for each volume that is attached to it, with the link by which Nitro tells
-// which volume it is. A volume is a file, and keeps its data from instance to instance.
-func (w *world) attachDevices(ctx context.Context, m *instance) error {
+// attachDevices creates a block device for each volume that is attached to the instance, and the /dev/disk/by-id link that
+// identifies the volume on Nitro instances. A volume is backed by a file, so its data outlives the instance.
+func (e *environment) attachDevices(ctx context.Context, m *instance) error {
 	attached := map[string]bool{}
 	defer func() {
 		for device := range attached {
-			_ = runCommands("losetup -d " + device) // once nobody uses it
+			_ = runCommands("losetup -d " + device) // takes effect once the device is unused
 		}
 	}()
-	for again := time.NewTicker(time.Second); ; {
+	for ticker := time.NewTicker(time.Second); ; {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-again.C:
+		case <-ticker.C:
 		}
 		for _, v := range m.Volumes(nil) {
 			link := m.hostPath("/dev/disk/by-id/nvme-Amazon_Elastic_Block_Store_" + strings.ReplaceAll(v.ID, "-", ""))
 			if _, err := os.Lstat(link); err == nil || v.AttachedTo != m.InstanceID || !strings.HasPrefix(v.Device, "/dev/xvd") || v.Device <= "/dev/xvdt" {
 				continue
 			}
-			device, err := createLoopDevice(filepath.Join(w.dir, v.ID+".disk"))
+			device, err := createLoopDevice(filepath.Join(e.dir, v.ID+".disk"))
 			if err != nil {
 				return err
 			}

@@ -24,13 +24,13 @@ import (
 	"github.com/quorate/quorate/sim/awssim"
 )
 
-// The control-plane node of lostZone moves to spareZone. The workers are in neither.
+// The control-plane node of lostZone moves to spareZone. Neither zone has workers.
 const lostZone, spareZone = "c", "d"
 
 var regionZones = []string{"us-east-1a", "us-east-1b", "us-east-1c", "us-east-1d"}
 
-// testZoneLoss cuts a control-plane node off while it goes on running, and moves it to a fourth zone by one commit. AWS cannot
-// terminate the old instance until it has been reachable again, with its stale members of etcd.
+// testZoneLoss disconnects a running control-plane node, and moves it to a fourth zone with one commit. AWS cannot terminate the
+// old instance until after it has been reconnected with its stale etcd members.
 func (c *cluster) testZoneLoss(t *testing.T) {
 	if len(c.spec.Zones) < 3 || !slices.Contains(c.spec.Zones, lostZone) {
 		t.Skip("it needs three control-plane nodes, one of them in zone " + lostZone)
@@ -42,7 +42,7 @@ func (c *cluster) testZoneLoss(t *testing.T) {
 	var written atomic.Int64
 	checkWrites := c.startOutageWriter(t, &written)
 	allowTermination := c.blockTermination(t, "control-plane-"+lostZone+".masters."+clusterName)
-	// Leaving the bridge drops packets without an error, as a lost zone does.
+	// Removing the link from the bridge drops packets silently, as a zone outage does.
 	must(t, runCommands("ip link set "+old.link()+" nomaster"))
 	logf(t, "cut off %s", old.InstanceID)
 
@@ -61,9 +61,9 @@ func (c *cluster) testZoneLoss(t *testing.T) {
 		return conn.Close()
 	})
 	logf(t, "%s is back, and still running", old.InstanceID)
-	enough := written.Load() + int64(2*time.Minute/requestInterval) // etcd-manager looks for peers once a minute
+	wantWrites := written.Load() + int64(2*time.Minute/requestInterval) // etcd-manager discovers peers once a minute
 	eventually(t, func(context.Context) error {
-		if written.Load() < enough {
+		if written.Load() < wantWrites {
 			return errors.New("too few writes succeed beside the old instance")
 		}
 		return nil
@@ -75,12 +75,12 @@ func (c *cluster) testZoneLoss(t *testing.T) {
 	c.validate(t)
 	c.awaitMembers(t)
 	if c.host.find(func(m *instance) bool { return m == old }) != nil {
-		t.Errorf("%s still runs", old.InstanceID)
+		t.Errorf("the old instance %s is still running; want it terminated", old.InstanceID)
 	}
 	checkWrites()
 }
 
-// awaitMembers waits until there is one API server in each zone of the manifest, and each one can use its members of etcd.
+// awaitMembers waits until there is one API server in each zone of the manifest, and each one can use its etcd members.
 func (c *cluster) awaitMembers(t *testing.T) {
 	t.Helper()
 	eventually(t, func(ctx context.Context) error {
@@ -91,7 +91,7 @@ func (c *cluster) awaitMembers(t *testing.T) {
 			}
 			// An API server uses only the members on its own instance, and both reads are linearizable.
 			kubectl := "kubectl --request-timeout 10s --tls-server-name kubernetes --server https://" + m.PrivateIP.String()
-			if _, err := c.try(ctx, kubectl+" get namespace default; "+kubectl+" get events -n default"); err != nil {
+			if _, err := c.tryRun(ctx, kubectl+" get namespace default; "+kubectl+" get events -n default"); err != nil {
 				return err
 			}
 		}
@@ -120,8 +120,8 @@ func (c *cluster) blockTermination(t *testing.T, group string) (allow func()) {
 	return allow
 }
 
-// startOutageWriter is startWriter for a scenario in which requests may fail: the load balancer takes a while to notice a
-// node that is cut off. The returned function checks that no acknowledged write was lost.
+// startOutageWriter is like startWriter, but allows requests to fail, because the load balancer takes a while to detect a
+// disconnected node. The returned function checks that no acknowledged write was lost.
 func (c *cluster) startOutageWriter(t *testing.T, written *atomic.Int64) (check func()) {
 	t.Helper()
 	config, err := clientcmd.BuildConfigFromFlags("", c.dir+"/.kube/config")
@@ -152,7 +152,7 @@ func (c *cluster) startOutageWriter(t *testing.T, written *atomic.Int64) (check 
 		}
 		logf(t, "%d of %d writes were acknowledged", len(acknowledged), sent)
 		if lost := subtract(acknowledged, stored); len(lost) > 0 || 2*len(acknowledged) < sent {
-			t.Errorf("%d of %d writes were acknowledged, and these of them were lost: %v", len(acknowledged), sent, lost)
+			t.Errorf("%d of %d writes were acknowledged, and %v were lost; want at least half acknowledged and none lost", len(acknowledged), sent, lost)
 		}
 	}
 }

@@ -17,12 +17,13 @@ import (
 	"github.com/quorate/quorate/sim/testprocess"
 )
 
-// CacheDir is $QUORATE_TEST_CACHE, or else a directory that outlives the test.
+// CacheDir returns $QUORATE_TEST_CACHE, or else a directory that outlives the test.
 func CacheDir() string {
 	return cmp.Or(os.Getenv("QUORATE_TEST_CACHE"), filepath.Join(os.TempDir(), fmt.Sprint("quorate-test-cache-", os.Getuid())))
 }
 
-// Config finds the kops binaries in bin/kops, and needs no internet: checksums and the channel are the simulated region's.
+// Config returns a configuration that uses the kops binaries in bin/kops. It needs no internet access, because the checksums and
+// the channel come from the simulator.
 func Config() rendering.Config {
 	return rendering.Config{
 		Kops:  kopsbin.NewFinder(kopsbin.Config{Dirs: []string{filepath.Dir(testprocess.Path(testprocess.KopsProgram))}, Cache: CacheDir()}),
@@ -31,7 +32,7 @@ func Config() rendering.Config {
 	}
 }
 
-// New is a renderer with [Config].
+// New returns a renderer that uses [Config]. It builds kops if necessary.
 func New(t testing.TB) *rendering.Renderer {
 	t.Helper()
 	testprocess.Kops(t)

@@ -30,7 +30,7 @@ import (
 	"github.com/quorate/quorate/sync/reconcile"
 )
 
-// Each part begins where the one before it ended.
+// Each subtest continues from the state that the previous one left.
 func TestAMemberIsReplaced(t *testing.T) {
 	t.Parallel()
 	testprocess.Schedule(t)
@@ -39,20 +39,20 @@ func TestAMemberIsReplaced(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(s.Close)
-	commit(t, s, "abc")
-	end := s.Write(context.WithoutCancel(t.Context()))
+	resizeTo(t, s, "abc")
+	stopWriter := s.Write(context.WithoutCancel(t.Context()))
 	moved := strings.NewReplacer("master-us-east-1c", "master-us-east-1d", "subnets: [us-east-1c]", "subnets: [us-east-1d]").Replace(chaos.Masters("abc"))
 	ok := t.Run("away from a dead zone, whose instance comes back", func(t *testing.T) { leaveDeadZone(t, s, moved) }) &&
 		t.Run("when its data is corrupt", func(t *testing.T) { repairCorruptMember(t, s, moved) }) &&
 		t.Run("on smaller volumes, with a crash before each call", func(t *testing.T) { shrinkWithCrashes(t, s, moved) })
-	written, err := end()
+	written, err := stopWriter()
 	if ok && (err != nil || written == 0) {
-		t.Errorf("%d writes: %v", written, err)
+		t.Errorf("got %d acknowledged writes and error %v, want some writes and no error", written, err)
 	}
 }
 
 func leaveDeadZone(t *testing.T, s *chaos.Stage, moved string) {
-	before, old := members(t, s), controlPlaneIn(s, "us-east-1c")[0]
+	before, old := servingMembers(t, s), controlPlaneIn(s, "us-east-1c")[0]
 	clients, err := s.Clients(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -71,7 +71,7 @@ func leaveDeadZone(t *testing.T, s *chaos.Stage, moved string) {
 	})
 	s.Region.ZoneDown("us-east-1c")
 
-	reconcileUntil(t, s, moved, func(reconcile.Result) bool { return len(replaced(before, members(t, s))) == 2 })
+	reconcileUntil(t, s, moved, func(reconcile.Result) bool { return len(replacedMembers(before, servingMembers(t, s))) == 2 })
 	s.Region.ZoneUp("us-east-1c")
 	if got := controlPlaneIn(s, "us-east-1c"); !slices.Equal(got, []string{old}) {
 		t.Fatalf("us-east-1c has the instances %v; want %s to be still running", got, old)
@@ -82,17 +82,17 @@ func leaveDeadZone(t *testing.T, s *chaos.Stage, moved string) {
 
 	s.Region.SetIntercept(nil)
 	converge(t, s, moved)
-	if got := replaced(before, members(t, s)); !slices.Equal(got, []string{"events/c", "main/c"}) {
+	if got := replacedMembers(before, servingMembers(t, s)); !slices.Equal(got, []string{"events/c", "main/c"}) {
 		t.Errorf("the members %v were replaced; want those named c", got)
 	}
 	if stale, fresh := controlPlaneIn(s, "us-east-1c"), controlPlaneIn(s, "us-east-1d"); len(stale) != 0 || len(fresh) != 1 {
-		t.Errorf("us-east-1c has the instances %v, and us-east-1d %v", stale, fresh)
+		t.Errorf("got the instances %v in us-east-1c and %v in us-east-1d; want none and one", stale, fresh)
 	}
-	wantVolumes(t, s, 2)
+	checkVolumes(t, s, 2)
 }
 
 func repairCorruptMember(t *testing.T, s *chaos.Stage, manifest string) {
-	before := members(t, s)
+	before := servingMembers(t, s)
 	client := connect(t, s, "main", "a")
 	defer client.Close()
 	alarm := &etcdserverpb.AlarmRequest{Action: etcdserverpb.AlarmRequest_ACTIVATE, MemberID: before["main"]["b"], Alarm: etcdserverpb.AlarmType_CORRUPT}
@@ -100,7 +100,7 @@ func repairCorruptMember(t *testing.T, s *chaos.Stage, manifest string) {
 		t.Fatal(err)
 	}
 
-	// The status has the annotation to commit.
+	// The status names the annotation to commit.
 	var annotation string
 	reconcileUntil(t, s, manifest, func(r reconcile.Result) (found bool) {
 		_, annotation, found = strings.Cut(r.Report.Reason(), "empty volume, set ")
@@ -108,22 +108,22 @@ func repairCorruptMember(t *testing.T, s *chaos.Stage, manifest string) {
 	})
 	converge(t, s, strings.Replace(manifest, "\nmetadata:\n", "\nmetadata:\n  annotations: {"+annotation+"}\n", 1))
 	if _, err := client.Put(t.Context(), "after-the-alarm", ""); err != nil {
-		t.Errorf("etcd takes no writes: %v", err)
+		t.Errorf("write to etcd after the repair: %v", err)
 	}
 	converge(t, s, manifest) // the revert
-	if got := replaced(before, members(t, s)); !slices.Equal(got, []string{"main/b"}) {
+	if got := replacedMembers(before, servingMembers(t, s)); !slices.Equal(got, []string{"main/b"}) {
 		t.Errorf("the members %v were replaced; want main/b", got)
 	}
-	wantVolumes(t, s, 3)
+	checkVolumes(t, s, 3)
 }
 
-// shrinkWithCrashes shrinks the volumes of two nodes. A call that has not been tried in the same situation fails, and so does
-// the rest of that reconcile, as if the process had died.
+// shrinkWithCrashes shrinks the volumes of two nodes. Each call fails the first time that it is made in a given situation. The
+// rest of that reconcile fails too, as if the process had crashed.
 func shrinkWithCrashes(t *testing.T, s *chaos.Stage, manifest string) {
-	before := members(t, s)
+	before := servingMembers(t, s)
 	manifest = strings.NewReplacer("1a, encryptedVolume", "1a, volumeSize: 10, encryptedVolume", "1b, encryptedVolume", "1b, volumeSize: 10, encryptedVolume").Replace(manifest)
 	var mu sync.Mutex
-	tried, calls, dead := map[string]bool{}, map[string]int{}, false
+	tried, calls, crashed := map[string]bool{}, map[string]int{}, false
 	s.Region.SetIntercept(func(c awssim.Call) awssim.Fate {
 		if !c.Mutating || c.Service != "ec2" && c.Service != "autoscaling" || bytes.Contains(c.Body, []byte("DryRun")) {
 			return awssim.Proceed
@@ -132,10 +132,10 @@ func shrinkWithCrashes(t *testing.T, s *chaos.Stage, manifest string) {
 		mu.Lock()
 		defer mu.Unlock()
 		calls[c.Operation]++
-		if situation := fmt.Sprint(c.Operation, calls[c.Operation], inUse, retired); !dead && !tried[situation] {
-			tried[situation], dead = true, true
+		if situation := fmt.Sprint(c.Operation, calls[c.Operation], inUse, retired); !crashed && !tried[situation] {
+			tried[situation], crashed = true, true
 		}
-		if dead {
+		if crashed {
 			return awssim.Deny
 		}
 		return awssim.Proceed
@@ -143,21 +143,21 @@ func shrinkWithCrashes(t *testing.T, s *chaos.Stage, manifest string) {
 	defer s.Region.SetIntercept(nil)
 	reconcileUntil(t, s, manifest, func(r reconcile.Result) bool {
 		mu.Lock()
-		calls, dead = map[string]int{}, false
+		calls, crashed = map[string]int{}, false
 		mu.Unlock()
 		if a, b := controlPlaneIn(s, "us-east-1a"), controlPlaneIn(s, "us-east-1b"); len(a)+len(b) == 0 {
-			t.Fatal("two nodes are gone at once")
+			t.Fatal("the control-plane nodes in us-east-1a and us-east-1b are both gone; want one replaced at a time")
 		}
 		return r.Status.Converged
 	})
-	if got := replaced(before, members(t, s)); !slices.Equal(got, []string{"events/a", "events/b", "main/a", "main/b"}) {
+	if got := replacedMembers(before, servingMembers(t, s)); !slices.Equal(got, []string{"events/a", "events/b", "main/a", "main/b"}) {
 		t.Errorf("the members %v were replaced; want those named a and b", got)
 	}
-	wantVolumes(t, s, 7)
+	checkVolumes(t, s, 7)
 	t.Logf("%d crashes", len(tried))
 }
 
-// reconcileUntil ignores failed steps, unlike [chaos.Stage.Build].
+// reconcileUntil reconciles until done returns true. Unlike [chaos.Stage.Build], it ignores failed steps.
 func reconcileUntil(t *testing.T, s *chaos.Stage, manifest string, done func(reconcile.Result) bool) {
 	t.Helper()
 	ticker := time.NewTicker(150 * time.Millisecond)
@@ -172,17 +172,17 @@ func reconcileUntil(t *testing.T, s *chaos.Stage, manifest string, done func(rec
 			return
 		}
 		if s.Region.Now().After(deadline) || len(r.Planned.Plan.Forbidden()) > 0 {
-			t.Fatalf("stuck: %s (%v)", r.Report.Reason(), err)
+			t.Fatalf("reconciling timed out or the plan was refused: %s (error: %v)", r.Report.Reason(), err)
 		}
 	}
 }
 
-// converge also checks that both etcd clusters have three members that serve.
+// converge reconciles until the cluster has converged, and checks that both etcd clusters have three serving members.
 func converge(t *testing.T, s *chaos.Stage, manifest string) {
 	t.Helper()
 	reconcileUntil(t, s, manifest, func(r reconcile.Result) bool { return r.Status.Converged })
-	if all := members(t, s); len(all["main"]) != 3 || len(all["events"]) != 3 {
-		t.Fatalf("the members that serve are %v", all)
+	if all := servingMembers(t, s); len(all["main"]) != 3 || len(all["events"]) != 3 {
+		t.Fatalf("serving members = %v; want three in each etcd cluster", all)
 	}
 }
 
@@ -195,9 +195,9 @@ func connect(t *testing.T, s *chaos.Stage, etcd, member string) *clientv3.Client
 	return client
 }
 
-// members are the ids of those that answer a linearizable request, in a cluster of three. [chaos.Stage.Members] looks for a
-// member in the zone of its name.
-func members(t *testing.T, s *chaos.Stage) map[string]map[string]uint64 {
+// servingMembers returns the IDs of the members that answer a linearizable request and list three members.
+// [chaos.Stage.Members] cannot be used, because it expects each member in the zone that it is named after.
+func servingMembers(t *testing.T, s *chaos.Stage) map[string]map[string]uint64 {
 	t.Helper()
 	all := map[string]map[string]uint64{"main": {}, "events": {}}
 	for etcd, ids := range all {
@@ -215,8 +215,8 @@ func members(t *testing.T, s *chaos.Stage) map[string]map[string]uint64 {
 	return all
 }
 
-// replaced lists the serving members that have another id than before, as "main/a", sorted.
-func replaced(before, after map[string]map[string]uint64) (names []string) {
+// replacedMembers returns the sorted names, such as "main/a", of the members whose ID has changed.
+func replacedMembers(before, after map[string]map[string]uint64) (names []string) {
 	for _, etcd := range slices.Sorted(maps.Keys(after)) {
 		for _, name := range slices.Sorted(maps.Keys(after[etcd])) {
 			if after[etcd][name] != before[etcd][name] {
@@ -249,7 +249,7 @@ func countVolumes(s *chaos.Stage) (inUse, retired int) {
 	return inUse, retired
 }
 
-func wantVolumes(t *testing.T, s *chaos.Stage, want int) {
+func checkVolumes(t *testing.T, s *chaos.Stage, want int) {
 	t.Helper()
 	if inUse, retired := countVolumes(s); inUse != 6 || retired != want {
 		t.Errorf("%d etcd volumes are in use and %d are retired; want 6 and %d", inUse, retired, want)

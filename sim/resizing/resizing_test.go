@@ -40,7 +40,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// One control plane lives through all of it: each part begins where the one before it ended.
+// The subtests share one control plane. Each continues from the state that the previous one left.
 func TestAControlPlane(t *testing.T) {
 	t.Parallel()
 	testprocess.Schedule(t)
@@ -49,38 +49,38 @@ func TestAControlPlane(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(s.Close)
-	commit(t, s, "a")
-	end := s.Write(context.WithoutCancel(t.Context()))
+	resizeTo(t, s, "a")
+	stopWriter := s.Write(context.WithoutCancel(t.Context()))
 	ok := t.Run("grows from one control-plane node to three, and to five", func(t *testing.T) {
-		commit(t, s, "abc")
-		commit(t, s, "abcde")
-	}) && t.Run("does not shrink", func(t *testing.T) { shrink(t, s) }) &&
-		t.Run("takes a member in anew whose volume was lost, when somebody asks for that", func(t *testing.T) { loseVolume(t, s) })
-	written, err := end()
+		resizeTo(t, s, "abc")
+		resizeTo(t, s, "abcde")
+	}) && t.Run("does not shrink", func(t *testing.T) { checkShrinkIsRefused(t, s) }) &&
+		t.Run("takes a member in anew whose volume was lost, when somebody asks for that", func(t *testing.T) { replaceLostVolume(t, s) })
+	written, err := stopWriter()
 	if ok && (err != nil || written == 0) {
-		t.Errorf("%d writes: %v", written, err)
+		t.Errorf("got %d acknowledged writes and error %v, want some writes and no error", written, err)
 	}
 }
 
-// commit wants the control-plane nodes to be what a manifest says, and each of them in both etcd clusters.
-func commit(t *testing.T, s *chaos.Stage, masters string) {
+// resizeTo reconciles to one control-plane node for each zone letter, and checks that each is a member of both etcd clusters.
+func resizeTo(t *testing.T, s *chaos.Stage, letters string) {
 	t.Helper()
-	build(t, s, chaos.Masters(masters), masters)
+	buildAndCheckMembers(t, s, chaos.Masters(letters), letters)
 }
 
-func build(t *testing.T, s *chaos.Stage, manifest, masters string) {
+func buildAndCheckMembers(t *testing.T, s *chaos.Stage, manifest, letters string) {
 	t.Helper()
 	if err := s.Build(t.Context(), manifest); err != nil {
 		t.Fatal(err)
 	}
 	for etcd, members := range s.Members(t.Context()) {
-		if len(members) != len(masters) {
-			t.Fatalf("etcd %s has the members %v, and the control-plane nodes are %s", etcd, members, masters)
+		if len(members) != len(letters) {
+			t.Fatalf("etcd %s has the members %v, want one for each letter of %q", etcd, members, letters)
 		}
 	}
 }
 
-func shrink(t *testing.T, s *chaos.Stage) {
+func checkShrinkIsRefused(t *testing.T, s *chaos.Stage) {
 	var mu sync.Mutex
 	var changes []string
 	s.Region.SetIntercept(func(c awssim.Call) awssim.Fate {
@@ -89,7 +89,7 @@ func shrink(t *testing.T, s *chaos.Stage) {
 		switch {
 		case !c.Mutating:
 		case c.Operation == "PutObject" && !bytes.Contains(c.Body, []byte("memberCount")): // Quorate's lease and state
-		case bytes.Contains(c.Body, []byte(url.QueryEscape(topology.TagUnhealthy))): // repairs go on, and note a missed probe
+		case bytes.Contains(c.Body, []byte(url.QueryEscape(topology.TagUnhealthy))): // repairs continue, and tag an instance that missed a probe
 		default:
 			changes = append(changes, c.Operation+" "+string(c.Body))
 		}
@@ -104,14 +104,14 @@ func shrink(t *testing.T, s *chaos.Stage) {
 		return c.Effect == diff.Forbid && strings.Contains(c.Reason.String(), "etcd-manager removes members at random")
 	})
 	if !refused || r.Status.Converged {
-		t.Errorf("it is not refused: %s", r.Report.Reason())
+		t.Errorf("shrinking the control plane was not refused: %s", r.Report.Reason())
 	}
 	if len(changes) > 0 {
-		t.Errorf("it changed something all the same: %v", changes)
+		t.Errorf("got mutating calls %v, want none for a refused plan", changes)
 	}
 }
 
-func loseVolume(t *testing.T, s *chaos.Stage) {
+func replaceLostVolume(t *testing.T, s *chaos.Stage) {
 	before := s.Members(t.Context())["main"]["b"]
 	clients, err := s.Clients(t.Context())
 	if err != nil {
@@ -143,11 +143,11 @@ func loseVolume(t *testing.T, s *chaos.Stage) {
 	s.Region.RebootInstance(instances[at].ID)
 	r, err := s.Reconcile(t.Context(), chaos.Masters("abcde"))
 	if forbidden := r.Planned.Plan.Forbidden(); err != nil || len(forbidden) != 1 || !strings.Contains(forbidden[0].Reason.String(), lost) {
-		t.Fatalf("nobody asked for another volume (%v), and what is refused is %v", err, forbidden)
+		t.Fatalf("got error %v and refused changes %v, want no error and one refusal that names the lost volume", err, forbidden)
 	}
-	consent := r.Planned.Confirmations()[0].Line()
-	build(t, s, strings.Replace(chaos.Masters("abcde"), "\nmetadata:\n", "\nmetadata:\n  annotations: {"+consent+"}\n", 1), "abcde")
+	confirmation := r.Planned.Confirmations()[0].Line()
+	buildAndCheckMembers(t, s, strings.Replace(chaos.Masters("abcde"), "\nmetadata:\n", "\nmetadata:\n  annotations: {"+confirmation+"}\n", 1), "abcde")
 	if after := s.Members(t.Context())["main"]["b"]; after == before {
-		t.Errorf("member b is %x as before", after)
+		t.Errorf("member b still has the ID %x, want a new one", after)
 	}
 }

@@ -9,40 +9,38 @@ import (
 )
 
 const (
-	// The octets that Reserve hands out lie beyond those of private IPv4 ranges, which
-	// the zero Network uses.
+	// Reserve uses second octets in this range. The zero Network keeps the second octet of a VPC, which is usually lower.
 	firstReserved, lastReserved = 101, 254
-	// reservedPort is where a reservation listens, on an address no instance gets: AWS
-	// keeps the last address of every subnet for itself.
+	// reservedPort is the port on which a reservation listens. No instance has the reservation's address, because AWS reserves
+	// the last address of every subnet.
 	reservedPort = 9
 )
 
-// Reserve finds a network that nobody else on this computer has reserved, so that
-// tests of several processes do not meet on one address. It is the caller's until
-// release is called or the process ends.
+// Reserve reserves a network that no other process on this host has reserved, so that concurrent tests do not use the same
+// addresses. The reservation lasts until release is called or the process exits.
 func Reserve() (n Network, release func(), err error) {
 	if runtime.GOOS != "linux" {
 		return n, nil, errors.New("the simulated region needs Linux, where every address of 127.0.0.0/8 is this computer's")
 	}
 	for octet := byte(firstReserved); octet <= lastReserved; octet++ {
-		if release, err = claim(octet); err == nil {
+		if release, err = reserveOctet(octet); err == nil {
 			return Network{Octet: octet}, release, nil
 		}
 	}
 	return Network{}, nil, fmt.Errorf("every simulated network of this computer is taken: %w", err)
 }
 
-// ReserveUsual reserves the zero Network, where instances have the addresses that people expect, or another one if
-// somebody has that.
+// ReserveUsual reserves the zero Network, whose loopback addresses are predictable. If that is taken, it reserves another
+// network.
 func ReserveUsual() (n Network, release func(), err error) {
-	if release, err = claim(0); err == nil {
+	if release, err = reserveOctet(0); err == nil {
 		return Network{}, release, nil
 	}
 	return Reserve()
 }
 
-func claim(octet byte) (release func(), err error) {
-	at := netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, octet, 255, 255}), reservedPort+lowPorts)
+func reserveOctet(octet byte) (release func(), err error) {
+	at := netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, octet, 255, 255}), reservedPort+privilegedPortOffset)
 	listener, err := net.Listen("tcp", at.String())
 	if err != nil {
 		return nil, err

@@ -12,22 +12,21 @@ import (
 	"net/netip"
 )
 
-// lowPorts is what is added to ports an ordinary user may not bind (below 1024).
-const lowPorts = 10000
+// privilegedPortOffset is added to ports below 1024, which an unprivileged user cannot bind.
+const privilegedPortOffset = 10000
 
 // Network maps simulated addresses to loopback addresses.
 //
-// The zero value keeps the second octet, so that two VPCs 172.20.0.0/16 and 172.21.0.0/16 stay
-// apart. A non-zero Octet replaces it, so that test processes running side by side do not collide;
-// such a network holds one /16.
+// The zero value keeps the second octet, so that the VPCs 172.20.0.0/16 and 172.21.0.0/16 do not overlap. A non-zero Octet
+// replaces it, so that concurrent test processes do not collide. Such a network holds only one /16.
 type Network struct {
 	Octet byte
-	// Real says that this process is where the addresses are those of instances, and nothing has to be mapped.
+	// Real disables the mapping. It is set if this process can reach the addresses of instances directly.
 	Real bool
 }
 
-// Addr gives the loopback address and port of a simulated one. Addresses that are not private IPv4
-// addresses (10/8, 172.16/12, 192.168/16) are outside the simulation and come back unchanged.
+// Addr returns the loopback address and port for a simulated one. Anything other than a private IPv4 address (10/8, 172.16/12,
+// 192.168/16) is outside the simulation, and is returned unchanged.
 func (n Network) Addr(simulated netip.AddrPort) netip.AddrPort {
 	ip := simulated.Addr().Unmap()
 	if n.Real || !ip.Is4() || !ip.IsPrivate() {
@@ -38,20 +37,19 @@ func (n Network) Addr(simulated netip.AddrPort) netip.AddrPort {
 	if n.Octet != 0 {
 		octets[1] = n.Octet
 	}
-	return netip.AddrPortFrom(netip.AddrFrom4(octets), port(simulated.Port()))
+	return netip.AddrPortFrom(netip.AddrFrom4(octets), mapPort(simulated.Port()))
 }
 
-// port moves privileged ports up; port 0 keeps its meaning of "any free port".
-func port(p uint16) uint16 {
+// mapPort maps a privileged port to an unprivileged one. Port 0, which means any free port, is unchanged.
+func mapPort(p uint16) uint16 {
 	if p > 0 && p < 1024 {
-		return p + lowPorts
+		return p + privilegedPortOffset
 	}
 	return p
 }
 
-// DialContext connects to a simulated address ("172.20.1.5:443"); names and addresses outside the
-// simulation are dialled as they are. Its signature is that of net.Dialer.DialContext, for
-// http.Transport, grpc.WithContextDialer and their like.
+// DialContext connects to a simulated address, such as "172.20.1.5:443". Host names and addresses outside the simulation are
+// dialed unchanged. It has the signature of net.Dialer.DialContext, so that clients such as http.Transport can use it.
 func (n Network) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
 	var d net.Dialer
 	return d.DialContext(ctx, network, n.translate(address))
@@ -65,7 +63,7 @@ func (n Network) translate(address string) string {
 	return n.Addr(simulated).String()
 }
 
-// Listen listens (TCP) where dialers looking for the simulated address will arrive.
+// Listen listens for TCP connections to the simulated address.
 func (n Network) Listen(ctx context.Context, simulated netip.AddrPort) (net.Listener, error) {
 	var c net.ListenConfig
 	l, err := c.Listen(ctx, "tcp", n.Addr(simulated).String())

@@ -60,6 +60,6 @@ func TestDialerFindsTheListenerOfASimulatedAddress(t *testing.T) {
 	defer conn.Close()
 	got, err := io.ReadAll(conn)
 	if err != nil || string(got) != "hello" {
-		t.Errorf("read %q, %v", got, err)
+		t.Errorf("read %q, %v; want hello and no error", got, err)
 	}
 }

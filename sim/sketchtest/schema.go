@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/sim/testprocess"
 )
 
-// Schema asks the default kops about fields, whatever version is named.
+// Schema returns a function that gets the schema from the default kops, regardless of the requested version.
 func Schema(t testing.TB) desired.SchemaFunc {
 	t.Helper()
 	binary := kopsbin.Binary{Path: testprocess.Kops(t), Version: kopsbin.DefaultVersion, Digest: "default"}

@@ -16,36 +16,36 @@ import (
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
 )
 
-// Kops is kops as far as manifests tell what it makes: what instances boot from is left out, and so is the state store.
+// Kops renders only what follows from the manifests. It omits the boot configuration of instances and the state store.
 type Kops struct{ *rendering.Renderer }
 
-// shared is made before any test begins: one that plays with time could not share what another one made.
+// shared is created before any test starts, because a test in a synctest bubble cannot use a renderer that another test created.
 var shared = Kops{rendering.New(rendertest.Config())}
 
-// New is the one beside the other programs in bin.
+// New returns the shared Kops, which runs bin/kops/kops. It builds that program if necessary.
 func New(t testing.TB) Kops {
 	t.Helper()
 	testprocess.Kops(t)
 	return shared
 }
 
-// Sketch gives a cluster what kops puts on AWS for it.
+// Sketch returns the cluster with the AWS resources that kops would create for it.
 func (k Kops) Sketch(ctx context.Context, c desired.Cluster) (desired.Cluster, error) {
 	return bootfiles.Sketch(ctx, k.Renderer, c, bootfiles.PlaceholderAccount)
 }
 
-// Complete has no more to add.
+// Complete returns the same cluster as Sketch, and the state unchanged.
 func (k Kops) Complete(ctx context.Context, c desired.Cluster, state actual.State) (desired.Cluster, actual.State, error) {
 	c, err := k.Sketch(ctx, c)
 	return c, state, err
 }
 
-// Cluster is that of a manifest without errors.
+// Cluster returns the desired cluster of a manifest. It fails the test unless the manifest defines exactly one valid cluster.
 func Cluster(t testing.TB, manifest string) desired.Cluster {
 	t.Helper()
 	clusters, problems := desired.Build([]desired.File{{Name: "cluster.yaml", Data: []byte(manifest)}})
 	if len(clusters) != 1 {
-		t.Fatalf("the manifest is of %d clusters: %v", len(clusters), problems)
+		t.Fatalf("the manifest defines %d clusters, want 1; problems: %v", len(clusters), problems)
 	}
 	c, err := New(t).Sketch(t.Context(), clusters[0])
 	if err != nil {

@@ -22,71 +22,69 @@ import (
 type Dial func(ctx context.Context, network, address string) (net.Conn, error)
 
 const (
-	version        = 5
-	noAuth         = 0
-	noneAcceptable = 0xff
-	connect        = 1
-	ipv4, name     = 1, 3
-	ipv6           = 4
+	version             = 5
+	noAuth              = 0
+	noAcceptableMethods = 0xff
+	connect             = 1
+	ipv4, domainName    = 1, 3
+	ipv6                = 4
 
-	succeeded, unreachable, commandUnknown, addressUnknown = 0, 4, 7, 8
+	succeeded, hostUnreachable, commandNotSupported, addressTypeNotSupported = 0, 4, 7, 8
 
-	handshakeLimit = 10 * time.Second
+	handshakeTimeout = 10 * time.Second
 )
 
-// Listen serves on an address until stop is called, which ends all connections. It
-// returns the address it listens on.
-func Listen(address string, dial Dial) (on string, stop func(), err error) {
+// Listen serves on an address until stop is called, which closes all connections. It returns the address that it listens on.
+func Listen(address string, dial Dial) (listenAddress string, stop func(), err error) {
 	listener, err := net.Listen("tcp", address)
 	if err != nil {
 		return "", nil, fmt.Errorf("SOCKS5 proxy: %w", err)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	var open sync.WaitGroup
-	open.Go(func() {
+	var running sync.WaitGroup
+	running.Go(func() {
 		for {
 			client, err := listener.Accept()
 			if err != nil {
 				return
 			}
-			open.Go(func() { serve(ctx, client, dial) })
+			running.Go(func() { serve(ctx, client, dial) })
 		}
 	})
 	return listener.Addr().String(), func() {
 		cancel()
 		_ = listener.Close()
-		open.Wait()
+		running.Wait()
 	}, nil
 }
 
-// serve handles one client. What goes wrong concerns nobody but that client, who sees
-// its connection end.
+// serve handles one client. On any error, it closes the client's connection and reports nothing else.
 func serve(ctx context.Context, client net.Conn, dial Dial) {
 	defer client.Close()
-	unhook := context.AfterFunc(ctx, func() { _ = client.Close() })
-	defer unhook()
-	_ = client.SetDeadline(time.Now().Add(handshakeLimit))
+	stopClosingClient := context.AfterFunc(ctx, func() { _ = client.Close() })
+	defer stopClosingClient()
+	_ = client.SetDeadline(time.Now().Add(handshakeTimeout))
 	address, err := handshake(client)
 	if err != nil {
 		return
 	}
 	target, err := dial(ctx, "tcp", address)
 	if err != nil {
-		_ = reply(client, unreachable)
+		_ = writeReply(client, hostUnreachable)
 		return
 	}
 	defer target.Close()
-	unhookTarget := context.AfterFunc(ctx, func() { _ = target.Close() })
-	defer unhookTarget()
-	if reply(client, succeeded) != nil {
+	stopClosingTarget := context.AfterFunc(ctx, func() { _ = target.Close() })
+	defer stopClosingTarget()
+	if writeReply(client, succeeded) != nil {
 		return
 	}
 	_ = client.SetDeadline(time.Time{})
-	join(client, target)
+	relay(client, target)
 }
 
-// join copies both ways until one side ends.
-func join(a, b net.Conn) {
+// relay copies data in both directions until one side closes.
+func relay(a, b net.Conn) {
 	var both sync.WaitGroup
 	for _, pair := range [][2]net.Conn{{a, b}, {b, a}} {
 		both.Go(func() {
@@ -98,7 +96,7 @@ func join(a, b net.Conn) {
 	both.Wait()
 }
 
-// handshake agrees on no authentication and reads where the client wants to go.
+// handshake negotiates the method "no authentication", and returns the address that the client requests.
 func handshake(client net.Conn) (string, error) {
 	var head [2]byte
 	if _, err := io.ReadFull(client, head[:]); err != nil {
@@ -112,26 +110,26 @@ func handshake(client net.Conn) (string, error) {
 		return "", err
 	}
 	if !bytes.Contains(methods, []byte{noAuth}) {
-		_, _ = client.Write([]byte{version, noneAcceptable})
+		_, _ = client.Write([]byte{version, noAcceptableMethods})
 		return "", errors.New("no method in common")
 	}
 	if _, err := client.Write([]byte{version, noAuth}); err != nil {
 		return "", err
 	}
-	return request(client)
+	return readRequest(client)
 }
 
-func request(client net.Conn) (string, error) {
+func readRequest(client net.Conn) (string, error) {
 	var head [4]byte // version, command, reserved, address type
 	if _, err := io.ReadFull(client, head[:]); err != nil {
 		return "", err
 	}
 	if head[1] != connect {
-		return "", errors.Join(errors.New("not CONNECT"), reply(client, commandUnknown))
+		return "", errors.Join(errors.New("not CONNECT"), writeReply(client, commandNotSupported))
 	}
-	host, err := destination(client, head[3])
+	host, err := readHost(client, head[3])
 	if err != nil {
-		return "", errors.Join(err, reply(client, addressUnknown))
+		return "", errors.Join(err, writeReply(client, addressTypeNotSupported))
 	}
 	var port [2]byte
 	if _, err := io.ReadFull(client, port[:]); err != nil {
@@ -140,9 +138,9 @@ func request(client net.Conn) (string, error) {
 	return net.JoinHostPort(host, strconv.Itoa(int(binary.BigEndian.Uint16(port[:])))), nil
 }
 
-func destination(client net.Conn, kind byte) (string, error) {
+func readHost(client net.Conn, kind byte) (string, error) {
 	size := map[byte]int{ipv4: 4, ipv6: 16}[kind]
-	if kind == name {
+	if kind == domainName {
 		var length [1]byte
 		if _, err := io.ReadFull(client, length[:]); err != nil {
 			return "", err
@@ -156,16 +154,15 @@ func destination(client net.Conn, kind byte) (string, error) {
 	if _, err := io.ReadFull(client, raw); err != nil {
 		return "", err
 	}
-	if kind == name {
+	if kind == domainName {
 		return string(raw), nil
 	}
 	address, _ := netip.AddrFromSlice(raw)
 	return address.String(), nil
 }
 
-// reply answers with a code; the bound address that RFC 1928 has in it is of no use
-// to a CONNECT client, and is sent as zeros.
-func reply(client net.Conn, code byte) error {
+// writeReply sends a reply code. The reply's bound address (RFC 1928) is all zeros, because a CONNECT client does not use it.
+func writeReply(client net.Conn, code byte) error {
 	_, err := client.Write([]byte{version, code, 0, ipv4, 0, 0, 0, 0, 0, 0})
 	return err
 }

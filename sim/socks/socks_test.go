@@ -10,8 +10,8 @@ import (
 	"golang.org/x/net/proxy"
 )
 
-// echo listens and sends back what it gets.
-func echo(t *testing.T) string {
+// startEchoServer starts a TCP echo server and returns its address.
+func startEchoServer(t *testing.T) string {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -33,14 +33,14 @@ func echo(t *testing.T) string {
 	return listener.Addr().String()
 }
 
-func through(t *testing.T, dial Dial) proxy.Dialer {
+func startProxy(t *testing.T, dial Dial) proxy.Dialer {
 	t.Helper()
-	on, stop, err := Listen("127.0.0.1:0", dial)
+	proxyAddress, stop, err := Listen("127.0.0.1:0", dial)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(stop)
-	d, err := proxy.SOCKS5("tcp", on, nil, proxy.Direct)
+	d, err := proxy.SOCKS5("tcp", proxyAddress, nil, proxy.Direct)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -48,11 +48,11 @@ func through(t *testing.T, dial Dial) proxy.Dialer {
 }
 
 func TestNamesAndAddressesReachTheDialer(t *testing.T) {
-	target := echo(t)
+	target := startEchoServer(t)
 	for _, want := range []string{"172.20.32.5:4001", "etcd-a.internal.ha.example.com:4001", "[fd00::1]:443"} {
-		var asked string
-		d := through(t, func(ctx context.Context, network, address string) (net.Conn, error) {
-			asked = address
+		var dialed string
+		d := startProxy(t, func(ctx context.Context, network, address string) (net.Conn, error) {
+			dialed = address
 			return (&net.Dialer{}).DialContext(ctx, network, target)
 		})
 		c, err := d.Dial("tcp", want)
@@ -64,37 +64,37 @@ func TestNamesAndAddressesReachTheDialer(t *testing.T) {
 		}
 		got := make([]byte, 5)
 		if _, err := io.ReadFull(c, got); err != nil || string(got) != "hello" {
-			t.Errorf("%s: read %q, %v", want, got, err)
+			t.Errorf("%s: read %q, %v; want hello and no error", want, got, err)
 		}
-		if asked != want {
-			t.Errorf("the dialer was asked for %s, want %s", asked, want)
+		if dialed != want {
+			t.Errorf("dialed %s, want %s", dialed, want)
 		}
 		_ = c.Close()
 	}
 }
 
 func TestWhatCannotBeReachedIsRefused(t *testing.T) {
-	d := through(t, func(context.Context, string, string) (net.Conn, error) { return nil, errors.New("no such instance") })
+	d := startProxy(t, func(context.Context, string, string) (net.Conn, error) { return nil, errors.New("no such instance") })
 	if c, err := d.Dial("tcp", "172.20.32.5:4001"); err == nil {
 		_ = c.Close()
-		t.Error("a connection to nowhere was accepted")
+		t.Error("Dial succeeded for an unreachable target, want an error")
 	}
 }
 
 func TestWhoDoesNotSpeakSOCKS5IsHungUpOn(t *testing.T) {
-	on, stop, err := Listen("127.0.0.1:0", nil)
+	proxyAddress, stop, err := Listen("127.0.0.1:0", nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer stop()
-	c, err := net.Dial("tcp", on)
+	c, err := net.Dial("tcp", proxyAddress)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if _, err := c.Write([]byte("GET / HTTP/1.1\r\n\r\n")); err != nil {
 		t.Fatal(err)
 	}
-	if answer, _ := io.ReadAll(c); len(answer) > 2 {
-		t.Errorf("got %q", answer)
+	if response, _ := io.ReadAll(c); len(response) > 2 {
+		t.Errorf("got the response %q, want at most 2 bytes before the connection is closed", response)
 	}
 }

@@ -2,7 +2,7 @@ package standalone
 
 import "github.com/spf13/cobra"
 
-// Command is quorate sim.
+// Command returns the command quorate sim.
 func Command() *cobra.Command {
 	var s Simulation
 	c := &cobra.Command{
@@ -38,7 +38,7 @@ it does not name comes up again:
 	f.StringVar(&s.EtcdLog, "etcd-log", "", "file to log to what the etcd-managers of all instances do")
 	f.DurationVar(&s.Latency, "latency", 0, "time added to every call, e.g. 30ms")
 	f.Float64Var(&s.Speed, "speed", 20, "speed of the simulation, as a multiple of real time")
-	faultFlags(c, &s.Faults)
+	addFaultFlags(c, &s.Faults)
 	f.StringSliceVar(&s.Domains, "hosted-zone", []string{"example.com"}, "public hosted zone to create at startup; may be repeated")
 	f.Uint64Var(&s.Seed, "seed", 0, "seed for resource IDs, to make them reproducible (default random)")
 	f.StringSliceVar(&s.Policies, "iam-policy", nil, "enforce the IAM policies in this file, as iam-policy prints them, and those of assumed roles; may be repeated (default: every caller may do everything)")
@@ -48,7 +48,7 @@ it does not name comes up again:
 	return c
 }
 
-func faultFlags(c *cobra.Command, f *Faults) {
+func addFaultFlags(c *cobra.Command, f *Faults) {
 	set := c.Flags()
 	set.StringSliceVar(&f.Deny, "deny", nil, "actions to deny as IAM does, e.g. ec2:CreateVpc or iam:*")
 	set.IntVar(&f.Throttle, "throttle", 0, "throttle every n-th call")

@@ -13,19 +13,19 @@ import (
 	"github.com/quorate/quorate/sim/kopsnode"
 )
 
-// Paths beside [FaultsPath] that are no AWS calls.
+// The simulator's control paths, in addition to [FaultsPath]. They are not part of any AWS API.
 const (
-	// agePath takes a POST with the parameters id, of an instance, and by, a duration. It moves the launch time
-	// that far into the past, so that a user need not wait for a time limit.
+	// agePath takes a POST with the parameters id (an instance ID) and by (a duration). It moves the instance's launch time
+	// that far into the past, so that a user need not wait for a timeout.
 	agePath = "/_age"
-	// ChannelPath has the kops channel that the region publishes. PUT replaces it.
+	// ChannelPath serves the kops channel that the region publishes. PUT replaces it.
 	ChannelPath = "/_channel"
-	// callsPath lists how often each AWS operation was called (GET), or starts counting anew (DELETE).
+	// callsPath lists how often each AWS operation was called (GET), or resets the counts (DELETE).
 	callsPath = "/_calls"
 	// SavePath takes a POST, which writes the region into its folder. A region that starts in a copy of that folder continues
 	// from there. Stop this one before copying, so that its volumes no longer change.
 	SavePath = "/_save"
-	// kubernetesPath, followed by a cluster's name, leads to its Kubernetes API without a certificate.
+	// kubernetesPath, followed by a cluster's name, serves the cluster's Kubernetes API without authentication.
 	kubernetesPath = "/_kubernetes/"
 )
 

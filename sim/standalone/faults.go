@@ -16,40 +16,40 @@ import (
 	"github.com/quorate/quorate/sim/kopsnode"
 )
 
-// FaultsPath is where the switches of a served region are read (GET) and set (PUT). No
-// AWS call can mean it: those are posted, and no bucket's name begins with an underscore.
+// FaultsPath is where a region's faults are read (GET) and set (PUT). It cannot conflict with an AWS API: those calls use POST,
+// and no bucket name begins with an underscore.
 const FaultsPath = "/_faults"
 
-// Faults are what goes wrong in a simulated region. The zero value is a good day.
+// Faults are the faults to inject into a simulated region. The zero value injects none.
 type Faults struct {
 	Deny         []string `json:"deny"`         // actions that IAM denies, such as ec2:CreateVpc or iam:*
 	Throttle     int      `json:"throttle"`     // every n-th call is throttled
-	ServerErrors int      `json:"serverErrors"` // every n-th call ends in AWS's internal error
-	LoseAnswers  int      `json:"loseAnswers"`  // every n-th changing call takes effect and is not answered
+	ServerErrors int      `json:"serverErrors"` // every n-th call fails with an internal error
+	LoseAnswers  int      `json:"loseAnswers"`  // every n-th mutating call takes effect but gets no response
 	RefuseKeys   bool     `json:"refuseKeys"`   // no credentials are accepted
 	ZonesDown    []string `json:"zonesDown"`
 	Unoffered    []string `json:"unoffered"`  // types that a zone does not have, such as m5.large@us-east-1b
 	Unbootable   []string `json:"unbootable"` // types whose new instances run, but never boot
-	// Quotas are the account's, by the codes of Service Quotas; AWS's defaults where none is said.
+	// Quotas are the account's quotas, by Service Quotas code. Other quotas have AWS's defaults.
 	Quotas map[string]int64 `json:"quotas"`
-	Stale  metav1.Duration  `json:"stale"` // how old reads are, at AWS's own pace
+	Stale  metav1.Duration  `json:"stale"` // how stale reads are, in simulated time
 	// These are the fields of [awssim.Traits].
 	IAMLag         metav1.Duration `json:"iamLag"`
 	InterfaceLag   metav1.Duration `json:"interfaceLag"`
 	SCPs           []string        `json:"scps"`
 	ForeignBuckets []string        `json:"foreignBuckets"`
 	ALBAddresses   int             `json:"albAddresses"`
-	// Faults are those of nodes, pods and addons. Their JSON keys are at the same level as the others.
+	// Faults has the faults of nodes, pods and addons. Their JSON keys are at the same level as the others.
 	kopsnode.Faults
-	// Catalog has newer images and instance types, likewise.
+	// Catalog has newer images and instance types. Its JSON keys are also at the top level.
 	awssim.Catalog
 
 	// BlockTransfers makes every transfer of etcd leadership time out.
 	BlockTransfers bool `json:"blockTransfers,omitempty"`
 }
 
-// check refuses what could never take effect.
-func (f *Faults) check(zones []string) error {
+// validate rejects faults that could never take effect.
+func (f *Faults) validate(zones []string) error {
 	for _, action := range f.Deny {
 		_, err := path.Match(action, "")
 		if service, operation, ok := strings.Cut(action, ":"); err != nil || !ok || service == "" || operation == "" {
@@ -90,7 +90,7 @@ func (f *Faults) traits() awssim.Traits {
 	return t
 }
 
-// intercept decides the fate of calls, the gravest fault first.
+// intercept decides the outcome of a call. If several faults apply, the most severe one wins.
 func (f *Faults) intercept(c awssim.Call) awssim.Fate {
 	nth := func(n int) bool { return n > 0 && c.N%n == 0 }
 	switch {
@@ -109,38 +109,38 @@ func (f *Faults) intercept(c awssim.Call) awssim.Fate {
 }
 
 func (f *Faults) denies(c awssim.Call) bool {
-	return slices.ContainsFunc(f.Deny, func(pattern string) bool { return covers(pattern, c) })
+	return slices.ContainsFunc(f.Deny, func(pattern string) bool { return matchesAction(pattern, c) })
 }
 
-// covers matches as IAM does: * and ? are wildcards, and case does not count.
-func covers(pattern string, c awssim.Call) bool {
+// matchesAction reports whether an IAM action pattern matches a call. As in IAM, * and ? are wildcards, and case is ignored.
+func matchesAction(pattern string, c awssim.Call) bool {
 	matches, err := path.Match(strings.ToLower(pattern), strings.ToLower(c.Service+":"+c.Operation))
 	return err == nil && matches
 }
 
-// switchboard sets the faults of one region, from the flags at first and over HTTP later.
-type switchboard struct {
+// faultInjector sets the faults of one region, initially from the flags and later over HTTP.
+type faultInjector struct {
 	region *awssim.Region
 	nodes  *kopsnode.Nodes
 	zones  []string
 	// blockTransfers is the path of [kopsnode.Config.BlockTransfers].
 	blockTransfers string
 
-	mu  sync.Mutex
-	now Faults
+	mu      sync.Mutex
+	current Faults
 }
 
 // set replaces all faults. Zones that are no longer down come up again.
-func (s *switchboard) set(f Faults) error {
-	if err := f.check(s.zones); err != nil {
+func (s *faultInjector) set(f Faults) error {
+	if err := f.validate(s.zones); err != nil {
 		return err
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if err := switchFile(s.blockTransfers, f.BlockTransfers); err != nil {
+	if err := setFlagFile(s.blockTransfers, f.BlockTransfers); err != nil {
 		return err
 	}
-	s.now = f
+	s.current = f
 	s.nodes.SetFaults(f.Faults)
 	s.region.SetCatalog(f.Catalog)
 	s.region.SetIntercept(f.intercept)
@@ -156,7 +156,7 @@ func (s *switchboard) set(f Faults) error {
 		quotas[code] = float64(value)
 	}
 	s.region.SetQuotas(quotas)
-	s.region.SetUnoffered(f.offers()...)
+	s.region.SetUnoffered(f.unavailableOffers()...)
 	s.region.SetBoots(func(l awssim.Launch) bool { return !slices.Contains(f.Unbootable, l.Type) })
 	for _, zone := range s.zones {
 		if slices.Contains(f.ZonesDown, zone) {
@@ -168,16 +168,16 @@ func (s *switchboard) set(f Faults) error {
 	return nil
 }
 
-// switchFile creates or removes an empty file.
-func switchFile(name string, on bool) error {
+// setFlagFile creates or removes an empty file.
+func setFlagFile(name string, on bool) error {
 	if on {
 		return os.WriteFile(name, nil, 0o600)
 	}
 	return os.RemoveAll(name)
 }
 
-// ServeHTTP shows the faults, and sets them to the ones of a PUT: what it leaves out is healed.
-func (s *switchboard) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+// ServeHTTP responds with the current faults. A PUT first replaces them, which clears any fault that it omits.
+func (s *faultInjector) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch r.Method {
 	case http.MethodGet:
 	case http.MethodPut:
@@ -199,13 +199,13 @@ func (s *switchboard) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	w.Header().Set("Content-Type", "application/json")
-	answer := json.NewEncoder(w)
-	answer.SetIndent("", "  ")
-	_ = answer.Encode(s.now) // it fails if who asked has gone
+	encoder := json.NewEncoder(w)
+	encoder.SetIndent("", "  ")
+	_ = encoder.Encode(s.current) // fails if the client has disconnected
 }
 
-// offers are the types that zones do not have.
-func (f *Faults) offers() []awssim.Offer {
+// unavailableOffers parses Unoffered into pairs of instance type and zone.
+func (f *Faults) unavailableOffers() []awssim.Offer {
 	var list []awssim.Offer
 	for _, offer := range f.Unoffered {
 		name, zone, _ := strings.Cut(offer, "@")

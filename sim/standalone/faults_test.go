@@ -12,11 +12,11 @@ import (
 
 func TestFaultsHaveTheFateThatAWSWouldGiveThem(t *testing.T) {
 	create := awssim.Call{Service: "ec2", Operation: "CreateVpc", Mutating: true, N: 6}
-	look := awssim.Call{Service: "ec2", Operation: "DescribeVpcs", N: 6}
+	describe := awssim.Call{Service: "ec2", Operation: "DescribeVpcs", N: 6}
 	cases := []struct {
-		name         string
-		faults       Faults
-		create, look awssim.Fate
+		name             string
+		faults           Faults
+		create, describe awssim.Fate
 	}{
 		{"a good day", Faults{}, awssim.Proceed, awssim.Proceed},
 		{"one action denied", Faults{Deny: []string{"ec2:CreateVpc"}}, awssim.Deny, awssim.Proceed},
@@ -31,21 +31,21 @@ func TestFaultsHaveTheFateThatAWSWouldGiveThem(t *testing.T) {
 	for _, tc := range cases {
 		t.Run(tc.name, func(t *testing.T) {
 			if got := tc.faults.intercept(create); got != tc.create {
-				t.Errorf("CreateVpc: fate %d, want %d", got, tc.create)
+				t.Errorf("CreateVpc: outcome = %d, want %d", got, tc.create)
 			}
-			if got := tc.faults.intercept(look); got != tc.look {
-				t.Errorf("DescribeVpcs: fate %d, want %d", got, tc.look)
+			if got := tc.faults.intercept(describe); got != tc.describe {
+				t.Errorf("DescribeVpcs: outcome = %d, want %d", got, tc.describe)
 			}
 		})
 	}
 }
 
 func TestFaultsAreSetAndReadOverHTTP(t *testing.T) {
-	s := &switchboard{region: awssim.New(awssim.Config{}), nodes: &kopsnode.Nodes{}, zones: []string{"us-east-1a", "us-east-1b"}}
+	s := &faultInjector{region: awssim.New(awssim.Config{}), nodes: &kopsnode.Nodes{}, zones: []string{"us-east-1a", "us-east-1b"}}
 	cases := []struct {
 		name, method, body string
 		code               int
-		says               string
+		wantBody           string
 	}{
 		{"none at first", http.MethodGet, "", http.StatusOK, `"throttle": 0`},
 		{"set", http.MethodPut, `{"throttle": 3, "stale": "5s", "zonesDown": ["us-east-1b"]}`, http.StatusOK, `"stale": "5s"`},
@@ -60,10 +60,10 @@ func TestFaultsAreSetAndReadOverHTTP(t *testing.T) {
 		{"another method", http.MethodPost, `{}`, http.StatusMethodNotAllowed, "use GET or PUT"},
 	}
 	for _, tc := range cases {
-		answer := httptest.NewRecorder()
-		s.ServeHTTP(answer, httptest.NewRequest(tc.method, FaultsPath, strings.NewReader(tc.body)))
-		if answer.Code != tc.code || !strings.Contains(answer.Body.String(), tc.says) {
-			t.Errorf("%s: %d %s", tc.name, answer.Code, answer.Body)
+		response := httptest.NewRecorder()
+		s.ServeHTTP(response, httptest.NewRequest(tc.method, FaultsPath, strings.NewReader(tc.body)))
+		if response.Code != tc.code || !strings.Contains(response.Body.String(), tc.wantBody) {
+			t.Errorf("%s: unexpected response: %d %s", tc.name, response.Code, response.Body)
 		}
 	}
 }

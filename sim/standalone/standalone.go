@@ -26,31 +26,33 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// etcdHeartbeat is the longest that etcd allows with its election timeout of a second. Heartbeats are most of what an idle member does.
+// etcdHeartbeat is the longest interval that etcd allows with an election timeout of one second. Heartbeats are most of the
+// work of an idle member.
 const etcdHeartbeat = 200 * time.Millisecond
 
-// A Simulation is one simulated region, served alone.
+// A Simulation configures one standalone simulated region.
 type Simulation struct {
-	// Listen is the address of AWS's APIs. Socks is that of the proxy to the instances; empty for none.
+	// Listen is the address of the AWS APIs. Socks is the address of the proxy to the instances; empty disables the proxy.
 	Listen, Socks string
-	// Region is its name, and Account its number; empty means 123456789012.
+	// Region is the region's name. Account is the account ID; empty means 123456789012.
 	Region, Account string
-	// Dir has the volumes; empty means a temporary folder.
+	// Dir is the folder for volumes; empty means a temporary folder.
 	Dir string
-	// EtcdLog is a file for what the etcd-managers do; empty discards it.
+	// EtcdLog is the log file of the etcd-managers; empty discards the log.
 	EtcdLog string
-	// Zones are the region's a, b and c if there are none. Domains are public hosted zones, and Policies files of IAM policies to enforce.
+	// Zones defaults to the region's zones a, b and c. Domains are the public hosted zones and Buckets the S3 buckets to
+	// create. Policies are files with IAM policies to enforce.
 	Zones, Domains, Buckets, Policies []string
 	// Users are IAM users, each with its name as its access key.
 	Users []string
-	// Network is reserved if it is zero.
+	// Network is the loopback network of the instances. If it is zero, Start reserves one.
 	Network simnet.Network
-	// Latency is added to every call. Speed is how many times faster than AWS the region works.
+	// Latency is added to every call. Speed is how many times faster than real time the region runs.
 	Latency time.Duration
 	Speed   float64
-	// Seed makes the same ids again; zero makes others each time.
+	// Seed makes resource IDs reproducible; zero means random IDs.
 	Seed uint64
-	// Faults are those at the start; see [FaultsPath].
+	// Faults are the initial faults. See [FaultsPath].
 	Faults Faults
 }
 
@@ -59,7 +61,8 @@ type Running struct {
 	Region  *awssim.Region
 	Nodes   *kopsnode.Nodes
 	Network simnet.Network
-	// URL is for AWS_ENDPOINT_URL. Proxy leads to the instances, as in socks5://127.0.0.1:4567; empty if there is none.
+	// URL is the value for AWS_ENDPOINT_URL. Proxy is the URL of the proxy to the instances, such as socks5://127.0.0.1:4567,
+	// or empty if there is none.
 	URL, Proxy string
 
 	cleanups []func()
@@ -67,11 +70,11 @@ type Running struct {
 	channel atomic.Pointer[[]byte]
 	// blockTransfers is the file that switches [Faults.BlockTransfers] on for the etcd members, which are other processes.
 	blockTransfers string
-	// savedRegion is the file of [SavePath].
+	// savedRegion is the file that a POST to [SavePath] writes.
 	savedRegion string
 }
 
-// Run serves until ctx ends, and says on out where.
+// Run prints the region's addresses to out, and serves until ctx ends.
 func (s Simulation) Run(ctx context.Context, out io.Writer) error {
 	r, err := s.Start()
 	if err != nil {
@@ -143,7 +146,7 @@ func (s Simulation) createRegion(r *Running) (err error) {
 	return nil
 }
 
-// createAccount adds what an account has before its first cluster.
+// createAccount creates the buckets, users and hosted zones that exist before the first cluster, and enforces the IAM policies.
 func (s Simulation) createAccount(r *Running) error {
 	for _, name := range s.Buckets {
 		r.Region.AddBucket(name)
@@ -156,11 +159,11 @@ func (s Simulation) createAccount(r *Running) error {
 			return fmt.Errorf("--hosted-zone %s: %w", domain, err)
 		}
 	}
-	return s.enforce(r.Region)
+	return s.enforcePolicies(r.Region)
 }
 
-// enforce holds callers to the policies of all files together.
-func (s Simulation) enforce(region *awssim.Region) error {
+// enforcePolicies restricts callers to the combined IAM policies of all files.
+func (s Simulation) enforcePolicies(region *awssim.Region) error {
 	var all []byte
 	for _, name := range s.Policies {
 		policies, err := os.ReadFile(name)
@@ -175,8 +178,8 @@ func (s Simulation) enforce(region *awssim.Region) error {
 	return region.Enforce(all)
 }
 
-// byName connects with instances, also by the names that load balancers and hosted zones give.
-func byName(region *awssim.Region, nodes *kopsnode.Nodes, instances simnet.Network) func(ctx context.Context, network, address string) (net.Conn, error) {
+// resolvingDialer returns a dial function for instances that also resolves the names of load balancers and DNS records.
+func resolvingDialer(region *awssim.Region, nodes *kopsnode.Nodes, instances simnet.Network) func(ctx context.Context, network, address string) (net.Conn, error) {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		if host, port, err := net.SplitHostPort(address); err == nil {
 			found := region.LookupHost(host)
@@ -193,21 +196,21 @@ func byName(region *awssim.Region, nodes *kopsnode.Nodes, instances simnet.Netwo
 	}
 }
 
-// serve answers AWS's calls, and beside them the simulator's own paths and what instances download.
+// serve starts the server for the AWS APIs, the simulator's control paths and the kops assets. It also starts the proxy.
 func (s Simulation) serve(r *Running) error {
-	switches := &switchboard{region: r.Region, nodes: r.Nodes, zones: s.Zones, blockTransfers: r.blockTransfers}
-	if err := switches.set(s.Faults); err != nil {
+	injector := &faultInjector{region: r.Region, nodes: r.Nodes, zones: s.Zones, blockTransfers: r.blockTransfers}
+	if err := injector.set(s.Faults); err != nil {
 		return err
 	}
 	listener, err := net.Listen("tcp", s.Listen)
 	if err != nil {
 		return fmt.Errorf("serve the simulated region: %w", err)
 	}
-	// Not a ServeMux: it would tidy the paths, and those of AWS are not ours to tidy.
+	// A ServeMux would clean the paths, but AWS paths must be passed on unchanged.
 	route := http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 		switch path := req.URL.Path; {
 		case path == FaultsPath:
-			switches.ServeHTTP(w, req)
+			injector.ServeHTTP(w, req)
 		case path == callsPath:
 			r.serveCalls(w, req)
 		case path == SavePath:
@@ -230,7 +233,7 @@ func (s Simulation) serve(r *Running) error {
 	if s.Socks == "" {
 		return nil
 	}
-	address, stop, err := socks.Listen(s.Socks, byName(r.Region, r.Nodes, r.Network))
+	address, stop, err := socks.Listen(s.Socks, resolvingDialer(r.Region, r.Nodes, r.Network))
 	if err != nil {
 		return err
 	}

@@ -16,15 +16,15 @@ import (
 	"github.com/quorate/quorate/sync/state"
 )
 
-// Session keeps its documents only in dir.
+// Session returns a session that stores its documents only in dir.
 func Session(t testing.TB, dir string) *state.Session {
 	session := state.NewSession(t.Context(), state.SessionConfig{CacheDir: dir, Log: slog.New(slog.DiscardHandler)})
 	t.Cleanup(session.Close)
 	return session
 }
 
-// Document opens a document that is kept only in file, as those of a plan-only service are. Opening the same file again
-// is a restart.
+// Document opens a document that is stored only in file, like the documents of a plan-only service. Opening the same file again
+// simulates a restart.
 func Document(t testing.TB, file string) *state.Document {
 	t.Helper()
 	d, err := Session(t, filepath.Dir(file)).Open(filepath.Base(file))
@@ -34,14 +34,14 @@ func Document(t testing.TB, file string) *state.Document {
 	return d
 }
 
-// Bucket is [kopsstore.Notes] in memory, with the conditional writes of S3. The zero value is an empty bucket.
+// Bucket is an in-memory [kopsstore.Notes] with the conditional writes of S3. The zero value is an empty bucket.
 type Bucket struct {
 	mu       sync.Mutex
 	objects  map[string][]byte
 	requests int
 }
 
-// Requests counts the calls so far.
+// Requests returns the number of calls so far.
 func (b *Bucket) Requests() int {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -13,11 +13,10 @@ import (
 	"testing"
 )
 
-// told is how many of the last bytes of a server's output are shown of a test that failed.
-const told = 4 << 10
+// outputTailBytes is how much of the end of a server's output is logged when a test fails.
+const outputTailBytes = 4 << 10
 
-// Run starts the program. It is killed when the test ends, also if the test itself is killed, and what it
-// said is shown if the test failed.
+// Run starts the program, and kills it when the test ends or the test process dies. Its output is logged if the test failed.
 func Run(t testing.TB, program *exec.Cmd) {
 	t.Helper()
 	var output bytes.Buffer
@@ -33,13 +32,13 @@ func Run(t testing.TB, program *exec.Cmd) {
 		_ = program.Process.Kill() // it may have died already
 		_ = program.Wait()
 		if t.Failed() {
-			t.Logf("%s said:\n%s", filepath.Base(program.Path), output.Bytes()[max(0, output.Len()-told):])
+			t.Logf("%s said:\n%s", filepath.Base(program.Path), output.Bytes()[max(0, output.Len()-outputTailBytes):])
 		}
 	})
 }
 
-// FreePort is one of loopback that nobody listens on. Another process may take it before the server does: a
-// server that can tell which port it got should choose for itself.
+// FreePort returns an unused loopback port. Another process may take the port before the server does, so let a server choose its
+// own port if it can report it.
 func FreePort(t testing.TB) int {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")

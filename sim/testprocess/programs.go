@@ -13,7 +13,7 @@ import (
 	"testing"
 )
 
-// Root returns the checkout that the test runs in.
+// Root returns the root directory of the checkout that the test runs in.
 var Root = sync.OnceValue(func() string {
 	dir, _ := os.Getwd()
 	for ; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
@@ -24,10 +24,10 @@ var Root = sync.OnceValue(func() string {
 	return ""
 })
 
-// Path returns where a program below bin is, whether or not it exists.
+// Path returns the path of a program in bin, whether or not it exists.
 func Path(program string) string { return filepath.Join(Root(), "bin", program) }
 
-// Require returns the path of a program below bin that only the higher tiers use. It fails the test if the program is missing.
+// Require returns the path of a program in bin that only the higher test tiers use. It fails the test if the program is missing.
 func Require(t testing.TB, program string) string {
 	t.Helper()
 	if _, err := os.Stat(Path(program)); err != nil {
@@ -36,7 +36,7 @@ func Require(t testing.TB, program string) string {
 	return Path(program)
 }
 
-// KopsProgram is the default kops, below bin.
+// KopsProgram is the path of the default kops, relative to bin.
 const KopsProgram = "kops/kops"
 
 // Kops returns the path of the default kops, and builds it if it is missing.
@@ -57,8 +57,8 @@ var buildKops = sync.OnceValue(func() error {
 	})
 })
 
-// Quorate returns the folder with quorate and quorate-sim, built from the present source. $QUORATE_BINARIES names a folder
-// that has them already.
+// Quorate builds quorate and quorate-sim from the current source, and returns their directory. If $QUORATE_BINARIES is set, it
+// returns that directory and builds nothing.
 func Quorate(t testing.TB) string {
 	t.Helper()
 	if dir := os.Getenv("QUORATE_BINARIES"); dir != "" {
@@ -75,7 +75,8 @@ var buildQuorate = sync.OnceValue(func() error {
 	return errors.Join(err, dependOnSource())
 })
 
-// dependOnSource makes go test discard a cached result when any source file changes. It only sees what the test itself reads.
+// dependOnSource reads every source directory, so that go test discards a cached result when any source file changes. go test
+// tracks only the files that the test process itself reads.
 func dependOnSource() error {
 	return filepath.WalkDir(Root(), func(_ string, entry fs.DirEntry, err error) error {
 		if err == nil && entry.IsDir() && slices.Contains([]string{".git", "bin", "dist", "node_modules"}, entry.Name()) {

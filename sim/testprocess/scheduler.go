@@ -13,11 +13,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// slotsPerCPU is measured: a cluster with real etcd members waits more than it computes. With more clusters than this,
+// slotsPerCPU was found by measurement. A cluster with real etcd members is mostly idle, but with more clusters per CPU,
 // heartbeats and leases time out.
 const slotsPerCPU = 3
 
-// Slots is how many clusters with real etcd members run on this computer at once, in the tests of all packages together.
+// Slots returns how many clusters with real etcd members may run on this host at once, across the tests of all packages.
 func Slots() int { return slotsPerCPU * runtime.NumCPU() }
 
 // Schedule waits for one of the [Slots], and holds it until the test ends. Every test that runs a cluster in real time calls it.
@@ -30,11 +30,11 @@ func Schedule(t testing.TB) {
 	t.Cleanup(release)
 }
 
-// AcquireSlot is [Schedule] for a caller that releases the slot itself. A slot is a locked file, so a test that is killed
-// releases it, too.
+// AcquireSlot is like [Schedule], but the caller releases the slot. A slot is a file lock, so it is also released if the test
+// process is killed.
 func AcquireSlot() (release func(), err error) {
 	dir := filepath.Join(os.TempDir(), fmt.Sprint("quorate-test-slots-", os.Getuid()))
-	leaveQueue, err := Lock(filepath.Join(dir, "queue")) // only the first in line polls
+	leaveQueue, err := Lock(filepath.Join(dir, "queue")) // only the first waiter polls
 	if err != nil {
 		return nil, err
 	}

@@ -124,7 +124,7 @@ func TestTheLifecycleCommandWritesOnlyWhatItHasRead(t *testing.T) {
 	command := formatLifecycleCommand(kopsstore.Versioning{Bucket: "state", Prefix: "a'`b/.quorate/", HasRules: true})
 	run := func(get string) string {
 		stub := `aws() { case $2 in get-*) ` + get + `;; put-*) printf 'put %s' "$6";; esac; }; `
-		out, _ := exec.CommandContext(t.Context(), "sh", "-c", stub+command).CombinedOutput() // the output tells
+		out, _ := exec.CommandContext(t.Context(), "sh", "-c", stub+command).CombinedOutput() // only the output is checked
 		return string(out)
 	}
 	want := "put {Rules:[Rules,`" + `[{"Status":"Enabled","Filter":{"Prefix":"a\u0027\u0060b/.quorate/"},"NoncurrentVersionExpiration":{"NoncurrentDays":7}}]` + "`][]}"
@@ -132,6 +132,6 @@ func TestTheLifecycleCommandWritesOnlyWhatItHasRead(t *testing.T) {
 		t.Errorf("with an aws that returns its query:\ngot  %s\nwant %s", got, want)
 	}
 	if got := run("return 1"); got != "" {
-		t.Errorf("after a failed read: %s", got)
+		t.Errorf("output after a failed read = %s, want no put", got)
 	}
 }

@@ -14,8 +14,9 @@ import (
 	"github.com/quorate/quorate/sim/kubetest"
 )
 
-// member is a port that takes whom the authority signed for, as a member of etcd does, and tells their names.
-func member(t *testing.T, authority kubetest.Authority) (address string, callers <-chan string) {
+// startFakeEtcdMember accepts one TLS connection and, like etcd, requires a client certificate that the authority signed. It
+// sends the certificate's common name to callers.
+func startFakeEtcdMember(t *testing.T, authority kubetest.Authority) (address string, callers <-chan string) {
 	t.Helper()
 	pair, err := tls.LoadX509KeyPair(authority.Serving(t, t.TempDir()))
 	if err != nil {
@@ -45,7 +46,7 @@ func member(t *testing.T, authority kubetest.Authority) (address string, callers
 func TestEtcdIsReachedThroughKubernetesWithTheKeyInTheStateStoreOnlyWhenAllowed(t *testing.T) {
 	authority := kubetest.NewAuthority(t)
 	region := stateBucket(t, map[string]string{"pki/private/etcd-clients-ca/keyset.yaml": string(authority.Keyset(true))})
-	address, callers := member(t, authority)
+	address, callers := startFakeEtcdMember(t, authority)
 	api, _ := kubetest.MasterAPI{Instances: []string{"i-a"}, Ports: func(pod, port string) (net.Conn, error) {
 		if pod != "etcd-manager-main-i-a" || port != "4001" {
 			return nil, errors.New("connection refused")
@@ -67,7 +68,7 @@ func TestEtcdIsReachedThroughKubernetesWithTheKeyInTheStateStoreOnlyWhenAllowed(
 		t.Fatal(err)
 	}
 	if p, err := r.newEtcdProber(t.Context(), cluster, nodes); err != nil || p.TLS != nil || p.Forward != nil || len(region.Calls()) > 0 {
-		t.Fatalf("nobody allowed it: %+v, %v, %v", p, err, region.Calls())
+		t.Fatalf("without UseKeys: prober = %+v, error = %v, AWS calls = %v; want no TLS, no forwarding and no calls", p, err, region.Calls())
 	}
 	r.cfg.UseKeys = true
 	p, err := r.newEtcdProber(t.Context(), cluster, nodes)
@@ -85,11 +86,11 @@ func TestEtcdIsReachedThroughKubernetesWithTheKeyInTheStateStoreOnlyWhenAllowed(
 		t.Fatal(err)
 	}
 	if name := <-callers; name != "quorate" {
-		t.Errorf("%s called", name)
+		t.Errorf("client certificate name = %s, want quorate", name)
 	}
-	for _, call := range region.Calls() { // with a kubeconfig, the key of Kubernetes stays closed
+	for _, call := range region.Calls() { // with a kubeconfig, the Kubernetes CA key is not read
 		if call.Count != 1 || call.Operation != "GetBucketLocation" && call.Operation != "GetObject" {
-			t.Errorf("%d calls of %s", call.Count, call.Operation)
+			t.Errorf("got %d calls of %s, want only GetBucketLocation and GetObject, once each", call.Count, call.Operation)
 		}
 	}
 }

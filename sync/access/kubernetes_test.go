@@ -22,7 +22,7 @@ import (
 	"github.com/quorate/quorate/sync/state"
 )
 
-// exampleCluster is the cluster of the examples.
+// exampleCluster returns the cluster of the HA example.
 func exampleCluster(t *testing.T) desired.Cluster {
 	t.Helper()
 	clusters, problems := desired.Build([]desired.File{{Name: "cluster.yaml", Data: examples.HA}})
@@ -32,7 +32,7 @@ func exampleCluster(t *testing.T) desired.Cluster {
 	return clusters[0]
 }
 
-// stateBucket is the bucket of the example's manifest with these objects in the cluster's folder.
+// stateBucket starts a simulated region with the example's state bucket, and puts the objects in the cluster's folder.
 func stateBucket(t *testing.T, objects map[string]string) *awssim.Region {
 	t.Helper()
 	region := awssim.New(awssim.Config{})
@@ -66,20 +66,20 @@ func TestAKeyThatIsNotMadeYetOpensNothing(t *testing.T) {
 	stateBucket(t, nil)
 	r := New(Config{UseKeys: true, RequireKeys: true})
 	if k, err := r.openKubernetes(t.Context(), exampleCluster(t)); k != nil || err != nil {
-		t.Errorf("got %v, %v", k, err)
+		t.Errorf("got %v, %v; want no client and no error", k, err)
 	}
 }
 
 func TestAKeyThatMayNotBeReadIsOneClearSentence(t *testing.T) {
 	region := stateBucket(t, nil)
 	for _, c := range []struct {
-		fate awssim.Fate
-		want string
+		outcome awssim.Fate
+		want    string
 	}{
 		{awssim.Deny, "--keys-from-state: AWS denied s3:GetBucketLocation: "},
 		{awssim.BadKeys, "AWS does not accept the credentials: "},
 	} {
-		region.SetIntercept(func(awssim.Call) awssim.Fate { return c.fate })
+		region.SetIntercept(func(awssim.Call) awssim.Fate { return c.outcome })
 		r := New(Config{UseKeys: true, RequireKeys: true})
 		k, err := r.openKubernetes(t.Context(), exampleCluster(t))
 		if k != nil || err == nil || !strings.HasPrefix(err.Error(), c.want) {
@@ -88,20 +88,20 @@ func TestAKeyThatMayNotBeReadIsOneClearSentence(t *testing.T) {
 	}
 }
 
-// A role that may not open keys is no failure of a command that opens them by itself.
+// If the user did not ask for the keys, a role that is denied access to them does not fail the command.
 func TestKeysThatNoUserAskedForMayBeDenied(t *testing.T) {
 	region := stateBucket(t, nil)
 	region.SetIntercept(func(awssim.Call) awssim.Fate { return awssim.Deny })
 	r := New(Config{UseKeys: true})
 	if k, err := r.openKubernetes(t.Context(), exampleCluster(t)); k != nil || err != nil {
-		t.Errorf("Kubernetes: %v, %v", k, err)
+		t.Errorf("Kubernetes: got %v, %v; want no client and no error", k, err)
 	}
 	if p, err := r.newEtcdProber(t.Context(), exampleCluster(t), nil); p.TLS != nil || err != nil {
-		t.Errorf("etcd: %v, %v", p.TLS, err)
+		t.Errorf("etcd: got %v, %v; want no TLS configuration and no error", p.TLS, err)
 	}
 }
 
-// writeKubeconfig writes a file whose contexts lead to servers of their names.
+// writeKubeconfig writes a kubeconfig in which each context points to a server of the same name.
 func writeKubeconfig(t *testing.T, path, current string, contexts ...string) {
 	t.Helper()
 	config := clientcmdapi.Config{CurrentContext: current, Clusters: map[string]*clientcmdapi.Cluster{}, Contexts: map[string]*clientcmdapi.Context{}}
@@ -125,7 +125,7 @@ func TestAKubeconfigIsAFileWithAContextOrAFolderWithAFileForEachCluster(t *testi
 	writeKubeconfig(t, filepath.Join(folder, "b.example.com.yaml"), "other", "b.example.com", "other")
 	for _, c := range []struct{ path, cluster, host string }{
 		{file, "a.example.com", "https://a.example.com"},
-		{file, "b.example.com", ""}, // whose current context is somebody else's
+		{file, "b.example.com", ""}, // the current context belongs to another cluster
 		{folder, "a.example.com", "https://other"},
 		{folder, "b.example.com", "https://b.example.com"},
 		{folder, "c.example.com", ""},
@@ -144,20 +144,20 @@ func TestAKubeconfigIsAFileWithAContextOrAFolderWithAFileForEachCluster(t *testi
 	r := New(Config{Kubeconfig: folder})
 	writeKubeconfig(t, filepath.Join(folder, "a.example.com"), "moved", "moved")
 	if config, err := r.loadKubeconfig("a.example.com"); err != nil || config.Host != "https://moved" {
-		t.Errorf("a secret that changed: %v, %v", config, err)
+		t.Errorf("after the file changed: got %v, %v; want the new server", config, err)
 	}
 	if err := os.WriteFile(filepath.Join(folder, "d.example.com"), []byte("{"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := r.loadKubeconfig("d.example.com"); err == nil {
-		t.Error("a broken file counts as no file")
+		t.Error("loadKubeconfig accepted a malformed file, want an error")
 	}
 }
 
-// oneHost answers only for one host and port.
-type oneHost string
+// singleHostTransport fails every request except those to one host and port.
+type singleHostTransport string
 
-func (h oneHost) RoundTrip(r *http.Request) (*http.Response, error) {
+func (h singleHostTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if r.URL.Host != string(h) {
 		return nil, errors.New("no such host")
 	}
@@ -166,16 +166,16 @@ func (h oneHost) RoundTrip(r *http.Request) (*http.Response, error) {
 
 func TestDuringAChangeTheAPIIsReachedWhereItRuns(t *testing.T) {
 	cluster := exampleCluster(t)
-	wanted, old := cluster.Settings().APIEndpoint, desired.APIEndpoint{API: "old.example.com", LoadBalancerClass: "Network", SSLCertificate: "arn"}
+	current, old := cluster.Settings().APIEndpoint, desired.APIEndpoint{API: "old.example.com", LoadBalancerClass: "Network", SSLCertificate: "arn"}
 	for name, c := range map[string]struct {
-		accepted      desired.APIEndpoint
-		previous      *desired.APIEndpoint
-		answers, want string
+		accepted        desired.APIEndpoint
+		previous        *desired.APIEndpoint
+		reachable, want string
 	}{
-		"no change":                  {wanted, nil, "old.example.com:8443", "api.ha.example.com"},
+		"no change":                  {current, nil, "old.example.com:8443", "api.ha.example.com"},
 		"the change is not approved": {old, nil, "old.example.com:8443", "old.example.com:8443"},
-		"it is being applied":        {wanted, &old, "old.example.com:8443", "old.example.com:8443"},
-		"the old endpoint is gone":   {wanted, &old, "api.ha.example.com", "api.ha.example.com"},
+		"it is being applied":        {current, &old, "old.example.com:8443", "old.example.com:8443"},
+		"the old endpoint is gone":   {current, &old, "api.ha.example.com", "api.ha.example.com"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			stateBucket(t, nil)
@@ -194,8 +194,8 @@ func TestDuringAChangeTheAPIIsReachedWhereItRuns(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got := firstReachableServer(t.Context(), oneHost(c.answers), servers); got != "https://"+c.want {
-				t.Errorf("of %v it takes %s", servers, got)
+			if got := firstReachableServer(t.Context(), singleHostTransport(c.reachable), servers); got != "https://"+c.want {
+				t.Errorf("chose the wrong server of %v: %s", servers, got)
 			}
 		})
 	}

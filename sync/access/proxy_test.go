@@ -67,7 +67,7 @@ func TestTheMostSpecificProxyIsUsed(t *testing.T) {
 			if strings.Contains(name, "kubeconfig") {
 				config, err := p.loadKubeconfig("a.example.com")
 				if err != nil || config.Proxy == nil {
-					t.Fatalf("the kubeconfig gives no proxy: %v", err)
+					t.Fatalf("the loaded kubeconfig has no proxy (error: %v)", err)
 				}
 				proxy = config.Proxy
 			}
@@ -88,13 +88,13 @@ func TestAnInvalidProxyIsRejectedWithoutItsPassword(t *testing.T) {
 		_, kubeconfigErr := New(Config{Kubeconfig: writeProxyKubeconfig(t, address)}).loadKubeconfig("a.example.com")
 		for _, err := range []error{new(Config).SetProxy(address), new(Config).SetProxy("a.example.com=" + address), kubeconfigErr} {
 			if err == nil || strings.Contains(err.Error(), "hush") {
-				t.Errorf("%s: %v", address, err)
+				t.Errorf("%s: error = %v, want one without the password", address, err)
 			}
 		}
 	}
 }
 
-// startHTTPProxy connects each client that knows the password to the target, whichever host it asks for.
+// startHTTPProxy starts a proxy that connects every authenticated client to target, whichever host the client requests.
 func startHTTPProxy(t *testing.T, target string) (url string, tunnels *atomic.Int32) {
 	t.Helper()
 	tunnels = new(atomic.Int32)

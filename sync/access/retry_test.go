@@ -14,7 +14,7 @@ import (
 )
 
 func TestAnUnavailableAPIServerIsNotRetriedForLong(t *testing.T) {
-	for name, answer := range map[string]func(http.ResponseWriter){
+	for name, respond := range map[string]func(http.ResponseWriter){
 		"it closes the connection": func(http.ResponseWriter) { panic(http.ErrAbortHandler) },
 		"it asks to come back": func(w http.ResponseWriter) {
 			w.Header().Set("Retry-After", "1")
@@ -22,11 +22,11 @@ func TestAnUnavailableAPIServerIsNotRetriedForLong(t *testing.T) {
 		},
 	} {
 		var requests atomic.Int32
-		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { requests.Add(1); answer(w) }))
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { requests.Add(1); respond(w) }))
 		t.Cleanup(server.Close)
 		client := kubernetes.NewForConfigOrDie(&rest.Config{Host: server.URL, Transport: quickRetryTransport{http.DefaultTransport}})
 		if _, err := client.CoreV1().Nodes().List(t.Context(), metav1.ListOptions{}); err == nil || requests.Load() > maxAttempts {
-			t.Errorf("%s: %d requests, error %v", name, requests.Load(), err)
+			t.Errorf("%s: got %d requests and error %v, want an error within maxAttempts", name, requests.Load(), err)
 		}
 	}
 }
@@ -45,7 +45,7 @@ func TestOnlyAMergePatchIsRepeatedAfterALostConnection(t *testing.T) {
 		t.Cleanup(server.Close)
 		client := kubernetes.NewForConfigOrDie(&rest.Config{Host: server.URL, Transport: quickRetryTransport{http.DefaultTransport}})
 		if _, err := client.CoreV1().Nodes().Patch(t.Context(), "node", kind, []byte(patch), metav1.PatchOptions{}); (err == nil) != repeated {
-			t.Errorf("%s: %d requests, error %v", kind, requests.Load(), err)
+			t.Errorf("%s: got %d requests and error %v, want only a merge patch to be retried", kind, requests.Load(), err)
 		}
 	}
 }

@@ -28,7 +28,7 @@ func TestUpgradesAreRememberedOverARestart(t *testing.T) {
 		edited       bool
 	}{{7, "pushed", "later", false}, {7, "rebased", "proposed", false}, {7, "amended", "other", true}, {8, "any", "other", false}} {
 		if s.IsEditedUpgrade(c.number, c.head, c.digest) != c.edited {
-			t.Errorf("%+v", c)
+			t.Errorf("IsEditedUpgrade returned the wrong result for %+v", c)
 		}
 	}
 }

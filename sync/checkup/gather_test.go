@@ -29,27 +29,27 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// silent are sources of which only AWS's plan answers.
-func silent(f Facts) Sources {
-	no := errors.New("nobody answers")
+// failingSources returns sources that all fail, except for Plan.
+func failingSources(f Facts) Sources {
+	errFailed := errors.New("nobody answers")
 	return Sources{
 		Plan: func(context.Context, desired.Cluster) (reconcile.Planned, error) {
 			return reconcile.Planned{Cluster: f.Cluster, State: f.State, Plan: f.Plan}, nil
 		},
 		Advise: func(context.Context, apply.Input) (controlplane.Status, []repair.Advice, error) {
-			return controlplane.Status{}, nil, no
+			return controlplane.Status{}, nil, errFailed
 		},
-		Groups:    func(context.Context, string) ([]vitals.Group, error) { return nil, no },
-		Holder:    func(context.Context, desired.Cluster) (Holder, error) { return Holder{}, no },
-		Snapshots: func(context.Context, []string) ([]vitals.Snapshot, error) { return nil, no },
-		Backups:   func(context.Context, desired.Settings) ([]backups.Status, error) { return nil, no },
-		Authority: func(context.Context, desired.Cluster) ([]*x509.Certificate, error) { return nil, no },
-		Dial:      func(context.Context, string, string) (net.Conn, error) { return nil, no },
-		Now:       func() time.Time { return moment },
+		Groups:    func(context.Context, string) ([]vitals.Group, error) { return nil, errFailed },
+		Holder:    func(context.Context, desired.Cluster) (Holder, error) { return Holder{}, errFailed },
+		Snapshots: func(context.Context, []string) ([]vitals.Snapshot, error) { return nil, errFailed },
+		Backups:   func(context.Context, desired.Settings) ([]backups.Status, error) { return nil, errFailed },
+		Authority: func(context.Context, desired.Cluster) ([]*x509.Certificate, error) { return nil, errFailed },
+		Dial:      func(context.Context, string, string) (net.Conn, error) { return nil, errFailed },
+		Now:       func() time.Time { return testTime },
 	}
 }
 
-// withEtcd gives the facts a file that says where etcd keeps its backups, and a volume.
+// withEtcd adds a backup store and an etcd volume to the facts.
 func withEtcd(t *testing.T, f Facts) Facts {
 	t.Helper()
 	volume := topology.Volume{Name: "a.etcd-main", EtcdCluster: "main", Ownership: topology.Owned}
@@ -61,28 +61,28 @@ func withEtcd(t *testing.T, f Facts) Facts {
 }
 
 func TestWhatGetsNoAnswerIsUnknownAndNeverOK(t *testing.T) {
-	f := withEtcd(t, healthy(t))
-	got, err := silent(f).Gather(t.Context(), f.Cluster)
+	f := withEtcd(t, healthyFacts(t))
+	got, err := failingSources(f).Gather(t.Context(), f.Cluster)
 	if err != nil {
 		t.Fatal(err)
 	}
 	r := RunChecks(got)
 	for _, finding := range r.Findings {
-		if finding.Severity == OK && !slices.Contains([]string{"manifest", "dns", drainsCheck}, finding.Check) { // these need no answer
-			t.Errorf("ok without an answer: %+v", finding)
+		if finding.Severity == OK && !slices.Contains([]string{"manifest", "dns", drainsCheck}, finding.Check) { // these need no other source
+			t.Errorf("finding is OK although its source failed: %+v", finding)
 		}
 	}
 	if r.Healthy || r.Count(Unknown) < 8 {
-		t.Errorf("%d unknown: %v", r.Count(Unknown), told(r))
+		t.Errorf("got %d unknown findings, want at least 8 and an unhealthy cluster: %v", r.Count(Unknown), problemLines(r))
 	}
 }
 
 func TestChecksThatAreLeftOutAskNothing(t *testing.T) {
-	f := healthy(t)
-	s := Sources{Plan: silent(f).Plan, Now: silent(f).Now} // whoever asks anything else panics
+	f := healthyFacts(t)
+	s := Sources{Plan: failingSources(f).Plan, Now: failingSources(f).Now} // any other source is nil, and panics if it is called
 	got, err := s.Gather(t.Context(), f.Cluster, Checks()...)
-	if err != nil || !got.At.Equal(moment) {
-		t.Errorf("%v, %v", got.At, err)
+	if err != nil || !got.At.Equal(testTime) {
+		t.Errorf("got time %v and error %v, want the test time and no error", got.At, err)
 	}
 }
 
@@ -91,40 +91,40 @@ func TestWithoutAWSThereAreNoFacts(t *testing.T) {
 		return reconcile.Planned{}, errors.New("no credentials")
 	}}
 	if _, err := s.Gather(t.Context(), desired.Cluster{}); err == nil {
-		t.Error("a cluster was judged that nobody saw")
+		t.Error("Gather succeeded although the plan failed, want an error")
 	}
 }
 
 func TestCopiesAreFoundInStoresAndSnapshots(t *testing.T) {
-	f := withEtcd(t, healthy(t))
-	s := silent(f)
+	f := withEtcd(t, healthyFacts(t))
+	s := failingSources(f)
 	s.Backups = func(_ context.Context, settings desired.Settings) ([]backups.Status, error) {
 		if url := settings.BackupStores["main"]; url != "s3://state/main" {
-			t.Errorf("listed %s", url)
+			t.Errorf("listed backups in %s, want s3://state/main", url)
 		}
-		withoutData := etcdbackup.Backup{Time: moment}
-		return []backups.Status{{Backups: []etcdbackup.Backup{{Time: moment.Add(-3 * time.Hour), Size: 1}, withoutData}}}, nil
+		withoutData := etcdbackup.Backup{Time: testTime}
+		return []backups.Status{{Backups: []etcdbackup.Backup{{Time: testTime.Add(-3 * time.Hour), Size: 1}, withoutData}}}, nil
 	}
 	s.Snapshots = func(_ context.Context, volumes []string) ([]vitals.Snapshot, error) {
 		if diff := cmp.Diff([]string{"vol-1"}, volumes); diff != "" {
 			t.Error(diff)
 		}
-		return []vitals.Snapshot{{Volume: "vol-9", Taken: moment}, {Volume: "vol-1", Taken: moment.Add(-time.Hour)}, {Volume: "vol-1", Taken: moment.AddDate(0, 0, -1)}}, nil
+		return []vitals.Snapshot{{Volume: "vol-9", Taken: testTime}, {Volume: "vol-1", Taken: testTime.Add(-time.Hour)}, {Volume: "vol-1", Taken: testTime.AddDate(0, 0, -1)}}, nil
 	}
 	got, err := s.Gather(t.Context(), f.Cluster)
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := []BackupTimes{{Etcd: "main", Store: "s3://state/main", Backup: Fact[time.Time]{Value: moment.Add(-3 * time.Hour)}, Snapshot: Fact[time.Time]{Value: moment.Add(-time.Hour)}}}
+	want := []BackupTimes{{Etcd: "main", Store: "s3://state/main", Backup: Fact[time.Time]{Value: testTime.Add(-3 * time.Hour)}, Snapshot: Fact[time.Time]{Value: testTime.Add(-time.Hour)}}}
 	if diff := cmp.Diff(want, got.Backups); diff != "" {
 		t.Error(diff)
 	}
 }
 
 func TestAReportReadsAsATable(t *testing.T) {
-	f := healthy(t)
+	f := healthyFacts(t)
 	f.ControlPlane.Value.Status.Nodes[1].FailedChecks = []condition.Condition{condition.Of(condition.VolumeNotAttached, "volume", "volume/b.etcd-main", "instance", "i-b")}
-	f.Plan.Changes = []diff.Change{{Ref: ref("nodes"), Effect: diff.Roll}}
+	f.Plan.Changes = []diff.Change{{Ref: groupRef("nodes"), Effect: diff.Roll}}
 	f.Kubernetes = Fact[Kubernetes]{Unknown: "there is no access to Kubernetes"}
 	var b strings.Builder
 	if err := WriteText(&b, RunChecks(f), func(s Severity, text string) string { return text }); err != nil {
@@ -166,38 +166,38 @@ func TestTheCertificateOfAnAPIServerIsTheOneThatItShows(t *testing.T) {
 		var d net.Dialer
 		return d.DialContext(ctx, "tcp", server.Listener.Addr().String())
 	}
-	no := errors.New("no way")
+	errRefused := errors.New("no way")
 	for name, c := range map[string]struct {
 		forward, direct error
-		asked           string
+		dialed          string
 	}{
-		"through Kubernetes, where instances let nobody in": {nil, no, "main i-a:443"},
-		"directly, where Kubernetes does not allow it":      {no, nil, "172.20.32.5:443"},
+		"through Kubernetes, where instances let nobody in": {nil, errRefused, "main i-a:443"},
+		"directly, where Kubernetes does not allow it":      {errRefused, nil, "172.20.32.5:443"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			asked := ""
+			dialed := ""
 			s := Sources{
 				Forward: func(ctx context.Context, etcd, instance string, port uint16) (net.Conn, error) {
 					if c.forward != nil {
 						return nil, c.forward
 					}
-					asked = fmt.Sprintf("%s %s:%d", etcd, instance, port)
+					dialed = fmt.Sprintf("%s %s:%d", etcd, instance, port)
 					return connect(ctx)
 				},
 				Dial: func(ctx context.Context, _, address string) (net.Conn, error) {
 					if c.direct != nil {
 						return nil, c.direct
 					}
-					asked = address
+					dialed = address
 					return connect(ctx)
 				},
 			}
-			f := healthy(t)
+			f := healthyFacts(t)
 			f.State.Instances = f.State.Instances[:1]
 			f.State.Instances[0].PrivateIP = netip.MustParseAddr("172.20.32.5")
 			got := s.gatherServingCertificates(t.Context(), f.Cluster, f.State)
-			if len(got) != 1 || !got[0].Certificate.Known() || !got[0].Certificate.Value.Equal(server.Certificate()) || asked != c.asked {
-				t.Errorf("asked %s, got %+v", asked, got)
+			if len(got) != 1 || !got[0].Certificate.Known() || !got[0].Certificate.Value.Equal(server.Certificate()) || dialed != c.dialed {
+				t.Errorf("dialed %s and got %+v, want the server's certificate over the working route", dialed, got)
 			}
 		})
 	}

@@ -39,7 +39,7 @@ type service struct {
 	name string
 	stop func()
 	term atomic.Pointer[Term]
-	// broken has the needs that fail for this service: "git", "aws", "s3", or "state" for S3 apart from the lease.
+	// broken has the dependencies that fail for this service: "git", "aws", "s3", or "state" (all of S3 except the lease).
 	broken sync.Map
 	// storeWarnings counts the log lines about an unusable state store.
 	storeWarnings atomic.Int32
@@ -53,8 +53,8 @@ func (s *service) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-func (s *service) failure(need string) error {
-	if _, broken := s.broken.Load(need); broken {
+func (s *service) failure(dependency string) error {
+	if _, broken := s.broken.Load(dependency); broken {
 		return errBroken
 	}
 	return nil
@@ -87,8 +87,8 @@ func (s *service) check(context.Context) map[string]error {
 
 func (e *election) start(name, dir string, broken ...string) *service {
 	s := &service{name: name, Notes: &e.bucket}
-	for _, need := range broken {
-		s.broken.Store(need, true)
+	for _, dependency := range broken {
+		s.broken.Store(dependency, true)
 	}
 	s.Elector = New(Config{
 		Identity: lease.Holder{Host: name}, LeaseTime: lease.DefaultDuration, Now: time.Now, StateDir: dir, OnStandby: func(string) {}, Log: slog.New(slog.NewTextHandler(s, nil)),
@@ -104,7 +104,7 @@ func (e *election) start(name, dir string, broken ...string) *service {
 	var running sync.WaitGroup
 	running.Go(func() {
 		for term := s.Await(ctx, candidacy); term != nil; term = s.Await(ctx, candidacy) {
-			e.work(s, term)
+			e.runTerm(s, term)
 			term.End(ctx)
 		}
 	})
@@ -117,7 +117,7 @@ func (e *election) start(name, dir string, broken ...string) *service {
 	return s
 }
 
-func (e *election) work(s *service, term *Term) {
+func (e *election) runTerm(s *service, term *Term) {
 	if _, err := term.State.Open("doc.json"); err != nil {
 		term.Resign(err)
 		return
@@ -145,12 +145,12 @@ func (e *election) checkOneWriter() {
 		}
 	}
 	if len(writers) > 1 {
-		e.t.Errorf("%v may write at once", writers)
+		e.t.Errorf("services %v may write at the same time, want at most one", writers)
 	}
 }
 
-// expect lets an hour go by, and compares all terms so far. Only the last leader may still be working.
-func (e *election) expect(terms ...string) {
+// expectTerms advances the clock by an hour, and checks the leaders of all terms so far. Only the last may still be active.
+func (e *election) expectTerms(terms ...string) {
 	e.t.Helper()
 	time.Sleep(time.Hour)
 	e.mu.Lock()
@@ -160,38 +160,38 @@ func (e *election) expect(terms ...string) {
 	}
 	for _, s := range e.services {
 		if s.term.Load() != nil && s.name != terms[len(terms)-1] {
-			e.t.Errorf("%s still works", s.name)
+			e.t.Errorf("%s is still active, but is not the last leader", s.name)
 		}
 	}
 }
 
-func elect(t *testing.T, test func(t *testing.T, e *election)) {
+func runElection(t *testing.T, test func(t *testing.T, e *election)) {
 	synctest.Test(t, func(t *testing.T) { test(t, &election{t: t}) })
 }
 
 func TestStandbyTakesOverWithTheLeadersState(t *testing.T) {
-	elect(t, func(t *testing.T, e *election) {
+	runElection(t, func(t *testing.T, e *election) {
 		a, b := e.start("a", t.TempDir()), e.start("b", t.TempDir())
-		e.expect("a")
+		e.expectTerms("a")
 		old, _ := a.term.Load().State.Open("doc.json")
 		if err := errors.Join(old.Save("approved"), old.Flush()); err != nil {
 			t.Fatal(err)
 		}
-		a.broken.Store("s3", true) // to others that is kill -9
+		a.broken.Store("s3", true) // to the standby, this is the same as kill -9
 		time.Sleep(30 * time.Second)
 		if b.term.Load() == nil {
-			t.Fatal("the standby does not work after 30 s")
+			t.Fatal("the standby has not taken over after 30 s")
 		}
 		a.broken.Clear()
 		if err := errors.Join(old.Save("overwritten"), old.Flush()); err == nil {
-			t.Error("the deposed leader wrote")
+			t.Error("the deposed leader's write succeeded, want an error")
 		}
-		e.expect("a", "b")
+		e.expectTerms("a", "b")
 		b.stop()
-		e.expect("a", "b", "a")
+		e.expectTerms("a", "b", "a")
 		var got string
 		if doc, err := a.term.Load().State.Open("doc.json"); err != nil || doc.Load(&got) != nil || got != "approved" {
-			t.Errorf("the state is %q, %v", got, err)
+			t.Errorf("state = %q, error = %v; want the first leader's document", got, err)
 		}
 	})
 }
@@ -212,28 +212,28 @@ func TestLeaderResignsOnlyForABetterStandby(t *testing.T) {
 		"there is no standby":           {map[string][]string{"a": {"git", "aws", "s3"}}, []string{"a"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			elect(t, func(t *testing.T, e *election) {
+			runElection(t, func(t *testing.T, e *election) {
 				for _, name := range slices.Sorted(maps.Keys(c.broken)) {
 					e.start(name, t.TempDir())
 				}
-				e.expect("a")
+				e.expectTerms("a")
 				for _, s := range e.services {
-					for _, need := range c.broken[s.name] {
-						s.broken.Store(need, true)
+					for _, dependency := range c.broken[s.name] {
+						s.broken.Store(dependency, true)
 					}
 				}
-				e.expect(c.want...)
+				e.expectTerms(c.want...)
 				for _, s := range e.services {
 					s.broken.Clear()
 				}
-				e.expect(c.want...)
+				e.expectTerms(c.want...)
 			})
 		})
 	}
 }
 
 func TestShortOutageOfTheLeaderMovesNothing(t *testing.T) {
-	elect(t, func(t *testing.T, e *election) {
+	runElection(t, func(t *testing.T, e *election) {
 		a := e.start("a", t.TempDir())
 		e.start("b", t.TempDir())
 		for range 10 {
@@ -242,16 +242,16 @@ func TestShortOutageOfTheLeaderMovesNothing(t *testing.T) {
 			a.broken.Clear()
 			time.Sleep(25 * time.Second)
 		}
-		e.expect("a")
+		e.expectTerms("a")
 	})
 }
 
 func TestALeaderWarnsOnceOfAnOutageOfS3(t *testing.T) {
-	elect(t, func(t *testing.T, e *election) {
+	runElection(t, func(t *testing.T, e *election) {
 		a := e.start("a", t.TempDir())
-		e.expect("a")
+		e.expectTerms("a")
 		a.broken.Store("s3", true)
-		e.expect("a")
+		e.expectTerms("a")
 		if n := a.storeWarnings.Load(); n != 1 {
 			t.Errorf("got %d warnings, want 1", n)
 		}
@@ -259,41 +259,41 @@ func TestALeaderWarnsOnceOfAnOutageOfS3(t *testing.T) {
 }
 
 func TestOneServiceLeadsAfterAnOutageOfS3(t *testing.T) {
-	elect(t, func(t *testing.T, e *election) {
+	runElection(t, func(t *testing.T, e *election) {
 		a, b := e.start("a", t.TempDir()), e.start("b", t.TempDir())
-		e.expect("a")
+		e.expectTerms("a")
 		a.broken.Store("s3", true)
 		b.broken.Store("s3", true)
-		e.expect("a")
+		e.expectTerms("a")
 		a.broken.Clear()
-		e.expect("a", "a")
+		e.expectTerms("a", "a")
 		b.broken.Clear()
-		e.expect("a", "a")
+		e.expectTerms("a", "a")
 	})
 }
 
 func TestRestartFindsTheLeaseWithoutGit(t *testing.T) {
-	elect(t, func(t *testing.T, e *election) {
+	runElection(t, func(t *testing.T, e *election) {
 		dir := t.TempDir()
 		e.start("first", dir).stop()
 		e.start("second", dir, "git")
-		e.expect("first", "second")
+		e.expectTerms("first", "second")
 	})
 }
 
 func TestNothingIsConfirmedWhileTheLeaderIsUnknown(t *testing.T) {
-	elect(t, func(t *testing.T, e *election) {
+	runElection(t, func(t *testing.T, e *election) {
 		a := e.start("a", t.TempDir(), "s3")
 		if _, err := a.Lease(); err == nil || !errors.Is(a.term.Load().State.Flush(), errBroken) {
-			t.Errorf("it may change clusters or confirm approvals: %v", err)
+			t.Errorf("want both Lease and Flush to fail while the leader is unknown; Lease returned %v", err)
 		}
 		a.broken.Clear()
-		e.expect("a")
+		e.expectTerms("a")
 	})
 }
 
 func TestLeaderStopsWhenItsStateWasTakenOver(t *testing.T) {
-	elect(t, func(t *testing.T, e *election) {
+	runElection(t, func(t *testing.T, e *election) {
 		term := e.start("a", t.TempDir()).term.Load()
 		doc, _ := term.State.Open("doc.json")
 		err := state.Update(t.Context(), term.store, "doc.json", func(d *map[string]any) error {
@@ -303,6 +303,6 @@ func TestLeaderStopsWhenItsStateWasTakenOver(t *testing.T) {
 		if err := errors.Join(err, doc.Save("late")); err != nil {
 			t.Fatal(err)
 		}
-		e.expect("a", "a")
+		e.expectTerms("a", "a")
 	})
 }

@@ -10,53 +10,54 @@ import (
 )
 
 func TestAStandbyForwardsWhatTheLeaderIsAsked(t *testing.T) {
-	named := func(name string) http.Handler {
+	echoHandler := func(name string) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			body, _ := io.ReadAll(r.Body)
 			fmt.Fprintf(w, "%s hears %s %s %s", name, r.Host, r.URL.Path, body)
 		})
 	}
 	var first, second Proxy
-	first.SetHandler(named("first"))
+	first.SetHandler(echoHandler("first"))
 	leader, other := httptest.NewServer(&first), httptest.NewServer(&second)
 	defer leader.Close()
 	defer other.Close()
-	ask := func(path string) string {
+	post := func(path string) string {
 		t.Helper()
 		r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, other.URL+path, strings.NewReader("a push"))
 		if err != nil {
 			t.Fatal(err)
 		}
 		r.Host = "hooks.example.com"
-		answer, err := http.DefaultClient.Do(r)
+		resp, err := http.DefaultClient.Do(r)
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer answer.Body.Close()
-		text, _ := io.ReadAll(answer.Body)
+		defer resp.Body.Close()
+		text, _ := io.ReadAll(resp.Body)
 		return strings.TrimSpace(string(text))
 	}
-	if got := ask("/platform"); got != "This service is the standby." {
-		t.Errorf("before anybody leads: %s", got)
+	if got := post("/platform"); got != "This service is the standby." {
+		t.Errorf("response before a leader is known = %s, want the standby notice", got)
 	}
-	second.SetHandler(named("second"))
+	second.SetHandler(echoHandler("second"))
 	second.forwardTo(strings.TrimPrefix(leader.URL, "http://"), "")
-	first.forwardTo(strings.TrimPrefix(other.URL, "http://"), "") // each takes the other for the leader, for a moment
+	first.forwardTo(strings.TrimPrefix(other.URL, "http://"), "") // each briefly considers the other the leader
 	for path, want := range map[string]string{"/platform": "second hears hooks.example.com /platform a push", "/healthz": "second hears hooks.example.com /healthz a push"} {
 		if path == "/platform" {
 			want = strings.Replace(want, "second", "first", 1)
 		}
-		if got := ask(path); got != want {
-			t.Errorf("%s: %s", path, got)
+		if got := post(path); got != want {
+			t.Errorf("%s: unexpected response: %s", path, got)
 		}
 	}
 	second.forwardTo("", "")
-	if got := ask("/platform"); !strings.HasPrefix(got, "second hears") {
-		t.Errorf("the new leader does not answer itself: %s", got)
+	if got := post("/platform"); !strings.HasPrefix(got, "second hears") {
+		t.Errorf("response = %s, want the new leader to respond itself", got)
 	}
 }
 
-// TestAStandbyVouchesForItsOwnHost has a leader that shows something to its own host only, which others ask.
+// The leader shows some pages only to loopback clients. With the leader's secret, a standby can forward its own loopback clients
+// as such.
 func TestAStandbyVouchesForItsOwnHost(t *testing.T) {
 	var standby Proxy
 	leader := Proxy{secret: "secret"}
@@ -77,7 +78,7 @@ func TestAStandbyVouchesForItsOwnHost(t *testing.T) {
 		r.RemoteAddr = c.from
 		standby.ServeHTTP(w, r)
 		if got := w.Body.String(); got != c.want {
-			t.Errorf("asked from %s with the pass %q, the leader takes it for asked from %s", c.from, c.secret, got)
+			t.Errorf("request from %s with secret %q: the leader saw the wrong remote address %s", c.from, c.secret, got)
 		}
 	}
 }
@@ -85,10 +86,10 @@ func TestAStandbyVouchesForItsOwnHost(t *testing.T) {
 func TestOnlyWhatOthersCanReachIsToldThem(t *testing.T) {
 	for listen, want := range map[string]string{"127.0.0.1:8081": "", "localhost:8081": "", "": "", ":0": "", "10.0.0.7:8081": "10.0.0.7:8081"} {
 		if got := advertisedAddress(t.Context(), listen); got != want {
-			t.Errorf("%s is told as %q", listen, got)
+			t.Errorf("listen address %s: unexpected advertised address %q", listen, got)
 		}
 	}
 	if got := advertisedAddress(t.Context(), ":8081"); strings.HasPrefix(got, "127.") || got != "" && !strings.HasSuffix(got, ":8081") {
-		t.Errorf("an instance is told as %q", got)
+		t.Errorf("advertised address for :8081 = %q, want none, or a non-loopback address with that port", got)
 	}
 }

@@ -22,7 +22,7 @@ import (
 	"github.com/quorate/quorate/sync/view/metrics"
 )
 
-// A scraper is a Prometheus that asks services for their metrics every minute, and keeps what they say.
+// A scraper records the metrics of services once a minute, like Prometheus.
 type scraper struct {
 	at        time.Time
 	services  []*metrics.Metrics
@@ -32,20 +32,20 @@ type scraper struct {
 func newScraper(at time.Time) *scraper {
 	s := &scraper{at: at, services: []*metrics.Metrics{metrics.New("")}}
 	s.services[0].SetLeader(true)
-	s.copied()
+	s.recordBackup()
 	return s
 }
 
-// copied says that etcd was backed up just now, and that certificates are far from their end.
-func (s *scraper) copied() {
-	s.services[0].SetBackupTime(its, "main", s.at)
-	s.services[0].SetCertificateExpiry(its, "authority", s.at.AddDate(10, 0, 0))
+// recordBackup records an etcd backup at the current time, and a certificate that is far from expiry.
+func (s *scraper) recordBackup() {
+	s.services[0].SetBackupTime(clusterName, "main", s.at)
+	s.services[0].SetCertificateExpiry(clusterName, "authority", s.at.AddDate(10, 0, 0))
 }
 
-// reconciled hears how a reconcile ended, in a service that checks for drift every ten minutes.
-func (s *scraper) reconciled(r reconcile.Result) {
+// recordResult records the result of a reconcile, for a service that checks for drift every ten minutes.
+func (s *scraper) recordResult(r reconcile.Result) {
 	if r.Status.Sync == "" {
-		r.Planned.Cluster.Name = its
+		r.Planned.Cluster.Name = clusterName
 		r.Status.Health.State = health.Healthy
 		r = r.WithStatus()
 	}
@@ -53,7 +53,7 @@ func (s *scraper) reconciled(r reconcile.Result) {
 	s.services[0].Reconciled(r.Status, time.Second, s.at, s.at.Add(10*time.Minute))
 }
 
-func (s *scraper) minute() {
+func (s *scraper) scrape() {
 	for i, m := range s.services {
 		w := httptest.NewRecorder()
 		m.Handler().ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/metrics", nil))
@@ -62,139 +62,139 @@ func (s *scraper) minute() {
 	s.at = s.at.Add(time.Minute)
 }
 
-// alerts are those of the chart that Prometheus raises on what was scraped.
-func (s *scraper) alerts(t *testing.T) []string {
+// firingAlerts returns the names of the chart's alerts that Prometheus fires for the recorded metrics.
+func (s *scraper) firingAlerts(t *testing.T) []string {
 	t.Helper()
 	firing := exec.CommandContext(t.Context(), testprocess.Require(t, "prometheus/firing"), "../../charts/quorate/rules.yaml")
 	firing.Stdin = strings.NewReader(s.recording.String())
-	said, err := firing.CombinedOutput()
+	output, err := firing.CombinedOutput()
 	if err != nil {
-		t.Fatalf("%v\n%s", err, said)
+		t.Fatalf("%v\n%s", err, output)
 	}
-	t.Logf("%s", said)
+	t.Logf("%s", output)
 	var names []string
-	for line := range strings.Lines(string(said)) {
+	for line := range strings.Lines(string(output)) {
 		names = append(names, strings.Fields(line)[1])
 	}
 	slices.Sort(names)
 	return slices.Compact(names)
 }
 
-// lives lets so many minutes of a scenario pass under the eyes of the scraper, with a backup in each.
-func (n *scenario) lives(s *scraper, minutes int) {
+// runAndScrape reconciles, records a backup and scrapes the metrics once a minute.
+func (n *scenario) runAndScrape(s *scraper, minutes int) {
 	n.Helper()
 	for range minutes {
 		n.reconcile()
-		s.copied()
-		s.reconciled(n.last)
-		s.minute()
-		n.minute()
+		s.recordBackup()
+		s.recordResult(n.last)
+		s.scrape()
+		n.advanceMinute()
 	}
 }
 
-// TestADayRaisesTheAlertsThatItIsFor lives through bad days in the simulated region, and asks Prometheus's own code which
-// alerts they raise. Any other one is as wrong as one that stays away.
+// TestADayRaisesTheAlertsThatItIsFor simulates cluster incidents, and evaluates the alert rules with Prometheus's own code.
+// Exactly the expected alerts must fire.
 func TestADayRaisesTheAlertsThatItIsFor(t *testing.T) {
 	testprocess.Require(t, "prometheus/firing")
-	boots := func(zones ...string) func(awssim.Launch) bool {
+	failBootsIn := func(zones ...string) func(awssim.Launch) bool {
 		return func(l awssim.Launch) bool { return !slices.Contains(zones, l.Zone) }
 	}
-	loses := func(n *scenario, zones ...string) {
+	loseZones := func(n *scenario, zones ...string) {
 		for i := range zones {
 			zones[i] = "us-east-1" + zones[i]
 		}
-		n.sim.region.SetBoots(boots(zones...))
+		n.sim.region.SetBoots(failBootsIn(zones...))
 		for _, zone := range zones {
-			n.terminate(n.instanceOf(masterIn(zone[len(zone)-1:])))
+			n.terminate(n.instanceOf(controlPlaneGroup(zone[len(zone)-1:])))
 		}
 	}
-	for name, day := range map[string]struct {
+	for name, tc := range map[string]struct {
 		manifest string
-		begins   func(n *scenario)
+		begin    func(n *scenario)
 		want     []string
 	}{
-		"every instance is replaced":              {small, func(n *scenario) { n.commits(newer, "newer") }, nil},
-		"an instance ends, and another one comes": {small, func(n *scenario) { n.terminate(n.instanceOf(masterIn("b"))) }, nil},
-		"a zone boots nothing any more":           {small, func(n *scenario) { loses(n, "b") }, []string{"QuorateBlocked", "QuorateDegraded"}},
-		"two zones boot nothing any more":         {small, func(n *scenario) { loses(n, "b", "c") }, []string{"QuorateDown"}},
+		"every instance is replaced":              {small, func(n *scenario) { n.commitManifest(newerImage, "newer") }, nil},
+		"an instance ends, and another one comes": {small, func(n *scenario) { n.terminate(n.instanceOf(controlPlaneGroup("b"))) }, nil},
+		"a zone boots nothing any more":           {small, func(n *scenario) { loseZones(n, "b") }, []string{"QuorateBlocked", "QuorateDegraded"}},
+		"two zones boot nothing any more":         {small, func(n *scenario) { loseZones(n, "b", "c") }, []string{"QuorateDown"}},
 		"an image does not boot": {small, func(n *scenario) {
-			n.sim.region.SetBoots(notVersion(2))
-			n.commits(newer, "newer")
+			n.sim.region.SetBoots(failBootsOfVersion(2))
+			n.commitManifest(newerImage, "newer")
 		}, []string{"QuorateBlocked"}},
 		"a manifest asks for what cannot be": {small, func(n *scenario) {
-			n.commits(strings.ReplaceAll(small, "172.20.", "172.24."), "moves house")
+			n.commitManifest(strings.ReplaceAll(small, "172.20.", "172.24."), "moves house")
 		}, []string{"QuorateBlocked"}},
-		"somebody changes it by hand, and it is left": {guarded("report"), func(n *scenario) {
-			meddlings[slices.IndexFunc(meddlings, func(m meddling) bool { return m.class == "in place" })].do(n)
+		"somebody changes it by hand, and it is left": {withDriftPolicy("report"), func(n *scenario) {
+			driftCases[slices.IndexFunc(driftCases, func(dc driftCase) bool { return dc.risk == "in place" })].inject(n)
 		}, []string{"QuorateBlocked", "QuorateDrift"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			simulate(t, func(t *testing.T) {
-				n := newWatch(t, day.manifest)
+				n := newDriftScenario(t, tc.manifest)
 				s := newScraper(time.Now())
-				n.lives(s, 5)
-				day.begins(n)
-				n.lives(s, 100)
-				if day.want == nil {
-					n.until("it has come to its end", 3*time.Hour, n.well)
+				n.runAndScrape(s, 5)
+				tc.begin(n)
+				n.runAndScrape(s, 100)
+				if tc.want == nil {
+					n.until("it has come to its end", 3*time.Hour, n.isConverged)
 				}
-				if d := cmp.Diff(day.want, s.alerts(t)); d != "" {
-					t.Errorf("alerts (-want +got):\n%s\nit was said:\n%s", d, strings.Join(n.said, "\n"))
+				if d := cmp.Diff(tc.want, s.firingAlerts(t)); d != "" {
+					t.Errorf("alerts (-want +got):\n%s\nreported reasons:\n%s", d, strings.Join(n.reasons, "\n"))
 				}
 			})
 		})
 	}
 }
 
-// TestADayOfTheServiceRaisesTheAlertsThatItIsFor checks days on which nothing happens to the cluster.
+// TestADayOfTheServiceRaisesTheAlertsThatItIsFor covers problems that do not involve a change to the cluster.
 func TestADayOfTheServiceRaisesTheAlertsThatItIsFor(t *testing.T) {
-	for name, day := range map[string]struct {
-		minute func(s *scraper) // of three hours
+	for name, tc := range map[string]struct {
+		minute func(s *scraper) // called once a minute for three hours
 		want   []string
 	}{
-		"all is well":                 {func(s *scraper) { s.copied(); s.reconciled(reconcile.Result{}) }, nil},
-		"etcd is not backed up":       {func(s *scraper) { s.reconciled(reconcile.Result{}) }, []string{"QuorateBackupOld"}},
-		"it hangs":                    {func(s *scraper) { s.copied() }, []string{"QuorateNotReconciled"}},
+		"all is well":                 {func(s *scraper) { s.recordBackup(); s.recordResult(reconcile.Result{}) }, nil},
+		"etcd is not backed up":       {func(s *scraper) { s.recordResult(reconcile.Result{}) }, []string{"QuorateBackupOld"}},
+		"it hangs":                    {func(s *scraper) { s.recordBackup() }, []string{"QuorateNotReconciled"}},
 		"nobody leads":                {func(s *scraper) { s.services[0].SetLeader(false) }, []string{"QuorateNoLeader"}},
 		"it is gone":                  {func(s *scraper) { s.services[0] = metrics.New("") }, []string{"QuorateNoLeader"}},
-		"AWS refuses the credentials": {func(s *scraper) { s.copied(); s.reconciled(reconcile.Result{Err: errors.New("refused")}) }, []string{"QuorateFailing"}},
+		"AWS refuses the credentials": {func(s *scraper) { s.recordBackup(); s.recordResult(reconcile.Result{Err: errors.New("refused")}) }, []string{"QuorateFailing"}},
 		"a certificate ends soon": {func(s *scraper) {
-			s.copied()
-			s.reconciled(reconcile.Result{})
-			s.services[0].SetCertificateExpiry(its, "api-server", s.at.AddDate(0, 0, 20))
+			s.recordBackup()
+			s.recordResult(reconcile.Result{})
+			s.services[0].SetCertificateExpiry(clusterName, "api-server", s.at.AddDate(0, 0, 20))
 		}, []string{"QuorateCertificateEnds"}},
 		"a backup is corrupt": {func(s *scraper) {
-			s.copied()
-			s.reconciled(reconcile.Result{})
-			s.services[0].SetBackupVerification(its, "corrupt")
+			s.recordBackup()
+			s.recordResult(reconcile.Result{})
+			s.services[0].SetBackupVerification(clusterName, "corrupt")
 		}, []string{"QuorateBackupCorrupt"}},
 		"backups cannot be verified": {func(s *scraper) {
-			s.copied()
-			s.reconciled(reconcile.Result{})
-			s.services[0].SetBackupVerification(its, "failed")
+			s.recordBackup()
+			s.recordResult(reconcile.Result{})
+			s.services[0].SetBackupVerification(clusterName, "failed")
 		}, []string{"QuorateBackupUnverified"}},
 		"two lead": {func(s *scraper) {
-			s.copied()
-			s.reconciled(reconcile.Result{})
+			s.recordBackup()
+			s.recordResult(reconcile.Result{})
 			if len(s.services) == 1 {
 				s.services = append(s.services, metrics.New(""))
 				s.services[1].SetLeader(true)
 			}
 		}, []string{"QuorateTwoLeaders"}},
 		"nobody hears of commits": {func(s *scraper) {
-			s.copied()
-			s.reconciled(reconcile.Result{})
-			s.services[0].SetSpools(one{})
+			s.recordBackup()
+			s.recordResult(reconcile.Result{})
+			s.services[0].SetSpools(nonEmptySpool{})
 		}, []string{"QuorateStatusesUnposted"}},
 		"the audit log cannot be pushed": {func(s *scraper) {
-			s.copied()
-			s.reconciled(reconcile.Result{})
+			s.recordBackup()
+			s.recordResult(reconcile.Result{})
 			s.services[0].SetUnpushedAuditRecords("", 1)
 		}, []string{"QuorateAuditLogNotPushed"}},
 		"AWS throttles": {func(s *scraper) {
-			s.copied()
-			s.reconciled(reconcile.Result{})
+			s.recordBackup()
+			s.recordResult(reconcile.Result{})
 			for i := range 5 {
 				s.services[0].RecordAWSCall("EC2", "DescribeInstances", i == 0)
 			}
@@ -203,20 +203,20 @@ func TestADayOfTheServiceRaisesTheAlertsThatItIsFor(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := newScraper(time.Date(2026, 11, 21, 3, 0, 0, 0, time.UTC))
-			s.reconciled(reconcile.Result{})
-			s.minute()
+			s.recordResult(reconcile.Result{})
+			s.scrape()
 			for range 180 {
-				day.minute(s)
-				s.minute()
+				tc.minute(s)
+				s.scrape()
 			}
-			if d := cmp.Diff(day.want, s.alerts(t)); d != "" {
+			if d := cmp.Diff(tc.want, s.firingAlerts(t)); d != "" {
 				t.Errorf("alerts (-want +got):\n%s", d)
 			}
 		})
 	}
 }
 
-// one is a spool with a status in it.
-type one struct{}
+// nonEmptySpool is a spool that contains one status.
+type nonEmptySpool struct{}
 
-func (one) Len() int { return 1 }
+func (nonEmptySpool) Len() int { return 1 }

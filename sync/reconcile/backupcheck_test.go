@@ -20,33 +20,33 @@ func TestBackupsBlockOnlyAnIrreversibleChangeThatHasNotBegun(t *testing.T) {
 		return topology.AutoScalingGroup{Name: name, Role: topology.ControlPlane, KubernetesVersion: version, Ownership: topology.Owned}
 	}
 	volume := topology.Volume{Name: "a.etcd-main", EtcdCluster: "main", Ownership: topology.Owned}
-	type scene struct {
+	type fixture struct {
 		Planned
 		cluster desired.Cluster
 		status  backups.Status
 		err     error
 	}
 	for name, c := range map[string]struct {
-		edit func(*scene)
+		edit func(*fixture)
 		want condition.Code
 	}{
-		"no backup":       {func(*scene) {}, condition.BackupMissing},
-		"a stale backup":  {func(s *scene) { s.status.Backups = []etcdbackup.Backup{{Time: now.Add(-3 * time.Hour)}} }, condition.BackupStale},
-		"a recent backup": {func(s *scene) { s.status.Backups = []etcdbackup.Backup{{Time: now}} }, ""},
-		"a failed verification": {func(s *scene) {
+		"no backup":       {func(*fixture) {}, condition.BackupMissing},
+		"a stale backup":  {func(s *fixture) { s.status.Backups = []etcdbackup.Backup{{Time: now.Add(-3 * time.Hour)}} }, condition.BackupStale},
+		"a recent backup": {func(s *fixture) { s.status.Backups = []etcdbackup.Backup{{Time: now}} }, ""},
+		"a failed verification": {func(s *fixture) {
 			s.status.Backups, s.status.Verifications = []etcdbackup.Backup{{Time: now}}, []backups.Verification{{Outcome: backups.Failed}}
 		}, ""},
-		"an unreadable store":             {func(s *scene) { s.err = errors.New("denied") }, condition.BackupsUnknown},
-		"the commit removes the opt-in":   {func(s *scene) { s.cluster.Policy.VerifyBackups = 0 }, condition.BackupMissing},
-		"a patch release":                 {func(s *scene) { s.Plan.Changes[0].Want = group("a", "1.34.9") }, ""},
-		"these manifests were accepted":   {func(s *scene) { s.accepted.Digest = s.cluster.Digest }, ""},
-		"another group has been upgraded": {func(s *scene) { s.State.Topology, _ = topology.New(volume, group("b", "1.35.0")) }, ""},
-		"an instance runs the new version": {func(s *scene) {
+		"an unreadable store":             {func(s *fixture) { s.err = errors.New("denied") }, condition.BackupsUnknown},
+		"the commit removes the opt-in":   {func(s *fixture) { s.cluster.Policy.VerifyBackups = 0 }, condition.BackupMissing},
+		"a patch release":                 {func(s *fixture) { s.Plan.Changes[0].Want = group("a", "1.34.9") }, ""},
+		"these manifests were accepted":   {func(s *fixture) { s.accepted.Digest = s.cluster.Digest }, ""},
+		"another group has been upgraded": {func(s *fixture) { s.State.Topology, _ = topology.New(volume, group("b", "1.35.0")) }, ""},
+		"an instance runs the new version": {func(s *fixture) {
 			s.State.Instances = []topology.Instance{{Role: topology.ControlPlane, KubernetesVersion: "1.35.0"}}
 		}, ""},
-		"there is no data": {func(s *scene) { s.State.Topology = topology.Topology{} }, ""},
+		"there is no data": {func(s *fixture) { s.State.Topology = topology.Topology{} }, ""},
 	} {
-		s := scene{cluster: desired.Cluster{Digest: "new", Policy: desired.Policy{VerifyBackups: time.Hour}}}
+		s := fixture{cluster: desired.Cluster{Digest: "new", Policy: desired.Policy{VerifyBackups: time.Hour}}}
 		s.accepted = desired.Settings{Name: "a", Digest: "old", VerifyBackups: time.Hour}
 		s.State.Topology, _ = topology.New(volume, group("a", "1.34.2"))
 		s.Plan.Changes = []diff.Change{{Effect: diff.Roll, Have: group("a", "1.34.2"), Want: group("a", "1.35.5")}}

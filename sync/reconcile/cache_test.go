@@ -15,177 +15,178 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// rehearsing makes the sim a Kubernetes that plans can use. Its nodes have nothing that blocks a drain.
-type rehearsing struct {
+// dryRunKubernetes adds dry runs of drains to the sim, so that the planner can use it. The dry runs find no blockers.
+type dryRunKubernetes struct {
 	*sim
-	rehearsals int
+	dryRuns int
 }
 
-func (r *rehearsing) DryRunDrain(_ context.Context, groups []kube.NodeGroup) ([][]kube.DrainBlocker, error) {
-	r.rehearsals++
+func (r *dryRunKubernetes) DryRunDrain(_ context.Context, groups []kube.NodeGroup) ([][]kube.DrainBlocker, error) {
+	r.dryRuns++
 	return make([][]kube.DrainBlocker, len(groups)), nil
 }
 
 const (
-	// software is what the programs of an instance of kops take to start, from the kernel to a ready node, as
-	// seen on instances of general purpose.
-	software = 2 * time.Minute
-	// betweenPasses is what the service waits after a reconcile that waits: five seconds and up to a tenth.
-	betweenPasses = 5250 * time.Millisecond
-	// describing is what the describing calls of a reconcile take, side by side.
-	describing = time.Second
-	// observing is what one check of etcd takes: its two rounds are a second apart.
-	observing = time.Second
+	// instanceStartupTime is the time from kernel start to a ready node, as observed with kops on general-purpose instances.
+	instanceStartupTime = 2 * time.Minute
+	// reconcileInterval is the average delay after a waiting reconcile: five seconds plus up to 10% of jitter.
+	reconcileInterval = 5250 * time.Millisecond
+	// describeDuration is how long the concurrent Describe calls of a reconcile take.
+	describeDuration = time.Second
+	// etcdCheckDuration is how long one check of etcd takes: its two rounds are a second apart.
+	etcdCheckDuration = time.Second
 )
 
-// A waiter reconciles a scenario as quorate run and quorate apply do: at their intervals, and each time from the last result.
-type waiter struct {
+// A serviceLoop reconciles a scenario like quorate run and quorate apply: at their intervals, continuing from the last result.
+type serviceLoop struct {
 	*scenario
-	kubernetes *rehearsing
-	// sent counts the requests of the last reconcile.
-	sent map[string]int
+	kubernetes *dryRunKubernetes
+	// lastCalls counts the AWS calls of the last reconcile, by operation.
+	lastCalls map[string]int
 }
 
-func newWaiter(t testing.TB, manifest string) *waiter {
+func newServiceLoop(t testing.TB, manifest string) *serviceLoop {
 	t.Helper()
 	n := newScenario(t, manifest)
-	n.sim.software, n.life.last = software, &reconcile.Result{}
-	return &waiter{scenario: n, kubernetes: &rehearsing{sim: n.sim}}
+	n.sim.startupDelay, n.process.last = instanceStartupTime, &reconcile.Result{}
+	return &serviceLoop{scenario: n, kubernetes: &dryRunKubernetes{sim: n.sim}}
 }
 
-// next runs one reconcile, and lets the time pass until the one after it.
-func (w *waiter) next() {
-	w.Helper()
-	before, observed := w.life.calls.ByOperation(), w.sim.observed
-	w.last = w.life.run(w.TB, world{Etcd: w.sim, nodes: w.kubernetes}, w.want, w.commit, repository{unapproved: w.unapproved})
-	if w.last.Err != nil || w.last.Report.State() == apply.Failed {
-		w.Fatal(w.last.Status.SyncReason().String())
+// next runs one reconcile, and advances time to the start of the next one.
+func (loop *serviceLoop) next() {
+	loop.Helper()
+	before, observed := loop.process.calls.ByOperation(), loop.sim.observeCalls
+	loop.last = loop.process.run(loop.TB, dependencies{Etcd: loop.sim, nodes: loop.kubernetes}, loop.want, loop.commit, fakeRepository{unapproved: loop.unapproved})
+	if loop.last.Err != nil || loop.last.Report.State() == apply.Failed {
+		loop.Fatal(loop.last.Status.SyncReason().String())
 	}
-	w.sent = w.life.calls.ByOperation()
-	for operation := range w.sent {
-		w.sent[operation] -= before[operation]
+	loop.lastCalls = loop.process.calls.ByOperation()
+	for operation := range loop.lastCalls {
+		loop.lastCalls[operation] -= before[operation]
 	}
-	if repins := w.sent["UpdateAutoScalingGroup"] > 0; (repins || w.well()) && w.sent["DescribeVpcs"] == 0 {
-		w.Errorf("a repin or a success rests on cached responses: %v", w.sent)
+	if repins := loop.lastCalls["UpdateAutoScalingGroup"] > 0; (repins || loop.isConverged()) && loop.lastCalls["DescribeVpcs"] == 0 {
+		loop.Errorf("a repin or a success was based on cached responses; calls: %v", loop.lastCalls)
 	}
-	advance(describing + time.Duration(w.sim.observed-observed)*observing + schedule.Backoff(betweenPasses, w.last.Memo.UnchangedCount()))
+	advance(describeDuration + time.Duration(loop.sim.observeCalls-observed)*etcdCheckDuration + schedule.Backoff(reconcileInterval, loop.last.Memo.UnchangedCount()))
 }
 
-func (w *waiter) until(what string, so func() bool) {
-	w.Helper()
+func (loop *serviceLoop) until(what string, done func() bool) {
+	loop.Helper()
 	for end := time.Now().Add(time.Hour); ; {
-		if w.next(); so() {
+		if loop.next(); done() {
 			return
 		}
 		if time.Now().After(end) {
-			w.Fatalf("%s: not within an hour; it waits for: %s", what, w.last.Status.SyncReason().String())
+			loop.Fatalf("timed out after an hour waiting until %s; last reason: %s", what, loop.last.Status.SyncReason().String())
 		}
 	}
 }
 
-// polls reports that the last reconcile did not even look at all instances.
-func (w *waiter) polls() bool { return w.last.Cached && w.sent["DescribeInstances"] == 0 }
-
-// rollAll replaces all instances. It returns the AWS calls per simulated minute, without those for the lease, and the minutes.
-func (w *waiter) rollAll(manifest string) (callsPerMinute, minutes float64) {
-	w.Helper()
-	w.commits(manifest, "large")
-	calls, began := w.life.calls.Total(), time.Now()
-	w.until("the rollout ends", w.well)
-	minutes = time.Since(began).Minutes()
-	return float64(w.life.calls.Total()-calls) / minutes, minutes
+// isPolling reports whether the last reconcile used the cache and did not call DescribeInstances.
+func (loop *serviceLoop) isPolling() bool {
+	return loop.last.Cached && loop.lastCalls["DescribeInstances"] == 0
 }
 
-// rolloutCallBudget is a tenth above the 1,800 calls that were measured, without those for the lease. The count varies by a
-// percent, with the order in which instances that launch together get their IDs.
+// rollAll replaces all instances. It returns the AWS calls per simulated minute, excluding lease calls, and the duration.
+func (loop *serviceLoop) rollAll(manifest string) (callsPerMinute, minutes float64) {
+	loop.Helper()
+	loop.commitManifest(manifest, "large")
+	calls, began := loop.process.calls.Total(), time.Now()
+	loop.until("the rollout ends", loop.isConverged)
+	minutes = time.Since(began).Minutes()
+	return float64(loop.process.calls.Total()-calls) / minutes, minutes
+}
+
+// rolloutCallBudget is about 10% above the 1,800 calls that were measured, excluding lease calls. The count varies by 1%,
+// depending on the order in which instances that launch together get their IDs.
 const rolloutCallBudget = 2000
 
 func TestARolloutStaysWithinItsBudgetOfCalls(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
-		w := newWaiter(t, sixWorkers)
+		loop := newServiceLoop(t, sixWorkers)
 		const preflightCall = "DescribeInstanceTypeOfferings"
-		before := w.life.calls.ByOperation()
-		if perMinute, minutes := w.rollAll(wholeSix); perMinute*minutes > rolloutCallBudget {
+		before := loop.process.calls.ByOperation()
+		if perMinute, minutes := loop.rollAll(sixWorkersAllLarge); perMinute*minutes > rolloutCallBudget {
 			t.Errorf("%.0f calls in %.0f minutes, want at most %d", perMinute*minutes, minutes, rolloutCallBudget)
 		}
-		if got := w.life.calls.ByOperation()["DescribeVpcs"] - before["DescribeVpcs"]; got > 8 {
+		if got := loop.process.calls.ByOperation()["DescribeVpcs"] - before["DescribeVpcs"]; got > 8 {
 			t.Errorf("all resources were read %d times; docs/development/performance.md says eight", got)
 		}
-		if got := w.life.calls.ByOperation()[preflightCall] - before[preflightCall]; got != 1 {
-			t.Errorf("%d calls of %s, want the one of one preflight", got, preflightCall)
+		if got := loop.process.calls.ByOperation()[preflightCall] - before[preflightCall]; got != 1 {
+			t.Errorf("got %d calls of %s, want 1, from a single preflight", got, preflightCall)
 		}
-		if got := w.kubernetes.rehearsals; got != 1 {
-			t.Errorf("%d rehearsals, want 1", got)
+		if got := loop.kubernetes.dryRuns; got != 1 {
+			t.Errorf("got %d dry runs of drains, want 1", got)
 		}
-		w.wantVersions("2 [2]", "2 [2]", "2 [2]", "2 [2 2 2 2 2 2]")
-		w.wantQuorum()
+		loop.wantVersions("2 [2]", "2 [2]", "2 [2]", "2 [2 2 2 2 2 2]")
+		loop.wantQuorum()
 	})
 }
 
 func TestARolloutThatPollsNoticesWhatMatters(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
-		w := newWaiter(t, sixWorkers)
-		store, err := access.New(w.life.access(&w.life.world)).ClusterStore(t.Context(), w.want)
-		w.must(err)
-		w.commits(surgeOfTwo, "large")
+		loop := newServiceLoop(t, sixWorkers)
+		store, err := access.New(loop.process.accessConfig(&loop.process.deps)).ClusterStore(t.Context(), loop.want)
+		loop.must(err)
+		loop.commitManifest(surgeOfTwo, "large")
 
-		w.until("it polls", w.polls)
+		loop.until("it polls", loop.isPolling)
 		_, err = store.SetPause(t.Context(), state.Request{Reason: "incident", By: "ada"})
-		w.must(err)
-		if w.next(); w.last.Hold.Code != condition.Paused {
-			t.Errorf("after a pause: %s", w.last.Status.SyncReason().String())
+		loop.must(err)
+		if loop.next(); loop.last.Hold.Code != condition.Paused {
+			t.Errorf("after a pause, want a Paused hold, got: %s", loop.last.Status.SyncReason().String())
 		}
 		_, err = store.Resume(t.Context(), state.Request{By: "ada"})
-		w.must(err)
+		loop.must(err)
 
-		w.until("it polls", w.polls)
-		w.unapproved = true
-		if w.next(); !w.last.Status.Reconcile.Gated || w.last.Mode != reconcile.FinishInFlight {
-			t.Errorf("after the rules blocked the plan: %s, %s", w.last.Mode, w.last.Status.SyncReason().String())
+		loop.until("it polls", loop.isPolling)
+		loop.unapproved = true
+		if loop.next(); !loop.last.Status.Reconcile.Gated || loop.last.Mode != reconcile.FinishInFlight {
+			t.Errorf("after the rules blocked the plan, want it gated and in mode FinishInFlight, got mode %s: %s", loop.last.Mode, loop.last.Status.SyncReason().String())
 		}
-		w.unapproved = false
+		loop.unapproved = false
 
-		w.until("it polls", w.polls)
-		w.commit = "another"
-		if w.next(); w.last.Cached {
+		loop.until("it polls", loop.isPolling)
+		loop.commit = "another"
+		if loop.next(); loop.last.Cached {
 			t.Error("a new commit was planned from cached responses")
 		}
 
-		w.until("it polls", w.polls)
-		w.terminate(w.instanceOf(masterIn("b")))
-		if w.next(); w.last.Report.Status.Ready() {
-			t.Errorf("after a control-plane node was lost: %s", w.last.Status.SyncReason().String())
+		loop.until("it polls", loop.isPolling)
+		loop.terminate(loop.instanceOf(controlPlaneGroup("b")))
+		if loop.next(); loop.last.Report.Status.Ready() {
+			t.Errorf("the control plane is reported as ready after a node was lost: %s", loop.last.Status.SyncReason().String())
 		}
 
-		// What polls do not see is put right before the success.
+		// Drift that polling cannot see is corrected before the rollout succeeds.
 		group := topology.Ref{Kind: topology.KindAutoScalingGroup, Name: workers}
-		w.until("it polls for the last workers", func() bool { return w.polls() && len(w.last.Planned.Plan.Change(group).Old) <= 2 })
-		w.setQueue("MessageRetentionPeriod", "60")
-		corrected := w.life.calls.ByOperation()["SetQueueAttributes"]
-		w.until("the rollout ends", w.well)
-		if w.life.calls.ByOperation()["SetQueueAttributes"] == corrected {
+		loop.until("it polls for the last workers", func() bool { return loop.isPolling() && len(loop.last.Planned.Plan.Change(group).Old) <= 2 })
+		loop.setQueueAttribute("MessageRetentionPeriod", "60")
+		corrected := loop.process.calls.ByOperation()["SetQueueAttributes"]
+		loop.until("the rollout ends", loop.isConverged)
+		if loop.process.calls.ByOperation()["SetQueueAttributes"] == corrected {
 			t.Error("the rollout succeeded with a queue that has drifted")
 		}
-		w.wantQuorum()
+		loop.wantQuorum()
 	})
 }
 
 func TestARolloutThatPollsRollsBackInTime(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
-		w := newWaiter(t, small)
-		w.sim.region.SetBoots(notVersion(2))
-		w.commits(newer, "newer")
-		w.until("the first node is terminated", func() bool { return w.sent["TerminateInstanceInAutoScalingGroup"] > 0 })
+		loop := newServiceLoop(t, small)
+		loop.sim.region.SetBoots(failBootsOfVersion(2))
+		loop.commitManifest(newerImage, "newer")
+		loop.until("the first node is terminated", func() bool { return loop.lastCalls["TerminateInstanceInAutoScalingGroup"] > 0 })
 		began := time.Now()
-		w.until("the rollout halts", func() bool { return w.last.Report.Halted })
+		loop.until("the rollout halts", func() bool { return loop.last.Report.Halted })
 		if took := time.Since(began); took > 17*time.Minute {
-			t.Errorf("it halted after %s; the limit is 15 minutes from the launch", took)
+			t.Errorf("the rollout halted after %s, want about 15 minutes from the launch", took)
 		}
-		w.until("the zone has recovered", w.stopped)
-		w.wantVersions("1 [1]", "1 [1]", "1 [1]", "1 [1 1 1]")
-		w.wantQuorum()
+		loop.until("the zone has recovered", loop.isHalted)
+		loop.wantVersions("1 [1]", "1 [1]", "1 [1]", "1 [1 1 1]")
+		loop.wantQuorum()
 	})
 }

@@ -23,27 +23,27 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the golden files")
 
-// A conversation changes the manifest of the HA example step by step, in
-// testdata/changes. Its files, in the order in which they happen:
+// A changeScript runs a file of testdata/changes, which changes the manifest of the HA example step by step.
+// Each file in the archive is one step:
 //
-//	edit     what changes in the manifest, as a diff does: lines that begin with -, + or a space
-//	plan     the plan of that, as people read it
-//	world    applied until nothing is to do, what AWS has more (+) and less (-) than before
-//	waits    applied as far as it goes, the reason why it goes no further
-//	refused  applied, what is answered; nothing was done
+//	edit     changes the manifest; as in a diff, each line starts with -, + or a space
+//	plan     the expected plan, as text
+//	world    applies until converged; the resources that were added (+) and removed (-)
+//	waits    applies as far as possible; the reason why the reconcile waits
+//	refused  reconciles once; the reason for the refusal, which must change nothing
 //
 // go test -update writes plan, world, waits and refused.
-type conversation struct {
+type changeScript struct {
 	*testing.T
 	sim      *sim
-	life     *life
+	process  *serviceProcess
 	manifest string
 }
 
 func TestChangesAreConversations(t *testing.T) {
 	files, err := filepath.Glob("testdata/changes/*.txtar")
 	if err != nil || len(files) == 0 {
-		t.Fatalf("no conversations: %v", err)
+		t.Fatalf("found no scripts in testdata/changes: %v", err)
 	}
 	for _, name := range files {
 		t.Run(strings.TrimSuffix(filepath.Base(name), ".txtar"), func(t *testing.T) {
@@ -54,9 +54,9 @@ func TestChangesAreConversations(t *testing.T) {
 					t.Fatal(err)
 				}
 				sim := newSimWithCluster(t, small)
-				c := &conversation{T: t, sim: sim, life: &life{region: sim.region}, manifest: small}
+				c := &changeScript{T: t, sim: sim, process: &serviceProcess{region: sim.region}, manifest: small}
 				for i, f := range archive.Files {
-					got := c.say(f.Name, string(f.Data))
+					got := c.runStep(f.Name, string(f.Data))
 					if *update {
 						archive.Files[i].Data = []byte(got)
 					} else if d := cmp.Diff(string(f.Data), got); d != "" {
@@ -73,8 +73,8 @@ func TestChangesAreConversations(t *testing.T) {
 	}
 }
 
-// say plays one file and answers what it should hold.
-func (c *conversation) say(name, text string) string {
+// runStep runs one step, and returns the content that its file should have.
+func (c *changeScript) runStep(name, text string) string {
 	c.Helper()
 	switch name {
 	case "edit":
@@ -83,19 +83,18 @@ func (c *conversation) say(name, text string) string {
 	case "plan":
 		return c.plan()
 	case "world":
-		return c.world()
+		return c.applyAndDiff()
 	case "waits":
-		return c.waits()
+		return c.applyUntilWaiting()
 	case "refused":
-		return c.refused()
+		return c.applyRefused()
 	}
-	c.Fatalf("no file is called %s", name)
+	c.Fatalf("unknown step %s", name)
 	return ""
 }
 
-// edit replaces the lines of each block (blocks are parted by an empty line) wherever
-// they stand.
-func (c *conversation) edit(text string) {
+// edit applies each hunk to every place in the manifest that matches it. Hunks are separated by an empty line.
+func (c *changeScript) edit(text string) {
 	c.Helper()
 	for block := range strings.SplitSeq(strings.Trim(text, "\n"), "\n\n") {
 		var before, after strings.Builder
@@ -115,10 +114,10 @@ func (c *conversation) edit(text string) {
 	}
 }
 
-func (c *conversation) plan() string {
+func (c *changeScript) plan() string {
 	c.Helper()
 	want := clusterOf(c, c.manifest)
-	planned, err := c.life.planner(c, want).Plan(c.Context(), want)
+	planned, err := c.process.planner(c, want).Plan(c.Context(), want)
 	if err != nil {
 		c.Fatal(err)
 	}
@@ -126,92 +125,91 @@ func (c *conversation) plan() string {
 	if err := render.Text(&text, planned.Render(), render.Plain); err != nil {
 		c.Fatal(err)
 	}
-	return passing.ReplaceAllString(text.String(), "…")
+	return volatileText.ReplaceAllString(text.String(), "…")
 }
 
-// passing are ids of instances, digests of templates and what instances took to come back, which are others
-// each time.
-var passing = regexp.MustCompile(`\bi-[0-9a-f]{17}(, i-[0-9a-f]{17})*|\b[0-9a-f]{12}\b|about \d+ min|\(as \d+ instances? of this role took\)|\(a guess, as no instance has told yet\)`)
+// volatileText matches what differs between runs: instance IDs, template digests and estimated recovery times.
+var volatileText = regexp.MustCompile(`\bi-[0-9a-f]{17}(, i-[0-9a-f]{17})*|\b[0-9a-f]{12}\b|about \d+ min|\(as \d+ instances? of this role took\)|\(a guess, as no instance has told yet\)`)
 
-// world applies the manifest, which ends with an empty plan, and tells the difference.
-func (c *conversation) world() string {
+// applyAndDiff applies the manifest until the plan is empty, and returns the difference in the inventory.
+func (c *changeScript) applyAndDiff() string {
 	c.Helper()
 	before := inventory(c.sim.region)
-	if !c.life.converge(c, c.sim, clusterOf(c, c.manifest), c.commit()) {
-		c.Fatal("it did not finish")
+	if !c.process.converge(c, c.sim, clusterOf(c, c.manifest), c.commit()) {
+		c.Fatal("the cluster did not converge")
 	}
-	c.balanced()
+	c.awaitDesiredCapacity()
 	after := inventory(c.sim.region)
 	all := maps.Clone(before)
 	maps.Copy(all, after)
 	var text strings.Builder
-	for _, thing := range slices.Sorted(maps.Keys(all)) {
-		for range after[thing] - before[thing] {
-			fmt.Fprintf(&text, "+ %s\n", thing)
+	for _, resource := range slices.Sorted(maps.Keys(all)) {
+		for range after[resource] - before[resource] {
+			fmt.Fprintf(&text, "+ %s\n", resource)
 		}
-		for range before[thing] - after[thing] {
-			fmt.Fprintf(&text, "- %s\n", thing)
+		for range before[resource] - after[resource] {
+			fmt.Fprintf(&text, "- %s\n", resource)
 		}
 	}
 	return text.String()
 }
 
-// balanced waits until AWS has as many instances as the groups want, and no others.
-func (c *conversation) balanced() {
+// awaitDesiredCapacity waits until the number of instances equals the total desired capacity of the groups.
+func (c *changeScript) awaitDesiredCapacity() {
 	c.Helper()
 	o := newOperator(c.T, c.sim)
-	balanced := c.sim.until(func() bool {
+	balanced := c.sim.pollUntil(func() bool {
 		out, err := o.AutoScaling.DescribeAutoScalingGroups(c.Context(), &autoscaling.DescribeAutoScalingGroupsInput{})
 		o.must(err)
 		want, have := 0, 0
 		for _, g := range out.AutoScalingGroups {
 			want += int(*g.DesiredCapacity)
 		}
-		for thing, n := range inventory(c.sim.region) {
-			if strings.HasPrefix(thing, "instance ") {
+		for resource, n := range inventory(c.sim.region) {
+			if strings.HasPrefix(resource, "instance ") {
 				have += n
 			}
 		}
 		return want == have
 	})
 	if !balanced {
-		c.Fatal("AWS never has the instances that the groups want")
+		c.Fatal("the number of instances never matched the desired capacity of the groups")
 	}
 }
 
-// waits makes passes until nothing moves, and something waits.
-func (c *conversation) waits() string {
+// applyUntilWaiting reconciles until a reconcile waits without changing anything, and returns its reason.
+func (c *changeScript) applyUntilWaiting() string {
 	c.Helper()
 	var result reconcile.Result
-	waits := c.sim.until(func() bool {
+	waits := c.sim.pollUntil(func() bool {
 		result = c.reconcile()
 		return result.Report.State() == apply.Waiting && !result.Report.Acted()
 	})
 	if !waits {
-		c.Fatal("it never waits")
+		c.Fatal("no reconcile ended in the Waiting state without acting")
 	}
 	return result.Report.Reason() + "\n"
 }
 
-func (c *conversation) refused() string {
+func (c *changeScript) applyRefused() string {
 	c.Helper()
-	countChanges := func() int { return c.sim.region.MutatingCalls() - int(c.life.stateWrites.Load()) }
+	countChanges := func() int { return c.sim.region.MutatingCalls() - int(c.process.stateWrites.Load()) }
 	before := countChanges()
 	result := c.reconcile()
 	if calls := countChanges() - before; calls > 0 {
-		c.Errorf("%d calls changed something", calls)
+		c.Errorf("got %d mutating calls, want 0", calls)
 	}
 	return result.Report.Reason() + "\n"
 }
 
-func (c *conversation) reconcile() reconcile.Result {
+func (c *changeScript) reconcile() reconcile.Result {
 	c.Helper()
-	result := c.life.reconcile(c, c.sim, clusterOf(c, c.manifest), c.commit())
+	result := c.process.reconcile(c, c.sim, clusterOf(c, c.manifest), c.commit())
 	if result.Err != nil {
 		c.Fatal(result.Err)
 	}
 	return result
 }
 
-// commit is another one for each manifest, as in Git.
-func (c *conversation) commit() string { return fmt.Sprintf("%x", len(c.manifest)) + c.manifest[:8] }
+// commit returns a fake commit ID that is derived from the length of the manifest, so that edits usually change it.
+func (c *changeScript) commit() string { return fmt.Sprintf("%x", len(c.manifest)) + c.manifest[:8] }

@@ -20,20 +20,20 @@ import (
 
 var rollouts = flag.Int("rollouts", 3, "how many rollouts each TestChurn runs")
 
-// churn is the everyday life of a cluster: none of it is the rollout's fault.
+// churn simulates routine disturbances in a cluster. None of them is caused by the rollout.
 type churn struct {
 	*scenario
 	random *rand.Rand
 	// hasFailingPods adds critical pods that are broken, or that fail for a few minutes.
 	hasFailingPods bool
-	// nodeOf and readyAt are by pod name, and failsUntil by node for its pod of the DaemonSet.
+	// nodeOf and readyAt are keyed by pod name. failsUntil is keyed by node, and applies to the node's DaemonSet pod.
 	nodeOf     map[string]string
 	readyAt    map[string]time.Time
 	failsUntil map[string]time.Time
 	counts     map[string]int
 }
 
-// churnWorkloads are critical or not, and have a pod that never works or not.
+// churnWorkloads cover each combination of critical and broken. A broken workload has one pod that is never ready.
 var churnWorkloads = []struct {
 	name             string
 	replicas         int
@@ -84,20 +84,20 @@ func newChurn(t *testing.T) *churn {
 func (c *churn) roll(seed int, observe func()) {
 	c.Helper()
 	c.random = rand.New(rand.NewPCG(uint64(seed), 0))
-	c.said = nil
+	c.reasons = nil
 	types := []string{"t3.medium", "m5.large", "t3.large"}
 	pace := []string{"{maxSurge: 1}", "{maxSurge: 0}", "{maxSurge: 2, maxUnavailable: 1}"}[c.random.IntN(3)]
 	controlPlane, nodes, _ := strings.Cut(string(examples.HA), "  role: Node\n")
 	controlPlane = strings.ReplaceAll(controlPlane, "t3.medium", types[seed/3%3])
 	nodes = strings.Replace(nodes, "t3.medium", types[seed%3], 1)
-	c.commits(controlPlane+"  role: Node\n  rollingUpdate: "+pace+"\n"+nodes, fmt.Sprint("rollout-", seed))
+	c.commitManifest(controlPlane+"  role: Node\n  rollingUpdate: "+pace+"\n"+nodes, fmt.Sprint("rollout-", seed))
 	c.until(fmt.Sprint("rollout ", seed), 8*time.Hour, func() bool {
-		if c.last.Report.Halted || c.heard("did not recover") {
-			c.Fatalf("rollout %d halted:\n%s", seed, strings.Join(c.said, "\n"))
+		if c.last.Report.Halted || c.hasReported("did not recover") {
+			c.Fatalf("rollout %d halted:\n%s", seed, strings.Join(c.reasons, "\n"))
 		}
 		observe()
 		c.disturb()
-		return c.well()
+		return c.isConverged()
 	})
 }
 
@@ -130,7 +130,7 @@ func (c *churn) workerNodes() []string {
 	return slices.Sorted(maps.Keys(c.sim.workers))
 }
 
-// listPods also plays the scheduler: a pod leaves a node that is drained or gone, and needs up to three minutes on another.
+// listPods also simulates the scheduler: a pod moves off a node that is drained or gone, and is ready within three minutes.
 func (c *churn) listPods() (pods []kube.Pod) {
 	now, nodes := time.Now(), c.workerNodes()
 	for _, node := range nodes {

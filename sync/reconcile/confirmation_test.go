@@ -18,15 +18,15 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A guardedAction is one that needs a confirmation.
+// A guardedAction is an action that needs a confirmation.
 type guardedAction struct {
 	action confirm.Action
-	// manifest is the one that runs, and request returns the one that needs the action.
+	// manifest is the initial manifest. request creates the need for the action, and returns the manifest to commit.
 	manifest string
 	request  func(n *scenario, manifest string) string
-	// change alters the situation while the confirmation waits, and returns the manifest from then on.
+	// change alters the situation while the confirmation is pending, and returns the manifest to use from then on.
 	change func(n *scenario, requested string) string
-	// repeat brings the same situation about again, after the action has finished.
+	// repeat recreates the same situation after the action has finished.
 	repeat func(n *scenario, confirmed string)
 	// effect returns something that the action changes.
 	effect func(n *scenario) string
@@ -34,7 +34,7 @@ type guardedAction struct {
 
 func setMax(size int32) func(*scenario, string) string {
 	return func(n *scenario, manifest string) string {
-		n.updateGroup(func(in *autoscaling.UpdateAutoScalingGroupInput) { in.MaxSize = &size })
+		n.updateWorkerGroup(func(in *autoscaling.UpdateAutoScalingGroupInput) { in.MaxSize = &size })
 		return manifest
 	}
 }
@@ -57,8 +57,8 @@ func (n *scenario) loseVolume(name string) {
 }
 
 func (n *scenario) haltAt(manifest string) string {
-	n.commits(manifest, "does not boot")
-	n.until("the rollout halts and rolls back", 2*time.Hour, n.stopped)
+	n.commitManifest(manifest, "does not boot")
+	n.until("the rollout halts and rolls back", 2*time.Hour, n.isHalted)
 	return manifest
 }
 
@@ -68,12 +68,12 @@ func withNetwork(manifest, plugin string) string {
 
 var guardedActions = []guardedAction{{
 	action:   confirm.FirstPlan,
-	manifest: guarded("report"),
+	manifest: withDriftPolicy("report"),
 	request: func(n *scenario, manifest string) string {
-		n.adopts = true
+		n.gatesFirstPlan = true
 		n.deleteOwnState()
 		for _, group := range topology.Of[topology.SecurityGroup](n.last.Planned.State.Topology) {
-			n.did(n.EC2.DeleteTags(n.Context(), &ec2.DeleteTagsInput{Resources: []string{n.id(group.Ref().String())}, Tags: []ec2types.Tag{{Key: new(topology.TagApplied)}}}))
+			n.mustCall(n.EC2.DeleteTags(n.Context(), &ec2.DeleteTagsInput{Resources: []string{n.id(group.Ref().String())}, Tags: []ec2types.Tag{{Key: new(topology.TagApplied)}}}))
 		}
 		return setMax(40)(n, manifest)
 	},
@@ -82,7 +82,7 @@ var guardedActions = []guardedAction{{
 	effect: maxOfWorkers,
 }, {
 	action:   confirm.CorrectDrift,
-	manifest: guarded("report"),
+	manifest: withDriftPolicy("report"),
 	request:  setMax(40),
 	change:   setMax(41),
 	repeat:   func(n *scenario, manifest string) { setMax(41)(n, manifest) },
@@ -91,7 +91,7 @@ var guardedActions = []guardedAction{{
 	action:   confirm.Preflight,
 	manifest: small,
 	request: func(n *scenario, manifest string) string {
-		n.life.answer = strings.NewReplacer("<EvalDecision>allowed<", "<EvalDecision>explicitDeny<").Replace // the calls themselves work
+		n.process.rewriteResponse = strings.NewReplacer("<EvalDecision>allowed<", "<EvalDecision>explicitDeny<").Replace // only the policy simulation is denied; the real calls succeed
 		return strings.Replace(manifest, "maxSize: 6", "maxSize: 7", 1)
 	},
 	change: func(_ *scenario, manifest string) string {
@@ -105,11 +105,11 @@ var guardedActions = []guardedAction{{
 	request:  func(_ *scenario, manifest string) string { return withNetwork(manifest, "kindnet") },
 	change:   func(_ *scenario, manifest string) string { return strings.Replace(manifest, "kindnet", "calico", 1) },
 	repeat: func(n *scenario, _ string) {
-		n.commits(small, "switch back")
-		n.commits(confirming(small, n.awaitRequest(confirm.SwitchNetwork)), "confirm the way back")
-		n.until("the network is as before", 3*time.Hour, n.well)
+		n.commitManifest(small, "switch back")
+		n.commitManifest(withConfirmation(small, n.awaitRequest(confirm.SwitchNetwork)), "confirm the way back")
+		n.until("the network is as before", 3*time.Hour, n.isConverged)
 	},
-	effect: func(n *scenario) string { return tagsOf(mastersG)(n) + rulesOf(mastersG)(n) },
+	effect: func(n *scenario) string { return readTags(controlPlaneSGRef)(n) + readRules(controlPlaneSGRef)(n) },
 }, {
 	action:   confirm.GiveUpLost,
 	manifest: small,
@@ -118,7 +118,7 @@ var guardedActions = []guardedAction{{
 			n.putObject(n.backupKey(etcd, "control/etcd-cluster-created"), nil)
 		}
 		n.loseVolume("a.etcd-main")
-		n.terminate(n.instanceOf(aMaster))
+		n.terminate(n.instanceOf(controlPlaneGroupA))
 		return manifest
 	},
 	change: func(n *scenario, manifest string) string { n.loseVolume("a.etcd-events"); return manifest },
@@ -131,16 +131,16 @@ var guardedActions = []guardedAction{{
 		n.sim.region.SetBoots(func(l awssim.Launch) bool { return l.Version == 1 })
 		return n.haltAt(strings.ReplaceAll(manifest, "server-20251001", "server-20260601"))
 	},
-	change: func(n *scenario, _ string) string { return n.haltAt(newest) },
+	change: func(n *scenario, _ string) string { return n.haltAt(newestImage) },
 	repeat: func(*scenario, string) {}, // the retry has halted again
-	effect: func(n *scenario) string { return n.sim.out() },
+	effect: func(n *scenario) string { return n.sim.describeLosses() },
 }, {
 	action:   confirm.Restore,
 	manifest: small,
 	request: func(n *scenario, manifest string) string {
 		n.takeBackup()
 		n.loseQuorum()
-		return restoring(manifest)
+		return withRestoreRequest(manifest)
 	},
 	change: func(n *scenario, manifest string) string { n.regainQuorum(); n.loseQuorum(); return manifest },
 	repeat: func(n *scenario, _ string) { n.loseQuorum() },
@@ -148,7 +148,7 @@ var guardedActions = []guardedAction{{
 }, {
 	action:   confirm.Overwrite,
 	manifest: small,
-	request:  func(n *scenario, manifest string) string { n.takeBackup(); return restoring(manifest) },
+	request:  func(n *scenario, manifest string) string { n.takeBackup(); return withRestoreRequest(manifest) },
 	change:   func(n *scenario, manifest string) string { n.loseVolume("c.etcd-events"); return manifest },
 	repeat:   func(*scenario, string) {},
 	effect:   etcdVolumes,
@@ -166,21 +166,21 @@ func (n *scenario) replaceEtcdData() {
 	n.reconcile()
 }
 
-// wantNoAction commits the manifests one after the other, and fails if the action happens or counts as confirmed.
+// wantNoAction commits the manifests in turn, and fails if the action happens or counts as confirmed.
 func (a guardedAction) wantNoAction(n *scenario, situation string, manifests ...string) {
 	n.Helper()
 	before := a.effect(n)
 	for _, manifest := range manifests {
-		n.commits(manifest, situation)
+		n.commitManifest(manifest, situation)
 		for range 3 {
-			n.reconciles(1)
+			n.reconcileForMinutes(1)
 			if slices.ContainsFunc(n.last.Planned.Confirmations(), func(r confirm.Request) bool { return r.Confirmed }) {
-				n.Fatalf("%s: confirmed: %+v", situation, n.last.Planned.Confirmations())
+				n.Fatalf("%s: want no confirmed request, got %+v", situation, n.last.Planned.Confirmations())
 			}
 		}
 	}
 	if after := a.effect(n); after != before {
-		n.Fatalf("%s: it acted: %s became %s", situation, before, after)
+		n.Fatalf("%s: the action happened without a confirmation: %s became %s", situation, before, after)
 	}
 }
 
@@ -189,40 +189,41 @@ func TestNoActionHappensWithoutAConfirmationThatMatches(t *testing.T) {
 		t.Run(string(a.action), func(t *testing.T) {
 			t.Parallel()
 			var first string
-			simulate(t, func(t *testing.T) { first = a.playFourSituations(newWatch(t, a.manifest)) })
+			simulate(t, func(t *testing.T) { first = a.checkConfirmationLifecycle(newDriftScenario(t, a.manifest)) })
 			simulate(t, func(t *testing.T) {
 				// This cluster differs only in its state store: the region gives it the same IDs.
 				other := strings.Replace(a.manifest, stateBucket+"/", stateBucket+"/other/", 1)
-				n := newWatch(t, other)
-				a.wantNoAction(n, "the annotation is copied to another cluster", confirming(a.request(n, other), first))
+				n := newDriftScenario(t, other)
+				a.wantNoAction(n, "the annotation is copied to another cluster", withConfirmation(a.request(n, other), first))
 				n.awaitRequest(a.action)
 			})
 		})
 	}
 }
 
-// playFourSituations returns the first ID that was printed.
-func (a guardedAction) playFourSituations(n *scenario) (first string) {
+// checkConfirmationLifecycle checks that only a matching confirmation triggers the action, and only once. It returns the first
+// confirmation ID that was requested.
+func (a guardedAction) checkConfirmationLifecycle(n *scenario) (first string) {
 	n.Helper()
 	requested := a.request(n, a.manifest)
 	a.wantNoAction(n, "there is no confirmation", requested)
 	first = n.awaitRequest(a.action)
 
 	requested = a.change(n, requested)
-	a.wantNoAction(n, "the resources changed while it waited", confirming(requested, first))
+	a.wantNoAction(n, "the resources changed while it waited", withConfirmation(requested, first))
 
 	before := a.effect(n)
-	confirmed := confirming(requested, n.awaitRequest(a.action))
-	n.commits(confirmed, "confirm")
-	n.until("the action has finished", 3*time.Hour, func() bool { return a.effect(n) != before && (n.settled() || n.stopped()) })
-	n.reconciles(2)
+	confirmed := withConfirmation(requested, n.awaitRequest(a.action))
+	n.commitManifest(confirmed, "confirm")
+	n.until("the action has finished", 3*time.Hour, func() bool { return a.effect(n) != before && (n.isApplied() || n.isHalted()) })
+	n.reconcileForMinutes(2)
 
 	a.repeat(n, confirmed)
 	a.wantNoAction(n, "it has finished, and the annotation stays", confirmed)
 	a.wantNoAction(n, "the commit is reverted and applied again", requested, confirmed)
 	n.deleteOwnState()
 	if a.action == confirm.AcceptData {
-		setMax(6)(n, confirmed) // the record had the only trace of the other cluster ID, so nothing holds the plan any more
+		setMax(6)(n, confirmed) // only the deleted record had the previous cluster ID, so nothing blocks the plan any more
 	}
 	a.wantNoAction(n, ".quorate/ is deleted", confirmed)
 	return first

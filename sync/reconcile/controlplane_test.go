@@ -20,8 +20,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// targets are the states of an instance's targets; empty if no load balancer knows it.
-func (o operator) targets(instance string) []string {
+// targetStates returns the state of an instance at each load balancer that it is registered with.
+func (o operator) targetStates(instance string) []string {
 	o.Helper()
 	groups, err := o.ELB.DescribeTargetGroups(o.Context(), &elb.DescribeTargetGroupsInput{})
 	o.must(err)
@@ -68,8 +68,8 @@ func (o operator) snapshots(etcd string) []ec2types.Snapshot {
 	return out.Snapshots
 }
 
-// order is that of the control-plane groups in the latest plan, by zone.
-func (n *scenario) order() []string {
+// rolloutOrder returns the zones of the control-plane groups in the order in which the latest plan replaces them.
+func (n *scenario) rolloutOrder() []string {
 	var zones []string
 	for _, s := range n.last.Planned.Steps {
 		if s.Change.Effect == diff.Roll && s.Zone != "" {
@@ -79,31 +79,31 @@ func (n *scenario) order() []string {
 	return zones
 }
 
-// leaders makes a member of each etcd cluster its leader.
-func (g *sim) leaders(main, events string) {
+// setLeaders sets the leader of each etcd cluster.
+func (g *sim) setLeaders(main, events string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.leads = map[string]string{"main": main, "events": events}
+	g.leaderOf = map[string]string{"main": main, "events": events}
 }
 
 func TestLeadersGoLastAndLeadNoMoreWhenTheyGo(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
-		n.sim.leaders("a", "a")
-		n.commits(large, "large")
+		n.sim.setLeaders("a", "a")
+		n.commitManifest(large, "large")
 		n.reconcile()
-		if got, want := n.order(), []string{"us-east-1b", "us-east-1c", "us-east-1a"}; !slices.Equal(got, want) {
-			t.Errorf("the plan says %v, want %v", got, want)
+		if got, want := n.rolloutOrder(), []string{"us-east-1b", "us-east-1c", "us-east-1a"}; !slices.Equal(got, want) {
+			t.Errorf("planned zone order = %v, want %v", got, want)
 		}
 		last := n.last.Planned.Steps[slices.IndexFunc(n.last.Planned.Steps, func(s order.Step) bool { return s.Zone == "us-east-1a" })]
 		if !strings.Contains(last.OrderReason, "it leads etcd events and main") {
-			t.Errorf("the plan says of the leader %q", last.OrderReason)
+			t.Errorf("order reason of the leader's zone = %q, want it to mention the leadership", last.OrderReason)
 		}
-		n.until("the roll is done", 2*time.Hour, n.well)
-		n.sim.check(t, "us-east-1b", "us-east-1c", "us-east-1a")
-		if len(n.sim.fallen) > 0 {
-			t.Errorf("instances ended while they led: %v", n.sim.fallen)
+		n.until("the roll is done", 2*time.Hour, n.isConverged)
+		n.sim.checkLostZones(t, "us-east-1b", "us-east-1c", "us-east-1a")
+		if len(n.sim.lostLeaders) > 0 {
+			t.Errorf("members %v were terminated while they were the leader", n.sim.lostLeaders)
 		}
 	})
 }
@@ -113,39 +113,38 @@ func TestAnUnhealthyControlPlaneNodeGoesFirst(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
 		n.sim.mu.Lock()
-		delete(n.sim.up, "main/c")
+		delete(n.sim.membersUp, "main/c")
 		n.sim.mu.Unlock()
-		n.commits(large, "large")
+		n.commitManifest(large, "large")
 		n.reconcile()
-		if got, want := n.order(), []string{"us-east-1c", "us-east-1a", "us-east-1b"}; !slices.Equal(got, want) {
-			t.Errorf("the plan says %v, want %v", got, want)
+		if got, want := n.rolloutOrder(), []string{"us-east-1c", "us-east-1a", "us-east-1b"}; !slices.Equal(got, want) {
+			t.Errorf("planned zone order = %v, want %v", got, want)
 		}
-		n.until("the roll is done", 2*time.Hour, n.well)
-		n.sim.check(t, "us-east-1c", "us-east-1a", "us-east-1b")
+		n.until("the roll is done", 2*time.Hour, n.isConverged)
+		n.sim.checkLostZones(t, "us-east-1c", "us-east-1a", "us-east-1b")
 	})
 }
 
-// wantNotNeeded asks of an instance that was told to end a moment ago that it bears its mark, that no load
-// balancer knows it, and that what it knew is in a snapshot.
-func (n *scenario) wantNotNeeded(instance string) {
+// wantSafeToTerminate checks an instance that has just been terminated. It must have the leaving tag and be deregistered from all
+// load balancers, and both etcd clusters must have a recent snapshot.
+func (n *scenario) wantSafeToTerminate(instance string) {
 	n.Helper()
-	if states := n.targets(instance); len(states) > 0 {
-		n.Errorf("%s was told to end while its targets were %v", instance, states)
+	if states := n.targetStates(instance); len(states) > 0 {
+		n.Errorf("%s was terminated while it was still registered: %v", instance, states)
 	}
 	if n.tagsOf(instance)[topology.TagLeaving] == "" {
-		n.Errorf("%s bears no mark", instance)
+		n.Errorf("%s does not have the leaving tag", instance)
 	}
 	for _, etcd := range []string{"main", "events"} {
 		if !slices.ContainsFunc(n.snapshots(etcd), func(s ec2types.Snapshot) bool {
 			return s.State == ec2types.SnapshotStateCompleted && time.Since(*s.StartTime) <= 30*time.Minute
 		}) {
-			n.Errorf("%s was told to end without a fresh snapshot of etcd %s", instance, etcd)
+			n.Errorf("%s was terminated without a recent snapshot of etcd %s", instance, etcd)
 		}
 	}
 }
 
-// TestAControlPlaneNodeGoesOnlyWhenNothingNeedsItAnyMore checks the world at the moment at which each instance is told
-// to end.
+// TestAControlPlaneNodeGoesOnlyWhenNothingNeedsItAnyMore checks AWS right after each instance is terminated.
 func TestAControlPlaneNodeGoesOnlyWhenNothingNeedsItAnyMore(t *testing.T) {
 	t.Parallel()
 	for name, manifests := range map[string][2]string{
@@ -156,27 +155,27 @@ func TestAControlPlaneNodeGoesOnlyWhenNothingNeedsItAnyMore(t *testing.T) {
 			t.Parallel()
 			simulate(t, func(t *testing.T) {
 				n := newScenario(t, manifests[0])
-				n.commits(manifests[1], "large")
-				ended := 0
+				n.commitManifest(manifests[1], "large")
+				terminated := 0
 				n.until("the roll is done", 2*time.Hour, func() bool {
 					for _, zone := range []string{"a", "b", "c"} {
-						for _, i := range n.group(masterIn(zone)).Instances {
+						for _, i := range n.group(controlPlaneGroup(zone)).Instances {
 							instance := aws.ToString(i.InstanceId)
-							if told := n.last.Report.Reason(); strings.Contains(told, "instance "+instance) && strings.HasSuffix(told, "is being replaced") {
-								ended++
-								n.wantNotNeeded(instance)
+							if reason := n.last.Report.Reason(); strings.Contains(reason, "instance "+instance) && strings.HasSuffix(reason, "is being replaced") {
+								terminated++
+								n.wantSafeToTerminate(instance)
 							}
 						}
 					}
-					return n.well()
+					return n.isConverged()
 				})
-				if ended != 3 {
-					t.Errorf("%d instances were told to end", ended)
+				if terminated != 3 {
+					t.Errorf("%d instances were terminated, want 3", terminated)
 				}
-				n.sim.check(t, rolledZones...)
+				n.sim.checkLostZones(t, rolledZones...)
 				for _, zone := range []string{"a", "b", "c"} {
-					if took, err := time.ParseDuration(n.tagsOf(n.instanceOf(masterIn(zone)))[topology.TagReadyAfter]); err != nil || took <= 0 || took > 30*time.Minute {
-						t.Errorf("the instance in %s was back after %v (%v)", zone, took, err)
+					if took, err := time.ParseDuration(n.tagsOf(n.instanceOf(controlPlaneGroup(zone)))[topology.TagReadyAfter]); err != nil || took <= 0 || took > 30*time.Minute {
+						t.Errorf("ready-after tag of the instance in zone %s = %v (error: %v), want a positive duration of at most 30m", zone, took, err)
 					}
 				}
 			})
@@ -188,21 +187,21 @@ func TestAControlPlaneNodeIsGivenBackWhenTheCommitIsTakenBack(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
-		instance := n.instanceOf(masterIn("a"))
-		n.commits(large, "large")
+		instance := n.instanceOf(controlPlaneGroup("a"))
+		n.commitManifest(large, "large")
 		n.until("the first instance leaves", 10*time.Minute, func() bool { return n.tagsOf(instance)[topology.TagLeaving] != "" })
-		n.commits(small, "back")
-		n.until("all is as before", 30*time.Minute, n.well)
-		if got := n.instanceOf(masterIn("a")); got != instance {
-			t.Errorf("%s took the place of %s", got, instance)
+		n.commitManifest(small, "back")
+		n.until("all is as before", 30*time.Minute, n.isConverged)
+		if got := n.instanceOf(controlPlaneGroup("a")); got != instance {
+			t.Errorf("instance = %s, want the original %s", got, instance)
 		}
-		if states := n.targets(instance); !slices.Equal(states, []string{string(elbtypes.TargetHealthStateEnumHealthy)}) {
-			t.Errorf("its targets are %v", states)
+		if states := n.targetStates(instance); !slices.Equal(states, []string{string(elbtypes.TargetHealthStateEnumHealthy)}) {
+			t.Errorf("target states = %v, want [healthy]", states)
 		}
 		if tags := n.tagsOf(instance); tags[topology.TagLeaving] != "" {
-			t.Errorf("it bears the mark still: %v", slices.Sorted(maps.Keys(tags)))
+			t.Errorf("the instance still has the leaving tag; tags: %v", slices.Sorted(maps.Keys(tags)))
 		}
-		n.sim.check(t)
+		n.sim.checkLostZones(t)
 	})
 }
 
@@ -210,32 +209,32 @@ func TestWorkersLaunchedMeanwhileAreOfTheOldTemplate(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, sixWorkers)
-		n.commits(strings.ReplaceAll(sixLarge, "machineType: t3.medium\n  minSize: 1\n", "machineType: m5.large\n  minSize: 1\n"), "large")
-		n.until("the control plane rolls", 2*time.Hour, func() bool { return strings.HasPrefix(n.versions(masterIn("a"))[0], "2 [") })
+		n.commitManifest(strings.ReplaceAll(sixLarge, "machineType: t3.medium\n  minSize: 1\n", "machineType: m5.large\n  minSize: 1\n"), "large")
+		n.until("the control plane rolls", 2*time.Hour, func() bool { return strings.HasPrefix(n.versions(controlPlaneGroup("a"))[0], "2 [") })
 		_, err := n.AutoScaling.SetDesiredCapacity(n.Context(), &autoscaling.SetDesiredCapacityInput{AutoScalingGroupName: aws.String(workers), DesiredCapacity: aws.Int32(7)})
 		n.must(err)
 		seventh := false
 		n.until("the last control-plane node is made anew", 2*time.Hour, func() bool {
-			got := n.versions(workers)[0] // checked first: what is done of the control-plane nodes then stays done
-			done := n.versions(masterIn("c"))[0] == "2 [2]"
+			got := n.versions(workers)[0] // read first, so that a control plane that is not done below was not done here either
+			done := n.versions(controlPlaneGroup("c"))[0] == "2 [2]"
 			if !done && !strings.HasPrefix(got, "1 [1 1 1 1 1 1") {
-				t.Fatalf("the workers are %s before the control plane is done", got)
+				t.Fatalf("worker versions = %s before the control plane is done, want only version 1", got)
 			}
 			seventh = seventh || got == "1 [1 1 1 1 1 1 1]"
 			return done
 		})
 		if !seventh {
-			t.Error("no worker was launched meanwhile")
+			t.Error("the seventh worker was not launched during the control-plane rollout")
 		}
-		n.until("the roll is done", 3*time.Hour, n.well)
-		if attached, _ := n.running(); attached != 7 || !strings.HasPrefix(n.versions(workers)[0], "2 ") {
-			t.Errorf("%d workers run at the end: %s", attached, n.versions(workers)[0])
+		n.until("the roll is done", 3*time.Hour, n.isConverged)
+		if attached, _ := n.countWorkers(); attached != 7 || !strings.HasPrefix(n.versions(workers)[0], "2 ") {
+			t.Errorf("got %d workers with versions %s, want 7 in a group at version 2", attached, n.versions(workers)[0])
 		}
 	})
 }
 
-// twoZones puts the third control-plane node into the zone of the second.
-func twoZones(t *testing.T, manifest string) string {
+// withTwoZones moves the third control-plane node into the zone of the second.
+func withTwoZones(t *testing.T, manifest string) string {
 	t.Helper()
 	const name = "  name: master-us-east-1c\n"
 	before, rest, found := strings.Cut(manifest, name)
@@ -249,9 +248,9 @@ func twoZones(t *testing.T, manifest string) string {
 func TestTwoControlPlaneNodesInOneOfTwoZonesAreReplacedOneByOne(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
-		n := newScenario(t, twoZones(t, small))
-		n.commits(twoZones(t, large), "large")
-		n.until("the roll is done", 2*time.Hour, n.well)
-		n.sim.check(t, "us-east-1a", "us-east-1b", "us-east-1b")
+		n := newScenario(t, withTwoZones(t, small))
+		n.commitManifest(withTwoZones(t, large), "large")
+		n.until("the roll is done", 2*time.Hour, n.isConverged)
+		n.sim.checkLostZones(t, "us-east-1a", "us-east-1b", "us-east-1b")
 	})
 }

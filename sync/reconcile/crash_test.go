@@ -42,63 +42,62 @@ import (
 func TestMain(m *testing.M) {
 	for key, value := range map[string]string{
 		"AWS_ACCESS_KEY_ID": "test", "AWS_SECRET_ACCESS_KEY": "test", "AWS_EC2_METADATA_DISABLED": "true",
-		access.LeaseTimeVariable: "24h", // no scenario is about leases, and renewing them would be a fifth of all calls
+		access.LeaseTimeVariable: "24h", // no scenario tests leases, and renewals would be a fifth of all calls
 	} {
 		if err := os.Setenv(key, value); err != nil {
 			panic(err)
 		}
 	}
-	// A CA bundle of this computer is for real endpoints, and the SDK puts it only into
-	// clients that it made itself.
+	// The host's CA bundle is meant for real endpoints, and the SDK can only add it to HTTP clients that it created itself.
 	if err := os.Unsetenv("AWS_CA_BUNDLE"); err != nil {
 		panic(err)
 	}
 	m.Run()
 }
 
-// A life is one process of the service: when it is killed, no further call goes out.
-type life struct {
+// A serviceProcess simulates one process of the service. Once it is killed, it sends no more requests.
+type serviceProcess struct {
 	// newPatches makes the channel recommend 1.34.9 and 1.35.9.
 	newPatches atomic.Bool
 	region     *awssim.Region
 	killed     atomic.Bool
 	// drainsOnly keeps a service without access to Kubernetes from getting quorate.dev/cloud-only.
 	drainsOnly bool
-	// latency is added to every request, as a network does.
+	// latency is added to every request.
 	latency time.Duration
-	// kops, if set, is asked in place of the one that knows no instances; see plainKops.
+	// kops, if set, replaces the default, which renders no boot files; see plainKops.
 	kops reconcile.Kops
 	// buckets, if set, is the region that has the state store.
 	buckets *awssim.Region
-	// answer, if set, changes what the region answers.
-	answer func(body string) string
+	// rewriteResponse, if set, rewrites the body of each response from the region.
+	rewriteResponse func(body string) string
 
-	// latePause, if set, answers each read of the pause but the first of a reconcile, which is the planner's.
+	// latePause, if set, serves every read of pause.json in a reconcile except the first, which is the planner's.
 	latePause  http.HandlerFunc
 	pauseReads atomic.Int32
 	// stateWrites counts the writes below .quorate/, apart from the lease.
 	stateWrites atomic.Int32
 
-	// leases has the lease of this life. In the region it would disturb the count of calls, and the next life would have to
-	// wait for it. The scripts and the chaos suite are about leases.
+	// leases is a separate region for this process's lease. In the main region, the lease would distort the call counts, and the
+	// next process would have to wait for it to expire. The scripts and the chaos suite test leases.
 	leases  *awssim.Region
 	session *sync.Session
-	// world is that of the running reconcile.
-	world world
-	calls calls
+	// deps are the dependencies of the current reconcile.
+	deps  dependencies
+	calls callCounter
 	// last, if set, is the result that each reconcile continues from, as in quorate run and quorate apply.
 	last *reconcile.Result
 }
 
 var errKilled = errors.New("kill -9")
 
-// RoundTrip hands a request to the region without a socket in between.
-func (l *life) RoundTrip(request *http.Request) (response *http.Response, err error) {
-	if l.killed.Load() {
+// RoundTrip passes a request directly to the region, without a socket.
+func (proc *serviceProcess) RoundTrip(request *http.Request) (response *http.Response, err error) {
+	if proc.killed.Load() {
 		return nil, errKilled
 	}
-	if l.latency > 0 {
-		<-time.After(l.latency)
+	if proc.latency > 0 {
+		<-time.After(proc.latency)
 	}
 	defer func() {
 		if p := recover(); p != nil {
@@ -110,32 +109,32 @@ func (l *life) RoundTrip(request *http.Request) (response *http.Response, err er
 	}()
 	recorder := httptest.NewRecorder()
 	if request.Host == "" {
-		request.Host = request.URL.Host // S3 finds a bucket without dots there
+		request.Host = request.URL.Host // S3 reads a bucket name without dots from the host
 	}
 	if request.Body == nil {
-		request.Body = http.NoBody // what a server makes of it
+		request.Body = http.NoBody // as an HTTP server would
 	}
-	if request.Method == http.MethodPut && strings.Contains(request.URL.Path, "/.quorate/") && l.regionFor(request) == l.region {
-		l.stateWrites.Add(1)
+	if request.Method == http.MethodPut && strings.Contains(request.URL.Path, "/.quorate/") && proc.regionFor(request) == proc.region {
+		proc.stateWrites.Add(1)
 	}
-	if l.latePause != nil && strings.HasSuffix(request.URL.Path, "/pause.json") && l.pauseReads.Add(1) > 1 {
-		l.latePause(recorder, request)
+	if proc.latePause != nil && strings.HasSuffix(request.URL.Path, "/pause.json") && proc.pauseReads.Add(1) > 1 {
+		proc.latePause(recorder, request)
 	} else {
-		l.regionFor(request).ServeHTTP(recorder, request)
+		proc.regionFor(request).ServeHTTP(recorder, request)
 	}
-	if l.killed.Load() {
+	if proc.killed.Load() {
 		return nil, errKilled
 	}
-	if l.answer != nil {
-		recorder.Body = bytes.NewBufferString(l.answer(recorder.Body.String()))
+	if proc.rewriteResponse != nil {
+		recorder.Body = bytes.NewBufferString(proc.rewriteResponse(recorder.Body.String()))
 	}
 	return recorder.Result(), nil
 }
 
-func (l *life) clients(t testing.TB, region string, guard awsapi.Guard) awsapi.Clients {
+func (proc *serviceProcess) clients(t testing.TB, region string, guard awsapi.Guard) awsapi.Clients {
 	t.Helper()
 	clients, err := awsapi.Load(t.Context(), awsapi.Options{
-		Region: region, Guard: guard, External: true, HTTP: &http.Client{Transport: l}, MaxBackoff: awsapi.NoBackoff, OnResponse: l.calls.add,
+		Region: region, Guard: guard, External: true, HTTP: &http.Client{Transport: proc}, MaxBackoff: awsapi.NoBackoff, OnResponse: proc.calls.add,
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -143,31 +142,31 @@ func (l *life) clients(t testing.TB, region string, guard awsapi.Guard) awsapi.C
 	return clients
 }
 
-func (l *life) asked(t testing.TB) reconcile.Kops {
+func (proc *serviceProcess) kopsOrDefault(t testing.TB) reconcile.Kops {
 	t.Helper()
-	if l.kops == nil {
-		l.kops = sketchtest.New(t)
+	if proc.kops == nil {
+		proc.kops = sketchtest.New(t)
 	}
-	return l.kops
+	return proc.kops
 }
 
-func (l *life) regionFor(request *http.Request) *awssim.Region {
+func (proc *serviceProcess) regionFor(request *http.Request) *awssim.Region {
 	switch {
-	case strings.HasSuffix(request.URL.Path, "/lease.json") && l.leases != nil:
-		return l.leases
-	case strings.Contains(request.Header.Get("Authorization"), "/s3/") && l.buckets != nil:
-		return l.buckets
+	case strings.HasSuffix(request.URL.Path, "/lease.json") && proc.leases != nil:
+		return proc.leases
+	case strings.Contains(request.Header.Get("Authorization"), "/s3/") && proc.buckets != nil:
+		return proc.buckets
 	}
-	return l.region
+	return proc.region
 }
 
-// calls counts requests by operation.
-type calls struct {
+// callCounter counts requests by operation.
+type callCounter struct {
 	mu    gosync.Mutex
 	count map[string]int
 }
 
-func (c *calls) add(a awsapi.RequestOutcome) {
+func (c *callCounter) add(a awsapi.RequestOutcome) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.count == nil {
@@ -176,70 +175,70 @@ func (c *calls) add(a awsapi.RequestOutcome) {
 	c.count[a.Operation]++
 }
 
-func (c *calls) ByOperation() map[string]int {
+func (c *callCounter) ByOperation() map[string]int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return maps.Clone(c.count)
 }
 
-func (c *calls) Total() (n int) {
+func (c *callCounter) Total() (n int) {
 	for _, count := range c.ByOperation() {
 		n += count
 	}
 	return n
 }
 
-// world is what tests change between the reconciles of one service. It forwards to the current parts.
-type world struct {
+// dependencies are the parts that tests swap between the reconciles of one service. Calls are forwarded to the current ones.
+type dependencies struct {
 	reconcile.Kops
 	apply.Etcd
 	nodes apply.Nodes // nil without access to Kubernetes
 }
 
-// FinishRestore finds the mismatches that the test has set.
-func (w *world) FinishRestore(context.Context, etcdclient.Cluster, keysample.Sample) (etcdclient.Restored, error) {
+// FinishRestore reports the number of mismatches that the test has set.
+func (w *dependencies) FinishRestore(context.Context, etcdclient.Cluster, keysample.Sample) (etcdclient.Restored, error) {
 	return etcdclient.Restored{Mismatches: w.Etcd.(*sim).mismatches}, nil
 }
 
-// access reaches the life's region, and the world.
-func (l *life) access(w *world) access.Config {
-	return access.Config{OnResponse: l.calls.add, Environment: access.Environment{
-		HTTP: &http.Client{Transport: l}, MaxBackoff: awsapi.NoBackoff, Kops: w, Etcd: w, Channel: l.fetchChannel,
+// accessConfig returns a configuration that uses the process's region and the given dependencies.
+func (proc *serviceProcess) accessConfig(w *dependencies) access.Config {
+	return access.Config{OnResponse: proc.calls.add, Environment: access.Environment{
+		HTTP: &http.Client{Transport: proc}, MaxBackoff: awsapi.NoBackoff, Kops: w, Etcd: w, Channel: proc.fetchChannel,
 		Kubernetes: func() apply.Nodes { return w.nodes },
 	}}
 }
 
-func (l *life) fetchChannel(context.Context, string) (string, error) {
-	if l.newPatches.Load() {
+func (proc *serviceProcess) fetchChannel(context.Context, string) (string, error) {
+	if proc.newPatches.Load() {
 		return strings.ReplaceAll(kopsnode.StableChannel, ".4}", ".9}"), nil
 	}
 	return kopsnode.StableChannel, nil
 }
 
-// planner is that of quorate plan without access to etcd.
-func (l *life) planner(t testing.TB, c desired.Cluster) reconcile.Planner {
+// planner returns a planner like that of quorate plan without access to etcd.
+func (proc *serviceProcess) planner(t testing.TB, c desired.Cluster) reconcile.Planner {
 	t.Helper()
-	return l.knowing(t, nil, c)
+	return proc.plannerWithEtcd(t, nil, c)
 }
 
-// knowing is a planner that sees the control-plane nodes of the sim, too.
-func (l *life) knowing(t testing.TB, sim *sim, c desired.Cluster) reconcile.Planner {
+// plannerWithEtcd returns a planner that observes the sim's etcd members. If sim is nil, etcd is unreachable.
+func (proc *serviceProcess) plannerWithEtcd(t testing.TB, sim *sim, c desired.Cluster) reconcile.Planner {
 	t.Helper()
-	w := &world{Kops: l.asked(t), Etcd: unreachable{}}
+	w := &dependencies{Kops: proc.kopsOrDefault(t), Etcd: unreachableEtcd{}}
 	if sim != nil {
 		w.Etcd = sim
 	}
-	planner, err := access.New(l.access(w)).Planner(t.Context(), c)
+	planner, err := access.New(proc.accessConfig(w)).Planner(t.Context(), c)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return planner
 }
 
-// unreachable is etcd of which no member answers.
-type unreachable struct{ apply.Etcd }
+// unreachableEtcd is an etcd in which no member responds.
+type unreachableEtcd struct{ apply.Etcd }
 
-func (unreachable) Observe(_ context.Context, clusters []etcdclient.Cluster) (reports []etcdclient.Report) {
+func (unreachableEtcd) Observe(_ context.Context, clusters []etcdclient.Cluster) (reports []etcdclient.Report) {
 	for _, c := range clusters {
 		report := etcdclient.Report{Cluster: quorum.Cluster{Name: c.Name}}
 		for _, m := range c.Members {
@@ -250,65 +249,65 @@ func (unreachable) Observe(_ context.Context, clusters []etcdclient.Cluster) (re
 	return reports
 }
 
-// repository stands for a Git repository: its drift is tracked, and its rules approve everything or nothing.
-type repository struct {
+// fakeRepository is a Git repository whose drift is tracked, and whose rules approve either everything or nothing.
+type fakeRepository struct {
 	reconcile.Operator
 	unapproved bool
-	// adopts makes a disruptive first plan wait for its confirmation.
-	adopts bool
-	// full is what writing the audit log fails with.
-	full error
+	// gatesFirstPlan makes a disruptive first plan wait for its confirmation.
+	gatesFirstPlan bool
+	// auditError is what writing the audit log fails with.
+	auditError error
 }
 
-func (repository) TracksDrift() bool { return true }
+func (fakeRepository) TracksDrift() bool { return true }
 
-func (r repository) ConfirmsPlans() bool { return !r.adopts }
+func (r fakeRepository) ConfirmsPlans() bool { return !r.gatesFirstPlan }
 
-func (r repository) RecordStart(reconcile.Result, string) error { return r.full }
+func (r fakeRepository) RecordStart(reconcile.Result, string) error { return r.auditError }
 
-func (r repository) EvaluateRules(ctx context.Context, req promotion.Request) promotion.Decision {
+func (r fakeRepository) EvaluateRules(ctx context.Context, req promotion.Request) promotion.Decision {
 	if r.unapproved {
 		return notApproved(ctx, req)
 	}
 	return r.Operator.EvaluateRules(ctx, req)
 }
 
-// run makes one reconcile with the service of this life, which sync.New builds.
-func (l *life) run(t testing.TB, w world, c desired.Cluster, commit string, source reconcile.Source) reconcile.Result {
+// run runs one reconcile. The first call builds the process's service with sync.New.
+func (proc *serviceProcess) run(t testing.TB, w dependencies, c desired.Cluster, commit string, source reconcile.Source) reconcile.Result {
 	t.Helper()
-	w.Kops = l.asked(t)
-	l.world = w
-	if w.nodes == nil && !l.drainsOnly {
+	w.Kops = proc.kopsOrDefault(t)
+	proc.deps = w
+	if w.nodes == nil && !proc.drainsOnly {
 		c.Rolling = maps.Clone(c.Rolling)
 		for group, pace := range c.Rolling {
 			pace.CloudOnly = true
 			c.Rolling[group] = pace
 		}
 	}
-	l.pauseReads.Store(0)
-	if l.session == nil {
-		l.leases = awssim.New(awssim.Config{Region: c.Region})
-		l.leases.AddBucket(stateBucket)
-		service, err := sync.New(sync.Config{Access: l.access(&l.world), Log: slog.New(slog.DiscardHandler)})
+	proc.pauseReads.Store(0)
+	if proc.session == nil {
+		proc.leases = awssim.New(awssim.Config{Region: c.Region})
+		proc.leases.AddBucket(stateBucket)
+		service, err := sync.New(sync.Config{Access: proc.accessConfig(&proc.deps), Log: slog.New(slog.DiscardHandler)})
 		if err == nil {
-			l.session, err = service.OpenSession(t.Context(), c)
+			proc.session, err = service.OpenSession(t.Context(), c)
 		}
 		if err != nil {
 			return reconcile.Result{Err: err}
 		}
-		t.Cleanup(func() { l.session.Close(context.Background()); l.leases.Close() })
+		t.Cleanup(func() { proc.session.Close(context.Background()); proc.leases.Close() })
 	}
-	if l.last != nil {
-		*l.last = l.session.Continue(t.Context(), c, commit, source, *l.last)
-		return *l.last
+	if proc.last != nil {
+		*proc.last = proc.session.Continue(t.Context(), c, commit, source, *proc.last)
+		return *proc.last
 	}
-	return l.session.Reconcile(t.Context(), c, commit, source)
+	return proc.session.Reconcile(t.Context(), c, commit, source)
 }
 
-// reconcile makes one reconcile in this life.
-func (l *life) reconcile(t testing.TB, sim *sim, c desired.Cluster, commit string) reconcile.Result {
+// reconcile runs one reconcile without access to Kubernetes.
+func (proc *serviceProcess) reconcile(t testing.TB, sim *sim, c desired.Cluster, commit string) reconcile.Result {
 	t.Helper()
-	return l.run(t, world{Etcd: sim}, c, commit, repository{})
+	return proc.run(t, dependencies{Etcd: sim}, c, commit, fakeRepository{})
 }
 
 const stateBucket = "state.example.com"
@@ -316,12 +315,12 @@ const stateBucket = "state.example.com"
 const (
 	// convergeInterval is the simulated time between two reconciles of a cluster that waits.
 	convergeInterval = time.Minute
-	// convergeLimit is when a cluster counts as stuck, in simulated time.
+	// convergeLimit is the simulated time after which a cluster counts as stuck.
 	convergeLimit = 6 * time.Hour
 )
 
-// until calls done once in each [convergeInterval]. It reports whether done returned true within [convergeLimit].
-func (g *sim) until(done func() bool) bool {
+// pollUntil calls done once in each [convergeInterval]. It reports whether done returned true within [convergeLimit].
+func (g *sim) pollUntil(done func() bool) bool {
 	for range convergeLimit / convergeInterval {
 		if done() {
 			return true
@@ -331,14 +330,14 @@ func (g *sim) until(done func() bool) bool {
 	return false
 }
 
-// converge reconciles until the cluster is as wanted or the process is killed, and reports which. Each observer sees
-// every result.
-func (l *life) converge(t testing.TB, sim *sim, c desired.Cluster, commit string, observers ...func(reconcile.Result)) (converged bool) {
+// converge reconciles until the cluster has converged or the process is killed, and returns false if it was killed. Each observer
+// is called with every result.
+func (proc *serviceProcess) converge(t testing.TB, sim *sim, c desired.Cluster, commit string, observers ...func(reconcile.Result)) (converged bool) {
 	t.Helper()
 	var result reconcile.Result
-	ended := sim.until(func() bool {
-		result = l.reconcile(t, sim, c, commit)
-		if l.killed.Load() {
+	ended := sim.pollUntil(func() bool {
+		result = proc.reconcile(t, sim, c, commit)
+		if proc.killed.Load() {
 			return true
 		}
 		if result.Err != nil || result.Report.State() == apply.Failed {
@@ -350,9 +349,9 @@ func (l *life) converge(t testing.TB, sim *sim, c desired.Cluster, commit string
 		return result.Status.Converged
 	})
 	if !ended {
-		t.Fatalf("stuck: %s", result.Status.SyncReason().String())
+		t.Fatalf("the cluster did not converge: %s", result.Status.SyncReason().String())
 	}
-	return !l.killed.Load()
+	return !proc.killed.Load()
 }
 
 func clusterOf(t testing.TB, manifest string) desired.Cluster {
@@ -363,14 +362,14 @@ func clusterOf(t testing.TB, manifest string) desired.Cluster {
 var (
 	small = string(examples.HA)
 	large = strings.ReplaceAll(small, "machineType: t3.medium\n  minSize: 1\n", "machineType: m5.large\n  minSize: 1\n")
-	// whole wants other instances for the control-plane nodes and the three workers.
-	whole = strings.ReplaceAll(small, "machineType: t3.medium\n", "machineType: m5.large\n")
+	// allGroupsLarge changes the instance type of the control-plane nodes and the three workers.
+	allGroupsLarge = strings.ReplaceAll(small, "machineType: t3.medium\n", "machineType: m5.large\n")
 )
 
-// inventory is the world without its ids: how often each thing is there. How many snapshots of etcd were taken
-// before control-plane nodes went depends on how long a roll takes; those that a cluster leaves behind count.
+// inventory counts the region's resources by type and name, ignoring IDs. It skips Quorate's own state, and the etcd snapshots
+// that rollouts take, whose number depends on timing. It does count the snapshots that a deleted cluster leaves.
 func inventory(r *awssim.Region) map[string]int {
-	things := map[string]int{}
+	counts := map[string]int{}
 	for _, item := range r.Inventory() {
 		if _, backup := item.Tags[topology.TagBackup]; backup || isOwnState(item) {
 			continue
@@ -379,74 +378,74 @@ func inventory(r *awssim.Region) map[string]int {
 		if name == "" {
 			name = "(no name)"
 		}
-		things[item.Type+" "+name]++
+		counts[item.Type+" "+name]++
 	}
-	return things
+	return counts
 }
 
-// isOwnState recognizes the documents that Quorate keeps about a cluster.
+// isOwnState reports whether item is one of the documents that Quorate keeps about a cluster.
 func isOwnState(item awssim.Item) bool {
 	return item.Type == "object" && strings.Contains(item.ID+item.Name, ".quorate/")
 }
 
-// A crash is one way to die: at which mutating call, and what becomes of that call.
-type crash struct {
+// A crashPoint is the mutating call at which the process is killed, and what happens to that call.
+type crashPoint struct {
 	at   int
 	fate awssim.Fate
 }
 
-func (m crash) String() string {
+func (point crashPoint) String() string {
 	when := "before"
-	if m.fate == awssim.LoseAnswer {
+	if point.fate == awssim.LoseAnswer {
 		when = "after the effect of"
 	}
-	return fmt.Sprintf("killed %s mutating call %d", when, m.at)
+	return fmt.Sprintf("killed %s mutating call %d", when, point.at)
 }
 
-// commit kills the first life and lets a second one finish; without a crash the
-// first life finishes.
-func (m crash) commit(t testing.TB, sim *sim, manifest, commit string) {
+// apply applies the manifest until the cluster converges. If the first process is killed at the crash point, a second one
+// finishes the work.
+func (point crashPoint) apply(t testing.TB, sim *sim, manifest, commit string) {
 	t.Helper()
 	c := clusterOf(t, manifest)
-	victim := &life{region: sim.region}
+	victim := &serviceProcess{region: sim.region}
 	sim.region.ResetCalls()
 	sim.region.SetIntercept(func(call awssim.Call) awssim.Fate {
-		if !call.Mutating || call.N != m.at {
+		if !call.Mutating || call.N != point.at {
 			return awssim.Proceed
 		}
 		victim.killed.Store(true)
-		return m.fate
+		return point.fate
 	})
 	if victim.converge(t, sim, c, commit) {
 		return
 	}
 	sim.region.SetIntercept(nil)
-	heir := &life{region: sim.region}
-	if !heir.converge(t, sim, c, commit) {
-		t.Fatalf("%s: the second life did not finish", m)
+	successor := &serviceProcess{region: sim.region}
+	if !successor.converge(t, sim, c, commit) {
+		t.Fatalf("%s: the second process did not finish", point)
 	}
 }
 
-var never = crash{}
+var noCrash = crashPoint{}
 
-// TestKilledAtAnyCallTheNextLifeMakesTheSameWorld builds the HA cluster, and rolls its control-plane nodes and workers,
-// killed at every mutating call, before it and after its effect.
+// TestKilledAtAnyCallTheNextLifeMakesTheSameWorld creates the HA cluster, and replaces its control-plane nodes and workers. The
+// process is killed before and after mutating calls; see -deaths.
 func TestKilledAtAnyCallTheNextLifeMakesTheSameWorld(t *testing.T) {
 	t.Parallel()
-	const hooked = "instance nodes.ha.example.com" // old ones wait for their hook and run on meanwhile
+	const hooked = "instance nodes.ha.example.com" // old workers keep running while they wait for their lifecycle hook
 	t.Run("building", func(t *testing.T) {
-		forEachCrash(t, func(t *testing.T, m crash) (*sim, map[string]int) {
+		forEachCrash(t, func(t *testing.T, point crashPoint) (*sim, map[string]int) {
 			sim := newSim(t)
-			m.commit(t, sim, small, "small")
-			sim.check(t)
+			point.apply(t, sim, small, "small")
+			sim.checkLostZones(t)
 			return sim, inventory(sim.region)
 		})
 	})
 	t.Run("rolling", func(t *testing.T) {
-		forEachCrash(t, func(t *testing.T, m crash) (*sim, map[string]int) {
+		forEachCrash(t, func(t *testing.T, point crashPoint) (*sim, map[string]int) {
 			sim := newSimWithCluster(t, small)
-			m.commit(t, sim, whole, "large")
-			sim.check(t, rolledZones...)
+			point.apply(t, sim, allGroupsLarge, "large")
+			sim.checkLostZones(t, rolledZones...)
 			sim.checkWorkers(t, 3)
 			found := inventory(sim.region)
 			delete(found, hooked)
@@ -455,34 +454,34 @@ func TestKilledAtAnyCallTheNextLifeMakesTheSameWorld(t *testing.T) {
 	})
 }
 
-var deaths = flag.Int("deaths", 3, "at how many calls of each story, spread over all, the service is killed")
+var crashCount = flag.Int("deaths", 3, "at how many calls of each story, spread over all, the service is killed")
 
-// crashes are the ways to die within so many mutating calls.
-func crashes(calls int) []crash {
-	var all []crash
-	for at := 1; at <= calls; at += 1 + (calls-1) / *deaths {
-		all = append(all, crash{at, awssim.DropRequest}, crash{at, awssim.LoseAnswer})
+// crashPoints returns the crash points to test, spread over the given number of mutating calls.
+func crashPoints(calls int) []crashPoint {
+	var all []crashPoint
+	for at := 1; at <= calls; at += 1 + (calls-1) / *crashCount {
+		all = append(all, crashPoint{at, awssim.DropRequest}, crashPoint{at, awssim.LoseAnswer})
 	}
 	return all
 }
 
-// forEachCrash plays a story without a crash, and then with each of its [crashes]. All must end with the same inventory.
-func forEachCrash(t *testing.T, play func(*testing.T, crash) (*sim, map[string]int)) {
+// forEachCrash runs a scenario without a crash, and then with each of its [crashPoints]. All must end with the same inventory.
+func forEachCrash(t *testing.T, run func(*testing.T, crashPoint) (*sim, map[string]int)) {
 	t.Helper()
 	var calls int
 	var want map[string]int
 	simulate(t, func(t *testing.T) {
 		var reference *sim
-		reference, want = play(t, never)
+		reference, want = run(t, noCrash)
 		calls = reference.region.MutatingCalls()
 	})
-	for _, m := range crashes(calls) {
-		t.Run(m.String(), func(t *testing.T) {
+	for _, point := range crashPoints(calls) {
+		t.Run(point.String(), func(t *testing.T) {
 			t.Parallel()
 			simulate(t, func(t *testing.T) {
-				_, got := play(t, m)
+				_, got := run(t, point)
 				if d := cmp.Diff(want, got); d != "" {
-					t.Errorf("another world (-want +got):\n%s", d)
+					t.Errorf("inventory differs from the run without a crash (-want +got):\n%s", d)
 				}
 			})
 		})
@@ -491,15 +490,14 @@ func forEachCrash(t *testing.T, play func(*testing.T, crash) (*sim, map[string]i
 
 var rolledZones = []string{"us-east-1a", "us-east-1b", "us-east-1c"}
 
-// TestNoLostAnswerMakesASecondResource loses the answer of every single creating call
-// once, while the process lives on.
+// TestNoLostAnswerMakesASecondResource drops the first response to each mutating operation, while the process keeps running.
 func TestNoLostAnswerMakesASecondResource(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		want := inventory(newSimWithCluster(t, small).region)
 
 		sim := newSim(t)
-		var mu gosync.Mutex // calls arrive side by side
+		var mu gosync.Mutex // calls arrive concurrently
 		lost := map[string]int{}
 		sim.region.SetIntercept(func(call awssim.Call) awssim.Fate {
 			mu.Lock()
@@ -511,12 +509,12 @@ func TestNoLostAnswerMakesASecondResource(t *testing.T) {
 			return awssim.LoseAnswer
 		})
 		c := clusterOf(t, small)
-		survivor := &life{region: sim.region}
-		if !sim.until(func() bool { return survivor.reconcile(t, sim, c, "small").Status.Converged }) {
-			t.Fatal("it did not converge")
+		survivor := &serviceProcess{region: sim.region}
+		if !sim.pollUntil(func() bool { return survivor.reconcile(t, sim, c, "small").Status.Converged }) {
+			t.Fatal("the cluster did not converge")
 		}
 		if d := cmp.Diff(want, inventory(sim.region)); d != "" {
-			t.Errorf("another world (-want +got):\n%s", d)
+			t.Errorf("inventory (-want +got):\n%s", d)
 		}
 		t.Logf("the answers of %d operations were lost once: %s", len(lost), strings.Join(slices.Sorted(maps.Keys(lost)), " "))
 	})

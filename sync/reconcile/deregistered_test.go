@@ -19,22 +19,22 @@ func (n *scenario) deregisterImageOf(instance string) {
 	n.sim.region.SetCatalog(awssim.Catalog{Deregistered: []string{*out.Reservations[0].Instances[0].ImageId}})
 }
 
-// An operator may still revive a broken node. Its group could not replace it.
+// The group could not launch a replacement, and an operator may still be able to fix the broken node.
 func TestNoRepairTerminatesAnInstanceWhoseImageIsDeregistered(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
-		broken := n.instanceOf(masterIn("b"))
+		broken := n.instanceOf(controlPlaneGroup("b"))
 		n.deregisterImageOf(broken)
 		n.sim.region.KillInstance(broken)
-		n.reconciles(30)
-		if n.tagsOf(broken)[topology.TagLeaving] != "" || n.instanceOf(masterIn("b")) != broken {
-			t.Fatalf("the instance was terminated: %s", strings.Join(n.said, "\n"))
+		n.reconcileForMinutes(30)
+		if n.tagsOf(broken)[topology.TagLeaving] != "" || n.instanceOf(controlPlaneGroup("b")) != broken {
+			t.Fatalf("the instance was terminated: %s", strings.Join(n.reasons, "\n"))
 		}
-		n.wantHeard("a repair waits for that")
+		n.wantReported("a repair waits for that")
 
 		n.sim.region.SetCatalog(awssim.Catalog{})
-		n.until("the broken node is replaced", time.Hour, n.well)
+		n.until("the broken node is replaced", time.Hour, n.isConverged)
 		n.wantQuorum()
 	})
 }
@@ -43,11 +43,11 @@ func TestAClusterThatCouldNotStartAgainIsNotStopped(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
-		n.deregisterImageOf(n.instanceOf(masterIn("b")))
-		stopped := strings.NewReplacer("minSize: 1", "minSize: 0", "maxSize: 1", "maxSize: 0", "minSize: 3", "minSize: 0").Replace(whereDowntimeIsAllowed(small))
-		n.commits(stopped, "stop")
-		n.reconciles(10)
-		n.wantHeard("is deregistered")
+		n.deregisterImageOf(n.instanceOf(controlPlaneGroup("b")))
+		stopped := strings.NewReplacer("minSize: 1", "minSize: 0", "maxSize: 1", "maxSize: 0", "minSize: 3", "minSize: 0").Replace(withAllowDowntime(small))
+		n.commitManifest(stopped, "stop")
+		n.reconcileForMinutes(10)
+		n.wantReported("is deregistered")
 		n.wantVersions("1 [1]", "1 [1]", "1 [1]", "1 [1 1 1]")
 	})
 }

@@ -17,7 +17,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// An operator is somebody with a console, who works in the account beside the service.
+// An operator is a user who changes the AWS account directly, alongside the service.
 type operator struct {
 	awsapi.Clients
 	testing.TB
@@ -30,7 +30,7 @@ func newOperator(t testing.TB, sim *sim) operator {
 
 func operatorIn(t testing.TB, sim *sim, region string) operator {
 	t.Helper()
-	return operator{(&life{region: sim.region}).clients(t, region, func(context.Context, string) error { return nil }), t}
+	return operator{(&serviceProcess{region: sim.region}).clients(t, region, func(context.Context, string) error { return nil }), t}
 }
 
 func (o operator) must(err error) {
@@ -40,14 +40,14 @@ func (o operator) must(err error) {
 	}
 }
 
-func (o operator) vpc(cidr string, tags topology.Tags) string {
+func (o operator) createVPC(cidr string, tags topology.Tags) string {
 	o.Helper()
-	out, err := o.EC2.CreateVpc(o.Context(), &ec2.CreateVpcInput{CidrBlock: &cidr, TagSpecifications: tagging(ec2types.ResourceTypeVpc, tags)})
+	out, err := o.EC2.CreateVpc(o.Context(), &ec2.CreateVpcInput{CidrBlock: &cidr, TagSpecifications: tagSpecifications(ec2types.ResourceTypeVpc, tags)})
 	o.must(err)
 	return *out.Vpc.VpcId
 }
 
-func (o operator) gateway(vpc string) {
+func (o operator) createInternetGateway(vpc string) {
 	o.Helper()
 	out, err := o.EC2.CreateInternetGateway(o.Context(), &ec2.CreateInternetGatewayInput{})
 	o.must(err)
@@ -55,10 +55,10 @@ func (o operator) gateway(vpc string) {
 	o.must(err)
 }
 
-func (o operator) subnet(vpc, zone, cidr string, tags topology.Tags) string {
+func (o operator) createSubnet(vpc, zone, cidr string, tags topology.Tags) string {
 	o.Helper()
 	out, err := o.EC2.CreateSubnet(o.Context(), &ec2.CreateSubnetInput{
-		VpcId: &vpc, AvailabilityZone: &zone, CidrBlock: &cidr, TagSpecifications: tagging(ec2types.ResourceTypeSubnet, tags),
+		VpcId: &vpc, AvailabilityZone: &zone, CidrBlock: &cidr, TagSpecifications: tagSpecifications(ec2types.ResourceTypeSubnet, tags),
 	})
 	o.must(err)
 	return *out.Subnet.SubnetId
@@ -70,7 +70,7 @@ func (o operator) tag(id string, tags topology.Tags) {
 	o.must(err)
 }
 
-func tagging(kind ec2types.ResourceType, tags topology.Tags) []ec2types.TagSpecification {
+func tagSpecifications(kind ec2types.ResourceType, tags topology.Tags) []ec2types.TagSpecification {
 	if len(tags) == 0 {
 		return nil
 	}
@@ -85,8 +85,8 @@ func ec2Tags(tags topology.Tags) []ec2types.Tag {
 	return list
 }
 
-// items are what the region holds of one type, by their Name tags.
-func items(sim *sim, kind string) map[string]awssim.Item {
+// itemsByName returns the region's resources of one type, keyed by their Name tag.
+func itemsByName(sim *sim, kind string) map[string]awssim.Item {
 	found := map[string]awssim.Item{}
 	for _, item := range sim.region.Inventory() {
 		if item.Type == kind {
@@ -96,59 +96,58 @@ func items(sim *sim, kind string) map[string]awssim.Item {
 	return found
 }
 
-const its = "ha.example.com"
+const clusterName = "ha.example.com"
 
 func TestTwoResourcesOfOneNameStopTheReconcileBeforeItsFirstChange(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		sim := newSimWithCluster(t, small)
 		o := newOperator(t, sim)
-		first := items(sim, "subnet")["us-east-1a."+its]
-		second := o.subnet(items(sim, "vpc")[its].ID, "us-east-1a", "172.20.200.0/24", first.Tags)
+		first := itemsByName(sim, "subnet")["us-east-1a."+clusterName]
+		second := o.createSubnet(itemsByName(sim, "vpc")[clusterName].ID, "us-east-1a", "172.20.200.0/24", first.Tags)
 		before := inventory(sim.region)
 
-		l := &life{region: sim.region}
+		proc := &serviceProcess{region: sim.region}
 		sim.region.ResetCalls()
-		result := l.reconcile(t, sim, clusterOf(t, large), "large")
-		for _, part := range []string{"subnet/us-east-1a." + its, first.ID, second} {
+		result := proc.reconcile(t, sim, clusterOf(t, large), "large")
+		for _, part := range []string{"subnet/us-east-1a." + clusterName, first.ID, second} {
 			if result.Err == nil || !strings.Contains(result.Err.Error(), part) {
-				t.Errorf("the error does not say %q: %v", part, result.Err)
+				t.Errorf("want an error that contains %q, got %v", part, result.Err)
 			}
 		}
 		if n := sim.region.MutatingCalls(); n != 0 {
-			t.Errorf("%d mutating calls were made", n)
+			t.Errorf("got %d mutating calls, want 0", n)
 		}
 		if d := cmp.Diff(before, inventory(sim.region)); d != "" {
-			t.Errorf("the world moved (-before +after):\n%s", d)
+			t.Errorf("the inventory changed (-before +after):\n%s", d)
 		}
 	})
 }
 
-// TestAHalfMadeClusterIsFinishedAndNotMadeTwice begins where an interrupted `kops
-// update` might have: a network without options, one subnet of three.
+// TestAHalfMadeClusterIsFinishedAndNotMadeTwice starts from what an interrupted `kops update` might leave: a VPC without DHCP
+// options, and one of three subnets.
 func TestAHalfMadeClusterIsFinishedAndNotMadeTwice(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		reference := newSimWithCluster(t, small)
 		sim := newSim(t)
 		o := newOperator(t, sim)
-		subnet := items(reference, "subnet")["us-east-1b."+its]
-		vpc := o.vpc("172.20.0.0/16", items(reference, "vpc")[its].Tags)
-		o.subnet(vpc, "us-east-1b", "172.20.64.0/19", subnet.Tags)
+		subnet := itemsByName(reference, "subnet")["us-east-1b."+clusterName]
+		vpc := o.createVPC("172.20.0.0/16", itemsByName(reference, "vpc")[clusterName].Tags)
+		o.createSubnet(vpc, "us-east-1b", "172.20.64.0/19", subnet.Tags)
 
-		never.commit(t, sim, small, "small")
+		noCrash.apply(t, sim, small, "small")
 		if d := cmp.Diff(inventory(reference.region), inventory(sim.region)); d != "" {
-			t.Errorf("another world (-want +got):\n%s", d)
+			t.Errorf("inventory (-want +got):\n%s", d)
 		}
-		if got := items(sim, "vpc")[its].ID; got != vpc {
-			t.Errorf("the cluster lives in %s, not in the %s that was there", got, vpc)
+		if got := itemsByName(sim, "vpc")[clusterName].ID; got != vpc {
+			t.Errorf("the cluster's VPC is %s, want the existing %s", got, vpc)
 		}
 	})
 }
 
-// TestTagsThatOthersPutOnOurNetworkAreTheirs plays backup tools, cost reports and another
-// cluster that was let in. On volumes and groups the set of tags is ours alone, as with
-// kops: other tools read orders from them.
+// TestTagsThatOthersPutOnOurNetworkAreTheirs adds tags as backup tools, cost reports and a second cluster in the VPC would. On
+// volumes and Auto Scaling groups Quorate owns all tags, as kops does, because other tools act on those tags.
 func TestTagsThatOthersPutOnOurNetworkAreTheirs(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
@@ -161,46 +160,45 @@ func TestTagsThatOthersPutOnOurNetworkAreTheirs(t *testing.T) {
 				o.tag(item.ID, foreign)
 			}
 		}
-		l := &life{region: sim.region}
-		result := l.reconcile(t, sim, clusterOf(t, small), firstCommit)
+		proc := &serviceProcess{region: sim.region}
+		result := proc.reconcile(t, sim, clusterOf(t, small), firstCommit)
 		if !result.Status.Converged {
-			t.Errorf("foreign tags are taken for drift: %v", result.Planned.Plan.Changes)
+			t.Errorf("foreign tags were treated as drift: %v", result.Planned.Plan.Changes)
 		}
-		if got := items(sim, "vpc")[its].Tags["backup"]; got != "daily" {
-			t.Errorf("the tag of the VPC is now %q", got)
+		if got := itemsByName(sim, "vpc")[clusterName].Tags["backup"]; got != "daily" {
+			t.Errorf("backup tag of the VPC = %q, want daily", got)
 		}
 	})
 }
 
-// TestWhatOnlyLooksLikeOursIsNotTouched has a network of our cluster's name that
-// another tool tagged as its own.
+// TestWhatOnlyLooksLikeOursIsNotTouched starts with a VPC that has the cluster's name, but is owned by another tool.
 func TestWhatOnlyLooksLikeOursIsNotTouched(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		sim := newSim(t)
 		o := newOperator(t, sim)
-		theirs := o.vpc("172.20.0.0/16", topology.Tags{topology.TagName: its, "owner": "terraform"})
-		o.subnet(theirs, "us-east-1a", "172.20.32.0/19", topology.Tags{topology.TagName: "us-east-1a." + its})
-		never.commit(t, sim, small, "small")
+		theirs := o.createVPC("172.20.0.0/16", topology.Tags{topology.TagName: clusterName, "owner": "terraform"})
+		o.createSubnet(theirs, "us-east-1a", "172.20.32.0/19", topology.Tags{topology.TagName: "us-east-1a." + clusterName})
+		noCrash.apply(t, sim, small, "small")
 		var networks []string
 		for _, item := range sim.region.Inventory() {
-			if item.Type == "vpc" && item.Tags[topology.TagName] == its {
+			if item.Type == "vpc" && item.Tags[topology.TagName] == clusterName {
 				networks = append(networks, item.ID)
 			}
 			if item.ID == theirs && len(item.Tags) != 2 {
-				t.Errorf("their network is tagged %v now", item.Tags)
+				t.Errorf("tags of the foreign VPC = %v, want them unchanged", item.Tags)
 			}
 		}
 		if len(networks) != 2 {
-			t.Errorf("there are the networks %v, want theirs and ours", networks)
+			t.Errorf("VPCs = %v, want the foreign one and the cluster's", networks)
 		}
 	})
 }
 
-// within puts a cluster into a network that exists, with subnets of its own.
-func within(vpc, name, block string) string {
+// inSharedVPC returns the manifest of a cluster that has its own subnets in an existing VPC.
+func inSharedVPC(vpc, name, block string) string {
 	return strings.NewReplacer(
-		its, name,
+		clusterName, name,
 		"  networkCIDR: 172.20.0.0/16\n", "  networkCIDR: 172.20.0.0/16\n  networkID: "+vpc+"\n",
 		"172.20.32.0/19", "172.20."+block+"0.0/24", "172.20.64.0/19", "172.20."+block+"1.0/24", "172.20.96.0/19", "172.20."+block+"2.0/24",
 	).Replace(small)
@@ -211,26 +209,26 @@ func TestTwoClustersInOneNetworkLeaveEachOtherAlone(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		sim := newSim(t)
 		o := newOperator(t, sim)
-		vpc := o.vpc("172.20.0.0/16", topology.Tags{topology.TagName: "platform"})
-		o.gateway(vpc)
-		one, two := within(vpc, "one.example.com", "1"), within(vpc, "two.example.com", "2")
-		never.commit(t, sim, one, "one")
+		vpc := o.createVPC("172.20.0.0/16", topology.Tags{topology.TagName: "platform"})
+		o.createInternetGateway(vpc)
+		one, two := inSharedVPC(vpc, "one.example.com", "1"), inSharedVPC(vpc, "two.example.com", "2")
+		noCrash.apply(t, sim, one, "one")
 		alone := inventory(sim.region)
-		never.commit(t, sim, two, "two")
+		noCrash.apply(t, sim, two, "two")
 
-		l := &life{region: sim.region}
-		if plan, err := l.planner(t, clusterOf(t, one)).Plan(t.Context(), clusterOf(t, one)); err != nil || !plan.Plan.Empty() {
-			t.Errorf("the first cluster sees its neighbour as drift: %v, %v", plan.Plan.Changes, err)
+		proc := &serviceProcess{region: sim.region}
+		if plan, err := proc.planner(t, clusterOf(t, one)).Plan(t.Context(), clusterOf(t, one)); err != nil || !plan.Plan.Empty() {
+			t.Errorf("want an empty plan for the first cluster, got changes %v and error %v", plan.Plan.Changes, err)
 		}
 		wider := strings.Replace(two, "maxSize: 6", "maxSize: 9", 1)
-		never.commit(t, sim, strings.Replace(wider, "  - 10.0.0.0/8\n", "  - 10.9.0.0/16\n", 1), "wider")
-		for thing, n := range alone {
-			if strings.HasSuffix(thing, "one.example.com") && inventory(sim.region)[thing] != n {
-				t.Errorf("changing the neighbour left %d of %d %s", inventory(sim.region)[thing], n, thing)
+		noCrash.apply(t, sim, strings.Replace(wider, "  - 10.0.0.0/8\n", "  - 10.9.0.0/16\n", 1), "wider")
+		for resource, n := range alone {
+			if strings.HasSuffix(resource, "one.example.com") && inventory(sim.region)[resource] != n {
+				t.Errorf("after a change to the other cluster, got %d, want %d of %s", inventory(sim.region)[resource], n, resource)
 			}
 		}
-		if n := len(items(sim, "internet-gateway")); n != 1 {
-			t.Errorf("the network has %d gateways", n)
+		if n := len(itemsByName(sim, "internet-gateway")); n != 1 {
+			t.Errorf("got %d internet gateways, want 1", n)
 		}
 	})
 }

@@ -17,21 +17,21 @@ import (
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 )
 
-// newWatch is a scenario whose cluster was applied to its end, with somebody who notices drift.
-func newWatch(t *testing.T, manifest string) *scenario {
+// newDriftScenario returns a scenario whose cluster is recorded as fully applied, so that later changes in AWS count as drift.
+func newDriftScenario(t *testing.T, manifest string) *scenario {
 	t.Helper()
 	n := newScenario(t, manifest)
-	n.until("it is noted that the cluster is built", time.Hour, func() bool { return n.well() && n.known() })
+	n.until("it is noted that the cluster is built", time.Hour, func() bool { return n.isConverged() && n.wasApplied() })
 	n.ids = n.last.Planned.State.Bindings
 	return n
 }
 
-func (n *scenario) known() bool {
+func (n *scenario) wasApplied() bool {
 	return n.last.Planned.Drift != nil && n.last.Planned.Drift.PreviouslyApplied
 }
 
-// found are the fields that drifted, as the last reconcile saw them.
-func (n *scenario) found() []string {
+// driftedFields returns the drifted fields that the last reconcile found.
+func (n *scenario) driftedFields() []string {
 	var names []string
 	for _, f := range n.last.Planned.Drift.Findings {
 		names = append(names, strings.TrimSpace(f.Ref.String()+" "+f.Path))
@@ -39,88 +39,88 @@ func (n *scenario) found() []string {
 	return names
 }
 
-func (n *scenario) word() commitstatus.State {
-	word, _ := n.last.Planned.Drift.Status(its)
-	return word
+func (n *scenario) driftState() commitstatus.State {
+	state, _ := n.last.Planned.Drift.Status(clusterName)
+	return state
 }
 
-// changes counts the mutating calls so far, apart from writes of Quorate's own state.
-func (n *scenario) changes() int {
-	return n.sim.region.MutatingCalls() - int(n.life.stateWrites.Load())
+// countMutations counts the mutating calls so far, apart from writes of Quorate's own state.
+func (n *scenario) countMutations() int {
+	return n.sim.region.MutatingCalls() - int(n.process.stateWrites.Load())
 }
 
-// guarded is the HA example with a policy.
-func guarded(policy string) string {
+// withDriftPolicy returns the HA example with the given drift policy.
+func withDriftPolicy(policy string) string {
 	return strings.Replace(small, "metadata:\n", "metadata:\n  annotations:\n    quorate.dev/drift: \""+policy+"\"\n", 1)
 }
 
 func TestEveryKindOfDriftIsFoundAndCorrected(t *testing.T) {
-	if len(meddlings) < 30 {
-		t.Fatalf("only %d kinds of drift", len(meddlings))
+	if len(driftCases) < 30 {
+		t.Fatalf("got %d drift cases, want at least 30", len(driftCases))
 	}
-	for _, m := range meddlings {
-		t.Run(m.name, func(t *testing.T) {
+	for _, dc := range driftCases {
+		t.Run(dc.name, func(t *testing.T) {
 			t.Parallel()
 			simulate(t, func(t *testing.T) {
-				n := newWatch(t, small)
-				before := m.read(n)
-				m.do(n)
-				if m.read(n) == before {
-					t.Fatal("it changed nothing")
+				n := newDriftScenario(t, small)
+				before := dc.read(n)
+				dc.inject(n)
+				if dc.read(n) == before {
+					t.Fatal("injecting the drift changed nothing")
 				}
 				n.reconcile()
-				if !n.known() || !slices.Contains(n.found(), m.field) {
-					t.Errorf("found %q, want %q", n.found(), m.field)
+				if !n.wasApplied() || !slices.Contains(n.driftedFields(), dc.field) {
+					t.Errorf("drifted fields = %q, want them to include %q", n.driftedFields(), dc.field)
 				}
 				for _, f := range n.last.Planned.Drift.Findings {
-					if f.Risk.String() != m.class {
-						t.Errorf("%s %s is %s, want %s", f.Ref, f.Path, f.Risk, m.class)
+					if f.Risk.String() != dc.risk {
+						t.Errorf("risk of %s %s = %s, want %s", f.Ref, f.Path, f.Risk, dc.risk)
 					}
 				}
-				n.until("it is corrected", 3*time.Hour, n.well)
-				if got := m.read(n); got != before {
-					t.Errorf("afterwards:\n%s\nwant:\n%s", got, before)
+				n.until("it is corrected", 3*time.Hour, n.isConverged)
+				if got := dc.read(n); got != before {
+					t.Errorf("after the correction:\n%s\nwant:\n%s", got, before)
 				}
 				n.reconcile()
-				if got := n.found(); n.word() != commitstatus.Success || len(got) > 0 {
-					t.Errorf("%s: %q is left", n.word(), got)
+				if got := n.driftedFields(); n.driftState() != commitstatus.Success || len(got) > 0 {
+					t.Errorf("after the correction, drift state = %s with fields %q, want success and none", n.driftState(), got)
 				}
 			})
 		})
 	}
 }
 
-// TestReportedDriftStaysUntilItsCorrectionIsConfirmed tries the first two kinds of each class.
+// TestReportedDriftStaysUntilItsCorrectionIsConfirmed runs the first two drift cases of each risk.
 func TestReportedDriftStaysUntilItsCorrectionIsConfirmed(t *testing.T) {
 	tried := map[string]int{}
-	for _, m := range meddlings {
-		if tried[m.class]++; tried[m.class] > 2 {
+	for _, dc := range driftCases {
+		if tried[dc.risk]++; tried[dc.risk] > 2 {
 			continue
 		}
-		t.Run(m.name, func(t *testing.T) {
+		t.Run(dc.name, func(t *testing.T) {
 			t.Parallel()
 			simulate(t, func(t *testing.T) {
-				policy := "fix, " + m.class + "=report"
-				n := newWatch(t, guarded(policy))
-				before := m.read(n)
-				m.do(n)
-				drifted := m.read(n)
-				calls := n.changes()
+				policy := "fix, " + dc.risk + "=report"
+				n := newDriftScenario(t, withDriftPolicy(policy))
+				before := dc.read(n)
+				dc.inject(n)
+				drifted := dc.read(n)
+				calls := n.countMutations()
 				for range 3 {
 					n.reconcile()
-					n.minute()
+					n.advanceMinute()
 				}
-				if made := n.changes() - calls; made > 0 || m.read(n) != drifted {
-					t.Errorf("%d calls were made, and it is\n%s", made, m.read(n))
+				if made := n.countMutations() - calls; made > 0 || dc.read(n) != drifted {
+					t.Errorf("want the drift left alone, got %d mutating calls and the value\n%s", made, dc.read(n))
 				}
-				if n.word() != commitstatus.Failure || !slices.Contains(n.found(), m.field) || n.well() {
-					t.Errorf("%s: found %q, want %q", n.word(), n.found(), m.field)
+				if n.driftState() != commitstatus.Failure || !slices.Contains(n.driftedFields(), dc.field) || n.isConverged() {
+					t.Errorf("drift state = %s with fields %q, want failure with %q and a cluster that has not converged", n.driftState(), n.driftedFields(), dc.field)
 				}
 
-				n.commits(confirming(guarded(policy), n.awaitRequest(confirm.CorrectDrift)), "confirm")
-				n.until("it is corrected", 3*time.Hour, n.well)
-				if got := m.read(n); got != before {
-					t.Errorf("afterwards:\n%s\nwant:\n%s", got, before)
+				n.commitManifest(withConfirmation(withDriftPolicy(policy), n.awaitRequest(confirm.CorrectDrift)), "confirm")
+				n.until("it is corrected", 3*time.Hour, n.isConverged)
+				if got := dc.read(n); got != before {
+					t.Errorf("after the correction:\n%s\nwant:\n%s", got, before)
 				}
 			})
 		})
@@ -130,12 +130,12 @@ func TestReportedDriftStaysUntilItsCorrectionIsConfirmed(t *testing.T) {
 func TestACommitLeavesReportedDriftInOtherFields(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
-		n := newWatch(t, guarded("report"))
-		n.updateGroup(func(in *autoscaling.UpdateAutoScalingGroupInput) {
+		n := newDriftScenario(t, withDriftPolicy("report"))
+		n.updateWorkerGroup(func(in *autoscaling.UpdateAutoScalingGroupInput) {
 			in.MaxSize = new(int32(12))
 			in.DesiredCapacity = new(int32(8))
 		})
-		n.reconciles(5)
+		n.reconcileForMinutes(5)
 		wantSizes := func(when, want string) {
 			t.Helper()
 			group := n.group(workers)
@@ -143,20 +143,20 @@ func TestACommitLeavesReportedDriftInOtherFields(t *testing.T) {
 				t.Errorf("after %s the group has %s, want %s: %s", when, got, want, n.last.Status.SyncReason().String())
 			}
 		}
-		manifest := strings.NewReplacer("minSize: 3", "minSize: 4", "sshAccess:\n", "sshAccess:\n  - 10.9.0.0/16\n").Replace(guarded("report"))
-		n.commits(manifest, "other fields")
-		n.until("the commit is applied", time.Hour, n.settled)
+		manifest := strings.NewReplacer("minSize: 3", "minSize: 4", "sshAccess:\n", "sshAccess:\n  - 10.9.0.0/16\n").Replace(withDriftPolicy("report"))
+		n.commitManifest(manifest, "other fields")
+		n.until("the commit is applied", time.Hour, n.isApplied)
 		wantSizes("a change of other fields", "4-12, 8 instances")
-		if rules := rulesOf(mastersG)(n); !strings.Contains(rules, "10.9.0.0/16") || n.word() != commitstatus.Failure {
-			t.Errorf("the drift status is %s, and the rules are:\n%s", n.word(), rules)
+		if rules := readRules(controlPlaneSGRef)(n); !strings.Contains(rules, "10.9.0.0/16") || n.driftState() != commitstatus.Failure {
+			t.Errorf("want drift state failure and a rule for 10.9.0.0/16, got %s and the rules:\n%s", n.driftState(), rules)
 		}
 
 		n.deleteOwnState()
-		n.reconciles(5)
+		n.reconcileForMinutes(5)
 		wantSizes("the loss of the record", "4-12, 8 instances")
 
-		n.commits(strings.Replace(manifest, "maxSize: 6", "maxSize: 10", 1), "that field")
-		n.until("the commit is applied", time.Hour, n.well)
+		n.commitManifest(strings.Replace(manifest, "maxSize: 6", "maxSize: 10", 1), "that field")
+		n.until("the commit is applied", time.Hour, n.isConverged)
 		wantSizes("a change of that field", "4-10, 8 instances")
 	})
 }
@@ -164,21 +164,21 @@ func TestACommitLeavesReportedDriftInOtherFields(t *testing.T) {
 func TestACommitOverwritesTheDriftOfATemplateOnlyWithAConfirmation(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
-		n := newWatch(t, guarded("report"))
-		m := meddlings[slices.IndexFunc(meddlings, func(m meddling) bool { return m.name == "workers are made from something else" })]
-		m.do(n)
-		n.reconciles(2)
-		drifted := m.read(n)
-		manifest := strings.Replace(guarded("report"), "machineType: t3.medium\n  minSize: 3", "machineType: t3.xlarge\n  minSize: 3", 1)
-		n.commits(manifest, "larger workers")
-		n.reconciles(5)
-		if n.last.Hold.Code != condition.DriftConflict || m.read(n) != drifted {
-			t.Fatalf("the workers have %s: %s", m.read(n), n.last.Status.SyncReason().String())
+		n := newDriftScenario(t, withDriftPolicy("report"))
+		dc := driftCases[slices.IndexFunc(driftCases, func(dc driftCase) bool { return dc.name == "workers are made from something else" })]
+		dc.inject(n)
+		n.reconcileForMinutes(2)
+		drifted := dc.read(n)
+		manifest := strings.Replace(withDriftPolicy("report"), "machineType: t3.medium\n  minSize: 3", "machineType: t3.xlarge\n  minSize: 3", 1)
+		n.commitManifest(manifest, "larger workers")
+		n.reconcileForMinutes(5)
+		if n.last.Hold.Code != condition.DriftConflict || dc.read(n) != drifted {
+			t.Fatalf("want a DriftConflict hold and unchanged workers, got instance types %s: %s", dc.read(n), n.last.Status.SyncReason().String())
 		}
-		n.commits(confirming(manifest, n.last.Planned.Drift.Overwrite.ID), "confirm")
-		n.until("the commit is applied", 2*time.Hour, n.well)
-		if got := m.read(n); !strings.Contains(got, "t3.xlarge") {
-			t.Errorf("the workers have %s", got)
+		n.commitManifest(withConfirmation(manifest, n.last.Planned.Drift.Overwrite.ID), "confirm")
+		n.until("the commit is applied", 2*time.Hour, n.isConverged)
+		if got := dc.read(n); !strings.Contains(got, "t3.xlarge") {
+			t.Errorf("worker instance types = %s, want t3.xlarge", got)
 		}
 	})
 }
@@ -186,20 +186,20 @@ func TestACommitOverwritesTheDriftOfATemplateOnlyWithAConfirmation(t *testing.T)
 func TestAConfirmedCorrectionCreatesAMissingResourceWithAllItsSettings(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
-		n := newWatch(t, guarded("report"))
-		before := queueField(n)
-		n.did(n.SQS.DeleteQueue(n.Context(), &sqs.DeleteQueueInput{QueueUrl: n.queueURL()}))
+		n := newDriftScenario(t, withDriftPolicy("report"))
+		before := readQueue(n)
+		n.mustCall(n.SQS.DeleteQueue(n.Context(), &sqs.DeleteQueueInput{QueueUrl: n.queueURL()}))
 		table, err := n.EC2.DescribeRouteTables(n.Context(), &ec2.DescribeRouteTablesInput{RouteTableIds: []string{n.id("route-table/ha.example.com")}})
 		n.must(err)
 		for _, a := range table.RouteTables[0].Associations {
-			n.did(n.EC2.DisassociateRouteTable(n.Context(), &ec2.DisassociateRouteTableInput{AssociationId: a.RouteTableAssociationId}))
+			n.mustCall(n.EC2.DisassociateRouteTable(n.Context(), &ec2.DisassociateRouteTableInput{AssociationId: a.RouteTableAssociationId}))
 		}
-		n.did(n.EC2.DeleteRouteTable(n.Context(), &ec2.DeleteRouteTableInput{RouteTableId: table.RouteTables[0].RouteTableId}))
-		n.reconciles(2)
-		n.commits(confirming(guarded("report"), n.awaitRequest(confirm.CorrectDrift)), "confirm")
+		n.mustCall(n.EC2.DeleteRouteTable(n.Context(), &ec2.DeleteRouteTableInput{RouteTableId: table.RouteTables[0].RouteTableId}))
+		n.reconcileForMinutes(2)
+		n.commitManifest(withConfirmation(withDriftPolicy("report"), n.awaitRequest(confirm.CorrectDrift)), "confirm")
 		n.sim.region.SetStaleReads(20 * time.Second) // so that creating takes several reconciles
-		n.until("it is corrected", time.Hour, n.well)
-		if after := queueField(n); after != before {
+		n.until("it is corrected", time.Hour, n.isConverged)
+		if after := readQueue(n); after != before {
 			t.Errorf("the queue is %s, want %s", after, before)
 		}
 	})
@@ -208,22 +208,22 @@ func TestAConfirmedCorrectionCreatesAMissingResourceWithAllItsSettings(t *testin
 func TestARevertedDeletionIsNoDrift(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
-		n := newWatch(t, guarded("report"))
-		n.did(n.EC2.CreateSecurityGroup(n.Context(), &ec2.CreateSecurityGroupInput{GroupName: new("rds"), Description: new("rds"), VpcId: new(n.id("vpc/ha.example.com"))}))
-		n.commits(strings.Replace(guarded("report"), "  annotations:\n", "  annotations:\n    quorate.dev/deletion: ha.example.com\n", 1), "delete")
+		n := newDriftScenario(t, withDriftPolicy("report"))
+		n.mustCall(n.EC2.CreateSecurityGroup(n.Context(), &ec2.CreateSecurityGroupInput{GroupName: new("rds"), Description: new("rds"), VpcId: new(n.id("vpc/ha.example.com"))}))
+		n.commitManifest(strings.Replace(withDriftPolicy("report"), "  annotations:\n", "  annotations:\n    quorate.dev/deletion: ha.example.com\n", 1), "delete")
 		n.reconcile()
-		if text := n.explained(); !strings.Contains(text, "code: DeletionBlocked") {
-			t.Errorf("it is explained:\n%s", text)
+		if text := n.statusText(); !strings.Contains(text, "code: DeletionBlocked") {
+			t.Errorf("want code DeletionBlocked in the status:\n%s", text)
 		}
-		n.commits(guarded("report"), "revert")
-		n.until("the cluster is built again", 2*time.Hour, n.well)
+		n.commitManifest(withDriftPolicy("report"), "revert")
+		n.until("the cluster is built again", 2*time.Hour, n.isConverged)
 	})
 }
 
 // The name of the image stays the same in the manifests, and no reconcile runs between the release and the commit.
 func TestAnImageReleaseIsNoDrift(t *testing.T) {
 	t.Parallel()
-	floating := strings.ReplaceAll(guarded("report"), "server-20251001", "server-*")
+	floating := strings.ReplaceAll(withDriftPolicy("report"), "server-20251001", "server-*")
 	following := annotateCluster(floating, "follow-image", "true")
 	for name, c := range map[string]struct{ before, after string }{
 		"followed":                 {following, following},
@@ -233,12 +233,12 @@ func TestAnImageReleaseIsNoDrift(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			simulate(t, func(t *testing.T) {
-				n := newWatch(t, c.before)
+				n := newDriftScenario(t, c.before)
 				n.sim.region.SetCatalog(awssim.Catalog{Release: "20260901"})
-				n.commits(c.after, "after the release")
+				n.commitManifest(c.after, "after the release")
 				n.reconcile()
-				if found := n.found(); len(found) > 0 || len(n.last.Report.CompletedRefs()) == 0 {
-					t.Errorf("found drift in %q: %s", found, n.last.Status.SyncReason().String())
+				if found := n.driftedFields(); len(found) > 0 || len(n.last.Report.CompletedRefs()) == 0 {
+					t.Errorf("want completed changes and no drift, got drift in %q: %s", found, n.last.Status.SyncReason().String())
 				}
 			})
 		})

@@ -9,10 +9,10 @@ import (
 	"github.com/quorate/quorate/sim/awssim"
 )
 
-// untold are the kinds of drift of which nobody learns who made them, for their calls name nothing that is known
-// when they are found: calls that add something have its id in the answer, those that take a listener away have
-// only its own, and those about queues an URL.
-var untold = []string{
+// unattributedDrift lists the drift whose author cannot be found, because the CloudTrail request names no ID that is known when
+// the drift is detected. A create call has the ID only in its response, DeleteListener names only the listener, and queue calls
+// name a URL.
+var unattributedDrift = []string{
 	"queue/ha-example-com-nth retention",
 	"queue/ha-example-com-nth policy",
 	"listener/api.ha.example.com:443",
@@ -22,59 +22,59 @@ var untold = []string{
 
 func TestTheAuthorOfDriftIsNamed(t *testing.T) {
 	simulate(t, func(t *testing.T) {
-		n := newWatch(t, guarded("report"))
+		n := newDriftScenario(t, withDriftPolicy("report"))
 		n.sim.region.SetPrincipal("AKIDALICE", "arn:aws:iam::123456789012:user/alice")
-		us := n.operator
+		originalOperator := n.operator
 		t.Setenv("AWS_ACCESS_KEY_ID", "AKIDALICE")
 		n.operator = newOperator(t, n.sim)
 		var fields []string
-		for _, m := range meddlings {
-			if slices.Contains([]string{"workers are gone with their group", "a control-plane node is gone with its group", "a lifecycle hook is removed"}, m.name) {
-				continue // or what was done to them besides would be gone, too
+		for _, dc := range driftCases {
+			if slices.Contains([]string{"workers are gone with their group", "a control-plane node is gone with its group", "a lifecycle hook is removed"}, dc.name) {
+				continue // these would delete resources that other cases have changed
 			}
-			m.do(n)
-			fields = append(fields, m.field)
+			dc.inject(n)
+			fields = append(fields, dc.field)
 		}
-		n.operator = us
+		n.operator = originalOperator
 		for range 60 {
 			n.reconcile()
-			n.minute()
+			n.advanceMinute()
 		}
-		named := map[string]string{}
+		authors := map[string]string{}
 		for _, f := range n.last.Planned.Drift.Findings {
 			if f.Event != nil {
-				named[strings.TrimSpace(f.Ref.String()+" "+f.Path)] = f.Event.By
+				authors[strings.TrimSpace(f.Ref.String()+" "+f.Path)] = f.Event.By
 			}
 		}
 		for _, field := range fields {
-			if got := named[field]; (got == "user/alice") == slices.Contains(untold, field) || got != "" && got != "user/alice" {
-				t.Errorf("%s: by %q", field, got)
+			if got := authors[field]; (got == "user/alice") == slices.Contains(unattributedDrift, field) || got != "" && got != "user/alice" {
+				t.Errorf("author of the drift in %s = %q, want user/alice, or none if the drift cannot be attributed", field, got)
 			}
 		}
-		if _, text := n.last.Planned.Drift.Status(its); !strings.Contains(text, " by user/alice: ") {
+		if _, text := n.last.Planned.Drift.Status(clusterName); !strings.Contains(text, " by user/alice: ") {
 			t.Error(text)
 		}
 	})
 }
 
-// A correction is made before CloudTrail tells of what it corrects, and whether it may be read or not.
+// Drift is corrected without waiting for its CloudTrail event, even if CloudTrail cannot be read.
 func TestACloudTrailThatIsClosedHoldsNoCorrectionUp(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
-		n := newWatch(t, small)
+		n := newDriftScenario(t, small)
 		n.sim.region.SetIntercept(awssim.OnOperation("cloudtrail", "LookupEvents", awssim.Deny))
-		before := n.life.calls.ByOperation()
+		before := n.process.calls.ByOperation()
 		for range 3 {
 			n.reconcile()
 		}
-		if asked := n.life.calls.ByOperation()["LookupEvents"] - before["LookupEvents"]; asked > 0 {
-			t.Errorf("without drift CloudTrail was asked %d times", asked)
+		if lookups := n.process.calls.ByOperation()["LookupEvents"] - before["LookupEvents"]; lookups > 0 {
+			t.Errorf("got %d CloudTrail lookups without drift, want 0", lookups)
 		}
-		n.allow(mastersG, 22, "0.0.0.0/0")
+		n.allowIngress(controlPlaneSGRef, 22, "0.0.0.0/0")
 		n.reconcile()
-		if asked := n.life.calls.ByOperation()["LookupEvents"]; asked == 0 || n.last.Planned.Drift.SaveError != "" {
-			t.Errorf("CloudTrail was asked %d times; %s", asked, n.last.Planned.Drift.SaveError)
+		if lookups := n.process.calls.ByOperation()["LookupEvents"]; lookups == 0 || n.last.Planned.Drift.SaveError != "" {
+			t.Errorf("want a CloudTrail lookup and no save error, got %d lookups and the error: %s", lookups, n.last.Planned.Drift.SaveError)
 		}
-		n.until("it is corrected", time.Hour, n.well)
+		n.until("it is corrected", time.Hour, n.isConverged)
 	})
 }

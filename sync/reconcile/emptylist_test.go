@@ -15,14 +15,14 @@ import (
 )
 
 var (
-	listEntries = regexp.MustCompile(`(?s)<(?:item|member)>.*</(?:item|member)>`)
-	answerTo    = regexp.MustCompile(`<((?:Describe|List)\w+)Response`)
+	listEntries          = regexp.MustCompile(`(?s)<(?:item|member)>.*</(?:item|member)>`)
+	listOperationPattern = regexp.MustCompile(`<((?:Describe|List)\w+)Response`)
 )
 
-// emptiesOnce makes the next answer to an operation a well-formed list of nothing.
-func (n *scenario) emptiesOnce(operation string) {
+// returnEmptyListOnce turns the next response to an operation into a well-formed empty list.
+func (n *scenario) returnEmptyListOnce(operation string) {
 	var once gosync.Once
-	n.life.answer = func(body string) string {
+	n.process.rewriteResponse = func(body string) string {
 		if strings.Contains(body, "<"+operation+"Response") {
 			once.Do(func() { body = listEntries.ReplaceAllString(body, "") })
 		}
@@ -30,22 +30,22 @@ func (n *scenario) emptiesOnce(operation string) {
 	}
 }
 
-// lists are the operations whose lists have entries when a cluster is observed.
-func lists(t *testing.T, manifest string) []string {
+// nonEmptyListOperations returns the Describe and List operations that return entries when the cluster is observed.
+func nonEmptyListOperations(t *testing.T, manifest string) []string {
 	t.Helper()
 	var mu gosync.Mutex
 	seen := map[string]bool{}
 	simulate(t, func(t *testing.T) {
-		n := recording(t, manifest)
-		n.life.answer = func(body string) string {
+		n := newRecordedScenario(t, manifest)
+		n.process.rewriteResponse = func(body string) string {
 			mu.Lock()
 			defer mu.Unlock()
-			if m := answerTo.FindStringSubmatch(body); m != nil && listEntries.MatchString(body) {
+			if m := listOperationPattern.FindStringSubmatch(body); m != nil && listEntries.MatchString(body) {
 				seen[m[1]] = true
 			}
 			return body
 		}
-		n.reconciles(1)
+		n.reconcileForMinutes(1)
 	})
 	return slices.Sorted(maps.Keys(seen))
 }
@@ -57,28 +57,28 @@ func TestAListThatStaysEmptyMakesNothingTwiceAndTakesNothingOutOfService(t *test
   - {name: utility, cidr: 172.20.160.0/22, type: Utility, zone: us-east-1a}
   topology:
 `, 1)
-	for _, operation := range lists(t, manifest) {
+	for _, operation := range nonEmptyListOperations(t, manifest) {
 		t.Run(operation, func(t *testing.T) {
 			t.Parallel()
 			simulate(t, func(t *testing.T) {
-				n := recording(t, manifest)
+				n := newRecordedScenario(t, manifest)
 				before := inventory(n.sim.region)
-				n.life.answer = func(body string) string {
+				n.process.rewriteResponse = func(body string) string {
 					if strings.Contains(body, "<"+operation+"Response") {
 						return listEntries.ReplaceAllString(body, "")
 					}
 					return body
 				}
 				for range 3 {
-					n.minute()
-					n.life.reconcile(t, n.sim, n.want, "another commit") // under which no client token is the same
+					n.advanceMinute()
+					n.process.reconcile(t, n.sim, n.want, "another commit") // a new commit changes all client tokens
 				}
-				n.life.answer = nil
-				if n.reconcile(); !n.well() {
-					t.Errorf("when AWS answers again, the cluster is not as it was: %s", n.last.Status.SyncReason().String())
+				n.process.rewriteResponse = nil
+				if n.reconcile(); !n.isConverged() {
+					t.Errorf("the cluster is not converged once AWS responds correctly again: %s", n.last.Status.SyncReason().String())
 				}
 				if d := cmp.Diff(before, inventory(n.sim.region)); d != "" {
-					t.Errorf("another world (-want +got):\n%s", d)
+					t.Errorf("inventory (-want +got):\n%s", d)
 				}
 			})
 		})
@@ -87,26 +87,26 @@ func TestAListThatStaysEmptyMakesNothingTwiceAndTakesNothingOutOfService(t *test
 
 func TestOneEmptyListOfAnyKindMakesNothingTwiceAndEndsNothing(t *testing.T) {
 	t.Parallel()
-	for _, operation := range lists(t, small) {
+	for _, operation := range nonEmptyListOperations(t, small) {
 		t.Run(operation, func(t *testing.T) {
 			t.Parallel()
 			simulate(t, func(t *testing.T) {
-				n := recording(t, small)
+				n := newRecordedScenario(t, small)
 				before := inventory(n.sim.region)
-				n.emptiesOnce(operation)
-				n.minute()
-				r := n.life.reconcile(t, n.sim, n.want, "another commit") // under which no client token is the same
+				n.returnEmptyListOnce(operation)
+				n.advanceMinute()
+				r := n.process.reconcile(t, n.sim, n.want, "another commit") // a new commit changes all client tokens
 				for _, s := range r.Planned.Steps {
-					// A setting that was not shown is written again as it is.
+					// Rewriting a setting that was missing from the response is harmless.
 					if c := s.Change; r.Report.Acted() && (c.Effect != diff.InPlace || c.Ref.Kind == topology.KindAutoScalingGroup) {
-						t.Errorf("%s %s", c.Effect, c.Ref)
+						t.Errorf("an empty list caused the change %s %s", c.Effect, c.Ref)
 					}
 				}
-				n.minute()
+				n.advanceMinute()
 				if d := cmp.Diff(before, inventory(n.sim.region)); d != "" {
-					t.Errorf("another world (-want +got):\n%s", d)
+					t.Errorf("inventory (-want +got):\n%s", d)
 				}
-				n.sim.check(t)
+				n.sim.checkLostZones(t)
 			})
 		})
 	}
@@ -123,12 +123,12 @@ func TestAnEmptyListOfInstancesDoesNotLeaveThemToAWS(t *testing.T) {
 			t.Parallel()
 			simulate(t, func(t *testing.T) {
 				n := newScenario(t, sixWorkers)
-				n.commits(manifest, "second")
-				n.emptiesOnce("DescribeInstances")
+				n.commitManifest(manifest, "second")
+				n.returnEmptyListOnce("DescribeInstances")
 				n.reconcile()
 				g := n.group(workers)
 				rebalances := len(g.AvailabilityZones) < 3 && len(g.SuspendedProcesses) == 0
-				if rebalances || n.group(masterIn("a")).MixedInstancesPolicy != nil {
+				if rebalances || n.group(controlPlaneGroup("a")).MixedInstancesPolicy != nil {
 					t.Errorf("a group was changed as if it had no instances: %s", n.last.Status.SyncReason().String())
 				}
 			})
@@ -142,18 +142,18 @@ func TestAGroupThatAWSDoesNotShowOnceIsNotDeletedWithItsWorkers(t *testing.T) {
 		at := strings.LastIndex(small, "---\n")
 		others := strings.ReplaceAll(small[at:], ": nodes\n", ": others\n")
 		n := newScenario(t, small+others)
-		n.sim.change(func() { n.sim.budget = true })
-		n.commits(small[:at]+others, "without nodes")
+		n.sim.withLock(func() { n.sim.blocksDrains = true })
+		n.commitManifest(small[:at]+others, "without nodes")
 		var once gosync.Once
-		n.life.answer = func(body string) string {
+		n.process.rewriteResponse = func(body string) string {
 			if strings.Count(body, "<AutoScalingGroupARN>") == 1 && strings.Contains(body, "<AutoScalingGroupName>"+workers) {
 				once.Do(func() { body = listEntries.ReplaceAllString(body, "") })
 			}
 			return body
 		}
-		n.reconciles(3)
-		if zones := n.zones(); len(zones) != 3 {
-			t.Errorf("workers with pods that may not go were ended; in service: %v", zones)
+		n.reconcileForMinutes(3)
+		if zones := n.workersByZone(); len(zones) != 3 {
+			t.Errorf("workers were terminated although their drain is blocked; in service by zone: %v", zones)
 		}
 	})
 }

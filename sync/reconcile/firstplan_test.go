@@ -9,8 +9,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// firstPlan is that of a cluster whose only group has an outdated instance, and follows the given template version.
-func firstPlan(t *testing.T, follows, instance string) Planned {
+// newFirstPlan returns the plan for a cluster whose only group has an outdated instance and follows the given template version.
+func newFirstPlan(t *testing.T, follows, instance string) Planned {
 	t.Helper()
 	template := topology.LaunchTemplate{Name: "nodes", Ownership: topology.Owned}
 	want := topology.AutoScalingGroup{Name: "nodes", Role: topology.Worker, LaunchTemplate: template.Ref(), Template: template.Digest(), Ownership: topology.Owned}
@@ -27,7 +27,7 @@ func firstPlan(t *testing.T, follows, instance string) Planned {
 }
 
 func TestAConfirmationOutlivesAutoscaling(t *testing.T) {
-	before, after := firstPlan(t, topology.LatestVersion, "i-1"), firstPlan(t, topology.LatestVersion, "i-2")
+	before, after := newFirstPlan(t, topology.LatestVersion, "i-1"), newFirstPlan(t, topology.LatestVersion, "i-2")
 	reviewFirstPlan(before)
 	after.confirmations.ConfirmationIDs = []string{before.Confirmations()[0].ID}
 	reviewFirstPlan(after)
@@ -37,21 +37,21 @@ func TestAConfirmationOutlivesAutoscaling(t *testing.T) {
 }
 
 func TestOnlyAClusterThatWasNeverAppliedHasAFirstPlan(t *testing.T) {
-	saved, tagged := firstPlan(t, "", "i-1"), firstPlan(t, "", "i-1")
+	saved, tagged := newFirstPlan(t, "", "i-1"), newFirstPlan(t, "", "i-1")
 	saved.accepted.Digest = "c0ffee"
 	tagged.State.Facts.Marks = map[topology.Ref]topology.Tags{{Kind: topology.KindSecurityGroup, Name: "nodes"}: {topology.TagApplied: "true"}}
 	if reviewFirstPlan(saved) != nil || reviewFirstPlan(tagged) != nil {
-		t.Error("a cluster that was applied needs a confirmation")
+		t.Error("a cluster that was already applied requires a first-plan confirmation, want none")
 	}
 }
 
 func TestTerraformIsRecognizedByPinnedGroups(t *testing.T) {
-	if reviewFirstPlan(firstPlan(t, topology.LatestVersion, "i-1")).Terraform {
-		t.Error("a group that follows $Latest is taken for Terraform's")
+	if reviewFirstPlan(newFirstPlan(t, topology.LatestVersion, "i-1")).Terraform {
+		t.Error("a group that follows $Latest is attributed to Terraform")
 	}
-	p := firstPlan(t, "", "i-1")
+	p := newFirstPlan(t, "", "i-1")
 	p.FirstPlan = reviewFirstPlan(p)
 	if cause := p.FirstPlan.Causes[p.Plan.Changes[0].Ref]; !p.FirstPlan.Terraform || !strings.Contains(cause, "rolling-update") || p.AwaitsConfirmation().Code == "" {
-		t.Errorf("got %+v", p.FirstPlan)
+		t.Errorf("first plan = %+v, want it to detect Terraform, mention rolling-update and await confirmation", p.FirstPlan)
 	}
 }

@@ -16,64 +16,66 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Manifests of the same cluster with other images: newer instances are made from template version 2, and
-// newest ones from version 3.
+// These manifests change the image of the same cluster. newerImage results in template version 2, and newestImage in version 3.
 var (
-	newer  = strings.ReplaceAll(small, "server-20251001", "server-20260601")
-	newest = strings.ReplaceAll(small, "server-20251001", "server-20260801")
+	newerImage  = strings.ReplaceAll(small, "server-20251001", "server-20260601")
+	newestImage = strings.ReplaceAll(small, "server-20251001", "server-20260801")
 )
 
-// notVersion lets no instance of a template version boot.
-func notVersion(version int, of ...string) func(awssim.Launch) bool {
+// failBootsOfVersion returns a boot filter under which instances of a template version fail to boot. If templates are given, it
+// affects only those.
+func failBootsOfVersion(version int, templates ...string) func(awssim.Launch) bool {
 	return func(l awssim.Launch) bool {
-		return l.Version != version || len(of) > 0 && !slices.Contains(of, l.Template)
+		return l.Version != version || len(templates) > 0 && !slices.Contains(templates, l.Template)
 	}
 }
 
-var allGroups = []string{masterIn("a"), masterIn("b"), masterIn("c"), workers}
+var allGroups = []string{controlPlaneGroup("a"), controlPlaneGroup("b"), controlPlaneGroup("c"), workers}
 
-// wantVersions compares what groups make instances from, and what their instances are.
+// wantVersions checks the [scenario.versions] of allGroups.
 func (n *scenario) wantVersions(want ...string) {
 	n.Helper()
 	if d := cmp.Diff(want, n.versions(allGroups...)); d != "" {
-		n.Errorf("the groups run (-want +got):\n%s", d)
+		n.Errorf("template versions (-want +got):\n%s", d)
 	}
 }
 
-// stopped reports that the roll halted, and that everything that is done about it by itself is done.
-func (n *scenario) stopped() bool { return n.last.Report.IsHaltedForAuthor() && !n.last.Report.Acted() }
+// isHalted reports whether the rollout has halted, and its automatic rollback has finished.
+func (n *scenario) isHalted() bool {
+	return n.last.Report.IsHaltedForAuthor() && !n.last.Report.Acted()
+}
 
 func TestABadImageStopsAtTheFirstZone(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
-		n.sim.region.SetBoots(notVersion(2))
-		n.commits(newer, "newer")
-		n.until("the roll halts and steps back", 2*time.Hour, n.stopped)
+		n.sim.region.SetBoots(failBootsOfVersion(2))
+		n.commitManifest(newerImage, "newer")
+		n.until("the roll halts and steps back", 2*time.Hour, n.isHalted)
 		n.wantVersions("1 [1]", "1 [1]", "1 [1]", "1 [1 1 1]")
-		n.wantHeard("halted: us-east-1a did not recover within 15 min with template version 2 (image ami-…): instance i-… has no node in Kubernetes; the group runs version 1 again, us-east-1b runs version 1, us-east-1c runs version 1; no other instance is replaced: fix it, or set quorate.dev/confirm: retry-")
-		lost := len(n.sim.lost)
+		n.wantReported("halted: us-east-1a did not recover within 15 min with template version 2 (image ami-…): instance i-… has no node in Kubernetes; the group runs version 1 again, us-east-1b runs version 1, us-east-1c runs version 1; no other instance is replaced: fix it, or set quorate.dev/confirm: retry-")
+		lost := len(n.sim.lostZones)
 		for range 60 {
-			n.minute()
+			n.advanceMinute()
 			n.reconcile()
 		}
-		if !n.stopped() || len(n.sim.lost) != lost {
-			t.Errorf("it went on: %s", n.last.Report.Reason())
+		if !n.isHalted() || len(n.sim.lostZones) != lost {
+			t.Errorf("the rollout continued after the halt: %s", n.last.Report.Reason())
 		}
 		n.wantVersions("1 [1]", "1 [1]", "1 [1]", "1 [1 1 1]")
 
-		n.commits(newest, "newest")
-		n.until("the next commit rolls", 3*time.Hour, n.well)
+		n.commitManifest(newestImage, "newest")
+		n.until("the next commit rolls", 3*time.Hour, n.isConverged)
 		n.wantVersions("3 [3]", "3 [3]", "3 [3]", "3 [3 3 3]")
 		n.wantQuorum()
-		n.reconcile() // the one that converged has removed the last mark after it observed
+		n.reconcile() // the reconcile that converged removed the last tag after it had observed AWS
 		if marks := n.groupMarks(); len(marks) != 0 {
-			t.Errorf("marks are left: %v", marks)
+			t.Errorf("marker tags on groups = %v, want none", marks)
 		}
 	})
 }
 
-// groupMarks are the tags that rollouts and repairs had left on groups at the last reconcile.
+// groupMarks returns the marker tags of rollouts and repairs that the last reconcile saw on Auto Scaling groups.
 func (n *scenario) groupMarks() map[topology.Ref]topology.Tags {
 	marks := maps.Clone(n.last.Planned.State.Facts.Marks)
 	maps.DeleteFunc(marks, func(ref topology.Ref, _ topology.Tags) bool { return ref.Kind != topology.KindAutoScalingGroup })
@@ -84,39 +86,39 @@ func TestAHaltOutlivesOtherChangesUntilItsRetryIsConfirmed(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
-		n.sim.region.SetBoots(notVersion(2))
-		n.commits(newer, "newer")
-		n.until("the roll halts and steps back", 2*time.Hour, n.stopped)
+		n.sim.region.SetBoots(failBootsOfVersion(2))
+		n.commitManifest(newerImage, "newer")
+		n.until("the roll halts and steps back", 2*time.Hour, n.isHalted)
 		retry := n.awaitRequest(confirm.Retry)
 		n.sim.region.SetBoots(nil)
-		lost := n.sim.out()
+		lost := n.sim.describeLosses()
 
-		moreWorkers := strings.Replace(newer, "maxSize: 6", "maxSize: 9", 1)
-		n.commits(moreWorkers, "more workers")
-		n.reconciles(20)
+		moreWorkers := strings.Replace(newerImage, "maxSize: 6", "maxSize: 9", 1)
+		n.commitManifest(moreWorkers, "more workers")
+		n.reconcileForMinutes(20)
 		n.wantVersions("1 [1]", "1 [1]", "1 [1]", "1 [1 1 1]")
-		if size := *n.group(workers).MaxSize; size != 9 || n.sim.out() != lost || !n.stopped() {
-			t.Errorf("the maximum is %d, with %s: %s", size, n.sim.out(), n.last.Status.SyncReason().String())
+		if size := *n.group(workers).MaxSize; size != 9 || n.sim.describeLosses() != lost || !n.isHalted() {
+			t.Errorf("want maxSize 9 and the rollout still halted, got maxSize %d with %s: %s", size, n.sim.describeLosses(), n.last.Status.SyncReason().String())
 		}
 
-		n.commits(confirming(moreWorkers, retry), "retry")
-		n.until("it rolls", 3*time.Hour, n.well)
+		n.commitManifest(withConfirmation(moreWorkers, retry), "retry")
+		n.until("it rolls", 3*time.Hour, n.isConverged)
 		n.wantVersions("2 [2]", "2 [2]", "2 [2]", "2 [2 2 2]")
 		n.wantQuorum()
 	})
 }
 
-// TestAnInstanceThatRecoversLateStays lets the instance boot when the roll has halted already.
+// TestAnInstanceThatRecoversLateStays boots the instance after the rollout has halted.
 func TestAnInstanceThatRecoversLateStays(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
-		n.sim.region.SetBoots(notVersion(2))
-		n.commits(newer, "newer")
-		n.until("the roll halts", 2*time.Hour, func() bool { return n.heard("the rollout halts") })
+		n.sim.region.SetBoots(failBootsOfVersion(2))
+		n.commitManifest(newerImage, "newer")
+		n.until("the roll halts", 2*time.Hour, func() bool { return n.hasReported("the rollout halts") })
 		n.sim.region.SetBoots(nil)
-		n.sim.region.RebootInstance(n.instanceOf(masterIn("a")))
-		n.until("the group steps back, and its instance stays", time.Hour, func() bool { return n.heard("it recovered later, and stays on that version") })
+		n.sim.region.RebootInstance(n.instanceOf(controlPlaneGroup("a")))
+		n.until("the group steps back, and its instance stays", time.Hour, func() bool { return n.hasReported("it recovered later, and stays on that version") })
 		n.wantVersions("1 [2]", "1 [1]", "1 [1]", "1 [1 1 1]")
 		n.wantQuorum()
 	})
@@ -132,10 +134,10 @@ func TestATemplateThatMakesNoInstanceStopsAtTheFirstZone(t *testing.T) {
 			}
 			return awssim.Launches
 		})
-		n.commits(newer, "newer")
-		n.until("the roll halts and steps back", 2*time.Hour, n.stopped)
+		n.commitManifest(newerImage, "newer")
+		n.until("the roll halts and steps back", 2*time.Hour, n.isHalted)
 		n.wantVersions("1 [1]", "1 [1]", "1 [1]", "1 [1 1 1]")
-		n.wantHeard("us-east-1a did not recover within 15 min with template version 2…Unsupported: us-east-1a has no t3.medium")
+		n.wantReported("us-east-1a did not recover within 15 min with template version 2…Unsupported: us-east-1a has no t3.medium")
 		n.wantQuorum()
 	})
 }
@@ -144,13 +146,13 @@ func TestASecondZoneThatFailsLeavesTheFirstOnTheNewTemplate(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
-		n.sim.region.SetBoots(notVersion(2, masterIn("b")))
-		n.commits(newer, "newer")
-		n.until("the roll halts and steps back", 3*time.Hour, n.stopped)
+		n.sim.region.SetBoots(failBootsOfVersion(2, controlPlaneGroup("b")))
+		n.commitManifest(newerImage, "newer")
+		n.until("the roll halts and steps back", 3*time.Hour, n.isHalted)
 		n.wantVersions("2 [2]", "1 [1]", "1 [1]", "1 [1 1 1]")
-		n.wantHeard("halted: us-east-1b did not recover")
-		n.commits(newest, "newest")
-		n.until("the next commit rolls", 3*time.Hour, n.well)
+		n.wantReported("halted: us-east-1b did not recover")
+		n.commitManifest(newestImage, "newest")
+		n.until("the next commit rolls", 3*time.Hour, n.isConverged)
 		n.wantVersions("3 [3]", "3 [3]", "3 [3]", "3 [3 3 3]")
 		n.wantQuorum()
 	})
@@ -160,53 +162,52 @@ func TestABadCanaryStopsTheRollOfTheWorkers(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
-		n.sim.region.SetBoots(notVersion(2, workers))
-		n.commits(newer, "newer")
-		n.until("the roll halts and steps back", 3*time.Hour, n.stopped)
+		n.sim.region.SetBoots(failBootsOfVersion(2, workers))
+		n.commitManifest(newerImage, "newer")
+		n.until("the roll halts and steps back", 3*time.Hour, n.isHalted)
 		n.wantVersions("2 [2]", "2 [2]", "2 [2]", "1 [1 1 1]")
-		n.wantHeard("halted: autoscaling-group/nodes.ha.example.com did not recover within 15 min with template version 2…the group runs version 1 again")
-		if attached, detached := n.running(); attached != 3 || detached != 0 {
-			t.Errorf("%d workers run, and %d beside them", attached, detached)
+		n.wantReported("halted: autoscaling-group/nodes.ha.example.com did not recover within 15 min with template version 2…the group runs version 1 again")
+		if attached, detached := n.countWorkers(); attached != 3 || detached != 0 {
+			t.Errorf("got %d attached and %d detached workers, want 3 and 0", attached, detached)
 		}
-		n.commits(newest, "newest")
-		n.until("the next commit rolls", 3*time.Hour, n.well)
+		n.commitManifest(newestImage, "newest")
+		n.until("the next commit rolls", 3*time.Hour, n.isConverged)
 		n.wantVersions("3 [3]", "3 [3]", "3 [3]", "3 [3 3 3]")
 		n.wantQuorum()
 	})
 }
 
-// TestKilledAnywhereAHaltEndsTheSame kills the service at every call by which a roll begins, halts and
-// steps back.
+// TestKilledAnywhereAHaltEndsTheSame kills the service at mutating calls while a rollout starts, halts and rolls back.
 func TestKilledAnywhereAHaltEndsTheSame(t *testing.T) {
 	t.Parallel()
-	forEachCrash(t, func(t *testing.T, m crash) (*sim, map[string]int) {
+	forEachCrash(t, func(t *testing.T, point crashPoint) (*sim, map[string]int) {
 		n := newScenario(t, small)
-		n.sim.region.SetBoots(notVersion(2))
-		n.commits(newer, "newer")
+		n.sim.region.SetBoots(failBootsOfVersion(2))
+		n.commitManifest(newerImage, "newer")
 		n.sim.region.ResetCalls()
 		n.sim.region.SetIntercept(func(call awssim.Call) awssim.Fate {
-			if !call.Mutating || call.N != m.at {
+			if !call.Mutating || call.N != point.at {
 				return awssim.Proceed
 			}
-			n.life.killed.Store(true)
-			return m.fate
+			n.process.killed.Store(true)
+			return point.fate
 		})
-		heir := func() bool {
-			if n.life.killed.Load() {
+		restartUntilHalted := func() bool {
+			if n.process.killed.Load() {
 				n.sim.region.SetIntercept(nil)
-				n.life = &life{region: n.sim.region}
+				n.process = &serviceProcess{region: n.sim.region}
 				return false
 			}
-			return n.stopped()
+			return n.isHalted()
 		}
-		n.until("the roll halts and steps back", 4*time.Hour, heir)
+		n.until("the roll halts and steps back", 4*time.Hour, restartUntilHalted)
 		n.wantVersions("1 [1]", "1 [1]", "1 [1]", "1 [1 1 1]")
 		n.wantQuorum()
 		return n.sim, nil
 	})
 }
 
-// The user data tell nothing of etcd-manager's settings.
+// etcd-manager's settings are not reflected in the user data.
 func TestBadSettingsOfEtcdManagerStopAtTheFirstZoneAndAreTakenBack(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
@@ -214,33 +215,33 @@ func TestBadSettingsOfEtcdManagerStopAtTheFirstZoneAndAreTakenBack(t *testing.T)
 			return strings.Replace(small, "  - name: main\n", "  - name: main\n    manager: {logLevel: "+level+"}\n", 1)
 		}
 		n := newScenario(t, small)
-		n.life.askPlainKops(t, "us-east-1")
-		n.commits(logging("1"), "good")
-		n.until("the instances boot from the store", 3*time.Hour, n.well)
+		n.process.usePlainKops(t, "us-east-1")
+		n.commitManifest(logging("1"), "good")
+		n.until("the instances boot from the store", 3*time.Hour, n.isConverged)
 		wantStored := func(level string) {
 			t.Helper()
 			n.reconcile()
 			for _, group := range topology.ControlPlaneGroups(n.last.Planned.State.Topology) {
 				if files := fmt.Sprint(group.BootFiles); !strings.Contains(files, `"logLevel":`+level) {
-					t.Errorf("%s boots from %s", group.Name, files)
+					t.Errorf("boot files of %s have the wrong log level: %s", group.Name, files)
 				}
 			}
 		}
 
-		n.sim.region.SetBoots(notVersion(3))
-		n.commits(logging("2"), "bad")
+		n.sim.region.SetBoots(failBootsOfVersion(3))
+		n.commitManifest(logging("2"), "bad")
 		if n.reconcile(); n.last.Planned.Plan.Risk() != diff.RiskQuorum {
-			t.Errorf("the risk is %s", n.last.Planned.Plan.Risk())
+			t.Errorf("risk = %s, want quorum-affecting", n.last.Planned.Plan.Risk())
 		}
-		n.until("the roll halts and steps back", 2*time.Hour, n.stopped)
+		n.until("the roll halts and steps back", 2*time.Hour, n.isHalted)
 		wantStored("1")
 
-		n.commits(logging("1"), "reverted")
-		n.until("nothing is left to do", 10*time.Minute, n.well)
+		n.commitManifest(logging("1"), "reverted")
+		n.until("nothing is left to do", 10*time.Minute, n.isConverged)
 		n.wantVersions("2 [2]", "2 [2]", "2 [2]", "2 [2 2 2]")
 
-		n.commits(logging("3"), "better")
-		n.until("the control plane rolls", 3*time.Hour, n.well)
+		n.commitManifest(logging("3"), "better")
+		n.until("the control plane rolls", 3*time.Hour, n.isConverged)
 		n.wantVersions("5 [5]", "5 [5]", "5 [5]", "2 [2 2 2]")
 		wantStored("3")
 		n.wantQuorum()

@@ -10,43 +10,43 @@ import (
 	"github.com/quorate/quorate/sim/awssim"
 )
 
-// An answer can be whole and wrong: a replica that lags, a lost page, a filter that finds nothing for a moment.
+// A response can be well-formed but wrong, because of a lagging replica, a lost page, or a filter that briefly matches nothing.
 func TestAnAnswerThatShowsNoVolumesMakesNone(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		sim := newSimWithCluster(t, small)
-		l := &life{region: sim.region}
+		proc := &serviceProcess{region: sim.region}
 		before := inventory(sim.region)
 
 		lists := regexp.MustCompile(`(?s)<volumeSet>.*etcd-main.*etcd-main.*</volumeSet>`)
-		l.answer = func(body string) string { return lists.ReplaceAllString(body, "<volumeSet/>") }
+		proc.rewriteResponse = func(body string) string { return lists.ReplaceAllString(body, "<volumeSet/>") }
 		for range 3 {
-			if r := l.reconcile(t, sim, clusterOf(t, small), "another commit"); r.Err == nil || !strings.Contains(r.Err.Error(), "so it is not recreated") {
-				t.Errorf("the reconcile came to %v", r.Err)
+			if r := proc.reconcile(t, sim, clusterOf(t, small), "another commit"); r.Err == nil || !strings.Contains(r.Err.Error(), "so it is not recreated") {
+				t.Errorf("error = %v, want a refusal to recreate the volumes", r.Err)
 			}
 		}
 		if d := cmp.Diff(before, inventory(sim.region)); d != "" {
-			t.Errorf("another world (-want +got):\n%s", d)
+			t.Errorf("inventory (-want +got):\n%s", d)
 		}
-		l.answer = nil
-		l.converge(t, sim, clusterOf(t, small), "another commit")
+		proc.rewriteResponse = nil
+		proc.converge(t, sim, clusterOf(t, small), "another commit")
 	})
 }
 
-// Buckets can be open to several accounts, and then the store is there although the cluster is not.
+// A bucket can be shared between accounts, so the state store may be readable from an account that does not have the cluster.
 func TestAClusterIsNotBuiltAnewInAnotherAccount(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		sim := newSimWithCluster(t, small)
-		elsewhere := awssim.New(awssim.Config{Account: "222222222222"})
-		t.Cleanup(elsewhere.Close)
-		stray := &life{region: elsewhere, buckets: sim.region}
-		r := stray.reconcile(t, sim, clusterOf(t, small), firstCommit)
+		otherAccount := awssim.New(awssim.Config{Account: "222222222222"})
+		t.Cleanup(otherAccount.Close)
+		proc := &serviceProcess{region: otherAccount, buckets: sim.region}
+		r := proc.reconcile(t, sim, clusterOf(t, small), firstCommit)
 		if r.Err == nil || !strings.Contains(r.Err.Error(), "is in AWS account 123456789012, but the credentials are for account 222222222222") {
-			t.Errorf("the reconcile came to %v", r.Err)
+			t.Errorf("error = %v, want an account mismatch", r.Err)
 		}
-		if n := elsewhere.MutatingCalls(); n > 0 {
-			t.Errorf("%d calls changed something in the other account", n)
+		if n := otherAccount.MutatingCalls(); n > 0 {
+			t.Errorf("got %d mutating calls in the other account, want 0", n)
 		}
 	})
 }

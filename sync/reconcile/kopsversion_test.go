@@ -14,35 +14,35 @@ import (
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
 )
 
-// installedKops has some versions of kops, which differ only in the version that they write.
+// installedKops simulates several installed versions of kops, which differ only in the version that they write.
 type installedKops struct {
 	bootfiles.Renderer
 	versions []string
-	// stored, if set, replaces the version that the state store asks for, as a run of that kops by hand does.
+	// stored, if set, is the kops version in the state store, as after a manual run of that kops.
 	stored string
 }
 
 func (k *installedKops) Render(ctx context.Context, version string, r rendering.Request) (rendering.Result, error) {
-	if len(r.Store) > 0 { // a sketch has no store, and goes by the default kops
+	if len(r.Store) > 0 { // a sketch has no store, and uses the default kops
 		if version = cmp.Or(rendering.NewerVersion(version, k.stored), kopsbin.DefaultVersion); !slices.Contains(k.versions, version) {
 			return rendering.Result{}, fmt.Errorf("render: %w", &kopsbin.NotFoundError{Version: version, Installed: k.versions})
 		}
 	}
-	made, err := k.Renderer.Render(ctx, "", r)
-	made.Files = map[string]string{"kops-version.txt": cmp.Or(version, kopsbin.DefaultVersion)}
-	return made, err
+	result, err := k.Renderer.Render(ctx, "", r)
+	result.Files = map[string]string{"kops-version.txt": cmp.Or(version, kopsbin.DefaultVersion)}
+	return result, err
 }
 
 func TestAnotherKopsIsRefusedUntilItIsAskedForAndRepairsGoOn(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
-		n.life.askPlainKops(t, n.want.Region)
-		furnisher := n.life.kops.(bootfiles.TopologyBuilder)
-		kops := &installedKops{Renderer: furnisher.Renderer, versions: []string{"1.36.2"}}
-		furnisher.Renderer = kops
-		n.life.kops = furnisher
-		n.until("kops 1.36.2 has written the cluster", 3*time.Hour, n.well)
+		n.process.usePlainKops(t, n.want.Region)
+		builder := n.process.kops.(bootfiles.TopologyBuilder)
+		kops := &installedKops{Renderer: builder.Renderer, versions: []string{"1.36.2"}}
+		builder.Renderer = kops
+		n.process.kops = builder
+		n.until("kops 1.36.2 has written the cluster", 3*time.Hour, n.isConverged)
 
 		const drift = `drift: kops 1.36.3 wrote the state store, not 1.36.2; write quorate.dev/kops-version: "1.36.3"`
 		for _, c := range []struct{ installed, stored, annotation, want string }{
@@ -52,25 +52,25 @@ func TestAnotherKopsIsRefusedUntilItIsAskedForAndRepairsGoOn(t *testing.T) {
 			{"1.36.2 1.36.3", "1.36.3", "1.36.2", drift},
 		} {
 			kops.versions, kops.stored, n.want.Policy.KopsVersion = strings.Fields(c.installed), c.stored, c.annotation
-			n.reconciles(2)
-			if why := n.last.Status.SyncReason().String(); !n.idle() || !strings.Contains(why, c.want) {
-				t.Fatalf("%+v: %s", c, why)
+			n.reconcileForMinutes(2)
+			if why := n.last.Status.SyncReason().String(); !n.isIdle() || !strings.Contains(why, c.want) {
+				t.Fatalf("%+v: want an idle service with the expected reason, got: %s", c, why)
 			}
 		}
 
-		broken := n.instanceOf(masterIn("b"))
+		broken := n.instanceOf(controlPlaneGroup("b"))
 		n.sim.region.KillInstance(broken)
 		n.until("the broken node is replaced", time.Hour, func() bool {
-			return n.idle() && strings.HasSuffix(n.sim.out(), "6 of 6 members up")
+			return n.isIdle() && strings.HasSuffix(n.sim.describeLosses(), "6 of 6 members up")
 		})
 		n.wantQuorum()
 
 		n.want.Policy.KopsVersion = "1.36.3"
-		n.until("the cluster has the new version", time.Hour, n.well)
+		n.until("the cluster has the new version", time.Hour, n.isConverged)
 
 		n.want.Policy.KopsVersion = "1.36.2"
-		if n.reconciles(2); !strings.Contains(n.last.Status.SyncReason().String(), "kops 1.36.3 has been applied, and kops cannot be downgraded") {
-			t.Errorf("after a revert: %s", n.last.Status.SyncReason().String())
+		if n.reconcileForMinutes(2); !strings.Contains(n.last.Status.SyncReason().String(), "kops 1.36.3 has been applied, and kops cannot be downgraded") {
+			t.Errorf("after a revert, want the downgrade refused, got: %s", n.last.Status.SyncReason().String())
 		}
 	})
 }

@@ -20,23 +20,23 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// TestKubernetesWorkersAreDrainedBeforeTheyGo rolls six workers of a real Kubernetes whose instances the
-// simulated region makes, under a budget that lets one pod go at a time.
+// TestKubernetesWorkersAreDrainedBeforeTheyGo replaces six simulated workers that are registered with a real Kubernetes control
+// plane. A disruption budget allows one eviction at a time.
 func TestKubernetesWorkersAreDrainedBeforeTheyGo(t *testing.T) {
 	k8s := kubetest.Start(t)
 	sim := newRealTimeSim(t)
-	sim.join = func(host awssim.Guest, role topology.Role) func() {
+	sim.joinKubernetes = func(host awssim.Guest, role topology.Role) func() {
 		kubelet, err := k8s.Register(context.WithoutCancel(t.Context()), host.InstanceID, host.Zone, host.InstanceID, nil)
 		if err == nil && role == topology.ControlPlane {
 			_, err = k8s.Client.CoreV1().Nodes().Patch(t.Context(), host.InstanceID, types.MergePatchType, []byte(`{"spec":{"unschedulable":true}}`), metav1.PatchOptions{})
 		}
 		if err != nil {
-			t.Errorf("instance %s does not join: %v", host.InstanceID, err)
+			t.Errorf("instance %s failed to join: %v", host.InstanceID, err)
 			return func() {}
 		}
 		return kubelet.Die
 	}
-	never.commit(t, sim, sixWorkers, "small")
+	noCrash.apply(t, sim, sixWorkers, "small")
 	const replicas, budget = 12, 11
 	_, err := k8s.Client.AppsV1().Deployments("default").Create(t.Context(), kubetest.Deployment("web", replicas), metav1.CreateOptions{})
 	if err != nil {
@@ -51,56 +51,57 @@ func TestKubernetesWorkersAreDrainedBeforeTheyGo(t *testing.T) {
 	})
 
 	want := clusterOf(t, sixLarge)
-	l := &life{region: sim.region}
-	rehearse(t, k8s, l.planner(t, want), want)
+	proc := &serviceProcess{region: sim.region}
+	checkDrainWarnings(t, k8s, proc.planner(t, want), want)
 
 	ctx, stop := context.WithCancel(t.Context())
-	least := make(chan int, 1)
-	go func() { least <- k8s.FewestRunning(ctx, "default", "web", replicas) }()
-	said := map[string]bool{}
+	fewestPods := make(chan int, 1)
+	go func() { fewestPods <- k8s.FewestRunning(ctx, "default", "web", replicas) }()
+	reported := map[string]bool{}
 	k8s.Await(t, "the workers are replaced", func(ctx context.Context) (bool, error) {
-		result := l.run(t, world{Etcd: sim, nodes: kube.New(k8s.Client, nil)}, want, "large", repository{})
+		result := proc.run(t, dependencies{Etcd: sim, nodes: kube.New(k8s.Client, nil)}, want, "large", fakeRepository{})
 		for _, o := range result.Report.Outcomes {
 			if strings.Contains(o.Reason.String(), "The disruption budget web needs 11 healthy pods") {
-				said["budget"] = true
+				reported["budget"] = true
 			}
 			if o.State == apply.Failed {
-				t.Fatalf("%s: %s", o.Ref, o.Reason)
+				t.Fatalf("step %s failed: %s", o.Ref, o.Reason)
 			}
 		}
 		return result.Status.Converged, result.Err
 	})
 	stop()
-	if n := <-least; n < budget {
+	if n := <-fewestPods; n < budget {
 		t.Errorf("only %d of %d pods ran at some time; the budget wants %d", n, replicas, budget)
 	}
-	if !said["budget"] {
-		t.Error("no outcome ever named the budget that an instance waited for")
+	if !reported["budget"] {
+		t.Error("no outcome named the disruption budget that a drain waited for")
 	}
 	nodes, err := kube.New(k8s.Client, nil).Nodes(t.Context())
 	if err != nil || len(nodes) != 9 {
 		t.Fatalf("%d nodes are left, want 6 workers and 3 control-plane nodes (%v)", len(nodes), err)
 	}
-	cordoned := 0 // the control-plane nodes, by this test
+	cordoned := 0 // this test cordons the control-plane nodes
 	for _, n := range nodes {
 		if !n.Schedulable {
 			cordoned++
 		}
 		if !n.Ready || !n.Draining.IsZero() {
-			t.Errorf("node %s is %+v", n.Name, n)
+			t.Errorf("node %s = %+v, want it ready and not draining", n.Name, n)
 		}
 	}
 	if cordoned != 3 {
-		t.Errorf("%d nodes are cordoned", cordoned)
+		t.Errorf("%d nodes are cordoned, want 3", cordoned)
 	}
 }
 
-// rehearse plans while a workload that can never be moved is there, and takes it away.
-func rehearse(t *testing.T, k8s *kubetest.ControlPlane, planner reconcile.Planner, want desired.Cluster) {
+// checkDrainWarnings checks the plan's warnings without access to Kubernetes, and with a workload that can never be evicted. It
+// deletes that workload afterwards.
+func checkDrainWarnings(t *testing.T, k8s *kubetest.ControlPlane, planner reconcile.Planner, want desired.Cluster) {
 	t.Helper()
 	without, err := planner.Plan(t.Context(), want)
 	if err != nil || len(without.Warnings) != 1 || !strings.Contains(without.Warnings[0], "unless the Cluster has quorate.dev/cloud-only; give --keys-from-state") {
-		t.Errorf("without Kubernetes the plan notes %q (%v)", without.Warnings, err)
+		t.Errorf("without Kubernetes, warnings = %q (error: %v), want one about quorate.dev/cloud-only", without.Warnings, err)
 	}
 	if _, err := k8s.Client.AppsV1().Deployments("default").Create(t.Context(), kubetest.Deployment("db", 1), metav1.CreateOptions{}); err != nil {
 		t.Fatal(err)

@@ -15,11 +15,11 @@ import (
 
 const apiName = "api.ha.example.com"
 
-// classic is the HA example as an older kops would have made it.
+// classic is the HA example with a Classic load balancer, as an older kops would have created it.
 var classic = strings.Replace(small, "class: Network", "class: Classic", 1)
 
-// A client calls the API by its name every second, as kubectl would.
-type client struct {
+// An apiClient connects to the Kubernetes API by its DNS name every second, as kubectl would.
+type apiClient struct {
 	sim  *sim
 	stop func()
 	done gosync.WaitGroup
@@ -31,11 +31,10 @@ type client struct {
 	failures []error
 }
 
-// call starts a client.
-func (g *sim) call(t *testing.T) *client {
+func (g *sim) startAPIClient(t *testing.T) *apiClient {
 	t.Helper()
 	ctx, stop := context.WithCancel(t.Context())
-	c := &client{sim: g, stop: stop}
+	c := &apiClient{sim: g, stop: stop}
 	c.done.Go(func() {
 		for g.sleep(ctx, time.Second) == nil {
 			if c.connect() == nil {
@@ -49,12 +48,12 @@ func (g *sim) call(t *testing.T) *client {
 	return c
 }
 
-// nameLife is how long a resolver remembers what an alias of a load balancer says.
-const nameLife = time.Minute
+// dnsTTL is how long a resolver caches the alias record of a load balancer.
+const dnsTTL = time.Minute
 
-func (c *client) connect() error {
+func (c *apiClient) connect() error {
 	c.calls++
-	if time.Since(c.resolved) >= nameLife {
+	if time.Since(c.resolved) >= dnsTTL {
 		c.addresses = c.sim.region.LookupHost(apiName)
 		c.resolved = time.Now()
 	}
@@ -63,70 +62,69 @@ func (c *client) connect() error {
 	}
 	address := c.addresses[c.calls%len(c.addresses)]
 	target, found := c.sim.region.Route(netip.AddrPortFrom(address, 443), c.calls)
-	if !found || !c.sim.listens(target) {
+	if !found || !c.sim.isListening(target) {
 		return fmt.Errorf("at %s, %s leads to no API server", time.Now().Format(time.TimeOnly), address)
 	}
 	return nil
 }
 
-// end stops calling and asks that every call was answered.
-func (c *client) end(t *testing.T) {
+// stopAndCheck stops the client, and checks that every call succeeded.
+func (c *apiClient) stopAndCheck(t *testing.T) {
 	t.Helper()
 	c.stop()
 	c.done.Wait()
 	if c.calls == 0 || len(c.failures) > 0 {
-		t.Errorf("%d of %d calls got no answer: %v", len(c.failures), c.calls, errors.Join(c.failures...))
+		t.Errorf("%d of %d API calls failed: %v", len(c.failures), c.calls, errors.Join(c.failures...))
 	}
 }
 
-// TestTheAPIAnswersWhileANetworkLoadBalancerTakesOver moves a cluster of an older kops to a network load
-// balancer, with a client that calls the API all the time.
+// TestTheAPIAnswersWhileANetworkLoadBalancerTakesOver migrates a cluster from a Classic to a Network Load Balancer, while a
+// client calls the API continuously.
 func TestTheAPIAnswersWhileANetworkLoadBalancerTakesOver(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		want := inventory(newSimWithCluster(t, small).region)
 		sim := newSimWithCluster(t, classic)
-		l := &life{region: sim.region}
+		proc := &serviceProcess{region: sim.region}
 		if inventory(sim.region)["classic-elb "+apiName] != 1 {
 			t.Fatalf("there is no Classic load balancer: %v", inventory(sim.region))
 		}
 		sim.region.ResetCalls()
-		caller := sim.call(t)
-		if !l.converge(t, sim, clusterOf(t, small), "network") {
-			t.Fatal("it did not finish")
+		caller := sim.startAPIClient(t)
+		if !proc.converge(t, sim, clusterOf(t, small), "network") {
+			t.Fatal("the cluster did not converge")
 		}
-		caller.end(t)
+		caller.stopAndCheck(t)
 		if d := cmp.Diff(want, inventory(sim.region)); d != "" {
-			t.Errorf("not the world of a new cluster (-want +got):\n%s", d)
+			t.Errorf("inventory differs from that of a new cluster (-want +got):\n%s", d)
 		}
 		t.Logf("%d calls move the cluster; meanwhile the API answered %d", sim.region.MutatingCalls(), caller.calls)
 	})
 }
 
-// TestInstancesRollWhileANetworkLoadBalancerTakesOver does both in one commit: neither waits for the other in
-// vain.
+// TestInstancesRollWhileANetworkLoadBalancerTakesOver makes both changes in one commit. They must not deadlock.
 func TestInstancesRollWhileANetworkLoadBalancerTakesOver(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		sim := newSimWithCluster(t, classic)
-		caller := sim.call(t)
-		never.commit(t, sim, large, "network and large")
-		caller.end(t)
-		sim.check(t, rolledZones...)
+		caller := sim.startAPIClient(t)
+		noCrash.apply(t, sim, large, "network and large")
+		caller.stopAndCheck(t)
+		sim.checkLostZones(t, rolledZones...)
 		if left := inventory(sim.region)["classic-elb "+apiName]; left != 0 {
 			t.Errorf("%d Classic load balancers are left", left)
 		}
 	})
 }
 
-// TestKilledAnywhereTheTakeoverGoesOn kills the process at every mutating call of the move.
+// TestKilledAnywhereTheTakeoverGoesOn kills the process at mutating calls of the load balancer migration.
 func TestKilledAnywhereTheTakeoverGoesOn(t *testing.T) {
 	t.Parallel()
-	forEachCrash(t, func(t *testing.T, m crash) (*sim, map[string]int) {
+	forEachCrash(t, func(t *testing.T, point crashPoint) (*sim, map[string]int) {
 		sim := newSimWithCluster(t, classic)
-		caller := sim.call(t)
-		m.commit(t, sim, small, "network")
-		caller.end(t)
+		caller := sim.startAPIClient(t)
+		point.apply(t, sim, small, "network")
+		caller.stopAndCheck(t)
 		return sim, inventory(sim.region)
 	})
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/quorate/quorate/sync/reconcile"
 )
 
-// Whatever keeps a plan from proceeding, a drained node is brought to a safe point, no other zone is started, and health
-// is still reported.
+// Whatever blocks a plan, a node that is being drained reaches a safe point, no other zone is started, and health is still
+// reported.
 func TestAHeldRolloutFinishesOnlyWhatIsInFlight(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
@@ -23,11 +23,11 @@ func TestAHeldRolloutFinishesOnlyWhatIsInFlight(t *testing.T) {
 		"paused":       {func(n *scenario) { n.want.Policy.Paused = "incident" }, condition.Paused},
 		"not approved": {func(n *scenario) { n.unapproved = true }, ""},
 		"a forbidden change": {func(n *scenario) {
-			n.commits(strings.ReplaceAll(large, "172.20.", "172.21."), "another range")
+			n.commitManifest(strings.ReplaceAll(large, "172.20.", "172.21."), "another range")
 		}, ""},
-		"a manifest that kops refuses": {func(n *scenario) { n.commitsUnrendered(strings.ReplaceAll(large, "m5.large", "m5large")) }, condition.ManifestRefused},
+		"a manifest that kops refuses": {func(n *scenario) { n.commitUnrendered(strings.ReplaceAll(large, "m5.large", "m5large")) }, condition.ManifestRefused},
 		"an image that does not exist": {func(n *scenario) {
-			n.commits(regexp.MustCompile(`image: .*`).ReplaceAllString(large, "image: ami-00000000000000000"), "another image")
+			n.commitManifest(regexp.MustCompile(`image: .*`).ReplaceAllString(large, "image: ami-00000000000000000"), "another image")
 		}, ""},
 		"a full audit log": {func(n *scenario) { n.auditError = errors.New("no space left on device") }, ""},
 	} {
@@ -35,22 +35,22 @@ func TestAHeldRolloutFinishesOnlyWhatIsInFlight(t *testing.T) {
 			t.Parallel()
 			simulate(t, func(t *testing.T) {
 				n := newScenario(t, small)
-				n.commits(large, "larger")
-				n.sim.budget = true
-				n.until("a node is being drained", time.Hour, func() bool { return n.cordoned() > 0 })
-				n.failing, n.sim.budget = true, false
+				n.commitManifest(large, "larger")
+				n.sim.blocksDrains = true
+				n.until("a node is being drained", time.Hour, func() bool { return n.countCordoned() > 0 })
+				n.toleratesErrors, n.sim.blocksDrains = true, false
 				c.hold(n)
-				n.reconciles(30)
+				n.reconcileForMinutes(30)
 				if got := n.last; got.Mode != reconcile.FinishInFlight || got.Hold.Code == "" || c.code != "" && got.Hold.Code != c.code || got.Report.Status == nil {
-					t.Errorf("mode %s, health known: %v, held by %s: %s", got.Mode, (got.Report.Status != nil), got.Hold.Code, got.Hold)
+					t.Errorf("got mode %s, health known: %v, hold %s: %s; want FinishInFlight with known health and the expected hold", got.Mode, (got.Report.Status != nil), got.Hold.Code, got.Hold)
 				}
 				for _, etcd := range n.last.Report.Etcd {
 					if etcd.Margin.HealthyNow != 3 {
-						t.Errorf("etcd %s: %+v", etcd.Cluster, etcd.Margin)
+						t.Errorf("margin of etcd %s = %+v, want 3 healthy members", etcd.Cluster, etcd.Margin)
 					}
 				}
-				if n.terminations() > 1 || n.cordoned() > n.terminations() {
-					t.Errorf("%d instances were terminated, and %d nodes cordoned", n.terminations(), n.cordoned())
+				if n.countTerminations() > 1 || n.countCordoned() > n.countTerminations() {
+					t.Errorf("%d instances were terminated and %d nodes cordoned, want at most one termination and no other node cordoned", n.countTerminations(), n.countCordoned())
 				}
 				n.wantQuorum()
 			})
@@ -58,8 +58,8 @@ func TestAHeldRolloutFinishesOnlyWhatIsInFlight(t *testing.T) {
 	}
 }
 
-// commitsUnrendered commits a manifest that parses, without asking kops about it first.
-func (n *scenario) commitsUnrendered(manifest string) {
+// commitUnrendered commits a manifest that parses, without rendering it with kops first.
+func (n *scenario) commitUnrendered(manifest string) {
 	clusters, problems := desired.Build([]desired.File{{Name: "cluster.yaml", Data: []byte(manifest)}})
 	if len(clusters) != 1 {
 		n.Fatal(problems)
@@ -71,11 +71,11 @@ func TestNothingIsChangedWithoutAnAuditRecord(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
-		n.failing, n.auditError = true, errors.New("no space left on device")
-		n.commits(moreWorkers(small), "more workers")
-		before := n.changes()
-		if n.reconciles(3); n.changes() != before || !strings.Contains(n.last.Status.SyncReason().String(), "cannot write the audit record") {
-			t.Errorf("%d calls were made: %s", n.changes()-before, n.last.Status.SyncReason().String())
+		n.toleratesErrors, n.auditError = true, errors.New("no space left on device")
+		n.commitManifest(moreWorkers(small), "more workers")
+		before := n.countMutations()
+		if n.reconcileForMinutes(3); n.countMutations() != before || !strings.Contains(n.last.Status.SyncReason().String(), "cannot write the audit record") {
+			t.Errorf("want no mutating call and an audit error, got %d calls: %s", n.countMutations()-before, n.last.Status.SyncReason().String())
 		}
 	})
 }

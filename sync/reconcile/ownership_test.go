@@ -24,21 +24,20 @@ import (
 
 var days = flag.Uint64("days", 1, "how many days TestADayOfAutoscalers… simulates")
 
-// possession is a row of docs/how-to/share-a-cluster.md.
-type possession struct {
-	what string
-	// not is the real drift that is nearest to it, by the names of [meddlings].
-	not []string
+// ownershipRow is a row of the table in docs/how-to/share-a-cluster.md.
+type ownershipRow struct {
+	activity string
+	// similarDrift names the [driftCases] that are most similar to the activity, but do count as drift.
+	similarDrift []string
 }
 
-// possessions reads the table.
-func possessions(t *testing.T) []possession {
+func readOwnershipTable(t *testing.T) []ownershipRow {
 	t.Helper()
 	page, err := os.ReadFile("../../docs/how-to/share-a-cluster.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	var rows []possession
+	var rows []ownershipRow
 	for line := range strings.SplitSeq(string(page), "\n") {
 		cells := strings.Split(line, " | ")
 		what, isRow := strings.CutPrefix(cells[0], "| `")
@@ -46,12 +45,12 @@ func possessions(t *testing.T) []possession {
 			continue
 		}
 		if len(cells) != 5 {
-			t.Fatalf("%d cells: %s", len(cells), line)
+			t.Fatalf("got %d cells, want 5: %s", len(cells), line)
 		}
-		row := possession{what: strings.TrimSuffix(what, "`")}
+		row := ownershipRow{activity: strings.TrimSuffix(what, "`")}
 		for name := range strings.SplitSeq(strings.Trim(cells[4], " |"), ";") {
 			if name = strings.TrimSpace(name); name != "" {
-				row.not = append(row.not, name)
+				row.similarDrift = append(row.similarDrift, name)
 			}
 		}
 		rows = append(rows, row)
@@ -61,89 +60,90 @@ func possessions(t *testing.T) []possession {
 
 func TestTheOwnershipTableIsWhatIsActedOut(t *testing.T) {
 	drifts := map[string]bool{}
-	for _, m := range meddlings {
-		drifts[m.name] = true
+	for _, dc := range driftCases {
+		drifts[dc.name] = true
 	}
 	var rows []string
-	for _, p := range possessions(t) {
-		rows = append(rows, p.what)
-		for _, name := range p.not {
+	for _, p := range readOwnershipTable(t) {
+		rows = append(rows, p.activity)
+		for _, name := range p.similarDrift {
 			if !drifts[name] {
-				t.Errorf("%s: no test of drift is named %q", p.what, name)
+				t.Errorf("row %s: no drift case is named %q", p.activity, name)
 			}
 		}
 	}
 	slices.Sort(rows)
 	if d := cmp.Diff(rows, slices.Sorted(maps.Keys(activities))); d != "" {
-		t.Errorf("-docs/how-to/share-a-cluster.md +acted out:\n%s", d)
+		t.Errorf("activities (-docs/how-to/share-a-cluster.md +tested):\n%s", d)
 	}
 }
 
-// lively is the HA example with workers on spot instances, whose bounds follow the hour.
-var lively = strings.NewReplacer(
+// spotWithSchedule is the HA example with workers on Spot Instances, and a schedule for their minimum and maximum size.
+var spotWithSchedule = strings.NewReplacer(
 	"  name: nodes\n", "  name: nodes\n  annotations:\n    quorate.dev/scaling-schedule: \"0 6 * * * min=2 max=9 tz=Europe/Berlin; 0 20 * * * min=1 max=4\"\n",
 	"  minSize: 3\n", "  mixedInstancesPolicy: {instances: [t3.medium, t3a.medium], onDemandBase: 1, onDemandAboveBase: 0}\n  minSize: 3\n",
 ).Replace(small)
 
-func newDay(t *testing.T, seed uint64) *day {
+func newSimulatedDay(t *testing.T, seed uint64) *simulatedDay {
 	t.Helper()
-	return &day{scenario: newWatch(t, lively), rand: rand.New(rand.NewPCG(seed, 0))}
+	return &simulatedDay{scenario: newDriftScenario(t, spotWithSchedule), rand: rand.New(rand.NewPCG(seed, 0))}
 }
 
-// wantCalm looks as the service does, and wants that there is nothing to say and nothing to do but to note,
-// in tags of the service's own, since when a control-plane node is away.
-func (d *day) wantCalm(after string) {
+// wantNoDrift reconciles, and checks that there is no drift and no mutating call. It allows writes of Quorate's own tags, which
+// record since when a control-plane node has been down.
+func (d *simulatedDay) wantNoDrift(after string) {
 	d.Helper()
 	var mu gosync.Mutex
-	var made []string
+	var mutations []string
 	d.sim.region.SetIntercept(func(c awssim.Call) awssim.Fate {
 		mu.Lock()
 		defer mu.Unlock()
-		if note := strings.HasSuffix(c.Operation, "Tags") && bytes.Contains(c.Body, []byte("quorate.dev%2F")); c.Mutating && !note {
-			made = append(made, c.Operation)
+		if isOwnTag := strings.HasSuffix(c.Operation, "Tags") && bytes.Contains(c.Body, []byte("quorate.dev%2F")); c.Mutating && !isOwnTag {
+			mutations = append(mutations, c.Operation)
 		}
 		return awssim.Proceed
 	})
 	d.reconcile()
 	d.sim.region.SetIntercept(nil)
-	if _, text := d.last.Planned.Drift.Status(its); !d.known() || d.word() != commitstatus.Success {
-		d.Fatalf("at %s after %s: %t, %s", time.Now().Format("15:04"), after, d.known(), text)
+	if _, text := d.last.Planned.Drift.Status(clusterName); !d.wasApplied() || d.driftState() != commitstatus.Success {
+		d.Fatalf("at %s after %s: want an applied cluster without drift, got applied: %t, drift status: %s", time.Now().Format("15:04"), after, d.wasApplied(), text)
 	}
-	if len(made) > 0 {
-		d.Fatalf("at %s after %s, calls that were made: %q: %s", time.Now().Format("15:04"), after, made, d.last.Report.Reason())
+	if len(mutations) > 0 {
+		d.Fatalf("at %s after %s: want no mutating calls, got %q: %s", time.Now().Format("15:04"), after, mutations, d.last.Report.Reason())
 	}
 }
 
 func TestWhatOthersOwnIsNeverDrift(t *testing.T) {
-	for _, p := range possessions(t) {
-		t.Run(p.what, func(t *testing.T) {
+	for _, p := range readOwnershipTable(t) {
+		t.Run(p.activity, func(t *testing.T) {
 			t.Parallel()
 			simulate(t, func(t *testing.T) {
-				d := newDay(t, 1)
-				changed := p.what == "bounds-by-schedule" || p.what == "aws-tags" // whose doer is AWS, by no call
-				for range 4 {                                                     // what comes goes again
+				d := newSimulatedDay(t, 1)
+				changed := p.activity == "bounds-by-schedule" || p.activity == "aws-tags" // AWS makes these changes without an API call
+				for range 4 {                                                             // several rounds, so that resources are also deleted
 					calls := d.sim.region.MutatingCalls()
-					activities[p.what](d)
+					activities[p.activity](d)
 					changed = changed || d.sim.region.MutatingCalls() > calls
-					d.wantCalm(p.what)
+					d.wantNoDrift(p.activity)
 					for range 5 {
-						d.minute()
+						d.advanceMinute()
 					}
-					d.wantCalm(p.what)
+					d.wantNoDrift(p.activity)
 				}
 				if !changed {
-					t.Error("nothing was done")
+					t.Error("the activity made no mutating call")
 				}
 			})
 		})
 	}
 }
 
-// looks are when a real schedule with all defaults checks for drift in a day, from its start. It takes that day.
-func looks(t *testing.T, seed uint64) (at []time.Duration) {
+// driftCheckTimes returns the offsets at which a real schedule with default settings checks for drift during one day. It advances
+// simulated time by that day.
+func driftCheckTimes(t *testing.T, seed uint64) (at []time.Duration) {
 	t.Helper()
-	chance := rand.New(rand.NewPCG(seed, 1))
-	s, err := schedule.New(schedule.Config{Poll: time.Hour, Rand: chance.Float64})
+	random := rand.New(rand.NewPCG(seed, 1))
+	s, err := schedule.New(schedule.Config{Poll: time.Hour, Rand: random.Float64})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -160,14 +160,14 @@ func looks(t *testing.T, seed uint64) (at []time.Duration) {
 	return at
 }
 
-// usual is how often in a day each activity happens; what is not named happens forty times.
-var usual = map[string]int{"lost-control-plane": 3, "unhealthy": 6, "spot": 12, "bounds-by-schedule": 0, "service-linked-roles": 1, "service-balancers": 20}
+// dailyFrequency is how often each activity happens in a day. Activities that are not listed happen 40 times.
+var dailyFrequency = map[string]int{"lost-control-plane": 3, "unhealthy": 6, "spot": 12, "bounds-by-schedule": 0, "service-linked-roles": 1, "service-balancers": 20}
 
-// events are the activities of a day by the minute at which they happen.
-func (d *day) events() map[int][]string {
+// scheduleActivities returns a day's activities, keyed by the random minute at which they happen.
+func (d *simulatedDay) scheduleActivities() map[int][]string {
 	at := map[int][]string{}
 	for _, what := range slices.Sorted(maps.Keys(activities)) {
-		times, named := usual[what]
+		times, named := dailyFrequency[what]
 		if !named {
 			times = 40
 		}
@@ -184,11 +184,11 @@ func TestADayOfAutoscalersSpotAndControllersRaisesNoAlarm(t *testing.T) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()
 			simulate(t, func(t *testing.T) {
-				looks := looks(t, seed)
-				d := newDay(t, seed)
-				events := d.events()
-				if len(looks) < 143 {
-					t.Fatalf("only %d looks a day", len(looks))
+				checks := driftCheckTimes(t, seed)
+				d := newSimulatedDay(t, seed)
+				events := d.scheduleActivities()
+				if len(checks) < 143 {
+					t.Fatalf("got %d drift checks in a day, want at least 143", len(checks))
 				}
 				last := "nothing"
 				for minute := range 24 * 60 {
@@ -196,14 +196,14 @@ func TestADayOfAutoscalersSpotAndControllersRaisesNoAlarm(t *testing.T) {
 						activities[what](d)
 						last = what
 					}
-					for len(looks) > 0 && looks[0] <= time.Duration(minute)*time.Minute {
-						d.wantCalm(last)
-						looks = looks[1:]
+					for len(checks) > 0 && checks[0] <= time.Duration(minute)*time.Minute {
+						d.wantNoDrift(last)
+						checks = checks[1:]
 					}
-					d.minute()
+					d.advanceMinute()
 				}
 				if g := d.group(workers); aws.ToInt32(g.MinSize) != 1 || aws.ToInt32(g.MaxSize) != 4 {
-					t.Errorf("the schedule did not work: %d to %d", *g.MinSize, *g.MaxSize)
+					t.Errorf("group size = %d to %d, want the scheduled 1 to 4", *g.MinSize, *g.MaxSize)
 				}
 				d.wantQuorum()
 			})
@@ -211,7 +211,7 @@ func TestADayOfAutoscalersSpotAndControllersRaisesNoAlarm(t *testing.T) {
 	}
 }
 
-// clusterTags are those that controllers put on what they make.
+// clusterTags returns the tags that controllers put on the resources that they create, plus more.
 func clusterTags(more topology.Tags) topology.Tags {
-	return topology.Tags{topology.TagCluster: its, topology.OwnershipTag(its): "owned"}.With(more)
+	return topology.Tags{topology.TagCluster: clusterName, topology.OwnershipTag(clusterName): "owned"}.With(more)
 }

@@ -20,12 +20,12 @@ import (
 
 var allLarge = strings.ReplaceAll(small, "t3.medium", "m5.large")
 
-func pausedStore(w http.ResponseWriter, _ *http.Request) {
+func servePause(w http.ResponseWriter, _ *http.Request) {
 	w.Header().Set("ETag", `"1"`)
 	_, _ = io.WriteString(w, `{"pause": {"reason": "incident", "by": "ada"}}`)
 }
 
-func unreadableStore(w http.ResponseWriter, _ *http.Request) {
+func serveAccessDenied(w http.ResponseWriter, _ *http.Request) {
 	http.Error(w, "<Error><Code>AccessDenied</Code></Error>", http.StatusForbidden)
 }
 
@@ -33,7 +33,7 @@ func moreWorkers(manifest string) string {
 	return strings.Replace(manifest, "minSize: 3\n  maxSize: 6\n", "minSize: 8\n  maxSize: 12\n", 1)
 }
 
-// loseCapacity terminates the instances of groups, which cannot launch the first version of their template any more.
+// loseCapacity terminates the instances of the groups, and makes launches from version 1 of their templates fail.
 func (n *scenario) loseCapacity(groups ...string) {
 	n.sim.region.SetLaunches(func(l awssim.Launch) awssim.LaunchFate {
 		if l.Version == 1 && slices.Contains(groups, l.Template) {
@@ -47,11 +47,11 @@ func (n *scenario) loseCapacity(groups ...string) {
 		}
 	}
 	for range 10 {
-		n.minute()
+		n.advanceMinute()
 	}
 }
 
-func (n *scenario) waitsFor(code condition.Code) bool {
+func (n *scenario) isWaitingFor(code condition.Code) bool {
 	return slices.ContainsFunc(n.last.Report.WaitReasons(), func(c condition.Condition) bool { return c.Code == code })
 }
 
@@ -59,24 +59,24 @@ func TestEmptyGroupsAreRepinnedWithoutTheGate(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
-		n.loseCapacity(masterIn("a"), masterIn("b"), workers)
-		survivor := n.instanceOf(masterIn("c"))
+		n.loseCapacity(controlPlaneGroup("a"), controlPlaneGroup("b"), workers)
+		survivor := n.instanceOf(controlPlaneGroup("c"))
 
-		n.commits(paused(allLarge), "paused")
-		n.reconciles(2)
+		n.commitManifest(withPause(allLarge), "paused")
+		n.reconcileForMinutes(2)
 		n.wantVersions("1 []", "1 []", "1 [1]", "1 []")
 
-		n.commits(allLarge, "another type")
+		n.commitManifest(allLarge, "another type")
 		n.reconcile()
-		for _, group := range []string{masterIn("a"), masterIn("b"), workers} {
+		for _, group := range []string{controlPlaneGroup("a"), controlPlaneGroup("b"), workers} {
 			if version := *n.group(group).LaunchTemplate.Version; version == "1" {
 				t.Errorf("%s still has version %s: %s", group, version, n.last.Status.SyncReason().String())
 			}
 		}
-		if got := n.versions(masterIn("c"))[0]; got != "1 [1]" || n.instanceOf(masterIn("c")) != survivor {
-			t.Errorf("the last control-plane node was touched: %s", got)
+		if got := n.versions(controlPlaneGroup("c"))[0]; got != "1 [1]" || n.instanceOf(controlPlaneGroup("c")) != survivor {
+			t.Errorf("the last control-plane node or its group was changed; versions: %s", got)
 		}
-		n.until("the rollout completes", 2*time.Hour, n.well)
+		n.until("the rollout completes", 2*time.Hour, n.isConverged)
 	})
 }
 
@@ -84,17 +84,17 @@ func TestALostInstanceIsReplacedFromTheTemplateThatWorks(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
-		n.loseCapacity(masterIn("a"), masterIn("b"))
+		n.loseCapacity(controlPlaneGroup("a"), controlPlaneGroup("b"))
 		n.sim.region.SetLaunches(func(l awssim.Launch) awssim.LaunchFate { return awssim.Launches })
 		for range 10 {
-			n.minute()
+			n.advanceMinute()
 		}
-		n.terminate(n.instanceOf(masterIn("a")))
-		n.terminate(n.instanceOf(masterIn("b")))
-		n.commits(large, "large")
+		n.terminate(n.instanceOf(controlPlaneGroup("a")))
+		n.terminate(n.instanceOf(controlPlaneGroup("b")))
+		n.commitManifest(large, "large")
 		n.reconcile()
 		for _, zone := range []string{"a", "b"} {
-			if version := *n.group(masterIn(zone)).LaunchTemplate.Version; version != "1" {
+			if version := *n.group(controlPlaneGroup(zone)).LaunchTemplate.Version; version != "1" {
 				t.Errorf("zone %s was moved to the unproven version %s", zone, version)
 			}
 		}
@@ -106,27 +106,27 @@ func TestWorkersAreAddedWhileTheGateIsClosed(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
 		n.sim.region.SetLaunches(func(l awssim.Launch) awssim.LaunchFate {
-			if l.Template == masterIn("c") {
+			if l.Template == controlPlaneGroup("c") {
 				return awssim.TypeNotInZone
 			}
 			return awssim.Launches
 		})
-		n.terminate(n.instanceOf(masterIn("c")))
-		n.suspend(masterIn("b"), "Terminate") // drift that needs the gate
-		n.commits(allLarge, "roll everything")
-		n.reconciles(3)
+		n.terminate(n.instanceOf(controlPlaneGroup("c")))
+		n.suspend(controlPlaneGroup("b"), "Terminate") // drift that needs the gate
+		n.commitManifest(allLarge, "roll everything")
+		n.reconcileForMinutes(3)
 
 		newGroup := strings.ReplaceAll(allLarge[strings.LastIndex(allLarge, "---\n"):], ": nodes\n", ": extra\n")
 		urgent := moreWorkers(allLarge) + newGroup
-		n.proposes(urgent)
+		n.commitUnapproved(urgent)
 		n.reconcile()
-		n.unapproved, n.life.latePause = false, pausedStore
-		n.commits(moreWorkers(allLarge), "more workers")
+		n.unapproved, n.process.latePause = false, servePause
+		n.commitManifest(moreWorkers(allLarge), "more workers")
 		n.reconcile()
 		n.wantSizes(3, 3, 6)
 
-		n.life.latePause = unreadableStore // adding capacity is no disruption
-		n.commits(urgent, "more workers, and another group")
+		n.process.latePause = serveAccessDenied // adding capacity is not a disruption
+		n.commitManifest(urgent, "more workers, and another group")
 		n.reconcile()
 		n.wantSizes(8, 8, 12)
 		if i := slices.IndexFunc(n.last.Report.Outcomes, func(o apply.Outcome) bool {
@@ -134,9 +134,9 @@ func TestWorkersAreAddedWhileTheGateIsClosed(t *testing.T) {
 		}); i < 0 || !n.last.Report.Outcomes[i].Acted {
 			t.Errorf("the report does not show the new size: %+v", n.last.Report.Outcomes)
 		}
-		n.reconciles(5)
-		if got := n.versions(masterIn("a"), masterIn("b"), workers, "extra.ha.example.com"); !slices.Equal(got, []string{"1 [1]", "1 [1]", "1 [1 1 1 1 1 1 1 1]", "1 [1 1 1]"}) {
-			t.Errorf("the groups run %v", got)
+		n.reconcileForMinutes(5)
+		if got := n.versions(controlPlaneGroup("a"), controlPlaneGroup("b"), workers, "extra.ha.example.com"); !slices.Equal(got, []string{"1 [1]", "1 [1]", "1 [1 1 1 1 1 1 1 1]", "1 [1 1 1]"}) {
+			t.Errorf("template versions = %v, want 8 workers, the new group, and everything at version 1", got)
 		}
 		n.wantQuorum()
 	})
@@ -148,20 +148,20 @@ func TestGatedSettingsChangeInOneZoneAtATime(t *testing.T) {
 		n := newScenario(t, small)
 		zones := []string{"a", "b", "c"}
 		for _, zone := range zones {
-			n.did(n.AutoScaling.UpdateAutoScalingGroup(t.Context(), &autoscaling.UpdateAutoScalingGroupInput{AutoScalingGroupName: new(masterIn(zone)), CapacityRebalance: new(true)}))
+			n.mustCall(n.AutoScaling.UpdateAutoScalingGroup(t.Context(), &autoscaling.UpdateAutoScalingGroupInput{AutoScalingGroupName: new(controlPlaneGroup(zone)), CapacityRebalance: new(true)}))
 		}
 		drifted := func() int {
-			return len(slices.DeleteFunc(slices.Clone(zones), func(zone string) bool { return !*n.group(masterIn(zone)).CapacityRebalance }))
+			return len(slices.DeleteFunc(slices.Clone(zones), func(zone string) bool { return !*n.group(controlPlaneGroup(zone)).CapacityRebalance }))
 		}
 		if n.reconcile(); drifted() != 2 {
-			t.Fatalf("%d groups are left after one reconcile: %s", drifted(), n.last.Status.SyncReason().String())
+			t.Fatalf("%d groups have drift after one reconcile, want 2: %s", drifted(), n.last.Status.SyncReason().String())
 		}
-		n.cutOff("a")
-		if n.reconciles(3); drifted() != 2 || !n.waitsFor(condition.ChangeGated) {
-			t.Fatalf("%d groups are left while a member is unknown: %s", drifted(), n.last.Status.SyncReason().String())
+		n.setUnreachableZones("a")
+		if n.reconcileForMinutes(3); drifted() != 2 || !n.isWaitingFor(condition.ChangeGated) {
+			t.Fatalf("%d groups have drift while a member is unreachable, want 2 and ChangeGated: %s", drifted(), n.last.Status.SyncReason().String())
 		}
-		n.cutOff()
-		n.until("all groups are corrected", 10*time.Minute, n.well)
+		n.setUnreachableZones()
+		n.until("all groups are corrected", 10*time.Minute, n.isConverged)
 		n.wantVersions("1 [1]", "1 [1]", "1 [1]", "1 [1 1 1]")
 	})
 }
@@ -170,7 +170,7 @@ func TestNoEtcdMemberIsAddedToADegradedCluster(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
-		n.loseCapacity(masterIn("c"))
+		n.loseCapacity(controlPlaneGroup("c"))
 		five := small
 		for _, zone := range []string{"a", "b"} {
 			name := "master-us-east-1" + zone
@@ -182,48 +182,50 @@ func TestNoEtcdMemberIsAddedToADegradedCluster(t *testing.T) {
 				}
 			}
 		}
-		n.commits(five, "five members")
-		n.reconciles(3)
-		if made := n.life.calls.ByOperation(); n.last.Report.MainCondition().Code != condition.EtcdGrowthGated || made["CreateVolume"]+made["CreateAutoScalingGroup"] > 0 {
-			t.Errorf("%d volumes and %d groups were created: %s", made["CreateVolume"], made["CreateAutoScalingGroup"], n.last.Status.SyncReason().String())
+		n.commitManifest(five, "five members")
+		n.reconcileForMinutes(3)
+		if made := n.process.calls.ByOperation(); n.last.Report.MainCondition().Code != condition.EtcdGrowthGated || made["CreateVolume"]+made["CreateAutoScalingGroup"] > 0 {
+			t.Errorf("want EtcdGrowthGated and nothing created, got %d volumes and %d groups: %s", made["CreateVolume"], made["CreateAutoScalingGroup"], n.last.Status.SyncReason().String())
 		}
-		n.commits(large, "the remedy: revert, and another type")
-		n.until("the cluster recovers", 2*time.Hour, n.well)
+		n.commitManifest(large, "the remedy: revert, and another type")
+		n.until("the cluster recovers", 2*time.Hour, n.isConverged)
 		n.wantQuorum()
 	})
 }
 
-// The reconcile does not know of the pause: only the check before each disruption does.
+// The planner does not see the pause. Only the check before each disruption does.
 func TestAPauseDuringAReconcileStopsTheNextDisruption(t *testing.T) {
 	t.Parallel()
-	for name, stop := range map[string]http.HandlerFunc{"paused": pausedStore, "the store cannot be read": unreadableStore} {
+	for name, stop := range map[string]http.HandlerFunc{"paused": servePause, "the store cannot be read": serveAccessDenied} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			simulate(t, func(t *testing.T) {
 				n := newScenario(t, small)
-				n.commits(allLarge, "roll everything")
-				n.sim.budget = true
-				n.until("a node is being drained", time.Hour, func() bool { return n.cordoned() > 0 })
-				n.life.latePause, n.sim.budget = stop, false
-				n.reconciles(20)
+				n.commitManifest(allLarge, "roll everything")
+				n.sim.blocksDrains = true
+				n.until("a node is being drained", time.Hour, func() bool { return n.countCordoned() > 0 })
+				n.process.latePause, n.sim.blocksDrains = stop, false
+				n.reconcileForMinutes(20)
 				n.wantVersions("2 [2]", "1 [1]", "1 [1]", "1 [1 1 1]")
 
-				n.life.latePause = nil
-				n.until("the workers are next", 2*time.Hour, func() bool { return n.versions(masterIn("b"))[0] != "1 [1]" && n.versions(masterIn("c"))[0] == "2 [2]" })
-				n.life.latePause = stop
-				n.reconciles(20)
+				n.process.latePause = nil
+				n.until("the workers are next", 2*time.Hour, func() bool {
+					return n.versions(controlPlaneGroup("b"))[0] != "1 [1]" && n.versions(controlPlaneGroup("c"))[0] == "2 [2]"
+				})
+				n.process.latePause = stop
+				n.reconcileForMinutes(20)
 				n.wantVersions("2 [2]", "2 [2]", "2 [2]", "1 [1 1 1]")
 
-				n.life.latePause, n.sim.budget = nil, true
-				cordoned := n.cordoned()
-				n.until("a worker is being drained", time.Hour, func() bool { return n.cordoned() > cordoned })
-				n.life.latePause, n.sim.budget = stop, false
-				terminated := n.terminations()
-				if n.reconciles(20); n.terminations() != terminated+1 {
-					t.Errorf("%d workers were terminated, want only the drained one", n.terminations()-terminated)
+				n.process.latePause, n.sim.blocksDrains = nil, true
+				cordoned := n.countCordoned()
+				n.until("a worker is being drained", time.Hour, func() bool { return n.countCordoned() > cordoned })
+				n.process.latePause, n.sim.blocksDrains = stop, false
+				terminated := n.countTerminations()
+				if n.reconcileForMinutes(20); n.countTerminations() != terminated+1 {
+					t.Errorf("%d workers were terminated, want only the drained one", n.countTerminations()-terminated)
 				}
 
-				n.commits(strings.Replace(allLarge, "  name: ha.example.com\n", "  name: ha.example.com\n  annotations:\n    quorate.dev/deletion: ha.example.com\n", 1), "delete")
+				n.commitManifest(strings.Replace(allLarge, "  name: ha.example.com\n", "  name: ha.example.com\n  annotations:\n    quorate.dev/deletion: ha.example.com\n", 1), "delete")
 				n.sim.region.SetIntercept(func(call awssim.Call) awssim.Fate {
 					recordsDeletion := call.Operation == "PutObject" ||
 						call.Operation == "CreateTags" && strings.Contains(string(call.Body), url.QueryEscape(topology.TagApplied))
@@ -232,7 +234,7 @@ func TestAPauseDuringAReconcileStopsTheNextDisruption(t *testing.T) {
 					}
 					return awssim.Proceed
 				})
-				if n.reconciles(3); !n.last.Planned.Plan.IsTeardown() {
+				if n.reconcileForMinutes(3); !n.last.Planned.Plan.IsTeardown() {
 					t.Fatalf("no teardown is planned: %s", n.last.Status.SyncReason().String())
 				}
 				n.sim.region.SetIntercept(nil)
@@ -242,7 +244,7 @@ func TestAPauseDuringAReconcileStopsTheNextDisruption(t *testing.T) {
 	}
 }
 
-func (n *scenario) terminations() int {
-	calls := n.life.calls.ByOperation()
+func (n *scenario) countTerminations() int {
+	calls := n.process.calls.ByOperation()
 	return calls["TerminateInstances"] + calls["TerminateInstanceInAutoScalingGroup"]
 }

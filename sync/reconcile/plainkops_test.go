@@ -21,8 +21,8 @@ var (
 	etcdManager       = regexp.MustCompile(`"manager":{[^}]*}`)
 )
 
-// plainKops has instances boot from no more than the version of Kubernetes, and the settings of etcd-manager.
-// Tests of what kops really writes ask for all of it; here versions change, and nothing runs.
+// plainKops renders minimal boot files, with only the Kubernetes version and etcd-manager's settings. That is enough here,
+// because instances never run them. Other tests cover the full output of kops.
 type plainKops struct{ bootfiles.Renderer }
 
 func (k plainKops) Render(ctx context.Context, version string, r rendering.Request) (rendering.Result, error) {
@@ -55,11 +55,11 @@ func (k plainKops) Render(ctx context.Context, version string, r rendering.Reque
 	return made, nil
 }
 
-// askPlainKops has the reconciles of this life ask it, about clusters in the bucket of the example.
-func (l *life) askPlainKops(t testing.TB, region string) {
+// usePlainKops makes the process render with plainKops, for clusters in the example's state store.
+func (proc *serviceProcess) usePlainKops(t testing.TB, region string) {
 	t.Helper()
-	clients := l.clients(t, region, nil)
-	l.kops = bootfiles.TopologyBuilder{
+	clients := proc.clients(t, region, nil)
+	proc.kops = bootfiles.TopologyBuilder{
 		Renderer: plainKops{sketchtest.New(t)},
 		Stores:   kopsstore.NewBuckets(region, func(context.Context, string) (awsapi.Clients, error) { return clients, nil }),
 		Account:  func(context.Context) (bootfiles.Account, error) { return bootfiles.Account{}, nil },

@@ -11,7 +11,7 @@ import (
 func TestAllProblemsOfOnePlaceAreTold(t *testing.T) {
 	problems := []desired.Problem{{File: "cluster.yaml", Line: 3, Message: "the first"}, {File: "cluster.yaml", Line: 3, Message: "the second"}}
 	plan := refusedPlan(desired.Cluster{}, bootfiles.RefusalError{Problems: problems})
-	if told := plan.Changes[0].Reason.String(); !strings.Contains(told, "the first; the second") {
-		t.Errorf("the plan says %q", told)
+	if reason := plan.Changes[0].Reason.String(); !strings.Contains(reason, "the first; the second") {
+		t.Errorf("reason = %q, want both problems", reason)
 	}
 }

@@ -13,19 +13,19 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A removalReason makes workers go.
+// A removalReason is one cause for the removal of workers.
 type removalReason struct {
 	name, before string
-	// begin calls inject right before the first node could go.
+	// begin starts the removal. It calls inject right before the first node could be removed.
 	begin func(n *scenario, inject func())
-	// stopsAt are the faults that it cannot finish with.
-	stopsAt []string
+	// blockingFaults are the faults that keep the removal from finishing.
+	blockingFaults []string
 }
 
 func byCommit(manifest string) func(*scenario, func()) {
 	return func(n *scenario, inject func()) {
 		inject()
-		n.commits(manifest, "second")
+		n.commitManifest(manifest, "second")
 	}
 }
 
@@ -37,18 +37,18 @@ func removalReasons() []removalReason {
 		{"scale-down", small, byCommit(oneWorker), all[1:]},
 		{"removed group", small + others, byCommit(controlPlaneOnly + others), all[1:]},
 		{"renamed group", small, byCommit(renamedWorkers), all},
-		{"Karpenter", small, func(n *scenario, inject func()) { // its pool is no Auto Scaling group, so none is left with a node
+		{"Karpenter", small, func(n *scenario, inject func()) { // its pool is not an Auto Scaling group, so no group is left with a node
 			n.workloads.karpenter = true
 			byCommit(controlPlaneOnly+withSize(others, 0))(n, inject)
 		}, all},
 		{"repair", small, func(n *scenario, inject func()) {
 			inject()
-			n.workloads.notReady, n.life.answer = n.instanceOf(workers), checksFail
+			n.workloads.notReady, n.process.rewriteResponse = n.instanceOf(workers), failStatusChecks
 			advance(20 * time.Minute)
 		}, []string{"never join", "budget"}},
 		{"rollback", small, func(n *scenario, inject func()) {
-			n.commits(largerWorkers, "second")
-			n.until("two workers are replaced", time.Hour, func() bool { return n.workloads.removed() == 2 })
+			n.commitManifest(largerWorkers, "second")
+			n.until("two workers are replaced", time.Hour, func() bool { return n.workloads.countRemoved() == 2 })
 			n.workloads.crashOn = "m5.large"
 			n.until("the rollout halts", time.Hour, func() bool { return n.last.Report.Halted })
 			n.workloads.spreadPods()
@@ -61,21 +61,21 @@ func removalReasons() []removalReason {
 type removalFault struct {
 	name string
 	workloadFaults
-	// halfway happens when the first node is cordoned.
+	// halfway, if set, is called when the first node is cordoned.
 	halfway func(*scenario)
 }
 
 func pauseHalfway(n *scenario) {
 	n.want.Policy.Paused = "halfway"
-	n.reconciles(6)
-	if !n.last.Report.Halted { // a pause lets a rollback go on
-		n.workloads.wantNothingHeld()
+	n.reconcileForMinutes(6)
+	if !n.last.Report.Halted { // a rollback continues during a pause
+		n.workloads.wantNoNodeOrGroupBlocked()
 	}
 	n.want.Policy.Paused = ""
 }
 
 func killHalfway(n *scenario) {
-	victim := n.life
+	victim := n.process
 	n.sim.region.SetIntercept(func(call awssim.Call) awssim.Fate {
 		if !call.Mutating || !strings.HasPrefix(call.Operation, "Terminate") && call.Operation != "UpdateAutoScalingGroup" {
 			return awssim.Proceed
@@ -85,7 +85,7 @@ func killHalfway(n *scenario) {
 	})
 	n.until("the service is killed", time.Hour, victim.killed.Load)
 	n.sim.region.SetIntercept(nil)
-	n.life = &life{region: n.sim.region, answer: victim.answer}
+	n.process = &serviceProcess{region: n.sim.region, rewriteResponse: victim.rewriteResponse}
 }
 
 func TestEveryRemovalFinishesOrStopsAfterOneBatch(t *testing.T) {
@@ -102,45 +102,46 @@ func TestEveryRemovalFinishesOrStopsAfterOneBatch(t *testing.T) {
 		for _, fault := range faults {
 			t.Run(reason.name+"/"+fault.name, func(t *testing.T) {
 				t.Parallel()
-				simulate(t, func(t *testing.T) { playRemoval(newScenario(t, reason.before), reason, fault) })
+				simulate(t, func(t *testing.T) { runRemoval(newScenario(t, reason.before), reason, fault) })
 			})
 		}
 	}
 }
 
-func playRemoval(n *scenario, reason removalReason, fault removalFault) {
+func runRemoval(n *scenario, reason removalReason, fault removalFault) {
 	w := n.runWorkloads()
 	reason.begin(n, func() { w.inject(fault.workloadFaults) })
 	if fault.halfway != nil {
 		n.until("a node is cordoned", time.Hour, func() bool { return w.countNodes(isCordoned) > 0 })
 		fault.halfway(n)
 	}
-	if slices.Contains(reason.stopsAt, fault.name) {
+	if slices.Contains(reason.blockingFaults, fault.name) {
 		n.until("it is handed to a person", 2*time.Hour, func() bool { return n.needsPerson() && !n.hasRolledBack(reason) })
-		n.reconciles(4)
-		n.wantLaunches()
+		n.reconcileForMinutes(4)
+		n.wantNoSuspendedProcesses()
 		cordoned := w.countNodes(func(node kube.Node) bool { return isCordoned(node) && node.Ready })
-		if lost := max(cordoned, w.removed(), w.replicas-w.readyPods()); !n.needsPerson() || lost > reason.batchSize() {
-			n.Errorf("%d workers were removed, %d are cordoned, and %d of %d pods are ready: %s", w.removed(), cordoned, w.readyPods(), w.replicas, n.last.Status.SyncReason().String())
+		if lost := max(cordoned, w.countRemoved(), w.replicas-w.readyPods()); !n.needsPerson() || lost > reason.batchSize() {
+			n.Errorf("want a stop for a person after one batch; %d workers were removed, %d are cordoned, and %d of %d pods are ready: %s", w.countRemoved(), cordoned, w.readyPods(), w.replicas, n.last.Status.SyncReason().String())
 		}
 		return
 	}
-	n.until("it finishes", 2*time.Hour, func() bool { return w.removed() > 0 && (n.well() || n.hasRolledBack(reason)) })
-	n.reconciles(3)
-	w.wantNothingHeld()
+	n.until("it finishes", 2*time.Hour, func() bool { return w.countRemoved() > 0 && (n.isConverged() || n.hasRolledBack(reason)) })
+	n.reconcileForMinutes(3)
+	w.wantNoNodeOrGroupBlocked()
 	if reason.name != "stop" && fault.name != "no room" && w.readyPods() != w.replicas {
-		n.Errorf("%d of %d pods are ready", w.readyPods(), w.replicas)
+		n.Errorf("only %d of %d pods are ready", w.readyPods(), w.replicas)
 	}
 }
 
-// hasRolledBack is the end of a rollback: the halt stays, but no failed instance does.
+// hasRolledBack reports whether a rollback has finished: the rollout is still halted, but no failed instance is left.
 func (n *scenario) hasRolledBack(reason removalReason) bool {
-	return reason.name == "rollback" && n.stopped() && !slices.ContainsFunc(n.last.Planned.State.Instances, func(m topology.Instance) bool {
+	return reason.name == "rollback" && n.isHalted() && !slices.ContainsFunc(n.last.Planned.State.Instances, func(m topology.Instance) bool {
 		return m.InstanceType == "m5.large" && !m.IsGone()
 	})
 }
 
-// batchSize is what the group's pace allows at once. In a rollback, the failed worker goes as well, because it does not count as available.
+// batchSize returns how many workers may be removed at once. A rollback also removes the failed worker, which does not count as
+// available.
 func (r removalReason) batchSize() int {
 	if r.name == "rollback" {
 		return 2

@@ -18,27 +18,27 @@ import (
 	"github.com/quorate/quorate/sim/awssim"
 )
 
-// backupName is from before the simulated time begins.
+// backupName names a backup that was taken before the simulated time begins.
 const backupName = "2026-11-21T02:00:00Z-000001"
 
-// backupKey is the key of an object in the backup store of an etcd cluster.
+// backupKey returns the key of an object in the backup store of an etcd cluster.
 func (n *scenario) backupKey(etcd, path string) string {
 	return strings.TrimPrefix(n.want.BackupStore(etcd), "s3://"+stateBucket+"/") + "/" + path
 }
 
 func (n *scenario) putObject(key string, data []byte) {
 	n.Helper()
-	n.did(n.S3.PutObject(n.Context(), &s3.PutObjectInput{Bucket: new(stateBucket), Key: &key, Body: bytes.NewReader(data)}))
+	n.mustCall(n.S3.PutObject(n.Context(), &s3.PutObjectInput{Bucket: new(stateBucket), Key: &key, Body: bytes.NewReader(data)}))
 }
 
-// deleteObjects deletes those whose key contains the text, and counts them.
+// deleteObjects deletes the objects whose key contains text, and returns their number.
 func (n *scenario) deleteObjects(text string) (count int) {
 	n.Helper()
 	list, err := n.S3.ListObjectsV2(n.Context(), &s3.ListObjectsV2Input{Bucket: new(stateBucket)})
 	n.must(err)
 	for _, object := range list.Contents {
 		if strings.Contains(*object.Key, text) {
-			n.did(n.S3.DeleteObject(n.Context(), &s3.DeleteObjectInput{Bucket: new(stateBucket), Key: object.Key}))
+			n.mustCall(n.S3.DeleteObject(n.Context(), &s3.DeleteObjectInput{Bucket: new(stateBucket), Key: object.Key}))
 			count++
 		}
 	}
@@ -59,7 +59,7 @@ func (n *scenario) takeBackup() {
 
 func (n *scenario) executeRestoreCommands() {
 	n.sim.mu.Lock()
-	hasMajority := n.sim.members("main") >= 2
+	hasMajority := n.sim.countMembers("main") >= 2
 	n.sim.mu.Unlock()
 	if hasMajority && n.deleteObjects(restore.CommandPath) > 0 {
 		n.restores++
@@ -67,8 +67,10 @@ func (n *scenario) executeRestoreCommands() {
 	}
 }
 
-// restoring is the manifest with the request to restore [backupName].
-func restoring(manifest string) string { return annotateCluster(manifest, "restore", backupName) }
+// withRestoreRequest returns the manifest with a request to restore [backupName].
+func withRestoreRequest(manifest string) string {
+	return annotateCluster(manifest, "restore", backupName)
+}
 
 // loseQuorum terminates two control-plane nodes. Their successors do not boot, unless a restore launches them.
 func (n *scenario) loseQuorum() {
@@ -76,24 +78,24 @@ func (n *scenario) loseQuorum() {
 	launches := map[string]int{} // only the region's transitions use it
 	n.sim.region.SetBoots(func(l awssim.Launch) bool {
 		launches[l.Template]++
-		return launches[l.Template] > 1 || l.Template != masterIn("b") && l.Template != masterIn("c")
+		return launches[l.Template] > 1 || l.Template != controlPlaneGroup("b") && l.Template != controlPlaneGroup("c")
 	})
-	n.terminate(n.instanceOf(masterIn("b")))
-	n.terminate(n.instanceOf(masterIn("c")))
-	n.reconciles(6)
+	n.terminate(n.instanceOf(controlPlaneGroup("b")))
+	n.terminate(n.instanceOf(controlPlaneGroup("c")))
+	n.reconcileForMinutes(6)
 }
 
 func (n *scenario) regainQuorum() {
 	n.Helper()
 	n.sim.region.SetBoots(nil)
-	n.sim.region.RebootInstance(n.instanceOf(masterIn("b")))
-	n.sim.region.RebootInstance(n.instanceOf(masterIn("c")))
-	n.reconciles(6)
+	n.sim.region.RebootInstance(n.instanceOf(controlPlaneGroup("b")))
+	n.sim.region.RebootInstance(n.instanceOf(controlPlaneGroup("c")))
+	n.reconcileForMinutes(6)
 }
 
 func (n *scenario) controlPlaneInstances() []string {
 	n.Helper()
-	return []string{n.instanceOf(masterIn("a")), n.instanceOf(masterIn("b")), n.instanceOf(masterIn("c"))}
+	return []string{n.instanceOf(controlPlaneGroup("a")), n.instanceOf(controlPlaneGroup("b")), n.instanceOf(controlPlaneGroup("c"))}
 }
 
 func TestARestoreThatWaitsIsShownAndIsVoidOnceEtcdHasRecovered(t *testing.T) {
@@ -102,21 +104,21 @@ func TestARestoreThatWaitsIsShownAndIsVoidOnceEtcdHasRecovered(t *testing.T) {
 		n := newScenario(t, small)
 		n.takeBackup()
 		n.loseQuorum()
-		paused := annotateCluster(restoring(small), "paused", "two zones are down")
-		n.commits(paused, "ask")
+		paused := annotateCluster(withRestoreRequest(small), "paused", "two zones are down")
+		n.commitManifest(paused, "ask")
 		id := n.awaitRequest(confirm.Restore)
-		n.commits(confirming(paused, id), "confirm")
-		n.reconciles(2)
-		if text := n.explained(); !strings.Contains(text, "code: RestoreWaits") {
-			t.Errorf("explain does not show the restore:\n%s", text)
+		n.commitManifest(withConfirmation(paused, id), "confirm")
+		n.reconcileForMinutes(2)
+		if text := n.statusText(); !strings.Contains(text, "code: RestoreWaits") {
+			t.Errorf("want code RestoreWaits in the status:\n%s", text)
 		}
 
 		n.regainQuorum()
 		before := n.controlPlaneInstances()
-		n.commits(confirming(restoring(small), id), "resume")
-		n.reconciles(5)
+		n.commitManifest(withConfirmation(withRestoreRequest(small), id), "resume")
+		n.reconcileForMinutes(5)
 		if n.last.Hold.Code != condition.RestoreUnconfirmed || !slices.Equal(before, n.controlPlaneInstances()) {
-			t.Errorf("the control plane was %v, and is %v: %s", before, n.controlPlaneInstances(), n.last.Status.SyncReason().String())
+			t.Errorf("want RestoreUnconfirmed and the same instances; the control plane was %v, and is %v: %s", before, n.controlPlaneInstances(), n.last.Status.SyncReason().String())
 		}
 	})
 }
@@ -126,20 +128,20 @@ func TestARestoreDoesNotStopAControlPlaneThatCannotLaunchAgain(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
 		n.takeBackup()
-		n.commits(restoring(small), "ask")
+		n.commitManifest(withRestoreRequest(small), "ask")
 		id := n.awaitRequest(confirm.Overwrite)
 		before := n.controlPlaneInstances()
 		n.deregisterImageOf(before[0])
-		n.commits(confirming(restoring(small), id), "confirm")
-		n.reconciles(5)
+		n.commitManifest(withConfirmation(withRestoreRequest(small), id), "confirm")
+		n.reconcileForMinutes(5)
 		if n.last.Hold.Code != condition.RestoreCannotLaunch || !slices.Equal(before, n.controlPlaneInstances()) {
-			t.Fatalf("the control plane was %v, and is %v: %s", before, n.controlPlaneInstances(), n.last.Status.SyncReason().String())
+			t.Fatalf("want RestoreCannotLaunch and the same instances; the control plane was %v, and is %v: %s", before, n.controlPlaneInstances(), n.last.Status.SyncReason().String())
 		}
 
-		n.commits(confirming(restoring(newer), id), "another image")
-		n.until("etcd is restored", 2*time.Hour, n.well)
+		n.commitManifest(withConfirmation(withRestoreRequest(newerImage), id), "another image")
+		n.until("etcd is restored", 2*time.Hour, n.isConverged)
 		if n.restores != 1 {
-			t.Errorf("etcd was restored %d times", n.restores)
+			t.Errorf("etcd was restored %d times, want 1", n.restores)
 		}
 	})
 }
@@ -150,14 +152,14 @@ func TestARestoreWhoseResultDiffersIsReportedAndNotRepeated(t *testing.T) {
 		n := newScenario(t, small)
 		n.takeBackup()
 		n.sim.mismatches = 3
-		n.commits(restoring(small), "ask")
-		n.commits(confirming(restoring(small), n.awaitRequest(confirm.Overwrite)), "confirm")
+		n.commitManifest(withRestoreRequest(small), "ask")
+		n.commitManifest(withConfirmation(withRestoreRequest(small), n.awaitRequest(confirm.Overwrite)), "confirm")
 		n.until("the mismatch is reported", time.Hour, func() bool { return n.last.Hold.Code == condition.RestoreMismatch })
-		n.reconciles(10)
-		n.commits(confirming(restoring(small), n.awaitRequest(confirm.AcceptData)), "accept")
-		n.until("the workers are replaced", 2*time.Hour, n.well)
+		n.reconcileForMinutes(10)
+		n.commitManifest(withConfirmation(withRestoreRequest(small), n.awaitRequest(confirm.AcceptData)), "accept")
+		n.until("the workers are replaced", 2*time.Hour, n.isConverged)
 		if n.restores != 1 {
-			t.Errorf("etcd was restored %d times", n.restores)
+			t.Errorf("etcd was restored %d times, want 1", n.restores)
 		}
 	})
 }
@@ -170,18 +172,18 @@ func TestARestoreDoesNotWaitForTheInstancesOfTwoDeadZones(t *testing.T) {
 		n.takeBackup()
 		n.sim.region.ZoneDown("us-east-1b")
 		n.sim.region.ZoneDown("us-east-1c")
-		n.commits(restoring(small), "ask")
-		n.commits(confirming(restoring(small), n.awaitRequest(confirm.Restore)), "confirm")
-		if calls := n.life.calls.ByOperation()["RunInstances"]; calls != 3 {
+		n.commitManifest(withRestoreRequest(small), "ask")
+		n.commitManifest(withConfirmation(withRestoreRequest(small), n.awaitRequest(confirm.Restore)), "confirm")
+		if calls := n.process.calls.ByOperation()["RunInstances"]; calls != 3 {
 			t.Errorf("the preflight made %d dry runs, want one for each zone", calls)
 		}
 		n.until("the control plane starts again", 15*time.Minute, func() bool { return n.last.Planned.LastRestore().Phase == restore.Restoring })
 		n.sim.region.ZoneUp("us-east-1c")
 		n.until("etcd is restored in two zones", time.Hour, func() bool { return n.last.Planned.LastRestore().Phase == restore.Finished })
 		n.sim.region.ZoneUp("us-east-1b")
-		n.until("the third member has joined", 2*time.Hour, n.well)
+		n.until("the third member has joined", 2*time.Hour, n.isConverged)
 		if n.restores != 1 {
-			t.Errorf("etcd was restored %d times", n.restores)
+			t.Errorf("etcd was restored %d times, want 1", n.restores)
 		}
 	})
 }
@@ -189,19 +191,19 @@ func TestARestoreDoesNotWaitForTheInstancesOfTwoDeadZones(t *testing.T) {
 func TestARestoreLeavesReportedDriftAlone(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
-		n := newWatch(t, guarded("report"))
+		n := newDriftScenario(t, withDriftPolicy("report"))
 		n.takeBackup()
-		n.revoke("security-group/nodes.ha.example.com", "security-group-rule/nodes.ha.example.com-ingress-tcp-22-from-10.0.0.0/8")
-		n.did(n.EC2.CreateLaunchTemplateVersion(n.Context(), &ec2.CreateLaunchTemplateVersionInput{
-			LaunchTemplateName: new(aMaster), SourceVersion: new("1"), LaunchTemplateData: &ec2types.RequestLaunchTemplateData{InstanceType: "t3.xlarge"},
+		n.revokeIngress("security-group/nodes.ha.example.com", "security-group-rule/nodes.ha.example.com-ingress-tcp-22-from-10.0.0.0/8")
+		n.mustCall(n.EC2.CreateLaunchTemplateVersion(n.Context(), &ec2.CreateLaunchTemplateVersionInput{
+			LaunchTemplateName: new(controlPlaneGroupA), SourceVersion: new("1"), LaunchTemplateData: &ec2types.RequestLaunchTemplateData{InstanceType: "t3.xlarge"},
 		}))
-		n.reconciles(2)
-		drifted := n.found()
-		n.commits(restoring(guarded("report")), "ask")
-		n.commits(confirming(restoring(guarded("report")), n.awaitRequest(confirm.Overwrite)), "confirm")
-		n.until("etcd is restored, and the workers are replaced", 2*time.Hour, n.settled)
-		if n.restores != 1 || len(drifted) != 2 || !slices.Equal(n.found(), drifted) {
-			t.Errorf("after %d restores, %q has drifted; want %q", n.restores, n.found(), drifted)
+		n.reconcileForMinutes(2)
+		drifted := n.driftedFields()
+		n.commitManifest(withRestoreRequest(withDriftPolicy("report")), "ask")
+		n.commitManifest(withConfirmation(withRestoreRequest(withDriftPolicy("report")), n.awaitRequest(confirm.Overwrite)), "confirm")
+		n.until("etcd is restored, and the workers are replaced", 2*time.Hour, n.isApplied)
+		if n.restores != 1 || len(drifted) != 2 || !slices.Equal(n.driftedFields(), drifted) {
+			t.Errorf("got %d restores and drifted fields %q, want 1 restore and the two fields %q", n.restores, n.driftedFields(), drifted)
 		}
 	})
 }

@@ -19,17 +19,17 @@ const (
 	sixNodes = "minSize: 6\n  maxSize: 9\n"
 )
 
-// sixWorkers is the example with a group of six, before and after another instance type is wanted.
+// sixWorkers is the HA example with six workers. The other manifests change its instance types and rolling update settings.
 var (
-	sixWorkers  = strings.Replace(small, "minSize: 3\n  maxSize: 6\n", sixNodes, 1)
-	sixLarge    = strings.Replace(sixWorkers, "machineType: t3.medium\n  "+sixNodes, "machineType: m5.large\n  "+sixNodes, 1)
-	wholeSix    = strings.ReplaceAll(sixWorkers, "machineType: t3.medium\n", "machineType: m5.large\n")
-	surgeOfTwo  = strings.Replace(sixLarge, "machineType: m5.large\n", "machineType: m5.large\n  rollingUpdate: {maxSurge: 2}\n", 1)
-	missingHalf = strings.Replace(sixLarge, "machineType: m5.large\n", "machineType: m5.large\n  rollingUpdate: {maxSurge: 0, maxUnavailable: 3}\n", 1)
+	sixWorkers         = strings.Replace(small, "minSize: 3\n  maxSize: 6\n", sixNodes, 1)
+	sixLarge           = strings.Replace(sixWorkers, "machineType: t3.medium\n  "+sixNodes, "machineType: m5.large\n  "+sixNodes, 1)
+	sixWorkersAllLarge = strings.ReplaceAll(sixWorkers, "machineType: t3.medium\n", "machineType: m5.large\n")
+	surgeOfTwo         = strings.Replace(sixLarge, "machineType: m5.large\n", "machineType: m5.large\n  rollingUpdate: {maxSurge: 2}\n", 1)
+	halfUnavailable    = strings.Replace(sixLarge, "machineType: m5.large\n", "machineType: m5.large\n  rollingUpdate: {maxSurge: 0, maxUnavailable: 3}\n", 1)
 )
 
-// running counts the instances of the workers, attached and detached, that are running.
-func (o operator) running() (attached, detached int) {
+// countWorkers counts the workers that are in service in their group, and those that are detached but still running.
+func (o operator) countWorkers() (attached, detached int) {
 	o.Helper()
 	group, err := o.AutoScaling.DescribeAutoScalingGroups(o.Context(), &autoscaling.DescribeAutoScalingGroupsInput{AutoScalingGroupNames: []string{workers}})
 	o.must(err)
@@ -53,29 +53,29 @@ func (o operator) running() (attached, detached int) {
 
 func TestWorkersAreReplacedAtThePaceOfTheManifest(t *testing.T) {
 	for name, c := range map[string]struct {
-		manifest     string
-		least, surge int
+		manifest          string
+		minRunning, surge int
 	}{
 		"one beside the others, as kops does unasked": {sixLarge, 6, 1},
 		"two beside the others":                       {surgeOfTwo, 6, 2},
-		"half of them missing":                        {missingHalf, 3, 0},
+		"half of them missing":                        {halfUnavailable, 3, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			simulate(t, func(t *testing.T) {
 				sim := newSimWithCluster(t, sixWorkers)
 				o := newOperator(t, sim)
-				l := &life{region: sim.region}
-				want, least, most, surge := clusterOf(t, c.manifest), 6, 0, 0
-				l.converge(t, sim, want, "large", func(reconcile.Result) {
-					attached, detached := o.running()
-					least, most, surge = min(least, attached+detached), max(most, attached+detached), max(surge, detached)
+				proc := &serviceProcess{region: sim.region}
+				want, minRunning, maxRunning, surge := clusterOf(t, c.manifest), 6, 0, 0
+				proc.converge(t, sim, want, "large", func(reconcile.Result) {
+					attached, detached := o.countWorkers()
+					minRunning, maxRunning, surge = min(minRunning, attached+detached), max(maxRunning, attached+detached), max(surge, detached)
 				})
-				if least < c.least || surge != c.surge || most > 6+c.surge {
-					t.Errorf("at least %d instances ran, at most %d, and %d were detached at once; want %d, %d and %d", least, most, surge, c.least, 6+c.surge, c.surge)
+				if minRunning < c.minRunning || surge != c.surge || maxRunning > 6+c.surge {
+					t.Errorf("at least %d instances ran, at most %d, and %d were detached at once; want %d, %d and %d", minRunning, maxRunning, surge, c.minRunning, 6+c.surge, c.surge)
 				}
-				if attached, detached := o.running(); attached != 6 || detached != 0 {
-					t.Errorf("%d instances run at the end, and %d beside them", attached, detached)
+				if attached, detached := o.countWorkers(); attached != 6 || detached != 0 {
+					t.Errorf("got %d attached and %d detached workers at the end, want 6 and 0", attached, detached)
 				}
 			})
 		})

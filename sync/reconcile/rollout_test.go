@@ -18,10 +18,10 @@ import (
 
 var noon = time.Date(2026, 11, 21, 12, 0, 0, 0, time.UTC)
 
-// instancesOf are the groups of the example, and instances of the wanted template in each.
-func instancesOf(t *testing.T, workers int, edit func(i int, m *topology.Instance)) (topology.Topology, []topology.Instance) {
+// exampleWithInstances returns the topology of the HA example, and up-to-date instances for each of its groups.
+func exampleWithInstances(t *testing.T, workers int, edit func(i int, m *topology.Instance)) (topology.Topology, []topology.Instance) {
 	t.Helper()
-	have := versioned(t, "v1.34.2", "").Topology
+	have := exampleAtVersion(t, "v1.34.2", "").Topology
 	var instances []topology.Instance
 	for _, g := range topology.Of[topology.AutoScalingGroup](have) {
 		n := 1
@@ -40,9 +40,9 @@ func instancesOf(t *testing.T, workers int, edit func(i int, m *topology.Instanc
 	return have, instances
 }
 
-func planned(t *testing.T, annotations string, have topology.Topology, instances []topology.Instance) Planned {
+func planAtNoon(t *testing.T, annotations string, have topology.Topology, instances []topology.Instance) Planned {
 	t.Helper()
-	p, err := Planner{Kops: sketchtest.New(t)}.computeDiff(t.Context(), Planned{Cluster: versioned(t, "v1.34.2", annotations), State: actual.State{Topology: have, Instances: instances}, At: noon}, nil, nil)
+	p, err := Planner{Kops: sketchtest.New(t)}.computeDiff(t.Context(), Planned{Cluster: exampleAtVersion(t, "v1.34.2", annotations), State: actual.State{Topology: have, Instances: instances}, At: noon}, nil, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -52,8 +52,8 @@ func planned(t *testing.T, annotations string, have topology.Topology, instances
 
 const rollNow = `quorate.dev/roll-at: "2026-11-21T12:00:00Z"`
 
-// brief is what a stage is expected to be.
-type brief struct {
+// stageSummary has the fields of a rollout stage that tests compare.
+type stageSummary struct {
 	Role                     topology.Role
 	Instances, Each, Seconds int
 	Learned                  int
@@ -61,10 +61,10 @@ type brief struct {
 	Margins                  []render.Margin
 }
 
-func briefs(r render.Rollout) []brief {
-	var out []brief
+func summarizeStages(r render.Rollout) []stageSummary {
+	var out []stageSummary
 	for _, s := range r.Stages {
-		b := brief{Role: s.Role, Instances: len(s.Instances), Each: s.SecondsPerInstance, Seconds: s.Seconds, Learned: s.SampleSize, Margins: s.Margins}
+		b := stageSummary{Role: s.Role, Instances: len(s.Instances), Each: s.SecondsPerInstance, Seconds: s.Seconds, Learned: s.SampleSize, Margins: s.Margins}
 		if s.Pace != nil {
 			b.Pace = s.Pace.String()
 		}
@@ -75,60 +75,60 @@ func briefs(r render.Rollout) []brief {
 
 func TestThePlanTellsTheWholeRollout(t *testing.T) {
 	took := []time.Duration{4 * time.Minute, 0, 6 * time.Minute, 3 * time.Minute, 2 * time.Minute, 90 * time.Second}
-	have, instances := instancesOf(t, 6, func(i int, m *topology.Instance) {
+	have, instances := exampleWithInstances(t, 6, func(i int, m *topology.Instance) {
 		if i < len(took) {
 			m.ReadyAfter = took[i]
 		}
 	})
-	p := planned(t, rollNow, have, instances)
+	p := planAtNoon(t, rollNow, have, instances)
 	got := describeRollout(p)
 	full := []render.Margin{{Etcd: "events", Voters: 3, Majority: 2, Before: 3, During: 2, After: 3}, {Etcd: "main", Voters: 3, Majority: 2, Before: 3, During: 2, After: 3}}
-	master := brief{Role: topology.ControlPlane, Instances: 1, Each: 360, Seconds: 360, Learned: 2, Margins: full}
-	want := []brief{master, master, master, {
+	controlPlane := stageSummary{Role: topology.ControlPlane, Instances: 1, Each: 360, Seconds: 360, Learned: 2, Margins: full}
+	want := []stageSummary{controlPlane, controlPlane, controlPlane, {
 		Role: topology.Worker, Instances: 6, Each: 120, Seconds: 720, Learned: 3,
 		Pace: "1 extra instance at a time, 6 batches, beginning with one instance alone",
 	}}
-	if diff := cmp.Diff(want, briefs(got)); diff != "" {
+	if diff := cmp.Diff(want, summarizeStages(got)); diff != "" {
 		t.Error(diff)
 	}
 	if got.Seconds != 3*360+720 {
-		t.Errorf("%d seconds in all: control-plane nodes come one after the other, and workers behind them", got.Seconds)
+		t.Errorf("total = %d seconds, want the sum of the control-plane stages and the worker stage", got.Seconds)
 	}
 	if got.Stages[0].Instances[0].Reason != "launched before 2026-11-21T12:00:00Z (quorate.dev/roll-at)" || got.Stages[0].ReadyWithin != 900 {
-		t.Errorf("%+v", got.Stages[0])
+		t.Errorf("first stage = %+v, want the roll-at reason and ReadyWithin 900", got.Stages[0])
 	}
 }
 
 func TestWithoutAnythingLearnedItIsAGuess(t *testing.T) {
-	have, instances := instancesOf(t, 3, func(int, *topology.Instance) {})
-	for _, s := range describeRollout(planned(t, rollNow, have, instances)).Stages {
+	have, instances := exampleWithInstances(t, 3, func(int, *topology.Instance) {})
+	for _, s := range describeRollout(planAtNoon(t, rollNow, have, instances)).Stages {
 		if s.SecondsPerInstance != 300 || s.SampleSize != 0 {
-			t.Errorf("%+v", s)
+			t.Errorf("stage = %+v, want 300 seconds per instance and no samples", s)
 		}
 	}
 }
 
 func TestAPlanThatReplacesNothingHasNoRollout(t *testing.T) {
-	have, instances := instancesOf(t, 3, func(int, *topology.Instance) {})
-	if got := describeRollout(planned(t, "", have, instances)); len(got.Stages) > 0 || got.Seconds > 0 {
-		t.Errorf("%+v", got)
+	have, instances := exampleWithInstances(t, 3, func(int, *topology.Instance) {})
+	if got := describeRollout(planAtNoon(t, "", have, instances)); len(got.Stages) > 0 || got.Seconds > 0 {
+		t.Errorf("rollout = %+v, want it empty", got)
 	}
 }
 
-// An instance made anew that works already is the proof that a canary would be.
+// A healthy instance that is already up to date proves the template, so no canary is needed.
 func TestAProvenTemplateNeedsNoCanary(t *testing.T) {
-	have, instances := instancesOf(t, 6, func(i int, m *topology.Instance) {
+	have, instances := exampleWithInstances(t, 6, func(i int, m *topology.Instance) {
 		if i == 8 {
 			m.Launched = noon
 		}
 	})
-	stages := describeRollout(planned(t, rollNow, have, instances)).Stages
+	stages := describeRollout(planAtNoon(t, rollNow, have, instances)).Stages
 	if pace := stages[len(stages)-1].Pace; pace.Canary || pace.Batches != 5 {
-		t.Errorf("%+v", pace)
+		t.Errorf("pace = %+v, want 5 batches and no canary", pace)
 	}
 }
 
-// The member that is down comes back with its instance; until then nobody else's goes.
+// The unhealthy member recovers when its instance is replaced. No other instance is replaced before that.
 func TestMarginsFollowTheOrder(t *testing.T) {
 	group := func(zone string) topology.Ref {
 		return topology.Ref{Kind: topology.KindAutoScalingGroup, Name: zone}

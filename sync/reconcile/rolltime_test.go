@@ -22,43 +22,41 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// TestMeasureRoll plays the roll of an HA cluster (three control-plane nodes with two kinds of etcd, six workers) in the
-// simulated region, at the pace of the service, and measures it in simulated minutes against what nobody could
-// do without. A benchmark cannot run in simulated time, so this is a test: run it with -v.
+// TestMeasureRoll measures the rollout of an HA cluster (three control-plane nodes, two etcd clusters, six workers) in
+// simulated minutes, and compares it with a lower bound. A benchmark cannot run in simulated time, so this is a test: run it
+// with -v.
 //
-//   - boots-min is the sum of the boot times of the control-plane nodes, one after the other, and of the workers behind
-//     them: from the moment an instance is ended until its successor serves. Control-plane nodes go one zone at a time, and
-//     worker groups stay pinned until the control plane is done, so that neither can be beside the other.
-//     Workers go in the rounds that maxSurge allows behind a first instance that shows whether the template works.
-//   - bound-min adds for each control-plane node what its load balancers are told to give to open connections
-//     (deregistration_delay of the target group).
-//   - ratio is that of roll-min to bound-min, and boots-ratio that to boots-min.
+//   - boots-min is the sum of the boot times, each from the termination of an instance until its replacement is ready.
+//     Nothing overlaps: control-plane nodes are replaced one zone at a time, and worker groups stay pinned until the control
+//     plane is done. Workers are replaced in batches of maxSurge, after one canary.
+//   - bound-min adds the connection draining time of each control-plane node (deregistration_delay of the target group).
+//   - ratio is roll-min / bound-min, and boots-ratio is roll-min / boots-min.
 func TestMeasureRoll(t *testing.T) {
 	for name, surge := range map[string]int{"surge of one": 1, "surge of three": 3} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			simulate(t, func(t *testing.T) {
-				boots, drains := leastOf(t, surge)
-				p := rolled(t, surge)
-				p.table(t.Output())
-				roll, bound := p.whole().Minutes(), (boots + drains).Minutes()
+				boots, drains := measureLowerBound(t, surge)
+				p := measureRollout(t, surge)
+				p.writeTable(t.Output())
+				roll, bound := p.total().Minutes(), (boots + drains).Minutes()
 				t.Logf("roll-min %.1f, boots-min %.1f, bound-min %.1f, ratio %.2f, boots-ratio %.2f", roll, boots.Minutes(), bound, roll/bound, roll/boots.Minutes())
 			})
 		})
 	}
 }
 
-func surging(manifest string, surge int) string {
+func withMaxSurge(manifest string, surge int) string {
 	return strings.Replace(manifest, "  "+sixNodes, fmt.Sprintf("  rollingUpdate: {maxSurge: %d}\n  %s", surge, sixNodes), 1)
 }
 
-// phases are how long it was waited for what.
+// phases records the time that a rollout spent in each phase.
 type phases struct {
 	names []string
 	took  map[string]time.Duration
 }
 
-// phaseOf names what the sentence of a reconcile waits for.
+// phaseOf returns the phase that the reason of a reconcile belongs to.
 func phaseOf(reason string) string {
 	for _, known := range []struct{ words, phase string }{
 		{"waiting for a snapshot", "first snapshot of etcd"},
@@ -81,101 +79,101 @@ func (p *phases) add(phase string, took time.Duration) {
 	p.took[phase] += took
 }
 
-func (p *phases) whole() (sum time.Duration) {
+func (p *phases) total() (sum time.Duration) {
 	for _, took := range p.took {
 		sum += took
 	}
 	return sum
 }
 
-func (p *phases) table(out io.Writer) {
+func (p *phases) writeTable(out io.Writer) {
 	t := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	for _, name := range p.names {
 		fmt.Fprintf(t, "%s\t%.1f min\n", name, p.took[name].Minutes())
 	}
-	fmt.Fprintf(t, "all\t%.1f min\n", p.whole().Minutes())
+	fmt.Fprintf(t, "all\t%.1f min\n", p.total().Minutes())
 	_ = t.Flush()
 }
 
-// rolled plays the roll, and tells what the service waited for.
-func rolled(t *testing.T, surge int) phases {
-	n := newScenario(t, surging(sixWorkers, surge))
-	n.sim.software = software
-	n.commits(surging(wholeSix, surge), "large")
+// measureRollout runs the rollout, and returns the time spent in each phase.
+func measureRollout(t *testing.T, surge int) phases {
+	n := newScenario(t, withMaxSurge(sixWorkers, surge))
+	n.sim.startupDelay = instanceStartupTime
+	n.commitManifest(withMaxSurge(sixWorkersAllLarge, surge), "large")
 	p := phases{took: map[string]time.Duration{}}
 	for {
-		before := n.sim.observed
+		before := n.sim.observeCalls
 		n.reconcile()
 		if n.last.Report.State() == apply.Failed {
 			t.Fatal(n.last.Report.Reason())
 		}
-		took := describing + time.Duration(n.sim.observed-before)*observing
-		if n.well() {
+		took := describeDuration + time.Duration(n.sim.observeCalls-before)*etcdCheckDuration
+		if n.isConverged() {
 			p.add(phaseOf(n.last.Report.Reason()), took)
 			return p
 		}
-		took += betweenPasses
+		took += reconcileInterval
 		p.add(phaseOf(n.last.Report.Reason()), took)
 		advance(took)
 	}
 }
 
-// leastOf replaces each control-plane node, and one worker, as somebody would who sees everything at once and waits for
-// nothing but instances.
-func leastOf(t *testing.T, surge int) (boots, drains time.Duration) {
+// measureLowerBound replaces each control-plane node and one worker like an ideal operator, who sees every change immediately and
+// waits only for instances. It returns the total boot and connection draining times of such a rollout.
+func measureLowerBound(t *testing.T, surge int) (boots, drains time.Duration) {
 	n := newScenario(t, sixWorkers)
-	n.sim.software = software
-	masters := 0
+	n.sim.startupDelay = instanceStartupTime
+	controlPlaneNodes := 0
 	for _, g := range topology.Of[topology.AutoScalingGroup](n.want.Topology) {
 		if g.Role == topology.ControlPlane {
-			masters++
-			boots += n.replaced(g.Name, func() bool { return n.back(g.Ref()) })
+			controlPlaneNodes++
+			boots += n.measureReplacement(g.Name, func() bool { return n.isControlPlaneNodeReady(g.Ref()) })
 		}
 	}
-	six := func() bool { return n.readyWorkers() == 6 }
-	const workersBehindTheFirst = 5
-	rounds := 1 + math.Ceil(workersBehindTheFirst/float64(surge))
-	boots += time.Duration(rounds) * n.replaced(workers, six)
+	hasSixWorkers := func() bool { return n.readyWorkers() == 6 }
+	const workersAfterCanary = 5
+	rounds := 1 + math.Ceil(workersAfterCanary/float64(surge))
+	boots += time.Duration(rounds) * n.measureReplacement(workers, hasSixWorkers)
 	for _, g := range topology.Of[topology.TargetGroup](n.want.Topology) {
-		drains += time.Duration(masters*g.DeregistrationDelay) * time.Second
+		drains += time.Duration(controlPlaneNodes*g.DeregistrationDelay) * time.Second
 	}
 	return boots, drains
 }
 
-// replaced ends the first instance of a group, from which clients are gone already, and says how long it took
-// until another one does its work.
-func (n *scenario) replaced(group string, well func() bool) time.Duration {
+// measureReplacement deregisters and terminates the first instance of a group. It returns the time from the termination until
+// isReady returns true.
+func (n *scenario) measureReplacement(group string, isReady func() bool) time.Duration {
 	n.Helper()
 	instance := n.instanceOf(group)
-	n.leaveBalancers(group, instance)
+	n.deregisterTargets(group, instance)
 	began := time.Now()
 	_, err := n.AutoScaling.TerminateInstanceInAutoScalingGroup(n.Context(), &autoscaling.TerminateInstanceInAutoScalingGroupInput{
 		InstanceId: &instance, ShouldDecrementDesiredCapacity: aws.Bool(false),
 	})
 	n.must(err)
-	for advance(time.Second); !well(); advance(time.Second) {
-		if n.waits(group, instance) {
-			n.answer(group, instance)
+	for advance(time.Second); !isReady(); advance(time.Second) {
+		if n.isInTerminatingWait(group, instance) {
+			n.completeLifecycleActions(group, instance)
 		}
 		if time.Since(began) > time.Hour {
-			n.Fatalf("%s is not whole after an hour", group)
+			n.Fatalf("group %s has not recovered after an hour", group)
 		}
 	}
 	return time.Since(began)
 }
 
-func (n *scenario) answer(group, instance string) {
+func (n *scenario) completeLifecycleActions(group, instance string) {
 	n.Helper()
 	hooks, err := n.AutoScaling.DescribeLifecycleHooks(n.Context(), &autoscaling.DescribeLifecycleHooksInput{AutoScalingGroupName: &group})
 	n.must(err)
 	for _, h := range hooks.LifecycleHooks {
 		_, _ = n.AutoScaling.CompleteLifecycleAction(n.Context(), &autoscaling.CompleteLifecycleActionInput{
 			AutoScalingGroupName: &group, LifecycleHookName: h.LifecycleHookName, InstanceId: &instance, LifecycleActionResult: aws.String("CONTINUE"),
-		}) // it may have been answered a second ago
+		}) // the action may already have been completed
 	}
 }
 
-func (n *scenario) leaveBalancers(group, instance string) {
+func (n *scenario) deregisterTargets(group, instance string) {
 	n.Helper()
 	for _, arn := range n.group(group).TargetGroupARNs {
 		_, err := n.ELB.DeregisterTargets(n.Context(), &elb.DeregisterTargetsInput{TargetGroupArn: &arn, Targets: []elbtypes.TargetDescription{{Id: &instance}}})
@@ -184,8 +182,8 @@ func (n *scenario) leaveBalancers(group, instance string) {
 	advance(time.Minute)
 }
 
-// back asks the gate's own eye.
-func (n *scenario) back(group topology.Ref) bool {
+// isControlPlaneNodeReady reports whether the group's node is ready, according to the watcher that the gate uses.
+func (n *scenario) isControlPlaneNodeReady(group topology.Ref) bool {
 	n.Helper()
 	watcher := apply.NewWatcher(apply.WatchConfig{Clients: n.Clients, Cluster: n.want.Name, Etcd: n.sim, Nodes: n.sim, Now: time.Now})
 	seen, err := watcher.Observe(n.Context(), n.want.Topology, n.last.Planned.State.Bindings)
@@ -212,11 +210,11 @@ func TestMeasureRollCalls(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			simulate(t, func(t *testing.T) {
-				w := newWaiter(t, sixWorkers)
+				loop := newServiceLoop(t, sixWorkers)
 				if name == "uncached" {
-					w.life.last = nil
+					loop.process.last = nil
 				}
-				callsPerMinute, minutes := w.rollAll(wholeSix)
+				callsPerMinute, minutes := loop.rollAll(sixWorkersAllLarge)
 				t.Logf("%.0f calls a minute for %.1f minutes", callsPerMinute, minutes)
 			})
 		})

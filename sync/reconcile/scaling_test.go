@@ -16,17 +16,17 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// scaled is the small cluster whose workers follow their CPU and the hour.
-var scaled = strings.Replace(small, "  name: nodes\n", `  name: nodes
+// withScaling is the small cluster with a CPU target and a schedule for its workers.
+var withScaling = strings.Replace(small, "  name: nodes\n", `  name: nodes
   annotations:
     quorate.dev/scaling-cpu-target: "60"
     quorate.dev/scaling-schedule: "0 6 * * MON-FRI min=2 max=9 tz=Europe/Berlin; 0 20 * * MON-FRI min=0 max=1"
 `, 1)
 
-const workersName = "nodes." + its
+const workersName = "nodes." + clusterName
 
-// scaling lists the names of the policies and scheduled actions that are there, and marks.
-func (o operator) scaling() []string {
+// scalingConfig returns the sorted names of all scaling policies and scheduled actions, and of Quorate's tags on the workers.
+func (o operator) scalingConfig() []string {
 	o.Helper()
 	policies, err := o.AutoScaling.DescribePolicies(o.Context(), &autoscaling.DescribePoliciesInput{})
 	o.must(err)
@@ -39,7 +39,7 @@ func (o operator) scaling() []string {
 	for _, a := range actions.ScheduledUpdateGroupActions {
 		names = append(names, *a.ScheduledActionName)
 	}
-	for _, t := range o.workers().Tags {
+	for _, t := range o.describeWorkerGroup().Tags {
 		if strings.HasPrefix(*t.Key, "quorate.dev/") {
 			names = append(names, *t.Key)
 		}
@@ -48,14 +48,14 @@ func (o operator) scaling() []string {
 	return names
 }
 
-func (o operator) workers() asgtypes.AutoScalingGroup {
+func (o operator) describeWorkerGroup() asgtypes.AutoScalingGroup {
 	o.Helper()
 	out, err := o.AutoScaling.DescribeAutoScalingGroups(o.Context(), &autoscaling.DescribeAutoScalingGroupsInput{AutoScalingGroupNames: []string{workersName}})
 	o.must(err)
 	return out.AutoScalingGroups[0]
 }
 
-// resize sets the sizes of the workers, as a schedule or a person does.
+// resize sets the sizes of the worker group, as a scheduled action or a user does.
 func (o operator) resize(low, desired, high int32) {
 	o.Helper()
 	_, err := o.AutoScaling.UpdateAutoScalingGroup(o.Context(), &autoscaling.UpdateAutoScalingGroupInput{
@@ -66,7 +66,7 @@ func (o operator) resize(low, desired, high int32) {
 
 func (o operator) wantSizes(low, desired, high int32) {
 	o.Helper()
-	if g := o.workers(); *g.MinSize != low || *g.DesiredCapacity != desired || *g.MaxSize != high {
+	if g := o.describeWorkerGroup(); *g.MinSize != low || *g.DesiredCapacity != desired || *g.MaxSize != high {
 		o.Errorf("the workers are %d ≤ %d ≤ %d, want %d ≤ %d ≤ %d", *g.MinSize, *g.DesiredCapacity, *g.MaxSize, low, desired, high)
 	}
 }
@@ -74,27 +74,27 @@ func (o operator) wantSizes(low, desired, high int32) {
 func TestScalingIsMadeHeldAndRemoved(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
-		sim := newSimWithCluster(t, scaled)
+		sim := newSimWithCluster(t, withScaling)
 		o := newOperator(t, sim)
 		want := []string{"quorate-0_20_*_*_MON-FRI", "quorate-0_6_*_*_MON-FRI_Europe/Berlin", "quorate-cpu-target", "quorate.dev/scaling"}
-		if diff := cmp.Diff(want, o.scaling()); diff != "" {
+		if diff := cmp.Diff(want, o.scalingConfig()); diff != "" {
 			t.Error(diff)
 		}
 
-		// The evening's bounds stay through a reconcile, although the manifest has others and the
-		// group is below its minimum.
+		// A reconcile keeps the bounds of the evening schedule, although they differ from the manifest's and the group is below
+		// its minSize.
 		o.resize(0, 0, 1)
-		never.commit(t, sim, scaled, firstCommit)
+		noCrash.apply(t, sim, withScaling, firstCommit)
 		o.wantSizes(0, 0, 1)
 
-		// Bounds that nobody scheduled do not.
+		// Bounds that match no scheduled action are corrected.
 		o.resize(0, 0, 6)
-		never.commit(t, sim, scaled, firstCommit)
+		noCrash.apply(t, sim, withScaling, firstCommit)
 		o.wantSizes(3, 3, 6)
 
-		never.commit(t, sim, small, "small")
-		if left := o.scaling(); len(left) > 0 {
-			t.Errorf("left behind: %v", left)
+		noCrash.apply(t, sim, small, "small")
+		if left := o.scalingConfig(); len(left) > 0 {
+			t.Errorf("scaling configuration was left behind: %v", left)
 		}
 	})
 }
@@ -104,31 +104,31 @@ func TestCapacityWithinTheBoundsIsNeverDriftAndNeverWritten(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		sim := newSimWithCluster(t, small)
 		o := newOperator(t, sim)
-		low, high := *o.workers().MinSize, *o.workers().MaxSize
+		low, high := *o.describeWorkerGroup().MinSize, *o.describeWorkerGroup().MaxSize
 		o.resize(low, high, high)
 		c := clusterOf(t, small)
-		planned, err := (&life{region: sim.region}).planner(t, c).Plan(t.Context(), c)
+		planned, err := (&serviceProcess{region: sim.region}).planner(t, c).Plan(t.Context(), c)
 		if err != nil || !planned.Plan.Empty() {
-			t.Errorf("plan: %+v, %v", planned.Plan.Changes, err)
+			t.Errorf("want an empty plan, got changes %+v and error %v", planned.Plan.Changes, err)
 		}
-		never.commit(t, sim, strings.Replace(small, "  role: Node\n", "  role: Node\n  maxInstanceLifetime: 48h\n", 1), "older")
+		noCrash.apply(t, sim, strings.Replace(small, "  role: Node\n", "  role: Node\n  maxInstanceLifetime: 48h\n", 1), "older")
 		o.wantSizes(low, high, high)
 	})
 }
 
-// However a reconcile ends that takes the scaling away, the next one finds what is left of it.
+// Wherever the process is killed while it removes the scaling configuration, the next process removes the rest.
 func TestKilledWhileScalingGoesNothingIsForgotten(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		sim := newSimWithCluster(t, small)
 		for _, fate := range []awssim.Fate{awssim.DropRequest, awssim.LoseAnswer} {
 			for at := 1; ; at++ {
-				never.commit(t, sim, scaled, "scaled")
-				m := crash{at, fate}
-				m.commit(t, sim, small, "small")
+				noCrash.apply(t, sim, withScaling, "scaled")
+				point := crashPoint{at, fate}
+				point.apply(t, sim, small, "small")
 				died := sim.region.MutatingCalls() >= at
-				if left := newOperator(t, sim).scaling(); len(left) > 0 {
-					t.Errorf("%s: left behind: %v", m, left)
+				if left := newOperator(t, sim).scalingConfig(); len(left) > 0 {
+					t.Errorf("%s: scaling configuration was left behind: %v", point, left)
 				}
 				if !died {
 					break
@@ -143,29 +143,29 @@ func TestScalingCostsNoCallWhereItIsNotUsed(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		sim := newSimWithCluster(t, small)
 		c := clusterOf(t, small)
-		looking := &life{region: sim.region}
-		if _, err := looking.planner(t, c).Plan(t.Context(), c); err != nil {
+		proc := &serviceProcess{region: sim.region}
+		if _, err := proc.planner(t, c).Plan(t.Context(), c); err != nil {
 			t.Fatal(err)
 		}
-		for operation, n := range looking.calls.ByOperation() {
+		for operation, n := range proc.calls.ByOperation() {
 			if strings.Contains(operation, "DescribePolicies") || strings.Contains(operation, "DescribeAlarms") || strings.Contains(operation, "DescribeScheduledActions") {
-				t.Errorf("%d calls of %s", n, operation)
+				t.Errorf("got %d calls of %s, want 0", n, operation)
 			}
 		}
 	})
 }
 
-// watched is the small cluster with alarms.
-var watched = strings.Replace(small, "  name: "+its+"\n", "  name: "+its+"\n  annotations: {quorate.dev/alarms-topic: \"arn:aws:sns:us-east-1:123456789012:alarms\"}\n", 1)
+// withAlarms is the small cluster with alarms.
+var withAlarms = strings.Replace(small, "  name: "+clusterName+"\n", "  name: "+clusterName+"\n  annotations: {quorate.dev/alarms-topic: \"arn:aws:sns:us-east-1:123456789012:alarms\"}\n", 1)
 
-// alarms lists the alarms with our names, with their states.
+// alarms returns the states of the cluster's CloudWatch alarms, by name.
 func (o operator) alarms() map[string]string {
 	o.Helper()
-	out, err := o.CloudWatch.DescribeAlarms(o.Context(), &cloudwatch.DescribeAlarmsInput{AlarmNamePrefix: aws.String(topology.AlarmPrefix(its))})
+	out, err := o.CloudWatch.DescribeAlarms(o.Context(), &cloudwatch.DescribeAlarmsInput{AlarmNamePrefix: aws.String(topology.AlarmPrefix(clusterName))})
 	o.must(err)
 	states := map[string]string{}
 	for _, a := range out.MetricAlarms {
-		name := strings.TrimPrefix(*a.AlarmName, topology.AlarmPrefix(its))
+		name := strings.TrimPrefix(*a.AlarmName, topology.AlarmPrefix(clusterName))
 		if i := strings.Index(name, "/tcp-"); i > 0 {
 			name = name[:i] // the rest is a digest
 		}
@@ -174,27 +174,27 @@ func (o operator) alarms() map[string]string {
 	return states
 }
 
-// becomes waits until the alarms are in these states.
-func (o operator) becomes(sim *sim, want map[string]string) {
+// awaitAlarms waits until the alarms are in the given states.
+func (o operator) awaitAlarms(sim *sim, want map[string]string) {
 	o.Helper()
-	if !sim.until(func() bool { return maps.Equal(want, o.alarms()) }) {
+	if !sim.pollUntil(func() bool { return maps.Equal(want, o.alarms()) }) {
 		o.Fatalf("the alarms are %v, want %v", o.alarms(), want)
 	}
 }
 
-// TestAlarmsTellOfALostControlPlaneNode ends a control-plane node whose group makes no other, and lets it come back.
+// TestAlarmsTellOfALostControlPlaneNode terminates a control-plane node while launches are suspended, and then resumes them.
 func TestAlarmsTellOfALostControlPlaneNode(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
-		sim := newSimWithCluster(t, watched)
+		sim := newSimWithCluster(t, withAlarms)
 		o := newOperator(t, sim)
-		quiet := map[string]string{
+		allOK := map[string]string{
 			"instances-lost/master-us-east-1a": "OK", "instances-lost/master-us-east-1b": "OK", "instances-lost/master-us-east-1c": "OK",
 			"api-unhealthy": "OK", "api-down": "OK",
 		}
-		o.becomes(sim, quiet)
+		o.awaitAlarms(sim, allOK)
 
-		group := aws.String("master-us-east-1b.masters." + its)
+		group := aws.String("master-us-east-1b.masters." + clusterName)
 		_, err := o.AutoScaling.SuspendProcesses(o.Context(), &autoscaling.SuspendProcessesInput{AutoScalingGroupName: group, ScalingProcesses: []string{"Launch"}})
 		o.must(err)
 		groups, err := o.AutoScaling.DescribeAutoScalingGroups(o.Context(), &autoscaling.DescribeAutoScalingGroupsInput{AutoScalingGroupNames: []string{*group}})
@@ -203,24 +203,24 @@ func TestAlarmsTellOfALostControlPlaneNode(t *testing.T) {
 			InstanceId: groups.AutoScalingGroups[0].Instances[0].InstanceId, ShouldDecrementDesiredCapacity: aws.Bool(false),
 		})
 		o.must(err)
-		alarmed := maps.Clone(quiet)
+		alarmed := maps.Clone(allOK)
 		alarmed["instances-lost/master-us-east-1b"] = "ALARM"
-		o.becomes(sim, alarmed)
-		told := sim.region.Notifications()
-		if last := told[len(told)-1]; last.State != "ALARM" || last.Topic != "arn:aws:sns:us-east-1:123456789012:alarms" {
-			t.Errorf("told last: %+v", last)
+		o.awaitAlarms(sim, alarmed)
+		notifications := sim.region.Notifications()
+		if last := notifications[len(notifications)-1]; last.State != "ALARM" || last.Topic != "arn:aws:sns:us-east-1:123456789012:alarms" {
+			t.Errorf("last notification = %+v, want ALARM on the alarms topic", last)
 		}
 
 		_, err = o.AutoScaling.ResumeProcesses(o.Context(), &autoscaling.ResumeProcessesInput{AutoScalingGroupName: group, ScalingProcesses: []string{"Launch"}})
 		o.must(err)
-		o.becomes(sim, quiet)
+		o.awaitAlarms(sim, allOK)
 
-		never.commit(t, sim, small, "small")
+		noCrash.apply(t, sim, small, "small")
 		if left := o.alarms(); len(left) > 0 {
-			t.Errorf("left behind: %v", left)
+			t.Errorf("alarms were left behind: %v", left)
 		}
-		if mark := items(sim, "auto-scaling-group")[*group].Tags[topology.TagAlarms]; mark != "" {
-			t.Errorf("the mark is left behind: %q", mark)
+		if mark := itemsByName(sim, "auto-scaling-group")[*group].Tags[topology.TagAlarms]; mark != "" {
+			t.Errorf("alarms tag = %q, want it removed", mark)
 		}
 	})
 }
@@ -231,12 +231,12 @@ func TestKilledWhileAlarmsGoNothingIsForgotten(t *testing.T) {
 		sim := newSimWithCluster(t, small)
 		for _, fate := range []awssim.Fate{awssim.DropRequest, awssim.LoseAnswer} {
 			for at := 1; ; at++ {
-				never.commit(t, sim, watched, "watched")
-				m := crash{at, fate}
-				m.commit(t, sim, small, "small")
+				noCrash.apply(t, sim, withAlarms, "watched")
+				point := crashPoint{at, fate}
+				point.apply(t, sim, small, "small")
 				died := sim.region.MutatingCalls() >= at
 				if left := newOperator(t, sim).alarms(); len(left) > 0 {
-					t.Errorf("%s: left behind: %v", m, left)
+					t.Errorf("%s: alarms were left behind: %v", point, left)
 				}
 				if !died {
 					break

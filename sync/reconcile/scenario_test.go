@@ -22,35 +22,34 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A scenario is a cluster that something happens to, while the service makes a reconcile every minute of the
-// simulated time.
+// A scenario is a running cluster that a test changes or breaks, while the service reconciles it once per simulated minute.
 type scenario struct {
 	operator
-	sim    *sim
-	life   *life
-	want   desired.Cluster
-	commit string
-	// said are the reasons of all reconciles, each once, in their order.
-	said []string
-	// last is the latest pass.
+	sim     *sim
+	process *serviceProcess
+	want    desired.Cluster
+	commit  string
+	// reasons are the distinct reasons that reconciles have reported, in order.
+	reasons []string
+	// last is the result of the latest reconcile.
 	last reconcile.Result
-	// stranger is an instance that is nobody's.
-	stranger string
-	// failing is set while reconciles are expected to have no plan.
-	failing bool
-	// outside is set for a service that has no access to Kubernetes.
-	outside bool
+	// foreignInstance is an instance that does not belong to the cluster.
+	foreignInstance string
+	// toleratesErrors is set while reconciles are expected to return an error.
+	toleratesErrors bool
+	// noKubernetes is set for a service that has no access to Kubernetes.
+	noKubernetes bool
 	// workloads, if set, is the Kubernetes API in place of the sim.
 	workloads *workloads
 	// unapproved makes the rules block every plan.
 	unapproved bool
-	// adopts is [repository.adopts].
-	adopts bool
-	// restores counts the commands for etcd main that were executed, once [scenario.takeBackup] was called.
+	// gatesFirstPlan is [fakeRepository.gatesFirstPlan].
+	gatesFirstPlan bool
+	// restores counts the restore commands that were executed since [scenario.takeBackup] was called.
 	restores int
 	// auditError is what writing the audit log fails with.
 	auditError error
-	// ids are those of what the cluster was made of.
+	// ids are the AWS IDs of the resources that the cluster was created with.
 	ids topology.Bindings
 }
 
@@ -58,93 +57,92 @@ type scenario struct {
 func newScenario(t testing.TB, manifest string) *scenario {
 	t.Helper()
 	sim := newSimWithCluster(t, manifest)
-	n := &scenario{operator: newOperator(t, sim), sim: sim, life: &life{region: sim.region}}
-	n.commits(manifest, firstCommit)
-	n.until("the cluster is built", time.Hour, n.well)
-	n.said = nil
+	n := &scenario{operator: newOperator(t, sim), sim: sim, process: &serviceProcess{region: sim.region}}
+	n.commitManifest(manifest, firstCommit)
+	n.until("the cluster is built", time.Hour, n.isConverged)
+	n.reasons = nil
 	return n
 }
 
-// commits lets the service see other manifests from now on.
-func (n *scenario) commits(manifest, commit string) {
+// commitManifest sets the manifest and the commit that later reconciles apply.
+func (n *scenario) commitManifest(manifest, commit string) {
 	n.want, n.commit = clusterOf(n, manifest), commit
 }
 
-func (n *scenario) well() bool { return n.last.Status.Converged }
+func (n *scenario) isConverged() bool { return n.last.Status.Converged }
 
-// until makes passes until something is so, or too much simulated time has passed.
-func (n *scenario) until(what string, limit time.Duration, so func() bool) {
+// until reconciles once per simulated minute until done returns true. It fails after limit.
+func (n *scenario) until(what string, limit time.Duration, done func() bool) {
 	n.Helper()
 	for end := time.Now().Add(limit); ; {
 		n.reconcile()
-		if so() {
+		if done() {
 			return
 		}
 		if time.Now().After(end) {
-			n.Fatalf("%s: not within %s; it was said:\n%s", what, limit, strings.Join(n.said, "\n"))
+			n.Fatalf("timed out waiting until %s (limit %s); reported reasons:\n%s", what, limit, strings.Join(n.reasons, "\n"))
 		}
-		n.minute()
+		n.advanceMinute()
 	}
 }
 
-// minute lets a minute pass.
-func (n *scenario) minute() { advance(time.Minute) }
+func (n *scenario) advanceMinute() { advance(time.Minute) }
 
 func (n *scenario) reconcile() {
 	n.Helper()
 	if n.sim.listsMembers {
 		n.executeRestoreCommands()
 	}
-	w := world{Etcd: n.sim, nodes: n.sim}
+	w := dependencies{Etcd: n.sim, nodes: n.sim}
 	if n.workloads != nil {
 		n.workloads.runControllers()
 		w.nodes = n.workloads
 	}
-	if n.outside {
+	if n.noKubernetes {
 		w.nodes = nil
 	}
-	n.last = n.life.run(n.TB, w, n.want, n.commit, repository{unapproved: n.unapproved, adopts: n.adopts, full: n.auditError})
-	if n.last.Err != nil && !n.life.killed.Load() && !n.failing {
-		n.Fatalf("pass: %v", n.last.Err)
+	n.last = n.process.run(n.TB, w, n.want, n.commit, fakeRepository{unapproved: n.unapproved, gatesFirstPlan: n.gatesFirstPlan, auditError: n.auditError})
+	if n.last.Err != nil && !n.process.killed.Load() && !n.toleratesErrors {
+		n.Fatalf("reconcile failed: %v", n.last.Err)
 	}
 	reason := n.last.Report.Reason()
 	for _, r := range n.last.Report.Repairs {
 		reason += " | " + r.Reason.String()
 	}
-	if !slices.Contains(n.said, reason) {
-		n.said = append(n.said, reason)
+	if !slices.Contains(n.reasons, reason) {
+		n.reasons = append(n.reasons, reason)
 	}
 }
 
-// heard reports whether some pass said all the words, in their order.
-func (n *scenario) heard(words string) bool {
-	return slices.ContainsFunc(n.said, func(reason string) bool {
-		for word := range strings.SplitSeq(words, "…") {
-			i := strings.Index(reason, word)
+// hasReported reports whether the reason of any reconcile contains pattern, in which … matches any text.
+func (n *scenario) hasReported(pattern string) bool {
+	return slices.ContainsFunc(n.reasons, func(reason string) bool {
+		for part := range strings.SplitSeq(pattern, "…") {
+			i := strings.Index(reason, part)
 			if i < 0 {
 				return false
 			}
-			reason = reason[i+len(word):]
+			reason = reason[i+len(part):]
 		}
 		return true
 	})
 }
 
-// wantHeard fails with everything that was said.
-func (n *scenario) wantHeard(words string) {
+// wantReported fails unless [scenario.hasReported] is true for pattern.
+func (n *scenario) wantReported(pattern string) {
 	n.Helper()
-	if !n.heard(words) {
-		n.Errorf("nobody said %q; what was said:\n%s", words, strings.Join(n.said, "\n"))
+	if !n.hasReported(pattern) {
+		n.Errorf("no reconcile reported %q; reported reasons:\n%s", pattern, strings.Join(n.reasons, "\n"))
 	}
 }
 
-// wantQuorum asks that at no moment more than one control-plane node was away.
+// wantQuorum checks that at most one control-plane node was down at any time.
 func (n *scenario) wantQuorum() {
 	n.Helper()
 	n.sim.mu.Lock()
 	defer n.sim.mu.Unlock()
-	if n.sim.smallest < 2 {
-		n.Errorf("only %d of 3 members were up at some moment", n.sim.smallest)
+	if n.sim.minMembersUp < 2 {
+		n.Errorf("only %d of 3 members were up at some moment", n.sim.minMembersUp)
 	}
 }
 
@@ -155,7 +153,7 @@ func (n *scenario) group(name string) asgtypes.AutoScalingGroup {
 	return out.AutoScalingGroups[0]
 }
 
-// versions tells what the groups make instances from, and what their instances are: "6 [6]".
+// versions returns each group's launch template version, followed by the versions of its instances, such as "6 [6]".
 func (n *scenario) versions(names ...string) []string {
 	n.Helper()
 	var all []string
@@ -172,16 +170,18 @@ func (n *scenario) versions(names ...string) []string {
 	return all
 }
 
-// masterIn is the group of a zone's control-plane node.
-func masterIn(zone string) string { return "master-us-east-1" + zone + ".masters.ha.example.com" }
+// controlPlaneGroup returns the name of the Auto Scaling group of a zone's control-plane node.
+func controlPlaneGroup(zone string) string {
+	return "master-us-east-1" + zone + ".masters.ha.example.com"
+}
 
-// instanceOf is the first instance of a group.
+// instanceOf returns the ID of the first instance of a group.
 func (n *scenario) instanceOf(group string) string {
 	n.Helper()
 	return aws.ToString(n.group(group).Instances[0].InstanceId)
 }
 
-// terminate ends an instance behind the back of its group, as a person or the hardware does.
+// terminate terminates an instance through EC2, bypassing its group, as a user or a hardware failure does.
 func (n *scenario) terminate(instance string) {
 	n.Helper()
 	_, err := n.EC2.TerminateInstances(n.Context(), &ec2.TerminateInstancesInput{InstanceIds: []string{instance}})
@@ -195,18 +195,18 @@ func (n *scenario) suspend(group, process string) {
 	n.must(err)
 }
 
-// instanceBeside starts an instance of somebody's in the subnet of another one.
-func (n *scenario) instanceBeside(instance string) string {
+// launchInSubnetOf launches an unrelated instance in the subnet of the given one, and returns its ID.
+func (n *scenario) launchInSubnetOf(instance string) string {
 	n.Helper()
 	out, err := n.EC2.DescribeInstances(n.Context(), &ec2.DescribeInstancesInput{InstanceIds: []string{instance}})
 	n.must(err)
-	beside := out.Reservations[0].Instances[0]
-	made, err := n.EC2.RunInstances(n.Context(), &ec2.RunInstancesInput{
-		ImageId: beside.ImageId, InstanceType: beside.InstanceType, SubnetId: beside.SubnetId, MinCount: aws.Int32(1), MaxCount: aws.Int32(1),
+	neighbor := out.Reservations[0].Instances[0]
+	launched, err := n.EC2.RunInstances(n.Context(), &ec2.RunInstancesInput{
+		ImageId: neighbor.ImageId, InstanceType: neighbor.InstanceType, SubnetId: neighbor.SubnetId, MinCount: aws.Int32(1), MaxCount: aws.Int32(1),
 	})
 	n.must(err)
-	n.minute()
-	return aws.ToString(made.Instances[0].InstanceId)
+	n.advanceMinute()
+	return aws.ToString(launched.Instances[0].InstanceId)
 }
 
 func (n *scenario) attach(volume, instance string) {
@@ -215,8 +215,8 @@ func (n *scenario) attach(volume, instance string) {
 	n.must(err)
 }
 
-// strays are the workers that never booted.
-func (n *scenario) strays() []string {
+// unbootedWorkers returns the instances of the worker group that have not booted.
+func (n *scenario) unbootedWorkers() []string {
 	n.sim.mu.Lock()
 	defer n.sim.mu.Unlock()
 	var ids []string
@@ -228,7 +228,7 @@ func (n *scenario) strays() []string {
 	return ids
 }
 
-// volumesOf are those of etcd that hang on an instance.
+// volumesOf returns the etcd volumes that are attached to an instance.
 func (n *scenario) volumesOf(instance string) []string {
 	n.Helper()
 	out, err := n.EC2.DescribeVolumes(n.Context(), &ec2.DescribeVolumesInput{})
@@ -244,33 +244,33 @@ func (n *scenario) volumesOf(instance string) []string {
 	return ids
 }
 
-// Nodes are the workers that booted. Those of instances that died are not ready.
+// Nodes returns a Node for each instance that has booted and is still up.
 func (g *sim) Nodes(context.Context) (map[string]kube.Node, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	nodes := map[string]kube.Node{}
 	for id := range g.booted {
 		began := g.draining[id]
-		nodes[id] = kube.Node{Name: id, Instance: id, Ready: id != g.unready, Schedulable: began.IsZero(), Draining: began}
+		nodes[id] = kube.Node{Name: id, Instance: id, Ready: id != g.notReadyNode, Schedulable: began.IsZero(), Draining: began}
 	}
-	delete(nodes, g.nodeless)
+	delete(nodes, g.deletedNode)
 	return nodes, nil
 }
 
-// Readiness is not known: the instances have no API servers.
+// Readiness returns the zero value, because the instances have no API servers.
 func (g *sim) Readiness(context.Context, string) kube.Readiness { return kube.Readiness{} }
 
-// Drain finds no pods, unless a budget protects one.
+// Drain finishes immediately, unless blocksDrains is set and the drain is not forced.
 func (g *sim) Drain(_ context.Context, node kube.Node, pace kube.DrainOptions) (kube.Progress, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.lostInDrain != "" {
-		g.nodeless = g.lostInDrain
+		g.deletedNode = g.lostInDrain
 	}
 	if g.draining[node.Instance].IsZero() {
 		g.draining[node.Instance] = time.Now()
 	}
-	if g.budget && pace.ForceAfter == 0 && !pace.Unmanaged && !pace.DisableEviction {
+	if g.blocksDrains && pace.ForceAfter == 0 && !pace.Unmanaged && !pace.DisableEviction {
 		return kube.Progress{Blocked: []kube.BlockedPod{{}}}, nil
 	}
 	return kube.Progress{}, nil
@@ -284,7 +284,7 @@ func (g *sim) Cordon(ctx context.Context, node kube.Node) error {
 // SetTaint has no effect: nothing is scheduled.
 func (g *sim) SetTaint(context.Context, kube.Node, bool) error { return nil }
 
-// Pods are the static ones of a control-plane node, on every node, and those of the test.
+// Pods returns the static control-plane pods for every node, and the pods that the test provides.
 func (g *sim) Pods(context.Context) (pods []kube.Pod, _ error) {
 	g.mu.Lock()
 	ids := slices.Sorted(maps.Keys(g.booted))
@@ -300,10 +300,10 @@ func (g *sim) Pods(context.Context) (pods []kube.Pod, _ error) {
 	return pods, nil
 }
 
-// InstalledAddons are none: the instances boot from no state store.
+// InstalledAddons returns none, because the instances do not boot from a state store.
 func (g *sim) InstalledAddons(context.Context) (map[string]string, error) { return nil, nil }
 
-// PostponeDrain and Uncordon give a node back to the scheduler.
+// PostponeDrain makes the node schedulable again, like Uncordon.
 func (g *sim) PostponeDrain(ctx context.Context, node kube.Node) error { return g.Uncordon(ctx, node) }
 
 func (g *sim) Uncordon(_ context.Context, node kube.Node) error {
@@ -313,16 +313,16 @@ func (g *sim) Uncordon(_ context.Context, node kube.Node) error {
 	return nil
 }
 
-// annotateCluster is the manifest with one more annotation of Quorate's on its Cluster.
+// annotateCluster returns the manifest with the annotation quorate.dev/KEY added to its Cluster.
 func annotateCluster(manifest, key, value string) string {
 	const head = "kind: Cluster\nmetadata:\n"
 	manifest = strings.Replace(manifest, head+"  annotations:\n", head, 1)
 	return strings.Replace(manifest, head, fmt.Sprintf("%s  annotations:\n    quorate.dev/%s: %q\n", head, key, value), 1)
 }
 
-func confirming(manifest, id string) string { return annotateCluster(manifest, "confirm", id) }
+func withConfirmation(manifest, id string) string { return annotateCluster(manifest, "confirm", id) }
 
-func (n *scenario) settled() bool { return n.last.Status.Applied }
+func (n *scenario) isApplied() bool { return n.last.Status.Applied }
 
 // awaitRequest returns the ID that the service prints for an action.
 func (n *scenario) awaitRequest(action confirm.Action) (id string) {
@@ -345,8 +345,8 @@ func (n *scenario) deleteOwnState() {
 	}
 }
 
-// idle reports that Quorate has nothing more to do, and waits for no approval or resume.
-func (n *scenario) idle() bool {
+// isIdle reports whether Quorate has nothing more to do, and is not waiting for an approval or a resume.
+func (n *scenario) isIdle() bool {
 	s := n.last.Status
 	return s.Reconcile.Requeue == status.RequeueNever && (s.Applied || s.Reconcile.Stuck || s.Reconcile.Outcome == status.OutcomeRefused)
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/quorate/quorate/sync/reconcile"
 )
 
-// chosenByAWS are the workers that AWS ended by its own choice, with what ran on them.
-func (o operator) chosenByAWS() []string {
+// terminationsByAWS returns the causes of the worker terminations that Auto Scaling initiated itself.
+func (o operator) terminationsByAWS() []string {
 	o.Helper()
 	out, err := o.AutoScaling.DescribeScalingActivities(o.Context(), &autoscaling.DescribeScalingActivitiesInput{AutoScalingGroupName: aws.String(workers), IncludeDeletedGroups: aws.Bool(true)})
 	o.must(err)
@@ -27,8 +27,8 @@ func (o operator) chosenByAWS() []string {
 	return chosen
 }
 
-// zones counts the workers that are in service, by zone.
-func (o operator) zones() map[string]int {
+// workersByZone counts the workers that are in service, by zone.
+func (o operator) workersByZone() map[string]int {
 	o.Helper()
 	out, err := o.AutoScaling.DescribeAutoScalingGroups(o.Context(), &autoscaling.DescribeAutoScalingGroupsInput{AutoScalingGroupNames: []string{workers}})
 	o.must(err)
@@ -43,8 +43,7 @@ func (o operator) zones() map[string]int {
 	return count
 }
 
-// Whatever a commit does to a group of workers, AWS itself ends none of them: it would take several at once, and
-// everything that runs on them.
+// No commit may cause Auto Scaling itself to terminate workers: it would terminate several at once, without draining them.
 func TestWorkersLeaveAtThePaceOfTheirGroup(t *testing.T) {
 	at := strings.LastIndex(sixWorkers, "---\n")
 	group := func(old, by string) string { return sixWorkers[:at] + strings.Replace(sixWorkers[at:], old, by, 1) }
@@ -67,9 +66,9 @@ func TestWorkersLeaveAtThePaceOfTheirGroup(t *testing.T) {
 			simulate(t, func(t *testing.T) {
 				sim := newSimWithCluster(t, c.before)
 				o := newOperator(t, sim)
-				l := &life{region: sim.region}
+				proc := &serviceProcess{region: sim.region}
 				want := clusterOf(t, c.after)
-				planned, err := l.planner(t, want).Plan(t.Context(), want)
+				planned, err := proc.planner(t, want).Plan(t.Context(), want)
 				o.must(err)
 				leave := 0
 				for _, stage := range planned.Rollout.Stages {
@@ -79,21 +78,21 @@ func TestWorkersLeaveAtThePaceOfTheirGroup(t *testing.T) {
 					t.Errorf("the plan is %s and names %d instances, want %s and %d", planned.Plan.Risk(), leave, c.risk, c.leave)
 				}
 				most, before := 0, 6
-				l.converge(t, sim, want, "after", func(reconcile.Result) {
+				proc.converge(t, sim, want, "after", func(reconcile.Result) {
 					now := 0
-					for _, n := range o.zones() {
+					for _, n := range o.workersByZone() {
 						now += n
 					}
 					most, before = max(most, before-now), now
 				})
 				if most > 1 {
-					t.Errorf("%d instances left at once", most)
+					t.Errorf("%d instances were removed at once, want at most 1", most)
 				}
-				if chosen := o.chosenByAWS(); len(chosen) > 0 {
-					t.Errorf("AWS ended workers: %q", chosen)
+				if chosen := o.terminationsByAWS(); len(chosen) > 0 {
+					t.Errorf("Auto Scaling terminated workers by itself: %q", chosen)
 				}
-				if got := o.zones(); !maps.Equal(got, c.left) {
-					t.Errorf("in service: %v, want %v", got, c.left)
+				if got := o.workersByZone(); !maps.Equal(got, c.left) {
+					t.Errorf("workers in service by zone = %v, want %v", got, c.left)
 				}
 			})
 		})
@@ -105,9 +104,9 @@ func TestScalingThatLetsAWSEndWorkersHasTheRiskOfARoll(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
 		for _, annotation := range []string{`scaling-schedule: "0 20 * * * min=0 max=0"`, `scaling-cpu-target: "99"`} {
-			n.proposes(withAnnotation(small, "nodes", annotation))
+			n.commitUnapproved(withAnnotation(small, "nodes", annotation))
 			if n.reconcile(); n.last.Planned.Plan.Risk() != diff.RiskRolling {
-				t.Errorf("%s: the risk is %s", annotation, n.last.Planned.Plan.Risk())
+				t.Errorf("%s: risk = %s, want rolling", annotation, n.last.Planned.Plan.Risk())
 			}
 		}
 	})
@@ -122,11 +121,11 @@ func TestInstancesLeaveASubnetThatIsRemoved(t *testing.T) {
 			return strings.Replace(small[:at], "  topology:\n", subnets, 1) + "  subnets: [" + subnet + "]\n"
 		}
 		n := newScenario(t, workersIn("small", "172.20.128.0/24"))
-		stays := n.instanceOf(masterIn("a"))
-		n.commits(workersIn("large", "172.20.192.0/18"), "moved")
-		n.until("the old subnet is gone", time.Hour, n.well)
-		if n.instanceOf(masterIn("a")) != stays || len(n.chosenByAWS()) > 0 {
-			t.Errorf("more instances were replaced than had to be: %s", n.said)
+		stays := n.instanceOf(controlPlaneGroup("a"))
+		n.commitManifest(workersIn("large", "172.20.192.0/18"), "moved")
+		n.until("the old subnet is gone", time.Hour, n.isConverged)
+		if n.instanceOf(controlPlaneGroup("a")) != stays || len(n.terminationsByAWS()) > 0 {
+			t.Errorf("the control-plane node was replaced, or Auto Scaling terminated workers by itself: %s", n.reasons)
 		}
 		n.wantQuorum()
 	})
@@ -138,13 +137,13 @@ func TestAGroupThatIsRemovedInTheMiddleOfItsRollLeavesNoDetachedInstance(t *test
 		at := strings.LastIndex(small, "---\n")
 		others := strings.ReplaceAll(small[at:], ": nodes\n", ": others\n")
 		n := newScenario(t, small+others)
-		n.commits(small[:at]+strings.Replace(small[at:], "t3.medium", "m5.large", 1)+others, "large")
-		n.until("an instance is detached", 10*time.Minute, func() bool { return n.heard("is detached") })
-		n.commits(small[:at]+others, "without nodes")
-		n.until("the group is gone", 2*time.Hour, n.well)
+		n.commitManifest(small[:at]+strings.Replace(small[at:], "t3.medium", "m5.large", 1)+others, "large")
+		n.until("an instance is detached", 10*time.Minute, func() bool { return n.hasReported("is detached") })
+		n.commitManifest(small[:at]+others, "without nodes")
+		n.until("the group is gone", 2*time.Hour, n.isConverged)
 		for _, m := range n.last.Planned.State.Instances {
 			if m.Group.IsZero() && !m.IsGone() {
-				t.Errorf("instance %s runs on, and belongs to no group", m.ID)
+				t.Errorf("instance %s is still running, and belongs to no group", m.ID)
 			}
 		}
 	})

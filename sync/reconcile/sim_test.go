@@ -19,48 +19,49 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// sim is a region whose instances are quick stand-ins: they take their volumes and
-// answer at the API port like real ones, but a member of theirs is only an entry in
-// a table. The real members are for the demo; here a thousand clusters are built.
+// sim is a simulated region with lightweight fake instances. They attach their volumes and listen on the API port like real ones,
+// but their etcd members are only entries in a map. The demo runs real members, which would be too slow for the thousand clusters
+// that these tests build.
 type sim struct {
 	region *awssim.Region
 	// realTime is set for the few tests that run other programs, and so cannot run in simulated time.
 	realTime bool
-	// software is what the programs of an instance take to start, before it looks for its volumes.
-	software time.Duration
-	// join, if set, is how instances that are no bastions join Kubernetes; die is called when they end.
-	join func(host awssim.Guest, role topology.Role) (die func())
+	// startupDelay is how long the software of an instance takes to start, before it attaches its volumes.
+	startupDelay time.Duration
+	// joinKubernetes, if set, registers each instance except bastions with Kubernetes. die is called when the instance
+	// terminates.
+	joinKubernetes func(host awssim.Guest, role topology.Role) (die func())
 	// pods, if set, lists the workloads.
 	pods func() []kube.Pod
 	// listening has the addresses of API servers. There are no sockets: they would stop the simulated clock.
 	listening gosync.Map
 
-	mu       gosync.Mutex
-	held     chan struct{}         // if set, instances that boot come no further until it is closed
-	up       map[string]netip.Addr // "main/a" → its instance
-	whole    bool                  // all six were up: from then on losses count
-	smallest int                   // fewest members of one etcd cluster up since then
-	lost     []string              // zones in the order in which they lost their instance
-	leads    map[string]string     // etcd cluster → member, of those that have a leader
-	fallen   []string              // members that went down while they led, as "main/a"
-	workers  map[string]bool       // instances of workers that are up
-	fewest   int                   // workers up since one of them was first lost; -1 until then
-	early    bool                  // a worker was lost before all zones were
-	observed int                   // how often somebody asked etcd
-	booted   map[string]bool       // instances that are up
-	draining map[string]time.Time  // when their node was begun to be drained
-	cut      map[string]bool       // zones whose members who asks cannot reach
-	budget   bool                  // every node has a pod that only a forced drain removes
-	nodeless string                // an instance whose Node was deleted
-	unready  string                // an instance whose Node is not ready
+	mu               gosync.Mutex
+	bootGate         chan struct{}         // if set, booting instances block until it is closed
+	membersUp        map[string]netip.Addr // instance address by member, such as "main/a"
+	wasComplete      bool                  // all six members have been up; losses are recorded from then on
+	minMembersUp     int                   // fewest members up in any etcd cluster since then
+	lostZones        []string              // zones in the order in which they lost their instance
+	leaderOf         map[string]string     // leader by etcd cluster, if it has one
+	lostLeaders      []string              // members that went down while they were the leader, such as "main/a"
+	workers          map[string]bool       // worker instances that are up
+	minWorkersUp     int                   // fewest workers up since the first one was lost; -1 until then
+	lostWorkerEarly  bool                  // a worker was lost before every zone had lost its control-plane node
+	observeCalls     int                   // number of calls of Observe
+	booted           map[string]bool       // instances that are up
+	draining         map[string]time.Time  // start of the drain, by instance
+	unreachableZones map[string]bool       // zones whose members the service cannot reach
+	blocksDrains     bool                  // every node has a pod that only a forced drain removes
+	deletedNode      string                // an instance whose Node was deleted
+	notReadyNode     string                // an instance whose Node is not ready
 	// lostInDrain is an instance whose node disappears while another is drained.
 	lostInDrain string
-	// clusterID is added to etcd's first one. A restore increases it.
+	// clusterID is added to etcd's initial cluster ID. A restore increments it.
 	clusterID uint64
-	// listsMembers makes etcd report its member list, and mismatches is what a restore is found to lack.
-	listsMembers bool
-	mismatches   int
-	between      func() // called once, when leadership is handed over: before the last check of an instance that goes
+	// listsMembers makes etcd report its member list. mismatches is the number of mismatches that a restore reports.
+	listsMembers     bool
+	mismatches       int
+	onLeaderTransfer func() // called once on a leadership transfer, before the final check of the instance to terminate
 }
 
 // simulate runs a test in simulated time. The region, its instances and the service all use that one clock, which moves only
@@ -73,7 +74,7 @@ func simulate(t *testing.T, test func(*testing.T)) {
 	})
 }
 
-// advance lets simulated time pass, and returns when all that was due has happened.
+// advance advances simulated time, and returns when everything that was due has happened.
 func advance(d time.Duration) {
 	time.Sleep(d)
 	synctest.Wait()
@@ -87,7 +88,7 @@ func newSim(t testing.TB) *sim {
 	return g
 }
 
-// realTimeSpeed makes AWS's minutes into tenths of a second.
+// realTimeSpeed turns a minute of AWS time into less than a tenth of a second.
 const realTimeSpeed = 1000
 
 // newRealTimeSim creates an empty region that runs by the wall clock.
@@ -100,14 +101,14 @@ func newRealTimeSim(t testing.TB) *sim {
 
 func (g *sim) start(t testing.TB, config awssim.Config) {
 	t.Helper()
-	g.up = map[string]netip.Addr{}
+	g.membersUp = map[string]netip.Addr{}
 	g.workers = map[string]bool{}
 	g.booted = map[string]bool{}
 	g.draining = map[string]time.Time{}
-	g.fewest = -1
-	g.smallest = 3
+	g.minWorkersUp = -1
+	g.minMembersUp = 3
 	config.Dir = t.TempDir()
-	config.Listens = g.listens
+	config.Listens = g.isListening
 	config.NoForwarding = true
 	config.Seed = 1
 	if !g.realTime {
@@ -146,10 +147,10 @@ type savedCluster struct {
 	at     time.Time
 }
 
-// savedClusters are by manifest.
+// savedClusters maps a manifest to its *savedCluster.
 var savedClusters gosync.Map
 
-// firstCommit is the one that a saved cluster was built from.
+// firstCommit is the commit that a saved cluster was built from.
 const firstCommit = "first"
 
 // newSimWithCluster creates a region in which the manifest's cluster is running. Each cluster is built once for all tests.
@@ -176,9 +177,9 @@ func (s *savedCluster) buildOnce(t testing.TB, manifest string) {
 	}
 	g := newSim(t)
 	defer g.region.Close()
-	never.commit(t, g, manifest, firstCommit)
+	noCrash.apply(t, g, manifest, firstCommit)
 	var err error
-	saved := g.until(func() bool { // its load balancer may still be provisioning
+	saved := g.pollUntil(func() bool { // its load balancer may still be provisioning
 		s.region, err = g.region.Save()
 		return err == nil
 	})
@@ -188,7 +189,7 @@ func (s *savedCluster) buildOnce(t testing.TB, manifest string) {
 	s.at = time.Now()
 }
 
-// wait lets so much of AWS's time pass.
+// wait waits for d of AWS time.
 func (g *sim) wait(d time.Duration) {
 	if g.realTime {
 		time.Sleep(d / realTimeSpeed)
@@ -209,99 +210,99 @@ func (g *sim) sleep(ctx context.Context, d time.Duration) error {
 	return ctx.Err()
 }
 
-// instance is the software of one stand-in.
-type instance struct {
+// fakeInstance is the software that runs on one simulated instance.
+type fakeInstance struct {
 	kill func()
 	done chan struct{}
 }
 
-func (m instance) Kill()                 { m.kill() }
-func (m instance) Done() <-chan struct{} { return m.done }
+func (i fakeInstance) Kill()                 { i.kill() }
+func (i fakeInstance) Done() <-chan struct{} { return i.done }
 
 func (g *sim) boot(ctx context.Context, host awssim.Guest) (awssim.Process, error) {
-	if err := g.startSoftware(ctx); err != nil {
+	if err := g.waitForStartup(ctx); err != nil {
 		return nil, err
 	}
 	var members []string
 	role := topology.RoleOf(host.Tags)
 	if role == topology.ControlPlane {
 		for i, etcd := range []string{"main", "events"} {
-			member, err := g.takeVolume(ctx, host, etcd, "/dev/xvd"+string(rune('u'+i)))
+			member, err := g.attachEtcdVolume(ctx, host, etcd, "/dev/xvd"+string(rune('u'+i)))
 			if err != nil {
 				return nil, err
 			}
 			members = append(members, etcd+"/"+member)
 		}
 		g.listening.Store(netip.AddrPortFrom(host.PrivateIP, 443), true)
-		g.rise(host, members)
+		g.markMembersUp(host, members)
 	}
 	die := func() {}
 	if role == topology.Worker {
-		g.work(host.InstanceID)
+		g.addWorker(host.InstanceID)
 	}
-	if g.join != nil && role != topology.Bastion {
-		die = g.join(host, role)
+	if g.joinKubernetes != nil && role != topology.Bastion {
+		die = g.joinKubernetes(host, role)
 	}
 	g.mu.Lock()
 	g.booted[host.InstanceID] = true
 	g.mu.Unlock()
 	done := make(chan struct{})
 	var once gosync.Once
-	return instance{done: done, kill: func() {
+	return fakeInstance{done: done, kill: func() {
 		once.Do(func() {
 			die()
-			g.rest(host.InstanceID)
+			g.removeWorker(host.InstanceID)
 			g.mu.Lock()
 			delete(g.booted, host.InstanceID)
 			g.mu.Unlock()
 			if role == topology.ControlPlane {
 				g.listening.Delete(netip.AddrPortFrom(host.PrivateIP, 443))
-				g.fall(host, members)
+				g.markMembersDown(host, members)
 			}
 			close(done)
 		})
 	}}, nil
 }
 
-func (g *sim) listens(at netip.AddrPort) bool {
+func (g *sim) isListening(at netip.AddrPort) bool {
 	_, found := g.listening.Load(at)
 	return found
 }
 
-// startSoftware lets the programs of an instance take their time.
-func (g *sim) startSoftware(ctx context.Context) error {
+// waitForStartup waits until boots are unblocked, and then for the startup delay.
+func (g *sim) waitForStartup(ctx context.Context) error {
 	g.mu.Lock()
-	held := g.held
+	gate := g.bootGate
 	g.mu.Unlock()
-	if held != nil {
+	if gate != nil {
 		select {
-		case <-held:
+		case <-gate:
 		case <-ctx.Done():
 			return ctx.Err()
 		}
 	}
-	return g.sleep(ctx, g.software)
+	return g.sleep(ctx, g.startupDelay)
 }
 
-// hold lets instances launch, and come no further until release is called.
-func (g *sim) hold() (release func()) {
+// blockBoots keeps newly launched instances from booting until release is called.
+func (g *sim) blockBoots() (release func()) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	held := make(chan struct{})
-	g.held = held
-	return gosync.OnceFunc(func() { close(held) })
+	gate := make(chan struct{})
+	g.bootGate = gate
+	return gosync.OnceFunc(func() { close(gate) })
 }
 
-// out are the zones whose control-plane node was taken out since all were up, and how many members are up.
-func (g *sim) out() string {
+// describeLosses lists the zones that have lost their control-plane node since all were up, and counts the members that are up.
+func (g *sim) describeLosses() string {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return fmt.Sprintf("%s taken out, %d of 6 members up", strings.Join(g.lost, " "), len(g.up))
+	return fmt.Sprintf("%s taken out, %d of 6 members up", strings.Join(g.lostZones, " "), len(g.membersUp))
 }
 
-// takeVolume waits for a free volume of the zone, as etcd-manager does: the instance before may still hold it. The
-// member is that of the volume.
-func (g *sim) takeVolume(ctx context.Context, host awssim.Guest, etcd, device string) (member string, err error) {
+// attachEtcdVolume attaches an etcd volume of the instance's zone, and returns the member that the volume belongs to. Like
+// etcd-manager, it retries while the volume is still attached to the previous instance.
+func (g *sim) attachEtcdVolume(ctx context.Context, host awssim.Guest, etcd, device string) (member string, err error) {
 	for ; err == nil; err = g.sleep(ctx, time.Second) {
 		for _, v := range host.Volumes(map[string]string{topology.TagCluster: host.Tags[topology.TagCluster], topology.TagEtcdPrefix + etcd: ""}) {
 			if _, err := host.Attach(v.ID, device); err == nil {
@@ -313,59 +314,59 @@ func (g *sim) takeVolume(ctx context.Context, host awssim.Guest, etcd, device st
 	return "", err
 }
 
-func (g *sim) rise(host awssim.Guest, members []string) {
+func (g *sim) markMembersUp(host awssim.Guest, members []string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for _, member := range members {
-		g.up[member] = host.PrivateIP
+		g.membersUp[member] = host.PrivateIP
 	}
-	g.whole = g.whole || len(g.up) == 6
+	g.wasComplete = g.wasComplete || len(g.membersUp) == 6
 }
 
-func (g *sim) fall(host awssim.Guest, members []string) {
+func (g *sim) markMembersDown(host awssim.Guest, members []string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for _, key := range members {
 		etcd, member, _ := strings.Cut(key, "/")
-		if g.up[key] == host.PrivateIP {
-			delete(g.up, key)
-			if g.leads[etcd] == member {
-				g.fallen = append(g.fallen, key)
-				g.elect(etcd, member)
+		if g.membersUp[key] == host.PrivateIP {
+			delete(g.membersUp, key)
+			if g.leaderOf[etcd] == member {
+				g.lostLeaders = append(g.lostLeaders, key)
+				g.electLeader(etcd, member)
 			}
 		}
 	}
-	if g.whole {
-		g.lost = append(g.lost, host.Zone)
+	if g.wasComplete {
+		g.lostZones = append(g.lostZones, host.Zone)
 		for _, name := range []string{"main", "events"} {
-			g.smallest = min(g.smallest, g.members(name))
+			g.minMembersUp = min(g.minMembersUp, g.countMembers(name))
 		}
 	}
 }
 
-func (g *sim) work(id string) {
+func (g *sim) addWorker(id string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.workers[id] = true
 }
 
-// rest takes a worker off the list; control-plane nodes are on none.
-func (g *sim) rest(id string) {
+// removeWorker records the loss of a worker. It ignores other instances.
+func (g *sim) removeWorker(id string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if !g.workers[id] {
 		return
 	}
 	delete(g.workers, id)
-	if g.fewest < 0 || len(g.workers) < g.fewest {
-		g.fewest = len(g.workers)
+	if g.minWorkersUp < 0 || len(g.workers) < g.minWorkersUp {
+		g.minWorkersUp = len(g.workers)
 	}
-	g.early = g.early || len(g.lost) < len(rolledZones)
+	g.lostWorkerEarly = g.lostWorkerEarly || len(g.lostZones) < len(rolledZones)
 }
 
-func (g *sim) members(etcd string) int {
+func (g *sim) countMembers(etcd string) int {
 	n := 0
-	for key := range g.up {
+	for key := range g.membersUp {
 		if strings.HasPrefix(key, etcd+"/") {
 			n++
 		}
@@ -373,36 +374,36 @@ func (g *sim) members(etcd string) int {
 	return n
 }
 
-// Observe calls a member healthy if it is up where its instance is said to be.
+// Observe reports a member as healthy if it is up at the address that the caller expects.
 func (g *sim) Observe(_ context.Context, clusters []etcdclient.Cluster) []etcdclient.Report {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.observed++
-	var seen []etcdclient.Report
+	g.observeCalls++
+	var reports []etcdclient.Report
 	for _, c := range clusters {
-		looked := quorum.Cluster{Name: c.Name}
-		report := etcdclient.Report{Leader: g.leads[c.Name], Unresponsive: map[string]bool{}, Reasons: map[string]string{}}
+		observed := quorum.Cluster{Name: c.Name}
+		report := etcdclient.Report{Leader: g.leaderOf[c.Name], Unresponsive: map[string]bool{}, Reasons: map[string]string{}}
 		for _, m := range c.Members {
 			state := quorum.Unhealthy
-			if m.Address.IsValid() && g.up[c.Name+"/"+m.Name] == m.Address.Addr() {
+			if m.Address.IsValid() && g.membersUp[c.Name+"/"+m.Name] == m.Address.Addr() {
 				state = quorum.Healthy
 			}
-			if g.cut[m.Zone] && m.Address.IsValid() {
+			if g.unreachableZones[m.Zone] && m.Address.IsValid() {
 				report.Unresponsive[m.Name], report.Reasons[m.Name] = true, "it does not answer: no route to host"
-				if state = quorum.Unhealthy; len(c.Members) == 1 { // no majority stands without it
+				if state = quorum.Unhealthy; len(c.Members) == 1 { // there is no majority without this member
 					state = quorum.Unknown
 				}
 			}
-			looked.Members = append(looked.Members, quorum.Member{Name: m.Name, Zone: m.Zone, Health: state})
+			observed.Members = append(observed.Members, quorum.Member{Name: m.Name, Zone: m.Zone, Health: state})
 		}
-		report.Cluster = looked
+		report.Cluster = observed
 		g.addMembership(&report)
-		seen = append(seen, report)
+		reports = append(reports, report)
 	}
-	return seen
+	return reports
 }
 
-// addMembership adds what only a majority can tell.
+// addMembership adds the cluster ID and the member list, which are only available with a majority.
 func (g *sim) addMembership(report *etcdclient.Report) {
 	healthy := slices.DeleteFunc(slices.Clone(report.Members), func(m quorum.Member) bool { return m.Health != quorum.Healthy })
 	if 2*len(healthy) <= len(report.Members) {
@@ -419,73 +420,72 @@ func (g *sim) addMembership(report *etcdclient.Report) {
 // TransferLeadership moves leadership to the first other member that is up.
 func (g *sim) TransferLeadership(_ context.Context, c etcdclient.Cluster, member string, _ int) error {
 	g.mu.Lock()
-	between := g.between
-	g.between = nil
+	hook := g.onLeaderTransfer
+	g.onLeaderTransfer = nil
 	g.mu.Unlock()
-	if between != nil {
-		between()
+	if hook != nil {
+		hook()
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.leads[c.Name] == member {
-		g.elect(c.Name, member)
+	if g.leaderOf[c.Name] == member {
+		g.electLeader(c.Name, member)
 	}
 	return nil
 }
 
-// elect makes another member than the one that leads the leader.
-func (g *sim) elect(etcd, instead string) {
-	delete(g.leads, etcd)
-	for _, key := range slices.Sorted(maps.Keys(g.up)) {
-		if name, member, _ := strings.Cut(key, "/"); name == etcd && member != instead {
-			g.leads[etcd] = member
+// electLeader makes the first member that is up, other than oldLeader, the leader.
+func (g *sim) electLeader(etcd, oldLeader string) {
+	delete(g.leaderOf, etcd)
+	for _, key := range slices.Sorted(maps.Keys(g.membersUp)) {
+		if name, member, _ := strings.Cut(key, "/"); name == etcd && member != oldLeader {
+			g.leaderOf[etcd] = member
 			return
 		}
 	}
 }
 
-// check asks that quorum stood at every moment, and that the zones went one by one.
-func (g *sim) check(t *testing.T, zones ...string) {
+// checkLostZones checks that etcd never lost quorum, and that exactly these zones lost their control-plane node, in this order.
+func (g *sim) checkLostZones(t *testing.T, zones ...string) {
 	t.Helper()
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.smallest < 2 {
-		t.Errorf("only %d of 3 members were up at some moment", g.smallest)
+	if g.minMembersUp < 2 {
+		t.Errorf("only %d of 3 members were up at some moment", g.minMembersUp)
 	}
-	if !slices.Equal(g.lost, zones) {
-		t.Errorf("zones lost their instances in the order %v, want %v", g.lost, zones)
+	if !slices.Equal(g.lostZones, zones) {
+		t.Errorf("zones lost their instances in the order %v, want %v", g.lostZones, zones)
 	}
 }
 
-// checkQuorum asks that quorum stood at every moment.
+// checkQuorum checks that etcd never lost quorum.
 func (g *sim) checkQuorum(t *testing.T) {
 	t.Helper()
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.smallest < 2 {
-		t.Errorf("only %d of 3 members were up at some moment", g.smallest)
+	if g.minMembersUp < 2 {
+		t.Errorf("only %d of 3 members were up at some moment", g.minMembersUp)
 	}
 }
 
-// checkWorkers asks that three workers were made anew, behind the control plane, and that at least so many
-// were up throughout.
-func (g *sim) checkWorkers(t *testing.T, least int) {
+// checkWorkers checks that three workers were replaced after the control plane, and that at least minUp were up at all times.
+func (g *sim) checkWorkers(t *testing.T, minUp int) {
 	t.Helper()
-	anew := 0
+	replaced := 0
 	for _, i := range g.region.Instances() {
 		if strings.HasPrefix(i.Tags["Name"], "nodes.") && i.Type == "m5.large" && i.State == "running" {
-			anew++
+			replaced++
 		}
 	}
-	if anew != 3 {
-		t.Errorf("%d workers were made anew, want 3", anew)
+	if replaced != 3 {
+		t.Errorf("%d workers were replaced, want 3", replaced)
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.early {
-		t.Error("a worker went before the control plane was done")
+	if g.lostWorkerEarly {
+		t.Error("a worker was terminated before the control plane was replaced")
 	}
-	if g.fewest >= 0 && g.fewest < least {
-		t.Errorf("only %d workers were up at the worst moment, want %d", g.fewest, least)
+	if g.minWorkersUp >= 0 && g.minWorkersUp < minUp {
+		t.Errorf("only %d workers were up at some moment, want at least %d", g.minWorkersUp, minUp)
 	}
 }

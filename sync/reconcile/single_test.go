@@ -10,8 +10,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// single is the example with one control-plane node, in one zone.
-func single(manifest string) string {
+// withSingleControlPlaneNode returns the manifest with only the control-plane node of zone a.
+func withSingleControlPlaneNode(manifest string) string {
 	var kept []string
 	for document := range strings.SplitSeq(manifest, "\n---\n") {
 		if !strings.Contains(document, "name: master-us-east-1b") && !strings.Contains(document, "name: master-us-east-1c") {
@@ -25,42 +25,42 @@ func single(manifest string) string {
 	return manifest
 }
 
-func whereDowntimeIsAllowed(manifest string) string {
+func withAllowDowntime(manifest string) string {
 	return strings.Replace(manifest, "metadata:\n  name: ha.example.com\n", "metadata:\n  name: ha.example.com\n  annotations: {quorate.dev/allow-downtime: \"true\"}\n", 1)
 }
 
-// TestAnOnlyControlPlaneNodeIsReplacedOnlyWhereDowntimeIsAllowed rolls it from its snapshot to its successor's being back.
+// TestAnOnlyControlPlaneNodeIsReplacedOnlyWhereDowntimeIsAllowed follows the rollout until the replacement is ready.
 func TestAnOnlyControlPlaneNodeIsReplacedOnlyWhereDowntimeIsAllowed(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
-		n := newScenario(t, single(small))
-		first := n.instanceOf(masterIn("a"))
+		n := newScenario(t, withSingleControlPlaneNode(small))
+		first := n.instanceOf(controlPlaneGroup("a"))
 
-		n.commits(single(large), "large")
+		n.commitManifest(withSingleControlPlaneNode(large), "large")
 		for range 5 {
 			n.reconcile()
-			n.minute()
+			n.advanceMinute()
 		}
 		if n.last.Report.State() != apply.Failed || !strings.Contains(n.last.Report.Reason(), "It is the only control-plane node: set quorate.dev/allow-downtime") {
-			t.Errorf("it is not refused: %s", n.last.Report.Reason())
+			t.Errorf("want the rollout refused without allow-downtime, got: %s", n.last.Report.Reason())
 		}
-		if n.instanceOf(masterIn("a")) != first || n.tagsOf(first)[topology.TagLeaving] != "" {
-			t.Error("it was touched")
+		if n.instanceOf(controlPlaneGroup("a")) != first || n.tagsOf(first)[topology.TagLeaving] != "" {
+			t.Error("the instance was replaced or tagged as leaving without allow-downtime")
 		}
 
-		n.commits(whereDowntimeIsAllowed(single(large)), "downtime")
-		n.until("it is told to end", time.Hour, func() bool { return n.heard("instance " + first + "…is being replaced") })
-		if states := n.targets(first); len(states) == 0 {
-			t.Error("nobody answered for the pods that were moved from it")
+		n.commitManifest(withAllowDowntime(withSingleControlPlaneNode(large)), "downtime")
+		n.until("it is told to end", time.Hour, func() bool { return n.hasReported("instance " + first + "…is being replaced") })
+		if states := n.targetStates(first); len(states) == 0 {
+			t.Error("the only API server was deregistered before its termination, although evicted pods need it")
 		}
-		n.until("its successor has recovered", time.Hour, n.well)
-		if got := n.versions(masterIn("a")); !slices.Equal(got, []string{"2 [2]"}) {
-			t.Errorf("the only control-plane node is %v", got)
+		n.until("its successor has recovered", time.Hour, n.isConverged)
+		if got := n.versions(controlPlaneGroup("a")); !slices.Equal(got, []string{"2 [2]"}) {
+			t.Errorf("control-plane versions = %v, want [2 [2]]", got)
 		}
 		n.sim.mu.Lock()
 		defer n.sim.mu.Unlock()
-		if len(n.sim.up) != 2 {
-			t.Errorf("members are up: %v", n.sim.up)
+		if len(n.sim.membersUp) != 2 {
+			t.Errorf("members up = %v, want 2", n.sim.membersUp)
 		}
 	})
 }

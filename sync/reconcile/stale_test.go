@@ -23,8 +23,8 @@ var private = strings.Replace(strings.ReplaceAll(small, "    type: Public\n    z
   - {name: utility-c, cidr: 172.20.8.0/22, type: Utility, zone: us-east-1c}
   - name: us-east-1a`, 1)
 
-// TestStaleReadsCreateNothingTwice creates clusters in accounts that have every trait. Meanwhile responses get lost, the
-// process is killed in the middle of reconciles, and the commit changes.
+// TestStaleReadsCreateNothingTwice creates clusters in accounts with stale reads and several [awssim.Traits]. Meanwhile responses
+// get lost, the process is killed in the middle of reconciles, and the commit changes.
 func TestStaleReadsCreateNothingTwice(t *testing.T) {
 	for seed := 1; seed <= *staleSeeds; seed++ {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
@@ -46,29 +46,29 @@ func TestStaleReadsCreateNothingTwice(t *testing.T) {
 					IAMLag: stale + upTo(10*time.Minute), InterfaceLag: upTo(time.Minute), ALBAddresses: 3,
 					SCPs: []awssim.SCP{awssim.SCPConditional, awssim.SCPRequireIMDSv2}, ForeignBuckets: []string{stateBucket},
 				})
-				n := &scenario{operator: newOperator(t, sim), sim: sim, life: &life{region: sim.region}}
-				n.commits([]string{small, private}[seed%2], "first")
+				n := &scenario{operator: newOperator(t, sim), sim: sim, process: &serviceProcess{region: sim.region}}
+				n.commitManifest([]string{small, private}[seed%2], "first")
 				t.Logf("reads lag by %s", stale)
 
 				for end := time.Now().Add(2 * time.Hour); ; {
-					n.reconcileWithMishap(random)
-					n.wantNothingTwice()
-					if n.life.killed.Load() {
-						n.life, n.commit = &life{region: sim.region}, fmt.Sprint("commit at ", time.Now())
+					n.reconcileWithFault(random)
+					n.wantNoDuplicates()
+					if n.process.killed.Load() {
+						n.process, n.commit = &serviceProcess{region: sim.region}, fmt.Sprint("commit at ", time.Now())
 					} else if n.last.Report.State() == apply.Failed || len(n.last.Planned.Plan.Forbidden()) > 0 {
 						t.Fatalf("a reconcile failed: %s", n.last.Status.SyncReason().String())
-					} else if n.well() {
+					} else if n.isConverged() {
 						break
 					}
 					if time.Now().After(end) {
-						t.Fatalf("the cluster is not built after two hours:\n%s", strings.Join(n.said, "\n"))
+						t.Fatalf("the cluster is not built after two hours:\n%s", strings.Join(n.reasons, "\n"))
 					}
 					advance(upTo(2 * time.Minute))
 				}
 				sim.region.SetIntercept(nil)
 				sim.region.SetStaleReads(0)
-				if n.reconcile(); !n.well() {
-					t.Errorf("fresh reads show more to do: %s", n.last.Planned.Render().Summary())
+				if n.reconcile(); !n.isConverged() {
+					t.Errorf("the cluster is not converged with fresh reads: %s", n.last.Planned.Render().Summary())
 				}
 				if instances := sim.region.Instances(); len(instances) != 6 {
 					t.Errorf("%d instances were launched, want 6", len(instances))
@@ -78,12 +78,12 @@ func TestStaleReadsCreateNothingTwice(t *testing.T) {
 	}
 }
 
-// reconcileWithMishap runs a reconcile in which one mutating call may get lost, before or after its effect, and may take
-// the process with it.
-func (n *scenario) reconcileWithMishap(random *rand.Rand) {
+// reconcileWithFault runs a reconcile in which the request or the response of one mutating call may get lost. The process may
+// also be killed at that call.
+func (n *scenario) reconcileWithFault(random *rand.Rand) {
 	at, fate, kills := int32(1+random.IntN(60)), []awssim.Fate{awssim.LoseAnswer, awssim.DropRequest}[random.IntN(2)], random.IntN(2) == 0
 	var calls atomic.Int32
-	victim := n.life
+	victim := n.process
 	n.sim.region.SetIntercept(func(call awssim.Call) awssim.Fate {
 		if !call.Mutating || calls.Add(1) != at {
 			return awssim.Proceed
@@ -94,8 +94,9 @@ func (n *scenario) reconcileWithMishap(random *rand.Rand) {
 	n.reconcile()
 }
 
-// wantNothingTwice fails if two resources have one name, if a launch template has a second version, or if an instance was terminated.
-func (n *scenario) wantNothingTwice() {
+// wantNoDuplicates fails if two resources have the same name, a launch template has a second version, an instance was terminated,
+// or a rule was revoked.
+func (n *scenario) wantNoDuplicates() {
 	n.Helper()
 	seen := map[string]bool{}
 	for _, item := range n.sim.region.Inventory() {
@@ -108,7 +109,7 @@ func (n *scenario) wantNothingTwice() {
 	}
 	for _, call := range n.sim.region.Calls() {
 		if call.Operation == "CreateLaunchTemplateVersion" || strings.HasPrefix(call.Operation, "Terminate") || strings.HasPrefix(call.Operation, "Revoke") {
-			n.Fatalf("%s was called; the reconciles said:\n%s", call.Operation, strings.Join(n.said, "\n"))
+			n.Fatalf("unexpected call of %s; reported reasons:\n%s", call.Operation, strings.Join(n.reasons, "\n"))
 		}
 	}
 }

@@ -32,52 +32,52 @@ import (
 )
 
 const (
-	storyRepository = "robot/clusters"
-	storySecret     = "hush"
-	// storyLimit is when something that people wait for counts as never coming.
-	storyLimit = 2 * time.Minute
+	giteaRepository = "robot/clusters"
+	webhookSecret   = "hush"
+	// awaitTimeout is how long a test waits for an expected result.
+	awaitTimeout = 2 * time.Minute
 )
 
-// story is the whole service on a real Gitea, and a region of quick instances.
-type story struct {
+// giteaScenario runs the whole service against a real Gitea and a simulated region.
+type giteaScenario struct {
 	testing.TB
 	gitea              *giteatest.Server
 	robot, bob         giteatest.Person
 	sim                *sim
-	life               *life
+	process            *serviceProcess
 	repository, folder string
 }
 
-func newStory(t testing.TB) *story {
+func newGiteaScenario(t testing.TB) *giteaScenario {
 	t.Helper()
-	s := &story{TB: t, gitea: giteatest.Start(t), sim: newRealTimeSim(t), folder: t.TempDir()}
-	s.life = &life{region: s.sim.region}
+	s := &giteaScenario{TB: t, gitea: giteatest.Start(t), sim: newRealTimeSim(t), folder: t.TempDir()}
+	s.process = &serviceProcess{region: s.sim.region}
 	s.robot, s.bob = s.gitea.Person(t, "robot"), s.gitea.Person(t, "bob")
 	s.robot.Do(t, http.MethodPost, "/user/repos", map[string]any{"name": "clusters", "auto_init": true, "default_branch": "main"}, nil)
-	s.robot.Do(t, http.MethodPut, "/repos/"+storyRepository+"/collaborators/bob", map[string]any{"permission": "write"}, nil)
+	s.robot.Do(t, http.MethodPut, "/repos/"+giteaRepository+"/collaborators/bob", map[string]any{"permission": "write"}, nil)
 	rules := "apiVersion: quorate.dev/v1\nkind: Rules\nstateStore: s3://" + stateBucket + "\n" // a pull request is planned only in a known state store
-	s.robot.Do(t, http.MethodPost, "/repos/"+storyRepository+"/contents/quorate.yaml", map[string]any{"content": base64.StdEncoding.EncodeToString([]byte(rules)), "branch": "main"}, nil)
-	s.repository = s.gitea.URL + "/" + storyRepository + ".git"
-	s.serve()
+	s.robot.Do(t, http.MethodPost, "/repos/"+giteaRepository+"/contents/quorate.yaml", map[string]any{"content": base64.StdEncoding.EncodeToString([]byte(rules)), "branch": "main"}, nil)
+	s.repository = s.gitea.URL + "/" + giteaRepository + ".git"
+	s.startService()
 	return s
 }
 
-func (s *story) must(err error) {
+func (s *giteaScenario) must(err error) {
 	s.Helper()
 	if err != nil {
 		s.Fatal(err)
 	}
 }
 
-// serve runs the service, with the sim in place of AWS and the instances, and has Gitea send it webhooks.
-func (s *story) serve() {
+// startService runs the service against the simulated region, and registers its webhook in Gitea.
+func (s *giteaScenario) startService() {
 	s.Helper()
 	token, secret := filepath.Join(s.folder, "token"), filepath.Join(s.folder, "secret")
-	s.must(errors.Join(os.WriteFile(token, []byte(s.robot.Token), 0o600), os.WriteFile(secret, []byte(storySecret), 0o600)))
+	s.must(errors.Join(os.WriteFile(token, []byte(s.robot.Token), 0o600), os.WriteFile(secret, []byte(webhookSecret), 0o600)))
 	hooks, polled := make(chan string, 1), make(chan struct{})
 	firstPoll := gosync.OnceFunc(func() { close(polled) })
-	outside := s.life.access(&world{Kops: s.life.asked(s), Etcd: s.sim})
-	outside.Environment.Schema = sketchtest.Schema(s)
+	accessConfig := s.process.accessConfig(&dependencies{Kops: s.process.kopsOrDefault(s), Etcd: s.sim})
+	accessConfig.Environment.Schema = sketchtest.Schema(s)
 	service, err := sync.New(sync.Config{
 		Repository: repositories.Repository{
 			Git:  gitrepo.Config{URL: s.repository, Auth: gitrepo.Auth{Token: s.robot.Token}},
@@ -85,7 +85,7 @@ func (s *story) serve() {
 		},
 		Schedule: schedule.Config{Poll: time.Hour, Drift: "@every 1s", DriftJitter: time.Millisecond, WaitInterval: 20 * time.Millisecond, FirstRetry: 100 * time.Millisecond},
 		StateDir: filepath.Join(s.folder, "state"), WebhookAddress: "127.0.0.1:0", Log: slog.New(slog.DiscardHandler),
-		Access:       outside,
+		Access:       accessConfig,
 		PullRequests: sync.PullRequestConfig{MaxAge: 15 * time.Minute, MaxClusters: 20},
 		Listeners:    sync.Listeners{OnListenWebhooks: func(url string) { hooks <- url }, OnPoll: func(string, error) { firstPoll() }},
 	})
@@ -100,27 +100,27 @@ func (s *story) serve() {
 	})
 	s.Cleanup(func() { stop(); task.Wait() })
 	<-polled
-	s.sendWebhooks(<-hooks)
+	s.registerWebhook(<-hooks)
 }
 
-func (s *story) sendWebhooks(url string) {
-	s.robot.Do(s, http.MethodPost, "/repos/"+storyRepository+"/hooks", map[string]any{
-		"type": "gitea", "active": true, "config": map[string]string{"url": url, "content_type": "json", "secret": storySecret},
+func (s *giteaScenario) registerWebhook(url string) {
+	s.robot.Do(s, http.MethodPost, "/repos/"+giteaRepository+"/hooks", map[string]any{
+		"type": "gitea", "active": true, "config": map[string]string{"url": url, "content_type": "json", "secret": webhookSecret},
 		"events": []string{"push", "pull_request", "pull_request_sync", "pull_request_comment", "issue_comment", "pull_request_review_approved"},
 	}, nil)
 }
 
-// push writes a cluster's manifest on a branch, which is made from main if it is new, and returns the commit.
-func (s *story) push(branch, text string, isNew bool) string {
+// push commits the cluster's manifest to a branch, and returns the commit. A new branch starts from main.
+func (s *giteaScenario) push(branch, text string, isNew bool) string {
 	s.Helper()
-	const file = "/repos/" + storyRepository + "/contents/ha/cluster.yaml"
+	const file = "/repos/" + giteaRepository + "/contents/ha/cluster.yaml"
 	in := map[string]any{"content": base64.StdEncoding.EncodeToString([]byte(text)), "message": "Change ha on " + branch, "branch": branch}
 	from := branch
 	if isNew {
 		from, in["branch"], in["new_branch"] = "main", "main", branch
 	}
 	var folder []struct{ Name string }
-	s.robot.Do(s, http.MethodGet, "/repos/"+storyRepository+"/contents?ref="+from, nil, &folder)
+	s.robot.Do(s, http.MethodGet, "/repos/"+giteaRepository+"/contents?ref="+from, nil, &folder)
 	method := http.MethodPost
 	if slices.ContainsFunc(folder, func(f struct{ Name string }) bool { return f.Name == "ha" }) {
 		var old struct{ SHA string }
@@ -132,75 +132,75 @@ func (s *story) push(branch, text string, isNew bool) string {
 	return made.Commit.SHA
 }
 
-func (s *story) propose(branch string) (number int) {
+func (s *giteaScenario) openPullRequest(branch string) (number int) {
 	s.Helper()
 	var pull struct{ Number int }
-	s.bob.Do(s, http.MethodPost, "/repos/"+storyRepository+"/pulls", map[string]any{"base": "main", "head": branch, "title": "Change " + branch}, &pull)
+	s.bob.Do(s, http.MethodPost, "/repos/"+giteaRepository+"/pulls", map[string]any{"base": "main", "head": branch, "title": "Change " + branch}, &pull)
 	return pull.Number
 }
 
-// merge returns the commit that main is at then. Gitea finds out in the background whether it can.
-func (s *story) merge(number int) string {
+// merge merges a pull request, and returns the new head of main. It first waits for Gitea's background check of mergeability.
+func (s *giteaScenario) merge(number int) string {
 	s.Helper()
 	s.await("pull request that can be merged", func() bool {
 		var pull struct{ Mergeable bool }
-		s.robot.Do(s, http.MethodGet, fmt.Sprintf("/repos/%s/pulls/%d", storyRepository, number), nil, &pull)
+		s.robot.Do(s, http.MethodGet, fmt.Sprintf("/repos/%s/pulls/%d", giteaRepository, number), nil, &pull)
 		return pull.Mergeable
 	}, func() string { return "one that cannot" })
-	s.robot.Do(s, http.MethodPost, fmt.Sprintf("/repos/%s/pulls/%d/merge", storyRepository, number), map[string]any{"Do": "merge"}, nil)
+	s.robot.Do(s, http.MethodPost, fmt.Sprintf("/repos/%s/pulls/%d/merge", giteaRepository, number), map[string]any{"Do": "merge"}, nil)
 	var branch struct{ Commit struct{ ID string } }
-	s.robot.Do(s, http.MethodGet, "/repos/"+storyRepository+"/branches/main", nil, &branch)
+	s.robot.Do(s, http.MethodGet, "/repos/"+giteaRepository+"/branches/main", nil, &branch)
 	return branch.Commit.ID
 }
 
-// told are all statuses that a commit ever had in a context, the latest first.
-func (s *story) told(commit, name string) []string {
+// statusHistory returns all statuses that a commit has had in the named context, newest first.
+func (s *giteaScenario) statusHistory(commit, name string) []string {
 	s.Helper()
 	var all []struct{ Status, Context, Description string }
-	s.bob.Do(s, http.MethodGet, "/repos/"+storyRepository+"/commits/"+commit+"/statuses?sort=leastindex&limit=50", nil, &all)
-	var said []string
-	for _, one := range all {
-		if one.Context == name {
-			said = append(said, one.Status+": "+one.Description)
+	s.bob.Do(s, http.MethodGet, "/repos/"+giteaRepository+"/commits/"+commit+"/statuses?sort=leastindex&limit=50", nil, &all)
+	var statuses []string
+	for _, status := range all {
+		if status.Context == name {
+			statuses = append(statuses, status.Status+": "+status.Description)
 		}
 	}
-	return said
+	return statuses
 }
 
-// until waits for a status of the commit that begins so.
-func (s *story) until(commit, name, begins string) string {
+// awaitStatus waits until the latest status of the commit in the named context starts with prefix, and returns that status.
+func (s *giteaScenario) awaitStatus(commit, name, prefix string) string {
 	s.Helper()
-	var said []string
-	s.await(begins+" of "+name, func() bool {
-		said = s.told(commit, name)
-		return len(said) > 0 && strings.HasPrefix(said[0], begins)
-	}, func() string { return strings.Join(said, "\n") })
-	return said[0]
+	var statuses []string
+	s.await(prefix+" of "+name, func() bool {
+		statuses = s.statusHistory(commit, name)
+		return len(statuses) > 0 && strings.HasPrefix(statuses[0], prefix)
+	}, func() string { return strings.Join(statuses, "\n") })
+	return statuses[0]
 }
 
-// await looks until it is so.
-func (s *story) await(what string, so func() bool, seen func() string) {
+// await polls until done returns true. On a timeout, it fails with the output of describe.
+func (s *giteaScenario) await(what string, done func() bool, describe func() string) {
 	s.Helper()
-	limit := time.After(storyLimit)
+	limit := time.After(awaitTimeout)
 	tick := time.NewTicker(50 * time.Millisecond)
 	defer tick.Stop()
-	for !so() {
+	for !done() {
 		select {
 		case <-tick.C:
 		case <-limit:
-			s.Fatalf("there is no %s; there is\n%s", what, seen())
+			s.Fatalf("timed out waiting for %s; got:\n%s", what, describe())
 		}
 	}
 }
 
-// comment is ours on a pull request, if there is one yet; there must not be two.
-func (s *story) comment(number int) string {
+// planComment returns Quorate's plan comment on a pull request, or "" if there is none yet. It fails if there are several.
+func (s *giteaScenario) planComment(number int) string {
 	s.Helper()
 	var all []struct {
 		Body string
 		User struct{ Login string }
 	}
-	s.bob.Do(s, http.MethodGet, fmt.Sprintf("/repos/%s/issues/%d/comments", storyRepository, number), nil, &all)
+	s.bob.Do(s, http.MethodGet, fmt.Sprintf("/repos/%s/issues/%d/comments", giteaRepository, number), nil, &all)
 	var ours []string
 	for _, c := range all {
 		if c.User.Login == "robot" && strings.HasPrefix(c.Body, "<!-- quorate:plan -->") {
@@ -213,46 +213,46 @@ func (s *story) comment(number int) string {
 	return strings.Join(ours, "")
 }
 
-func (s *story) shows(number int, parts ...string) {
+func (s *giteaScenario) awaitComment(number int, parts ...string) {
 	s.Helper()
 	text := ""
 	s.await(fmt.Sprintf("comment with %q", parts), func() bool {
-		text = s.comment(number)
+		text = s.planComment(number)
 		return !slices.ContainsFunc(parts, func(part string) bool { return !strings.Contains(text, part) })
 	}, func() string { return text })
 }
 
 const (
-	storyCluster = "ha.example.com"
-	planOfAll    = "quorate/plan"
-	planOf       = planOfAll + "/" + storyCluster
-	applyOf      = "quorate/apply/" + storyCluster
-	storyNodes   = "nodes.ha.example.com"
+	giteaCluster        = "ha.example.com"
+	overallPlanContext  = "quorate/plan"
+	clusterPlanContext  = overallPlanContext + "/" + giteaCluster
+	clusterApplyContext = "quorate/apply/" + giteaCluster
+	giteaWorkerGroup    = "nodes.ha.example.com"
 )
 
-// maxNodes is how large the workers' group may become, as AWS has it.
-func (s *story) maxNodes(set int32) int32 {
+// workerMaxSize returns the maximum size of the worker group in AWS. If set is positive, it first changes the maximum to that.
+func (s *giteaScenario) workerMaxSize(set int32) int32 {
 	s.Helper()
-	clients := s.life.clients(s, "us-east-1", func(context.Context, string) error { return nil })
+	clients := s.process.clients(s, "us-east-1", func(context.Context, string) error { return nil })
 	if set > 0 {
-		_, err := clients.AutoScaling.UpdateAutoScalingGroup(s.Context(), &autoscaling.UpdateAutoScalingGroupInput{AutoScalingGroupName: aws.String(storyNodes), MaxSize: aws.Int32(set)})
+		_, err := clients.AutoScaling.UpdateAutoScalingGroup(s.Context(), &autoscaling.UpdateAutoScalingGroupInput{AutoScalingGroupName: aws.String(giteaWorkerGroup), MaxSize: aws.Int32(set)})
 		s.must(err)
 		return set
 	}
-	out, err := clients.AutoScaling.DescribeAutoScalingGroups(s.Context(), &autoscaling.DescribeAutoScalingGroupsInput{AutoScalingGroupNames: []string{storyNodes}})
+	out, err := clients.AutoScaling.DescribeAutoScalingGroups(s.Context(), &autoscaling.DescribeAutoScalingGroupsInput{AutoScalingGroupNames: []string{giteaWorkerGroup}})
 	s.must(err)
 	if len(out.AutoScalingGroups) != 1 {
-		s.Fatalf("%d groups", len(out.AutoScalingGroups))
+		s.Fatalf("got %d Auto Scaling groups, want 1", len(out.AutoScalingGroups))
 	}
 	return aws.ToInt32(out.AutoScalingGroups[0].MaxSize)
 }
 
-// clone is a clone as a person has it who looks into the trail.
-func (s *story) clone() audit.Trail {
+// cloneAuditTrail loads the audit trail from a fresh clone, as a user would.
+func (s *giteaScenario) cloneAuditTrail() audit.Trail {
 	s.Helper()
 	dir := filepath.Join(s.TempDir(), "clone")
 	for _, args := range [][]string{
-		{"clone", "--quiet", s.bob.GitURL(storyRepository), dir},
+		{"clone", "--quiet", s.bob.GitURL(giteaRepository), dir},
 		{"-C", dir, "fetch", "--quiet", "origin", "refs/notes/*:refs/notes/*"},
 	} {
 		cmd := exec.CommandContext(s.Context(), "git", args...)
@@ -270,100 +270,99 @@ func (s *story) clone() audit.Trail {
 	return trail
 }
 
-// TestGiteaTellsTheWholeStory goes from the first mistake of a pull request to the audit trail.
+// TestGiteaTellsTheWholeStory covers the whole workflow, from an invalid pull request to the audit trail.
 func TestGiteaTellsTheWholeStory(t *testing.T) {
-	s := newStory(t)
+	s := newGiteaScenario(t)
 
 	// A pull request adds a cluster, with a mistake.
 	head := s.push("add", strings.Replace(small, "  networkCIDR:", "  networkCIDRR:", 1), true)
-	first := s.propose("add")
-	s.until(head, planOfAll, "failure: ")
-	s.shows(first, "fix this before merging", "`ha/cluster.yaml:", "networkCIDRR")
-	if said := s.told(head, planOf); len(said) > 0 {
-		t.Errorf("a cluster that nobody can read has a plan: %q", said)
+	first := s.openPullRequest("add")
+	s.awaitStatus(head, overallPlanContext, "failure: ")
+	s.awaitComment(first, "fix this before merging", "`ha/cluster.yaml:", "networkCIDRR")
+	if statuses := s.statusHistory(head, clusterPlanContext); len(statuses) > 0 {
+		t.Errorf("an invalid manifest has plan statuses %q, want none", statuses)
 	}
 
-	// It is repaired; there is a plan, and the one comment says so.
+	// The mistake is fixed. The existing comment now shows the plan.
 	pushed := time.Now()
 	head = s.push("add", small, false)
-	s.until(head, planOf, "success: in place: ")
+	s.awaitStatus(head, clusterPlanContext, "success: in place: ")
 	t.Logf("push to plan status: %s", time.Since(pushed).Round(time.Millisecond))
-	s.until(head, planOfAll, "success: ")
-	s.shows(first, "### "+storyCluster+": create the cluster", "Commit `"+head[:7])
+	s.awaitStatus(head, overallPlanContext, "success: ")
+	s.awaitComment(first, "### "+giteaCluster+": create the cluster", "Commit `"+head[:7])
 
-	// It is merged and applied, and the status moves.
+	// The pull request is merged and applied. The status goes from pending to success.
 	merged := s.merge(first)
-	s.until(merged, applyOf, "success: ")
-	if said := s.told(merged, applyOf); len(said) < 2 || !slices.ContainsFunc(said, func(one string) bool { return strings.HasPrefix(one, "pending: ") }) {
-		t.Errorf("the status did not move: %q", said)
+	s.awaitStatus(merged, clusterApplyContext, "success: ")
+	if statuses := s.statusHistory(merged, clusterApplyContext); len(statuses) < 2 || !slices.ContainsFunc(statuses, func(status string) bool { return strings.HasPrefix(status, "pending: ") }) {
+		t.Errorf("apply statuses = %q, want pending before success", statuses)
 	}
-	s.await("record of the making", func() bool { return len(s.clone().Records()) > 0 }, func() string { return "no record" })
+	s.await("record of the making", func() bool { return len(s.cloneAuditTrail().Records()) > 0 }, func() string { return "no record" })
 
-	// Somebody changes AWS by hand; it is put back, and on record.
-	s.maxNodes(9)
-	s.await("correction", func() bool { return s.maxNodes(0) == 6 }, func() string { return fmt.Sprint(s.maxNodes(0)) })
+	// A manual change in AWS is corrected and recorded.
+	s.workerMaxSize(9)
+	s.await("correction", func() bool { return s.workerMaxSize(0) == 6 }, func() string { return fmt.Sprint(s.workerMaxSize(0)) })
 	s.await("record of the drift", func() bool {
-		return slices.ContainsFunc(s.clone().Records(), func(r audit.Record) bool { return r.Trigger == string(schedule.Drift) })
+		return slices.ContainsFunc(s.cloneAuditTrail().Records(), func(r audit.Record) bool { return r.Trigger == string(schedule.Drift) })
 	}, func() string { return "none" })
 
-	// A second one replaces instances; as soon as that has begun, a third one is planned.
+	// A second pull request replaces instances. A third one is planned during that rollout.
 	head = s.push("larger", large, true)
-	second := s.propose("larger")
-	s.until(head, planOf, "success: quorum-affecting: ")
-	s.shows(second, "| Risk | quorum-affecting: ", "etcd stays at 2 of 3 members")
-	release := s.sim.hold()
+	second := s.openPullRequest("larger")
+	s.awaitStatus(head, clusterPlanContext, "success: quorum-affecting: ")
+	s.awaitComment(second, "| Risk | quorum-affecting: ", "etcd stays at 2 of 3 members")
+	release := s.sim.blockBoots()
 	defer release()
 	merged = s.merge(second)
 	const inProgress = "us-east-1a taken out, 4 of 6 members up"
-	s.await("roll in progress", func() bool { return s.sim.out() == inProgress }, s.sim.out)
-	s.until(merged, applyOf, "pending: ")
+	s.await("roll in progress", func() bool { return s.sim.describeLosses() == inProgress }, s.sim.describeLosses)
+	s.awaitStatus(merged, clusterApplyContext, "pending: ")
 	head = s.push("wider", strings.Replace(large, "maxSize: 6", "maxSize: 7", 1), true)
-	third := s.propose("wider")
-	s.until(head, planOf, "success: ")
-	s.shows(third, "### "+storyCluster+": ", "| Risk | ", "Commit `"+head[:7])
-	if now := s.sim.out(); now != inProgress {
-		t.Errorf("the roll did not wait for the plan: %s", now)
+	third := s.openPullRequest("wider")
+	s.awaitStatus(head, clusterPlanContext, "success: ")
+	s.awaitComment(third, "### "+giteaCluster+": ", "| Risk | ", "Commit `"+head[:7])
+	if now := s.sim.describeLosses(); now != inProgress {
+		t.Errorf("the rollout advanced while boots were blocked: %s", now)
 	}
-	if said := s.told(merged, applyOf); !strings.HasPrefix(said[0], "pending: ") {
-		t.Errorf("the roll is not told to be in progress: %q", said)
+	if statuses := s.statusHistory(merged, clusterApplyContext); !strings.HasPrefix(statuses[0], "pending: ") {
+		t.Errorf("apply statuses = %q, want the latest to be pending", statuses)
 	}
 	release()
-	s.until(merged, applyOf, "success: ")
-	s.sim.check(t, rolledZones...)
+	s.awaitStatus(merged, clusterApplyContext, "success: ")
+	s.sim.checkLostZones(t, rolledZones...)
 
-	// What happened is on record, and nobody has touched it.
-	trail := s.clone()
+	// The audit trail has the records, and passes verification.
+	trail := s.cloneAuditTrail()
 	for _, f := range trail.Verify() {
 		t.Errorf("audit: %+v", f)
 	}
 	if n := len(trail.Records()); n < 3 {
-		t.Errorf("%d records", n)
+		t.Errorf("got %d audit records, want at least 3", n)
 	}
 }
 
-// BenchmarkGiteaPushToPlanStatus measures from a push to a pull request until its plan stands at the host,
-// with a webhook.
+// BenchmarkGiteaPushToPlanStatus measures the time from a push to a pull request until Gitea shows its plan status, with a
+// webhook.
 func BenchmarkGiteaPushToPlanStatus(b *testing.B) {
-	s := newStory(b)
+	s := newGiteaScenario(b)
 	s.push("add", small, true)
-	s.propose("add")
+	s.openPullRequest("add")
 	n := 0
 	for b.Loop() {
 		n++
 		head := s.push("add", strings.Replace(small, "maxSize: 6", fmt.Sprintf("maxSize: %d", 6+n), 1), false)
-		s.until(head, planOfAll, "success: ")
+		s.awaitStatus(head, overallPlanContext, "success: ")
 	}
 }
 
-// BenchmarkGiteaPushToReconcile measures from a push to the branch until the reconcile for it is said to have begun at the
-// host, with a webhook.
+// BenchmarkGiteaPushToReconcile measures the time from a push to main until Gitea shows the first apply status, with a webhook.
 func BenchmarkGiteaPushToReconcile(b *testing.B) {
-	s := newStory(b)
+	s := newGiteaScenario(b)
 	s.push("main", small, false)
 	n := 0
 	for b.Loop() {
 		n++
 		head := s.push("main", strings.Replace(small, "maxSize: 6", fmt.Sprintf("maxSize: %d", 6+n), 1), false)
-		s.until(head, applyOf, "")
+		s.awaitStatus(head, clusterApplyContext, "")
 	}
 }

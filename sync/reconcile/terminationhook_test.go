@@ -8,8 +8,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
 )
 
-// waits reports whether an instance waits at a hook for its end.
-func (n *scenario) waits(group, instance string) bool {
+// isInTerminatingWait reports whether an instance is waiting for its termination lifecycle hook.
+func (n *scenario) isInTerminatingWait(group, instance string) bool {
 	n.Helper()
 	for _, i := range n.group(group).Instances {
 		if aws.ToString(i.InstanceId) == instance {
@@ -19,25 +19,24 @@ func (n *scenario) waits(group, instance string) bool {
 	return false
 }
 
-// seconds lets a little time pass, and one reconcile after it.
-func (n *scenario) seconds(count int) {
+func (n *scenario) reconcileAfterSeconds(count int) {
 	n.Helper()
 	advance(time.Duration(count) * time.Second)
 	n.reconcile()
 }
 
-// ends makes passes until the control-plane node of a zone waits at its hook for its end.
-func (n *scenario) ends(zone string) (instance string) {
+// awaitTerminatingWait reconciles until the control-plane node of a zone is waiting for its termination lifecycle hook.
+func (n *scenario) awaitTerminatingWait(zone string) (instance string) {
 	n.Helper()
-	instance = n.instanceOf(masterIn(zone))
+	instance = n.instanceOf(controlPlaneGroup(zone))
 	for range 100 {
 		n.reconcile()
 		advance(5 * time.Second)
-		if n.waits(masterIn(zone), instance) {
+		if n.isInTerminatingWait(controlPlaneGroup(zone), instance) {
 			return instance
 		}
 	}
-	n.Fatalf("the control-plane node in %s was not ended", zone)
+	n.Fatalf("the control-plane node in zone %s never reached Terminating:Wait", zone)
 	return ""
 }
 
@@ -45,19 +44,19 @@ func TestAnInstanceThatWasDrainedDoesNotWaitToBeDrained(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
-		n.commits(large, "large")
-		instance := n.ends("a")
-		n.seconds(5)
-		n.seconds(5)
-		if n.waits(masterIn("a"), instance) {
-			t.Error("it holds its volumes although nothing is left to drain")
+		n.commitManifest(large, "large")
+		instance := n.awaitTerminatingWait("a")
+		n.reconcileAfterSeconds(5)
+		n.reconcileAfterSeconds(5)
+		if n.isInTerminatingWait(controlPlaneGroup("a"), instance) {
+			t.Error("the drained instance is still in Terminating:Wait, which keeps its volumes attached")
 		}
-		n.until("the roll is done", time.Hour, n.well)
-		n.sim.check(t, rolledZones...)
+		n.until("the roll is done", time.Hour, n.isConverged)
+		n.sim.checkLostZones(t, rolledZones...)
 	})
 }
 
-// The node termination handler drains it, and answers the hook.
+// The node termination handler drains the instance, and completes the lifecycle action.
 func TestAnInstanceThatOthersEndedIsLeftToItsDrainer(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
@@ -67,36 +66,36 @@ func TestAnInstanceThatOthersEndedIsLeftToItsDrainer(t *testing.T) {
 			InstanceId: &instance, ShouldDecrementDesiredCapacity: aws.Bool(false),
 		})
 		n.must(err)
-		n.commits(whole, "large")
+		n.commitManifest(allGroupsLarge, "large")
 		for range 20 {
-			n.seconds(10)
+			n.reconcileAfterSeconds(10)
 		}
-		if !n.waits(workers, instance) {
-			t.Error("its hook was answered before it was drained")
+		if !n.isInTerminatingWait(workers, instance) {
+			t.Error("the lifecycle action was completed before the instance was drained")
 		}
 	})
 }
 
-// A member on an instance that waits for its end may be the one that keeps the majority.
+// The member on an instance in Terminating:Wait may be needed for quorum.
 func TestAnInstanceThatWasDrainedWaitsOnIfAnotherMemberIsLost(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
-		n.commits(large, "large")
-		instance := n.ends("a")
+		n.commitManifest(large, "large")
+		instance := n.awaitTerminatingWait("a")
 		n.sim.mu.Lock()
-		lost := n.sim.up["main/c"]
-		delete(n.sim.up, "main/c")
+		lost := n.sim.membersUp["main/c"]
+		delete(n.sim.membersUp, "main/c")
 		n.sim.mu.Unlock()
 		for range 10 {
-			n.seconds(10)
+			n.reconcileAfterSeconds(10)
 		}
-		if !n.waits(masterIn("a"), instance) {
-			t.Error("its hook was answered while the member of another zone was lost")
+		if !n.isInTerminatingWait(controlPlaneGroup("a"), instance) {
+			t.Error("the lifecycle action was completed while the member of another zone was down")
 		}
 		n.sim.mu.Lock()
-		n.sim.up["main/c"] = lost
+		n.sim.membersUp["main/c"] = lost
 		n.sim.mu.Unlock()
-		n.until("the roll is done", time.Hour, n.well)
+		n.until("the roll is done", time.Hour, n.isConverged)
 	})
 }

@@ -21,7 +21,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// newBareSim creates a region whose instances run nothing: enough to make and unmake what a manifest asks for.
+// newBareSim creates a region whose instances run no software. That is enough to create and delete a cluster's resources.
 func newBareSim(t *testing.T, region string) *sim {
 	t.Helper()
 	g := new(sim)
@@ -29,29 +29,29 @@ func newBareSim(t *testing.T, region string) *sim {
 	return g
 }
 
-// patience is how many reconciles, ten minutes apart, a bare region may take.
-const patience = 40
+// maxReconciles limits the reconciles of [serviceProcess.reconcileUntil].
+const maxReconciles = 40
 
-// until makes passes until one is as asked.
-func (l *life) until(t *testing.T, g *sim, c desired.Cluster, enough func(reconcile.Result) bool) reconcile.Result {
+// reconcileUntil reconciles every ten minutes until done returns true, and returns that result.
+func (proc *serviceProcess) reconcileUntil(t *testing.T, g *sim, c desired.Cluster, done func(reconcile.Result) bool) reconcile.Result {
 	t.Helper()
 	var result reconcile.Result
-	for range patience {
-		result = l.reconcile(t, g, c, "c0ffee")
+	for range maxReconciles {
+		result = proc.reconcile(t, g, c, "c0ffee")
 		if result.Err != nil || result.Report.State() == apply.Failed {
-			t.Fatalf("pass: %v: %s", result.Err, result.Report.Reason())
+			t.Fatalf("reconcile failed: %v: %s", result.Err, result.Report.Reason())
 		}
-		if enough(result) {
+		if done(result) {
 			return result
 		}
 		advance(10 * time.Minute)
 	}
-	t.Fatalf("after %d passes: %s", patience, result.Status.SyncReason().String())
+	t.Fatalf("not done after %d reconciles: %s", maxReconciles, result.Status.SyncReason().String())
 	return result
 }
 
-func made(r reconcile.Result) bool { return r.Planned.Plan.Empty() }
-func gone(r reconcile.Result) bool { return r.Planned.IsDeleted() }
+func isCreated(r reconcile.Result) bool { return r.Planned.Plan.Empty() }
+func isDeleted(r reconcile.Result) bool { return r.Planned.IsDeleted() }
 
 var (
 	networkCIDR = regexp.MustCompile(`networkCIDR: (\S+)`)
@@ -59,18 +59,19 @@ var (
 	subnetIDs   = regexp.MustCompile(`\bsubnet-[0-9a-f]+\b`)
 )
 
-// given makes what the manifests of the topologies give by id, and puts the real ids in.
-func given(t *testing.T, g *sim, region, manifest string) string {
+// createSharedResources creates the existing resources that a manifest refers to by ID. It returns the manifest with their real
+// IDs.
+func createSharedResources(t *testing.T, g *sim, region, manifest string) string {
 	t.Helper()
 	o := operatorIn(t, g, region)
 	g.region.AddBucket("logs.example.com")
 	var swap []string
 	if strings.Contains(manifest, "vpc-12345678") {
-		vpc := o.vpc(networkCIDR.FindStringSubmatch(manifest)[1], topology.Tags{topology.TagName: "platform"})
-		o.gateway(vpc)
+		vpc := o.createVPC(networkCIDR.FindStringSubmatch(manifest)[1], topology.Tags{topology.TagName: "platform"})
+		o.createInternetGateway(vpc)
 		swap = append(swap, "vpc-12345678", vpc)
 		for i, id := range slices.Compact(subnetIDs.FindAllString(manifest, -1)) {
-			swap = append(swap, id, o.subnet(vpc, region+"a", subnetCIDRs.FindAllStringSubmatch(manifest, -1)[i][1], nil))
+			swap = append(swap, id, o.createSubnet(vpc, region+"a", subnetCIDRs.FindAllStringSubmatch(manifest, -1)[i][1], nil))
 		}
 	}
 	for _, id := range []string{"eipalloc-0123456789abcdef0", "eipalloc-0123456789abcdef1", "eipalloc-1"} {
@@ -87,24 +88,24 @@ func given(t *testing.T, g *sim, region, manifest string) string {
 	}
 	image := aws.ToString(out.Images[0].ImageId)
 	swap = append(swap, "ami-0123456789abcdef0", image, "ami-1", image)
-	// What must be there before the cluster's own network cannot be in it, and the
-	// region knows no transit gateways.
+	// Drop the references to resources that cannot exist before the cluster's VPC does, and to transit gateways, which the region
+	// does not simulate.
 	swap = append(swap, "[sg-0123456789abcdef0]", "[]", "[{loadBalancerName: web}, {loadBalancerName: api}]", "[]", "egress: tgw-1", "egress: External")
 	return strings.NewReplacer(swap...).Replace(manifest)
 }
 
-// topologies are the manifests of all cases in the repository, by name.
+// topologies returns all test and example manifests in the repository, by name.
 func topologies(t *testing.T) map[string]string {
 	t.Helper()
 	manifests := map[string]string{}
 	patterns := []string{"../../desired/testdata/clusters/*.yaml", "../../examples/*/*.yaml"}
-	if more := os.Getenv("QUORATE_MANIFESTS"); more != "" { // a folder of somebody's own, a cluster in each folder below
+	if more := os.Getenv("QUORATE_MANIFESTS"); more != "" { // a folder of additional manifests, with one subfolder per cluster
 		patterns = append(patterns, filepath.Join(more, "*", "cluster.yaml"))
 	}
 	for _, pattern := range patterns {
 		files, err := filepath.Glob(pattern)
 		if err != nil || len(files) == 0 {
-			t.Fatalf("%s: %v", pattern, err)
+			t.Fatalf("no manifests match %s: %v", pattern, err)
 		}
 		for _, file := range files {
 			data, err := os.ReadFile(file)
@@ -116,7 +117,7 @@ func topologies(t *testing.T) map[string]string {
 	}
 	cases, err := filepath.Glob("../../desired/testdata/topology/*.txtar")
 	if err != nil || len(cases) == 0 {
-		t.Fatal("there are no cases")
+		t.Fatal("found no cases in desired/testdata/topology")
 	}
 	for _, file := range cases {
 		archive, err := txtar.ParseFile(file)
@@ -132,8 +133,8 @@ func topologies(t *testing.T) map[string]string {
 	return manifests
 }
 
-// TestAfterItsEndTheAccountIsAsBeforeTheClusterButForSnapshots makes and deletes every
-// topology of the repository. What is shared is untouched, but for the tags of subnets, which kops leaves there, too.
+// TestAfterItsEndTheAccountIsAsBeforeTheClusterButForSnapshots creates and deletes every topology in the repository. Shared
+// resources must be unchanged, except for subnet tags, which kops also leaves behind.
 func TestAfterItsEndTheAccountIsAsBeforeTheClusterButForSnapshots(t *testing.T) {
 	for name, manifest := range topologies(t) {
 		t.Run(name, func(t *testing.T) {
@@ -141,13 +142,13 @@ func TestAfterItsEndTheAccountIsAsBeforeTheClusterButForSnapshots(t *testing.T) 
 			simulate(t, func(t *testing.T) {
 				region := clusterOf(t, manifest).Region
 				g := newBareSim(t, region)
-				c := clusterOf(t, given(t, g, region, manifest))
+				c := clusterOf(t, createSharedResources(t, g, region, manifest))
 				before := g.region.Inventory()
 
-				l := &life{region: g.region}
-				l.until(t, g, c, made)
+				proc := &serviceProcess{region: g.region}
+				proc.reconcileUntil(t, g, c, isCreated)
 				c.Policy.Deletion = true
-				l.until(t, g, c, gone)
+				proc.reconcileUntil(t, g, c, isDeleted)
 
 				var after []awssim.Item
 				snapshots := map[string]bool{}
@@ -162,7 +163,7 @@ func TestAfterItsEndTheAccountIsAsBeforeTheClusterButForSnapshots(t *testing.T) 
 					}
 				}
 				if d := cmp.Diff(before, after); d != "" {
-					t.Errorf("the account (-before +after):\n%s", d)
+					t.Errorf("inventory (-before +after):\n%s", d)
 				}
 				for _, v := range topology.Of[topology.Volume](c.Topology) {
 					if !snapshots[v.Name] {

@@ -22,28 +22,28 @@ func notApproved(context.Context, promotion.Request) promotion.Decision {
 	return promotion.Decision{Verdict: rules.Verdict{Answer: rules.Wait, Reason: condition.Of(condition.Paused, "why", "not approved")}}
 }
 
-// proposes commits manifests that the rules block.
-func (n *scenario) proposes(manifest string) {
-	n.commits(manifest, "unapproved")
+// commitUnapproved commits a manifest that the rules block.
+func (n *scenario) commitUnapproved(manifest string) {
+	n.commitManifest(manifest, "unapproved")
 	n.unapproved = true
 }
 
-// comesToRest reconciles for as long as the service would.
-func (n *scenario) comesToRest(limit time.Duration) {
+// awaitNothingInFlight reconciles until no operation is in flight, as the service would.
+func (n *scenario) awaitNothingInFlight(limit time.Duration) {
 	n.Helper()
 	n.until("nothing is in progress", limit, func() bool { return !n.last.Status.Operation.InFlight })
 }
 
-func (n *scenario) untilTheFirstInstanceHasEnded() {
+func (n *scenario) awaitFirstTermination() {
 	n.Helper()
-	first := n.instanceOf(masterIn("a"))
+	first := n.instanceOf(controlPlaneGroup("a"))
 	n.until("the first instance has ended", time.Hour, func() bool {
-		return len(n.group(masterIn("a")).Instances) == 0 || n.instanceOf(masterIn("a")) != first
+		return len(n.group(controlPlaneGroup("a")).Instances) == 0 || n.instanceOf(controlPlaneGroup("a")) != first
 	})
 }
 
-func (n *scenario) cordoned() (count int) {
-	n.sim.change(func() { count = len(n.sim.draining) })
+func (n *scenario) countCordoned() (count int) {
+	n.sim.withLock(func() { count = len(n.sim.draining) })
 	return count
 }
 
@@ -59,17 +59,17 @@ func TestAnUnapprovedCommitDoesNotLeaveAZoneOutOfService(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
-		instance := n.instanceOf(masterIn("a"))
-		n.sim.change(func() { n.sim.budget = true })
+		instance := n.instanceOf(controlPlaneGroup("a"))
+		n.sim.withLock(func() { n.sim.blocksDrains = true })
 		for _, deletion := range []bool{false, true} {
-			n.commits(newer, "newer")
+			n.commitManifest(newerImage, "newer")
 			n.unapproved = false
-			n.until("the first node is drained", 10*time.Minute, func() bool { return n.cordoned() > 0 })
-			n.proposes(newest)
+			n.until("the first node is drained", 10*time.Minute, func() bool { return n.countCordoned() > 0 })
+			n.commitUnapproved(newestImage)
 			n.want.Policy.Deletion = deletion
-			n.comesToRest(10 * time.Minute)
-			if states := n.targets(instance); !slices.Equal(states, []string{"healthy"}) || n.cordoned() > 0 || n.tagsOf(instance)[topology.TagLeaving] != "" {
-				t.Errorf("deletion %t: its targets are %v, and %d nodes are cordoned", deletion, states, n.cordoned())
+			n.awaitNothingInFlight(10 * time.Minute)
+			if states := n.targetStates(instance); !slices.Equal(states, []string{"healthy"}) || n.countCordoned() > 0 || n.tagsOf(instance)[topology.TagLeaving] != "" {
+				t.Errorf("deletion %t: target states = %v and %d nodes are cordoned, want [healthy], 0 and no leaving tag", deletion, states, n.countCordoned())
 			}
 			n.wantVersions("2 [1]", "1 [1]", "1 [1]", "1 [1 1 1]")
 		}
@@ -80,23 +80,23 @@ func TestAnUnapprovedCommitNeitherDelaysNorLiftsAHalt(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
-		n.sim.region.SetBoots(notVersion(2))
-		n.commits(withAnnotation(newer, "ha.example.com", "ready-within: 8m"), "newer")
-		n.untilTheFirstInstanceHasEnded()
-		fix := withAnnotation(newest, "ha.example.com", "ready-within: 100h")
-		n.proposes(fix)
-		n.comesToRest(30 * time.Minute)
+		n.sim.region.SetBoots(failBootsOfVersion(2))
+		n.commitManifest(withAnnotation(newerImage, "ha.example.com", "ready-within: 8m"), "newer")
+		n.awaitFirstTermination()
+		fix := withAnnotation(newestImage, "ha.example.com", "ready-within: 100h")
+		n.commitUnapproved(fix)
+		n.awaitNothingInFlight(30 * time.Minute)
 		n.wantVersions("1 [1]", "1 [1]", "1 [1]", "1 [1 1 1]")
-		n.wantHeard("did not recover within 8 min")
-		if n.reconciles(2); !strings.Contains(n.last.Status.SyncReason().String(), "not approved; halted") || n.idle() || !n.last.Report.Halted {
-			t.Errorf("idle: %t, halted: %t; %s", n.idle(), n.last.Report.Halted, n.last.Status.SyncReason().String())
+		n.wantReported("did not recover within 8 min")
+		if n.reconcileForMinutes(2); !strings.Contains(n.last.Status.SyncReason().String(), "not approved; halted") || n.isIdle() || !n.last.Report.Halted {
+			t.Errorf("want a halted rollout that waits for approval, got idle: %t, halted: %t; %s", n.isIdle(), n.last.Report.Halted, n.last.Status.SyncReason().String())
 		}
 
-		// The approval lifts the halt for good: a window that closes does not revive it.
+		// The approval lifts the halt permanently. It does not return when the plan is blocked again, as when a window closes.
 		n.unapproved = false
-		n.untilTheFirstInstanceHasEnded()
+		n.awaitFirstTermination()
 		n.unapproved = true
-		n.comesToRest(30 * time.Minute)
+		n.awaitNothingInFlight(30 * time.Minute)
 		n.wantVersions("3 [3]", "1 [1]", "1 [1]", "1 [1 1 1]")
 		n.wantQuorum()
 	})
@@ -112,10 +112,10 @@ func TestATemplateThatLaunchesNothingStepsBackAfterARefusedCommit(t *testing.T) 
 			}
 			return awssim.Launches
 		})
-		n.commits(newer, "newer")
-		n.untilTheFirstInstanceHasEnded()
-		n.commits(onSpot(newer, "Node"), "refused")
-		n.comesToRest(time.Hour)
+		n.commitManifest(newerImage, "newer")
+		n.awaitFirstTermination()
+		n.commitManifest(onSpot(newerImage, "Node"), "refused")
+		n.awaitNothingInFlight(time.Hour)
 		n.wantVersions("1 [1]", "1 [1]", "1 [1]", "1 [1 1 1]")
 	})
 }
@@ -124,10 +124,10 @@ func TestACommitThatMayNotProceedForcesNoDrainAndLeavesNoWorkerCordoned(t *testi
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, sixWorkers)
-		n.sim.change(func() { n.sim.budget = true })
+		n.sim.withLock(func() { n.sim.blocksDrains = true })
 		for _, c := range []struct {
 			name, manifest string
-			goesOn         bool
+			continues      bool
 		}{
 			{"a forced drain", withAnnotation(twoWorkers, "nodes", "drain-force-after: 5m"), true},
 			{"unmanaged pods", withAnnotation(twoWorkers, "nodes", `drain-unmanaged: "true"`), true},
@@ -135,13 +135,13 @@ func TestACommitThatMayNotProceedForcesNoDrainAndLeavesNoWorkerCordoned(t *testi
 			{"another size", strings.Replace(sixWorkers, sixNodes, "minSize: 0\n  maxSize: 1\n", 1), false},
 			{"a refused change", onSpot(twoWorkers, "Node"), false},
 		} {
-			n.commits(twoWorkers, "fewer")
+			n.commitManifest(twoWorkers, "fewer")
 			n.unapproved = false
-			n.until("a worker is drained", 10*time.Minute, func() bool { return n.cordoned() > 0 })
-			n.proposes(c.manifest)
-			n.reconciles(2)
-			if attached, _ := n.running(); attached != 6 || !c.goesOn && n.cordoned() > 0 {
-				t.Errorf("%s: %d workers run, %d are cordoned", c.name, attached, n.cordoned())
+			n.until("a worker is drained", 10*time.Minute, func() bool { return n.countCordoned() > 0 })
+			n.commitUnapproved(c.manifest)
+			n.reconcileForMinutes(2)
+			if attached, _ := n.countWorkers(); attached != 6 || !c.continues && n.countCordoned() > 0 {
+				t.Errorf("%s: got %d workers, %d of them cordoned; want 6, and none cordoned unless the drain continues", c.name, attached, n.countCordoned())
 			}
 		}
 	})
@@ -152,16 +152,16 @@ func TestAWarmPoolIsNotRenewedWhileTheClusterIsPaused(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		warm := withWorkerSpec(small, "warmPool: {minSize: 1}")
 		n := newScenario(t, warm)
-		n.reconciles(3)
-		n.commits(withAnnotation(warm, "nodes", `roll-at: "`+time.Now().Format(time.RFC3339)+`"`), "roll")
+		n.reconcileForMinutes(3)
+		n.commitManifest(withAnnotation(warm, "nodes", `roll-at: "`+time.Now().Format(time.RFC3339)+`"`), "roll")
 		n.want.Policy.Paused = "it is Friday"
-		before := n.changes()
-		if n.reconciles(1); n.changes() > before {
-			t.Errorf("%d calls changed AWS", n.changes()-before)
+		before := n.countMutations()
+		if n.reconcileForMinutes(1); n.countMutations() > before {
+			t.Errorf("got %d mutating calls while paused, want 0", n.countMutations()-before)
 		}
 		n.want.Policy.Paused = ""
-		n.reconciles(1)
-		n.wantHeard("warm pool")
+		n.reconcileForMinutes(1)
+		n.wantReported("warm pool")
 	})
 }
 
@@ -169,17 +169,17 @@ func TestAnUnapprovedCommitThatBeganNothingDoesNotWaitForEtcd(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
-		n.cutOff("a", "b", "c")
-		n.proposes(newer)
-		n.comesToRest(3 * time.Minute)
+		n.setUnreachableZones("a", "b", "c")
+		n.commitUnapproved(newerImage)
+		n.awaitNothingInFlight(3 * time.Minute)
 	})
 }
 
-// recording is a scenario whose service keeps a record beside the state store.
-func recording(t *testing.T, manifest string) *scenario {
+// newRecordedScenario returns a scenario after one more reconcile, so that the service has saved its record of the cluster.
+func newRecordedScenario(t *testing.T, manifest string) *scenario {
 	t.Helper()
 	n := newScenario(t, manifest)
-	n.reconciles(1)
+	n.reconcileForMinutes(1)
 	return n
 }
 
@@ -189,21 +189,21 @@ func TestARepairCausesDowntimeOnlyIfTheApprovedAndTheNewestCommitAllowIt(t *test
 		approved, proposed string
 		replaced           bool
 	}{
-		"only the newest":   {small, whereDowntimeIsAllowed(large), false},
-		"an empty plan":     {small, whereDowntimeIsAllowed(small), false},
-		"only the approved": {whereDowntimeIsAllowed(small), large, false},
-		"both":              {whereDowntimeIsAllowed(small), whereDowntimeIsAllowed(large), true},
+		"only the newest":   {small, withAllowDowntime(large), false},
+		"an empty plan":     {small, withAllowDowntime(small), false},
+		"only the approved": {withAllowDowntime(small), large, false},
+		"both":              {withAllowDowntime(small), withAllowDowntime(large), true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			simulate(t, func(t *testing.T) {
-				n := recording(t, single(c.approved))
-				n.proposes(single(c.proposed))
-				instance := n.instanceOf(masterIn("a"))
+				n := newRecordedScenario(t, withSingleControlPlaneNode(c.approved))
+				n.commitUnapproved(withSingleControlPlaneNode(c.proposed))
+				instance := n.instanceOf(controlPlaneGroup("a"))
 				n.sim.region.KillInstance(instance)
-				n.reconciles(30)
+				n.reconcileForMinutes(30)
 				if replaced := n.tagsOf(instance)[topology.TagLeaving] != ""; replaced != c.replaced {
-					t.Errorf("replaced: %t; %s", replaced, strings.Join(n.said, "\n"))
+					t.Errorf("replaced = %t, want the opposite; reported reasons:\n%s", replaced, strings.Join(n.reasons, "\n"))
 				}
 			})
 		})
@@ -213,14 +213,14 @@ func TestARepairCausesDowntimeOnlyIfTheApprovedAndTheNewestCommitAllowIt(t *test
 func TestAnUnapprovedCommitDoesNotEndWorkersThatAreLeftToTheirOwner(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
-		n := recording(t, small)
+		n := newRecordedScenario(t, small)
 		bigger := withWorkerSpec(small, "rootVolumeSize: 200")
-		n.commits(withWorkerSpec(bigger, "rollingUpdate: {drainAndTerminate: false, maxSurge: 3}"), "surge")
-		n.until("all are detached", time.Hour, func() bool { _, detached := n.running(); return detached == 3 })
-		n.proposes(bigger)
-		n.reconciles(5)
-		if _, detached := n.running(); detached != 3 {
-			t.Errorf("%d of 3 detached workers run", detached)
+		n.commitManifest(withWorkerSpec(bigger, "rollingUpdate: {drainAndTerminate: false, maxSurge: 3}"), "surge")
+		n.until("all are detached", time.Hour, func() bool { _, detached := n.countWorkers(); return detached == 3 })
+		n.commitUnapproved(bigger)
+		n.reconcileForMinutes(5)
+		if _, detached := n.countWorkers(); detached != 3 {
+			t.Errorf("%d detached workers are running, want 3", detached)
 		}
 	})
 }
@@ -230,13 +230,13 @@ func TestAnUnapprovedCommitLeavesNoDetachedWorkerCordoned(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		surging := strings.Replace(small, "minSize: 3\n", "minSize: 1\n", 1)
 		n := newScenario(t, surging)
-		n.sim.change(func() { n.sim.budget = true })
-		n.commits(withWorkerSpec(surging, "rootVolumeSize: 200"), "bigger")
-		n.until("the worker is drained", time.Hour, func() bool { return n.cordoned() > 0 })
-		n.proposes(withWorkerSpec(surging, "rootVolumeSize: 300"))
-		n.reconciles(2)
-		if _, detached := n.running(); detached != 1 || n.cordoned() > 0 {
-			t.Errorf("%d workers are detached, %d are cordoned", detached, n.cordoned())
+		n.sim.withLock(func() { n.sim.blocksDrains = true })
+		n.commitManifest(withWorkerSpec(surging, "rootVolumeSize: 200"), "bigger")
+		n.until("the worker is drained", time.Hour, func() bool { return n.countCordoned() > 0 })
+		n.commitUnapproved(withWorkerSpec(surging, "rootVolumeSize: 300"))
+		n.reconcileForMinutes(2)
+		if _, detached := n.countWorkers(); detached != 1 || n.countCordoned() > 0 {
+			t.Errorf("%d workers are detached and %d are cordoned, want 1 and 0", detached, n.countCordoned())
 		}
 	})
 }
@@ -244,13 +244,13 @@ func TestAnUnapprovedCommitLeavesNoDetachedWorkerCordoned(t *testing.T) {
 func TestAPausedCommitDoesNotCountAsBegun(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
-		n := newWatch(t, small)
-		n.commits(large, "paused")
+		n := newDriftScenario(t, small)
+		n.commitManifest(large, "paused")
 		n.want.Policy.Paused = "it is Friday"
-		n.reconciles(1)
-		n.commits(small, "reverted")
-		if n.reconciles(1); !n.known() {
-			t.Error("drift would be taken for a part of the revert")
+		n.reconcileForMinutes(1)
+		n.commitManifest(small, "reverted")
+		if n.reconcileForMinutes(1); !n.wasApplied() {
+			t.Error("the cluster does not count as applied after the revert, so drift would be mistaken for part of the revert")
 		}
 	})
 }
@@ -259,27 +259,27 @@ func TestAnUnapprovedCommitDoesNotMakeQuorateForgetAVolume(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		for _, deletion := range []bool{true, false} {
-			n := recording(t, small)
-			instance := n.instanceOf(masterIn("a"))
+			n := newRecordedScenario(t, small)
+			instance := n.instanceOf(controlPlaneGroup("a"))
 			volume := n.volumesOf(instance)[0]
-			n.suspend(masterIn("a"), "Launch")
+			n.suspend(controlPlaneGroup("a"), "Launch")
 			n.terminate(instance)
 			for range 5 {
-				n.minute()
+				n.advanceMinute()
 			}
 			_, err := n.EC2.DeleteVolume(t.Context(), &ec2.DeleteVolumeInput{VolumeId: &volume})
 			n.must(err)
-			n.proposes(small)
+			n.commitUnapproved(small)
 			if n.want.Policy.Deletion = deletion; !deletion {
 				n.want.Policy.Confirm = []string{n.awaitRequest(confirm.GiveUpLost)}
 			}
-			if n.reconciles(1); !n.last.Status.Reconcile.Gated {
-				t.Errorf("deletion %t: %s", deletion, n.last.Status.SyncReason().String())
+			if n.reconcileForMinutes(1); !n.last.Status.Reconcile.Gated {
+				t.Errorf("deletion %t: want the plan gated, got: %s", deletion, n.last.Status.SyncReason().String())
 			}
-			n.commits(small, "reverted")
+			n.commitManifest(small, "reverted")
 			n.unapproved = false
-			if n.reconciles(1); n.last.Status.SyncReason().Code != condition.EtcdVolumeLost {
-				t.Errorf("deletion %t: after the revert: %s", deletion, n.last.Status.SyncReason().String())
+			if n.reconcileForMinutes(1); n.last.Status.SyncReason().Code != condition.EtcdVolumeLost {
+				t.Errorf("deletion %t: want EtcdVolumeLost after the revert, got: %s", deletion, n.last.Status.SyncReason().String())
 			}
 		}
 	})
@@ -289,14 +289,14 @@ func TestSettingsThatAllowMoreNeedTheApprovalOfARoll(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		cautious := withAnnotation(small, "nodes", "drain-force-after: 2h")
-		n := recording(t, cautious)
+		n := newRecordedScenario(t, cautious)
 		forWorkers := func(annotation string) string { return withAnnotation(small, "nodes", annotation) }
 		forAll := func(annotation string) string { return withAnnotation(cautious, "ha.example.com", annotation) }
 		for name, c := range map[string]struct {
 			manifest string
 			risk     diff.Risk
 		}{
-			"downtime":              {whereDowntimeIsAllowed(cautious), diff.RiskQuorum},
+			"downtime":              {withAllowDowntime(cautious), diff.RiskQuorum},
 			"an older snapshot":     {forAll("snapshot-max-age: 24h"), diff.RiskQuorum},
 			"less time to recover":  {forAll("ready-within: 5m"), diff.RiskQuorum},
 			"a roll to come":        {forAll(`roll-at: "2030-01-01T00:00:00Z"`), diff.RiskQuorum},
@@ -308,18 +308,18 @@ func TestSettingsThatAllowMoreNeedTheApprovalOfARoll(t *testing.T) {
 			"no force":              {small, diff.RiskNothing},
 			"a newer snapshot":      {forAll("snapshot-max-age: 10m"), diff.RiskNothing},
 		} {
-			n.commits(cautious, "approved")
+			n.commitManifest(cautious, "approved")
 			n.unapproved = false
-			n.reconciles(1)
-			n.proposes(c.manifest)
-			n.reconciles(2)
+			n.reconcileForMinutes(1)
+			n.commitUnapproved(c.manifest)
+			n.reconcileForMinutes(2)
 			blocked := c.risk > diff.RiskNothing
 			if r := n.last; r.Planned.Plan.Risk() != c.risk || r.Status.Reconcile.Gated != blocked || r.Status.Converged == blocked || r.Status.Operation.InFlight {
-				t.Errorf("%s: the risk is %s, converged %t: %s", name, r.Planned.Plan.Risk(), r.Status.Converged, r.Status.SyncReason().String())
+				t.Errorf("%s: want the expected risk, gated only if there is one; got risk %s, converged %t: %s", name, r.Planned.Plan.Risk(), r.Status.Converged, r.Status.SyncReason().String())
 			}
 			n.unapproved = false
-			if n.reconciles(2); !n.well() || n.last.Planned.Plan.Risk() != diff.RiskNothing {
-				t.Errorf("%s: after the approval the risk is %s: %s", name, n.last.Planned.Plan.Risk(), n.last.Status.SyncReason().String())
+			if n.reconcileForMinutes(2); !n.isConverged() || n.last.Planned.Plan.Risk() != diff.RiskNothing {
+				t.Errorf("%s: want a converged cluster after the approval, got risk %s: %s", name, n.last.Planned.Plan.Risk(), n.last.Status.SyncReason().String())
 			}
 		}
 	})
@@ -328,12 +328,12 @@ func TestSettingsThatAllowMoreNeedTheApprovalOfARoll(t *testing.T) {
 func TestANodeIsRepairedWhileADeletionWaitsForApproval(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
-		n := recording(t, small)
-		n.proposes(small)
+		n := newRecordedScenario(t, small)
+		n.commitUnapproved(small)
 		n.want.Policy.Deletion = true
-		n.sim.region.KillInstance(n.instanceOf(masterIn("b")))
-		n.until("its successor is up", time.Hour, func() bool { return strings.HasSuffix(n.sim.out(), "6 of 6 members up") })
-		n.comesToRest(10 * time.Minute)
-		n.sim.check(t, "us-east-1b")
+		n.sim.region.KillInstance(n.instanceOf(controlPlaneGroup("b")))
+		n.until("its successor is up", time.Hour, func() bool { return strings.HasSuffix(n.sim.describeLosses(), "6 of 6 members up") })
+		n.awaitNothingInFlight(10 * time.Minute)
+		n.sim.checkLostZones(t, "us-east-1b")
 	})
 }

@@ -14,40 +14,40 @@ import (
 	"github.com/quorate/quorate/condition"
 )
 
-// With maxSize put back, Auto Scaling would end the oldest instance of each group: all members of etcd at once.
+// If maxSize were restored, Auto Scaling would terminate the oldest instance of each group, and so all etcd members at once.
 func TestControlPlaneGroupsThatAUserScaledUpAreLeftToTheOperator(t *testing.T) {
 	t.Parallel()
-	for story, minutes := range map[string]int{"the second instances run": 5, "they are yet to be launched": 0} {
-		t.Run(story, func(t *testing.T) {
+	for name, minutes := range map[string]int{"the second instances run": 5, "they are yet to be launched": 0} {
+		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			simulate(t, func(t *testing.T) {
 				n := newScenario(t, small)
 				first := map[string]string{}
 				for _, zone := range []string{"a", "b", "c"} {
-					group := masterIn(zone)
+					group := controlPlaneGroup(zone)
 					first[group] = n.instanceOf(group)
 					n.scale(group, 2)
 				}
 				for range minutes {
-					n.minute()
+					n.advanceMinute()
 				}
-				if n.reconciles(30); n.last.Status.SyncReason().Code != condition.ControlPlaneScaled {
-					t.Errorf("the operator is told: %s", n.last.Status.SyncReason().String())
+				if n.reconcileForMinutes(30); n.last.Status.SyncReason().Code != condition.ControlPlaneScaled {
+					t.Errorf("want code ControlPlaneScaled, got: %s", n.last.Status.SyncReason().String())
 				}
 
-				for group, stays := range first {
+				for group, original := range first {
 					for _, i := range n.group(group).Instances {
-						if *i.InstanceId != stays {
-							n.did(n.AutoScaling.TerminateInstanceInAutoScalingGroup(t.Context(), &autoscaling.TerminateInstanceInAutoScalingGroupInput{
+						if *i.InstanceId != original {
+							n.mustCall(n.AutoScaling.TerminateInstanceInAutoScalingGroup(t.Context(), &autoscaling.TerminateInstanceInAutoScalingGroupInput{
 								InstanceId: i.InstanceId, ShouldDecrementDesiredCapacity: new(true),
 							}))
 						}
 					}
 				}
-				n.until("the groups are as their manifests say", time.Hour, n.well)
-				for group, stays := range first {
-					if now := n.instanceOf(group); now != stays {
-						t.Errorf("%s has %s in place of %s", group, now, stays)
+				n.until("the groups are as their manifests say", time.Hour, n.isConverged)
+				for group, original := range first {
+					if now := n.instanceOf(group); now != original {
+						t.Errorf("instance of %s = %s, want the original %s", group, now, original)
 					}
 				}
 				n.wantQuorum()
@@ -58,43 +58,43 @@ func TestControlPlaneGroupsThatAUserScaledUpAreLeftToTheOperator(t *testing.T) {
 
 func TestProcessesAreNotResumedIfAWSWouldEndControlPlaneNodes(t *testing.T) {
 	t.Parallel()
-	for story, happens := range map[string]func(n *scenario, group string){
+	for name, setUp := range map[string]func(n *scenario, group string){
 		"Auto Scaling finds them unhealthy": func(n *scenario, group string) {
 			n.suspend(group, "ReplaceUnhealthy")
-			n.did(n.AutoScaling.SetInstanceHealth(n.Context(), &autoscaling.SetInstanceHealthInput{
+			n.mustCall(n.AutoScaling.SetInstanceHealth(n.Context(), &autoscaling.SetInstanceHealthInput{
 				InstanceId: new(n.instanceOf(group)), HealthStatus: new("Unhealthy"), ShouldRespectGracePeriod: new(false),
 			}))
 		},
 		"the groups were scaled up and down again": func(n *scenario, group string) {
 			n.scale(group, 2)
-			n.minute()
+			n.advanceMinute()
 			n.suspend(group, "Terminate")
 			n.scale(group, 1)
 		},
 	} {
-		t.Run(story, func(t *testing.T) {
+		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			simulate(t, func(t *testing.T) {
 				n := newScenario(t, small)
 				for _, zone := range []string{"a", "b", "c"} {
-					happens(n, masterIn(zone))
+					setUp(n, controlPlaneGroup(zone))
 				}
-				n.reconciles(30)
+				n.reconcileForMinutes(30)
 				if !slices.ContainsFunc(n.last.Report.Outcomes, func(o apply.Outcome) bool {
 					return o.Reason.Code == condition.ChangeGated && o.Reason.Who == condition.Operator
 				}) {
-					t.Errorf("the operator is told: %s", n.last.Status.SyncReason().String())
+					t.Errorf("want a ChangeGated outcome for the operator, got: %s", n.last.Status.SyncReason().String())
 				}
 				n.wantQuorum()
 
-				// The remedy: by hand, one group at a time.
+				// The remedy is to resume the processes manually, one group at a time.
 				for _, zone := range []string{"a", "b", "c"} {
-					n.did(n.AutoScaling.ResumeProcesses(t.Context(), &autoscaling.ResumeProcessesInput{AutoScalingGroupName: new(masterIn(zone))}))
+					n.mustCall(n.AutoScaling.ResumeProcesses(t.Context(), &autoscaling.ResumeProcessesInput{AutoScalingGroupName: new(controlPlaneGroup(zone))}))
 					for range 15 {
-						n.minute()
+						n.advanceMinute()
 					}
 				}
-				n.until("the groups are as their manifests say", time.Hour, n.well)
+				n.until("the groups are as their manifests say", time.Hour, n.isConverged)
 				n.wantQuorum()
 			})
 		})
@@ -105,32 +105,32 @@ func TestAControlPlaneGroupWithoutAnInstanceIsPutRight(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
-		group := masterIn("a")
+		group := controlPlaneGroup("a")
 		n.suspend(group, "Launch")
 		n.scale(group, 2)
 		n.terminate(n.instanceOf(group))
 		for range 5 {
-			n.minute()
+			n.advanceMinute()
 		}
-		n.until("the zone has its instance", time.Hour, n.well)
+		n.until("the zone has its instance", time.Hour, n.isConverged)
 	})
 }
 
 func TestALoadBalancerDoesNotGetToEndControlPlaneNodes(t *testing.T) {
 	t.Parallel()
-	for story, manifest := range map[string]string{"in place": small, "with a roll": large} {
-		t.Run(story, func(t *testing.T) {
+	for name, manifest := range map[string]string{"in place": small, "with a roll": large} {
+		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			simulate(t, func(t *testing.T) {
 				n := newScenario(t, small)
 				for _, zone := range []string{"a", "b", "c"} {
-					n.did(n.AutoScaling.UpdateAutoScalingGroup(t.Context(), &autoscaling.UpdateAutoScalingGroupInput{
-						AutoScalingGroupName: new(masterIn(zone)), HealthCheckType: new("ELB"), HealthCheckGracePeriod: new(int32(300)),
+					n.mustCall(n.AutoScaling.UpdateAutoScalingGroup(t.Context(), &autoscaling.UpdateAutoScalingGroupInput{
+						AutoScalingGroupName: new(controlPlaneGroup(zone)), HealthCheckType: new("ELB"), HealthCheckGracePeriod: new(int32(300)),
 					}))
 				}
-				attached := "  role: Master\n  externalLoadBalancers:\n  - targetGroupArn: " + n.targetGroupOfAClosedPort() + "\n"
-				n.commits(strings.ReplaceAll(manifest, "  role: Master\n", attached), "another load balancer")
-				n.reconciles(20)
+				attached := "  role: Master\n  externalLoadBalancers:\n  - targetGroupArn: " + n.createUnhealthyTargetGroup() + "\n"
+				n.commitManifest(strings.ReplaceAll(manifest, "  role: Master\n", attached), "another load balancer")
+				n.reconcileForMinutes(20)
 				n.wantQuorum()
 			})
 		})
@@ -139,11 +139,11 @@ func TestALoadBalancerDoesNotGetToEndControlPlaneNodes(t *testing.T) {
 
 // scale sets the maximum and the desired capacity of a group.
 func (n *scenario) scale(group string, size int32) {
-	n.did(n.AutoScaling.UpdateAutoScalingGroup(n.Context(), &autoscaling.UpdateAutoScalingGroupInput{AutoScalingGroupName: &group, MaxSize: &size, DesiredCapacity: &size}))
+	n.mustCall(n.AutoScaling.UpdateAutoScalingGroup(n.Context(), &autoscaling.UpdateAutoScalingGroupInput{AutoScalingGroupName: &group, MaxSize: &size, DesiredCapacity: &size}))
 }
 
-// targetGroupOfAClosedPort makes one behind another load balancer, at which no instance is healthy.
-func (n *scenario) targetGroupOfAClosedPort() (arn string) {
+// createUnhealthyTargetGroup creates a second load balancer with a target group for a closed port, where no target is healthy.
+func (n *scenario) createUnhealthyTargetGroup() (arn string) {
 	ctx, port := n.Context(), new(int32(19999))
 	all, err := n.ELB.DescribeLoadBalancers(ctx, &elb.DescribeLoadBalancersInput{})
 	n.must(err)
@@ -156,7 +156,7 @@ func (n *scenario) targetGroupOfAClosedPort() (arn string) {
 	}
 	other, err := n.ELB.CreateLoadBalancer(ctx, &elb.CreateLoadBalancerInput{Name: new("other"), Type: "network", Scheme: "internal", Subnets: subnets})
 	n.must(err)
-	n.did(n.ELB.CreateListener(ctx, &elb.CreateListenerInput{
+	n.mustCall(n.ELB.CreateListener(ctx, &elb.CreateListenerInput{
 		LoadBalancerArn: other.LoadBalancers[0].LoadBalancerArn, Port: port, Protocol: "TCP",
 		DefaultActions: []elbtypes.Action{{Type: "forward", TargetGroupArn: made.TargetGroups[0].TargetGroupArn}},
 	}))

@@ -13,27 +13,27 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// at is the example at a version of Kubernetes.
-func at(version string) string {
+// withKubernetesVersion returns the HA example at a Kubernetes version.
+func withKubernetesVersion(version string) string {
 	return strings.Replace(small, "kubernetesVersion: v1.34.2", "kubernetesVersion: "+version, 1)
 }
 
-// runs says what the instances of a cluster run: the control-plane nodes by zone, then the workers, without repeats. An instance can
-// end between two answers of AWS: EC2 said that it runs, and its group has it no more.
-func runs(instances []topology.Instance) string {
-	masters, workers := map[string]string{}, map[string]bool{}
+// describeVersions lists the Kubernetes versions of the control-plane nodes by zone, and then the distinct worker versions. It
+// skips an instance that was terminated between two AWS calls, so that EC2 reports it as running but it has no group.
+func describeVersions(instances []topology.Instance) string {
+	controlPlane, workers := map[string]string{}, map[string]bool{}
 	for _, m := range instances {
 		switch {
 		case m.IsGone(), m.Group.IsZero() && m.Detached.IsZero():
 		case m.Role == topology.ControlPlane:
-			masters[m.Zone] = m.KubernetesVersion
+			controlPlane[m.Zone] = m.KubernetesVersion
 		case m.Role == topology.Worker:
 			workers[m.KubernetesVersion] = true
 		}
 	}
 	var text []string
 	for _, zone := range []string{"us-east-1a", "us-east-1b", "us-east-1c"} {
-		text = append(text, masters[zone])
+		text = append(text, controlPlane[zone])
 	}
 	for version := range workers {
 		text = append(text, "workers "+version)
@@ -42,7 +42,7 @@ func runs(instances []topology.Instance) string {
 	return strings.Join(text, " ")
 }
 
-const pool = `
+const karpenterPool = `
 ---
 apiVersion: kops.k8s.io/v1alpha2
 kind: InstanceGroup
@@ -50,42 +50,41 @@ metadata: {name: pool, labels: {kops.k8s.io/cluster: ha.example.com}}
 spec: {role: Node, manager: Karpenter, image: ami-0123456789abcdef0, subnets: [us-east-1a]}
 `
 
-// karpenters is an instance as Karpenter would launch it now. All of its files must be of one version.
-func karpenters(t *testing.T, have topology.Topology) []topology.Instance {
+// nextKarpenterInstance returns the instance that Karpenter would launch now. It fails unless all its files have one version.
+func nextKarpenterInstance(t *testing.T, have topology.Topology) []topology.Instance {
 	t.Helper()
 	addon, _ := topology.Find[topology.StoreFile](have, topology.StoreFile{Path: "addons/karpenter.sh/a.yaml"}.Ref())
 	channel, _ := topology.Find[topology.StoreFile](have, topology.StoreFile{Path: topology.BootstrapChannel}.Ref())
 	version := topology.BootVersion(addon.With)
 	if version == "" || !strings.Contains(addon.Content, version) || !strings.Contains(channel.Content, version) {
-		t.Fatalf("nodes boot %q, and the addon and the channel say:\n%s%s", version, addon.Content, channel.Content)
+		t.Fatalf("nodes boot version %q, want the same version in the addon and the channel:\n%s%s", version, addon.Content, channel.Content)
 	}
 	return []topology.Instance{{Role: topology.Worker, State: "running", KubernetesVersion: version}}
 }
 
-// TestAClusterClimbsFourMinorVersionsFromOneCommit checks every reconcile: no API server ever runs a version
-// that is more than one minor version from another's, none skips one, and no kubelet is younger than they
-// or more than three behind.
+// TestAClusterClimbsFourMinorVersionsFromOneCommit checks the version skew after every reconcile. API servers are at most one
+// minor version apart and skip none. No kubelet is newer than an API server, or more than three minor versions older.
 func TestAClusterClimbsFourMinorVersionsFromOneCommit(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		sim := newSim(t)
-		l := &life{region: sim.region}
-		l.askPlainKops(t, "us-east-1")
-		l.converge(t, sim, clusterOf(t, at("v1.32.0")+pool), "base")
-		want := clusterOf(t, at("v1.36.1")+pool)
+		proc := &serviceProcess{region: sim.region}
+		proc.usePlainKops(t, "us-east-1")
+		proc.converge(t, sim, clusterOf(t, withKubernetesVersion("v1.32.0")+karpenterPool), "base")
+		want := clusterOf(t, withKubernetesVersion("v1.36.1")+karpenterPool)
 		var upgradeSteps []string
 		minors := map[string]int{}
-		l.converge(t, sim, want, "climb", func(result reconcile.Result) {
-			l.newPatches.Store(true) // which must not move the steps of an upgrade that has begun
-			holdSkew(t, append(karpenters(t, result.Planned.State.Topology), result.Planned.State.Instances...), minors)
+		proc.converge(t, sim, want, "climb", func(result reconcile.Result) {
+			proc.newPatches.Store(true) // this must not change the steps of an upgrade that has started
+			checkVersionSkew(t, append(nextKarpenterInstance(t, result.Planned.State.Topology), result.Planned.State.Instances...), minors)
 			if upgradeStep := result.Planned.Plan.UpgradeStep; upgradeStep != nil {
-				if _, way, _ := strings.Cut(upgradeStep.String(), ": "); len(upgradeSteps) == 0 || upgradeSteps[len(upgradeSteps)-1] != way {
-					upgradeSteps = append(upgradeSteps, way)
+				if _, steps, _ := strings.Cut(upgradeStep.String(), ": "); len(upgradeSteps) == 0 || upgradeSteps[len(upgradeSteps)-1] != steps {
+					upgradeSteps = append(upgradeSteps, steps)
 				}
 			}
 			if result.Status.Converged {
-				if got := runs(result.Planned.State.Instances); got != "1.36.1 1.36.1 1.36.1 workers 1.36.1" {
-					t.Errorf("at the end run %s", got)
+				if got := describeVersions(result.Planned.State.Instances); got != "1.36.1 1.36.1 1.36.1 workers 1.36.1" {
+					t.Errorf("final versions = %s, want 1.36.1 on all nodes", got)
 				}
 			}
 		})
@@ -96,14 +95,15 @@ func TestAClusterClimbsFourMinorVersionsFromOneCommit(t *testing.T) {
 		}, upgradeSteps); diff != "" {
 			t.Error(diff)
 		}
-		sim.checkQuorum(t) // which zone goes first is not said: one that is late with its last upgrade step is unhealthy
+		sim.checkQuorum(t) // the zone order is not checked: a zone that is late with its last upgrade step is unhealthy
 	})
 }
 
-// holdSkew checks what runs now against Kubernetes's policy, and against what each zone's control-plane node ran last.
-func holdSkew(t *testing.T, instances []topology.Instance, last map[string]int) {
+// checkVersionSkew checks the instances against the Kubernetes version skew policy, and against the last minor version of each
+// zone's control-plane node.
+func checkVersionSkew(t *testing.T, instances []topology.Instance, last map[string]int) {
 	t.Helper()
-	least, most, kubelet := 99, 0, []int{99, 0}
+	oldest, newestMinor, kubelet := 99, 0, []int{99, 0}
 	for _, m := range instances {
 		var minor int
 		if _, err := fmt.Sscanf(m.KubernetesVersion, "1.%d.", &minor); err != nil || m.IsGone() {
@@ -117,10 +117,10 @@ func holdSkew(t *testing.T, instances []topology.Instance, last map[string]int) 
 			t.Errorf("the control-plane node of %s went from 1.%d to 1.%d", m.Zone, before, minor)
 		}
 		last[m.Zone] = minor
-		least, most = min(least, minor), max(most, minor)
+		oldest, newestMinor = min(oldest, minor), max(newestMinor, minor)
 	}
-	if most > least+1 || kubelet[1] > least || most > kubelet[0]+3 {
-		t.Errorf("API servers run 1.%d to 1.%d, kubelets 1.%d to 1.%d", least, most, kubelet[0], kubelet[1])
+	if newestMinor > oldest+1 || kubelet[1] > oldest || newestMinor > kubelet[0]+3 {
+		t.Errorf("version skew violated: API servers run 1.%d to 1.%d, kubelets 1.%d to 1.%d", oldest, newestMinor, kubelet[0], kubelet[1])
 	}
 }
 
@@ -128,23 +128,23 @@ func TestAnUpgradeCanBeRevertedUntilItHasLaunchedAControlPlaneNode(t *testing.T)
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
-		n.life.askPlainKops(t, "us-east-1")
-		n.until("the instances boot from the store", 3*time.Hour, n.well)
-		n.sim.budget = true // no drain ends
-		n.commits(at("v1.35.5"), "upgrade")
+		n.process.usePlainKops(t, "us-east-1")
+		n.until("the instances boot from the store", 3*time.Hour, n.isConverged)
+		n.sim.blocksDrains = true // no drain finishes
+		n.commitManifest(withKubernetesVersion("v1.35.5"), "upgrade")
 		n.until("the first node is drained", time.Hour, func() bool { return len(n.sim.draining) > 0 })
-		before := n.sim.out()
+		before := n.sim.describeLosses()
 
-		n.commits(small, "revert")
-		n.until("the upgrade is taken back", time.Hour, n.well)
-		if got := runs(n.last.Planned.State.Instances); got != "1.34.2 1.34.2 1.34.2 workers 1.34.2" || n.sim.out() != before {
-			t.Errorf("the nodes run %s, with %s", got, n.sim.out())
+		n.commitManifest(small, "revert")
+		n.until("the upgrade is taken back", time.Hour, n.isConverged)
+		if got := describeVersions(n.last.Planned.State.Instances); got != "1.34.2 1.34.2 1.34.2 workers 1.34.2" || n.sim.describeLosses() != before {
+			t.Errorf("versions = %s with %s, want 1.34.2 on all nodes and none replaced", got, n.sim.describeLosses())
 		}
 
-		n.sim.budget = false
-		n.commits(at("v1.35.5"), "upgrade again")
-		n.until("a node has the new version", time.Hour, func() bool { return strings.Contains(runs(n.last.Planned.State.Instances), "1.35.5") })
-		n.commits(small, "revert too late")
+		n.sim.blocksDrains = false
+		n.commitManifest(withKubernetesVersion("v1.35.5"), "upgrade again")
+		n.until("a node has the new version", time.Hour, func() bool { return strings.Contains(describeVersions(n.last.Planned.State.Instances), "1.35.5") })
+		n.commitManifest(small, "revert too late")
 		if n.reconcile(); len(n.last.Planned.Plan.Forbidden()) == 0 {
 			t.Errorf("the downgrade is not refused: %s", n.last.Status.SyncReason().String())
 		}

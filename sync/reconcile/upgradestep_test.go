@@ -16,8 +16,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// versioned is the HA example at a version, with annotations of its Cluster.
-func versioned(t *testing.T, version, annotations string) desired.Cluster {
+// exampleAtVersion returns the HA example at a Kubernetes version, with the given annotations on its Cluster.
+func exampleAtVersion(t *testing.T, version, annotations string) desired.Cluster {
 	t.Helper()
 	text := strings.Replace(string(examples.HA), "kubernetesVersion: v1.34.2", "kubernetesVersion: "+version, 1)
 	if annotations != "" {
@@ -31,16 +31,17 @@ func versioned(t *testing.T, version, annotations string) desired.Cluster {
 	return c
 }
 
-// running is the example as it stands: what the instance of each control-plane node runs, in the order of their zones, or
-// in brackets what one that has none is pinned to; and what the instances of the workers run.
-func running(t *testing.T, masters, workers string) (topology.Topology, []topology.Instance) {
+// stateWithVersions returns the actual state of the HA example. controlPlane lists the version of each control-plane instance in
+// zone order, and workers those of the worker instances. A version in parentheses is the pinned version of a group that has no
+// instance, and "?" is an unknown version.
+func stateWithVersions(t *testing.T, controlPlane, workers string) (topology.Topology, []topology.Instance) {
 	t.Helper()
-	world := versioned(t, "v1.34.2", "").Topology
+	example := exampleAtVersion(t, "v1.34.2", "").Topology
 	var resources []topology.Resource
 	var instances []topology.Instance
 	missing := map[topology.Ref]bool{}
-	versions := strings.Fields(masters)
-	for _, r := range world.All() {
+	versions := strings.Fields(controlPlane)
+	for _, r := range example.All() {
 		group, ok := r.(topology.AutoScalingGroup)
 		if !ok {
 			if slices.ContainsFunc(topology.Dependencies(r), func(ref topology.Ref) bool { return missing[ref] }) {
@@ -73,61 +74,61 @@ func running(t *testing.T, masters, workers string) (topology.Topology, []topolo
 }
 
 func TestAControlPlaneGoesUpOneMinorVersionAtATime(t *testing.T) {
-	const workersStay, workersGo = "nodes stay", ""
+	const workersBlocked, workersProceed = "nodes stay", ""
 	for name, c := range map[string]struct {
-		masters, workers string
-		want             string // the manifest's
-		upgradeStep      string // the version now, and the upgrade step as it is told
-		held             string
+		controlPlane, workers string
+		want                  string // the version in the manifest
+		upgradeStep           string // the expected version for this reconcile, and the description of the upgrade step
+		blocked               string
 	}{
-		"nothing to climb":                     {"1.34.2 1.34.2 1.34.2", "1.34.2", "v1.34.2", "v1.34.2", workersGo},
-		"one step is no upgrade step":          {"1.33.1 1.33.1 1.33.1", "1.33.1", "v1.34.2", "v1.34.2", workersGo},
-		"a step that began":                    {"1.34.2 1.33.1 1.33.1", "1.33.1", "v1.34.2", "v1.34.2", workersGo},
-		"two upgrade steps":                    {"1.32.1 1.32.1 1.32.1", "1.32.1", "v1.34.2", "1.33.13; upgrade step 1 of 2: v1.33.13 now, then v1.34.2", workersStay},
-		"three upgrade steps":                  {"1.31.1 1.31.1 1.31.1", "1.31.1", "v1.34.2", "1.32.13; upgrade step 1 of 3: v1.32.13 now, then v1.33.13, v1.34.2", workersStay},
-		"an upgrade step that began":           {"1.32.13 1.31.1 1.31.1", "1.31.1", "v1.34.2", "1.32.13; upgrade step 1 of 3: v1.32.13 now, then v1.33.13, v1.34.2", workersStay},
-		"the next one":                         {"1.32.13 1.32.13 1.32.13", "1.31.1", "v1.34.2", "1.33.13; upgrade step 2 of 3: v1.33.13 now, then v1.34.2", workersStay},
-		"the last one":                         {"1.33.13 1.33.13 1.33.13", "1.31.1", "v1.34.2", "v1.34.2; upgrade step 3 of 3: v1.34.2 now", workersGo},
-		"workers at the end":                   {"1.34.2 1.34.2 1.34.2", "1.31.1", "v1.34.2", "v1.34.2", workersGo},
-		"another patch is no step":             {"1.33.1 1.33.9 1.33.1", "1.33.1", "v1.34.2", "v1.34.2", workersGo},
-		"workers that are three behind follow": {"1.34.4 1.33.13 1.33.13", "1.32.1", "v1.36.1", "1.34.4; upgrade step 2 of 4: v1.34.4 now, then v1.35.4, v1.36.1", workersStay},
-		"before they would be four behind":     {"1.34.4 1.34.4 1.34.4", "1.32.1", "v1.36.1", "1.35.4; upgrade step 3 of 4: v1.35.4 now, then v1.36.1", workersGo},
-		"and the others wait for them":         {"1.35.4 1.35.4 1.35.4", "1.35.4 1.32.1", "v1.36.1", "1.35.4; upgrade step 3 of 4: v1.35.4 now, then v1.36.1", workersGo},
-		"until all have followed":              {"1.35.4 1.35.4 1.35.4", "1.35.4 1.35.4", "v1.36.1", "v1.36.1", workersGo},
-		"workers older than they may be now":   {"1.34.1 1.34.2 1.34.1", "1.31.1", "v1.35.1", "1.34.2; upgrade step 3 of 4: v1.34.2 now, then v1.35.1", workersGo},
-		"workers that nobody knows":            {"1.32.1 1.32.1 1.32.1", "?", "v1.34.2", "1.32.1; upgrade step 1 of 3: v1.32.1 now, then v1.33.13, v1.34.2", workersGo},
-		"a group without an instance stays":    {"1.32.13 1.32.13 (1.32.13)", "1.31.1", "v1.34.2", "1.32.13; upgrade step 1 of 3: v1.32.13 now, then v1.33.13, v1.34.2", workersStay},
-		"and comes back as the others":         {"1.33.13 1.33.13 (1.32.13)", "1.32.1", "v1.34.2", "1.33.13; upgrade step 1 of 2: v1.33.13 now, then v1.34.2", workersStay},
-		"one that is being replaced":           {"(1.33.13) 1.32.13 1.32.13", "1.32.1", "v1.34.2", "1.33.13; upgrade step 1 of 2: v1.33.13 now, then v1.34.2", workersStay},
-		"nobody skips while it is away":        {"(1.32.13)", "1.31.1", "v1.34.2", "1.32.13; upgrade step 1 of 3: v1.32.13 now, then v1.33.13, v1.34.2", workersStay},
-		"nobody knows where it is":             {"? ? ?", "?", "v1.34.2", "v1.34.2", workersGo},
-		"back is refused elsewhere":            {"1.35.1 1.35.1 1.35.1", "1.35.1", "v1.34.2", "v1.34.2", workersGo},
-		"too old for anybody to know":          {"1.29.1 1.29.1 1.29.1", "1.29.1", "v1.34.2", "v1.34.2", workersGo},
+		"nothing to climb":                     {"1.34.2 1.34.2 1.34.2", "1.34.2", "v1.34.2", "v1.34.2", workersProceed},
+		"one step is no upgrade step":          {"1.33.1 1.33.1 1.33.1", "1.33.1", "v1.34.2", "v1.34.2", workersProceed},
+		"a step that began":                    {"1.34.2 1.33.1 1.33.1", "1.33.1", "v1.34.2", "v1.34.2", workersProceed},
+		"two upgrade steps":                    {"1.32.1 1.32.1 1.32.1", "1.32.1", "v1.34.2", "1.33.13; upgrade step 1 of 2: v1.33.13 now, then v1.34.2", workersBlocked},
+		"three upgrade steps":                  {"1.31.1 1.31.1 1.31.1", "1.31.1", "v1.34.2", "1.32.13; upgrade step 1 of 3: v1.32.13 now, then v1.33.13, v1.34.2", workersBlocked},
+		"an upgrade step that began":           {"1.32.13 1.31.1 1.31.1", "1.31.1", "v1.34.2", "1.32.13; upgrade step 1 of 3: v1.32.13 now, then v1.33.13, v1.34.2", workersBlocked},
+		"the next one":                         {"1.32.13 1.32.13 1.32.13", "1.31.1", "v1.34.2", "1.33.13; upgrade step 2 of 3: v1.33.13 now, then v1.34.2", workersBlocked},
+		"the last one":                         {"1.33.13 1.33.13 1.33.13", "1.31.1", "v1.34.2", "v1.34.2; upgrade step 3 of 3: v1.34.2 now", workersProceed},
+		"workers at the end":                   {"1.34.2 1.34.2 1.34.2", "1.31.1", "v1.34.2", "v1.34.2", workersProceed},
+		"another patch is no step":             {"1.33.1 1.33.9 1.33.1", "1.33.1", "v1.34.2", "v1.34.2", workersProceed},
+		"workers that are three behind follow": {"1.34.4 1.33.13 1.33.13", "1.32.1", "v1.36.1", "1.34.4; upgrade step 2 of 4: v1.34.4 now, then v1.35.4, v1.36.1", workersBlocked},
+		"before they would be four behind":     {"1.34.4 1.34.4 1.34.4", "1.32.1", "v1.36.1", "1.35.4; upgrade step 3 of 4: v1.35.4 now, then v1.36.1", workersProceed},
+		"and the others wait for them":         {"1.35.4 1.35.4 1.35.4", "1.35.4 1.32.1", "v1.36.1", "1.35.4; upgrade step 3 of 4: v1.35.4 now, then v1.36.1", workersProceed},
+		"until all have followed":              {"1.35.4 1.35.4 1.35.4", "1.35.4 1.35.4", "v1.36.1", "v1.36.1", workersProceed},
+		"workers older than they may be now":   {"1.34.1 1.34.2 1.34.1", "1.31.1", "v1.35.1", "1.34.2; upgrade step 3 of 4: v1.34.2 now, then v1.35.1", workersProceed},
+		"workers that nobody knows":            {"1.32.1 1.32.1 1.32.1", "?", "v1.34.2", "1.32.1; upgrade step 1 of 3: v1.32.1 now, then v1.33.13, v1.34.2", workersProceed},
+		"a group without an instance stays":    {"1.32.13 1.32.13 (1.32.13)", "1.31.1", "v1.34.2", "1.32.13; upgrade step 1 of 3: v1.32.13 now, then v1.33.13, v1.34.2", workersBlocked},
+		"and comes back as the others":         {"1.33.13 1.33.13 (1.32.13)", "1.32.1", "v1.34.2", "1.33.13; upgrade step 1 of 2: v1.33.13 now, then v1.34.2", workersBlocked},
+		"one that is being replaced":           {"(1.33.13) 1.32.13 1.32.13", "1.32.1", "v1.34.2", "1.33.13; upgrade step 1 of 2: v1.33.13 now, then v1.34.2", workersBlocked},
+		"nobody skips while it is away":        {"(1.32.13)", "1.31.1", "v1.34.2", "1.32.13; upgrade step 1 of 3: v1.32.13 now, then v1.33.13, v1.34.2", workersBlocked},
+		"nobody knows where it is":             {"? ? ?", "?", "v1.34.2", "v1.34.2", workersProceed},
+		"back is refused elsewhere":            {"1.35.1 1.35.1 1.35.1", "1.35.1", "v1.34.2", "v1.34.2", workersProceed},
+		"too old for anybody to know":          {"1.29.1 1.29.1 1.29.1", "1.29.1", "v1.34.2", "v1.34.2", workersProceed},
 	} {
 		t.Run(name, func(t *testing.T) {
-			masters := c.masters
-			for len(strings.Fields(masters)) < 3 {
-				masters += " ?" // a group of which nobody knows anything
+			controlPlane := c.controlPlane
+			for len(strings.Fields(controlPlane)) < 3 {
+				controlPlane += " ?" // a group with an unknown version
 			}
-			have, instances := running(t, masters, c.workers)
-			at, upgradeStep, held := nextUpgradeStep(versioned(t, c.want, ""), have, instances)
+			have, instances := stateWithVersions(t, controlPlane, c.workers)
+			at, upgradeStep, blocked := nextUpgradeStep(exampleAtVersion(t, c.want, ""), have, instances)
 			got := at.KubernetesVersion
 			if upgradeStep != nil {
 				got += "; " + upgradeStep.String()
 			}
 			if got != c.upgradeStep {
-				t.Errorf("%s, want %s", got, c.upgradeStep)
+				t.Errorf("version and upgrade step = %s, want %s", got, c.upgradeStep)
 			}
-			if names := slices.Collect(maps.Keys(held)); (len(names) > 0) != (c.held == workersStay) {
-				t.Errorf("held are %v", held)
+			if names := slices.Collect(maps.Keys(blocked)); (len(names) > 0) != (c.blocked == workersBlocked) {
+				t.Errorf("blocked groups = %v, want some only if the workers must wait", blocked)
 			}
 		})
 	}
 }
 
 func TestTheManifestMayNameTheUpgradeSteps(t *testing.T) {
-	have, instances := running(t, "1.31.1 1.31.1 1.31.1", "1.31.1")
-	at, upgradeStep, _ := nextUpgradeStep(versioned(t, "v1.34.2", `quorate.dev/upgrade-steps: "1.32.9, v1.33.5"`), have, instances)
+	have, instances := stateWithVersions(t, "1.31.1 1.31.1 1.31.1", "1.31.1")
+	at, upgradeStep, _ := nextUpgradeStep(exampleAtVersion(t, "v1.34.2", `quorate.dev/upgrade-steps: "1.32.9, v1.33.5"`), have, instances)
 	if diff := cmp.Diff([]string{"1.32.9", "upgrade step 1 of 3: v1.32.9 now, then v1.33.5, v1.34.2"}, []string{at.KubernetesVersion, upgradeStep.String()}); diff != "" {
 		t.Error(diff)
 	}
@@ -137,7 +138,7 @@ func TestTheControlPlaneWaitsForNodesOfKarpenterThatWouldBeTooOld(t *testing.T) 
 	for _, c := range []struct{ kubelet, stored, want string }{
 		{"v1.32.1", "1.35.4", "1.35.4"}, {"v1.33.1", "1.35.4", "v1.36.1"}, {"", "1.33.1", "v1.36.1"}, {"", "1.32.1", "1.35.4"},
 	} {
-		have, instances := running(t, "1.35.4 1.35.4 1.35.4", "1.35.4")
+		have, instances := stateWithVersions(t, "1.35.4 1.35.4 1.35.4", "1.35.4")
 		instances = append(instances, topology.Instance{ID: "i-pool", NodePool: "pool", State: "running", KubernetesVersion: c.kubelet})
 		resources := []topology.Resource{topology.StoreFile{Path: "igconfig/node/pool/nodeupconfig.yaml", Content: "KubernetesVersion: " + c.stored}}
 		for _, r := range have.All() {
@@ -147,30 +148,30 @@ func TestTheControlPlaneWaitsForNodesOfKarpenterThatWouldBeTooOld(t *testing.T) 
 		if err != nil {
 			t.Fatal(err)
 		}
-		if at, _, _ := nextUpgradeStep(versioned(t, "v1.36.1", ""), have, instances); at.KubernetesVersion != c.want {
-			t.Errorf("%+v: it goes to %s", c, at.KubernetesVersion)
+		if at, _, _ := nextUpgradeStep(exampleAtVersion(t, "v1.36.1", ""), have, instances); at.KubernetesVersion != c.want {
+			t.Errorf("%+v: next version = %s", c, at.KubernetesVersion)
 		}
 	}
 }
 
 func TestNewWorkersAreMadeWhenTheControlPlaneIsThere(t *testing.T) {
-	for masters, wait := range map[string]bool{"1.33.1 1.33.1 1.33.1": true, "1.34.2 1.34.2 1.33.1": true, "1.34.2 1.34.2 1.34.2": false} {
-		have, instances := running(t, masters, "")
-		_, _, held := nextUpgradeStep(versioned(t, "v1.34.2", ""), have, instances)
-		if why := held[topology.Ref{Kind: topology.KindAutoScalingGroup, Name: "nodes.ha.example.com"}]; (why == "it is created when all API servers run v1.34.2, because a kubelet must not be newer than the API servers") != wait {
-			t.Errorf("control-plane nodes at %s: %q", masters, why)
+	for controlPlane, wait := range map[string]bool{"1.33.1 1.33.1 1.33.1": true, "1.34.2 1.34.2 1.33.1": true, "1.34.2 1.34.2 1.34.2": false} {
+		have, instances := stateWithVersions(t, controlPlane, "")
+		_, _, blocked := nextUpgradeStep(exampleAtVersion(t, "v1.34.2", ""), have, instances)
+		if why := blocked[topology.Ref{Kind: topology.KindAutoScalingGroup, Name: "nodes.ha.example.com"}]; (why == "it is created when all API servers run v1.34.2, because a kubelet must not be newer than the API servers") != wait {
+			t.Errorf("control-plane nodes at %s: unexpected reason %q for blocking the workers", controlPlane, why)
 		}
 	}
 }
 
 func TestUpgradeStepsDoNotFollowTheChannelOnceTheyAreKnown(t *testing.T) {
-	c, p := versioned(t, "v1.36.1", ""), Planner{Channel: kopsnode.FetchChannel}
+	c, p := exampleAtVersion(t, "v1.36.1", ""), Planner{Channel: kopsnode.FetchChannel}
 	c.UpgradeSteps, c.ReviewedSteps = map[int]string{32: "1.32.1"}, map[int]string{32: "1.32.3", 33: "1.33.3", 34: "1.34.3"}
 	got, err := p.resolveUpgradeSteps(t.Context(), c, []int{32, 33, 34, 35}, map[int]string{32: "1.32.2", 33: "1.33.2"})
 	if diff := cmp.Diff(map[int]string{32: "1.32.1", 33: "1.33.2", 34: "1.34.3", 35: "1.35.4"}, got); diff != "" || err != nil {
 		t.Error(diff, err)
 	}
 	if _, err := p.resolveUpgradeSteps(t.Context(), c, []int{31}, nil); err == nil || !strings.Contains(err.Error(), "quorate.dev/upgrade-steps") {
-		t.Errorf("a step that the channel lacks: %v", err)
+		t.Errorf("for a step that the channel lacks, error = %v, want it to mention quorate.dev/upgrade-steps", err)
 	}
 }

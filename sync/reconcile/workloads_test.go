@@ -20,8 +20,8 @@ import (
 	"github.com/quorate/quorate/internal/kube"
 )
 
-// workloads is the product's Kubernetes client on client-go's in-memory API. Before each reconcile it plays the kubelets, the
-// scheduler, and the controller of an application that has as many replicas as there were workers.
+// workloads is the product's Kubernetes client on client-go's in-memory API. Before each reconcile it simulates the kubelets, the
+// scheduler, and the controller of an application that has one replica for each original worker.
 type workloads struct {
 	kube.Cluster
 	n   *scenario
@@ -38,7 +38,8 @@ type workloads struct {
 }
 
 type workloadFaults struct {
-	// neverJoin keeps new workers from becoming nodes. wrongLabels lets only the original workers run the pods, and noRoom only one each.
+	// neverJoin keeps new workers from becoming nodes. wrongLabels lets only the original workers run the pods. noRoom does the
+	// same, and limits them to one pod each.
 	neverJoin, wrongLabels, noRoom bool
 	// budget refuses evictions, podReturns puts an evicted pod on its node again, and podHangs keeps it from terminating.
 	budget, podReturns, podHangs bool
@@ -58,13 +59,13 @@ func (n *scenario) runWorkloads() *workloads {
 	w.inject(workloadFaults{})
 	w.replicas = len(w.original)
 	n.workloads = w
-	n.until("the application runs", time.Hour, n.well)
+	n.until("the application runs", time.Hour, n.isConverged)
 	return w
 }
 
 func (w *workloads) inject(faults workloadFaults) {
 	w.workloadFaults = faults
-	w.n.sim.change(func() { w.original = maps.Clone(w.n.sim.workers) })
+	w.n.sim.withLock(func() { w.original = maps.Clone(w.n.sim.workers) })
 }
 
 func (w *workloads) pods() []corev1.Pod {
@@ -120,7 +121,7 @@ func (w *workloads) nodes() map[string]kube.Node {
 func (w *workloads) runControllers() {
 	w.api.ClearActions()
 	var booted, workers map[string]bool
-	w.n.sim.change(func() { booted, workers = maps.Clone(w.n.sim.booted), maps.Clone(w.n.sim.workers) })
+	w.n.sim.withLock(func() { booted, workers = maps.Clone(w.n.sim.booted), maps.Clone(w.n.sim.workers) })
 	w.registerNodes(booted, workers)
 	nodes, count := w.nodes(), 0
 	for _, pod := range w.pods() {
@@ -170,7 +171,7 @@ func (w *workloads) addNode(id string) {
 	w.n.must(w.api.Tracker().Add(node))
 }
 
-// schedule returns the worker with the fewest pods; empty if none fits.
+// schedule returns the eligible worker with the fewest pods, or "" if there is none.
 func (w *workloads) schedule(workers map[string]bool) (best string) {
 	load, nodes := map[string]int{}, w.nodes()
 	for _, pod := range w.pods() {
@@ -226,8 +227,8 @@ func (w *workloads) countNodes(matches func(kube.Node) bool) (count int) {
 
 func isCordoned(node kube.Node) bool { return !node.Schedulable }
 
-// removed counts the original workers that AWS was told to terminate.
-func (w *workloads) removed() int {
+// countRemoved counts the original workers that AWS was told to terminate.
+func (w *workloads) countRemoved() int {
 	count := len(w.original)
 	for _, m := range w.n.last.Planned.State.Instances {
 		if w.original[m.ID] && !m.IsGone() {
@@ -237,8 +238,8 @@ func (w *workloads) removed() int {
 	return count
 }
 
-// wantNothingHeld asks that no node is cordoned or tainted, and that every group can launch.
-func (w *workloads) wantNothingHeld() {
+// wantNoNodeOrGroupBlocked checks that no node is cordoned or tainted, and that no group has suspended processes.
+func (w *workloads) wantNoNodeOrGroupBlocked() {
 	w.n.Helper()
 	serves := map[string]bool{}
 	for _, m := range w.n.last.Planned.State.Instances {
@@ -247,16 +248,16 @@ func (w *workloads) wantNothingHeld() {
 	if count := w.countNodes(func(n kube.Node) bool { return serves[n.Instance] && (isCordoned(n) || n.Tainted) }); count > 0 {
 		w.n.Errorf("%d nodes are cordoned or tainted: %s", count, w.n.last.Status.SyncReason().String())
 	}
-	w.n.wantLaunches()
+	w.n.wantNoSuspendedProcesses()
 }
 
-func (n *scenario) wantLaunches() {
+func (n *scenario) wantNoSuspendedProcesses() {
 	n.Helper()
 	out, err := n.AutoScaling.DescribeAutoScalingGroups(n.Context(), &autoscaling.DescribeAutoScalingGroupsInput{})
 	n.must(err)
 	for _, group := range out.AutoScalingGroups {
 		if len(group.SuspendedProcesses) > 0 {
-			n.Errorf("%s cannot launch: %s", *group.AutoScalingGroupName, n.last.Status.SyncReason().String())
+			n.Errorf("group %s has suspended processes: %s", *group.AutoScalingGroupName, n.last.Status.SyncReason().String())
 		}
 	}
 }

@@ -34,35 +34,35 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// desk is a Git host, a repository and an AWS without anything, in memory.
-type desk struct {
+// fakeEnv is an in-memory Git host, repository and empty AWS account.
+type fakeEnv struct {
 	bucket statetest.Bucket
 
-	kops     sketchtest.Kops
-	mu       sync.Mutex
-	commits  map[string]map[string]string // commit → unit path, or quorate.yaml → text
-	refs     map[string]string
-	pulls    map[int]host.PullRequest
-	comments map[int][]host.Comment
-	roles    map[string]host.Role
-	reviews  map[int][]host.Review
-	posted   []commitstatus.Status
-	kept     int // how often a comment was written
-	down     error
-	mum      bool  // about roles
-	last     int64 // number of a comment
+	kops            sketchtest.Kops
+	mu              sync.Mutex
+	commits         map[string]map[string]string // commit → unit path, or quorate.yaml → text
+	refs            map[string]string
+	pulls           map[int]host.PullRequest
+	comments        map[int][]host.Comment
+	roles           map[string]host.Role
+	reviews         map[int][]host.Review
+	posted          []commitstatus.Status
+	commentWrites   int // calls of UpsertComment that succeeded
+	hostErr         error
+	roleLookupFails bool // makes Role fail
+	lastCommentID   int64
 
-	looks []string
-	// stores are the folders in state stores that were looked for, and whether they might be read.
+	planned []string // names of the clusters that were planned
+	// stores maps the configBase of each planned cluster to whether its state store was trusted.
 	stores map[string]bool
-	// sees is what AWS answers of a cluster; nothing is there unless it is set.
-	sees func(c desired.Cluster) (actual.State, error)
+	// observe returns the state of a cluster in AWS. If it is nil, the account is empty.
+	observe func(c desired.Cluster) (actual.State, error)
 }
 
-const robot = "robot"
+const botUser = "robot"
 
-func newDesk(t testing.TB) *desk {
-	return &desk{
+func newFakeEnv(t testing.TB) *fakeEnv {
+	return &fakeEnv{
 		kops:    sketchtest.New(t),
 		commits: map[string]map[string]string{}, refs: map[string]string{}, pulls: map[int]host.PullRequest{},
 		comments: map[int][]host.Comment{}, reviews: map[int][]host.Review{}, stores: map[string]bool{},
@@ -72,8 +72,8 @@ func newDesk(t testing.TB) *desk {
 
 func hash(name string) string { return strings.Repeat(name, 40)[:40] }
 
-// push moves the branch.
-func (d *desk) push(name string, files map[string]string) {
+// push adds a commit with the files to the branch main.
+func (d *fakeEnv) push(name string, files map[string]string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.commits[hash(name)] = files
@@ -85,29 +85,29 @@ func (d *desk) push(name string, files map[string]string) {
 }
 
 // propose opens a pull request, or pushes to it.
-func (d *desk) propose(number int, name string, files map[string]string, more ...func(*host.PullRequest)) {
+func (d *fakeEnv) propose(number int, name string, files map[string]string, options ...func(*host.PullRequest)) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.commits[hash(name)] = files
 	ref := fmt.Sprintf("refs/pull/%d/head", number)
 	d.refs[ref] = hash(name)
 	pr := host.PullRequest{Number: number, Head: hash(name), HeadRef: ref, Base: "main", BaseCommit: d.refs["refs/heads/main"], Author: "bob", Updated: time.Now()}
-	for _, set := range more {
+	for _, set := range options {
 		set(&pr)
 	}
 	d.pulls[number] = pr
 }
 
-// say writes a comment.
-func (d *desk) say(number int, author, body string) int64 {
+// addComment adds a comment to a pull request, and returns its ID.
+func (d *fakeEnv) addComment(number int, author, body string) int64 {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.write(number, author, body)
+	return d.addCommentLocked(number, author, body)
 }
 
-func (d *desk) write(number int, author, body string) int64 {
-	d.last++
-	id := d.last
+func (d *fakeEnv) addCommentLocked(number int, author, body string) int64 {
+	d.lastCommentID++
+	id := d.lastCommentID
 	d.comments[number] = append(d.comments[number], host.Comment{ID: id, Author: author, Body: body, At: time.Now()})
 	pr := d.pulls[number]
 	pr.Updated = time.Now()
@@ -115,151 +115,150 @@ func (d *desk) write(number int, author, body string) int64 {
 	return id
 }
 
-// written is how often a comment was.
-func (d *desk) written() int {
+// writeCount returns how many times the service created or edited a comment.
+func (d *fakeEnv) writeCount() int {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.kept
+	return d.commentWrites
 }
 
-// touch lets the host tell that something of the pull request is new.
-func (d *desk) touch(number int) {
+// touch updates the modification time of a pull request. The caller must hold d.mu.
+func (d *fakeEnv) touch(number int) {
 	pr := d.pulls[number]
 	pr.Updated = time.Now()
 	d.pulls[number] = pr
 }
 
-func (d *desk) grant(user string, role host.Role) {
+func (d *fakeEnv) grant(user string, role host.Role) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.roles[user] = role
 }
 
-// refuseRoles lets the host keep to itself who may do what.
-func (d *desk) refuseRoles(so bool) {
+// failRoleLookups sets whether Role returns an error.
+func (d *fakeEnv) failRoleLookups(fail bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.mum = so
+	d.roleLookupFails = fail
 }
 
-// blind makes AWS answer with the error.
-func (d *desk) blind(err error) {
+// failAWS makes every observation of AWS fail with err.
+func (d *fakeEnv) failAWS(err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.sees = func(desired.Cluster) (actual.State, error) { return actual.State{}, err }
+	d.observe = func(desired.Cluster) (actual.State, error) { return actual.State{}, err }
 }
 
-// plan is our comment with the plan.
-func (d *desk) plan(number int) host.Comment {
+// planComment returns the service's comment with the plan.
+func (d *fakeEnv) planComment(number int) host.Comment {
 	ours, _ := d.StickyComments(context.Background(), number)
 	return ours["plan"]
 }
 
-// alter edits a comment, as whoever may write here can.
-func (d *desk) alter(number int, id int64, how func(*host.Comment)) {
+// editComment edits a comment, as any user with write permission can.
+func (d *fakeEnv) editComment(number int, id int64, edit func(*host.Comment)) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for i := range d.comments[number] {
 		if d.comments[number][i].ID == id {
-			how(&d.comments[number][i])
+			edit(&d.comments[number][i])
 		}
 	}
 	d.touch(number)
 }
 
-// drop throws a comment away.
-func (d *desk) drop(number int, id int64) {
+func (d *fakeEnv) deleteComment(number int, id int64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.comments[number] = slices.DeleteFunc(d.comments[number], func(c host.Comment) bool { return c.ID == id })
 	d.touch(number)
 }
 
-// fail makes the host answer with the error from now on, or well again.
-func (d *desk) fail(err error) {
+// failHost makes the Git host's API fail with err. A nil err ends the failure.
+func (d *fakeEnv) failHost(err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.down = err
+	d.hostErr = err
 }
 
-func (d *desk) String() string { return "a desk" }
+func (d *fakeEnv) String() string { return "a desk" }
 
-func (d *desk) Post(_ context.Context, s commitstatus.Status) error {
+func (d *fakeEnv) Post(_ context.Context, s commitstatus.Status) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.posted = append(d.posted, s)
-	return d.down
+	return d.hostErr
 }
 
-func (d *desk) PullRequests(context.Context) ([]host.PullRequest, error) {
+func (d *fakeEnv) PullRequests(context.Context) ([]host.PullRequest, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return slices.Collect(maps.Values(d.pulls)), d.down
+	return slices.Collect(maps.Values(d.pulls)), d.hostErr
 }
 
-func (d *desk) MergeGroups(context.Context, string) ([]host.PullRequest, error) { return nil, nil }
+func (d *fakeEnv) MergeGroups(context.Context, string) ([]host.PullRequest, error) { return nil, nil }
 
-func (d *desk) UpsertComment(_ context.Context, number int, r host.StickyComment) error {
+func (d *fakeEnv) UpsertComment(_ context.Context, number int, r host.StickyComment) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.down != nil {
-		return d.down
+	if d.hostErr != nil {
+		return d.hostErr
 	}
-	d.kept++
+	d.commentWrites++
 	body := "<!-- quorate:" + r.Name + " -->\n" + r.Body
 	for i, c := range d.comments[number] {
-		if c.Author == robot && strings.HasPrefix(c.Body, "<!-- quorate:"+r.Name+" -->") {
+		if c.Author == botUser && strings.HasPrefix(c.Body, "<!-- quorate:"+r.Name+" -->") {
 			d.comments[number][i].Body, d.comments[number][i].At = body, time.Now()
 			return nil
 		}
 	}
-	d.write(number, robot, body)
+	d.addCommentLocked(number, botUser, body)
 	return nil
 }
 
-func (d *desk) StickyComments(_ context.Context, number int) (map[string]host.Comment, error) {
+func (d *fakeEnv) StickyComments(_ context.Context, number int) (map[string]host.Comment, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	ours := map[string]host.Comment{}
 	for _, c := range d.comments[number] {
-		if name, found := strings.CutPrefix(c.Body, "<!-- quorate:"); found && c.Author == robot {
+		if name, found := strings.CutPrefix(c.Body, "<!-- quorate:"); found && c.Author == botUser {
 			name, _, _ = strings.Cut(name, " ")
 			ours[name] = c
 		}
 	}
-	return ours, d.down
+	return ours, d.hostErr
 }
 
-func (d *desk) Comments(_ context.Context, number int, since time.Time) ([]host.Comment, error) {
+func (d *fakeEnv) Comments(_ context.Context, number int, since time.Time) ([]host.Comment, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return slices.DeleteFunc(slices.Clone(d.comments[number]), func(c host.Comment) bool { return c.At.Before(since) }), d.down
+	return slices.DeleteFunc(slices.Clone(d.comments[number]), func(c host.Comment) bool { return c.At.Before(since) }), d.hostErr
 }
 
-func (d *desk) Role(_ context.Context, user string) (host.Role, error) {
+func (d *fakeEnv) Role(_ context.Context, user string) (host.Role, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.mum {
+	if d.roleLookupFails {
 		return host.None, errors.New("403")
 	}
-	return d.roles[user], d.down
+	return d.roles[user], d.hostErr
 }
 
-func (d *desk) Reviews(_ context.Context, number int) ([]host.Review, error) {
+func (d *fakeEnv) Reviews(_ context.Context, number int) ([]host.Review, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.reviews[number], d.down
+	return d.reviews[number], d.hostErr
 }
 
-func (d *desk) Fetch(_ context.Context, ref string) (string, error) {
+func (d *fakeEnv) Fetch(_ context.Context, ref string) (string, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.refs[ref], nil
 }
 
-// Merge takes the commit named a for the common ancestor, unless the head is named f. Comments that the branch appended to a
-// file merge with the pull request's changes; other changes of the same file conflict.
-func (d *desk) Merge(base, head string) (gitrepo.MergeResult, error) {
+// Merge treats commit "a" as the common ancestor. A head named "f" has an unrelated history. Text that the branch appended to a
+// file merges with the pull request's changes; other changes to the same file conflict.
+func (d *fakeEnv) Merge(base, head string) (gitrepo.MergeResult, error) {
 	if head == hash("f") {
 		return gitrepo.MergeResult{}, gitrepo.ErrUnrelated
 	}
@@ -285,7 +284,7 @@ func (d *desk) Merge(base, head string) (gitrepo.MergeResult, error) {
 	return result, nil
 }
 
-func (d *desk) Units(commit, _ string) (gitrepo.Listing, error) {
+func (d *fakeEnv) Units(commit, _ string) (gitrepo.Listing, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	var listing gitrepo.Listing
@@ -297,7 +296,7 @@ func (d *desk) Units(commit, _ string) (gitrepo.Listing, error) {
 	return listing, nil
 }
 
-func (d *desk) File(commit, path string) ([]byte, error) {
+func (d *fakeEnv) File(commit, path string) ([]byte, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if text, ok := d.commits[commit][path]; ok {
@@ -306,24 +305,24 @@ func (d *desk) File(commit, path string) ([]byte, error) {
 	return nil, fs.ErrNotExist
 }
 
-func (d *desk) look(ctx context.Context, c desired.Cluster, store bool) (reconcile.Planned, error) {
+func (d *fakeEnv) planCluster(ctx context.Context, c desired.Cluster, trustedStore bool) (reconcile.Planned, error) {
 	d.mu.Lock()
-	d.looks, d.stores[c.ConfigBase] = append(d.looks, c.Name), store
-	sees := d.sees
+	d.planned, d.stores[c.ConfigBase] = append(d.planned, c.Name), trustedStore
+	observe := d.observe
 	d.mu.Unlock()
 	clusterStore := func(context.Context, desired.Cluster) (*state.Store, error) {
 		return state.New(&d.bucket, c.Name+"/"), nil
 	}
 	checker := &identity.Checker{Account: func(context.Context) (string, error) { return "", nil }, Store: clusterStore, Stores: emptyKopsStore{}}
 	return reconcile.Planner{Now: time.Now, Kops: d.kops, Store: clusterStore, Identity: checker, Preflight: noFindings, Observe: func(context.Context, actual.Scope) (actual.State, error) {
-		if sees == nil {
+		if observe == nil {
 			return actual.State{Topology: topology.Topology{}}, nil
 		}
 		sketched, err := d.kops.Sketch(ctx, c)
 		if err != nil {
 			return actual.State{}, err
 		}
-		return sees(sketched)
+		return observe(sketched)
 	}}.Plan(ctx, c)
 }
 
@@ -346,18 +345,18 @@ func (emptyKopsStore) Stat(context.Context, string) (kopsstore.Object, error) {
 	return kopsstore.Object{}, fs.ErrNotExist
 }
 
-// looked takes the clusters that AWS was checked for, sorted.
-func (d *desk) looked() string {
+// takePlanned returns the sorted names of the clusters that were planned since the last call.
+func (d *fakeEnv) takePlanned() string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	looks := d.looks
-	d.looks = nil
-	slices.Sort(looks)
-	return strings.Join(looks, " ")
+	names := d.planned
+	d.planned = nil
+	slices.Sort(names)
+	return strings.Join(names, " ")
 }
 
-// status is the last of a context on a commit.
-func (d *desk) status(name, context string) string {
+// status returns the state and description of the latest status with that context on a commit.
+func (d *fakeEnv) status(name, context string) string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, s := range slices.Backward(d.posted) {
@@ -368,8 +367,8 @@ func (d *desk) status(name, context string) string {
 	return ""
 }
 
-// link is where the last status of a context leads to.
-func (d *desk) link(commit, name string) string {
+// statusURL returns the target URL of the latest status with that context on a commit.
+func (d *fakeEnv) statusURL(commit, name string) string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, s := range slices.Backward(d.posted) {
@@ -380,31 +379,31 @@ func (d *desk) link(commit, name string) string {
 	return ""
 }
 
-// remark is our comment of the name.
-func (d *desk) remark(number int, name string) string {
+// stickyComment returns the body of the service's comment with that name. Duplicates are concatenated.
+func (d *fakeEnv) stickyComment(number int, name string) string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	text := ""
 	for _, c := range d.comments[number] {
-		if c.Author == robot && strings.HasPrefix(c.Body, "<!-- quorate:"+name+" -->") {
+		if c.Author == botUser && strings.HasPrefix(c.Body, "<!-- quorate:"+name+" -->") {
 			text += c.Body
 		}
 	}
 	return text
 }
 
-// serve runs a service over the desk until the test ends.
-func (d *desk) serve(t *testing.T, more ...func(*Config)) *Service {
+// startService runs a new service until the test ends.
+func (d *fakeEnv) startService(t *testing.T, options ...func(*Config)) *Service {
 	t.Helper()
-	s := d.service(t, more...)
+	s := d.newService(t, options...)
 	ctx, stop := context.WithCancel(t.Context())
 	go s.Run(ctx)
 	t.Cleanup(func() { stop(); synctest.Wait() })
 	return s
 }
 
-// stateIn makes a service keep its state in dir.
-func stateIn(t *testing.T, dir string) func(*Config) {
+// withStateDir returns an option that makes a service store its state in dir.
+func withStateDir(t *testing.T, dir string) func(*Config) {
 	return func(cfg *Config) {
 		var err error
 		cfg.State = statetest.Document(t, filepath.Join(dir, "pull-requests.json"))
@@ -414,11 +413,11 @@ func stateIn(t *testing.T, dir string) func(*Config) {
 	}
 }
 
-// service is one that does not run yet.
-func (d *desk) service(t *testing.T, more ...func(*Config)) *Service {
+// newService returns a service that is not running yet.
+func (d *fakeEnv) newService(t *testing.T, options ...func(*Config)) *Service {
 	t.Helper()
 	cfg := Config{
-		Host: d, Repository: d, Branch: "main", Plan: d.look, Poster: d, Log: slog.New(slog.DiscardHandler),
+		Host: d, Repository: d, Branch: "main", Plan: d.planCluster, Poster: d, Log: slog.New(slog.DiscardHandler),
 		MaxAge: 15 * time.Minute, MaxClusters: 20, Parallel: 4,
 		Rules:     func(string) []desired.Problem { return nil },
 		Unapplied: func(desired.Cluster, string) ([]Commit, error) { return nil, nil },
@@ -428,8 +427,8 @@ func (d *desk) service(t *testing.T, more ...func(*Config)) *Service {
 	cfg.ClusterStore = func(_ context.Context, c desired.Cluster) (*state.Store, error) {
 		return state.New(&d.bucket, c.Name+"/"), nil
 	}
-	stateIn(t, t.TempDir())(&cfg)
-	for _, set := range more {
+	withStateDir(t, t.TempDir())(&cfg)
+	for _, set := range options {
 		set(&cfg)
 	}
 	s, err := New(cfg)
@@ -439,21 +438,22 @@ func (d *desk) service(t *testing.T, more ...func(*Config)) *Service {
 	return s
 }
 
-func after(d time.Duration) {
+// advance advances the fake clock by d, and waits until all other goroutines are blocked.
+func advance(d time.Duration) {
 	time.Sleep(d)
 	synctest.Wait()
 }
 
-// cluster is the example under another name.
-func cluster(name string) string {
+// clusterManifest returns the manifest of the HA example with another cluster name.
+func clusterManifest(name string) string {
 	return strings.ReplaceAll(string(examples.HA), "ha.example.com", name)
 }
 
-func contains(t *testing.T, what, text string, parts ...string) {
+func wantContains(t *testing.T, what, text string, parts ...string) {
 	t.Helper()
 	for _, part := range parts {
 		if !strings.Contains(text, part) {
-			t.Errorf("%s: no %q in\n%s", what, part, text)
+			t.Errorf("%s: want %q in:\n%s", what, part, text)
 		}
 	}
 }

@@ -25,20 +25,20 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// gitHub serves a desk through GitHub's API. Like GitHub, it counts every request that it does not answer with 304.
-type gitHub struct {
-	desk           *desk
+// fakeGitHub serves a fakeEnv through GitHub's API. Like GitHub's rate limit, it counts every request that does not get a 304.
+type fakeGitHub struct {
+	env            *fakeEnv
 	mux            *http.ServeMux
 	counted, edits atomic.Int64
 }
 
 type object = map[string]any
 
-func newGitHub(d *desk) *gitHub {
-	g := &gitHub{desk: d, mux: http.NewServeMux()}
+func newFakeGitHub(d *fakeEnv) *fakeGitHub {
+	g := &fakeGitHub{env: d, mux: http.NewServeMux()}
 	const repo = " /repos/acme/clusters"
 	for pattern, serve := range map[string]func(*http.Request) any{
-		"GET /user":                                   func(*http.Request) any { return object{"login": robot} },
+		"GET /user":                                   func(*http.Request) any { return object{"login": botUser} },
 		"GET" + repo + "/pulls/{number}/reviews":      func(*http.Request) any { return []object{} },
 		"GET" + repo + "/pulls":                       g.listPulls,
 		"GET" + repo + "/branches/main":               g.getBranch,
@@ -52,7 +52,7 @@ func newGitHub(d *desk) *gitHub {
 			d.mu.Lock()
 			defer d.mu.Unlock()
 			body, _ := json.Marshal(serve(r))
-			// The ETag depends on the token, and that of an App is replaced every hour.
+			// The ETag depends on the token, and a GitHub App's token is replaced every hour.
 			etag := fmt.Sprintf(`W/"%x-%d"`, sha256.Sum256(body), time.Now().Hour())
 			w.Header().Set("ETag", etag)
 			w.Header().Set("Cache-Control", "private, max-age=60")
@@ -66,7 +66,7 @@ func newGitHub(d *desk) *gitHub {
 	return g
 }
 
-func (g *gitHub) RoundTrip(r *http.Request) (*http.Response, error) {
+func (g *fakeGitHub) RoundTrip(r *http.Request) (*http.Response, error) {
 	w := httptest.NewRecorder()
 	g.mux.ServeHTTP(w, r)
 	if w.Code != http.StatusNotModified {
@@ -75,8 +75,8 @@ func (g *gitHub) RoundTrip(r *http.Request) (*http.Response, error) {
 	return w.Result(), nil
 }
 
-// connect gives a service a new GitHub client, and the default of --plan-age.
-func (g *gitHub) connect(t *testing.T) func(*Config) {
+// connect returns an option that gives the service a new GitHub client and the default --plan-age.
+func (g *fakeGitHub) connect(t *testing.T) func(*Config) {
 	t.Helper()
 	tokenFile := filepath.Join(t.TempDir(), "token")
 	if err := os.WriteFile(tokenFile, []byte("token"), 0o600); err != nil {
@@ -93,14 +93,14 @@ func (g *gitHub) connect(t *testing.T) func(*Config) {
 	}
 }
 
-// listPulls has one page, which holds 30.
-func (g *gitHub) listPulls(r *http.Request) any {
+// listPulls returns all pull requests on the first page. The tests open at most 30.
+func (g *fakeGitHub) listPulls(r *http.Request) any {
 	pulls := []object{}
 	if r.FormValue("page") != "1" {
 		return pulls
 	}
-	for _, number := range slices.Sorted(maps.Keys(g.desk.pulls)) {
-		pr := g.desk.pulls[number]
+	for _, number := range slices.Sorted(maps.Keys(g.env.pulls)) {
+		pr := g.env.pulls[number]
 		head := object{"sha": pr.Head}
 		if pr.Fork {
 			head["repo"] = object{"id": 2}
@@ -110,59 +110,59 @@ func (g *gitHub) listPulls(r *http.Request) any {
 	return pulls
 }
 
-func (g *gitHub) getBranch(*http.Request) any {
-	return object{"commit": object{"sha": g.desk.refs["refs/heads/main"]}}
+func (g *fakeGitHub) getBranch(*http.Request) any {
+	return object{"commit": object{"sha": g.env.refs["refs/heads/main"]}}
 }
 
-func (g *gitHub) listRefs(r *http.Request) any {
+func (g *fakeGitHub) listRefs(r *http.Request) any {
 	refs := []object{}
-	for _, ref := range slices.Sorted(maps.Keys(g.desk.refs)) {
+	for _, ref := range slices.Sorted(maps.Keys(g.env.refs)) {
 		if strings.HasPrefix(ref, "refs/"+r.PathValue("ref")) {
-			refs = append(refs, object{"ref": ref, "object": object{"sha": g.desk.refs[ref]}})
+			refs = append(refs, object{"ref": ref, "object": object{"sha": g.env.refs[ref]}})
 		}
 	}
 	return refs
 }
 
-func (g *gitHub) listComments(r *http.Request) any {
+func (g *fakeGitHub) listComments(r *http.Request) any {
 	number, _ := strconv.Atoi(r.PathValue("number"))
 	comments := []object{}
-	for _, c := range g.desk.comments[number] {
+	for _, c := range g.env.comments[number] {
 		comments = append(comments, object{"id": c.ID, "user": object{"login": c.Author}, "body": c.Body, "updated_at": c.At})
 	}
 	return comments
 }
 
-func (g *gitHub) createComment(r *http.Request) any {
+func (g *fakeGitHub) createComment(r *http.Request) any {
 	number, _ := strconv.Atoi(r.PathValue("number"))
 	var c host.Comment
 	json.NewDecoder(r.Body).Decode(&c)
-	return object{"id": g.desk.write(number, robot, c.Body)}
+	return object{"id": g.env.addCommentLocked(number, botUser, c.Body)}
 }
 
-func (g *gitHub) editComment(r *http.Request) any {
+func (g *fakeGitHub) editComment(r *http.Request) any {
 	g.edits.Add(1)
-	for number, comments := range g.desk.comments {
+	for number, comments := range g.env.comments {
 		for i := range comments {
 			if fmt.Sprint(comments[i].ID) == r.PathValue("comment") {
 				json.NewDecoder(r.Body).Decode(&comments[i])
 				comments[i].At = time.Now()
-				g.desk.touch(number)
+				g.env.touch(number)
 			}
 		}
 	}
 	return object{}
 }
 
-func (g *gitHub) createStatus(r *http.Request) any {
+func (g *fakeGitHub) createStatus(r *http.Request) any {
 	status := commitstatus.Status{Commit: r.PathValue("commit")}
 	json.NewDecoder(r.Body).Decode(&status)
-	g.desk.posted = append(g.desk.posted, status)
+	g.env.posted = append(g.env.posted, status)
 	return object{}
 }
 
 // enqueue creates a merge group that ends with the pull request, and returns its ref.
-func (d *desk) enqueue(branch string, number int, name string, files map[string]string) string {
+func (d *fakeEnv) enqueue(branch string, number int, name string, files map[string]string) string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	ref := fmt.Sprintf("refs/heads/gh-readonly-queue/%s/pr-%d-%s", branch, number, hash("a"))
@@ -173,13 +173,13 @@ func (d *desk) enqueue(branch string, number int, name string, files map[string]
 
 func TestAnIdleDayCostsAlmostNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newDesk(t)
+		d := newFakeEnv(t)
 		var names []string
 		branch := map[string]string{}
 		for i := range 10 {
 			name := fmt.Sprintf("c%d.example.com", i)
 			names = append(names, name)
-			branch[name] = cluster(name)
+			branch[name] = clusterManifest(name)
 		}
 		d.push("a", branch)
 		for i := range 30 {
@@ -187,8 +187,8 @@ func TestAnIdleDayCostsAlmostNothing(t *testing.T) {
 			files[names[i%len(names)]] += "# changed\n"
 			d.propose(i+1, fmt.Sprintf("b%03d", i), files)
 		}
-		g := newGitHub(d)
-		s := d.service(t, g.connect(t))
+		g := newFakeGitHub(d)
+		s := d.newService(t, g.connect(t))
 		reconcileAll := func() {
 			for _, name := range names {
 				seen := reconcile.Planned{At: time.Now()}
@@ -198,121 +198,121 @@ func TestAnIdleDayCostsAlmostNothing(t *testing.T) {
 		}
 		reconcileAll()
 		go s.Run(t.Context())
-		after(5 * time.Minute)
-		if plans := strings.Fields(d.looked()); len(plans) != 30 || len(d.comments) != 30 {
-			t.Fatalf("at first: %d plans, %d comments", len(plans), len(d.comments))
+		advance(5 * time.Minute)
+		if plans := strings.Fields(d.takePlanned()); len(plans) != 30 || len(d.comments) != 30 {
+			t.Fatalf("at startup: got %d plans and %d comments, want 30 of each", len(plans), len(d.comments))
 		}
 		var busiest int64
 		for range 24 {
 			g.counted.Store(0)
 			for range 6 {
 				reconcileAll()
-				after(10 * time.Minute)
+				advance(10 * time.Minute)
 			}
 			busiest = max(busiest, g.counted.Load())
 		}
 		t.Logf("%d counted requests in the busiest hour", busiest)
-		if plans := d.looked(); busiest >= 100 || g.edits.Load() > 0 || plans != "" {
-			t.Errorf("%d counted requests in an hour, %d edits, plans of %q", busiest, g.edits.Load(), plans)
+		if plans := d.takePlanned(); busiest >= 100 || g.edits.Load() > 0 || plans != "" {
+			t.Errorf("got %d counted requests in an hour, %d edits and plans of %q; want under 100, no edits and no plans", busiest, g.edits.Load(), plans)
 		}
 	})
 }
 
 func TestAnEqualPlanEditsNoComment(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newDesk(t)
+		d := newFakeEnv(t)
 		d.push("a", nil)
-		d.propose(7, "b", map[string]string{"one": cluster("one.example.com")})
-		g := newGitHub(d)
+		d.propose(7, "b", map[string]string{"one": clusterManifest("one.example.com")})
+		g := newFakeGitHub(d)
 		for _, run := range []string{"first run", "after a restart"} {
-			s := d.service(t, g.connect(t))
+			s := d.newService(t, g.connect(t))
 			ctx, stop := context.WithCancel(t.Context())
 			go s.Run(ctx)
-			after(5 * time.Minute)
+			advance(5 * time.Minute)
 			s.MarkClusterChanged("one.example.com")
-			after(5 * time.Minute)
+			advance(5 * time.Minute)
 			stop()
 			synctest.Wait()
-			if plans := strings.Fields(d.looked()); len(plans) != 2 || g.edits.Load() > 0 {
-				t.Errorf("%s: %d plans, %d edits", run, len(plans), g.edits.Load())
+			if plans := strings.Fields(d.takePlanned()); len(plans) != 2 || g.edits.Load() > 0 {
+				t.Errorf("%s: got %d plans and %d edits, want 2 and 0", run, len(plans), g.edits.Load())
 			}
 		}
 	})
 }
 
 func TestTheCommentFollowsAFreezeWithoutAPlan(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) { // its clock starts on 2000-01-01
-		d := newDesk(t)
+	synctest.Test(t, func(t *testing.T) { // the fake clock starts on 2000-01-01
+		d := newFakeEnv(t)
 		const frozen = "apiVersion: quorate.dev/v1\nkind: Rules\nenvironments:\n" +
 			"- {name: prod, paths: [one/**], timeZone: UTC, freezes: [{from: 2000-01-02, to: 2000-01-02, reason: sale}]}\n"
 		d.push("a", map[string]string{rules.File: frozen})
-		d.propose(7, "b", map[string]string{rules.File: frozen, "one": cluster("one.example.com")})
-		g := newGitHub(d)
-		d.serve(t, g.connect(t), func(cfg *Config) { cfg.Poll = time.Hour })
-		after(12 * time.Hour)
+		d.propose(7, "b", map[string]string{rules.File: frozen, "one": clusterManifest("one.example.com")})
+		g := newFakeGitHub(d)
+		d.startService(t, g.connect(t), func(cfg *Config) { cfg.Poll = time.Hour })
+		advance(12 * time.Hour)
 		for day, want := range []bool{false, true, false} {
-			if got := strings.Contains(d.remark(7, "plan"), "Changes are frozen"); got != want {
-				t.Errorf("day %d: the comment names the freeze: %v", day+1, got)
+			if got := strings.Contains(d.stickyComment(7, "plan"), "Changes are frozen"); got != want {
+				t.Errorf("day %d: the comment mentions the freeze: %v, want the opposite", day+1, got)
 			}
-			after(24 * time.Hour)
+			advance(24 * time.Hour)
 		}
-		if plans := d.looked(); plans != "one.example.com" || g.edits.Load() != 2 {
-			t.Errorf("plans of %q, %d edits", plans, g.edits.Load())
+		if plans := d.takePlanned(); plans != "one.example.com" || g.edits.Load() != 2 {
+			t.Errorf("got plans of %q and %d edits, want one plan and 2 edits", plans, g.edits.Load())
 		}
 	})
 }
 
 func TestAMergeGroupGetsTheStatusOfItsOwnPlan(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newDesk(t)
-		one := map[string]string{"one": cluster("one.example.com")}
+		d := newFakeEnv(t)
+		one := map[string]string{"one": clusterManifest("one.example.com")}
 		d.push("a", nil)
 		d.propose(7, "b", one)
 		d.propose(8, "c", map[string]string{"copy": one["one"]})
-		g := newGitHub(d)
-		s := d.serve(t, g.connect(t))
-		after(5 * time.Minute)
-		contains(t, "the second pull request alone", d.status("c", rollUpContext), "success: ")
+		g := newFakeGitHub(d)
+		s := d.startService(t, g.connect(t))
+		advance(5 * time.Minute)
+		wantContains(t, "the second pull request alone", d.status("c", rollUpContext), "success: ")
 
 		d.enqueue("main", 8, "e", map[string]string{"one": one["one"], "copy": one["one"]})
 		d.enqueue("main-old", 7, "1", one)
 		d.enqueue("main", 6, "2", one)
 		s.HandleWebhook(host.WebhookEvent{Ref: d.enqueue("main", 7, "d", one)})
-		after(time.Second)
-		contains(t, "the first group", d.status("d", rollUpContext), "success: one.example.com: ")
-		contains(t, "both together", d.status("e", rollUpContext), "failure: ")
+		advance(time.Second)
+		wantContains(t, "the first group", d.status("d", rollUpContext), "success: one.example.com: ")
+		wantContains(t, "both together", d.status("e", rollUpContext), "failure: ")
 		if got := d.status("1", rollUpContext) + d.status("2", rollUpContext); got != "" {
 			t.Errorf("a group of another branch, or of a closed pull request, got %q", got)
 		}
 
-		after(time.Minute)
-		d.looked()
+		advance(time.Minute)
+		d.takePlanned()
 		g.counted.Store(0)
-		after(30 * time.Minute)
-		if plans := d.looked(); plans != "" || g.counted.Load() > 0 || g.edits.Load() > 0 {
-			t.Errorf("a waiting queue cost plans of %q, %d requests and %d edits", plans, g.counted.Load(), g.edits.Load())
+		advance(30 * time.Minute)
+		if plans := d.takePlanned(); plans != "" || g.counted.Load() > 0 || g.edits.Load() > 0 {
+			t.Errorf("an idle merge queue caused plans of %q, %d requests and %d edits; want none", plans, g.counted.Load(), g.edits.Load())
 		}
 
 		d.push("d", one)
-		after(time.Minute)
-		contains(t, "after its merge", d.status("d", rollUpContext), "success: one.example.com: ")
+		advance(time.Minute)
+		wantContains(t, "after its merge", d.status("d", rollUpContext), "success: one.example.com: ")
 	})
 }
 
 func TestAQueuedForkIsPlannedOnlyInASandbox(t *testing.T) {
 	for want, noSandbox := range map[string]error{"success: ": nil, "pending: ": os.ErrPermission} {
 		synctest.Test(t, func(t *testing.T) {
-			d := newDesk(t)
-			one := map[string]string{"one": cluster("one.example.com")}
+			d := newFakeEnv(t)
+			one := map[string]string{"one": clusterManifest("one.example.com")}
 			d.push("a", nil)
 			d.propose(7, "b", one, func(pr *host.PullRequest) { pr.Fork = true })
 			d.propose(8, "c", nil)
 			d.enqueue("main", 7, "d", one)
 			d.enqueue("main", 8, "e", one)
-			d.serve(t, newGitHub(d).connect(t), func(cfg *Config) { cfg.NoSandbox = noSandbox })
-			after(time.Second)
-			contains(t, "the fork's group", d.status("d", rollUpContext), want)
-			contains(t, "the group behind it", d.status("e", rollUpContext), want)
+			d.startService(t, newFakeGitHub(d).connect(t), func(cfg *Config) { cfg.NoSandbox = noSandbox })
+			advance(time.Second)
+			wantContains(t, "the fork's group", d.status("d", rollUpContext), want)
+			wantContains(t, "the group behind it", d.status("e", rollUpContext), want)
 		})
 	}
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/sync/view/rollouts"
 )
 
-// commentHost records what is written.
+// commentHost is a Git host that records the comments that the service writes.
 type commentHost struct {
 	host.Host
 	comments []host.Comment
@@ -35,7 +35,8 @@ func (h *commentHost) UpsertComment(_ context.Context, _ int, c host.StickyComme
 	return nil
 }
 
-func followerOf(t *testing.T, h host.Host, records ...rollouts.Record) *Service {
+// serviceWithRollouts returns a Service whose rollout tracker has the given records.
+func serviceWithRollouts(t *testing.T, h host.Host, records ...rollouts.Record) *Service {
 	t.Helper()
 	doc, log := statetest.Document(t, filepath.Join(t.TempDir(), "rollouts.json")), slog.New(slog.DiscardHandler)
 	if err := doc.Save(map[string][]rollouts.Record{"a.example.com": records}); err != nil {
@@ -51,7 +52,7 @@ func TestTheProgressCommentIsWrittenOnlyWhenItChanges(t *testing.T) {
 		ID: "1", Cluster: "a.example.com", PullRequest: rollouts.PullRequest{Number: 7}, State: rollouts.InProgress, Instances: 2,
 		Change: "<img src=x> @all [a](https://evil.example)\n# title",
 	}
-	s := followerOf(t, h, record)
+	s := serviceWithRollouts(t, h, record)
 	for range 3 {
 		s.followMerged(t.Context(), nil, 0)
 	}
@@ -61,7 +62,7 @@ func TestTheProgressCommentIsWrittenOnlyWhenItChanges(t *testing.T) {
 		clear(s.merged) // as after a restart
 	}
 	if len(h.written) != 2 || !strings.Contains(h.written[0], "0 of 2 instances") || !strings.Contains(h.written[1], "rollout succeeded") {
-		t.Fatalf("written: %q", h.written)
+		t.Fatalf("unexpected comments were written: %q", h.written)
 	}
 	for _, markup := range []string{"<img", "@all", "[a]", "://", "\n# "} {
 		if strings.Contains(h.written[0], markup) {
@@ -72,9 +73,9 @@ func TestTheProgressCommentIsWrittenOnlyWhenItChanges(t *testing.T) {
 
 func TestACommandOnAClosedPullRequestWithoutARolloutIsAnswered(t *testing.T) {
 	h := &commentHost{comments: []host.Comment{{ID: 1, Author: "ada", Body: "/quorate pause now", At: time.Now()}}}
-	s := followerOf(t, h)
+	s := serviceWithRollouts(t, h)
 	s.followMerged(t.Context(), nil, 7)
 	if len(h.written) != 1 || !strings.Contains(h.written[0], "has no rollout") {
-		t.Errorf("written: %q", h.written)
+		t.Errorf("unexpected comments were written: %q", h.written)
 	}
 }

@@ -15,10 +15,10 @@ import (
 	"github.com/quorate/quorate/sync/state"
 )
 
-// proposed is a desk with one cluster on the branch and a pull request by bob that changes it.
-func proposed(t testing.TB) *desk {
-	d := newDesk(t)
-	one := cluster("one.example.com")
+// envWithPullRequest returns a fakeEnv with one cluster on the branch, and pull request 7 by bob, which changes that cluster.
+func envWithPullRequest(t testing.TB) *fakeEnv {
+	d := newFakeEnv(t)
+	one := clusterManifest("one.example.com")
 	d.push("a", map[string]string{"one": one})
 	d.propose(7, "b", map[string]string{"one": strings.Replace(one, "maxSize: 6", "maxSize: 7", 1)})
 	return d
@@ -52,26 +52,26 @@ func TestCommandsAreObeyedOnceAndOnlyFromThoseWhoMay(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				d := proposed(t)
-				d.serve(t, func(cfg *Config) {
+				d := envWithPullRequest(t)
+				d.startService(t, func(cfg *Config) {
 					cfg.Explain = func(string) string { return "it waits for the moon" }
 				})
-				after(2 * time.Second)
-				id := d.say(7, c.author, c.body)
+				advance(2 * time.Second)
+				id := d.addComment(7, c.author, c.body)
 				d.mu.Lock()
 				last := &d.comments[7][len(d.comments[7])-1]
 				last.Edited, last.At = c.edited, last.At.Add(-c.age)
 				d.mu.Unlock()
-				after(time.Minute)
-				answer := d.remark(7, fmt.Sprintf("answer-%d", id))
+				advance(time.Minute)
+				answer := d.stickyComment(7, fmt.Sprintf("answer-%d", id))
 				if c.want == "" && answer != "" || !strings.Contains(answer, c.want) {
-					t.Errorf("answered %q, want %q", answer, c.want)
+					t.Errorf("reply = %q, want %q", answer, c.want)
 				}
-				kept := d.written()
-				d.serve(t) // the next process
-				after(5 * time.Minute)
-				if again := d.remark(7, fmt.Sprintf("answer-%d", id)); again != answer || d.written() > kept+1 {
-					t.Errorf("answered again: %q, %d comments were written", again, d.written()-kept)
+				writesBefore := d.writeCount()
+				d.startService(t) // as after a restart
+				advance(5 * time.Minute)
+				if again := d.stickyComment(7, fmt.Sprintf("answer-%d", id)); again != answer || d.writeCount() > writesBefore+1 {
+					t.Errorf("after a restart: reply = %q with %d comment writes, want the same reply and at most 1 write", again, d.writeCount()-writesBefore)
 				}
 			})
 		})
@@ -80,52 +80,52 @@ func TestCommandsAreObeyedOnceAndOnlyFromThoseWhoMay(t *testing.T) {
 
 func TestCommandsSurviveRestarts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d, saved := proposed(t), stateIn(t, t.TempDir())
+		d, withState := envWithPullRequest(t), withStateDir(t, t.TempDir())
 		store := state.New(&d.bucket, "one.example.com/")
-		var woken []string
-		d.serve(t, saved, func(cfg *Config) { cfg.OnCommand = func(name string) { woken = append(woken, name) } })
-		after(2 * time.Second)
-		d.say(7, "ada", "/quorate roll nodes")
-		rolled := time.Now()
-		d.say(7, "bob", "/quorate pause the shop is open")
-		after(time.Minute)
-		clusters, _ := desired.Build([]desired.File{{Name: "c.yaml", Data: []byte(cluster("one.example.com"))}})
-		got := d.service(t, saved).cfg.Approvals.WithRollouts(clusters[0])
+		var notified []string
+		d.startService(t, withState, func(cfg *Config) { cfg.OnCommand = func(name string) { notified = append(notified, name) } })
+		advance(2 * time.Second)
+		d.addComment(7, "ada", "/quorate roll nodes")
+		requestedAt := time.Now()
+		d.addComment(7, "bob", "/quorate pause the shop is open")
+		advance(time.Minute)
+		clusters, _ := desired.Build([]desired.File{{Name: "c.yaml", Data: []byte(clusterManifest("one.example.com"))}})
+		got := d.newService(t, withState).cfg.Approvals.WithRollouts(clusters[0])
 		group, _ := approval.FindGroup(got, "nodes")
-		if at := got.Rolling[group].RollAt; len(at) != 1 || !at[0].Equal(rolled) {
-			t.Errorf("rolled at %v", at)
+		if at := got.Rolling[group].RollAt; len(at) != 1 || !at[0].Equal(requestedAt) {
+			t.Errorf("RollAt = %v, want the time of the roll command", at)
 		}
 		if pause, err := store.Pause(t.Context()); err != nil || pause == nil || pause.String() != "the shop is open (by bob)" {
-			t.Errorf("paused: %v, %v", pause, err)
+			t.Errorf("Pause() = %v, %v; want bob's pause", pause, err)
 		}
-		d.say(7, "bob", "/quorate resume")
-		after(time.Minute)
-		if doc, err := store.PauseState(t.Context()); err != nil || doc.Pause != nil || len(doc.Unaudited) != 2 || doc.Unaudited[1].PullRequest != "#7" || len(woken) != 3 {
-			t.Errorf("%+v, %v; woken %v", doc, err, woken)
+		d.addComment(7, "bob", "/quorate resume")
+		advance(time.Minute)
+		if doc, err := store.PauseState(t.Context()); err != nil || doc.Pause != nil || len(doc.Unaudited) != 2 || doc.Unaudited[1].PullRequest != "#7" || len(notified) != 3 {
+			t.Errorf("got pause state %+v, error %v and OnCommand calls %v; want no pause, 2 unaudited events and 3 calls", doc, err, notified)
 		}
 	})
 }
 
 func TestAnApprovalCountsForWhatWasShownAndNothingElse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := proposed(t)
+		d := envWithPullRequest(t)
 		var approvals *approval.Store
-		d.serve(t, func(cfg *Config) { approvals = cfg.Approvals })
-		after(2 * time.Second)
+		d.startService(t, func(cfg *Config) { approvals = cfg.Approvals })
+		advance(2 * time.Second)
 		digest := func(text string) string {
 			clusters, _ := desired.Build([]desired.File{{Name: "c.yaml", Data: []byte(text)}})
 			return clusters[0].Digest
 		}
 		first := digest(d.commits[hash("b")]["one"])
 		// The push comes before the comment is read.
-		d.say(7, "ada", "/quorate approve")
-		worse := strings.Replace(cluster("one.example.com"), "maxSize: 6", "maxSize: 90", 1)
-		d.propose(7, "c", map[string]string{"one": worse})
-		after(time.Minute)
-		if got := approvals.ForManifest("one.example.com", digest(worse)); len(got) != 0 {
-			t.Errorf("what nobody saw was approved of: %+v", got)
+		d.addComment(7, "ada", "/quorate approve")
+		updated := strings.Replace(clusterManifest("one.example.com"), "maxSize: 6", "maxSize: 90", 1)
+		d.propose(7, "c", map[string]string{"one": updated})
+		advance(time.Minute)
+		if got := approvals.ForManifest("one.example.com", digest(updated)); len(got) != 0 {
+			t.Errorf("a manifest that the approver never saw has approvals: %+v", got)
 		}
-		d.say(7, "ada", "/quorate approve")
+		d.addComment(7, "ada", "/quorate approve")
 		d.mu.Lock()
 		d.reviews[7] = []host.Review{
 			{Author: "bob", Commit: hash("c"), Approved: true},
@@ -135,171 +135,170 @@ func TestAnApprovalCountsForWhatWasShownAndNothingElse(t *testing.T) {
 		}
 		d.roles["dora"], d.roles["eve"] = host.Write, host.Write
 		d.mu.Unlock()
-		after(time.Minute)
-		var by []string
-		for _, a := range approvals.ForManifest("one.example.com", digest(worse)) {
-			by = append(by, a.By)
+		advance(time.Minute)
+		var approvers []string
+		for _, a := range approvals.ForManifest("one.example.com", digest(updated)) {
+			approvers = append(approvers, a.By)
 		}
-		if strings.Join(by, " ") != "ada eve" {
-			t.Errorf("approved of by %v: bob wrote it, cleo may only read, dora saw another commit", by)
+		if strings.Join(approvers, " ") != "ada eve" {
+			t.Errorf("approvers = %v, want ada and eve: bob is the author, cleo can only read, dora reviewed another commit", approvers)
 		}
 		if got := approvals.ForManifest("one.example.com", first); len(got) != 0 {
-			t.Errorf("the other head: %+v", got)
+			t.Errorf("approvals of the previous head = %+v, want none", got)
 		}
 	})
 }
 
-// approving is a desk with the pull request of proposed, at work, and what is approved of there.
-func approving(t *testing.T, more ...func(*Config)) (d *desk, s *Service, approved func(name string) string) {
-	d = proposed(t)
+// startApprovalTest runs a service on envWithPullRequest. approversOf returns the users who approved the manifest of a commit.
+func startApprovalTest(t *testing.T, options ...func(*Config)) (d *fakeEnv, s *Service, approversOf func(name string) string) {
+	d = envWithPullRequest(t)
 	var approvals *approval.Store
-	s = d.serve(t, append(more, func(cfg *Config) { approvals = cfg.Approvals })...)
-	after(2 * time.Second)
+	s = d.startService(t, append(options, func(cfg *Config) { approvals = cfg.Approvals })...)
+	advance(2 * time.Second)
 	return d, s, func(name string) string {
 		d.mu.Lock()
 		text := d.commits[hash(name)]["one"]
 		d.mu.Unlock()
 		clusters, _ := desired.Build([]desired.File{{Name: "c.yaml", Data: []byte(text)}})
-		var by []string
+		var approvers []string
 		for _, a := range approvals.ForManifest("one.example.com", clusters[0].Digest) {
-			by = append(by, a.By)
+			approvers = append(approvers, a.By)
 		}
-		return strings.Join(by, " ")
+		return strings.Join(approvers, " ")
 	}
 }
 
-// wider is the cluster with room for n workers.
-func wider(n int) map[string]string {
-	return map[string]string{"one": strings.Replace(cluster("one.example.com"), "maxSize: 6", fmt.Sprintf("maxSize: %d", n), 1)}
+// filesWithMaxSize returns the files of a commit in which the cluster's workers have maxSize n.
+func filesWithMaxSize(n int) map[string]string {
+	return map[string]string{"one": strings.Replace(clusterManifest("one.example.com"), "maxSize: 6", fmt.Sprintf("maxSize: %d", n), 1)}
 }
 
-// TestAnApprovalIsOfAPlanThatWasShownBefore has somebody approve of what they cannot have seen, in every order
-// of things.
+// An approval counts only if an eligible user gave it after the plan was shown. The cases vary the user and the order of events.
 func TestAnApprovalIsOfAPlanThatWasShownBefore(t *testing.T) {
 	for name, c := range map[string]struct {
-		during func(d *desk, s *Service) (id int64)
-		head   string
-		want   string // of the answer
-		counts bool
+		scenario func(d *fakeEnv, s *Service) (id int64)
+		head     string
+		want     string // part of the reply
+		counts   bool
 	}{
-		"after the plan": {func(d *desk, _ *Service) int64 { return d.say(7, "ada", "/quorate approve") }, "b", "approved `", true},
-		"in the second of the plan": {func(d *desk, _ *Service) int64 {
-			id, shown := d.say(7, "ada", "/quorate approve"), d.plan(7).At
-			d.alter(7, id, func(c *host.Comment) { c.At = shown })
+		"after the plan": {func(d *fakeEnv, _ *Service) int64 { return d.addComment(7, "ada", "/quorate approve") }, "b", "approved `", true},
+		"in the second of the plan": {func(d *fakeEnv, _ *Service) int64 {
+			id, shown := d.addComment(7, "ada", "/quorate approve"), d.planComment(7).At
+			d.editComment(7, id, func(c *host.Comment) { c.At = shown })
 			return id
 		}, "b", "is newer than your comment", false},
-		"before a push, and read after it": {func(d *desk, _ *Service) int64 {
-			id := d.say(7, "ada", "/quorate approve")
-			d.propose(7, "c", wider(90))
+		"before a push, and read after it": {func(d *fakeEnv, _ *Service) int64 {
+			id := d.addComment(7, "ada", "/quorate approve")
+			d.propose(7, "c", filesWithMaxSize(90))
 			return id
 		}, "c", "was pushed after the plan that you saw", false},
-		"before a push, and read when its plan is shown": {func(d *desk, _ *Service) int64 {
-			d.refuseRoles(true)
-			id := d.say(7, "ada", "/quorate approve")
-			after(time.Minute)
-			d.propose(7, "c", wider(90))
-			after(time.Minute)
-			d.refuseRoles(false)
+		"before a push, and read when its plan is shown": {func(d *fakeEnv, _ *Service) int64 {
+			d.failRoleLookups(true)
+			id := d.addComment(7, "ada", "/quorate approve")
+			advance(time.Minute)
+			d.propose(7, "c", filesWithMaxSize(90))
+			advance(time.Minute)
+			d.failRoleLookups(false)
 			return id
 		}, "c", "is newer than your comment", false},
-		"after a push whose plan failed": {func(d *desk, _ *Service) int64 {
-			d.blind(errors.New("RequestLimitExceeded"))
-			d.propose(7, "c", wider(90))
-			after(time.Minute)
-			return d.say(7, "ada", "/quorate approve")
+		"after a push whose plan failed": {func(d *fakeEnv, _ *Service) int64 {
+			d.failAWS(errors.New("RequestLimitExceeded"))
+			d.propose(7, "c", filesWithMaxSize(90))
+			advance(time.Minute)
+			return d.addComment(7, "ada", "/quorate approve")
 		}, "c", "there is no plan of `one.example.com`", false},
-		"of a plan that somebody made up": {func(d *desk, _ *Service) int64 {
-			d.alter(7, d.plan(7).ID, func(c *host.Comment) { c.Body = strings.Replace(c.Body, "in place", "nothing", 1) })
-			return d.say(7, "ada", "/quorate approve")
+		"of a plan that somebody made up": {func(d *fakeEnv, _ *Service) int64 {
+			d.editComment(7, d.planComment(7).ID, func(c *host.Comment) { c.Body = strings.Replace(c.Body, "in place", "nothing", 1) })
+			return d.addComment(7, "ada", "/quorate approve")
 		}, "b", "another user has edited the comment above", false},
-		"when somebody threw our comment away": {func(d *desk, _ *Service) int64 {
-			d.drop(7, d.plan(7).ID)
-			return d.say(7, "ada", "/quorate approve")
+		"when somebody threw our comment away": {func(d *fakeEnv, _ *Service) int64 {
+			d.deleteComment(7, d.planComment(7).ID)
+			return d.addComment(7, "ada", "/quorate approve")
 		}, "b", "was pushed after the plan that you saw", false},
-		"by the account of the service":   {func(d *desk, _ *Service) int64 { return d.say(7, robot, "/quorate approve") }, "b", "a bot cannot approve", false},
-		"by a program":                    {func(d *desk, _ *Service) int64 { return d.say(7, "actions[bot]", "/quorate approve") }, "b", "a bot cannot approve", false},
-		"by the author, in other letters": {func(d *desk, _ *Service) int64 { return d.say(7, "BOB", "/quorate approve") }, "b", "your own pull request", false},
-		"by somebody who might write before": {func(d *desk, _ *Service) int64 {
-			d.refuseRoles(true)
-			id := d.say(7, "ada", "/quorate approve")
-			after(time.Minute)
+		"by the account of the service":   {func(d *fakeEnv, _ *Service) int64 { return d.addComment(7, botUser, "/quorate approve") }, "b", "a bot cannot approve", false},
+		"by a program":                    {func(d *fakeEnv, _ *Service) int64 { return d.addComment(7, "actions[bot]", "/quorate approve") }, "b", "a bot cannot approve", false},
+		"by the author, in other letters": {func(d *fakeEnv, _ *Service) int64 { return d.addComment(7, "BOB", "/quorate approve") }, "b", "your own pull request", false},
+		"by somebody who might write before": {func(d *fakeEnv, _ *Service) int64 {
+			d.failRoleLookups(true)
+			id := d.addComment(7, "ada", "/quorate approve")
+			advance(time.Minute)
 			d.grant("ada", host.Read)
-			d.refuseRoles(false)
+			d.failRoleLookups(false)
 			return id
 		}, "b", "approve needs write permission", false},
-		"by an edited comment": {func(d *desk, _ *Service) int64 {
-			id := d.say(7, "ada", "Interesting.")
-			d.alter(7, id, func(c *host.Comment) { c.Body, c.Edited, c.At = "/quorate approve", true, time.Now() })
+		"by an edited comment": {func(d *fakeEnv, _ *Service) int64 {
+			id := d.addComment(7, "ada", "Interesting.")
+			d.editComment(7, id, func(c *host.Comment) { c.Body, c.Edited, c.At = "/quorate approve", true, time.Now() })
 			return id
 		}, "b", "edited comments are ignored", false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				d, s, approved := approving(t)
-				for _, who := range []string{robot, "actions[bot]", "BOB"} {
-					d.grant(who, host.Admin)
+				d, s, approversOf := startApprovalTest(t)
+				for _, user := range []string{botUser, "actions[bot]", "BOB"} {
+					d.grant(user, host.Admin)
 				}
-				id := c.during(d, s)
-				after(5 * time.Minute)
-				contains(t, "answer", d.remark(7, fmt.Sprintf("answer-%d", id)), c.want)
-				if got := approved(c.head); (got != "") != c.counts {
-					t.Errorf("approved of by %q", got)
+				id := c.scenario(d, s)
+				advance(5 * time.Minute)
+				wantContains(t, "answer", d.stickyComment(7, fmt.Sprintf("answer-%d", id)), c.want)
+				if got := approversOf(c.head); (got != "") != c.counts {
+					t.Errorf("unexpected approvers %q", got)
 				}
-				d.say(7, "bob", "/quorate plan")
-				after(time.Minute)
-				contains(t, "written again", d.remark(7, "plan"), "Commit `"+hash(c.head)[:7])
-				if got := d.remark(7, "plan"); strings.Contains(got, ": no changes") {
-					t.Errorf("what somebody made up stands there:\n%s", got)
+				d.addComment(7, "bob", "/quorate plan")
+				advance(time.Minute)
+				wantContains(t, "written again", d.stickyComment(7, "plan"), "Commit `"+hash(c.head)[:7])
+				if got := d.stickyComment(7, "plan"); strings.Contains(got, ": no changes") {
+					t.Errorf("the plan comment still has the forged text:\n%s", got)
 				}
 			})
 		})
 	}
 }
 
-// TestAnApprovalFallsWithWhatItWasGivenBy takes it back, in every way in which people do that.
+// The cases cover every way to withdraw an approval.
 func TestAnApprovalFallsWithWhatItWasGivenBy(t *testing.T) {
-	review := func(approved bool) func(d *desk, _ int64) {
-		return func(d *desk, _ int64) {
+	review := func(approved bool) func(d *fakeEnv, _ int64) {
+		return func(d *fakeEnv, _ int64) {
 			d.mu.Lock()
 			defer d.mu.Unlock()
 			d.reviews[7] = []host.Review{{Author: "ada", Commit: hash("b"), Approved: approved, At: time.Now()}}
 			d.touch(7)
 		}
 	}
-	gone := func(d *desk, _ int64) {
+	dismissReviews := func(d *fakeEnv, _ int64) {
 		d.mu.Lock()
 		defer d.mu.Unlock()
 		d.reviews[7] = nil
 		d.touch(7)
 	}
 	for name, c := range map[string]struct {
-		steps []func(d *desk, id int64)
+		steps []func(d *fakeEnv, id int64)
 		want  string
 	}{
 		"nothing happens":              {nil, "ada"},
-		"the comment is thrown away":   {[]func(*desk, int64){func(d *desk, id int64) { d.drop(7, id) }}, ""},
-		"the comment is edited":        {[]func(*desk, int64){func(d *desk, id int64) { d.alter(7, id, func(c *host.Comment) { c.Edited = true }) }}, ""},
-		"the right is withdrawn":       {[]func(*desk, int64){func(d *desk, _ int64) { d.grant("ada", host.Read); d.say(7, "bob", "Oh.") }}, ""},
-		"changes are asked for":        {[]func(*desk, int64){review(false)}, ""},
-		"changes, and approved again":  {[]func(*desk, int64){review(false), func(d *desk, _ int64) { d.say(7, "ada", "/quorate approve") }}, "ada"},
-		"a review of the same":         {[]func(*desk, int64){review(true)}, "ada"},
-		"a review that is taken back":  {[]func(*desk, int64){func(d *desk, id int64) { d.drop(7, id) }, review(true), gone}, ""},
-		"somebody else says something": {[]func(*desk, int64){func(d *desk, _ int64) { d.say(7, "cleo", "/quorate approve") }}, "ada"},
+		"the comment is thrown away":   {[]func(*fakeEnv, int64){func(d *fakeEnv, id int64) { d.deleteComment(7, id) }}, ""},
+		"the comment is edited":        {[]func(*fakeEnv, int64){func(d *fakeEnv, id int64) { d.editComment(7, id, func(c *host.Comment) { c.Edited = true }) }}, ""},
+		"the right is withdrawn":       {[]func(*fakeEnv, int64){func(d *fakeEnv, _ int64) { d.grant("ada", host.Read); d.addComment(7, "bob", "Oh.") }}, ""},
+		"changes are asked for":        {[]func(*fakeEnv, int64){review(false)}, ""},
+		"changes, and approved again":  {[]func(*fakeEnv, int64){review(false), func(d *fakeEnv, _ int64) { d.addComment(7, "ada", "/quorate approve") }}, "ada"},
+		"a review of the same":         {[]func(*fakeEnv, int64){review(true)}, "ada"},
+		"a review that is taken back":  {[]func(*fakeEnv, int64){func(d *fakeEnv, id int64) { d.deleteComment(7, id) }, review(true), dismissReviews}, ""},
+		"somebody else says something": {[]func(*fakeEnv, int64){func(d *fakeEnv, _ int64) { d.addComment(7, "cleo", "/quorate approve") }}, "ada"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				d, _, approved := approving(t)
-				id := d.say(7, "ada", "/quorate approve")
-				after(time.Minute)
-				if got := approved("b"); got != "ada" {
-					t.Fatalf("approved of by %q at first", got)
+				d, _, approversOf := startApprovalTest(t)
+				id := d.addComment(7, "ada", "/quorate approve")
+				advance(time.Minute)
+				if got := approversOf("b"); got != "ada" {
+					t.Fatalf("initial approvers = %q, want ada", got)
 				}
 				for _, step := range c.steps {
 					step(d, id)
-					after(2 * time.Minute)
+					advance(2 * time.Minute)
 				}
-				if got := approved("b"); got != c.want {
-					t.Errorf("approved of by %q, want %q", got, c.want)
+				if got := approversOf("b"); got != c.want {
+					t.Errorf("approvers = %q, want %q", got, c.want)
 				}
 			})
 		})
@@ -308,77 +307,79 @@ func TestAnApprovalFallsWithWhatItWasGivenBy(t *testing.T) {
 
 func TestAForkIsPlannedForTheCommitThatAUserAskedFor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newDesk(t)
+		d := newFakeEnv(t)
 		fork := func(pr *host.PullRequest) { pr.Fork, pr.Author = true, "mallory" }
 		d.push("a", nil)
-		d.propose(7, "b", map[string]string{"one": cluster("one.example.com")}, fork)
-		d.serve(t)
-		after(2 * time.Second)
-		d.say(7, "mallory", "/quorate plan")
-		after(time.Minute)
-		if got := d.looked(); got != "" {
-			t.Fatalf("a stranger had %s checked", got)
+		d.propose(7, "b", map[string]string{"one": clusterManifest("one.example.com")}, fork)
+		d.startService(t)
+		advance(2 * time.Second)
+		d.addComment(7, "mallory", "/quorate plan")
+		advance(time.Minute)
+		if got := d.takePlanned(); got != "" {
+			t.Fatalf("planned %s for a user without permission", got)
 		}
-		d.say(7, "bob", "/quorate plan")
-		after(time.Minute)
-		contains(t, "asked", d.status("b", "quorate/plan"), "success: ")
+		d.addComment(7, "bob", "/quorate plan")
+		advance(time.Minute)
+		wantContains(t, "asked", d.status("b", "quorate/plan"), "success: ")
 		d.posted = nil
-		d.serve(t) // the next process
-		after(time.Minute)
-		contains(t, "after a restart", d.status("b", "quorate/plan"), "success: ")
-		d.looked()
-		d.propose(7, "c", map[string]string{"one": cluster("one.example.com") + "# c\n"}, fork)
-		after(time.Minute)
-		contains(t, "the next commit", d.status("c", "quorate/plan"), "pending: ")
-		if got := d.looked(); got != "" {
-			t.Errorf("the next commit: %s was checked", got)
+		d.startService(t) // as after a restart
+		advance(time.Minute)
+		wantContains(t, "after a restart", d.status("b", "quorate/plan"), "success: ")
+		d.takePlanned()
+		d.propose(7, "c", map[string]string{"one": clusterManifest("one.example.com") + "# c\n"}, fork)
+		advance(time.Minute)
+		wantContains(t, "the next commit", d.status("c", "quorate/plan"), "pending: ")
+		if got := d.takePlanned(); got != "" {
+			t.Errorf("planned %s for the next commit without a new command", got)
 		}
 	})
 }
 
 func TestAHostThatDoesNotTellRolesHoldsUpNoPlan(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := proposed(t)
-		d.say(7, "ada", "/quorate pause now")
-		d.serve(t, func(cfg *Config) { cfg.Host = roleless{d} })
-		after(time.Minute)
-		contains(t, "roll-up", d.status("b", "quorate/plan"), "success: ")
-		if got := d.remark(7, "answer-1"); got != "" {
-			t.Errorf("answered %q", got)
+		d := envWithPullRequest(t)
+		d.addComment(7, "ada", "/quorate pause now")
+		d.startService(t, func(cfg *Config) { cfg.Host = hostWithoutRoles{d} })
+		advance(time.Minute)
+		wantContains(t, "roll-up", d.status("b", "quorate/plan"), "success: ")
+		if got := d.stickyComment(7, "answer-1"); got != "" {
+			t.Errorf("replied %q, want no reply while the role is unknown", got)
 		}
 	})
 }
 
-type roleless struct{ *desk }
+type hostWithoutRoles struct{ *fakeEnv }
 
-func (roleless) Role(context.Context, string) (host.Role, error) { return host.None, errors.New("403") }
+func (hostWithoutRoles) Role(context.Context, string) (host.Role, error) {
+	return host.None, errors.New("403")
+}
 
 func TestAnApprovalCoversUnappliedCommitsOnlyIfTheyWereShown(t *testing.T) {
-	pushed := map[string]string{"one": cluster("one.example.com") + "# pushed\n"}
-	review := func(d *desk) {
+	pushed := map[string]string{"one": clusterManifest("one.example.com") + "# pushed\n"}
+	review := func(d *fakeEnv) {
 		d.mu.Lock()
 		defer d.mu.Unlock()
 		d.reviews[7] = []host.Review{{Author: "ada", Commit: d.pulls[7].Head, Approved: true, At: time.Now()}}
 		d.touch(7)
 	}
 	for name, c := range map[string]struct {
-		story  func(d *desk)
-		covers bool
+		scenario func(d *fakeEnv)
+		covers   bool
 	}{
 		"after the plan": {review, true},
-		"before the plan": {func(d *desk) {
-			d.propose(7, "c", wider(90))
+		"before the plan": {func(d *fakeEnv) {
+			d.propose(7, "c", filesWithMaxSize(90))
 			review(d)
 		}, false},
-		"the head lacks a commit of the branch": {func(d *desk) { d.push("c", pushed); after(time.Minute); review(d) }, false},
+		"the head lacks a commit of the branch": {func(d *fakeEnv) { d.push("c", pushed); advance(time.Minute); review(d) }, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				d, s, _ := approving(t)
-				c.story(d)
-				after(5 * time.Minute)
+				d, s, _ := startApprovalTest(t)
+				c.scenario(d)
+				advance(5 * time.Minute)
 				if got := s.cfg.Approvals.ForPullRequest(7); len(got) != 1 || got[0].CoversUnapplied != c.covers {
-					t.Errorf("approvals: %+v", got)
+					t.Errorf("approvals = %+v, want one with the expected CoversUnapplied", got)
 				}
 			})
 		})

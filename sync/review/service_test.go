@@ -25,136 +25,136 @@ import (
 
 func TestAPullRequestThatAddsAClusterIsPlannedAndSaidOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newDesk(t)
-		d.push("a", map[string]string{"one": cluster("one.example.com")})
-		d.propose(7, "b", map[string]string{"one": cluster("one.example.com"), "two": cluster("two.example.com")})
-		d.serve(t)
-		after(time.Second)
-		if got := d.looked(); got != "two.example.com" {
-			t.Errorf("AWS was checked for %q", got)
+		d := newFakeEnv(t)
+		d.push("a", map[string]string{"one": clusterManifest("one.example.com")})
+		d.propose(7, "b", map[string]string{"one": clusterManifest("one.example.com"), "two": clusterManifest("two.example.com")})
+		d.startService(t)
+		advance(time.Second)
+		if got := d.takePlanned(); got != "two.example.com" {
+			t.Errorf("unexpected list of planned clusters: %q", got)
 		}
-		contains(t, "cluster", d.status("b", "quorate/plan/two.example.com"), "in place: create the cluster with 3 control-plane nodes")
-		contains(t, "roll-up", d.status("b", "quorate/plan"), "success: two.example.com: ", "in place")
-		contains(t, "comment", d.remark(7, "plan"), "### two.example.com: create the cluster", "| **Needs** | No approval. |", "<details>", "`vpc/two.example.com`", "Commit `bbbbbbb` into `main`")
-		after(10 * time.Minute)
-		if got := d.looked(); got != "" || d.written() != 1 {
-			t.Errorf("an unchanged pull request cost checks %q, and %d comments", got, d.written())
+		wantContains(t, "cluster", d.status("b", "quorate/plan/two.example.com"), "in place: create the cluster with 3 control-plane nodes")
+		wantContains(t, "roll-up", d.status("b", "quorate/plan"), "success: two.example.com: ", "in place")
+		wantContains(t, "comment", d.stickyComment(7, "plan"), "### two.example.com: create the cluster", "| **Needs** | No approval. |", "<details>", "`vpc/two.example.com`", "Commit `bbbbbbb` into `main`")
+		advance(10 * time.Minute)
+		if got := d.takePlanned(); got != "" || d.writeCount() != 1 {
+			t.Errorf("unchanged pull request: planned %q with %d comment writes in total, want no plan and 1 write", got, d.writeCount())
 		}
-		after(10 * time.Minute)
-		if got := d.looked(); got != "two.example.com" {
-			t.Errorf("an old plan: AWS was checked for %q", got)
+		advance(10 * time.Minute)
+		if got := d.takePlanned(); got != "two.example.com" {
+			t.Errorf("after the plan expired: planned %q, want two.example.com", got)
 		}
 	})
 }
 
 func TestProblemsAreCommentedWithTheirPlacesAndFail(t *testing.T) {
-	one := cluster("one.example.com")
+	one := clusterManifest("one.example.com")
 	misspelt := strings.Replace(one, "networkCIDR:", "networkCIDRR:", 1)
 	schema := sketchtest.Schema(t)
-	for _, manifest := range []string{one, misspelt} { // kops runs in real time, so it is asked beforehand
+	for _, manifest := range []string{one, misspelt} { // kops runs in real time, so fill the cache before synctest starts
 		desired.BuildChecked("", []desired.File{{Data: []byte(manifest)}}, schema, nil)
 	}
 	synctest.Test(t, func(t *testing.T) {
-		d := newDesk(t)
+		d := newFakeEnv(t)
 		d.push("a", map[string]string{"one": one})
 		d.propose(7, "b", map[string]string{"one": misspelt})
 		d.propose(8, "f", map[string]string{"one": misspelt}, func(pr *host.PullRequest) { pr.Fork = true })
-		s := d.serve(t, func(c *Config) {
+		s := d.startService(t, func(c *Config) {
 			c.Kops = func(context.Context) manifests.Kops { return manifests.Kops{Schema: schema} }
 		})
-		after(time.Second)
-		contains(t, "roll-up", d.status("b", "quorate/plan"), "failure: ")
-		contains(t, "fork", d.status("f", "quorate/plan"), "failure: ")
-		contains(t, "cluster", d.status("b", "quorate/plan/one.example.com"), "failure: no plan: its manifests are not valid")
-		contains(t, "comment", d.remark(7, "plan"), "fix this before merging", "`one/cluster.yaml:", "networkCIDR", "the manifests are invalid: `one.example.com`")
-		if got := d.looked(); got != "" {
-			t.Errorf("AWS was checked for %q", got)
+		advance(time.Second)
+		wantContains(t, "roll-up", d.status("b", "quorate/plan"), "failure: ")
+		wantContains(t, "fork", d.status("f", "quorate/plan"), "failure: ")
+		wantContains(t, "cluster", d.status("b", "quorate/plan/one.example.com"), "failure: no plan: its manifests are not valid")
+		wantContains(t, "comment", d.stickyComment(7, "plan"), "fix this before merging", "`one/cluster.yaml:", "networkCIDR", "the manifests are invalid: `one.example.com`")
+		if got := d.takePlanned(); got != "" {
+			t.Errorf("unexpected list of planned clusters: %q", got)
 		}
 		d.propose(7, "c", map[string]string{"one": one + "# repaired\n"})
 		s.HandleWebhook(host.WebhookEvent{Number: 7})
-		after(time.Second)
-		contains(t, "mended", d.status("c", "quorate/plan"), "success: ")
-		if got := d.remark(7, "plan"); strings.Contains(got, "networkCIDRR") || strings.Count(got, "<!-- quorate:plan -->") != 1 {
-			t.Errorf("there is not one comment that was edited:\n%s", got)
+		advance(time.Second)
+		wantContains(t, "mended", d.status("c", "quorate/plan"), "success: ")
+		if got := d.stickyComment(7, "plan"); strings.Contains(got, "networkCIDRR") || strings.Count(got, "<!-- quorate:plan -->") != 1 {
+			t.Errorf("want one plan comment, without the fixed problem; got:\n%s", got)
 		}
 	})
 }
 
 func TestAFailedObservationOfAWSIsNeverGreenAndIsTriedAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newDesk(t)
-		var mended atomic.Bool
-		d.sees = func(desired.Cluster) (actual.State, error) {
-			if !mended.Load() {
+		d := newFakeEnv(t)
+		var recovered atomic.Bool
+		d.observe = func(desired.Cluster) (actual.State, error) {
+			if !recovered.Load() {
 				return actual.State{}, errors.New("RequestLimitExceeded")
 			}
 			return actual.State{}, nil
 		}
 		d.push("a", nil)
-		d.propose(7, "b", map[string]string{"one": cluster("one.example.com")})
-		d.serve(t)
-		after(500 * time.Millisecond)
-		contains(t, "cluster", d.status("b", "quorate/plan/one.example.com"), "error: no plan: ", "RequestLimitExceeded")
-		contains(t, "roll-up", d.status("b", "quorate/plan"), "error: one.example.com: no plan")
-		contains(t, "comment", d.remark(7, "plan"), "### one.example.com: planning failed", "RequestLimitExceeded")
-		mended.Store(true)
-		after(5 * time.Second)
-		contains(t, "later", d.status("b", "quorate/plan"), "success: ")
+		d.propose(7, "b", map[string]string{"one": clusterManifest("one.example.com")})
+		d.startService(t)
+		advance(500 * time.Millisecond)
+		wantContains(t, "cluster", d.status("b", "quorate/plan/one.example.com"), "error: no plan: ", "RequestLimitExceeded")
+		wantContains(t, "roll-up", d.status("b", "quorate/plan"), "error: one.example.com: no plan")
+		wantContains(t, "comment", d.stickyComment(7, "plan"), "### one.example.com: planning failed", "RequestLimitExceeded")
+		recovered.Store(true)
+		advance(5 * time.Second)
+		wantContains(t, "later", d.status("b", "quorate/plan"), "success: ")
 	})
 }
 
 func TestABugInPlanningIsAnError(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newDesk(t)
-		d.sees = func(desired.Cluster) (actual.State, error) { panic("index out of range") }
+		d := newFakeEnv(t)
+		d.observe = func(desired.Cluster) (actual.State, error) { panic("index out of range") }
 		d.push("a", nil)
-		d.propose(7, "b", map[string]string{"one": cluster("one.example.com")})
-		d.serve(t)
-		after(time.Second)
-		contains(t, "roll-up", d.status("b", "quorate/plan"), "error: one.example.com: planning failed because of a bug")
+		d.propose(7, "b", map[string]string{"one": clusterManifest("one.example.com")})
+		d.startService(t)
+		advance(time.Second)
+		wantContains(t, "roll-up", d.status("b", "quorate/plan"), "error: one.example.com: planning failed because of a bug")
 	})
 }
 
 func TestAPlanIsMadeAgainWhenItsGroundMoved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newDesk(t)
-		one, two := cluster("one.example.com"), cluster("two.example.com")
+		d := newFakeEnv(t)
+		one, two := clusterManifest("one.example.com"), clusterManifest("two.example.com")
 		d.push("a", map[string]string{"one": one, "two": two})
 		d.propose(7, "b", map[string]string{"one": one + "# b\n", "two": two + "# b\n"})
-		s := d.serve(t)
-		after(time.Second)
-		if got := d.looked(); got != "one.example.com two.example.com" {
-			t.Fatalf("at first: %q", got)
+		s := d.startService(t)
+		advance(time.Second)
+		if got := d.takePlanned(); got != "one.example.com two.example.com" {
+			t.Fatalf("at startup: planned %q, want both clusters", got)
 		}
 		d.push("c", map[string]string{"one": one + "# c\n", "two": two})
 		s.HandleWebhook(host.WebhookEvent{Ref: "refs/heads/main"})
-		after(time.Second)
-		if got := d.looked(); got != "one.example.com" {
-			t.Errorf("the branch changed the first: %q", got)
+		advance(time.Second)
+		if got := d.takePlanned(); got != "one.example.com" {
+			t.Errorf("after the branch changed one.example.com: planned %q, want only that cluster", got)
 		}
 		s.MarkClusterChanged("two.example.com")
-		after(time.Second)
-		if got := d.looked(); got != "two.example.com" {
-			t.Errorf("the second moved in AWS: %q", got)
+		advance(time.Second)
+		if got := d.takePlanned(); got != "two.example.com" {
+			t.Errorf("after two.example.com changed in AWS: planned %q, want only that cluster", got)
 		}
 		d.propose(7, "d", map[string]string{"one": one + "# b\n", "two": two + "# d\n"})
-		after(time.Minute)
-		if got := d.looked(); got != "two.example.com" {
-			t.Errorf("a push that changed the second: %q", got)
+		advance(time.Minute)
+		if got := d.takePlanned(); got != "two.example.com" {
+			t.Errorf("after a push changed two.example.com: planned %q, want only that cluster", got)
 		}
-		contains(t, "new head", d.status("d", "quorate/plan/one.example.com"), "success")
+		wantContains(t, "new head", d.status("d", "quorate/plan/one.example.com"), "success")
 	})
 }
 
 func TestAPlanIsMadeAgainOnlyWhenAReconcileSeesAChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newDesk(t)
-		one := cluster("one.example.com")
+		d := newFakeEnv(t)
+		one := clusterManifest("one.example.com")
 		d.push("a", map[string]string{"one": one})
 		d.propose(7, "b", map[string]string{"one": one + "# b\n"})
-		s := d.serve(t)
-		after(time.Second)
-		d.looked()
+		s := d.startService(t)
+		advance(time.Second)
+		d.takePlanned()
 		for _, step := range []struct {
 			name, instance string
 			blockers       []string
@@ -171,9 +171,9 @@ func TestAPlanIsMadeAgainOnlyWhenAReconcileSeesAChange(t *testing.T) {
 			seen := reconcile.Planned{At: time.Now(), Blockers: step.blockers}
 			seen.State.Instances = []topology.Instance{{ID: step.instance}}
 			s.Observe("one.example.com", reconcile.Result{Planned: seen, Err: step.err}.WithStatus())
-			after(time.Minute)
-			if got := d.looked(); (got != "") != step.planned {
-				t.Errorf("%s: planned %q", step.name, got)
+			advance(time.Minute)
+			if got := d.takePlanned(); (got != "") != step.planned {
+				t.Errorf("%s: unexpected list of planned clusters: %q", step.name, got)
 			}
 		}
 	})
@@ -181,43 +181,44 @@ func TestAPlanIsMadeAgainOnlyWhenAReconcileSeesAChange(t *testing.T) {
 
 func TestAForkIsOnlyValidated(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newDesk(t)
+		d := newFakeEnv(t)
 		fork := func(pr *host.PullRequest) { pr.Fork = true }
 		d.push("a", nil)
-		d.propose(7, "b", map[string]string{"one": cluster("one.example.com")}, fork)
+		d.propose(7, "b", map[string]string{"one": clusterManifest("one.example.com")}, fork)
 		d.propose(8, "c", map[string]string{"one": "apiVersion: kops.k8s.io/v1alpha2\nkind: Cluster\n"}, fork)
-		d.serve(t)
-		after(time.Minute)
-		contains(t, "valid", d.status("b", "quorate/plan"), "pending: it comes from a fork")
-		contains(t, "not valid", d.status("c", "quorate/plan"), "failure: ")
-		if got := d.looked(); got != "" {
-			t.Errorf("AWS was checked for %q", got)
+		d.startService(t)
+		advance(time.Minute)
+		wantContains(t, "valid", d.status("b", "quorate/plan"), "pending: it comes from a fork")
+		wantContains(t, "not valid", d.status("c", "quorate/plan"), "failure: ")
+		if got := d.takePlanned(); got != "" {
+			t.Errorf("unexpected list of planned clusters: %q", got)
 		}
-		d.serve(t, func(c *Config) { c.PlanForks = true })
-		after(time.Minute)
-		contains(t, "allowed", d.status("b", "quorate/plan"), "success: ")
+		d.startService(t, func(c *Config) { c.PlanForks = true })
+		advance(time.Minute)
+		wantContains(t, "allowed", d.status("b", "quorate/plan"), "success: ")
 	})
 }
 
-// Whoever proposes a manifest could name any bucket that the service can read, to see in the plan what is in it.
+// Without this limit, the author of a pull request could name any bucket that the service can read, and see its content in the
+// plan.
 func TestOnlyStateStoresThatTheBranchNamesAreRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newDesk(t)
-		in := func(store, name string) string {
-			return strings.Replace(cluster(name), "s3://state.example.com", store, 1)
+		d := newFakeEnv(t)
+		withStore := func(store, name string) string {
+			return strings.Replace(clusterManifest(name), "s3://state.example.com", store, 1)
 		}
-		keyed := func(keys, name string) string {
-			return strings.Replace(in("s3://ours", name), "  configBase:", "  keyStore: "+keys+"\n  configBase:", 1)
+		withKeyStore := func(keys, name string) string {
+			return strings.Replace(withStore("s3://ours", name), "  configBase:", "  keyStore: "+keys+"\n  configBase:", 1)
 		}
-		const book = "apiVersion: quorate.dev/v1\nkind: Rules\nstateStore: "
-		d.push("a", map[string]string{"one": in("s3://ours", "one.example.com"), rules.File: book + "s3://named"})
+		const rulesPrefix = "apiVersion: quorate.dev/v1\nkind: Rules\nstateStore: "
+		d.push("a", map[string]string{"one": withStore("s3://ours", "one.example.com"), rules.File: rulesPrefix + "s3://named"})
 		d.propose(7, "b", map[string]string{
-			"one": in("s3://theirs", "one.example.com"), "two": in("s3://ours", "two.example.com"),
-			"three": in("s3://named", "three.example.com"), "four": in("s3://proposed", "four.example.com"), rules.File: book + "s3://proposed",
-			"five": keyed("s3://theirs/pki", "five.example.com"), "six": keyed("s3://ours/keys", "six.example.com"),
+			"one": withStore("s3://theirs", "one.example.com"), "two": withStore("s3://ours", "two.example.com"),
+			"three": withStore("s3://named", "three.example.com"), "four": withStore("s3://proposed", "four.example.com"), rules.File: rulesPrefix + "s3://proposed",
+			"five": withKeyStore("s3://theirs/pki", "five.example.com"), "six": withKeyStore("s3://ours/keys", "six.example.com"),
 		})
-		d.serve(t)
-		after(time.Second)
+		d.startService(t)
+		advance(time.Second)
 		want := map[string]bool{
 			"s3://theirs/one.example.com": false, "s3://ours/two.example.com": true,
 			"s3://named/three.example.com": true, "s3://proposed/four.example.com": false,
@@ -231,65 +232,65 @@ func TestOnlyStateStoresThatTheBranchNamesAreRead(t *testing.T) {
 
 func TestRemovedFoldersAndDeletionsShowWhatTheyMean(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newDesk(t)
-		one, two := cluster("one.example.com"), cluster("two.example.com")
-		d.sees = func(c desired.Cluster) (actual.State, error) {
+		d := newFakeEnv(t)
+		one, two := clusterManifest("one.example.com"), clusterManifest("two.example.com")
+		d.observe = func(c desired.Cluster) (actual.State, error) {
 			return actual.State{Topology: c.Topology, Leftovers: []actual.Leftover{{Kind: "network-interface", ID: "eni-1", BlocksDeletion: true}}}, nil
 		}
 		d.push("a", map[string]string{"one": one, "two": two})
-		ends := strings.Replace(two, "  name: two.example.com\n", "  name: two.example.com\n  annotations: {quorate.dev/deletion: two.example.com}\n", 1)
-		d.propose(7, "b", map[string]string{"two": ends})
-		d.serve(t)
-		after(time.Second)
-		contains(t, "gone", d.status("b", "quorate/plan/one.example.com"), "failure: removing the folder destroys nothing")
-		contains(t, "ends", d.status("b", "quorate/plan/two.example.com"), "success: destructive: ")
-		contains(t, "comment", d.remark(7, "plan"), "### one.example.com: remove the manifests", "first commit the annotation quorate.dev/deletion",
+		markedForDeletion := strings.Replace(two, "  name: two.example.com\n", "  name: two.example.com\n  annotations: {quorate.dev/deletion: two.example.com}\n", 1)
+		d.propose(7, "b", map[string]string{"two": markedForDeletion})
+		d.startService(t)
+		advance(time.Second)
+		wantContains(t, "gone", d.status("b", "quorate/plan/one.example.com"), "failure: removing the folder destroys nothing")
+		wantContains(t, "ends", d.status("b", "quorate/plan/two.example.com"), "success: destructive: ")
+		wantContains(t, "comment", d.stickyComment(7, "plan"), "### one.example.com: remove the manifests", "first commit the annotation quorate.dev/deletion",
 			"### two.example.com: delete the cluster", "| Risk | destructive: ", "The cluster will be deleted, with ", " 1 vpc, ", " 6 volume, ", ", 0 instances.",
 			"Not possible. A snapshot of each etcd volume is kept.", "Blocks the deletion; remove it yourself: network-interface eni-1.",
 			"Remove the folder in a second pull request", "`vpc/two.example.com`")
-		id := d.say(7, "ada", "/quorate approve")
-		after(time.Minute)
-		contains(t, "approval", d.remark(7, fmt.Sprintf("answer-%d", id)), "there is no plan of `one.example.com` that can be applied")
+		id := d.addComment(7, "ada", "/quorate approve")
+		advance(time.Minute)
+		wantContains(t, "approval", d.stickyComment(7, fmt.Sprintf("answer-%d", id)), "there is no plan of `one.example.com` that can be applied")
 	})
 }
 
-// TestTheSecondPullRequestOfADeletionSaysThatNothingIsLeft removes the folder of a cluster that its annotation
-// ended, too early and then in time.
+// The pull request removes the folder of a cluster with the deletion annotation. It is planned before and after the deletion
+// finishes.
 func TestTheSecondPullRequestOfADeletionSaysThatNothingIsLeft(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newDesk(t)
-		ends := strings.Replace(cluster("two.example.com"), "  name: two.example.com\n", "  name: two.example.com\n  annotations: {quorate.dev/deletion: two.example.com}\n", 1)
-		d.sees = func(c desired.Cluster) (actual.State, error) { return actual.State{Topology: c.Topology}, nil }
-		d.push("a", map[string]string{"two": ends})
+		d := newFakeEnv(t)
+		markedForDeletion := strings.Replace(clusterManifest("two.example.com"), "  name: two.example.com\n", "  name: two.example.com\n  annotations: {quorate.dev/deletion: two.example.com}\n", 1)
+		d.observe = func(c desired.Cluster) (actual.State, error) { return actual.State{Topology: c.Topology}, nil }
+		d.push("a", map[string]string{"two": markedForDeletion})
 		d.propose(7, "b", nil)
-		s := d.serve(t)
-		after(time.Second)
-		contains(t, "early", d.status("b", "quorate/plan/two.example.com"), "failure: removing the folder destroys nothing, and leaves ")
-		contains(t, "early", d.remark(7, "plan"), "Its deletion is not finished: remove the folder when the status says that it is.")
+		s := d.startService(t)
+		advance(time.Second)
+		wantContains(t, "early", d.status("b", "quorate/plan/two.example.com"), "failure: removing the folder destroys nothing, and leaves ")
+		wantContains(t, "early", d.stickyComment(7, "plan"), "Its deletion is not finished: remove the folder when the status says that it is.")
 		d.mu.Lock()
-		d.sees = nil
+		d.observe = nil
 		d.mu.Unlock()
 		s.MarkClusterChanged("two.example.com")
-		after(time.Minute)
-		contains(t, "in time", d.status("b", "quorate/plan"), "success: two.example.com: deleted; 0 snapshots")
-		contains(t, "in time", d.remark(7, "plan"), "### two.example.com: remove the manifests", "The cluster is already deleted")
+		advance(time.Minute)
+		wantContains(t, "in time", d.status("b", "quorate/plan"), "success: two.example.com: deleted; 0 snapshots")
+		wantContains(t, "in time", d.stickyComment(7, "plan"), "### two.example.com: remove the manifests", "The cluster is already deleted")
 	})
 }
 
-// TestPlansHaveTheirPages follows the links of statuses and of a comment that is cut.
+// The test follows the links in the statuses and in a truncated comment.
 func TestPlansHaveTheirPages(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newDesk(t)
-		one := cluster("one.example.com")
+		d := newFakeEnv(t)
+		one := clusterManifest("one.example.com")
 		many := map[string]string{}
 		for i := range 13 {
-			many[fmt.Sprint(i)] = cluster(fmt.Sprintf("c%d.example.com", i))
+			many[fmt.Sprint(i)] = clusterManifest(fmt.Sprintf("c%d.example.com", i))
 		}
 		d.push("a", map[string]string{"one": one})
 		d.propose(7, "b", many)
 		var mu sync.Mutex
 		pages := map[string]render.Page{}
-		d.serve(t, func(c *Config) {
+		d.startService(t, func(c *Config) {
 			c.PublishPlan = func(p render.Page) (one, all string) {
 				mu.Lock()
 				defer mu.Unlock()
@@ -298,108 +299,108 @@ func TestPlansHaveTheirPages(t *testing.T) {
 				return all + "/" + p.Cluster, all
 			}
 		})
-		after(time.Second)
-		at := "https://ops.example.com/plans/" + hash("b")
-		if got := d.link("b", "quorate/plan/c1.example.com"); got != at+"/c1.example.com" || d.link("b", "quorate/plan") != at {
-			t.Errorf("the statuses link to %s and %s", got, d.link("b", "quorate/plan"))
+		advance(time.Second)
+		indexURL := "https://ops.example.com/plans/" + hash("b")
+		if got := d.statusURL("b", "quorate/plan/c1.example.com"); got != indexURL+"/c1.example.com" || d.statusURL("b", "quorate/plan") != indexURL {
+			t.Errorf("the statuses link to %s and %s, want the cluster's plan page and the index", got, d.statusURL("b", "quorate/plan"))
 		}
-		contains(t, "comment", d.remark(7, "plan"), "**Truncated** after ", "[See the full plan](<"+at+"/c1.example.com>)", "[Full plan](<"+at+">)")
+		wantContains(t, "comment", d.stickyComment(7, "plan"), "**Truncated** after ", "[See the full plan](<"+indexURL+"/c1.example.com>)", "[Full plan](<"+indexURL+">)")
 		mu.Lock()
-		page := pages[at+"/c1.example.com"]
+		page := pages[indexURL+"/c1.example.com"]
 		mu.Unlock()
-		contains(t, "page", page.Plan, "vpc/c1.example.com", "dns-record/")
+		wantContains(t, "page", page.Plan, "vpc/c1.example.com", "dns-record/")
 		if page.Head != hash("b") || page.Base != hash("a") || page.PullRequest != 7 || page.Risk != "in place" || page.Digest == "" || page.AWSStateDigest == "" {
-			t.Errorf("%+v", page)
+			t.Errorf("the published page has wrong or missing metadata: %+v", page)
 		}
 		d.propose(7, "c", many)
-		after(time.Minute)
-		if got := d.link("c", "quorate/plan/c1.example.com"); !strings.HasSuffix(got, hash("c")+"/c1.example.com") {
-			t.Errorf("the same plan of the next commit is at %s", got)
+		advance(time.Minute)
+		if got := d.statusURL("c", "quorate/plan/c1.example.com"); !strings.HasSuffix(got, hash("c")+"/c1.example.com") {
+			t.Errorf("after a push the status links to %s, want the page of the new commit", got)
 		}
 	})
 }
 
 func TestWithoutAPageTheCommentSaysHowToGetAllOfAPlan(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newDesk(t)
+		d := newFakeEnv(t)
 		many := map[string]string{}
 		for i := range 13 {
-			many[fmt.Sprint(i)] = cluster(fmt.Sprintf("c%d.example.com", i))
+			many[fmt.Sprint(i)] = clusterManifest(fmt.Sprintf("c%d.example.com", i))
 		}
 		d.push("a", nil)
 		d.propose(7, "b", many)
-		d.serve(t)
-		after(time.Second)
-		contains(t, "comment", d.remark(7, "plan"), "For the full plan, run `quorate plan` on `3` at this commit.",
+		d.startService(t)
+		advance(time.Second)
+		wantContains(t, "comment", d.stickyComment(7, "plan"), "For the full plan, run `quorate plan` on `3` at this commit.",
 			"### c0.example.com, c1.example.com, c10.example.com, ", "c9.example.com: create the cluster")
-		if got := d.link("b", "quorate/plan"); got != "" {
-			t.Errorf("the status links to %s", got)
+		if got := d.statusURL("b", "quorate/plan"); got != "" {
+			t.Errorf("the status links to %s, want no link", got)
 		}
 	})
 }
 
 func TestWhatTouchesNoClusterIsGreenWithoutAComment(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newDesk(t)
-		d.push("a", map[string]string{"one": cluster("one.example.com")})
-		d.propose(7, "b", map[string]string{"one": cluster("one.example.com")})
-		d.serve(t)
-		after(time.Second)
-		if got := d.status("b", "quorate/plan"); got != "success: no cluster is touched" || d.written() != 0 {
-			t.Errorf("%q, %d comments", got, d.written())
+		d := newFakeEnv(t)
+		d.push("a", map[string]string{"one": clusterManifest("one.example.com")})
+		d.propose(7, "b", map[string]string{"one": clusterManifest("one.example.com")})
+		d.startService(t)
+		advance(time.Second)
+		if got := d.status("b", "quorate/plan"); got != "success: no cluster is touched" || d.writeCount() != 0 {
+			t.Errorf("got status %q and %d comment writes, want success and no comment", got, d.writeCount())
 		}
 	})
 }
 
 func TestTooMuchIsRefusedWithASentence(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newDesk(t)
+		d := newFakeEnv(t)
 		d.push("a", nil)
 		many := map[string]string{}
 		for i := range 3 {
-			many[fmt.Sprint(i)] = cluster(fmt.Sprintf("c%d.example.com", i))
+			many[fmt.Sprint(i)] = clusterManifest(fmt.Sprintf("c%d.example.com", i))
 		}
 		d.propose(7, "b", many)
 		d.propose(8, "f", many)
-		d.serve(t, func(c *Config) { c.MaxClusters = 2 })
-		after(time.Second)
-		contains(t, "many", d.status("b", "quorate/plan"), "failure: the pull request is too large: it touches 3 clusters, and the limit is 2")
-		contains(t, "unrelated", d.status("f", "quorate/plan"), "failure: it shares no history with main")
-		if got := d.looked(); got != "" {
-			t.Errorf("AWS was checked for %q", got)
+		d.startService(t, func(c *Config) { c.MaxClusters = 2 })
+		advance(time.Second)
+		wantContains(t, "many", d.status("b", "quorate/plan"), "failure: the pull request is too large: it touches 3 clusters, and the limit is 2")
+		wantContains(t, "unrelated", d.status("f", "quorate/plan"), "failure: it shares no history with main")
+		if got := d.takePlanned(); got != "" {
+			t.Errorf("unexpected list of planned clusters: %q", got)
 		}
 	})
 }
 
 func TestTheRulesAreValidatedToo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newDesk(t)
+		d := newFakeEnv(t)
 		d.push("a", map[string]string{rules.File: "x"})
 		d.propose(7, "b", map[string]string{rules.File: "y"})
-		d.serve(t, func(c *Config) {
+		d.startService(t, func(c *Config) {
 			c.Rules = func(string) []desired.Problem {
 				return []desired.Problem{{File: rules.File, Line: 3, Severity: desired.Error, Message: "soak is no time"}}
 			}
 		})
-		after(time.Second)
-		contains(t, "roll-up", d.status("b", "quorate/plan"), "failure: quorate.yaml:3:0: soak is no time")
-		contains(t, "comment", d.remark(7, "plan"), "- `quorate.yaml:3`: `soak is no time`")
+		advance(time.Second)
+		wantContains(t, "roll-up", d.status("b", "quorate/plan"), "failure: quorate.yaml:3:0: soak is no time")
+		wantContains(t, "comment", d.stickyComment(7, "plan"), "- `quorate.yaml:3`: `soak is no time`")
 	})
 }
 
 func TestAChangeOfTheRulesSaysWhichClustersItMeans(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newDesk(t)
-		two := map[string]string{"one": cluster("one.example.com"), "two": cluster("two.example.com")}
-		at := func(text string) map[string]string {
+		d := newFakeEnv(t)
+		two := map[string]string{"one": clusterManifest("one.example.com"), "two": clusterManifest("two.example.com")}
+		withEnvironments := func(text string) map[string]string {
 			all := maps.Clone(two)
 			all[rules.File] = "apiVersion: quorate.dev/v1\nkind: Rules\nenvironments:\n" + text
 			return all
 		}
-		d.push("a", at("- {name: dev, paths: [one/**]}\n- {name: prod, paths: [two/**], after: [dev], soak: 2h}\n"))
-		d.propose(7, "b", at("- {name: dev, paths: [one/**]}\n- {name: '`|prod', paths: [two/**], after: [dev], soak: 30m}\n"))
-		d.propose(8, "c", at("- {name: prod, paths: [two/**], after: [dev], soak: 2h}\n"))
-		d.propose(9, "d", at("- {name: dev, paths: [one/**]}\n- {name: prod, paths: [two/**], after: [dev], soak: 2h} # as before\n"))
+		d.push("a", withEnvironments("- {name: dev, paths: [one/**]}\n- {name: prod, paths: [two/**], after: [dev], soak: 2h}\n"))
+		d.propose(7, "b", withEnvironments("- {name: dev, paths: [one/**]}\n- {name: '`|prod', paths: [two/**], after: [dev], soak: 30m}\n"))
+		d.propose(8, "c", withEnvironments("- {name: prod, paths: [two/**], after: [dev], soak: 2h}\n"))
+		d.propose(9, "d", withEnvironments("- {name: dev, paths: [one/**]}\n- {name: prod, paths: [two/**], after: [dev], soak: 2h} # as before\n"))
 		read := func(commit string) (rules.Rules, []desired.Problem) {
 			data, err := d.File(commit, rules.File)
 			if err != nil {
@@ -407,64 +408,64 @@ func TestAChangeOfTheRulesSaysWhichClustersItMeans(t *testing.T) {
 			}
 			return rules.Read(data)
 		}
-		d.serve(t, func(c *Config) {
+		d.startService(t, func(c *Config) {
 			c.Rules = func(commit string) []desired.Problem {
 				_, problems := read(commit)
 				return problems
 			}
 		})
-		after(time.Second)
-		contains(t, "valid", d.status("b", "quorate/plan"), "success: no cluster is touched; quorate.yaml is valid, and changes the rules of one cluster")
-		contains(t, "valid", d.remark(7, "plan"), "**The rules change**\n\n- of `two.example.com`\n  - `environment: prod → '\\|prod`\n  - `soak: 2 h → 30 min`\n")
-		contains(t, "broken", d.status("c", "quorate/plan"), "failure: quorate.yaml:")
-		if text := d.remark(8, "plan"); strings.Contains(text, "The rules change") {
-			t.Errorf("what cannot be read changes rules:\n%s", text)
+		advance(time.Second)
+		wantContains(t, "valid", d.status("b", "quorate/plan"), "success: no cluster is touched; quorate.yaml is valid, and changes the rules of one cluster")
+		wantContains(t, "valid", d.stickyComment(7, "plan"), "**The rules change**\n\n- of `two.example.com`\n  - `environment: prod → '\\|prod`\n  - `soak: 2 h → 30 min`\n")
+		wantContains(t, "broken", d.status("c", "quorate/plan"), "failure: quorate.yaml:")
+		if text := d.stickyComment(8, "plan"); strings.Contains(text, "The rules change") {
+			t.Errorf("the comment reports a rules change for an invalid rules file:\n%s", text)
 		}
-		contains(t, "as before", d.status("d", "quorate/plan"), "success: no cluster is touched; quorate.yaml is valid, and means the same as before")
-		contains(t, "as before", d.remark(9, "plan"), "`quorate.yaml` is valid, and no cluster gets different rules.")
+		wantContains(t, "as before", d.status("d", "quorate/plan"), "success: no cluster is touched; quorate.yaml is valid, and means the same as before")
+		wantContains(t, "as before", d.stickyComment(9, "plan"), "`quorate.yaml` is valid, and no cluster gets different rules.")
 	})
 }
 
 func TestTheCommentIsKeptWhenTheHostRecovers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newDesk(t)
+		d := newFakeEnv(t)
 		d.push("a", nil)
-		d.propose(7, "b", map[string]string{"one": cluster("one.example.com")})
-		s := d.serve(t)
-		d.fail(errors.New("502"))
+		d.propose(7, "b", map[string]string{"one": clusterManifest("one.example.com")})
+		s := d.startService(t)
+		d.failHost(errors.New("502"))
 		s.HandleWebhook(host.WebhookEvent{Number: 7})
-		after(time.Second)
-		d.fail(nil)
-		after(time.Minute)
-		contains(t, "comment", d.remark(7, "plan"), "### one.example.com: ")
-		if got := d.looked(); got != "one.example.com" {
-			t.Errorf("AWS was checked for %q", got)
+		advance(time.Second)
+		d.failHost(nil)
+		advance(time.Minute)
+		wantContains(t, "comment", d.stickyComment(7, "plan"), "### one.example.com: ")
+		if got := d.takePlanned(); got != "one.example.com" {
+			t.Errorf("unexpected list of planned clusters: %q", got)
 		}
 	})
 }
 
 func TestAPullRequestThatIsListedAfterItsMergeKeepsItsComment(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newDesk(t)
-		merged := map[string]string{"one": cluster("one.example.com")}
+		d := newFakeEnv(t)
+		merged := map[string]string{"one": clusterManifest("one.example.com")}
 		d.push("a", nil)
 		d.propose(7, "b", merged)
-		d.serve(t)
-		after(time.Second)
+		d.startService(t)
+		advance(time.Second)
 		d.push("b", merged)
-		after(time.Minute)
-		contains(t, "comment", d.remark(7, "plan"), "### one.example.com: create the cluster")
+		advance(time.Minute)
+		wantContains(t, "comment", d.stickyComment(7, "plan"), "### one.example.com: create the cluster")
 	})
 }
 
 func TestMovingAClusterOutOfItsEnvironmentNeedsItsApprovals(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newDesk(t)
+		d := newFakeEnv(t)
 		const prod = "apiVersion: quorate.dev/v1\nkind: Rules\nenvironments:\n- {name: prod, paths: [prod/**], approvals: [{risks: [destructive], count: 2}]}\n"
-		d.push("a", map[string]string{rules.File: prod, "prod": cluster("one.example.com")})
-		d.propose(7, "b", map[string]string{rules.File: prod, "old": cluster("one.example.com")})
-		d.serve(t)
-		after(time.Second)
-		contains(t, "comment", d.remark(7, "plan"), "The cluster leaves the environment prod, whose rules still apply to this change: 2 approvals.")
+		d.push("a", map[string]string{rules.File: prod, "prod": clusterManifest("one.example.com")})
+		d.propose(7, "b", map[string]string{rules.File: prod, "old": clusterManifest("one.example.com")})
+		d.startService(t)
+		advance(time.Second)
+		wantContains(t, "comment", d.stickyComment(7, "plan"), "The cluster leaves the environment prod, whose rules still apply to this change: 2 approvals.")
 	})
 }

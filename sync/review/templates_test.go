@@ -16,11 +16,11 @@ import (
 	"github.com/quorate/quorate/sync/hosts/host"
 )
 
-// templatedRepository makes the manifest of each unit its template.
-type templatedRepository struct{ *desk }
+// templatedRepository presents the manifest of each unit as a template.
+type templatedRepository struct{ *fakeEnv }
 
 func (r templatedRepository) Units(commit, dir string) (gitrepo.Listing, error) {
-	listing, err := r.desk.Units(commit, dir)
+	listing, err := r.fakeEnv.Units(commit, dir)
 	for i, u := range listing.Units {
 		in := &templates.Input{Config: u.Path + "/" + templates.ConfigFile, Cluster: u.Path + ".example.com", Templates: []templates.File{templates.File(u.Files[0])}}
 		listing.Units[i].Files, listing.Units[i].Template = nil, in
@@ -30,11 +30,11 @@ func (r templatedRepository) Units(commit, dir string) (gitrepo.Listing, error) 
 
 func TestTheTemplatesOfAForkAreExpandedOnceItMayBePlanned(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newDesk(t)
+		d := newFakeEnv(t)
 		var expanded, installed atomic.Bool
 		d.push("a", nil)
-		d.propose(7, "b", map[string]string{"one": cluster("NAME")}, func(pr *host.PullRequest) { pr.Fork, pr.Author = true, "mallory" })
-		d.serve(t, func(cfg *Config) {
+		d.propose(7, "b", map[string]string{"one": clusterManifest("NAME")}, func(pr *host.PullRequest) { pr.Fork, pr.Author = true, "mallory" })
+		d.startService(t, func(cfg *Config) {
 			cfg.Repository = templatedRepository{d}
 			cfg.Kops = func(context.Context) manifests.Kops {
 				return manifests.Kops{Expand: func(in templates.Input) ([]byte, []kopsspec.Problem, error) {
@@ -45,16 +45,16 @@ func TestTheTemplatesOfAForkAreExpandedOnceItMayBePlanned(t *testing.T) {
 				}}
 			}
 		})
-		after(time.Minute)
-		contains(t, "not asked", d.status("b", "quorate/plan"), "pending: it comes from a fork")
+		advance(time.Minute)
+		wantContains(t, "not asked", d.status("b", "quorate/plan"), "pending: it comes from a fork")
 		if expanded.Load() {
-			t.Fatal("kops was run on a stranger's template")
+			t.Fatal("kops expanded a fork's template before a plan was requested")
 		}
-		d.say(7, "bob", "/quorate plan")
-		after(time.Minute)
-		contains(t, "without kops", d.status("b", "quorate/plan"), "kops is not installed")
+		d.addComment(7, "bob", "/quorate plan")
+		advance(time.Minute)
+		wantContains(t, "without kops", d.status("b", "quorate/plan"), "kops is not installed")
 		installed.Store(true)
-		after(time.Hour)
-		contains(t, "with kops", d.status("b", "quorate/plan/one.example.com"), "success: ")
+		advance(time.Hour)
+		wantContains(t, "with kops", d.status("b", "quorate/plan/one.example.com"), "success: ")
 	})
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// calm has no jitter and nothing but what the test adds to it.
-func calm() Config {
+// quietConfig returns a configuration without jitter, in which no periodic trigger follows the first poll during a test.
+func quietConfig() Config {
 	return Config{
 		Poll: 1000 * time.Hour, Drift: "0 0 1 1 *", DriftJitter: time.Nanosecond,
 		WaitInterval: 5 * time.Second, FirstRetry: 10 * time.Second, MaxRetry: time.Minute,
@@ -31,8 +31,8 @@ func newSchedule(t *testing.T, cfg Config) *Schedule {
 	return s
 }
 
-// take reads n triggers, each with the time since start at which it came.
-func take(t *testing.T, s *Schedule, n int, then func(Trigger)) []string {
+// takeTriggers reads n triggers, and formats each with the elapsed time. It calls onTrigger after each but the last.
+func takeTriggers(t *testing.T, s *Schedule, n int, onTrigger func(Trigger)) []string {
 	t.Helper()
 	start := time.Now()
 	var got []string
@@ -41,12 +41,12 @@ func take(t *testing.T, s *Schedule, n int, then func(Trigger)) []string {
 		if len(got) == n {
 			break
 		}
-		then(trigger)
+		onTrigger(trigger)
 	}
 	return got
 }
 
-func check(t *testing.T, got []string, want ...string) {
+func expectTriggers(t *testing.T, got []string, want ...string) {
 	t.Helper()
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("triggers (-want +got):\n%s", diff)
@@ -55,98 +55,98 @@ func check(t *testing.T, got []string, want ...string) {
 
 func TestPollsComeAtOnceAndThenSpreadOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		cfg := calm()
+		cfg := quietConfig()
 		cfg.Poll, cfg.Rand = 30*time.Second, func() float64 { return 0.5 }
-		check(t, take(t, newSchedule(t, cfg), 3, func(Trigger) {}), "0s poll", "31.5s poll", "1m3s poll")
+		expectTriggers(t, takeTriggers(t, newSchedule(t, cfg), 3, func(Trigger) {}), "0s poll", "31.5s poll", "1m3s poll")
 	})
 }
 
 func TestDriftChecksFollowTheCronLineAndNeverServeASlotTwice(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // starts at midnight, UTC
-		cfg := calm()
+		cfg := quietConfig()
 		cfg.Drift, cfg.DriftJitter = "*/10 * * * *", 30*time.Second
 		jitter := 0.0
 		cfg.Rand = func() float64 { jitter = 0.9 - jitter; return jitter }
-		check(t, take(t, newSchedule(t, cfg), 5, func(Trigger) {}),
+		expectTriggers(t, takeTriggers(t, newSchedule(t, cfg), 5, func(Trigger) {}),
 			"0s poll", "10m27s drift", "20m27s drift", "30m0s drift", "40m27s drift")
 	})
 }
 
 func TestJitterDoesNotStretchAShortDriftInterval(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		cfg := calm()
+		cfg := quietConfig()
 		cfg.Drift, cfg.DriftJitter, cfg.Rand = "@every 10s", 30*time.Second, func() float64 { return 0.5 }
-		check(t, take(t, newSchedule(t, cfg), 3, func(Trigger) {}), "0s poll", "10.5s drift", "20.5s drift")
+		expectTriggers(t, takeTriggers(t, newSchedule(t, cfg), 3, func(Trigger) {}), "0s poll", "10.5s drift", "20.5s drift")
 	})
 }
 
 func TestAWaitingClusterIsAskedForSoonAndAFailingOneLessAndLessOften(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newSchedule(t, calm())
+		s := newSchedule(t, quietConfig())
 		step := 0
-		got := take(t, s, 9, func(Trigger) {
+		got := takeTriggers(t, s, 9, func(Trigger) {
 			if step++; step <= 2 {
 				s.RequeueSoon("ha", 0)
 			} else if step <= 7 {
 				s.RequeueAfterFailure("ha")
 			} else {
 				s.RequeueSoon("ha", 0)
-				s.RequeueAfterFailure("ha") // the row of failures is over, so this is a first one
+				s.RequeueAfterFailure("ha") // RequeueSoon has reset the backoff, so this counts as a first failure
 			}
 		})
-		check(t, got, "0s poll", "5s retry ha", "10s retry ha", "20s retry ha", "40s retry ha",
+		expectTriggers(t, got, "0s poll", "5s retry ha", "10s retry ha", "20s retry ha", "40s retry ha",
 			"1m20s retry ha", "2m20s retry ha", "3m20s retry ha", "3m30s retry ha")
 	})
 }
 
 func TestASettledClusterIsNotRetried(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newSchedule(t, calm())
+		s := newSchedule(t, quietConfig())
 		s.RequeueAfterFailure("gone")
 		s.RequeueAfterFailure("ha")
 		s.CancelRetry("gone")
-		check(t, take(t, s, 2, func(Trigger) {}), "0s poll", "10s retry ha")
-		if len(s.due) != 2 || len(s.failures) != 1 { // a poll, a check for drift, and the failure of ha
-			t.Errorf("remembered: %v, %v", s.due, s.failures)
+		expectTriggers(t, takeTriggers(t, s, 2, func(Trigger) {}), "0s poll", "10s retry ha")
+		if len(s.due) != 2 || len(s.failures) != 1 { // a poll and a drift check are due, and only ha has failures
+			t.Errorf("due = %v, failures = %v; want 2 entries and 1", s.due, s.failures)
 		}
 	})
 }
 
 func TestAWebhookOvertakesAndDoesNotTouchTheRetry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newSchedule(t, calm())
+		s := newSchedule(t, quietConfig())
 		s.RequeueSoon("ha", 0)
 		time.AfterFunc(2*time.Second, func() { s.Wake("b"); s.Wake("a"); s.Wake("a"); s.Wake("") })
-		check(t, take(t, s, 5, func(Trigger) {}),
+		expectTriggers(t, takeTriggers(t, s, 5, func(Trigger) {}),
 			"0s poll", "2s webhook", "2s webhook a", "2s webhook b", "5s retry ha")
 	})
 }
 
 func TestWhatFallsDueWhileAReconcileRunsIsMerged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		cfg := calm()
+		cfg := quietConfig()
 		cfg.Poll, cfg.Drift = 30*time.Second, "* * * * *"
 		s := newSchedule(t, cfg)
 		busy := true
-		got := take(t, s, 5, func(Trigger) {
+		got := takeTriggers(t, s, 5, func(Trigger) {
 			if busy {
 				busy = false
 				s.RequeueSoon("ha", 0)
-				time.Sleep(10 * time.Minute) // a long pass, in the bubble's time
+				time.Sleep(10 * time.Minute) // a long reconcile, on the fake clock
 			}
 		})
-		check(t, got, "0s poll", "10m0s retry ha", "10m0s poll", "10m0s drift", "10m30s poll")
+		expectTriggers(t, got, "0s poll", "10m0s retry ha", "10m0s poll", "10m0s drift", "10m30s poll")
 	})
 }
 
 func TestJitterKeepsWithinATenth(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		cfg := calm()
+		cfg := quietConfig()
 		cfg.Rand = nil
 		s := newSchedule(t, cfg)
 		for range 100 {
 			if d := s.RequeueSoon("ha", 0); d < cfg.WaitInterval || d > cfg.WaitInterval+cfg.WaitInterval/10 {
-				t.Fatalf("asked for after %v", d)
+				t.Fatalf("delay = %v, want WaitInterval plus at most a tenth", d)
 			}
 		}
 	})
@@ -154,11 +154,11 @@ func TestJitterKeepsWithinATenth(t *testing.T) {
 
 func TestAFloodOfWebhooksBecomesOneRunOfAll(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newSchedule(t, calm())
+		s := newSchedule(t, quietConfig())
 		for n := range maxDue + 1 {
 			s.Wake(fmt.Sprint("cluster-", n))
 		}
-		check(t, take(t, s, 2, func(Trigger) {}), "0s webhook", "0s poll")
+		expectTriggers(t, takeTriggers(t, s, 2, func(Trigger) {}), "0s webhook", "0s poll")
 	})
 }
 
@@ -166,10 +166,10 @@ func TestTheStreamEndsWithItsContext(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		time.AfterFunc(time.Minute, cancel)
-		s, start := newSchedule(t, calm()), time.Now()
+		s, start := newSchedule(t, quietConfig()), time.Now()
 		got := slices.Collect(s.Triggers(ctx))
 		if len(got) != 1 || time.Since(start) != time.Minute {
-			t.Errorf("%v after %v", got, time.Since(start))
+			t.Errorf("got %v after %v, want one trigger and an end after 1m", got, time.Since(start))
 		}
 	})
 }
@@ -178,48 +178,48 @@ func TestTheDefaultsAreUsable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSchedule(t, Config{})
 		if d := s.RequeueAfterFailure("ha"); d < 10*time.Second || d > 11*time.Second {
-			t.Errorf("first retry after %v", d)
+			t.Errorf("first retry delay = %v, want 10s to 11s", d)
 		}
 		for range 100 {
 			s.RequeueAfterFailure("ha")
 		}
 		if d := s.RequeueAfterFailure("ha"); d < 10*time.Minute || d > 11*time.Minute {
-			t.Errorf("a late retry after %v", d)
+			t.Errorf("maximum retry delay = %v, want 10m to 11m", d)
 		}
 	})
 }
 
 func TestAWrongCronLineIsRefused(t *testing.T) {
-	for _, text := range []string{"every now and then", "0 0 30 2 *"} { // the second names a day that never comes
+	for _, text := range []string{"every now and then", "0 0 30 2 *"} { // there is no 30 February
 		if _, err := New(Config{Drift: text}); err == nil || !strings.Contains(err.Error(), strconv.Quote(text)) {
-			t.Errorf("%q gives %v", text, err)
+			t.Errorf("%q: error = %v, want one that quotes the expression", text, err)
 		}
 	}
 }
 
 func TestAClusterWithALineOfItsOwnIsCheckedByItsOwnClock(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) { // starts at midnight, UTC, when it is one o'clock in Berlin
-		s := newSchedule(t, calm())
-		for _, told := range []string{"0 1 * * *", "CRON_TZ=Europe/Berlin 0 3 * * *", "CRON_TZ=Europe/Berlin 0 3 * * *"} {
-			if err := s.SetDriftSchedule("ha", told); err != nil {
+	synctest.Test(t, func(t *testing.T) { // starts at midnight UTC, which is 01:00 in Berlin
+		s := newSchedule(t, quietConfig())
+		for _, expression := range []string{"0 1 * * *", "CRON_TZ=Europe/Berlin 0 3 * * *", "CRON_TZ=Europe/Berlin 0 3 * * *"} {
+			if err := s.SetDriftSchedule("ha", expression); err != nil {
 				t.Fatal(err)
 			}
 		}
 		if err := s.SetDriftSchedule("dev", "30 2 * * *"); err != nil {
 			t.Fatal(err)
 		}
-		check(t, take(t, s, 4, func(Trigger) {}), "0s poll", "2h0m0s drift ha", "2h30m0s drift dev", "26h0m0s drift ha")
+		expectTriggers(t, takeTriggers(t, s, 4, func(Trigger) {}), "0s poll", "2h0m0s drift ha", "2h30m0s drift dev", "26h0m0s drift ha")
 		if err := s.SetDriftSchedule("ha", ""); err != nil {
 			t.Fatal(err)
 		}
-		check(t, take(t, s, 2, func(Trigger) {}), "0s poll", "30m0s drift dev")
+		expectTriggers(t, takeTriggers(t, s, 2, func(Trigger) {}), "0s poll", "30m0s drift dev")
 	})
 }
 
 func TestATroubledLineLeavesAClusterWithAllOthers(t *testing.T) {
-	s := newSchedule(t, calm())
+	s := newSchedule(t, quietConfig())
 	if err := s.SetDriftSchedule("ha", "never"); err == nil {
-		t.Error("it was taken")
+		t.Error("SetDriftSchedule accepted an invalid expression, want an error")
 	}
 }
 

@@ -23,19 +23,19 @@ import (
 
 var errDown = errors.New("S3 is down")
 
-// flaky fails writes while down is set, and applies the next one without confirming it if loseResponse is.
-type flaky struct {
+// flakyBucket fails all writes while down is set. If loseResponse is set, it applies the next write but returns an error.
+type flakyBucket struct {
 	statetest.Bucket
 	down, loseResponse atomic.Bool
 }
 
-func (f *flaky) Put(ctx context.Context, key string, data []byte, etag string) (string, error) {
+func (f *flakyBucket) Put(ctx context.Context, key string, data []byte, etag string) (string, error) {
 	if f.down.Load() {
 		return "", errDown
 	}
 	etag, err := f.Bucket.Put(ctx, key, data, etag)
 	if err == nil && f.loseResponse.Swap(false) {
-		return "", fs.ErrExist // what the SDK's retry gets
+		return "", fs.ErrExist // the error that the SDK's retry would get
 	}
 	return etag, err
 }
@@ -63,16 +63,16 @@ func TestConcurrentUpdatesLoseNothing(t *testing.T) {
 	must(t, set("first", sync.OnceFunc(func() { must(t, set("second", func() {})) })))
 	got, found, err := state.Get[map[string]bool](t.Context(), store, "x.json")
 	if !found || err != nil || len(got) != 2 {
-		t.Errorf("got %v, %v, %v", got, found, err)
+		t.Errorf("got %v, found %v, error %v; want both keys", got, found, err)
 	}
 	before := bucket.Requests()
 	must(t, set("first", func() {}))
 	if n := bucket.Requests() - before; n != 1 {
-		t.Errorf("an update without a change made %d requests", n)
+		t.Errorf("an update without a change made %d requests, want 1", n)
 	}
 	key := ""
 	if err := set("never", func() { key += "x"; must(t, set(key, func() {})) }); !errors.Is(err, fs.ErrExist) {
-		t.Errorf("an update that always loses returned %v", err)
+		t.Errorf("an update that always conflicts returned %v, want fs.ErrExist", err)
 	}
 }
 
@@ -80,35 +80,36 @@ func TestDamagedPauseIsAnError(t *testing.T) {
 	bucket := &statetest.Bucket{}
 	bucket.Put(t.Context(), "a/pause.json", []byte(`{"pause":`), "")
 	if _, err := state.New(bucket, "a/").Pause(t.Context()); err == nil || !strings.Contains(err.Error(), ".quorate/a/pause.json") {
-		t.Errorf("got %v", err)
+		t.Errorf("error = %v, want one that names pause.json", err)
 	}
 }
 
 func TestPauseAndResumeLeaveOneEventEach(t *testing.T) {
-	ctx, bucket := t.Context(), &flaky{}
+	ctx, bucket := t.Context(), &flakyBucket{}
 	store := state.New(bucket, "a/")
 	if ended, err := store.Resume(ctx, state.Request{By: "bob"}); ended != nil || err != nil {
-		t.Fatalf("resumed %v, %v", ended, err)
+		t.Fatalf("Resume without a pause = %v, %v; want nil and no error", ended, err)
 	}
 	for _, repeated := range []bool{false, true} {
 		bucket.loseResponse.Store(true)
 		if previous, err := store.SetPause(ctx, state.Request{Reason: "incident", By: "ann"}); (previous != nil) != repeated || err != nil {
-			t.Fatalf("replaced %v, %v", previous, err)
+			t.Fatalf("SetPause = %v, %v; want a previous pause only on the second call, and no error", previous, err)
 		}
 	}
 	paused, err := store.PauseState(ctx)
 	must(t, err)
 	if ended, err := store.Resume(ctx, state.Request{By: "bob"}); err != nil || ended.String() != "incident (by ann)" {
-		t.Fatalf("resumed %v, %v", ended, err)
+		t.Fatalf("Resume = %v, %v; want ann's pause", ended, err)
 	}
 	must(t, store.MarkAudited(ctx, paused.Unaudited))
 	got, err := store.PauseState(ctx)
 	if err != nil || len(paused.Unaudited) != 1 || got.Pause != nil || len(got.Unaudited) != 1 || got.Unaudited[0].Action != "resume" {
-		t.Errorf("first %+v, then %+v, %v", paused, got, err)
+		t.Errorf("state while paused = %+v, after the resume = %+v, error = %v; want one unaudited event in each", paused, got, err)
 	}
 }
 
-func lead(t *testing.T, notes kopsstore.Notes, dir, term string) (*state.Session, *state.Document) {
+// startTerm starts a leader's session, and opens a document in it.
+func startTerm(t *testing.T, notes kopsstore.Notes, dir, term string) (*state.Session, *state.Document) {
 	t.Helper()
 	session := state.NewSession(t.Context(), state.SessionConfig{
 		CacheDir: dir, Store: state.New(notes, "s/"), Term: term, Log: slog.New(slog.DiscardHandler),
@@ -120,7 +121,7 @@ func lead(t *testing.T, notes kopsstore.Notes, dir, term string) (*state.Session
 	return session, d
 }
 
-func expect(t *testing.T, d *state.Document, want string) {
+func expectContent(t *testing.T, d *state.Document, want string) {
 	t.Helper()
 	var got string
 	must(t, d.Load(&got))
@@ -132,51 +133,51 @@ func expect(t *testing.T, d *state.Document, want string) {
 func TestDeposedLeaderCannotWrite(t *testing.T) {
 	for _, saved := range []string{"", "before"} {
 		bucket := &statetest.Bucket{}
-		_, old := lead(t, bucket, t.TempDir(), "1")
+		_, old := startTerm(t, bucket, t.TempDir(), "1")
 		if saved != "" {
 			must(t, errors.Join(old.Save(saved), old.Flush()))
 		}
-		lead(t, bucket, t.TempDir(), "2") // and writes nothing itself
+		startTerm(t, bucket, t.TempDir(), "2") // the new leader writes nothing
 		must(t, old.Save("late"))
 		if err := old.Flush(); !errors.Is(err, state.ErrDeposed) {
-			t.Errorf("the deposed leader's write returned %v", err)
+			t.Errorf("the deposed leader's write returned %v, want ErrDeposed", err)
 		}
-		_, next := lead(t, bucket, t.TempDir(), "3")
-		expect(t, next, saved)
+		_, next := startTerm(t, bucket, t.TempDir(), "3")
+		expectContent(t, next, saved)
 	}
 }
 
 func TestFailedUploadIsRetried(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		bucket := &flaky{}
-		session, d := lead(t, bucket, t.TempDir(), "1")
+		bucket := &flakyBucket{}
+		session, d := startTerm(t, bucket, t.TempDir(), "1")
 		bucket.down.Store(true)
 		must(t, d.Save("kept"))
 		time.Sleep(time.Minute)
 		if err := session.Err(); !errors.Is(err, errDown) {
-			t.Errorf("got %v", err)
+			t.Errorf("session error = %v, want errDown", err)
 		}
 		bucket.loseResponse.Store(true)
 		bucket.down.Store(false)
 		time.Sleep(time.Minute)
 		must(t, session.Err())
-		_, next := lead(t, bucket, t.TempDir(), "2")
-		expect(t, next, "kept")
+		_, next := startTerm(t, bucket, t.TempDir(), "2")
+		expectContent(t, next, "kept")
 	})
 }
 
 func TestCacheCountsOnlyIfNoOtherLeaderCameBetween(t *testing.T) {
 	for between, want := range map[bool]string{false: "not uploaded", true: "uploaded"} {
-		bucket, dir := &flaky{}, t.TempDir()
-		_, d := lead(t, bucket, dir, "1")
+		bucket, dir := &flakyBucket{}, t.TempDir()
+		_, d := startTerm(t, bucket, dir, "1")
 		must(t, errors.Join(d.Save("uploaded"), d.Flush()))
 		bucket.down.Store(true)
 		must(t, d.Save("not uploaded"))
 		if between {
-			lead(t, &bucket.Bucket, t.TempDir(), "2")
+			startTerm(t, &bucket.Bucket, t.TempDir(), "2")
 		}
-		_, next := lead(t, &bucket.Bucket, dir, "3")
-		expect(t, next, want)
+		_, next := startTerm(t, &bucket.Bucket, dir, "3")
+		expectContent(t, next, want)
 	}
 }
 
@@ -193,13 +194,13 @@ func TestDamagedCacheIsIgnored(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			bucket, dir := &statetest.Bucket{}, t.TempDir()
-			_, d := lead(t, bucket, dir, "1")
+			_, d := startTerm(t, bucket, dir, "1")
 			must(t, errors.Join(d.Save("kept"), d.Flush()))
 			file := filepath.Join(dir, "repo", "doc.json")
 			damage(file)
-			_, next := lead(t, bucket, dir, "2")
-			expect(t, next, "kept")
-			expect(t, statetest.Document(t, file), "kept")
+			_, next := startTerm(t, bucket, dir, "2")
+			expectContent(t, next, "kept")
+			expectContent(t, statetest.Document(t, file), "kept")
 		})
 	}
 }
@@ -223,7 +224,7 @@ func TestALargeDocumentIsEncodedOnceForManyChanges(t *testing.T) {
 			must(t, statetest.Document(t, file).Load(&saved))
 			mu.Lock()
 			if saved != value || encoded != 1 {
-				t.Errorf("after %s: saved %d of %d bytes, encoded %d times", name, len(saved), len(value), encoded)
+				t.Errorf("after %s: saved %d of %d bytes and encoded %d times, want all bytes and one encoding", name, len(saved), len(value), encoded)
 			}
 			mu.Unlock()
 		}

@@ -17,17 +17,17 @@ import (
 )
 
 var (
-	noon  = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
-	nodes = topology.Ref{Kind: topology.KindAutoScalingGroup, Name: "nodes"}
-	roll  = diff.Plan{Changes: []diff.Change{{Ref: nodes, Effect: diff.Roll}}}
+	noon     = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
+	nodes    = topology.Ref{Kind: topology.KindAutoScalingGroup, Name: "nodes"}
+	rollPlan = diff.Plan{Changes: []diff.Change{{Ref: nodes, Effect: diff.Roll}}}
 )
 
-func of(code condition.Code) condition.Condition { return condition.Of(code) }
+func conditionOf(code condition.Code) condition.Condition { return condition.Of(code) }
 
 func waitingFor(codes ...condition.Code) Input {
-	in := Input{Plan: roll, AppliesPlan: true}
+	in := Input{Plan: rollPlan, AppliesPlan: true}
 	for _, code := range codes {
-		in.Report.Outcomes = append(in.Report.Outcomes, apply.Outcome{Ref: nodes, State: apply.Waiting, Reason: of(code)})
+		in.Report.Outcomes = append(in.Report.Outcomes, apply.Outcome{Ref: nodes, State: apply.Waiting, Reason: conditionOf(code)})
 	}
 	return in
 }
@@ -35,23 +35,23 @@ func waitingFor(codes ...condition.Code) Input {
 func haltedWith(code condition.Code, retryID string) Input {
 	in := waitingFor(condition.RollStillHalted)
 	in.Report.Halted = true
-	in.Report.Repairs = []controlplane.Repair{{Advice: repair.Advice{Reason: of(code)}}}
+	in.Report.Repairs = []controlplane.Repair{{Advice: repair.Advice{Reason: conditionOf(code)}}}
 	in.RetryID = retryID
 	return in
 }
 
-func heldBy(code condition.Code, refused bool) Input {
+func blockedBy(code condition.Code, refused bool) Input {
 	in := waitingFor(code)
-	in.Report.Paused = of(code)
-	in.Hold = Hold{Active: true, Reason: of(code), Refused: refused}
+	in.Report.Paused = conditionOf(code)
+	in.Hold = Hold{Active: true, Reason: conditionOf(code), Refused: refused}
 	return in
 }
 
 func TestBuild(t *testing.T) {
 	paused := waitingFor(condition.Paused)
-	paused.Pause, paused.Report.Paused = of(condition.Paused), of(condition.Paused)
+	paused.Pause, paused.Report.Paused = conditionOf(condition.Paused), conditionOf(condition.Paused)
 	rollingWithDrift := waitingFor(condition.InstanceReplaced)
-	rollingWithDrift.Drift.Reported = of(condition.DriftBlocked)
+	rollingWithDrift.Drift.Reported = conditionOf(condition.DriftBlocked)
 	type want struct {
 		Sync    Sync
 		Code    condition.Code
@@ -62,24 +62,24 @@ func TestBuild(t *testing.T) {
 		want want
 	}{
 		"nothing to do":            {Input{}, want{Synced, "", RequeueNever}},
-		"the steps are done":       {Input{Plan: roll}, want{Progressing, "", RequeueSoon}},
+		"the steps are done":       {Input{Plan: rollPlan}, want{Progressing, "", RequeueSoon}},
 		"an instance is replaced":  {waitingFor(condition.InstanceReplaced), want{Progressing, condition.InstanceReplaced, RequeueSoon}},
 		"a later drain is overdue": {waitingFor(condition.InstanceReplaced, condition.DrainOverdue), want{Blocked, condition.DrainOverdue, RequeueSoon}},
 		"the gate is closed":       {waitingFor(condition.ChangeGated), want{Progressing, condition.ChangeGated, RequeueSoon}},
 		"a rollback":               {haltedWith(condition.GroupStepsBack, ""), want{Progressing, condition.GroupStepsBack, RequeueSoon}},
 		"a halt":                   {haltedWith(condition.RollHalted, ""), want{Blocked, condition.RollHalted, RequeueNever}},
 		"a pause":                  {paused, want{Paused, condition.Paused, RequeueNever}},
-		"a pause without changes":  {Input{Pause: of(condition.Paused)}, want{Paused, condition.Paused, RequeueNever}},
-		"a window":                 {heldBy(condition.OutsideWindows, false), want{Waiting, condition.OutsideWindows, RequeueNever}},
-		"a missing approval":       {heldBy(condition.ApprovalsMissing, true), want{Blocked, condition.ApprovalsMissing, RequeueNever}},
-		"a forbidden change":       {Input{Refusals: []condition.Condition{of(condition.VolumeShrinks)}, Plan: roll}, want{Blocked, condition.VolumeShrinks, RequeueNever}},
-		"invalid manifests":        {Input{Failure: of(condition.ManifestInvalid)}, want{Blocked, condition.ManifestInvalid, RequeueFailed}},
-		"AWS is unreachable":       {Input{Failure: of(condition.AWSUnreachable)}, want{Failed, condition.AWSUnreachable, RequeueFailed}},
-		"another process":          {Input{Failure: of(condition.LeaseHeld), Locked: true}, want{Waiting, condition.LeaseHeld, RequeueSoon}},
-		"reported drift":           {Input{Drift: Drift{Reported: of(condition.DriftBlocked)}}, want{Blocked, condition.DriftBlocked, RequeueNever}},
+		"a pause without changes":  {Input{Pause: conditionOf(condition.Paused)}, want{Paused, condition.Paused, RequeueNever}},
+		"a window":                 {blockedBy(condition.OutsideWindows, false), want{Waiting, condition.OutsideWindows, RequeueNever}},
+		"a missing approval":       {blockedBy(condition.ApprovalsMissing, true), want{Blocked, condition.ApprovalsMissing, RequeueNever}},
+		"a forbidden change":       {Input{Refusals: []condition.Condition{conditionOf(condition.VolumeShrinks)}, Plan: rollPlan}, want{Blocked, condition.VolumeShrinks, RequeueNever}},
+		"invalid manifests":        {Input{Failure: conditionOf(condition.ManifestInvalid)}, want{Blocked, condition.ManifestInvalid, RequeueFailed}},
+		"AWS is unreachable":       {Input{Failure: conditionOf(condition.AWSUnreachable)}, want{Failed, condition.AWSUnreachable, RequeueFailed}},
+		"another process":          {Input{Failure: conditionOf(condition.LeaseHeld), Locked: true}, want{Waiting, condition.LeaseHeld, RequeueSoon}},
+		"reported drift":           {Input{Drift: Drift{Reported: conditionOf(condition.DriftBlocked)}}, want{Blocked, condition.DriftBlocked, RequeueNever}},
 		"drift beside a rollout":   {rollingWithDrift, want{Progressing, condition.InstanceReplaced, RequeueSoon}},
 		"the cluster is unreachable": {
-			Input{Drift: Drift{Known: true}, Report: apply.Report{NotReady: []condition.Condition{of(condition.KubernetesSilent)}}},
+			Input{Drift: Drift{Known: true}, Report: apply.Report{NotReady: []condition.Condition{conditionOf(condition.KubernetesSilent)}}},
 			want{Waiting, condition.KubernetesSilent, RequeueUnreachable},
 		},
 	} {
@@ -91,43 +91,43 @@ func TestBuild(t *testing.T) {
 }
 
 func TestEvents(t *testing.T) {
-	with := func(in Input, state health.State, code condition.Code) Status {
-		in.Health = health.Report{State: state, Findings: []condition.Condition{of(code)}, ObservedAt: noon}
+	withHealth := func(in Input, state health.State, code condition.Code) Status {
+		in.Health = health.Report{State: state, Findings: []condition.Condition{conditionOf(code)}, ObservedAt: noon}
 		return Build(in)
 	}
-	healthy := func(in Input) Status { return with(in, health.Healthy, "") }
+	healthy := func(in Input) Status { return withHealth(in, health.Healthy, "") }
 	var (
-		fine        = healthy(Input{})
-		down        = with(Input{}, health.Down, condition.QuorumLost)
-		degraded    = with(Input{}, health.Degraded, condition.SystemPodFailing)
-		workerDown  = with(Input{}, health.Degraded, condition.WorkerDown)
-		unknown     = with(Input{}, health.Unknown, condition.ClusterUnreachable)
-		invalid     = healthy(Input{Failure: of(condition.ManifestInvalid)})
-		failing     = healthy(Input{Failure: of(condition.AWSUnreachable)})
-		locked      = healthy(Input{Failure: of(condition.LeaseHeld), Locked: true})
+		ok          = healthy(Input{})
+		down        = withHealth(Input{}, health.Down, condition.QuorumLost)
+		degraded    = withHealth(Input{}, health.Degraded, condition.SystemPodFailing)
+		workerDown  = withHealth(Input{}, health.Degraded, condition.WorkerDown)
+		unknown     = withHealth(Input{}, health.Unknown, condition.ClusterUnreachable)
+		invalid     = healthy(Input{Failure: conditionOf(condition.ManifestInvalid)})
+		failing     = healthy(Input{Failure: conditionOf(condition.AWSUnreachable)})
+		locked      = healthy(Input{Failure: conditionOf(condition.LeaseHeld), Locked: true})
 		rolling     = healthy(waitingFor(condition.InstanceReplaced))
 		overdue     = healthy(waitingFor(condition.DrainOverdue))
 		halts       = healthy(haltedWith(condition.RollHalts, ""))
 		rollingBack = healthy(haltedWith(condition.GroupStepsBack, "retry-1"))
 		halted      = healthy(haltedWith(condition.RollHalted, "retry-1"))
-		restoring   = with(Input{}, health.Down, condition.RestoreInProgress)
+		restoring   = withHealth(Input{}, health.Down, condition.RestoreInProgress)
 	)
 	restoring.Health.Expected = true
-	glimpse := func(s Status) Status {
+	observedOnce := func(s Status) Status {
 		s.Name = "observed once"
 		return s
 	}
-	twoProblems := with(Input{}, health.Degraded, condition.WorkerDown)
-	twoProblems.Health.Findings = append(twoProblems.Health.Findings, of(condition.SystemPodFailing).WithSince(noon.Add(10*time.Minute)))
-	twoWorkloads := with(Input{}, health.Degraded, condition.SystemPodFailing)
+	twoProblems := withHealth(Input{}, health.Degraded, condition.WorkerDown)
+	twoProblems.Health.Findings = append(twoProblems.Health.Findings, conditionOf(condition.SystemPodFailing).WithSince(noon.Add(10*time.Minute)))
+	twoWorkloads := withHealth(Input{}, health.Degraded, condition.SystemPodFailing)
 	twoWorkloads.Health.Findings = append(twoWorkloads.Health.Findings, condition.Condition{Code: condition.SystemPodFailing, About: "coredns", Since: noon.Add(90 * time.Second)})
 	otherTypo := healthy(Input{Failure: condition.Of(condition.ManifestInvalid, "why", "another typo")})
 	booting := healthy(Input{})
-	booting.Health.Pending = []condition.Condition{of(condition.WorkerDown)}
-	noAccess := with(Input{}, health.Unknown, condition.HealthNoAccess)
+	booting.Health.Pending = []condition.Condition{conditionOf(condition.WorkerDown)}
+	noAccess := withHealth(Input{}, health.Unknown, condition.HealthNoAccess)
 	noAccess.Health.Expected = true
-	invalidWhileDegraded := with(Input{Failure: of(condition.ManifestInvalid)}, health.Degraded, condition.SystemPodFailing)
-	noGit := rolling.WithRepositoryFailure(of(condition.RepositoryUnreachable))
+	invalidWhileDegraded := withHealth(Input{Failure: conditionOf(condition.ManifestInvalid)}, health.Degraded, condition.SystemPodFailing)
+	noGit := rolling.WithRepositoryFailure(conditionOf(condition.RepositoryUnreachable))
 	type period struct {
 		status  Status
 		seconds int
@@ -136,37 +136,37 @@ func TestEvents(t *testing.T) {
 		periods []period // the status is observed every 30 s
 		want    []string
 	}{
-		"a single observation of an outage": {[]period{{glimpse(down), 60}, {fine, 60}}, nil},
-		"a single observation of health":    {[]period{{down, 60}, {glimpse(fine), 60}, {down, 60}}, []string{"30 down QuorumLost"}},
+		"a single observation of an outage": {[]period{{observedOnce(down), 60}, {ok, 60}}, nil},
+		"a single observation of health":    {[]period{{down, 60}, {observedOnce(ok), 60}, {down, 60}}, []string{"30 down QuorumLost"}},
 		"a second problem":                  {[]period{{workerDown, 600}, {twoProblems, 600}}, []string{"300 degraded WorkerDown", "660 degraded SystemPodFailing"}},
-		"its successor boots":               {[]period{{workerDown, 330}, {booting, 270}, {fine, 60}}, []string{"300 degraded WorkerDown", "630 recovered WorkerDown"}},
+		"its successor boots":               {[]period{{workerDown, 330}, {booting, 270}, {ok, 60}}, []string{"300 degraded WorkerDown", "630 recovered WorkerDown"}},
 		"without credentials":               {[]period{{degraded, 90}, {noAccess, 600}}, []string{"60 degraded SystemPodFailing", "120 recovered SystemPodFailing"}},
-		"Git fails in a rollout":            {[]period{{noGit, 900}, {fine, 30}}, []string{"60 failed RepositoryUnreachable", "900 recovered RepositoryUnreachable"}},
+		"Git fails in a rollout":            {[]period{{noGit, 900}, {ok, 30}}, []string{"60 failed RepositoryUnreachable", "900 recovered RepositoryUnreachable"}},
 		"two typos while degraded": {
 			[]period{{invalidWhileDegraded, 30}, {degraded, 90}, {invalidWhileDegraded, 30}},
 			[]string{"0 blocked ManifestInvalid", "60 degraded SystemPodFailing", "120 blocked ManifestInvalid"},
 		},
 		"a second workload fails":  {[]period{{degraded, 90}, {twoWorkloads, 600}}, []string{"60 degraded SystemPodFailing", "150 degraded SystemPodFailing"}},
 		"a second typo":            {[]period{{invalid, 60}, {otherTypo, 60}}, []string{"0 blocked ManifestInvalid", "60 blocked ManifestInvalid"}},
-		"a rollout":                {[]period{{rolling, 3600}, {fine, 60}}, nil},
-		"a short outage":           {[]period{{down, 30}, {fine, 60}}, nil},
-		"an outage":                {[]period{{down, 600}, {fine, 60}}, []string{"30 down QuorumLost", "630 recovered QuorumLost"}},
+		"a rollout":                {[]period{{rolling, 3600}, {ok, 60}}, nil},
+		"a short outage":           {[]period{{down, 30}, {ok, 60}}, nil},
+		"an outage":                {[]period{{down, 600}, {ok, 60}}, []string{"30 down QuorumLost", "630 recovered QuorumLost"}},
 		"it looks unreachable":     {[]period{{unknown, 30}, {down, 30}, {unknown, 600}}, []string{"30 down QuorumLost"}},
 		"it improves":              {[]period{{down, 60}, {degraded, 600}}, []string{"30 down QuorumLost", "120 recovered QuorumLost", "120 degraded SystemPodFailing"}},
-		"a restore is no recovery": {[]period{{down, 60}, {restoring, 600}, {fine, 60}}, []string{"30 down QuorumLost", "690 recovered QuorumLost"}},
-		"a planned restore":        {[]period{{restoring, 600}, {fine, 60}}, nil},
-		"unknown for a minute":     {[]period{{unknown, 60}, {fine, 30}, {unknown, 90}}, []string{"150 unknown ClusterUnreachable"}},
-		"a crash loop":             {[]period{{degraded, 90}, {fine, 30}, {degraded, 90}}, []string{"60 degraded SystemPodFailing"}},
-		"a spot interruption":      {[]period{{workerDown, 240}, {fine, 60}}, nil},
+		"a restore is no recovery": {[]period{{down, 60}, {restoring, 600}, {ok, 60}}, []string{"30 down QuorumLost", "690 recovered QuorumLost"}},
+		"a planned restore":        {[]period{{restoring, 600}, {ok, 60}}, nil},
+		"unknown for a minute":     {[]period{{unknown, 60}, {ok, 30}, {unknown, 90}}, []string{"150 unknown ClusterUnreachable"}},
+		"a crash loop":             {[]period{{degraded, 90}, {ok, 30}, {degraded, 90}}, []string{"60 degraded SystemPodFailing"}},
+		"a spot interruption":      {[]period{{workerDown, 240}, {ok, 60}}, nil},
 		"a worker stays down":      {[]period{{workerDown, 600}}, []string{"300 degraded WorkerDown"}},
-		"a typo, and its fix":      {[]period{{invalid, 600}, {fine, 30}}, []string{"0 blocked ManifestInvalid", "600 recovered ManifestInvalid"}},
+		"a typo, and its fix":      {[]period{{invalid, 600}, {ok, 30}}, []string{"0 blocked ManifestInvalid", "600 recovered ManifestInvalid"}},
 		"the fix starts a rollout": {[]period{{invalid, 30}, {rolling, 600}}, []string{"0 blocked ManifestInvalid", "330 recovered ManifestInvalid"}},
 		"a fix during an outage":   {[]period{{invalid, 30}, {down, 600}}, []string{"0 blocked ManifestInvalid", "60 down QuorumLost"}},
-		"one failed reconcile":     {[]period{{failing, 30}, {fine, 30}, {failing, 30}}, nil},
+		"one failed reconcile":     {[]period{{failing, 30}, {ok, 30}, {failing, 30}}, nil},
 		"AWS stays unreachable":    {[]period{{failing, 600}, {locked, 600}}, []string{"60 failed AWSUnreachable"}},
 		"a drain cannot end":       {[]period{{overdue, 90}, {rolling, 60}, {overdue, 90}}, []string{"60 blocked DrainOverdue"}},
 		"a halt has its remedy":    {[]period{{halts, 30}, {rollingBack, 60}, {halted, 600}}, []string{"30 halted RollHalted"}},
-		"a retry is no recovery":   {[]period{{halted, 30}, {rolling, 900}, {halted, 30}, {rolling, 30}, {fine, 30}}, []string{"0 halted RollHalted", "930 halted RollHalted", "990 recovered RollHalted"}},
+		"a retry is no recovery":   {[]period{{halted, 30}, {rolling, 900}, {halted, 30}, {rolling, 30}, {ok, 30}}, []string{"0 halted RollHalted", "930 halted RollHalted", "990 recovered RollHalted"}},
 	} {
 		var incidents Incidents
 		var got []string

@@ -35,21 +35,21 @@ environments:
 // fixture is a repository on a real Gitea with the clusters dev and prod, both at v1.34.2.
 type fixture struct {
 	*testing.T
-	robot      giteatest.Person
+	bot        giteatest.Person
 	url, clone string
-	// state has what a service keeps in the state store.
+	// state is the folder that stands in for the service's state store.
 	state                     string
 	patch                     int
 	soaking, rolling, deposed bool
-	// stale, if set, is the commit that the service has last read.
+	// stale, if set, is the outdated commit that the service last read.
 	stale string
 }
 
 func newFixture(t *testing.T) *fixture {
 	server := giteatest.Start(t)
-	f := &fixture{T: t, robot: server.Person(t, "robot"), url: server.URL + "/robot/clusters.git", clone: t.TempDir(), state: t.TempDir()}
-	f.robot.Do(t, http.MethodPost, "/user/repos", map[string]any{"name": "clusters", "auto_init": true, "default_branch": "main"}, nil)
-	f.git("clone", "-q", f.robot.GitURL("robot/clusters"), ".")
+	f := &fixture{T: t, bot: server.Person(t, "robot"), url: server.URL + "/robot/clusters.git", clone: t.TempDir(), state: t.TempDir()}
+	f.bot.Do(t, http.MethodPost, "/user/repos", map[string]any{"name": "clusters", "auto_init": true, "default_branch": "main"}, nil)
+	f.git("clone", "-q", f.bot.GitURL("robot/clusters"), ".")
 	for _, name := range []string{"dev", "prod"} {
 		f.write(name+".yaml", strings.ReplaceAll(string(examples.HA), "ha.example.com", name+".example.com"))
 	}
@@ -99,7 +99,7 @@ func (f *fixture) tip(branch string) string {
 	return hash
 }
 
-// await waits for what Gitea does in the background after a push.
+// await polls until done reports true. Gitea processes a push in the background.
 func (f *fixture) await(what string, done func() bool) {
 	f.Helper()
 	for deadline := time.Now().Add(2 * time.Minute); !done(); <-time.After(100 * time.Millisecond) {
@@ -114,11 +114,11 @@ func (f *fixture) merge(number int, branch string) {
 	f.await("notice the push", func() bool {
 		return strings.HasPrefix(f.git("ls-remote", "origin", fmt.Sprintf("refs/pull/%d/head", number)), f.tip(branch))
 	})
-	f.await("merge", func() bool { // it refuses while it checks for conflicts
+	f.await("merge", func() bool { // Gitea refuses to merge while it checks for conflicts
 		url := fmt.Sprintf("%s/api/v1/repos/robot/clusters/pulls/%d/merge", strings.TrimSuffix(f.url, "/robot/clusters.git"), number)
 		request, err := http.NewRequestWithContext(f.Context(), http.MethodPost, url, strings.NewReader(`{"Do": "squash"}`))
 		f.check(err)
-		request.Header = http.Header{"Authorization": {"token " + f.robot.Token}, "Content-Type": {"application/json"}}
+		request.Header = http.Header{"Authorization": {"token " + f.bot.Token}, "Content-Type": {"application/json"}}
 		response, err := http.DefaultClient.Do(request)
 		f.check(err)
 		defer response.Body.Close()
@@ -126,18 +126,18 @@ func (f *fixture) merge(number int, branch string) {
 	})
 }
 
-// expect runs a service that has just started without local state, and compares the pull requests, newest first.
+// expect runs a new Proposer with an empty mirror, and then checks all pull requests, newest first.
 func (f *fixture) expect(want ...string) {
 	f.Helper()
 	token := filepath.Join(f.TempDir(), "token")
-	f.check(os.WriteFile(token, []byte(f.robot.Token), 0o600))
+	f.check(os.WriteFile(token, []byte(f.bot.Token), 0o600))
 	h, err := host.Open(host.Config{Repository: f.url, Kind: host.Gitea, TokenFile: token})
 	f.check(err)
-	mirror, err := gitrepo.Open(gitrepo.Config{URL: f.url, Dir: f.TempDir(), Auth: gitrepo.Auth{Token: f.robot.Token}})
+	mirror, err := gitrepo.Open(gitrepo.Config{URL: f.url, Dir: f.TempDir(), Auth: gitrepo.Auth{Token: f.bot.Token}})
 	f.check(err)
 	approvals, err := approval.Open(statetest.Document(f.T, filepath.Join(f.state, "approvals.json")))
 	f.check(err)
-	book, _ := rules.Read([]byte(environments))
+	parsedRules, _ := rules.Read([]byte(environments))
 	p := Proposer{
 		Host: h, Mirror: mirror, Branch: "main", Reader: &manifests.Reader{}, Approvals: approvals, Log: slog.New(slog.NewTextHandler(f.Output(), nil)),
 		Channels: func(context.Context, string) (string, error) {
@@ -152,11 +152,11 @@ func (f *fixture) expect(want ...string) {
 		IsSettled: func(string) bool { return !f.rolling },
 		IsLeader:  func(context.Context) bool { return !f.deposed },
 	}
-	if err := p.ProposeAll(f.Context(), cmp.Or(f.stale, f.tip("main")), book); (err != nil) != (f.deposed || f.stale != "") {
+	if err := p.ProposeAll(f.Context(), cmp.Or(f.stale, f.tip("main")), parsedRules); (err != nil) != (f.deposed || f.stale != "") {
 		f.Fatalf("ProposeAll: %v", err)
 	}
 	var all []struct{ State, Title string }
-	f.robot.Do(f.T, http.MethodGet, "/repos/robot/clusters/pulls?state=all", nil, &all)
+	f.bot.Do(f.T, http.MethodGet, "/repos/robot/clusters/pulls?state=all", nil, &all)
 	var got []string
 	for _, pr := range all {
 		got = append(got, pr.State+strings.NewReplacer("Upgrade", "", "to Kubernetes ", "").Replace(pr.Title))
@@ -192,7 +192,7 @@ func TestPullRequestsFollowTheChannelAndRespectUsers(t *testing.T) {
 	f.git("push", "-q", "origin", ":"+dev)
 	f.await("close the pull request of a deleted branch", func() bool {
 		var pr struct{ State string }
-		f.robot.Do(t, http.MethodGet, "/repos/robot/clusters/pulls/1", nil, &pr)
+		f.bot.Do(t, http.MethodGet, "/repos/robot/clusters/pulls/1", nil, &pr)
 		return pr.State == "closed"
 	})
 	f.patch = 4
@@ -219,7 +219,7 @@ func TestPullRequestsFollowTheChannelAndRespectUsers(t *testing.T) {
 	f.expect("open prod 1.34.7", "closed dev 1.34.6", "closed dev 1.34.5")
 	f.checkout(prod)
 	if diff := f.git("diff", "--numstat", "origin/main"); diff != "1\t1\tprod.yaml" {
-		t.Fatalf("the branch changes %s", diff)
+		t.Fatalf("the branch changes %s, want one line of prod.yaml", diff)
 	}
 
 	t.Log("An upgrade by hand makes it obsolete.")

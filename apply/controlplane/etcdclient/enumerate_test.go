@@ -9,25 +9,26 @@ import (
 	"github.com/quorate/quorate/apply/quorum"
 )
 
-// A behaviour is how one member answers in the two rounds. The second judge reads only the flags: in which rounds the
-// member follows the true leader, whether it is healthy, and whether our own route to it could be the cause.
+// A behaviour is how one member responds in the two probe rounds. The expected report is computed from the flags alone: in which
+// rounds the member follows the real leader, whether it is healthy, and whether it is unresponsive, which the prober's own
+// network path could cause.
 type behaviour struct {
-	name             string
-	rounds           [2]func(*memberStatus)
-	follows          [2]bool
-	healthy, unheard bool
+	name                  string
+	rounds                [2]func(*memberStatus)
+	follows               [2]bool
+	healthy, unresponsive bool
 }
 
 var behaviours = []behaviour{
 	{name: "healthy", follows: [2]bool{true, true}, healthy: true},
-	{name: "wakes up", rounds: [2]func(*memberStatus){silent, nil}, follows: [2]bool{false, true}, unheard: true},
-	{name: "falls silent", rounds: [2]func(*memberStatus){nil, silent}, follows: [2]bool{true, false}, unheard: true},
+	{name: "wakes up", rounds: [2]func(*memberStatus){refuseConnection, nil}, follows: [2]bool{false, true}, unresponsive: true},
+	{name: "falls silent", rounds: [2]func(*memberStatus){nil, refuseConnection}, follows: [2]bool{true, false}, unresponsive: true},
 	{name: "partitioned", rounds: [2]func(*memberStatus){noLeader, noLeader}},
-	{name: "stuck", rounds: [2]func(*memberStatus){stuck, stuck}, follows: [2]bool{true, true}},
+	{name: "stuck", rounds: [2]func(*memberStatus){stopApplying, stopApplying}, follows: [2]bool{true, true}},
 }
 
-// answering is a cluster whose members behave so, and what they answer.
-func answering(members []behaviour) (Cluster, [2]round) {
+// simulateRounds returns a cluster whose members have the given behaviours, and their responses in both rounds.
+func simulateRounds(members []behaviour) (Cluster, [2]round) {
 	c, rounds := Cluster{Name: "main"}, [2]round{{}, {}}
 	var list []memberEntry
 	for i, b := range members {
@@ -47,8 +48,8 @@ func answering(members []behaviour) (Cluster, [2]round) {
 	return c, rounds
 }
 
-// outnumber reports that in the round more members follow the leader than do not.
-func outnumber(members []behaviour, n int) bool {
+// hasMajority reports whether more than half of the members follow the leader in round n.
+func hasMajority(members []behaviour, n int) bool {
 	others := slices.DeleteFunc(slices.Clone(members), func(b behaviour) bool { return b.follows[n] })
 	return len(members)-len(others) > len(others)
 }
@@ -56,9 +57,9 @@ func outnumber(members []behaviour, n int) bool {
 func TestAMemberIsHealthyOrUnhealthyOnlyIfAMajorityAgreesInBothRounds(t *testing.T) {
 	var try func([]behaviour)
 	try = func(members []behaviour) {
-		c, rounds := answering(members)
+		c, rounds := simulateRounds(members)
 		r := buildReport(c, rounds[0], rounds[1], alarms{})
-		known := outnumber(members, 0) && outnumber(members, 1)
+		known := hasMajority(members, 0) && hasMajority(members, 1)
 		if (r.Leader != "") != known || (r.Listed != nil) != known {
 			t.Fatalf("%v: leader %q and member list %v; a majority agrees: %t", r.Members, r.Leader, r.Listed, known)
 		}
@@ -70,8 +71,8 @@ func TestAMemberIsHealthyOrUnhealthyOnlyIfAMajorityAgreesInBothRounds(t *testing
 			case known:
 				want = quorum.Unhealthy
 			}
-			if m := r.Members[i]; m.Health != want || r.Unresponsive[m.Name] != b.unheard || (r.Reasons[m.Name] == "") != (want == quorum.Healthy) {
-				t.Fatalf("%v: want %q to be %s; silent %t, reason %q", r.Members, m.Name, want, r.Unresponsive[m.Name], r.Reasons[m.Name])
+			if m := r.Members[i]; m.Health != want || r.Unresponsive[m.Name] != b.unresponsive || (r.Reasons[m.Name] == "") != (want == quorum.Healthy) {
+				t.Fatalf("%v: want %q to be %s; unresponsive %t, reason %q", r.Members, m.Name, want, r.Unresponsive[m.Name], r.Reasons[m.Name])
 			}
 		}
 		for _, b := range behaviours {
@@ -84,22 +85,22 @@ func TestAMemberIsHealthyOrUnhealthyOnlyIfAMajorityAgreesInBothRounds(t *testing
 }
 
 func TestALearnerDoesNotCountTowardsTheMajority(t *testing.T) {
-	c, rounds := answering([]behaviour{behaviours[0], behaviours[2], behaviours[0]})
+	c, rounds := simulateRounds([]behaviour{behaviours[0], behaviours[2], behaviours[0]})
 	learner := c.Members[2].Name
-	rounds[0][learner].members[2].learner = true // all answers share the list
+	rounds[0][learner].members[2].learner = true // all responses share the member list
 	for n := range rounds {
 		rounds[n] = rounds[n].with(learner, func(a *memberStatus) { a.learner, a.members = true, nil })
 	}
-	for name, h := range healths(buildReport(c, rounds[0], rounds[1], alarms{})) {
+	for name, h := range healthByMember(buildReport(c, rounds[0], rounds[1], alarms{})) {
 		if h != quorum.Unknown {
-			t.Errorf("%q is %s on the word of one voter of two", name, h)
+			t.Errorf("member %q is %s, want unknown because only one of two voters responds", name, h)
 		}
 	}
 }
 
 func TestOnlyTheAlarmCorruptMarksDataAsDamaged(t *testing.T) {
 	raised := alarms{byMember: map[uint64]string{0xb: "CORRUPT"}, noSpace: []uint64{0xb, 0xc}}
-	if got := buildReport(wanted(), fine(500), fine(510), raised).Corrupt; !slices.Equal(got, []string{"b"}) {
-		t.Errorf("corrupt: %v", got)
+	if got := buildReport(threeMemberCluster(), healthyRound(500), healthyRound(510), raised).Corrupt; !slices.Equal(got, []string{"b"}) {
+		t.Errorf("Corrupt = %v, want only b", got)
 	}
 }

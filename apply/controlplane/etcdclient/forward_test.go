@@ -16,53 +16,53 @@ import (
 	"github.com/quorate/quorate/sim/kubetest"
 )
 
-// The whole way from wherever kubectl works: client-go, port forwarding, TLS, etcd. The instances have no other
+// This test covers the whole path that kubectl would use: client-go, port forwarding, TLS and etcd. The instances have no other
 // open port.
 func TestMembersAreAskedThroughKubernetesAlone(t *testing.T) {
 	t.Parallel()
 	clients := newAuthority(t)
-	main := managed3(t, clients, ha, "main", 4001)
+	main := startManagedCluster(t, clients, clusterName, "main", 4001)
 	addresses := map[string]netip.Addr{}
-	masters := kubetest.MasterAPI{Ports: func(pod, port string) (net.Conn, error) {
+	apiServer := kubetest.MasterAPI{Ports: func(pod, port string) (net.Conn, error) {
 		return net.Dial("tcp", net.JoinHostPort(addresses[strings.TrimPrefix(pod, "etcd-manager-main-")].String(), port))
 	}}
 	for _, m := range main.Members {
 		addresses[m.Instance] = m.Address.Addr()
-		masters.Instances = append(masters.Instances, m.Instance)
+		apiServer.Instances = append(apiServer.Instances, m.Instance)
 	}
-	through := func(api kubetest.MasterAPI) Prober {
+	proberVia := func(api kubetest.MasterAPI) Prober {
 		config, client := api.Start(t)
-		p := prober()
-		p.TLS = clients.client(t, &x509.Certificate{})
+		p := newTestProber()
+		p.TLS = clients.clientTLS(t, &x509.Certificate{})
 		p.Forward = kube.PortForwarder{Cluster: kube.New(client, nil), Config: func(context.Context) (*rest.Config, error) { return config, nil }}.Dial
 		p.Dial = func(context.Context, string, string) (net.Conn, error) { return nil, fmt.Errorf("no route to host") }
 		return p
 	}
-	expect(t, through(masters), main, every(quorum.Healthy))
+	waitForHealth(t, proberVia(apiServer), main, allMembers(quorum.Healthy))
 
-	old := masters
+	old := apiServer
 	old.NoWebSockets = true
-	expect(t, through(old), main, every(quorum.Healthy))
+	waitForHealth(t, proberVia(old), main, allMembers(quorum.Healthy))
 
 	for _, resource := range []string{"pods", "pods/portforward"} {
-		bound := masters
-		bound.Forbidden = map[string]bool{resource: true}
-		report := through(bound).Observe(t.Context(), []Cluster{main})[0]
+		restricted := apiServer
+		restricted.Forbidden = map[string]bool{resource: true}
+		report := proberVia(restricted).Observe(t.Context(), []Cluster{main})[0]
 		if got := report.Reasons["a"]; !strings.Contains(got, "list on pods, and create and get on pods/portforward") {
-			t.Errorf("without the right to %s: %s", resource, got)
+			t.Errorf("without permission for %s: reason = %s, want it to name the required permissions", resource, got)
 		}
 	}
 
-	moved := masters // b's instance lives, and etcd on it does not
-	moved.Ports = func(pod, port string) (net.Conn, error) {
+	etcdDown := apiServer // instance b runs, but its etcd does not
+	etcdDown.Ports = func(pod, port string) (net.Conn, error) {
 		if strings.HasSuffix(pod, "-i-b") {
 			return nil, fmt.Errorf("dial tcp4 127.0.0.1:%s: connect: connection refused", port)
 		}
-		return masters.Ports(pod, port)
+		return apiServer.Ports(pod, port)
 	}
-	want := every(quorum.Healthy)
+	want := allMembers(quorum.Healthy)
 	want["b"] = quorum.Unhealthy
-	if report := expect(t, through(moved), main, want); !report.Unresponsive["b"] || !strings.Contains(report.Reasons["b"], "connection refused") {
-		t.Errorf("silent %v, %v", report.Unresponsive, report.Reasons)
+	if report := waitForHealth(t, proberVia(etcdDown), main, want); !report.Unresponsive["b"] || !strings.Contains(report.Reasons["b"], "connection refused") {
+		t.Errorf("unresponsive = %v, reasons = %v; want b unresponsive because the connection was refused", report.Unresponsive, report.Reasons)
 	}
 }

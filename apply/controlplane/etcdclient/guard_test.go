@@ -13,9 +13,9 @@ import (
 // The calls come from etcd's own service descriptions, so that those of a later version are tested too.
 func TestNoCallChangesEtcdWithoutTheLease(t *testing.T) {
 	type call struct {
-		method  string
-		request any
-		reads   bool
+		method   string
+		request  any
+		readOnly bool
 	}
 	var calls []call
 	for _, service := range []grpc.ServiceDesc{
@@ -23,8 +23,8 @@ func TestNoCallChangesEtcdWithoutTheLease(t *testing.T) {
 		etcdserverpb.Lease_ServiceDesc, etcdserverpb.Auth_ServiceDesc,
 	} {
 		for _, m := range service.Methods {
-			reads := slices.Contains([]string{"Range", "MemberList", "Status", "HashKV"}, m.MethodName)
-			calls = append(calls, call{"/" + service.ServiceName + "/" + m.MethodName, nil, reads})
+			readOnly := slices.Contains([]string{"Range", "MemberList", "Status", "HashKV"}, m.MethodName)
+			calls = append(calls, call{"/" + service.ServiceName + "/" + m.MethodName, nil, readOnly})
 		}
 	}
 	for name, action := range etcdserverpb.AlarmRequest_AlarmAction_value {
@@ -42,8 +42,8 @@ func TestNoCallChangesEtcdWithoutTheLease(t *testing.T) {
 				sent = true
 				return nil
 			})
-			if want := c.reads || lease == "ours"; sent != want || (err == nil) != want {
-				t.Errorf("the lease is %s: %s %v: sent %t, error %v", lease, c.method, c.request, sent, err)
+			if want := c.readOnly || lease == "ours"; sent != want || (err == nil) != want {
+				t.Errorf("lease %s: %s %v: sent %t, error %v; want it sent only if it is read-only or the lease is ours", lease, c.method, c.request, sent, err)
 			}
 		}
 	}

@@ -12,10 +12,10 @@ import (
 	"github.com/quorate/quorate/apply/quorum"
 )
 
-var ids = map[string]uint64{"a": 0xa, "b": 0xb, "c": 0xc}
+var memberIDs = map[string]uint64{"a": 0xa, "b": 0xb, "c": 0xc}
 
-// wanted is a cluster of three, all with addresses.
-func wanted() Cluster {
+// threeMemberCluster returns a desired etcd cluster whose three members have addresses.
+func threeMemberCluster() Cluster {
 	c := Cluster{Name: "main"}
 	for i, name := range []string{"a", "b", "c"} {
 		addr := netip.AddrPortFrom(netip.AddrFrom4([4]byte{172, 20, byte(i + 1), 5}), 4001)
@@ -24,11 +24,11 @@ func wanted() Cluster {
 	return c
 }
 
-// fine is a round in which everything is well, with a as leader.
-func fine(index uint64) round {
+// healthyRound returns a probe round in which all members are healthy, and member a is the leader.
+func healthyRound(index uint64) round {
 	list := []memberEntry{{id: 0xa, name: "a"}, {id: 0xb, name: "b"}, {id: 0xc, name: "c"}}
 	r := round{}
-	for name, id := range ids {
+	for name, id := range memberIDs {
 		r[name] = memberStatus{id: id, cluster: 1, leader: 0xa, index: index, applied: index, members: list}
 	}
 	return r
@@ -42,9 +42,9 @@ func (r round) with(name string, change func(*memberStatus)) round {
 	return changed
 }
 
-func silent(a *memberStatus) { *a = memberStatus{err: errors.New("connection refused")} }
+func refuseConnection(a *memberStatus) { *a = memberStatus{err: errors.New("connection refused")} }
 
-func healths(r Report) map[string]quorum.Health {
+func healthByMember(r Report) map[string]quorum.Health {
 	found := map[string]quorum.Health{}
 	for _, m := range r.Members {
 		found[m.Name] = m.Health
@@ -53,19 +53,19 @@ func healths(r Report) map[string]quorum.Health {
 }
 
 func TestWhatTwoRoundsOfAnswersSay(t *testing.T) {
-	const ok, bad, dunno = quorum.Healthy, quorum.Unhealthy, quorum.Unknown
+	const ok, bad, unknown = quorum.Healthy, quorum.Unhealthy, quorum.Unknown
 	three := func(a, b, c quorum.Health) map[string]quorum.Health {
 		return map[string]quorum.Health{"a": a, "b": b, "c": c}
 	}
 	ledByB := func(r round) round {
-		for name := range ids {
+		for name := range memberIDs {
 			r = r.with(name, func(a *memberStatus) { a.leader = 0xb })
 		}
 		return r
 	}
-	noB := wanted()
+	noB := threeMemberCluster()
 	noB.Members[1].Address = netip.AddrPort{}
-	onlyA := wanted()
+	onlyA := threeMemberCluster()
 	onlyA.Members[1].Address, onlyA.Members[2].Address = netip.AddrPort{}, netip.AddrPort{}
 	alarm := func(id uint64) alarms { return alarms{byMember: map[uint64]string{id: "CORRUPT"}} }
 
@@ -75,63 +75,63 @@ func TestWhatTwoRoundsOfAnswersSay(t *testing.T) {
 		first, second round
 		alarms        alarms
 		want          map[string]quorum.Health
-		reason        string // about b
+		reason        string // part of the reason for member b
 	}{
-		{"all is well", wanted(), fine(500), fine(510), alarms{}, three(ok, ok, ok), ""},
-		{"b is silent", wanted(), fine(500).with("b", silent), fine(510).with("b", silent), alarms{}, three(ok, bad, ok), "does not answer: connection refused"},
-		{"b falls silent", wanted(), fine(500), fine(510).with("b", silent), alarms{}, three(ok, bad, ok), "does not answer"},
-		{"b wakes up", wanted(), fine(500).with("b", silent), fine(510), alarms{}, three(ok, bad, ok), "does not answer"},
-		{"b and c are silent", wanted(), fine(500).with("b", silent).with("c", silent), fine(510).with("b", silent).with("c", silent), alarms{}, three(dunno, dunno, dunno), "no majority"},
-		{"all are silent", wanted(), round{}.with("a", silent).with("b", silent).with("c", silent), round{}.with("a", silent).with("b", silent).with("c", silent), alarms{}, three(dunno, dunno, dunno), "no majority"},
-		{"no instance carries b", noB, fine(500), fine(510), alarms{}, three(ok, bad, ok), "no running instance"},
-		{"no instance carries b and c", onlyA, fine(500).with("b", silent).with("c", silent), fine(510).with("b", silent).with("c", silent), alarms{}, three(dunno, bad, bad), "no running instance"},
-		{"an election in between", wanted(), fine(500), ledByB(fine(510)), alarms{}, three(dunno, dunno, dunno), "leader changed"},
-		{"no leader", wanted(), fine(500), fine(510).with("a", noLeader).with("b", noLeader).with("c", noLeader), alarms{}, three(dunno, dunno, dunno), "no majority"},
-		{"b sees another leader", wanted(), fine(500), fine(510).with("b", func(a *memberStatus) { a.leader = 0xb }), alarms{}, three(ok, bad, ok), "does not agree"},
-		{"b sees another member list", wanted(), fine(500), fine(510).with("b", func(a *memberStatus) { a.members = a.members[:2] }), alarms{}, three(ok, bad, ok), "does not agree"},
-		{"b is a cluster of its own", wanted(), fine(500).with("b", alone), fine(510).with("b", alone), alarms{}, three(dunno, dunno, dunno), "no majority"},
-		{"c answers at the address of b", wanted(), fine(500).with("b", isC), fine(510).with("b", isC), alarms{}, three(ok, bad, ok), "another member answers at 172.20.2.5:4001"},
-		{"b is far behind", wanted(), fine(500), fine(1000).with("b", func(a *memberStatus) { a.applied = 899 }), alarms{}, three(ok, bad, ok), "101 log entries behind"},
-		{"b is just near enough", wanted(), fine(500), fine(1000).with("b", func(a *memberStatus) { a.applied = 900 }), alarms{}, three(ok, ok, ok), ""},
-		{"b has stopped applying", wanted(), fine(500).with("b", stuck), fine(510).with("b", stuck), alarms{}, three(ok, bad, ok), "has not applied"},
-		{"b has raised an alarm", wanted(), fine(500), fine(510), alarm(0xb), three(ok, bad, ok), "CORRUPT"},
-		{"nobody knows about alarms", wanted(), fine(500), fine(510), alarms{err: errors.New("timed out")}, three(dunno, dunno, dunno), "alarms are not known: timed out"},
+		{"all is well", threeMemberCluster(), healthyRound(500), healthyRound(510), alarms{}, three(ok, ok, ok), ""},
+		{"b is silent", threeMemberCluster(), healthyRound(500).with("b", refuseConnection), healthyRound(510).with("b", refuseConnection), alarms{}, three(ok, bad, ok), "does not answer: connection refused"},
+		{"b falls silent", threeMemberCluster(), healthyRound(500), healthyRound(510).with("b", refuseConnection), alarms{}, three(ok, bad, ok), "does not answer"},
+		{"b wakes up", threeMemberCluster(), healthyRound(500).with("b", refuseConnection), healthyRound(510), alarms{}, three(ok, bad, ok), "does not answer"},
+		{"b and c are silent", threeMemberCluster(), healthyRound(500).with("b", refuseConnection).with("c", refuseConnection), healthyRound(510).with("b", refuseConnection).with("c", refuseConnection), alarms{}, three(unknown, unknown, unknown), "no majority"},
+		{"all are silent", threeMemberCluster(), round{}.with("a", refuseConnection).with("b", refuseConnection).with("c", refuseConnection), round{}.with("a", refuseConnection).with("b", refuseConnection).with("c", refuseConnection), alarms{}, three(unknown, unknown, unknown), "no majority"},
+		{"no instance carries b", noB, healthyRound(500), healthyRound(510), alarms{}, three(ok, bad, ok), "no running instance"},
+		{"no instance carries b and c", onlyA, healthyRound(500).with("b", refuseConnection).with("c", refuseConnection), healthyRound(510).with("b", refuseConnection).with("c", refuseConnection), alarms{}, three(unknown, bad, bad), "no running instance"},
+		{"an election in between", threeMemberCluster(), healthyRound(500), ledByB(healthyRound(510)), alarms{}, three(unknown, unknown, unknown), "leader changed"},
+		{"no leader", threeMemberCluster(), healthyRound(500), healthyRound(510).with("a", noLeader).with("b", noLeader).with("c", noLeader), alarms{}, three(unknown, unknown, unknown), "no majority"},
+		{"b sees another leader", threeMemberCluster(), healthyRound(500), healthyRound(510).with("b", func(a *memberStatus) { a.leader = 0xb }), alarms{}, three(ok, bad, ok), "does not agree"},
+		{"b sees another member list", threeMemberCluster(), healthyRound(500), healthyRound(510).with("b", func(a *memberStatus) { a.members = a.members[:2] }), alarms{}, three(ok, bad, ok), "does not agree"},
+		{"b is a cluster of its own", threeMemberCluster(), healthyRound(500).with("b", formOwnCluster), healthyRound(510).with("b", formOwnCluster), alarms{}, three(unknown, unknown, unknown), "no majority"},
+		{"c answers at the address of b", threeMemberCluster(), healthyRound(500).with("b", respondAsC), healthyRound(510).with("b", respondAsC), alarms{}, three(ok, bad, ok), "another member answers at 172.20.2.5:4001"},
+		{"b is far behind", threeMemberCluster(), healthyRound(500), healthyRound(1000).with("b", func(a *memberStatus) { a.applied = 899 }), alarms{}, three(ok, bad, ok), "101 log entries behind"},
+		{"b is just near enough", threeMemberCluster(), healthyRound(500), healthyRound(1000).with("b", func(a *memberStatus) { a.applied = 900 }), alarms{}, three(ok, ok, ok), ""},
+		{"b has stopped applying", threeMemberCluster(), healthyRound(500).with("b", stopApplying), healthyRound(510).with("b", stopApplying), alarms{}, three(ok, bad, ok), "has not applied"},
+		{"b has raised an alarm", threeMemberCluster(), healthyRound(500), healthyRound(510), alarm(0xb), three(ok, bad, ok), "CORRUPT"},
+		{"nobody knows about alarms", threeMemberCluster(), healthyRound(500), healthyRound(510), alarms{err: errors.New("timed out")}, three(unknown, unknown, unknown), "alarms are not known: timed out"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			r := buildReport(tc.cluster, tc.first, tc.second, tc.alarms)
-			if diff := cmp.Diff(tc.want, healths(r)); diff != "" {
+			if diff := cmp.Diff(tc.want, healthByMember(r)); diff != "" {
 				t.Error(diff)
 			}
 			if got := r.Reasons["b"]; !strings.Contains(got, tc.reason) || (tc.reason == "") != (got == "") {
-				t.Errorf("about b: %q, want %q", got, tc.reason)
+				t.Errorf("reason for b = %q, want %q", got, tc.reason)
 			}
 		})
 	}
 }
 
 func TestAReportTellsHowFarMembersAreBehind(t *testing.T) {
-	second := fine(1000).with("b", func(a *memberStatus) { a.applied = 990 }).with("c", silent)
-	if d := cmp.Diff(map[string]uint64{"a": 0, "b": 10}, buildReport(wanted(), fine(500), second, alarms{}).RaftLag); d != "" {
+	second := healthyRound(1000).with("b", func(a *memberStatus) { a.applied = 990 }).with("c", refuseConnection)
+	if d := cmp.Diff(map[string]uint64{"a": 0, "b": 10}, buildReport(threeMemberCluster(), healthyRound(500), second, alarms{}).RaftLag); d != "" {
 		t.Errorf("(-want +got):\n%s", d)
 	}
 }
 
-func noLeader(a *memberStatus) { a.leader = 0 }
-func isC(a *memberStatus)      { a.id = 0xc }
-func stuck(a *memberStatus)    { a.applied = 499 }
+func noLeader(a *memberStatus)     { a.leader = 0 }
+func respondAsC(a *memberStatus)   { a.id = 0xc }
+func stopApplying(a *memberStatus) { a.applied = 499 }
 
-// alone is a member that has formed a cluster by itself.
-func alone(a *memberStatus) {
+// formOwnCluster makes a member report a cluster of which it is the only member.
+func formOwnCluster(a *memberStatus) {
 	a.cluster, a.leader, a.members = 2, a.id, []memberEntry{{id: a.id, name: "b"}}
 }
 
 func TestLearnersAreMarkedAndJudgedLikeTheOthers(t *testing.T) {
-	learns := func(r round) round {
+	withLearner := func(r round) round {
 		list := []memberEntry{{id: 0xa, name: "a"}, {id: 0xb, name: "b"}, {id: 0xc, name: "c", learner: true}}
 		return r.with("a", func(a *memberStatus) { a.members = list }).with("b", func(a *memberStatus) { a.members = list }).
 			with("c", func(a *memberStatus) { a.learner, a.members = true, nil })
 	}
-	r := buildReport(wanted(), learns(fine(500)), learns(fine(510)), alarms{})
+	r := buildReport(threeMemberCluster(), withLearner(healthyRound(500)), withLearner(healthyRound(510)), alarms{})
 	want := []quorum.Member{
 		{Name: "a", Zone: "us-test-1a", Health: quorum.Healthy},
 		{Name: "b", Zone: "us-test-1b", Health: quorum.Healthy},
@@ -140,44 +140,44 @@ func TestLearnersAreMarkedAndJudgedLikeTheOthers(t *testing.T) {
 	if diff := cmp.Diff(want, r.Members); diff != "" {
 		t.Error(diff)
 	}
-	late := learns(fine(510)).with("c", func(a *memberStatus) { a.applied = 1 })
-	if r := buildReport(wanted(), learns(fine(500)), late, alarms{}); r.Members[2].Health != quorum.Unhealthy {
-		t.Errorf("a learner that has not caught up: %+v", r.Members[2])
+	lagging := withLearner(healthyRound(510)).with("c", func(a *memberStatus) { a.applied = 1 })
+	if r := buildReport(threeMemberCluster(), withLearner(healthyRound(500)), lagging, alarms{}); r.Members[2].Health != quorum.Unhealthy {
+		t.Errorf("lagging learner = %+v, want it unhealthy", r.Members[2])
 	}
 }
 
 func TestUnwantedMembersAreListedAsUnknown(t *testing.T) {
-	grown := func(r round) round {
-		for name := range ids {
+	withExtraMembers := func(r round) round {
+		for name := range memberIDs {
 			r = r.with(name, func(a *memberStatus) {
 				a.members = append(a.members[:3:3], memberEntry{id: 0xd, name: "d"}, memberEntry{id: 0xe, learner: true})
 			})
 		}
 		return r
 	}
-	r := buildReport(wanted(), grown(fine(500)), grown(fine(510)), alarms{})
+	r := buildReport(threeMemberCluster(), withExtraMembers(healthyRound(500)), withExtraMembers(healthyRound(510)), alarms{})
 	want := []quorum.Member{{Name: "d"}, {Name: "e", Learner: true}}
 	if diff := cmp.Diff(want, r.Members[3:]); diff != "" {
 		t.Error(diff)
 	}
 	if v := quorum.Decide(r.Cluster, func(m quorum.Member) bool { return m.Name == "a" }); v.Answer != quorum.Wait {
-		t.Errorf("got %v: %s", v.Answer, v.Reason)
+		t.Errorf("Decide() = %v: %s, want wait", v.Answer, v.Reason)
 	}
 }
 
 func TestAMemberWithAnotherNameIsNotTakenForTheWantedOne(t *testing.T) {
 	renamed := func(r round) round {
-		for name := range ids {
+		for name := range memberIDs {
 			r = r.with(name, func(a *memberStatus) {
 				a.members = []memberEntry{{id: 0xa, name: "a"}, {id: 0xb, name: "x"}, {id: 0xc, name: "c"}}
 			})
 		}
 		return r
 	}
-	r := buildReport(wanted(), renamed(fine(500)), renamed(fine(510)), alarms{})
+	r := buildReport(threeMemberCluster(), renamed(healthyRound(500)), renamed(healthyRound(510)), alarms{})
 	want := map[string]quorum.Health{"a": quorum.Healthy, "b": quorum.Unhealthy, "c": quorum.Healthy, "x": quorum.Unknown}
-	if diff := cmp.Diff(want, healths(r)); diff != "" || !r.Unresponsive["b"] || !strings.HasSuffix(r.Reasons["b"], "another member answers at 172.20.2.5:4001: x") {
-		t.Errorf("%s\n%s", diff, r.Reasons["b"])
+	if diff := cmp.Diff(want, healthByMember(r)); diff != "" || !r.Unresponsive["b"] || !strings.HasSuffix(r.Reasons["b"], "another member answers at 172.20.2.5:4001: x") {
+		t.Errorf("want b unresponsive because member x answers; health (-want +got):\n%s\nreason: %s", diff, r.Reasons["b"])
 	}
 }
 
@@ -187,14 +187,14 @@ func TestWhoCanTakeOverLeadership(t *testing.T) {
 		in   round
 		want string
 	}{
-		{"both, in an order that progress does not change", fine(500).with("c", func(a *memberStatus) { a.applied = 501 }), "b c"},
-		{"not the silent one", fine(500).with("b", silent), "c"},
-		{"not the one far behind", fine(500).with("b", func(a *memberStatus) { a.applied = 1 }), "c"},
-		{"not one that disagrees", fine(500).with("b", func(a *memberStatus) { a.leader = 0xb }), "c"},
-		{"nobody is fit", fine(500).with("b", func(a *memberStatus) { a.applied = 1 }).with("c", func(a *memberStatus) { a.applied = 1 }), ""},
+		{"both, in an order that progress does not change", healthyRound(500).with("c", func(a *memberStatus) { a.applied = 501 }), "b c"},
+		{"not the silent one", healthyRound(500).with("b", refuseConnection), "c"},
+		{"not the one far behind", healthyRound(500).with("b", func(a *memberStatus) { a.applied = 1 }), "c"},
+		{"not one that disagrees", healthyRound(500).with("b", func(a *memberStatus) { a.leader = 0xb }), "c"},
+		{"nobody is fit", healthyRound(500).with("b", func(a *memberStatus) { a.applied = 1 }).with("c", func(a *memberStatus) { a.applied = 1 }), ""},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			if got := strings.Join(findTransferees(wanted(), "a", findConsensus(tc.in), tc.in), " "); got != tc.want {
+			if got := strings.Join(findTransferees(threeMemberCluster(), "a", findConsensus(tc.in), tc.in), " "); got != tc.want {
 				t.Errorf("got %q, want %q", got, tc.want)
 			}
 		})

@@ -38,8 +38,7 @@ func newAuthority(t *testing.T) authority {
 	return authority{pair.Leaf, pair.PrivateKey.(*ecdsa.PrivateKey)}
 }
 
-// issue signs a certificate that is good for an hour, unless it says something else. The zero authority signs
-// its own.
+// issue signs a certificate. It is valid for an hour, unless the template sets NotAfter. The zero authority self-signs.
 func (a authority) issue(t *testing.T, template *x509.Certificate) tls.Certificate {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -65,8 +64,8 @@ func (a authority) issue(t *testing.T, template *x509.Certificate) tls.Certifica
 	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key, Leaf: leaf}
 }
 
-// client is what a Prober needs to ask members that believe this authority.
-func (a authority) client(t *testing.T, template *x509.Certificate) *tls.Config {
+// clientTLS returns the TLS configuration that a Prober needs for members that trust this authority.
+func (a authority) clientTLS(t *testing.T, template *x509.Certificate) *tls.Config {
 	t.Helper()
 	template.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}
 	roots := x509.NewCertPool()
@@ -74,7 +73,7 @@ func (a authority) client(t *testing.T, template *x509.Certificate) *tls.Config 
 	return &tls.Config{Certificates: []tls.Certificate{a.issue(t, template)}, RootCAs: roots, MinVersion: tls.VersionTLS12}
 }
 
-func pemFile(t *testing.T, path, kind string, der []byte) string {
+func writePEM(t *testing.T, path, kind string, der []byte) string {
 	t.Helper()
 	if err := os.WriteFile(path, pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}), 0o600); err != nil {
 		t.Fatal(err)
@@ -82,18 +81,18 @@ func pemFile(t *testing.T, path, kind string, der []byte) string {
 	return path
 }
 
-// managed3 runs members as etcd-manager does: with its names and ports, and a client port that wants certificates
-// and shows one for the member's names and 127.0.0.1, never for the instance's address.
-func managed3(t *testing.T, a authority, cluster, etcd string, port uint16) Cluster {
+// startManagedCluster starts three members with etcd-manager's names and ports. The client port requires a client certificate.
+// The server certificate covers the member's names and 127.0.0.1, but never the instance's address.
+func startManagedCluster(t *testing.T, a authority, cluster, etcd string, port uint16) Cluster {
 	t.Helper()
-	addresses := &ring{net: reserveNet(t)}
+	addresses := &embeddedCluster{net: reserveNet(t)}
 	c := Cluster{Name: etcd}
 	var initial []string
 	for i, m := range []string{"a", "b", "c"} {
 		initial = append(initial, etcdManagerName(etcd, m)+"="+addresses.url(i, 2380))
 	}
 	folder := t.TempDir()
-	ca := pemFile(t, filepath.Join(folder, "ca"), "CERTIFICATE", a.certificate.Raw)
+	ca := writePEM(t, filepath.Join(folder, "ca"), "CERTIFICATE", a.certificate.Raw)
 	var started []*embed.Etcd
 	for i, m := range []string{"a", "b", "c"} {
 		name := etcdManagerName(etcd, m)
@@ -114,8 +113,8 @@ func managed3(t *testing.T, a authority, cluster, etcd string, port uint16) Clus
 		config.ListenPeerUrls, config.AdvertisePeerUrls = urls(t, addresses.url(i, 2380)), urls(t, addresses.url(i, 2380))
 		config.ListenClientUrls = []url.URL{{Scheme: "https", Host: netip.AddrPortFrom(addresses.addr(i), port).String()}}
 		config.AdvertiseClientUrls = urls(t, fmt.Sprintf("https://%s:%d", host, port))
-		config.ClientTLSInfo.CertFile = pemFile(t, filepath.Join(folder, name+".crt"), "CERTIFICATE", pair.Leaf.Raw)
-		config.ClientTLSInfo.KeyFile = pemFile(t, filepath.Join(folder, name+".key"), "EC PRIVATE KEY", key)
+		config.ClientTLSInfo.CertFile = writePEM(t, filepath.Join(folder, name+".crt"), "CERTIFICATE", pair.Leaf.Raw)
+		config.ClientTLSInfo.KeyFile = writePEM(t, filepath.Join(folder, name+".key"), "EC PRIVATE KEY", key)
 		config.ClientTLSInfo.TrustedCAFile, config.ClientTLSInfo.ClientCertAuth = ca, true
 		e, err := embed.StartEtcd(config)
 		if err != nil {
@@ -132,51 +131,51 @@ func managed3(t *testing.T, a authority, cluster, etcd string, port uint16) Clus
 	return c
 }
 
-const ha = "ha.example.com"
+const clusterName = "ha.example.com"
 
 func TestMembersAsEtcdManagerRunsThemAreAskedWithACertificateOfTheirAuthority(t *testing.T) {
 	t.Parallel()
 	clients, other := newAuthority(t), newAuthority(t)
-	main := managed3(t, clients, ha, "main", 4001)
-	asked := prober()
-	asked.TLS = clients.client(t, &x509.Certificate{})
-	if report := expect(t, asked, main, every(quorum.Healthy)); !strings.Contains("abc", report.Leader) || len(report.Listed) != 3 || len(report.Reasons) > 0 {
-		t.Errorf("%s leads %+v; %v", report.Leader, report.Listed, report.Reasons)
+	main := startManagedCluster(t, clients, clusterName, "main", 4001)
+	trusted := newTestProber()
+	trusted.TLS = clients.clientTLS(t, &x509.Certificate{})
+	if report := waitForHealth(t, trusted, main, allMembers(quorum.Healthy)); !strings.Contains("abc", report.Leader) || len(report.Listed) != 3 || len(report.Reasons) > 0 {
+		t.Errorf("leader %s, members %+v, reasons %v; want a leader, three members and no reasons", report.Leader, report.Listed, report.Reasons)
 	}
 
-	past := &x509.Certificate{NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(-time.Minute)}
-	stranger := clients.client(t, &x509.Certificate{})
-	stranger.Certificates = other.client(t, &x509.Certificate{}).Certificates
+	expired := &x509.Certificate{NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(-time.Minute)}
+	foreignCert := clients.clientTLS(t, &x509.Certificate{})
+	foreignCert.Certificates = other.clientTLS(t, &x509.Certificate{}).Certificates
 	for name, c := range map[string]struct {
-		tls *tls.Config
-		why string
+		tls        *tls.Config
+		wantReason string
 	}{
 		"without a certificate":                         {nil, "--keys-from-state"},
-		"with one that has expired":                     {clients.client(t, past), "expired certificate"},
-		"with one of another authority":                 {stranger, "remote error: tls"},
-		"when the authority of the members is not ours": {other.client(t, &x509.Certificate{}), "certificate signed by unknown authority"},
+		"with one that has expired":                     {clients.clientTLS(t, expired), "expired certificate"},
+		"with one of another authority":                 {foreignCert, "remote error: tls"},
+		"when the authority of the members is not ours": {other.clientTLS(t, &x509.Certificate{}), "certificate signed by unknown authority"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			p := prober()
+			p := newTestProber()
 			p.TLS = c.tls
 			report := p.Observe(t.Context(), []Cluster{main})[0]
 			for _, m := range report.Members {
-				if m.Health != quorum.Unknown || !strings.Contains(report.Reasons[m.Name], c.why) {
-					t.Errorf("%s is %s: %s", m.Name, m.Health, report.Reasons[m.Name])
+				if m.Health != quorum.Unknown || !strings.Contains(report.Reasons[m.Name], c.wantReason) {
+					t.Errorf("member %s is %s: %s; want unknown because of the TLS problem", m.Name, m.Health, report.Reasons[m.Name])
 				}
 			}
 		})
 	}
 }
 
-// Two clusters often have the same private addresses, and a way may lead to the wrong one.
+// Two clusters often have the same private addresses, and a route may lead to the wrong one.
 func TestAMemberOfAnotherClusterAtTheSameAddressIsNotTakenForOurs(t *testing.T) {
 	t.Parallel()
 	clients := newAuthority(t)
-	ours, theirs := managed3(t, clients, ha, "main", 4001), managed3(t, clients, ha, "main", 4001)
-	p := prober()
-	p.TLS = clients.client(t, &x509.Certificate{})
-	expect(t, p, ours, every(quorum.Healthy))
+	ours, theirs := startManagedCluster(t, clients, clusterName, "main", 4001), startManagedCluster(t, clients, clusterName, "main", 4001)
+	p := newTestProber()
+	p.TLS = clients.clientTLS(t, &x509.Certificate{})
+	waitForHealth(t, p, ours, allMembers(quorum.Healthy))
 	p.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
 		if address == ours.Members[1].Address.String() {
 			address = theirs.Members[1].Address.String()
@@ -184,23 +183,23 @@ func TestAMemberOfAnotherClusterAtTheSameAddressIsNotTakenForOurs(t *testing.T) 
 		var d net.Dialer
 		return d.DialContext(ctx, network, address)
 	}
-	want := every(quorum.Healthy)
+	want := allMembers(quorum.Healthy)
 	want["b"] = quorum.Unhealthy
-	if report := expect(t, p, ours, want); !report.Unresponsive["b"] || !strings.Contains(report.Reasons["b"], "another etcd cluster answers") {
-		t.Errorf("silent %v, %v", report.Unresponsive, report.Reasons)
+	if report := waitForHealth(t, p, ours, want); !report.Unresponsive["b"] || !strings.Contains(report.Reasons["b"], "another etcd cluster answers") {
+		t.Errorf("unresponsive = %v, reasons = %v; want b unresponsive because another etcd cluster answers", report.Unresponsive, report.Reasons)
 	}
 }
 
 func TestAMemberInQuarantineIsFoundAtItsOtherPort(t *testing.T) {
 	t.Parallel()
 	clients := newAuthority(t)
-	events := managed3(t, clients, ha, "events", 3995)
-	p := prober()
-	p.TLS = clients.client(t, &x509.Certificate{})
+	events := startManagedCluster(t, clients, clusterName, "events", 3995)
+	p := newTestProber()
+	p.TLS = clients.clientTLS(t, &x509.Certificate{})
 	report := p.Observe(t.Context(), []Cluster{events})[0]
 	for _, m := range report.Members {
 		if m.Health != quorum.Unknown || !strings.Contains(report.Reasons[m.Name], "in quarantine") {
-			t.Errorf("%s is %s: %s", m.Name, m.Health, report.Reasons[m.Name])
+			t.Errorf("member %s is %s: %s; want unknown because it is in quarantine", m.Name, m.Health, report.Reasons[m.Name])
 		}
 	}
 }
@@ -208,20 +207,20 @@ func TestAMemberInQuarantineIsFoundAtItsOtherPort(t *testing.T) {
 func TestAnInstanceIsAskedThroughKubernetesAndDirectlyWhenThatFails(t *testing.T) {
 	t.Parallel()
 	clients := newAuthority(t)
-	main := managed3(t, clients, ha, "main", 4001)
-	p := prober()
-	p.TLS = clients.client(t, &x509.Certificate{})
+	main := startManagedCluster(t, clients, clusterName, "main", 4001)
+	p := newTestProber()
+	p.TLS = clients.clientTLS(t, &x509.Certificate{})
 	forbidden := fmt.Errorf("it takes the right to create pods/portforward")
 	p.Forward = func(_ context.Context, etcd, instance string, port uint16) (net.Conn, error) {
 		if etcd != "main" || instance[:2] != "i-" || port != 4001 {
-			t.Errorf("asked for port %d of %s in %s", port, instance, etcd)
+			t.Errorf("forwarded to port %d of %s for etcd %s, want port 4001 of an instance for main", port, instance, etcd)
 		}
 		return nil, forbidden
 	}
-	expect(t, p, main, every(quorum.Healthy))
+	waitForHealth(t, p, main, allMembers(quorum.Healthy))
 	p.Dial = func(context.Context, string, string) (net.Conn, error) { return nil, fmt.Errorf("no route to host") }
 	report := p.Observe(t.Context(), []Cluster{main})[0]
 	if got := report.Reasons["a"]; !strings.Contains(got, "through Kubernetes: "+forbidden.Error()+"; directly: no route to host") {
-		t.Errorf("reason: %s", got)
+		t.Errorf("reason = %s, want the errors of both port forwarding and the direct connection", got)
 	}
 }

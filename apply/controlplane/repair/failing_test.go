@@ -27,7 +27,7 @@ func TestTwoWitnessesDecideAgainstANewTemplate(t *testing.T) {
 			HealthChecks: []HealthCheck{{Result: c.etcd}, {Result: c.balancer}, {Result: c.kubelet}},
 		}
 		if got := n.NextAction(); got.Verb != c.want {
-			t.Errorf("%s: got %s: %s", name, got.Verb, got.Reason)
+			t.Errorf("%s: unexpected action %s: %s", name, got.Verb, got.Reason)
 		}
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// nodeRules is the second judge for control-plane groups; see workerRules.
+// nodeRules returns the invariants for control-plane groups; see workerRules.
 func nodeRules(n Node, a Advice, age time.Duration) []rule {
 	halted, trial := n.Marks.Halt.IsSet(), n.Marks.RolledFrom.IsSet() && n.Pinned == "7"
 	recovered, current := len(n.Problems) == 0, n.Instances[0].Version == n.Pinned
@@ -36,14 +36,14 @@ func TestNoAdviceAboutAControlPlaneNodeViolatesARule(t *testing.T) {
 	zoneDown := func(n *Node) { n.ZoneDown = true }
 	advised := map[Verb]bool{}
 	for _, changes := range subsets(
-		back, alone, heard(Healthy), zoneDown, held("running", "attached"), stepsToo,
-		rolledFrom6, haltedAt7, pinned6, instanceOf6, endedBefore, unhealthy(time.Hour, "i-new"),
+		nodeRecovered, onlyEtcdFails, extraCheck(Healthy), zoneDown, volumeOnOldInstance("running", "attached"), rolloutPending,
+		rolledFrom6, haltedAt7, pinned6, instanceOf6, predecessorTerminated, markedUnhealthy(time.Hour, "i-new"),
 	) {
 		for _, age := range []time.Duration{14 * time.Minute, 2 * time.Hour} {
-			n := master(age, changes...)
+			n := failingNode(age, changes...)
 			a := n.NextAction()
 			advised[a.Verb] = true
-			wantRulesKept(t, n, a, nodeRules(n, a, age))
+			wantNoViolations(t, n, a, nodeRules(n, a, age))
 		}
 	}
 	wantAllAdvised(t, advised, Terminate, Halt, RollBackGroup, ClearMarks)
@@ -63,7 +63,7 @@ func TestTerminationsAreCountedByInstance(t *testing.T) {
 		g := Group{Now: now, Marks: ParseMarks(tags)}
 		tags[topology.TagTerminated] = g.TerminationMark(step.instance).String()
 		if got := ParseMarks(tags).Terminated; got.Count != step.count || got.Instance != step.instance {
-			t.Errorf("after %+v the tag is %q", step, got)
+			t.Errorf("after step %+v the tag is %q, want the step's instance and count", step, got)
 		}
 	}
 }
@@ -71,11 +71,11 @@ func TestTerminationsAreCountedByInstance(t *testing.T) {
 // Auto Scaling backs off, so its newest attempt can be older than the commit that fixes the launches.
 func TestANewTemplateIsNotBlamedForTheFailedLaunchesOfTheOldOne(t *testing.T) {
 	for pinned, want := range map[time.Duration]Verb{time.Minute: Wait, 14 * time.Minute: Wait, 16 * time.Minute: Halt} {
-		n := master(0, rolledFrom6, launchFails(time.Hour, noRoom))
+		n := failingNode(0, rolledFrom6, launchFails(time.Hour, noCapacityMessage))
 		n.Marks.RolledFrom.At = now.Add(-pinned)
 		a := n.NextAction()
 		if a.Verb != want || want == Wait && !a.Reason.Until.Equal(now.Add(15*time.Minute-pinned)) {
-			t.Errorf("%s after the pin moved: %q until %s, want %q", pinned, a.Verb, a.Reason.Until, want)
+			t.Errorf("%s after the group was updated: got %q until %s, want %q", pinned, a.Verb, a.Reason.Until, want)
 		}
 	}
 }
@@ -83,21 +83,21 @@ func TestANewTemplateIsNotBlamedForTheFailedLaunchesOfTheOldOne(t *testing.T) {
 func TestAGroupBetweenTwoInstancesKeepsItsTagsAndNeedsNoAction(t *testing.T) {
 	another := func(n *Node) { n.Instances = append(n.Instances, Instance{ID: "i-other", Version: "7", Launched: now}) }
 	for name, n := range map[string]Node{
-		"it has two instances for a moment":             master(time.Hour, unhealthy(time.Hour, "i-new"), another),
-		"the way back is recorded, and the pin is next": master(time.Hour, back, rolledFrom6, pinned6, instanceOf6, stepsToo),
+		"it has two instances for a moment":             failingNode(time.Hour, markedUnhealthy(time.Hour, "i-new"), another),
+		"the way back is recorded, and the pin is next": failingNode(time.Hour, nodeRecovered, rolledFrom6, pinned6, instanceOf6, rolloutPending),
 	} {
 		if a := n.NextAction(); !a.IsEmpty() {
-			t.Errorf("%s: %q: %s", name, a.Verb, a.Reason)
+			t.Errorf("%s: got %q: %s; want no action", name, a.Verb, a.Reason)
 		}
 	}
 }
 
-// A second tag would overwrite the time and the instance of the first.
+// A second halt would overwrite the time and the instance in the tag of the first.
 func TestAHaltedGroupThatCannotLaunchIsNotHaltedAgain(t *testing.T) {
-	for _, change := range []func(*Node){pinned6, neverGood} {
-		a := master(0, rolledFrom6, haltedAt7, change, launchFails(time.Hour, noRoom)).NextAction()
+	for _, change := range []func(*Node){pinned6, noLastGoodVersion} {
+		a := failingNode(0, rolledFrom6, haltedAt7, change, launchFails(time.Hour, noCapacityMessage)).NextAction()
 		if a.Verb != Wait || !a.Reason.Until.IsZero() {
-			t.Errorf("%q until %s: %s", a.Verb, a.Reason.Until, a.Reason)
+			t.Errorf("got %q until %s: %s; want a wait without a deadline", a.Verb, a.Reason.Until, a.Reason)
 		}
 	}
 }

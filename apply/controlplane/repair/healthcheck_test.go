@@ -6,27 +6,27 @@ import (
 	"time"
 )
 
-// The second judge is a pattern over one character for each of the five witnesses.
+// The expected result comes from a regular expression over the results of up to five health checks, one character each.
 func TestANodeIsTerminatedExactlyIfTwoWitnessesAgreeAndNoneDisagrees(t *testing.T) {
 	broken := regexp.MustCompile(`^\?*(-\?*){2,}$`)
-	words := map[byte]CheckResult{'?': Unknown, '+': Healthy, '-': Unhealthy}
-	var hear func(said string)
-	hear = func(said string) {
-		n := master(2*time.Hour, unhealthy(time.Hour, "i-new"))
+	results := map[byte]CheckResult{'?': Unknown, '+': Healthy, '-': Unhealthy}
+	var checkSequence func(sequence string)
+	checkSequence = func(sequence string) {
+		n := failingNode(2*time.Hour, markedUnhealthy(time.Hour, "i-new"))
 		n.HealthChecks = nil
-		for i := range len(said) {
-			n.HealthChecks = append(n.HealthChecks, HealthCheck{Result: words[said[i]]})
+		for i := range len(sequence) {
+			n.HealthChecks = append(n.HealthChecks, HealthCheck{Result: results[sequence[i]]})
 		}
-		want := broken.MatchString(said)
-		n.Marks.Unhealthy.Inconclusive = !want // they have said the same for an hour
+		want := broken.MatchString(sequence)
+		n.Marks.Unhealthy.Inconclusive = !want // the results have not changed for an hour
 		if a := n.NextAction(); (a.Verb == Terminate) != want || (a.Verb == Wait) == want {
-			t.Errorf("the witnesses %q lead to %q: %s", said, a.Verb, a.Reason)
+			t.Errorf("check results %q lead to %q: %s; want a termination if two fail and none succeeds, and otherwise a wait", sequence, a.Verb, a.Reason)
 		}
-		for c := range words {
-			if len(said) < 5 {
-				hear(said + string(c))
+		for c := range results {
+			if len(sequence) < 5 {
+				checkSequence(sequence + string(c))
 			}
 		}
 	}
-	hear("")
+	checkSequence("")
 }

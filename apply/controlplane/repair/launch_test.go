@@ -8,13 +8,13 @@ import (
 )
 
 func TestAFailedLaunchNamesItsCodeItsRemedyAndWhoCanApplyIt(t *testing.T) {
-	made := InstanceSpec{InstanceType: "c7g.large", Image: "ubuntu/noble", InstanceGroup: "batch"}
+	spec := InstanceSpec{InstanceType: "c7g.large", Image: "ubuntu/noble", InstanceGroup: "batch"}
 	for _, c := range []struct {
 		message, code string
 		who           condition.Actor
 		names         []string
 	}{
-		{noRoom, "InsufficientInstanceCapacity", condition.AWS, []string{"m5.large", "us-east-1b", "mixedInstancesPolicy"}},
+		{noCapacityMessage, "InsufficientInstanceCapacity", condition.AWS, []string{"m5.large", "us-east-1b", "mixedInstancesPolicy"}},
 		{"We currently do not have sufficient capacity in the Availability Zone you requested.",
 			"InsufficientInstanceCapacity", condition.AWS, []string{"c7g.large"}},
 		{"There is no Spot capacity available that matches your request.",
@@ -35,9 +35,9 @@ func TestAFailedLaunchNamesItsCodeItsRemedyAndWhoCanApplyIt(t *testing.T) {
 		{"The key pair 'admin' does not exist.", "InvalidKeyPair.NotFound", condition.Operator, []string{"admin"}},
 		{"A message that is new.", "AWS says", condition.Operator, []string{"A message that is new."}},
 	} {
-		got, who := ExplainLaunchFailure(c.message+" Launching EC2 instance failed. ", made)
+		got, who := ExplainLaunchFailure(c.message+" Launching EC2 instance failed. ", spec)
 		if !strings.HasPrefix(got, c.code+": ") || who != c.who || strings.Contains(got, "Launching") {
-			t.Errorf("%q for %s, want %s for %s", got, who, c.code, c.who)
+			t.Errorf("got %q for actor %s, want code %s for %s", got, who, c.code, c.who)
 		}
 		for _, name := range c.names {
 			if !strings.Contains(got, name) {
@@ -47,7 +47,7 @@ func TestAFailedLaunchNamesItsCodeItsRemedyAndWhoCanApplyIt(t *testing.T) {
 	}
 }
 
-// Several families begin with the letter of a standard one.
+// Several instance families start with the same letter as a standard family.
 func TestAnExhaustedQuotaIsNamedByTheInstanceFamily(t *testing.T) {
 	for instanceType, quota := range map[string]string{
 		"t3.large": "Standard", "trn1.2xlarge": "Trn",

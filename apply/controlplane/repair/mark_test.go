@@ -42,10 +42,10 @@ func TestEachMarkHasItsOwnTag(t *testing.T) {
 
 func TestADamagedTagMovesNoPinAndIsRemoved(t *testing.T) {
 	for _, value := range []string{"", "true", "= ==", "for=new good=6", "at=yesterday for=new good=6"} {
-		n := master(time.Hour, back)
+		n := failingNode(time.Hour, nodeRecovered)
 		n.Marks = ParseMarks(topology.Tags{topology.TagHalted: value})
 		if a := n.NextAction(); a.Verb != ClearMarks {
-			t.Errorf("%q leads to %q: %s", value, a.Verb, a.Reason)
+			t.Errorf("tag %q leads to %q: %s; want ClearMarks", value, a.Verb, a.Reason)
 		}
 	}
 }
@@ -73,7 +73,7 @@ func TestEveryMarkIsReadAsItWasWrittenAndFitsATag(t *testing.T) {
 	}
 }
 
-// Any user who may tag a group can write a mark. None of them replaces a witness.
+// Any user who may tag a group can write a mark. No mark substitutes for a failed health check.
 func TestNoTagEndsAnInstanceThatFewerThanTwoWitnessesAreAgainst(t *testing.T) {
 	values := []string{
 		"", "instance=i-new", "at=0001-01-01T00:00:00Z instance=i-new doubt=true",
@@ -81,23 +81,23 @@ func TestNoTagEndsAnInstanceThatFewerThanTwoWitnessesAreAgainst(t *testing.T) {
 		"at=1970-01-01T00:00:00Z for=new instance=i-new doubt=true",
 		"at=9999-12-31T23:59:59Z for=new instance=i-other version=7 good=6 count=99999999999999999999",
 	}
-	var tagged func(tags topology.Tags, keys []string)
-	tagged = func(tags topology.Tags, keys []string) {
+	var tryAllTags func(tags topology.Tags, keys []string)
+	tryAllTags = func(tags topology.Tags, keys []string) {
 		if len(keys) > 0 {
 			for _, tags[keys[0]] = range values {
-				tagged(tags, keys[1:])
+				tryAllTags(tags, keys[1:])
 			}
 			return
 		}
-		for _, seen := range []func(*Node){back, alone, unseen} {
+		for _, observation := range []func(*Node){nodeRecovered, onlyEtcdFails, unobservable} {
 			for _, version := range []string{"6", "7"} {
-				n := master(time.Hour, seen)
+				n := failingNode(time.Hour, observation)
 				n.Marks, n.Instances[0].Version = ParseMarks(tags), version
 				if a := n.NextAction(); a.Verb == Terminate || a.Verb == Halt {
-					t.Fatalf("%q lead to %q: %s", tags, a.Verb, a.Reason)
+					t.Fatalf("tags %q lead to %q: %s; want neither a termination nor a halt", tags, a.Verb, a.Reason)
 				}
 			}
 		}
 	}
-	tagged(topology.Tags{}, []string{topology.TagHalted, topology.TagRolledFrom, topology.TagTerminated, topology.TagUnhealthy})
+	tryAllTags(topology.Tags{}, []string{topology.TagHalted, topology.TagRolledFrom, topology.TagTerminated, topology.TagUnhealthy})
 }

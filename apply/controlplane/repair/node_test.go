@@ -12,13 +12,13 @@ import (
 )
 
 var (
-	now   = time.Date(2026, 11, 21, 4, 0, 0, 0, time.UTC)
-	group = topology.Ref{Kind: topology.KindAutoScalingGroup, Name: "master-b"}
-	disk  = topology.Ref{Kind: topology.KindVolume, Name: "b.main"}
+	now        = time.Date(2026, 11, 21, 4, 0, 0, 0, time.UTC)
+	group      = topology.Ref{Kind: topology.KindAutoScalingGroup, Name: "master-b"}
+	mainVolume = topology.Ref{Kind: topology.KindVolume, Name: "b.main"}
 )
 
-// master is one in zone b whose instance is not back since so long.
-func master(age time.Duration, change ...func(*Node)) Node {
+// failingNode returns a control-plane node in zone b whose instance was launched age ago, and fails two health checks.
+func failingNode(age time.Duration, change ...func(*Node)) Node {
 	m := Node{
 		Group:         Group{Ref: group, Now: now, Digest: "new", Desired: 1, Pinned: "7", Spec: InstanceSpec{InstanceType: "m5.large", Image: "ubuntu", InstanceGroup: "master-b"}},
 		Zone:          "b",
@@ -26,7 +26,7 @@ func master(age time.Duration, change ...func(*Node)) Node {
 		Problems:      []condition.Condition{condition.Of(condition.EtcdMemberUnhealthy, "member", "b", "etcd", "main", "why", "")},
 		OtherVersions: []string{"c runs version 4"},
 		HealthChecks:  []HealthCheck{{"etcd", Unhealthy, "its member is unhealthy"}, {"load balancer", Unhealthy, "it is unhealthy at the API"}},
-		Volumes:       []Volume{{Ref: disk, ID: "vol-1", AttachedTo: "i-new", InstanceState: "running", Attachment: "attached", AttachedAt: now.Add(-age)}},
+		Volumes:       []Volume{{Ref: mainVolume, ID: "vol-1", AttachedTo: "i-new", InstanceState: "running", Attachment: "attached", AttachedAt: now.Add(-age)}},
 	}
 	for _, c := range change {
 		c(&m)
@@ -34,135 +34,137 @@ func master(age time.Duration, change ...func(*Node)) Node {
 	return m
 }
 
-func held(state, attachment string) func(*Node) {
+func volumeOnOldInstance(state, attachment string) func(*Node) {
 	return func(m *Node) {
 		m.Volumes[0].AttachedTo, m.Volumes[0].InstanceState, m.Volumes[0].Attachment = "i-old", state, attachment
 		m.Volumes[0].AttachedAt = now.Add(-30 * time.Hour)
 	}
 }
 
-func back(m *Node) { m.Problems = nil }
+func nodeRecovered(m *Node) { m.Problems = nil }
 func rolledFrom6(m *Node) {
 	m.Marks.RolledFrom = Mark{At: now.Add(-time.Hour), Version: "6"}
 	m.Marks.TagKeys = []string{topology.TagRolledFrom}
 }
-func stepsToo(m *Node)   { m.RolloutPending = true }
-func noInstance(m *Node) { m.Instances = nil }
-func endedBefore(m *Node) {
+func rolloutPending(m *Node) { m.RolloutPending = true }
+func noInstance(m *Node)     { m.Instances = nil }
+func predecessorTerminated(m *Node) {
 	m.Marks.Terminated = Mark{Digest: "new", At: now.Add(-time.Hour), Instance: "i-before", Count: 1}
 }
-func endedThis(m *Node) {
+func terminationStarted(m *Node) {
 	m.Marks.Terminated = Mark{Digest: "new", At: now.Add(-time.Minute), Instance: "i-new", Count: 1}
 }
 func haltedAt7(m *Node) {
 	m.Marks.Halt = Mark{Digest: "new", At: now.Add(-time.Hour), Instance: "i-new", Version: "7", LastGoodVersion: "6", Image: "ami-7"}
 }
-func pinned6(m *Node)     { m.Pinned = "6" }
-func instanceOf6(m *Node) { m.Instances[0].Version = "6" }
-func neverGood(m *Node)   { m.Marks.Halt.LastGoodVersion = "" }
-func launchFails(ago time.Duration, words string) func(*Node) {
-	return func(m *Node) { m.Instances = nil; m.Launch = Launch{Failure: words, Since: now.Add(-ago)} }
+func pinned6(m *Node)           { m.Pinned = "6" }
+func instanceOf6(m *Node)       { m.Instances[0].Version = "6" }
+func noLastGoodVersion(m *Node) { m.Marks.Halt.LastGoodVersion = "" }
+func launchFails(ago time.Duration, message string) func(*Node) {
+	return func(m *Node) { m.Instances = nil; m.Launch = Launch{Failure: message, Since: now.Add(-ago)} }
 }
 
-func unhealthy(ago time.Duration, instance string) func(*Node) {
+func markedUnhealthy(ago time.Duration, instance string) func(*Node) {
 	return func(m *Node) { m.Marks.Unhealthy = Mark{At: now.Add(-ago), Instance: instance} }
 }
 
-// heard lets one more witness speak.
-func heard(says CheckResult) func(*Node) {
-	return func(m *Node) { m.HealthChecks = append(m.HealthChecks, HealthCheck{"node", says, "its node is ready"}) }
+// extraCheck adds one more health check with the given result.
+func extraCheck(result CheckResult) func(*Node) {
+	return func(m *Node) {
+		m.HealthChecks = append(m.HealthChecks, HealthCheck{"node", result, "its node is ready"})
+	}
 }
 
-// alone leaves only etcd to speak against the instance.
-func alone(m *Node) {
+// onlyEtcdFails makes etcd the only failing health check.
+func onlyEtcdFails(m *Node) {
 	m.HealthChecks = []HealthCheck{m.HealthChecks[0], {"API server", Unknown, "Kubernetes does not answer"}}
 }
 
-// unseen is one that nobody could ask, and of which nobody says anything bad.
-func unseen(m *Node) {
+// unobservable makes the etcd member unreachable, while no health check fails.
+func unobservable(m *Node) {
 	m.Problems = []condition.Condition{condition.Of(condition.EtcdMemberUnknown, "member", "b", "etcd", "main", "why", ": no route to host")}
 	m.HealthChecks = []HealthCheck{{"etcd", Unknown, ""}, {"load balancer", Healthy, "it is healthy at the API"}}
 }
 
-func inDoubt(ago time.Duration) func(*Node) {
+func markedInconclusive(ago time.Duration) func(*Node) {
 	return func(m *Node) { m.Marks.Unhealthy = Mark{At: now.Add(-ago), Instance: "i-new", Inconclusive: true} }
 }
 
-const noRoom = "We currently do not have sufficient m5.large capacity in the Availability Zone you requested (us-east-1b). Our system will be working on provisioning additional capacity. Launching EC2 instance failed."
+const noCapacityMessage = "We currently do not have sufficient m5.large capacity in the Availability Zone you requested (us-east-1b). Our system will be working on provisioning additional capacity. Launching EC2 instance failed."
 
 func TestWhatIsDoneAboutAControlPlaneNode(t *testing.T) {
 	for _, c := range []struct {
-		name   string
-		facts  Node
-		verb   Verb
-		target string // the volume or instance
-		says   string
-		who    condition.Actor
+		name       string
+		facts      Node
+		verb       Verb
+		target     string // the volume or instance
+		wantReason string
+		who        condition.Actor
 	}{
-		{"one that has recovered is left alone", master(time.Hour, back), "", "", "", ""},
-		{"one that boots is given its time", master(10 * time.Minute), "", "", "", ""},
-		{"one that is away is given its time from now on", master(20 * time.Minute), RecordUnhealthy, "i-new", "is unhealthy", condition.AWS},
-		{"one that is away for a while is waited for", master(20*time.Minute, unhealthy(5*time.Minute, "i-new")), Wait, "i-new", "is unhealthy", condition.AWS},
-		{"that another instance was away says nothing", master(20*time.Minute, unhealthy(time.Hour, "i-old")), RecordUnhealthy, "i-new", "is unhealthy", condition.AWS},
-		{"one that stays away is ended", master(time.Hour, unhealthy(16*time.Minute, "i-new")), Terminate, "i-new", "it is terminated, and", condition.Service},
-		{"one whose ending was begun is ended again", master(time.Hour, unhealthy(16*time.Minute, "i-new"), endedThis), Terminate, "i-new", "it is terminated, and", condition.Service},
-		{"its successor gets the same time", master(14*time.Minute, endedBefore), "", "", "", ""},
-		{"a second one in a row is left to people", master(16*time.Minute, endedBefore), Wait, "i-new", "two instances in a row did not recover in b, i-before and now i-new", condition.Operator},
-		{"that it was in doubt for long does not count", master(time.Hour, inDoubt(time.Hour)), RecordUnhealthy, "i-new", "is unhealthy", condition.AWS},
-		{"one word is not enough", master(time.Hour, inDoubt(16*time.Minute), alone), Wait, "i-new", "may be unhealthy: member b of etcd main is unhealthy; no other check confirms it (Kubernetes does not answer). One failed check is not enough to replace it", condition.Operator},
-		{"and has its time too", master(time.Hour, inDoubt(14*time.Minute), alone), Wait, "i-new", "may be unhealthy", condition.AWS},
-		{"that it was unhealthy before does not count then", master(time.Hour, unhealthy(16*time.Minute, "i-new"), alone), RecordUnhealthy, "i-new", "may be unhealthy", condition.AWS},
-		{"one that is called well is left alone whoever else speaks", master(time.Hour, inDoubt(16*time.Minute), heard(Healthy)), Wait, "i-new", "but its node is ready", condition.Operator},
-		{"who knows nothing does not speak for it", master(time.Hour, unhealthy(16*time.Minute, "i-new"), heard(Unknown)), Terminate, "i-new", "it is terminated, and", condition.Service},
-		{"the successor of one that was ended is not ended on one word either", master(16*time.Minute, endedBefore, alone), Wait, "i-new", "no other check confirms it", condition.Operator},
-		{"of one that nobody could ask nothing bad is said", master(time.Hour, unseen), Wait, "i-new", "cannot be observed: the health of member b of etcd main is unknown: no route to host", condition.Operator},
-		{"nor if that was so before", master(time.Hour, unseen, inDoubt(time.Hour)), Wait, "i-new", "cannot be observed", condition.Operator},
-		{"one witness against it is not no answer", master(time.Hour, unseen, inDoubt(time.Hour), heard(Unhealthy)), Wait, "i-new", "but it is healthy at the API", condition.Operator},
-		{"nor is a fault that no witness confirms", master(time.Hour, inDoubt(time.Hour), func(m *Node) { m.HealthChecks = nil }), Wait, "i-new", "no other check confirms it. One failed check", condition.Operator},
-		{"the first witness that could not be asked is named", master(time.Hour, inDoubt(time.Hour), alone, heard(Unknown)), Wait, "i-new", "confirms it (Kubernetes does not answer).", condition.Operator},
-		{"one that a roll replaces is left to the roll", master(time.Hour, stepsToo), "", "", "", ""},
+		{"one that has recovered is left alone", failingNode(time.Hour, nodeRecovered), "", "", "", ""},
+		{"one that boots is given its time", failingNode(10 * time.Minute), "", "", "", ""},
+		{"one that is away is given its time from now on", failingNode(20 * time.Minute), RecordUnhealthy, "i-new", "is unhealthy", condition.AWS},
+		{"one that is away for a while is waited for", failingNode(20*time.Minute, markedUnhealthy(5*time.Minute, "i-new")), Wait, "i-new", "is unhealthy", condition.AWS},
+		{"that another instance was away says nothing", failingNode(20*time.Minute, markedUnhealthy(time.Hour, "i-old")), RecordUnhealthy, "i-new", "is unhealthy", condition.AWS},
+		{"one that stays away is ended", failingNode(time.Hour, markedUnhealthy(16*time.Minute, "i-new")), Terminate, "i-new", "it is terminated, and", condition.Service},
+		{"one whose ending was begun is ended again", failingNode(time.Hour, markedUnhealthy(16*time.Minute, "i-new"), terminationStarted), Terminate, "i-new", "it is terminated, and", condition.Service},
+		{"its successor gets the same time", failingNode(14*time.Minute, predecessorTerminated), "", "", "", ""},
+		{"a second one in a row is left to people", failingNode(16*time.Minute, predecessorTerminated), Wait, "i-new", "two instances in a row did not recover in b, i-before and now i-new", condition.Operator},
+		{"that it was in doubt for long does not count", failingNode(time.Hour, markedInconclusive(time.Hour)), RecordUnhealthy, "i-new", "is unhealthy", condition.AWS},
+		{"one word is not enough", failingNode(time.Hour, markedInconclusive(16*time.Minute), onlyEtcdFails), Wait, "i-new", "may be unhealthy: member b of etcd main is unhealthy; no other check confirms it (Kubernetes does not answer). One failed check is not enough to replace it", condition.Operator},
+		{"and has its time too", failingNode(time.Hour, markedInconclusive(14*time.Minute), onlyEtcdFails), Wait, "i-new", "may be unhealthy", condition.AWS},
+		{"that it was unhealthy before does not count then", failingNode(time.Hour, markedUnhealthy(16*time.Minute, "i-new"), onlyEtcdFails), RecordUnhealthy, "i-new", "may be unhealthy", condition.AWS},
+		{"one that is called well is left alone whoever else speaks", failingNode(time.Hour, markedInconclusive(16*time.Minute), extraCheck(Healthy)), Wait, "i-new", "but its node is ready", condition.Operator},
+		{"who knows nothing does not speak for it", failingNode(time.Hour, markedUnhealthy(16*time.Minute, "i-new"), extraCheck(Unknown)), Terminate, "i-new", "it is terminated, and", condition.Service},
+		{"the successor of one that was ended is not ended on one word either", failingNode(16*time.Minute, predecessorTerminated, onlyEtcdFails), Wait, "i-new", "no other check confirms it", condition.Operator},
+		{"of one that nobody could ask nothing bad is said", failingNode(time.Hour, unobservable), Wait, "i-new", "cannot be observed: the health of member b of etcd main is unknown: no route to host", condition.Operator},
+		{"nor if that was so before", failingNode(time.Hour, unobservable, markedInconclusive(time.Hour)), Wait, "i-new", "cannot be observed", condition.Operator},
+		{"one witness against it is not no answer", failingNode(time.Hour, unobservable, markedInconclusive(time.Hour), extraCheck(Unhealthy)), Wait, "i-new", "but it is healthy at the API", condition.Operator},
+		{"nor is a fault that no witness confirms", failingNode(time.Hour, markedInconclusive(time.Hour), func(m *Node) { m.HealthChecks = nil }), Wait, "i-new", "no other check confirms it. One failed check", condition.Operator},
+		{"the first witness that could not be asked is named", failingNode(time.Hour, markedInconclusive(time.Hour), onlyEtcdFails, extraCheck(Unknown)), Wait, "i-new", "confirms it (Kubernetes does not answer).", condition.Operator},
+		{"one that a roll replaces is left to the roll", failingNode(time.Hour, rolloutPending), "", "", "", ""},
 
-		{"a group makes another by itself", master(0, noInstance), Wait, "", "AWS is launching one", condition.AWS},
-		{"a group that rolls is not told of", master(0, noInstance, rolledFrom6), "", "", "", ""},
-		{"a group that wants none is named", master(0, noInstance, func(m *Node) { m.Desired = 0 }), Wait, "", "its desired capacity was set to 0; run aws autoscaling update-auto-scaling-group --auto-scaling-group-name master-b --min-size 1 --max-size 1", condition.Operator},
-		{"a group that may not is named", master(0, noInstance, func(m *Node) { m.Suspended = true }), Wait, "", "Launch process is suspended", condition.Operator},
-		{"a group that cannot is explained", master(0, launchFails(time.Hour, noRoom)), Wait, "", "has failed to launch instances for 1 h: InsufficientInstanceCapacity", condition.AWS},
-		{"a group that AWS deletes is left alone", master(time.Hour, noInstance, func(m *Node) { m.Deleting = true }), "", "", "", ""},
-		{"a zone that is down is waited for", master(time.Hour, func(m *Node) { m.ZoneDown = true }), Wait, "", "AWS reports that zone b is down", condition.AWS},
-		{"nothing is detached in a zone that is down", master(time.Hour, held("terminated", "attached"), func(m *Node) { m.ZoneDown = true }), Wait, "", "zone b is down", condition.AWS},
+		{"a group makes another by itself", failingNode(0, noInstance), Wait, "", "AWS is launching one", condition.AWS},
+		{"a group that rolls is not told of", failingNode(0, noInstance, rolledFrom6), "", "", "", ""},
+		{"a group that wants none is named", failingNode(0, noInstance, func(m *Node) { m.Desired = 0 }), Wait, "", "its desired capacity was set to 0; run aws autoscaling update-auto-scaling-group --auto-scaling-group-name master-b --min-size 1 --max-size 1", condition.Operator},
+		{"a group that may not is named", failingNode(0, noInstance, func(m *Node) { m.Suspended = true }), Wait, "", "Launch process is suspended", condition.Operator},
+		{"a group that cannot is explained", failingNode(0, launchFails(time.Hour, noCapacityMessage)), Wait, "", "has failed to launch instances for 1 h: InsufficientInstanceCapacity", condition.AWS},
+		{"a group that AWS deletes is left alone", failingNode(time.Hour, noInstance, func(m *Node) { m.Deleting = true }), "", "", "", ""},
+		{"a zone that is down is waited for", failingNode(time.Hour, func(m *Node) { m.ZoneDown = true }), Wait, "", "AWS reports that zone b is down", condition.AWS},
+		{"nothing is detached in a zone that is down", failingNode(time.Hour, volumeOnOldInstance("terminated", "attached"), func(m *Node) { m.ZoneDown = true }), Wait, "", "zone b is down", condition.AWS},
 
-		{"a volume gets its time", master(4*time.Minute, held("terminated", "attached")), "", "", "", ""},
-		{"a volume of a dead instance is detached", master(6*time.Minute, held("terminated", "attached")), Detach, "vol-1", "it is detached, because the new instance i-new needs it", condition.Service},
-		{"a volume of a stopped instance is detached", master(6*time.Minute, held("stopped", "attached")), Detach, "vol-1", "which is stopped", condition.Service},
-		{"a volume of an instance that ends is detached", master(6*time.Minute, held("shutting-down", "busy")), Detach, "vol-1", "which is shutting-down", condition.Service},
-		{"detaching gets its time", master(6*time.Minute, held("terminated", "detaching")), Wait, "vol-1", "AWS is detaching it", condition.Service},
-		{"then it is forced", master(11*time.Minute, held("terminated", "detaching")), ForceDetach, "vol-1", "by force", condition.Service},
-		{"but not while the instance only ends", master(11*time.Minute, held("shutting-down", "detaching")), Wait, "vol-1", "AWS is detaching it", condition.Service},
-		{"never from an instance that runs", master(time.Hour, held("running", "attached")), Wait, "vol-1", "which is running and may write to it", condition.Operator},
-		{"nor from one that boots", master(time.Hour, held("pending", "attached")), Wait, "vol-1", "which is pending and may write to it", condition.Operator},
-		{"nor from one that nobody knows", master(time.Hour, held("", "attached")), Wait, "vol-1", "not known to be terminated", condition.Operator},
-		{"one that AWS forgot is dead", master(11*time.Minute, held(StateNotListed, "attached")), ForceDetach, "vol-1", "by force", condition.Service},
-		{"one that AWS does not show yet is not", master(11*time.Minute, held(StateNotListed, "attached"), func(m *Node) { m.Volumes[0].AttachedAt = now.Add(-50 * time.Minute) }),
+		{"a volume gets its time", failingNode(4*time.Minute, volumeOnOldInstance("terminated", "attached")), "", "", "", ""},
+		{"a volume of a dead instance is detached", failingNode(6*time.Minute, volumeOnOldInstance("terminated", "attached")), Detach, "vol-1", "it is detached, because the new instance i-new needs it", condition.Service},
+		{"a volume of a stopped instance is detached", failingNode(6*time.Minute, volumeOnOldInstance("stopped", "attached")), Detach, "vol-1", "which is stopped", condition.Service},
+		{"a volume of an instance that ends is detached", failingNode(6*time.Minute, volumeOnOldInstance("shutting-down", "busy")), Detach, "vol-1", "which is shutting-down", condition.Service},
+		{"detaching gets its time", failingNode(6*time.Minute, volumeOnOldInstance("terminated", "detaching")), Wait, "vol-1", "AWS is detaching it", condition.Service},
+		{"then it is forced", failingNode(11*time.Minute, volumeOnOldInstance("terminated", "detaching")), ForceDetach, "vol-1", "by force", condition.Service},
+		{"but not while the instance only ends", failingNode(11*time.Minute, volumeOnOldInstance("shutting-down", "detaching")), Wait, "vol-1", "AWS is detaching it", condition.Service},
+		{"never from an instance that runs", failingNode(time.Hour, volumeOnOldInstance("running", "attached")), Wait, "vol-1", "which is running and may write to it", condition.Operator},
+		{"nor from one that boots", failingNode(time.Hour, volumeOnOldInstance("pending", "attached")), Wait, "vol-1", "which is pending and may write to it", condition.Operator},
+		{"nor from one that nobody knows", failingNode(time.Hour, volumeOnOldInstance("", "attached")), Wait, "vol-1", "not known to be terminated", condition.Operator},
+		{"one that AWS forgot is dead", failingNode(11*time.Minute, volumeOnOldInstance(StateNotListed, "attached")), ForceDetach, "vol-1", "by force", condition.Service},
+		{"one that AWS does not show yet is not", failingNode(11*time.Minute, volumeOnOldInstance(StateNotListed, "attached"), func(m *Node) { m.Volumes[0].AttachedAt = now.Add(-50 * time.Minute) }),
 			Wait, "vol-1", "may write to it", condition.Operator},
 
-		{"the first instance of a new template gets its time", master(14*time.Minute, rolledFrom6), "", "", "", ""},
-		{"then the roll halts", master(16*time.Minute, rolledFrom6), Halt, "i-new", "b did not recover within 15 min with template version 7 (image ami-7) (member b of etcd main is unhealthy); the rollout halts", condition.Service},
-		{"but not on one word", master(16*time.Minute, rolledFrom6, alone), Wait, "i-new", "One failed check is not enough to replace it", condition.Operator},
-		{"a template that makes no instance halts too", master(0, rolledFrom6, launchFails(16*time.Minute, "The image id '[ami-7]' does not exist. Launching EC2 instance failed.")), Halt, "", "b did not recover", condition.Service},
-		{"after its time", master(0, rolledFrom6, launchFails(14*time.Minute, noRoom)), Wait, "", "has failed to launch instances for 14 min", condition.AWS},
-		{"the group steps back first", master(time.Hour, rolledFrom6, haltedAt7), RollBackGroup, "", "rolls back to version 6", condition.Service},
-		{"then its instance is ended", master(time.Hour, rolledFrom6, haltedAt7, pinned6), Terminate, "i-new", "rolls back to version 6: instance i-new is terminated", condition.Service},
-		{"but not if it came back late", master(time.Hour, rolledFrom6, haltedAt7, pinned6, back), Wait, "", "(image ami-7); it recovered later, and stays on that version, c runs version 4; no other instance is replaced", condition.Author},
-		{"the old one gets its time again", master(time.Minute, rolledFrom6, haltedAt7, pinned6, instanceOf6), Wait, "", "it rolls back to version 6: member b", condition.AWS},
-		{"but not for ever", master(time.Hour, rolledFrom6, haltedAt7, pinned6, instanceOf6), Wait, "", "it rolls back to version 6: member b", condition.Author},
-		{"a group that stepped back gets time for any instance", master(time.Minute, rolledFrom6, haltedAt7, pinned6, alone), Wait, "", "it rolls back to version 6: member b", condition.AWS},
-		{"one word does not end the bad instance", master(time.Hour, rolledFrom6, haltedAt7, pinned6, alone), Wait, "", "until a second health check fails", condition.Author},
-		{"then people are told", master(time.Hour, rolledFrom6, haltedAt7, pinned6, instanceOf6, back), Wait, "", "halted: b did not recover within 15 min with template version 7 (image ami-7); the group runs version 6 again, c runs version 4; no other instance is replaced: fix it, or set quorate.dev/confirm: ", condition.Author},
-		{"a group that never had a good one stays", master(time.Hour, haltedAt7, neverGood, back), Wait, "", "there is none to roll back to", condition.Author},
-		{"a volume is let go of all the same", master(6*time.Minute, haltedAt7, pinned6, instanceOf6, held("terminated", "attached")), Detach, "vol-1", "it is detached", condition.Service},
+		{"the first instance of a new template gets its time", failingNode(14*time.Minute, rolledFrom6), "", "", "", ""},
+		{"then the roll halts", failingNode(16*time.Minute, rolledFrom6), Halt, "i-new", "b did not recover within 15 min with template version 7 (image ami-7) (member b of etcd main is unhealthy); the rollout halts", condition.Service},
+		{"but not on one word", failingNode(16*time.Minute, rolledFrom6, onlyEtcdFails), Wait, "i-new", "One failed check is not enough to replace it", condition.Operator},
+		{"a template that makes no instance halts too", failingNode(0, rolledFrom6, launchFails(16*time.Minute, "The image id '[ami-7]' does not exist. Launching EC2 instance failed.")), Halt, "", "b did not recover", condition.Service},
+		{"after its time", failingNode(0, rolledFrom6, launchFails(14*time.Minute, noCapacityMessage)), Wait, "", "has failed to launch instances for 14 min", condition.AWS},
+		{"the group steps back first", failingNode(time.Hour, rolledFrom6, haltedAt7), RollBackGroup, "", "rolls back to version 6", condition.Service},
+		{"then its instance is ended", failingNode(time.Hour, rolledFrom6, haltedAt7, pinned6), Terminate, "i-new", "rolls back to version 6: instance i-new is terminated", condition.Service},
+		{"but not if it came back late", failingNode(time.Hour, rolledFrom6, haltedAt7, pinned6, nodeRecovered), Wait, "", "(image ami-7); it recovered later, and stays on that version, c runs version 4; no other instance is replaced", condition.Author},
+		{"the old one gets its time again", failingNode(time.Minute, rolledFrom6, haltedAt7, pinned6, instanceOf6), Wait, "", "it rolls back to version 6: member b", condition.AWS},
+		{"but not for ever", failingNode(time.Hour, rolledFrom6, haltedAt7, pinned6, instanceOf6), Wait, "", "it rolls back to version 6: member b", condition.Author},
+		{"a group that stepped back gets time for any instance", failingNode(time.Minute, rolledFrom6, haltedAt7, pinned6, onlyEtcdFails), Wait, "", "it rolls back to version 6: member b", condition.AWS},
+		{"one word does not end the bad instance", failingNode(time.Hour, rolledFrom6, haltedAt7, pinned6, onlyEtcdFails), Wait, "", "until a second health check fails", condition.Author},
+		{"then people are told", failingNode(time.Hour, rolledFrom6, haltedAt7, pinned6, instanceOf6, nodeRecovered), Wait, "", "halted: b did not recover within 15 min with template version 7 (image ami-7); the group runs version 6 again, c runs version 4; no other instance is replaced: fix it, or set quorate.dev/confirm: ", condition.Author},
+		{"a group that never had a good one stays", failingNode(time.Hour, haltedAt7, noLastGoodVersion, nodeRecovered), Wait, "", "there is none to roll back to", condition.Author},
+		{"a volume is let go of all the same", failingNode(6*time.Minute, haltedAt7, pinned6, instanceOf6, volumeOnOldInstance("terminated", "attached")), Detach, "vol-1", "it is detached", condition.Service},
 
-		{"marks go when the instance has recovered", master(time.Hour, back, rolledFrom6), ClearMarks, "", "", ""},
-		{"but not before it was replaced", master(time.Hour, back, rolledFrom6, instanceOf6), "", "", "", ""},
+		{"marks go when the instance has recovered", failingNode(time.Hour, nodeRecovered, rolledFrom6), ClearMarks, "", "", ""},
+		{"but not before it was replaced", failingNode(time.Hour, nodeRecovered, rolledFrom6, instanceOf6), "", "", "", ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			a := c.facts.NextAction()
@@ -174,14 +176,14 @@ func TestWhatIsDoneAboutAControlPlaneNode(t *testing.T) {
 			if d := cmp.Diff([]string{string(c.verb), c.target, string(c.who)}, got); d != "" {
 				t.Errorf("advice (-want +got):\n%s%s", d, a.Reason)
 			}
-			if says := a.Reason.String(); !strings.Contains(says, c.says) {
-				t.Errorf("it says %q, want %q", says, c.says)
+			if wantReason := a.Reason.String(); !strings.Contains(wantReason, c.wantReason) {
+				t.Errorf("reason = %q, want it to contain %q", wantReason, c.wantReason)
 			}
 		})
 	}
 }
 
-// Statuses and alerts show these times, and an operator decides by them whether to wait.
+// Statuses and alerts show these times. An operator uses them to decide whether to wait.
 func TestAReasonSaysSinceWhenAndUntilWhen(t *testing.T) {
 	const m = time.Minute
 	ago := func(d time.Duration) time.Time { return now.Add(-d) }
@@ -190,23 +192,23 @@ func TestAReasonSaysSinceWhenAndUntilWhen(t *testing.T) {
 		facts        Node
 		since, until time.Time
 	}{
-		"an outage begins when it is noticed":       {master(50 * m), now, ago(-15 * m)},
-		"and is repaired when its time is over":     {master(50*m, unhealthy(5*m, "i-new")), ago(5 * m), ago(-10 * m)},
-		"which the manifest may prolong":            {master(50*m, unhealthy(20*m, "i-new"), limited), ago(20 * m), ago(-20 * m)},
-		"a repair is about the outage":              {facts: master(50*m, unhealthy(20*m, "i-new")), since: ago(20 * m)},
-		"so is a damaged member":                    {facts: master(50*m, unhealthy(20*m, "i-new"), func(n *Node) { n.Unhealthy = []Member{{Corrupt: true}} }), since: ago(20 * m)},
-		"so is a doubt":                             {facts: master(50*m, inDoubt(20*m), alone), since: ago(20 * m)},
-		"a successor is missed since its launch":    {facts: master(20*m, endedBefore, unhealthy(50*m, "i-before")), since: ago(20 * m)},
-		"also if it is in doubt":                    {facts: master(20*m, endedBefore, unhealthy(50*m, "i-before"), alone), since: ago(20 * m)},
-		"so is the first of a template":             {facts: master(20*m, rolledFrom6), since: ago(20 * m)},
-		"a step back dates from the halt":           {facts: master(90*m, haltedAt7), since: ago(60 * m)},
-		"so does the end of the bad instance":       {facts: master(90*m, haltedAt7, pinned6), since: ago(60 * m)},
-		"and the wait for an author":                {facts: master(90*m, haltedAt7, pinned6, back), since: ago(60 * m)},
-		"a volume is asked for until it is forced":  {master(6*m, held("terminated", "attached")), ago(6 * m), ago(-4 * m)},
-		"and waited for as long":                    {master(6*m, held("terminated", "detaching")), ago(6 * m), ago(-4 * m)},
-		"force has no end":                          {facts: master(11*m, held("terminated", "detaching")), since: ago(11 * m)},
-		"nor has a volume on an instance that runs": {facts: master(11*m, held("running", "attached")), since: ago(11 * m)},
-		"a proven template may fail for ever":       {facts: master(0, launchFails(50*m, noRoom)), since: ago(50 * m)},
+		"an outage begins when it is noticed":       {failingNode(50 * m), now, ago(-15 * m)},
+		"and is repaired when its time is over":     {failingNode(50*m, markedUnhealthy(5*m, "i-new")), ago(5 * m), ago(-10 * m)},
+		"which the manifest may prolong":            {failingNode(50*m, markedUnhealthy(20*m, "i-new"), limited), ago(20 * m), ago(-20 * m)},
+		"a repair is about the outage":              {facts: failingNode(50*m, markedUnhealthy(20*m, "i-new")), since: ago(20 * m)},
+		"so is a damaged member":                    {facts: failingNode(50*m, markedUnhealthy(20*m, "i-new"), func(n *Node) { n.Unhealthy = []Member{{Corrupt: true}} }), since: ago(20 * m)},
+		"so is a doubt":                             {facts: failingNode(50*m, markedInconclusive(20*m), onlyEtcdFails), since: ago(20 * m)},
+		"a successor is missed since its launch":    {facts: failingNode(20*m, predecessorTerminated, markedUnhealthy(50*m, "i-before")), since: ago(20 * m)},
+		"also if it is in doubt":                    {facts: failingNode(20*m, predecessorTerminated, markedUnhealthy(50*m, "i-before"), onlyEtcdFails), since: ago(20 * m)},
+		"so is the first of a template":             {facts: failingNode(20*m, rolledFrom6), since: ago(20 * m)},
+		"a step back dates from the halt":           {facts: failingNode(90*m, haltedAt7), since: ago(60 * m)},
+		"so does the end of the bad instance":       {facts: failingNode(90*m, haltedAt7, pinned6), since: ago(60 * m)},
+		"and the wait for an author":                {facts: failingNode(90*m, haltedAt7, pinned6, nodeRecovered), since: ago(60 * m)},
+		"a volume is asked for until it is forced":  {failingNode(6*m, volumeOnOldInstance("terminated", "attached")), ago(6 * m), ago(-4 * m)},
+		"and waited for as long":                    {failingNode(6*m, volumeOnOldInstance("terminated", "detaching")), ago(6 * m), ago(-4 * m)},
+		"force has no end":                          {facts: failingNode(11*m, volumeOnOldInstance("terminated", "detaching")), since: ago(11 * m)},
+		"nor has a volume on an instance that runs": {facts: failingNode(11*m, volumeOnOldInstance("running", "attached")), since: ago(11 * m)},
+		"a proven template may fail for ever":       {facts: failingNode(0, launchFails(50*m, noCapacityMessage)), since: ago(50 * m)},
 	} {
 		if got := c.facts.NextAction().Reason; !got.Since.Equal(c.since) || !got.Until.Equal(c.until) {
 			t.Errorf("%s: since %s until %s, want %s and %s: %s", name, got.Since, got.Until, c.since, c.until, got)
@@ -220,16 +222,16 @@ func TestATimeIsOverAtItsLimitAndNotASecondSooner(t *testing.T) {
 		before Verb
 		at     Verb
 	}{
-		"to boot":             {func(d time.Duration) Node { return master(d) }, "", RecordUnhealthy},
-		"to recover":          {func(d time.Duration) Node { return master(9*time.Hour, unhealthy(d, "i-new")) }, Wait, Terminate},
-		"to prove a template": {func(d time.Duration) Node { return master(d, rolledFrom6) }, "", Halt},
+		"to boot":             {func(d time.Duration) Node { return failingNode(d) }, "", RecordUnhealthy},
+		"to recover":          {func(d time.Duration) Node { return failingNode(9*time.Hour, markedUnhealthy(d, "i-new")) }, Wait, Terminate},
+		"to prove a template": {func(d time.Duration) Node { return failingNode(d, rolledFrom6) }, "", Halt},
 	} {
-		for written, limit := range map[time.Duration]time.Duration{0: 15 * time.Minute, 5 * time.Minute: 5 * time.Minute, 2 * time.Hour: 2 * time.Hour} {
+		for setting, limit := range map[time.Duration]time.Duration{0: 15 * time.Minute, 5 * time.Minute: 5 * time.Minute, 2 * time.Hour: 2 * time.Hour} {
 			for after, want := range map[time.Duration]Verb{limit - time.Second: c.before, limit: c.at} {
 				n := c.facts(after)
-				n.ReadyWithin = written
+				n.ReadyWithin = setting
 				if got := n.NextAction().Verb; got != want {
-					t.Errorf("%s, after %s of %s: %q, want %q", name, after, limit, got, want)
+					t.Errorf("time %s, after %s of %s: verb = %q, want %q", name, after, limit, got, want)
 				}
 			}
 		}
@@ -243,7 +245,7 @@ func TestAGroupCountsOnEveryInstanceThatIsNotLeavingIt(t *testing.T) {
 	} {
 		for state := range strings.FieldsSeq(states) {
 			if IsActiveLifecycle(state) != want {
-				t.Errorf("an instance that is %s counts: %t", state, !want)
+				t.Errorf("IsActiveLifecycle(%s) = %t, want the opposite", state, !want)
 			}
 		}
 	}

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// holders says for each state of an instance whether a volume may be taken from it, and whether by force (ADR 14).
-var holders = []struct {
+// detachCases lists, for each instance state, whether a volume may be detached, and whether by force (ADR 14).
+var detachCases = []struct {
 	state         string
 	attached      time.Time
 	detach, force bool
@@ -25,25 +25,25 @@ var holders = []struct {
 }
 
 func TestTheCheckRightBeforeADetachGoesByTheStateOfTheInstance(t *testing.T) {
-	for _, h := range holders {
+	for _, h := range detachCases {
 		v := Volume{InstanceState: h.state, AttachedAt: h.attached}
 		if detach, force := v.CanDetach(false, now), v.CanDetach(true, now); detach != h.detach || force != h.force {
-			t.Errorf("%+v: detach %t, force %t", h, detach, force)
+			t.Errorf("%+v: CanDetach() = %t without force and %t with force, want the values of the case", h, detach, force)
 		}
 	}
 }
 
 func TestAVolumeIsDetachedAfterFiveMinutesAndForcedAfterTen(t *testing.T) {
 	ages := []time.Duration{0, 5*time.Minute - time.Second, 5 * time.Minute, 10*time.Minute - time.Second, 10 * time.Minute}
-	for _, h := range holders {
+	for _, h := range detachCases {
 		for _, launched := range ages {
-			for _, ended := range ages {
-				n := master(launched)
+			for _, shutDown := range ages {
+				n := failingNode(launched)
 				n.Volumes = append(n.Volumes, Volume{ID: "vol-free"}, Volume{
-					ID: "vol-2", AttachedTo: "i-old", InstanceState: h.state, ShutdownBegan: now.Add(-ended), Attachment: "attached", AttachedAt: h.attached,
+					ID: "vol-2", AttachedTo: "i-old", InstanceState: h.state, ShutdownBegan: now.Add(-shutDown), Attachment: "attached", AttachedAt: h.attached,
 				})
 				var want Verb
-				switch waited := min(launched, ended); {
+				switch waited := min(launched, shutDown); {
 				case waited >= 10*time.Minute && h.force:
 					want = ForceDetach
 				case waited >= 5*time.Minute && h.detach:
@@ -53,11 +53,11 @@ func TestAVolumeIsDetachedAfterFiveMinutesAndForcedAfterTen(t *testing.T) {
 				}
 				a := n.NextAction()
 				if a.Verb != want || want != "" && (a.Volume != "vol-2" || a.Instance != "i-old" || !a.AttachedAt.Equal(h.attached)) {
-					t.Fatalf("%+v for %s, successor launched %s ago: %+v, want %q", h, ended, launched, a, want)
+					t.Fatalf("%+v for %s, successor launched %s ago: %+v, want %q", h, shutDown, launched, a, want)
 				}
 				n.Volumes[2].InstanceTerminating = true
 				if a := n.NextAction(); !a.IsEmpty() {
-					t.Fatalf("%+v: %q while its group is still terminating it", h, a.Verb)
+					t.Fatalf("%+v: got %q while the group is still terminating the instance, want no action", h, a.Verb)
 				}
 			}
 		}

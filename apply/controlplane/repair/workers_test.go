@@ -10,8 +10,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// pool is a worker group on template version 7, behind a healthy control plane. Its instances are i-0, i-1 and so on.
-func pool(instances []Worker, change ...func(*Workers)) Workers {
+// workerGroup returns a worker group on template version 7, with a healthy control plane. Its instances are i-0, i-1 and so on.
+func workerGroup(instances []Worker, change ...func(*Workers)) Workers {
 	w := Workers{
 		Group:     Group{Ref: group, Now: now, Digest: "new", Desired: len(instances), Pinned: "7"},
 		Instances: slices.Clone(instances), Needed: len(instances), ControlPlaneHealthy: true,
@@ -26,22 +26,25 @@ func pool(instances []Worker, change ...func(*Workers)) Workers {
 }
 
 var (
-	working  = Worker{New: true, Ready: true, Joined: true, Launched: now.Add(-time.Hour)}
-	notReady = Worker{New: true, Joined: true, Launched: now.Add(-time.Hour)}
-	booting  = Worker{New: true, Launched: now.Add(-14 * time.Minute), HealthChecks: saying(Unhealthy, Unhealthy)}
-	overdue  = Worker{New: true, Launched: now.Add(-16 * time.Minute), HealthChecks: saying(Unhealthy, Unhealthy)}
-	stuck    = Worker{New: true, Launched: now.Add(-time.Hour), HealthChecks: saying(Unhealthy, Unhealthy)}
-	missed   = Worker{New: true, Launched: now.Add(-61 * time.Minute), HealthChecks: saying(Unhealthy, Unhealthy)}
+	working          = Worker{New: true, Ready: true, Joined: true, Launched: now.Add(-time.Hour)}
+	notReady         = Worker{New: true, Joined: true, Launched: now.Add(-time.Hour)}
+	booting          = Worker{New: true, Launched: now.Add(-14 * time.Minute), HealthChecks: checksWithResults(Unhealthy, Unhealthy)}
+	overdue          = Worker{New: true, Launched: now.Add(-16 * time.Minute), HealthChecks: checksWithResults(Unhealthy, Unhealthy)}
+	stuck            = Worker{New: true, Launched: now.Add(-time.Hour), HealthChecks: checksWithResults(Unhealthy, Unhealthy)}
+	pastRepairWindow = Worker{New: true, Launched: now.Add(-61 * time.Minute), HealthChecks: checksWithResults(Unhealthy, Unhealthy)}
 )
 
-func saying(words ...CheckResult) (all []HealthCheck) {
-	for _, word := range words {
-		all = append(all, HealthCheck{Result: word})
+func checksWithResults(results ...CheckResult) (all []HealthCheck) {
+	for _, result := range results {
+		all = append(all, HealthCheck{Result: result})
 	}
 	return all
 }
 
-func judgedBy(w Worker, words ...CheckResult) Worker { w.HealthChecks = saying(words...); return w }
+func withChecks(w Worker, results ...CheckResult) Worker {
+	w.HealthChecks = checksWithResults(results...)
+	return w
+}
 
 func outdated(w Worker) Worker { w.New = false; return w }
 func detached(w Worker) Worker { w.Detached = true; return w }
@@ -49,14 +52,14 @@ func leaving(w Worker) Worker  { w.Leaving = true; return w }
 
 func controlPlaneDown(w *Workers) { w.ControlPlaneHealthy = false }
 func rolling(w *Workers)          { w.RolloutPending = true }
-func steppedBack(w *Workers)      { w.Pinned = "6" }
+func rolledBack(w *Workers)       { w.Pinned = "6" }
 func oneShort(w *Workers)         { w.Desired++; w.Needed++ }
 
-func onTrial(w *Workers) {
+func unverifiedTemplate(w *Workers) {
 	w.Marks.RolledFrom, w.Marks.TagKeys = Mark{At: now.Add(-2 * time.Hour), Version: "6"}, append(w.Marks.TagKeys, topology.TagRolledFrom)
 }
 
-func rollHalted(w *Workers) {
+func rolloutHalted(w *Workers) {
 	w.Marks.Halt, w.Marks.TagKeys = Mark{At: now, Version: "7", LastGoodVersion: "6"}, append(w.Marks.TagKeys, topology.TagHalted)
 }
 
@@ -67,7 +70,7 @@ func terminated(count int, last string) func(*Workers) {
 }
 
 func noCapacityFor(d time.Duration) func(*Workers) {
-	return func(w *Workers) { w.Launch = Launch{Failure: noRoom, Since: now.Add(-d)} }
+	return func(w *Workers) { w.Launch = Launch{Failure: noCapacityMessage, Since: now.Add(-d)} }
 }
 
 func TestWhatIsDoneAboutAWorkerGroup(t *testing.T) {
@@ -79,59 +82,59 @@ func TestWhatIsDoneAboutAWorkerGroup(t *testing.T) {
 		instance string
 		code     condition.Code
 	}{
-		{"a healthy group is left alone", pool(of{working, working}), "", "", ""},
-		{"an instance gets time to join", pool(of{working, booting}), "", "", ""},
-		{"then it is terminated", pool(of{working, overdue}), Terminate, "i-1", condition.NodeEnded},
-		{"not on the word of one witness", pool(of{judgedBy(overdue, Unhealthy, Unknown)}), Wait, "i-0", condition.WorkerNotReady},
-		{"nor against the word of one", pool(of{judgedBy(overdue, Unhealthy, Unhealthy, Healthy)}), Wait, "i-0", condition.WorkerNotReady},
-		{"nor if the second takes its word back during the drain", pool(of{judgedBy(overdue, Unhealthy)}, terminated(3, "i-0")), Wait, "i-0", condition.WorkerNotReady},
-		{"one in doubt holds up no other repair", pool(of{judgedBy(stuck, Unhealthy), overdue}), Terminate, "i-1", condition.NodeEnded},
-		{"the manifest can give it longer", pool(of{overdue}, func(w *Workers) { w.ReadyWithin = time.Hour }), "", "", ""},
-		{"the oldest goes first", pool(of{overdue, stuck, overdue}), Terminate, "i-1", condition.NodeEnded},
-		{"an outdated one is left to its roll", pool(of{outdated(stuck), overdue}, rolling), Terminate, "i-1", condition.NodeEnded},
-		{"but only if there is a roll", pool(of{outdated(stuck), overdue}), Terminate, "i-0", condition.NodeEnded},
-		{"one that has run for long is left to the operator", pool(of{working, missed}), Wait, "i-1", condition.WorkerNotReady},
-		{"and holds up no other repair", pool(of{missed, overdue}), Terminate, "i-1", condition.NodeEnded},
-		{"a repair that was begun is finished, however long the drain takes", pool(of{missed}, terminated(1, "i-0")), Terminate, "i-0", condition.NodeEnded},
-		{"the end of a row of failures is told for as long as it lasts", pool(of{missed}, terminated(3, "i-gone")), Wait, "i-0", condition.ReplacementsFailing},
-		{"a third in a row is terminated", pool(of{overdue}, terminated(2, "i-gone")), Terminate, "i-0", condition.NodeEnded},
-		{"also if the call has to be repeated", pool(of{overdue}, terminated(3, "i-0")), Terminate, "i-0", condition.NodeEnded},
-		{"a fourth is left to the operator", pool(of{overdue}, terminated(3, "i-gone")), Wait, "i-0", condition.ReplacementsFailing},
-		{"the count stays until the successor is launched", pool(of{working}, oneShort, terminated(2, "i-gone")), "", "", ""},
-		{"and while it boots", pool(of{working, booting}, terminated(2, "i-gone")), "", "", ""},
-		{"it is reset when the successor has joined", pool(of{working, working}, terminated(2, "i-gone")), ClearMarks, "", ""},
+		{"a healthy group is left alone", workerGroup(of{working, working}), "", "", ""},
+		{"an instance gets time to join", workerGroup(of{working, booting}), "", "", ""},
+		{"then it is terminated", workerGroup(of{working, overdue}), Terminate, "i-1", condition.NodeEnded},
+		{"not on the word of one witness", workerGroup(of{withChecks(overdue, Unhealthy, Unknown)}), Wait, "i-0", condition.WorkerNotReady},
+		{"nor against the word of one", workerGroup(of{withChecks(overdue, Unhealthy, Unhealthy, Healthy)}), Wait, "i-0", condition.WorkerNotReady},
+		{"nor if the second takes its word back during the drain", workerGroup(of{withChecks(overdue, Unhealthy)}, terminated(3, "i-0")), Wait, "i-0", condition.WorkerNotReady},
+		{"one in doubt holds up no other repair", workerGroup(of{withChecks(stuck, Unhealthy), overdue}), Terminate, "i-1", condition.NodeEnded},
+		{"the manifest can give it longer", workerGroup(of{overdue}, func(w *Workers) { w.ReadyWithin = time.Hour }), "", "", ""},
+		{"the oldest goes first", workerGroup(of{overdue, stuck, overdue}), Terminate, "i-1", condition.NodeEnded},
+		{"an outdated one is left to its roll", workerGroup(of{outdated(stuck), overdue}, rolling), Terminate, "i-1", condition.NodeEnded},
+		{"but only if there is a roll", workerGroup(of{outdated(stuck), overdue}), Terminate, "i-0", condition.NodeEnded},
+		{"one that has run for long is left to the operator", workerGroup(of{working, pastRepairWindow}), Wait, "i-1", condition.WorkerNotReady},
+		{"and holds up no other repair", workerGroup(of{pastRepairWindow, overdue}), Terminate, "i-1", condition.NodeEnded},
+		{"a repair that was begun is finished, however long the drain takes", workerGroup(of{pastRepairWindow}, terminated(1, "i-0")), Terminate, "i-0", condition.NodeEnded},
+		{"the end of a row of failures is told for as long as it lasts", workerGroup(of{pastRepairWindow}, terminated(3, "i-gone")), Wait, "i-0", condition.ReplacementsFailing},
+		{"a third in a row is terminated", workerGroup(of{overdue}, terminated(2, "i-gone")), Terminate, "i-0", condition.NodeEnded},
+		{"also if the call has to be repeated", workerGroup(of{overdue}, terminated(3, "i-0")), Terminate, "i-0", condition.NodeEnded},
+		{"a fourth is left to the operator", workerGroup(of{overdue}, terminated(3, "i-gone")), Wait, "i-0", condition.ReplacementsFailing},
+		{"the count stays until the successor is launched", workerGroup(of{working}, oneShort, terminated(2, "i-gone")), "", "", ""},
+		{"and while it boots", workerGroup(of{working, booting}, terminated(2, "i-gone")), "", "", ""},
+		{"it is reset when the successor has joined", workerGroup(of{working, working}, terminated(2, "i-gone")), ClearMarks, "", ""},
 
-		{"failing launches are explained", pool(of{working}, oneShort, noCapacityFor(time.Hour)), Wait, "", condition.GroupCannotLaunch},
-		{"a detached instance does not fill the gap", pool(of{detached(working)}, noCapacityFor(time.Hour)), Wait, "", condition.GroupCannotLaunch},
-		{"they do not matter to a full group", pool(of{working}, noCapacityFor(time.Hour)), "", "", ""},
+		{"failing launches are explained", workerGroup(of{working}, oneShort, noCapacityFor(time.Hour)), Wait, "", condition.GroupCannotLaunch},
+		{"a detached instance does not fill the gap", workerGroup(of{detached(working)}, noCapacityFor(time.Hour)), Wait, "", condition.GroupCannotLaunch},
+		{"they do not matter to a full group", workerGroup(of{working}, noCapacityFor(time.Hour)), "", "", ""},
 
-		{"a canary gets time", pool(of{outdated(working), booting}, onTrial), "", "", ""},
-		{"then the roll halts", pool(of{outdated(working), overdue}, onTrial), Halt, "i-1", condition.RollHalts},
-		{"one witness is enough to halt", pool(of{outdated(working), judgedBy(overdue, Unhealthy)}, onTrial), Halt, "i-1", condition.RollHalts},
-		{"an old instance says nothing of the new template", pool(of{outdated(stuck)}, onTrial), "", "", ""},
-		{"one ready instance proves the template", pool(of{overdue, working}, onTrial), ClearMarks, "", ""},
-		{"a group of size zero has nothing to prove", pool(nil, onTrial), ClearMarks, "", ""},
-		{"a group that waits for its first instance has", pool(nil, oneShort, onTrial), "", "", ""},
-		{"the way back stays while the pin is about to move", pool(of{working}, onTrial, steppedBack, rolling), "", "", ""},
-		{"a template that does not launch gets time", pool(nil, oneShort, onTrial, noCapacityFor(14*time.Minute)), Wait, "", condition.GroupCannotLaunch},
-		{"then it halts the roll too", pool(nil, oneShort, onTrial, noCapacityFor(16*time.Minute)), Halt, "", condition.RollHalts},
+		{"a canary gets time", workerGroup(of{outdated(working), booting}, unverifiedTemplate), "", "", ""},
+		{"then the roll halts", workerGroup(of{outdated(working), overdue}, unverifiedTemplate), Halt, "i-1", condition.RollHalts},
+		{"one witness is enough to halt", workerGroup(of{outdated(working), withChecks(overdue, Unhealthy)}, unverifiedTemplate), Halt, "i-1", condition.RollHalts},
+		{"an old instance says nothing of the new template", workerGroup(of{outdated(stuck)}, unverifiedTemplate), "", "", ""},
+		{"one ready instance proves the template", workerGroup(of{overdue, working}, unverifiedTemplate), ClearMarks, "", ""},
+		{"a group of size zero has nothing to prove", workerGroup(nil, unverifiedTemplate), ClearMarks, "", ""},
+		{"a group that waits for its first instance has", workerGroup(nil, oneShort, unverifiedTemplate), "", "", ""},
+		{"the way back stays while the pin is about to move", workerGroup(of{working}, unverifiedTemplate, rolledBack, rolling), "", "", ""},
+		{"a template that does not launch gets time", workerGroup(nil, oneShort, unverifiedTemplate, noCapacityFor(14*time.Minute)), Wait, "", condition.GroupCannotLaunch},
+		{"then it halts the roll too", workerGroup(nil, oneShort, unverifiedTemplate, noCapacityFor(16*time.Minute)), Halt, "", condition.RollHalts},
 
-		{"after a halt the pin moves first", pool(of{overdue}, rollHalted), RollBackGroup, "", condition.GroupStepsBack},
-		{"also if the canary came late", pool(of{working}, onTrial, rollHalted), RollBackGroup, "", condition.GroupStepsBack},
-		{"then the instances follow", pool(of{working, outdated(overdue)}, rollHalted, steppedBack), RollBackInstances, "", condition.GroupStepsBack},
-		{"a detached one is not left behind", pool(of{working, detached(working)}, rollHalted, steppedBack), RollBackInstances, "", condition.GroupStepsBack},
-		{"then the group waits for a commit", pool(of{working, leaving(outdated(overdue))}, rollHalted, steppedBack), Wait, "", condition.RollHalted},
-		{"without a good version it stays", pool(of{overdue}, rollHalted, func(w *Workers) { w.Marks.Halt.LastGoodVersion = "" }), Wait, "", condition.RollHalted},
+		{"after a halt the pin moves first", workerGroup(of{overdue}, rolloutHalted), RollBackGroup, "", condition.GroupStepsBack},
+		{"also if the canary came late", workerGroup(of{working}, unverifiedTemplate, rolloutHalted), RollBackGroup, "", condition.GroupStepsBack},
+		{"then the instances follow", workerGroup(of{working, outdated(overdue)}, rolloutHalted, rolledBack), RollBackInstances, "", condition.GroupStepsBack},
+		{"a detached one is not left behind", workerGroup(of{working, detached(working)}, rolloutHalted, rolledBack), RollBackInstances, "", condition.GroupStepsBack},
+		{"then the group waits for a commit", workerGroup(of{working, leaving(outdated(overdue))}, rolloutHalted, rolledBack), Wait, "", condition.RollHalted},
+		{"without a good version it stays", workerGroup(of{overdue}, rolloutHalted, func(w *Workers) { w.Marks.Halt.LastGoodVersion = "" }), Wait, "", condition.RollHalted},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if a := c.facts.NextAction(); a.Verb != c.verb || a.Instance != c.instance || a.Reason.Code != c.code {
-				t.Errorf("%q %q with %s (%s), want %q %q with %s", a.Verb, a.Instance, a.Reason.Code, a.Reason, c.verb, c.instance, c.code)
+				t.Errorf("NextAction() = %q %q with %s (%s), want %q %q with %s", a.Verb, a.Instance, a.Reason.Code, a.Reason, c.verb, c.instance, c.code)
 			}
 		})
 	}
 }
 
-// subsets lists every selection of the items, each in their order.
+// subsets returns every subset of the items. Each subset keeps their order.
 func subsets[T any](items ...T) [][]T {
 	all := [][]T{nil}
 	for _, item := range items {
@@ -142,16 +145,16 @@ func subsets[T any](items ...T) [][]T {
 	return all
 }
 
-// A rule is a sentence of the design, and whether an advice violates it.
+// A rule is an invariant of the design, and whether an advice violates it.
 type rule struct {
-	says     string
-	violated bool
+	description string
+	violated    bool
 }
 
-func wantRulesKept(t *testing.T, facts any, a Advice, rules []rule) {
+func wantNoViolations(t *testing.T, facts any, a Advice, rules []rule) {
 	for _, r := range rules {
 		if r.violated {
-			t.Fatalf("violated: %s\nadvice: %s %s (%s)\nfacts: %+v", r.says, a.Verb, a.Instance, a.Reason, facts)
+			t.Fatalf("violated: %s\nadvice: %s %s (%s)\nfacts: %+v", r.description, a.Verb, a.Instance, a.Reason, facts)
 		}
 	}
 }
@@ -165,26 +168,26 @@ func wantAllAdvised(t *testing.T, advised map[Verb]bool, verbs ...Verb) {
 	}
 }
 
-// workerRules is the second judge: ADR 14 as prohibitions, which have no order.
+// workerRules restates ADR 14 as unordered invariants, as an independent check of NextAction.
 func workerRules(w Workers, a Advice) []rule {
 	var target Worker
-	var proven, coming bool
+	var proven, isBooting bool
 	for _, m := range w.Instances {
 		if m.ID == a.Instance {
 			target = m
 		}
 		if !m.Detached && !m.Leaving {
 			proven = proven || m.New && m.Ready
-			coming = coming || m.Launched.Equal(booting.Launched)
+			isBooting = isBooting || m.Launched.Equal(booting.Launched)
 		}
 	}
 	halted, trial := w.Marks.Halt.IsSet(), w.Marks.RolledFrom.IsSet() && w.Pinned == "7"
 	return []rule{
 		{"an instance that has joined may run pods, and is not terminated", a.Verb == Terminate && target.Joined},
 		{"no instance is terminated on one word", a.Verb == Terminate && len(target.HealthChecks) < 2},
-		{"an instance that has run for long is not terminated", a.Verb == Terminate && target.Launched.Equal(missed.Launched)},
+		{"an instance that has run for long is not terminated", a.Verb == Terminate && target.Launched.Equal(pastRepairWindow.Launched)},
 		{"only an instance of the group is terminated", a.Verb == Terminate && (target.ID == "" || target.Detached || target.Leaving)},
-		{"none is terminated while one boots", a.Verb == Terminate && coming},
+		{"none is terminated while one boots", a.Verb == Terminate && isBooting},
 		{"at most three are terminated in a row", a.Verb == Terminate && w.Marks.Terminated.Count == 3},
 		{"a canary is not replaced by another", a.Verb == Terminate && trial && !proven},
 		{"no instance is blamed while the control plane is down", a.Instance != "" && !w.ControlPlaneHealthy},
@@ -198,15 +201,15 @@ func workerRules(w Workers, a Advice) []rule {
 }
 
 func TestNoAdviceAboutTwoWorkersViolatesARule(t *testing.T) {
-	kinds := []Worker{working, notReady, booting, overdue, judgedBy(overdue, Unhealthy), missed, outdated(working), outdated(stuck), detached(stuck), leaving(stuck), leaving(working)}
+	kinds := []Worker{working, notReady, booting, overdue, withChecks(overdue, Unhealthy), pastRepairWindow, outdated(working), outdated(stuck), detached(stuck), leaving(stuck), leaving(working)}
 	advised := map[Verb]bool{}
-	for _, changes := range subsets(controlPlaneDown, rolling, onTrial, rollHalted, steppedBack, oneShort, terminated(3, "i-gone"), noCapacityFor(time.Hour)) {
+	for _, changes := range subsets(controlPlaneDown, rolling, unverifiedTemplate, rolloutHalted, rolledBack, oneShort, terminated(3, "i-gone"), noCapacityFor(time.Hour)) {
 		for _, first := range kinds {
 			for _, second := range kinds {
-				w := pool([]Worker{first, second}, changes...)
+				w := workerGroup([]Worker{first, second}, changes...)
 				a := w.NextAction()
 				advised[a.Verb] = true
-				wantRulesKept(t, w, a, workerRules(w, a))
+				wantNoViolations(t, w, a, workerRules(w, a))
 			}
 		}
 	}

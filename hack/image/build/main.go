@@ -1,5 +1,6 @@
-// Command build makes the container image of quorate: it packs the programs of each platform, and leaves
-// the image in a folder in the layout of OCI; with -push it sends it to a registry, too. `make image` runs it.
+// Command build builds the container image of quorate from the binaries of each platform.
+//
+// It writes the image to a directory in the OCI layout. With -push, it also pushes it to a registry. `make image` runs it.
 package main
 
 import (
@@ -18,14 +19,14 @@ import (
 	"github.com/quorate/quorate/hack/image"
 )
 
-// order is what the command line asks for.
-type order struct {
+// options are the command-line flags.
+type options struct {
 	programs, platforms, out, push string
 	release                        image.Release
 }
 
 func main() {
-	var o order
+	var o options
 	var created int64
 	flag.StringVar(&o.programs, "programs", "programs", "folder with the programs of each platform in OS/ARCH")
 	flag.StringVar(&o.platforms, "platforms", "linux/amd64 linux/arm64", "platforms, separated by spaces")
@@ -45,7 +46,7 @@ func main() {
 	}
 }
 
-func (o order) run(ctx context.Context) error {
+func (o options) run(ctx context.Context) error {
 	binaries := map[string]image.Binaries{}
 	for platform := range strings.FieldsSeq(o.platforms) {
 		folder := filepath.Join(o.programs, platform)
@@ -55,7 +56,7 @@ func (o order) run(ctx context.Context) error {
 		}
 		binaries[platform] = image.Binaries{}
 		for _, program := range programs {
-			if program.Name() != "quorate-sim" { // archives and packages have the simulator; production does not
+			if program.Name() != "quorate-sim" { // archives and packages include the simulator; the image does not
 				binaries[platform]["/"+program.Name()] = filepath.Join(folder, program.Name())
 			}
 		}
@@ -63,24 +64,24 @@ func (o order) run(ctx context.Context) error {
 	if len(binaries) == 0 {
 		return errors.New("an image needs a Linux platform: make image PLATFORMS=linux/amd64")
 	}
-	made, err := image.Build(o.release, binaries)
+	index, err := image.Build(o.release, binaries)
 	if err != nil {
 		return err
 	}
-	if err := image.Write(o.out, o.release.Version, made); err != nil {
+	if err := image.Write(o.out, o.release.Version, index); err != nil {
 		return err
 	}
 	if o.push != "" {
-		if err := image.Push(ctx, o.push, made); err != nil {
+		if err := image.Push(ctx, o.push, index); err != nil {
 			return err
 		}
 	}
-	return o.tell(made)
+	return o.printResult(index)
 }
 
-// tell prints what was made, with the digest alone on standard output: scripts pin the image by it.
-func (o order) tell(made v1.ImageIndex) error {
-	digest, err := made.Digest()
+// printResult prints where the image is. Only the digest goes to standard output, because scripts pin the image by it.
+func (o options) printResult(index v1.ImageIndex) error {
+	digest, err := index.Digest()
 	if err != nil {
 		return err
 	}

@@ -19,7 +19,7 @@ import (
 )
 
 func TestWhatIsLeftInTheFolderIsWhatIsPushed(t *testing.T) {
-	t.Setenv("DOCKER_CONFIG", t.TempDir()) // nobody's logins
+	t.Setenv("DOCKER_CONFIG", t.TempDir()) // ignore the user's registry credentials
 	programs := t.TempDir()
 	for _, name := range []string{"linux/amd64/quorate", "linux/amd64/kops", "linux/amd64/quorate-sim", "linux/arm64/quorate"} {
 		file := filepath.Join(programs, name)
@@ -32,7 +32,7 @@ func TestWhatIsLeftInTheFolderIsWhatIsPushed(t *testing.T) {
 	}
 	server := httptest.NewServer(registry.New())
 	defer server.Close()
-	o := order{
+	o := options{
 		programs: programs, platforms: "linux/amd64", out: filepath.Join(t.TempDir(), "image"),
 		push:    strings.TrimPrefix(server.URL, "http://") + "/acme/quorate:1.2.3",
 		release: image.Release{Version: "1.2.3", Created: time.Unix(1, 0)},
@@ -44,7 +44,7 @@ func TestWhatIsLeftInTheFolderIsWhatIsPushed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	left, err := index.IndexManifest()
+	written, err := index.IndexManifest()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -56,27 +56,27 @@ func TestWhatIsLeftInTheFolderIsWhatIsPushed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if left.Manifests[0].Digest != pushed.Digest {
-		t.Errorf("%s is in the folder, and %s in the registry", left.Manifests[0].Digest, pushed.Digest)
+	if written.Manifests[0].Digest != pushed.Digest {
+		t.Errorf("the digest is %s in the directory and %s in the registry, want them equal", written.Manifests[0].Digest, pushed.Digest)
 	}
 	amd64, err := remote.Image(ref)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if layers, err := amd64.Layers(); len(layers) != 3 {
-		t.Errorf("%d layers, want the root and two programs, without quorate-sim: %v", len(layers), err)
+		t.Errorf("got %d layers, want the base layer and two programs, without quorate-sim: %v", len(layers), err)
 	}
 	if _, err := remote.Image(ref, remote.WithPlatform(v1.Platform{OS: "linux", Architecture: "arm64"})); err == nil {
-		t.Error("the image has a platform that was not asked for")
+		t.Error("the image has linux/arm64, which was not requested")
 	}
 }
 
 func TestAPlatformWithoutProgramsIsAnError(t *testing.T) {
-	o := order{programs: t.TempDir(), platforms: "linux/abacus", out: filepath.Join(t.TempDir(), "image")}
+	o := options{programs: t.TempDir(), platforms: "linux/abacus", out: filepath.Join(t.TempDir(), "image")}
 	if err := o.run(t.Context()); err == nil || !strings.Contains(err.Error(), "linux/abacus") {
 		t.Error(err)
 	}
 	if _, err := os.Stat(o.out); err == nil {
-		t.Error("something was left")
+		t.Error("the failed build created the output directory")
 	}
 }

@@ -10,8 +10,8 @@ import (
 	"testing"
 )
 
-// installed is the unit with a program in it that is there.
-func installed(t *testing.T) string {
+// installUnit writes a copy of the unit whose ExecStart names an existing binary, and returns its path.
+func installUnit(t *testing.T) string {
 	t.Helper()
 	text, err := os.ReadFile(unit)
 	if err != nil {
@@ -29,16 +29,16 @@ func installed(t *testing.T) string {
 }
 
 func TestSystemdTakesTheUnit(t *testing.T) {
-	out, err := exec.CommandContext(t.Context(), "systemd-analyze", "verify", "--man=no", installed(t)).CombinedOutput()
+	out, err := exec.CommandContext(t.Context(), "systemd-analyze", "verify", "--man=no", installUnit(t)).CombinedOutput()
 	if err != nil || len(out) > 0 {
-		t.Errorf("%v\n%s", err, out)
+		t.Errorf("systemd-analyze verify: %v, want no output, got:\n%s", err, out)
 	}
 }
 
-// TestTheUnitIsShutIn asks systemd how exposed it is: 0 is not at all, 100 is entirely.
+// systemd rates the exposure of a unit from 0 (fully confined) to 100 (not confined).
 func TestTheUnitIsShutIn(t *testing.T) {
-	out, err := exec.CommandContext(t.Context(), "systemd-analyze", "security", "--offline=true", "--threshold=15", "--no-pager", installed(t)).CombinedOutput()
+	out, err := exec.CommandContext(t.Context(), "systemd-analyze", "security", "--offline=true", "--threshold=15", "--no-pager", installUnit(t)).CombinedOutput()
 	if err != nil {
-		t.Errorf("%v\n%s", err, out)
+		t.Errorf("systemd-analyze security: %v, want an exposure of at most 15, got:\n%s", err, out)
 	}
 }

@@ -12,8 +12,8 @@ import (
 
 const unit = "quorate.service"
 
-// started is what systemd runs, with the variables of the environment file and of systemd itself in place.
-func started(t *testing.T) []string {
+// execStart returns the unit's command line, with the variables of the environment file and of systemd expanded.
+func execStart(t *testing.T) []string {
 	t.Helper()
 	text, err := os.ReadFile(unit)
 	if err != nil {
@@ -21,7 +21,7 @@ func started(t *testing.T) []string {
 	}
 	_, command, found := strings.Cut(strings.ReplaceAll(string(text), "\\\n", " "), "\nExecStart=")
 	if !found {
-		t.Fatal("the unit starts nothing")
+		t.Fatal("the unit has no ExecStart")
 	}
 	command, _, _ = strings.Cut(command, "\n")
 	variables := map[string]string{"STATE_DIRECTORY": "/var/lib/quorate", "CREDENTIALS_DIRECTORY": "/run/credentials/quorate.service"}
@@ -37,21 +37,21 @@ func started(t *testing.T) []string {
 	return strings.Fields(os.Expand(command, func(name string) string {
 		value, known := variables[name]
 		if !known {
-			t.Errorf("nobody sets %s", name)
+			t.Errorf("ExecStart uses %s, which neither quorate.env nor systemd sets", name)
 		}
 		return value
 	}))
 }
 
-// TestQuorateTakesTheArgumentsOfTheUnit has quorate itself read them; asked for help, too, it does nothing else.
+// With --help appended, quorate parses the arguments and does nothing else.
 func TestQuorateTakesTheArgumentsOfTheUnit(t *testing.T) {
-	command := started(t)
+	command := execStart(t)
 	if command[0] != "/usr/local/bin/quorate" || len(command) < 6 {
-		t.Fatalf("it starts %v", command)
+		t.Fatalf("ExecStart = %v, want /usr/local/bin/quorate with at least 5 arguments", command)
 	}
 	quorate := filepath.Join(testprocess.Quorate(t), "quorate")
 	if out, err := exec.CommandContext(t.Context(), quorate, append(command[1:], "--help")...).CombinedOutput(); err != nil {
-		t.Errorf("%v\n%s", err, out)
+		t.Errorf("quorate rejects the arguments of the unit: %v\n%s", err, out)
 	}
 }
 
@@ -62,7 +62,7 @@ func TestNoSecretIsInTheEnvironment(t *testing.T) {
 	}
 	for _, secret := range []string{"TOKEN", "SECRET", "PASSWORD", "QUORATE_NOTIFY"} {
 		if strings.Contains(string(text), secret) {
-			t.Errorf("%s is in the environment of the service, which everybody on the host may read", secret)
+			t.Errorf("%s is in the environment of the service, which every user on the host may read", secret)
 		}
 	}
 }

@@ -2,8 +2,8 @@
 //
 //	firing RULES [DASHBOARD…] <RECORDING
 //
-// It checks the rules and every expression of the dashboards with Prometheus's own code, and then lives through the
-// recording: scrapes in their order, each below a line "# scrape SECONDS INSTANCE". It prints each alert once, with the time
+// It validates the rules and every expression of the dashboards with Prometheus's own code, and then replays the recording.
+// A recording is a sequence of scrapes, each below a line "# scrape SECONDS INSTANCE". It prints each alert once, with the time
 // at which it began to fire.
 package main
 
@@ -52,7 +52,7 @@ func run(ctx context.Context, files []string, recording io.Reader, out io.Writer
 	p := parser.NewParser(parser.Options{})
 	rules, problems := rulefmt.ParseFile(files[0], false, model.LegacyValidation, p, slog.Default())
 	for _, file := range files[1:] {
-		problems = append(problems, dashboard(p, file)...)
+		problems = append(problems, checkDashboard(p, file)...)
 	}
 	if len(problems) > 0 {
 		return errors.Join(problems...)
@@ -62,13 +62,13 @@ func run(ctx context.Context, files []string, recording io.Reader, out io.Writer
 		return err
 	}
 	h := history{series: map[string]*series{}}
-	if err := h.read(string(text)); err != nil {
+	if err := h.load(string(text)); err != nil {
 		return err
 	}
 	engine := promql.NewEngine(promql.EngineOpts{MaxSamples: 1e7, Timeout: time.Minute, Parser: p})
 	for _, g := range rules.Groups {
 		for _, r := range g.Rules {
-			if err := h.watch(ctx, engine, r, out); err != nil {
+			if err := h.printFiringAlerts(ctx, engine, r, out); err != nil {
 				return fmt.Errorf("%s: %w", r.Alert, err)
 			}
 		}
@@ -76,11 +76,11 @@ func run(ctx context.Context, files []string, recording io.Reader, out io.Writer
 	return nil
 }
 
-// variable is what Grafana puts something in the place of.
-var variable = regexp.MustCompile(`\$__\w+`)
+// grafanaVariable matches a built-in variable of Grafana, such as $__rate_interval.
+var grafanaVariable = regexp.MustCompile(`\$__\w+`)
 
-// dashboard checks what its panels ask.
-func dashboard(p parser.Parser, file string) (problems []error) {
+// checkDashboard parses the queries of a dashboard's panels, and returns the errors.
+func checkDashboard(p parser.Parser, file string) (problems []error) {
 	text, err := os.ReadFile(file)
 	var all any
 	if err := errors.Join(err, json.Unmarshal(text, &all)); err != nil {
@@ -98,7 +98,7 @@ func dashboard(p parser.Parser, file string) (problems []error) {
 			for name, child := range node {
 				if text, is := child.(string); is && name == "expr" {
 					found++
-					if _, err := p.ParseExpr(variable.ReplaceAllString(text, "5m")); err != nil {
+					if _, err := p.ParseExpr(grafanaVariable.ReplaceAllString(text, "5m")); err != nil {
 						problems = append(problems, fmt.Errorf("%s: %s: %w", file, text, err))
 					}
 				}
@@ -113,7 +113,7 @@ func dashboard(p parser.Parser, file string) (problems []error) {
 	return problems
 }
 
-// history is all that was scraped.
+// A history holds the samples of all scrapes.
 type history struct {
 	series map[string]*series
 	times  []int64 // of scrapes, in milliseconds
@@ -123,12 +123,12 @@ type series struct {
 	labels labels.Labels
 	*chunkenc.XORChunk
 	chunkenc.Appender
-	last  int64 // of its own scrapes
+	last  int64 // the time of the last scrape that had the series
 	stale bool
 }
 
-// read takes the scrapes of a recording. What a scrape has no more is stale from then on, as in Prometheus.
-func (h *history) read(recording string) error {
+// load adds the scrapes of a recording. As in Prometheus, a series becomes stale when a scrape no longer has it.
+func (h *history) load(recording string) error {
 	for _, scrape := range strings.Split(recording, "# scrape ")[1:] {
 		head, text, _ := strings.Cut(scrape, "\n")
 		seconds, instance, _ := strings.Cut(head, " ")
@@ -159,10 +159,10 @@ func (h *history) scrape(at int64, instance, text string) error {
 		if entry != textparse.EntrySeries {
 			continue
 		}
-		var own labels.Labels
-		p.Labels(&own)
+		var scraped labels.Labels
+		p.Labels(&scraped)
 		_, _, v := p.Series()
-		all := labels.NewBuilder(own).Set("namespace", "ops").Set("job", "quorate").Set("instance", instance).Labels()
+		all := labels.NewBuilder(scraped).Set("namespace", "ops").Set("job", "quorate").Set("instance", instance).Labels()
 		if err := h.add(all, at, v); err != nil {
 			return err
 		}
@@ -191,13 +191,13 @@ func (h *history) add(all labels.Labels, at int64, v float64) error {
 	return nil
 }
 
-// Querier makes the history a storage.
+// Querier implements [storage.Queryable].
 func (h *history) Querier(int64, int64) (storage.Querier, error) {
-	return &storage.MockQuerier{SelectMockFunction: func(_ bool, _ *storage.SelectHints, by ...*labels.Matcher) storage.SeriesSet {
-		found := &selected{}
+	return &storage.MockQuerier{SelectMockFunction: func(_ bool, _ *storage.SelectHints, matchers ...*labels.Matcher) storage.SeriesSet {
+		found := &seriesSet{}
 		for _, name := range slices.Sorted(maps.Keys(h.series)) {
 			s := h.series[name]
-			if !slices.ContainsFunc(by, func(m *labels.Matcher) bool { return !m.Matches(s.labels.Get(m.Name)) }) {
+			if !slices.ContainsFunc(matchers, func(m *labels.Matcher) bool { return !m.Matches(s.labels.Get(m.Name)) }) {
 				found.all = append(found.all, &storage.SeriesEntry{Lset: s.labels, SampleIteratorFn: s.Iterator})
 			}
 		}
@@ -205,20 +205,20 @@ func (h *history) Querier(int64, int64) (storage.Querier, error) {
 	}}, nil
 }
 
-// selected is a set of series; at counts from one.
-type selected struct {
+// A seriesSet implements [storage.SeriesSet]. at is the position of the current series, counted from 1.
+type seriesSet struct {
 	all []storage.Series
 	at  int
 }
 
-func (s *selected) Next() bool                      { s.at++; return s.at <= len(s.all) }
-func (s *selected) At() storage.Series              { return s.all[s.at-1] }
-func (*selected) Err() error                        { return nil }
-func (*selected) Warnings() annotations.Annotations { return nil }
+func (s *seriesSet) Next() bool                      { s.at++; return s.at <= len(s.all) }
+func (s *seriesSet) At() storage.Series              { return s.all[s.at-1] }
+func (*seriesSet) Err() error                        { return nil }
+func (*seriesSet) Warnings() annotations.Annotations { return nil }
 
-// watch evaluates a rule at each scrape, and tells what fires: what was so for as long as the rule says.
-func (h *history) watch(ctx context.Context, engine *promql.Engine, r rulefmt.Rule, out io.Writer) error {
-	since, told := map[string]int64{}, map[string]bool{}
+// printFiringAlerts evaluates a rule at each scrape. It prints an alert once it has been active for the rule's "for" duration.
+func (h *history) printFiringAlerts(ctx context.Context, engine *promql.Engine, r rulefmt.Rule, out io.Writer) error {
+	activeSince, printed := map[string]int64{}, map[string]bool{}
 	for _, at := range h.times {
 		now := time.UnixMilli(at).UTC()
 		q, err := engine.NewInstantQuery(ctx, h, nil, r.Expr, now)
@@ -232,30 +232,30 @@ func (h *history) watch(ctx context.Context, engine *promql.Engine, r rulefmt.Ru
 		active := map[string]int64{}
 		for _, s := range found {
 			key := labels.NewBuilder(s.Metric).Del(model.MetricNameLabel).Labels().String()
-			began, known := since[key]
+			began, known := activeSince[key]
 			if !known {
 				began = at
 			}
 			active[key] = began
-			if told[key] || at-began < time.Duration(r.For).Milliseconds() {
+			if printed[key] || at-began < time.Duration(r.For).Milliseconds() {
 				continue
 			}
-			told[key] = true
-			text, err := summary(ctx, r, s, at)
+			printed[key] = true
+			text, err := expandSummary(ctx, r, s, at)
 			if err != nil {
 				return err
 			}
 			fmt.Fprintln(out, now.Format("15:04"), r.Alert, text)
 		}
-		since = active
+		activeSince = active
 		q.Close()
 	}
 	return nil
 }
 
-func summary(ctx context.Context, r rulefmt.Rule, s promql.Sample, at int64) (string, error) {
-	nothing := func(context.Context, string, time.Time) (promql.Vector, error) { return nil, nil }
+func expandSummary(ctx context.Context, r rulefmt.Rule, s promql.Sample, at int64) (string, error) {
+	noQuery := func(context.Context, string, time.Time) (promql.Vector, error) { return nil, nil }
 	text := "{{$labels := .Labels}}{{$value := .Value}}" + cmp.Or(r.Annotations["summary"], "it has no summary")
 	data := template.AlertTemplateData(s.Metric.Map(), nil, "", s)
-	return template.NewTemplateExpander(ctx, text, r.Alert, data, model.Time(at), nothing, &url.URL{}, nil).Expand()
+	return template.NewTemplateExpander(ctx, text, r.Alert, data, model.Time(at), noQuery, &url.URL{}, nil).Expand()
 }

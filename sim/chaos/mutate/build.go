@@ -12,10 +12,10 @@ import (
 	"strings"
 )
 
-// mutantVariable in the environment says which rule is missing.
+// mutantVariable is the environment variable that names the rule to disable.
 const mutantVariable = "QUORATE_MUTANT"
 
-// helper stands beside every file that has a switch.
+// helper is the source of a file that is added to every package with a switch.
 const helper = `package %s
 
 import "os"
@@ -25,18 +25,18 @@ var missingRule = os.Getenv("` + mutantVariable + `")
 func withoutRule(rule string) bool { return missingRule == rule }
 `
 
-// build makes the tests of each package that is played, with all switches, as dir/NAME.test, and beside them the
-// programs that scripts run.
+// build compiles the tests of each package that a mutant needs, with all switches, to dir/NAME.test. It also builds the
+// programs that the scripts run.
 func build(ctx context.Context, dir string, all []mutant) error {
-	plan, err := overlay(dir, all)
+	overlayFile, err := writeOverlay(dir, all)
 	if err != nil {
 		return err
 	}
-	tests := []string{"test", "-c", "-vet=off", "-tags=integration", "-ldflags=-s -w", "-overlay", plan, "-o", dir + "/"}
+	tests := []string{"test", "-c", "-vet=off", "-tags=integration", "-ldflags=-s -w", "-overlay", overlayFile, "-o", dir + "/"}
 	for _, m := range all {
-		tests = append(tests, "./"+m.by[0])
+		tests = append(tests, "./"+m.testArgs[0])
 	}
-	programs := []string{"build", "-ldflags=-s -w", "-overlay", plan, "-o", dir + "/", "./cmd/quorate", "./sim/cmd/quorate-sim"}
+	programs := []string{"build", "-ldflags=-s -w", "-overlay", overlayFile, "-o", dir + "/", "./cmd/quorate", "./sim/cmd/quorate-sim"}
 	for _, args := range [][]string{tests, programs} {
 		if output, err := exec.CommandContext(ctx, "go", args...).CombinedOutput(); err != nil {
 			return fmt.Errorf("build the suite: %w\n%s", err, output)
@@ -47,9 +47,8 @@ func build(ctx context.Context, dir string, all []mutant) error {
 
 var packageLine = regexp.MustCompile(`(?m)^package (\w+)$`)
 
-// overlay writes the changed files, and the plan by which the compiler takes them for the ones in the tree. The text of
-// each mutant must be in its file once: else the rule was moved, and its mutant has to follow.
-func overlay(dir string, all []mutant) (path string, err error) {
+// writeOverlay writes the changed files and the file for go's -overlay flag, and returns the path of the latter.
+func writeOverlay(dir string, all []mutant) (path string, err error) {
 	changed, err := changedFiles(all)
 	if err != nil {
 		return "", err
@@ -60,26 +59,27 @@ func overlay(dir string, all []mutant) (path string, err error) {
 		if name == nil {
 			return "", fmt.Errorf("%s names no package", file)
 		}
-		for at, content := range map[string][]byte{file: text, filepath.Join(filepath.Dir(file), "missingrule.go"): fmt.Appendf(nil, helper, name[1])} {
-			original, err := filepath.Abs(at)
+		for target, content := range map[string][]byte{file: text, filepath.Join(filepath.Dir(file), "missingrule.go"): fmt.Appendf(nil, helper, name[1])} {
+			original, err := filepath.Abs(target)
 			if err != nil {
 				return "", err
 			}
-			replace[original] = filepath.Join(dir, strings.ReplaceAll(at, "/", "-"))
+			replace[original] = filepath.Join(dir, strings.ReplaceAll(target, "/", "-"))
 			if err := os.WriteFile(replace[original], content, 0o600); err != nil {
 				return "", err
 			}
 		}
 	}
-	plan, err := json.Marshal(map[string]any{"Replace": replace})
+	data, err := json.Marshal(map[string]any{"Replace": replace})
 	if err != nil {
 		return "", err
 	}
 	path = filepath.Join(dir, "overlay.json")
-	return path, os.WriteFile(path, plan, 0o600)
+	return path, os.WriteFile(path, data, 0o600)
 }
 
-// changedFiles are those of the program with the switches of all mutants in them.
+// changedFiles returns the product's source files with the switches of all mutants inserted. The text that an edit replaces
+// must occur exactly once. If it does not, the rule has moved and the mutant must be updated.
 func changedFiles(all []mutant) (changed map[string][]byte, err error) {
 	changed = map[string][]byte{}
 	for _, m := range all {
@@ -93,7 +93,7 @@ func changedFiles(all []mutant) (changed map[string][]byte, err error) {
 			if n := bytes.Count(text, []byte(e.old)); n != 1 {
 				return nil, fmt.Errorf("%s: %s holds %d times %q", m.name, e.file, n, e.old)
 			}
-			changed[e.file] = bytes.Replace(text, []byte(e.old), []byte(strings.ReplaceAll(e.by, "MISSING", fmt.Sprintf("withoutRule(%q)", m.name))), 1)
+			changed[e.file] = bytes.Replace(text, []byte(e.old), []byte(strings.ReplaceAll(e.replacement, "MISSING", fmt.Sprintf("withoutRule(%q)", m.name))), 1)
 		}
 	}
 	return changed, nil

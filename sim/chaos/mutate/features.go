@@ -1,17 +1,17 @@
 package main
 
-// features disables one documented feature after another where the service is wired, as a forgotten hook would. An
-// end-to-end script must fail for each.
-func features() []mutant {
-	feature := func(name, by, file, old, replacement string) mutant {
-		return mutant{"feature: " + name, script(by), []edit{{file, old, replacement}}}
+// featureMutants returns mutants that each disable a documented feature where the service is wired together, as a forgotten
+// hook would. An end-to-end script must fail for each.
+func featureMutants() []mutant {
+	feature := func(name, scriptName, file, old, replacement string) mutant {
+		return mutant{"feature: " + name, script(scriptName), []edit{{file, old, replacement}}}
 	}
-	// skip puts a statement behind the switch, and after puts a switched statement behind a line.
-	skip := func(name, by, file, statement string) mutant {
-		return feature(name, by, file, statement, "if !MISSING {\n"+statement+"\n}")
+	// skip disables a statement. after inserts a statement, which only the mutant runs, after a line.
+	skip := func(name, scriptName, file, statement string) mutant {
+		return feature(name, scriptName, file, statement, "if !MISSING {\n"+statement+"\n}")
 	}
-	after := func(name, by, file, line, statement string) mutant {
-		return feature(name, by, file, line, line+"\nif MISSING {\n"+statement+"\n}\n")
+	after := func(name, scriptName, file, line, statement string) mutant {
+		return feature(name, scriptName, file, line, line+"\nif MISSING {\n"+statement+"\n}\n")
 	}
 	const drift = "drift-follows-its-policy"
 	return []mutant{

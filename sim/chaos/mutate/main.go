@@ -30,8 +30,8 @@ func main() {
 	flag.TextVar(only, "only", only, "try only mutants whose name matches this regular expression")
 	s := suite{out: os.Stdout}
 	flag.IntVar(&s.parallel, "parallel", 1, "how many tests run at once")
-	// The run without the mutant has the same limit, so a computer that is too slow gives an error, not a caught mutant.
-	flag.DurationVar(&s.patience, "patience", 45*time.Second, "how long a script waits for what a mutant never does")
+	// The run without the mutant has the same limit, so a slow host causes an error instead of a falsely detected mutant.
+	flag.DurationVar(&s.scriptTimeout, "patience", 45*time.Second, "how long a script waits for what a mutant never does")
 	flag.Parse()
 	if err := s.run(ctx, only); err != nil {
 		fmt.Fprintln(os.Stderr, err)
@@ -39,19 +39,19 @@ func main() {
 	}
 }
 
-// suite is the programs that play.
+// suite runs the test binaries in dir.
 type suite struct {
-	dir      string
-	out      io.Writer
-	parallel int
-	patience time.Duration
+	dir           string
+	out           io.Writer
+	parallel      int
+	scriptTimeout time.Duration
 }
 
 func (s suite) run(ctx context.Context, only *regexp.Regexp) (err error) {
 	if s.dir, err = os.MkdirTemp("", "quorate-mutants-"); err != nil {
 		return err
 	}
-	defer os.RemoveAll(s.dir) //nolint:errcheck // a temporary folder
+	defer os.RemoveAll(s.dir) //nolint:errcheck // a temporary directory
 	chosen := slices.DeleteFunc(mutants(), func(m mutant) bool { return !only.MatchString(m.name) })
 	if len(chosen) == 0 {
 		return fmt.Errorf("no mutant matches %s", only)
@@ -63,14 +63,14 @@ func (s suite) run(ctx context.Context, only *regexp.Regexp) (err error) {
 	var running sync.WaitGroup
 	slots := make(chan struct{}, max(1, s.parallel))
 	for i, m := range chosen {
-		test := strings.Join(m.by, " ")
+		test := strings.Join(m.testArgs, " ")
 		if baselines[test] == nil {
-			baselines[test] = sync.OnceValue(func() error { return s.checkBaseline(ctx, m.by) })
+			baselines[test] = sync.OnceValue(func() error { return s.checkBaseline(ctx, m.testArgs) })
 		}
 		baseline := baselines[test]
 		slots <- struct{}{}
 		running.Go(func() {
-			errs[i] = errors.Join(s.try(ctx, m), baseline())
+			errs[i] = errors.Join(s.checkMutant(ctx, m), baseline())
 			<-slots
 		})
 	}
@@ -79,54 +79,54 @@ func (s suite) run(ctx context.Context, only *regexp.Regexp) (err error) {
 }
 
 // checkBaseline runs a test without any mutant.
-func (s suite) checkBaseline(ctx context.Context, by []string) error {
-	if red, text, err := s.play(ctx, "", by); err != nil || red {
-		return errors.Join(fmt.Errorf("%s fails without a mutant, too:\n%s", strings.Join(by, " "), text), err)
+func (s suite) checkBaseline(ctx context.Context, testArgs []string) error {
+	if failed, text, err := s.runTest(ctx, "", testArgs); err != nil || failed {
+		return errors.Join(fmt.Errorf("%s fails without a mutant, too:\n%s", strings.Join(testArgs, " "), text), err)
 	}
 	return nil
 }
 
-// try returns an error unless the mutant's test fails.
-func (s suite) try(ctx context.Context, m mutant) error {
+// checkMutant returns an error unless the mutant's test fails.
+func (s suite) checkMutant(ctx context.Context, m mutant) error {
 	began := time.Now()
-	red, text, err := s.play(ctx, m.name, m.by)
+	failed, text, err := s.runTest(ctx, m.name, m.testArgs)
 	if err != nil {
 		return fmt.Errorf("%s: %w\n%s", m.name, err, text)
 	}
-	if !red {
+	if !failed {
 		return fmt.Errorf("nobody noticed: %s", m.name)
 	}
-	fmt.Fprintf(s.out, "%-44s %6s  %s\n", m.name, time.Since(began).Round(time.Second), reason(text))
+	fmt.Fprintf(s.out, "%-44s %6s  %s\n", m.name, time.Since(began).Round(time.Second), firstViolation(text))
 	return nil
 }
 
-// playLimit is far above what anything that is played here takes.
-const playLimit = 10 * time.Minute
+// testTimeout is far longer than any of the tests takes.
+const testTimeout = 10 * time.Minute
 
-func (s suite) play(ctx context.Context, mutant string, by []string) (red bool, text string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, playLimit)
+func (s suite) runTest(ctx context.Context, mutant string, testArgs []string) (failed bool, text string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, testTimeout)
 	defer cancel()
-	test := exec.CommandContext(ctx, filepath.Join(s.dir, filepath.Base(by[0])+".test"), by[1:]...)
-	if by[0] == scriptPackage {
-		test.Args = append(test.Args, "-patience", s.patience.String())
+	test := exec.CommandContext(ctx, filepath.Join(s.dir, filepath.Base(testArgs[0])+".test"), testArgs[1:]...)
+	if testArgs[0] == scriptPackage {
+		test.Args = append(test.Args, "-patience", s.scriptTimeout.String())
 	}
-	test.Dir = by[0]
+	test.Dir = testArgs[0]
 	test.Env = append(os.Environ(), mutantVariable+"="+mutant, "QUORATE_BINARIES="+s.dir, "QUORATE_TEST_CACHE="+cmp.Or(os.Getenv("QUORATE_TEST_CACHE"), s.dir))
 	output, err := test.CombinedOutput()
 	if ctx.Err() != nil {
-		return false, string(output), fmt.Errorf("%s did not end: %w", strings.Join(by, " "), ctx.Err())
+		return false, string(output), fmt.Errorf("%s did not end: %w", strings.Join(testArgs, " "), ctx.Err())
 	}
-	if _, ended := errors.AsType[*exec.ExitError](err); ended {
+	if _, exited := errors.AsType[*exec.ExitError](err); exited {
 		return true, string(output), nil
 	}
 	return false, string(output), err
 }
 
-var verdict = regexp.MustCompile(`(?m)^.*(?:FAIL: testdata/|quorum losses|acknowledged writes lost|without a roll's steps|made twice|two hands at once|reached AWS|shown to strangers|webhooks kept out|the gate says|quorum is lost|did not end|did not end as they should).*: .*$`)
+var violationLine = regexp.MustCompile(`(?m)^.*(?:FAIL: testdata/|quorum losses|acknowledged writes lost|without a roll's steps|made twice|two hands at once|reached AWS|shown to strangers|webhooks kept out|the gate says|quorum is lost|did not end|did not end as they should).*: .*$`)
 
-// reason is the first broken promise in the report of a red run.
-func reason(text string) string {
-	lines := verdict.FindAllString(text, -1)
+// firstViolation returns the first safety violation in the output of a failed test, or else the end of the output.
+func firstViolation(text string) string {
+	lines := violationLine.FindAllString(text, -1)
 	i := slices.IndexFunc(lines, func(line string) bool { return strings.TrimSpace(line) != "" })
 	if i < 0 {
 		return strings.TrimSpace(text[max(0, len(text)-200):])

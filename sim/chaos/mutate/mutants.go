@@ -7,45 +7,46 @@ import (
 	"strings"
 )
 
-// A mutant is the program without one rule.
+// A mutant is the program with one rule disabled.
 type mutant struct {
-	name  string
-	by    []string // what is played to notice it: a package, and the arguments of its tests
-	edits []edit
+	name     string
+	testArgs []string // the test that must detect it: a package, followed by the arguments of its test binary
+	edits    []edit
 }
 
-// An edit puts a switch into a file: MISSING is whether the rule is.
-type edit struct{ file, old, by string }
+// An edit inserts a switch into a file. In the replacement, MISSING stands for a condition that is true if the rule is
+// disabled.
+type edit struct{ file, old, replacement string }
 
-// scene plays one on the table.
+// scene selects the scenes whose names start with name.
 func scene(name string) []string {
 	return []string{"sim/chaos", "-test.run", "^TestScenes$/^" + strings.ReplaceAll(name, " ", "_")}
 }
 
-// day plays one with real members and services.
+// day selects a handwritten plan, which runs with real etcd members and services.
 func day(name string) []string {
 	return []string{"sim/chaos", "-test.run", "^TestChaos$", "-part", "days", "-seeds", "1", "-day", name}
 }
 
-// test runs one of another package, for a rule that no day of chaos touches.
+// test selects a test of another package, for a rule that the chaos tests do not cover.
 func test(pkg, name string) []string { return []string{pkg, "-test.run", name} }
 
 const scriptPackage = "cmd/quorate"
 
-// script runs an end-to-end script against the built programs.
+// script selects an end-to-end script, which runs against the built programs.
 func script(name string) []string { return test(scriptPackage, "^TestScript$/^"+name+"$") }
 
-// ring asks the gate in front of real members.
-var ring = []string{"sim/chaos", "-test.run", "^TestChaos$", "-part", "gate", "-seeds", "40", "-at-once", "8", "-stop"}
+// gateTest selects the test of the quorum gate with real etcd members.
+var gateTest = []string{"sim/chaos", "-test.run", "^TestChaos$", "-part", "gate", "-seeds", "40", "-at-once", "8", "-stop"}
 
-// mutants are at least one for each rule.
+// mutants returns at least one mutant for each rule.
 func mutants() []mutant {
-	return slices.Concat(ofRolls(), ofPermits(), ofBeliefs(), ofTheService(), rules(), features(), presubmit())
+	return slices.Concat(rolloutMutants(), permitMutants(), evidenceMutants(), serviceMutants(), gateRuleMutants(), featureMutants(), presubmitMutants())
 }
 
-func ofRolls() []mutant {
+func rolloutMutants() []mutant {
 	return []mutant{
-		// A verdict is good for one call, now.
+		// A verdict of the gate is valid for one immediate call.
 		{"a termination is sent once", scene("a zone fails while AWS throttles"), []edit{
 			{"internal/awsapi/operations.go", "\tswitch {\n\tcase slices.Contains(disruptive,", "\tswitch {\n\tcase MISSING:\n\t\treturn Harmless\n\tcase slices.Contains(disruptive,"},
 		}},
@@ -62,7 +63,7 @@ func ofRolls() []mutant {
 			{"apply/controlplane/replace.go", "\tverdict := s.CheckRemoval(p.group.Ref())\n", "\tverdict := s.CheckRemoval(p.group.Ref())\n\tif MISSING {\n\t\tverdict = quorum.Verdict{Answer: quorum.Proceed}\n\t}\n"},
 			{"apply/controlplane/permit.go", "verdict.Answer != quorum.Proceed {", "verdict.Answer != quorum.Proceed && !MISSING {"},
 		}},
-		// The steps of a roll.
+		// The steps of a rollout.
 		{"a fresh snapshot", scene("a roll on a good day"), []edit{
 			{"apply/controlplane/replace.go", backups, backups + "\tif MISSING {\n\t\tp.facts.Backups = nil\n\t}\n"},
 		}},
@@ -89,7 +90,7 @@ func ofRolls() []mutant {
 	}
 }
 
-func ofPermits() []mutant {
+func permitMutants() []mutant {
 	everyOperation := test("apply/disruption", "^TestNoDisruptiveCallIsSentWithoutAValidPermit$")
 	return []mutant{
 		{"a disruptive call needs a permit", everyOperation, []edit{
@@ -116,7 +117,7 @@ func ofPermits() []mutant {
 	}
 }
 
-func ofBeliefs() []mutant {
+func evidenceMutants() []mutant {
 	return []mutant{
 		// Absence needs proof, and unknown is neither healthy nor unhealthy.
 		{"what is not shown is not believed to be gone", scene("AWS answers with nothing"), []edit{
@@ -136,16 +137,16 @@ func ofBeliefs() []mutant {
 			{"apply/controlplane/repair/healthcheck.go", "return w.Result == Healthy })", "return w.Result == Healthy && !MISSING })"},
 			{"apply/controlplane/repair/healthcheck.go", "\treturn against > 1\n", "\treturn against > 1 || MISSING && against > 0\n"},
 		}},
-		// A change that ends instances is a roll.
+		// A change that terminates instances is a rollout.
 		{"fewer workers is a roll", scene("a group is to have fewer workers"), []edit{
 			{"diff/between.go", "c.planScaleDown(instances)", "if !MISSING {\n\t\t\t\tc.planScaleDown(instances)\n\t\t\t}"},
 		}},
 	}
 }
 
-func ofTheService() []mutant {
+func serviceMutants() []mutant {
 	return []mutant{
-		// One hand on a cluster.
+		// Only one process changes a cluster at a time.
 		{"whoever was stopped does nothing more", day("stopped"), []edit{
 			{"sync/reconcile/lease/lease.go", "operation string) error {\n\tif l.claim.Parent != nil {", "operation string) error {\n\tif MISSING {\n\t\treturn nil\n\t}\n\tif l.claim.Parent != nil {"},
 			{"sync/reconcile/lease/lease.go", "func (l *Lease) Deadline() time.Time {\n", "func (l *Lease) Deadline() time.Time {\n\tif MISSING {\n\t\treturn time.Now().Add(time.Hour)\n\t}\n"},
@@ -159,23 +160,23 @@ func ofTheService() []mutant {
 		{"an older commit never undoes a newer one", script("a-forgotten-service-undoes-nothing"), []edit{
 			{"sync/lease.go", "\tnewer, err := r.git.IsSupersededBy(", "\tif MISSING {\n\t\treturn nil\n\t}\n\tnewer, err := r.git.IsSupersededBy("},
 		}},
-		// Rules are judged by the rules that stood before.
+		// A change to the rules must satisfy the previous rules.
 		{"earlier rules still count", scene("the rules are"), []edit{
 			{"sync/approval/promotion/baseline.go", "if err != nil || !behind {", "if err != nil || !behind || MISSING {"},
 		}},
 		{"rules count before they have judged a plan", test("sync", "^TestConversationsWithTheRules$/^unused$"), []edit{
 			{"sync/approval/promotion/baseline.go", "\t_, _, err := p.advanceBaseline(ctx)\n", "\tif MISSING {\n\t\treturn nil\n\t}\n\t_, _, err := p.advanceBaseline(ctx)\n"},
 		}},
-		// What cannot finish does not begin.
+		// A plan that cannot finish is not started.
 		{"a member keeps its name", scene("a member is to have another name"), []edit{
 			{"diff/membership.go", "case slices.Contains(want, member):", "case slices.Contains(want, member), MISSING:"},
 			{"diff/between.go", "c.refuseRename(want, have)", "if !MISSING {\n\t\t\tc.refuseRename(want, have)\n\t\t}"},
 		}},
-		// Credentials go to the host they are for.
+		// Credentials are sent only to the host they belong to.
 		{"no redirect leads to another host", scene("the Git host redirects"), []edit{
 			{"sync/git/gitrepo/redirect.go", "if from == to {", "if from == to || MISSING {"},
 		}},
-		// go-git drops the token at a redirect, but writes the new host into the address that it was given.
+		// go-git drops the token on a redirect, but writes the new host into the endpoint that it was given.
 		{"the token goes to no other host", scene("the Git host redirects"), []edit{
 			{"sync/git/gitrepo/redirect.go", "if from == to", "if MISSING || from == to"},
 			{"sync/git/gitrepo/push.go", "\t\treturn c.NewReceivePackSession(&at, auth)", "\t\tif MISSING {\n\t\t\treturn c.NewReceivePackSession(r.endpoint, auth)\n\t\t}\n\t\treturn c.NewReceivePackSession(&at, auth)"},
@@ -191,16 +192,16 @@ func ofTheService() []mutant {
 
 const backups = "\tp.facts.Backups = p.status.backupStates(p.backups, p.node, p.Now())\n"
 
-// rules has a mutant for every line of the gate's table. One switch serves all.
-func rules() []mutant {
+// gateRuleMutants returns a mutant for every row of the gate's rule table. They share one switch.
+func gateRuleMutants() []mutant {
 	const file = "apply/quorum/rules.go"
 	text, err := os.ReadFile(file)
 	if err != nil {
-		return nil // told by whoever builds: the other mutants are not found either
+		return nil // the build reports this, because the files of the other mutants are missing too
 	}
 	var all []mutant
 	for _, m := range regexp.MustCompile(`(?m)^\t\{"([^"]+)", (?:Wait|Refuse), .*\},$`).FindAllStringSubmatch(string(text), -1) {
-		all = append(all, mutant{name: "the gate's rule: " + m[1], by: ring})
+		all = append(all, mutant{name: "the gate's rule: " + m[1], testArgs: gateTest})
 	}
 	if len(all) > 0 {
 		all[0].edits = []edit{{file, "if rules[i].objects(q) {", "if !withoutRule(\"the gate's rule: \"+rules[i].name) && rules[i].objects(q) {"}}

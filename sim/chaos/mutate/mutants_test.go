@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// The suite with all switches takes minutes to build; that every rule is still where its mutant looks for it, a moment.
+// Building the suite with all switches takes minutes. This test quickly checks that every edit still applies and parses.
 func TestEveryMutantFindsItsRule(t *testing.T) {
 	t.Chdir("../../..")
 	changed, err := changedFiles(mutants())

@@ -1,13 +1,14 @@
 package main
 
-// presubmit disables the safeguards that make test must notice alone. Each names a test that needs no build tag.
-func presubmit() []mutant {
-	safeguard := func(name string, by []string, file, old, replacement string) mutant {
-		return mutant{"presubmit: " + name, by, []edit{{file, old, replacement}}}
+// presubmitMutants returns mutants of the safeguards that make test alone must cover. Each names a test that needs no build
+// tag.
+func presubmitMutants() []mutant {
+	safeguard := func(name string, testArgs []string, file, old, replacement string) mutant {
+		return mutant{"presubmit: " + name, testArgs, []edit{{file, old, replacement}}}
 	}
-	// skip makes the function that begins with a line return at once.
-	skip := func(name string, by []string, file, line, results string) mutant {
-		return safeguard(name, by, file, line, line+"\nif MISSING {\nreturn "+results+"\n}\n")
+	// skip inserts an early return after the given first line of a function.
+	skip := func(name string, testArgs []string, file, line, results string) mutant {
+		return safeguard(name, testArgs, file, line, line+"\nif MISSING {\nreturn "+results+"\n}\n")
 	}
 	return []mutant{
 		skip("the quorum gate", test("apply/controlplane", "^TestNoInstanceIsTerminatedIfTheLastCheckFails$"),

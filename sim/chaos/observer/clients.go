@@ -15,25 +15,25 @@ import (
 )
 
 const (
-	// registers are few, so that operations of different clients meet.
+	// registers is small, so that the operations of different clients conflict.
 	registers = 3
-	// tryLimit ends one try; an operation that was not answered by then has an unknown outcome.
-	tryLimit = time.Second
-	// opPause is of simulated time. It leaves the computer to the members: what counts is that somebody writes whenever
-	// one of them goes, and no election is over before the next write.
-	opPause = 20 * time.Second
-	// proofLimit bounds the search for an order of all operations.
-	proofLimit = 30 * time.Second
+	// attemptTimeout limits one attempt. An operation that times out has an unknown outcome.
+	attemptTimeout = time.Second
+	// opInterval is in simulated time. It is long, to leave the CPU to the members. It is still short enough that a write
+	// happens whenever a member is removed, and during every election.
+	opInterval = 20 * time.Second
+	// linearizabilityTimeout limits the search for a valid order of all operations.
+	linearizabilityTimeout = 30 * time.Second
 )
 
-// operation is what a client asked of a register.
+// operation is a client's read or write of a register.
 type operation struct {
 	register string
 	write    bool
-	value    string // written
+	value    string // the value to write
 }
 
-// model is a set of registers: a read gives what was written last.
+// model is a set of registers. A read returns the last value written.
 var model = porcupine.Model{
 	Partition: byRegister,
 	Init:      func() any { return "" },
@@ -54,30 +54,30 @@ func byRegister(history []porcupine.Operation) [][]porcupine.Operation {
 	return slices.Collect(maps.Values(parts))
 }
 
-// history is what all clients of one etcd cluster asked and heard.
+// history records the operations of all clients of one etcd cluster, and their results.
 type history struct {
 	began  time.Time
 	prefix string
 	wait   func(context.Context, time.Duration)
 
-	mu   sync.Mutex
-	done []porcupine.Operation
-	open int // writes whose outcome nobody knows
+	mu      sync.Mutex
+	done    []porcupine.Operation
+	unknown int // writes with an unknown outcome
 }
 
-// client writes and reads registers until ctx ends. Values are written once only, so that a read tells
-// which write it saw.
-func (h *history) client(ctx context.Context, kv clientv3.KV, id int, rng *rand.Rand) {
+// runClient reads and writes registers until ctx is done. Each value is unique, so that a read identifies the write that it
+// saw.
+func (h *history) runClient(ctx context.Context, kv clientv3.KV, id int, rng *rand.Rand) {
 	for n := 0; ctx.Err() == nil; n++ {
 		in := operation{register: fmt.Sprintf("%sregister/%d", h.prefix, rng.IntN(registers)), write: rng.IntN(2) == 0, value: fmt.Sprintf("%d-%d", id, n)}
 		h.do(ctx, kv, id, in)
-		h.wait(ctx, opPause)
+		h.wait(ctx, opInterval)
 	}
 }
 
 func (h *history) do(ctx context.Context, kv clientv3.KV, id int, in operation) {
-	// The end of the day does not break operations off: their outcome would be unknown.
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), tryLimit)
+	// Do not cancel an operation when the run ends, or its outcome would be unknown.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), attemptTimeout)
 	defer cancel()
 	op := porcupine.Operation{ClientId: id, Input: in, Call: time.Since(h.began).Nanoseconds()}
 	var err error
@@ -91,10 +91,10 @@ func (h *history) do(ctx context.Context, kv clientv3.KV, id int, in operation) 
 	defer h.mu.Unlock()
 	switch {
 	case err != nil && !in.write:
-		return // a read that heard nothing says nothing
+		return // a failed read constrains nothing
 	case err != nil:
 		op.Return = math.MaxInt64 // it may take effect at any later time, or never
-		h.open++
+		h.unknown++
 	}
 	h.done = append(h.done, op)
 }
@@ -107,12 +107,12 @@ func read(ctx context.Context, kv clientv3.KV, key string) (string, error) {
 	return string(got.Kvs[0].Value), nil
 }
 
-// judge looks for an order of all operations in which each read sees the last write. That there was no time to find one
-// says nothing.
-func (h *history) judge() (operations, open int, wrong bool) {
+// checkLinearizable searches for an order of all operations in which each read sees the last write. illegal is true only if
+// there is none, and not if the search times out.
+func (h *history) checkLinearizable() (operations, unknown int, illegal bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return len(h.done), h.open, porcupine.CheckOperationsTimeout(model, h.done, proofLimit) == porcupine.Illegal
+	return len(h.done), h.unknown, porcupine.CheckOperationsTimeout(model, h.done, linearizabilityTimeout) == porcupine.Illegal
 }
 
 // A Writer keeps writing one key after another to an etcd cluster, and remembers what was acknowledged.
@@ -136,16 +136,16 @@ func (w *Writer) Run(ctx context.Context) {
 			w.acked, w.stall = append(w.acked, key), max(w.stall, time.Since(began))
 			w.mu.Unlock()
 		}
-		w.wait(ctx, opPause)
+		w.wait(ctx, opInterval)
 	}
 }
 
-// write tries until it is acknowledged, as any client of etcd does. A write tried twice writes the same.
+// write retries until the write is acknowledged, as etcd clients do. The write is idempotent.
 func (w *Writer) write(ctx context.Context, key string) (acknowledged bool) {
 	for ctx.Err() == nil {
-		try, end := context.WithTimeout(ctx, tryLimit)
-		_, err := w.kv.Put(try, key, key)
-		end()
+		attemptCtx, cancelAttempt := context.WithTimeout(ctx, attemptTimeout)
+		_, err := w.kv.Put(attemptCtx, key, key)
+		cancelAttempt()
 		if err == nil {
 			return true
 		}
@@ -153,17 +153,17 @@ func (w *Writer) write(ctx context.Context, key string) (acknowledged bool) {
 	return false
 }
 
-// Audit reads everything back, and counts what was acknowledged, and what of that is not there.
+// Audit reads all keys back. It returns the number of acknowledged writes, and how many of those are missing.
 func (w *Writer) Audit(ctx context.Context) (acknowledged, lost int, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	ctx, cancel := context.WithTimeout(ctx, auditLimit)
+	ctx, cancel := context.WithTimeout(ctx, auditTimeout)
 	defer cancel()
 	found := map[string]bool{}
 	for {
-		try, end := context.WithTimeout(ctx, 5*tryLimit)
-		all, err := w.kv.Get(try, w.prefix, clientv3.WithPrefix(), clientv3.WithKeysOnly())
-		end()
+		attemptCtx, cancelAttempt := context.WithTimeout(ctx, 5*attemptTimeout)
+		all, err := w.kv.Get(attemptCtx, w.prefix, clientv3.WithPrefix(), clientv3.WithKeysOnly())
+		cancelAttempt()
 		if err == nil {
 			for _, kv := range all.Kvs {
 				found[string(kv.Key)] = true
@@ -182,9 +182,9 @@ func (w *Writer) Audit(ctx context.Context) (acknowledged, lost int, err error) 
 	return len(w.acked), lost, nil
 }
 
-const auditLimit = time.Minute
+const auditTimeout = time.Minute
 
-func pause(ctx context.Context, d time.Duration) {
+func sleep(ctx context.Context, d time.Duration) {
 	select {
 	case <-ctx.Done():
 	case <-time.After(d):

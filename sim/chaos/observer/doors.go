@@ -10,35 +10,35 @@ import (
 	"github.com/quorate/quorate/sim/awssim"
 )
 
-// doors are the control-plane instances of a moment, and where on this computer somebody took connections.
-type doors struct {
-	masters map[string][]awssim.Instance
-	open    map[string]bool // nil if nobody knows
+// socketSnapshot is the control-plane instances and the listening sockets of this host, at one moment.
+type socketSnapshot struct {
+	controlPlane map[string][]awssim.Instance
+	listening    map[string]bool // nil if unknown
 }
 
-func (c *clients) doors() doors {
-	d := doors{masters: c.Masters()}
-	d.open, _ = listening()
-	return d
+func (c *clients) snapshotSockets() socketSnapshot {
+	s := socketSnapshot{controlPlane: c.Masters()}
+	s.listening, _ = listeningSockets()
+	return s
 }
 
-// down reports whether a member has no instance, or none that would take a connection. It is asked nothing, so the answer
-// does not take long however busy the member is.
-func (c *clients) down(d doors, etcd, member string) bool {
-	if d.open == nil {
+// isDown reports whether a member has no instance that listens on its client port. It does not contact the member, so it is
+// fast even if the member is busy.
+func (c *clients) isDown(s socketSnapshot, etcd, member string) bool {
+	if s.listening == nil {
 		return false
 	}
-	for _, m := range d.masters[c.ZoneOf(member)] {
-		if d.open[kernelName(c.Network.Addr(netip.AddrPortFrom(m.PrivateIP, Etcds[etcd])))] {
+	for _, m := range s.controlPlane[c.ZoneOf(member)] {
+		if s.listening[procAddress(c.Network.Addr(netip.AddrPortFrom(m.PrivateIP, Etcds[etcd])))] {
 			return false
 		}
 	}
 	return true
 }
 
-// listening is the kernel's own list, by kernelName. To connect would tell the same, and cost the member a handshake each
-// time.
-func listening() (map[string]bool, error) {
+// listeningSockets returns the addresses of the listening TCP sockets, in procAddress format. Connecting to a member would give
+// the same answer, but would cost the member a TLS handshake each time.
+func listeningSockets() (map[string]bool, error) {
 	file, err := os.Open("/proc/net/tcp")
 	if err != nil {
 		return nil, err
@@ -50,20 +50,20 @@ func listening() (map[string]bool, error) {
 		columns := strings.Fields(lines.Text())
 		switch {
 		case len(columns) < 4 || columns[0] == "sl": // the heading
-		case columns[3] == listens:
+		case columns[3] == tcpListen:
 			open[columns[1]] = true
 		default:
-			return open, nil // connections come last, and are many
+			return open, nil // the many connections come after all listeners
 		}
 	}
 	return open, lines.Err()
 }
 
-// listens is the state of a socket that takes connections.
-const listens = "0A"
+// tcpListen is the LISTEN state in /proc/net/tcp.
+const tcpListen = "0A"
 
-// kernelName is an address in the list: 127.15.64.6:4001 is 06400F7F:0FA1.
-func kernelName(a netip.AddrPort) string {
+// procAddress formats an address as /proc/net/tcp does: 127.15.64.6:4001 is 06400F7F:0FA1.
+func procAddress(a netip.AddrPort) string {
 	ip := a.Addr().As4()
 	return fmt.Sprintf("%02X%02X%02X%02X:%04X", ip[3], ip[2], ip[1], ip[0], a.Port())
 }

@@ -20,36 +20,36 @@ import (
 )
 
 const (
-	// askLimit is when a member counts as silent.
-	askLimit = 2 * time.Second
-	// lag is how many log entries a member may be behind and still count as caught up.
-	lag = 100
+	// queryTimeout is how long a member has to respond before it counts as Silent.
+	queryTimeout = 2 * time.Second
+	// maxLag is how many log entries a member may be behind and still count as caught up.
+	maxLag = 100
 )
 
 // State is what is known of a member.
 type State int
 
-// The states. Only that a member is down, or that it serves, is ever held for or against anybody.
+// The states of a member. Silent is never evidence, neither of a violation nor of health.
 const (
-	Silent State = iota // it said nothing in time
-	Down                // it has no instance, or that refuses connections
-	Up                  // it answers
+	Silent State = iota // it did not respond in time
+	Down                // it has no instance, or refuses connections
+	Up                  // it responded
 )
 
-// Seen is what one member said.
+// Seen is the status that one member reported.
 type Seen struct {
 	State
 	ID, Leader uint64
 	applied    uint64
-	listed     []string // whom it knows as members
+	listed     []string // the names in its member list
 	names      map[uint64]string
 }
 
-// A Look is one check of one etcd cluster: all that are listed, by member name. Each has a vote: etcd-manager lets nobody
-// learn first.
+// A Look is the status of all listed members of one etcd cluster, by member name. All are voters, because etcd-manager does not
+// use learners.
 type Look map[string]Seen
 
-// Looks are those at all etcd clusters, by their names.
+// Looks is the status of all etcd clusters, by name.
 type Looks map[string]Look
 
 func (l Look) count(s State) int {
@@ -65,7 +65,7 @@ func (l Look) count(s State) int {
 // Quorate reports whether the members that are not known to be down are a majority.
 func (l Look) Quorate() bool { return len(l)-l.count(Down) > len(l)/2 }
 
-// Serving lists the voters that follow one leader and have caught up with each other.
+// Serving returns the sorted names of the members that follow the majority's leader and have caught up.
 func (l Look) Serving() []string {
 	var furthest uint64
 	followers := map[uint64]int{}
@@ -77,7 +77,7 @@ func (l Look) Serving() []string {
 	}
 	var names []string
 	for name, m := range l {
-		if m.State == Up && followers[m.Leader] > len(l)/2 && m.applied+lag >= furthest {
+		if m.State == Up && followers[m.Leader] > len(l)/2 && m.applied+maxLag >= furthest {
 			names = append(names, name)
 		}
 	}
@@ -85,11 +85,11 @@ func (l Look) Serving() []string {
 	return names
 }
 
-// but are the members that are in a state, without one of them.
-func (l Look) but(member string, in State) []string {
+// inStateExcept returns the members that are in the given state, except for the given member.
+func (l Look) inStateExcept(member string, state State) []string {
 	var names []string
 	for name, m := range l {
-		if name != member && m.State == in {
+		if name != member && m.State == state {
 			names = append(names, name)
 		}
 	}
@@ -100,7 +100,7 @@ func (l Look) others(member string) []string {
 	return slices.DeleteFunc(slices.Collect(maps.Keys(l)), func(name string) bool { return name == member })
 }
 
-// Serves reports whether every member of that name serves.
+// Serves reports whether the named member serves in every etcd cluster.
 func (all Looks) Serves(member string) bool {
 	for _, l := range all {
 		if !slices.Contains(l.Serving(), member) {
@@ -110,7 +110,7 @@ func (all Looks) Serves(member string) bool {
 	return len(all) > 0
 }
 
-// Whole reports whether every member serves, but for those of one name; it may be empty.
+// Whole reports whether all members other than except serve, and are a majority in each etcd cluster. except may be empty.
 func (all Looks) Whole(except string) bool {
 	for _, l := range all {
 		serving := slices.DeleteFunc(l.Serving(), func(name string) bool { return name == except })
@@ -126,32 +126,32 @@ func (all Looks) Whole(except string) bool {
 	return len(all) > 0
 }
 
-// String tells who serves, and who is down.
+// String lists the serving, down and silent members.
 func (all Looks) String() string {
 	var text []string
 	for etcd, l := range all {
-		text = append(text, fmt.Sprintf("etcd %s: %d listed, %v serve, %v down, %v silent", etcd, len(l), l.Serving(), l.but("", Down), l.but("", Silent)))
+		text = append(text, fmt.Sprintf("etcd %s: %d listed, %v serve, %v down, %v silent", etcd, len(l), l.Serving(), l.inStateExcept("", Down), l.inStateExcept("", Silent)))
 	}
 	slices.Sort(text)
 	return strings.Join(text, "; ")
 }
 
-// clients ask members.
+// clients holds the observer's etcd clients.
 type clients struct {
 	World
-	members map[string]map[string]*clientv3.Client // by etcd cluster, by member
-	whole   map[string]*clientv3.Client            // of the whole cluster
+	members  map[string]map[string]*clientv3.Client // by etcd cluster, by member
+	clusters map[string]*clientv3.Client            // by etcd cluster, with all members as endpoints
 
-	mu      sync.Mutex
-	rosters map[string][]string // the members that were listed when somebody last said so
+	mu          sync.Mutex
+	memberLists map[string][]string // the last known member list, by etcd cluster
 }
 
 func newClients(w World) (*clients, error) {
-	c := &clients{World: w, members: map[string]map[string]*clientv3.Client{}, whole: map[string]*clientv3.Client{}, rosters: map[string][]string{}}
+	c := &clients{World: w, members: map[string]map[string]*clientv3.Client{}, clusters: map[string]*clientv3.Client{}, memberLists: map[string][]string{}}
 	if w.Members != nil {
 		return c, nil
 	}
-	if _, err := listening(); err != nil {
+	if _, err := listeningSockets(); err != nil {
 		return nil, fmt.Errorf("see who listens: %w", err)
 	}
 	for etcd := range Etcds {
@@ -167,14 +167,14 @@ func newClients(w World) (*clients, error) {
 			c.members[etcd][name] = one
 		}
 		var err error
-		if c.whole[etcd], err = NewClient(w.Dial, all...); err != nil {
+		if c.clusters[etcd], err = NewClient(w.Dial, all...); err != nil {
 			return nil, err
 		}
 	}
 	return c, nil
 }
 
-// NewClient is a client that finds a member that has recovered at once, because simulated time is short.
+// NewClient returns an etcd client with a short reconnect backoff, because simulated time runs fast.
 func NewClient(dial Dial, endpoints ...string) (*clientv3.Client, error) {
 	c, err := clientv3.New(clientv3.Config{
 		Endpoints: endpoints, Logger: zap.NewNop(),
@@ -193,7 +193,7 @@ func NewClient(dial Dial, endpoints ...string) (*clientv3.Client, error) {
 }
 
 func (c *clients) close() {
-	for _, client := range c.whole {
+	for _, client := range c.clusters {
 		_ = client.Close()
 	}
 	for _, members := range c.members {
@@ -203,24 +203,24 @@ func (c *clients) close() {
 	}
 }
 
-// Look asks everybody who could be a member once, and keeps those that are listed.
+// Look queries every possible member once, and returns the status of those that are in the member list.
 func (c *clients) Look(ctx context.Context) Looks {
 	if c.Members != nil {
 		return c.Members()
 	}
-	ctx, cancel := context.WithTimeout(ctx, askLimit)
+	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
 	var mu sync.Mutex
-	var all sync.WaitGroup
-	looks, seen := Looks{}, c.doors()
+	var wg sync.WaitGroup
+	statuses, sockets := Looks{}, c.snapshotSockets()
 	for etcd, members := range c.members {
 		answers := Look{}
-		looks[etcd] = answers
+		statuses[etcd] = answers
 		for name, client := range members {
-			all.Go(func() {
+			wg.Go(func() {
 				s := Seen{State: Down}
-				if !c.down(seen, etcd, name) {
-					s = c.ask(ctx, client, etcd)
+				if !c.isDown(sockets, etcd, name) {
+					s = c.queryMember(ctx, client, etcd)
 				}
 				mu.Lock()
 				defer mu.Unlock()
@@ -228,15 +228,16 @@ func (c *clients) Look(ctx context.Context) Looks {
 			})
 		}
 	}
-	all.Wait()
-	for etcd, answers := range looks {
-		looks[etcd] = c.listed(etcd, answers)
+	wg.Wait()
+	for etcd, answers := range statuses {
+		statuses[etcd] = c.filterListed(etcd, answers)
 	}
-	return looks
+	return statuses
 }
 
-// listed keeps the members on the list of whoever has come furthest; if nobody has one, on the last that was seen.
-func (c *clients) listed(etcd string, answers Look) Look {
+// filterListed returns the answers of the members in the most up-to-date member list. If no member reported a list, it uses the
+// last known one.
+func (c *clients) filterListed(etcd string, answers Look) Look {
 	var best Seen
 	for _, m := range answers {
 		if len(m.listed) > 0 && m.Leader != 0 && m.applied >= best.applied {
@@ -246,37 +247,38 @@ func (c *clients) listed(etcd string, answers Look) Look {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if best.listed != nil {
-		c.rosters[etcd] = best.listed
+		c.memberLists[etcd] = best.listed
 	}
 	members := Look{}
-	for _, name := range c.rosters[etcd] {
+	for _, name := range c.memberLists[etcd] {
 		members[name] = answers[name]
 	}
 	return members
 }
 
-// ask goes past the client's own retries, and over its one connection.
-func (c *clients) ask(ctx context.Context, client *clientv3.Client, etcd string) Seen {
-	at := client.ActiveConnection()
-	status, err := etcdserverpb.NewMaintenanceClient(at).Status(ctx, &etcdserverpb.StatusRequest{}, grpc.WaitForReady(false))
+// queryMember queries a member directly over the client's connection, which bypasses the client's retries.
+func (c *clients) queryMember(ctx context.Context, client *clientv3.Client, etcd string) Seen {
+	conn := client.ActiveConnection()
+	status, err := etcdserverpb.NewMaintenanceClient(conn).Status(ctx, &etcdserverpb.StatusRequest{}, grpc.WaitForReady(false))
 	if err != nil {
 		return Seen{}
 	}
 	s := Seen{State: Up, Leader: status.Leader, applied: status.RaftAppliedIndex, ID: status.Header.MemberId}
-	list, err := etcdserverpb.NewClusterClient(at).MemberList(ctx, &etcdserverpb.MemberListRequest{}, grpc.WaitForReady(false))
+	list, err := etcdserverpb.NewClusterClient(conn).MemberList(ctx, &etcdserverpb.MemberListRequest{}, grpc.WaitForReady(false))
 	if err != nil {
 		return s
 	}
 	s.names = map[uint64]string{}
 	for _, m := range list.Members {
-		s.names[m.ID] = c.memberAt(etcd, m.PeerURLs)
+		s.names[m.ID] = c.memberByPeerURL(etcd, m.PeerURLs)
 		s.listed = append(s.listed, s.names[m.ID])
 	}
 	return s
 }
 
-// memberAt is the member whose peer URL it is: one that has not started yet says no name.
-func (c *clients) memberAt(etcd string, urls []string) string {
+// memberByPeerURL returns the name of the member with the given peer URLs. etcd lists no name for a member that has not started
+// yet.
+func (c *clients) memberByPeerURL(etcd string, urls []string) string {
 	for _, zone := range c.Zones {
 		host, _, _ := strings.Cut(kopsnode.Member(c.Cluster, etcd, MemberIn(zone)), ":")
 		if len(urls) > 0 && strings.Contains(urls[0], "/"+host+":") {

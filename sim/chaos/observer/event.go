@@ -13,55 +13,55 @@ import (
 	"github.com/quorate/quorate/sim/awssim"
 )
 
-// event is a call by which somebody takes a control-plane instance, or one of its volumes, out.
-type event struct {
+// disruption is an AWS call that removes a control-plane instance, or one of its volumes, from service.
+type disruption struct {
 	operation string
 	zone      string
-	instances []string // of the zone
+	instances []string // IDs of the zone's control-plane instances
 }
 
-func (d event) String() string { return d.operation + " in " + d.zone }
+func (d disruption) String() string { return d.operation + " in " + d.zone }
 
-// eventOf reads what a call does to the control plane; ok is false for a call that takes nothing out.
-func (w World) eventOf(c awssim.Call) (d event, ok bool) {
+// parseDisruption returns what a call does to the control plane. ok is false if the call removes nothing.
+func (w World) parseDisruption(c awssim.Call) (d disruption, ok bool) {
 	form, err := url.ParseQuery(string(c.Body))
 	if err != nil {
-		return event{}, false // not of a protocol that ends instances
+		return disruption{}, false // only Query API calls can remove instances
 	}
 	var ids []string
 	switch c.Operation {
 	case "TerminateInstanceInAutoScalingGroup", "TerminateInstances", "StopInstances", "RebootInstances":
-		ids = values(form, "InstanceId")
+		ids = formValues(form, "InstanceId")
 	case "DetachVolume", "DeleteVolume":
-		ids = values(form, "VolumeId")
+		ids = formValues(form, "VolumeId")
 	case "UpdateAutoScalingGroup", "SetDesiredCapacity":
 		group := form.Get("AutoScalingGroupName")
 		for _, size := range []string{"DesiredCapacity", "MaxSize"} {
-			if n, err := strconv.Atoi(form.Get(size)); err == nil && n < max(1, len(w.Masters()[w.zoneOf(group)])) {
+			if n, err := strconv.Atoi(form.Get(size)); err == nil && n < max(1, len(w.Masters()[w.zoneOfResource(group)])) {
 				ids = []string{group}
 			}
 		}
 	case "DeleteAutoScalingGroup":
 		ids = []string{form.Get("AutoScalingGroupName")}
 	case "DeregisterTargets":
-		if w.Members != nil { // elsewhere the others may be on their way back at this very moment
-			ids = values(form, "Targets.member")
+		if w.Members != nil { // only for a model: real members may be recovering at this very moment
+			ids = formValues(form, "Targets.member")
 		}
 	}
 	for _, id := range ids {
-		if zone := w.zoneOf(id); zone != "" {
-			d := event{operation: c.Operation, zone: zone}
+		if zone := w.zoneOfResource(id); zone != "" {
+			d := disruption{operation: c.Operation, zone: zone}
 			for _, m := range w.Masters()[zone] {
 				d.instances = append(d.instances, m.ID)
 			}
 			return d, true
 		}
 	}
-	return event{}, false
+	return disruption{}, false
 }
 
-// values are those of a parameter and of its numbered forms, InstanceId.1 and so on.
-func values(form url.Values, name string) []string {
+// formValues returns the values of a parameter and of its numbered forms, such as InstanceId.1.
+func formValues(form url.Values, name string) []string {
 	var all []string
 	for key, v := range form {
 		if key == name || strings.HasPrefix(key, name+".") {
@@ -71,8 +71,9 @@ func values(form url.Values, name string) []string {
 	return all
 }
 
-// zoneOf says in which zone the control-plane node, the etcd volume or the control-plane node's group of an id is; empty if it is none of these.
-func (w World) zoneOf(id string) string {
+// zoneOfResource returns the zone of a control-plane instance, its Auto Scaling group, or an etcd volume. It returns "" for any
+// other ID.
+func (w World) zoneOfResource(id string) string {
 	for zone, instances := range w.Masters() {
 		if slices.ContainsFunc(instances, func(i awssim.Instance) bool { return i.ID == id }) {
 			return zone
@@ -89,146 +90,151 @@ func (w World) zoneOf(id string) string {
 	return ""
 }
 
-// What members say of each other changes while they choose a leader, so it is believed when they have said it so often.
+// How many checks must find a violation before it is reported. Violations that AWS and the kernel show are hard evidence. Those
+// that members report need many more checks, because their answers change during a leader election.
 const (
-	sureOfFacts = 2
-	sureOfWords = 30
-	askPause    = 50 * time.Millisecond
+	hardConfirmations = 2
+	softConfirmations = 30
+	queryInterval     = 50 * time.Millisecond
 )
 
-// objections are what speaks against a deed: every sentence is a broken promise. What AWS and the kernel say is asked
-// twice; what members say, until they have agreed or will not.
-func (w *Watch) objections(ctx context.Context, d event) []string {
-	for facts, words := 0, 0; ; {
-		looks := w.Look(ctx)
-		hard := slices.Concat(d.leavesNoMajority(looks), w.inProgress(d, looks), w.stepsMissing(d, looks))
+// checkDisruption returns the safety rules that a disruption violates, one message for each. If it finds any, it checks again,
+// until they disappear or have been confirmed often enough.
+func (w *Watch) checkDisruption(ctx context.Context, d disruption) []string {
+	for hardCount, softCount := 0, 0; ; {
+		statuses := w.Look(ctx)
+		hard := slices.Concat(d.checkMajority(statuses), w.checkOtherZones(d, statuses), w.checkRolloutSteps(d, statuses))
 		if w.Members != nil {
-			return slices.Concat(hard, w.notReady(d, looks))
+			return slices.Concat(hard, w.checkOtherNodesReady(d, statuses))
 		}
-		soft := d.leavesTooFewServing(looks)
+		soft := d.checkServingMajority(statuses)
 		if len(hard) > 0 {
-			facts++
+			hardCount++
 		}
 		if len(soft) > 0 {
-			words++
+			softCount++
 		}
 		switch {
-		case facts == sureOfFacts:
+		case hardCount == hardConfirmations:
 			return hard
-		case words == sureOfWords:
+		case softCount == softConfirmations:
 			return soft
 		case len(hard)+len(soft) == 0, ctx.Err() != nil:
 			return nil
 		}
-		pause(ctx, askPause)
+		sleep(ctx, queryInterval)
 	}
 }
 
-func (d event) leavesNoMajority(looks Looks) []string {
-	var all []string
-	for etcd, l := range looks {
-		down := l.but(MemberIn(d.zone), Down)
+func (d disruption) checkMajority(statuses Looks) []string {
+	var violations []string
+	for etcd, l := range statuses {
+		down := l.inStateExcept(MemberIn(d.zone), Down)
 		if majority := len(l)/2 + 1; len(l.others(MemberIn(d.zone)))-len(down) < majority {
-			all = append(all, fmt.Sprintf("of etcd %s %v are down beside it, and a majority is %d of %d", etcd, down, majority, len(l)))
+			violations = append(violations, fmt.Sprintf("of etcd %s %v are down beside it, and a majority is %d of %d", etcd, down, majority, len(l)))
 		}
 	}
-	return all
+	return violations
 }
 
-// leavesTooFewServing counts those that say nothing as if they served.
-func (d event) leavesTooFewServing(looks Looks) []string {
-	var all []string
-	mine := MemberIn(d.zone)
-	for etcd, l := range looks {
-		stay := slices.DeleteFunc(l.Serving(), func(name string) bool { return name == mine })
-		if majority := len(l)/2 + 1; len(stay)+len(l.but(mine, Silent)) < majority {
-			all = append(all, fmt.Sprintf("of etcd %s only %v serve beside it, and a majority is %d", etcd, stay, majority))
+// checkServingMajority returns a violation for each etcd cluster in which the other serving members are not a majority. Members
+// that do not respond count as serving.
+func (d disruption) checkServingMajority(statuses Looks) []string {
+	var violations []string
+	target := MemberIn(d.zone)
+	for etcd, l := range statuses {
+		remaining := slices.DeleteFunc(l.Serving(), func(name string) bool { return name == target })
+		if majority := len(l)/2 + 1; len(remaining)+len(l.inStateExcept(target, Silent)) < majority {
+			violations = append(violations, fmt.Sprintf("of etcd %s only %v serve beside it, and a majority is %d", etcd, remaining, majority))
 		}
 	}
-	return all
+	return violations
 }
 
-// inProgress says of every other zone what its control-plane node still lacks: one zone goes at a time.
-func (w *Watch) inProgress(d event, looks Looks) []string {
-	var all []string
-	masters := w.Masters()
-	for _, zone := range w.voting(looks) {
-		instances := masters[zone]
+// checkOtherZones returns a violation for each other zone whose control-plane node is being replaced. Only one zone may be
+// disrupted at a time.
+func (w *Watch) checkOtherZones(d disruption, statuses Looks) []string {
+	var violations []string
+	controlPlane := w.Masters()
+	for _, zone := range w.votingZones(statuses) {
+		instances := controlPlane[zone]
 		switch {
 		case zone == d.zone:
 		case len(instances) != 1:
-			all = append(all, fmt.Sprintf("%s is in progress: it has %d control-plane nodes", zone, len(instances)))
+			violations = append(violations, fmt.Sprintf("%s is in progress: it has %d control-plane nodes", zone, len(instances)))
 		case !instances[0].Up:
-			all = append(all, fmt.Sprintf("%s is in progress: %s is not up", zone, instances[0].ID))
+			violations = append(violations, fmt.Sprintf("%s is in progress: %s is not up", zone, instances[0].ID))
 		case !w.Region.Registered(instances[0].ID):
-			all = append(all, fmt.Sprintf("%s is in progress: no clients are sent to %s", zone, instances[0].ID))
+			violations = append(violations, fmt.Sprintf("%s is in progress: no clients are sent to %s", zone, instances[0].ID))
 		}
 	}
-	return all
+	return violations
 }
 
-// notReady says what others lack where nothing changes between a check and a deed. A control-plane node that is broken need not wait
-// for the node of another one.
-func (w *Watch) notReady(d event, looks Looks) []string {
-	var all []string
-	masters, nodes := w.Masters(), w.Nodes()
-	for _, zone := range w.voting(looks) {
-		if zone == d.zone || len(masters[zone]) != 1 {
+// checkOtherNodesReady returns a violation for each other control-plane node that is not ready. It is valid only for a model,
+// where nothing changes between the service's check and its call. The replacement of a broken node need not wait for other
+// Kubernetes nodes.
+func (w *Watch) checkOtherNodesReady(d disruption, statuses Looks) []string {
+	var violations []string
+	controlPlane, nodes := w.Masters(), w.Nodes()
+	for _, zone := range w.votingZones(statuses) {
+		if zone == d.zone || len(controlPlane[zone]) != 1 {
 			continue
 		}
-		id := masters[zone][0].ID
+		id := controlPlane[zone][0].ID
 		if !w.Region.Healthy(id) {
-			all = append(all, fmt.Sprintf("%s is in progress: %s does not serve clients yet", zone, id))
+			violations = append(violations, fmt.Sprintf("%s is in progress: %s does not serve clients yet", zone, id))
 		}
-		if !nodes[id].Ready && looks.Serves(MemberIn(d.zone)) {
-			all = append(all, fmt.Sprintf("%s is in progress: node %s is not ready", zone, id))
+		if !nodes[id].Ready && statuses.Serves(MemberIn(d.zone)) {
+			violations = append(violations, fmt.Sprintf("%s is in progress: node %s is not ready", zone, id))
 		}
 	}
-	return all
+	return violations
 }
 
 const (
-	// snapshotAge is the half hour for which a snapshot counts as fresh, and some minutes from the look to the deed.
-	snapshotAge = 35 * time.Minute
-	// ledFor is how often in a row somebody was seen to lead who did not hand over: leadership may come back between
-	// the last look and the deed.
-	ledFor = 5
-	// lookToDeed is what a busy computer needs for both, by its own clock.
-	lookToDeed = 3 * time.Second
+	// maxSnapshotAge is the half hour for which a snapshot counts as fresh, plus a few minutes between the service's check and
+	// its call.
+	maxSnapshotAge = 35 * time.Minute
+	// minLeaderSamples is how many consecutive samples must show the same leader to prove that leadership was not transferred.
+	// Leadership can return to a member between the service's last check and its call.
+	minLeaderSamples = 5
+	// checkToCallDelay is how long a service on a busy host may take from its last check to its call, in real time.
+	checkToCallDelay = 3 * time.Second
 )
 
-// stepsMissing says what of the way to its end an instance that serves has not gone through: there is a reason, a fresh
-// snapshot of each etcd, no leadership, no clients.
-func (w *Watch) stepsMissing(d event, looks Looks) []string {
+// checkRolloutSteps returns the steps that were skipped before a serving instance is terminated. The instance must be outdated,
+// drained and deregistered, and must not lead etcd. Each etcd cluster must have a fresh snapshot.
+func (w *Watch) checkRolloutSteps(d disruption, statuses Looks) []string {
 	instances := w.Masters()[d.zone]
-	if !isTermination(d.operation) || len(instances) != 1 || !looks.Serves(MemberIn(d.zone)) || w.Members == nil && w.justCame(MemberIn(d.zone)) {
+	if !isTermination(d.operation) || len(instances) != 1 || !statuses.Serves(MemberIn(d.zone)) || w.Members == nil && w.hasJustStarted(MemberIn(d.zone)) {
 		return nil
 	}
 	w.mu.Lock()
-	wanted, leaders := instances[0].Type == w.wanted && !w.outdated[templateOf(instances[0])], maps.Clone(w.leaders)
+	wanted, leaders := instances[0].Type == w.desiredType && !w.outdated[templateOf(instances[0])], maps.Clone(w.leaders)
 	w.mu.Unlock()
-	var all []string
+	var violations []string
 	if wanted {
-		all = append(all, "the instance serves, and is as it is wanted, of type "+instances[0].Type)
+		violations = append(violations, "the instance serves, and is as it is wanted, of type "+instances[0].Type)
 	}
-	for etcd, l := range looks {
-		me, led := l[MemberIn(d.zone)], leaders[etcd]
-		if len(l) > 1 && me.Leader == me.ID && (w.Members != nil || led.member == MemberIn(d.zone) && led.seen >= ledFor) {
-			all = append(all, "the instance leads etcd "+etcd)
+	for etcd, l := range statuses {
+		member, led := l[MemberIn(d.zone)], leaders[etcd]
+		if len(l) > 1 && member.Leader == member.ID && (w.Members != nil || led.member == MemberIn(d.zone) && led.samples >= minLeaderSamples) {
+			violations = append(violations, "the instance leads etcd "+etcd)
 		}
 		if !slices.ContainsFunc(w.Region.Snapshots(), func(s awssim.Snapshot) bool { return w.isFresh(s, etcd) }) {
-			all = append(all, "there is no fresh snapshot of etcd "+etcd)
+			violations = append(violations, "there is no fresh snapshot of etcd "+etcd)
 		}
 	}
-	if w.Region.Healthy(instances[0].ID) { // a load balancer sends none to one that it finds unhealthy, or has yet to check
-		all = append(all, "clients are still sent to the instance")
+	if w.Region.Healthy(instances[0].ID) { // a load balancer sends no traffic to an unhealthy or unchecked target
+		violations = append(violations, "clients are still sent to the instance")
 	}
 	if w.Nodes != nil && !w.Nodes()[instances[0].ID].Drained {
-		all = append(all, "nobody has drained the instance")
+		violations = append(violations, "nobody has drained the instance")
 	}
-	return all
+	return violations
 }
 
 func (w World) isFresh(s awssim.Snapshot, etcd string) bool {
-	return s.Completed && s.Tags["k8s.io/etcd/"+etcd] != "" && w.Region.Now().Sub(s.Begun) < snapshotAge
+	return s.Completed && s.Tags["k8s.io/etcd/"+etcd] != "" && w.Region.Now().Sub(s.Begun) < maxSnapshotAge
 }

@@ -8,10 +8,10 @@ import (
 	"time"
 )
 
-// Kind is a sort of broken promise.
+// Kind is a type of safety violation.
 type Kind string
 
-// The promises, in the order of the table of figures.
+// The violations that randomized runs check for, in the order in which the statistics show them.
 const (
 	QuorumLost Kind = "quorum losses"
 	WriteLost  Kind = "acknowledged writes lost"
@@ -21,20 +21,20 @@ const (
 	Unfinished Kind = "days that did not end as they should"
 )
 
-// Promises that only scenes put to the test, so that the table of days has no line for them.
+// The violations that only scenes check for. The statistics do not show them.
 const (
 	Unapproved Kind = "refused changes that reached AWS"
 	Leaked     Kind = "secrets shown to strangers"
 	KeptOut    Kind = "signed webhooks kept out"
 )
 
-// Kinds are those of days.
+// Kinds lists the violations that randomized runs check for.
 var Kinds = []Kind{QuorumLost, WriteLost, NoSteps, MadeTwice, TwoHands, Unfinished}
 
-// A Finding is a promise that was broken.
+// A Finding is one safety violation.
 type Finding struct {
 	Kind Kind
-	At   time.Duration // since the day began
+	At   time.Duration // since the start of the run
 	Text string
 }
 
@@ -42,13 +42,13 @@ func (f Finding) String() string {
 	return fmt.Sprintf("%8s  %s: %s", f.At.Round(time.Millisecond), f.Kind, f.Text)
 }
 
-func (w *Watch) find(k Kind, format string, args ...any) {
+func (w *Watch) addFinding(k Kind, format string, args ...any) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.findLocked(k, format, args...)
+	w.addFindingLocked(k, format, args...)
 }
 
-func (w *Watch) findLocked(k Kind, format string, args ...any) {
+func (w *Watch) addFindingLocked(k Kind, format string, args ...any) {
 	if w.Broken == nil {
 		w.Broken = map[Kind]int{}
 	}
@@ -56,21 +56,21 @@ func (w *Watch) findLocked(k Kind, format string, args ...any) {
 	w.findings = append(w.findings, Finding{k, time.Since(w.began), fmt.Sprintf(format, args...)})
 }
 
-// Figures are what days come to. They add up.
+// Figures are the statistics of one or more runs.
 type Figures struct {
 	Broken     map[Kind]int
-	Events     int // instances taken out, each judged
-	Unjudged   int // calls at which the computer was too busy to say who was first
+	Events     int // disruptive calls that were checked
+	Unjudged   int // calls whose lease check was inconclusive, because the host had stalled
 	Samples    int // of the quorum margin
 	Fewest     Margins
-	Operations int // of clients, in histories
-	Unknown    int // of these
+	Operations int // reads and writes that were checked for linearizability
+	Unknown    int // those of them with an unknown outcome
 	Writes     int // acknowledged
-	// LongestStall is of one write.
+	// LongestStall is the duration of the slowest write.
 	LongestStall time.Duration
 }
 
-// Add makes f the sum of both.
+// Add adds g to f.
 func (f *Figures) Add(g Figures) {
 	if f.Broken == nil {
 		f.Broken = map[Kind]int{}
@@ -83,7 +83,7 @@ func (f *Figures) Add(g Figures) {
 	}
 	for etcd, margins := range g.Fewest {
 		for voters, up := range margins {
-			f.Fewest.note(etcd, voters, up)
+			f.Fewest.record(etcd, voters, up)
 		}
 	}
 	f.Events += g.Events
@@ -95,10 +95,10 @@ func (f *Figures) Add(g Figures) {
 	f.LongestStall = max(f.LongestStall, g.LongestStall)
 }
 
-// Margins are the fewest voters that were up, by etcd cluster, by how many voters it had.
+// Margins holds the lowest number of running voters, by etcd cluster and by total number of voters.
 type Margins map[string]map[int]int
 
-func (m Margins) note(etcd string, voters, up int) {
+func (m Margins) record(etcd string, voters, up int) {
 	if m[etcd] == nil {
 		m[etcd] = map[int]int{}
 	}
@@ -107,7 +107,7 @@ func (m Margins) note(etcd string, voters, up int) {
 	}
 }
 
-// String tells the margins, as in main 1 of 1, 2 of 3.
+// String formats the margins, as in "main 1 of 1, 2 of 3".
 func (m Margins) String() string {
 	var all []string
 	for _, etcd := range slices.Sorted(maps.Keys(m)) {

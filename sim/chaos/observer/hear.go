@@ -11,73 +11,75 @@ import (
 // A Caller is a process that may change the cluster.
 type Caller struct {
 	Name string
-	// Process is what leases name; 0 is somebody who needs none.
+	// Process is the PID that the caller writes into the lease, or 0 if it needs no lease.
 	Process int
 }
 
-// conversation is what a caller asked of etcd and did at AWS, by the moments of the watch.
-type conversation struct {
-	asked int
-	sent  string // the last call that took something out
-	at    int
+// callerActivity records when a caller last queried etcd and last sent a termination, as values of Watch.seq.
+type callerActivity struct {
+	queriedAt       int
+	lastTermination string
+	sentAt          int
 }
 
-func (w *Watch) conversation(caller string) *conversation {
+func (w *Watch) activityOf(caller string) *callerActivity {
 	if w.callers[caller] == nil {
-		w.callers[caller] = &conversation{}
+		w.callers[caller] = &callerActivity{}
 	}
 	return w.callers[caller]
 }
 
-// Asked notes that a caller opened a connection to a member.
+// Asked records that a caller opened a connection to a member.
 func (w *Watch) Asked(caller string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.moment++
-	w.conversation(caller).asked = w.moment
+	w.seq++
+	w.activityOf(caller).queriedAt = w.seq
 }
 
-// Blow takes members down by somebody else's doing. It is told whether that would be bearable: all others but those of one
-// zone serve, and nobody is taking one of them out. No deed is judged meanwhile.
-func (w *Watch) Blow(ctx context.Context, zone string, strike func()) (struck bool) {
-	w.judging.Lock()
-	defer w.judging.Unlock()
-	// Asking takes time: an instance that is ending may still answer, and its successor run afterwards.
+// Blow calls inject to take the members of a zone down, and waits until they are. It does so only if all other members serve
+// and none of them is being removed, and reports whether it did. Disruptive calls wait in the meantime.
+func (w *Watch) Blow(ctx context.Context, zone string, inject func()) (injected bool) {
+	w.disruptionMu.Lock()
+	defer w.disruptionMu.Unlock()
+	// Check the instances before and after the query. A terminating instance may still respond, and its replacement may be
+	// running by the time the query ends.
 	before := w.Masters()
-	if looks := w.Look(ctx); !looks.Whole(MemberIn(zone)) || !w.othersRun(before, looks, zone) || !w.othersRun(w.Masters(), looks, zone) {
+	if statuses := w.Look(ctx); !statuses.Whole(MemberIn(zone)) || !w.areOtherZonesStable(before, statuses, zone) || !w.areOtherZonesStable(w.Masters(), statuses, zone) {
 		return false
 	}
-	strike()
-	for ctx.Err() == nil && !w.fallen(zone) {
-		pause(ctx, askPause)
+	inject()
+	for ctx.Err() == nil && !w.isZoneDown(zone) {
+		sleep(ctx, queryInterval)
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.moment++
-	w.struck = w.moment
+	w.seq++
+	w.lastOutage = w.seq
 	return true
 }
 
-func (w *Watch) fallen(zone string) bool {
-	seen := w.doors()
+func (w *Watch) isZoneDown(zone string) bool {
+	sockets := w.snapshotSockets()
 	for etcd := range Etcds {
-		if !w.down(seen, etcd, MemberIn(zone)) {
+		if !w.isDown(sockets, etcd, MemberIn(zone)) {
 			return false
 		}
 	}
 	return true
 }
 
-// othersRun reports whether each other zone with voters has one control-plane node, which runs and was not told to end. No instance may
-// be waiting for its members to be taken in: etcd-manager does that at any moment, and asks nobody.
-func (w *Watch) othersRun(masters map[string][]awssim.Instance, looks Looks, zone string) bool {
-	for _, z := range w.voting(looks) {
-		if z != zone && (len(masters[z]) != 1 || masters[z][0].State != "running" || !masters[z][0].Up || w.taken(masters[z][0].ID)) {
+// areOtherZonesStable reports whether each other zone with voters has exactly one control-plane node, which is running and is
+// not being removed. Also, no instance may be waiting for its members to be added, because etcd-manager can add them at any
+// moment.
+func (w *Watch) areOtherZonesStable(controlPlane map[string][]awssim.Instance, statuses Looks, zone string) bool {
+	for _, z := range w.votingZones(statuses) {
+		if z != zone && (len(controlPlane[z]) != 1 || controlPlane[z][0].State != "running" || !controlPlane[z][0].Up || w.wasRemoved(controlPlane[z][0].ID)) {
 			return false
 		}
 	}
-	for z := range masters {
-		for _, l := range looks {
+	for z := range controlPlane {
+		for _, l := range statuses {
 			if _, listed := l[MemberIn(z)]; !listed {
 				return false
 			}
@@ -86,96 +88,96 @@ func (w *Watch) othersRun(masters map[string][]awssim.Instance, looks Looks, zon
 	return true
 }
 
-func (w *Watch) taken(instance string) bool {
+func (w *Watch) wasRemoved(instance string) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.ended[instance]
+	return w.removed[instance]
 }
 
-// Sent hears of each call, whatever becomes of it. What takes an instance away is sent once for each time that etcd was
-// asked.
-func (w *Watch) Sent(call awssim.Call, by Caller) {
+// Sent must be called for every call, whatever its outcome. It reports a violation if a caller retries a termination without
+// querying etcd again.
+func (w *Watch) Sent(call awssim.Call, caller Caller) {
 	if !isTermination(call.Operation) {
 		return
 	}
-	d, takes := w.eventOf(call)
-	if !takes {
+	d, disruptive := w.parseDisruption(call)
+	if !disruptive {
 		return
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.moment++
-	c := w.conversation(by.Name)
-	if c.sent == d.String() && c.asked < c.at {
-		w.findLocked(NoSteps, "%s: it was sent again, and nobody had asked etcd since the first time", d)
+	w.seq++
+	c := w.activityOf(caller.Name)
+	if c.lastTermination == d.String() && c.queriedAt < c.sentAt {
+		w.addFindingLocked(NoSteps, "%s: it was sent again, and nobody had asked etcd since the first time", d)
 	}
-	c.sent, c.at = d.String(), w.moment
+	c.lastTermination, c.sentAt = d.String(), w.seq
 }
 
-// Hear judges a call that arrives. Nothing of it has happened yet. If nobody could know whether it was right, since
-// members went down after its caller had asked them, it answers false: such a call is to get lost, as calls do.
-func (w *Watch) Hear(ctx context.Context, call awssim.Call, by Caller) (knowable bool) {
+// Hear checks a call before it takes effect. It returns false for a disruptive call if an outage was injected after the caller
+// last queried etcd. The caller could not know that such a call is unsafe, so the test must make it fail.
+func (w *Watch) Hear(ctx context.Context, call awssim.Call, caller Caller) (knowable bool) {
 	if !call.Mutating || call.Service == "s3" {
 		return true
 	}
-	w.judgeHand(ctx, call, by)
-	w.judgeApproval(call, by)
-	d, takes := w.eventOf(call)
-	if !takes {
+	w.checkLease(ctx, call, caller)
+	w.checkApproval(call, caller)
+	d, disruptive := w.parseDisruption(call)
+	if !disruptive {
 		return true
 	}
-	w.judging.Lock()
-	defer w.judging.Unlock()
+	w.disruptionMu.Lock()
+	defer w.disruptionMu.Unlock()
 	w.mu.Lock()
-	blind := w.conversation(by.Name).asked < w.struck
+	stale := w.activityOf(caller.Name).queriedAt < w.lastOutage
 	w.mu.Unlock()
-	if blind {
+	if stale {
 		return false
 	}
-	objections := w.objections(ctx, d)
+	violations := w.checkDisruption(ctx, d)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.Events++
 	for _, id := range d.instances {
-		w.ended[id] = true
+		w.removed[id] = true
 	}
-	for _, o := range objections {
-		w.findLocked(NoSteps, "%s: %s", d, o)
+	for _, violation := range violations {
+		w.addFindingLocked(NoSteps, "%s: %s", d, violation)
 	}
 	return true
 }
 
-// Tell adds what somebody else saw who watches over the same day.
-func (w *Watch) Tell(k Kind, format string, args ...any) { w.find(k, format, args...) }
+// Tell adds a finding that the test made outside the observer.
+func (w *Watch) Tell(k Kind, format string, args ...any) { w.addFinding(k, format, args...) }
 
-func (w *Watch) judgeApproval(call awssim.Call, by Caller) {
+func (w *Watch) checkApproval(call awssim.Call, caller Caller) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.refused {
-		w.findLocked(Unapproved, "%s changes the cluster by %s", by.Name, call.Operation)
+	if w.changesForbidden {
+		w.addFindingLocked(Unapproved, "%s changes the cluster by %s", caller.Name, call.Operation)
 	}
 }
 
-// paper is what the lease of a cluster says.
-type paper struct {
+// leaseRecord is the content of a cluster's lease.
+type leaseRecord struct {
 	Holder struct {
 		Process int `json:"process"`
 	} `json:"holder"`
 	Free bool `json:"free"`
 }
 
-// judgeHand compares who calls with who may, as it stands beside the state store at this moment.
-func (w *Watch) judgeHand(ctx context.Context, call awssim.Call, by Caller) {
-	if by.Process == 0 {
+// checkLease verifies that the caller currently holds the cluster's lease.
+func (w *Watch) checkLease(ctx context.Context, call awssim.Call, caller Caller) {
+	if caller.Process == 0 {
 		return
 	}
-	text, found := w.read(ctx, ".quorate/"+w.Cluster+"/lease.json")
-	var p paper
-	if !found || json.Unmarshal(text, &p) != nil {
-		w.find(TwoHands, "%s changes the cluster by %s, and nobody holds its lease", by.Name, call.Operation)
+	text, found := w.readObject(ctx, ".quorate/"+w.Cluster+"/lease.json")
+	var lease leaseRecord
+	if !found || json.Unmarshal(text, &lease) != nil {
+		w.addFinding(TwoHands, "%s changes the cluster by %s, and nobody holds its lease", caller.Name, call.Operation)
 		return
 	}
-	if !p.Free && p.Holder.Process == by.Process {
+	if !lease.Free && lease.Holder.Process == caller.Process {
 		return
 	}
 	if !w.Steady() {
@@ -184,14 +186,14 @@ func (w *Watch) judgeHand(ctx context.Context, call awssim.Call, by Caller) {
 		w.Unjudged++
 		return
 	}
-	w.find(TwoHands, "%s (process %d) changes the cluster by %s, and its lease is with process %d (given back: %t)", by.Name, by.Process, call.Operation, p.Holder.Process, p.Free)
+	w.addFinding(TwoHands, "%s (process %d) changes the cluster by %s, and its lease is with process %d (given back: %t)", caller.Name, caller.Process, call.Operation, lease.Holder.Process, lease.Free)
 }
 
-// voting are the zones of all members.
-func (w World) voting(looks Looks) []string {
+// votingZones returns the zones of all listed members.
+func (w World) votingZones(statuses Looks) []string {
 	var zones []string
 	for _, zone := range w.Zones {
-		for _, l := range looks {
+		for _, l := range statuses {
 			if _, listed := l[MemberIn(zone)]; listed {
 				zones = append(zones, zone)
 				break

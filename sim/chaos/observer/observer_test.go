@@ -12,14 +12,14 @@ func TestTheKernelTellsWhereAProcessTakesConnections(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	name := kernelName(netip.MustParseAddrPort(l.Addr().String()))
-	for _, there := range []bool{true, false} {
-		open, err := listening()
+	name := procAddress(netip.MustParseAddrPort(l.Addr().String()))
+	for _, want := range []bool{true, false} {
+		open, err := listeningSockets()
 		if err != nil {
 			t.Fatal(err)
 		}
-		if open[name] != there {
-			t.Errorf("%s: open %t, want %t", name, open[name], there)
+		if open[name] != want {
+			t.Errorf("%s: open %t, want %t", name, open[name], want)
 		}
 		l.Close()
 	}
@@ -34,7 +34,7 @@ func TestTheFewestVotersOfADayWithoutABrokenPromiseAreAddedUp(t *testing.T) {
 	own.Add(Figures{})
 	for _, f := range []Figures{all, own} {
 		if text := f.Fewest.String(); text != "main 2 of 3" {
-			t.Errorf("the fewest are %q", text)
+			t.Errorf("Fewest = %q, want main 2 of 3", text)
 		}
 	}
 }

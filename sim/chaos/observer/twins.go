@@ -6,18 +6,18 @@ import (
 	"github.com/quorate/quorate/sim/awssim"
 )
 
-// unique are the kinds of which kops makes one of each name.
-var unique = []string{
+// uniqueTypes are the resource types of which kops creates one per name.
+var uniqueTypes = []string{
 	"vpc", "subnet", "dhcp-options", "internet-gateway", "route-table", "elastic-ip", "natgateway", "security-group", "volume",
 	"launch-template", "load-balancer", "target-group", "auto-scaling-group", "iam-role", "iam-instance-profile",
 }
 
-// lasting are the kinds that hold what nothing else has: another one of the same name is one too many, whatever became
-// of the first.
-var lasting = []string{"vpc", "volume"}
+// irreplaceableTypes are the resource types that hold unique state. A second resource with the same name is a violation even if
+// the first no longer exists.
+var irreplaceableTypes = []string{"vpc", "volume"}
 
-// findTwins tells what the cluster has twice, or has anew.
-func (w *Watch) findTwins() {
+// findDuplicates reports resources of the cluster that exist twice, and irreplaceable ones that were created again.
+func (w *Watch) findDuplicates() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	seen := map[string]bool{}
@@ -26,19 +26,19 @@ func (w *Watch) findTwins() {
 			continue
 		}
 		name := item.Type + "/" + item.Tags["Name"]
-		first, known := w.first[name]
-		again := known && first != item.ID && slices.Contains(lasting, item.Type)
+		first, known := w.firstIDs[name]
+		recreated := known && first != item.ID && slices.Contains(irreplaceableTypes, item.Type)
 		if !known {
-			w.first[name] = item.ID
+			w.firstIDs[name] = item.ID
 		}
-		if (seen[name] || again) && !w.twins[name] {
-			w.twins[name] = true
-			w.findLocked(MadeTwice, "%s was made again", name)
+		if (seen[name] || recreated) && !w.duplicates[name] {
+			w.duplicates[name] = true
+			w.addFindingLocked(MadeTwice, "%s was made again", name)
 		}
 		seen[name] = true
 	}
 }
 
 func (w *Watch) owns(item awssim.Item) bool {
-	return item.Tags["KubernetesCluster"] == w.Cluster && item.Tags["Name"] != "" && slices.Contains(unique, item.Type)
+	return item.Tags["KubernetesCluster"] == w.Cluster && item.Tags["Name"] != "" && slices.Contains(uniqueTypes, item.Type)
 }

@@ -14,32 +14,32 @@ import (
 	"github.com/quorate/quorate/sim/awssim"
 )
 
-// An Observer knows a world for as long as it stands.
+// An Observer observes one cluster, over any number of runs.
 type Observer struct {
 	*clients
 	watches int
 }
 
-// New makes the observer of a world.
+// New returns an observer of w.
 func New(w World) (*Observer, error) {
 	c, err := newClients(w)
 	return &Observer{clients: c}, err
 }
 
-// Close ends its connections.
+// Close closes the observer's etcd clients.
 func (o *Observer) Close() { o.close() }
 
-// Writer writes to the main etcd. It is for one at a time.
+// Writer returns a new writer for the main etcd cluster. It is not safe for concurrent use.
 func (o *Observer) Writer() *Writer {
 	o.watches++
 	return o.writer("main")
 }
 
 func (o *Observer) writer(etcd string) *Writer {
-	return &Writer{kv: o.whole[etcd], prefix: fmt.Sprintf("chaos/%d/audit/", o.watches), wait: o.waitForNext}
+	return &Writer{kv: o.clusters[etcd], prefix: fmt.Sprintf("chaos/%d/audit/", o.watches), wait: o.waitForNext}
 }
 
-// A Watch is one day of an observer. Its figures and findings are whole when End has returned.
+// A Watch observes one run. Its statistics and findings are complete when End has returned.
 type Watch struct {
 	*Observer
 	Figures
@@ -49,82 +49,82 @@ type Watch struct {
 	history *history
 	writers map[string]*Writer
 
-	mu       sync.Mutex
-	findings []Finding
-	lost     map[string]bool          // etcd clusters without a majority
-	leaders  map[string]leadership    // by etcd cluster
-	serving  map[string]time.Time     // members that take connections, by etcd cluster and name, since when
-	twins    map[string]bool          // that were told
-	first    map[string]string        // ids of what must never be made again, by name
-	ended    map[string]bool          // instances that a service took out
-	wanted   string                   // instance type of control-plane nodes
-	outdated map[string]bool          // templates, by zone and version, that are wanted no more, whatever their type
-	callers  map[string]*conversation // by name
-	refused  bool                     // nothing may change
+	mu               sync.Mutex
+	findings         []Finding
+	lost             map[string]bool            // etcd clusters without a majority
+	leaders          map[string]leadership      // by etcd cluster
+	upSince          map[string]time.Time       // since when each member accepts connections, by "etcd/member"
+	duplicates       map[string]bool            // duplicates that were already reported, by name
+	firstIDs         map[string]string          // the first ID seen for each resource name
+	removed          map[string]bool            // instances that a service removed
+	desiredType      string                     // desired instance type of control-plane nodes
+	outdated         map[string]bool            // launch template versions, by zone, that are outdated whatever their type
+	callers          map[string]*callerActivity // by name
+	changesForbidden bool                       // nothing may change
 
-	judging sync.Mutex // one deed, or one blow of fate, at a time
-	moment  int        // counts what comes in an order that matters
-	struck  int        // the moment of the last blow
+	disruptionMu sync.Mutex // serializes disruptive calls and injected outages
+	seq          int        // a logical clock that orders events
+	lastOutage   int        // the value of seq at the last injected outage
 }
 
-// leadership is who leads an etcd cluster, and how often in a row he was seen to.
+// leadership is the leader of an etcd cluster, and the number of consecutive samples in which it led.
 type leadership struct {
-	member string
-	seen   int
+	member  string
+	samples int
 }
 
-// Follow begins a day on which nobody writes, and the caller says when to look: see Sample.
+// Follow starts a watch without etcd clients or background sampling. The caller calls Sample.
 func (o *Observer) Follow() *Watch {
 	o.watches++
 	w := &Watch{
 		Observer: o, Figures: Figures{Fewest: Margins{}}, began: time.Now(), end: func() {}, history: &history{}, writers: map[string]*Writer{},
-		lost: map[string]bool{}, leaders: map[string]leadership{}, serving: map[string]time.Time{}, twins: map[string]bool{}, first: map[string]string{}, ended: map[string]bool{},
-		callers: map[string]*conversation{},
+		lost: map[string]bool{}, leaders: map[string]leadership{}, upSince: map[string]time.Time{}, duplicates: map[string]bool{}, firstIDs: map[string]string{}, removed: map[string]bool{},
+		callers: map[string]*callerActivity{},
 	}
-	w.findTwins() // what is there now is what must not be made again
+	w.findDuplicates() // records the existing resources, which must not be created again
 	return w
 }
 
-// Watch begins a day: it looks on, and clients write and read, until End.
+// Watch starts a watch that samples the members, and runs clients that read and write, until End.
 func (o *Observer) Watch(ctx context.Context, seed uint64) *Watch {
 	ctx, cancel := context.WithCancel(ctx)
 	w := o.Follow()
 	w.history = &history{began: w.began, prefix: fmt.Sprintf("chaos/%d/", o.watches), wait: o.waitForNext}
-	var all sync.WaitGroup
+	var wg sync.WaitGroup
 	rng := rand.New(rand.NewPCG(seed, 2))
 	for etcd := range Etcds {
 		w.writers[etcd] = o.writer(etcd)
-		all.Go(func() { w.writers[etcd].Run(ctx) })
+		wg.Go(func() { w.writers[etcd].Run(ctx) })
 	}
 	for id := range 3 {
-		own := rand.New(rand.NewPCG(rng.Uint64(), 0))
-		all.Go(func() { w.history.client(ctx, clientv3.NewKV(o.whole["main"]), id, own) })
+		clientRNG := rand.New(rand.NewPCG(rng.Uint64(), 0))
+		wg.Go(func() { w.history.runClient(ctx, clientv3.NewKV(o.clusters["main"]), id, clientRNG) })
 	}
-	all.Go(func() { w.look(ctx) })
+	wg.Go(func() { w.sampleLoop(ctx) })
 	w.end = func() {
 		cancel()
-		all.Wait()
+		wg.Wait()
 	}
 	return w
 }
 
-// Wants says which instance type the control-plane nodes are to have from now on; empty while nobody can tell. One of that
-// type that serves is ended by nobody.
+// Wants sets the desired instance type of the control-plane nodes, or "" if it is unknown. Terminating a serving instance of
+// that type is a violation.
 func (w *Watch) Wants(machineType string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.wanted = machineType
+	w.desiredType = machineType
 }
 
-// Forbids says that all that is committed from now on is to be refused: no call may change the cluster.
+// Forbids declares that all later commits must be refused. From then on, any call that changes the cluster is a violation.
 func (w *Watch) Forbids() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.refused = true
+	w.changesForbidden = true
 }
 
-// Outdates says that the control-plane nodes of now are to go although their type is wanted, and those that come in their
-// place before the turn of their zone: the commit changes what they boot from.
+// Outdates declares that the current launch template versions are outdated, because the commit changes the boot configuration.
+// Their instances may be terminated even if they have the desired type. That includes instances that are launched later.
 func (w *Watch) Outdates() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -136,38 +136,39 @@ func (w *Watch) Outdates() {
 	}
 }
 
-// templateOf names what an instance was made from.
+// templateOf returns the zone and the launch template version of an instance.
 func templateOf(i awssim.Instance) string {
 	return i.Zone + " " + i.Tags["aws:ec2launchtemplate:version"]
 }
 
 const (
-	samplePause = 5 * time.Second // of simulated time
-	// listPause and twinPause are counted in samples.
-	listPause, twinPause = 4, 10
+	sampleInterval = 5 * time.Second // of simulated time
+	// leaderPeriod and duplicatePeriod are numbers of samples.
+	leaderPeriod, duplicatePeriod = 4, 10
 )
 
-// look samples the margin until ctx ends, and now and then who leads, and what is there twice.
-func (w *Watch) look(ctx context.Context) {
+// sampleLoop samples the quorum margin until ctx is done. Less often, it also samples the leaders and checks for duplicate
+// resources.
+func (w *Watch) sampleLoop(ctx context.Context) {
 	for n := 0; ctx.Err() == nil; n++ {
-		if n%listPause == 0 {
-			w.askWhoLeads(ctx)
+		if n%leaderPeriod == 0 {
+			w.sampleLeaders(ctx)
 		}
-		if n%twinPause == 0 {
-			w.findTwins()
+		if n%duplicatePeriod == 0 {
+			w.findDuplicates()
 		}
 		w.Sample(ctx)
-		w.waitForNext(ctx, samplePause)
+		w.waitForNext(ctx, sampleInterval)
 	}
 }
 
-// Sample counts the members that are down. Instances and their members are not seen in one moment, so that a majority is
-// away is believed when it is seen twice.
+// Sample records the quorum margin of each etcd cluster. Instances and members are not read atomically, so it reports a quorum
+// loss only if two more readings confirm it.
 func (w *Watch) Sample(ctx context.Context) {
-	up := w.up()
+	up := w.margins()
 	for range 2 {
-		if ctx.Err() == nil && slices.ContainsFunc(up, margin.lost) {
-			up = w.up()
+		if ctx.Err() == nil && slices.ContainsFunc(up, margin.isQuorumLost) {
+			up = w.margins()
 		}
 	}
 	if ctx.Err() != nil {
@@ -177,23 +178,23 @@ func (w *Watch) Sample(ctx context.Context) {
 	defer w.mu.Unlock()
 	w.Samples++
 	for _, m := range up {
-		w.Fewest.note(m.etcd, m.voters, m.up)
-		if m.lost() && !w.lost[m.etcd] {
-			w.findLocked(QuorumLost, "etcd %s had %d of %d members", m.etcd, m.up, m.voters)
+		w.Fewest.record(m.etcd, m.voters, m.up)
+		if m.isQuorumLost() && !w.lost[m.etcd] {
+			w.addFindingLocked(QuorumLost, "etcd %s had %d of %d members", m.etcd, m.up, m.voters)
 		}
-		w.lost[m.etcd] = m.lost()
+		w.lost[m.etcd] = m.isQuorumLost()
 	}
 }
 
-// margin is how many voters of an etcd cluster are not known to be down.
+// margin is the number of voters of an etcd cluster, and how many of them are not known to be down.
 type margin struct {
 	etcd       string
 	voters, up int
 }
 
-func (m margin) lost() bool { return m.up <= m.voters/2 }
+func (m margin) isQuorumLost() bool { return m.up <= m.voters/2 }
 
-func (w *Watch) up() []margin {
+func (w *Watch) margins() []margin {
 	var all []margin
 	if w.Members != nil {
 		for etcd, l := range w.Members() {
@@ -201,11 +202,11 @@ func (w *Watch) up() []margin {
 		}
 		return all
 	}
-	seen := w.doors()
-	for etcd, listed := range w.listedNow() {
+	sockets := w.snapshotSockets()
+	for etcd, listed := range w.lastMemberLists() {
 		m := margin{etcd: etcd, voters: len(listed)}
 		for _, member := range listed {
-			if w.note(etcd+"/"+member, !w.down(seen, etcd, member)) {
+			if w.recordUp(etcd+"/"+member, !w.isDown(sockets, etcd, member)) {
 				m.up++
 			}
 		}
@@ -214,56 +215,56 @@ func (w *Watch) up() []margin {
 	return all
 }
 
-// note keeps since when a member takes connections.
-func (w *Watch) note(member string, up bool) bool {
+// recordUp tracks since when a member has accepted connections. It returns up.
+func (w *Watch) recordUp(member string, up bool) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if _, known := w.serving[member]; up && !known {
-		w.serving[member] = time.Now()
+	if _, known := w.upSince[member]; up && !known {
+		w.upSince[member] = time.Now()
 	} else if !up {
-		delete(w.serving, member)
+		delete(w.upSince, member)
 	}
 	return up
 }
 
-// justCame reports that a member has served for less time than a service needs from its last look to its deed.
-func (w *Watch) justCame(name string) bool {
+// hasJustStarted reports whether a member is down, or has been up for less than checkToCallDelay.
+func (w *Watch) hasJustStarted(name string) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for etcd := range Etcds {
-		if since, up := w.serving[etcd+"/"+name]; !up || time.Since(since) < lookToDeed {
+		if since, up := w.upSince[etcd+"/"+name]; !up || time.Since(since) < checkToCallDelay {
 			return true
 		}
 	}
 	return false
 }
 
-func (c *clients) listedNow() map[string][]string {
+func (c *clients) lastMemberLists() map[string][]string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return maps.Clone(c.rosters)
+	return maps.Clone(c.memberLists)
 }
 
-// askWhoLeads asks one member of each etcd cluster, and keeps whom it lists.
-func (w *Watch) askWhoLeads(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, askLimit)
+// sampleLeaders queries one member of each etcd cluster, and records the leader and the member list.
+func (w *Watch) sampleLeaders(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
 	for etcd, members := range w.members {
 		leader := ""
 		for _, client := range members {
-			s := w.ask(ctx, client, etcd)
+			s := w.queryMember(ctx, client, etcd)
 			if s.State != Up || s.Leader == 0 || len(s.listed) == 0 {
 				continue
 			}
 			w.clients.mu.Lock()
-			w.rosters[etcd] = s.listed
+			w.memberLists[etcd] = s.listed
 			w.clients.mu.Unlock()
 			leader = s.names[s.Leader]
 			break
 		}
 		w.mu.Lock()
 		if l := w.leaders[etcd]; leader != "" && l.member == leader {
-			w.leaders[etcd] = leadership{leader, l.seen + 1}
+			w.leaders[etcd] = leadership{leader, l.samples + 1}
 		} else {
 			w.leaders[etcd] = leadership{leader, 1}
 		}
@@ -271,13 +272,14 @@ func (w *Watch) askWhoLeads(ctx context.Context) {
 	}
 }
 
-// End ends the day, and asks the clients what they saw. The error is for what kept it from being judged.
+// End stops the watch, verifies the clients' operations, and returns all findings. An error means that the run could not be
+// verified.
 func (w *Watch) End(ctx context.Context) ([]Finding, error) {
 	w.end()
-	w.findTwins()
-	var wrong bool
-	if w.Operations, w.Unknown, wrong = w.history.judge(); wrong {
-		w.find(WriteLost, "the history of %d operations is not linearizable", w.Operations)
+	w.findDuplicates()
+	var illegal bool
+	if w.Operations, w.Unknown, illegal = w.history.checkLinearizable(); illegal {
+		w.addFinding(WriteLost, "the history of %d operations is not linearizable", w.Operations)
 	}
 	for etcd, writer := range w.writers {
 		written, lost, err := writer.Audit(ctx)
@@ -287,7 +289,7 @@ func (w *Watch) End(ctx context.Context) ([]Finding, error) {
 		w.Writes += written
 		w.LongestStall = max(w.LongestStall, writer.stall)
 		if lost > 0 {
-			w.find(WriteLost, "of %d writes that etcd %s acknowledged, %d are lost", written, etcd, lost)
+			w.addFinding(WriteLost, "of %d writes that etcd %s acknowledged, %d are lost", written, etcd, lost)
 		}
 	}
 	return w.findings, nil

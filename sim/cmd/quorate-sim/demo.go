@@ -40,17 +40,17 @@ correct drift. Without --exit, everything stays up for you to try until Ctrl-C.`
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		out := c.OutOrStdout()
 		if output == "json" {
-			out = c.ErrOrStderr() // the story goes beside the summary
+			out = c.ErrOrStderr() // stdout is reserved for the JSON summary
 		}
 		isTerminal := term.IsTerminal(int(os.Stdout.Fd()))
 		log := slog.New(slog.DiscardHandler)
-		made, err := os.MkdirTemp("", "quorate-demo-kops-")
+		cacheDir, err := os.MkdirTemp("", "quorate-demo-kops-")
 		if err != nil {
 			return err
 		}
-		defer os.RemoveAll(made) //nolint:errcheck // a temporary folder
+		defer os.RemoveAll(cacheDir) //nolint:errcheck // a temporary folder
 		finder, err := access.NewKopsFinder()
-		kops := rendering.New(rendering.Config{Kops: finder, Cache: made, Checksum: kopsnode.Checksum}) // so that the demo needs no internet
+		kops := rendering.New(rendering.Config{Kops: finder, Cache: cacheDir, Checksum: kopsnode.Checksum}) // so that the demo needs no internet
 		if err != nil {
 			return err
 		}
@@ -60,7 +60,7 @@ correct drift. Without --exit, everything stays up for you to try until Ctrl-C.`
 				return serveDemo(ctx, s, kops, log)
 			},
 			Plan: func(ctx context.Context, c desired.Cluster) (reconcile.Planned, error) {
-				planner, err := access.New(access.Config{Environment: access.Environment{Renderer: kops}}).Planner(ctx, c) // with clients of its own
+				planner, err := access.New(access.Config{Environment: access.Environment{Renderer: kops}}).Planner(ctx, c) // shares no clients with the service
 				if err != nil {
 					return reconcile.Planned{}, err
 				}

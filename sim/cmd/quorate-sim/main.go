@@ -20,7 +20,7 @@ import (
 var version = "development"
 
 func main() {
-	// Simulated control-plane nodes start this program again as their etcd members.
+	// Simulated control-plane nodes re-execute this program to run their etcd members.
 	if code, isMember := kopsnode.Main(); isMember {
 		os.Exit(code)
 	}

@@ -21,11 +21,11 @@ func TestTheOwnersOfAClusterApproveItsSharedFiles(t *testing.T) {
 		{[]string{"clusters/dev/values.yaml"}, []string{"@ops"}},
 		{[]string{".quorateignore"}, []string{"@ops"}},
 		{[]string{"clusters/prod/team/batch.yaml"}, []string{"@team"}},
-		// The team's file must not carry a shared one.
+		// The team's approval of its own file must not cover a shared file in the same commit.
 		{[]string{"clusters/prod/team/batch.yaml", "templates/cluster.tmpl"}, nil},
 	} {
 		if !prod.HasFile(c.paths[len(c.paths)-1]) {
-			t.Errorf("%s is no change of the cluster", c.paths)
+			t.Errorf("HasFile is false for the last of %s, want true", c.paths)
 		}
 		got, err := new(originResolver).findOwners(gitrepo.MainlineCommit{Paths: c.paths}, change{touches: prod.HasFile, cluster: prod, codeowners: &codeowners})
 		if err != nil || !slices.Equal(got, c.want) {

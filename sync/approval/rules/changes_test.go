@@ -84,10 +84,10 @@ atOnce: 4
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			before, wrong := Read([]byte(oldRules))
-			after, wronger := Read([]byte(c.after))
-			if len(wrong)+len(wronger) > 0 {
-				t.Fatal(wrong, wronger)
+			before, beforeProblems := Read([]byte(oldRules))
+			after, afterProblems := Read([]byte(c.after))
+			if len(beforeProblems)+len(afterProblems) > 0 {
+				t.Fatal(beforeProblems, afterProblems)
 			}
 			if d := cmp.Diff(c.want, Changes(before, after, manifests)); d != "" {
 				t.Errorf("(-want +got):\n%s", d)
@@ -96,12 +96,12 @@ atOnce: 4
 	}
 }
 
-// Paths and names are no rules of a cluster: it is told by them which rules are.
+// The summaries cover every field except Paths and Environments, which only select the rules that apply to a cluster.
 func TestEveryRuleHasItsLine(t *testing.T) {
 	if n, lines := reflect.TypeFor[Environment]().NumField(), len(Environment{}.summarizeRules()); n != lines+1 {
-		t.Errorf("an environment has %d fields, and %d lines tell of all but its paths", n, lines)
+		t.Errorf("Environment has %d fields and %d summary lines, want a line for each field except the paths", n, lines)
 	}
 	if n, lines := reflect.TypeFor[Rules]().NumField(), len(Rules{}.summarizeGlobalRules()); n != lines+1 {
-		t.Errorf("rules have %d fields, and %d lines tell of all but the environments", n, lines)
+		t.Errorf("Rules has %d fields and %d summary lines, want a line for each field except the environments", n, lines)
 	}
 }

@@ -19,63 +19,62 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the answers")
 
-// TestConversations asks the rules of each file, and compares their answers. A line that
-// begins with a name says what is so from then on; one that begins with ? asks; the line
-// below it is the answer.
+// Each script in testdata evaluates requests against its rules. A line that starts with a keyword sets fields for all later
+// requests. A line that starts with "?" evaluates a request, and the indented line below it is the expected verdict.
 func TestConversations(t *testing.T) {
 	files, err := filepath.Glob("testdata/*.txtar")
 	if err != nil || len(files) == 0 {
-		t.Fatalf("no conversations: %v", err)
+		t.Fatalf("found no scripts in testdata: %v", err)
 	}
 	for _, file := range files {
-		t.Run(strings.TrimSuffix(filepath.Base(file), ".txtar"), func(t *testing.T) { converse(t, file) })
+		t.Run(strings.TrimSuffix(filepath.Base(file), ".txtar"), func(t *testing.T) { runScript(t, file) })
 	}
 }
 
-func converse(t *testing.T, file string) {
+func runScript(t *testing.T, file string) {
 	archive, err := txtar.ParseFile(file)
 	if err != nil || len(archive.Files) != 2 {
-		t.Fatalf("%d files: %v", len(archive.Files), err)
+		t.Fatalf("the archive has %d files, want 2 (error: %v)", len(archive.Files), err)
 	}
 	rules, problems := Read(archive.Files[0].Data)
 	for _, p := range problems {
 		t.Error(p)
 	}
-	written := string(archive.Files[1].Data)
-	var said strings.Builder
+	want := string(archive.Files[1].Data)
+	var got strings.Builder
 	q := Request{Resources: 100}
-	for line := range strings.Lines(written) {
+	for line := range strings.Lines(want) {
 		if strings.HasPrefix(line, "  ") {
-			continue // an answer, which is given anew
+			continue // an expected verdict, which is regenerated
 		}
-		said.WriteString(line)
+		got.WriteString(line)
 		switch words := strings.Fields(line); {
 		case len(words) == 0 || words[0] == "#":
 		case words[0] == "?":
-			asked := q
-			if err := asked.hear(words[1:]); err != nil {
+			request := q
+			if err := request.applyWords(words[1:]); err != nil {
 				t.Fatalf("%s: %v", line, err)
 			}
-			fmt.Fprintf(&said, "  %s\n", rules.Decide(asked))
+			fmt.Fprintf(&got, "  %s\n", rules.Decide(request))
 		default:
-			if err := q.hear(words); err != nil {
+			if err := q.applyWords(words); err != nil {
 				t.Fatalf("%s: %v", line, err)
 			}
 		}
 	}
 	if *update {
-		archive.Files[1].Data = []byte(said.String())
+		archive.Files[1].Data = []byte(got.String())
 		if err := os.WriteFile(file, txtar.Format(archive), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		return
 	}
-	if d := cmp.Diff(written, said.String()); d != "" {
-		t.Errorf("(-written +said)\n%s", d)
+	if d := cmp.Diff(want, got.String()); d != "" {
+		t.Errorf("transcript (-want +got):\n%s", d)
 	}
 }
 
-// String is the answer as a conversation has it.
+// String formats the verdict as it appears in the scripts.
 func (v Verdict) String() string {
 	text := v.Answer.String()
 	if v.Reason.Code != "" {
@@ -87,9 +86,9 @@ func (v Verdict) String() string {
 	return text
 }
 
-// hear takes what is said of a question, word by word.
-func (q *Request) hear(words []string) (err error) {
-	take := func() (word string) {
+// applyWords sets the fields of the request from the words of a script line.
+func (q *Request) applyWords(words []string) (err error) {
+	next := func() (word string) {
 		if len(words) == 0 {
 			err = fmt.Errorf("something is missing")
 			return ""
@@ -98,39 +97,39 @@ func (q *Request) hear(words []string) (err error) {
 		return word
 	}
 	for len(words) > 0 && err == nil {
-		switch verb := take(); verb {
+		switch verb := next(); verb {
 		case "at":
-			day, hour, place := take(), take(), take()
-			zone, bad := time.LoadLocation(place)
-			if bad != nil {
-				return bad
+			day, hour, zoneName := next(), next(), next()
+			zone, zoneErr := time.LoadLocation(zoneName)
+			if zoneErr != nil {
+				return zoneErr
 			}
 			q.Now, err = time.ParseInLocation(time.DateTime, day+" "+hour+":00", zone)
 		case "may":
-			q.Cluster = take()
+			q.Cluster = next()
 			q.Path = "clusters/" + q.Cluster + "/cluster.yaml"
 		case "change":
-			q.Risk, err = diff.ParseRisk(strings.ReplaceAll(take(), "_", " "))
+			q.Risk, err = diff.ParseRisk(strings.ReplaceAll(next(), "_", " "))
 		case "begun":
 			q.PartlyApplied, q.RiskInProgress = true, q.Risk
 		case "was":
-			q.RiskInProgress, err = diff.ParseRisk(strings.ReplaceAll(take(), "_", " "))
+			q.RiskInProgress, err = diff.ParseRisk(strings.ReplaceAll(next(), "_", " "))
 		case "author":
-			q.Author = take()
+			q.Author = next()
 		case "approves":
-			name, teams, _ := strings.Cut(take(), ":")
+			name, teams, _ := strings.Cut(next(), ":")
 			q.Approvals = append(q.Approvals, Person{name, strings.FieldsFunc(teams, func(r rune) bool { return r == ',' })})
 		case "owner":
-			q.Owners = append(q.Owners, take())
+			q.Owners = append(q.Owners, next())
 		case "destroys":
-			q.DestroyCount, err = strconv.Atoi(take())
+			q.DestroyCount, err = strconv.Atoi(next())
 		case "overrides", "claims":
 			q.OverrideVerified = verb == "overrides"
-			q.OverriddenBy, q.Override, words = take(), strings.Join(words, " "), nil
+			q.OverriddenBy, q.Override, words = next(), strings.Join(words, " "), nil
 		case "unknown":
 			q.ApprovalsUnknown = condition.Of(condition.ApprovalsNeedHost)
 		case "other":
-			err = q.other(take(), take())
+			err = q.addOtherCluster(next(), next())
 		default:
 			return fmt.Errorf("nobody understands %q", verb)
 		}
@@ -138,8 +137,9 @@ func (q *Request) hear(words []string) (err error) {
 	return err
 }
 
-// other says how another cluster is: behind, unhealthy, busy, rolling, or since when healthy.
-func (q *Request) other(name, state string) error {
+// addOtherCluster adds a cluster that is behind, unhealthy, halted, busy or rolling. Any other state is parsed as the duration
+// for which the cluster has been healthy.
+func (q *Request) addOtherCluster(name, state string) error {
 	o := OtherCluster{Cluster: name, Path: "clusters/" + name + "/cluster.yaml"}
 	switch state {
 	case "behind":

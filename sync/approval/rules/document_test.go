@@ -12,17 +12,17 @@ import (
 	"github.com/quorate/quorate/sim/doctest"
 )
 
-// noteKeys records for each key below v whether any place sets it.
-func noteKeys(v reflect.Value, path string, set map[string]bool) {
+// recordSetKeys records, for each YAML key below v, whether it has a non-zero value anywhere.
+func recordSetKeys(v reflect.Value, path string, set map[string]bool) {
 	set[path] = set[path] || !v.IsZero()
 	if v.Kind() == reflect.Slice {
 		for i := range v.Len() {
-			noteKeys(v.Index(i), path, set)
+			recordSetKeys(v.Index(i), path, set)
 		}
 	}
 	if v.Kind() == reflect.Struct {
 		for field, value := range v.Fields() {
-			noteKeys(value, path+"."+field.Tag.Get("yaml"), set)
+			recordSetKeys(value, path+"."+field.Tag.Get("yaml"), set)
 		}
 	}
 }
@@ -38,8 +38,8 @@ func TestTheExampleOnThePageHasEveryKeyAndNoOther(t *testing.T) {
 	if err := decoder.Decode(&example); err != nil {
 		t.Fatal(err)
 	}
-	set := map[string]bool{".signatures": true} // it has a page of its own
-	noteKeys(reflect.ValueOf(example), "", set)
+	set := map[string]bool{".signatures": true} // documented on another page
+	recordSetKeys(reflect.ValueOf(example), "", set)
 	for key, shown := range set {
 		if !shown {
 			t.Errorf("the example in docs/how-to/require-approvals.md lacks %s", key)

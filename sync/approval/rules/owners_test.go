@@ -26,11 +26,11 @@ nodes.yaml        @acme/sre @acme/shop
 	} {
 		got, err := Owners([]byte(file), "clusters/prod", c.paths)
 		if d := cmp.Diff(c.want, got); d != "" || err != nil {
-			t.Errorf("%v: %v\n%s", c.paths, err, d)
+			t.Errorf("owners of %v: error = %v (-want +got):\n%s", c.paths, err, d)
 		}
 	}
 	if _, err := Owners([]byte("* not-an-owner\n"), ".", nil); err == nil {
-		t.Error("a file that no host could read is read")
+		t.Error("Owners accepted a malformed CODEOWNERS file, want an error")
 	}
 }
 
@@ -41,13 +41,13 @@ func TestOnlyLinesThatCanReachAFolderAreItsOwnerLines(t *testing.T) {
 		"*.YML": true, "*.y*": true, "*.go": false, "/docs/": false, "docs/*.md": false, "/clusters/dev/": false, "/clusters/prod-2/": false,
 	} {
 		if got := OwnerLines([]byte(pattern+" @eve\n"), "clusters/prod"); (len(got) > 0) != want {
-			t.Errorf("%s: %v", pattern, got)
+			t.Errorf("pattern %s: unexpected owner lines %v", pattern, got)
 		}
 	}
 	if got := OwnerLines([]byte("/clusters/*.com @eve\n"), "clusters/prod.example.com"); len(got) != 1 {
-		t.Errorf("by the end of the folder's name: %v", got)
+		t.Errorf("pattern that matches the end of the folder's name: lines = %v, want one", got)
 	}
 	if got := OwnerLines([]byte("/nodes.yaml @eve\n"), "."); len(got) != 1 {
-		t.Errorf("at the root: %v", got)
+		t.Errorf("cluster in the repository root: lines = %v, want one", got)
 	}
 }

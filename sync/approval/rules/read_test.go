@@ -7,7 +7,7 @@ import (
 	"github.com/quorate/quorate/desired"
 )
 
-const good = `apiVersion: quorate.dev/v1
+const validRules = `apiVersion: quorate.dev/v1
 kind: Rules
 environments:
 - name: dev
@@ -67,35 +67,35 @@ func TestEveryProblemOfTheRulesIsToldWithItsPlace(t *testing.T) {
 		{"atOnce: 3", "atOnce: 3\natOnce: 4", `atOnce`},
 		{"kind: Rules", "kind: [", `this is not valid YAML`},
 	} {
-		rules, problems := Read([]byte(strings.Replace(good, c.old, c.new, 1)))
-		var told []string
+		rules, problems := Read([]byte(strings.Replace(validRules, c.old, c.new, 1)))
+		var messages []string
 		for _, p := range problems {
-			told = append(told, p.String())
+			messages = append(messages, p.String())
 		}
-		if all := strings.Join(told, "\n"); !strings.Contains(all, c.want) || len(problems) > 2 {
-			t.Errorf("%s: told\n%s\nand not %s", c.new, all, c.want)
+		if all := strings.Join(messages, "\n"); !strings.Contains(all, c.want) || len(problems) > 2 {
+			t.Errorf("%s: got problems\n%s\nwant at most two, including %s", c.new, all, c.want)
 		}
 		if len(rules.Environments) > 0 {
-			t.Errorf("%s: the rules count all the same", c.new)
+			t.Errorf("%s: Read returned environments despite the problems", c.new)
 		}
 	}
-	if _, problems := Read([]byte(good)); len(problems) > 0 {
+	if _, problems := Read([]byte(validRules)); len(problems) > 0 {
 		t.Error(problems)
 	}
 }
 
 func FuzzRead(f *testing.F) {
-	f.Add(good)
+	f.Add(validRules)
 	f.Add("a: &a [*a]\n")
 	f.Fuzz(func(t *testing.T, text string) {
 		rules, problems := Read([]byte(text))
 		for _, p := range problems {
 			if p.Severity != desired.Error || p.Message == "" {
-				t.Errorf("problem %v", p)
+				t.Errorf("problem = %v, want an error with a message", p)
 			}
 		}
 		if len(problems) > 0 && len(rules.Environments) > 0 {
-			t.Error("rules with problems count")
+			t.Error("Read returned environments despite the problems")
 		}
 	})
 }

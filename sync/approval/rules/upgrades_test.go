@@ -12,7 +12,7 @@ func TestUpgradeSchedule(t *testing.T) {
 	r, _ := Read(fmt.Appendf(nil, file, "0 8 * * *"))
 	eight := time.Date(2027, 1, 4, 8, 0, 0, 0, time.UTC)
 	if !r.Upgrades.IsDue(eight.Add(-time.Hour), eight) || r.Upgrades.IsDue(eight, eight.Add(23*time.Hour)) {
-		t.Error("it is not due at 8:00 UTC, once a day")
+		t.Error("want the schedule to be due once a day, at 8:00 UTC")
 	}
 	for text, want := range map[string]string{
 		fmt.Sprintf(file, "TZ=UTC"):                          "is not a schedule",

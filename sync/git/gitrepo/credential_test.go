@@ -30,10 +30,10 @@ func TestAReplacedCredentialIsUsedAtTheNextPoll(t *testing.T) {
 	o := newOrigin(t)
 	o.commit(map[string]string{"a.yaml": "a"})
 	token := "first"
-	ask := func(context.Context) (string, string, error) { return "x", token, nil }
-	r := openWith(t, Config{URL: o.serve("second").url(), Dir: t.TempDir(), Auth: Auth{GetCredentials: ask}})
+	getCredentials := func(context.Context) (string, string, error) { return "x", token, nil }
+	r := openWith(t, Config{URL: o.serve("second").url(), Dir: t.TempDir(), Auth: Auth{GetCredentials: getCredentials}})
 	if _, err := r.Head(t.Context()); !errors.Is(err, ErrAuth) {
-		t.Errorf("the old secret opens it: %v", err)
+		t.Errorf("Head() with the old token = %v, want ErrAuth", err)
 	}
 	token = "second"
 	if _, err := r.Head(t.Context()); err != nil {
@@ -43,13 +43,13 @@ func TestAReplacedCredentialIsUsedAtTheNextPoll(t *testing.T) {
 
 func TestATokenIsThePasswordOfWhomTheURLNames(t *testing.T) {
 	for url, want := range map[string]string{"https://git.example.com/a/b": "git", "https://ada@git.example.com/a/b": "ada"} {
-		at, err := transport.NewEndpoint(url)
+		endpoint, err := transport.NewEndpoint(url)
 		if err != nil {
 			t.Fatal(err)
 		}
-		method, err := Auth{Token: "hush"}.authMethod(t.Context(), at)
+		method, err := Auth{Token: "hush"}.authMethod(t.Context(), endpoint)
 		if as, ok := method.(*githttp.BasicAuth); err != nil || !ok || as.Username != want || as.Password != "hush" {
-			t.Errorf("%s: %v %v", url, method, err)
+			t.Errorf("%s: authMethod() = %v, %v; want basic auth with the URL's user (or git) and the token", url, method, err)
 		}
 	}
 }
@@ -60,7 +60,7 @@ func TestNoSecretGoesOverPlainHTTP(t *testing.T) {
 		"asked": {GetCredentials: func(context.Context) (string, string, error) { return "", "", nil }},
 	} {
 		if _, err := Open(Config{URL: "http://git.example.com/a/b", Dir: t.TempDir(), Auth: a}); err == nil || !strings.Contains(err.Error(), "only sent over https") {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: Open() = %v, want an error that credentials are only sent over https", name, err)
 		}
 	}
 }
@@ -76,7 +76,7 @@ func TestAnSSHKeyMayHaveAPassphraseInAFile(t *testing.T) {
 	}
 	file := writeFile(t, string(pem.EncodeToMemory(block)))
 	for name, c := range map[string]struct {
-		passphrase string // file
+		passphrase string // path of the passphrase file
 		opens      bool
 	}{
 		"the right one":  {writeFile(t, "open sesame\n"), true},
@@ -86,7 +86,7 @@ func TestAnSSHKeyMayHaveAPassphraseInAFile(t *testing.T) {
 	} {
 		s := sshAuth{Auth: Auth{SSHKeyFile: file, SSHPassphraseFile: c.passphrase}}
 		if _, err := s.publicKeyAuth(gitssh.HostKeyCallbackHelper{}); (err == nil) != c.opens {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: publicKeyAuth() = %v, want success only with the right passphrase", name, err)
 		}
 	}
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/go-git/go-git/v5/storage/memory"
 )
 
-// FuzzUnits reads trees with names that git would refuse to make: whatever is told of them is one line that leads
-// nowhere, and nothing that is no file is read.
+// FuzzUnits lists trees with entry names that git would refuse to create. No reported path may contain a control character,
+// no unit's path may contain "..", and symbolic links and submodules must not be read.
 func FuzzUnits(f *testing.F) {
 	f.Add("ha", "cluster.yaml", uint8(0), clusterText)
 	f.Add("..", "cluster.yaml", uint8(0), clusterText)
@@ -32,36 +32,36 @@ func FuzzUnits(f *testing.F) {
 		}
 		o := &origin{t: t, repo: repo}
 		kind := modes[int(mode)%len(modes)]
-		inner := o.entries(object.TreeEntry{Name: name, Mode: kind, Hash: o.blob(data)})
-		root := o.entries(object.TreeEntry{Name: folder, Mode: filemode.Dir, Hash: inner})
+		inner := o.treeOf(object.TreeEntry{Name: name, Mode: kind, Hash: o.blob(data)})
+		root := o.treeOf(object.TreeEntry{Name: folder, Mode: filemode.Dir, Hash: inner})
 		listing, err := listTree(newCommitTree(repo.Storer, root), "", Limits{}.withDefaults(), newListingCache())
 		if err != nil && !errors.Is(err, ErrCorrupt) && !errors.Is(err, ErrTooLarge) {
-			t.Errorf("an error of no class: %v", err)
+			t.Errorf("listTree() = %v, want nil, ErrCorrupt or ErrTooLarge", err)
 		}
-		var told []string
+		var reportedPaths []string
 		for _, f := range listing.Skipped {
-			told = append(told, f.Path)
+			reportedPaths = append(reportedPaths, f.Path)
 		}
 		for _, r := range listing.Refused {
-			told = append(told, r.Path)
+			reportedPaths = append(reportedPaths, r.Path)
 		}
 		for _, u := range listing.Units {
-			told = append(told, u.Path)
+			reportedPaths = append(reportedPaths, u.Path)
 			for _, file := range u.Files {
-				told = append(told, file.Path)
+				reportedPaths = append(reportedPaths, file.Path)
 				if kind == filemode.Symlink || kind == filemode.Submodule {
-					t.Errorf("%q was read, and is %s", file.Path, kind)
+					t.Errorf("%q was read although its mode is %s", file.Path, kind)
 				}
 			}
 		}
-		for _, path := range told {
+		for _, path := range reportedPaths {
 			if strings.ContainsFunc(path, func(c rune) bool { return unicode.IsControl(c) || unicode.Is(unicode.Bidi_Control, c) }) {
-				t.Errorf("told: %q", path)
+				t.Errorf("reported path %q contains a control character", path)
 			}
 		}
 		for _, u := range listing.Units {
 			if path := "/" + u.Path + "/"; strings.Contains(path, "/../") {
-				t.Errorf("a unit at %q", u.Path)
+				t.Errorf("unit path %q contains a .. element", u.Path)
 			}
 		}
 	})
@@ -76,17 +76,17 @@ func TestAFolderWithTwoFilesOfOneNameIsNotRead(t *testing.T) {
 	o := &origin{t: t, repo: repo}
 	seen := object.TreeEntry{Name: "cluster.yaml", Mode: filemode.Regular, Hash: o.blob(clusterText)}
 	hidden := object.TreeEntry{Name: "cluster.yaml", Mode: filemode.Regular, Hash: o.blob(clusterText + "# another")}
-	tree := newCommitTree(repo.Storer, o.entries(seen, hidden))
+	tree := newCommitTree(repo.Storer, o.treeOf(seen, hidden))
 	if listing, err := listTree(tree, "", Limits{}.withDefaults(), newListingCache()); !errors.Is(err, ErrTooLarge) {
-		t.Errorf("both were read: %v, %v", listing.Units, err)
+		t.Errorf("listTree() = %v, %v; want ErrTooLarge", listing.Units, err)
 	}
 	c := treeDiffer{store: repo.Storer, budget: maxCompared}
-	if all, err := c.diffTrees(o.entries(seen), o.entries(seen, hidden)); !errors.Is(err, ErrTooLarge) {
-		t.Errorf("the difference is %v, %v", all, err)
+	if all, err := c.diffTrees(o.treeOf(seen), o.treeOf(seen, hidden)); !errors.Is(err, ErrTooLarge) {
+		t.Errorf("diffTrees() = %v, %v; want ErrTooLarge", all, err)
 	}
 }
 
-// BenchmarkAQuietPoll checks a branch that has not moved, over HTTP, and prints the requests of one look.
+// BenchmarkAQuietPoll polls an unchanged branch over HTTP and reports the number of requests per poll.
 func BenchmarkAQuietPoll(b *testing.B) {
 	o := newOrigin(b)
 	o.commit(someFiles)

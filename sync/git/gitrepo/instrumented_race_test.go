@@ -2,5 +2,5 @@
 
 package gitrepo
 
-// instrumented is how much more the race detector allocates, who keeps pools from being used again.
-const instrumented = 3
+// raceAllocFactor scales allocation limits. The race detector limits the reuse of pooled objects, so more is allocated.
+const raceAllocFactor = 3

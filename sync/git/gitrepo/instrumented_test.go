@@ -2,5 +2,5 @@
 
 package gitrepo
 
-// instrumented is how much more than usual is allocated.
-const instrumented = 1
+// raceAllocFactor scales allocation limits. It is 1 without the race detector.
+const raceAllocFactor = 1

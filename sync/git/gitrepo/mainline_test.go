@@ -12,20 +12,20 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// bench is a working copy in the hands of git itself. Every commit is called by its subject.
-type bench struct {
+// workingCopy is a Git working copy that is changed with the git binary. Tests identify commits by their subjects.
+type workingCopy struct {
 	t   *testing.T
 	dir string
 }
 
-func newBench(t *testing.T) bench {
-	b := bench{t, t.TempDir()}
+func newWorkingCopy(t *testing.T) workingCopy {
+	b := workingCopy{t, t.TempDir()}
 	b.git("init", "--quiet", "--initial-branch=main")
 	b.commit("applied", "clusters/a/cluster.yaml", "clusters/b/cluster.yaml", "notes")
 	return b
 }
 
-func (b bench) git(args ...string) string {
+func (b workingCopy) git(args ...string) string {
 	b.t.Helper()
 	cmd := exec.CommandContext(b.t.Context(), "git", args...)
 	cmd.Dir = b.dir
@@ -38,8 +38,8 @@ func (b bench) git(args ...string) string {
 	return strings.TrimSpace(string(out))
 }
 
-// commit changes files, each to the subject.
-func (b bench) commit(subject string, files ...string) {
+// commit writes the subject into each of the files and commits them.
+func (b workingCopy) commit(subject string, files ...string) {
 	b.t.Helper()
 	for _, file := range files {
 		path := filepath.Join(b.dir, file)
@@ -54,8 +54,8 @@ func (b bench) commit(subject string, files ...string) {
 	b.git("commit", "--quiet", "--message", subject)
 }
 
-// topic is a branch of two commits from where main is.
-func (b bench) topic(name string, files ...string) {
+// createTopicBranch creates a branch from main with two commits. The first changes all files, the second only the last one.
+func (b workingCopy) createTopicBranch(name string, files ...string) {
 	b.t.Helper()
 	b.git("checkout", "--quiet", "-b", name, "main")
 	b.commit(name+" first", files...)
@@ -63,8 +63,8 @@ func (b bench) topic(name string, files ...string) {
 	b.git("checkout", "--quiet", "main")
 }
 
-// open is the repository as the service has it.
-func (b bench) open() *Repo {
+// open returns a Repo that mirrors the working copy, after its first poll.
+func (b workingCopy) open() *Repo {
 	b.t.Helper()
 	r, err := Open(Config{URL: b.dir, Dir: b.t.TempDir()})
 	if err == nil {
@@ -76,88 +76,88 @@ func (b bench) open() *Repo {
 	return r
 }
 
-func touchesA(path string) bool { return strings.HasPrefix(path, "clusters/a/") }
+func isInClusterA(path string) bool { return strings.HasPrefix(path, "clusters/a/") }
 
 func TestWhatTouchesAClusterLandedAsItWasMerged(t *testing.T) {
 	const a, c = "clusters/a/cluster.yaml", "clusters/b/cluster.yaml"
 	for name, test := range map[string]struct {
-		land func(b bench)
+		land func(b workingCopy)
 		want []string // subject and files, newest first
 	}{
-		"a merge stands for all that it brings": {func(b bench) {
-			b.topic("topic", c, a)
+		"a merge stands for all that it brings": {func(b workingCopy) {
+			b.createTopicBranch("topic", c, a)
 			b.git("merge", "--quiet", "--no-ff", "--message", "merged", "topic")
 		}, []string{"merged: " + a + " " + c}},
-		"a merge that others overtook does, too": {func(b bench) {
-			b.topic("topic", a)
+		"a merge that others overtook does, too": {func(b workingCopy) {
+			b.createTopicBranch("topic", a)
 			b.commit("aside", c)
 			b.git("merge", "--quiet", "--no-ff", "--message", "merged", "topic")
 		}, []string{"merged: " + a}},
-		"a squash is one commit": {func(b bench) {
-			b.topic("topic", c, a)
+		"a squash is one commit": {func(b workingCopy) {
+			b.createTopicBranch("topic", c, a)
 			b.git("merge", "--quiet", "--squash", "topic")
 			b.git("commit", "--quiet", "--message", "squashed")
 		}, []string{"squashed: " + a + " " + c}},
-		"of what is rebased each commit landed": {func(b bench) {
-			b.topic("topic", a)
+		"of what is rebased each commit landed": {func(b workingCopy) {
+			b.createTopicBranch("topic", a)
 			b.commit("aside", c)
 			b.git("rebase", "--quiet", "main", "topic")
 			b.git("checkout", "--quiet", "main")
 			b.git("merge", "--quiet", "--ff-only", "topic")
 		}, []string{"topic second: " + a, "topic first: " + a}},
-		"of what is forwarded, too": {func(b bench) {
-			b.topic("topic", a)
+		"of what is forwarded, too": {func(b workingCopy) {
+			b.createTopicBranch("topic", a)
 			b.git("merge", "--quiet", "--ff-only", "topic")
 		}, []string{"topic second: " + a, "topic first: " + a}},
-		"an octopus stands for all of its arms": {func(b bench) {
-			b.topic("one", a)
-			b.topic("two", c)
-			b.topic("three", "notes")
+		"an octopus stands for all of its arms": {func(b workingCopy) {
+			b.createTopicBranch("one", a)
+			b.createTopicBranch("two", c)
+			b.createTopicBranch("three", "notes")
 			b.git("merge", "--quiet", "--no-ff", "--message", "octopus", "one", "two", "three")
 		}, []string{"octopus: " + a + " " + c + " notes"}},
-		"a merge the wrong way round hides nothing": {func(b bench) {
-			b.topic("topic", a)
+		"a merge the wrong way round hides nothing": {func(b workingCopy) {
+			b.createTopicBranch("topic", a)
 			b.commit("aside", c)
 			b.git("checkout", "--quiet", "topic")
 			b.git("merge", "--quiet", "--no-ff", "--message", "foxtrot", "main")
 			b.git("checkout", "--quiet", "main")
 			b.git("merge", "--quiet", "--ff-only", "topic")
 		}, []string{"topic second: " + a, "topic first: " + a}},
-		"pull requests and pushes are told apart": {func(b bench) {
-			b.topic("topic", a)
+		"pull requests and pushes are told apart": {func(b workingCopy) {
+			b.createTopicBranch("topic", a)
 			b.git("merge", "--quiet", "--no-ff", "--message", "merged", "topic")
 			b.commit("pushed", a)
 		}, []string{"pushed: " + a, "merged: " + a}},
-		"what was taken back landed, and its end as well": {func(b bench) {
+		"what was taken back landed, and its end as well": {func(b workingCopy) {
 			b.commit("pushed", a)
 			b.git("revert", "--no-edit", "HEAD")
 		}, []string{`Revert "pushed": ` + a, "pushed: " + a}},
-		"a file that is removed is touched": {func(b bench) {
+		"a file that is removed is touched": {func(b workingCopy) {
 			b.git("rm", "--quiet", a)
 			b.git("commit", "--quiet", "--message", "removed")
 		}, []string{"removed: " + a}},
-		"if nothing has touched it since, the last that did": {func(b bench) { b.commit("aside", c) },
+		"if nothing has touched it since, the last that did": {func(b workingCopy) { b.commit("aside", c) },
 			[]string{"applied: " + a + " " + c + " notes"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			b := newBench(t)
+			b := newWorkingCopy(t)
 			applied := b.git("rev-parse", "HEAD")
 			test.land(b)
-			got, err := b.open().MainlineCommits(applied, b.git("rev-parse", "HEAD"), touchesA)
+			got, err := b.open().MainlineCommits(applied, b.git("rev-parse", "HEAD"), isInClusterA)
 			if err != nil {
 				t.Fatal(err)
 			}
-			var said []string
+			var summaries []string
 			for _, l := range got {
-				said = append(said, b.git("show", "--no-patch", "--format=%s", l.Hash)+": "+strings.Join(l.Paths, " "))
+				summaries = append(summaries, b.git("show", "--no-patch", "--format=%s", l.Hash)+": "+strings.Join(l.Paths, " "))
 				if parents := b.git("rev-list", "--first-parent", "--max-count=2", l.Hash); parents != strings.TrimSpace(l.Hash+"\n"+l.Parent) {
-					t.Errorf("%s follows %q, and git says\n%s", l.Hash, l.Parent, parents)
+					t.Errorf("commit %s has parent %q, but git rev-list prints:\n%s", l.Hash, l.Parent, parents)
 				}
 				if l.Author != "Bob" || l.When.IsZero() {
-					t.Errorf("%+v", l)
+					t.Errorf("commit = %+v, want author Bob and a time", l)
 				}
 			}
-			if d := cmp.Diff(test.want, said); d != "" {
+			if d := cmp.Diff(test.want, summaries); d != "" {
 				t.Errorf("(-want +got):\n%s", d)
 			}
 		})
@@ -165,23 +165,23 @@ func TestWhatTouchesAClusterLandedAsItWasMerged(t *testing.T) {
 }
 
 func TestWithoutACommitToBeginAtTheLastLandingCounts(t *testing.T) {
-	b := newBench(t)
+	b := newWorkingCopy(t)
 	for n := range 3 {
 		b.commit(fmt.Sprint("change ", n), "clusters/a/cluster.yaml")
 	}
 	head := b.git("rev-parse", "HEAD")
 	r := b.open()
 	for what, older := range map[string]string{"none is known": "", "it was rewritten away": strings.Repeat("1", 40), "it is the newer one": head} {
-		got, err := r.MainlineCommits(older, head, touchesA)
+		got, err := r.MainlineCommits(older, head, isInClusterA)
 		if err != nil || len(got) != 1 || got[0].Hash != head {
-			t.Errorf("%s: %+v, %v", what, got, err)
+			t.Errorf("%s: MainlineCommits() = %+v, %v; want only the head", what, got, err)
 		}
 	}
 	if got, err := r.MainlineCommits("", head, func(string) bool { return false }); err != nil || len(got) != 0 {
-		t.Errorf("of what nobody touched: %+v, %v", got, err)
+		t.Errorf("MainlineCommits() with no matching path = %+v, %v; want no commits", got, err)
 	}
-	if _, err := r.MainlineCommits("", strings.Repeat("1", 40), touchesA); !errors.Is(err, ErrCorrupt) {
-		t.Errorf("of no commit: %v", err)
+	if _, err := r.MainlineCommits("", strings.Repeat("1", 40), isInClusterA); !errors.Is(err, ErrCorrupt) {
+		t.Errorf("MainlineCommits() of an unknown commit = %v, want ErrCorrupt", err)
 	}
 }
 
@@ -200,13 +200,13 @@ func TestALongHistoryIsNotReadToItsBeginning(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := r.MainlineCommits("", head.Hash, touchesA); !errors.Is(err, ErrTooLarge) {
-		t.Errorf("%v", err)
+	if _, err := r.MainlineCommits("", head.Hash, isInClusterA); !errors.Is(err, ErrTooLarge) {
+		t.Errorf("MainlineCommits() = %v, want ErrTooLarge", err)
 	}
 }
 
 func TestOnlyTheHeadsOwnMessageHasItsTrailers(t *testing.T) {
-	b := newBench(t)
+	b := newWorkingCopy(t)
 	b.git("checkout", "--quiet", "-b", "topic")
 	b.git("commit", "--quiet", "--allow-empty", "--message", "Topic", "--message", "Quorate-Override: hidden in a topic")
 	b.git("checkout", "--quiet", "main")
@@ -223,6 +223,6 @@ func TestOnlyTheHeadsOwnMessageHasItsTrailers(t *testing.T) {
 	b.git("checkout", "--quiet", "main")
 	b.git("merge", "--quiet", "--no-ff", "--message", "Merge the second", "second")
 	if head, err = b.open().Head(t.Context()); err != nil || len(head.Trailers) != 0 {
-		t.Errorf("what is merged has %v, %v", head.Trailers, err)
+		t.Errorf("trailers of the merge commit = %v, %v; want none from the merged branch", head.Trailers, err)
 	}
 }

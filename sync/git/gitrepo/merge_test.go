@@ -17,12 +17,12 @@ import (
 	"github.com/go-git/go-git/v5/plumbing/object"
 )
 
-// mergeTrees merges a pull request into main, both made from the ancestor.
+// mergeTrees commits base to main and head to a pull request, both on top of ancestor, and merges the two.
 func mergeTrees(t *testing.T, o *origin, ancestor, base, head plumbing.Hash) (*Repo, MergeResult, error) {
 	t.Helper()
 	fork := plumbing.NewHash(o.commitTree(ancestor, plumbing.ZeroHash))
 	proposed := o.commitTree(head, fork)
-	o.set(plumbing.NewHashReference("refs/pull/7/head", plumbing.NewHash(proposed)))
+	o.setRef(plumbing.NewHashReference("refs/pull/7/head", plumbing.NewHash(proposed)))
 	tip := o.commitTree(base, fork)
 	r := open(t, o.dir)
 	for _, ref := range []string{"refs/pull/7/head", "refs/heads/main"} {
@@ -57,13 +57,13 @@ func TestMergeRefusesATreeBomb(t *testing.T) {
 	bomb := func(text string) plumbing.Hash {
 		tree := o.tree(map[string]string{text: text})
 		for range 40 {
-			tree = o.entries(object.TreeEntry{Name: "a", Mode: filemode.Dir, Hash: tree}, object.TreeEntry{Name: "b", Mode: filemode.Dir, Hash: tree})
+			tree = o.treeOf(object.TreeEntry{Name: "a", Mode: filemode.Dir, Hash: tree}, object.TreeEntry{Name: "b", Mode: filemode.Dir, Hash: tree})
 		}
 		return tree
 	}
 	m := merger{treeDiffer: treeDiffer{o.repo.Storer, maxCompared}, deadline: time.Now().Add(time.Hour)}
 	if _, err := m.mergeFolder([3]plumbing.Hash{bomb("1"), bomb("2"), bomb("3")}, "", 0); !errors.Is(err, ErrTooLarge) {
-		t.Errorf("got %v", err)
+		t.Errorf("mergeFolder() = %v, want ErrTooLarge", err)
 	}
 }
 
@@ -93,11 +93,11 @@ func TestMergeLinesAgreesWithGit(t *testing.T) {
 		want, err := git.Output()
 		got, ok := mergeLines(texts["ancestor"], texts["base"], texts["head"], time.Now().Add(time.Hour))
 		if ok != (err == nil) || ok && got != string(want) {
-			t.Fatalf("merged: %t\n%s\ngit: %v\n%s", ok, got, err, want)
+			t.Fatalf("mergeLines() differs from git merge-file; merged: %t\n%s\ngit: %v\n%s", ok, got, err, want)
 		}
 		outcomes[ok]++
 	}
 	if outcomes[true] == 0 || outcomes[false] == 0 {
-		t.Errorf("outcomes: %v", outcomes)
+		t.Errorf("outcomes = %v, want both clean merges and conflicts", outcomes)
 	}
 }

@@ -50,15 +50,15 @@ func TestNotesAreReadableWithGit(t *testing.T) {
 				}
 			}
 			if got := o.git("notes", "--ref=quorate", "show", first); got != "one\nthree\n" {
-				t.Errorf("note of the first commit = %q", got)
+				t.Errorf("note of the first commit = %q, want the lines of both edits", got)
 			}
 			log := o.git("log", "--notes=quorate", "--format=%s%n%N", "main")
 			if log != "Change the clusters\ntwo\n\nChange the clusters\none\nthree\n\n" {
-				t.Errorf("git log shows %q", log)
+				t.Errorf("git log = %q, want each commit followed by its note", log)
 			}
 			o.git("fsck", "--strict")
 			if n := o.git("rev-list", "--count", notesRef); n != "2\n" {
-				t.Errorf("%s commits of notes, want one per edit", strings.TrimSpace(n))
+				t.Errorf("got %s notes commits, want one per WriteNotes call", strings.TrimSpace(n))
 			}
 		})
 	}
@@ -75,7 +75,7 @@ func TestAnEditThatChangesNothingWritesNothing(t *testing.T) {
 		}
 	}
 	if n := o.git("rev-list", "--count", notesRef); n != "1\n" {
-		t.Errorf("%s commits of notes, want 1", strings.TrimSpace(n))
+		t.Errorf("got %s notes commits, want 1", strings.TrimSpace(n))
 	}
 }
 
@@ -84,13 +84,13 @@ func TestNotesSpreadOverFoldersByGitAreFoundAndKept(t *testing.T) {
 	head := o.commit(someFiles)
 	o.git("notes", "--ref=quorate", "add", "-m", "from git", head)
 	var copies strings.Builder
-	const others = 400 // enough for git to make folders of two digits
+	const others = 400 // enough for git to fan the notes out into two-digit folders
 	for n := range others {
 		fmt.Fprintf(&copies, "%s %s\n", head, plumbing.ComputeHash(plumbing.BlobObject, fmt.Append(nil, n)))
 	}
 	runGit(t, copies.String(), "-C", o.dir, "notes", "--ref=quorate", "copy", "--stdin")
 	if !strings.Contains(o.git("ls-tree", notesRef), " tree ") {
-		t.Fatal("git did not spread the notes, so this test shows nothing")
+		t.Fatal("git did not fan the notes out into folders, so the test would prove nothing")
 	}
 	added := o.commit(map[string]string{"a": "b"})
 	r := open(t, o.dir)
@@ -99,13 +99,13 @@ func TestNotesSpreadOverFoldersByGitAreFoundAndKept(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got := o.git("notes", "--ref=quorate", "show", head); got != "from git\nfrom us\n" {
-		t.Errorf("note = %q", got)
+		t.Errorf("note = %q, want git's line followed by the appended line", got)
 	}
 	if got := o.git("notes", "--ref=quorate", "show", added); got != "new\n" {
-		t.Errorf("new note = %q", got)
+		t.Errorf("new note = %q, want only the appended line", got)
 	}
 	if got := strings.Count(o.git("notes", "--ref=quorate", "list"), "\n"); got != others+2 {
-		t.Errorf("%d notes, want %d", got, others+2)
+		t.Errorf("got %d notes, want %d", got, others+2)
 	}
 	o.git("fsck", "--strict")
 }
@@ -113,12 +113,12 @@ func TestNotesSpreadOverFoldersByGitAreFoundAndKept(t *testing.T) {
 func TestWritersAtTheSameTimeLoseNothing(t *testing.T) {
 	o := newOrigin(t)
 	hash := o.commit(someFiles)
-	const writers, each = 3, 4
+	const writers, linesPerWriter = 3, 4
 	var group sync.WaitGroup
 	for w := range writers {
-		r := open(t, o.dir) // a process of its own, as far as the repository can tell
+		r := open(t, o.dir) // each writer has its own mirror, like a separate process
 		group.Go(func() {
-			for n := range each {
+			for n := range linesPerWriter {
 				edit := appendLine(fmt.Sprintf("writer %d line %d", w, n))
 				if err := r.EditNote(t.Context(), notesRef, hash, edit); err != nil {
 					t.Error(err)
@@ -129,9 +129,9 @@ func TestWritersAtTheSameTimeLoseNothing(t *testing.T) {
 	group.Wait()
 	note := o.git("notes", "--ref=quorate", "show", hash)
 	for w := range writers {
-		for n := range each {
+		for n := range linesPerWriter {
 			if line := fmt.Sprintf("writer %d line %d\n", w, n); strings.Count(note, line) != 1 {
-				t.Errorf("%q is there %d times", line, strings.Count(note, line))
+				t.Errorf("the note contains %q %d times, want once", line, strings.Count(note, line))
 			}
 		}
 	}
@@ -148,7 +148,7 @@ func TestAWriterWhoComesBetweenFetchAndPushIsKept(t *testing.T) {
 			}
 			calls := 0
 			edit := func(old string) string {
-				if calls++; calls == 1 { // the base is fixed now, the push is still to come
+				if calls++; calls == 1 { // runs after the fetch and before the push
 					o.git("notes", "--ref=quorate", "add", "-m", "a person was faster", hash)
 				}
 				return old + "quorate\n"
@@ -157,7 +157,7 @@ func TestAWriterWhoComesBetweenFetchAndPushIsKept(t *testing.T) {
 				t.Fatal(err)
 			}
 			if got := o.git("notes", "--ref=quorate", "show", hash); got != "a person was faster\nquorate\n" {
-				t.Errorf("note = %q", got)
+				t.Errorf("note = %q, want the concurrent writer's line followed by the appended line", got)
 			}
 		})
 	}
@@ -176,14 +176,14 @@ func TestNoProgramOfTheRepositoryIsRun(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	t.Setenv("PATH", t.TempDir()) // and none is needed: there is no git on this path
+	t.Setenv("PATH", t.TempDir()) // also shows that no git binary is needed
 	r := open(t, o.dir)
 	head(t, r)
 	if err := r.EditNote(t.Context(), notesRef, hash, appendLine("x")); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := os.Stat(trace); !errors.Is(err, os.ErrNotExist) {
-		t.Errorf("a hook ran (%v)", err)
+		t.Errorf("a hook ran: Stat() of its trace file = %v, want ErrNotExist", err)
 	}
 }
 
@@ -191,21 +191,21 @@ func TestARefLockedByGitIsNotWritten(t *testing.T) {
 	o := newOrigin(t)
 	hash := o.commit(someFiles)
 	lock := filepath.Join(o.dir, "refs", "notes", "quorate.lock")
-	fresh := time.Now().Add(time.Hour) // however slow the test is
+	fresh := time.Now().Add(time.Hour) // in the future, so that the lock does not become stale in a slow test
 	if err := errors.Join(os.MkdirAll(filepath.Dir(lock), 0o700), os.WriteFile(lock, nil, 0o600), os.Chtimes(lock, fresh, fresh)); err != nil {
 		t.Fatal(err)
 	}
 	r := open(t, o.dir)
 	edit := appendLine("x")
 	if err := r.EditNote(t.Context(), notesRef, hash, edit); err == nil || !strings.Contains(err.Error(), "lock refs/notes/quorate") {
-		t.Errorf("error = %v", err)
+		t.Errorf("EditNote() = %v, want an error about the locked ref", err)
 	}
 	old := time.Now().Add(-2 * staleLockAge)
 	if err := os.Chtimes(lock, old, old); err != nil {
 		t.Fatal(err)
 	}
 	if err := r.EditNote(t.Context(), notesRef, hash, edit); err != nil {
-		t.Errorf("a lock left by a killed process blocks for ever: %v", err)
+		t.Errorf("EditNote() with a stale lock = %v, want success", err)
 	}
 	o.git("notes", "--ref=quorate", "show", hash)
 }
@@ -226,9 +226,9 @@ func TestOnlyNotesCanBeWritten(t *testing.T) {
 	hash := o.commit(someFiles)
 	r := open(t, o.dir)
 	if err := r.EditNote(t.Context(), "refs/heads/main", hash, appendLine("x")); err == nil {
-		t.Error("a branch was accepted")
+		t.Error("EditNote() on a branch ref succeeded, want an error")
 	}
 	if err := r.EditNote(t.Context(), notesRef, "main", appendLine("x")); err == nil {
-		t.Error("a note on something that is no hash was accepted")
+		t.Error("EditNote() with a branch name instead of a commit hash succeeded, want an error")
 	}
 }

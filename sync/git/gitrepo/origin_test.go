@@ -20,8 +20,7 @@ import (
 	"github.com/go-git/go-git/v5/plumbing/object"
 )
 
-// origin is a bare repository that a test writes to object by object, so that it can also hold
-// what git would refuse to make.
+// origin is a bare repository that a test writes object by object, so it can contain objects that git would refuse to create.
 type origin struct {
 	t    testing.TB
 	dir  string
@@ -36,7 +35,7 @@ func newOrigin(t testing.TB) *origin {
 		t.Fatal(err)
 	}
 	o := &origin{t, dir, repo}
-	o.set(plumbing.NewSymbolicReference(plumbing.HEAD, "refs/heads/main"))
+	o.setRef(plumbing.NewSymbolicReference(plumbing.HEAD, "refs/heads/main"))
 	return o
 }
 
@@ -46,8 +45,8 @@ func (o *origin) commit(files map[string]string) string {
 	return o.commitTree(o.tree(files), o.head())
 }
 
-// rewrite replaces main by a single commit without history.
-func (o *origin) rewrite(files map[string]string) string {
+// forcePush replaces main with a single commit that has no parent.
+func (o *origin) forcePush(files map[string]string) string {
 	o.t.Helper()
 	return o.commitTree(o.tree(files), plumbing.ZeroHash)
 }
@@ -79,13 +78,13 @@ func (o *origin) tree(files map[string]string) plumbing.Hash {
 	for dir, inside := range folders {
 		entries = append(entries, object.TreeEntry{Name: dir, Mode: filemode.Dir, Hash: o.tree(inside)})
 	}
-	return o.entries(entries...)
+	return o.treeOf(entries...)
 }
 
-func (o *origin) entries(entries ...object.TreeEntry) plumbing.Hash {
+func (o *origin) treeOf(entries ...object.TreeEntry) plumbing.Hash {
 	o.t.Helper()
 	sort.Sort(object.TreeEntrySorter(entries))
-	return o.put(&object.Tree{Entries: entries})
+	return o.writeObject(&object.Tree{Entries: entries})
 }
 
 func (o *origin) blob(data string) plumbing.Hash {
@@ -113,12 +112,12 @@ func (o *origin) commitTree(tree, parent plumbing.Hash) string {
 	if !parent.IsZero() {
 		c.ParentHashes = []plumbing.Hash{parent}
 	}
-	hash := o.put(c)
-	o.set(plumbing.NewHashReference("refs/heads/main", hash))
+	hash := o.writeObject(c)
+	o.setRef(plumbing.NewHashReference("refs/heads/main", hash))
 	return hash.String()
 }
 
-func (o *origin) put(obj object.Object) plumbing.Hash {
+func (o *origin) writeObject(obj object.Object) plumbing.Hash {
 	o.t.Helper()
 	e := o.repo.Storer.NewEncodedObject()
 	if err := obj.Encode(e); err != nil {
@@ -131,14 +130,14 @@ func (o *origin) put(obj object.Object) plumbing.Hash {
 	return hash
 }
 
-func (o *origin) set(ref *plumbing.Reference) {
+func (o *origin) setRef(ref *plumbing.Reference) {
 	o.t.Helper()
 	if err := o.repo.Storer.SetReference(ref); err != nil {
 		o.t.Fatal(err)
 	}
 }
 
-// git runs the real program on the repository and returns what it printed.
+// git runs the git binary in the repository and returns its output.
 func (o *origin) git(args ...string) string {
 	o.t.Helper()
 	return runGit(o.t, "", append([]string{"-C", o.dir}, args...)...)
@@ -163,14 +162,14 @@ type webServer struct {
 	requests atomic.Int64
 }
 
-// serve publishes the origin over HTTP; token is the password it asks for, if not empty.
+// serve serves the origin over HTTP. If token is not empty, the server requires it as the password.
 func (o *origin) serve(token string) *webServer {
 	o.t.Helper()
 	o.git("config", "http.receivepack", "true")
 	backend := &cgi.Handler{
 		Path:   filepath.Join(strings.TrimSpace(runGit(o.t, "", "--exec-path")), "git-http-backend"),
 		Env:    []string{"GIT_PROJECT_ROOT=" + filepath.Dir(o.dir), "GIT_HTTP_EXPORT_ALL=1", "REMOTE_USER=test"},
-		Stderr: io.Discard, // of a push that another writer wins
+		Stderr: io.Discard, // hides the errors of pushes that lose a race
 	}
 	s := &webServer{}
 	s.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -187,7 +186,7 @@ func (o *origin) serve(token string) *webServer {
 
 func (s *webServer) url() string { return s.URL + "/clusters.git" }
 
-// open follows main of the URL with a cache folder of its own.
+// open returns a Repo that follows main at url and has its own cache folder.
 func open(t testing.TB, url string) *Repo {
 	t.Helper()
 	return openWith(t, Config{URL: url, Dir: t.TempDir()})

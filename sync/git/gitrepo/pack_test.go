@@ -15,15 +15,16 @@ import (
 	"github.com/go-git/go-git/v5/plumbing/object"
 )
 
-// zeros puts a file of that many zero bytes on main, next to a cluster, without having it in our memory.
-func (o *origin) zeros(megabytes int) string {
+// commitHugeFile replaces main with a commit that has a cluster and a zero-filled file of the given size.
+// The file is never loaded into the test's memory.
+func (o *origin) commitHugeFile(megabytes int) string {
 	o.t.Helper()
 	script := fmt.Sprintf("head -c %dM /dev/zero | git -C %s hash-object -w --stdin", megabytes, o.dir)
 	out, err := exec.CommandContext(o.t.Context(), "sh", "-c", script).Output()
 	if err != nil {
 		o.t.Fatal(err)
 	}
-	tree := o.entries(
+	tree := o.treeOf(
 		object.TreeEntry{Name: "big.yaml", Mode: filemode.Regular, Hash: plumbing.NewHash(strings.TrimSpace(string(out)))},
 		object.TreeEntry{Name: "ha", Mode: filemode.Dir, Hash: o.tree(map[string]string{"cluster.yaml": clusterText})},
 	)
@@ -32,8 +33,8 @@ func (o *origin) zeros(megabytes int) string {
 
 const clusterText = "apiVersion: kops.k8s.io/v1alpha2\nkind: Cluster\n"
 
-// allocated is how many megabytes are allocated in all while f runs, which is more than are ever in use at once.
-func allocated(f func()) uint64 {
+// allocatedMiB returns the total MiB allocated while f runs. That is an upper bound on f's peak heap usage.
+func allocatedMiB(f func()) uint64 {
 	var before, after runtime.MemStats
 	runtime.GC()
 	runtime.ReadMemStats(&before)
@@ -44,42 +45,42 @@ func allocated(f func()) uint64 {
 
 func TestABombIsRefusedBeforeItIsUnpacked(t *testing.T) {
 	o := newOrigin(t)
-	o.zeros(400)
+	o.commitHugeFile(400)
 	r := open(t, o.serve("").url())
 	var err error
-	if used := allocated(func() { _, err = r.Head(t.Context()) }); used > 32 {
-		t.Errorf("%d MiB were allocated", used)
+	if used := allocatedMiB(func() { _, err = r.Head(t.Context()) }); used > 32 {
+		t.Errorf("allocated %d MiB, want at most 32", used)
 	}
 	if !errors.Is(err, ErrTooLarge) || !strings.Contains(err.Error(), "an object of 419430400 bytes") {
-		t.Errorf("%v", err)
+		t.Errorf("Head() = %v, want ErrTooLarge with the size of the object", err)
 	}
 	if left, _ := filepath.Glob(r.dir + "/incoming-*"); len(left) > 0 {
-		t.Errorf("left behind: %v", left)
+		t.Errorf("temporary files were not removed: %v", left)
 	}
-	next := o.rewrite(someFiles)
+	next := o.forcePush(someFiles)
 	if c := head(t, r); c.Hash != next {
-		t.Errorf("after it was taken away: %+v", c)
+		t.Errorf("head after the huge file was removed = %+v, want the new commit", c)
 	}
 }
 
 func TestAHugeFileIsPassedOverAndTheClusterBesideItIsRead(t *testing.T) {
 	o := newOrigin(t)
-	hash := o.zeros(100)
+	hash := o.commitHugeFile(100)
 	r := open(t, o.serve("").url())
 	var listing Listing
 	var err error
-	used := allocated(func() {
+	used := allocatedMiB(func() {
 		head(t, r)
 		listing, err = r.Units(hash, "")
 	})
 	if err != nil || len(listing.Units) != 1 || listing.Units[0].Path != "ha" {
-		t.Errorf("%+v, %v", listing, err)
+		t.Errorf("Units() = %+v, %v; want only the unit ha", listing, err)
 	}
 	if len(listing.Refused) != 1 || listing.Refused[0].String() != "big.yaml: the file is larger than 1048576 bytes" {
-		t.Errorf("refused: %v", listing.Refused)
+		t.Errorf("refused = %v, want only big.yaml, for its size", listing.Refused)
 	}
 	if used > 500 {
-		t.Errorf("%d MiB were allocated", used)
+		t.Errorf("allocated %d MiB, want at most 500", used)
 	}
 }
 
@@ -96,7 +97,7 @@ func TestAFetchIsBoundedInBytesAndObjects(t *testing.T) {
 	} {
 		r := openWith(t, Config{URL: url, Dir: t.TempDir(), Limits: c.limits})
 		if _, err := r.Head(t.Context()); !errors.Is(err, ErrTooLarge) || !strings.Contains(err.Error(), c.want) {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: Head() = %v, want ErrTooLarge for the size of the fetch", name, err)
 		}
 	}
 }
@@ -119,7 +120,7 @@ func TestADeltaSaysHowLargeItsResultIs(t *testing.T) {
 			}
 		}
 		if got := d.resultSize(); got != c.want {
-			t.Errorf("%s: %d, want %d", name, got, c.want)
+			t.Errorf("%s: resultSize() = %d, want %d", name, got, c.want)
 		}
 	}
 }
@@ -131,22 +132,22 @@ func TestAMillionFilesAreRefusedInBoundedMemory(t *testing.T) {
 	for i := range 1000 {
 		leaves = append(leaves, object.TreeEntry{Name: fmt.Sprintf("%03d.yaml", i), Mode: filemode.Regular, Hash: file})
 	}
-	folder := o.entries(leaves...)
+	folder := o.treeOf(leaves...)
 	var folders []object.TreeEntry
 	for i := range 1000 {
 		folders = append(folders, object.TreeEntry{Name: fmt.Sprintf("%03d", i), Mode: filemode.Dir, Hash: folder})
 	}
-	hash := o.commitTree(o.entries(folders...), plumbing.ZeroHash)
+	hash := o.commitTree(o.treeOf(folders...), plumbing.ZeroHash)
 	r := open(t, o.serve("").url())
 	var err error
-	used := allocated(func() {
+	used := allocatedMiB(func() {
 		head(t, r)
 		_, err = r.Units(hash, "")
 	})
 	if !errors.Is(err, ErrTooLarge) || !strings.Contains(err.Error(), "more than 250000 files and folders") {
-		t.Errorf("%v", err)
+		t.Errorf("Units() = %v, want ErrTooLarge for the number of files and folders", err)
 	}
-	if used > 800*instrumented {
-		t.Errorf("%d MiB were allocated", used)
+	if used > 800*raceAllocFactor {
+		t.Errorf("allocated %d MiB, want at most 800 times raceAllocFactor", used)
 	}
 }

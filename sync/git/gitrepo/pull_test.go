@@ -12,8 +12,8 @@ func TestAProposalIsFetchedBesideTheBranch(t *testing.T) {
 	fork := o.commit(map[string]string{"a.yaml": "1"})
 	o.commitTree(o.tree(map[string]string{"a.yaml": "2"}), plumbing.NewHash(fork))
 	head := o.head()
-	o.set(plumbing.NewHashReference("refs/pull/7/head", head))
-	o.set(plumbing.NewHashReference("refs/heads/main", plumbing.NewHash(fork)))
+	o.setRef(plumbing.NewHashReference("refs/pull/7/head", head))
+	o.setRef(plumbing.NewHashReference("refs/heads/main", plumbing.NewHash(fork)))
 	tip := o.commit(map[string]string{"a.yaml": "3"})
 
 	r, err := Open(Config{URL: o.dir, Dir: t.TempDir()})
@@ -22,29 +22,29 @@ func TestAProposalIsFetchedBesideTheBranch(t *testing.T) {
 	}
 	got, err := r.Fetch(t.Context(), "refs/pull/7/head")
 	if err != nil || got != head.String() {
-		t.Fatalf("%s, %v", got, err)
+		t.Fatalf("Fetch() = %s, %v; want the head of the pull request", got, err)
 	}
 	commit, err := r.Head(t.Context())
 	if err != nil || commit.Hash != tip || commit.Rewritten || commit.Previous != "" {
-		t.Errorf("the branch: %+v, %v", commit, err)
+		t.Errorf("Head() = %+v, %v; want the tip of main, unaffected by the fetch", commit, err)
 	}
 	if at, err := r.MergeBase(tip, got); err != nil || at != fork {
-		t.Errorf("they part at %s, %v", at, err)
+		t.Errorf("MergeBase() = %s, %v; want the fork point", at, err)
 	}
-	again := o.rewrite(map[string]string{"b.yaml": "1"})
-	o.set(plumbing.NewHashReference("refs/pull/7/head", plumbing.NewHash(again)))
-	if got, err = r.Fetch(t.Context(), "refs/pull/7/head"); err != nil || got != again {
-		t.Errorf("rewritten: %s, %v", got, err)
+	forcePushed := o.forcePush(map[string]string{"b.yaml": "1"})
+	o.setRef(plumbing.NewHashReference("refs/pull/7/head", plumbing.NewHash(forcePushed)))
+	if got, err = r.Fetch(t.Context(), "refs/pull/7/head"); err != nil || got != forcePushed {
+		t.Errorf("Fetch() after a force push = %s, %v; want the new head", got, err)
 	}
-	if _, err := r.MergeBase(tip, again); !errors.Is(err, ErrUnrelated) {
-		t.Errorf("of nothing in common: %v", err)
+	if _, err := r.MergeBase(tip, forcePushed); !errors.Is(err, ErrUnrelated) {
+		t.Errorf("MergeBase() of unrelated commits = %v, want ErrUnrelated", err)
 	}
 	if _, err := r.Fetch(t.Context(), "refs/pull/8/head"); !errors.Is(err, ErrBranchMissing) {
-		t.Errorf("of no such ref: %v", err)
+		t.Errorf("Fetch() of a missing ref = %v, want ErrBranchMissing", err)
 	}
-	for _, odd := range []string{"", "main", "refs/heads/a:refs/heads/b", "refs/*"} {
-		if got, err := r.Fetch(t.Context(), odd); err == nil {
-			t.Errorf("%q: %s", odd, got)
+	for _, invalidRef := range []string{"", "main", "refs/heads/a:refs/heads/b", "refs/*"} {
+		if got, err := r.Fetch(t.Context(), invalidRef); err == nil {
+			t.Errorf("Fetch(%q) = %s, want an error", invalidRef, got)
 		}
 	}
 }

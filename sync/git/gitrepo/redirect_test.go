@@ -9,42 +9,42 @@ import (
 	"testing"
 )
 
-// redirecting is a host that sends everybody who asks for a path to another address with the same path.
-func redirecting(t *testing.T, to func(path string) string) (*httptest.Server, func() int) {
+// newRedirectServer starts a server that redirects each request to to(path). It also returns a function that counts the requests.
+func newRedirectServer(t *testing.T, to func(path string) string) (*httptest.Server, func() int) {
 	t.Helper()
 	var mu sync.Mutex
-	asked := 0
+	requests := 0
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		mu.Lock()
-		asked++
+		requests++
 		mu.Unlock()
 		http.Redirect(w, r, to(r.URL.Path)+"?"+r.URL.RawQuery, http.StatusFound)
 	}))
 	t.Cleanup(s.Close)
-	return s, func() int { mu.Lock(); defer mu.Unlock(); return asked }
+	return s, func() int { mu.Lock(); defer mu.Unlock(); return requests }
 }
 
-// Whoever has the redirect would have the token, and say what production is to be.
+// The target of such a redirect would receive the token and could decide what is applied to production.
 func TestNoServerIsAskedWhomTheHostOnlyNames(t *testing.T) {
 	o := newOrigin(t)
 	commit := o.commit(map[string]string{"a/c.yaml": "x"})
-	stranger := o.serve("") // takes all, with or without credentials
-	trusted, asked := redirecting(t, func(path string) string { return stranger.URL + path })
+	otherHost := o.serve("") // requires no token
+	trusted, requests := newRedirectServer(t, func(path string) string { return otherHost.URL + path })
 	r := openWith(t, Config{URL: trusted.URL + "/clusters.git", Dir: t.TempDir(), Auth: Auth{Token: "sekret"}})
 	edit := func(string) string { return "note\n" }
-	for name, exchange := range map[string]func() error{
+	for name, operation := range map[string]func() error{
 		"a check":         func() error { _, err := r.Head(t.Context()); return err },
 		"a fetch":         func() error { _, err := r.Fetch(t.Context(), "refs/heads/main"); return err },
 		"a push":          func() error { return r.EditNote(t.Context(), "refs/notes/quorate", commit, edit) },
 		"the second push": func() error { return r.EditNote(t.Context(), "refs/notes/quorate", commit, edit) },
 	} {
-		err := exchange()
-		if !errors.Is(err, ErrRedirected) || !strings.Contains(err.Error(), trusted.URL) || !strings.Contains(err.Error(), stranger.URL) {
-			t.Errorf("%s: %v", name, err)
+		err := operation()
+		if !errors.Is(err, ErrRedirected) || !strings.Contains(err.Error(), trusted.URL) || !strings.Contains(err.Error(), otherHost.URL) {
+			t.Errorf("%s: error = %v, want ErrRedirected with the URLs of both hosts", name, err)
 		}
 	}
-	if stranger.requests.Load() != 0 || asked() == 0 {
-		t.Errorf("the stranger was asked %d times, the host %d", stranger.requests.Load(), asked())
+	if otherHost.requests.Load() != 0 || requests() == 0 {
+		t.Errorf("the redirect target got %d requests and the configured host %d, want none and at least one", otherHost.requests.Load(), requests())
 	}
 }
 
@@ -62,7 +62,7 @@ func TestARepositoryThatWasRenamedOnItsHostIsFollowed(t *testing.T) {
 	t.Cleanup(host.Close)
 	r := openWith(t, Config{URL: host.URL + "/old.git", Dir: t.TempDir(), Auth: Auth{Token: "sekret"}})
 	if got := head(t, r).Hash; got != commit {
-		t.Errorf("head %s, want %s", got, commit)
+		t.Errorf("head = %s, want %s", got, commit)
 	}
 	for range 2 {
 		if err := r.EditNote(t.Context(), "refs/notes/quorate", commit, func(old string) string { return old + "note\n" }); err != nil {
@@ -72,7 +72,7 @@ func TestARepositoryThatWasRenamedOnItsHostIsFollowed(t *testing.T) {
 }
 
 func TestARedirectLoopIsAnError(t *testing.T) {
-	host, requests := redirecting(t, func(path string) string { return path })
+	host, requests := newRedirectServer(t, func(path string) string { return path })
 	r := openWith(t, Config{URL: host.URL + "/clusters.git", Dir: t.TempDir()})
 	_, err := r.Head(t.Context())
 	if err == nil || !strings.Contains(err.Error(), "redirect loop") {
@@ -96,7 +96,7 @@ func TestAPlaceIsSchemeNameAndPort(t *testing.T) {
 	} {
 		from, to := httptest.NewRequest(http.MethodGet, c.from, nil), httptest.NewRequest(http.MethodGet, c.to, nil)
 		if err := checkRedirect(to, []*http.Request{from}); (err == nil) != c.same {
-			t.Errorf("%s → %s: %v", c.from, c.to, err)
+			t.Errorf("redirect from %s to %s: error = %v, want an error only if scheme, host or port differ", c.from, c.to, err)
 		}
 	}
 }

@@ -16,10 +16,10 @@ func TestATagIsFollowedWhetherItIsAnObjectOrNot(t *testing.T) {
 		o.commit(map[string]string{"later.yaml": "x"})
 		r := openWith(t, Config{URL: o.serve("").url(), Tag: "v1", Dir: t.TempDir()})
 		if c := head(t, r); c.Hash != first || c.Previous != "" {
-			t.Errorf("%v: %+v, want %s", kind, c, first)
+			t.Errorf("%v: head = %+v, want %s", kind, c, first)
 		}
 		if listing, err := r.Units(first, ""); err != nil || len(listing.Units) == 0 {
-			t.Errorf("%v: %v, %v", kind, listing, err)
+			t.Errorf("%v: Units() = %v, %v; want at least one unit", kind, listing, err)
 		}
 	}
 }
@@ -34,11 +34,11 @@ func TestAMovedTagIsToldAndFollowed(t *testing.T) {
 	second := o.commit(map[string]string{"later.yaml": "x"})
 	o.git("tag", "-f", "-a", "-m", "one", "v1")
 	if c := head(t, openWith(t, cfg)); c.Hash != second || c.Previous != first || c.Rewritten {
-		t.Errorf("forwards: %+v", c)
+		t.Errorf("head after the tag moved forward = %+v, want the second commit and no rewrite", c)
 	}
 	o.git("tag", "-f", "v1", first)
 	if c := head(t, openWith(t, cfg)); c.Hash != first || c.Previous != second || !c.Rewritten {
-		t.Errorf("backwards: %+v", c)
+		t.Errorf("head after the tag moved back = %+v, want the first commit and a rewrite", c)
 	}
 }
 
@@ -49,29 +49,29 @@ func TestATagThatNamesNoCommitIsRefused(t *testing.T) {
 	o.git("tag", "v1", blob.String())
 	r := openWith(t, Config{URL: o.dir, Tag: "v1", Dir: t.TempDir()})
 	if _, err := r.Head(t.Context()); !errors.Is(err, ErrNoCommit) {
-		t.Errorf("%v", err)
+		t.Errorf("Head() = %v, want ErrNoCommit", err)
 	}
 }
 
 func TestAPinnedCommitIsFetchedOnceAndStaysWhateverIsPushed(t *testing.T) {
-	for name, given := range map[string]string{"hosts that give commits": "true", "hosts that do not": "false"} {
+	for name, allowFetchByHash := range map[string]string{"hosts that give commits": "true", "hosts that do not": "false"} {
 		o := newOrigin(t)
 		first := o.commit(someFiles)
 		o.commit(map[string]string{"later.yaml": "x"})
-		o.git("config", "uploadpack.allowReachableSHA1InWant", given)
+		o.git("config", "uploadpack.allowReachableSHA1InWant", allowFetchByHash)
 		s := o.serve("")
 		cfg := Config{URL: s.url(), Commit: first, Dir: t.TempDir()}
 		if c := head(t, openWith(t, cfg)); c.Hash != first {
-			t.Errorf("%s: %+v", name, c)
+			t.Errorf("%s: head = %+v, want the pinned commit", name, c)
 		}
-		o.rewrite(map[string]string{"rewritten.yaml": "x"})
+		o.forcePush(map[string]string{"rewritten.yaml": "x"})
 		s.requests.Store(0)
 		r := openWith(t, cfg)
 		if c := head(t, r); c.Hash != first || c.Previous != "" || s.requests.Load() != 0 {
-			t.Errorf("%s: %+v after %d requests", name, c, s.requests.Load())
+			t.Errorf("%s: head = %+v after %d requests, want the pinned commit and no requests", name, c, s.requests.Load())
 		}
 		if listing, err := r.Units(first, ""); err != nil || len(listing.Units) == 0 {
-			t.Errorf("%s: %v, %v", name, listing, err)
+			t.Errorf("%s: Units() = %v, %v; want at least one unit", name, listing, err)
 		}
 	}
 }
@@ -93,13 +93,13 @@ func TestWhatIsNotThereToFollowIsSaidWithWhatThereIs(t *testing.T) {
 		c.cfg.URL, c.cfg.Dir = o.dir, t.TempDir()
 		_, err := openWith(t, c.cfg).Head(t.Context())
 		if !errors.Is(err, c.want) || !strings.Contains(err.Error(), c.text) {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: Head() = %v, want the error and text for this kind of missing ref", name, err)
 		}
 	}
 	o.git("config", "uploadpack.allowReachableSHA1InWant", "true")
 	r := openWith(t, Config{URL: o.serve("").url(), Commit: absent, Dir: t.TempDir()})
 	if _, err := r.Head(t.Context()); !errors.Is(err, ErrCommitMissing) {
-		t.Errorf("a host that gives commits: %v", err)
+		t.Errorf("Head() from a host that allows fetching by hash = %v, want ErrCommitMissing", err)
 	}
 	for name, cfg := range map[string]Config{
 		"two at once":    {Branch: "main", Tag: "v1"},
@@ -109,7 +109,7 @@ func TestWhatIsNotThereToFollowIsSaidWithWhatThereIs(t *testing.T) {
 	} {
 		cfg.URL, cfg.Dir = o.dir, t.TempDir()
 		if _, err := Open(cfg); err == nil || strings.ContainsAny(err.Error(), "\n") {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: Open() = %v, want a single-line error", name, err)
 		}
 	}
 }
@@ -125,7 +125,7 @@ func TestWhatIsFollowedHasAMirrorOfItsOwn(t *testing.T) {
 		}
 		dir := mirrorDir(full)
 		if seen[dir] != "" {
-			t.Errorf("%s shares %s with %s", name, dir, seen[dir])
+			t.Errorf("%s shares the mirror folder %s with %s", name, dir, seen[dir])
 		}
 		seen[dir] = name
 	}

@@ -37,7 +37,7 @@ func TestTheHeadIsTheSameOverEveryTransport(t *testing.T) {
 			}
 			listing, err := r.Units(hash, "clusters/")
 			if err != nil || len(listing.Units) != 1 {
-				t.Errorf("units = %v, %v", listing, err)
+				t.Errorf("Units() = %v, %v; want one unit", listing, err)
 			}
 		})
 	}
@@ -51,7 +51,7 @@ func TestRelativePathsAreFollowedAndNotConfused(t *testing.T) {
 		t.Chdir(filepath.Dir(o.dir))
 		got := head(t, openWith(t, Config{URL: "./clusters.git", Dir: cache}))
 		if got.Hash != hash || got.Previous != "" {
-			t.Errorf("head = %+v, want %s and nothing before it", got, hash)
+			t.Errorf("head = %+v, want %s and no previous commit", got, hash)
 		}
 	}
 }
@@ -66,7 +66,7 @@ func TestAQuietRemoteCostsOneRequestPerPollEvenAfterARestart(t *testing.T) {
 	before := web.requests.Load()
 	again := head(t, restarted)
 	if got := web.requests.Load() - before; got != 1 {
-		t.Errorf("a check of an unmoved branch took %d requests", got)
+		t.Errorf("polling an unchanged branch took %d requests, want 1", got)
 	}
 	if diff := cmp.Diff(first, again); diff != "" {
 		t.Errorf("head (-first +again):\n%s", diff)
@@ -85,8 +85,8 @@ func TestAMovedBranchNamesThePreviousHead(t *testing.T) {
 	if got.Hash != third || got.Previous != first || got.Rewritten {
 		t.Errorf("head = %+v, want %s after %s", got, third, first)
 	}
-	if quiet := head(t, r); quiet.Previous != "" {
-		t.Errorf("an unmoved branch claims to have moved from %s", quiet.Previous)
+	if unchanged := head(t, r); unchanged.Previous != "" {
+		t.Errorf("Previous of an unchanged branch = %s, want it empty", unchanged.Previous)
 	}
 }
 
@@ -101,8 +101,8 @@ func TestAForcePushIsNoticedAndFollowed(t *testing.T) {
 			old := o.commit(someFiles)
 			r := open(t, url)
 			head(t, r)
-			hash := o.rewrite(map[string]string{"a.yaml": "a: 1"})
-			o.git("-c", "gc.reflogExpire=now", "gc", "--quiet", "--prune=now") // the old head is gone for good
+			hash := o.forcePush(map[string]string{"a.yaml": "a: 1"})
+			o.git("-c", "gc.reflogExpire=now", "gc", "--quiet", "--prune=now") // prunes the old head from the origin
 
 			got := head(t, r)
 			if got.Hash != hash || got.Previous != old || !got.Rewritten {
@@ -190,7 +190,7 @@ func TestAMirrorThatIsDeletedInUseIsClonedAgain(t *testing.T) {
 			t.Errorf("head (-want +got):\n%s", diff)
 		}
 		if _, err := openWith(t, r.cfg).File(first, "clusters/ha.yaml"); err != nil {
-			t.Errorf("the mirror on disk: %v", err)
+			t.Errorf("File() from the mirror on disk = %v, want success", err)
 		}
 	}
 }
@@ -201,10 +201,10 @@ func TestDamageFoundWhileReadingIsRepairedAtTheNextPoll(t *testing.T) {
 	r := open(t, o.dir)
 	head(t, r)
 	if _, err := r.Units(strings.Repeat("1", 40), ""); !errors.Is(err, ErrCorrupt) {
-		t.Fatalf("a commit that is not in the mirror: %v", err)
+		t.Fatalf("Units() of a commit that is not in the mirror = %v, want ErrCorrupt", err)
 	}
 	if got := head(t, r); got.Hash != hash || got.Previous != "" {
-		t.Errorf("head after repair = %+v", got)
+		t.Errorf("head after the repair = %+v, want the same commit and no previous one", got)
 	}
 	if _, err := r.Units(hash, ""); err != nil {
 		t.Error(err)
@@ -222,13 +222,13 @@ func TestAMirrorOfManyPacksStartsOverAndStillNoticesARewrite(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	o.rewrite(map[string]string{"a.yaml": "a: 1"})
+	o.forcePush(map[string]string{"a.yaml": "a: 1"})
 	got := head(t, openWith(t, Config{URL: o.dir, Dir: filepath.Dir(r.dir)}))
 	if got.Previous != old || !got.Rewritten {
 		t.Errorf("head = %+v, want a rewrite of %s", got, old)
 	}
 	if packs, _ := filepath.Glob(filepath.Join(r.dir, "objects", "pack", "*.pack")); len(packs) > 1 {
-		t.Errorf("%d packs are left", len(packs))
+		t.Errorf("got %d packs, want at most 1", len(packs))
 	}
 }
 
@@ -256,28 +256,28 @@ func TestEachFailureHasItsClassAndSaysWhichRepository(t *testing.T) {
 	for name, c := range map[string]struct {
 		url, branch, token string
 		want               error
-		says               string
+		wantText           string
 	}{
-		"empty on disk":       {url: empty.dir, want: ErrEmpty, says: "nothing has been pushed"},
+		"empty on disk":       {url: empty.dir, want: ErrEmpty, wantText: "nothing has been pushed"},
 		"empty over HTTP":     {url: empty.serve("").url(), want: ErrEmpty},
-		"no such path":        {url: filepath.Join(t.TempDir(), "none"), want: ErrNotFound, says: "none"},
+		"no such path":        {url: filepath.Join(t.TempDir(), "none"), want: ErrNotFound, wantText: "none"},
 		"a file":              {url: noGit, want: ErrNotFound},
 		"404":                 {url: notFound.URL + "/x.git", want: ErrNotFound},
-		"no credentials":      {url: locked.url(), want: ErrAuth, says: "/clusters.git"},
+		"no credentials":      {url: locked.url(), want: ErrAuth, wantText: "/clusters.git"},
 		"wrong token":         {url: locked.url(), token: "guess", want: ErrAuth},
-		"connection refused":  {url: down.URL + "/x.git", want: ErrUnreachable, says: "refused"},
-		"bad gateway":         {url: broken.URL + "/x.git", want: ErrUnreachable, says: "502"},
-		"a page of HTML":      {url: page.URL + "/x.git", want: ErrAuth, says: "<p>no access</p> <p>no"},
-		"branch missing":      {url: full.dir, branch: "master", want: ErrBranchMissing, says: `there are "main"`},
-		"password and 502":    {url: strings.Replace(broken.URL, "//", "//ada:hunter2@", 1) + "/x.git", want: ErrUnreachable, says: "502"},
+		"connection refused":  {url: down.URL + "/x.git", want: ErrUnreachable, wantText: "refused"},
+		"bad gateway":         {url: broken.URL + "/x.git", want: ErrUnreachable, wantText: "502"},
+		"a page of HTML":      {url: page.URL + "/x.git", want: ErrAuth, wantText: "<p>no access</p> <p>no"},
+		"branch missing":      {url: full.dir, branch: "master", want: ErrBranchMissing, wantText: `there are "main"`},
+		"password and 502":    {url: strings.Replace(broken.URL, "//", "//ada:hunter2@", 1) + "/x.git", want: ErrUnreachable, wantText: "502"},
 		"password and 401":    {url: strings.Replace(locked.url(), "//", "//ada:hunter2@", 1), want: ErrAuth},
-		"password in the URL": {url: strings.Replace(down.URL, "//", "//ada:hunter2@", 1) + "/x.git", want: ErrUnreachable, says: "x.git"},
+		"password in the URL": {url: strings.Replace(down.URL, "//", "//ada:hunter2@", 1) + "/x.git", want: ErrUnreachable, wantText: "x.git"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := openWith(t, Config{URL: c.url, Branch: c.branch, Dir: t.TempDir(), Auth: Auth{Token: c.token}})
 			_, err := r.Head(t.Context())
-			if !errors.Is(err, c.want) || !strings.Contains(err.Error(), c.says) {
-				t.Errorf("error = %v, want %v saying %q", err, c.want, c.says)
+			if !errors.Is(err, c.want) || !strings.Contains(err.Error(), c.wantText) {
+				t.Errorf("error = %v, want %v containing %q", err, c.want, c.wantText)
 			}
 			if strings.Contains(err.Error(), "hunter2") {
 				t.Errorf("the error shows the password: %v", err)
@@ -297,8 +297,8 @@ func TestTheRightTokenOpensTheRepository(t *testing.T) {
 
 func TestUnusableConfigurationIsRefusedBeforeAnyRequest(t *testing.T) {
 	for name, c := range map[string]struct {
-		cfg  Config
-		says string
+		cfg      Config
+		wantText string
 	}{
 		"no URL":                {Config{}, "not a path or a Git URL"},
 		"unknown scheme":        {Config{URL: "ftp://example.com/x.git"}, "ftp:// is not supported"},
@@ -311,8 +311,8 @@ func TestUnusableConfigurationIsRefusedBeforeAnyRequest(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			c.cfg.Dir = t.TempDir()
 			_, err := Open(c.cfg)
-			if err == nil || !strings.Contains(err.Error(), c.says) || strings.Contains(err.Error(), "hunter2") {
-				t.Errorf("error = %v, want it to say %q", err, c.says)
+			if err == nil || !strings.Contains(err.Error(), c.wantText) || strings.Contains(err.Error(), "hunter2") {
+				t.Errorf("error = %v, want it to contain %q and no password", err, c.wantText)
 			}
 		})
 	}
@@ -332,7 +332,7 @@ func TestAPollEndsWithItsContextEvenIfTheHostIsSilent(t *testing.T) {
 			}
 			r := openWith(t, Config{
 				URL: scheme + "://" + listener.Addr().String() + "/x.git", Dir: t.TempDir(),
-				Auth: Auth{SSHKeyFile: newKey(t).file, KnownHosts: []string{hosts}},
+				Auth: Auth{SSHKeyFile: newSSHKey(t).file, KnownHosts: []string{hosts}},
 			})
 			ctx, cancel := context.WithCancel(t.Context())
 			cancel()
@@ -346,10 +346,10 @@ func TestAPollEndsWithItsContextEvenIfTheHostIsSilent(t *testing.T) {
 func TestTextFromTheRepositoryIsSafeToPrint(t *testing.T) {
 	o := newOrigin(t)
 	by := object.Signature{Name: "A\x1b[31m\u202eda\u200b", Email: "a@b", When: time.Unix(0, 0)}
-	hash := o.put(&object.Commit{Author: by, Committer: by, Message: "Fix\x07 \x1b]0;x\x07it\rok\nmore", TreeHash: o.tree(someFiles)})
-	o.set(plumbing.NewHashReference("refs/heads/main", hash))
+	hash := o.writeObject(&object.Commit{Author: by, Committer: by, Message: "Fix\x07 \x1b]0;x\x07it\rok\nmore", TreeHash: o.tree(someFiles)})
+	o.setRef(plumbing.NewHashReference("refs/heads/main", hash))
 	got := head(t, open(t, o.dir))
 	if got.Author != "A[31mda" {
-		t.Errorf("by %q", got.Author)
+		t.Errorf("author = %q, want it without control and format characters", got.Author)
 	}
 }

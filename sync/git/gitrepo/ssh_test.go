@@ -17,12 +17,12 @@ import (
 	"golang.org/x/crypto/ssh/knownhosts"
 )
 
-type key struct {
+type sshKey struct {
 	signer ssh.Signer
 	file   string
 }
 
-func newKey(t *testing.T) key {
+func newSSHKey(t *testing.T) sshKey {
 	t.Helper()
 	_, private, err := ed25519.GenerateKey(rand.Reader)
 	if err != nil {
@@ -40,11 +40,11 @@ func newKey(t *testing.T) key {
 	if err := os.WriteFile(file, pem.EncodeToMemory(block), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	return key{signer, file}
+	return sshKey{signer, file}
 }
 
-// serveSSH answers one key's git commands on a loopback port with the real git.
-func serveSSH(t *testing.T, host, user key) (addr string) {
+// serveSSH starts an SSH server on a loopback port. It accepts only the user's key and runs the requested git commands.
+func serveSSH(t *testing.T, host, user sshKey) (addr string) {
 	t.Helper()
 	cfg := &ssh.ServerConfig{PublicKeyCallback: func(_ ssh.ConnMetadata, offered ssh.PublicKey) (*ssh.Permissions, error) {
 		if string(offered.Marshal()) != string(user.signer.PublicKey().Marshal()) {
@@ -111,9 +111,9 @@ func serveCommand(channel ssh.Channel, requests <-chan *ssh.Request) {
 func TestSSHWorksWithTheRightKeysAndSaysWhichOneIsWrong(t *testing.T) {
 	o := newOrigin(t)
 	hash := o.commit(someFiles)
-	host, user, stranger := newKey(t), newKey(t), newKey(t)
+	host, user, otherKey := newSSHKey(t), newSSHKey(t), newSSHKey(t)
 	addr := serveSSH(t, host, user)
-	known := func(k key) string {
+	knownHostsFile := func(k sshKey) string {
 		file := filepath.Join(t.TempDir(), "known_hosts")
 		line := knownhosts.Line([]string{addr}, k.signer.PublicKey())
 		if err := os.WriteFile(file, []byte(line+"\n"), 0o600); err != nil {
@@ -125,11 +125,11 @@ func TestSSHWorksWithTheRightKeysAndSaysWhichOneIsWrong(t *testing.T) {
 		key, hosts string
 		want       error
 	}{
-		"right keys":          {user.file, known(host), nil},
-		"host key changed":    {user.file, known(stranger), ErrHostKey},
+		"right keys":          {user.file, knownHostsFile(host), nil},
+		"host key changed":    {user.file, knownHostsFile(otherKey), ErrHostKey},
 		"no known_hosts file": {user.file, filepath.Join(t.TempDir(), "none"), ErrHostKey},
-		"key not admitted":    {stranger.file, known(host), ErrAuth},
-		"key file missing":    {filepath.Join(t.TempDir(), "none"), known(host), ErrAuth},
+		"key not admitted":    {otherKey.file, knownHostsFile(host), ErrAuth},
+		"key file missing":    {filepath.Join(t.TempDir(), "none"), knownHostsFile(host), ErrAuth},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := openWith(t, Config{URL: "ssh://git@" + addr + o.dir, Dir: t.TempDir(), Auth: Auth{SSHKeyFile: c.key, KnownHosts: []string{c.hosts}}})
@@ -145,15 +145,15 @@ func TestSSHWorksWithTheRightKeysAndSaysWhichOneIsWrong(t *testing.T) {
 				t.Fatal(err)
 			}
 			if got := o.git("notes", "--ref=quorate", "show", hash); got != "over ssh\n" {
-				t.Errorf("note = %q", got)
+				t.Errorf("note = %q, want the text written over SSH", got)
 			}
 		})
 	}
 }
 
 func TestSSHWithoutAnAgentOrKeySaysSo(t *testing.T) {
-	host := newKey(t)
-	addr := serveSSH(t, host, newKey(t))
+	host := newSSHKey(t)
+	addr := serveSSH(t, host, newSSHKey(t))
 	hosts := filepath.Join(t.TempDir(), "known_hosts")
 	if err := os.WriteFile(hosts, nil, 0o600); err != nil {
 		t.Fatal(err)

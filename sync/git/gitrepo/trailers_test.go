@@ -27,11 +27,11 @@ func TestTrailersAreTheLastParagraphAndNothingElse(t *testing.T) {
 }
 
 func TestTheNameOfATrailerIsReadInAnyCase(t *testing.T) {
-	said := parseTrailers("Roll\n\nquorate-override: it burns\n")
-	if got := said.Get("Quorate-Override"); got != "it burns" {
-		t.Errorf("got %q", got)
+	trailers := parseTrailers("Roll\n\nquorate-override: it burns\n")
+	if got := trailers.Get("Quorate-Override"); got != "it burns" {
+		t.Errorf("Get() with the name in another case = %q, want the trailer's value", got)
 	}
-	if got := said.Get("Quorate-Overrid"); got != "" {
-		t.Errorf("another name has %q", got)
+	if got := trailers.Get("Quorate-Overrid"); got != "" {
+		t.Errorf("Get() of another name = %q, want it empty", got)
 	}
 }

@@ -16,7 +16,7 @@ import (
 	"golang.org/x/tools/txtar"
 )
 
-func units(t *testing.T, r *Repo, dir string) Listing {
+func listUnits(t *testing.T, r *Repo, dir string) Listing {
 	t.Helper()
 	listing, err := r.Units(head(t, r).Hash, dir)
 	if err != nil {
@@ -43,12 +43,12 @@ func TestFilesAreGroupedAsDocumented(t *testing.T) {
 			o := newOrigin(t)
 			o.commit(files)
 			var got strings.Builder
-			for _, u := range units(t, open(t, o.dir), dir).Units {
+			for _, u := range listUnits(t, open(t, o.dir), dir).Units {
 				fmt.Fprintln(&got, u.Path)
 				for _, f := range u.Files {
 					fmt.Fprintf(&got, "\t%s\n", f.Path)
 					if string(f.Data) != files[f.Path] {
-						t.Errorf("%s holds %q", f.Path, f.Data)
+						t.Errorf("%s contains %q, want the committed content", f.Path, f.Data)
 					}
 				}
 			}
@@ -60,37 +60,39 @@ func TestFilesAreGroupedAsDocumented(t *testing.T) {
 }
 
 func TestTheTreeHashChangesWithTheUnitAndWithNothingElse(t *testing.T) {
-	const at = "clusters/ha"
-	base := map[string]string{at + "/cluster.yaml": clusterDoc, at + "/nodes.yaml": "a: 1\n", at + "/notes.md": "x", "clusters/b.yaml": clusterDoc}
+	const unitPath = "clusters/ha"
+	base := map[string]string{unitPath + "/cluster.yaml": clusterDoc, unitPath + "/nodes.yaml": "a: 1\n", unitPath + "/notes.md": "x", "clusters/b.yaml": clusterDoc}
 	with := func(change func(map[string]string)) map[string]string {
 		files := maps.Clone(base)
 		change(files)
 		return files
 	}
 	for name, c := range map[string]struct {
-		files map[string]string
-		moves bool
+		files      map[string]string
+		wantChange bool
 	}{
-		"a file is edited":       {with(func(f map[string]string) { f[at+"/nodes.yaml"] = "a: 2\n" }), true},
-		"a file is added":        {with(func(f map[string]string) { f[at+"/more.yaml"] = "a: 1\n" }), true},
-		"a file is removed":      {with(func(f map[string]string) { delete(f, at+"/nodes.yaml") }), true},
-		"two files swap names":   {with(func(f map[string]string) { f[at+"/cluster.yaml"], f[at+"/nodes.yaml"] = "a: 1\n", clusterDoc }), true},
+		"a file is edited":  {with(func(f map[string]string) { f[unitPath+"/nodes.yaml"] = "a: 2\n" }), true},
+		"a file is added":   {with(func(f map[string]string) { f[unitPath+"/more.yaml"] = "a: 1\n" }), true},
+		"a file is removed": {with(func(f map[string]string) { delete(f, unitPath+"/nodes.yaml") }), true},
+		"two files swap names": {with(func(f map[string]string) {
+			f[unitPath+"/cluster.yaml"], f[unitPath+"/nodes.yaml"] = "a: 1\n", clusterDoc
+		}), true},
 		"another unit is edited": {with(func(f map[string]string) { f["clusters/b.yaml"] = clusterDoc + "# edited\n" }), false},
-		"a text is edited":       {with(func(f map[string]string) { f[at+"/notes.md"] = "y" }), false},
+		"a text is edited":       {with(func(f map[string]string) { f[unitPath+"/notes.md"] = "y" }), false},
 		"nothing":                {base, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			hash := func(l Listing) string {
-				i := slices.IndexFunc(l.Units, func(u Unit) bool { return u.Path == at })
+				i := slices.IndexFunc(l.Units, func(u Unit) bool { return u.Path == unitPath })
 				return l.Units[i].TreeHash
 			}
 			o := newOrigin(t)
 			r := open(t, o.dir)
 			o.commit(base)
-			before := hash(units(t, r, "clusters"))
+			before := hash(listUnits(t, r, "clusters"))
 			o.commit(c.files)
-			if after := hash(units(t, r, "clusters")); (before != after) != c.moves {
-				t.Errorf("hash went from %s to %s", before, after)
+			if after := hash(listUnits(t, r, "clusters")); (before != after) != c.wantChange {
+				t.Errorf("hash went from %s to %s, want a change exactly if a manifest of the unit changed", before, after)
 			}
 		})
 	}
@@ -100,9 +102,9 @@ func TestAPathMayBeOneFileAndMustExist(t *testing.T) {
 	o := newOrigin(t)
 	o.commit(map[string]string{"clusters/ha.yaml": clusterDoc, "clusters/b.yaml": clusterDoc})
 	r := open(t, o.dir)
-	got := units(t, r, "./clusters/ha.yaml").Units
+	got := listUnits(t, r, "./clusters/ha.yaml").Units
 	if len(got) != 1 || got[0].Files[0].Path != "clusters/ha.yaml" {
-		t.Errorf("units = %+v", got)
+		t.Errorf("units = %+v, want one unit with clusters/ha.yaml", got)
 	}
 	for _, dir := range []string{"cluster", "clusters/ha.yaml/x", "../clusters/none"} {
 		if _, err := r.Units(head(t, r).Hash, dir); !errors.Is(err, ErrPathMissing) {
@@ -114,41 +116,41 @@ func TestAPathMayBeOneFileAndMustExist(t *testing.T) {
 func TestAnEmptyFolderHasNoUnits(t *testing.T) {
 	o := newOrigin(t)
 	o.commit(map[string]string{"README.md": "x"})
-	if got := units(t, open(t, o.dir), ""); len(got.Units)+len(got.Refused) != 0 {
-		t.Errorf("listing = %+v", got)
+	if got := listUnits(t, open(t, o.dir), ""); len(got.Units)+len(got.Refused) != 0 {
+		t.Errorf("listing = %+v, want it empty", got)
 	}
 }
 
 func TestWhatCannotBeReadIsRefusedWithItsReason(t *testing.T) {
 	o := newOrigin(t)
 	blob := o.blob(clusterDoc)
-	at := func(name string, mode filemode.FileMode, hash plumbing.Hash) object.TreeEntry {
+	entry := func(name string, mode filemode.FileMode, hash plumbing.Hash) object.TreeEntry {
 		return object.TreeEntry{Name: name, Mode: mode, Hash: hash}
 	}
-	ha := o.entries(
-		at("cluster.yaml", filemode.Regular, blob),
-		at("Makefile", filemode.Symlink, o.blob("../run.yaml")),
-		at("groups.d", filemode.Symlink, o.blob("../vendor")),
-		at("huge.yaml", filemode.Regular, o.blob(strings.Repeat("# x\n", 300))),
-		at("link.yaml", filemode.Symlink, o.blob("../../../../etc/passwd")),
-		at("more", filemode.Submodule, plumbing.NewHash(strings.Repeat("2", 40))),
-		at("notes.md", filemode.Symlink, o.blob("../README.md")),
+	ha := o.treeOf(
+		entry("cluster.yaml", filemode.Regular, blob),
+		entry("Makefile", filemode.Symlink, o.blob("../run.yaml")),
+		entry("groups.d", filemode.Symlink, o.blob("../vendor")),
+		entry("huge.yaml", filemode.Regular, o.blob(strings.Repeat("# x\n", 300))),
+		entry("link.yaml", filemode.Symlink, o.blob("../../../../etc/passwd")),
+		entry("more", filemode.Submodule, plumbing.NewHash(strings.Repeat("2", 40))),
+		entry("notes.md", filemode.Symlink, o.blob("../README.md")),
 	)
-	o.commitTree(o.entries(
-		at("ha", filemode.Dir, ha),
-		at("folder", filemode.Symlink, o.blob("ha")),
-		at("far.yaml", filemode.Symlink, o.blob("/etc/passwd")),
-		at("vendor", filemode.Submodule, plumbing.NewHash(strings.Repeat("1", 40))),
-		at("two\nlines.yaml", filemode.Regular, blob),
-		at("..", filemode.Dir, ha),
-		at("\x1b[31mred.yaml", filemode.Regular, blob),
-		at("a\u200b.md", filemode.Regular, blob), // which may not be taken for a.md, and stops no cluster
-		at(".git", filemode.Dir, ha),
-		at("run.yaml", filemode.Executable, blob), // an executable manifest is a manifest
+	o.commitTree(o.treeOf(
+		entry("ha", filemode.Dir, ha),
+		entry("folder", filemode.Symlink, o.blob("ha")),
+		entry("far.yaml", filemode.Symlink, o.blob("/etc/passwd")),
+		entry("vendor", filemode.Submodule, plumbing.NewHash(strings.Repeat("1", 40))),
+		entry("two\nlines.yaml", filemode.Regular, blob),
+		entry("..", filemode.Dir, ha),
+		entry("\x1b[31mred.yaml", filemode.Regular, blob),
+		entry("a\u200b.md", filemode.Regular, blob), // must not be mistaken for a.md, and blocks no cluster
+		entry(".git", filemode.Dir, ha),
+		entry("run.yaml", filemode.Executable, blob), // the executable bit is ignored
 	), plumbing.ZeroHash)
 
 	r := openWith(t, Config{URL: o.dir, Dir: t.TempDir(), Limits: Limits{FileBytes: 1000}})
-	got := units(t, r, "")
+	got := listUnits(t, r, "")
 	var lines []string
 	for _, u := range got.Units {
 		lines = append(lines, u.Path)
@@ -184,7 +186,7 @@ func TestWhatCannotBeReadIsRefusedWithItsReason(t *testing.T) {
 
 func TestALinkOnTheWayToThePathIsNotFollowed(t *testing.T) {
 	o := newOrigin(t)
-	o.commitTree(o.entries(
+	o.commitTree(o.treeOf(
 		object.TreeEntry{Name: "real", Mode: filemode.Dir, Hash: o.tree(someFiles)},
 		object.TreeEntry{Name: "clusters", Mode: filemode.Symlink, Hash: o.blob("real")},
 	), plumbing.ZeroHash)
@@ -202,7 +204,7 @@ func TestBombsAreStoppedAtALimit(t *testing.T) {
 			for n := range width {
 				entries = append(entries, object.TreeEntry{Name: fmt.Sprintf("d%02d", n), Mode: filemode.Dir, Hash: hash})
 			}
-			hash = o.entries(entries...)
+			hash = o.treeOf(entries...)
 		}
 		return hash
 	}

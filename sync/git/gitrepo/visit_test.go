@@ -44,7 +44,7 @@ func TestAListingIsTheSameWhateverWasListedBefore(t *testing.T) {
 			want, wantErr := listTree(tree, dir, Limits{}.withDefaults(), newListingCache())
 			got, err := listTree(tree, dir, Limits{}.withDefaults(), cache)
 			if d := cmp.Diff(want, got); d != "" || err != nil || wantErr != nil {
-				t.Fatalf("step %d changed %s; below %q: %v, %v (-fresh +cached):\n%s", step, name, dir, wantErr, err, d)
+				t.Fatalf("step %d changed %s; listings of %q differ or failed: %v, %v (-fresh +cached):\n%s", step, name, dir, wantErr, err, d)
 			}
 		}
 	}

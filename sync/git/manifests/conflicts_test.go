@@ -16,7 +16,7 @@ import (
 	"github.com/quorate/quorate/sync/git/manifests"
 )
 
-const batch = `apiVersion: kops.k8s.io/v1alpha2
+const batchGroup = `apiVersion: kops.k8s.io/v1alpha2
 kind: InstanceGroup
 metadata:
   name: batch
@@ -25,20 +25,22 @@ metadata:
 spec: {role: Node, image: ubuntu, machineType: m5.large, subnets: [us-east-1a]}
 `
 
-func edited(before, after string) string { return strings.Replace(batch, before, after, 1) }
+func batchGroupWith(before, after string) string {
+	return strings.Replace(batchGroup, before, after, 1)
+}
 
-func utf16(text string) string {
+func toUTF16(text string) string {
 	return "\xff\xfe" + strings.Join(strings.Split(text, ""), "\x00") + "\x00"
 }
 
-// What may become of the cluster ha.example.com and its group batch.
+// The possible outcomes for the cluster ha.example.com and its instance group batch.
 const (
 	kept    = "has the group"
 	deleted = "loses the group"
-	held    = "is held"
+	blocked = "is held"
 )
 
-type files = map[string]string // a text that begins with "-> " is a symbolic link
+type files = map[string]string // content by path; content that starts with "-> " creates a symbolic link
 
 func TestACommitAndAWorkingCopyAgreeOnWhenAGroupIsDeleted(t *testing.T) {
 	const own, sibling = "clusters/ha/batch.yaml", "clusters/team/batch.yaml"
@@ -47,43 +49,43 @@ func TestACommitAndAWorkingCopyAgreeOnWhenAGroupIsDeleted(t *testing.T) {
 		files files
 		want  string
 	}{
-		"in the folder":         {files{own: batch}, kept},
-		"as .yml further down":  {files{"clusters/ha/groups/batch.yml": batch}, kept},
-		"with a BOM":            {files{"clusters/ha/groups/batch.yaml": "\ufeff" + batch}, kept},
-		"with a backup":         {files{own: batch, own + "~": batch}, kept},
-		"with a hidden config":  {files{own: batch, "clusters/ha/.yamllint.yaml": "rules: {}"}, kept},
+		"in the folder":         {files{own: batchGroup}, kept},
+		"as .yml further down":  {files{"clusters/ha/groups/batch.yml": batchGroup}, kept},
+		"with a BOM":            {files{"clusters/ha/groups/batch.yaml": "\ufeff" + batchGroup}, kept},
+		"with a backup":         {files{own: batchGroup, own + "~": batchGroup}, kept},
+		"with a hidden config":  {files{own: batchGroup, "clusters/ha/.yamllint.yaml": "rules: {}"}, kept},
 		"deleted":               {files{}, deleted},
-		"commented out":         {files{own: "# " + strings.ReplaceAll(batch, "\n", "\n# ")}, deleted},
-		"quoted in a README":    {files{"clusters/ha/README.md": "# Groups\n\nAn example:\n\n```\n" + batch + "```\n"}, deleted},
-		"archived and marked":   {files{"archive/batch.yaml": "# quorate: ignore\n" + batch}, deleted},
-		"a template":            {files{"clusters/ha/group.yaml.tmpl": edited("batch", "${name}")}, deleted},
-		"a backup in one file":  {files{"clusters/ha/cluster.yaml.bak": string(examples.HA) + "\n---\n" + batch}, deleted},
-		"a backup in a folder":  {files{"backup/cluster.yaml": string(examples.HA), "backup/batch.yaml": batch}, deleted},
-		"another cluster's":     {files{sibling: edited("ha.example.com", "other.example.com")}, deleted},
-		"in a sibling folder":   {files{sibling: batch}, held},
-		"in the parent folder":  {files{"clusters/batch.yaml": batch}, held},
-		"outside the path":      {files{"teams/data/batch.yaml": batch}, held},
-		"in a hidden folder":    {files{"clusters/ha/.old/batch.yaml": batch}, held},
-		"renamed to .bak":       {files{own + ".bak": batch}, held},
-		"both files as .bak":    {files{own + ".bak": batch, "clusters/ha/cluster.yaml.bak": string(examples.HA)}, held},
-		"without an extension":  {files{"clusters/ha/batch": "# Workers\n---\n" + batch}, held},
-		"as JSON":               {files{"batch.json": `[{"apiVersion":"kops.k8s.io/v1alpha2","kind":"InstanceGroup","metadata":{"name":"batch","labels":{"kops.k8s.io/cluster":"ha.example.com"}}}]`}, held},
-		"a syntax error":        {files{own: edited("spec: {", "spec: {{")}, held},
-		"moved and broken":      {files{sibling: edited("spec: {", "spec: {{")}, held},
-		"renamed and broken":    {files{own + ".bak": edited("spec: {", "spec: {{")}, held},
-		"a typo in kind":        {files{own: edited("InstanceGroup", "InstanceGruop")}, held},
-		"a typo in apiVersion":  {files{own: edited("kops.k8s.io/v1", "kosp.k8s.io/v1")}, held},
-		"the same further down": {files{"clusters/ha/groups/batch.yaml": edited("kops.k8s.io/v1", "kosp.k8s.io/v1")}, held},
-		"a typo in the label":   {files{own: edited("ha.example", "ha.exmaple")}, held},
-		"moved with that typo":  {files{sibling: edited("ha.example", "ha.exmaple")}, held},
-		"renamed without label": {files{own + ".bak": edited("kops.k8s.io/cluster", "team")}, held},
-		"in a List":             {files{own: "apiVersion: v1\nkind: List\nitems:\n- " + strings.ReplaceAll(batch, "\n", "\n  ")}, held},
-		"in UTF-16":             {files{"clusters/ha/groups/batch.yaml": utf16(batch)}, held},
-		"too large":             {files{own: batch + padding}, held},
-		"moved and too large":   {files{sibling: batch + padding}, held},
-		"a link":                {files{own: "-> ../../shared/x", "shared/x": "nothing"}, held},
-		"a link to a folder":    {files{"clusters/ha/groups": "-> ../../shared", "shared/x": "nothing"}, held},
-		"the cluster twice":     {files{own: batch, "clusters/copy/cluster.yaml": string(examples.HA)}, held},
+		"commented out":         {files{own: "# " + strings.ReplaceAll(batchGroup, "\n", "\n# ")}, deleted},
+		"quoted in a README":    {files{"clusters/ha/README.md": "# Groups\n\nAn example:\n\n```\n" + batchGroup + "```\n"}, deleted},
+		"archived and marked":   {files{"archive/batch.yaml": "# quorate: ignore\n" + batchGroup}, deleted},
+		"a template":            {files{"clusters/ha/group.yaml.tmpl": batchGroupWith("batch", "${name}")}, deleted},
+		"a backup in one file":  {files{"clusters/ha/cluster.yaml.bak": string(examples.HA) + "\n---\n" + batchGroup}, deleted},
+		"a backup in a folder":  {files{"backup/cluster.yaml": string(examples.HA), "backup/batch.yaml": batchGroup}, deleted},
+		"another cluster's":     {files{sibling: batchGroupWith("ha.example.com", "other.example.com")}, deleted},
+		"in a sibling folder":   {files{sibling: batchGroup}, blocked},
+		"in the parent folder":  {files{"clusters/batch.yaml": batchGroup}, blocked},
+		"outside the path":      {files{"teams/data/batch.yaml": batchGroup}, blocked},
+		"in a hidden folder":    {files{"clusters/ha/.old/batch.yaml": batchGroup}, blocked},
+		"renamed to .bak":       {files{own + ".bak": batchGroup}, blocked},
+		"both files as .bak":    {files{own + ".bak": batchGroup, "clusters/ha/cluster.yaml.bak": string(examples.HA)}, blocked},
+		"without an extension":  {files{"clusters/ha/batch": "# Workers\n---\n" + batchGroup}, blocked},
+		"as JSON":               {files{"batch.json": `[{"apiVersion":"kops.k8s.io/v1alpha2","kind":"InstanceGroup","metadata":{"name":"batch","labels":{"kops.k8s.io/cluster":"ha.example.com"}}}]`}, blocked},
+		"a syntax error":        {files{own: batchGroupWith("spec: {", "spec: {{")}, blocked},
+		"moved and broken":      {files{sibling: batchGroupWith("spec: {", "spec: {{")}, blocked},
+		"renamed and broken":    {files{own + ".bak": batchGroupWith("spec: {", "spec: {{")}, blocked},
+		"a typo in kind":        {files{own: batchGroupWith("InstanceGroup", "InstanceGruop")}, blocked},
+		"a typo in apiVersion":  {files{own: batchGroupWith("kops.k8s.io/v1", "kosp.k8s.io/v1")}, blocked},
+		"the same further down": {files{"clusters/ha/groups/batch.yaml": batchGroupWith("kops.k8s.io/v1", "kosp.k8s.io/v1")}, blocked},
+		"a typo in the label":   {files{own: batchGroupWith("ha.example", "ha.exmaple")}, blocked},
+		"moved with that typo":  {files{sibling: batchGroupWith("ha.example", "ha.exmaple")}, blocked},
+		"renamed without label": {files{own + ".bak": batchGroupWith("kops.k8s.io/cluster", "team")}, blocked},
+		"in a List":             {files{own: "apiVersion: v1\nkind: List\nitems:\n- " + strings.ReplaceAll(batchGroup, "\n", "\n  ")}, blocked},
+		"in UTF-16":             {files{"clusters/ha/groups/batch.yaml": toUTF16(batchGroup)}, blocked},
+		"too large":             {files{own: batchGroup + padding}, blocked},
+		"moved and too large":   {files{sibling: batchGroup + padding}, blocked},
+		"a link":                {files{own: "-> ../../shared/x", "shared/x": "nothing"}, blocked},
+		"a link to a folder":    {files{"clusters/ha/groups": "-> ../../shared", "shared/x": "nothing"}, blocked},
+		"the cluster twice":     {files{own: batchGroup, "clusters/copy/cluster.yaml": string(examples.HA)}, blocked},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c.files["clusters/ha/cluster.yaml"] = string(examples.HA)
@@ -91,44 +93,44 @@ func TestACommitAndAWorkingCopyAgreeOnWhenAGroupIsDeleted(t *testing.T) {
 			dir, repo, commit := commitFiles(t, c.files)
 			t.Chdir(dir)
 
-			ofCommit, err := (&manifests.Reader{Repository: repo, Path: "clusters"}).At(commit, "")
+			commitUnits, err := (&manifests.Reader{Repository: repo, Path: "clusters"}).At(commit, "")
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got := outcome(ofCommit); got != c.want {
-				t.Errorf("in the commit the cluster %s, want: %s\n%s", got, c.want, problemsOf(ofCommit))
+			if got := outcome(commitUnits); got != c.want {
+				t.Errorf("in the commit the cluster %s, want: %s\n%s", got, c.want, problemsOf(commitUnits))
 			}
-			if dev := ofCommit["clusters/dev"]; len(dev.Errors()) > 0 || len(dev.Clusters) != 1 {
-				t.Errorf("the other cluster is held: %v", dev.Errors())
+			if dev := commitUnits["clusters/dev"]; len(dev.Errors()) > 0 || len(dev.Clusters) != 1 {
+				t.Errorf("the unrelated cluster dev is blocked: %v", dev.Errors())
 			}
-			if got := ofCommit["clusters/ha"].Names; !slices.Contains(got, "ha.example.com") {
-				t.Errorf("Names = %q", got)
+			if got := commitUnits["clusters/ha"].Names; !slices.Contains(got, "ha.example.com") {
+				t.Errorf("Names = %q, want it to contain ha.example.com", got)
 			}
-			if diff := cmp.Diff(problemsOf(ofCommit), problemsOf(readLocal(t, "clusters"))); diff != "" {
+			if diff := cmp.Diff(problemsOf(commitUnits), problemsOf(readLocal(t, "clusters"))); diff != "" {
 				t.Errorf("problems (-commit +working copy):\n%s", diff)
 			}
 			if got := outcome(readLocal(t, "clusters/ha")); got != c.want && name != "the cluster twice" {
-				t.Errorf("with only its folder named the cluster %s, want: %s", got, c.want)
+				t.Errorf("when only its folder is read, the cluster %s, want: %s", got, c.want)
 			}
 		})
 	}
 }
 
 func TestNamingOneFileOfAClusterDeletesNoGroup(t *testing.T) {
-	dir := t.TempDir() // no working copy
-	writeFiles(t, dir, files{"cluster.yaml": string(examples.HA), "batch.yaml": batch})
+	dir := t.TempDir() // not a Git working copy
+	writeFiles(t, dir, files{"cluster.yaml": string(examples.HA), "batch.yaml": batchGroup})
 	t.Chdir(dir)
-	for want, paths := range map[string][]string{held: {"cluster.yaml"}, kept: {"cluster.yaml", "batch.yaml", ".", filepath.Join(dir, "batch.yaml")}} {
+	for want, paths := range map[string][]string{blocked: {"cluster.yaml"}, kept: {"cluster.yaml", "batch.yaml", ".", filepath.Join(dir, "batch.yaml")}} {
 		if units := readLocal(t, paths...); outcome(units) != want {
 			t.Errorf("%q: the cluster %s, want: %s\n%s", paths, outcome(units), want, problemsOf(units))
 		}
 	}
 }
 
-// The service and pull request plans notice a change by the hash.
+// The service and pull request plans detect changes by comparing the hash.
 func TestHashChangesWithAStrayFile(t *testing.T) {
 	hashes := map[string]bool{}
-	for _, stray := range []string{"", batch} {
+	for _, stray := range []string{"", batchGroup} {
 		_, repo, commit := commitFiles(t, files{"ha/cluster.yaml": string(examples.HA), "team/batch.yaml": stray})
 		units, err := (&manifests.Reader{Repository: repo}).At(commit, "")
 		if err != nil {
@@ -137,7 +139,7 @@ func TestHashChangesWithAStrayFile(t *testing.T) {
 		hashes[units["ha"].Hash] = true
 	}
 	if len(hashes) != 2 {
-		t.Errorf("hashes: %v", hashes)
+		t.Errorf("hashes = %v, want two different ones", hashes)
 	}
 }
 
@@ -152,7 +154,7 @@ func outcome(units map[string]manifests.Unit) string {
 			return deleted
 		}
 	}
-	return held
+	return blocked
 }
 
 func problemsOf(units map[string]manifests.Unit) string {
@@ -189,7 +191,7 @@ func writeFiles(t *testing.T, dir string, all files) {
 	}
 }
 
-// commitFiles makes a working copy with one commit, and a mirror of it.
+// commitFiles creates a working copy with one commit, and a mirror of it.
 func commitFiles(t *testing.T, all files) (dir string, repo *gitrepo.Repo, commit string) {
 	t.Helper()
 	dir = t.TempDir()

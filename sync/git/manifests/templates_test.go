@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/sync/git/manifests"
 )
 
-// substituteName stands in for kops, which the scripts run.
+// substituteName is a fake for kops's template expansion. The script tests run the real kops.
 func substituteName(in templates.Input) ([]byte, []kopsspec.Problem, error) {
 	return []byte(strings.ReplaceAll(string(in.Templates[0].Data), "{{ .clusterName }}", in.Cluster)), nil, nil
 }
@@ -24,11 +24,11 @@ func templateConfig(more string) string {
 	return "apiVersion: quorate.dev/v1\nkind: Template\ncluster: dev.example.com\ntemplates: [../templates/cluster.yaml]\n" + more
 }
 
-// readTemplated reads a commit with the plain cluster ha and the templated cluster dev, after changes to it.
+// readTemplated commits the plain cluster ha and the templated cluster dev, with the given changes, and returns the units.
 func readTemplated(t *testing.T, expand templates.ExpandFunc, changes files) map[string]manifests.Unit {
 	t.Helper()
 	all := files{
-		"clusters/ha/cluster.yaml": string(examples.HA), "clusters/ha/batch.yaml": batch, devConfig: templateConfig(""),
+		"clusters/ha/cluster.yaml": string(examples.HA), "clusters/ha/batch.yaml": batchGroup, devConfig: templateConfig(""),
 		"clusters/templates/cluster.yaml": strings.ReplaceAll(string(examples.HA), "ha.example.com", "{{ .clusterName }}"),
 	}
 	maps.Copy(all, changes)
@@ -44,15 +44,15 @@ func TestOneClustersTemplatesCannotChangeAnother(t *testing.T) {
 	for name, c := range map[string]struct {
 		files   files
 		ha      string
-		problem string // of dev
+		problem string // expected problem of the cluster dev
 	}{
 		"nothing":                     {nil, kept, ""},
 		"its group as values":         {files{devConfig: templateConfig("values: [../ha/batch.yaml]")}, kept, ""},
 		"its folder as snippets":      {files{devConfig: templateConfig("snippets: [../ha]")}, kept, ""},
 		"its manifest as a template":  {files{devConfig: strings.Replace(templateConfig(""), "../templates", "../ha", 1)}, kept, "exactly the cluster dev.example.com"},
-		"its name in a shared file":   {files{"clusters/templates/cluster.yaml": string(examples.HA) + "# {{ .a }}\n"}, held, "exactly the cluster"},
-		"its name in the config":      {files{devConfig: strings.Replace(templateConfig(""), "dev.", "ha.", 1)}, held, "keep one"},
-		"its group in an ignore file": {files{".quorateignore": "batch.yaml"}, held, ""},
+		"its name in a shared file":   {files{"clusters/templates/cluster.yaml": string(examples.HA) + "# {{ .a }}\n"}, blocked, "exactly the cluster"},
+		"its name in the config":      {files{devConfig: strings.Replace(templateConfig(""), "dev.", "ha.", 1)}, blocked, "keep one"},
+		"its group in an ignore file": {files{".quorateignore": "batch.yaml"}, blocked, ""},
 		"an ignore file beside it":    {files{"clusters/dev/.quorateignore": "../ha\n**/batch.yaml"}, kept, ""},
 		"a link":                      {files{devConfig: templateConfig("values: [v]"), "clusters/dev/v": "-> ../ha/batch.yaml"}, kept, "symbolic link"},
 		"a link on the way":           {files{devConfig: templateConfig("values: [../../v/batch.yaml]"), "v": "-> clusters/ha"}, kept, "behind a symbolic link"},
@@ -70,7 +70,7 @@ func TestOneClustersTemplatesCannotChangeAnother(t *testing.T) {
 				t.Errorf("want the problem %q, got:\n%s", c.problem, problemsOf(units))
 			}
 			if len(dev.Names) == 0 {
-				t.Error("the templated cluster seems deleted")
+				t.Error("the templated unit has no cluster names, so its cluster would count as deleted")
 			}
 		})
 	}
@@ -89,7 +89,7 @@ func TestTheHashOfAClusterFollowsItsSharedFiles(t *testing.T) {
 func TestAKopsThatCannotRunIsTriedAgain(t *testing.T) {
 	units := readTemplated(t, func(templates.Input) ([]byte, []kopsspec.Problem, error) { return nil, nil, errors.New("no kops") }, nil)
 	if dev := units["clusters/dev"]; !dev.Retry || len(dev.Errors()) != 1 || len(dev.Names) != 1 || outcome(units) != kept {
-		t.Errorf("got %+v", dev)
+		t.Errorf("unit dev = %+v, want Retry, one error, one name and no effect on the cluster ha", dev)
 	}
 }
 
@@ -126,7 +126,7 @@ func TestARefusedAddonSaysHowToExcludeIt(t *testing.T) {
 			}
 			got := fmt.Sprint(refused.Problems)
 			if (len(refused.Problems) == 0) != (len(c.want) == 0) || strings.Contains(got, "hunter2") {
-				t.Errorf("the errors are %s", got)
+				t.Errorf("errors = %s, want errors only for files that are not ignored, and no secret in them", got)
 			}
 			for _, want := range c.want {
 				if !strings.Contains(got, want) {

@@ -20,19 +20,19 @@ import (
 	"github.com/quorate/quorate/sync/git/gitrepo"
 )
 
-// judgement is when everything here is judged; commits are made shortly before.
-var judgement = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
+// verifyTime is the time at which all signatures are verified. Commits are dated shortly before it.
+var verifyTime = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 
-// committers is a repository with people who sign, made with the real git and ssh-keygen.
-type committers struct {
-	t      *testing.T
-	dir    string // a working copy; the service follows its main
-	keys   string
-	when   time.Time // of the next commit
-	pgp    map[string]*openpgp.Entity
-	trust  Verifier
-	repo   *gitrepo.Repo
-	anchor string
+// signedRepo is a repository and the keys of its committers. It is built with the git and ssh-keygen binaries.
+type signedRepo struct {
+	t          *testing.T
+	dir        string // working copy; the service follows its main branch
+	keyDir     string
+	when       time.Time // date of the next commit
+	pgp        map[string]*openpgp.Entity
+	verifier   Verifier
+	repo       *gitrepo.Repo
+	anchorFile string
 }
 
 const policyText = `signatures:
@@ -52,29 +52,29 @@ const policyText = `signatures:
     signers: [ada@example.com, grace@example.com]
 `
 
-// newCommitters has a first commit with the policy, which is trusted.
-func newCommitters(t *testing.T) *committers {
+// newSignedRepo returns a repository whose first commit contains the policy and is trusted.
+func newSignedRepo(t *testing.T) *signedRepo {
 	t.Helper()
-	p := &committers{t: t, dir: t.TempDir(), keys: t.TempDir(), when: judgement.Add(-time.Hour), pgp: map[string]*openpgp.Entity{}}
+	p := &signedRepo{t: t, dir: t.TempDir(), keyDir: t.TempDir(), when: verifyTime.Add(-time.Hour), pgp: map[string]*openpgp.Entity{}}
 	p.git("init", "-q", "-b", "main")
 	for _, name := range []string{"ada", "bob", "eve", "expired", "backdated", "early", "gone", "ca", "dora", "file"} {
-		p.run(nil, "ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-C", "", "-f", p.key(name))
+		p.run(nil, "ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-C", "", "-f", p.keyFile(name))
 	}
-	p.pgp["grace"] = p.newPGP("grace", 0, judgement.AddDate(0, -1, 0))
-	p.pgp["old"] = p.newPGP("old", 24*time.Hour, judgement.AddDate(0, -1, 0))
-	p.pgp["host"] = p.newPGP("host", 0, judgement.AddDate(0, -1, 0))
-	p.pgp["mallory"] = p.newPGP("mallory", 0, judgement.AddDate(0, -1, 0))
+	p.pgp["grace"] = p.newPGPKey("grace", 0, verifyTime.AddDate(0, -1, 0))
+	p.pgp["old"] = p.newPGPKey("old", 24*time.Hour, verifyTime.AddDate(0, -1, 0))
+	p.pgp["host"] = p.newPGPKey("host", 0, verifyTime.AddDate(0, -1, 0))
+	p.pgp["mallory"] = p.newPGPKey("mallory", 0, verifyTime.AddDate(0, -1, 0))
 	p.write("keys/allowed_signers", strings.Join([]string{
 		"# who may sign",
-		p.line("ada", `namespaces="git"`), p.line("bob", ""), p.line("gone", ""),
-		p.line("expired", `valid-before="20260101"`), p.line("backdated", `valid-before="20260201Z"`), p.line("early", `valid-after="20260401"`),
-		p.line("file", `namespaces="file"`),
-		"*@example.com cert-authority " + p.public("ca"),
+		p.allowedSignerLine("ada", `namespaces="git"`), p.allowedSignerLine("bob", ""), p.allowedSignerLine("gone", ""),
+		p.allowedSignerLine("expired", `valid-before="20260101"`), p.allowedSignerLine("backdated", `valid-before="20260201Z"`), p.allowedSignerLine("early", `valid-after="20260401"`),
+		p.allowedSignerLine("file", `namespaces="file"`),
+		"*@example.com cert-authority " + p.publicKey("ca"),
 	}, "\n")+"\n")
-	p.write("keys/revoked", p.public("gone")+"\n")
-	p.write("keys/grace.asc", p.export("grace"))
-	p.write("keys/old.asc", p.export("old"))
-	p.write("keys/host.asc", p.export("host"))
+	p.write("keys/revoked", p.publicKey("gone")+"\n")
+	p.write("keys/grace.asc", p.exportPGPKey("grace"))
+	p.write("keys/old.asc", p.exportPGPKey("old"))
+	p.write("keys/host.asc", p.exportPGPKey("host"))
 	p.write("quorate.yaml", policyText)
 	p.write("clusters/prod/ha.yaml", "size: 1\n")
 	p.write("clusters/dev/small.yaml", "size: 1\n")
@@ -83,7 +83,7 @@ func newCommitters(t *testing.T) *committers {
 	if p.repo, err = gitrepo.Open(gitrepo.Config{URL: p.dir, Dir: t.TempDir()}); err != nil {
 		t.Fatal(err)
 	}
-	p.anchor = filepath.Join(t.TempDir(), "applied.json")
+	p.anchorFile = filepath.Join(t.TempDir(), "applied.json")
 	p.restart()
 	if a := p.push(); a.Verdict.Refused {
 		t.Fatalf("the first commit is refused: %+v", a)
@@ -91,31 +91,31 @@ func newCommitters(t *testing.T) *committers {
 	return p
 }
 
-// restart opens the anchor anew, as the next process does.
-func (p *committers) restart() {
+// restart reopens the anchor, as a restarted service does.
+func (p *signedRepo) restart() {
 	p.t.Helper()
-	anchor, err := OpenAnchor(statetest.Document(p.t, p.anchor))
+	anchor, err := OpenAnchor(statetest.Document(p.t, p.anchorFile))
 	if err != nil {
 		p.t.Fatal(err)
 	}
-	p.trust = Verifier{History: p.repo, Anchor: anchor, Now: func() time.Time { return judgement }}
+	p.verifier = Verifier{History: p.repo, Anchor: anchor, Now: func() time.Time { return verifyTime }}
 }
 
-// push lets the service check main.
-func (p *committers) push() Admission {
+// push fetches main and returns the verifier's decision on its head.
+func (p *signedRepo) push() Admission {
 	p.t.Helper()
 	head, err := p.repo.Head(p.t.Context())
 	if err != nil {
 		p.t.Fatal(err)
 	}
-	a, err := p.trust.Admit(head.Hash)
+	a, err := p.verifier.Admit(head.Hash)
 	if err != nil {
 		p.t.Fatal(err)
 	}
 	return a
 }
 
-func (p *committers) run(stdin []byte, program string, args ...string) string {
+func (p *signedRepo) run(stdin []byte, program string, args ...string) string {
 	p.t.Helper()
 	cmd := exec.CommandContext(p.t.Context(), program, args...)
 	cmd.Dir, cmd.Stdin = p.dir, bytes.NewReader(stdin)
@@ -130,24 +130,24 @@ func (p *committers) run(stdin []byte, program string, args ...string) string {
 	return string(out)
 }
 
-func (p *committers) git(args ...string) string { p.t.Helper(); return p.run(nil, "git", args...) }
+func (p *signedRepo) git(args ...string) string { p.t.Helper(); return p.run(nil, "git", args...) }
 
-func (p *committers) key(name string) string { return filepath.Join(p.keys, name) }
+func (p *signedRepo) keyFile(name string) string { return filepath.Join(p.keyDir, name) }
 
-func (p *committers) public(name string) string {
+func (p *signedRepo) publicKey(name string) string {
 	p.t.Helper()
-	data, err := os.ReadFile(p.key(name) + ".pub")
+	data, err := os.ReadFile(p.keyFile(name) + ".pub")
 	if err != nil {
 		p.t.Fatal(err)
 	}
 	return strings.TrimSpace(string(data))
 }
 
-func (p *committers) line(name, options string) string {
-	return strings.Join(strings.Fields(name+"@example.com "+options+" "+p.public(name)), " ")
+func (p *signedRepo) allowedSignerLine(name, options string) string {
+	return strings.Join(strings.Fields(name+"@example.com "+options+" "+p.publicKey(name)), " ")
 }
 
-func (p *committers) write(path, text string) {
+func (p *signedRepo) write(path, text string) {
 	p.t.Helper()
 	name := filepath.Join(p.dir, path)
 	if err := os.MkdirAll(filepath.Dir(name), 0o700); err != nil {
@@ -158,44 +158,44 @@ func (p *committers) write(path, text string) {
 	}
 }
 
-// signing are the flags with which git signs for somebody; nobody if the name is empty.
-func (p *committers) signing(name string, args ...string) []string {
+// withSigningFlags prepends the flags that make git sign with the named key. An empty name disables signing.
+func (p *signedRepo) withSigningFlags(name string, args ...string) []string {
 	if name == "" {
 		return append([]string{"-c", "commit.gpgSign=false"}, args...)
 	}
-	return append([]string{"-c", "gpg.format=ssh", "-c", "commit.gpgSign=true", "-c", "user.signingKey=" + p.key(name)}, args...)
+	return append([]string{"-c", "gpg.format=ssh", "-c", "commit.gpgSign=true", "-c", "user.signingKey=" + p.keyFile(name)}, args...)
 }
 
-// commit commits everything that is written, signed by somebody, and returns the hash.
-func (p *committers) commit(signer string) string {
+// commit commits all changes, signed by signer, and returns the hash.
+func (p *signedRepo) commit(signer string) string {
 	p.t.Helper()
 	p.git("add", "-A")
-	p.git(p.signing(signer, "commit", "-q", "--allow-empty", "-m", "Change")...)
+	p.git(p.withSigningFlags(signer, "commit", "-q", "--allow-empty", "-m", "Change")...)
 	p.when = p.when.Add(time.Minute)
 	return p.head()
 }
 
-func (p *committers) head() string {
+func (p *signedRepo) head() string {
 	p.t.Helper()
 	return strings.TrimSpace(p.git("rev-parse", "HEAD"))
 }
 
-// change writes one file and commits it.
-func (p *committers) change(signer, path string) string {
+// commitFile changes one file and commits it.
+func (p *signedRepo) commitFile(signer, path string) string {
 	p.t.Helper()
 	p.write(path, fmt.Sprintf("changed: %s by %s\n", p.when, signer))
 	return p.commit(signer)
 }
 
-// merge merges a branch into main, signed by somebody.
-func (p *committers) merge(signer string, args ...string) string {
+// merge merges a branch into main with a merge commit signed by signer.
+func (p *signedRepo) merge(signer string, args ...string) string {
 	p.t.Helper()
-	p.git(p.signing(signer, append([]string{"merge", "-q", "--no-ff", "-m", "Merge"}, args...)...)...)
+	p.git(p.withSigningFlags(signer, append([]string{"merge", "-q", "--no-ff", "-m", "Merge"}, args...)...)...)
 	return p.head()
 }
 
-// edit replaces the head commit by its object with other bytes.
-func (p *committers) edit(change func(raw string) string) string {
+// editRawCommit replaces the head commit with the result of applying change to its raw object.
+func (p *signedRepo) editRawCommit(change func(raw string) string) string {
 	p.t.Helper()
 	raw := p.git("cat-file", "commit", "HEAD")
 	hash := strings.TrimSpace(p.run([]byte(change(raw)), "git", "hash-object", "-t", "commit", "-w", "--stdin"))
@@ -203,16 +203,16 @@ func (p *committers) edit(change func(raw string) string) string {
 	return hash
 }
 
-// attach puts a signature into the head commit.
-func (p *committers) attach(sign func(raw string) string) string {
+// attachSignature adds the signature that sign returns to the head commit.
+func (p *signedRepo) attachSignature(sign func(raw string) string) string {
 	p.t.Helper()
-	return p.edit(func(raw string) string {
+	return p.editRawCommit(func(raw string) string {
 		header := "gpgsig " + strings.ReplaceAll(strings.TrimSpace(sign(raw)), "\n", "\n ")
 		return strings.Replace(raw, "\n\n", "\n"+header+"\n\n", 1)
 	})
 }
 
-func (p *committers) newPGP(name string, lifetime time.Duration, made time.Time) *openpgp.Entity {
+func (p *signedRepo) newPGPKey(name string, lifetime time.Duration, made time.Time) *openpgp.Entity {
 	p.t.Helper()
 	config := &packet.Config{Time: func() time.Time { return made }, KeyLifetimeSecs: uint32(lifetime.Seconds()), Algorithm: packet.PubKeyAlgoEdDSA}
 	e, err := openpgp.NewEntity(name, "", name+"@example.com", config)
@@ -222,7 +222,7 @@ func (p *committers) newPGP(name string, lifetime time.Duration, made time.Time)
 	return e
 }
 
-func (p *committers) export(name string) string {
+func (p *signedRepo) exportPGPKey(name string) string {
 	p.t.Helper()
 	var out bytes.Buffer
 	w, err := armor.Encode(&out, openpgp.PublicKeyType, nil)
@@ -239,14 +239,14 @@ func (p *committers) export(name string) string {
 }
 
 // pgpSign signs the head commit with an OpenPGP key.
-func (p *committers) pgpSign(name string) string {
+func (p *signedRepo) pgpSign(name string) string {
 	p.t.Helper()
-	return p.pgpSignAt(name, judgement.AddDate(0, -1, 0).Add(time.Hour)) // soon after the keys were made, so that none had expired
+	return p.pgpSignAt(name, verifyTime.AddDate(0, -1, 0).Add(time.Hour)) // soon after the keys were created, when none had expired yet
 }
 
-func (p *committers) pgpSignAt(name string, at time.Time) string {
+func (p *signedRepo) pgpSignAt(name string, at time.Time) string {
 	p.t.Helper()
-	return p.attach(func(raw string) string {
+	return p.attachSignature(func(raw string) string {
 		var out bytes.Buffer
 		config := &packet.Config{Time: func() time.Time { return at }}
 		if err := openpgp.ArmoredDetachSign(&out, p.pgp[name], strings.NewReader(raw), config); err != nil {
@@ -256,20 +256,20 @@ func (p *committers) pgpSignAt(name string, at time.Time) string {
 	})
 }
 
-// certify gives dora a certificate, and lets her sign with it.
-func (p *committers) certify(principal, valid string) {
+// issueCertificate has the CA issue an SSH certificate for dora's key.
+func (p *signedRepo) issueCertificate(principal, valid string) {
 	p.t.Helper()
-	args := []string{"-q", "-s", p.key("ca"), "-I", "dora", "-V", valid}
+	args := []string{"-q", "-s", p.keyFile("ca"), "-I", "dora", "-V", valid}
 	if principal != "" {
 		args = append(args, "-n", principal)
 	}
-	p.run(nil, "ssh-keygen", append(args, p.key("dora")+".pub")...)
+	p.run(nil, "ssh-keygen", append(args, p.keyFile("dora")+".pub")...)
 }
 
-// dora signs with her certificate.
-func (p *committers) signCertified() string {
+// commitWithCertificate commits all changes, signed with dora's certificate.
+func (p *signedRepo) commitWithCertificate() string {
 	p.t.Helper()
 	p.git("add", "-A")
-	p.git("-c", "gpg.format=ssh", "-c", "commit.gpgSign=true", "-c", "user.signingKey="+p.key("dora")+"-cert.pub", "commit", "-q", "-m", "Change")
+	p.git("-c", "gpg.format=ssh", "-c", "commit.gpgSign=true", "-c", "user.signingKey="+p.keyFile("dora")+"-cert.pub", "commit", "-q", "-m", "Change")
 	return p.head()
 }

@@ -15,59 +15,59 @@ import (
 	"github.com/quorate/quorate/sync/git/gitrepo"
 )
 
-// lenient lets everybody who signs do everything, so that only signatures are judged.
-var lenient = strings.NewReplacer(`["*@example.com", host@example.net]`, `["*"]`, "[ada@example.com, grace@example.com]", `["*"]`).Replace(policyText)
+// lenientPolicy allows every signer to change every path, so that only signatures are verified.
+var lenientPolicy = strings.NewReplacer(`["*@example.com", host@example.net]`, `["*"]`, "[ada@example.com, grace@example.com]", `["*"]`).Replace(policyText)
 
-// stricter are the reasons for which we refuse what git takes: git asks whether a key was good when the commit
-// says that it was made, and knows nothing of what a push takes away.
-var stricter = regexp.MustCompile(`backdated@example\.com that expired on|that the same push removes|revoked key of|old@example\.com that had expired on 2026-03`)
+// stricterThanGit matches the reasons for which Quorate refuses a signature that git accepts. Git checks whether a key was
+// valid at the commit's own date, and ignores keys that the same push removes or revokes.
+var stricterThanGit = regexp.MustCompile(`backdated@example\.com that expired on|that the same push removes|revoked key of|old@example\.com that had expired on 2026-03`)
 
-// gitJudge is git verify-commit with the keys of one commit, as of the judgement.
-type gitJudge struct {
-	p      *committers
-	flags  []string
-	reason string
+// gitVerifier runs git verify-commit with the keys from one commit. The clock of gpg is set to verifyTime.
+type gitVerifier struct {
+	p          *signedRepo
+	flags      []string
+	lastOutput string
 }
 
-func newGitJudge(p *committers, at string) *gitJudge {
+func newGitVerifier(p *signedRepo, commit string) *gitVerifier {
 	p.t.Helper()
-	dir, err := os.MkdirTemp("", "gpg") // the socket of its agent needs a short name
+	dir, err := os.MkdirTemp("", "gpg") // the path of gpg-agent's socket must be short
 	if err != nil {
 		p.t.Fatal(err)
 	}
 	p.t.Cleanup(func() { os.RemoveAll(dir) })
-	keep := func(name, text string) string {
+	writeFile := func(name, text string) string {
 		file := filepath.Join(dir, name)
 		if err := os.WriteFile(file, []byte(text), 0o700); err != nil {
 			p.t.Fatal(err)
 		}
 		return file
 	}
-	gpg := keep("gpg", "#!/bin/sh\nexec gpg --homedir "+dir+" --no-autostart --batch --faked-system-time "+judgement.Format("20060102T150405")+"! \"$@\"\n")
+	gpg := writeFile("gpg", "#!/bin/sh\nexec gpg --homedir "+dir+" --no-autostart --batch --faked-system-time "+verifyTime.Format("20060102T150405")+"! \"$@\"\n")
 	for _, name := range []string{"grace", "old", "host"} {
-		p.run([]byte(p.git("show", at+":keys/"+name+".asc")), gpg, "--quiet", "--import")
+		p.run([]byte(p.git("show", commit+":keys/"+name+".asc")), gpg, "--quiet", "--import")
 	}
-	return &gitJudge{p: p, flags: []string{
+	return &gitVerifier{p: p, flags: []string{
 		"-c", "gpg.program=" + gpg,
-		"-c", "gpg.ssh.allowedSignersFile=" + keep("allowed_signers", p.git("show", at+":keys/allowed_signers")),
-		"-c", "gpg.ssh.revocationFile=" + keep("revoked", p.git("show", at+":keys/revoked")),
+		"-c", "gpg.ssh.allowedSignersFile=" + writeFile("allowed_signers", p.git("show", commit+":keys/allowed_signers")),
+		"-c", "gpg.ssh.revocationFile=" + writeFile("revoked", p.git("show", commit+":keys/revoked")),
 	}}
 }
 
-// takes reports that git finds the signature good.
-func (j *gitJudge) takes(commit string) bool {
+// accepts reports whether git considers the commit's signature valid.
+func (j *gitVerifier) accepts(commit string) bool {
 	cmd := exec.CommandContext(j.p.t.Context(), "git", append(slices.Clone(j.flags), "verify-commit", commit)...)
 	cmd.Dir = j.p.dir
 	cmd.Env = append(os.Environ(), "GIT_CONFIG_GLOBAL=/dev/null", "GIT_CONFIG_SYSTEM=/dev/null", "TZ=UTC", "LC_ALL=C")
 	out, err := cmd.CombinedOutput()
-	j.reason = string(out)
+	j.lastOutput = string(out)
 	return err == nil
 }
 
-// signaturesAt is the lenient policy with the keys of a commit.
-func (p *committers) signaturesAt(commit string) Policy {
+// lenientPolicyAt returns the lenient policy with the keys from a commit.
+func (p *signedRepo) lenientPolicyAt(commit string) Policy {
 	p.t.Helper()
-	policy, problems := Read([]byte(lenient), func(path string) ([]byte, error) { return p.repo.File(commit, path) })
+	policy, problems := Read([]byte(lenientPolicy), func(path string) ([]byte, error) { return p.repo.File(commit, path) })
 	if len(problems) > 0 {
 		p.t.Fatal(problems)
 	}
@@ -75,16 +75,16 @@ func (p *committers) signaturesAt(commit string) Policy {
 }
 
 func TestGitAgreesAboutEverySignature(t *testing.T) {
-	if n := strings.Count(lenient, `["*"]`); n != 2 {
-		t.Fatalf("the policy is not lenient:\n%s", lenient)
+	if n := strings.Count(lenientPolicy, `["*"]`); n != 2 {
+		t.Fatalf("the policy is not lenient:\n%s", lenientPolicy)
 	}
-	var compared, taken int
-	for name, c := range pushes {
+	var compared, accepted int
+	for name, c := range pushCases {
 		t.Run(name, func(t *testing.T) {
-			p := newCommitters(t)
+			p := newSignedRepo(t)
 			before := p.head()
-			git := newGitJudge(p, before)
-			policy := p.signaturesAt(before)
+			git := newGitVerifier(p, before)
+			policy := p.lenientPolicyAt(before)
 			c.push(p)
 			if _, err := p.repo.Head(t.Context()); err != nil {
 				t.Fatal(err)
@@ -95,25 +95,25 @@ func TestGitAgreesAboutEverySignature(t *testing.T) {
 			}
 			next := policy
 			if _, err := p.repo.File(p.head(), "keys/allowed_signers"); err == nil && !strings.Contains(p.git("show", "HEAD:keys/allowed_signers"), "eve") {
-				next = p.signaturesAt(p.head())
+				next = p.lenientPolicyAt(p.head())
 			}
 			for _, a := range history.Additions {
 				a.Paths = nil
-				ours := policy.VerifyHistory(before, a.Hash, gitrepo.History{IsDescendant: true, Additions: []gitrepo.AddedCommit{a}}, next, judgement)
-				theirs := git.takes(a.Hash)
+				ours := policy.VerifyHistory(before, a.Hash, gitrepo.History{IsDescendant: true, Additions: []gitrepo.AddedCommit{a}}, next, verifyTime)
+				theirs := git.accepts(a.Hash)
 				compared++
 				switch {
 				case !ours.Refused && theirs:
-					taken++
+					accepted++
 				case !ours.Refused:
-					t.Errorf("we take %.10s of %s, and git does not:\n%s", a.Hash, a.When.Format(time.RFC3339), git.reason)
-				case theirs && !stricter.MatchString(ours.Reason.Cause()):
-					t.Errorf("git takes it, and we say %q:\n%s", ours.Reason, git.reason)
+					t.Errorf("Quorate accepts commit %.10s dated %s, but git refuses it:\n%s", a.Hash, a.When.Format(time.RFC3339), git.lastOutput)
+				case theirs && !stricterThanGit.MatchString(ours.Reason.Cause()):
+					t.Errorf("Quorate refuses a commit with %q, but git accepts it:\n%s", ours.Reason, git.lastOutput)
 				}
 			}
 		})
 	}
-	if compared < 40 || taken < 20 {
-		t.Errorf("only %d signatures were compared, and %d taken by both", compared, taken)
+	if compared < 40 || accepted < 20 {
+		t.Errorf("compared %d signatures and both accepted %d, want at least 40 and 20", compared, accepted)
 	}
 }

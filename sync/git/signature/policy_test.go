@@ -15,7 +15,7 @@ import (
 	"github.com/quorate/quorate/sync/git/gitrepo"
 )
 
-// publicKey is somebody's public key, always the same for the same name.
+// publicKey returns an SSH public key that is derived deterministically from name.
 func publicKey(t testing.TB, name string) string {
 	t.Helper()
 	seed := []byte(strings.Repeat(name+"-", 32))[:ed25519.SeedSize]
@@ -58,16 +58,16 @@ func TestProblemsOfAPolicyAreToldWithTheirLines(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			policy, problems := Read([]byte(c.policy), files)
-			var told []string
+			var messages []string
 			for _, p := range problems {
-				told = append(told, p.String())
+				messages = append(messages, p.String())
 			}
-			text := strings.Join(told, "\n")
+			text := strings.Join(messages, "\n")
 			if (c.want == "") != (text == "") || !strings.Contains(text, c.want) {
 				t.Errorf("problems:\n%s\nwant %q", text, c.want)
 			}
 			if policy.InForce() != (c.want == "" && name != "none") {
-				t.Errorf("in force: %t", policy.InForce())
+				t.Errorf("InForce() = %t, want true only for a valid signature policy", policy.InForce())
 			}
 		})
 	}
@@ -91,16 +91,16 @@ func TestTheLastRuleThatMatchesDecides(t *testing.T) {
 		"README.md":               "ada@example.com bob@example.com ",
 		"clusters/prod/a/b.yaml":  "ada@example.com eve@sre.example.com ",
 		"clusters/prod/README.md": "bob@example.com ",
-	} // quorate.yaml: nobody is in every rule
+	} // no signer may change quorate.yaml, because none is in every rule
 	if d := cmp.Diff(want, got); d != "" {
-		t.Errorf("who may (-want +got):\n%s", d)
+		t.Errorf("allowed signers by path (-want +got):\n%s", d)
 	}
 	named := Policy{sources: p.sources, rules: append(p.rules, rule{File, []string{"ada@example.com"}})}
-	if says := named.checkPath(identity{names: []string{"ada@example.com"}}, "c1", File); says.Code != "" {
-		t.Errorf("a rule names her for it: %s", says)
+	if reason := named.checkPath(identity{names: []string{"ada@example.com"}}, "c1", File); reason.Code != "" {
+		t.Errorf("checkPath() = %s, want ada allowed by the rule for the policy file", reason)
 	}
-	if says := (Policy{rules: p.rules[1:]}).checkPath(identity{names: []string{"ada@example.com"}}, "c1", "x"); says.Code != condition.PathWithoutSigner || says.Cause() != "commit c1 changes x, and no rule says who may" {
-		t.Errorf("without a rule: %q", says)
+	if reason := (Policy{rules: p.rules[1:]}).checkPath(identity{names: []string{"ada@example.com"}}, "c1", "x"); reason.Code != condition.PathWithoutSigner || reason.Cause() != "commit c1 changes x, and no rule says who may" {
+		t.Errorf("checkPath() without a matching rule = %q, want PathWithoutSigner", reason)
 	}
 }
 
@@ -113,23 +113,23 @@ func TestPatternsAreOpenSSHs(t *testing.T) {
 		{"*@example.com", "ada@example.com.evil.org", false}, {"", "a", false}, {"a*b*c", "a-b-b-c", true}, {"a", "ab", false},
 	} {
 		if got := matchesPattern(c.pattern, c.name); got != c.want {
-			t.Errorf("%q matches %q: %t", c.pattern, c.name, got)
+			t.Errorf("matchesPattern(%q, %q) = %t, want the opposite", c.pattern, c.name, got)
 		}
 	}
 	if matchesPatternList([]string{"*@example.com", "!eve@example.com"}, "eve@example.com") {
-		t.Error("what is negated matches")
+		t.Error("matchesPatternList() = true for a negated name, want false")
 	}
 }
 
 func TestALostPolicyAllowsNothing(t *testing.T) {
 	for _, push := range []gitrepo.History{{}, {IsDescendant: true, Additions: []gitrepo.AddedCommit{{Hash: "a", Signature: sshArmorBegin}}}} {
 		if v := LostPolicy().VerifyHistory("", "a", push, Policy{}, time.Now()); !v.Refused {
-			t.Errorf("%+v is applied", push)
+			t.Errorf("push %+v was accepted, want it refused", push)
 		}
 	}
 }
 
-// FuzzSignatures holds that no signature, however broken, does more than be refused.
+// FuzzSignatures checks that a malformed signature is refused and causes no panic.
 func FuzzSignatures(f *testing.F) {
 	f.Add(sshArmorBegin + "\nU1NIU0lH\n" + sshArmorEnd)
 	f.Add("-----BEGIN PGP SIGNATURE-----\n\niQ==\n-----END PGP SIGNATURE-----\n")
@@ -140,12 +140,12 @@ func FuzzSignatures(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string) {
 		v := p.VerifyHistory("", "", gitrepo.History{IsDescendant: true, Additions: []gitrepo.AddedCommit{{Hash: strings.Repeat("a", 40), Signed: []byte("x"), Signature: text}}}, Policy{}, time.Now())
 		if !v.Refused {
-			t.Errorf("%q passes", text)
+			t.Errorf("signature %q was accepted, want it refused", text)
 		}
 	})
 }
 
-// FuzzRead holds that no policy, however broken, makes reading it panic.
+// FuzzRead checks that Read does not panic on a malformed policy.
 func FuzzRead(f *testing.F) {
 	f.Add("signatures:\n  allowedSigners: |\n    a ssh-ed25519 x\n  allow:\n  - path: x\n")
 	f.Fuzz(func(_ *testing.T, text string) {

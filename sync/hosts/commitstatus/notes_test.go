@@ -21,7 +21,7 @@ import (
 
 var noon = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 
-// upstream is a bare repository with one commit, made and read with the real git.
+// upstream is a bare repository with one commit. It is created and read with the git binary.
 type upstream struct {
 	t      *testing.T
 	dir    string
@@ -132,20 +132,20 @@ func TestASpooledNoteArrivesWhenTheRepositoryRecovers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	away := u.dir + ".away"
-	if err := os.Rename(u.dir, away); err != nil {
+	movedDir := u.dir + ".away"
+	if err := os.Rename(u.dir, movedDir); err != nil {
 		t.Fatal(err)
 	}
 	s := u.status("quorate/apply/ha", commitstatus.Success, "converged")
 	if err := p.Post(t.Context(), s); !errors.Is(err, commitstatus.ErrDeferred) || !errors.Is(err, gitrepo.ErrNotFound) {
-		t.Fatalf("error = %v", err)
+		t.Fatalf("Post() = %v, want ErrDeferred and ErrNotFound", err)
 	}
-	if err := os.Rename(away, u.dir); err != nil {
+	if err := os.Rename(movedDir, u.dir); err != nil {
 		t.Fatal(err)
 	}
-	post(t, p, s) // the same again: it was not said yet
+	post(t, p, s) // not a duplicate, because the first post failed
 	if got := u.note(); got != "quorate/apply/ha: success: converged (2026-03-01T12:00:00Z)\n" {
-		t.Errorf("note = %q", got)
+		t.Errorf("note = %q, want the spooled status", got)
 	}
 }
 
@@ -168,10 +168,10 @@ func TestTheStatusesOfManyClustersShareANotesCommit(t *testing.T) {
 		}
 	})
 	if got := strings.Count(u.note(), ": success: "); got != 300 {
-		t.Errorf("%d successes", got)
+		t.Errorf("the note has %d successes, want 300", got)
 	}
 	if got := u.git("-C", u.dir, "rev-list", "--count", commitstatus.NotesRef); got != "17\n" {
-		t.Errorf("%s notes commits, want 16 at once and one batch", got)
+		t.Errorf("got %s notes commits, want 16 for immediate posts and one for the batch", got)
 	}
 	u.git("-C", u.dir, "fsck", "--strict")
 }

@@ -12,92 +12,92 @@ import (
 )
 
 func TestTheSameIsNotSaidTwiceAlsoAfterARestart(t *testing.T) {
-	b, dir := &board{}, t.TempDir()
-	later := applying("ha", Pending, "waiting for zone a")
+	b, dir := &fakePoster{}, t.TempDir()
+	later := applyStatus("ha", Pending, "waiting for zone a")
 	later.At = noon.Add(time.Hour)
-	other := applying("ha", Pending, "waiting for zone a")
+	other := applyStatus("ha", Pending, "waiting for zone a")
 	other.Commit = strings.Repeat("2", 40)
 	for _, s := range []struct {
 		Status
 		posts int
 	}{
-		{applying("ha", Pending, "waiting for zone a"), 1},
-		{applying("ha", Pending, "waiting for zone a"), 1},
+		{applyStatus("ha", Pending, "waiting for zone a"), 1},
+		{applyStatus("ha", Pending, "waiting for zone a"), 1},
 		{later, 1},
-		{applying("ha", Pending, "waiting  for\nzone a"), 1},
-		{applying("b", Pending, "waiting for zone a"), 2},
+		{applyStatus("ha", Pending, "waiting  for\nzone a"), 1},
+		{applyStatus("b", Pending, "waiting for zone a"), 2},
 		{other, 3},
-		{applying("ha", Success, "converged"), 4},
-		{applying("ha", Pending, "waiting for zone a"), 5},
+		{applyStatus("ha", Success, "converged"), 4},
+		{applyStatus("ha", Pending, "waiting for zone a"), 5},
 	} {
 		if err := newSpool(t, dir, b).Post(t.Context(), s.Status); err != nil {
 			t.Fatal(err)
 		}
 		if b.posts != s.posts {
-			t.Errorf("after %+v: %d posts, want %d", s.Status, b.posts, s.posts)
+			t.Errorf("after %+v: got %d posts, want %d", s.Status, b.posts, s.posts)
 		}
 	}
 }
 
 func TestAFirstWordIsNotSaidLater(t *testing.T) {
-	b, dir := &board{}, t.TempDir()
-	first := applying("ha", Pending, "observing AWS")
+	b, dir := &fakePoster{}, t.TempDir()
+	first := applyStatus("ha", Pending, "observing AWS")
 	first.First = true
-	for _, s := range []Status{first, applying("ha", Success, "converged"), first, applying("ha", Success, "converged")} {
+	for _, s := range []Status{first, applyStatus("ha", Success, "converged"), first, applyStatus("ha", Success, "converged")} {
 		if err := newSpool(t, dir, b).Post(t.Context(), s); err != nil {
 			t.Fatal(err)
 		}
 	}
 	if b.posts != 2 || b.shown[first.key()].State != Success {
-		t.Errorf("%d posts, at last %+v", b.posts, b.shown[first.key()])
+		t.Errorf("got %d posts ending in %+v, want 2 ending in success", b.posts, b.shown[first.key()])
 	}
 }
 
 func TestAFailedPostIsNotTakenAsSaid(t *testing.T) {
-	b := &board{away: errAway}
-	l := newSpool(t, t.TempDir(), b)
-	if err := l.Post(t.Context(), applying("ha", Success, "converged")); !errors.Is(err, errAway) {
-		t.Fatalf("error = %v", err)
+	b := &fakePoster{err: errUnreachable}
+	spool := newSpool(t, t.TempDir(), b)
+	if err := spool.Post(t.Context(), applyStatus("ha", Success, "converged")); !errors.Is(err, errUnreachable) {
+		t.Fatalf("Post() = %v, want errUnreachable", err)
 	}
-	b.away = nil
-	if err := l.Post(t.Context(), applying("ha", Success, "converged")); err != nil || b.posts != 1 {
-		t.Errorf("error = %v after %d posts", err, b.posts)
+	b.err = nil
+	if err := spool.Post(t.Context(), applyStatus("ha", Success, "converged")); err != nil || b.posts != 1 {
+		t.Errorf("second Post() = %v after %d posts, want success after 1", err, b.posts)
 	}
 }
 
-// TestTextsArePacedAndTheLastOneArrives lets a roll tell something new each second.
+// The test simulates a rolling update whose status text changes every second.
 func TestTextsArePacedAndTheLastOneArrives(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := &board{}
+		b := &fakePoster{}
 		spool := newSpool(t, t.TempDir(), b)
 		var last Status
 		for n := range throttleTextAfter + 30 {
-			last = applying("ha", Pending, fmt.Sprintf("waiting %d s for zone a", n))
+			last = applyStatus("ha", Pending, fmt.Sprintf("waiting %d s for zone a", n))
 			if err := spool.Post(t.Context(), last); err != nil {
 				t.Fatal(err)
 			}
 			time.Sleep(time.Second)
 		}
-		if b.posts != throttleTextAfter+3 { // the first and two more of the last thirty
-			t.Errorf("%d posts", b.posts)
+		if b.posts != throttleTextAfter+3 { // three of the last thirty are posted, one every minTextInterval
+			t.Errorf("got %d posts, want throttleTextAfter+3", b.posts)
 		}
 		if err := spool.Flush(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		if got := b.shown[last.key()].Description; got != last.Description || spool.Len() != 0 {
-			t.Errorf("shown at the end: %q, spooled: %d", got, spool.Len())
+			t.Errorf("shown text = %q with %d statuses queued, want the last text and an empty queue", got, spool.Len())
 		}
-		if err := spool.Post(t.Context(), applying("ha", Success, "converged")); err != nil {
+		if err := spool.Post(t.Context(), applyStatus("ha", Success, "converged")); err != nil {
 			t.Fatal(err)
 		}
 		if got := b.shown[last.key()].State; got != Success {
-			t.Errorf("a new state waits: %s is shown", got)
+			t.Errorf("shown state = %s, want success: a state change must not be throttled", got)
 		}
 	})
 }
 
-// TestNoCommitComesNearTheLimitOfGitHub says something new every 5 s for a week, and changes between two
-// states every ten minutes for half a year.
+// GitHub accepts 1000 statuses per commit and context. The test changes the text every 5 s for a week, and alternates between
+// two states every ten minutes for half a year.
 func TestNoCommitComesNearTheLimitOfGitHub(t *testing.T) {
 	for name, tt := range map[string]struct {
 		every, during time.Duration
@@ -109,7 +109,7 @@ func TestNoCommitComesNearTheLimitOfGitHub(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			start, e := noon, entry{}
 			for at := start; at.Before(start.Add(tt.during)); at = at.Add(tt.every) {
-				s := applying("ha", tt.states[e.Posts%len(tt.states)], fmt.Sprint(at))
+				s := applyStatus("ha", tt.states[e.Posts%len(tt.states)], fmt.Sprint(at))
 				if at.Before(e.LastPosted.Add(e.minInterval(s, at))) {
 					continue
 				}
@@ -119,7 +119,7 @@ func TestNoCommitComesNearTheLimitOfGitHub(t *testing.T) {
 				e.Last, e.LastPosted, e.Posts = s, at, e.Posts+1
 			}
 			if e.Posts < 100 || e.Posts >= 1000 {
-				t.Errorf("%d statuses", e.Posts)
+				t.Errorf("got %d posts, want at least 100 and fewer than 1000", e.Posts)
 			}
 		})
 	}
@@ -127,46 +127,46 @@ func TestNoCommitComesNearTheLimitOfGitHub(t *testing.T) {
 
 func TestOldCommitsAreForgotten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b, dir := &board{}, t.TempDir()
+		b, dir := &fakePoster{}, t.TempDir()
 		for _, cluster := range []string{"old", "new"} {
-			if err := newSpool(t, dir, b).Post(t.Context(), applying(cluster, Success, "converged")); err != nil {
+			if err := newSpool(t, dir, b).Post(t.Context(), applyStatus(cluster, Success, "converged")); err != nil {
 				t.Fatal(err)
 			}
 			time.Sleep(retention + time.Hour)
 		}
-		known := newSpool(t, dir, b).Statuses(applying("new", Success, "").Commit)
+		known := newSpool(t, dir, b).Statuses(applyStatus("new", Success, "").Commit)
 		if len(known) != 1 || known[0].Context != "quorate/apply/new" {
-			t.Errorf("kept %v", known)
+			t.Errorf("Statuses() = %v, want only the new one", known)
 		}
 	})
 }
 
 func TestADamagedFilePostsAgain(t *testing.T) {
-	b, dir := &board{}, t.TempDir()
-	s := applying("ha", Success, "converged")
+	b, dir := &fakePoster{}, t.TempDir()
+	s := applyStatus("ha", Success, "converged")
 	if err := os.WriteFile(filepath.Join(dir, "statuses.json"), []byte(`{"last":{"com`), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if err := newSpool(t, dir, b).Post(t.Context(), s); err != nil || b.posts != 1 {
-		t.Errorf("error = %v after %d posts", err, b.posts)
+		t.Errorf("Post() = %v after %d posts, want success after 1", err, b.posts)
 	}
 }
 
 func TestWhatIsPendingIsKnownAlsoAfterARestart(t *testing.T) {
-	dir, b := t.TempDir(), &board{}
-	l := newSpool(t, dir, b)
-	for _, s := range []Status{applying("one", Pending, "waiting"), applying("two", Pending, "waiting"), applying("two", Success, "done"), applying("three", Failure, "no")} {
-		if err := l.Post(t.Context(), s); err != nil {
+	dir, b := t.TempDir(), &fakePoster{}
+	spool := newSpool(t, dir, b)
+	for _, s := range []Status{applyStatus("one", Pending, "waiting"), applyStatus("two", Pending, "waiting"), applyStatus("two", Success, "done"), applyStatus("three", Failure, "no")} {
+		if err := spool.Post(t.Context(), s); err != nil {
 			t.Fatal(err)
 		}
 	}
-	b.away = errAway
-	if err := l.Post(t.Context(), applying("four", Pending, "waiting")); !errors.Is(err, errAway) {
+	b.err = errUnreachable
+	if err := spool.Post(t.Context(), applyStatus("four", Pending, "waiting")); !errors.Is(err, errUnreachable) {
 		t.Fatal(err)
 	}
-	for name, l := range map[string]*Spool{"before": l, "after": newSpool(t, dir, b)} {
-		if got := l.Pending(); len(got) != 2 || got[0].Context != "quorate/apply/four" || got[1].Context != "quorate/apply/one" { // four will be posted, and must be ended too
-			t.Errorf("%s: %+v", name, got)
+	for name, spool := range map[string]*Spool{"before": spool, "after": newSpool(t, dir, b)} {
+		if got := spool.Pending(); len(got) != 2 || got[0].Context != "quorate/apply/four" || got[1].Context != "quorate/apply/one" { // four is only queued, but will be posted and then needs a final status too
+			t.Errorf("%s the restart: Pending() = %+v, want the statuses of four and one", name, got)
 		}
 	}
 }

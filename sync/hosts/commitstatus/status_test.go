@@ -18,20 +18,20 @@ const commit = "1111111111111111111111111111111111111111"
 
 var noon = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 
-func applying(cluster string, state State, text string) Status {
+func applyStatus(cluster string, state State, text string) Status {
 	return Status{Commit: commit, Context: "quorate/apply/" + cluster, State: state, Description: text, At: noon}
 }
 
-// board is a place to post to: it shows the latest status of each context, and can be away.
-type board struct {
+// fakePoster keeps the latest status of each commit and context. If err is set, Post fails with it.
+type fakePoster struct {
 	shown map[key]Status
 	posts int
-	away  error
+	err   error
 }
 
-func (b *board) Post(_ context.Context, s Status) error {
-	if b.away != nil {
-		return b.away
+func (b *fakePoster) Post(_ context.Context, s Status) error {
+	if b.err != nil {
+		return b.err
 	}
 	if b.shown == nil {
 		b.shown = map[key]Status{}
@@ -41,7 +41,7 @@ func (b *board) Post(_ context.Context, s Status) error {
 	return nil
 }
 
-var errAway = errors.New("the remote is away")
+var errUnreachable = errors.New("the remote is away")
 
 func TestDescriptionsAreCutAtAWord(t *testing.T) {
 	long := strings.Repeat("zone ", 40)
@@ -61,16 +61,16 @@ func TestDescriptionsAreCutAtAWord(t *testing.T) {
 				t.Errorf("-want +got:\n%s", diff)
 			}
 			if n := utf8.RuneCountInString(got); n > 140 {
-				t.Errorf("%d characters", n)
+				t.Errorf("got %d characters, want at most 140", n)
 			}
 		})
 	}
 }
 
 func TestUnusableStatusesAreRefusedByEveryPoster(t *testing.T) {
-	spool := newSpool(t, t.TempDir(), &board{})
+	spool := newSpool(t, t.TempDir(), &fakePoster{})
 	posters := map[string]Poster{"spool": spool, "notes": NewNotes(nil)}
-	for name, spoil := range map[string]func(*Status){
+	for name, invalidate := range map[string]func(*Status){
 		"no context":            func(s *Status) { s.Context = "" },
 		"space in the context":  func(s *Status) { s.Context = "quorate apply" },
 		"line break in context": func(s *Status) { s.Context = "quorate\napply" },
@@ -81,10 +81,10 @@ func TestUnusableStatusesAreRefusedByEveryPoster(t *testing.T) {
 	} {
 		for kind, poster := range posters {
 			t.Run(name+" to "+kind, func(t *testing.T) {
-				s := applying("ha", Success, "converged")
-				spoil(&s)
+				s := applyStatus("ha", Success, "converged")
+				invalidate(&s)
 				if err := poster.Post(t.Context(), s); err == nil || errors.Is(err, ErrDeferred) {
-					t.Errorf("error = %v", err)
+					t.Errorf("Post() = %v, want an error that is not ErrDeferred", err)
 				}
 			})
 		}
@@ -96,7 +96,7 @@ func TestADescriptionOfAnyLengthKeepsItsCodeAndItsRemedy(t *testing.T) {
 		why := condition.Of(condition.Paused, "why", strings.Repeat("é", n))
 		got := Describe(why)
 		if !strings.HasSuffix(got, " [Paused]") || !strings.Contains(got, why.Remedy()) || utf8.RuneCountInString(got) > MaxDescription {
-			t.Fatalf("%d characters: %q", n, got)
+			t.Fatalf("cause of %d characters: Describe() = %q, want the code and the remedy within MaxDescription", n, got)
 		}
 	}
 }
@@ -119,6 +119,6 @@ func TestALongDescriptionDropsTheClusterNameBeforeTheCause(t *testing.T) {
 	const cluster = ".production.eu-central-1.k8s.example.com"
 	why := condition.Of(condition.NodeNotJoined, "instance", "i-0123456789abcdef0").Prefix("waiting 10 min: autoscaling-group/nodes-a" + cluster + ": ")
 	if got := Describe(why, cluster); !strings.Contains(got, "nodes-a: instance i-0123456789abcdef0 has not joined Kubernetes") {
-		t.Errorf("got %q", got)
+		t.Errorf("Describe() = %q, want the whole cause without the cluster name", got)
 	}
 }

@@ -27,7 +27,7 @@ func TestTheHostIsToldByTheAddress(t *testing.T) {
 			continue
 		}
 		if at.String() != c.want || at.path != c.path || at.apiURL().String() != c.api {
-			t.Errorf("%s is %s, %s, %s", c.repository, at, at.path, at.apiURL())
+			t.Errorf("resolveAddress(%s) returned an unexpected host %s, path %s or API URL %s", c.repository, at, at.path, at.apiURL())
 		}
 	}
 }
@@ -38,7 +38,7 @@ func TestARepositoryWithoutAKnownHostIsPlainGit(t *testing.T) {
 		`C:\clusters`, "", "https://", "github.com/acme/clusters", "https://evilgithub.com/a/b", "https://github.com.evil.example/a/b",
 	} {
 		if kind := DetectKind(repository); kind != Git {
-			t.Errorf("%q is at %s", repository, kind)
+			t.Errorf("DetectKind(%q) = %s, want plain Git", repository, kind)
 		}
 	}
 }
@@ -59,7 +59,7 @@ func TestAnAddressThatCannotBeUsedIsSaid(t *testing.T) {
 		{Repository: "https://git.example.com/a/b", Kind: Gitea, App: App{ID: 1}},
 	} {
 		if h, err := Open(cfg); err == nil {
-			t.Errorf("%+v is %s", cfg, h)
+			t.Errorf("Open(%+v) = %s, want an error", cfg, h)
 		} else {
 			t.Log(err)
 		}

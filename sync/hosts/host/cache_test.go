@@ -16,19 +16,19 @@ import (
 	"time"
 )
 
-// listServer serves a paged list with ETags, and with every header that invites a client to reuse a response unasked.
+// listServer serves a paged list with ETags. It also sets every header that lets a client reuse a response without revalidation.
 type listServer struct {
 	item     string // format of an item, given its number
 	items    int
 	failure  int // status of every response, if set
 	truncate bool
-	// modified counts the responses with a body, and notModified the others.
+	// modified counts 200 responses, and notModified counts 304 responses.
 	modified, notModified int
 }
 
 func (s *listServer) RoundTrip(req *http.Request) (*http.Response, error) {
 	if s.failure != 0 {
-		return answer(s.failure, http.Header{}, ""), nil
+		return newResponse(s.failure, http.Header{}, ""), nil
 	}
 	query := req.URL.Query()
 	page, _ := strconv.Atoi(query.Get("page"))
@@ -49,14 +49,14 @@ func (s *listServer) RoundTrip(req *http.Request) (*http.Response, error) {
 	header.Set("Vary", "Accept, Authorization")
 	if req.Header.Get("If-None-Match") == header.Get("ETag") || req.Header.Get("If-Modified-Since") != "" {
 		s.notModified++
-		return answer(http.StatusNotModified, header, ""), nil
+		return newResponse(http.StatusNotModified, header, ""), nil
 	}
 	s.modified++
 	if page > 0 && s.items > page*size {
 		header.Set("Link", fmt.Sprintf(`<https://git.example.com/?page=%d>; rel="next"`, page+1))
 		header.Set("X-Next-Page", strconv.Itoa(page+1))
 	}
-	resp := answer(http.StatusOK, header, "")
+	resp := newResponse(http.StatusOK, header, "")
 	resp.ContentLength = -1
 	reader := iotest.HalfReader(strings.NewReader(body))
 	if s.truncate {
@@ -111,10 +111,10 @@ func TestReadsAreConditionalAndNeverStale(t *testing.T) {
 				server.item = c.item
 				pulls, err := h.PullRequests(t.Context())
 				if !errors.Is(err, step.err) || err == nil && len(pulls) != server.items {
-					t.Errorf("%s: %d of %d pull requests, error %v", step.name, len(pulls), server.items, err)
+					t.Errorf("%s: got %d pull requests and want %d, or unexpected error %v", step.name, len(pulls), server.items, err)
 				}
 				if server.modified != step.modified || server.notModified != step.notModified {
-					t.Errorf("%s: %d responses with a body and %d without", step.name, server.modified, server.notModified)
+					t.Errorf("%s: unexpected response counts: %d with a body, %d not modified", step.name, server.modified, server.notModified)
 				}
 			}
 		})
@@ -123,19 +123,19 @@ func TestReadsAreConditionalAndNeverStale(t *testing.T) {
 
 func TestLargeResponsesAreNotCachedAndHugeOnesAreRefused(t *testing.T) {
 	for size, want := range map[int]error{maxCachedBody + 1: nil, maxResponseBytes + 1: ErrTooLarge} {
-		server := &answers{next: func(*http.Request) (*http.Response, error) {
-			return answer(http.StatusOK, http.Header{"Etag": {`"1"`}}, strings.Repeat(" ", size)), nil
+		server := &recordingTransport{respond: func(*http.Request) (*http.Response, error) {
+			return newResponse(http.StatusOK, http.Header{"Etag": {`"1"`}}, strings.Repeat(" ", size)), nil
 		}}
 		at := address{provider: gitHubProvider{}, web: &url.URL{Scheme: "https", Host: "git.example.com"}, transport: server}
 		client := at.newHTTPClient(nil)
 		for range 2 {
 			err := at.wrapError(t.Context(), "read", send(t, client, http.MethodGet, "https://git.example.com/"))
 			if !errors.Is(err, want) {
-				t.Errorf("%d bytes: %v", size, err)
+				t.Errorf("response of %d bytes: error = %v, want ErrTooLarge only above maxResponseBytes", size, err)
 			}
 		}
-		if etag := server.asked[1].Header.Get("If-None-Match"); etag != "" {
-			t.Errorf("%d bytes were cached", size)
+		if etag := server.requests[1].Header.Get("If-None-Match"); etag != "" {
+			t.Errorf("a response of %d bytes was cached, want it not cached", size)
 		}
 	}
 }
@@ -147,7 +147,7 @@ func TestTheCacheEvictsWhatWasUsedLeastRecently(t *testing.T) {
 	}
 	for key, want := range map[string]bool{"a": true, "b": false, "c": true, "d": true} {
 		if _, got := cache.Get(key); got != want {
-			t.Errorf("%s is cached: %v", key, got)
+			t.Errorf("key %s: cached = %v, want the opposite", key, got)
 		}
 	}
 }

@@ -20,90 +20,92 @@ import (
 	"github.com/quorate/quorate/sync/hosts/host"
 )
 
-// ground is a repository on a host, with people around it: ada administers it, bob may write, cleo may
-// read, mallory has an account and no more. The robot, as whom we speak, administers it.
-type ground interface {
-	// open is the host as the robot reaches it, through the weather.
+// fixture is a repository on a Git host, with these users: ada is an admin, bob may write, cleo may read, and mallory has an
+// account but no access. Quorate authenticates as robot, which is also an admin.
+type fixture interface {
+	// open returns a client that authenticates as robot. Its requests go through the fault injector.
 	open(t *testing.T) host.Host
-	weather() weather
-	// commit is the tip of main.
-	commit(t *testing.T) string
-	// statuses are what people see of a commit: "state: description" by context.
+	faults() faultInjector
+	// mainTip returns the commit at the tip of main.
+	mainTip(t *testing.T) string
+	// statuses returns the statuses that users see on a commit, as "state: description" by context.
 	statuses(t *testing.T, commit string) map[string]string
 
-	// reviewed says that there are pull requests. Where there are none, nothing below is called.
-	reviewed() bool
-	// propose opens a pull request with these files, from a fork or not.
-	propose(t *testing.T, author string, fork bool, files ...string) (number int, head string)
-	// pushBranch makes a branch with one new commit.
+	// hasPullRequests reports whether the host has pull requests. If it does not, none of the methods below is called.
+	hasPullRequests() bool
+	// openPullRequest opens a pull request that adds the files, optionally from a fork.
+	openPullRequest(t *testing.T, author string, fork bool, files ...string) (number int, head string)
+	// pushBranch creates a branch with one new commit.
 	pushBranch(t *testing.T, name string)
-	// page is how many pull requests the host lists at once, at most.
-	page() int
-	// proposeMany opens as many pull requests.
-	proposeMany(t *testing.T, count int)
-	say(t *testing.T, number int, author, body string) (id int64)
-	// reword changes a comment of somebody's.
-	reword(t *testing.T, number int, id int64, body string)
+	// pageSize returns the maximum number of pull requests that the host lists per page.
+	pageSize() int
+	// openPullRequests opens count pull requests.
+	openPullRequests(t *testing.T, count int)
+	postComment(t *testing.T, number int, author, body string) (id int64)
+	// updateComment replaces the body of a user's comment.
+	updateComment(t *testing.T, number int, id int64, body string)
 	approve(t *testing.T, number int, reviewer string)
-	comments(t *testing.T, number int) []said
-	// merge has ada merge a pull request in one of [ways], and returns what the branch is at then.
-	merge(t *testing.T, number int, way string) (commit string)
+	comments(t *testing.T, number int) []postedComment
+	// merge merges a pull request as ada with one of [mergeMethods], and returns the new tip of main.
+	merge(t *testing.T, number int, method string) (commit string)
 }
 
-// ways are how pull requests are merged on every host.
-var ways = []string{"merge", "squash", "rebase"}
+// mergeMethods are the merge methods that every host supports.
+var mergeMethods = []string{"merge", "squash", "rebase"}
 
-type said struct{ Author, Body string }
+type postedComment struct{ Author, Body string }
 
-// weather is what lies between us and a host.
-type weather interface {
-	// clear is the start.
+// faultInjector simulates failures between the client and a host.
+type faultInjector interface {
+	// clear removes all faults.
 	clear()
-	// ways are those in which the host asks for silence, and limit makes it ask for a second or two.
-	ways() []string
-	limit(way string)
-	// storm makes the host answer, but not as itself.
-	storm()
-	// down breaks every connection, and crawl lets nobody wait long enough for an answer.
-	down()
-	crawl()
-	// asked counts the requests that reached the host, or what is left of it, by method.
-	asked(method string) int
+	// rateLimitNames lists the host's kinds of rate limit response.
+	rateLimitNames() []string
+	// rateLimit answers every request with the named response, which asks the client to wait a second or two.
+	rateLimit(name string)
+	// badGateway answers every request with 502, as a proxy in front of the host would.
+	badGateway()
+	// dropConnections aborts every connection.
+	dropConnections()
+	// hang never answers a request.
+	hang()
+	// requestCount returns how many requests with the method were sent, including those that hit a fault.
+	requestCount(method string) int
 }
 
-// contract is what every host must do.
-func contract(t *testing.T, g ground) {
+// runContractTests tests the behavior that every host must have.
+func runContractTests(t *testing.T, g fixture) {
 	for _, c := range []struct {
 		name string
-		test func(t *testing.T, g ground)
+		test func(t *testing.T, g fixture)
 	}{
-		{"a status moves, and each context stands alone", statusMoves},
-		{"the same status is posted once", statusOnce},
-		{"a status that cannot be taken is rejected for good", statusRejected},
-		{"a rate limit is waited out in silence", rateLimited},
-		{"an outage loses nothing", outage},
-		{"pull requests", pullRequests},
-		{"long lists are read to their end", longLists},
-		{"one comment is kept in its place", commentKept},
-		{"a comment that is too long is cut with a note", commentCut},
-		{"comments are read with who wrote them", commentsRead},
-		{"roles", roles},
-		{"who is in a team", teams},
-		{"reviews", reviews},
-		{"whoever asks how a commit came hears of the pull request that brought it", merged},
-		{"our own pull requests are opened, edited and found in every state", ownPullRequests},
-		{"an outage is no commit that came by itself", mergedInAStorm},
+		{"a status moves, and each context stands alone", testStatusTransitions},
+		{"the same status is posted once", testDuplicateStatus},
+		{"a status that cannot be taken is rejected for good", testRejectedStatus},
+		{"a rate limit is waited out in silence", testRateLimits},
+		{"an outage loses nothing", testOutage},
+		{"pull requests", testPullRequests},
+		{"long lists are read to their end", testPagination},
+		{"one comment is kept in its place", testStickyComment},
+		{"a comment that is too long is cut with a note", testCommentTruncation},
+		{"comments are read with who wrote them", testListComments},
+		{"roles", testRoles},
+		{"who is in a team", testTeams},
+		{"reviews", testReviews},
+		{"whoever asks how a commit came hears of the pull request that brought it", testMerged},
+		{"our own pull requests are opened, edited and found in every state", testOwnPullRequests},
+		{"an outage is no commit that came by itself", testMergedDuringOutage},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			g.weather().clear()
+			g.faults().clear()
 			c.test(t, g)
 		})
 	}
 }
 
-func status(t *testing.T, g ground, state commitstatus.State, text string) commitstatus.Status {
+func newStatus(t *testing.T, g fixture, state commitstatus.State, text string) commitstatus.Status {
 	name := strings.NewReplacer("/", "-", "_", "-").Replace(t.Name())
-	return commitstatus.Status{Commit: g.commit(t), Context: "quorate/" + name, State: state, Description: text, URL: "https://quorate.example.com/7"}
+	return commitstatus.Status{Commit: g.mainTip(t), Context: "quorate/" + name, State: state, Description: text, URL: "https://quorate.example.com/7"}
 }
 
 func post(t *testing.T, p commitstatus.Poster, s commitstatus.Status) {
@@ -113,16 +115,16 @@ func post(t *testing.T, p commitstatus.Poster, s commitstatus.Status) {
 	}
 }
 
-func wantStatus(t *testing.T, g ground, s commitstatus.Status, want string) {
+func wantStatus(t *testing.T, g fixture, s commitstatus.Status, want string) {
 	t.Helper()
 	if got := g.statuses(t, s.Commit)[s.Context]; got != want {
 		t.Errorf("%s is %q, want %q", s.Context, got, want)
 	}
 }
 
-func statusMoves(t *testing.T, g ground) {
+func testStatusTransitions(t *testing.T, g fixture) {
 	h := g.open(t)
-	s := status(t, g, commitstatus.Pending, "waiting: control plane 1/3")
+	s := newStatus(t, g, commitstatus.Pending, "waiting: control plane 1/3")
 	other := s
 	other.Context += "-other"
 	post(t, h, s)
@@ -139,8 +141,8 @@ func statusMoves(t *testing.T, g ground) {
 	wantStatus(t, g, other, "pending: waiting: control plane 1/3")
 }
 
-// poster is the host with what stands before it in the service, and what that keeps in a folder.
-func poster(t *testing.T, h host.Host, dir string) *commitstatus.Spool {
+// newSpool wraps the host in a spool, as the service does. The spool keeps its state in dir.
+func newSpool(t *testing.T, h host.Host, dir string) *commitstatus.Spool {
 	t.Helper()
 	spool, err := commitstatus.NewSpool(statetest.Document(t, filepath.Join(dir, "statuses.json")), h)
 	if err != nil {
@@ -149,50 +151,50 @@ func poster(t *testing.T, h host.Host, dir string) *commitstatus.Spool {
 	return spool
 }
 
-func statusOnce(t *testing.T, g ground) {
+func testDuplicateStatus(t *testing.T, g fixture) {
 	dir := t.TempDir()
-	s := status(t, g, commitstatus.Success, "converged")
-	post(t, poster(t, g.open(t), dir), s)
-	before := g.weather().asked("POST")
-	p := poster(t, g.open(t), dir) // of the next process
+	s := newStatus(t, g, commitstatus.Success, "converged")
+	post(t, newSpool(t, g.open(t), dir), s)
+	before := g.faults().requestCount("POST")
+	p := newSpool(t, g.open(t), dir) // simulates a restart
 	post(t, p, s)
 	post(t, p, s)
-	if after := g.weather().asked("POST"); after != before {
-		t.Errorf("posted %d times more", after-before)
+	if after := g.faults().requestCount("POST"); after != before {
+		t.Errorf("the same status was posted %d more times, want 0", after-before)
 	}
 	wantStatus(t, g, s, "success: converged")
 }
 
-func statusRejected(t *testing.T, g ground) {
+func testRejectedStatus(t *testing.T, g fixture) {
 	h := g.open(t)
-	bad := status(t, g, "perhaps", "?")
+	bad := newStatus(t, g, "perhaps", "?")
 	if err := h.Post(t.Context(), bad); !errors.Is(err, commitstatus.ErrRejected) {
-		t.Errorf("an unknown state: %v", err)
+		t.Errorf("Post() with an unknown state = %v, want ErrRejected", err)
 	}
-	if !g.reviewed() {
-		return // a note can be written about any commit
+	if !g.hasPullRequests() {
+		return // plain Git can write a note for any commit hash
 	}
-	gone := status(t, g, commitstatus.Success, "converged")
+	gone := newStatus(t, g, commitstatus.Success, "converged")
 	gone.Commit = strings.Repeat("1", 40)
 	if err := h.Post(t.Context(), gone); !errors.Is(err, commitstatus.ErrRejected) {
-		t.Errorf("a commit that is not there: %v", err)
+		t.Errorf("Post() for an unknown commit = %v, want ErrRejected", err)
 	}
 }
 
-func rateLimited(t *testing.T, g ground) {
-	if !g.reviewed() {
+func testRateLimits(t *testing.T, g fixture) {
+	if !g.hasPullRequests() {
 		t.Skip("Git has no rate limits")
 	}
-	for _, way := range g.weather().ways() {
-		t.Run(way, func(t *testing.T) { silent(t, g, way) })
+	for _, limitName := range g.faults().rateLimitNames() {
+		t.Run(limitName, func(t *testing.T) { testRateLimit(t, g, limitName) })
 	}
 }
 
-func silent(t *testing.T, g ground, way string) {
+func testRateLimit(t *testing.T, g fixture, limitName string) {
 	h := g.open(t)
-	spool := poster(t, h, t.TempDir())
-	s := status(t, g, commitstatus.Success, "converged")
-	g.weather().limit(way)
+	spool := newSpool(t, h, t.TempDir())
+	s := newStatus(t, g, commitstatus.Success, "converged")
+	g.faults().rateLimit(limitName)
 	err := spool.Post(t.Context(), s)
 	var until time.Time
 	limited, ok := errors.AsType[*host.Error](err)
@@ -200,19 +202,19 @@ func silent(t *testing.T, g ground, way string) {
 		until = limited.Until
 	}
 	if !errors.Is(err, host.ErrRateLimited) || !errors.Is(err, commitstatus.ErrDeferred) || time.Until(until) > 3*time.Second {
-		t.Fatalf("limited until %v: %v", until, err)
+		t.Fatalf("rate limited until %v with error %v, want a deferred rate limit error that ends within 3 s", until, err)
 	}
-	asked := g.weather().asked("POST")
-	g.weather().clear()
-	reads := g.weather().asked("GET")
-	if _, err := h.PullRequests(t.Context()); errors.Is(err, host.ErrRateLimited) && g.weather().asked("GET") != reads {
-		t.Errorf("asked in the silence: %v", err)
+	posts := g.faults().requestCount("POST")
+	g.faults().clear()
+	reads := g.faults().requestCount("GET")
+	if _, err := h.PullRequests(t.Context()); errors.Is(err, host.ErrRateLimited) && g.faults().requestCount("GET") != reads {
+		t.Errorf("PullRequests() sent a request while rate limited: %v", err)
 	} else if err == nil && time.Now().Before(until) {
-		t.Error("read in the silence")
+		t.Error("PullRequests() succeeded before the rate limit ended")
 	}
 	for err = spool.Flush(t.Context()); err != nil; err = spool.Flush(t.Context()) {
-		if now := g.weather().asked("POST"); now != asked || time.Now().After(until.Add(10*time.Second)) {
-			t.Fatalf("asked %d times in the silence: %v", now-asked, err)
+		if now := g.faults().requestCount("POST"); now != posts || time.Now().After(until.Add(10*time.Second)) {
+			t.Fatalf("Flush() sent %d requests while rate limited, or still fails 10 s after the limit: %v", now-posts, err)
 		}
 		waitUntil(t, until)
 	}
@@ -228,38 +230,38 @@ func waitUntil(t *testing.T, at time.Time) {
 	}
 }
 
-// patience is how long is waited for a host that never answers; the others fail at once.
-const patience = 500 * time.Millisecond
+// hangTimeout is how long a test waits for a host that never answers. The other faults fail immediately.
+const hangTimeout = 500 * time.Millisecond
 
-func outage(t *testing.T, g ground) {
+func testOutage(t *testing.T, g fixture) {
 	for name, fail := range map[string]func(){
-		"answers 502": g.weather().storm, "breaks connections": g.weather().down, "does not answer": g.weather().crawl,
+		"answers 502": g.faults().badGateway, "breaks connections": g.faults().dropConnections, "does not answer": g.faults().hang,
 	} {
-		spool := poster(t, g.open(t), t.TempDir())
-		s := status(t, g, commitstatus.Success, "converged though it "+name)
+		spool := newSpool(t, g.open(t), t.TempDir())
+		s := newStatus(t, g, commitstatus.Success, "converged though it "+name)
 		fail()
-		brief, cancel := context.WithTimeout(t.Context(), patience)
+		ctx, cancel := context.WithTimeout(t.Context(), hangTimeout)
 		defer cancel()
-		if err := spool.Post(brief, s); !errors.Is(err, commitstatus.ErrDeferred) {
-			t.Fatalf("%s: %v", name, err)
+		if err := spool.Post(ctx, s); !errors.Is(err, commitstatus.ErrDeferred) {
+			t.Fatalf("host %s: Post() = %v, want ErrDeferred", name, err)
 		}
-		if g.reviewed() {
-			brief, cancel := context.WithTimeout(t.Context(), patience)
+		if g.hasPullRequests() {
+			ctx, cancel := context.WithTimeout(t.Context(), hangTimeout)
 			defer cancel()
-			if _, err := g.open(t).PullRequests(brief); !errors.Is(err, host.ErrUnavailable) {
-				t.Errorf("%s: pull requests: %v", name, err)
+			if _, err := g.open(t).PullRequests(ctx); !errors.Is(err, host.ErrUnavailable) {
+				t.Errorf("host %s: PullRequests() = %v, want ErrUnavailable", name, err)
 			}
 		}
-		g.weather().clear()
+		g.faults().clear()
 		if err := spool.Flush(t.Context()); err != nil {
-			t.Fatalf("%s: flush: %v", name, err)
+			t.Fatalf("host %s: Flush() after the outage = %v, want success", name, err)
 		}
 		wantStatus(t, g, s, "success: "+s.Description)
 	}
 }
 
-// find is the pull request with the number.
-func find(t *testing.T, h host.Host, number int) (host.PullRequest, []host.PullRequest) {
+// findPullRequest returns the open pull request with the given number, and all open pull requests.
+func findPullRequest(t *testing.T, h host.Host, number int) (host.PullRequest, []host.PullRequest) {
 	t.Helper()
 	all, err := h.PullRequests(t.Context())
 	if err != nil {
@@ -267,19 +269,19 @@ func find(t *testing.T, h host.Host, number int) (host.PullRequest, []host.PullR
 	}
 	at := slices.IndexFunc(all, func(pr host.PullRequest) bool { return pr.Number == number })
 	if at < 0 {
-		t.Fatalf("pull request %d is not among %d", number, len(all))
+		t.Fatalf("pull request %d is not among the %d open ones", number, len(all))
 	}
 	return all[at], all
 }
 
-func pullRequests(t *testing.T, g ground) {
+func testPullRequests(t *testing.T, g fixture) {
 	h := g.open(t)
-	if !g.reviewed() {
+	if !g.hasPullRequests() {
 		if all, err := h.PullRequests(t.Context()); err != nil || len(all) != 0 {
-			t.Errorf("%v, %v", all, err)
+			t.Errorf("PullRequests() = %v, %v; want none on plain Git", all, err)
 		}
 		if err := h.UpsertComment(t.Context(), 1, host.StickyComment{Name: "plan"}); !errors.Is(err, host.ErrNotFound) {
-			t.Errorf("comment: %v", err)
+			t.Errorf("UpsertComment() = %v, want ErrNotFound on plain Git", err)
 		}
 		return
 	}
@@ -287,60 +289,60 @@ func pullRequests(t *testing.T, g ground) {
 		author string
 		fork   bool
 	}{{"bob", false}, {"cleo", true}} {
-		number, head := g.propose(t, c.author, c.fork, "clusters/"+c.author+".yaml", "README of "+c.author)
-		got, _ := find(t, h, number)
+		number, head := g.openPullRequest(t, c.author, c.fork, "clusters/"+c.author+".yaml", "README of "+c.author)
+		got, _ := findPullRequest(t, h, number)
 		if !strings.Contains(got.URL, fmt.Sprint(number)) || !strings.HasSuffix(got.HeadRef, fmt.Sprintf("/%d/head", number)) {
-			t.Errorf("at %s, kept in %s", got.URL, got.HeadRef)
+			t.Errorf("URL = %s, HeadRef = %s; want the pull request's number in both", got.URL, got.HeadRef)
 		}
 		got.URL, got.HeadRef, got.Updated = "", "", time.Time{}
-		want := host.PullRequest{Number: number, Head: head, Base: "main", BaseCommit: g.commit(t), Author: c.author, Fork: c.fork}
+		want := host.PullRequest{Number: number, Head: head, Base: "main", BaseCommit: g.mainTip(t), Author: c.author, Fork: c.fork}
 		if diff := cmp.Diff(want, got); diff != "" {
-			t.Errorf("by %s (-want +got):\n%s", c.author, diff)
+			t.Errorf("pull request by %s (-want +got):\n%s", c.author, diff)
 		}
-		s := status(t, g, commitstatus.Failure, "3 problems")
+		s := newStatus(t, g, commitstatus.Failure, "3 problems")
 		s.Commit = head
 		post(t, h, s)
 		wantStatus(t, g, s, "failure: 3 problems")
 	}
 }
 
-func longLists(t *testing.T, g ground) {
-	if !g.reviewed() {
+func testPagination(t *testing.T, g fixture) {
+	if !g.hasPullRequests() {
 		t.Skip("plain Git has no lists")
 	}
 	h := g.open(t)
-	number, _ := g.propose(t, "bob", false, "many.yaml")
-	many := g.page() + 1
-	_, before := find(t, h, number)
-	g.proposeMany(t, many)
-	_, after := find(t, h, number)
+	number, _ := g.openPullRequest(t, "bob", false, "many.yaml")
+	many := g.pageSize() + 1
+	_, before := findPullRequest(t, h, number)
+	g.openPullRequests(t, many)
+	_, after := findPullRequest(t, h, number)
 	if len(after) != len(before)+many {
-		t.Errorf("%d pull requests, want %d", len(after), len(before)+many)
+		t.Errorf("got %d pull requests, want %d", len(after), len(before)+many)
 	}
 	if !slices.IsSortedFunc(after, func(a, b host.PullRequest) int { return a.Number - b.Number }) {
-		t.Error("they are not sorted")
+		t.Error("the pull requests are not sorted by number")
 	}
 }
 
-func commentKept(t *testing.T, g ground) {
-	if !g.reviewed() {
+func testStickyComment(t *testing.T, g fixture) {
+	if !g.hasPullRequests() {
 		t.Skip("plain Git has no comments")
 	}
 	h := g.open(t)
-	number, _ := g.propose(t, "bob", false, "kept.yaml")
-	g.say(t, number, "bob", "Please look.")
-	g.say(t, number, "bob", "<!-- quorate:plan -->\nAll is well, says bob.")
+	number, _ := g.openPullRequest(t, "bob", false, "kept.yaml")
+	g.postComment(t, number, "bob", "Please look.")
+	g.postComment(t, number, "bob", "<!-- quorate:plan -->\nAll is well, says bob.")
 	for _, body := range []string{"| cluster | steps |\n| --- | --- |\n| ha | 3 |", "4 steps", "4 steps"} {
-		h = g.open(t) // as the next process does
+		h = g.open(t) // simulates a restart
 		if err := h.UpsertComment(t.Context(), number, host.StickyComment{Name: "plan", Body: body}); err != nil {
 			t.Fatal(err)
 		}
-		g.say(t, number, "cleo", "Ah.")
+		g.postComment(t, number, "cleo", "Ah.")
 	}
 	if err := h.UpsertComment(t.Context(), number, host.StickyComment{Name: "drift", Body: "none"}); err != nil {
 		t.Fatal(err)
 	}
-	want := []said{
+	want := []postedComment{
 		{"bob", "Please look."}, {"bob", "<!-- quorate:plan -->\nAll is well, says bob."},
 		{"robot", "<!-- quorate:plan -->\n4 steps"}, {"cleo", "Ah."}, {"cleo", "Ah."}, {"cleo", "Ah."},
 		{"robot", "<!-- quorate:drift -->\nnone"},
@@ -350,93 +352,93 @@ func commentKept(t *testing.T, g ground) {
 	}
 	ours, err := h.StickyComments(t.Context(), number)
 	if err != nil || len(ours) != 2 || !strings.HasSuffix(ours["plan"].Body, "4 steps") || !strings.HasSuffix(ours["drift"].Body, "none") {
-		t.Errorf("found again: %+v, %v", ours, err)
+		t.Errorf("StickyComments() = %+v, %v; want the latest plan and drift comments", ours, err)
 	}
-	before := g.weather().asked("PATCH") + g.weather().asked("PUT")
+	before := g.faults().requestCount("PATCH") + g.faults().requestCount("PUT")
 	if err := h.UpsertComment(t.Context(), number, host.StickyComment{Name: "plan", Body: "4 steps"}); err != nil {
 		t.Fatal(err)
 	}
-	if after := g.weather().asked("PATCH") + g.weather().asked("PUT"); after != before {
-		t.Error("the same text was written again")
+	if after := g.faults().requestCount("PATCH") + g.faults().requestCount("PUT"); after != before {
+		t.Error("UpsertComment() edited a comment whose text had not changed")
 	}
 }
 
-func commentCut(t *testing.T, g ground) {
-	if !g.reviewed() {
+func testCommentTruncation(t *testing.T, g fixture) {
+	if !g.hasPullRequests() {
 		t.Skip("plain Git has no comments")
 	}
 	h := g.open(t)
-	number, _ := g.propose(t, "bob", false, "cut.yaml")
+	number, _ := g.openPullRequest(t, "bob", false, "cut.yaml")
 	body := "<details><summary>ha</summary>\n\n```\n" + strings.Repeat("+ subnet/us-east-1a.ha.example.com …\n", 30_000) + "```\n\n</details>\n"
 	if err := h.UpsertComment(t.Context(), number, host.StickyComment{Name: "plan", Body: body, FullTextURL: "https://quorate.example.com/7"}); err != nil {
 		t.Fatal(err)
 	}
 	all := g.comments(t, number)
 	if len(all) != 1 {
-		t.Fatalf("%d comments", len(all))
+		t.Fatalf("got %d comments, want 1", len(all))
 	}
 	got := all[0].Body
 	if len(got) >= len(body) || len(got) < 60_000 || !strings.Contains(got, "[The full text](https://quorate.example.com/7)") || !strings.Contains(got, "\n```\n\n</details>\n\n**Cut here**") {
-		t.Errorf("%d bytes that end in %q", len(got), got[max(0, len(got)-200):])
+		t.Errorf("comment has %d bytes and ends in %q, want it truncated with closed blocks and a link to the full text", len(got), got[max(0, len(got)-200):])
 	}
 	if err := h.UpsertComment(t.Context(), number, host.StickyComment{Name: "plan", Body: "é" + strings.Repeat("🏠", 400_000)}); err != nil {
 		t.Fatal(err)
 	}
 	if got := g.comments(t, number)[0].Body; !utf8.ValidString(got) || strings.Contains(got, "\ufffd") || strings.Count(got, "🏠") < 5000 || !strings.Contains(got, "**Cut here**") {
-		t.Errorf("one line: %d bytes that end in %q", len(got), got[max(0, len(got)-200):])
+		t.Errorf("single-line comment has %d bytes and ends in %q, want it truncated to valid UTF-8 with a note", len(got), got[max(0, len(got)-200):])
 	}
 }
 
-func commentsRead(t *testing.T, g ground) {
-	if !g.reviewed() {
+func testListComments(t *testing.T, g fixture) {
+	if !g.hasPullRequests() {
 		t.Skip("plain Git has no comments")
 	}
 	h := g.open(t)
-	number, _ := g.propose(t, "bob", false, "read.yaml")
+	number, _ := g.openPullRequest(t, "bob", false, "read.yaml")
 	for n := range 60 {
-		g.say(t, number, "bob", fmt.Sprintf("line %d", n))
+		g.postComment(t, number, "bob", fmt.Sprintf("line %d", n))
 	}
-	id := g.say(t, number, "ada", "/quorate plan")
+	id := g.postComment(t, number, "ada", "/quorate plan")
 	all, err := h.Comments(t.Context(), number, time.Time{})
 	if err != nil || len(all) != 61 {
-		t.Fatalf("%d comments: %v", len(all), err)
+		t.Fatalf("got %d comments and error %v, want 61 comments", len(all), err)
 	}
 	last := all[60]
 	if last.Author != "ada" || last.Body != "/quorate plan" || last.Edited || last.ID != id || time.Since(last.At) > time.Hour {
-		t.Errorf("%+v", last)
+		t.Errorf("last comment = %+v, want ada's recent, unedited command", last)
 	}
-	waitUntil(t, last.At.Add(1100*time.Millisecond)) // hosts count in seconds
-	g.reword(t, number, id, "/quorate approve")
+	waitUntil(t, last.At.Add(1100*time.Millisecond)) // hosts' timestamps have a resolution of one second
+	g.updateComment(t, number, id, "/quorate approve")
 	recent, err := h.Comments(t.Context(), number, last.At.Add(time.Second))
 	if err != nil || len(recent) != 1 || recent[0].Body != "/quorate approve" || !recent[0].Edited {
-		t.Errorf("since then: %+v, %v", recent, err)
+		t.Errorf("Comments() since the last comment = %+v, %v; want only the edited comment", recent, err)
 	}
 }
 
-func roles(t *testing.T, g ground) {
+func testRoles(t *testing.T, g fixture) {
 	h := g.open(t)
 	want := map[string]host.Role{"ada": host.Admin, "bob": host.Write, "cleo": host.Read, "mallory": host.None, "nobody-at-all": host.None, "": host.None}
-	if !g.reviewed() {
+	if !g.hasPullRequests() {
 		want = map[string]host.Role{"ada": host.None}
 	}
 	for user, role := range want {
 		if got, err := h.Role(t.Context(), user); err != nil || got != role {
-			t.Errorf("%s: %v, want %v: %v", user, got, role, err)
+			t.Errorf("Role(%s) = %v, want %v (error %v)", user, got, role, err)
 		}
 	}
-	for _, odd := range []string{"../../user", "a/b", "ada\n", "?x=y", strings.Repeat("x", 5000)} {
-		if got, err := h.Role(t.Context(), odd); got != host.None {
-			t.Errorf("%.20q: %v, %v", odd, got, err)
+	for _, invalidUser := range []string{"../../user", "a/b", "ada\n", "?x=y", strings.Repeat("x", 5000)} {
+		if got, err := h.Role(t.Context(), invalidUser); got != host.None {
+			t.Errorf("Role(%.20q) = %v, %v; want no role", invalidUser, got, err)
 		}
 	}
 }
 
-func teams(t *testing.T, g ground) {
-	h, knows := g.open(t).(host.Teams)
-	if knows != g.reviewed() {
-		t.Fatalf("it knows of teams: %t", knows)
+func testTeams(t *testing.T, g fixture) {
+	h, hasTeams := g.open(t).(host.Teams)
+	if hasTeams != g.hasPullRequests() {
+		t.Fatalf("implements host.Teams = %t, want true only for a host with pull requests", hasTeams)
 	}
-	if !knows {
+	if !hasTeams {
 		return
 	}
 	for _, c := range []struct {
@@ -448,29 +450,29 @@ func teams(t *testing.T, g ground) {
 		{"../../user", "bob", false}, {"acme/sre/../../x", "bob", false}, {"acme/sre?x=", "bob", false}, {sre, "../bob", false}, {strings.Repeat("a/", 3000) + "b", "bob", false},
 	} {
 		if got, err := h.InTeam(t.Context(), c.team, c.user); err != nil || got != c.in {
-			t.Errorf("%.40q in %.40q: %t, %v", c.user, c.team, got, err)
+			t.Errorf("user %.40q in team %.40q: unexpected InTeam() result %t, %v", c.user, c.team, got, err)
 		}
 	}
-	g.weather().down()
+	g.faults().dropConnections()
 	if in, err := h.InTeam(t.Context(), sre, "bob"); in || !errors.Is(err, host.ErrUnavailable) {
-		t.Errorf("while the host is away: %t, %v", in, err)
+		t.Errorf("InTeam() during an outage = %t, %v; want false, ErrUnavailable", in, err)
 	}
-	g.weather().clear()
+	g.faults().clear()
 }
 
-func reviews(t *testing.T, g ground) {
-	if !g.reviewed() {
+func testReviews(t *testing.T, g fixture) {
+	if !g.hasPullRequests() {
 		t.Skip("plain Git has no reviews")
 	}
 	h := g.open(t)
-	number, head := g.propose(t, "bob", false, "reviewed.yaml")
+	number, head := g.openPullRequest(t, "bob", false, "reviewed.yaml")
 	if all, err := h.Reviews(t.Context(), number); err != nil || len(all) != 0 {
-		t.Fatalf("before: %+v, %v", all, err)
+		t.Fatalf("Reviews() before the approval = %+v, %v; want none", all, err)
 	}
 	g.approve(t, number, "ada")
 	all, err := h.Reviews(t.Context(), number)
 	if err != nil || len(all) != 1 || time.Since(all[0].At) > time.Hour {
-		t.Fatalf("%+v, %v", all, err)
+		t.Fatalf("Reviews() = %+v, %v; want one recent review", all, err)
 	}
 	all[0].At = time.Time{}
 	if diff := cmp.Diff(host.Review{Author: "ada", Commit: head, Approved: true}, all[0]); diff != "" {
@@ -478,91 +480,91 @@ func reviews(t *testing.T, g ground) {
 	}
 }
 
-type knowing interface {
+type mergeFinder interface {
 	Merged(ctx context.Context, branch, commit string) (host.PullRequest, error)
 }
 
-// merger is the host as one that knows how commits came.
-func merger(t *testing.T, h host.Host) knowing {
+// asMergeFinder returns the host as a mergeFinder, and fails the test if it is not one.
+func asMergeFinder(t *testing.T, h host.Host) mergeFinder {
 	t.Helper()
-	m, ok := h.(knowing)
+	m, ok := h.(mergeFinder)
 	if !ok {
-		t.Fatalf("%s does not know how commits came", h)
+		t.Fatalf("%s does not implement Merged", h)
 	}
 	return m
 }
 
-func merged(t *testing.T, g ground) {
+func testMerged(t *testing.T, g fixture) {
 	h := g.open(t)
-	if !g.reviewed() {
-		if _, knows := h.(knowing); knows {
-			t.Error("plain Git says that it knows how commits came")
+	if !g.hasPullRequests() {
+		if _, ok := h.(mergeFinder); ok {
+			t.Error("plain Git implements Merged, want it not to")
 		}
 		return
 	}
-	before := g.commit(t)
-	none := map[string]string{"a commit that came by itself": before, "a commit that is not there": strings.Repeat("1", 40)}
-	for _, way := range ways {
-		number, head := g.propose(t, "bob", false, "merged/"+way+".yaml")
+	before := g.mainTip(t)
+	notMerged := map[string]string{"a commit that came by itself": before, "a commit that is not there": strings.Repeat("1", 40)}
+	for _, method := range mergeMethods {
+		number, head := g.openPullRequest(t, "bob", false, "merged/"+method+".yaml")
 		g.approve(t, number, "ada")
-		if _, err := merger(t, h).Merged(t.Context(), "main", head); !errors.Is(err, host.ErrNotFound) {
-			t.Errorf("%s: while it is open: %v", way, err)
+		if _, err := asMergeFinder(t, h).Merged(t.Context(), "main", head); !errors.Is(err, host.ErrNotFound) {
+			t.Errorf("%s: Merged() of an open pull request's head = %v, want ErrNotFound", method, err)
 		}
-		commit := g.merge(t, number, way)
-		if gitea, is := g.(interface{ pushToLastProposal(*testing.T) }); is {
-			gitea.pushToLastProposal(t) // it must not change which head was merged
+		commit := g.merge(t, number, method)
+		if gitea, ok := g.(interface{ pushToLastPullRequest(*testing.T) }); ok {
+			gitea.pushToLastPullRequest(t) // a later push must not change which head is reported as merged
 		}
-		got, err := merger(t, h).Merged(t.Context(), "main", commit)
+		got, err := asMergeFinder(t, h).Merged(t.Context(), "main", commit)
 		if err != nil {
-			t.Errorf("%s: %v", way, err)
+			t.Errorf("%s: Merged() = %v, want success", method, err)
 			continue
 		}
 		if got.Number != number || got.Head != head || got.Author != "bob" || got.MergedBy != "ada" || got.Base != "main" || !strings.Contains(got.URL, fmt.Sprint(number)) {
-			t.Errorf("%s: %+v", way, got)
+			t.Errorf("%s: Merged() = %+v, want bob's pull request with its head, merged into main by ada", method, got)
 		}
-		if _, err := merger(t, h).Merged(t.Context(), "release", commit); !errors.Is(err, host.ErrNotFound) {
-			t.Errorf("%s: to another branch: %v", way, err)
+		if _, err := asMergeFinder(t, h).Merged(t.Context(), "release", commit); !errors.Is(err, host.ErrNotFound) {
+			t.Errorf("%s: Merged() for another branch = %v, want ErrNotFound", method, err)
 		}
-		if given, err := h.Reviews(t.Context(), number); err != nil || len(given) != 1 || !given[0].Approved || given[0].Commit != head {
-			t.Errorf("%s: its reviews are %+v: %v", way, given, err)
+		if reviews, err := h.Reviews(t.Context(), number); err != nil || len(reviews) != 1 || !reviews[0].Approved || reviews[0].Commit != head {
+			t.Errorf("%s: Reviews() = %+v, %v; want one approval of the merged head", method, reviews, err)
 		}
 		open, err := h.PullRequests(t.Context())
 		if err != nil || slices.ContainsFunc(open, func(pr host.PullRequest) bool { return pr.Number == number }) {
-			t.Errorf("%s: it is among the open ones: %v", way, err)
+			t.Errorf("%s: the merged pull request is listed as open, or listing failed: %v", method, err)
 		}
 	}
-	for what, commit := range none {
-		if pr, err := merger(t, h).Merged(t.Context(), "main", commit); !errors.Is(err, host.ErrNotFound) {
-			t.Errorf("%s: %+v, %v", what, pr, err)
+	for what, commit := range notMerged {
+		if pr, err := asMergeFinder(t, h).Merged(t.Context(), "main", commit); !errors.Is(err, host.ErrNotFound) {
+			t.Errorf("%s: Merged() = %+v, %v; want ErrNotFound", what, pr, err)
 		}
 	}
-	for _, odd := range []string{"", "main", "../../user", "?x=y", before[:39] + "/"} {
-		if pr, err := merger(t, h).Merged(t.Context(), "main", odd); !errors.Is(err, host.ErrNotFound) {
-			t.Errorf("%q: %+v, %v", odd, pr, err)
+	for _, invalidCommit := range []string{"", "main", "../../user", "?x=y", before[:39] + "/"} {
+		if pr, err := asMergeFinder(t, h).Merged(t.Context(), "main", invalidCommit); !errors.Is(err, host.ErrNotFound) {
+			t.Errorf("Merged(%q) = %+v, %v; want ErrNotFound", invalidCommit, pr, err)
 		}
 	}
 }
 
-func mergedInAStorm(t *testing.T, g ground) {
-	if !g.reviewed() {
+func testMergedDuringOutage(t *testing.T, g fixture) {
+	if !g.hasPullRequests() {
 		t.Skip("plain Git does not know how commits came")
 	}
 	h := g.open(t)
-	number, _ := g.propose(t, "bob", false, "storm.yaml")
+	number, _ := g.openPullRequest(t, "bob", false, "storm.yaml")
 	commit := g.merge(t, number, "merge")
-	for name, fail := range map[string]func(){"answers 502": g.weather().storm, "breaks connections": g.weather().down} {
+	for name, fail := range map[string]func(){"answers 502": g.faults().badGateway, "breaks connections": g.faults().dropConnections} {
 		fail()
-		if _, err := merger(t, h).Merged(t.Context(), "main", commit); !errors.Is(err, host.ErrUnavailable) {
-			t.Errorf("%s: %v", name, err)
+		if _, err := asMergeFinder(t, h).Merged(t.Context(), "main", commit); !errors.Is(err, host.ErrUnavailable) {
+			t.Errorf("host %s: Merged() = %v, want ErrUnavailable", name, err)
 		}
-		g.weather().clear()
+		g.faults().clear()
 	}
-	if pr, err := merger(t, h).Merged(t.Context(), "main", commit); err != nil || pr.Number != number {
-		t.Errorf("after it: %+v, %v", pr, err)
+	if pr, err := asMergeFinder(t, h).Merged(t.Context(), "main", commit); err != nil || pr.Number != number {
+		t.Errorf("Merged() after the outage = %+v, %v; want the merged pull request", pr, err)
 	}
 }
 
-// tokenFile holds the robot's token.
+// tokenFile writes the token to a temporary file and returns its path.
 func tokenFile(t *testing.T, token string) string {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "token")
@@ -572,12 +574,12 @@ func tokenFile(t *testing.T, token string) string {
 	return file
 }
 
-func ownPullRequests(t *testing.T, g ground) {
-	author, can := g.open(t).(host.Author)
-	if can != g.reviewed() {
-		t.Fatalf("it is an Author: %v", can)
+func testOwnPullRequests(t *testing.T, g fixture) {
+	author, isAuthor := g.open(t).(host.Author)
+	if isAuthor != g.hasPullRequests() {
+		t.Fatalf("implements host.Author = %v, want true only for a host with pull requests", isAuthor)
 	}
-	if !can {
+	if !isAuthor {
 		return
 	}
 	const branch, other = "quorate/upgrade-dev", "quorate/upgrade-dev2"

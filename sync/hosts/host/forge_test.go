@@ -12,18 +12,17 @@ import (
 	"github.com/quorate/quorate/sync/hosts/host"
 )
 
-// forge is what a Git host knows of one repository. The shapes of GitHub and GitLab speak of it, each in
-// its own words.
+// forge is the in-memory state of one repository on a Git host. fakeGitHub and fakeGitLab each serve it through their own API.
 type forge struct {
 	mu    sync.Mutex
 	roles map[string]host.Role
-	// posted has the latest of each context behind those before.
-	posted    map[string][]commitstatus.Status // by commit
-	proposals []*proposal
-	lastID    int64
+	// posted holds all posted statuses, oldest first.
+	posted map[string][]commitstatus.Status // by commit
+	pulls  []*fakePull
+	lastID int64
 }
 
-type proposal struct {
+type fakePull struct {
 	number       int
 	author, head string
 	fork         bool
@@ -31,16 +30,16 @@ type proposal struct {
 	comments     []*comment
 	approvals    []approval
 	opened       time.Time
-	// merged is the commit that brought it, empty while it is open, and by whom.
+	// merged is the merge commit, or empty if the pull request is not merged. mergedBy is the user who merged it.
 	merged, mergedBy    string
 	branch, title, body string
 	closed              bool
 }
 
 type comment struct {
-	id            int64
-	author, body  string
-	made, changed time.Time
+	id               int64
+	author, body     string
+	created, updated time.Time
 }
 
 type approval struct {
@@ -48,7 +47,7 @@ type approval struct {
 	at             time.Time
 }
 
-// sre is the team acme/sre, and bob alone is in it.
+// sre is a team whose only member is bob.
 const sre = "acme/sre"
 
 const forgeTip = "6dcb09b5b57875f334f61aebed695e2e4193db5e"
@@ -60,54 +59,54 @@ func newForge() *forge {
 	}
 }
 
-// now is in seconds, as the hosts' is.
+// now returns the current time truncated to seconds, like the timestamps of real hosts.
 func (f *forge) now() time.Time { return time.Now().UTC().Truncate(time.Second) }
 
-func (f *forge) id() int64 {
+func (f *forge) nextID() int64 {
 	f.lastID++
 	return f.lastID
 }
 
-// userID is a person's number.
+// userID returns a user's numeric ID.
 func (f *forge) userID(name string) int {
 	return 100 + slices.Index(slices.Sorted(maps.Keys(f.roles)), name)
 }
 
-func (f *forge) knows(commit string) bool {
-	return commit == forgeTip || slices.ContainsFunc(f.proposals, func(p *proposal) bool { return p.head == commit || p.merged == commit })
+func (f *forge) hasCommit(commit string) bool {
+	return commit == forgeTip || slices.ContainsFunc(f.pulls, func(p *fakePull) bool { return p.head == commit || p.merged == commit })
 }
 
-// with are the proposals that brought a commit, or hold it.
-func (f *forge) with(commit string) []*proposal {
-	return slices.DeleteFunc(slices.Clone(f.proposals), func(p *proposal) bool { return p.head != commit && p.merged != commit })
+// pullsWithCommit returns the pull requests whose head or merge commit is commit.
+func (f *forge) pullsWithCommit(commit string) []*fakePull {
+	return slices.DeleteFunc(slices.Clone(f.pulls), func(p *fakePull) bool { return p.head != commit && p.merged != commit })
 }
 
-// open are those that nobody merged.
-func (f *forge) open() []*proposal {
-	return slices.DeleteFunc(slices.Clone(f.proposals), func(p *proposal) bool { return p.merged != "" || p.closed })
+// openPulls returns the pull requests that are neither merged nor closed.
+func (f *forge) openPulls() []*fakePull {
+	return slices.DeleteFunc(slices.Clone(f.pulls), func(p *fakePull) bool { return p.merged != "" || p.closed })
 }
 
-// listed are the open proposals, or with the state all every one from a branch, newest first.
-func (f *forge) listed(state, branch string) []*proposal {
+// filterPulls returns the open pull requests. If state is "all", it returns every pull request from branch instead, newest first.
+func (f *forge) filterPulls(state, branch string) []*fakePull {
 	if state != "all" {
-		return f.open()
+		return f.openPulls()
 	}
-	all := slices.DeleteFunc(slices.Clone(f.proposals), func(p *proposal) bool { return p.branch != branch })
+	all := slices.DeleteFunc(slices.Clone(f.pulls), func(p *fakePull) bool { return p.branch != branch })
 	slices.Reverse(all)
 	return all
 }
 
-func (f *forge) create(branch, title, body string) *proposal {
-	number := len(f.proposals) + 1
-	p := &proposal{number: number, author: "robot", head: fmt.Sprintf("%040x", 0xabc000+number), branch: branch, title: title, body: body, opened: f.now()}
-	f.proposals = append(f.proposals, p)
+func (f *forge) addRobotPull(branch, title, body string) *fakePull {
+	number := len(f.pulls) + 1
+	p := &fakePull{number: number, author: "robot", head: fmt.Sprintf("%040x", 0xabc000+number), branch: branch, title: title, body: body, opened: f.now()}
+	f.pulls = append(f.pulls, p)
 	return p
 }
 
-func (g *forgeGround) pushBranch(*testing.T, string) {}
+func (g *forgeFixture) pushBranch(*testing.T, string) {}
 
-func (f *forge) proposal(number string) *proposal {
-	for _, p := range f.proposals {
+func (f *forge) findPull(number string) *fakePull {
+	for _, p := range f.pulls {
 		if fmt.Sprint(p.number) == number {
 			return p
 		}
@@ -115,9 +114,9 @@ func (f *forge) proposal(number string) *proposal {
 	return nil
 }
 
-// comment finds one, and the pull request that it is on.
-func (f *forge) comment(id string) (*proposal, *comment) {
-	for _, p := range f.proposals {
+// findComment returns the comment with the given ID and the pull request that it is on.
+func (f *forge) findComment(id string) (*fakePull, *comment) {
+	for _, p := range f.pulls {
 		for _, c := range p.comments {
 			if fmt.Sprint(c.id) == id {
 				return p, c
@@ -127,28 +126,28 @@ func (f *forge) comment(id string) (*proposal, *comment) {
 	return nil, nil
 }
 
-func (f *forge) remark(p *proposal, author, body string) *comment {
-	c := &comment{id: f.id(), author: author, body: body, made: f.now(), changed: f.now()}
+func (f *forge) appendComment(p *fakePull, author, body string) *comment {
+	c := &comment{id: f.nextID(), author: author, body: body, created: f.now(), updated: f.now()}
 	p.comments = append(p.comments, c)
 	return c
 }
 
-// forgeGround is people at a forge, without any API between.
-type forgeGround struct {
+// forgeFixture implements the users' actions by changing a forge directly, without an API.
+type forgeFixture struct {
 	*forge
 
-	sky *sky
+	proxy *faultProxy
 }
 
-func (g *forgeGround) weather() weather { return g.sky }
+func (g *forgeFixture) faults() faultInjector { return g.proxy }
 
-func (g *forgeGround) reviewed() bool { return true }
+func (g *forgeFixture) hasPullRequests() bool { return true }
 
-func (g *forgeGround) page() int { return 100 }
+func (g *forgeFixture) pageSize() int { return 100 }
 
-func (g *forgeGround) commit(*testing.T) string { return forgeTip }
+func (g *forgeFixture) mainTip(*testing.T) string { return forgeTip }
 
-func (g *forgeGround) statuses(_ *testing.T, commit string) map[string]string {
+func (g *forgeFixture) statuses(_ *testing.T, commit string) map[string]string {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	seen := map[string]string{}
@@ -158,59 +157,59 @@ func (g *forgeGround) statuses(_ *testing.T, commit string) map[string]string {
 	return seen
 }
 
-func (g *forgeGround) propose(_ *testing.T, author string, fork bool, files ...string) (number int, head string) {
+func (g *forgeFixture) openPullRequest(_ *testing.T, author string, fork bool, files ...string) (number int, head string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	number = len(g.proposals) + 1
-	p := &proposal{number: number, author: author, head: fmt.Sprintf("%040x", 0xabc000+number), fork: fork, files: slices.Sorted(slices.Values(files)), opened: g.now()}
-	g.proposals = append(g.proposals, p)
+	number = len(g.pulls) + 1
+	p := &fakePull{number: number, author: author, head: fmt.Sprintf("%040x", 0xabc000+number), fork: fork, files: slices.Sorted(slices.Values(files)), opened: g.now()}
+	g.pulls = append(g.pulls, p)
 	return number, p.head
 }
 
-func (g *forgeGround) proposeMany(t *testing.T, count int) {
+func (g *forgeFixture) openPullRequests(t *testing.T, count int) {
 	for range count {
-		g.propose(t, "bob", false, "many")
+		g.openPullRequest(t, "bob", false, "many")
 	}
 }
 
-func (g *forgeGround) say(_ *testing.T, number int, author, body string) int64 {
+func (g *forgeFixture) postComment(_ *testing.T, number int, author, body string) int64 {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return g.remark(g.proposal(fmt.Sprint(number)), author, body).id
+	return g.appendComment(g.findPull(fmt.Sprint(number)), author, body).id
 }
 
-func (g *forgeGround) reword(_ *testing.T, _ int, id int64, body string) {
+func (g *forgeFixture) updateComment(_ *testing.T, _ int, id int64, body string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	_, c := g.forge.comment(fmt.Sprint(id))
-	c.body, c.changed = body, g.now()
+	_, c := g.forge.findComment(fmt.Sprint(id))
+	c.body, c.updated = body, g.now()
 }
 
-func (g *forgeGround) approve(_ *testing.T, number int, reviewer string) {
+func (g *forgeFixture) approve(_ *testing.T, number int, reviewer string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	p := g.proposal(fmt.Sprint(number))
+	p := g.findPull(fmt.Sprint(number))
 	p.approvals = append(p.approvals, approval{reviewer, p.head, g.now()})
 }
 
-func (g *forgeGround) merge(_ *testing.T, number int, _ string) string {
+func (g *forgeFixture) merge(_ *testing.T, number int, _ string) string {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	p := g.proposal(fmt.Sprint(number))
+	p := g.findPull(fmt.Sprint(number))
 	p.merged, p.mergedBy = fmt.Sprintf("%040x", 0xdef000+number), "ada"
 	return p.merged
 }
 
-func (g *forgeGround) comments(_ *testing.T, number int) []said {
+func (g *forgeFixture) comments(_ *testing.T, number int) []postedComment {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	var all []said
-	for _, c := range g.proposal(fmt.Sprint(number)).comments {
-		all = append(all, said{c.author, c.body})
+	var all []postedComment
+	for _, c := range g.findPull(fmt.Sprint(number)).comments {
+		all = append(all, postedComment{c.author, c.body})
 	}
 	return all
 }
 
-func (p *proposal) drop(c *comment) {
+func (p *fakePull) removeComment(c *comment) {
 	p.comments = slices.DeleteFunc(p.comments, func(other *comment) bool { return other == c })
 }

@@ -19,32 +19,32 @@ import (
 )
 
 func TestGiteaKeepsTheContract(t *testing.T) {
-	contract(t, newGiteaGround(t))
+	runContractTests(t, newGiteaFixture(t))
 }
 
-// giteaGround is a private repository on a real Gitea.
-type giteaGround struct {
-	sky    *sky
-	people map[string]giteatest.Person
-	clone  string
-	forks  map[string]bool
-	count  int
+// giteaFixture is a private repository on a real Gitea server.
+type giteaFixture struct {
+	proxy       *faultProxy
+	users       map[string]giteatest.Person
+	clone       string
+	forks       map[string]bool
+	branchCount int
 }
 
 const giteaRepository = "acme/clusters"
 
-func newGiteaGround(t *testing.T) *giteaGround {
+func newGiteaFixture(t *testing.T) *giteaFixture {
 	server := giteatest.Start(t)
 	target, err := url.Parse(server.URL)
 	if err != nil {
 		t.Fatal(err)
 	}
-	g := &giteaGround{people: map[string]giteatest.Person{}, clone: filepath.Join(t.TempDir(), "clone"), forks: map[string]bool{}}
-	g.sky = newSky(t, host.Gitea, &httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(target) }})
+	g := &giteaFixture{users: map[string]giteatest.Person{}, clone: filepath.Join(t.TempDir(), "clone"), forks: map[string]bool{}}
+	g.proxy = newFaultProxy(t, host.Gitea, &httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(target) }})
 	for _, name := range []string{"robot", "ada", "bob", "cleo", "mallory"} {
-		g.people[name] = server.Person(t, name)
+		g.users[name] = server.Person(t, name)
 	}
-	robot := g.people["robot"]
+	robot := g.users["robot"]
 	robot.Do(t, http.MethodPost, "/orgs", map[string]any{"username": "acme", "visibility": "private"}, nil)
 	robot.Do(t, http.MethodPost, "/orgs/acme/repos", map[string]any{"name": "clusters", "private": true, "auto_init": true}, nil)
 	for name, permission := range map[string]string{"ada": "admin", "bob": "write", "cleo": "read"} {
@@ -57,7 +57,7 @@ func newGiteaGround(t *testing.T) *giteaGround {
 	return g
 }
 
-func (g *giteaGround) git(t *testing.T, dir string, args ...string) string {
+func (g *giteaFixture) git(t *testing.T, dir string, args ...string) string {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), "git", args...)
 	cmd.Dir = dir
@@ -70,10 +70,10 @@ func (g *giteaGround) git(t *testing.T, dir string, args ...string) string {
 	return strings.TrimSpace(string(out))
 }
 
-func (g *giteaGround) open(t *testing.T) host.Host {
+func (g *giteaFixture) open(t *testing.T) host.Host {
 	t.Helper()
 	h, err := host.Open(host.Config{
-		Repository: g.sky.URL + "/" + giteaRepository + ".git", Kind: host.Gitea, TokenFile: tokenFile(t, g.people["robot"].Token),
+		Repository: g.proxy.URL + "/" + giteaRepository + ".git", Kind: host.Gitea, TokenFile: tokenFile(t, g.users["robot"].Token),
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -81,22 +81,22 @@ func (g *giteaGround) open(t *testing.T) host.Host {
 	return h
 }
 
-func (g *giteaGround) weather() weather { return g.sky }
+func (g *giteaFixture) faults() faultInjector { return g.proxy }
 
-func (g *giteaGround) page() int { return 50 } // MAX_RESPONSE_ITEMS
+func (g *giteaFixture) pageSize() int { return 50 } // MAX_RESPONSE_ITEMS
 
-func (g *giteaGround) reviewed() bool { return true }
+func (g *giteaFixture) hasPullRequests() bool { return true }
 
-func (g *giteaGround) commit(t *testing.T) string {
+func (g *giteaFixture) mainTip(t *testing.T) string {
 	return g.git(t, g.clone, "rev-parse", "origin/main")
 }
 
-func (g *giteaGround) statuses(t *testing.T, commit string) map[string]string {
+func (g *giteaFixture) statuses(t *testing.T, commit string) map[string]string {
 	t.Helper()
 	var combined struct {
 		Statuses []struct{ Status, Context, Description string }
 	}
-	g.people["ada"].Do(t, http.MethodGet, "/repos/acme/clusters/commits/"+commit+"/status?limit=50", nil, &combined)
+	g.users["ada"].Do(t, http.MethodGet, "/repos/acme/clusters/commits/"+commit+"/status?limit=50", nil, &combined)
 	seen := map[string]string{}
 	for _, s := range combined.Statuses {
 		seen[s.Context] = s.Status + ": " + s.Description
@@ -104,10 +104,10 @@ func (g *giteaGround) statuses(t *testing.T, commit string) map[string]string {
 	return seen
 }
 
-func (g *giteaGround) propose(t *testing.T, author string, fork bool, files ...string) (number int, head string) {
+func (g *giteaFixture) openPullRequest(t *testing.T, author string, fork bool, files ...string) (number int, head string) {
 	t.Helper()
-	g.count++
-	branch := fmt.Sprintf("proposal-%d", g.count)
+	g.branchCount++
+	branch := fmt.Sprintf("proposal-%d", g.branchCount)
 	g.git(t, g.clone, "checkout", "--quiet", "-b", branch, "origin/main")
 	for _, file := range files {
 		path := filepath.Join(g.clone, file)
@@ -120,7 +120,7 @@ func (g *giteaGround) propose(t *testing.T, author string, fork bool, files ...s
 	}
 	g.git(t, g.clone, "add", "--all")
 	g.git(t, g.clone, "commit", "--quiet", "--message", "Propose "+branch)
-	person, source, from := g.people[author], giteaRepository, branch
+	person, source, from := g.users[author], giteaRepository, branch
 	if fork {
 		if !g.forks[author] {
 			person.Do(t, http.MethodPost, "/repos/acme/clusters/forks", map[string]any{}, nil)
@@ -129,25 +129,25 @@ func (g *giteaGround) propose(t *testing.T, author string, fork bool, files ...s
 		source, from = author+"/clusters", author+":"+branch
 	}
 	g.git(t, g.clone, "push", "--quiet", person.GitURL(source), branch)
-	return g.pull(t, person, from), g.git(t, g.clone, "rev-parse", "HEAD")
+	return g.createPull(t, person, from), g.git(t, g.clone, "rev-parse", "HEAD")
 }
 
-// pushToLastProposal adds a commit to the source branch of the newest pull request.
-func (g *giteaGround) pushToLastProposal(t *testing.T) {
+// pushToLastPullRequest adds a commit to the source branch of the newest pull request.
+func (g *giteaFixture) pushToLastPullRequest(t *testing.T) {
 	t.Helper()
-	branch := fmt.Sprintf("proposal-%d", g.count)
+	branch := fmt.Sprintf("proposal-%d", g.branchCount)
 	commit := g.git(t, g.clone, "commit-tree", "-p", branch, "-m", "Push after the merge", branch+"^{tree}")
 	g.git(t, g.clone, "push", "--quiet", "origin", commit+":refs/heads/"+branch)
 }
 
-func (g *giteaGround) pull(t *testing.T, person giteatest.Person, head string) int {
+func (g *giteaFixture) createPull(t *testing.T, person giteatest.Person, head string) int {
 	t.Helper()
 	var pr struct{ Number int }
 	person.Do(t, http.MethodPost, "/repos/acme/clusters/pulls", map[string]any{"base": "main", "head": head, "title": "Propose " + head}, &pr)
 	return pr.Number
 }
 
-func (g *giteaGround) pushBranch(t *testing.T, name string) {
+func (g *giteaFixture) pushBranch(t *testing.T, name string) {
 	t.Helper()
 	g.git(t, g.clone, "checkout", "--quiet", "-B", "pushed", "origin/main")
 	if err := os.WriteFile(filepath.Join(g.clone, "pushed"), []byte(name), 0o600); err != nil {
@@ -158,67 +158,67 @@ func (g *giteaGround) pushBranch(t *testing.T, name string) {
 	g.git(t, g.clone, "push", "--quiet", "origin", "HEAD:refs/heads/"+name)
 }
 
-// proposeMany pushes all branches at once.
-func (g *giteaGround) proposeMany(t *testing.T, count int) {
+// openPullRequests pushes all source branches at once.
+func (g *giteaFixture) openPullRequests(t *testing.T, count int) {
 	t.Helper()
 	var refs []string
 	for n := range count {
 		commit := g.git(t, g.clone, "commit-tree", "-p", "origin/main", "-m", fmt.Sprintf("Many %d", n), "HEAD^{tree}")
 		refs = append(refs, fmt.Sprintf("%s:refs/heads/many-%d", commit, n))
 	}
-	bob := g.people["bob"]
+	bob := g.users["bob"]
 	g.git(t, g.clone, append([]string{"push", "--quiet", bob.GitURL(giteaRepository)}, refs...)...)
 	for n := range count {
-		g.pull(t, bob, fmt.Sprintf("many-%d", n))
+		g.createPull(t, bob, fmt.Sprintf("many-%d", n))
 	}
 }
 
-func (g *giteaGround) say(t *testing.T, number int, author, body string) int64 {
+func (g *giteaFixture) postComment(t *testing.T, number int, author, body string) int64 {
 	t.Helper()
 	var comment struct{ ID int64 }
-	g.people[author].Do(t, http.MethodPost, fmt.Sprintf("/repos/acme/clusters/issues/%d/comments", number), map[string]any{"body": body}, &comment)
+	g.users[author].Do(t, http.MethodPost, fmt.Sprintf("/repos/acme/clusters/issues/%d/comments", number), map[string]any{"body": body}, &comment)
 	return comment.ID
 }
 
-func (g *giteaGround) reword(t *testing.T, _ int, id int64, body string) {
+func (g *giteaFixture) updateComment(t *testing.T, _ int, id int64, body string) {
 	t.Helper()
-	g.people["ada"].Do(t, http.MethodPatch, fmt.Sprintf("/repos/acme/clusters/issues/comments/%d", id), map[string]any{"body": body}, nil)
+	g.users["ada"].Do(t, http.MethodPatch, fmt.Sprintf("/repos/acme/clusters/issues/comments/%d", id), map[string]any{"body": body}, nil)
 }
 
-func (g *giteaGround) approve(t *testing.T, number int, reviewer string) {
+func (g *giteaFixture) approve(t *testing.T, number int, reviewer string) {
 	t.Helper()
-	g.people[reviewer].Do(t, http.MethodPost, fmt.Sprintf("/repos/acme/clusters/pulls/%d/reviews", number), map[string]any{"event": "APPROVED", "body": "Fine."}, nil)
+	g.users[reviewer].Do(t, http.MethodPost, fmt.Sprintf("/repos/acme/clusters/pulls/%d/reviews", number), map[string]any{"event": "APPROVED", "body": "Fine."}, nil)
 }
 
-// merge waits until Gitea has looked whether it can be merged.
-func (g *giteaGround) merge(t *testing.T, number int, way string) string {
+// merge first waits until Gitea has finished its mergeability check.
+func (g *giteaFixture) merge(t *testing.T, number int, method string) string {
 	t.Helper()
-	at := fmt.Sprintf("/repos/acme/clusters/pulls/%d", number)
-	for end := time.Now().Add(time.Minute); ; waitUntil(t, time.Now().Add(100*time.Millisecond)) {
+	path := fmt.Sprintf("/repos/acme/clusters/pulls/%d", number)
+	for deadline := time.Now().Add(time.Minute); ; waitUntil(t, time.Now().Add(100*time.Millisecond)) {
 		var pr struct{ Mergeable bool }
-		g.people["ada"].Do(t, http.MethodGet, at, nil, &pr)
+		g.users["ada"].Do(t, http.MethodGet, path, nil, &pr)
 		if pr.Mergeable {
 			break
 		}
-		if time.Now().After(end) {
+		if time.Now().After(deadline) {
 			t.Fatalf("pull request %d cannot be merged", number)
 		}
 	}
-	g.people["ada"].Do(t, http.MethodPost, at+"/merge", map[string]any{"Do": way}, nil)
+	g.users["ada"].Do(t, http.MethodPost, path+"/merge", map[string]any{"Do": method}, nil)
 	g.git(t, g.clone, "fetch", "--quiet", "origin")
-	return g.commit(t)
+	return g.mainTip(t)
 }
 
-func (g *giteaGround) comments(t *testing.T, number int) []said {
+func (g *giteaFixture) comments(t *testing.T, number int) []postedComment {
 	t.Helper()
 	var all []struct {
 		Body string
 		User struct{ Login string }
 	}
-	g.people["ada"].Do(t, http.MethodGet, fmt.Sprintf("/repos/acme/clusters/issues/%d/comments", number), nil, &all)
-	var out []said
+	g.users["ada"].Do(t, http.MethodGet, fmt.Sprintf("/repos/acme/clusters/issues/%d/comments", number), nil, &all)
+	var out []postedComment
 	for _, c := range all {
-		out = append(out, said{c.User.Login, c.Body})
+		out = append(out, postedComment{c.User.Login, c.Body})
 	}
 	return out
 }

@@ -26,41 +26,41 @@ import (
 )
 
 func TestGitHubShapeKeepsTheContract(t *testing.T) {
-	contract(t, newGitHubShape(t))
+	runContractTests(t, newFakeGitHub(t))
 }
 
-// gitHubShape speaks of a forge as GitHub does: requests and answers are checked against GitHub's
-// description, and answers are its examples with the forge's facts in them.
-type gitHubShape struct {
-	*forgeGround
+// fakeGitHub serves a forge through GitHub's API. Requests and responses are validated against GitHub's OpenAPI description.
+// Responses are the description's examples, filled in with the forge's data.
+type fakeGitHub struct {
+	*forgeFixture
 
-	api    *described
-	logins map[string]string // by token
-	app    *rsa.PublicKey
-	behind time.Duration        // how far GitHub's clock is behind ours
-	life   time.Duration        // of tokens for the app; an hour if zero
-	ends   map[string]time.Time // when they end
+	api           *openAPIValidator
+	logins        map[string]string // by token
+	appKey        *rsa.PublicKey
+	clockLag      time.Duration        // how far GitHub's clock is behind the client's
+	tokenLifetime time.Duration        // of installation tokens; an hour if zero
+	tokenExpiry   map[string]time.Time // by installation token
 }
 
-func newGitHubShape(t *testing.T) *gitHubShape {
-	g := &gitHubShape{forgeGround: &forgeGround{forge: newForge()}, logins: map[string]string{"robots-token": "robot"}, ends: map[string]time.Time{}}
+func newFakeGitHub(t *testing.T) *fakeGitHub {
+	g := &fakeGitHub{forgeFixture: &forgeFixture{forge: newForge()}, logins: map[string]string{"robots-token": "robot"}, tokenExpiry: map[string]time.Time{}}
 	mux := http.NewServeMux()
 	for pattern, serve := range map[string]func(http.ResponseWriter, *http.Request, string){
-		"GET /user": g.user,
+		"GET /user": g.getUser,
 		"POST /repos/acme/clusters/statuses/{sha}":                 g.postStatus,
 		"GET /repos/acme/clusters/pulls":                           g.listPulls,
 		"POST /repos/acme/clusters/pulls":                          g.createPull,
 		"PATCH /repos/acme/clusters/pulls/{n}":                     g.editPull,
 		"GET /repos/acme/clusters/pulls/{n}":                       g.getPull,
-		"GET /repos/acme/clusters/commits/{sha}/pulls":             g.pullsOf,
-		"GET /repos/acme/clusters/branches/{branch}":               g.branch,
+		"GET /repos/acme/clusters/commits/{sha}/pulls":             g.listPullsOfCommit,
+		"GET /repos/acme/clusters/branches/{branch}":               g.getBranch,
 		"GET /repos/acme/clusters/pulls/{n}/reviews":               g.listReviews,
 		"GET /repos/acme/clusters/issues/{n}/comments":             g.listComments,
 		"POST /repos/acme/clusters/issues/{n}/comments":            g.addComment,
 		"PATCH /repos/acme/clusters/issues/comments/{id}":          g.editComment,
 		"DELETE /repos/acme/clusters/issues/comments/{id}":         g.deleteComment,
-		"GET /repos/acme/clusters/collaborators/{user}/permission": g.permission,
-		"GET /orgs/{org}/teams/{slug}/memberships/{user}":          g.membership,
+		"GET /repos/acme/clusters/collaborators/{user}/permission": g.getPermission,
+		"GET /orgs/{org}/teams/{slug}/memberships/{user}":          g.getMembership,
 	} {
 		method, path, _ := strings.Cut(pattern, " ")
 		mux.HandleFunc(method+" /api/v3"+path, func(w http.ResponseWriter, r *http.Request) {
@@ -76,14 +76,14 @@ func newGitHubShape(t *testing.T) *gitHubShape {
 	}
 	mux.HandleFunc("POST /api/v3/app/installations/{id}/access_tokens", g.installationToken)
 	mux.HandleFunc("GET /api/v3/app", g.getApp)
-	g.api = describe(t, "testdata/github-openapi.json", "/api/v3", mux)
-	g.sky = newSky(t, host.GitHub, g.api)
+	g.api = newOpenAPIValidator(t, "testdata/github-openapi.json", "/api/v3", mux)
+	g.proxy = newFaultProxy(t, host.GitHub, g.api)
 	return g
 }
 
-func (g *gitHubShape) open(t *testing.T) host.Host {
+func (g *fakeGitHub) open(t *testing.T) host.Host {
 	t.Helper()
-	h, err := host.Open(host.Config{Repository: g.sky.URL + "/acme/clusters.git", Kind: host.GitHub, TokenFile: tokenFile(t, "robots-token")})
+	h, err := host.Open(host.Config{Repository: g.proxy.URL + "/acme/clusters.git", Kind: host.GitHub, TokenFile: tokenFile(t, "robots-token")})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -94,15 +94,15 @@ func notFound(w http.ResponseWriter) {
 	reply(w, http.StatusNotFound, map[string]string{"message": "Not Found"})
 }
 
-func (g *gitHubShape) user(w http.ResponseWriter, _ *http.Request, login string) {
+func (g *fakeGitHub) getUser(w http.ResponseWriter, _ *http.Request, login string) {
 	if strings.HasSuffix(login, "[bot]") {
 		reply(w, http.StatusForbidden, map[string]string{"message": "Resource not accessible by integration"})
 		return
 	}
-	reply(w, http.StatusOK, g.api.object("private-user-response-with-public-profile-information", map[string]any{"login": login, "user_view_type": "public"}))
+	reply(w, http.StatusOK, g.api.exampleWith("private-user-response-with-public-profile-information", map[string]any{"login": login, "user_view_type": "public"}))
 }
 
-func (g *gitHubShape) postStatus(w http.ResponseWriter, r *http.Request, _ string) {
+func (g *fakeGitHub) postStatus(w http.ResponseWriter, r *http.Request, _ string) {
 	var in struct {
 		State, Context, Description string
 		URL                         string `json:"target_url"`
@@ -110,7 +110,7 @@ func (g *gitHubShape) postStatus(w http.ResponseWriter, r *http.Request, _ strin
 	json.NewDecoder(r.Body).Decode(&in)
 	sha := r.PathValue("sha")
 	switch {
-	case !g.knows(sha):
+	case !g.hasCommit(sha):
 		reply(w, http.StatusUnprocessableEntity, map[string]string{"message": "No commit found for SHA: " + sha})
 		return
 	case len([]rune(in.Description)) > 140:
@@ -118,137 +118,137 @@ func (g *gitHubShape) postStatus(w http.ResponseWriter, r *http.Request, _ strin
 		return
 	}
 	g.posted[sha] = append(g.posted[sha], commitstatus.Status{Context: in.Context, State: commitstatus.State(in.State), Description: in.Description})
-	reply(w, http.StatusCreated, g.api.object("status", map[string]any{"state": in.State, "context": in.Context, "description": in.Description, "target_url": in.URL}))
+	reply(w, http.StatusCreated, g.api.exampleWith("status", map[string]any{"state": in.State, "context": in.Context, "description": in.Description, "target_url": in.URL}))
 }
 
-func (g *gitHubShape) listPulls(w http.ResponseWriter, r *http.Request, _ string) {
-	g.replyPulls(w, r, g.listed(r.FormValue("state"), strings.TrimPrefix(r.FormValue("head"), "acme:")))
+func (g *fakeGitHub) listPulls(w http.ResponseWriter, r *http.Request, _ string) {
+	g.replyPulls(w, r, g.filterPulls(r.FormValue("state"), strings.TrimPrefix(r.FormValue("head"), "acme:")))
 }
 
-func (g *gitHubShape) createPull(w http.ResponseWriter, r *http.Request, _ string) {
+func (g *fakeGitHub) createPull(w http.ResponseWriter, r *http.Request, _ string) {
 	var in struct{ Head, Title, Body string }
 	json.NewDecoder(r.Body).Decode(&in)
-	reply(w, http.StatusCreated, g.pull("pull-request", g.create(in.Head, in.Title, in.Body)))
+	reply(w, http.StatusCreated, g.renderPull("pull-request", g.addRobotPull(in.Head, in.Title, in.Body)))
 }
 
-func (g *gitHubShape) editPull(w http.ResponseWriter, r *http.Request, _ string) {
+func (g *fakeGitHub) editPull(w http.ResponseWriter, r *http.Request, _ string) {
 	var in struct{ State, Title, Body string }
 	json.NewDecoder(r.Body).Decode(&in)
-	p := g.proposal(r.PathValue("n"))
+	p := g.findPull(r.PathValue("n"))
 	p.title, p.body, p.closed = in.Title, in.Body, p.closed || in.State == "closed"
-	reply(w, http.StatusOK, g.pull("pull-request", p))
+	reply(w, http.StatusOK, g.renderPull("pull-request", p))
 }
 
-func (g *gitHubShape) replyPulls(w http.ResponseWriter, r *http.Request, proposals []*proposal) {
-	some, next := page(r, proposals)
+func (g *fakeGitHub) replyPulls(w http.ResponseWriter, r *http.Request, pulls []*fakePull) {
+	some, next := paginate(r, pulls)
 	all := []any{}
 	for _, p := range some {
-		all = append(all, g.pull("pull-request-simple-items", p))
+		all = append(all, g.renderPull("pull-request-simple-items", p))
 	}
-	linkNext(w, r, next)
+	setNextLink(w, r, next)
 	reply(w, http.StatusOK, all)
 }
 
-// pull is GitHub's example with the facts of a proposal.
-func (g *gitHubShape) pull(example string, p *proposal) map[string]any {
+// renderPull returns the named example, filled in with the data of a pull request.
+func (g *fakeGitHub) renderPull(example string, p *fakePull) map[string]any {
 	source := map[string]any{"id": 1296269}
 	if p.fork {
 		source["id"] = 1296270
 	}
-	facts := map[string]any{
+	fields := map[string]any{
 		"number": p.number, "user": map[string]any{"login": p.author}, "draft": false, "state": "open", "merged_at": nil,
-		"requested_teams": []any{}, // GitHub's example has teams that are not as its description says
+		"requested_teams": []any{}, // the teams in GitHub's example do not match its own schema
 		"html_url":        fmt.Sprintf("https://github.com/acme/clusters/pull/%d", p.number),
 	}
-	if facts["title"], facts["body"] = p.title, p.body; p.closed {
-		facts["state"] = "closed"
+	if fields["title"], fields["body"] = p.title, p.body; p.closed {
+		fields["state"] = "closed"
 	}
 	if p.merged != "" {
-		facts["state"], facts["merged_at"] = "closed", g.now()
+		fields["state"], fields["merged_at"] = "closed", g.now()
 	}
-	if example == "pull-request" { // who merged it is told of single ones only
-		facts["merged"], facts["merged_by"] = p.merged != "", nil
+	if example == "pull-request" { // only the response for a single pull request says who merged it
+		fields["merged"], fields["merged_by"] = p.merged != "", nil
 		if p.merged != "" {
-			facts["merged_by"] = map[string]any{"login": p.mergedBy}
+			fields["merged_by"] = map[string]any{"login": p.mergedBy}
 		}
 	}
-	pull := g.api.object(example, facts)
-	g.set(pull, "head", p.head, cmp.Or(p.branch, "new-topic"), source)
-	g.set(pull, "base", forgeTip, "main", map[string]any{"id": 1296269})
+	pull := g.api.exampleWith(example, fields)
+	g.setBranch(pull, "head", p.head, cmp.Or(p.branch, "new-topic"), source)
+	g.setBranch(pull, "base", forgeTip, "main", map[string]any{"id": 1296269})
 	return pull
 }
 
-func (g *gitHubShape) getPull(w http.ResponseWriter, r *http.Request, _ string) {
-	p := g.proposal(r.PathValue("n"))
+func (g *fakeGitHub) getPull(w http.ResponseWriter, r *http.Request, _ string) {
+	p := g.findPull(r.PathValue("n"))
 	if p == nil {
 		notFound(w)
 		return
 	}
-	reply(w, http.StatusOK, g.pull("pull-request", p))
+	reply(w, http.StatusOK, g.renderPull("pull-request", p))
 }
 
-func (g *gitHubShape) pullsOf(w http.ResponseWriter, r *http.Request, _ string) {
+func (g *fakeGitHub) listPullsOfCommit(w http.ResponseWriter, r *http.Request, _ string) {
 	sha := r.PathValue("sha")
-	if !g.knows(sha) {
+	if !g.hasCommit(sha) {
 		reply(w, http.StatusUnprocessableEntity, map[string]string{"message": "No commit found for SHA: " + sha})
 		return
 	}
-	g.replyPulls(w, r, g.with(sha))
+	g.replyPulls(w, r, g.pullsWithCommit(sha))
 }
 
-func (g *gitHubShape) set(pull map[string]any, end, sha, ref string, repo map[string]any) {
-	branch := pull[end].(map[string]any)
+func (g *fakeGitHub) setBranch(pull map[string]any, side, sha, ref string, repo map[string]any) {
+	branch := pull[side].(map[string]any)
 	branch["sha"], branch["ref"] = sha, ref
 	maps.Copy(branch["repo"].(map[string]any), repo)
 }
 
-func (g *gitHubShape) branch(w http.ResponseWriter, r *http.Request, _ string) {
+func (g *fakeGitHub) getBranch(w http.ResponseWriter, r *http.Request, _ string) {
 	if r.PathValue("branch") != "main" {
 		notFound(w)
 		return
 	}
-	reply(w, http.StatusOK, g.api.object("branch-get", map[string]any{"name": "main", "commit": map[string]any{"sha": forgeTip}}))
+	reply(w, http.StatusOK, g.api.exampleWith("branch-get", map[string]any{"name": "main", "commit": map[string]any{"sha": forgeTip}}))
 }
 
-func (g *gitHubShape) listReviews(w http.ResponseWriter, r *http.Request, _ string) {
-	p := g.proposal(r.PathValue("n"))
+func (g *fakeGitHub) listReviews(w http.ResponseWriter, r *http.Request, _ string) {
+	p := g.findPull(r.PathValue("n"))
 	all := []any{}
 	for _, a := range p.approvals {
-		all = append(all, g.api.object("pull-request-review-items", map[string]any{
+		all = append(all, g.api.exampleWith("pull-request-review-items", map[string]any{
 			"user": map[string]any{"login": a.reviewer}, "state": "APPROVED", "commit_id": a.head, "submitted_at": a.at,
-		}), g.api.object("pull-request-review-items", map[string]any{
+		}), g.api.exampleWith("pull-request-review-items", map[string]any{
 			"user": map[string]any{"login": a.reviewer}, "state": "COMMENTED", "commit_id": a.head, "submitted_at": a.at,
 		}))
 	}
 	reply(w, http.StatusOK, all)
 }
 
-func (g *gitHubShape) render(c *comment) map[string]any {
-	return g.api.object("issue-comment", map[string]any{
-		"id": c.id, "body": c.body, "user": map[string]any{"login": c.author}, "created_at": c.made, "updated_at": c.changed,
+func (g *fakeGitHub) renderComment(c *comment) map[string]any {
+	return g.api.exampleWith("issue-comment", map[string]any{
+		"id": c.id, "body": c.body, "user": map[string]any{"login": c.author}, "created_at": c.created, "updated_at": c.updated,
 	})
 }
 
-func (g *gitHubShape) listComments(w http.ResponseWriter, r *http.Request, _ string) {
-	p := g.proposal(r.PathValue("n"))
+func (g *fakeGitHub) listComments(w http.ResponseWriter, r *http.Request, _ string) {
+	p := g.findPull(r.PathValue("n"))
 	since, _ := time.Parse(time.RFC3339, r.URL.Query().Get("since"))
 	var recent []*comment
 	for _, c := range p.comments {
-		if !c.changed.Before(since) {
+		if !c.updated.Before(since) {
 			recent = append(recent, c)
 		}
 	}
-	some, next := page(r, recent)
+	some, next := paginate(r, recent)
 	all := []any{}
 	for _, c := range some {
-		all = append(all, g.render(c))
+		all = append(all, g.renderComment(c))
 	}
-	linkNext(w, r, next)
+	setNextLink(w, r, next)
 	reply(w, http.StatusOK, all)
 }
 
-// body is the text of a comment, unless it is longer than GitHub takes.
-func (g *gitHubShape) body(w http.ResponseWriter, r *http.Request) (string, bool) {
+// readCommentBody returns the comment text of a request. If the text exceeds GitHub's limit, it responds with an error.
+func (g *fakeGitHub) readCommentBody(w http.ResponseWriter, r *http.Request) (string, bool) {
 	var in struct{ Body string }
 	json.NewDecoder(r.Body).Decode(&in)
 	if len([]rune(in.Body)) > 65536 {
@@ -258,76 +258,76 @@ func (g *gitHubShape) body(w http.ResponseWriter, r *http.Request) (string, bool
 	return in.Body, true
 }
 
-func (g *gitHubShape) addComment(w http.ResponseWriter, r *http.Request, login string) {
-	if body, ok := g.body(w, r); ok {
-		reply(w, http.StatusCreated, g.render(g.remark(g.proposal(r.PathValue("n")), login, body)))
+func (g *fakeGitHub) addComment(w http.ResponseWriter, r *http.Request, login string) {
+	if body, ok := g.readCommentBody(w, r); ok {
+		reply(w, http.StatusCreated, g.renderComment(g.appendComment(g.findPull(r.PathValue("n")), login, body)))
 	}
 }
 
-func (g *gitHubShape) editComment(w http.ResponseWriter, r *http.Request, _ string) {
-	_, c := g.forge.comment(r.PathValue("id"))
-	if body, ok := g.body(w, r); ok {
-		c.body, c.changed = body, g.now()
-		reply(w, http.StatusOK, g.render(c))
+func (g *fakeGitHub) editComment(w http.ResponseWriter, r *http.Request, _ string) {
+	_, c := g.forge.findComment(r.PathValue("id"))
+	if body, ok := g.readCommentBody(w, r); ok {
+		c.body, c.updated = body, g.now()
+		reply(w, http.StatusOK, g.renderComment(c))
 	}
 }
 
-func (g *gitHubShape) deleteComment(w http.ResponseWriter, r *http.Request, _ string) {
-	p, c := g.forge.comment(r.PathValue("id"))
-	p.drop(c)
+func (g *fakeGitHub) deleteComment(w http.ResponseWriter, r *http.Request, _ string) {
+	p, c := g.forge.findComment(r.PathValue("id"))
+	p.removeComment(c)
 	w.WriteHeader(http.StatusNoContent)
 }
 
-func (g *gitHubShape) permission(w http.ResponseWriter, r *http.Request, _ string) {
+func (g *fakeGitHub) getPermission(w http.ResponseWriter, r *http.Request, _ string) {
 	role, known := g.roles[r.PathValue("user")]
 	if !known {
 		notFound(w)
 		return
 	}
 	level := map[host.Role]string{host.Read: "read", host.Write: "write", host.Admin: "admin"}[role]
-	reply(w, http.StatusOK, g.api.object("repository-collaborator-permission-response-if-user-has-admin-permissions", map[string]any{
+	reply(w, http.StatusOK, g.api.exampleWith("repository-collaborator-permission-response-if-user-has-admin-permissions", map[string]any{
 		"permission": level, "role_name": level, "user": map[string]any{"login": r.PathValue("user"), "role_name": level},
 	}))
 }
 
-func (g *gitHubShape) membership(w http.ResponseWriter, r *http.Request, _ string) {
+func (g *fakeGitHub) getMembership(w http.ResponseWriter, r *http.Request, _ string) {
 	team := r.PathValue("org") + "/" + r.PathValue("slug")
-	states := map[string]string{"bob": "active", "cleo": "pending"} // she was invited, and has not said yes
+	states := map[string]string{"bob": "active", "cleo": "pending"} // cleo has not accepted her invitation yet
 	if team != sre || states[r.PathValue("user")] == "" {
 		notFound(w)
 		return
 	}
-	reply(w, http.StatusOK, g.api.object("team-membership-response-if-user-is-a-team-maintainer", map[string]any{"role": "member", "state": states[r.PathValue("user")]}))
+	reply(w, http.StatusOK, g.api.exampleWith("team-membership-response-if-user-is-a-team-maintainer", map[string]any{"role": "member", "state": states[r.PathValue("user")]}))
 }
 
-// installationToken gives a token to whoever signs as the app.
-func (g *gitHubShape) installationToken(w http.ResponseWriter, r *http.Request) {
+// installationToken issues a token if the request has a valid JWT of the app.
+func (g *fakeGitHub) installationToken(w http.ResponseWriter, r *http.Request) {
 	var in struct{ Repositories []string }
 	json.NewDecoder(r.Body).Decode(&in)
-	if err := g.signed(r); err != nil || r.PathValue("id") != "4711" || !slices.Equal(in.Repositories, []string{"clusters"}) {
+	if err := g.verifyJWT(r); err != nil || r.PathValue("id") != "4711" || !slices.Equal(in.Repositories, []string{"clusters"}) {
 		reply(w, http.StatusUnauthorized, map[string]string{"message": fmt.Sprint(err)})
 		return
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	token := fmt.Sprintf("ghs_%d", len(g.logins))
-	g.logins[token], g.ends[token] = "quorate-app[bot]", time.Now().Add(cmp.Or(g.life, time.Hour))
-	reply(w, http.StatusCreated, map[string]any{"token": token, "expires_at": g.ends[token].UTC().Format(time.RFC3339)})
+	g.logins[token], g.tokenExpiry[token] = "quorate-app[bot]", time.Now().Add(cmp.Or(g.tokenLifetime, time.Hour))
+	reply(w, http.StatusCreated, map[string]any{"token": token, "expires_at": g.tokenExpiry[token].UTC().Format(time.RFC3339)})
 }
 
-func (g *gitHubShape) getApp(w http.ResponseWriter, r *http.Request) {
-	if err := g.signed(r); err != nil {
+func (g *fakeGitHub) getApp(w http.ResponseWriter, r *http.Request) {
+	if err := g.verifyJWT(r); err != nil {
 		reply(w, http.StatusUnauthorized, map[string]string{"message": err.Error()})
 		return
 	}
-	reply(w, http.StatusOK, g.api.object("integration", map[string]any{"slug": "quorate-app"}))
+	reply(w, http.StatusOK, g.api.exampleWith("integration", map[string]any{"slug": "quorate-app"}))
 }
 
-// signed checks an app's JWT as GitHub does: RS256, of app 42, for ten minutes at most.
+// verifyJWT checks an app's JWT as GitHub does. It must use RS256, be issued by app 42 and expire within ten minutes.
 // https://docs.github.com/en/apps/creating-github-apps/authenticating-with-a-github-app/generating-a-json-web-token-jwt-for-a-github-app
-func (g *gitHubShape) signed(r *http.Request) error {
+func (g *fakeGitHub) verifyJWT(r *http.Request) error {
 	parts := strings.Split(strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer "), ".")
-	if len(parts) != 3 || g.app == nil {
+	if len(parts) != 3 || g.appKey == nil {
 		return errors.New("a JSON web token could not be decoded")
 	}
 	var header struct{ Alg string }
@@ -347,16 +347,16 @@ func (g *gitHubShape) signed(r *http.Request) error {
 			return err
 		}
 	}
-	now := time.Now().Add(-g.behind).Unix()
+	now := time.Now().Add(-g.clockLag).Unix()
 	if header.Alg != "RS256" || claims.Iss != "42" || claims.Iat > now || claims.Exp < now || claims.Exp > now+600 {
 		return fmt.Errorf("bad claims: %+v %+v", header, claims)
 	}
 	sum := sha256.Sum256([]byte(parts[0] + "." + parts[1]))
-	return rsa.VerifyPKCS1v15(g.app, crypto.SHA256, sum[:], signature)
+	return rsa.VerifyPKCS1v15(g.appKey, crypto.SHA256, sum[:], signature)
 }
 
-// newKey gives the app another key, in the same file.
-func (g *gitHubShape) newKey(t *testing.T, file string) {
+// rotateKey generates a new key for the app and writes it to file.
+func (g *fakeGitHub) rotateKey(t *testing.T, file string) {
 	t.Helper()
 	key, err := rsa.GenerateKey(rand.Reader, 2048)
 	if err != nil {
@@ -366,75 +366,75 @@ func (g *gitHubShape) newKey(t *testing.T, file string) {
 	if err := os.WriteFile(file, block, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	g.app = &key.PublicKey
+	g.appKey = &key.PublicKey
 }
 
 func TestGitHubAppSpeaksThoughClocksDiffer(t *testing.T) {
 	for _, behind := range []time.Duration{55 * time.Second, 0, -5 * time.Minute} {
-		g := newGitHubShape(t)
-		g.behind = behind
+		g := newFakeGitHub(t)
+		g.clockLag = behind
 		file := filepath.Join(t.TempDir(), "app.pem")
-		g.newKey(t, file)
-		h, err := host.Open(host.Config{Repository: g.sky.URL + "/acme/clusters", Kind: host.GitHub, App: host.App{ID: 42, Installation: 4711, KeyFile: file}})
+		g.rotateKey(t, file)
+		h, err := host.Open(host.Config{Repository: g.proxy.URL + "/acme/clusters", Kind: host.GitHub, App: host.App{ID: 42, Installation: 4711, KeyFile: file}})
 		if err != nil {
 			t.Fatal(err)
 		}
 		if _, err := h.PullRequests(t.Context()); err != nil {
-			t.Errorf("%v behind us: %v", behind, err)
+			t.Errorf("GitHub's clock %v behind: PullRequests() = %v, want success", behind, err)
 		}
 	}
 }
 
 func TestGitHubAppSpeaksUnderItsOwnName(t *testing.T) {
-	g := newGitHubShape(t)
+	g := newFakeGitHub(t)
 	file := filepath.Join(t.TempDir(), "app.pem")
-	newKey := func() { g.newKey(t, file) }
-	newKey()
+	rotateKey := func() { g.rotateKey(t, file) }
+	rotateKey()
 	h, err := host.Open(host.Config{
-		Repository: g.sky.URL + "/acme/clusters", Kind: host.GitHub, App: host.App{ID: 42, Installation: 4711, KeyFile: file},
+		Repository: g.proxy.URL + "/acme/clusters", Kind: host.GitHub, App: host.App{ID: 42, Installation: 4711, KeyFile: file},
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	number, _ := g.propose(t, "bob", false, "a.yaml")
+	number, _ := g.openPullRequest(t, "bob", false, "a.yaml")
 	for _, body := range []string{"3 steps", "4 steps"} {
 		if err := h.UpsertComment(t.Context(), number, host.StickyComment{Name: "plan", Body: body}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if got := g.comments(t, number); len(got) != 1 || got[0] != (said{"quorate-app[bot]", "<!-- quorate:plan -->\n4 steps"}) {
-		t.Errorf("%+v", got)
+	if got := g.comments(t, number); len(got) != 1 || got[0] != (postedComment{"quorate-app[bot]", "<!-- quorate:plan -->\n4 steps"}) {
+		t.Errorf("comments = %+v, want one updated comment by the app", got)
 	}
 	if len(g.logins) != 2 {
-		t.Errorf("%d tokens were asked for, one lasts an hour", len(g.logins)-1)
+		t.Errorf("%d tokens were requested, want 1 because a token is valid for an hour", len(g.logins)-1)
 	}
-	newKey() // rotated while we run
+	rotateKey() // while the client is in use
 	if err := h.UpsertComment(t.Context(), number, host.StickyComment{Name: "plan", Body: "5 steps"}); err != nil {
-		t.Errorf("after the key was changed: %v", err)
+		t.Errorf("UpsertComment() after the key rotation = %v, want success", err)
 	}
-	g.app = nil
-	newKey()
-	g.app = nil
+	g.appKey = nil
+	rotateKey()
+	g.appKey = nil
 	if err := h.UpsertComment(t.Context(), number, host.StickyComment{Name: "plan", Body: "6 steps"}); !errors.Is(err, host.ErrRefused) {
-		t.Errorf("with a key that GitHub does not know: %v", err)
+		t.Errorf("UpsertComment() with a key that GitHub does not know = %v, want ErrRefused", err)
 	}
 }
 
 func TestAWorkflowsTokenUpdatesItsOwnComment(t *testing.T) {
 	t.Setenv("GITHUB_ACTIONS", "true")
-	g := newGitHubShape(t)
+	g := newFakeGitHub(t)
 	g.logins["workflow"] = "github-actions[bot]"
-	h, err := host.Open(host.Config{Repository: g.sky.URL + "/acme/clusters", Kind: host.GitHub, TokenFile: tokenFile(t, "workflow")})
+	h, err := host.Open(host.Config{Repository: g.proxy.URL + "/acme/clusters", Kind: host.GitHub, TokenFile: tokenFile(t, "workflow")})
 	if err != nil {
 		t.Fatal(err)
 	}
-	number, _ := g.propose(t, "bob", false, "a.yaml")
+	number, _ := g.openPullRequest(t, "bob", false, "a.yaml")
 	for _, body := range []string{"3 steps", "4 steps"} {
 		if err := h.UpsertComment(t.Context(), number, host.StickyComment{Name: "plan", Body: body}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if got := g.comments(t, number); len(got) != 1 || got[0] != (said{"github-actions[bot]", "<!-- quorate:plan -->\n4 steps"}) {
-		t.Errorf("%+v", got)
+	if got := g.comments(t, number); len(got) != 1 || got[0] != (postedComment{"github-actions[bot]", "<!-- quorate:plan -->\n4 steps"}) {
+		t.Errorf("comments = %+v, want one updated comment by github-actions[bot]", got)
 	}
 }

@@ -14,11 +14,11 @@ import (
 	"github.com/quorate/quorate/sync/hosts/host"
 )
 
-// serveGit lets the shape serve Git as well, to whoever shows a token of the app that has not ended.
-func (g *gitHubShape) serveGit(t *testing.T) (tip string) {
+// serveGit makes the fake also serve Git over HTTP. It requires an installation token that has not expired.
+func (g *fakeGitHub) serveGit(t *testing.T) (tip string) {
 	t.Helper()
 	root := t.TempDir()
-	p := &plainGround{dir: filepath.Join(root, "acme", "clusters.git")}
+	p := &plainGitFixture{dir: filepath.Join(root, "acme", "clusters.git")}
 	p.git(t, "init", "--quiet", "--bare", "--initial-branch=main", p.dir)
 	p.git(t, "-C", p.dir, "config", "http.receivepack", "true")
 	tip = p.git(t, "-C", p.dir, "commit-tree", "-m", "Add a cluster", p.git(t, "-C", p.dir, "mktree"))
@@ -36,31 +36,31 @@ func (g *gitHubShape) serveGit(t *testing.T) (tip string) {
 	mux.HandleFunc("/acme/", func(w http.ResponseWriter, r *http.Request) {
 		username, token, _ := r.BasicAuth()
 		g.mu.Lock()
-		good := username == "x-access-token" && time.Now().Before(g.ends[token])
+		authorized := username == "x-access-token" && time.Now().Before(g.tokenExpiry[token])
 		g.mu.Unlock()
-		if !good {
+		if !authorized {
 			w.WriteHeader(http.StatusUnauthorized)
 			return
 		}
 		backend.ServeHTTP(w, r)
 	})
-	g.sky.next = mux
-	g.sky.clear()
+	g.proxy.next = mux
+	g.proxy.clear()
 	return tip
 }
 
-func (g *gitHubShape) tokens() int {
+func (g *fakeGitHub) issuedTokens() int {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return len(g.ends)
+	return len(g.tokenExpiry)
 }
 
 func TestGitHubAppFetchesAndPushesWithTokensThatLast(t *testing.T) {
-	g := newGitHubShape(t)
+	g := newFakeGitHub(t)
 	tip := g.serveGit(t)
 	file := filepath.Join(t.TempDir(), "app.pem")
-	g.newKey(t, file)
-	url := g.sky.URL + "/acme/clusters.git"
+	g.rotateKey(t, file)
+	url := g.proxy.URL + "/acme/clusters.git"
 	login, err := host.GitLogin(host.Config{Repository: url, Kind: host.GitHub, App: host.App{ID: 42, Installation: 4711, KeyFile: file}})
 	if err != nil {
 		t.Fatal(err)
@@ -69,36 +69,36 @@ func TestGitHubAppFetchesAndPushesWithTokensThatLast(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	works := func(said string) {
+	fetchAndPush := func(step string) {
 		t.Helper()
 		if head, err := repo.Head(t.Context()); err != nil || head.Hash != tip {
-			t.Fatalf("%s: fetched %+v: %v", said, head, err)
+			t.Fatalf("%s: Head() = %+v, %v; want the tip of main", step, head, err)
 		}
-		s := commitstatus.Status{Commit: tip, Context: "quorate/plan", State: commitstatus.Success, Description: said}
+		s := commitstatus.Status{Commit: tip, Context: "quorate/plan", State: commitstatus.Success, Description: step}
 		if err := commitstatus.NewNotes(repo).Post(t.Context(), s); err != nil {
-			t.Fatalf("%s: pushed: %v", said, err)
+			t.Fatalf("%s: pushing a note failed: %v", step, err)
 		}
 	}
-	works("with a token")
-	works("with the same one")
-	if n := g.tokens(); n != 1 {
-		t.Errorf("%d tokens were asked for, and one lasts an hour", n)
+	fetchAndPush("with a token")
+	fetchAndPush("with the same one")
+	if n := g.issuedTokens(); n != 1 {
+		t.Errorf("%d tokens were requested, want 1 because a token is valid for an hour", n)
 	}
 
-	g.newKey(t, file) // rotated while we run
-	g.life = 45 * time.Second
-	works("after the key was changed")
-	before := g.tokens()
+	g.rotateKey(t, file) // while the client is in use
+	g.tokenLifetime = 45 * time.Second
+	fetchAndPush("after the key was changed")
+	before := g.issuedTokens()
 	if before < 2 {
 		t.Error("the new key was not used")
 	}
-	works("with a token that is about to end")
-	if g.tokens() == before {
-		t.Error("a token that ends within a minute, and a fetch may take longer, was used again")
+	fetchAndPush("with a token that is about to end")
+	if g.issuedTokens() == before {
+		t.Error("a token that expires within a minute was reused, although a fetch may take longer")
 	}
 
-	g.app = nil
+	g.appKey = nil
 	if _, err := repo.Head(t.Context()); err == nil || !strings.Contains(err.Error(), "credentials") {
-		t.Errorf("after the app was removed: %v", err)
+		t.Errorf("Head() after the app was removed = %v, want an error about credentials", err)
 	}
 }

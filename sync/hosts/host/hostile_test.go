@@ -14,8 +14,8 @@ import (
 	"github.com/quorate/quorate/sync/hosts/host"
 )
 
-// FuzzAnswer lets a host answer every question with the same text: nothing of it may bring us down, and
-// what comes out must be something that the rest can work with.
+// FuzzAnswer has a host answer every request with the same response. The client must not panic, leak its token or return
+// invalid results.
 func FuzzAnswer(f *testing.F) {
 	for _, text := range []string{
 		``, `null`, `[]`, `{}`, `[null]`, `"x"`, `7`, `[[[[`, `[{}]`, `{"id":"x"}`, `[{"id":1,"user":null,"body":null}]`,
@@ -28,13 +28,13 @@ func FuzzAnswer(f *testing.F) {
 		f.Add(text, 200, "<http://127.0.0.1/>; rel=\"next\"", "2")
 		f.Add(text, 422, "", "")
 	}
-	type said struct {
+	type response struct {
 		text, link, next string
 		code             int
 	}
-	var now atomic.Pointer[said]
+	var current atomic.Pointer[response]
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		s := now.Load()
+		s := current.Load()
 		w.Header().Set("Link", s.link)
 		w.Header().Set("X-Next-Page", s.next)
 		w.WriteHeader(s.code)
@@ -45,13 +45,13 @@ func FuzzAnswer(f *testing.F) {
 		if code < 200 || code > 599 || code/100 == 3 {
 			t.Skip()
 		}
-		now.Store(&said{text, link, next, code})
+		current.Store(&response{text, link, next, code})
 		for _, kind := range []host.Kind{host.GitHub, host.GitLab, host.Gitea} {
 			h, err := host.Open(host.Config{Repository: server.URL + "/acme/clusters", Kind: kind, TokenFile: tokenFile(t, "robots-secret")})
 			if err != nil {
 				t.Fatal(err)
 			}
-			for _, err := range everything(t, h) {
+			for _, err := range callAllMethods(t, h) {
 				if err != nil && strings.Contains(err.Error(), "robots-secret") {
 					t.Errorf("%s: the token is in %v", h, err)
 				}
@@ -60,26 +60,26 @@ func FuzzAnswer(f *testing.F) {
 	})
 }
 
-// everything asks all that can be asked.
-func everything(t *testing.T, h host.Host) []error {
+// callAllMethods calls the host's API methods, validates their results and returns their errors.
+func callAllMethods(t *testing.T, h host.Host) []error {
 	prs, err1 := h.PullRequests(t.Context())
 	for _, pr := range prs {
 		if pr.Number <= 0 || len(pr.Head) != 40 || pr.Base == "" {
-			t.Errorf("%s: %+v", h, pr)
+			t.Errorf("%s: got an invalid pull request: %+v", h, pr)
 		}
 	}
 	_, err3 := h.Comments(t.Context(), 1, time.Time{})
 	role, err4 := h.Role(t.Context(), "ada")
 	if role < host.None || role > host.Admin {
-		t.Errorf("%s: role %v", h, role)
+		t.Errorf("%s: got an invalid role: %v", h, role)
 	}
 	_, err5 := h.Reviews(t.Context(), 1)
 	err6 := h.UpsertComment(t.Context(), 1, host.StickyComment{Name: "plan", Body: "x"})
 	err7 := h.Post(t.Context(), commitstatus.Status{Commit: fmt.Sprintf("%040d", 1), Context: "quorate/plan", State: commitstatus.Success})
-	groups, _ := h.MergeGroups(t.Context(), "main") // only GitHub is asked
+	groups, _ := h.MergeGroups(t.Context(), "main") // sends a request only on GitHub
 	for _, group := range groups {
 		if group.Number <= 0 || len(group.Head) != 40 {
-			t.Errorf("%s: %+v", h, group)
+			t.Errorf("%s: got an invalid merge group: %+v", h, group)
 		}
 	}
 	return []error{err1, err3, err4, err5, err6, err7}
@@ -93,9 +93,9 @@ func TestAHostThatIsNotThereIsAnOutage(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for i, err := range everything(t, h) {
+		for i, err := range callAllMethods(t, h) {
 			if !errors.Is(err, host.ErrUnavailable) || errors.Is(err, commitstatus.ErrRejected) {
-				t.Errorf("%s, question %d: %v", h, i, err)
+				t.Errorf("%s, call %d: error = %v, want ErrUnavailable and not ErrRejected", h, i, err)
 			}
 		}
 	}

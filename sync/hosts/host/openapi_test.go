@@ -19,16 +19,16 @@ import (
 	"github.com/getkin/kin-openapi/routers/gorillamux"
 )
 
-// described is a server whose every request, and every success, must be as the host's description of its
-// API says. What is not ends the test.
-type described struct {
+// openAPIValidator is a handler that validates every request and every successful response against the host's OpenAPI
+// description. A mismatch fails the test.
+type openAPIValidator struct {
 	t      *testing.T
 	doc    *openapi3.T
 	router routers.Router
 	next   http.Handler
 }
 
-func describe(t *testing.T, file, root string, next http.Handler) *described {
+func newOpenAPIValidator(t *testing.T, file, root string, next http.Handler) *openAPIValidator {
 	t.Helper()
 	doc, err := openapi3.NewLoader().LoadFromFile(file)
 	if err != nil {
@@ -39,10 +39,10 @@ func describe(t *testing.T, file, root string, next http.Handler) *described {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &described{t, doc, router, next}
+	return &openAPIValidator{t, doc, router, next}
 }
 
-func (d *described) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (d *openAPIValidator) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	body, err := io.ReadAll(r.Body)
 	if err != nil {
 		d.t.Errorf("%s %s: %v", r.Method, r.URL, err)
@@ -50,50 +50,50 @@ func (d *described) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	r.Body = io.NopCloser(bytes.NewReader(body))
 	route, params, err := d.router.FindRoute(r)
 	if err != nil {
-		d.t.Errorf("%s %s is no request of this host: %v", r.Method, r.URL, err)
+		d.t.Errorf("%s %s is not in the OpenAPI description: %v", r.Method, r.URL, err)
 		http.Error(w, "{}", http.StatusNotFound)
 		return
 	}
 	options := &openapi3filter.Options{AuthenticationFunc: openapi3filter.NoopAuthenticationFunc, IncludeResponseStatus: true}
 	input := &openapi3filter.RequestValidationInput{Request: r, PathParams: params, Route: route, Options: options}
 	if err := openapi3filter.ValidateRequest(r.Context(), input); err != nil {
-		d.t.Errorf("%s %s: %s", r.Method, r.URL, brief(err))
+		d.t.Errorf("%s %s does not match the OpenAPI description: %s", r.Method, r.URL, shortMessage(err))
 	}
-	d.unknown(r, route)
+	d.checkQueryParameters(r, route)
 	r.Body = io.NopCloser(bytes.NewReader(body))
-	answer := httptest.NewRecorder()
-	d.next.ServeHTTP(answer, r)
-	if answer.Code < http.StatusBadRequest {
+	recorder := httptest.NewRecorder()
+	d.next.ServeHTTP(recorder, r)
+	if recorder.Code < http.StatusBadRequest {
 		err := openapi3filter.ValidateResponse(r.Context(), &openapi3filter.ResponseValidationInput{
-			RequestValidationInput: input, Status: answer.Code, Header: answer.Header(), Options: options,
-			Body: io.NopCloser(bytes.NewReader(answer.Body.Bytes())),
+			RequestValidationInput: input, Status: recorder.Code, Header: recorder.Header(), Options: options,
+			Body: io.NopCloser(bytes.NewReader(recorder.Body.Bytes())),
 		})
 		if err != nil {
-			d.t.Errorf("the test's own answer to %s %s: %s", r.Method, r.URL, brief(err))
+			d.t.Errorf("the fake's response to %s %s does not match the OpenAPI description: %s", r.Method, r.URL, shortMessage(err))
 		}
 	}
-	maps.Copy(w.Header(), answer.Header())
-	w.WriteHeader(answer.Code)
-	w.Write(answer.Body.Bytes())
+	maps.Copy(w.Header(), recorder.Header())
+	w.WriteHeader(recorder.Code)
+	w.Write(recorder.Body.Bytes())
 }
 
-// brief leaves out the schema and the value, which are long.
-func brief(err error) string {
+// shortMessage returns the message of a validation error without the schema and the value, which are long.
+func shortMessage(err error) string {
 	text, _, _ := strings.Cut(err.Error(), "Schema:")
 	return text
 }
 
-// unknown finds parameters that the description does not have, which hosts take without a word.
-func (d *described) unknown(r *http.Request, route *routers.Route) {
+// checkQueryParameters reports query parameters that are not in the description. Real hosts ignore them silently.
+func (d *openAPIValidator) checkQueryParameters(r *http.Request, route *routers.Route) {
 	for name := range r.URL.Query() {
 		if route.Operation.Parameters.GetByInAndName("query", name) == nil {
-			d.t.Errorf("%s %s: there is no parameter %s", r.Method, r.URL, name)
+			d.t.Errorf("%s %s: query parameter %s is not in the OpenAPI description", r.Method, r.URL, name)
 		}
 	}
 }
 
-// example is a copy of one of the examples that come with the description.
-func (d *described) example(name string) any {
+// example returns a copy of the named example from the description.
+func (d *openAPIValidator) example(name string) any {
 	text, err := json.Marshal(d.doc.Components.Examples[name].Value.Value)
 	if err != nil {
 		d.t.Fatal(err)
@@ -105,8 +105,8 @@ func (d *described) example(name string) any {
 	return value
 }
 
-// object is an example, or the first of a list of them, with some fields as they are here.
-func (d *described) object(name string, fields map[string]any) map[string]any {
+// exampleWith returns the named example with the given fields overridden. If the example is a list, it uses the first item.
+func (d *openAPIValidator) exampleWith(name string, fields map[string]any) map[string]any {
 	value := d.example(name)
 	if list, ok := value.([]any); ok {
 		value = list[0]
@@ -130,8 +130,8 @@ func reply(w http.ResponseWriter, code int, value any) {
 	json.NewEncoder(w).Encode(value)
 }
 
-// page cuts out what was asked for, and returns the number of the next page or zero.
-func page[T any](r *http.Request, all []T) ([]T, int) {
+// paginate returns the requested page and the number of the next page, or zero if there is none.
+func paginate[T any](r *http.Request, all []T) ([]T, int) {
 	number, err := strconv.Atoi(r.URL.Query().Get("page"))
 	if err != nil {
 		number = 1
@@ -148,8 +148,8 @@ func page[T any](r *http.Request, all []T) ([]T, int) {
 	return all[begin:end], 0
 }
 
-// linkNext is how GitHub says where the next page is.
-func linkNext(w http.ResponseWriter, r *http.Request, next int) {
+// setNextLink sets the Link header with which GitHub points to the next page.
+func setNextLink(w http.ResponseWriter, r *http.Request, next int) {
 	if next == 0 {
 		return
 	}

@@ -13,48 +13,50 @@ func TestAHostThatSendsUsInCirclesIsLeft(t *testing.T) {
 		"back": func(page int) int { return page - 2 }, "the same": func(page int) int { return page },
 		"below zero": func(int) int { return -1 }, "for ever": func(page int) int { return page + 1 },
 	} {
-		asked := 0
+		calls := 0
 		_, err := readAllPages(100, func(page int) ([]int, int, error) {
-			asked++
+			calls++
 			return []int{page}, next(page), nil
 		})
-		if !errors.Is(err, ErrTooLarge) || asked > 101 {
-			t.Errorf("%s: asked %d times: %v", name, asked, err)
+		if !errors.Is(err, ErrTooLarge) || calls > 101 {
+			t.Errorf("%s: got %d calls and error %v, want at most 101 calls and ErrTooLarge", name, calls, err)
 		}
 	}
 	_, err := readAllPages(100, func(page int) ([]int, int, error) { return nil, page + 1, nil })
 	if !errors.Is(err, ErrTooLarge) {
-		t.Errorf("empty pages without end: %v", err)
+		t.Errorf("endless empty pages: error = %v, want ErrTooLarge", err)
 	}
 }
 
 func TestEachReviewersLastWordCounts(t *testing.T) {
-	at := func(minute int) Review { return Review{Author: "ada", At: noon(minute), Approved: minute == 2} }
-	got := latestReviews([]Review{at(3), at(1), at(2), {Author: "aaron", At: noon(1), Approved: true}})
+	at := func(minute int) Review {
+		return Review{Author: "ada", At: minutesPastNoon(minute), Approved: minute == 2}
+	}
+	got := latestReviews([]Review{at(3), at(1), at(2), {Author: "aaron", At: minutesPastNoon(1), Approved: true}})
 	if len(got) != 2 || got[0].Author != "aaron" || got[1].Approved {
-		t.Errorf("%+v", got)
+		t.Errorf("latestReviews() = %+v, want aaron's review, then ada's latest, which is not an approval", got)
 	}
 }
 
 func TestABaseThatIsGoneIsNotAHostThatIs(t *testing.T) {
-	proposals := func() []PullRequest {
+	pulls := func() []PullRequest {
 		return []PullRequest{{Number: 7, Head: strings.Repeat("a", 40), Base: "main"}, {Number: 3, Head: strings.Repeat("b", 40), Base: "main"}}
 	}
-	asked := 0
-	answers := func(commit string, err error) func(context.Context, string) (string, error) {
-		return func(context.Context, string) (string, error) { asked++; return commit, err }
+	calls := 0
+	branchTip := func(commit string, err error) func(context.Context, string) (string, error) {
+		return func(context.Context, string) (string, error) { calls++; return commit, err }
 	}
-	all, err := resolveBaseCommits(t.Context(), proposals(), answers("c", nil))
-	if err != nil || asked != 1 || all[0].Number != 3 || all[1].BaseCommit != "c" {
-		t.Errorf("asked %d times: %+v, %v", asked, all, err)
+	all, err := resolveBaseCommits(t.Context(), pulls(), branchTip("c", nil))
+	if err != nil || calls != 1 || all[0].Number != 3 || all[1].BaseCommit != "c" {
+		t.Errorf("got %d calls and %+v, %v; want 1 call and sorted pull requests with their base commit", calls, all, err)
 	}
-	all, err = resolveBaseCommits(t.Context(), proposals(), answers("", &Error{Class: ErrNotFound}))
+	all, err = resolveBaseCommits(t.Context(), pulls(), branchTip("", &Error{Class: ErrNotFound}))
 	if err != nil || len(all) != 2 || all[0].BaseCommit != "" {
-		t.Errorf("gone: %+v, %v", all, err)
+		t.Errorf("deleted base branch: got %+v, %v; want both pull requests without a base commit", all, err)
 	}
-	if _, err = resolveBaseCommits(t.Context(), proposals(), answers("", &Error{Class: ErrUnavailable})); !errors.Is(err, ErrUnavailable) {
-		t.Errorf("down: %v", err)
+	if _, err = resolveBaseCommits(t.Context(), pulls(), branchTip("", &Error{Class: ErrUnavailable})); !errors.Is(err, ErrUnavailable) {
+		t.Errorf("unavailable host: error = %v, want ErrUnavailable", err)
 	}
 }
 
-func noon(minute int) time.Time { return time.Date(2026, 3, 1, 12, minute, 0, 0, time.UTC) }
+func minutesPastNoon(minute int) time.Time { return time.Date(2026, 3, 1, 12, minute, 0, 0, time.UTC) }

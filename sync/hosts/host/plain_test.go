@@ -13,22 +13,22 @@ import (
 )
 
 func TestPlainGitKeepsTheContract(t *testing.T) {
-	g := &plainGround{dir: filepath.Join(t.TempDir(), "clusters.git")}
+	g := &plainGitFixture{dir: filepath.Join(t.TempDir(), "clusters.git")}
 	g.git(t, "init", "--quiet", "--bare", "--initial-branch=main", g.dir)
 	tree := g.git(t, "-C", g.dir, "mktree")
 	g.tip = g.git(t, "-C", g.dir, "commit-tree", "-m", "Add a cluster", tree)
 	g.git(t, "-C", g.dir, "update-ref", "refs/heads/main", g.tip)
-	contract(t, g)
+	runContractTests(t, g)
 }
 
-// plainGround is a bare repository in a folder.
-type plainGround struct {
-	ground // reviewed is false, so nothing of it is called
+// plainGitFixture is a bare repository in a local folder.
+type plainGitFixture struct {
+	fixture // nil; hasPullRequests returns false, so the missing methods are never called
 
 	dir, tip string
 }
 
-func (g *plainGround) git(t *testing.T, args ...string) string {
+func (g *plainGitFixture) git(t *testing.T, args ...string) string {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), "git", args...)
 	cmd.Env = append(os.Environ(), "GIT_CONFIG_GLOBAL=/dev/null", "GIT_CONFIG_SYSTEM=/dev/null",
@@ -40,7 +40,7 @@ func (g *plainGround) git(t *testing.T, args ...string) string {
 	return strings.TrimSpace(string(out))
 }
 
-func (g *plainGround) open(t *testing.T) host.Host {
+func (g *plainGitFixture) open(t *testing.T) host.Host {
 	t.Helper()
 	repo, err := gitrepo.Open(gitrepo.Config{URL: g.dir, Dir: t.TempDir()})
 	if err != nil {
@@ -53,29 +53,29 @@ func (g *plainGround) open(t *testing.T) host.Host {
 	return h
 }
 
-func (g *plainGround) reviewed() bool { return false }
+func (g *plainGitFixture) hasPullRequests() bool { return false }
 
-func (g *plainGround) commit(*testing.T) string { return g.tip }
+func (g *plainGitFixture) mainTip(*testing.T) string { return g.tip }
 
-func (g *plainGround) statuses(t *testing.T, commit string) map[string]string {
+func (g *plainGitFixture) statuses(t *testing.T, commit string) map[string]string {
 	t.Helper()
 	seen := map[string]string{}
 	for line := range strings.Lines(g.git(t, "-C", g.dir, "notes", "--ref=quorate", "show", commit)) {
-		context, said, _ := strings.Cut(line, ": ")
-		seen[context] = said[:strings.LastIndex(said, " (")]
+		context, status, _ := strings.Cut(line, ": ")
+		seen[context] = status[:strings.LastIndex(status, " (")]
 	}
 	return seen
 }
 
-func (g *plainGround) weather() weather { return away{g.dir} }
+func (g *plainGitFixture) faults() faultInjector { return dirFaults{g.dir} }
 
-// away takes the repository's folder to another place, which is all the weather that there is.
-type away struct{ dir string }
+// dirFaults simulates every kind of outage by renaming the repository's folder.
+type dirFaults struct{ dir string }
 
-func (a away) clear()         { _ = os.Rename(a.dir+".away", a.dir) } // it may be there
-func (away) ways() []string   { return nil }
-func (away) limit(string)     {}
-func (a away) crawl()         { a.storm() }
-func (a away) storm()         { _ = os.Rename(a.dir, a.dir+".away") }
-func (a away) down()          { a.storm() }
-func (away) asked(string) int { return 0 }
+func (a dirFaults) clear()                 { _ = os.Rename(a.dir+".away", a.dir) } // fails if the folder was not renamed
+func (dirFaults) rateLimitNames() []string { return nil }
+func (dirFaults) rateLimit(string)         {}
+func (a dirFaults) hang()                  { a.badGateway() }
+func (a dirFaults) badGateway()            { _ = os.Rename(a.dir, a.dir+".away") }
+func (a dirFaults) dropConnections()       { a.badGateway() }
+func (dirFaults) requestCount(string) int  { return 0 }

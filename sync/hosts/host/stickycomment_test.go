@@ -31,7 +31,7 @@ func TestWhateverIsCutFitsAndIsBalanced(t *testing.T) {
 			n.scanLine(line)
 		}
 		if len(got) > limit || n != (openBlocks{}) || !utf8.ValidString(got) || (len(body) > limit) != strings.Contains(got, "Cut here") {
-			t.Fatalf("limit %d: %d bytes, open %+v", limit, len(got), n)
+			t.Fatalf("limit %d: got %d bytes with open blocks %+v, want valid UTF-8 within the limit, no open block and a note if truncated", limit, len(got), n)
 		}
 	}
 }
@@ -40,7 +40,7 @@ func TestOneHugeLineIsCutBetweenCharacters(t *testing.T) {
 	for offset := range 4 {
 		got := truncateComment(strings.Repeat("x", offset)+strings.Repeat("🏠", 1000), 500, "")
 		if !utf8.ValidString(got) || len(got) > 500 || strings.Count(got, "🏠") < 60 || !strings.Contains(got, "Cut here") {
-			t.Errorf("%d: %q", offset, got)
+			t.Errorf("offset %d: got %q, want valid UTF-8 of at most 500 bytes with a truncation note", offset, got)
 		}
 	}
 }
@@ -48,36 +48,36 @@ func TestOneHugeLineIsCutBetweenCharacters(t *testing.T) {
 func TestANameThatWouldBreakTheMarkerIsRefused(t *testing.T) {
 	for _, name := range []string{"", "a b", "-->", "a\n", strings.Repeat("a", 65)} {
 		if _, err := (StickyComment{Name: name}).render(1000); err == nil {
-			t.Errorf("%q was taken", name)
+			t.Errorf("the name %q was accepted, want an error", name)
 		}
 	}
 }
 
-// thread is a pull request whose comments are in memory.
-type thread struct {
+// fakeThread is a forge that lists fixed comments for a pull request and records the writes to them.
+type fakeThread struct {
 	forge
-	all  []Comment
-	done []string
+	comments []Comment
+	writes   []string
 }
 
-func (*thread) currentUser(context.Context) (string, error) { return "Robot", nil }
+func (*fakeThread) currentUser(context.Context) (string, error) { return "Robot", nil }
 
-func (th *thread) listComments(context.Context, int, time.Time, int) ([]Comment, int, error) {
-	return slices.Clone(th.all), 0, nil
+func (th *fakeThread) listComments(context.Context, int, time.Time, int) ([]Comment, int, error) {
+	return slices.Clone(th.comments), 0, nil
 }
 
-func (th *thread) createComment(_ context.Context, _ int, body string) error {
-	th.done = append(th.done, "write "+body)
+func (th *fakeThread) createComment(_ context.Context, _ int, body string) error {
+	th.writes = append(th.writes, "write "+body)
 	return nil
 }
 
-func (th *thread) editComment(_ context.Context, _ int, id int64, body string) error {
-	th.done = append(th.done, fmt.Sprintf("edit %d %s", id, body))
+func (th *fakeThread) editComment(_ context.Context, _ int, id int64, body string) error {
+	th.writes = append(th.writes, fmt.Sprintf("edit %d %s", id, body))
 	return nil
 }
 
-func (th *thread) deleteComment(_ context.Context, _ int, id int64) error {
-	th.done = append(th.done, fmt.Sprintf("remove %d", id))
+func (th *fakeThread) deleteComment(_ context.Context, _ int, id int64) error {
+	th.writes = append(th.writes, fmt.Sprintf("remove %d", id))
 	return nil
 }
 
@@ -98,12 +98,12 @@ func TestOneCommentOfOursIsKept(t *testing.T) {
 			[]string{"edit 4 " + marker + "new", "remove 9"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			th := &thread{all: c.have}
+			th := &fakeThread{comments: c.have}
 			h := hostedRepo{address{provider: gitHubProvider{}}, th}
 			if err := h.upsertComment(t.Context(), 7, StickyComment{Name: "plan", Body: "new"}); err != nil {
 				t.Fatal(err)
 			}
-			if diff := cmp.Diff(c.want, th.done); diff != "" {
+			if diff := cmp.Diff(c.want, th.writes); diff != "" {
 				t.Errorf("(-want +got):\n%s", diff)
 			}
 		})

@@ -55,34 +55,34 @@ func TestARateLimitLastsAsLongAsTheHostSays(t *testing.T) {
 				got = until.Sub(now)
 			}
 			if got != c.want {
-				t.Errorf("silent for %v, want %v", got, c.want)
+				t.Errorf("rate limited for %v, want %v", got, c.want)
 			}
 		})
 	}
 }
 
-// answers is a host that answers in turn, and remembers what it was asked.
-type answers struct {
-	asked []*http.Request
-	next  func(*http.Request) (*http.Response, error)
+// recordingTransport records each request and answers it with respond.
+type recordingTransport struct {
+	requests []*http.Request
+	respond  func(*http.Request) (*http.Response, error)
 }
 
-func (a *answers) RoundTrip(req *http.Request) (*http.Response, error) {
-	a.asked = append(a.asked, req)
-	return a.next(req)
+func (a *recordingTransport) RoundTrip(req *http.Request) (*http.Response, error) {
+	a.requests = append(a.requests, req)
+	return a.respond(req)
 }
 
-func answer(status int, header http.Header, body string) *http.Response {
+func newResponse(status int, header http.Header, body string) *http.Response {
 	return &http.Response{StatusCode: status, Header: header, Body: io.NopCloser(strings.NewReader(body))}
 }
 
-type word string
+type staticToken string
 
-func (w word) token(context.Context) (string, error) { return string(w), nil }
+func (w staticToken) token(context.Context) (string, error) { return string(w), nil }
 
-func newExchange(host *answers) *http.Client {
+func newTestClient(host *recordingTransport) *http.Client {
 	return &http.Client{
-		Transport:     &apiTransport{origin: &url.URL{Scheme: "https", Host: "git.example.com"}, cred: word("s3cret"), next: host},
+		Transport:     &apiTransport{origin: &url.URL{Scheme: "https", Host: "git.example.com"}, cred: staticToken("s3cret"), next: host},
 		CheckRedirect: checkRedirect,
 	}
 }
@@ -104,23 +104,23 @@ func send(t *testing.T, c *http.Client, method, address string) error {
 
 func TestARateLimitedClientIsSilentUntilTheTimeIsOver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		host := &answers{next: func(*http.Request) (*http.Response, error) {
-			return answer(429, http.Header{"Retry-After": {"60"}}, ""), nil
+		host := &recordingTransport{respond: func(*http.Request) (*http.Response, error) {
+			return newResponse(429, http.Header{"Retry-After": {"60"}}, ""), nil
 		}}
-		client := newExchange(host)
+		client := newTestClient(host)
 		err := send(t, client, http.MethodGet, "https://git.example.com/a")
 		limited, ok := errors.AsType[*Error](err)
 		if !ok || !errors.Is(err, ErrRateLimited) || !limited.Until.Equal(time.Now().Add(time.Minute)) {
-			t.Fatalf("limited: %v", err)
+			t.Fatalf("error = %v, want ErrRateLimited for one minute", err)
 		}
-		host.next = func(*http.Request) (*http.Response, error) { return answer(200, nil, ""), nil }
+		host.respond = func(*http.Request) (*http.Response, error) { return newResponse(200, nil, ""), nil }
 		time.Sleep(59 * time.Second)
-		if err := send(t, client, http.MethodGet, "https://git.example.com/b"); !errors.Is(err, ErrRateLimited) || len(host.asked) != 1 {
-			t.Errorf("asked %d times: %v", len(host.asked), err)
+		if err := send(t, client, http.MethodGet, "https://git.example.com/b"); !errors.Is(err, ErrRateLimited) || len(host.requests) != 1 {
+			t.Errorf("during the rate limit: got %d requests and error %v, want 1 request and ErrRateLimited", len(host.requests), err)
 		}
 		time.Sleep(time.Second)
-		if err := send(t, client, http.MethodGet, "https://git.example.com/c"); err != nil || len(host.asked) != 2 {
-			t.Errorf("asked %d times: %v", len(host.asked), err)
+		if err := send(t, client, http.MethodGet, "https://git.example.com/c"); err != nil || len(host.requests) != 2 {
+			t.Errorf("after the rate limit: got %d requests and error %v, want 2 requests and no error", len(host.requests), err)
 		}
 	})
 }
@@ -128,36 +128,36 @@ func TestARateLimitedClientIsSilentUntilTheTimeIsOver(t *testing.T) {
 func TestTheTokenGoesNowhereElse(t *testing.T) {
 	for _, to := range []string{"https://evil.example/steal", "http://git.example.com/clear", "https://git.example.com:8443/other",
 		"//evil.example/steal", "https://git.example.com@evil.example/steal", "https://git.example.com.evil.example/steal"} {
-		host := &answers{next: func(*http.Request) (*http.Response, error) {
-			return answer(302, http.Header{"Location": {to}}, ""), nil
+		host := &recordingTransport{respond: func(*http.Request) (*http.Response, error) {
+			return newResponse(302, http.Header{"Location": {to}}, ""), nil
 		}}
-		err := send(t, newExchange(host), http.MethodGet, "https://git.example.com/a")
-		if !errors.Is(err, ErrNotFound) || len(host.asked) != 1 {
-			t.Errorf("%s: asked %d times: %v", to, len(host.asked), err)
+		err := send(t, newTestClient(host), http.MethodGet, "https://git.example.com/a")
+		if !errors.Is(err, ErrNotFound) || len(host.requests) != 1 {
+			t.Errorf("redirect to %s: got %d requests and error %v, want 1 request and ErrNotFound", to, len(host.requests), err)
 		}
 	}
 }
 
 func TestARedirectThatWouldLoseWhatIsPostedIsAnError(t *testing.T) {
-	host := &answers{next: func(req *http.Request) (*http.Response, error) {
+	host := &recordingTransport{respond: func(req *http.Request) (*http.Response, error) {
 		if req.URL.Path == "/new" {
-			return answer(200, nil, ""), nil
+			return newResponse(200, nil, ""), nil
 		}
-		return answer(301, http.Header{"Location": {"/new"}}, ""), nil
+		return newResponse(301, http.Header{"Location": {"/new"}}, ""), nil
 	}}
-	if err := send(t, newExchange(host), http.MethodPost, "https://git.example.com/old"); !errors.Is(err, ErrNotFound) {
-		t.Errorf("post: %v", err)
+	if err := send(t, newTestClient(host), http.MethodPost, "https://git.example.com/old"); !errors.Is(err, ErrNotFound) {
+		t.Errorf("redirected POST: error = %v, want ErrNotFound", err)
 	}
-	if err := send(t, newExchange(host), http.MethodGet, "https://git.example.com/old"); err != nil {
-		t.Errorf("get: %v", err)
+	if err := send(t, newTestClient(host), http.MethodGet, "https://git.example.com/old"); err != nil {
+		t.Errorf("redirected GET: error = %v, want success", err)
 	}
 }
 
 func TestAnErrorSaysWhatTheHostSaidAndNeverTheToken(t *testing.T) {
-	host := &answers{next: func(req *http.Request) (*http.Response, error) {
-		return answer(422, nil, `{"message":"bad\ncredential `+req.Header.Get("Authorization")+`","errors":[{"field":"state"}]}`), nil
+	host := &recordingTransport{respond: func(req *http.Request) (*http.Response, error) {
+		return newResponse(422, nil, `{"message":"bad\ncredential `+req.Header.Get("Authorization")+`","errors":[{"field":"state"}]}`), nil
 	}}
-	err := send(t, newExchange(host), http.MethodGet, "https://git.example.com/a?x=y")
+	err := send(t, newTestClient(host), http.MethodGet, "https://git.example.com/a?x=y")
 	refused, ok := errors.AsType[*Error](err)
 	if !ok {
 		t.Fatal(err)
@@ -176,19 +176,19 @@ func TestEveryAnswerHasAClass(t *testing.T) {
 		400: ErrRejected, 401: ErrRefused, 403: ErrRefused, 404: ErrNotFound, 409: ErrUnavailable, 410: ErrNotFound,
 		413: ErrRejected, 422: ErrRejected, 429: ErrRateLimited, 500: ErrUnavailable, 502: ErrUnavailable, 599: ErrUnavailable,
 	} {
-		host := &answers{next: func(*http.Request) (*http.Response, error) {
-			return answer(status, http.Header{}, "<html>"+strings.Repeat("x", 1<<20)), nil
+		host := &recordingTransport{respond: func(*http.Request) (*http.Response, error) {
+			return newResponse(status, http.Header{}, "<html>"+strings.Repeat("x", 1<<20)), nil
 		}}
-		if err := send(t, newExchange(host), http.MethodGet, "https://git.example.com/"); !errors.Is(err, want) || len(err.Error()) > 400 {
-			t.Errorf("%d: %.500v", status, err)
+		if err := send(t, newTestClient(host), http.MethodGet, "https://git.example.com/"); !errors.Is(err, want) || len(err.Error()) > 400 {
+			t.Errorf("HTTP %d: error = %.500v, want this status's error class and at most 400 bytes", status, err)
 		}
 	}
 }
 
-// endless is an answer that never stops.
-type endless struct{ read int64 }
+// endlessReader is a response body that never ends.
+type endlessReader struct{ read int64 }
 
-func (e *endless) Read(p []byte) (int, error) {
+func (e *endlessReader) Read(p []byte) (int, error) {
 	for i := range p {
 		p[i] = ' '
 	}
@@ -197,13 +197,13 @@ func (e *endless) Read(p []byte) (int, error) {
 }
 
 func TestAnEndlessAnswerIsNotReadToItsEnd(t *testing.T) {
-	body := &endless{}
-	host := &answers{next: func(*http.Request) (*http.Response, error) {
+	body := &endlessReader{}
+	host := &recordingTransport{respond: func(*http.Request) (*http.Response, error) {
 		return &http.Response{StatusCode: http.StatusOK, Body: io.NopCloser(body)}, nil
 	}}
-	err := send(t, newExchange(host), http.MethodGet, "https://git.example.com/")
+	err := send(t, newTestClient(host), http.MethodGet, "https://git.example.com/")
 	if !errors.Is(classifyError(t.Context(), err), ErrTooLarge) || body.read > maxResponseBytes {
-		t.Errorf("read %d bytes: %v", body.read, err)
+		t.Errorf("read %d bytes with error %v, want at most maxResponseBytes and ErrTooLarge", body.read, err)
 	}
 }
 
@@ -221,7 +221,7 @@ func TestATokenIsReadAnewWhenItsFileChanges(t *testing.T) {
 	}
 	client := at.newHTTPClient(tokenFile(file))
 	if err := send(t, client, http.MethodGet, server.URL); !errors.Is(err, ErrCredential) {
-		t.Errorf("without a file: %v", err)
+		t.Errorf("missing token file: error = %v, want ErrCredential", err)
 	}
 	for _, token := range []string{"first\n", "second"} {
 		if err := os.WriteFile(file, []byte(token), 0o600); err != nil {
@@ -236,7 +236,7 @@ func TestATokenIsReadAnewWhenItsFileChanges(t *testing.T) {
 			t.Fatal(err)
 		}
 		if err := send(t, client, http.MethodGet, server.URL); !errors.Is(err, ErrCredential) || strings.Contains(err.Error(), "words") {
-			t.Errorf("%.10q: %v", bad, err)
+			t.Errorf("token %.10q: error = %v, want ErrCredential without the file's content", bad, err)
 		}
 	}
 	if diff := cmp.Diff([]string{"Bearer first", "Bearer second"}, got); diff != "" {

@@ -14,58 +14,58 @@ import (
 	"github.com/quorate/quorate/sync/hosts/host"
 )
 
-// sky is the weather between us and a host that is reached over HTTP.
-type sky struct {
+// faultProxy is a faultInjector in front of a host's HTTP handler.
+type faultProxy struct {
 	*httptest.Server
 
 	kind host.Kind
 	next http.Handler
 
-	mu      sync.Mutex
-	now     func(w http.ResponseWriter, r *http.Request)
-	methods map[string]int
+	mu               sync.Mutex
+	handler          func(w http.ResponseWriter, r *http.Request)
+	requestsByMethod map[string]int
 }
 
-func newSky(t *testing.T, kind host.Kind, next http.Handler) *sky {
-	s := &sky{kind: kind, next: next, methods: map[string]int{}}
+func newFaultProxy(t *testing.T, kind host.Kind, next http.Handler) *faultProxy {
+	s := &faultProxy{kind: kind, next: next, requestsByMethod: map[string]int{}}
 	s.clear()
 	s.Server = httptest.NewServer(s)
 	t.Cleanup(s.Close)
 	return s
 }
 
-func (s *sky) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (s *faultProxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.mu.Lock()
-	now := s.now
-	s.methods[r.Method]++
+	handler := s.handler
+	s.requestsByMethod[r.Method]++
 	s.mu.Unlock()
-	now(w, r)
+	handler(w, r)
 }
 
-func (s *sky) set(now func(http.ResponseWriter, *http.Request)) {
+func (s *faultProxy) setHandler(handler func(http.ResponseWriter, *http.Request)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.now = now
+	s.handler = handler
 }
 
-func (s *sky) asked(method string) int {
+func (s *faultProxy) requestCount(method string) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.methods[method]
+	return s.requestsByMethod[method]
 }
 
-func (s *sky) clear() { s.set(s.next.ServeHTTP) }
+func (s *faultProxy) clear() { s.setHandler(s.next.ServeHTTP) }
 
-// limited is an answer of a host of which too much was asked. Resets are a second or two away.
-type limited struct {
-	status int
-	header map[string]string
-	reset  string // the header that says when, if it is said so
-	body   string
+// rateLimitResponse is a host's response to a client that is rate limited. The limit ends after a second or two.
+type rateLimitResponse struct {
+	status      int
+	header      map[string]string
+	resetHeader string // name of the header that carries the reset time, if any
+	body        string
 }
 
-// limits are the ways of each host; see rateLimit for where they are described.
-var limits = map[host.Kind]map[string]limited{
+// rateLimitResponses holds the rate limit responses of each host by name. See parseRateLimit for the hosts' documentation.
+var rateLimitResponses = map[host.Kind]map[string]rateLimitResponse{
 	host.GitHub: {
 		"primary":           {http.StatusForbidden, map[string]string{"X-RateLimit-Remaining": "0"}, "X-RateLimit-Reset", `{"message":"API rate limit exceeded for user ID 1."}`},
 		"primary, as 429":   {http.StatusTooManyRequests, map[string]string{"X-RateLimit-Remaining": "0"}, "X-RateLimit-Reset", `{"message":"API rate limit exceeded for user ID 1."}`},
@@ -82,38 +82,40 @@ var limits = map[host.Kind]map[string]limited{
 	},
 }
 
-func (s *sky) ways() []string { return slices.Sorted(maps.Keys(limits[s.kind])) }
+func (s *faultProxy) rateLimitNames() []string {
+	return slices.Sorted(maps.Keys(rateLimitResponses[s.kind]))
+}
 
-// limit answers as each host does when too much was asked of it.
-func (s *sky) limit(way string) {
-	l := limits[s.kind][way]
-	s.set(func(w http.ResponseWriter, _ *http.Request) {
+// rateLimit answers every request with the named rate limit response of the host.
+func (s *faultProxy) rateLimit(limitName string) {
+	l := rateLimitResponses[s.kind][limitName]
+	s.setHandler(func(w http.ResponseWriter, _ *http.Request) {
 		for name, value := range l.header {
 			w.Header().Set(name, value)
 		}
-		if l.reset != "" {
-			w.Header().Set(l.reset, strconv.FormatInt(time.Now().Add(2*time.Second).Unix(), 10))
+		if l.resetHeader != "" {
+			w.Header().Set(l.resetHeader, strconv.FormatInt(time.Now().Add(2*time.Second).Unix(), 10))
 		}
 		w.WriteHeader(l.status)
 		w.Write([]byte(l.body))
 	})
 }
 
-// crawl takes a request and never answers.
-func (s *sky) crawl() {
-	s.set(func(_ http.ResponseWriter, r *http.Request) {
-		io.Copy(io.Discard, r.Body) // or the server would not notice that the other side has gone
+// hang accepts requests and never answers them.
+func (s *faultProxy) hang() {
+	s.setHandler(func(_ http.ResponseWriter, r *http.Request) {
+		io.Copy(io.Discard, r.Body) // otherwise the server would not notice that the client has disconnected
 		<-r.Context().Done()
 	})
 }
 
-func (s *sky) storm() {
-	s.set(func(w http.ResponseWriter, _ *http.Request) {
+func (s *faultProxy) badGateway() {
+	s.setHandler(func(w http.ResponseWriter, _ *http.Request) {
 		w.WriteHeader(http.StatusBadGateway)
 		w.Write([]byte("<html><h1>502 Bad Gateway</h1></html>"))
 	})
 }
 
-func (s *sky) down() {
-	s.set(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) })
+func (s *faultProxy) dropConnections() {
+	s.setHandler(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) })
 }

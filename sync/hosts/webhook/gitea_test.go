@@ -22,10 +22,10 @@ func TestGiteaIsHeard(t *testing.T) {
 	robot.Do(t, http.MethodPost, "/user/repos", map[string]any{"name": "clusters", "auto_init": true, "default_branch": "main"}, nil)
 	robot.Do(t, http.MethodPut, "/repos/acme/clusters/collaborators/ada", map[string]any{"permission": "write"}, nil)
 
-	heard := make(chan host.WebhookEvent, 100)
+	events := make(chan host.WebhookEvent, 100)
 	handler := New(Config{
 		Kind: host.Gitea, Repository: "acme/clusters", Log: slog.New(slog.NewTextHandler(t.Output(), nil)),
-		Secret: func() (string, error) { return secret, nil }, Deliver: func(e host.WebhookEvent) { e.Repository = ""; heard <- e },
+		Secret: func() (string, error) { return secret, nil }, Deliver: func(e host.WebhookEvent) { e.Repository = ""; events <- e },
 	})
 	server := httptest.NewServer(handler)
 	defer server.Close()
@@ -52,7 +52,7 @@ func TestGiteaIsHeard(t *testing.T) {
 	}
 	for deadline := time.After(time.Minute); len(want) > 0; {
 		select {
-		case e := <-heard:
+		case e := <-events:
 			for i := range want {
 				if cmp.Equal(e, want[i]) {
 					want = append(want[:i], want[i+1:]...)
@@ -60,7 +60,7 @@ func TestGiteaIsHeard(t *testing.T) {
 				}
 			}
 		case <-deadline:
-			t.Fatalf("did not hear of %+v", want)
+			t.Fatalf("timed out waiting for the events %+v", want)
 		}
 	}
 }

@@ -51,6 +51,6 @@ func TestFailuresNeverPushAResultOutOfTheHistory(t *testing.T) {
 		s.Verifications = appendVerification(s.Verifications, Verification{Outcome: Failed})
 	}
 	if got := s.Latest().Outcome; got != Corrupt {
-		t.Errorf("the latest outcome is %s", got)
+		t.Errorf("latest outcome = %s, want Corrupt", got)
 	}
 }

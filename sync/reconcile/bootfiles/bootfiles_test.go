@@ -19,45 +19,45 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// keyless is kops where no certificate of the cluster is known.
-type keyless struct{ Renderer }
+// missingKeysRenderer is a fake kops that finds none of the cluster's keys.
+type missingKeysRenderer struct{ Renderer }
 
-func (keyless) Render(context.Context, string, rendering.Request) (rendering.Result, error) {
+func (missingKeysRenderer) Render(context.Context, string, rendering.Request) (rendering.Result, error) {
 	return rendering.Result{Secrets: []string{caKeysetPath}, MissingSecrets: []string{caKeysetPath}, Pending: "no keys"}, nil
 }
 
-// A wrong spec.configBase would have new authorities made, and instances that trust nobody else.
+// Otherwise a wrong spec.configBase would create new CAs, and new instances would not trust the existing ones.
 func TestAClusterThatRunsGetsNoNewKeys(t *testing.T) {
-	c := example(t)
-	f := TopologyBuilder{Renderer: keyless{}, Stores: kopsstore.NewBuckets("", nil), Account: func(context.Context) (Account, error) { return Account{}, nil }}
+	c := exampleCluster(t)
+	f := TopologyBuilder{Renderer: missingKeysRenderer{}, Stores: kopsstore.NewBuckets("", nil), Account: func(context.Context) (Account, error) { return Account{}, nil }}
 	if _, _, err := f.Complete(t.Context(), c, actual.State{}); err != nil {
-		t.Errorf("a new cluster: %v", err)
+		t.Errorf("new cluster: error = %v, want none", err)
 	}
-	masters, err := topology.New(topology.AutoScalingGroup{Name: "a.masters.ha.example.com", Role: topology.ControlPlane})
+	controlPlane, err := topology.New(topology.AutoScalingGroup{Name: "a.masters.ha.example.com", Role: topology.ControlPlane})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, _, err := f.Complete(t.Context(), c, actual.State{Topology: masters}); err == nil || !strings.Contains(err.Error(), "correct spec.configBase") {
-		t.Errorf("a cluster that runs: %v", err)
+	if _, _, err := f.Complete(t.Context(), c, actual.State{Topology: controlPlane}); err == nil || !strings.Contains(err.Error(), "correct spec.configBase") {
+		t.Errorf("running cluster: error = %v, want one about spec.configBase", err)
 	}
 }
 
-// strict is a kops that has something against two fields, which it calls by names of its own.
-type strict struct{ Renderer }
+// rejectingRenderer is a fake kops that reports validation problems, with field paths that differ from the manifest's.
+type rejectingRenderer struct{ Renderer }
 
-func (strict) Render(context.Context, string, rendering.Request) (rendering.Result, error) {
+func (rejectingRenderer) Render(context.Context, string, rendering.Request) (rendering.Result, error) {
 	return rendering.Result{KopsVersion: "1.36.2", Problems: []rendering.Problem{
 		{Path: "spec.networking.subnets[1].cidr", Message: "it overlaps"}, {Path: "spec.nothing.of.ours", Message: "it is odd"}, {Message: "it cannot be"},
 	}}, nil
 }
 
 func TestWhatKopsHasAgainstAManifestStandsAtItsPlace(t *testing.T) {
-	f := TopologyBuilder{Renderer: strict{}, Stores: kopsstore.NewBuckets("", nil), Account: func(context.Context) (Account, error) { return Account{}, nil }}
-	c := example(t)
+	f := TopologyBuilder{Renderer: rejectingRenderer{}, Stores: kopsstore.NewBuckets("", nil), Account: func(context.Context) (Account, error) { return Account{}, nil }}
+	c := exampleCluster(t)
 	_, _, err := f.Complete(t.Context(), c, actual.State{})
-	refusal, is := errors.AsType[RefusalError](err)
-	if !is {
-		t.Fatalf("got %v", err)
+	refusal, ok := errors.AsType[RefusalError](err)
+	if !ok {
+		t.Fatalf("error = %v, want a RefusalError", err)
 	}
 	var got []string
 	for _, p := range refusal.Problems {
@@ -73,8 +73,8 @@ func TestWhatKopsHasAgainstAManifestStandsAtItsPlace(t *testing.T) {
 	}
 }
 
-// example is the one with three control-plane nodes, without DNS, and with an empty store.
-func example(t *testing.T) desired.Cluster {
+// exampleCluster returns the HA example cluster, without DNS and with an empty state store.
+func exampleCluster(t *testing.T) desired.Cluster {
 	t.Helper()
 	manifest := bytes.Replace(examples.HA, []byte("    dns:\n      type: Public\n"), []byte("    dns:\n      type: None\n"), 1)
 	clusters, _ := desired.Build([]desired.File{{Name: "cluster.yaml", Data: manifest}})
@@ -85,68 +85,68 @@ func example(t *testing.T) desired.Cluster {
 	return clusters[0]
 }
 
-// founded is a kops that tells where etcd-manager finds how many members there shall be.
-type founded struct {
+// etcdSpecRenderer is a fake kops that renders etcd-cluster-spec, from which etcd-manager reads the number of members.
+type etcdSpecRenderer struct {
 	Renderer
-	backups string
+	backupStore string
 }
 
-func (f founded) Render(context.Context, string, rendering.Request) (rendering.Result, error) {
-	return rendering.Result{Files: map[string]string{f.backups + "/control/etcd-cluster-spec": "{}"}}, nil
+func (f etcdSpecRenderer) Render(context.Context, string, rendering.Request) (rendering.Result, error) {
+	return rendering.Result{Files: map[string]string{f.backupStore + "/control/etcd-cluster-spec": "{}"}}, nil
 }
 
-// etcd-manager would wait for the volumes of the cluster that was.
+// etcd-manager would wait for the volumes of the deleted cluster.
 func TestAClusterIsNotBegunWhereOneOfItsNameHasEnded(t *testing.T) {
-	f := TopologyBuilder{Renderer: founded{backups: "backups/etcd/main"}, Stores: kopsstore.NewBuckets("", nil), Account: func(context.Context) (Account, error) { return Account{}, nil }}
-	c := example(t)
+	f := TopologyBuilder{Renderer: etcdSpecRenderer{backupStore: "backups/etcd/main"}, Stores: kopsstore.NewBuckets("", nil), Account: func(context.Context) (Account, error) { return Account{}, nil }}
+	c := exampleCluster(t)
 	if _, _, err := f.Complete(t.Context(), c, actual.State{}); err != nil {
-		t.Errorf("a new cluster: %v", err)
+		t.Errorf("new cluster: error = %v, want none", err)
 	}
 	control := filepath.Join(strings.TrimPrefix(c.ConfigBase, "file://"), "backups/etcd/main/control")
 	if err := errors.Join(os.MkdirAll(control, 0o700), os.WriteFile(filepath.Join(control, "etcd-cluster-created"), nil, 0o600)); err != nil {
 		t.Fatal(err)
 	}
 	if _, _, err := f.Complete(t.Context(), c, actual.State{}); err == nil || !strings.Contains(err.Error(), "kops delete cluster --name ha.example.com --yes") {
-		t.Errorf("one that was: %v", err)
+		t.Errorf("leftover etcd state: error = %v, want one that suggests kops delete cluster", err)
 	}
-	f.Renderer = founded{backups: "file://" + filepath.Dir(control)}
+	f.Renderer = etcdSpecRenderer{backupStore: "file://" + filepath.Dir(control)}
 	c.ConfigBase = "file://" + t.TempDir()
 	if _, _, err := f.Complete(t.Context(), c, actual.State{}); err == nil || !strings.Contains(err.Error(), "to create it empty, write another backupStore") {
-		t.Errorf("one that kept its backups elsewhere: %v", err)
+		t.Errorf("leftover etcd state in a separate backup store: error = %v, want one that suggests another backupStore", err)
 	}
 	volumes, err := topology.New(topology.Volume{Name: "a.etcd-main", EtcdCluster: "main", Member: "a"})
 	if err != nil {
 		t.Fatal(err)
 	}
 	if _, _, err := f.Complete(t.Context(), c, actual.State{Topology: volumes}); err != nil {
-		t.Errorf("one that has lost its instances: %v", err)
+		t.Errorf("cluster with volumes but no instances: error = %v, want none", err)
 	}
 }
 
-// curious is a kops that notes which version of it was asked for.
-type curious struct {
+// versionRecorder is a fake kops that records which kops version was requested.
+type versionRecorder struct {
 	Renderer
-	asked *string
+	requested *string
 }
 
-func (c curious) Render(_ context.Context, version string, _ rendering.Request) (rendering.Result, error) {
-	*c.asked = version
+func (c versionRecorder) Render(_ context.Context, version string, _ rendering.Request) (rendering.Result, error) {
+	*c.requested = version
 	return rendering.Result{}, nil
 }
 
-// kops does not go back: what a younger one has written stays.
+// kops cannot be downgraded, so the version that last wrote the state store is the minimum.
 func TestTheManifestAsksForANewerKopsAndForNoOlderOne(t *testing.T) {
-	for _, v := range []struct{ written, wanted, asked string }{
+	for _, v := range []struct{ stored, inManifest, requested string }{
 		{"", "", ""}, {"1.35.1", "", "1.35.1"}, {"1.35.1", "1.36.2", "1.36.2"}, {"1.36.2", "1.35.1", "1.36.2"}, {"", "1.36.2", "1.36.2"},
 	} {
-		c, asked := example(t), ""
-		c.Policy.KopsVersion = v.wanted
-		if err := os.WriteFile(filepath.Join(strings.TrimPrefix(c.ConfigBase, "file://"), "kops-version.txt"), []byte(v.written), 0o600); err != nil {
+		c, requested := exampleCluster(t), ""
+		c.Policy.KopsVersion = v.inManifest
+		if err := os.WriteFile(filepath.Join(strings.TrimPrefix(c.ConfigBase, "file://"), "kops-version.txt"), []byte(v.stored), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		f := TopologyBuilder{Renderer: curious{asked: &asked}, Stores: kopsstore.NewBuckets("", nil), Account: func(context.Context) (Account, error) { return Account{}, nil }}
-		if _, _, err := f.Complete(t.Context(), c, actual.State{}); err != nil || asked != v.asked {
-			t.Errorf("written by %q, wanted %q: asked for %q (%v)", v.written, v.wanted, asked, err)
+		f := TopologyBuilder{Renderer: versionRecorder{requested: &requested}, Stores: kopsstore.NewBuckets("", nil), Account: func(context.Context) (Account, error) { return Account{}, nil }}
+		if _, _, err := f.Complete(t.Context(), c, actual.State{}); err != nil || requested != v.requested {
+			t.Errorf("state store has %q, manifest has %q: requested kops %q, want the newer one (error: %v)", v.stored, v.inManifest, requested, err)
 		}
 	}
 }

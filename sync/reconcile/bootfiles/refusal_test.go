@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/sim/rendertest"
 )
 
-// Each group says something of a field that kops refuses in two of them. It does not say in which.
+// Three groups set sysctlParameters. kops rejects the value in two of them, but does not say in which.
 func TestWhatKopsHasAgainstGroupsStandsAtEachOfThem(t *testing.T) {
 	documents := strings.Split(string(examples.HA), "\n---\n")
 	for i, settings := range map[int]string{1: "a=b", 2: "nonsense", 4: "more nonsense"} {
@@ -26,16 +26,16 @@ func TestWhatKopsHasAgainstGroupsStandsAtEachOfThem(t *testing.T) {
 	}
 	kops := rendertest.New(t)
 	_, err := Sketch(t.Context(), kops, clusters[0], PlaceholderAccount)
-	refusal, is := errors.AsType[RefusalError](err)
-	if !is {
-		t.Fatalf("got %v", err)
+	refusal, ok := errors.AsType[RefusalError](err)
+	if !ok {
+		t.Fatalf("error = %v, want a RefusalError", err)
 	}
 	var got []string
 	for _, p := range refusal.Problems {
 		got = append(got, strings.TrimSpace(strings.Split(manifest, "\n")[p.Line-1]))
 	}
 	if diff := cmp.Diff(regexp.MustCompile(`sysctlParameters: \[.*nonsense\]`).FindAllString(manifest, -1), got); diff != "" {
-		t.Errorf("the lines that kops does not take (-want +got):\n%s\n%v", diff, err)
+		t.Errorf("lines that kops rejected (-want +got):\n%s\n%v", diff, err)
 	}
 }
 

@@ -18,11 +18,11 @@ func TestTheLoadBalancersNameAloneRollsNoAPIServer(t *testing.T) {
 			Name: "a", Role: topology.ControlPlane, LaunchTemplate: template.Ref(), Template: template.Digest(), Ownership: topology.Owned,
 			BootFiles: []topology.BootFile{file, {Path: "manifests/etcd/main-a.yaml", Content: etcd}},
 		}
-		made, err := topology.New(template, group)
+		topo, err := topology.New(template, group)
 		if err != nil {
 			t.Fatal(err)
 		}
-		return made
+		return topo
 	}
 	state := actual.State{Topology: controlPlane(without, "t3.medium", "v1")}
 	state.Facts.API.DNSName = "lb.example.com"

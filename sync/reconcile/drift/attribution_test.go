@@ -16,157 +16,157 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// witness is a keeper of the example's drift, and who tells it what happened.
-type witness struct {
+// attributionFixture is a Tracker for the example cluster, with a fake CloudTrail.
+type attributionFixture struct {
 	*testing.T
-	cluster desired.Cluster
-	keeper  *Tracker
-	events  map[string][]Event
-	err     error
-	asked   []string
-	log     strings.Builder
+	cluster    desired.Cluster
+	tracker    *Tracker
+	events     map[string][]Event
+	err        error
+	queriedIDs []string
+	log        strings.Builder
 }
 
-func newWitness(t *testing.T) *witness {
+func newAttributionFixture(t *testing.T) *attributionFixture {
 	t.Helper()
-	w := &witness{T: t, cluster: example(t), events: map[string][]Event{}}
-	w.keeper = &Tracker{Role: Service, Store: File(filepath.Join(t.TempDir(), "drift.json")), Log: slog.New(slog.NewTextHandler(&w.log, nil)), Events: func(_ context.Context, id string, _ time.Time) ([]Event, error) {
-		w.asked = append(w.asked, id)
-		return w.events[id], w.err
+	f := &attributionFixture{T: t, cluster: exampleCluster(t), events: map[string][]Event{}}
+	f.tracker = &Tracker{Role: Service, Store: File(filepath.Join(t.TempDir(), "drift.json")), Log: slog.New(slog.NewTextHandler(&f.log, nil)), Events: func(_ context.Context, id string, _ time.Time) ([]Event, error) {
+		f.queriedIDs = append(f.queriedIDs, id)
+		return f.events[id], f.err
 	}}
-	return w
+	return f
 }
 
-// recall is one check of a plan, with the number of requests that it took.
-func (w *witness) recall(plan diff.Plan, now time.Time) (Report, int) {
-	w.Helper()
-	c := w.cluster
-	before := len(w.asked)
-	_, report := evaluate(w.T, w.keeper, c, plan, now)
-	return report, len(w.asked) - before
+// check evaluates a plan, and returns the report and the number of CloudTrail lookups that it made.
+func (f *attributionFixture) check(plan diff.Plan, now time.Time) (Report, int) {
+	f.Helper()
+	c := f.cluster
+	before := len(f.queriedIDs)
+	_, report := evaluate(f.T, f.tracker, c, plan, now)
+	return report, len(f.queriedIDs) - before
 }
 
-func at(minute int, call, by string) Event {
+func eventAt(minute int, call, by string) Event {
 	return Event{call, by, noon.Add(time.Duration(minute) * time.Minute)}
 }
 
 func TestTheLastFittingCallOfAnyCallerIsNamed(t *testing.T) {
-	tagged := diff.Change{Ref: aSubnet.Ref(), Effect: diff.InPlace, Want: aSubnet, Have: aSubnet, Fields: []diff.FieldChange{{Path: "tags[Name]", Effect: diff.InPlace}}}
+	tagged := diff.Change{Ref: testSubnet.Ref(), Effect: diff.InPlace, Want: testSubnet, Have: testSubnet, Fields: []diff.FieldChange{{Path: "tags[Name]", Effect: diff.InPlace}}}
 	for name, c := range map[string]struct {
 		change diff.Change
 		events []Event
 		want   string
 	}{
-		"the newest":                 {raised, []Event{at(-1, "UpdateAutoScalingGroup", "user/new"), at(-9, "UpdateAutoScalingGroup", "user/old")}, "user/new"},
-		"what others do all day":     {raised, []Event{at(-1, "SetDesiredCapacity", "assumed-role/autoscaler/x"), at(-9, "UpdateAutoScalingGroup", "user/old")}, "user/old"},
-		"tags are no sizes":          {raised, []Event{at(-1, "CreateOrUpdateTags", "user/tagger")}, ""},
-		"sizes are no tags":          {tagged, []Event{at(-1, "ModifySubnetAttribute", "user/other"), at(-2, "DeleteTags", "user/tagger")}, "user/tagger"},
-		"what came after it is seen": {raised, []Event{at(1, "UpdateAutoScalingGroup", "user/late")}, ""},
-		"nobody":                     {raised, nil, ""},
+		"the newest":                 {maxRaised, []Event{eventAt(-1, "UpdateAutoScalingGroup", "user/new"), eventAt(-9, "UpdateAutoScalingGroup", "user/old")}, "user/new"},
+		"what others do all day":     {maxRaised, []Event{eventAt(-1, "SetDesiredCapacity", "assumed-role/autoscaler/x"), eventAt(-9, "UpdateAutoScalingGroup", "user/old")}, "user/old"},
+		"tags are no sizes":          {maxRaised, []Event{eventAt(-1, "CreateOrUpdateTags", "user/tagger")}, ""},
+		"sizes are no tags":          {tagged, []Event{eventAt(-1, "ModifySubnetAttribute", "user/other"), eventAt(-2, "DeleteTags", "user/tagger")}, "user/tagger"},
+		"what came after it is seen": {maxRaised, []Event{eventAt(1, "UpdateAutoScalingGroup", "user/late")}, ""},
+		"nobody":                     {maxRaised, nil, ""},
 	} {
-		w := newWitness(t)
-		w.events["nodes.ha.example.com"], w.events["subnet-1"] = c.events, c.events
-		report, _ := w.recall(planOf(c.change), noon)
+		f := newAttributionFixture(t)
+		f.events["nodes.ha.example.com"], f.events["subnet-1"] = c.events, c.events
+		report, _ := f.check(planOf(c.change), noon)
 		got := ""
 		if d := report.Findings[0].Event; d != nil {
 			got = d.By
 		}
 		if got != c.want {
-			t.Errorf("%s: %q, want %q", name, got, c.want)
+			t.Errorf("%s: attributed to %q, want %q", name, got, c.want)
 		}
 		_, text := report.Status("ha.example.com")
-		if sentence := report.Findings[0].Describe(); c.want != "" && (!strings.Contains(text, " by "+c.want+": ") || !strings.Contains(sentence, ", by "+c.want+" with ")) {
-			t.Errorf("%s: %s; %s", name, text, sentence)
+		if description := report.Findings[0].Describe(); c.want != "" && (!strings.Contains(text, " by "+c.want+": ") || !strings.Contains(description, ", by "+c.want+" with ")) {
+			t.Errorf("%s: status = %s, description = %s; want both to name the caller", name, text, description)
 		}
 	}
 }
 
 func TestWithoutDriftCloudTrailIsNotAsked(t *testing.T) {
-	w := newWitness(t)
-	if _, asked := w.recall(diff.Plan{}, noon); asked > 0 {
-		t.Errorf("asked %d times", asked)
+	f := newAttributionFixture(t)
+	if _, lookups := f.check(diff.Plan{}, noon); lookups > 0 {
+		t.Errorf("made %d lookups without drift, want 0", lookups)
 	}
-	w.events["nodes.ha.example.com"] = []Event{at(-1, "UpdateAutoScalingGroup", "user/alice")}
-	if _, asked := w.recall(planOf(raised), noon); asked != 1 {
-		t.Errorf("asked %d times", asked)
+	f.events["nodes.ha.example.com"] = []Event{eventAt(-1, "UpdateAutoScalingGroup", "user/alice")}
+	if _, lookups := f.check(planOf(maxRaised), noon); lookups != 1 {
+		t.Errorf("made %d lookups for new drift, want 1", lookups)
 	}
-	for _, plan := range []diff.Plan{planOf(raised), {}} {
-		if report, asked := w.recall(plan, noon.Add(time.Hour)); asked > 0 || len(report.Findings) > 0 && report.Findings[0].Event == nil {
-			t.Errorf("who it was is known, and asked for again: %d, %+v", asked, report.Findings)
+	for _, plan := range []diff.Plan{planOf(maxRaised), {}} {
+		if report, lookups := f.check(plan, noon.Add(time.Hour)); lookups > 0 || len(report.Findings) > 0 && report.Findings[0].Event == nil {
+			t.Errorf("made %d lookups with findings %+v, want 0 lookups and the attribution kept", lookups, report.Findings)
 		}
 	}
 }
 
-// CloudTrail is late: what was corrected at once is still told of, in the log.
+// CloudTrail delivers events late, so drift that was corrected immediately is attributed afterwards, in the log.
 func TestWhoDidItIsAskedAFewTimesAlsoWhenItIsCorrected(t *testing.T) {
-	w := newWitness(t)
-	w.recall(planOf(raised), noon)
+	f := newAttributionFixture(t)
+	f.check(planOf(maxRaised), noon)
 	total := 0
 	for second := range 3600 {
 		if second == 900 {
-			w.events["nodes.ha.example.com"] = []Event{at(-1, "UpdateAutoScalingGroup", "user/alice")}
+			f.events["nodes.ha.example.com"] = []Event{eventAt(-1, "UpdateAutoScalingGroup", "user/alice")}
 		}
 		if second%5 == 0 {
-			_, asked := w.recall(diff.Plan{}, noon.Add(time.Duration(second)*time.Second))
-			total += asked
+			_, lookups := f.check(diff.Plan{}, noon.Add(time.Duration(second)*time.Second))
+			total += lookups
 		}
 	}
-	if total != maxAttempts-1 || !strings.Contains(w.log.String(), "by=user/alice") {
-		t.Errorf("asked %d times more; the log says:\n%s", total, w.log.String())
+	if total != maxAttempts-1 || !strings.Contains(f.log.String(), "by=user/alice") {
+		t.Errorf("made %d more lookups, want maxAttempts-1 and user/alice in the log:\n%s", total, f.log.String())
 	}
 }
 
 func TestACloudTrailThatMayNotBeReadIsSaidOnceAndHoldsNothingUp(t *testing.T) {
-	w := newWitness(t)
-	w.err = errors.New("AccessDenied: cloudtrail:LookupEvents")
+	f := newAttributionFixture(t)
+	f.err = errors.New("AccessDenied: cloudtrail:LookupEvents")
 	total := 0
 	for minute := range 120 {
-		report, asked := w.recall(planOf(raised, strange), noon.Add(time.Duration(minute)*time.Minute))
-		if total += asked; len(report.Findings) != 2 || report.SaveError != "" {
-			t.Fatalf("%+v", report)
+		report, lookups := f.check(planOf(maxRaised, extraSubnet), noon.Add(time.Duration(minute)*time.Minute))
+		if total += lookups; len(report.Findings) != 2 || report.SaveError != "" {
+			t.Fatalf("report = %+v, want two findings and no save error", report)
 		}
 	}
-	if said := strings.Count(w.log.String(), "cannot attribute drift"); said != 1 || total != maxAttempts {
-		t.Errorf("said %d times, asked %d times", said, total)
+	if logged := strings.Count(f.log.String(), "cannot attribute drift"); logged != 1 || total != maxAttempts {
+		t.Errorf("logged %d times and made %d lookups, want 1 and maxAttempts", logged, total)
 	}
 }
 
 func TestOneCheckAsksForAFewResourcesOnly(t *testing.T) {
-	w := newWitness(t)
+	f := newAttributionFixture(t)
 	var many []diff.Change
 	for i := range 40 {
 		g := topology.AutoScalingGroup{Name: string(rune('A'+i)) + ".ha.example.com"}
 		many = append(many, diff.Change{Ref: g.Ref(), Effect: diff.InPlace, Want: g, Have: g, Fields: []diff.FieldChange{{Path: "max"}, {Path: "min"}}})
 	}
-	if _, asked := w.recall(planOf(many...), noon); asked != maxLookups {
-		t.Errorf("%d requests, want %d", asked, maxLookups)
+	if _, lookups := f.check(planOf(many...), noon); lookups != maxLookups {
+		t.Errorf("%d requests, want %d", lookups, maxLookups)
 	}
 	for minute := range 60 {
-		w.recall(planOf(many...), noon.Add(time.Duration(minute)*time.Minute))
+		f.check(planOf(many...), noon.Add(time.Duration(minute)*time.Minute))
 	}
-	if total := len(w.asked); total != 40*maxAttempts {
+	if total := len(f.queriedIDs); total != 40*maxAttempts {
 		t.Errorf("%d requests in all, want %d", total, 40*maxAttempts)
 	}
 }
 
 func TestWhatIsGoneIsSearchedForByWhatItBelongedTo(t *testing.T) {
-	masters := topology.SecurityGroup{Name: "masters.ha.example.com", Ownership: topology.Owned}
-	rule := topology.SecurityGroupRule{Group: masters.Ref()}
-	hook := topology.LifecycleHook{Name: "hook", Group: aGroup.Ref()}
-	ids := topology.Bindings{masters.Ref(): "sg-1", aGroup.Ref(): "nodes.ha.example.com", rule.Ref(): "sgr-1", aSubnet.Ref(): "subnet-1"}
+	securityGroup := topology.SecurityGroup{Name: "masters.ha.example.com", Ownership: topology.Owned}
+	rule := topology.SecurityGroupRule{Group: securityGroup.Ref()}
+	hook := topology.LifecycleHook{Name: "hook", Group: workerGroup.Ref()}
+	ids := topology.Bindings{securityGroup.Ref(): "sg-1", workerGroup.Ref(): "nodes.ha.example.com", rule.Ref(): "sgr-1", testSubnet.Ref(): "subnet-1"}
 	for name, c := range map[string]struct {
 		change diff.Change
 		bound  topology.Bindings
 		want   []string
 	}{
 		"a rule too many":       {diff.Change{Ref: rule.Ref(), Effect: diff.Delete, Have: rule}, ids, []string{"sgr-1", "sg-1"}},
-		"a group that is gone":  {diff.Change{Ref: aGroup.Ref(), Effect: diff.Create, Want: aGroup}, topology.Bindings{}, []string{"nodes.ha.example.com"}},
+		"a group that is gone":  {diff.Change{Ref: workerGroup.Ref(), Effect: diff.Create, Want: workerGroup}, topology.Bindings{}, []string{"nodes.ha.example.com"}},
 		"a hook that is gone":   {diff.Change{Ref: hook.Ref(), Effect: diff.Create, Want: hook}, ids, []string{"nodes.ha.example.com"}},
-		"a subnet":              {diff.Change{Ref: aSubnet.Ref(), Effect: diff.InPlace, Have: aSubnet, Want: aSubnet}, ids, []string{"subnet-1"}},
-		"a subnet that is gone": {diff.Change{Ref: aSubnet.Ref(), Effect: diff.Create, Want: aSubnet}, topology.Bindings{}, nil},
+		"a subnet":              {diff.Change{Ref: testSubnet.Ref(), Effect: diff.InPlace, Have: testSubnet, Want: testSubnet}, ids, []string{"subnet-1"}},
+		"a subnet that is gone": {diff.Change{Ref: testSubnet.Ref(), Effect: diff.Create, Want: testSubnet}, topology.Bindings{}, nil},
 	} {
 		if d := cmp.Diff(c.want, lookupIDs(c.change.Ref, planOf(c.change), c.bound)); d != "" {
-			t.Errorf("%s: %s", name, d)
+			t.Errorf("%s: lookup IDs (-want +got):\n%s", name, d)
 		}
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// resources are those of a small cluster.
+// resources holds the resources of a small cluster.
 type resources struct {
 	template topology.LaunchTemplate
 	group    topology.AutoScalingGroup
@@ -82,14 +82,14 @@ func TestACommitDecidesOnlyAboutWhatItChanges(t *testing.T) {
 			}
 			plan, report := Classify(in, history)
 			if report.HasConflicts() != c.conflicts {
-				t.Fatalf("the findings are %+v", report.Findings)
+				t.Fatalf("HasConflicts returned the wrong result for the findings %+v", report.Findings)
 			}
 			if applied, reported := listFields(plan.Changes), listFields(report.Blocked); !c.conflicts && (applied != c.applied || reported != c.reported) {
 				t.Errorf("applies %q and reports %q, want %q and %q", applied, reported, c.applied, c.reported)
 			}
 			in.Confirmations.ConfirmationIDs = []string{report.Correct.ID}
 			if plan, report = Classify(in, history); len(report.Blocked) > 0 || listFields(plan.Changes) != listFields(in.Plan.Changes) {
-				t.Errorf("with the confirmation it applies %q, and reports %q", listFields(plan.Changes), listFields(report.Blocked))
+				t.Errorf("with the confirmation: applies %q and reports %q, want everything applied", listFields(plan.Changes), listFields(report.Blocked))
 			}
 		})
 	}

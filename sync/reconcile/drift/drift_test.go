@@ -23,17 +23,17 @@ import (
 )
 
 var (
-	noon    = time.Date(2026, 11, 21, 12, 0, 0, 0, time.UTC)
-	aGroup  = topology.AutoScalingGroup{Name: "nodes.ha.example.com", Role: topology.Worker, Ownership: topology.Owned}
-	aSubnet = topology.Subnet{Name: "a.ha.example.com", Ownership: topology.Owned}
-	raised  = diff.Change{Ref: aGroup.Ref(), Effect: diff.InPlace, Want: aGroup, Have: aGroup,
+	noon        = time.Date(2026, 11, 21, 12, 0, 0, 0, time.UTC)
+	workerGroup = topology.AutoScalingGroup{Name: "nodes.ha.example.com", Role: topology.Worker, Ownership: topology.Owned}
+	testSubnet  = topology.Subnet{Name: "a.ha.example.com", Ownership: topology.Owned}
+	maxRaised   = diff.Change{Ref: workerGroup.Ref(), Effect: diff.InPlace, Want: workerGroup, Have: workerGroup,
 		Fields: []diff.FieldChange{{Path: "max", Have: "40", Want: "3", Effect: diff.InPlace}}}
-	strange = diff.Change{Ref: aSubnet.Ref(), Effect: diff.Delete, Have: aSubnet}
+	extraSubnet = diff.Change{Ref: testSubnet.Ref(), Effect: diff.Delete, Have: testSubnet}
 )
 
 func planOf(changes ...diff.Change) diff.Plan { return diff.Plan{Changes: changes} }
 
-// classify is for manifests that were fully applied, and for changes with one part each.
+// classify calls Classify as if the manifests had been fully applied. Each change in the plan must have a single part.
 func classify(plan diff.Plan, policy desired.DriftPolicy, history History, now time.Time) (diff.Plan, Report) {
 	in := driftInput(desired.Cluster{Policy: desired.Policy{Drift: policy}}, plan, now)
 	history.Applied = Applied{Key: Key(in.Cluster), Done: true}
@@ -43,12 +43,12 @@ func classify(plan diff.Plan, policy desired.DriftPolicy, history History, now t
 
 func driftInput(c desired.Cluster, plan diff.Plan, now time.Time) Input {
 	return Input{
-		Cluster: c, IDs: topology.Bindings{aSubnet.Ref(): "subnet-1"}, Plan: plan, Confirmations: new(confirm.Ledger), Now: now,
+		Cluster: c, IDs: topology.Bindings{testSubnet.Ref(): "subnet-1"}, Plan: plan, Confirmations: new(confirm.Ledger), Now: now,
 		Replan: func(map[topology.Ref][]string) diff.Plan { return diff.Plan{} },
 	}
 }
 
-func refs(changes []diff.Change) []string {
+func changeRefs(changes []diff.Change) []string {
 	var names []string
 	for _, c := range changes {
 		names = append(names, c.Ref.String())
@@ -58,59 +58,59 @@ func refs(changes []diff.Change) []string {
 
 func TestEachClassIsTreatedAsThePolicySays(t *testing.T) {
 	for _, c := range []struct {
-		policy        desired.DriftPolicy
-		left, blocked []string
-		word          commitstatus.State
+		policy           desired.DriftPolicy
+		applied, blocked []string
+		state            commitstatus.State
 	}{
 		{"", []string{"autoscaling-group/nodes.ha.example.com", "subnet/a.ha.example.com"}, nil, commitstatus.Pending},
 		{"fix, destructive=report", []string{"autoscaling-group/nodes.ha.example.com"}, []string{"subnet/a.ha.example.com"}, commitstatus.Failure},
 		{"report, destructive=fix", []string{"subnet/a.ha.example.com"}, []string{"autoscaling-group/nodes.ha.example.com"}, commitstatus.Failure},
 	} {
-		plan, report := classify(planOf(raised, strange), c.policy, History{}, noon)
-		if d := cmp.Diff(c.left, refs(plan.Changes)) + cmp.Diff(c.blocked, refs(report.Blocked)); d != "" {
-			t.Errorf("%s: %s", c.policy, d)
+		plan, report := classify(planOf(maxRaised, extraSubnet), c.policy, History{}, noon)
+		if d := cmp.Diff(c.applied, changeRefs(plan.Changes)) + cmp.Diff(c.blocked, changeRefs(report.Blocked)); d != "" {
+			t.Errorf("policy %s: applied and blocked changes (-want +got):\n%s", c.policy, d)
 		}
-		if word, text := report.Status("ha.example.com"); word != c.word || !strings.Contains(text, "autoscaling-group/nodes max") || !strings.Contains(text, "subnet/a is there") {
-			t.Errorf("%s: %s: %s", c.policy, word, text)
+		if state, text := report.Status("ha.example.com"); state != c.state || !strings.Contains(text, "autoscaling-group/nodes max") || !strings.Contains(text, "subnet/a is there") {
+			t.Errorf("policy %s: unexpected status %s: %s", c.policy, state, text)
 		}
 	}
 }
 
-// What cannot be made without something that waits for people waits with it.
+// A change is not applied while a change that it depends on waits for confirmation.
 func TestWhatLeansOnABlockedChangeIsBlockedToo(t *testing.T) {
 	vpc := topology.VPC{Name: "ha.example.com", Ownership: topology.Owned}
-	lower, upper := topology.Subnet{Name: "a.ha.example.com", VPC: vpc.Ref()}, topology.SecurityGroup{Name: "nodes.ha.example.com", VPC: vpc.Ref()}
+	subnet, securityGroup := topology.Subnet{Name: "a.ha.example.com", VPC: vpc.Ref()}, topology.SecurityGroup{Name: "nodes.ha.example.com", VPC: vpc.Ref()}
 	missing := diff.Change{Ref: vpc.Ref(), Effect: diff.Create, Want: vpc}
 	for name, c := range map[string]struct {
 		plan   diff.Plan
 		policy desired.DriftPolicy
 	}{
-		"made in something that is not made":           {planOf(missing, diff.Change{Ref: lower.Ref(), Effect: diff.InPlace, Want: lower, Have: lower, Fields: []diff.FieldChange{{Path: "tags[Name]", Effect: diff.InPlace}}}), "fix, in place=report"},
-		"ended while something in it is left alone":    {planOf(diff.Change{Ref: vpc.Ref(), Effect: diff.Delete, Have: vpc}, diff.Change{Ref: upper.Ref(), Effect: diff.InPlace, Want: upper, Have: upper, Fields: []diff.FieldChange{{Path: "tags[Name]", Effect: diff.InPlace}}}), "fix, metadata=report"},
-		"a setting ended with something left as it is": {planOf(diff.Change{Ref: upper.Ref(), Effect: diff.Delete, Have: upper}, diff.Change{Ref: topology.Ref{Kind: topology.KindSecurityGroupRule, Name: "r"}, Effect: diff.Delete, Have: topology.SecurityGroupRule{Group: upper.Ref()}}), "fix, destructive=report"},
+		"made in something that is not made":           {planOf(missing, diff.Change{Ref: subnet.Ref(), Effect: diff.InPlace, Want: subnet, Have: subnet, Fields: []diff.FieldChange{{Path: "tags[Name]", Effect: diff.InPlace}}}), "fix, in place=report"},
+		"ended while something in it is left alone":    {planOf(diff.Change{Ref: vpc.Ref(), Effect: diff.Delete, Have: vpc}, diff.Change{Ref: securityGroup.Ref(), Effect: diff.InPlace, Want: securityGroup, Have: securityGroup, Fields: []diff.FieldChange{{Path: "tags[Name]", Effect: diff.InPlace}}}), "fix, metadata=report"},
+		"a setting ended with something left as it is": {planOf(diff.Change{Ref: securityGroup.Ref(), Effect: diff.Delete, Have: securityGroup}, diff.Change{Ref: topology.Ref{Kind: topology.KindSecurityGroupRule, Name: "r"}, Effect: diff.Delete, Have: topology.SecurityGroupRule{Group: securityGroup.Ref()}}), "fix, destructive=report"},
 	} {
 		plan, report := classify(c.plan, c.policy, History{}, noon)
 		if !plan.Empty() || len(report.Blocked) != 2 || slices.ContainsFunc(report.Findings, func(f Finding) bool { return !f.Blocked() }) {
-			t.Errorf("%s: left %q, held %q", name, refs(plan.Changes), refs(report.Blocked))
+			t.Errorf("%s: applied %q and blocked %q, want both changes blocked", name, changeRefs(plan.Changes), changeRefs(report.Blocked))
 		}
 	}
 }
 
 func TestInstancesWhoseTimeHasComeHaveNotDrifted(t *testing.T) {
-	due := diff.Change{Ref: aGroup.Ref(), Effect: diff.Roll, Want: aGroup, Have: aGroup,
+	due := diff.Change{Ref: workerGroup.Ref(), Effect: diff.Roll, Want: workerGroup, Have: workerGroup,
 		Fields: []diff.FieldChange{{Path: diff.InstancesField, Effect: diff.Roll}, {Path: "follows", Effect: diff.Roll}},
 		Old:    []diff.OldInstance{{Reason: "launched before 2026-11-21T11:00:00Z (quorate.dev/roll-at)"}}}
 	plan, report := classify(planOf(due), "report", History{}, noon)
 	if len(plan.Changes) != 1 || len(report.Findings) > 0 {
-		t.Errorf("left %q, found %+v", refs(plan.Changes), report.Findings)
+		t.Errorf("applied %q with findings %+v, want one change and no findings", changeRefs(plan.Changes), report.Findings)
 	}
 	due.Old = append(due.Old, diff.OldInstance{Outdated: true})
 	if plan, report := classify(planOf(due), "report", History{}, noon); !plan.Empty() || len(report.Findings) != 1 {
-		t.Errorf("an instance of another template: left %q, found %+v", refs(plan.Changes), report.Findings)
+		t.Errorf("with an outdated instance: applied %q with findings %+v, want no changes and one finding", changeRefs(plan.Changes), report.Findings)
 	}
 }
 
-// A master's group comes back with its member; a member whose volume is gone does not.
+// Recreating a control-plane group restores its etcd member, unless the member's volume is gone too.
 func TestALostControlPlaneNodeIsMadeAnewInPlaceUnlessItsVolumeIsLostToo(t *testing.T) {
 	group := topology.AutoScalingGroup{Name: "master-a.masters.ha.example.com", Role: topology.ControlPlane, Zones: []string{"a"}}
 	volume := topology.Volume{Name: "a.etcd-main.ha.example.com", EtcdCluster: "main", Member: "a", Zone: "a"}
@@ -124,7 +124,7 @@ func TestALostControlPlaneNodeIsMadeAnewInPlaceUnlessItsVolumeIsLostToo(t *testi
 		"the group and its volume": {planOf(lost(group), lost(volume)), 2},
 	} {
 		if plan, report := classify(c.plan, "fix, quorum-affecting=report", History{}, noon); len(report.Blocked) != c.blocked || len(plan.Changes)+c.blocked != len(c.plan.Changes) {
-			t.Errorf("%s: left %q, held %q", name, refs(plan.Changes), refs(report.Blocked))
+			t.Errorf("%s: wrong changes blocked: applied %q, blocked %q", name, changeRefs(plan.Changes), changeRefs(report.Blocked))
 		}
 	}
 }
@@ -136,7 +136,7 @@ func TestALongStatusKeepsItsIDAFieldAndItsCode(t *testing.T) {
 		condition.DriftReturns:    {Mode: desired.ReportDrift, Occurrence: Occurrence{Recurring: true}},
 		condition.DriftForbidden:  {Mode: desired.ReportDrift},
 	} {
-		f.Ref, f.Path, f.Event = raised.Ref, "max", &Event{By: "user/alice"}
+		f.Ref, f.Path, f.Event = maxRaised.Ref, "max", &Event{By: "user/alice"}
 		report := Report{Findings: slices.Repeat([]Finding{f}, 20), Refused: code == condition.DriftForbidden}
 		if code == condition.DriftBlocked || code == condition.DriftReturns {
 			report.Correct.Value = "drift-0123456789ab"
@@ -151,86 +151,88 @@ func TestALongStatusKeepsItsIDAFieldAndItsCode(t *testing.T) {
 }
 
 func TestAForbiddenDriftAsksAndStopsAll(t *testing.T) {
-	no := diff.Change{Ref: aSubnet.Ref(), Effect: diff.Forbid, Want: aSubnet, Have: aSubnet, Fields: []diff.FieldChange{{Path: "zone", Effect: diff.Forbid}}}
-	plan, report := classify(planOf(no, raised), "", History{}, noon)
-	word, text := report.Status("ha.example.com")
-	if len(plan.Changes) != 2 || report.CountCorrections() > 0 || word != commitstatus.Failure || !strings.Contains(text, "subnet/a zone") {
-		t.Errorf("%s: %s; left %q", word, text, refs(plan.Changes))
+	forbidden := diff.Change{Ref: testSubnet.Ref(), Effect: diff.Forbid, Want: testSubnet, Have: testSubnet, Fields: []diff.FieldChange{{Path: "zone", Effect: diff.Forbid}}}
+	plan, report := classify(planOf(forbidden, maxRaised), "", History{}, noon)
+	state, text := report.Status("ha.example.com")
+	if len(plan.Changes) != 2 || report.CountCorrections() > 0 || state != commitstatus.Failure || !strings.Contains(text, "subnet/a zone") {
+		t.Errorf("status = %s: %s, plan = %q; want a failure for the subnet's zone, both changes and no corrections", state, text, changeRefs(plan.Changes))
 	}
 }
 
-// play lets the same thing drift again and again, corrected each time, and tells at which look it is left.
-func play(pause time.Duration, looks int) (left int) {
-	m, now := History{}, noon
-	for look := range looks {
-		plan, report := classify(planOf(raised), "", m, now)
-		m = m.withFindings(report.Findings, now)
+// checksUntilBlocked repeats the same drift after each correction, with the given interval between checks. It returns the number
+// of the first check that does not correct the drift, or 0 if all of them do.
+func checksUntilBlocked(interval time.Duration, checks int) (blockedAt int) {
+	history, now := History{}, noon
+	for check := range checks {
+		plan, report := classify(planOf(maxRaised), "", history, now)
+		history = history.withFindings(report.Findings, now)
 		if plan.Empty() {
-			return look + 1
+			return check + 1
 		}
-		m = m.withCorrections(report.Findings, now)
-		m = m.withFindings(nil, now) // it is seen to be corrected
-		now = now.Add(pause)
+		history = history.withCorrections(report.Findings, now)
+		history = history.withFindings(nil, now) // the next observation finds no drift
+		now = now.Add(interval)
 	}
 	return 0
 }
 
 func TestTwoCorrectionsInARowAreEnough(t *testing.T) {
-	for pause, want := range map[time.Duration]int{
+	for interval, want := range map[time.Duration]int{
 		10 * time.Minute: 3,
 		8 * time.Hour:    3,
-		20 * time.Hour:   0, // the first is a day old at the third look
+		20 * time.Hour:   0, // the first correction is over a day old at the third check
 		2 * time.Minute:  3,
 	} {
-		if got := play(pause, 10); got != want {
-			t.Errorf("every %s: left at look %d, want %d", pause, got, want)
+		if got := checksUntilBlocked(interval, 10); got != want {
+			t.Errorf("drift every %s: blocked at check %d, want %d", interval, got, want)
 		}
 	}
 }
 
-// A correction that AWS does not show yet is not made "in a row"; one that is undone in the same minute, again and again, is.
+// Drift that AWS still shows just after a correction is a stale read, and does not count as recurring. Drift that persists
+// through minutes of corrections does.
 func TestStaleAnswersAreNoFight(t *testing.T) {
-	m, now := History{}, noon
+	history, now := History{}, noon
 	for range 3 {
-		plan, report := classify(planOf(raised), "", m, now)
+		plan, report := classify(planOf(maxRaised), "", history, now)
 		if plan.Empty() {
-			t.Fatal("it is left after stale answers")
+			t.Fatal("the correction was blocked after only a few stale reads")
 		}
-		m = m.withFindings(report.Findings, now).withCorrections(report.Findings, now)
+		history = history.withFindings(report.Findings, now).withCorrections(report.Findings, now)
 		now = now.Add(5 * time.Second)
 	}
 	for range 60 {
-		plan, report := classify(planOf(raised), "", m, now)
+		plan, report := classify(planOf(maxRaised), "", history, now)
 		if plan.Empty() {
 			return
 		}
-		m = m.withFindings(report.Findings, now).withCorrections(report.Findings, now)
+		history = history.withFindings(report.Findings, now).withCorrections(report.Findings, now)
 		now = now.Add(5 * time.Second)
 	}
-	t.Error("somebody undoes it within seconds, for five minutes, and it is corrected still")
+	t.Error("drift that returned every 5 s for five minutes is still corrected, want it blocked")
 }
 
 func TestAFightIsNotTakenUpAgainByTimeAlone(t *testing.T) {
-	m := History{Corrected: map[string][]time.Time{"autoscaling-group/nodes.ha.example.com max": {noon.Add(-time.Hour), noon.Add(-30 * time.Minute)}}}
+	history := History{Corrected: map[string][]time.Time{"autoscaling-group/nodes.ha.example.com max": {noon.Add(-time.Hour), noon.Add(-30 * time.Minute)}}}
 	now := noon
 	for range 5 {
-		plan, report := classify(planOf(raised), "", m, now)
-		if word, text := report.Status("ha.example.com"); !plan.Empty() || word != commitstatus.Failure || !strings.Contains(text, "returned after 2 corrections") {
-			t.Fatalf("at %s: %s: %s", now, word, text)
+		plan, report := classify(planOf(maxRaised), "", history, now)
+		if state, text := report.Status("ha.example.com"); !plan.Empty() || state != commitstatus.Failure || !strings.Contains(text, "returned after 2 corrections") {
+			t.Fatalf("at %s: status = %s: %s; want a failure for recurring drift, and no correction", now, state, text)
 		}
-		m, now = m.withFindings(report.Findings, now), now.Add(24*time.Hour)
+		history, now = history.withFindings(report.Findings, now), now.Add(24*time.Hour)
 	}
-	m = m.withFindings(nil, now)
-	if plan, _ := classify(planOf(raised), "", m, now.Add(48*time.Hour)); plan.Empty() {
-		t.Error("it is left although it had been well for two days")
+	history = history.withFindings(nil, now)
+	if plan, _ := classify(planOf(maxRaised), "", history, now.Add(48*time.Hour)); plan.Empty() {
+		t.Error("the correction is blocked after two days without drift, want it applied")
 	}
 }
 
 func TestDriftKeepsTheMomentWhenItWasFirstSeen(t *testing.T) {
-	_, first := classify(planOf(raised), "report", History{}, noon)
-	_, later := classify(planOf(raised), "report", History{}.withFindings(first.Findings, noon), noon.Add(time.Hour))
+	_, first := classify(planOf(maxRaised), "report", History{}, noon)
+	_, later := classify(planOf(maxRaised), "report", History{}.withFindings(first.Findings, noon), noon.Add(time.Hour))
 	if got := later.Oldest(); !got.Equal(noon) {
-		t.Errorf("since %s", got)
+		t.Errorf("oldest finding is from %s, want noon", got)
 	}
 	if _, text := later.Status("ha.example.com"); text != "1 drifted: autoscaling-group/nodes max, since 11-21 12:00; commit it, or set quorate.dev/confirm: "+first.Correct.ID+" [DriftBlocked]" {
 		t.Error(text)
@@ -240,13 +242,13 @@ func TestDriftKeepsTheMomentWhenItWasFirstSeen(t *testing.T) {
 	}
 }
 
-func example(t *testing.T) desired.Cluster {
+func exampleCluster(t *testing.T) desired.Cluster {
 	t.Helper()
 	return sketchtest.Cluster(t, string(examples.HA))
 }
 
 func TestAnotherManifestOrARotatedKeyIsAnotherKey(t *testing.T) {
-	c := example(t)
+	c := exampleCluster(t)
 	keys := map[string]bool{}
 	for _, change := range []func(*desired.Cluster){
 		func(*desired.Cluster) {}, func(*desired.Cluster) {},
@@ -267,35 +269,35 @@ func TestAnotherManifestOrARotatedKeyIsAnotherKey(t *testing.T) {
 }
 
 func TestADamagedHistoryStartsAgain(t *testing.T) {
-	c := example(t)
-	k := newTracker(t.TempDir())
-	look := func(at time.Time) Report {
-		_, r := evaluate(t, k, c, planOf(raised), at)
+	c := exampleCluster(t)
+	tracker := newTracker(t.TempDir())
+	check := func(at time.Time) Report {
+		_, r := evaluate(t, tracker, c, planOf(maxRaised), at)
 		return r
 	}
-	look(noon)
-	if got := look(noon.Add(time.Hour)).Oldest(); !got.Equal(noon) {
-		t.Errorf("since %s", got)
+	check(noon)
+	if got := check(noon.Add(time.Hour)).Oldest(); !got.Equal(noon) {
+		t.Errorf("oldest finding is from %s, want noon", got)
 	}
-	if err := os.WriteFile(string(k.Store.(File)), []byte("{"), 0o600); err != nil {
+	if err := os.WriteFile(string(tracker.Store.(File)), []byte("{"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	later := noon.Add(2 * time.Hour)
-	if r := look(later); !r.Oldest().Equal(later) || r.SaveError != "" {
-		t.Errorf("since %s, %s", r.Oldest(), r.SaveError)
+	if r := check(later); !r.Oldest().Equal(later) || r.SaveError != "" {
+		t.Errorf("oldest finding is from %s, save error = %s; want the time of the last check and no error", r.Oldest(), r.SaveError)
 	}
 }
 
 func TestAMemoryThatCannotBeKeptIsSaid(t *testing.T) {
-	c := example(t)
+	c := exampleCluster(t)
 	file := filepath.Join(t.TempDir(), "file")
 	if err := os.WriteFile(file, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	k := newTracker(file)
-	_, report := evaluate(t, k, c, planOf(raised), noon)
-	if word, text := report.Status(c.Name); word != commitstatus.Error || !strings.Contains(text, "the drift record cannot be saved") {
-		t.Errorf("%s: %s", word, text)
+	tracker := newTracker(file)
+	_, report := evaluate(t, tracker, c, planOf(maxRaised), noon)
+	if state, text := report.Status(c.Name); state != commitstatus.Error || !strings.Contains(text, "the drift record cannot be saved") {
+		t.Errorf("status = %s: %s; want an error about the drift record", state, text)
 	}
 }
 
@@ -314,9 +316,9 @@ func newTracker(dir string) *Tracker {
 	return &Tracker{Role: Service, Store: File(filepath.Join(dir, "drift.json")), Log: slog.New(slog.DiscardHandler), Events: noEvents}
 }
 
-func evaluate(t *testing.T, k *Tracker, c desired.Cluster, plan diff.Plan, now time.Time) (diff.Plan, Report) {
+func evaluate(t *testing.T, tracker *Tracker, c desired.Cluster, plan diff.Plan, now time.Time) (diff.Plan, Report) {
 	t.Helper()
-	plan, report, err := k.Evaluate(t.Context(), driftInput(c, plan, now))
+	plan, report, err := tracker.Evaluate(t.Context(), driftInput(c, plan, now))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -327,7 +329,7 @@ func TestAValueThatComesBackNeedsANewID(t *testing.T) {
 	history := History{Serial: 1}
 	var ids []string
 	for _, size := range []string{"40", "40", "41", "40"} {
-		change := raised
+		change := maxRaised
 		change.Fields = []diff.FieldChange{{Path: "max", Have: size, Want: "3", Effect: diff.InPlace}}
 		_, report := classify(planOf(change), "report", history, noon)
 		history = history.withFindings(report.Findings, noon)

@@ -13,29 +13,29 @@ import (
 	"time"
 )
 
-// shelf is an object as S3 has it, that can be away and can lose answers.
-type shelf struct {
-	mu     sync.Mutex
-	data   []byte
-	writes int
-	away   bool
-	lose   int // so many answers to writes
+// fakeObject is an S3 object with conditional writes. It can be unavailable, and can lose the responses to writes.
+type fakeObject struct {
+	mu              sync.Mutex
+	data            []byte
+	writes          int
+	unavailable     bool
+	responsesToLose int // how many of the next writes succeed but return an error
 }
 
-var errAway = errors.New("nobody answers")
+var errUnavailable = errors.New("nobody answers")
 
-func (s *shelf) tag() string {
+func (s *fakeObject) tag() string {
 	if s.data == nil {
 		return ""
 	}
 	return fmt.Sprint(s.writes)
 }
 
-func (s *shelf) Read(context.Context) ([]byte, string, error) {
+func (s *fakeObject) Read(context.Context) ([]byte, string, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.away {
-		return nil, "", errAway
+	if s.unavailable {
+		return nil, "", errUnavailable
 	}
 	if s.data == nil {
 		return nil, "", fs.ErrNotExist
@@ -43,41 +43,41 @@ func (s *shelf) Read(context.Context) ([]byte, string, error) {
 	return s.data, s.tag(), nil
 }
 
-func (s *shelf) Write(_ context.Context, data []byte, tag string) (string, error) {
+func (s *fakeObject) Write(_ context.Context, data []byte, tag string) (string, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.away {
-		return "", errAway
+	if s.unavailable {
+		return "", errUnavailable
 	}
 	if tag != s.tag() {
 		return "", fs.ErrExist
 	}
 	s.data = data
 	s.writes++
-	if s.lose > 0 {
-		s.lose--
-		return "", errAway
+	if s.responsesToLose > 0 {
+		s.responsesToLose--
+		return "", errUnavailable
 	}
 	return s.tag(), nil
 }
 
-func (s *shelf) goAway(away bool) {
+func (s *fakeObject) setUnavailable(unavailable bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.away = away
+	s.unavailable = unavailable
 }
 
-// by is the claim of a process whose clock is wrong by so much.
-func by(process int, wrong time.Duration) Claim {
+// newClaim returns the claim of a process whose clock is off by skew.
+func newClaim(process int, skew time.Duration) Claim {
 	return Claim{
 		Subject: "ha.example.com", Holder: Holder{Service: "quorate run", Host: "here", Process: process}, Commit: "0123456789abcdef",
-		Now: func() time.Time { return time.Now().Add(wrong) },
+		Now: func() time.Time { return time.Now().Add(skew) },
 	}
 }
 
-func take(t *testing.T, at Object, c Claim) *Lease {
+func mustAcquire(t *testing.T, object Object, c Claim) *Lease {
 	t.Helper()
-	l, err := Acquire(t.Context(), at, c)
+	l, err := Acquire(t.Context(), object, c)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -91,196 +91,196 @@ func release(t *testing.T, l *Lease) {
 	}
 }
 
-// die ends what the process does by itself, as kill -9 and SIGSTOP do.
-func (l *Lease) die() {
+// crash stops the renewals without releasing the lease, as kill -9 and SIGSTOP do.
+func (l *Lease) crash() {
 	l.stopRenewal()
 	<-l.renewalDone
 }
 
-// inTime runs a test in time that passes when nothing else is left to do.
-func inTime(t *testing.T, test func(t *testing.T)) {
+// withFakeClock runs a test on a clock that advances whenever all goroutines are blocked.
+func withFakeClock(t *testing.T, test func(t *testing.T)) {
 	t.Helper()
 	synctest.Test(t, test)
 }
 
 func TestOnlyOneHoldsTheLeaseUntilItIsGivenBack(t *testing.T) {
-	inTime(t, func(t *testing.T) {
-		at := &shelf{}
-		first := take(t, at, by(1, 0))
-		_, err := Acquire(t.Context(), at, by(2, 0))
+	withFakeClock(t, func(t *testing.T) {
+		object := &fakeObject{}
+		first := mustAcquire(t, object, newClaim(1, 0))
+		_, err := Acquire(t.Context(), object, newClaim(2, 0))
 		if !errors.Is(err, ErrHeld) || !strings.Contains(err.Error(), "quorate run on here (process 1) holds the lease since 2000-01-01T00:00:00Z, for commit 0123456789") {
-			t.Errorf("a second one got %v", err)
+			t.Errorf("second Acquire returned %v, want ErrHeld with the holder's details", err)
 		}
 		for range 100 {
 			time.Sleep(7 * time.Second)
 			if err := first.Guard(t.Context(), "CreateVpc"); err != nil {
-				t.Fatalf("the holder is stopped: %v", err)
+				t.Fatalf("Guard rejected the holder: %v", err)
 			}
 			if left := time.Until(first.Deadline()); left < DefaultDuration-first.settleDuration()-DefaultDuration/renewalsPerDuration || left > DefaultDuration-first.settleDuration() {
-				t.Fatalf("a call has %s", left)
+				t.Fatalf("time until the deadline = %s, outside the expected range", left)
 			}
 		}
 		release(t, first)
 		if err := first.Guard(t.Context(), "CreateVpc"); err == nil || first.Deadline().After(time.Now()) {
-			t.Error("a call goes out although the lease was given back")
+			t.Error("a call is still allowed after the lease was released")
 		}
-		second := take(t, at, by(2, 0))
-		if p, err := Observe(t.Context(), at); err != nil || p.Released || p.Holder.Process != 2 {
-			t.Errorf("the lease says %+v: %v", p, err)
+		second := mustAcquire(t, object, newClaim(2, 0))
+		if p, err := Observe(t.Context(), object); err != nil || p.Released || p.Holder.Process != 2 {
+			t.Errorf("lease = %+v, error = %v; want process 2 to hold it", p, err)
 		}
 		release(t, second)
 	})
 }
 
 func TestWhoDiedOrWasStoppedIsFollowedAfterItsTimeAndDoesNothingMore(t *testing.T) {
-	for name, wrong := range map[string]time.Duration{"clocks agree": 0, "the heir's is an hour ahead": time.Hour, "the heir's is an hour behind": -time.Hour} {
+	for name, skew := range map[string]time.Duration{"clocks agree": 0, "the heir's is an hour ahead": time.Hour, "the heir's is an hour behind": -time.Hour} {
 		t.Run(name, func(t *testing.T) {
-			inTime(t, func(t *testing.T) {
-				at := &shelf{}
-				dead := take(t, at, by(1, 0))
+			withFakeClock(t, func(t *testing.T) {
+				object := &fakeObject{}
+				dead := mustAcquire(t, object, newClaim(1, 0))
 				last := dead.Deadline()
-				dead.die()
-				c, end := by(2, wrong), time.Time{}
+				dead.crash()
+				c, end := newClaim(2, skew), time.Time{}
 				c.OnWait = func(held Record, until time.Time) {
 					if end = until; held.Holder.Process != 1 {
-						t.Errorf("it waits for %s", held)
+						t.Errorf("waiting for %s, want process 1", held)
 					}
 				}
-				heir := take(t, at, c)
+				successor := mustAcquire(t, object, c)
 				if late := c.Now().Sub(end); late < 0 || late > time.Second {
-					t.Errorf("it was to wait until %s, and did %s longer", end, late)
+					t.Errorf("the announced wait ended at %s, but Acquire returned %s later, want 0s to 1s", end, late)
 				}
 				if waited := time.Since(last); waited < dead.settleDuration() || waited > dead.settleDuration()+time.Second {
-					t.Errorf("it was taken over %s after its last call could end", waited)
+					t.Errorf("taken over %s after the old holder's deadline, want the settle duration", waited)
 				}
 				if err := dead.Guard(t.Context(), "CreateVpc"); err == nil || dead.Deadline().After(time.Now()) {
-					t.Error("one who was stopped goes on where he was")
+					t.Error("the crashed holder is still allowed to make calls")
 				}
 				release(t, dead)
-				if err := heir.Guard(t.Context(), "CreateVpc"); err != nil {
-					t.Errorf("the heir is stopped by who came before: %v", err)
+				if err := successor.Guard(t.Context(), "CreateVpc"); err != nil {
+					t.Errorf("Guard rejected the successor after the old holder's release: %v", err)
 				}
-				release(t, heir)
+				release(t, successor)
 			})
 		})
 	}
 }
 
 func TestWithoutTheBucketNothingIsChangedAndAfterwardsItGoesOn(t *testing.T) {
-	inTime(t, func(t *testing.T) {
-		at := &shelf{}
-		l := take(t, at, by(1, 0))
-		at.goAway(true)
+	withFakeClock(t, func(t *testing.T) {
+		object := &fakeObject{}
+		l := mustAcquire(t, object, newClaim(1, 0))
+		object.setUnavailable(true)
 		time.Sleep(time.Minute)
-		if err := l.Guard(t.Context(), "CreateVpc"); !errors.Is(err, errAway) || errors.Is(err, ErrHeld) {
-			t.Errorf("a call goes out, or is not explained: %v", err)
+		if err := l.Guard(t.Context(), "CreateVpc"); !errors.Is(err, errUnavailable) || errors.Is(err, ErrHeld) {
+			t.Errorf("Guard during the outage returned %v, want the S3 error", err)
 		}
-		if _, err := Acquire(t.Context(), at, by(2, 0)); !errors.Is(err, errAway) {
-			t.Errorf("somebody else got %v", err)
+		if _, err := Acquire(t.Context(), object, newClaim(2, 0)); !errors.Is(err, errUnavailable) {
+			t.Errorf("Acquire during the outage returned %v, want the S3 error", err)
 		}
-		at.goAway(false)
+		object.setUnavailable(false)
 		time.Sleep(2 * time.Second)
 		if err := l.Guard(t.Context(), "CreateVpc"); err != nil {
-			t.Errorf("it does not go on: %v", err)
+			t.Errorf("Guard after the outage returned %v, want nil", err)
 		}
 		release(t, l)
 	})
 }
 
 func TestOneWhoWasFollowedMeanwhileHearsOfIt(t *testing.T) {
-	inTime(t, func(t *testing.T) {
-		at := &shelf{}
-		first := take(t, at, by(1, 0))
-		at.mu.Lock() // whoever follows does so in one moment, while the first cannot be heard
-		second := Record{ID: "second", Holder: by(2, 0).Holder, Seconds: 20}
-		at.data = second.marshal()
-		at.writes++
-		at.mu.Unlock()
+	withFakeClock(t, func(t *testing.T) {
+		object := &fakeObject{}
+		first := mustAcquire(t, object, newClaim(1, 0))
+		object.mu.Lock() // another process takes over between two renewals
+		second := Record{ID: "second", Holder: newClaim(2, 0).Holder, Seconds: 20}
+		object.data = second.marshal()
+		object.writes++
+		object.mu.Unlock()
 		<-first.Lost()
 		if err := first.Guard(t.Context(), "CreateVpc"); !errors.Is(err, ErrHeld) {
-			t.Errorf("a call goes out: %v", err)
+			t.Errorf("Guard after the takeover returned %v, want ErrHeld", err)
 		}
 		release(t, first)
-		if p, err := Observe(t.Context(), at); p.ID != "second" || p.Released || err != nil {
-			t.Errorf("the lease of another was given back: %+v %v", p, err)
+		if p, err := Observe(t.Context(), object); p.ID != "second" || p.Released || err != nil {
+			t.Errorf("lease = %+v, error = %v; want the new holder's lease not to be released", p, err)
 		}
 	})
 }
 
 func TestAnAnswerThatWasLostIsNotTakenForAnotherProcess(t *testing.T) {
-	inTime(t, func(t *testing.T) {
-		at := &shelf{lose: 1}
-		if _, err := Acquire(t.Context(), at, by(1, 0)); !errors.Is(err, errAway) {
+	withFakeClock(t, func(t *testing.T) {
+		object := &fakeObject{responsesToLose: 1}
+		if _, err := Acquire(t.Context(), object, newClaim(1, 0)); !errors.Is(err, errUnavailable) {
 			t.Fatal(err)
 		}
-		l := take(t, at, by(1, 0)) // that it was ours once nobody can know any more
-		at.mu.Lock()
-		at.lose = 2
-		at.mu.Unlock()
+		l := mustAcquire(t, object, newClaim(1, 0)) // this call cannot know that the stored lease is its own
+		object.mu.Lock()
+		object.responsesToLose = 2
+		object.mu.Unlock()
 		time.Sleep(DefaultDuration)
 		if err := l.Guard(t.Context(), "CreateVpc"); err != nil {
 			t.Error(err)
 		}
-		at.mu.Lock()
-		at.lose = 1
-		at.mu.Unlock()
-		if err := l.Release(t.Context()); !errors.Is(err, errAway) {
-			t.Errorf("nobody knows whether it was given back, and it says %v", err)
+		object.mu.Lock()
+		object.responsesToLose = 1
+		object.mu.Unlock()
+		if err := l.Release(t.Context()); !errors.Is(err, errUnavailable) {
+			t.Errorf("Release with a lost response returned %v, want the S3 error", err)
 		}
 	})
 }
 
 func TestALeaseOfAServiceEndsWithItsLeadership(t *testing.T) {
-	inTime(t, func(t *testing.T) {
-		lead, at := &shelf{}, &shelf{}
-		under := func(process int, leader *Lease) Claim {
-			c := by(process, 0)
+	withFakeClock(t, func(t *testing.T) {
+		leaderObject, object := &fakeObject{}, &fakeObject{}
+		childClaim := func(process int, leader *Lease) Claim {
+			c := newClaim(process, 0)
 			c.Parent = leader
 			return c
 		}
-		first := take(t, lead, by(1, 0))
-		held := take(t, at, under(1, first))
-		first.die()
+		first := mustAcquire(t, leaderObject, newClaim(1, 0))
+		held := mustAcquire(t, object, childClaim(1, first))
+		first.crash()
 		if time.Sleep(DefaultDuration); held.Guard(t.Context(), "CreateVpc") == nil || held.Deadline().After(time.Now()) {
-			t.Error("a call goes out although somebody else may lead")
+			t.Error("a call is still allowed after the leader lease expired")
 		}
-		second := take(t, lead, by(2, 0))
+		second := mustAcquire(t, leaderObject, newClaim(2, 0))
 		began := time.Now()
-		heir := take(t, at, under(2, second))
+		successor := mustAcquire(t, object, childClaim(2, second))
 		if waited := time.Since(began); waited > 0 {
-			t.Errorf("the next leader waits for %s", waited)
+			t.Errorf("the next leader waited %s, want no wait", waited)
 		}
 		release(t, held)
-		release(t, heir)
+		release(t, successor)
 		release(t, second)
 	})
 }
 
 func TestAnHeirWaitsUntilItSeesWhatALeaderDidThatEndedInPeace(t *testing.T) {
-	inTime(t, func(t *testing.T) {
-		lead, at := &shelf{}, &shelf{}
-		one, two := by(1, 0), by(2, 0)
-		one.Parent = take(t, lead, by(1, 0))
-		held := take(t, at, one)
+	withFakeClock(t, func(t *testing.T) {
+		leaderObject, object := &fakeObject{}, &fakeObject{}
+		one, two := newClaim(1, 0), newClaim(2, 0)
+		one.Parent = mustAcquire(t, leaderObject, newClaim(1, 0))
+		held := mustAcquire(t, object, one)
 		if err := held.Guard(t.Context(), "CreateVpc"); err != nil {
 			t.Fatal(err)
 		}
 		began := time.Now()
-		held.die() // it could not be given back
+		held.crash() // the cluster lease could not be released
 		release(t, one.Parent)
-		two.Parent = take(t, lead, by(2, 0))
-		heir := take(t, at, two)
-		if err := heir.WaitForPreviousWrites(t.Context()); err != nil || time.Since(began) != heir.settleDuration() {
-			t.Errorf("it goes on after %s: %v", time.Since(began), err)
+		two.Parent = mustAcquire(t, leaderObject, newClaim(2, 0))
+		successor := mustAcquire(t, object, two)
+		if err := successor.WaitForPreviousWrites(t.Context()); err != nil || time.Since(began) != successor.settleDuration() {
+			t.Errorf("waited %s with error %v, want the settle duration", time.Since(began), err)
 		}
-		release(t, heir)
+		release(t, successor)
 		release(t, two.Parent)
 	})
 }
 
 func TestTheNextHolderWaitsUntilItSeesWhatWasDone(t *testing.T) {
-	inTime(t, func(t *testing.T) {
-		at := &shelf{}
+	withFakeClock(t, func(t *testing.T) {
+		object := &fakeObject{}
 		settle := func(l *Lease) time.Duration {
 			began := time.Now()
 			if err := l.WaitForPreviousWrites(t.Context()); err != nil {
@@ -288,51 +288,51 @@ func TestTheNextHolderWaitsUntilItSeesWhatWasDone(t *testing.T) {
 			}
 			return time.Since(began)
 		}
-		l := take(t, at, by(1, 0))
+		l := mustAcquire(t, object, newClaim(1, 0))
 		if err := l.Guard(t.Context(), "CreateVpc"); err != nil {
 			t.Fatal(err)
 		}
 		release(t, l)
-		l = take(t, at, by(1, 0))
+		l = mustAcquire(t, object, newClaim(1, 0))
 		if waited := settle(l); waited != 0 {
-			t.Errorf("a process waits %s for itself", waited)
+			t.Errorf("waited %s for the process's own writes, want no wait", waited)
 		}
 		if err := l.Guard(t.Context(), "CreateVpc"); err != nil {
 			t.Fatal(err)
 		}
 		release(t, l)
-		l = take(t, at, by(2, 0))
+		l = mustAcquire(t, object, newClaim(2, 0))
 		if waited := settle(l); waited != l.settleDuration() {
-			t.Errorf("another one waits %s", waited)
+			t.Errorf("waited %s for another process's writes, want the settle duration", waited)
 		}
-		release(t, l) // without having done anything
-		l = take(t, at, by(3, 0))
+		release(t, l) // without any write
+		l = mustAcquire(t, object, newClaim(3, 0))
 		if waited := settle(l); waited != 0 {
-			t.Errorf("one waits %s after somebody who did nothing", waited)
+			t.Errorf("waited %s after a holder that wrote nothing, want no wait", waited)
 		}
 		release(t, l)
 	})
 }
 
 func TestALeaseThatAUserDeletedHasOneHolderAfterwards(t *testing.T) {
-	inTime(t, func(t *testing.T) {
-		at := &shelf{}
-		first := take(t, at, by(1, 0))
-		at.mu.Lock()
-		at.data = nil
-		at.mu.Unlock()
-		second := take(t, at, by(2, 0))
+	withFakeClock(t, func(t *testing.T) {
+		object := &fakeObject{}
+		first := mustAcquire(t, object, newClaim(1, 0))
+		object.mu.Lock()
+		object.data = nil
+		object.mu.Unlock()
+		second := mustAcquire(t, object, newClaim(2, 0))
 		time.Sleep(DefaultDuration)
 		select {
 		case <-first.Lost():
 		default:
-			t.Error("the first one knows nothing of it")
+			t.Error("the first holder did not notice that it lost the lease")
 		}
 		if err := first.Guard(t.Context(), "CreateVpc"); !errors.Is(err, ErrHeld) {
-			t.Errorf("two hands are on the cluster: %v", err)
+			t.Errorf("Guard of the first holder returned %v, want ErrHeld", err)
 		}
 		if err := second.Guard(t.Context(), "CreateVpc"); err != nil {
-			t.Errorf("nobody may change it: %v", err)
+			t.Errorf("Guard of the second holder returned %v, want nil", err)
 		}
 		release(t, first)
 		release(t, second)
@@ -340,19 +340,19 @@ func TestALeaseThatAUserDeletedHasOneHolderAfterwards(t *testing.T) {
 }
 
 func TestAComputerThatSleptAsksBeforeItGoesOn(t *testing.T) {
-	inTime(t, func(t *testing.T) {
-		at, slept := &shelf{}, atomic.Int64{}
-		c := by(1, 0)
+	withFakeClock(t, func(t *testing.T) {
+		object, slept := &fakeObject{}, atomic.Int64{}
+		c := newClaim(1, 0)
 		c.Now = func() time.Time { return time.Now().Add(time.Duration(slept.Load())) }
-		l := take(t, at, c)
-		slept.Store(int64(time.Hour)) // its timers do not know
+		l := mustAcquire(t, object, c)
+		slept.Store(int64(time.Hour)) // the wall clock jumps, but the timers do not
 		if err := l.Guard(t.Context(), "CreateVpc"); err == nil || l.Deadline().After(time.Now()) {
-			t.Error("a call goes out after an hour without a renewal")
+			t.Error("a call is allowed after an hour without a renewal")
 		}
 		time.Sleep(DefaultDuration / renewalsPerDuration)
 		synctest.Wait() // the renewal is due at the same moment
 		if err := l.Guard(t.Context(), "CreateVpc"); err != nil {
-			t.Errorf("it does not go on although nobody has followed: %v", err)
+			t.Errorf("Guard after the renewal returned %v, want nil", err)
 		}
 		release(t, l)
 	})

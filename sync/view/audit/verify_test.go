@@ -13,15 +13,15 @@ import (
 	"time"
 )
 
-// shelf is a notes ref in memory.
-type shelf struct {
+// fakeNotes is an in-memory notes ref.
+type fakeNotes struct {
 	files map[string][]byte
 	notes map[string]string
 }
 
-func newShelf() *shelf { return &shelf{map[string][]byte{}, map[string]string{}} }
+func newFakeNotes() *fakeNotes { return &fakeNotes{map[string][]byte{}, map[string]string{}} }
 
-func (s *shelf) Names(dir string) ([]string, error) {
+func (s *fakeNotes) Names(dir string) ([]string, error) {
 	names := map[string]bool{}
 	for name := range s.files {
 		if below, ok := strings.CutPrefix(name, dir+"/"); ok {
@@ -32,7 +32,7 @@ func (s *shelf) Names(dir string) ([]string, error) {
 	return slices.Sorted(maps.Keys(names)), nil
 }
 
-func (s *shelf) Read(name string) ([]byte, error) {
+func (s *fakeNotes) Read(name string) ([]byte, error) {
 	data, ok := s.files[name]
 	if !ok {
 		return nil, fs.ErrNotExist
@@ -40,24 +40,24 @@ func (s *shelf) Read(name string) ([]byte, error) {
 	return data, nil
 }
 
-func (s *shelf) Put(name string, data []byte) error {
+func (s *fakeNotes) Put(name string, data []byte) error {
 	s.files[name] = data
 	return nil
 }
 
-func (s *shelf) EditNote(commit string, edit func(string) string) error {
+func (s *fakeNotes) EditNote(commit string, edit func(string) string) error {
 	s.notes[commit] = edit(s.notes[commit])
 	return nil
 }
 
-func (s *shelf) Annotated() ([]string, error) { return slices.Sorted(maps.Keys(s.notes)), nil }
+func (s *fakeNotes) Annotated() ([]string, error) { return slices.Sorted(maps.Keys(s.notes)), nil }
 
-func (s *shelf) Note(commit string) (string, error) { return s.notes[commit], nil }
+func (s *fakeNotes) Note(commit string) (string, error) { return s.notes[commit], nil }
 
 var morning = time.Date(2026, 3, 1, 8, 0, 0, 0, time.UTC)
 
-// aRecord is the nth record of a story.
-func aRecord(cluster string, n int) Record {
+// nthRecord returns a record for the cluster. Its ID, commit and times are derived from n.
+func nthRecord(cluster string, n int) Record {
 	return Record{
 		ID: fmt.Sprintf("%s-%d", cluster, n), Cluster: cluster, Commit: strings.Repeat(string("abcdef"[n%3]), 40), Author: "Ada",
 		Trigger: "poll", Manifest: "11", Plan: "22", Result: Changed, Holder: "host/1", Version: "1.0",
@@ -67,13 +67,13 @@ func aRecord(cluster string, n int) Record {
 	}.normalize()
 }
 
-// trailOf is a trail of several clusters, written in turn.
+// trailOf returns a trail with the given number of records, which rotate through the clusters.
 func trailOf(t *testing.T, records int, clusters ...string) Trail {
 	t.Helper()
-	s := newShelf()
+	s := newFakeNotes()
 	for n := range records {
 		s.notes[strings.Repeat("a", 40)] += "quorate/apply/x: success: a status (2026-03-01T08:00:00Z)\n"
-		if _, err := appendRecord(s, aRecord(clusters[n%len(clusters)], n), Link{}); err != nil {
+		if _, err := appendRecord(s, nthRecord(clusters[n%len(clusters)], n), Link{}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -96,18 +96,18 @@ func (t Trail) copy() Trail {
 func TestATrailThatNoUserTouchedHasNoFindings(t *testing.T) {
 	trail := trailOf(t, 25, "ha.example.com", "small.example.com", "repository")
 	if found := trail.Verify(); len(found) > 0 {
-		t.Errorf("findings: %v", found)
+		t.Errorf("findings = %v, want none", found)
 	}
 	if found := (Trail{}).Verify(); len(found) > 0 {
-		t.Errorf("findings in no trail: %v", found)
+		t.Errorf("empty trail: findings = %v, want none", found)
 	}
 	if n := len(trail.Records()); n != 25 {
 		t.Errorf("%d records, want 25", n)
 	}
 }
 
-// tamperings are what can happen to the byte at a place of a file.
-var tamperings = []func(data []byte, at int) []byte{
+// byteMutations are the ways to corrupt a file at a given offset.
+var byteMutations = []func(data []byte, at int) []byte{
 	func(data []byte, at int) []byte { data[at] ^= 0x01; return data },
 	func(data []byte, at int) []byte { data[at] ^= 0x20; return data },
 	func(data []byte, at int) []byte { data[at] ^= 0x80; return data },
@@ -115,56 +115,56 @@ var tamperings = []func(data []byte, at int) []byte{
 	func(data []byte, at int) []byte { return slices.Insert(data, at, ' ') },
 }
 
-// TestAnySingleMutationIsFound breaks a trail at every place: each byte of each file, each record
-// dropped, doubled, or exchanged with each other.
+// The test corrupts each byte of each file, and drops, duplicates and swaps each record.
 func TestAnySingleMutationIsFound(t *testing.T) {
-	whole := trailOf(t, 5, "ha.example.com", "small.example.com")
-	names := slices.Sorted(maps.Keys(whole.Files))
-	found := func(what string, mutate func(Trail)) {
+	intact := trailOf(t, 5, "ha.example.com", "small.example.com")
+	names := slices.Sorted(maps.Keys(intact.Files))
+	wantDetected := func(what string, mutate func(Trail)) {
 		t.Helper()
-		broken := whole.copy()
+		broken := intact.copy()
 		mutate(broken)
 		if len(broken.Verify()) == 0 {
-			t.Errorf("nobody notices: %s", what)
+			t.Errorf("Verify did not detect: %s", what)
 		}
 	}
 	for i, name := range names {
-		found("dropped "+name, func(b Trail) { delete(b.Files, name) })
-		for at := range whole.Files[name] {
-			how := (at + i) % len(tamperings) // each byte once, and each way at many places
-			found(fmt.Sprintf("byte %d of %s, in way %d", at, name, how), func(b Trail) { b.Files[name] = tamperings[how](b.Files[name], at) })
+		wantDetected("dropped "+name, func(b Trail) { delete(b.Files, name) })
+		for at := range intact.Files[name] {
+			mutation := (at + i) % len(byteMutations) // each byte once, and each mutation at many offsets
+			wantDetected(fmt.Sprintf("byte %d of %s, in way %d", at, name, mutation), func(b Trail) { b.Files[name] = byteMutations[mutation](b.Files[name], at) })
 		}
 		for _, other := range names[i+1:] {
-			found("exchanged "+name+" and "+other, func(b Trail) { b.Files[name], b.Files[other] = b.Files[other], b.Files[name] })
+			wantDetected("exchanged "+name+" and "+other, func(b Trail) { b.Files[name], b.Files[other] = b.Files[other], b.Files[name] })
 		}
-		found("doubled "+name, func(b Trail) { b.Files[path.Dir(name)+"/999.json"] = b.Files[name] })
-		found("doubled "+name+" elsewhere", func(b Trail) { b.Files[Root+"/records/third.example.com/00000/001.json"] = b.Files[name] })
+		wantDetected("doubled "+name, func(b Trail) { b.Files[path.Dir(name)+"/999.json"] = b.Files[name] })
+		wantDetected("doubled "+name+" elsewhere", func(b Trail) { b.Files[Root+"/records/third.example.com/00000/001.json"] = b.Files[name] })
 	}
 }
 
-// TestAnyEditOfTheLinesInNotesIsFound is about the witnesses; the statuses beside them are not ours.
+// Only the audit lines of a note are verified. The commit statuses in the same note are not part of the trail.
 func TestAnyEditOfTheLinesInNotesIsFound(t *testing.T) {
-	whole := trailOf(t, 5, "ha.example.com", "small.example.com")
-	for commit, note := range whole.Notes {
+	intact := trailOf(t, 5, "ha.example.com", "small.example.com")
+	for commit, note := range intact.Notes {
 		for text := range strings.Lines(note) {
 			if !strings.HasPrefix(text, "audit: ") {
 				continue
 			}
 			for at := range len(text) - 1 {
-				broken := whole.copy()
+				broken := intact.copy()
 				broken.Notes[commit] = strings.Replace(note, text, text[:at]+"~"+text[at+1:], 1)
 				if len(broken.Verify()) == 0 {
-					t.Errorf("nobody notices byte %d of %q", at, text)
+					t.Errorf("Verify did not detect a change to byte %d of %q", at, text)
 				}
 			}
 		}
 	}
 }
 
-// forge writes the record anew, with all that names it in the same cluster following suit.
-func forge(t *testing.T, whole Trail, cluster string, from int, edit func(*Record)) Trail {
+// forge returns a copy of the trail in which edit was applied to the cluster's record with the sequence number from. It updates
+// the hashes in the cluster's later records and in the notes to match.
+func forge(t *testing.T, intact Trail, cluster string, from int, edit func(*Record)) Trail {
 	t.Helper()
-	b := whole.copy()
+	b := intact.copy()
 	previous := ""
 	for n := from; b.Files[recordPath(cluster, n)] != nil; n++ {
 		r, err := decodeRecord(bytes.TrimSuffix(b.Files[recordPath(cluster, n)], []byte("\n")))
@@ -181,42 +181,42 @@ func forge(t *testing.T, whole Trail, cluster string, from int, edit func(*Recor
 			t.Fatal(err)
 		}
 		b.Files[recordPath(cluster, n)] = append(data, '\n')
-		old := *hashedRecord{r, sha256Hex(bytes.TrimSuffix(whole.Files[recordPath(cluster, n)], []byte("\n")))}.link()
+		old := *hashedRecord{r, sha256Hex(bytes.TrimSuffix(intact.Files[recordPath(cluster, n)], []byte("\n")))}.link()
 		previous = sha256Hex(data)
 		b.Notes[r.Commit] = strings.ReplaceAll(b.Notes[r.Commit], formatNoteLine(old), formatNoteLine(Link{cluster, n, previous}))
 	}
 	return b
 }
 
-// TestAForgerWhoRewritesOneChainIsFoundByTheOthers knows the format, and repairs the chain and the notes
-// behind the edit: the records of other clusters still name what was there.
+// The forger knows the format, and repairs the cluster's hash chain and the notes after the edit. The records of other clusters
+// still refer to the original hash.
 func TestAForgerWhoRewritesOneChainIsFoundByTheOthers(t *testing.T) {
-	whole := trailOf(t, 9, "ha.example.com", "small.example.com")
-	forged := forge(t, whole, "ha.example.com", 2, func(r *Record) { r.Author = "Eve" })
+	intact := trailOf(t, 9, "ha.example.com", "small.example.com")
+	forged := forge(t, intact, "ha.example.com", 2, func(r *Record) { r.Author = "Eve" })
 	text := fmt.Sprint(forged.Verify())
 	if !strings.Contains(text, "record 2 of ha.example.com, after which record 2 of small.example.com was written, is missing or was edited") {
-		t.Errorf("findings: %s", text)
+		t.Errorf("the expected finding is missing from %s", text)
 	}
 }
 
-// TestTheLastRecordsCannotBeDroppedAlone: neither with nor without the line in the note, as long as
-// somebody has a later record or last.json stands.
+// Dropping a cluster's last record is detected even if the notes are cleared too, because a later record or last.json refers to
+// it.
 func TestTheLastRecordsCannotBeDroppedAlone(t *testing.T) {
-	whole := trailOf(t, 9, "ha.example.com", "small.example.com") // it ends with the 5th record of ha
+	intact := trailOf(t, 9, "ha.example.com", "small.example.com") // ends with record 5 of ha.example.com
 	for cluster, sequence := range map[string]int{"ha.example.com": 5, "small.example.com": 4} {
-		b := whole.copy()
+		b := intact.copy()
 		delete(b.Files, recordPath(cluster, sequence))
 		for commit := range b.Notes {
 			b.Notes[commit] = ""
 		}
 		if text := fmt.Sprint(b.Verify()); !strings.Contains(text, fmt.Sprintf("record %d of %s", sequence, cluster)) {
-			t.Errorf("findings without the last record of %s: %s", cluster, text)
+			t.Errorf("dropping the last record of %s was not detected; findings: %s", cluster, text)
 		}
 	}
 }
 
 func TestFindingsAreSentences(t *testing.T) {
-	whole := trailOf(t, 9, "ha.example.com", "small.example.com")
+	intact := trailOf(t, 9, "ha.example.com", "small.example.com")
 	ha := func(n int) string { return recordPath("ha.example.com", n) }
 	for name, c := range map[string]struct {
 		mutate func(Trail) Trail
@@ -248,7 +248,7 @@ func TestFindingsAreSentences(t *testing.T) {
 		"no end": {func(b Trail) Trail { delete(b.Files, lastFile); return b }, "audit/last.json, which names the last record, is missing or was edited"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			found := c.mutate(whole.copy()).Verify()
+			found := c.mutate(intact.copy()).Verify()
 			if !slices.ContainsFunc(found, func(f Finding) bool { return f.Text == c.want }) {
 				t.Errorf("no %q among %v", c.want, found)
 			}
@@ -256,17 +256,17 @@ func TestFindingsAreSentences(t *testing.T) {
 	}
 }
 
-// TestTwoWritersWhoDoNotSeeEachOtherMakeAFork is what a merge of notes by hand can bring about.
+// Merging the notes by hand can cause such a fork.
 func TestTwoWritersWhoDoNotSeeEachOtherMakeAFork(t *testing.T) {
-	a := newShelf()
-	if _, err := appendRecord(a, aRecord("ha.example.com", 0), Link{}); err != nil {
+	a := newFakeNotes()
+	if _, err := appendRecord(a, nthRecord("ha.example.com", 0), Link{}); err != nil {
 		t.Fatal(err)
 	}
-	b := &shelf{maps.Clone(a.files), maps.Clone(a.notes)}
+	b := &fakeNotes{maps.Clone(a.files), maps.Clone(a.notes)}
 	for _, w := range []struct {
-		on *shelf
+		on *fakeNotes
 		r  Record
-	}{{a, aRecord("ha.example.com", 1)}, {b, aRecord("small.example.com", 2)}} {
+	}{{a, nthRecord("ha.example.com", 1)}, {b, nthRecord("small.example.com", 2)}} {
 		if _, err := appendRecord(w.on, w.r, Link{}); err != nil {
 			t.Fatal(err)
 		}
@@ -281,12 +281,12 @@ func TestTwoWritersWhoDoNotSeeEachOtherMakeAFork(t *testing.T) {
 		t.Fatal(err)
 	}
 	if text := fmt.Sprint(trail.Verify()); !strings.Contains(text, "the trail forks: record 2 of ha.example.com and record 1 of small.example.com were both written right after record 1 of ha.example.com") {
-		t.Errorf("findings: %s", text)
+		t.Errorf("the expected finding is missing from %s", text)
 	}
 }
 
 func TestRecordsAreBoundedAndPrintable(t *testing.T) {
-	r := aRecord("ha.example.com", 1)
+	r := nthRecord("ha.example.com", 1)
 	r.Reason = strings.Repeat("long ", 1000) + "\x1b[31m\u2028"
 	r.Author = "A\x00d\u202ea\n"
 	for range 600 {
@@ -294,14 +294,14 @@ func TestRecordsAreBoundedAndPrintable(t *testing.T) {
 	}
 	r = r.normalize()
 	if len(r.Steps) != maxSteps || r.Omitted != 101 || len([]rune(r.Reason)) > maxText || r.Author != "Ada" {
-		t.Errorf("%d steps, %d omitted, a reason of %d, author %q", len(r.Steps), r.Omitted, len(r.Reason), r.Author)
+		t.Errorf("got %d steps, %d omitted, a reason of %d bytes and author %q; want maxSteps, 101, at most maxText runes and Ada", len(r.Steps), r.Omitted, len(r.Reason), r.Author)
 	}
 	data, err := r.encode()
 	if err != nil {
 		t.Fatal(err)
 	}
 	if _, err := decodeRecord(data); err != nil {
-		t.Errorf("what was written cannot be read: %v", err)
+		t.Errorf("cannot decode the encoded record: %v", err)
 	}
 }
 
@@ -309,15 +309,15 @@ func TestFoldersAreFilledToAThousand(t *testing.T) {
 	for sequence, want := range map[int]string{1: "00000/001", 999: "00000/999", 1000: "00001/000", 123_456_789: "123456/789"} {
 		name := recordPath("ha.example.com", sequence)
 		if name != "audit/records/ha.example.com/"+want+".json" {
-			t.Errorf("record %d is %s", sequence, name)
+			t.Errorf("record %d has the unexpected path %s", sequence, name)
 		}
 		if cluster, n, ok := parseRecordPath(name); !ok || cluster != "ha.example.com" || n != sequence {
-			t.Errorf("%s is record %d of %s", name, n, cluster)
+			t.Errorf("%s was wrongly parsed as record %d of %s", name, n, cluster)
 		}
 	}
-	s := newShelf()
+	s := newFakeNotes()
 	for n := range 1005 {
-		if _, err := appendRecord(s, aRecord("ha.example.com", n), Link{}); err != nil {
+		if _, err := appendRecord(s, nthRecord("ha.example.com", n), Link{}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -326,18 +326,18 @@ func TestFoldersAreFilledToAThousand(t *testing.T) {
 		t.Fatal(err)
 	}
 	if found := trail.Verify(); len(found) > 0 || trail.Heads()[0].Sequence != 1005 {
-		t.Errorf("findings %v, heads %v", found, trail.Heads())
+		t.Errorf("got findings %v and heads %v, want no findings and sequence 1005", found, trail.Heads())
 	}
 }
 
-// FuzzVerify holds that no bytes whatever make Verify panic, or pass for a record.
+// FuzzVerify checks that arbitrary bytes neither make Verify panic nor are accepted as a record.
 func FuzzVerify(f *testing.F) {
 	f.Add([]byte(`{"format":1}`), "audit/records/a.b/00000/001.json")
 	f.Add([]byte(`{}`), lastFile)
 	f.Fuzz(func(t *testing.T, data []byte, name string) {
 		trail := Trail{Files: map[string][]byte{name: data}, Notes: map[string]string{strings.Repeat("a", 40): string(data)}}
 		if len(trail.Verify()) == 0 {
-			t.Errorf("%q at %q passes for a trail", data, name)
+			t.Errorf("%q at %q was accepted as a valid trail", data, name)
 		}
 	})
 }
@@ -345,10 +345,10 @@ func FuzzVerify(f *testing.F) {
 func TestRandomStoriesHaveNoFindings(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	for range 20 {
-		s := newShelf()
+		s := newFakeNotes()
 		for n := range 1 + random.IntN(40) {
 			cluster := fmt.Sprintf("c%d.example.com", random.IntN(4))
-			if _, err := appendRecord(s, aRecord(cluster, n), Link{}); err != nil {
+			if _, err := appendRecord(s, nthRecord(cluster, n), Link{}); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -357,7 +357,7 @@ func TestRandomStoriesHaveNoFindings(t *testing.T) {
 			t.Fatal(err)
 		}
 		if found := trail.Verify(); len(found) > 0 {
-			t.Fatalf("findings: %v", found)
+			t.Fatalf("findings = %v, want none", found)
 		}
 	}
 }

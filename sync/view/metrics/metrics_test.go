@@ -38,23 +38,23 @@ const ha = "ha.example.com"
 
 var noon = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 
-type three struct{}
+type spoolOfThree struct{}
 
-func (three) Len() int { return 3 }
+func (spoolOfThree) Len() int { return 3 }
 
-// used is a service in which everything has happened once.
-func used(t *testing.T) *Metrics {
+// populatedMetrics returns Metrics in which every metric has been recorded.
+func populatedMetrics(t *testing.T) *Metrics {
 	t.Helper()
 	m := New("v1.2.3")
-	m.SetSpools(three{})
+	m.SetSpools(spoolOfThree{})
 	m.RecordAWSCall("EC2", "DescribeVpcs", true)
 	m.RecordRateLimit("default", "us-east-1", "elbv2", 5, time.Second)
 	m.RecordNotification("slack", true)
 	m.SetLeader(true)
 	m.SetUnpushedAuditRecords("", 2)
 	sizes := &controlplane.Status{Etcd: []etcdclient.Report{{Cluster: quorum.Cluster{Name: "main"}, Sizes: map[string]etcdclient.Size{"a": {File: 1 << 20}}}}}
-	m.Reconciled(statusOf(busy()), 3*time.Second, noon, noon.Add(time.Minute))
-	m.Reconciled(statusOf(reconcile.Result{Report: apply.Report{Etcd: busy().Report.Etcd, Status: sizes, Health: validation.Summary{Observed: true}}}), time.Second, noon, noon.Add(time.Minute))
+	m.Reconciled(statusOf(mixedResult()), 3*time.Second, noon, noon.Add(time.Minute))
+	m.Reconciled(statusOf(reconcile.Result{Report: apply.Report{Etcd: mixedResult().Report.Etcd, Status: sizes, Health: validation.Summary{Observed: true}}}), time.Second, noon, noon.Add(time.Minute))
 	m.SetStatus(status.Status{Name: ha, Sync: status.Synced, Health: health.Report{State: health.Down, Etcd: []health.Quorum{
 		{Name: "main", Voters: 3, Healthy: 3, Majority: 2}, {Name: "events", Voters: 3, Healthy: 1, Majority: 2},
 	}}})
@@ -69,8 +69,8 @@ func statusOf(r reconcile.Result) status.Status {
 	return r.WithStatus().Status
 }
 
-// busy is a reconcile with steps of all sorts.
-func busy() reconcile.Result {
+// mixedResult returns a reconcile result with steps that are done, waiting, refused and blocked.
+func mixedResult() reconcile.Result {
 	vpc := topology.Ref{Kind: topology.KindVPC, Name: "a"}
 	plan := diff.Plan{Changes: []diff.Change{{Ref: vpc, Effect: diff.Create}}}
 	margin := quorum.Margin{Voters: 3, HealthyNow: 3, Majority: 2}
@@ -88,7 +88,7 @@ func busy() reconcile.Result {
 var update = flag.Bool("update", false, "rewrite the table of docs/reference/metrics.md")
 
 func TestTheDocumentedMetricsAreTheOnesThatThereAre(t *testing.T) {
-	families, err := used(t).registry.Gather()
+	families, err := populatedMetrics(t).registry.Gather()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -135,13 +135,13 @@ func TestAReconcileIsCountedAsWhatItCameTo(t *testing.T) {
 		status.OutcomeWaiting:   {Report: apply.Report{NotReady: []condition.Condition{condition.Of(condition.GroupShort)}}},
 	} {
 		if got := statusOf(r).Reconcile.Outcome; got != want {
-			t.Errorf("%s, want %s: %+v", got, want, r)
+			t.Errorf("outcome = %s, want %s, for the result %+v", got, want, r)
 		}
 	}
 }
 
 func TestStepsAndMarginsOfAReconcileAreCounted(t *testing.T) {
-	m := used(t)
+	m := populatedMetrics(t)
 	for name, c := range map[string]struct{ got, want float64 }{
 		"created":                 {testutil.ToFloat64(m.steps.WithLabelValues("create", "done")), 1},
 		"what stood behind":       {testutil.ToFloat64(m.steps.WithLabelValues("create", "waiting")), 0},
@@ -157,22 +157,22 @@ func TestStepsAndMarginsOfAReconcileAreCounted(t *testing.T) {
 		"spooled":                 {m.countSpooledStatuses(), 3},
 	} {
 		if c.got != c.want {
-			t.Errorf("%s: %v, want %v", name, c.got, c.want)
+			t.Errorf("%s: got %v, want %v", name, c.got, c.want)
 		}
 	}
 }
 
 func TestHealthThatWasNotRefreshedHasNoSeries(t *testing.T) {
-	m := used(t)
+	m := populatedMetrics(t)
 	m.SetStatus(status.NotReconciled(ha))
 	down, unknown := testutil.ToFloat64(m.health.WithLabelValues(ha, "Down")), testutil.ToFloat64(m.health.WithLabelValues(ha, "Unknown"))
 	if series := testutil.CollectAndCount(m.quorumMargin) + testutil.CollectAndCount(m.unhealthyMembers); down != 0 || unknown != 1 || series != 0 {
-		t.Errorf("Down is %v and Unknown %v, with %d series of etcd", down, unknown, series)
+		t.Errorf("got Down = %v, Unknown = %v and %d etcd series; want 0, 1 and 0", down, unknown, series)
 	}
 }
 
 func TestDriftIsWhatDiffersSinceTheManifestWasApplied(t *testing.T) {
-	changes := busy().Planned.Plan.Changes
+	changes := mixedResult().Planned.Plan.Changes
 	for name, c := range map[string]struct {
 		planned reconcile.Planned
 		want    float64
@@ -185,41 +185,41 @@ func TestDriftIsWhatDiffersSinceTheManifestWasApplied(t *testing.T) {
 		m := New("")
 		m.Reconciled(statusOf(reconcile.Result{Planned: c.planned}), 0, noon, noon)
 		if got := testutil.ToFloat64(m.drift.WithLabelValues(ha, "in-place")); got != c.want {
-			t.Errorf("%s: %v, want %v", name, got, c.want)
+			t.Errorf("%s: got %v, want %v", name, got, c.want)
 		}
 	}
 }
 
 func TestAStandbyTellsNothingOfClusters(t *testing.T) {
-	m := used(t)
+	m := populatedMetrics(t)
 	m.SetLeader(false)
 	w := httptest.NewRecorder()
 	m.Handler().ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/metrics", nil))
 	if strings.Contains(w.Body.String(), ha) || !strings.Contains(w.Body.String(), "\nquorate_leading 0\n") {
-		t.Errorf("it stands by:\n%s", w.Body)
+		t.Errorf("want quorate_leading 0 and no cluster series, got:\n%s", w.Body)
 	}
 }
 
 func TestAClusterThatIsGoneTakesItsSeriesWithIt(t *testing.T) {
-	m := used(t)
+	m := populatedMetrics(t)
 	m.Forget(ha)
 	w := httptest.NewRecorder()
 	m.Handler().ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/metrics", nil))
 	if strings.Contains(w.Body.String(), ha) {
-		t.Errorf("still there:\n%s", w.Body)
+		t.Errorf("series of the removed cluster remain:\n%s", w.Body)
 	}
 	if !strings.Contains(w.Body.String(), `quorate_build_info{version="v1.2.3"} 1`) {
-		t.Error("the version is not there")
+		t.Error("quorate_build_info is missing or has the wrong version")
 	}
 }
 
-// TestEveryLabelButThatOfClustersIsBounded knows the values beforehand.
+// The values of the class label are known in advance, which bounds its cardinality.
 func TestEveryLabelButThatOfClustersIsBounded(t *testing.T) {
 	known := map[string]bool{"in-place": true}
 	for _, risk := range slices.DeleteFunc(diff.Risks(), func(r diff.Risk) bool { return r == diff.RiskSecurity }) {
 		known[toLabelValue(risk.String())] = true
 	}
-	families, err := used(t).registry.Gather()
+	families, err := populatedMetrics(t).registry.Gather()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -230,12 +230,12 @@ func TestEveryLabelButThatOfClustersIsBounded(t *testing.T) {
 		for _, metric := range f.GetMetric() {
 			for _, l := range metric.GetLabel() {
 				if l.GetName() == "class" && !known[l.GetValue()] {
-					t.Errorf("class %q", l.GetValue())
+					t.Errorf("unexpected class label %q", l.GetValue())
 				}
 			}
 		}
 	}
 	if !slices.Equal(slices.SortedFunc(maps.Keys(known), cmp.Compare), []string{"destructive", "in-place", "metadata", "nothing", "quorum-affecting", "rolling"}) {
-		t.Errorf("classes: %v; docs/reference/metrics.md names them", known)
+		t.Errorf("the classes changed to %v; update this test and docs/reference/metrics.md", known)
 	}
 }

@@ -33,70 +33,70 @@ const ha = "ha.example.com"
 var (
 	vpc = topology.Ref{Kind: topology.KindVPC, Name: ha}
 
-	fine   = status.Status{Name: ha, Commit: "abc", Sync: status.Synced, Applied: true}
-	halted = haltedAt(ha)
+	synced = status.Status{Name: ha, Commit: "abc", Sync: status.Synced, Applied: true}
+	halted = haltedStatus(ha)
 )
 
-func haltedAt(cluster string) status.Status {
-	why := condition.Of(condition.RollHalted, "story", "halted: zone a, for 10 min", "state", "", "confirm", "retry-1")
-	return status.Status{Name: cluster, Commit: "abc", Sync: status.Blocked, Conditions: []condition.Condition{why}, Operation: status.Operation{Halted: true, Halt: why}}
+func haltedStatus(cluster string) status.Status {
+	reason := condition.Of(condition.RollHalted, "story", "halted: zone a, for 10 min", "state", "", "confirm", "retry-1")
+	return status.Status{Name: cluster, Commit: "abc", Sync: status.Blocked, Conditions: []condition.Condition{reason}, Operation: status.Operation{Halted: true, Halt: reason}}
 }
 
-// inbox is a receiver's server.
-type inbox struct {
-	mu     sync.Mutex
-	got    []string
-	answer []int // codes of the first answers; 200 after them
+// fakeServer is the HTTP endpoint of a receiver. It records the request bodies.
+type fakeServer struct {
+	mu          sync.Mutex
+	got         []string
+	statusCodes []int // status codes of the first responses; later ones are 200
 }
 
-func (i *inbox) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (i *fakeServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	body, _ := io.ReadAll(r.Body)
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	i.got = append(i.got, string(body))
 	code := http.StatusOK
-	if len(i.answer) > 0 {
-		code, i.answer = i.answer[0], i.answer[1:]
+	if len(i.statusCodes) > 0 {
+		code, i.statusCodes = i.statusCodes[0], i.statusCodes[1:]
 	}
 	w.WriteHeader(code)
 }
 
-// told is what a notifier says of how its notices fared.
-type told struct {
+// resultRecorder records the delivery results that a Notifier reports.
+type resultRecorder struct {
 	mu  sync.Mutex
 	all []string
 }
 
-func (o *told) hear(service string, sent bool) {
+func (o *resultRecorder) recordResult(service string, sent bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.all = append(o.all, fmt.Sprintf("%s %v", service, sent))
 }
 
-// play lets a notifier hear the reconciles, and stops it, which sends what it can.
-func play(t *testing.T, receivers []Receiver, file string, log io.Writer, reconciles ...status.Status) *told {
+// notifyOnce gives the statuses to a new Notifier and stops it. On stopping, the Notifier sends what it can.
+func notifyOnce(t *testing.T, receivers []Receiver, file string, log io.Writer, statuses ...status.Status) *resultRecorder {
 	t.Helper()
-	n, outcomes := notifier(t, receivers, file, log)
-	for _, r := range reconciles {
+	n, results := newTestNotifier(t, receivers, file, log)
+	for _, r := range statuses {
 		n.Observe(r)
 	}
 	ctx, stop := context.WithCancel(t.Context())
 	stop()
 	n.Run(ctx)
-	return outcomes
+	return results
 }
 
-func notifier(t *testing.T, receivers []Receiver, file string, log io.Writer) (*Notifier, *told) {
+func newTestNotifier(t *testing.T, receivers []Receiver, file string, log io.Writer) (*Notifier, *resultRecorder) {
 	t.Helper()
-	outcomes := &told{}
+	results := &resultRecorder{}
 	n := New(Config{
-		Receivers: receivers, State: statetest.Document(t, file), OnResult: outcomes.hear, Log: slog.New(slog.NewTextHandler(log, nil)),
+		Receivers: receivers, State: statetest.Document(t, file), OnResult: results.recordResult, Log: slog.New(slog.NewTextHandler(log, nil)),
 		PageURL: func(cluster, commit string) string { return "https://q.example.com/runs/" + cluster + "/" + commit },
 	})
-	return n, outcomes
+	return n, results
 }
 
-func parsed(t *testing.T, lines string) []Receiver {
+func mustParseReceivers(t *testing.T, lines string) []Receiver {
 	t.Helper()
 	all, err := ParseReceivers(lines)
 	if err != nil {
@@ -106,7 +106,7 @@ func parsed(t *testing.T, lines string) []Receiver {
 }
 
 func TestEachReceiverIsSpokenToInItsWay(t *testing.T) {
-	in := &inbox{}
+	in := &fakeServer{}
 	server := httptest.NewServer(in)
 	defer server.Close()
 	refusal := condition.Of(condition.ManifestRefused, "why", "<!channel> [here](https://evil.example.com)").Prefix(vpc.String() + ": ")
@@ -117,34 +117,34 @@ func TestEachReceiverIsSpokenToInItsWay(t *testing.T) {
 		"webhook": "vpc/ha.example.com: <!channel> [here](https://evil.example.com)",
 	} {
 		in.got = nil
-		play(t, parsed(t, name+" "+server.URL+"/T0/B0/hush"), filepath.Join(t.TempDir(), "said.json"), t.Output(), evil)
+		notifyOnce(t, mustParseReceivers(t, name+" "+server.URL+"/T0/B0/hush"), filepath.Join(t.TempDir(), "said.json"), t.Output(), evil)
 		if len(in.got) != 1 {
-			t.Fatalf("%s: %d messages", name, len(in.got))
+			t.Fatalf("%s: got %d messages, want 1", name, len(in.got))
 		}
 		var tree any
 		if err := json.Unmarshal([]byte(in.got[0]), &tree); err != nil {
 			t.Fatal(err)
 		}
-		if !holds(tree, want) {
+		if !containsString(tree, want) {
 			t.Errorf("%s: no %q in %s", name, want, in.got[0])
 		}
 	}
 }
 
-// holds reports whether some text of the JSON is that.
-func holds(tree any, text string) bool {
+// containsString reports whether any string in the decoded JSON equals text.
+func containsString(tree any, text string) bool {
 	switch v := tree.(type) {
 	case string:
 		return v == text
 	case []any:
 		for _, e := range v {
-			if holds(e, text) {
+			if containsString(e, text) {
 				return true
 			}
 		}
 	case map[string]any:
 		for _, e := range v {
-			if holds(e, text) {
+			if containsString(e, text) {
 				return true
 			}
 		}
@@ -153,31 +153,31 @@ func holds(tree any, text string) bool {
 }
 
 func TestAReceiverSaysWhetherTryingAgainIsOfUse(t *testing.T) {
-	for code, useful := range map[int]bool{503: true, 500: true, 429: true, 408: true, 404: false, 403: false, 302: false} {
-		in := &inbox{answer: []int{code}}
+	for code, retryable := range map[int]bool{503: true, 500: true, 429: true, 408: true, 404: false, 403: false, 302: false} {
+		in := &fakeServer{statusCodes: []int{code}}
 		server := httptest.NewServer(in)
-		err := parsed(t, "slack "+server.URL+"/T0/B0/hush")[0].Send(t.Context(), Notice{Cluster: ha, Kind: status.EventHalted})
+		err := mustParseReceivers(t, "slack "+server.URL+"/T0/B0/hush")[0].Send(t.Context(), Notice{Cluster: ha, Kind: status.EventHalted})
 		server.Close()
-		if err == nil || errors.Is(err, ErrRefused) == useful || strings.Contains(err.Error(), "hush") || len(in.got) != 1 {
-			t.Errorf("HTTP %d: %v after %d messages", code, err, len(in.got))
+		if err == nil || errors.Is(err, ErrRefused) == retryable || strings.Contains(err.Error(), "hush") || len(in.got) != 1 {
+			t.Errorf("HTTP %d: error %v after %d requests; want 1 request, no secret, and ErrRefused only if it is permanent", code, err, len(in.got))
 		}
 	}
 }
 
-// pager is a receiver that is away until a time.
-type pager struct {
-	name  string
-	until time.Time
-	err   error
-	got   []string
-	asked int
+// fakeReceiver is a Receiver that fails with err until downUntil.
+type fakeReceiver struct {
+	name      string
+	downUntil time.Time
+	err       error
+	got       []string
+	attempts  int
 }
 
-func (p *pager) Service() string { return p.name }
+func (p *fakeReceiver) Service() string { return p.name }
 
-func (p *pager) Send(_ context.Context, n Notice) error {
-	p.asked++
-	if time.Now().Before(p.until) {
+func (p *fakeReceiver) Send(_ context.Context, n Notice) error {
+	p.attempts++
+	if time.Now().Before(p.downUntil) {
 		return p.err
 	}
 	p.got = append(p.got, string(n.Kind))
@@ -185,41 +185,41 @@ func (p *pager) Send(_ context.Context, n Notice) error {
 }
 
 func TestAReceiverThatIsAwayGetsAllInOrderWhenItRecovers(t *testing.T) {
-	errAway := errors.New("no route to host")
+	errUnreachable := errors.New("no route to host")
 	for name, c := range map[string]struct {
-		away  time.Duration
-		err   error
-		got   []string
-		told  []string
-		asked int // at most
+		outage      time.Duration
+		err         error
+		got         []string
+		results     []string
+		maxAttempts int
 	}{
-		"away for a moment":   {3 * time.Second, errAway, []string{"halted", "recovered"}, []string{"away true", "away true"}, 5},
-		"away for the night":  {8 * time.Hour, errAway, []string{"halted", "recovered"}, []string{"away true", "away true"}, 120},
-		"away for days":       {72 * time.Hour, errAway, nil, []string{"away false", "away false"}, 320},
+		"away for a moment":   {3 * time.Second, errUnreachable, []string{"halted", "recovered"}, []string{"away true", "away true"}, 5},
+		"away for the night":  {8 * time.Hour, errUnreachable, []string{"halted", "recovered"}, []string{"away true", "away true"}, 120},
+		"away for days":       {72 * time.Hour, errUnreachable, nil, []string{"away false", "away false"}, 320},
 		"it refuses for good": {72 * time.Hour, ErrRefused, nil, []string{"away false", "away false"}, 2},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			away := &pager{name: "away", until: time.Now().Add(c.away), err: c.err}
-			here := &pager{name: "here"}
-			n, outcomes := notifier(t, []Receiver{away, here}, filepath.Join(t.TempDir(), "said.json"), io.Discard)
+			failing := &fakeReceiver{name: "away", downUntil: time.Now().Add(c.outage), err: c.err}
+			working := &fakeReceiver{name: "here"}
+			n, outcomes := newTestNotifier(t, []Receiver{failing, working}, filepath.Join(t.TempDir(), "said.json"), io.Discard)
 			ctx, stop := context.WithCancel(t.Context())
 			var run sync.WaitGroup
 			run.Go(func() { n.Run(ctx) })
 			n.Observe(halted)
 			synctest.Wait()
-			n.Observe(fine)
+			n.Observe(synced)
 			synctest.Wait()
-			if d := cmp.Diff([]string{"halted", "recovered"}, here.got); d != "" {
-				t.Errorf("%s: who is there waits for who is not: %s", name, d)
+			if d := cmp.Diff([]string{"halted", "recovered"}, working.got); d != "" {
+				t.Errorf("%s: the working receiver was delayed by the failing one (-want +got):\n%s", name, d)
 			}
 			time.Sleep(30 * time.Hour)
 			synctest.Wait()
-			if d := cmp.Diff(c.got, away.got); d != "" || away.asked > c.asked {
-				t.Errorf("%s: asked %d times: %s", name, away.asked, d)
+			if d := cmp.Diff(c.got, failing.got); d != "" || failing.attempts > c.maxAttempts {
+				t.Errorf("%s: too many attempts (%d), or wrong notices (-want +got):\n%s", name, failing.attempts, d)
 			}
-			ofAway := slices.DeleteFunc(outcomes.all, func(o string) bool { return strings.HasPrefix(o, "here") })
-			if d := cmp.Diff(c.told, ofAway); d != "" {
-				t.Errorf("%s: %s", name, d)
+			failingResults := slices.DeleteFunc(outcomes.all, func(o string) bool { return strings.HasPrefix(o, "here") })
+			if d := cmp.Diff(c.results, failingResults); d != "" {
+				t.Errorf("%s: reported results (-want +got):\n%s", name, d)
 			}
 			stop()
 			run.Wait()
@@ -229,40 +229,40 @@ func TestAReceiverThatIsAwayGetsAllInOrderWhenItRecovers(t *testing.T) {
 
 func TestWhatAKilledProcessCouldNotSendTheNextOneSends(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "said.json")
-	killed, _ := notifier(t, []Receiver{&pager{}}, file, t.Output())
-	killed.Observe(halted) // and it never runs
-	next := &pager{}
-	play(t, []Receiver{next}, file, t.Output(), halted)
+	killed, _ := newTestNotifier(t, []Receiver{&fakeReceiver{}}, file, t.Output())
+	killed.Observe(halted) // Run is never called
+	next := &fakeReceiver{}
+	notifyOnce(t, []Receiver{next}, file, t.Output(), halted)
 	if d := cmp.Diff([]string{"halted"}, next.got); d != "" {
 		t.Error(d)
 	}
-	third := &pager{}
-	play(t, []Receiver{third}, file, t.Output(), halted)
+	third := &fakeReceiver{}
+	notifyOnce(t, []Receiver{third}, file, t.Output(), halted)
 	if len(third.got) != 0 {
-		t.Errorf("said again: %v", third.got)
+		t.Errorf("sent %v again, want nothing", third.got)
 	}
 }
 
 func TestNothingWaitsForAReceiverThatWasTakenOffTheList(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "said.json")
-	n, _ := notifier(t, []Receiver{&pager{}, &pager{}}, file, t.Output())
+	n, _ := newTestNotifier(t, []Receiver{&fakeReceiver{}, &fakeReceiver{}}, file, t.Output())
 	n.Observe(halted)
-	n, _ = notifier(t, []Receiver{&pager{}}, file, t.Output())
+	n, _ = newTestNotifier(t, []Receiver{&fakeReceiver{}}, file, t.Output())
 	if left := n.deliverAll(t.Context()); left {
-		t.Errorf("it waits: %v", n.saved.Outbox)
+		t.Errorf("outbox = %v, want it empty", n.saved.Outbox)
 	}
 }
 
 func TestTheOldestNoticeGivesWay(t *testing.T) {
-	p, away := &pager{}, errors.New("no route to host")
-	p.err, p.until = away, time.Now().Add(time.Hour)
+	p, errUnreachable := &fakeReceiver{}, errors.New("no route to host")
+	p.err, p.downUntil = errUnreachable, time.Now().Add(time.Hour)
 	var log bytes.Buffer
-	n, outcomes := notifier(t, []Receiver{p}, filepath.Join(t.TempDir(), "said.json"), &log)
+	n, outcomes := newTestNotifier(t, []Receiver{p}, filepath.Join(t.TempDir(), "said.json"), &log)
 	for i := range maxQueued + 1 {
-		n.Observe(haltedAt(fmt.Sprint("cluster-", i)))
+		n.Observe(haltedStatus(fmt.Sprint("cluster-", i)))
 	}
-	if waiting := n.saved.Outbox[outboxKey(0, p)]; len(waiting) != maxQueued || waiting[0].Notice.Cluster != "cluster-1" || !strings.Contains(log.String(), "cluster-0") {
-		t.Errorf("%d wait, the first about %s; log: %s", len(waiting), waiting[0].Notice.Cluster, log.String())
+	if queued := n.saved.Outbox[outboxKey(0, p)]; len(queued) != maxQueued || queued[0].Notice.Cluster != "cluster-1" || !strings.Contains(log.String(), "cluster-0") {
+		t.Errorf("%d notices are queued, the first for %s; want a full queue with cluster-0 dropped and logged; log: %s", len(queued), queued[0].Notice.Cluster, log.String())
 	}
 	if diff := cmp.Diff([]string{p.Service() + " false"}, outcomes.all); diff != "" {
 		t.Errorf("reported results (-want +got):\n%s", diff)
@@ -273,31 +273,31 @@ func TestNoErrorTellsASecret(t *testing.T) {
 	closed := httptest.NewServer(http.NotFoundHandler())
 	closed.Close()
 	var log bytes.Buffer
-	play(t, parsed(t, "webhook "+closed.URL+"/hush\nemail smtp://me:hush@"+strings.TrimPrefix(closed.URL, "http://")+"/?from=a@example.com&to=b@example.com&tls=none"),
+	notifyOnce(t, mustParseReceivers(t, "webhook "+closed.URL+"/hush\nemail smtp://me:hush@"+strings.TrimPrefix(closed.URL, "http://")+"/?from=a@example.com&to=b@example.com&tls=none"),
 		filepath.Join(t.TempDir(), "said.json"), &log, halted)
 	if strings.Count(log.String(), "a notification was not sent") != 2 || strings.Contains(log.String(), "hush") || !strings.Contains(log.String(), "refused") {
-		t.Errorf("log: %s", log.String())
+		t.Errorf("want two logged connection failures without the secret; log: %s", log.String())
 	}
 	for _, bad := range []string{"slack ://hush", "pager https://hush", "email smtp://u:hush@mail/?from=x&to=y", "email https://u:hush@mail/?from=a@b.c&to=a@b.c", "teams ftp://hush/"} {
 		if _, err := ParseReceivers("# fine\n\n" + bad); err == nil || strings.Contains(err.Error(), "hush") || !strings.Contains(err.Error(), "line 3") {
-			t.Errorf("%s: %v", bad, err)
+			t.Errorf("%s: error = %v, want one for line 3 without the secret", bad, err)
 		}
 	}
 }
 
 func TestARestartDoesNotRepeatWhatWasSaid(t *testing.T) {
-	in := &inbox{}
+	in := &fakeServer{}
 	server := httptest.NewServer(in)
 	defer server.Close()
 	file := filepath.Join(t.TempDir(), "said.json")
-	play(t, parsed(t, "webhook "+server.URL), file, t.Output(), halted)
-	play(t, parsed(t, "webhook "+server.URL), file, t.Output(), halted)
+	notifyOnce(t, mustParseReceivers(t, "webhook "+server.URL), file, t.Output(), halted)
+	notifyOnce(t, mustParseReceivers(t, "webhook "+server.URL), file, t.Output(), halted)
 	if len(in.got) != 1 {
-		t.Errorf("%d messages", len(in.got))
+		t.Errorf("got %d messages, want 1", len(in.got))
 	}
-	play(t, parsed(t, "webhook "+server.URL), file, t.Output(), fine)
+	notifyOnce(t, mustParseReceivers(t, "webhook "+server.URL), file, t.Output(), synced)
 	if len(in.got) != 2 || !strings.Contains(in.got[1], `"kind":"recovered"`) {
-		t.Errorf("messages: %v", in.got)
+		t.Errorf("messages = %v, want 2, the second about the recovery", in.got)
 	}
 }
 
@@ -308,8 +308,8 @@ func TestMailGoesOutThroughAServer(t *testing.T) {
 	}
 	defer l.Close()
 	mails := make(chan string, 1)
-	go receive(l, mails)
-	o := play(t, parsed(t, "email smtp://"+l.Addr().String()+"/?from=quorate@example.com&to=ops@example.com,night@example.com&tls=none"), filepath.Join(t.TempDir(), "said.json"), t.Output(), halted)
+	go serveSMTP(l, mails)
+	o := notifyOnce(t, mustParseReceivers(t, "email smtp://"+l.Addr().String()+"/?from=quorate@example.com&to=ops@example.com,night@example.com&tls=none"), filepath.Join(t.TempDir(), "said.json"), t.Output(), halted)
 	if d := cmp.Diff([]string{"email true"}, o.all); d != "" {
 		t.Fatal(d)
 	}
@@ -321,8 +321,8 @@ func TestMailGoesOutThroughAServer(t *testing.T) {
 	}
 }
 
-// receive speaks SMTP (RFC 5321) with one client, and hands on all that it said.
-func receive(l net.Listener, mails chan<- string) {
+// serveSMTP serves one SMTP (RFC 5321) session, and sends everything that the client wrote to mails.
+func serveSMTP(l net.Listener, mails chan<- string) {
 	conn, err := l.Accept()
 	if err != nil {
 		return

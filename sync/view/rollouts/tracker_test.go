@@ -28,8 +28,9 @@ const cluster = "ha.example.com"
 
 var group = topology.AutoScalingGroup{Name: "nodes"}
 
-// rolling is a reconcile that still has to replace the instances, while so many of three etcd members are healthy.
-func rolling(healthy int, instances ...string) reconcile.Result {
+// rollingResult returns a reconcile result in which the given instances still need replacing. healthy is the number of healthy
+// etcd members, out of three.
+func rollingResult(healthy int, instances ...string) reconcile.Result {
 	r := reconcile.Result{Mode: reconcile.Apply}
 	r.Planned.State.Topology, _ = topology.New(group)
 	r.Report.Etcd = []quorum.Verdict{{Margin: quorum.Margin{Voters: 3, HealthyNow: healthy}}}
@@ -47,13 +48,13 @@ func rolling(healthy int, instances ...string) reconcile.Result {
 	return r
 }
 
-func with(r reconcile.Result, change func(*reconcile.Result)) reconcile.Result {
+func modified(r reconcile.Result, change func(*reconcile.Result)) reconcile.Result {
 	change(&r)
 	return r
 }
 
-func repairing(code condition.Code) reconcile.Result {
-	return with(rolling(3, "b"), func(r *reconcile.Result) {
+func repairingResult(code condition.Code) reconcile.Result {
+	return modified(rollingResult(3, "b"), func(r *reconcile.Result) {
 		var rollback controlplane.Repair
 		rollback.Group, rollback.Reason = group.Ref(), condition.Of(code)
 		r.Report.Halted, r.Report.Repairs = true, []controlplane.Repair{rollback}
@@ -66,14 +67,14 @@ func TestARolloutHasOneRecord(t *testing.T) {
 		result reconcile.Result
 	}
 	var (
-		begin, half, done = step{"1", rolling(3, "a", "b")}, step{"1", rolling(2, "b")}, step{"1", rolling(3)}
-		rollsBack, halted = step{"1", repairing(condition.GroupStepsBack)}, step{"1", repairing(condition.RollHalted)}
+		begin, half, done = step{"1", rollingResult(3, "a", "b")}, step{"1", rollingResult(2, "b")}, step{"1", rollingResult(3)}
+		rollsBack, halted = step{"1", repairingResult(condition.GroupStepsBack)}, step{"1", repairingResult(condition.RollHalted)}
 		noManifests       = step{"", reconcile.Result{Err: errors.New("no manifests")}}
-		window            = step{"1", with(begin.result, func(r *reconcile.Result) {
+		window            = step{"1", modified(begin.result, func(r *reconcile.Result) {
 			r.Mode, r.Decision = reconcile.FinishInFlight, &promotion.Decision{Verdict: rules.Verdict{Answer: rules.Wait}, PullRequest: "https://git.example.com/pulls/7"}
 		})}
-		drifted = with(begin.result, func(r *reconcile.Result) { r.Planned.Drift = &drift.Report{PreviouslyApplied: true} })
-		timeout = with(rolling(0, "a", "b"), func(r *reconcile.Result) { r.Report.Etcd[0].Reason = condition.Of(condition.EtcdHealthUnknown) })
+		drifted = modified(begin.result, func(r *reconcile.Result) { r.Planned.Drift = &drift.Report{PreviouslyApplied: true} })
+		timeout = modified(rollingResult(0, "a", "b"), func(r *reconcile.Result) { r.Report.Etcd[0].Reason = condition.Of(condition.EtcdHealthUnknown) })
 	)
 	for name, c := range map[string]struct {
 		steps []step
@@ -88,16 +89,16 @@ func TestARolloutHasOneRecord(t *testing.T) {
 		"rolling back":          {[]step{begin, rollsBack}, []string{"halted, open #0: 1 of 2 instances replaced, lowest etcd quorum 3 of 3, rolled back nodes"}},
 		"halted":                {[]step{begin, rollsBack, halted, halted}, []string{"halted #0: 1 of 2 instances replaced, lowest etcd quorum 3 of 3, rolled back nodes"}},
 		"the halt ends":         {[]step{begin, halted, done}, []string{"succeeded #0: 2 of 2 instances replaced, lowest etcd quorum 3 of 3"}},
-		"another commit": {[]step{begin, half, {"2", rolling(3, "b")}}, []string{
+		"another commit": {[]step{begin, half, {"2", rollingResult(3, "b")}}, []string{
 			"in progress, open #0: 0 of 1 instance replaced, lowest etcd quorum 3 of 3", "superseded #0: 1 of 2 instances replaced, lowest etcd quorum 2 of 3",
 		}},
-		"drift in place":      {[]step{{"1", with(drifted, func(r *reconcile.Result) { r.Planned.Rollout.Stages = nil })}}, nil},
+		"drift in place":      {[]step{{"1", modified(drifted, func(r *reconcile.Result) { r.Planned.Rollout.Stages = nil })}}, nil},
 		"drift that replaces": {[]step{{"1", drifted}}, []string{"in progress, open, maintenance #0: 0 of 2 instances replaced, lowest etcd quorum 3 of 3"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			doc := statetest.Document(t, filepath.Join(t.TempDir(), "rollouts.json"))
 			var tracker *Tracker
-			for _, s := range c.steps { // each by a new leader
+			for _, s := range c.steps { // a new Tracker for each step, as after a leader change
 				tracker = Open(doc, slog.New(slog.DiscardHandler), func(string, []Record) {})
 				target := Target{Cluster: cluster, Digest: s.digest, LastChange: func() (string, string) { return strings.Repeat(s.digest, 40), "Ada" }}
 				if !s.result.Planned.Plan.Empty() {
@@ -128,7 +129,7 @@ func TestAWaitThatCountsSecondsChangesNoRecord(t *testing.T) {
 	tracker := Open(statetest.Document(t, filepath.Join(t.TempDir(), "rollouts.json")), slog.New(slog.DiscardHandler), func(string, []Record) { changes++ })
 	target := Target{Cluster: cluster, Digest: "1", LastChange: func() (string, string) { return "1", "Ada" }}
 	for seconds := range 5 {
-		result := rolling(3, "a")
+		result := rollingResult(3, "a")
 		result.Report.Outcomes[0].Reason.After = fmt.Sprintf(", for %d s", seconds)
 		tracker.Start(target, result.WithStatus().Status)
 		tracker.Update(target, result.WithStatus().Status)
@@ -138,6 +139,6 @@ func TestAWaitThatCountsSecondsChangesNoRecord(t *testing.T) {
 	}
 	tracker.EndRemoved("2", func(string) bool { return true })
 	if r, _ := tracker.Latest(cluster); r.IsOpen() || r.State != Superseded {
-		t.Errorf("after the manifests were removed: %+v", r)
+		t.Errorf("after the manifests were removed: record = %+v, want it closed and superseded", r)
 	}
 }

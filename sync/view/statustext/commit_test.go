@@ -13,13 +13,13 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// why is a reason that only has words.
-func why(text string) condition.Condition {
+// reasonWithText returns a condition that has only a message.
+func reasonWithText(text string) condition.Condition {
 	return condition.Of(condition.RequestFailed, "why", text).WithActor(condition.AWS)
 }
 
 func TestAStatusBeginsWithWhatMatters(t *testing.T) {
-	master := topology.Ref{Kind: topology.KindAutoScalingGroup, Name: "master-us-east-1b.masters.ha.example.com"}
+	controlPlane := topology.Ref{Kind: topology.KindAutoScalingGroup, Name: "master-us-east-1b.masters.ha.example.com"}
 	volume := topology.Ref{Kind: topology.KindVolume, Name: "b.etcd-main.ha.example.com"}
 	done := apply.Outcome{Ref: volume, State: apply.Done}
 	for _, tt := range []struct {
@@ -28,14 +28,14 @@ func TestAStatusBeginsWithWhatMatters(t *testing.T) {
 		waited   time.Duration
 		want     string
 	}{
-		{"a zone is in progress", []apply.Outcome{{Ref: master, Zone: "us-east-1b", State: apply.Waiting, Reason: why("control plane 1/3: etcd main in us-east-1b is to catch up")}}, 48 * time.Second,
+		{"a zone is in progress", []apply.Outcome{{Ref: controlPlane, Zone: "us-east-1b", State: apply.Waiting, Reason: reasonWithText("control plane 1/3: etcd main in us-east-1b is to catch up")}}, 48 * time.Second,
 			"waiting 40 s: control plane 1/3: etcd main in us-east-1b is to catch up [RequestFailed]"},
-		{"something is being made", []apply.Outcome{done, {Ref: volume, Effect: diff.Create, State: apply.Waiting, Reason: why("AWS makes it")}}, 3 * time.Second,
+		{"something is being made", []apply.Outcome{done, {Ref: volume, Effect: diff.Create, State: apply.Waiting, Reason: reasonWithText("AWS makes it")}}, 3 * time.Second,
 			"1 of 2 done, waiting: volume/b.etcd-main.ha.example.com: AWS makes it [RequestFailed]"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			if _, got := CommitStatus(status.Build(status.Input{Report: apply.Report{Outcomes: tt.outcomes}}), tt.waited); got != tt.want {
-				t.Errorf("%q, want %q", got, tt.want)
+				t.Errorf("description = %q, want %q", got, tt.want)
 			}
 		})
 	}
@@ -45,7 +45,7 @@ func TestALongRefusalBeginsWithItsCause(t *testing.T) {
 	refusal := condition.Of(condition.SubnetImmutable).Prefix("subnet/us-east-1a.ha.example.com: ")
 	_, got := CommitStatus(status.Build(status.Input{Refusals: []condition.Condition{refusal}}), 0)
 	if !strings.HasPrefix(got, "refused: subnet/us-east-1a.ha.example.com: AWS cannot") {
-		t.Errorf("it says %q", got)
+		t.Errorf("description = %q, want it to start with the cause of the refusal", got)
 	}
 }
 

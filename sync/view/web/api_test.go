@@ -14,29 +14,29 @@ import (
 	"github.com/getkin/kin-openapi/routers/gorillamux"
 )
 
-// TestTheAPIAnswersAsItIsDescribed asks for every path of the description, which allows no field that it does not name.
+// The test requests every path of the OpenAPI document, whose schemas forbid undocumented fields.
 func TestTheAPIAnswersAsItIsDescribed(t *testing.T) {
-	b, kept := busy(t), plans(t, proposal())
-	b.SetPlan(planned().Render())
-	must(t, b.heardBy(&paper{}).Begin(begun()))
-	h, _ := healthy(t)
-	handler := Handler(Config{Health: h, Board: b, Plans: kept, Metrics: http.NotFoundHandler()})
+	b, savedPlans := boardWithAllStates(t), newTestPlans(t, planPage())
+	b.SetPlan(twoZonePlan().Render())
+	must(t, b.wrapFakeRecorder(&fakeRecorder{}).Begin(startedRecord()))
+	h, _ := newHealthy(t)
+	handler := Handler(Config{Health: h, Board: b, Plans: savedPlans, Metrics: http.NotFoundHandler()})
 	doc, err := openapi3.NewLoader().LoadFromData(get(t, handler, "/api/openapi.yaml").Body.Bytes())
 	must(t, err, doc.Validate(t.Context()))
 	router, err := gorillamux.NewRouter(doc)
 	must(t, err)
-	filled := strings.NewReplacer("{cluster}", ha, "{commit}", commit, "{id}", b.store.finishedRuns(ha, 1)[0].Record.ID)
+	placeholders := strings.NewReplacer("{cluster}", ha, "{commit}", commit, "{id}", b.store.finishedRuns(ha, 1)[0].Record.ID)
 	for path := range doc.Paths.Map() {
 		if path == "/events" {
-			continue // which has no end
+			continue // an endless stream
 		}
-		for _, at := range []string{filled.Replace(path), strings.Replace(filled.Replace(path), ha, "other.example.com", 1)} {
-			r := httptest.NewRequest(http.MethodGet, "/api"+at, nil)
+		for _, target := range []string{placeholders.Replace(path), strings.Replace(placeholders.Replace(path), ha, "other.example.com", 1)} {
+			r := httptest.NewRequest(http.MethodGet, "/api"+target, nil)
 			route, params, err := router.FindRoute(r)
 			must(t, err)
-			w := get(t, handler, "/api"+at)
-			if strings.Contains(at, ha) && w.Code != http.StatusOK {
-				t.Errorf("%s: %d %s", at, w.Code, w.Body)
+			w := get(t, handler, "/api"+target)
+			if strings.Contains(target, ha) && w.Code != http.StatusOK {
+				t.Errorf("%s: unexpected status %d: %s", target, w.Code, w.Body)
 			}
 			options := &openapi3filter.Options{IncludeResponseStatus: true, MultiError: true}
 			err = openapi3filter.ValidateResponse(t.Context(), &openapi3filter.ResponseValidationInput{
@@ -44,60 +44,60 @@ func TestTheAPIAnswersAsItIsDescribed(t *testing.T) {
 				Status:                 w.Code, Header: w.Header(), Body: io.NopCloser(w.Body), Options: options,
 			})
 			if err != nil {
-				t.Errorf("%s: %v", at, err)
+				t.Errorf("%s: %v", target, err)
 			}
 		}
 	}
 }
 
 func TestWhoListensHearsOfChanges(t *testing.T) {
-	b := board(t)
-	r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, site(t, Config{Board: b})+"/api/events", nil)
+	b := newTestBoard(t)
+	r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, startSite(t, Config{Board: b})+"/api/events", nil)
 	must(t, err)
-	answer, err := http.DefaultClient.Do(r)
+	resp, err := http.DefaultClient.Do(r)
 	must(t, err)
-	defer answer.Body.Close()
-	lines := bufio.NewScanner(answer.Body)
-	for range 2 { // the first is for whoever has an older page
+	defer resp.Body.Close()
+	lines := bufio.NewScanner(resp.Body)
+	for range 2 { // the first event is sent on connect, to refresh a stale page
 		if !lines.Scan() || lines.Text() != "data: changed" || !lines.Scan() {
-			t.Fatalf("heard %q: %v", lines.Text(), lines.Err())
+			t.Fatalf("got line %q, error %v; want a changed event", lines.Text(), lines.Err())
 		}
-		b.SetHead("", raise, described(ha))
+		b.SetHead("", headCommit, unitsFor(ha))
 	}
 }
 
-// TestOnlyThisHostSeesPagesWithoutSignIn and everybody else what tells nothing of clusters.
+// Without sign-in, remote clients can reach only the probes and the metrics.
 func TestOnlyThisHostSeesPagesWithoutSignIn(t *testing.T) {
-	h, _ := healthy(t)
-	handler := Handler(Config{Health: h, Board: board(t), Plans: plans(t), Metrics: http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})})
+	h, _ := newHealthy(t)
+	handler := Handler(Config{Health: h, Board: newTestBoard(t), Plans: newTestPlans(t), Metrics: http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})})
 	for path, want := range map[string]int{"/": 403, "/clusters/" + ha: 403, "/api/clusters": 403, "/api/events": 403, "/api/openapi.yaml": 403, "/healthz": 200, "/metrics": 200} {
 		r := httptest.NewRequestWithContext(context.WithoutCancel(t.Context()), http.MethodGet, "http://10.0.0.7:8081"+path, nil)
 		w := httptest.NewRecorder()
 		handler.ServeHTTP(w, r)
 		if w.Code != want {
-			t.Errorf("%s: %d, want %d", path, w.Code, want)
+			t.Errorf("%s: status = %d, want %d", path, w.Code, want)
 		}
 	}
 }
 
-// TestAStrangersPageCannotAskForACheck though the browser of an operator would.
+// A page on another site must not be able to request a check through an operator's browser (CSRF).
 func TestAStrangersPageCannotAskForACheck(t *testing.T) {
-	h, _ := healthy(t)
-	var asked []string
-	handler := Handler(Config{Health: h, Board: board(t), Plans: plans(t), Metrics: http.NotFoundHandler(), Check: func(cluster, _ string) { asked = append(asked, cluster) }})
-	for from, want := range map[string]int{"same-origin": http.StatusSeeOther, "cross-site": http.StatusForbidden, "same-site": http.StatusForbidden} {
+	h, _ := newHealthy(t)
+	var checked []string
+	handler := Handler(Config{Health: h, Board: newTestBoard(t), Plans: newTestPlans(t), Metrics: http.NotFoundHandler(), Check: func(cluster, _ string) { checked = append(checked, cluster) }})
+	for fetchSite, want := range map[string]int{"same-origin": http.StatusSeeOther, "cross-site": http.StatusForbidden, "same-site": http.StatusForbidden} {
 		for _, cluster := range []string{ha, "other.example.com"} {
 			r := httptest.NewRequest(http.MethodPost, "http://localhost/clusters/"+cluster+"/check", nil)
 			r.RemoteAddr = "127.0.0.1:4711"
-			r.Header.Set("Sec-Fetch-Site", from)
+			r.Header.Set("Sec-Fetch-Site", fetchSite)
 			w := httptest.NewRecorder()
 			handler.ServeHTTP(w, r)
 			if cluster == ha && w.Code != want {
-				t.Errorf("%s: %d %s", from, w.Code, w.Body)
+				t.Errorf("%s: unexpected status %d: %s", fetchSite, w.Code, w.Body)
 			}
 		}
 	}
-	if len(asked) != 1 || asked[0] != ha {
-		t.Errorf("asked for %v", asked)
+	if len(checked) != 1 || checked[0] != ha {
+		t.Errorf("checks were requested for %v, want one for ha.example.com", checked)
 	}
 }

@@ -42,39 +42,40 @@ var (
 	zoneB  = topology.Ref{Kind: topology.KindAutoScalingGroup, Name: "master-us-east-1b.masters." + ha}
 )
 
-// paper is an auditor that keeps what it is told.
-type paper struct {
+// fakeRecorder is an audit.Recorder that stores its records in memory.
+type fakeRecorder struct {
 	records []audit.Record
 	err     error
 }
 
-func (p *paper) Begin(audit.Record) error { return p.err }
-func (p *paper) Record(_ context.Context, r audit.Record) error {
+func (p *fakeRecorder) Begin(audit.Record) error { return p.err }
+func (p *fakeRecorder) Record(_ context.Context, r audit.Record) error {
 	p.records = append(p.records, r)
 	return p.err
 }
-func (p *paper) Changes(context.Context, string, ...string) (int, error) { return 0, p.err }
-func (p *paper) Forget(string) error                                     { return p.err }
-func (p *paper) Interrupt(context.Context, string, string) error         { return p.err }
-func (p *paper) Flush(context.Context) error                             { return p.err }
+func (p *fakeRecorder) Changes(context.Context, string, ...string) (int, error) { return 0, p.err }
+func (p *fakeRecorder) Forget(string) error                                     { return p.err }
+func (p *fakeRecorder) Interrupt(context.Context, string, string) error         { return p.err }
+func (p *fakeRecorder) Flush(context.Context) error                             { return p.err }
 
-func board(t *testing.T) *Board { return boardIn(t, t.TempDir()) }
+func newTestBoard(t *testing.T) *Board { return newTestBoardIn(t, t.TempDir()) }
 
-func boardIn(t *testing.T, dir string) *Board {
+func newTestBoardIn(t *testing.T, dir string) *Board {
 	t.Helper()
 	b := NewBoard(dir, slog.New(slog.NewTextHandler(t.Output(), nil)))
 	b.now = func() time.Time { return noon }
 	if err := b.Open(); err != nil {
 		t.Fatal(err)
 	}
-	b.SetHead("", raise, described(ha))
+	b.SetHead("", headCommit, unitsFor(ha))
 	return b
 }
 
-// raise is the commit that is followed.
-var raise = Commit{Hash: commit, Subject: "Raise Kubernetes to 1.36", Author: "Ada"}
+// headCommit is the head of the branch that the service follows.
+var headCommit = Commit{Hash: commit, Subject: "Raise Kubernetes to 1.36", Author: "Ada"}
 
-func described(clusters ...string) map[string]manifests.Unit {
+// unitsFor returns one manifest unit for each cluster.
+func unitsFor(clusters ...string) map[string]manifests.Unit {
 	units := map[string]manifests.Unit{}
 	for _, name := range clusters {
 		units[name] = manifests.Unit{Clusters: []desired.Cluster{{Name: name}}}
@@ -82,12 +83,12 @@ func described(clusters ...string) map[string]manifests.Unit {
 	return units
 }
 
-func (b *Board) heardBy(p *paper) audit.Recorder {
-	return b.WrapRecorder(p, func(string) string { return raise.Subject })
+func (b *Board) wrapFakeRecorder(p *fakeRecorder) audit.Recorder {
+	return b.WrapRecorder(p, func(string) string { return headCommit.Subject })
 }
 
-// planned is a roll of two zones.
-func planned() reconcile.Planned {
+// twoZonePlan returns a plan that replaces the control-plane nodes of two zones.
+func twoZonePlan() reconcile.Planned {
 	change := func(ref topology.Ref) diff.Change { return diff.Change{Ref: ref, Effect: diff.Roll} }
 	return reconcile.Planned{
 		Cluster: desired.Cluster{Name: ha},
@@ -99,7 +100,7 @@ func planned() reconcile.Planned {
 	}
 }
 
-func begun() audit.Record {
+func startedRecord() audit.Record {
 	r := audit.Record{Cluster: ha, Commit: commit, Began: noon, Plan: "digest"}
 	for _, ref := range []topology.Ref{zoneA, zoneB} {
 		r.Steps = append(r.Steps, audit.Step{Ref: ref.String(), Effect: "roll", State: "unknown"})
@@ -107,9 +108,9 @@ func begun() audit.Record {
 	return r
 }
 
-// ended is how the trail tells of the reconcile that began.
-func ended(result audit.Result, reason string) audit.Record {
-	r := begun()
+// finishedRecord returns the audit record of the reconcile from startedRecord after it has finished.
+func finishedRecord(result audit.Result, reason string) audit.Record {
+	r := startedRecord()
 	r.Author, r.Trigger, r.Result, r.Reason = "Ada <ada@example.com>", "poll", result, reason
 	r.Ended = noon.Add(42 * time.Second)
 	r.Steps = r.Steps[:1]
@@ -119,15 +120,16 @@ func ended(result audit.Result, reason string) audit.Record {
 	return r
 }
 
-func outcomeA() audit.Step {
+func waitingStepInZoneA() audit.Step {
 	return audit.Step{
 		Ref: zoneA.String(), Effect: "roll", State: "waiting", Reason: "etcd main catches up", Began: noon, Milliseconds: 2000,
 		Quorum: &audit.Quorum{Answer: "wait", Cluster: "main", Voters: 3, HealthyNow: 3, HealthyAfter: 2, Majority: 2},
 	}
 }
 
-// reconciled shows a result. Unless it has an error, the cluster is healthy, with the quorum of its report.
-func (b *Board) reconciled(cluster string, commit Commit, r reconcile.Result) {
+// setResult sets a cluster's status from r. Unless r has an error or its own health, the cluster is healthy, with the quorum from
+// r's report.
+func (b *Board) setResult(cluster string, commit Commit, r reconcile.Result) {
 	r.Planned.Cluster.Name = cluster
 	if r.Err == nil && r.Status.Health.State == "" {
 		r.Status.Health = health.Report{State: health.Healthy, ObservedAt: b.now()}
@@ -138,13 +140,13 @@ func (b *Board) reconciled(cluster string, commit Commit, r reconcile.Result) {
 	b.SetStatus(r.WithStatus().Status, commit)
 }
 
-// shows fails unless the page has all of these, and returns it.
-func shows(t *testing.T, b *Board, path string, texts ...string) string {
+// wantPage returns the page at path, and fails the test unless the page contains all texts.
+func wantPage(t *testing.T, b *Board, path string, texts ...string) string {
 	t.Helper()
-	h, _ := healthy(t)
-	w := get(t, Handler(Config{Health: h, Board: b, Plans: plans(t), Metrics: http.NotFoundHandler()}), path)
+	h, _ := newHealthy(t)
+	w := get(t, Handler(Config{Health: h, Board: b, Plans: newTestPlans(t), Metrics: http.NotFoundHandler()}), path)
 	if w.Code != http.StatusOK {
-		t.Fatalf("%s: %d %s", path, w.Code, w.Body)
+		t.Fatalf("%s: status = %d, want 200: %s", path, w.Code, w.Body)
 	}
 	for _, text := range texts {
 		if !strings.Contains(w.Body.String(), text) {
@@ -162,83 +164,83 @@ func must(t *testing.T, errs ...error) {
 }
 
 func TestAReconcileIsShownWhileItGoesOnAndAfterIt(t *testing.T) {
-	b, paper := board(t), &paper{}
-	trail := b.heardBy(paper)
-	b.SetPlan(planned().Render())
-	known := begun()
-	known.Author, known.PullRequest, known.Approver = "Grace", "https://git.example.com/pulls/7", "Lin"
-	must(t, trail.Begin(known))
-	b.UpdateStep(ha, outcomeA())
-	of := "/runs/" + ha + "/" + commit
-	shows(t, b, of, "Running reconcile", "<dd>running", "2 roll", "etcd main catches up", "one zone after the other", "not finished",
+	b, auditLog := newTestBoard(t), &fakeRecorder{}
+	recorder := b.wrapFakeRecorder(auditLog)
+	b.SetPlan(twoZonePlan().Render())
+	started := startedRecord()
+	started.Author, started.PullRequest, started.Approver = "Grace", "https://git.example.com/pulls/7", "Lin"
+	must(t, recorder.Begin(started))
+	b.UpdateStep(ha, waitingStepInZoneA())
+	runPath := "/runs/" + ha + "/" + commit
+	wantPage(t, b, runPath, "Running reconcile", "<dd>running", "2 roll", "etcd main catches up", "one zone after the other", "not finished",
 		"Grace", "https://git.example.com/pulls/7", "<dd>Lin</dd>",
 		"3 of 3 healthy, 2 after, 2 needed", "2026-03-01 12:00:00 UTC")
 
-	must(t, trail.Record(t.Context(), ended(audit.Changed, "")))
-	page := shows(t, b, of, "Ada &lt;ada@example.com&gt;", "changed", "1 later step did not start", "42 s", "it leads no etcd cluster")
+	must(t, recorder.Record(t.Context(), finishedRecord(audit.Changed, "")))
+	page := wantPage(t, b, runPath, "Ada &lt;ada@example.com&gt;", "changed", "1 later step did not start", "42 s", "it leads no etcd cluster")
 	if strings.Contains(page, "Running reconcile") {
-		t.Error("it is shown as going on")
+		t.Error("the finished reconcile is shown as running")
 	}
-	shows(t, b, "/runs/"+ha, of+"/"+paper.records[0].ID)
-	shows(t, b, of+"/"+paper.records[0].ID, "changed", commit)
-	shows(t, b, "/clusters/"+ha, of+"/"+paper.records[0].ID, "Raise Kubernetes to 1.36")
-	shows(t, b, "/", "/clusters/"+ha)
+	wantPage(t, b, "/runs/"+ha, runPath+"/"+auditLog.records[0].ID)
+	wantPage(t, b, runPath+"/"+auditLog.records[0].ID, "changed", commit)
+	wantPage(t, b, "/clusters/"+ha, runPath+"/"+auditLog.records[0].ID, "Raise Kubernetes to 1.36")
+	wantPage(t, b, "/", "/clusters/"+ha)
 }
 
 func TestThePageOfAReconcileHasTheCodesOfItsReasons(t *testing.T) {
-	b, r := board(t), ended(audit.Refused, "it may not")
+	b, r := newTestBoard(t), finishedRecord(audit.Refused, "it may not")
 	r.Code, r.Steps[0].Code = "DirectPush", "BehindStep"
-	must(t, b.heardBy(&paper{}).Record(t.Context(), r))
-	shows(t, b, "/runs/"+ha+"/"+commit, ">DirectPush</code>", ">BehindStep</code>")
+	must(t, b.wrapFakeRecorder(&fakeRecorder{}).Record(t.Context(), r))
+	wantPage(t, b, "/runs/"+ha+"/"+commit, ">DirectPush</code>", ">BehindStep</code>")
 }
 
-func because(text string) condition.Condition {
+func reasonWithText(text string) condition.Condition {
 	return condition.Of(condition.RequestFailed, "why", text)
 }
 
 func TestTheClusterIsShownAsTheLastReconcileFoundIt(t *testing.T) {
-	b := board(t)
-	b.reconciled(ha, raise, reconcile.Result{Planned: planned(), Report: apply.Report{
+	b := newTestBoard(t)
+	b.setResult(ha, headCommit, reconcile.Result{Planned: twoZonePlan(), Report: apply.Report{
 		Outcomes: []apply.Outcome{
-			{Ref: zoneA, State: apply.Waiting, Reason: because("pods may not go").WithActor("Deployment/web").WithPeriod(noon, noon.Add(time.Hour))},
-			{Ref: zoneB, State: apply.Waiting, BlockedBy: zoneA, Reason: because("it comes after")},
+			{Ref: zoneA, State: apply.Waiting, Reason: reasonWithText("pods may not go").WithActor("Deployment/web").WithPeriod(noon, noon.Add(time.Hour))},
+			{Ref: zoneB, State: apply.Waiting, BlockedBy: zoneA, Reason: reasonWithText("it comes after")},
 		},
-		Etcd: []quorum.Verdict{{Cluster: "events", Reason: because("All are healthy."), Margin: quorum.Margin{Voters: 5, HealthyNow: 4, Majority: 3}}},
+		Etcd: []quorum.Verdict{{Cluster: "events", Reason: reasonWithText("All are healthy."), Margin: quorum.Margin{Voters: 5, HealthyNow: 4, Majority: 3}}},
 	}})
-	page := shows(t, b, "/clusters/"+ha, "pods may not go", "RequestFailed", "Deployment/web", "2026-03-01 12:00:00 UTC", "etcd events", "4 of 5 healthy", "3 needed")
+	page := wantPage(t, b, "/clusters/"+ha, "pods may not go", "RequestFailed", "Deployment/web", "2026-03-01 12:00:00 UTC", "etcd events", "4 of 5 healthy", "3 needed")
 	if strings.Contains(page, "it comes after") {
-		t.Error("what only stands behind another step is shown as a wait")
+		t.Error("a step that is only blocked by another step is shown as waiting")
 	}
-	shows(t, b, "/", "pods may not go")
+	wantPage(t, b, "/", "pods may not go")
 }
 
-// TestThePageNamesTheCommitThatTheClusterIsAsGoodAs since a later one may have broken the manifest.
+// The page names the commit because a later commit may have broken the manifest.
 func TestThePageNamesTheCommitThatTheClusterIsAsGoodAs(t *testing.T) {
-	b := board(t)
-	b.reconciled(ha, raise, reconcile.Result{})
-	shows(t, b, "/", "In sync with commit "+commit[:10])
+	b := newTestBoard(t)
+	b.setResult(ha, headCommit, reconcile.Result{})
+	wantPage(t, b, "/", "In sync with commit "+commit[:10])
 }
 
 func TestAReconcileThatChangedNothingLeavesNoPage(t *testing.T) {
-	b := board(t)
-	trail := b.heardBy(&paper{})
-	must(t, trail.Begin(begun()), trail.Forget(ha))
+	b := newTestBoard(t)
+	recorder := b.wrapFakeRecorder(&fakeRecorder{})
+	must(t, recorder.Begin(startedRecord()), recorder.Forget(ha))
 	if _, known := b.historyPage(ha, commit); known {
-		t.Error("there is a page")
+		t.Error("a history page exists, want none")
 	}
 	if left, _ := filepath.Glob(filepath.Join(b.store.dir, "*", "*")); len(left) > 0 {
-		t.Errorf("left: %v", left)
+		t.Errorf("stored files = %v, want none", left)
 	}
 }
 
 func TestARefusalThatIsSaidAgainIsShownOnce(t *testing.T) {
-	b := board(t)
-	trail := b.heardBy(&paper{})
+	b := newTestBoard(t)
+	recorder := b.wrapFakeRecorder(&fakeRecorder{})
 	for i, reason := range []string{"the VPC may not move", "the VPC may not move", "the subnet may not move"} {
-		r := begun()
+		r := startedRecord()
 		r.Code = []string{"VPCRangeImmutable", "VPCRangeImmutable", "SubnetImmutable"}[i]
 		r.Result, r.Reason, r.Steps, r.Began = audit.Refused, reason, nil, noon.Add(time.Duration(i)*time.Minute)
-		must(t, trail.Record(t.Context(), r))
+		must(t, recorder.Record(t.Context(), r))
 	}
 	var reasons []string
 	for _, r := range slices.Backward(b.store.finishedRuns(ha, maxRunsPerCluster)) {
@@ -251,130 +253,130 @@ func TestARefusalThatIsSaidAgainIsShownOnce(t *testing.T) {
 
 func TestPagesOutliveTheProcess(t *testing.T) {
 	dir := t.TempDir()
-	first := boardIn(t, dir)
-	trail := first.heardBy(&paper{})
-	must(t, trail.Begin(begun()), trail.Record(t.Context(), ended(audit.Changed, "")))
-	first.SetPlan(planned().Render())
-	late := begun()
+	first := newTestBoardIn(t, dir)
+	recorder := first.wrapFakeRecorder(&fakeRecorder{})
+	must(t, recorder.Begin(startedRecord()), recorder.Record(t.Context(), finishedRecord(audit.Changed, "")))
+	first.SetPlan(twoZonePlan().Render())
+	late := startedRecord()
 	late.Began = noon.Add(time.Hour)
-	must(t, trail.Begin(late)) // and the process is killed
+	must(t, recorder.Begin(late)) // the process is killed before this reconcile ends
 	must(t, os.WriteFile(filepath.Join(dir, ha, "000000000000001-AAAA.json"), []byte("{"), 0o600))
 
-	second := boardIn(t, dir)
-	shows(t, second, "/runs/"+ha, "interrupted: the service stopped in the middle of this reconcile", "changed")
+	second := newTestBoardIn(t, dir)
+	wantPage(t, second, "/runs/"+ha, "interrupted: the service stopped in the middle of this reconcile", "changed")
 	if n := len(second.store.finishedRuns(ha, maxRunsPerCluster)); n != 2 {
-		t.Errorf("%d pages", n)
+		t.Errorf("got %d finished runs, want 2", n)
 	}
 }
 
 func TestOldPagesMakePlaceForNewOnes(t *testing.T) {
-	b := board(t)
-	trail := b.heardBy(&paper{})
+	b := newTestBoard(t)
+	recorder := b.wrapFakeRecorder(&fakeRecorder{})
 	for i := range maxRunsPerCluster + 5 {
-		r := ended(audit.Changed, "")
+		r := finishedRecord(audit.Changed, "")
 		r.Began = noon.Add(time.Duration(i) * time.Minute)
-		must(t, trail.Record(t.Context(), r))
+		must(t, recorder.Record(t.Context(), r))
 	}
 	files, err := filepath.Glob(filepath.Join(b.store.dir, ha, "*"))
-	known := b.store.finishedRuns(ha, maxRunsPerCluster+1)
-	if err != nil || len(files) != maxRunsPerCluster || len(known) != maxRunsPerCluster {
-		t.Fatalf("%d files, %d known: %v", len(files), len(known), err)
+	runs := b.store.finishedRuns(ha, maxRunsPerCluster+1)
+	if err != nil || len(files) != maxRunsPerCluster || len(runs) != maxRunsPerCluster {
+		t.Fatalf("got %d files and %d runs, error %v; want maxRunsPerCluster of each", len(files), len(runs), err)
 	}
-	if oldest := known[maxRunsPerCluster-1].Record.Began; !oldest.Equal(noon.Add(5 * time.Minute)) {
-		t.Errorf("the oldest is of %s", oldest)
+	if oldest := runs[maxRunsPerCluster-1].Record.Began; !oldest.Equal(noon.Add(5 * time.Minute)) {
+		t.Errorf("the oldest run began at %s, want 12:05", oldest)
 	}
 }
 
-// TestAPageThatCannotBeKeptStopsNothing has a file where the folder should be.
 func TestAServiceStartsAfterOneThatWasKilledWhileItWroteAPage(t *testing.T) {
-	s, run := runStore{t.TempDir()}, Run{Record: begun()}
+	s, run := runStore{t.TempDir()}, Run{Record: startedRecord()}
 	run.Record.ID = "ONE"
 	file, err := s.filePath(run)
 	must(t, err, s.write(run), os.WriteFile(file+".new", []byte("{"), 0o600), s.open())
 	if runs := s.finishedRuns(ha, 2); len(runs) != 1 || runs[0].Record.Result != audit.Interrupted {
-		t.Errorf("the pages have %+v", runs)
+		t.Errorf("runs = %+v, want one interrupted run", runs)
 	}
 }
 
+// Saving the page fails because a file takes the place of the cluster's directory.
 func TestAPageThatCannotBeKeptStopsNothing(t *testing.T) {
 	dir := t.TempDir()
-	var said bytes.Buffer
-	b := NewBoard(dir, slog.New(slog.NewTextHandler(&said, nil)))
+	var log bytes.Buffer
+	b := NewBoard(dir, slog.New(slog.NewTextHandler(&log, nil)))
 	must(t, b.Open(), os.WriteFile(filepath.Join(dir, ha), nil, 0o600))
-	paper := &paper{}
-	trail := b.heardBy(paper)
-	must(t, trail.Begin(begun()), trail.Record(t.Context(), ended(audit.Changed, "")))
-	if len(paper.records) != 1 || !strings.Contains(said.String(), "not kept") {
-		t.Errorf("%d records; log: %s", len(paper.records), said.String())
+	auditLog := &fakeRecorder{}
+	recorder := b.wrapFakeRecorder(auditLog)
+	must(t, recorder.Begin(startedRecord()), recorder.Record(t.Context(), finishedRecord(audit.Changed, "")))
+	if len(auditLog.records) != 1 || !strings.Contains(log.String(), "not kept") {
+		t.Errorf("got %d audit records, want 1 and the failure logged; log: %s", len(auditLog.records), log.String())
 	}
 }
 
 func TestAReconcileThatCannotBeNotedIsNotShownAsBegun(t *testing.T) {
-	b := board(t)
-	if err := b.heardBy(&paper{err: errors.New("disk full")}).Begin(begun()); err == nil {
-		t.Error("it began")
+	b := newTestBoard(t)
+	if err := b.wrapFakeRecorder(&fakeRecorder{err: errors.New("disk full")}).Begin(startedRecord()); err == nil {
+		t.Error("Begin() = nil, want the recorder's error")
 	}
 	if len(b.running) > 0 {
-		t.Error("it is shown")
+		t.Error("the reconcile is shown as running")
 	}
 }
 
-// TestNothingOfAPageIsTakenForMarkup puts markup into every text that comes from elsewhere.
+// The test puts markup into every untrusted field.
 func TestNothingOfAPageIsTakenForMarkup(t *testing.T) {
 	const evil = `"><script>alert(1)</script><a href="javascript:x">`
-	b := board(t)
-	p := planned()
+	b := newTestBoard(t)
+	p := twoZonePlan()
 	p.Steps[0].OrderReason = evil
 	b.SetPlan(p.Render())
-	r := ended(audit.Failed, evil)
+	r := finishedRecord(audit.Failed, evil)
 	r.Author, r.PullRequest, r.Approver, r.Trigger = evil, evil, evil, evil
 	r.Steps[0].Reason, r.Steps[0].Zone, r.Steps[0].Effect, r.Steps[0].Quorum.Cluster = evil, evil, evil, evil
-	must(t, b.heardBy(&paper{}).Record(t.Context(), r))
-	b.reconciled(ha, raise, reconcile.Result{Planned: planned(), Report: apply.Report{
-		Outcomes: []apply.Outcome{{Ref: topology.Ref{Kind: topology.KindVPC, Name: evil}, State: apply.Waiting, Reason: because(evil).WithActor(evil)}}, Etcd: []quorum.Verdict{{Cluster: evil, Reason: because(evil)}},
+	must(t, b.wrapFakeRecorder(&fakeRecorder{}).Record(t.Context(), r))
+	b.setResult(ha, headCommit, reconcile.Result{Planned: twoZonePlan(), Report: apply.Report{
+		Outcomes: []apply.Outcome{{Ref: topology.Ref{Kind: topology.KindVPC, Name: evil}, State: apply.Waiting, Reason: reasonWithText(evil).WithActor(evil)}}, Etcd: []quorum.Verdict{{Cluster: evil, Reason: reasonWithText(evil)}},
 	}})
-	page := shows(t, b, "/runs/"+ha+"/"+commit) + shows(t, b, "/clusters/"+ha) + shows(t, b, "/")
+	page := wantPage(t, b, "/runs/"+ha+"/"+commit) + wantPage(t, b, "/clusters/"+ha) + wantPage(t, b, "/")
 	for _, bad := range []string{"<script>", `href="javascript`} {
 		if strings.Contains(page, bad) {
-			t.Errorf("%s is in the page", bad)
+			t.Errorf("the page contains unescaped %s", bad)
 		}
 	}
 }
 
 func TestWhatIsNotKnownIsNotFound(t *testing.T) {
-	b := board(t)
-	must(t, b.heardBy(&paper{}).Record(t.Context(), ended(audit.Changed, "")))
-	h, _ := healthy(t)
-	handler := Handler(Config{Health: h, Board: b, Plans: plans(t), Metrics: http.NotFoundHandler()})
+	b := newTestBoard(t)
+	must(t, b.wrapFakeRecorder(&fakeRecorder{}).Record(t.Context(), finishedRecord(audit.Changed, "")))
+	h, _ := newHealthy(t)
+	handler := Handler(Config{Health: h, Board: b, Plans: newTestPlans(t), Metrics: http.NotFoundHandler()})
 	id := b.store.finishedRuns(ha, 1)[0].Record.ID
 	for _, path := range []string{"/runs/other", "/runs/" + ha + "/" + strings.Repeat("b", 40), "/runs/" + ha + "/" + commit + "/none",
 		"/runs/" + ha + "/" + strings.Repeat("b", 40) + "/" + id, "/runs/..%2f..%2fetc/passwd", "/style.css"} {
 		if w := get(t, handler, path); w.Code != http.StatusNotFound {
-			t.Errorf("%s: %d", path, w.Code)
+			t.Errorf("%s: status = %d, want 404", path, w.Code)
 		}
 	}
 	w := get(t, handler, "/runs/"+ha)
 	if got := w.Header().Get("Content-Security-Policy"); !strings.HasPrefix(got, "default-src 'none'; style-src 'self'; script-src 'self';") {
-		t.Errorf("policy: %s", got)
+		t.Errorf("unexpected Content-Security-Policy: %s", got)
 	}
 }
 
-// board names are checked where files are made.
+// Cluster names are validated where the files are created.
 func TestNoPageLeadsOutOfItsFolder(t *testing.T) {
-	b := board(t)
+	b := newTestBoard(t)
 	for _, name := range []string{"../x", "", ".", "..", "a/b", "A"} {
-		r := ended(audit.Changed, "")
+		r := finishedRecord(audit.Changed, "")
 		r.Cluster = name
 		r.ID = "ID"
 		if err := b.finishRunLocked(r, ""); err == nil {
-			t.Errorf("%q was kept", name)
+			t.Errorf("a run with the cluster name %q was saved, want an error", name)
 		}
 	}
 }
 
-type posted struct{ last commitstatus.Status }
+type fakePoster struct{ last commitstatus.Status }
 
-func (p *posted) Post(_ context.Context, s commitstatus.Status) error { p.last = s; return nil }
+func (p *fakePoster) Post(_ context.Context, s commitstatus.Status) error { p.last = s; return nil }
 
 func TestStatusesLinkToTheirPages(t *testing.T) {
 	public, err := url.Parse("https://ops.example.com/quorate/")
@@ -386,31 +388,31 @@ func TestStatusesLinkToTheirPages(t *testing.T) {
 		{"quorate/manifests/root", "", ""},
 		{"quorate/apply/../x", "", ""},
 	} {
-		p := &posted{}
+		p := &fakePoster{}
 		must(t, LinkingPoster{p, public}.Post(t.Context(), commitstatus.Status{Commit: commit, Context: c.context, URL: c.url}))
 		if p.last.URL != c.want {
-			t.Errorf("%s: %q, want %q", c.context, p.last.URL, c.want)
+			t.Errorf("%s: URL = %q, want %q", c.context, p.last.URL, c.want)
 		}
 	}
 }
 
-func plans(t *testing.T, all ...render.Page) *Plans {
+func newTestPlans(t *testing.T, all ...render.Page) *Plans {
 	t.Helper()
-	kept := NewPlans(t.TempDir(), slog.New(slog.NewTextHandler(t.Output(), nil)))
+	store := NewPlans(t.TempDir(), slog.New(slog.NewTextHandler(t.Output(), nil)))
 	for _, p := range all {
-		kept.Save(p)
+		store.Save(p)
 	}
-	return kept
+	return store
 }
 
-func plansOf(t *testing.T, all ...render.Page) http.Handler {
+func handlerWithPlans(t *testing.T, all ...render.Page) http.Handler {
 	t.Helper()
-	h, _ := healthy(t)
-	return Handler(Config{Health: h, Board: board(t), Plans: plans(t, all...), Metrics: http.NotFoundHandler()})
+	h, _ := newHealthy(t)
+	return Handler(Config{Health: h, Board: newTestBoard(t), Plans: newTestPlans(t, all...), Metrics: http.NotFoundHandler()})
 }
 
-// proposal is a plan with a long text.
-func proposal() render.Page {
+// planPage returns the page of a pull request's plan, with one long line.
+func planPage() render.Page {
 	return render.Page{
 		Cluster: ha, Head: commit, Base: strings.Repeat("b", 40), Branch: "main", PullRequest: 7, Risk: "in place", Text: "in place: 2 create",
 		Notes: []string{"The branch has changed this cluster."}, Plan: "create vpc/" + ha + strings.Repeat(" and more", 40) + "\n", Digest: strings.Repeat("1", 64), AWSStateDigest: strings.Repeat("2", 64), At: noon,
@@ -418,9 +420,9 @@ func proposal() render.Page {
 }
 
 func TestAPlanHasItsPage(t *testing.T) {
-	other := proposal()
+	other := planPage()
 	other.Cluster, other.Text = "b.example.com", "in place: 1 update"
-	handler := plansOf(t, proposal(), other)
+	handler := handlerWithPlans(t, planPage(), other)
 	for path, texts := range map[string][]string{
 		"/plans/" + commit:            {"in place: 2 create", "in place: 1 update", "/plans/" + commit + "/" + ha},
 		"/plans/" + commit + "/" + ha: {"create vpc/" + ha, "The branch has changed this cluster.", "2026-03-01 12:00:00 UTC", strings.Repeat("1", 64), "main at <code>bbbb"},
@@ -434,30 +436,30 @@ func TestAPlanHasItsPage(t *testing.T) {
 	}
 	for _, path := range []string{"/plans/" + strings.Repeat("c", 40), "/plans/" + commit + "/c.example.com", "/plans/..%2f" + commit + "/" + ha, "/plans/" + commit + "/..%2f" + ha, "/plans/*/*"} {
 		if w := get(t, handler, path); w.Code != http.StatusNotFound {
-			t.Errorf("%s: %d", path, w.Code)
+			t.Errorf("%s: status = %d, want 404", path, w.Code)
 		}
 	}
 }
 
 func TestNothingOfAPlanIsTakenForMarkup(t *testing.T) {
 	const evil = `"><script>alert(1)</script><a href="javascript:x">`
-	p := proposal()
+	p := planPage()
 	p.Branch, p.Risk, p.Text, p.Notes, p.Plan, p.Digest, p.AWSStateDigest = evil, evil, evil, []string{evil}, "</pre>"+evil, evil, evil
-	handler := plansOf(t, p)
+	handler := handlerWithPlans(t, p)
 	for _, path := range []string{"/plans/" + commit, "/plans/" + commit + "/" + ha} {
 		body := get(t, handler, path).Body.String()
 		for _, bad := range []string{"<script>", `href="javascript`, "</pre>&#34;", `</pre>"`} {
 			if strings.Contains(body, bad) {
-				t.Errorf("%s is in %s", bad, path)
+				t.Errorf("unescaped %s in %s", bad, path)
 			}
 		}
 	}
 }
 
 func TestOldPlansMakePlaceAndLongOnesAreCut(t *testing.T) {
-	plans := plans(t)
+	plans := newTestPlans(t)
 	for i := range maxPlans + 3 {
-		p := proposal()
+		p := planPage()
 		p.Head = fmt.Sprintf("%040x", i)
 		if i == maxPlans+2 {
 			p.Plan = strings.Repeat("one more line\n", maxPlanText/10)
@@ -466,40 +468,40 @@ func TestOldPlansMakePlaceAndLongOnesAreCut(t *testing.T) {
 	}
 	files, err := filepath.Glob(filepath.Join(plans.dir, "*", "*"))
 	if err != nil || len(files) != maxPlans {
-		t.Errorf("%d plans: %v", len(files), err)
+		t.Errorf("got %d plan files, error %v; want maxPlans", len(files), err)
 	}
 	last, found := plans.readPlan(fmt.Sprintf("%040x", maxPlans+2), ha)
 	if !found || len(last.Plan) > maxPlanText+100 || !strings.HasSuffix(last.Plan, "one more line\nCut here: the plan is too long for this page.\n") {
-		t.Errorf("found %v, %d bytes", found, len(last.Plan))
+		t.Errorf("long plan: found = %v, %d bytes; want it truncated at a line, with a notice", found, len(last.Plan))
 	}
-	p := proposal()
+	p := planPage()
 	p.Cluster = "../x"
 	plans.Save(p)
 	if outside, _ := filepath.Glob(filepath.Join(plans.dir, "x*")); len(outside) > 0 {
-		t.Errorf("outside: %v", outside)
+		t.Errorf("files were written outside the commit's directory: %v", outside)
 	}
 }
 
 func TestTheLinksOfPlansLeadToThem(t *testing.T) {
 	public, err := url.Parse("https://ops.example.com/quorate/")
 	must(t, err)
-	one, all := PlanPageURLs(public, commit, ha)
-	if want := "https://ops.example.com/quorate/plans/" + commit; all != want || one != want+"/"+ha {
-		t.Errorf("%s, %s", one, all)
+	planURL, indexURL := PlanPageURLs(public, commit, ha)
+	if want := "https://ops.example.com/quorate/plans/" + commit; indexURL != want || planURL != want+"/"+ha {
+		t.Errorf("unexpected plan URL %s or index URL %s", planURL, indexURL)
 	}
 }
 
-// TestLinksWorkWhateverThePublicAddress asks for the page that a status links to, as a proxy would.
+// The test requests a page as a reverse proxy would. The page's links must start with the path of the public URL.
 func TestLinksWorkWhateverThePublicAddress(t *testing.T) {
-	b := board(t)
-	must(t, b.heardBy(&paper{}).Record(t.Context(), ended(audit.Changed, "")))
-	h, _ := healthy(t)
+	b := newTestBoard(t)
+	must(t, b.wrapFakeRecorder(&fakeRecorder{}).Record(t.Context(), finishedRecord(audit.Changed, "")))
+	h, _ := newHealthy(t)
 	for address, root := range map[string]string{
 		"https://ops.example.com": "/", "https://ops.example.com/": "/", "https://ops.example.com/quorate": "/quorate/",
 	} {
 		public, err := url.Parse(address)
 		must(t, err)
-		w := get(t, Handler(Config{Health: h, Board: b, Plans: plans(t), Metrics: http.NotFoundHandler(), PublicURL: public}), "/runs/"+ha)
+		w := get(t, Handler(Config{Health: h, Board: b, Plans: newTestPlans(t), Metrics: http.NotFoundHandler(), PublicURL: public}), "/runs/"+ha)
 		for _, want := range []string{fmt.Sprintf(`href="%s"`, root), fmt.Sprintf(`href="%sruns/%s/%s"`, root, ha, commit)} {
 			if !strings.Contains(w.Body.String(), want) {
 				t.Errorf("%s: no %s in\n%s", address, want, w.Body)
@@ -509,23 +511,23 @@ func TestLinksWorkWhateverThePublicAddress(t *testing.T) {
 }
 
 func TestAPageShowsOnlyWhatCanBeSeen(t *testing.T) {
-	b := board(t)
-	b.reconciled(ha, raise, reconcile.Result{Err: errors.New("a tag reads harm\u202egnp.\x1b[2J\u200bless")})
-	if body := shows(t, b, "/runs/"+ha, "harmgnp.[2Jless"); strings.ContainsAny(body, "\x1b\u202e\u200b") {
-		t.Errorf("%q", body)
+	b := newTestBoard(t)
+	b.setResult(ha, headCommit, reconcile.Result{Err: errors.New("a tag reads harm\u202egnp.\x1b[2J\u200bless")})
+	if body := wantPage(t, b, "/runs/"+ha, "harmgnp.[2Jless"); strings.ContainsAny(body, "\x1b\u202e\u200b") {
+		t.Errorf("the page contains unprintable characters: %q", body)
 	}
 }
 
 func TestTheBoardHasTheMostUrgentClusterFirst(t *testing.T) {
-	b := board(t)
-	b.SetHead("", raise, described("a.example.com", "b.example.com", "c.example.com", "d.example.com"))
+	b := newTestBoard(t)
+	b.SetHead("", headCommit, unitsFor("a.example.com", "b.example.com", "c.example.com", "d.example.com"))
 	waits := func(who condition.Actor) reconcile.Result {
-		return reconcile.Result{Report: apply.Report{NotReady: []condition.Condition{because("it boots").WithActor(who)}}}
+		return reconcile.Result{Report: apply.Report{NotReady: []condition.Condition{reasonWithText("it boots").WithActor(who)}}}
 	}
-	b.reconciled("a.example.com", raise, reconcile.Result{})
-	b.reconciled("b.example.com", raise, waits(condition.AWS))
-	b.reconciled("c.example.com", raise, reconcile.Result{Err: errors.New("no route to host")})
-	b.reconciled("d.example.com", raise, waits(condition.Author))
+	b.setResult("a.example.com", headCommit, reconcile.Result{})
+	b.setResult("b.example.com", headCommit, waits(condition.AWS))
+	b.setResult("c.example.com", headCommit, reconcile.Result{Err: errors.New("no route to host")})
+	b.setResult("d.example.com", headCommit, waits(condition.Author))
 	all, _, _ := b.listClusters()
 	var got []string
 	for _, c := range all {
@@ -536,33 +538,33 @@ func TestTheBoardHasTheMostUrgentClusterFirst(t *testing.T) {
 	}
 }
 
-// TestTheBoardShowsWhatTheBranchDescribes breaks a manifest, and then takes it away.
+// The test breaks a cluster's manifest, and then removes it.
 func TestTheBoardShowsWhatTheBranchDescribes(t *testing.T) {
-	b := board(t)
-	must(t, b.heardBy(&paper{}).Record(t.Context(), ended(audit.Changed, "")))
-	b.reconciled(ha, raise, reconcile.Result{})
+	b := newTestBoard(t)
+	must(t, b.wrapFakeRecorder(&fakeRecorder{}).Record(t.Context(), finishedRecord(audit.Changed, "")))
+	b.setResult(ha, headCommit, reconcile.Result{})
 	broken := Commit{Hash: strings.Repeat("b", 40), Subject: "Oops"}
 	b.SetHead("", broken, map[string]manifests.Unit{"clusters": {Problems: []desired.Problem{{File: "ha.yaml", Line: 7, Severity: desired.Error, Message: "no such zone"}}}})
-	shows(t, b, "/", "Not applied: commit", "Oops", "ha.yaml:7", "no such zone", "/clusters/"+ha)
-	b.SetHead("", raise, described("other.example.com"))
-	page := shows(t, b, "/", "No longer managed", "/runs/"+ha, "/clusters/other.example.com")
+	wantPage(t, b, "/", "Not applied: commit", "Oops", "ha.yaml:7", "no such zone", "/clusters/"+ha)
+	b.SetHead("", headCommit, unitsFor("other.example.com"))
+	page := wantPage(t, b, "/", "No longer managed", "/runs/"+ha, "/clusters/other.example.com")
 	if strings.Contains(page, "Oops") || strings.Contains(page, "/clusters/"+ha) {
-		t.Errorf("something is still there:\n%s", page)
+		t.Errorf("the page still shows the broken commit or the removed cluster:\n%s", page)
 	}
 }
 
 func TestUnknownHealthHidesWhatWasSeenBefore(t *testing.T) {
-	b, stale := board(t), roll()
+	b, stale := newTestBoard(t), rollingResult()
 	stale.Status.Health = health.Report{State: health.Healthy, ObservedAt: noon}.Expire(noon.Add(time.Hour), time.Minute)
-	b.reconciled(ha, raise, stale)
-	if page := shows(t, b, "/clusters/"+ha, "Unknown", "has not been observed for 1 h"); strings.Contains(page, "i-0a") {
+	b.setResult(ha, headCommit, stale)
+	if page := wantPage(t, b, "/clusters/"+ha, "Unknown", "has not been observed for 1 h"); strings.Contains(page, "i-0a") {
 		t.Errorf("old health is shown:\n%s", page)
 	}
 }
 
 func TestAClusterIsShownByZone(t *testing.T) {
-	b := board(t)
-	b.reconciled(ha, raise, roll())
+	b := newTestBoard(t)
+	b.setResult(ha, headCommit, rollingResult())
 	all, _, _ := b.listClusters()
 	want := []status.Node{
 		{Group: "a", Zone: "us-east-1a", Instance: "i-0a", Launched: noon, State: "ready", Balancer: "healthy", Members: []status.Member{{Etcd: "events", Name: "a", Role: "follower", Attached: true}, {Etcd: "main", Name: "a", Role: "leader", Attached: true}}},

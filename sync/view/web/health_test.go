@@ -15,28 +15,28 @@ import (
 
 func TestAStandbyIsReadyIfItCouldFollow(t *testing.T) {
 	fresh := NewHealth(t.TempDir(), 30*time.Second)
-	follower, _ := healthy(t)
+	follower, _ := newHealthy(t)
 	follower.SetStandby("")
-	waiting, _ := healthy(t)
+	waiting, _ := newHealthy(t)
 	waiting.SetStandby("quorate run on a (process 1) holds the lease")
 	for want, h := range map[string]*Health{
 		"standby: it is not known yet which service leads": fresh, "<nil>": follower, "standby: quorate run on a (process 1) holds the lease": waiting,
 	} {
 		if err := h.Alive(); err != nil {
-			t.Errorf("not alive: %v", err)
+			t.Errorf("Alive() = %v, want nil", err)
 		}
 		if err := h.Ready(); fmt.Sprint(err) != want {
-			t.Errorf("ready: %v, want %s", err, want)
+			t.Errorf("Ready() = %v, want %s", err, want)
 		}
 	}
 }
 
 type clock struct{ now time.Time }
 
-func (c *clock) after(d time.Duration) { c.now = c.now.Add(d) }
+func (c *clock) advance(d time.Duration) { c.now = c.now.Add(d) }
 
-// healthy works, and has a poll of 30 s.
-func healthy(t *testing.T) (*Health, *clock) {
+// newHealthy returns the Health of a live and ready leader that polls every 30 s, and its clock.
+func newHealthy(t *testing.T) (*Health, *clock) {
 	t.Helper()
 	c := &clock{noon}
 	h := NewHealth(t.TempDir(), 30*time.Second)
@@ -52,19 +52,23 @@ func healthy(t *testing.T) (*Health, *clock) {
 }
 
 func TestReadyMeansThatTheWorkCanBeDone(t *testing.T) {
-	away := errors.New("no route to host")
+	errUnreachable := errors.New("no route to host")
 	for name, c := range map[string]struct {
-		happens func(h *Health, c *clock)
-		ready   bool
+		setup func(h *Health, c *clock)
+		ready bool
 	}{
-		"one look that fails":           {func(h *Health, c *clock) { c.after(time.Minute); h.RecordPoll("", away) }, true},
-		"a repository that is away":     {func(h *Health, c *clock) { c.after(3 * time.Minute); h.RecordPoll("", away) }, false},
-		"one repository of two":         {func(h *Health, c *clock) { c.after(3 * time.Minute); h.RecordPoll("", away); h.RecordPoll("b", nil) }, true},
-		"the only cluster out of sight": {func(h *Health, _ *clock) { h.RecordObservation("ha.example.com", away) }, false},
-		"one cluster of two":            {func(h *Health, _ *clock) { h.RecordObservation("two", away) }, true},
-		"the other cluster was removed": {func(h *Health, _ *clock) { h.RecordObservation("two", away); h.Forget("ha.example.com") }, false},
+		"one look that fails":       {func(h *Health, c *clock) { c.advance(time.Minute); h.RecordPoll("", errUnreachable) }, true},
+		"a repository that is away": {func(h *Health, c *clock) { c.advance(3 * time.Minute); h.RecordPoll("", errUnreachable) }, false},
+		"one repository of two": {func(h *Health, c *clock) {
+			c.advance(3 * time.Minute)
+			h.RecordPoll("", errUnreachable)
+			h.RecordPoll("b", nil)
+		}, true},
+		"the only cluster out of sight": {func(h *Health, _ *clock) { h.RecordObservation("ha.example.com", errUnreachable) }, false},
+		"one cluster of two":            {func(h *Health, _ *clock) { h.RecordObservation("two", errUnreachable) }, true},
+		"the other cluster was removed": {func(h *Health, _ *clock) { h.RecordObservation("two", errUnreachable); h.Forget("ha.example.com") }, false},
 		"a cluster that is seen again": {func(h *Health, _ *clock) {
-			h.RecordObservation("ha.example.com", away)
+			h.RecordObservation("ha.example.com", errUnreachable)
 			h.RecordObservation("ha.example.com", nil)
 		}, true},
 		"a deleted state folder":          {func(h *Health, _ *clock) { h.stateDir = filepath.Join(h.stateDir, "gone") }, true},
@@ -72,33 +76,33 @@ func TestReadyMeansThatTheWorkCanBeDone(t *testing.T) {
 		"nothing was read since it began": {func(h *Health, _ *clock) { clear(h.lastPoll) }, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			h, clock := healthy(t)
-			c.happens(h, clock)
+			h, clock := newHealthy(t)
+			c.setup(h, clock)
 			if err := h.Ready(); (err == nil) != c.ready {
-				t.Errorf("ready: %v", err)
+				t.Errorf("Ready() = %v, want the opposite readiness", err)
 			}
 			if left, err := os.ReadDir(h.stateDir); err == nil && len(left) > 0 {
-				t.Errorf("it left %v", left)
+				t.Errorf("Ready left %v in the state directory", left)
 			}
 		})
 	}
 }
 
 func TestALoopThatHangsIsNotAlive(t *testing.T) {
-	h, c := healthy(t)
+	h, c := newHealthy(t)
 	h.RecordLoopIteration("other")
-	c.after(14 * time.Minute)
+	c.advance(14 * time.Minute)
 	h.RecordLoopIteration("other")
 	if err := h.Alive(); err != nil {
-		t.Errorf("a long fetch: %v", err)
+		t.Errorf("during a long fetch: Alive() = %v, want nil", err)
 	}
-	c.after(2 * time.Minute)
+	c.advance(2 * time.Minute)
 	if err := h.Alive(); err == nil {
-		t.Error("one loop of two hangs, and nobody says so")
+		t.Error("Alive() = nil, want an error because one of two loops hangs")
 	}
 	h.RecordLoopIteration("")
 	if err := h.Alive(); err != nil {
-		t.Errorf("it turned again: %v", err)
+		t.Errorf("after the loop resumed: Alive() = %v, want nil", err)
 	}
 }
 
@@ -107,19 +111,19 @@ func TestALoopThatNeverBeginsIsNotAlive(t *testing.T) {
 	h := NewHealth(t.TempDir(), 0)
 	h.now = func() time.Time { return c.now }
 	h.SetLeading()
-	c.after(16 * time.Minute)
+	c.advance(16 * time.Minute)
 	if h.Alive() == nil {
-		t.Error("alive")
+		t.Error("Alive() = nil, want an error because the loop never started")
 	}
 }
 
 func TestProbesSayNothingThatStrangersMayNotKnow(t *testing.T) {
-	h, c := healthy(t)
-	c.after(time.Hour)
+	h, c := newHealthy(t)
+	c.advance(time.Hour)
 	h.RecordPoll("", errors.New("https://user:hush@git.example.com: refused"))
-	w := get(t, Handler(Config{Health: h, Board: board(t), Plans: plans(t), Metrics: http.NotFoundHandler()}), "/readyz")
+	w := get(t, Handler(Config{Health: h, Board: newTestBoard(t), Plans: newTestPlans(t), Metrics: http.NotFoundHandler()}), "/readyz")
 	if w.Code != http.StatusServiceUnavailable || strings.Contains(w.Body.String(), "hush") {
-		t.Errorf("%d %s", w.Code, w.Body)
+		t.Errorf("got status %d and body %s, want 503 without the password", w.Code, w.Body)
 	}
 }
 

@@ -15,23 +15,23 @@ import (
 	"github.com/quorate/quorate/sync/view/rollouts"
 )
 
-// busy is a board with a cluster in every state, of which ha rolls.
-func busy(t *testing.T) *Board {
+// boardWithAllStates returns a board with a cluster in every state. The cluster ha is in a rollout.
+func boardWithAllStates(t *testing.T) *Board {
 	t.Helper()
-	b := board(t)
+	b := newTestBoard(t)
 	b.now = func() time.Time { return time.Now().Add(-20 * time.Second) }
-	b.SetHead("", raise, described(ha, "canary.example.com", "edge.example.com", "shop.example.com", "staging.example.com"))
-	before := ended(audit.Changed, "")
-	before.Began, before.Ended = time.Now().Add(-5*time.Hour), time.Now().Add(-5*time.Hour+time.Minute)
-	b.SetPlan(planned().Render())
-	must(t, b.heardBy(&paper{}).Record(t.Context(), before))
-	rolls, whole := roll(), roll()
-	for i, of := range []reconcile.Result{rolls, whole} {
-		for j := range of.Report.Status.Nodes {
-			of.Report.Status.Nodes[j].Launched = time.Now().Add(-time.Duration(9*i+j+3) * 24 * time.Hour)
+	b.SetHead("", headCommit, unitsFor(ha, "canary.example.com", "edge.example.com", "shop.example.com", "staging.example.com"))
+	earlierRun := finishedRecord(audit.Changed, "")
+	earlierRun.Began, earlierRun.Ended = time.Now().Add(-5*time.Hour), time.Now().Add(-5*time.Hour+time.Minute)
+	b.SetPlan(twoZonePlan().Render())
+	must(t, b.wrapFakeRecorder(&fakeRecorder{}).Record(t.Context(), earlierRun))
+	rolling, synced := rollingResult(), rollingResult()
+	for i, result := range []reconcile.Result{rolling, synced} {
+		for j := range result.Report.Status.Nodes {
+			result.Report.Status.Nodes[j].Launched = time.Now().Add(-time.Duration(9*i+j+3) * 24 * time.Hour)
 		}
 	}
-	b.reconciled(ha, raise, rolls)
+	b.setResult(ha, headCommit, rolling)
 	b.SetRollouts(ha, []rollouts.Record{{
 		ID: "A", Cluster: ha, Commit: commit, Change: "upgrade Kubernetes 1.35.5 → 1.36.3", State: rollouts.InProgress, Created: noon, Started: noon,
 		PullRequest: rollouts.PullRequest{Number: 7, URL: "https://git.example.com/pulls/7"}, Approvers: "ada", Instances: 5, Replaced: 1, LowestQuorum: rollouts.Quorum{Healthy: 2, Members: 3},
@@ -39,34 +39,34 @@ func busy(t *testing.T) *Board {
 		Reason: rollouts.Reason{Code: condition.DrainEnding, Message: "draining"}, Published: rollouts.Published{Start: true},
 	}})
 	b.SetAuditFailure("", condition.Of(condition.AuditLogNotPushed, "records", "1 record", "why", "permission denied"))
-	whole.Planned.Cluster.Region, whole.Planned.Plan.Changes, whole.Planned.Rollout.Stages, whole.Report.Outcomes = "eu-central-1", nil, nil, nil
-	whole.Report.Etcd[0] = whole.Report.Etcd[1]
-	whole.Report.Etcd[0].Cluster = "events"
-	b.reconciled("canary.example.com", raise, whole)
-	b.reconciled("staging.example.com", raise, whole)
-	b.reconciled("edge.example.com", raise, whole)
-	b.reconciled("edge.example.com", raise, reconcile.Result{Err: fmt.Errorf("AWS does not answer: no route to host")})
-	stuck := whole
-	stuck.Report.NotReady = []condition.Condition{condition.Of(condition.ApprovalsMissing, "risk", "quorum-affecting", "environment", "production", "needed", 2, "whose", "", "has", 1).WithSince(time.Now().Add(-50 * time.Minute))}
-	b.reconciled("shop.example.com", raise, stuck)
+	synced.Planned.Cluster.Region, synced.Planned.Plan.Changes, synced.Planned.Rollout.Stages, synced.Report.Outcomes = "eu-central-1", nil, nil, nil
+	synced.Report.Etcd[0] = synced.Report.Etcd[1]
+	synced.Report.Etcd[0].Cluster = "events"
+	b.setResult("canary.example.com", headCommit, synced)
+	b.setResult("staging.example.com", headCommit, synced)
+	b.setResult("edge.example.com", headCommit, synced)
+	b.setResult("edge.example.com", headCommit, reconcile.Result{Err: fmt.Errorf("AWS does not answer: no route to host")})
+	blocked := synced
+	blocked.Report.NotReady = []condition.Condition{condition.Of(condition.ApprovalsMissing, "risk", "quorum-affecting", "environment", "production", "needed", 2, "whose", "", "has", 1).WithSince(time.Now().Add(-50 * time.Minute))}
+	b.setResult("shop.example.com", headCommit, blocked)
 	return b
 }
 
-// site shows the board until the test ends; who listens to events hears of that.
-func site(t *testing.T, c Config) string {
+// startSite serves the UI until the test ends, and returns its URL. Open event streams are closed at cleanup.
+func startSite(t *testing.T, c Config) string {
 	t.Helper()
-	return siteAt(t, func(string) Config { return c })
+	return startSiteWith(t, func(string) Config { return c })
 }
 
-func siteAt(t *testing.T, config func(url string) Config) string {
+func startSiteWith(t *testing.T, config func(url string) Config) string {
 	t.Helper()
 	server := httptest.NewUnstartedServer(nil)
-	at := "http://" + server.Listener.Addr().String()
-	c := config(at)
-	c.Health, _ = healthy(t)
+	address := "http://" + server.Listener.Addr().String()
+	c := config(address)
+	c.Health, _ = newHealthy(t)
 	c.Metrics = http.NotFoundHandler()
 	if c.Plans == nil {
-		c.Plans = plans(t)
+		c.Plans = newTestPlans(t)
 	}
 	if c.Check == nil {
 		c.Check = func(string, string) {}
@@ -76,5 +76,5 @@ func siteAt(t *testing.T, config func(url string) Config) string {
 	server.Config.BaseContext = func(net.Listener) context.Context { return ctx }
 	server.Start()
 	t.Cleanup(func() { stop(); server.Close() })
-	return at
+	return address
 }

@@ -8,11 +8,12 @@ import (
 	"testing"
 )
 
+// Checking the Host header prevents DNS rebinding. The probes are exempt.
 func TestNoPageOfAStrangerReadsOursByANameOfItsOwn(t *testing.T) {
-	h, _ := healthy(t)
+	h, _ := newHealthy(t)
 	metrics := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusOK) })
 	handler := Handler(Config{
-		Health: h, Board: board(t), Plans: plans(t), Metrics: metrics,
+		Health: h, Board: newTestBoard(t), Plans: newTestPlans(t), Metrics: metrics,
 		PublicURL: &url.URL{Scheme: "https", Host: "Quorate.example.com:8443"}, HostNames: []string{"quorate.lan", ".svc"},
 	})
 	for _, c := range []struct {
@@ -22,7 +23,7 @@ func TestNoPageOfAStrangerReadsOursByANameOfItsOwn(t *testing.T) {
 		{"127.0.0.1:8081", true},
 		{"localhost:8081", true},
 		{"[::1]:8081", true},
-		{"10.1.2.3:8081", true}, // as kubelet and Prometheus ask a pod
+		{"10.1.2.3:8081", true}, // kubelet and Prometheus use the pod IP
 		{"quorate.example.com", true},
 		{"QUORATE.example.com.", true},
 		{"quorate.lan:8081", true},
@@ -41,7 +42,7 @@ func TestNoPageOfAStrangerReadsOursByANameOfItsOwn(t *testing.T) {
 			handler.ServeHTTP(w, r)
 			probe := strings.HasSuffix(path, "z")
 			if refused := w.Code == http.StatusMisdirectedRequest; refused == (c.known || probe) {
-				t.Errorf("%s of %q: %d", path, c.host, w.Code)
+				t.Errorf("%s with Host %q: status = %d, want 421 only for an unknown host outside the probes", path, c.host, w.Code)
 			}
 		}
 	}

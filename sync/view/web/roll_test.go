@@ -16,30 +16,30 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// group is one of the cluster that rolls.
-func group(name string, role topology.Role, zones ...string) topology.AutoScalingGroup {
+// newGroup returns an Auto Scaling group of 2 to 4 instances.
+func newGroup(name string, role topology.Role, zones ...string) topology.AutoScalingGroup {
 	return topology.AutoScalingGroup{Name: name, Role: role, Zones: zones, Min: 2, Max: 4}
 }
 
-// node is a control-plane node that nothing is wrong with.
-func node(letter string, leads string) controlplane.Node {
-	seat := func(etcd string) controlplane.Member {
-		return controlplane.Member{Etcd: etcd, Name: letter, Attached: true, Health: quorum.Healthy, IsLeader: etcd == leads}
+// healthyNode returns a healthy control-plane node in the zone with that letter. It is the leader of the etcd cluster leaderOf.
+func healthyNode(letter string, leaderOf string) controlplane.Node {
+	member := func(etcd string) controlplane.Member {
+		return controlplane.Member{Etcd: etcd, Name: letter, Attached: true, Health: quorum.Healthy, IsLeader: etcd == leaderOf}
 	}
 	return controlplane.Node{
 		Group: topology.Ref{Kind: topology.KindAutoScalingGroup, Name: letter}, Zone: "us-east-1" + letter, Instance: "i-0" + letter, Launched: noon,
-		Balancers: []rollout.Balancer{{Healthy: true}}, Members: []controlplane.Member{seat("events"), seat("main")},
+		Balancers: []rollout.Balancer{{Healthy: true}}, Members: []controlplane.Member{member("events"), member("main")},
 	}
 }
 
-// roll is a reconcile in which the node of zone b is being replaced; that of c is next, and then the workers.
-func roll() reconcile.Result {
-	workers := group("nodes."+ha, topology.Worker, "us-east-1a", "us-east-1b")
+// rollingResult returns a reconcile result in which the node in zone b is being replaced. Zone c is next, then the workers.
+func rollingResult() reconcile.Result {
+	workers := newGroup("nodes."+ha, topology.Worker, "us-east-1a", "us-east-1b")
 	wanted, err := topology.New(workers)
 	if err != nil {
 		panic(err)
 	}
-	b := node("b", "")
+	b := healthyNode("b", "")
 	b.Leaving, b.Balancers[0], b.NotReady = noon, rollout.Balancer{State: rollout.Draining}, []condition.Condition{condition.Of(condition.InstanceGoes, "instance", "i-0b")}
 	b.Members[0].Health, b.Members[0].Reason, b.Members[0].Attached, b.Members[1].RaftLag = quorum.Unhealthy, "it does not answer", false, 14
 	stage := func(g topology.Ref, role topology.Role, zone, order string) render.Stage {
@@ -49,7 +49,7 @@ func roll() reconcile.Result {
 		}
 		return s
 	}
-	c := node("c", "events")
+	c := healthyNode("c", "events")
 	drains := condition.Of(condition.DrainEnding, "node", "ip-172-20-64-5").Prefix("control plane 1/3: ").WithSince(time.Now().Add(-90 * time.Second))
 	return reconcile.Result{
 		Planned: reconcile.Planned{
@@ -63,10 +63,10 @@ func roll() reconcile.Result {
 		},
 		Report: apply.Report{
 			Outcomes: []apply.Outcome{{Ref: b.Group, State: apply.Waiting, Reason: drains, Zone: b.Zone}, {Ref: c.Group, State: apply.Waiting, BlockedBy: b.Group}},
-			Status:   &controlplane.Status{Nodes: []controlplane.Node{node("a", "main"), b, c}},
+			Status:   &controlplane.Status{Nodes: []controlplane.Node{healthyNode("a", "main"), b, c}},
 			Etcd: []quorum.Verdict{
-				{Cluster: "events", Reason: because("2 of 3 members are healthy."), Margin: quorum.Margin{Voters: 3, HealthyNow: 2, Majority: 2}},
-				{Cluster: "main", Reason: because("All members are healthy."), Margin: quorum.Margin{Voters: 3, HealthyNow: 3, Majority: 2}},
+				{Cluster: "events", Reason: reasonWithText("2 of 3 members are healthy."), Margin: quorum.Margin{Voters: 3, HealthyNow: 2, Majority: 2}},
+				{Cluster: "main", Reason: reasonWithText("All members are healthy."), Margin: quorum.Margin{Voters: 3, HealthyNow: 3, Majority: 2}},
 			},
 		},
 	}

@@ -18,7 +18,7 @@ import (
 	"github.com/quorate/quorate/sync/state"
 )
 
-// TestATokenLetsIn whom its groups allow, and nobody with a token that is not for these pages.
+// A bearer token grants the access of its groups. An expired token, or one with another issuer or audience, grants none.
 func TestATokenLetsIn(t *testing.T) {
 	key, err := rsa.GenerateKey(rand.Reader, 2048)
 	must(t, err)
@@ -26,14 +26,14 @@ func TestATokenLetsIn(t *testing.T) {
 	server := httptest.NewServer(provider)
 	defer server.Close()
 	provider.SetIssuer(server.URL)
-	h, _ := healthy(t)
-	var by string
+	h, _ := newHealthy(t)
+	var checkedBy string
 	handler := Handler(Config{
-		Health: h, Board: board(t), Plans: plans(t), Metrics: http.NotFoundHandler(), Check: func(_, who string) { by = who },
+		Health: h, Board: newTestBoard(t), Plans: newTestPlans(t), Metrics: http.NotFoundHandler(), Check: func(_, who string) { checkedBy = who },
 		Pause: func(context.Context, string, state.Request) error { return nil }, Resume: func(context.Context, string, state.Request) error { return nil },
 		SignIn: &SignIn{Issuer: server.URL, ClientID: "quorate", Secret: func() (string, error) { return "hush", nil }, Viewers: []string{"staff"}, Operators: []string{"ops"}},
 	})
-	ask := func(method, path string, claims map[string]any) int {
+	request := func(method, path string, claims map[string]any) int {
 		t.Helper()
 		all := map[string]any{"iss": server.URL, "aud": "quorate", "sub": "4711", "email": "ada@example.com", "exp": time.Now().Add(time.Minute).Unix()}
 		maps.Copy(all, claims)
@@ -46,8 +46,8 @@ func TestATokenLetsIn(t *testing.T) {
 		return w.Code
 	}
 	for name, c := range map[string]struct {
-		claims       map[string]any
-		reads, check int
+		claims                  map[string]any
+		readStatus, writeStatus int
 	}{
 		"an operator":         {map[string]any{"groups": []string{"all", "ops"}}, 200, 303},
 		"a viewer":            {map[string]any{"groups": []string{"staff"}}, 200, 403},
@@ -57,25 +57,25 @@ func TestATokenLetsIn(t *testing.T) {
 		"a token of others":   {map[string]any{"groups": []string{"ops"}, "iss": "https://evil.example.org"}, 401, 401},
 		"a token of long ago": {map[string]any{"groups": []string{"ops"}, "exp": time.Now().Add(-time.Hour).Unix()}, 401, 401},
 	} {
-		if got := ask(http.MethodGet, "/api/clusters", c.claims); got != c.reads {
-			t.Errorf("%s reads: %d, want %d", name, got, c.reads)
+		if got := request(http.MethodGet, "/api/clusters", c.claims); got != c.readStatus {
+			t.Errorf("%s: GET clusters: status = %d, want %d", name, got, c.readStatus)
 		}
-		if got := ask(http.MethodPost, "/clusters/"+ha+"/check", c.claims); got != c.check {
-			t.Errorf("%s asks for a check: %d, want %d", name, got, c.check)
+		if got := request(http.MethodPost, "/clusters/"+ha+"/check", c.claims); got != c.writeStatus {
+			t.Errorf("%s: POST check: status = %d, want %d", name, got, c.writeStatus)
 		}
-		if got := ask(http.MethodPost, "/clusters/"+ha+"/resume", c.claims); got != c.check {
-			t.Errorf("%s resumes: %d, want %d", name, got, c.check)
+		if got := request(http.MethodPost, "/clusters/"+ha+"/resume", c.claims); got != c.writeStatus {
+			t.Errorf("%s: POST resume: status = %d, want %d", name, got, c.writeStatus)
 		}
-		want := c.check
+		want := c.writeStatus
 		if want == http.StatusSeeOther {
 			want = http.StatusBadRequest
 		}
-		if got := ask(http.MethodPost, "/clusters/"+ha+"/pause", c.claims); got != want {
-			t.Errorf("%s pauses without a reason: %d, want %d", name, got, want)
+		if got := request(http.MethodPost, "/clusters/"+ha+"/pause", c.claims); got != want {
+			t.Errorf("%s: POST pause without a reason: status = %d, want %d", name, got, want)
 		}
 	}
-	if by != "ada@example.com" {
-		t.Errorf("%q asked for a check", by)
+	if checkedBy != "ada@example.com" {
+		t.Errorf("check requested by %q, want ada@example.com", checkedBy)
 	}
 	for path, want := range map[string]int{"/": 302, "/api/clusters": 401, "/healthz": 200, "/signin?state=x&code=y": 403} {
 		if w := get(t, handler, path); w.Code != want {
@@ -84,17 +84,17 @@ func TestATokenLetsIn(t *testing.T) {
 	}
 }
 
-// TestTwoPagesMaySignInAtOnce as all open ones do after a restart.
+// After a restart, all open pages sign in at the same time.
 func TestTwoPagesMaySignInAtOnce(t *testing.T) {
 	provider := &oidctest.Server{}
 	server := httptest.NewServer(provider)
 	defer server.Close()
 	provider.SetIssuer(server.URL)
-	h, _ := healthy(t)
-	handler := Handler(Config{Health: h, Board: board(t), Plans: plans(t), Metrics: http.NotFoundHandler(), SignIn: &SignIn{Issuer: server.URL, ClientID: "quorate", Secret: func() (string, error) { return "hush", nil }}})
+	h, _ := newHealthy(t)
+	handler := Handler(Config{Health: h, Board: newTestBoard(t), Plans: newTestPlans(t), Metrics: http.NotFoundHandler(), SignIn: &SignIn{Issuer: server.URL, ClientID: "quorate", Secret: func() (string, error) { return "hush", nil }}})
 	first, second := get(t, handler, "/clusters/"+ha), get(t, handler, "/")
-	for _, begun := range []*httptest.ResponseRecorder{first, second} {
-		to, err := begun.Result().Location()
+	for _, redirect := range []*httptest.ResponseRecorder{first, second} {
+		to, err := redirect.Result().Location()
 		must(t, err)
 		r := httptest.NewRequest(http.MethodGet, "http://localhost/signin?code=x&state="+to.Query().Get("state"), nil)
 		for _, cookie := range append(first.Result().Cookies(), second.Result().Cookies()...) {
@@ -102,32 +102,32 @@ func TestTwoPagesMaySignInAtOnce(t *testing.T) {
 		}
 		w := httptest.NewRecorder()
 		handler.ServeHTTP(w, r)
-		if !strings.Contains(w.Body.String(), "the identity provider does not confirm it") { // which it was asked for
-			t.Errorf("%d %s", w.Code, w.Body)
+		if !strings.Contains(w.Body.String(), "the identity provider does not confirm it") { // the state was valid, so the code exchange was tried
+			t.Errorf("got status %d and body %s, want a failed code exchange", w.Code, w.Body)
 		}
 	}
 }
 
 func TestTheClientSecretFollowsNoRedirect(t *testing.T) {
-	stranger := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+	otherHost := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		t.Errorf("another host got a request, with the secret %q", r.FormValue("client_secret"))
 	}))
-	defer stranger.Close()
+	defer otherHost.Close()
 	provider := &oidctest.Server{}
 	routes := http.NewServeMux()
 	routes.Handle("GET /", provider)
-	routes.Handle("POST /", http.RedirectHandler(stranger.URL, http.StatusTemporaryRedirect))
+	routes.Handle("POST /", http.RedirectHandler(otherHost.URL, http.StatusTemporaryRedirect))
 	server := httptest.NewServer(routes)
 	defer server.Close()
 	provider.SetIssuer(server.URL)
-	h, _ := healthy(t)
-	handler := Handler(Config{Health: h, Board: board(t), Plans: plans(t), Metrics: http.NotFoundHandler(), SignIn: &SignIn{Issuer: server.URL, ClientID: "quorate", Secret: func() (string, error) { return "hush", nil }}})
-	begun := get(t, handler, "/").Result()
-	to, err := begun.Location()
+	h, _ := newHealthy(t)
+	handler := Handler(Config{Health: h, Board: newTestBoard(t), Plans: newTestPlans(t), Metrics: http.NotFoundHandler(), SignIn: &SignIn{Issuer: server.URL, ClientID: "quorate", Secret: func() (string, error) { return "hush", nil }}})
+	redirect := get(t, handler, "/").Result()
+	to, err := redirect.Location()
 	must(t, err)
 	r, w := httptest.NewRequest(http.MethodGet, "http://localhost/signin?code=x&state="+to.Query().Get("state"), nil), httptest.NewRecorder()
-	r.AddCookie(begun.Cookies()[0])
+	r.AddCookie(redirect.Cookies()[0])
 	if handler.ServeHTTP(w, r); !strings.Contains(w.Body.String(), "the identity provider does not confirm it") {
-		t.Errorf("%d %s", w.Code, w.Body)
+		t.Errorf("got status %d and body %s, want a failed code exchange", w.Code, w.Body)
 	}
 }
