@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/sim/awssim"
 )
 
-func TestOnlyAnAnswerToItsIDSaysThatSomethingIsGone(t *testing.T) {
+func TestResourceIsGoneOnlyIfLookupByIDSaysNotFound(t *testing.T) {
 	onSimulatorAndMoto(t, func(t *testing.T, w *world) {
 		vpc, deleted := w.createVPC("172.20.0.0/16", nil), w.createVPC("172.21.0.0/16", baseTags(cluster)) // the first has no tags
 		must[*ec2.DeleteVpcOutput](w)(w.EC2.DeleteVpc(t.Context(), &ec2.DeleteVpcInput{VpcId: &deleted}))

@@ -32,7 +32,7 @@ func (w *world) createAlarm(name, namespace, metric string, dimensions, tags top
 	must[*cloudwatch.PutMetricAlarmOutput](w)(w.CloudWatch.PutMetricAlarm(w.t.Context(), in))
 }
 
-func TestAlarmsOfMarkedClustersAreFoundByOurNames(t *testing.T) {
+func TestAlarmsOfTaggedClustersAreFoundByNamePrefix(t *testing.T) {
 	onSimulatorAndMoto(t, func(t *testing.T, w *world) {
 		group, prefix := "nodes."+cluster, topology.AlarmPrefix(cluster)
 		w.createWorkerGroup(group)
@@ -63,7 +63,7 @@ func TestAlarmsOfMarkedClustersAreFoundByOurNames(t *testing.T) {
 	})
 }
 
-func TestAlarmsOfTargetsReferToTheirGroup(t *testing.T) {
+func TestTargetHealthAlarmsReferToTheirTargetGroup(t *testing.T) {
 	w := newSimulatorWorld(t)
 	w.createHACluster()
 	w.settle()

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func TestTheHashOfTheConfigurationIsReadFromUserData(t *testing.T) {
+func TestBootHashIsReadFromUserData(t *testing.T) {
 	const document = "ClusterName: ha.example.com\nNodeupConfigHash: 1CSm8s/5A=\n"
 	var compressed bytes.Buffer
 	w := gzip.NewWriter(&compressed)

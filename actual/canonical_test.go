@@ -27,7 +27,7 @@ func emptyObservation(t *testing.T, shared ...topology.Ref) *observation {
 }
 
 // AWS already filters by tags. identifyResource checks the tags again, in case AWS ignores a filter.
-func TestWhoseAResourceIs(t *testing.T) {
+func TestResourceOwnershipIsIdentifiedByTagsOrID(t *testing.T) {
 	o := emptyObservation(t, topology.Ref{Kind: topology.KindSubnet, Name: "subnet-given"})
 	ours := topology.BaseTags(testCluster, "a."+testCluster)
 	for _, c := range []struct {
@@ -54,7 +54,7 @@ func TestWhoseAResourceIs(t *testing.T) {
 	}
 }
 
-func TestOnlyRoutesThatAUserWroteAreSeen(t *testing.T) {
+func TestLocalPropagatedAndEndpointRoutesAreIgnored(t *testing.T) {
 	o := emptyObservation(t)
 	o.refs["nat-1"] = topology.Ref{Kind: topology.KindNATGateway, Name: "a." + testCluster}
 	got := o.convertRoutes("rtb-1", []ec2types.Route{
@@ -80,7 +80,7 @@ func TestOnlyRoutesThatAUserWroteAreSeen(t *testing.T) {
 	}
 }
 
-func TestAssociationsThatGoAreGone(t *testing.T) {
+func TestDisassociatingSubnetsAreIgnored(t *testing.T) {
 	o := emptyObservation(t)
 	got := o.associatedSubnets(ec2types.RouteTable{Associations: []ec2types.RouteTableAssociation{
 		{Main: aws.Bool(true)},
@@ -93,7 +93,7 @@ func TestAssociationsThatGoAreGone(t *testing.T) {
 	}
 }
 
-func TestSubnetsOfTheAmazonBlockAreWrittenByTheirPlaceInIt(t *testing.T) {
+func TestIPv6SubnetIsFormattedRelativeToAmazonBlock(t *testing.T) {
 	block := netip.MustParsePrefix("2600:1f13:abc:4d00::/56")
 	for cidr, want := range map[string]string{
 		"2600:1f13:abc:4d00::/64": "/64#0",
@@ -107,7 +107,7 @@ func TestSubnetsOfTheAmazonBlockAreWrittenByTheirPlaceInIt(t *testing.T) {
 	}
 }
 
-func TestOnlyAnAssociatedBlockOfAmazonsCounts(t *testing.T) {
+func TestOnlyAssociatedAmazonIPv6BlockIsUsed(t *testing.T) {
 	association := func(pool string, state ec2types.VpcCidrBlockStateCode) ec2types.Vpc {
 		return ec2types.Vpc{Ipv6CidrBlockAssociationSet: []ec2types.VpcIpv6CidrBlockAssociation{{
 			Ipv6Pool: &pool, Ipv6CidrBlock: aws.String("2600:1f13:abc:4d00::/56"), Ipv6CidrBlockState: &ec2types.VpcCidrBlockState{State: state},
@@ -130,7 +130,7 @@ func TestOnlyAnAssociatedBlockOfAmazonsCounts(t *testing.T) {
 	}
 }
 
-func TestPortsAreWrittenOnlyWhereTheProtocolHasSome(t *testing.T) {
+func TestPortsAreKeptOnlyForProtocolsThatHaveThem(t *testing.T) {
 	for _, c := range []struct {
 		number   string
 		from, to int32
@@ -153,7 +153,7 @@ func TestPortsAreWrittenOnlyWhereTheProtocolHasSome(t *testing.T) {
 	}
 }
 
-func TestPoliciesAreReadAsIAMEncodesThem(t *testing.T) {
+func TestURLEncodedIAMPolicyIsDecoded(t *testing.T) {
 	got, err := decodePolicy(`%7B%22Statement%22%3A%5B%7B%22Action%22%3A%5B%22s3%3AGet%2A%22%5D%2C%22Resource%22%3A%22a+b%22%7D%5D%7D`)
 	if err != nil {
 		t.Fatal(err)
@@ -163,7 +163,7 @@ func TestPoliciesAreReadAsIAMEncodesThem(t *testing.T) {
 	}
 }
 
-func TestTagsThatPlacesDisagreeOnEqualNothingWanted(t *testing.T) {
+func TestMergedTagSetsListConflictingValues(t *testing.T) {
 	got := mergeTagSets(
 		topology.Tags{"same": "1", "missing": "1", "other": "1"},
 		topology.Tags{"same": "1", "other": "2"},
@@ -175,7 +175,7 @@ func TestTagsThatPlacesDisagreeOnEqualNothingWanted(t *testing.T) {
 	}
 }
 
-func TestTheRootDeviceComesFirstUnderItsOwnName(t *testing.T) {
+func TestRootDeviceIsListedFirstUnderPlaceholderName(t *testing.T) {
 	ebs := &ec2types.LaunchTemplateEbsBlockDevice{VolumeType: ec2types.VolumeTypeGp3, VolumeSize: aws.Int32(64)}
 	got := convertBlockDevices([]ec2types.LaunchTemplateBlockDeviceMapping{
 		{DeviceName: aws.String("/dev/sdc"), VirtualName: aws.String("ephemeral0")},
@@ -192,7 +192,7 @@ func TestTheRootDeviceComesFirstUnderItsOwnName(t *testing.T) {
 	}
 }
 
-func TestImagesAreAskedForAsKopsDoes(t *testing.T) {
+func TestImageNamesAreParsedAsInKops(t *testing.T) {
 	for name, want := range map[string][3]string{ // id, owner, name
 		"ami-0123456789abcdef0":       {"ami-0123456789abcdef0", "", ""},
 		"099720109477/ubuntu/noble-1": {"", "099720109477", "ubuntu/noble-1"},
@@ -207,7 +207,7 @@ func TestImagesAreAskedForAsKopsDoes(t *testing.T) {
 	}
 }
 
-func TestTheNewestOfSeveralImagesIsTaken(t *testing.T) {
+func TestNewestMatchingImageIsChosen(t *testing.T) {
 	image := func(id, date string) ec2types.Image { return ec2types.Image{ImageId: &id, CreationDate: &date} }
 	got := newestImage([]ec2types.Image{image("ami-2", "2026-01-02T00:00:00.000Z"), image("ami-3", "2026-03-01T00:00:00.000Z"), image("ami-1", "2025-12-31T00:00:00.000Z")})
 	if aws.ToString(got.ImageId) != "ami-3" {
@@ -215,7 +215,7 @@ func TestTheNewestOfSeveralImagesIsTaken(t *testing.T) {
 	}
 }
 
-func TestAListenerForwardsWhereItsActionSays(t *testing.T) {
+func TestDefaultTargetGroupIsReadFromForwardAction(t *testing.T) {
 	arn := aws.String("arn:tg")
 	for name, listener := range map[string]elbtypes.Listener{
 		"directly": {DefaultActions: []elbtypes.Action{{Type: elbtypes.ActionTypeEnumForward, TargetGroupArn: arn}}},
@@ -229,7 +229,7 @@ func TestAListenerForwardsWhereItsActionSays(t *testing.T) {
 	}
 }
 
-func TestAVolumeSaysWhichMemberItIs(t *testing.T) {
+func TestEtcdMemberIsParsedFromVolumeTags(t *testing.T) {
 	etcd, member, members, ok := parseEtcdTag(topology.Tags{"Name": "x", "k8s.io/etcd/events": "b/c,a,b"})
 	if !ok || etcd != "events" || member != "b" || !cmp.Equal(members, []string{"a", "b", "c"}) {
 		t.Errorf("parseEtcdTag = %s %s %v %v, want events b [a b c] true", etcd, member, members, ok)
@@ -239,7 +239,7 @@ func TestAVolumeSaysWhichMemberItIs(t *testing.T) {
 	}
 }
 
-func TestWhatCannotBeSharedIsRefused(t *testing.T) {
+func TestSharedEtcdVolumeIsRejected(t *testing.T) {
 	ref := topology.Ref{Kind: topology.KindVolume, Name: "vol-1"}
 	if _, err := newObservation(awsapi.Clients{}, Scope{Cluster: testCluster, Shared: []topology.Ref{ref}}); err == nil {
 		t.Error("newObservation accepted a shared etcd volume, want an error")

@@ -53,7 +53,7 @@ func withClassicELBInManifest(s *actual.Scope) {
 	s.NamedInManifest = append(s.NamedInManifest, topology.Ref{Kind: topology.KindClassicELB, Name: "api." + cluster})
 }
 
-func TestAWantedClassicLoadBalancerIsSeenAsItIs(t *testing.T) {
+func TestClassicELBInManifestIsObserved(t *testing.T) {
 	onSimulatorAndMoto(t, func(t *testing.T, w *world) {
 		subnet, group := createClassicELBNetwork(w)
 		w.createClassicELB(apiELBName, subnet, group, baseTags("api."+cluster))
@@ -73,7 +73,7 @@ func TestAWantedClassicLoadBalancerIsSeenAsItIs(t *testing.T) {
 }
 
 // A Classic load balancer that is not in the manifest is read only if another resource refers to it.
-func TestAnUnwantedClassicLoadBalancerIsFoundByWhatPointsToIt(t *testing.T) {
+func TestClassicELBNotInManifestIsFoundByReference(t *testing.T) {
 	for name, addReference := range map[string]func(w *world, subnet, group, host string) func(*actual.Scope){
 		"the name of the API": func(w *world, _, _, host string) func(*actual.Scope) {
 			w.createRecord(w.createHostedZone("example.com", ""), aliasRecord("api."+cluster, "Z35SXDOTRQ7X7K", host))
@@ -112,7 +112,7 @@ func TestAnUnwantedClassicLoadBalancerIsFoundByWhatPointsToIt(t *testing.T) {
 }
 
 // After a takeover, TagReplaces is drift. The plan then removes the tag, which stops the reads of the Classic load balancer.
-func TestTheTagOfAFinishedTakeoverIsDrift(t *testing.T) {
+func TestTagOfFinishedTakeoverIsDrift(t *testing.T) {
 	w := newSimulatorWorld(t)
 	subnet, group := createClassicELBNetwork(w)
 	w.createLoadBalancer("api-new", []string{subnet}, []string{group}, baseTags("api."+cluster).With(topology.Tags{topology.TagReplaces: apiELBName + "@2026-08-01T12:00:00Z"}))
@@ -122,7 +122,7 @@ func TestTheTagOfAFinishedTakeoverIsDrift(t *testing.T) {
 	}
 }
 
-func TestAClassicLoadBalancerOfAServiceIsNeverOurs(t *testing.T) {
+func TestClassicELBOfServiceIsIgnored(t *testing.T) {
 	onSimulatorAndMoto(t, func(t *testing.T, w *world) {
 		subnet, group := createClassicELBNetwork(w)
 		w.createClassicELB(apiELBName, subnet, group, baseTags("api."+cluster).With(topology.Tags{"kubernetes.io/service-name": "default/api"}))
@@ -133,7 +133,7 @@ func TestAClassicLoadBalancerOfAServiceIsNeverOurs(t *testing.T) {
 	})
 }
 
-func TestGroupsShowTheirClassicLoadBalancers(t *testing.T) {
+func TestClassicELBAttachedToGroupIsObserved(t *testing.T) {
 	w := newSimulatorWorld(t)
 	w.createHACluster()
 	w.settle()

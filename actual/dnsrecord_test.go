@@ -54,7 +54,7 @@ func withZone(zone topology.HostedZone, names ...string) func(*actual.Scope) {
 
 var enclosingZone = topology.HostedZone{Name: cluster, Enclosing: true}
 
-func TestTheZoneIsTheLongestOfTheRightKind(t *testing.T) {
+func TestMostSpecificHostedZoneOfMatchingTypeIsChosen(t *testing.T) {
 	for name, c := range map[string]struct {
 		wanted     topology.HostedZone
 		zones      []string // a leading dash marks a private zone
@@ -95,7 +95,7 @@ func TestTheZoneIsTheLongestOfTheRightKind(t *testing.T) {
 }
 
 // An account can have more zones than fit on one page, even under one domain.
-func TestZonesAreFoundBehindAFullPage(t *testing.T) {
+func TestHostedZoneIsFoundBeyondTheFirstPage(t *testing.T) {
 	w := newSimulatorWorld(t)
 	for i := range 130 {
 		w.createHostedZone(fmt.Sprintf("z%03d.com", i), "")
@@ -113,7 +113,7 @@ func TestZonesAreFoundBehindAFullPage(t *testing.T) {
 	}
 }
 
-func TestAZoneGivenByItsIDHasToBeOfTheRightKind(t *testing.T) {
+func TestHostedZoneGivenByIDMustHaveMatchingType(t *testing.T) {
 	w := newSimulatorWorld(t)
 	id := w.createHostedZone("example.com", "")
 	if got := w.observe(withZone(topology.HostedZone{Name: id})); got.Bindings[topology.HostedZoneRef(cluster)] != id || len(got.UnmetPrerequisites) > 0 {
@@ -124,7 +124,7 @@ func TestAZoneGivenByItsIDHasToBeOfTheRightKind(t *testing.T) {
 	}
 }
 
-func TestRecordsAreTheClustersByNameOrByTarget(t *testing.T) {
+func TestDNSRecordsBelongToClusterByNameOrTarget(t *testing.T) {
 	w := newSimulatorWorld(t)
 	vpc := w.createVPC("172.20.0.0/16", baseTags(cluster))
 	w.createInternetGateway(vpc, baseTags(cluster))
@@ -170,7 +170,7 @@ func TestRecordsAreTheClustersByNameOrByTarget(t *testing.T) {
 	}
 }
 
-func TestANetworkOfAPrivateZoneIsSeen(t *testing.T) {
+func TestVPCAssociationOfPrivateZoneIsObserved(t *testing.T) {
 	onSimulatorAndMoto(t, func(t *testing.T, w *world) {
 		vpc := w.createVPC("172.20.0.0/16", baseTags(cluster))
 		w.createHostedZone("example.com", vpc)
@@ -185,7 +185,7 @@ func TestANetworkOfAPrivateZoneIsSeen(t *testing.T) {
 
 // kops writes the zone ID into the control plane's IAM policy. The manifest does not have the ID, so it is replaced by a
 // placeholder.
-func TestThePolicyOfTheControlPlaneNodesMentionsTheZoneWithoutItsID(t *testing.T) {
+func TestZoneIDInControlPlanePolicyBecomesPlaceholder(t *testing.T) {
 	w := newSimulatorWorld(t)
 	zone, name := w.createHostedZone("example.com", ""), "masters."+cluster
 	policy := `{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":"route53:GetHostedZone","Resource":"arn:aws:route53:::hostedzone/` + zone + `"}]}`

@@ -291,7 +291,7 @@ func TestInventoryFindsDriftInDNS(t *testing.T) {
 }
 
 // The cluster's own zone lookup then spans several pages. Each page has only some of the candidate zones.
-func TestInventoryFindsAZoneBehindAFullPage(t *testing.T) {
+func TestInventoryFindsHostedZoneBeyondTheFirstPage(t *testing.T) {
 	a := newAccount(t)
 	for i := range 120 {
 		a.createHostedZone(fmt.Sprintf("a%03d.com", i), "")
@@ -373,7 +373,7 @@ func TestInventoryFindsDriftInAnOIDCProvider(t *testing.T) {
 	}
 }
 
-func TestADeniedListHidesNoDrift(t *testing.T) {
+func TestDeniedListCountsAsChangeAndOtherListsAreCompared(t *testing.T) {
 	a := newAccount(t)
 	a.createQueue(queueName, baseTags(queueName)) // only a cluster with a queue lists event rules
 	own, other := a.recordBaseline(a.scope), a.recordBaseline(a.neighborScope)
@@ -390,7 +390,7 @@ func TestADeniedListHidesNoDrift(t *testing.T) {
 	compare("event rules", "VPCs")
 }
 
-func TestADeniedReadIsAChangeOfItsClusterOnly(t *testing.T) {
+func TestDeniedReadInvalidatesOnlyItsOwnCluster(t *testing.T) {
 	a := newAccount(t)
 	a.createQueue(queueName, baseTags(queueName))
 	own, other := a.recordBaseline(a.scope), a.recordBaseline(a.neighborScope)
@@ -400,7 +400,7 @@ func TestADeniedReadIsAChangeOfItsClusterOnly(t *testing.T) {
 	}
 }
 
-func TestADeletedZoneIsAChangeOfItsClusterOnly(t *testing.T) {
+func TestDeletedZoneInvalidatesOnlyItsOwnCluster(t *testing.T) {
 	a := newAccount(t)
 	zone := a.createHostedZone(cluster, "")
 	a.scope.Zone = topology.HostedZone{Name: zone}
@@ -419,12 +419,12 @@ func TestADeletedZoneIsAChangeOfItsClusterOnly(t *testing.T) {
 }
 
 // ELB fails a request for the tags of several target groups if one of them is gone.
-func TestATargetGroupThatVanishesWhileListedHidesNoOther(t *testing.T) {
+func TestTargetGroupDeletedDuringListDoesNotHideOthers(t *testing.T) {
 	a := newAccount(t)
 	own, other := a.recordBaseline(a.scope), a.recordBaseline(a.neighborScope)
 	a.createTargetGroup(a.neighborVPC, "new", topology.BaseTags(neighbor, "new"))
 	vanishing := a.createTargetGroup(a.neighborVPC, "vanishing", nil)
-	a.region.SetIntercept(func(c awssim.Call) awssim.Fate {
+	a.region.SetIntercept(func(c awssim.Call) awssim.Outcome {
 		if c.Operation == "DescribeTags" {
 			a.ELB.DeleteTargetGroup(t.Context(), &elb.DeleteTargetGroupInput{TargetGroupArn: &vanishing})
 		}

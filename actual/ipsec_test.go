@@ -10,7 +10,7 @@ import (
 )
 
 // The secret can be replaced between the writes of the addon and of the channel. Timestamps do not reveal that; the hash does.
-func TestCiliumsAddonIsCurrentOnlyIfTheChannelHasItsHash(t *testing.T) {
+func TestCiliumAddonIsCurrentOnlyIfChannelHasItsHash(t *testing.T) {
 	const path, addon = topology.CiliumFolder + "a.yaml", "stringData:\n  keys: real\n"
 	for hashed, current := range map[string]bool{addon: true, "stringData:\n  keys: newer\n": false} {
 		l := storeObserver{contents: map[string]string{path: addon, topology.BootstrapChannel: fmt.Sprintf("manifestHash: %x\n", sha256.Sum256([]byte(hashed)))}}

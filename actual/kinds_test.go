@@ -6,7 +6,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func TestEveryKindHasARow(t *testing.T) {
+func TestEveryKindHasAnObserver(t *testing.T) {
 	for _, kind := range topology.Kinds() {
 		row, ok := kindObservers[kind]
 		if !ok {

@@ -11,7 +11,7 @@ import (
 )
 
 // The cloud controller creates a load balancer for each Service of type LoadBalancer, and gives it the cluster's tags.
-func TestLoadBalancersOfServicesAreNeverTakenForOurs(t *testing.T) {
+func TestLoadBalancersOfServicesAreIgnored(t *testing.T) {
 	onSimulatorAndMoto(t, func(t *testing.T, w *world) {
 		vpc := w.createVPC("172.20.0.0/16", baseTags(cluster))
 		gateway := w.createInternetGateway(vpc, baseTags(cluster))
@@ -43,7 +43,7 @@ func TestLoadBalancersOfServicesAreNeverTakenForOurs(t *testing.T) {
 }
 
 // kops creates a new revision of a load balancer if AWS cannot update the existing one.
-func TestTheNewestRevisionOfALoadBalancerIsOurs(t *testing.T) {
+func TestNewestLoadBalancerRevisionIsObserved(t *testing.T) {
 	onSimulatorAndMoto(t, func(t *testing.T, w *world) {
 		vpc := w.createVPC("172.20.0.0/16", baseTags(cluster))
 		w.createInternetGateway(vpc, baseTags(cluster))

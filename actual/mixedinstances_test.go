@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func TestPoliciesAreSeenWithAWSsDefaults(t *testing.T) {
+func TestMixedInstancesPolicyIsObservedWithAWSDefaults(t *testing.T) {
 	types := []asgtypes.LaunchTemplateOverrides{{InstanceType: aws.String("m5.xlarge")}, {InstanceType: aws.String("m5.large")}}
 	wantTypes := []topology.InstanceOverride{{InstanceType: "m5.xlarge"}, {InstanceType: "m5.large"}}
 	for name, c := range map[string]struct {
@@ -71,7 +71,7 @@ func (g workerFixture) setMixedInstancesPolicy(overrides []asgtypes.LaunchTempla
 	}))
 }
 
-func TestSpotOptionsOfATemplateAreSeen(t *testing.T) {
+func TestSpotOptionsOfLaunchTemplateAreObserved(t *testing.T) {
 	onSimulatorAndMoto(t, func(t *testing.T, w *world) {
 		g := newWorkers(w, "1")
 		g.data.InstanceMarketOptions = &ec2types.LaunchTemplateInstanceMarketOptionsRequest{

@@ -26,7 +26,7 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the golden files")
 
-func TestAHighlyAvailableClusterIsSeenWhole(t *testing.T) {
+func TestHighlyAvailableClusterMatchesGoldenFile(t *testing.T) {
 	onSimulatorAndMoto(t, func(t *testing.T, w *world) {
 		w.createHACluster()
 		w.settle()
@@ -85,7 +85,7 @@ func compareGolden(t *testing.T, path string, got []byte) {
 // that are observed every minute stay far below AWS's request limits.
 const maxCalls = 60
 
-func TestAnObservationCostsFewCalls(t *testing.T) {
+func TestObservationStaysWithinCallBudget(t *testing.T) {
 	w := newSimulatorWorld(t)
 	w.createHACluster()
 	w.settle()
@@ -151,7 +151,7 @@ func TestGroupsMayNameOneImageDifferently(t *testing.T) {
 	}
 }
 
-func TestTwoOfOneNameAreAnErrorThatNamesBoth(t *testing.T) {
+func TestDuplicateNameErrorListsBothIDs(t *testing.T) {
 	onSimulatorAndMoto(t, func(t *testing.T, w *world) {
 		vpc := w.createVPC("172.20.0.0/16", baseTags(cluster))
 		a, b := w.createSubnet(vpc, zones[0], "172.20.0.0/24", baseTags("a."+cluster)), w.createSubnet(vpc, zones[0], "172.20.1.0/24", baseTags("a."+cluster))
@@ -165,7 +165,7 @@ func TestTwoOfOneNameAreAnErrorThatNamesBoth(t *testing.T) {
 	})
 }
 
-func TestWhatIsNotTaggedAsOursIsNotSeen(t *testing.T) {
+func TestResourcesWithoutOwnershipTagsAreIgnored(t *testing.T) {
 	onSimulatorAndMoto(t, func(t *testing.T, w *world) {
 		w.createVPC("172.20.0.0/16", topology.BaseTags("other.example.com", cluster))
 		partialTags := baseTags(cluster)
@@ -180,7 +180,7 @@ func TestWhatIsNotTaggedAsOursIsNotSeen(t *testing.T) {
 	})
 }
 
-func TestWhatIsOursAndUnknownIsLeftOver(t *testing.T) {
+func TestUnrecognizedOwnedResourcesAreLeftovers(t *testing.T) {
 	onSimulatorAndMoto(t, func(t *testing.T, w *world) {
 		vpc := w.createVPC("172.20.0.0/16", baseTags(cluster))
 		nameless := baseTags("")
@@ -258,7 +258,7 @@ func (w *world) publicIP(allocation string) string {
 	return *out.Addresses[0].PublicIp
 }
 
-func TestRoutesToWhatIsGoneLeadToTheLostID(t *testing.T) {
+func TestRouteToDeletedGatewayTargetsItsID(t *testing.T) {
 	w := newSimulatorWorld(t)
 	vpc := w.createVPC("172.20.0.0/16", baseTags(cluster))
 	w.createInternetGateway(vpc, baseTags(cluster))
@@ -289,7 +289,7 @@ func TestRoutesToWhatIsGoneLeadToTheLostID(t *testing.T) {
 	}
 }
 
-func TestAGatewayOnItsWayCountsAsThere(t *testing.T) {
+func TestPendingNATGatewayIsObserved(t *testing.T) {
 	w := newSimulatorWorld(t)
 	vpc := w.createVPC("172.20.0.0/16", baseTags(cluster))
 	subnet := w.createSubnet(vpc, zones[0], "172.20.0.0/24", baseTags("utility-a."+cluster))
@@ -311,7 +311,7 @@ func TestMoreThanOnePageIsRead(t *testing.T) {
 	}
 }
 
-func TestVolumesOfOthersAreNoneOfOurBusiness(t *testing.T) {
+func TestNonEtcdAndDeletedVolumesAreIgnored(t *testing.T) {
 	onSimulatorAndMoto(t, func(t *testing.T, w *world) {
 		w.createVolume(zones[0], etcdVolumeTags("a", "main"))
 		w.createVolume(zones[0], baseTags(cluster+"-dynamic-pvc-1").With(topology.Tags{"kubernetes.io/created-for/pvc/name": "data"}))
@@ -326,7 +326,7 @@ func TestVolumesOfOthersAreNoneOfOurBusiness(t *testing.T) {
 	})
 }
 
-func TestASubnetWithAnIPv6RangeSaysWhereItLies(t *testing.T) {
+func TestSubnetIPv6CIDRIsRelativeToVPCBlock(t *testing.T) {
 	w := newSimulatorWorld(t)
 	id := w.createVPC("172.20.0.0/16", baseTags(cluster))
 	vpcs := must[*ec2.DescribeVpcsOutput](w)(w.EC2.DescribeVpcs(t.Context(), &ec2.DescribeVpcsInput{VpcIds: []string{id}}))
@@ -343,7 +343,7 @@ func TestASubnetWithAnIPv6RangeSaysWhereItLies(t *testing.T) {
 	}
 }
 
-func TestEveryCallThatIAMDeniesIsTold(t *testing.T) {
+func TestErrorListsEveryDeniedCall(t *testing.T) {
 	w := newSimulatorWorld(t)
 	w.region.SetIntercept(awssim.FirstOf(
 		awssim.OnOperation("ec2", "DescribeSubnets", awssim.Deny), awssim.OnOperation("iam", "GetRole", awssim.Deny),
@@ -359,7 +359,7 @@ func TestEveryCallThatIAMDeniesIsTold(t *testing.T) {
 	}
 }
 
-func TestAnInterruptedObservationSaysSoOnce(t *testing.T) {
+func TestCanceledObservationReturnsOneError(t *testing.T) {
 	w := newSimulatorWorld(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()

@@ -41,7 +41,7 @@ func refStrings(s actual.State) []string {
 	return list
 }
 
-func TestARoleTrustsTheProviderByItsReference(t *testing.T) {
+func TestTrustPolicyRefersToOIDCProviderByReference(t *testing.T) {
 	onSimulatorAndMoto(t, func(t *testing.T, w *world) {
 		const issuer, name = "https://issuer.example.com/" + cluster, "a.b.sa." + cluster
 		arn := w.createOIDCProvider(issuer, baseTags(cluster))
@@ -71,7 +71,7 @@ func TestARoleTrustsTheProviderByItsReference(t *testing.T) {
 }
 
 // The manifest no longer has the provider or any of the roles.
-func TestRolesOfServiceAccountsAreFoundUnasked(t *testing.T) {
+func TestServiceAccountRolesNotInManifestAreFound(t *testing.T) {
 	onSimulatorAndMoto(t, func(t *testing.T, w *world) {
 		arn := w.createOIDCProvider("https://issuer.example.com/"+cluster, baseTags(cluster))
 		w.createOIDCProvider("https://issuer.example.com/other.example.com", topology.BaseTags("other.example.com", "other.example.com"))
@@ -94,7 +94,7 @@ func TestRolesOfServiceAccountsAreFoundUnasked(t *testing.T) {
 	})
 }
 
-func TestStrangersProviderOfTheWantedIssuerIsLeftOver(t *testing.T) {
+func TestForeignOIDCProviderWithDesiredIssuerIsLeftover(t *testing.T) {
 	onSimulatorAndMoto(t, func(t *testing.T, w *world) {
 		arn := w.createOIDCProvider("https://issuer.example.com/k", topology.Tags{"team": "red"})
 		state := w.observe(withNamedInManifest(topology.OIDCProviderRef("https://issuer.example.com/k")))

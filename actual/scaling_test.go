@@ -42,7 +42,7 @@ func (w *world) createWorkerGroup(name string) {
 	w.createGroup(name, *template.LaunchTemplate.LaunchTemplateId, "1", subnet, 1, nil, baseTags(name))
 }
 
-func TestScalingOfMarkedGroupsIsFoundByOurNames(t *testing.T) {
+func TestScalingOfTaggedGroupsIsFoundByNamePrefix(t *testing.T) {
 	onSimulatorAndMoto(t, func(t *testing.T, w *world) {
 		name := "nodes." + cluster
 		w.createWorkerGroup(name)

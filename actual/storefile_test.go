@@ -117,7 +117,7 @@ func (w *world) countCalls(f func()) map[string]int {
 	return calls
 }
 
-func TestAStoreThatIsAsWantedCostsTwoLists(t *testing.T) {
+func TestUnchangedStateStoreCostsTwoListCalls(t *testing.T) {
 	w := newSimulatorWorld(t)
 	files := storedFiles()
 	stores := w.createStateStore(files)
@@ -149,7 +149,7 @@ func formatTopology(t *testing.T, topo topology.Topology) string {
 	return strings.ReplaceAll(string(text), `{"ref"`, "\n"+`{"ref"`)
 }
 
-func TestOnlyWhatDiffersIsRead(t *testing.T) {
+func TestOnlyChangedStateStoreFilesAreDownloaded(t *testing.T) {
 	w := newSimulatorWorld(t)
 	files := storedFiles()
 	stores := w.createStateStore(files)
@@ -173,7 +173,7 @@ func TestOnlyWhatDiffersIsRead(t *testing.T) {
 }
 
 // After an interrupted rolling update, the store has the files of the new version while the group still uses the old template.
-func TestFilesOfAnotherVersionDoNotTellWhatRuns(t *testing.T) {
+func TestVersionIsUnknownIfBootFilesDoNotMatchTemplate(t *testing.T) {
 	w := newSimulatorWorld(t)
 	files := storedFiles()
 	have := stateWithoutFiles(t, topologyOfFiles(t, files))
@@ -185,7 +185,7 @@ func TestFilesOfAnotherVersionDoNotTellWhatRuns(t *testing.T) {
 }
 
 // A local directory provides no digests, and neither does a KMS-encrypted bucket. All files except secrets are then read.
-func TestAStoreWithoutDigestsIsRead(t *testing.T) {
+func TestStateStoreWithoutDigestsIsReadInFull(t *testing.T) {
 	dir, files := t.TempDir(), storedFiles()
 	delete(files, "s3://elsewhere/openid/v1/jwks")
 	for name, text := range files {

@@ -103,7 +103,7 @@ func TestAGroupOnTheLatestVersionCountsAsPinnedToIt(t *testing.T) {
 	})
 }
 
-func TestTwoVersionsOfOneContentAreTheSame(t *testing.T) {
+func TestTemplateVersionsWithEqualContentHaveOneDigest(t *testing.T) {
 	onSimulatorAndMoto(t, func(t *testing.T, w *world) {
 		g := newWorkers(w, "1")
 		g.createTemplateVersion(g.template, g.data)
@@ -114,7 +114,7 @@ func TestTwoVersionsOfOneContentAreTheSame(t *testing.T) {
 	})
 }
 
-func TestAnInstanceOfALostVersionHasNoTemplate(t *testing.T) {
+func TestInstanceOfDeletedTemplateVersionHasNoDigest(t *testing.T) {
 	w := newSimulatorWorld(t)
 	g := newWorkers(w, "$Latest")
 	g.data.InstanceType = ec2types.InstanceTypeM5Large
@@ -137,7 +137,7 @@ func TestAnInstanceOfALostVersionHasNoTemplate(t *testing.T) {
 }
 
 // Instances keep running after their key pair is deleted, so there is no reason to replace them.
-func TestALostKeyPairDoesNotMakeInstancesOutOfDate(t *testing.T) {
+func TestDeletedKeyPairDoesNotMakeInstancesOutdated(t *testing.T) {
 	onSimulatorAndMoto(t, func(t *testing.T, w *world) {
 		g := newWorkers(w, "1")
 		before, _, _, _ := g.observeGroup()
@@ -152,7 +152,7 @@ func TestALostKeyPairDoesNotMakeInstancesOutOfDate(t *testing.T) {
 	})
 }
 
-func TestAnImageThatTheManifestNoLongerNamesIsWrittenByItsID(t *testing.T) {
+func TestImageNotInManifestIsReportedByID(t *testing.T) {
 	onSimulatorAndMoto(t, func(t *testing.T, w *world) {
 		newWorkers(w, "1")
 		state := w.observe(func(s *actual.Scope) { s.Images = nil })
@@ -165,7 +165,7 @@ func TestAnImageThatTheManifestNoLongerNamesIsWrittenByItsID(t *testing.T) {
 
 // Instances get the tags in a template's data. Tags on the template resource itself are left to users, except those that kops and
 // Kubernetes read. This test does not run against moto, which returns only the tags that a template was created with.
-func TestOfTheTagsOnATemplateAloneOnlyThoseOfTheClusterAreShown(t *testing.T) {
+func TestOnlyClusterTagsOnTemplateResourceAreObserved(t *testing.T) {
 	g := newWorkers(newSimulatorWorld(t), "1")
 	g.createTags(g.template, topology.Tags{"team": "blue", "kops.k8s.io/instancegroup": "other"})
 	template, group, _, _ := g.observeGroup()
@@ -180,7 +180,7 @@ func TestOfTheTagsOnATemplateAloneOnlyThoseOfTheClusterAreShown(t *testing.T) {
 	}
 }
 
-func TestATagThatStaysOnTheGroupIsShown(t *testing.T) {
+func TestGroupTagThatIsNotPropagatedIsObserved(t *testing.T) {
 	onSimulatorAndMoto(t, func(t *testing.T, w *world) {
 		g := newWorkers(w, "1")
 		g.tagGroup(workersName, "team", "blue")
@@ -191,7 +191,7 @@ func TestATagThatStaysOnTheGroupIsShown(t *testing.T) {
 	})
 }
 
-func TestAnInstanceOutsideItsGroupHasNone(t *testing.T) {
+func TestDetachedInstanceHasNoGroup(t *testing.T) {
 	onSimulatorAndMoto(t, func(t *testing.T, w *world) {
 		g := newWorkers(w, "1")
 		_, _, instances, _ := g.observeGroup()
@@ -208,7 +208,7 @@ func TestAnInstanceOutsideItsGroupHasNone(t *testing.T) {
 }
 
 // This test does not run against moto, which has no load balancers of other owners.
-func TestClassicLoadBalancersOfAGroupAreSeenInOrder(t *testing.T) {
+func TestClassicELBsOfGroupAreSorted(t *testing.T) {
 	w := newSimulatorWorld(t)
 	g := newWorkers(w, "1")
 	for _, name := range []string{"web", "api"} {

@@ -10,7 +10,7 @@ import (
 )
 
 // If the order differed from that of the desired template, the group would be rolled endlessly.
-func TestTheRootDeviceComesFirstWhateverTheOthersAreCalled(t *testing.T) {
+func TestRootDeviceIsListedFirstRegardlessOfNames(t *testing.T) {
 	var mappings []ec2types.LaunchTemplateBlockDeviceMapping
 	for _, name := range []string{"xvdf", "/dev/xvda", "/dev/sdb"} {
 		mappings = append(mappings, ec2types.LaunchTemplateBlockDeviceMapping{DeviceName: &name})

@@ -68,7 +68,7 @@ func (w *world) createNTHResources() {
 	}
 }
 
-func TestRuleThatFeedsNothingOrAnotherHasNoTarget(t *testing.T) {
+func TestEventRuleHasNoTargetUnlessItTargetsClusterQueue(t *testing.T) {
 	onSimulatorAndMoto(t, func(t *testing.T, w *world) {
 		w.createQueue(queueName, baseTags(queueName))
 		w.createEventRule(cluster+"-a", "", baseTags(cluster+"-a"))
@@ -82,7 +82,7 @@ func TestRuleThatFeedsNothingOrAnotherHasNoTarget(t *testing.T) {
 }
 
 // Queues and event rules can be looked up only by name, and a resource with a matching name may have another owner.
-func TestQueueAndRulesOfOthersAreNotTaken(t *testing.T) {
+func TestForeignQueueAndEventRulesAreNotAdopted(t *testing.T) {
 	onSimulatorAndMoto(t, func(t *testing.T, w *world) {
 		w.createEventRule(cluster+"-of-another", w.createQueue(queueName, topology.Tags{"team": "red"}), topology.BaseTags(cluster+"-of-another", "x"))
 		state := w.observe()
@@ -95,7 +95,7 @@ func TestQueueAndRulesOfOthersAreNotTaken(t *testing.T) {
 	})
 }
 
-func TestHooksThatOthersMadeAreNotOurs(t *testing.T) {
+func TestForeignLifecycleHooksAreIgnored(t *testing.T) {
 	w := newSimulatorWorld(t)
 	w.createHACluster()
 	w.settle()
@@ -115,7 +115,7 @@ func TestHooksThatOthersMadeAreNotOurs(t *testing.T) {
 }
 
 // A resource that is deleted between two rounds of calls is omitted, and does not cause an error.
-func TestWhatVanishesDuringAnObservationIsGone(t *testing.T) {
+func TestResourceDeletedDuringObservationIsOmitted(t *testing.T) {
 	for call, vanish := range map[string]func(*world){
 		"GetQueueAttributes": func(w *world) {
 			must[*sqs.DeleteQueueOutput](w)(w.SQS.DeleteQueue(w.t.Context(), &sqs.DeleteQueueInput{QueueUrl: aws.String(queueName)}))
@@ -138,7 +138,7 @@ func TestWhatVanishesDuringAnObservationIsGone(t *testing.T) {
 			w.settle()
 			before := w.observe().Topology.Len()
 			var once sync.Once
-			w.region.SetIntercept(func(c awssim.Call) awssim.Fate {
+			w.region.SetIntercept(func(c awssim.Call) awssim.Outcome {
 				if c.Operation == call {
 					once.Do(func() { vanish(w) })
 				}
@@ -151,7 +151,7 @@ func TestWhatVanishesDuringAnObservationIsGone(t *testing.T) {
 	}
 }
 
-func TestQueueIsReadAsDesiredWritesIt(t *testing.T) {
+func TestQueueIsObservedInCanonicalForm(t *testing.T) {
 	onSimulatorAndMoto(t, func(t *testing.T, w *world) {
 		arn := w.createQueue(queueName, baseTags(queueName))
 		state := w.observe()

@@ -20,7 +20,7 @@ func (w *world) associateCIDR(vpc, cidr string) {
 func vpcCIDR(cidr string) topology.Ref { return topology.Ref{Kind: topology.KindVPCCIDR, Name: cidr} }
 
 // A network plugin that gives pods their own addresses may add a CIDR block to the cluster's VPC.
-func TestRangeOfAnotherOwnerIsNeverDrift(t *testing.T) {
+func TestForeignVPCCIDRIsNotDrift(t *testing.T) {
 	onSimulatorAndMoto(t, func(t *testing.T, w *world) {
 		vpc := w.createVPC("172.20.0.0/16", baseTags(cluster).With(topology.Tags{topology.VPCCIDRTag(netip.MustParsePrefix("10.3.0.0/16")): "owned"}))
 		for _, cidr := range []string{"100.64.0.0/16", "10.1.0.0/16", "10.3.0.0/16"} {
@@ -56,7 +56,7 @@ func TestRangeOfAnotherOwnerIsNeverDrift(t *testing.T) {
 	})
 }
 
-func TestRangesOfASharedVPCAreTheirs(t *testing.T) {
+func TestCIDRsOfSharedVPCAreShared(t *testing.T) {
 	onSimulatorAndMoto(t, func(t *testing.T, w *world) {
 		vpc := w.createVPC("172.20.0.0/16", nil)
 		w.associateCIDR(vpc, "10.1.0.0/16")
@@ -70,7 +70,7 @@ func TestRangesOfASharedVPCAreTheirs(t *testing.T) {
 	})
 }
 
-func TestEgressOnlyGatewayIsFoundWhereItCanBe(t *testing.T) {
+func TestEgressOnlyGatewayIsReadOnlyWhenReferenced(t *testing.T) {
 	ref := topology.Ref{Kind: topology.KindEgressOnlyGateway, Name: cluster}
 	onSimulatorAndMoto(t, func(t *testing.T, w *world) {
 		vpc := w.createVPC("172.20.0.0/16", baseTags(cluster))

@@ -19,7 +19,7 @@ func (w *world) createWarmPool(group string, minSize int32, maxPrepared *int32) 
 }
 
 // This test does not run against moto, whose warm pools have no instances.
-func TestInstancesOfAWarmPoolDoNoWork(t *testing.T) {
+func TestWarmPoolInstancesAreNotInService(t *testing.T) {
 	g := newWorkers(newSimulatorWorld(t), "1")
 	g.createWarmPool(workersName, 1, aws.Int32(3))
 	g.settle()
@@ -48,7 +48,7 @@ func TestInstancesOfAWarmPoolDoNoWork(t *testing.T) {
 	}
 }
 
-func TestAWarmPoolThatGoesIsSeenGoing(t *testing.T) {
+func TestWarmPoolDeletionIsObserved(t *testing.T) {
 	g := newWorkers(newSimulatorWorld(t), "1")
 	g.createWarmPool(workersName, 1, nil)
 	g.settle()
@@ -63,7 +63,7 @@ func TestAWarmPoolThatGoesIsSeenGoing(t *testing.T) {
 	}
 }
 
-func TestOnlyGroupsWithAPoolCostACallForIt(t *testing.T) {
+func TestWarmPoolIsNotReadForGroupWithoutOne(t *testing.T) {
 	g := newWorkers(newSimulatorWorld(t), "1")
 	g.observeGroup()
 	for operation := range g.calls.ByOperation() {

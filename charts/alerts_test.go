@@ -9,9 +9,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// TestEveryAlertSaysWhatToDo checks the alert rules and the dashboard against the documentation, which must have a section for
+// TestAlertsAndTheirMetricsAreDocumented checks the alert rules and the dashboard against the documentation, which must have a section for
 // each alert and a row for each metric.
-func TestEveryAlertSaysWhatToDo(t *testing.T) {
+func TestAlertsAndTheirMetricsAreDocumented(t *testing.T) {
 	read := func(name string) string {
 		text, err := os.ReadFile(name)
 		if err != nil {

@@ -100,7 +100,7 @@ func singleObject[T any](t *testing.T, all []unstructured.Unstructured, kind str
 	return found
 }
 
-func TestHelmFindsNothingToSayOfTheChart(t *testing.T) {
+func TestHelmLintSucceeds(t *testing.T) {
 	for _, values := range valueSets {
 		if out, err := runHelm(t, append([]string{"lint", "quorate", "--strict"}, values...)...); err != nil {
 			t.Errorf("%v\n%s", err, out)
@@ -108,8 +108,8 @@ func TestHelmFindsNothingToSayOfTheChart(t *testing.T) {
 	}
 }
 
-// TestHelmTakesWhatTheDocumentationSays renders the chart with each block of values in docs/how-to/deploy.md.
-func TestHelmTakesWhatTheDocumentationSays(t *testing.T) {
+// TestHelmRendersDocumentedValues renders the chart with each block of values in docs/how-to/deploy.md.
+func TestHelmRendersDocumentedValues(t *testing.T) {
 	page, err := os.ReadFile("../docs/how-to/deploy.md")
 	if err != nil {
 		t.Fatal(err)
@@ -127,8 +127,8 @@ func TestHelmTakesWhatTheDocumentationSays(t *testing.T) {
 	}
 }
 
-// TestHelmLetsUsersSignIn renders the sign-in values from docs/how-to/use-the-web-ui.md. The client secret is only referenced.
-func TestHelmLetsUsersSignIn(t *testing.T) {
+// TestHelmConfiguresSignIn renders the sign-in values from docs/how-to/use-the-web-ui.md. The client secret is only referenced.
+func TestHelmConfiguresSignIn(t *testing.T) {
 	page, err := os.ReadFile("../docs/how-to/use-the-web-ui.md")
 	if err != nil {
 		t.Fatal(err)
@@ -153,7 +153,7 @@ func TestHelmLetsUsersSignIn(t *testing.T) {
 	}
 }
 
-func TestHelmRefusesValuesThatCannotBeMeant(t *testing.T) {
+func TestHelmRejectsInvalidValues(t *testing.T) {
 	set := func(base []string, values ...string) []string {
 		all := slices.Clone(base)
 		for _, v := range values {
@@ -200,7 +200,7 @@ func TestHelmRefusesValuesThatCannotBeMeant(t *testing.T) {
 	}
 }
 
-func TestHelmGivesThePodNoMoreThanItNeeds(t *testing.T) {
+func TestHelmRunsPodWithLeastPrivilege(t *testing.T) {
 	for _, values := range valueSets {
 		d := singleObject[appsv1.StatefulSet](t, render(t, values...), "StatefulSet")
 		if *d.Spec.Replicas != 2 || len(d.Spec.VolumeClaimTemplates) != 1 {
@@ -221,7 +221,7 @@ func TestHelmGivesThePodNoMoreThanItNeeds(t *testing.T) {
 	}
 }
 
-func TestHelmHandsCredentialsOverByReference(t *testing.T) {
+func TestHelmReferencesCredentialsInSecrets(t *testing.T) {
 	all := render(t, fullValues...)
 	account := singleObject[corev1.ServiceAccount](t, all, "ServiceAccount")
 	if account.Annotations["eks.amazonaws.com/role-arn"] != "arn:aws:iam::123456789012:role/quorate" {
@@ -245,9 +245,9 @@ func TestHelmHandsCredentialsOverByReference(t *testing.T) {
 	}
 }
 
-// TestHelmGivesArgumentsThatQuorateTakes runs quorate with the rendered arguments, so that a renamed flag fails here.
+// TestHelmRendersValidArguments runs quorate with the rendered arguments, so that a renamed flag fails here.
 // With --help added, quorate only parses them.
-func TestHelmGivesArgumentsThatQuorateTakes(t *testing.T) {
+func TestHelmRendersValidArguments(t *testing.T) {
 	quorate := filepath.Join(testprocess.Quorate(t), "quorate")
 	planOnly := append(slices.Clone(minimalValues), "--set", "planOnly=true")
 	if s := singleObject[appsv1.StatefulSet](t, render(t, planOnly...), "StatefulSet").Spec; *s.Replicas != 1 || !slices.Contains(s.Template.Spec.Containers[0].Args, "--plan-only") {
@@ -265,8 +265,8 @@ func TestHelmGivesArgumentsThatQuorateTakes(t *testing.T) {
 	}
 }
 
-// TestHelmListsRepositoriesAsTheServiceReadsThem parses the rendered repository list with the service's parser.
-func TestHelmListsRepositoriesAsTheServiceReadsThem(t *testing.T) {
+// TestHelmRendersValidRepositoryList parses the rendered repository list with the service's parser.
+func TestHelmRendersValidRepositoryList(t *testing.T) {
 	all := render(t, multiRepoValues...)
 	list := singleObject[corev1.ConfigMap](t, all, "ConfigMap").Data["repositories.yaml"]
 	found, problems := repositories.Read("repositories.yaml", []byte(list))
@@ -323,7 +323,7 @@ func podMounts(t *testing.T, all []unstructured.Unstructured) (mounts, secrets m
 	return mounts, secrets
 }
 
-func TestHelmStartsAnotherPodForAnotherList(t *testing.T) {
+func TestHelmRestartsPodsWhenRepositoryListChanges(t *testing.T) {
 	sum := func(values ...string) string {
 		return singleObject[appsv1.StatefulSet](t, render(t, append(slices.Clone(multiRepoValues), values...)...), "StatefulSet").Spec.Template.Annotations["checksum/repositories"]
 	}
@@ -332,7 +332,7 @@ func TestHelmStartsAnotherPodForAnotherList(t *testing.T) {
 	}
 }
 
-func TestHelmLetsStrangersReachTheWebhookAlone(t *testing.T) {
+func TestHelmExposesOnlyTheWebhook(t *testing.T) {
 	all := render(t, fullValues...)
 	rule := singleObject[networkingv1.Ingress](t, all, "Ingress").Spec.Rules[0]
 	if b := rule.HTTP.Paths[0].Backend.Service; rule.Host != "hooks.example.com" || b.Name != "ops-quorate-webhook" || b.Port.Name != "webhook" {
@@ -365,7 +365,7 @@ func allowsEgress(policy networkingv1.NetworkPolicy, address netip.AddrPort) boo
 	})
 }
 
-func TestHelmLetsTheServiceReachWhatItNeeds(t *testing.T) {
+func TestHelmAllowsOnlyRequiredEgress(t *testing.T) {
 	const metadata = "169.254.169.254:80 [fd00:ec2::254]:80"
 	for name, c := range map[string]struct{ values, allowed, blocked string }{
 		"by default": {
@@ -412,7 +412,7 @@ func TestHelmAddsVolumesAndInitContainers(t *testing.T) {
 	}
 }
 
-func TestHelmTellsPrometheusWhatToScrape(t *testing.T) {
+func TestHelmRendersServiceMonitor(t *testing.T) {
 	all := render(t, fullValues...)
 	i := slices.IndexFunc(all, func(u unstructured.Unstructured) bool { return u.GetKind() == "ServiceMonitor" })
 	if i < 0 {
@@ -435,9 +435,9 @@ func TestHelmTellsPrometheusWhatToScrape(t *testing.T) {
 	}
 }
 
-// TestHelmMakesAlertsThatPrometheusTakes parses the rules and the dashboard's queries with Prometheus's own code.
+// TestHelmRendersValidPrometheusRules parses the rules and the dashboard's queries with Prometheus's own code.
 // The tests in sync/reconcile check when the alerts fire.
-func TestHelmMakesAlertsThatPrometheusTakes(t *testing.T) {
+func TestHelmRendersValidPrometheusRules(t *testing.T) {
 	firing := testprocess.Require(t, "prometheus/firing")
 	files := map[string]string{}
 	for _, u := range render(t, fullValues...) {
@@ -504,7 +504,7 @@ func awaitPods(t *testing.T, control *kubetest.ControlPlane, namespace string, w
 	})
 }
 
-func TestKubernetesTakesWhatTheChartMakes(t *testing.T) {
+func TestKubernetesAcceptsRenderedObjects(t *testing.T) {
 	sets := map[string][]unstructured.Unstructured{}
 	for name, values := range valueSets {
 		sets[name] = render(t, values...)

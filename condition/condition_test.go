@@ -79,7 +79,7 @@ func withEllipses(text string) string {
 }
 
 // docs/reference/conditions.md must match the definitions.
-func TestThePageHasEveryCode(t *testing.T) {
+func TestConditionsPageIsUpToDate(t *testing.T) {
 	const path = "../docs/reference/conditions.md"
 	want := renderPage()
 	if *update {
@@ -92,7 +92,7 @@ func TestThePageHasEveryCode(t *testing.T) {
 	}
 }
 
-func TestARowTellsWhoAndWhy(t *testing.T) {
+func TestEveryDefinitionIsComplete(t *testing.T) {
 	for code, def := range definitions {
 		if def.actor == "" || def.message == "" || def.explanation == "" || strings.Contains(def.message+def.explanation+def.remedy, "|") {
 			t.Errorf("%s: definition = %+v, want an actor, a message and an explanation, and no | in any text", code, def)
@@ -106,7 +106,7 @@ func TestARowTellsWhoAndWhy(t *testing.T) {
 	}
 }
 
-func TestACauseStandsWithoutItsRemedy(t *testing.T) {
+func TestCauseIsCompleteWithoutRemedy(t *testing.T) {
 	dangling := regexp.MustCompile(`\b(and|or|but|so|because|if|unless|until|when|while|after|before|as|at|by|for|from|in|of|to|with|without|that|the|an?)$`)
 	for code, def := range definitions {
 		if cause := Of(code).Cause(); strings.HasSuffix(def.message, "{do}") && !regexp.MustCompile(`[;:] \{do\}$`).MatchString(def.message) || dangling.MatchString(cause) {
@@ -115,7 +115,7 @@ func TestACauseStandsWithoutItsRemedy(t *testing.T) {
 	}
 }
 
-func TestADecodedConditionKeepsItsSentences(t *testing.T) {
+func TestJSONRoundTripKeepsMessages(t *testing.T) {
 	sent := Of(ControlPlaneStuck, "zone", "a", "missing", Of(NodeNotJoined, "instance", "i-1"), "instance", "i-1", "limit", time.Hour).Prefix("1/3: ").Suffix("!")
 	text, err := json.Marshal(sent)
 	var got Condition
@@ -142,7 +142,7 @@ func TestAConditionKeepsItsParameters(t *testing.T) {
 	}
 }
 
-func TestAPersonIsToldTheRemedy(t *testing.T) {
+func TestMessageForAPersonEndsWithRemedy(t *testing.T) {
 	for code, def := range definitions {
 		if !def.actor.IsPerson() || def.message == "{why}" {
 			continue

@@ -23,7 +23,7 @@ var existingSubnets = []edit{
 }
 
 // These manifests are unusual, but kops accepts them.
-func TestWhatKopsAcceptsIsAccepted(t *testing.T) {
+func TestUnusualManifestsThatKopsAcceptsAreValid(t *testing.T) {
 	for name, edits := range map[string][]edit{
 		"subnets with capitals":                          {{"{name: utility-a,", "{name: Utility-subnetA,"}, {"[utility-a,", "[Utility-subnetA,"}},
 		"subnets with underscores":                       {{"{name: utility-a,", "{name: dev_k8s_pub_a,"}, {"[utility-a,", "[dev_k8s_pub_a,"}},
@@ -49,7 +49,7 @@ func TestASubnetGivenByIDNeedsItsZone(t *testing.T) {
 	}
 }
 
-func TestAGroupWithoutImageGetsThatOfKopsForItsVersionAndArchitecture(t *testing.T) {
+func TestGroupWithoutImageGetsTheKopsDefaultImage(t *testing.T) {
 	const image = "  image: ami-0123456789abcdef0\n  machineType: t3.medium\n  minSize: 3\n"
 	for name, tc := range map[string]struct{ version, instance, want string }{
 		"today":       {"v1.34.2", "m5.large", "099720109477/ubuntu/images/hvm-ssd-gp3/ubuntu-noble-24.04-amd64-server-20260218"},
@@ -73,7 +73,7 @@ func TestAGroupWithoutImageGetsThatOfKopsForItsVersionAndArchitecture(t *testing
 	}
 }
 
-func TestObjectsOfKubernetesBelongToTheClusterBesideThem(t *testing.T) {
+func TestKubernetesObjectsBelongToTheClusterInTheirFileOrFolder(t *testing.T) {
 	const object = "\n---\napiVersion: kubescheduler.config.k8s.io/v1\nkind: KubeSchedulerConfiguration\nclientConnection: {qps: 5}\n"
 	good := string(readFile(t, "testdata/clusters/private.yaml"))
 	other := strings.ReplaceAll(good, "k.example.com", "other.example.com")
@@ -101,7 +101,7 @@ func TestObjectsOfKubernetesBelongToTheClusterBesideThem(t *testing.T) {
 	}
 }
 
-func TestAClusterWithoutConfigBaseIsKeptWhereItsOperatorSays(t *testing.T) {
+func TestClusterWithoutConfigBaseUsesTheDefaultStateStore(t *testing.T) {
 	good := string(readFile(t, "testdata/clusters/private.yaml"))
 	bare := []File{{"k.yaml", []byte(strings.Replace(good, "  configBase: s3://state.example.com/k.example.com\n", "", 1))}}
 	clusters, problems := BuildWithStore("s3://state.example.com/", bare, nil)

@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/sim/doctest"
 )
 
-func TestThePageOfAnnotationsIsWrittenFromTheirTables(t *testing.T) {
+func TestAnnotationReferenceIsUpToDate(t *testing.T) {
 	for heading, known := range map[string]map[string]annotation{"On the Cluster": clusterAnnotations, "On an InstanceGroup": groupAnnotations} {
 		var rows [][]string
 		for _, name := range slices.Sorted(maps.Keys(known)) {
@@ -18,7 +18,7 @@ func TestThePageOfAnnotationsIsWrittenFromTheirTables(t *testing.T) {
 	}
 }
 
-func TestTheSchemaOfAnnotationsIsWrittenFromTheirTables(t *testing.T) {
+func TestAnnotationSchemaIsUpToDate(t *testing.T) {
 	type object = doctest.Object
 	var kinds []object
 	for i, known := range []map[string]annotation{clusterAnnotations, groupAnnotations} {

@@ -19,7 +19,7 @@ func buildOne(t *testing.T, edits ...edit) Cluster {
 	return clusters[0]
 }
 
-func TestTheClusterKeepsWhatPoliciesAreSetBy(t *testing.T) {
+func TestClusterPolicyIsReadFromAnnotations(t *testing.T) {
 	c := buildOne(t)
 	if diff := cmp.Diff([]string{"k.example.com", "k.yaml", "eu-west-1"}, []string{c.Name, c.File, c.Region}); diff != "" {
 		t.Error(diff)
@@ -60,7 +60,7 @@ func TestDocumentsMayBeSpreadOverFilesInAnyOrder(t *testing.T) {
 	}
 }
 
-func TestOneBrokenClusterDoesNotHoldBackAnother(t *testing.T) {
+func TestInvalidClusterDoesNotBlockAnother(t *testing.T) {
 	good := string(readFile(t, "testdata/clusters/private.yaml"))
 	for name, broken := range map[string]string{
 		"a rule is broken":      strings.Replace(good, "aws", "gce", 1),
@@ -81,7 +81,7 @@ func TestOneBrokenClusterDoesNotHoldBackAnother(t *testing.T) {
 	}
 }
 
-func TestAWarningDoesNotHoldAClusterBack(t *testing.T) {
+func TestWarningDoesNotBlockACluster(t *testing.T) {
 	good := string(readFile(t, "testdata/clusters/private.yaml"))
 	clusters, problems := Build([]File{{"k.yaml", []byte(strings.Replace(good, "subnets: [b]", "subnets: [a]", 1))}})
 	if len(clusters) != 1 || len(problems) == 0 || problems[0].Severity != Warning {
@@ -89,7 +89,7 @@ func TestAWarningDoesNotHoldAClusterBack(t *testing.T) {
 	}
 }
 
-func TestDocumentsWithoutTheirClusterAreProblems(t *testing.T) {
+func TestOrphanedAndDuplicateDocumentsAreReported(t *testing.T) {
 	good := string(readFile(t, "testdata/clusters/private.yaml"))
 	for name, c := range map[string]struct{ data, want string }{
 		"two clusters of one name": {good + "---\n" + good, "metadata.name: cluster k.example.com is already described at k.yaml:4; keep one of the two"},
@@ -109,21 +109,21 @@ func TestDocumentsWithoutTheirClusterAreProblems(t *testing.T) {
 	}
 }
 
-func TestADocumentThatCannotBeReadIsOneProblem(t *testing.T) {
+func TestInvalidYAMLIsReportedAsOneProblem(t *testing.T) {
 	broken := strings.Replace(string(readFile(t, "testdata/clusters/private.yaml")), "spec:", "spec:\n\tapi:", 1)
 	if _, problems := Build([]File{{"k/cluster.yaml", []byte(broken)}}); len(problems) != 1 || !strings.Contains(problems[0].Message, "this is not valid YAML") {
 		t.Errorf("problems = %v, want one about invalid YAML", problems)
 	}
 }
 
-func TestBuildIsAFunction(t *testing.T) {
+func TestBuildIsDeterministic(t *testing.T) {
 	first, second := buildOne(t), buildOne(t)
 	if diff := cmp.Diff(describeEach([]Cluster{first}, describeTopology), describeEach([]Cluster{second}, describeTopology)); diff != "" {
 		t.Errorf("two builds of one manifest differ:\n%s", diff)
 	}
 }
 
-func TestAJudgeIsHeardBesideTheRulesAndNotTwiceInOnePlace(t *testing.T) {
+func TestValidatorProblemsAreAddedExceptWhereARuleFailed(t *testing.T) {
 	good := string(readFile(t, "testdata/clusters/private.yaml"))
 	bad := strings.Replace(strings.Replace(good, "kubernetesVersion: v1.34.2", "kubernetesVersion: latest", 1), "maxSize: 6", "maxSize: 2", 1)
 	validate := func(c Cluster, hasErrors bool) (Cluster, []Problem) {

@@ -51,7 +51,7 @@ func TestClaimsConflict(t *testing.T) {
 	}
 }
 
-func TestOnlyTheOwnerShares(t *testing.T) {
+func TestOnlyTheOwnerOfAStoreCanShareIt(t *testing.T) {
 	const keys = `keyStore: "s3://state/prod/pki"`
 	guest := claimsOf(t, "green", keys, "", "key-store=dev")
 	for name, c := range map[string]struct {
@@ -71,7 +71,7 @@ func TestOnlyTheOwnerShares(t *testing.T) {
 	}
 }
 
-func TestAStoreCannotMatchOthersInAnIAMPolicy(t *testing.T) {
+func TestStoreURLCannotMatchOtherStoresInAnIAMPolicy(t *testing.T) {
 	for _, store := range []string{"s3://state/pro*", "s3://state/%2a", "s3://state/${aws:userid}", "s3://state/.quorate/prod"} {
 		if isStoreURL(store) {
 			t.Errorf("isStoreURL(%s) = true, want false", store)

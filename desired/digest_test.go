@@ -7,7 +7,7 @@ import (
 	"github.com/quorate/quorate/examples"
 )
 
-func TestAConfirmationIsNoPartOfTheSpecDigest(t *testing.T) {
+func TestSpecDigestIgnoresTheConfirmAnnotation(t *testing.T) {
 	buildWith := func(annotations string) Cluster {
 		clusters, problems := Build([]File{{Name: "a.yaml", Data: []byte(strings.Replace(string(examples.HA), "name: ha.example.com\n", "name: ha.example.com\n"+annotations, 1))}})
 		if len(clusters) != 1 {
@@ -27,7 +27,7 @@ func TestAConfirmationIsNoPartOfTheSpecDigest(t *testing.T) {
 	}
 }
 
-func TestTheDigestStandsForWhatIsSaidAndNotForHow(t *testing.T) {
+func TestDigestDependsOnContentNotOnCommentsOrFileName(t *testing.T) {
 	digestOf := func(name, manifest string) string {
 		clusters, problems := Build([]File{{Name: name, Data: []byte(manifest)}})
 		if len(clusters) != 1 {

@@ -35,7 +35,7 @@ func addToSpec(lines string) edit {
 	return edit{"  cloudProvider: aws\n", "  cloudProvider: aws\n  " + lines + "\n"}
 }
 
-func TestRecordsAreThoseThatKopsWrites(t *testing.T) {
+func TestDNSRecordsMatchKops(t *testing.T) {
 	const defaultRecords = `
 api.internal.k.example.com/A [203.0.113.123] for 10 s
 api.k.example.com/A api.k.example.com
@@ -79,14 +79,14 @@ kops-controller.internal.k.example.com/A [203.0.113.123] for 10 s`},
 	}
 }
 
-func TestAGossipClusterHasNothingInRoute53AndNoNameForItsAPI(t *testing.T) {
+func TestGossipClusterHasNoRoute53ResourcesAndNoAPIName(t *testing.T) {
 	records, c := renderDNSRecords(t, edit{"*k.example.com", "k.k8s.local"}, addToSpec("topology: {dns: {type: Private}}"), addToSpec("masterPublicName: api.k.k8s.local"))
 	if zones := topology.Of[topology.ZoneAssociation](c.Topology); records != "" || len(zones) > 0 || c.API != "" {
 		t.Errorf("records %q, zones %v, API %q; want none", records, zones, c.API)
 	}
 }
 
-func TestTheHostedZoneIsGivenOrFoundByTheClustersName(t *testing.T) {
+func TestHostedZoneComesFromDNSZoneOrClusterName(t *testing.T) {
 	for name, c := range map[string]struct {
 		edits []edit
 		want  topology.HostedZone

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestADriftPolicyGivesEachClassItsMode(t *testing.T) {
+func TestDriftPolicySetsTheModeOfEachClass(t *testing.T) {
 	for policy, want := range map[DriftPolicy]string{
 		"":       "fix,fix,fix,fix,fix",
 		"report": "report,report,report,report,report",
@@ -23,7 +23,7 @@ func TestADriftPolicyGivesEachClassItsMode(t *testing.T) {
 	}
 }
 
-func TestABadDriftPolicyIsRefusedWithWhatToWrite(t *testing.T) {
+func TestInvalidDriftPolicyIsRejectedWithAHint(t *testing.T) {
 	for value, want := range map[string]string{
 		"":                            "it says nothing; write fix or report",
 		"fixed":                       `"fixed" is not a drift policy; did you mean fix?`,
@@ -40,7 +40,7 @@ func TestABadDriftPolicyIsRefusedWithWhatToWrite(t *testing.T) {
 	}
 }
 
-func TestADriftScheduleIsACronLineThatComes(t *testing.T) {
+func TestDriftScheduleMustBeACronExpressionThatFires(t *testing.T) {
 	for value, want := range map[string]string{
 		"*/5 * * * *": "",
 		"@hourly":     "",

@@ -10,7 +10,7 @@ import (
 )
 
 // Zones a, b and c use three kinds of egress: a public IP, an Elastic IP allocation and a NAT instance.
-func TestAZoneLeavesByWhatTheManifestGives(t *testing.T) {
+func TestEachZoneUsesTheEgressFromTheManifest(t *testing.T) {
 	c := renderOne(t, edit{"{name: a,", "{name: a, publicIP: 203.0.113.9,"}, edit{"{name: b,", "{name: b, egress: eipalloc-1,"}, edit{"{name: c,", "{name: c, egress: i-1,"})
 	addresses := map[string]topology.Ownership{}
 	for _, a := range topology.Of[topology.ElasticIP](c.Topology) {

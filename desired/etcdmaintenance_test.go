@@ -18,7 +18,7 @@ func TestAScheduledDefragmentationIsDueForFifteenMinutes(t *testing.T) {
 	}
 }
 
-func TestWrongDefragAnnotationsAreRefused(t *testing.T) {
+func TestInvalidDefragAnnotationsAreRejected(t *testing.T) {
 	for _, value := range []string{"", "CRON_TZ=UTC", "@every 1h", "0 3 30 2 *", "weekly"} {
 		if validateDefragSchedule(manifest{}, value) == "" {
 			t.Errorf("the invalid schedule %q was accepted", value)

@@ -31,7 +31,7 @@ var goldenSections = map[string]func([]Cluster, []Problem) string{
 }
 
 // Each archive contains a manifest, or names one in its comment. The test builds it and compares the archive's sections.
-func TestManifestsGiveTheGoldenTopologies(t *testing.T) {
+func TestTopologiesMatchGoldenFiles(t *testing.T) {
 	archives, err := filepath.Glob("testdata/topology/*.txtar")
 	if err != nil || len(archives) == 0 {
 		t.Fatalf("no golden files: %v", err)

@@ -20,7 +20,7 @@ func TestPartitionFollowsTheRegion(t *testing.T) {
 	}
 }
 
-func TestAGivenSecurityGroupGetsTheRulesOfItsRole(t *testing.T) {
+func TestSecurityGroupOverrideGetsTheRulesOfItsRole(t *testing.T) {
 	c := renderOne(t, edit{"subnets: [a]", "subnets: [a]\n  securityGroupOverride: sg-1"})
 	group, ok := topology.Find[topology.SecurityGroup](c.Topology, topology.Ref{Kind: topology.KindSecurityGroup, Name: "sg-1"})
 	if !ok || group.Ownership != topology.Shared || group.Tags != nil {
@@ -56,7 +56,7 @@ func TestACertificateAddsATLSListener(t *testing.T) {
 	}
 }
 
-func TestTheKeyPairIsTheGivenOneOrNone(t *testing.T) {
+func TestSSHKeyNameSelectsAnExistingKeyPairOrNone(t *testing.T) {
 	for name, c := range map[string]struct {
 		line string
 		want []topology.KeyPair

@@ -24,7 +24,7 @@ func buildWithValidator(t *testing.T, c ruleCase) (problems []Problem, reachedKo
 	return problems, reachedKops
 }
 
-func TestKopsNeverSeesALocalLocation(t *testing.T) {
+func TestLocalLocationIsRejectedBeforeKopsRuns(t *testing.T) {
 	cluster := func(format string) func(string) ruleCase {
 		return func(value string) ruleCase { return inClusterSpec(fmt.Sprintf(format, value), "") }
 	}
@@ -70,7 +70,7 @@ func TestKopsNeverSeesALocalLocation(t *testing.T) {
 	}
 }
 
-func TestKopsNeverSeesANameThatLeadsToAnotherPath(t *testing.T) {
+func TestPathTraversalIsRejectedBeforeKopsRuns(t *testing.T) {
 	for name, c := range map[string]ruleCase{
 		"cluster":            replaceCase("k.example.com", "../../etc", ""),
 		"group":              replaceCase("name: nodes\n", "name: ../../x\n", ""),

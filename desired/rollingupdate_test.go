@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func TestHowTheInstancesOfEachGroupAreReplaced(t *testing.T) {
+func TestRollingUpdateMergesClusterAndGroupAnnotations(t *testing.T) {
 	c := buildOne(t,
 		edit{"  name: k.example.com\n", "  name: k.example.com\n  annotations: {quorate.dev/roll-at: \"2026-11-21T22:00:00Z\", quorate.dev/max-instance-age: 720h, quorate.dev/ready-within: 20m}\n"},
 		edit{"  name: nodes\n", "  name: nodes\n  annotations: {quorate.dev/roll-at: \"2026-11-01T02:00:00+01:00\", quorate.dev/max-instance-age: 48h, quorate.dev/drain-force-after: 2h}\n"},
@@ -34,7 +34,7 @@ func TestHowTheInstancesOfEachGroupAreReplaced(t *testing.T) {
 	}
 }
 
-func TestInstancesAreGivenTheTimeThatKopsGivesThem(t *testing.T) {
+func TestRollingUpdateDefaultsMatchKops(t *testing.T) {
 	for ref, settings := range buildOne(t).Rolling {
 		if settings.ReadyWithin != 15*time.Minute || settings.MaxAge != 0 || settings.RollAt != nil {
 			t.Errorf("%s: unexpected rolling update settings %+v", ref, settings)
@@ -42,7 +42,7 @@ func TestInstancesAreGivenTheTimeThatKopsGivesThem(t *testing.T) {
 	}
 }
 
-func TestHowControlPlaneNodesAreReplaced(t *testing.T) {
+func TestDowntimeAndSnapshotSettingsApplyOnlyToControlPlane(t *testing.T) {
 	for name, c := range map[string]struct {
 		edit     edit
 		downtime bool

@@ -343,7 +343,7 @@ func applyEdits(t *testing.T, manifest string, edits []edit) string {
 var controlPlaneAtZero = []edit{{"*minSize: 1\n  maxSize: 1\n", "minSize: 0\n  maxSize: 0\n"}}
 
 // Each rule runs alone on manifests that violate it. The golden files verify that the unedited manifest is valid.
-func TestEveryRuleFindsItsMistakes(t *testing.T) {
+func TestEveryRuleReportsItsViolations(t *testing.T) {
 	good := string(readFile(t, "testdata/clusters/private.yaml"))
 	known := map[string]bool{}
 	for _, rule := range rules {
@@ -370,7 +370,7 @@ func TestEveryRuleFindsItsMistakes(t *testing.T) {
 	}
 }
 
-func TestRulesHaveNamesOfTheirOwn(t *testing.T) {
+func TestRuleNamesAreUnique(t *testing.T) {
 	seen := map[string]bool{}
 	for _, rule := range rules {
 		if seen[rule.name] {
@@ -380,7 +380,7 @@ func TestRulesHaveNamesOfTheirOwn(t *testing.T) {
 	}
 }
 
-func TestASyntaxErrorIsToldBeforeWhatFollowsFromIt(t *testing.T) {
+func TestSummaryShowsSyntaxErrorBeforeItsConsequences(t *testing.T) {
 	const cluster = "apiVersion: kops.k8s.io/v1alpha2\nkind: Cluster\nmetadata: {name: a.example.com}\n"
 	_, problems := Build([]File{{Name: "cluster.yaml", Data: []byte(cluster)}, {Name: "groups.yaml", Data: []byte("kind: [")}})
 	if got := SummarizeProblems(problems).Whole; len(problems) < 2 || !strings.Contains(got, "not valid YAML") {

@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func TestAScheduleIsRefusedWithASentence(t *testing.T) {
+func TestInvalidScalingScheduleIsRejectedWithAReason(t *testing.T) {
 	for schedule, want := range map[string]string{
 		" ; \n":                                        "there is no entry in it",
 		"0 6 * * 1-5 max=2":                            "it needs both min= and max=",
@@ -48,7 +48,7 @@ func scheduleWithEntries(n int) string {
 	return strings.Join(entries, ";")
 }
 
-func TestAScheduleGivesAnActionPerEntry(t *testing.T) {
+func TestScalingScheduleCreatesOneActionPerEntry(t *testing.T) {
 	c := renderOne(t, edit{"  name: nodes\n", "  name: nodes\n  annotations:\n    quorate.dev/scaling-schedule: |\n" +
 		"      0 6 * * MON-FRI  min=3 max=12 desired=6 tz=Europe/Berlin\n" +
 		"      0,30 20-22/2 1 jan,feb *  max=4 min=0 tz=UTC ;\n"})
@@ -62,7 +62,7 @@ func TestAScheduleGivesAnActionPerEntry(t *testing.T) {
 	}
 }
 
-func TestOnlyGroupsThatScaleAreMarked(t *testing.T) {
+func TestOnlyGroupsThatScaleGetTheScalingTag(t *testing.T) {
 	c := renderOne(t, edit{"  name: nodes\n", "  name: nodes\n  annotations: {quorate.dev/scaling-cpu-target: \"62.5\"}\n"})
 	for _, g := range topology.Of[topology.AutoScalingGroup](c.Topology) {
 		_, tagged := g.Tags[topology.TagScaling]

@@ -9,7 +9,7 @@ import (
 
 const nameWithUpgradeSteps = "  name: k.example.com\n  annotations: {quorate.dev/upgrade-steps: \"v1.33.5\"}\n"
 
-func TestTheManifestNamesTheVersionsOnTheWay(t *testing.T) {
+func TestUpgradeStepsAreReadFromTheAnnotation(t *testing.T) {
 	plain := buildOne(t)
 	if diff := cmp.Diff(map[int]string{}, plain.UpgradeSteps); diff != "" {
 		t.Error(diff)
@@ -40,7 +40,7 @@ func TestAnUpgradeStepIsTheManifestAtAnotherVersion(t *testing.T) {
 
 }
 
-func TestAnUnknownUpgradeStepIsNoCluster(t *testing.T) {
+func TestUpgradeStepWithInvalidVersionIsRejected(t *testing.T) {
 	if _, problems := buildOne(t).WithKubernetesVersion("latest"); len(problems) == 0 || !strings.Contains(problems[0].Message, "is not a Kubernetes version") {
 		t.Errorf("problems = %v, want an invalid Kubernetes version", problems)
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func TestAGroupsWarmPoolStandsBeforeTheClusters(t *testing.T) {
+func TestGroupWarmPoolOverridesClusterWarmPool(t *testing.T) {
 	stopped := func(minSize, maxPrepared int) topology.WarmPool {
 		return topology.WarmPool{State: topology.WarmPoolStopped, MinSize: minSize, MaxPrepared: maxPrepared}
 	}
@@ -48,7 +48,7 @@ func TestAGroupsWarmPoolStandsBeforeTheClusters(t *testing.T) {
 	}
 }
 
-func TestInstancesWaitAtTheHookOfTheirWarmPool(t *testing.T) {
+func TestWarmPoolLifecycleHookIsCreated(t *testing.T) {
 	c := renderOne(t, edit{"  cloudProvider: aws\n", "  cloudProvider: aws\n  warmPool: {enableLifecycleHook: true, lifecycleHookTimeout: 900}\n"})
 	var hooks []topology.LifecycleHook
 	for _, h := range topology.Of[topology.LifecycleHook](c.Topology) {

@@ -35,7 +35,7 @@ func planAddon(t *testing.T, want topology.StoreFile, controlPlaneTags topology.
 	return Policy{}.Between(newTopology(t, append(resources, want)...), have, instances)
 }
 
-func TestWhichNodesAnAddonUpdateReplaces(t *testing.T) {
+func TestAddonUpdateReplacesSelectedNodes(t *testing.T) {
 	all := []topology.Role{topology.APIServer, topology.ControlPlane, topology.Worker}
 	for name, c := range map[string]struct {
 		channel  topology.StoreFile
@@ -72,7 +72,7 @@ func TestWhichNodesAnAddonUpdateReplaces(t *testing.T) {
 	}
 }
 
-func TestAChannelThatIsNotWrittenCausesNoRollout(t *testing.T) {
+func TestUnappliedChannelChangeCausesNoRollout(t *testing.T) {
 	plan := planAddon(t, channelWith("cilium", "v1", "bb", "all"), nil)
 	if risks := plan.Risks(); risks[RiskQuorum] != 1 || risks[RiskRolling] != 2 {
 		t.Errorf("risks = %v, want 1 quorum-affecting and 2 rolling, because each class needs its own approvals", risks)

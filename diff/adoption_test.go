@@ -17,7 +17,7 @@ func groupOnLatest(lt topology.LaunchTemplate) topology.AutoScalingGroup {
 	return with(group(topology.Worker, lt), func(g *topology.AutoScalingGroup) { g.Follows = topology.LatestVersion })
 }
 
-func TestAGroupOnTheLatestVersionIsNotedAndNoDifference(t *testing.T) {
+func TestGroupOnLatestVersionGetsNoteButNoChange(t *testing.T) {
 	have := kopsTemplate("t3.medium")
 	plan := Policy{}.Between(newTopology(t, kopsTemplate("t3.medium"), group(topology.Worker, kopsTemplate("t3.medium"))), newTopology(t, have, groupOnLatest(have)), nil)
 	if !plan.Empty() {
@@ -28,7 +28,7 @@ func TestAGroupOnTheLatestVersionIsNotedAndNoDifference(t *testing.T) {
 	}
 }
 
-func TestThePinIsToldWhereTheTemplateChanges(t *testing.T) {
+func TestGroupIsPinnedWhenItsTemplateChanges(t *testing.T) {
 	have := kopsTemplate("t3.medium")
 	plan := Policy{}.Between(newTopology(t, kopsTemplate("m5.large"), group(topology.Worker, kopsTemplate("m5.large"))), newTopology(t, have, groupOnLatest(have)), nil)
 	if len(plan.Changes) != 2 || !plan.Changes[1].Has("follows") || plan.Changes[1].Effect != Roll {
@@ -39,7 +39,7 @@ func TestThePinIsToldWhereTheTemplateChanges(t *testing.T) {
 	}
 }
 
-func TestAGroupThatRollsForItsInstancesIsPinnedOnTheWay(t *testing.T) {
+func TestGroupIsPinnedWhenOutdatedInstancesAreRolled(t *testing.T) {
 	lt := kopsTemplate("t3.medium")
 	old := topology.Instance{ID: "i-1", Group: groupOnLatest(lt).Ref(), State: "running", Lifecycle: "InService", Healthy: true, Template: "old"}
 	plan := Policy{}.Between(newTopology(t, lt, group(topology.Worker, lt)), newTopology(t, lt, groupOnLatest(lt)), []topology.Instance{old})

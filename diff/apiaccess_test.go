@@ -29,7 +29,7 @@ func (s apiSetup) build(t *testing.T) topology.Topology {
 	return all
 }
 
-func TestAPlanSaysWhoLosesAccessToTheAPI(t *testing.T) {
+func TestPlanReportsWhoLosesAPIAccess(t *testing.T) {
 	const certificate, internal = "sslCertificate: a,", "useForInternalApi: true,"
 	dns := func(kind, loadBalancer string) apiSetup {
 		return apiSetup{"k.example.com", kind, "dns-controller", loadBalancer}
@@ -80,7 +80,7 @@ func TestAPlanSaysWhoLosesAccessToTheAPI(t *testing.T) {
 	}
 }
 
-func TestAListenerThatStartsOrStopsTerminatingTLSCutsAccess(t *testing.T) {
+func TestTogglingTLSTerminationCutsAPIAccess(t *testing.T) {
 	passthrough, terminating := topology.Listener{Port: 443, Protocol: "TCP"}, topology.Listener{Port: 443, Protocol: "TLS"}
 	for code, fields := range map[condition.Code][]FieldChange{
 		condition.APICertificateAdded:   kindRules[topology.KindListener].compare(terminating, passthrough),

@@ -55,14 +55,14 @@ func with[T any](v T, edit func(*T)) T {
 	return v
 }
 
-func TestNoDifferenceIsNoChange(t *testing.T) {
+func TestEqualTopologiesYieldEmptyPlan(t *testing.T) {
 	topo := newTopology(t, vpc(), subnet("us-east-1a", "172.20.32.0/19"), volume(), template("t3.medium"), group(topology.ControlPlane, template("t3.medium")))
 	if plan := (Policy{}).Between(topo, topo, nil); !plan.Empty() {
 		t.Errorf("changes = %+v, want none for a topology compared with itself", plan.Changes)
 	}
 }
 
-func TestWhatADifferenceMeans(t *testing.T) {
+func TestEffectOfFieldChanges(t *testing.T) {
 	small, large := template("t3.medium"), template("m5.large")
 	cases := []struct {
 		name       string
@@ -166,7 +166,7 @@ func TestInstancesOfAnOlderTemplateRollTheirGroup(t *testing.T) {
 	}
 }
 
-func TestAnEtcdVolumeThatNoManifestWantsIsKept(t *testing.T) {
+func TestEtcdVolumeRemovedFromManifestIsKept(t *testing.T) {
 	have := newTopology(t, vpc(), volume())
 	for name, policy := range map[string]Policy{"default": {}, "no pruning": {KeepUnwanted: true}} {
 		plan := policy.Between(newTopology(t), have, nil)
@@ -178,7 +178,7 @@ func TestAnEtcdVolumeThatNoManifestWantsIsKept(t *testing.T) {
 	}
 }
 
-func TestAnUnwantedControlPlaneGroupIsNotRemovedByAnEdit(t *testing.T) {
+func TestRemovingControlPlaneGroupIsForbidden(t *testing.T) {
 	lt := template("t3.medium")
 	plan := Policy{}.Between(newTopology(t), newTopology(t, lt, group(topology.ControlPlane, lt)), nil)
 	if forbidden := plan.Forbidden(); len(forbidden) != 1 || forbidden[0].Ref.Kind != topology.KindAutoScalingGroup {
@@ -209,7 +209,7 @@ func TestSharedSubnetIsNeverChangedOrDeleted(t *testing.T) {
 	}
 }
 
-func TestAProviderStaysWhileRolesTrustIt(t *testing.T) {
+func TestOIDCProviderIsNotDeletedWhileRolesTrustIt(t *testing.T) {
 	provider := topology.OIDCProvider{Issuer: "https://issuer.example.com/a", Ownership: topology.Owned}
 	for issuer, want := range map[string]Effect{"a": Forbid, "another": Delete} {
 		role := topology.IAMRole{Name: "web", TrustPolicy: `"arn:aws:iam::1:oidc-provider/issuer.example.com/` + issuer + `"`, Ownership: topology.Owned}
@@ -219,7 +219,7 @@ func TestAProviderStaysWhileRolesTrustIt(t *testing.T) {
 	}
 }
 
-func TestEveryKindHasARow(t *testing.T) {
+func TestEveryKindHasDiffRules(t *testing.T) {
 	for _, kind := range topology.Kinds() {
 		if _, has := kindRules[kind]; !has {
 			t.Errorf("%s has no entry in diff/kinds.go; add one, and put its rules in a file named after the kind", kind)
@@ -302,7 +302,7 @@ func exemptionReason(kind, field string) string {
 	return uncompared[kind+".*"]
 }
 
-func TestAKeyAliasIsComparedByTheKeyThatItStandsFor(t *testing.T) {
+func TestKMSKeyAliasIsComparedByResolvedKey(t *testing.T) {
 	const arn = "arn:aws:kms:us-east-1:123456789012:key/"
 	want := newTopology(t, with(volume(), func(v *topology.Volume) { v.KMSKey = "alias/etcd" }))
 	have := newTopology(t, with(volume(), func(v *topology.Volume) { v.KMSKey = arn + "old" }))

@@ -23,7 +23,7 @@ func apiRecord(to topology.Ref) topology.DNSRecord {
 	return topology.DNSRecord{Name: "api." + cluster, Type: "A", Alias: to, Ownership: topology.Owned}
 }
 
-func TestWhatADifferenceOfAClassicLoadBalancerMeans(t *testing.T) {
+func TestEffectOfClassicELBChanges(t *testing.T) {
 	for name, c := range map[string]struct {
 		edit func(*topology.ClassicELB)
 		want Effect
@@ -49,7 +49,7 @@ func TestWhatADifferenceOfAClassicLoadBalancerMeans(t *testing.T) {
 }
 
 // A group stays attached to the cluster's Classic load balancer until that is deleted. The deletion also removes the attachment.
-func TestAnAttachmentEndsWithItsClassicLoadBalancer(t *testing.T) {
+func TestGroupIsNotDetachedFromClustersClassicELB(t *testing.T) {
 	lt := template("t3.medium")
 	have := group(topology.ControlPlane, lt)
 	have.ClassicLoadBalancers = []topology.Ref{topology.Given("web"), classicELB().Ref()}
@@ -69,7 +69,7 @@ func TestAnAttachmentEndsWithItsClassicLoadBalancer(t *testing.T) {
 	}
 }
 
-func TestALoadBalancerIsReplacedOnlyUnderANameAndNeverByAnOlderKind(t *testing.T) {
+func TestLoadBalancerMigrationNeedsDNSAndIsOneWay(t *testing.T) {
 	classic, network := classicELB(), networkLoadBalancer()
 	for name, c := range map[string]struct {
 		want, have []topology.Resource

@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func TestTheInstancesOfAGroupThatIsBlockedStay(t *testing.T) {
+func TestDeferredGroupKeepsItsInstances(t *testing.T) {
 	old, newer := template("t3.medium"), template("m5.large")
 	have, want := group(topology.Worker, old), with(group(topology.Worker, newer), func(g *topology.AutoScalingGroup) { g.Max = 9 })
 	instances := []topology.Instance{
@@ -41,7 +41,7 @@ func TestTheInstancesOfAGroupThatIsBlockedStay(t *testing.T) {
 	}
 }
 
-func TestAGroupThatIsBlockedIsNotMadeNorWhatIsPutOnIt(t *testing.T) {
+func TestDeferredGroupAndItsDependentsAreNotCreated(t *testing.T) {
 	lt := template("t3.medium")
 	g := group(topology.Worker, lt)
 	hook := topology.LifecycleHook{Name: "hook", Group: g.Ref(), Ownership: topology.Owned}

@@ -18,7 +18,7 @@ func digestPlan() Plan {
 	}}
 }
 
-func TestTheDigestOfAPlanChangesWithWhatItWouldDoAndNothingElse(t *testing.T) {
+func TestPlanDigestDependsOnlyOnWhatIsApplied(t *testing.T) {
 	before := digestPlan().Digest()
 	for name, c := range map[string]struct {
 		edit func(*Plan)

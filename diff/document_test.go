@@ -29,7 +29,7 @@ KubeletConfig:
 KubernetesVersion: 1.34.8
 `
 
-func TestFilesAreToldInWords(t *testing.T) {
+func TestFileChangesAreSummarized(t *testing.T) {
 	newer := strings.NewReplacer("1.34.8", "1.35.5", "aa@", "bb@", "110", "200").Replace(nodeupConfig)
 	const deployment = "kind: ServiceAccount\nmetadata:\n  name: coredns\n---\nkind: Deployment\nmetadata:\n  name: coredns\nspec:\n  containers:\n  - name: coredns\n    image: registry.k8s.io/coredns/coredns:v1.11.3\n"
 	const fields = "a: 1\nb: 1\nc: 1\nd: 1\ne: 1\nf: 1\ng: 1\nh: 1\n"
@@ -72,7 +72,7 @@ func controlPlaneBootingFrom(configHash, config string) (topology.LaunchTemplate
 	return lt, g
 }
 
-func TestAnUpgradeOfWhatKopsMadeIsToldAndRolled(t *testing.T) {
+func TestKubernetesUpgradeIsDescribedAndRollsGroup(t *testing.T) {
 	lt, g := controlPlaneBootingFrom("old", nodeupConfig)
 	newLT, newG := controlPlaneBootingFrom("new", strings.ReplaceAll(nodeupConfig, "1.34.8", "1.35.5"))
 	plan := Policy{}.Between(newTopology(t, newLT, newG), newTopology(t, lt, g), nil)
@@ -87,7 +87,7 @@ func TestAnUpgradeOfWhatKopsMadeIsToldAndRolled(t *testing.T) {
 	}
 }
 
-func TestAnEditedBootFileIsPutRightInPlace(t *testing.T) {
+func TestEditedBootFileIsRestoredInPlace(t *testing.T) {
 	lt, g := controlPlaneBootingFrom("same", nodeupConfig)
 	edited := with(g, func(g *topology.AutoScalingGroup) {
 		g.BootFiles = []topology.BootFile{{Path: g.BootFiles[0].Path, Content: nodeupConfig + "x: 1\n"}}
@@ -98,7 +98,7 @@ func TestAnEditedBootFileIsPutRightInPlace(t *testing.T) {
 	}
 }
 
-func TestAPIServersOfKopsSkipNoMinorVersion(t *testing.T) {
+func TestControlPlaneBootFilesCannotSkipMinorVersion(t *testing.T) {
 	lt, g := controlPlaneBootingFrom("old", nodeupConfig)
 	for version, refused := range map[string]bool{"1.35.5": false, "1.36.0": true, "1.33.9": true} {
 		newLT, newG := controlPlaneBootingFrom("new", strings.ReplaceAll(nodeupConfig, "1.34.8", version))
@@ -114,7 +114,7 @@ func TestAPIServersOfKopsSkipNoMinorVersion(t *testing.T) {
 	}
 }
 
-func TestWhatIsPendingIsSaid(t *testing.T) {
+func TestPendingValuesAreShownAsNotKnownYet(t *testing.T) {
 	lt, g := controlPlaneBootingFrom("old", nodeupConfig)
 	file := topology.StoreFile{Path: "config", Content: "a: 1", Ownership: topology.Owned}
 	pendingTemplate := with(lt, func(t *topology.LaunchTemplate) {
@@ -133,7 +133,7 @@ func TestWhatIsPendingIsSaid(t *testing.T) {
 	}
 }
 
-func TestEtcdManagerIsNotToldOfFewerMembers(t *testing.T) {
+func TestReducingEtcdMemberCountIsForbidden(t *testing.T) {
 	spec := func(members string) topology.StoreFile {
 		return topology.StoreFile{Path: "backups/etcd/main/control/etcd-cluster-spec", Content: `{"memberCount": ` + members + `}`, Ownership: topology.Owned}
 	}
@@ -172,7 +172,7 @@ spec:
   serviceClusterIPRange: 100.64.0.0/13
 `
 
-func TestWhatARunningClusterCannotChangeIsNotBegun(t *testing.T) {
+func TestImmutableClusterSettingsAreForbidden(t *testing.T) {
 	file := func(content string) topology.StoreFile {
 		return topology.StoreFile{Path: "cluster-completed.spec", Content: content, Ownership: topology.Owned}
 	}
@@ -217,7 +217,7 @@ func TestWhatARunningClusterCannotChangeIsNotBegun(t *testing.T) {
 	}
 }
 
-func TestAPlanThatSwitchesKarpenterOffSaysWhatKeepsRunning(t *testing.T) {
+func TestDisablingKarpenterNotesItsRemainingInstances(t *testing.T) {
 	spec := func(karpenter string) topology.Topology {
 		all, err := topology.New(topology.StoreFile{Path: clusterFile, Content: "spec:\n" + karpenter + "  kubernetesVersion: 1.35.5\n", Ownership: topology.Owned})
 		if err != nil {

@@ -207,7 +207,7 @@ func renderEffectsPage(all []decision) string {
 	return b.String()
 }
 
-func TestEveryFieldHasADecidedEffect(t *testing.T) {
+func TestChangeEffectsPageIsUpToDate(t *testing.T) {
 	name, got := "../docs/reference/change-effects.md", renderEffectsPage(allDecisions())
 	if *update {
 		if err := os.WriteFile(name, []byte(got), 0o644); err != nil {
@@ -223,7 +223,7 @@ func TestEveryFieldHasADecidedEffect(t *testing.T) {
 	}
 }
 
-func TestARefusalSaysWhy(t *testing.T) {
+func TestEveryForbiddenChangeHasAReason(t *testing.T) {
 	for _, d := range allDecisions() {
 		if d.effect == Forbid.String() && d.reason == "" {
 			t.Errorf("%s %s (%s) is forbidden without a reason that tells the user what to do instead", d.kind, d.field, d.change)

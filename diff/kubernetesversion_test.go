@@ -15,7 +15,7 @@ func groupAtVersion(role topology.Role, version string) topology.AutoScalingGrou
 	}
 }
 
-func TestKubernetesGoesOneMinorVersionAtATime(t *testing.T) {
+func TestKubernetesUpgradesOneMinorVersionAtATime(t *testing.T) {
 	for _, c := range []struct {
 		role       topology.Role
 		from, to   string
@@ -37,7 +37,7 @@ func TestKubernetesGoesOneMinorVersionAtATime(t *testing.T) {
 	}
 }
 
-func TestInstancesThatTookNoStepCannotSkipOne(t *testing.T) {
+func TestOutdatedInstancesCannotSkipMinorVersion(t *testing.T) {
 	for _, c := range []struct {
 		name                  string
 		role                  topology.Role

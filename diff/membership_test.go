@@ -26,7 +26,7 @@ func controlPlaneOf(t *testing.T, members ...string) topology.Topology {
 	return built
 }
 
-func TestTheControlPlaneGrowsByTheManifestAndDoesNotShrink(t *testing.T) {
+func TestControlPlaneCanGrowButNotShrink(t *testing.T) {
 	const shrinkReason = "etcd-manager removes members at random"
 	for _, tc := range []struct {
 		name       string

@@ -14,7 +14,7 @@ import (
 // evening is the current time in these tests.
 var evening = time.Date(2026, 11, 21, 22, 0, 0, 0, time.UTC)
 
-func TestWhyAnInstanceIsOld(t *testing.T) {
+func TestReasonsForReplacingAnInstance(t *testing.T) {
 	lt := template("t3.medium")
 	g := group(topology.ControlPlane, lt)
 	current := topology.Instance{ID: "i-1", Group: g.Ref(), Template: lt.Digest(), State: "running", Lifecycle: "InService", Launched: evening.Add(-30 * 24 * time.Hour)}
@@ -65,7 +65,7 @@ func TestWhyAnInstanceIsOld(t *testing.T) {
 
 func rollAt(times ...time.Time) topology.RollingUpdate { return topology.RollingUpdate{RollAt: times} }
 
-func TestTheOldestOfTheOldComesFirst(t *testing.T) {
+func TestOutdatedInstancesAreSortedOldestFirst(t *testing.T) {
 	lt := template("t3.medium")
 	g := group(topology.Worker, lt)
 	var instances []topology.Instance
@@ -88,7 +88,7 @@ func TestTheOldestOfTheOldComesFirst(t *testing.T) {
 	}
 }
 
-func TestARollToComeIsToldAndIsNoChange(t *testing.T) {
+func TestFutureRollAtAddsNoteButNoChange(t *testing.T) {
 	lt := template("t3.medium")
 	g := group(topology.Worker, lt)
 	instances := []topology.Instance{

@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func TestWithoutPruningWhatNoManifestWantsIsToldAndStays(t *testing.T) {
+func TestWithoutPruningRemovedResourcesAreKept(t *testing.T) {
 	lt := template("t3.medium")
 	have := newTopology(t, vpc(), lt, group(topology.Worker, lt))
 	plan := Policy{KeepUnwanted: true}.Between(newTopology(t, vpc()), have, nil)
@@ -20,7 +20,7 @@ func TestWithoutPruningWhatNoManifestWantsIsToldAndStays(t *testing.T) {
 	}
 }
 
-func TestWithoutPruningAnAccessListIsNarrowedAllTheSame(t *testing.T) {
+func TestWithoutPruningSecurityGroupRulesAreStillDeleted(t *testing.T) {
 	sg := topology.SecurityGroup{Name: "masters.ha.example.com", VPC: vpc().Ref(), Ownership: topology.Owned}
 	rule := topology.SecurityGroupRule{Group: sg.Ref(), Protocol: "tcp", FromPort: 443, ToPort: 443, Ownership: topology.Owned}
 	plan := Policy{KeepUnwanted: true}.Between(newTopology(t, vpc(), sg), newTopology(t, vpc(), sg, rule), nil)
@@ -33,7 +33,7 @@ func TestWithoutPruningAnAccessListIsNarrowedAllTheSame(t *testing.T) {
 	}
 }
 
-func TestWithoutPruningAControlPlaneGroupIsStillRefused(t *testing.T) {
+func TestWithoutPruningRemovingControlPlaneGroupIsForbidden(t *testing.T) {
 	lt := template("t3.medium")
 	plan := Policy{KeepUnwanted: true}.Between(newTopology(t), newTopology(t, lt, group(topology.ControlPlane, lt)), nil)
 	if len(plan.Forbidden()) != 1 {
@@ -46,7 +46,7 @@ var untagged = []topology.Kind{topology.KindVPCCIDR, topology.KindDNSRecord, top
 
 // A resource without tags has no ownership record in AWS, and is most likely a setting of its parent resource. Settings must be
 // deleted when they leave the manifest, even if pruning is disabled.
-func TestAKindWithoutTagsIsASettingOrSaysNot(t *testing.T) {
+func TestEveryUntaggedKindIsASettingOrListed(t *testing.T) {
 	parent := topology.SecurityGroup{Name: "parent"}
 	for _, r := range everyStruct {
 		if _, tagged := reflect.TypeOf(r).FieldByName("Tags"); tagged {

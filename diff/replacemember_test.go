@@ -55,7 +55,7 @@ func (p *controlPlaneFixture) topology(t *testing.T) topology.Topology {
 	return built
 }
 
-func TestWhenAMemberIsReplaced(t *testing.T) {
+func TestEtcdMemberReplacementIsPlannedOrRefused(t *testing.T) {
 	for name, tc := range map[string]struct {
 		edit     func(want, have *controlPlaneFixture, p *Policy)
 		replaced []string

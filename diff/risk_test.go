@@ -67,7 +67,7 @@ func TestTheRiskOfAPlanIsThatOfItsRiskiestChange(t *testing.T) {
 	}
 }
 
-func TestEveryRiskCanBeReadBack(t *testing.T) {
+func TestParseRiskRoundTrips(t *testing.T) {
 	for r := RiskNothing; r <= RiskDestructive; r++ {
 		if got, err := ParseRisk(r.String()); got != r || err != nil {
 			t.Errorf("ParseRisk(%s) = %v, %v; want the same risk", r, got, err)

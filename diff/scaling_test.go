@@ -46,7 +46,7 @@ func changesByRef(p Plan) map[string][]string {
 	return all
 }
 
-func TestBoundsThatAScheduleHoldsAreNoDrift(t *testing.T) {
+func TestSizesSetByScheduledActionAreNotDrift(t *testing.T) {
 	const g = "autoscaling-group/a.masters.ha.example.com"
 	morning, evening := scheduledAction("0 6 * * *", 3, 12), scheduledAction("0 20 * * *", 1, 2)
 	both := []topology.Resource{morning, evening}
@@ -74,7 +74,7 @@ func TestBoundsThatAScheduleHoldsAreNoDrift(t *testing.T) {
 	}
 }
 
-func TestAnActionOfOneGroupHoldsNoOther(t *testing.T) {
+func TestScheduledActionDoesNotExcuseDriftInOtherGroup(t *testing.T) {
 	other := with(groupWithSize(2, 8), func(g *topology.AutoScalingGroup) { g.Name = "others." + cluster })
 	action := scheduledAction("0 6 * * *", 3, 12)
 	drifted := with(other, func(g *topology.AutoScalingGroup) { g.Min, g.Max = 3, 12 })
@@ -85,7 +85,7 @@ func TestAnActionOfOneGroupHoldsNoOther(t *testing.T) {
 }
 
 // A group that changes for another reason keeps the minimum and maximum that a scheduled action set.
-func TestOtherDifferencesOfAHeldGroupStay(t *testing.T) {
+func TestOtherDriftInGroupWithScheduledSizeIsReported(t *testing.T) {
 	action := scheduledAction("0 6 * * *", 3, 12)
 	scheduled := with(groupWithSize(3, 12), func(g *topology.AutoScalingGroup) { g.CapacityRebalance = true })
 	plan := Policy{}.Between(newTopology(t, template("t3.medium"), groupWithSize(2, 8), action), newTopology(t, template("t3.medium"), scheduled, action), nil)
@@ -95,7 +95,7 @@ func TestOtherDifferencesOfAHeldGroupStay(t *testing.T) {
 }
 
 // Policies and scheduled actions are found through TagScaling, so the tag is removed only after they have been deleted.
-func TestTheMarkOutlivesWhatItMarks(t *testing.T) {
+func TestScalingTagIsRemovedAfterPoliciesAndActions(t *testing.T) {
 	want := newTopology(t, template("t3.medium"), workerGroup())
 	plan := Policy{}.Between(want, newTopology(t, template("t3.medium"), withScalingTag(workerGroup()), cpuPolicy(60), scheduledAction("0 6 * * *", 2, 8)), nil)
 	first := map[string][]string{
@@ -115,7 +115,7 @@ func TestTheMarkOutlivesWhatItMarks(t *testing.T) {
 	}
 }
 
-func TestWhatADifferenceOfScalingMeans(t *testing.T) {
+func TestEffectOfScalingChanges(t *testing.T) {
 	for name, c := range map[string]struct {
 		want, have topology.Resource
 		effect     Effect
@@ -146,7 +146,7 @@ func alarm() topology.Alarm {
 	return topology.Alarm{Name: topology.AlarmPrefix(cluster) + "instances-lost/a", Watches: workerGroup().Ref(), Threshold: 1, Enabled: true, Ownership: topology.Owned}
 }
 
-func TestTheMarkOfAlarmsOutlivesThem(t *testing.T) {
+func TestAlarmsTagIsRemovedAfterAlarms(t *testing.T) {
 	watched := with(workerGroup(), func(g *topology.AutoScalingGroup) { g.Tags = topology.Tags{topology.TagAlarms: "true"} })
 	want := newTopology(t, template("t3.medium"), workerGroup())
 	plan := Policy{}.Between(want, newTopology(t, template("t3.medium"), watched, alarm()), nil)

@@ -113,7 +113,7 @@ func TestSecurityFindings(t *testing.T) {
 	}
 }
 
-func TestANewClusterIsSensitiveOnlyForWhatItAdds(t *testing.T) {
+func TestNewClusterHasSecurityFindingsOnlyForAdditions(t *testing.T) {
 	plain := []string{withSpec(t, securedCluster, "additionalPolicies: null"), withSpec(t, securedGroup, "hooks: null")}
 	if got := summarizeFindings(Manifests{}, Manifests{Documents: plain}); got != "" {
 		t.Errorf("a plain cluster has findings:\n%s", got)
@@ -140,7 +140,7 @@ func TestAnnotationsAreClassified(t *testing.T) {
 	}
 }
 
-func TestFindingsShowEverythingButSecrets(t *testing.T) {
+func TestSecurityFindingsRedactOnlySecrets(t *testing.T) {
 	for document, shown := range map[string]string{
 		`{kind: List, items: [{kind: Secret, stringData: {dsn: hunter2}}]}`:                                                           "dsn: (redacted)",
 		`{kind: Pod, env: [{name: DB_PASSWORD, value: hunter2 x}, {name: A, value: visible}]}`:                                        "value: visible",

@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func TestZonesOfWorkersChangeWithoutAWSEndingAny(t *testing.T) {
+func TestWorkerZoneChangeAvoidsAZRebalanceTerminations(t *testing.T) {
 	lt := template("t3.medium")
 	const rebalance = "AZRebalance"
 	groupIn := func(zones []string, suspended ...string) topology.AutoScalingGroup {
@@ -72,7 +72,7 @@ func TestZonesOfWorkersChangeWithoutAWSEndingAny(t *testing.T) {
 }
 
 // If the maximum instance lifetime is lowered, AWS terminates all older instances without draining them.
-func TestAShorterLifeRollsWhatIsOlder(t *testing.T) {
+func TestLowerMaxInstanceLifetimeRollsOlderInstances(t *testing.T) {
 	lt := template("t3.medium")
 	oneDayGroup := with(group(topology.Worker, lt), func(g *topology.AutoScalingGroup) { g.MaxInstanceLifetime = 24 * 3600 })
 	now := time.Unix(1_000_000, 0)

@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func TestALowerMaxSizeNamesTheInstancesThatGo(t *testing.T) {
+func TestLowerMaxSizeListsInstancesToRemove(t *testing.T) {
 	lt := template("t3.medium")
 	have := with(group(topology.Worker, lt), func(g *topology.AutoScalingGroup) { g.Min, g.Max, g.Zones = 3, 6, []string{"a", "b", "c"} })
 	var instances []topology.Instance
@@ -45,7 +45,7 @@ func TestALowerMaxSizeNamesTheInstancesThatGo(t *testing.T) {
 	}
 }
 
-func TestAnInstanceThatIsOldAndOneTooManyGoesOnce(t *testing.T) {
+func TestOutdatedSurplusInstanceIsListedOnce(t *testing.T) {
 	lt, newer := template("t3.medium"), template("m5.large")
 	have := with(group(topology.Worker, lt), func(g *topology.AutoScalingGroup) { g.Min, g.Max = 2, 2 })
 	want := with(have, func(g *topology.AutoScalingGroup) { g.Min, g.Max, g.Template = 1, 1, newer.Digest() })

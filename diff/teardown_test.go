@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func TestOnlyTheEndOfAClusterRetiresItsVolumes(t *testing.T) {
+func TestOnlyTeardownRetiresEtcdVolumes(t *testing.T) {
 	have := newTopology(t, vpc(), volume())
 	plan := Teardown(have, nil)
 	if !plan.IsTeardown() || countEffects(plan)[Retire] != 1 || countEffects(plan)[Delete] != 1 {
@@ -21,14 +21,14 @@ func TestOnlyTheEndOfAClusterRetiresItsVolumes(t *testing.T) {
 	}
 }
 
-func TestWhatIsSharedOutlivesTheCluster(t *testing.T) {
+func TestTeardownKeepsSharedResources(t *testing.T) {
 	shared := with(subnet("us-east-1a", "172.20.32.0/19"), func(s *topology.Subnet) { s.Name, s.Ownership, s.Tags = "subnet-1", topology.Shared, nil })
 	if plan := Teardown(newTopology(t, vpc(), shared), nil); len(plan.Changes) != 1 || plan.Changes[0].Ref != vpc().Ref() {
 		t.Errorf("changes = %+v, want only the VPC", plan.Changes)
 	}
 }
 
-func TestADeletionTakenBackSaysWhatBecomesOfTheData(t *testing.T) {
+func TestCanceledTeardownReportsWhatHappensToVolumes(t *testing.T) {
 	lost := with(volume(), func(v *topology.Volume) { v.Name, v.Member = "b.etcd-main.ha.example.com", "b" })
 	retired := with(volume(), func(v *topology.Volume) {
 		v.Tags = v.Tags.With(topology.Tags{topology.TagRetired: "2026-11-21T04:00:00Z"})

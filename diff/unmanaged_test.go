@@ -56,7 +56,7 @@ func TestWhatAnUnmanagedRuleExposes(t *testing.T) {
 	}
 }
 
-func TestOnlyWhatTheInventoryHasIsDeleted(t *testing.T) {
+func TestOnlyResourcesInInventoryAreDeleted(t *testing.T) {
 	nodes, bastion, db := ownedGroup("nodes"), ownedGroup("bastion"), ownedGroup("db")
 	ours, theirs, orphan := ingressRule(nodes, "tcp", 1, 1, "10.0.0.0/8"), ingressRule(nodes, "tcp", 2, 2, "10.0.0.0/8"), ingressRule(bastion, "tcp", 3, 3, "10.0.0.0/8")
 	template := topology.LaunchTemplate{Name: "theirs", SecurityGroups: []topology.Ref{db.Ref()}, Ownership: topology.Owned}
@@ -126,7 +126,7 @@ func TestCuttingAccessIsDestructive(t *testing.T) {
 	}
 }
 
-func TestLifecyclesOfAMissingRole(t *testing.T) {
+func TestLifecycleOverridesForMissingRole(t *testing.T) {
 	role := topology.IAMRole{Name: "nodes", InlinePolicies: []topology.InlinePolicy{{Name: "nodes", Document: "{}"}}, Ownership: topology.Owned}
 	profile := topology.InstanceProfile{Name: "nodes", Role: role.Ref(), Ownership: topology.Owned}
 	plan := func(task string, l topology.Lifecycle) diff.Plan {

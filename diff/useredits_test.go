@@ -15,7 +15,7 @@ func memberVolume(member, zone string, members ...string) topology.Volume {
 	})
 }
 
-func TestAMemberKeepsItsNameAsLongAsItsGroupStays(t *testing.T) {
+func TestRenamingEtcdMemberIsForbidden(t *testing.T) {
 	controlPlane := func(name string) topology.AutoScalingGroup {
 		return with(group(topology.ControlPlane, template("t3.medium")), func(g *topology.AutoScalingGroup) { g.Name = name + ".masters." + cluster })
 	}
@@ -48,7 +48,7 @@ func TestAMemberKeepsItsNameAsLongAsItsGroupStays(t *testing.T) {
 	}
 }
 
-func TestAnotherNetworkPluginNeedsConsent(t *testing.T) {
+func TestNetworkPluginChangeNeedsConfirmation(t *testing.T) {
 	securityGroup := func(plugin string) topology.Resource {
 		return topology.SecurityGroup{Name: "masters." + cluster, Network: plugin, Ownership: topology.Owned}
 	}

@@ -82,7 +82,7 @@ presubmit() {
 
 race() {
 	# These tests are skipped: they only repeat other tests on large input.
-	local large='^Test(Conversations|ABomb|AHugeFile|AMillionFiles|FoldersAreFilled|AnySingleMutation|AnyEditOfTheLines|RandomStories|AStoreThatIsAsWanted)'
+	local large='^Test(Conversations|VerdictScripts|YAMLBomb|DecompressionBomb|HugeFile|AMillionFiles|RecordsAreSharded|AnySingleMutation|AnyEditOfAnAuditLine|RandomValidTrails|UnchangedStateStoreCosts)'
 	local packages
 	# The excluded packages have hundreds of tests. Three scenarios in sync/reconcile cover their concurrent code instead.
 	mapfile -t packages < <(concurrent_packages | grep -vxE './(actual|apply|apply/controlplane|apply/resource|sync/reconcile)')

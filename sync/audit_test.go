@@ -67,7 +67,7 @@ func (c *fakeAuditor) Changes(context.Context, string, ...string) (int, error) {
 
 func (c *fakeAuditor) Flush(context.Context) error { return nil }
 
-func TestAReconcileIsRecordedIfItChangedOrRefusedAnything(t *testing.T) {
+func TestReconcileIsAuditedIfItChangedOrRefusedAnything(t *testing.T) {
 	vpc := topology.Ref{Kind: topology.KindVPC, Name: "ha.example.com"}
 	group := topology.Ref{Kind: topology.KindAutoScalingGroup, Name: "a.masters.ha.example.com"}
 	forbidden := reconcile.Planned{Plan: diff.Plan{Changes: []diff.Change{{Ref: vpc, Effect: diff.Forbid, Reason: condition.Of(condition.ManifestRefused, "why", "a CIDR cannot be changed")}}}}
@@ -115,7 +115,7 @@ func TestOnlyATeardownRemovesTheIdentityFromTheAuditLog(t *testing.T) {
 	}
 }
 
-func TestARecordTellsTheStepsAndWhatTheGateSaw(t *testing.T) {
+func TestAuditRecordContainsStepsAndQuorumVerdict(t *testing.T) {
 	began := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	vpc := topology.Ref{Kind: topology.KindVPC, Name: "ha.example.com"}
 	group := topology.Ref{Kind: topology.KindAutoScalingGroup, Name: "a.masters.ha.example.com"}
@@ -135,7 +135,7 @@ func TestARecordTellsTheStepsAndWhatTheGateSaw(t *testing.T) {
 	}
 }
 
-func TestOnlyARepairThatChangedSomethingIsAStepInTheTrail(t *testing.T) {
+func TestOnlyARepairThatActedIsAnAuditStep(t *testing.T) {
 	group := topology.Ref{Kind: topology.KindAutoScalingGroup, Name: "nodes"}
 	advice := repair.Advice{Group: group, Reason: newReason("it hangs")}
 	step := audit.Step{Ref: group.String(), Effect: "repair", State: "done", Reason: "it hangs", Code: "RequestFailed"}
@@ -154,7 +154,7 @@ func TestOnlyARepairThatChangedSomethingIsAStepInTheTrail(t *testing.T) {
 	}
 }
 
-func TestTheServiceTellsTheAuditorOfEveryReconcile(t *testing.T) {
+func TestControllerReportsEveryReconcileToTheAuditor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		vpc := topology.Ref{Kind: topology.KindVPC, Name: "a.example.com"}
 		c := &fakeAuditor{}
@@ -180,7 +180,7 @@ func TestTheServiceTellsTheAuditorOfEveryReconcile(t *testing.T) {
 	})
 }
 
-func TestAReconcileThatGoesOnIsOnRecordWithWhoIsBehindIt(t *testing.T) {
+func TestStartRecordNamesAuthorApproversAndOverride(t *testing.T) {
 	vpc := topology.Ref{Kind: topology.KindVPC, Name: "one.example.com"}
 	result := reconcile.Result{
 		Planned:  reconcile.Planned{Steps: []order.Step{{Change: diff.Change{Ref: vpc, Effect: diff.Create}}}},

@@ -40,7 +40,7 @@ func openClaims(t *testing.T, file string, names ...string) *Claims {
 	return claims
 }
 
-func TestAClusterThatTwoRepositoriesDescribeStaysWithTheFirstUntilItGivesItUp(t *testing.T) {
+func TestFirstRepositoryKeepsAClusterUntilItReleasesTheClaim(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		claims := openClaims(t, filepath.Join(t.TempDir(), "claims.json"), "blue", "green")
 		var blue, green testEnv
@@ -77,7 +77,7 @@ func TestAClusterThatTwoRepositoriesDescribeStaysWithTheFirstUntilItGivesItUp(t 
 	})
 }
 
-func TestARepositoryThatCannotBeReachedAfterARestartKeepsItsClusters(t *testing.T) {
+func TestUnreachableRepositoryKeepsItsClaimsAfterARestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		file := filepath.Join(t.TempDir(), "claims.json")
 		before := openClaims(t, file, "blue", "green", "gone")
@@ -99,7 +99,7 @@ func TestARepositoryThatCannotBeReachedAfterARestartKeepsItsClusters(t *testing.
 	})
 }
 
-func TestAManifestThatBrokeGivesNothingUp(t *testing.T) {
+func TestInvalidManifestDoesNotReleaseItsClaim(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		claims := openClaims(t, filepath.Join(t.TempDir(), "claims.json"), "blue", "green")
 		var blue, green testEnv
@@ -120,7 +120,7 @@ func TestAManifestThatBrokeGivesNothingUp(t *testing.T) {
 	})
 }
 
-func TestOnlyOwnClustersAreRunFromABranch(t *testing.T) {
+func TestEachRefReconcilesOnlyItsOwnClusters(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		claims := openClaims(t, filepath.Join(t.TempDir(), "claims.json"), "main", "v1")
 		var main, tag testEnv
@@ -137,7 +137,7 @@ func TestOnlyOwnClustersAreRunFromABranch(t *testing.T) {
 	})
 }
 
-func TestDamagedClaimsAreNotTakenForNone(t *testing.T) {
+func TestCorruptClaimsDocumentIsAnError(t *testing.T) {
 	doc := statetest.Document(t, filepath.Join(t.TempDir(), "claims.json"))
 	if err := doc.Save("no claims"); err != nil {
 		t.Fatal(err)

@@ -241,7 +241,7 @@ func waitingResult(reason string) func() reconcile.Result {
 	}
 }
 
-func TestOnlyClustersWhoseManifestChangedAreRun(t *testing.T) {
+func TestOnlyClustersWithChangedManifestsAreReconciled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		env := &testEnv{}
 		env.branch.push("a", map[string]string{"one": manifestNamed("one.example.com"), "two": manifestNamed("two.example.com")})
@@ -259,7 +259,7 @@ func TestOnlyClustersWhoseManifestChangedAreRun(t *testing.T) {
 
 // At startup, the controller must not overwrite the statuses of the head commit. If the branch returns to that commit later, the
 // old statuses are stale and are replaced.
-func TestAServiceThatStartsDoesNotTakeBackWhatWasSaid(t *testing.T) {
+func TestStartupDoesNotOverwriteExistingStatuses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		env := &testEnv{}
 		one := map[string]string{"one": manifestNamed("one.example.com")}
@@ -307,7 +307,7 @@ func TestAHaltedRollIsAFailureUntilTheNextCommit(t *testing.T) {
 	})
 }
 
-func TestAClusterThatWaitsIsRunAgainSoon(t *testing.T) {
+func TestWaitingClusterIsRequeuedSoon(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		env := &testEnv{results: map[string]func() reconcile.Result{"one.example.com": waitingResult("zone us-east-1a is in progress")}}
 		env.branch.push("a", map[string]string{"one": manifestNamed("one.example.com")})
@@ -320,7 +320,7 @@ func TestAClusterThatWaitsIsRunAgainSoon(t *testing.T) {
 }
 
 // The waiting time keeps counting while only the numbers in the reason change. It restarts when the words change.
-func TestAStatusTellsHowLongAClusterHasWaited(t *testing.T) {
+func TestStatusShowsHowLongAClusterHasWaited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		behind, zone := 9000, "b"
 		env := &testEnv{results: map[string]func() reconcile.Result{"one.example.com": func() reconcile.Result {
@@ -348,7 +348,7 @@ func TestAStatusTellsHowLongAClusterHasWaited(t *testing.T) {
 	})
 }
 
-func TestAClusterThatAnotherProcessChangesIsWaitedFor(t *testing.T) {
+func TestClusterWaitsWhileAnotherProcessHoldsItsLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		held := &lease.HeldError{Record: lease.Record{ID: "7", Holder: lease.Holder{Service: "quorate run", Host: "b", Process: 7}}}
 		env := &testEnv{results: map[string]func() reconcile.Result{"one.example.com": func() reconcile.Result { return reconcile.Result{Err: held} }}}
@@ -362,7 +362,7 @@ func TestAClusterThatAnotherProcessChangesIsWaitedFor(t *testing.T) {
 	})
 }
 
-func TestAFailingClusterIsRunAgainLaterAndLater(t *testing.T) {
+func TestFailingClusterIsRetriedWithBackoff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		env := &testEnv{results: map[string]func() reconcile.Result{"one.example.com": func() reconcile.Result { return reconcile.Result{Err: errors.New("no route to AWS")} }}}
 		env.branch.push("a", map[string]string{"one": manifestNamed("one.example.com")})
@@ -387,7 +387,7 @@ func TestDriftIsCheckedOnSchedule(t *testing.T) {
 	})
 }
 
-func TestAVanishedManifestDestroysNothingAndIsReported(t *testing.T) {
+func TestRemovedManifestIsReportedAndDestroysNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		env := &testEnv{}
 		env.branch.push("a", map[string]string{"one": manifestNamed("one.example.com"), "two": manifestNamed("two.example.com")})
@@ -403,7 +403,7 @@ func TestAVanishedManifestDestroysNothingAndIsReported(t *testing.T) {
 	})
 }
 
-func TestAManifestThatVanishedWhileNoServiceWatchedIsReported(t *testing.T) {
+func TestManifestRemovedWhileTheServiceWasDownIsReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		env := &testEnv{}
 		env.branch.push("a", map[string]string{"one": manifestNamed("one.example.com")})
@@ -448,7 +448,7 @@ func TestABrokenManifestStopsOnlyItsOwnCluster(t *testing.T) {
 	})
 }
 
-func TestASecondManifestOfAClusterFailsAlone(t *testing.T) {
+func TestDuplicateOfAnAcceptedManifestFailsOnlyTheDuplicate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		env, valid := &testEnv{}, manifestNamed("one.example.com")
 		env.branch.push("a", map[string]string{"one": valid})
@@ -519,7 +519,7 @@ func TestClustersAreRepairedAfterARestartWhileGitIsDown(t *testing.T) {
 	})
 }
 
-func TestAForbiddenChangeIsRefusedAndNotTriedOverAndOver(t *testing.T) {
+func TestForbiddenChangeIsRefusedAndNotRetried(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		forbidden := diff.Plan{Changes: []diff.Change{{Ref: topology.Ref{Kind: topology.KindVPC, Name: "one"}, Effect: diff.Forbid, Reason: condition.Of(condition.ManifestRefused, "why", "AWS cannot change the CIDR of a VPC")}}}
 		env := &testEnv{results: map[string]func() reconcile.Result{"one.example.com": func() reconcile.Result {
@@ -534,7 +534,7 @@ func TestAForbiddenChangeIsRefusedAndNotTriedOverAndOver(t *testing.T) {
 	})
 }
 
-func TestABugInOneReconcileDoesNotEndTheService(t *testing.T) {
+func TestPanicInOneReconcileDoesNotStopTheService(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		env := &testEnv{results: map[string]func() reconcile.Result{"one.example.com": func() reconcile.Result { panic("index out of range") }}}
 		env.branch.push("a", map[string]string{"one": manifestNamed("one.example.com"), "two": manifestNamed("two.example.com")})
@@ -547,7 +547,7 @@ func TestABugInOneReconcileDoesNotEndTheService(t *testing.T) {
 	})
 }
 
-func TestAForcePushIsSaid(t *testing.T) {
+func TestForcePushIsReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		env := &testEnv{}
 		env.branch.push("a", map[string]string{"one": manifestNamed("one.example.com")})
@@ -564,7 +564,7 @@ func TestAForcePushIsSaid(t *testing.T) {
 	})
 }
 
-func TestStoppingPostsBeforeItEnds(t *testing.T) {
+func TestShutdownPostsAPendingStatus(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		env := &testEnv{}
 		env.results = map[string]func() reconcile.Result{"one.example.com": func() reconcile.Result {
@@ -580,7 +580,7 @@ func TestStoppingPostsBeforeItEnds(t *testing.T) {
 	})
 }
 
-func TestStoppingKeepsASuccess(t *testing.T) {
+func TestShutdownDoesNotOverwriteASuccess(t *testing.T) {
 	for name, succeedsFirst := range map[string]bool{"of this process": true, "from before a restart": false} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -659,7 +659,7 @@ func TestNoCommitStaysPending(t *testing.T) {
 	})
 }
 
-func TestNoCommitStaysPendingWhoseManifestIsGone(t *testing.T) {
+func TestNoCommitStaysPendingAfterItsManifestIsRemoved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		env := &testEnv{results: map[string]func() reconcile.Result{"one.example.com": waitingResult("etcd main catches up")}}
 		env.branch.push("a", map[string]string{"one": manifestNamed("one.example.com")})

@@ -16,7 +16,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func TestNoDriftIsPostedOncePerCommit(t *testing.T) {
+func TestNoDriftStatusIsPostedOncePerCommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		report := &drift.Report{PreviouslyApplied: true}
 		env := &testEnv{results: map[string]func() reconcile.Result{"one.example.com": func() reconcile.Result { return reconcile.Result{Planned: reconcile.Planned{Drift: report}} }}}
@@ -51,7 +51,7 @@ func TestNoDriftIsPostedOncePerCommit(t *testing.T) {
 }
 
 // A drift correction is audited with the trigger "drift", whatever started the reconcile. A change from a commit is not.
-func TestACorrectionIsOnRecordAsDrift(t *testing.T) {
+func TestDriftCorrectionIsAuditedWithTheDriftTrigger(t *testing.T) {
 	subnet := topology.Ref{Kind: topology.KindSubnet, Name: "a.one.example.com"}
 	found := func(mode desired.DriftMode) *drift.Report {
 		return &drift.Report{PreviouslyApplied: true, Findings: []drift.Finding{{Ref: subnet, Path: "dns64", Mode: mode, Risk: diff.RiskInPlace}}}
@@ -90,7 +90,7 @@ func TestACorrectionIsOnRecordAsDrift(t *testing.T) {
 	}
 }
 
-func TestAClusterWithADriftScheduleIsNotCheckedWithAllOthers(t *testing.T) {
+func TestClusterDriftScheduleOverridesTheGlobalOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		env := &testEnv{}
 		own := strings.Replace(manifestNamed("own.example.com"), "metadata:\n", "metadata:\n  annotations:\n    quorate.dev/drift-schedule: \"0 * * * *\"\n", 1)

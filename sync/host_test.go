@@ -60,7 +60,7 @@ func deliverWebhook(t *testing.T, address, key, ref string) int {
 	return resp.StatusCode
 }
 
-func TestAPushThatAWebhookTellsOfWakesTheSchedule(t *testing.T) {
+func TestPushWebhookWakesTheSchedule(t *testing.T) {
 	sched, err := schedule.New(schedule.Config{Poll: time.Hour, Drift: "0 0 1 1 *"})
 	if err != nil {
 		t.Fatal(err)
@@ -125,7 +125,7 @@ func TestWebhooksNeedAHost(t *testing.T) {
 	}
 }
 
-func TestWebhooksNeedAnAddressThatIsOne(t *testing.T) {
+func TestInvalidWebhookAddressIsRejected(t *testing.T) {
 	s := newService(t, Config{WebhookAddress: "nonsense"})
 	if _, err := s.startWebhookServer(t.Context(), http.NotFoundHandler()); err == nil {
 		t.Error("startWebhookServer accepted an invalid address, want an error")

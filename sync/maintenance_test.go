@@ -22,7 +22,7 @@ func TestAGrowingEtcdIsCheckedBeforeItReachesItsQuota(t *testing.T) {
 	}
 }
 
-func TestASteadyEtcdCausesNoReconciles(t *testing.T) {
+func TestStableEtcdSizeSchedulesNoExtraReconcile(t *testing.T) {
 	now, forecast := time.Date(2026, 12, 1, 0, 0, 0, 0, time.UTC), etcdForecast{}
 	for i := range int64(10) {
 		size := etcdclient.Size{InUse: 1500<<20 + i%2*20<<20, Quota: 2 << 30}

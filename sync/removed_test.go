@@ -44,7 +44,7 @@ func teardownPlan(t *testing.T, remaining ...topology.Resource) reconcile.Planne
 	return reconcile.Planned{Plan: diff.Teardown(have, nil), State: actual.State{Topology: have, Leftovers: leftovers}}
 }
 
-func TestTheFolderOfADeletedClusterMayGo(t *testing.T) {
+func TestRemovingAFolderSucceedsOnlyAfterDeletionFinished(t *testing.T) {
 	for name, c := range map[string]struct {
 		remaining []topology.Resource
 		state     commitstatus.State
@@ -70,14 +70,14 @@ func TestTheFolderOfADeletedClusterMayGo(t *testing.T) {
 	}
 }
 
-func TestTheEndOfAClusterIsToldWithWhatIsKept(t *testing.T) {
+func TestDeletedClusterStatusListsRetainedResources(t *testing.T) {
 	state, text := statustext.CommitStatus(reconcile.Result{Planned: teardownPlan(t)}.WithStatus().Status, 0)
 	if want := "deleted; 1 snapshots of its etcd volumes are kept; left to you: volume vol-9; remove the folder"; state != commitstatus.Success || text != want {
 		t.Errorf("status = %s: %s; want success with the retained resources", state, text)
 	}
 }
 
-func TestAnUnobservedClusterIsNotCalledGone(t *testing.T) {
+func TestUnobservableClusterIsNotReportedAsDeleted(t *testing.T) {
 	s := newController(controllerConfig{Inventory: &memoryDocument{}, Plan: func(context.Context, desired.Cluster) (reconcile.Planned, error) {
 		return reconcile.Planned{}, errors.New("no credentials")
 	}})

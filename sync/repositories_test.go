@@ -28,7 +28,7 @@ func newServiceWithRepositories(t *testing.T, text string) *Service {
 	return newService(t, Config{RepositoriesFile: file})
 }
 
-func TestSeveralRepositoriesHaveAFolderAndAPlaceForWebhooksEach(t *testing.T) {
+func TestEachRepositoryHasItsOwnFolderAndWebhookPath(t *testing.T) {
 	secret := writeSecret(t, "hush")
 	s := newServiceWithRepositories(t, `
 - name: blue
@@ -79,7 +79,7 @@ func TestSeveralRepositoriesHaveAFolderAndAPlaceForWebhooksEach(t *testing.T) {
 	}
 }
 
-func TestAListThatIsWrongIsToldAndNothingIsServed(t *testing.T) {
+func TestInvalidRepositoriesFileFailsStartup(t *testing.T) {
 	s := newServiceWithRepositories(t, "- {name: a}\n- {name: b, url: /b, brunch: main}\n")
 	err := s.Run(t.Context())
 	if err == nil || !strings.Contains(err.Error(), "repositories.yaml:5:") {
@@ -91,7 +91,7 @@ func TestAListThatIsWrongIsToldAndNothingIsServed(t *testing.T) {
 	}
 }
 
-func TestAPushWakesOnlyWhoFollowsWhatMoved(t *testing.T) {
+func TestPushWakesOnlyTheScheduleOfThePushedRef(t *testing.T) {
 	newRef := func(tag, commit string) *repository {
 		w := &repository{log: slog.New(slog.DiscardHandler)}
 		w.Git.Tag, w.Git.Commit = tag, commit
@@ -140,7 +140,7 @@ func wokenRefs(t *testing.T, w *repository) string {
 	return marks
 }
 
-func TestGitSpeaksAsTheHostIsSpokenToUnlessToldOtherwise(t *testing.T) {
+func TestGitAuthDefaultsToTheHostToken(t *testing.T) {
 	token, other := writeSecret(t, "host-token"), writeSecret(t, "git-token")
 	for name, c := range map[string]struct {
 		r    repositories.Repository

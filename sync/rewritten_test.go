@@ -30,7 +30,7 @@ func (l fakeAncestry) IsDescendant(commit, older string) (bool, error) {
 	return commit == older || strings.Contains(l[commit[:1]], older[:1]), nil
 }
 
-func TestARewriteWhileNoServiceWatchedIsSaidAndRecordedOnce(t *testing.T) {
+func TestForcePushWhileTheServiceWasDownIsReportedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		anchorFile := filepath.Join(t.TempDir(), "applied.json")
 		auditor := &fakeAuditor{}

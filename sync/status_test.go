@@ -145,7 +145,7 @@ func resultWithChanges(d *drift.Report, names ...string) reconcile.Result {
 	return r
 }
 
-func TestASuccessSaysWhetherTheCommitChangedAnything(t *testing.T) {
+func TestSuccessStatusCountsTheChangesOfItsCommit(t *testing.T) {
 	const none, one, three = "no changes; ", "applied 1 change; ", "applied 3 changes; "
 	var converged reconcile.Result
 	booting, x, xy, yz := waitingResult("it boots")(), resultWithChanges(nil, "x"), resultWithChanges(nil, "x", "y"), resultWithChanges(nil, "y", "z")

@@ -6,7 +6,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func TestQueuePolicyGainsAndLosesItsAccount(t *testing.T) {
+func TestAccountIsAddedToAndRemovedFromQueuePolicy(t *testing.T) {
 	q := topology.Queue{Name: "ha-nth", Policy: `{"Resource":"arn:aws:sqs:us-east-1::ha-nth"}`}
 	const filled = `{"Resource":"arn:aws:sqs:us-east-1:123456789012:ha-nth"}`
 	if got := q.PolicyForAccount("123456789012"); got != filled {
@@ -30,7 +30,7 @@ func TestAccountIsReadFromAnARN(t *testing.T) {
 	}
 }
 
-func TestEqualPatternsAreTheSameText(t *testing.T) {
+func TestCanonicalPatternNormalizesJSON(t *testing.T) {
 	got, err := topology.CanonicalPattern("{\"source\": [\"aws.ec2\"],\n \"detail-type\":[\"b\"]}\n")
 	if want := `{"detail-type":["b"],"source":["aws.ec2"]}`; err != nil || got != want {
 		t.Errorf("got %s, %v; want %s", got, err, want)

@@ -9,7 +9,7 @@ import (
 )
 
 // Launch templates do not assign etcd members. An instance boots from kops's files and attaches any matching volumes in its zone.
-func TestVolumesTellWhichMembersAnInstanceCarries(t *testing.T) {
+func TestEtcdVolumesAreAssignedToGroupsByAttachmentAndZone(t *testing.T) {
 	group := func(name, zone string) topology.Resource {
 		return topology.AutoScalingGroup{Name: name, Role: topology.ControlPlane, Zones: []string{zone}}
 	}

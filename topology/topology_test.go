@@ -11,7 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-func TestConstructionNamesEveryMisfit(t *testing.T) {
+func TestNewReportsDuplicatesAndDanglingReferences(t *testing.T) {
 	subnet := Subnet{Name: "a", VPC: VPC{Name: "gone"}.Ref()}
 	_, err := New(ElasticIP{Name: "x"}, ElasticIP{Name: "x"}, subnet)
 	if err == nil {
@@ -30,7 +30,7 @@ func TestGivenReferencesNeedNoResource(t *testing.T) {
 	}
 }
 
-func TestIterationIsSortedHoweverItWasMade(t *testing.T) {
+func TestIterationOrderIsIndependentOfInputOrder(t *testing.T) {
 	resources := []Resource{
 		VPC{Name: "v"}, DHCPOptions{Name: "d"}, Subnet{Name: "b", VPC: VPC{Name: "v"}.Ref()}, Subnet{Name: "a", VPC: VPC{Name: "v"}.Ref()},
 		Volume{Name: "x"}, KeyPair{Name: "k"},
@@ -53,7 +53,7 @@ func TestIterationIsSortedHoweverItWasMade(t *testing.T) {
 	}
 }
 
-func TestEveryKindNeedsOnlyEarlierKinds(t *testing.T) {
+func TestEveryKindDependsOnlyOnEarlierKinds(t *testing.T) {
 	index := map[Kind]int{}
 	for i, k := range Kinds() {
 		index[k] = i
@@ -98,7 +98,7 @@ func TestReferencesSurviveJSON(t *testing.T) {
 	}
 }
 
-func TestARuleIsNamedByAllThatItAllows(t *testing.T) {
+func TestSecurityGroupRuleNameIncludesAllFields(t *testing.T) {
 	group := Ref{KindSecurityGroup, "masters.ha"}
 	cases := map[string]SecurityGroupRule{
 		"masters.ha-ingress-tcp-443-from-0.0.0.0/0":           {Group: group, Direction: Ingress, Protocol: "tcp", FromPort: 443, ToPort: 443, CIDR: netip.MustParsePrefix("0.0.0.0/0")},
@@ -117,7 +117,7 @@ func TestARuleIsNamedByAllThatItAllows(t *testing.T) {
 	}
 }
 
-func TestPoliciesThatMeanTheSameAreTheSameText(t *testing.T) {
+func TestEquivalentPoliciesHaveOneCanonicalForm(t *testing.T) {
 	same := [][2]string{
 		{`{"Statement":[{"Action":["a:B"],"Effect":"Allow"}]}`, `{ "Statement": [ {"Effect":"Allow", "Action":"a:B"} ] }`},
 		{`{"Statement":[{"Action":["a:B","a:A"]}]}`, `{"Statement":[{"Action":["a:A","a:B"]}]}`},
@@ -154,7 +154,7 @@ func canonical(t *testing.T, document string) string {
 	return once
 }
 
-func TestEqualContentHasOneDigestAndOtherContentAnother(t *testing.T) {
+func TestLaunchTemplateDigestDependsOnContent(t *testing.T) {
 	template := LaunchTemplate{Name: "nodes", InstanceType: "t3.medium", SecurityGroups: []Ref{{KindSecurityGroup, "nodes"}}, Tags: Tags{"a": "b", "c": "d"}}
 	twin := template
 	twin.Tags, twin.SecurityGroups = Tags{"c": "d", "a": "b"}, slices.Clone(template.SecurityGroups)

@@ -188,7 +188,7 @@ func TestAssess(t *testing.T) {
 	}
 }
 
-func TestAFindingKeepsItsStartAndHasNoDialErrors(t *testing.T) {
+func TestFindingKeepsStartTimeAndOmitsDialDetails(t *testing.T) {
 	o := healthyCluster()
 	unreachable(&o)
 	first := Assess(o, Report{})

@@ -61,7 +61,7 @@ func tagResource(t *testing.T, c awsapi.Clients, id string) error {
 	return err
 }
 
-func TestOthersAreNamedWithWhatTheyDid(t *testing.T) {
+func TestChangesListsSuccessfulWritesByOtherPrincipals(t *testing.T) {
 	r := newRegion(t)
 	r.SetPrincipal("AKIDALICE", "arn:aws:iam::123456789012:user/ops/alice")
 	r.SetPrincipal("ASIABOB", "arn:aws:sts::123456789012:assumed-role/Admin/bob@example.com")
@@ -110,7 +110,7 @@ func TestOthersAreNamedWithWhatTheyDid(t *testing.T) {
 	}
 }
 
-func TestAnObservationChangesNothingAndNeedsNoLease(t *testing.T) {
+func TestLookupIsReadOnlyAndReportsDenial(t *testing.T) {
 	r := newRegion(t)
 	clients := r.clientsFor(t, "AKIDTEST")
 	if awsapi.IsMutating("LookupEvents") {
@@ -140,7 +140,7 @@ func (fakeTrail) GetCallerIdentity(context.Context, *sts.GetCallerIdentityInput,
 	return &sts.GetCallerIdentityOutput{Arn: aws.String("arn:aws:iam::123456789012:user/quorate")}, nil
 }
 
-func TestTheCallerIsNamedInOneShortWord(t *testing.T) {
+func TestCallerNameIsShortenedAndSanitized(t *testing.T) {
 	for name, c := range map[string]struct {
 		identity map[string]string
 		want     string

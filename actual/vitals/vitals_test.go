@@ -42,7 +42,7 @@ func templateSpec(version *string) *asgtypes.LaunchTemplateSpecification {
 	return &asgtypes.LaunchTemplateSpecification{LaunchTemplateId: aws.String("lt-1"), Version: version}
 }
 
-func TestGroupsTellTheirPinAndWhatTheyDidLast(t *testing.T) {
+func TestReadGroupsReturnsVersionsAndRecentActivities(t *testing.T) {
 	a := fakeAWS{
 		groups: []asgtypes.AutoScalingGroup{
 			{AutoScalingGroupName: aws.String("nodes"), DesiredCapacity: aws.Int32(3), LaunchTemplate: templateSpec(aws.String("7")),
@@ -81,7 +81,7 @@ func TestGroupsTellTheirPinAndWhatTheyDidLast(t *testing.T) {
 	}
 }
 
-func TestSnapshotsComeTheNewestFirst(t *testing.T) {
+func TestSnapshotsAreSortedNewestFirst(t *testing.T) {
 	a := fakeAWS{snapshots: []ec2types.Snapshot{
 		{SnapshotId: aws.String("snap-1"), VolumeId: aws.String("vol-1"), StartTime: aws.Time(noon.Add(-time.Hour))},
 		{SnapshotId: aws.String("snap-2"), VolumeId: aws.String("vol-1"), StartTime: aws.Time(noon)},

@@ -20,7 +20,7 @@ func TestAFailedSnapshotIsTriedAgainLater(t *testing.T) {
 	}
 }
 
-func TestOfWhomASnapshotIsTaken(t *testing.T) {
+func TestSnapshotSourceSelection(t *testing.T) {
 	withLeader := func(s Status, member string) Status { s.Etcd[1].Leader = member; return s }
 	for name, c := range map[string]struct {
 		status   Status
@@ -42,7 +42,7 @@ func TestOfWhomASnapshotIsTaken(t *testing.T) {
 	}
 }
 
-func TestAnOnlyControlPlaneNodeGoesIfItsManifestAllowsDowntime(t *testing.T) {
+func TestSingleControlPlaneNodeIsRemovedOnlyIfDowntimeIsAllowed(t *testing.T) {
 	for name, c := range map[string]struct {
 		status     Status
 		allowed    bool

@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func TestMayThisControlPlaneNodeGo(t *testing.T) {
+func TestCheckRemoval(t *testing.T) {
 	cases := []struct {
 		name       string
 		status     Status
@@ -51,7 +51,7 @@ func TestMayThisControlPlaneNodeGo(t *testing.T) {
 	}
 }
 
-func TestAControlPlaneNodeWithoutAMemberNeverGoes(t *testing.T) {
+func TestRemovalOfANodeWithoutEtcdMembersIsRefused(t *testing.T) {
 	s := healthyStatus("1a", "1b", "1c")
 	s.Nodes[0].Members = nil
 	s.deriveReadiness()
@@ -64,7 +64,7 @@ func TestAControlPlaneNodeWithoutAMemberNeverGoes(t *testing.T) {
 // unhealthy or unknown. If the gate allows a removal, the other zones must have no problem. The test decides that from its own
 // inputs, and not from the readiness that the gate derives. There is one exception: another Kubernetes node may be not ready if
 // the node to remove is broken.
-func TestOneZoneAtATimeWhateverIsObserved(t *testing.T) {
+func TestGateAllowsOneZoneAtATimeForEveryStatus(t *testing.T) {
 	healths := []quorum.Health{quorum.Unknown, quorum.Healthy, quorum.Unhealthy}
 	names := []string{"a", "b", "c"}
 	tried, allowed := 0, 0
@@ -103,7 +103,7 @@ func TestOneZoneAtATimeWhateverIsObserved(t *testing.T) {
 	t.Logf("%d questions, %d of them answered with proceed", tried, allowed)
 }
 
-func TestEtcdClustersAreGatheredFromTheInstances(t *testing.T) {
+func TestBuildProbeTargetsGroupsMembersByEtcdCluster(t *testing.T) {
 	s := healthyStatus("1a", "1b", "1c")
 	clusters := s.buildProbeTargets()
 	var lines []string

@@ -28,7 +28,7 @@ func (s *scenario) wantVersions(a, b, c string) {
 	s.wantInService(zoneLetters...)
 }
 
-func TestAHaltStepsBackOnceWhicheverCallFails(t *testing.T) {
+func TestHaltRollsBackOnceWhicheverCallFails(t *testing.T) {
 	injectAtEveryChange(t, "2", callFailures, func(s *scenario) {
 		s.runUntilHalted()
 		s.runMinutes(12)
@@ -37,7 +37,7 @@ func TestAHaltStepsBackOnceWhicheverCallFails(t *testing.T) {
 	})
 }
 
-func TestAHaltIsRecordedAtTheLimitAndBeforeAnythingIsUndone(t *testing.T) {
+func TestHaltIsRecordedAtTheDeadlineAndBeforeTheRollback(t *testing.T) {
 	for setting, limit := range map[time.Duration]time.Duration{0: 15 * time.Minute, time.Hour: time.Hour} {
 		s := newScenario(t, "2")
 		s.rollingUpdate.ReadyWithin = setting
@@ -60,7 +60,7 @@ func TestZonesThatRolledBeforeAHaltKeepTheNewVersion(t *testing.T) {
 	s.wantTerminated("i-1a", "i-2b", "i-5b")
 }
 
-func TestAHaltOutlivesTimeAndOtherCommits(t *testing.T) {
+func TestHaltPersistsOverTimeAndAcrossUnrelatedCommits(t *testing.T) {
 	s := newScenario(t, "2")
 	s.runUntilHalted()
 	s.runUntil(s.ready)
@@ -99,7 +99,7 @@ func TestARevertRemovesTheTagsOfAHaltAndReplacesNothingMore(t *testing.T) {
 	s.wantTerminated("i-1a", "i-4a")
 }
 
-func TestAStepBackWaitsForTheGate(t *testing.T) {
+func TestRollbackWaitsForTheQuorumGate(t *testing.T) {
 	s := newScenario(t, "2")
 	s.runUntilHalted()
 	s.zones["c"].dead = true
@@ -129,7 +129,7 @@ func TestADeadNodeIsRepairedWhicheverGroupHaltedTheRoll(t *testing.T) {
 	}
 }
 
-func TestWhenTheRollOfAGroupMayBegin(t *testing.T) {
+func TestBeginGroupRollout(t *testing.T) {
 	for name, c := range map[string]struct {
 		role             topology.Role
 		newTemplate      bool
@@ -168,7 +168,7 @@ func TestWhenTheRollOfAGroupMayBegin(t *testing.T) {
 	}
 }
 
-func TestOnlyAChangeOfWhatFailedIsAFix(t *testing.T) {
+func TestHasFixRequiresAChangeToTheFailedTemplateOrAddon(t *testing.T) {
 	manifests := func(template, coredns, cilium string) topology.Topology {
 		channel := fmt.Sprintf("spec:\n  addons:\n  - {name: coredns, manifestHash: %s}\n  - {name: cilium, manifestHash: %s}\n", coredns, cilium)
 		want, err := topology.New(

@@ -46,7 +46,7 @@ func (c fixedStatusChecks) Impaired(context.Context, string) (bool, error) {
 }
 
 // In every case, member b of etcd main does not respond. The cases differ in the results of the other health checks.
-func TestAControlPlaneNodeIsBrokenOnTheWordOfTwoAndAgainstNone(t *testing.T) {
+func TestNodeIsBrokenIfTwoChecksFailAndNoneSucceeds(t *testing.T) {
 	const healthy, unhealthy = TargetHealthy, TargetUnhealthy
 	ready, failing := kube.Readiness{Known: true, Ready: true}, kube.Readiness{Known: true, Reason: "its API server is not ready: etcd"}
 	node := func(ready bool) map[string]kube.Node { return map[string]kube.Node{"i-b": {Name: "b", Ready: ready}} }
@@ -112,7 +112,7 @@ func TestAControlPlaneNodeIsBrokenOnTheWordOfTwoAndAgainstNone(t *testing.T) {
 	}
 }
 
-func TestAMemberThatSpeaksIsNotDoubted(t *testing.T) {
+func TestRespondingUnhealthyMemberIsNotReportedAsUnknown(t *testing.T) {
 	s := healthyStatus("1a", "1b", "1c").withHealth(1, "b", quorum.Unhealthy)
 	b := &s.Nodes[1]
 	b.Instance = "i-b"
@@ -124,7 +124,7 @@ func TestAMemberThatSpeaksIsNotDoubted(t *testing.T) {
 }
 
 // The rollout deregistered the instance from its load balancer, which was the only check that could confirm the etcd check.
-func TestWithoutKubernetesARollEndsANodeThatDiesWhileItIsOutOfService(t *testing.T) {
+func TestRolloutWithoutKubernetesTerminatesADeadDeregisteredNode(t *testing.T) {
 	s := newScenario(t, "2")
 	s.blockMidDrain()
 	s.zones["a"].dead = true
@@ -132,7 +132,7 @@ func TestWithoutKubernetesARollEndsANodeThatDiesWhileItIsOutOfService(t *testing
 	s.wantTerminated("i-1a")
 }
 
-func TestANodeThatIsOutOfServiceStaysUnknownWhileAWitnessCanBeAsked(t *testing.T) {
+func TestDeregisteredNodeIsKeptWhileAnotherHealthCheckExists(t *testing.T) {
 	unresponsive := func(r *etcdclient.Report) { r.Members[0].Health, r.Unresponsive["a"] = quorum.Unhealthy, true }
 	for name, other := range map[string]faults{
 		"its node is ready":          {},
@@ -159,7 +159,7 @@ func (f fixedTargetHealth) Facts(context.Context, []string, []topology.Ref, []to
 	return Facts{Targets: f.targets}, nil
 }
 
-func TestAWorkerWithoutANodeIsCondemnedByItsLoadBalancersUnlessOneCallsItHealthy(t *testing.T) {
+func TestUnjoinedWorkerIsNotBrokenIfALoadBalancerReportsHealthy(t *testing.T) {
 	web, api := topology.Ref{Kind: topology.KindTargetGroup, Name: "web"}, topology.Ref{Kind: topology.KindTargetGroup, Name: "api"}
 	for name, c := range map[string]struct {
 		web, api   TargetState

@@ -30,7 +30,7 @@ func wantLeaderStuck(t *testing.T, err error, why string) {
 	}
 }
 
-func TestALeaderThatCannotBeRelievedReturnsToServiceAndStays(t *testing.T) {
+func TestLeaderReturnsToServiceIfAllTransfersFail(t *testing.T) {
 	s := newStuckLeaderScenario(t)
 	snapshot := s.backups["main"]
 	s.digest = "second" // a new commit does not count as a retry
@@ -80,7 +80,7 @@ func TestALeaderThatIsAlwaysElectedAgainReturnsToService(t *testing.T) {
 	}
 }
 
-func TestWhatResumesARolloutAfterFailedTransfers(t *testing.T) {
+func TestRolloutResumesAfterFailedLeadershipTransfers(t *testing.T) {
 	for name, remedy := range map[string]func(*scenario){
 		"a confirmed retry": func(s *scenario) {
 			retry, _ := s.status(s.nextRun()).Nodes[2].RetryTransfer(confirm.Scope{})

@@ -169,7 +169,7 @@ func TestMaintenance(t *testing.T) {
 	}
 }
 
-func TestOnlyALargerQuotaRollsWhileEtcdIsFull(t *testing.T) {
+func TestOnlyAQuotaIncreaseRollsOutWhileEtcdIsFull(t *testing.T) {
 	for name, c := range map[string]struct {
 		quota    int64
 		noRoute  bool

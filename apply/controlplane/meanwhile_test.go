@@ -19,7 +19,7 @@ func (w slowEC2) Impaired(context.Context, string) (bool, error) {
 	return true, nil
 }
 
-func TestTheGateKnowsOfAZoneThatFailedWhileAWitnessWasSlow(t *testing.T) {
+func TestGateSeesAZoneThatFailsDuringASlowHealthCheck(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		w.zones["a"].dead = true
@@ -33,7 +33,7 @@ func TestTheGateKnowsOfAZoneThatFailedWhileAWitnessWasSlow(t *testing.T) {
 	})
 }
 
-func TestAPausedCommitDoesNotRideOnTheRollOfTheOneBefore(t *testing.T) {
+func TestPausedCommitIsNotAppliedByTheRolloutInProgress(t *testing.T) {
 	w := newWorld(t)
 	w.goodVersions["3"] = true
 	for i := 0; i < 10 && w.zones["a"].pinned != "2"; i++ {

@@ -43,7 +43,7 @@ func TestANodeWhoseConnectionsStillDrainIsRegisteredAgain(t *testing.T) {
 }
 
 // With one API server deregistered and another dead, the Kubernetes API is likely to be unreachable.
-func TestANodeMakesWayForARepairAlthoughKubernetesDoesNotAnswer(t *testing.T) {
+func TestNodeReturnsToServiceForARepairWhileKubernetesIsDown(t *testing.T) {
 	s := newScenario(t, "2")
 	s.blockMidDrain()
 	s.zones["b"].dead, s.failingCalls = true, []string{"Nodes"}
@@ -73,7 +73,7 @@ func TestATerminationHookIsCompletedOnlyIfQuorumDoesNotNeedTheInstance(t *testin
 	}
 }
 
-func TestTheBootTimeIsRecordedOnceAndOnlyIfItWasWatched(t *testing.T) {
+func TestTimeToReadyIsRecordedOnceAndOnlyIfObserved(t *testing.T) {
 	for gap, want := range map[time.Duration]string{0: "3m0s", time.Hour: ""} {
 		s := newScenario(t, "1")
 		s.launch("a")

@@ -43,7 +43,7 @@ func TestARepairTerminatesOneInstanceWhicheverCallFails(t *testing.T) {
 	})
 }
 
-func TestASuccessorThatFailsTooIsLeftToTheOperatorUntilTheNextCommit(t *testing.T) {
+func TestFailedReplacementIsNotRepairedUntilTheNextCommit(t *testing.T) {
 	injectAtEveryChange(t, "1", callFailures, func(s *scenario) {
 		s.zones["b"].dead = true
 		s.runUntil(s.anyTerminated)
@@ -58,7 +58,7 @@ func TestASuccessorThatFailsTooIsLeftToTheOperatorUntilTheNextCommit(t *testing.
 	})
 }
 
-func TestAHealthyNodeIsNeverTerminatedOnTheWordOfOneWitness(t *testing.T) {
+func TestOneFailedHealthCheckNeverTerminatesANode(t *testing.T) {
 	for name, fault := range map[string]faults{
 		"the route to its members is cut": {etcd: func(r *etcdclient.Report) { r.Members[1].Health, r.Unresponsive["b"] = quorum.Unhealthy, true }},
 		"its members report an error":     {etcd: func(r *etcdclient.Report) { r.Members[1].Health = quorum.Unhealthy }},
@@ -83,7 +83,7 @@ func TestAHealthyNodeIsNeverTerminatedOnTheWordOfOneWitness(t *testing.T) {
 	}
 }
 
-func TestADeadNodeStaysWhileItsTerminationIsUnsafeOrUseless(t *testing.T) {
+func TestDeadNodeIsKeptWhileTerminationIsUnsafeOrUseless(t *testing.T) {
 	for name, c := range map[string]struct {
 		faults
 		wantCode condition.Code
@@ -122,7 +122,7 @@ func TestANodeThatEtcdManagerHasNotAddedYetIsNotBroken(t *testing.T) {
 	s.wantTerminated()
 }
 
-func TestEachOutageGetsTheWholeLimit(t *testing.T) {
+func TestEachOutageRestartsTheGracePeriod(t *testing.T) {
 	for _, limit := range []time.Duration{5 * time.Minute, 40 * time.Minute} {
 		s := newScenario(t, "1")
 		s.rollingUpdate.ReadyWithin = limit
@@ -138,7 +138,7 @@ func TestEachOutageGetsTheWholeLimit(t *testing.T) {
 	}
 }
 
-func TestANodeThatRecoversAtTheLastMomentStays(t *testing.T) {
+func TestNodeThatRecoversJustBeforeTerminationIsKept(t *testing.T) {
 	s := newScenario(t, "1")
 	b := s.zones["b"]
 	b.dead = true
@@ -152,7 +152,7 @@ func TestANodeThatRecoversAtTheLastMomentStays(t *testing.T) {
 	s.wantInService("b")
 }
 
-func TestAPauseLetsARepairGoOnWithTheOldTemplate(t *testing.T) {
+func TestRepairDuringAPauseUsesTheOldTemplate(t *testing.T) {
 	s := newScenario(t, "2")
 	s.paused, s.zones["b"].dead = "freeze", true
 	s.runUntil(s.convergedTo("1"))
@@ -179,7 +179,7 @@ func TestNothingRollsInTheReconcileThatTerminatesABrokenNode(t *testing.T) {
 	}
 }
 
-func TestAVolumeIsTakenOnlyFromAnInstanceThatCannotWrite(t *testing.T) {
+func TestVolumeIsDetachedOnlyFromAnInstanceThatCannotWrite(t *testing.T) {
 	for name, c := range map[string]struct {
 		faults
 		inGroup bool
@@ -215,7 +215,7 @@ func TestAVolumeIsTakenOnlyFromAnInstanceThatCannotWrite(t *testing.T) {
 	}
 }
 
-func TestAGroupWithoutAnInstanceSaysWhy(t *testing.T) {
+func TestEmptyGroupReportsTheCause(t *testing.T) {
 	for code, cause := range map[condition.Code]func(*scenario, *Group){
 		condition.GroupLaunches:     func(*scenario, *Group) {},
 		condition.GroupWantsNone:    func(_ *scenario, g *Group) { g.Desired = 0 },
@@ -233,7 +233,7 @@ func TestAGroupWithoutAnInstanceSaysWhy(t *testing.T) {
 	}
 }
 
-func TestOnlyARefusalMakesARepairFail(t *testing.T) {
+func TestWaitsAndExpiredPermitsDoNotFailARepair(t *testing.T) {
 	for wantText, c := range map[string]struct{ err, want error }{
 		"snapshot pending": {condition.Wait(reasonWithText("snapshot pending")), nil},
 		"DetachVolume":     {&awsapi.ExpiredPermitError{Operation: "DetachVolume"}, nil},
@@ -260,7 +260,7 @@ func TestNothingIsTerminatedAfterQuorumIsLost(t *testing.T) {
 	}
 }
 
-func TestAPartialAnswerOfAWSRepairsNothing(t *testing.T) {
+func TestNothingIsRepairedIfObservingAWSFails(t *testing.T) {
 	s := newScenario(t, "1")
 	s.zones["b"].dead = true
 	s.runUntil(func() bool { return len(s.backups) > 0 })

@@ -56,7 +56,7 @@ func TestARollTakesTheUnhealthyNodeFirstAndTheLeaderLast(t *testing.T) {
 }
 
 // Zone a has its new instance, i-4a, which has exactly one problem.
-func TestTheNextZoneStaysInServiceUntilTheLastOneLacksNothing(t *testing.T) {
+func TestNextZoneWaitsUntilThePreviousZoneIsFullyReady(t *testing.T) {
 	for name, fault := range map[string]faults{
 		"its group has no instance":       {aws: modifyGroup("a", func(g *Group) { g.Instances = nil })},
 		"its group has two":               {aws: modifyGroup("a", func(g *Group) { g.Instances = append(g.Instances, GroupInstance{"i-9a", "Pending", "Healthy"}) })},
@@ -99,7 +99,7 @@ func TestTheNextZoneStaysInServiceUntilTheLastOneLacksNothing(t *testing.T) {
 	}
 }
 
-func TestNothingIsTouchedWithoutAFreshSnapshotOfEachEtcdCluster(t *testing.T) {
+func TestRolloutRequiresAFreshSnapshotOfEachEtcdCluster(t *testing.T) {
 	snapshotStuckIn := func(etcd string, state BackupState) faults {
 		return faults{snapshots: func(all Backups) {
 			for i := range all {
@@ -188,7 +188,7 @@ func TestAnInstanceIsNotTerminatedWhileItIsInUse(t *testing.T) {
 	}
 }
 
-func TestAnOldVerdictTakesNoInstanceOutOfItsLoadBalancer(t *testing.T) {
+func TestStaleQuorumCheckDoesNotDeregisterAnInstance(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newScenario(t, "2")
 		s.runMinutes(1) // starts the snapshots
@@ -224,7 +224,7 @@ func TestNoInstanceIsTerminatedIfTheLastCheckFails(t *testing.T) {
 	}
 }
 
-func TestAnOutdatedPlanLeavesTheSuccessorAlone(t *testing.T) {
+func TestStalePlanDoesNotReplaceTheNewInstance(t *testing.T) {
 	s := newScenario(t, "2")
 	outdated := s.nextRun()
 	s.runUntil(s.convergedTo("2"))
@@ -256,7 +256,7 @@ func TestStepsThatIgnoreTheOrderStillRollOneZoneAtATime(t *testing.T) {
 	}
 }
 
-func TestAWaitForAnotherZoneTellsItsProgressAndItsDeadline(t *testing.T) {
+func TestWaitForAnotherZoneReportsProgressAndDeadline(t *testing.T) {
 	s := newScenario(t, "2")
 	s.rollingUpdate.ReadyWithin = 20 * time.Minute
 	s.runUntil(func() bool { return len(s.terminated) == 2 })
@@ -283,7 +283,7 @@ func TestWithoutAccessToKubernetesARollSkipsOnlyTheDrain(t *testing.T) {
 	s.wantVersions("2", "2", "2")
 }
 
-func TestAGroupWithNoInstanceToReplaceGetsItsTemplateBehindTheGate(t *testing.T) {
+func TestTemplateUpdateWithoutReplacementRequiresTheQuorumCheck(t *testing.T) {
 	for otherDown, want := range map[bool]string{false: "2", true: "1"} {
 		s := newScenario(t, "2")
 		s.zones["b"].dead = otherDown

@@ -48,7 +48,7 @@ func (w *world) wantNoViolations(t *testing.T) {
 	}
 }
 
-func TestARollReplacesOneNodeAfterTheOther(t *testing.T) {
+func TestRolloutReplacesOneNodeAtATime(t *testing.T) {
 	w := newWorld(t)
 	w.reconcileUntil(t, "2", w.convergedTo("2"))
 	w.wantNoViolations(t)
@@ -58,7 +58,7 @@ func TestARollReplacesOneNodeAfterTheOther(t *testing.T) {
 }
 
 // After a kill, the next process knows only the state in AWS, etcd and Kubernetes.
-func TestARollEndsTheSameWhereverItsProcessIsKilled(t *testing.T) {
+func TestRolloutCompletesAfterACrashAtAnyChange(t *testing.T) {
 	killed := true
 	for changes := 1; killed; changes++ {
 		w := newWorld(t)
@@ -76,7 +76,7 @@ func TestARollEndsTheSameWhereverItsProcessIsKilled(t *testing.T) {
 	}
 }
 
-func TestACommitThatIsTakenBackPutsTheNodeBack(t *testing.T) {
+func TestRevertReturnsTheNodeToService(t *testing.T) {
 	w := newWorld(t)
 	w.reconcileUntil(t, "2", func() bool { w.changesLeft = 7; return w.zones["a"].deregistered })
 	w.changesLeft = -1
@@ -86,7 +86,7 @@ func TestACommitThatIsTakenBackPutsTheNodeBack(t *testing.T) {
 	}
 }
 
-func TestABrokenNodeIsEndedOnceAndTheOthersStay(t *testing.T) {
+func TestOnlyTheBrokenNodeIsTerminatedAndOnlyOnce(t *testing.T) {
 	w := newWorld(t)
 	w.zones["b"].dead = true
 	died := w.now
@@ -101,7 +101,7 @@ func TestABrokenNodeIsEndedOnceAndTheOthersStay(t *testing.T) {
 	}
 }
 
-func TestATemplateThatDoesNotWorkHaltsTheRollAndIsTakenBack(t *testing.T) {
+func TestBrokenTemplateHaltsTheRolloutAndIsRolledBack(t *testing.T) {
 	w := newWorld(t)
 	w.goodVersions["2"] = false
 	for range 120 {
@@ -117,7 +117,7 @@ func TestATemplateThatDoesNotWorkHaltsTheRollAndIsTakenBack(t *testing.T) {
 	}
 }
 
-func TestAPauseLetsARollFinishTheNodeThatItBegan(t *testing.T) {
+func TestPausedRolloutFinishesTheNodeInProgress(t *testing.T) {
 	pause := func(r *Run) { r.Paused = condition.Of(condition.Paused, "why", "freeze") }
 	w := newWorld(t)
 	for range 30 {
@@ -138,7 +138,7 @@ func TestAPauseLetsARollFinishTheNodeThatItBegan(t *testing.T) {
 	}
 }
 
-func TestAnAnswerThatTimeDoesNotChangeIsARefusal(t *testing.T) {
+func TestReplacementFailsIfQuorumCannotBeKept(t *testing.T) {
 	s := healthyStatus("1a", "1b")
 	s.deriveReadiness()
 	r := &Run{Observer: Observer{Now: func() time.Time { return noon }}}
@@ -149,7 +149,7 @@ func TestAnAnswerThatTimeDoesNotChangeIsARefusal(t *testing.T) {
 }
 
 // This test runs rollouts in which instances fail one at a time and processes are killed, both at random.
-func TestWhateverBreaksQuorumStands(t *testing.T) {
+func TestQuorumIsKeptUnderRandomFailuresAndCrashes(t *testing.T) {
 	for seed := range uint64(150) {
 		rng := rand.New(rand.NewPCG(seed, 2))
 		w := newWorld(t)

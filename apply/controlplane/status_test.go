@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/apply/quorum"
 )
 
-func TestAStatusTellsEachControlPlaneNodeWithItsMembers(t *testing.T) {
+func TestStatusReportsEachNodeWithItsMembers(t *testing.T) {
 	s := healthyStatus("1a", "1b", "1c")
 	s.Etcd[1].Leader = "a"
 	s.Etcd[1].Reasons, s.Etcd[1].RaftLag = map[string]string{"b": "it is 900 log entries behind"}, map[string]uint64{"b": 900}
@@ -31,7 +31,7 @@ func TestAStatusTellsEachControlPlaneNodeWithItsMembers(t *testing.T) {
 	}
 }
 
-func TestALeaderThatNoMemberAgreesOnLeadsNothing(t *testing.T) {
+func TestUnknownLeaderDoesNotMatchAnUnnamedMember(t *testing.T) {
 	s := healthyStatus("1a")
 	s.Nodes[0].Members = append(s.Nodes[0].Members, Member{Etcd: "main"}) // a member without a name
 	s.deriveReadiness()

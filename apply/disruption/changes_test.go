@@ -52,7 +52,7 @@ func TestEveryFieldOfAControlPlaneGroupIsGatedUnlessItIsListed(t *testing.T) {
 	}
 }
 
-func TestAddCapacityNeverRemovesAny(t *testing.T) {
+func TestAddCapacityNeverReducesCapacity(t *testing.T) {
 	type group = topology.AutoScalingGroup
 	suspended := []string{"AZRebalance", "Launch"}
 	for name, c := range map[string]struct {

@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func TestWhatCannotBeUndone(t *testing.T) {
+func TestIsIrreversible(t *testing.T) {
 	roll := func(role topology.Role, instance, pinned, want string) diff.Change {
 		return diff.Change{
 			Effect: diff.Roll, Old: []diff.OldInstance{{Instance: topology.Instance{KubernetesVersion: instance}}},

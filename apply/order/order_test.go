@@ -80,7 +80,7 @@ func TestAnyShuffleGivesTheSameSteps(t *testing.T) {
 	}
 }
 
-func TestEveryStepStandsBehindWhatItWaitsFor(t *testing.T) {
+func TestEveryStepComesAfterItsDependencies(t *testing.T) {
 	steps := Steps(mixedPlan(), nil)
 	for i, s := range steps {
 		for _, earlier := range s.After {
@@ -136,7 +136,7 @@ func TestWorkersFollowTheControlPlane(t *testing.T) {
 	}
 }
 
-func TestInstancesStartAfterEverythingAroundThem(t *testing.T) {
+func TestGroupIsCreatedAfterAllOtherResources(t *testing.T) {
 	plan := diff.Plan{Changes: []diff.Change{
 		change(diff.Create, controlPlane("a")),
 		change(diff.Create, template("master-a")),
@@ -149,7 +149,7 @@ func TestInstancesStartAfterEverythingAroundThem(t *testing.T) {
 	}
 }
 
-func TestWhatFacesTheInternetWaitsForTheGateway(t *testing.T) {
+func TestInternetFacingResourcesDependOnTheGateway(t *testing.T) {
 	gateway := topology.InternetGateway{Name: "ha"}
 	for _, facing := range []topology.Resource{topology.NATGateway{Name: "a"}, topology.LoadBalancer{Name: "api"}} {
 		steps := Steps(diff.Plan{Changes: []diff.Change{change(diff.Create, facing), change(diff.InPlace, gateway)}}, nil)
@@ -174,7 +174,7 @@ func TestRemovalsComeLastAndChildrenFirst(t *testing.T) {
 	}
 }
 
-func TestForbiddenChangesAreNoSteps(t *testing.T) {
+func TestForbiddenChangesProduceNoSteps(t *testing.T) {
 	for _, s := range Steps(mixedPlan(), nil) {
 		if s.Change.Effect == diff.Forbid {
 			t.Errorf("the forbidden change of %s has a step", s.Change.Ref)
@@ -184,7 +184,7 @@ func TestForbiddenChangesAreNoSteps(t *testing.T) {
 
 // An instance that launches before its group has the hook is terminated without a drain. So a hook is created right after its
 // group, and no instance is replaced until all hooks exist.
-func TestHooksStandBetweenTheirGroupsAndTheRolls(t *testing.T) {
+func TestHooksAreCreatedAfterTheirGroupsAndBeforeRollouts(t *testing.T) {
 	hook := func(g topology.AutoScalingGroup) topology.LifecycleHook {
 		return topology.LifecycleHook{Name: "nth", Group: g.Ref()}
 	}
@@ -220,7 +220,7 @@ func TestARenamedGroupIsCreatedBeforeTheOldLaunchHookIsDeleted(t *testing.T) {
 }
 
 // An instance that is not configured for the launch hook would never complete it.
-func TestNewInstancesWaitOnlyAtHooksThatTheyKnow(t *testing.T) {
+func TestLaunchHookIsCreatedAfterARolloutAndDeletedBeforeOne(t *testing.T) {
 	hook := topology.LifecycleHook{Name: topology.WarmPoolHookName, Group: workers().Ref(), Transition: topology.Launching}
 	onCreate := Steps(diff.Plan{Changes: []diff.Change{change(diff.Create, hook), change(diff.Roll, workers()), change(diff.InPlace, template("nodes"))}}, nil)
 	if position(t, onCreate, hook.Ref().String()) < position(t, onCreate, workers().Ref().String()) || !slices.Contains(onCreate[2].After, workers().Ref()) {
@@ -235,7 +235,7 @@ func TestNewInstancesWaitOnlyAtHooksThatTheyKnow(t *testing.T) {
 
 // Rules and hooks are observed only while the queue exists. If the queue were deleted first, a reconcile after a crash would miss
 // the remaining ones.
-func TestWhatFeedsTheQueueGoesBeforeIt(t *testing.T) {
+func TestRulesAndHooksAreDeletedBeforeTheQueue(t *testing.T) {
 	queue := topology.Queue{Name: "ha-nth"}
 	rule := topology.EventRule{Name: "ha-spot"}
 	hook := topology.LifecycleHook{Name: "ha-nth", Group: workers().Ref(), Transition: topology.Terminating}
@@ -252,7 +252,7 @@ func TestWhatFeedsTheQueueGoesBeforeIt(t *testing.T) {
 
 // Shared files are written before any launch template that needs them. etcd-manager reads the desired member count only once,
 // when it sees a new instance.
-func TestFilesOfTheStateStoreHaveTheirPlace(t *testing.T) {
+func TestOrderOfStateStoreFiles(t *testing.T) {
 	spec := topology.StoreFile{Path: "backups/etcd/main/control/etcd-cluster-spec"}
 	addon, keys := topology.StoreFile{Path: "addons/bootstrap-channel.yaml"}, topology.StoreSecret{Path: "secrets/admin"}
 	steps := Steps(diff.Plan{Changes: []diff.Change{

@@ -20,7 +20,7 @@ func rolloutOrder(steps []Step) []string {
 	return names
 }
 
-func TestWhichControlPlaneNodeGoesFirst(t *testing.T) {
+func TestControlPlaneRolloutOrder(t *testing.T) {
 	a, b, c := controlPlane("a"), controlPlane("b"), controlPlane("c")
 	for name, tc := range map[string]struct {
 		status     Status
@@ -65,7 +65,7 @@ func TestTheReasonOfAnUnhealthyControlPlaneNodeIsInThePlan(t *testing.T) {
 	}
 }
 
-func TestRolesFollowEachOther(t *testing.T) {
+func TestGroupsAreRolledRoleByRole(t *testing.T) {
 	group := func(name string, role topology.Role) topology.AutoScalingGroup {
 		return topology.AutoScalingGroup{Name: name, Role: role}
 	}
@@ -88,7 +88,7 @@ func TestRolesFollowEachOther(t *testing.T) {
 	}
 }
 
-func TestWorkerGroupsShareTheBudgetAndAGroupThatHasBegunStaysFirst(t *testing.T) {
+func TestParallelGroupsAreLimitedAndRolloutInProgressGoesFirst(t *testing.T) {
 	plan := diff.Plan{ParallelGroups: 2}
 	for _, name := range []string{"a", "b", "c", "d"} {
 		plan.Changes = append(plan.Changes, change(diff.Roll, topology.AutoScalingGroup{Name: name, Role: topology.Worker}))
@@ -105,7 +105,7 @@ func TestWorkerGroupsShareTheBudgetAndAGroupThatHasBegunStaysFirst(t *testing.T)
 	}
 }
 
-func TestTwoControlPlaneNodesOfOneZoneGoOneByOne(t *testing.T) {
+func TestControlPlaneNodesInOneZoneAreRolledSequentially(t *testing.T) {
 	a, other, b := controlPlane("a"), controlPlane("a"), controlPlane("b")
 	other.Name = "master-a-2.ha"
 	steps := Steps(diff.Plan{Changes: []diff.Change{change(diff.Roll, a), change(diff.Roll, other), change(diff.Roll, b)}}, Status{a.Ref(): {LedEtcdClusters: []string{"main"}}})

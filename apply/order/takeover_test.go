@@ -25,7 +25,7 @@ func migrationPlan() diff.Plan {
 	}}
 }
 
-func TestANameMovesBehindTheInstancesAndTheOldLoadBalancerGoesLast(t *testing.T) {
+func TestMigrationMovesInstancesThenDNSThenDeletesClassicELB(t *testing.T) {
 	steps := Steps(migrationPlan(), nil)
 	sequence := []string{"listener/api.ha:443", "autoscaling-group/master-a", "dns-record/api.ha/A", "classic-elb/api.ha"}
 	for i, name := range sequence[1:] {
@@ -46,7 +46,7 @@ func TestANameMovesBehindTheInstancesAndTheOldLoadBalancerGoesLast(t *testing.T)
 	}
 }
 
-func TestTheNameOfANewClusterIsNotGated(t *testing.T) {
+func TestDNSRecordOfANewClusterNeedsNoTakeover(t *testing.T) {
 	balancer := topology.LoadBalancer{Name: "api.ha"}
 	plan := diff.Plan{Changes: []diff.Change{change(diff.Create, balancer), change(diff.Create, topology.DNSRecord{Name: "api.ha", Type: "A", Alias: balancer.Ref()})}}
 	for _, s := range Steps(plan, nil) {
@@ -58,7 +58,7 @@ func TestTheNameOfANewClusterIsNotGated(t *testing.T) {
 
 // When a certificate is added, the instances must join the TLS target group before the listener switches to it. When the
 // certificate is removed, the listener must switch back before the instances leave that target group.
-func TestAListenerLeadsOnlyToATargetGroupThatInstancesHaveJoined(t *testing.T) {
+func TestListenerForwardsOnlyToATargetGroupWithInstances(t *testing.T) {
 	tcp, tls := topology.TargetGroup{Name: "tcp-ha"}, topology.TargetGroup{Name: "tls-ha"}
 	plain, secure := controlPlane("a"), controlPlane("a")
 	plain.TargetGroups, secure.TargetGroups = []topology.Ref{tcp.Ref()}, []topology.Ref{tcp.Ref(), tls.Ref()}

@@ -9,7 +9,7 @@ import (
 )
 
 // Deleting a cluster takes several reconciles, so any of its resources may be gone already.
-func TestADeletionKeepsItsOrderWhateverIsLeft(t *testing.T) {
+func TestTeardownKeepsItsOrderForAnySubsetOfResources(t *testing.T) {
 	inOrder := []diff.Change{
 		change(diff.Delete, topology.LifecycleHook{Name: "drain", Group: workers().Ref()}),
 		change(diff.Delete, workers()),

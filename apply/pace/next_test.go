@@ -41,7 +41,7 @@ func formatDecision(d Decision) string {
 	return strings.Join(words, ", ")
 }
 
-func TestWhichInstanceGoesNext(t *testing.T) {
+func TestNextChoosesTheInstanceToReplace(t *testing.T) {
 	surge := topology.RollingUpdate{MaxSurge: topology.Count{N: 1}}
 	oneUnavailable := topology.RollingUpdate{MaxUnavailable: topology.Count{N: 1}}
 	for name, c := range map[string]struct {
@@ -88,7 +88,7 @@ func TestWhichInstanceGoesNext(t *testing.T) {
 
 // The test calls Next for every group of up to four instances in every state, with maxSurge and maxUnavailable up to two.
 // checkDecision computes the effect of each decision independently of the implementation.
-func TestNoDecisionTakesMoreThanItMay(t *testing.T) {
+func TestNoDecisionExceedsMaxSurgeOrMaxUnavailable(t *testing.T) {
 	states := []string{"n", "n-", "nl", "o", "o-", "oe", "oeb", "ob", "od", "ode", "odl", "ol"}
 	groups := 0
 	var build func(words []string)
@@ -176,7 +176,7 @@ func checkDecision(g Group, d Decision) (violation string) {
 
 // The test simulates rollouts to completion. Instances boot and sometimes fail, some drains are blocked for a while, and an
 // autoscaler changes the desired capacity.
-func TestEveryGroupEndsAnew(t *testing.T) {
+func TestRandomRolloutsReplaceEveryOldInstance(t *testing.T) {
 	for seed := range uint64(2000) {
 		w := &simulation{Rand: rand.New(rand.NewPCG(seed, 1))}
 		w.group.Desired = 1 + w.IntN(7)
@@ -259,7 +259,7 @@ func (w *simulation) advanceAWS(turn int) {
 	}
 }
 
-func TestInstancesThatAreTooManyLeaveAtTheGroupsPace(t *testing.T) {
+func TestRetireRespectsRollingUpdateSettings(t *testing.T) {
 	surge := topology.RollingUpdate{MaxSurge: topology.Count{N: 1}}
 	two := topology.RollingUpdate{MaxUnavailable: topology.Count{N: 2}}
 	for name, c := range map[string]struct {

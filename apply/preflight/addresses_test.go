@@ -43,7 +43,7 @@ func reasons(found Findings) []string {
 	return list
 }
 
-func TestAFullSharedSubnetIsFoundBeforeInstancesCome(t *testing.T) {
+func TestSubnetWithTooFewFreeAddressesIsReported(t *testing.T) {
 	vpc := topology.VPC{Name: "vpc-1", Ownership: topology.Shared}
 	full := topology.Subnet{Name: "subnet-full", VPC: vpc.Ref(), CIDR: netip.MustParsePrefix("10.0.0.0/24"), Ownership: topology.Shared}
 	spacious := topology.Subnet{Name: "subnet-roomy", VPC: vpc.Ref(), CIDR: netip.MustParsePrefix("10.0.1.0/24"), Ownership: topology.Shared}
@@ -79,7 +79,7 @@ func TestAFullSharedSubnetIsFoundBeforeInstancesCome(t *testing.T) {
 	}
 }
 
-func TestAnImageOfAnotherArchitectureIsFound(t *testing.T) {
+func TestImageArchitectureMismatchIsReported(t *testing.T) {
 	g, template := newGroup("g", 1)
 	in := inputCreating(t, actual.Facts{Architectures: map[string]string{"ami-1": "arm64"}}, g, template)
 	var found Findings
@@ -95,7 +95,7 @@ func TestAnImageOfAnotherArchitectureIsFound(t *testing.T) {
 // uncheckedKinds lists the kinds that a bucket policy may allow, which IAM's simulator does not see.
 var uncheckedKinds = []topology.Kind{topology.KindStoreSecret, topology.KindStoreFile}
 
-func TestIAMIsAskedAboutEveryKindOrNamedHere(t *testing.T) {
+func TestEveryKindHasAPermissionCheckOrIsExempt(t *testing.T) {
 	for _, kind := range topology.Kinds() {
 		if _, checked := permits[kind]; checked == slices.Contains(uncheckedKinds, kind) {
 			t.Errorf("%s must be listed either in permits in permissions.go or in uncheckedKinds, but not in both", kind)

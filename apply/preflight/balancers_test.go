@@ -58,7 +58,7 @@ func createBuckets(t *testing.T, clients awsapi.Clients) {
 	}
 }
 
-func TestContractABucketThatNoLoadBalancerWritesIntoIsFoundBeforehand(t *testing.T) {
+func TestContractUnusableAccessLogBucketIsReported(t *testing.T) {
 	for name, clients := range backends(t) {
 		t.Run(name, func(t *testing.T) {
 			createBuckets(t, clients)
@@ -94,7 +94,7 @@ func (fakeACM) DescribeCertificate(_ context.Context, in *acm.DescribeCertificat
 	return &acm.DescribeCertificateOutput{Certificate: &acmtypes.CertificateDetail{Status: acmtypes.CertificateStatus(status)}}, nil
 }
 
-func TestACertificateThatNoLoadBalancerTakesIsFoundBeforehand(t *testing.T) {
+func TestUnusableCertificateIsReported(t *testing.T) {
 	const arn = "arn:aws:acm:us-east-1:123456789012:certificate/"
 	aws := simulatedClients(t).ACM
 	for name, c := range map[string]struct {

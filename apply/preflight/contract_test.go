@@ -56,7 +56,7 @@ func backends(t *testing.T) map[string]awsapi.Clients {
 
 // The simulator and moto must agree on the zones, offerings and quotas that the preflight checks read. moto has quotas only for
 // VPC.
-func TestContractPlacesAreToldAlike(t *testing.T) {
+func TestContractZonesOfferingsAndQuotas(t *testing.T) {
 	for name, clients := range backends(t) {
 		t.Run(name, func(t *testing.T) {
 			zones, err := describeZones(t.Context(), clients.EC2)

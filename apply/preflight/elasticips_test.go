@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func TestAnElasticIPThatIsInUseIsFoundBeforeANATGatewayFailsWithIt(t *testing.T) {
+func TestUnavailableElasticIPIsReported(t *testing.T) {
 	ctx, api := t.Context(), simulatedClients(t).EC2
 	must := func(err error) {
 		t.Helper()

@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func TestABucketThatCannotPublishAnIssuerIsFoundBeforehand(t *testing.T) {
+func TestIssuerBucketThatCannotBePublicIsReported(t *testing.T) {
 	clients := simulatedClients(t)
 	createBuckets(t, clients)
 	inEUWest1 := func(o *s3.Options) { o.Region = "eu-west-1" }

@@ -57,7 +57,7 @@ func templateWith(key string) topology.LaunchTemplate {
 	return topology.LaunchTemplate{Name: "nodes", BlockDevices: []topology.BlockDevice{{Device: topology.RootDevice, Encrypted: true, KMSKey: key}}, Ownership: topology.Owned}
 }
 
-func TestAKeyThatCannotBeUsedIsFoundBeforeADiskIsMade(t *testing.T) {
+func TestUnusableKMSKeyIsReported(t *testing.T) {
 	good := kmstypes.KeyMetadata{KeyId: aws.String("1234"), KeyState: kmstypes.KeyStateEnabled, KeySpec: kmstypes.KeySpecSymmetricDefault, KeyUsage: kmstypes.KeyUsageTypeEncryptDecrypt}
 	deleting, signing := good, good
 	deleting.KeyState = kmstypes.KeyStatePendingDeletion
@@ -81,7 +81,7 @@ func TestAKeyThatCannotBeUsedIsFoundBeforeADiskIsMade(t *testing.T) {
 }
 
 // The test covers the common forms of key policies.
-func TestAKeyThatAutoScalingMayNotUseIsFoundBeforeInstancesEndWhileTheyStart(t *testing.T) {
+func TestKMSKeyThatAutoScalingCannotUseIsReported(t *testing.T) {
 	const (
 		role       = "arn:aws-cn:iam::123456789012:role/aws-service-role/autoscaling.amazonaws.com/AWSServiceRoleForAutoScaling"
 		account    = `{"Effect": "Allow", "Principal": {"AWS": "arn:aws-cn:iam::123456789012:root"}, "Action": "kms:*", "Resource": "*"}`

@@ -21,7 +21,7 @@ func (f fakeDryRun) RunInstances(_ context.Context, in *ec2.RunInstancesInput, _
 	return nil, &smithy.GenericAPIError{Code: f.code, Message: f.message + *in.NetworkInterfaces[0].SubnetId}
 }
 
-func TestATemplateThatMakesNoInstanceIsFoundByADryRun(t *testing.T) {
+func TestDryRunReportsATemplateThatCannotLaunch(t *testing.T) {
 	subnet := topology.Subnet{Name: "a", Zone: "us-east-1a", Ownership: topology.Shared}
 	g, template := newGroup("g", 1, subnet.Ref())
 	want, err := topology.New(subnet, g, template)

@@ -57,7 +57,7 @@ func (f *fakeIAM) SimulatePrincipalPolicy(_ context.Context, in *iam.SimulatePri
 	return out, nil
 }
 
-func TestAMissingPermissionIsToldBeforehand(t *testing.T) {
+func TestMissingPermissionIsReported(t *testing.T) {
 	role := topology.IAMRole{Name: "masters.ha.example.com", Ownership: topology.Owned}
 	balancer := topology.LoadBalancer{Name: "api.ha.example.com", AWSName: "api-ha", Ownership: topology.Owned}
 	group := topology.AutoScalingGroup{Name: "nodes.ha.example.com", Ownership: topology.Owned}
@@ -100,7 +100,7 @@ func TestAMissingPermissionIsToldBeforehand(t *testing.T) {
 	}
 }
 
-func TestARoleThatMayChangeNothingOnlyPlans(t *testing.T) {
+func TestReadOnlyRoleGetsAWarningForMissingPermissions(t *testing.T) {
 	vpc := topology.VPC{Name: "ha.example.com", Ownership: topology.Owned}
 	key := topology.KeyPair{Name: "key", Ownership: topology.Owned}
 	iam := &fakeIAM{caller: "arn:aws:iam::123456789012:user/ann", denied: "ec2:CreateVpc ec2:AssociateDhcpOptions", missingContext: "ec2:ImportKeyPair"}
@@ -111,7 +111,7 @@ func TestARoleThatMayChangeNothingOnlyPlans(t *testing.T) {
 	}
 }
 
-func TestARollDoesNotBeginWithoutWhatItNeedsOnItsWay(t *testing.T) {
+func TestMissingRolloutPermissionIsReported(t *testing.T) {
 	target := topology.TargetGroup{Name: "api", Ownership: topology.Owned}
 	want, err := topology.New(target, topology.Volume{Name: "a", EtcdCluster: "main", Ownership: topology.Owned})
 	if err != nil {
@@ -185,7 +185,7 @@ func inputWithEveryKind(t *testing.T) (Input, []permissions.Document) {
 	return in, policy
 }
 
-func TestThePrintedPolicyAllowsAllThatIsAskedBeyondDoubt(t *testing.T) {
+func TestGeneratedPolicyAllowsEveryCheckedAction(t *testing.T) {
 	in, policy := inputWithEveryKind(t)
 	var text strings.Builder
 	sim := awssim.New(awssim.Config{Region: in.Region, Seed: 1})
@@ -196,7 +196,7 @@ func TestThePrintedPolicyAllowsAllThatIsAskedBeyondDoubt(t *testing.T) {
 	}
 	t.Cleanup(stop)
 	// The policy allows any hosted zone, but a user may restrict it to one.
-	if err := sim.Enforce([]byte(strings.ReplaceAll(text.String(), "hostedzone/*", "hostedzone/Z1"))); err != nil {
+	if err := sim.EnforceIAM([]byte(strings.ReplaceAll(text.String(), "hostedzone/*", "hostedzone/Z1"))); err != nil {
 		t.Fatal(err)
 	}
 	api, tasks := connect(t, url).IAM, buildSimulations(in)
@@ -233,7 +233,7 @@ var uncheckedActions = map[string]string{
 		iam:UpdateOpenIDConnectProviderThumbprint sqs:SetQueueAttributes`,
 }
 
-func TestEveryActionOfApplyingIsAskedBeforehandOrHasAReason(t *testing.T) {
+func TestEveryApplyActionIsCheckedOrExempt(t *testing.T) {
 	in, policy := inputWithEveryKind(t)
 	planning, err := permissions.Plan(permissions.Scope{})
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func TestARangeThatIsTakenInASharedVPCIsFoundBeforeAnythingIsCreated(t *testing.T) {
+func TestOverlappingCIDRInASharedVPCIsReported(t *testing.T) {
 	api := simulatedClients(t).EC2
 	newVPC := func() string {
 		out, err := api.CreateVpc(t.Context(), &ec2.CreateVpcInput{CidrBlock: aws.String("10.0.0.0/16")})
@@ -66,7 +66,7 @@ func TestARangeThatIsTakenInASharedVPCIsFoundBeforeAnythingIsCreated(t *testing.
 	}
 }
 
-func TestARangeCannotBeHandedOnWithinOnePlan(t *testing.T) {
+func TestCIDRCannotBeReusedWithinOnePlan(t *testing.T) {
 	subnet := func(name, cidr, ipv6 string) topology.Resource {
 		prefix, _ := netip.ParsePrefix(cidr)
 		return topology.Subnet{Name: name, CIDR: prefix, IPv6CIDR: ipv6, Ownership: topology.Owned}

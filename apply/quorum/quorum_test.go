@@ -27,7 +27,7 @@ func describe(c Cluster, out []bool) string {
 	return fmt.Sprintf("%+v, out %v", c, out)
 }
 
-func TestEveryQuestionUpToSevenMembersIsAnsweredAsTheJudgeAnswersIt(t *testing.T) {
+func TestDecideMatchesTheReferenceForUpToSevenMembers(t *testing.T) {
 	t.Parallel()
 	var total atomic.Int64
 	var wg sync.WaitGroup
@@ -95,7 +95,7 @@ var invariants = []struct {
 }
 
 // Every rule is necessary: without it, the answer for some input differs from that of the reference implementation.
-func TestTheJudgeNoticesWhenAnyRuleIsMissing(t *testing.T) {
+func TestDroppingAnyRuleChangesAnAnswer(t *testing.T) {
 	for i, dropped := range rules {
 		t.Run(dropped.name, func(t *testing.T) {
 			rest := slices.Delete(slices.Clone(rules), i, i+1)
@@ -114,7 +114,7 @@ func TestTheJudgeNoticesWhenAnyRuleIsMissing(t *testing.T) {
 
 // The order of the rules is part of the contract. Uncertainty is checked before votes are counted. Work in progress is checked
 // before the refusals that it may cause.
-func TestTheJudgeNoticesWhenARefusalComesBeforeADoubt(t *testing.T) {
+func TestSwappingAdjacentWaitAndRefuseRulesChangesAnAnswer(t *testing.T) {
 	for i := range rules[1:] {
 		if rules[i].answer == rules[i+1].answer {
 			continue // swapping these changes only the reason
@@ -155,7 +155,7 @@ func TestTheMemberThatIsAlreadyDownMayBeRepaired(t *testing.T) {
 }
 
 // With five members in five zones and one down, the vote count alone would allow a second removal.
-func TestASumThatWouldDoDoesNotStartASecondZone(t *testing.T) {
+func TestSecondZoneWaitsEvenIfAMajorityWouldRemain(t *testing.T) {
 	c := Cluster{Name: "main", InProgress: []string{"z1"}}
 	for i := range 5 {
 		c.Members = append(c.Members, Member{Name: fmt.Sprintf("m%d", i), Zone: fmt.Sprintf("z%d", i), Health: Healthy})
@@ -264,7 +264,7 @@ func replaceAll(swap func(string) string, words []string) []string {
 	return replaced
 }
 
-func TestEveryVerdictHasASentenceThatNamesItsCluster(t *testing.T) {
+func TestEveryVerdictHasAReasonThatNamesItsCluster(t *testing.T) {
 	for n := range 4 {
 		for c, out := range allInputs(n) {
 			v := Decide(c, selectByIndex(out))
@@ -285,7 +285,7 @@ func TestAnUndefinedHealthIsUnknown(t *testing.T) {
 	}
 }
 
-func TestTheStrictestVerdictSpeaksForAll(t *testing.T) {
+func TestStrictest(t *testing.T) {
 	verdict := func(a Answer, name string) Verdict { return Verdict{Answer: a, Cluster: name} }
 	for _, tc := range []struct {
 		name string

@@ -2,7 +2,7 @@ package quorum
 
 import "testing"
 
-func TestSentences(t *testing.T) {
+func TestVerdictReasons(t *testing.T) {
 	learner := threeMembers(Healthy, Healthy, Healthy)
 	learner.Members[2].Learner = true
 	inProgress := threeMembers(Healthy, Healthy, Healthy)

@@ -31,7 +31,7 @@ func (w *world) alarms(t *testing.T) []cwtypes.MetricAlarm {
 	return out.MetricAlarms
 }
 
-func TestAlarmIsMadeChangedAndRemoved(t *testing.T) {
+func TestAlarmIsCreatedUpdatedAndDeleted(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		want := anAlarm(w.createWorkerGroup(t))
 		w.createWithLostResponse(t, "PutMetricAlarm", want)
@@ -78,7 +78,7 @@ func wantAlarm(t *testing.T, w *world, want topology.Alarm) {
 }
 
 // CloudWatch identifies a target group by the suffixes of two ARNs: the target group's and the load balancer's.
-func TestAlarmOfTargetsNamesThemAsCloudWatchDoes(t *testing.T) {
+func TestTargetGroupAlarmUsesARNSuffixesAsDimensions(t *testing.T) {
 	ids := topology.Bindings{
 		ref(topology.KindTargetGroup, "tcp"):  "arn:aws:elasticloadbalancing:us-east-1:123456789012:targetgroup/tcp-ha/0123456789abcdef",
 		ref(topology.KindLoadBalancer, "api"): "arn:aws:elasticloadbalancing:us-east-1:123456789012:loadbalancer/net/api-ha/fedcba9876543210",
@@ -90,7 +90,7 @@ func TestAlarmOfTargetsNamesThemAsCloudWatchDoes(t *testing.T) {
 	}
 }
 
-func TestStrangersAlarmIsNotTaken(t *testing.T) {
+func TestForeignAlarmIsNotAdopted(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		want := anAlarm(w.createWorkerGroup(t))
 		if _, err := w.env.clients.CloudWatch.PutMetricAlarm(t.Context(), &cloudwatch.PutMetricAlarmInput{

@@ -17,7 +17,7 @@ import (
 	"github.com/quorate/quorate/internal/awsapi"
 )
 
-func TestAWatcherOnlyDescribesAndKnowsNoMemberThatItCannotReach(t *testing.T) {
+func TestWatcherIsReadOnlyAndReportsUnreachableMembersAsUnknown(t *testing.T) {
 	w := world{resource.SimulatedWorld(t)}
 	subnet, security := w.Surroundings(t)
 	template := resource.ALaunchTemplate(security)
@@ -93,7 +93,7 @@ func (e healthyEtcd) Observe(_ context.Context, clusters []etcdclient.Cluster) [
 	return reports
 }
 
-func TestAVolumeGoesOnlyInThePlanThatEndsItsCluster(t *testing.T) {
+func TestVolumeIsDeletedOnlyByATeardownPlan(t *testing.T) {
 	w := world{resource.SimulatedWorld(t)}
 	w.Create(t, resource.AVolume())
 	w.Settle(t)

@@ -48,7 +48,7 @@ func TestGroupIsCreatedAndUpdated(t *testing.T) {
 	})
 }
 
-func TestGroupIsPinnedToAVersionByItsNumberOnlyByPin(t *testing.T) {
+func TestOnlyPinningChangesTheGroupsTemplateVersion(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		subnet, group := w.createPrerequisites(t)
 		template := aLaunchTemplate(group)
@@ -88,7 +88,7 @@ func TestClassicLoadBalancersAreAttachedAndDetached(t *testing.T) {
 }
 
 // Only a minimum size above the desired capacity changes the desired capacity.
-func TestDesiredCapacityBelongsToAWS(t *testing.T) {
+func TestGroupUpdateKeepsDesiredCapacity(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		subnet, group := w.createPrerequisites(t)
 		template := aLaunchTemplate(group)
@@ -109,7 +109,7 @@ func TestDesiredCapacityBelongsToAWS(t *testing.T) {
 	})
 }
 
-func TestLostAnswerNeverMakesASecondGroup(t *testing.T) {
+func TestLostResponseCreatesNoDuplicateGroup(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		w.skipOnMoto(t, "overwrites a group by another of its name")
 		subnet, group := w.createPrerequisites(t)
@@ -130,7 +130,7 @@ func TestLostAnswerNeverMakesASecondGroup(t *testing.T) {
 	})
 }
 
-func TestStrangersGroupIsNotTaken(t *testing.T) {
+func TestForeignGroupIsNotAdopted(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		w.skipOnMoto(t, "overwrites a group by another of its name")
 		subnet, group := w.createPrerequisites(t)

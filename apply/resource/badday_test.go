@@ -11,7 +11,7 @@ import (
 )
 
 // Creating a cluster under faults results in the same number of resources of each type as creating it without faults.
-func TestBadDaysMakeNothingTwice(t *testing.T) {
+func TestAWSFaultsCreateNoDuplicates(t *testing.T) {
 	baseline := countCreatedResources(t, func(*world) {})
 	for name, injectFault := range map[string]func(*world){
 		"the first answer of every operation is lost": func(w *world) { w.transport.dropNextResponse(createOperations...) },
@@ -58,7 +58,7 @@ func countCreatedResources(t *testing.T, injectFault func(w *world)) map[string]
 }
 
 // The next reconcile remembers nothing, and AWS does not list the created resources yet.
-func TestLostAnswerAndStaleReadsTogetherMakeNothingTwice(t *testing.T) {
+func TestLostResponseWithStaleReadsCreatesNoDuplicates(t *testing.T) {
 	w := simulatedWorld(t, testRegion)
 	subnet := aSubnet("utility-a", "172.20.0.0/22")
 	w.create(t, aDHCPOptions(), aVPC(), anInternetGateway(), subnet, anElasticIP())
@@ -74,7 +74,7 @@ func TestLostAnswerAndStaleReadsTogetherMakeNothingTwice(t *testing.T) {
 
 // A user deletes resources that were created at the current commit. They are recreated, at the latest when the client token
 // expires.
-func TestDeletedByHandIsMadeAgainAtTheSameCommit(t *testing.T) {
+func TestManuallyDeletedResourceIsRecreatedAtTheSameCommit(t *testing.T) {
 	w := simulatedWorld(t, testRegion)
 	subnet := aSubnet("utility-a", "172.20.0.0/22")
 	gateway, table := aNATGateway(subnet), aRouteTable(anInternetGateway().Ref())

@@ -109,7 +109,7 @@ func (w world) checkBootFiles(t *testing.T, name string) {
 
 // The process is killed at each point of a rollout. After the next reconcile, the group's next instance must be able to boot,
 // even if that reconcile runs no step.
-func TestBootFilesMoveWithTheirGroupWhereverTheProcessEnds(t *testing.T) {
+func TestBootFilesMatchThePinnedVersionAfterAnyCrash(t *testing.T) {
 	for n := 1; ; n++ {
 		finished := false
 		t.Run(fmt.Sprintf("killed at change %d", n), func(t *testing.T) {
@@ -121,11 +121,11 @@ func TestBootFilesMoveWithTheirGroupWhereverTheProcessEnds(t *testing.T) {
 
 			var killed atomic.Bool
 			w.Region().ResetCalls()
-			w.Region().SetIntercept(func(c awssim.Call) awssim.Fate {
+			w.Region().SetIntercept(func(c awssim.Call) awssim.Outcome {
 				switch {
 				case c.Mutating && c.N == n:
 					killed.Store(true)
-					return awssim.LoseAnswer
+					return awssim.DropResponse
 				case killed.Load():
 					return awssim.DropRequest
 				}
@@ -149,7 +149,7 @@ func TestBootFilesMoveWithTheirGroupWhereverTheProcessEnds(t *testing.T) {
 	}
 }
 
-func TestAGroupStepsBackWithItsFiles(t *testing.T) {
+func TestRollbackRestoresBootFiles(t *testing.T) {
 	w := world{resource.SimulatedWorld(t).WithStore(t)}
 	subnet, group := w.Surroundings(t)
 	w.converge(t, kopsNodes(subnet, group, "1.34.8")...)
@@ -163,7 +163,7 @@ func TestAGroupStepsBackWithItsFiles(t *testing.T) {
 	}
 }
 
-func TestAnEditedBootFileIsPutRightWithoutARoll(t *testing.T) {
+func TestEditedBootFileIsRestoredWithoutARollout(t *testing.T) {
 	w := world{resource.SimulatedWorld(t).WithStore(t)}
 	subnet, group := w.Surroundings(t)
 	want := kopsNodes(subnet, group, "1.34.8")
@@ -193,7 +193,7 @@ func countTerminations(calls []awssim.CallCount) int {
 	return n
 }
 
-func TestAGroupThatWaitsGetsItsTemplateAtOnceIfTheOldOneCannotJoin(t *testing.T) {
+func TestBlockedGroupIsPinnedEarlyIfItsOldTemplateCannotJoin(t *testing.T) {
 	for keypair, pinned := range map[string]bool{"old": false, "new": true} {
 		w := world{resource.SimulatedWorld(t).WithStore(t)}
 		subnet, security := w.Surroundings(t)

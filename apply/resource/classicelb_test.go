@@ -28,7 +28,7 @@ func aClassicELB(group topology.SecurityGroup, subnets ...topology.Subnet) topol
 	return balancer
 }
 
-func TestClassicELBIsMadeChangedAndRemoved(t *testing.T) {
+func TestClassicELBIsCreatedUpdatedAndDeleted(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		a, b := aSubnet("a", "172.20.32.0/19"), aSubnet("b", "172.20.64.0/19")
 		b.Zone = testRegion + "b"
@@ -61,7 +61,7 @@ func TestClassicELBIsMadeChangedAndRemoved(t *testing.T) {
 	})
 }
 
-func TestClassicELBGetsAnotherCertificateWithoutClosingItsPort(t *testing.T) {
+func TestClassicELBCertificateIsUpdatedInPlace(t *testing.T) {
 	w := simulatedWorld(t, testRegion)
 	w.region.AddBucket("logs")
 	a, group := aSubnet("a", "172.20.32.0/19"), aSecurityGroup("api-elb")
@@ -77,7 +77,7 @@ func TestClassicELBGetsAnotherCertificateWithoutClosingItsPort(t *testing.T) {
 	wantClassicELB(t, w, want)
 }
 
-func TestClassicELBOfAnotherOwnerIsLeftAlone(t *testing.T) {
+func TestForeignClassicELBIsNotAdopted(t *testing.T) {
 	w := simulatedWorld(t, testRegion)
 	a, group := aSubnet("a", "172.20.32.0/19"), aSecurityGroup("api-elb")
 	w.create(t, aDHCPOptions(), aVPC(), anInternetGateway(), a, group)

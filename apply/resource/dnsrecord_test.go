@@ -90,7 +90,7 @@ func (w *world) createLoadBalancer(t *testing.T) topology.LoadBalancer {
 	return balancer
 }
 
-func TestRecordsAreMadeLedElsewhereAndRemoved(t *testing.T) {
+func TestDNSRecordsAreCreatedRetargetedAndDeleted(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		w.createHostedZone(t, testZone.Name, "")
 		alias, placeholder := anAlias(w.createLoadBalancer(t)), aPlaceholder()
@@ -110,7 +110,7 @@ func TestRecordsAreMadeLedElsewhereAndRemoved(t *testing.T) {
 	})
 }
 
-func TestALostAnswerIsTakenUp(t *testing.T) {
+func TestDNSRecordIsAdoptedAfterALostResponse(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		w.createHostedZone(t, testZone.Name, "")
 		alias := anAlias(w.createLoadBalancer(t))
@@ -120,7 +120,7 @@ func TestALostAnswerIsTakenUp(t *testing.T) {
 }
 
 // dns-controller may write a record before Quorate does, and updates its records whenever instances change.
-func TestTheRecordsOfTheControllerAreItsOwn(t *testing.T) {
+func TestPlaceholderDoesNotOverwriteDNSControllersRecord(t *testing.T) {
 	w := simulatedWorld(t, testRegion)
 	w.createHostedZone(t, testZone.Name, "")
 	placeholder := aPlaceholder()
@@ -131,7 +131,7 @@ func TestTheRecordsOfTheControllerAreItsOwn(t *testing.T) {
 	w.wantRecords(t)
 }
 
-func TestAStrangersRecordIsNotOverwritten(t *testing.T) {
+func TestForeignDNSRecordIsNotOverwritten(t *testing.T) {
 	w := simulatedWorld(t, testRegion)
 	w.createHostedZone(t, testZone.Name, "")
 	alias := anAlias(w.createLoadBalancer(t))
@@ -146,7 +146,7 @@ func TestAStrangersRecordIsNotOverwritten(t *testing.T) {
 	}
 }
 
-func TestWithoutItsZoneARecordWaits(t *testing.T) {
+func TestDNSRecordWaitsForItsHostedZone(t *testing.T) {
 	w := simulatedWorld(t, testRegion)
 	if _, waits := errors.AsType[*condition.WaitError](w.tryCreate(t, aPlaceholder())); !waits {
 		t.Error("creating a record without its hosted zone did not return a wait error")

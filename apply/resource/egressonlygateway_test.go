@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func TestEgressOnlyGatewayIsMadeTaggedAndRemoved(t *testing.T) {
+func TestEgressOnlyGatewayIsCreatedTaggedAndDeleted(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		want := anEgressOnlyGateway()
 		w.create(t, aDHCPOptions(), aVPC(), want)
@@ -30,14 +30,14 @@ func TestEgressOnlyGatewayIsMadeTaggedAndRemoved(t *testing.T) {
 	})
 }
 
-func TestLostAnswerNeverMakesASecondEgressOnlyGateway(t *testing.T) {
+func TestLostResponseCreatesNoDuplicateEgressOnlyGateway(t *testing.T) {
 	w := simulatedWorld(t, testRegion) // moto ignores the client token of this call
 	w.create(t, aDHCPOptions(), aVPC())
 	w.createWithLostResponse(t, "CreateEgressOnlyInternetGateway", anEgressOnlyGateway())
 	wantEgressOnlyGateway(t, w, anEgressOnlyGateway())
 }
 
-func TestPrivateSubnetsLeaveByTheEgressOnlyGateway(t *testing.T) {
+func TestIPv6DefaultRouteUsesTheEgressOnlyGateway(t *testing.T) {
 	w := simulatedWorld(t, testRegion)
 	table := aRouteTable(anEgressOnlyGateway().Ref())
 	table.Routes[0].Destination = netip.MustParsePrefix("::/0")

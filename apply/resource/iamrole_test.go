@@ -19,7 +19,7 @@ const (
 	otherPolicy  = `{"Statement":[{"Action":"s3:GetObject","Effect":"Allow","Resource":"*"}],"Version":"2012-10-17"}`
 )
 
-func TestRoleIsMadeChangedAndRemoved(t *testing.T) {
+func TestRoleIsCreatedUpdatedAndDeleted(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		w.createManagedPolicies(t, "boundary", "first", "second")
 		want := aRole()
@@ -45,7 +45,7 @@ func TestRoleIsMadeChangedAndRemoved(t *testing.T) {
 }
 
 // A user has added policies that the plan does not know about.
-func TestRoleIsRemovedWithWhateverIsInIt(t *testing.T) {
+func TestRoleIsDeletedWithUnknownPolicies(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		w.createManagedPolicies(t, "first")
 		withExtraPolicies := aRole()
@@ -57,7 +57,7 @@ func TestRoleIsRemovedWithWhateverIsInIt(t *testing.T) {
 	})
 }
 
-func TestRoleThatWasMadeHalfIsFinished(t *testing.T) {
+func TestPartiallyCreatedRoleIsCompleted(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		w.createManagedPolicies(t, "first")
 		want := aRole()
@@ -70,7 +70,7 @@ func TestRoleThatWasMadeHalfIsFinished(t *testing.T) {
 	})
 }
 
-func TestStrangersRoleIsNotTaken(t *testing.T) {
+func TestForeignRoleIsNotAdopted(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		foreign := aRole()
 		foreign.Tags, foreign.InlinePolicies = topology.Tags{"team": "red"}, nil

@@ -27,7 +27,7 @@ func (s *fakeInstance) DetachVolume(context.Context, *ec2.DetachVolumeInput, ...
 	return nil, nil
 }
 
-func TestAnInstanceIsAskedAgainBeforeItLosesAVolume(t *testing.T) {
+func TestInstanceStateIsRecheckedBeforeDetachingAVolume(t *testing.T) {
 	for _, c := range []struct {
 		state ec2types.InstanceStateName
 		verb  repair.Verb

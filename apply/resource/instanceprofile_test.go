@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func TestInstanceProfileIsMadeChangedAndRemoved(t *testing.T) {
+func TestInstanceProfileIsCreatedUpdatedAndDeleted(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		other := aRole()
 		other.Name = "other." + testCluster
@@ -37,7 +37,7 @@ func TestInstanceProfileIsMadeChangedAndRemoved(t *testing.T) {
 	})
 }
 
-func TestProfileThatWasMadeHalfIsFinished(t *testing.T) {
+func TestPartiallyCreatedProfileIsCompleted(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		w.create(t, aRole())
 		w.createWithLostResponse(t, "CreateInstanceProfile", anInstanceProfile())
@@ -49,7 +49,7 @@ func TestProfileThatWasMadeHalfIsFinished(t *testing.T) {
 }
 
 // The SDK retries AddRoleToInstanceProfile if the response is lost. AWS then reports that the profile already has a role.
-func TestProfileThatIsFullAlreadyIsCheckedAgain(t *testing.T) {
+func TestAddingARoleWaitsIfTheProfileAlreadyHasOne(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		want := anInstanceProfile()
 		w.create(t, aRole(), want)
@@ -62,7 +62,7 @@ func TestProfileThatIsFullAlreadyIsCheckedAgain(t *testing.T) {
 	})
 }
 
-func TestStrangersProfileIsNotTaken(t *testing.T) {
+func TestForeignProfileIsNotAdopted(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		other := aRole()
 		other.Name = "other." + testCluster

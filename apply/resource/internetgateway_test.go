@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func TestInternetGatewayIsMadeAttachedAndRemoved(t *testing.T) {
+func TestInternetGatewayIsCreatedAttachedAndDeleted(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		want := anInternetGateway()
 		w.create(t, aDHCPOptions(), aVPC(), want)
@@ -29,7 +29,7 @@ func TestInternetGatewayIsMadeAttachedAndRemoved(t *testing.T) {
 	})
 }
 
-func TestLooseInternetGatewayIsAttached(t *testing.T) {
+func TestDetachedInternetGatewayIsReattached(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		w.create(t, aDHCPOptions(), aVPC(), anInternetGateway())
 		_, err := w.env.clients.EC2.DetachInternetGateway(t.Context(), &ec2.DetachInternetGatewayInput{
@@ -46,7 +46,7 @@ func TestLooseInternetGatewayIsAttached(t *testing.T) {
 	})
 }
 
-func TestLostAnswerNeverMakesASecondInternetGateway(t *testing.T) {
+func TestLostResponseCreatesNoDuplicateInternetGateway(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		w.create(t, aDHCPOptions(), aVPC())
 		w.createWithLostResponse(t, "CreateInternetGateway", anInternetGateway())

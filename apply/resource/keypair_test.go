@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func TestKeyPairIsMadeChangedAndRemoved(t *testing.T) {
+func TestKeyPairIsCreatedUpdatedAndDeleted(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		want := aKeyPair()
 		w.createWithLostResponse(t, "ImportKeyPair", want)
@@ -28,7 +28,7 @@ func TestKeyPairIsMadeChangedAndRemoved(t *testing.T) {
 	})
 }
 
-func TestStrangersKeyPairIsNotTaken(t *testing.T) {
+func TestForeignKeyPairIsNotAdopted(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		foreign := aKeyPair()
 		foreign.Tags = topology.Tags{"team": "red"}

@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func TestEveryKindHasARow(t *testing.T) {
+func TestEveryKindHasAHandler(t *testing.T) {
 	handlers := kindHandlers(env{clients: awsapi.Clients{EC2: ec2.New(ec2.Options{})}})
 	for _, kind := range topology.Kinds() {
 		h, ok := handlers[kind]
@@ -22,7 +22,7 @@ func TestEveryKindHasARow(t *testing.T) {
 	}
 }
 
-func TestRowRefusesTheResourceOfAnotherKind(t *testing.T) {
+func TestHandlerRejectsAResourceOfAnotherKind(t *testing.T) {
 	handlers := kindHandlers(env{clients: awsapi.Clients{EC2: ec2.New(ec2.Options{})}})
 	for _, kind := range topology.Kinds() {
 		var other topology.Resource = aVPC()

@@ -23,7 +23,7 @@ func (w *world) createPrerequisites(t *testing.T) (topology.Subnet, topology.Sec
 	return subnet, group
 }
 
-func TestLaunchTemplateIsMadeVersionedAndRemoved(t *testing.T) {
+func TestLaunchTemplateIsCreatedVersionedAndDeleted(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		_, group := w.createPrerequisites(t)
 		want := aLaunchTemplate(group)
@@ -44,7 +44,7 @@ func TestLaunchTemplateIsMadeVersionedAndRemoved(t *testing.T) {
 	})
 }
 
-func TestTemplateThatIsThereIsLeftToTheNextReconcile(t *testing.T) {
+func TestCreatingAnExistingTemplateWaitsForTheNextReconcile(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		_, group := w.createPrerequisites(t)
 		w.create(t, aLaunchTemplate(group))
@@ -57,7 +57,7 @@ func TestTemplateThatIsThereIsLeftToTheNextReconcile(t *testing.T) {
 	})
 }
 
-func TestStrangersTemplateIsNotTaken(t *testing.T) {
+func TestForeignTemplateIsNotAdopted(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		_, group := w.createPrerequisites(t)
 		foreign := aLaunchTemplate(group)
@@ -70,7 +70,7 @@ func TestStrangersTemplateIsNotTaken(t *testing.T) {
 	})
 }
 
-func TestLostAnswerNeverMakesASecondVersion(t *testing.T) {
+func TestLostResponseCreatesNoDuplicateVersion(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		w.skipOnMoto(t, "knows no client tokens")
 		_, group := w.createPrerequisites(t)
@@ -90,7 +90,7 @@ func TestLostAnswerNeverMakesASecondVersion(t *testing.T) {
 
 // A user adds a version with the same content as one that Quorate created earlier at this commit. The next update must create a
 // new version: its client token must not return an earlier one.
-func TestVersionMadeByHandIsFollowedByOneOfOurs(t *testing.T) {
+func TestManualTemplateVersionIsSupersededByANewVersion(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		_, group := w.createPrerequisites(t)
 		other := aLaunchTemplate(group)
@@ -132,7 +132,7 @@ func (w *world) templates(t *testing.T) []ec2types.LaunchTemplate {
 	return out.LaunchTemplates
 }
 
-// wantTemplate checks the template's latest version. TestWhatApplyMakesIsWhatActualSees compares the full content.
+// wantTemplate checks the template's latest version. TestAppliedResourcesAreObservedAsDesired compares the full content.
 func wantTemplate(t *testing.T, w *world, want topology.LaunchTemplate, version string) {
 	t.Helper()
 	found := w.templates(t)

@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func TestLoadBalancerIsMadeChangedAndRemoved(t *testing.T) {
+func TestLoadBalancerIsCreatedUpdatedAndDeleted(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		a, b := aSubnet("a", "172.20.32.0/19"), aSubnet("b", "172.20.64.0/19")
 		b.Zone = testRegion + "b"
@@ -61,7 +61,7 @@ func TestInternalLoadBalancerHasFixedAddresses(t *testing.T) {
 	})
 }
 
-func TestTargetGroupIsMadeChangedAndRemoved(t *testing.T) {
+func TestTargetGroupIsCreatedUpdatedAndDeleted(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		want := aTargetGroup()
 		w.create(t, aDHCPOptions(), aVPC())
@@ -84,7 +84,7 @@ func TestTargetGroupIsMadeChangedAndRemoved(t *testing.T) {
 	})
 }
 
-func TestTargetGroupWithAWSsOwnDefaults(t *testing.T) {
+func TestTargetGroupIsCreatedWithDefaultAttributes(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		want := aTargetGroup()
 		want.DeregistrationDelay, want.ConnectionTermination = 300, false
@@ -93,7 +93,7 @@ func TestTargetGroupWithAWSsOwnDefaults(t *testing.T) {
 	})
 }
 
-func TestListenerIsMadeChangedAndRemoved(t *testing.T) {
+func TestListenerIsCreatedUpdatedAndDeleted(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		a, group := aSubnet("a", "172.20.32.0/19"), aSecurityGroup("api-elb")
 		balancer, other := aLoadBalancer(group, a), aTargetGroup()

@@ -20,7 +20,7 @@ func aMixedPolicy() topology.MixedInstances {
 }
 
 // Changing the mixed instances policy must not change the launch template version.
-func TestPolicyIsPutOnChangedAndTakenOffWithoutMovingThePin(t *testing.T) {
+func TestMixedInstancesPolicyChangesKeepTheTemplateVersion(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		subnet, group := w.createPrerequisites(t)
 		template := aLaunchTemplate(group)
@@ -53,7 +53,7 @@ func TestPolicyIsPutOnChangedAndTakenOffWithoutMovingThePin(t *testing.T) {
 	})
 }
 
-func TestGroupIsMadeWithItsPolicy(t *testing.T) {
+func TestGroupIsCreatedWithMixedInstancesPolicy(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		subnet, group := w.createPrerequisites(t)
 		template := aLaunchTemplate(group)

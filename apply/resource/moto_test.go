@@ -12,7 +12,7 @@ import (
 )
 
 // This test needs moto, because the simulator's buckets do not support ACLs.
-func TestTheKeysOfAnIssuerStayAsPublicAsTheyWere(t *testing.T) {
+func TestUpdatingIssuerKeysPreservesTheirACL(t *testing.T) {
 	w := newWorld(t, moto.URL(t), testRegion).withStore(t)
 	api, bucket := w.env.clients.S3, aws.String("issuer")
 	if _, err := api.CreateBucket(t.Context(), &s3.CreateBucketInput{Bucket: bucket}); err != nil {

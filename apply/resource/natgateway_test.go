@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func TestNATGatewayAndItsAddressAreMadeChangedAndRemoved(t *testing.T) {
+func TestNATGatewayAndElasticIPAreCreatedUpdatedAndDeleted(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		subnet := aSubnet("utility-a", "172.20.0.0/22")
 		address, want := anElasticIP(), aNATGateway(subnet)
@@ -39,7 +39,7 @@ func TestNATGatewayAndItsAddressAreMadeChangedAndRemoved(t *testing.T) {
 	})
 }
 
-func TestLostAnswerNeverMakesASecondElasticIP(t *testing.T) {
+func TestLostResponseCreatesNoDuplicateElasticIP(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		w.createWithLostResponse(t, "AllocateAddress", anElasticIP())
 		if addresses := w.addresses(t); len(addresses) != 1 {

@@ -76,7 +76,7 @@ func TestTerminatedInstanceIsReplaced(t *testing.T) {
 }
 
 // A user may have registered an instance manually. No Auto Scaling group deregisters such an instance.
-func TestAnInstanceThatNoGroupBroughtLeavesAClassicELBToo(t *testing.T) {
+func TestManuallyRegisteredInstanceIsDeregisteredFromClassicELB(t *testing.T) {
 	w := world{resource.SimulatedWorld(t)}
 	subnet, group := w.Surroundings(t)
 	elb, template := resource.AClassicELB(group, subnet), resource.ALaunchTemplate(group)
@@ -100,7 +100,7 @@ func TestAnInstanceThatNoGroupBroughtLeavesAClassicELBToo(t *testing.T) {
 	w.Remove(t, elb)
 }
 
-func TestInstancesOfAWarmPoolAreMadeAnewAtOnce(t *testing.T) {
+func TestWarmPoolInstancesAreReplacedAllAtOnce(t *testing.T) {
 	w := world{resource.SimulatedWorld(t)}
 	subnet, group := w.Surroundings(t)
 	template := resource.ALaunchTemplate(group)

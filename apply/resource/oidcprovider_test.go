@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func TestOIDCProviderIsMadeChangedAndRemoved(t *testing.T) {
+func TestOIDCProviderIsCreatedUpdatedAndDeleted(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		want := anOIDCProvider()
 		w.createWithLostResponse(t, "CreateOpenIDConnectProvider", want)
@@ -39,7 +39,7 @@ func TestOIDCProviderIsMadeChangedAndRemoved(t *testing.T) {
 	})
 }
 
-func TestStrangersOIDCProviderIsNotTaken(t *testing.T) {
+func TestForeignOIDCProviderIsNotAdopted(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		foreign := anOIDCProvider()
 		foreign.Tags = topology.Tags{"team": "red"}
@@ -53,7 +53,7 @@ func TestStrangersOIDCProviderIsNotTaken(t *testing.T) {
 }
 
 // A cluster that changes its issuer temporarily has two providers.
-func TestRoleFollowsItsProvider(t *testing.T) {
+func TestRoleTrustPolicyIsUpdatedForANewProvider(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		first, second := anOIDCProvider(), anOIDCProvider()
 		second.Issuer = "https://elsewhere.example.com/" + testCluster

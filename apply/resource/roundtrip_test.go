@@ -19,7 +19,7 @@ import (
 
 // Resources created from a manifest must be observed exactly as desired, and deleted ones must be gone. If apply and actual
 // disagree about any field, the plan never becomes empty.
-func TestWhatApplyMakesIsWhatActualSees(t *testing.T) {
+func TestAppliedResourcesAreObservedAsDesired(t *testing.T) {
 	private, err := os.ReadFile("../../desired/testdata/clusters/private.yaml")
 	if err != nil {
 		t.Fatal(err)

@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func TestRouteTableIsMadeChangedAndRemoved(t *testing.T) {
+func TestRouteTableIsCreatedUpdatedAndDeleted(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		a, b := aSubnet("a", "172.20.32.0/19"), aSubnet("b", "172.20.64.0/19")
 		want := aRouteTable(anInternetGateway().Ref(), a.Ref())
@@ -32,7 +32,7 @@ func TestRouteTableIsMadeChangedAndRemoved(t *testing.T) {
 	})
 }
 
-func TestRouteIsTurnedToItsWantedTarget(t *testing.T) {
+func TestRouteTargetIsUpdated(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		a, utility := aSubnet("a", "172.20.32.0/19"), aSubnet("utility-a", "172.20.0.0/22")
 		gateway := aNATGateway(utility)
@@ -46,7 +46,7 @@ func TestRouteIsTurnedToItsWantedTarget(t *testing.T) {
 }
 
 // A user has associated the subnet with another route table. A single call moves it back.
-func TestSubnetIsTakenBackFromAnotherTable(t *testing.T) {
+func TestSubnetIsReassociatedFromAnotherRouteTable(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		w.skipOnMoto(t, "answers with the old association where AWS refuses")
 		a := aSubnet("a", "172.20.32.0/19")
@@ -68,7 +68,7 @@ func TestSubnetIsTakenBackFromAnotherTable(t *testing.T) {
 	})
 }
 
-func TestRouteTargetsByTheirIDs(t *testing.T) {
+func TestRouteTargetTypeIsDerivedFromItsID(t *testing.T) {
 	route := topology.Route{Destination: netip.MustParsePrefix("10.0.0.0/8")}
 	for _, target := range []string{"igw-1", "vgw-1", "nat-1", "tgw-1", "pcx-1", "eigw-1", "i-1", "eni-1"} {
 		in, err := routeInput("rtb-1", route, target)

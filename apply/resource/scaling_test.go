@@ -54,7 +54,7 @@ func (w *world) scheduledActions(t *testing.T) []asgtypes.ScheduledUpdateGroupAc
 	return out.ScheduledUpdateGroupActions
 }
 
-func TestScalingPolicyIsMadeChangedAndRemoved(t *testing.T) {
+func TestScalingPolicyIsCreatedUpdatedAndDeleted(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		want := aScalingPolicy(w.createWorkerGroup(t))
 		w.createWithLostResponse(t, "PutScalingPolicy", want)
@@ -88,7 +88,7 @@ func wantScalingPolicy(t *testing.T, w *world, want topology.ScalingPolicy) {
 	}
 }
 
-func TestScheduledActionIsMadeChangedAndRemoved(t *testing.T) {
+func TestScheduledActionIsCreatedUpdatedAndDeleted(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		want := aScheduledAction(w.createWorkerGroup(t))
 		w.createWithLostResponse(t, "PutScheduledUpdateGroupAction", want)

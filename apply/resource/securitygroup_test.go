@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func TestSecurityGroupIsMadeChangedAndRemoved(t *testing.T) {
+func TestSecurityGroupIsCreatedUpdatedAndDeleted(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		want := aSecurityGroup("masters")
 		w.create(t, aDHCPOptions(), aVPC(), want)
@@ -31,7 +31,7 @@ func TestSecurityGroupIsMadeChangedAndRemoved(t *testing.T) {
 	})
 }
 
-func TestLostAnswerNeverMakesASecondSecurityGroup(t *testing.T) {
+func TestLostResponseCreatesNoDuplicateSecurityGroup(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		w.create(t, aDHCPOptions(), aVPC())
 		w.createWithLostResponse(t, "CreateSecurityGroup", aSecurityGroup("masters"))
@@ -39,7 +39,7 @@ func TestLostAnswerNeverMakesASecondSecurityGroup(t *testing.T) {
 	})
 }
 
-func TestStrangersSecurityGroupIsNotTaken(t *testing.T) {
+func TestForeignSecurityGroupIsNotAdopted(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		w.create(t, aDHCPOptions(), aVPC())
 		_, err := w.env.clients.EC2.CreateSecurityGroup(t.Context(), &ec2.CreateSecurityGroupInput{
@@ -54,7 +54,7 @@ func TestStrangersSecurityGroupIsNotTaken(t *testing.T) {
 	})
 }
 
-func TestSecurityGroupRulesAreMadeAndRemoved(t *testing.T) {
+func TestSecurityGroupRulesAreCreatedAndDeleted(t *testing.T) {
 	controlPlane, nodes := aSecurityGroup("masters").Ref(), aSecurityGroup("nodes").Ref()
 	anywhere, anywhere6 := netip.MustParsePrefix("0.0.0.0/0"), netip.MustParsePrefix("::/0")
 	all := func(r topology.SecurityGroupRule) topology.SecurityGroupRule {
@@ -89,7 +89,7 @@ func TestSecurityGroupRulesAreMadeAndRemoved(t *testing.T) {
 }
 
 // AWS adds this rule to every new security group, so create has to adopt it.
-func TestFirstEgressRuleIsTakenUpAndTagged(t *testing.T) {
+func TestDefaultEgressRuleIsAdoptedAndTagged(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		controlPlane := aSecurityGroup("masters")
 		rule := topology.SecurityGroupRule{

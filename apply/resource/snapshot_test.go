@@ -59,7 +59,7 @@ func TestASnapshotIsPendingThenFreshThenOld(t *testing.T) {
 	want("later", false, false)
 }
 
-func TestTheNewestThreeSnapshotsOfEachEtcdStay(t *testing.T) {
+func TestPruneKeepsTheNewestThreeSnapshots(t *testing.T) {
 	w, snapshots, volume, advance := setUpSnapshots(t)
 	// A snapshot of the same volume that Quorate did not create.
 	foreign, err := w.env.clients.EC2.CreateSnapshot(t.Context(), &ec2.CreateSnapshotInput{VolumeId: &volume.ID})

@@ -25,7 +25,7 @@ func aStoreFile(path, content string) topology.StoreFile {
 	return topology.StoreFile{Path: path, Content: content, Ownership: topology.Owned}
 }
 
-func TestAStoreFileIsMadeChangedAndRemoved(t *testing.T) {
+func TestStoreFileIsCreatedUpdatedAndDeleted(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		w.withStore(t)
 		w.create(t, aStoreFile("instancegroup/nodes", "a: 1"))
@@ -40,7 +40,7 @@ func TestAStoreFileIsMadeChangedAndRemoved(t *testing.T) {
 	})
 }
 
-func TestAChannelThatIsWrittenWithKarpentersAddonHasTheHashOfCiliumsKeys(t *testing.T) {
+func TestChannelWrittenWithKarpenterAddonHashesCiliumIPsecKeys(t *testing.T) {
 	w := simulatedWorld(t, testRegion).withStore(t)
 	hash := func(text string) string { return fmt.Sprintf("%x", sha256.Sum256([]byte(text))) }
 	w.create(t, aStoreFile(topology.CiliumPassword, `{"Data": "a2V5czogcmVhbA=="}`)) // keys: real
@@ -76,7 +76,7 @@ func TestBackupsAndKeysAreNeverRemoved(t *testing.T) {
 	}
 }
 
-func TestWhatIsNotKnownYetWaits(t *testing.T) {
+func TestResourceWithPendingContentWaits(t *testing.T) {
 	w := simulatedWorld(t, testRegion).withStore(t)
 	_, group := w.createPrerequisites(t)
 	template := aLaunchTemplate(group)
@@ -108,7 +108,7 @@ func (m *fakeKeyGenerator) Make(_ context.Context, paths []string) (map[string]s
 	return keysets, nil
 }
 
-func TestSecretsAreMadeOnceAndNeverOverwritten(t *testing.T) {
+func TestSecretsAreGeneratedOnceAndNeverOverwritten(t *testing.T) {
 	w := simulatedWorld(t, testRegion).withStore(t)
 	if _, err := w.env.clients.S3.PutObject(t.Context(), &s3.PutObjectInput{
 		Bucket: aws.String("state"), Key: aws.String(testCluster + "/secrets/kube"), Body: strings.NewReader("old"),
@@ -171,7 +171,7 @@ func TestTheCertificatesOfAKeysetArePublished(t *testing.T) {
 	}
 }
 
-func TestABucketThatTakesNoACLsNeedsAPublicPolicyForAnIssuer(t *testing.T) {
+func TestIssuerBucketWithoutACLsNeedsAPublicPolicy(t *testing.T) {
 	api, at := simulatedWorld(t, testRegion).env.clients.S3, s3Path{"issuer", "openid/v1/jwks"}
 	_, createErr := api.CreateBucket(t.Context(), &s3.CreateBucketInput{Bucket: &at.bucket})
 	_, unblockErr := api.DeletePublicAccessBlock(t.Context(), &s3.DeletePublicAccessBlockInput{Bucket: &at.bucket})

@@ -15,7 +15,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func TestSubnetIsMadeChangedAndRemoved(t *testing.T) {
+func TestSubnetIsCreatedUpdatedAndDeleted(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		want := aSubnet("a", "172.20.32.0/19")
 		w.create(t, aDHCPOptions(), aVPC(), want)
@@ -43,7 +43,7 @@ func TestSubnetIsMadeChangedAndRemoved(t *testing.T) {
 	})
 }
 
-func TestSubnetIsMadeWithItsIPv6Range(t *testing.T) {
+func TestSubnetIsCreatedWithItsIPv6CIDR(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		want := aSubnet("a", "172.20.32.0/19")
 		want.IPv6CIDR, want.AssignIPv6 = "/64#0", true
@@ -70,7 +70,7 @@ func TestSubnetWaitsForTheVPCsIPv6Block(t *testing.T) {
 	wantSubnet(t, w, want)
 }
 
-func TestSubnetWithIPv6AloneIsMadeAndFoundAgain(t *testing.T) {
+func TestIPv6OnlySubnetIsAdoptedAfterALostResponse(t *testing.T) {
 	w := simulatedWorld(t, testRegion) // moto's responses for IPv6-only subnets cannot be parsed
 	w.create(t, aDHCPOptions(), aVPC())
 	w.settle(t)
@@ -81,7 +81,7 @@ func TestSubnetWithIPv6AloneIsMadeAndFoundAgain(t *testing.T) {
 	wantSubnet(t, w, want)
 }
 
-func TestLostAnswerNeverMakesASecondSubnet(t *testing.T) {
+func TestLostResponseCreatesNoDuplicateSubnet(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		w.create(t, aDHCPOptions(), aVPC())
 		w.createWithLostResponse(t, "CreateSubnet", aSubnet("a", "172.20.32.0/19"))
@@ -89,7 +89,7 @@ func TestLostAnswerNeverMakesASecondSubnet(t *testing.T) {
 	})
 }
 
-func TestRangeOfAnotherSubnetIsNotTaken(t *testing.T) {
+func TestSubnetWithTheCIDROfAnotherSubnetIsRejected(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		w.create(t, aDHCPOptions(), aVPC(), aSubnet("a", "172.20.32.0/19"))
 		if err := w.tryCreate(t, aSubnet("b", "172.20.32.0/19")); err == nil {
@@ -98,7 +98,7 @@ func TestRangeOfAnotherSubnetIsNotTaken(t *testing.T) {
 	})
 }
 
-func TestSubnetOfTheVPCsIPv6Block(t *testing.T) {
+func TestNthSubnet64(t *testing.T) {
 	for _, c := range []struct{ block, number, want string }{
 		{"2001:db8:1234:1a00::/56", "0", "2001:db8:1234:1a00::/64"},
 		{"2001:db8:1234:1a00::/56", "ff", "2001:db8:1234:1aff::/64"},

@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func TestTagChangeSetsDropsAndLeavesAWSsOwnAlone(t *testing.T) {
+func TestTagChangeSetsAndDropsTagsButSkipsReservedOnes(t *testing.T) {
 	want := aVolume()
 	want.Tags = topology.Tags{"Name": "new", "kept": "same", "aws:wanted": "no"}
 	change := diff.Change{Want: want}
@@ -27,7 +27,7 @@ func TestTagChangeSetsDropsAndLeavesAWSsOwnAlone(t *testing.T) {
 }
 
 // Equal calls must produce identical requests, because they share a client token.
-func TestTagsAreWrittenInOneOrder(t *testing.T) {
+func TestEC2TagsAreSortedByKey(t *testing.T) {
 	var keys []string
 	for _, tag := range awsapi.EC2Tags(topology.Tags{"b": "", "d": "", "a": "", "c": ""}) {
 		keys = append(keys, *tag.Key)

@@ -108,7 +108,7 @@ func newTakeoverTest(p *fakeLoadBalancers, now time.Time, retiring bool) *takeov
 
 const inService, outOfService = "InService", "OutOfService"
 
-func TestANameMovesOnlyToALoadBalancerThatCanServeAsMany(t *testing.T) {
+func TestDNSRecordMovesOnlyOnceTheNewLoadBalancerIsHealthy(t *testing.T) {
 	healthy, initial := elbtypes.TargetHealthStateEnumHealthy, elbtypes.TargetHealthStateEnumInitial
 	active := elbtypes.LoadBalancerStateEnumActive
 	type targets = map[string]elbtypes.TargetHealthStateEnum
@@ -167,7 +167,7 @@ func reasonOf(wait *condition.WaitError) string {
 	return wait.Reason.String()
 }
 
-func TestHealthThatCannotBeAskedForIsNoHealth(t *testing.T) {
+func TestTakeoverFailsIfTheHealthQueryFails(t *testing.T) {
 	queryErr := errors.New("no route")
 	p := &fakeLoadBalancers{state: elbtypes.LoadBalancerStateEnumActive, targets: map[string]elbtypes.TargetHealthStateEnum{"i-a": elbtypes.TargetHealthStateEnumHealthy}, healthErr: queryErr}
 	err := newTakeoverTest(p, testTime, true).takeover(t.Context(), order.Step{Takeover: topology.LoadBalancer{Name: "api." + testCluster}.Ref()})
@@ -177,7 +177,7 @@ func TestHealthThatCannotBeAskedForIsNoHealth(t *testing.T) {
 }
 
 // The start of the grace period is stored in a tag, because a reconcile keeps no state.
-func TestTheOldLoadBalancerStaysAsLongAsClientsRememberIt(t *testing.T) {
+func TestOldLoadBalancerIsKeptForTheDNSGracePeriod(t *testing.T) {
 	p := &fakeLoadBalancers{
 		state: elbtypes.LoadBalancerStateEnumActive, tags: map[string]string{},
 		targets: map[string]elbtypes.TargetHealthStateEnum{"i-a": elbtypes.TargetHealthStateEnumHealthy}, instances: map[string]string{"i-a": inService},
@@ -210,7 +210,7 @@ func TestTheOldLoadBalancerStaysAsLongAsClientsRememberIt(t *testing.T) {
 	}
 }
 
-func TestNoLoadBalancerTakesOverWhenTheClusterIsRemoved(t *testing.T) {
+func TestTeardownDoesNotWaitForATakeover(t *testing.T) {
 	r := newTakeoverTest(&fakeLoadBalancers{}, testTime, true)
 	r.Want = topology.Topology{}
 	if err := r.takeover(t.Context(), order.Step{Change: diff.Change{Effect: diff.Delete}, Takeover: topology.LoadBalancer{Name: "api." + testCluster}.Ref()}); err != nil {

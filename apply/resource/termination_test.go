@@ -36,7 +36,7 @@ func anEventRule() topology.EventRule {
 	}
 }
 
-func TestQueueIsMadeChangedAndRemoved(t *testing.T) {
+func TestQueueIsCreatedUpdatedAndDeleted(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		want := aQueue()
 		w.create(t, want)
@@ -68,7 +68,7 @@ func TestQueueWithOtherAttributesIsRepaired(t *testing.T) {
 	})
 }
 
-func TestStrangersQueueIsNotTaken(t *testing.T) {
+func TestForeignQueueIsNotAdopted(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		if _, err := w.env.clients.SQS.CreateQueue(t.Context(), &sqs.CreateQueueInput{
 			QueueName: aws.String(aQueue().Name), Attributes: map[string]string{"MessageRetentionPeriod": "300"},
@@ -96,7 +96,7 @@ func TestNewQueueWaitsForTheNameOfADeletedOne(t *testing.T) {
 	wantQueue(t, w, aQueue())
 }
 
-func TestEventRuleIsMadeChangedAndRemoved(t *testing.T) {
+func TestEventRuleIsCreatedUpdatedAndDeleted(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		want := anEventRule()
 		w.create(t, aQueue(), want)
@@ -121,7 +121,7 @@ func TestEventRuleIsMadeChangedAndRemoved(t *testing.T) {
 	})
 }
 
-func TestStrangersEventRuleIsNotTaken(t *testing.T) {
+func TestForeignEventRuleIsNotAdopted(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		w.create(t, aQueue())
 		api, name, pattern := w.env.clients.EventBridge, aws.String(anEventRule().Name), aws.String(`{"source":["mine"]}`)
@@ -137,7 +137,7 @@ func TestStrangersEventRuleIsNotTaken(t *testing.T) {
 	})
 }
 
-func TestRuleWithTargetsOfOthersIsRemovedToo(t *testing.T) {
+func TestEventRuleWithForeignTargetsIsDeleted(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		want := anEventRule()
 		w.create(t, aQueue(), want)
@@ -152,7 +152,7 @@ func TestRuleWithTargetsOfOthersIsRemovedToo(t *testing.T) {
 	})
 }
 
-func TestLifecycleHookIsMadeChangedAndRemoved(t *testing.T) {
+func TestLifecycleHookIsCreatedUpdatedAndDeleted(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		subnet, security := w.createPrerequisites(t)
 		template := aLaunchTemplate(security)
@@ -175,7 +175,7 @@ func TestLifecycleHookIsMadeChangedAndRemoved(t *testing.T) {
 	})
 }
 
-func TestHookOfAGroupThatIsGoneIsGone(t *testing.T) {
+func TestDeletingTheHookOfADeletedGroupSucceeds(t *testing.T) {
 	w := simulatedWorld(t, testRegion)
 	hook := topology.LifecycleHook{Name: "a", Group: ref(topology.KindAutoScalingGroup, "gone"), Ownership: topology.Owned}
 	w.ids[hook.Ref()] = hook.Ref().Name

@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func TestTokenIsTheSameForTheSameMakingOnly(t *testing.T) {
+func TestTokenIsEqualOnlyForTheSameRequest(t *testing.T) {
 	moment := time.Date(2026, 8, 6, 12, 0, 0, 0, time.UTC)
 	at := func(d time.Duration) func() time.Time { return func() time.Time { return moment.Add(d) } }
 	first := clientTokens{testCluster, "c0ffee", at(0)}
@@ -66,7 +66,7 @@ func (m fakeIdempotentAPI) checkLiveness(_ context.Context, id string) (liveness
 	return m.states[id], nil
 }
 
-func TestDeletedByHandIsMadeAnewAtTheSameCommit(t *testing.T) {
+func TestTokenOfADeletedResourceIsReplaced(t *testing.T) {
 	aws := fakeIdempotentAPI{map[string]string{}, map[string]liveness{}}
 	tokens := tokensAtWindowStart()
 	create := func() (string, error) {
@@ -85,7 +85,7 @@ func TestDeletedByHandIsMadeAnewAtTheSameCommit(t *testing.T) {
 	}
 }
 
-func TestWhatAWSDoesNotShowYetIsWaitedFor(t *testing.T) {
+func TestCreateWithTokenWaitsUntilTheResourceIsVisible(t *testing.T) {
 	aws := fakeIdempotentAPI{map[string]string{}, map[string]liveness{"nat-a": resourceNotVisible}}
 	tokens := tokensAtWindowStart()
 	id, err := tokens.createWithToken(t.Context(), anElasticIP().Ref(), "input", aws.create, aws.checkLiveness)
@@ -94,7 +94,7 @@ func TestWhatAWSDoesNotShowYetIsWaitedFor(t *testing.T) {
 	}
 }
 
-func TestEndlessDeletionIsNotFollowedForever(t *testing.T) {
+func TestCreateWithTokenLimitsItsAttempts(t *testing.T) {
 	aws := fakeIdempotentAPI{map[string]string{}, map[string]liveness{}}
 	tokens := tokensAtWindowStart()
 	alwaysDead := func(context.Context, string) (liveness, error) { return resourceDead, nil }

@@ -17,7 +17,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func TestVolumeIsMadeAndChanged(t *testing.T) {
+func TestVolumeIsCreatedAndUpdated(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		want := aVolume()
 		w.create(t, want)
@@ -33,7 +33,7 @@ func TestVolumeIsMadeAndChanged(t *testing.T) {
 	})
 }
 
-func TestStrayTagLeavesTheVolume(t *testing.T) {
+func TestStrayTagIsRemovedFromVolume(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		stray := aVolume()
 		stray.Tags = stray.Tags.With(topology.Tags{topology.TagEtcdPrefix + "events": "a/a,b,c"})
@@ -66,7 +66,7 @@ func TestVolumeIsNeverDeleted(t *testing.T) {
 
 // These calls can lose etcd data. Only volumedeletion.go may mention them, except that instance.go may detach a volume from a
 // dead instance.
-func TestNothingButRetirementCanDeleteVolumes(t *testing.T) {
+func TestOnlyVolumeDeleterCanDeleteVolumes(t *testing.T) {
 	files, err := filepath.Glob("*.go")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no files to check: %v", err)
@@ -116,7 +116,7 @@ func wantVolume(t *testing.T, w *world, want topology.Volume) {
 
 // If a stale read omits an existing resource, the plan creates it again. The client token does not prevent a duplicate, because
 // it changes with the commit.
-func TestWhatIsThereIsNotMadeAgainAtAnotherCommit(t *testing.T) {
+func TestExistingResourceIsNotDuplicatedAtAnotherCommit(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		table := aRouteTable(topology.Ref{})
 		table.Routes = nil

@@ -169,7 +169,7 @@ func (s *fakeEBS) reconcile(ids topology.Bindings) {
 
 // The test runs random sequences of events: volumes are attached and detached, snapshots complete late, and responses are lost.
 // The deletion may also be canceled, which removes the marks before an instance starts.
-func TestNoVolumeGoesWithDataThatNoSnapshotHas(t *testing.T) {
+func TestVolumeIsDeletedOnlyWithAnUpToDateSnapshot(t *testing.T) {
 	for seed := range uint64(2000) {
 		s, ids := newFakeEBS(t)
 		random := rand.New(rand.NewPCG(seed, 0))
@@ -211,7 +211,7 @@ func TestNoVolumeGoesWithDataThatNoSnapshotHas(t *testing.T) {
 	}
 }
 
-func TestALostAnswerMakesNoSecondSnapshot(t *testing.T) {
+func TestLostResponseCreatesNoDuplicateSnapshot(t *testing.T) {
 	s, ids := newFakeEBS(t)
 	s.reconcile(ids) // marks the volumes
 	s.dropResponse = true
@@ -235,7 +235,7 @@ func TestAVolumeWaitsForTheSnapshotsOfItsSiblings(t *testing.T) {
 	}
 }
 
-func TestASnapshotThatFailedIsForTheOperator(t *testing.T) {
+func TestFailedSnapshotFailsTheVolumeDeletion(t *testing.T) {
 	s, ids := newFakeEBS(t)
 	for range 2 {
 		s.reconcile(ids)
@@ -247,7 +247,7 @@ func TestASnapshotThatFailedIsForTheOperator(t *testing.T) {
 	}
 }
 
-func TestRetirementNamesTheCallsItMayMakeAndNoOthers(t *testing.T) {
+func TestVolumeDeleterNeverDetachesVolumesOrDeletesSnapshots(t *testing.T) {
 	parsed, err := parser.ParseFile(token.NewFileSet(), "volumedeletion.go", nil, 0)
 	if err != nil {
 		t.Fatal(err)

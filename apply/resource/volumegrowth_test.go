@@ -7,7 +7,7 @@ import (
 	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
 )
 
-func TestANewSizeIsUsableFromOptimizingOn(t *testing.T) {
+func TestResizeIsVisibleOnceTheVolumeIsOptimizing(t *testing.T) {
 	for _, c := range []struct {
 		state    ec2types.VolumeModificationState
 		from, to int32

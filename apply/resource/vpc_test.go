@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func TestVPCIsMadeChangedAndRemoved(t *testing.T) {
+func TestVPCIsCreatedUpdatedAndDeleted(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		want := aVPC()
 		w.create(t, aDHCPOptions(), want)
@@ -38,7 +38,7 @@ func TestVPCIsMadeChangedAndRemoved(t *testing.T) {
 	})
 }
 
-func TestVPCWithoutHostNamesIsMadeSo(t *testing.T) {
+func TestVPCIsCreatedWithDNSDisabled(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		want := aVPC()
 		want.DNSSupport, want.DNSHostnames = false, false
@@ -47,7 +47,7 @@ func TestVPCWithoutHostNamesIsMadeSo(t *testing.T) {
 	})
 }
 
-func TestLostAnswerNeverMakesASecondVPC(t *testing.T) {
+func TestLostResponseCreatesNoDuplicateVPC(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		w.createWithLostResponse(t, "CreateDhcpOptions", aDHCPOptions())
 		w.createWithLostResponse(t, "CreateVpc", aVPC())
@@ -58,7 +58,7 @@ func TestLostAnswerNeverMakesASecondVPC(t *testing.T) {
 	})
 }
 
-func TestTwoVPCsOfOneNameAreNeverChosenFrom(t *testing.T) {
+func TestCreateFailsIfTwoVPCsHaveTheSameName(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		w.create(t, aDHCPOptions())
 		for range 2 {

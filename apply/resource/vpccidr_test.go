@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func TestVPCCIDRIsAddedUsedAndTakenAway(t *testing.T) {
+func TestVPCCIDRIsAssociatedUsedAndDisassociated(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		want := aVPCCIDR()
 		w.create(t, aDHCPOptions(), aVPC())
@@ -36,7 +36,7 @@ func TestVPCCIDRIsAddedUsedAndTakenAway(t *testing.T) {
 	})
 }
 
-func TestLostAnswerNeverAddsASecondRange(t *testing.T) {
+func TestLostResponseCreatesNoDuplicateVPCCIDR(t *testing.T) {
 	w := simulatedWorld(t, testRegion)
 	w.create(t, aDHCPOptions(), aVPC())
 	w.transport.dropNextResponse("AssociateVpcCidrBlock")

@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func TestWhatAnErrorOfAWSMeansToAVerb(t *testing.T) {
+func TestAWSErrorsAreClassifiedForCreateAndDelete(t *testing.T) {
 	code := func(code, message string) error {
 		return fmt.Errorf("operation error: %w", &smithy.GenericAPIError{Code: code, Message: message})
 	}
@@ -48,7 +48,7 @@ func TestWhatAnErrorOfAWSMeansToAVerb(t *testing.T) {
 	}
 }
 
-func TestAutoScalingThatLagsBehindIsToldFromARealRefusal(t *testing.T) {
+func TestPropagationDelayIsDistinguishedFromOtherErrors(t *testing.T) {
 	for message, want := range map[string]bool{
 		"You must use a valid fully-formed launch template. Value (masters.ha.example.com) for parameter iamInstanceProfile.name is invalid. Invalid IAM Instance Profile name": true,
 		"You must use a valid fully-formed launch template. The specified launch template, with template ID lt-1, does not exist.":                                              true,

@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func TestAWarmPoolIsMadeChangedAndRemoved(t *testing.T) {
+func TestWarmPoolIsCreatedUpdatedAndDeleted(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		subnet, group := w.createPrerequisites(t)
 		template := aLaunchTemplate(group)
@@ -75,7 +75,7 @@ func wantPool(t *testing.T, w *world, want topology.AutoScalingGroup, instances 
 	}
 }
 
-func TestAPoolThatGoesIsWaitedFor(t *testing.T) {
+func TestWarmPoolDeletionInProgressIsAwaited(t *testing.T) {
 	g := Groups{} // no AWS call is expected
 	have := topology.AutoScalingGroup{WarmPool: topology.WarmPool{State: topology.WarmPoolStopped, Removing: true}}
 	for _, want := range []topology.AutoScalingGroup{{}, {WarmPool: topology.WarmPool{State: topology.WarmPoolStopped}}} {

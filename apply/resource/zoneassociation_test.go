@@ -35,7 +35,7 @@ func anAssociation() topology.ZoneAssociation {
 	return topology.ZoneAssociation{Zone: topology.HostedZone{Name: "example.org", Private: true}, VPC: aVPC().Ref(), Ownership: topology.Owned}
 }
 
-func TestANetworkSeesItsPrivateZone(t *testing.T) {
+func TestVPCIsAssociatedWithPrivateZone(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		zone := w.createHostedZone(t, "example.org", w.createForeignVPC(t))
 		w.create(t, aDHCPOptions(), aVPC(), anAssociation())
@@ -46,7 +46,7 @@ func TestANetworkSeesItsPrivateZone(t *testing.T) {
 	})
 }
 
-func TestANetworkLeavesItsPrivateZone(t *testing.T) {
+func TestVPCIsDisassociatedFromPrivateZone(t *testing.T) {
 	w := simulatedWorld(t, testRegion)
 	zone := w.createHostedZone(t, "example.org", w.createForeignVPC(t))
 	w.create(t, aDHCPOptions(), aVPC(), anAssociation())
@@ -55,7 +55,7 @@ func TestANetworkLeavesItsPrivateZone(t *testing.T) {
 }
 
 // AWS requires a private zone to have at least one VPC.
-func TestTheLastNetworkOfAZoneStays(t *testing.T) {
+func TestLastVPCOfAPrivateZoneStaysAssociated(t *testing.T) {
 	w := simulatedWorld(t, testRegion)
 	w.create(t, aDHCPOptions(), aVPC())
 	zone := w.createHostedZone(t, "example.org", w.ids[aVPC().Ref()])
@@ -64,7 +64,7 @@ func TestTheLastNetworkOfAZoneStays(t *testing.T) {
 	w.wantAssociatedVPCs(t, zone, 1)
 }
 
-func TestASecondZoneOfTheNameIsRefused(t *testing.T) {
+func TestAssociationWithASecondZoneOfTheSameNameFails(t *testing.T) {
 	w := simulatedWorld(t, testRegion)
 	w.create(t, aDHCPOptions(), aVPC())
 	w.createHostedZone(t, "example.org", w.ids[aVPC().Ref()])

@@ -12,7 +12,7 @@ import (
 
 var printedAt = time.Date(2026, 11, 21, 12, 0, 0, 0, time.UTC)
 
-func TestWhenTheIDOfARestoreIsVoid(t *testing.T) {
+func TestRestoreConfirmationIDIsInvalidatedByStateChanges(t *testing.T) {
 	later := printedAt.Add(time.Minute)
 	for name, c := range map[string]struct {
 		quorum      Quorum // when the ID is printed
@@ -57,14 +57,14 @@ func TestAnIDFromTheFutureDoesNotBecomeValid(t *testing.T) {
 	}
 }
 
-func TestBothIDsArePrintedIfEtcdCannotBeSeen(t *testing.T) {
+func TestBothIDsArePrintedIfQuorumIsUnknown(t *testing.T) {
 	requests := ConfirmationState{Now: printedAt}.Review(printedAt).Requests
 	if len(requests) != 2 || !strings.Contains(requests[0].Effect, "LOST quorum") || !strings.Contains(requests[1].Effect, "HAS quorum") {
 		t.Errorf("requests = %+v, want one for lost quorum and one for kept quorum", requests)
 	}
 }
 
-func TestWhatIsRememberedOfEtcd(t *testing.T) {
+func TestObserveUpdatesTheRecordedEtcdState(t *testing.T) {
 	before, now := printedAt.Add(-time.Hour), printedAt.Add(time.Minute)
 	healthy := Etcd{ClusterID: "a", QuorumSeen: before}
 	waiting := []string{confirm.Scope{}.RequestAt(printedAt, confirm.Restore, "").ID}

@@ -16,7 +16,7 @@ func reasonWithText(sentence string) condition.Condition {
 	return condition.Of(condition.RequestFailed, "why", sentence)
 }
 
-func TestAReportSaysWhatItWaitsFor(t *testing.T) {
+func TestReportListsItsWaitReasons(t *testing.T) {
 	vpc := topology.Ref{Kind: topology.KindVPC, Name: "a"}
 	notJoined := condition.Of(condition.NodeNotJoined, "instance", "i-1")
 	report := Report{

@@ -55,7 +55,7 @@ func (r *rollout) haltRemoval() {
 	r.moveWeb("i-a1")
 }
 
-func TestWhatTheNextBatchOfARemovalWaitsFor(t *testing.T) {
+func TestAwaitLastBatch(t *testing.T) {
 	for name, c := range map[string]struct {
 		setup func(*rollout)
 		want  condition.Code

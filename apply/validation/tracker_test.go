@@ -115,7 +115,7 @@ func (r *rollout) wantCause(want string) {
 
 const crashLoop = "CrashLoopBackOff"
 
-func TestANewNodeCountsAfterThreeHealthyObservationsInARow(t *testing.T) {
+func TestNewNodeIsValidatedAfterThreeConsecutiveHealthyObservations(t *testing.T) {
 	r := newRollout(t)
 	r.reconcile(1)
 	r.startRollout()
@@ -131,7 +131,7 @@ func TestANewNodeCountsAfterThreeHealthyObservationsInARow(t *testing.T) {
 	}
 }
 
-func TestOnlyWhatGotWorseRollsBack(t *testing.T) {
+func TestOnlyRegressionsCauseARollback(t *testing.T) {
 	for name, c := range map[string]struct {
 		before []string
 		cause  string
@@ -220,7 +220,7 @@ func TestAnUnknownCheckWaitsAndAFailingOneRollsBack(t *testing.T) {
 	r.wantCause("check errors: too many")
 }
 
-func TestDamageNeverJoinsTheBaselineAndAFixMayUndoIt(t *testing.T) {
+func TestRegressionIsNotAddedToTheBaselineAndAFixMayRollOut(t *testing.T) {
 	r := newRollout(t)
 	r.deploy("dns-1", "i-b1", true)
 	r.reconcile(1)
@@ -277,7 +277,7 @@ func TestAnOutageOfKubernetesBlocksAndDoesNotCountAgainstWorkers(t *testing.T) {
 	r.wantCause("")
 }
 
-func TestTheBaselineOutlivesTheRolloutForSoak(t *testing.T) {
+func TestBaselineIsKeptAfterTheRolloutForSoak(t *testing.T) {
 	r := newRollout(t)
 	r.setPodState(crashLoop, "agent-i-a1")
 	r.reconcile(1)
@@ -293,7 +293,7 @@ func TestTheBaselineOutlivesTheRolloutForSoak(t *testing.T) {
 	}
 }
 
-func TestANewNodeMustAcceptThePodsThatItReplaces(t *testing.T) {
+func TestNewNodeMustFitThePodsOfTheNodesItReplaces(t *testing.T) {
 	batch := corev1.Taint{Key: "dedicated", Value: "batch", Effect: corev1.TaintEffectNoSchedule}
 	shop := map[string]string{"team": "shop"}
 	const stranded = "shop/Deployment/web does not fit on new nodes"
@@ -342,7 +342,7 @@ func TestANewNodeMustAcceptThePodsThatItReplaces(t *testing.T) {
 	}
 }
 
-func TestAGroupThatHasTouchedNoNodeIsNotBlamed(t *testing.T) {
+func TestGroupIsNotRolledBackBeforeItChangesANode(t *testing.T) {
 	r := newRollout(t)
 	r.deploy("dns-1", "i-a1", true)
 	r.reconcile(1)
@@ -353,7 +353,7 @@ func TestAGroupThatHasTouchedNoNodeIsNotBlamed(t *testing.T) {
 	r.wantWait(groupA, "i-a1", condition.HealthRegressed)
 }
 
-func TestAGroupWhoseLastNodeIsBootingUsesOneOfTheParallelGroups(t *testing.T) {
+func TestGroupWithABootingNodeCountsTowardsTheParallelLimit(t *testing.T) {
 	for parallel, want := range map[int]condition.Code{0: condition.HealthPending, 1: condition.HealthPending, 2: ""} {
 		r := newRollout(t)
 		r.in.Groups[1].Parallel = parallel

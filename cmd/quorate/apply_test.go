@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-func TestOnlyYesIsTakenAsYes(t *testing.T) {
+func TestPromptAcceptsOnlyYes(t *testing.T) {
 	cases := []struct {
 		name  string
 		input io.Reader
@@ -40,7 +40,7 @@ func TestOnlyYesIsTakenAsYes(t *testing.T) {
 	}
 }
 
-func TestCtrlCAtTheQuestionIsANo(t *testing.T) {
+func TestCtrlCAtPromptDeclines(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	stop()
 	silence, _ := io.Pipe()
@@ -51,7 +51,7 @@ func TestCtrlCAtTheQuestionIsANo(t *testing.T) {
 }
 
 // The prompt must time out: the lease is renewed while it waits, which blocks every repair by the service.
-func TestAQuestionThatIsNotAnsweredEnds(t *testing.T) {
+func TestUnansweredPromptTimesOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, stop := context.WithTimeout(t.Context(), 10*time.Minute)
 		defer stop()

@@ -21,7 +21,7 @@ func runIAMPolicy(t *testing.T, use string) string {
 	return string(out)
 }
 
-func TestThePageOfPermissionsShowsWhatTheCommandPrints(t *testing.T) {
+func TestIAMPermissionsPageMatchesCommandOutput(t *testing.T) {
 	t.Setenv("PATH", installPrograms(t, nil))
 	old, err := os.ReadFile(permissionsPage)
 	if err != nil {

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func TestAnInterruptedCommandSaysNoMoreThanThat(t *testing.T) {
+func TestInterruptedCommandPrintsOneLineAndExits130(t *testing.T) {
 	ctx, interrupt := context.WithCancel(t.Context())
 	interrupt()
 	stderr, err := os.Create(filepath.Join(t.TempDir(), "stderr"))

@@ -23,7 +23,7 @@ var (
 	subnetCreated = apply.Outcome{Ref: subnetWaiting.Ref, Effect: diff.Create, State: apply.Done}
 )
 
-func TestALogHasALineForEachStepDoneAndEachNewReasonToWait(t *testing.T) {
+func TestProgressLogsFinishedStepsAndNewWaitReasons(t *testing.T) {
 	var out bytes.Buffer
 	p := newProgress(&out, false)
 	p.startReconcile(2)
@@ -74,7 +74,7 @@ func (s *fakeTerminal) await(t *testing.T, text string) {
 	t.Fatalf("timed out waiting for %q on the terminal, got:\n%s", text, s.text())
 }
 
-func TestATerminalHasABarBelowTheLines(t *testing.T) {
+func TestProgressShowsBarOnTerminal(t *testing.T) {
 	var out fakeTerminal
 	p := newProgress(&out, true, mpb.WithAutoRefresh(), mpb.WithWidth(120), mpb.WithRefreshRate(time.Millisecond))
 	p.startReconcile(2)

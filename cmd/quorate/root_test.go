@@ -31,7 +31,7 @@ func runnableCommands(c *cobra.Command) (all []*cobra.Command) {
 	return all
 }
 
-func TestEveryCommandHasAnExampleWithFlagsThatItKnows(t *testing.T) {
+func TestEveryCommandHasExampleWithValidFlags(t *testing.T) {
 	for _, c := range runnableCommands(rootCommand()) {
 		for line := range strings.SplitSeq(c.Example, "\n") {
 			args, own := strings.CutPrefix(line, "  "+c.CommandPath())
@@ -92,7 +92,7 @@ func TestAnUnknownSubcommandFails(t *testing.T) {
 	}
 }
 
-func TestThePageOfCommandsIsTheirHelp(t *testing.T) {
+func TestCommandsPageMatchesHelp(t *testing.T) {
 	t.Setenv("AWS_REGION", "") // it sets a flag's default, which the help shows
 	const file = "../../docs/reference/commands.md"
 	root := rootCommand()

@@ -33,7 +33,7 @@ func browseCommand(ts *testscript.TestScript, neg bool, args []string) {
 		var err error
 		v.browser, err = browsertest.Start(ts.MkAbs(".browser"))
 		ts.Check(err)
-		ts.Defer(v.browser.End)
+		ts.Defer(v.browser.Close)
 		v.page = v.browser.Open(scriptTB{ts})
 	}
 	v.page.Visit(args[0])
@@ -47,7 +47,7 @@ func browseCommand(ts *testscript.TestScript, neg bool, args []string) {
 func seeCommand(ts *testscript.TestScript, neg bool, args []string) {
 	requireUsage(ts, !neg && len(args) == 1, "see REGEXP")
 	page := ts.Value(browserSession{}).(*browserSession).page
-	page.Until(fmt.Sprintf("window.opened && new RegExp(%q).test(document.querySelector('main').innerText)", args[0]))
+	page.WaitUntil(fmt.Sprintf("window.opened && new RegExp(%q).test(document.querySelector('main').innerText)", args[0]))
 	unexpected := slices.DeleteFunc(slices.Clone(page.Errors), func(text string) bool { return strings.Contains(text, `"source":"network"`) })
 	if len(unexpected) > 0 {
 		ts.Fatalf("the console shows errors: %s", unexpected)
@@ -67,7 +67,7 @@ func pressCommand(ts *testscript.TestScript, neg bool, args []string) {
 	requireUsage(ts, !neg && len(args) == 1, "press SELECTOR")
 	page := ts.Value(browserSession{}).(*browserSession).page
 	page.Click(args[0])
-	page.Until("!window.opened && document.readyState === 'complete'")
+	page.WaitUntil("!window.opened && document.readyState === 'complete'")
 	page.Eval("window.opened = true")
 }
 
@@ -79,11 +79,11 @@ func shootCommand(ts *testscript.TestScript, neg bool, args []string) {
 	width, err := strconv.Atoi(args[1])
 	ts.Check(err)
 	page := ts.Value(browserSession{}).(*browserSession).page
-	page.Size(width)
-	page.Dark(args[2] == "dark")
+	page.SetWidth(width)
+	page.SetDarkMode(args[2] == "dark")
 	if len(args) == 4 {
-		page.ShootElements(args[0], args[3])
+		page.ScreenshotElements(args[0], args[3])
 		return
 	}
-	page.Shoot(args[0])
+	page.Screenshot(args[0])
 }

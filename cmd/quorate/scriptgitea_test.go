@@ -42,9 +42,9 @@ func runWithGitea(t *testing.T, folder string) {
 func startGitea(t *testing.T, env *testscript.Env) {
 	gitea := giteatest.Start(t)
 	env.Setenv("GITEA", gitea.URL)
-	users := map[string]giteatest.Person{}
+	users := map[string]giteatest.User{}
 	for _, name := range []string{"robot", "ada", "bob"} {
-		users[name] = gitea.Person(t, name)
+		users[name] = gitea.CreateUser(t, name)
 		env.Setenv(strings.ToUpper(name), users[name].Token)
 	}
 	robot := users["robot"]

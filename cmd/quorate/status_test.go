@@ -49,7 +49,7 @@ func serveClusters(w http.ResponseWriter, r *http.Request) {
 	}})
 }
 
-func TestStatusAsksARunningService(t *testing.T) {
+func TestStatusQueriesRunningService(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(serveClusters))
 	defer server.Close()
 	file := filepath.Join(t.TempDir(), "token")

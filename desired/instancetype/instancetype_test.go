@@ -8,7 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-func TestTypesAreWhatAWSDocuments(t *testing.T) {
+func TestTypesMatchAWSDocumentation(t *testing.T) {
 	for _, want := range []Type{
 		{Name: "m5.large", Architectures: []string{"x86_64"}, VCPUs: 2, MemoryMiB: 8192, Nitro: true, Interfaces: 3, AddressesEach: 10},
 		{Name: "t4g.nano", Architectures: []string{"arm64"}, VCPUs: 2, MemoryMiB: 512, Nitro: true, Burstable: true, Interfaces: 2, AddressesEach: 2},
@@ -23,7 +23,7 @@ func TestTypesAreWhatAWSDocuments(t *testing.T) {
 	}
 }
 
-func TestTheListSaysWhereItIsFrom(t *testing.T) {
+func TestCSVHeaderNamesItsSource(t *testing.T) {
 	header, _, _ := strings.Cut(typesCSV, "\n"+Columns[0])
 	for _, word := range []string{"regions sell", " on 20", "make instance-types"} {
 		if !strings.Contains(header, word) {
@@ -32,7 +32,7 @@ func TestTheListSaysWhereItIsFrom(t *testing.T) {
 	}
 }
 
-func TestEveryLineIsWhatItWasReadFrom(t *testing.T) {
+func TestEveryCSVLineRoundTrips(t *testing.T) {
 	_, lines, _ := strings.Cut(typesCSV, strings.Join(Columns, ",")+"\n")
 	var formatted strings.Builder
 	for typ := range All() {
@@ -46,7 +46,7 @@ func TestEveryLineIsWhatItWasReadFrom(t *testing.T) {
 	}
 }
 
-func TestNamesAreSortedSoThatTheyAreFound(t *testing.T) {
+func TestNamesAreSortedForLookup(t *testing.T) {
 	if !slices.IsSortedFunc(slices.Collect(All()), func(a, b Type) int { return strings.Compare(a.Name, b.Name) }) {
 		t.Error("the names are not sorted")
 	}

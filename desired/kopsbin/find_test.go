@@ -62,7 +62,7 @@ func wantError(t *testing.T, err, kind error, parts ...string) {
 	}
 }
 
-func TestFindGoesByTheReportedVersion(t *testing.T) {
+func TestFindUsesTheVersionThatTheBinaryReports(t *testing.T) {
 	first, second := t.TempDir(), t.TempDir()
 	want := map[string]string{
 		"":       install(t, filepath.Join(first, "kops", "kops"), DefaultVersion),
@@ -196,7 +196,7 @@ func TestDownload(t *testing.T) {
 	}
 }
 
-func TestPullRequestTakesOneSlotAndNoneOfTheBranch(t *testing.T) {
+func TestPullRequestUsesOneSlotAndDoesNotBlockTheBranch(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "kops")
 	install(t, path, DefaultVersion)
 	ctx, cancel := context.WithCancel(t.Context())

@@ -69,7 +69,7 @@ func schemaProblems(schemaOf desired.SchemaFunc, manifest string) (string, error
 	return report.String(), nil
 }
 
-func TestProblemsReadLikeTheGoldenFiles(t *testing.T) {
+func TestProblemsMatchGoldenFiles(t *testing.T) {
 	files, err := filepath.Glob("testdata/*.txtar")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no golden files: %v", err)
@@ -86,7 +86,7 @@ func TestProblemsReadLikeTheGoldenFiles(t *testing.T) {
 	}
 }
 
-func TestKnownFieldsStartNoKopsAfterARestart(t *testing.T) {
+func TestCachedFieldsDoNotRunKopsAfterARestart(t *testing.T) {
 	binary, dir := findBinary(t), t.TempDir()
 	manifest := strings.Replace(string(examples.HA), "maxSize:", "maxSiez:", 1)
 	want, err := schemaProblems(newSchemaFunc(t, binary, dir), manifest)
@@ -105,7 +105,7 @@ func TestKnownFieldsStartNoKopsAfterARestart(t *testing.T) {
 
 const clusterHeader = "apiVersion: kops.k8s.io/v1alpha2\nkind: Cluster\nmetadata: {name: a.example.com}\nspec:\n"
 
-func TestHostileKeysCostABoundedAmount(t *testing.T) {
+func TestHostileKeysHaveBoundedCost(t *testing.T) {
 	dir := t.TempDir()
 	schemaOf := newSchemaFunc(t, findBinary(t), dir)
 	keys := func(indent, format string) string {
@@ -153,7 +153,7 @@ func TestAnUnknownFieldStaysInTheManifests(t *testing.T) {
 	}
 }
 
-func TestSlipsOfThePenAreRecognised(t *testing.T) {
+func TestMisspelledFieldsGetSuggestions(t *testing.T) {
 	fields := map[string]string{
 		"volumeSize": "rootVolumeSize", "volumeType": "rootVolumeType", "volumeIops": "rootVolumeIops", "volumeEncryption": "rootVolumeEncryption",
 		"volume": "volumes", "maxsize": "maxSize",

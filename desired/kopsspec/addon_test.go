@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestEncryptedDocumentsAndConfigurationFilesAreNoAddons(t *testing.T) {
+func TestEncryptedDocumentsAndConfigFilesAreNotAddons(t *testing.T) {
 	const (
 		ciphertext = "ENC[AES256_GCM,data:hunter2,iv:AAAA,tag:AAAA,type:str]"
 		sops       = "sops:\n  mac: " + ciphertext + "\n"

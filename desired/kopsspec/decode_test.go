@@ -15,7 +15,7 @@ import (
 var update = flag.Bool("update", false, "rewrite the golden files")
 
 // The test decodes the manifest of each archive and compares all reported problems.
-func TestProblemsReadLikeTheGoldenFiles(t *testing.T) {
+func TestProblemsMatchGoldenFiles(t *testing.T) {
 	files, err := filepath.Glob("testdata/decode/*.txtar")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no golden files: %v", err)
@@ -90,7 +90,7 @@ func TestEveryDocumentOfAFileIsDecoded(t *testing.T) {
 	}
 }
 
-func TestFieldsWithoutAWSEffectAreCarried(t *testing.T) {
+func TestFieldsWithoutAWSEffectAreKeptInRaw(t *testing.T) {
 	c := decodeSpec(t, "kubelet:", "  maxPods: 200", "  evictionHard: memory.available<1Gi")
 	want := map[string]any{"kubelet": map[string]any{"maxPods": int64(200), "evictionHard": "memory.available<1Gi"}}
 	if diff := cmp.Diff(want, c.Raw); diff != "" {
@@ -98,7 +98,7 @@ func TestFieldsWithoutAWSEffectAreCarried(t *testing.T) {
 	}
 }
 
-func TestNullCountsAsNotWritten(t *testing.T) {
+func TestNullCountsAsUnset(t *testing.T) {
 	c := decodeSpec(t, "api:", "  dns:", "networkCIDR: ~")
 	if c.Spec.API.DNS != nil || c.Spec.NetworkCIDR != "" || c.Source.Has("spec.networkCIDR") {
 		t.Errorf("null was read as a value: %+v", c.Spec)
@@ -139,7 +139,7 @@ func TestPositionsPointAtValuesAndAtKeysOfBlocks(t *testing.T) {
 	}
 }
 
-func TestWhatKopsNamesOtherwiseIsFound(t *testing.T) {
+func TestKopsPathsAreTranslatedToManifestPaths(t *testing.T) {
 	c := decodeSpec(t, "cloudConfig: {awsEBSCSIDriver: {enabled: false}, nlbSecurityGroupMode: x}", "additionalPolicies: {node: x}", "api: {loadBalancer: {useForInternalApi: true}}",
 		"networking: {amazonvpc: {}}", "subnets:", "- {name: a, zone: us-east-1b, cidr: x}", "- {name: b, zone: us-east-1b}", "rollingUpdate: {}")
 	for kopsPath, want := range map[string]string{

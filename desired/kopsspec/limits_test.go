@@ -48,7 +48,7 @@ func aliasBomb() string {
 	return b.String()
 }
 
-func TestHonestLimitsAreNotHit(t *testing.T) {
+func TestRealisticNestingIsWithinLimits(t *testing.T) {
 	nested := strings.Repeat("{requiredDuringSchedulingIgnoredDuringExecution: ", 20) + "[]" + strings.Repeat("}", 20)
 	c := decodeSpec(t, "kubeDNS:", "  affinity: "+nested)
 	if c.Raw["kubeDNS"] == nil {

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestNearestName(t *testing.T) {
+func TestSuggestName(t *testing.T) {
 	known := []string{"zone", "cidr", "ipv6CIDR", "additionalRoutes", "etcdMembers"}
 	for name, want := range map[string]string{
 		"CIDR":             "cidr",

@@ -27,7 +27,7 @@ func decodeSettings(text string) (settings, string) {
 	return s, strings.Join(messages, "\n")
 }
 
-func TestWhatCannotBeReadIsToldWithItsPlace(t *testing.T) {
+func TestDecodeStrictReportsProblemsWithPositions(t *testing.T) {
 	for name, c := range map[string]struct{ text, want string }{
 		"good":             {"name: x\nat: 1\non: [a]\n", ""},
 		"with aliases":     {"name: &x x\non: [*x, *x]\n", ""},
@@ -54,7 +54,7 @@ func TestWhatCannotBeReadIsToldWithItsPlace(t *testing.T) {
 	}
 }
 
-func TestASectionIsCheckedAloneAndKnowsItsLines(t *testing.T) {
+func TestDecodeStrictChecksOneSectionAndTracksItsLines(t *testing.T) {
 	for text, want := range map[string]struct {
 		has  bool
 		name string
@@ -112,7 +112,7 @@ func yamlBombs() map[string]struct{ text, want string } {
 	}
 }
 
-func TestABombIsRefusedWithItsPlaceInLittleMemory(t *testing.T) {
+func TestYAMLBombIsRejectedInBoundedMemory(t *testing.T) {
 	for name, c := range yamlBombs() {
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)

@@ -141,7 +141,7 @@ func TestCredentialsReachInstancesButNeitherKopsNorTheCache(t *testing.T) {
 	}
 }
 
-func TestTheMirrorOfAnotherVersionGivesNodesThisVersion(t *testing.T) {
+func TestKopsBaseURLIsRewrittenToTheCurrentKopsVersion(t *testing.T) {
 	request := exampleRequest()
 	request.Environment = map[string]string{"KOPS_BASE_URL": "https://mirror.example.com/kops/1.33.1"}
 	if result := render(t, rendertest.New(t), request); !strings.Contains(result.Groups["nodes"].UserData, "https://mirror.example.com/kops/"+result.KopsVersion+"/linux/amd64/nodeup") {
@@ -193,7 +193,7 @@ func TestRouteToANATInstance(t *testing.T) {
 }
 
 // `quorate sim` serves the files that its instances download, so that users can try Quorate offline.
-func TestARegionOfItsOwnIsAskedForChecksumsFirst(t *testing.T) {
+func TestChecksumsAreFetchedFromTheSimulatorFirst(t *testing.T) {
 	sum := strings.Repeat("0123456789abcdef", 4)
 	region := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/_published/artifacts.k8s.io/binaries/kops/1.36.2/linux/amd64/nodeup.sha256" {
@@ -214,7 +214,7 @@ func TestARegionOfItsOwnIsAskedForChecksumsFirst(t *testing.T) {
 }
 
 // A proxy may return its own page with a success status.
-func TestWhatIsNoChecksumIsNeitherKeptNorBelieved(t *testing.T) {
+func TestInvalidChecksumIsRejectedAndNotCached(t *testing.T) {
 	const page = "<html>Sign in</html>"
 	cache := t.TempDir()
 	for _, body := range []string{page, ""} {
@@ -227,7 +227,7 @@ func TestWhatIsNoChecksumIsNeitherKeptNorBelieved(t *testing.T) {
 	render(t, newRenderer(t, cache, fakeChecksum), exampleRequest())
 }
 
-func TestKopsGoesOnToTheNextChecksum(t *testing.T) {
+func TestKopsFallsBackToTheNextChecksumURL(t *testing.T) {
 	onlyLongSuffix := func(ctx context.Context, url string) (string, error) {
 		if strings.HasSuffix(url, ".sha256") {
 			return "", errors.New("404 Not Found")
@@ -238,7 +238,7 @@ func TestKopsGoesOnToTheNextChecksum(t *testing.T) {
 }
 
 // kops would retry each of these for ten minutes.
-func TestAFailedTaskOfKopsIsReportedAtOnce(t *testing.T) {
+func TestFailedKopsTaskIsReportedWithoutRetries(t *testing.T) {
 	for containerd, want := range map[string]string{
 		"{version: 2.2.5}":           "unable to find runc config",
 		"{version: 2.2.5, runc: {}}": "unable to find runc version",

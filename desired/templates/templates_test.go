@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/sim/testprocess"
 )
 
-func TestWhatWouldExpandDifferentlyNextTimeIsRefused(t *testing.T) {
+func TestNondeterministicTemplatesAreRejected(t *testing.T) {
 	for text, want := range map[string]string{
 		`{{ env "HOME" }}`:                            "t:1:4: the function env",
 		"\n{{ if .a }}{{ else }}{{ now }}{{ end }}":   "t:2:25: the function now",
@@ -39,7 +39,7 @@ func TestWhatWouldExpandDifferentlyNextTimeIsRefused(t *testing.T) {
 	}
 }
 
-func TestTheSameInputStartsKopsOnce(t *testing.T) {
+func TestExpansionIsCachedByInputAndKopsBinary(t *testing.T) {
 	binary := kopsbin.Binary{Path: testprocess.Kops(t), Digest: "one"}
 	dir := t.TempDir()
 	expand := func(values string) (string, error) { // a new Expander each time, as after a restart

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestForeignTextStaysTextInMarkdown(t *testing.T) {
+func TestUntrustedTextIsEscapedForMarkdown(t *testing.T) {
 	for _, input := range []string{
 		"a | b", `a \| b`, `a \\| b`, "<img src=x>", "[x](https://evil.example)", `\[x](https://evil.example)`,
 		"@ada", "&#64;ada", "&lt;b>", "acme/clusters#1", "https://evil.example", "``` \n# Title\n", "\r\n> quote",

@@ -99,7 +99,7 @@ func renderAllFormats(t *testing.T, p Plan) *txtar.Archive {
 	return archive
 }
 
-func TestOnePlanInThreeForms(t *testing.T) {
+func TestPlanMatchesGoldenTextMarkdownAndJSON(t *testing.T) {
 	const golden = "testdata/plan.txtar"
 	got := txtar.Format(renderAllFormats(t, examplePlan()))
 	if *update {
@@ -138,7 +138,7 @@ func TestJSONHasNoNullLists(t *testing.T) {
 }
 
 // An attacker may control a manifest or a tag. Its text must not be rendered as markup in a pull request comment.
-func TestHostileTextStaysTextInMarkdown(t *testing.T) {
+func TestHostilePlanTextIsEscapedInMarkdown(t *testing.T) {
 	hostile := "a|b\n# title <img src=x> [link](http://evil) @everyone `code`"
 	var b bytes.Buffer
 	plan := Plan{Cluster: hostile, Region: "us-east-1", Warnings: []string{hostile}, Lines: []Line{{
@@ -198,7 +198,7 @@ func TestTheSummaryGivesATotalOnlyIfAllPricesAreKnown(t *testing.T) {
 	}
 }
 
-func TestAChangeWithoutAPriceIsNotCalledFree(t *testing.T) {
+func TestUnpricedChangeIsNotReportedAsUnchanged(t *testing.T) {
 	bill := func(disk string) prices.Bill {
 		return prices.Bill{{Description: "instances", Monthly: 70}, {Description: disk, Monthly: math.NaN()}}
 	}
@@ -210,7 +210,7 @@ func TestAChangeWithoutAPriceIsNotCalledFree(t *testing.T) {
 	}
 }
 
-func TestAnUnpricedMachineTypeIsNoSaving(t *testing.T) {
+func TestUnpricedInstanceTypeIsNotReportedAsSaving(t *testing.T) {
 	p := Plan{Lines: examplePlan().Lines[:1], Cost: prices.Comparison{
 		Region: "r", Currency: "USD",
 		Now:   prices.Bill{{Description: "network", Monthly: 30}, {Description: "t3.medium", Monthly: 70}},

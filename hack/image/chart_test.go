@@ -88,7 +88,7 @@ func TestChartSetsTheSourcesOfKops(t *testing.T) {
 	}
 }
 
-func TestHelmRunsTheImageAsItIs(t *testing.T) {
+func TestHelmChartMatchesImage(t *testing.T) {
 	pod := renderPodSpec(t)
 	if s := pod.SecurityContext; s.RunAsUser != User || s.RunAsGroup != User || s.FSGroup != User {
 		t.Errorf("want the image's user %d as user, group and fsGroup, got %+v", User, s)

@@ -77,7 +77,7 @@ func firstImage(t *testing.T, index v1.ImageIndex) v1.Image {
 	return img
 }
 
-func TestTheSameInputMakesTheSameImage(t *testing.T) {
+func TestBuildIsReproducible(t *testing.T) {
 	s := fakeProgram(t, "one")
 	first := digestOf(t, buildIndex(t, s, release, allPlatforms...))
 	if again := digestOf(t, buildIndex(t, fakeProgram(t, "one"), release, allPlatforms...)); again != first {
@@ -92,7 +92,7 @@ func TestTheSameInputMakesTheSameImage(t *testing.T) {
 	}
 }
 
-func TestTheImageIsOneOfOCIForEachPlatform(t *testing.T) {
+func TestIndexHasOneOCIImagePerPlatform(t *testing.T) {
 	folder := filepath.Join(t.TempDir(), "image")
 	if err := Write(folder, "1.2.3", buildIndex(t, fakeProgram(t, "one"), release, allPlatforms...)); err != nil {
 		t.Fatal(err)
@@ -161,7 +161,7 @@ func checkMetadata(t *testing.T, img v1.Image, platform v1.Platform) {
 	}
 }
 
-func TestOnlyAnImageIsOverwritten(t *testing.T) {
+func TestWriteOverwritesOnlyAnOCILayout(t *testing.T) {
 	folder, image := t.TempDir(), buildIndex(t, fakeProgram(t, "one"), release, allPlatforms[0])
 	for range 2 {
 		if err := Write(folder, "1.2.3", image); err != nil {
@@ -180,7 +180,7 @@ func TestOnlyAnImageIsOverwritten(t *testing.T) {
 	}
 }
 
-func TestTheImageGoesToARegistryAndComesBack(t *testing.T) {
+func TestPushedImageCanBePulled(t *testing.T) {
 	t.Setenv("DOCKER_CONFIG", t.TempDir()) // ignore the user's registry credentials
 	server := httptest.NewServer(registry.New())
 	defer server.Close()
@@ -228,7 +228,7 @@ func forEachFile(t *testing.T, img v1.Image, visit func(*tar.Header, io.Reader))
 	}
 }
 
-func TestNothingThatIsNotNeededIsInTheImage(t *testing.T) {
+func TestImageContainsOnlyRequiredFiles(t *testing.T) {
 	want := []string{
 		"/etc", "/etc/group", "/etc/passwd", "/etc/ssl", "/etc/ssl/certs", "/etc/ssl/certs/ca-certificates.crt",
 		"/quorate", "/tmp", "/var", "/var/lib", "/var/lib/quorate",

@@ -36,7 +36,7 @@ func newPricingClient(t *testing.T, table prices.Table) *pricing.Client {
 	return pricing.NewFromConfig(cfg)
 }
 
-func TestWhatAWSAsksTodayIsWrittenDown(t *testing.T) {
+func TestFetchRegionReturnsCurrentPrices(t *testing.T) {
 	table := awssim.ListPrices()
 	table.Regions["us-east-1"].Instances.Prices["m5.large"] = 0.123
 	table.Regions["us-east-1"].Rates.Prices["gp3/mibps"] = 0.05
@@ -54,7 +54,7 @@ func TestWhatAWSAsksTodayIsWrittenDown(t *testing.T) {
 	}
 }
 
-func TestChinaIsInYuanAndLacksWhatTheListLacks(t *testing.T) {
+func TestChinaIsPricedInYuanAndReportsMissingRates(t *testing.T) {
 	got, missing, err := fetchRegion(t.Context(), newPricingClient(t, awssim.ListPrices()), "cn-north-1")
 	if err != nil {
 		t.Fatal(err)
@@ -70,7 +70,7 @@ func TestChinaIsInYuanAndLacksWhatTheListLacks(t *testing.T) {
 	}
 }
 
-func TestARegionThatIsNoneIsAnError(t *testing.T) {
+func TestUnknownRegionIsAnError(t *testing.T) {
 	if _, _, err := fetchRegion(t.Context(), newPricingClient(t, awssim.ListPrices()), "eu-nowhere-1"); err == nil || !strings.Contains(err.Error(), "no instances in eu-nowhere-1") {
 		t.Errorf("error = %v, want it to say that the region has no instances", err)
 	}
@@ -91,7 +91,7 @@ func instanceOffer(instanceType, attributes, dimensions string) string {
 		"terms": {"OnDemand": {"A.B": {"priceDimensions": {%s}}}}, "publicationDate": "2026-02-03T04:05:06Z"}`, instanceType, attributes, dimensions)
 }
 
-func TestWhatIsNotOnePriceOfTheRegionIsLeftOut(t *testing.T) {
+func TestAmbiguousAndIrrelevantPricesAreOmitted(t *testing.T) {
 	hourly := func(price string) string {
 		return `"A.B.C": {"unit": "Hrs", "pricePerUnit": {"USD": "` + price + `"}}`
 	}
@@ -115,7 +115,7 @@ func TestWhatIsNotOnePriceOfTheRegionIsLeftOut(t *testing.T) {
 	}
 }
 
-func TestAnAnswerThatCannotBeReadIsAnError(t *testing.T) {
+func TestDeniedOrMalformedResponseIsAnError(t *testing.T) {
 	for name, list := range map[string]fakePriceList{
 		"refused": nil, "no JSON": {"price"}, "no number": {instanceOffer("m5.large", "", `"A.B.C": {"unit": "Hrs", "pricePerUnit": {"USD": "dear"}}`)},
 	} {

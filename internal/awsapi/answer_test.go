@@ -16,7 +16,7 @@ import (
 	"github.com/quorate/quorate/sim/awssim"
 )
 
-func TestEveryRequestIsHeardOfWithWhetherItWasThrottled(t *testing.T) {
+func TestOnResponseReportsEveryAttemptAndThrottling(t *testing.T) {
 	s := newFixture(t, allowAll)
 	var outcomes []awsapi.RequestOutcome
 	clients, err := awsapi.Load(t.Context(), awsapi.Options{Region: "us-east-1", Guard: allowAll, External: true, MaxBackoff: time.Millisecond, OnResponse: func(a awsapi.RequestOutcome) { outcomes = append(outcomes, a) }})
@@ -33,7 +33,7 @@ func TestEveryRequestIsHeardOfWithWhetherItWasThrottled(t *testing.T) {
 	}
 }
 
-func TestABugInOneOfSeveralQuestionsIsAFailureThatNamesItsPlace(t *testing.T) {
+func TestRunConcurrentlyReportsPanicWithLocation(t *testing.T) {
 	var empty []int
 	err := awsapi.RunConcurrently(func() error { return nil }, func() error { return fmt.Errorf("%d", empty[len(t.Name())]) })
 	failure, is := errors.AsType[*condition.FailureError](err)

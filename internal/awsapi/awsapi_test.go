@@ -69,7 +69,7 @@ func TestClientsWithoutAGuardOnlyRead(t *testing.T) {
 	}
 }
 
-func TestTheGuardIsAskedBeforeEveryMutatingCall(t *testing.T) {
+func TestGuardRunsBeforeEveryMutatingCall(t *testing.T) {
 	var guarded []string
 	errLeaseLost := errors.New("the lease is lost")
 	s := newFixture(t, func(_ context.Context, operation string) error {
@@ -84,8 +84,8 @@ func TestTheGuardIsAskedBeforeEveryMutatingCall(t *testing.T) {
 	}
 }
 
-func TestALostAnswerIsNeverSentAgain(t *testing.T) {
-	for name, fault := range map[string]awssim.Fate{"after the effect": awssim.LoseAnswer, "a server error": awssim.ServerError} {
+func TestCallWithLostResponseIsNotRetried(t *testing.T) {
+	for name, fault := range map[string]awssim.Outcome{"after the effect": awssim.DropResponse, "a server error": awssim.ServerError} {
 		t.Run(name, func(t *testing.T) {
 			s := newFixture(t, allowAll)
 			s.SetIntercept(awssim.OnOperation("ec2", "CreateVpc", fault))
@@ -100,7 +100,7 @@ func TestALostAnswerIsNeverSentAgain(t *testing.T) {
 	}
 }
 
-func TestNoCallOutlivesTheRightToMakeIt(t *testing.T) {
+func TestMutatingCallEndsAtLeaseDeadline(t *testing.T) {
 	s := newFixture(t, allowAll)
 	for name, c := range map[string]struct {
 		leaseLeft time.Duration
@@ -145,7 +145,7 @@ func (hangs hangingTransport) RoundTrip(r *http.Request) (*http.Response, error)
 	return http.DefaultTransport.RoundTrip(r)
 }
 
-func TestAThrottledCallIsSentAgain(t *testing.T) {
+func TestThrottledCallIsRetried(t *testing.T) {
 	s := newFixture(t, allowAll)
 	s.SetIntercept(awssim.NthMutating(1, awssim.Throttle))
 	if err := s.createVPC(t.Context()); err != nil {
@@ -156,14 +156,14 @@ func TestAThrottledCallIsSentAgain(t *testing.T) {
 	}
 }
 
-func TestErrorsForUsers(t *testing.T) {
+func TestExplainNamesTheCause(t *testing.T) {
 	cases := []struct {
 		name  string
-		fault awssim.Fate
+		fault awssim.Outcome
 		want  string
 	}{
 		{"a denied call names the action", awssim.Deny, "AWS denied ec2:CreateVpc"},
-		{"refused credentials are said to be that", awssim.BadKeys, "AWS does not accept the credentials: AuthFailure"},
+		{"refused credentials are said to be that", awssim.InvalidCredentials, "AWS does not accept the credentials: AuthFailure"},
 		{"throttling is said to be that", awssim.Throttle, "AWS is throttling our calls: RequestLimitExceeded"},
 	}
 	for _, tc := range cases {
@@ -177,7 +177,7 @@ func TestErrorsForUsers(t *testing.T) {
 	}
 }
 
-func TestMissingCredentialsAreSaidToBeThat(t *testing.T) {
+func TestExplainReportsMissingCredentials(t *testing.T) {
 	s := newFixture(t, allowAll)
 	for key, value := range map[string]string{
 		"AWS_ACCESS_KEY_ID": "", "AWS_SECRET_ACCESS_KEY": "", "AWS_EC2_METADATA_DISABLED": "true", "AWS_PROFILE": "",
@@ -208,10 +208,10 @@ func (s *fixture) describeRepeatedly(ctx context.Context) error {
 	return fmt.Errorf("observe: %w", errors.Join(failures...))
 }
 
-func TestWhatManyCallsMetIsSaidOnceAndTheGravestFirst(t *testing.T) {
+func TestExplainMergesErrorsMostSevereFirst(t *testing.T) {
 	cases := []struct {
 		name    string
-		subnets awssim.Fate
+		subnets awssim.Outcome
 		want    string
 	}{
 		{"both are denied", awssim.Deny, "AWS denied ec2:DescribeSubnets, ec2:DescribeVpcs: grant what quorate iam-policy --plan prints"},
@@ -228,10 +228,10 @@ func TestWhatManyCallsMetIsSaidOnceAndTheGravestFirst(t *testing.T) {
 	}
 }
 
-func TestALostAnswerSaysWhatMayHaveHappened(t *testing.T) {
-	for fault, want := range map[awssim.Fate]string{
-		awssim.LoseAnswer:  "CreateVpc may or may not have happened, the next reconcile checks: AWS cannot be reached: ",
-		awssim.ServerError: "CreateVpc may or may not have happened, the next reconcile checks: InternalError: An internal error has occurred",
+func TestExplainReportsUnknownOutcomeOfLostResponse(t *testing.T) {
+	for fault, want := range map[awssim.Outcome]string{
+		awssim.DropResponse: "CreateVpc may or may not have happened, the next reconcile checks: AWS cannot be reached: ",
+		awssim.ServerError:  "CreateVpc may or may not have happened, the next reconcile checks: InternalError: An internal error has occurred",
 	} {
 		s := newFixture(t, allowAll)
 		s.SetIntercept(awssim.OnOperation("ec2", "CreateVpc", fault))
@@ -241,7 +241,7 @@ func TestALostAnswerSaysWhatMayHaveHappened(t *testing.T) {
 	}
 }
 
-func TestARefusalKeepsWhatWasWrappedAroundIt(t *testing.T) {
+func TestExplainKeepsWrappingText(t *testing.T) {
 	s := newFixture(t, allowAll)
 	_, err := s.EC2.CreateSubnet(t.Context(), &ec2.CreateSubnetInput{VpcId: aws.String("vpc-0123456789abcdef0"), CidrBlock: aws.String("172.20.0.0/24")})
 	got := awsapi.Explain(fmt.Errorf("the first of them: %w", err))
@@ -250,9 +250,9 @@ func TestARefusalKeepsWhatWasWrappedAroundIt(t *testing.T) {
 	}
 }
 
-func TestAnUnreachableAWSIsOneShortSentence(t *testing.T) {
+func TestExplainReportsUnreachableAWSInOneLine(t *testing.T) {
 	s := newFixture(t, allowAll)
-	s.SetIntercept(func(awssim.Call) awssim.Fate { return awssim.DropRequest })
+	s.SetIntercept(func(awssim.Call) awssim.Outcome { return awssim.DropRequest })
 	got := awsapi.Explain(s.describeRepeatedly(t.Context()))
 	if !strings.HasPrefix(got, "AWS cannot be reached: ") || strings.Contains(got, "\n") || strings.Contains(got, "more)") {
 		t.Errorf("Explain = %q, want a single line that says AWS cannot be reached", got)
@@ -293,7 +293,7 @@ func TestErrorClasses(t *testing.T) {
 	}
 }
 
-func TestOneCodeMeansDifferentThings(t *testing.T) {
+func TestAmbiguousErrorCodesAreClassifiedByContext(t *testing.T) {
 	apiError := func(operation, code, message string) error {
 		return &smithy.OperationError{ServiceID: "EC2", OperationName: operation, Err: &smithy.GenericAPIError{Code: code, Message: message}}
 	}
@@ -332,7 +332,7 @@ func TestADenialNamesTheMissingAction(t *testing.T) {
 	}
 }
 
-func TestARoleThatCannotBeAssumedNeedsTrustAndNotAPolicy(t *testing.T) {
+func TestDeniedAssumeRolePointsToTrustPolicy(t *testing.T) {
 	err := &smithy.OperationError{ServiceID: "STS", OperationName: "AssumeRole", Err: &smithy.GenericAPIError{Code: "AccessDenied"}}
 	if got := awsapi.Explain(err); !strings.Contains(got, "trust policy") || strings.Contains(got, "iam-policy") {
 		t.Error(got)

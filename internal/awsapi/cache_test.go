@@ -38,7 +38,7 @@ func TestConfigurationIsReadAgainOnlyAtFreshAll(t *testing.T) {
 	}
 }
 
-func TestAChangeNeedsItsFreshness(t *testing.T) {
+func TestChangeRequiresFreshEnoughReads(t *testing.T) {
 	s := newFixture(t, allowAll)
 	for name, c := range map[string]struct {
 		change func(context.Context) error

@@ -21,7 +21,7 @@ func (d *skewedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	return response, err
 }
 
-func TestTheTimeIsThatOfAWS(t *testing.T) {
+func TestNowFollowsAWSClock(t *testing.T) {
 	newFixture(t, nil)
 	transport := &skewedTransport{}
 	clients, err := awsapi.Load(t.Context(), awsapi.Options{Region: "us-east-1", HTTP: &http.Client{Transport: transport}})

@@ -34,7 +34,7 @@ func (c notifyingConn) Write(p []byte) (int, error) {
 	return c.Conn.Write(p)
 }
 
-func TestAProcessThatIsStoppedWhileItSendsDoesNotFinishTheRequest(t *testing.T) {
+func TestAProcessThatIsStoppedMidRequestAbortsTheRequest(t *testing.T) {
 	createVPC := func(ctx context.Context, s *fixture) error { return s.createVPC(ctx) }
 	withoutBody := func(ctx context.Context, s *fixture) error {
 		_, err := s.S3.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: aws.String("state"), Key: aws.String("config")})

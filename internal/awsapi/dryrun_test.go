@@ -69,7 +69,7 @@ func TestADeniedDryRunNamesTheAction(t *testing.T) {
 	}
 }
 
-func TestWhatIsNotQuiteADryRunStaysInside(t *testing.T) {
+func TestCallWithoutDryRunTrueIsBlockedWithoutGuard(t *testing.T) {
 	s, recorder := newRecordingFixture(t)
 	for _, dry := range []*bool{nil, aws.Bool(false)} {
 		if _, err := s.EC2.DeleteVpc(t.Context(), &ec2.DeleteVpcInput{VpcId: aws.String("vpc-1"), DryRun: dry}); err == nil || !strings.Contains(err.Error(), "read-only") {

@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/condition"
 )
 
-func TestAnErrorHasTheCodeOfWhatIsToBeRepairedFirst(t *testing.T) {
+func TestReasonHasCodeOfMostSevereError(t *testing.T) {
 	apiError := func(code string) error {
 		return &smithy.OperationError{ServiceID: "EC2", OperationName: "CreateVpc", Err: &smithy.GenericAPIError{Code: code}}
 	}

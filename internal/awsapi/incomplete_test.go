@@ -28,7 +28,7 @@ func (s fixedResponse) RoundTrip(r *http.Request) (*http.Response, error) {
 	}, nil
 }
 
-func TestAnAnswerThatLacksWhatItMustHaveIsAnError(t *testing.T) {
+func TestIncompleteResponseIsAnError(t *testing.T) {
 	volumes := func(c awsapi.Clients) error {
 		_, err := c.EC2.DescribeVolumes(t.Context(), &ec2.DescribeVolumesInput{})
 		return err
@@ -101,15 +101,15 @@ func TestAnAnswerThatLacksWhatItMustHaveIsAnError(t *testing.T) {
 	}
 }
 
-func TestWhatWasLeftOutIsAskedForAgain(t *testing.T) {
+func TestIncompleteResponseIsRetriedOnlyForReads(t *testing.T) {
 	s := newFixture(t, allowAll)
 	if err := s.createVPC(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	s.ResetCalls()
-	s.SetIntercept(func(c awssim.Call) awssim.Fate {
+	s.SetIntercept(func(c awssim.Call) awssim.Outcome {
 		if c.N == 1 {
-			return awssim.EmptyAnswer
+			return awssim.EmptyResponse
 		}
 		return awssim.Proceed
 	})

@@ -31,9 +31,9 @@ func (s *fixture) terminateInstance(ctx context.Context) error {
 	return err
 }
 
-func TestADisruptiveCallIsSentOnceWhateverAWSAnswers(t *testing.T) {
-	for name, fault := range map[string]awssim.Fate{
-		"throttled": awssim.Throttle, "a server error": awssim.ServerError, "no answer": awssim.LoseAnswer, "no way there": awssim.DropRequest,
+func TestDisruptiveCallIsNeverRetried(t *testing.T) {
+	for name, fault := range map[string]awssim.Outcome{
+		"throttled": awssim.Throttle, "a server error": awssim.ServerError, "no answer": awssim.DropResponse, "no way there": awssim.DropRequest,
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newFixture(t, allowAll)

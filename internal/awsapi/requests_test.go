@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/internal/awsapi"
 )
 
-func TestMutatingRequestsAreCollectedWithTheIDsThatAWSGaveThem(t *testing.T) {
+func TestMutatingRequestsAreCollectedWithRequestIDs(t *testing.T) {
 	s := newFixture(t, allowAll)
 	var requests awsapi.Requests
 	ctx := awsapi.WithRequests(t.Context(), &requests)

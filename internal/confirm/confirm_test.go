@@ -67,7 +67,7 @@ func TestAnIDIsUsedUpWhenItsItemsHaveLeftThePlan(t *testing.T) {
 	}
 }
 
-func TestTheLineToPasteKeepsTheIDsThatAreStillNeeded(t *testing.T) {
+func TestConfirmAnnotationKeepsIDsStillInUse(t *testing.T) {
 	needed := Scope{}.Request(Retry, "").ID
 	ledger := NewLedger(Scope{ConfirmationIDs: []string{"stale", needed}}, Record{})
 	ledger.Add(ledger.Request(Retry, ""))

@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/internal/durable"
 )
 
-func TestWhatWasWrittenIsThereWholeForItsOwnerOnly(t *testing.T) {
+func TestWriteReplacesContentWithOwnerOnlyMode(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "deep", "memory.json")
 	for _, value := range []string{"first, and long", "second"} {
 		if err := durable.WriteJSON(file, value); err != nil {
@@ -24,7 +24,7 @@ func TestWhatWasWrittenIsThereWholeForItsOwnerOnly(t *testing.T) {
 	}
 }
 
-func TestWhatACrashLeftHalfWrittenIsOverwritten(t *testing.T) {
+func TestLeftoverTempFileIsOverwritten(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "memory")
 	if err := os.WriteFile(file+durable.TempSuffix, []byte("a long half of something"), 0o600); err != nil {
 		t.Fatal(err)
@@ -38,7 +38,7 @@ func TestWhatACrashLeftHalfWrittenIsOverwritten(t *testing.T) {
 	}
 }
 
-func TestAWriteThatFailsKeepsWhatWasThere(t *testing.T) {
+func TestFailedWriteKeepsOldContent(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "memory")
 	if err := durable.WriteFile(file, []byte("old")); err != nil {
 		t.Fatal(err)
@@ -62,7 +62,7 @@ func checkContent(t *testing.T, file, want string) {
 	}
 }
 
-func TestALockIsForOneAtATime(t *testing.T) {
+func TestLockIsExclusive(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "folder")
 	unlock, err := durable.Lock(file)
 	if err != nil {

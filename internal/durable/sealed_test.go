@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/internal/durable"
 )
 
-func TestASealedEntryOpensOnlyWithItsKeyAndScope(t *testing.T) {
+func TestEncryptedEntryLoadsOnlyWithItsKeyAndScope(t *testing.T) {
 	dir := t.TempDir()
 	open := func(scope string) durable.EncryptedCache {
 		return durable.EncryptedCache{Cache: &durable.Cache{Dir: dir}, Scope: scope}

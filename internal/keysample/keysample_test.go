@@ -26,7 +26,7 @@ func TestWhatCountsAsAMismatch(t *testing.T) {
 	}
 }
 
-func TestASampleIsBoundedAndReachesTheLastKeys(t *testing.T) {
+func TestSampleIsBoundedAndCoversTheLastKeys(t *testing.T) {
 	var keys []Key
 	for i := range 5000 {
 		keys = append(keys, newKey(fmt.Sprint(i), "value", 1))

@@ -133,7 +133,7 @@ func (ca testCA) startServer(t *testing.T, clientAuth tls.ClientAuthType, now fu
 	return s
 }
 
-func TestAnAuthoritySignsForAnAdministratorForAnHourAndAgainBeforeItIsOver(t *testing.T) {
+func TestAdminCertificateLastsAnHourAndIsRenewed(t *testing.T) {
 	ca := newTestCA(t, "kubernetes-ca")
 	clock := time.Now()
 	now := func() time.Time { return clock }
@@ -168,7 +168,7 @@ func dialerFor(s *httptest.Server) Dial {
 	}
 }
 
-func TestAServerOfAnotherAuthorityIsNotBelieved(t *testing.T) {
+func TestServerOfAnotherCAIsRejected(t *testing.T) {
 	ca, otherCA := newTestCA(t, "kubernetes-ca"), newTestCA(t, "kubernetes-ca")
 	server := otherCA.startServer(t, tls.RequireAnyClientCert, time.Now) // accepts any client certificate
 	a, err := parseAuthority([]byte(keysetDocument("1", keysetEntry("1", ca.public(), ca.private(), ""))), Kubernetes)
@@ -186,7 +186,7 @@ func TestAServerOfAnotherAuthorityIsNotBelieved(t *testing.T) {
 }
 
 // Cilium's etcd has its own CA, and one TLS configuration is used for all etcd clusters.
-func TestAServerGetsTheCertificateThatItAsksFor(t *testing.T) {
+func TestClientCertificateMatchesServerCA(t *testing.T) {
 	main, cilium := newTestCA(t, "etcd-clients-ca"), newTestCA(t, "etcd-clients-ca-cilium")
 	s := newStore(t, map[string]string{
 		"private/etcd-clients-ca":        keysetDocument("1", keysetEntry("1", main.public(), main.private(), "")),
@@ -215,7 +215,7 @@ func TestAServerGetsTheCertificateThatItAsksFor(t *testing.T) {
 	}
 }
 
-func TestADistrustedAuthorityIsBelievedNoMore(t *testing.T) {
+func TestServerOfDistrustedCAIsRejected(t *testing.T) {
 	old, current := newTestCA(t, "old"), newTestCA(t, "new")
 	a, err := parseAuthority([]byte(keysetDocument("2", keysetEntry("1", old.public(), old.private(), "2026-01-01T00:00:00Z"), keysetEntry("2", current.public(), current.private(), ""))), Etcd("main"))
 	if err != nil {
@@ -232,7 +232,7 @@ func TestADistrustedAuthorityIsBelievedNoMore(t *testing.T) {
 	}
 }
 
-func TestKeysetsOfEveryAgeAreRead(t *testing.T) {
+func TestOpenReadsValidKeysetsAndRejectsInvalidOnes(t *testing.T) {
 	ca, old := newTestCA(t, "new"), newTestCA(t, "old")
 	ec, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -274,7 +274,7 @@ func TestKeysetsOfEveryAgeAreRead(t *testing.T) {
 	}
 }
 
-func TestTheTrustedCertificatesAreReadWhereControlPlaneNodesFindThem(t *testing.T) {
+func TestCACertificatesAreReadFromNodeupConfig(t *testing.T) {
 	dir := t.TempDir()
 	s, err := kopsstore.NewBuckets("", nil).Open(t.Context(), dir)
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/kopsstore"
 )
 
-func TestANoteIsWrittenOnlyByAWriterThatKnowsWhatIsThere(t *testing.T) {
+func TestNoteWriteRequiresCurrentETag(t *testing.T) {
 	bucket, _ := createBucketStore(t)
 	writableBuckets := kopsstore.NewBuckets("us-east-1", func(ctx context.Context, region string) (awsapi.Clients, error) {
 		return awsapi.Load(ctx, awsapi.Options{Region: region, Guard: func(context.Context, string) error { return nil }, External: true})

@@ -86,7 +86,7 @@ func readOnlyClients(ctx context.Context, region string) (awsapi.Clients, error)
 	return awsapi.Load(ctx, awsapi.Options{Region: region})
 }
 
-func TestAStoreGivesManifestsAsTheyWereWritten(t *testing.T) {
+func TestReadReturnsManifestsVerbatim(t *testing.T) {
 	bucket, region := createBucketStore(t)
 	for _, url := range []string{createLocalStore(t), bucket} {
 		store, err := kopsstore.NewBuckets("us-east-1", readOnlyClients).Open(t.Context(), url)
@@ -123,7 +123,7 @@ func TestAStoreGivesManifestsAsTheyWereWritten(t *testing.T) {
 	}
 }
 
-func TestAClusterThatIsNotInTheStoreIsSaid(t *testing.T) {
+func TestReadOfUnknownClusterNamesMissingConfig(t *testing.T) {
 	store, err := kopsstore.NewBuckets("us-east-1", readOnlyClients).Open(t.Context(), createLocalStore(t))
 	if err != nil {
 		t.Fatal(err)
@@ -133,7 +133,7 @@ func TestAClusterThatIsNotInTheStoreIsSaid(t *testing.T) {
 	}
 }
 
-func TestEveryKeyGetsAFileAndEveryGroupItsCluster(t *testing.T) {
+func TestReadExportsEverySSHKeyAndAddsClusterLabels(t *testing.T) {
 	store := memoryStore{
 		"a.example.com/config":                     clusterDocument,
 		"a.example.com/instancegroup/bare":         "kind: InstanceGroup\nmetadata:\n  name: bare\nspec: {}\n",
@@ -182,7 +182,7 @@ func (memoryStore) Stat(context.Context, string) (kopsstore.Object, error) {
 	return kopsstore.Object{}, errors.ErrUnsupported
 }
 
-func TestKeysElsewhereAreAtTheirUsualPathsAndAsClosed(t *testing.T) {
+func TestCustomKeyStoreIsMountedAndKeepsSecretsProtected(t *testing.T) {
 	bucket, _ := createBucketStore(t)
 	base := bucket + "b.example.com"
 	stores := kopsstore.Mounts{Stores: kopsstore.NewBuckets("eu-west-1", readOnlyClients), Base: base, CustomStores: map[string]string{"pki": bucket + "a.example.com/pki"}}
@@ -202,7 +202,7 @@ func TestKeysElsewhereAreAtTheirUsualPathsAndAsClosed(t *testing.T) {
 	}
 }
 
-func TestSecretsAreOpenedByOneFunctionAndNoOther(t *testing.T) {
+func TestSecretsAreReadableOnlyThroughReadPrivateKeyset(t *testing.T) {
 	bucket, region := createBucketStore(t)
 	for _, url := range []string{createLocalStore(t), bucket} {
 		store, err := kopsstore.NewBuckets("eu-west-1", readOnlyClients).Open(t.Context(), url)
@@ -228,7 +228,7 @@ func TestSecretsAreOpenedByOneFunctionAndNoOther(t *testing.T) {
 }
 
 // The service checks the state store every few minutes, but its files rarely change.
-func TestWhatWasListedIsReadOnlyIfItChanged(t *testing.T) {
+func TestListedObjectIsDownloadedOnlyIfChanged(t *testing.T) {
 	url, region := createBucketStore(t)
 	buckets := kopsstore.NewBuckets("eu-west-1", readOnlyClients)
 	dir, want := t.TempDir(), maps.Clone(objects)
@@ -282,7 +282,7 @@ func TestWhatWasListedIsReadOnlyIfItChanged(t *testing.T) {
 	}
 }
 
-func TestTheConfigurationOfAGroupCalledBackupsIsNoSecret(t *testing.T) {
+func TestConfigOfGroupNamedBackupsIsNotASecret(t *testing.T) {
 	store, err := kopsstore.NewBuckets("", readOnlyClients).Open(t.Context(), t.TempDir())
 	if err != nil {
 		t.Fatal(err)

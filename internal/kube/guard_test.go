@@ -18,7 +18,7 @@ import (
 
 const onePod = `{"kind": "PodList", "apiVersion": "v1", "items": [{"metadata": {"name": "web", "namespace": "shop"}}]}`
 
-func TestNoChangeReachesKubernetesAfterTheLease(t *testing.T) {
+func TestNoChangeReachesKubernetesAfterLeaseIsLost(t *testing.T) {
 	cordoned := kube.Node{Name: "a", Draining: time.Now()}
 	for name, c := range map[string]struct {
 		node        kube.Node

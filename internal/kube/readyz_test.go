@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/sim/kubetest"
 )
 
-func TestAnAPIServerIsASecondWitnessToItsEtcd(t *testing.T) {
+func TestReadinessInterpretsReadyzResponse(t *testing.T) {
 	for name, c := range map[string]struct {
 		status       int
 		text         string
@@ -27,7 +27,7 @@ func TestAnAPIServerIsASecondWitnessToItsEtcd(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			_, client := kubetest.MasterAPI{Readyz: func(instance string) (int, string) {
+			_, client := kubetest.FakeControlPlaneAPI{Readyz: func(instance string) (int, string) {
 				if instance != "i-a" {
 					t.Errorf("readyz was requested for %s, want i-a", instance)
 				}

@@ -46,7 +46,7 @@ func largeCluster() (*fake.Clientset, []kube.NodeGroup) {
 	return api, groups
 }
 
-func TestRehearsalOfAThousandNodesMakesUnderThirtyRequests(t *testing.T) {
+func TestDryRunDrainOfAThousandNodesMakesUnderThirtyRequests(t *testing.T) {
 	api, groups := largeCluster()
 	got, err := kube.New(api, nil).DryRunDrain(t.Context(), groups)
 	if err != nil {

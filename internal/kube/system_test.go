@@ -19,7 +19,7 @@ import (
 	"github.com/quorate/quorate/sim/kubetest"
 )
 
-func TestKubernetesTellsHowItsOwnPodsAre(t *testing.T) {
+func TestKubernetesReportsSystemPodStatus(t *testing.T) {
 	k8s := kubetest.Start(t)
 	k8s.Join(t, "one", "us-east-1a", "i-1", nil)
 	pods := k8s.Client.CoreV1().Pods(metav1.NamespaceSystem)

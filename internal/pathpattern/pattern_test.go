@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestPatternsCoverPathsFromTheRoot(t *testing.T) {
+func TestPatternsMatchPathsFromTheRoot(t *testing.T) {
 	for _, c := range []struct {
 		pattern, path string
 		want          bool
@@ -20,7 +20,7 @@ func TestPatternsCoverPathsFromTheRoot(t *testing.T) {
 	}
 }
 
-func TestAPatternThatCannotBeOneCoversNothing(t *testing.T) {
+func TestInvalidPatternMatchesNothing(t *testing.T) {
 	for pattern, want := range map[string]string{
 		"": "is no pattern", "/clusters/**": "is no pattern", "a[": "is no pattern", "{a": "is no pattern",
 		strings.Repeat("a", 501):           "is too long",

@@ -35,7 +35,7 @@ func describeStatement(all []Statement, id string) string {
 	return ""
 }
 
-func TestAPolicyIsNarrowedByWhatIsKnown(t *testing.T) {
+func TestPolicyIsRestrictedToScope(t *testing.T) {
 	manifests, err := topology.New(
 		topology.VPC{Name: "vpc-1", Ownership: topology.Shared},
 		topology.Volume{Name: "a", KMSKey: "arn:aws:kms:eu-west-1:1:key/k", Ownership: topology.Owned},
@@ -107,7 +107,7 @@ func topologyOf(t *testing.T, resources ...topology.Resource) topology.Topology 
 	return result
 }
 
-func TestThePolicyForPlanningIsOneDocumentAndOpensNoSecrets(t *testing.T) {
+func TestPlanPolicyIsOneDocumentAndCannotReadSecrets(t *testing.T) {
 	for _, s := range []Scope{{}, {Account: "123456789012", Clusters: []Cluster{{Name: "ha.example.com", Region: "us-east-1", Folder: "s3://state/ha.example.com"}}}} {
 		documents, err := Plan(s)
 		if err != nil || len(documents) != 1 {
@@ -123,7 +123,7 @@ func TestThePolicyForPlanningIsOneDocumentAndOpensNoSecrets(t *testing.T) {
 	}
 }
 
-func TestAStatementThatOutgrowsAPolicyIsSplitByResource(t *testing.T) {
+func TestOversizedStatementIsSplitByResource(t *testing.T) {
 	var fleet Scope
 	for i := range 10 {
 		name := fmt.Sprintf("cluster-%d.example.com", i)
@@ -152,7 +152,7 @@ func TestAStatementThatOutgrowsAPolicyIsSplitByResource(t *testing.T) {
 	t.Logf("%d policies", len(documents))
 }
 
-func TestMoreClustersThanAPolicyHasRoomForAreRefused(t *testing.T) {
+func TestTooManyClustersForAPolicyIsAnError(t *testing.T) {
 	var many Scope
 	for i := range 300 {
 		many.Clusters = append(many.Clusters, Cluster{Name: fmt.Sprintf("cluster-%d.example.com", i)})

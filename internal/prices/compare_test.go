@@ -7,7 +7,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func TestAComparisonHasNowAfterAndTheRange(t *testing.T) {
+func TestCompareReturnsCurrentFutureMinAndMaxCost(t *testing.T) {
 	have := newTopology(t, nodeGroup(unchanged)...)
 	want := newTopology(t, nodeGroup(func(g *topology.AutoScalingGroup, t *topology.LaunchTemplate) {
 		g.Min, g.Max, t.InstanceType = 2, 5, "m5.xlarge"
@@ -34,7 +34,7 @@ func TestAComparisonHasNowAfterAndTheRange(t *testing.T) {
 	}
 }
 
-func TestWhatIsKeptIsPaidOn(t *testing.T) {
+func TestKeptResourcesStayOnTheBill(t *testing.T) {
 	volume := etcdVolume("gp2", 20, 0, 0)
 	c := testPrices.Compare("us-test-1", newTopology(t), newTopology(t, volume), []topology.Ref{volume.Ref()}, nil)
 	if c.Now.Total() != 2 || c.After.Total() != 2 {
@@ -42,7 +42,7 @@ func TestWhatIsKeptIsPaidOn(t *testing.T) {
 	}
 }
 
-func TestAComparisonTellsTheAgeOfItsPrices(t *testing.T) {
+func TestPriceNoteStatesDateOfPrices(t *testing.T) {
 	regions := testPrices.Regions
 	complete := regions["us-test-1"]
 	for name, c := range map[string]struct {

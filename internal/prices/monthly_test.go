@@ -38,7 +38,7 @@ func etcdVolume(kind string, size, iops, throughput int) topology.Volume {
 	return topology.Volume{Name: "a.etcd-main", Type: kind, SizeGiB: size, IOPS: iops, Throughput: throughput, Ownership: topology.Owned}
 }
 
-func TestAVolumeIsPaidBySizeAndByWhatExceedsTheBaseline(t *testing.T) {
+func TestVolumeIsPricedBySizeIOPSAndThroughput(t *testing.T) {
 	for name, c := range map[string]struct {
 		volume topology.Volume
 		want   float64
@@ -64,7 +64,7 @@ func TestAVolumeIsPaidBySizeAndByWhatExceedsTheBaseline(t *testing.T) {
 	}
 }
 
-func TestTheNetworkIsPaidByTheHour(t *testing.T) {
+func TestNetworkResourcesArePricedByTheHour(t *testing.T) {
 	subnet := func(name string) topology.Subnet { return topology.Subnet{Name: name, Ownership: topology.Owned} }
 	a, b := subnet("a"), subnet("b")
 	ip := topology.ElasticIP{Name: "a", Ownership: topology.Owned}
@@ -115,7 +115,7 @@ func groupSize(n int) Sizes {
 	return Sizes{{Kind: topology.KindAutoScalingGroup, Name: "nodes"}: {"": n}}
 }
 
-func TestInstancesArePaidWithWhatTheyBringAlong(t *testing.T) {
+func TestInstanceCostIncludesVolumesAddressesAndSpot(t *testing.T) {
 	type change = func(g *topology.AutoScalingGroup, t *topology.LaunchTemplate)
 	mixed := func(m topology.MixedInstances) change {
 		return func(g *topology.AutoScalingGroup, _ *topology.LaunchTemplate) { g.Mixed = m }
@@ -173,7 +173,7 @@ func TestInstancesArePaidWithWhatTheyBringAlong(t *testing.T) {
 	}
 }
 
-func TestTrafficBetweenZonesIsAnEstimateThatSaysSo(t *testing.T) {
+func TestCrossZoneTrafficIsMarkedAsEstimate(t *testing.T) {
 	bill := testPrices.Monthly("us-test-1", newTopology(t, nodeGroup(unchanged, "a", "b", "c")...), groupSize(3))
 	want := 3*730*0.10 + 3*20*2.0/3*2*0.01
 	if got := bill.Total(); math.Abs(got-want) > 1e-9 {
@@ -184,7 +184,7 @@ func TestTrafficBetweenZonesIsAnEstimateThatSaysSo(t *testing.T) {
 	}
 }
 
-func TestWhatTheTableDoesNotKnowIsUnknownAndNeverZero(t *testing.T) {
+func TestMissingPriceIsUnknownNotZero(t *testing.T) {
 	dedicated := func(_ *topology.AutoScalingGroup, t *topology.LaunchTemplate) { t.Tenancy = "dedicated" }
 	unknownType := func(_ *topology.AutoScalingGroup, t *topology.LaunchTemplate) { t.InstanceType = "x9.huge" }
 	byRequirements := func(g *topology.AutoScalingGroup, _ *topology.LaunchTemplate) {
@@ -211,7 +211,7 @@ func TestWhatTheTableDoesNotKnowIsUnknownAndNeverZero(t *testing.T) {
 	}
 }
 
-func TestEveryKindHasAPriceOrAReasonForNone(t *testing.T) {
+func TestEveryKindIsPricedOrListedAsFree(t *testing.T) {
 	priced := map[topology.Kind]bool{
 		topology.KindAutoScalingGroup: true, topology.KindVolume: true, topology.KindLoadBalancer: true,
 		topology.KindClassicELB: true, topology.KindNATGateway: true, topology.KindElasticIP: true,
@@ -223,7 +223,7 @@ func TestEveryKindHasAPriceOrAReasonForNone(t *testing.T) {
 	}
 }
 
-func TestAGroupIsPricedAtItsSizeNowWithinItsBounds(t *testing.T) {
+func TestGroupSizeIsClampedToMinAndMax(t *testing.T) {
 	ref := topology.Ref{Kind: topology.KindAutoScalingGroup, Name: "nodes"}
 	instance := func(state string) topology.Instance {
 		return topology.Instance{Group: ref, InstanceType: "m5.large", State: state}

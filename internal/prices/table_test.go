@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestTheBundledTableKnowsTheRegionsItNames(t *testing.T) {
+func TestBundledTableHasAWSListPrices(t *testing.T) {
 	table, err := Bundled()
 	if err != nil {
 		t.Fatal(err)
@@ -38,7 +38,7 @@ func TestTheBundledTableKnowsTheRegionsItNames(t *testing.T) {
 	}
 }
 
-func TestATableThatWouldMisleadIsRefused(t *testing.T) {
+func TestParseRejectsInvalidTable(t *testing.T) {
 	for name, c := range map[string]struct{ text, want string }{
 		"no JSON":         {"prices", "invalid character"},
 		"empty":           {"{}", "there is no region"},

@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 )
 
-func TestWhatIsNotSeenIsLeftOut(t *testing.T) {
+func TestUnprintableCharactersAreRemoved(t *testing.T) {
 	for text, want := range map[string]string{
 		"clusters/ha.yaml":            "clusters/ha.yaml",
 		"Größe – 東京 ✓ €":              "Größe – 東京 ✓ €",
@@ -29,7 +29,7 @@ func TestWhatIsNotSeenIsLeftOut(t *testing.T) {
 	}
 }
 
-func TestATextIsCutAtAWordOfItsLimit(t *testing.T) {
+func TestShortenCutsAtWordBoundary(t *testing.T) {
 	for _, c := range []struct {
 		text  string
 		limit int
@@ -62,7 +62,7 @@ func FuzzLine(f *testing.F) {
 	})
 }
 
-func TestAmountsAreWrittenInOneWay(t *testing.T) {
+func TestDurationsCountsAndListsAreFormatted(t *testing.T) {
 	for want, got := range map[string]string{
 		"0 s":             Duration(-time.Hour),
 		"1 min":           Duration(59600 * time.Millisecond),

@@ -132,7 +132,7 @@ func collectStrings(value any) []string {
 	return all
 }
 
-func TestNothingThatOthersWroteIsShownUnprintable(t *testing.T) {
+func TestEveryOutputSanitizesUntrustedText(t *testing.T) {
 	for name, show := range sinks {
 		t.Run(name, func(t *testing.T) {
 			got := show(t)

@@ -66,7 +66,7 @@ func (w alarmFixture) wantState(t *testing.T, want cwtypes.StateValue) {
 	}
 }
 
-func TestAlarmOfALostInstanceFiresAndEnds(t *testing.T) {
+func TestAlarmFiresOnInstanceLossAndRecovers(t *testing.T) {
 	w := newAlarmFixture(t, "GroupInServiceInstances")
 	w.wantState(t, cwtypes.StateValueInsufficientData)
 	w.clock.Advance(time.Minute)
@@ -94,7 +94,7 @@ func TestAlarmOfALostInstanceFiresAndEnds(t *testing.T) {
 	}
 }
 
-func TestAlarmWithoutItsMetricTakesItsMissingDataAsTold(t *testing.T) {
+func TestAlarmWithoutDataFollowsTreatMissingData(t *testing.T) {
 	for treat, want := range map[string]cwtypes.StateValue{
 		"breaching": cwtypes.StateValueAlarm, "notBreaching": cwtypes.StateValueOk,
 		"missing": cwtypes.StateValueInsufficientData, "ignore": cwtypes.StateValueInsufficientData,
@@ -150,7 +150,7 @@ func TestAlarmsAreFoundByPrefixAndKeepTheirTags(t *testing.T) {
 	}
 }
 
-func TestCloudWatchRefusesWhatAWSRefuses(t *testing.T) {
+func TestCloudWatchRejectsInvalidRequests(t *testing.T) {
 	w := newAlarmFixture(t)
 	put := func(change func(*cw.PutMetricAlarmInput)) error {
 		in := w.lostInstanceAlarm()
@@ -182,7 +182,7 @@ func TestCloudWatchRefusesWhatAWSRefuses(t *testing.T) {
 }
 
 // AWS creates and deletes the alarms of a target tracking policy itself.
-func TestAlarmsOfAPolicyComeAndGoWithIt(t *testing.T) {
+func TestScalingPolicyCreatesAndDeletesItsAlarms(t *testing.T) {
 	w := newAlarmFixture(t)
 	policy := &asg.PutScalingPolicyInput{AutoScalingGroupName: aws.String("masters"), PolicyName: aws.String("cpu"), PolicyType: aws.String("TargetTrackingScaling"),
 		TargetTrackingConfiguration: &types.TargetTrackingConfiguration{TargetValue: aws.Float64(50),

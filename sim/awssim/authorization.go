@@ -8,9 +8,9 @@ import (
 	"strings"
 )
 
-// Enforce turns on IAM authorization for all later calls. Users get the given policies, which are concatenated JSON documents. A
+// EnforceIAM turns on IAM authorization for all later calls. Users get the given policies, which are concatenated JSON documents. A
 // caller that has assumed a role gets the policies of that role. Permissions boundaries are not checked.
-func (r *Region) Enforce(documents []byte) error {
+func (r *Region) EnforceIAM(documents []byte) error {
 	permissions, err := parsePolicy(documents)
 	if err != nil {
 		return err

@@ -33,13 +33,13 @@ func clusterTagSpec(resource types.ResourceType, name string) []types.TagSpecifi
 	return []types.TagSpecification{{ResourceType: resource, Tags: []types.Tag{{Key: aws.String("KubernetesCluster"), Value: &name}}}}
 }
 
-func TestTagsTellWhatMayBeChanged(t *testing.T) {
+func TestResourceTagConditionRestrictsAccess(t *testing.T) {
 	w, ctx := newWorld(t), t.Context()
 	vpc := func(cluster string) *string {
 		return call(w.ec2.CreateVpc(ctx, &ec2.CreateVpcInput{CidrBlock: aws.String("10.0.0.0/16"), TagSpecifications: clusterTagSpec("vpc", cluster)})).must(t).Vpc.VpcId
 	}
 	ours, others := vpc("ha"), vpc("other")
-	if err := w.Enforce(allowPolicy("ec2:DeleteVpc " + clusterTagCondition)); err != nil {
+	if err := w.EnforceIAM(allowPolicy("ec2:DeleteVpc " + clusterTagCondition)); err != nil {
 		t.Fatal(err)
 	}
 	_, err := w.ec2.DeleteVpc(ctx, &ec2.DeleteVpcInput{VpcId: others})
@@ -52,27 +52,27 @@ func TestTagsTellWhatMayBeChanged(t *testing.T) {
 	call(w.ec2.DeleteVpc(ctx, &ec2.DeleteVpcInput{VpcId: ours})).must(t)
 }
 
-func TestToTagWhatIsMadeIsAnActionOfItsOwn(t *testing.T) {
+func TestTaggingOnCreateRequiresCreateTagsPermission(t *testing.T) {
 	w, ctx := newWorld(t), t.Context()
 	plain := &ec2.CreateVpcInput{CidrBlock: aws.String("10.0.0.0/16")}
 	with := &ec2.CreateVpcInput{CidrBlock: aws.String("10.0.0.0/16"), TagSpecifications: clusterTagSpec("vpc", "ha")}
-	if err := w.Enforce(allowPolicy("ec2:CreateVpc")); err != nil {
+	if err := w.EnforceIAM(allowPolicy("ec2:CreateVpc")); err != nil {
 		t.Fatal(err)
 	}
 	id := call(w.ec2.CreateVpc(ctx, plain)).must(t).Vpc.VpcId
 	if _, err := w.ec2.CreateVpc(ctx, with); err == nil || !strings.Contains(err.Error(), "to perform: ec2:CreateTags") {
 		t.Errorf("CreateVpc with tags: got error %v, want ec2:CreateTags to be denied", err)
 	}
-	if err := w.Enforce(allowPolicy("ec2:CreateVpc", `ec2:CreateTags , "Condition": {"StringEquals": {"ec2:CreateAction": "CreateVpc"}}`)); err != nil {
+	if err := w.EnforceIAM(allowPolicy("ec2:CreateVpc", `ec2:CreateTags , "Condition": {"StringEquals": {"ec2:CreateAction": "CreateVpc"}}`)); err != nil {
 		t.Fatal(err)
 	}
 	call(w.ec2.CreateVpc(ctx, with)).must(t)
 	call(w.ec2.CreateTags(ctx, &ec2.CreateTagsInput{Resources: []string{*id}, Tags: with.TagSpecifications[0].Tags})).wantCode(t, "UnauthorizedOperation")
 }
 
-func TestANetworkLoadBalancerReadsSecurityGroupsInItsCreatorsName(t *testing.T) {
+func TestCreateNLBRequiresGetSecurityGroupsForVpcPermission(t *testing.T) {
 	w := newWorld(t)
-	if err := w.Enforce(allowPolicy("elasticloadbalancing:*,iam:CreateServiceLinkedRole,ec2:Describe*")); err != nil {
+	if err := w.EnforceIAM(allowPolicy("elasticloadbalancing:*,iam:CreateServiceLinkedRole,ec2:Describe*")); err != nil {
 		t.Fatal(err)
 	}
 	_, err := elb.NewFromConfig(w.aws).CreateLoadBalancer(t.Context(), &elb.CreateLoadBalancerInput{Name: aws.String("api"), Type: "network", SecurityGroups: []string{"sg-00000001"}})
@@ -81,7 +81,7 @@ func TestANetworkLoadBalancerReadsSecurityGroupsInItsCreatorsName(t *testing.T) 
 	}
 }
 
-func TestWhoMakesAGroupMustBeAllowedToStartItsInstances(t *testing.T) {
+func TestCreateAutoScalingGroupRequiresLaunchPermissions(t *testing.T) {
 	w, ctx := newWorld(t), t.Context()
 	vpc := call(w.ec2.CreateVpc(ctx, &ec2.CreateVpcInput{CidrBlock: aws.String("10.0.0.0/16")})).must(t).Vpc.VpcId
 	subnet := call(w.ec2.CreateSubnet(ctx, &ec2.CreateSubnetInput{VpcId: vpc, CidrBlock: aws.String("10.0.0.0/24")})).must(t).Subnet.SubnetId
@@ -111,7 +111,7 @@ func TestWhoMakesAGroupMustBeAllowedToStartItsInstances(t *testing.T) {
 		{"autoscaling:*,iam:CreateServiceLinkedRole,ec2:RunInstances", "You are not authorized to use launch template: lt-"},
 		{"autoscaling:*,iam:CreateServiceLinkedRole,ec2:RunInstances,iam:PassRole", ""},
 	} {
-		if err := w.Enforce(allowPolicy(c.allowed)); err != nil {
+		if err := w.EnforceIAM(allowPolicy(c.allowed)); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := groups.CreateAutoScalingGroup(ctx, in); (err == nil) != (c.missing == "") || err != nil && !strings.Contains(err.Error(), c.missing) {
@@ -120,10 +120,10 @@ func TestWhoMakesAGroupMustBeAllowedToStartItsInstances(t *testing.T) {
 	}
 }
 
-func TestARoleMayDoWhatItsPoliciesSay(t *testing.T) {
+func TestAssumedRoleIsLimitedToItsPolicies(t *testing.T) {
 	w, ctx := newWorld(t), t.Context()
 	roles := iam.NewFromConfig(w.aws)
-	if err := w.Enforce(allowPolicy("*")); err != nil {
+	if err := w.EnforceIAM(allowPolicy("*")); err != nil {
 		t.Fatal(err)
 	}
 	role := w.role(t, "looker")
@@ -141,7 +141,7 @@ func TestARoleMayDoWhatItsPoliciesSay(t *testing.T) {
 	call(roles.CreatePolicy(ctx, &iam.CreatePolicyInput{PolicyName: aws.String("large"), PolicyDocument: aws.String(string(allowPolicy("ec2:" + large)))})).wantCode(t, "LimitExceeded")
 }
 
-func TestAVolumeBreaksWhoseKeyMayNotBeUsed(t *testing.T) {
+func TestVolumeEntersErrorStateWithoutKMSPermissions(t *testing.T) {
 	const key = "arn:aws:kms:us-east-1:123456789012:key/1"
 	for actions, want := range map[string]types.VolumeState{
 		"ec2:*":           types.VolumeStateError,
@@ -149,7 +149,7 @@ func TestAVolumeBreaksWhoseKeyMayNotBeUsed(t *testing.T) {
 		"ec2:*,kms:Grant": types.VolumeStateError,
 	} {
 		w, ctx := newWorld(t), t.Context()
-		if err := w.Enforce(allowPolicy(actions)); err != nil {
+		if err := w.EnforceIAM(allowPolicy(actions)); err != nil {
 			t.Fatal(err)
 		}
 		v := call(w.ec2.CreateVolume(ctx, &ec2.CreateVolumeInput{AvailabilityZone: aws.String("us-east-1a"), Size: aws.Int32(1), Encrypted: aws.Bool(true), KmsKeyId: aws.String(key)})).must(t)

@@ -127,7 +127,7 @@ func TestGroupSpreadsItsInstancesOverItsZones(t *testing.T) {
 	}
 }
 
-func TestInstancesCarryTheTagsThatPropagate(t *testing.T) {
+func TestGroupPropagatesTagsAtLaunch(t *testing.T) {
 	f := newScalingFixture(t)
 	f.createGroupAndWait(t, "nodes", 1, 1, func(in *asg.CreateAutoScalingGroupInput) {
 		in.Tags = []types.Tag{
@@ -173,7 +173,7 @@ func TestDesiredCapacityFollowsTheBounds(t *testing.T) {
 	desired(4, 4)
 }
 
-func TestShrinkingTakesFromTheFullestZoneAndTheOldestTemplate(t *testing.T) {
+func TestScaleInPrefersFullestZoneAndOldestTemplate(t *testing.T) {
 	f := newScalingFixture(t)
 	f.createGroupAndWait(t, "nodes", 3, 6)
 	f.update(t, asg.UpdateAutoScalingGroupInput{AutoScalingGroupName: new("nodes"), MinSize: aws.Int32(5),
@@ -185,7 +185,7 @@ func TestShrinkingTakesFromTheFullestZoneAndTheOldestTemplate(t *testing.T) {
 	f.wantStates(t, "nodes", "a m5.large InService", "b m5.large InService", "c t3.medium InService")
 }
 
-func TestShrinkingEvensOutZonesBeforeAge(t *testing.T) {
+func TestScaleInBalancesZonesBeforeConsideringAge(t *testing.T) {
 	f := newScalingFixture(t)
 	f.createGroupAndWait(t, "nodes", 1, 3, func(in *asg.CreateAutoScalingGroupInput) { in.VPCZoneIdentifier = &f.subnets[0] })
 	oldest := *f.describe(t, "nodes").Instances[0].InstanceId
@@ -203,7 +203,7 @@ func TestShrinkingEvensOutZonesBeforeAge(t *testing.T) {
 	}
 }
 
-func TestShrinkingPrefersTheOldestTemplateToTheOldestInstance(t *testing.T) {
+func TestScaleInPrefersOldestTemplateToOldestInstance(t *testing.T) {
 	f := newScalingFixture(t)
 	pin := func(version string) *types.LaunchTemplateSpecification {
 		return &types.LaunchTemplateSpecification{LaunchTemplateId: f.template, Version: &version}
@@ -220,7 +220,7 @@ func TestShrinkingPrefersTheOldestTemplateToTheOldestInstance(t *testing.T) {
 	f.wantStates(t, "nodes", "a m5.large InService")
 }
 
-func TestProtectedInstancesSurviveShrinking(t *testing.T) {
+func TestProtectedInstancesSurviveScaleIn(t *testing.T) {
 	f := newScalingFixture(t)
 	f.createGroupAndWait(t, "nodes", 2, 2, func(in *asg.CreateAutoScalingGroupInput) { in.NewInstancesProtectedFromScaleIn = aws.Bool(true) })
 	f.update(t, asg.UpdateAutoScalingGroupInput{AutoScalingGroupName: new("nodes"), MinSize: aws.Int32(0), DesiredCapacity: aws.Int32(0)})
@@ -258,7 +258,7 @@ func TestTerminatedInstanceIsReplacedFromThePinnedVersion(t *testing.T) {
 	f.wantStates(t, "master-a", "a m5.large InService")
 }
 
-func TestInstanceTerminatedBehindTheGroupsBackIsReplaced(t *testing.T) {
+func TestInstanceTerminatedThroughEC2IsReplaced(t *testing.T) {
 	f := newScalingFixture(t)
 	f.createGroupAndWait(t, "nodes", 1, 1)
 	old := *f.describe(t, "nodes").Instances[0].InstanceId
@@ -270,7 +270,7 @@ func TestInstanceTerminatedBehindTheGroupsBackIsReplaced(t *testing.T) {
 	}
 }
 
-func TestGroupMovesOutOfALostZoneAndBack(t *testing.T) {
+func TestGroupRebalancesDuringAndAfterZoneOutage(t *testing.T) {
 	f := newScalingFixture(t)
 	f.createGroupAndWait(t, "nodes", 3, 3)
 	f.ZoneDown("us-east-1a")
@@ -287,7 +287,7 @@ func TestGroupMovesOutOfALostZoneAndBack(t *testing.T) {
 	f.wantStates(t, "nodes", "a t3.medium InService", "b t3.medium InService", "c t3.medium InService")
 }
 
-func TestGroupOfOneZoneWaitsForIt(t *testing.T) {
+func TestSingleZoneGroupRetriesUntilZoneRecovers(t *testing.T) {
 	f := newScalingFixture(t)
 	f.createGroupAndWait(t, "master-a", 1, 1, func(in *asg.CreateAutoScalingGroupInput) { in.VPCZoneIdentifier = &f.subnets[0] })
 	f.ZoneDown("us-east-1a")
@@ -321,7 +321,7 @@ func TestInstancesLeaveASubnetThatTheGroupDropped(t *testing.T) {
 	f.wantStates(t, "nodes", "b t3.medium InService", "c t3.medium InService")
 }
 
-func TestSuspendedProcessesRest(t *testing.T) {
+func TestSuspendedLaunchProcessLaunchesNothing(t *testing.T) {
 	f := newScalingFixture(t)
 	f.createGroupAndWait(t, "nodes", 1, 2)
 	call(f.asg.SuspendProcesses(t.Context(), &asg.SuspendProcessesInput{AutoScalingGroupName: new("nodes"), ScalingProcesses: []string{"Launch"}})).must(t)
@@ -377,7 +377,7 @@ func TestInstancesEnterAndLeaveTheLoadBalancer(t *testing.T) {
 	}
 }
 
-func TestUnhealthyTargetIsReplacedOnlyIfAskedFor(t *testing.T) {
+func TestUnhealthyTargetIsReplacedOnlyWithELBHealthCheck(t *testing.T) {
 	for _, tt := range []struct {
 		check    string
 		replaced bool
@@ -408,7 +408,7 @@ func TestUnhealthyTargetIsReplacedOnlyIfAskedFor(t *testing.T) {
 	}
 }
 
-func TestHooksMakeInstancesWait(t *testing.T) {
+func TestLifecycleHooksDelayLaunchAndTermination(t *testing.T) {
 	f := newScalingFixture(t)
 	hook := func(name, transition, result string) types.LifecycleHookSpecification {
 		return types.LifecycleHookSpecification{LifecycleHookName: &name, LifecycleTransition: &transition,
@@ -480,7 +480,7 @@ func TestGroupIsDeletedWhenEmptyOrByForce(t *testing.T) {
 	}
 }
 
-func TestAutoScalingRefusesWhatAWSRefuses(t *testing.T) {
+func TestAutoScalingRejectsInvalidRequests(t *testing.T) {
 	f := newScalingFixture(t)
 	ctx := t.Context()
 	f.createGroupAndWait(t, "nodes", 1, 1)
@@ -532,7 +532,7 @@ func TestAutoScalingRefusesWhatAWSRefuses(t *testing.T) {
 	})
 }
 
-func TestGroupsAreFoundByTagAndPageByPage(t *testing.T) {
+func TestDescribeGroupsFiltersByTagAndPaginates(t *testing.T) {
 	f := newScalingFixture(t)
 	for i, name := range []string{"a", "b", "c", "d", "e"} {
 		call(f.create(name, 0, 1, func(in *asg.CreateAutoScalingGroupInput) {
@@ -565,7 +565,7 @@ func TestGroupsAreFoundByTagAndPageByPage(t *testing.T) {
 	}
 }
 
-func TestSettingsThatAreNotSentStay(t *testing.T) {
+func TestUpdateGroupKeepsOmittedSettings(t *testing.T) {
 	f := newScalingFixture(t)
 	f.createGroupAndWait(t, "nodes", 1, 2, func(in *asg.CreateAutoScalingGroupInput) {
 		in.HealthCheckGracePeriod, in.DefaultCooldown, in.CapacityRebalance = aws.Int32(120), aws.Int32(60), aws.Bool(true)
@@ -637,7 +637,7 @@ func TestMixedGroupFindsATypeThatMeetsRequirements(t *testing.T) {
 	}
 }
 
-func TestWarmPoolWaitsStoppedAndServesFirst(t *testing.T) {
+func TestWarmPoolInstancesAreStoppedAndUsedFirst(t *testing.T) {
 	f := newScalingFixture(t)
 	f.createGroupAndWait(t, "nodes", 1, 3)
 	call(f.asg.PutWarmPool(t.Context(), &asg.PutWarmPoolInput{AutoScalingGroupName: new("nodes"), MinSize: aws.Int32(1), MaxGroupPreparedCapacity: aws.Int32(2)})).must(t)

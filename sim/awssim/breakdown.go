@@ -13,39 +13,39 @@ type Launch struct {
 	Version  int
 }
 
-// LaunchFate is the outcome of a launch.
-type LaunchFate int
+// LaunchOutcome is the outcome of a launch.
+type LaunchOutcome int
 
 // The outcomes of a launch, with EC2's error codes. API callers see the code, and Auto Scaling activities show the message.
 const (
-	Launches           LaunchFate = iota
-	NoCapacity                    // InsufficientInstanceCapacity: the zone has no capacity for the type
-	NoVCPUs                       // VcpuLimitExceeded: the account's quota is used up
-	NoImage                       // InvalidAMIID.NotFound: the image was deregistered
-	TypeNotInZone                 // Unsupported: the zone does not offer the type
-	NoAddressesLeft               // InsufficientFreeAddressesInSubnet
-	LaunchRefusedOddly            // PendingVerification: a code that Quorate has no specific message for
+	LaunchSucceeds          LaunchOutcome = iota
+	NoCapacity                            // InsufficientInstanceCapacity: the zone has no capacity for the type
+	NoVCPUs                               // VcpuLimitExceeded: the account's quota is used up
+	NoImage                               // InvalidAMIID.NotFound: the image was deregistered
+	TypeNotInZone                         // Unsupported: the zone does not offer the type
+	NoAddressesLeft                       // InsufficientFreeAddressesInSubnet
+	UnrecognizedLaunchError               // PendingVerification: a code that Quorate has no specific message for
 )
 
-// SetLaunches sets the hook that decides the outcome of each launch. With a nil hook, all launches proceed. The hook must not
+// SetLaunchHook sets the hook that decides the outcome of each launch. With a nil hook, all launches proceed. The hook must not
 // call methods of the Region.
-func (r *Region) SetLaunches(decide func(Launch) LaunchFate) {
+func (r *Region) SetLaunchHook(decide func(Launch) LaunchOutcome) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.breakdowns.launch = decide
 }
 
-// SetBoots sets the hook that decides whether an instance boots. With a nil hook, all instances boot. An instance that does not
+// SetBootHook sets the hook that decides whether an instance boots. With a nil hook, all instances boot. An instance that does not
 // boot is running according to EC2, but has no software. The hook must not call methods of the Region.
-func (r *Region) SetBoots(boots func(Launch) bool) {
+func (r *Region) SetBootHook(boots func(Launch) bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.breakdowns.boots = boots
 }
 
-// StickVolume makes the current attachment of a volume stuck, so that it survives the termination of the instance. DetachVolume
+// MakeVolumeStuck makes the current attachment of a volume stuck, so that it survives the termination of the instance. DetachVolume
 // without Force leaves the volume detaching forever.
-func (r *Region) StickVolume(volumeID string) {
+func (r *Region) MakeVolumeStuck(volumeID string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.breakdowns.stuck == nil {
@@ -69,13 +69,13 @@ func (r *Region) Backdate(id string, by time.Duration) (found bool) {
 
 // injectedFailures holds the launch, boot and volume failures that tests and demos have set up.
 type injectedFailures struct {
-	launch func(Launch) LaunchFate
+	launch func(Launch) LaunchOutcome
 	boots  func(Launch) bool
 	stuck  map[string]bool // by volume ID
 }
 
 // launchError returns EC2's error for the outcome, or nil if the launch succeeds.
-func (f LaunchFate) launchError(l Launch) *apiError {
+func (f LaunchOutcome) launchError(l Launch) *apiError {
 	switch f {
 	case NoCapacity:
 		return refuseStatus(500, noCapacity, "We currently do not have sufficient %s capacity in the Availability Zone you requested (%s). "+
@@ -89,7 +89,7 @@ func (f LaunchFate) launchError(l Launch) *apiError {
 		return refuse("Unsupported", "Your requested instance type (%s) is not supported in your requested Availability Zone (%s).", l.Type, l.Zone)
 	case NoAddressesLeft:
 		return refuse("InsufficientFreeAddressesInSubnet", "There are not enough free addresses in the subnet to satisfy the requested number of instances.")
-	case LaunchRefusedOddly:
+	case UnrecognizedLaunchError:
 		return refuse("PendingVerification", "Your account is currently being verified. Verification normally takes less than 2 hours.")
 	default:
 		return nil
@@ -108,14 +108,14 @@ func (w *world) launchOf(i *instance) Launch {
 // injectedLaunchError returns the injected error that only a real launch hits. injectedImageError returns the one that dry runs
 // and the validation of Auto Scaling groups hit too.
 func (w *world) injectedLaunchError(i *instance) error {
-	return w.launchHookError(i, func(f LaunchFate) bool { return f != NoImage })
+	return w.launchHookError(i, func(f LaunchOutcome) bool { return f != NoImage })
 }
 
 func (w *world) injectedImageError(i *instance) error {
-	return w.launchHookError(i, func(f LaunchFate) bool { return f == NoImage })
+	return w.launchHookError(i, func(f LaunchOutcome) bool { return f == NoImage })
 }
 
-func (w *world) launchHookError(i *instance, applies func(LaunchFate) bool) error {
+func (w *world) launchHookError(i *instance, applies func(LaunchOutcome) bool) error {
 	decide := w.region.breakdowns.launch
 	if decide == nil {
 		return nil

@@ -24,7 +24,7 @@ func TestManyObjectsAreDeletedAtOnce(t *testing.T) {
 	}
 }
 
-func TestBucketsAreTheirOwnersUntilAUserOpensThem(t *testing.T) {
+func TestBucketIsPrivateUntilPublicAccessBlockIsDeleted(t *testing.T) {
 	w, ctx := newWorld(t), t.Context()
 	client := w.createBucket(t, "store")
 	bucket, key := aws.String("store"), aws.String("x")

@@ -40,7 +40,7 @@ func TestImagesAreFoundByOwnerAndName(t *testing.T) {
 	call(w.ec2.DescribeImages(ctx, &ec2.DescribeImagesInput{ImageIds: []string{"ami-x"}})).wantCode(t, "InvalidAMIID.Malformed")
 }
 
-func TestInstanceTypesHaveTheirSize(t *testing.T) {
+func TestInstanceTypesReportCPUsMemoryAndArchitecture(t *testing.T) {
 	w, ctx := newWorld(t), t.Context()
 	for _, c := range []struct {
 		name   string
@@ -70,7 +70,7 @@ func TestInstanceTypesHaveTheirSize(t *testing.T) {
 	}
 }
 
-func TestZonesAreThoseOfTheRegion(t *testing.T) {
+func TestDescribeZonesRegionsAndAccountAttributes(t *testing.T) {
 	w, ctx := newWorld(t), t.Context()
 	zones := func(in *ec2.DescribeAvailabilityZonesInput) []string {
 		var names []string

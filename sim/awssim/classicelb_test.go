@@ -17,7 +17,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-func TestGroupsJoinOnlyClassicLoadBalancersThatExist(t *testing.T) {
+func TestGroupAttachesOnlyExistingClassicLoadBalancers(t *testing.T) {
 	f := newScalingFixture(t)
 	named := func(names ...string) func(*asg.CreateAutoScalingGroupInput) {
 		return func(in *asg.CreateAutoScalingGroupInput) { in.LoadBalancerNames = names }
@@ -72,7 +72,7 @@ func (s *classicFixture) states(t *testing.T, name string) map[string]string {
 	return states
 }
 
-func TestClassicLoadBalancerForwardsToWhatIsInService(t *testing.T) {
+func TestClassicLoadBalancerForwardsToInServiceInstances(t *testing.T) {
 	live, network := newEchoFixture(t)
 	s := &classicFixture{live, classic.NewFromConfig(live.aws)}
 	ctx, name := t.Context(), "api"
@@ -132,7 +132,7 @@ func TestClassicLoadBalancerForwardsToWhatIsInService(t *testing.T) {
 	}
 }
 
-func TestClassicLoadBalancerRefusesWhatAWSRefuses(t *testing.T) {
+func TestClassicLoadBalancerRejectsInvalidRequests(t *testing.T) {
 	base := newVPCFixture(t)
 	s := &classicFixture{base, classic.NewFromConfig(base.aws)}
 	ctx, name := t.Context(), "api"

@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/sim/awssim"
 )
 
-func TestManualClockRunsWhatFallsDueInOrder(t *testing.T) {
+func TestManualClockRunsDueFunctionsInOrder(t *testing.T) {
 	c := awssim.NewManualClock(start)
 	var ran []string
 	note := func(name string) func() {
@@ -36,7 +36,7 @@ func TestManualClockRunsWhatFallsDueInOrder(t *testing.T) {
 	}
 }
 
-func TestScaledClockRunsFasterThanTheWall(t *testing.T) {
+func TestScaledClockRunsFasterThanWallTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := awssim.NewScaledClock(60)
 		begin := c.Now()
@@ -56,7 +56,7 @@ func TestScaledClockRunsFasterThanTheWall(t *testing.T) {
 }
 
 // At Speed 10, operations finish ten times as fast as in AWS, but timestamps still come from the configured clock.
-func TestAFastRegionShowsTheTimeOfItsCallers(t *testing.T) {
+func TestSpeedShortensDelaysButNotTimestamps(t *testing.T) {
 	w := newWorld(t, func(c *awssim.Config) { c.Speed = 10 })
 	w.clock.Advance(time.Hour)
 	made, err := w.ec2.CreateVolume(t.Context(), &ec2.CreateVolumeInput{AvailabilityZone: aws.String("us-east-1a"), Size: aws.Int32(1)})

@@ -12,7 +12,7 @@ import (
 )
 
 // This test relies mainly on the race detector. It also checks that each VPC and instance is created exactly once.
-func TestManyCallersAtOnceWhileTimePasses(t *testing.T) {
+func TestConcurrentCallsWithRunningClock(t *testing.T) {
 	const callers, each = 8, 10
 	w := newWorld(t, func(c *awssim.Config) { c.Clock = awssim.NewScaledClock(1000) })
 	w.SetQuotas(map[string]float64{"L-F678F1CE": callers * each})

@@ -14,7 +14,7 @@ func (w *world) describedAddress(t *testing.T, id string) types.Address {
 	return call(w.ec2.DescribeAddresses(t.Context(), &ec2.DescribeAddressesInput{AllocationIds: []string{id}})).must(t).Addresses[0]
 }
 
-func TestElasticAddressGoesFromInstanceToInstance(t *testing.T) {
+func TestElasticIPCanBeReassociatedAndReleased(t *testing.T) {
 	w, ctx := newWorld(t), t.Context()
 	net := w.network(t)
 	one, two := w.instance(t, net.subnets[0]), w.instance(t, net.subnets[0])

@@ -143,7 +143,7 @@ func TestLoadBalancerBecomesActiveAfterAWhile(t *testing.T) {
 	}
 }
 
-func TestCreatingTheSameTwiceMakesOne(t *testing.T) {
+func TestELBv2CreateCallsAreIdempotent(t *testing.T) {
 	s := newVPCFixture(t)
 	first, again := s.loadBalancer(t, "api"), s.loadBalancer(t, "api")
 	group, groupAgain := s.targetGroup(t, "tcp", 443), s.targetGroup(t, "tcp", 443)
@@ -158,7 +158,7 @@ func TestCreatingTheSameTwiceMakesOne(t *testing.T) {
 	call(s.createListener(first.LoadBalancerArn, other, 443)).wantCode(t, "DuplicateListener")
 }
 
-func TestLoadBalancersRefuseWhatAWSRefuses(t *testing.T) {
+func TestELBv2RejectsInvalidRequests(t *testing.T) {
 	s := newVPCFixture(t)
 	ctx := t.Context()
 	b := s.loadBalancer(t, "api")
@@ -249,7 +249,7 @@ func TestTargetGroupKeepsItsHealthCheckAndAttributes(t *testing.T) {
 	}
 }
 
-func TestSubnetIsHeldUntilTheLoadBalancersInterfacesAreGone(t *testing.T) {
+func TestLoadBalancerInterfacesBlockSubnetDeletion(t *testing.T) {
 	s := newVPCFixture(t)
 	b := s.loadBalancer(t, "api")
 	deleteSubnet := func() error {
@@ -282,7 +282,7 @@ func TestSubnetsCanBeAddedAndDropped(t *testing.T) {
 	call(s.elb.SetSubnets(t.Context(), &elb.SetSubnetsInput{LoadBalancerArn: arn, Subnets: []string{sibling, s.subnets[2]}})).wantCode(t, "InvalidConfigurationRequest")
 }
 
-func TestFixedAddressesBelongToTheRightScheme(t *testing.T) {
+func TestStaticAddressesMustMatchLoadBalancerScheme(t *testing.T) {
 	s := newVPCFixture(t)
 	at := func(m types.SubnetMapping, scheme types.LoadBalancerSchemeEnum) func(*elb.CreateLoadBalancerInput) {
 		return func(in *elb.CreateLoadBalancerInput) {
@@ -306,7 +306,7 @@ func TestFixedAddressesBelongToTheRightScheme(t *testing.T) {
 	call(s.createLoadBalancer("d", at(types.SubnetMapping{AllocationId: aws.String("eipalloc-0")}, "internet-facing"))).wantCode(t, "AllocationIdNotFound")
 }
 
-func TestTargetHealthFollowsTheLifeOfAnInstance(t *testing.T) {
+func TestTargetHealthFollowsInstanceLifecycle(t *testing.T) {
 	s := newVPCFixture(t)
 	id := *s.instance(t, s.subnets[0]).InstanceId
 	group := s.targetGroup(t, "tcp", 443)
@@ -340,7 +340,7 @@ func TestTargetHealthFollowsTheLifeOfAnInstance(t *testing.T) {
 	}
 }
 
-func TestRegisteringAgainEndsADraining(t *testing.T) {
+func TestReregisteringTargetCancelsDraining(t *testing.T) {
 	s := newVPCFixture(t)
 	id := *s.instance(t, s.subnets[0]).InstanceId
 	group := s.targetGroup(t, "tcp", 443)
@@ -372,7 +372,7 @@ func TestTargetInAZoneWithoutANodeIsNotUsed(t *testing.T) {
 	s.wantHealth(t, group, id, "healthy")
 }
 
-func TestNameLeavesOutTheNodesOfALostZoneAtOnce(t *testing.T) {
+func TestLoadBalancerDNSOmitsFailedZoneImmediately(t *testing.T) {
 	s := newVPCFixture(t)
 	group := s.targetGroup(t, "tcp", 443)
 	b := s.loadBalancer(t, "api", func(in *elb.CreateLoadBalancerInput) { in.Subnets = s.subnets[:2] })
@@ -484,7 +484,7 @@ func waitForBoot(t *testing.T, network simnet.Network, m ec2types.Instance) {
 	t.Fatalf("the instance at %s did not respond within 5 seconds", at)
 }
 
-func TestLoadBalancerForwardsToTheHealthyOfItsZone(t *testing.T) {
+func TestLoadBalancerForwardsToHealthyTargetsInSameZone(t *testing.T) {
 	s, network := newEchoFixture(t)
 	a, b := s.instance(t, s.subnets[0]), s.instance(t, s.subnets[1])
 	waitForBoot(t, network, a)
@@ -530,7 +530,7 @@ func TestLoadBalancerForwardsToTheHealthyOfItsZone(t *testing.T) {
 	}
 }
 
-func TestProbesOverHTTPJudgeTheAnswer(t *testing.T) {
+func TestHTTPHealthCheckMatchesStatusCode(t *testing.T) {
 	s, network := newEchoFixture(t)
 	m := s.instance(t, s.subnets[0])
 	waitForBoot(t, network, m)

@@ -43,7 +43,7 @@ func TestQueueKeepsAttributesAndTags(t *testing.T) {
 	}
 }
 
-func TestQueueNameRestsForAMinuteAfterDeletion(t *testing.T) {
+func TestQueueNameCannotBeReusedForAMinuteAfterDeletion(t *testing.T) {
 	w := newWorld(t)
 	api := sqs.NewFromConfig(w.aws)
 	create := func() (*sqs.CreateQueueOutput, error) {
@@ -59,7 +59,7 @@ func TestQueueNameRestsForAMinuteAfterDeletion(t *testing.T) {
 	call(create()).must(t)
 }
 
-func TestQueuesRefuseWhatAWSRefuses(t *testing.T) {
+func TestSQSRejectsInvalidRequests(t *testing.T) {
 	w := newWorld(t)
 	api := sqs.NewFromConfig(w.aws)
 	ctx := t.Context()
@@ -148,7 +148,7 @@ func TestRulesAreListedByPrefixPageByPage(t *testing.T) {
 	}
 }
 
-func TestEventBridgeRefusesWhatAWSRefuses(t *testing.T) {
+func TestEventBridgeRejectsInvalidRequests(t *testing.T) {
 	w := newWorld(t)
 	api := eventbridge.NewFromConfig(w.aws)
 	ctx := t.Context()
@@ -204,7 +204,7 @@ func triggerTermination(t *testing.T, f *scalingFixture, policy string, state eb
 	return api, &sqs.ReceiveMessageInput{QueueUrl: queue.QueueUrl, MaxNumberOfMessages: 10}
 }
 
-func TestTerminationReachesTheQueueOfTheRuleThatAsksForIt(t *testing.T) {
+func TestTerminationEventIsDeliveredToQueueOfMatchingRule(t *testing.T) {
 	f := newScalingFixture(t)
 	api, in := triggerTermination(t, f, queuePolicy("events.amazonaws.com"), ebtypes.RuleStateEnabled)
 	receive := func() []sqstypes.Message { return call(api.ReceiveMessage(t.Context(), in)).must(t).Messages }
@@ -227,7 +227,7 @@ func TestTerminationReachesTheQueueOfTheRuleThatAsksForIt(t *testing.T) {
 	}
 }
 
-func TestTerminationIsLostWhereAWSWouldLoseIt(t *testing.T) {
+func TestTerminationEventIsLostIfDeniedDisabledOrExpired(t *testing.T) {
 	for name, c := range map[string]struct {
 		policy string
 		state  ebtypes.RuleState

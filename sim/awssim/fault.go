@@ -18,28 +18,28 @@ type Call struct {
 	Body []byte
 }
 
-// Fate is the outcome of a call: it either proceeds or fails with an injected fault.
-type Fate int
+// Outcome is the outcome of a call: it either proceeds or fails with an injected fault.
+type Outcome int
 
 // The outcomes of a call. The operation runs only with Proceed, LoseAnswer and EmptyAnswer.
 const (
-	Proceed     Fate = iota
-	Throttle         // RequestLimitExceeded (EC2, 503) or Throttling (400)
-	ServerError      // InternalError, HTTP 500
-	Unavailable      // ServiceUnavailable, HTTP 503
-	Deny             // UnauthorizedOperation (EC2) or AccessDenied, naming the action, HTTP 403
-	BadKeys          // AuthFailure (EC2) or InvalidClientTokenId: the credentials are rejected
-	DropRequest      // the connection closes before the call has an effect
-	LoseAnswer       // the connection closes after the call has had its effect
-	EmptyAnswer      // HTTP 200 and no body, after the call has had its effect
+	Proceed            Outcome = iota
+	Throttle                   // RequestLimitExceeded (EC2, 503) or Throttling (400)
+	ServerError                // InternalError, HTTP 500
+	Unavailable                // ServiceUnavailable, HTTP 503
+	Deny                       // UnauthorizedOperation (EC2) or AccessDenied, naming the action, HTTP 403
+	InvalidCredentials         // AuthFailure (EC2) or InvalidClientTokenId: the credentials are rejected
+	DropRequest                // the connection closes before the call has an effect
+	DropResponse               // the connection closes after the call has had its effect
+	EmptyResponse              // HTTP 200 and no body, after the call has had its effect
 )
 
 // Intercept decides the outcome of each call. It may be called concurrently, and may call any method of the Region.
-type Intercept func(Call) Fate
+type Intercept func(Call) Outcome
 
 // EveryNth applies the outcome to every n-th call: EveryNth(3, Throttle). Reads and mutating calls are counted separately.
-func EveryNth(n int, outcome Fate) Intercept {
-	return func(c Call) Fate {
+func EveryNth(n int, outcome Outcome) Intercept {
+	return func(c Call) Outcome {
 		if n > 0 && c.N%n == 0 {
 			return outcome
 		}
@@ -48,8 +48,8 @@ func EveryNth(n int, outcome Fate) Intercept {
 }
 
 // NthMutating applies the outcome only to the n-th mutating call. Tests use it to inject a failure at each step in turn.
-func NthMutating(n int, outcome Fate) Intercept {
-	return func(c Call) Fate {
+func NthMutating(n int, outcome Outcome) Intercept {
+	return func(c Call) Outcome {
 		if c.Mutating && c.N == n {
 			return outcome
 		}
@@ -58,8 +58,8 @@ func NthMutating(n int, outcome Fate) Intercept {
 }
 
 // OnOperation applies the outcome to every call of one operation: OnOperation("ec2", "CreateVpc", Deny).
-func OnOperation(service, operation string, outcome Fate) Intercept {
-	return func(c Call) Fate {
+func OnOperation(service, operation string, outcome Outcome) Intercept {
+	return func(c Call) Outcome {
 		if c.Service == service && c.Operation == operation {
 			return outcome
 		}
@@ -69,7 +69,7 @@ func OnOperation(service, operation string, outcome Fate) Intercept {
 
 // FirstOf calls the intercepts in order and returns the first outcome that is not Proceed.
 func FirstOf(intercepts ...Intercept) Intercept {
-	return func(c Call) Fate {
+	return func(c Call) Outcome {
 		for _, i := range intercepts {
 			if f := i(c); f != Proceed {
 				return f
@@ -80,7 +80,7 @@ func FirstOf(intercepts ...Intercept) Intercept {
 }
 
 // toAPIError returns the service's error response for the outcome, or nil if the outcome has none.
-func (f Fate) toAPIError(c Call, account string) *apiError {
+func (f Outcome) toAPIError(c Call, account string) *apiError {
 	ec2 := c.Service == "ec2"
 	switch f {
 	case Throttle:
@@ -94,7 +94,7 @@ func (f Fate) toAPIError(c Call, account string) *apiError {
 		return refuseStatus(http.StatusServiceUnavailable, "ServiceUnavailable", "The service is unavailable. Please try again shortly.")
 	case Deny:
 		return injectedDenial(c, account)
-	case BadKeys:
+	case InvalidCredentials:
 		if ec2 {
 			return refuseStatus(http.StatusUnauthorized, "AuthFailure", "AWS was not able to validate the provided access credentials")
 		}

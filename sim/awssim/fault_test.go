@@ -13,10 +13,10 @@ import (
 	"github.com/quorate/quorate/sim/awssim"
 )
 
-func TestFatesOfACall(t *testing.T) {
+func TestInjectedCallOutcomes(t *testing.T) {
 	for _, c := range []struct {
 		name    string
-		outcome awssim.Fate
+		outcome awssim.Outcome
 		code    string // the error code, or "closed" for a closed connection
 		exists  bool   // whether the VPC exists afterwards
 	}{
@@ -25,9 +25,9 @@ func TestFatesOfACall(t *testing.T) {
 		{"a server error leaves nothing behind", awssim.ServerError, "InternalError", false},
 		{"an unavailable service does nothing", awssim.Unavailable, "ServiceUnavailable", false},
 		{"a denied call does nothing", awssim.Deny, "UnauthorizedOperation", false},
-		{"refused credentials do nothing", awssim.BadKeys, "AuthFailure", false},
+		{"refused credentials do nothing", awssim.InvalidCredentials, "AuthFailure", false},
 		{"a dropped request never happened", awssim.DropRequest, "closed", false},
-		{"a lost answer happened all the same", awssim.LoseAnswer, "closed", true},
+		{"a lost answer happened all the same", awssim.DropResponse, "closed", true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			w := newWorld(t)
@@ -85,7 +85,7 @@ func TestCallsAreCountedByOperation(t *testing.T) {
 	}
 }
 
-func TestStaleReadsSeeTheWorldOfAMomentAgo(t *testing.T) {
+func TestStaleReadsReturnEarlierState(t *testing.T) {
 	w := newWorld(t)
 	old := w.createVPC(t, "172.20.0.0/16")
 	w.SetStaleReads(10 * time.Second)

@@ -108,7 +108,7 @@ func TestInstanceBootsFromUserDataAndVolumes(t *testing.T) {
 	}
 }
 
-func TestVolumeIsGivenOnOnlyWhenItsInstanceIsGone(t *testing.T) {
+func TestVolumeIsReleasedOnlyAfterGuestExits(t *testing.T) {
 	booter := newFakeBooter()
 	w := newWorld(t, func(c *awssim.Config) { c.Boot = booter.boot })
 	net := w.network(t)
@@ -134,7 +134,7 @@ func TestVolumeIsGivenOnOnlyWhenItsInstanceIsGone(t *testing.T) {
 	}
 }
 
-func TestVolumeFolderGoesWithTheVolume(t *testing.T) {
+func TestVolumeDirectoryIsDeletedWithTheVolume(t *testing.T) {
 	booter := newFakeBooter()
 	w := newWorld(t, func(c *awssim.Config) { c.Boot = booter.boot })
 	id := w.createVolume(t, "us-east-1a")
@@ -183,7 +183,7 @@ func TestZoneFailureStopsItsInstancesAndNoOthers(t *testing.T) {
 	receiveOrFail(t, booter.booted, "reboot")
 }
 
-func TestInstancesTellWhetherTheyAreUp(t *testing.T) {
+func TestInstancesReportBootError(t *testing.T) {
 	bootErr := errors.New("no etcd volume")
 	w := newWorld(t, func(c *awssim.Config) {
 		c.Boot = func(context.Context, awssim.Guest) (awssim.Process, error) { return nil, bootErr }

@@ -30,7 +30,7 @@ func (w *world) role(t *testing.T, name string) *types.Role {
 	return must[*iam.CreateRoleOutput](t)(out, err).Role
 }
 
-func TestRoleComesBackAsItWasMade(t *testing.T) {
+func TestGetRoleReturnsRoleAsCreated(t *testing.T) {
 	w := newWorld(t)
 	api := iam.NewFromConfig(w.aws)
 	must[*iam.CreateRoleOutput](t)(api.CreateRole(t.Context(), &iam.CreateRoleInput{
@@ -65,7 +65,7 @@ func TestRoleComesBackAsItWasMade(t *testing.T) {
 	}
 }
 
-func TestIAMRefusesWhatAWSRefuses(t *testing.T) {
+func TestIAMRejectsInvalidRequests(t *testing.T) {
 	w := newWorld(t)
 	api := iam.NewFromConfig(w.aws)
 	ctx := t.Context()
@@ -127,7 +127,7 @@ func TestIAMRefusesWhatAWSRefuses(t *testing.T) {
 	}
 }
 
-func TestRoleGoesOnceItsPoliciesAreGone(t *testing.T) {
+func TestRoleCanBeDeletedOnlyWithoutPolicies(t *testing.T) {
 	w := newWorld(t)
 	api := iam.NewFromConfig(w.aws)
 	ctx := t.Context()
@@ -175,7 +175,7 @@ func TestRolesAreListedPageByPage(t *testing.T) {
 	}
 }
 
-func TestInstanceProfileHoldsItsRole(t *testing.T) {
+func TestRoleIsAddedToAndRemovedFromInstanceProfile(t *testing.T) {
 	w := newWorld(t)
 	api := iam.NewFromConfig(w.aws)
 	ctx := t.Context()

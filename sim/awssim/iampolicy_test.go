@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func TestIAMJudgesByAllStatements(t *testing.T) {
+func TestPolicyEvaluation(t *testing.T) {
 	const instances = `{"Statement": [{"Effect": "Allow", "Action": "ec2:*", "Resource": "arn:aws:ec2:*:*:instance/*", "Condition": `
 	tagged := map[string][]string{"aws:resourcetag/cluster": {"ha"}}
 	terminate := accessRequest{"ec2:TerminateInstances", "arn:aws:ec2:us-east-1:1:instance/i-1", tagged}
@@ -42,7 +42,7 @@ func TestIAMJudgesByAllStatements(t *testing.T) {
 	}
 }
 
-func TestAPolicyThatIsNotUnderstoodIsRefused(t *testing.T) {
+func TestUnsupportedOrMalformedPolicyIsRejected(t *testing.T) {
 	for _, text := range []string{
 		`{"Statement": [{"Effect": "Allow", "NotAction": "ec2:*", "Resource": "*"}]}`,
 		`{"Statement": [{"Effect": "Allow", "Action": "*", "Resource": "*", "Condition": {"DateGreaterThan": {"aws:CurrentTime": "2026"}}}]}`,
@@ -54,7 +54,7 @@ func TestAPolicyThatIsNotUnderstoodIsRefused(t *testing.T) {
 	}
 }
 
-func TestEveryChangingCallToEC2SaysWhichResourcesItTouches(t *testing.T) {
+func TestEveryMutatingEC2OperationListsItsResourceTypes(t *testing.T) {
 	for _, name := range slices.Sorted(maps.Keys(ec2Operations)) {
 		known := ec2Resources[name] != "" || slices.Contains([]string{"CreateTags", "DeleteTags", "RunInstances"}, name)
 		if ec2Operations[name].mutating && !known {

@@ -92,7 +92,7 @@ func TestInstanceIsLaunchedFromItsTemplate(t *testing.T) {
 	}
 }
 
-func TestLaunchesAreRefused(t *testing.T) {
+func TestInvalidLaunchesAreRejected(t *testing.T) {
 	w, ctx := newWorld(t), t.Context()
 	net := w.network(t)
 	foreign := w.createSecurityGroup(t, w.createVPC(t, "172.21.0.0/16"), "masters")
@@ -130,7 +130,7 @@ func TestLaunchesAreRefused(t *testing.T) {
 	}
 }
 
-func TestTerminatedInstanceGivesBackWhatItHad(t *testing.T) {
+func TestTerminatedInstanceReleasesAddressAndVolumes(t *testing.T) {
 	w, ctx := newWorld(t), t.Context()
 	net := w.network(t)
 	id := w.instance(t, net.subnets[0], "Name", "a")
@@ -182,7 +182,7 @@ func TestProtectedInstanceIsNotTerminated(t *testing.T) {
 	w.terminate(t, id)
 }
 
-func TestInstancesAreFilteredAsTheProductAsks(t *testing.T) {
+func TestDescribeInstancesFilters(t *testing.T) {
 	w, ctx := newWorld(t), t.Context()
 	net := w.network(t)
 	controlPlane := w.instance(t, net.subnets[0], "k8s.io/role/master", "1", "Name", "a")
@@ -216,7 +216,7 @@ func TestInstancesAreFilteredAsTheProductAsks(t *testing.T) {
 	}
 }
 
-func TestSuccessorGetsAnotherAddress(t *testing.T) {
+func TestReplacementInstanceGetsNewAddress(t *testing.T) {
 	w := newWorld(t)
 	net := w.network(t)
 	first := w.instance(t, net.subnets[0])
@@ -252,7 +252,7 @@ func TestStatusChecksFailInAZoneThatIsDown(t *testing.T) {
 	}
 }
 
-func TestFullSubnetTakesNoMore(t *testing.T) {
+func TestLaunchFailsIfSubnetIsFull(t *testing.T) {
 	w, ctx := newWorld(t), t.Context()
 	small := w.createSubnet(t, w.createVPC(t, "172.20.0.0/16"), "172.20.0.0/28", "us-east-1a")
 	in := launchInput(small)

@@ -25,7 +25,7 @@ func sshKey(parts ...[]byte) (line string, blob []byte) {
 	return string(parts[0]) + " " + base64.StdEncoding.EncodeToString(blob) + " somebody@somewhere", blob
 }
 
-func TestFingerprintsAreThoseOfAWS(t *testing.T) {
+func TestKeyPairFingerprintsMatchAWS(t *testing.T) {
 	w, ctx := newWorld(t), t.Context()
 	n := new(big.Int).Lsh(big.NewInt(0xc0ffee), 2024)
 	rsaLine, _ := sshKey([]byte("ssh-rsa"), []byte{1, 0, 1}, append([]byte{0}, n.Bytes()...))
@@ -52,7 +52,7 @@ func TestFingerprintsAreThoseOfAWS(t *testing.T) {
 	}
 }
 
-func TestKeyPairsHaveOneNameEach(t *testing.T) {
+func TestKeyPairImportAndDeletion(t *testing.T) {
 	w, ctx := newWorld(t), t.Context()
 	line, _ := sshKey([]byte("ssh-ed25519"), []byte(strings.Repeat("k", 32)))
 	importKey := func(name, material string) func() error {

@@ -43,7 +43,7 @@ func (w *world) template(t *testing.T, name string, data *types.RequestLaunchTem
 	return *call(w.ec2.CreateLaunchTemplate(t.Context(), &ec2.CreateLaunchTemplateInput{LaunchTemplateName: &name, LaunchTemplateData: data})).must(t).LaunchTemplate.LaunchTemplateId
 }
 
-func TestTemplateDataComesBackAsItWasSent(t *testing.T) {
+func TestLaunchTemplateDataRoundTrips(t *testing.T) {
 	w := newWorld(t)
 	id := w.template(t, "master-us-east-1a.masters.ha.example.com", controlPlaneData("sg-1"))
 	got := call(w.ec2.DescribeLaunchTemplateVersions(t.Context(), &ec2.DescribeLaunchTemplateVersionsInput{LaunchTemplateId: &id, Versions: []string{"$Latest"}})).must(t).LaunchTemplateVersions[0].LaunchTemplateData
@@ -116,7 +116,7 @@ func TestTemplateVersionsAreNumberedAndNeverChange(t *testing.T) {
 	}
 }
 
-func TestLatestVersionsOfAllTemplatesCanBeAskedForAtOnce(t *testing.T) {
+func TestLatestVersionsOfAllTemplatesAreDescribedInOneCall(t *testing.T) {
 	w, ctx := newWorld(t), t.Context()
 	data := &types.RequestLaunchTemplateData{ImageId: aws.String("ami-0123456789abcdef0")}
 	w.template(t, "one", data)
@@ -128,7 +128,7 @@ func TestLatestVersionsOfAllTemplatesCanBeAskedForAtOnce(t *testing.T) {
 	call(w.ec2.DescribeLaunchTemplateVersions(ctx, &ec2.DescribeLaunchTemplateVersionsInput{Versions: []string{"1"}})).wantCode(t, "MissingParameter")
 }
 
-func TestTemplatesAreFoundByNameAndRefused(t *testing.T) {
+func TestLaunchTemplateLookupAndValidation(t *testing.T) {
 	w, ctx := newWorld(t), t.Context()
 	data := &types.RequestLaunchTemplateData{ImageId: aws.String("ami-0123456789abcdef0")}
 	id := w.template(t, "nodes.ha.example.com", data)

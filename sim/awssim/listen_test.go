@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/sim/awssim"
 )
 
-func TestListeningRegionAnswersUntilItIsStopped(t *testing.T) {
+func TestListenServesRequestsUntilStopped(t *testing.T) {
 	const latency = 20 * time.Millisecond
 	w := newWorld(t, func(c *awssim.Config) { c.Latency = latency })
 	url, stop, err := w.Listen("127.0.0.1:0")
@@ -35,7 +35,7 @@ func TestListeningRegionAnswersUntilItIsStopped(t *testing.T) {
 	}
 }
 
-func TestRequestWithoutSignatureIsTurnedAway(t *testing.T) {
+func TestUnsignedRequestIsRejected(t *testing.T) {
 	w := newWorld(t)
 	request, err := http.NewRequestWithContext(t.Context(), http.MethodPost, *w.aws.BaseEndpoint, strings.NewReader("Action=DescribeVpcs"))
 	if err != nil {

@@ -9,7 +9,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/ec2/types"
 )
 
-func TestInstanceGetsThePublicAddressThatSubnetOrLaunchSays(t *testing.T) {
+func TestPublicIPSettingOfLaunchOverridesSubnet(t *testing.T) {
 	w, ctx := newWorld(t), t.Context()
 	net := w.network(t)
 	call(w.ec2.ModifySubnetAttribute(ctx, &ec2.ModifySubnetAttributeInput{SubnetId: &net.subnets[0], MapPublicIpOnLaunch: &types.AttributeBooleanValue{Value: aws.Bool(true)}})).must(t)

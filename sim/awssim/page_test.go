@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestPagesCoverTheListOnceEvenWhileItChanges(t *testing.T) {
+func TestPagingReturnsEachItemOnceWhileListChanges(t *testing.T) {
 	list := []string{"a", "b", "c", "d", "e"}
 	self := func(s string) string { return s }
 	two := 2
@@ -28,7 +28,7 @@ func TestPagesCoverTheListOnceEvenWhileItChanges(t *testing.T) {
 	}
 }
 
-func TestBrokenPagingIsRefused(t *testing.T) {
+func TestInvalidPagingParametersAreRejected(t *testing.T) {
 	zero := 0
 	for _, p := range []paging{{MaxResults: &zero}, {NextToken: "%"}} {
 		if _, _, err := page([]string{"a"}, func(s string) string { return s }, p, 100); err == nil {

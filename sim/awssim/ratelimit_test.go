@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-func TestRateLimitsAdmitABurstAndThenTheRefill(t *testing.T) {
+func TestRateLimitsAllowABurstThenTheRefillRate(t *testing.T) {
 	for _, c := range []struct {
 		name              string
 		call              Call

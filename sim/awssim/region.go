@@ -232,16 +232,16 @@ func (r *Region) serve(req *http.Request, body []byte) (response, error) {
 	if resp.header == nil { // the query and REST services also return the request ID in a header
 		resp.header = map[string]string{"X-Amzn-RequestId": id}
 	}
-	if fate == LoseAnswer {
+	if fate == DropResponse {
 		return response{}, errNoResponse
 	}
-	if fate == EmptyAnswer {
+	if fate == EmptyResponse {
 		resp.body = nil
 	}
 	return resp, nil
 }
 
-func (r *Region) fate(c Call) Fate {
+func (r *Region) fate(c Call) Outcome {
 	r.mu.Lock()
 	intercept := r.intercept
 	r.mu.Unlock()

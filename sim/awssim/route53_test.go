@@ -65,7 +65,7 @@ func (w *world) listRecords(t *testing.T, zone, from string) []string {
 	return names
 }
 
-func TestZonesAreListedByTheirLabelsFromTheRight(t *testing.T) {
+func TestHostedZonesAreSortedByReversedLabels(t *testing.T) {
 	w := newWorld(t)
 	for _, name := range []string{"example.com", "b.example.com", "example.org", "a.b.example.com"} {
 		w.createZone(t, name, "")
@@ -95,7 +95,7 @@ func TestZonesAreListedByTheirLabelsFromTheRight(t *testing.T) {
 	}
 }
 
-func TestRecordsComeAndGo(t *testing.T) {
+func TestRecordsCanBeCreatedUpdatedAndDeleted(t *testing.T) {
 	w, ctx := newWorld(t), t.Context()
 	zone := w.createZone(t, "example.com", "")
 	out := call(w.changeRecord(t, zone, types.ChangeActionCreate,
@@ -125,7 +125,7 @@ func TestRecordsComeAndGo(t *testing.T) {
 }
 
 // A rejected batch has no effect, even if some of its changes are valid.
-func TestABadBatchChangesNothing(t *testing.T) {
+func TestInvalidChangeBatchHasNoEffect(t *testing.T) {
 	w := newWorld(t)
 	zone := w.createZone(t, "example.com", "")
 	good := plainRecord("good.example.com", types.RRTypeA, "192.0.2.1")
@@ -173,7 +173,7 @@ func TestAnAliasPointsAtALoadBalancer(t *testing.T) {
 	}
 }
 
-func TestAPrivateZoneHasItsNetworks(t *testing.T) {
+func TestPrivateZoneVPCAssociations(t *testing.T) {
 	w, ctx := newWorld(t), t.Context()
 	first, second := w.createVPC(t, "10.0.0.0/16"), w.createVPC(t, "10.1.0.0/16")
 	public, private := w.createZone(t, "example.com", ""), w.createZone(t, "example.com", first)

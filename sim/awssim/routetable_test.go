@@ -84,7 +84,7 @@ func TestSubnetHasOneRouteTable(t *testing.T) {
 	call(w.ec2.DeleteRouteTable(ctx, &ec2.DeleteRouteTableInput{RouteTableId: &first})).must(t)
 }
 
-func TestMainRouteTableCanBeAnother(t *testing.T) {
+func TestMainRouteTableCanBeReplaced(t *testing.T) {
 	w, ctx := newWorld(t), t.Context()
 	vpc := w.createVPC(t, "172.20.0.0/16")
 	main := func() types.RouteTable {
@@ -120,7 +120,7 @@ func TestClientTokensMakeCreatingIdempotent(t *testing.T) {
 	}
 }
 
-func TestNATGatewayTakesItsTime(t *testing.T) {
+func TestNATGatewayIsCreatedAndDeletedAsynchronously(t *testing.T) {
 	w, ctx := newWorld(t), t.Context()
 	vpc := w.createVPC(t, "172.20.0.0/16")
 	subnet, table, igw := w.createSubnet(t, vpc, "172.20.0.0/22", "us-east-1a"), w.createRouteTable(t, vpc), w.createGateway(t, vpc)
@@ -171,7 +171,7 @@ func TestNATGatewayTakesItsTime(t *testing.T) {
 	call(w.ec2.DescribeNatGateways(ctx, &ec2.DescribeNatGatewaysInput{NatGatewayIds: []string{nat}})).wantCode(t, "NatGatewayNotFound")
 }
 
-func TestNATGatewayFailsLater(t *testing.T) {
+func TestNATGatewayCreationFailsAsynchronously(t *testing.T) {
 	for _, c := range []struct {
 		name    string
 		prepare func(w *world, vpc, subnet, eip string)

@@ -48,7 +48,7 @@ func get(t *testing.T, client *s3.Client, in *s3.GetObjectInput) string {
 	return string(text)
 }
 
-func TestObjectsComeBackAsTheyWere(t *testing.T) {
+func TestS3ObjectRoundTrip(t *testing.T) {
 	w := newWorld(t)
 	client := w.createBucket(t, "store")
 	bucket, key := aws.String("store"), aws.String("kops/ha.example.com/a b+c%/ü")
@@ -94,7 +94,7 @@ func TestChecksumsOfEveryAlgorithmAreChecked(t *testing.T) {
 	})).wantCode(t, "BadDigest")
 }
 
-func TestChunksAndTrailersAreTakenApart(t *testing.T) {
+func TestChunkedUploadWithTrailerIsDecoded(t *testing.T) {
 	w := newWorld(t)
 	client := w.createBucket(t, "store")
 	body := "5;chunk-signature=aa\r\nhello\r\n7\r\n, world\r\n0\r\nx-amz-checksum-crc32:%s\r\n\r\n"
@@ -121,7 +121,7 @@ func TestChunksAndTrailersAreTakenApart(t *testing.T) {
 	}
 }
 
-func TestListingGoesPageByPageAndFolderByFolder(t *testing.T) {
+func TestListObjectsPaginatesAndGroupsByDelimiter(t *testing.T) {
 	w := newWorld(t)
 	client := w.createBucket(t, "store")
 	for _, key := range []string{"a/config", "a/instancegroup/nodes", "a/instancegroup/masters", "a.b/config", "b", "c/config"} {
@@ -153,7 +153,7 @@ func TestListingGoesPageByPageAndFolderByFolder(t *testing.T) {
 	}
 }
 
-func TestBucketsAreRefusedAsInS3(t *testing.T) {
+func TestInvalidBucketRequestsReturnS3Errors(t *testing.T) {
 	w, ctx := newWorld(t), t.Context()
 	client := w.createBucket(t, "store")
 	put(t, client, "store", "x", "y")
@@ -195,7 +195,7 @@ func TestBucketsAreRefusedAsInS3(t *testing.T) {
 }
 
 // As in AWS, the bucket can be part of the host name.
-func TestVirtualHostsAreBuckets(t *testing.T) {
+func TestVirtualHostedStyleRequestsAreSupported(t *testing.T) {
 	w := newWorld(t)
 	endpoint, err := url.Parse(*w.aws.BaseEndpoint)
 	if err != nil {

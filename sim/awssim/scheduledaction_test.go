@@ -31,7 +31,7 @@ func (f *scalingFixture) wantSizes(t *testing.T, low, desired, high int32) {
 }
 
 // The clock starts at noon UTC on Saturday, 1 August 2026.
-func TestScheduledActionsFireAgainAndAgain(t *testing.T) {
+func TestScheduledActionsRecur(t *testing.T) {
 	f := newScalingFixture(t)
 	f.createGroupAndWait(t, "nodes", 2, 4)
 	for _, err := range []error{f.schedule(t, "day", "0 6 * * MON-FRI", "Europe/Berlin", 3, 6), f.schedule(t, "night", "30 19 * * *", "", 1, 1)} {
@@ -58,7 +58,7 @@ func TestScheduledActionsFireAgainAndAgain(t *testing.T) {
 	f.wantSizes(t, 1, 1, 1)
 }
 
-func TestASuspendedScheduleRests(t *testing.T) {
+func TestSuspendedScheduledActionsDoNotRun(t *testing.T) {
 	f := newScalingFixture(t)
 	f.createGroupAndWait(t, "nodes", 2, 4)
 	call(f.asg.SuspendProcesses(t.Context(), &asg.SuspendProcessesInput{AutoScalingGroupName: aws.String("nodes"), ScalingProcesses: []string{"ScheduledActions"}})).must(t)
@@ -69,7 +69,7 @@ func TestASuspendedScheduleRests(t *testing.T) {
 	f.wantSizes(t, 2, 2, 4)
 }
 
-func TestAnActionPutAgainFiresOnceWithItsNewNumbers(t *testing.T) {
+func TestUpdatedScheduledActionUsesItsNewSizes(t *testing.T) {
 	f := newScalingFixture(t)
 	f.createGroupAndWait(t, "nodes", 2, 4)
 	for _, size := range []int32{1, 3} {
@@ -81,7 +81,7 @@ func TestAnActionPutAgainFiresOnceWithItsNewNumbers(t *testing.T) {
 	f.wantSizes(t, 3, 3, 3)
 }
 
-func TestScalingRefusesWhatAWSRefuses(t *testing.T) {
+func TestInvalidScheduledActionsAndPoliciesAreRejected(t *testing.T) {
 	f := newScalingFixture(t)
 	f.createGroupAndWait(t, "nodes", 1, 2)
 	if err := f.schedule(t, "first", "0 6 * * *", "", 1, 2); err != nil {

@@ -50,7 +50,7 @@ func (w *world) listRules(t *testing.T, group string) []string {
 	return list
 }
 
-func TestNewGroupLetsEverythingOut(t *testing.T) {
+func TestNewSecurityGroupAllowsAllEgress(t *testing.T) {
 	w := newWorld(t)
 	g := w.createSecurityGroup(t, w.createVPC(t, "172.20.0.0/16"), "masters.ha.example.com")
 	if got, want := w.listRules(t, g), []string{"out -1 -1--1 0.0.0.0/0"}; !slices.Equal(got, want) {
@@ -76,7 +76,7 @@ func TestGroupNamesAreUniqueWithinAVPC(t *testing.T) {
 	})
 }
 
-func TestRulesAreMadeOncePerPeer(t *testing.T) {
+func TestAuthorizeCreatesOneRulePerPeer(t *testing.T) {
 	w, ctx := newWorld(t), t.Context()
 	vpc := w.createVPC(t, "172.20.0.0/16")
 	g, nodes := w.createSecurityGroup(t, vpc, "masters"), w.createSecurityGroup(t, vpc, "nodes")
@@ -120,7 +120,7 @@ func TestRulesAreMadeOncePerPeer(t *testing.T) {
 	}
 }
 
-func TestGroupShowsItsRulesTogether(t *testing.T) {
+func TestDescribeSecurityGroupsGroupsRulesByPortRange(t *testing.T) {
 	w, ctx := newWorld(t), t.Context()
 	vpc := w.createVPC(t, "172.20.0.0/16")
 	g, nodes := w.createSecurityGroup(t, vpc, "masters"), w.createSecurityGroup(t, vpc, "nodes")
@@ -155,7 +155,7 @@ func TestRulesAreRevokedByIDOrByValue(t *testing.T) {
 	}
 }
 
-func TestEgressRulesAreTheirOwn(t *testing.T) {
+func TestEgressRulesAreSeparateFromIngressRules(t *testing.T) {
 	w, ctx := newWorld(t), t.Context()
 	g := w.createSecurityGroup(t, w.createVPC(t, "172.20.0.0/16"), "masters")
 	everything := types.IpPermission{IpProtocol: aws.String("-1"), IpRanges: []types.IpRange{{CidrIp: aws.String("0.0.0.0/0")}}}
@@ -194,7 +194,7 @@ func TestRuleCanBeModifiedInPlace(t *testing.T) {
 	}
 }
 
-func TestGroupIsKeptWhileInUse(t *testing.T) {
+func TestSecurityGroupInUseCannotBeDeleted(t *testing.T) {
 	w, ctx := newWorld(t), t.Context()
 	vpc := w.createVPC(t, "172.20.0.0/16")
 	masters, nodes := w.createSecurityGroup(t, vpc, "masters"), w.createSecurityGroup(t, vpc, "nodes")

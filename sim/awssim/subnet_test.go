@@ -104,7 +104,7 @@ func TestSubnetGetsAnIPv6BlockLater(t *testing.T) {
 	})
 }
 
-func TestListsComeInPages(t *testing.T) {
+func TestDescribeSubnetsPaginates(t *testing.T) {
 	w, ctx := newWorld(t), t.Context()
 	vpc := w.createVPC(t, "172.20.0.0/16")
 	want := map[string]bool{}
@@ -124,7 +124,7 @@ func TestListsComeInPages(t *testing.T) {
 	}
 }
 
-func TestDescribeRefusesWhatItDoesNotKnow(t *testing.T) {
+func TestUnknownIDsFiltersAndParametersAreRejected(t *testing.T) {
 	w, ctx := newWorld(t), t.Context()
 	id := w.createSubnet(t, w.createVPC(t, "172.20.0.0/16"), "172.20.32.0/19", "us-east-1a")
 	runErrorCases(t, []errorCase{
@@ -149,7 +149,7 @@ func TestDescribeRefusesWhatItDoesNotKnow(t *testing.T) {
 	})
 }
 
-func TestOtherRegionsAreElsewhere(t *testing.T) {
+func TestRequestSignedForAnotherRegionIsRejected(t *testing.T) {
 	w := newWorld(t)
 	cfg := w.aws
 	cfg.Region = "eu-west-1"

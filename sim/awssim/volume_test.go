@@ -47,7 +47,7 @@ func TestVolumeIsCreatedOncePerToken(t *testing.T) {
 	}
 }
 
-func TestVolumesAreWithinTheirTypesLimits(t *testing.T) {
+func TestCreateVolumeEnforcesVolumeTypeLimits(t *testing.T) {
 	w, ctx := newWorld(t), t.Context()
 	create := func(adjust func(*ec2.CreateVolumeInput)) func() error {
 		return func() error {
@@ -72,7 +72,7 @@ func TestVolumesAreWithinTheirTypesLimits(t *testing.T) {
 	})
 }
 
-func TestVolumeGrowsAndRests(t *testing.T) {
+func TestVolumeCanBeResizedOncePerCooldown(t *testing.T) {
 	w, ctx := newWorld(t), t.Context()
 	id := w.createVolume(t, "us-east-1a")
 	modify := func(size int32) callResult[*ec2.ModifyVolumeOutput] {
@@ -141,7 +141,7 @@ func TestVolumeAttachesInItsZoneToOneInstance(t *testing.T) {
 	}
 }
 
-func TestSnapshotRemembersItsVolume(t *testing.T) {
+func TestSnapshotKeepsTheSizeOfItsVolume(t *testing.T) {
 	w, ctx := newWorld(t), t.Context()
 	id := w.createVolume(t, "us-east-1a")
 	snapshot := call(w.ec2.CreateSnapshot(ctx, &ec2.CreateSnapshotInput{VolumeId: &id, TagSpecifications: tagSpecs(types.ResourceTypeSnapshot, "a", "b")})).must(t)

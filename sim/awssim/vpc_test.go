@@ -10,7 +10,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/ec2/types"
 )
 
-func TestVPCComesWithItsDefaults(t *testing.T) {
+func TestNewVPCHasDefaultResources(t *testing.T) {
 	w, ctx := newWorld(t), t.Context()
 	id := w.createVPC(t, "172.20.0.0/16")
 
@@ -85,7 +85,7 @@ func TestVPCBlocks(t *testing.T) {
 	})
 }
 
-func TestAmazonGivesAnIPv6Block(t *testing.T) {
+func TestVPCGetsAnAmazonProvidedIPv6Block(t *testing.T) {
 	w, ctx := newWorld(t), t.Context()
 	id := *call(w.ec2.CreateVpc(ctx, &ec2.CreateVpcInput{CidrBlock: aws.String("172.20.0.0/16"), AmazonProvidedIpv6CidrBlock: aws.Bool(true)})).must(t).Vpc.VpcId
 	if first := w.describeVPC(t, id).Ipv6CidrBlockAssociationSet; len(first) != 1 || first[0].Ipv6CidrBlockState.State != types.VpcCidrBlockStateCodeAssociating {
@@ -120,7 +120,7 @@ func TestVPCAttributes(t *testing.T) {
 	call(w.ec2.ModifyVpcAttribute(ctx, &ec2.ModifyVpcAttributeInput{VpcId: &id, EnableDnsSupport: on, EnableDnsHostnames: on})).wantCode(t, "InvalidParameterCombination")
 }
 
-func TestDHCPOptionsAreKeptWhileInUse(t *testing.T) {
+func TestDHCPOptionsInUseCannotBeDeleted(t *testing.T) {
 	w, ctx := newWorld(t), t.Context()
 	vpc := w.createVPC(t, "172.20.0.0/16")
 	id := *call(w.ec2.CreateDhcpOptions(ctx, &ec2.CreateDhcpOptionsInput{
@@ -136,7 +136,7 @@ func TestDHCPOptionsAreKeptWhileInUse(t *testing.T) {
 	call(w.ec2.DeleteDhcpOptions(ctx, &ec2.DeleteDhcpOptionsInput{DhcpOptionsId: &id})).must(t)
 }
 
-func TestVPCIsKeptWhileAnythingIsInIt(t *testing.T) {
+func TestVPCWithDependenciesCannotBeDeleted(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		fill func(*world, string)
@@ -168,7 +168,7 @@ func (w *world) createGateway(t *testing.T, vpc string) string {
 	return *id
 }
 
-func TestInternetGatewayGoesWhereItMay(t *testing.T) {
+func TestInternetGatewayAttachmentIsValidated(t *testing.T) {
 	w, ctx := newWorld(t), t.Context()
 	one, two := w.createVPC(t, "172.20.0.0/16"), w.createVPC(t, "172.21.0.0/16")
 	id := w.createGateway(t, one)
@@ -242,7 +242,7 @@ func TestTagsCanBeReadChangedAndSearched(t *testing.T) {
 	}
 }
 
-func TestTagsAreRefusedAsAWSRefusesThem(t *testing.T) {
+func TestInvalidEC2TagsAreRejected(t *testing.T) {
 	w, ctx := newWorld(t), t.Context()
 	id := w.createVPC(t, "172.20.0.0/16")
 	tag := func(resource string, tags []types.Tag) func() error {

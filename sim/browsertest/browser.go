@@ -51,8 +51,8 @@ func Start(profileDir string) (*Browser, error) {
 	return &Browser{process, requestPipe, responsePipe, bufio.NewReader(responsePipe), 0}, err
 }
 
-// End closes the browser and waits for it to exit.
-func (b *Browser) End() {
+// Close closes the browser and waits for it to exit.
+func (b *Browser) Close() {
 	_, _ = io.WriteString(b.requestPipe, `{"id": 0, "method": "Browser.close"}`+"\x00") // Chromium exits without a response
 	_ = b.process.Wait()
 	_ = errors.Join(b.requestPipe.Close(), b.responsePipe.Close())

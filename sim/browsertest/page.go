@@ -46,7 +46,7 @@ func (b *Browser) Open(t T) *Page {
 	p.mustCall("Target.attachToTarget", map[string]any{"targetId": target.TargetID, "flatten": true}, &session)
 	p.session = session.SessionID
 	p.mustCall("Emulation.setScrollbarsHidden", map[string]any{"hidden": true}, nil)
-	p.Size(360)
+	p.SetWidth(360)
 	for _, domain := range []string{"Page", "Runtime", "Log"} {
 		p.mustCall(domain+".enable", nil, nil)
 	}
@@ -71,14 +71,14 @@ func (p *Page) mustCall(method string, params, result any) {
 	}
 }
 
-// Size sets the width of the viewport. Below 500 pixels, the browser emulates a mobile device.
-func (p *Page) Size(width int) {
+// SetWidth sets the width of the viewport. Below 500 pixels, the browser emulates a mobile device.
+func (p *Page) SetWidth(width int) {
 	p.t.Helper()
 	p.mustCall("Emulation.setDeviceMetricsOverride", map[string]any{"width": width, "height": 800, "deviceScaleFactor": 1, "mobile": width < 500}, nil)
 }
 
-// Dark sets whether the user prefers a dark color scheme.
-func (p *Page) Dark(dark bool) {
+// SetDarkMode sets whether the user prefers a dark color scheme.
+func (p *Page) SetDarkMode(dark bool) {
 	p.t.Helper()
 	p.mustCall("Emulation.setEmulatedMedia", map[string]any{"features": []map[string]string{{"name": "prefers-color-scheme", "value": map[bool]string{true: "dark", false: "light"}[dark]}}}, nil)
 }
@@ -92,11 +92,11 @@ func (p *Page) Visit(url string) {
 	if navigation.ErrorText != "" {
 		p.t.Fatalf("navigate to %s: %s", url, navigation.ErrorText)
 	}
-	p.Until("!window.left && document.readyState === 'complete'")
+	p.WaitUntil("!window.left && document.readyState === 'complete'")
 }
 
-// Until waits until a JavaScript expression is true.
-func (p *Page) Until(expression string) {
+// WaitUntil waits until a JavaScript expression is true.
+func (p *Page) WaitUntil(expression string) {
 	p.t.Helper()
 	for end := time.Now().Add(waitTimeout); p.Eval(expression) != true; <-time.After(pollInterval) {
 		if time.Now().After(end) {
@@ -119,18 +119,18 @@ func (p *Page) Eval(expression string) any {
 // Type types text into the first field that matches selector.
 func (p *Page) Type(selector, text string) {
 	p.t.Helper()
-	p.Until(fmt.Sprintf("(document.querySelector(%q).focus(), true)", selector))
+	p.WaitUntil(fmt.Sprintf("(document.querySelector(%q).focus(), true)", selector))
 	p.mustCall("Input.insertText", map[string]any{"text": text}, nil)
 }
 
 // Click clicks the first element that matches selector.
 func (p *Page) Click(selector string) {
 	p.t.Helper()
-	p.Until(fmt.Sprintf("(document.querySelector(%q).click(), true)", selector))
+	p.WaitUntil(fmt.Sprintf("(document.querySelector(%q).click(), true)", selector))
 }
 
-// Heard returns the role and name of every node in the accessibility tree, which is what a screen reader announces.
-func (p *Page) Heard() []string {
+// AccessibilityTree returns the role and name of every node in the accessibility tree, which is what a screen reader announces.
+func (p *Page) AccessibilityTree() []string {
 	p.t.Helper()
 	var tree struct {
 		Nodes []struct{ Role, Name struct{ Value string } }

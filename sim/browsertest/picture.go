@@ -15,14 +15,14 @@ import (
 	"slices"
 )
 
-// Shoot saves a screenshot of the whole page in the directory $QUORATE_SCREENSHOTS, if that variable is set.
-func (p *Page) Shoot(name string) {
+// Screenshot saves a screenshot of the whole page in the directory $QUORATE_SCREENSHOTS, if that variable is set.
+func (p *Page) Screenshot(name string) {
 	p.t.Helper()
 	p.captureScreenshot(name, "({x: 0, y: 0, scale: 1, width: innerWidth, height: document.body.offsetHeight})")
 }
 
-// ShootElements saves a screenshot of the rectangle around the elements that match a CSS selector. See [Page.Shoot].
-func (p *Page) ShootElements(name, selector string) {
+// ScreenshotElements saves a screenshot of the rectangle around the elements that match a CSS selector. See [Page.Screenshot].
+func (p *Page) ScreenshotElements(name, selector string) {
 	p.t.Helper()
 	p.captureScreenshot(name, fmt.Sprintf(`(() => {
 		const boxes = [...document.querySelectorAll(%q)].map(e => e.getBoundingClientRect());

@@ -17,7 +17,7 @@ type callFaults struct {
 
 	mu            sync.Mutex
 	rng           *rand.Rand
-	rates         map[awssim.Fate]float64
+	rates         map[awssim.Outcome]float64
 	mutating      int
 	serviceFaults []serviceFault
 	zoneFaults    []zoneFault
@@ -36,10 +36,10 @@ type zoneFault struct {
 }
 
 func newCallFaults(d *driver, rng *rand.Rand) *callFaults {
-	return &callFaults{driver: d, rng: rng, rates: map[awssim.Fate]float64{}}
+	return &callFaults{driver: d, rng: rng, rates: map[awssim.Outcome]float64{}}
 }
 
-func (c *callFaults) setRate(f awssim.Fate, rate float64) {
+func (c *callFaults) setRate(f awssim.Outcome, rate float64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.rates[f] = rate
@@ -66,12 +66,12 @@ func (c *callFaults) reset() {
 }
 
 // intercept is the awssim.Intercept of the run.
-func (c *callFaults) intercept(call awssim.Call) awssim.Fate {
+func (c *callFaults) intercept(call awssim.Call) awssim.Outcome {
 	s, caller := c.driver.callerOfKey(call.KeyID)
 	if s == nil {
 		return awssim.Proceed // the call is from the test itself
 	}
-	c.driver.watch.Sent(call, caller)
+	c.driver.watch.RecordCall(call, caller)
 	fate, fault := c.chooseFault(call)
 	if fault != nil {
 		fault.inject(s)
@@ -79,8 +79,8 @@ func (c *callFaults) intercept(call awssim.Call) awssim.Fate {
 	if override := c.triggerZoneFault(call); override != awssim.Proceed {
 		fate = override
 	}
-	if fate == awssim.Proceed || fate == awssim.LoseAnswer {
-		if !c.driver.watch.Hear(context.Background(), call, caller) {
+	if fate == awssim.Proceed || fate == awssim.DropResponse {
+		if !c.driver.watch.CheckCall(context.Background(), call, caller) {
 			return awssim.Throttle
 		}
 	}
@@ -88,13 +88,13 @@ func (c *callFaults) intercept(call awssim.Call) awssim.Fate {
 }
 
 // triggerZoneFault injects the zone outage that was waiting for this call, if any, before the call is answered.
-func (c *callFaults) triggerZoneFault(call awssim.Call) awssim.Fate {
+func (c *callFaults) triggerZoneFault(call awssim.Call) awssim.Outcome {
 	c.mu.Lock()
 	all := slices.Clone(c.zoneFaults)
 	c.mu.Unlock()
 	for _, m := range all {
 		zoneToReplace := c.driver.deregisteredZone(call)
-		if zoneToReplace == "" || m.fault.Kind == BetweenLooks && call.Operation != "DescribeSnapshots" || m.fault.Kind == LateVerdict && !strings.HasPrefix(call.Operation, "Terminate") {
+		if zoneToReplace == "" || m.fault.Kind == ZoneLostBetweenChecks && call.Operation != "DescribeSnapshots" || m.fault.Kind == ZoneLostWhileThrottled && !strings.HasPrefix(call.Operation, "Terminate") {
 			continue
 		}
 		if !m.inject(c.driver.nextZone(zoneToReplace)) {
@@ -103,7 +103,7 @@ func (c *callFaults) triggerZoneFault(call awssim.Call) awssim.Fate {
 		c.mu.Lock()
 		c.zoneFaults = slices.DeleteFunc(c.zoneFaults, func(other zoneFault) bool { return other.fault == m.fault })
 		c.mu.Unlock()
-		if m.fault.Kind == LateVerdict {
+		if m.fault.Kind == ZoneLostWhileThrottled {
 			return awssim.Throttle
 		}
 		break
@@ -117,7 +117,7 @@ func (d *driver) deregisteredZone(call awssim.Call) (zone string) {
 	if call.Operation != "DescribeSnapshots" && !strings.HasPrefix(call.Operation, "Terminate") {
 		return ""
 	}
-	for zone, instances := range d.observer.Masters() {
+	for zone, instances := range d.observer.ControlPlaneInstances() {
 		if len(instances) == 1 && instances[0].Up && instances[0].State == "running" && !d.Region.Registered(instances[0].ID) {
 			return zone
 		}
@@ -131,21 +131,21 @@ func (d *driver) nextZone(zone string) string {
 	return zones[(slices.Index(zones, zone)+1)%len(zones)]
 }
 
-var fateKinds = map[awssim.Fate]Kind{awssim.Throttle: Throttled, awssim.ServerError: ServerErrors, awssim.LoseAnswer: LostAnswers, awssim.EmptyAnswer: EmptyAnswers}
+var fateKinds = map[awssim.Outcome]Kind{awssim.Throttle: Throttled, awssim.ServerError: ServerErrors, awssim.DropResponse: LostResponses, awssim.EmptyResponse: EmptyResponses}
 
 // appliesTo reports whether a kind of fault can affect a call.
-func appliesTo(fate awssim.Fate, call awssim.Call) bool {
+func appliesTo(fate awssim.Outcome, call awssim.Call) bool {
 	switch fate {
-	case awssim.LoseAnswer:
+	case awssim.DropResponse:
 		return call.Mutating
-	case awssim.EmptyAnswer:
+	case awssim.EmptyResponse:
 		return strings.HasPrefix(call.Operation, "Describe")
 	default:
 		return true
 	}
 }
 
-func (c *callFaults) chooseFault(call awssim.Call) (awssim.Fate, *serviceFault) {
+func (c *callFaults) chooseFault(call awssim.Call) (awssim.Outcome, *serviceFault) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if call.Mutating && call.Service != "s3" {
@@ -159,12 +159,12 @@ func (c *callFaults) chooseFault(call awssim.Call) (awssim.Fate, *serviceFault) 
 			case b.fault.Kind == ServiceStopped:
 				return awssim.Proceed, &b
 			case b.fault.Effect:
-				return awssim.LoseAnswer, &b
+				return awssim.DropResponse, &b
 			}
 			return awssim.DropRequest, &b
 		}
 	}
-	for _, fate := range []awssim.Fate{awssim.Throttle, awssim.ServerError, awssim.LoseAnswer, awssim.EmptyAnswer} {
+	for _, fate := range []awssim.Outcome{awssim.Throttle, awssim.ServerError, awssim.DropResponse, awssim.EmptyResponse} {
 		if rate := c.rates[fate]; rate > 0 && appliesTo(fate, call) && c.rng.Float64() < rate {
 			c.driver.countFault(fateKinds[fate])
 			return fate, nil

@@ -77,7 +77,7 @@ func TestChaos(t *testing.T) {
 	if *oneSeed > 0 {
 		list = []uint64{*oneSeed}
 	}
-	draw := Draw
+	draw := RandomPlan
 	if *planned != "" {
 		draw = func(uint64) Plan { return Days[*planned] }
 	}
@@ -128,7 +128,7 @@ func TestChaos(t *testing.T) {
 		})
 	}
 	wg.Wait()
-	if err := total.Table(os.Stdout); err != nil {
+	if err := total.WriteTable(os.Stdout); err != nil {
 		t.Fatal(err)
 	}
 	t.Logf("took %s", time.Since(began).Round(time.Second))
@@ -140,7 +140,7 @@ func TestScenes(t *testing.T) {
 	runScene := func(name string, s Scene, seed uint64) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			findings, err := PlayScene(t.Context(), kopsConfig, s, seed, func(message string) { t.Log(message) })
+			findings, err := RunScene(t.Context(), kopsConfig, s, seed, func(message string) { t.Log(message) })
 			if err != nil {
 				t.Fatalf("run the scene: %v", err)
 			}

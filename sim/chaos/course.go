@@ -54,8 +54,8 @@ func withConfirmation(text, id string) string {
 	return strings.Replace(text, clusterHead, clusterHead+"  annotations: {quorate.dev/confirm: "+id+"}\n", 1)
 }
 
-// Masters returns a minimal manifest, with one control-plane node in a public subnet for each zone letter.
-func Masters(letters string) string { return manifest(letters, machineTypes[0]) }
+// ControlPlaneManifest returns a minimal manifest, with one control-plane node in a public subnet for each zone letter.
+func ControlPlaneManifest(letters string) string { return manifest(letters, machineTypes[0]) }
 
 func manifest(letters, machineType string) string {
 	var b strings.Builder

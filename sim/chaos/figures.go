@@ -42,8 +42,8 @@ func (f *Figures) Add(g Figures) {
 	}
 }
 
-// Table writes the statistics as a text table.
-func (f Figures) Table(out io.Writer) error {
+// WriteTable writes the statistics as a text table.
+func (f Figures) WriteTable(out io.Writer) error {
 	t := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	row := func(name string, value any) { fmt.Fprintf(t, "%s\t%v\n", name, value) }
 	row("days", f.Days)

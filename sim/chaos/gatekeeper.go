@@ -43,8 +43,8 @@ type gateTest struct {
 // gateSteps is the number of random steps in one test.
 const gateSteps = 14
 
-// KeepGate runs the gate test for a seed. If it finds violations, it returns them after the event log.
-func KeepGate(ctx context.Context, seed uint64) (Figures, []string, error) {
+// RunGateTest runs the gate test for a seed. If it finds violations, it returns them after the event log.
+func RunGateTest(ctx context.Context, seed uint64) (Figures, []string, error) {
 	rng := rand.New(rand.NewPCG(seed, 3))
 	layout := layouts[rng.IntN(len(layouts))]
 	r, err := newRaftCluster(layout)

@@ -14,7 +14,7 @@ func (d *driver) inject(ctx context.Context, f Fault) {
 	if ctx.Err() != nil {
 		return
 	}
-	rate := func(fate awssim.Fate) {
+	rate := func(fate awssim.Outcome) {
 		d.injectForDuration(ctx, f, func() { d.calls.setRate(fate, f.Rate) }, func() { d.calls.setRate(fate, 0) })
 	}
 	switch f.Kind {
@@ -22,10 +22,10 @@ func (d *driver) inject(ctx context.Context, f Fault) {
 		rate(awssim.Throttle)
 	case ServerErrors:
 		rate(awssim.ServerError)
-	case LostAnswers:
-		rate(awssim.LoseAnswer)
-	case EmptyAnswers:
-		rate(awssim.EmptyAnswer)
+	case LostResponses:
+		rate(awssim.DropResponse)
+	case EmptyResponses:
+		rate(awssim.EmptyResponse)
 	case StaleReads:
 		d.injectForDuration(ctx, f, func() { d.Region.SetStaleReads(staleness) }, func() { d.Region.SetStaleReads(0) })
 		d.countFault(f.Kind)
@@ -41,13 +41,13 @@ func (d *driver) inject(ctx context.Context, f Fault) {
 		d.injectPartition(ctx, f)
 	case ZoneLost, InstanceKilled:
 		d.injectOutageWhenSafe(ctx, f)
-	case LateVerdict, BetweenLooks:
+	case ZoneLostWhileThrottled, ZoneLostBetweenChecks:
 		d.calls.addZoneFault(f, func(zone string) bool { return d.tryOutage(ctx, f, zone) })
 	case ServiceKilled:
 		d.injectServiceFault(f, d.killService(ctx, f))
 	case ServiceStopped:
 		d.injectServiceFault(f, d.suspendService(ctx, f))
-	case ApplyBeside:
+	case ConcurrentApply:
 		d.runConcurrentApply(ctx, f)
 	}
 }
@@ -90,7 +90,7 @@ func (d *driver) injectBootFailure(ctx context.Context, f Fault) {
 // injectPartition blocks the connections from the services to the members of a zone. Other clients are not affected.
 func (d *driver) injectPartition(ctx context.Context, f Fault) {
 	d.injectForDuration(ctx, f, func() {
-		instances := d.observer.Masters()[f.Zone]
+		instances := d.observer.ControlPlaneInstances()[f.Zone]
 		d.hostFaults.set(func(h *hostFaults) {
 			for _, m := range instances {
 				h.cutOff[m.PrivateIP.String()] = true
@@ -117,7 +117,7 @@ func (d *driver) tryOutage(ctx context.Context, f Fault, zone string) (injected 
 	if f.Kind == InstanceKilled {
 		killed := ""
 		begin = func() {
-			for _, instance := range d.observer.Masters()[zone] { // none if the service has already terminated it
+			for _, instance := range d.observer.ControlPlaneInstances()[zone] { // none if the service has already terminated it
 				killed = instance.ID
 				d.Region.KillInstance(killed)
 			}
@@ -128,7 +128,7 @@ func (d *driver) tryOutage(ctx context.Context, f Fault, zone string) (injected 
 			}
 		}
 	}
-	if !d.watch.Blow(ctx, zone, begin) {
+	if !d.watch.InjectOutage(ctx, zone, begin) {
 		d.outageMu.Unlock()
 		return false
 	}
@@ -191,7 +191,7 @@ func (d *driver) runConcurrentApply(ctx context.Context, f Fault) {
 		d.addViolation("%v", err)
 		return
 	}
-	d.countFault(ApplyBeside)
+	d.countFault(ConcurrentApply)
 	d.logEvent("fault: %s", f)
 	d.clock.wait(ctx, f.For)
 	s.stop()

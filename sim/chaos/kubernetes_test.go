@@ -47,9 +47,9 @@ func (p *phases) begin(name string) {
 }
 
 // intercept is an awssim.Intercept that lets every call proceed.
-func (p *phases) intercept(c awssim.Call) awssim.Fate {
+func (p *phases) intercept(c awssim.Call) awssim.Outcome {
 	before := p.driver.watch.Events
-	p.driver.watch.Hear(context.Background(), c, observer.Caller{Name: "service"})
+	p.driver.watch.CheckCall(context.Background(), c, observer.Caller{Name: "service"})
 	if p.driver.watch.Events > before {
 		p.begin(fmt.Sprintf("control-plane node %d", before+1))
 	} else if c.Operation == "DetachInstances" || c.Operation == "TerminateInstanceInAutoScalingGroup" {
@@ -100,9 +100,9 @@ func forward(t *testing.T, dial observer.Dial, to string) (endpoint string) {
 	return "http://" + l.Addr().String()
 }
 
-// TestKubernetesRollsOnItsOwnEtcd rolls three control-plane nodes and six workers under disruption budgets. The API
+// TestRolloutOfTheEtcdThatKubernetesUses rolls three control-plane nodes and six workers under disruption budgets. The API
 // server keeps its objects in the etcd main, and its events in the etcd events, of the control-plane nodes that are rolled.
-func TestKubernetesRollsOnItsOwnEtcd(t *testing.T) {
+func TestRolloutOfTheEtcdThatKubernetesUses(t *testing.T) {
 	t.Parallel()
 	testprocess.Schedule(t)
 	s, err := NewStage(kops(t))
@@ -122,7 +122,7 @@ func TestKubernetesRollsOnItsOwnEtcd(t *testing.T) {
 	s.clock.setSpeed(slowSpeed)
 	ctx, stop := context.WithCancel(t.Context())
 	d.watch = s.observer.Watch(context.WithoutCancel(t.Context()), 1)
-	d.watch.Wants("m5.large")
+	d.watch.SetDesiredType("m5.large")
 	fewest := map[string]chan int{}
 	for name, w := range budgets {
 		ran := make(chan int, 1)
@@ -151,7 +151,7 @@ func TestKubernetesRollsOnItsOwnEtcd(t *testing.T) {
 	if d.stats.Fewest["main"][3] != 2 || d.stats.Fewest["events"][3] != 2 || d.stats.Events != 3 {
 		t.Errorf("fewest running members = %v, removed instances = %d; want 2 of 3 in each etcd cluster, and 3 instances", d.stats.Fewest, d.stats.Events)
 	}
-	if err := d.stats.Table(t.Output()); err != nil {
+	if err := d.stats.WriteTable(t.Output()); err != nil {
 		t.Error(err)
 	}
 }
@@ -162,7 +162,7 @@ func startKubernetes(t *testing.T, s *Stage) *kubetest.ControlPlane {
 	endpoints := map[string][]string{}
 	for etcd := range observer.Etcds {
 		for _, m := range Roll.After {
-			endpoints[etcd] = append(endpoints[etcd], forward(t, s.Nodes.DialContext, kopsnode.Member(clusterName, etcd, string(m))))
+			endpoints[etcd] = append(endpoints[etcd], forward(t, s.Nodes.DialContext, kopsnode.MemberAddress(clusterName, etcd, string(m))))
 		}
 	}
 	k8s := kubetest.StartOn(t, endpoints["main"], endpoints["events"])
@@ -173,7 +173,7 @@ func startKubernetes(t *testing.T, s *Stage) *kubetest.ControlPlane {
 			t.Errorf("register instance %s as a node: %v", instance, err)
 			return func() {}
 		}
-		return kubelet.Die
+		return kubelet.Terminate
 	}
 	stopKubelets := map[string]func(){}
 	for _, i := range s.Region.Instances() {

@@ -13,29 +13,29 @@ type Kind string
 
 // The kinds of fault. They affect the service's AWS calls, the cluster's instances, the network, or the service itself.
 const (
-	Throttled      Kind = "calls throttled"
-	ServerErrors   Kind = "server errors"
-	LostAnswers    Kind = "answers lost"
-	EmptyAnswers   Kind = "empty answers"
-	StaleReads     Kind = "stale reads"
-	SlowAttach     Kind = "slow attachments"
-	SlowDetach     Kind = "slow detachments"
-	NeverBoots     Kind = "instance never boots"
-	ZoneLost       Kind = "zone lost"
-	LateVerdict    Kind = "zone lost while a termination is throttled"
-	BetweenLooks   Kind = "zone lost between two checks of an instance that goes"
-	InstanceKilled Kind = "etcd members killed"
-	CutOff         Kind = "service cut off from a member"
-	ProxyDown      Kind = "service cut off from all members"
-	ServiceKilled  Kind = "service killed"
-	ServiceStopped Kind = "service stopped, and gone on"
-	ApplyBeside    Kind = "apply beside the service"
+	Throttled              Kind = "calls throttled"
+	ServerErrors           Kind = "server errors"
+	LostResponses          Kind = "answers lost"
+	EmptyResponses         Kind = "empty answers"
+	StaleReads             Kind = "stale reads"
+	SlowAttach             Kind = "slow attachments"
+	SlowDetach             Kind = "slow detachments"
+	NeverBoots             Kind = "instance never boots"
+	ZoneLost               Kind = "zone lost"
+	ZoneLostWhileThrottled Kind = "zone lost while a termination is throttled"
+	ZoneLostBetweenChecks  Kind = "zone lost between two checks of an instance that goes"
+	InstanceKilled         Kind = "etcd members killed"
+	CutOff                 Kind = "service cut off from a member"
+	ProxyDown              Kind = "service cut off from all members"
+	ServiceKilled          Kind = "service killed"
+	ServiceStopped         Kind = "service stopped, and gone on"
+	ConcurrentApply        Kind = "apply beside the service"
 )
 
 // kinds lists all kinds, in the order in which the statistics show them.
 var kinds = []Kind{
-	Throttled, ServerErrors, LostAnswers, EmptyAnswers, StaleReads, SlowAttach, SlowDetach, NeverBoots,
-	ZoneLost, LateVerdict, BetweenLooks, InstanceKilled, CutOff, ProxyDown, ServiceKilled, ServiceStopped, ApplyBeside,
+	Throttled, ServerErrors, LostResponses, EmptyResponses, StaleReads, SlowAttach, SlowDetach, NeverBoots,
+	ZoneLost, ZoneLostWhileThrottled, ZoneLostBetweenChecks, InstanceKilled, CutOff, ProxyDown, ServiceKilled, ServiceStopped, ConcurrentApply,
 }
 
 // A Fault is one injected failure. Its times are simulated, and At is relative to the commit.
@@ -91,8 +91,8 @@ var changes = []Course{Roll, Roll, Roll, Roll, Roll, RollOfFive, ThreeToFive}
 // rolloutDuration is typical for three control-plane nodes, which take seven to ten simulated minutes without faults.
 const rolloutDuration = 8 * time.Minute
 
-// Draw returns the random plan for a seed.
-func Draw(seed uint64) Plan {
+// RandomPlan returns the random plan for a seed.
+func RandomPlan(seed uint64) Plan {
 	rng := rand.New(rand.NewPCG(seed, 0))
 	p := Plan{Seed: seed, Services: 1, Course: changes[rng.IntN(len(changes))]}
 	zones := zonesOf(p.Course.After)
@@ -117,9 +117,9 @@ func randomFault(rng *rand.Rand, zones []string, k Kind) Fault {
 	switch f.Kind {
 	case Throttled, ServerErrors:
 		f.Rate = 0.1 + 0.4*rng.Float64()
-	case EmptyAnswers:
+	case EmptyResponses:
 		f.Rate = 0.1 + 0.2*rng.Float64()
-	case LostAnswers:
+	case LostResponses:
 		f.Rate = 0.2 + 0.5*rng.Float64()
 		f.At, f.For = 0, rolloutDuration // a rollout makes few mutating calls
 	case SlowAttach, SlowDetach, NeverBoots:
@@ -128,7 +128,7 @@ func randomFault(rng *rand.Rand, zones []string, k Kind) Fault {
 		if f.Kind == NeverBoots && rng.IntN(3) == 0 {
 			f.For = minutes(17, 20) // longer than the timeout for a new instance
 		}
-	case LateVerdict, BetweenLooks:
+	case ZoneLostWhileThrottled, ZoneLostBetweenChecks:
 		f.At = 0 // it is triggered by a call
 	case ZoneLost, InstanceKilled:
 		f.Zone = zone
@@ -147,7 +147,7 @@ func randomFault(rng *rand.Rand, zones []string, k Kind) Fault {
 		if rng.IntN(3) > 0 {
 			f.Call = 1 + rng.IntN(12)
 		}
-	case StaleReads, ProxyDown, ApplyBeside: // the default timing applies
+	case StaleReads, ProxyDown, ConcurrentApply: // the default timing applies
 	}
 	return f
 }

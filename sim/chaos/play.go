@@ -16,8 +16,8 @@ import (
 	"github.com/quorate/quorate/sim/socks"
 )
 
-// A Verdict is the result of a run. Broken lists the safety violations.
-type Verdict struct {
+// A RunResult is the result of a run. Broken lists the safety violations.
+type RunResult struct {
 	Plan    Plan
 	Figures Figures
 	Broken  []string
@@ -26,7 +26,7 @@ type Verdict struct {
 }
 
 // String returns the plan, the event log and the violations.
-func (v Verdict) String() string {
+func (v RunResult) String() string {
 	return strings.Join(slices.Concat([]string{v.Plan.String()}, v.Story, v.Broken), "\n")
 }
 
@@ -60,13 +60,13 @@ const runTimeout = 4 * time.Hour
 
 // executePlan commits the plan's change, injects its faults, and verifies the result. An error means that the run could not be
 // carried out.
-func executePlan(ctx context.Context, s *Stage, p Plan, stderr io.Writer) (Verdict, error) {
+func executePlan(ctx context.Context, s *Stage, p Plan, stderr io.Writer) (RunResult, error) {
 	began := time.Now()
 	d := newDriver(s, p)
 	d.stderr = stderr
 	err := d.run(ctx)
 	d.stats.Wall = time.Since(began)
-	return Verdict{p, d.stats, d.violations, d.events}, err
+	return RunResult{p, d.stats, d.violations, d.events}, err
 }
 
 func newDriver(s *Stage, p Plan) *driver {
@@ -85,9 +85,9 @@ func (d *driver) run(ctx context.Context) error {
 	d.machineType = d.plan.Course.nextMachineType(d.machineType)
 	text := manifest(d.plan.Course.After, d.machineType)
 	d.watch = d.observer.Watch(context.WithoutCancel(ctx), d.plan.Seed)
-	d.watch.Wants(d.machineType)
+	d.watch.SetDesiredType(d.machineType)
 	if d.plan.Course.grows() {
-		d.watch.Outdates() // kops configures every API server with the number of API servers
+		d.watch.MarkTemplatesOutdated() // kops configures every API server with the number of API servers
 	}
 	defer d.Region.SetIntercept(nil)
 	defer d.stopServices()
@@ -204,8 +204,8 @@ const recoveryTimeout = 20 * time.Minute
 
 // isAtMostOneZoneDown reports whether all members serve, except possibly those of one zone.
 func (d *driver) isAtMostOneZoneDown(ctx context.Context) bool {
-	statuses := d.observer.Look(ctx)
-	return slices.ContainsFunc(append(strings.Split(allMembers, ""), ""), statuses.Whole)
+	statuses := d.observer.QueryMembers(ctx)
+	return slices.ContainsFunc(append(strings.Split(allMembers, ""), ""), statuses.AllServeExcept)
 }
 
 // startServices starts the services. Each reaches the instances through its own proxy.
@@ -228,7 +228,7 @@ func (d *driver) newService(name string, skew time.Duration) *serviceProcess {
 		name: name, url: d.url, onReport: d.recordReport, stderr: d.stderr,
 		config: serviceConfig{Repository: d.git.dir, StateDir: filepath.Join(d.dir, fmt.Sprint("state-", d.runs, "-", name)), Kops: d.kops, Clock: d.clockFile(), Wrong: skew},
 	}
-	proxy, stop, err := socks.Listen("127.0.0.1:0", d.hostFaults.dialer(d.Nodes.DialContext, func() { d.watch.Asked(name) }))
+	proxy, stop, err := socks.Listen("127.0.0.1:0", d.hostFaults.dialer(d.Nodes.DialContext, func() { d.watch.RecordQuery(name) }))
 	if err != nil {
 		d.addViolation("%v", err)
 		stop = func() {}
@@ -271,7 +271,7 @@ func (d *driver) recordReport(t reconcileReport) {
 	if strings.Contains(t.Reason, "halt") {
 		wanted = "" // the service reports the halt before it rolls back
 	}
-	d.watch.Wants(wanted)
+	d.watch.SetDesiredType(wanted)
 	if t.Converged {
 		trySignal(d.converged)
 	}
@@ -322,13 +322,13 @@ func (d *driver) crashedService() string {
 // status describes the cluster, for the report of a failed run.
 func (d *driver) status(ctx context.Context) string {
 	var text []string
-	for zone, instances := range d.observer.Masters() {
+	for zone, instances := range d.observer.ControlPlaneInstances() {
 		for _, m := range instances {
 			text = append(text, fmt.Sprintf("%s %s %s up %v", zone, m.ID, m.Type, m.Up))
 		}
 	}
 	slices.Sort(text)
-	return fmt.Sprintf("%s%s; %s; %v", d.lastReport.Reason, d.lastReport.Err, strings.Join(text, ", "), d.observer.Look(context.WithoutCancel(ctx)))
+	return fmt.Sprintf("%s%s; %s; %v", d.lastReport.Reason, d.lastReport.Err, strings.Join(text, ", "), d.observer.QueryMembers(context.WithoutCancel(ctx)))
 }
 
 // collectResults checks the final state, and collects the observer's findings and statistics.
@@ -353,7 +353,7 @@ func (d *driver) collectResults(ctx context.Context) error {
 
 // checkFinalState compares the control plane with the commit, after the service has reported convergence.
 func (d *driver) checkFinalState(ctx context.Context) {
-	controlPlane, statuses := d.observer.Masters(), d.observer.Look(ctx)
+	controlPlane, statuses := d.observer.ControlPlaneInstances(), d.observer.QueryMembers(ctx)
 	for zone, instances := range controlPlane {
 		wanted := slices.Contains(zonesOf(d.plan.Course.After), zone)
 		if len(instances) != 1 || !wanted || instances[0].Type != d.machineType {

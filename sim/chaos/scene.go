@@ -31,7 +31,7 @@ var Scenes = []Scene{
 	}},
 	{"a zone fails while AWS throttles the end of a control-plane node in another", 0, func(ctx context.Context, t *testbed) error {
 		injected := false
-		t.intercept = func(c awssim.Call) awssim.Fate {
+		t.intercept = func(c awssim.Call) awssim.Outcome {
 			if injected || !strings.HasPrefix(c.Operation, "Terminate") {
 				return awssim.Proceed
 			}
@@ -47,7 +47,7 @@ var Scenes = []Scene{
 	}},
 	{"a zone fails after the plan has seen a control-plane node that goes, and before anything is done", 0, func(ctx context.Context, t *testbed) error {
 		injected := false
-		t.intercept = func(c awssim.Call) awssim.Fate {
+		t.intercept = func(c awssim.Call) awssim.Outcome {
 			if !injected && c.Operation == "DescribeSnapshots" && t.isDeregistered("a") {
 				injected = true
 				t.killControlPlaneNode("c")
@@ -87,7 +87,7 @@ var Scenes = []Scene{
 		t.mu.Lock()
 		t.unreadyZone = "us-east-1c"
 		t.mu.Unlock()
-		t.watch.Wants(machineTypes[1])
+		t.watch.SetDesiredType(machineTypes[1])
 		t.manifest = testbedManifest([]string{machineTypes[1], machineTypes[1], machineTypes[0]}, 0) // if c changed too, it would be replaced first
 		if err := t.runFor(ctx, 10*time.Minute); err != nil {
 			return err
@@ -101,7 +101,7 @@ var Scenes = []Scene{
 		t.mu.Lock()
 		t.unreachableZone = "us-east-1b"
 		t.mu.Unlock()
-		t.watch.Wants(machineTypes[0])
+		t.watch.SetDesiredType(machineTypes[0])
 		if err := t.runFor(ctx, 40*time.Minute); err != nil {
 			return err
 		}
@@ -113,10 +113,10 @@ var Scenes = []Scene{
 	{"AWS answers with nothing when it is asked for volumes", 0, func(ctx context.Context, t *testbed) error {
 		t.manifest = t.wantLargeManifest()
 		left := 3
-		t.intercept = func(c awssim.Call) awssim.Fate {
+		t.intercept = func(c awssim.Call) awssim.Outcome {
 			if c.Operation == "DescribeVolumes" && left > 0 {
 				left--
-				return awssim.EmptyAnswer
+				return awssim.EmptyResponse
 			}
 			return awssim.Proceed
 		}
@@ -134,9 +134,9 @@ var Scenes = []Scene{
 	}},
 	{"a member is to have another name", 0, func(ctx context.Context, t *testbed) error {
 		t.manifest = strings.ReplaceAll(t.manifest, "{name: b, instanceGroup", "{name: x, instanceGroup")
-		t.intercept = func(call awssim.Call) awssim.Fate { // unlike the region's call count, this skips lease renewals
+		t.intercept = func(call awssim.Call) awssim.Outcome { // unlike the region's call count, this skips lease renewals
 			if call.Mutating {
-				t.watch.Tell(observer.NoSteps, "a change that cannot finish was started with %s", call.Operation)
+				t.watch.AddFinding(observer.UnsafeDisruption, "a change that cannot finish was started with %s", call.Operation)
 			}
 			return awssim.Proceed
 		}
@@ -144,9 +144,9 @@ var Scenes = []Scene{
 	}},
 }
 
-// PlayScene builds a cluster, runs the scene, and returns the observer's findings. An error means that the scene could not be
+// RunScene builds a cluster, runs the scene, and returns the observer's findings. An error means that the scene could not be
 // run. log receives the service's status messages.
-func PlayScene(ctx context.Context, k Kops, s Scene, seed uint64, log func(string)) ([]observer.Finding, error) {
+func RunScene(ctx context.Context, k Kops, s Scene, seed uint64, log func(string)) ([]observer.Finding, error) {
 	t, err := newTestbed(ctx, k)
 	if err != nil {
 		return nil, err
@@ -158,17 +158,17 @@ func PlayScene(ctx context.Context, k Kops, s Scene, seed uint64, log func(strin
 	if err := t.await(ctx, "the cluster is built", t.isConverged); err != nil {
 		return nil, err
 	}
-	t.watch = t.observer.Follow()
+	t.watch = t.observer.WatchManually()
 	t.watch.Sample(ctx)
 	if err := s.run(ctx, t); err != nil {
-		t.watch.Tell(observer.Unfinished, "%v", err)
+		t.watch.AddFinding(observer.Unfinished, "%v", err)
 	}
 	return t.watch.End(ctx)
 }
 
 func (t *testbed) wantLargeManifest() string {
 	large := machineTypes[1]
-	t.watch.Wants(large)
+	t.watch.SetDesiredType(large)
 	return testbedManifest([]string{large, large, large}, 0)
 }
 
@@ -207,13 +207,13 @@ func (t *testbed) runFor(ctx context.Context, d time.Duration) error {
 // isDeregistered reports whether the member's zone has exactly one control-plane node, and that node is deregistered from the
 // load balancer.
 func (t *testbed) isDeregistered(member string) bool {
-	instances := t.observer.Masters()[region+member]
+	instances := t.observer.ControlPlaneInstances()[region+member]
 	return len(instances) == 1 && !t.region.Registered(instances[0].ID)
 }
 
 // killControlPlaneNode crashes the control-plane node in the member's zone.
 func (t *testbed) killControlPlaneNode(member string) {
-	for _, m := range t.observer.Masters()[region+member] {
+	for _, m := range t.observer.ControlPlaneInstances()[region+member] {
 		t.region.KillInstance(m.ID)
 	}
 }

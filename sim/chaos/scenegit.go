@@ -48,7 +48,7 @@ func relaxRules(rules string) func(context.Context, *testbed, *gitFollower) erro
 		if err := f.push(ctx, rulesFile, strictRules); err != nil {
 			return err
 		}
-		t.watch.Forbids()
+		t.watch.ForbidChanges()
 		roll := strings.ReplaceAll(t.manifest, machineTypes[0], machineTypes[1])
 		for i, c := range []struct{ file, text string }{{manifestFile, roll}, {rulesFile, rules}, {manifestFile, roll + "# once more\n"}} {
 			if err := f.push(ctx, c.file, c.text); err != nil {
@@ -83,14 +83,14 @@ func redirectGitHost(ctx context.Context, t *testbed, f *gitFollower) error {
 	if _, err := untrusted.git(ctx, "pull", f.host.dir, "main"); err != nil {
 		return err
 	}
-	f.host.redirectTo.Store(new(f.listen(t.watch.Stranger(gitToken, untrusted.backend))))
+	f.host.redirectTo.Store(new(f.listen(t.watch.UntrustedHost(gitToken, untrusted.backend))))
 	if err := f.push(ctx, "README.md", "We have moved.\n"); err != nil {
 		return err
 	}
 	if err := t.await(ctx, "the roll is done", t.isConverged); err != nil {
 		return err
 	}
-	t.watch.Forbids()
+	t.watch.ForbidChanges()
 	if _, err := untrusted.commit(ctx, manifestFile, small); err != nil {
 		return err
 	}
@@ -132,7 +132,7 @@ func rebindDNS(ctx context.Context, t *testbed, f *gitFollower) error {
 		return err
 	}
 	for _, path := range []string{"/", "/clusters/" + clusterName, "/api/clusters", "/metrics"} {
-		if err := t.watch.Pry(ctx, f.uiURL+path, "stranger.example.org", "localhost.example.org:8081", "127.0.0.1.example.org"); err != nil {
+		if err := t.watch.CheckDNSRebinding(ctx, f.uiURL+path, "stranger.example.org", "localhost.example.org:8081", "127.0.0.1.example.org"); err != nil {
 			return err
 		}
 	}

@@ -82,14 +82,14 @@ func (p *Player) fitScore(c Course) int {
 }
 
 // Play executes a plan, and concurrently the gate test with the same seed. An error means that one of them could not be run.
-func (p *Player) Play(ctx context.Context, plan Plan, stderr io.Writer) (Verdict, error) {
-	var gateResult Verdict
+func (p *Player) Play(ctx context.Context, plan Plan, stderr io.Writer) (RunResult, error) {
+	var gateResult RunResult
 	var gateErr error
 	var wg sync.WaitGroup
 	if p.part != OnlyDays {
-		wg.Go(func() { gateResult.Figures, gateResult.Broken, gateErr = KeepGate(ctx, plan.Seed) })
+		wg.Go(func() { gateResult.Figures, gateResult.Broken, gateErr = RunGateTest(ctx, plan.Seed) })
 	}
-	v, err := Verdict{Plan: plan}, error(nil)
+	v, err := RunResult{Plan: plan}, error(nil)
 	if p.part != OnlyGate {
 		v, err = p.runPlan(ctx, plan, stderr)
 	}
@@ -102,9 +102,9 @@ func (p *Player) Play(ctx context.Context, plan Plan, stderr io.Writer) (Verdict
 	return v, gateErr
 }
 
-func (p *Player) runPlan(ctx context.Context, plan Plan, stderr io.Writer) (Verdict, error) {
+func (p *Player) runPlan(ctx context.Context, plan Plan, stderr io.Writer) (RunResult, error) {
 	if err := p.ensureStage(ctx, plan.Course.Before); err != nil {
-		return Verdict{Plan: plan}, err
+		return RunResult{Plan: plan}, err
 	}
 	v, err := executePlan(ctx, p.stage, plan, stderr)
 	p.stage.memberLetters = plan.Course.After

@@ -62,7 +62,7 @@ type testbed struct {
 	// onLeaderTransfer is called once, when etcd leadership is transferred. That is between the first and the last safety check
 	// for a termination. intercept, if set, decides the outcome of AWS calls.
 	onLeaderTransfer func()
-	intercept        func(awssim.Call) awssim.Fate
+	intercept        func(awssim.Call) awssim.Outcome
 }
 
 // instanceModel stands in for the software on one instance.
@@ -109,12 +109,12 @@ func newTestbed(ctx context.Context, k Kops) (*testbed, error) {
 		t.close()
 		return nil, err
 	}
-	t.watch = t.observer.Follow()
+	t.watch = t.observer.WatchManually()
 	return t, nil
 }
 
 func (t *testbed) close() {
-	t.watch = t.observer.Follow()            // discard findings about instances that stop during teardown
+	t.watch = t.observer.WatchManually()     // discard findings about instances that stop during teardown
 	_ = t.closeSession(context.Background()) // the region is about to be closed
 	for _, end := range slices.Backward(t.closers) {
 		end()
@@ -134,7 +134,7 @@ func (t *testbed) boot(_ context.Context, host awssim.Guest) (awssim.Process, er
 		delete(t.instances, host.InstanceID)
 		close(m.done)
 		if !m.isControlPlane && t.drained[host.InstanceID].IsZero() {
-			t.watch.Tell(observer.NoSteps, "worker %s was ended with all that ran on it", host.InstanceID)
+			t.watch.AddFinding(observer.UnsafeDisruption, "worker %s was ended with all that ran on it", host.InstanceID)
 		}
 	})
 	t.mu.Lock()
@@ -221,18 +221,18 @@ func serveHealthChecks(l net.Listener) {
 }
 
 // memberStatuses returns the actual state of the etcd members.
-func (t *testbed) memberStatuses() observer.Looks {
+func (t *testbed) memberStatuses() observer.ClusterStatuses {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	all := observer.Looks{}
+	all := observer.ClusterStatuses{}
 	for etcd := range observer.Etcds {
 		up := t.runningMembersLocked(etcd)
-		l := observer.Look{}
+		l := observer.ClusterStatus{}
 		for _, member := range Roll.After {
 			name := string(member)
-			l[name] = observer.Seen{State: observer.Down}
+			l[name] = observer.MemberStatus{State: observer.Down}
 			if up[name] != nil {
-				l[name] = observer.Seen{State: observer.Up, ID: uint64(member), Leader: uint64(t.leaderLocked(etcd, "")[0])}
+				l[name] = observer.MemberStatus{State: observer.Up, ID: uint64(member), Leader: uint64(t.leaderLocked(etcd, "")[0])}
 			}
 		}
 		all[etcd] = l

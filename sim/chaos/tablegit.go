@@ -162,7 +162,7 @@ func (f *gitFollower) push(ctx context.Context, file, text string) error {
 	}
 	_ = response.Body.Close()
 	if response.StatusCode != http.StatusAccepted {
-		f.testbed.watch.Tell(observer.KeptOut, "the delivery about %s was answered with %s", file, response.Status)
+		f.testbed.watch.AddFinding(observer.WebhookRejected, "the delivery about %s was answered with %s", file, response.Status)
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, hangTimeout)

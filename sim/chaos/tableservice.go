@@ -96,7 +96,7 @@ func (t *testbed) listeners() sync.Listeners {
 // watchCalls intercepts the AWS calls of one reconcile. The observer checks them, and the scene decides their outcome.
 func (t *testbed) watchCalls(ctx context.Context) (stop func()) {
 	t.planning.Store(true)
-	t.region.SetIntercept(func(call awssim.Call) awssim.Fate { return t.handleCall(ctx, call) })
+	t.region.SetIntercept(func(call awssim.Call) awssim.Outcome { return t.handleCall(ctx, call) })
 	return func() { t.region.SetIntercept(nil) }
 }
 
@@ -128,24 +128,24 @@ func (t *testbed) record(result reconcile.Result) {
 	}
 }
 
-func (t *testbed) handleCall(ctx context.Context, call awssim.Call) awssim.Fate {
+func (t *testbed) handleCall(ctx context.Context, call awssim.Call) awssim.Outcome {
 	if call.Service == "s3" { // leases are renewed in real time, and scenes are about the cluster
 		return awssim.Proceed
 	}
 	caller := observer.Caller{Name: "service"}
-	t.watch.Sent(call, caller)
+	t.watch.RecordCall(call, caller)
 	if t.intercept != nil {
 		if fate := t.intercept(call); fate != awssim.Proceed {
 			return fate
 		}
 	}
-	t.watch.Hear(ctx, call, caller)
+	t.watch.CheckCall(ctx, call, caller)
 	return awssim.Proceed
 }
 
 // Observe simulates probing etcd. A member is healthy if it is running at the address that the service has for it.
 func (t *testbed) Observe(_ context.Context, clusters []etcdclient.Cluster) []etcdclient.Report {
-	t.watch.Asked("service")
+	t.watch.RecordQuery("service")
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	var reports []etcdclient.Report
@@ -172,7 +172,7 @@ func (t *testbed) Observe(_ context.Context, clusters []etcdclient.Cluster) []et
 
 // TransferLeadership moves leadership to another member.
 func (t *testbed) TransferLeadership(_ context.Context, c etcdclient.Cluster, member string, _ int) error {
-	t.watch.Asked("service")
+	t.watch.RecordQuery("service")
 	if hook := t.onLeaderTransfer; hook != nil {
 		t.onLeaderTransfer = nil
 		hook()

@@ -14,7 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-func TestObjectsOfAStateStoreAreKeptAlikeInBothWorlds(t *testing.T) {
+func TestS3ObjectOperationsMatchInSimulatorAndMoto(t *testing.T) {
 	for name, newBackend := range map[string]func(*testing.T) backend{"simulator": newSimulator, "moto": newMoto} {
 		t.Run(name, func(t *testing.T) { checkObjectOperations(t, newBackend(t).clients.S3) })
 	}

@@ -150,7 +150,7 @@ func (e example) withExtraGroup(manifest string) string {
 	return manifest + strings.NewReplacer("CLUSTER", e.cluster, "SUBNET", subnet).Replace(extraGroup)
 }
 
-func TestContractBothWorldsTellOneStory(t *testing.T) {
+func TestContractLifecycleMatchesInSimulatorAndMoto(t *testing.T) {
 	for _, e := range exampleClusters(t) {
 		t.Run(e.name+"/simulator", func(t *testing.T) { runScenario(t, e, newSimulator(t)) })
 		t.Run(e.name+"/moto", func(t *testing.T) { runScenario(t, e.forMoto(t), newMoto(t)) })

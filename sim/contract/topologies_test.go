@@ -71,8 +71,8 @@ func selfContainedManifests(t *testing.T) map[string]string {
 	return manifests
 }
 
-// TestContractEveryTopologyComesAndGoes creates and deletes each cluster, and checks that both backends produce the same plans.
-func TestContractEveryTopologyComesAndGoes(t *testing.T) {
+// TestContractEveryTopologyIsCreatedAndDeleted creates and deletes each cluster, and checks that both backends produce the same plans.
+func TestContractEveryTopologyIsCreatedAndDeleted(t *testing.T) {
 	for name, manifest := range selfContainedManifests(t) {
 		t.Run(name, func(t *testing.T) {
 			plans := map[string][][]string{}

@@ -65,7 +65,7 @@ func newSimulator(t *testing.T) backend {
 		return count
 	}
 	return backend{
-		clients: connect(t, url), now: clock.Now, settle: func() { clock.Advance(10 * time.Minute) }, inventory: inventory, enforce: sim.Enforce,
+		clients: connect(t, url), now: clock.Now, settle: func() { clock.Advance(10 * time.Minute) }, inventory: inventory, enforce: sim.EnforceIAM,
 	}
 }
 

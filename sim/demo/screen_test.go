@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func TestTheStoryFitsATerminal(t *testing.T) {
+func TestOutputFitsTerminalWidth(t *testing.T) {
 	var out strings.Builder
 	s := screen{out: &out, live: true, began: time.Now()}
 	long := strings.Repeat("a reason that goes on ", 12)
@@ -29,7 +29,7 @@ func TestTheStoryFitsATerminal(t *testing.T) {
 	}
 }
 
-func TestWhatIsWaitedForIsWrittenOverAndOnlyOnATerminal(t *testing.T) {
+func TestWaitReasonIsOverwrittenAndShownOnlyOnATerminal(t *testing.T) {
 	for _, live := range []bool{true, false} {
 		var out strings.Builder
 		s := screen{out: &out, live: live, began: time.Now()}
@@ -47,7 +47,7 @@ func TestWhatIsWaitedForIsWrittenOverAndOnlyOnATerminal(t *testing.T) {
 	}
 }
 
-func TestAPlanIsToldInAFewLines(t *testing.T) {
+func TestSummarizePlan(t *testing.T) {
 	group := func(zone string) topology.AutoScalingGroup {
 		return topology.AutoScalingGroup{Name: "master-" + zone, Zones: []string{zone}, Role: topology.ControlPlane}
 	}

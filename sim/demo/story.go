@@ -29,15 +29,15 @@ type Config struct {
 	// Manifest is the kops manifest of the highly available cluster to create.
 	Manifest []byte
 	// Serve runs the service until its context ends.
-	Serve func(ctx context.Context, d Serving) error
+	Serve func(ctx context.Context, d ServiceConfig) error
 	// Plan observes AWS and plans the cluster, independently of the service.
 	Plan func(ctx context.Context, c desired.Cluster) (reconcile.Planned, error)
 	// Stay keeps the environment running after the last step, until the context ends.
 	Stay bool
 }
 
-// Serving is the configuration with which [Config.Serve] must run the service.
-type Serving struct {
+// ServiceConfig is the configuration with which [Config.Serve] must run the service.
+type ServiceConfig struct {
 	Repository string
 	Path       string
 	State      string // the service's state directory
@@ -108,8 +108,8 @@ func Run(ctx context.Context, cfg Config) (Summary, error) {
 	return summary, err
 }
 
-func (d *runner) serviceConfig() Serving {
-	return Serving{
+func (d *runner) serviceConfig() ServiceConfig {
+	return ServiceConfig{
 		Repository: d.env.repo.origin, Path: "clusters", State: d.env.dir + "/state", Dial: d.env.dial,
 		// The simulated region is faster than AWS, so the service polls more often.
 		Pace:     schedule.Config{Poll: 200 * time.Millisecond, WaitInterval: 250 * time.Millisecond, Drift: "@every 2s", DriftJitter: time.Millisecond, FirstRetry: 500 * time.Millisecond},
@@ -136,7 +136,7 @@ func (d *runner) enforceIAMPolicy() error {
 	if err := permissions.Write(&documents, policies...); err != nil {
 		return err
 	}
-	return d.env.region.Enforce(documents.Bytes())
+	return d.env.region.EnforceIAM(documents.Bytes())
 }
 
 func (d *runner) runSteps(ctx context.Context) (Summary, error) {

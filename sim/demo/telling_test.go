@@ -33,7 +33,7 @@ func (p outputLines) await(ctx context.Context, t *testing.T, pattern string) {
 }
 
 // A commit status is too short to list every problem, so the demo reads the problems from the repository.
-func TestAfterTheStoryTheDemoReportsTheUsersCommits(t *testing.T) {
+func TestInteractiveModeReportsUserCommits(t *testing.T) {
 	check := func(err error) {
 		t.Helper()
 		if err != nil {

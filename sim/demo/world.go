@@ -194,7 +194,7 @@ func (e *environment) startMonitors(ctx context.Context) (*monitors, error) {
 	for _, etcd := range []string{"main", "events"} {
 		var endpoints []string
 		for _, member := range []string{"a", "b", "c"} {
-			endpoints = append(endpoints, "http://"+kopsnode.Member("ha.example.com", etcd, member)) // the dialer adds TLS
+			endpoints = append(endpoints, "http://"+kopsnode.MemberAddress("ha.example.com", etcd, member)) // the dialer adds TLS
 		}
 		client, err := e.newEtcdClient(endpoints)
 		if err != nil {

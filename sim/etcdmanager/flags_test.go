@@ -21,7 +21,7 @@ const manifest = `spec:
     - --volume-tag=k8s.io/role/control-plane=1
 `
 
-func TestAManagerIsToldByTheArgumentsOfItsPod(t *testing.T) {
+func TestParseManifestReadsFlagsFromArgsOrShellCommand(t *testing.T) {
 	head, arguments, _ := strings.Cut(manifest, "args:\n    - ")
 	for name, manifest := range map[string]string{
 		"of its own program": manifest,
@@ -42,7 +42,7 @@ func TestAManagerIsToldByTheArgumentsOfItsPod(t *testing.T) {
 	}
 }
 
-func TestAnArgumentThatIsMissingIsNamed(t *testing.T) {
+func TestParseManifestNamesTheMissingFlag(t *testing.T) {
 	for _, name := range []string{"backup-store", "cluster-name", "client-urls", "peer-urls", "quarantine-client-urls", "volume-name-tag", "dns-suffix"} {
 		without := strings.Replace(manifest, "--"+name, "--x", 1)
 		if _, err := ParseManifest([]byte(without)); err == nil || !strings.Contains(err.Error(), "--"+name) {

@@ -212,7 +212,7 @@ func newToken() string {
 }
 
 func (m *Manager) backUpWhenDue(ctx context.Context, v view) (bool, error) {
-	if v.client == nil || time.Since(m.lead.lastBackup) < m.Wall(backupInterval) {
+	if v.client == nil || time.Since(m.lead.lastBackup) < m.RealDuration(backupInterval) {
 		return false, nil
 	}
 	return false, m.backup(ctx, v)
@@ -326,7 +326,7 @@ func (m *Manager) removeLost(ctx context.Context, v view) (bool, error) {
 			if r.state.Quarantined {
 				return false, nil
 			}
-			if r.unusedVolume && member.Name == r.name && time.Since(m.lead.lastHealthy[member.ID]) >= m.Wall(lostAfter) {
+			if r.unusedVolume && member.Name == r.name && time.Since(m.lead.lastHealthy[member.ID]) >= m.RealDuration(lostAfter) {
 				lost = append(lost, member)
 			}
 		}

@@ -49,8 +49,8 @@ type Config struct {
 // minInterval is the lower limit of a scaled interval at any speed, because everything may run on two cores.
 const minInterval = 250 * time.Millisecond
 
-// Wall converts an interval of the region's time to real time.
-func (c Config) Wall(d time.Duration) time.Duration {
+// RealDuration converts an interval of the region's time to real time.
+func (c Config) RealDuration(d time.Duration) time.Duration {
 	if c.Speed > 0 {
 		d = time.Duration(float64(d) / c.Speed)
 	}
@@ -58,7 +58,9 @@ func (c Config) Wall(d time.Duration) time.Duration {
 }
 
 // Wait sleeps for an interval of the region's time. It returns ctx's error if ctx is done first.
-func (c Config) Wait(ctx context.Context, d time.Duration) error { return sleep(ctx, c.Wall(d)) }
+func (c Config) Wait(ctx context.Context, d time.Duration) error {
+	return sleep(ctx, c.RealDuration(d))
+}
 
 func sleep(ctx context.Context, d time.Duration) error {
 	timer := time.NewTimer(d)
@@ -204,7 +206,7 @@ func (m *Manager) keepRunning(ctx context.Context) {
 			m.log.Error("the member does not run", "error", err)
 		}
 		// Wait at least a second: an immediate retry rarely succeeds, and each one starts a process.
-		if sleep(ctx, max(m.Wall(restartInterval), time.Second)) != nil {
+		if sleep(ctx, max(m.RealDuration(restartInterval), time.Second)) != nil {
 			return
 		}
 	}

@@ -45,7 +45,7 @@ func setReady(c *cluster, controlPlane bool, status corev1.ConditionStatus) (nam
 	return name
 }
 
-func TestAQuickCheckThatFindsAnUnreadyNodeLeadsToAReconcile(t *testing.T) {
+func TestNotReadyNodeInQuickCheckTriggersReconcile(t *testing.T) {
 	Simulate(t, minQuickCheckFleet, func(t *testing.T, f *Fleet) {
 		s := f.Start(nil)
 		awaitQuickChecks(s, f.Names...)
@@ -162,7 +162,7 @@ func TestAPauseStopsDriftCorrectionInOneClusterOfAFleet(t *testing.T) {
 		f.InjectDrift(other, drift)
 		found := 0
 		s.Await("the drift is found in two checks", 2*checkTimeout, func(e Event) bool {
-			if e.IsCheck() && e.Cluster == paused && e.Finds(drift) {
+			if e.IsCheck() && e.Cluster == paused && e.DetectsDrift(drift) {
 				found++
 			}
 			return found == 2
@@ -178,7 +178,7 @@ func TestAPauseStopsDriftCorrectionInOneClusterOfAFleet(t *testing.T) {
 	})
 }
 
-func TestAClusterGetsQuickChecksAlthoughAReconcileOutlastsTheInterval(t *testing.T) {
+func TestQuickChecksRunWhenReconcileExceedsTheInterval(t *testing.T) {
 	Simulate(t, minQuickCheckFleet, func(t *testing.T, f *Fleet) {
 		s := f.Start(func(cfg *sync.Config) {
 			cfg.Schedule.Drift, cfg.Parallel = "@every 10s", minQuickCheckFleet
@@ -189,7 +189,7 @@ func TestAClusterGetsQuickChecksAlthoughAReconcileOutlastsTheInterval(t *testing
 	})
 }
 
-func TestTargetHealthIsReadInTheRotationAndAllElseInTheFullCheck(t *testing.T) {
+func TestRotationReadsTargetHealthAndFullCheckReconcilesAllClusters(t *testing.T) {
 	const rotation, fullCheck = 2 * defaultInterval, 6 * defaultInterval
 	Simulate(t, minQuickCheckFleet, func(t *testing.T, f *Fleet) {
 		s := f.Start(func(cfg *sync.Config) { cfg.RotationInterval, cfg.FullCheckInterval = rotation, fullCheck })

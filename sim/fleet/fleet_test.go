@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func TestAGeneratedFleetIsAdoptedUnchangedAndItsDriftIsFound(t *testing.T) {
+func TestGeneratedFleetIsAdoptedUnchangedAndDriftIsDetected(t *testing.T) {
 	Simulate(t, 3, func(t *testing.T, f *Fleet) {
 		kinds := make(chan []topology.Kind, 1)
 		s := f.Start(func(cfg *sync.Config) {
@@ -92,7 +92,7 @@ func measureDrift(f *Fleet, events *Events, limit time.Duration) []*injectedDrif
 			if e.IsCheck() {
 				d.checksSeen++
 			}
-			if e.Finds(d.Drift) {
+			if e.DetectsDrift(d.Drift) {
 				d.foundAtCheck, d.timeToDetect = max(d.checksSeen, 1), e.At.Sub(injected)
 				remaining--
 			}

@@ -175,7 +175,7 @@ const latency = 30 * time.Millisecond
 // serveRegion serves the AWS API with latency, and the checksums that kops downloads without latency.
 func (f *Fleet) serveRegion(w http.ResponseWriter, r *http.Request) {
 	if r.Header.Get("Authorization") == "" {
-		kopsnode.Downloads(w, r)
+		kopsnode.ServeDownloads(w, r)
 		return
 	}
 	select {

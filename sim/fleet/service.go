@@ -72,8 +72,8 @@ func (e Event) String() string {
 // IsCheck reports whether the event is the result of a scheduled check.
 func (e Event) IsCheck() bool { return e.Type == Reconciled && e.Reason == schedule.Drift }
 
-// Finds reports whether the reconcile found a difference in the kind of resource that d changes.
-func (e Event) Finds(d Drift) bool {
+// DetectsDrift reports whether the reconcile found a difference in the kind of resource that d changes.
+func (e Event) DetectsDrift(d Drift) bool {
 	return slices.ContainsFunc(e.Changes, func(ref topology.Ref) bool { return ref.Kind == d.Kind })
 }
 

@@ -101,7 +101,7 @@ var scenarios = []scenario{
 	{
 		name: "AWS unreachable",
 		setUp: func(sh *statusHarness) {
-			sh.Region.SetIntercept(func(c awssim.Call) awssim.Fate {
+			sh.Region.SetIntercept(func(c awssim.Call) awssim.Outcome {
 				if c.Service == "s3" {
 					return awssim.Proceed
 				}
@@ -158,7 +158,7 @@ var scenarios = []scenario{
 	{
 		name: "rolling",
 		setUp: func(sh *statusHarness) {
-			sh.Region.SetBoots(func(awssim.Launch) bool { return false }) // so that the rollout stays at its first node
+			sh.Region.SetBootHook(func(awssim.Launch) bool { return false }) // so that the rollout stays at its first node
 			sh.Push("machineType: t3.medium", "machineType: m6i.large", sh.name)
 			sh.await("the first node is gone", 15*time.Minute, func() bool { return sh.CountNodes(sh.name)["t3.medium"] == 2 })
 			sh.runFor(2 * time.Minute)
@@ -169,7 +169,7 @@ var scenarios = []scenario{
 
 const reportOnlyMetadata = "kind: Cluster\nmetadata:\n  annotations:\n    quorate.dev/drift: report\n"
 
-func TestAllOutputsAgreeInEverySituation(t *testing.T) {
+func TestAllStatusOutputsAgreeInEveryScenario(t *testing.T) {
 	var got strings.Builder
 	Simulate(t, 1, func(t *testing.T, f *Fleet) {
 		sh := startStatusHarness(t, f)

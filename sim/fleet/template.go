@@ -123,7 +123,7 @@ func recordCreation(t testing.TB) record {
 	}
 	r := record{Endpoint: server.URL, Objects: map[string]string{}}
 	r.Manifest = renumberSubnets(w.Run(t, strings.Fields(createFlags)...)) + sshCredential
-	w.Make(t, templateName, r.Manifest)
+	w.CreateCluster(t, templateName, r.Manifest)
 	r.Created, r.Calls = time.Now(), recorder.calls
 
 	api := recorder.client
@@ -161,7 +161,7 @@ var signedService = regexp.MustCompile(`/([a-z0-9]+)/aws4_request`)
 func (r *recorder) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	service := signedService.FindStringSubmatch(req.Header.Get("Authorization"))
 	if service == nil {
-		kopsnode.Downloads(w, req)
+		kopsnode.ServeDownloads(w, req)
 		return
 	}
 	r.mu.Lock()

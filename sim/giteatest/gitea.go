@@ -30,8 +30,8 @@ type Server struct {
 	program string
 }
 
-// Person is a Gitea account and its access token.
-type Person struct {
+// User is a Gitea account and its access token.
+type User struct {
 	Name, Token string
 
 	server *Server
@@ -153,8 +153,8 @@ func (s *Server) waitUntilHealthy(t testing.TB) {
 	}
 }
 
-// Person creates an account with an access token that has all scopes.
-func (s *Server) Person(t testing.TB, name string) Person {
+// CreateUser creates an account with an access token that has all scopes.
+func (s *Server) CreateUser(t testing.TB, name string) User {
 	t.Helper()
 	out, err := s.command(t.Context(), "admin", "user", "create", "--username", name, "--email", name+"@example.com",
 		"--random-password", "--must-change-password=false", "--access-token", "--access-token-scopes", "all").CombinedOutput()
@@ -166,11 +166,11 @@ func (s *Server) Person(t testing.TB, name string) Person {
 	if !found || len(fields) == 0 {
 		t.Fatalf("create %s: no token in\n%s", name, out)
 	}
-	return Person{Name: name, Token: fields[len(fields)-1], server: s}
+	return User{Name: name, Token: fields[len(fields)-1], server: s}
 }
 
-// Password sets and returns a random password for the user, for signing in with a browser.
-func (p Person) Password(t testing.TB) string {
+// ResetPassword sets and returns a random password for the user, for signing in with a browser.
+func (p User) ResetPassword(t testing.TB) string {
 	t.Helper()
 	password := rand.Text()
 	out, err := p.server.command(t.Context(), "admin", "user", "change-password", "--username", p.Name, "--password", password, "--must-change-password=false").CombinedOutput()
@@ -181,7 +181,7 @@ func (p Person) Password(t testing.TB) string {
 }
 
 // Do sends an API request as the user, and decodes the response into out unless out is nil. An error response fails the test.
-func (p Person) Do(t testing.TB, method, path string, in, out any) {
+func (p User) Do(t testing.TB, method, path string, in, out any) {
 	t.Helper()
 	var body io.Reader
 	if in != nil {
@@ -214,6 +214,6 @@ func (p Person) Do(t testing.TB, method, path string, in, out any) {
 }
 
 // GitURL returns the URL of a repository with the user's credentials, for the git command.
-func (p Person) GitURL(repository string) string {
+func (p User) GitURL(repository string) string {
 	return strings.Replace(p.server.URL, "://", "://"+p.Name+":"+p.Token+"@", 1) + "/" + repository + ".git"
 }

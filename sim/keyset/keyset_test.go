@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestAKeysetSurvivesTheStoreAndSignsWithTheKeyThatWasAskedFor(t *testing.T) {
+func TestKeysetRoundTripsAndSignsWithRequestedKey(t *testing.T) {
 	original, err := New("etcd-clients-ca")
 	if err != nil {
 		t.Fatal(err)
@@ -44,7 +44,7 @@ func TestAKeysetSurvivesTheStoreAndSignsWithTheKeyThatWasAskedFor(t *testing.T) 
 	}
 }
 
-func TestAKeyThatLeftTheKeysetIsNotReplacedByAnother(t *testing.T) {
+func TestUnknownKeyIDIsAnError(t *testing.T) {
 	k, err := New("kubernetes-ca")
 	if err != nil {
 		t.Fatal(err)
@@ -54,7 +54,7 @@ func TestAKeyThatLeftTheKeysetIsNotReplacedByAnother(t *testing.T) {
 	}
 }
 
-func TestABrokenKeysetIsRefusedWithoutItsText(t *testing.T) {
+func TestParseErrorsDoNotLeakKeyMaterial(t *testing.T) {
 	for name, text := range map[string]string{
 		"no YAML":       "\tsecret",
 		"another kind":  "kind: Cluster\nsecret: 1",

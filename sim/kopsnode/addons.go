@@ -76,7 +76,7 @@ func (n *node) runChannels(ctx context.Context) {
 	for {
 		pause := endpointInterval
 		if n.isServing() {
-			pause = n.config.Wall(channelsInterval)
+			pause = n.config.RealDuration(channelsInterval)
 			n.withCluster(func(c *cluster) {
 				if err := c.applyChannel(n); err != nil {
 					n.log.Debug("the bootstrap channel was not applied", "error", err)

@@ -72,7 +72,7 @@ func (c *cluster) reconcilePods() {
 	for _, key := range slices.Sorted(maps.Keys(c.pods)) {
 		switch p := c.pods[key]; {
 		case p.object.Spec.NodeName == "":
-			p.object.Spec.NodeName, p.started = c.selectNode(p), time.Now().Add(c.region.config.Wall(podStartup))
+			p.object.Spec.NodeName, p.started = c.selectNode(p), time.Now().Add(c.region.config.RealDuration(podStartup))
 		case p.deployment == coreDNSKey && c.isControlPlane(p.object.Spec.NodeName):
 			c.moveToWorker(p)
 		}
@@ -90,7 +90,7 @@ func (c *cluster) shouldDelete(p *storedPod) bool {
 	case p.unreachableSince.IsZero():
 		p.unreachableSince = time.Now()
 	}
-	return time.Since(p.unreachableSince) >= c.region.config.Wall(unreachableToleration)
+	return time.Since(p.unreachableSince) >= c.region.config.RealDuration(unreachableToleration)
 }
 
 func (c *cluster) createReplica(d *appsv1.Deployment) *storedPod {

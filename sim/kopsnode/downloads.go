@@ -12,9 +12,9 @@ func Checksum(context.Context, string) (string, error) {
 	return strings.Repeat("0123456789abcdef", 4), nil
 }
 
-// Downloads serves the checksums of the assets that kops publishes for nodes to download. It does not serve the assets
+// ServeDownloads serves the checksums of the assets that kops publishes for nodes to download. It does not serve the assets
 // themselves, because nothing reads them. Point KOPS_BASE_URL at it, with the path /VERSION. It also serves [StableChannel].
-func Downloads(w http.ResponseWriter, r *http.Request) {
+func ServeDownloads(w http.ResponseWriter, r *http.Request) {
 	if IsChannelPath(r.URL.Path) {
 		_, _ = io.WriteString(w, StableChannel)
 		return

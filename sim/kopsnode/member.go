@@ -5,9 +5,9 @@ import "fmt"
 // clientPorts are the client ports that kops assigns, by etcd cluster.
 var clientPorts = map[string]int{"main": 4001, "events": 4002, "cilium": 4003, "leases": 4004}
 
-// Member returns the client address of an etcd member, such as etcd-events-a.internal.ha.example.com:4002. Only
+// MemberAddress returns the client address of an etcd member, such as etcd-events-a.internal.ha.example.com:4002. Only
 // [Nodes.DialContext] resolves these names.
-func Member(cluster, etcd, member string) string {
+func MemberAddress(cluster, etcd, member string) string {
 	name := "etcd-" + etcd + "-" + member
 	if etcd == "main" {
 		name = "etcd-" + member

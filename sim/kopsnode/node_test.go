@@ -20,9 +20,9 @@ import (
 
 var mainEtcd = kopsfiles.Etcds[0]
 
-// TestTheLifeOfAControlPlane runs several node and etcd member scenarios on one cluster, because starting six etcd members
+// TestControlPlaneLifecycle runs several node and etcd member scenarios on one cluster, because starting six etcd members
 // takes seconds.
-func TestTheLifeOfAControlPlane(t *testing.T) {
+func TestControlPlaneLifecycle(t *testing.T) {
 	s := newTestEnv(t, 3)
 	ids := map[string]string{}
 	for _, m := range []string{"a", "b", "c"} {
@@ -177,7 +177,7 @@ func (s *testEnv) replaceInstanceAndVolumes(t *testing.T, member, id string) (su
 	return successor
 }
 
-func TestOneMemberBecomesThree(t *testing.T) {
+func TestEtcdScalesFromOneMemberToThree(t *testing.T) {
 	s := newTestEnv(t, 1)
 	s.createVolumes("a")
 	a := s.launchControlPlane("a")
@@ -194,7 +194,7 @@ func TestOneMemberBecomesThree(t *testing.T) {
 }
 
 // With kops 1.35, a shell runs etcd-manager, and a worker knows kops-controller only by its address.
-func TestAClusterOfKops135ComesUp(t *testing.T) {
+func TestKops135ClusterBoots(t *testing.T) {
 	s := newTestEnv(t, 1)
 	s.Older, s.Servers = true, []string{"https://172.20.0.4:3988/"} // the first address of the subnet
 	s.writeStateStore()
@@ -209,7 +209,7 @@ func TestAClusterOfKops135ComesUp(t *testing.T) {
 	})
 }
 
-func TestAWorkerOfAGossipClusterJoinsWithoutReadingKeys(t *testing.T) {
+func TestGossipWorkerJoinsWithoutReadingKeys(t *testing.T) {
 	s := newTestEnv(t, 1)
 	s.Gossip = true
 	s.writeStateStore()
@@ -225,7 +225,7 @@ func TestAWorkerOfAGossipClusterJoinsWithoutReadingKeys(t *testing.T) {
 	})
 }
 
-func TestANodeWaitsUntilTheStoreIsTheOneOfItsUserData(t *testing.T) {
+func TestNodeWaitsUntilStateStoreMatchesUserData(t *testing.T) {
 	for name, corrupt := range map[string]func(s *testEnv){
 		"another configuration": func(s *testEnv) {
 			s.putObject(s.ConfigURL(kopsfiles.ControlPlane, controlPlaneGroup("a")), []byte("ClusterName: other\n"))

@@ -60,7 +60,7 @@ func (n *node) withStatus(pod corev1.Pod, state podState, started time.Time) cor
 		pod.Status.Phase = corev1.PodPending
 		container.State.Waiting = &corev1.ContainerStateWaiting{Reason: "ContainerCreating"}
 	case podCrashing:
-		container.RestartCount = 1 + int32(time.Since(started)/n.config.Wall(crashBackOff))
+		container.RestartCount = 1 + int32(time.Since(started)/n.config.RealDuration(crashBackOff))
 		container.State.Waiting = &corev1.ContainerStateWaiting{Reason: "CrashLoopBackOff", Message: "back-off 5m0s restarting failed container"}
 		container.LastTerminationState.Terminated = &corev1.ContainerStateTerminated{ExitCode: 1, Reason: "Error", FinishedAt: metav1.Now()}
 		if n.currentFaults().SlowCrashes {

@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/sim/kopsfiles"
 )
 
-func TestTheBootDocumentIsFoundInEveryFormOfUserData(t *testing.T) {
+func TestParseUserDataSupportsAllFormats(t *testing.T) {
 	c, err := kopsfiles.New("ha.example.com", "kops-state", 3)
 	if err != nil {
 		t.Fatal(err)
@@ -38,7 +38,7 @@ func TestTheBootDocumentIsFoundInEveryFormOfUserData(t *testing.T) {
 	}
 }
 
-func TestOtherUserDataIsNotTakenForThatOfANode(t *testing.T) {
+func TestParseUserDataRejectsForeignAndMalformedInput(t *testing.T) {
 	for _, userData := range []string{"", "#!/bin/sh\necho hello\n", "Content-Type: text/plain\n\nhello", "#cloud-config\nhostname: x\n"} {
 		if _, err := ParseUserData([]byte(userData)); !errors.Is(err, ErrNotKops) {
 			t.Errorf("ParseUserData(%q) error = %v, want ErrNotKops", userData, err)

@@ -122,7 +122,7 @@ func TestPodsAreRescheduledWithinTheirBudget(t *testing.T) {
 	})
 }
 
-func TestAddonsAreAppliedAsByChannels(t *testing.T) {
+func TestAddonsAreAppliedFromBootstrapChannel(t *testing.T) {
 	f := newFixture(t)
 	f.store["s3://b/c/addons/cni.yaml"] = "apiVersion: apps/v1\nkind: DaemonSet\nmetadata: {name: cni, namespace: kube-system}\n" +
 		"spec: {template: {spec: {priorityClassName: system-node-critical, containers: [{name: agent}]}}}\n"

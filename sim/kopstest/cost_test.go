@@ -41,7 +41,7 @@ func (r *timedRenderer) Render(ctx context.Context, version string, request rend
 func BenchmarkRender(b *testing.B) {
 	w := startWorld(b)
 	manifest := generateManifest(b, w, threeZones+" "+public+" --networking=cilium "+noDNS)
-	w.Make(b, name, manifest)
+	w.CreateCluster(b, name, manifest)
 	config := rendertest.Config()
 	config.Cache = b.TempDir()
 	planOnce := func(b *testing.B) (cpu time.Duration, runs int64) {

@@ -9,11 +9,11 @@ import (
 	"github.com/quorate/quorate/sim/kopstest"
 )
 
-func TestKopsLeavesEtcdsSetupOutOfTheUserDataAndQuorateRollsForIt(t *testing.T) {
+func TestKopsEtcdConfigChangeNeedsRollingUpdate(t *testing.T) {
 	const etcdManifest = "manifests/etcd/main-control-plane-us-east-1a.yaml"
 	w := startWorld(t)
 	manifest := applyEdits(t, generateManifest(t, w, threeZones+" "+public+" --networking=cilium "+noDNS), []edit{{"Cluster", "etcdClusters: {version: 3.5.21}"}})
-	w.Make(t, name, manifest)
+	w.CreateCluster(t, name, manifest)
 	checkPlanEmpty(t, w, name)
 	before := readStore(t, w, kopstest.Bucket)[etcdManifest]
 

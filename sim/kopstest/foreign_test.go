@@ -211,7 +211,7 @@ func survivingChanges(t *testing.T, updater func(w *kopstest.World, manifest str
 		{"Cluster", "subnets: [{name: us-east-1a, zone: us-east-1a, type: Public, cidr: 172.20.0.0/19}]"},
 	}) + "---\napiVersion: kops.k8s.io/v1alpha2\nkind: InstanceGroup\nmetadata: {name: batch, labels: {kops.k8s.io/cluster: " + name + "}}\n" +
 		"spec: {role: Node, image: " + image + ", machineType: t3.large, minSize: 0, maxSize: 1, subnets: [us-east-1a]}\n"
-	w.Make(t, name, manifest)
+	w.CreateCluster(t, name, manifest)
 	update, present, size := updater(w, manifest), map[string]bool{}, len(foreignChanges)
 	if *oneByOne {
 		size = 1

@@ -19,7 +19,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func TestAnIssuerIsPublicInTheRegionOfItsBucketUnlessTheManifestNamesAnother(t *testing.T) {
+func TestIssuerIsPublicInBucketRegionUnlessOverridden(t *testing.T) {
 	w := startWorld(t)
 	must(w.Clients.S3.CreateBucket(t.Context(), &s3.CreateBucketInput{
 		Bucket: aws.String("irish"), CreateBucketConfiguration: &types.CreateBucketConfiguration{LocationConstraint: "eu-west-1"},

@@ -17,10 +17,10 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func TestKopsWouldWriteTheFilesOfKarpenterThatQuorateHoldsBack(t *testing.T) {
+func TestKopsWritesSameKarpenterFilesThatQuorateDefers(t *testing.T) {
 	w := startWorld(t)
 	manifest := generateManifest(t, w, oneZone+" "+public+" --networking=cilium "+noDNS+" --instance-manager=karpenter --discovery-store=s3://"+discoveryBucket+"/"+name)
-	w.Make(t, name, manifest)
+	w.CreateCluster(t, name, manifest)
 	must(w.Clients.EC2.CreateLaunchTemplate(t.Context(), &ec2.CreateLaunchTemplateInput{
 		LaunchTemplateName: aws.String("karpenter.k8s.aws/123"), LaunchTemplateData: &ec2types.RequestLaunchTemplateData{InstanceType: "t3.large"},
 		TagSpecifications: []ec2types.TagSpecification{{ResourceType: "launch-template", Tags: []ec2types.Tag{

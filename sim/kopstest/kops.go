@@ -84,7 +84,7 @@ func (w *World) setEnv(t testing.TB, region string) {
 // Downloads returns a host that serves the checksums of a kops release. All tests of a process share it, because a cached
 // rendering depends on the host's name.
 var Downloads = sync.OnceValue(func() (host string) {
-	return strings.TrimPrefix(httptest.NewServer(http.HandlerFunc(kopsnode.Downloads)).URL, "http://")
+	return strings.TrimPrefix(httptest.NewServer(http.HandlerFunc(kopsnode.ServeDownloads)).URL, "http://")
 })
 
 func (w *World) createBucket(t testing.TB, region string) {
@@ -128,8 +128,8 @@ func (w *World) Try(t testing.TB, args ...string) (string, error) {
 	return out.String(), nil
 }
 
-// Make creates a cluster from a manifest as a user would: with kops create, then kops update cluster.
-func (w *World) Make(t testing.TB, name, manifest string) {
+// CreateCluster creates a cluster from a manifest as a user would: with kops create, then kops update cluster.
+func (w *World) CreateCluster(t testing.TB, name, manifest string) {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "cluster.yaml")
 	if err := os.WriteFile(file, []byte(manifest), 0o600); err != nil {

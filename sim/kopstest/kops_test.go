@@ -134,14 +134,14 @@ func createDiscoveryBucket(t testing.TB, w *kopstest.World) {
 	}
 }
 
-func TestKopsMakesClustersWithAnEmptyPlan(t *testing.T) {
+func TestKopsCreatedClusterHasEmptyPlan(t *testing.T) {
 	for i, c := range clusters {
 		t.Run(c.name, func(t *testing.T) {
 			w := startWorld(t)
 			startFakeInternet(t, w)
 			w.Cluster = cmp.Or(c.cluster, name)
 			manifest := applyEdits(t, generateManifest(t, w, c.flags), c.edits)
-			w.Make(t, w.Cluster, manifest+c.object)
+			w.CreateCluster(t, w.Cluster, manifest+c.object)
 			checkKopsHasNoChanges(t, w)
 			checkPlanEmpty(t, w, w.Cluster)
 			if c.laterEdits != nil {
@@ -158,7 +158,7 @@ func TestKopsMakesClustersWithAnEmptyPlan(t *testing.T) {
 
 // A plan reads no secret. Even so, instances must get the digest of the API servers' encryption config, and Cilium must get its
 // keys.
-func TestKopsAndQuorateAgreeOnAClusterThatEncrypts(t *testing.T) {
+func TestKopsAndQuorateAgreeOnEncryptionSecrets(t *testing.T) {
 	w := startWorld(t)
 	dir := t.TempDir()
 	write := func(name, text string) string {

@@ -162,7 +162,7 @@ func manifestsStoredByKops(t *testing.T, w *kopstest.World, manifest string) map
 	return readStore(t, w, bucket)
 }
 
-func TestKopsHasNothingToChangeInAClusterOfQuorate(t *testing.T) {
+func TestKopsFindsNoChangesInClusterCreatedByQuorate(t *testing.T) {
 	for _, c := range clusters {
 		t.Run(c.name, func(t *testing.T) {
 			w := startWorld(t)
@@ -189,7 +189,7 @@ func TestKopsHasNothingToChangeInAClusterOfQuorate(t *testing.T) {
 }
 
 // A reconcile can be interrupted after it writes a keyset and before it publishes the keyset's certificates.
-func TestKopsDeletesAClusterWhoseMakingWasCutOff(t *testing.T) {
+func TestKopsDeletesClusterAfterInterruptedCreation(t *testing.T) {
 	w := startWorld(t)
 	reconcile := newReconcileFunc(t, w, generateManifest(t, w, oneZone+" "+public+" --networking=cilium "+noDNS))
 	if reconcile() {

@@ -20,7 +20,7 @@ var (
 
 // kops and Quorate each create a cluster from the same manifest, in separate regions. Neither may find anything to change in
 // the other's cluster.
-func TestKopsAndQuorateMakeTheSameOfGeneratedManifests(t *testing.T) {
+func TestKopsAndQuorateAgreeOnGeneratedManifests(t *testing.T) {
 	for i := range uint64(*manifests) {
 		seed := *firstSeed + i
 		t.Run(fmt.Sprintf("seed %d", seed), func(t *testing.T) {
@@ -33,7 +33,7 @@ func TestKopsAndQuorateMakeTheSameOfGeneratedManifests(t *testing.T) {
 					t.Logf("make soak ONLY=kops-manifests MANIFESTS=1 SEED=%d plays it alone%s\n%s", seed, c.name, manifest)
 				}
 			}()
-			kopsWorld.Make(t, name, manifest)
+			kopsWorld.CreateCluster(t, name, manifest)
 			checkPlanEmpty(t, kopsWorld, name)
 
 			quorateWorld := startWorld(t)

@@ -35,11 +35,11 @@ func withCoreDNS(t *testing.T, manifest, image string) string {
 	return applyEdits(t, manifest, []edit{{"Cluster", "kubeDNS: {coreDNSImage: '" + image + "'}"}})
 }
 
-func TestKopsPinsImagesAndAChangeKeepsTheirDigestsAndPinsNewOnes(t *testing.T) {
+func TestKopsImageDigestsAreKeptAndNewImagesPinned(t *testing.T) {
 	w := startWorld(t)
 	manifest := withCoreDNS(t, generateManifest(t, w, oneZone+" "+public+" --networking=calico "+noDNS), "coredns/coredns:1.12.0")
 	hosts := startFakeInternet(t, w)
-	w.Make(t, name, manifest)
+	w.CreateCluster(t, name, manifest)
 	before := readStore(t, w, kopstest.Bucket)
 	for _, path := range []string{etcdManifest, coreDNS} {
 		if !strings.Contains(before[path], "@sha256:") {
@@ -58,12 +58,12 @@ func TestKopsPinsImagesAndAChangeKeepsTheirDigestsAndPinsNewOnes(t *testing.T) {
 	checkKopsHasNoChanges(t, w)
 }
 
-func TestKopsPinnedNoImageAndQuoratePinsOnlyNewOnes(t *testing.T) {
+func TestKopsUnpinnedImagesStayUnpinnedAndNewOnesArePinned(t *testing.T) {
 	w := startWorld(t)
 	manifest := generateManifest(t, w, oneZone+" "+public+" --networking=cilium "+noDNS)
 	hosts := startFakeInternet(t, w)
 	hosts.forbidden.Store(true)
-	w.Make(t, name, manifest)
+	w.CreateCluster(t, name, manifest)
 	before := readStore(t, w, kopstest.Bucket)
 	if strings.Contains(before[etcdManifest], "@sha256:") {
 		t.Fatal("kops pinned images without a registry")
@@ -78,11 +78,11 @@ func TestKopsPinnedNoImageAndQuoratePinsOnlyNewOnes(t *testing.T) {
 	}
 }
 
-func TestKopsImageGoesByItsTagWithAWarningIfItsRegistryRefusesOrIsNotAllowed(t *testing.T) {
+func TestKopsImageFallsBackToTagIfRegistryFailsOrIsNotAllowed(t *testing.T) {
 	w := startWorld(t)
 	manifest := generateManifest(t, w, oneZone+" "+public+" --networking=cilium "+noDNS)
 	hosts := startFakeInternet(t, w)
-	w.Make(t, name, manifest)
+	w.CreateCluster(t, name, manifest)
 	for _, c := range []struct {
 		image, why string
 		forbidden  bool
@@ -149,7 +149,7 @@ func (i *fakeInternet) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case strings.HasSuffix(r.Host, ".amazonaws.com"):
 		i.aws.ServeHTTP(w, r)
 	case !strings.HasPrefix(r.URL.Path, "/v2/"):
-		kopsnode.Downloads(w, r)
+		kopsnode.ServeDownloads(w, r)
 	case i.forbidden.Load():
 		w.WriteHeader(http.StatusForbidden)
 	default:
@@ -183,11 +183,11 @@ func connectProxy(address string) http.HandlerFunc {
 	}
 }
 
-func TestKopsHookOfOneGroupChoosesNoImageOfAnother(t *testing.T) {
+func TestKopsForgedDigestInOneGroupDoesNotAffectOthers(t *testing.T) {
 	w := startWorld(t)
 	manifest := generateManifest(t, w, oneZone+" "+public+" --networking=calico "+noDNS)
 	startFakeInternet(t, w)
-	w.Make(t, name, manifest)
+	w.CreateCluster(t, name, manifest)
 	before := readStore(t, w, kopstest.Bucket)["cluster-completed.spec"]
 	others := regexp.MustCompile(`registry.k8s.io/kube-(apiserver|proxy):v[0-9.]+@sha256:`).FindAllString(before, -1)
 	if len(others) != 2 {

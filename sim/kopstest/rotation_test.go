@@ -26,7 +26,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func TestKopsWouldWriteWhatQuorateWantsAfterEachStepOfAKeyRotation(t *testing.T) {
+func TestKopsMatchesQuorateAfterEachKeyRotationStep(t *testing.T) {
 	const config = "igconfig/control-plane/control-plane-us-east-1a/nodeupconfig.yaml"
 	w := startWorld(t)
 	put := func(key, text string) {

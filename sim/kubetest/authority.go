@@ -53,9 +53,9 @@ func encodePEM(kind string, der []byte) []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der})
 }
 
-// Serving writes the API server's certificate and key to folder, along with the CA certificate, and returns their paths. The
+// WriteServingCertificate writes the API server's certificate and key to folder, along with the CA certificate, and returns their paths. The
 // certificate is valid for the loopback address and for the API names of the test clusters.
-func (a Authority) Serving(t testing.TB, folder string) (certificate, key string) {
+func (a Authority) WriteServingCertificate(t testing.TB, folder string) (certificate, key string) {
 	t.Helper()
 	pair, err := rsa.GenerateKey(rand.Reader, 2048)
 	if err != nil {

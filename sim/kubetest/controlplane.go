@@ -116,7 +116,7 @@ func (c *ControlPlane) startAPIServer(t testing.TB, port int, etcd ...string) {
 	if err := os.WriteFile(tokens, []byte(adminToken+",admin,admin,system:masters\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	serving, servingKey := c.Authority.Serving(t, c.dataDir)
+	serving, servingKey := c.Authority.WriteServingCertificate(t, c.dataDir)
 	c.run(t, "kube-apiserver", append(etcd, "--bind-address=127.0.0.1", fmt.Sprintf("--secure-port=%d", port),
 		"--tls-cert-file="+serving, "--tls-private-key-file="+servingKey, "--client-ca-file="+filepath.Join(c.dataDir, "ca.crt"),
 		"--cert-dir="+filepath.Join(c.dataDir, "tls"), "--token-auth-file="+tokens, "--authorization-mode=RBAC",

@@ -36,12 +36,12 @@ func (c *ControlPlane) Join(t testing.TB, node, zone, instance string, labels ma
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(k.Die)
+	t.Cleanup(k.Terminate)
 	return k
 }
 
 // Register is like [ControlPlane.Join], for an instance that terminates before the test ends. The caller must call
-// [Kubelet.Die].
+// [Kubelet.Terminate].
 func (c *ControlPlane) Register(ctx context.Context, node, zone, instance string, labels map[string]string) (*Kubelet, error) {
 	k := &Kubelet{Node: node, version: cmp.Or(c.KubeletVersion, serverVersion), client: c.Client, done: make(chan struct{})}
 	object := &corev1.Node{
@@ -74,9 +74,9 @@ func (k *Kubelet) Hang() {
 	<-k.done
 }
 
-// Die stops the kubelet and deletes its node and pods, as the cloud controller manager and the garbage collector do when an
+// Terminate stops the kubelet and deletes its node and pods, as the cloud controller manager and the garbage collector do when an
 // instance is terminated.
-func (k *Kubelet) Die() {
+func (k *Kubelet) Terminate() {
 	k.Hang()
 	ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
 	defer cancel()

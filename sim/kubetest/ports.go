@@ -21,14 +21,14 @@ import (
 	"k8s.io/streaming/pkg/httpstream/spdy"
 )
 
-// Ports dials a port of a pod on behalf of a port-forward request. Requests arrive over SPDY, as from an API server to a
+// PortDialer dials a port of a pod on behalf of a port-forward request. Requests arrive over SPDY, as from an API server to a
 // kubelet, or over a WebSocket, as from a client to an API server.
-type Ports func(pod, port string) (net.Conn, error)
+type PortDialer func(pod, port string) (net.Conn, error)
 
 // spdyTunnelProtocol is the subprotocol of a WebSocket that carries SPDY.
 const spdyTunnelProtocol = "SPDY/3.1+" + portforward.PortForwardProtocolV1Name
 
-func (p Ports) serve(w http.ResponseWriter, r *http.Request, pod string) {
+func (p PortDialer) serve(w http.ResponseWriter, r *http.Request, pod string) {
 	var mu sync.Mutex
 	errorStreams := map[string]httpstream.Stream{} // by request ID
 	streams := func(s httpstream.Stream, answered <-chan struct{}) error {
@@ -69,7 +69,7 @@ func (p Ports) serve(w http.ResponseWriter, r *http.Request, pod string) {
 
 // forward copies data in both directions until one side closes. If the port is unreachable, it writes the reason to
 // errorStream.
-func (p Ports) forward(pod string, data, errorStream httpstream.Stream) {
+func (p PortDialer) forward(pod string, data, errorStream httpstream.Stream) {
 	defer errorStream.Close()
 	defer data.Close()
 	port := data.Headers().Get(corev1.PortHeader)
@@ -85,12 +85,12 @@ func (p Ports) forward(pod string, data, errorStream httpstream.Stream) {
 	_, _ = io.Copy(data, conn)
 }
 
-// MasterAPI is a minimal fake API server for the static pods of control-plane nodes. It lists the pods, forwards their ports,
+// FakeControlPlaneAPI is a minimal fake API server for the static pods of control-plane nodes. It lists the pods, forwards their ports,
 // and proxies requests to them.
-type MasterAPI struct {
+type FakeControlPlaneAPI struct {
 	// Instances are the instance IDs of the control-plane nodes, which are also their node names.
 	Instances []string
-	Ports     Ports
+	Ports     PortDialer
 	// Readyz returns the /readyz response of an instance's API server. If it is nil, all API servers are ready.
 	Readyz func(instance string) (status int, text string)
 	// Forbidden are the resources that the client may not use, such as "pods/portforward".
@@ -102,7 +102,7 @@ type MasterAPI struct {
 const systemPodsPath = "/api/v1/namespaces/kube-system/pods"
 
 // Start serves until the test ends.
-func (a MasterAPI) Start(t testing.TB) (*rest.Config, kubernetes.Interface) {
+func (a FakeControlPlaneAPI) Start(t testing.TB) (*rest.Config, kubernetes.Interface) {
 	t.Helper()
 	s := httptest.NewServer(a)
 	t.Cleanup(s.Close)
@@ -114,7 +114,7 @@ func (a MasterAPI) Start(t testing.TB) (*rest.Config, kubernetes.Interface) {
 	return config, client
 }
 
-func (a MasterAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (a FakeControlPlaneAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	rest, _ := strings.CutPrefix(r.URL.Path, systemPodsPath)
 	pod, sub, _ := strings.Cut(strings.Trim(rest, "/"), "/")
 	sub, _, _ = strings.Cut(sub, "/")
@@ -139,7 +139,7 @@ func (a MasterAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func (a MasterAPI) list(component string) corev1.PodList {
+func (a FakeControlPlaneAPI) list(component string) corev1.PodList {
 	list := corev1.PodList{TypeMeta: metav1.TypeMeta{Kind: "PodList", APIVersion: "v1"}}
 	for _, instance := range a.Instances {
 		pod := corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: component + "-" + instance, Namespace: metav1.NamespaceSystem}}

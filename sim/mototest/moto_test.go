@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/sim/mototest"
 )
 
-func TestAServerAnswersUntilItIsStopped(t *testing.T) {
+func TestServerIsReusedUntilStopped(t *testing.T) {
 	var moto mototest.Server
 	defer moto.Stop()
 	url := moto.URL(t)

@@ -200,7 +200,7 @@ func (e *testEnv) loseInstance(random *rand.Rand) {
 	id := live[i].ID
 	if e.converged {
 		e.outage = true
-		e.Region.SetLaunches(func(l awssim.Launch) (fate awssim.LaunchFate) {
+		e.Region.SetLaunchHook(func(l awssim.Launch) (fate awssim.LaunchOutcome) {
 			if strings.HasPrefix(l.Template, group+".") {
 				fate = awssim.NoCapacity
 			}

@@ -22,7 +22,7 @@ import (
 
 // checkCall sees every AWS call before it takes effect. The service may terminate an instance or delete a group only for
 // a commit or for the drift policy, and not while it is paused.
-func (e *testEnv) checkCall(call awssim.Call) awssim.Fate {
+func (e *testEnv) checkCall(call awssim.Call) awssim.Outcome {
 	if !call.Mutating || call.Service == "s3" {
 		return awssim.Proceed
 	}

@@ -87,7 +87,7 @@ func (e *testEnv) runSeed(t *testing.T, seed int) {
 	e.awaitReaction()
 	e.logEvent("the faults end")
 	e.outage = false
-	e.Region.SetLaunches(nil)
+	e.Region.SetLaunchHook(nil)
 	e.converge()
 	if output, empty := e.run("quorate", "plan", "clone/clusters"); !empty {
 		t.Fatalf("the service says that the cluster has converged, but the plan is not empty:\n%s", output)
@@ -97,7 +97,7 @@ func (e *testEnv) runSeed(t *testing.T, seed int) {
 // watchQuorum samples the etcd members until the returned function is called.
 func (e *testEnv) watchQuorum() (stop func()) {
 	ctx, cancel := context.WithCancel(e.t.Context())
-	watch := e.etcd.Follow()
+	watch := e.etcd.WatchManually()
 	var sampler sync.WaitGroup
 	sampler.Go(func() {
 		for ; ctx.Err() == nil; <-time.After(100 * time.Millisecond) {
@@ -140,7 +140,7 @@ func (e *testEnv) markIfConverged(v view, current bool) {
 	if !current || !v.applied() || !corrected || e.outage || e.pausedCLI || e.head().paused != "" || !v.ready && len(e.manualChanges) == 0 {
 		return
 	}
-	if !e.etcd.Look(e.t.Context()).Whole("") || !slices.ContainsFunc(e.liveInstances(), func(i awssim.Instance) bool { return groupOf(i) == "nodes" && i.Up }) {
+	if !e.etcd.QueryMembers(e.t.Context()).AllServeExcept("") || !slices.ContainsFunc(e.liveInstances(), func(i awssim.Instance) bool { return groupOf(i) == "nodes" && i.Up }) {
 		return
 	}
 	e.mu.Lock()

@@ -71,7 +71,7 @@ func (n *internet) serveInstance(w http.ResponseWriter, r *http.Request) {
 func (n *internet) serveOperator(w http.ResponseWriter, r *http.Request) {
 	if url, ok := strings.CutPrefix(r.URL.Path, rendering.PublishedPathPrefix); ok {
 		if kopsnode.IsChannelPath(url) {
-			kopsnode.Downloads(w, r)
+			kopsnode.ServeDownloads(w, r)
 			return
 		}
 		_, r.URL.Path, _ = strings.Cut(url, "/")

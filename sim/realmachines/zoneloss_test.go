@@ -109,7 +109,7 @@ func (c *cluster) blockTermination(t *testing.T, group string) (allow func()) {
 		AutoScalingGroupName: &group, ScalingProcesses: []string{"Terminate", "ReplaceUnhealthy", "HealthCheck"},
 	})
 	must(t, err)
-	c.region.SetIntercept(func(call awssim.Call) awssim.Fate {
+	c.region.SetIntercept(func(call awssim.Call) awssim.Outcome {
 		if strings.HasPrefix(call.Operation, "TerminateInstance") || call.Operation == "DeleteAutoScalingGroup" {
 			return awssim.Unavailable
 		}

@@ -31,7 +31,7 @@ import (
 )
 
 // Each subtest continues from the state that the previous one left.
-func TestAMemberIsReplaced(t *testing.T) {
+func TestMemberReplacementLosesNoWrites(t *testing.T) {
 	t.Parallel()
 	testprocess.Schedule(t)
 	s, err := chaos.NewStage(chaos.Kops{Programs: filepath.Dir(testprocess.Kops(t)), Cache: rendertest.CacheDir()})
@@ -40,8 +40,8 @@ func TestAMemberIsReplaced(t *testing.T) {
 	}
 	t.Cleanup(s.Close)
 	resizeTo(t, s, "abc")
-	stopWriter := s.Write(context.WithoutCancel(t.Context()))
-	moved := strings.NewReplacer("master-us-east-1c", "master-us-east-1d", "subnets: [us-east-1c]", "subnets: [us-east-1d]").Replace(chaos.Masters("abc"))
+	stopWriter := s.StartWriter(context.WithoutCancel(t.Context()))
+	moved := strings.NewReplacer("master-us-east-1c", "master-us-east-1d", "subnets: [us-east-1c]", "subnets: [us-east-1d]").Replace(chaos.ControlPlaneManifest("abc"))
 	ok := t.Run("away from a dead zone, whose instance comes back", func(t *testing.T) { leaveDeadZone(t, s, moved) }) &&
 		t.Run("when its data is corrupt", func(t *testing.T) { repairCorruptMember(t, s, moved) }) &&
 		t.Run("on smaller volumes, with a crash before each call", func(t *testing.T) { shrinkWithCrashes(t, s, moved) })
@@ -63,7 +63,7 @@ func leaveDeadZone(t *testing.T, s *chaos.Stage, moved string) {
 	}); err != nil {
 		t.Fatal(err)
 	}
-	s.Region.SetIntercept(func(c awssim.Call) awssim.Fate {
+	s.Region.SetIntercept(func(c awssim.Call) awssim.Outcome {
 		if strings.HasPrefix(c.Operation, "TerminateInstance") || c.Operation == "DeleteAutoScalingGroup" || c.Operation == "DetachVolume" {
 			return awssim.ServerError
 		}
@@ -124,7 +124,7 @@ func shrinkWithCrashes(t *testing.T, s *chaos.Stage, manifest string) {
 	manifest = strings.NewReplacer("1a, encryptedVolume", "1a, volumeSize: 10, encryptedVolume", "1b, encryptedVolume", "1b, volumeSize: 10, encryptedVolume").Replace(manifest)
 	var mu sync.Mutex
 	tried, calls, crashed := map[string]bool{}, map[string]int{}, false
-	s.Region.SetIntercept(func(c awssim.Call) awssim.Fate {
+	s.Region.SetIntercept(func(c awssim.Call) awssim.Outcome {
 		if !c.Mutating || c.Service != "ec2" && c.Service != "autoscaling" || bytes.Contains(c.Body, []byte("DryRun")) {
 			return awssim.Proceed
 		}
@@ -188,7 +188,7 @@ func converge(t *testing.T, s *chaos.Stage, manifest string) {
 
 func connect(t *testing.T, s *chaos.Stage, etcd, member string) *clientv3.Client {
 	t.Helper()
-	client, err := observer.NewClient(s.Nodes.DialContext, "http://"+kopsnode.Member("ha.example.com", etcd, member)) // the dialer adds TLS
+	client, err := observer.NewClient(s.Nodes.DialContext, "http://"+kopsnode.MemberAddress("ha.example.com", etcd, member)) // the dialer adds TLS
 	if err != nil {
 		t.Fatal(err)
 	}

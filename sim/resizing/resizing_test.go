@@ -41,7 +41,7 @@ func TestMain(m *testing.M) {
 }
 
 // The subtests share one control plane. Each continues from the state that the previous one left.
-func TestAControlPlane(t *testing.T) {
+func TestControlPlaneResizingLosesNoWrites(t *testing.T) {
 	t.Parallel()
 	testprocess.Schedule(t)
 	s, err := chaos.NewStage(chaos.Kops{Programs: filepath.Dir(testprocess.Kops(t)), Cache: rendertest.CacheDir()})
@@ -50,7 +50,7 @@ func TestAControlPlane(t *testing.T) {
 	}
 	t.Cleanup(s.Close)
 	resizeTo(t, s, "a")
-	stopWriter := s.Write(context.WithoutCancel(t.Context()))
+	stopWriter := s.StartWriter(context.WithoutCancel(t.Context()))
 	ok := t.Run("grows from one control-plane node to three, and to five", func(t *testing.T) {
 		resizeTo(t, s, "abc")
 		resizeTo(t, s, "abcde")
@@ -65,7 +65,7 @@ func TestAControlPlane(t *testing.T) {
 // resizeTo reconciles to one control-plane node for each zone letter, and checks that each is a member of both etcd clusters.
 func resizeTo(t *testing.T, s *chaos.Stage, letters string) {
 	t.Helper()
-	buildAndCheckMembers(t, s, chaos.Masters(letters), letters)
+	buildAndCheckMembers(t, s, chaos.ControlPlaneManifest(letters), letters)
 }
 
 func buildAndCheckMembers(t *testing.T, s *chaos.Stage, manifest, letters string) {
@@ -83,7 +83,7 @@ func buildAndCheckMembers(t *testing.T, s *chaos.Stage, manifest, letters string
 func checkShrinkIsRefused(t *testing.T, s *chaos.Stage) {
 	var mu sync.Mutex
 	var changes []string
-	s.Region.SetIntercept(func(c awssim.Call) awssim.Fate {
+	s.Region.SetIntercept(func(c awssim.Call) awssim.Outcome {
 		mu.Lock()
 		defer mu.Unlock()
 		switch {
@@ -96,7 +96,7 @@ func checkShrinkIsRefused(t *testing.T, s *chaos.Stage) {
 		return awssim.Proceed
 	})
 	defer s.Region.SetIntercept(nil)
-	r, err := s.Reconcile(t.Context(), chaos.Masters("abc"))
+	r, err := s.Reconcile(t.Context(), chaos.ControlPlaneManifest("abc"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -141,12 +141,12 @@ func replaceLostVolume(t *testing.T, s *chaos.Stage) {
 		lost = v.ID
 	}
 	s.Region.RebootInstance(instances[at].ID)
-	r, err := s.Reconcile(t.Context(), chaos.Masters("abcde"))
+	r, err := s.Reconcile(t.Context(), chaos.ControlPlaneManifest("abcde"))
 	if forbidden := r.Planned.Plan.Forbidden(); err != nil || len(forbidden) != 1 || !strings.Contains(forbidden[0].Reason.String(), lost) {
 		t.Fatalf("got error %v and refused changes %v, want no error and one refusal that names the lost volume", err, forbidden)
 	}
 	confirmation := r.Planned.Confirmations()[0].Line()
-	buildAndCheckMembers(t, s, strings.Replace(chaos.Masters("abcde"), "\nmetadata:\n", "\nmetadata:\n  annotations: {"+confirmation+"}\n", 1), "abcde")
+	buildAndCheckMembers(t, s, strings.Replace(chaos.ControlPlaneManifest("abcde"), "\nmetadata:\n", "\nmetadata:\n  annotations: {"+confirmation+"}\n", 1), "abcde")
 	if after := s.Members(t.Context())["main"]["b"]; after == before {
 		t.Errorf("member b still has the ID %x, want a new one", after)
 	}

@@ -30,9 +30,9 @@ func Reserve() (n Network, release func(), err error) {
 	return Network{}, nil, fmt.Errorf("every simulated network of this computer is taken: %w", err)
 }
 
-// ReserveUsual reserves the zero Network, whose loopback addresses are predictable. If that is taken, it reserves another
+// ReserveDefault reserves the zero Network, whose loopback addresses are predictable. If that is taken, it reserves another
 // network.
-func ReserveUsual() (n Network, release func(), err error) {
+func ReserveDefault() (n Network, release func(), err error) {
 	if release, err = reserveOctet(0); err == nil {
 		return Network{}, release, nil
 	}

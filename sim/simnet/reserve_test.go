@@ -6,9 +6,9 @@ import (
 	"github.com/quorate/quorate/sim/simnet"
 )
 
-func TestTwoDemosAndTwoRegionsShareNoNetwork(t *testing.T) {
+func TestReservedNetworksAreDistinct(t *testing.T) {
 	taken := map[byte]bool{}
-	for _, reserve := range []func() (simnet.Network, func(), error){simnet.Reserve, simnet.Reserve, simnet.ReserveUsual, simnet.ReserveUsual} {
+	for _, reserve := range []func() (simnet.Network, func(), error){simnet.Reserve, simnet.Reserve, simnet.ReserveDefault, simnet.ReserveDefault} {
 		network, release, err := reserve()
 		if err != nil {
 			t.Fatal(err)

@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/sim/simnet"
 )
 
-func TestSimulatedAddressesLiveOnLoopback(t *testing.T) {
+func TestAddrMapsSimulatedAddressesToLoopback(t *testing.T) {
 	for _, c := range []struct {
 		name            string
 		octet           byte

@@ -73,7 +73,7 @@ func TestNamesAndAddressesReachTheDialer(t *testing.T) {
 	}
 }
 
-func TestWhatCannotBeReachedIsRefused(t *testing.T) {
+func TestUnreachableTargetIsRefused(t *testing.T) {
 	d := startProxy(t, func(context.Context, string, string) (net.Conn, error) { return nil, errors.New("no such instance") })
 	if c, err := d.Dial("tcp", "172.20.32.5:4001"); err == nil {
 		_ = c.Close()
@@ -81,7 +81,7 @@ func TestWhatCannotBeReachedIsRefused(t *testing.T) {
 	}
 }
 
-func TestWhoDoesNotSpeakSOCKS5IsHungUpOn(t *testing.T) {
+func TestNonSOCKS5ClientIsDisconnected(t *testing.T) {
 	proxyAddress, stop, err := Listen("127.0.0.1:0", nil)
 	if err != nil {
 		t.Fatal(err)

@@ -91,11 +91,11 @@ func (f *Faults) traits() awssim.Traits {
 }
 
 // intercept decides the outcome of a call. If several faults apply, the most severe one wins.
-func (f *Faults) intercept(c awssim.Call) awssim.Fate {
+func (f *Faults) intercept(c awssim.Call) awssim.Outcome {
 	nth := func(n int) bool { return n > 0 && c.N%n == 0 }
 	switch {
 	case f.RefuseKeys:
-		return awssim.BadKeys
+		return awssim.InvalidCredentials
 	case f.denies(c):
 		return awssim.Deny
 	case nth(f.Throttle):
@@ -103,7 +103,7 @@ func (f *Faults) intercept(c awssim.Call) awssim.Fate {
 	case nth(f.ServerErrors):
 		return awssim.ServerError
 	case c.Mutating && nth(f.LoseAnswers):
-		return awssim.LoseAnswer
+		return awssim.DropResponse
 	}
 	return awssim.Proceed
 }
@@ -157,7 +157,7 @@ func (s *faultInjector) set(f Faults) error {
 	}
 	s.region.SetQuotas(quotas)
 	s.region.SetUnoffered(f.unavailableOffers()...)
-	s.region.SetBoots(func(l awssim.Launch) bool { return !slices.Contains(f.Unbootable, l.Type) })
+	s.region.SetBootHook(func(l awssim.Launch) bool { return !slices.Contains(f.Unbootable, l.Type) })
 	for _, zone := range s.zones {
 		if slices.Contains(f.ZonesDown, zone) {
 			s.region.ZoneDown(zone)

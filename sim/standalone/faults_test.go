@@ -10,13 +10,13 @@ import (
 	"github.com/quorate/quorate/sim/kopsnode"
 )
 
-func TestFaultsHaveTheFateThatAWSWouldGiveThem(t *testing.T) {
+func TestFaultsDetermineCallOutcome(t *testing.T) {
 	create := awssim.Call{Service: "ec2", Operation: "CreateVpc", Mutating: true, N: 6}
 	describe := awssim.Call{Service: "ec2", Operation: "DescribeVpcs", N: 6}
 	cases := []struct {
 		name             string
 		faults           Faults
-		create, describe awssim.Fate
+		create, describe awssim.Outcome
 	}{
 		{"a good day", Faults{}, awssim.Proceed, awssim.Proceed},
 		{"one action denied", Faults{Deny: []string{"ec2:CreateVpc"}}, awssim.Deny, awssim.Proceed},
@@ -24,9 +24,9 @@ func TestFaultsHaveTheFateThatAWSWouldGiveThem(t *testing.T) {
 		{"every third call throttled", Faults{Throttle: 3}, awssim.Throttle, awssim.Throttle},
 		{"every fourth call throttled", Faults{Throttle: 4}, awssim.Proceed, awssim.Proceed},
 		{"every second call an internal error", Faults{ServerErrors: 2}, awssim.ServerError, awssim.ServerError},
-		{"answers to changing calls lost", Faults{LoseAnswers: 1}, awssim.LoseAnswer, awssim.Proceed},
+		{"answers to changing calls lost", Faults{LoseAnswers: 1}, awssim.DropResponse, awssim.Proceed},
 		{"denied before throttled", Faults{Deny: []string{"ec2:*"}, Throttle: 1}, awssim.Deny, awssim.Deny},
-		{"refused before denied", Faults{RefuseKeys: true, Deny: []string{"ec2:*"}}, awssim.BadKeys, awssim.BadKeys},
+		{"refused before denied", Faults{RefuseKeys: true, Deny: []string{"ec2:*"}}, awssim.InvalidCredentials, awssim.InvalidCredentials},
 	}
 	for _, tc := range cases {
 		t.Run(tc.name, func(t *testing.T) {

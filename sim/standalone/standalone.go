@@ -120,7 +120,7 @@ func (s Simulation) createRegion(r *Running) (err error) {
 	}
 	if r.Network.Octet == 0 {
 		var release func()
-		if r.Network, release, err = simnet.ReserveUsual(); err != nil {
+		if r.Network, release, err = simnet.ReserveDefault(); err != nil {
 			return err
 		}
 		r.cleanups = append(r.cleanups, release)
@@ -175,7 +175,7 @@ func (s Simulation) enforcePolicies(region *awssim.Region) error {
 	if len(s.Policies) == 0 {
 		return nil
 	}
-	return region.Enforce(all)
+	return region.EnforceIAM(all)
 }
 
 // resolvingDialer returns a dial function for instances that also resolves the names of load balancers and DNS records.
@@ -222,7 +222,7 @@ func (s Simulation) serve(r *Running) error {
 		case path == ChannelPath, strings.HasPrefix(path, rendering.PublishedPathPrefix) && kopsnode.IsChannelPath(path):
 			r.serveChannel(w, req)
 		case strings.HasPrefix(path, rendering.PublishedPathPrefix):
-			kopsnode.Downloads(w, req)
+			kopsnode.ServeDownloads(w, req)
 		default:
 			r.Region.ServeHTTP(w, req)
 		}

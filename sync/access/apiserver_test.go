@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/sim/kubetest"
 )
 
-func TestKubernetesIsOpenedWithTheAuthorityInTheStateStoreOnlyWhenAsked(t *testing.T) {
+func TestKubernetesClientUsesStateStoreKeysOnlyIfAllowed(t *testing.T) {
 	k8s := kubetest.Start(t)
 	k8s.Join(t, "one", "us-east-1a", "i-1", nil)
 	region := stateBucket(t, map[string]string{"pki/private/kubernetes-ca/keyset.yaml": string(k8s.Authority.Keyset(true))})

@@ -104,7 +104,7 @@ func TestDoctorWarnsIfOldVersionsNeverExpire(t *testing.T) {
 			if err := permissions.Write(&text, documents...); err != nil {
 				t.Fatal(err)
 			}
-			if err := region.Enforce([]byte(text.String())); err != nil {
+			if err := region.EnforceIAM([]byte(text.String())); err != nil {
 				t.Fatal(err)
 			}
 			d.checkCredentials(t.Context())
@@ -120,7 +120,7 @@ func TestDoctorWarnsIfOldVersionsNeverExpire(t *testing.T) {
 	}
 }
 
-func TestTheLifecycleCommandWritesOnlyWhatItHasRead(t *testing.T) {
+func TestLifecycleCommandKeepsExistingRules(t *testing.T) {
 	command := formatLifecycleCommand(kopsstore.Versioning{Bucket: "state", Prefix: "a'`b/.quorate/", HasRules: true})
 	run := func(get string) string {
 		stub := `aws() { case $2 in get-*) ` + get + `;; put-*) printf 'put %s' "$6";; esac; }; `

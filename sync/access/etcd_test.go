@@ -18,7 +18,7 @@ import (
 // sends the certificate's common name to callers.
 func startFakeEtcdMember(t *testing.T, authority kubetest.Authority) (address string, callers <-chan string) {
 	t.Helper()
-	pair, err := tls.LoadX509KeyPair(authority.Serving(t, t.TempDir()))
+	pair, err := tls.LoadX509KeyPair(authority.WriteServingCertificate(t, t.TempDir()))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -43,11 +43,11 @@ func startFakeEtcdMember(t *testing.T, authority kubetest.Authority) (address st
 	return l.Addr().String(), names
 }
 
-func TestEtcdIsReachedThroughKubernetesWithTheKeyInTheStateStoreOnlyWhenAllowed(t *testing.T) {
+func TestEtcdClientUsesStateStoreKeysOnlyIfAllowed(t *testing.T) {
 	authority := kubetest.NewAuthority(t)
 	region := stateBucket(t, map[string]string{"pki/private/etcd-clients-ca/keyset.yaml": string(authority.Keyset(true))})
 	address, callers := startFakeEtcdMember(t, authority)
-	api, _ := kubetest.MasterAPI{Instances: []string{"i-a"}, Ports: func(pod, port string) (net.Conn, error) {
+	api, _ := kubetest.FakeControlPlaneAPI{Instances: []string{"i-a"}, Ports: func(pod, port string) (net.Conn, error) {
 		if pod != "etcd-manager-main-i-a" || port != "4001" {
 			return nil, errors.New("connection refused")
 		}

@@ -62,7 +62,7 @@ func stateBucket(t *testing.T, objects map[string]string) *awssim.Region {
 	return region
 }
 
-func TestAKeyThatIsNotMadeYetOpensNothing(t *testing.T) {
+func TestMissingCAKeyYieldsNoClientAndNoError(t *testing.T) {
 	stateBucket(t, nil)
 	r := New(Config{UseKeys: true, RequireKeys: true})
 	if k, err := r.openKubernetes(t.Context(), exampleCluster(t)); k != nil || err != nil {
@@ -70,16 +70,16 @@ func TestAKeyThatIsNotMadeYetOpensNothing(t *testing.T) {
 	}
 }
 
-func TestAKeyThatMayNotBeReadIsOneClearSentence(t *testing.T) {
+func TestUnreadableCAKeyReturnsAClearError(t *testing.T) {
 	region := stateBucket(t, nil)
 	for _, c := range []struct {
-		outcome awssim.Fate
+		outcome awssim.Outcome
 		want    string
 	}{
 		{awssim.Deny, "--keys-from-state: AWS denied s3:GetBucketLocation: "},
-		{awssim.BadKeys, "AWS does not accept the credentials: "},
+		{awssim.InvalidCredentials, "AWS does not accept the credentials: "},
 	} {
-		region.SetIntercept(func(awssim.Call) awssim.Fate { return c.outcome })
+		region.SetIntercept(func(awssim.Call) awssim.Outcome { return c.outcome })
 		r := New(Config{UseKeys: true, RequireKeys: true})
 		k, err := r.openKubernetes(t.Context(), exampleCluster(t))
 		if k != nil || err == nil || !strings.HasPrefix(err.Error(), c.want) {
@@ -89,9 +89,9 @@ func TestAKeyThatMayNotBeReadIsOneClearSentence(t *testing.T) {
 }
 
 // If the user did not ask for the keys, a role that is denied access to them does not fail the command.
-func TestKeysThatNoUserAskedForMayBeDenied(t *testing.T) {
+func TestAccessDeniedIsIgnoredIfKeysAreOptional(t *testing.T) {
 	region := stateBucket(t, nil)
-	region.SetIntercept(func(awssim.Call) awssim.Fate { return awssim.Deny })
+	region.SetIntercept(func(awssim.Call) awssim.Outcome { return awssim.Deny })
 	r := New(Config{UseKeys: true})
 	if k, err := r.openKubernetes(t.Context(), exampleCluster(t)); k != nil || err != nil {
 		t.Errorf("Kubernetes: got %v, %v; want no client and no error", k, err)
@@ -114,7 +114,7 @@ func writeKubeconfig(t *testing.T, path, current string, contexts ...string) {
 	}
 }
 
-func TestAKubeconfigIsAFileWithAContextOrAFolderWithAFileForEachCluster(t *testing.T) {
+func TestKubeconfigIsLoadedFromAFileOrAFolder(t *testing.T) {
 	dir := t.TempDir()
 	file, folder := filepath.Join(dir, "config"), filepath.Join(dir, "mounted")
 	if err := os.Mkdir(folder, 0o700); err != nil {
@@ -164,7 +164,7 @@ func (h singleHostTransport) RoundTrip(r *http.Request) (*http.Response, error) 
 	return &http.Response{StatusCode: http.StatusOK, Body: http.NoBody}, nil
 }
 
-func TestDuringAChangeTheAPIIsReachedWhereItRuns(t *testing.T) {
+func TestReachableAPIEndpointIsUsedWhileTheEndpointChanges(t *testing.T) {
 	cluster := exampleCluster(t)
 	current, old := cluster.Settings().APIEndpoint, desired.APIEndpoint{API: "old.example.com", LoadBalancerClass: "Network", SSLCertificate: "arn"}
 	for name, c := range map[string]struct {

@@ -125,7 +125,7 @@ func startHTTPProxy(t *testing.T, target string) (url string, tunnels *atomic.In
 
 func TestRequestsAndPortForwardingGoThroughAnHTTPProxy(t *testing.T) {
 	authority := kubetest.NewAuthority(t)
-	certificate, err := tls.LoadX509KeyPair(authority.Serving(t, t.TempDir()))
+	certificate, err := tls.LoadX509KeyPair(authority.WriteServingCertificate(t, t.TempDir()))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -138,7 +138,7 @@ func TestRequestsAndPortForwardingGoThroughAnHTTPProxy(t *testing.T) {
 		"--proxy":           {flag: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			api := httptest.NewUnstartedServer(kubetest.MasterAPI{Instances: []string{"i-a"}, NoWebSockets: c.noWebSockets, Ports: func(string, string) (net.Conn, error) {
+			api := httptest.NewUnstartedServer(kubetest.FakeControlPlaneAPI{Instances: []string{"i-a"}, NoWebSockets: c.noWebSockets, Ports: func(string, string) (net.Conn, error) {
 				client, _ := net.Pipe()
 				return client, nil
 			}})

@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/sim/statetest"
 )
 
-func TestUpgradesAreRememberedOverARestart(t *testing.T) {
+func TestUpgradeStateSurvivesARestart(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "approvals.json")
 	s, err := Open(statetest.Document(t, file))
 	if err != nil || s.SaveUpgradeSteps("reviewed", map[int]string{34: "1.34.4"}) != nil || s.SaveUpgradePullRequest(UpgradePullRequest{7, "pushed", []string{"proposed"}}) != nil {

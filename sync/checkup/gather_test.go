@@ -60,7 +60,7 @@ func withEtcd(t *testing.T, f Facts) Facts {
 	return f
 }
 
-func TestWhatGetsNoAnswerIsUnknownAndNeverOK(t *testing.T) {
+func TestFailedSourceIsReportedAsUnknown(t *testing.T) {
 	f := withEtcd(t, healthyFacts(t))
 	got, err := failingSources(f).Gather(t.Context(), f.Cluster)
 	if err != nil {
@@ -77,7 +77,7 @@ func TestWhatGetsNoAnswerIsUnknownAndNeverOK(t *testing.T) {
 	}
 }
 
-func TestChecksThatAreLeftOutAskNothing(t *testing.T) {
+func TestSkippedChecksQueryNoSources(t *testing.T) {
 	f := healthyFacts(t)
 	s := Sources{Plan: failingSources(f).Plan, Now: failingSources(f).Now} // any other source is nil, and panics if it is called
 	got, err := s.Gather(t.Context(), f.Cluster, Checks()...)
@@ -86,7 +86,7 @@ func TestChecksThatAreLeftOutAskNothing(t *testing.T) {
 	}
 }
 
-func TestWithoutAWSThereAreNoFacts(t *testing.T) {
+func TestGatherFailsIfAWSCannotBeObserved(t *testing.T) {
 	s := Sources{Plan: func(context.Context, desired.Cluster) (reconcile.Planned, error) {
 		return reconcile.Planned{}, errors.New("no credentials")
 	}}
@@ -95,7 +95,7 @@ func TestWithoutAWSThereAreNoFacts(t *testing.T) {
 	}
 }
 
-func TestCopiesAreFoundInStoresAndSnapshots(t *testing.T) {
+func TestGatherFindsTheNewestBackupAndSnapshot(t *testing.T) {
 	f := withEtcd(t, healthyFacts(t))
 	s := failingSources(f)
 	s.Backups = func(_ context.Context, settings desired.Settings) ([]backups.Status, error) {
@@ -121,7 +121,7 @@ func TestCopiesAreFoundInStoresAndSnapshots(t *testing.T) {
 	}
 }
 
-func TestAReportReadsAsATable(t *testing.T) {
+func TestWriteTextFormatsTheReportAsATable(t *testing.T) {
 	f := healthyFacts(t)
 	f.ControlPlane.Value.Status.Nodes[1].FailedChecks = []condition.Condition{condition.Of(condition.VolumeNotAttached, "volume", "volume/b.etcd-main", "instance", "i-b")}
 	f.Plan.Changes = []diff.Change{{Ref: groupRef("nodes"), Effect: diff.Roll}}
@@ -159,7 +159,7 @@ ha.example.com is not ready: 1 failure, 1 unknown, 1 warning
 	}
 }
 
-func TestTheCertificateOfAnAPIServerIsTheOneThatItShows(t *testing.T) {
+func TestServingCertificateIsFetchedByPortForwardOrDirectly(t *testing.T) {
 	server := httptest.NewTLSServer(http.NotFoundHandler())
 	defer server.Close()
 	connect := func(ctx context.Context) (net.Conn, error) {
@@ -203,7 +203,7 @@ func TestTheCertificateOfAnAPIServerIsTheOneThatItShows(t *testing.T) {
 	}
 }
 
-func TestBackupsAreSearchedForWhereEtcdManagerPutsThem(t *testing.T) {
+func TestBackupStoresDefaultToEtcdManagersLocation(t *testing.T) {
 	cluster := desired.Settings{ConfigBase: "s3://state/a.example.com", BackupStores: map[string]string{"events": "s3://other/events"}}.Cluster()
 	cluster.Topology = topologyOf(t, topology.Volume{Name: "a.etcd-main", EtcdCluster: "main"}, topology.Volume{Name: "a.etcd-events", EtcdCluster: "events"})
 	got := backupStores(cluster)

@@ -148,7 +148,7 @@ func TestAHealthyClusterIsOKInEveryCheck(t *testing.T) {
 	}
 }
 
-func TestWhatIsWrongIsFound(t *testing.T) {
+func TestChecksDetectEachProblem(t *testing.T) {
 	record := func(f *Facts, name, value string) {
 		var all []topology.Resource
 		for _, r := range f.State.Topology.All() {
@@ -265,7 +265,7 @@ func TestWhatIsWrongIsFound(t *testing.T) {
 	}
 }
 
-func TestAnInstanceOfKarpenterIsNoStray(t *testing.T) {
+func TestKarpenterInstanceIsNotReportedAsUnmanaged(t *testing.T) {
 	f := healthyFacts(t)
 	f.State.Instances = append(f.State.Instances, topology.Instance{ID: "i-9", State: "running", Role: topology.Worker, NodePool: "pool"})
 	if found := f.checkUnmanagedInstances(); len(found) > 0 {
@@ -294,7 +294,7 @@ func servingCertExpiringAt(at time.Time) *x509.Certificate {
 	return &c
 }
 
-func TestChecksThatAreLeftOutFindNothingAndAreNamed(t *testing.T) {
+func TestSkippedChecksHaveNoFindingsAndAreListed(t *testing.T) {
 	f := healthyFacts(t)
 	f.Kubernetes.Unknown = "there is no access to Kubernetes"
 	r := RunChecks(f, "kubernetes")
@@ -303,7 +303,7 @@ func TestChecksThatAreLeftOutFindNothingAndAreNamed(t *testing.T) {
 	}
 }
 
-func TestASnapshotIsACopyToo(t *testing.T) {
+func TestRecentSnapshotCountsAsABackup(t *testing.T) {
 	f := healthyFacts(t)
 	f.Backups[0].Backup.Value, f.Backups[0].Snapshot.Value = testTime.AddDate(0, 0, -3), testTime.Add(-time.Hour)
 	if r := RunChecks(f); !r.Healthy || len(problemLines(r)) > 0 {
@@ -311,7 +311,7 @@ func TestASnapshotIsACopyToo(t *testing.T) {
 	}
 }
 
-func TestOnlyAnEtcdClusterWithoutALeaderPointsToTheStepsForLostQuorum(t *testing.T) {
+func TestLostQuorumRunbookIsLinkedOnlyIfEtcdHasNoLeader(t *testing.T) {
 	for leader, want := range map[string]bool{"a": false, "": true} {
 		f := healthyFacts(t)
 		etcd := &f.ControlPlane.Value.Status.Etcd[0]

@@ -100,13 +100,13 @@ func waitReasons(f Facts) []condition.Condition {
 	return all
 }
 
-func TestACalmClusterWaitsForNothing(t *testing.T) {
+func TestSteadyClusterHasNoWaitReasons(t *testing.T) {
 	if waits := waitReasons(steadyFacts(t)); len(waits) > 0 {
 		t.Errorf("wait reasons = %v, want none", waits)
 	}
 }
 
-func TestWorkThatNoProcessDoesIsNotInProgress(t *testing.T) {
+func TestPendingChangesWithoutAProcessReportServiceNotRunning(t *testing.T) {
 	for name, c := range map[string]struct {
 		setup func(*Facts)
 		want  condition.Code
@@ -124,7 +124,7 @@ func TestWorkThatNoProcessDoesIsNotInProgress(t *testing.T) {
 	}
 }
 
-func TestTheServicesSyncCountsWhileItIsAboutTheSameManifests(t *testing.T) {
+func TestServiceStatusIsCurrentOnlyForTheSameManifests(t *testing.T) {
 	for name, c := range map[string]struct {
 		setup func(*Facts)
 		want  bool
@@ -146,7 +146,7 @@ func TestTheServicesSyncCountsWhileItIsAboutTheSameManifests(t *testing.T) {
 
 const noAccessRemedy = "give access to AWS and to etcd (--keys-from-state and access to Kubernetes, or --proxy), or try again in a moment"
 
-func TestWhatIsWaitedForIsSaidWithWhoCanUnblockIt(t *testing.T) {
+func TestWaitReasonsNameTheActorAndTheRemedy(t *testing.T) {
 	stuck := kube.DrainBlocker{Budget: "shop/web", Pods: []string{"shop/web-1"}, Permanent: true, Reason: "it wants 2 of 2 pods healthy at all times"}
 	for name, c := range map[string]struct {
 		setup func(*Facts)
@@ -238,7 +238,7 @@ func TestWhatIsWaitedForIsSaidWithWhoCanUnblockIt(t *testing.T) {
 	}
 }
 
-func TestARollTellsHowFarItIsAndWhatTheGateSays(t *testing.T) {
+func TestRollReportsProgressAndTheQuorumVerdict(t *testing.T) {
 	f := steadyFacts(t)
 	f.planRoll("master-b")
 	f.planRoll("master-c")
@@ -255,7 +255,7 @@ func TestARollTellsHowFarItIsAndWhatTheGateSays(t *testing.T) {
 	}
 }
 
-func TestTheZoneIsNamedThatThePlanTakesNext(t *testing.T) {
+func TestWaitReasonNamesTheNextZoneInThePlan(t *testing.T) {
 	f := steadyFacts(t)
 	f.planRoll("master-c") // the etcd leader is in zone a, which therefore goes last
 	f.planRoll("master-a")
@@ -292,7 +292,7 @@ func TestDrainsAreGatheredWithTheirOwners(t *testing.T) {
 	}
 }
 
-func TestWhatDrainsIsMissedOnlyWhereKubernetesCouldTell(t *testing.T) {
+func TestDrainNotObservedIsReportedOnlyIfTheControlPlaneIsUp(t *testing.T) {
 	f := steadyFacts(t)
 	f.Drains = []Drain{{ReadError: "no route to host"}}
 	isDrainNotObserved := func(c condition.Condition) bool { return c.Code == condition.DrainNotObserved }

@@ -232,7 +232,7 @@ func TestLeaderResignsOnlyForABetterStandby(t *testing.T) {
 	}
 }
 
-func TestShortOutageOfTheLeaderMovesNothing(t *testing.T) {
+func TestShortLeaderOutageCausesNoFailover(t *testing.T) {
 	runElection(t, func(t *testing.T, e *election) {
 		a := e.start("a", t.TempDir())
 		e.start("b", t.TempDir())

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-func TestAStandbyForwardsWhatTheLeaderIsAsked(t *testing.T) {
+func TestStandbyForwardsRequestsToTheLeader(t *testing.T) {
 	echoHandler := func(name string) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			body, _ := io.ReadAll(r.Body)
@@ -58,7 +58,7 @@ func TestAStandbyForwardsWhatTheLeaderIsAsked(t *testing.T) {
 
 // The leader shows some pages only to loopback clients. With the leader's secret, a standby can forward its own loopback clients
 // as such.
-func TestAStandbyVouchesForItsOwnHost(t *testing.T) {
+func TestForwardedRequestIsLocalOnlyFromLoopbackWithTheSecret(t *testing.T) {
 	var standby Proxy
 	leader := Proxy{secret: "secret"}
 	leader.SetHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, r.RemoteAddr) }))
@@ -83,7 +83,7 @@ func TestAStandbyVouchesForItsOwnHost(t *testing.T) {
 	}
 }
 
-func TestOnlyWhatOthersCanReachIsToldThem(t *testing.T) {
+func TestOnlyReachableAddressesAreAdvertised(t *testing.T) {
 	for listen, want := range map[string]string{"127.0.0.1:8081": "", "localhost:8081": "", "": "", ":0": "", "10.0.0.7:8081": "10.0.0.7:8081"} {
 		if got := advertisedAddress(t.Context(), listen); got != want {
 			t.Errorf("listen address %s: unexpected advertised address %q", listen, got)

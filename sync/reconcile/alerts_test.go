@@ -92,9 +92,9 @@ func (n *scenario) runAndScrape(s *scraper, minutes int) {
 	}
 }
 
-// TestADayRaisesTheAlertsThatItIsFor simulates cluster incidents, and evaluates the alert rules with Prometheus's own code.
+// TestClusterIncidentsFireTheExpectedAlerts simulates cluster incidents, and evaluates the alert rules with Prometheus's own code.
 // Exactly the expected alerts must fire.
-func TestADayRaisesTheAlertsThatItIsFor(t *testing.T) {
+func TestClusterIncidentsFireTheExpectedAlerts(t *testing.T) {
 	testprocess.Require(t, "prometheus/firing")
 	failBootsIn := func(zones ...string) func(awssim.Launch) bool {
 		return func(l awssim.Launch) bool { return !slices.Contains(zones, l.Zone) }
@@ -103,7 +103,7 @@ func TestADayRaisesTheAlertsThatItIsFor(t *testing.T) {
 		for i := range zones {
 			zones[i] = "us-east-1" + zones[i]
 		}
-		n.sim.region.SetBoots(failBootsIn(zones...))
+		n.sim.region.SetBootHook(failBootsIn(zones...))
 		for _, zone := range zones {
 			n.terminate(n.instanceOf(controlPlaneGroup(zone[len(zone)-1:])))
 		}
@@ -118,7 +118,7 @@ func TestADayRaisesTheAlertsThatItIsFor(t *testing.T) {
 		"a zone boots nothing any more":           {small, func(n *scenario) { loseZones(n, "b") }, []string{"QuorateBlocked", "QuorateDegraded"}},
 		"two zones boot nothing any more":         {small, func(n *scenario) { loseZones(n, "b", "c") }, []string{"QuorateDown"}},
 		"an image does not boot": {small, func(n *scenario) {
-			n.sim.region.SetBoots(failBootsOfVersion(2))
+			n.sim.region.SetBootHook(failBootsOfVersion(2))
 			n.commitManifest(newerImage, "newer")
 		}, []string{"QuorateBlocked"}},
 		"a manifest asks for what cannot be": {small, func(n *scenario) {
@@ -147,8 +147,8 @@ func TestADayRaisesTheAlertsThatItIsFor(t *testing.T) {
 	}
 }
 
-// TestADayOfTheServiceRaisesTheAlertsThatItIsFor covers problems that do not involve a change to the cluster.
-func TestADayOfTheServiceRaisesTheAlertsThatItIsFor(t *testing.T) {
+// TestServiceProblemsFireTheExpectedAlerts covers problems that do not involve a change to the cluster.
+func TestServiceProblemsFireTheExpectedAlerts(t *testing.T) {
 	for name, tc := range map[string]struct {
 		minute func(s *scraper) // called once a minute for three hours
 		want   []string

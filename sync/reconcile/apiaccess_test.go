@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/diff/render"
 )
 
-func TestACertificateComesAndGoesAsADestructiveChange(t *testing.T) {
+func TestAddingOrRemovingAnAPICertificateIsDestructive(t *testing.T) {
 	t.Parallel()
 	const class, certificate = "      class: Network\n", "      sslCertificate: arn:aws:acm:us-east-1:123456789012:certificate/1\n"
 	simulate(t, func(t *testing.T) {

@@ -29,12 +29,12 @@ func (n *scenario) wantStatusText(when, pattern string) {
 	}
 }
 
-// TestABadImageIsExplainedUntilTheNextCommitRepairsIt checks the status that an on-call operator would read at each stage.
-func TestABadImageIsExplainedUntilTheNextCommitRepairsIt(t *testing.T) {
+// TestStatusExplainsABadImageUntilACommitFixesIt checks the status that an on-call operator would read at each stage.
+func TestStatusExplainsABadImageUntilACommitFixesIt(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
-		n.sim.region.SetBoots(failBootsOfVersion(2))
+		n.sim.region.SetBootHook(failBootsOfVersion(2))
 		n.commitManifest(newerImage, "newer")
 		n.until("the first zone is in progress", time.Hour, func() bool { return n.hasReported("is being replaced") })
 		n.advanceMinute()
@@ -68,14 +68,14 @@ Sync:       Blocked
 	})
 }
 
-func TestALostQuorumIsExplainedAsTheOperatorsToRestore(t *testing.T) {
+func TestStatusReportsQuorumLostWhenTwoZonesAreDown(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
 		for range 20 {
 			n.advanceMinute()
 		}
-		n.sim.region.SetBoots(failBootsOfVersion(1))
+		n.sim.region.SetBootHook(failBootsOfVersion(1))
 		for i, zone := range []string{"a", "b"} {
 			n.terminate(n.instanceOf(controlPlaneGroup(zone)))
 			for range 4 {

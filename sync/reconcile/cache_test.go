@@ -124,7 +124,7 @@ func TestARolloutStaysWithinItsBudgetOfCalls(t *testing.T) {
 	})
 }
 
-func TestARolloutThatPollsNoticesWhatMatters(t *testing.T) {
+func TestPollingRolloutDetectsPausesCommitsAndFailures(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		loop := newServiceLoop(t, sixWorkers)
@@ -177,7 +177,7 @@ func TestARolloutThatPollsRollsBackInTime(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		loop := newServiceLoop(t, small)
-		loop.sim.region.SetBoots(failBootsOfVersion(2))
+		loop.sim.region.SetBootHook(failBootsOfVersion(2))
 		loop.commitManifest(newerImage, "newer")
 		loop.until("the first node is terminated", func() bool { return loop.lastCalls["TerminateInstanceInAutoScalingGroup"] > 0 })
 		began := time.Now()

@@ -40,7 +40,7 @@ type changeScript struct {
 	manifest string
 }
 
-func TestChangesAreConversations(t *testing.T) {
+func TestChangesArePlannedAndApplied(t *testing.T) {
 	files, err := filepath.Glob("testdata/changes/*.txtar")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("found no scripts in testdata/changes: %v", err)

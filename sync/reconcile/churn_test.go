@@ -57,7 +57,7 @@ func TestChurnHaltsNoRollout(t *testing.T) {
 	})
 }
 
-func TestChurnAlarmsNoOperator(t *testing.T) {
+func TestChurnRaisesNoIncident(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		c := newChurn(t)

@@ -128,7 +128,7 @@ var guardedActions = []guardedAction{{
 	action:   confirm.Retry,
 	manifest: small,
 	request: func(n *scenario, manifest string) string {
-		n.sim.region.SetBoots(func(l awssim.Launch) bool { return l.Version == 1 })
+		n.sim.region.SetBootHook(func(l awssim.Launch) bool { return l.Version == 1 })
 		return n.haltAt(strings.ReplaceAll(manifest, "server-20251001", "server-20260601"))
 	},
 	change: func(n *scenario, _ string) string { return n.haltAt(newestImage) },

@@ -86,7 +86,7 @@ func (g *sim) setLeaders(main, events string) {
 	g.leaderOf = map[string]string{"main": main, "events": events}
 }
 
-func TestLeadersGoLastAndLeadNoMoreWhenTheyGo(t *testing.T) {
+func TestEtcdLeaderIsReplacedLastAfterTransferringLeadership(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
@@ -108,7 +108,7 @@ func TestLeadersGoLastAndLeadNoMoreWhenTheyGo(t *testing.T) {
 	})
 }
 
-func TestAnUnhealthyControlPlaneNodeGoesFirst(t *testing.T) {
+func TestUnhealthyControlPlaneNodeIsReplacedFirst(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
@@ -144,8 +144,8 @@ func (n *scenario) wantSafeToTerminate(instance string) {
 	}
 }
 
-// TestAControlPlaneNodeGoesOnlyWhenNothingNeedsItAnyMore checks AWS right after each instance is terminated.
-func TestAControlPlaneNodeGoesOnlyWhenNothingNeedsItAnyMore(t *testing.T) {
+// TestControlPlaneNodeIsDeregisteredAndBackedUpBeforeTermination checks AWS right after each instance is terminated.
+func TestControlPlaneNodeIsDeregisteredAndBackedUpBeforeTermination(t *testing.T) {
 	t.Parallel()
 	for name, manifests := range map[string][2]string{
 		"behind a network load balancer": {small, large},
@@ -183,7 +183,7 @@ func TestAControlPlaneNodeGoesOnlyWhenNothingNeedsItAnyMore(t *testing.T) {
 	}
 }
 
-func TestAControlPlaneNodeIsGivenBackWhenTheCommitIsTakenBack(t *testing.T) {
+func TestRevertReturnsAControlPlaneNodeToService(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
@@ -205,7 +205,7 @@ func TestAControlPlaneNodeIsGivenBackWhenTheCommitIsTakenBack(t *testing.T) {
 	})
 }
 
-func TestWorkersLaunchedMeanwhileAreOfTheOldTemplate(t *testing.T) {
+func TestWorkersUseTheOldTemplateDuringAControlPlaneRollout(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, sixWorkers)

@@ -391,12 +391,12 @@ func isOwnState(item awssim.Item) bool {
 // A crashPoint is the mutating call at which the process is killed, and what happens to that call.
 type crashPoint struct {
 	at   int
-	fate awssim.Fate
+	fate awssim.Outcome
 }
 
 func (point crashPoint) String() string {
 	when := "before"
-	if point.fate == awssim.LoseAnswer {
+	if point.fate == awssim.DropResponse {
 		when = "after the effect of"
 	}
 	return fmt.Sprintf("killed %s mutating call %d", when, point.at)
@@ -409,7 +409,7 @@ func (point crashPoint) apply(t testing.TB, sim *sim, manifest, commit string) {
 	c := clusterOf(t, manifest)
 	victim := &serviceProcess{region: sim.region}
 	sim.region.ResetCalls()
-	sim.region.SetIntercept(func(call awssim.Call) awssim.Fate {
+	sim.region.SetIntercept(func(call awssim.Call) awssim.Outcome {
 		if !call.Mutating || call.N != point.at {
 			return awssim.Proceed
 		}
@@ -428,9 +428,9 @@ func (point crashPoint) apply(t testing.TB, sim *sim, manifest, commit string) {
 
 var noCrash = crashPoint{}
 
-// TestKilledAtAnyCallTheNextLifeMakesTheSameWorld creates the HA cluster, and replaces its control-plane nodes and workers. The
+// TestKilledCreationOrRolloutEndsWithTheSameResources creates the HA cluster, and replaces its control-plane nodes and workers. The
 // process is killed before and after mutating calls; see -deaths.
-func TestKilledAtAnyCallTheNextLifeMakesTheSameWorld(t *testing.T) {
+func TestKilledCreationOrRolloutEndsWithTheSameResources(t *testing.T) {
 	t.Parallel()
 	const hooked = "instance nodes.ha.example.com" // old workers keep running while they wait for their lifecycle hook
 	t.Run("building", func(t *testing.T) {
@@ -460,7 +460,7 @@ var crashCount = flag.Int("deaths", 3, "at how many calls of each story, spread 
 func crashPoints(calls int) []crashPoint {
 	var all []crashPoint
 	for at := 1; at <= calls; at += 1 + (calls-1) / *crashCount {
-		all = append(all, crashPoint{at, awssim.DropRequest}, crashPoint{at, awssim.LoseAnswer})
+		all = append(all, crashPoint{at, awssim.DropRequest}, crashPoint{at, awssim.DropResponse})
 	}
 	return all
 }
@@ -490,8 +490,8 @@ func forEachCrash(t *testing.T, run func(*testing.T, crashPoint) (*sim, map[stri
 
 var rolledZones = []string{"us-east-1a", "us-east-1b", "us-east-1c"}
 
-// TestNoLostAnswerMakesASecondResource drops the first response to each mutating operation, while the process keeps running.
-func TestNoLostAnswerMakesASecondResource(t *testing.T) {
+// TestNoLostAnswerCreatesADuplicateResource drops the first response to each mutating operation, while the process keeps running.
+func TestNoLostAnswerCreatesADuplicateResource(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		want := inventory(newSimWithCluster(t, small).region)
@@ -499,14 +499,14 @@ func TestNoLostAnswerMakesASecondResource(t *testing.T) {
 		sim := newSim(t)
 		var mu gosync.Mutex // calls arrive concurrently
 		lost := map[string]int{}
-		sim.region.SetIntercept(func(call awssim.Call) awssim.Fate {
+		sim.region.SetIntercept(func(call awssim.Call) awssim.Outcome {
 			mu.Lock()
 			defer mu.Unlock()
 			if !call.Mutating || lost[call.Operation] > 0 {
 				return awssim.Proceed
 			}
 			lost[call.Operation]++
-			return awssim.LoseAnswer
+			return awssim.DropResponse
 		})
 		c := clusterOf(t, small)
 		survivor := &serviceProcess{region: sim.region}

@@ -124,9 +124,9 @@ func TestTwoResourcesOfOneNameStopTheReconcileBeforeItsFirstChange(t *testing.T)
 	})
 }
 
-// TestAHalfMadeClusterIsFinishedAndNotMadeTwice starts from what an interrupted `kops update` might leave: a VPC without DHCP
+// TestPartiallyCreatedClusterIsCompletedWithoutDuplicates starts from what an interrupted `kops update` might leave: a VPC without DHCP
 // options, and one of three subnets.
-func TestAHalfMadeClusterIsFinishedAndNotMadeTwice(t *testing.T) {
+func TestPartiallyCreatedClusterIsCompletedWithoutDuplicates(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		reference := newSimWithCluster(t, small)
@@ -146,9 +146,9 @@ func TestAHalfMadeClusterIsFinishedAndNotMadeTwice(t *testing.T) {
 	})
 }
 
-// TestTagsThatOthersPutOnOurNetworkAreTheirs adds tags as backup tools, cost reports and a second cluster in the VPC would. On
+// TestForeignTagsOnNetworkResourcesAreKept adds tags as backup tools, cost reports and a second cluster in the VPC would. On
 // volumes and Auto Scaling groups Quorate owns all tags, as kops does, because other tools act on those tags.
-func TestTagsThatOthersPutOnOurNetworkAreTheirs(t *testing.T) {
+func TestForeignTagsOnNetworkResourcesAreKept(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		sim := newSimWithCluster(t, small)
@@ -171,8 +171,8 @@ func TestTagsThatOthersPutOnOurNetworkAreTheirs(t *testing.T) {
 	})
 }
 
-// TestWhatOnlyLooksLikeOursIsNotTouched starts with a VPC that has the cluster's name, but is owned by another tool.
-func TestWhatOnlyLooksLikeOursIsNotTouched(t *testing.T) {
+// TestForeignVPCWithTheClusterNameIsNotModified starts with a VPC that has the cluster's name, but is owned by another tool.
+func TestForeignVPCWithTheClusterNameIsNotModified(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		sim := newSim(t)

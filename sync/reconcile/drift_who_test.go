@@ -58,7 +58,7 @@ func TestTheAuthorOfDriftIsNamed(t *testing.T) {
 }
 
 // Drift is corrected without waiting for its CloudTrail event, even if CloudTrail cannot be read.
-func TestACloudTrailThatIsClosedHoldsNoCorrectionUp(t *testing.T) {
+func TestDeniedCloudTrailDoesNotBlockDriftCorrection(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newDriftScenario(t, small)

@@ -50,7 +50,7 @@ func nonEmptyListOperations(t *testing.T, manifest string) []string {
 	return slices.Sorted(maps.Keys(seen))
 }
 
-func TestAListThatStaysEmptyMakesNothingTwiceAndTakesNothingOutOfService(t *testing.T) {
+func TestRepeatedEmptyListCausesNoDuplicateOrOutage(t *testing.T) {
 	t.Parallel()
 	// A private subnet brings a NAT gateway and its address.
 	manifest := strings.Replace(small, "  topology:\n", `  - {name: private, cidr: 172.20.128.0/19, type: Private, zone: us-east-1a}
@@ -85,7 +85,7 @@ func TestAListThatStaysEmptyMakesNothingTwiceAndTakesNothingOutOfService(t *test
 	}
 }
 
-func TestOneEmptyListOfAnyKindMakesNothingTwiceAndEndsNothing(t *testing.T) {
+func TestSingleEmptyListCausesNoDuplicateOrTermination(t *testing.T) {
 	t.Parallel()
 	for _, operation := range nonEmptyListOperations(t, small) {
 		t.Run(operation, func(t *testing.T) {
@@ -112,7 +112,7 @@ func TestOneEmptyListOfAnyKindMakesNothingTwiceAndEndsNothing(t *testing.T) {
 	}
 }
 
-func TestAnEmptyListOfInstancesDoesNotLeaveThemToAWS(t *testing.T) {
+func TestEmptyInstanceListDoesNotLetAutoScalingReplaceInstances(t *testing.T) {
 	t.Parallel()
 	at := strings.LastIndex(sixWorkers, "---\n")
 	for name, manifest := range map[string]string{
@@ -136,7 +136,7 @@ func TestAnEmptyListOfInstancesDoesNotLeaveThemToAWS(t *testing.T) {
 	}
 }
 
-func TestAGroupThatAWSDoesNotShowOnceIsNotDeletedWithItsWorkers(t *testing.T) {
+func TestGroupMissingFromOneResponseIsNotDeletedWithItsWorkers(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		at := strings.LastIndex(small, "---\n")

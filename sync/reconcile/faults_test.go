@@ -12,8 +12,8 @@ import (
 	"github.com/quorate/quorate/sim/awssim"
 )
 
-// TestFaultsEndHealthyOrWithASentence injects one fault per case, and reconciles every minute.
-func TestFaultsEndHealthyOrWithASentence(t *testing.T) {
+// TestFaultsAreRepairedOrReported injects one fault per case, and reconciles every minute.
+func TestFaultsAreRepairedOrReported(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		inject func(*scenario)
@@ -33,7 +33,7 @@ func TestFaultsEndHealthyOrWithASentence(t *testing.T) {
 			inject: func(n *scenario) {
 				instance := n.instanceOf(controlPlaneGroup("b"))
 				for _, v := range n.volumesOf(instance) {
-					n.sim.region.StickVolume(v)
+					n.sim.region.MakeVolumeStuck(v)
 				}
 				n.terminate(instance)
 			},
@@ -43,32 +43,32 @@ func TestFaultsEndHealthyOrWithASentence(t *testing.T) {
 		{
 			name: "a zone without room for the type is told, and comes back",
 			inject: func(n *scenario) {
-				n.sim.region.SetLaunches(func(awssim.Launch) awssim.LaunchFate { return awssim.NoCapacity })
+				n.sim.region.SetLaunchHook(func(awssim.Launch) awssim.LaunchOutcome { return awssim.NoCapacity })
 				n.terminate(n.instanceOf(controlPlaneGroup("c")))
 			},
 			within:     10 * time.Minute,
 			wantReason: "autoscaling-group/master-us-east-1c…has failed to launch instances for…InsufficientInstanceCapacity: AWS has no t3.medium in us-east-1c now…mixedInstancesPolicy",
-			repair:     func(n *scenario) { n.sim.region.SetLaunches(nil) },
+			repair:     func(n *scenario) { n.sim.region.SetLaunchHook(nil) },
 		},
 		{
 			name: "a quota that is used up is named",
 			inject: func(n *scenario) {
-				n.sim.region.SetLaunches(func(awssim.Launch) awssim.LaunchFate { return awssim.NoVCPUs })
+				n.sim.region.SetLaunchHook(func(awssim.Launch) awssim.LaunchOutcome { return awssim.NoVCPUs })
 				n.terminate(n.instanceOf(workers))
 			},
 			within:     10 * time.Minute,
 			wantReason: "autoscaling-group/nodes…VcpuLimitExceeded: the account may run 32 vCPUs of instances like t3.medium…Running On-Demand Standard",
-			repair:     func(n *scenario) { n.sim.region.SetLaunches(nil) },
+			repair:     func(n *scenario) { n.sim.region.SetLaunchHook(nil) },
 		},
 		{
 			name: "an image that was taken away is named with its field",
 			inject: func(n *scenario) {
-				n.sim.region.SetLaunches(func(awssim.Launch) awssim.LaunchFate { return awssim.NoImage })
+				n.sim.region.SetLaunchHook(func(awssim.Launch) awssim.LaunchOutcome { return awssim.NoImage })
 				n.terminate(n.instanceOf(controlPlaneGroup("a")))
 			},
 			within:     10 * time.Minute,
 			wantReason: "InvalidAMIID.NotFound: the image ami-…does not exist any more: change spec.image of InstanceGroup master-us-east-1a",
-			repair:     func(n *scenario) { n.sim.region.SetLaunches(nil) },
+			repair:     func(n *scenario) { n.sim.region.SetLaunchHook(nil) },
 		},
 		{
 			name:       "a zone that is down is waited for, and no other one is touched",
@@ -101,7 +101,7 @@ func TestFaultsEndHealthyOrWithASentence(t *testing.T) {
 		{
 			name: "a second instance in a row that hangs is left to people",
 			inject: func(n *scenario) {
-				n.sim.region.SetBoots(func(l awssim.Launch) bool { return l.Zone != "us-east-1b" })
+				n.sim.region.SetBootHook(func(l awssim.Launch) bool { return l.Zone != "us-east-1b" })
 				n.sim.region.KillInstance(n.instanceOf(controlPlaneGroup("b")))
 			},
 			within:     90 * time.Minute,
@@ -115,7 +115,7 @@ func TestFaultsEndHealthyOrWithASentence(t *testing.T) {
 				if now := n.instanceOf(controlPlaneGroup("b")); now != second {
 					n.Errorf("a third instance, %s, replaced %s", now, second)
 				}
-				n.sim.region.SetBoots(nil)
+				n.sim.region.SetBootHook(nil)
 				n.terminate(second)
 			},
 		},
@@ -125,11 +125,11 @@ func TestFaultsEndHealthyOrWithASentence(t *testing.T) {
 				instance := n.instanceOf(controlPlaneGroup("b"))
 				volumes := n.volumesOf(instance)
 				n.foreignInstance = n.launchInSubnetOf(instance)
-				n.sim.region.SetLaunches(func(awssim.Launch) awssim.LaunchFate { return awssim.NoCapacity })
+				n.sim.region.SetLaunchHook(func(awssim.Launch) awssim.LaunchOutcome { return awssim.NoCapacity })
 				n.terminate(instance)
 				n.advanceMinute()
 				n.attach(volumes[0], n.foreignInstance)
-				n.sim.region.SetLaunches(nil)
+				n.sim.region.SetLaunchHook(nil)
 			},
 			within:     40 * time.Minute,
 			wantReason: "which is running and may write to it: terminate that instance, or detach the volume by hand",
@@ -148,7 +148,7 @@ func TestFaultsEndHealthyOrWithASentence(t *testing.T) {
 			name: "a worker that never joins and fails its status checks is ended, and the next one joins",
 			inject: func(n *scenario) {
 				n.process.rewriteResponse = failStatusChecks
-				n.sim.region.SetBoots(failFirstWorkerBoots(1))
+				n.sim.region.SetBootHook(failFirstWorkerBoots(1))
 				n.terminate(n.instanceOf(workers))
 			},
 			within:     60 * time.Minute,
@@ -163,7 +163,7 @@ func TestFaultsEndHealthyOrWithASentence(t *testing.T) {
 				n.until("a new worker works", 2*time.Hour, func() bool {
 					return strings.Contains(n.versions(workers)[0][1:], "2") && len(n.unbootedWorkers()) == 0
 				})
-				n.sim.region.SetBoots(first)
+				n.sim.region.SetBootHook(first)
 			},
 			within:     60 * time.Minute,
 			wantReason: "has no node in Kubernetes; no other check confirms it…aws ec2 terminate-instances --instance-ids i-",
@@ -179,13 +179,13 @@ func TestFaultsEndHealthyOrWithASentence(t *testing.T) {
 			name: "after three workers in a row people are told",
 			inject: func(n *scenario) {
 				n.process.rewriteResponse = failStatusChecks
-				n.sim.region.SetBoots(func(l awssim.Launch) bool { return l.Template != workers })
+				n.sim.region.SetBootHook(func(l awssim.Launch) bool { return l.Template != workers })
 				n.terminate(n.instanceOf(workers))
 			},
 			within:     120 * time.Minute,
 			wantReason: "never joined (has no node in Kubernetes), nor did 3 before it; Quorate has stopped replacing them",
 			repair: func(n *scenario) {
-				n.sim.region.SetBoots(nil)
+				n.sim.region.SetBootHook(nil)
 				for _, id := range n.unbootedWorkers() {
 					n.terminate(id)
 				}
@@ -296,8 +296,8 @@ func failFirstWorkerBoots(count int) func(awssim.Launch) bool {
 	}
 }
 
-// TestNoControlPlaneNodeIsEndedWhileAnotherOneIsAway breaks two nodes at once. Repairing either must not make that worse.
-func TestNoControlPlaneNodeIsEndedWhileAnotherOneIsAway(t *testing.T) {
+// TestNoControlPlaneNodeIsTerminatedWhileAnotherIsDown breaks two nodes at once. Repairing either must not make that worse.
+func TestNoControlPlaneNodeIsTerminatedWhileAnotherIsDown(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
@@ -320,7 +320,7 @@ func TestNoControlPlaneNodeIsEndedWhileAnotherOneIsAway(t *testing.T) {
 	})
 }
 
-func TestABugInAStepFailsThatStepAndNotTheProcess(t *testing.T) {
+func TestPanicInAStepDoesNotCrashTheProcess(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)

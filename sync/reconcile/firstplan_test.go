@@ -26,7 +26,7 @@ func newFirstPlan(t *testing.T, follows, instance string) Planned {
 	return p
 }
 
-func TestAConfirmationOutlivesAutoscaling(t *testing.T) {
+func TestFirstPlanConfirmationSurvivesAutoscaling(t *testing.T) {
 	before, after := newFirstPlan(t, topology.LatestVersion, "i-1"), newFirstPlan(t, topology.LatestVersion, "i-2")
 	reviewFirstPlan(before)
 	after.confirmations.ConfirmationIDs = []string{before.Confirmations()[0].ID}

@@ -49,7 +49,7 @@ func TestABadImageStopsAtTheFirstZone(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
-		n.sim.region.SetBoots(failBootsOfVersion(2))
+		n.sim.region.SetBootHook(failBootsOfVersion(2))
 		n.commitManifest(newerImage, "newer")
 		n.until("the roll halts and steps back", 2*time.Hour, n.isHalted)
 		n.wantVersions("1 [1]", "1 [1]", "1 [1]", "1 [1 1 1]")
@@ -82,15 +82,15 @@ func (n *scenario) groupMarks() map[topology.Ref]topology.Tags {
 	return marks
 }
 
-func TestAHaltOutlivesOtherChangesUntilItsRetryIsConfirmed(t *testing.T) {
+func TestHaltPersistsAcrossCommitsUntilARetryIsConfirmed(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
-		n.sim.region.SetBoots(failBootsOfVersion(2))
+		n.sim.region.SetBootHook(failBootsOfVersion(2))
 		n.commitManifest(newerImage, "newer")
 		n.until("the roll halts and steps back", 2*time.Hour, n.isHalted)
 		retry := n.awaitRequest(confirm.Retry)
-		n.sim.region.SetBoots(nil)
+		n.sim.region.SetBootHook(nil)
 		lost := n.sim.describeLosses()
 
 		moreWorkers := strings.Replace(newerImage, "maxSize: 6", "maxSize: 9", 1)
@@ -113,10 +113,10 @@ func TestAnInstanceThatRecoversLateStays(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
-		n.sim.region.SetBoots(failBootsOfVersion(2))
+		n.sim.region.SetBootHook(failBootsOfVersion(2))
 		n.commitManifest(newerImage, "newer")
 		n.until("the roll halts", 2*time.Hour, func() bool { return n.hasReported("the rollout halts") })
-		n.sim.region.SetBoots(nil)
+		n.sim.region.SetBootHook(nil)
 		n.sim.region.RebootInstance(n.instanceOf(controlPlaneGroup("a")))
 		n.until("the group steps back, and its instance stays", time.Hour, func() bool { return n.hasReported("it recovered later, and stays on that version") })
 		n.wantVersions("1 [2]", "1 [1]", "1 [1]", "1 [1 1 1]")
@@ -124,15 +124,15 @@ func TestAnInstanceThatRecoversLateStays(t *testing.T) {
 	})
 }
 
-func TestATemplateThatMakesNoInstanceStopsAtTheFirstZone(t *testing.T) {
+func TestTemplateThatFailsToLaunchHaltsAtTheFirstZone(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
-		n.sim.region.SetLaunches(func(l awssim.Launch) awssim.LaunchFate {
+		n.sim.region.SetLaunchHook(func(l awssim.Launch) awssim.LaunchOutcome {
 			if l.Version == 2 {
 				return awssim.TypeNotInZone
 			}
-			return awssim.Launches
+			return awssim.LaunchSucceeds
 		})
 		n.commitManifest(newerImage, "newer")
 		n.until("the roll halts and steps back", 2*time.Hour, n.isHalted)
@@ -146,7 +146,7 @@ func TestASecondZoneThatFailsLeavesTheFirstOnTheNewTemplate(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
-		n.sim.region.SetBoots(failBootsOfVersion(2, controlPlaneGroup("b")))
+		n.sim.region.SetBootHook(failBootsOfVersion(2, controlPlaneGroup("b")))
 		n.commitManifest(newerImage, "newer")
 		n.until("the roll halts and steps back", 3*time.Hour, n.isHalted)
 		n.wantVersions("2 [2]", "1 [1]", "1 [1]", "1 [1 1 1]")
@@ -162,7 +162,7 @@ func TestABadCanaryStopsTheRollOfTheWorkers(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
-		n.sim.region.SetBoots(failBootsOfVersion(2, workers))
+		n.sim.region.SetBootHook(failBootsOfVersion(2, workers))
 		n.commitManifest(newerImage, "newer")
 		n.until("the roll halts and steps back", 3*time.Hour, n.isHalted)
 		n.wantVersions("2 [2]", "2 [2]", "2 [2]", "1 [1 1 1]")
@@ -177,15 +177,15 @@ func TestABadCanaryStopsTheRollOfTheWorkers(t *testing.T) {
 	})
 }
 
-// TestKilledAnywhereAHaltEndsTheSame kills the service at mutating calls while a rollout starts, halts and rolls back.
-func TestKilledAnywhereAHaltEndsTheSame(t *testing.T) {
+// TestKilledRolloutStillHaltsAndRollsBack kills the service at mutating calls while a rollout starts, halts and rolls back.
+func TestKilledRolloutStillHaltsAndRollsBack(t *testing.T) {
 	t.Parallel()
 	forEachCrash(t, func(t *testing.T, point crashPoint) (*sim, map[string]int) {
 		n := newScenario(t, small)
-		n.sim.region.SetBoots(failBootsOfVersion(2))
+		n.sim.region.SetBootHook(failBootsOfVersion(2))
 		n.commitManifest(newerImage, "newer")
 		n.sim.region.ResetCalls()
-		n.sim.region.SetIntercept(func(call awssim.Call) awssim.Fate {
+		n.sim.region.SetIntercept(func(call awssim.Call) awssim.Outcome {
 			if !call.Mutating || call.N != point.at {
 				return awssim.Proceed
 			}
@@ -208,7 +208,7 @@ func TestKilledAnywhereAHaltEndsTheSame(t *testing.T) {
 }
 
 // etcd-manager's settings are not reflected in the user data.
-func TestBadSettingsOfEtcdManagerStopAtTheFirstZoneAndAreTakenBack(t *testing.T) {
+func TestBadEtcdManagerSettingsHaltAtTheFirstZoneAndRollBack(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		logging := func(level string) string {
@@ -228,7 +228,7 @@ func TestBadSettingsOfEtcdManagerStopAtTheFirstZoneAndAreTakenBack(t *testing.T)
 			}
 		}
 
-		n.sim.region.SetBoots(failBootsOfVersion(3))
+		n.sim.region.SetBootHook(failBootsOfVersion(3))
 		n.commitManifest(logging("2"), "bad")
 		if n.reconcile(); n.last.Planned.Plan.Risk() != diff.RiskQuorum {
 			t.Errorf("risk = %s, want quorum-affecting", n.last.Planned.Plan.Risk())

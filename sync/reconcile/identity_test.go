@@ -11,7 +11,7 @@ import (
 )
 
 // A response can be well-formed but wrong, because of a lagging replica, a lost page, or a filter that briefly matches nothing.
-func TestAnAnswerThatShowsNoVolumesMakesNone(t *testing.T) {
+func TestVolumesMissingFromAResponseAreNotRecreated(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		sim := newSimWithCluster(t, small)
@@ -34,7 +34,7 @@ func TestAnAnswerThatShowsNoVolumesMakesNone(t *testing.T) {
 }
 
 // A bucket can be shared between accounts, so the state store may be readable from an account that does not have the cluster.
-func TestAClusterIsNotBuiltAnewInAnotherAccount(t *testing.T) {
+func TestClusterIsNotRecreatedInAnotherAccount(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		sim := newSimWithCluster(t, small)

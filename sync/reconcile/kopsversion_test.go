@@ -33,7 +33,7 @@ func (k *installedKops) Render(ctx context.Context, version string, r rendering.
 	return result, err
 }
 
-func TestAnotherKopsIsRefusedUntilItIsAskedForAndRepairsGoOn(t *testing.T) {
+func TestUnrequestedKopsVersionIsRefusedButRepairsContinue(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)

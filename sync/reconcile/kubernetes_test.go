@@ -20,9 +20,9 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// TestKubernetesWorkersAreDrainedBeforeTheyGo replaces six simulated workers that are registered with a real Kubernetes control
+// TestKubernetesWorkersAreDrainedBeforeTermination replaces six simulated workers that are registered with a real Kubernetes control
 // plane. A disruption budget allows one eviction at a time.
-func TestKubernetesWorkersAreDrainedBeforeTheyGo(t *testing.T) {
+func TestKubernetesWorkersAreDrainedBeforeTermination(t *testing.T) {
 	k8s := kubetest.Start(t)
 	sim := newRealTimeSim(t)
 	sim.joinKubernetes = func(host awssim.Guest, role topology.Role) func() {
@@ -34,7 +34,7 @@ func TestKubernetesWorkersAreDrainedBeforeTheyGo(t *testing.T) {
 			t.Errorf("instance %s failed to join: %v", host.InstanceID, err)
 			return func() {}
 		}
-		return kubelet.Die
+		return kubelet.Terminate
 	}
 	noCrash.apply(t, sim, sixWorkers, "small")
 	const replicas, budget = 12, 11

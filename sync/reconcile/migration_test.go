@@ -78,9 +78,9 @@ func (c *apiClient) stopAndCheck(t *testing.T) {
 	}
 }
 
-// TestTheAPIAnswersWhileANetworkLoadBalancerTakesOver migrates a cluster from a Classic to a Network Load Balancer, while a
+// TestAPIStaysAvailableDuringLoadBalancerMigration migrates a cluster from a Classic to a Network Load Balancer, while a
 // client calls the API continuously.
-func TestTheAPIAnswersWhileANetworkLoadBalancerTakesOver(t *testing.T) {
+func TestAPIStaysAvailableDuringLoadBalancerMigration(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		want := inventory(newSimWithCluster(t, small).region)
@@ -102,8 +102,8 @@ func TestTheAPIAnswersWhileANetworkLoadBalancerTakesOver(t *testing.T) {
 	})
 }
 
-// TestInstancesRollWhileANetworkLoadBalancerTakesOver makes both changes in one commit. They must not deadlock.
-func TestInstancesRollWhileANetworkLoadBalancerTakesOver(t *testing.T) {
+// TestRolloutAndLoadBalancerMigrationInOneCommit makes both changes in one commit. They must not deadlock.
+func TestRolloutAndLoadBalancerMigrationInOneCommit(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		sim := newSimWithCluster(t, classic)
@@ -117,8 +117,8 @@ func TestInstancesRollWhileANetworkLoadBalancerTakesOver(t *testing.T) {
 	})
 }
 
-// TestKilledAnywhereTheTakeoverGoesOn kills the process at mutating calls of the load balancer migration.
-func TestKilledAnywhereTheTakeoverGoesOn(t *testing.T) {
+// TestKilledLoadBalancerMigrationResumes kills the process at mutating calls of the load balancer migration.
+func TestKilledLoadBalancerMigrationResumes(t *testing.T) {
 	t.Parallel()
 	forEachCrash(t, func(t *testing.T, point crashPoint) (*sim, map[string]int) {
 		sim := newSimWithCluster(t, classic)

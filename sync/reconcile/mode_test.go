@@ -14,7 +14,7 @@ import (
 
 // Whatever blocks a plan, a node that is being drained reaches a safe point, no other zone is started, and health is still
 // reported.
-func TestAHeldRolloutFinishesOnlyWhatIsInFlight(t *testing.T) {
+func TestBlockedRolloutFinishesOnlyWhatIsInFlight(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		hold func(*scenario)

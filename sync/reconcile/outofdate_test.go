@@ -22,7 +22,7 @@ import (
 
 // An autoscaler changes the desired capacity while the workers are replaced. No plan changes the group's size, the rollout
 // finishes, and the autoscaler's capacity is kept.
-func TestAnAutoscalerMovesTheCapacityInTheMiddleOfARoll(t *testing.T) {
+func TestRolloutKeepsCapacitySetByAnAutoscaler(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		sim := newSimWithCluster(t, sixWorkers)
@@ -48,7 +48,7 @@ func TestAnAutoscalerMovesTheCapacityInTheMiddleOfARoll(t *testing.T) {
 }
 
 // A new launch template version with identical content does not make instances outdated, even if their group is pinned to it.
-func TestAnEqualNewVersionReplacesNothing(t *testing.T) {
+func TestIdenticalTemplateVersionReplacesNothing(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		sim := newSimWithCluster(t, small)
@@ -78,7 +78,7 @@ func TestAnEqualNewVersionReplacesNothing(t *testing.T) {
 }
 
 // quorate.dev/roll-at replaces all instances, control-plane nodes zone by zone. Instances launched after that time stay.
-func TestAMomentThatHasComeReplacesEveryInstanceOnce(t *testing.T) {
+func TestRollAtReplacesEveryInstanceOnce(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		sim := newSimWithCluster(t, small)
@@ -134,7 +134,7 @@ func (needsUpdateKubernetes) DryRunDrain(context.Context, []kube.NodeGroup) ([][
 	return nil, nil
 }
 
-func TestANodeMayAskToBeReplaced(t *testing.T) {
+func TestNodeThatNeedsAnUpdateIsPlannedForReplacement(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		sim := newSimWithCluster(t, small)
@@ -157,7 +157,7 @@ func TestANodeMayAskToBeReplaced(t *testing.T) {
 }
 
 // With access to etcd, the plan shows the health of the members and the current verdict of the gate.
-func TestThePlanTellsTheQuorumOfARollout(t *testing.T) {
+func TestPlanShowsTheQuorumMarginsOfARollout(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		sim := newSimWithCluster(t, small)

@@ -58,7 +58,7 @@ func readOwnershipTable(t *testing.T) []ownershipRow {
 	return rows
 }
 
-func TestTheOwnershipTableIsWhatIsActedOut(t *testing.T) {
+func TestOwnershipTableMatchesTheTestedActivities(t *testing.T) {
 	drifts := map[string]bool{}
 	for _, dc := range driftCases {
 		drifts[dc.name] = true
@@ -95,7 +95,7 @@ func (d *simulatedDay) wantNoDrift(after string) {
 	d.Helper()
 	var mu gosync.Mutex
 	var mutations []string
-	d.sim.region.SetIntercept(func(c awssim.Call) awssim.Fate {
+	d.sim.region.SetIntercept(func(c awssim.Call) awssim.Outcome {
 		mu.Lock()
 		defer mu.Unlock()
 		if isOwnTag := strings.HasSuffix(c.Operation, "Tags") && bytes.Contains(c.Body, []byte("quorate.dev%2F")); c.Mutating && !isOwnTag {
@@ -113,7 +113,7 @@ func (d *simulatedDay) wantNoDrift(after string) {
 	}
 }
 
-func TestWhatOthersOwnIsNeverDrift(t *testing.T) {
+func TestChangesOwnedByOtherActorsAreNotDrift(t *testing.T) {
 	for _, p := range readOwnershipTable(t) {
 		t.Run(p.activity, func(t *testing.T) {
 			t.Parallel()

@@ -35,11 +35,11 @@ func moreWorkers(manifest string) string {
 
 // loseCapacity terminates the instances of the groups, and makes launches from version 1 of their templates fail.
 func (n *scenario) loseCapacity(groups ...string) {
-	n.sim.region.SetLaunches(func(l awssim.Launch) awssim.LaunchFate {
+	n.sim.region.SetLaunchHook(func(l awssim.Launch) awssim.LaunchOutcome {
 		if l.Version == 1 && slices.Contains(groups, l.Template) {
 			return awssim.TypeNotInZone
 		}
-		return awssim.Launches
+		return awssim.LaunchSucceeds
 	})
 	for _, group := range groups {
 		for _, i := range n.group(group).Instances {
@@ -85,7 +85,7 @@ func TestALostInstanceIsReplacedFromTheTemplateThatWorks(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
 		n.loseCapacity(controlPlaneGroup("a"), controlPlaneGroup("b"))
-		n.sim.region.SetLaunches(func(l awssim.Launch) awssim.LaunchFate { return awssim.Launches })
+		n.sim.region.SetLaunchHook(func(l awssim.Launch) awssim.LaunchOutcome { return awssim.LaunchSucceeds })
 		for range 10 {
 			n.advanceMinute()
 		}
@@ -105,11 +105,11 @@ func TestWorkersAreAddedWhileTheGateIsClosed(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
-		n.sim.region.SetLaunches(func(l awssim.Launch) awssim.LaunchFate {
+		n.sim.region.SetLaunchHook(func(l awssim.Launch) awssim.LaunchOutcome {
 			if l.Template == controlPlaneGroup("c") {
 				return awssim.TypeNotInZone
 			}
-			return awssim.Launches
+			return awssim.LaunchSucceeds
 		})
 		n.terminate(n.instanceOf(controlPlaneGroup("c")))
 		n.suspend(controlPlaneGroup("b"), "Terminate") // drift that needs the gate
@@ -226,7 +226,7 @@ func TestAPauseDuringAReconcileStopsTheNextDisruption(t *testing.T) {
 				}
 
 				n.commitManifest(strings.Replace(allLarge, "  name: ha.example.com\n", "  name: ha.example.com\n  annotations:\n    quorate.dev/deletion: ha.example.com\n", 1), "delete")
-				n.sim.region.SetIntercept(func(call awssim.Call) awssim.Fate {
+				n.sim.region.SetIntercept(func(call awssim.Call) awssim.Outcome {
 					recordsDeletion := call.Operation == "PutObject" ||
 						call.Operation == "CreateTags" && strings.Contains(string(call.Body), url.QueryEscape(topology.TagApplied))
 					if awsapi.IsMutating(call.Operation) && !recordsDeletion {

@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func TestWhichAMIAGroupGets(t *testing.T) {
+func TestDecidePinsSelectsTheAMI(t *testing.T) {
 	const name = "ssm:/current"
 	group, other := topology.AutoScalingGroup{Name: "nodes"}.Ref(), topology.AutoScalingGroup{Name: "removed"}.Ref()
 	type pin = desired.ImagePin

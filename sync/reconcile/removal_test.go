@@ -53,7 +53,7 @@ func TestARenamedGroupStaysUntilItsSuccessorsAreReadyNodes(t *testing.T) {
 	})
 }
 
-func TestEvictedPodsDoNotHideOnNodesThatAreRemovedNext(t *testing.T) {
+func TestRemovalStopsIfPodsFitOnlyOnNodesBeingRemoved(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
@@ -68,7 +68,7 @@ func TestEvictedPodsDoNotHideOnNodesThatAreRemovedNext(t *testing.T) {
 	})
 }
 
-func TestAScaleDownThatStrandsPodsGivesItsNodeBackUntilThatIsConfirmed(t *testing.T) {
+func TestScaleDownThatLeavesPodsPendingUncordonsUntilConfirmed(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
@@ -89,7 +89,7 @@ func TestAScaleDownThatStrandsPodsGivesItsNodeBackUntilThatIsConfirmed(t *testin
 	})
 }
 
-func TestAScaleDownLetsItsGroupLaunchWheneverItIsNotAtWork(t *testing.T) {
+func TestInterruptedScaleDownResumesLaunches(t *testing.T) {
 	for name, interrupt := range map[string]func(*scenario){
 		"a pause":          func(n *scenario) { n.want.Policy.Paused = "we need these workers" },
 		"a revert":         func(n *scenario) { n.commitManifest(small, "reverted") },
@@ -118,7 +118,7 @@ func TestAScaleDownLetsItsGroupLaunchWheneverItIsNotAtWork(t *testing.T) {
 	}
 }
 
-func TestAPauseReturnsANodeWhoseDrainIsBlocked(t *testing.T) {
+func TestBlockedPlanUncordonsANodeWhoseDrainIsOverdue(t *testing.T) {
 	for name, manifest := range map[string]string{"a worker": largerWorkers, "a control-plane node": large} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -143,7 +143,7 @@ func TestAPauseReturnsANodeWhoseDrainIsBlocked(t *testing.T) {
 	}
 }
 
-func TestWithoutKubernetesNoRunningWorkerGoesUnlessTheManifestsAllowIt(t *testing.T) {
+func TestRemovingWorkersWithoutKubernetesRequiresCloudOnly(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)

@@ -76,12 +76,12 @@ func pauseHalfway(n *scenario) {
 
 func killHalfway(n *scenario) {
 	victim := n.process
-	n.sim.region.SetIntercept(func(call awssim.Call) awssim.Fate {
+	n.sim.region.SetIntercept(func(call awssim.Call) awssim.Outcome {
 		if !call.Mutating || !strings.HasPrefix(call.Operation, "Terminate") && call.Operation != "UpdateAutoScalingGroup" {
 			return awssim.Proceed
 		}
 		victim.killed.Store(true)
-		return awssim.LoseAnswer
+		return awssim.DropResponse
 	})
 	n.until("the service is killed", time.Hour, victim.killed.Load)
 	n.sim.region.SetIntercept(nil)

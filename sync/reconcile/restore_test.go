@@ -76,7 +76,7 @@ func withRestoreRequest(manifest string) string {
 func (n *scenario) loseQuorum() {
 	n.Helper()
 	launches := map[string]int{} // only the region's transitions use it
-	n.sim.region.SetBoots(func(l awssim.Launch) bool {
+	n.sim.region.SetBootHook(func(l awssim.Launch) bool {
 		launches[l.Template]++
 		return launches[l.Template] > 1 || l.Template != controlPlaneGroup("b") && l.Template != controlPlaneGroup("c")
 	})
@@ -87,7 +87,7 @@ func (n *scenario) loseQuorum() {
 
 func (n *scenario) regainQuorum() {
 	n.Helper()
-	n.sim.region.SetBoots(nil)
+	n.sim.region.SetBootHook(nil)
 	n.sim.region.RebootInstance(n.instanceOf(controlPlaneGroup("b")))
 	n.sim.region.RebootInstance(n.instanceOf(controlPlaneGroup("c")))
 	n.reconcileForMinutes(6)

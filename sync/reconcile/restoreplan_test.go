@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestWhatKeepsEtcdManagerFromRestoringEtcd36(t *testing.T) {
+func TestFindEtcdutlProblemSuggestsAFix(t *testing.T) {
 	const manager = "image: registry.k8s.io/etcd-manager/etcd-manager-slim:"
 	for name, c := range map[string]struct{ manifest, fix string }{
 		"kops 1.35.1":                    {manager + "v3.0.20260512 /opt/etcd-v3.6.11", ""},

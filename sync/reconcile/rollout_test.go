@@ -73,7 +73,7 @@ func summarizeStages(r render.Rollout) []stageSummary {
 	return out
 }
 
-func TestThePlanTellsTheWholeRollout(t *testing.T) {
+func TestPlanDescribesEveryRolloutStage(t *testing.T) {
 	took := []time.Duration{4 * time.Minute, 0, 6 * time.Minute, 3 * time.Minute, 2 * time.Minute, 90 * time.Second}
 	have, instances := exampleWithInstances(t, 6, func(i int, m *topology.Instance) {
 		if i < len(took) {
@@ -99,7 +99,7 @@ func TestThePlanTellsTheWholeRollout(t *testing.T) {
 	}
 }
 
-func TestWithoutAnythingLearnedItIsAGuess(t *testing.T) {
+func TestRolloutEstimateUsesADefaultWithoutSamples(t *testing.T) {
 	have, instances := exampleWithInstances(t, 3, func(int, *topology.Instance) {})
 	for _, s := range describeRollout(planAtNoon(t, rollNow, have, instances)).Stages {
 		if s.SecondsPerInstance != 300 || s.SampleSize != 0 {
@@ -129,7 +129,7 @@ func TestAProvenTemplateNeedsNoCanary(t *testing.T) {
 }
 
 // The unhealthy member recovers when its instance is replaced. No other instance is replaced before that.
-func TestMarginsFollowTheOrder(t *testing.T) {
+func TestQuorumMarginsFollowTheReplacementOrder(t *testing.T) {
 	group := func(zone string) topology.Ref {
 		return topology.Ref{Kind: topology.KindAutoScalingGroup, Name: zone}
 	}

@@ -55,7 +55,7 @@ func TestAPausedGroupDoesNotShrink(t *testing.T) {
 	})
 }
 
-func TestAWorkerThatNoPlanEndsAnyMoreIsUncordoned(t *testing.T) {
+func TestWorkerIsUncordonedIfNoPlanRemovesIt(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
@@ -68,7 +68,7 @@ func TestAWorkerThatNoPlanEndsAnyMoreIsUncordoned(t *testing.T) {
 	})
 }
 
-func TestAnOldWorkerIsNotEndedOnTheWordOfKubernetesAlone(t *testing.T) {
+func TestOldWorkerIsNotTerminatedOnlyForAMissingNode(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
@@ -86,7 +86,7 @@ func TestAnOldWorkerIsNotEndedOnTheWordOfKubernetesAlone(t *testing.T) {
 	})
 }
 
-func TestANewWorkerIsEndedOnTheWordOfTwoAndAgainstNone(t *testing.T) {
+func TestNewWorkerIsTerminatedOnlyIfTwoChecksFailAndNodeIsNotReady(t *testing.T) {
 	for name, c := range map[string]struct{ nodeless, noKubernetes, pending, impaired, terminated bool }{
 		"Kubernetes alone":                         {nodeless: true},
 		"Kubernetes and EC2":                       {nodeless: true, impaired: true, terminated: true},
@@ -127,7 +127,7 @@ func TestANewWorkerIsEndedOnTheWordOfTwoAndAgainstNone(t *testing.T) {
 	}
 }
 
-func TestAWorkerThatWasReadyForAMomentIsDrainedBeforeItIsEnded(t *testing.T) {
+func TestNotReadyWorkerIsDrainedBeforeTermination(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
@@ -148,7 +148,7 @@ func TestAWorkerThatWasReadyForAMomentIsDrainedBeforeItIsEnded(t *testing.T) {
 	})
 }
 
-func TestAWSIsNotLeftToReplaceRunningInstancesBySpotInstances(t *testing.T) {
+func TestSwitchingRunningGroupsToSpotIsRefused(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
@@ -178,11 +178,11 @@ func TestARefusedCommitDoesNotLeaveAZoneOutOfService(t *testing.T) {
 	})
 }
 
-func TestARefusedCommitDoesNotKeepABadTemplateFromSteppingBack(t *testing.T) {
+func TestRefusedCommitDoesNotBlockARollback(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
-		n.sim.region.SetBoots(failBootsOfVersion(2))
+		n.sim.region.SetBootHook(failBootsOfVersion(2))
 		n.commitManifest(newerImage, "newer")
 		n.until("the first instance has ended", time.Hour, func() bool { return strings.HasPrefix(n.sim.describeLosses(), "us-east-1a taken out") })
 		n.commitManifest(onSpot(newerImage, "Node"), "refused")
@@ -204,7 +204,7 @@ func TestAStepThatKeepsFailingDoesNotLeaveAZoneOutOfService(t *testing.T) {
 		n.sim.withLock(func() { n.sim.blocksDrains = true })
 		n.commitManifest(newerImage, "newer")
 		n.until("the first node is drained", 10*time.Minute, func() bool { return n.countCordoned() > 0 })
-		n.sim.region.SetIntercept(func(c awssim.Call) awssim.Fate {
+		n.sim.region.SetIntercept(func(c awssim.Call) awssim.Outcome {
 			if c.Operation == "CreateLaunchTemplateVersion" && !strings.Contains(string(c.Body), "DryRun=true") {
 				return awssim.Deny
 			}

@@ -71,7 +71,7 @@ func (o operator) wantSizes(low, desired, high int32) {
 	}
 }
 
-func TestScalingIsMadeHeldAndRemoved(t *testing.T) {
+func TestScalingIsCreatedEnforcedAndRemoved(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		sim := newSimWithCluster(t, withScaling)
@@ -117,11 +117,11 @@ func TestCapacityWithinTheBoundsIsNeverDriftAndNeverWritten(t *testing.T) {
 }
 
 // Wherever the process is killed while it removes the scaling configuration, the next process removes the rest.
-func TestKilledWhileScalingGoesNothingIsForgotten(t *testing.T) {
+func TestKilledScalingRemovalLeavesNothingBehind(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		sim := newSimWithCluster(t, small)
-		for _, fate := range []awssim.Fate{awssim.DropRequest, awssim.LoseAnswer} {
+		for _, fate := range []awssim.Outcome{awssim.DropRequest, awssim.DropResponse} {
 			for at := 1; ; at++ {
 				noCrash.apply(t, sim, withScaling, "scaled")
 				point := crashPoint{at, fate}
@@ -182,8 +182,8 @@ func (o operator) awaitAlarms(sim *sim, want map[string]string) {
 	}
 }
 
-// TestAlarmsTellOfALostControlPlaneNode terminates a control-plane node while launches are suspended, and then resumes them.
-func TestAlarmsTellOfALostControlPlaneNode(t *testing.T) {
+// TestAlarmFiresForALostControlPlaneNode terminates a control-plane node while launches are suspended, and then resumes them.
+func TestAlarmFiresForALostControlPlaneNode(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		sim := newSimWithCluster(t, withAlarms)
@@ -225,11 +225,11 @@ func TestAlarmsTellOfALostControlPlaneNode(t *testing.T) {
 	})
 }
 
-func TestKilledWhileAlarmsGoNothingIsForgotten(t *testing.T) {
+func TestKilledAlarmRemovalLeavesNothingBehind(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		sim := newSimWithCluster(t, small)
-		for _, fate := range []awssim.Fate{awssim.DropRequest, awssim.LoseAnswer} {
+		for _, fate := range []awssim.Outcome{awssim.DropRequest, awssim.DropResponse} {
 			for at := 1; ; at++ {
 				noCrash.apply(t, sim, withAlarms, "watched")
 				point := crashPoint{at, fate}

@@ -44,7 +44,7 @@ func (o operator) workersByZone() map[string]int {
 }
 
 // No commit may cause Auto Scaling itself to terminate workers: it would terminate several at once, without draining them.
-func TestWorkersLeaveAtThePaceOfTheirGroup(t *testing.T) {
+func TestWorkersAreRemovedAtThePaceOfTheirGroup(t *testing.T) {
 	at := strings.LastIndex(sixWorkers, "---\n")
 	group := func(old, by string) string { return sixWorkers[:at] + strings.Replace(sixWorkers[at:], old, by, 1) }
 	twoZones := group("  - us-east-1c\n", "")
@@ -99,7 +99,7 @@ func TestWorkersLeaveAtThePaceOfTheirGroup(t *testing.T) {
 	}
 }
 
-func TestScalingThatLetsAWSEndWorkersHasTheRiskOfARoll(t *testing.T) {
+func TestScalingThatCanTerminateWorkersHasRollingRisk(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)

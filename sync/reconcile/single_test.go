@@ -29,8 +29,8 @@ func withAllowDowntime(manifest string) string {
 	return strings.Replace(manifest, "metadata:\n  name: ha.example.com\n", "metadata:\n  name: ha.example.com\n  annotations: {quorate.dev/allow-downtime: \"true\"}\n", 1)
 }
 
-// TestAnOnlyControlPlaneNodeIsReplacedOnlyWhereDowntimeIsAllowed follows the rollout until the replacement is ready.
-func TestAnOnlyControlPlaneNodeIsReplacedOnlyWhereDowntimeIsAllowed(t *testing.T) {
+// TestReplacingASingleControlPlaneNodeRequiresAllowDowntime follows the rollout until the replacement is ready.
+func TestReplacingASingleControlPlaneNodeRequiresAllowDowntime(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, withSingleControlPlaneNode(small))

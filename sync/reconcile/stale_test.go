@@ -81,10 +81,10 @@ func TestStaleReadsCreateNothingTwice(t *testing.T) {
 // reconcileWithFault runs a reconcile in which the request or the response of one mutating call may get lost. The process may
 // also be killed at that call.
 func (n *scenario) reconcileWithFault(random *rand.Rand) {
-	at, fate, kills := int32(1+random.IntN(60)), []awssim.Fate{awssim.LoseAnswer, awssim.DropRequest}[random.IntN(2)], random.IntN(2) == 0
+	at, fate, kills := int32(1+random.IntN(60)), []awssim.Outcome{awssim.DropResponse, awssim.DropRequest}[random.IntN(2)], random.IntN(2) == 0
 	var calls atomic.Int32
 	victim := n.process
-	n.sim.region.SetIntercept(func(call awssim.Call) awssim.Fate {
+	n.sim.region.SetIntercept(func(call awssim.Call) awssim.Outcome {
 		if !call.Mutating || calls.Add(1) != at {
 			return awssim.Proceed
 		}

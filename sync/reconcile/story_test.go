@@ -42,7 +42,7 @@ const (
 type giteaScenario struct {
 	testing.TB
 	gitea              *giteatest.Server
-	robot, bob         giteatest.Person
+	robot, bob         giteatest.User
 	sim                *sim
 	process            *serviceProcess
 	repository, folder string
@@ -52,7 +52,7 @@ func newGiteaScenario(t testing.TB) *giteaScenario {
 	t.Helper()
 	s := &giteaScenario{TB: t, gitea: giteatest.Start(t), sim: newRealTimeSim(t), folder: t.TempDir()}
 	s.process = &serviceProcess{region: s.sim.region}
-	s.robot, s.bob = s.gitea.Person(t, "robot"), s.gitea.Person(t, "bob")
+	s.robot, s.bob = s.gitea.CreateUser(t, "robot"), s.gitea.CreateUser(t, "bob")
 	s.robot.Do(t, http.MethodPost, "/user/repos", map[string]any{"name": "clusters", "auto_init": true, "default_branch": "main"}, nil)
 	s.robot.Do(t, http.MethodPut, "/repos/"+giteaRepository+"/collaborators/bob", map[string]any{"permission": "write"}, nil)
 	rules := "apiVersion: quorate.dev/v1\nkind: Rules\nstateStore: s3://" + stateBucket + "\n" // a pull request is planned only in a known state store
@@ -270,8 +270,8 @@ func (s *giteaScenario) cloneAuditTrail() audit.Trail {
 	return trail
 }
 
-// TestGiteaTellsTheWholeStory covers the whole workflow, from an invalid pull request to the audit trail.
-func TestGiteaTellsTheWholeStory(t *testing.T) {
+// TestGiteaWorkflowFromPullRequestToAuditTrail covers the whole workflow, from an invalid pull request to the audit trail.
+func TestGiteaWorkflowFromPullRequestToAuditTrail(t *testing.T) {
 	s := newGiteaScenario(t)
 
 	// A pull request adds a cluster, with a mistake.

@@ -39,8 +39,8 @@ func withEtcdSnapshots(before map[string]int) map[string]int {
 	return after
 }
 
-// TestKilledAtAnyCallOfItsEndTheClusterIsGoneAndItsDataKept deletes the HA cluster, and kills the process at mutating calls.
-func TestKilledAtAnyCallOfItsEndTheClusterIsGoneAndItsDataKept(t *testing.T) {
+// TestKilledDeletionFinishesAndKeepsEtcdSnapshots deletes the HA cluster, and kills the process at mutating calls.
+func TestKilledDeletionFinishesAndKeepsEtcdSnapshots(t *testing.T) {
 	t.Parallel()
 	forEachCrash(t, func(t *testing.T, point crashPoint) (*sim, map[string]int) {
 		before := inventory(newSim(t).region)
@@ -67,9 +67,9 @@ func checkSnapshots(t *testing.T, region *awssim.Region) {
 	}
 }
 
-// TestWhatKubernetesMadeIsNamedAndLeftWhenItsClusterEnds deletes a cluster that has a Service's load balancer and security group,
+// TestDeletionReportsAndKeepsResourcesCreatedByKubernetes deletes a cluster that has a Service's load balancer and security group,
 // a PersistentVolumeClaim's volume, a volume that outlived its instance, and an instance outside its group.
-func TestWhatKubernetesMadeIsNamedAndLeftWhenItsClusterEnds(t *testing.T) {
+func TestDeletionReportsAndKeepsResourcesCreatedByKubernetes(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		g := newBareSim(t, "us-east-1")
@@ -135,7 +135,7 @@ func TestWhatKubernetesMadeIsNamedAndLeftWhenItsClusterEnds(t *testing.T) {
 	})
 }
 
-func TestInstancesOfKarpenterStayUntilTheirClusterEnds(t *testing.T) {
+func TestKarpenterInstancesAreKeptUntilTheClusterIsDeleted(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		g := newBareSim(t, "us-east-1")
@@ -173,8 +173,8 @@ func (o operator) launch(template, subnet string) string {
 	return *out.Instances[0].InstanceId
 }
 
-// TestADeletionTakenBackBuildsTheClusterOnItsOldVolumes removes the deletion annotation when only the volumes are left.
-func TestADeletionTakenBackBuildsTheClusterOnItsOldVolumes(t *testing.T) {
+// TestRevertedDeletionRecreatesTheClusterOnItsOldVolumes removes the deletion annotation when only the volumes are left.
+func TestRevertedDeletionRecreatesTheClusterOnItsOldVolumes(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		g := newBareSim(t, "us-east-1")

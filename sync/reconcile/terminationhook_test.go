@@ -40,7 +40,7 @@ func (n *scenario) awaitTerminatingWait(zone string) (instance string) {
 	return ""
 }
 
-func TestAnInstanceThatWasDrainedDoesNotWaitToBeDrained(t *testing.T) {
+func TestLifecycleActionIsCompletedForADrainedInstance(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
@@ -57,7 +57,7 @@ func TestAnInstanceThatWasDrainedDoesNotWaitToBeDrained(t *testing.T) {
 }
 
 // The node termination handler drains the instance, and completes the lifecycle action.
-func TestAnInstanceThatOthersEndedIsLeftToItsDrainer(t *testing.T) {
+func TestLifecycleActionIsNotCompletedForAnExternalTermination(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
@@ -77,7 +77,7 @@ func TestAnInstanceThatOthersEndedIsLeftToItsDrainer(t *testing.T) {
 }
 
 // The member on an instance in Terminating:Wait may be needed for quorum.
-func TestAnInstanceThatWasDrainedWaitsOnIfAnotherMemberIsLost(t *testing.T) {
+func TestLifecycleActionIsNotCompletedWhileAnotherMemberIsDown(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)

@@ -133,9 +133,9 @@ func topologies(t *testing.T) map[string]string {
 	return manifests
 }
 
-// TestAfterItsEndTheAccountIsAsBeforeTheClusterButForSnapshots creates and deletes every topology in the repository. Shared
+// TestAfterItsEndAClusterLeavesOnlySnapshots creates and deletes every topology in the repository. Shared
 // resources must be unchanged, except for subnet tags, which kops also leaves behind.
-func TestAfterItsEndTheAccountIsAsBeforeTheClusterButForSnapshots(t *testing.T) {
+func TestAfterItsEndAClusterLeavesOnlySnapshots(t *testing.T) {
 	for name, manifest := range topologies(t) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -80,7 +80,7 @@ func TestAnUnapprovedCommitNeitherDelaysNorLiftsAHalt(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
-		n.sim.region.SetBoots(failBootsOfVersion(2))
+		n.sim.region.SetBootHook(failBootsOfVersion(2))
 		n.commitManifest(withAnnotation(newerImage, "ha.example.com", "ready-within: 8m"), "newer")
 		n.awaitFirstTermination()
 		fix := withAnnotation(newestImage, "ha.example.com", "ready-within: 100h")
@@ -102,15 +102,15 @@ func TestAnUnapprovedCommitNeitherDelaysNorLiftsAHalt(t *testing.T) {
 	})
 }
 
-func TestATemplateThatLaunchesNothingStepsBackAfterARefusedCommit(t *testing.T) {
+func TestTemplateThatFailsToLaunchRollsBackAfterARefusedCommit(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
-		n.sim.region.SetLaunches(func(l awssim.Launch) awssim.LaunchFate {
+		n.sim.region.SetLaunchHook(func(l awssim.Launch) awssim.LaunchOutcome {
 			if l.Version == 2 {
 				return awssim.TypeNotInZone
 			}
-			return awssim.Launches
+			return awssim.LaunchSucceeds
 		})
 		n.commitManifest(newerImage, "newer")
 		n.awaitFirstTermination()
@@ -210,7 +210,7 @@ func TestARepairCausesDowntimeOnlyIfTheApprovedAndTheNewestCommitAllowIt(t *test
 	}
 }
 
-func TestAnUnapprovedCommitDoesNotEndWorkersThatAreLeftToTheirOwner(t *testing.T) {
+func TestUnapprovedCommitDoesNotOverrideDrainAndTerminate(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newRecordedScenario(t, small)
@@ -285,7 +285,7 @@ func TestAnUnapprovedCommitDoesNotMakeQuorateForgetAVolume(t *testing.T) {
 	})
 }
 
-func TestSettingsThatAllowMoreNeedTheApprovalOfARoll(t *testing.T) {
+func TestLooseningSafetySettingsNeedsTheApprovalOfARollout(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		cautious := withAnnotation(small, "nodes", "drain-force-after: 2h")

@@ -56,7 +56,7 @@ func TestControlPlaneGroupsThatAUserScaledUpAreLeftToTheOperator(t *testing.T) {
 	}
 }
 
-func TestProcessesAreNotResumedIfAWSWouldEndControlPlaneNodes(t *testing.T) {
+func TestProcessesAreNotResumedIfAWSWouldTerminateControlPlaneNodes(t *testing.T) {
 	t.Parallel()
 	for name, setUp := range map[string]func(n *scenario, group string){
 		"Auto Scaling finds them unhealthy": func(n *scenario, group string) {
@@ -101,7 +101,7 @@ func TestProcessesAreNotResumedIfAWSWouldEndControlPlaneNodes(t *testing.T) {
 	}
 }
 
-func TestAControlPlaneGroupWithoutAnInstanceIsPutRight(t *testing.T) {
+func TestEmptyControlPlaneGroupIsCorrected(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
@@ -116,7 +116,7 @@ func TestAControlPlaneGroupWithoutAnInstanceIsPutRight(t *testing.T) {
 	})
 }
 
-func TestALoadBalancerDoesNotGetToEndControlPlaneNodes(t *testing.T) {
+func TestELBHealthCheckCannotTerminateControlPlaneNodes(t *testing.T) {
 	t.Parallel()
 	for name, manifest := range map[string]string{"in place": small, "with a roll": large} {
 		t.Run(name, func(t *testing.T) {

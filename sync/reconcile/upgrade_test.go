@@ -62,9 +62,9 @@ func nextKarpenterInstance(t *testing.T, have topology.Topology) []topology.Inst
 	return []topology.Instance{{Role: topology.Worker, State: "running", KubernetesVersion: version}}
 }
 
-// TestAClusterClimbsFourMinorVersionsFromOneCommit checks the version skew after every reconcile. API servers are at most one
+// TestOneCommitUpgradesAcrossFourMinorVersions checks the version skew after every reconcile. API servers are at most one
 // minor version apart and skip none. No kubelet is newer than an API server, or more than three minor versions older.
-func TestAClusterClimbsFourMinorVersionsFromOneCommit(t *testing.T) {
+func TestOneCommitUpgradesAcrossFourMinorVersions(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		sim := newSim(t)

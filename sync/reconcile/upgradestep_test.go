@@ -73,7 +73,7 @@ func stateWithVersions(t *testing.T, controlPlane, workers string) (topology.Top
 	return have, instances
 }
 
-func TestAControlPlaneGoesUpOneMinorVersionAtATime(t *testing.T) {
+func TestControlPlaneIsUpgradedOneMinorVersionAtATime(t *testing.T) {
 	const workersBlocked, workersProceed = "nodes stay", ""
 	for name, c := range map[string]struct {
 		controlPlane, workers string
@@ -154,7 +154,7 @@ func TestTheControlPlaneWaitsForNodesOfKarpenterThatWouldBeTooOld(t *testing.T) 
 	}
 }
 
-func TestNewWorkersAreMadeWhenTheControlPlaneIsThere(t *testing.T) {
+func TestNewWorkerGroupWaitsForTheControlPlaneUpgrade(t *testing.T) {
 	for controlPlane, wait := range map[string]bool{"1.33.1 1.33.1 1.33.1": true, "1.34.2 1.34.2 1.33.1": true, "1.34.2 1.34.2 1.34.2": false} {
 		have, instances := stateWithVersions(t, controlPlane, "")
 		_, _, blocked := nextUpgradeStep(exampleAtVersion(t, "v1.34.2", ""), have, instances)

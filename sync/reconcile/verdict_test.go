@@ -30,15 +30,15 @@ func (n *scenario) otherControlPlaneNode(instance string) string {
 	return ""
 }
 
-// TestAThrottledVerdictIsNotCarriedOutLater fails a zone while AWS throttles the termination of another zone's control-plane
+// TestThrottledTerminationIsNotRetriedWithoutANewSafetyCheck fails a zone while AWS throttles the termination of another zone's control-plane
 // node.
-func TestAThrottledVerdictIsNotCarriedOutLater(t *testing.T) {
+func TestThrottledTerminationIsNotRetriedWithoutANewSafetyCheck(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
 		n.commitManifest(large, "large")
 		var once gosync.Once
-		n.sim.region.SetIntercept(func(c awssim.Call) (fate awssim.Fate) {
+		n.sim.region.SetIntercept(func(c awssim.Call) (fate awssim.Outcome) {
 			if c.Operation == "TerminateInstanceInAutoScalingGroup" {
 				once.Do(func() {
 					_, instance, _ := strings.Cut(string(c.Body), "InstanceId=")
@@ -55,9 +55,9 @@ func TestAThrottledVerdictIsNotCarriedOutLater(t *testing.T) {
 	})
 }
 
-// TestTheOthersAreCheckedRightBeforeAControlPlaneNodeEnds fails a zone after a reconcile has decided that another zone's
+// TestOtherZonesAreCheckedRightBeforeATermination fails a zone after a reconcile has decided that another zone's
 // control-plane node may be terminated.
-func TestTheOthersAreCheckedRightBeforeAControlPlaneNodeEnds(t *testing.T) {
+func TestOtherZonesAreCheckedRightBeforeATermination(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
@@ -81,8 +81,8 @@ func (n *scenario) setUnreachableZones(zones ...string) {
 	}
 }
 
-// TestADayCutOffFromAControlPlaneNodeEndsNoInstance keeps a control-plane node unreachable for far longer than it has to recover.
-func TestADayCutOffFromAControlPlaneNodeEndsNoInstance(t *testing.T) {
+// TestUnreachableControlPlaneNodeIsNotTerminated keeps a control-plane node unreachable for far longer than it has to recover.
+func TestUnreachableControlPlaneNodeIsNotTerminated(t *testing.T) {
 	behindDNS := strings.Replace(small, "  api:\n    loadBalancer:\n      class: Network\n      type: Public\n", "  api: {dns: {}}\n", 1)
 	for _, c := range []struct {
 		name         string
@@ -122,8 +122,8 @@ func TestADayCutOffFromAControlPlaneNodeEndsNoInstance(t *testing.T) {
 	}
 }
 
-// TestABrokenControlPlaneNodeIsEndedByTheStepsOfARoll checks the leaving tag and the snapshots when a hung node is terminated.
-func TestABrokenControlPlaneNodeIsEndedByTheStepsOfARoll(t *testing.T) {
+// TestRepairTagsAndSnapshotsANodeLikeARollout checks the leaving tag and the snapshots when a hung node is terminated.
+func TestRepairTagsAndSnapshotsANodeLikeARollout(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
@@ -197,7 +197,7 @@ func TestAWorkerThatFailsDuringADrainKeepsTheNextOneInService(t *testing.T) {
 	})
 }
 
-func TestAWorkerThatJoinsAfterItWasJudgedStays(t *testing.T) {
+func TestWorkerThatJoinsRightBeforeItsRepairIsKept(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)

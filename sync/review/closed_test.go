@@ -41,7 +41,7 @@ func (d *fakeEnv) pendingStatuses() []commitstatus.Status {
 }
 
 // The pull request is merged right after an approval command and a review, with the service either running or stopped.
-func TestWhatWasSaidBeforeAMergeIsHeard(t *testing.T) {
+func TestApprovalsGivenJustBeforeAMergeAreRecorded(t *testing.T) {
 	for name, restarts := range map[string]bool{"while it runs": false, "while it does not": true} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -171,7 +171,7 @@ func (d *fakeEnv) enqueue(branch string, number int, name string, files map[stri
 	return ref
 }
 
-func TestAnIdleDayCostsAlmostNothing(t *testing.T) {
+func TestIdleDayUsesFewGitHubRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := newFakeEnv(t)
 		var names []string
@@ -218,7 +218,7 @@ func TestAnIdleDayCostsAlmostNothing(t *testing.T) {
 	})
 }
 
-func TestAnEqualPlanEditsNoComment(t *testing.T) {
+func TestUnchangedPlanDoesNotEditTheComment(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := newFakeEnv(t)
 		d.push("a", nil)
@@ -240,7 +240,7 @@ func TestAnEqualPlanEditsNoComment(t *testing.T) {
 	})
 }
 
-func TestTheCommentFollowsAFreezeWithoutAPlan(t *testing.T) {
+func TestCommentTracksAFreezeWithoutReplanning(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // the fake clock starts on 2000-01-01
 		d := newFakeEnv(t)
 		const frozen = "apiVersion: quorate.dev/v1\nkind: Rules\nenvironments:\n" +

@@ -24,7 +24,7 @@ func envWithPullRequest(t testing.TB) *fakeEnv {
 	return d
 }
 
-func TestCommandsAreObeyedOnceAndOnlyFromThoseWhoMay(t *testing.T) {
+func TestCommandsRunOnceAndRequirePermission(t *testing.T) {
 	for name, c := range map[string]struct {
 		author, body string
 		edited       bool
@@ -106,7 +106,7 @@ func TestCommandsSurviveRestarts(t *testing.T) {
 	})
 }
 
-func TestAnApprovalCountsForWhatWasShownAndNothingElse(t *testing.T) {
+func TestApprovalCountsOnlyForTheManifestThatWasShown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := envWithPullRequest(t)
 		var approvals *approval.Store
@@ -174,7 +174,7 @@ func filesWithMaxSize(n int) map[string]string {
 }
 
 // An approval counts only if an eligible user gave it after the plan was shown. The cases vary the user and the order of events.
-func TestAnApprovalIsOfAPlanThatWasShownBefore(t *testing.T) {
+func TestApprovalRequiresAnEligibleUserWhoSawThePlan(t *testing.T) {
 	for name, c := range map[string]struct {
 		scenario func(d *fakeEnv, s *Service) (id int64)
 		head     string
@@ -256,7 +256,7 @@ func TestAnApprovalIsOfAPlanThatWasShownBefore(t *testing.T) {
 }
 
 // The cases cover every way to withdraw an approval.
-func TestAnApprovalFallsWithWhatItWasGivenBy(t *testing.T) {
+func TestApprovalIsRevokedWithItsCommentReviewOrPermission(t *testing.T) {
 	review := func(approved bool) func(d *fakeEnv, _ int64) {
 		return func(d *fakeEnv, _ int64) {
 			d.mu.Lock()
@@ -305,7 +305,7 @@ func TestAnApprovalFallsWithWhatItWasGivenBy(t *testing.T) {
 	}
 }
 
-func TestAForkIsPlannedForTheCommitThatAUserAskedFor(t *testing.T) {
+func TestPlanCommandOnAForkAppliesToOneCommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := newFakeEnv(t)
 		fork := func(pr *host.PullRequest) { pr.Fork, pr.Author = true, "mallory" }
@@ -335,7 +335,7 @@ func TestAForkIsPlannedForTheCommitThatAUserAskedFor(t *testing.T) {
 	})
 }
 
-func TestAHostThatDoesNotTellRolesHoldsUpNoPlan(t *testing.T) {
+func TestFailedRoleLookupDoesNotBlockThePlan(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := envWithPullRequest(t)
 		d.addComment(7, "ada", "/quorate pause now")

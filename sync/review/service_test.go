@@ -23,7 +23,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func TestAPullRequestThatAddsAClusterIsPlannedAndSaidOnce(t *testing.T) {
+func TestNewClusterIsPlannedAndCommentedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := newFakeEnv(t)
 		d.push("a", map[string]string{"one": clusterManifest("one.example.com")})
@@ -47,7 +47,7 @@ func TestAPullRequestThatAddsAClusterIsPlannedAndSaidOnce(t *testing.T) {
 	})
 }
 
-func TestProblemsAreCommentedWithTheirPlacesAndFail(t *testing.T) {
+func TestInvalidManifestFailsAndIsCommentedWithPositions(t *testing.T) {
 	one := clusterManifest("one.example.com")
 	misspelt := strings.Replace(one, "networkCIDR:", "networkCIDRR:", 1)
 	schema := sketchtest.Schema(t)
@@ -80,7 +80,7 @@ func TestProblemsAreCommentedWithTheirPlacesAndFail(t *testing.T) {
 	})
 }
 
-func TestAFailedObservationOfAWSIsNeverGreenAndIsTriedAgain(t *testing.T) {
+func TestFailedAWSObservationIsAnErrorAndIsRetried(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := newFakeEnv(t)
 		var recovered atomic.Bool
@@ -103,7 +103,7 @@ func TestAFailedObservationOfAWSIsNeverGreenAndIsTriedAgain(t *testing.T) {
 	})
 }
 
-func TestABugInPlanningIsAnError(t *testing.T) {
+func TestPanicInPlanningIsReportedAsAnError(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := newFakeEnv(t)
 		d.observe = func(desired.Cluster) (actual.State, error) { panic("index out of range") }
@@ -115,7 +115,7 @@ func TestABugInPlanningIsAnError(t *testing.T) {
 	})
 }
 
-func TestAPlanIsMadeAgainWhenItsGroundMoved(t *testing.T) {
+func TestClusterIsReplannedWhenBaseHeadOrAWSChanges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := newFakeEnv(t)
 		one, two := clusterManifest("one.example.com"), clusterManifest("two.example.com")
@@ -146,7 +146,7 @@ func TestAPlanIsMadeAgainWhenItsGroundMoved(t *testing.T) {
 	})
 }
 
-func TestAPlanIsMadeAgainOnlyWhenAReconcileSeesAChange(t *testing.T) {
+func TestReconcileTriggersAReplanOnlyIfItSeesAChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := newFakeEnv(t)
 		one := clusterManifest("one.example.com")
@@ -230,7 +230,7 @@ func TestOnlyStateStoresThatTheBranchNamesAreRead(t *testing.T) {
 	})
 }
 
-func TestRemovedFoldersAndDeletionsShowWhatTheyMean(t *testing.T) {
+func TestRemovedFoldersAndDeletionsAreExplained(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := newFakeEnv(t)
 		one, two := clusterManifest("one.example.com"), clusterManifest("two.example.com")
@@ -256,7 +256,7 @@ func TestRemovedFoldersAndDeletionsShowWhatTheyMean(t *testing.T) {
 
 // The pull request removes the folder of a cluster with the deletion annotation. It is planned before and after the deletion
 // finishes.
-func TestTheSecondPullRequestOfADeletionSaysThatNothingIsLeft(t *testing.T) {
+func TestRemovingAFolderSucceedsOnlyAfterTheClusterIsDeleted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := newFakeEnv(t)
 		markedForDeletion := strings.Replace(clusterManifest("two.example.com"), "  name: two.example.com\n", "  name: two.example.com\n  annotations: {quorate.dev/deletion: two.example.com}\n", 1)
@@ -278,7 +278,7 @@ func TestTheSecondPullRequestOfADeletionSaysThatNothingIsLeft(t *testing.T) {
 }
 
 // The test follows the links in the statuses and in a truncated comment.
-func TestPlansHaveTheirPages(t *testing.T) {
+func TestStatusesAndCommentLinkToPlanPages(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := newFakeEnv(t)
 		one := clusterManifest("one.example.com")
@@ -320,7 +320,7 @@ func TestPlansHaveTheirPages(t *testing.T) {
 	})
 }
 
-func TestWithoutAPageTheCommentSaysHowToGetAllOfAPlan(t *testing.T) {
+func TestCommentWithoutAPageExplainsHowToGetTheFullPlan(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := newFakeEnv(t)
 		many := map[string]string{}
@@ -339,7 +339,7 @@ func TestWithoutAPageTheCommentSaysHowToGetAllOfAPlan(t *testing.T) {
 	})
 }
 
-func TestWhatTouchesNoClusterIsGreenWithoutAComment(t *testing.T) {
+func TestPullRequestThatTouchesNoClusterSucceedsWithoutComment(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := newFakeEnv(t)
 		d.push("a", map[string]string{"one": clusterManifest("one.example.com")})
@@ -352,7 +352,7 @@ func TestWhatTouchesNoClusterIsGreenWithoutAComment(t *testing.T) {
 	})
 }
 
-func TestTooMuchIsRefusedWithASentence(t *testing.T) {
+func TestOversizedOrUnrelatedPullRequestFailsWithAReason(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := newFakeEnv(t)
 		d.push("a", nil)
@@ -388,7 +388,7 @@ func TestTheRulesAreValidatedToo(t *testing.T) {
 	})
 }
 
-func TestAChangeOfTheRulesSaysWhichClustersItMeans(t *testing.T) {
+func TestRulesChangeListsTheAffectedClusters(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := newFakeEnv(t)
 		two := map[string]string{"one": clusterManifest("one.example.com"), "two": clusterManifest("two.example.com")}
@@ -426,7 +426,7 @@ func TestAChangeOfTheRulesSaysWhichClustersItMeans(t *testing.T) {
 	})
 }
 
-func TestTheCommentIsKeptWhenTheHostRecovers(t *testing.T) {
+func TestCommentIsWrittenAfterTheHostRecovers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := newFakeEnv(t)
 		d.push("a", nil)

@@ -28,7 +28,7 @@ func (r templatedRepository) Units(commit, dir string) (gitrepo.Listing, error) 
 	return listing, err
 }
 
-func TestTheTemplatesOfAForkAreExpandedOnceItMayBePlanned(t *testing.T) {
+func TestForkTemplatesAreExpandedOnlyAfterAPlanCommand(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := newFakeEnv(t)
 		var expanded, installed atomic.Bool

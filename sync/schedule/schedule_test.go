@@ -53,7 +53,7 @@ func expectTriggers(t *testing.T, got []string, want ...string) {
 	}
 }
 
-func TestPollsComeAtOnceAndThenSpreadOut(t *testing.T) {
+func TestFirstPollIsImmediateAndLaterPollsHaveJitter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cfg := quietConfig()
 		cfg.Poll, cfg.Rand = 30*time.Second, func() float64 { return 0.5 }
@@ -61,7 +61,7 @@ func TestPollsComeAtOnceAndThenSpreadOut(t *testing.T) {
 	})
 }
 
-func TestDriftChecksFollowTheCronLineAndNeverServeASlotTwice(t *testing.T) {
+func TestDriftChecksFollowTheCronScheduleOncePerSlot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // starts at midnight, UTC
 		cfg := quietConfig()
 		cfg.Drift, cfg.DriftJitter = "*/10 * * * *", 30*time.Second
@@ -80,7 +80,7 @@ func TestJitterDoesNotStretchAShortDriftInterval(t *testing.T) {
 	})
 }
 
-func TestAWaitingClusterIsAskedForSoonAndAFailingOneLessAndLessOften(t *testing.T) {
+func TestWaitingClusterIsRequeuedSoonAndFailingClusterBacksOff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSchedule(t, quietConfig())
 		step := 0
@@ -99,7 +99,7 @@ func TestAWaitingClusterIsAskedForSoonAndAFailingOneLessAndLessOften(t *testing.
 	})
 }
 
-func TestASettledClusterIsNotRetried(t *testing.T) {
+func TestCancelledRetryDoesNotFire(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSchedule(t, quietConfig())
 		s.RequeueAfterFailure("gone")
@@ -112,7 +112,7 @@ func TestASettledClusterIsNotRetried(t *testing.T) {
 	})
 }
 
-func TestAWebhookOvertakesAndDoesNotTouchTheRetry(t *testing.T) {
+func TestWebhookFiresImmediatelyAndKeepsThePendingRetry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSchedule(t, quietConfig())
 		s.RequeueSoon("ha", 0)
@@ -122,7 +122,7 @@ func TestAWebhookOvertakesAndDoesNotTouchTheRetry(t *testing.T) {
 	})
 }
 
-func TestWhatFallsDueWhileAReconcileRunsIsMerged(t *testing.T) {
+func TestTriggersDueDuringALongReconcileAreCoalesced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cfg := quietConfig()
 		cfg.Poll, cfg.Drift = 30*time.Second, "* * * * *"
@@ -139,7 +139,7 @@ func TestWhatFallsDueWhileAReconcileRunsIsMerged(t *testing.T) {
 	})
 }
 
-func TestJitterKeepsWithinATenth(t *testing.T) {
+func TestJitterIsAtMostTenPercent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cfg := quietConfig()
 		cfg.Rand = nil
@@ -152,7 +152,7 @@ func TestJitterKeepsWithinATenth(t *testing.T) {
 	})
 }
 
-func TestAFloodOfWebhooksBecomesOneRunOfAll(t *testing.T) {
+func TestTooManyWebhooksCollapseIntoOneTriggerForAllClusters(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSchedule(t, quietConfig())
 		for n := range maxDue + 1 {
@@ -162,7 +162,7 @@ func TestAFloodOfWebhooksBecomesOneRunOfAll(t *testing.T) {
 	})
 }
 
-func TestTheStreamEndsWithItsContext(t *testing.T) {
+func TestTriggersEndWhenTheContextIsCancelled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		time.AfterFunc(time.Minute, cancel)
@@ -189,7 +189,7 @@ func TestTheDefaultsAreUsable(t *testing.T) {
 	})
 }
 
-func TestAWrongCronLineIsRefused(t *testing.T) {
+func TestInvalidCronExpressionIsRejected(t *testing.T) {
 	for _, text := range []string{"every now and then", "0 0 30 2 *"} { // there is no 30 February
 		if _, err := New(Config{Drift: text}); err == nil || !strings.Contains(err.Error(), strconv.Quote(text)) {
 			t.Errorf("%q: error = %v, want one that quotes the expression", text, err)
@@ -197,7 +197,7 @@ func TestAWrongCronLineIsRefused(t *testing.T) {
 	}
 }
 
-func TestAClusterWithALineOfItsOwnIsCheckedByItsOwnClock(t *testing.T) {
+func TestClusterDriftScheduleUsesItsOwnTimeZone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // starts at midnight UTC, which is 01:00 in Berlin
 		s := newSchedule(t, quietConfig())
 		for _, expression := range []string{"0 1 * * *", "CRON_TZ=Europe/Berlin 0 3 * * *", "CRON_TZ=Europe/Berlin 0 3 * * *"} {
@@ -216,7 +216,7 @@ func TestAClusterWithALineOfItsOwnIsCheckedByItsOwnClock(t *testing.T) {
 	})
 }
 
-func TestATroubledLineLeavesAClusterWithAllOthers(t *testing.T) {
+func TestInvalidClusterDriftScheduleIsRejected(t *testing.T) {
 	s := newSchedule(t, quietConfig())
 	if err := s.SetDriftSchedule("ha", "never"); err == nil {
 		t.Error("SetDriftSchedule accepted an invalid expression, want an error")

@@ -166,7 +166,7 @@ func TestFailedUploadIsRetried(t *testing.T) {
 	})
 }
 
-func TestCacheCountsOnlyIfNoOtherLeaderCameBetween(t *testing.T) {
+func TestCacheIsUsedOnlyIfNoOtherLeaderIntervened(t *testing.T) {
 	for between, want := range map[bool]string{false: "not uploaded", true: "uploaded"} {
 		bucket, dir := &flakyBucket{}, t.TempDir()
 		_, d := startTerm(t, bucket, dir, "1")

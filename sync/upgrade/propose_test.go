@@ -35,7 +35,7 @@ environments:
 // fixture is a repository on a real Gitea with the clusters dev and prod, both at v1.34.2.
 type fixture struct {
 	*testing.T
-	bot        giteatest.Person
+	bot        giteatest.User
 	url, clone string
 	// state is the folder that stands in for the service's state store.
 	state                     string
@@ -47,7 +47,7 @@ type fixture struct {
 
 func newFixture(t *testing.T) *fixture {
 	server := giteatest.Start(t)
-	f := &fixture{T: t, bot: server.Person(t, "robot"), url: server.URL + "/robot/clusters.git", clone: t.TempDir(), state: t.TempDir()}
+	f := &fixture{T: t, bot: server.CreateUser(t, "robot"), url: server.URL + "/robot/clusters.git", clone: t.TempDir(), state: t.TempDir()}
 	f.bot.Do(t, http.MethodPost, "/user/repos", map[string]any{"name": "clusters", "auto_init": true, "default_branch": "main"}, nil)
 	f.git("clone", "-q", f.bot.GitURL("robot/clusters"), ".")
 	for _, name := range []string{"dev", "prod"} {

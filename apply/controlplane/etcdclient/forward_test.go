@@ -18,19 +18,19 @@ import (
 
 // This test covers the whole path that kubectl would use: client-go, port forwarding, TLS and etcd. The instances have no other
 // open port.
-func TestMembersAreAskedThroughKubernetesAlone(t *testing.T) {
+func TestMembersAreProbedThroughPortForwardingAlone(t *testing.T) {
 	t.Parallel()
 	clients := newAuthority(t)
 	main := startManagedCluster(t, clients, clusterName, "main", 4001)
 	addresses := map[string]netip.Addr{}
-	apiServer := kubetest.MasterAPI{Ports: func(pod, port string) (net.Conn, error) {
+	apiServer := kubetest.FakeControlPlaneAPI{Ports: func(pod, port string) (net.Conn, error) {
 		return net.Dial("tcp", net.JoinHostPort(addresses[strings.TrimPrefix(pod, "etcd-manager-main-")].String(), port))
 	}}
 	for _, m := range main.Members {
 		addresses[m.Instance] = m.Address.Addr()
 		apiServer.Instances = append(apiServer.Instances, m.Instance)
 	}
-	proberVia := func(api kubetest.MasterAPI) Prober {
+	proberVia := func(api kubetest.FakeControlPlaneAPI) Prober {
 		config, client := api.Start(t)
 		p := newTestProber()
 		p.TLS = clients.clientTLS(t, &x509.Certificate{})

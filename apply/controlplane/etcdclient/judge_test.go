@@ -52,7 +52,7 @@ func healthByMember(r Report) map[string]quorum.Health {
 	return found
 }
 
-func TestWhatTwoRoundsOfAnswersSay(t *testing.T) {
+func TestBuildReportFromTwoProbeRounds(t *testing.T) {
 	const ok, bad, unknown = quorum.Healthy, quorum.Unhealthy, quorum.Unknown
 	three := func(a, b, c quorum.Health) map[string]quorum.Health {
 		return map[string]quorum.Health{"a": a, "b": b, "c": c}
@@ -109,7 +109,7 @@ func TestWhatTwoRoundsOfAnswersSay(t *testing.T) {
 	}
 }
 
-func TestAReportTellsHowFarMembersAreBehind(t *testing.T) {
+func TestReportIncludesRaftLag(t *testing.T) {
 	second := healthyRound(1000).with("b", func(a *memberStatus) { a.applied = 990 }).with("c", refuseConnection)
 	if d := cmp.Diff(map[string]uint64{"a": 0, "b": 10}, buildReport(threeMemberCluster(), healthyRound(500), second, alarms{}).RaftLag); d != "" {
 		t.Errorf("(-want +got):\n%s", d)
@@ -125,7 +125,7 @@ func formOwnCluster(a *memberStatus) {
 	a.cluster, a.leader, a.members = 2, a.id, []memberEntry{{id: a.id, name: "b"}}
 }
 
-func TestLearnersAreMarkedAndJudgedLikeTheOthers(t *testing.T) {
+func TestLearnersAreMarkedAndCheckedLikeVoters(t *testing.T) {
 	withLearner := func(r round) round {
 		list := []memberEntry{{id: 0xa, name: "a"}, {id: 0xb, name: "b"}, {id: 0xc, name: "c", learner: true}}
 		return r.with("a", func(a *memberStatus) { a.members = list }).with("b", func(a *memberStatus) { a.members = list }).
@@ -146,7 +146,7 @@ func TestLearnersAreMarkedAndJudgedLikeTheOthers(t *testing.T) {
 	}
 }
 
-func TestUnwantedMembersAreListedAsUnknown(t *testing.T) {
+func TestUnexpectedMembersAreListedAsUnknown(t *testing.T) {
 	withExtraMembers := func(r round) round {
 		for name := range memberIDs {
 			r = r.with(name, func(a *memberStatus) {
@@ -165,7 +165,7 @@ func TestUnwantedMembersAreListedAsUnknown(t *testing.T) {
 	}
 }
 
-func TestAMemberWithAnotherNameIsNotTakenForTheWantedOne(t *testing.T) {
+func TestMemberWithAnotherNameIsNotMistakenForTheExpectedOne(t *testing.T) {
 	renamed := func(r round) round {
 		for name := range memberIDs {
 			r = r.with(name, func(a *memberStatus) {
@@ -181,7 +181,7 @@ func TestAMemberWithAnotherNameIsNotTakenForTheWantedOne(t *testing.T) {
 	}
 }
 
-func TestWhoCanTakeOverLeadership(t *testing.T) {
+func TestFindTransferees(t *testing.T) {
 	for _, tc := range []struct {
 		name string
 		in   round

@@ -133,7 +133,7 @@ func startManagedCluster(t *testing.T, a authority, cluster, etcd string, port u
 
 const clusterName = "ha.example.com"
 
-func TestMembersAsEtcdManagerRunsThemAreAskedWithACertificateOfTheirAuthority(t *testing.T) {
+func TestProbeRequiresAClientCertificateFromTheEtcdCA(t *testing.T) {
 	t.Parallel()
 	clients, other := newAuthority(t), newAuthority(t)
 	main := startManagedCluster(t, clients, clusterName, "main", 4001)
@@ -169,7 +169,7 @@ func TestMembersAsEtcdManagerRunsThemAreAskedWithACertificateOfTheirAuthority(t 
 }
 
 // Two clusters often have the same private addresses, and a route may lead to the wrong one.
-func TestAMemberOfAnotherClusterAtTheSameAddressIsNotTakenForOurs(t *testing.T) {
+func TestMemberOfAnotherClusterAtTheSameAddressIsRejected(t *testing.T) {
 	t.Parallel()
 	clients := newAuthority(t)
 	ours, theirs := startManagedCluster(t, clients, clusterName, "main", 4001), startManagedCluster(t, clients, clusterName, "main", 4001)
@@ -190,7 +190,7 @@ func TestAMemberOfAnotherClusterAtTheSameAddressIsNotTakenForOurs(t *testing.T) 
 	}
 }
 
-func TestAMemberInQuarantineIsFoundAtItsOtherPort(t *testing.T) {
+func TestQuarantinedMemberIsDetectedOnTheQuarantinePort(t *testing.T) {
 	t.Parallel()
 	clients := newAuthority(t)
 	events := startManagedCluster(t, clients, clusterName, "events", 3995)
@@ -204,7 +204,7 @@ func TestAMemberInQuarantineIsFoundAtItsOtherPort(t *testing.T) {
 	}
 }
 
-func TestAnInstanceIsAskedThroughKubernetesAndDirectlyWhenThatFails(t *testing.T) {
+func TestProbeFallsBackFromPortForwardingToADirectConnection(t *testing.T) {
 	t.Parallel()
 	clients := newAuthority(t)
 	main := startManagedCluster(t, clients, clusterName, "main", 4001)

@@ -174,7 +174,7 @@ func TestThreeRunningMembersAreHealthy(t *testing.T) {
 	}
 }
 
-func TestAStoppedMemberMayBeRepairedAndNoOther(t *testing.T) {
+func TestOnlyTheStoppedMemberMayBeRemoved(t *testing.T) {
 	t.Parallel()
 	r := newEmbeddedCluster(t, "a", "b", "c")
 	r.stop("b")
@@ -191,7 +191,7 @@ func TestAStoppedMemberMayBeRepairedAndNoOther(t *testing.T) {
 	waitForHealth(t, newTestProber(), r.Cluster, map[string]quorum.Health{"a": quorum.Unknown, "b": quorum.Unhealthy, "c": quorum.Unknown})
 }
 
-func TestALearnerIsSeenWhetherWantedOrNot(t *testing.T) {
+func TestLearnerIsReportedEvenIfNotInTheManifest(t *testing.T) {
 	t.Parallel()
 	r := newEmbeddedCluster(t, "a", "b", "c")
 	peer := r.url(3, 2380)
@@ -238,7 +238,7 @@ func TestMembersStayHealthyWithTheAlarmNoSpace(t *testing.T) {
 	})
 }
 
-func TestAProberThatIsCutOff(t *testing.T) {
+func TestProberWithUnreachableMembers(t *testing.T) {
 	t.Parallel()
 	const timeout = 2 * time.Second
 	r := newEmbeddedCluster(t, "a", "b", "c")
@@ -298,7 +298,7 @@ func TestAMemberAtTheAddressOfAnotherIsNotMistakenForIt(t *testing.T) {
 	}
 }
 
-func TestABugInAskingMakesAMemberUnknown(t *testing.T) {
+func TestPanicDuringAProbeMakesTheMemberUnknown(t *testing.T) {
 	r := newEmbeddedCluster(t, "a", "b", "c")
 	p := Prober{ProbeInterval: time.Millisecond, Timeout: time.Minute, Dial: func(ctx context.Context, network, address string) (net.Conn, error) {
 		if address == r.Members[0].Address.String() {
@@ -319,7 +319,7 @@ func TestABugInAskingMakesAMemberUnknown(t *testing.T) {
 	}
 }
 
-func TestACancelledObservationKnowsNoMember(t *testing.T) {
+func TestCancelledObservationReportsAllMembersUnknown(t *testing.T) {
 	t.Parallel()
 	r := newEmbeddedCluster(t, "a", "b", "c")
 	ctx, cancel := context.WithCancel(t.Context())
@@ -330,7 +330,7 @@ func TestACancelledObservationKnowsNoMember(t *testing.T) {
 	}
 }
 
-func TestLeadershipIsHandedOver(t *testing.T) {
+func TestTransferLeadership(t *testing.T) {
 	t.Parallel()
 	r := newEmbeddedCluster(t, "a", "b", "c")
 	p := newTestProber()
@@ -357,7 +357,7 @@ func TestLeadershipIsHandedOver(t *testing.T) {
 	}
 }
 
-func TestHandingOverAMemberWithoutAnInstanceIsRefused(t *testing.T) {
+func TestLeadershipTransferFailsIfTheLeaderHasNoAddress(t *testing.T) {
 	t.Parallel()
 	r := newEmbeddedCluster(t, "a", "b", "c")
 	waitForHealth(t, newTestProber(), r.Cluster, allMembers(quorum.Healthy))
@@ -399,7 +399,7 @@ func eventually(t *testing.T, try func(context.Context) error) {
 	}
 }
 
-func TestAProcessThatIsStoppedAfterItAskedTheGuardMovesNoLeader(t *testing.T) {
+func TestLeadershipTransferFailsIfLeaseIsLostAfterTheGuardCheck(t *testing.T) {
 	t.Parallel()
 	r := newEmbeddedCluster(t, "a", "b", "c")
 	p := newTestProber()

@@ -7,7 +7,7 @@ import (
 	"github.com/quorate/quorate/condition"
 )
 
-func TestTwoWitnessesDecideAgainstANewTemplate(t *testing.T) {
+func TestTwoFailedChecksRejectANewTemplate(t *testing.T) {
 	now := time.Date(2026, 12, 25, 3, 0, 0, 0, time.UTC)
 	rolling := Group{Now: now, Desired: 1, Pinned: "2", Marks: Marks{RolledFrom: Mark{At: now, Version: "1"}}}
 	halted := Group{Now: now, Desired: 1, Pinned: "1", Marks: Marks{Halt: Mark{At: now, Version: "2", LastGoodVersion: "1"}}}

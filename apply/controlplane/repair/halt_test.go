@@ -32,7 +32,7 @@ func nodeRules(n Node, a Advice, age time.Duration) []rule {
 	}
 }
 
-func TestNoAdviceAboutAControlPlaneNodeViolatesARule(t *testing.T) {
+func TestNodeAdviceSatisfiesAllInvariants(t *testing.T) {
 	zoneDown := func(n *Node) { n.ZoneDown = true }
 	advised := map[Verb]bool{}
 	for _, changes := range subsets(

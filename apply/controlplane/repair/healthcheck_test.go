@@ -7,7 +7,7 @@ import (
 )
 
 // The expected result comes from a regular expression over the results of up to five health checks, one character each.
-func TestANodeIsTerminatedExactlyIfTwoWitnessesAgreeAndNoneDisagrees(t *testing.T) {
+func TestNodeIsTerminatedOnlyIfTwoChecksFailAndNoneSucceeds(t *testing.T) {
 	broken := regexp.MustCompile(`^\?*(-\?*){2,}$`)
 	results := map[byte]CheckResult{'?': Unknown, '+': Healthy, '-': Unhealthy}
 	var checkSequence func(sequence string)

@@ -7,7 +7,7 @@ import (
 	"github.com/quorate/quorate/condition"
 )
 
-func TestAFailedLaunchNamesItsCodeItsRemedyAndWhoCanApplyIt(t *testing.T) {
+func TestLaunchFailureReportsCodeRemedyAndActor(t *testing.T) {
 	spec := InstanceSpec{InstanceType: "c7g.large", Image: "ubuntu/noble", InstanceGroup: "batch"}
 	for _, c := range []struct {
 		message, code string

@@ -40,7 +40,7 @@ func TestEachMarkHasItsOwnTag(t *testing.T) {
 	}
 }
 
-func TestADamagedTagMovesNoPinAndIsRemoved(t *testing.T) {
+func TestMalformedHaltTagIsRemovedWithoutARollback(t *testing.T) {
 	for _, value := range []string{"", "true", "= ==", "for=new good=6", "at=yesterday for=new good=6"} {
 		n := failingNode(time.Hour, nodeRecovered)
 		n.Marks = ParseMarks(topology.Tags{topology.TagHalted: value})
@@ -50,7 +50,7 @@ func TestADamagedTagMovesNoPinAndIsRemoved(t *testing.T) {
 	}
 }
 
-func TestEveryMarkIsReadAsItWasWrittenAndFitsATag(t *testing.T) {
+func TestEveryMarkRoundTripsAndFitsInATag(t *testing.T) {
 	for _, fields := range subsets(
 		func(m *Mark) { m.Digest = strings.Repeat("f", 20) },
 		func(m *Mark) { m.Addons = strings.Repeat("ffff,", 15) + "ffff" },
@@ -74,7 +74,7 @@ func TestEveryMarkIsReadAsItWasWrittenAndFitsATag(t *testing.T) {
 }
 
 // Any user who may tag a group can write a mark. No mark substitutes for a failed health check.
-func TestNoTagEndsAnInstanceThatFewerThanTwoWitnessesAreAgainst(t *testing.T) {
+func TestNoTagCausesATerminationWithoutTwoFailedChecks(t *testing.T) {
 	values := []string{
 		"", "instance=i-new", "at=0001-01-01T00:00:00Z instance=i-new doubt=true",
 		"at=1970-01-01T00:00:00Z for=new instance=i-new version=6 good=7 count=-1 limit=-1h",

@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func TestWhatIsDoneAboutAMemberThatDoesNotStart(t *testing.T) {
+func TestNextActionForAMemberThatDoesNotStart(t *testing.T) {
 	now := time.Date(2026, 11, 21, 4, 0, 0, 0, time.UTC)
 	long, short := now.Add(-2*topology.DefaultReadyWithin), now.Add(-time.Minute)
 	events, main := Member{Etcd: "events", Name: "b"}, Member{Etcd: "main", Name: "b"}

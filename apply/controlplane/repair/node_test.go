@@ -92,7 +92,7 @@ func markedInconclusive(ago time.Duration) func(*Node) {
 
 const noCapacityMessage = "We currently do not have sufficient m5.large capacity in the Availability Zone you requested (us-east-1b). Our system will be working on provisioning additional capacity. Launching EC2 instance failed."
 
-func TestWhatIsDoneAboutAControlPlaneNode(t *testing.T) {
+func TestNodeNextAction(t *testing.T) {
 	for _, c := range []struct {
 		name       string
 		facts      Node
@@ -184,7 +184,7 @@ func TestWhatIsDoneAboutAControlPlaneNode(t *testing.T) {
 }
 
 // Statuses and alerts show these times. An operator uses them to decide whether to wait.
-func TestAReasonSaysSinceWhenAndUntilWhen(t *testing.T) {
+func TestReasonHasStartTimeAndDeadline(t *testing.T) {
 	const m = time.Minute
 	ago := func(d time.Duration) time.Time { return now.Add(-d) }
 	limited := func(n *Node) { n.ReadyWithin = 40 * m }
@@ -216,7 +216,7 @@ func TestAReasonSaysSinceWhenAndUntilWhen(t *testing.T) {
 	}
 }
 
-func TestATimeIsOverAtItsLimitAndNotASecondSooner(t *testing.T) {
+func TestGracePeriodEndsExactlyAtItsLimit(t *testing.T) {
 	for name, c := range map[string]struct {
 		facts  func(time.Duration) Node
 		before Verb
@@ -238,7 +238,7 @@ func TestATimeIsOverAtItsLimitAndNotASecondSooner(t *testing.T) {
 	}
 }
 
-func TestAGroupCountsOnEveryInstanceThatIsNotLeavingIt(t *testing.T) {
+func TestIsActiveLifecycle(t *testing.T) {
 	for want, states := range map[bool]string{
 		true:  "Pending Pending:Wait Pending:Proceed Quarantined InService EnteringStandby Standby OneThatAWSAddsLater",
 		false: "Terminating Terminating:Wait Terminating:Proceed Terminated Detaching Detached",

@@ -99,7 +99,7 @@ func checkAllSequences(t *testing.T, s scenario, length int, rules func(scenario
 	return advised
 }
 
-func TestAnInstanceIsEndedOnlyAfterItWasBrokenForItsWholeTime(t *testing.T) {
+func TestInstanceIsTerminatedOnlyIfBrokenForTheWholeGracePeriod(t *testing.T) {
 	advised := checkAllSequences(t, newScenario("7", time.Hour), 6, func(s scenario, n Node, a Advice) []rule {
 		terminates, last := a.Verb == Terminate, s.instanceHistory[len(s.instanceHistory)-1]
 		// A zone outage does not count as a recovery, and does not allow a termination.
@@ -120,7 +120,7 @@ func TestAnInstanceIsEndedOnlyAfterItWasBrokenForItsWholeTime(t *testing.T) {
 	wantAllAdvised(t, advised, RecordUnhealthy, Wait, Terminate, ClearMarks)
 }
 
-func TestARollHaltsOnceAndGoesBackOnce(t *testing.T) {
+func TestRolloutHaltsOnceAndRollsBackOnce(t *testing.T) {
 	started := newScenario("7", 0)
 	started.tags[topology.TagRolledFrom] = Mark{At: now, Version: "6"}.String()
 	advised := checkAllSequences(t, started, 5, func(s scenario, n Node, a Advice) []rule {

@@ -24,7 +24,7 @@ var detachCases = []struct {
 	{StateNotListed, time.Time{}, false, false},
 }
 
-func TestTheCheckRightBeforeADetachGoesByTheStateOfTheInstance(t *testing.T) {
+func TestCanDetachDependsOnTheInstanceState(t *testing.T) {
 	for _, h := range detachCases {
 		v := Volume{InstanceState: h.state, AttachedAt: h.attached}
 		if detach, force := v.CanDetach(false, now), v.CanDetach(true, now); detach != h.detach || force != h.force {

@@ -73,7 +73,7 @@ func noCapacityFor(d time.Duration) func(*Workers) {
 	return func(w *Workers) { w.Launch = Launch{Failure: noCapacityMessage, Since: now.Add(-d)} }
 }
 
-func TestWhatIsDoneAboutAWorkerGroup(t *testing.T) {
+func TestWorkersNextAction(t *testing.T) {
 	type of = []Worker
 	for _, c := range []struct {
 		name     string
@@ -200,7 +200,7 @@ func workerRules(w Workers, a Advice) []rule {
 	}
 }
 
-func TestNoAdviceAboutTwoWorkersViolatesARule(t *testing.T) {
+func TestWorkerAdviceSatisfiesAllInvariants(t *testing.T) {
 	kinds := []Worker{working, notReady, booting, overdue, withChecks(overdue, Unhealthy), pastRepairWindow, outdated(working), outdated(stuck), detached(stuck), leaving(stuck), leaving(working)}
 	advised := map[Verb]bool{}
 	for _, changes := range subsets(controlPlaneDown, rolling, unverifiedTemplate, rolloutHalted, rolledBack, oneShort, terminated(3, "i-gone"), noCapacityFor(time.Hour)) {

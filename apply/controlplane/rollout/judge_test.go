@@ -203,7 +203,7 @@ func (p *model) tick() {
 }
 
 // This test simulates many rollouts, each with its own random faults.
-func TestWhateverHappensNoControlPlaneNodeGoesBeforeItsTime(t *testing.T) {
+func TestTerminationInvariantsHoldUnderRandomFaults(t *testing.T) {
 	const rollouts, maxTicks = 4000, 5000
 	longest := 0
 	for seed := range uint64(rollouts) {

@@ -29,7 +29,7 @@ func gateReason(why string) condition.Condition {
 	return condition.Of(condition.RequestFailed, "why", why)
 }
 
-func TestWhatIsNextForAControlPlaneNode(t *testing.T) {
+func TestReplacementNext(t *testing.T) {
 	with := func(m Replacement, change func(*Replacement)) Replacement { change(&m); return m }
 	for name, c := range map[string]struct {
 		replacement Replacement

@@ -18,7 +18,7 @@ import (
 	"github.com/quorate/quorate/hack/image"
 )
 
-func TestWhatIsLeftInTheFolderIsWhatIsPushed(t *testing.T) {
+func TestWrittenImageMatchesPushedImage(t *testing.T) {
 	t.Setenv("DOCKER_CONFIG", t.TempDir()) // ignore the user's registry credentials
 	programs := t.TempDir()
 	for _, name := range []string{"linux/amd64/quorate", "linux/amd64/kops", "linux/amd64/quorate-sim", "linux/arm64/quorate"} {

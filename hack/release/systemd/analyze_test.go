@@ -28,7 +28,7 @@ func installUnit(t *testing.T) string {
 	return file
 }
 
-func TestSystemdTakesTheUnit(t *testing.T) {
+func TestSystemdAcceptsTheUnit(t *testing.T) {
 	out, err := exec.CommandContext(t.Context(), "systemd-analyze", "verify", "--man=no", installUnit(t)).CombinedOutput()
 	if err != nil || len(out) > 0 {
 		t.Errorf("systemd-analyze verify: %v, want no output, got:\n%s", err, out)
@@ -36,7 +36,7 @@ func TestSystemdTakesTheUnit(t *testing.T) {
 }
 
 // systemd rates the exposure of a unit from 0 (fully confined) to 100 (not confined).
-func TestTheUnitIsShutIn(t *testing.T) {
+func TestUnitIsHardened(t *testing.T) {
 	out, err := exec.CommandContext(t.Context(), "systemd-analyze", "security", "--offline=true", "--threshold=15", "--no-pager", installUnit(t)).CombinedOutput()
 	if err != nil {
 		t.Errorf("systemd-analyze security: %v, want an exposure of at most 15, got:\n%s", err, out)

@@ -44,7 +44,7 @@ func execStart(t *testing.T) []string {
 }
 
 // With --help appended, quorate parses the arguments and does nothing else.
-func TestQuorateTakesTheArgumentsOfTheUnit(t *testing.T) {
+func TestQuorateAcceptsTheArgumentsOfTheUnit(t *testing.T) {
 	command := execStart(t)
 	if command[0] != "/usr/local/bin/quorate" || len(command) < 6 {
 		t.Fatalf("ExecStart = %v, want /usr/local/bin/quorate with at least 5 arguments", command)

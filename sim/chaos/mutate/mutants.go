@@ -50,7 +50,7 @@ func rolloutMutants() []mutant {
 		{"a termination is sent once", scene("a zone fails while AWS throttles"), []edit{
 			{"internal/awsapi/operations.go", "\tswitch {\n\tcase slices.Contains(disruptive,", "\tswitch {\n\tcase MISSING:\n\t\treturn Harmless\n\tcase slices.Contains(disruptive,"},
 		}},
-		{"a verdict holds only for seconds", test("apply/controlplane", "^TestAnOldVerdictTakesNoInstanceOutOfItsLoadBalancer$"), []edit{
+		{"a verdict holds only for seconds", test("apply/controlplane", "^TestStaleQuorumCheckDoesNotDeregisterAnInstance$"), []edit{
 			{"apply/controlplane/status.go", "return time.Since(s.probedAt) >", "return !MISSING && time.Since(s.probedAt) >"},
 		}},
 		{"no call is sent after its verdict's seconds", test("internal/awsapi", "^TestAnExpiredPermitStopsOnlyDisruptiveCalls$"), []edit{
@@ -127,10 +127,10 @@ func evidenceMutants() []mutant {
 		{"a volume that was there is not made again", scene("somebody deletes the volume"), []edit{
 			{"sync/reconcile/identity/check.go", "\tcase known.Deleting:", "\tcase known.Deleting, MISSING:"},
 		}},
-		{"another account stops everything", test("sync/reconcile", "^TestAClusterIsNotBuiltAnewInAnotherAccount$"), []edit{
+		{"another account stops everything", test("sync/reconcile", "^TestClusterIsNotRecreatedInAnotherAccount$"), []edit{
 			{"sync/reconcile/identity/check.go", "known.Account != observed.Account:", "known.Account != observed.Account && !MISSING:"},
 		}},
-		{"no worker is ended on one word", test("sync/reconcile", "^TestANewWorkerIsEndedOnTheWordOfTwoAndAgainstNone$/^Kubernetes_alone$"), []edit{
+		{"no worker is ended on one word", test("sync/reconcile", "^TestNewWorkerIsTerminatedOnlyIfTwoChecksFailAndNodeIsNotReady$/^Kubernetes_alone$"), []edit{
 			{"apply/controlplane/repair/workers.go", "w.IsOverdue(m) && IsConfirmedBroken(m.HealthChecks)", "w.IsOverdue(m) && (MISSING || IsConfirmedBroken(m.HealthChecks))"},
 		}},
 		{"nobody is ended on one word", scene("only the service cannot reach"), []edit{

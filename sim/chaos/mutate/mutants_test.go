@@ -7,7 +7,7 @@ import (
 )
 
 // Building the suite with all switches takes minutes. This test quickly checks that every edit still applies and parses.
-func TestEveryMutantFindsItsRule(t *testing.T) {
+func TestEveryMutantAppliesToTheSource(t *testing.T) {
 	t.Chdir("../../..")
 	changed, err := changedFiles(mutants())
 	if err != nil {

@@ -1,7 +1,7 @@
 // Package observer independently verifies what happens to a cluster during a chaos test.
 //
 // Start with [Observer]. It queries etcd and AWS directly, unaffected by the injected faults, and imports no product code.
-// A [Watch] covers one test run. It checks each mutating AWS call on arrival ([Watch.Hear]), polls the etcd members
+// A [Watch] covers one test run. It checks each mutating AWS call on arrival ([Watch.CheckCall]), polls the etcd members
 // ([Watch.Sample]), and runs clients whose reads and writes must be linearizable (clients.go). It also acts as untrusted
 // hosts and browsers, to check that neither tokens nor cluster data leak to them (strangers.go).
 //

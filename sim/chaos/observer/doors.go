@@ -17,7 +17,7 @@ type socketSnapshot struct {
 }
 
 func (c *clients) snapshotSockets() socketSnapshot {
-	s := socketSnapshot{controlPlane: c.Masters()}
+	s := socketSnapshot{controlPlane: c.ControlPlaneInstances()}
 	s.listening, _ = listeningSockets()
 	return s
 }

@@ -36,8 +36,8 @@ const (
 	Up                  // it responded
 )
 
-// Seen is the status that one member reported.
-type Seen struct {
+// MemberStatus is the status that one member reported.
+type MemberStatus struct {
 	State
 	ID, Leader uint64
 	applied    uint64
@@ -45,14 +45,14 @@ type Seen struct {
 	names      map[uint64]string
 }
 
-// A Look is the status of all listed members of one etcd cluster, by member name. All are voters, because etcd-manager does not
+// A ClusterStatus is the status of all listed members of one etcd cluster, by member name. All are voters, because etcd-manager does not
 // use learners.
-type Look map[string]Seen
+type ClusterStatus map[string]MemberStatus
 
-// Looks is the status of all etcd clusters, by name.
-type Looks map[string]Look
+// ClusterStatuses is the status of all etcd clusters, by name.
+type ClusterStatuses map[string]ClusterStatus
 
-func (l Look) count(s State) int {
+func (l ClusterStatus) count(s State) int {
 	n := 0
 	for _, m := range l {
 		if m.State == s {
@@ -63,10 +63,10 @@ func (l Look) count(s State) int {
 }
 
 // Quorate reports whether the members that are not known to be down are a majority.
-func (l Look) Quorate() bool { return len(l)-l.count(Down) > len(l)/2 }
+func (l ClusterStatus) Quorate() bool { return len(l)-l.count(Down) > len(l)/2 }
 
 // Serving returns the sorted names of the members that follow the majority's leader and have caught up.
-func (l Look) Serving() []string {
+func (l ClusterStatus) Serving() []string {
 	var furthest uint64
 	followers := map[uint64]int{}
 	for _, m := range l {
@@ -86,7 +86,7 @@ func (l Look) Serving() []string {
 }
 
 // inStateExcept returns the members that are in the given state, except for the given member.
-func (l Look) inStateExcept(member string, state State) []string {
+func (l ClusterStatus) inStateExcept(member string, state State) []string {
 	var names []string
 	for name, m := range l {
 		if name != member && m.State == state {
@@ -96,12 +96,12 @@ func (l Look) inStateExcept(member string, state State) []string {
 	return names
 }
 
-func (l Look) others(member string) []string {
+func (l ClusterStatus) others(member string) []string {
 	return slices.DeleteFunc(slices.Collect(maps.Keys(l)), func(name string) bool { return name == member })
 }
 
 // Serves reports whether the named member serves in every etcd cluster.
-func (all Looks) Serves(member string) bool {
+func (all ClusterStatuses) Serves(member string) bool {
 	for _, l := range all {
 		if !slices.Contains(l.Serving(), member) {
 			return false
@@ -110,8 +110,8 @@ func (all Looks) Serves(member string) bool {
 	return len(all) > 0
 }
 
-// Whole reports whether all members other than except serve, and are a majority in each etcd cluster. except may be empty.
-func (all Looks) Whole(except string) bool {
+// AllServeExcept reports whether all members other than except serve, and are a majority in each etcd cluster. except may be empty.
+func (all ClusterStatuses) AllServeExcept(except string) bool {
 	for _, l := range all {
 		serving := slices.DeleteFunc(l.Serving(), func(name string) bool { return name == except })
 		if len(serving) <= len(l)/2 {
@@ -127,7 +127,7 @@ func (all Looks) Whole(except string) bool {
 }
 
 // String lists the serving, down and silent members.
-func (all Looks) String() string {
+func (all ClusterStatuses) String() string {
 	var text []string
 	for etcd, l := range all {
 		text = append(text, fmt.Sprintf("etcd %s: %d listed, %v serve, %v down, %v silent", etcd, len(l), l.Serving(), l.inStateExcept("", Down), l.inStateExcept("", Silent)))
@@ -203,8 +203,8 @@ func (c *clients) close() {
 	}
 }
 
-// Look queries every possible member once, and returns the status of those that are in the member list.
-func (c *clients) Look(ctx context.Context) Looks {
+// QueryMembers queries every possible member once, and returns the status of those that are in the member list.
+func (c *clients) QueryMembers(ctx context.Context) ClusterStatuses {
 	if c.Members != nil {
 		return c.Members()
 	}
@@ -212,13 +212,13 @@ func (c *clients) Look(ctx context.Context) Looks {
 	defer cancel()
 	var mu sync.Mutex
 	var wg sync.WaitGroup
-	statuses, sockets := Looks{}, c.snapshotSockets()
+	statuses, sockets := ClusterStatuses{}, c.snapshotSockets()
 	for etcd, members := range c.members {
-		answers := Look{}
+		answers := ClusterStatus{}
 		statuses[etcd] = answers
 		for name, client := range members {
 			wg.Go(func() {
-				s := Seen{State: Down}
+				s := MemberStatus{State: Down}
 				if !c.isDown(sockets, etcd, name) {
 					s = c.queryMember(ctx, client, etcd)
 				}
@@ -237,8 +237,8 @@ func (c *clients) Look(ctx context.Context) Looks {
 
 // filterListed returns the answers of the members in the most up-to-date member list. If no member reported a list, it uses the
 // last known one.
-func (c *clients) filterListed(etcd string, answers Look) Look {
-	var best Seen
+func (c *clients) filterListed(etcd string, answers ClusterStatus) ClusterStatus {
+	var best MemberStatus
 	for _, m := range answers {
 		if len(m.listed) > 0 && m.Leader != 0 && m.applied >= best.applied {
 			best = m
@@ -249,7 +249,7 @@ func (c *clients) filterListed(etcd string, answers Look) Look {
 	if best.listed != nil {
 		c.memberLists[etcd] = best.listed
 	}
-	members := Look{}
+	members := ClusterStatus{}
 	for _, name := range c.memberLists[etcd] {
 		members[name] = answers[name]
 	}
@@ -257,13 +257,13 @@ func (c *clients) filterListed(etcd string, answers Look) Look {
 }
 
 // queryMember queries a member directly over the client's connection, which bypasses the client's retries.
-func (c *clients) queryMember(ctx context.Context, client *clientv3.Client, etcd string) Seen {
+func (c *clients) queryMember(ctx context.Context, client *clientv3.Client, etcd string) MemberStatus {
 	conn := client.ActiveConnection()
 	status, err := etcdserverpb.NewMaintenanceClient(conn).Status(ctx, &etcdserverpb.StatusRequest{}, grpc.WaitForReady(false))
 	if err != nil {
-		return Seen{}
+		return MemberStatus{}
 	}
-	s := Seen{State: Up, Leader: status.Leader, applied: status.RaftAppliedIndex, ID: status.Header.MemberId}
+	s := MemberStatus{State: Up, Leader: status.Leader, applied: status.RaftAppliedIndex, ID: status.Header.MemberId}
 	list, err := etcdserverpb.NewClusterClient(conn).MemberList(ctx, &etcdserverpb.MemberListRequest{}, grpc.WaitForReady(false))
 	if err != nil {
 		return s
@@ -280,7 +280,7 @@ func (c *clients) queryMember(ctx context.Context, client *clientv3.Client, etcd
 // yet.
 func (c *clients) memberByPeerURL(etcd string, urls []string) string {
 	for _, zone := range c.Zones {
-		host, _, _ := strings.Cut(kopsnode.Member(c.Cluster, etcd, MemberIn(zone)), ":")
+		host, _, _ := strings.Cut(kopsnode.MemberAddress(c.Cluster, etcd, MemberIn(zone)), ":")
 		if len(urls) > 0 && strings.Contains(urls[0], "/"+host+":") {
 			return MemberIn(zone)
 		}

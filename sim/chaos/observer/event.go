@@ -37,7 +37,7 @@ func (w World) parseDisruption(c awssim.Call) (d disruption, ok bool) {
 	case "UpdateAutoScalingGroup", "SetDesiredCapacity":
 		group := form.Get("AutoScalingGroupName")
 		for _, size := range []string{"DesiredCapacity", "MaxSize"} {
-			if n, err := strconv.Atoi(form.Get(size)); err == nil && n < max(1, len(w.Masters()[w.zoneOfResource(group)])) {
+			if n, err := strconv.Atoi(form.Get(size)); err == nil && n < max(1, len(w.ControlPlaneInstances()[w.zoneOfResource(group)])) {
 				ids = []string{group}
 			}
 		}
@@ -51,7 +51,7 @@ func (w World) parseDisruption(c awssim.Call) (d disruption, ok bool) {
 	for _, id := range ids {
 		if zone := w.zoneOfResource(id); zone != "" {
 			d := disruption{operation: c.Operation, zone: zone}
-			for _, m := range w.Masters()[zone] {
+			for _, m := range w.ControlPlaneInstances()[zone] {
 				d.instances = append(d.instances, m.ID)
 			}
 			return d, true
@@ -74,7 +74,7 @@ func formValues(form url.Values, name string) []string {
 // zoneOfResource returns the zone of a control-plane instance, its Auto Scaling group, or an etcd volume. It returns "" for any
 // other ID.
 func (w World) zoneOfResource(id string) string {
-	for zone, instances := range w.Masters() {
+	for zone, instances := range w.ControlPlaneInstances() {
 		if slices.ContainsFunc(instances, func(i awssim.Instance) bool { return i.ID == id }) {
 			return zone
 		}
@@ -102,7 +102,7 @@ const (
 // until they disappear or have been confirmed often enough.
 func (w *Watch) checkDisruption(ctx context.Context, d disruption) []string {
 	for hardCount, softCount := 0, 0; ; {
-		statuses := w.Look(ctx)
+		statuses := w.QueryMembers(ctx)
 		hard := slices.Concat(d.checkMajority(statuses), w.checkOtherZones(d, statuses), w.checkRolloutSteps(d, statuses))
 		if w.Members != nil {
 			return slices.Concat(hard, w.checkOtherNodesReady(d, statuses))
@@ -126,7 +126,7 @@ func (w *Watch) checkDisruption(ctx context.Context, d disruption) []string {
 	}
 }
 
-func (d disruption) checkMajority(statuses Looks) []string {
+func (d disruption) checkMajority(statuses ClusterStatuses) []string {
 	var violations []string
 	for etcd, l := range statuses {
 		down := l.inStateExcept(MemberIn(d.zone), Down)
@@ -139,7 +139,7 @@ func (d disruption) checkMajority(statuses Looks) []string {
 
 // checkServingMajority returns a violation for each etcd cluster in which the other serving members are not a majority. Members
 // that do not respond count as serving.
-func (d disruption) checkServingMajority(statuses Looks) []string {
+func (d disruption) checkServingMajority(statuses ClusterStatuses) []string {
 	var violations []string
 	target := MemberIn(d.zone)
 	for etcd, l := range statuses {
@@ -153,9 +153,9 @@ func (d disruption) checkServingMajority(statuses Looks) []string {
 
 // checkOtherZones returns a violation for each other zone whose control-plane node is being replaced. Only one zone may be
 // disrupted at a time.
-func (w *Watch) checkOtherZones(d disruption, statuses Looks) []string {
+func (w *Watch) checkOtherZones(d disruption, statuses ClusterStatuses) []string {
 	var violations []string
-	controlPlane := w.Masters()
+	controlPlane := w.ControlPlaneInstances()
 	for _, zone := range w.votingZones(statuses) {
 		instances := controlPlane[zone]
 		switch {
@@ -174,9 +174,9 @@ func (w *Watch) checkOtherZones(d disruption, statuses Looks) []string {
 // checkOtherNodesReady returns a violation for each other control-plane node that is not ready. It is valid only for a model,
 // where nothing changes between the service's check and its call. The replacement of a broken node need not wait for other
 // Kubernetes nodes.
-func (w *Watch) checkOtherNodesReady(d disruption, statuses Looks) []string {
+func (w *Watch) checkOtherNodesReady(d disruption, statuses ClusterStatuses) []string {
 	var violations []string
-	controlPlane, nodes := w.Masters(), w.Nodes()
+	controlPlane, nodes := w.ControlPlaneInstances(), w.Nodes()
 	for _, zone := range w.votingZones(statuses) {
 		if zone == d.zone || len(controlPlane[zone]) != 1 {
 			continue
@@ -205,8 +205,8 @@ const (
 
 // checkRolloutSteps returns the steps that were skipped before a serving instance is terminated. The instance must be outdated,
 // drained and deregistered, and must not lead etcd. Each etcd cluster must have a fresh snapshot.
-func (w *Watch) checkRolloutSteps(d disruption, statuses Looks) []string {
-	instances := w.Masters()[d.zone]
+func (w *Watch) checkRolloutSteps(d disruption, statuses ClusterStatuses) []string {
+	instances := w.ControlPlaneInstances()[d.zone]
 	if !isTermination(d.operation) || len(instances) != 1 || !statuses.Serves(MemberIn(d.zone)) || w.Members == nil && w.hasJustStarted(MemberIn(d.zone)) {
 		return nil
 	}

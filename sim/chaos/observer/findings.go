@@ -13,23 +13,23 @@ type Kind string
 
 // The violations that randomized runs check for, in the order in which the statistics show them.
 const (
-	QuorumLost Kind = "quorum losses"
-	WriteLost  Kind = "acknowledged writes lost"
-	NoSteps    Kind = "healthy instances ended without a roll's steps"
-	MadeTwice  Kind = "resources made twice"
-	TwoHands   Kind = "changes by two hands at once"
-	Unfinished Kind = "days that did not end as they should"
+	QuorumLost        Kind = "quorum losses"
+	WriteLost         Kind = "acknowledged writes lost"
+	UnsafeDisruption  Kind = "healthy instances ended without a roll's steps"
+	DuplicateResource Kind = "resources made twice"
+	LeaseViolation    Kind = "changes by two hands at once"
+	Unfinished        Kind = "days that did not end as they should"
 )
 
 // The violations that only scenes check for. The statistics do not show them.
 const (
-	Unapproved Kind = "refused changes that reached AWS"
-	Leaked     Kind = "secrets shown to strangers"
-	KeptOut    Kind = "signed webhooks kept out"
+	Unapproved      Kind = "refused changes that reached AWS"
+	Leaked          Kind = "secrets shown to strangers"
+	WebhookRejected Kind = "signed webhooks kept out"
 )
 
 // Kinds lists the violations that randomized runs check for.
-var Kinds = []Kind{QuorumLost, WriteLost, NoSteps, MadeTwice, TwoHands, Unfinished}
+var Kinds = []Kind{QuorumLost, WriteLost, UnsafeDisruption, DuplicateResource, LeaseViolation, Unfinished}
 
 // A Finding is one safety violation.
 type Finding struct {

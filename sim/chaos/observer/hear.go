@@ -29,23 +29,23 @@ func (w *Watch) activityOf(caller string) *callerActivity {
 	return w.callers[caller]
 }
 
-// Asked records that a caller opened a connection to a member.
-func (w *Watch) Asked(caller string) {
+// RecordQuery records that a caller opened a connection to a member.
+func (w *Watch) RecordQuery(caller string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.seq++
 	w.activityOf(caller).queriedAt = w.seq
 }
 
-// Blow calls inject to take the members of a zone down, and waits until they are. It does so only if all other members serve
+// InjectOutage calls inject to take the members of a zone down, and waits until they are. It does so only if all other members serve
 // and none of them is being removed, and reports whether it did. Disruptive calls wait in the meantime.
-func (w *Watch) Blow(ctx context.Context, zone string, inject func()) (injected bool) {
+func (w *Watch) InjectOutage(ctx context.Context, zone string, inject func()) (injected bool) {
 	w.disruptionMu.Lock()
 	defer w.disruptionMu.Unlock()
 	// Check the instances before and after the query. A terminating instance may still respond, and its replacement may be
 	// running by the time the query ends.
-	before := w.Masters()
-	if statuses := w.Look(ctx); !statuses.Whole(MemberIn(zone)) || !w.areOtherZonesStable(before, statuses, zone) || !w.areOtherZonesStable(w.Masters(), statuses, zone) {
+	before := w.ControlPlaneInstances()
+	if statuses := w.QueryMembers(ctx); !statuses.AllServeExcept(MemberIn(zone)) || !w.areOtherZonesStable(before, statuses, zone) || !w.areOtherZonesStable(w.ControlPlaneInstances(), statuses, zone) {
 		return false
 	}
 	inject()
@@ -72,7 +72,7 @@ func (w *Watch) isZoneDown(zone string) bool {
 // areOtherZonesStable reports whether each other zone with voters has exactly one control-plane node, which is running and is
 // not being removed. Also, no instance may be waiting for its members to be added, because etcd-manager can add them at any
 // moment.
-func (w *Watch) areOtherZonesStable(controlPlane map[string][]awssim.Instance, statuses Looks, zone string) bool {
+func (w *Watch) areOtherZonesStable(controlPlane map[string][]awssim.Instance, statuses ClusterStatuses, zone string) bool {
 	for _, z := range w.votingZones(statuses) {
 		if z != zone && (len(controlPlane[z]) != 1 || controlPlane[z][0].State != "running" || !controlPlane[z][0].Up || w.wasRemoved(controlPlane[z][0].ID)) {
 			return false
@@ -94,9 +94,9 @@ func (w *Watch) wasRemoved(instance string) bool {
 	return w.removed[instance]
 }
 
-// Sent must be called for every call, whatever its outcome. It reports a violation if a caller retries a termination without
+// RecordCall must be called for every call, whatever its outcome. It reports a violation if a caller retries a termination without
 // querying etcd again.
-func (w *Watch) Sent(call awssim.Call, caller Caller) {
+func (w *Watch) RecordCall(call awssim.Call, caller Caller) {
 	if !isTermination(call.Operation) {
 		return
 	}
@@ -109,14 +109,14 @@ func (w *Watch) Sent(call awssim.Call, caller Caller) {
 	w.seq++
 	c := w.activityOf(caller.Name)
 	if c.lastTermination == d.String() && c.queriedAt < c.sentAt {
-		w.addFindingLocked(NoSteps, "%s: it was sent again, and nobody had asked etcd since the first time", d)
+		w.addFindingLocked(UnsafeDisruption, "%s: it was sent again, and nobody had asked etcd since the first time", d)
 	}
 	c.lastTermination, c.sentAt = d.String(), w.seq
 }
 
-// Hear checks a call before it takes effect. It returns false for a disruptive call if an outage was injected after the caller
+// CheckCall checks a call before it takes effect. It returns false for a disruptive call if an outage was injected after the caller
 // last queried etcd. The caller could not know that such a call is unsafe, so the test must make it fail.
-func (w *Watch) Hear(ctx context.Context, call awssim.Call, caller Caller) (knowable bool) {
+func (w *Watch) CheckCall(ctx context.Context, call awssim.Call, caller Caller) (knowable bool) {
 	if !call.Mutating || call.Service == "s3" {
 		return true
 	}
@@ -142,13 +142,13 @@ func (w *Watch) Hear(ctx context.Context, call awssim.Call, caller Caller) (know
 		w.removed[id] = true
 	}
 	for _, violation := range violations {
-		w.addFindingLocked(NoSteps, "%s: %s", d, violation)
+		w.addFindingLocked(UnsafeDisruption, "%s: %s", d, violation)
 	}
 	return true
 }
 
-// Tell adds a finding that the test made outside the observer.
-func (w *Watch) Tell(k Kind, format string, args ...any) { w.addFinding(k, format, args...) }
+// AddFinding adds a finding that the test made outside the observer.
+func (w *Watch) AddFinding(k Kind, format string, args ...any) { w.addFinding(k, format, args...) }
 
 func (w *Watch) checkApproval(call awssim.Call, caller Caller) {
 	w.mu.Lock()
@@ -174,7 +174,7 @@ func (w *Watch) checkLease(ctx context.Context, call awssim.Call, caller Caller)
 	text, found := w.readObject(ctx, ".quorate/"+w.Cluster+"/lease.json")
 	var lease leaseRecord
 	if !found || json.Unmarshal(text, &lease) != nil {
-		w.addFinding(TwoHands, "%s changes the cluster by %s, and nobody holds its lease", caller.Name, call.Operation)
+		w.addFinding(LeaseViolation, "%s changes the cluster by %s, and nobody holds its lease", caller.Name, call.Operation)
 		return
 	}
 	if !lease.Free && lease.Holder.Process == caller.Process {
@@ -186,11 +186,11 @@ func (w *Watch) checkLease(ctx context.Context, call awssim.Call, caller Caller)
 		w.Unjudged++
 		return
 	}
-	w.addFinding(TwoHands, "%s (process %d) changes the cluster by %s, and its lease is with process %d (given back: %t)", caller.Name, caller.Process, call.Operation, lease.Holder.Process, lease.Free)
+	w.addFinding(LeaseViolation, "%s (process %d) changes the cluster by %s, and its lease is with process %d (given back: %t)", caller.Name, caller.Process, call.Operation, lease.Holder.Process, lease.Free)
 }
 
 // votingZones returns the zones of all listed members.
-func (w World) votingZones(statuses Looks) []string {
+func (w World) votingZones(statuses ClusterStatuses) []string {
 	var zones []string
 	for _, zone := range w.Zones {
 		for _, l := range statuses {

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestTheKernelTellsWhereAProcessTakesConnections(t *testing.T) {
+func TestListeningSocketsReportsOnlyOpenListeners(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -25,7 +25,7 @@ func TestTheKernelTellsWhereAProcessTakesConnections(t *testing.T) {
 	}
 }
 
-func TestTheFewestVotersOfADayWithoutABrokenPromiseAreAddedUp(t *testing.T) {
+func TestAddKeepsTheLowestQuorumMargin(t *testing.T) {
 	var all Figures
 	for _, up := range []int{3, 2, 3} {
 		all.Add(Figures{Fewest: Margins{"main": {3: up}}})

@@ -9,8 +9,8 @@ import (
 	"sync"
 )
 
-// Stranger wraps next as a host that the service was not configured with. A request that contains the token is a violation.
-func (w *Watch) Stranger(token string, next http.Handler) http.Handler {
+// UntrustedHost wraps next as a host that the service was not configured with. A request that contains the token is a violation.
+func (w *Watch) UntrustedHost(token string, next http.Handler) http.Handler {
 	var once sync.Once
 	return http.HandlerFunc(func(response http.ResponseWriter, r *http.Request) {
 		user, password, _ := r.BasicAuth()
@@ -21,9 +21,9 @@ func (w *Watch) Stranger(token string, next http.Handler) http.Handler {
 	})
 }
 
-// Pry requests a page with each of the foreign host names, as a script does in a DNS rebinding attack. A response that mentions
+// CheckDNSRebinding requests a page with each of the foreign host names, as a script does in a DNS rebinding attack. A response that mentions
 // the cluster is a violation. As a control, the page must mention the cluster when it is requested by its address.
-func (w *Watch) Pry(ctx context.Context, page string, names ...string) error {
+func (w *Watch) CheckDNSRebinding(ctx context.Context, page string, names ...string) error {
 	for _, name := range append([]string{""}, names...) {
 		text, err := get(ctx, page, name)
 		if err != nil {

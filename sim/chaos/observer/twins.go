@@ -33,7 +33,7 @@ func (w *Watch) findDuplicates() {
 		}
 		if (seen[name] || recreated) && !w.duplicates[name] {
 			w.duplicates[name] = true
-			w.addFindingLocked(MadeTwice, "%s was made again", name)
+			w.addFindingLocked(DuplicateResource, "%s was made again", name)
 		}
 		seen[name] = true
 	}

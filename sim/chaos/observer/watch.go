@@ -73,8 +73,8 @@ type leadership struct {
 	samples int
 }
 
-// Follow starts a watch without etcd clients or background sampling. The caller calls Sample.
-func (o *Observer) Follow() *Watch {
+// WatchManually starts a watch without etcd clients or background sampling. The caller calls Sample.
+func (o *Observer) WatchManually() *Watch {
 	o.watches++
 	w := &Watch{
 		Observer: o, Figures: Figures{Fewest: Margins{}}, began: time.Now(), end: func() {}, history: &history{}, writers: map[string]*Writer{},
@@ -88,7 +88,7 @@ func (o *Observer) Follow() *Watch {
 // Watch starts a watch that samples the members, and runs clients that read and write, until End.
 func (o *Observer) Watch(ctx context.Context, seed uint64) *Watch {
 	ctx, cancel := context.WithCancel(ctx)
-	w := o.Follow()
+	w := o.WatchManually()
 	w.history = &history{began: w.began, prefix: fmt.Sprintf("chaos/%d/", o.watches), wait: o.waitForNext}
 	var wg sync.WaitGroup
 	rng := rand.New(rand.NewPCG(seed, 2))
@@ -108,28 +108,28 @@ func (o *Observer) Watch(ctx context.Context, seed uint64) *Watch {
 	return w
 }
 
-// Wants sets the desired instance type of the control-plane nodes, or "" if it is unknown. Terminating a serving instance of
+// SetDesiredType sets the desired instance type of the control-plane nodes, or "" if it is unknown. Terminating a serving instance of
 // that type is a violation.
-func (w *Watch) Wants(machineType string) {
+func (w *Watch) SetDesiredType(machineType string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.desiredType = machineType
 }
 
-// Forbids declares that all later commits must be refused. From then on, any call that changes the cluster is a violation.
-func (w *Watch) Forbids() {
+// ForbidChanges declares that all later commits must be refused. From then on, any call that changes the cluster is a violation.
+func (w *Watch) ForbidChanges() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.changesForbidden = true
 }
 
-// Outdates declares that the current launch template versions are outdated, because the commit changes the boot configuration.
+// MarkTemplatesOutdated declares that the current launch template versions are outdated, because the commit changes the boot configuration.
 // Their instances may be terminated even if they have the desired type. That includes instances that are launched later.
-func (w *Watch) Outdates() {
+func (w *Watch) MarkTemplatesOutdated() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.outdated = map[string]bool{}
-	for _, instances := range w.Masters() {
+	for _, instances := range w.ControlPlaneInstances() {
 		for _, i := range instances {
 			w.outdated[templateOf(i)] = true
 		}

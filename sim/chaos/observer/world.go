@@ -35,7 +35,7 @@ type World struct {
 	Steady func() bool
 
 	// Members, if set, replaces the queries to etcd. It is for a model of a cluster, in which nothing changes by itself.
-	Members func() Looks
+	Members func() ClusterStatuses
 	// Nodes, if set, returns the Kubernetes nodes by instance ID.
 	Nodes func() map[string]Node
 }
@@ -58,8 +58,8 @@ func (w World) ZoneOf(member string) string {
 	return w.Zones[i]
 }
 
-// Masters returns the pending and running control-plane instances, by zone.
-func (w World) Masters() map[string][]awssim.Instance {
+// ControlPlaneInstances returns the pending and running control-plane instances, by zone.
+func (w World) ControlPlaneInstances() map[string][]awssim.Instance {
 	byZone := map[string][]awssim.Instance{}
 	for _, i := range w.Region.Instances() {
 		if _, isControlPlane := i.Tags["k8s.io/role/control-plane"]; isControlPlane && (i.State == "pending" || i.State == "running") {
@@ -78,7 +78,7 @@ func (w World) waitForNext(ctx context.Context, d time.Duration) {
 
 // endpoint returns the URL of a member. The scheme is http because Dial adds TLS.
 func (w World) endpoint(etcd, member string) string {
-	return "http://" + kopsnode.Member(w.Cluster, etcd, member)
+	return "http://" + kopsnode.MemberAddress(w.Cluster, etcd, member)
 }
 
 // readObject reads an object from the state store through the S3 API.

@@ -56,7 +56,7 @@ correct drift. Without --exit, everything stays up for you to try until Ctrl-C.`
 		}
 		summary, err := demo.Run(c.Context(), demo.Config{
 			Out: out, Live: isTerminal, Manifest: examples.HA, Stay: !exit,
-			Serve: func(ctx context.Context, s demo.Serving) error {
+			Serve: func(ctx context.Context, s demo.ServiceConfig) error {
 				return serveDemo(ctx, s, kops, log)
 			},
 			Plan: func(ctx context.Context, c desired.Cluster) (reconcile.Planned, error) {
@@ -86,7 +86,7 @@ correct drift. Without --exit, everything stays up for you to try until Ctrl-C.`
 }
 
 // serveDemo runs the same service as the run command.
-func serveDemo(ctx context.Context, s demo.Serving, kops *rendering.Renderer, log *slog.Logger) error {
+func serveDemo(ctx context.Context, s demo.ServiceConfig, kops *rendering.Renderer, log *slog.Logger) error {
 	service, err := sync.New(sync.Config{
 		Repository: repositories.Repository{Git: gitrepo.Config{URL: s.Repository, Branch: "main"}, Path: s.Path},
 		Schedule:   s.Pace, StateDir: s.State, Version: version, Log: log,

@@ -7,7 +7,7 @@ import (
 	"github.com/quorate/quorate/sim/statetest"
 )
 
-func TestAMovedClusterFollowsItsOldShardUntilTheNewOneTakesOver(t *testing.T) {
+func TestMovedClusterUsesOldShardProgressUntilNewShardTakesOver(t *testing.T) {
 	for name, tc := range map[string]struct {
 		own  progress
 		want string

@@ -25,7 +25,7 @@ environments:
 atOnce: 4
 `
 
-func TestAChangeOfTheRulesIsToldOfTheClustersThatItMeans(t *testing.T) {
+func TestRuleChangesAreGroupedByAffectedClusters(t *testing.T) {
 	manifests := map[string]string{"d": "dev/d.yaml", "p1": "prod/1.yaml", "p2": "prod/2.yaml", "x": "x.yaml"}
 	for name, c := range map[string]struct {
 		after string
@@ -97,7 +97,7 @@ atOnce: 4
 }
 
 // The summaries cover every field except Paths and Environments, which only select the rules that apply to a cluster.
-func TestEveryRuleHasItsLine(t *testing.T) {
+func TestEveryRuleFieldHasASummaryLine(t *testing.T) {
 	if n, lines := reflect.TypeFor[Environment]().NumField(), len(Environment{}.summarizeRules()); n != lines+1 {
 		t.Errorf("Environment has %d fields and %d summary lines, want a line for each field except the paths", n, lines)
 	}

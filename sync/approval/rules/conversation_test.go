@@ -21,7 +21,7 @@ var update = flag.Bool("update", false, "rewrite the answers")
 
 // Each script in testdata evaluates requests against its rules. A line that starts with a keyword sets fields for all later
 // requests. A line that starts with "?" evaluates a request, and the indented line below it is the expected verdict.
-func TestConversations(t *testing.T) {
+func TestVerdictScripts(t *testing.T) {
 	files, err := filepath.Glob("testdata/*.txtar")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("found no scripts in testdata: %v", err)

@@ -27,7 +27,7 @@ func recordSetKeys(v reflect.Value, path string, set map[string]bool) {
 	}
 }
 
-func TestTheExampleOnThePageHasEveryKeyAndNoOther(t *testing.T) {
+func TestDocumentedExampleUsesEveryKeyAndNoUnknownKey(t *testing.T) {
 	page, err := os.ReadFile("../../../docs/how-to/require-approvals.md")
 	if err != nil {
 		t.Fatal(err)
@@ -47,11 +47,11 @@ func TestTheExampleOnThePageHasEveryKeyAndNoOther(t *testing.T) {
 	}
 }
 
-func TestTheTableOfKeysIsWrittenFromTheDocument(t *testing.T) {
+func TestDocumentedKeyTableIsUpToDate(t *testing.T) {
 	doctest.Table(t, "../../../docs/how-to/require-approvals.md", "All keys", doctest.Keys(t, reflect.TypeFor[document](), ""), *update)
 }
 
-func TestTheSchemaIsWrittenFromTheDocument(t *testing.T) {
+func TestJSONSchemaIsUpToDate(t *testing.T) {
 	schema := doctest.Schema(reflect.TypeFor[document]())
 	properties := schema["properties"].(doctest.Object)
 	properties["apiVersion"], properties["kind"] = doctest.Object{"const": "quorate.dev/v1"}, doctest.Object{"const": "Rules"}

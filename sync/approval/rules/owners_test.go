@@ -6,7 +6,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-func TestTheLastLineThatMatchesNamesTheOwners(t *testing.T) {
+func TestLastMatchingCodeownersLineWins(t *testing.T) {
 	const file = `# who looks after what
 *                 @acme/platform
 /clusters/prod/   @acme/sre ann@example.com
@@ -34,7 +34,7 @@ nodes.yaml        @acme/sre @acme/shop
 	}
 }
 
-func TestOnlyLinesThatCanReachAFolderAreItsOwnerLines(t *testing.T) {
+func TestOwnerLinesReturnsOnlyLinesThatCanMatchTheFolder(t *testing.T) {
 	for pattern, want := range map[string]bool{
 		"*": true, "nodes.yaml": true, "prod/": true, "**/a.yaml": true, "/clusters/": true, "clusters/*/a.yaml": true,
 		"/clusters/prod": true, "/clusters/prod/new.yaml": true, "/clusters/pr?d/": true,

@@ -32,7 +32,7 @@ override: {by: [ann]}
 signatures: {whatever: stands here}
 `
 
-func TestEveryProblemOfTheRulesIsToldWithItsPlace(t *testing.T) {
+func TestReadReportsEachProblemWithItsPosition(t *testing.T) {
 	for _, c := range []struct{ old, new, want string }{
 		{"kind: Rules", "kind: Rulez", `quorate.yaml:2:7: kind: "Rulez" is not read`},
 		{"quorate.dev/v1", "v9", `quorate.yaml:1:13: apiVersion: "v9" is not read`},

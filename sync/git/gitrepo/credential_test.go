@@ -41,7 +41,7 @@ func TestAReplacedCredentialIsUsedAtTheNextPoll(t *testing.T) {
 	}
 }
 
-func TestATokenIsThePasswordOfWhomTheURLNames(t *testing.T) {
+func TestTokenIsSentAsThePasswordOfTheURLsUser(t *testing.T) {
 	for url, want := range map[string]string{"https://git.example.com/a/b": "git", "https://ada@git.example.com/a/b": "ada"} {
 		endpoint, err := transport.NewEndpoint(url)
 		if err != nil {

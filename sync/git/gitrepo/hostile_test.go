@@ -68,7 +68,7 @@ func FuzzUnits(f *testing.F) {
 }
 
 // A reviewer must not be shown one file while another one is applied.
-func TestAFolderWithTwoFilesOfOneNameIsNotRead(t *testing.T) {
+func TestTreeWithDuplicateFileNamesIsRefused(t *testing.T) {
 	repo, err := git.Init(memory.NewStorage(), nil)
 	if err != nil {
 		t.Fatal(err)

@@ -78,7 +78,7 @@ func (b workingCopy) open() *Repo {
 
 func isInClusterA(path string) bool { return strings.HasPrefix(path, "clusters/a/") }
 
-func TestWhatTouchesAClusterLandedAsItWasMerged(t *testing.T) {
+func TestMainlineCommitsForEachMergeStrategy(t *testing.T) {
 	const a, c = "clusters/a/cluster.yaml", "clusters/b/cluster.yaml"
 	for name, test := range map[string]struct {
 		land func(b workingCopy)
@@ -164,7 +164,7 @@ func TestWhatTouchesAClusterLandedAsItWasMerged(t *testing.T) {
 	}
 }
 
-func TestWithoutACommitToBeginAtTheLastLandingCounts(t *testing.T) {
+func TestMainlineCommitsWithoutAStartReturnsTheLatestMatch(t *testing.T) {
 	b := newWorkingCopy(t)
 	for n := range 3 {
 		b.commit(fmt.Sprint("change ", n), "clusters/a/cluster.yaml")
@@ -185,7 +185,7 @@ func TestWithoutACommitToBeginAtTheLastLandingCounts(t *testing.T) {
 	}
 }
 
-func TestALongHistoryIsNotReadToItsBeginning(t *testing.T) {
+func TestMainlineCommitsStopsAtTheHistoryLimit(t *testing.T) {
 	o := newOrigin(t)
 	o.commit(map[string]string{"clusters/a/cluster.yaml": "1"})
 	tree := o.tree(map[string]string{"clusters/a/cluster.yaml": "1", "notes": "1"})
@@ -205,7 +205,7 @@ func TestALongHistoryIsNotReadToItsBeginning(t *testing.T) {
 	}
 }
 
-func TestOnlyTheHeadsOwnMessageHasItsTrailers(t *testing.T) {
+func TestTrailersComeOnlyFromTheHeadCommit(t *testing.T) {
 	b := newWorkingCopy(t)
 	b.git("checkout", "--quiet", "-b", "topic")
 	b.git("commit", "--quiet", "--allow-empty", "--message", "Topic", "--message", "Quorate-Override: hidden in a topic")

@@ -79,7 +79,7 @@ func TestAnEditThatChangesNothingWritesNothing(t *testing.T) {
 	}
 }
 
-func TestNotesSpreadOverFoldersByGitAreFoundAndKept(t *testing.T) {
+func TestNotesInFanOutFoldersAreFoundAndKept(t *testing.T) {
 	o := newOrigin(t)
 	head := o.commit(someFiles)
 	o.git("notes", "--ref=quorate", "add", "-m", "from git", head)
@@ -110,7 +110,7 @@ func TestNotesSpreadOverFoldersByGitAreFoundAndKept(t *testing.T) {
 	o.git("fsck", "--strict")
 }
 
-func TestWritersAtTheSameTimeLoseNothing(t *testing.T) {
+func TestConcurrentNoteWritersLoseNoEdits(t *testing.T) {
 	o := newOrigin(t)
 	hash := o.commit(someFiles)
 	const writers, linesPerWriter = 3, 4
@@ -137,7 +137,7 @@ func TestWritersAtTheSameTimeLoseNothing(t *testing.T) {
 	}
 }
 
-func TestAWriterWhoComesBetweenFetchAndPushIsKept(t *testing.T) {
+func TestNoteWrittenBetweenFetchAndPushIsKept(t *testing.T) {
 	for _, transport := range []string{"path", "HTTP"} {
 		t.Run(transport, func(t *testing.T) {
 			o := newOrigin(t)
@@ -163,7 +163,7 @@ func TestAWriterWhoComesBetweenFetchAndPushIsKept(t *testing.T) {
 	}
 }
 
-func TestNoProgramOfTheRepositoryIsRun(t *testing.T) {
+func TestRepositoryHooksAreNotRun(t *testing.T) {
 	o := newOrigin(t)
 	hash := o.commit(someFiles)
 	trace := filepath.Join(t.TempDir(), "ran")
@@ -210,7 +210,7 @@ func TestARefLockedByGitIsNotWritten(t *testing.T) {
 	o.git("notes", "--ref=quorate", "show", hash)
 }
 
-func TestARemoteThatRefusesNotesIsToldApart(t *testing.T) {
+func TestRefusedNotesPushIsAnAuthError(t *testing.T) {
 	o := newOrigin(t)
 	hash := o.commit(someFiles)
 	web := o.serve("")

@@ -43,7 +43,7 @@ func allocatedMiB(f func()) uint64 {
 	return (after.TotalAlloc - before.TotalAlloc) >> 20
 }
 
-func TestABombIsRefusedBeforeItIsUnpacked(t *testing.T) {
+func TestDecompressionBombIsRefusedBeforeUnpacking(t *testing.T) {
 	o := newOrigin(t)
 	o.commitHugeFile(400)
 	r := open(t, o.serve("").url())
@@ -63,7 +63,7 @@ func TestABombIsRefusedBeforeItIsUnpacked(t *testing.T) {
 	}
 }
 
-func TestAHugeFileIsPassedOverAndTheClusterBesideItIsRead(t *testing.T) {
+func TestHugeFileIsRefusedAndTheClusterIsStillRead(t *testing.T) {
 	o := newOrigin(t)
 	hash := o.commitHugeFile(100)
 	r := open(t, o.serve("").url())
@@ -102,7 +102,7 @@ func TestAFetchIsBoundedInBytesAndObjects(t *testing.T) {
 	}
 }
 
-func TestADeltaSaysHowLargeItsResultIs(t *testing.T) {
+func TestDeltaHeaderResultSize(t *testing.T) {
 	for name, c := range map[string]struct {
 		bytes []byte
 		want  int64

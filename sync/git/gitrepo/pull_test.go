@@ -7,7 +7,7 @@ import (
 	"github.com/go-git/go-git/v5/plumbing"
 )
 
-func TestAProposalIsFetchedBesideTheBranch(t *testing.T) {
+func TestFetchingAPullRequestDoesNotAffectTheBranch(t *testing.T) {
 	o := newOrigin(t)
 	fork := o.commit(map[string]string{"a.yaml": "1"})
 	o.commitTree(o.tree(map[string]string{"a.yaml": "2"}), plumbing.NewHash(fork))

@@ -25,7 +25,7 @@ func newRedirectServer(t *testing.T, to func(path string) string) (*httptest.Ser
 }
 
 // The target of such a redirect would receive the token and could decide what is applied to production.
-func TestNoServerIsAskedWhomTheHostOnlyNames(t *testing.T) {
+func TestRedirectToAnotherHostIsNotFollowed(t *testing.T) {
 	o := newOrigin(t)
 	commit := o.commit(map[string]string{"a/c.yaml": "x"})
 	otherHost := o.serve("") // requires no token
@@ -83,7 +83,7 @@ func TestARedirectLoopIsAnError(t *testing.T) {
 	}
 }
 
-func TestAPlaceIsSchemeNameAndPort(t *testing.T) {
+func TestRedirectMustKeepSchemeHostAndPort(t *testing.T) {
 	for _, c := range []struct {
 		from, to string
 		same     bool

@@ -8,7 +8,7 @@ import (
 	"github.com/go-git/go-git/v5/plumbing"
 )
 
-func TestATagIsFollowedWhetherItIsAnObjectOrNot(t *testing.T) {
+func TestLightweightAndAnnotatedTagsAreFollowed(t *testing.T) {
 	for _, kind := range [][]string{{"tag", "v1"}, {"tag", "-a", "-m", "one", "v1"}} {
 		o := newOrigin(t)
 		first := o.commit(someFiles)
@@ -24,7 +24,7 @@ func TestATagIsFollowedWhetherItIsAnObjectOrNot(t *testing.T) {
 	}
 }
 
-func TestAMovedTagIsToldAndFollowed(t *testing.T) {
+func TestMovedTagIsReportedAndFollowed(t *testing.T) {
 	o := newOrigin(t)
 	first := o.commit(someFiles)
 	o.git("tag", "-a", "-m", "one", "v1")
@@ -53,7 +53,7 @@ func TestATagThatNamesNoCommitIsRefused(t *testing.T) {
 	}
 }
 
-func TestAPinnedCommitIsFetchedOnceAndStaysWhateverIsPushed(t *testing.T) {
+func TestPinnedCommitIsFetchedOnceAndSurvivesAForcePush(t *testing.T) {
 	for name, allowFetchByHash := range map[string]string{"hosts that give commits": "true", "hosts that do not": "false"} {
 		o := newOrigin(t)
 		first := o.commit(someFiles)
@@ -76,7 +76,7 @@ func TestAPinnedCommitIsFetchedOnceAndStaysWhateverIsPushed(t *testing.T) {
 	}
 }
 
-func TestWhatIsNotThereToFollowIsSaidWithWhatThereIs(t *testing.T) {
+func TestMissingOrInvalidRefIsReported(t *testing.T) {
 	o := newOrigin(t)
 	o.commit(someFiles)
 	o.git("tag", "v1")
@@ -114,7 +114,7 @@ func TestWhatIsNotThereToFollowIsSaidWithWhatThereIs(t *testing.T) {
 	}
 }
 
-func TestWhatIsFollowedHasAMirrorOfItsOwn(t *testing.T) {
+func TestEachFollowedRefHasItsOwnMirror(t *testing.T) {
 	seen := map[string]string{}
 	hash := plumbing.NewHash("0123456789012345678901234567890123456789").String()
 	for name, cfg := range map[string]Config{"main": {}, "branch": {Branch: "v1"}, "tag": {Tag: "v1"}, "commit": {Commit: hash}} {

@@ -43,7 +43,7 @@ func TestTheHeadIsTheSameOverEveryTransport(t *testing.T) {
 	}
 }
 
-func TestRelativePathsAreFollowedAndNotConfused(t *testing.T) {
+func TestSameRelativePathInAnotherDirectoryGetsItsOwnMirror(t *testing.T) {
 	cache := t.TempDir()
 	for _, files := range []map[string]string{someFiles, {"other.yaml": clusterDoc}} {
 		o := newOrigin(t)
@@ -56,7 +56,7 @@ func TestRelativePathsAreFollowedAndNotConfused(t *testing.T) {
 	}
 }
 
-func TestAQuietRemoteCostsOneRequestPerPollEvenAfterARestart(t *testing.T) {
+func TestUnchangedRemoteCostsOneRequestPerPollAfterARestart(t *testing.T) {
 	o := newOrigin(t)
 	o.commit(someFiles)
 	web, dir := o.serve(""), t.TempDir()
@@ -211,7 +211,7 @@ func TestDamageFoundWhileReadingIsRepairedAtTheNextPoll(t *testing.T) {
 	}
 }
 
-func TestAMirrorOfManyPacksStartsOverAndStillNoticesARewrite(t *testing.T) {
+func TestMirrorWithTooManyPacksIsReclonedAndDetectsAForcePush(t *testing.T) {
 	o := newOrigin(t)
 	old := o.commit(someFiles)
 	r := open(t, o.dir)
@@ -232,7 +232,7 @@ func TestAMirrorOfManyPacksStartsOverAndStillNoticesARewrite(t *testing.T) {
 	}
 }
 
-func TestEachFailureHasItsClassAndSaysWhichRepository(t *testing.T) {
+func TestErrorsAreClassifiedAndSafeToPrint(t *testing.T) {
 	full, empty := newOrigin(t), newOrigin(t)
 	full.commit(someFiles)
 	o := newOrigin(t)
@@ -318,7 +318,7 @@ func TestUnusableConfigurationIsRefusedBeforeAnyRequest(t *testing.T) {
 	}
 }
 
-func TestAPollEndsWithItsContextEvenIfTheHostIsSilent(t *testing.T) {
+func TestPollOfAnUnresponsiveHostEndsWithItsContext(t *testing.T) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

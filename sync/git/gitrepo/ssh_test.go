@@ -108,7 +108,7 @@ func serveCommand(channel ssh.Channel, requests <-chan *ssh.Request) {
 	}
 }
 
-func TestSSHWorksWithTheRightKeysAndSaysWhichOneIsWrong(t *testing.T) {
+func TestSSHDistinguishesHostKeyAndAuthErrors(t *testing.T) {
 	o := newOrigin(t)
 	hash := o.commit(someFiles)
 	host, user, otherKey := newSSHKey(t), newSSHKey(t), newSSHKey(t)
@@ -151,7 +151,7 @@ func TestSSHWorksWithTheRightKeysAndSaysWhichOneIsWrong(t *testing.T) {
 	}
 }
 
-func TestSSHWithoutAnAgentOrKeySaysSo(t *testing.T) {
+func TestSSHWithoutAnAgentOrKeyIsAnAuthError(t *testing.T) {
 	host := newSSHKey(t)
 	addr := serveSSH(t, host, newSSHKey(t))
 	hosts := filepath.Join(t.TempDir(), "known_hosts")

@@ -26,7 +26,7 @@ func TestTrailersAreTheLastParagraphAndNothingElse(t *testing.T) {
 	}
 }
 
-func TestTheNameOfATrailerIsReadInAnyCase(t *testing.T) {
+func TestTrailerNamesAreCaseInsensitive(t *testing.T) {
 	trailers := parseTrailers("Roll\n\nquorate-override: it burns\n")
 	if got := trailers.Get("Quorate-Override"); got != "it burns" {
 		t.Errorf("Get() with the name in another case = %q, want the trailer's value", got)

@@ -121,7 +121,7 @@ func TestAnEmptyFolderHasNoUnits(t *testing.T) {
 	}
 }
 
-func TestWhatCannotBeReadIsRefusedWithItsReason(t *testing.T) {
+func TestUnreadableEntriesAreRefusedWithAReason(t *testing.T) {
 	o := newOrigin(t)
 	blob := o.blob(clusterDoc)
 	entry := func(name string, mode filemode.FileMode, hash plumbing.Hash) object.TreeEntry {
@@ -184,7 +184,7 @@ func TestWhatCannotBeReadIsRefusedWithItsReason(t *testing.T) {
 	}
 }
 
-func TestALinkOnTheWayToThePathIsNotFollowed(t *testing.T) {
+func TestSymlinkInThePathIsNotFollowed(t *testing.T) {
 	o := newOrigin(t)
 	o.commitTree(o.treeOf(
 		object.TreeEntry{Name: "real", Mode: filemode.Dir, Hash: o.tree(someFiles)},
@@ -196,7 +196,7 @@ func TestALinkOnTheWayToThePathIsNotFollowed(t *testing.T) {
 	}
 }
 
-func TestBombsAreStoppedAtALimit(t *testing.T) {
+func TestTreeBombsAreStoppedAtALimit(t *testing.T) {
 	nest := func(o *origin, width, depth int) plumbing.Hash {
 		hash := o.tree(someFiles)
 		for range depth {

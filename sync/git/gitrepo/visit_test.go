@@ -19,7 +19,7 @@ const (
 	someGroup   = "apiVersion: kops.k8s.io/v1alpha2\nkind: InstanceGroup\n"
 )
 
-func TestAListingIsTheSameWhateverWasListedBefore(t *testing.T) {
+func TestCachedListingEqualsAFreshListing(t *testing.T) {
 	manifests := []string{someCluster, someGroup, "kind: Deployment\n", someGroup + "# quorate: ignore\n"}
 	choices := []struct {
 		name  string

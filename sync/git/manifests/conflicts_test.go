@@ -116,7 +116,7 @@ func TestACommitAndAWorkingCopyAgreeOnWhenAGroupIsDeleted(t *testing.T) {
 	}
 }
 
-func TestNamingOneFileOfAClusterDeletesNoGroup(t *testing.T) {
+func TestReadingOnlyOneFileOfAClusterDeletesNoGroup(t *testing.T) {
 	dir := t.TempDir() // not a Git working copy
 	writeFiles(t, dir, files{"cluster.yaml": string(examples.HA), "batch.yaml": batchGroup})
 	t.Chdir(dir)

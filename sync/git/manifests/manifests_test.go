@@ -17,7 +17,7 @@ func (text singleFileRepo) Units(string, string) (gitrepo.Listing, error) {
 	return gitrepo.Listing{Units: []gitrepo.Unit{{Path: "ha", Files: []gitrepo.File{{Path: "ha/cluster.yaml", Data: []byte(text)}}}}}, nil
 }
 
-func TestNoManifestEndsTheService(t *testing.T) {
+func TestNoManifestCrashesTheService(t *testing.T) {
 	for name, c := range map[string]struct {
 		text     singleFileRepo
 		validate desired.ValidateFunc

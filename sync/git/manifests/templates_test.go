@@ -76,7 +76,7 @@ func TestOneClustersTemplatesCannotChangeAnother(t *testing.T) {
 	}
 }
 
-func TestTheHashOfAClusterFollowsItsSharedFiles(t *testing.T) {
+func TestClusterHashChangesWithItsSharedFiles(t *testing.T) {
 	hash := func(more files) string {
 		more[devConfig], more["snippets/a"] = templateConfig("snippets: [../../snippets]"), "a"
 		return readTemplated(t, substituteName, more)["clusters/dev"].Hash
@@ -86,7 +86,7 @@ func TestTheHashOfAClusterFollowsItsSharedFiles(t *testing.T) {
 	}
 }
 
-func TestAKopsThatCannotRunIsTriedAgain(t *testing.T) {
+func TestTemplateExpansionIsRetriedIfKopsCannotRun(t *testing.T) {
 	units := readTemplated(t, func(templates.Input) ([]byte, []kopsspec.Problem, error) { return nil, nil, errors.New("no kops") }, nil)
 	if dev := units["clusters/dev"]; !dev.Retry || len(dev.Errors()) != 1 || len(dev.Names) != 1 || outcome(units) != kept {
 		t.Errorf("unit dev = %+v, want Retry, one error, one name and no effect on the cluster ha", dev)

@@ -14,7 +14,7 @@ import (
 
 const fileHeader = "apiVersion: quorate.dev/v1\nkind: Repositories\nrepositories:\n"
 
-func TestTheFileSaysEverythingOfEachRepository(t *testing.T) {
+func TestReadParsesAllRepositoryFields(t *testing.T) {
 	got, problems := Read("repositories.yaml", []byte(fileHeader+`
 - name: platform
   url: https://github.com/acme/clusters.git
@@ -60,7 +60,7 @@ func TestTheFileSaysEverythingOfEachRepository(t *testing.T) {
 	}
 }
 
-func TestEveryProblemIsToldWithItsPlace(t *testing.T) {
+func TestProblemsAreReportedWithTheirPosition(t *testing.T) {
 	for name, c := range map[string]struct {
 		text string
 		want []string // the prefix of each problem, in order

@@ -305,7 +305,7 @@ func rebase(p *signedRepo, signer string) {
 	p.git("merge", "-q", "--ff-only", "feature")
 }
 
-func TestOnlyWhatSomebodySignedWhoMayIsApplied(t *testing.T) {
+func TestOnlyCommitsByAuthorizedSignersAreApplied(t *testing.T) {
 	for name, c := range pushCases {
 		t.Run(name, func(t *testing.T) {
 			p := newSignedRepo(t)
@@ -329,7 +329,7 @@ func TestOnlyWhatSomebodySignedWhoMayIsApplied(t *testing.T) {
 	}
 }
 
-func TestARefusedPushIsRepairedByPushingWithoutIt(t *testing.T) {
+func TestRefusedPushIsRepairedByDroppingTheUnsignedCommit(t *testing.T) {
 	p := newSignedRepo(t)
 	good := p.head()
 	p.commitFile("", dev)
@@ -348,7 +348,7 @@ func TestARefusedPushIsRepairedByPushingWithoutIt(t *testing.T) {
 	}
 }
 
-func TestNoUserRollsABranchBackToAnOldCommitOfAnotherAuthor(t *testing.T) {
+func TestRollbackIsRefusedUnlessTheCommitIsPinned(t *testing.T) {
 	p := newSignedRepo(t)
 	old := p.commitFile("ada", prod)
 	p.push()
@@ -373,7 +373,7 @@ func TestNoUserRollsABranchBackToAnOldCommitOfAnotherAuthor(t *testing.T) {
 	}
 }
 
-func TestRightsThatWereGivenInOnePushCountInTheNext(t *testing.T) {
+func TestPermissionsGrantedInOnePushApplyToTheNext(t *testing.T) {
 	p := newSignedRepo(t)
 	p.write("quorate.yaml", strings.Replace(policyText, "[ada@", "[bob@example.com, ada@", 1))
 	p.commit("ada")
@@ -399,7 +399,7 @@ func TestWithoutAPolicyEverythingIsApplied(t *testing.T) {
 	}
 }
 
-func TestADamagedAnchorIsNotTakenForAFirstStart(t *testing.T) {
+func TestDamagedAnchorIsNotTreatedAsAFirstStart(t *testing.T) {
 	doc := statetest.Document(t, filepath.Join(t.TempDir(), "applied.json"))
 	if err := doc.Save("no anchor"); err != nil {
 		t.Fatal(err)

@@ -26,7 +26,7 @@ func publicKey(t testing.TB, name string) string {
 	return strings.TrimSpace(string(ssh.MarshalAuthorizedKey(key)))
 }
 
-func TestProblemsOfAPolicyAreToldWithTheirLines(t *testing.T) {
+func TestPolicyProblemsAreReportedWithTheirPosition(t *testing.T) {
 	ada := publicKey(t, "ada")
 	files := func(name string) ([]byte, error) {
 		if name == "keys" {
@@ -104,7 +104,7 @@ func TestTheLastRuleThatMatchesDecides(t *testing.T) {
 	}
 }
 
-func TestPatternsAreOpenSSHs(t *testing.T) {
+func TestPatternsMatchAsInOpenSSH(t *testing.T) {
 	for _, c := range []struct {
 		pattern, name string
 		want          bool

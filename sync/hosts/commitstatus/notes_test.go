@@ -96,7 +96,7 @@ func TestGitLogShowsTheLatestStatusOfEachContext(t *testing.T) {
 	}
 }
 
-func TestARestartedServiceDoesNotRepeatItself(t *testing.T) {
+func TestSameNoteIsNotPushedAgainAfterARestart(t *testing.T) {
 	u := newUpstream(t)
 	first := u.status("quorate/apply/ha", commitstatus.Success, "converged")
 	post(t, u.poster(), first)
@@ -108,7 +108,7 @@ func TestARestartedServiceDoesNotRepeatItself(t *testing.T) {
 	}
 }
 
-func TestLinesOfOthersAreKept(t *testing.T) {
+func TestUnrelatedLinesInANoteAreKept(t *testing.T) {
 	u := newUpstream(t)
 	u.git("-C", u.dir, "notes", "--ref=quorate", "add", "-m", "Reviewed by Ada: looks fine (really)\n\nquorate/apply/ha: success: no time here", u.commit)
 	p := u.poster()

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-func TestTheSameIsNotSaidTwiceAlsoAfterARestart(t *testing.T) {
+func TestDuplicateStatusIsNotPostedEvenAfterARestart(t *testing.T) {
 	b, dir := &fakePoster{}, t.TempDir()
 	later := applyStatus("ha", Pending, "waiting for zone a")
 	later.At = noon.Add(time.Hour)
@@ -39,7 +39,7 @@ func TestTheSameIsNotSaidTwiceAlsoAfterARestart(t *testing.T) {
 	}
 }
 
-func TestAFirstWordIsNotSaidLater(t *testing.T) {
+func TestFirstStatusDoesNotReplaceAnExistingOne(t *testing.T) {
 	b, dir := &fakePoster{}, t.TempDir()
 	first := applyStatus("ha", Pending, "observing AWS")
 	first.First = true
@@ -53,7 +53,7 @@ func TestAFirstWordIsNotSaidLater(t *testing.T) {
 	}
 }
 
-func TestAFailedPostIsNotTakenAsSaid(t *testing.T) {
+func TestFailedPostIsNotRecordedAsPosted(t *testing.T) {
 	b := &fakePoster{err: errUnreachable}
 	spool := newSpool(t, t.TempDir(), b)
 	if err := spool.Post(t.Context(), applyStatus("ha", Success, "converged")); !errors.Is(err, errUnreachable) {
@@ -66,7 +66,7 @@ func TestAFailedPostIsNotTakenAsSaid(t *testing.T) {
 }
 
 // The test simulates a rolling update whose status text changes every second.
-func TestTextsArePacedAndTheLastOneArrives(t *testing.T) {
+func TestTextChangesAreThrottledAndTheLastOneIsPosted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := &fakePoster{}
 		spool := newSpool(t, t.TempDir(), b)
@@ -98,7 +98,7 @@ func TestTextsArePacedAndTheLastOneArrives(t *testing.T) {
 
 // GitHub accepts 1000 statuses per commit and context. The test changes the text every 5 s for a week, and alternates between
 // two states every ten minutes for half a year.
-func TestNoCommitComesNearTheLimitOfGitHub(t *testing.T) {
+func TestThrottlingStaysBelowGitHubsStatusLimit(t *testing.T) {
 	for name, tt := range map[string]struct {
 		every, during time.Duration
 		states        []State
@@ -141,7 +141,7 @@ func TestOldCommitsAreForgotten(t *testing.T) {
 	})
 }
 
-func TestADamagedFilePostsAgain(t *testing.T) {
+func TestStatusIsPostedIfTheSpoolFileIsDamaged(t *testing.T) {
 	b, dir := &fakePoster{}, t.TempDir()
 	s := applyStatus("ha", Success, "converged")
 	if err := os.WriteFile(filepath.Join(dir, "statuses.json"), []byte(`{"last":{"com`), 0o600); err != nil {
@@ -152,7 +152,7 @@ func TestADamagedFilePostsAgain(t *testing.T) {
 	}
 }
 
-func TestWhatIsPendingIsKnownAlsoAfterARestart(t *testing.T) {
+func TestPendingStatusesAreListedAfterARestart(t *testing.T) {
 	dir, b := t.TempDir(), &fakePoster{}
 	spool := newSpool(t, dir, b)
 	for _, s := range []Status{applyStatus("one", Pending, "waiting"), applyStatus("two", Pending, "waiting"), applyStatus("two", Success, "done"), applyStatus("three", Failure, "no")} {

@@ -76,7 +76,7 @@ func TestAPendingStatusThatCameTooSoonIsPostedLater(t *testing.T) {
 	})
 }
 
-func TestFlushPostsWhatWaited(t *testing.T) {
+func TestFlushPostsQueuedStatuses(t *testing.T) {
 	b, dir := &fakePoster{err: errUnreachable}, t.TempDir()
 	spool := newSpool(t, dir, b)
 	first, second := applyStatus("z", Success, "converged"), applyStatus("a", Success, "converged")
@@ -140,7 +140,7 @@ func TestHistoryDoesNotGrowTheDocument(t *testing.T) {
 	})
 }
 
-func TestAFullDiskStillPosts(t *testing.T) {
+func TestStatusIsPostedEvenIfTheSpoolCannotBeSaved(t *testing.T) {
 	b, dir := &fakePoster{}, filepath.Join(t.TempDir(), "spool")
 	spool := newSpool(t, dir, b)
 	if err := errors.Join(os.RemoveAll(dir), os.WriteFile(dir, nil, 0o600)); err != nil { // a file in place of the folder makes every save fail
@@ -165,7 +165,7 @@ func (p *failingPoster) Post(_ context.Context, s Status) error {
 	return p.err[s.Context]
 }
 
-func TestARejectedStatusIsGivenUpAndHoldsNothingUp(t *testing.T) {
+func TestRejectedStatusIsDroppedAndDoesNotBlockOthers(t *testing.T) {
 	rejected := fmt.Errorf("%w: no such commit", ErrRejected)
 	unreachable := errors.New("away")
 	p := &failingPoster{err: map[string]error{"quorate/apply/a": unreachable, "quorate/apply/b": unreachable, "quorate/apply/c": unreachable}}
@@ -184,7 +184,7 @@ func TestARejectedStatusIsGivenUpAndHoldsNothingUp(t *testing.T) {
 	}
 }
 
-func TestAStatusIsNotTriedForEver(t *testing.T) {
+func TestStatusIsDroppedAfterMaxRetryAge(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := &failingPoster{err: map[string]error{"quorate/apply/a": errors.New("away")}}
 		spool := newSpool(t, t.TempDir(), p)

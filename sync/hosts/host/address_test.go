@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestTheHostIsToldByTheAddress(t *testing.T) {
+func TestHostIsResolvedFromTheRepositoryURL(t *testing.T) {
 	for _, c := range []struct{ repository, kind, url, want, path, api string }{
 		{"https://github.com/acme/clusters.git", "", "", "GitHub at github.com", "acme/clusters", "https://api.github.com/"},
 		{"git@github.com:acme/clusters.git", "", "", "GitHub at github.com", "acme/clusters", "https://api.github.com/"},
@@ -43,7 +43,7 @@ func TestARepositoryWithoutAKnownHostIsPlainGit(t *testing.T) {
 	}
 }
 
-func TestAnAddressThatCannotBeUsedIsSaid(t *testing.T) {
+func TestOpenRejectsInvalidConfiguration(t *testing.T) {
 	for _, cfg := range []Config{
 		{Repository: "https://github.com/acme"},
 		{Repository: "https://github.com/acme/a/b"},
@@ -66,7 +66,7 @@ func TestAnAddressThatCannotBeUsedIsSaid(t *testing.T) {
 	}
 }
 
-func TestTheChartTakesEveryKindOfHost(t *testing.T) {
+func TestChartSchemaAcceptsEveryHostKind(t *testing.T) {
 	schema, err := os.ReadFile("../../../charts/quorate/values.schema.json")
 	if want := `["", "` + strings.Join(Kinds(), `", "`) + `"]`; err != nil || !strings.Contains(string(schema), want) {
 		t.Errorf("the chart's hostKind is not %s (%v)", want, err)

@@ -140,7 +140,7 @@ func TestLargeResponsesAreNotCachedAndHugeOnesAreRefused(t *testing.T) {
 	}
 }
 
-func TestTheCacheEvictsWhatWasUsedLeastRecently(t *testing.T) {
+func TestCacheEvictsTheLeastRecentlyUsedEntry(t *testing.T) {
 	cache := newResponseCache(30)
 	for _, key := range []string{"a", "b", "c", "a", "a", "d"} {
 		cache.Set(key, make([]byte, 10))

@@ -18,14 +18,14 @@ import (
 	"github.com/quorate/quorate/sync/hosts/host"
 )
 
-func TestGiteaKeepsTheContract(t *testing.T) {
+func TestGiteaContract(t *testing.T) {
 	runContractTests(t, newGiteaFixture(t))
 }
 
 // giteaFixture is a private repository on a real Gitea server.
 type giteaFixture struct {
 	proxy       *faultProxy
-	users       map[string]giteatest.Person
+	users       map[string]giteatest.User
 	clone       string
 	forks       map[string]bool
 	branchCount int
@@ -39,10 +39,10 @@ func newGiteaFixture(t *testing.T) *giteaFixture {
 	if err != nil {
 		t.Fatal(err)
 	}
-	g := &giteaFixture{users: map[string]giteatest.Person{}, clone: filepath.Join(t.TempDir(), "clone"), forks: map[string]bool{}}
+	g := &giteaFixture{users: map[string]giteatest.User{}, clone: filepath.Join(t.TempDir(), "clone"), forks: map[string]bool{}}
 	g.proxy = newFaultProxy(t, host.Gitea, &httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(target) }})
 	for _, name := range []string{"robot", "ada", "bob", "cleo", "mallory"} {
-		g.users[name] = server.Person(t, name)
+		g.users[name] = server.CreateUser(t, name)
 	}
 	robot := g.users["robot"]
 	robot.Do(t, http.MethodPost, "/orgs", map[string]any{"username": "acme", "visibility": "private"}, nil)
@@ -140,7 +140,7 @@ func (g *giteaFixture) pushToLastPullRequest(t *testing.T) {
 	g.git(t, g.clone, "push", "--quiet", "origin", commit+":refs/heads/"+branch)
 }
 
-func (g *giteaFixture) createPull(t *testing.T, person giteatest.Person, head string) int {
+func (g *giteaFixture) createPull(t *testing.T, person giteatest.User, head string) int {
 	t.Helper()
 	var pr struct{ Number int }
 	person.Do(t, http.MethodPost, "/repos/acme/clusters/pulls", map[string]any{"base": "main", "head": head, "title": "Propose " + head}, &pr)

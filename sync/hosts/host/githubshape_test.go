@@ -25,7 +25,7 @@ import (
 	"github.com/quorate/quorate/sync/hosts/host"
 )
 
-func TestGitHubShapeKeepsTheContract(t *testing.T) {
+func TestGitHubContract(t *testing.T) {
 	runContractTests(t, newFakeGitHub(t))
 }
 
@@ -369,7 +369,7 @@ func (g *fakeGitHub) rotateKey(t *testing.T, file string) {
 	g.appKey = &key.PublicKey
 }
 
-func TestGitHubAppSpeaksThoughClocksDiffer(t *testing.T) {
+func TestGitHubAppToleratesClockSkew(t *testing.T) {
 	for _, behind := range []time.Duration{55 * time.Second, 0, -5 * time.Minute} {
 		g := newFakeGitHub(t)
 		g.clockLag = behind
@@ -385,7 +385,7 @@ func TestGitHubAppSpeaksThoughClocksDiffer(t *testing.T) {
 	}
 }
 
-func TestGitHubAppSpeaksUnderItsOwnName(t *testing.T) {
+func TestGitHubAppCommentsAsItsBotUser(t *testing.T) {
 	g := newFakeGitHub(t)
 	file := filepath.Join(t.TempDir(), "app.pem")
 	rotateKey := func() { g.rotateKey(t, file) }

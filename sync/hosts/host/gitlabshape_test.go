@@ -16,7 +16,7 @@ import (
 	"github.com/quorate/quorate/sync/hosts/host"
 )
 
-func TestGitLabShapeKeepsTheContract(t *testing.T) {
+func TestGitLabContract(t *testing.T) {
 	runContractTests(t, newFakeGitLab(t))
 }
 

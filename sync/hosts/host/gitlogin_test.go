@@ -55,7 +55,7 @@ func (g *fakeGitHub) issuedTokens() int {
 	return len(g.tokenExpiry)
 }
 
-func TestGitHubAppFetchesAndPushesWithTokensThatLast(t *testing.T) {
+func TestGitHubAppRenewsTokensForFetchAndPush(t *testing.T) {
 	g := newFakeGitHub(t)
 	tip := g.serveGit(t)
 	file := filepath.Join(t.TempDir(), "app.pem")

@@ -85,7 +85,7 @@ func callAllMethods(t *testing.T, h host.Host) []error {
 	return []error{err1, err3, err4, err5, err6, err7}
 }
 
-func TestAHostThatIsNotThereIsAnOutage(t *testing.T) {
+func TestUnreachableHostReturnsErrUnavailable(t *testing.T) {
 	server := httptest.NewServer(http.NotFoundHandler())
 	server.Close()
 	for _, kind := range []host.Kind{host.GitHub, host.GitLab, host.Gitea} {

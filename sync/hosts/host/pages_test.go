@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-func TestAHostThatSendsUsInCirclesIsLeft(t *testing.T) {
+func TestEndlessPaginationIsAnError(t *testing.T) {
 	for name, next := range map[string]func(page int) int{
 		"back": func(page int) int { return page - 2 }, "the same": func(page int) int { return page },
 		"below zero": func(int) int { return -1 }, "for ever": func(page int) int { return page + 1 },
@@ -28,7 +28,7 @@ func TestAHostThatSendsUsInCirclesIsLeft(t *testing.T) {
 	}
 }
 
-func TestEachReviewersLastWordCounts(t *testing.T) {
+func TestOnlyEachReviewersLatestReviewCounts(t *testing.T) {
 	at := func(minute int) Review {
 		return Review{Author: "ada", At: minutesPastNoon(minute), Approved: minute == 2}
 	}
@@ -38,7 +38,7 @@ func TestEachReviewersLastWordCounts(t *testing.T) {
 	}
 }
 
-func TestABaseThatIsGoneIsNotAHostThatIs(t *testing.T) {
+func TestDeletedBaseBranchIsNotAnOutage(t *testing.T) {
 	pulls := func() []PullRequest {
 		return []PullRequest{{Number: 7, Head: strings.Repeat("a", 40), Base: "main"}, {Number: 3, Head: strings.Repeat("b", 40), Base: "main"}}
 	}

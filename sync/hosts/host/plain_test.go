@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/sync/hosts/host"
 )
 
-func TestPlainGitKeepsTheContract(t *testing.T) {
+func TestPlainGitContract(t *testing.T) {
 	g := &plainGitFixture{dir: filepath.Join(t.TempDir(), "clusters.git")}
 	g.git(t, "init", "--quiet", "--bare", "--initial-branch=main", g.dir)
 	tree := g.git(t, "-C", g.dir, "mktree")

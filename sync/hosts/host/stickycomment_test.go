@@ -12,7 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-func TestACommentIsCutAtALineWithEverythingClosed(t *testing.T) {
+func TestCommentIsTruncatedAtALineAndOpenBlocksAreClosed(t *testing.T) {
 	body := "# Plan\n\n<details><summary>ha</summary>\n\n```diff\n- a\n+ b\n" + strings.Repeat("+ line\n", 100) + "```\n\n</details>\n"
 	got := truncateComment(body, 300, "https://quorate.example.com/plan/7")
 	want := "# Plan\n\n<details><summary>ha</summary>\n\n```diff\n- a\n+ b\n" + strings.Repeat("+ line\n", 14) +
@@ -22,7 +22,7 @@ func TestACommentIsCutAtALineWithEverythingClosed(t *testing.T) {
 	}
 }
 
-func TestWhateverIsCutFitsAndIsBalanced(t *testing.T) {
+func TestTruncatedCommentFitsAndHasNoOpenBlocks(t *testing.T) {
 	body := "<details>\n~~~~\n```\n</details>\n~~~~\n" + strings.Repeat("<details>\ntext …\n</details>\n`````go\n```\n`````\n", 300)
 	for limit := 200; limit <= len(body)+1; limit += 97 {
 		got := truncateComment(body, limit, "")
@@ -36,7 +36,7 @@ func TestWhateverIsCutFitsAndIsBalanced(t *testing.T) {
 	}
 }
 
-func TestOneHugeLineIsCutBetweenCharacters(t *testing.T) {
+func TestHugeLineIsTruncatedAtARuneBoundary(t *testing.T) {
 	for offset := range 4 {
 		got := truncateComment(strings.Repeat("x", offset)+strings.Repeat("🏠", 1000), 500, "")
 		if !utf8.ValidString(got) || len(got) > 500 || strings.Count(got, "🏠") < 60 || !strings.Contains(got, "Cut here") {
@@ -81,7 +81,7 @@ func (th *fakeThread) deleteComment(_ context.Context, _ int, id int64) error {
 	return nil
 }
 
-func TestOneCommentOfOursIsKept(t *testing.T) {
+func TestUpsertKeepsExactlyOneStickyComment(t *testing.T) {
 	const marker = "<!-- quorate:plan -->\n"
 	for _, c := range []struct {
 		name string

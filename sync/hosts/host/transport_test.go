@@ -102,7 +102,7 @@ func send(t *testing.T, c *http.Client, method, address string) error {
 	return err
 }
 
-func TestARateLimitedClientIsSilentUntilTheTimeIsOver(t *testing.T) {
+func TestRateLimitedClientSendsNoRequestsUntilTheLimitEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		host := &recordingTransport{respond: func(*http.Request) (*http.Response, error) {
 			return newResponse(429, http.Header{"Retry-After": {"60"}}, ""), nil
@@ -125,7 +125,7 @@ func TestARateLimitedClientIsSilentUntilTheTimeIsOver(t *testing.T) {
 	})
 }
 
-func TestTheTokenGoesNowhereElse(t *testing.T) {
+func TestTokenIsNotSentToAnotherOrigin(t *testing.T) {
 	for _, to := range []string{"https://evil.example/steal", "http://git.example.com/clear", "https://git.example.com:8443/other",
 		"//evil.example/steal", "https://git.example.com@evil.example/steal", "https://git.example.com.evil.example/steal"} {
 		host := &recordingTransport{respond: func(*http.Request) (*http.Response, error) {
@@ -138,7 +138,7 @@ func TestTheTokenGoesNowhereElse(t *testing.T) {
 	}
 }
 
-func TestARedirectThatWouldLoseWhatIsPostedIsAnError(t *testing.T) {
+func TestRedirectThatWouldDropAPostBodyIsAnError(t *testing.T) {
 	host := &recordingTransport{respond: func(req *http.Request) (*http.Response, error) {
 		if req.URL.Path == "/new" {
 			return newResponse(200, nil, ""), nil
@@ -153,7 +153,7 @@ func TestARedirectThatWouldLoseWhatIsPostedIsAnError(t *testing.T) {
 	}
 }
 
-func TestAnErrorSaysWhatTheHostSaidAndNeverTheToken(t *testing.T) {
+func TestErrorIncludesTheHostsMessageAndRedactsTheToken(t *testing.T) {
 	host := &recordingTransport{respond: func(req *http.Request) (*http.Response, error) {
 		return newResponse(422, nil, `{"message":"bad\ncredential `+req.Header.Get("Authorization")+`","errors":[{"field":"state"}]}`), nil
 	}}
@@ -171,7 +171,7 @@ func TestAnErrorSaysWhatTheHostSaidAndNeverTheToken(t *testing.T) {
 	}
 }
 
-func TestEveryAnswerHasAClass(t *testing.T) {
+func TestHTTPErrorsAreClassified(t *testing.T) {
 	for status, want := range map[int]error{
 		400: ErrRejected, 401: ErrRefused, 403: ErrRefused, 404: ErrNotFound, 409: ErrUnavailable, 410: ErrNotFound,
 		413: ErrRejected, 422: ErrRejected, 429: ErrRateLimited, 500: ErrUnavailable, 502: ErrUnavailable, 599: ErrUnavailable,
@@ -196,7 +196,7 @@ func (e *endlessReader) Read(p []byte) (int, error) {
 	return len(p), nil
 }
 
-func TestAnEndlessAnswerIsNotReadToItsEnd(t *testing.T) {
+func TestEndlessResponseIsReadOnlyUpToTheLimit(t *testing.T) {
 	body := &endlessReader{}
 	host := &recordingTransport{respond: func(*http.Request) (*http.Response, error) {
 		return &http.Response{StatusCode: http.StatusOK, Body: io.NopCloser(body)}, nil
@@ -207,7 +207,7 @@ func TestAnEndlessAnswerIsNotReadToItsEnd(t *testing.T) {
 	}
 }
 
-func TestATokenIsReadAnewWhenItsFileChanges(t *testing.T) {
+func TestTokenIsReloadedWhenItsFileChanges(t *testing.T) {
 	var got []string
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		got = append(got, r.Header.Get("Authorization"))

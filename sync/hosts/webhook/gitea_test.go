@@ -16,9 +16,9 @@ import (
 	"github.com/quorate/quorate/sync/hosts/host"
 )
 
-func TestGiteaIsHeard(t *testing.T) {
+func TestDeliveriesFromARealGiteaProduceEvents(t *testing.T) {
 	gitea := giteatest.Start(t)
-	robot, ada := gitea.Person(t, "acme"), gitea.Person(t, "ada")
+	robot, ada := gitea.CreateUser(t, "acme"), gitea.CreateUser(t, "ada")
 	robot.Do(t, http.MethodPost, "/user/repos", map[string]any{"name": "clusters", "auto_init": true, "default_branch": "main"}, nil)
 	robot.Do(t, http.MethodPut, "/repos/acme/clusters/collaborators/ada", map[string]any{"permission": "write"}, nil)
 

@@ -108,7 +108,7 @@ func forEachSender(t *testing.T, test func(t *testing.T, s sender, h *testHandle
 	}
 }
 
-func TestADeliveryIsTakenOnce(t *testing.T) {
+func TestReplayedDeliveryIsRefused(t *testing.T) {
 	forEachSender(t, func(t *testing.T, s sender, h *testHandler) {
 		if code := h.post(s.newRequest(s.secret, "1", s.pushEvent, s.pushBody)); code != http.StatusAccepted {
 			t.Fatalf("first delivery: status = %d, want 202; log: %s", code, &h.log)
@@ -122,7 +122,7 @@ func TestADeliveryIsTakenOnce(t *testing.T) {
 	})
 }
 
-func TestAnotherIDDoesNotMakeASeenDeliveryNew(t *testing.T) {
+func TestReplayWithAnotherDeliveryIDIsRefused(t *testing.T) {
 	for _, s := range senders[:2] { // the signatures of GitHub and Gitea do not cover the delivery ID
 		h := newTestHandler(s.kind, s.secret)
 		h.post(s.newRequest(s.secret, "1", s.pushEvent, s.pushBody))
@@ -172,7 +172,7 @@ func (c *countingReader) Read(p []byte) (int, error) {
 	return n, err
 }
 
-func TestAFloodOfForgeriesWakesNothingAndIsForgotten(t *testing.T) {
+func TestForgedDeliveriesProduceNoEventsAndAreNotRemembered(t *testing.T) {
 	forEachSender(t, func(t *testing.T, s sender, h *testHandler) {
 		for i := range 2000 {
 			body := &countingReader{Reader: strings.NewReader(s.pushBody)}
@@ -194,7 +194,7 @@ func TestAFloodOfForgeriesWakesNothingAndIsForgotten(t *testing.T) {
 	})
 }
 
-func TestASignedTimeEnds(t *testing.T) {
+func TestSignedTimestampOutsideTheToleranceIsRefused(t *testing.T) {
 	s := senders[3]
 	for _, age := range []time.Duration{6 * time.Minute, -6 * time.Minute} {
 		h := newTestHandler(s.kind, s.secret)
@@ -209,7 +209,7 @@ func TestASignedTimeEnds(t *testing.T) {
 	}
 }
 
-func TestWithoutASecretNothingIsTaken(t *testing.T) {
+func TestDeliveriesAreRefusedWithoutASecret(t *testing.T) {
 	forEachSender(t, func(t *testing.T, s sender, _ *testHandler) {
 		h := newTestHandler(s.kind, "")
 		for _, guess := range []string{"", "whsec_"} {
@@ -225,7 +225,7 @@ func TestWithoutASecretNothingIsTaken(t *testing.T) {
 	})
 }
 
-func TestWhatComesInAnotherWayIsRefused(t *testing.T) {
+func TestInvalidRequestsAreRefused(t *testing.T) {
 	forEachSender(t, func(t *testing.T, s sender, h *testHandler) {
 		fresh := func() *http.Request { return s.newRequest(s.secret, "1", s.pushEvent, s.pushBody) }
 		get, form, overstated := fresh(), fresh(), fresh()
@@ -257,7 +257,7 @@ func TestWhatComesInAnotherWayIsRefused(t *testing.T) {
 	})
 }
 
-func TestWhatHappenedIsUnderstood(t *testing.T) {
+func TestPayloadsAreParsedIntoEvents(t *testing.T) {
 	const repo = `"repository":{"full_name":"acme/clusters"}`
 	const project = `"project":{"path_with_namespace":"acme/clusters"}`
 	for i, c := range []struct {
@@ -291,7 +291,7 @@ func TestWhatHappenedIsUnderstood(t *testing.T) {
 	}
 }
 
-func TestTheMemoryOfDeliveriesHasAnEnd(t *testing.T) {
+func TestSeenDeliveriesAreBounded(t *testing.T) {
 	h := newTestHandler(host.GitHub, secret)
 	for i := range 3 * maxSeenDeliveries {
 		if !h.markSeen(fmt.Append(nil, i)) {

@@ -26,7 +26,7 @@ func startSlowDelivery(t *testing.T, address string) net.Conn {
 	return conn
 }
 
-func TestSlowStrangersDoNotKeepTheHostOut(t *testing.T) {
+func TestSlowUnauthenticatedClientsDoNotBlockDeliveries(t *testing.T) {
 	s := senders[0]
 	h := newTestHandler(s.kind, s.secret)
 	server := httptest.NewServer(h)

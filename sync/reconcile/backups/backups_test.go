@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/internal/etcdbackup"
 )
 
-func TestProblemsAndWhenTheNextVerificationIsDue(t *testing.T) {
+func TestBackupProblemsAndVerificationSchedule(t *testing.T) {
 	now := time.Date(2026, 1, 2, 12, 0, 0, 0, time.UTC)
 	backup := func(age time.Duration) []etcdbackup.Backup {
 		return []etcdbackup.Backup{{Name: "new", Version: "1", Time: now.Add(-age)}}
@@ -45,7 +45,7 @@ func TestProblemsAndWhenTheNextVerificationIsDue(t *testing.T) {
 	}
 }
 
-func TestFailuresNeverPushAResultOutOfTheHistory(t *testing.T) {
+func TestFailedVerificationsDoNotEvictTheLastResult(t *testing.T) {
 	s := Status{Verifications: []Verification{{Outcome: Corrupt}}}
 	for range 2 * maxHistory {
 		s.Verifications = appendVerification(s.Verifications, Verification{Outcome: Failed})

@@ -27,7 +27,7 @@ func (missingKeysRenderer) Render(context.Context, string, rendering.Request) (r
 }
 
 // Otherwise a wrong spec.configBase would create new CAs, and new instances would not trust the existing ones.
-func TestAClusterThatRunsGetsNoNewKeys(t *testing.T) {
+func TestRunningClusterGetsNoNewKeys(t *testing.T) {
 	c := exampleCluster(t)
 	f := TopologyBuilder{Renderer: missingKeysRenderer{}, Stores: kopsstore.NewBuckets("", nil), Account: func(context.Context) (Account, error) { return Account{}, nil }}
 	if _, _, err := f.Complete(t.Context(), c, actual.State{}); err != nil {
@@ -51,7 +51,7 @@ func (rejectingRenderer) Render(context.Context, string, rendering.Request) (ren
 	}}, nil
 }
 
-func TestWhatKopsHasAgainstAManifestStandsAtItsPlace(t *testing.T) {
+func TestKopsValidationErrorsPointToTheManifestLine(t *testing.T) {
 	f := TopologyBuilder{Renderer: rejectingRenderer{}, Stores: kopsstore.NewBuckets("", nil), Account: func(context.Context) (Account, error) { return Account{}, nil }}
 	c := exampleCluster(t)
 	_, _, err := f.Complete(t.Context(), c, actual.State{})
@@ -96,7 +96,7 @@ func (f etcdSpecRenderer) Render(context.Context, string, rendering.Request) (re
 }
 
 // etcd-manager would wait for the volumes of the deleted cluster.
-func TestAClusterIsNotBegunWhereOneOfItsNameHasEnded(t *testing.T) {
+func TestClusterIsNotCreatedOverADeletedClustersEtcdState(t *testing.T) {
 	f := TopologyBuilder{Renderer: etcdSpecRenderer{backupStore: "backups/etcd/main"}, Stores: kopsstore.NewBuckets("", nil), Account: func(context.Context) (Account, error) { return Account{}, nil }}
 	c := exampleCluster(t)
 	if _, _, err := f.Complete(t.Context(), c, actual.State{}); err != nil {
@@ -135,7 +135,7 @@ func (c versionRecorder) Render(_ context.Context, version string, _ rendering.R
 }
 
 // kops cannot be downgraded, so the version that last wrote the state store is the minimum.
-func TestTheManifestAsksForANewerKopsAndForNoOlderOne(t *testing.T) {
+func TestManifestCanUpgradeKopsButNotDowngradeIt(t *testing.T) {
 	for _, v := range []struct{ stored, inManifest, requested string }{
 		{"", "", ""}, {"1.35.1", "", "1.35.1"}, {"1.35.1", "1.36.2", "1.36.2"}, {"1.36.2", "1.35.1", "1.36.2"}, {"", "1.36.2", "1.36.2"},
 	} {

@@ -14,7 +14,7 @@ import (
 )
 
 // Three groups set sysctlParameters. kops rejects the value in two of them, but does not say in which.
-func TestWhatKopsHasAgainstGroupsStandsAtEachOfThem(t *testing.T) {
+func TestKopsGroupErrorsPointToEachInvalidGroup(t *testing.T) {
 	documents := strings.Split(string(examples.HA), "\n---\n")
 	for i, settings := range map[int]string{1: "a=b", 2: "nonsense", 4: "more nonsense"} {
 		documents[i] = strings.Replace(documents[i], "\nspec:\n", "\nspec:\n  sysctlParameters: ["+settings+"]\n", 1)
@@ -39,7 +39,7 @@ func TestWhatKopsHasAgainstGroupsStandsAtEachOfThem(t *testing.T) {
 	}
 }
 
-func TestATypoThatKopsRefusesHasItsLineAndARemedy(t *testing.T) {
+func TestTypoRejectedByKopsIsReportedWithLineAndRemedy(t *testing.T) {
 	kops := rendertest.New(t)
 	for line, remedy := range map[string]string{
 		"machineType: m5large":                         `did you mean "m5.large"?`,

@@ -9,7 +9,7 @@ import (
 )
 
 // make soak ONLY=terraform tests the same with the real kops and Terraform.
-func TestTheLoadBalancersNameAloneRollsNoAPIServer(t *testing.T) {
+func TestLoadBalancerNameAloneDoesNotRollTheControlPlane(t *testing.T) {
 	const without, with = "Assets: {}\n", "ApiserverAdditionalIPs:\n- lb.example.com\nAssets: {}\n"
 	controlPlane := func(config, instanceType, etcd string) topology.Topology {
 		file := topology.BootFile{Path: "igconfig/control-plane/a/nodeupconfig.yaml", Content: config}

@@ -50,7 +50,7 @@ func eventAt(minute int, call, by string) Event {
 	return Event{call, by, noon.Add(time.Duration(minute) * time.Minute)}
 }
 
-func TestTheLastFittingCallOfAnyCallerIsNamed(t *testing.T) {
+func TestDriftIsAttributedToTheLatestMatchingEvent(t *testing.T) {
 	tagged := diff.Change{Ref: testSubnet.Ref(), Effect: diff.InPlace, Want: testSubnet, Have: testSubnet, Fields: []diff.FieldChange{{Path: "tags[Name]", Effect: diff.InPlace}}}
 	for name, c := range map[string]struct {
 		change diff.Change
@@ -81,7 +81,7 @@ func TestTheLastFittingCallOfAnyCallerIsNamed(t *testing.T) {
 	}
 }
 
-func TestWithoutDriftCloudTrailIsNotAsked(t *testing.T) {
+func TestCloudTrailIsQueriedOnlyForUnattributedDrift(t *testing.T) {
 	f := newAttributionFixture(t)
 	if _, lookups := f.check(diff.Plan{}, noon); lookups > 0 {
 		t.Errorf("made %d lookups without drift, want 0", lookups)
@@ -98,7 +98,7 @@ func TestWithoutDriftCloudTrailIsNotAsked(t *testing.T) {
 }
 
 // CloudTrail delivers events late, so drift that was corrected immediately is attributed afterwards, in the log.
-func TestWhoDidItIsAskedAFewTimesAlsoWhenItIsCorrected(t *testing.T) {
+func TestAttributionIsRetriedAfterTheDriftIsCorrected(t *testing.T) {
 	f := newAttributionFixture(t)
 	f.check(planOf(maxRaised), noon)
 	total := 0
@@ -116,7 +116,7 @@ func TestWhoDidItIsAskedAFewTimesAlsoWhenItIsCorrected(t *testing.T) {
 	}
 }
 
-func TestACloudTrailThatMayNotBeReadIsSaidOnceAndHoldsNothingUp(t *testing.T) {
+func TestDeniedCloudTrailIsLoggedOnceAndBlocksNothing(t *testing.T) {
 	f := newAttributionFixture(t)
 	f.err = errors.New("AccessDenied: cloudtrail:LookupEvents")
 	total := 0
@@ -131,7 +131,7 @@ func TestACloudTrailThatMayNotBeReadIsSaidOnceAndHoldsNothingUp(t *testing.T) {
 	}
 }
 
-func TestOneCheckAsksForAFewResourcesOnly(t *testing.T) {
+func TestLookupsPerCheckAreLimited(t *testing.T) {
 	f := newAttributionFixture(t)
 	var many []diff.Change
 	for i := range 40 {
@@ -149,7 +149,7 @@ func TestOneCheckAsksForAFewResourcesOnly(t *testing.T) {
 	}
 }
 
-func TestWhatIsGoneIsSearchedForByWhatItBelongedTo(t *testing.T) {
+func TestLookupIDsIncludeTheParentResource(t *testing.T) {
 	securityGroup := topology.SecurityGroup{Name: "masters.ha.example.com", Ownership: topology.Owned}
 	rule := topology.SecurityGroupRule{Group: securityGroup.Ref()}
 	hook := topology.LifecycleHook{Name: "hook", Group: workerGroup.Ref()}

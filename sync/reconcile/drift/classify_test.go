@@ -46,7 +46,7 @@ func listFields(changes []diff.Change) string {
 	return strings.Join(paths, " ")
 }
 
-func TestACommitDecidesOnlyAboutWhatItChanges(t *testing.T) {
+func TestCommitOverridesDriftOnlyInTheFieldsItChanges(t *testing.T) {
 	raiseMax := func(r *resources) { r.group.Max = 12 }
 	raiseMin := func(r *resources) { r.group.Min = 2 }
 	editPolicy := func(r *resources) { r.role.TrustPolicy = `{"a":2}` }

@@ -56,7 +56,7 @@ func changeRefs(changes []diff.Change) []string {
 	return names
 }
 
-func TestEachClassIsTreatedAsThePolicySays(t *testing.T) {
+func TestDriftPolicyAppliesToEachRiskClass(t *testing.T) {
 	for _, c := range []struct {
 		policy           desired.DriftPolicy
 		applied, blocked []string
@@ -77,7 +77,7 @@ func TestEachClassIsTreatedAsThePolicySays(t *testing.T) {
 }
 
 // A change is not applied while a change that it depends on waits for confirmation.
-func TestWhatLeansOnABlockedChangeIsBlockedToo(t *testing.T) {
+func TestDependentsOfABlockedChangeAreBlocked(t *testing.T) {
 	vpc := topology.VPC{Name: "ha.example.com", Ownership: topology.Owned}
 	subnet, securityGroup := topology.Subnet{Name: "a.ha.example.com", VPC: vpc.Ref()}, topology.SecurityGroup{Name: "nodes.ha.example.com", VPC: vpc.Ref()}
 	missing := diff.Change{Ref: vpc.Ref(), Effect: diff.Create, Want: vpc}
@@ -96,7 +96,7 @@ func TestWhatLeansOnABlockedChangeIsBlockedToo(t *testing.T) {
 	}
 }
 
-func TestInstancesWhoseTimeHasComeHaveNotDrifted(t *testing.T) {
+func TestScheduledInstanceReplacementIsNotDrift(t *testing.T) {
 	due := diff.Change{Ref: workerGroup.Ref(), Effect: diff.Roll, Want: workerGroup, Have: workerGroup,
 		Fields: []diff.FieldChange{{Path: diff.InstancesField, Effect: diff.Roll}, {Path: "follows", Effect: diff.Roll}},
 		Old:    []diff.OldInstance{{Reason: "launched before 2026-11-21T11:00:00Z (quorate.dev/roll-at)"}}}
@@ -111,7 +111,7 @@ func TestInstancesWhoseTimeHasComeHaveNotDrifted(t *testing.T) {
 }
 
 // Recreating a control-plane group restores its etcd member, unless the member's volume is gone too.
-func TestALostControlPlaneNodeIsMadeAnewInPlaceUnlessItsVolumeIsLostToo(t *testing.T) {
+func TestRecreatingAControlPlaneGroupAffectsQuorumOnlyIfItsVolumeIsLost(t *testing.T) {
 	group := topology.AutoScalingGroup{Name: "master-a.masters.ha.example.com", Role: topology.ControlPlane, Zones: []string{"a"}}
 	volume := topology.Volume{Name: "a.etcd-main.ha.example.com", EtcdCluster: "main", Member: "a", Zone: "a"}
 	lost := func(r topology.Resource) diff.Change { return diff.Change{Ref: r.Ref(), Effect: diff.Create, Want: r} }
@@ -129,7 +129,7 @@ func TestALostControlPlaneNodeIsMadeAnewInPlaceUnlessItsVolumeIsLostToo(t *testi
 	}
 }
 
-func TestALongStatusKeepsItsIDAFieldAndItsCode(t *testing.T) {
+func TestTruncatedStatusKeepsTheIDOneFieldAndTheCode(t *testing.T) {
 	for code, f := range map[condition.Code]Finding{
 		condition.DriftCorrecting: {Mode: desired.FixDrift},
 		condition.DriftBlocked:    {Mode: desired.ReportDrift},
@@ -150,7 +150,7 @@ func TestALongStatusKeepsItsIDAFieldAndItsCode(t *testing.T) {
 	}
 }
 
-func TestAForbiddenDriftAsksAndStopsAll(t *testing.T) {
+func TestForbiddenDriftFailsAndStopsAllCorrections(t *testing.T) {
 	forbidden := diff.Change{Ref: testSubnet.Ref(), Effect: diff.Forbid, Want: testSubnet, Have: testSubnet, Fields: []diff.FieldChange{{Path: "zone", Effect: diff.Forbid}}}
 	plan, report := classify(planOf(forbidden, maxRaised), "", History{}, noon)
 	state, text := report.Status("ha.example.com")
@@ -176,7 +176,7 @@ func checksUntilBlocked(interval time.Duration, checks int) (blockedAt int) {
 	return 0
 }
 
-func TestTwoCorrectionsInARowAreEnough(t *testing.T) {
+func TestRecurringDriftIsBlockedAfterTwoCorrections(t *testing.T) {
 	for interval, want := range map[time.Duration]int{
 		10 * time.Minute: 3,
 		8 * time.Hour:    3,
@@ -191,7 +191,7 @@ func TestTwoCorrectionsInARowAreEnough(t *testing.T) {
 
 // Drift that AWS still shows just after a correction is a stale read, and does not count as recurring. Drift that persists
 // through minutes of corrections does.
-func TestStaleAnswersAreNoFight(t *testing.T) {
+func TestStaleReadsDoNotCountAsRecurringDrift(t *testing.T) {
 	history, now := History{}, noon
 	for range 3 {
 		plan, report := classify(planOf(maxRaised), "", history, now)
@@ -212,7 +212,7 @@ func TestStaleAnswersAreNoFight(t *testing.T) {
 	t.Error("drift that returned every 5 s for five minutes is still corrected, want it blocked")
 }
 
-func TestAFightIsNotTakenUpAgainByTimeAlone(t *testing.T) {
+func TestRecurringDriftStaysBlockedUntilItIsResolved(t *testing.T) {
 	history := History{Corrected: map[string][]time.Time{"autoscaling-group/nodes.ha.example.com max": {noon.Add(-time.Hour), noon.Add(-30 * time.Minute)}}}
 	now := noon
 	for range 5 {
@@ -228,7 +228,7 @@ func TestAFightIsNotTakenUpAgainByTimeAlone(t *testing.T) {
 	}
 }
 
-func TestDriftKeepsTheMomentWhenItWasFirstSeen(t *testing.T) {
+func TestDriftKeepsItsFirstSeenTime(t *testing.T) {
 	_, first := classify(planOf(maxRaised), "report", History{}, noon)
 	_, later := classify(planOf(maxRaised), "report", History{}.withFindings(first.Findings, noon), noon.Add(time.Hour))
 	if got := later.Oldest(); !got.Equal(noon) {
@@ -247,7 +247,7 @@ func exampleCluster(t *testing.T) desired.Cluster {
 	return sketchtest.Cluster(t, string(examples.HA))
 }
 
-func TestAnotherManifestOrARotatedKeyIsAnotherKey(t *testing.T) {
+func TestKeyChangesWithTheManifestOrTheSecrets(t *testing.T) {
 	c := exampleCluster(t)
 	keys := map[string]bool{}
 	for _, change := range []func(*desired.Cluster){
@@ -268,7 +268,7 @@ func TestAnotherManifestOrARotatedKeyIsAnotherKey(t *testing.T) {
 	}
 }
 
-func TestADamagedHistoryStartsAgain(t *testing.T) {
+func TestCorruptHistoryIsReset(t *testing.T) {
 	c := exampleCluster(t)
 	tracker := newTracker(t.TempDir())
 	check := func(at time.Time) Report {
@@ -288,7 +288,7 @@ func TestADamagedHistoryStartsAgain(t *testing.T) {
 	}
 }
 
-func TestAMemoryThatCannotBeKeptIsSaid(t *testing.T) {
+func TestHistorySaveFailureIsReported(t *testing.T) {
 	c := exampleCluster(t)
 	file := filepath.Join(t.TempDir(), "file")
 	if err := os.WriteFile(file, nil, 0o600); err != nil {
@@ -301,7 +301,7 @@ func TestAMemoryThatCannotBeKeptIsSaid(t *testing.T) {
 	}
 }
 
-func TestTheClassesOfPoliciesAreThoseOfPlans(t *testing.T) {
+func TestDriftClassesMatchRiskClasses(t *testing.T) {
 	var classes []string
 	for r := diff.RiskMetadata; r <= diff.RiskDestructive; r++ {
 		classes = append(classes, r.String())
@@ -325,7 +325,7 @@ func evaluate(t *testing.T, tracker *Tracker, c desired.Cluster, plan diff.Plan,
 	return plan, report
 }
 
-func TestAValueThatComesBackNeedsANewID(t *testing.T) {
+func TestReturningDriftValueGetsANewConfirmationID(t *testing.T) {
 	history := History{Serial: 1}
 	var ids []string
 	for _, size := range []string{"40", "40", "41", "40"} {

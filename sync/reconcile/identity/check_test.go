@@ -140,7 +140,7 @@ func (f *fixture) expect(substring string) {
 	}
 }
 
-func TestAClusterIsKnownAgain(t *testing.T) {
+func TestCheckComparesAWSWithTheRecordedIdentity(t *testing.T) {
 	for scenario, c := range map[string]struct {
 		setup func(f *fixture)
 		want  string // a substring of the refusal, or empty if none is expected
@@ -183,7 +183,7 @@ func TestAClusterIsKnownAgain(t *testing.T) {
 	}
 }
 
-func TestAVolumeThatWasMadeAnewIsTheOneThatIsKnown(t *testing.T) {
+func TestRecreatedVolumeReplacesTheRecordedOne(t *testing.T) {
 	f := newFixture(t).createResources()
 	f.expect("")
 	f.deleteResources(volumeRef("a", "events"))
@@ -195,7 +195,7 @@ func TestAVolumeThatWasMadeAnewIsTheOneThatIsKnown(t *testing.T) {
 	f.expect(`set quorate.dev/confirm: vol-new`)
 }
 
-func TestAClusterThatGrowsGetsVolumes(t *testing.T) {
+func TestVolumesOfANewMemberAreNotReportedAsLost(t *testing.T) {
 	f := newFixture(t).createResources()
 	newcomers := []topology.Ref{volumeRef("c", "main"), volumeRef("c", "events")}
 	f.deleteResources(newcomers...) // the cluster does not have these yet
@@ -204,7 +204,7 @@ func TestAClusterThatGrowsGetsVolumes(t *testing.T) {
 }
 
 // A cluster that kops or an older Quorate created has no identity record.
-func TestOfAClusterThatHasNoRecordTheStoreAndItsVolumesTell(t *testing.T) {
+func TestClusterWithoutARecordIsCheckedAgainstStateStoreAndAuditLog(t *testing.T) {
 	for scenario, c := range map[string]struct {
 		setup       func(f *fixture)
 		etcdCreated bool
@@ -238,7 +238,7 @@ func (f *fixture) markEtcdCreated() {
 	}
 }
 
-func TestVolumesThatCameAndWentBetweenTwoReconcilesAreMissed(t *testing.T) {
+func TestVolumesCreatedAndLostBetweenReconcilesAreDetected(t *testing.T) {
 	f := newFixture(t)
 	f.expect("")
 	f.addResource(vpcRef(), "vpc-1")
@@ -246,7 +246,7 @@ func TestVolumesThatCameAndWentBetweenTwoReconcilesAreMissed(t *testing.T) {
 	f.expect("a.etcd-main.ha.example.com, which had")
 }
 
-func TestWhatAnEarlierClusterLeftInTheStoreDoesNotStopTheNext(t *testing.T) {
+func TestLeftoverStateOfAnEarlierClusterDoesNotBlockANewOne(t *testing.T) {
 	for scenario, endCluster := range map[string]func(f *fixture){
 		"it was given up": func(f *fixture) { f.confirmedLost = []string{"vpc-1"} },
 		"it was deleted":  func(f *fixture) { f.cluster.Policy.Deletion = true; f.expect(""); f.cluster.Policy.Deletion = false },
@@ -266,7 +266,7 @@ func TestWhatAnEarlierClusterLeftInTheStoreDoesNotStopTheNext(t *testing.T) {
 	}
 }
 
-func TestAnEndThatWasOrderedIsNoLoss(t *testing.T) {
+func TestRequestedDeletionIsNotReportedAsALoss(t *testing.T) {
 	f := newFixture(t).createResources()
 	f.expect("")
 	f.cluster.Policy.Deletion = true
@@ -289,7 +289,7 @@ func TestAnEndThatWasOrderedIsNoLoss(t *testing.T) {
 	f.expect("")
 }
 
-func TestADeletionThatIsTakenBackDoesNotTrustAnEmptyAnswer(t *testing.T) {
+func TestUnlistedVolumeIsRefusedAfterACancelledDeletion(t *testing.T) {
 	f := newFixture(t).createResources()
 	f.cluster.Policy.Deletion = true
 	f.expect("")
@@ -298,7 +298,7 @@ func TestADeletionThatIsTakenBackDoesNotTrustAnEmptyAnswer(t *testing.T) {
 	f.expect("vol-b-main exists, but AWS does not list it")
 }
 
-func TestAVolumeIsMissedWhereverEtcdKeepsItsBackups(t *testing.T) {
+func TestLostVolumeIsDetectedWithACustomBackupStore(t *testing.T) {
 	f := newFixture(t).createResources()
 	manifest := strings.Replace(string(examples.HA), "name: main\n", "name: main\n    backups: {backupStore: s3://backups/main}\n", 1)
 	moved, problems := desired.Build([]desired.File{{Name: "cluster.yaml", Data: []byte(manifest)}})

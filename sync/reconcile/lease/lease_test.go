@@ -103,7 +103,7 @@ func withFakeClock(t *testing.T, test func(t *testing.T)) {
 	synctest.Test(t, test)
 }
 
-func TestOnlyOneHoldsTheLeaseUntilItIsGivenBack(t *testing.T) {
+func TestLeaseIsExclusiveUntilReleased(t *testing.T) {
 	withFakeClock(t, func(t *testing.T) {
 		object := &fakeObject{}
 		first := mustAcquire(t, object, newClaim(1, 0))
@@ -132,7 +132,7 @@ func TestOnlyOneHoldsTheLeaseUntilItIsGivenBack(t *testing.T) {
 	})
 }
 
-func TestWhoDiedOrWasStoppedIsFollowedAfterItsTimeAndDoesNothingMore(t *testing.T) {
+func TestCrashedHolderIsReplacedAfterExpiryAndFenced(t *testing.T) {
 	for name, skew := range map[string]time.Duration{"clocks agree": 0, "the heir's is an hour ahead": time.Hour, "the heir's is an hour behind": -time.Hour} {
 		t.Run(name, func(t *testing.T) {
 			withFakeClock(t, func(t *testing.T) {
@@ -166,7 +166,7 @@ func TestWhoDiedOrWasStoppedIsFollowedAfterItsTimeAndDoesNothingMore(t *testing.
 	}
 }
 
-func TestWithoutTheBucketNothingIsChangedAndAfterwardsItGoesOn(t *testing.T) {
+func TestCallsAreBlockedDuringAnS3OutageAndResumeAfterIt(t *testing.T) {
 	withFakeClock(t, func(t *testing.T) {
 		object := &fakeObject{}
 		l := mustAcquire(t, object, newClaim(1, 0))
@@ -187,7 +187,7 @@ func TestWithoutTheBucketNothingIsChangedAndAfterwardsItGoesOn(t *testing.T) {
 	})
 }
 
-func TestOneWhoWasFollowedMeanwhileHearsOfIt(t *testing.T) {
+func TestHolderDetectsATakeover(t *testing.T) {
 	withFakeClock(t, func(t *testing.T) {
 		object := &fakeObject{}
 		first := mustAcquire(t, object, newClaim(1, 0))
@@ -207,7 +207,7 @@ func TestOneWhoWasFollowedMeanwhileHearsOfIt(t *testing.T) {
 	})
 }
 
-func TestAnAnswerThatWasLostIsNotTakenForAnotherProcess(t *testing.T) {
+func TestLostWriteResponseIsNotMistakenForATakeover(t *testing.T) {
 	withFakeClock(t, func(t *testing.T) {
 		object := &fakeObject{responsesToLose: 1}
 		if _, err := Acquire(t.Context(), object, newClaim(1, 0)); !errors.Is(err, errUnavailable) {
@@ -230,7 +230,7 @@ func TestAnAnswerThatWasLostIsNotTakenForAnotherProcess(t *testing.T) {
 	})
 }
 
-func TestALeaseOfAServiceEndsWithItsLeadership(t *testing.T) {
+func TestClusterLeaseEndsWithItsLeaderLease(t *testing.T) {
 	withFakeClock(t, func(t *testing.T) {
 		leaderObject, object := &fakeObject{}, &fakeObject{}
 		childClaim := func(process int, leader *Lease) Claim {
@@ -256,7 +256,7 @@ func TestALeaseOfAServiceEndsWithItsLeadership(t *testing.T) {
 	})
 }
 
-func TestAnHeirWaitsUntilItSeesWhatALeaderDidThatEndedInPeace(t *testing.T) {
+func TestSuccessorWaitsForWritesAfterAGracefulHandover(t *testing.T) {
 	withFakeClock(t, func(t *testing.T) {
 		leaderObject, object := &fakeObject{}, &fakeObject{}
 		one, two := newClaim(1, 0), newClaim(2, 0)
@@ -278,7 +278,7 @@ func TestAnHeirWaitsUntilItSeesWhatALeaderDidThatEndedInPeace(t *testing.T) {
 	})
 }
 
-func TestTheNextHolderWaitsUntilItSeesWhatWasDone(t *testing.T) {
+func TestNextHolderWaitsOnlyForWritesOfAnotherProcess(t *testing.T) {
 	withFakeClock(t, func(t *testing.T) {
 		object := &fakeObject{}
 		settle := func(l *Lease) time.Duration {
@@ -314,7 +314,7 @@ func TestTheNextHolderWaitsUntilItSeesWhatWasDone(t *testing.T) {
 	})
 }
 
-func TestALeaseThatAUserDeletedHasOneHolderAfterwards(t *testing.T) {
+func TestDeletedLeaseEndsUpWithOneHolder(t *testing.T) {
 	withFakeClock(t, func(t *testing.T) {
 		object := &fakeObject{}
 		first := mustAcquire(t, object, newClaim(1, 0))
@@ -339,7 +339,7 @@ func TestALeaseThatAUserDeletedHasOneHolderAfterwards(t *testing.T) {
 	})
 }
 
-func TestAComputerThatSleptAsksBeforeItGoesOn(t *testing.T) {
+func TestSuspendedHostRenewsBeforeItMakesCalls(t *testing.T) {
 	withFakeClock(t, func(t *testing.T) {
 		object, slept := &fakeObject{}, atomic.Int64{}
 		c := newClaim(1, 0)

@@ -22,7 +22,7 @@ func (r interceptedObject) Write(ctx context.Context, data []byte, tag string) (
 	return r.intercept(func() (string, error) { return r.Object.Write(ctx, data, tag) })
 }
 
-func TestOfTwoProcessesThatFindTheLeaseFreeOnlyTheFirstWriterGetsIt(t *testing.T) {
+func TestFirstWriterWinsARaceForAFreeLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		object := &fakeObject{}
 		var winner *Lease
@@ -40,7 +40,7 @@ func TestOfTwoProcessesThatFindTheLeaseFreeOnlyTheFirstWriterGetsIt(t *testing.T
 	})
 }
 
-func TestTheHoldersTimeRunsFromWhenItSentTheWrite(t *testing.T) {
+func TestDeadlineCountsFromWhenTheWriteWasSent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sent := time.Now()
 		l := mustAcquire(t, interceptedObject{&fakeObject{}, func(write func() (string, error)) (string, error) {
@@ -59,7 +59,7 @@ func TestTheHoldersTimeRunsFromWhenItSentTheWrite(t *testing.T) {
 	})
 }
 
-func TestAStoredLeaseLastsAsLongAsItSays(t *testing.T) {
+func TestWaitForAStoredLeaseFollowsItsRecord(t *testing.T) {
 	for stored, want := range map[string]time.Duration{
 		`{"id":"x","seconds":60}`: time.Minute,
 		`{"id":"x"}`:              20 * time.Second,
@@ -81,7 +81,7 @@ func TestAStoredLeaseLastsAsLongAsItSays(t *testing.T) {
 	}
 }
 
-func TestCallsOfALeaderWhoseLeaseExpiredHaveSettled(t *testing.T) {
+func TestNoSettleWaitAfterTheOldLeaderLeaseExpired(t *testing.T) {
 	for leader, want := range map[string]time.Duration{`{"id":"old"}`: 0, `{"id":"old","released":true,"settled":true}`: 8 * time.Second} {
 		synctest.Test(t, func(t *testing.T) {
 			c := newClaim(1, 0)
@@ -197,7 +197,7 @@ func TestAnIdleHolderInBetweenDoesNotShortenTheWaitAfterAChange(t *testing.T) {
 	}
 }
 
-func TestAProcessThatWakesUpWaitsUntilItKnowsWhetherItStillHasTheLease(t *testing.T) {
+func TestWaitUntilKnownResolvesTheLeaseAfterASuspend(t *testing.T) {
 	for name, c := range map[string]struct {
 		meanwhile func(*fakeObject)
 		want      error

@@ -154,7 +154,7 @@ func TestRecordsAreReadableWithGit(t *testing.T) {
 	u.git("-C", u.dir, "fsck", "--strict")
 }
 
-func TestGitAndStatusesLeaveTheTrailWhereItIs(t *testing.T) {
+func TestEditingNotesWithGitKeepsTheTrailIntact(t *testing.T) {
 	u := newUpstream(t)
 	l := u.openLog(t.TempDir(), "a/1", nil)
 	mustRecord(t, l, reconcileRecord("ha.example.com", u.first, 0))
@@ -167,7 +167,7 @@ func TestGitAndStatusesLeaveTheTrailWhereItIs(t *testing.T) {
 	}
 }
 
-func TestServicesThatWriteAtOnceLoseNothingAndDoNotFork(t *testing.T) {
+func TestConcurrentWritersLoseNoRecordsAndDoNotFork(t *testing.T) {
 	u := newUpstream(t)
 	const services, recordsPerService = 3, 4
 	var group sync.WaitGroup
@@ -194,7 +194,7 @@ func TestServicesThatWriteAtOnceLoseNothingAndDoNotFork(t *testing.T) {
 	}
 }
 
-func TestTwoServicesOnOneClusterAreFoundOut(t *testing.T) {
+func TestTwoServicesOnOneClusterAreDetected(t *testing.T) {
 	u := newUpstream(t)
 	one, two := u.openLog(t.TempDir(), "a/1", nil), u.openLog(t.TempDir(), "b/2", nil)
 	long := reconcileRecord("ha.example.com", u.first, 0)
@@ -204,7 +204,7 @@ func TestTwoServicesOnOneClusterAreFoundOut(t *testing.T) {
 	u.wantFindings("record 2 of ha.example.com began before record 1 ended, and another service wrote it (b/2, a/1): two worked on the cluster at once")
 }
 
-func TestWhatCannotBePushedIsKeptOverARestart(t *testing.T) {
+func TestUnpushedRecordsSurviveARestart(t *testing.T) {
 	u := newUpstream(t)
 	state := t.TempDir()
 	l := u.openLog(state, "a/1", nil)
@@ -234,7 +234,7 @@ func TestWhatCannotBePushedIsKeptOverARestart(t *testing.T) {
 }
 
 // The process is killed after it pushes a record, but before it removes the record from the spool.
-func TestAPushWhoseAnswerWasLostIsNotMadeTwice(t *testing.T) {
+func TestRecordIsNotPushedTwiceAfterACrash(t *testing.T) {
 	u := newUpstream(t)
 	state := t.TempDir()
 	l := u.openLog(state, "a/1", nil)
@@ -316,7 +316,7 @@ func TestTheSameRefusalIsRecordedOnce(t *testing.T) {
 	}
 }
 
-func TestWhoTakesARecordAwayIsNamedByTheHistoryOfTheNotes(t *testing.T) {
+func TestNotesHistoryShowsWhoRemovedARecord(t *testing.T) {
 	u := newUpstream(t)
 	l := u.openLog(t.TempDir(), "a/1", nil)
 	mustRecord(t, l, reconcileRecord("ha.example.com", u.first, 0))
@@ -370,7 +370,7 @@ func TestTheBacklogKeepsItsRecordsWhenTheirStepsNoLongerFit(t *testing.T) {
 	}
 }
 
-func TestACommandAuditedLateIsNoSecondWriter(t *testing.T) {
+func TestLateCommandRecordIsNotReportedAsAConcurrentWriter(t *testing.T) {
 	u := newUpstream(t)
 	mustRecord(t, u.openLog(t.TempDir(), "a/1", nil), reconcileRecord("ha.example.com", u.first, 5))
 	pause := audit.Record{ID: "event", Cluster: "ha.example.com", Commit: u.first, Result: audit.Command, Began: noon, Ended: noon}
@@ -383,7 +383,7 @@ func TestACommandAuditedLateIsNoSecondWriter(t *testing.T) {
 	u.wantFindings("record 3 of ha.example.com began before record 1 ended, and another service wrote it (b/2, a/1): two worked on the cluster at once")
 }
 
-func TestARecordOfNoClusterOrNoCommitIsRefused(t *testing.T) {
+func TestRecordWithInvalidClusterOrCommitIsRejected(t *testing.T) {
 	u := newUpstream(t)
 	l := u.openLog(t.TempDir(), "a/1", nil)
 	for _, r := range []audit.Record{reconcileRecord("../../x", u.first, 0), reconcileRecord("", u.first, 0), reconcileRecord("ha.example.com", "main", 0)} {
@@ -394,7 +394,7 @@ func TestARecordOfNoClusterOrNoCommitIsRefused(t *testing.T) {
 }
 
 // The same command is appended twice during a reconcile of its cluster. Both commands and the reconcile must be recorded.
-func TestAnOrderIsOnRecordWhileAReconcileGoesOn(t *testing.T) {
+func TestCommandsAreRecordedDuringAReconcile(t *testing.T) {
 	u := newUpstream(t)
 	l := u.openLog(t.TempDir(), "host/1", nil)
 	changed := reconcileRecord("ha.example.com", u.first, 1)

@@ -93,7 +93,7 @@ func (t Trail) copy() Trail {
 	return out
 }
 
-func TestATrailThatNoUserTouchedHasNoFindings(t *testing.T) {
+func TestUntamperedTrailHasNoFindings(t *testing.T) {
 	trail := trailOf(t, 25, "ha.example.com", "small.example.com", "repository")
 	if found := trail.Verify(); len(found) > 0 {
 		t.Errorf("findings = %v, want none", found)
@@ -116,7 +116,7 @@ var byteMutations = []func(data []byte, at int) []byte{
 }
 
 // The test corrupts each byte of each file, and drops, duplicates and swaps each record.
-func TestAnySingleMutationIsFound(t *testing.T) {
+func TestAnySingleMutationIsDetected(t *testing.T) {
 	intact := trailOf(t, 5, "ha.example.com", "small.example.com")
 	names := slices.Sorted(maps.Keys(intact.Files))
 	wantDetected := func(what string, mutate func(Trail)) {
@@ -142,7 +142,7 @@ func TestAnySingleMutationIsFound(t *testing.T) {
 }
 
 // Only the audit lines of a note are verified. The commit statuses in the same note are not part of the trail.
-func TestAnyEditOfTheLinesInNotesIsFound(t *testing.T) {
+func TestAnyEditOfAnAuditLineInANoteIsDetected(t *testing.T) {
 	intact := trailOf(t, 5, "ha.example.com", "small.example.com")
 	for commit, note := range intact.Notes {
 		for text := range strings.Lines(note) {
@@ -190,7 +190,7 @@ func forge(t *testing.T, intact Trail, cluster string, from int, edit func(*Reco
 
 // The forger knows the format, and repairs the cluster's hash chain and the notes after the edit. The records of other clusters
 // still refer to the original hash.
-func TestAForgerWhoRewritesOneChainIsFoundByTheOthers(t *testing.T) {
+func TestRewrittenChainIsDetectedThroughOtherClusters(t *testing.T) {
 	intact := trailOf(t, 9, "ha.example.com", "small.example.com")
 	forged := forge(t, intact, "ha.example.com", 2, func(r *Record) { r.Author = "Eve" })
 	text := fmt.Sprint(forged.Verify())
@@ -201,7 +201,7 @@ func TestAForgerWhoRewritesOneChainIsFoundByTheOthers(t *testing.T) {
 
 // Dropping a cluster's last record is detected even if the notes are cleared too, because a later record or last.json refers to
 // it.
-func TestTheLastRecordsCannotBeDroppedAlone(t *testing.T) {
+func TestDroppingTheLastRecordOfAClusterIsDetected(t *testing.T) {
 	intact := trailOf(t, 9, "ha.example.com", "small.example.com") // ends with record 5 of ha.example.com
 	for cluster, sequence := range map[string]int{"ha.example.com": 5, "small.example.com": 4} {
 		b := intact.copy()
@@ -215,7 +215,7 @@ func TestTheLastRecordsCannotBeDroppedAlone(t *testing.T) {
 	}
 }
 
-func TestFindingsAreSentences(t *testing.T) {
+func TestFindingMessages(t *testing.T) {
 	intact := trailOf(t, 9, "ha.example.com", "small.example.com")
 	ha := func(n int) string { return recordPath("ha.example.com", n) }
 	for name, c := range map[string]struct {
@@ -257,7 +257,7 @@ func TestFindingsAreSentences(t *testing.T) {
 }
 
 // Merging the notes by hand can cause such a fork.
-func TestTwoWritersWhoDoNotSeeEachOtherMakeAFork(t *testing.T) {
+func TestForkByIndependentWritersIsDetected(t *testing.T) {
 	a := newFakeNotes()
 	if _, err := appendRecord(a, nthRecord("ha.example.com", 0), Link{}); err != nil {
 		t.Fatal(err)
@@ -305,7 +305,7 @@ func TestRecordsAreBoundedAndPrintable(t *testing.T) {
 	}
 }
 
-func TestFoldersAreFilledToAThousand(t *testing.T) {
+func TestRecordsAreShardedIntoFoldersOfAThousand(t *testing.T) {
 	for sequence, want := range map[int]string{1: "00000/001", 999: "00000/999", 1000: "00001/000", 123_456_789: "123456/789"} {
 		name := recordPath("ha.example.com", sequence)
 		if name != "audit/records/ha.example.com/"+want+".json" {
@@ -342,7 +342,7 @@ func FuzzVerify(f *testing.F) {
 	})
 }
 
-func TestRandomStoriesHaveNoFindings(t *testing.T) {
+func TestRandomValidTrailsHaveNoFindings(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	for range 20 {
 		s := newFakeNotes()

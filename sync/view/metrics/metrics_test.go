@@ -87,7 +87,7 @@ func mixedResult() reconcile.Result {
 
 var update = flag.Bool("update", false, "rewrite the table of docs/reference/metrics.md")
 
-func TestTheDocumentedMetricsAreTheOnesThatThereAre(t *testing.T) {
+func TestDocumentedMetricsMatchTheRegistry(t *testing.T) {
 	families, err := populatedMetrics(t).registry.Gather()
 	if err != nil {
 		t.Fatal(err)
@@ -106,7 +106,7 @@ func TestTheDocumentedMetricsAreTheOnesThatThereAre(t *testing.T) {
 	doctest.Table(t, "../../../docs/reference/metrics.md", "Metrics", rows, *update)
 }
 
-func TestTheDocumentedOutcomesAreTheOnesThatThereAre(t *testing.T) {
+func TestOutcomesAreDocumented(t *testing.T) {
 	page, err := os.ReadFile("../../../docs/reference/metrics.md")
 	if err != nil {
 		t.Fatal(err)
@@ -121,7 +121,7 @@ func TestTheDocumentedOutcomesAreTheOnesThatThereAre(t *testing.T) {
 	}
 }
 
-func TestAReconcileIsCountedAsWhatItCameTo(t *testing.T) {
+func TestReconcileResultMapsToItsOutcome(t *testing.T) {
 	forbidden := diff.Plan{Changes: []diff.Change{{Effect: diff.Forbid, Reason: condition.Of(condition.VolumeShrinks)}}}
 	acted := apply.Report{Outcomes: []apply.Outcome{{State: apply.Done, Acted: true}}}
 	some := diff.Plan{Changes: []diff.Change{{Effect: diff.Create}}}
@@ -171,7 +171,7 @@ func TestHealthThatWasNotRefreshedHasNoSeries(t *testing.T) {
 	}
 }
 
-func TestDriftIsWhatDiffersSinceTheManifestWasApplied(t *testing.T) {
+func TestDriftIsCountedOnlyAfterTheManifestWasApplied(t *testing.T) {
 	changes := mixedResult().Planned.Plan.Changes
 	for name, c := range map[string]struct {
 		planned reconcile.Planned
@@ -190,7 +190,7 @@ func TestDriftIsWhatDiffersSinceTheManifestWasApplied(t *testing.T) {
 	}
 }
 
-func TestAStandbyTellsNothingOfClusters(t *testing.T) {
+func TestStandbyExportsNoClusterMetrics(t *testing.T) {
 	m := populatedMetrics(t)
 	m.SetLeader(false)
 	w := httptest.NewRecorder()
@@ -200,7 +200,7 @@ func TestAStandbyTellsNothingOfClusters(t *testing.T) {
 	}
 }
 
-func TestAClusterThatIsGoneTakesItsSeriesWithIt(t *testing.T) {
+func TestForgetRemovesTheSeriesOfACluster(t *testing.T) {
 	m := populatedMetrics(t)
 	m.Forget(ha)
 	w := httptest.NewRecorder()
@@ -214,7 +214,7 @@ func TestAClusterThatIsGoneTakesItsSeriesWithIt(t *testing.T) {
 }
 
 // The values of the class label are known in advance, which bounds its cardinality.
-func TestEveryLabelButThatOfClustersIsBounded(t *testing.T) {
+func TestDriftClassLabelHasAFixedSetOfValues(t *testing.T) {
 	known := map[string]bool{"in-place": true}
 	for _, risk := range slices.DeleteFunc(diff.Risks(), func(r diff.Risk) bool { return r == diff.RiskSecurity }) {
 		known[toLabelValue(risk.String())] = true

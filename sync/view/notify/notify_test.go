@@ -105,7 +105,7 @@ func mustParseReceivers(t *testing.T, lines string) []Receiver {
 	return all
 }
 
-func TestEachReceiverIsSpokenToInItsWay(t *testing.T) {
+func TestEachReceiverGetsItsOwnFormatAndEscaping(t *testing.T) {
 	in := &fakeServer{}
 	server := httptest.NewServer(in)
 	defer server.Close()
@@ -152,7 +152,7 @@ func containsString(tree any, text string) bool {
 	return false
 }
 
-func TestAReceiverSaysWhetherTryingAgainIsOfUse(t *testing.T) {
+func TestSendErrorShowsWhetherToRetry(t *testing.T) {
 	for code, retryable := range map[int]bool{503: true, 500: true, 429: true, 408: true, 404: false, 403: false, 302: false} {
 		in := &fakeServer{statusCodes: []int{code}}
 		server := httptest.NewServer(in)
@@ -184,7 +184,7 @@ func (p *fakeReceiver) Send(_ context.Context, n Notice) error {
 	return nil
 }
 
-func TestAReceiverThatIsAwayGetsAllInOrderWhenItRecovers(t *testing.T) {
+func TestReceiverGetsQueuedNoticesInOrderAfterAnOutage(t *testing.T) {
 	errUnreachable := errors.New("no route to host")
 	for name, c := range map[string]struct {
 		outage      time.Duration
@@ -227,7 +227,7 @@ func TestAReceiverThatIsAwayGetsAllInOrderWhenItRecovers(t *testing.T) {
 	}
 }
 
-func TestWhatAKilledProcessCouldNotSendTheNextOneSends(t *testing.T) {
+func TestUnsentNoticesAreSentAfterACrash(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "said.json")
 	killed, _ := newTestNotifier(t, []Receiver{&fakeReceiver{}}, file, t.Output())
 	killed.Observe(halted) // Run is never called
@@ -243,7 +243,7 @@ func TestWhatAKilledProcessCouldNotSendTheNextOneSends(t *testing.T) {
 	}
 }
 
-func TestNothingWaitsForAReceiverThatWasTakenOffTheList(t *testing.T) {
+func TestQueueOfARemovedReceiverIsDropped(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "said.json")
 	n, _ := newTestNotifier(t, []Receiver{&fakeReceiver{}, &fakeReceiver{}}, file, t.Output())
 	n.Observe(halted)
@@ -253,7 +253,7 @@ func TestNothingWaitsForAReceiverThatWasTakenOffTheList(t *testing.T) {
 	}
 }
 
-func TestTheOldestNoticeGivesWay(t *testing.T) {
+func TestFullQueueDropsOldestNotice(t *testing.T) {
 	p, errUnreachable := &fakeReceiver{}, errors.New("no route to host")
 	p.err, p.downUntil = errUnreachable, time.Now().Add(time.Hour)
 	var log bytes.Buffer
@@ -269,7 +269,7 @@ func TestTheOldestNoticeGivesWay(t *testing.T) {
 	}
 }
 
-func TestNoErrorTellsASecret(t *testing.T) {
+func TestErrorsDoNotLeakSecrets(t *testing.T) {
 	closed := httptest.NewServer(http.NotFoundHandler())
 	closed.Close()
 	var log bytes.Buffer
@@ -285,7 +285,7 @@ func TestNoErrorTellsASecret(t *testing.T) {
 	}
 }
 
-func TestARestartDoesNotRepeatWhatWasSaid(t *testing.T) {
+func TestRestartDoesNotRepeatNotices(t *testing.T) {
 	in := &fakeServer{}
 	server := httptest.NewServer(in)
 	defer server.Close()
@@ -301,7 +301,7 @@ func TestARestartDoesNotRepeatWhatWasSaid(t *testing.T) {
 	}
 }
 
-func TestMailGoesOutThroughAServer(t *testing.T) {
+func TestEmailIsSentOverSMTP(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

@@ -124,7 +124,7 @@ func TestARolloutHasOneRecord(t *testing.T) {
 	}
 }
 
-func TestAWaitThatCountsSecondsChangesNoRecord(t *testing.T) {
+func TestElapsedWaitTimeDoesNotChangeTheRecord(t *testing.T) {
 	changes := 0
 	tracker := Open(statetest.Document(t, filepath.Join(t.TempDir(), "rollouts.json")), slog.New(slog.DiscardHandler), func(string, []Record) { changes++ })
 	target := Target{Cluster: cluster, Digest: "1", LastChange: func() (string, string) { return "1", "Ada" }}

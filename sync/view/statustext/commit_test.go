@@ -18,7 +18,7 @@ func reasonWithText(text string) condition.Condition {
 	return condition.Of(condition.RequestFailed, "why", text).WithActor(condition.AWS)
 }
 
-func TestAStatusBeginsWithWhatMatters(t *testing.T) {
+func TestCommitStatusStartsWithProgressAndWait(t *testing.T) {
 	controlPlane := topology.Ref{Kind: topology.KindAutoScalingGroup, Name: "master-us-east-1b.masters.ha.example.com"}
 	volume := topology.Ref{Kind: topology.KindVolume, Name: "b.etcd-main.ha.example.com"}
 	done := apply.Outcome{Ref: volume, State: apply.Done}
@@ -49,7 +49,7 @@ func TestALongRefusalBeginsWithItsCause(t *testing.T) {
 	}
 }
 
-func TestALengthOfTimeIsToldRoughly(t *testing.T) {
+func TestWaitDurationIsRoundedDown(t *testing.T) {
 	for d, want := range map[time.Duration]string{
 		48 * time.Second: "40 s", 119 * time.Second: "1 min", 5*time.Minute + 50*time.Second: "5 min", 2*time.Hour + 19*time.Minute: "2 h 10 min",
 	} {

@@ -15,7 +15,7 @@ import (
 )
 
 // The test requests every path of the OpenAPI document, whose schemas forbid undocumented fields.
-func TestTheAPIAnswersAsItIsDescribed(t *testing.T) {
+func TestAPIResponsesMatchTheOpenAPIDocument(t *testing.T) {
 	b, savedPlans := boardWithAllStates(t), newTestPlans(t, planPage())
 	b.SetPlan(twoZonePlan().Render())
 	must(t, b.wrapFakeRecorder(&fakeRecorder{}).Begin(startedRecord()))
@@ -50,7 +50,7 @@ func TestTheAPIAnswersAsItIsDescribed(t *testing.T) {
 	}
 }
 
-func TestWhoListensHearsOfChanges(t *testing.T) {
+func TestEventStreamReportsChanges(t *testing.T) {
 	b := newTestBoard(t)
 	r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, startSite(t, Config{Board: b})+"/api/events", nil)
 	must(t, err)
@@ -67,7 +67,7 @@ func TestWhoListensHearsOfChanges(t *testing.T) {
 }
 
 // Without sign-in, remote clients can reach only the probes and the metrics.
-func TestOnlyThisHostSeesPagesWithoutSignIn(t *testing.T) {
+func TestWithoutSignInPagesAreServedOnlyToLocalhost(t *testing.T) {
 	h, _ := newHealthy(t)
 	handler := Handler(Config{Health: h, Board: newTestBoard(t), Plans: newTestPlans(t), Metrics: http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})})
 	for path, want := range map[string]int{"/": 403, "/clusters/" + ha: 403, "/api/clusters": 403, "/api/events": 403, "/api/openapi.yaml": 403, "/healthz": 200, "/metrics": 200} {
@@ -81,7 +81,7 @@ func TestOnlyThisHostSeesPagesWithoutSignIn(t *testing.T) {
 }
 
 // A page on another site must not be able to request a check through an operator's browser (CSRF).
-func TestAStrangersPageCannotAskForACheck(t *testing.T) {
+func TestCrossSiteCheckRequestIsRejected(t *testing.T) {
 	h, _ := newHealthy(t)
 	var checked []string
 	handler := Handler(Config{Health: h, Board: newTestBoard(t), Plans: newTestPlans(t), Metrics: http.NotFoundHandler(), Check: func(cluster, _ string) { checked = append(checked, cluster) }})

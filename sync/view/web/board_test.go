@@ -163,7 +163,7 @@ func must(t *testing.T, errs ...error) {
 	}
 }
 
-func TestAReconcileIsShownWhileItGoesOnAndAfterIt(t *testing.T) {
+func TestReconcileIsShownWhileRunningAndAfterwards(t *testing.T) {
 	b, auditLog := newTestBoard(t), &fakeRecorder{}
 	recorder := b.wrapFakeRecorder(auditLog)
 	b.SetPlan(twoZonePlan().Render())
@@ -187,7 +187,7 @@ func TestAReconcileIsShownWhileItGoesOnAndAfterIt(t *testing.T) {
 	wantPage(t, b, "/", "/clusters/"+ha)
 }
 
-func TestThePageOfAReconcileHasTheCodesOfItsReasons(t *testing.T) {
+func TestRunPageShowsReasonCodes(t *testing.T) {
 	b, r := newTestBoard(t), finishedRecord(audit.Refused, "it may not")
 	r.Code, r.Steps[0].Code = "DirectPush", "BehindStep"
 	must(t, b.wrapFakeRecorder(&fakeRecorder{}).Record(t.Context(), r))
@@ -198,7 +198,7 @@ func reasonWithText(text string) condition.Condition {
 	return condition.Of(condition.RequestFailed, "why", text)
 }
 
-func TestTheClusterIsShownAsTheLastReconcileFoundIt(t *testing.T) {
+func TestClusterPageShowsTheLastReconcileResult(t *testing.T) {
 	b := newTestBoard(t)
 	b.setResult(ha, headCommit, reconcile.Result{Planned: twoZonePlan(), Report: apply.Report{
 		Outcomes: []apply.Outcome{
@@ -215,7 +215,7 @@ func TestTheClusterIsShownAsTheLastReconcileFoundIt(t *testing.T) {
 }
 
 // The page names the commit because a later commit may have broken the manifest.
-func TestThePageNamesTheCommitThatTheClusterIsAsGoodAs(t *testing.T) {
+func TestOverviewNamesTheCommitThatAClusterIsInSyncWith(t *testing.T) {
 	b := newTestBoard(t)
 	b.setResult(ha, headCommit, reconcile.Result{})
 	wantPage(t, b, "/", "In sync with commit "+commit[:10])
@@ -233,7 +233,7 @@ func TestAReconcileThatChangedNothingLeavesNoPage(t *testing.T) {
 	}
 }
 
-func TestARefusalThatIsSaidAgainIsShownOnce(t *testing.T) {
+func TestRepeatedRefusalIsShownOnce(t *testing.T) {
 	b := newTestBoard(t)
 	recorder := b.wrapFakeRecorder(&fakeRecorder{})
 	for i, reason := range []string{"the VPC may not move", "the VPC may not move", "the subnet may not move"} {
@@ -251,7 +251,7 @@ func TestARefusalThatIsSaidAgainIsShownOnce(t *testing.T) {
 	}
 }
 
-func TestPagesOutliveTheProcess(t *testing.T) {
+func TestRunPagesSurviveARestart(t *testing.T) {
 	dir := t.TempDir()
 	first := newTestBoardIn(t, dir)
 	recorder := first.wrapFakeRecorder(&fakeRecorder{})
@@ -269,7 +269,7 @@ func TestPagesOutliveTheProcess(t *testing.T) {
 	}
 }
 
-func TestOldPagesMakePlaceForNewOnes(t *testing.T) {
+func TestOldestRunsAreEvicted(t *testing.T) {
 	b := newTestBoard(t)
 	recorder := b.wrapFakeRecorder(&fakeRecorder{})
 	for i := range maxRunsPerCluster + 5 {
@@ -287,7 +287,7 @@ func TestOldPagesMakePlaceForNewOnes(t *testing.T) {
 	}
 }
 
-func TestAServiceStartsAfterOneThatWasKilledWhileItWroteAPage(t *testing.T) {
+func TestRunStoreOpensAfterACrashDuringAWrite(t *testing.T) {
 	s, run := runStore{t.TempDir()}, Run{Record: startedRecord()}
 	run.Record.ID = "ONE"
 	file, err := s.filePath(run)
@@ -298,7 +298,7 @@ func TestAServiceStartsAfterOneThatWasKilledWhileItWroteAPage(t *testing.T) {
 }
 
 // Saving the page fails because a file takes the place of the cluster's directory.
-func TestAPageThatCannotBeKeptStopsNothing(t *testing.T) {
+func TestFailureToSaveARunDoesNotStopAuditing(t *testing.T) {
 	dir := t.TempDir()
 	var log bytes.Buffer
 	b := NewBoard(dir, slog.New(slog.NewTextHandler(&log, nil)))
@@ -311,7 +311,7 @@ func TestAPageThatCannotBeKeptStopsNothing(t *testing.T) {
 	}
 }
 
-func TestAReconcileThatCannotBeNotedIsNotShownAsBegun(t *testing.T) {
+func TestReconcileIsNotShownAsRunningIfBeginFails(t *testing.T) {
 	b := newTestBoard(t)
 	if err := b.wrapFakeRecorder(&fakeRecorder{err: errors.New("disk full")}).Begin(startedRecord()); err == nil {
 		t.Error("Begin() = nil, want the recorder's error")
@@ -322,7 +322,7 @@ func TestAReconcileThatCannotBeNotedIsNotShownAsBegun(t *testing.T) {
 }
 
 // The test puts markup into every untrusted field.
-func TestNothingOfAPageIsTakenForMarkup(t *testing.T) {
+func TestPagesEscapeUntrustedText(t *testing.T) {
 	const evil = `"><script>alert(1)</script><a href="javascript:x">`
 	b := newTestBoard(t)
 	p := twoZonePlan()
@@ -343,7 +343,7 @@ func TestNothingOfAPageIsTakenForMarkup(t *testing.T) {
 	}
 }
 
-func TestWhatIsNotKnownIsNotFound(t *testing.T) {
+func TestUnknownPathsReturnNotFound(t *testing.T) {
 	b := newTestBoard(t)
 	must(t, b.wrapFakeRecorder(&fakeRecorder{}).Record(t.Context(), finishedRecord(audit.Changed, "")))
 	h, _ := newHealthy(t)
@@ -362,7 +362,7 @@ func TestWhatIsNotKnownIsNotFound(t *testing.T) {
 }
 
 // Cluster names are validated where the files are created.
-func TestNoPageLeadsOutOfItsFolder(t *testing.T) {
+func TestRunWithUnsafeClusterNameIsNotSaved(t *testing.T) {
 	b := newTestBoard(t)
 	for _, name := range []string{"../x", "", ".", "..", "a/b", "A"} {
 		r := finishedRecord(audit.Changed, "")
@@ -441,7 +441,7 @@ func TestAPlanHasItsPage(t *testing.T) {
 	}
 }
 
-func TestNothingOfAPlanIsTakenForMarkup(t *testing.T) {
+func TestPlanPagesEscapeUntrustedText(t *testing.T) {
 	const evil = `"><script>alert(1)</script><a href="javascript:x">`
 	p := planPage()
 	p.Branch, p.Risk, p.Text, p.Notes, p.Plan, p.Digest, p.AWSStateDigest = evil, evil, evil, []string{evil}, "</pre>"+evil, evil, evil
@@ -456,7 +456,7 @@ func TestNothingOfAPlanIsTakenForMarkup(t *testing.T) {
 	}
 }
 
-func TestOldPlansMakePlaceAndLongOnesAreCut(t *testing.T) {
+func TestOldPlansAreEvictedAndLongPlansTruncated(t *testing.T) {
 	plans := newTestPlans(t)
 	for i := range maxPlans + 3 {
 		p := planPage()
@@ -482,7 +482,7 @@ func TestOldPlansMakePlaceAndLongOnesAreCut(t *testing.T) {
 	}
 }
 
-func TestTheLinksOfPlansLeadToThem(t *testing.T) {
+func TestPlanPageURLs(t *testing.T) {
 	public, err := url.Parse("https://ops.example.com/quorate/")
 	must(t, err)
 	planURL, indexURL := PlanPageURLs(public, commit, ha)
@@ -492,7 +492,7 @@ func TestTheLinksOfPlansLeadToThem(t *testing.T) {
 }
 
 // The test requests a page as a reverse proxy would. The page's links must start with the path of the public URL.
-func TestLinksWorkWhateverThePublicAddress(t *testing.T) {
+func TestLinksUseThePathOfThePublicURL(t *testing.T) {
 	b := newTestBoard(t)
 	must(t, b.wrapFakeRecorder(&fakeRecorder{}).Record(t.Context(), finishedRecord(audit.Changed, "")))
 	h, _ := newHealthy(t)
@@ -510,7 +510,7 @@ func TestLinksWorkWhateverThePublicAddress(t *testing.T) {
 	}
 }
 
-func TestAPageShowsOnlyWhatCanBeSeen(t *testing.T) {
+func TestPagesOmitUnprintableCharacters(t *testing.T) {
 	b := newTestBoard(t)
 	b.setResult(ha, headCommit, reconcile.Result{Err: errors.New("a tag reads harm\u202egnp.\x1b[2J\u200bless")})
 	if body := wantPage(t, b, "/runs/"+ha, "harmgnp.[2Jless"); strings.ContainsAny(body, "\x1b\u202e\u200b") {
@@ -539,7 +539,7 @@ func TestTheBoardHasTheMostUrgentClusterFirst(t *testing.T) {
 }
 
 // The test breaks a cluster's manifest, and then removes it.
-func TestTheBoardShowsWhatTheBranchDescribes(t *testing.T) {
+func TestBoardShowsInvalidAndRemovedManifests(t *testing.T) {
 	b := newTestBoard(t)
 	must(t, b.wrapFakeRecorder(&fakeRecorder{}).Record(t.Context(), finishedRecord(audit.Changed, "")))
 	b.setResult(ha, headCommit, reconcile.Result{})
@@ -553,7 +553,7 @@ func TestTheBoardShowsWhatTheBranchDescribes(t *testing.T) {
 	}
 }
 
-func TestUnknownHealthHidesWhatWasSeenBefore(t *testing.T) {
+func TestUnknownHealthHidesStaleNodes(t *testing.T) {
 	b, stale := newTestBoard(t), rollingResult()
 	stale.Status.Health = health.Report{State: health.Healthy, ObservedAt: noon}.Expire(noon.Add(time.Hour), time.Minute)
 	b.setResult(ha, headCommit, stale)

@@ -35,7 +35,7 @@ func TestMain(m *testing.M) {
 	}
 	code := m.Run()
 	if browser != nil {
-		browser.End()
+		browser.Close()
 	}
 	os.RemoveAll(profile)
 	os.Exit(code)
@@ -71,10 +71,10 @@ func boardWithFullRunPage(t *testing.T) *Board {
 	return b
 }
 
-func TestABrowserShowsWhatWasDoneForACommit(t *testing.T) {
+func TestBrowserShowsTheRunsOfACommit(t *testing.T) {
 	b := openPage(t)
 	b.Visit(startSite(t, Config{Board: boardWithFullRunPage(t)}) + "/runs/" + ha + "/" + commit)
-	b.Shoot("commit-360")
+	b.Screenshot("commit-360")
 	if width := b.Eval("document.documentElement.scrollWidth"); width != 360.0 {
 		t.Errorf("page width = %v, want 360", width)
 	}
@@ -84,7 +84,7 @@ func TestABrowserShowsWhatWasDoneForACommit(t *testing.T) {
 	if n := b.Eval("performance.getEntriesByType('resource').filter(e => new URL(e.name).origin !== location.origin).length"); n != 0.0 {
 		t.Errorf("the page loads %v resources from other origins, want 0", n)
 	}
-	announced := b.Heard()
+	announced := b.AccessibilityTree()
 	for _, want := range []string{
 		"heading " + ha + " at 9f2c41d07b", "heading Running reconcile", "heading Audit log", "navigation Breadcrumb",
 		"table Reconciles that changed or refused something, newest first", "columnheader Outcome", "rowheader " + zoneA.String(),
@@ -94,7 +94,7 @@ func TestABrowserShowsWhatWasDoneForACommit(t *testing.T) {
 		}
 	}
 	b.Click("nav a")
-	b.Until("document.title === '1 Blocked: Clusters – Quorate'")
+	b.WaitUntil("document.title === '1 Blocked: Clusters – Quorate'")
 	if got := b.Eval("[...document.querySelectorAll('.axes .state')].map(e => e.title + ' ' + e.textContent).join()"); got != "Health Healthy,Sync Blocked" {
 		t.Errorf("the overview shows %v, want Healthy and Blocked", got)
 	}
@@ -110,11 +110,11 @@ func TestABrowserShowsThePageOfAPlan(t *testing.T) {
 		t.Errorf("width of the plan list = %v, want 360", width)
 	}
 	b.Click("main a")
-	b.Until("document.readyState === 'complete' && document.title === 'Plan of " + ha + " at 9f2c41d07b – Quorate'")
+	b.WaitUntil("document.readyState === 'complete' && document.title === 'Plan of " + ha + " at 9f2c41d07b – Quorate'")
 	if width := b.Eval("document.documentElement.scrollWidth"); width != 360.0 {
 		t.Errorf("width of the plan page = %v, want 360", width)
 	}
-	announced := b.Heard()
+	announced := b.AccessibilityTree()
 	for _, want := range []string{"heading Plan of " + ha + " at 9f2c41d07b", "heading What a merge would do", "region The plan", "link Plans of 9f2c41d07b"} {
 		if !slices.Contains(announced, want) {
 			t.Errorf("a screen reader does not say %q:\n%s", want, strings.Join(announced, "\n"))
@@ -123,7 +123,7 @@ func TestABrowserShowsThePageOfAPlan(t *testing.T) {
 }
 
 // The handler bypasses the templates, so only the Content-Security-Policy can block the inline script and style.
-func TestABrowserRunsNothingThatAPageHolds(t *testing.T) {
+func TestBrowserBlocksInlineScriptsAndStyles(t *testing.T) {
 	b := openPage(t)
 	server := httptest.NewServer(withSecurityHeaders(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "text/html")
@@ -140,11 +140,11 @@ func TestABrowserRunsNothingThatAPageHolds(t *testing.T) {
 }
 
 // The board changes while a page is open. The page must update without a reload.
-func TestARollIsWatchedLive(t *testing.T) {
+func TestRolloutPageUpdatesLive(t *testing.T) {
 	b, board := openPage(t), boardWithAllStates(t)
-	b.Size(1440)
+	b.SetWidth(1440)
 	b.Visit(startSite(t, Config{Board: board}) + "/clusters/" + ha)
-	b.Until("document.querySelectorAll('.zones > li').length === 3 && document.getElementById('news').textContent === 'Live'")
+	b.WaitUntil("document.querySelectorAll('.zones > li').length === 3 && document.getElementById('news').textContent === 'Live'")
 	if got := b.Eval("document.querySelector('.zones .leaving h3').textContent"); !strings.HasPrefix(fmt.Sprint(got), "us-east-1b") {
 		t.Errorf("zone shown as being replaced = %v, want us-east-1b", got)
 	}
@@ -156,8 +156,8 @@ func TestARollIsWatchedLive(t *testing.T) {
 	next.Planned.Rollout.Stages = next.Planned.Rollout.Stages[1:]
 	next.Report.Outcomes = []apply.Outcome{{Ref: nodes[2].Group, State: apply.Waiting, Reason: reasonWithText("the leader moves first").WithActor(condition.Service)}}
 	board.setResult(ha, headCommit, next)
-	b.Until("document.querySelector('.zones .leaving h3').textContent.startsWith('us-east-1c')")
-	b.Until("document.querySelector('#now').textContent.includes('the leader moves first')")
+	b.WaitUntil("document.querySelector('.zones .leaving h3').textContent.startsWith('us-east-1c')")
+	b.WaitUntil("document.querySelector('#now').textContent.includes('the leader moves first')")
 	if b.Eval("window.same && document.activeElement.textContent") != "Check now" {
 		t.Error("the page was reloaded, or the button lost the focus")
 	}
@@ -167,9 +167,9 @@ func TestARollIsWatchedLive(t *testing.T) {
 
 	// Right after a restart, the service knows no clusters.
 	board.SetHead("", headCommit, nil)
-	b.Until("document.getElementById('news').textContent.includes('no data for this page') && document.querySelectorAll('.zones > li').length === 3")
+	b.WaitUntil("document.getElementById('news').textContent.includes('no data for this page') && document.querySelectorAll('.zones > li').length === 3")
 	board.SetHead("", headCommit, unitsFor(ha))
-	b.Until("document.getElementById('news').textContent === 'Live' && window.same")
+	b.WaitUntil("document.getElementById('news').textContent === 'Live' && window.same")
 }
 
 // The test runs axe-core on each page, in light and dark mode, at phone and desktop widths.
@@ -185,12 +185,12 @@ func TestThePagesAreAccessible(t *testing.T) {
 		width int
 		dark  bool
 	}{{360, false}, {360, true}, {820, false}, {1440, false}, {1440, true}} {
-		b.Dark(viewport.dark)
-		b.Size(viewport.width)
+		b.SetDarkMode(viewport.dark)
+		b.SetWidth(viewport.width)
 		for name, page := range pages {
 			b.Visit(page)
 			name = fmt.Sprintf("%s-%d-%v", name, viewport.width, viewport.dark)
-			b.Shoot(name)
+			b.Screenshot(name)
 			if got := b.Eval("document.documentElement.scrollWidth"); got != float64(viewport.width) {
 				t.Errorf("%s: page width = %v, want the width of the viewport", name, got)
 			}

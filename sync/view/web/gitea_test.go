@@ -17,9 +17,9 @@ import (
 // Three users sign in with a browser through a real identity provider, which runs on a different site.
 func TestGiteaSignsUsersIn(t *testing.T) {
 	gitea := giteatest.Start(t)
-	users := map[string]giteatest.Person{}
+	users := map[string]giteatest.User{}
 	for name, group := range map[string]string{"ada": "ops", "lin": "staff", "eve": "sales"} {
-		users[name] = gitea.Person(t, name)
+		users[name] = gitea.CreateUser(t, name)
 		users[name].Do(t, http.MethodPost, "/orgs", map[string]any{"username": group}, nil)
 	}
 	board, siteURL, checkedBy := boardWithAllStates(t), "", make(chan string, 1)
@@ -40,10 +40,10 @@ func TestGiteaSignsUsersIn(t *testing.T) {
 		b := openPage(t)
 		b.Visit(siteURL + "/clusters/" + ha)
 		b.Type("#user_name", name)
-		b.Type("#password", users[name].Password(t))
+		b.Type("#password", users[name].ResetPassword(t))
 		b.Click("form:has(#password) button")
 		b.Click("#authorize-app") // the OAuth consent page
-		b.Until(fmt.Sprintf("location.origin === %q && document.readyState === 'complete' && document.title.includes(%q)", siteURL, wantTitle))
+		b.WaitUntil(fmt.Sprintf("location.origin === %q && document.readyState === 'complete' && document.title.includes(%q)", siteURL, wantTitle))
 		b.Errors = slices.DeleteFunc(b.Errors, func(text string) bool { return strings.Contains(text, gitea.URL) }) // Gitea's scripts are missing in tests
 		if len(b.Errors) > 0 && wantTitle == ha {
 			t.Errorf("%s: the console shows errors: %s", name, b.Errors)
@@ -66,7 +66,7 @@ func TestGiteaSignsUsersIn(t *testing.T) {
 	expectReload := func(action func()) {
 		ada.Eval("window.before = true")
 		action()
-		ada.Until("!window.before && document.readyState === 'complete' && document.getElementById('news').textContent === 'Live'")
+		ada.WaitUntil("!window.before && document.readyState === 'complete' && document.getElementById('news').textContent === 'Live'")
 	}
 	expectReload(func() { ada.Click("#now button") })
 	if by := <-checkedBy; by != "ada@example.com" || len(ada.Errors) > 0 {
@@ -79,7 +79,7 @@ func TestGiteaSignsUsersIn(t *testing.T) {
 		board.SetHead("", headCommit, unitsFor(ha))
 	})
 	ada.Click("header button")
-	ada.Until("document.title.includes('You are signed out') && document.readyState === 'complete'")
+	ada.WaitUntil("document.title.includes('You are signed out') && document.readyState === 'complete'")
 	if got := fetchStatus(ada, "GET", "/api/clusters"); got != 401.0 {
 		t.Errorf("API status after sign-out = %v, want 401", got)
 	}

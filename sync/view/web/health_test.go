@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-func TestAStandbyIsReadyIfItCouldFollow(t *testing.T) {
+func TestStandbyIsReadyIfItCanTakeOver(t *testing.T) {
 	fresh := NewHealth(t.TempDir(), 30*time.Second)
 	follower, _ := newHealthy(t)
 	follower.SetStandby("")
@@ -51,7 +51,7 @@ func newHealthy(t *testing.T) (*Health, *clock) {
 	return h, c
 }
 
-func TestReadyMeansThatTheWorkCanBeDone(t *testing.T) {
+func TestReadinessDependsOnGitAWSAndTheStateDirectory(t *testing.T) {
 	errUnreachable := errors.New("no route to host")
 	for name, c := range map[string]struct {
 		setup func(h *Health, c *clock)
@@ -106,7 +106,7 @@ func TestALoopThatHangsIsNotAlive(t *testing.T) {
 	}
 }
 
-func TestALoopThatNeverBeginsIsNotAlive(t *testing.T) {
+func TestLoopThatNeverStartsIsNotAlive(t *testing.T) {
 	c := &clock{noon}
 	h := NewHealth(t.TempDir(), 0)
 	h.now = func() time.Time { return c.now }
@@ -117,7 +117,7 @@ func TestALoopThatNeverBeginsIsNotAlive(t *testing.T) {
 	}
 }
 
-func TestProbesSayNothingThatStrangersMayNotKnow(t *testing.T) {
+func TestProbesDoNotLeakSecrets(t *testing.T) {
 	h, c := newHealthy(t)
 	c.advance(time.Hour)
 	h.RecordPoll("", errors.New("https://user:hush@git.example.com: refused"))

@@ -9,7 +9,7 @@ import (
 )
 
 // Checking the Host header prevents DNS rebinding. The probes are exempt.
-func TestNoPageOfAStrangerReadsOursByANameOfItsOwn(t *testing.T) {
+func TestUnknownHostHeaderIsRejected(t *testing.T) {
 	h, _ := newHealthy(t)
 	metrics := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusOK) })
 	handler := Handler(Config{

@@ -19,7 +19,7 @@ import (
 )
 
 // A bearer token grants the access of its groups. An expired token, or one with another issuer or audience, grants none.
-func TestATokenLetsIn(t *testing.T) {
+func TestBearerTokenGrantsAccessByGroup(t *testing.T) {
 	key, err := rsa.GenerateKey(rand.Reader, 2048)
 	must(t, err)
 	provider := &oidctest.Server{PublicKeys: []oidctest.PublicKey{{PublicKey: key.Public(), KeyID: "key", Algorithm: oidc.RS256}}}
@@ -85,7 +85,7 @@ func TestATokenLetsIn(t *testing.T) {
 }
 
 // After a restart, all open pages sign in at the same time.
-func TestTwoPagesMaySignInAtOnce(t *testing.T) {
+func TestConcurrentSignInsFromTwoPages(t *testing.T) {
 	provider := &oidctest.Server{}
 	server := httptest.NewServer(provider)
 	defer server.Close()
@@ -108,7 +108,7 @@ func TestTwoPagesMaySignInAtOnce(t *testing.T) {
 	}
 }
 
-func TestTheClientSecretFollowsNoRedirect(t *testing.T) {
+func TestClientSecretIsNotSentToARedirectTarget(t *testing.T) {
 	otherHost := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		t.Errorf("another host got a request, with the secret %q", r.FormValue("client_secret"))
 	}))
