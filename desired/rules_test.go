@@ -58,7 +58,6 @@ var ruleCases = map[string][]ruleCase{
 		upgradeStepsCase("1.32.9,1.34.1", `1.34.1 is not on the way to v1.34.2; write versions of older minor versions only`),
 		onGroup("nodes", `quorate.dev/max-instance-age: "23h"`, `metadata.annotations["quorate.dev/max-instance-age"]: "23h" is no time of at least 24 hours`),
 		onGroup("nodes", `quorate.dev/ready-within: "4m"`, `metadata.annotations["quorate.dev/ready-within"]: "4m" is no time of at least 5 minutes`),
-		onGroup("nodes", `quorate.dev/ready-within: "4m"`, `metadata.annotations["quorate.dev/ready-within"]: "4m" is no time of at least 5 minutes`),
 		replaceCase("  name: k.example.com\n", "  name: k.example.com\n  annotations: {quorate.dev/prune: \"no\"}\n", `metadata.annotations["quorate.dev/prune"]: "no" is neither "true" nor "false"`),
 		alarmsTopicCase("alarms", `"alarms" is not the ARN of an SNS topic; write arn:aws:sns:REGION:ACCOUNT:NAME`),
 		alarmsTopicCase("arn:aws:sqs:eu-west-1:123456789012:alarms", `"arn:aws:sqs:eu-west-1:123456789012:alarms" is not the ARN of an SNS topic`),

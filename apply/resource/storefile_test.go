@@ -89,9 +89,12 @@ func TestResourceWithPendingContentWaits(t *testing.T) {
 	_, createErr := handlers[topology.KindLaunchTemplate].create(t.Context(), pending, w.ids)
 	_, updateErr := handlers[topology.KindLaunchTemplate].update(t.Context(), w.change(t, pending), w.ids)
 	_, writeErr := handlers[topology.KindStoreFile].create(t.Context(), file, w.ids)
-	for reason, err := range map[string]error{"the load balancer has no address": errors.Join(createErr, updateErr), file.Pending: writeErr} {
-		if wait, waits := errors.AsType[*condition.WaitError](err); !waits || wait.Reason.String() != "its content is not known yet: "+reason || !wait.Idle {
-			t.Errorf("got %v, want to wait because %s", err, reason)
+	for _, c := range []struct {
+		err    error
+		reason string
+	}{{createErr, pending.UserDataPending}, {updateErr, pending.UserDataPending}, {writeErr, file.Pending}} {
+		if wait, waits := errors.AsType[*condition.WaitError](c.err); !waits || wait.Reason.String() != "its content is not known yet: "+c.reason || !wait.Idle {
+			t.Errorf("got %v, want to wait because %s", c.err, c.reason)
 		}
 	}
 }

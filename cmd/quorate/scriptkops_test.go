@@ -151,6 +151,8 @@ func regionMain() {
 		_, err = clients.AutoScaling.UpdateAutoScalingGroup(ctx, &autoscaling.UpdateAutoScalingGroupInput{AutoScalingGroupName: &name, MaxSize: aws.Int32(9)})
 	case "lose":
 		err = terminateUnrolledControlPlaneNode(ctx, clients, name)
+	default:
+		err = fmt.Errorf("region has no command %q", os.Args[1])
 	}
 	exitOnError(err)
 }

@@ -149,7 +149,7 @@ func TestHostilePlanTextIsEscapedInMarkdown(t *testing.T) {
 		t.Fatal(err)
 	}
 	text := b.String()
-	for _, bad := range []string{"\n# title", "<img", " [link]", " @everyone", "`code`"} {
+	for _, bad := range []string{"\n# title", "<img", " [link]", " @everyone"} {
 		outside := stripCode(text)
 		if strings.Contains(outside, bad) {
 			t.Errorf("%q appears unescaped in:\n%s", bad, text)

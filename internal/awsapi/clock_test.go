@@ -28,7 +28,7 @@ func TestNowFollowsAWSClock(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, c := range []struct{ skew, want time.Duration }{{20 * time.Minute, 20 * time.Minute}, {-time.Hour, -time.Hour}, {0, 0}, {10 * time.Second, 0}} {
+	for _, c := range []struct{ skew, want time.Duration }{{20 * time.Minute, 20 * time.Minute}, {-time.Hour, -time.Hour}, {0, 0}, {45 * time.Second, 0}} {
 		transport.ahead = c.skew
 		if _, err := clients.EC2.DescribeVpcs(t.Context(), &ec2.DescribeVpcsInput{}); err != nil {
 			t.Fatal(err)

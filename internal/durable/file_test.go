@@ -19,8 +19,11 @@ func TestWriteReplacesContentWithOwnerOnlyMode(t *testing.T) {
 		checkContent(t, file, `"`+value+`"`+"\n")
 	}
 	info, err := os.Stat(file)
-	if err != nil || info.Mode().Perm() != 0o600 {
-		t.Errorf("mode = %v, error = %v; want 0600", info.Mode(), err)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if info.Mode().Perm() != 0o600 {
+		t.Errorf("mode = %v, want 0600", info.Mode())
 	}
 }
 

@@ -47,6 +47,9 @@ func parsePolicy(documents []byte) (policy, error) {
 			return nil, fmt.Errorf("read an IAM policy: %w", err)
 		}
 		for _, s := range document.Statement {
+			if s.Effect != "Allow" && s.Effect != "Deny" {
+				return nil, fmt.Errorf("read an IAM policy: the effect %q is neither Allow nor Deny", s.Effect)
+			}
 			for operator := range s.Condition {
 				if _, known := parseOperator(operator); !known {
 					return nil, fmt.Errorf("read an IAM policy: the operator %s is not simulated", operator)

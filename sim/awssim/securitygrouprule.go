@@ -178,6 +178,9 @@ func (w *world) revoke(in revokeInput, egress bool) (revokeOutput, error) {
 	}
 	out := revokeOutput{Return: true}
 	for _, id := range ids {
+		if _, exists := w.SecurityGroupRules[id]; !exists {
+			continue // the request names the rule twice
+		}
 		out.Rules.Items = append(out.Rules.Items, newRevokedRuleXML(w.SecurityGroupRules[id]))
 		w.removeRule(id)
 	}

@@ -11,8 +11,8 @@
 // Two cheaper fixtures test single rules:
 //
 //   - A gateTest (gatekeeper.go) tests the quorum gate alone, on a real etcd cluster that starts with one to five members
-//     (ring.go).
-//   - A testbed (table.go) is a cluster with a manual clock. On it, a scene (scene.go) injects a fault at the moment when a
+//     (raftcluster.go).
+//   - A testbed (testbed.go) is a cluster with a manual clock. On it, a scene (scene.go) injects a fault at the moment when a
 //     rule decides. In the scenes of scenegit.go, the service also obeys quorate.yaml, receives webhooks and serves the UI
 //     (tablegit.go).
 //

@@ -61,7 +61,8 @@ const caValidity = 10 * 365 * 24 * time.Hour
 // New creates a CA with one key.
 func New(name string) (Keyset, error) {
 	k := Keyset{Name: name}
-	return k, k.Rotate()
+	err := k.Rotate()
+	return k, err
 }
 
 // Rotate adds a key and makes it the primary one.

@@ -91,10 +91,10 @@ func TestNonSOCKS5ClientIsDisconnected(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := c.Write([]byte("GET / HTTP/1.1\r\n\r\n")); err != nil {
+	if _, err := c.Write([]byte("\x04\x01\x00")); err != nil { // a valid greeting, but for its version
 		t.Fatal(err)
 	}
-	if response, _ := io.ReadAll(c); len(response) > 2 {
-		t.Errorf("got the response %q, want at most 2 bytes before the connection is closed", response)
+	if response, _ := io.ReadAll(c); len(response) > 0 {
+		t.Errorf("got the response %q, want the connection to be closed without one", response)
 	}
 }

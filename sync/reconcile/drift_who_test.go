@@ -10,14 +10,11 @@ import (
 )
 
 // unattributedDrift lists the drift whose author cannot be found, because the CloudTrail request names no ID that is known when
-// the drift is detected. A create call has the ID only in its response, DeleteListener names only the listener, and queue calls
-// name a URL.
+// the drift is detected. DeleteListener names only the listener, and queue calls name a URL.
 var unattributedDrift = []string{
 	"queue/ha-example-com-nth retention",
 	"queue/ha-example-com-nth policy",
 	"listener/api.ha.example.com:443",
-	"subnet/strange.ha.example.com",
-	"security-group/strange.ha.example.com",
 }
 
 func TestTheAuthorOfDriftIsNamed(t *testing.T) {

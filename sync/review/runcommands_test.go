@@ -68,7 +68,8 @@ func TestCommandsRunOnceAndRequirePermission(t *testing.T) {
 					t.Errorf("reply = %q, want %q", answer, c.want)
 				}
 				writesBefore := d.writeCount()
-				d.startService(t) // as after a restart
+				d.stopService()
+				d.startService(t)
 				advance(5 * time.Minute)
 				if again := d.stickyComment(7, fmt.Sprintf("answer-%d", id)); again != answer || d.writeCount() > writesBefore+1 {
 					t.Errorf("after a restart: reply = %q with %d comment writes, want the same reply and at most 1 write", again, d.writeCount()-writesBefore)
@@ -321,8 +322,9 @@ func TestPlanCommandOnAForkAppliesToOneCommit(t *testing.T) {
 		d.addComment(7, "bob", "/quorate plan")
 		advance(time.Minute)
 		wantContains(t, "asked", d.status("b", "quorate/plan"), "success: ")
+		d.stopService()
 		d.posted = nil
-		d.startService(t) // as after a restart
+		d.startService(t)
 		advance(time.Minute)
 		wantContains(t, "after a restart", d.status("b", "quorate/plan"), "success: ")
 		d.takePlanned()

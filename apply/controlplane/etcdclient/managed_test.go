@@ -139,7 +139,7 @@ func TestProbeRequiresAClientCertificateFromTheEtcdCA(t *testing.T) {
 	main := startManagedCluster(t, clients, clusterName, "main", 4001)
 	trusted := newTestProber()
 	trusted.TLS = clients.clientTLS(t, &x509.Certificate{})
-	if report := waitForHealth(t, trusted, main, allMembers(quorum.Healthy)); !strings.Contains("abc", report.Leader) || len(report.Listed) != 3 || len(report.Reasons) > 0 {
+	if report := waitForHealth(t, trusted, main, allMembers(quorum.Healthy)); report.Leader == "" || len(report.Listed) != 3 || len(report.Reasons) > 0 {
 		t.Errorf("leader %s, members %+v, reasons %v; want a leader, three members and no reasons", report.Leader, report.Listed, report.Reasons)
 	}
 

@@ -42,7 +42,8 @@ correct drift. Without --exit, everything stays up for you to try until Ctrl-C.`
 		if output == "json" {
 			out = c.ErrOrStderr() // stdout is reserved for the JSON summary
 		}
-		isTerminal := term.IsTerminal(int(os.Stdout.Fd()))
+		file, isFile := out.(*os.File)
+		isTerminal := isFile && term.IsTerminal(int(file.Fd()))
 		log := slog.New(slog.DiscardHandler)
 		cacheDir, err := os.MkdirTemp("", "quorate-demo-kops-")
 		if err != nil {

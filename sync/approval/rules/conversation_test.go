@@ -33,8 +33,11 @@ func TestVerdictScripts(t *testing.T) {
 
 func runScript(t *testing.T, file string) {
 	archive, err := txtar.ParseFile(file)
-	if err != nil || len(archive.Files) != 2 {
-		t.Fatalf("the archive has %d files, want 2 (error: %v)", len(archive.Files), err)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(archive.Files) != 2 {
+		t.Fatalf("the archive has %d files, want 2", len(archive.Files))
 	}
 	rules, problems := Read(archive.Files[0].Data)
 	for _, p := range problems {

@@ -277,7 +277,7 @@ func TestErrorsAreClassifiedAndSafeToPrint(t *testing.T) {
 			r := openWith(t, Config{URL: c.url, Branch: c.branch, Dir: t.TempDir(), Auth: Auth{Token: c.token}})
 			_, err := r.Head(t.Context())
 			if !errors.Is(err, c.want) || !strings.Contains(err.Error(), c.wantText) {
-				t.Errorf("error = %v, want %v containing %q", err, c.want, c.wantText)
+				t.Fatalf("error = %v, want %v containing %q", err, c.want, c.wantText)
 			}
 			if strings.Contains(err.Error(), "hunter2") {
 				t.Errorf("the error shows the password: %v", err)

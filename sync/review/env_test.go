@@ -57,6 +57,9 @@ type fakeEnv struct {
 	stores map[string]bool
 	// observe returns the state of a cluster in AWS. If it is nil, the account is empty.
 	observe func(c desired.Cluster) (actual.State, error)
+
+	// stopService stops the service that was started last.
+	stopService func()
 }
 
 const botUser = "robot"
@@ -398,7 +401,11 @@ func (d *fakeEnv) startService(t *testing.T, options ...func(*Config)) *Service 
 	s := d.newService(t, options...)
 	ctx, stop := context.WithCancel(t.Context())
 	go s.Run(ctx)
-	t.Cleanup(func() { stop(); synctest.Wait() })
+	d.stopService = func() {
+		stop()
+		synctest.Wait()
+	}
+	t.Cleanup(d.stopService)
 	return s
 }
 

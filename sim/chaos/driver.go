@@ -328,7 +328,10 @@ func (d *driver) status(ctx context.Context) string {
 		}
 	}
 	slices.Sort(text)
-	return fmt.Sprintf("%s%s; %s; %v", d.lastReport.Reason, d.lastReport.Err, strings.Join(text, ", "), d.observer.QueryMembers(context.WithoutCancel(ctx)))
+	d.mu.Lock()
+	report := d.lastReport
+	d.mu.Unlock()
+	return fmt.Sprintf("%s%s; %s; %v", report.Reason, report.Err, strings.Join(text, ", "), d.observer.QueryMembers(context.WithoutCancel(ctx)))
 }
 
 // collectResults checks the final state, and collects the observer's findings and statistics.
