@@ -14,7 +14,7 @@
 //     (raftcluster.go).
 //   - A testbed (testbed.go) is a cluster with a manual clock. On it, a scene (scene.go) injects a fault at the moment when a
 //     rule decides. In the scenes of scenegit.go, the service also obeys quorate.yaml, receives webhooks and serves the UI
-//     (tablegit.go).
+//     (testbedgit.go).
 //
 // The command in mutate disables one rule at a time, and checks that a test fails.
 package chaos

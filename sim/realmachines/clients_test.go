@@ -72,9 +72,9 @@ func startClient(t *testing.T, name string, request func(ctx context.Context, n 
 }
 
 // startWriter creates ConfigMaps through the API load balancer. The returned function stops it, and checks that none was lost.
-func (w *environment) startWriter(t *testing.T) (stop func()) {
+func (e *environment) startWriter(t *testing.T) (stop func()) {
 	t.Helper()
-	config, err := clientcmd.BuildConfigFromFlags("", filepath.Join(w.dir, ".kube/config"))
+	config, err := clientcmd.BuildConfigFromFlags("", filepath.Join(e.dir, ".kube/config"))
 	must(t, err)
 	config.QPS = -1
 	client, err := kubernetes.NewForConfig(config)
