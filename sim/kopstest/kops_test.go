@@ -59,7 +59,7 @@ var clusters = []struct {
 	{name: "mixed instances and spot", flags: threeZones + " " + public + " --networking=cilium " + noDNS, edits: []edit{
 		{"Node", "{maxPrice: '0.05', mixedInstancesPolicy: {instances: [t3.large, t3a.large], onDemandBase: 1, onDemandAboveBase: 0, spotAllocationStrategy: capacity-optimized}}"},
 	}},
-	{name: "service accounts with roles, and Karpenter", flags: threeZones + " " + public + " --networking=cilium " + noDNS + " --discovery-store=s3://" + discoveryBucket + "/" + name, edits: []edit{
+	{name: "service account roles and Karpenter", flags: threeZones + " " + public + " --networking=cilium " + noDNS + " --discovery-store=s3://" + discoveryBucket + "/" + name, edits: []edit{
 		{"Cluster", "iam: {serviceAccountExternalPermissions: [{name: web, namespace: default, aws: {policyARNs: ['arn:aws:iam::aws:policy/AmazonS3ReadOnlyAccess']}}]}"},
 		{"Cluster", "karpenter: {enabled: true}"},
 	}, object: "---\napiVersion: kops.k8s.io/v1alpha2\nkind: InstanceGroup\nmetadata: {name: pool, labels: {kops.k8s.io/cluster: " + name + "}}\n" +

@@ -22,14 +22,8 @@ func init() {
 	client.InstallProtocol("https", sameOriginClient)
 }
 
-// maxRedirects is the limit of net/http, which a client with its own CheckRedirect loses.
-const maxRedirects = 10
-
 // checkRedirect allows redirects within one origin, as for a renamed repository, and rejects all others.
 func checkRedirect(next *http.Request, via []*http.Request) error {
-	if len(via) >= maxRedirects {
-		return fmt.Errorf("stopped after %d redirects; check the Git host and its proxy for a redirect loop", maxRedirects)
-	}
 	from := originOf(via[0].URL)
 	to := originOf(next.URL)
 	if from == to {

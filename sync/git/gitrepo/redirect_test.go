@@ -71,15 +71,13 @@ func TestARepositoryThatWasRenamedOnItsHostIsFollowed(t *testing.T) {
 	}
 }
 
-func TestARedirectLoopIsAnError(t *testing.T) {
-	host, requests := newRedirectServer(t, func(path string) string { return path })
+// The limit is go-git's. A client with its own CheckRedirect loses that of net/http.
+func TestRedirectLoopIsAnError(t *testing.T) {
+	host, _ := newRedirectServer(t, func(path string) string { return path })
 	r := openWith(t, Config{URL: host.URL + "/clusters.git", Dir: t.TempDir()})
 	_, err := r.Head(t.Context())
-	if err == nil || !strings.Contains(err.Error(), "redirect loop") {
-		t.Errorf("Head() = %v, want an error about a redirect loop", err)
-	}
-	if got := requests(); got != maxRedirects {
-		t.Errorf("the host got %d requests, want %d", got, maxRedirects)
+	if err == nil || !strings.Contains(err.Error(), "too many redirects") {
+		t.Errorf("Head() = %v, want an error about too many redirects", err)
 	}
 }
 
