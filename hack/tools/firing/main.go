@@ -62,7 +62,7 @@ func run(ctx context.Context, files []string, recording io.Reader, out io.Writer
 		return err
 	}
 	h := history{series: map[string]*series{}}
-	if err := h.load(string(text)); err != nil {
+	if err := h.loadRecording(string(text)); err != nil {
 		return err
 	}
 	engine := promql.NewEngine(promql.EngineOpts{MaxSamples: 1e7, Timeout: time.Minute, Parser: p})
@@ -127,8 +127,8 @@ type series struct {
 	stale bool
 }
 
-// load adds the scrapes of a recording. As in Prometheus, a series becomes stale when a scrape no longer has it.
-func (h *history) load(recording string) error {
+// loadRecording adds the scrapes of a recording. As in Prometheus, a series becomes stale when a scrape no longer has it.
+func (h *history) loadRecording(recording string) error {
 	for _, scrape := range strings.Split(recording, "# scrape ")[1:] {
 		head, text, _ := strings.Cut(scrape, "\n")
 		seconds, instance, _ := strings.Cut(head, " ")

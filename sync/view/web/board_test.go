@@ -579,3 +579,18 @@ func TestAClusterIsShownByZone(t *testing.T) {
 		t.Errorf("workers (-want +got):\n%s", d)
 	}
 }
+
+func TestInvalidCommitsDoNotGrowTheClusterList(t *testing.T) {
+	board := NewBoard(t.TempDir(), slog.New(slog.DiscardHandler))
+	board.SetHead("", headCommit, unitsFor(ha))
+	invalid := unitsFor(ha)
+	for path, unit := range invalid {
+		invalid[path] = unit.WithError(path, "invalid name")
+	}
+	for range 3 {
+		board.SetHead("", headCommit, invalid)
+	}
+	if got := board.heads[""].clusters; len(got) != 1 {
+		t.Errorf("clusters = %v, want only %s", got, ha)
+	}
+}
