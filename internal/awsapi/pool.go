@@ -11,6 +11,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/aws-sdk-go-v2/credentials/stscreds"
 	"github.com/aws/aws-sdk-go-v2/service/sts"
+	"github.com/aws/smithy-go/logging"
 	"k8s.io/utils/lru"
 )
 
@@ -50,7 +51,8 @@ func (p *Pool) loadConfig(ctx context.Context, o Options) (aws.Config, error) {
 	if o.HTTP != nil {
 		client = o.HTTP
 	}
-	cfg, err := config.LoadDefaultConfig(ctx, config.WithRegion(o.Region), config.WithHTTPClient(client))
+	// The SDK's default logger writes debug lines to stderr, between the structured lines of the service's log.
+	cfg, err := config.LoadDefaultConfig(ctx, config.WithRegion(o.Region), config.WithHTTPClient(client), config.WithLogger(logging.Nop{}))
 	if err != nil {
 		return cfg, fmt.Errorf("load AWS configuration: %w", err)
 	}
