@@ -137,11 +137,11 @@ soak_no-false-halts() { long_test -run='^TestChurn' ./sync/reconcile -args -roll
 # measure a rollout in simulated minutes, against the least that is possible
 soak_roll-time() { long_test -run='^TestMeasureRoll' ./sync/reconcile; }
 
-# all tests of all concurrent packages under the race detector
+# all tests of all concurrent packages under the race detector; TESTS=regexp selects some
 soak_race() {
 	local packages
 	mapfile -t packages < <(concurrent_packages)
-	go_test -race -timeout=2h "${packages[@]}"
+	go_test -race -timeout=2h -run="${TESTS:-.}" "${packages[@]}"
 }
 
 # compare kops and Quorate on MANIFESTS (60) generated manifests, from SEED (1) on
