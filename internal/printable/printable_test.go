@@ -1,4 +1,4 @@
-package printable
+package printable_test
 
 import (
 	"strings"
@@ -6,7 +6,12 @@ import (
 	"time"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/quorate/quorate/internal/printable"
 )
+
+// All tests of this package are external. With an internal one, go test would compile most of the product a second time for
+// sinks_test.go.
 
 func TestUnprintableCharactersAreRemoved(t *testing.T) {
 	for text, want := range map[string]string{
@@ -20,11 +25,11 @@ func TestUnprintableCharactersAreRemoved(t *testing.T) {
 		"a\xff\x00\u009bb\U000e0041c": "abc",
 		"\ufffd":                      "",
 	} {
-		if got := Line(text); got != want {
+		if got := printable.Line(text); got != want {
 			t.Errorf("Line(%q) = %q, want %q", text, got, want)
 		}
 	}
-	if got := StripUnprintable("  two  spaces\n"); got != "  two  spaces" {
+	if got := printable.StripUnprintable("  two  spaces\n"); got != "  two  spaces" {
 		t.Errorf("StripUnprintable = %q, want the spaces kept and the newline removed", got)
 	}
 }
@@ -38,7 +43,7 @@ func TestShortenCutsAtWordBoundary(t *testing.T) {
 		{"short", 5, "short"}, {"one two three", 10, "one two…"}, {"oneword", 4, "one…"}, {"ééééé", 3, "éé…"},
 		{"a, b and more", 10, "a, b and…"}, {"x\ny", 3, "x y"},
 	} {
-		if got := Shorten(c.text, c.limit); got != c.want {
+		if got := printable.Shorten(c.text, c.limit); got != c.want {
 			t.Errorf("Shorten(%q, %d) = %q, want %q", c.text, c.limit, got, c.want)
 		}
 	}
@@ -48,15 +53,15 @@ func FuzzLine(f *testing.F) {
 	f.Add("a\u202e\nb\x1b[2J\xff", 3)
 	f.Fuzz(func(t *testing.T, text string, limit int) {
 		limit = 1 + max(limit, -limit, 0)%200
-		for _, got := range []string{Line(text), StripUnprintable(text), Shorten(text, limit)} {
+		for _, got := range []string{printable.Line(text), printable.StripUnprintable(text), printable.Shorten(text, limit)} {
 			if !utf8.ValidString(got) || strings.ContainsFunc(got, func(c rune) bool { return !unicode.IsPrint(c) }) {
 				t.Errorf("%q becomes %q, want valid UTF-8 with only printable characters", text, got)
 			}
-			if StripUnprintable(got) != got {
+			if printable.StripUnprintable(got) != got {
 				t.Errorf("StripUnprintable changes %q, which is already sanitized", got)
 			}
 		}
-		if got := Shorten(text, limit); utf8.RuneCountInString(got) > limit {
+		if got := printable.Shorten(text, limit); utf8.RuneCountInString(got) > limit {
 			t.Errorf("%q is longer than %d", got, limit)
 		}
 	})
@@ -64,17 +69,17 @@ func FuzzLine(f *testing.F) {
 
 func TestDurationsCountsAndListsAreFormatted(t *testing.T) {
 	for want, got := range map[string]string{
-		"0 s":             Duration(-time.Hour),
-		"1 min":           Duration(59600 * time.Millisecond),
-		"36 h 1 s":        Duration(36*time.Hour + time.Second),
-		"2 days 30 min":   Duration(48*time.Hour + 30*time.Minute),
-		"40 s":            Age(40 * time.Second),
-		"1 h 1 min":       Age(time.Hour + 119*time.Second),
-		"2 days":          Age(71 * time.Hour),
-		"1 batch":         Count(1, "batch", "batches"),
-		"2 batches":       Count(2, "batch", "batches"),
-		"0 nodes":         Count(0, "node"),
-		"1, 2 and 2 more": JoinFirst([]int{1, 2, 3, 4}, 2, ", "),
+		"0 s":             printable.Duration(-time.Hour),
+		"1 min":           printable.Duration(59600 * time.Millisecond),
+		"36 h 1 s":        printable.Duration(36*time.Hour + time.Second),
+		"2 days 30 min":   printable.Duration(48*time.Hour + 30*time.Minute),
+		"40 s":            printable.Age(40 * time.Second),
+		"1 h 1 min":       printable.Age(time.Hour + 119*time.Second),
+		"2 days":          printable.Age(71 * time.Hour),
+		"1 batch":         printable.Count(1, "batch", "batches"),
+		"2 batches":       printable.Count(2, "batch", "batches"),
+		"0 nodes":         printable.Count(0, "node"),
+		"1, 2 and 2 more": printable.JoinFirst([]int{1, 2, 3, 4}, 2, ", "),
 	} {
 		if got != want {
 			t.Errorf("got %q, want %q", got, want)
