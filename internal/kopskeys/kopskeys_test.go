@@ -23,8 +23,12 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
+
+	"google.golang.org/grpc/test/bufconn"
 
 	"github.com/quorate/quorate/internal/kopsstore"
 )
@@ -105,6 +109,12 @@ func newStore(t *testing.T, documents map[string]string) kopsstore.Store {
 // the time that now returns. It responds with the subject and the remaining lifetime of the client's certificate.
 func (ca testCA) startServer(t *testing.T, clientAuth tls.ClientAuthType, now func() time.Time) *httptest.Server {
 	t.Helper()
+	return ca.startServerOn(t, nil, clientAuth, now)
+}
+
+// startServerOn is like startServer, but uses the listener unless it is nil.
+func (ca testCA) startServerOn(t *testing.T, listener net.Listener, clientAuth tls.ClientAuthType, now func() time.Time) *httptest.Server {
+	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		t.Fatal(err)
@@ -127,6 +137,10 @@ func (ca testCA) startServer(t *testing.T, clientAuth tls.ClientAuthType, now fu
 		fmt.Fprintf(w, "%s %v %s", c.Subject.CommonName, c.Subject.Organization, c.NotAfter.Sub(now()))
 	}))
 	s.TLS = &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: key}}, ClientAuth: clientAuth, ClientCAs: roots, Time: now}
+	if listener != nil {
+		s.Listener.Close()
+		s.Listener = listener
+	}
 	s.EnableHTTP2 = true
 	s.StartTLS()
 	t.Cleanup(s.Close)
@@ -159,6 +173,56 @@ func TestAdminCertificateLastsAnHourAndIsRenewed(t *testing.T) {
 		}
 		clock = clock.Add(15 * time.Minute)
 	}
+}
+
+// A blackholeConn discards what is written to it once dropping is set, like a connection to an instance in a failed zone.
+type blackholeConn struct {
+	net.Conn
+	dropping atomic.Bool
+}
+
+func (c *blackholeConn) Write(b []byte) (int, error) {
+	if c.dropping.Load() {
+		return len(b), nil
+	}
+	return c.Conn.Write(b)
+}
+
+func TestConnectionToAVanishedServerIsReplaced(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ca := newTestCA(t, "kubernetes-ca")
+		listener := bufconn.Listen(1 << 16)
+		ca.startServerOn(t, listener, tls.RequireAndVerifyClientCert, time.Now)
+		a, err := parseAuthority([]byte(keysetDocument("1", keysetEntry("1", ca.public(), ca.private(), ""))), Kubernetes)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var latest atomic.Pointer[blackholeConn]
+		dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
+			conn, err := listener.DialContext(ctx)
+			latest.Store(&blackholeConn{Conn: conn})
+			return latest.Load(), err
+		}
+		client := &http.Client{Transport: a.Transport(dial, nil, time.Now), Timeout: 20 * time.Second}
+		defer client.CloseIdleConnections()
+		get := func() error {
+			response, err := client.Get("https://api.ha.example.com/")
+			if err != nil {
+				return err
+			}
+			return response.Body.Close()
+		}
+		if err := get(); err != nil {
+			t.Fatal(err)
+		}
+
+		latest.Load().dropping.Store(true)
+		for start := time.Now(); get() != nil; {
+			if time.Since(start) > time.Minute {
+				t.Fatal("requests still go to the vanished server after a minute")
+			}
+		}
+	})
 }
 
 func dialerFor(s *httptest.Server) Dial {

@@ -9,6 +9,13 @@ import (
 	"time"
 )
 
+// HTTP/2 sends all requests over one connection. If its server vanishes, as in a zone outage, only a ping detects that before TCP
+// gives up, which takes 15 minutes. The values are client-go's defaults.
+const (
+	pingAfterSilence = 30 * time.Second
+	pingTimeout      = 15 * time.Second
+)
+
 // Dial connects to an address.
 type Dial = func(ctx context.Context, network, address string) (net.Conn, error)
 
@@ -55,6 +62,7 @@ func (r *renewingTransport) currentTransport() *http.Transport {
 	r.current = &http.Transport{
 		DialContext: r.dial, Proxy: r.proxy, ForceAttemptHTTP2: true, IdleConnTimeout: 90 * time.Second, TLSHandshakeTimeout: 10 * time.Second,
 		TLSClientConfig: ClientTLSConfig(r.now, r.authority),
+		HTTP2:           &http.HTTP2Config{SendPingTimeout: pingAfterSilence, PingTimeout: pingTimeout},
 	}
 	return r.current
 }
