@@ -22,7 +22,7 @@ func featureMutants() []mutant {
 		feature("signatures", "only-signed-commits-are-applied", "sync/signatures.go", "if !a.Verdict.Refused {", "if !a.Verdict.Refused || MISSING {"),
 		after("audit log", "a-cluster-is-known-by-where-it-lives", "sync/repository.go", "Write: func(ctx context.Context, change func(audit.Tree) error) error {", "return nil"),
 		after("cluster identity", "a-cluster-is-known-by-where-it-lives", "sync/reconcile.go", "cluster string) (identity.Identity, error) {", "return identity.Identity{}, nil"),
-		after("notifications", "an-outage-reaches-the-operator", "sync/view/notify/notifier.go", "func (n *Notifier) enqueue(notice Notice) {", "return"),
+		after("notifications", "unhealthy-workers-roll-back", "sync/view/notify/notifier.go", "func (n *Notifier) enqueue(notice Notice) {", "return"),
 		after("pause", "annotations-manage-resources", "sync/reconcile.go", "began := time.Now()", `t.cluster.Policy.Paused = ""`),
 		after("preflight", "what-goes-wrong-becomes-a-status", "sync/access/stages.go", "in.ReadOnly = p.cfg.ReadOnly", "return preflight.Findings{}, nil"),
 	}
