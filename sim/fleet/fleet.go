@@ -44,9 +44,12 @@ func Simulate(t *testing.T, clusters int, test func(*testing.T, *Fleet)) {
 	for name, value := range awsEnvironment("http://aws.invalid") {
 		t.Setenv(name, value)
 	}
-	today := time.Now()
+	// The bubble starts in 2000, before the template's certificates are valid, so the date has to follow the real one.
+	// The time of day is fixed, so that schedules fire at the same points in every run.
+	const day = 24 * time.Hour
+	tomorrowMorning := time.Now().Truncate(day).Add(day + 6*time.Hour)
 	synctest.Test(t, func(t *testing.T) {
-		<-time.After(time.Until(today)) // the bubble starts in 2000, before the template's certificates are valid
+		<-time.After(time.Until(tomorrowMorning))
 		test(t, template.Generate(t, clusters))
 	})
 }

@@ -474,6 +474,7 @@ var volatilePatterns = []struct {
 	{regexp.MustCompile(`\b([a-z]+-)[0-9a-f]{12}\b`), "${1}ID"},
 	{regexp.MustCompile(`\b\d+\.\d+\.\d+\.\d+\b`), "ADDRESS"},
 	{regexp.MustCompile(`((\d{4}-)?\d\d-\d\d[ T])?\b\d\d:\d\d(:\d\dZ?)?( UTC)?`), "TIME"},
+	{regexp.MustCompile(`since \d\d-\d\d…`), "since DATE…"}, // a commit status that is truncated between date and time
 	{regexp.MustCompile(`\b\d+ ?(h|min|m|s)( ?\d+ ?(min|m|s))*\b`), "DURATION"},
 	{regexp.MustCompile(`commit [0-9a-f]{10}`), "commit HASH"},
 	// Where a commit status is truncated depends on the length of its duration.
