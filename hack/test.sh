@@ -26,8 +26,10 @@ stage() {
 
 # build TARGET… runs make as a stage, and ends the run if it fails.
 build() {
+	local before
+	before=$(wc -l <"$failures")
 	stage "build $*" make --no-print-directory "$@"
-	[ ! -s "$failures" ] || finish
+	[ "$(wc -l <"$failures")" = "$before" ] || finish
 }
 
 finish() {
