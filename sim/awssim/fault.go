@@ -3,6 +3,7 @@ package awssim
 import (
 	"cmp"
 	"net/http"
+	"regexp"
 )
 
 // Call is an incoming request, before it has had any effect.
@@ -12,16 +13,39 @@ type Call struct {
 	Mutating  bool
 	// N numbers the calls since the last ResetCalls, starting at 1. Mutating calls and reads are numbered separately.
 	N int
+	// FinalRetry is set if the call repeats a failed one, and the client gives up if it fails too.
+	FinalRetry bool
 	// KeyID is the access key that signed the request. It identifies the caller.
 	KeyID string
 	// Body is the raw request body. It must not be modified.
 	Body []byte
 }
 
+// IsNth reports whether a fault that hits every n-th call hits this one. It never does if n is 0, and always if n is 1.
+// Otherwise it spares a final retry, so that the order of concurrent calls cannot decide whether a client gives up.
+func (c Call) IsNth(n int) bool {
+	if n <= 1 {
+		return n == 1
+	}
+	return c.N%n == 0 && !c.FinalRetry
+}
+
+// retryHeader matches the AWS SDK's Amz-Sdk-Request header, such as "attempt=2; max=3".
+var retryHeader = regexp.MustCompile(`attempt=(\d+); max=(\d+)`)
+
+func isFinalRetry(req *http.Request) bool {
+	m := retryHeader.FindStringSubmatch(req.Header.Get("Amz-Sdk-Request"))
+	if m == nil {
+		return false
+	}
+	attempt, limit := m[1], m[2]
+	return attempt != "1" && attempt == limit
+}
+
 // Outcome is the outcome of a call: it either proceeds or fails with an injected fault.
 type Outcome int
 
-// The outcomes of a call. The operation runs only with Proceed, LoseAnswer and EmptyAnswer.
+// The outcomes of a call. The operation runs only with Proceed, DropResponse and EmptyResponse.
 const (
 	Proceed            Outcome = iota
 	Throttle                   // RequestLimitExceeded (EC2, 503) or Throttling (400)
@@ -40,7 +64,7 @@ type Intercept func(Call) Outcome
 // EveryNth applies the outcome to every n-th call: EveryNth(3, Throttle). Reads and mutating calls are counted separately.
 func EveryNth(n int, outcome Outcome) Intercept {
 	return func(c Call) Outcome {
-		if n > 0 && c.N%n == 0 {
+		if c.IsNth(n) {
 			return outcome
 		}
 		return Proceed

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/aws/retry"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 	"github.com/google/go-cmp/cmp"
 
@@ -67,6 +68,34 @@ func TestEveryNthCallIsThrottled(t *testing.T) {
 	want := []string{"", "", "RequestLimitExceeded", "", "", "RequestLimitExceeded"}
 	if !slices.Equal(codes, want) {
 		t.Errorf("got %q, want %q", codes, want)
+	}
+}
+
+func TestPeriodicFaultSparesTheFinalRetry(t *testing.T) {
+	for _, c := range []struct {
+		name        string
+		n, attempts int
+		want        string
+	}{
+		{"the final retry succeeds", 9, 3, ""},
+		{"a call without retries fails", 9, 1, "InternalError"},
+		{"a fault on every call spares none", 1, 3, "InternalError"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			w := newWorld(t)
+			calls := 0
+			w.SetIntercept(func(call awssim.Call) awssim.Outcome {
+				calls++
+				call.N *= c.n // as if other clients made the calls in between
+				return awssim.EveryNth(c.n, awssim.ServerError)(call)
+			})
+			_, err := w.ec2.DescribeVpcs(t.Context(), nil, func(o *ec2.Options) {
+				o.Retryer = retry.AddWithMaxBackoffDelay(retry.AddWithMaxAttempts(retry.NewStandard(), c.attempts), time.Nanosecond)
+			})
+			if got := errorCode(err); got != c.want || calls != c.attempts {
+				t.Errorf("got error code %q after %d attempts, want %q after %d", got, calls, c.want, c.attempts)
+			}
+		})
 	}
 }
 

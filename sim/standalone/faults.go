@@ -92,17 +92,16 @@ func (f *Faults) traits() awssim.Traits {
 
 // intercept decides the outcome of a call. If several faults apply, the most severe one wins.
 func (f *Faults) intercept(c awssim.Call) awssim.Outcome {
-	nth := func(n int) bool { return n > 0 && c.N%n == 0 }
 	switch {
 	case f.RefuseKeys:
 		return awssim.InvalidCredentials
 	case f.denies(c):
 		return awssim.Deny
-	case nth(f.Throttle):
+	case c.IsNth(f.Throttle):
 		return awssim.Throttle
-	case nth(f.ServerErrors):
+	case c.IsNth(f.ServerErrors):
 		return awssim.ServerError
-	case c.Mutating && nth(f.LoseAnswers):
+	case c.Mutating && c.IsNth(f.LoseAnswers):
 		return awssim.DropResponse
 	}
 	return awssim.Proceed
