@@ -13,9 +13,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// slotsPerCPU was found by measurement. A cluster with real etcd members is mostly idle, but with more clusters per CPU,
-// heartbeats and leases time out.
-const slotsPerCPU = 3
+// slotsPerCPU was found by measurement. A cluster often waits, so one cluster leaves a CPU partly idle. With three clusters per
+// 2 GHz CPU, over 30 threads were runnable on two CPUs, and a healthy rollout took longer than a script waits.
+const slotsPerCPU = 2
 
 // Slots returns how many clusters with real etcd members may run on this host at once, across the tests of all packages.
 func Slots() int { return slotsPerCPU * runtime.NumCPU() }
