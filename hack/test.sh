@@ -67,11 +67,14 @@ can_boot_machines() { [ "$(id -u)" = 0 ] && [ -e /sys/fs/cgroup/cpu/cgroup.procs
 
 # run_tests FLAG… runs the tests of all packages. Packages with real etcd members run last and separately, because
 # CPU-bound tests would delay their heartbeats. testprocess.Schedule decides how many of them run at once.
+# The scenarios also run separately. They use all CPUs, so beside other packages they would take twice as long.
 run_tests() {
-	local clusters others
+	local clusters others scenarios
+	scenarios=$(go list ./sync/reconcile)
 	mapfile -t clusters < <(go list -e "$@" $(packages_with 'testprocess\.(Schedule|AcquireSlot)\(') | sort)
-	mapfile -t others < <(go list "$@" ./... | grep -vxFf <(printf '%s\n' "${clusters[@]}"))
-	stage "tables and scenarios" go_test "$@" -timeout=20m "${others[@]}"
+	mapfile -t others < <(go list "$@" ./... | grep -vxFf <(printf '%s\n' "${clusters[@]}" "$scenarios"))
+	stage tables go_test "$@" -timeout=20m "${others[@]}"
+	stage scenarios go_test "$@" -timeout=20m "$scenarios"
 	stage "scripts and clusters" go_test "$@" -timeout=50m -p="${#clusters[@]}" "${clusters[@]}"
 }
 
