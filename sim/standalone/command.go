@@ -21,8 +21,10 @@ SOCKS5 proxy, as those of a private cluster through ssh -D:
 
   quorate apply examples/ha.example.com --proxy socks5://127.0.0.1:4567
 
-Flags set the region's faults. A PUT replaces all of them later, so a zone that
-it does not name comes up again:
+Flags set the region's faults. A fault on every n-th call spares a client's
+final retry, unless n is 1.
+
+A PUT replaces all faults later, so a zone that it does not name comes up again:
 
   curl -X PUT -d '{"zonesDown": ["us-east-1b"], "throttle": 5}' http://127.0.0.1:4566/_faults`,
 		Args: cobra.NoArgs,
