@@ -67,7 +67,7 @@ can_boot_machines() { [ "$(id -u)" = 0 ] && [ -e /sys/fs/cgroup/cpu/cgroup.procs
 
 # run_tests FLAG… runs the tests of all packages. Packages with real etcd members run last and separately, because
 # CPU-bound tests would delay their heartbeats. testprocess.Schedule decides how many of them run at once.
-# The scenarios also run separately. They use all CPUs, so beside other packages they would take twice as long.
+# The scenarios also run separately. They need all CPUs: beside other packages, they came close to their timeout.
 run_tests() {
 	local clusters others scenarios
 	scenarios=$(go list ./sync/reconcile)
