@@ -67,15 +67,17 @@ can_boot_machines() { [ "$(id -u)" = 0 ] && [ -e /sys/fs/cgroup/cpu/cgroup.procs
 
 # run_tests FLAG… runs the tests of all packages. Packages with real etcd members run last and separately, because
 # CPU-bound tests would delay their heartbeats. testprocess.Schedule decides how many of them run at once.
-# The scenarios also run separately. They need all CPUs: beside other packages, they came close to their timeout.
+# The scenarios and the scripts each fill all CPUs. They run alone, so that their timeouts do not count the work of other packages.
 run_tests() {
-	local clusters others scenarios
+	local clusters tables scenarios scripts
 	scenarios=$(go list ./sync/reconcile)
-	mapfile -t clusters < <(go list -e "$@" $(packages_with 'testprocess\.(Schedule|AcquireSlot)\(') | sort)
-	mapfile -t others < <(go list "$@" ./... | grep -vxFf <(printf '%s\n' "${clusters[@]}" "$scenarios"))
-	stage tables go_test "$@" -timeout=20m "${others[@]}"
+	scripts=$(go list ./cmd/quorate)
+	mapfile -t clusters < <(go list -e "$@" $(packages_with 'testprocess\.(Schedule|AcquireSlot)\(') | grep -vxF "$scripts" | sort)
+	mapfile -t tables < <(go list "$@" ./... | grep -vxFf <(printf '%s\n' "${clusters[@]}" "$scenarios" "$scripts"))
+	stage tables go_test "$@" -timeout=20m "${tables[@]}"
 	stage scenarios go_test "$@" -timeout=20m "$scenarios"
-	stage "scripts and clusters" go_test "$@" -timeout=50m -p="${#clusters[@]}" "${clusters[@]}"
+	stage clusters go_test "$@" -timeout=50m -p="${#clusters[@]}" "${clusters[@]}"
+	stage scripts go_test "$@" -timeout=50m "$scripts"
 }
 
 presubmit() {
