@@ -217,18 +217,6 @@ func (s *Stage) commit(text string) error {
 
 func (s *Stage) clockFile() string { return filepath.Join(s.dir, "time") }
 
-// Members returns the IDs of the voting members that follow the leader and have caught up, by etcd cluster and member name.
-func (s *Stage) Members(ctx context.Context) map[string]map[string]uint64 {
-	all := map[string]map[string]uint64{}
-	for etcd, l := range s.observer.QueryMembers(ctx) {
-		all[etcd] = map[string]uint64{}
-		for _, name := range l.Serving() {
-			all[etcd][name] = l[name].ID
-		}
-	}
-	return all
-}
-
 // StartWriter starts a client that keeps writing to the main etcd cluster. The returned function stops the client, and returns the
 // number of acknowledged writes. It returns an error if any of them was lost.
 func (s *Stage) StartWriter(ctx context.Context) (end func() (acknowledged int, err error)) {

@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -17,14 +16,10 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
-	clientv3 "go.etcd.io/etcd/client/v3"
-	"google.golang.org/grpc"
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sim/chaos"
-	"github.com/quorate/quorate/sim/chaos/observer"
-	"github.com/quorate/quorate/sim/kopsnode"
 	"github.com/quorate/quorate/sim/rendertest"
 	"github.com/quorate/quorate/sim/testprocess"
 	"github.com/quorate/quorate/sync/reconcile"
@@ -52,7 +47,8 @@ func TestMemberReplacementLosesNoWrites(t *testing.T) {
 }
 
 func leaveDeadZone(t *testing.T, s *chaos.Stage, moved string) {
-	before, old := servingMembers(t, s), controlPlaneIn(s, "us-east-1c")[0]
+	before := requireMembers(t, s, "abc")
+	old := controlPlaneIn(s, "us-east-1c")[0]
 	clients, err := s.Clients(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -82,7 +78,7 @@ func leaveDeadZone(t *testing.T, s *chaos.Stage, moved string) {
 
 	s.Region.SetIntercept(nil)
 	converge(t, s, moved)
-	if got := replacedMembers(before, servingMembers(t, s)); !slices.Equal(got, []string{"events/c", "main/c"}) {
+	if got := replacedMembers(before, requireMembers(t, s, "abc")); !slices.Equal(got, []string{"events/c", "main/c"}) {
 		t.Errorf("the members %v were replaced; want those named c", got)
 	}
 	if stale, fresh := controlPlaneIn(s, "us-east-1c"), controlPlaneIn(s, "us-east-1d"); len(stale) != 0 || len(fresh) != 1 {
@@ -92,13 +88,14 @@ func leaveDeadZone(t *testing.T, s *chaos.Stage, moved string) {
 }
 
 func repairCorruptMember(t *testing.T, s *chaos.Stage, manifest string) {
-	before := servingMembers(t, s)
+	before := requireMembers(t, s, "abc")
 	client := connect(t, s, "main", "a")
 	defer client.Close()
 	alarm := &etcdserverpb.AlarmRequest{Action: etcdserverpb.AlarmRequest_ACTIVATE, MemberID: before["main"]["b"], Alarm: etcdserverpb.AlarmType_CORRUPT}
-	if _, err := etcdserverpb.NewMaintenanceClient(client.ActiveConnection()).Alarm(t.Context(), alarm, grpc.WaitForReady(true)); err != nil {
-		t.Fatal(err)
-	}
+	eventually(t, "raise the alarm", func(ctx context.Context) error {
+		_, err := etcdserverpb.NewMaintenanceClient(client.ActiveConnection()).Alarm(ctx, alarm)
+		return err
+	})
 
 	// The status names the annotation to commit.
 	var annotation string
@@ -107,11 +104,12 @@ func repairCorruptMember(t *testing.T, s *chaos.Stage, manifest string) {
 		return found
 	})
 	converge(t, s, strings.Replace(manifest, "\nmetadata:\n", "\nmetadata:\n  annotations: {"+annotation+"}\n", 1))
-	if _, err := client.Put(t.Context(), "after-the-alarm", ""); err != nil {
-		t.Errorf("write to etcd after the repair: %v", err)
-	}
+	eventually(t, "write to etcd after the repair", func(ctx context.Context) error {
+		_, err := client.Put(ctx, "after-the-alarm", "")
+		return err
+	})
 	converge(t, s, manifest) // the revert
-	if got := replacedMembers(before, servingMembers(t, s)); !slices.Equal(got, []string{"main/b"}) {
+	if got := replacedMembers(before, requireMembers(t, s, "abc")); !slices.Equal(got, []string{"main/b"}) {
 		t.Errorf("the members %v were replaced; want main/b", got)
 	}
 	checkVolumes(t, s, 3)
@@ -120,7 +118,7 @@ func repairCorruptMember(t *testing.T, s *chaos.Stage, manifest string) {
 // shrinkWithCrashes shrinks the volumes of two nodes. Each call fails the first time that it is made in a given situation. The
 // rest of that reconcile fails too, as if the process had crashed.
 func shrinkWithCrashes(t *testing.T, s *chaos.Stage, manifest string) {
-	before := servingMembers(t, s)
+	before := requireMembers(t, s, "abc")
 	manifest = strings.NewReplacer("1a, encryptedVolume", "1a, volumeSize: 10, encryptedVolume", "1b, encryptedVolume", "1b, volumeSize: 10, encryptedVolume").Replace(manifest)
 	var mu sync.Mutex
 	tried, calls, crashed := map[string]bool{}, map[string]int{}, false
@@ -150,7 +148,7 @@ func shrinkWithCrashes(t *testing.T, s *chaos.Stage, manifest string) {
 		}
 		return r.Status.Converged
 	})
-	if got := replacedMembers(before, servingMembers(t, s)); !slices.Equal(got, []string{"events/a", "events/b", "main/a", "main/b"}) {
+	if got := replacedMembers(before, requireMembers(t, s, "abc")); !slices.Equal(got, []string{"events/a", "events/b", "main/a", "main/b"}) {
 		t.Errorf("the members %v were replaced; want those named a and b", got)
 	}
 	checkVolumes(t, s, 7)
@@ -181,50 +179,7 @@ func reconcileUntil(t *testing.T, s *chaos.Stage, manifest string, done func(rec
 func converge(t *testing.T, s *chaos.Stage, manifest string) {
 	t.Helper()
 	reconcileUntil(t, s, manifest, func(r reconcile.Result) bool { return r.Status.Converged })
-	if all := servingMembers(t, s); len(all["main"]) != 3 || len(all["events"]) != 3 {
-		t.Fatalf("serving members = %v; want three in each etcd cluster", all)
-	}
-}
-
-func connect(t *testing.T, s *chaos.Stage, etcd, member string) *clientv3.Client {
-	t.Helper()
-	client, err := observer.NewClient(s.Nodes.DialContext, "http://"+kopsnode.MemberAddress("ha.example.com", etcd, member)) // the dialer adds TLS
-	if err != nil {
-		t.Fatal(err)
-	}
-	return client
-}
-
-// servingMembers returns the IDs of the members that answer a linearizable request and list three members.
-// [chaos.Stage.Members] cannot be used, because it expects each member in the zone that it is named after.
-func servingMembers(t *testing.T, s *chaos.Stage) map[string]map[string]uint64 {
-	t.Helper()
-	all := map[string]map[string]uint64{"main": {}, "events": {}}
-	for etcd, ids := range all {
-		for _, name := range []string{"a", "b", "c"} {
-			client := connect(t, s, etcd, name)
-			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
-			list, err := etcdserverpb.NewClusterClient(client.ActiveConnection()).MemberList(ctx, &etcdserverpb.MemberListRequest{Linearizable: true})
-			if err == nil && len(list.Members) == 3 {
-				ids[name] = list.Header.MemberId
-			}
-			cancel()
-			client.Close()
-		}
-	}
-	return all
-}
-
-// replacedMembers returns the sorted names, such as "main/a", of the members whose ID has changed.
-func replacedMembers(before, after map[string]map[string]uint64) (names []string) {
-	for _, etcd := range slices.Sorted(maps.Keys(after)) {
-		for _, name := range slices.Sorted(maps.Keys(after[etcd])) {
-			if after[etcd][name] != before[etcd][name] {
-				names = append(names, etcd+"/"+name)
-			}
-		}
-	}
-	return names
+	requireMembers(t, s, "abc")
 }
 
 func controlPlaneIn(s *chaos.Stage, zone string) (ids []string) {

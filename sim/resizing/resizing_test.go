@@ -73,11 +73,7 @@ func buildAndCheckMembers(t *testing.T, s *chaos.Stage, manifest, letters string
 	if err := s.Build(t.Context(), manifest); err != nil {
 		t.Fatal(err)
 	}
-	for etcd, members := range s.Members(t.Context()) {
-		if len(members) != len(letters) {
-			t.Fatalf("etcd %s has the members %v, want one for each letter of %q", etcd, members, letters)
-		}
-	}
+	requireMembers(t, s, letters)
 }
 
 func checkShrinkIsRefused(t *testing.T, s *chaos.Stage) {
@@ -112,7 +108,7 @@ func checkShrinkIsRefused(t *testing.T, s *chaos.Stage) {
 }
 
 func replaceLostVolume(t *testing.T, s *chaos.Stage) {
-	before := s.Members(t.Context())["main"]["b"]
+	before := requireMembers(t, s, "abcde")["main"]["b"]
 	clients, err := s.Clients(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -147,7 +143,7 @@ func replaceLostVolume(t *testing.T, s *chaos.Stage) {
 	}
 	confirmation := r.Planned.Confirmations()[0].Line()
 	buildAndCheckMembers(t, s, strings.Replace(chaos.ControlPlaneManifest("abcde"), "\nmetadata:\n", "\nmetadata:\n  annotations: {"+confirmation+"}\n", 1), "abcde")
-	if after := s.Members(t.Context())["main"]["b"]; after == before {
+	if after := requireMembers(t, s, "abcde")["main"]["b"]; after == before {
 		t.Errorf("member b still has the ID %x, want a new one", after)
 	}
 }
