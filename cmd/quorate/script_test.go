@@ -191,6 +191,8 @@ func setUpScriptEnv(env *testscript.Env) error {
 	} {
 		env.Setenv(key, value)
 	}
+	// Concurrent scripts already fill the CPUs, so more threads per program only add scheduling overhead.
+	env.Setenv("GOMAXPROCS", "1")
 	env.Values[processesKey{}] = map[string]*process{}
 	env.Values[browserSession{}] = &browserSession{}
 	return nil

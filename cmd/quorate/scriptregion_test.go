@@ -50,15 +50,17 @@ func simScriptCommand(ts *testscript.TestScript, neg bool, args []string) {
 	callFromScript(ts, http.MethodDelete, "/_calls", "")
 }
 
+// reduceSysmonWakeups saves about a tenth of the CPU time of the simulator and its etcd members. See the constant in sim/chaos.
+const reduceSysmonWakeups = "GODEBUG=schedtrace=1000000000"
+
 func startRegion(ts *testscript.TestScript, name string, flags []string) {
 	network, release, err := simnet.Reserve()
 	ts.Check(err)
 	ts.Defer(release)
 	octet := int(network.Octet)
 	ts.Setenv("ADDRESS", fmt.Sprintf("127.%d.255.253", octet)) // no other test listens here
-	// The simulator and its etcd members mostly handle timers. With one thread each, that takes a fifth less CPU time.
 	// With the same seed, IDs are the same in every script, and kops's output can be shared.
-	startCommand(ts, false, append([]string{name, "env", "GOMAXPROCS=1", "quorate", "sim", "--listen", fmt.Sprintf("127.%d.255.252:4566", octet),
+	startCommand(ts, false, append([]string{name, "env", reduceSysmonWakeups, "quorate", "sim", "--listen", fmt.Sprintf("127.%d.255.252:4566", octet),
 		"--socks", "127.0.0.1:0", "--loopback", strconv.Itoa(octet), "--speed", "200", "--seed", "1"}, flags...))
 	eventuallyCommand(ts, false, []string{proxyLine.String(), "cat", name + ".log"})
 	log := ts.ReadFile(name + ".log")
