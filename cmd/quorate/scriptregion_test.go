@@ -50,7 +50,7 @@ func simScriptCommand(ts *testscript.TestScript, neg bool, args []string) {
 	callFromScript(ts, http.MethodDelete, "/_calls", "")
 }
 
-// reduceSysmonWakeups saves about a tenth of the CPU time of the simulator and its etcd members. See the constant in sim/chaos.
+// reduceSysmonWakeups is explained in sim/chaos. Without it, sysmon used 13 % of the CPU time of the simulator and its etcd members.
 const reduceSysmonWakeups = "GODEBUG=schedtrace=1000000000"
 
 func startRegion(ts *testscript.TestScript, name string, flags []string) {
