@@ -18,6 +18,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/quorate/quorate/sim/rendertest"
+	"github.com/quorate/quorate/sim/kopsnode"
 	"github.com/quorate/quorate/sim/simnet"
 	"github.com/quorate/quorate/sim/standalone"
 	"github.com/quorate/quorate/sim/testprocess"
@@ -50,9 +51,6 @@ func simScriptCommand(ts *testscript.TestScript, neg bool, args []string) {
 	callFromScript(ts, http.MethodDelete, "/_calls", "")
 }
 
-// reduceSysmonWakeups is explained in sim/chaos. Without it, sysmon used 13 % of the CPU time of the simulator and its etcd members.
-const reduceSysmonWakeups = "GODEBUG=schedtrace=1000000000"
-
 func startRegion(ts *testscript.TestScript, name string, flags []string) {
 	network, release, err := simnet.Reserve()
 	ts.Check(err)
@@ -60,7 +58,7 @@ func startRegion(ts *testscript.TestScript, name string, flags []string) {
 	octet := int(network.Octet)
 	ts.Setenv("ADDRESS", fmt.Sprintf("127.%d.255.253", octet)) // no other test listens here
 	// With the same seed, IDs are the same in every script, and kops's output can be shared.
-	startCommand(ts, false, append([]string{name, "env", reduceSysmonWakeups, "quorate", "sim", "--listen", fmt.Sprintf("127.%d.255.252:4566", octet),
+	startCommand(ts, false, append([]string{name, "env", kopsnode.ReduceSysmonWakeups, "quorate", "sim", "--listen", fmt.Sprintf("127.%d.255.252:4566", octet),
 		"--socks", "127.0.0.1:0", "--loopback", strconv.Itoa(octet), "--speed", "200", "--seed", "1"}, flags...))
 	eventuallyCommand(ts, false, []string{proxyLine.String(), "cat", name + ".log"})
 	log := ts.ReadFile(name + ".log")

@@ -43,11 +43,6 @@ const (
 	bucket      = "state.example.com"
 )
 
-// reduceSysmonWakeups keeps the Go runtime's sysmon thread from waking on every system call of a member. The wakeups are a
-// fifth of an idle member's CPU time. With schedtrace set, sysmon polls 100 times a second instead. The first trace would be
-// printed after eleven days.
-const reduceSysmonWakeups = "GODEBUG=schedtrace=1000000000"
-
 // allMembers has one letter for each possible etcd member.
 const allMembers = "abcde"
 
@@ -104,7 +99,7 @@ func (s *Stage) setUp() (err error) {
 	s.network = network
 	s.closers = append(s.closers, release)
 	if s.Nodes, err = kopsnode.New(kopsnode.Config{
-		Network: network, Speed: speed, Heartbeat: heartbeat, Election: election, Program: s.kops.Member, Environ: []string{reduceSysmonWakeups},
+		Network: network, Speed: speed, Heartbeat: heartbeat, Election: election, Program: s.kops.Member, Environ: []string{kopsnode.ReduceSysmonWakeups},
 	}); err != nil {
 		return err
 	}

@@ -17,6 +17,11 @@ import (
 // Config configures the simulation. The zero value is valid.
 type Config = etcdmanager.Config
 
+// ReduceSysmonWakeups is an environment entry that keeps the Go runtime's sysmon thread from waking on every system call. The
+// wakeups are a fifth of an idle etcd member's CPU time. With schedtrace set, sysmon polls 100 times a second instead. The first
+// trace would be printed after eleven days.
+const ReduceSysmonWakeups = "GODEBUG=schedtrace=1000000000"
+
 // Main runs this process as an etcd member if it was started as one. See [etcdmanager.Main].
 func Main() (code int, isMember bool) { return etcdmanager.Main() }
 
