@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"flag"
 	"os"
 	"path/filepath"
@@ -58,10 +57,13 @@ func runScripts(t *testing.T, params testscript.Params, folders ...string) {
 }
 
 // waitingLine matches the commands that a script spends its time in.
-var waitingLine = regexp.MustCompile(`(?m)^(await|eventually|capture|reconciles|expire|hunt|outlast|exec quorate apply) `)
+var waitingLine = regexp.MustCompile(`(?m)^(await|eventually|capture|reconciles|expire|hunt|outlast|(! )?exec (kops|quorate (apply|plan|rotate))) `)
 
-// pageName matches the pages of docs/ that a script runs. Each page has many waits.
-var pageName = regexp.MustCompile(`(?m)(^page |,)[a-z/-]+\.md`)
+// manyWaits matches what waits many times: a page of docs/ that a script runs, a restore with crashes, and the demo.
+var manyWaits = regexp.MustCompile(`(?m)(^page |,)[a-z/-]+\.md|^crash-restores |^exec quorate demo `)
+
+// threeZones matches scripts with three control-plane nodes, which take longer for everything.
+var threeZones = regexp.MustCompile(`ha\.yaml|--control-plane-zones \S+,|exec quorate demo `)
 
 // listScriptsLongestFirst returns the scripts in the folders, sorted by how often they wait, so that no long script starts last.
 func listScriptsLongestFirst(t *testing.T, folders []string) (files []string) {
@@ -79,11 +81,10 @@ func listScriptsLongestFirst(t *testing.T, folders []string) (files []string) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		weights[file] = len(waitingLine.FindAll(text, -1))
-		if bytes.Contains(text, []byte("ha.yaml")) { // three control-plane nodes take longer for everything
+		weights[file] = len(waitingLine.FindAll(text, -1)) + 10*len(manyWaits.FindAll(text, -1))
+		if threeZones.Match(text) {
 			weights[file] *= 2
 		}
-		weights[file] += 10 * len(pageName.FindAll(text, -1))
 	}
 	slices.SortStableFunc(files, func(a, b string) int { return weights[b] - weights[a] })
 	return files
