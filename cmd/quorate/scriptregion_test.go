@@ -17,8 +17,8 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"github.com/quorate/quorate/sim/rendertest"
 	"github.com/quorate/quorate/sim/kopsnode"
+	"github.com/quorate/quorate/sim/rendertest"
 	"github.com/quorate/quorate/sim/simnet"
 	"github.com/quorate/quorate/sim/standalone"
 	"github.com/quorate/quorate/sim/testprocess"
