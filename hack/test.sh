@@ -172,9 +172,6 @@ soak_kops-versions() {
 	long_test -run='^TestKops(Versions|Upgrades)$' ./cmd/quorate -args -kops-versions "$versions" -kops-upgrades "$upgrades"
 }
 
-# take a patch release from dev to prod by pull requests, with three clusters and Gitea
-soak_upgrade-prs() { long_test -run='^TestUpgradePullRequests$' ./cmd/quorate; }
-
 # adopt a cluster that kops and Terraform made; needs terraform and micromamba
 soak_terraform() {
 	make --no-print-directory bin/terraform-aws &&

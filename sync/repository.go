@@ -213,7 +213,6 @@ func (r *repository) openPromotion() error {
 		}
 		return given
 	}
-	cfg.IsEditedUpgrade = r.approvals.IsEditedUpgrade
 	r.promotion = promotion.New(cfg)
 	return nil
 }
@@ -226,7 +225,6 @@ func (r *repository) run(ctx context.Context) {
 	var tasks sync.WaitGroup
 	tasks.Go(func() { r.flushOutputs(ctx) })
 	tasks.Go(func() { r.reviews.Run(ctx) })
-	tasks.Go(func() { r.proposeUpgrades(ctx) })
 	r.runController(ctx)
 	tasks.Wait()
 	r.flushLastBatch(ctx)

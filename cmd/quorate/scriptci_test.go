@@ -12,7 +12,7 @@ import (
 
 // ciJobMain is the program: cijob FILE JOB
 //
-// It runs the commands of a job in examples/ci, except for those that install Quorate and get AWS credentials.
+// It runs the commands of a job in examples/ci, except for those that install Quorate and get credentials.
 func ciJobMain() {
 	data, err := os.ReadFile(filepath.Join(os.Getenv("REPOSITORY"), "examples", "ci", os.Args[1]))
 	exitOnError(err)
@@ -21,12 +21,12 @@ func ciJobMain() {
 		Steps  []struct{ Name, Run string }
 	}
 	var file struct {
-		Plan, Apply job            // GitLab CI
-		Jobs        map[string]job // GitHub Actions
+		Plan, Apply, Upgrade job            // GitLab CI
+		Jobs                 map[string]job // GitHub Actions
 	}
 	exitOnError(yaml.Unmarshal(data, &file))
 	name := os.Args[2]
-	commands := map[string]job{"plan": file.Plan, "apply": file.Apply}[name].Script
+	commands := map[string]job{"plan": file.Plan, "apply": file.Apply, "upgrade": file.Upgrade}[name].Script
 	for _, step := range file.Jobs[name].Steps {
 		if strings.EqualFold(step.Name, name) {
 			commands = append(commands, step.Run)

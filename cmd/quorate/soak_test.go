@@ -10,12 +10,6 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 )
 
-// TestUpgradePullRequests promotes a patch release through three clusters.
-func TestUpgradePullRequests(t *testing.T) {
-	t.Parallel()
-	runWithGitea(t, "testdata/giteaslow")
-}
-
 // TestKopsUpgrades runs testdata/kopsupgrade with each pair of versions.
 func TestKopsUpgrades(t *testing.T) {
 	t.Parallel()

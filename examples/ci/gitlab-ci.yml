@@ -33,7 +33,7 @@ plan:
 apply:
   extends: .quorate
   rules:
-    - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH
+    - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH && $CI_PIPELINE_SOURCE != "schedule"
       changes: ["clusters/**/*"]
   resource_group: quorate-apply
   timeout: 6h

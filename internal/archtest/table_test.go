@@ -288,11 +288,8 @@ var importRules = map[string]importRule{
 		"it classifies the result of a reconcile once, so that no view has to",
 	},
 	"sync/upgrade": {
-		[]string{
-			"condition", "desired", "desired/channel", "desired/kopsbin", "desired/templates", "internal/printable",
-			"sync/approval", "sync/approval/rules", "sync/git/gitrepo", "sync/git/manifests", "sync/hosts/host",
-		},
-		"it edits files and opens pull requests, and must not be able to reach a cluster",
+		[]string{"desired", "desired/channel", "desired/kopsbin", "desired/templates", "sync/git/gitrepo", "sync/git/manifests"},
+		"it edits files, and must not be able to reach a cluster",
 	},
 
 	// Git, Git hosts and approvals.

@@ -39,10 +39,8 @@ type Approval struct {
 // document is the stored form of a [Store].
 type document struct {
 	Approvals []Approval `json:"approvals"`
-	// UpgradeSteps has the intermediate Kubernetes versions that the plans of pull requests showed. Upgrades has the upgrade pull
-	// requests that the service opened. Both are oldest first.
-	UpgradeSteps []reviewedSteps      `json:"upgradeSteps,omitempty"`
-	Upgrades     []UpgradePullRequest `json:"upgradePullRequests,omitempty"`
+	// UpgradeSteps has the intermediate Kubernetes versions that the plans of pull requests showed, oldest first.
+	UpgradeSteps []reviewedSteps `json:"upgradeSteps,omitempty"`
 }
 
 // A Store holds the approvals of one repository. It is safe for concurrent use.

@@ -38,8 +38,6 @@ type Edits struct {
 	Files   map[string][]byte
 	Changes []Change
 	Failed  []Note
-	// Digests are the manifest digests of the changed clusters, after the edits.
-	Digests []string
 }
 
 // Edit makes as many of the changes of versions and images as it can, in memory. If a cluster's version cannot be changed, its
@@ -60,7 +58,6 @@ func (e Editor) Edit(changes []Change) Edits {
 		s.units[c.Cluster] = byFile[c.file]
 	}
 	out := Edits{Files: s.files}
-	changed := map[string]bool{}
 	versions := slices.DeleteFunc(slices.Clone(changes), func(c Change) bool { return c.InstanceGroup != "" })
 	images := slices.DeleteFunc(slices.Clone(changes), func(c Change) bool { return c.InstanceGroup == "" })
 	for _, c := range slices.Concat(versions, images) {
@@ -70,17 +67,11 @@ func (e Editor) Edit(changes []Change) Edits {
 		err := s.applyChange(c)
 		if err == nil {
 			out.Changes = append(out.Changes, c)
-			changed[c.Cluster] = true
 			continue
 		}
 		out.Failed = append(out.Failed, Note{c.Field, fmt.Sprintf("cannot change it to %s: %v", c.To, err)})
 		if c.InstanceGroup == "" { // the version failed, so skip the cluster's images
 			maps.DeleteFunc(s.wanted, func(f Field, _ string) bool { return f.Cluster == c.Cluster })
-		}
-	}
-	for _, name := range slices.Sorted(maps.Keys(changed)) {
-		for _, c := range s.parseUnit(s.units[name], s.files).Clusters {
-			out.Digests = append(out.Digests, c.Digest)
 		}
 	}
 	return out

@@ -1,8 +1,7 @@
 // Package upgrade edits manifests to take clusters to the Kubernetes version and the images that kops recommends.
 //
 // [Recommend] compares clusters with their channels, and [Editor.Edit] makes the changes in the text of their files. The command
-// quorate upgrade calls these two. A [Proposer] turns the edits into pull requests. See
-// docs/adr/0039-upgrades-arrive-as-pull-requests.md.
+// quorate upgrade calls these two.
 package upgrade
 
 import (
@@ -63,7 +62,7 @@ type Recommendation struct {
 
 var (
 	targetVersion = regexp.MustCompile(`^v?1\.\d+(\.\d+(-[0-9a-z.]+)?)?$`)
-	// imageName matches valid image names. It keeps a channel from injecting other text into a manifest or a pull request.
+	// imageName matches valid image names. It keeps a channel from injecting other text into a manifest.
 	imageName = regexp.MustCompile(`^[\w./:*+-]{1,300}$`)
 )
 

@@ -155,21 +155,3 @@ func (p *Promotion) describeOtherClusters(except string) []rules.OtherCluster {
 	}
 	return others
 }
-
-// DecideOrder checks whether the clusters that quorate.yaml orders before the manifest at path have applied the head, and have
-// been healthy with it for the configured time.
-func (p *Promotion) DecideOrder(path string) rules.Verdict {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.book.Rules.DecideOrder(rules.Request{Now: time.Now(), Path: path, Others: p.describeOtherClusters("")})
-}
-
-// IsSettled reports whether a cluster has applied its manifests at the head and has been healthy with them. It is also true for a
-// cluster that the head does not describe, such as one that follows another ref.
-func (p *Promotion) IsSettled(cluster string) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	c := p.findCluster(cluster)
-	progress := p.state.Progress[cluster]
-	return c.Digest == "" || progress.Digest == c.Digest && !progress.Healthy.IsZero()
-}

@@ -162,24 +162,7 @@ func (o *originResolver) resolve(ctx context.Context, c change) origin {
 	if err := o.addPlanApprovers(ctx, &out, c, all); err != nil {
 		return origin{err: err}
 	}
-	o.dropPossibleSelfApproval(&out, commits, c.cluster.Digest)
 	return out
-}
-
-// dropPossibleSelfApproval stops a user from approving their own commit in a pull request that the service opened. The Git host
-// names the service as the author and does not say who pushed, so a single approver may be the editor and is not counted. With
-// two approvers, at least one is another user.
-func (o *originResolver) dropPossibleSelfApproval(out *origin, commits []branchCommit, digest string) {
-	hasSeveralApprovers := slices.ContainsFunc(out.approvals, func(p rules.Person) bool { return !strings.EqualFold(p.Name, out.approvals[0].Name) })
-	if o.cfg.IsEditedUpgrade == nil || hasSeveralApprovers {
-		return
-	}
-	for _, m := range commits {
-		if m.found && o.cfg.IsEditedUpgrade(m.pullRequest.Number, m.pullRequest.Head, digest) {
-			out.approvals = nil
-			out.uncountedReason = condition.Of(condition.UpgradeEdited, "number", m.pullRequest.Number)
-		}
-	}
 }
 
 // addCommit folds one commit of a change into out. Commits must be added newest first. The newest sets the author, approvers and

@@ -19,9 +19,6 @@ type Config struct {
 	Reviews Reviews
 	// Approvals returns the stored approvals of the cluster's manifests with the given digest. It may be nil.
 	Approvals func(cluster, digest string) []Approval
-	// IsEditedUpgrade reports whether the service opened the pull request and a user then changed the manifests with the given
-	// digest in it. It is nil if the service opens no pull requests.
-	IsEditedUpgrade func(number int, head, digest string) bool
 	// Branch is the branch that the service applies.
 	Branch string
 	// State persists the progress of the clusters and the last approved rules across restarts.
@@ -78,13 +75,6 @@ func (p *Promotion) CurrentRulebook() Rulebook {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.book
-}
-
-// Head returns the hash of the head commit and its rules. The hash is empty before the first [Promotion.SetHead].
-func (p *Promotion) Head() (string, Rulebook) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.head.Hash, p.book
 }
 
 // SetHead makes the rules and clusters of a commit the current ones. It returns the clusters that were blocked, which the caller

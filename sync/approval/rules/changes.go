@@ -65,7 +65,6 @@ func (r Rules) summarizeGlobalRules() []ruleSummary {
 		{"who may override", cmp.Or(strings.Join(r.Overriders, ", "), "everyone who may push")},
 		{"state store of manifests without configBase", cmp.Or(r.StateStore, "none")},
 		{"clusters that may be adopted", cmp.Or(strings.Join(r.Adopt, ", "), "none")},
-		{"upgrade pull requests", cmp.Or(r.Upgrades.Text, "never")},
 	}
 }
 

@@ -147,9 +147,6 @@ func (r Rules) DecideOnPlan(q Request) Verdict {
 	return slices.MinFunc(verdicts, func(a, b Verdict) int { return cmp.Compare(a.Answer, b.Answer) })
 }
 
-// DecideOrder checks only whether the earlier environments have the change and have been healthy with it for the configured time.
-func (r Rules) DecideOrder(q Request) Verdict { return r.newEvaluation(q).checkEnvironmentOrder() }
-
 // DecideOnTime checks only whether the manifest at path may change at the time now: outside every no-change period, and inside a
 // weekly window if it has any.
 func (r Rules) DecideOnTime(path string, now time.Time) Verdict {

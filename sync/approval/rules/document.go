@@ -13,9 +13,6 @@ type document struct {
 	Override     struct {
 		By []string `yaml:"by" doc:"users who may override"`
 	} `yaml:"override" doc:"the trailer Quorate-Override"`
-	Upgrades struct {
-		Schedule string `yaml:"schedule" doc:"when they are opened and updated: a cron expression, in UTC unless it begins with CRON_TZ=ZONE"`
-	} `yaml:"upgrades" doc:"pull requests for what kops's channel recommends: see [upgrading](../how-to/upgrade-kubernetes.md)"`
 }
 
 type environmentDocument struct {

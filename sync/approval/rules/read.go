@@ -8,8 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/robfig/cron/v3"
-
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/kopsspec"
 	"github.com/quorate/quorate/diff"
@@ -48,26 +46,9 @@ func (r *reader) parseDocument(doc document) {
 	if doc.StateStore != "" && !strings.HasPrefix(doc.StateStore, "s3://") {
 		r.Errorf("stateStore", "%q is not a state store; write s3://BUCKET", doc.StateStore)
 	}
-	r.rules.Upgrades = r.parseUpgradeSchedule(doc)
 	for i, e := range doc.Environments {
 		r.rules.Environments = append(r.rules.Environments, r.parseEnvironment(fmt.Sprintf("environments[%d]", i), e, r.rules.Environments))
 	}
-}
-
-func (r *reader) parseUpgradeSchedule(doc document) Schedule {
-	const at = "upgrades.schedule"
-	text := doc.Upgrades.Schedule
-	if text == "" {
-		return Schedule{}
-	}
-	if !strings.Contains(text, "TZ=") || !strings.Contains(text, " ") { // the parser panics on a time zone without a schedule
-		text = "CRON_TZ=UTC " + text
-	}
-	schedule, err := cron.ParseStandard(text)
-	if err != nil || schedule.Next(time.Now()).IsZero() {
-		r.Errorf(at, `%q is not a schedule; write a cron expression such as "0 8-16 * * Mon-Thu"`, doc.Upgrades.Schedule)
-	}
-	return Schedule{doc.Upgrades.Schedule, schedule}
 }
 
 func (r *reader) parseLimit(at string, n int) int {

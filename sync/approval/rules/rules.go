@@ -4,8 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/robfig/cron/v3"
-
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/pathpattern"
 )
@@ -27,19 +25,6 @@ type Rules struct {
 	StateStore string
 	// Adopt names the existing clusters outside the repository that a pull request may add and plan.
 	Adopt []string
-	// Upgrades is the schedule on which upgrade pull requests are opened.
-	Upgrades Schedule
-}
-
-// A Schedule is a cron expression. The zero value is never due.
-type Schedule struct {
-	Text  string
-	times cron.Schedule
-}
-
-// IsDue reports whether a scheduled time lies after since, and not after now.
-func (s Schedule) IsDue(since, now time.Time) bool {
-	return s.times != nil && !s.times.Next(since).After(now)
 }
 
 // An Environment is a set of clusters that share the same rules.

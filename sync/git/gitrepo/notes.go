@@ -14,6 +14,12 @@ import (
 	"github.com/go-git/go-git/v5/storage/transactional"
 )
 
+// The author and committer of the commits that Quorate makes.
+const (
+	committerName  = "Quorate"
+	committerEmail = "quorate@localhost"
+)
+
 // noteAttempts is how often a push is tried while other writers keep moving the ref.
 const noteAttempts = 8
 

@@ -175,9 +175,7 @@ func (n *Notes) writeFile(tree plumbing.Hash, names []string, data []byte) (plum
 		blob := &plumbing.MemoryObject{}
 		blob.SetType(plumbing.BlobObject)
 		_, _ = blob.Write(data) // writing to memory cannot fail
-		if entry.Mode != filemode.Executable {
-			entry.Mode = filemode.Regular
-		}
+		entry.Mode = filemode.Regular
 		entry.Hash, err = n.store.SetEncodedObject(blob)
 	} else {
 		if entry.Mode != filemode.Dir {

@@ -35,8 +35,6 @@ type fixture interface {
 	hasPullRequests() bool
 	// openPullRequest opens a pull request that adds the files, optionally from a fork.
 	openPullRequest(t *testing.T, author string, fork bool, files ...string) (number int, head string)
-	// pushBranch creates a branch with one new commit.
-	pushBranch(t *testing.T, name string)
 	// pageSize returns the maximum number of pull requests that the host lists per page.
 	pageSize() int
 	// openPullRequests opens count pull requests.
@@ -93,7 +91,6 @@ func runContractTests(t *testing.T, g fixture) {
 		{"who is in a team", testTeams},
 		{"reviews", testReviews},
 		{"whoever asks how a commit came hears of the pull request that brought it", testMerged},
-		{"our own pull requests are opened, edited and found in every state", testOwnPullRequests},
 		{"an outage is no commit that came by itself", testMergedDuringOutage},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -572,47 +569,4 @@ func tokenFile(t *testing.T, token string) string {
 		t.Fatal(err)
 	}
 	return file
-}
-
-func testOwnPullRequests(t *testing.T, g fixture) {
-	author, isAuthor := g.open(t).(host.Author)
-	if isAuthor != g.hasPullRequests() {
-		t.Fatalf("implements host.Author = %v, want true only for a host with pull requests", isAuthor)
-	}
-	if !isAuthor {
-		return
-	}
-	const branch, other = "quorate/upgrade-dev", "quorate/upgrade-dev2"
-	expect := func(want host.OwnPullRequest, number int) {
-		t.Helper()
-		got, err := author.FindPullRequest(t.Context(), "main", branch)
-		if err != nil || got.Number != number || got.Open != want.Open || got.Merged != want.Merged || !got.Equal(want.Description) {
-			t.Fatalf("got %+v, %v; want number %d, %+v", got, err, number, want)
-		}
-	}
-	create := func(branch string, text host.Description) int {
-		t.Helper()
-		number, err := author.CreatePullRequest(t.Context(), "main", branch, text)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return number
-	}
-	g.pushBranch(t, branch)
-	g.pushBranch(t, other)
-	expect(host.OwnPullRequest{}, 0)
-	text := host.Description{Title: "First", Body: "From " + branch}
-	number := create(branch, text)
-	create(other, host.Description{Title: "Other", Body: "From " + other})
-	expect(host.OwnPullRequest{Description: text, Open: true}, number)
-	for _, closeIt := range []bool{false, true} {
-		text.Title, text.Body = text.Title+"!", text.Body+"!"
-		if err := author.EditPullRequest(t.Context(), number, text, closeIt); err != nil {
-			t.Fatal(err)
-		}
-		expect(host.OwnPullRequest{Description: text, Open: !closeIt}, number)
-	}
-	number = create(branch, text)
-	g.merge(t, number, "merge")
-	expect(host.OwnPullRequest{Description: text, Merged: true}, number)
 }

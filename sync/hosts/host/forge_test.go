@@ -31,9 +31,7 @@ type fakePull struct {
 	approvals    []approval
 	opened       time.Time
 	// merged is the merge commit, or empty if the pull request is not merged. mergedBy is the user who merged it.
-	merged, mergedBy    string
-	branch, title, body string
-	closed              bool
+	merged, mergedBy string
 }
 
 type comment struct {
@@ -81,29 +79,10 @@ func (f *forge) pullsWithCommit(commit string) []*fakePull {
 	return slices.DeleteFunc(slices.Clone(f.pulls), func(p *fakePull) bool { return p.head != commit && p.merged != commit })
 }
 
-// openPulls returns the pull requests that are neither merged nor closed.
+// openPulls returns the pull requests that are not merged.
 func (f *forge) openPulls() []*fakePull {
-	return slices.DeleteFunc(slices.Clone(f.pulls), func(p *fakePull) bool { return p.merged != "" || p.closed })
+	return slices.DeleteFunc(slices.Clone(f.pulls), func(p *fakePull) bool { return p.merged != "" })
 }
-
-// filterPulls returns the open pull requests. If state is "all", it returns every pull request from branch instead, newest first.
-func (f *forge) filterPulls(state, branch string) []*fakePull {
-	if state != "all" {
-		return f.openPulls()
-	}
-	all := slices.DeleteFunc(slices.Clone(f.pulls), func(p *fakePull) bool { return p.branch != branch })
-	slices.Reverse(all)
-	return all
-}
-
-func (f *forge) addRobotPull(branch, title, body string) *fakePull {
-	number := len(f.pulls) + 1
-	p := &fakePull{number: number, author: "robot", head: fmt.Sprintf("%040x", 0xabc000+number), branch: branch, title: title, body: body, opened: f.now()}
-	f.pulls = append(f.pulls, p)
-	return p
-}
-
-func (g *forgeFixture) pushBranch(*testing.T, string) {}
 
 func (f *forge) findPull(number string) *fakePull {
 	for _, p := range f.pulls {

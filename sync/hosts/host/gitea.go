@@ -1,7 +1,6 @@
 package host
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -114,51 +113,6 @@ func convertGiteaPullRequest(pr *gitea.PullRequest) PullRequest {
 		out.Fork = pr.Head.RepoID != pr.Base.RepoID
 	}
 	return out
-}
-
-// listPullRequestsFrom finds the author's newest pull request from a branch in one page of results; the other elements are
-// zero. It lists issues, because the list of pull requests cannot be filtered by author or branch. An issue does not include
-// its branch, so the likely pull requests are fetched until one matches.
-func (h *giteaHost) listPullRequestsFrom(ctx context.Context, author, branch string, page int) ([]OwnPullRequest, int, error) {
-	opts := gitea.ListIssueOption{State: gitea.StateAll, Type: gitea.IssueTypePull, CreatedBy: author, ListOptions: giteaOptions(page)}
-	issues, resp, err := h.newClient(ctx).ListRepoIssues(h.owner, h.name, opts)
-	if err != nil {
-		return nil, 0, err
-	}
-	issues = withoutNils(issues)
-	slices.SortFunc(issues, func(a, b *gitea.Issue) int { return cmp.Compare(b.Index, a.Index) })
-	all := make([]OwnPullRequest, len(issues))
-	for i, issue := range issues {
-		if issue.State != gitea.StateOpen && !strings.Contains(issue.Body, branch) {
-			continue
-		}
-		pr, _, err := h.newClient(ctx).GetPullRequest(h.owner, h.name, issue.Index)
-		if err != nil {
-			return nil, 0, err
-		}
-		if pr != nil && pr.Head != nil && pr.Head.Name == branch { // Ref changes when the branch is deleted
-			all[i] = OwnPullRequest{convertGiteaPullRequest(pr), Description{pr.Title, pr.Body}, pr.State == gitea.StateOpen, pr.HasMerged}
-			break
-		}
-	}
-	return all, nextGiteaPage(resp, page, len(issues)), nil
-}
-
-func (h *giteaHost) createPullRequest(ctx context.Context, base, branch string, text Description) (int, error) {
-	pr, _, err := h.newClient(ctx).CreatePullRequest(h.owner, h.name, gitea.CreatePullRequestOption{Base: base, Head: branch, Title: text.Title, Body: text.Body})
-	if err != nil || pr == nil {
-		return 0, err
-	}
-	return int(pr.Index), nil
-}
-
-func (h *giteaHost) editPullRequest(ctx context.Context, number int, text Description, closeIt bool) error {
-	opts := gitea.EditPullRequestOption{Title: text.Title, Body: &text.Body}
-	if closeIt {
-		opts.State = new(gitea.StateClosed)
-	}
-	_, _, err := h.newClient(ctx).EditPullRequest(h.owner, h.name, int64(number), opts)
-	return err
 }
 
 func giteaLogin(u *gitea.User) string {

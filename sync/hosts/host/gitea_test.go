@@ -147,17 +147,6 @@ func (g *giteaFixture) createPull(t *testing.T, person giteatest.User, head stri
 	return pr.Number
 }
 
-func (g *giteaFixture) pushBranch(t *testing.T, name string) {
-	t.Helper()
-	g.git(t, g.clone, "checkout", "--quiet", "-B", "pushed", "origin/main")
-	if err := os.WriteFile(filepath.Join(g.clone, "pushed"), []byte(name), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	g.git(t, g.clone, "add", "--all")
-	g.git(t, g.clone, "commit", "--quiet", "--message", name)
-	g.git(t, g.clone, "push", "--quiet", "origin", "HEAD:refs/heads/"+name)
-}
-
 // openPullRequests pushes all source branches at once.
 func (g *giteaFixture) openPullRequests(t *testing.T, count int) {
 	t.Helper()

@@ -127,31 +127,6 @@ func convertGitHubPullRequest(pr *github.PullRequest) PullRequest {
 	}
 }
 
-func (h *gitHub) listPullRequestsFrom(ctx context.Context, _, branch string, page int) ([]OwnPullRequest, int, error) {
-	opts := &github.PullRequestListOptions{State: "all", Head: h.owner + ":" + branch, ListOptions: github.ListOptions{Page: page, PerPage: gitHubPageSize}}
-	items, resp, err := h.client.PullRequests.List(ctx, h.owner, h.name, opts)
-	return convertAll(items, func(pr *github.PullRequest) OwnPullRequest {
-		if pr.GetHead().GetRef() != branch { // GitHub ignores a filter that it cannot resolve
-			return OwnPullRequest{}
-		}
-		return OwnPullRequest{convertGitHubPullRequest(pr), Description{pr.GetTitle(), pr.GetBody()}, pr.GetState() == "open", pr.MergedAt != nil}
-	}), nextGitHubPage(resp, page, len(items)), err
-}
-
-func (h *gitHub) createPullRequest(ctx context.Context, base, branch string, text Description) (int, error) {
-	pr, _, err := h.client.PullRequests.Create(ctx, h.owner, h.name, &github.NewPullRequest{Title: &text.Title, Body: &text.Body, Head: &branch, Base: &base})
-	return pr.GetNumber(), err
-}
-
-func (h *gitHub) editPullRequest(ctx context.Context, number int, text Description, closeIt bool) error {
-	pr := &github.PullRequest{Title: &text.Title, Body: &text.Body}
-	if closeIt {
-		pr.State = new("closed")
-	}
-	_, _, err := h.client.PullRequests.Edit(ctx, h.owner, h.name, number, pr)
-	return err
-}
-
 func (h *gitHub) branchTip(ctx context.Context, branch string) (string, error) {
 	b, _, err := h.client.Repositories.GetBranch(ctx, h.owner, h.name, branch, maxRedirects)
 	return b.GetCommit().GetSHA(), err

@@ -49,8 +49,6 @@ func newFakeGitHub(t *testing.T) *fakeGitHub {
 		"GET /user": g.getUser,
 		"POST /repos/acme/clusters/statuses/{sha}":                 g.postStatus,
 		"GET /repos/acme/clusters/pulls":                           g.listPulls,
-		"POST /repos/acme/clusters/pulls":                          g.createPull,
-		"PATCH /repos/acme/clusters/pulls/{n}":                     g.editPull,
 		"GET /repos/acme/clusters/pulls/{n}":                       g.getPull,
 		"GET /repos/acme/clusters/commits/{sha}/pulls":             g.listPullsOfCommit,
 		"GET /repos/acme/clusters/branches/{branch}":               g.getBranch,
@@ -122,21 +120,7 @@ func (g *fakeGitHub) postStatus(w http.ResponseWriter, r *http.Request, _ string
 }
 
 func (g *fakeGitHub) listPulls(w http.ResponseWriter, r *http.Request, _ string) {
-	g.replyPulls(w, r, g.filterPulls(r.FormValue("state"), strings.TrimPrefix(r.FormValue("head"), "acme:")))
-}
-
-func (g *fakeGitHub) createPull(w http.ResponseWriter, r *http.Request, _ string) {
-	var in struct{ Head, Title, Body string }
-	json.NewDecoder(r.Body).Decode(&in)
-	reply(w, http.StatusCreated, g.renderPull("pull-request", g.addRobotPull(in.Head, in.Title, in.Body)))
-}
-
-func (g *fakeGitHub) editPull(w http.ResponseWriter, r *http.Request, _ string) {
-	var in struct{ State, Title, Body string }
-	json.NewDecoder(r.Body).Decode(&in)
-	p := g.findPull(r.PathValue("n"))
-	p.title, p.body, p.closed = in.Title, in.Body, p.closed || in.State == "closed"
-	reply(w, http.StatusOK, g.renderPull("pull-request", p))
+	g.replyPulls(w, r, g.openPulls())
 }
 
 func (g *fakeGitHub) replyPulls(w http.ResponseWriter, r *http.Request, pulls []*fakePull) {
@@ -160,9 +144,6 @@ func (g *fakeGitHub) renderPull(example string, p *fakePull) map[string]any {
 		"requested_teams": []any{}, // the teams in GitHub's example do not match its own schema
 		"html_url":        fmt.Sprintf("https://github.com/acme/clusters/pull/%d", p.number),
 	}
-	if fields["title"], fields["body"] = p.title, p.body; p.closed {
-		fields["state"] = "closed"
-	}
 	if p.merged != "" {
 		fields["state"], fields["merged_at"] = "closed", g.now()
 	}
@@ -173,7 +154,7 @@ func (g *fakeGitHub) renderPull(example string, p *fakePull) map[string]any {
 		}
 	}
 	pull := g.api.exampleWith(example, fields)
-	g.setBranch(pull, "head", p.head, cmp.Or(p.branch, "new-topic"), source)
+	g.setBranch(pull, "head", p.head, "new-topic", source)
 	g.setBranch(pull, "base", forgeTip, "main", map[string]any{"id": 1296269})
 	return pull
 }

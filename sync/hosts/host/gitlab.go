@@ -121,33 +121,6 @@ func convertGitLabMergeRequest(mr *gitlab.BasicMergeRequest) PullRequest {
 	return pr
 }
 
-func (h *gitLab) listPullRequestsFrom(ctx context.Context, _, branch string, page int) ([]OwnPullRequest, int, error) {
-	opts := &gitlab.ListProjectMergeRequestsOptions{State: new("all"), SourceBranch: &branch, ListOptions: gitLabOptions(page)}
-	items, resp, err := h.client.MergeRequests.ListProjectMergeRequests(h.path, opts, gitlab.WithContext(ctx))
-	return convertAll(items, func(mr *gitlab.BasicMergeRequest) OwnPullRequest {
-		merged := mr.State == "merged" || mr.State == "locked" // "locked" means that the merge is in progress
-		return OwnPullRequest{convertGitLabMergeRequest(mr), Description{mr.Title, mr.Description}, mr.State == "opened", merged}
-	}), nextGitLabPage(resp, page, len(items)), err
-}
-
-func (h *gitLab) createPullRequest(ctx context.Context, base, branch string, text Description) (int, error) {
-	opts := &gitlab.CreateMergeRequestOptions{Title: &text.Title, Description: &text.Body, SourceBranch: &branch, TargetBranch: &base}
-	mr, _, err := h.client.MergeRequests.CreateMergeRequest(h.path, opts, gitlab.WithContext(ctx))
-	if err != nil || mr == nil {
-		return 0, err
-	}
-	return int(mr.IID), nil
-}
-
-func (h *gitLab) editPullRequest(ctx context.Context, number int, text Description, closeIt bool) error {
-	opts := &gitlab.UpdateMergeRequestOptions{Title: &text.Title, Description: &text.Body}
-	if closeIt {
-		opts.StateEvent = new("close")
-	}
-	_, _, err := h.client.MergeRequests.UpdateMergeRequest(h.path, int64(number), opts, gitlab.WithContext(ctx))
-	return err
-}
-
 func (h *gitLab) branchTip(ctx context.Context, branch string) (string, error) {
 	b, _, err := h.client.Branches.GetBranch(h.path, branch, gitlab.WithContext(ctx))
 	if err != nil || b == nil || b.Commit == nil {

@@ -88,8 +88,6 @@ func newFakeGitLab(t *testing.T) *fakeGitLab {
 		"GET /projects/{id}/repository/branches/{branch}":            g.getBranch,
 		"GET /projects/{id}/repository/commits/{sha}/merge_requests": g.listMergeRequestsOfCommit,
 		"GET /projects/{id}/merge_requests":                          g.listMergeRequests,
-		"POST /projects/{id}/merge_requests":                         g.createMergeRequest,
-		"PUT " + mr:                                                  g.editMergeRequest,
 		"GET " + mr + "/versions":                                    g.listVersions,
 		"GET " + mr + "/approvals":                                   g.getApprovals,
 		"GET " + mr + "/notes":                                       g.listNotes,
@@ -244,36 +242,18 @@ func (g *fakeGitLab) renderMergeRequest(p *fakePull) map[string]any {
 		source = 6
 	}
 	state, merger := "opened", any(nil)
-	if p.closed {
-		state = "closed"
-	}
 	if p.merged != "" {
 		state, merger = "merged", g.renderUser(p.mergedBy)
 	}
 	return map[string]any{
 		"id": 1000 + p.number, "iid": p.number, "state": state, "merge_user": merger, "target_branch": "main", "source_branch": "topic", "sha": p.head,
-		"title": p.title, "description": p.body,
 		"author": g.renderUser(p.author), "source_project_id": source, "target_project_id": 5, "project_id": 5, "draft": false,
 		"web_url": fmt.Sprintf("https://gitlab.example.com/acme/infra/clusters/-/merge_requests/%d", p.number), "changes_count": fmt.Sprint(len(p.files)),
 	}
 }
 
 func (g *fakeGitLab) listMergeRequests(w http.ResponseWriter, r *http.Request) {
-	replyPage(w, r, g.filterPulls(r.FormValue("state"), r.FormValue("source_branch")), g.renderMergeRequest)
-}
-
-func (g *fakeGitLab) createMergeRequest(w http.ResponseWriter, r *http.Request) {
-	var in map[string]string
-	json.NewDecoder(r.Body).Decode(&in)
-	reply(w, http.StatusCreated, g.renderMergeRequest(g.addRobotPull(in["source_branch"], in["title"], in["description"])))
-}
-
-func (g *fakeGitLab) editMergeRequest(w http.ResponseWriter, r *http.Request) {
-	var in map[string]string
-	json.NewDecoder(r.Body).Decode(&in)
-	p := g.findPull(r.PathValue("iid"))
-	p.title, p.body, p.closed = in["title"], in["description"], p.closed || in["state_event"] == "close"
-	reply(w, http.StatusOK, g.renderMergeRequest(p))
+	replyPage(w, r, g.openPulls(), g.renderMergeRequest)
 }
 
 func (g *fakeGitLab) listMergeRequestsOfCommit(w http.ResponseWriter, r *http.Request) {

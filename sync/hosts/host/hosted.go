@@ -22,11 +22,6 @@ type forge interface {
 	branchTip(ctx context.Context, branch string) (string, error)
 	// findMergedPullRequest returns the pull request that merged a commit into a branch, or the zero value if none did.
 	findMergedPullRequest(ctx context.Context, branch, commit string) (PullRequest, error)
-	// listPullRequestsFrom lists the author's pull requests from a branch, in any state, newest first. It may include those
-	// of other authors. Those from other branches are omitted or zero.
-	listPullRequestsFrom(ctx context.Context, author, branch string, page int) (all []OwnPullRequest, next int, err error)
-	createPullRequest(ctx context.Context, base, branch string, text Description) (number int, err error)
-	editPullRequest(ctx context.Context, number int, text Description, closeIt bool) error
 
 	// currentUser returns the login that our comments appear under.
 	currentUser(ctx context.Context) (string, error)

@@ -67,24 +67,6 @@ paths:
         - {name: branch, in: path, required: true, schema: {type: string}}
       responses: {'200': {description: ok, content: {application/json: {schema: {type: object}}}}}
   '/projects/{id}/merge_requests':
-    post:
-      externalDocs: {url: 'https://docs.gitlab.com/api/merge_requests/#create-mr'}
-      parameters:
-        - {name: id, in: path, required: true, schema: {type: string}}
-      requestBody:
-        required: true
-        content:
-          application/json:
-            schema:
-              type: object
-              additionalProperties: false
-              required: [source_branch, target_branch, title]
-              properties:
-                title: {type: string}
-                description: {type: string, maxLength: 1048576}
-                target_branch: {type: string}
-                source_branch: {type: string}
-      responses: {'201': {description: ok, content: {application/json: {schema: {type: object}}}}}
     get:
       externalDocs: {url: 'https://docs.gitlab.com/api/merge_requests/#list-project-merge-requests'}
       parameters:
@@ -97,24 +79,6 @@ paths:
         - {name: per_page, in: query, required: false, schema: {type: integer, minimum: 1, maximum: 100}}
       responses: {'200': {description: ok, content: {application/json: {schema: {type: array, items: {type: object}}}}}}
   '/projects/{id}/merge_requests/{merge_request_iid}':
-    put:
-      externalDocs: {url: 'https://docs.gitlab.com/api/merge_requests/#update-mr'}
-      parameters:
-        - {name: id, in: path, required: true, schema: {type: string}}
-        - {name: merge_request_iid, in: path, required: true, schema: {type: integer}}
-      requestBody:
-        required: true
-        content:
-          application/json:
-            schema:
-              type: object
-              additionalProperties: false
-              properties:
-                title: {type: string}
-                description: {type: string, maxLength: 1048576}
-                target_branch: {type: string}
-                state_event: {type: string, enum: [close, reopen]}
-      responses: {'200': {description: ok, content: {application/json: {schema: {type: object}}}}}
     get:
       externalDocs: {url: 'https://docs.gitlab.com/api/merge_requests/#get-single-mr'}
       parameters:
