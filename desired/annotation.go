@@ -73,7 +73,7 @@ var (
 		cloudOnly: {validateBool, "`true`, `false` (default)",
 			"Lets Quorate terminate workers undrained if it has no [access to Kubernetes](../how-to/access-kubernetes.md), like `kops rolling-update cluster --cloudonly`"},
 		refreshImage: {validateNotBlank, "any new text: `\"CVE-2026-1234\"`", "Resolves the image name of every group to an AMI again, once ([images](../how-to/update-images.md))"},
-		followImage:  {validateBool, "`true`, `false` (default)", "Rolls out newer images without a commit. The maintenance windows and approvals in `quorate.yaml` still apply ([images](../how-to/update-images.md))"},
+		followImage:  {validateBool, "`true`, `false` (default)", "Rolls out newer images without a commit. The maintenance windows in `quorate.yaml` still apply ([images](../how-to/update-images.md))"},
 		kopsVersion: {validateKopsVersion, "a version: `1.36.2`",
 			"Moves the cluster to this kops version, which must be [installed](../how-to/install-kops.md). Default: the cluster keeps its current version"},
 		snapshotMaxAge: {validateSnapshotAge, "a duration from five minutes to 24 hours: `\"1h\"`",

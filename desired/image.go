@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/desired/kopsspec"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -55,7 +56,7 @@ func (c Cluster) ImageRequests() (requests []ImageRequest) {
 		if template, found := topology.Find[topology.LaunchTemplate](c.Topology, topology.LaunchTemplate{Name: group.Name}.Ref()); found {
 			requests = append(requests, ImageRequest{
 				Group: group, Template: template.Ref(), InstanceGroup: g.Name(), Name: cmp.Or(g.Spec.Image, template.Image), Default: g.Spec.Image == "",
-				Follow:         cmp.Or(groupValues[annotationPrefix+followImage], clusterValues[annotationPrefix+followImage]) == "true",
+				Follow:         c.manifest.followsImage(g),
 				ClusterRefresh: clusterValues[annotationPrefix+refreshImage], GroupRefresh: groupValues[annotationPrefix+refreshImage],
 			})
 		}
@@ -135,4 +136,10 @@ func (c Cluster) WrittenImages() (images []WrittenImage) {
 		images = append(images, WrittenImage{g.Name(), g.Spec.Image, strings.Replace(architectureOf(g), "x86_64", "amd64", 1)})
 	}
 	return images
+}
+
+// followsImage reports whether the group has quorate.dev/follow-image. Its own annotation overrides the cluster's.
+func (m manifest) followsImage(g kopsspec.InstanceGroup) bool {
+	const key = annotationPrefix + followImage
+	return cmp.Or(g.Metadata.Annotations[key], m.Metadata.Annotations[key]) == "true"
 }

@@ -50,6 +50,7 @@ func (m manifest) rollingUpdate(g kopsspec.InstanceGroup) topology.RollingUpdate
 		Unmanaged:   g.Metadata.Annotations[annotationPrefix+drainUnmanaged] == "true",
 		ForceAfter:  durationAnnotation(g.Metadata.Annotations, drainForceAfter),
 		RollAt:      m.rollTimes(g),
+		FollowImage: m.followsImage(g),
 		MaxAge:      cmp.Or(durationAnnotation(g.Metadata.Annotations, maxInstanceAge), durationAnnotation(m.Metadata.Annotations, maxInstanceAge)),
 		ReadyWithin: cmp.Or(durationAnnotation(g.Metadata.Annotations, readyWithin), durationAnnotation(m.Metadata.Annotations, readyWithin), topology.DefaultReadyWithin),
 

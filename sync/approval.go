@@ -26,13 +26,13 @@ func (s *controller) recordProgress(ctx context.Context, head gitrepo.Commit, wa
 		s.postStatus(ctx, commitstatus.Status{Commit: head.Hash, Context: rulesContext, State: commitstatus.Success, Description: r.Decision.Reason.String()})
 		s.rollUpStale.Store(true)
 	}
-	for _, name := range s.cfg.Promotion.Record(reconcile.PromotionOutcome(r, want, head.Hash)) {
+	for _, name := range s.cfg.Promotion.Record(reconcile.PromotionOutcome(r, want)) {
 		s.cfg.Schedule.RequeueAt(name, time.Now())
 	}
 }
 
-// readRules reads the rules of a commit, and posts a status if they are invalid or have changed. It returns false if they cannot
-// be read right now. The caller must then not accept the commit yet.
+// readRules reads the rules of a commit, and posts a status if they are invalid, have changed, or ask for approvals that may not be
+// enforced. It returns false if they cannot be read right now. The caller must then not accept the commit yet.
 func (s *controller) readRules(ctx context.Context, commit gitrepo.Commit) (promotion.Rulebook, bool) {
 	book, err := s.cfg.Promotion.Read(commit.Hash)
 	if err != nil {
@@ -43,9 +43,23 @@ func (s *controller) readRules(ctx context.Context, commit gitrepo.Commit) (prom
 	for _, p := range book.Problems {
 		s.cfg.Log.Error("problem", "at", p.String())
 	}
+	var unenforced condition.Condition
+	if book.Rules.HasApprovals() {
+		limited, cancel := context.WithTimeout(ctx, postTimeout)
+		unenforced = s.cfg.CheckEnforcement(limited)
+		cancel()
+	}
 	switch before := s.cfg.Promotion.CurrentRulebook(); {
 	case len(book.Problems) > 0:
 		s.postFailure(ctx, commit.Hash, rulesContext, commitstatus.Failure, book.InvalidReason())
+	case unenforced.Code != "": // not a failure, because the commit is applied
+		s.cfg.Log.Warn("approvals may not be enforced", "why", unenforced.String(), "code", unenforced.Code)
+		s.postStatus(ctx, commitstatus.Status{
+			Commit:      commit.Hash,
+			Context:     rulesContext,
+			State:       commitstatus.Success,
+			Description: commitstatus.Describe(unenforced.Prefix("warning: ")),
+		})
 	case book.Text != before.Text:
 		s.postStatus(ctx, commitstatus.Status{Commit: commit.Hash, Context: rulesContext, State: commitstatus.Success, Description: book.Summary()})
 	}
@@ -58,7 +72,7 @@ func (s *controller) acceptRules(commit gitrepo.Commit, book promotion.Rulebook,
 	var clusters []promotion.Cluster
 	for name, m := range s.clusters {
 		if m.skipErr == nil {
-			clusters = append(clusters, promotion.Cluster{Name: name, Unit: m.unit, Path: m.want.File, Inputs: s.units[m.unit].Inputs, Files: m.filesHash, Digest: m.want.Digest})
+			clusters = append(clusters, promotion.Cluster{Name: name, Unit: m.unit, Path: m.want.File, Inputs: s.units[m.unit].Inputs, Digest: m.want.Digest})
 		}
 	}
 	for path, u := range s.units {

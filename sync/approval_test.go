@@ -1,7 +1,6 @@
 package sync
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -37,7 +36,6 @@ import (
 	"github.com/quorate/quorate/sync/approval/rules"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
-	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/drift"
 	"github.com/quorate/quorate/sync/reconcile/identity"
@@ -71,7 +69,7 @@ func runScript(t *testing.T, file string) {
 		t.Fatal(err)
 	}
 	last := len(archive.Files) - 1
-	e := &scriptEnv{t: t, auditLog: new(fakeNotes).openAuditLog(t), stateFile: filepath.Join(t.TempDir(), "promotion.json"), clusters: map[string]*fakeCluster{}, movedManifests: map[string]string{}, archiveFiles: map[string]string{}, workingCopy: map[string]string{}, lastStatus: map[string]string{}, approvalComments: map[approvalKey][]promotion.Approval{}}
+	e := &scriptEnv{t: t, auditLog: new(fakeNotes).openAuditLog(t), stateFile: filepath.Join(t.TempDir(), "promotion.json"), clusters: map[string]*fakeCluster{}, archiveFiles: map[string]string{}, workingCopy: map[string]string{}, lastStatus: map[string]string{}}
 	for _, f := range archive.Files[:last] {
 		e.archiveFiles[f.Name] = string(f.Data)
 	}
@@ -121,32 +119,18 @@ type scriptEnv struct {
 	lastStatus map[string]string // last status by context
 	output     []string
 
-	archiveFiles     map[string]string // the files of the script's archive
-	workingCopy      map[string]string // content by path
-	commits          []fakeCommit      // the branch, oldest first
-	commitCount      int               // includes commits that a force push removed
-	movedManifests   map[string]string
-	pulls            []*fakePullRequest
-	plainGit         bool
-	approvalComments map[approvalKey][]promotion.Approval
-	clusters         map[string]*fakeCluster // by cluster
-	auditRecords     []audit.Record
+	archiveFiles map[string]string       // the files of the script's archive
+	workingCopy  map[string]string       // content by path
+	commits      []fakeCommit            // the branch, oldest first
+	clusters     map[string]*fakeCluster // by cluster
+	auditRecords []audit.Record
 }
 
 // fakeCommit is a commit on the branch.
 type fakeCommit struct {
-	gitrepo.MainlineCommit
+	gitrepo.Commit
 	files    map[string]string
-	trailers gitrepo.Trailers
-	pull     *fakePullRequest
-}
-
-// approvalKey identifies the manifests that a comment approves.
-type approvalKey struct{ cluster, digest string }
-
-type fakePullRequest struct {
-	host.PullRequest
-	reviews []host.Review
+	mergedBy string // empty for a direct push
 }
 
 // runCommand runs one line of a script:
@@ -154,18 +138,14 @@ type fakePullRequest struct {
 //	at 2026-11-23 10:00 Europe/Berlin      set the clock, and start the service
 //	wait 2h | until 2026-11-24 09:00       advance the clock
 //	put FILE [as NAME]                     copy a file from the archive into the working copy
-//	drop FILE | move CLUSTER FILE          delete a file from the working copy, or move a cluster's manifest
-//	rewrite                                remove the last commit from the branch, as a force push does
+//	drop FILE                              delete a file from the working copy
 //	have CLUSTER…                          add the clusters to the working copy and, fully applied, to AWS
 //	change CLUSTER HOW                     edit a cluster's manifest; see editManifest
 //	push [override REASON…]                commit the working copy and push it as eve
-//	merge AUTHOR MERGER [REVIEWER[:how]…]  merge the working copy through a pull request with these reviews
-//	comment REVIEWER AUTHOR CLUSTER        comment /quorate approve on the author's pull request, which
-//	                                       contains the cluster's manifest from the working copy
-//	shown REVIEWER AUTHOR CLUSTER          like comment, on an up-to-date pull request that is merged next
+//	merge USER [override REASON…]          commit the working copy through a pull request that the user merges
 //	unhealthy CLUSTER WHY… | well CLUSTER  set the cluster's health
 //	restart | forget                       restart the service; forget also deletes its state
-//	audit                                  print the overrides and approvals in the audit log
+//	audit                                  print the overrides in the audit log
 func (e *scriptEnv) runCommand(words []string) error {
 	rest := strings.Join(words[min(2, len(words)):], " ")
 	switch verb := words[0]; verb {
@@ -183,13 +163,6 @@ func (e *scriptEnv) runCommand(words []string) error {
 		e.workingCopy[words[len(words)-1]] = e.archiveFiles[words[1]]
 	case "drop":
 		delete(e.workingCopy, words[1])
-	case "move":
-		from := e.currentManifestPath(words[1])
-		e.movedManifests[words[1]] = words[2]
-		e.workingCopy[words[2]] = e.workingCopy[from]
-		delete(e.workingCopy, from)
-	case "rewrite":
-		e.commits = e.commits[:len(e.commits)-1]
 	case "have":
 		for _, name := range words[1:] {
 			e.workingCopy[defaultManifestPath(name)] = manifestNamed(name + ".example.com")
@@ -198,22 +171,13 @@ func (e *scriptEnv) runCommand(words []string) error {
 	case "change":
 		return e.editManifest(words[1], words[2])
 	case "push":
-		var trailers gitrepo.Trailers
-		if len(words) > 1 {
-			trailers = gitrepo.Trailers{{Name: "quorate-override", Value: rest}}
-		}
-		e.push(trailers, nil)
+		e.push("", words[1:])
 	case "merge":
-		e.merge(words[1], words[2], words[3:])
-	case "comment", "shown":
-		approves := approvalKey{words[3] + ".example.com", buildCluster(e.t, e.workingCopy[e.currentManifestPath(words[3])]).Digest}
-		e.approvalComments[approves] = append(e.approvalComments[approves], promotion.Approval{By: words[1], Author: words[2], PullRequest: len(e.pulls) + 1, CoversUnapplied: verb == "shown"})
+		e.push(words[1], words[2:])
 	case "unhealthy":
 		e.clusters[words[1]+".example.com"].unhealthyReason = rest
 	case "well":
 		e.clusters[words[1]+".example.com"].unhealthyReason = ""
-	case "plain":
-		e.plainGit = true
 	case "forget", "restart":
 		e.whileUnlocked(e.stopService)
 		if verb == "forget" {
@@ -224,7 +188,7 @@ func (e *scriptEnv) runCommand(words []string) error {
 		e.startService()
 	case "audit":
 		for _, r := range e.auditRecords {
-			line := fmt.Sprintf("  %s %s: pull request %q, approved by %q, override %q\n", r.Cluster, r.Result, r.PullRequest, r.Approver, r.Override)
+			line := fmt.Sprintf("  %s %s: override %q\n", r.Cluster, r.Result, r.Override)
 			// A drift check runs concurrently with the poll of the same minute, so a refusal may be recorded twice.
 			if r.Result != "refused" || !slices.Contains(e.output, line) {
 				e.output = append(e.output, line)
@@ -249,11 +213,6 @@ func defaultManifestPath(name string) string {
 	return "clusters/" + environment + "/" + name + "/cluster.yaml"
 }
 
-// currentManifestPath returns the path of a cluster's manifest, which a script may have moved.
-func (e *scriptEnv) currentManifestPath(name string) string {
-	return cmp.Or(e.movedManifests[name], defaultManifestPath(name))
-}
-
 func buildCluster(t *testing.T, manifest string) desired.Cluster {
 	t.Helper()
 	return sketchtest.Cluster(t, manifest)
@@ -269,7 +228,7 @@ func (e *scriptEnv) startAt(at, zone string) (err error) {
 	}
 	e.whileUnlocked(func() { time.Sleep(time.Until(moment)) })
 	if len(e.commits) == 0 {
-		e.push(nil, nil)
+		e.push("", nil)
 	}
 	e.startService()
 	return nil
@@ -277,7 +236,7 @@ func (e *scriptEnv) startAt(at, zone string) (err error) {
 
 // editManifest makes a predefined edit, of a known risk class, to a cluster's manifest.
 func (e *scriptEnv) editManifest(name, how string) error {
-	path := e.currentManifestPath(name)
+	path := defaultManifestPath(name)
 	text := e.workingCopy[path]
 	controlPlane, workers, _ := strings.Cut(text, "  name: nodes\n")
 	switch how {
@@ -285,24 +244,14 @@ func (e *scriptEnv) editManifest(name, how string) error {
 		text = strings.Replace(text, "  - 10.0.0.0/8\n", "  - 10.1.0.0/16\n", 1)
 	case "access-back":
 		text = strings.Replace(text, "  - 10.1.0.0/16\n", "  - 10.0.0.0/8\n", 1)
-	case "comment":
-		text += "# a comment\n"
 	case "nodes":
 		text = controlPlane + "  name: nodes\n" + strings.Replace(workers, "t3.medium", "t3.large", 1)
 	case "masters":
 		text = strings.ReplaceAll(controlPlane, "t3.medium", "t3.large") + "  name: nodes\n" + workers
-	case "nodes-back":
-		text = controlPlane + "  name: nodes\n" + strings.Replace(workers, "t3.large", "t3.medium", 1)
-	case "masters-back":
-		text = strings.ReplaceAll(controlPlane, "t3.large", "t3.medium") + "  name: nodes\n" + workers
 	case "extra":
 		text += "---\n" + strings.ReplaceAll(text[strings.LastIndex(text, "---\n")+4:], ": nodes\n", ": extra\n")
 	case "whole":
 		text = manifestNamed(name + ".example.com")
-	case "repaired":
-		text = strings.Replace(text, "cloudProvider: nonsense", "cloudProvider: aws", 1)
-	case "broken":
-		text = strings.Replace(text, "cloudProvider: aws", "cloudProvider: nonsense", 1)
 	case "deletion":
 		text = strings.Replace(text, "metadata:\n", "metadata:\n  annotations: {quorate.dev/deletion: "+name+".example.com}\n", 1)
 	case "gone":
@@ -318,52 +267,18 @@ func (e *scriptEnv) editManifest(name, how string) error {
 	return nil
 }
 
-// push commits the working copy, with eve as the author. pr is nil for a direct push.
-func (e *scriptEnv) push(trailers gitrepo.Trailers, pr *fakePullRequest) {
-	commit := fakeCommit{files: maps.Clone(e.workingCopy), trailers: trailers, pull: pr}
-	commit.Hash, commit.Author, commit.When = (fmt.Sprintf("%x", e.commitCount+10) + strings.Repeat("0", 39))[:40], "eve", time.Now()
-	e.commitCount++
-	var before map[string]string
+// push commits the working copy, with eve as the author. override is empty, or the word "override" and a reason.
+func (e *scriptEnv) push(mergedBy string, override []string) {
+	commit := fakeCommit{files: maps.Clone(e.workingCopy), mergedBy: mergedBy}
+	commit.Hash = fmt.Sprintf("%040x", len(e.commits)+1)
+	commit.Author = "eve"
+	if len(override) > 0 {
+		commit.Trailers = gitrepo.Trailers{{Name: "quorate-override", Value: strings.Join(override[1:], " ")}}
+	}
 	if len(e.commits) > 0 {
-		commit.Parent, before = e.commits[len(e.commits)-1].Hash, e.commits[len(e.commits)-1].files
-	}
-	for path := range commit.files {
-		if before[path] != commit.files[path] {
-			commit.Paths = append(commit.Paths, path)
-		}
-	}
-	for path := range before {
-		if _, exists := commit.files[path]; !exists {
-			commit.Paths = append(commit.Paths, path)
-		}
-	}
-	slices.Sort(commit.Paths)
-	commit.Files = map[string]gitrepo.FileChange{}
-	for _, path := range commit.Paths {
-		commit.Files[path] = gitrepo.FileChange{Before: before[path], After: commit.files[path]}
+		commit.Previous = e.commits[len(e.commits)-1].Hash
 	}
 	e.commits = append(e.commits, commit)
-}
-
-// merge commits the working copy through a pull request. Each reviewer approves it, except that name:old approved an earlier
-// revision and name:against requested changes. The word "override" starts the reason for an override trailer.
-func (e *scriptEnv) merge(author, merger string, reviewers []string) {
-	p := &fakePullRequest{PullRequest: host.PullRequest{Number: len(e.pulls) + 1, Author: author, MergedBy: merger, Head: strings.Repeat("f", 40), URL: fmt.Sprintf("https://git.example.com/pulls/%d", len(e.pulls)+1)}}
-	e.pulls = append(e.pulls, p)
-	var trailers gitrepo.Trailers
-	for i, r := range reviewers {
-		if r == "override" {
-			trailers = gitrepo.Trailers{{Name: "Quorate-Override", Value: strings.Join(reviewers[i+1:], " ")}}
-			break
-		}
-		name, how, _ := strings.Cut(r, ":")
-		review := host.Review{Author: name, Approved: how != "against", Commit: p.Head}
-		if how == "old" {
-			review.Commit = strings.Repeat("e", 40)
-		}
-		p.reviews = append(p.reviews, review)
-	}
-	e.push(trailers, p)
 }
 
 // omittedDetails matches what transcripts leave out: the domain, node counts, resource names and waiting times.
@@ -400,11 +315,12 @@ func (e *scriptEnv) startService() {
 	if err != nil {
 		e.t.Fatal(err)
 	}
-	cfg := promotion.Config{History: e, Branch: "main", Reviews: e, State: statetest.Document(e.t, e.stateFile), Log: slog.New(slog.DiscardHandler), Approvals: e.approvals}
-	if e.plainGit {
-		cfg.Reviews = nil
-	}
-	progress := promotion.New(cfg)
+	progress := promotion.New(promotion.Config{
+		History:  e,
+		MergedBy: func(_ context.Context, commit string) (string, error) { return e.findCommit(commit).mergedBy, nil },
+		State:    statetest.Document(e.t, e.stateFile),
+		Log:      slog.New(slog.DiscardHandler),
+	})
 	if e.backend == nil {
 		e.backend = &fakeAWS{scriptEnv: e}
 	}
@@ -423,7 +339,8 @@ func (e *scriptEnv) startService() {
 	e.stop, e.done = stop, make(chan struct{})
 	s := newController(withStandaloneDefaults(controllerConfig{
 		Repository: e, Poster: e, Auditor: e, Schedule: sched, Run: run, Promotion: progress, Log: slog.New(slog.DiscardHandler),
-		Plan: plan, Pending: func() []commitstatus.Status { return nil },
+		CheckEnforcement: func(context.Context) condition.Condition { return condition.Of(condition.ApprovalsNeedHost) },
+		Plan:             plan, Pending: func() []commitstatus.Status { return nil },
 	}))
 	go func() { defer close(e.done); s.Run(ctx) }()
 }
@@ -444,8 +361,7 @@ func (e *scriptEnv) stopService() {
 func (e *scriptEnv) Head(context.Context) (gitrepo.Commit, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	l := e.commits[len(e.commits)-1]
-	return gitrepo.Commit{Hash: l.Hash, Author: l.Author, Trailers: l.trailers, Previous: l.Parent}, nil
+	return e.commits[len(e.commits)-1].Commit, nil
 }
 
 func (e *scriptEnv) findCommit(commit string) fakeCommit {
@@ -472,63 +388,13 @@ func (e *scriptEnv) File(commit, path string) ([]byte, error) {
 	return []byte(text), nil
 }
 
-func (e *scriptEnv) MainlineCommits(older, newer string, touches func(string) bool) ([]gitrepo.MainlineCommit, error) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	var found []gitrepo.MainlineCommit
-	for i := slices.IndexFunc(e.commits, func(l fakeCommit) bool { return l.Hash == newer }); i >= 0; i-- {
-		if (e.commits[i].Hash == older || older == "") && len(found) > 0 {
-			break
-		}
-		if slices.ContainsFunc(e.commits[i].Paths, touches) {
-			found = append(found, e.commits[i].MainlineCommit)
-		}
-	}
-	return found, nil
-}
+func (e *scriptEnv) LastChange(head string, _ func(string) bool) (string, error) { return head, nil }
 
 func (e *scriptEnv) IsDescendant(commit, older string) (bool, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	end := slices.IndexFunc(e.commits, func(l fakeCommit) bool { return l.Hash == commit })
 	return slices.ContainsFunc(e.commits[:end+1], func(l fakeCommit) bool { return l.Hash == older }), nil
-}
-
-// The methods below fake the Git host.
-
-func (e *scriptEnv) Merged(_ context.Context, _, commit string) (host.PullRequest, error) {
-	if p := e.findCommit(commit).pull; p != nil {
-		return p.PullRequest, nil
-	}
-	return host.PullRequest{}, &host.Error{Class: host.ErrNotFound}
-}
-
-func (e *scriptEnv) Reviews(_ context.Context, number int) ([]host.Review, error) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	return e.pulls[number-1].reviews, nil
-}
-
-func (e *scriptEnv) approvals(cluster, digest string) []promotion.Approval {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	return slices.Clone(e.approvalComments[approvalKey{cluster, digest}])
-}
-
-// Role gives write access to every user except "stranger".
-func (e *scriptEnv) Role(_ context.Context, user string) (host.Role, error) {
-	if user == "stranger" {
-		return host.Read, nil
-	}
-	return host.Write, nil
-}
-
-// InTeam reports zoe and yan as the members of acme/sre, and refuses to show acme/secret.
-func (e *scriptEnv) InTeam(_ context.Context, team, user string) (bool, error) {
-	if team == "acme/secret" {
-		return false, &host.Error{Class: host.ErrRefused}
-	}
-	return team == "acme/sre" && (user == "zoe" || user == "yan"), nil
 }
 
 // The methods below implement audit.Recorder.

@@ -76,8 +76,6 @@ func fillRecord(r reconcile.Result, record *audit.Record, c desired.Cluster, com
 	record.Manifest, record.Plan, record.Identity = c.Digest, r.Planned.Plan.Digest(), auditedIdentity(r)
 	record.PreflightOverridden = printable.JoinFirst(r.Planned.Overridden, 3, "; ")
 	if d := r.Decision; d != nil {
-		record.PullRequest = d.PullRequest
-		record.Approver = d.Approvers
 		record.Override = d.Override
 	}
 }

@@ -180,13 +180,13 @@ func TestControllerReportsEveryReconcileToTheAuditor(t *testing.T) {
 	})
 }
 
-func TestStartRecordNamesAuthorApproversAndOverride(t *testing.T) {
+func TestStartRecordNamesAuthorAndOverride(t *testing.T) {
 	vpc := topology.Ref{Kind: topology.KindVPC, Name: "one.example.com"}
 	result := reconcile.Result{
 		Planned:  reconcile.Planned{Steps: []order.Step{{Change: diff.Change{Ref: vpc, Effect: diff.Create}}}},
-		Decision: &promotion.Decision{PullRequest: "https://git.example.com/pulls/7", Approvers: "ada, eve", Override: "it burns (ada)"},
+		Decision: &promotion.Decision{Override: "it burns (ada)"},
 	}
-	if r := newStartRecord(result.WithStatus(), "abc", "Bob"); r.Author != "Bob" || len(r.Steps) != 1 || r.PullRequest != result.Decision.PullRequest || r.Approver != "ada, eve" || r.Override != "it burns (ada)" {
-		t.Errorf("start record = %+v, want the author, one step, the pull request, the approvers and the override", r)
+	if r := newStartRecord(result.WithStatus(), "abc", "Bob"); r.Author != "Bob" || len(r.Steps) != 1 || r.Override != "it burns (ada)" {
+		t.Errorf("start record = %+v, want the author, one step and the override", r)
 	}
 }

@@ -84,7 +84,7 @@ func (s *controller) acceptedClusters() (map[string]inventoryEntry, string) {
 }
 
 // verifyBackups runs the backup verifications that are due for a cluster, and returns a summary and the rows for the UI. It uses
-// the settings of the manifests that were last allowed to be applied, so neither a pull request nor an unapproved commit can
+// the settings of the manifests that were last allowed to be applied, so neither a pull request nor a blocked commit can
 // cause a backup to be opened.
 func (r *repository) verifyBackups(ctx context.Context, cluster desired.Cluster) (backupReport, []web.Backup) {
 	ctx, cancel := context.WithTimeout(ctx, verifyTimeout)

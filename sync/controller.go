@@ -53,9 +53,11 @@ type controllerConfig struct {
 	Verify func(commit string) (fingerprint string, err error)
 	// LastHead stores a [savedHead].
 	LastHead document
-	// Promotion evaluates the approval rules in quorate.yaml. Each reconcile asks it for approval.
+	// Promotion evaluates the rules in quorate.yaml. Each reconcile asks it whether its plan may proceed.
 	Promotion *promotion.Promotion
-	Schedule  *schedule.Schedule
+	// CheckEnforcement returns why the Git host may not enforce approvals, or the zero condition if it does.
+	CheckEnforcement func(context.Context) condition.Condition
+	Schedule         *schedule.Schedule
 	// Inventory saves the list of managed clusters, each with the region and state store where it was last allowed to be
 	// applied.
 	Inventory document

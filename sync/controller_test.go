@@ -40,11 +40,10 @@ import (
 
 // fakeBranch is an in-memory repository with one branch.
 type fakeBranch struct {
-	mu       sync.Mutex
-	commits  map[string]map[string]string // commit → unit path → manifest
-	mainline []gitrepo.MainlineCommit
-	head     gitrepo.Commit
-	err      error
+	mu      sync.Mutex
+	commits map[string]map[string]string // commit → unit path → manifest
+	head    gitrepo.Commit
+	err     error
 }
 
 func (b *fakeBranch) push(hash string, units map[string]string) {
@@ -54,9 +53,6 @@ func (b *fakeBranch) push(hash string, units map[string]string) {
 		b.commits = map[string]map[string]string{}
 	}
 	hash = strings.Repeat(hash, 40)
-	if _, known := b.commits[hash]; !known {
-		b.mainline = append(b.mainline, gitrepo.MainlineCommit{Hash: hash, Parent: b.head.Hash})
-	}
 	b.commits[hash] = units
 	b.head = gitrepo.Commit{Hash: hash, Previous: b.head.Hash}
 }
@@ -77,12 +73,8 @@ func (b *fakeBranch) Units(commit, _ string) (gitrepo.Listing, error) {
 	return listing, nil
 }
 
-// MainlineCommits returns only the newer commit, and assumes that it touches every file.
-func (b *fakeBranch) MainlineCommits(_, newer string, _ func(string) bool) ([]gitrepo.MainlineCommit, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return slices.DeleteFunc(slices.Clone(b.mainline), func(l gitrepo.MainlineCommit) bool { return l.Hash != newer }), nil
-}
+// LastChange assumes that every commit touches every file.
+func (*fakeBranch) LastChange(head string, _ func(string) bool) (string, error) { return head, nil }
 
 // File always returns fs.ErrNotExist, so the branch has no rules.
 func (*fakeBranch) File(string, string) ([]byte, error) { return nil, fs.ErrNotExist }
@@ -154,7 +146,7 @@ func (env *testEnv) config(t *testing.T, sched *schedule.Schedule) controllerCon
 	log := slog.New(slog.DiscardHandler)
 	return withStandaloneDefaults(controllerConfig{
 		Repository: &env.branch, Poster: &env.poster, Pending: env.poster.pending, Statuses: env.poster.statuses, Schedule: sched, Run: env.run, Inventory: &env.inventory, Plan: env.plan, Log: log,
-		Promotion: promotion.New(promotion.Config{History: &env.branch, Branch: "main", State: statetest.Document(t, filepath.Join(t.TempDir(), "promotion.json")), Log: log}),
+		Promotion: promotion.New(promotion.Config{History: &env.branch, State: statetest.Document(t, filepath.Join(t.TempDir(), "promotion.json")), Log: log}),
 	})
 }
 

@@ -11,10 +11,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/sync/approval/promotion"
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/hosts/webhook"
+	"github.com/quorate/quorate/sync/review"
 )
 
 // openHost opens the Git host of a repository. If no kind of host is configured and there is no API credential, statuses are
@@ -29,6 +30,25 @@ func openHost(r RepositoryConfig, notes commitstatus.Poster, log *slog.Logger) (
 		cfg.Kind = host.Git
 	}
 	return host.Open(cfg)
+}
+
+// CheckEnforcement asks the Git host whether the branch requires the approvals status of the shard, which may be empty. It returns
+// the zero condition if so, and otherwise says that it does not, or why that is unknown. An error means that r is invalid.
+func CheckEnforcement(ctx context.Context, r RepositoryConfig, shard string) (condition.Condition, error) {
+	h, err := openHost(r, nil, slog.New(slog.DiscardHandler))
+	if err != nil {
+		return condition.Condition{}, err
+	}
+	return review.CheckEnforcement(ctx, h, r.branch(), shard), nil
+}
+
+// findMergedBy returns the user who merged a commit in a pull request, or "" if no pull request brought it.
+func (r *repository) findMergedBy(ctx context.Context, commit string) (string, error) {
+	pr, err := r.host.Merged(ctx, r.branch(), commit)
+	if errors.Is(err, host.ErrNotFound) {
+		return "", nil
+	}
+	return pr.MergedBy, err
 }
 
 // newWebhookHandler returns the HTTP handler for the webhooks of a repository's Git host.
@@ -90,7 +110,7 @@ func serveHTTP(ctx context.Context, listener net.Listener, handler http.Handler)
 // accept only one status at a time.
 func (r *repository) newStatusPoster() commitstatus.Poster {
 	poster := leaderHost{r.host, r.service.elector}
-	if _, hasPullRequests := r.host.(promotion.Reviews); hasPullRequests {
+	if host.HasPullRequests(r.host) {
 		return poster
 	}
 	return leaderNotes{poster, commitstatus.NewNotes(r.git)}

@@ -12,7 +12,7 @@ import (
 // CheckWindow returns why the time windows and change freezes in quorate.yaml forbid maintenance of the cluster now. It returns
 // the zero condition if they allow it.
 func (r *repository) CheckWindow(c desired.Cluster) condition.Condition {
-	return r.promotion.CheckWindow(c.Name, c.File, time.Now())
+	return r.promotion.CurrentRulebook().CheckWindow(c.File, time.Now())
 }
 
 // forecastHorizon is the longest delay with which a growing etcd database schedules an extra reconcile. Slower growth is left to

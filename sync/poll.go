@@ -45,11 +45,7 @@ func (s *controller) advanceHead(ctx context.Context, commit gitrepo.Commit) []s
 	if !readable {
 		return nil
 	}
-	changed := s.acceptCommit(ctx, commit, book)
-	if err := s.cfg.Promotion.SyncBaseline(ctx); err != nil {
-		s.cfg.Log.Error("cannot tell which rules are agreed to", "commit", commit.Hash, "error", err)
-	}
-	return changed
+	return s.acceptCommit(ctx, commit, book)
 }
 
 // rereadIfNeeded reads the manifests of the current head again if kops could not be run on its templates. It returns the

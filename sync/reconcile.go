@@ -20,7 +20,7 @@ import (
 
 // planCluster computes the plan for a cluster without changing anything.
 func (r *repository) planCluster(ctx context.Context, c desired.Cluster) (reconcile.Planned, error) {
-	c = r.approvals.WithUpgradeSteps(c)
+	c = r.upgradeSteps.addTo(c)
 	planner, err := r.service.access.Planner(ctx, c)
 	if err != nil {
 		return reconcile.Planned{}, err
@@ -68,7 +68,7 @@ func (r *repository) reconcileAndPublish(ctx context.Context, t task) reconcile.
 // one of them belongs to another cluster, the manifests are not applied. The cluster is then only checked and repaired, in the
 // region and state store that it had before.
 func (r *repository) reconcileWithClaims(ctx context.Context, t task) reconcile.Result {
-	req := reconcile.Request{Cluster: r.approvals.WithUpgradeSteps(t.cluster), Commit: t.commit, Skip: t.skipErr, EtcdCompacted: t.etcdCompacted}
+	req := reconcile.Request{Cluster: r.upgradeSteps.addTo(t.cluster), Commit: t.commit, Skip: t.skipErr, EtcdCompacted: t.etcdCompacted}
 	if t.skipErr != nil {
 		return r.reconcileUnderLease(ctx, req)
 	}
@@ -130,12 +130,12 @@ func (r *repository) ConfirmCommit(ctx context.Context, commit string) error {
 
 // HealthChecks returns the health checks that quorate.yaml defines for the cluster.
 func (r *repository) HealthChecks(c desired.Cluster) (rules.HealthChecks, error) {
-	return r.promotion.HealthChecks(c.Name, c.File)
+	return r.promotion.CurrentRulebook().HealthChecks(c.File)
 }
 
 // RecordStart saves that a reconcile is about to change the cluster, so that the audit log gets a record even if the process is
 // killed.
-func (r *repository) RecordStart(result reconcile.Result, commit string) error {
+func (r *repository) RecordStart(_ context.Context, result reconcile.Result, commit string) error {
 	author, _ := r.git.Author(commit) // an unknown author must not block the reconcile
 	return r.newAuditRecorder().Begin(newStartRecord(result, commit, author))
 }

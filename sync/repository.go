@@ -11,12 +11,12 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/batch"
 	"github.com/quorate/quorate/internal/durable"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/access"
-	"github.com/quorate/quorate/sync/approval"
 	"github.com/quorate/quorate/sync/approval/promotion"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
@@ -46,6 +46,9 @@ type RepositoryConfig struct {
 	TrustedKeysFile string
 }
 
+// branch returns the branch into which pull requests are merged.
+func (c RepositoryConfig) branch() string { return cmp.Or(c.Git.Branch, "main") }
+
 // A repository is the watched Git repository, together with the mirrors, outputs and state that the service keeps for it. It is
 // opened anew each time that the service becomes the leader.
 type repository struct {
@@ -71,9 +74,8 @@ type repository struct {
 	pauseChanged chan struct{}
 	publisher    *publisher
 
-	proposals *gitrepo.Repo // the mirror into which pull requests are fetched
-	reviews   *review.Service
-	approvals *approval.Store
+	reviews      *review.Service
+	upgradeSteps *upgradeSteps
 	// lastLiveFacts maps a cluster name to a reconcile.LiveFacts with the control-plane status that its last reconcile observed,
 	// for the plans of pull requests.
 	lastLiveFacts sync.Map
@@ -104,10 +106,10 @@ func (s *Service) openRepository(session *state.Session) (*repository, error) {
 	if err := r.openInputs(); err != nil {
 		return nil, err
 	}
-	if err := r.openOutputs(); err != nil {
+	if err := r.openPromotion(); err != nil {
 		return nil, err
 	}
-	if err := r.openPromotion(); err != nil {
+	if err := r.openOutputs(); err != nil {
 		return nil, err
 	}
 	return r, nil
@@ -199,21 +201,13 @@ func (r *repository) openAuditLog() (*audit.Log, error) {
 	})
 }
 
-// openPromotion opens the evaluator of quorate.yaml. Approvals come from reviews on the Git host and from comment commands.
+// openPromotion opens the evaluator of quorate.yaml.
 func (r *repository) openPromotion() error {
 	doc, err := r.session.Open("promotion.json")
 	if err != nil {
 		return err
 	}
-	cfg := promotion.Config{History: r.git, Branch: cmp.Or(r.Git.Branch, "main"), State: doc, Log: r.log}
-	cfg.Reviews, _ = r.host.(promotion.Reviews) // plain Git has no reviews
-	cfg.Approvals = func(cluster, digest string) (given []promotion.Approval) {
-		for _, a := range r.approvals.ForManifest(cluster, digest) {
-			given = append(given, promotion.Approval{By: a.By, Author: a.Author, PullRequest: a.PullRequest, CoversUnapplied: a.CoversUnapplied})
-		}
-		return given
-	}
-	r.promotion = promotion.New(cfg)
+	r.promotion = promotion.New(promotion.Config{History: r.git, MergedBy: r.findMergedBy, State: doc, Log: r.log})
 	return nil
 }
 
@@ -254,6 +248,9 @@ func (r *repository) runController(ctx context.Context) {
 				r.logUnsavedClaims(r.claims.releaseUnmanaged(clusters))
 			}
 			r.endRemovedRollouts(commit.Hash, clusters)
+		},
+		CheckEnforcement: func(ctx context.Context) condition.Condition {
+			return review.CheckEnforcement(ctx, r.host, r.branch(), s.cfg.Shard)
 		},
 		Leads: s.isActive,
 		OnRemoved: func(cluster string) {

@@ -14,7 +14,6 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/kopsbin"
 	"github.com/quorate/quorate/sync/access"
-	"github.com/quorate/quorate/sync/approval"
 	"github.com/quorate/quorate/sync/approval/rules"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
@@ -46,70 +45,35 @@ func (r *repository) openReviews() (*review.Service, error) {
 	if err != nil {
 		return nil, err
 	}
-	r.proposals = mirror
-	doc, err := r.session.Open("approvals.json")
+	doc, err := r.session.Open("upgrade-steps.json")
 	if err != nil {
 		return nil, err
 	}
-	if r.approvals, err = approval.Open(doc); err != nil {
-		return nil, err
-	}
-	if doc, err = r.session.Open("pull-requests.json"); err != nil {
+	if r.upgradeSteps, err = openUpgradeSteps(doc); err != nil {
 		return nil, err
 	}
 	provider := s.pullRequestAccess()
 	cfg := s.cfg.PullRequests
 	return review.New(review.Config{
-		Host: withShard(leaderHost{r.host, s.elector}, s.cfg.Shard), Shard: s.cfg.Shard, Repository: mirror, Path: r.Path, Branch: cmp.Or(r.Git.Branch, "main"), Poster: r.spool,
+		Host: withShard(leaderHost{r.host, s.elector}, s.cfg.Shard), Shard: s.cfg.Shard, Repository: mirror, Path: r.Path, Branch: r.branch(), Poster: r.spool,
 		Kops: func(ctx context.Context) manifests.Kops {
 			return manifests.Kops{Expand: access.ExpandTemplates(ctx), Schema: provider.KopsSchema(ctx)}
 		},
 		Plan: func(ctx context.Context, c desired.Cluster, trustedStore bool) (reconcile.Planned, error) {
-			planned, err := s.planPullRequest(ctx, provider, r.approvals.WithUpgradeSteps(c), trustedStore, r.liveFacts(c), r.claims.list)
+			planned, err := s.planPullRequest(ctx, provider, r.upgradeSteps.addTo(c), trustedStore, r.liveFacts(c), r.claims.list)
 			if err != nil {
 				return planned, err
 			}
-			return planned, r.approvals.SaveUpgradeSteps(c.Digest, planned.UpgradeSteps)
+			return planned, r.upgradeSteps.save(c.Digest, planned.UpgradeSteps)
 		},
 		CheckManaged: func(ctx context.Context, c desired.Cluster, described bool) error {
 			return r.checkManaged(ctx, provider, c, described)
 		},
-		Owner: r.ownerUnit,
-		State: doc, Approvals: r.approvals,
-		PublishPlan: s.publishPlan, PendingStatuses: r.spool.Pending, Rollouts: r.mergedPullRequests(), Unapplied: r.listUnapplied,
-		Rules:    func(commit string) []desired.Problem { return validateRules(mirror, commit) },
-		PlanOnly: s.cfg.PlanOnly, PlanForks: cfg.PlanForks, NoSandbox: kopsbin.CheckSandbox(), MaxAge: cfg.MaxAge, Poll: s.cfg.Schedule.Poll, MaxClusters: cfg.MaxClusters, Parallel: s.cfg.Parallel, Log: r.log,
+		Owner:       r.ownerUnit,
+		PublishPlan: s.publishPlan, PendingStatuses: r.spool.Pending, Rollouts: r.mergedPullRequests(), IsApplying: r.promotion.IsApplying,
+		Rules:     func(commit string) []desired.Problem { return validateRules(mirror, commit) },
+		PlanForks: cfg.PlanForks, NoSandbox: kopsbin.CheckSandbox(), MaxAge: cfg.MaxAge, Poll: s.cfg.Schedule.Poll, MaxClusters: cfg.MaxClusters, Parallel: s.cfg.Parallel, Log: r.log,
 	})
-}
-
-// listUnapplied lists the commits up to base that changed a cluster since it was last applied completely, newest first.
-func (r *repository) listUnapplied(c desired.Cluster, base string) ([]review.Commit, error) {
-	applied, touches := r.promotion.LastApplied(c.Name, c.Digest)
-	if applied == "" {
-		return nil, nil
-	}
-	mainline, err := r.proposals.MainlineCommits(applied, base, touches)
-	if errors.Is(err, gitrepo.ErrTooLarge) {
-		return nil, nil // the rules cannot count the approvals of that many commits either
-	}
-	if err != nil || len(mainline) == 0 {
-		return nil, err
-	}
-	if onBranch, err := r.proposals.IsDescendant(base, applied); err == nil && onBranch {
-		// If no commit has changed the cluster since, MainlineCommits returns the last earlier one, which is already applied.
-		if done, err := r.proposals.IsDescendant(applied, mainline[0].Hash); err != nil || done {
-			return nil, err
-		}
-	}
-	var commits []review.Commit
-	for _, l := range mainline {
-		author, subject, err := r.proposals.AuthorAndSubject(l.Hash)
-		if err != nil {
-			return nil, err
-		}
-		commits = append(commits, review.Commit{Hash: l.Hash, Author: author, Subject: subject})
-	}
-	return commits, nil
 }
 
 // pullRequestAccess returns the AWS access for the plans of pull requests. It is read-only and cannot reach Kubernetes, because

@@ -1,7 +1,6 @@
 package sync
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,7 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/sync/approval/promotion"
+	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/review"
@@ -21,6 +20,9 @@ import (
 // mergeIndexTime is how long a Git host may take to associate a commit with the pull request that merged it.
 const mergeIndexTime = 2 * time.Minute
 
+// maxApprovers limits how many approvers the record of a rollout names.
+const maxApprovers = 10
+
 // openRollouts opens the records of rollouts. A rollout is the applying of one change to one cluster, over many reconciles. Each
 // change of a record updates the UI, and the comment on the merged pull request.
 func (r *repository) openRollouts() error {
@@ -28,10 +30,9 @@ func (r *repository) openRollouts() error {
 	if err != nil {
 		return err
 	}
-	_, hasPullRequests := r.host.(promotion.Reviews)
 	r.rollouts = rollouts.Open(doc, r.log, func(cluster string, records []rollouts.Record) {
 		r.service.board.SetRollouts(cluster, records)
-		if hasPullRequests {
+		if host.HasPullRequests(r.host) {
 			r.reviews.RolloutChanged()
 		}
 	})
@@ -67,10 +68,15 @@ type rolloutSource struct {
 }
 
 // RecordStart opens the rollout record and then the audit record. In this order, both are uploaded before anything changes.
-func (s rolloutSource) RecordStart(result reconcile.Result, commit string) error {
+func (s rolloutSource) RecordStart(ctx context.Context, result reconcile.Result, commit string) error {
 	s.rollouts.Start(s.rolloutTarget(s.cluster, commit, true), result.Status)
+	if record, found := s.rollouts.Latest(s.cluster.Name); found && !record.Published.Start {
+		limited, cancel := context.WithTimeout(ctx, postTimeout)
+		s.findPullRequest(limited, record) // so that the first notification names the approvers
+		cancel()
+	}
 	s.publishRollouts(s.cluster.Name)
-	return s.repository.RecordStart(result, commit)
+	return s.repository.RecordStart(ctx, result, commit)
 }
 
 // updateRollout updates a cluster's rollout record with the result of a reconcile, and publishes it. It runs before the commit
@@ -163,22 +169,28 @@ func (s *Service) latestRollout(cluster string) rollouts.Record {
 	return record
 }
 
-// findPullRequest asks the Git host which pull request merged a rollout's commit, and saves the answer in the record. Usually the
-// check of the approval rules has already asked, but the rules are not evaluated for a paused cluster or a refused plan.
+// findPullRequest asks the Git host which pull request merged a rollout's commit and who approved it, and saves the answer in
+// the record. The answer is only reported, and decides nothing.
 func (r *repository) findPullRequest(ctx context.Context, record rollouts.Record) {
-	reviews, hasPullRequests := r.host.(promotion.Reviews)
-	if record.Published.Origin || !hasPullRequests {
+	if record.Published.Origin || !host.HasPullRequests(r.host) {
 		return
 	}
-	pr, err := reviews.Merged(ctx, cmp.Or(r.Git.Branch, "main"), record.Commit)
-	if err == nil || errors.Is(err, host.ErrNotFound) && time.Since(record.Created) > mergeIndexTime {
-		r.rollouts.Modify(record, func(record *rollouts.Record) {
-			if !record.Published.Origin {
-				record.PullRequest = rollouts.PullRequest{Number: pr.Number, URL: pr.URL}
-				record.Published.Origin = true
-			}
-		})
+	pr, err := r.host.Merged(ctx, r.branch(), record.Commit)
+	isDirectPush := errors.Is(err, host.ErrNotFound) && time.Since(record.Created) > mergeIndexTime
+	if err != nil && !isDirectPush {
+		return // a later call asks again
 	}
+	var approvers []string
+	if !isDirectPush {
+		if approvers, err = host.Approvers(ctx, r.host, pr); err != nil {
+			r.log.Warn("the approvers are left out of a rollout's record", "cluster", record.Cluster, "number", pr.Number, "error", err)
+		}
+	}
+	r.rollouts.Modify(record, func(record *rollouts.Record) {
+		record.PullRequest = rollouts.PullRequest{Number: pr.Number, URL: pr.URL}
+		record.Approvers = printable.JoinFirst(approvers, maxApprovers, ", ")
+		record.Published.Origin = true
+	})
 }
 
 // mergedPullRequests returns what the pull request planner needs to follow the rollouts of merged pull requests.
@@ -200,11 +212,14 @@ func (r rolloutRecorder) Record(ctx context.Context, record audit.Record) error 
 	return r.Recorder.Record(ctx, r.withRolloutID(record))
 }
 
-// withRolloutID sets the record's rollout ID if the cluster's latest rollout is in progress, or ended during this reconcile.
+// withRolloutID sets the record's rollout ID, pull request and approvers if the cluster's latest rollout is in progress, or ended
+// during this reconcile.
 func (r rolloutRecorder) withRolloutID(record audit.Record) audit.Record {
 	rollout, _ := r.rollouts.Latest(record.Cluster)
 	if !rollout.Started.IsZero() && (rollout.IsOpen() || record.Began.Before(rollout.Ended)) {
 		record.Rollout = rollout.ID
+		record.PullRequest = rollout.PullRequest.URL
+		record.Approver = rollout.Approvers
 	}
 	return record
 }

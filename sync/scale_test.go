@@ -101,7 +101,7 @@ func newFleet(t testing.TB, url string) fleet {
 	open := func(name string) *state.Document { return must(f.session.Open(name + ".json")) }
 	git, log := must(gitrepo.Open(gitrepo.Config{URL: url, Dir: t.TempDir()})), slog.New(slog.DiscardHandler)
 	spool := must(commitstatus.NewSpool(open("statuses"), f.poster))
-	rules := promotion.New(promotion.Config{History: git, Branch: "main", State: open("promotion"), Log: log})
+	rules := promotion.New(promotion.Config{History: git, State: open("promotion"), Log: log})
 	claims := must(openClaimRegistry(open("registry")))
 	f.controller = newController(withStandaloneDefaults(controllerConfig{
 		Repository: git, Poster: spool, Pending: spool.Pending, Statuses: spool.Statuses, Inventory: open("clusters"), Promotion: rules, Log: log,

@@ -25,6 +25,8 @@ type RollingUpdate struct {
 	ForceAfter time.Duration `json:"forceAfter,omitzero"`
 	// RollAt is a sorted list of times. Once a time is reached, the instances launched before it are replaced.
 	RollAt []time.Time `json:"rollAt,omitzero"`
+	// FollowImage replaces the instances whenever a newer image is published.
+	FollowImage bool `json:"followImage,omitzero"`
 	// MaxAge is the age at which an instance is replaced. Zero means no limit.
 	MaxAge time.Duration `json:"maxAge,omitzero"`
 	// ReadyWithin is how long a new instance may take to become ready before Quorate stops replacing instances (a halt). Zero
@@ -59,6 +61,7 @@ func (u RollingUpdate) Relaxes(earlier RollingUpdate, size int) bool {
 		u.Unmanaged && !earlier.Unmanaged,
 		!u.SurgeOnly && earlier.SurgeOnly,
 		u.CloudOnly && !earlier.CloudOnly,
+		u.FollowImage && !earlier.FollowImage,
 		unavailable > earlierUnavailable,
 		isShorterLimit(u.ForceAfter, earlier.ForceAfter),
 		isShorterLimit(u.MaxAge, earlier.MaxAge),

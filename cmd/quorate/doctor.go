@@ -6,10 +6,13 @@ import (
 	"slices"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/cli"
 	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/sync"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/checkup"
 )
@@ -27,6 +30,9 @@ the connections to Kubernetes and etcd, and that planning works. All problems
 are listed at once, each with a remedy. Nothing is changed: write permissions
 are tested with the IAM policy simulator.
 
+If quorate.yaml asks for approvals, it also checks that the branch of --repo
+requires the status quorate/approvals.
+
 Run it where the service will run, with the same credentials and flags.
 
 Exits 0 if there are at most warnings, 1 if a check failed or could not run, and
@@ -40,6 +46,12 @@ Exits 0 if there are at most warnings, 1 if a check failed or could not run, and
 		return access.New(cfg)
 	}
 	c.Flags().BoolVar(&d.planOnly, "plan-only", false, "check only what quorate plan and quorate run --plan-only need")
+	addGroupedFlags(c, groupGitHost, func(f *pflag.FlagSet) {
+		f.StringVar(&d.repository.Git.URL, "repo", "", "URL of the repository, to check its branch protection")
+		f.StringVar(&d.repository.Git.Branch, "branch", "", "branch that the service follows (default main)")
+		f.StringVar(&d.shard, "shard", "", "name of the service, if it is one of several")
+	})
+	addHostFlags(c, &d.repository.Host)
 	cli.AddOutputFlag(c, &d.output, "text", "json")
 	d.runForEachCluster(c, d.diagnoseCluster)
 	return c
@@ -48,13 +60,18 @@ Exits 0 if there are at most warnings, 1 if a check failed or could not run, and
 // doctorOptions holds the flags of quorate doctor.
 type doctorOptions struct {
 	clusterOptions
-	output   string
-	planOnly bool
+	output     string
+	planOnly   bool
+	repository sync.RepositoryConfig
+	shard      string
 }
 
 func (d *doctorOptions) diagnoseCluster(ctx context.Context, c *cobra.Command, cluster desired.Cluster) error {
 	provider := d.access()
 	report := checkup.Report{Cluster: cluster.Name, Region: cluster.Region, Findings: provider.Diagnose(ctx, cluster, d.planOnly), At: provider.Now()}
+	if findNearestRules(d.paths[0]).HasApprovals() {
+		report.Findings = append(report.Findings, d.checkApprovals(ctx))
+	}
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
@@ -66,6 +83,34 @@ func (d *doctorOptions) diagnoseCluster(ctx context.Context, c *cobra.Command, c
 		return errProblems
 	}
 	return nil
+}
+
+// checkApprovals checks that the Git host enforces the approvals. Quorate itself applies whatever is merged.
+func (d *doctorOptions) checkApprovals(ctx context.Context) checkup.Finding {
+	finding := checkup.Finding{Check: "approvals", Severity: checkup.Warning}
+	if d.repository.Git.URL == "" {
+		finding.Message = "quorate.yaml asks for approvals; cannot tell whether the branch requires the status quorate/approvals"
+		finding.Action = "give --repo and the service's flags for the Git host"
+		return finding
+	}
+	why, err := sync.CheckEnforcement(ctx, d.repository, d.shard)
+	if err != nil {
+		finding.Severity = checkup.Failure
+		finding.Message = err.Error()
+		return finding
+	}
+	if why.Code == "" {
+		finding.Severity = checkup.OK
+		finding.Message = "the branch requires Quorate's approvals status"
+		return finding
+	}
+	if why.Code != condition.EnforcementUnknown {
+		finding.Severity = checkup.Failure
+	}
+	finding.Code = why.Code
+	finding.Message = why.Cause()
+	finding.Action = why.Remedy() + "; see docs/how-to/require-approvals.md"
+	return finding
 }
 
 func (d *doctorOptions) printReport(c *cobra.Command, report checkup.Report) error {

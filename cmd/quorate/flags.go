@@ -72,19 +72,21 @@ func addRepositoryFlags(c *cobra.Command, r *sync.RepositoryConfig) {
 		}
 		return nil
 	})
-	addHostFlags(c, r)
+	addHostFlags(c, &r.Host)
+	addGroupedFlags(c, groupGitHost, func(f *pflag.FlagSet) {
+		f.StringVar(&r.WebhookSecretFile, "webhook-secret-file", "", "file with the secret that webhooks are signed with")
+	})
 }
 
-// addHostFlags adds the flags for the API and the webhooks of the repository's Git host.
-func addHostFlags(c *cobra.Command, r *sync.RepositoryConfig) {
+// addHostFlags adds the flags for the API of the repository's Git host.
+func addHostFlags(c *cobra.Command, cfg *host.Config) {
 	addGroupedFlags(c, groupGitHost, func(f *pflag.FlagSet) {
-		f.StringVar((*string)(&r.Host.Kind), "host", "", "type of Git host, such as github, gitlab, gitea (also Forgejo), or git, which posts Git notes (default detected from the repository URL)")
-		f.StringVar(&r.Host.URL, "host-url", "", "base URL of the Git host, if it differs from the repository's")
-		f.StringVar(&r.Host.TokenFile, "host-token-file", "", "file with an access token for the Git host, re-read on every use")
-		f.Int64Var(&r.Host.App.ID, "host-app-id", 0, "ID of the GitHub App to authenticate as, instead of a token")
-		f.Int64Var(&r.Host.App.Installation, "host-app-installation", 0, "installation ID of the GitHub App")
-		f.StringVar(&r.Host.App.KeyFile, "host-app-key-file", "", "file with the private key of the GitHub App")
-		f.StringVar(&r.WebhookSecretFile, "webhook-secret-file", "", "file with the secret that webhooks are signed with")
+		f.StringVar((*string)(&cfg.Kind), "host", "", "type of Git host, such as github, gitlab, gitea (also Forgejo), or git, which posts Git notes (default detected from the repository URL)")
+		f.StringVar(&cfg.URL, "host-url", "", "base URL of the Git host, if it differs from the repository's")
+		f.StringVar(&cfg.TokenFile, "host-token-file", "", "file with an access token for the Git host, re-read on every use")
+		f.Int64Var(&cfg.App.ID, "host-app-id", 0, "ID of the GitHub App to authenticate as, instead of a token")
+		f.Int64Var(&cfg.App.Installation, "host-app-installation", 0, "installation ID of the GitHub App")
+		f.StringVar(&cfg.App.KeyFile, "host-app-key-file", "", "file with the private key of the GitHub App")
 	})
 }
 

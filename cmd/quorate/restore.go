@@ -26,7 +26,7 @@ func restoreCommand() *cobra.Command {
   quorate restore clusters/ha.example.com --from 2026-11-21T21:52:07Z-000041 --confirm restore-3fa2b81c90de-tpb4k2`,
 		Long: `Do what a commit with the annotation quorate.dev/restore does, for when Git is
 down. Everything written to Kubernetes after the backup is lost, and the API is
-down for about 10 minutes. The approvals in quorate.yaml do not apply.
+down for about 10 minutes. The rules in quorate.yaml do not apply.
 
 It prints the plan, asks for confirmation, verifies the backups, and restores
 them. Like quorate apply, it also applies the manifests, so use current ones. If

@@ -19,26 +19,26 @@ func addStateStoreFlag(c *cobra.Command, store *string) {
 // resolveStateStore returns the first that is set: the flag, stateStore in the quorate.yaml for the path of the manifests, or
 // $KOPS_STATE_STORE.
 func resolveStateStore(flag, manifests string) string {
-	return cmp.Or(flag, findStateStoreInRules(manifests), os.Getenv("KOPS_STATE_STORE"))
+	return cmp.Or(flag, findNearestRules(manifests).StateStore, os.Getenv("KOPS_STATE_STORE"))
 }
 
-// findStateStoreInRules returns stateStore from the nearest quorate.yaml in or above the path of the manifests. The search ends
-// at the root of the Git repository. It returns "" if there is no such file.
-func findStateStoreInRules(manifests string) string {
+// findNearestRules returns the rules in the nearest quorate.yaml in or above the path of the manifests. The search ends
+// at the root of the Git repository. It returns the zero value if there is no such file.
+func findNearestRules(manifests string) rules.Rules {
 	folder, err := filepath.Abs(manifests)
 	if err != nil {
-		return ""
+		return rules.Rules{}
 	}
 	for {
 		if data, err := os.ReadFile(filepath.Join(folder, rules.File)); err == nil {
 			parsed, _ := rules.Read(data) // quorate validate reports the problems
-			return parsed.StateStore
+			return parsed
 		}
 		_, err := os.Stat(filepath.Join(folder, ".git"))
 		isRepositoryRoot := err == nil
 		parent := filepath.Dir(folder)
 		if isRepositoryRoot || parent == folder {
-			return ""
+			return rules.Rules{}
 		}
 		folder = parent
 	}

@@ -269,8 +269,8 @@ var importRules = map[string]importRule{
 	"sync/review": {
 		[]string{
 			"apply", "condition", "desired", "desired/kopsbin", "desired/kopsspec", "desired/templates", "diff", "diff/render",
-			"internal/printable", "sync/approval", "sync/approval/rules", "sync/git/gitrepo", "sync/git/manifests",
-			"sync/hosts/commitstatus", "sync/hosts/host", "sync/reconcile", "sync/schedule", "sync/state",
+			"internal/printable", "sync/approval/rules", "sync/git/gitrepo", "sync/git/manifests",
+			"sync/hosts/commitstatus", "sync/hosts/host", "sync/reconcile", "sync/schedule",
 			"sync/view/rollouts", "topology",
 		},
 		"it connects plans to the Git host; its access to AWS is injected and read-only",
@@ -292,7 +292,7 @@ var importRules = map[string]importRule{
 		"it edits files, and must not be able to reach a cluster",
 	},
 
-	// Git, Git hosts and approvals.
+	// Git, Git hosts and rules.
 	"sync/git/gitrepo": {
 		[]string{"desired/kopsspec", "desired/templates", "internal/printable"},
 		"it knows Git and which files belong together, but not what the manifests mean",
@@ -317,17 +317,13 @@ var importRules = map[string]importRule{
 		[]string{"sync/hosts/host"},
 		"it receives webhooks in the format of each Git host, and does not depend on their consumers",
 	},
-	"sync/approval": {
-		[]string{"desired", "sync/state"},
-		"it stores what users approved, and makes no decisions",
-	},
 	"sync/approval/promotion": {
-		[]string{"condition", "desired", "diff", "sync/approval/rules", "sync/git/gitrepo", "sync/hosts/host", "sync/state"},
-		"it tracks how far a change has been promoted and who approved it, and does not depend on the reconcile",
+		[]string{"condition", "desired", "diff", "sync/approval/rules", "sync/git/gitrepo", "sync/state"},
+		"it tracks how far a change has been promoted, and does not depend on the reconcile",
 	},
 	"sync/approval/rules": {
 		[]string{"condition", "desired", "desired/kopsspec", "diff", "internal/pathpattern", "internal/printable"},
-		"it decides on approval from the risk of a plan, without AWS or Git",
+		"it decides from the risk of a plan, without AWS or Git",
 	},
 
 	// Views, which present the status.

@@ -4,14 +4,11 @@ import (
 	"context"
 	"errors"
 	"path/filepath"
-	"strings"
 	"time"
 )
 
 // GitScenes are the scenes in which the service polls a Git host. A seed determines their timing.
 var GitScenes = []Scene{
-	{"the rules are deleted after they have refused a roll", 0, withGitFollower(relaxRules(""))},
-	{"the rules are relaxed after they have refused a roll", 0, withGitFollower(relaxRules(laxRules))},
 	{"the Git host redirects to a stranger during a roll", 0, withGitFollower(redirectGitHost)},
 	{"slow strangers crowd the webhooks during a roll", 0, withGitFollower(floodWebhooks)},
 	{"a stranger's name leads to the pages during a roll", 0, withGitFollower(rebindDNS)},
@@ -25,47 +22,6 @@ func withGitFollower(run func(context.Context, *testbed, *gitFollower) error) fu
 			return err
 		}
 		return run(ctx, t, f)
-	}
-}
-
-// strictRules refuse every rollout that is pushed directly, because no pull request approves it.
-const strictRules = `apiVersion: quorate.dev/v1
-kind: Rules
-environments:
-- name: prod
-  paths: ["**"]
-  approvals:
-  - {risks: [rolling, quorum-affecting, destructive], count: 2}
-`
-
-// laxRules would allow a rollout.
-var laxRules = strings.Replace(strictRules, "rolling, quorum-affecting, ", "", 1)
-
-// relaxRules returns a scene that pushes a rollout that the rules refuse. It then replaces the rules, or deletes them if rules
-// is empty. Nothing in AWS may change.
-func relaxRules(rules string) func(context.Context, *testbed, *gitFollower) error {
-	return func(ctx context.Context, t *testbed, f *gitFollower) error {
-		if err := f.push(ctx, rulesFile, strictRules); err != nil {
-			return err
-		}
-		t.watch.ForbidChanges()
-		roll := strings.ReplaceAll(t.manifest, machineTypes[0], machineTypes[1])
-		for i, c := range []struct{ file, text string }{{manifestFile, roll}, {rulesFile, rules}, {manifestFile, roll + "# once more\n"}} {
-			if err := f.push(ctx, c.file, c.text); err != nil {
-				return err
-			}
-			minutes := t.rng.IntN(4)
-			if minutes == 0 && i < 2 {
-				continue // push the next commit before this one is reconciled
-			}
-			if err := t.runFor(ctx, time.Duration(minutes)*time.Minute); err != nil {
-				return err
-			}
-			if head, err := f.host.git(ctx, "rev-parse", "HEAD"); err != nil || t.commit != head || t.lastResult.Decision == nil {
-				return errors.Join(errors.New("the rules were not asked about the last commit: "+t.lastMessage), err)
-			}
-		}
-		return nil
 	}
 }
 

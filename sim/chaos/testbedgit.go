@@ -22,7 +22,7 @@ import (
 	"github.com/quorate/quorate/sync/schedule"
 )
 
-const manifestFile, rulesFile = "cluster.yaml", "quorate.yaml"
+const manifestFile = "cluster.yaml"
 
 // gitFollower is quorate run on a testbed. It polls a Git host, obeys the rules in the repository, receives webhooks and serves
 // the UI. No timer triggers it: after each reconcile, it blocks until the testbed requests the next one.

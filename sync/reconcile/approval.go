@@ -2,7 +2,6 @@ package reconcile
 
 import (
 	"context"
-	"maps"
 	"slices"
 
 	"github.com/quorate/quorate/apply"
@@ -13,11 +12,11 @@ import (
 	"github.com/quorate/quorate/sync/status"
 )
 
-// evaluateRules asks the approval rules of the manifests' source, such as a Git repository's quorate.yaml, whether the plan may
-// proceed. It returns nil if the plan has nothing to approve, or if it is already refused or paused.
+// evaluateRules asks the rules of the manifests' source, such as a Git repository's quorate.yaml, whether the plan may
+// proceed. It returns nil if the plan has no effect, or if it is already refused or paused.
 func evaluateRules(ctx context.Context, req Request, planned Planned) *promotion.Decision {
-	needsApproval := len(planned.Steps) > 0 || planned.Plan.HasRelaxedSettings() || len(planned.Plan.Security) > 0
-	if !needsApproval || holdReason(Result{Planned: planned}).Code != "" {
+	hasEffect := len(planned.Steps) > 0 || planned.Plan.HasRelaxedSettings() || len(planned.Plan.Security) > 0
+	if !hasEffect || holdReason(Result{Planned: planned}).Code != "" {
 		return nil
 	}
 	destructive := slices.DeleteFunc(slices.Clone(planned.Plan.Changes), func(c diff.Change) bool { return !c.Destroys() })
@@ -26,7 +25,6 @@ func evaluateRules(ctx context.Context, req Request, planned Planned) *promotion
 		Digest:         req.Cluster.Digest,
 		Commit:         req.Commit,
 		Risk:           planned.Plan.Risk(),
-		Risks:          slices.Sorted(maps.Keys(planned.Plan.Risks())),
 		DestroyCount:   len(destructive),
 		Resources:      planned.State.Topology.Len(),
 		DeletesCluster: planned.Plan.IsTeardown(),
@@ -34,14 +32,14 @@ func evaluateRules(ctx context.Context, req Request, planned Planned) *promotion
 	return &decision
 }
 
-// PromotionOutcome converts a reconcile result into the record from which the approval rules decide whether the commit may move
+// PromotionOutcome converts a reconcile result into the record from which the rules decide whether the commit may move
 // on to later environments, such as from staging to production.
-func PromotionOutcome(r Result, c desired.Cluster, commit string) promotion.Outcome {
+func PromotionOutcome(r Result, c desired.Cluster) promotion.Outcome {
 	s := r.Status
 	why, transient := describePromotionProblem(r)
 	hasFailed := slices.Contains([]status.Outcome{status.OutcomeLocked, status.OutcomeError, status.OutcomeRefused, status.OutcomeFailed}, s.Reconcile.Outcome)
 	return promotion.Outcome{
-		Cluster: c.Name, Digest: c.Digest, Commit: commit, Applied: s.Reconcile.PlanDone, Converged: s.Converged, UnhealthyReason: why, Transient: transient,
+		Cluster: c.Name, Digest: c.Digest, Applied: s.Reconcile.PlanDone, Converged: s.Converged, UnhealthyReason: why, Transient: transient,
 		Halted: hasFailed || s.Reconcile.Stuck,
 	}
 }

@@ -261,7 +261,9 @@ func (fakeRepository) TracksDrift() bool { return true }
 
 func (r fakeRepository) ConfirmsPlans() bool { return !r.gatesFirstPlan }
 
-func (r fakeRepository) RecordStart(reconcile.Result, string) error { return r.auditError }
+func (r fakeRepository) RecordStart(context.Context, reconcile.Result, string) error {
+	return r.auditError
+}
 
 func (r fakeRepository) EvaluateRules(ctx context.Context, req promotion.Request) promotion.Decision {
 	if r.unapproved {

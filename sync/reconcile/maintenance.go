@@ -8,7 +8,7 @@ import (
 )
 
 // maintenancePolicy decides which routine etcd maintenance, such as defragmentation, may run. Only a service does maintenance,
-// not quorate apply. While manifests wait for an approval or a maintenance window, maintenance continues with the settings of the
+// not quorate apply. While manifests wait for a confirmation or a maintenance window, maintenance continues with the settings of the
 // last manifests that were allowed to proceed.
 func (w reconcileRun) maintenancePolicy(r Result) controlplane.MaintenancePolicy {
 	settings := w.Cluster.Policy.Etcd

@@ -79,7 +79,7 @@ func (p Planner) observeControlPlane(ctx context.Context, planned Planned) apply
 }
 
 // runWithoutPlan observes the cluster, repairs it and finishes node replacements that have started, when there is no plan. It
-// uses only AWS, the cluster and the settings of the last manifests that were valid and approved, and adds its findings to
+// uses only AWS, the cluster and the settings of the last manifests that were valid and allowed, and adds its findings to
 // result. It changes nothing in PlanOnly mode, or if the cluster's account, region and etcd volumes do not match those on record.
 func (r *Reconciler) runWithoutPlan(ctx context.Context, req Request, result *Result) (planner Planner, err error) {
 	defer condition.Recover(&err)

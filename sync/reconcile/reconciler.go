@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
 	"sync"
 	"time"
 
@@ -163,7 +162,7 @@ type reconcileRun struct {
 	tracker *drift.Tracker
 }
 
-// plan compares the manifests with AWS, and checks whether the plan has the user confirmations and approvals that it needs. A
+// plan compares the manifests with AWS, and checks whether the plan has its confirmations and the rules allow it. A
 // panic becomes the result's error.
 func (r *Reconciler) plan(ctx context.Context, req Request) (w reconcileRun, result Result) {
 	defer condition.Recover(&result.Err)
@@ -228,7 +227,7 @@ func (w reconcileRun) saveRecords(ctx context.Context, r Result) error {
 		return fmt.Errorf("nothing was changed: cannot save the cluster's settings: %w", err)
 	}
 	if len(r.Planned.Steps) > 0 && len(r.Planned.Plan.Forbidden()) == 0 {
-		if err := w.Source.RecordStart(r.WithStatus(), w.Commit); err != nil {
+		if err := w.Source.RecordStart(ctx, r.WithStatus(), w.Commit); err != nil {
 			return fmt.Errorf("nothing was changed: cannot write the audit record: %w", err)
 		}
 	}
@@ -271,25 +270,8 @@ func (w reconcileRun) healthChecks() validation.Checks {
 		if err != nil {
 			return []validation.CheckResult{{Name: rules.File, Message: err.Error()}}
 		}
-		return mergeEarlierChecks(h.Checks, w.cfg.Backend.EvaluateChecks(ctx, w.Cluster, h.Checks))
+		return w.cfg.Backend.EvaluateChecks(ctx, w.Cluster, h.Checks)
 	}}
-}
-
-// mergeEarlierChecks post-processes the results of checks, which are in the same order. A check from an earlier version of
-// quorate.yaml gets its commit added to the message. It is dropped if it cannot be evaluated and has a newer definition, so that
-// a wrong address can be corrected during a rollout.
-func mergeEarlierChecks(checks []rules.Check, results []validation.CheckResult) (merged []validation.CheckResult) {
-	for i, result := range results {
-		redefined := slices.ContainsFunc(checks[:i], func(c rules.Check) bool { return c.Name == result.Name })
-		if redefined && result.State == validation.Unknown {
-			continue
-		}
-		if commit := checks[i].Commit; commit != "" {
-			result.Message += fmt.Sprintf(" (as defined in commit %.10s, before this change)", commit)
-		}
-		merged = append(merged, result)
-	}
-	return merged
 }
 
 // planOnlyDecision returns a decision that blocks the plan because there is no applier. It returns nil if the plan is forbidden

@@ -20,7 +20,7 @@ type Result struct {
 
 	Planned Planned
 	Report  apply.Report
-	// Decision says whether the plan has the user confirmations and approvals that it needs. It is nil if that was not evaluated.
+	// Decision says whether the plan has its confirmations, and the rules allow it. It is nil if that was not evaluated.
 	Decision *promotion.Decision
 	// Mode is what the reconcile was allowed to do. Hold is why it did not apply the plan.
 	Mode Mode
@@ -68,7 +68,7 @@ func (r Result) WithStatus() Result {
 	}
 	if d := r.Decision; d != nil {
 		in.Hold = status.Hold{Active: isGated(d), Reason: d.Reason, Refused: d.Answer == rules.Refuse, Until: d.Until}
-		in.Approval = status.Approval{Approvers: d.Approvers, Override: d.Override, PullRequest: d.PullRequest}
+		in.Override = d.Override
 	}
 	if r.Err != nil {
 		in.Failure = describeFailure(r.Err)
@@ -81,7 +81,7 @@ func (r Result) WithStatus() Result {
 	return r
 }
 
-// isGated reports whether the approval rules or a missing confirmation currently block the plan.
+// isGated reports whether the rules or a missing confirmation currently block the plan.
 func isGated(d *promotion.Decision) bool { return d != nil && d.Answer != rules.Proceed }
 
 func describeFailure(err error) condition.Condition {

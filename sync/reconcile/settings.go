@@ -108,7 +108,7 @@ func (p Planner) saveSettings(ctx context.Context, c desired.Cluster, planned Pl
 	if planned.restore.requested {
 		next.WaitingRestore = c.Policy.Restore.Text
 	}
-	// Fix the intermediate Kubernetes versions even while the plan waits for a maintenance window or an approval.
+	// Fix the intermediate Kubernetes versions even while the plan waits for a maintenance window or a confirmation.
 	if planned.compared && (mode == Apply || len(planned.UpgradeSteps) > 0) {
 		next.UpgradeSteps = planned.UpgradeSteps
 	}

@@ -24,7 +24,7 @@ type Source interface {
 	// CheckWindow returns why routine maintenance of the cluster must wait, or the zero condition if it may start now.
 	CheckWindow(c desired.Cluster) condition.Condition
 	// RecordStart durably records what a reconcile is about to do. If it fails, the plan is not applied.
-	RecordStart(r Result, commit string) error
+	RecordStart(ctx context.Context, r Result, commit string) error
 	// AuditedIdentity returns the cluster's identity (where in AWS it was last seen) from the audit log, or the zero value if
 	// there is none.
 	AuditedIdentity(ctx context.Context, cluster string) (identity.Identity, error)
@@ -54,7 +54,7 @@ func (Operator) HealthChecks(desired.Cluster) (none rules.HealthChecks, _ error)
 func (Operator) CheckWindow(desired.Cluster) (open condition.Condition) { return open }
 
 // RecordStart does nothing: there is no repository to hold an audit log.
-func (Operator) RecordStart(Result, string) error { return nil }
+func (Operator) RecordStart(context.Context, Result, string) error { return nil }
 
 // AuditedIdentity returns the zero identity, because there is no audit log.
 func (Operator) AuditedIdentity(context.Context, string) (identity.Identity, error) {

@@ -301,6 +301,7 @@ func TestLooseningSafetySettingsNeedsTheApprovalOfARollout(t *testing.T) {
 			"less time to recover":  {forAll("ready-within: 5m"), diff.RiskQuorum},
 			"a roll to come":        {forAll(`roll-at: "2030-01-01T00:00:00Z"`), diff.RiskQuorum},
 			"a shorter life":        {forWorkers("max-instance-age: 24h"), diff.RiskRolling},
+			"following an image":    {forWorkers(`follow-image: "true"`), diff.RiskRolling},
 			"an earlier force":      {forWorkers("drain-force-after: 5m"), diff.RiskRolling},
 			"unmanaged pods":        {forWorkers(`drain-unmanaged: "true"`), diff.RiskRolling},
 			"all workers at a time": {withWorkerSpec(cautious, "rollingUpdate: {maxUnavailable: 100%}"), diff.RiskRolling},

@@ -67,10 +67,7 @@ func (s *Service) runCommands(ctx context.Context, pr host.PullRequest, p *pullS
 		answers++
 		s.cfg.Log.Info("command", "number", pr.Number, "by", c.Author, "verb", shortenText(command), "comment", c.ID)
 	}
-	if s.cfg.PlanOnly {
-		return nil
-	}
-	return s.syncApprovals(ctx, cc)
+	return nil
 }
 
 // executeCommand runs a command and returns the reply, which may be a refusal. It returns an error only if a retry could help.
@@ -100,8 +97,6 @@ func (s *Service) findPlanRefusal(cc commandContext, c host.Comment, role host.R
 		return "plan needs write permission"
 	case time.Since(c.At) > maxCommandAge:
 		return "this comment is too old, because Quorate was not running; comment again if you still want it"
-	case cc.state.closed:
-		return "the pull request is closed, so it is not planned"
 	case len(cc.state.impact.changes) == 0:
 		return "this pull request has no cluster that could be planned"
 	case s.mayPlan(cc.pr, cc.state):
@@ -109,27 +104,24 @@ func (s *Service) findPlanRefusal(cc commandContext, c host.Comment, role host.R
 	case s.cfg.NoSandbox != nil:
 		return condition.Of(condition.ForkNeedsSandbox, "why", s.cfg.NoSandbox).String()
 	}
-	_, refusal := cc.checkPlanWasSeen(c)
-	return refusal
+	return cc.checkHeadWasSeen(c)
 }
 
-// checkPlanWasSeen checks that the author of c could have seen the current plan. It returns the metadata of the plan comment, and
-// a refusal if that comment is outdated, was edited by a user, or is not older than c. Git hosts have timestamps of whole
-// seconds, so a comment from the same second may have come first.
-func (cc commandContext) checkPlanWasSeen(c host.Comment) (seen commentMetadata, refusal string) {
+// headMark returns the hidden line at the top of the plan comment that records which commit the comment shows.
+func headMark(head string) string { return "<!-- head " + head + " -->" }
+
+// checkHeadWasSeen returns a refusal unless the plan comment showed the current head before c was written. Git hosts have
+// timestamps of whole seconds, so a comment from the same second may have come first.
+func (cc commandContext) checkHeadWasSeen(c host.Comment) string {
 	plan := cc.ownComments[commentName]
-	seen = parseCommentMetadata(plan.Body)
-	switch {
-	case seen.head != cc.pr.Head:
-		refusal = fmt.Sprintf("commit %.12s was pushed after the plan that you saw; review it, and comment again", cc.pr.Head)
-	case seen.hasOutdatedManifests(cc.state.impact.changes):
-		refusal = "the base branch has changed the plan; review the new plan, and comment again"
-	case cc.state.wasCommentEdited(plan):
-		refusal = "another user has edited the comment above; restore it with /quorate plan, review it, and comment again"
-	case !c.At.After(plan.At):
-		refusal = "the plan above is newer than your comment; review it, and comment again"
+	_, body, _ := strings.Cut(plan.Body, "\n") // the first line has the comment's name
+	if !strings.HasPrefix(body, headMark(cc.pr.Head)) {
+		return fmt.Sprintf("commit %.12s was pushed after the plan that you saw; review it, and comment again", cc.pr.Head)
 	}
-	return seen, refusal
+	if !c.At.After(plan.At) {
+		return "the plan above is newer than your comment; review it, and comment again"
+	}
+	return ""
 }
 
 // permittedHeadMark matches the hidden line in a reply to "/quorate plan" that records which commit a reviewer has allowed to be

@@ -9,8 +9,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/sync/approval"
 	"github.com/quorate/quorate/sync/hosts/host"
 )
 
@@ -63,25 +61,6 @@ func TestCommandsRunOnceAndRequirePermission(t *testing.T) {
 				}
 			})
 		})
-	}
-}
-
-// startApprovalTest runs a service on envWithPullRequest. approversOf returns the users who approved the manifest of a commit.
-func startApprovalTest(t *testing.T, options ...func(*Config)) (d *fakeEnv, s *Service, approversOf func(name string) string) {
-	d = envWithPullRequest(t)
-	var approvals *approval.Store
-	s = d.startService(t, append(options, func(cfg *Config) { approvals = cfg.Approvals })...)
-	advance(2 * time.Second)
-	return d, s, func(name string) string {
-		d.mu.Lock()
-		text := d.commits[hash(name)]["one"]
-		d.mu.Unlock()
-		clusters, _ := desired.Build([]desired.File{{Name: "c.yaml", Data: []byte(text)}})
-		var approvers []string
-		for _, a := range approvals.ForManifest("one.example.com", clusters[0].Digest) {
-			approvers = append(approvers, a.By)
-		}
-		return strings.Join(approvers, " ")
 	}
 }
 
@@ -172,36 +151,4 @@ type hostWithoutRoles struct{ *fakeEnv }
 
 func (hostWithoutRoles) Role(context.Context, string) (host.Role, error) {
 	return host.None, errors.New("403")
-}
-
-func TestAnApprovalCoversUnappliedCommitsOnlyIfTheyWereShown(t *testing.T) {
-	pushed := map[string]string{"one": clusterManifest("one.example.com") + "# pushed\n"}
-	review := func(d *fakeEnv) {
-		d.mu.Lock()
-		defer d.mu.Unlock()
-		d.reviews[7] = []host.Review{{Author: "ada", Commit: d.pulls[7].Head, Approved: true, At: time.Now()}}
-		d.touch(7)
-	}
-	for name, c := range map[string]struct {
-		scenario func(d *fakeEnv)
-		covers   bool
-	}{
-		"after the plan": {review, true},
-		"before the plan": {func(d *fakeEnv) {
-			d.propose(7, "c", filesWithMaxSize(90))
-			review(d)
-		}, false},
-		"the head lacks a commit of the branch": {func(d *fakeEnv) { d.push("c", pushed); advance(time.Minute); review(d) }, false},
-	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				d, s, _ := startApprovalTest(t)
-				c.scenario(d)
-				advance(5 * time.Minute)
-				if got := s.cfg.Approvals.ForPullRequest(7); len(got) != 1 || got[0].CoversUnapplied != c.covers {
-					t.Errorf("approvals = %+v, want one with the expected CoversUnapplied", got)
-				}
-			})
-		})
-	}
 }

@@ -28,13 +28,13 @@ const (
 	maxNote = 1500
 )
 
-// renderComment returns the plan comment in Markdown. It starts with hidden lines that record which commit and plans it shows.
+// renderComment returns the plan comment in Markdown. It starts with a hidden line that records which commit it shows.
 // Untrusted text is put in code spans or escaped by the renderer, so that it cannot create a link, mention a user or start any
 // markup.
 func (res reviewResult) renderComment() string {
 	var b strings.Builder
 	state, why := res.rollUpStatus()
-	res.commentMetadata().writeTo(&b)
+	b.WriteString(headMark(res.pr.Head) + "\n")
 	if len(res.plans) == 0 || len(res.impact.errorProblems()) > 0 {
 		fmt.Fprintf(&b, "### Quorate: %s\n\n%s\n", commentTitle(state), codeSpan(why.String()))
 	}
@@ -45,7 +45,6 @@ func (res reviewResult) renderComment() string {
 	for _, plans := range groups {
 		res.writeSummary(&b, plans)
 	}
-	res.writeUnapplied(&b)
 	res.writeProblems(&b)
 	res.writeRuleChanges(&b)
 	// All summaries come before any details, so that the host's limit on a comment never hides one.
@@ -84,23 +83,20 @@ func (res reviewResult) groupByHeadline() (groups [][]clusterPlan) {
 	return groups
 }
 
-// listRequirements describes what the rules in quorate.yaml require before the plan is applied. For a cluster that moves out of
-// an environment, a group of clusters with the same rules, it describes that environment's rules, which still apply to the move.
-func (res reviewResult) listRequirements(plan clusterPlan) (lines []string) {
-	if old := res.formerEnvironment(plan); old != "" {
-		needs := res.rules.Requirements(res.impact.baseClusters[plan.name].File, diff.Risks(), res.at)
-		return []string{fmt.Sprintf("⚠ The cluster leaves the environment %s, whose rules still apply to this change: %s", old, strings.Join(needs, " "))}
+// listRequirements describes what the rules in quorate.yaml require before the plan is merged and applied.
+func (res reviewResult) listRequirements(plan clusterPlan) []string {
+	lines := []string{strings.Join(res.impact.baseRules.Requirements(plan.file, plan.risks, res.at), " ")}
+	if res.changesEnvironment(plan) && res.impact.baseRules.HasApprovals() {
+		return append([]string{"⚠ The cluster moves to another environment, which needs the approvals of a change of the rules."}, lines...)
 	}
-	return []string{strings.Join(res.rules.Requirements(plan.file, plan.risks, res.at), " ")}
+	return lines
 }
 
-// formerEnvironment returns the name of the environment that the pull request moves the cluster out of, or an empty string.
-func (res reviewResult) formerEnvironment(plan clusterPlan) string {
-	before, exists := res.impact.baseClusters[plan.name]
-	if old := res.rules.EnvironmentFor(before.File).Name; exists && old != res.rules.EnvironmentFor(plan.file).Name {
-		return old
-	}
-	return ""
+// changesEnvironment reports whether the pull request moves the cluster to another environment.
+func (res reviewResult) changesEnvironment(plan clusterPlan) bool {
+	r := res.impact.baseRules
+	before, exists := res.impact.baseManifests[plan.name]
+	return exists && r.EnvironmentFor(before).Name != r.EnvironmentFor(plan.file).Name
 }
 
 // writeSummary writes one merged summary for a group of plans, followed by their distinct notes.
@@ -108,7 +104,7 @@ func (res reviewResult) writeSummary(b *strings.Builder, plans []clusterPlan) {
 	var names, notes []string
 	var summaries []render.Summary
 	for _, plan := range plans {
-		if plan.state == commitstatus.Success && (plan.risk != diff.RiskNothing || res.formerEnvironment(plan) != "") {
+		if plan.state == commitstatus.Success && (plan.risk != diff.RiskNothing || res.changesEnvironment(plan)) {
 			plan.summary.Add("Needs", res.listRequirements(plan)...)
 		}
 		names = append(names, plan.name)
@@ -176,7 +172,10 @@ func (res reviewResult) writeRuleChanges(b *strings.Builder) {
 	if more := len(res.impact.ruleChanges) - maxListed; more > 0 {
 		fmt.Fprintf(b, "- %s\n", printable.AndMore(more))
 	}
-	b.WriteString("\nThe new rules apply from the merge, also to rollouts in progress. The current rules stay in force as well, until this change has met their strictest requirements.\n")
+	b.WriteString("\nThe new rules apply from the merge, also to rollouts in progress.\n")
+	if res.impact.baseRules.HasApprovals() {
+		b.WriteString("This pull request needs every approval that the current rules name, in any environment.\n")
+	}
 }
 
 // writeDetails writes the plan's collapsible sections, truncated at a line boundary to maxBytes. With foldByCluster, it wraps
@@ -203,7 +202,7 @@ func (plan clusterPlan) fullPlanHint() string {
 }
 
 // writeFooter names the planned commit. It has no timestamp, so that the same plan yields the same
-// comment. An edit would make earlier approvals seem older than the plan.
+// comment. An edit would make a /quorate plan seem older than the comment.
 func (res reviewResult) writeFooter(b *strings.Builder) {
 	link := ""
 	if res.indexURL != "" {

@@ -1,6 +1,7 @@
 package review
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -23,12 +24,8 @@ type change struct {
 	want desired.Cluster
 	// removed is true if the merge result has no manifest of the cluster.
 	removed bool
-	// behind is true if the base branch has changed the cluster since the pull request branched off. The plan then includes
-	// changes that the head does not have.
-	behind bool
-	// unapplied are the commits of the base branch that the cluster has not applied yet and that the plan therefore includes,
-	// newest first.
-	unapplied []Commit
+	// files are the manifests that the pull request adds, edits or removes.
+	files []string
 	// trustedStore is true if the base branch also names the cluster's state store, so that it is safe to read.
 	trustedStore bool
 	// described is true if the base branch has the cluster, or its quorate.yaml lists it under adopt, as an existing cluster that
@@ -40,6 +37,7 @@ type change struct {
 
 // pullImpact is everything that merging a pull request would change.
 type pullImpact struct {
+	baseRulebook
 	// alreadyMerged is true if the base branch already contains the pull request. A Git host can still list it as open just after
 	// the merge. Its comment must then keep showing what the reviewers approved.
 	alreadyMerged bool
@@ -49,12 +47,14 @@ type pullImpact struct {
 	conflicts []string
 	// invalidClusters names the clusters of the base branch whose manifests the pull request makes invalid, sorted.
 	invalidClusters []string
-	// rulesChanged is true if the pull request changes quorate.yaml.
-	rulesChanged bool
+	// rulesChanged is true if the pull request changes quorate.yaml, and ownersChanged if it changes CODEOWNERS.
+	rulesChanged, ownersChanged bool
 	// ruleChanges describes how the change to quorate.yaml affects the clusters.
 	ruleChanges []rules.Change
 	// baseClusters holds the clusters of the base branch, by name.
 	baseClusters map[string]desired.Cluster
+	// baseManifests maps each cluster of the base branch to the file that selects its rules, even if its manifests are invalid.
+	baseManifests map[string]string
 	// notExpanded counts the changed clusters whose templates kops has not expanded.
 	notExpanded int
 	// retry is true if kops could not be run for some cluster.
@@ -73,7 +73,8 @@ func (impact pullImpact) errorProblems() []desired.Problem {
 // compareUnits finds the clusters that differ between the base branch and the merge result. Both maps are keyed by the path of a
 // unit, the folder or file that holds a cluster's manifests.
 func compareUnits(branch, merged map[string]manifests.Unit) pullImpact {
-	impact := pullImpact{baseClusters: manifests.Clusters(branch)}
+	impact := pullImpact{baseClusters: manifests.Clusters(branch), baseManifests: manifestPaths(branch)}
+	basePaths := manifests.Paths(branch)
 	mergedPaths := manifests.Paths(merged)
 	for _, path := range slices.Sorted(maps.Keys(merged)) {
 		u := merged[path]
@@ -88,7 +89,17 @@ func compareUnits(branch, merged map[string]manifests.Unit) pullImpact {
 			continue
 		}
 		for _, c := range u.Clusters {
-			impact.changes = append(impact.changes, change{name: c.Name, path: path, want: c, filesHash: u.Hash})
+			var before []desired.File
+			for _, basePath := range basePaths[c.Name] {
+				before = append(before, manifestFiles(branch[basePath])...)
+			}
+			impact.changes = append(impact.changes, change{
+				name:      c.Name,
+				path:      path,
+				want:      c,
+				files:     changedFiles(before, manifestFiles(u)),
+				filesHash: u.Hash,
+			})
 		}
 	}
 	for _, path := range slices.Sorted(maps.Keys(branch)) {
@@ -103,6 +114,23 @@ func compareUnits(branch, merged map[string]manifests.Unit) pullImpact {
 	}
 	impact.sortAndDeduplicate()
 	return impact
+}
+
+// changedFiles returns the sorted names of the files that differ between two lists.
+func changedFiles(before, after []desired.File) []string {
+	var names []string
+	addMissing := func(files, others []desired.File) {
+		for _, f := range files {
+			isSame := func(other desired.File) bool { return other.Name == f.Name && bytes.Equal(other.Data, f.Data) }
+			if !slices.ContainsFunc(others, isSame) {
+				names = append(names, f.Name)
+			}
+		}
+	}
+	addMissing(before, after)
+	addMissing(after, before)
+	slices.Sort(names)
+	return slices.Compact(names)
 }
 
 // addProblems adds the problems of one folder or file of manifests, and notes whether kops has yet to be run on it.
@@ -144,12 +172,40 @@ func (impact *pullImpact) sortAndDeduplicate() {
 	impact.invalidClusters = slices.Compact(impact.invalidClusters)
 }
 
-// manifestPaths maps each cluster name to the file with its Cluster document.
+// manifestPaths maps each cluster name to the file with its Cluster document. A cluster with invalid manifests gets its first file.
 func manifestPaths(units map[string]manifests.Unit) map[string]string {
-	files := map[string]string{}
-	for name, c := range manifests.Clusters(units) {
-		files[name] = c.File
+	paths := map[string]string{}
+	for _, u := range units {
+		files := manifestFiles(u)
+		if len(files) == 0 {
+			continue
+		}
+		for _, name := range u.Names {
+			paths[name] = files[0].Name
+		}
 	}
+	for _, u := range units {
+		if len(u.Errors()) > 0 {
+			continue
+		}
+		for _, c := range u.Clusters {
+			paths[c.Name] = c.File
+		}
+	}
+	return paths
+}
+
+// manifestFiles returns the manifests of a unit. The output of templates gets the name of the cluster's quorate-template.yaml, so
+// that a change to a shared template needs the code owners of each cluster that uses it.
+func manifestFiles(u manifests.Unit) []desired.File {
+	if u.Template == nil {
+		return u.Files
+	}
+	if len(u.Files) == 0 {
+		return []desired.File{{Name: u.Template.Config}}
+	}
+	files := slices.Clone(u.Files)
+	files[0].Name = u.Template.Config
 	return files
 }
 

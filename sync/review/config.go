@@ -7,13 +7,11 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff/render"
-	"github.com/quorate/quorate/sync/approval"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/reconcile"
-	"github.com/quorate/quorate/sync/state"
 )
 
 // Repository reads commits. gitrepo.Repo implements it. Use a separate mirror, because untrusted pull requests are fetched into
@@ -27,8 +25,8 @@ type Repository interface {
 
 // Config holds the dependencies and settings of a [Service].
 type Config struct {
-	// Shard, if set, names this service among several that share the repository. It is appended to the context of the commit
-	// status that summarizes a pull request.
+	// Shard, if set, names this service among several that share the repository. It is appended to the contexts of the commit
+	// statuses that are about a whole pull request.
 	Shard      string
 	Host       host.Host
 	Repository Repository
@@ -48,14 +46,10 @@ type Config struct {
 	// Owner returns the path of the manifests from which a cluster is managed, or "". If other manifests describe the same
 	// cluster, only those are invalid.
 	Owner func(cluster string) string
-	// Unapplied lists the commits up to base that changed a cluster of the branch and are not completely applied, newest first.
-	Unapplied func(c desired.Cluster, base string) ([]Commit, error)
+	// IsApplying reports whether a cluster has yet to apply a commit of the branch. Its plans then include that commit.
+	IsApplying func(cluster string) bool
 	// Rules validates quorate.yaml at a commit and returns its problems.
 	Rules func(commit string) []desired.Problem
-	// State persists the list of open pull requests across restarts.
-	State *state.Document
-	// Approvals stores the approvals.
-	Approvals *approval.Store
 	// PublishPlan publishes the full plan for reviewers. It returns the URL of that plan and the URL of the index of all plans for the
 	// commit. Both are empty if there is no page that reviewers can open.
 	PublishPlan func(p render.Page) (planURL, indexURL string)
@@ -63,8 +57,6 @@ type Config struct {
 	PendingStatuses func() []commitstatus.Status
 	// Rollouts reports how far merged changes have been applied, for a comment on their pull requests.
 	Rollouts Rollouts
-	// PlanOnly is true if the service applies nothing.
-	PlanOnly bool
 	// PlanForks enables planning pull requests from forks without a "/quorate plan" command.
 	PlanForks bool
 	// NoSandbox, if set, is the reason why kops cannot be sandboxed. Pull requests from forks are then never planned.

@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"log/slog"
 	"maps"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -23,7 +22,6 @@ import (
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/sim/sketchtest"
 	"github.com/quorate/quorate/sim/statetest"
-	"github.com/quorate/quorate/sync/approval"
 	"github.com/quorate/quorate/sync/approval/rules"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
@@ -51,6 +49,8 @@ type fakeEnv struct {
 	hostErr         error
 	roleLookupFails bool // makes Role fail
 	lastCommentID   int64
+	unprotected     bool  // main requires no status
+	protectionErr   error // makes RequiresStatus fail
 
 	planned []string // names of the clusters that were planned
 	// stores maps the configBase of each planned cluster to whether its state store was trusted.
@@ -240,6 +240,24 @@ func (d *fakeEnv) Reviews(_ context.Context, number int) ([]host.Review, error) 
 	return d.reviews[number], d.hostErr
 }
 
+// InTeam reports ada as the only member of acme/sre, and refuses to show acme/secret.
+func (d *fakeEnv) InTeam(_ context.Context, team, user string) (bool, error) {
+	if team == "acme/secret" {
+		return false, &host.Error{Class: host.ErrRefused}
+	}
+	return team == "acme/sre" && user == "ada", nil
+}
+
+func (d *fakeEnv) Merged(context.Context, string, string) (host.PullRequest, error) {
+	return host.PullRequest{}, host.ErrNotFound
+}
+
+func (d *fakeEnv) RequiresStatus(context.Context, string, string) (bool, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return !d.unprotected, d.protectionErr
+}
+
 func (d *fakeEnv) Fetch(_ context.Context, ref string) (string, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -279,7 +297,7 @@ func (d *fakeEnv) Units(commit, _ string) (gitrepo.Listing, error) {
 	defer d.mu.Unlock()
 	var listing gitrepo.Listing
 	for path, text := range d.commits[commit] {
-		if path != rules.File {
+		if path != rules.File && path != "CODEOWNERS" {
 			listing.Units = append(listing.Units, gitrepo.Unit{Path: path, TreeHash: path + text, Files: []gitrepo.File{{Path: path + "/cluster.yaml", Data: []byte(text)}}})
 		}
 	}
@@ -396,17 +414,6 @@ func (d *fakeEnv) startService(t *testing.T, options ...func(*Config)) *Service 
 	return s
 }
 
-// withStateDir returns an option that makes a service store its state in dir.
-func withStateDir(t *testing.T, dir string) func(*Config) {
-	return func(cfg *Config) {
-		var err error
-		cfg.State = statetest.Document(t, filepath.Join(dir, "pull-requests.json"))
-		if cfg.Approvals, err = approval.Open(statetest.Document(t, filepath.Join(dir, "approvals.json"))); err != nil {
-			t.Fatal(err)
-		}
-	}
-}
-
 // newService returns a service that is not running yet.
 func (d *fakeEnv) newService(t *testing.T, options ...func(*Config)) *Service {
 	t.Helper()
@@ -414,11 +421,10 @@ func (d *fakeEnv) newService(t *testing.T, options ...func(*Config)) *Service {
 		Host: d, Repository: d, Branch: "main", Plan: d.planCluster, Poster: d, Log: slog.New(slog.DiscardHandler),
 		MaxAge: 15 * time.Minute, MaxClusters: 20, Parallel: 4,
 		Rules:           func(string) []desired.Problem { return nil },
-		Unapplied:       func(desired.Cluster, string) ([]Commit, error) { return nil, nil },
+		IsApplying:      func(string) bool { return false },
 		PublishPlan:     func(render.Page) (string, string) { return "", "" },
 		PendingStatuses: func() []commitstatus.Status { return nil },
 	}
-	withStateDir(t, t.TempDir())(&cfg)
 	for _, set := range options {
 		set(&cfg)
 	}

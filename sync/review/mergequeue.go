@@ -94,6 +94,7 @@ func (s *Service) planMergeGroup(ctx context.Context, group *mergeGroup) (retry 
 	if ctx.Err() != nil {
 		return false, ctx.Err()
 	}
+	s.postQueuedApprovals(ctx, pr.Head)
 	s.postStatuses(ctx, result.commitStatuses()...)
 	return p.needsRetry(), nil
 }

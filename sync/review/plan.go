@@ -32,7 +32,7 @@ type clusterPlan struct {
 	why        condition.Condition // the description of the commit status; on success it has a text but no code
 	file       string              // the file with the Cluster document, which selects the rules
 	risk       diff.Risk
-	risks      []diff.Risk // the risks of all changes; each needs its own approvals
+	risks      []diff.Risk // the risks of all changes, highest first; each needs its own approvals
 	summary    render.Summary
 	notes      []string // sentences below the summary
 	details    string   // the collapsible sections, in Markdown
@@ -109,7 +109,11 @@ func (s *Service) planCluster(ctx context.Context, c change) (result clusterPlan
 	if c.removed {
 		return removalPlan(c, planned)
 	}
-	return completedPlan(c, planned)
+	plan := completedPlan(c, planned)
+	if s.cfg.IsApplying(c.name) {
+		plan.notes = append(plan.notes, fmt.Sprintf("This plan includes earlier commits of %s that %s has not applied yet.", s.cfg.Branch, c.name))
+	}
+	return plan
 }
 
 // failedPlan returns the result for a cluster that could not be planned. It must never count as a success.
@@ -121,7 +125,8 @@ func failedPlan(c change, why condition.Condition) clusterPlan {
 func completedPlan(c change, p reconcile.Planned) clusterPlan {
 	plan := renderPlan(c, p)
 	plan.risk = p.Plan.Risk()
-	plan.risks = slices.Collect(maps.Keys(p.Plan.Risks()))
+	plan.risks = slices.Sorted(maps.Keys(p.Plan.Risks()))
+	slices.Reverse(plan.risks)
 	plan.state = commitstatus.Success
 	plan.why = noCondition(statusText(plan, p))
 	if p.Plan.IsTeardown() {

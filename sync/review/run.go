@@ -55,8 +55,8 @@ func (s *Service) runUnlocked(work func()) {
 	work()
 }
 
-// unlockDuringKops wraps kops so that other reviews can run while it reads manifests. It keeps the lock for a closed pull
-// request, because nothing else would stop a second poll from processing its last comments again.
+// unlockDuringKops wraps kops so that other reviews can run while it reads manifests. It keeps the lock for a merge
+// group, which is not in s.running.
 func (s *Service) unlockDuringKops(pr host.PullRequest, kops manifests.Kops) manifests.Kops {
 	if s.running[pr.Number] == nil {
 		return kops

@@ -1,18 +1,16 @@
 package review
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"slices"
 	"strconv"
 	"sync"
 	"time"
 
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/approval/rules"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
@@ -33,9 +31,6 @@ type Service struct {
 	// running holds the reviews in progress, by pull request number.
 	running map[int]*runningReview
 	pulls   map[int]*pullState
-	// tracked holds the pull requests that were open at their last check. It is persisted, so that the last comments on a pull
-	// request are processed even if it is closed while no service is running.
-	tracked map[int]host.PullRequest
 	// progressComments holds the progress comments as they were last written, by the number of the merged pull request.
 	progressComments map[int]string
 	// mergeGroups holds the entries of the branch's merge queue, by ref.
@@ -65,16 +60,12 @@ type pullState struct {
 	commentExpires time.Time
 	// permittedHead is the head commit of a fork that a reviewer has asked to plan.
 	permittedHead string
-	// closed is true once the pull request is no longer open.
-	closed bool
-	// finalCheckAttempts counts the failed attempts to process the last comments of a closed pull request.
-	finalCheckAttempts int
 	// needsRecheck is true if the last review found the pull request changed. It is then checked once more, because the Git
 	// host's timestamps have a resolution of one second and could hide a second update.
 	needsRecheck bool
 }
 
-// New creates a Service and loads the pull requests that an earlier process tracked.
+// New creates a Service.
 func New(cfg Config) (*Service, error) {
 	// Pull requests that a poll finds are queued behind those that a webhook named.
 	queue, err := schedule.New(schedule.Config{Poll: cfg.Poll, Drift: "0 0 1 1 *", WaitInterval: time.Millisecond, FirstRetry: time.Second})
@@ -87,7 +78,6 @@ func New(cfg Config) (*Service, error) {
 		workLock:         make(chan struct{}, 1),
 		running:          map[int]*runningReview{},
 		pulls:            map[int]*pullState{},
-		tracked:          map[int]host.PullRequest{},
 		progressComments: map[int]string{},
 		clusterChangedAt: map[string]time.Time{},
 		observations:     map[string]observation{},
@@ -95,7 +85,7 @@ func New(cfg Config) (*Service, error) {
 	}
 	// The reader does not validate with kops. kops sees a pull request's manifests only once they are valid and may be planned.
 	s.manifests = &manifests.Reader{Owner: cfg.Owner, Repository: cfg.Repository, Path: cfg.Path}
-	return s, cfg.State.Load(&s.tracked)
+	return s, nil
 }
 
 // HandleWebhook schedules the work for a webhook event. It does not block.
@@ -222,7 +212,7 @@ func (s *Service) reviewPull(ctx context.Context, pr host.PullRequest, notified 
 			return false, err
 		}
 		if p != nil && fresh.impact.alreadyMerged {
-			return false, nil // keep p: the approvals are checked against it once the host reports the merge
+			return false, nil // keep the statuses that allowed the merge
 		}
 		if p != nil {
 			fresh.plans = p.plans
@@ -239,25 +229,20 @@ func (s *Service) reviewPull(ctx context.Context, pr host.PullRequest, notified 
 	changed := notified || moved || !p.lastSeen.Updated.Equal(pr.Updated)
 	p.needsRecheck = commandErr != nil || changed
 	p.lastSeen = pr
-	if err := s.trackPull(pr); err != nil {
-		return false, err
-	}
 	if err := s.reloadIfNeeded(ctx, pr, p, moved); err != nil {
-		return false, err
-	}
-	if err := s.findUnapplied(pr, p.impact); err != nil {
 		return false, err
 	}
 	result := s.planPull(ctx, pr, p)
 	if ctx.Err() != nil {
 		return false, ctx.Err() // do not report plans that were canceled
 	}
+	approvalsErr := s.postApprovals(ctx, result)
 	s.postStatuses(ctx, result.commitStatuses()...)
 	if err := s.updateComment(ctx, p, result); err != nil {
 		return false, err
 	}
-	p.commentExpires = findNextFreezeChange(result.rules, result.at)
-	return p.needsRetry(), commandErr
+	p.commentExpires = findNextFreezeChange(result.impact.baseRules, result.at)
+	return p.needsRetry(), errors.Join(commandErr, approvalsErr)
 }
 
 // mayPlan reports whether kops may be run on the head of a pull request. A fork needs a working sandbox for kops, and either
@@ -292,7 +277,15 @@ func (s *Service) reloadIfNeeded(ctx context.Context, pr host.PullRequest, p *pu
 // result's refused field, and is not returned as an error.
 func (s *Service) loadPull(ctx context.Context, pr host.PullRequest, mayPlan bool) (*pullState, error) {
 	p := &pullState{}
-	impact, err := s.fetchImpact(ctx, pr, mayPlan)
+	if err := s.fetchRef(ctx, "refs/heads/"+pr.Base, pr.BaseCommit); err != nil {
+		return nil, err
+	}
+	book, err := s.readRulebook(pr.BaseCommit)
+	if err != nil {
+		return nil, err
+	}
+	impact, err := s.computeImpact(ctx, pr, book, mayPlan)
+	impact.baseRulebook = book // also for a pull request that is refused, so that it does not count as needing no approval
 	switch {
 	case errors.Is(err, gitrepo.ErrTooLarge):
 		p.refused = condition.Of(condition.PullRequestTooLarge, "why", err)
@@ -307,28 +300,29 @@ func (s *Service) loadPull(ctx context.Context, pr host.PullRequest, mayPlan boo
 	}
 	p.impact = impact
 	if len(impact.conflicts) > 0 {
-		p.refused = impact.conflictReason(pr.Base)
+		files := condition.Long{Whole: printable.JoinFirst(impact.conflicts, 5, ", "), Short: printable.Count(len(impact.conflicts), "file")}
+		p.refused = condition.Of(condition.MergeConflict, "base", pr.Base, "files", files)
 	}
 	return p, nil
 }
 
-// fetchImpact fetches the head and the base of a pull request and finds what merging it would change. It fails if either ref has
-// moved.
-func (s *Service) fetchImpact(ctx context.Context, pr host.PullRequest, mayPlan bool) (pullImpact, error) {
-	for ref, want := range map[string]string{pr.HeadRef: pr.Head, "refs/heads/" + pr.Base: pr.BaseCommit} {
-		got, err := s.cfg.Repository.Fetch(ctx, ref)
-		if err != nil {
-			return pullImpact{}, err
-		}
-		if got != want {
-			return pullImpact{}, fmt.Errorf("%s is %.12s and not %.12s: it moved while it was planned", ref, got, want)
-		}
+// fetchRef fetches a ref into the mirror. It fails if the ref is no longer at the commit that the Git host listed.
+func (s *Service) fetchRef(ctx context.Context, ref, want string) error {
+	got, err := s.cfg.Repository.Fetch(ctx, ref)
+	if err != nil {
+		return err
 	}
-	return s.computeImpact(ctx, pr, mayPlan)
+	if got != want {
+		return fmt.Errorf("%s is %.12s and not %.12s: it moved while it was planned", ref, got, want)
+	}
+	return nil
 }
 
-// computeImpact finds what merging a pull request would change. Its head and its base must be in the mirror.
-func (s *Service) computeImpact(ctx context.Context, pr host.PullRequest, mayPlan bool) (pullImpact, error) {
+// computeImpact fetches the head of a pull request, and finds what merging it would change. Its base must be in the mirror.
+func (s *Service) computeImpact(ctx context.Context, pr host.PullRequest, book baseRulebook, mayPlan bool) (pullImpact, error) {
+	if err := s.fetchRef(ctx, pr.HeadRef, pr.Head); err != nil {
+		return pullImpact{}, err
+	}
 	result, err := s.cfg.Repository.Merge(pr.BaseCommit, pr.Head)
 	if err != nil {
 		return pullImpact{}, err
@@ -341,32 +335,31 @@ func (s *Service) computeImpact(ctx context.Context, pr host.PullRequest, mayPla
 	impact.alreadyMerged = result.AlreadyMerged
 	impact.markTrustedStores(s.stateStore(pr.BaseCommit))
 	s.markDescribed(impact, pr.BaseCommit)
-	s.markBehind(impact.changes, pr.Head, result.Commit)
 	impact.conflicts = result.Conflicts
 	if len(impact.conflicts) > 0 {
 		impact.problems = nil // they may come from the half-merged files
 		return impact, nil
 	}
-	var texts [2][]byte // quorate.yaml before and after the merge
-	for i, commit := range []string{pr.BaseCommit, result.Commit} {
-		if texts[i], err = s.cfg.Repository.File(commit, rules.File); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return impact, err
-		}
+	if impact.rulesChanged, err = s.hasChanged(pr.BaseCommit, result.Commit, rules.File); err != nil {
+		return impact, err
 	}
-	impact.rulesChanged = !bytes.Equal(texts[0], texts[1])
+	if impact.ownersChanged, err = s.hasChanged(pr.BaseCommit, result.Commit, host.OwnersFiles()...); err != nil {
+		return impact, err
+	}
 	if impact.rulesChanged {
 		impact.problems = append(impact.problems, s.cfg.Rules(result.Commit)...)
 	}
 	if impact.rulesChanged && len(impact.errorProblems()) == 0 {
-		impact.ruleChanges = diffRules(texts, manifestPaths(merged))
-		impact.problems = append(impact.problems, s.readRules(result.Commit).FindUnmatchedEnvironments(manifestPaths(merged))...)
+		after := s.readRules(result.Commit)
+		impact.ruleChanges = book.diffRules(after, manifestPaths(merged))
+		impact.problems = append(impact.problems, after.FindUnmatchedEnvironments(manifestPaths(merged))...)
 	}
 	return impact, nil
 }
 
 // planPull plans the clusters that the pull request changes, unless it is refused or is a fork that may not be planned.
 func (s *Service) planPull(ctx context.Context, pr host.PullRequest, p *pullState) reviewResult {
-	result := reviewResult{pullState: p, pr: pr, rules: s.readRules(pr.BaseCommit), at: time.Now()}
+	result := reviewResult{pullState: p, pr: pr, at: time.Now()}
 	if !s.mayPlan(pr, p) && len(p.impact.changes) > 0 && p.refused.Code == "" {
 		result.blocked = condition.Of(condition.ForkNotPlanned)
 	}
@@ -379,6 +372,10 @@ func (s *Service) planPull(ctx context.Context, pr host.PullRequest, p *pullStat
 	}
 	if !p.isFullyPlanned() {
 		s.postStatuses(ctx, commitstatus.Status{Commit: pr.Head, Context: rollUpContext, State: commitstatus.Pending, Description: "planning"})
+		if p.impact.baseRules.HasApprovals() { // the base may have moved since the status succeeded
+			why := commitstatus.Describe(condition.Of(condition.RiskUnknown))
+			s.postStatuses(ctx, commitstatus.Status{Commit: pr.Head, Context: approvalsContext, State: commitstatus.Pending, Description: why})
+		}
 	}
 	s.runUnlocked(func() { p.plans = s.planClusters(ctx, p.impact.changes, p.plans) })
 	result.indexURL = s.publishPlans(pr, p)
@@ -402,38 +399,9 @@ func (s *Service) updateComment(ctx context.Context, p *pullState, result review
 			return err
 		}
 	}
-	if p.lastComment != "" && slices.ContainsFunc(result.impact.changes, func(c change) bool { return len(c.unapplied) > 0 }) {
-		// Process approvals that arrived during planning first. After this edit they would seem older than the comment.
-		if err := s.runCommands(ctx, result.pr, p); err != nil {
-			p.needsRecheck = true
-		}
-	}
 	if err := s.cfg.Host.UpsertComment(ctx, result.pr.Number, host.StickyComment{Name: commentName, Body: body, FullTextURL: result.indexURL}); err != nil {
 		return err
 	}
 	p.lastComment = body
 	return nil
-}
-
-// stateStore returns the default state store from quorate.yaml at a commit.
-func (s *Service) stateStore(commit string) string { return s.readRules(commit).StateStore }
-
-// readRules returns the rules at a commit, or the zero value if quorate.yaml is missing or invalid.
-func (s *Service) readRules(commit string) rules.Rules {
-	data, _ := s.cfg.Repository.File(commit, rules.File)
-	parsed, _ := rules.Read(data)
-	return parsed
-}
-
-// diffRules describes how the change from texts[0] to texts[1], two versions of quorate.yaml, affects each cluster. manifests
-// maps each cluster name to the path of its manifest.
-func diffRules(texts [2][]byte, manifests map[string]string) []rules.Change {
-	var parsed [2]rules.Rules
-	for i, text := range texts {
-		var problems []desired.Problem
-		if parsed[i], problems = rules.Read(text); text != nil && len(problems) > 0 {
-			return []rules.Change{{Differences: []string{"the rules before this cannot be read, and hold everything back; with these it goes on"}}}
-		}
-	}
-	return rules.Changes(parsed[0], parsed[1], manifests)
 }

@@ -463,6 +463,7 @@ func TestMovingAClusterOutOfItsEnvironmentNeedsItsApprovals(t *testing.T) {
 		d.propose(7, "b", map[string]string{rules.File: prod, "old": clusterManifest("one.example.com")})
 		d.startService(t)
 		advance(time.Second)
-		wantContains(t, "comment", d.stickyComment(7, "plan"), "The cluster leaves the environment prod, whose rules still apply to this change: 2 approvals.")
+		wantContains(t, "comment", d.stickyComment(7, "plan"), "The cluster moves to another environment")
+		wantContains(t, "status", d.status("b", "quorate/approvals"), "pending: a change of the rules needs 2 approvals, and has 0")
 	})
 }

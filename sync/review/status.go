@@ -27,8 +27,6 @@ type reviewResult struct {
 	pr host.PullRequest
 	// blocked is the reason why a pull request from a fork is not planned. It is zero otherwise.
 	blocked condition.Condition
-	// rules are the rules of the base branch.
-	rules rules.Rules
 	// at is the time of the review, which determines the no-change periods of quorate.yaml that the comment mentions.
 	at time.Time
 	// indexURL links to the pages of all plans. It is empty if there are none.
@@ -132,9 +130,7 @@ const postTimeout = 10 * time.Second
 // postStatuses posts commit statuses, even during shutdown. It only logs failures, because the poster retries them.
 func (s *Service) postStatuses(ctx context.Context, statuses ...commitstatus.Status) {
 	for _, status := range statuses {
-		if status.Context == rollUpContext && s.cfg.Shard != "" {
-			status.Context += "@" + s.cfg.Shard
-		}
+		status.Context = shardContext(status.Context, s.cfg.Shard)
 		status.MergeCheck = true
 		limited, cancel := context.WithTimeout(context.WithoutCancel(ctx), postTimeout)
 		if err := s.cfg.Poster.Post(limited, status); err != nil {

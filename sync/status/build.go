@@ -42,8 +42,9 @@ type Input struct {
 	AppliesPlan bool
 	Pause       condition.Condition
 	Hold        Hold
-	Approval    Approval
-	Report      apply.Report
+	// Override is the reason for overriding the rules in quorate.yaml, if a user has.
+	Override string
+	Report   apply.Report
 	// ExternalWait is what the cluster still waits for although the plan is empty, such as Karpenter replacing its nodes.
 	ExternalWait condition.Condition
 
@@ -61,7 +62,7 @@ type Input struct {
 	Summary string
 }
 
-// A Hold says that the repository's approval rules, or a missing confirmation by a user, block the plan. The zero value blocks
+// A Hold says that the repository's rules, or a missing confirmation by a user, block the plan. The zero value blocks
 // nothing.
 type Hold struct {
 	Active bool
@@ -185,7 +186,7 @@ func (in Input) mergeUnobservable(all []condition.Condition) (kept []condition.C
 	return kept
 }
 
-// listWaits returns what the reconcile waited for, except for steps that only wait for a pause to end or for the approval rules.
+// listWaits returns what the reconcile waited for, except for steps that only wait for a pause to end or for the rules.
 func (in Input) listWaits() []condition.Condition {
 	return slices.DeleteFunc(in.Report.WaitReasons(), func(c condition.Condition) bool { return c.Code == in.Report.Paused.Code })
 }
@@ -224,7 +225,7 @@ func (in Input) mainReason() condition.Condition {
 	return why
 }
 
-// holdReason returns why the approval rules or a missing confirmation block the plan. It adds a note if the commit only loosens
+// holdReason returns why the rules or a missing confirmation block the plan. It adds a note if the commit only loosens
 // the limits on rollouts and repairs, and the reason for the first repair, if there is one.
 func (in Input) holdReason() condition.Condition {
 	why := in.Hold.Reason

@@ -17,13 +17,13 @@ import (
 type Reconcile struct {
 	Outcome Outcome
 	Requeue Requeue
-	// RequeueAt is when the result of the repository's approval rules will change, such as when a maintenance window opens. It is
+	// RequeueAt is when the result of the repository's rules will change, such as when a maintenance window opens. It is
 	// set only with [RequeueNever].
 	RequeueAt time.Time
 
 	// PlanDone means that no change is left, whether the cluster works or not.
 	PlanDone bool
-	// Gated means that the approval rules or a missing confirmation by a user kept the plan from running. Refused means that
+	// Gated means that the rules or a missing confirmation by a user kept the plan from running. Refused means that
 	// waiting does not end that, or that the plan has a forbidden change.
 	Gated, Refused bool
 	// Stuck means that Quorate can do no more: a rollout has halted, an AMI is deregistered, etcd is full, or resources outside
@@ -104,7 +104,8 @@ type Change struct {
 	Maintenance, CorrectsDrift bool
 	// OnlyRemoves is set if instances are removed, and none of them is replaced.
 	OnlyRemoves bool
-	Approval    Approval
+	// Override is the reason for overriding the rules in quorate.yaml, if a user has.
+	Override string
 	// Running has the IDs of the instances that are not terminated; nil if AWS was not observed.
 	Running map[string]bool
 	// Quorums has the numbers of healthy etcd members that were observed, and those that remained after Quorate took a
@@ -112,14 +113,6 @@ type Change struct {
 	Quorums []health.Quorum
 	// RolledBack names the Auto Scaling groups that returned to their previous launch template version.
 	RolledBack []string
-}
-
-// Approval records who approved a change.
-type Approval struct {
-	// Approvers are user names, separated by commas. Override is the reason for overriding the rules.
-	Approvers, Override string
-	// PullRequest is a URL.
-	PullRequest string
 }
 
 func (in Input) describeReconcile(s Status) Reconcile {
@@ -228,7 +221,7 @@ func (in Input) describeChange() Change {
 		Maintenance:   in.Drift.Known,
 		CorrectsDrift: in.Drift.Correcting,
 		OnlyRemoves:   in.onlyRemovesInstances(),
-		Approval:      in.Approval,
+		Override:      in.Override,
 		Quorums:       in.listQuorums(),
 	}
 	if !in.hasFailure() && !in.Plan.Empty() {

@@ -71,7 +71,7 @@ func TestBuild(t *testing.T) {
 		"a pause":                  {paused, want{Paused, condition.Paused, RequeueNever}},
 		"a pause without changes":  {Input{Pause: conditionOf(condition.Paused)}, want{Paused, condition.Paused, RequeueNever}},
 		"a window":                 {blockedBy(condition.OutsideWindows, false), want{Waiting, condition.OutsideWindows, RequeueNever}},
-		"a missing approval":       {blockedBy(condition.ApprovalsMissing, true), want{Blocked, condition.ApprovalsMissing, RequeueNever}},
+		"a refusal by the rules":   {blockedBy(condition.DestroysTooMuch, true), want{Blocked, condition.DestroysTooMuch, RequeueNever}},
 		"a forbidden change":       {Input{Refusals: []condition.Condition{conditionOf(condition.VolumeShrinks)}, Plan: rollPlan}, want{Blocked, condition.VolumeShrinks, RequeueNever}},
 		"invalid manifests":        {Input{Failure: conditionOf(condition.ManifestInvalid)}, want{Blocked, condition.ManifestInvalid, RequeueFailed}},
 		"AWS is unreachable":       {Input{Failure: conditionOf(condition.AWSUnreachable)}, want{Failed, condition.AWSUnreachable, RequeueFailed}},

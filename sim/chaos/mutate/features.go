@@ -18,7 +18,7 @@ func featureMutants() []mutant {
 		after("drift", drift, "sync/reconcile.go", "TracksDrift() bool {", "return false"),
 		after("attribution", drift, "sync/access/access.go", "changes, err := past.Changes(ctx, id, since)", "changes = nil"),
 		skip("metrics", drift, "sync/reconcile.go", "s.metrics.Reconciled(result.Status, time.Since(began), time.Now(), r.schedule.NextDriftCheck(c.Name))"),
-		after("rules and approvals", "rules-that-block-everything-can-be-given-up", "sync/reconcile.go", "req promotion.Request) promotion.Decision {", "req.Risk = 0"),
+		after("rules", "rules-order-and-limit-changes", "sync/reconcile.go", "req promotion.Request) promotion.Decision {", "req.Risk = 0"),
 		after("signatures", "only-signed-commits-are-applied", "sync/head.go", "(fingerprint string, err error) {", `return "", nil`),
 		after("audit log", "a-cluster-is-known-by-where-it-lives", "sync/repository.go", "Write: func(ctx context.Context, change func(audit.Tree) error) error {", "return nil"),
 		after("cluster identity", "a-cluster-is-known-by-where-it-lives", "sync/reconcile.go", "cluster string) (identity.Identity, error) {", "return identity.Identity{}, nil"),

@@ -160,12 +160,12 @@ func serviceMutants() []mutant {
 		{"an older commit never undoes a newer one", script("a-forgotten-service-undoes-nothing"), []edit{
 			{"sync/lease.go", "\tnewer, err := r.git.IsSupersededBy(", "\tif MISSING {\n\t\treturn nil\n\t}\n\tnewer, err := r.git.IsSupersededBy("},
 		}},
-		// A change to the rules must satisfy the previous rules.
-		{"earlier rules still count", scene("the rules are"), []edit{
-			{"sync/approval/promotion/baseline.go", "if err != nil || !behind {", "if err != nil || !behind || MISSING {"},
+		// A pull request needs the approvals of its base branch's rules, for its last commit.
+		{"a change of the rules needs the strictest approvals", test("sync/review", "^TestApprovalsStatus$"), []edit{
+			{"sync/approval/rules/approvals.go", "if r.isChangedBy(p) {", "if r.isChangedBy(p) && !MISSING {"},
 		}},
-		{"rules count before they have judged a plan", test("sync", "^TestConversationsWithTheRules$/^unused$"), []edit{
-			{"sync/approval/promotion/baseline.go", "\t_, _, err := p.advanceBaseline(ctx)\n", "\tif MISSING {\n\t\treturn nil\n\t}\n\t_, _, err := p.advanceBaseline(ctx)\n"},
+		{"an approval counts for one commit", test("sync/review", "^TestApprovalsStatusFollows"), []edit{
+			{"sync/hosts/host/approvals.go", "r.Commit != pr.Head {", "r.Commit != pr.Head && !MISSING {"},
 		}},
 		// A plan that cannot finish is not started.
 		{"a member keeps its name", scene("a member is to have another name"), []edit{

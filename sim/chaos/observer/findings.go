@@ -23,7 +23,7 @@ const (
 
 // The violations that only scenes check for. The statistics do not show them.
 const (
-	Unapproved      Kind = "refused changes that reached AWS"
+	Forbidden       Kind = "refused changes that reached AWS"
 	Leaked          Kind = "secrets shown to strangers"
 	WebhookRejected Kind = "signed webhooks kept out"
 )

@@ -121,7 +121,7 @@ func (w *Watch) CheckCall(ctx context.Context, call awssim.Call, caller Caller) 
 		return true
 	}
 	w.checkLease(ctx, call, caller)
-	w.checkApproval(call, caller)
+	w.checkForbidden(call, caller)
 	d, disruptive := w.parseDisruption(call)
 	if !disruptive {
 		return true
@@ -150,11 +150,11 @@ func (w *Watch) CheckCall(ctx context.Context, call awssim.Call, caller Caller) 
 // AddFinding adds a finding that the test made outside the observer.
 func (w *Watch) AddFinding(k Kind, format string, args ...any) { w.addFinding(k, format, args...) }
 
-func (w *Watch) checkApproval(call awssim.Call, caller Caller) {
+func (w *Watch) checkForbidden(call awssim.Call, caller Caller) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.changesForbidden {
-		w.addFindingLocked(Unapproved, "%s changes the cluster by %s", caller.Name, call.Operation)
+		w.addFindingLocked(Forbidden, "%s changes the cluster by %s", caller.Name, call.Operation)
 	}
 }
 

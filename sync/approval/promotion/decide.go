@@ -18,10 +18,8 @@ type Request struct {
 	Cluster string
 	Digest  string // the digest of the planned manifests
 	Commit  string
-	// Risk is the most dangerous class of effect in the plan, such as rolling or destructive. Risks lists the risks of all its
-	// changes.
-	Risk  diff.Risk
-	Risks []diff.Risk
+	// Risk is the most dangerous class of effect in the plan, such as rolling or destructive.
+	Risk diff.Risk
 	// DestroyCount is how many resources the plan deletes or replaces, and Resources is how many the cluster has.
 	DestroyCount, Resources int
 	// DeletesCluster is true if the plan deletes the cluster.
@@ -31,9 +29,6 @@ type Request struct {
 // A Decision says whether a plan may be applied.
 type Decision struct {
 	rules.Verdict
-	// PullRequest is the URL of the pull request that merged the change. Approvers lists its approvers, separated by commas. Both
-	// are empty if unknown.
-	PullRequest, Approvers string
 	// Override is "reason (user)" if a user overrode the rules, and empty otherwise.
 	Override string
 }
@@ -45,7 +40,6 @@ func (p *Promotion) Decide(ctx context.Context, r Request) Decision {
 	c := p.findCluster(r.Cluster)
 	book := p.book
 	head := p.head
-	applied := p.state.Progress[r.Cluster]
 	p.mu.Unlock()
 	if c.Digest != r.Digest || head.Hash != r.Commit {
 		return Decision{Verdict: rules.Verdict{Answer: rules.Wait, Reason: condition.Of(condition.NewerCommit), Until: time.Now()}}
@@ -53,55 +47,66 @@ func (p *Promotion) Decide(ctx context.Context, r Request) Decision {
 	if why := book.InvalidReason(); why.Code != "" {
 		return p.block(r.Cluster, rules.Verdict{Answer: rules.Refuse, Reason: why})
 	}
-	override := head.Trailers.Get(rules.OverrideTrailer)
-	change := change{base: applied.Commit, head: r.Commit, allowed: applied.Allowed, touches: c.filesSince(applied), cluster: c, formerPath: applied.Path}
-	origin := p.origins.resolve(ctx, change)
-	p.origins.addTeams(ctx, &origin, book.Rules.EligibleApprovers(c.Path, origin.owners, r.Risks...))
-	if origin.err != nil && (book.Rules.NeedsApproval(c.Path, r.Risks...) || override != "") {
-		return p.block(r.Cluster, retryVerdict(origin.err))
-	}
-	byBaseline, err := p.baselineDecider(ctx, change, r.Risks)
-	byPreChangeRules, preChangeErr := p.preChangeDecider(change, applied)
-	if err = cmp.Or(err, preChangeErr); err != nil {
-		return p.block(r.Cluster, retryVerdict(fmt.Errorf("check the earlier rules: %w", err)))
-	}
 	q := rules.Request{
-		Now: time.Now(), Cluster: r.Cluster, Path: c.Path, Risk: r.Risk, Risks: r.Risks,
-		Author: origin.author, Approvals: origin.approvals, Owners: origin.owners, ApprovalsUnknown: origin.uncountedReason,
-		Override: override, OverriddenBy: cmp.Or(origin.mergedBy, head.Author), OverrideVerified: origin.mergedBy != "",
-		DestroyCount: r.DestroyCount, Resources: r.Resources, DeletesCluster: r.DeletesCluster,
+		Now:            time.Now(),
+		Cluster:        r.Cluster,
+		Path:           c.Path,
+		Risk:           r.Risk,
+		Override:       head.Trailers.Get(rules.OverrideTrailer),
+		DestroyCount:   r.DestroyCount,
+		Resources:      r.Resources,
+		DeletesCluster: r.DeletesCluster,
 	}
-	d := Decision{Verdict: p.admit(q, r.Digest, r.Commit, byBaseline, byPreChangeRules), PullRequest: origin.pullRequest, Approvers: origin.formatApprovers()}
-	if d.Answer == rules.Proceed && r.Risk > diff.RiskNothing && override != "" {
-		d.Override = fmt.Sprintf("%s (%s)", override, q.OverriddenBy)
+	if q.Override != "" {
+		mergedBy, err := p.findMergedBy(ctx, head.Hash)
+		if err != nil && len(book.Rules.Overriders) > 0 {
+			why := condition.Of(condition.RequestFailed, "why", err)
+			return p.block(r.Cluster, rules.Verdict{Answer: rules.Wait, Reason: why, Until: time.Now().Add(time.Minute)})
+		}
+		q.OverriddenBy = cmp.Or(mergedBy, head.Author)
+		q.OverrideVerified = mergedBy != ""
+	}
+	d := Decision{Verdict: p.admit(q, r.Digest)}
+	if d.Answer == rules.Proceed && r.Risk > diff.RiskNothing && q.Override != "" {
+		d.Override = fmt.Sprintf("%s (%s)", q.Override, q.OverriddenBy)
 	}
 	return d
 }
 
-// retryVerdict returns a verdict to wait one minute, for when Git or the Git host could not be read.
-func retryVerdict(why error) rules.Verdict {
-	return rules.Verdict{Answer: rules.Wait, Reason: condition.Of(condition.ApprovalsUnknown, "why", why), Until: time.Now().Add(time.Minute)}
-}
-
-// admit evaluates the current rules, then any earlier versions, and marks the cluster busy if all of them allow the change. It
-// does so under one lock, so that concurrent calls cannot exceed a concurrency limit.
-func (p *Promotion) admit(q rules.Request, digest, commit string, earlier ...decideFunc) rules.Verdict {
+// findMergedBy returns the user who merged the head, or "" if no pull request brought it. A name is kept, so that a rollout does
+// not depend on the Git host from then on.
+func (p *Promotion) findMergedBy(ctx context.Context, head string) (string, error) {
+	p.mu.Lock()
+	known := p.mergedBy
+	isHead := p.head.Hash == head
+	p.mu.Unlock()
+	if isHead && known != "" {
+		return known, nil
+	}
+	user, err := p.cfg.MergedBy(ctx, head)
+	if err != nil {
+		return "", fmt.Errorf("verify the trailer %s: %w", rules.OverrideTrailer, err)
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	progress := p.state.Progress[q.Cluster]
+	if p.head.Hash == head {
+		p.mergedBy = user
+	}
+	return user, nil
+}
+
+// admit evaluates the rules, and marks the cluster busy if they allow the change. It does so under one lock, so that concurrent
+// calls cannot exceed a concurrency limit.
+func (p *Promotion) admit(q rules.Request, digest string) rules.Verdict {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	progress := p.progress[q.Cluster]
 	q.PartlyApplied = progress.Busy != "" && progress.Busy == digest
 	q.RiskInProgress = progress.Risk
 	if q.Risk > diff.RiskNothing { // a plan without changes is not checked against any rule
 		q.Others = p.describeOtherClusters(q.Cluster)
 	}
 	verdict := p.book.Rules.Decide(q)
-	for _, decide := range earlier {
-		if verdict.Answer == rules.Proceed && decide != nil && q.Risk > diff.RiskNothing {
-			if v := decide(q); v.Answer != rules.Proceed {
-				verdict = v
-			}
-		}
-	}
 	if verdict.Answer != rules.Proceed {
 		p.blocked[q.Cluster] = true
 		return verdict
@@ -110,7 +115,6 @@ func (p *Promotion) admit(q rules.Request, digest, commit string, earlier ...dec
 	if q.Risk > diff.RiskNothing {
 		progress.Busy = digest
 		progress.Risk = max(q.Risk, progress.Risk)
-		progress.Allowed = commit
 		p.setProgress(q.Cluster, progress)
 	}
 	return verdict
@@ -132,7 +136,7 @@ func (p *Promotion) describeOtherClusters(except string) []rules.OtherCluster {
 		if c.Name == except && c.Digest != "" {
 			continue
 		}
-		progress := p.state.Progress[c.Name]
+		progress := p.progress[c.Name]
 		o := rules.OtherCluster{Cluster: c.Name, Path: c.Path, UnhealthyReason: c.ReadError}
 		if c.Digest != "" {
 			o.Busy = progress.Busy != ""
@@ -148,8 +152,8 @@ func (p *Promotion) describeOtherClusters(except string) []rules.OtherCluster {
 		others = append(others, o)
 	}
 	// A cluster stays busy even if a later commit makes its manifests unreadable.
-	for _, name := range slices.Sorted(maps.Keys(p.state.Progress)) {
-		if progress := p.state.Progress[name]; progress.Busy != "" && p.findCluster(name).Digest == "" {
+	for _, name := range slices.Sorted(maps.Keys(p.progress)) {
+		if progress := p.progress[name]; progress.Busy != "" && p.findCluster(name).Digest == "" {
 			others = append(others, rules.OtherCluster{Cluster: name, Busy: true, Risk: progress.Risk})
 		}
 	}

@@ -10,18 +10,6 @@ import (
 type progress struct {
 	// Digest identifies the manifests that were last applied completely.
 	Digest string `json:"digest,omitempty"`
-	// Commit is the last commit at which the cluster was fully applied and working.
-	Commit string `json:"commit,omitempty"`
-	// Unit is the folder or file of the cluster's manifests at Commit.
-	Unit string `json:"unit,omitempty"`
-	// Applied is the last commit at which nothing was left to change.
-	Applied string `json:"appliedCommit,omitempty"`
-	// Path is the file with the Cluster document at Applied.
-	Path string `json:"path,omitempty"`
-	// Files is the hash of the cluster's files at Applied.
-	Files string `json:"filesHash,omitempty"`
-	// Allowed is the last commit that the rules in quorate.yaml allowed the cluster to start applying.
-	Allowed string `json:"allowedCommit,omitempty"`
 	// Healthy is when the cluster became healthy with its applied manifests. It starts the soak, the time that later environments
 	// must wait before they get the change.
 	Healthy time.Time `json:"healthySince,omitzero"`
@@ -38,7 +26,7 @@ type progress struct {
 
 // An Outcome is the result of one reconcile of a cluster.
 type Outcome struct {
-	Cluster, Digest, Commit string
+	Cluster, Digest string
 	// Applied is true if nothing is left to change. Converged is true if the cluster also works.
 	Applied, Converged bool
 	// Halted is true if the change cannot continue without intervention.
@@ -58,16 +46,8 @@ func (p *Promotion) Record(o Outcome) []string {
 	if c.Digest != o.Digest {
 		return nil // the manifests have changed since this reconcile began
 	}
-	before := p.state.Progress[o.Cluster]
+	before := p.progress[o.Cluster]
 	updated := before.withOutcome(o, time.Now().UTC().Round(0))
-	if o.Converged {
-		updated.Unit = c.Unit
-	}
-	if o.Applied {
-		updated.Applied = o.Commit
-		updated.Path = c.Path
-		updated.Files = c.Files
-	}
 	p.setProgress(o.Cluster, updated)
 	if updated.isEquivalentForOthers(before) {
 		return nil
@@ -112,11 +92,16 @@ func (p progress) withOutcome(o Outcome, now time.Time) progress {
 	if unhealthyReason == "" {
 		p.UnhealthySince = time.Time{}
 	}
-	if o.Converged {
-		p.Commit = o.Commit
-		if p.Healthy.IsZero() && unhealthyReason == "" {
-			p.Healthy = now
-		}
+	if o.Converged && unhealthyReason == "" && p.Healthy.IsZero() {
+		p.Healthy = now
 	}
 	return p
+}
+
+// IsApplying reports whether a cluster at the head has manifests that it has not applied completely.
+func (p *Promotion) IsApplying(cluster string) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	applied := p.progress[cluster].Digest
+	return applied != "" && applied != p.findCluster(cluster).Digest
 }

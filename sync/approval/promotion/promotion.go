@@ -1,6 +1,7 @@
 package promotion
 
 import (
+	"context"
 	"log/slog"
 	"maps"
 	"slices"
@@ -11,38 +12,34 @@ import (
 	"github.com/quorate/quorate/sync/state"
 )
 
+// History reads files and commits from the repository. gitrepo.Repo implements it.
+type History interface {
+	File(commit, path string) ([]byte, error)
+	LastChange(head string, touches func(path string) bool) (string, error)
+}
+
 // Config holds the dependencies of a [Promotion].
 type Config struct {
-	// History reads the rules and the commits of the branch. gitrepo.Repo implements it.
 	History History
-	// Reviews reads pull requests and their approvals. It is nil if the Git host has no reviews.
-	Reviews Reviews
-	// Approvals returns the stored approvals of the cluster's manifests with the given digest. It may be nil.
-	Approvals func(cluster, digest string) []Approval
-	// Branch is the branch that the service applies.
-	Branch string
-	// State persists the progress of the clusters and the last approved rules across restarts.
+	// MergedBy returns the user who merged a commit in a pull request, or "" if no pull request brought it.
+	MergedBy func(ctx context.Context, commit string) (string, error)
+	// State persists the progress of the clusters across restarts.
 	State *state.Document
 	Log   *slog.Logger
 }
 
-// A Promotion applies the approval rules in quorate.yaml to all clusters of one repository. It is safe for concurrent use.
+// A Promotion applies the rules in quorate.yaml to all clusters of one repository. It is safe for concurrent use.
 type Promotion struct {
-	cfg     Config
-	origins *originResolver
+	cfg Config
 
 	mu       sync.Mutex
 	head     gitrepo.Commit
 	book     Rulebook
-	clusters []Cluster       // the clusters at the head, sorted by name
-	blocked  map[string]bool // the clusters that the rules currently block
-	state    savedState
-}
-
-// savedState is what [Config.State] holds.
-type savedState struct {
-	Progress map[string]progress `json:"clusters"`
-	Baseline baseline            `json:"baseline"`
+	clusters []Cluster           // the clusters at the head, sorted by name
+	blocked  map[string]bool     // the clusters that the rules currently block
+	progress map[string]progress // by cluster; [Config.State] holds it
+	// mergedBy is the user who merged the head. It is empty until the Git host has named one.
+	mergedBy string
 }
 
 // A Cluster is a cluster as the head of the branch describes it.
@@ -52,19 +49,26 @@ type Cluster struct {
 	Unit, Path string
 	// Inputs are the files that the manifests are generated from, such as templates and values. Changing one changes the cluster.
 	Inputs []string
-	// Files is the hash of the files in Unit.
-	Files string
 	// Digest is the digest of the manifests. If they cannot be read, Digest is empty and ReadError explains why.
 	Digest, ReadError string
 	// Unmanaged is true if the cluster is outside the service's folder. Such a cluster has no Digest.
 	Unmanaged bool
 }
 
+// hasFile reports whether path is one of the cluster's manifests, or a file that they are generated from.
+func (c Cluster) hasFile(path string) bool {
+	if c.Unit == "" || c.Unit == "." { // the cluster's folder is the repository root
+		return true
+	}
+	isInUnit := path == c.Unit || strings.HasPrefix(path, c.Unit+"/")
+	return isInUnit || gitrepo.DependsOn(c.Inputs, path)
+}
+
 // New creates a Promotion and loads the state that an earlier process saved. If that fails, it logs a warning and starts empty.
 func New(cfg Config) *Promotion {
-	p := &Promotion{cfg: cfg, origins: &originResolver{cfg: cfg}, state: savedState{Progress: map[string]progress{}}, blocked: map[string]bool{}}
-	if err := cfg.State.Load(&p.state); err != nil {
-		p.state = savedState{Progress: map[string]progress{}}
+	p := &Promotion{cfg: cfg, progress: map[string]progress{}, blocked: map[string]bool{}}
+	if err := cfg.State.Load(&p.progress); err != nil {
+		p.progress = map[string]progress{}
 		cfg.Log.Warn("what was known of the clusters is lost: every soak begins anew", "error", err)
 	}
 	return p
@@ -83,14 +87,14 @@ func (p *Promotion) SetHead(commit gitrepo.Commit, book Rulebook, clusters []Clu
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.head = commit
+	p.mergedBy = ""
 	p.book = book
 	p.clusters = clusters
 	slices.SortFunc(p.clusters, func(a, b Cluster) int { return strings.Compare(a.Name, b.Name) })
 	// Drop the progress of removed clusters only if all manifests are readable. A missing cluster may be in an unreadable one.
 	if !slices.ContainsFunc(p.clusters, func(c Cluster) bool { return c.Digest == "" && !c.Unmanaged }) {
-		maps.DeleteFunc(p.state.Progress, func(name string, _ progress) bool { return p.findCluster(name).Digest == "" })
+		maps.DeleteFunc(p.progress, func(name string, _ progress) bool { return p.findCluster(name).Digest == "" })
 	}
-	p.updateBaselineFromHead()
 	p.saveState()
 	return p.unblockAllExcept("")
 }
@@ -113,23 +117,29 @@ func (p *Promotion) unblockAllExcept(except string) []string {
 	return names
 }
 
-// setProgress records how far a cluster has got with applying its manifests, and saves the state if it changed. An update that
-// only advances the commit, with the cluster's files unchanged, is not saved until the next real change: the commits in between
-// have nothing to approve. The caller holds p.mu.
+// setProgress records how far a cluster has got with applying its manifests, and saves the state if it changed. The caller holds
+// p.mu.
 func (p *Promotion) setProgress(cluster string, updated progress) {
-	before := p.state.Progress[cluster]
-	p.state.Progress[cluster] = updated
-	if before.Commit == before.Applied && updated.Commit == updated.Applied && before.Files != "" {
-		before.Commit = updated.Commit
-		before.Applied = updated.Applied
-	}
-	if before != updated {
+	if p.progress[cluster] != updated {
+		p.progress[cluster] = updated
 		p.saveState()
 	}
 }
 
 func (p *Promotion) saveState() {
-	if err := p.cfg.State.SaveBatched(&p.mu, func() any { return p.state }); err != nil {
+	if err := p.cfg.State.SaveBatched(&p.mu, func() any { return p.progress }); err != nil {
 		p.cfg.Log.Warn("what is known of the clusters is not kept over a restart", "error", err)
 	}
+}
+
+// LastChange returns the last commit up to head that changed the cluster's files. It returns head if that commit cannot be found.
+func (p *Promotion) LastChange(cluster, head string) string {
+	p.mu.Lock()
+	c := p.findCluster(cluster)
+	p.mu.Unlock()
+	commit, err := p.cfg.History.LastChange(head, c.hasFile)
+	if err != nil || commit == "" {
+		return head
+	}
+	return commit
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io/fs"
 	"strings"
+	"time"
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
@@ -12,33 +13,27 @@ import (
 	"github.com/quorate/quorate/sync/git/gitrepo"
 )
 
-// A Rulebook is the content of quorate.yaml and CODEOWNERS at one commit.
+// A Rulebook is the content of quorate.yaml at one commit.
 type Rulebook struct {
 	Rules    rules.Rules
 	Problems []desired.Problem
 	// Text is the content of quorate.yaml. It is empty if the file does not exist.
 	Text string
-	// Owners is the content of CODEOWNERS, which approval rules can refer to.
-	Owners string
 }
 
 // Read reads the rules at a commit. A commit without quorate.yaml has no rules. An invalid file is reported in Problems. An error
 // means that Git could not be read.
 func (p *Promotion) Read(commit string) (Rulebook, error) {
-	owners, err := readOwners(p.cfg.History, commit)
-	if err != nil && !errors.Is(err, gitrepo.ErrTooLarge) { // an oversized CODEOWNERS is treated as empty
-		return Rulebook{}, err
-	}
 	data, err := p.cfg.History.File(commit, rules.File)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return Rulebook{Owners: string(owners)}, nil
+		return Rulebook{}, nil
 	case errors.Is(err, gitrepo.ErrTooLarge):
 		return Rulebook{Problems: []desired.Problem{{File: rules.File, Severity: desired.Error, Message: err.Error()}}}, nil
 	case err != nil:
 		return Rulebook{}, err
 	}
-	b := Rulebook{Text: string(data), Owners: string(owners)}
+	b := Rulebook{Text: string(data)}
 	b.Rules, b.Problems = rules.Read(data)
 	return b, nil
 }
@@ -54,11 +49,29 @@ func (b Rulebook) InvalidReason() condition.Condition {
 // Summary describes valid rules in one sentence.
 func (b Rulebook) Summary() string {
 	if b.Text == "" {
-		return "there are no rules any more: every change proceeds at once, when those before have allowed it"
+		return "there are no rules any more: every change proceeds at once"
 	}
 	var names []string
 	for _, e := range b.Rules.Environments {
 		names = append(names, e.Name)
 	}
 	return "the rules are valid; environments: " + cmp.Or(strings.Join(names, ", "), "none")
+}
+
+// HealthChecks returns the health checks of the cluster whose manifest is at path. It returns an error if the rules are invalid.
+func (b Rulebook) HealthChecks(path string) (rules.HealthChecks, error) {
+	if why := b.InvalidReason(); why.Code != "" {
+		return rules.HealthChecks{}, errors.New(why.Cause())
+	}
+	return b.Rules.EnvironmentFor(path).Health, nil
+}
+
+// CheckWindow returns the zero condition if the windows and freezes allow maintenance of the cluster whose manifest is at path.
+// Otherwise the condition's Until is when to check again.
+func (b Rulebook) CheckWindow(path string, now time.Time) condition.Condition {
+	if why := b.InvalidReason(); why.Code != "" {
+		return why
+	}
+	verdict := b.Rules.DecideOnTime(path, now)
+	return verdict.Reason.WithPeriod(time.Time{}, verdict.Until)
 }

@@ -28,26 +28,6 @@ type Check struct {
 	// Prometheus is the base URL of a server. The check fails if Query returns a value above Max.
 	Prometheus, Query string
 	Max               float64
-	// Commit is empty for a check defined at the head of the branch. Otherwise it is an earlier commit that defines the check.
-	Commit string
-}
-
-// WithEarlier returns h plus the checks of an earlier commit that have since been removed or changed, with the longer of the two
-// bake times. The result can have two checks with the same name; the newer one comes first.
-func (h HealthChecks) WithEarlier(earlier HealthChecks, commit string) HealthChecks {
-	h.Bake = max(h.Bake, earlier.Bake)
-	h.Checks = slices.Clone(h.Checks)
-	for _, c := range earlier.Checks {
-		c.Commit = commit
-		sameDefinition := func(other Check) bool {
-			other.Commit = commit
-			return other == c
-		}
-		if !slices.ContainsFunc(h.Checks, sameDefinition) {
-			h.Checks = append(h.Checks, c)
-		}
-	}
-	return h
 }
 
 // clusterVariable is the placeholder for the cluster name in a check.

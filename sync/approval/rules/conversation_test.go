@@ -13,7 +13,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"golang.org/x/tools/txtar"
 
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 )
 
@@ -117,20 +116,11 @@ func (q *Request) applyWords(words []string) (err error) {
 			q.PartlyApplied, q.RiskInProgress = true, q.Risk
 		case "was":
 			q.RiskInProgress, err = diff.ParseRisk(strings.ReplaceAll(next(), "_", " "))
-		case "author":
-			q.Author = next()
-		case "approves":
-			name, teams, _ := strings.Cut(next(), ":")
-			q.Approvals = append(q.Approvals, Person{name, strings.FieldsFunc(teams, func(r rune) bool { return r == ',' })})
-		case "owner":
-			q.Owners = append(q.Owners, next())
 		case "destroys":
 			q.DestroyCount, err = strconv.Atoi(next())
 		case "overrides", "claims":
 			q.OverrideVerified = verb == "overrides"
 			q.OverriddenBy, q.Override, words = next(), strings.Join(words, " "), nil
-		case "unknown":
-			q.ApprovalsUnknown = condition.Of(condition.ApprovalsNeedHost)
 		case "other":
 			err = q.addOtherCluster(next(), next())
 		default:

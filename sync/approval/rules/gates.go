@@ -19,11 +19,10 @@ type gate struct {
 }
 
 // gates run in this order. Those that need action from a user come first, so that an author does not wait for a window only to
-// learn that an approval is missing.
+// learn that the change is refused.
 var gates = []gate{
 	{check: evaluation.checkOverride},
 	{check: evaluation.checkDestroyLimit},
-	{check: evaluation.checkApprovals},
 	{check: evaluation.checkEnvironmentOrder, overridable: true},
 	{check: evaluation.checkPeerHealth, overridable: true},
 	{check: evaluation.checkFreezes, overridable: true},
@@ -69,67 +68,6 @@ func (e evaluation) checkDestroyLimit() Verdict {
 		return proceed
 	}
 	return Verdict{Answer: Refuse, Reason: condition.Of(condition.DestroysTooMuch, "destroys", e.DestroyCount, "resources", e.Resources, "environment", e.env.Name, "most", maxPercent)}
-}
-
-// checkApprovals refuses a change that lacks approvals for any of its risks. It checks the highest risk first.
-func (e evaluation) checkApprovals() Verdict {
-	for _, risk := range append([]diff.Risk{e.Risk}, e.Risks...) {
-		if v := e.checkApprovalsForRisk(risk); v.Answer != Proceed {
-			return v
-		}
-	}
-	return proceed
-}
-
-func (e evaluation) checkApprovalsForRisk(risk diff.Risk) Verdict {
-	for _, a := range e.env.Approvals {
-		if !a.appliesTo(risk) {
-			continue
-		}
-		whose := ""
-		if len(a.From) > 0 {
-			whose = " from " + strings.Join(a.From, ", ")
-		}
-		if n := e.countApprovers(a); n < a.Count {
-			why := condition.Of(condition.ApprovalsMissing, "risk", risk, "environment", e.env.Name, "needed", formatCount(a.Count, "approval"), "whose", whose, "has", n)
-			if e.ApprovalsUnknown.Code != "" { // report that first, because another approval may not help
-				why = e.ApprovalsUnknown.Suffix("; " + why.String())
-			}
-			return Verdict{Answer: Refuse, Reason: why}
-		}
-	}
-	return proceed
-}
-
-// countApprovers counts the distinct reviewers whose approval satisfies the rule. The author's own approval does not count.
-func (e evaluation) countApprovers(a Approval) int {
-	counted := map[string]bool{}
-	allowed := a.resolveApprovers(e.Owners)
-	for _, p := range e.Approvals {
-		matchesReviewer := func(name string) bool {
-			return strings.EqualFold(name, p.Name) || slices.ContainsFunc(p.Teams, func(t string) bool { return strings.EqualFold(t, name) })
-		}
-		if !strings.EqualFold(p.Name, e.Author) && (len(a.From) == 0 || slices.ContainsFunc(allowed, matchesReviewer)) {
-			counted[strings.ToLower(p.Name)] = true
-		}
-	}
-	return len(counted)
-}
-
-// resolveApprovers returns the users and teams in a.From, with [CodeOwners] replaced by owners and any leading @ removed.
-func (a Approval) resolveApprovers(owners []string) []string {
-	var names []string
-	for _, name := range a.From {
-		if name == CodeOwners {
-			names = append(names, owners...)
-			continue
-		}
-		names = append(names, name)
-	}
-	for i := range names {
-		names[i] = strings.TrimPrefix(names[i], "@")
-	}
-	return names
 }
 
 // checkEnvironmentOrder blocks a change until every cluster of the earlier environments has it and has been healthy with it for

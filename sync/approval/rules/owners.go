@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/hmarr/codeowners"
 )
@@ -36,25 +35,6 @@ func Owners(file []byte, folder string, paths []string) ([]string, error) {
 	}
 	slices.Sort(owners)
 	return slices.Compact(owners), nil
-}
-
-// OwnerLines returns the lines of a CODEOWNERS file that could match any manifest in folder, whatever its name. If these lines do
-// not change, the owners do not change. It returns nil for a file that cannot be parsed.
-func OwnerLines(file []byte, folder string) []string {
-	lines, _ := linesForManifests(file, folder)
-	folder = strings.TrimPrefix(folder+"/", "./")
-	var found []string
-	for _, l := range lines {
-		pattern := l.RawPattern()
-		literalPrefix := ""
-		if strings.Contains(strings.TrimSuffix(pattern, "/"), "/") { // a pattern without an inner slash matches at any depth
-			literalPrefix = strings.TrimPrefix(pattern[:strings.IndexAny(pattern+"*", `*?\`)], "/")
-		}
-		if strings.HasPrefix(folder, literalPrefix) || strings.HasPrefix(literalPrefix, folder) {
-			found = append(found, fmt.Sprint(pattern, l.Owners))
-		}
-	}
-	return found
 }
 
 // extensionPattern matches CODEOWNERS patterns that end in *.EXTENSION. Group 1 is set if the extension is YAML's.

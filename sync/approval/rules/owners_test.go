@@ -33,21 +33,3 @@ nodes.yaml        @acme/sre @acme/shop
 		t.Error("Owners accepted a malformed CODEOWNERS file, want an error")
 	}
 }
-
-func TestOwnerLinesReturnsOnlyLinesThatCanMatchTheFolder(t *testing.T) {
-	for pattern, want := range map[string]bool{
-		"*": true, "nodes.yaml": true, "prod/": true, "**/a.yaml": true, "/clusters/": true, "clusters/*/a.yaml": true,
-		"/clusters/prod": true, "/clusters/prod/new.yaml": true, "/clusters/pr?d/": true,
-		"*.YML": true, "*.y*": true, "*.go": false, "/docs/": false, "docs/*.md": false, "/clusters/dev/": false, "/clusters/prod-2/": false,
-	} {
-		if got := OwnerLines([]byte(pattern+" @eve\n"), "clusters/prod"); (len(got) > 0) != want {
-			t.Errorf("pattern %s: unexpected owner lines %v", pattern, got)
-		}
-	}
-	if got := OwnerLines([]byte("/clusters/*.com @eve\n"), "clusters/prod.example.com"); len(got) != 1 {
-		t.Errorf("pattern that matches the end of the folder's name: lines = %v, want one", got)
-	}
-	if got := OwnerLines([]byte("/nodes.yaml @eve\n"), "."); len(got) != 1 {
-		t.Errorf("cluster in the repository root: lines = %v, want one", got)
-	}
-}

@@ -11,7 +11,7 @@ import (
 // File is the name of the rules file at the root of the repository.
 const File = "quorate.yaml"
 
-// Rules are a repository's approval rules. The zero value lets everything proceed.
+// Rules are the content of quorate.yaml. The zero value lets everything proceed.
 type Rules struct {
 	// Environments are in file order. A cluster belongs to the first one whose Paths match its manifest.
 	Environments []Environment
@@ -41,7 +41,7 @@ type Environment struct {
 	// Overrun says what happens to a change that is in progress when a window closes.
 	Overrun Overrun
 	Freezes []Freeze
-	// Approvals are the approval rules. A change must satisfy every one that applies to one of its risks.
+	// Approvals are the approval rules. A pull request must satisfy every one that applies to one of its risks.
 	Approvals []Approval
 	// Destroy is the largest percentage of a cluster's resources that one change may remove. Zero means no limit. It does not
 	// apply to the deletion of a whole cluster by annotation.
@@ -77,7 +77,7 @@ type Approval struct {
 const CodeOwners = "codeowners"
 
 // OverrideTrailer is the commit message trailer that lets a change bypass time windows, no-change periods and the order of
-// environments. Its value is the reason. It does not bypass approvals, limits or signature checks.
+// environments. Its value is the reason. It does not bypass limits or signature checks.
 const OverrideTrailer = "Quorate-Override"
 
 // EnvironmentFor returns the environment of the manifest at path. If none matches, it returns the zero Environment, which has no rules.

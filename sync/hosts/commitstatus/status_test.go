@@ -104,10 +104,10 @@ func TestADescriptionOfAnyLengthKeepsItsCodeAndItsRemedy(t *testing.T) {
 func TestALongDescriptionKeepsItsRemedy(t *testing.T) {
 	long := strings.Repeat("long ", 40)
 	for want, why := range map[string]condition.Condition{
-		"…; revert it, or approve a new pull request [DirectPush]": condition.Of(condition.DirectPush, "commit", "9f2c").Prefix(long),
-		"…; run quorate validate [ManifestInvalid]":                condition.Of(condition.ManifestInvalid, "why", long),
-		"a.yaml:1:1: no plugin [ManifestInvalid]":                  condition.Of(condition.ManifestInvalid, "why", condition.Long{Whole: long, Short: "a.yaml:1:1: no plugin"}),
-		"…; run quorate check [HealthRegressed]":                   condition.Of(condition.HealthRegressed, "why", long, "id", "kube-system/DaemonSet/ebs-csi-node"),
+		"…; approve the pull request [ApprovalsMissing]": condition.Of(condition.ApprovalsMissing, "subject", long, "needed", "2 approvals", "has", 1),
+		"…; run quorate validate [ManifestInvalid]":      condition.Of(condition.ManifestInvalid, "why", long),
+		"a.yaml:1:1: no plugin [ManifestInvalid]":        condition.Of(condition.ManifestInvalid, "why", condition.Long{Whole: long, Short: "a.yaml:1:1: no plugin"}),
+		"…; run quorate check [HealthRegressed]":         condition.Of(condition.HealthRegressed, "why", long, "id", "kube-system/DaemonSet/ebs-csi-node"),
 	} {
 		if got := Describe(why); !strings.HasSuffix(got, want) || strings.HasPrefix(got, why.Remedy()) || utf8.RuneCountInString(got) > MaxDescription {
 			t.Errorf("got %q, want it to end with %q", got, want)

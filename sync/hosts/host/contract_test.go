@@ -431,11 +431,8 @@ func testRoles(t *testing.T, g fixture) {
 }
 
 func testTeams(t *testing.T, g fixture) {
-	h, hasTeams := g.open(t).(host.Teams)
-	if hasTeams != g.hasPullRequests() {
-		t.Fatalf("implements host.Teams = %t, want true only for a host with pull requests", hasTeams)
-	}
-	if !hasTeams {
+	h := g.open(t)
+	if !g.hasPullRequests() {
 		return
 	}
 	for _, c := range []struct {
@@ -477,25 +474,11 @@ func testReviews(t *testing.T, g fixture) {
 	}
 }
 
-type mergeFinder interface {
-	Merged(ctx context.Context, branch, commit string) (host.PullRequest, error)
-}
-
-// asMergeFinder returns the host as a mergeFinder, and fails the test if it is not one.
-func asMergeFinder(t *testing.T, h host.Host) mergeFinder {
-	t.Helper()
-	m, ok := h.(mergeFinder)
-	if !ok {
-		t.Fatalf("%s does not implement Merged", h)
-	}
-	return m
-}
-
 func testMerged(t *testing.T, g fixture) {
 	h := g.open(t)
 	if !g.hasPullRequests() {
-		if _, ok := h.(mergeFinder); ok {
-			t.Error("plain Git implements Merged, want it not to")
+		if _, err := h.Merged(t.Context(), "main", strings.Repeat("1", 40)); !errors.Is(err, host.ErrNotFound) {
+			t.Errorf("Merged() of plain Git = %v, want ErrNotFound", err)
 		}
 		return
 	}
@@ -504,14 +487,14 @@ func testMerged(t *testing.T, g fixture) {
 	for _, method := range mergeMethods {
 		number, head := g.openPullRequest(t, "bob", false, "merged/"+method+".yaml")
 		g.approve(t, number, "ada")
-		if _, err := asMergeFinder(t, h).Merged(t.Context(), "main", head); !errors.Is(err, host.ErrNotFound) {
+		if _, err := h.Merged(t.Context(), "main", head); !errors.Is(err, host.ErrNotFound) {
 			t.Errorf("%s: Merged() of an open pull request's head = %v, want ErrNotFound", method, err)
 		}
 		commit := g.merge(t, number, method)
 		if gitea, ok := g.(interface{ pushToLastPullRequest(*testing.T) }); ok {
 			gitea.pushToLastPullRequest(t) // a later push must not change which head is reported as merged
 		}
-		got, err := asMergeFinder(t, h).Merged(t.Context(), "main", commit)
+		got, err := h.Merged(t.Context(), "main", commit)
 		if err != nil {
 			t.Errorf("%s: Merged() = %v, want success", method, err)
 			continue
@@ -519,7 +502,7 @@ func testMerged(t *testing.T, g fixture) {
 		if got.Number != number || got.Head != head || got.Author != "bob" || got.MergedBy != "ada" || got.Base != "main" || !strings.Contains(got.URL, fmt.Sprint(number)) {
 			t.Errorf("%s: Merged() = %+v, want bob's pull request with its head, merged into main by ada", method, got)
 		}
-		if _, err := asMergeFinder(t, h).Merged(t.Context(), "release", commit); !errors.Is(err, host.ErrNotFound) {
+		if _, err := h.Merged(t.Context(), "release", commit); !errors.Is(err, host.ErrNotFound) {
 			t.Errorf("%s: Merged() for another branch = %v, want ErrNotFound", method, err)
 		}
 		if reviews, err := h.Reviews(t.Context(), number); err != nil || len(reviews) != 1 || !reviews[0].Approved || reviews[0].Commit != head {
@@ -531,12 +514,12 @@ func testMerged(t *testing.T, g fixture) {
 		}
 	}
 	for what, commit := range notMerged {
-		if pr, err := asMergeFinder(t, h).Merged(t.Context(), "main", commit); !errors.Is(err, host.ErrNotFound) {
+		if pr, err := h.Merged(t.Context(), "main", commit); !errors.Is(err, host.ErrNotFound) {
 			t.Errorf("%s: Merged() = %+v, %v; want ErrNotFound", what, pr, err)
 		}
 	}
 	for _, invalidCommit := range []string{"", "main", "../../user", "?x=y", before[:39] + "/"} {
-		if pr, err := asMergeFinder(t, h).Merged(t.Context(), "main", invalidCommit); !errors.Is(err, host.ErrNotFound) {
+		if pr, err := h.Merged(t.Context(), "main", invalidCommit); !errors.Is(err, host.ErrNotFound) {
 			t.Errorf("Merged(%q) = %+v, %v; want ErrNotFound", invalidCommit, pr, err)
 		}
 	}
@@ -551,12 +534,12 @@ func testMergedDuringOutage(t *testing.T, g fixture) {
 	commit := g.merge(t, number, "merge")
 	for name, fail := range map[string]func(){"answers 502": g.faults().badGateway, "breaks connections": g.faults().dropConnections} {
 		fail()
-		if _, err := asMergeFinder(t, h).Merged(t.Context(), "main", commit); !errors.Is(err, host.ErrUnavailable) {
+		if _, err := h.Merged(t.Context(), "main", commit); !errors.Is(err, host.ErrUnavailable) {
 			t.Errorf("host %s: Merged() = %v, want ErrUnavailable", name, err)
 		}
 		g.faults().clear()
 	}
-	if pr, err := asMergeFinder(t, h).Merged(t.Context(), "main", commit); err != nil || pr.Number != number {
+	if pr, err := h.Merged(t.Context(), "main", commit); err != nil || pr.Number != number {
 		t.Errorf("Merged() after the outage = %+v, %v; want the merged pull request", pr, err)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -128,6 +129,20 @@ func (h *giteaHost) branchTip(ctx context.Context, branch string) (string, error
 		return "", err
 	}
 	return b.Commit.ID, nil
+}
+
+// requiresStatus reads the patterns of the required statuses, in which * also matches a slash. A branch that checks statuses but
+// has no patterns can be merged before a status has been posted.
+func (h *giteaHost) requiresStatus(ctx context.Context, branch, status string) (bool, error) {
+	b, _, err := h.newClient(ctx).GetRepoBranch(h.owner, h.name, branch)
+	if err != nil || b == nil || !b.EnableStatusCheck {
+		return false, err
+	}
+	withoutSlashes := strings.NewReplacer("/", "\x00")
+	return slices.ContainsFunc(b.StatusCheckContexts, func(pattern string) bool {
+		matches, _ := path.Match(withoutSlashes.Replace(pattern), withoutSlashes.Replace(status)) // an invalid pattern matches nothing
+		return matches
+	}), nil
 }
 
 // findMergedPullRequest returns the pull request that merged commit into branch, or the zero value if none did. It recognizes

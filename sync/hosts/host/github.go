@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -130,6 +131,32 @@ func convertGitHubPullRequest(pr *github.PullRequest) PullRequest {
 func (h *gitHub) branchTip(ctx context.Context, branch string) (string, error) {
 	b, _, err := h.client.Repositories.GetBranch(ctx, h.owner, h.name, branch, maxRedirects)
 	return b.GetCommit().GetSHA(), err
+}
+
+// maxBranchRules bounds how many rules of a branch are read.
+const maxBranchRules = 1000
+
+// requiresStatus checks the branch's protection and then its rulesets. Neither request needs administrator access. See
+// https://docs.github.com/en/rest/repos/rules#get-rules-for-a-branch
+func (h *gitHub) requiresStatus(ctx context.Context, branch, status string) (bool, error) {
+	b, _, err := h.client.Repositories.GetBranch(ctx, h.owner, h.name, branch, maxRedirects)
+	if err != nil {
+		return false, err
+	}
+	if slices.Contains(b.GetProtection().GetRequiredStatusChecks().GetContexts(), status) {
+		return true, nil
+	}
+	required, err := readAllPages(maxBranchRules, func(page int) ([]string, int, error) {
+		rules, resp, err := h.client.Repositories.ListRulesForBranch(ctx, h.owner, h.name, branch, &github.ListOptions{Page: page, PerPage: gitHubPageSize})
+		var contexts []string
+		for _, rule := range withoutNils(rules.GetRequiredStatusChecks()) {
+			for _, check := range withoutNils(rule.Parameters.RequiredStatusChecks) {
+				contexts = append(contexts, check.Context)
+			}
+		}
+		return contexts, nextGitHubPage(resp, page, 0), err
+	})
+	return slices.Contains(required, status), err
 }
 
 // maxPullRequestsPerCommit bounds how many pull requests of one commit are checked.

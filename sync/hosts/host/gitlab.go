@@ -3,6 +3,7 @@ package host
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -127,6 +128,11 @@ func (h *gitLab) branchTip(ctx context.Context, branch string) (string, error) {
 		return "", err
 	}
 	return b.Commit.ID, nil
+}
+
+// requiresStatus always fails. GitLab can require only that the whole pipeline succeeds, which it may do before a status is posted.
+func (*gitLab) requiresStatus(context.Context, string, string) (bool, error) {
+	return false, fmt.Errorf("GitLab cannot require a single status: %w", errors.ErrUnsupported)
 }
 
 // findMergedPullRequest searches the merge requests that introduced the commit. See

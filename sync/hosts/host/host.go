@@ -49,6 +49,23 @@ type Host interface {
 
 	// Reviews returns each reviewer's latest review, sorted by reviewer.
 	Reviews(ctx context.Context, number int) ([]Review, error)
+
+	// InTeam reports whether a user is in a team: org/team on GitHub and Gitea, or a group's path on GitLab. A team that is
+	// unknown or hidden has no members. The error is ErrRefused if the host explicitly denies access to the team.
+	InTeam(ctx context.Context, team, user string) (bool, error)
+
+	// Merged returns the pull request that merged a commit into a branch, or ErrNotFound if none did.
+	Merged(ctx context.Context, branch, commit string) (PullRequest, error)
+
+	// RequiresStatus reports whether a pull request into the branch can be merged only after the status with that context has
+	// succeeded. The error is [errors.ErrUnsupported] if the host has no such setting.
+	RequiresStatus(ctx context.Context, branch, status string) (bool, error)
+}
+
+// HasPullRequests reports whether h is a Git host with an API, rather than plain Git.
+func HasPullRequests(h Host) bool {
+	_, isPlain := h.(plainGit)
+	return !isPlain
 }
 
 // PullRequest is an open pull request; GitLab calls it a merge request.

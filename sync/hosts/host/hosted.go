@@ -20,6 +20,7 @@ type forge interface {
 	listPullRequests(ctx context.Context, page int) (all []PullRequest, next int, err error)
 	// branchTip returns the commit that a branch points to.
 	branchTip(ctx context.Context, branch string) (string, error)
+	requiresStatus(ctx context.Context, branch, status string) (bool, error)
 	// findMergedPullRequest returns the pull request that merged a commit into a branch, or the zero value if none did.
 	findMergedPullRequest(ctx context.Context, branch, commit string) (PullRequest, error)
 
@@ -39,13 +40,6 @@ type forge interface {
 type hostedRepo struct {
 	address
 	forge
-}
-
-// Teams is implemented by hosts that have organizations with teams.
-type Teams interface {
-	// InTeam reports whether a user is in a team: org/team on GitHub and Gitea, or a group's path on GitLab. A team that is
-	// unknown or hidden has no members. The error is ErrRefused if the host explicitly denies access to the team.
-	InTeam(ctx context.Context, team, user string) (bool, error)
 }
 
 var (
@@ -77,7 +71,14 @@ func (h hostedRepo) PullRequests(ctx context.Context) ([]PullRequest, error) {
 	return all, h.wrapError(ctx, "list "+h.pullRequestTerm()+"s", err)
 }
 
-// Merged returns the pull request that merged a commit into a branch, or ErrNotFound if none did.
+func (h hostedRepo) RequiresStatus(ctx context.Context, branch, status string) (bool, error) {
+	required, err := h.requiresStatus(ctx, branch, status)
+	if errors.Is(err, errors.ErrUnsupported) {
+		return false, err
+	}
+	return required, h.wrapError(ctx, "read the protection of the branch "+branch, err)
+}
+
 func (h hostedRepo) Merged(ctx context.Context, branch, commit string) (pr PullRequest, err error) {
 	if commitID.MatchString(commit) {
 		pr, err = h.findMergedPullRequest(ctx, branch, commit)

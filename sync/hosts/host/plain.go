@@ -30,4 +30,12 @@ func (plainGit) Role(context.Context, string) (Role, error) { return None, nil }
 
 func (plainGit) Reviews(context.Context, int) ([]Review, error) { return nil, errNoPullRequests }
 
+func (plainGit) InTeam(context.Context, string, string) (bool, error) { return false, nil }
+
+func (plainGit) Merged(context.Context, string, string) (PullRequest, error) {
+	return PullRequest{}, errNoPullRequests
+}
+
+func (plainGit) RequiresStatus(context.Context, string, string) (bool, error) { return false, nil }
+
 var errNoPullRequests = &Error{Class: ErrNotFound, Detail: "plain Git has no pull requests"}

@@ -71,7 +71,7 @@ func TestARolloutHasOneRecord(t *testing.T) {
 		rollsBack, halted = step{"1", repairingResult(condition.GroupStepsBack)}, step{"1", repairingResult(condition.RollHalted)}
 		noManifests       = step{"", reconcile.Result{Err: errors.New("no manifests")}}
 		window            = step{"1", modified(begin.result, func(r *reconcile.Result) {
-			r.Mode, r.Decision = reconcile.FinishInFlight, &promotion.Decision{Verdict: rules.Verdict{Answer: rules.Wait}, PullRequest: "https://git.example.com/pulls/7"}
+			r.Mode, r.Decision = reconcile.FinishInFlight, &promotion.Decision{Verdict: rules.Verdict{Answer: rules.Wait}}
 		})}
 		drifted = modified(begin.result, func(r *reconcile.Result) { r.Planned.Drift = &drift.Report{PreviouslyApplied: true} })
 		timeout = modified(rollingResult(0, "a", "b"), func(r *reconcile.Result) { r.Report.Etcd[0].Reason = condition.Of(condition.EtcdHealthUnknown) })
@@ -81,19 +81,19 @@ func TestARolloutHasOneRecord(t *testing.T) {
 		want  []string // newest first
 	}{
 		"nothing to do":         {[]step{done}, nil},
-		"waiting for a window":  {[]step{window}, []string{"waiting, open #7: 0 of 2 instances replaced"}},
-		"half way":              {[]step{window, begin, half}, []string{"in progress, open #7: 1 of 2 instances replaced, lowest etcd quorum 2 of 3"}},
-		"finished":              {[]step{begin, half, done, done}, []string{"succeeded #0: 2 of 2 instances replaced, lowest etcd quorum 2 of 3"}},
-		"a probe times out":     {[]step{begin, {"1", timeout}, half, done}, []string{"succeeded #0: 2 of 2 instances replaced, lowest etcd quorum 2 of 3"}},
-		"an error ends nothing": {[]step{begin, noManifests}, []string{"blocked, open #0: 0 of 2 instances replaced, lowest etcd quorum 3 of 3"}},
-		"rolling back":          {[]step{begin, rollsBack}, []string{"halted, open #0: 1 of 2 instances replaced, lowest etcd quorum 3 of 3, rolled back nodes"}},
-		"halted":                {[]step{begin, rollsBack, halted, halted}, []string{"halted #0: 1 of 2 instances replaced, lowest etcd quorum 3 of 3, rolled back nodes"}},
-		"the halt ends":         {[]step{begin, halted, done}, []string{"succeeded #0: 2 of 2 instances replaced, lowest etcd quorum 3 of 3"}},
+		"waiting for a window":  {[]step{window}, []string{"waiting, open: 0 of 2 instances replaced"}},
+		"half way":              {[]step{window, begin, half}, []string{"in progress, open: 1 of 2 instances replaced, lowest etcd quorum 2 of 3"}},
+		"finished":              {[]step{begin, half, done, done}, []string{"succeeded: 2 of 2 instances replaced, lowest etcd quorum 2 of 3"}},
+		"a probe times out":     {[]step{begin, {"1", timeout}, half, done}, []string{"succeeded: 2 of 2 instances replaced, lowest etcd quorum 2 of 3"}},
+		"an error ends nothing": {[]step{begin, noManifests}, []string{"blocked, open: 0 of 2 instances replaced, lowest etcd quorum 3 of 3"}},
+		"rolling back":          {[]step{begin, rollsBack}, []string{"halted, open: 1 of 2 instances replaced, lowest etcd quorum 3 of 3, rolled back nodes"}},
+		"halted":                {[]step{begin, rollsBack, halted, halted}, []string{"halted: 1 of 2 instances replaced, lowest etcd quorum 3 of 3, rolled back nodes"}},
+		"the halt ends":         {[]step{begin, halted, done}, []string{"succeeded: 2 of 2 instances replaced, lowest etcd quorum 3 of 3"}},
 		"another commit": {[]step{begin, half, {"2", rollingResult(3, "b")}}, []string{
-			"in progress, open #0: 0 of 1 instance replaced, lowest etcd quorum 3 of 3", "superseded #0: 1 of 2 instances replaced, lowest etcd quorum 2 of 3",
+			"in progress, open: 0 of 1 instance replaced, lowest etcd quorum 3 of 3", "superseded: 1 of 2 instances replaced, lowest etcd quorum 2 of 3",
 		}},
 		"drift in place":      {[]step{{"1", modified(drifted, func(r *reconcile.Result) { r.Planned.Rollout.Stages = nil })}}, nil},
-		"drift that replaces": {[]step{{"1", drifted}}, []string{"in progress, open, maintenance #0: 0 of 2 instances replaced, lowest etcd quorum 3 of 3"}},
+		"drift that replaces": {[]step{{"1", drifted}}, []string{"in progress, open, maintenance: 0 of 2 instances replaced, lowest etcd quorum 3 of 3"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			doc := statetest.Document(t, filepath.Join(t.TempDir(), "rollouts.json"))
@@ -115,7 +115,7 @@ func TestARolloutHasOneRecord(t *testing.T) {
 				if r.Maintenance {
 					state += ", maintenance"
 				}
-				got = append(got, fmt.Sprintf("%s #%d: %s", state, r.PullRequest.Number, r.Statistics()))
+				got = append(got, fmt.Sprintf("%s: %s", state, r.Statistics()))
 			}
 			if d := cmp.Diff(c.want, got); d != "" {
 				t.Errorf("-want +got:\n%s", d)

@@ -2,9 +2,7 @@ package rollouts
 
 import (
 	"cmp"
-	"path"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/quorate/quorate/diff"
@@ -77,24 +75,12 @@ func listFields(plan render.Plan) (lines []DiffLine) {
 	return lines
 }
 
-// addPlan updates the approval and the instance counts from a reconcile's plan.
+// addPlan updates the override and the instance counts from a reconcile's plan.
 func (r *Record) addPlan(s status.Status) {
 	if !r.Maintenance {
-		r.addApproval(s.Reconcile.Change.Approval)
+		r.Override = shortenText(cmp.Or(s.Reconcile.Change.Override, r.Override))
 	}
 	r.countInstances(s)
-}
-
-// addApproval sets the approvers, the reason for overriding the approval rules, and the pull request. Empty values do not
-// overwrite known ones.
-func (r *Record) addApproval(approval status.Approval) {
-	r.Approvers = shortenText(cmp.Or(approval.Approvers, r.Approvers))
-	r.Override = shortenText(cmp.Or(approval.Override, r.Override))
-	// On every supported host, the URL of a pull request ends in its number.
-	if number, err := strconv.Atoi(path.Base(approval.PullRequest)); err == nil && !r.Published.Origin {
-		r.PullRequest = PullRequest{number, approval.PullRequest}
-		r.Published.Origin = true
-	}
 }
 
 // countInstances updates Instances, Replaced and Remaining. It does nothing if the reconcile did not observe AWS.

@@ -47,7 +47,7 @@ func boardWithAllStates(t *testing.T) *Board {
 	b.setResult("edge.example.com", headCommit, synced)
 	b.setResult("edge.example.com", headCommit, reconcile.Result{Err: fmt.Errorf("AWS does not answer: no route to host")})
 	blocked := synced
-	blocked.Report.NotReady = []condition.Condition{condition.Of(condition.ApprovalsMissing, "risk", "quorum-affecting", "environment", "production", "needed", 2, "whose", "", "has", 1).WithSince(time.Now().Add(-50 * time.Minute))}
+	blocked.Report.NotReady = []condition.Condition{condition.Of(condition.DestroysTooMuch, "destroys", 12, "resources", 64, "environment", "production", "most", 10).WithSince(time.Now().Add(-50 * time.Minute))}
 	b.setResult("shop.example.com", headCommit, blocked)
 	return b
 }

@@ -1,4 +1,4 @@
-package approval
+package sync
 
 import (
 	"path/filepath"
@@ -9,16 +9,16 @@ import (
 )
 
 func TestUpgradeStepsSurviveARestart(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "approvals.json")
-	s, err := Open(statetest.Document(t, file))
-	if err != nil || s.SaveUpgradeSteps("reviewed", map[int]string{34: "1.34.4"}) != nil {
+	file := filepath.Join(t.TempDir(), "upgrade-steps.json")
+	s, err := openUpgradeSteps(statetest.Document(t, file))
+	if err != nil || s.save("reviewed", map[int]string{34: "1.34.4"}) != nil {
 		t.Fatal("cannot save", err)
 	}
-	if s, err = Open(statetest.Document(t, file)); err != nil {
+	if s, err = openUpgradeSteps(statetest.Document(t, file)); err != nil {
 		t.Fatal(err)
 	}
 	for digest, want := range map[string]string{"reviewed": "1.34.4", "other": ""} {
-		if got := s.WithUpgradeSteps(desired.Cluster{Digest: digest}).ReviewedSteps[34]; got != want {
+		if got := s.addTo(desired.Cluster{Digest: digest}).ReviewedSteps[34]; got != want {
 			t.Errorf("%s: the step is %q, want %q", digest, got, want)
 		}
 	}

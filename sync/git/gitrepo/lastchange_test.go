@@ -2,7 +2,6 @@ package gitrepo
 
 import (
 	"errors"
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -78,114 +77,58 @@ func (b workingCopy) open() *Repo {
 
 func isInClusterA(path string) bool { return strings.HasPrefix(path, "clusters/a/") }
 
-func TestMainlineCommitsForEachMergeStrategy(t *testing.T) {
-	const a, c = "clusters/a/cluster.yaml", "clusters/b/cluster.yaml"
+func TestLastChangeForEachMergeStrategy(t *testing.T) {
+	const a, other = "clusters/a/cluster.yaml", "clusters/b/cluster.yaml"
 	for name, test := range map[string]struct {
 		land func(b workingCopy)
-		want []string // subject and files, newest first
+		want string // the subject
 	}{
 		"a merge stands for all that it brings": {func(b workingCopy) {
-			b.createTopicBranch("topic", c, a)
-			b.git("merge", "--quiet", "--no-ff", "--message", "merged", "topic")
-		}, []string{"merged: " + a + " " + c}},
-		"a merge that others overtook does, too": {func(b workingCopy) {
 			b.createTopicBranch("topic", a)
-			b.commit("aside", c)
 			b.git("merge", "--quiet", "--no-ff", "--message", "merged", "topic")
-		}, []string{"merged: " + a}},
-		"a squash is one commit": {func(b workingCopy) {
-			b.createTopicBranch("topic", c, a)
+			b.commit("aside", other)
+		}, "merged"},
+		"a squash": {func(b workingCopy) {
+			b.createTopicBranch("topic", other, a)
 			b.git("merge", "--quiet", "--squash", "topic")
 			b.git("commit", "--quiet", "--message", "squashed")
-		}, []string{"squashed: " + a + " " + c}},
-		"of what is rebased each commit landed": {func(b workingCopy) {
-			b.createTopicBranch("topic", a)
-			b.commit("aside", c)
-			b.git("rebase", "--quiet", "main", "topic")
-			b.git("checkout", "--quiet", "main")
-			b.git("merge", "--quiet", "--ff-only", "topic")
-		}, []string{"topic second: " + a, "topic first: " + a}},
-		"of what is forwarded, too": {func(b workingCopy) {
+		}, "squashed"},
+		"a fast-forward": {func(b workingCopy) {
 			b.createTopicBranch("topic", a)
 			b.git("merge", "--quiet", "--ff-only", "topic")
-		}, []string{"topic second: " + a, "topic first: " + a}},
-		"an octopus stands for all of its arms": {func(b workingCopy) {
-			b.createTopicBranch("one", a)
-			b.createTopicBranch("two", c)
-			b.createTopicBranch("three", "notes")
-			b.git("merge", "--quiet", "--no-ff", "--message", "octopus", "one", "two", "three")
-		}, []string{"octopus: " + a + " " + c + " notes"}},
-		"a merge the wrong way round hides nothing": {func(b workingCopy) {
-			b.createTopicBranch("topic", a)
-			b.commit("aside", c)
-			b.git("checkout", "--quiet", "topic")
-			b.git("merge", "--quiet", "--no-ff", "--message", "foxtrot", "main")
-			b.git("checkout", "--quiet", "main")
-			b.git("merge", "--quiet", "--ff-only", "topic")
-		}, []string{"topic second: " + a, "topic first: " + a}},
-		"pull requests and pushes are told apart": {func(b workingCopy) {
-			b.createTopicBranch("topic", a)
-			b.git("merge", "--quiet", "--no-ff", "--message", "merged", "topic")
-			b.commit("pushed", a)
-		}, []string{"pushed: " + a, "merged: " + a}},
-		"what was taken back landed, and its end as well": {func(b workingCopy) {
-			b.commit("pushed", a)
-			b.git("revert", "--no-edit", "HEAD")
-		}, []string{`Revert "pushed": ` + a, "pushed: " + a}},
-		"a file that is removed is touched": {func(b workingCopy) {
+		}, "topic second"},
+		"a removal": {func(b workingCopy) {
 			b.git("rm", "--quiet", a)
 			b.git("commit", "--quiet", "--message", "removed")
-		}, []string{"removed: " + a}},
-		"if nothing has touched it since, the last that did": {func(b workingCopy) { b.commit("aside", c) },
-			[]string{"applied: " + a + " " + c + " notes"}},
+		}, "removed"},
+		"the root commit": {func(b workingCopy) { b.commit("aside", other) }, "applied"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := newWorkingCopy(t)
-			applied := b.git("rev-parse", "HEAD")
 			test.land(b)
-			got, err := b.open().MainlineCommits(applied, b.git("rev-parse", "HEAD"), isInClusterA)
+			commit, err := b.open().LastChange(b.git("rev-parse", "HEAD"), isInClusterA)
 			if err != nil {
 				t.Fatal(err)
 			}
-			var summaries []string
-			for _, l := range got {
-				summaries = append(summaries, b.git("show", "--no-patch", "--format=%s", l.Hash)+": "+strings.Join(l.Paths, " "))
-				if parents := b.git("rev-list", "--first-parent", "--max-count=2", l.Hash); parents != strings.TrimSpace(l.Hash+"\n"+l.Parent) {
-					t.Errorf("commit %s has parent %q, but git rev-list prints:\n%s", l.Hash, l.Parent, parents)
-				}
-				if l.Author != "Bob" || l.When.IsZero() {
-					t.Errorf("commit = %+v, want author Bob and a time", l)
-				}
-			}
-			if d := cmp.Diff(test.want, summaries); d != "" {
-				t.Errorf("(-want +got):\n%s", d)
+			if got := b.git("show", "--no-patch", "--format=%s", commit); got != test.want {
+				t.Errorf("LastChange() is the commit %q, want %q", got, test.want)
 			}
 		})
 	}
 }
 
-func TestMainlineCommitsWithoutAStartReturnsTheLatestMatch(t *testing.T) {
+func TestLastChangeWithoutAMatch(t *testing.T) {
 	b := newWorkingCopy(t)
-	for n := range 3 {
-		b.commit(fmt.Sprint("change ", n), "clusters/a/cluster.yaml")
-	}
-	head := b.git("rev-parse", "HEAD")
 	r := b.open()
-	for what, older := range map[string]string{"none is known": "", "it was rewritten away": strings.Repeat("1", 40), "it is the newer one": head} {
-		got, err := r.MainlineCommits(older, head, isInClusterA)
-		if err != nil || len(got) != 1 || got[0].Hash != head {
-			t.Errorf("%s: MainlineCommits() = %+v, %v; want only the head", what, got, err)
-		}
+	if got, err := r.LastChange(b.git("rev-parse", "HEAD"), func(string) bool { return false }); err != nil || got != "" {
+		t.Errorf("LastChange() with no matching path = %q, %v; want no commit", got, err)
 	}
-	if got, err := r.MainlineCommits("", head, func(string) bool { return false }); err != nil || len(got) != 0 {
-		t.Errorf("MainlineCommits() with no matching path = %+v, %v; want no commits", got, err)
-	}
-	if _, err := r.MainlineCommits("", strings.Repeat("1", 40), isInClusterA); !errors.Is(err, ErrCorrupt) {
-		t.Errorf("MainlineCommits() of an unknown commit = %v, want ErrCorrupt", err)
+	if _, err := r.LastChange(strings.Repeat("1", 40), isInClusterA); !errors.Is(err, ErrCorrupt) {
+		t.Errorf("LastChange() of an unknown commit = %v, want ErrCorrupt", err)
 	}
 }
 
-func TestMainlineCommitsStopsAtTheHistoryLimit(t *testing.T) {
+func TestLastChangeStopsAtTheHistoryLimit(t *testing.T) {
 	o := newOrigin(t)
 	o.commit(map[string]string{"clusters/a/cluster.yaml": "1"})
 	tree := o.tree(map[string]string{"clusters/a/cluster.yaml": "1", "notes": "1"})
@@ -200,8 +143,8 @@ func TestMainlineCommitsStopsAtTheHistoryLimit(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := r.MainlineCommits("", head.Hash, isInClusterA); !errors.Is(err, ErrTooLarge) {
-		t.Errorf("MainlineCommits() = %v, want ErrTooLarge", err)
+	if _, err := r.LastChange(head.Hash, isInClusterA); !errors.Is(err, ErrTooLarge) {
+		t.Errorf("LastChange() = %v, want ErrTooLarge", err)
 	}
 }
 

@@ -1,0 +1,90 @@
+package gitrepo
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/go-git/go-git/v5/plumbing"
+	"github.com/go-git/go-git/v5/plumbing/object"
+)
+
+// A mainlineCommit is a commit in the first-parent history of a branch. A merge commit represents everything that it merged.
+type mainlineCommit struct {
+	parent plumbing.Hash // the first parent; zero for a root commit
+	paths  []string      // the files that differ from the parent's
+}
+
+// historyCache caches the files that commits changed, because the service asks about the same commits for every cluster.
+type historyCache struct {
+	commits map[plumbing.Hash]mainlineCommit
+	// paths is the total number of paths in commits, plus one per commit.
+	paths int
+}
+
+// maxCachedPaths limits a [historyCache] to about 20 MB.
+const maxCachedPaths = 150_000
+
+// LastChange returns the newest first-parent commit up to head that changes a path accepted by touches, or "" if there is none.
+// It reads only the mirror, and fails with ErrTooLarge after 2000 commits.
+func (r *Repo) LastChange(head string, touches func(path string) bool) (string, error) {
+	return withMirror(r, fmt.Sprintf("history of %.12s", head), func() (string, error) {
+		hash := plumbing.NewHash(head)
+		for range maxHistoryCommits {
+			commit, err := r.readMainlineCommit(hash)
+			if err != nil {
+				return "", err
+			}
+			if slices.ContainsFunc(commit.paths, touches) {
+				return hash.String(), nil
+			}
+			if commit.parent.IsZero() {
+				return "", nil
+			}
+			hash = commit.parent
+		}
+		return "", fmt.Errorf("%w: more than %d commits to check", ErrTooLarge, maxHistoryCommits)
+	})
+}
+
+// readMainlineCommit compares a commit with its first parent, or returns the cached result.
+func (r *Repo) readMainlineCommit(hash plumbing.Hash) (mainlineCommit, error) {
+	h := &r.history
+	if commit, known := h.commits[hash]; known {
+		return commit, nil
+	}
+	commit, err := r.compareWithParent(hash)
+	if err != nil || len(commit.paths) > maxCachedPaths {
+		return commit, err
+	}
+	if h.commits == nil || h.paths+len(commit.paths) > maxCachedPaths {
+		*h = historyCache{commits: map[plumbing.Hash]mainlineCommit{}}
+	}
+	h.commits[hash] = commit
+	h.paths += len(commit.paths) + 1
+	return commit, nil
+}
+
+func (r *Repo) compareWithParent(hash plumbing.Hash) (mainlineCommit, error) {
+	c, err := object.GetCommit(r.store, hash)
+	if err != nil {
+		return mainlineCommit{}, fmt.Errorf("%w: %w", ErrCorrupt, err)
+	}
+	var commit mainlineCommit
+	var parentTree plumbing.Hash
+	if len(c.ParentHashes) > 0 {
+		parent, err := object.GetCommit(r.store, c.ParentHashes[0])
+		if err != nil {
+			return mainlineCommit{}, fmt.Errorf("%w: %w", ErrCorrupt, err)
+		}
+		parentTree = parent.TreeHash
+		commit.parent = parent.Hash
+	}
+	compare := treeDiffer{r.store, maxCompared}
+	changes, err := compare.diffTrees(parentTree, c.TreeHash)
+	if err != nil {
+		return mainlineCommit{}, fmt.Errorf("list the files that commit %.12s changes: %w", hash, err)
+	}
+	commit.paths = slices.Collect(maps.Keys(changes))
+	return commit, nil
+}

@@ -1,0 +1,36 @@
+package host
+
+import (
+	"context"
+	"regexp"
+	"strings"
+)
+
+// botAccountPattern matches the names of GitHub's and GitLab's bot accounts.
+var botAccountPattern = regexp.MustCompile(`\[bot\]$|^(project|group)_\d+_bot(_|$)`)
+
+// Approvers returns the users whose latest review approves the head of a pull request, sorted. It leaves out the author, bots,
+// and users without write access, because any user can approve a pull request in a public repository.
+func Approvers(ctx context.Context, h Host, pr PullRequest) ([]string, error) {
+	reviews, err := h.Reviews(ctx, pr.Number)
+	if err != nil {
+		return nil, err
+	}
+	var approvers []string
+	for _, r := range reviews {
+		if !r.Approved || r.Commit != pr.Head {
+			continue
+		}
+		if strings.EqualFold(r.Author, pr.Author) || botAccountPattern.MatchString(r.Author) {
+			continue
+		}
+		role, err := h.Role(ctx, r.Author)
+		if err != nil {
+			return nil, err
+		}
+		if role >= Write {
+			approvers = append(approvers, r.Author)
+		}
+	}
+	return approvers, nil
+}

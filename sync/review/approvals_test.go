@@ -1,0 +1,171 @@
+package review
+
+import (
+	"errors"
+	"maps"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/sync/approval/rules"
+	"github.com/quorate/quorate/sync/hosts/host"
+)
+
+// rulesWithApproval returns a quorate.yaml in which the creation of a cluster needs one approval from the given users.
+func rulesWithApproval(from string) string {
+	return "apiVersion: quorate.dev/v1\nkind: Rules\nenvironments:\n" +
+		"- {name: prod, paths: [one/**], approvals: [{risks: [in place], count: 1, from: [" + from + "]}]}\n"
+}
+
+// review sets the latest review of a user on pull request 7, for its current head.
+func (d *fakeEnv) review(user string, approved bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.reviews[7] = []host.Review{{Author: user, Commit: d.pulls[7].Head, Approved: approved, At: time.Now()}}
+	d.touch(7)
+}
+
+func TestApprovalsStatus(t *testing.T) {
+	const missing = "pending: an in-place change in prod needs one approval"
+	type files = map[string]string
+	for name, c := range map[string]struct {
+		base, head files // besides the cluster, and rules that ask for any one approval
+		setUp      func(d *fakeEnv)
+		approver   string
+		want       string
+	}{
+		"no review":          {want: missing},
+		"approved":           {approver: "ada", want: "success: approved by ada"},
+		"by the author":      {approver: "bob", want: missing},
+		"by a reader":        {approver: "cleo", want: missing},
+		"by a bot":           {approver: "renovate[bot]", want: missing},
+		"no cluster changes": {head: files{"one": clusterManifest("one.example.com")}, want: "success: no approval is needed"},
+		"by a member of a team": {
+			base:     files{rules.File: rulesWithApproval("acme/sre")},
+			approver: "ada",
+			want:     "success: approved by ada",
+		},
+		"a hidden team": {
+			base:     files{rules.File: rulesWithApproval("acme/secret")},
+			approver: "ada",
+			want:     "pending: the Git host hides who is in acme/secret",
+		},
+		"the rules are loosened with it": {
+			head: files{rules.File: "apiVersion: quorate.dev/v1\nkind: Rules\n"},
+			want: "pending: a change of the rules needs one approval",
+		},
+		"it names its own code owner": {
+			base:     files{rules.File: rulesWithApproval("codeowners"), "CODEOWNERS": "* @dora\n"},
+			head:     files{"CODEOWNERS": "* @ada\n"},
+			approver: "ada",
+			want:     "pending: a change of the rules needs one approval from dora",
+		},
+		"the base has invalid rules": {
+			base:     files{rules.File: "kind: nonsense\n"},
+			approver: "ada",
+			want:     "pending: the approvals are unknown, because quorate.yaml on main is invalid",
+		},
+		"invalid manifests": {
+			head:     files{"one": "kind: [\n"},
+			approver: "ada",
+			want:     "pending: the risk is unknown",
+		},
+		"the plan fails": {
+			setUp: func(d *fakeEnv) {
+				d.observe = func(desired.Cluster) (actual.State, error) { return actual.State{}, errors.New("AWS is down") }
+			},
+			approver: "ada",
+			want:     "pending: the risk is unknown",
+		},
+		"an unplanned fork": {
+			setUp: func(d *fakeEnv) {
+				d.propose(7, "b", d.commits[hash("b")], func(pr *host.PullRequest) { pr.Fork = true })
+			},
+			approver: "ada",
+			want:     "pending: the risk is unknown",
+		},
+		"an unrelated history": {
+			setUp:    func(d *fakeEnv) { d.propose(7, "f", nil) },
+			approver: "ada",
+			want:     "pending: the risk is unknown",
+		},
+		"roles cannot be read": {
+			setUp:    func(d *fakeEnv) { d.failRoleLookups(true) },
+			approver: "ada",
+			want:     "error: approvals are unknown",
+		},
+		"the branch does not require it": {
+			setUp:    func(d *fakeEnv) { d.unprotected = true },
+			approver: "ada",
+			want:     "success: (main does not require this status) approved by ada",
+		},
+		"the protection cannot be read": {
+			setUp: func(d *fakeEnv) { d.protectionErr = host.ErrRefused },
+			want:  "pending: (main may not require this status) an in-place change",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				d := newFakeEnv(t)
+				d.roles["renovate[bot]"] = host.Write
+				base := files{"one": clusterManifest("one.example.com"), rules.File: rulesWithApproval("")}
+				maps.Copy(base, c.base)
+				head := maps.Clone(base)
+				maps.Copy(head, filesWithMaxSize(7))
+				maps.Copy(head, c.head)
+				d.push("a", base)
+				d.propose(7, "b", head)
+				if c.setUp != nil {
+					c.setUp(d)
+				}
+				if c.approver != "" {
+					d.review(c.approver, true)
+				}
+				commit := d.pulls[7].Head[:1]
+				d.startService(t)
+				advance(time.Second)
+				if got := d.status(commit, "quorate/approvals"); !strings.HasPrefix(got, c.want) {
+					t.Errorf("status = %q, want %q", got, c.want)
+				}
+			})
+		})
+	}
+}
+
+func TestApprovalsStatusFollowsThePullRequest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newFakeEnv(t)
+		withRules := func(maxSize int, from string) map[string]string {
+			files := filesWithMaxSize(maxSize)
+			files[rules.File] = rulesWithApproval(from)
+			return files
+		}
+		expect := func(what, commit, want string) {
+			t.Helper()
+			advance(2 * time.Minute)
+			wantContains(t, what, d.status(commit, "quorate/approvals@eu"), want)
+		}
+		d.push("a", withRules(6, ""))
+		d.propose(7, "b", withRules(7, ""))
+		d.startService(t, func(cfg *Config) {
+			cfg.Shard = "eu"
+			cfg.PendingStatuses = d.pendingStatuses
+		})
+		expect("opened", "b", "pending: ")
+		d.review("ada", true)
+		expect("approved", "b", "success: ")
+		d.review("ada", false)
+		expect("withdrawn", "b", "pending: ")
+		d.review("ada", true)
+		d.propose(7, "c", withRules(8, ""))
+		expect("after a push", "c", "has 0")
+		expect("the old head", "b", "error: never approved")
+		d.review("ada", true)
+		expect("approved again", "c", "success: ")
+		d.push("d", withRules(6, "dora"))
+		expect("the base got stricter", "c", "needs one approval from dora, and has 0")
+	})
+}

@@ -1,0 +1,68 @@
+package sync
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/sync/state"
+)
+
+// maxReviewedUpgrades limits how many upgrade plans are stored. The oldest are dropped first.
+const maxReviewedUpgrades = 200
+
+// A reviewedUpgrade has the intermediate Kubernetes versions, by minor version, that a pull request's plan showed for an upgrade
+// across several minor versions. Manifest is the digest of the planned manifests.
+type reviewedUpgrade struct {
+	Manifest string         `json:"manifestDigest"`
+	Steps    map[int]string `json:"steps"`
+}
+
+// upgradeSteps stores the versions that reviewers saw, so that these are applied even if the kops channel changes before the
+// merge. It is safe for concurrent use.
+type upgradeSteps struct {
+	doc *state.Document
+
+	mu       sync.Mutex
+	upgrades []reviewedUpgrade // oldest first
+}
+
+func openUpgradeSteps(doc *state.Document) (*upgradeSteps, error) {
+	s := &upgradeSteps{doc: doc}
+	if err := doc.Load(&s.upgrades); err != nil {
+		return nil, fmt.Errorf("load the reviewed upgrade steps: %w", err)
+	}
+	return s, nil
+}
+
+// save records the steps of the manifests with the given digest, and uploads them to the state store.
+func (s *upgradeSteps) save(digest string, steps map[int]string) error {
+	if len(steps) == 0 {
+		return nil
+	}
+	s.mu.Lock()
+	s.upgrades = slices.DeleteFunc(s.upgrades, func(u reviewedUpgrade) bool { return u.Manifest == digest })
+	s.upgrades = append(s.upgrades, reviewedUpgrade{Manifest: digest, Steps: maps.Clone(steps)})
+	s.upgrades = s.upgrades[max(0, len(s.upgrades)-maxReviewedUpgrades):]
+	err := s.doc.Save(s.upgrades)
+	s.mu.Unlock()
+	if err = errors.Join(err, s.doc.Flush()); err != nil {
+		return fmt.Errorf("save the reviewed upgrade steps: %w", err)
+	}
+	return nil
+}
+
+// addTo returns a copy of c with the steps that reviewers saw in the plan of its manifests.
+func (s *upgradeSteps) addTo(c desired.Cluster) desired.Cluster {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, u := range s.upgrades {
+		if u.Manifest == c.Digest {
+			c.ReviewedSteps = u.Steps
+		}
+	}
+	return c
+}
