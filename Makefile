@@ -106,8 +106,7 @@ instance-types: ## Update the bundled list of instance types from AWS
 	mv desired/instancetype/types.csv.new desired/instancetype/types.csv
 	git diff --stat desired/instancetype
 
-# The credentials need pricing:GetProducts. Afterwards, update the amounts in the scripts a-plan-says-what-it-costs and
-# a-plan-tells-ci-what-would-change.
+# The credentials need pricing:GetProducts.
 REGIONS ?= us-east-1
 .PHONY: prices
 prices: ## Update the bundled list prices from AWS; REGIONS="us-east-1 eu-central-1" selects the regions

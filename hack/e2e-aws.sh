@@ -118,7 +118,7 @@ kops create cluster "$cluster" --dry-run --output yaml --cloud aws --zones "$zon
 	--image ssm:/aws/service/canonical/ubuntu/server/24.04/stable/current/amd64/hvm/ebs-gp3/ami-id >clusters/cluster.yaml
 quorate doctor clusters || fail "correct what quorate doctor reports; nothing was created"
 quorate plan clusters >plan.txt || [ $? = 2 ]
-grep -E '^(Plan for|Cost a month)' plan.txt
+grep -E '^(Plan for|  Cost )' plan.txt
 cat <<END
 
 This creates 4 instances, 6 etcd volumes, a load balancer and a VPC in account $ACCOUNT, region $AWS_REGION. The instances

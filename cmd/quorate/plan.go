@@ -24,7 +24,7 @@ func planCommand() *cobra.Command {
 		Use:   "plan [PATH…]",
 		Short: "Compare manifests with AWS and print what would change, in order",
 		Example: `  quorate plan clusters/ha.example.com
-  quorate plan clusters --cluster ha.example.com --cost`,
+  quorate plan clusters --cluster ha.example.com`,
 		Long: `Compare manifests (by default those under the current folder) with AWS, and
 print every change in the order in which it would be applied. It makes only
 read-only calls and dry runs. Exits 0 without changes, 2 with changes or
@@ -35,7 +35,6 @@ config files or an IAM role. Set AWS_ENDPOINT_URL to use another endpoint.`,
 	}
 	p.selection.addFlags(c)
 	p.comment.addFlags(c)
-	c.Flags().BoolVar(&p.showCost, "cost", false, "show each resource's monthly cost before and after the change (text output)")
 	addConfirmFlag(c, &p.confirmed)
 	accessConfig := addAccessFlags(c, false)
 	cli.AddOutputFlag(c, &p.output, "text", "json", "markdown")
@@ -57,7 +56,6 @@ type planOptions struct {
 	selection
 	access    *access.Provider
 	output    string
-	showCost  bool
 	confirmed []string
 	comment   commenter
 	// plans collects the plans for the pull request comment.
@@ -96,7 +94,6 @@ func (p *planOptions) planCluster(ctx context.Context, c *cobra.Command, cluster
 	}
 	rendered := planned.Render(warnings...)
 	p.plans = append(p.plans, rendered)
-	rendered.ShowBill = p.showCost
 	if err := printPlan(c, p.output, rendered); err != nil {
 		return err
 	}

@@ -60,7 +60,7 @@ func Details(p Plan) string {
 	fold("Security changes", fenceDiff(securityDiff(p.Security)))
 	fold("Settings", markdownSettings(p.changedSettings()))
 	fold("Rollout order", markdownRollout(p.Rollout))
-	fold("AWS resources: "+p.Summary(), markdownChanges(p)+markdownCost(p))
+	fold("AWS resources: "+p.Summary(), markdownChanges(p))
 	fold("Notes", markdownNotes(p))
 	return b.String()
 }

@@ -49,9 +49,8 @@ type Plan struct {
 	Confirmations []confirm.Request
 	// Rollout describes how instances are replaced. It lists no groups if none is replaced.
 	Rollout Rollout
-	// Cost is zero if the plan has no cost estimate. If ShowBill is set, [Text] also prints the itemized bill.
-	Cost     prices.Comparison
-	ShowBill bool
+	// Cost is zero if the plan has no cost estimate.
+	Cost prices.Comparison
 }
 
 // allWarnings returns a warning for each security group rule that was added outside Quorate and exposes a service such as SSH,
@@ -194,7 +193,6 @@ type jsonPlan struct {
 	Notes     []diff.Note      `json:"notes,omitempty"`
 	Leftover  []Leftover       `json:"leftovers,omitempty"`
 	Warnings  []string         `json:"warnings,omitempty"`
-	Cost      *jsonCost        `json:"cost,omitempty"`
 	Summary   map[string]int   `json:"summary"`
 	FirstPlan *FirstPlan       `json:"firstPlan,omitempty"`
 
@@ -214,7 +212,7 @@ type jsonDrift struct {
 func JSON(w io.Writer, p Plan) error {
 	out := jsonPlan{
 		Cluster: p.Cluster, Region: p.Region, Overview: Summarize(p), Changes: []jsonChange{}, Kept: p.Kept, Notes: p.Notes, Leftover: p.leftoversWithAge(), Warnings: p.allWarnings(),
-		Unmanaged: p.Unmanaged, Cost: costJSON(p.Cost), Summary: map[string]int{}, FirstPlan: p.FirstPlan, Security: p.Security, Confirmations: p.Confirmations,
+		Unmanaged: p.Unmanaged, Summary: map[string]int{}, FirstPlan: p.FirstPlan, Security: p.Security, Confirmations: p.Confirmations,
 	}
 	for _, c := range p.Drift {
 		out.Drift = append(out.Drift, jsonDrift{c.Ref, c.Effect, orEmpty(c.Fields)})

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"flag"
-	"math"
 	"os"
 	"strings"
 	"testing"
@@ -186,38 +185,29 @@ func TestLongValuesShowWhereTheyDiffer(t *testing.T) {
 	}
 }
 
-func TestTheSummaryGivesATotalOnlyIfAllPricesAreKnown(t *testing.T) {
-	for want, disk := range map[string]float64{"+$10.00 a month, to $85.00.": 5, "+$10.00 a month.": math.NaN()} {
-		bill := func(instances float64) prices.Bill {
-			return prices.Bill{{Description: "instances", Monthly: instances}, {Description: "disk", Monthly: disk}}
-		}
-		p := Plan{Cost: prices.Comparison{Region: "r", Currency: "USD", Now: bill(70), After: bill(80)}}
-		if got := p.costSummary(); got != want {
-			t.Errorf("got %q, want %q", got, want)
-		}
-	}
-}
-
-func TestUnpricedChangeIsNotReportedAsUnchanged(t *testing.T) {
-	bill := func(disk string) prices.Bill {
-		return prices.Bill{{Description: "instances", Monthly: 70}, {Description: disk, Monthly: math.NaN()}}
-	}
-	for after, want := range map[string]string{"20 GiB": "unchanged", "900 GiB": "+$0.00 of what is known"} {
-		p := Plan{Cost: prices.Comparison{Region: "r", Currency: "USD", Now: bill("20 GiB"), After: bill(after)}}
-		if p.CostChange() != want || !strings.Contains(p.costLine(), want) {
-			t.Errorf("%s: CostChange = %q and costLine = %q, want %q", after, p.CostChange(), p.costLine(), want)
-		}
-	}
-}
-
-func TestUnpricedInstanceTypeIsNotReportedAsSaving(t *testing.T) {
-	p := Plan{Lines: examplePlan().Lines[:1], Cost: prices.Comparison{
-		Region: "r", Currency: "USD",
-		Now:   prices.Bill{{Description: "network", Monthly: 30}, {Description: "t3.medium", Monthly: 70}},
-		After: prices.Bill{{Description: "network", Monthly: 30}, {Description: "p9.huge", Monthly: math.NaN()}},
-	}}
-	if got := Summarize(p).rowLines("Cost"); !strings.HasPrefix(got[0], "Unknown") {
-		t.Errorf("the cost row is %q, want it to start with Unknown", got)
+func TestTheSummarySaysWhatAPlanCosts(t *testing.T) {
+	const traffic = "AWS charges for traffic between the 3 zones: about 80 GiB a month, plus what workloads send."
+	for name, c := range map[string]struct {
+		cost                  prices.Comparison
+		change, row, zonesRow string
+	}{
+		"more":       {prices.Comparison{Known: true, Monthly: 9.34, Currency: "USD"}, "+$9.34", "+$9.34 a month for instances.", ""},
+		"less":       {prices.Comparison{Known: true, Monthly: -60.7, Currency: "CNY"}, "-CN¥60.70", "-CN¥60.70 a month for instances.", ""},
+		"the same":   {prices.Comparison{Known: true, Currency: "USD"}, "", "No change for instances.", ""},
+		"unknown":    {prices.Comparison{Currency: "USD"}, "", "", ""},
+		"more zones": {prices.Comparison{Traffic: prices.Traffic{Zones: 3, MonthlyGiB: 80}}, "", "", traffic},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := Plan{Lines: examplePlan().Lines[:1], Cost: c.cost}
+			if got := p.CostChange(); got != c.change {
+				t.Errorf("CostChange() = %q, want %q", got, c.change)
+			}
+			for label, want := range map[string]string{"Cost": c.row, "Traffic": c.zonesRow} {
+				if got := strings.Join(Summarize(p).rowLines(label), "\n"); got != want {
+					t.Errorf("the row %s is %q, want %q", label, got, want)
+				}
+			}
+		})
 	}
 }
 

@@ -55,7 +55,8 @@ func Summarize(p Plan) Summary {
 		s.Add("Rollback", p.rollbackLine())
 		s.Add("Blockers", blockers...)
 		s.Add("Security", orElse(p.securityLines(), p.accessLine())...)
-		s.Add("Cost", p.costSummary())
+		s.Add("Cost", p.costLine())
+		s.Add("Traffic", p.trafficLine())
 	}
 	s.Add("Drift", p.listDrift()...)
 	s.Add("Confirm", p.listOpenRequests()...)
@@ -378,23 +379,6 @@ func (p Plan) accessLine() string {
 		return "Security group rules or IAM roles change, but no field of the manifests widens access."
 	}
 	return "No change in access."
-}
-
-func (p Plan) costSummary() string {
-	c := p.Cost
-	switch change := p.CostChange(); {
-	case change == "":
-		return ""
-	case change == "unchanged":
-		return "No change."
-	case p.KnownCostChange() == "":
-		return "Unknown: some prices are missing."
-	case hasUnpricedChange(c):
-		return formatSignedChange(c) + " a month, plus items whose price is unknown."
-	case len(c.After.Unknown()) > 0: // a total would leave them out
-		return formatSignedChange(c) + " a month."
-	}
-	return formatSignedChange(c) + " a month, to " + formatMoney(c.Currency, c.After.Total()) + "."
 }
 
 // writeText writes the headline and the aligned rows for a terminal.

@@ -67,12 +67,6 @@ func Text(w io.Writer, p Plan, paint Painter) error {
 	for _, l := range p.leftoversWithAge() {
 		fmt.Fprintf(b, "  ? %s\n", printable.Line(l.String()))
 	}
-	if line := p.costLine(); line != "" {
-		b.WriteString(line + "\n")
-	}
-	if p.ShowBill {
-		writeCostLines(b, p.Cost)
-	}
 	for _, sentence := range p.firstPlanText() {
 		fmt.Fprintln(b, sentence)
 	}

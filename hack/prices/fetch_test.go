@@ -38,32 +38,25 @@ func newPricingClient(t *testing.T, table prices.Table) *pricing.Client {
 
 func TestFetchRegionReturnsCurrentPrices(t *testing.T) {
 	table := awssim.ListPrices()
-	table.Regions["us-east-1"].Instances.Prices["m5.large"] = 0.123
-	table.Regions["us-east-1"].Rates.Prices["gp3/mibps"] = 0.05
-	got, missing, err := fetchRegion(t.Context(), newPricingClient(t, table), "us-east-1")
-	if err != nil || len(missing) > 0 {
-		t.Fatalf("missing rates = %v, error = %v; want neither", missing, err)
-	}
-	want := table.Regions["us-east-1"]
-	want.Instances.Source, want.Rates.Source = got.Instances.Source, got.Rates.Source
-	if d := cmp.Diff(want, got, cmpopts.EquateApprox(0, 1e-9)); d != "" {
-		t.Errorf("prices (-want +got):\n%s", d)
-	}
-	if !strings.HasPrefix(got.Instances.Source, sourceName) {
-		t.Errorf("source = %q, want it to start with sourceName", got.Instances.Source)
-	}
-}
-
-func TestChinaIsPricedInYuanAndReportsMissingRates(t *testing.T) {
-	got, missing, err := fetchRegion(t.Context(), newPricingClient(t, awssim.ListPrices()), "cn-north-1")
+	table.Regions["us-east-1"].Hourly["m5.large"] = 0.123
+	got, err := fetchRegion(t.Context(), newPricingClient(t, table), "us-east-1")
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got.Currency != "CNY" || got.Instances.Prices["m5.large"] == 0 {
-		t.Errorf("m5.large costs %v %s, want a price in CNY", got.Instances.Prices["m5.large"], got.Currency)
+	want := table.Regions["us-east-1"]
+	want.Source = sourceName
+	if d := cmp.Diff(want, got, cmpopts.EquateApprox(0, 1e-9)); d != "" {
+		t.Errorf("prices (-want +got):\n%s", d)
 	}
-	if d := cmp.Diff(prices.Rates(), missing); d != "" {
-		t.Errorf("missing (-want +got):\n%s", d)
+}
+
+func TestChinaIsPricedInYuan(t *testing.T) {
+	got, err := fetchRegion(t.Context(), newPricingClient(t, awssim.ListPrices()), "cn-north-1")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got.Currency != "CNY" || got.Hourly["m5.large"] == 0 {
+		t.Errorf("m5.large costs %v %s, want a price in CNY", got.Hourly["m5.large"], got.Currency)
 	}
 	if endpointRegion("cn-north-1") != "cn-northwest-1" || endpointRegion("eu-west-1") != "us-east-1" {
 		t.Error("endpointRegion must return cn-northwest-1 for China, and us-east-1 for other regions")
@@ -71,7 +64,7 @@ func TestChinaIsPricedInYuanAndReportsMissingRates(t *testing.T) {
 }
 
 func TestUnknownRegionIsAnError(t *testing.T) {
-	if _, _, err := fetchRegion(t.Context(), newPricingClient(t, awssim.ListPrices()), "eu-nowhere-1"); err == nil || !strings.Contains(err.Error(), "no instances in eu-nowhere-1") {
+	if _, err := fetchRegion(t.Context(), newPricingClient(t, awssim.ListPrices()), "eu-nowhere-1"); err == nil || !strings.Contains(err.Error(), "no instances in eu-nowhere-1") {
 		t.Errorf("error = %v, want it to say that the region has no instances", err)
 	}
 }
@@ -102,15 +95,13 @@ func TestAmbiguousAndIrrelevantPricesAreOmitted(t *testing.T) {
 		instanceOffer("gift.large", "", hourly("0.00")),
 		instanceOffer("local.large", `, "locationType": "AWS Local Zone"`, hourly("0.30")),
 		instanceOffer("monthly.large", "", `"A.B.C": {"unit": "Mo", "pricePerUnit": {"USD": "70"}}`),
-		instanceOffer("stepped.large", "", `"A.B.C": {"unit": "Hrs", "beginRange": "0", "pricePerUnit": {"USD": "0"}},
-			"A.B.E": {"unit": "Hrs", "beginRange": "100", "pricePerUnit": {"USD": "0.4"}}, "A.B.D": {"unit": "Hrs", "beginRange": "10", "pricePerUnit": {"USD": "0.5"}}`),
 	}
-	got, _, err := fetchRegion(t.Context(), list, "us-test-1")
+	got, err := fetchRegion(t.Context(), list, "us-test-1")
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := prices.Section{Date: "2026-02-03", Source: got.Instances.Source, Prices: map[string]float64{"good.large": 0.10, "stepped.large": 0.5}}
-	if d := cmp.Diff(want, got.Instances); d != "" {
+	want := prices.Region{Currency: "USD", Date: "2026-02-03", Source: sourceName, Hourly: map[string]float64{"good.large": 0.10}}
+	if d := cmp.Diff(want, got); d != "" {
 		t.Errorf("instances (-want +got):\n%s", d)
 	}
 }
@@ -120,8 +111,8 @@ func TestDeniedOrMalformedResponseIsAnError(t *testing.T) {
 		"refused": nil, "no JSON": {"price"}, "no number": {instanceOffer("m5.large", "", `"A.B.C": {"unit": "Hrs", "pricePerUnit": {"USD": "dear"}}`)},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if _, _, err := fetchRegion(t.Context(), list, "us-test-1"); err == nil || !strings.Contains(err.Error(), "prices of instances in us-test-1") {
-				t.Errorf("error = %v, want it to name the query and the region", err)
+			if _, err := fetchRegion(t.Context(), list, "us-test-1"); err == nil || !strings.Contains(err.Error(), "prices of instances in us-test-1") {
+				t.Errorf("error = %v, want it to name the region", err)
 			}
 		})
 	}

@@ -54,15 +54,12 @@ func updateTable(ctx context.Context, out io.Writer, file string, regions []stri
 		if err != nil {
 			return fmt.Errorf("load the AWS configuration: %w", err)
 		}
-		region, missing, err := fetchRegion(ctx, pricing.NewFromConfig(cfg), name)
+		region, err := fetchRegion(ctx, pricing.NewFromConfig(cfg), name)
 		if err != nil {
 			return err
 		}
 		table.Regions[name] = region
-		fmt.Fprintf(out, "%s: %d instance types and %d rates of %s\n", name, len(region.Instances.Prices), len(region.Rates.Prices), region.Instances.Date)
-		for _, rate := range missing {
-			fmt.Fprintf(out, "%s: AWS's list has no single price of %s; it stays unknown\n", name, rate)
-		}
+		fmt.Fprintf(out, "%s: %d instance types of %s\n", name, len(region.Hourly), region.Date)
 	}
 	return writeTable(file, table)
 }

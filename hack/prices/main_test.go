@@ -13,8 +13,8 @@ import (
 )
 
 const oldTable = `{"regions": {
-	"us-east-1": {"currency": "USD", "instances": {"date": "2020-01-02", "prices": {"m5.large": 7}}},
-	"eu-west-1": {"currency": "USD", "instances": {"date": "2020-01-02", "prices": {"m5.large": 8}}}
+	"us-east-1": {"currency": "USD", "date": "2020-01-02", "hourly": {"m5.large": 7}},
+	"eu-west-1": {"currency": "USD", "date": "2020-01-02", "hourly": {"m5.large": 8}}
 }}`
 
 // startRegion points the SDK to a simulated region.
@@ -49,7 +49,7 @@ func TestOnlyTheNamedRegionsAreReplaced(t *testing.T) {
 	if err := updateTable(t.Context(), &out, file, []string{"us-east-1"}); err != nil {
 		t.Fatal(err)
 	}
-	if !regexp.MustCompile(`^us-east-1: \d+ instance types and 19 rates of \d{4}-\d\d-\d\d\n$`).MatchString(out.String()) {
+	if !regexp.MustCompile(`^us-east-1: \d+ instance types of \d{4}-\d\d-\d\d\n$`).MatchString(out.String()) {
 		t.Errorf("output = %q, want one summary line for us-east-1", out.String())
 	}
 	data, err := os.ReadFile(file)
@@ -61,10 +61,10 @@ func TestOnlyTheNamedRegionsAreReplaced(t *testing.T) {
 		t.Fatal(err)
 	}
 	updated := table.Regions["us-east-1"]
-	if updated.Instances.Prices["m5.large"] == 7 || len(updated.Rates.Prices) != len(prices.Rates()) || updated.Rates.Source != sourceName {
-		t.Errorf("us-east-1 has m5.large at %v and the rates %+v, want both updated from the price list", updated.Instances.Prices["m5.large"], updated.Rates)
+	if updated.Hourly["m5.large"] == 7 || updated.Source != sourceName {
+		t.Errorf("us-east-1 has m5.large at %v from %q, want the price of the price list", updated.Hourly["m5.large"], updated.Source)
 	}
-	if got := table.Regions["eu-west-1"].Instances.Prices["m5.large"]; got != 8 {
+	if got := table.Regions["eu-west-1"].Hourly["m5.large"]; got != 8 {
 		t.Errorf("m5.large in eu-west-1 is %v, want 8 as before", got)
 	}
 }

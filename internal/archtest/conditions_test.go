@@ -96,7 +96,6 @@ var mayInspectMessages = map[string]string{
 	"apply/resource/balancers.go":            "a Classic load balancer reports a draining instance only as text",
 	"apply/resource/autoscalinggroup.go":     "Auto Scaling uses one error code for all refusals",
 	"apply/controlplane/etcdclient/reach.go": "proxies report a refused connection as text",
-	"internal/prices/compare.go":             "it matches the lines of two bills by their description",
 	"internal/kube/forward.go":               "client-go reports a refused upgrade as text",
 	"internal/kube/readyz.go":                "the API server lists its checks as text",
 	"apply/node/cloud.go":                    "Auto Scaling uses one error code for all refusals",

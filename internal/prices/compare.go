@@ -1,90 +1,146 @@
 package prices
 
 import (
-	"cmp"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/quorate/quorate/topology"
 )
 
-// A Comparison has the bills before and after a plan. The zero value means that the plan was not priced.
+// hoursPerMonth is 365 · 24 / 12, as in the AWS Pricing Calculator.
+const hoursPerMonth = 730
+
+// A Comparison says how a plan changes what a cluster costs. The zero value says nothing.
 type Comparison struct {
-	Region   string
+	// Known is false if the plan adds or removes an instance whose price is unknown.
+	Known bool
+	// Monthly is the difference in the monthly cost of the instances, in Currency, rounded to cents.
+	Monthly  float64
 	Currency string
-	// PriceNote is a phrase that gives the date of the prices, and says which are missing.
-	PriceNote string
-	// Now is the bill of the existing resources. After is the bill once the plan is applied, with each group at its current
-	// size, clamped to its new minimum and maximum.
-	Now, After Bill
-	// AtMinSize and AtMaxSize are After with every group at its minimum and at its maximum.
-	AtMinSize, AtMaxSize Bill
+	// Traffic is zero unless the plan spreads the instances over more zones.
+	Traffic Traffic
 }
 
-// Compare prices the existing resources (have) and the desired ones (want). kept lists existing resources that are no longer
-// desired but that the plan does not delete. They stay on the bill.
+// Compare compares the running instances with those that the desired groups (want) will have. A group keeps its size, within its
+// new minimum and maximum. kept lists existing resources that are no longer desired but that the plan does not delete.
 func (t Table) Compare(region string, want, have topology.Topology, kept []topology.Ref, instances []topology.Instance) Comparison {
-	running := CountRunningInstances(instances)
-	var keptResources []topology.Resource
-	for _, ref := range kept {
-		if r, found := have.Get(ref); found {
-			keptResources = append(keptResources, r)
+	var before, after []group
+	for _, g := range listGroups(have, instances) {
+		before = append(before, g)
+		_, isDesired := want.Get(g.Ref())
+		if !isDesired && slices.Contains(kept, g.Ref()) {
+			after = append(after, g)
 		}
 	}
-	billAfter := func(sizes Sizes) Bill { return t.Monthly(region, want, sizes, keptResources...) }
+	for _, g := range listGroups(want, instances) {
+		g.size = max(g.Min, min(g.Max, g.size))
+		g.running = nil // the plan replaces those of another type
+		after = append(after, g)
+	}
+	prices := t.Regions[region]
+	monthly, known := prices.monthlyDifference(before, after)
 	return Comparison{
-		Region: region, Currency: currencyOf(region), PriceNote: t.Regions[region].describePriceDates(region),
-		Now:       t.Monthly(region, have, running),
-		After:     billAfter(ClampSizes(want, running)),
-		AtMinSize: billAfter(sizeGroups(want, func(g topology.AutoScalingGroup) int { return g.Min })),
-		AtMaxSize: billAfter(sizeGroups(want, func(g topology.AutoScalingGroup) int { return g.Max })),
+		Known:    known,
+		Monthly:  monthly,
+		Currency: prices.Currency,
+		Traffic:  estimateNewTraffic(before, after),
 	}
 }
 
-// IsZero reports whether c is the zero value.
-func (c Comparison) IsZero() bool { return c.Region == "" }
+// A group is an Auto Scaling group before or after a plan.
+type group struct {
+	topology.AutoScalingGroup
 
-// describePriceDates returns a phrase that gives the date of the region's prices, and says which are missing.
-func (r Region) describePriceDates(name string) string {
-	hasInstances := len(r.Instances.Prices) > 0
-	hasRates := len(r.Rates.Prices) > 0
-	switch {
-	case hasInstances && hasRates && r.Instances.Date == r.Rates.Date:
-		return fmt.Sprintf("%s list prices of %s", name, r.Rates.Date)
-	case hasInstances && hasRates:
-		return fmt.Sprintf("%s list prices, instances of %s and the rest of %s", name, r.Instances.Date, r.Rates.Date)
-	case hasInstances:
-		return fmt.Sprintf("%s list prices of instances of %s; none of volumes, load balancers, gateways and addresses are known", name, r.Instances.Date)
-	case hasRates:
-		return fmt.Sprintf("%s list prices of %s; none of instances are known", name, r.Rates.Date)
-	}
-	return "no prices of " + name + " are known"
+	template topology.LaunchTemplate
+	size     int
+	// running is empty if the group has the instances that its template launches.
+	running []topology.Instance
 }
 
-// A Row pairs the lines of one item before and after a plan. Now or After is nil if that bill lacks the item. The embedded
-// Line is After, or Now if the plan removes the item.
-type Row struct {
-	Line
-	Now, After *Line
-}
-
-// Rows pairs the lines of Now and After that have the same resource and description, and sorts them by both.
-func (c Comparison) Rows() []Row {
-	var rows []Row
-	for i, l := range c.Now {
-		rows = append(rows, Row{Line: l, Now: &c.Now[i]})
-	}
-	for i, l := range c.After {
-		at := slices.IndexFunc(rows, func(r Row) bool { return r.Ref == l.Ref && r.Description == l.Description })
-		if at < 0 {
-			at = len(rows)
-			rows = append(rows, Row{})
+// listGroups returns the groups that the cluster owns, each with its running instances.
+func listGroups(resources topology.Topology, instances []topology.Instance) []group {
+	var groups []group
+	for _, g := range topology.Of[topology.AutoScalingGroup](resources) {
+		if topology.OwnershipOf(g) != topology.Owned {
+			continue
 		}
-		rows[at].Line = l
-		rows[at].After = &c.After[i]
+		template, _ := topology.Find[topology.LaunchTemplate](resources, g.LaunchTemplate)
+		running := topology.ActiveInstances(g.Ref(), instances)
+		groups = append(groups, group{
+			AutoScalingGroup: g,
+			template:         template,
+			size:             len(running),
+			running:          running,
+		})
 	}
-	slices.SortFunc(rows, func(a, b Row) int {
-		return cmp.Or(topology.CompareRefs(a.Ref, b.Ref), cmp.Compare(a.Description, b.Description))
-	})
-	return rows
+	return groups
+}
+
+// An offering is what decides the price of an instance.
+type offering struct {
+	// instanceType lists the candidates if AWS chooses among several types.
+	instanceType string
+	spot         bool
+	dedicated    bool
+}
+
+// monthlyDifference needs only the prices of the offerings whose number changes. So a group without a price does not hide the
+// cost of a change to another group.
+func (r Region) monthlyDifference(before, after []group) (amount float64, known bool) {
+	added := map[offering]int{}
+	for _, g := range after {
+		for _, o := range g.listOfferings() {
+			added[o]++
+		}
+	}
+	for _, g := range before {
+		for _, o := range g.listOfferings() {
+			added[o]--
+		}
+	}
+	for o, count := range added {
+		if count == 0 {
+			continue
+		}
+		hourly, isListed := r.Hourly[o.instanceType]
+		if !isListed || o.spot || o.dedicated {
+			return 0, false
+		}
+		amount += float64(count) * hourly * hoursPerMonth
+	}
+	return math.Round(amount*100) / 100, true
+}
+
+// listOfferings returns the offering of each of the group's instances.
+func (g group) listOfferings() []offering {
+	onDemand := g.Mixed.OnDemandCount(g.size)
+	if g.template.Spot != (topology.SpotOptions{}) {
+		onDemand = 0
+	}
+	offerings := make([]offering, g.size)
+	for i := range offerings {
+		spot := i >= onDemand
+		offerings[i] = offering{
+			instanceType: g.instanceType(i, spot),
+			spot:         spot,
+			dedicated:    g.template.Tenancy == "dedicated" || g.template.Tenancy == "host",
+		}
+	}
+	return offerings
+}
+
+// instanceType returns the type of the group's instance number i. With a mixed instances policy it ignores which types AWS has
+// launched, because a plan does not change AWS's choice.
+func (g group) instanceType(i int, spot bool) string {
+	overrides := g.Mixed.Overrides
+	switch {
+	case len(overrides) == 0 && i < len(g.running):
+		return g.running[i].InstanceType
+	case len(overrides) == 0:
+		return g.template.InstanceType
+	case !spot && g.Mixed.OnDemandStrategy == topology.OnDemandPrioritized:
+		return overrides[0].InstanceType
+	}
+	return fmt.Sprint(overrides)
 }

@@ -19,7 +19,7 @@ func TestBundledTableHasAWSListPrices(t *testing.T) {
 		{"us-east-1", "t3.medium", 0.0416},
 		{"us-gov-west-1", "m5.large", 0.121},
 	} {
-		if got := table.Regions[c.region].hourlyInstancePrice(c.instance); got != c.want {
+		if got := table.Regions[c.region].Hourly[c.instance]; got != c.want {
 			t.Errorf("%s in %s is %v, want %v", c.instance, c.region, got, c.want)
 		}
 	}
@@ -27,13 +27,8 @@ func TestBundledTableHasAWSListPrices(t *testing.T) {
 		t.Errorf("the currency of cn-north-1 is %s, want CNY", currency)
 	}
 	for name, region := range table.Regions {
-		for _, s := range []Section{region.Instances, region.Rates} {
-			if len(s.Prices) > 0 && !strings.Contains(s.Source, "AWS price list API") {
-				t.Errorf("%s has prices that were not fetched from AWS", name)
-			}
-		}
-		if region.Currency != currencyOf(name) {
-			t.Errorf("%s is in %s, want %s", name, region.Currency, currencyOf(name))
+		if !strings.Contains(region.Source, "AWS price list API") {
+			t.Errorf("%s has prices that were not fetched from AWS", name)
 		}
 	}
 }
@@ -43,9 +38,8 @@ func TestParseRejectsInvalidTable(t *testing.T) {
 		"no JSON":         {"prices", "invalid character"},
 		"empty":           {"{}", "there is no region"},
 		"no currency":     {`{"regions": {"r": {}}}`, "r: there is no currency"},
-		"an unknown rate": {`{"regions": {"r": {"currency": "USD", "rates": {"date": "2026-01-02", "prices": {"gp3/gb": 1}}}}}`, `"gp3/gb" is no rate`},
-		"no date":         {`{"regions": {"r": {"currency": "USD", "instances": {"prices": {"m5.large": 1}}}}}`, "is not like 2006-01-02"},
-		"a price of zero": {`{"regions": {"r": {"currency": "USD", "instances": {"date": "2026-01-02", "prices": {"m5.large": 0}}}}}`, "the price of m5.large is 0"},
+		"no date":         {`{"regions": {"r": {"currency": "USD", "hourly": {"m5.large": 1}}}}`, "is not like 2006-01-02"},
+		"a price of zero": {`{"regions": {"r": {"currency": "USD", "date": "2026-01-02", "hourly": {"m5.large": 0}}}}`, "the price of m5.large is 0"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if _, err := Parse([]byte(c.text)); err == nil || !strings.Contains(err.Error(), c.want) {

@@ -17,18 +17,12 @@ var pricingOperations = map[string]operation{"GetProducts": reads((*world).getPr
 
 var pricingProtocol = awsJSON{contentType: "application/x-amz-json-1.1", shapes: "com.amazonaws.pricing"}
 
-// ListPrices returns the simulated price list: the bundled instance prices, and made-up rates for us-east-1.
+// ListPrices returns the simulated price list: the bundled instance prices.
 func ListPrices() prices.Table {
 	table, err := prices.Bundled()
 	if err != nil {
 		panic(err)
 	}
-	region := table.Regions["us-east-1"]
-	region.Rates = prices.Section{Date: region.Instances.Date, Prices: map[string]float64{}}
-	for i, rate := range prices.Rates() {
-		region.Rates.Prices[string(rate)] = float64(i+1) / 1000
-	}
-	table.Regions["us-east-1"] = region
 	return table
 }
 
@@ -88,6 +82,27 @@ type product struct {
 	price           float64
 	published       string // YYYY-MM-DD
 	sku             string
+}
+
+// productsOf converts the prices of a region to products. It adds Windows instances at other prices, which clients must filter out.
+func productsOf(name string, r prices.Region) []product {
+	var all []product
+	for kind, price := range r.Hourly {
+		all = append(all, instanceProduct(name, kind, "Linux", r, price), instanceProduct(name, kind, "Windows", r, 2*price))
+	}
+	return all
+}
+
+func instanceProduct(region, kind, system string, r prices.Region, price float64) product {
+	family := "Compute Instance"
+	if strings.HasSuffix(kind, ".metal") {
+		family = "Compute Instance (bare metal)"
+	}
+	return product{service: "AmazonEC2", family: family, attributes: map[string]string{
+		"instanceType": kind, "operatingSystem": system, "tenancy": "Shared", "preInstalledSw": "NA", "capacitystatus": "Used",
+		"marketoption": "OnDemand", "licenseModel": "No License required", "locationType": "AWS Region", "regionCode": region,
+		"servicecode": "AmazonEC2",
+	}, unit: "Hrs", currency: r.Currency, price: price, published: r.Date}
 }
 
 func (p product) matches(filters []struct{ Type, Field, Value string }) bool {

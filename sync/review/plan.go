@@ -182,7 +182,7 @@ func statusText(plan clusterPlan, p reconcile.Planned) string {
 	if p.Rollout.Seconds > 0 {
 		parts = append(parts, render.FormatEstimate(p.Rollout.Seconds))
 	}
-	if cost := rendered.KnownCostChange(); cost != "" {
+	if cost := rendered.CostChange(); cost != "" {
 		parts = append(parts, cost+" a month")
 	}
 	return strings.Join(parts, "; ")
