@@ -57,20 +57,20 @@ var kindObservers = map[topology.Kind]kindObserver{
 	topology.KindAutoScalingGroup:  {"Auto Scaling groups", roundCalls{observeAutoScalingGroups, observeWarmPools}, convertAutoScalingGroups, false},
 	topology.KindLifecycleHook:     {"lifecycle hooks", roundCalls{nil, observeLifecycleHooks}, convertLifecycleHooks, false},
 	topology.KindScalingPolicy:     {"scaling policies", roundCalls{nil, observeScalingPolicies}, convertScalingPolicies, false},
-	topology.KindScheduledAction:   {"scheduled actions", roundCalls{nil, observeScheduledActions}, convertScheduledActions, false},
 	topology.KindAlarm:             {"alarms", roundCalls{nil, observeAlarms, observeAlarmTags}, convertAlarms, false},
 }
 
 // Observers for data that is not a managed resource, such as images, for service account roles that were removed from the
 // manifest, and for what remains of a cluster that is being deleted.
 var (
-	imageObserver        = kindObserver{"images", roundCalls{observeImages, nil, observeTemplateOnlyImages}, convertImages, false}
-	instanceTypeObserver = kindObserver{"instance types", roundCalls{observeInstanceTypes}, convertNothing, false}
-	hostedZoneObserver   = kindObserver{"hosted zones", roundCalls{observeHostedZone}, convertHostedZone, false}
-	apiAddressObserver   = kindObserver{"the address of the API", roundCalls{nil, nil, observeAPIAddresses}, convertNothing, false}
-	instanceObserver     = kindObserver{"instances", roundCalls{observeInstances}, convertInstances, false}
-	leftoverObserver     = kindObserver{"what remains", roundCalls{nil, observeLeftovers}, convertLeftovers, false}
-	orphanedRoleObserver = kindObserver{"IAM roles of service accounts", roundCalls{nil, observeOrphanedRoleNames, observeOrphanedRoles}, convertOrphanedRoles, false}
+	imageObserver           = kindObserver{"images", roundCalls{observeImages, nil, observeTemplateOnlyImages}, convertImages, false}
+	instanceTypeObserver    = kindObserver{"instance types", roundCalls{observeInstanceTypes}, convertNothing, false}
+	hostedZoneObserver      = kindObserver{"hosted zones", roundCalls{observeHostedZone}, convertHostedZone, false}
+	apiAddressObserver      = kindObserver{"the address of the API", roundCalls{nil, nil, observeAPIAddresses}, convertNothing, false}
+	instanceObserver        = kindObserver{"instances", roundCalls{observeInstances}, convertInstances, false}
+	scheduledActionObserver = kindObserver{"scheduled actions", roundCalls{observeScheduledActions}, convertNothing, false}
+	leftoverObserver        = kindObserver{"what remains", roundCalls{nil, observeLeftovers}, convertLeftovers, false}
+	orphanedRoleObserver    = kindObserver{"IAM roles of service accounts", roundCalls{nil, observeOrphanedRoleNames, observeOrphanedRoles}, convertOrphanedRoles, false}
 )
 
 // allObservers returns all observers in dependency order, so that each conversion can resolve its references.
@@ -79,7 +79,7 @@ func allObservers() []kindObserver {
 	for _, kind := range topology.Kinds() {
 		order = append(order, kindObservers[kind])
 	}
-	return append(order, orphanedRoleObserver, apiAddressObserver, instanceObserver, leftoverObserver)
+	return append(order, orphanedRoleObserver, apiAddressObserver, scheduledActionObserver, instanceObserver, leftoverObserver)
 }
 
 // healthKinds are the kinds that are read if the caller only needs to check health or make repairs. These resources then refer to

@@ -100,6 +100,8 @@ type Facts struct {
 	Marks map[topology.Ref]topology.Tags
 	// Desired is the desired capacity of each Auto Scaling group.
 	Desired map[topology.Ref]int
+	// ScheduledActions has the scheduled actions of each Auto Scaling group.
+	ScheduledActions map[topology.Ref][]topology.ScheduledAction
 	// AttachedTo maps each attached etcd volume to the ID of its instance.
 	AttachedTo map[topology.Ref]string
 	// RetiredVolumes are the former volumes of etcd members, which Quorate has taken out of use but keeps. They are also in
@@ -191,6 +193,7 @@ func (o *observation) collectFacts() Facts {
 		API:                  o.apiEndpoint(),
 		Marks:                o.collectMarks(),
 		Desired:              o.desiredCapacities(),
+		ScheduledActions:     o.collectScheduledActions(),
 		Unreadable:           o.unreadableKinds(),
 		RetiredVolumes:       o.retired,
 		AttachedTo:           o.volumeAttachments(),

@@ -2,6 +2,7 @@ package actual_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
@@ -23,13 +24,6 @@ func (w *world) createScalingPolicy(group, name string, target float64) {
 	}))
 }
 
-func (w *world) createScheduledAction(group, name, recurrence string, low, high int32) {
-	w.t.Helper()
-	must[*autoscaling.PutScheduledUpdateGroupActionOutput](w)(w.AutoScaling.PutScheduledUpdateGroupAction(w.t.Context(), &autoscaling.PutScheduledUpdateGroupActionInput{
-		AutoScalingGroupName: &group, ScheduledActionName: &name, Recurrence: &recurrence, MinSize: &low, MaxSize: &high,
-	}))
-}
-
 // createWorkerGroup creates a worker group as kops does, with a VPC, a subnet and a launch template.
 func (w *world) createWorkerGroup(name string) {
 	w.t.Helper()
@@ -48,10 +42,8 @@ func TestScalingOfTaggedGroupsIsFoundByNamePrefix(t *testing.T) {
 		w.createWorkerGroup(name)
 		w.createScalingPolicy(name, topology.CPUPolicyName, 60)
 		w.createScalingPolicy(name, "by-hand", 30)
-		w.createScheduledAction(name, "quorate-0_6_*_*_1-5", "0 6 * * 1-5", 0, 4)
-		w.createScheduledAction(name, "team-lunch", "0 12 * * 1-5", 1, 1)
 		if state := w.observe(); len(topology.Of[topology.ScalingPolicy](state.Topology)) > 0 {
-			t.Error("scaling policies were read for a group without TagScaling, which costs two extra calls for every group")
+			t.Error("scaling policies were read for a group without TagScaling, which costs an extra call for every group")
 		}
 
 		w.tagGroup(name, topology.TagScaling, "true")
@@ -64,14 +56,36 @@ func TestScalingOfTaggedGroupsIsFoundByNamePrefix(t *testing.T) {
 		if diff := cmp.Diff(policies, topology.Of[topology.ScalingPolicy](state.Topology)); diff != "" {
 			t.Error(diff)
 		}
-		actions := []topology.ScheduledAction{{
-			Name: "quorate-0_6_*_*_1-5", Group: group, Recurrence: "0 6 * * 1-5", Min: 0, Max: 4, Desired: topology.KeepDesired, Ownership: topology.Owned,
-		}}
-		if diff := cmp.Diff(actions, topology.Of[topology.ScheduledAction](state.Topology)); diff != "" {
-			t.Error(diff)
-		}
 		if len(state.Leftovers) > 0 {
-			t.Errorf("leftovers = %+v, want none for manually created policies and actions", state.Leftovers)
+			t.Errorf("leftovers = %+v, want none for manually created policies", state.Leftovers)
+		}
+	})
+}
+
+func TestScheduledActionsOfTheClustersGroupsAreObserved(t *testing.T) {
+	onSimulatorAndMoto(t, func(t *testing.T, w *world) {
+		name := "nodes." + cluster
+		w.createWorkerGroup(name)
+		for _, in := range []autoscaling.PutScheduledUpdateGroupActionInput{
+			{ScheduledActionName: new("sale"), StartTime: new(time.Date(2999, 1, 1, 0, 0, 0, 0, time.UTC)), MaxSize: new(int32(9))},
+			{ScheduledActionName: new("night"), Recurrence: new("0 20 * * *"), MinSize: new(int32(0))},
+		} {
+			in.AutoScalingGroupName = &name
+			must[*autoscaling.PutScheduledUpdateGroupActionOutput](w)(w.AutoScaling.PutScheduledUpdateGroupAction(t.Context(), &in))
+		}
+		want := map[topology.Ref][]topology.ScheduledAction{
+			{Kind: topology.KindAutoScalingGroup, Name: name}: {
+				{Name: "night", Min: new(0)},
+				{Name: "sale", Max: new(9), RunsOnce: true},
+			},
+		}
+		if diff := cmp.Diff(want, w.observe().Facts.ScheduledActions); diff != "" {
+			t.Errorf("scheduled actions (-want +got):\n%s", diff)
+		}
+
+		w.tagGroup(name, topology.TagCluster, "other.example.com")
+		if got := w.observe().Facts.ScheduledActions; len(got) > 0 {
+			t.Errorf("scheduled actions = %v, want none of another cluster", got)
 		}
 	})
 }

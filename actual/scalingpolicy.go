@@ -12,12 +12,10 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// scaledGroups returns the names of the groups that may have scaling policies or scheduled actions from Quorate. Only these
-// groups are read, because AWS needs one call per group and most groups have none.
-func (o *observation) scaledGroups() []*string { return o.groupNamesWithTag(topology.TagScaling) }
-
+// observeScalingPolicies reads only the groups with [topology.TagScaling], because AWS needs one call per group and most groups
+// have no policy.
 func observeScalingPolicies(ctx context.Context, o *observation) error {
-	responses, err := awsapi.MapConcurrently(ctx, o.scaledGroups(), awsapi.IgnoreNotFound(func(ctx context.Context, group *string) ([]asgtypes.ScalingPolicy, error) {
+	responses, err := awsapi.MapConcurrently(ctx, o.groupNamesWithTag(topology.TagScaling), awsapi.IgnoreNotFound(func(ctx context.Context, group *string) ([]asgtypes.ScalingPolicy, error) {
 		pages := autoscaling.NewDescribePoliciesPaginator(o.clients.AutoScaling, &autoscaling.DescribePoliciesInput{AutoScalingGroupName: group, MaxRecords: page100})
 		return awsapi.CollectPages(ctx, pages, func(p *autoscaling.DescribePoliciesOutput) []asgtypes.ScalingPolicy { return p.ScalingPolicies })
 	}))

@@ -1,9 +1,9 @@
 package actual
 
 import (
+	"cmp"
 	"context"
 	"slices"
-	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
@@ -13,49 +13,39 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func observeScheduledActions(ctx context.Context, o *observation) error {
-	responses, err := awsapi.MapConcurrently(ctx, o.scaledGroups(), awsapi.IgnoreNotFound(func(ctx context.Context, group *string) ([]asgtypes.ScheduledUpdateGroupAction, error) {
-		in := &autoscaling.DescribeScheduledActionsInput{AutoScalingGroupName: group, MaxRecords: page100}
-		return awsapi.CollectPages(ctx, autoscaling.NewDescribeScheduledActionsPaginator(o.clients.AutoScaling, in), func(p *autoscaling.DescribeScheduledActionsOutput) []asgtypes.ScheduledUpdateGroupAction {
-			return p.ScheduledUpdateGroupActions
-		})
-	}))
-	o.scheduledActions = slices.Concat(responses...)
+// observeScheduledActions lists the actions of the whole region, because asking by group would take one call for each.
+func observeScheduledActions(ctx context.Context, o *observation) (err error) {
+	pages := autoscaling.NewDescribeScheduledActionsPaginator(o.clients.AutoScaling, &autoscaling.DescribeScheduledActionsInput{MaxRecords: page100})
+	o.scheduledActions, err = awsapi.CollectPages(ctx, pages, func(p *autoscaling.DescribeScheduledActionsOutput) []asgtypes.ScheduledUpdateGroupAction {
+		return p.ScheduledUpdateGroupActions
+	})
 	return err
 }
 
-// convertScheduledActions adds the actions whose names start with "quorate-" to the observed resources. It ignores the start
-// time, because AWS advances that to the next occurrence.
-func convertScheduledActions(o *observation) {
+// collectScheduledActions returns the actions of each of the cluster's groups, sorted by name.
+func (o *observation) collectScheduledActions() map[topology.Ref][]topology.ScheduledAction {
+	byGroup := map[topology.Ref][]topology.ScheduledAction{}
 	for _, a := range o.scheduledActions {
 		group := topology.Ref{Kind: topology.KindAutoScalingGroup, Name: aws.ToString(a.AutoScalingGroupName)}
-		if _, inTopology := o.resources[group]; !inTopology || !topology.IsScalingName(aws.ToString(a.ScheduledActionName)) {
+		if o.resources[group] == nil {
 			continue
 		}
-		action := topology.ScheduledAction{
-			Name: aws.ToString(a.ScheduledActionName), Group: group, Recurrence: aws.ToString(a.Recurrence), TimeZone: normalizeTimeZone(a.TimeZone),
-			Min: intOr(a.MinSize, topology.KeepDesired), Max: intOr(a.MaxSize, topology.KeepDesired),
-			Desired: intOr(a.DesiredCapacity, topology.KeepDesired), Ownership: topology.Owned,
-		}
-		if a.EndTime != nil {
-			action.End = a.EndTime.UTC().Format(time.RFC3339)
-		}
-		o.addResource(action.Ref().Name, action)
+		byGroup[group] = append(byGroup[group], topology.ScheduledAction{
+			Name:     aws.ToString(a.ScheduledActionName),
+			Min:      optionalInt(a.MinSize),
+			Max:      optionalInt(a.MaxSize),
+			RunsOnce: aws.ToString(a.Recurrence) == "",
+		})
 	}
+	for _, actions := range byGroup {
+		slices.SortFunc(actions, func(a, b topology.ScheduledAction) int { return cmp.Compare(a.Name, b.Name) })
+	}
+	return byGroup
 }
 
-// normalizeTimeZone returns the name of a time zone, or "" for UTC, which is the default.
-func normalizeTimeZone(zone *string) string {
-	if name := aws.ToString(zone); name != "UTC" && name != "Etc/UTC" {
-		return name
-	}
-	return ""
-}
-
-// intOr returns *n, or fallback if n is nil. It is for optional fields in which zero is a meaningful value.
-func intOr(n *int32, fallback int) int {
+func optionalInt(n *int32) *int {
 	if n == nil {
-		return fallback
+		return nil
 	}
-	return int(*n)
+	return new(int(*n))
 }

@@ -40,3 +40,11 @@ func convertWarmPool(c *asgtypes.WarmPoolConfiguration) topology.WarmPool {
 		Removing:    c.Status == asgtypes.WarmPoolStatusPendingDelete,
 	}
 }
+
+// intOr returns *n, or fallback if n is nil. It is for optional fields in which zero is a meaningful value.
+func intOr(n *int32, fallback int) int {
+	if n == nil {
+		return fallback
+	}
+	return int(*n)
+}

@@ -88,14 +88,13 @@ var (
 			"Has AWS scale the group between `minSize` and `maxSize` to keep average CPU usage near this value"},
 		drainForceAfter: {validateDrainTimeout, "a duration of at least five minutes: `\"2h\"`",
 			"If a drain takes longer than this, deletes the remaining pods regardless of their PodDisruptionBudgets, and stops waiting for those that do not terminate. Default: never"},
-		drainUnmanaged:  {validateBool, "`true`, `false` (default)", "Lets a drain delete pods that have no controller to recreate them"},
-		scalingSchedule: {validateScalingSchedule, "entries, one per line or separated by `;`", "Has AWS change the group's minimum and maximum size on a [schedule](#schedules)"},
-		rollAt:          {validateTimestamp, "as on the Cluster", "Applies to this group only. A value on the Cluster also applies"},
-		maxInstanceAge:  {validateInstanceAge, "as on the Cluster", "Applies to this group only"},
-		readyWithin:     {validateReadyWithin, "as on the Cluster", "Applies to this group only"},
-		refreshImage:    {validateNotBlank, "as on the Cluster", "Applies to this group only. A value on the Cluster also applies"},
-		followImage:     {validateBool, "as on the Cluster", "Applies to this group only"},
-		allowDowntime:   {validateBool, "as on the Cluster", "Has the same effect when set on the group of the only control-plane node"},
+		drainUnmanaged: {validateBool, "`true`, `false` (default)", "Lets a drain delete pods that have no controller to recreate them"},
+		rollAt:         {validateTimestamp, "as on the Cluster", "Applies to this group only. A value on the Cluster also applies"},
+		maxInstanceAge: {validateInstanceAge, "as on the Cluster", "Applies to this group only"},
+		readyWithin:    {validateReadyWithin, "as on the Cluster", "Applies to this group only"},
+		refreshImage:   {validateNotBlank, "as on the Cluster", "Applies to this group only. A value on the Cluster also applies"},
+		followImage:    {validateBool, "as on the Cluster", "Applies to this group only"},
+		allowDowntime:  {validateBool, "as on the Cluster", "Has the same effect when set on the group of the only control-plane node"},
 	}
 )
 
@@ -255,6 +254,8 @@ func checkAnnotations(m manifest, s kopsspec.Source, annotations map[string]stri
 		switch {
 		case isReplaced:
 			r.errorf(s, path, "this annotation was replaced by %s; remove it, and %s", confirm.Annotation, advice)
+		case shortName == "scaling-schedule":
+			r.errorf(s, path, "this annotation is no longer supported; remove it, and create scheduled actions on the Auto Scaling group yourself")
 		case shortName == "bootstrap":
 			r.warnf(s, path, "this annotation has no effect; remove it")
 		case !isKnown:

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	_ "time/tzdata" // the set of valid time zones must not depend on the host
 
 	"github.com/robfig/cron/v3"
 

@@ -130,7 +130,7 @@ func describeAlarms(b *strings.Builder, c Cluster) {
 	}
 }
 
-// describeScaling writes the size and scaling tag of each group, the scaling policies and the scheduled actions.
+// describeScaling writes the size and scaling tag of each group, and the scaling policies.
 func describeScaling(b *strings.Builder, c Cluster) {
 	for _, g := range topology.Of[topology.AutoScalingGroup](c.Topology) {
 		fmt.Fprintf(b, "\n%s from %d to %d\n", g.Ref(), g.Min, g.Max)
@@ -140,9 +140,6 @@ func describeScaling(b *strings.Builder, c Cluster) {
 	}
 	for _, p := range topology.Of[topology.ScalingPolicy](c.Topology) {
 		fmt.Fprintf(b, "\n%s\n  %s of %g by %s\n", p.Ref(), p.Metric, p.Target, p.Type)
-	}
-	for _, a := range topology.Of[topology.ScheduledAction](c.Topology) {
-		fmt.Fprintf(b, "\n%s\n  at %q in %q from %d to %d, desired %d\n", a.Ref(), a.Recurrence, a.TimeZone, a.Min, a.Max, a.Desired)
 	}
 }
 

@@ -64,8 +64,7 @@ var ruleCases = map[string][]ruleCase{
 		alarmsTopicCase("arn:aws:sns:us-east-1:123456789012:alarms", "the topic is in us-east-1 of aws, and alarms of a cluster in eu-west-1"),
 		alarmsTopicCase("arn:aws-cn:sns:eu-west-1:123456789012:alarms", "the topic is in eu-west-1 of aws-cn"),
 		onGroup("nodes", `quorate.dev/scaling-cpu-target: "0"`, `metadata.annotations["quorate.dev/scaling-cpu-target"]: "0" is no percentage of CPU`),
-		scalingScheduleCase("0 6 * * min=1 max=2", "the time has 4 fields and must have 5"),
-		scalingScheduleCase("@daily min=1 max=2", "the time has 1 fields and must have 5"),
+		onGroup("nodes", `quorate.dev/scaling-schedule: "0 6 * * * min=1 max=2"`, `metadata.annotations["quorate.dev/scaling-schedule"]: this annotation is no longer supported`),
 		replaceCase("  name: nodes\n", "  name: nodes\n  annotations: {quorate.dev/drain-force-after: 10s}\n", `metadata.annotations["quorate.dev/drain-force-after"]: "10s" is no time of at least 5 minutes`),
 		replaceCase("  name: master-a\n", "  name: master-a\n  annotations: {quorate.dev/zzz: y}\n", `metadata.annotations["quorate.dev/zzz"]: there is no such annotation`),
 	},
@@ -210,7 +209,6 @@ var ruleCases = map[string][]ruleCase{
 	"only groups without etcd members scale": {
 		{append(onGroup("nodes", `quorate.dev/scaling-cpu-target: "60"`, "").edits, inNodesSpec("manager: Karpenter", "").edits...), `metadata.annotations["quorate.dev/scaling-cpu-target"]: Karpenter scales this group`},
 		onGroup("master-a", `quorate.dev/scaling-cpu-target: "60"`, `metadata.annotations["quorate.dev/scaling-cpu-target"]: control-plane instances run etcd members`),
-		onGroup("master-a", `quorate.dev/scaling-schedule: "0 6 * * * min=1 max=1"`, `metadata.annotations["quorate.dev/scaling-schedule"]: control-plane instances run etcd members`),
 	},
 	"a group that follows its CPU has room to": {{[]edit{
 		{"  name: nodes\n", "  name: nodes\n  annotations: {quorate.dev/scaling-cpu-target: \"60\"}\n"},
@@ -300,11 +298,6 @@ func onGroup(name, annotation, want string) ruleCase {
 
 func alarmsTopicCase(topic, want string) ruleCase {
 	return replaceCase("  name: k.example.com\n", "  name: k.example.com\n  annotations: {quorate.dev/alarms-topic: \""+topic+"\"}\n", `metadata.annotations["quorate.dev/alarms-topic"]: `+want)
-}
-
-// scalingScheduleCase sets the scaling-schedule annotation on the instance group "nodes".
-func scalingScheduleCase(schedule, want string) ruleCase {
-	return onGroup("nodes", `quorate.dev/scaling-schedule: "`+schedule+`"`, `metadata.annotations["quorate.dev/scaling-schedule"]: "`+schedule+`": `+want)
 }
 
 // replaceAllCase replaces a text in all documents.

@@ -27,12 +27,10 @@ func (m manifest) scalingPolicies() []topology.Resource {
 	return policies
 }
 
-// withScalingTag adds a tag to a group that has a CPU target or a scaling schedule. When Quorate reads a cluster from AWS, it
-// lists scaling policies and scheduled actions only for groups with this tag.
+// withScalingTag adds a tag to a group that has a CPU target. When Quorate reads a cluster from AWS, it lists scaling policies
+// only for groups with this tag.
 func withScalingTag(g kopsspec.InstanceGroup, tags topology.Tags) topology.Tags {
-	_, hasTarget := g.Metadata.Annotations[annotationPrefix+cpuTarget]
-	_, hasSchedule := g.Metadata.Annotations[annotationPrefix+scalingSchedule]
-	if !hasTarget && !hasSchedule {
+	if _, hasTarget := g.Metadata.Annotations[annotationPrefix+cpuTarget]; !hasTarget {
 		return tags
 	}
 	return tags.With(topology.Tags{topology.TagScaling: "true"})

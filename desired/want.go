@@ -9,8 +9,8 @@ import (
 )
 
 // WithTopology returns the cluster with its Topology set. The topology has the resources that kops generated (rendered), plus
-// those that Quorate adds: the DNS records and zone associations that kops creates as a side effect, alarms, scaling policies and
-// scheduled actions. It returns an error if a resource has more tags than AWS allows, or if the resources form no valid topology.
+// those that Quorate adds: the DNS records and zone associations that kops creates as a side effect, alarms and scaling
+// policies. It returns an error if a resource has more tags than AWS allows, or if the resources form no valid topology.
 func (c Cluster) WithTopology(rendered topology.Topology) (Cluster, error) {
 	m := c.manifest
 	var resources []topology.Resource
@@ -20,7 +20,7 @@ func (c Cluster) WithTopology(rendered topology.Topology) (Cluster, error) {
 		}
 		resources = append(resources, m.customizeResource(r))
 	}
-	resources = slices.Concat(resources, m.dnsRecords(rendered), m.zoneAssociations(), m.scalingPolicies(), m.scheduledActions(), m.buildAlarms(rendered))
+	resources = slices.Concat(resources, m.dnsRecords(rendered), m.zoneAssociations(), m.scalingPolicies(), m.buildAlarms(rendered))
 	var err error
 	c.Topology, err = topology.New(resources...)
 	return c, err

@@ -16,8 +16,7 @@ var autoScalingGroupFields = []fieldComparator{
 	// A new mixed instances policy applies only to instances that are launched later. The exception is a new share of on-demand
 	// instances, which refuseSpotShare forbids.
 	compareFields(InPlace, "mixed"),
-	// min and max are ignored while a scheduled action sets them; see hasScheduledBounds. The desired capacity is never
-	// compared.
+	// Scheduled actions may decide min and max; see keepScheduledSizes. The desired capacity is never compared.
 	compareFields(InPlace, "min", "max"),
 	compareWith(subnetChange),
 	classifyField("targetGroups", classifyDetachments),

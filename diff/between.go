@@ -30,6 +30,7 @@ func (p Policy) buildPlan(have topology.Topology, instances []topology.Instance)
 			continue
 		}
 		desired = p.keepAsFound(desired, actual)
+		desired = p.keepScheduledSizes(desired, actual)
 		desired = p.keepUnmanagedEntries(desired, actual)
 		desired, managed := p.applyLifecycles(&plan, desired, actual)
 		if !managed {
@@ -43,7 +44,7 @@ func (p Policy) buildPlan(have topology.Topology, instances []topology.Instance)
 		c.refuseVersionSkips(instances)
 		c.refuseSpotShare(instances)
 		c.refuseRename(want, have)
-		if differs && c.dropExpectedDifferences(want, have) {
+		if differs && c.dropExpectedDifferences(have) {
 			if !p.Stopped {
 				c.planScaleDown(instances)
 			}
@@ -86,10 +87,11 @@ func (p Policy) maxParallelGroups() int {
 	return highest
 }
 
-// addNotes adds the plan's informational messages: about groups that use $Latest or $Default, and about instances that are not
-// replaced now, or that will be at a scheduled time.
+// addNotes adds the plan's informational messages: about groups that use $Latest or $Default or have scheduled actions,
+// and about instances that are not replaced now, or that will be at a scheduled time.
 func (p Policy) addNotes(plan *Plan, have topology.Topology, instances []topology.Instance) {
 	plan.noteUnpinnedGroups(have)
+	p.noteScheduledActions(plan)
 	p.noteBlocked(plan, have, instances)
 	p.noteDeferred(plan, p.want, have)
 	p.noteManualTerminations(plan, p.want, instances)
@@ -126,24 +128,20 @@ func (p Policy) diffResource(want, have topology.Resource, found bool, instances
 	return c, c.Effect != None
 }
 
-// dropExpectedDifferences removes the differences of an Auto Scaling group that need no correction: size bounds that a scheduled
-// action has set, tags that record that scaling policies or alarms exist while they still do, and tags that a user added. It
-// reports whether any change remains.
-func (c *Change) dropExpectedDifferences(want, have topology.Topology) bool {
+// dropExpectedDifferences removes the differences of an Auto Scaling group that need no correction: tags that record that
+// scaling policies or alarms exist while they still do, and tags that a user added. It reports whether any change remains.
+func (c *Change) dropExpectedDifferences(have topology.Topology) bool {
 	group, ok := c.Have.(topology.AutoScalingGroup)
 	if !ok || len(c.Fields) == 0 {
 		return true
 	}
-	scheduled := hasScheduledBounds(group, want, have)
 	markerInUse := map[string]bool{
-		"tags[" + topology.TagScaling + "]": hasScaling(group.Ref(), have),
+		"tags[" + topology.TagScaling + "]": hasScalingPolicy(group.Ref(), have),
 		"tags[" + topology.TagAlarms + "]":  len(topology.Of[topology.Alarm](have)) > 0,
 	}
 	template, _ := topology.Find[topology.LaunchTemplate](have, group.LaunchTemplate)
 	c.Fields = slices.DeleteFunc(c.Fields, func(f FieldChange) bool {
-		isScheduledBound := scheduled && (f.Path == "min" || f.Path == "max")
-		isTagToKeep := f.Want == "" && (markerInUse[f.Path] || isUserAddedTag(f.Path, template))
-		return isScheduledBound || isTagToKeep
+		return f.Want == "" && (markerInUse[f.Path] || isUserAddedTag(f.Path, template))
 	})
 	c.recomputeEffect()
 	return c.Effect != None

@@ -253,7 +253,6 @@ var uncompared = map[string]string{
 	"Listener.Port":                      "part of what identifies the resource",
 	"LifecycleHook.Group":                "part of what identifies the resource",
 	"ScalingPolicy.Group":                "part of what identifies the resource",
-	"ScheduledAction.Group":              "part of what identifies the resource",
 	"AutoScalingGroup.Role":              "derived from the tags",
 	"AutoScalingGroup.Zones":             "derived from the subnets",
 	"AutoScalingGroup.KubernetesVersion": "covered by comparing the launch template and the boot files",
@@ -267,7 +266,7 @@ var everyStruct = []topology.Resource{
 	topology.RouteTable{}, topology.SecurityGroup{}, topology.SecurityGroupRule{}, topology.OIDCProvider{}, topology.IAMRole{}, topology.InstanceProfile{},
 	topology.KeyPair{}, topology.Volume{}, topology.TargetGroup{}, topology.LoadBalancer{}, topology.Listener{}, topology.DNSRecord{}, topology.ZoneAssociation{},
 	topology.LaunchTemplate{}, topology.AutoScalingGroup{}, topology.Queue{}, topology.EventRule{}, topology.LifecycleHook{},
-	topology.ScalingPolicy{}, topology.ScheduledAction{}, topology.Alarm{}, topology.ClassicELB{},
+	topology.ScalingPolicy{}, topology.Alarm{}, topology.ClassicELB{},
 	topology.StoreSecret{}, topology.StoreFile{},
 }
 

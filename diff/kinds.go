@@ -34,7 +34,6 @@ var kindRules = map[topology.Kind]kindRule{
 	topology.KindAutoScalingGroup:  {fields: autoScalingGroupFields},
 	topology.KindLifecycleHook:     {fields: lifecycleHookFields},
 	topology.KindScalingPolicy:     {fields: scalingPolicyFields},
-	topology.KindScheduledAction:   {fields: scheduledActionFields},
 	topology.KindAlarm:             {fields: alarmFields},
 }
 

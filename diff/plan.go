@@ -128,7 +128,7 @@ func (p Plan) Change(ref topology.Ref) Change {
 
 // Partial returns the in-place change from c.Have to want, which is an intermediate state between c.Have and c.Want.
 func (c Change) Partial(want topology.Resource) Change {
-	// Keep only the fields that c has. The plan may have dropped a difference, such as size bounds set by a scheduled action.
+	// Keep only the fields that c has. The plan may have dropped a difference, such as a tag that a user added.
 	fields := slices.DeleteFunc(kindRules[c.Ref.Kind].compare(want, c.Have), func(f FieldChange) bool { return f.Effect != InPlace || !c.Has(f.Path) })
 	return Change{Ref: c.Ref, Effect: InPlace, Want: want, Have: c.Have, Fields: fields}
 }

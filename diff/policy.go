@@ -55,6 +55,8 @@ type Policy struct {
 	// ReplaceVolumes maps the etcd volumes that the user asked to replace to their volume IDs. AttachedTo maps etcd volumes to the
 	// IDs of the instances that they are attached to.
 	ReplaceVolumes, AttachedTo map[topology.Ref]string
+	// ScheduledActions has the scheduled actions of each group. A minimum or maximum size that they set is left as it is.
+	ScheduledActions map[topology.Ref][]topology.ScheduledAction
 	// Stopped is set if the manifests scale the whole cluster to zero.
 	Stopped bool
 
@@ -86,8 +88,6 @@ func isSetting(want topology.Topology, have topology.Resource) bool {
 	case topology.LifecycleHook:
 		parent = have.Group
 	case topology.ScalingPolicy:
-		parent = have.Group
-	case topology.ScheduledAction:
 		parent = have.Group
 	default:
 		return false

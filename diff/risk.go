@@ -130,13 +130,11 @@ func (p Plan) RiskOf(c Change) Risk {
 	return max(c.baseRisk(p.hasExistingControlPlane()), p.scaleInRisk(c), p.addonRisk(c))
 }
 
-// scaleInRisk returns RiskRolling if c gives an existing group a scheduled action, a scaling policy or a shorter instance
-// lifetime, because AWS may then terminate its instances. Otherwise it returns RiskNothing.
+// scaleInRisk returns RiskRolling if c gives an existing group a scaling policy or a shorter instance lifetime, because
+// AWS may then terminate its instances. Otherwise it returns RiskNothing.
 func (p Plan) scaleInRisk(c Change) Risk {
 	var group topology.Ref
 	switch want := c.Want.(type) {
-	case topology.ScheduledAction:
-		group = want.Group
 	case topology.ScalingPolicy:
 		group = want.Group
 	case topology.AutoScalingGroup:
@@ -241,7 +239,6 @@ var settingKinds = map[topology.Kind]bool{
 	topology.KindEventRule:         true,
 	topology.KindLifecycleHook:     true,
 	topology.KindScalingPolicy:     true,
-	topology.KindScheduledAction:   true,
 	topology.KindAlarm:             true,
 	topology.KindZoneAssociation:   true,
 	topology.KindStoreFile:         true,

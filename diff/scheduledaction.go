@@ -1,47 +1,116 @@
 package diff
 
 import (
+	"fmt"
 	"slices"
+	"strings"
 
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/topology"
 )
 
-var scheduledActionFields = []fieldComparator{
-	compareFields(InPlace, "recurrence"),
-	classifyField("timeZone", replaceWhenUnset("")),
-	compareFields(InPlace, "min", "max"),
-	classifyField("desired", replaceWhenUnset(topology.KeepDesired)),
-	classifyField("end", replaceWhenUnset("")),
+// keepScheduledSizes returns want with the sizes that a group has in AWS, wherever its scheduled actions decide them. It returns
+// other resources unchanged.
+func (p Policy) keepScheduledSizes(want, have topology.Resource) topology.Resource {
+	group, isGroup := want.(topology.AutoScalingGroup)
+	current, exists := have.(topology.AutoScalingGroup)
+	if !isGroup || !exists || !p.followsSchedule(group) {
+		return want
+	}
+	minSizes, maxSizes := scheduledSizes(p.ScheduledActions[group.Ref()])
+	// The other size gives way where it must, because AWS rejects a minimum above the maximum.
+	if isScheduled(current.Min, minSizes) {
+		group.Min = current.Min
+		group.Max = max(group.Max, current.Min)
+	}
+	if isScheduled(current.Max, maxSizes) {
+		group.Max = current.Max
+		group.Min = min(group.Min, current.Max)
+	}
+	return group
 }
 
-// replaceWhenUnset returns a classifier that replaces the scheduled action if the field is cleared, that is, set to unset. An
-// update cannot clear a field, because AWS keeps the values that the request omits.
-func replaceWhenUnset[V comparable](unset V) changeClassifier[V] {
-	return func(want, _ V) (Effect, condition.Condition) {
-		if want == unset {
-			return Replace, condition.Condition{}
+// followsSchedule reports whether scheduled actions may decide the sizes of a group. They never do for the control plane, whose
+// size is that of etcd. Nor do they keep a cluster from stopping or starting.
+func (p Policy) followsSchedule(group topology.AutoScalingGroup) bool {
+	return group.Role != topology.ControlPlane && !p.Stopped && !isControlPlaneAtZero(p.have)
+}
+
+func isControlPlaneAtZero(t topology.Topology) bool {
+	groups := topology.ControlPlaneGroups(t)
+	mayRun := func(g topology.AutoScalingGroup) bool { return g.Max > 0 }
+	return len(groups) > 0 && !slices.ContainsFunc(groups, mayRun)
+}
+
+// scheduledSizes returns the minimum and the maximum sizes that the actions set.
+func scheduledSizes(actions []topology.ScheduledAction) (minSizes, maxSizes []int) {
+	for _, a := range actions {
+		if a.Min != nil {
+			minSizes = append(minSizes, *a.Min)
 		}
-		return InPlace, condition.Condition{}
+		if a.Max != nil {
+			maxSizes = append(maxSizes, *a.Max)
+		}
+	}
+	return minSizes, maxSizes
+}
+
+// isScheduled reports whether the current value of a size is left to the actions that set that size. It need not be one of their
+// values: the action that set it may have been edited since, or have run once and been deleted. Zero is the exception, because a
+// stop that was reverted halfway leaves it behind.
+func isScheduled(current int, scheduled []int) bool {
+	if current == 0 {
+		return slices.Contains(scheduled, 0)
+	}
+	return len(scheduled) > 0
+}
+
+// noteScheduledActions names the scheduled actions of each desired group, and says what becomes of its minSize and maxSize.
+func (p Policy) noteScheduledActions(plan *Plan) {
+	for _, group := range topology.Of[topology.AutoScalingGroup](p.want) {
+		actions := p.ScheduledActions[group.Ref()]
+		if len(actions) == 0 {
+			continue
+		}
+		names := "scheduled actions: " + listActions(actions)
+		switch {
+		case group.Role == topology.ControlPlane:
+			plan.Warnings = append(plan.Warnings, fmt.Sprintf("%s has %s; AWS runs them without regard to etcd's quorum, and the sizes that they set are drift; delete them", group.Ref(), names))
+		case !p.followsSchedule(group):
+			plan.addNote(group.Ref(), names+"; minSize and maxSize override them while the cluster is stopped, and when it starts")
+		default:
+			plan.addNote(group.Ref(), names+"; "+p.describeScheduledSizes(group))
+		}
 	}
 }
 
-// hasScheduledBounds reports whether a group's min and max were set by one of its scheduled actions. They are then expected to
-// differ from the manifest, whose bounds apply only when the group is created and after the schedule is removed.
-//
-// Both bounds must match the same action, and that action must be owned by Quorate and still desired. Either its actual or its
-// desired values may match, so that a commit that changes tomorrow's sizes does not resize the group today. Anything else is
-// drift.
-func hasScheduledBounds(group topology.AutoScalingGroup, want, have topology.Topology) bool {
-	return slices.ContainsFunc(topology.Of[topology.ScheduledAction](want), func(wanted topology.ScheduledAction) bool {
-		if wanted.Group != group.Ref() {
-			return false
+func listActions(actions []topology.ScheduledAction) string {
+	var names []string
+	for _, a := range actions {
+		name := a.Name
+		if a.RunsOnce {
+			name += " (until it has run)"
 		}
-		actual, exists := topology.Find[topology.ScheduledAction](have, wanted.Ref())
-		return matchesBounds(wanted, group) || exists && matchesBounds(actual, group)
-	})
+		names = append(names, name)
+	}
+	return strings.Join(names, ", ")
 }
 
-func matchesBounds(a topology.ScheduledAction, group topology.AutoScalingGroup) bool {
-	return a.Min == group.Min && a.Max == group.Max
+// describeScheduledSizes says for minSize and maxSize whether the manifest's value takes effect.
+func (p Policy) describeScheduledSizes(want topology.AutoScalingGroup) string {
+	have, _ := topology.Find[topology.AutoScalingGroup](p.have, want.Ref())
+	planned, _ := p.keepScheduledSizes(want, have).(topology.AutoScalingGroup)
+	minSizes, maxSizes := scheduledSizes(p.ScheduledActions[want.Ref()])
+	minText := describeSize("minSize", want.Min, planned.Min, isScheduled(have.Min, minSizes))
+	maxText := describeSize("maxSize", want.Max, planned.Max, isScheduled(have.Max, maxSizes))
+	return minText + "; " + maxText
+}
+
+func describeSize(field string, want, planned int, scheduled bool) string {
+	switch {
+	case scheduled:
+		return fmt.Sprintf("%s %d has no effect while an action sets that size (now %d)", field, want, planned)
+	case planned != want:
+		return fmt.Sprintf("%s %d gives way to the scheduled size %d", field, want, planned)
+	}
+	return fmt.Sprintf("%s %d applies", field, want)
 }

@@ -63,7 +63,7 @@ var securityRules = []securityRule{
 	{kopsKinds, `metadata.annotations[quorate.dev/{alarms-topic,allow-downtime,cloud-only,confirm,deletion,drain-force-after,drain-unmanaged}]
 		metadata.annotations[quorate.dev/{drift-schedule,ignore-health,kops-version,max-instance-age,parallel-groups,paused,prune}]
 		metadata.annotations[quorate.dev/{etcd-defrag-schedule,etcd-defrag-threshold,replace-volume}]
-		metadata.annotations[quorate.dev/{ready-within,refresh-image,remove-unmanaged,roll-at,scaling-cpu-target,scaling-schedule}]
+		metadata.annotations[quorate.dev/{ready-within,refresh-image,remove-unmanaged,roll-at,scaling-cpu-target}]
 		metadata.annotations[quorate.dev/{snapshot-max-age,upgrade-steps}]`, harmless, nil},
 	{kopsKinds, "metadata.annotations[{quorate.dev/*,*kops.*}]", unclassified, nil},
 	{kopsKinds, "apiVersion kind metadata.{name,labels,generation,creationTimestamp} metadata.annotations.*", harmless, nil},

@@ -42,7 +42,6 @@ const (
 	KindAutoScalingGroup  Kind = "autoscaling-group"
 	KindLifecycleHook     Kind = "lifecycle-hook"
 	KindScalingPolicy     Kind = "scaling-policy"
-	KindScheduledAction   Kind = "scheduled-action"
 	KindAlarm             Kind = "alarm"
 )
 
@@ -72,7 +71,7 @@ var allKinds = []Resource{
 	DHCPOptions{}, VPC{}, VPCCIDR{}, InternetGateway{}, EgressOnlyGateway{}, Subnet{}, ElasticIP{}, NATGateway{}, RouteTable{},
 	SecurityGroup{}, SecurityGroupRule{}, OIDCProvider{}, IAMRole{}, InstanceProfile{}, KeyPair{}, Volume{}, Queue{}, EventRule{},
 	TargetGroup{}, LoadBalancer{}, Listener{}, ClassicELB{}, DNSRecord{}, ZoneAssociation{}, StoreSecret{}, StoreFile{},
-	LaunchTemplate{}, AutoScalingGroup{}, LifecycleHook{}, ScalingPolicy{}, ScheduledAction{}, Alarm{},
+	LaunchTemplate{}, AutoScalingGroup{}, LifecycleHook{}, ScalingPolicy{}, Alarm{},
 }
 
 // Kinds returns all resource kinds in dependency order.

@@ -29,15 +29,14 @@ const (
 // CPUPolicyName is the name of the policy that keeps a group's CPU near a target.
 const CPUPolicyName = scalingPrefix + "cpu-target"
 
-// scalingPrefix is the name prefix of the scaling policies and scheduled actions that Quorate creates.
+// scalingPrefix is the name prefix of the scaling policies that Quorate creates.
 const scalingPrefix = "quorate-"
 
-// IsScalingName reports whether a scaling policy or scheduled action has one of Quorate's names. Others were added by users or
-// other tools.
+// IsScalingName reports whether a scaling policy has one of Quorate's names. Others were added by users or other tools.
 func IsScalingName(name string) bool { return strings.HasPrefix(name, scalingPrefix) }
 
-// TagScaling is set on the groups that have scaling policies or scheduled actions from Quorate. AWS can only list these per
-// group, so the tag saves the calls for the many groups that have none.
+// TagScaling is set on the groups that have a scaling policy from Quorate. AWS lists policies per group, so the tag saves
+// the calls for the many groups that have none.
 const TagScaling = "quorate.dev/scaling"
 
 func (p ScalingPolicy) Ref() Ref { return Ref{KindScalingPolicy, p.Group.Name + "/" + p.Name} }

@@ -102,7 +102,7 @@ type phases struct {
 	infrastructure     []diff.Change // everything that belongs to no other phase
 	etcdVersions       []diff.Change // changes of the etcd version
 	groups             []diff.Change // new groups, and group updates that replace no instance
-	attached           []diff.Change // hooks, scaling policies, scheduled actions and alarms
+	attached           []diff.Change // hooks, scaling policies and alarms
 	members            []diff.Change // etcd volumes that are replaced
 	successors         []diff.Change // new groups that take over the members of those volumes
 	onSuccessors       []diff.Change // resources attached to the successor groups
@@ -236,7 +236,7 @@ func aliasOf(c diff.Change) topology.Ref {
 
 // attachedKinds are the kinds that depend on an Auto Scaling group. They are the exception to groups being created last.
 var attachedKinds = map[topology.Kind]bool{
-	topology.KindLifecycleHook: true, topology.KindScalingPolicy: true, topology.KindScheduledAction: true,
+	topology.KindLifecycleHook: true, topology.KindScalingPolicy: true,
 	topology.KindAlarm: true,
 }
 

@@ -7,17 +7,17 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// orderStop orders a plan that stops the cluster. Alarms and scheduled actions are turned off first. The workers stop next,
+// orderStop orders a plan that stops the cluster. Alarms are turned off first. The workers stop next,
 // while the Kubernetes API is still up, and then all other groups at once. The remaining changes are applied to the stopped
 // cluster.
 func orderStop(plan diff.Plan, changes []diff.Change) []Step {
-	var alarmsAndSchedules, workers, others []diff.Change
+	var alarms, workers, others []diff.Change
 	plan.Changes = nil
 	for _, c := range changes {
 		group, _ := c.Have.(topology.AutoScalingGroup)
 		switch {
-		case c.Ref.Kind == topology.KindAlarm && c.Has("enabled"), c.Ref.Kind == topology.KindScheduledAction && c.Effect == diff.Delete:
-			alarmsAndSchedules = append(alarmsAndSchedules, c)
+		case c.Ref.Kind == topology.KindAlarm && c.Has("enabled"):
+			alarms = append(alarms, c)
 		case !c.Stops():
 			plan.Changes = append(plan.Changes, c)
 		case slices.Contains([]topology.Role{topology.ControlPlane, topology.APIServer, topology.Bastion}, group.Role):
@@ -26,8 +26,8 @@ func orderStop(plan diff.Plan, changes []diff.Change) []Step {
 			workers = append(workers, c)
 		}
 	}
-	steps := afterAll(alarmsAndSchedules, nil, "")
-	steps = append(steps, afterAll(workers, steps, "alarms and schedules are turned off first")...)
+	steps := afterAll(alarms, nil, "")
+	steps = append(steps, afterAll(workers, steps, "alarms are turned off first")...)
 	steps = append(steps, afterAll(others, steps, "the workers stop first, while the API is up")...)
 	stopped := finalSteps(steps)
 	for _, s := range Steps(plan, nil) {

@@ -144,7 +144,6 @@ var permits = map[topology.Kind]permit{
 	topology.KindZoneAssociation: {arnSuffix: hostedZoneARNSuffix, create: "route53:AssociateVPCWithHostedZone", remove: "route53:DisassociateVPCFromHostedZone"},
 	topology.KindLifecycleHook:   groupChildPermit("autoscaling:PutLifecycleHook", "autoscaling:DeleteLifecycleHook"),
 	topology.KindScalingPolicy:   groupChildPermit("autoscaling:PutScalingPolicy", "autoscaling:DeletePolicy"),
-	topology.KindScheduledAction: groupChildPermit("autoscaling:PutScheduledUpdateGroupAction", "autoscaling:DeleteScheduledAction"),
 	topology.KindAlarm:           {arnSuffix: arnSuffixFunc(func(r topology.Alarm) string { return "cloudwatch:alarm:" + r.Name }), create: "cloudwatch:PutMetricAlarm cloudwatch:TagResource", remove: "cloudwatch:DeleteAlarms"},
 	topology.KindAutoScalingGroup: {
 		arnSuffix: groupARNSuffix, create: "autoscaling:CreateAutoScalingGroup autoscaling:EnableMetricsCollection", remove: "autoscaling:DeleteAutoScalingGroup",

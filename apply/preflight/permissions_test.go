@@ -168,7 +168,7 @@ func inputWithEveryKind(t *testing.T) (Input, []permissions.Document) {
 		topology.Queue{Name: topology.TerminationQueueName(name), Ownership: own}, topology.EventRule{Name: topology.EventRuleName(name, "a"), Ownership: own},
 		topology.Alarm{Name: topology.AlarmPrefix(name) + "a", Ownership: own}, classic,
 		topology.Listener{LoadBalancer: balancer.Ref(), Ownership: own}, topology.DNSRecord{Name: "API." + name, Ownership: own}, topology.ZoneAssociation{Ownership: own},
-		topology.LifecycleHook{Group: nodes.Ref(), Ownership: own}, topology.ScalingPolicy{Group: nodes.Ref(), Ownership: own}, topology.ScheduledAction{Group: nodes.Ref(), Ownership: own},
+		topology.LifecycleHook{Group: nodes.Ref(), Ownership: own}, topology.ScalingPolicy{Group: nodes.Ref(), Ownership: own},
 	}
 	in := Input{Cluster: name, Region: "us-east-1", Want: topologyOf(t, append(all, foreign)...)}
 	in.Have.Bindings = topology.Bindings{topology.HostedZoneRef(name): "Z1"}

@@ -54,7 +54,6 @@ func kindHandlers(e env) map[topology.Kind]kindHandler {
 		topology.KindAutoScalingGroup:  e.autoScalingGroups(),
 		topology.KindLifecycleHook:     e.lifecycleHooks(),
 		topology.KindScalingPolicy:     e.scalingPolicies(),
-		topology.KindScheduledAction:   e.scheduledActions(),
 		topology.KindAlarm:             e.alarms(),
 	}
 }

@@ -17,15 +17,7 @@ func aScalingPolicy(group topology.AutoScalingGroup) topology.ScalingPolicy {
 	}
 }
 
-func aScheduledAction(group topology.AutoScalingGroup) topology.ScheduledAction {
-	const morning = "0 6 * * 1-5"
-	return topology.ScheduledAction{
-		Name: topology.ScheduledActionName(morning, ""), Group: group.Ref(), Recurrence: morning, Min: 1, Max: 4,
-		Desired: topology.KeepDesired, Ownership: topology.Owned,
-	}
-}
-
-// createWorkerGroup creates a group to attach policies, actions and alarms to.
+// createWorkerGroup creates a group to attach policies and alarms to.
 func (w *world) createWorkerGroup(t *testing.T) topology.AutoScalingGroup {
 	t.Helper()
 	subnet, security := w.createPrerequisites(t)
@@ -43,15 +35,6 @@ func (w *world) scalingPolicies(t *testing.T) []asgtypes.ScalingPolicy {
 		t.Fatal(err)
 	}
 	return out.ScalingPolicies
-}
-
-func (w *world) scheduledActions(t *testing.T) []asgtypes.ScheduledUpdateGroupAction {
-	t.Helper()
-	out, err := w.env.clients.AutoScaling.DescribeScheduledActions(t.Context(), &autoscaling.DescribeScheduledActionsInput{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return out.ScheduledUpdateGroupActions
 }
 
 func TestScalingPolicyIsCreatedUpdatedAndDeleted(t *testing.T) {
@@ -85,38 +68,5 @@ func wantScalingPolicy(t *testing.T, w *world, want topology.ScalingPolicy) {
 		*tracking.TargetValue != want.Target || aws.ToBool(tracking.DisableScaleIn) == want.ScaleIn ||
 		string(tracking.PredefinedMetricSpecification.PredefinedMetricType) != want.Metric {
 		t.Errorf("the policy does not match the desired one: %+v %+v", got[0], tracking)
-	}
-}
-
-func TestScheduledActionIsCreatedUpdatedAndDeleted(t *testing.T) {
-	forEachBackend(t, func(t *testing.T, w *world) {
-		want := aScheduledAction(w.createWorkerGroup(t))
-		w.createWithLostResponse(t, "PutScheduledUpdateGroupAction", want)
-		wantScheduledAction(t, w, want)
-
-		want.Min, want.Max, want.Desired = 2, 5, 3
-		w.update(t, want)
-		wantScheduledAction(t, w, want)
-
-		w.remove(t, want)
-		if left := w.scheduledActions(t); len(left) > 0 {
-			t.Errorf("still present after deletion: %v", left)
-		}
-	})
-}
-
-func wantScheduledAction(t *testing.T, w *world, want topology.ScheduledAction) {
-	t.Helper()
-	got := w.scheduledActions(t)
-	if len(got) != 1 {
-		t.Fatalf("got %d scheduled actions, want 1", len(got))
-	}
-	desired := topology.KeepDesired
-	if got[0].DesiredCapacity != nil {
-		desired = int(*got[0].DesiredCapacity)
-	}
-	if *got[0].ScheduledActionName != want.Name || *got[0].AutoScalingGroupName != want.Group.Name || *got[0].Recurrence != want.Recurrence ||
-		int(*got[0].MinSize) != want.Min || int(*got[0].MaxSize) != want.Max || desired != want.Desired {
-		t.Errorf("the scheduled action does not match the desired one: %+v", got[0])
 	}
 }

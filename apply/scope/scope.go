@@ -173,11 +173,14 @@ func (s *Scope) AdmitStep(c diff.Change) error {
 // It is zero if there is none.
 func (s *Scope) StaleRead() condition.Condition { return findStaleRead(s.Created, s.Target) }
 
-// MinSize returns the minimum number of instances that a desired group must have. It uses the value in AWS unless the plan
-// changes it, because a scheduled action may have set that value.
+// MinSize returns the minimum number of instances that a desired group must have once the plan is applied. That differs from the
+// manifest's value if a scheduled action sets it.
 func (s *Scope) MinSize(want topology.AutoScalingGroup) int {
-	have, exists := topology.Find[topology.AutoScalingGroup](s.Have, want.Ref())
-	if exists && !s.Plan.Change(want.Ref()).Has("min") {
+	change := s.Plan.Change(want.Ref())
+	if planned, isGroup := change.Want.(topology.AutoScalingGroup); isGroup && change.Has("min") {
+		return planned.Min
+	}
+	if have, exists := topology.Find[topology.AutoScalingGroup](s.Have, want.Ref()); exists {
 		return have.Min
 	}
 	return want.Min

@@ -72,8 +72,6 @@ func describeResource(r topology.Resource) string {
 		return fmt.Sprintf("%s near %g", r.Metric, r.Target)
 	case topology.Alarm:
 		return fmt.Sprintf("%s of %s", r.Metric, r.Watches.Name)
-	case topology.ScheduledAction:
-		return fmt.Sprintf("%d to %d at %s", r.Min, r.Max, strings.TrimSpace(r.Recurrence+" "+r.TimeZone))
 	case topology.TargetGroup:
 		return fmt.Sprintf("%s %d", r.Protocol, r.Port)
 	case topology.Listener:

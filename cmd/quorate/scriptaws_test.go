@@ -79,7 +79,7 @@ func alarmMain() {
 	exitOnError(err)
 }
 
-// showMain is the program: show groups|instances|volumes|snapshots|alarms
+// showMain is the program: show groups|instances|volumes|snapshots
 //
 // It prints one sorted line for each resource of that kind in the account.
 func showMain() {
@@ -87,7 +87,7 @@ func showMain() {
 	cfg, err := config.LoadDefaultConfig(ctx, config.WithRegion("us-east-1"))
 	exitOnError(err)
 	list := map[string]func(context.Context, aws.Config) []string{
-		"groups": listGroups, "instances": listInstances, "volumes": listVolumes, "snapshots": listSnapshots, "alarms": listAlarms,
+		"groups": listGroups, "instances": listInstances, "volumes": listVolumes, "snapshots": listSnapshots,
 	}[os.Args[1]]
 	if list == nil {
 		exitOnError(errors.New("show: unknown kind " + os.Args[1]))
@@ -139,16 +139,6 @@ func listSnapshots(ctx context.Context, cfg aws.Config) (lines []string) {
 	exitOnError(err)
 	for _, s := range out.Snapshots {
 		lines = append(lines, fmt.Sprintf("%s %s %s", *s.VolumeId, s.State, *s.SnapshotId))
-	}
-	return lines
-}
-
-// listAlarms returns a line for each alarm: NAME [ACTIONS].
-func listAlarms(ctx context.Context, cfg aws.Config) (lines []string) {
-	out, err := cloudwatch.NewFromConfig(cfg).DescribeAlarms(ctx, &cloudwatch.DescribeAlarmsInput{})
-	exitOnError(err)
-	for _, a := range out.MetricAlarms {
-		lines = append(lines, fmt.Sprint(*a.AlarmName, " ", a.AlarmActions))
 	}
 	return lines
 }

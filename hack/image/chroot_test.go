@@ -115,8 +115,7 @@ func (c container) command(t *testing.T, program string, args ...string) *exec.C
 
 const schedule = `
   annotations:
-    quorate.dev/scaling-schedule: |
-      0 20 * * MON-FRI min=1 max=2 tz=Europe/Berlin
+    quorate.dev/drift-schedule: "CRON_TZ=Europe/Berlin 0 20 * * MON-FRI"
 `
 
 func TestTheProgramRunsInItsImage(t *testing.T) {
@@ -125,8 +124,8 @@ func TestTheProgramRunsInItsImage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// A scaling schedule on the second instance group makes the program load a time zone.
-	text := strings.Replace(string(manifest), "\n  name: nodes\n", "\n  name: nodes"+schedule, 1)
+	// The drift schedule makes the program load a time zone.
+	text := strings.Replace(string(manifest), "\n  name: small.example.com\n", "\n  name: small.example.com"+schedule, 1)
 	c.writeFile(t, "/clusters/small.yaml", text)
 	c.writeFile(t, "/broken/small.yaml", strings.Replace(text, "Europe/Berlin", "Europe/Atlantis", 1))
 

@@ -25,7 +25,7 @@ var stages = []struct {
 }
 
 // nonKopsKinds are the resource kinds that kops does not manage.
-var nonKopsKinds = map[string]bool{"Alarm": true, "DNSRecord": true, "ScalingPolicy": true, "ScheduledAction": true, "ZoneAssociation": true}
+var nonKopsKinds = map[string]bool{"Alarm": true, "DNSRecord": true, "ScalingPolicy": true, "ZoneAssociation": true}
 
 func parseFile(t *testing.T, name string) *ast.File {
 	t.Helper()

@@ -69,9 +69,6 @@ func TestOnlyOnePackageRemovesNodes(t *testing.T) {
 			continue
 		}
 		for name, file := range parseSources(t, pkg) {
-			if strings.HasSuffix(name, "apply/resource/scheduledaction.go") {
-				continue // it writes the user's schedule, by which AWS sets the desired capacity
-			}
 			if found := findRemovals(pkg, file); len(found) > 0 {
 				t.Errorf("%s uses %v: nodes are removed only through apply/node", strings.TrimPrefix(name, root+"/"), found)
 			}

@@ -48,8 +48,8 @@ var disruptive = []string{
 	// Instances.
 	"TerminateInstances", "TerminateInstanceInAutoScalingGroup", "DetachInstances", "DeleteAutoScalingGroup", "DeleteWarmPool",
 	"CompleteLifecycleAction",
-	// These make Auto Scaling terminate instances later.
-	"PutScalingPolicy", "PutScheduledUpdateGroupAction",
+	// This makes Auto Scaling terminate instances later.
+	"PutScalingPolicy",
 	// etcd data.
 	"DetachVolume", "DeleteVolume",
 	// The route from clients to instances.
@@ -69,7 +69,7 @@ var harmless = strings.Fields(`
 	CreateTags CreateTargetGroup CreateVolume CreateVpc DeleteAlarms DeleteDhcpOptions DeleteEgressOnlyInternetGateway
 	DeleteInstanceProfile DeleteInternetGateway DeleteKeyPair DeleteLaunchTemplate DeleteNatGateway DeleteObject
 	DeleteOpenIDConnectProvider DeletePolicy DeleteQueue DeleteRole DeleteRolePermissionsBoundary DeleteRolePolicy
-	DeleteRouteTable DeleteRule DeleteScheduledAction DeleteSecurityGroup DeleteSnapshot DeleteSubnet DeleteTags DeleteVpc
+	DeleteRouteTable DeleteRule DeleteSecurityGroup DeleteSnapshot DeleteSubnet DeleteTags DeleteVpc
 	DetachInternetGateway DetachRolePolicy DisableMetricsCollection DisassociateRouteTable DisassociateVPCFromHostedZone
 	DisassociateVpcCidrBlock EnableMetricsCollection ImportKeyPair ModifyLaunchTemplate ModifyListener
 	ModifyLoadBalancerAttributes ModifySubnetAttribute ModifyTargetGroup ModifyTargetGroupAttributes ModifyVolume

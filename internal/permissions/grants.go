@@ -160,9 +160,9 @@ var applyGrants = []grant{
 		autoscaling:AttachInstances autoscaling:AttachLoadBalancerTargetGroups autoscaling:AttachLoadBalancers
 		autoscaling:CompleteLifecycleAction autoscaling:CreateAutoScalingGroup
 		autoscaling:CreateOrUpdateTags autoscaling:DeleteAutoScalingGroup autoscaling:DeleteLifecycleHook autoscaling:DeletePolicy
-		autoscaling:DeleteScheduledAction autoscaling:DeleteTags autoscaling:DeleteWarmPool autoscaling:DetachInstances
+		autoscaling:DeleteTags autoscaling:DeleteWarmPool autoscaling:DetachInstances
 		autoscaling:DetachLoadBalancerTargetGroups autoscaling:DetachLoadBalancers autoscaling:DisableMetricsCollection
-		autoscaling:EnableMetricsCollection autoscaling:PutLifecycleHook autoscaling:PutScalingPolicy autoscaling:PutScheduledUpdateGroupAction
+		autoscaling:EnableMetricsCollection autoscaling:PutLifecycleHook autoscaling:PutScalingPolicy
 		autoscaling:PutWarmPool autoscaling:ResumeProcesses autoscaling:SuspendProcesses autoscaling:TerminateInstanceInAutoScalingGroup
 		autoscaling:UpdateAutoScalingGroup
 		ec2:AssociateDhcpOptions ec2:AssociateRouteTable ec2:AssociateSubnetCidrBlock ec2:AssociateVpcCidrBlock ec2:AttachInternetGateway

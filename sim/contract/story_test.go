@@ -47,7 +47,6 @@ metadata:
     kops.k8s.io/cluster: CLUSTER
   annotations:
     quorate.dev/scaling-cpu-target: "60"
-    quorate.dev/scaling-schedule: "0 6 * * MON-FRI min=1 max=2"
 spec:
   role: Node
   image: ` + image + `

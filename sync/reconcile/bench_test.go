@@ -34,7 +34,7 @@ func TestAPlanWithNothingToChangeCostsFewCalls(t *testing.T) {
 	for name, c := range map[string]struct {
 		manifest string
 		maxCalls int
-	}{"with the termination queue": {threeGroups(), 65}, "without it": {without, 51}} {
+	}{"with the termination queue": {threeGroups(), 66}, "without it": {without, 52}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			simulate(t, func(t *testing.T) {

@@ -78,15 +78,17 @@ func TestOwnershipTableMatchesTheTestedActivities(t *testing.T) {
 	}
 }
 
-// spotWithSchedule is the HA example with workers on Spot Instances, and a schedule for their minimum and maximum size.
-var spotWithSchedule = strings.NewReplacer(
-	"  name: nodes\n", "  name: nodes\n  annotations:\n    quorate.dev/scaling-schedule: \"0 6 * * * min=2 max=9 tz=Europe/Berlin; 0 20 * * * min=1 max=4\"\n",
-	"  minSize: 3\n", "  mixedInstancesPolicy: {instances: [t3.medium, t3a.medium], onDemandBase: 1, onDemandAboveBase: 0}\n  minSize: 3\n",
-).Replace(small)
+// withSpotWorkers is the HA example with workers on Spot Instances.
+var withSpotWorkers = strings.Replace(small, "  minSize: 3\n",
+	"  mixedInstancesPolicy: {instances: [t3.medium, t3a.medium], onDemandBase: 1, onDemandAboveBase: 0}\n  minSize: 3\n", 1)
 
+// newSimulatedDay returns a cluster whose operators have scheduled the sizes of its workers.
 func newSimulatedDay(t *testing.T, seed uint64) *simulatedDay {
 	t.Helper()
-	return &simulatedDay{scenario: newDriftScenario(t, spotWithSchedule), rand: rand.New(rand.NewPCG(seed, 0))}
+	d := &simulatedDay{scenario: newDriftScenario(t, withSpotWorkers), rand: rand.New(rand.NewPCG(seed, 0))}
+	d.scheduleSizes("morning", "0 5 * * *", 2, 9)
+	d.scheduleSizes("evening", "0 20 * * *", 1, 4)
+	return d
 }
 
 // wantNoDrift reconciles, and checks that there is no drift and no mutating call. It allows writes of Quorate's own tags, which

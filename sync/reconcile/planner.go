@@ -360,18 +360,19 @@ func (p Planner) computeDiff(ctx context.Context, planned Planned, marked map[st
 func (p Planned) diffPolicy(target planTarget, marked map[string]bool) diff.Policy {
 	c := p.Cluster
 	return diff.Policy{
-		KeepUnwanted:   !c.Policy.Prune,
-		Now:            p.At,
-		Rolling:        target.cluster.Rolling,
-		NeedsUpdate:    marked,
-		Deferred:       target.deferred,
-		RestoredAt:     p.LastRestore().Started,
-		Restoring:      c.Policy.Restoring,
-		Enlarged:       findEnlarged(p.State, p.accepted),
-		Blocked:        blockedGroups(p.Images),
-		Stopped:        c.Policy.Stopped,
-		AttachedTo:     p.State.Facts.AttachedTo,
-		ReplaceVolumes: volumesToReplace(c, p.State),
+		KeepUnwanted:     !c.Policy.Prune,
+		Now:              p.At,
+		Rolling:          target.cluster.Rolling,
+		NeedsUpdate:      marked,
+		Deferred:         target.deferred,
+		RestoredAt:       p.LastRestore().Started,
+		Restoring:        c.Policy.Restoring,
+		Enlarged:         findEnlarged(p.State, p.accepted),
+		Blocked:          blockedGroups(p.Images),
+		Stopped:          c.Policy.Stopped,
+		AttachedTo:       p.State.Facts.AttachedTo,
+		ReplaceVolumes:   volumesToReplace(c, p.State),
+		ScheduledActions: p.State.Facts.ScheduledActions,
 		ConfirmNetwork: func(from, to string) (string, bool) {
 			request := p.confirmations.RequestOnce(confirm.SwitchNetwork, "switch the network from "+printable.Line(from)+" to "+printable.Line(to), from+" "+to)
 			return request.Value, request.Confirmed

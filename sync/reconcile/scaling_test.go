@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
@@ -16,28 +17,22 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// withScaling is the small cluster with a CPU target and a schedule for its workers.
+// withScaling is the small cluster with a CPU target for its workers.
 var withScaling = strings.Replace(small, "  name: nodes\n", `  name: nodes
   annotations:
     quorate.dev/scaling-cpu-target: "60"
-    quorate.dev/scaling-schedule: "0 6 * * MON-FRI min=2 max=9 tz=Europe/Berlin; 0 20 * * MON-FRI min=0 max=1"
 `, 1)
 
 const workersName = "nodes." + clusterName
 
-// scalingConfig returns the sorted names of all scaling policies and scheduled actions, and of Quorate's tags on the workers.
+// scalingConfig returns the sorted names of all scaling policies, and of Quorate's tags on the workers.
 func (o operator) scalingConfig() []string {
 	o.Helper()
 	policies, err := o.AutoScaling.DescribePolicies(o.Context(), &autoscaling.DescribePoliciesInput{})
 	o.must(err)
-	actions, err := o.AutoScaling.DescribeScheduledActions(o.Context(), &autoscaling.DescribeScheduledActionsInput{})
-	o.must(err)
 	var names []string
 	for _, p := range policies.ScalingPolicies {
 		names = append(names, *p.PolicyName)
-	}
-	for _, a := range actions.ScheduledUpdateGroupActions {
-		names = append(names, *a.ScheduledActionName)
 	}
 	for _, t := range o.describeWorkerGroup().Tags {
 		if strings.HasPrefix(*t.Key, "quorate.dev/") {
@@ -64,6 +59,19 @@ func (o operator) resize(low, desired, high int32) {
 	o.must(err)
 }
 
+// scheduleSizes creates a recurring scheduled action on the worker group.
+func (o operator) scheduleSizes(name, recurrence string, low, high int32) {
+	o.Helper()
+	_, err := o.AutoScaling.PutScheduledUpdateGroupAction(o.Context(), &autoscaling.PutScheduledUpdateGroupActionInput{
+		AutoScalingGroupName: aws.String(workersName),
+		ScheduledActionName:  &name,
+		Recurrence:           &recurrence,
+		MinSize:              &low,
+		MaxSize:              &high,
+	})
+	o.must(err)
+}
+
 func (o operator) wantSizes(low, desired, high int32) {
 	o.Helper()
 	if g := o.describeWorkerGroup(); *g.MinSize != low || *g.DesiredCapacity != desired || *g.MaxSize != high {
@@ -71,31 +79,45 @@ func (o operator) wantSizes(low, desired, high int32) {
 	}
 }
 
-func TestScalingIsCreatedEnforcedAndRemoved(t *testing.T) {
+func TestScalingIsCreatedAndRemoved(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		sim := newSimWithCluster(t, withScaling)
 		o := newOperator(t, sim)
-		want := []string{"quorate-0_20_*_*_MON-FRI", "quorate-0_6_*_*_MON-FRI_Europe/Berlin", "quorate-cpu-target", "quorate.dev/scaling"}
+		want := []string{"quorate-cpu-target", "quorate.dev/scaling"}
 		if diff := cmp.Diff(want, o.scalingConfig()); diff != "" {
 			t.Error(diff)
 		}
-
-		// A reconcile keeps the bounds of the evening schedule, although they differ from the manifest's and the group is below
-		// its minSize.
-		o.resize(0, 0, 1)
-		noCrash.apply(t, sim, withScaling, firstCommit)
-		o.wantSizes(0, 0, 1)
-
-		// Bounds that match no scheduled action are corrected.
-		o.resize(0, 0, 6)
-		noCrash.apply(t, sim, withScaling, firstCommit)
-		o.wantSizes(3, 3, 6)
 
 		noCrash.apply(t, sim, small, "small")
 		if left := o.scalingConfig(); len(left) > 0 {
 			t.Errorf("scaling configuration was left behind: %v", left)
 		}
+	})
+}
+
+func TestScheduledSizesSurviveARollout(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		n := newScenario(t, small)
+		n.scheduleSizes("morning", "0 7 29 2 *", 7, 7)
+		n.commitManifest(withAnnotation(small, "nodes", `roll-at: "`+time.Now().UTC().Format(time.RFC3339)+`"`), "rolled")
+		n.reconcile()
+		if n.isConverged() {
+			t.Fatal("no rollout is in progress")
+		}
+		n.resize(7, 7, 7)
+		n.until("the rollout is finished", 2*time.Hour, n.isConverged)
+		n.wantSizes(7, 7, 7)
+
+		_, err := n.AutoScaling.DeleteScheduledAction(t.Context(), &autoscaling.DeleteScheduledActionInput{
+			AutoScalingGroupName: aws.String(workersName),
+			ScheduledActionName:  aws.String("morning"),
+		})
+		n.must(err)
+		n.reconcile()
+		n.until("the manifest's sizes apply again", time.Hour, n.isConverged)
+		n.wantSizes(3, 6, 6)
 	})
 }
 
@@ -148,7 +170,7 @@ func TestScalingCostsNoCallWhereItIsNotUsed(t *testing.T) {
 			t.Fatal(err)
 		}
 		for operation, n := range proc.calls.ByOperation() {
-			if strings.Contains(operation, "DescribePolicies") || strings.Contains(operation, "DescribeAlarms") || strings.Contains(operation, "DescribeScheduledActions") {
+			if strings.Contains(operation, "DescribePolicies") || strings.Contains(operation, "DescribeAlarms") {
 				t.Errorf("got %d calls of %s, want 0", n, operation)
 			}
 		}
@@ -221,6 +243,22 @@ func TestAlarmFiresForALostControlPlaneNode(t *testing.T) {
 		}
 		if mark := itemsByName(sim, "auto-scaling-group")[*group].Tags[topology.TagAlarms]; mark != "" {
 			t.Errorf("alarms tag = %q, want it removed", mark)
+		}
+	})
+}
+
+func TestAlarmsAreKeptUntilPruningIsAllowed(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		sim := newSimWithCluster(t, withAlarms)
+		o := newOperator(t, sim)
+		noCrash.apply(t, sim, withAnnotation(small, clusterName, `prune: "false"`), "kept")
+		if kept := o.alarms(); len(kept) != 5 {
+			t.Errorf("alarms without pruning = %v, want all five", kept)
+		}
+		noCrash.apply(t, sim, small, "pruned")
+		if left := o.alarms(); len(left) > 0 {
+			t.Errorf("alarms were left behind: %v", left)
 		}
 	})
 }

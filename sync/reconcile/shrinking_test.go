@@ -103,11 +103,9 @@ func TestScalingThatCanTerminateWorkersHasRollingRisk(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
-		for _, annotation := range []string{`scaling-schedule: "0 20 * * * min=0 max=0"`, `scaling-cpu-target: "99"`} {
-			n.commitUnapproved(withAnnotation(small, "nodes", annotation))
-			if n.reconcile(); n.last.Planned.Plan.Risk() != diff.RiskRolling {
-				t.Errorf("%s: risk = %s, want rolling", annotation, n.last.Planned.Plan.Risk())
-			}
+		n.commitUnapproved(withAnnotation(small, "nodes", `scaling-cpu-target: "99"`))
+		if n.reconcile(); n.last.Planned.Plan.Risk() != diff.RiskRolling {
+			t.Errorf("risk = %s, want rolling", n.last.Planned.Plan.Risk())
 		}
 	})
 }

@@ -1,7 +1,7 @@
 package main
 
 // featureMutants returns mutants that each disable a documented feature where the service is wired together, as a forgotten
-// hook would. An end-to-end script must fail for each.
+// hook would. An end-to-end script or a scenario must fail for each.
 func featureMutants() []mutant {
 	feature := func(name, scriptName, file, old, replacement string) mutant {
 		return mutant{"feature: " + name, script(scriptName), []edit{{file, old, replacement}}}
@@ -23,7 +23,9 @@ func featureMutants() []mutant {
 		after("audit log", "a-cluster-is-known-by-where-it-lives", "sync/repository.go", "Write: func(ctx context.Context, change func(audit.Tree) error) error {", "return nil"),
 		after("cluster identity", "a-cluster-is-known-by-where-it-lives", "sync/reconcile.go", "cluster string) (identity.Identity, error) {", "return identity.Identity{}, nil"),
 		after("notifications", "unhealthy-workers-roll-back", "sync/view/notify/notifier.go", "func (n *Notifier) enqueue(notice Notice) {", "return"),
-		after("pause", "annotations-manage-resources", "sync/reconcile.go", "began := time.Now()", `t.cluster.Policy.Paused = ""`),
+		{"feature: pause", test("sync/reconcile", "^TestNothingBeginsWhileAClusterIsPaused$"), []edit{
+			{"sync/reconcile/planner.go", "planned.Cluster = c\n", "if MISSING {\nc.Policy.Paused = \"\"\n}\nplanned.Cluster = c\n"},
+		}},
 		after("preflight", "what-goes-wrong-becomes-a-status", "sync/access/stages.go", "in.ReadOnly = p.cfg.ReadOnly", "return preflight.Findings{}, nil"),
 	}
 }

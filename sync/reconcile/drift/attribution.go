@@ -206,7 +206,7 @@ func lookupIDs(ref topology.Ref, plan diff.Plan, ids topology.Bindings) []string
 
 // kindsChangedViaParent are the kinds that API calls change by naming the parent resource.
 var kindsChangedViaParent = map[topology.Kind]bool{
-	topology.KindSecurityGroupRule: true, topology.KindLifecycleHook: true, topology.KindScalingPolicy: true, topology.KindScheduledAction: true,
+	topology.KindSecurityGroupRule: true, topology.KindLifecycleHook: true, topology.KindScalingPolicy: true,
 }
 
 // routineCalls are calls that autoscalers, controllers and AWS make constantly, and that change nothing that a plan compares.
