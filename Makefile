@@ -53,15 +53,15 @@ clean: ## Remove what was built
 ##@ Test
 
 .PHONY: test
-test: ## Run what CI runs: gofmt, go vet, table and scenario tests, and one rollout through the built binary
+test: ## Run what CI runs: gofmt, go vet, the tables, a few scenarios, and one rollout through the built binary
 	@hack/test.sh presubmit
 
 .PHONY: test-all
-test-all: ## Also run the linters, all scripts, Gitea, Kubernetes, Helm, a browser, kops, chaos and the race detector
+test-all: ## Also run the linters, all scenarios and scripts, fleets, kops, etcd, Gitea, Kubernetes, Helm, a browser and the race detector
 	@hack/test.sh all
 
 .PHONY: soak
-soak: ## Run long tests by name, as in ONLY='chaos mutants'; without ONLY, list them
+soak: ## Run long tests by name, as in ONLY='chaos whole-cluster'; without ONLY, list them
 	@hack/test.sh soak $(ONLY)
 
 .PHONY: lint
@@ -82,7 +82,7 @@ include hack/programs.mk
 
 .PHONY: bench
 bench: build ## Measure the service on generated fleets (hours): ONLY=check|rollouts|day|plan, CLUSTERS="1 10 100", FLAGS=-details
-	go test -C sim/fleet -run '^$$' -bench 'Fleet/$(ONLY)' -benchtime 1x -timeout 12h -clusters '$(CLUSTERS)' $(FLAGS)
+	go test -C sim/fleet -tags integration -run '^$$' -bench 'Fleet/$(ONLY)' -benchtime 1x -timeout 12h -clusters '$(CLUSTERS)' $(FLAGS)
 
 .PHONY: bench-micro
 bench-micro: bin/gitea/gitea ## Run all other benchmarks; ONLY=Takeover runs one
@@ -97,6 +97,7 @@ bench-calls: ## Count the AWS calls of quorate apply and quorate run during a ro
 .PHONY: golden
 golden: ## Rewrite golden files and generated documentation
 	go test $(call with,'flag\.Bool."update"') -update
+	go test -tags integration -run '^TestAllStatusOutputs' ./sim/fleet -update
 	git diff --stat
 
 # Uses the AWS SDK's environment. The credentials must allow describing regions, instance types and their offerings.

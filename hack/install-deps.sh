@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Installs the programs that `make test-all` needs and this host lacks.
+# Installs the programs that `make test-all` and `make soak` need and this host lacks.
 # System packages come from apt. Prometheus goes into bin/deps, which the Makefile puts on the PATH.
 set -euo pipefail
 cd "$(dirname "$0")/.."

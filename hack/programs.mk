@@ -11,7 +11,7 @@ package = rm -rf $(@D) && $(call conda,$(@D)/prefix,$(1)) && cd $(@D) && ln -s $
 compile = go run -C $(1) -exec 'sh -c "mkdir -p $(CURDIR)/$(@D) && install $$0 $(CURDIR)/$(@D)"'
 
 .PHONY: integration-programs
-integration-programs: build bin/chaos-member bin/kubernetes/kubectl bin/gitea/gitea $(HELM) bin/prometheus/firing bin/axe/axe.min.js
+integration-programs: build bin/kubernetes/kubectl bin/gitea/gitea $(HELM) bin/prometheus/firing bin/axe/axe.min.js
 
 # One rule installs all programs of Kubernetes. kubectl is the last.
 bin/kubernetes/kube-apiserver: bin/kubernetes/kubectl

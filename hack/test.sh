@@ -57,27 +57,14 @@ check_format() {
 # packages_with REGEXP lists the packages whose tests match.
 packages_with() { grep -rlE --include='*_test.go' "$1" . | xargs -r -n1 dirname | sort -u; }
 
-# concurrent_packages lists the packages that start goroutines or use locks. The race detector makes tests ten times as slow.
-concurrent_packages() {
-	grep -rlE --include='*.go' --exclude='*_test.go' '^[^/"]*(\.Go\b|\bgo [a-z]|\bsync\.[A-Z]|\batomic\.|awsapi\.(MapConcurrently|RunConcurrently)\b)' \
-		actual apply desired/rendering internal/awsapi internal/durable internal/kopsstore sync | xargs -n1 dirname | sort -u | sed 's,^,./,'
-}
-
-can_boot_machines() { [ "$(id -u)" = 0 ] && [ -e /sys/fs/cgroup/cpu/cgroup.procs ] && command -v micromamba >/dev/null; }
-
-# run_tests FLAG… runs the tests of all packages. Packages with real etcd members run last and separately, because
-# CPU-bound tests would delay their heartbeats. testprocess.Schedule decides how many of them run at once.
-# The scenarios and the scripts each fill all CPUs. They run alone, so that their timeouts do not count the work of other packages.
+# run_tests FLAG… runs the tests of all packages. Packages with real etcd members run last, because CPU-bound tests would
+# delay their heartbeats.
 run_tests() {
-	local clusters tables scenarios scripts
-	scenarios=$(go list ./sync/reconcile)
-	scripts=$(go list ./cmd/quorate)
-	mapfile -t clusters < <(go list -e "$@" $(packages_with 'testprocess\.(Schedule|AcquireSlot)\(') | grep -vxF "$scripts" | sort)
-	mapfile -t tables < <(go list "$@" ./... | grep -vxFf <(printf '%s\n' "${clusters[@]}" "$scenarios" "$scripts"))
-	stage tables go_test "$@" -timeout=20m "${tables[@]}"
-	stage scenarios go_test "$@" -timeout=20m "$scenarios"
-	stage clusters go_test "$@" -timeout=50m -p="${#clusters[@]}" "${clusters[@]}"
-	stage scripts go_test "$@" -timeout=50m "$scripts"
+	local clusters others
+	mapfile -t clusters < <(go list "$@" $(packages_with 'testprocess\.(Schedule|AcquireSlot)\('))
+	mapfile -t others < <(go list "$@" ./... | grep -vxFf <(printf '%s\n' "${clusters[@]}"))
+	stage "tables and scenarios" go_test "$@" -timeout=20m "${others[@]}"
+	stage "scripts and etcd" go_test "$@" -timeout=50m "${clusters[@]}"
 }
 
 presubmit() {
@@ -87,14 +74,11 @@ presubmit() {
 	run_tests
 }
 
+# race runs the race detector on the packages whose state is shared between goroutines, and on one scenario, which creates a
+# cluster and drains a worker. The detector makes tests ten times as slow, so soak_race has the rest.
 race() {
-	# These tests are skipped: they only repeat other tests on large input.
-	local large='^Test(Conversations|VerdictScripts|YAMLBomb|DecompressionBomb|HugeFile|AMillionFiles|RecordsAreSharded|AnySingleMutation|AnyEditOfAnAuditLine|RandomValidTrails|UnchangedStateStoreCosts)'
-	local packages
-	# The excluded packages have hundreds of tests. Three scenarios in sync/reconcile cover their concurrent code instead.
-	mapfile -t packages < <(concurrent_packages | grep -vxE './(actual|apply|apply/controlplane|apply/resource|sync/reconcile)')
-	go_test -race -timeout=20m -run='^Test(AfterItsEnd|ChangesAre|NoLostAnswer)' ./sync/reconcile &&
-		go_test -race -timeout=20m -skip="$large" "${packages[@]}"
+	go_test -race -timeout=20m -run='^TestNotReadyWorkerIsDrainedBeforeTermination$' ./sync/reconcile &&
+		go_test -race -timeout=20m -skip='^TestConversations' ./sync ./sync/{leader,queue,schedule,state,reconcile/lease,view/notify}
 }
 
 all() {
@@ -104,12 +88,6 @@ all() {
 	run_tests -tags=integration
 	stage "race detector" race
 	stage "container image" go_test -C=hack/image -count=1 ./...
-	if can_boot_machines; then
-		build bin/machines
-		stage "whole cluster" go_test -tags=machines -count=1 -timeout=30m -run='^TestWholeCluster$/bad-worker-image' ./sim/realmachines -args -zones a
-	else
-		echo "NOT RUN: the whole-cluster test needs root, cgroup v1 and micromamba"
-	fi
 	command -v moto_server >/dev/null || echo "NOT RUN: the comparison with moto; install it with: pip install 'moto[server]'"
 }
 
@@ -119,6 +97,9 @@ long_test() { go_test -tags=integration,soak -count=1 -timeout=12h "$@"; }
 
 # the chaos suite: SEEDS (200) seeds from FIRST (1); SEED=n replays one
 soak_chaos() { long_test -run='^Test(Chaos|Scenes)$' ./sim/chaos -args -seeds "${SEEDS:-200}" -first "${FIRST:-1}" -seed "${SEED:-0}"; }
+
+# roll the etcd members that a real Kubernetes API server uses
+soak_kubernetes() { long_test -run='^TestRolloutOfTheEtcdThatKubernetesUses$' ./sim/chaos; }
 
 # disable each safety rule and feature in turn, and check that a test fails; MUTANTS=regexp selects some
 soak_mutants() { go run ./sim/chaos/mutate -only "${MUTANTS:-}"; }
@@ -147,12 +128,14 @@ soak_no-false-halts() { long_test -run='^TestChurn' ./sync/reconcile -args -roll
 # measure a rollout in simulated minutes, against the least that is possible
 soak_roll-time() { long_test -run='^TestMeasureRoll' ./sync/reconcile; }
 
-# all tests of all concurrent packages under the race detector; TESTS=regexp selects some
-soak_race() {
-	local packages
-	mapfile -t packages < <(concurrent_packages)
-	go_test -race -timeout=2h -run="${TESTS:-.}" "${packages[@]}"
-}
+# the product's tables and scenarios under the race detector; TESTS=regexp selects some
+soak_race() { go_test -race -timeout=2h -run="${TESTS:-.}" ./actual/... ./apply/... ./desired/... ./internal/... ./sync/...; }
+
+# create and delete every test manifest in the simulator and in moto, and compare the plans
+soak_topologies() { long_test -run='^TestContractEveryTopology' ./sim/contract; }
+
+# create every typical cluster with kops and with Quorate, and check that the other finds nothing to change
+soak_kops-clusters() { long_test -run='^TestKops(CreatedCluster|FindsNoChanges)' ./sim/kopstest -args -all-clusters; }
 
 # compare kops and Quorate on MANIFESTS (60) generated manifests, from SEED (1) on
 soak_kops-manifests() { long_test -run='^TestKopsAndQuorate' ./sim/kopstest -args -manifests "${MANIFESTS:-60}" -seed "${SEED:-1}"; }
@@ -215,7 +198,7 @@ soak() {
 		declare -F "soak_$part" >/dev/null || { echo "make soak has no part $part" && list_soak_parts && exit 2; } >&2
 	done
 	hack/install-deps.sh
-	build integration-programs
+	build integration-programs bin/chaos-member
 	for part in "$@"; do
 		stage "$part" "soak_$part"
 	done

@@ -1,3 +1,5 @@
+//go:build integration
+
 package rendering_test
 
 import (

@@ -1,3 +1,5 @@
+//go:build integration
+
 package fleet
 
 import (
@@ -502,6 +504,6 @@ func compareGolden(t *testing.T, path, got string) {
 	want, err := os.ReadFile(path)
 	check(t, err)
 	if d := cmp.Diff(strings.Split(string(want), "\n"), strings.Split(got, "\n")); d != "" {
-		t.Errorf("%s differs; run go test ./sim/fleet -update to accept (-want +got):\n%s", path, d)
+		t.Errorf("%s differs; run make golden to accept (-want +got):\n%s", path, d)
 	}
 }

@@ -4,6 +4,7 @@ package kopstest_test
 
 import (
 	"cmp"
+	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -39,8 +40,10 @@ const (
 // externalKeyStores puts keys and secrets outside the cluster's folder.
 const externalKeyStores = "{keyStore: 's3://" + kopstest.Bucket + "/keys/made', secretStore: 's3://" + kopstest.Bucket + "/hidden/'}"
 
-// clusters are typical clusters, each defined by the flags of kops create cluster and by edits to the resulting manifest.
-var clusters = []struct {
+var allClusters = flag.Bool("all-clusters", false, "create every typical cluster, and not only the first two")
+
+// A typicalCluster is defined by the flags of kops create cluster, and by edits to the resulting manifest.
+type typicalCluster struct {
 	name  string
 	flags string
 	edits []edit
@@ -50,7 +53,9 @@ var clusters = []struct {
 	laterEdits []edit
 	// cluster overrides the default cluster name.
 	cluster string
-}{
+}
+
+var clusters = []typicalCluster{
 	{name: "public with Cilium", flags: threeZones + " " + public + " --networking=cilium " + noDNS},
 	{name: "private with Calico", flags: threeZones + " " + private + " --networking=calico " + privateDNS, edits: []edit{{"Cluster", externalKeyStores}}},
 	{name: "one control-plane node", flags: oneZone + " " + public + " --networking=cilium " + privateDNS, object: "---\napiVersion: v1\nkind: ConfigMap\nmetadata: {name: motd, namespace: default}\ndata: {text: hello}\n", edits: []edit{
@@ -68,6 +73,14 @@ var clusters = []struct {
 		{"Cluster", "containerd: {nvidiaGPU: {enabled: true}}"},
 		{"Node", "{machineType: g4dn.xlarge, containerd: {nvidiaGPU: {enabled: true}}}"},
 	}, laterEdits: []edit{{"Cluster", "DisableSubnetTags: true"}}},
+}
+
+// selectClusters returns a sample of the typical clusters, or all with -all-clusters. Each takes several runs of kops.
+func selectClusters() []typicalCluster {
+	if *allClusters {
+		return clusters
+	}
+	return clusters[:2]
 }
 
 // generateManifest returns the manifest that kops create cluster generates for flags. It sets everything that kops would
@@ -135,7 +148,7 @@ func createDiscoveryBucket(t testing.TB, w *kopstest.World) {
 }
 
 func TestKopsCreatedClusterHasEmptyPlan(t *testing.T) {
-	for i, c := range clusters {
+	for i, c := range selectClusters() {
 		t.Run(c.name, func(t *testing.T) {
 			w := startWorld(t)
 			startFakeInternet(t, w)

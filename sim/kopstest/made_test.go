@@ -163,7 +163,7 @@ func manifestsStoredByKops(t *testing.T, w *kopstest.World, manifest string) map
 }
 
 func TestKopsFindsNoChangesInClusterCreatedByQuorate(t *testing.T) {
-	for _, c := range clusters {
+	for _, c := range selectClusters() {
 		t.Run(c.name, func(t *testing.T) {
 			w := startWorld(t)
 			startFakeInternet(t, w)

@@ -32,7 +32,7 @@ func build(ctx context.Context, dir string, all []mutant) error {
 	if err != nil {
 		return err
 	}
-	tests := []string{"test", "-c", "-vet=off", "-tags=integration", "-ldflags=-s -w", "-overlay", overlayFile, "-o", dir + "/"}
+	tests := []string{"test", "-c", "-vet=off", "-tags=integration,soak", "-ldflags=-s -w", "-overlay", overlayFile, "-o", dir + "/"}
 	for _, m := range all {
 		tests = append(tests, "./"+m.testArgs[0])
 	}
