@@ -190,3 +190,12 @@ func TestStartRecordNamesAuthorAndOverride(t *testing.T) {
 		t.Errorf("start record = %+v, want the author, one step and the override", r)
 	}
 }
+
+func TestAPreflightOverrideIsAudited(t *testing.T) {
+	const overridden = "vpc/one.example.com: IAM does not allow this role ec2:CreateVpc"
+	var record audit.Record
+	fillRecord(reconcile.Result{Planned: reconcile.Planned{Overridden: []string{overridden}}}, &record, desired.Cluster{}, "abc", "")
+	if record.PreflightOverridden != overridden {
+		t.Errorf("PreflightOverridden = %q, want %q", record.PreflightOverridden, overridden)
+	}
+}

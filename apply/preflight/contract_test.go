@@ -34,6 +34,12 @@ func connect(t *testing.T, url string) awsapi.Clients {
 
 func simulatedClients(t *testing.T) awsapi.Clients {
 	t.Helper()
+	_, clients := startRegion(t)
+	return clients
+}
+
+func startRegion(t *testing.T) (*awssim.Region, awsapi.Clients) {
+	t.Helper()
 	sim := awssim.New(awssim.Config{Region: "us-east-1", Seed: 1})
 	t.Cleanup(sim.Close)
 	url, stop, err := sim.Listen("127.0.0.1:0")
@@ -41,7 +47,7 @@ func simulatedClients(t *testing.T) awsapi.Clients {
 		t.Fatal(err)
 	}
 	t.Cleanup(stop)
-	return connect(t, url)
+	return sim, connect(t, url)
 }
 
 // backends returns clients for the simulator and, if it is enabled, for moto.

@@ -85,8 +85,9 @@ func TestMissingPermissionIsReported(t *testing.T) {
 			"route-table/main: IAM does not allow this role ec2:CreateTags, and 1 change needs it; grant what quorate iam-policy --apply prints",
 			"route-table/main: IAM does not allow this role ec2:ReplaceRoute, and 1 change needs it; grant what quorate iam-policy --apply prints",
 			"security-group-rule/" + egressRule.Ref().Name + ": IAM does not allow this role ec2:RevokeSecurityGroupEgress, and 1 change needs it; grant what quorate iam-policy --apply prints"}},
-		"nobody can tell":             {fakeIAM{caller: user, missingContext: "iam:CreateRole"}, create, nil},
-		"the root user may do it all": {fakeIAM{caller: "arn:aws:iam::123456789012:root", denied: "iam:CreateRole"}, create, nil},
+		"the service-linked role exists": {fakeIAM{caller: user, denied: "iam:CreateServiceLinkedRole"}, create, nil},
+		"nobody can tell":                {fakeIAM{caller: user, missingContext: "iam:CreateRole"}, create, nil},
+		"the root user may do it all":    {fakeIAM{caller: "arn:aws:iam::123456789012:root", denied: "iam:CreateRole"}, create, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var found Findings

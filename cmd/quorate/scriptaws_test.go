@@ -16,8 +16,6 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
-	"github.com/aws/aws-sdk-go-v2/service/cloudtrail"
-	trailtypes "github.com/aws/aws-sdk-go-v2/service/cloudtrail/types"
 	"github.com/aws/aws-sdk-go-v2/service/cloudwatch"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
@@ -150,20 +148,4 @@ func nameTag(tags []ec2types.Tag) (name string) {
 		}
 	}
 	return cmp.Or(name, "-")
-}
-
-// cloudTrailMain is the program: cloudtrail RESOURCE
-//
-// It prints the latest events for the resource, each with the caller.
-func cloudTrailMain() {
-	ctx := context.Background()
-	cfg, err := config.LoadDefaultConfig(ctx, config.WithRegion("us-east-1"))
-	exitOnError(err)
-	out, err := cloudtrail.NewFromConfig(cfg).LookupEvents(ctx, &cloudtrail.LookupEventsInput{
-		LookupAttributes: []trailtypes.LookupAttribute{{AttributeKey: trailtypes.LookupAttributeKeyResourceName, AttributeValue: &os.Args[1]}},
-	})
-	exitOnError(err)
-	for _, e := range out.Events {
-		fmt.Println(aws.ToString(e.EventName), aws.ToString(e.Username))
-	}
 }

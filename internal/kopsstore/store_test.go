@@ -291,3 +291,16 @@ func TestConfigOfGroupNamedBackupsIsNotASecret(t *testing.T) {
 		t.Errorf("error = %v, want ErrNotExist and not ErrSecret", err)
 	}
 }
+
+// Only its owner may ask for the location of a bucket.
+func TestABucketOfAnotherAccountIsFoundInItsRegion(t *testing.T) {
+	url, region := createBucketStore(t)
+	region.SetTraits(awssim.Traits{ForeignBuckets: []string{"state-store"}})
+	store, err := kopsstore.NewBuckets("us-east-1", readOnlyClients).Open(t.Context(), url)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := kopsstore.Read(t.Context(), store, "a.example.com"); err != nil {
+		t.Error(err)
+	}
+}
