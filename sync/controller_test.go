@@ -513,6 +513,20 @@ func TestClustersAreRepairedAfterARestartWhileGitIsDown(t *testing.T) {
 	})
 }
 
+func TestARepositoryThatCannotBeReadIsPolledAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		env := &testEnv{}
+		env.branch.push("a", map[string]string{"one": manifestNamed("one.example.com")})
+		env.branch.err = gitrepo.ErrEmpty
+		startController(t, env)
+		expectRunsAfter(t, env, time.Minute)
+		env.branch.mu.Lock()
+		env.branch.err = nil
+		env.branch.mu.Unlock()
+		expectRunsAfter(t, env, time.Minute, "a one.example.com")
+	})
+}
+
 func TestForbiddenChangeIsRefusedAndNotRetried(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		forbidden := diff.Plan{Changes: []diff.Change{{Ref: topology.Ref{Kind: topology.KindVPC, Name: "one"}, Effect: diff.Forbid, Reason: condition.Of(condition.ManifestRefused, "why", "AWS cannot change the CIDR of a VPC")}}}

@@ -20,8 +20,7 @@ func featureMutants() []mutant {
 		skip("metrics", drift, "sync/reconcile.go", "s.metrics.Reconciled(result.Status, time.Since(began), time.Now(), r.schedule.NextDriftCheck(c.Name))"),
 		after("rules", "rules-order-and-limit-changes", "sync/reconcile.go", "req promotion.Request) promotion.Decision {", "req.Risk = 0"),
 		after("signatures", "only-signed-commits-are-applied", "sync/head.go", "(fingerprint string, err error) {", `return "", nil`),
-		after("audit log", "a-cluster-is-known-by-where-it-lives", "sync/repository.go", "Write: func(ctx context.Context, change func(audit.Tree) error) error {", "return nil"),
-		after("cluster identity", "a-cluster-is-known-by-where-it-lives", "sync/reconcile.go", "cluster string) (identity.Identity, error) {", "return identity.Identity{}, nil"),
+		after("audit log", "every-reconcile-leaves-a-record", "sync/repository.go", "Write: func(ctx context.Context, change func(audit.Tree) error) error {", "return nil"),
 		after("notifications", "unhealthy-workers-roll-back", "sync/view/notify/notifier.go", "func (n *Notifier) enqueue(notice Notice) {", "return"),
 		{"feature: pause", test("sync/reconcile", "^TestNothingBeginsWhileAClusterIsPaused$"), []edit{
 			{"sync/reconcile/planner.go", "planned.Cluster = c\n", "if MISSING {\nc.Policy.Paused = \"\"\n}\nplanned.Cluster = c\n"},

@@ -157,7 +157,7 @@ func serviceMutants() []mutant {
 		{"a lease that is renewed is not taken", day("two"), []edit{
 			{"sync/reconcile/lease/lease.go", "case current.Released, l.isFromPreviousLeader(current), now.Sub(unchangedSince)", "case MISSING, current.Released, l.isFromPreviousLeader(current), now.Sub(unchangedSince)"},
 		}},
-		{"an older commit never undoes a newer one", script("a-forgotten-service-undoes-nothing"), []edit{
+		{"an older commit never undoes a newer one", test("sync", "^TestAnOlderCommitNeverUndoesANewerOne$"), []edit{
 			{"sync/lease.go", "\tnewer, err := r.git.IsSupersededBy(", "\tif MISSING {\n\t\treturn nil\n\t}\n\tnewer, err := r.git.IsSupersededBy("},
 		}},
 		// A pull request needs the approvals of its base branch's rules, for its last commit.
