@@ -369,3 +369,64 @@ func TestGroupWithABootingNodeCountsTowardsTheParallelLimit(t *testing.T) {
 		r.wantWait(groupB, "i-b1", want)
 	}
 }
+
+func TestTheNextZoneWaitsForAHealthyControlPlaneNodeAndItsBake(t *testing.T) {
+	for name, c := range map[string]struct {
+		fail  func(*rollout)
+		wait  condition.Code
+		cause string
+	}{
+		"it is healthy": {
+			fail: func(*rollout) {},
+			wait: condition.CanaryBaking,
+		},
+		"its controller manager crashes": {
+			fail:  func(r *rollout) { r.setPodState(crashLoop, "kube-controller-manager-i-new") },
+			wait:  condition.HealthRegressed,
+			cause: "kube-controller-manager-i-new: " + crashLoop,
+		},
+		"it is not ready": {
+			fail:  func(r *rollout) { r.in.Nodes["i-new"] = kube.Node{Name: "i-new", Instance: "i-new"} },
+			wait:  condition.HealthRegressed,
+			cause: "node i-new is not ready",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRollout(t)
+			r.in.Bake = time.Hour
+			r.makeControlPlane("i-a1", "i-a2", "i-b1", "i-b2")
+			r.reconcile(1)
+			r.startRollout()
+			r.makeControlPlane("i-new")
+			r.replace("i-a1")
+			c.fail(r)
+			r.reconcile(11)
+			r.wantWait(groupB, "i-b1", c.wait)
+			r.wantCause(c.cause)
+		})
+	}
+}
+
+// makeControlPlane turns the instances into control-plane nodes with their static pods, and all groups into control-plane groups.
+func (r *rollout) makeControlPlane(ids ...string) {
+	for i := range r.in.Groups {
+		r.in.Groups[i].Role = topology.ControlPlane
+	}
+	for i, m := range r.in.Instances {
+		if !slices.Contains(ids, m.ID) {
+			continue
+		}
+		r.in.Instances[i].Role = topology.ControlPlane
+		for _, component := range kube.ControlPlaneComponents {
+			r.in.Pods = append(r.in.Pods, kube.Pod{
+				Name:      "kube-system/" + component + "-" + m.ID,
+				Node:      m.ID,
+				Workload:  "kube-system/Pod/" + component,
+				Component: component,
+				PerNode:   true,
+				Critical:  true,
+				Ready:     true,
+			})
+		}
+	}
+}

@@ -55,3 +55,47 @@ func TestTerraformIsRecognizedByPinnedGroups(t *testing.T) {
 		t.Errorf("first plan = %+v, want it to detect Terraform, mention rolling-update and await confirmation", p.FirstPlan)
 	}
 }
+
+func TestOnlyAFirstPlanThatDoesMoreThanAddNeedsAConfirmation(t *testing.T) {
+	rule := topology.Ref{Kind: topology.KindSecurityGroupRule, Name: "ssh"}
+	for effect, want := range map[diff.Effect]bool{diff.Create: false, diff.Delete: true} {
+		p := newFirstPlan(t, topology.LatestVersion, "i-1")
+		p.Plan.Changes = []diff.Change{{Ref: rule, Effect: effect, Have: topology.SecurityGroupRule{}}}
+		p.FirstPlan = reviewFirstPlan(p)
+		if got := p.unconfirmedFirstPlan().Code != ""; got != want {
+			t.Errorf("%s: needs a confirmation = %t, want %t", effect, got, want)
+		}
+	}
+}
+
+func TestFirstPlanNamesTheCauseOfEachChange(t *testing.T) {
+	group := topology.AutoScalingGroup{Name: "nodes.ha.example.com", Tags: topology.Tags{topology.TagGroup: "nodes"}}
+	change := func(r topology.Resource, effect diff.Effect, field string) diff.Change {
+		return diff.Change{
+			Ref:    r.Ref(),
+			Effect: effect,
+			Want:   r,
+			Have:   r,
+			Fields: []diff.FieldChange{{Path: field}},
+		}
+	}
+	for name, c := range map[string]struct {
+		change       diff.Change
+		edited, want string
+	}{
+		"an outdated instance":         {change(group, diff.Roll, diff.InstancesField), "", "a pending kops rolling-update cluster: "},
+		"an outdated generated file":   {change(topology.StoreFile{Path: "cluster-completed.spec"}, diff.InPlace, "spec.sshAccess"), "", "a pending kops update cluster: "},
+		"an edited manifest":           {change(topology.StoreFile{Path: "config"}, diff.InPlace, "spec.sshAccess"), "config", "an edit in Git: "},
+		"a group that was edited":      {change(group, diff.InPlace, "max"), "instancegroup/nodes", "probably an edit in Git: "},
+		"a group that was not":         {change(group, diff.InPlace, "max"), "instancegroup/batch", "changed by hand"},
+		"a group of an edited Cluster": {change(group, diff.InPlace, "max"), "config", "probably an edit in Git: "},
+	} {
+		edited := map[string]bool{}
+		if c.edited != "" {
+			edited[c.edited] = true
+		}
+		if got := findCause(diff.Plan{Changes: []diff.Change{c.change}}, c.change, edited, false); !strings.HasPrefix(got, c.want) {
+			t.Errorf("%s: cause = %q, want it to begin with %q", name, got, c.want)
+		}
+	}
+}

@@ -1,0 +1,127 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
+	asgtypes "github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
+	elb "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancingv2"
+
+	"github.com/quorate/quorate/apply/pace"
+	"github.com/quorate/quorate/apply/resource"
+	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/topology"
+)
+
+// workerState is the state of instance i-1 in a target group and in Kubernetes.
+type workerState struct {
+	target            string // empty if the instance is not registered
+	cordoned, evicted bool
+}
+
+// fakeWorker is both APIs for one worker, whose group has a target group.
+type fakeWorker struct {
+	Kubernetes
+	workerState
+}
+
+func (w *fakeWorker) Cordon(context.Context, kube.Node) error {
+	w.cordoned = true
+	return nil
+}
+
+func (w *fakeWorker) Uncordon(context.Context, kube.Node) error {
+	w.cordoned = false
+	return nil
+}
+
+func (w *fakeWorker) Drain(context.Context, kube.Node, kube.DrainOptions) (kube.Progress, error) {
+	w.cordoned = true
+	w.evicted = true
+	return kube.Progress{}, nil
+}
+
+func (w *fakeWorker) Do(req *http.Request) (*http.Response, error) {
+	if err := req.ParseForm(); err != nil {
+		return nil, err
+	}
+	action := req.PostForm.Get("Action")
+	result := ""
+	switch {
+	case action == "DeregisterTargets":
+		w.target = "draining"
+	case action == "RegisterTargets":
+		w.target = "initial"
+	case action == "DescribeAutoScalingGroups":
+		result = "<AutoScalingGroups><member><AutoScalingGroupName>nodes</AutoScalingGroupName><TargetGroupARNs><member>ingress</member></TargetGroupARNs></member></AutoScalingGroups>"
+	case action == "DescribeTargetHealth" && w.target != "":
+		result = "<TargetHealthDescriptions><member><Target><Id>i-1</Id></Target><TargetHealth><State>" + w.target + "</State></TargetHealth></member></TargetHealthDescriptions>"
+	}
+	body := fmt.Sprintf("<%[1]sResponse><%[1]sResult>%s</%[1]sResult></%[1]sResponse>", action, result)
+	return &http.Response{StatusCode: http.StatusOK, Body: io.NopCloser(strings.NewReader(body))}, nil
+}
+
+func (w *fakeWorker) newRemover(have topology.Topology) *Remover {
+	clients := awsapi.Clients{
+		AutoScaling: autoscaling.New(autoscaling.Options{Region: "us-east-1", HTTPClient: w}),
+		ELB:         elb.New(elb.Options{Region: "us-east-1", HTTPClient: w}),
+	}
+	return NewRemover(Config{
+		Clients:    clients,
+		Resources:  resource.New(resource.Config{Clients: clients, Now: time.Now}),
+		Kubernetes: w,
+		Have:       have,
+		Now:        time.Now,
+	})
+}
+
+func TestAWorkerLeavesItsTargetGroupBeforeAnyEviction(t *testing.T) {
+	for name, c := range map[string]struct {
+		healthCheck, target string
+		want                workerState
+	}{
+		"it is in service":            {"EC2", "healthy", workerState{target: "draining", cordoned: true}},
+		"its connections still drain": {"EC2", "draining", workerState{target: "draining", cordoned: true}},
+		"it has left":                 {"EC2", "", workerState{cordoned: true, evicted: true}},
+		"AWS would terminate it":      {"ELB", "healthy", workerState{target: "healthy", cordoned: true, evicted: true}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			fake := &fakeWorker{workerState: workerState{target: c.target}}
+			group := asgtypes.AutoScalingGroup{HealthCheckType: &c.healthCheck, TargetGroupARNs: []string{"ingress"}}
+			w := worker{Instance: pace.Instance{ID: "i-1"}, balancers: workerBalancers(group)}
+			progress, err := fake.newRemover(topology.Topology{}).drainWorker(t.Context(), topology.Ref{}, w)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if fake.workerState != c.want {
+				t.Errorf("worker = %+v, want %+v", fake.workerState, c.want)
+			}
+			if progress.IsDrained() != c.want.evicted {
+				t.Errorf("IsDrained() = %t, want %t", progress.IsDrained(), c.want.evicted)
+			}
+		})
+	}
+}
+
+func TestAWorkerThatStaysRejoinsItsTargetGroup(t *testing.T) {
+	group := topology.AutoScalingGroup{Name: "nodes", Role: topology.Worker}
+	have, err := topology.New(group)
+	if err != nil {
+		t.Fatal(err)
+	}
+	fake := &fakeWorker{workerState: workerState{cordoned: true}}
+	instance := topology.Instance{ID: "i-1", Group: group.Ref()}
+	if err := fake.newRemover(have).releaseWorker(t.Context(), instance, kube.Node{Draining: time.Unix(1, 0)}); err != nil {
+		t.Fatal(err)
+	}
+	if want := (workerState{target: "initial"}); fake.workerState != want {
+		t.Errorf("worker = %+v, want %+v", fake.workerState, want)
+	}
+}
