@@ -12,14 +12,14 @@ import (
 func TestRollingUpdateMergesClusterAndGroupAnnotations(t *testing.T) {
 	c := buildOne(t,
 		edit{"  name: k.example.com\n", "  name: k.example.com\n  annotations: {quorate.dev/roll-at: \"2026-11-21T22:00:00Z\", quorate.dev/max-instance-age: 720h, quorate.dev/ready-within: 20m}\n"},
-		edit{"  name: nodes\n", "  name: nodes\n  annotations: {quorate.dev/roll-at: \"2026-11-01T02:00:00+01:00\", quorate.dev/max-instance-age: 48h, quorate.dev/drain-force-after: 2h}\n"},
+		edit{"  name: nodes\n", "  name: nodes\n  annotations: {quorate.dev/roll-at: \"2026-11-01T02:00:00+01:00\", quorate.dev/max-instance-age: 48h, quorate.dev/drain-force-after: 2h, quorate.dev/drain-unmanaged: \"true\"}\n"},
 	)
 	clusterRollAt, groupRollAt := time.Date(2026, 11, 21, 22, 0, 0, 0, time.UTC), time.Date(2026, 11, 1, 1, 0, 0, 0, time.UTC)
 	one := topology.Count{N: 1}
 	want := map[string]topology.RollingUpdate{
 		"master-a.masters.k.example.com": {RollAt: []time.Time{clusterRollAt}, MaxAge: 720 * time.Hour, ReadyWithin: 20 * time.Minute},
 		"nodes.k.example.com": {
-			MaxSurge: one, ForceAfter: 2 * time.Hour,
+			MaxSurge: one, ForceAfter: 2 * time.Hour, Unmanaged: true,
 			RollAt: []time.Time{groupRollAt, clusterRollAt}, MaxAge: 48 * time.Hour, ReadyWithin: 20 * time.Minute,
 		},
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -104,6 +105,48 @@ func TestFutureRollAtAddsNoteButNoChange(t *testing.T) {
 		}
 		if c.want == 1 && !slices.Contains(plan.Notes, Note{g.Ref(), "from 2026-11-21T22:00:00Z on its instances launched before are replaced (quorate.dev/roll-at), among them i-1, i-2"}) {
 			t.Errorf("notes = %v, want one that announces the roll of i-1 and i-2", plan.Notes)
+		}
+	}
+}
+
+func TestOutdatedWorkersThatAreNotReplaced(t *testing.T) {
+	t.Parallel()
+	lt := template("t3.medium")
+	g := group(topology.Worker, lt)
+	outdated := topology.Instance{ID: "i-1", Group: g.Ref(), Template: "other", State: "running", Lifecycle: "InService"}
+	type outcome struct {
+		Rolls   bool
+		Kept    int
+		Blocked int
+	}
+	for name, c := range map[string]struct {
+		policy Policy
+		want   outcome
+	}{
+		"by default they are replaced": {
+			want: outcome{Rolls: true},
+		},
+		"drainAndTerminate is false, and maxSurge is 0": {
+			policy: Policy{Rolling: map[topology.Ref]topology.RollingUpdate{g.Ref(): {SurgeOnly: true}}},
+			want:   outcome{Kept: 1},
+		},
+		"the group's image is deregistered": {
+			policy: Policy{Blocked: map[topology.Ref]condition.Condition{g.Ref(): condition.Of(condition.ImageDeregistered)}},
+			want:   outcome{Blocked: 1},
+		},
+		"another group's image is deregistered": {
+			policy: Policy{Blocked: map[topology.Ref]condition.Condition{{Name: "batch"}: condition.Of(condition.ImageDeregistered)}},
+			want:   outcome{Rolls: true},
+		},
+	} {
+		plan := c.policy.Between(newTopology(t, lt, g), newTopology(t, lt, g), []topology.Instance{outdated})
+		got := outcome{
+			Rolls:   plan.Change(g.Ref()).Effect == Roll,
+			Kept:    plan.KeptOldInstances,
+			Blocked: len(plan.Blocked),
+		}
+		if got != c.want {
+			t.Errorf("%s: got %+v, want %+v", name, got, c.want)
 		}
 	}
 }

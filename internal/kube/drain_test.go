@@ -20,6 +20,7 @@ func TestADrainEvictsThePodsThatKubectlWould(t *testing.T) {
 		apiVersion, kind, owner string
 		static                  bool
 		phase                   corev1.PodPhase
+		options                 kube.DrainOptions
 		evicted, blocked        bool
 	}{
 		"a pod of a ReplicaSet":              {apiVersion: "apps/v1", kind: "ReplicaSet", owner: "web", evicted: true},
@@ -29,6 +30,7 @@ func TestADrainEvictsThePodsThatKubectlWould(t *testing.T) {
 		"a pod of another group's DaemonSet": {apiVersion: "apps.example.com/v1", kind: "DaemonSet", owner: "agent", evicted: true},
 		"a static pod":                       {static: true},
 		"a pod without a controller":         {blocked: true},
+		"the same with drain-unmanaged":      {options: kube.DrainOptions{Unmanaged: true}, evicted: true},
 		"a finished pod without one":         {phase: corev1.PodSucceeded, evicted: true},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -48,7 +50,7 @@ func TestADrainEvictsThePodsThatKubectlWould(t *testing.T) {
 				evicted = action.GetSubresource() == "eviction"
 				return true, nil, nil
 			})
-			progress, err := kube.New(api, nil).Drain(t.Context(), kube.Node{Name: "node", Ready: true}, kube.DrainOptions{})
+			progress, err := kube.New(api, nil).Drain(t.Context(), kube.Node{Name: "node", Ready: true}, tc.options)
 			if blocked := len(progress.Blocked) > 0; err != nil || evicted != tc.evicted || blocked != tc.blocked {
 				t.Errorf("evicted: %t, blocked: %t, error: %v; want %t, %t and none", evicted, blocked, err, tc.evicted, tc.blocked)
 			}

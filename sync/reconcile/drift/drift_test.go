@@ -2,6 +2,7 @@ package drift
 
 import (
 	"context"
+	"encoding/json"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -225,6 +226,32 @@ func TestRecurringDriftStaysBlockedUntilItIsResolved(t *testing.T) {
 	history = history.withFindings(nil, now)
 	if plan, _ := classify(planOf(maxRaised), "", history, now.Add(48*time.Hour)); plan.Empty() {
 		t.Error("the correction is blocked after two days without drift, want it applied")
+	}
+}
+
+func TestRecurringDriftIsCorrectedOnlyWithItsConfirmation(t *testing.T) {
+	corrections := []time.Time{noon.Add(-time.Hour), noon.Add(-30 * time.Minute)}
+	history := History{Serial: 1, Corrected: map[string][]time.Time{"autoscaling-group/nodes.ha.example.com max": corrections}}
+	_, blocked := classify(planOf(maxRaised), "", history, noon)
+	history = history.withFindings(blocked.Findings, noon)
+	history.Applied = Applied{Key: Key(desired.Cluster{}), Done: true}
+
+	// The history is read from its stored form, as after a restart.
+	stored, err := json.Marshal(history)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var loaded History
+	if err := json.Unmarshal(stored, &loaded); err != nil {
+		t.Fatal(err)
+	}
+	for id, want := range map[string]bool{"drift-000000000000": false, blocked.Correct.ID: true} {
+		in := driftInput(desired.Cluster{}, planOf(maxRaised), noon)
+		in.Confirmations.ConfirmationIDs = []string{id}
+		plan, _ := Classify(in, loaded)
+		if corrected := !plan.Empty(); corrected != want {
+			t.Errorf("with the confirmation %q: corrected = %t, want %t", id, corrected, want)
+		}
 	}
 }
 
