@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -61,6 +62,7 @@ func TestStatusQueriesRunningService(t *testing.T) {
 		fails             bool
 	}{
 		"all clusters":            {"hush", "/", `shop +eu-west-1 +1.34.2 +9f2c41d +3/3 +Healthy +Paused +\d+s +operator +paused: sale\nedge .* 2/3 +Healthy +Progressing .*i-0b.*\ndev .* Healthy +Synced .*\n`, false},
+		"health comes first":      {"hush", "/", `^CLUSTER +REGION +KUBERNETES +COMMIT +ETCD +HEALTH +SYNC +OBSERVED +WHO +WHY\n`, false},
 		"the whole cause":         {"hush", "/ --cluster lab", `operator +two instances in a row .* has stopped replacing them\n`, false},
 		"an outage":               {"hush", "/outage --cluster lab", ` Down +Blocked .* etcd main has lost quorum`, true},
 		"one cluster":             {"hush", "/ --cluster dev --wait 1h", `WHY\ndev `, false},
@@ -82,6 +84,46 @@ func TestStatusQueriesRunningService(t *testing.T) {
 		if got := fmt.Sprint(out.String(), err); (err != nil) != c.fails || !regexp.MustCompile(c.want).MatchString(got) {
 			t.Errorf("%s: want %s in\n%s", name, c.want, got)
 		}
+	}
+}
+
+func TestCheckSaysWhoMustActAndHow(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(serveClusters))
+	defer server.Close()
+	t.Setenv("QUORATE_TOKEN", "hush")
+	for cluster, want := range map[string]string{
+		"dev":  `Health: +Healthy .*\nSync: +Synced\n`,
+		"shop": `Sync: +Paused\n  paused: sale.*\n    who must act: operator\n    next: run quorate resume`,
+		"lab":  `Sync: +Blocked\n  two instances in a row .*\n    who must act: operator\n`,
+	} {
+		out, err := executeLine(t, "check --server "+server.URL+" --cluster "+cluster)
+		if err != nil || !regexp.MustCompile(want).MatchString(out) {
+			t.Errorf("%s: error = %v; want none, and %s in\n%s", cluster, err, want, out)
+		}
+	}
+}
+
+// An interrupter calls its function when the command prints anything.
+type interrupter func()
+
+func (interrupt interrupter) Write(text []byte) (int, error) {
+	interrupt()
+	return len(text), nil
+}
+
+func TestCtrlCEndsTheWaitOfStatusWithoutATable(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(serveClusters))
+	defer server.Close()
+	t.Setenv("QUORATE_TOKEN", "hush")
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	var out strings.Builder
+	root := rootCommand()
+	root.SetOut(&out)
+	root.SetErr(interrupter(interrupt))
+	root.SetArgs([]string{"status", "--server", server.URL, "--wait", "1h"})
+	if err := root.ExecuteContext(ctx); !errors.Is(err, context.Canceled) || out.Len() > 0 {
+		t.Errorf("error = %v, output = %q; want context.Canceled and no output", err, out.String())
 	}
 }
 

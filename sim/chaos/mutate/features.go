@@ -25,6 +25,5 @@ func featureMutants() []mutant {
 		{"feature: pause", test("sync/reconcile", "^TestNothingBeginsWhileAClusterIsPaused$"), []edit{
 			{"sync/reconcile/planner.go", "planned.Cluster = c\n", "if MISSING {\nc.Policy.Paused = \"\"\n}\nplanned.Cluster = c\n"},
 		}},
-		after("preflight", "what-goes-wrong-becomes-a-status", "sync/access/stages.go", "in.ReadOnly = p.cfg.ReadOnly", "return preflight.Findings{}, nil"),
 	}
 }

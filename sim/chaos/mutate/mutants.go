@@ -146,6 +146,9 @@ func evidenceMutants() []mutant {
 
 func serviceMutants() []mutant {
 	return []mutant{
+		{"a plan is checked with AWS before it is applied", test("sync/reconcile", "^TestPreflightRunsOnce"), []edit{
+			{"sync/access/stages.go", "in.ReadOnly = p.cfg.ReadOnly\n", "in.ReadOnly = p.cfg.ReadOnly\nif MISSING {\nreturn preflight.Findings{}, nil\n}\n"},
+		}},
 		// Only one process changes a cluster at a time.
 		{"whoever was stopped does nothing more", day("stopped"), []edit{
 			{"sync/reconcile/lease/lease.go", "operation string) error {\n\tif l.claim.Parent != nil {", "operation string) error {\n\tif MISSING {\n\t\treturn nil\n\t}\n\tif l.claim.Parent != nil {"},

@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/topology"
 )
@@ -55,6 +56,32 @@ func TestWaitDurationIsRoundedDown(t *testing.T) {
 	} {
 		if got := printable.Age(roundWait(d)); got != want {
 			t.Errorf("%s is %q, want %q", d, got, want)
+		}
+	}
+}
+
+func TestCommitStateSaysWhatResolvesTheProblem(t *testing.T) {
+	role := topology.Ref{Kind: topology.KindIAMRole, Name: "masters"}
+	plan := diff.Plan{Changes: []diff.Change{{Ref: role, Effect: diff.Create}}}
+	refusedFor := func(code condition.Code) status.Input {
+		return status.Input{Plan: plan, Refusals: []condition.Condition{condition.Of(code)}}
+	}
+	stepEnded := func(outcome apply.Outcome) status.Input {
+		return status.Input{Plan: plan, AppliesPlan: true, Report: apply.Report{Outcomes: []apply.Outcome{outcome}}}
+	}
+	for code, c := range map[condition.Code]struct {
+		in   status.Input
+		want commitstatus.State
+	}{
+		condition.CredentialsRefused:  {status.Input{Failure: condition.Of(condition.CredentialsRefused)}, commitstatus.Error},
+		condition.AccessDenied:        {stepEnded(apply.Outcome{Ref: role, State: apply.Failed, Reason: condition.Of(condition.AccessDenied)}), commitstatus.Error},
+		condition.PermissionMissing:   {refusedFor(condition.PermissionMissing), commitstatus.Failure},
+		condition.VolumeShrinks:       {refusedFor(condition.VolumeShrinks), commitstatus.Failure},
+		condition.InstancesMiscounted: {stepEnded(apply.Outcome{Ref: role, State: apply.Waiting, Reason: condition.Of(condition.InstancesMiscounted)}), commitstatus.Pending},
+	} {
+		state, text := CommitStatus(status.Build(c.in), 0)
+		if state != c.want || !strings.HasSuffix(text, "["+string(code)+"]") {
+			t.Errorf("%s: status = %s: %s; want %s, with that code", code, state, text, c.want)
 		}
 	}
 }

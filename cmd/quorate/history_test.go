@@ -1,0 +1,118 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/sim/statetest"
+	"github.com/quorate/quorate/sync/git/gitrepo"
+	"github.com/quorate/quorate/sync/view/audit"
+)
+
+// runAsEve runs shell commands in a folder, with Eve as the author of commits.
+func runAsEve(t *testing.T, dir, commands string) string {
+	t.Helper()
+	cmd := exec.CommandContext(t.Context(), "sh", "-ec", commands)
+	cmd.Dir = dir
+	cmd.Env = append(os.Environ(),
+		"GIT_CONFIG_GLOBAL="+os.DevNull, "GIT_CONFIG_SYSTEM="+os.DevNull,
+		"GIT_AUTHOR_NAME=Eve", "GIT_AUTHOR_EMAIL=eve@example.com",
+		"GIT_COMMITTER_NAME=Eve", "GIT_COMMITTER_EMAIL=eve@example.com",
+	)
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		t.Fatalf("%s: %v\n%s", commands, err, out)
+	}
+	return strings.TrimSpace(string(out))
+}
+
+// newAuditedRepository returns a bare repository whose audit log has two records of small.example.com.
+func newAuditedRepository(t *testing.T) string {
+	t.Helper()
+	dir := t.TempDir()
+	commit := runAsEve(t, dir, `git init -q --bare -b main; git update-ref HEAD $(git commit-tree -m Add $(git mktree)); git rev-parse HEAD`)
+	repo, err := gitrepo.Open(gitrepo.Config{URL: dir, Dir: t.TempDir()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	log, err := audit.Open(audit.Config{
+		State:      statetest.Document(t, filepath.Join(t.TempDir(), "audit.json")),
+		Holder:     "host/1",
+		OnTampered: func(finding audit.Finding) { t.Error(finding) },
+		Write: func(ctx context.Context, change func(audit.Tree) error) error {
+			return repo.WriteNotes(ctx, audit.Ref, func(notes *gitrepo.Notes) error { return change(notes) })
+		},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for day := range 2 {
+		at := time.Date(2026, 3, 1+day, 12, 0, 0, 0, time.UTC)
+		record := audit.Record{Cluster: "small.example.com", Commit: commit, Result: audit.Changed, Began: at, Ended: at}
+		if err := log.Record(t.Context(), record); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return dir
+}
+
+func TestHistoryVerifyFindsTampering(t *testing.T) {
+	t.Parallel()
+	const (
+		records     = "audit/records/small.example.com/00000/"
+		checkOut    = "git checkout -q refs/notes/quorate; "
+		commit      = "git commit -qam Notes; git update-ref refs/notes/quorate HEAD; "
+		removeLast  = checkOut + "git rm -q " + records + "002.json; " + commit
+		dropHistory = "git update-ref refs/notes/quorate $(git commit-tree -m Notes HEAD^{tree})"
+	)
+	origin := newAuditedRepository(t)
+	for name, c := range map[string]struct {
+		tamper string
+		want   string
+		intact bool
+	}{
+		"nothing": {
+			tamper: "true",
+			want:   `small\.example\.com`,
+			intact: true,
+		},
+		"a record is edited": {
+			tamper: checkOut + "sed -i s,host/1,host/2, " + records + "001.json; " + commit,
+			want:   `record 1 of small.example.com was changed by Eve at `,
+		},
+		"the last record is removed": {
+			tamper: removeLast,
+			want:   `record 2 of small.example.com was taken away by Eve at `,
+		},
+		"the history of the notes is dropped too": {
+			tamper: removeLast + dropHistory,
+			want:   `record 2 of small.example.com, the last one written, is missing or was edited`,
+		},
+		"the branch is rewritten": {
+			tamper: "rm -rf .git; git init -q; git fetch -q " + origin + " refs/notes/quorate:refs/notes/quorate",
+			want:   `record 1 of small.example.com is about commit [0-9a-f]{12}, which is not in this clone`,
+		},
+		"there is no repository": {
+			tamper: "rm -rf .git",
+			want:   `there is no clone of a Git repository here`,
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			clone := t.TempDir()
+			runAsEve(t, clone, "git clone -q "+origin+" .; git fetch -q origin refs/notes/quorate:refs/notes/quorate")
+			runAsEve(t, clone, c.tamper)
+			out, err := executeLine(t, "history --verify --repo "+clone)
+			got := fmt.Sprint(out, err)
+			if (err == nil) != c.intact || !regexp.MustCompile(c.want).MatchString(got) {
+				t.Errorf("want intact = %t, and %s in\n%s", c.intact, c.want, got)
+			}
+		})
+	}
+}
