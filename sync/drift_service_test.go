@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/order"
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
@@ -46,6 +47,22 @@ func TestNoDriftStatusIsPostedOncePerCommit(t *testing.T) {
 		synctest.Wait()
 		if got := env.poster.last("quorate/drift/one.example.com"); got.State != commitstatus.Failure || got.Description != "1 drifted: subnet/a dns64, since 01-01 13:00; commit it, or set quorate.dev/confirm: drift-0a [DriftBlocked]" {
 			t.Errorf("drift status = %+v, want a DriftBlocked failure for the subnet", got)
+		}
+	})
+}
+
+func TestANewerKopsInTheStateStoreFailsTheDriftStatus(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		planned := reconcile.Planned{KopsDrift: condition.Of(condition.KopsVersionDiffers, "version", "1.37.9")}
+		env := &testEnv{results: map[string]func() reconcile.Result{
+			"one.example.com": func() reconcile.Result { return reconcile.Result{Planned: planned} },
+		}}
+		env.branch.push("a", map[string]string{"one": manifestNamed("one.example.com")})
+		startController(t, env)
+		synctest.Wait()
+		got := env.poster.last("quorate/drift/one.example.com")
+		if got.State != commitstatus.Failure || !strings.Contains(got.Description, "1.37.9") {
+			t.Errorf("drift status = %+v, want a failure that names the version", got)
 		}
 	})
 }

@@ -220,6 +220,29 @@ func TestAnUnknownCheckWaitsAndAFailingOneRollsBack(t *testing.T) {
 	r.wantCause("check errors: too many")
 }
 
+func TestIgnoreHealthSkipsOnlyWhatItNames(t *testing.T) {
+	for ignore, want := range map[string]condition.Code{
+		"":                  condition.HealthPending,
+		"bake":              condition.HealthPending,
+		"check/latency":     condition.HealthPending,
+		"check/errors":      condition.CanaryBaking,
+		"check/errors,bake": "",
+	} {
+		t.Run(ignore, func(t *testing.T) {
+			r := newRollout(t)
+			r.in.Bake = time.Hour
+			r.in.Ignore = strings.Split(ignore, ",")
+			r.reconcile(1)
+			r.startRollout()
+			r.reconcile(3)
+			r.replace("i-a1")
+			r.in.Checks = []CheckResult{{Name: "errors", State: Failing}}
+			r.reconcile(4)
+			r.wantWait(groupA, "i-a2", want)
+		})
+	}
+}
+
 func TestRegressionIsNotAddedToTheBaselineAndAFixMayRollOut(t *testing.T) {
 	r := newRollout(t)
 	r.deploy("dns-1", "i-b1", true)
