@@ -15,6 +15,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorate/quorate/desired/instancetype"
 	"github.com/quorate/quorate/desired/rendering"
 	"github.com/quorate/quorate/examples"
 	"github.com/quorate/quorate/sim/rendertest"
@@ -255,6 +256,36 @@ func TestFailedKopsTaskIsReportedWithoutRetries(t *testing.T) {
 		result, err := rendertest.New(t).Render(t.Context(), "", request)
 		if err != nil || len(result.Problems) != 1 || !strings.Contains(result.Problems[0].Message, want) {
 			t.Errorf("%s: got %v, %v; want %q", containerd, result.Problems, err, want)
+		}
+	}
+}
+
+func TestTheHostedZoneThatKopsFoundIsNotWrittenIntoTheStoredManifest(t *testing.T) {
+	t.Parallel()
+	config := render(t, rendertest.New(t), exampleRequest()).Files["config"]
+	if !strings.Contains(config, "kind: Cluster") || strings.Contains(config, "dnsZone") {
+		t.Errorf("want a Cluster without dnsZone, got:\n%s", config)
+	}
+}
+
+func TestAnUnlistedInstanceTypeIsAcceptedOnlyIfAWSDescribesIt(t *testing.T) {
+	t.Parallel()
+	const unlisted = "t8.medium"
+	described, _ := instancetype.Find("t3.medium")
+	described.Name = unlisted
+	for name, c := range map[string]struct {
+		fromAWS  map[string]instancetype.Type
+		accepted bool
+	}{
+		"AWS describes it": {fromAWS: map[string]instancetype.Type{unlisted: described}, accepted: true},
+		"AWS does not":     {},
+	} {
+		request := exampleRequest()
+		request.Manifests[4] = strings.Replace(request.Manifests[4], "t3.medium", unlisted, 1)
+		request.InstanceTypes = c.fromAWS
+		result, err := rendertest.New(t).Render(t.Context(), "", request)
+		if accepted := len(result.Problems) == 0; err != nil || accepted != c.accepted {
+			t.Errorf("%s: problems = %v, error = %v; want accepted = %t", name, result.Problems, err, c.accepted)
 		}
 	}
 }
