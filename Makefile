@@ -96,7 +96,8 @@ bench-calls: ## Count the AWS calls of quorate apply and quorate run during a ro
 
 .PHONY: golden
 golden: ## Rewrite golden files and generated documentation
-	go test $(call with,'flag\.Bool."update"') -update
+	go test $(filter-out ./sync/reconcile,$(call with,'flag\.Bool."update"')) -update
+	go test -tags integration ./sync/reconcile -run TestChangesArePlannedAndApplied -update
 	go test -tags integration -run '^TestAllStatusOutputs' ./sim/fleet -update
 	git diff --stat
 

@@ -129,7 +129,7 @@ soak_no-false-halts() { long_test -run='^TestChurn' ./sync/reconcile -args -roll
 soak_roll-time() { long_test -run='^TestMeasureRoll' ./sync/reconcile; }
 
 # the product's tables and scenarios under the race detector; TESTS=regexp selects some
-soak_race() { go_test -race -timeout=2h -run="${TESTS:-.}" ./actual/... ./apply/... ./desired/... ./internal/... ./sync/...; }
+soak_race() { go_test -race -tags=integration -timeout=2h -run="${TESTS:-.}" ./actual/... ./apply/... ./desired/... ./internal/... ./sync/...; }
 
 # create and delete every test manifest in the simulator and in moto, and compare the plans
 soak_topologies() { long_test -run='^TestContractEveryTopology' ./sim/contract; }

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"testing"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
@@ -18,6 +20,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	sqstypes "github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
+	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -406,4 +409,41 @@ func groupTag(group, key, value string) []asgtypes.Tag {
 	return []asgtypes.Tag{{
 		ResourceId: &group, ResourceType: aws.String("auto-scaling-group"), Key: &key, Value: &value, PropagateAtLaunch: aws.Bool(false),
 	}}
+}
+
+// newDriftScenario returns a scenario whose cluster is recorded as fully applied, so that later changes in AWS count as drift.
+func newDriftScenario(t *testing.T, manifest string) *scenario {
+	t.Helper()
+	n := newScenario(t, manifest)
+	n.until("it is noted that the cluster is built", time.Hour, func() bool { return n.isConverged() && n.wasApplied() })
+	n.ids = n.last.Planned.State.Bindings
+	return n
+}
+
+func (n *scenario) wasApplied() bool {
+	return n.last.Planned.Drift != nil && n.last.Planned.Drift.PreviouslyApplied
+}
+
+// driftedFields returns the drifted fields that the last reconcile found.
+func (n *scenario) driftedFields() []string {
+	var names []string
+	for _, f := range n.last.Planned.Drift.Findings {
+		names = append(names, strings.TrimSpace(f.Ref.String()+" "+f.Path))
+	}
+	return names
+}
+
+func (n *scenario) driftState() commitstatus.State {
+	state, _ := n.last.Planned.Drift.Status(clusterName)
+	return state
+}
+
+// countMutations counts the mutating calls so far, apart from writes of Quorate's own state.
+func (n *scenario) countMutations() int {
+	return n.sim.region.MutatingCalls() - int(n.process.stateWrites.Load())
+}
+
+// withDriftPolicy returns the HA example with the given drift policy.
+func withDriftPolicy(policy string) string {
+	return strings.Replace(small, "metadata:\n", "metadata:\n  annotations:\n    quorate.dev/drift: \""+policy+"\"\n", 1)
 }

@@ -1,3 +1,5 @@
+//go:build integration
+
 package reconcile_test
 
 import (
@@ -16,43 +18,6 @@ import (
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 )
-
-// newDriftScenario returns a scenario whose cluster is recorded as fully applied, so that later changes in AWS count as drift.
-func newDriftScenario(t *testing.T, manifest string) *scenario {
-	t.Helper()
-	n := newScenario(t, manifest)
-	n.until("it is noted that the cluster is built", time.Hour, func() bool { return n.isConverged() && n.wasApplied() })
-	n.ids = n.last.Planned.State.Bindings
-	return n
-}
-
-func (n *scenario) wasApplied() bool {
-	return n.last.Planned.Drift != nil && n.last.Planned.Drift.PreviouslyApplied
-}
-
-// driftedFields returns the drifted fields that the last reconcile found.
-func (n *scenario) driftedFields() []string {
-	var names []string
-	for _, f := range n.last.Planned.Drift.Findings {
-		names = append(names, strings.TrimSpace(f.Ref.String()+" "+f.Path))
-	}
-	return names
-}
-
-func (n *scenario) driftState() commitstatus.State {
-	state, _ := n.last.Planned.Drift.Status(clusterName)
-	return state
-}
-
-// countMutations counts the mutating calls so far, apart from writes of Quorate's own state.
-func (n *scenario) countMutations() int {
-	return n.sim.region.MutatingCalls() - int(n.process.stateWrites.Load())
-}
-
-// withDriftPolicy returns the HA example with the given drift policy.
-func withDriftPolicy(policy string) string {
-	return strings.Replace(small, "metadata:\n", "metadata:\n  annotations:\n    quorate.dev/drift: \""+policy+"\"\n", 1)
-}
 
 func TestEveryKindOfDriftIsFoundAndCorrected(t *testing.T) {
 	if len(driftCases) < 30 {
@@ -84,43 +49,6 @@ func TestEveryKindOfDriftIsFoundAndCorrected(t *testing.T) {
 				n.reconcile()
 				if got := n.driftedFields(); n.driftState() != commitstatus.Success || len(got) > 0 {
 					t.Errorf("after the correction, drift state = %s with fields %q, want success and none", n.driftState(), got)
-				}
-			})
-		})
-	}
-}
-
-// TestReportedDriftStaysUntilItsCorrectionIsConfirmed runs the first two drift cases of each risk.
-func TestReportedDriftStaysUntilItsCorrectionIsConfirmed(t *testing.T) {
-	tried := map[string]int{}
-	for _, dc := range driftCases {
-		if tried[dc.risk]++; tried[dc.risk] > 2 {
-			continue
-		}
-		t.Run(dc.name, func(t *testing.T) {
-			t.Parallel()
-			simulate(t, func(t *testing.T) {
-				policy := "fix, " + dc.risk + "=report"
-				n := newDriftScenario(t, withDriftPolicy(policy))
-				before := dc.read(n)
-				dc.inject(n)
-				drifted := dc.read(n)
-				calls := n.countMutations()
-				for range 3 {
-					n.reconcile()
-					n.advanceMinute()
-				}
-				if made := n.countMutations() - calls; made > 0 || dc.read(n) != drifted {
-					t.Errorf("want the drift left alone, got %d mutating calls and the value\n%s", made, dc.read(n))
-				}
-				if n.driftState() != commitstatus.Failure || !slices.Contains(n.driftedFields(), dc.field) || n.isConverged() {
-					t.Errorf("drift state = %s with fields %q, want failure with %q and a cluster that has not converged", n.driftState(), n.driftedFields(), dc.field)
-				}
-
-				n.commitManifest(withConfirmation(withDriftPolicy(policy), n.awaitRequest(confirm.CorrectDrift)), "confirm")
-				n.until("it is corrected", 3*time.Hour, n.isConverged)
-				if got := dc.read(n); got != before {
-					t.Errorf("after the correction:\n%s\nwant:\n%s", got, before)
 				}
 			})
 		})

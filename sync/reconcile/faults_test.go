@@ -1,3 +1,5 @@
+//go:build integration
+
 package reconcile_test
 
 import (
@@ -275,14 +277,6 @@ func TestAPauseWaitsForTheZoneInProgress(t *testing.T) {
 		n.until("the roll is done", 2*time.Hour, n.isConverged)
 		n.wantQuorum()
 	})
-}
-
-// failStatusChecks rewrites EC2's responses so that every instance fails its status checks, before any group has noticed.
-func failStatusChecks(body string) string {
-	if !strings.Contains(body, "<DescribeInstanceStatusResponse") {
-		return body
-	}
-	return strings.ReplaceAll(body, "<status>ok</status>", "<status>impaired</status>")
 }
 
 // failFirstWorkerBoots returns a boot filter under which the first count workers fail to boot.

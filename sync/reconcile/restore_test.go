@@ -1,3 +1,5 @@
+//go:build integration
+
 package reconcile_test
 
 import (
@@ -31,20 +33,6 @@ func (n *scenario) putObject(key string, data []byte) {
 	n.mustCall(n.S3.PutObject(n.Context(), &s3.PutObjectInput{Bucket: new(stateBucket), Key: &key, Body: bytes.NewReader(data)}))
 }
 
-// deleteObjects deletes the objects whose key contains text, and returns their number.
-func (n *scenario) deleteObjects(text string) (count int) {
-	n.Helper()
-	list, err := n.S3.ListObjectsV2(n.Context(), &s3.ListObjectsV2Input{Bucket: new(stateBucket)})
-	n.must(err)
-	for _, object := range list.Contents {
-		if strings.Contains(*object.Key, text) {
-			n.mustCall(n.S3.DeleteObject(n.Context(), &s3.DeleteObjectInput{Bucket: new(stateBucket), Key: object.Key}))
-			count++
-		}
-	}
-	return count
-}
-
 // takeBackup stores a real snapshot as [backupName]. From then on, the scenario executes the commands for etcd-manager.
 func (n *scenario) takeBackup() {
 	n.Helper()
@@ -55,16 +43,6 @@ func (n *scenario) takeBackup() {
 		n.putObject(n.backupKey(etcd, backupName+"/_etcd_backup.meta"), []byte(`{"etcdVersion": "3.6.5"}`))
 	}
 	n.sim.listsMembers = true
-}
-
-func (n *scenario) executeRestoreCommands() {
-	n.sim.mu.Lock()
-	hasMajority := n.sim.countMembers("main") >= 2
-	n.sim.mu.Unlock()
-	if hasMajority && n.deleteObjects(restore.CommandPath) > 0 {
-		n.restores++
-		n.sim.clusterID++
-	}
 }
 
 // withRestoreRequest returns the manifest with a request to restore [backupName].

@@ -1,3 +1,5 @@
+//go:build integration
+
 package reconcile_test
 
 import (
@@ -14,10 +16,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-const (
-	workers  = "nodes.ha.example.com"
-	sixNodes = "minSize: 6\n  maxSize: 9\n"
-)
+const sixNodes = "minSize: 6\n  maxSize: 9\n"
 
 // sixWorkers is the HA example with six workers. The other manifests change its instance types and rolling update settings.
 var (

@@ -1,3 +1,5 @@
+//go:build integration
+
 package reconcile_test
 
 import (
@@ -19,19 +21,6 @@ var twoWorkers = strings.Replace(sixWorkers, sixNodes, "minSize: 1\n  maxSize: 2
 // onSpot returns the manifest with Spot Instances in the groups of a role.
 func onSpot(manifest, role string) string {
 	return strings.ReplaceAll(manifest, "  role: "+role+"\n", "  role: "+role+"\n  mixedInstancesPolicy: {instances: [t3.medium], onDemandAboveBase: 0}\n")
-}
-
-func (n *scenario) reconcileForMinutes(minutes int) {
-	for range minutes {
-		n.advanceMinute()
-		n.reconcile()
-	}
-}
-
-func (g *sim) withLock(f func()) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	f()
 }
 
 // Rules that block a plan pause it in the same way.
@@ -125,27 +114,6 @@ func TestNewWorkerIsTerminatedOnlyIfTwoChecksFailAndNodeIsNotReady(t *testing.T)
 			})
 		})
 	}
-}
-
-func TestNotReadyWorkerIsDrainedBeforeTermination(t *testing.T) {
-	t.Parallel()
-	simulate(t, func(t *testing.T) {
-		n := newScenario(t, small)
-		worker := n.instanceOf(workers)
-		gone := func() (gone bool) {
-			n.sim.withLock(func() { gone = !n.sim.workers[worker] })
-			return gone
-		}
-		n.sim.withLock(func() { n.sim.notReadyNode, n.sim.blocksDrains = worker, true })
-		n.process.rewriteResponse = failStatusChecks
-		advance(20 * time.Minute)
-		if n.reconcileForMinutes(3); gone() {
-			t.Fatalf("the worker was terminated although its drain is blocked; reported reasons: %s", n.reasons)
-		}
-		n.wantReported("did not join…is being drained")
-		n.sim.withLock(func() { n.sim.blocksDrains = false })
-		n.until("it is ended", 10*time.Minute, gone)
-	})
 }
 
 func TestSwitchingRunningGroupsToSpotIsRefused(t *testing.T) {

@@ -13,7 +13,9 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
 	asgtypes "github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"github.com/quorate/quorate/apply/restore"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/internal/kube"
@@ -349,4 +351,48 @@ func (n *scenario) deleteOwnState() {
 func (n *scenario) isIdle() bool {
 	s := n.last.Status
 	return s.Reconcile.Requeue == status.RequeueNever && (s.Applied || s.Reconcile.Stuck || s.Reconcile.Outcome == status.OutcomeRefused)
+}
+
+const (
+	clusterName = "ha.example.com"
+	workers     = "nodes.ha.example.com"
+)
+
+func (n *scenario) reconcileForMinutes(minutes int) {
+	for range minutes {
+		n.advanceMinute()
+		n.reconcile()
+	}
+}
+
+// failStatusChecks rewrites EC2's responses so that every instance fails its status checks, before any group has noticed.
+func failStatusChecks(body string) string {
+	if !strings.Contains(body, "<DescribeInstanceStatusResponse") {
+		return body
+	}
+	return strings.ReplaceAll(body, "<status>ok</status>", "<status>impaired</status>")
+}
+
+// deleteObjects deletes the objects whose key contains text, and returns their number.
+func (n *scenario) deleteObjects(text string) (count int) {
+	n.Helper()
+	list, err := n.S3.ListObjectsV2(n.Context(), &s3.ListObjectsV2Input{Bucket: new(stateBucket)})
+	n.must(err)
+	for _, object := range list.Contents {
+		if strings.Contains(*object.Key, text) {
+			n.mustCall(n.S3.DeleteObject(n.Context(), &s3.DeleteObjectInput{Bucket: new(stateBucket), Key: object.Key}))
+			count++
+		}
+	}
+	return count
+}
+
+func (n *scenario) executeRestoreCommands() {
+	n.sim.mu.Lock()
+	hasMajority := n.sim.countMembers("main") >= 2
+	n.sim.mu.Unlock()
+	if hasMajority && n.deleteObjects(restore.CommandPath) > 0 {
+		n.restores++
+		n.sim.clusterID++
+	}
 }

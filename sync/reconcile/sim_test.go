@@ -177,7 +177,7 @@ func (s *savedCluster) buildOnce(t testing.TB, manifest string) {
 	}
 	g := newSim(t)
 	defer g.region.Close()
-	noCrash.apply(t, g, manifest, firstCommit)
+	(&serviceProcess{region: g.region}).converge(t, g, clusterOf(t, manifest), firstCommit)
 	var err error
 	saved := g.pollUntil(func() bool { // its load balancer may still be provisioning
 		s.region, err = g.region.Save()
@@ -488,4 +488,12 @@ func (g *sim) checkWorkers(t *testing.T, minUp int) {
 	if g.minWorkersUp >= 0 && g.minWorkersUp < minUp {
 		t.Errorf("only %d workers were up at some moment, want at least %d", g.minWorkersUp, minUp)
 	}
+}
+
+var rolledZones = []string{"us-east-1a", "us-east-1b", "us-east-1c"}
+
+func (g *sim) withLock(f func()) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	f()
 }

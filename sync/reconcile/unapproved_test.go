@@ -1,7 +1,8 @@
+//go:build integration
+
 package reconcile_test
 
 import (
-	"context"
 	"slices"
 	"strings"
 	"testing"
@@ -13,14 +14,8 @@ import (
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/sim/awssim"
-	"github.com/quorate/quorate/sync/approval/promotion"
-	"github.com/quorate/quorate/sync/approval/rules"
 	"github.com/quorate/quorate/topology"
 )
-
-func notApproved(context.Context, promotion.Request) promotion.Decision {
-	return promotion.Decision{Verdict: rules.Verdict{Answer: rules.Wait, Reason: condition.Of(condition.Paused, "why", "not approved")}}
-}
 
 // commitUnapproved commits a manifest that the rules block.
 func (n *scenario) commitUnapproved(manifest string) {
