@@ -283,7 +283,8 @@ func TestAnUnlistedInstanceTypeIsAcceptedOnlyIfAWSDescribesIt(t *testing.T) {
 		request := exampleRequest()
 		request.Manifests[4] = strings.Replace(request.Manifests[4], "t3.medium", unlisted, 1)
 		request.InstanceTypes = c.fromAWS
-		result, err := rendertest.New(t).Render(t.Context(), "", request)
+		// The shared cache would answer without asking for the type.
+		result, err := newRenderer(t, t.TempDir(), fakeChecksum).Render(t.Context(), "", request)
 		if accepted := len(result.Problems) == 0; err != nil || accepted != c.accepted {
 			t.Errorf("%s: problems = %v, error = %v; want accepted = %t", name, result.Problems, err, c.accepted)
 		}

@@ -35,7 +35,13 @@ func newUpgrade(t *testing.T, version string, running ...string) *Operation {
 		want.KubernetesVersion = version
 		want.Template = "new"
 		groups = append(groups, have)
-		s.Plan.Changes = append(s.Plan.Changes, diff.Change{Ref: have.Ref(), Effect: diff.Roll, Have: have, Want: want})
+		s.Plan.Changes = append(s.Plan.Changes, diff.Change{
+			Ref:    have.Ref(),
+			Effect: diff.Roll,
+			Have:   have,
+			Want:   want,
+			Fields: []diff.FieldChange{{Path: "template"}},
+		})
 		if slices.Contains(running, name) {
 			s.Instances = append(s.Instances, topology.Instance{ID: "i-" + name, Group: have.Ref(), State: "running", Lifecycle: "InService"})
 		}
