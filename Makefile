@@ -44,7 +44,8 @@ bin/kops-%:
 
 .PHONY: demo
 demo: build ## Run the demo: a simulated AWS region, real etcd members and a Git repository
-	bin/quorate demo
+	bin/quorate demo --exit
+	@printf '\nTo keep a demo open and push commits of your own, run:\n  bin/quorate demo\n'
 
 .PHONY: clean
 clean: ## Remove what was built
