@@ -86,18 +86,18 @@ func BenchmarkPlanWithNothingToChange(b *testing.B) {
 // BenchmarkCreation creates the same cluster from scratch, including the final reconcile that finds nothing to do. The result
 // includes the time that simulated AWS takes to provision resources.
 func BenchmarkCreation(b *testing.B) {
-	c := clusterOf(b, threeGroups())
 	calls, mutations := 0, 0
 	for b.Loop() {
 		b.StopTimer()
 		sim := newRealTimeSim(b)
 		builder := &serviceProcess{region: sim.region, latency: awsLatency}
 		b.StartTimer()
-		if !builder.converge(b, sim, c, "bench") {
+		if !builder.converge(b, sim, threeGroups(), "bench") {
 			b.Fatal("the cluster did not converge")
 		}
 		b.StopTimer()
 		calls, mutations = builder.calls.Total(), sim.region.MutatingCalls()
+		builder.stop()
 		sim.region.Close()
 		b.StartTimer()
 	}

@@ -137,7 +137,7 @@ var volatileText = regexp.MustCompile(`\bi-[0-9a-f]{17}(, i-[0-9a-f]{17})*|\b[0-
 func (c *changeScript) applyAndDiff() string {
 	c.Helper()
 	before := inventory(c.sim.region)
-	if !c.process.converge(c, c.sim, clusterOf(c, c.manifest), c.commit()) {
+	if !c.process.converge(c, c.sim, c.manifest, "edit") {
 		c.Fatal("the cluster did not converge")
 	}
 	c.awaitDesiredCapacity()
@@ -206,12 +206,9 @@ func (c *changeScript) applyRefused() string {
 
 func (c *changeScript) reconcile() reconcile.Result {
 	c.Helper()
-	result := c.process.reconcile(c, c.sim, clusterOf(c, c.manifest), c.commit())
+	result := c.process.reconcile(c, c.sim, c.manifest, "edit")
 	if result.Err != nil {
 		c.Fatal(result.Err)
 	}
 	return result
 }
-
-// commit returns a fake commit ID that is derived from the length of the manifest, so that edits usually change it.
-func (c *changeScript) commit() string { return fmt.Sprintf("%x", len(c.manifest)) + c.manifest[:8] }

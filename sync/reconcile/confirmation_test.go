@@ -70,7 +70,6 @@ var guardedActions = []guardedAction{{
 	action:   confirm.FirstPlan,
 	manifest: withDriftPolicy("report"),
 	request: func(n *scenario, manifest string) string {
-		n.gatesFirstPlan = true
 		n.deleteOwnState()
 		for _, group := range topology.Of[topology.SecurityGroup](n.last.Planned.State.Topology) {
 			n.mustCall(n.EC2.DeleteTags(n.Context(), &ec2.DeleteTagsInput{Resources: []string{n.id(group.Ref().String())}, Tags: []ec2types.Tag{{Key: new(topology.TagApplied)}}}))

@@ -55,9 +55,8 @@ func (point crashPoint) String() string {
 
 // apply applies the manifest until the cluster converges. If the first process is killed at the crash point, a second one
 // finishes the work.
-func (point crashPoint) apply(t testing.TB, sim *sim, manifest, commit string) {
+func (point crashPoint) apply(t testing.TB, sim *sim, manifest, message string) {
 	t.Helper()
-	c := clusterOf(t, manifest)
 	victim := &serviceProcess{region: sim.region}
 	sim.region.ResetCalls()
 	sim.region.SetIntercept(func(call awssim.Call) awssim.Outcome {
@@ -67,14 +66,16 @@ func (point crashPoint) apply(t testing.TB, sim *sim, manifest, commit string) {
 		victim.killed.Store(true)
 		return point.fate
 	})
-	if victim.converge(t, sim, c, commit) {
+	if victim.converge(t, sim, manifest, message) {
+		victim.stop()
 		return
 	}
 	sim.region.SetIntercept(nil)
-	successor := &serviceProcess{region: sim.region}
-	if !successor.converge(t, sim, c, commit) {
+	successor := victim.successor()
+	if !successor.converge(t, sim, manifest, message) {
 		t.Fatalf("%s: the second process did not finish", point)
 	}
+	successor.stop()
 }
 
 var noCrash = crashPoint{}
@@ -157,9 +158,8 @@ func TestNoLostAnswerCreatesADuplicateResource(t *testing.T) {
 			lost[call.Operation]++
 			return awssim.DropResponse
 		})
-		c := clusterOf(t, small)
 		survivor := &serviceProcess{region: sim.region}
-		if !sim.pollUntil(func() bool { return survivor.reconcile(t, sim, c, "small").Status.Converged }) {
+		if !sim.pollUntil(func() bool { return survivor.reconcile(t, sim, small, "small").Status.Converged }) {
 			t.Fatal("the cluster did not converge")
 		}
 		if d := cmp.Diff(want, inventory(sim.region)); d != "" {

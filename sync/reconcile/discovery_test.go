@@ -67,7 +67,7 @@ func TestTwoResourcesOfOneNameStopTheReconcileBeforeItsFirstChange(t *testing.T)
 
 		proc := &serviceProcess{region: sim.region}
 		sim.region.ResetCalls()
-		result := proc.reconcile(t, sim, clusterOf(t, large), "large")
+		result := proc.reconcile(t, sim, large, "large")
 		for _, part := range []string{"subnet/us-east-1a." + clusterName, first.ID, second} {
 			if result.Err == nil || !strings.Contains(result.Err.Error(), part) {
 				t.Errorf("want an error that contains %q, got %v", part, result.Err)
@@ -119,7 +119,7 @@ func TestForeignTagsOnNetworkResourcesAreKept(t *testing.T) {
 			}
 		}
 		proc := &serviceProcess{region: sim.region}
-		result := proc.reconcile(t, sim, clusterOf(t, small), firstCommit)
+		result := proc.reconcile(t, sim, small, firstCommit)
 		if !result.Status.Converged {
 			t.Errorf("foreign tags were treated as drift: %v", result.Planned.Plan.Changes)
 		}

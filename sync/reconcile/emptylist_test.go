@@ -73,7 +73,7 @@ func TestRepeatedEmptyListCausesNoDuplicateOrOutage(t *testing.T) {
 				}
 				for range 3 {
 					n.advanceMinute()
-					n.process.reconcile(t, n.sim, n.want, "another commit") // a new commit changes all client tokens
+					n.process.reconcile(t, n.sim, n.manifest, "another commit") // a new commit changes all client tokens
 				}
 				n.process.rewriteResponse = nil
 				if n.reconcile(); !n.isConverged() {
@@ -97,7 +97,7 @@ func TestSingleEmptyListCausesNoDuplicateOrTermination(t *testing.T) {
 				before := inventory(n.sim.region)
 				n.returnEmptyListOnce(operation)
 				n.advanceMinute()
-				r := n.process.reconcile(t, n.sim, n.want, "another commit") // a new commit changes all client tokens
+				r := n.process.reconcile(t, n.sim, n.manifest, "another commit") // a new commit changes all client tokens
 				for _, s := range r.Planned.Steps {
 					// Rewriting a setting that was missing from the response is harmless.
 					if c := s.Change; r.Report.Acted() && (c.Effect != diff.InPlace || c.Ref.Kind == topology.KindAutoScalingGroup) {

@@ -197,7 +197,7 @@ func TestKilledRolloutStillHaltsAndRollsBack(t *testing.T) {
 		restartUntilHalted := func() bool {
 			if n.process.killed.Load() {
 				n.sim.region.SetIntercept(nil)
-				n.process = &serviceProcess{region: n.sim.region}
+				n.process = n.process.successor()
 				return false
 			}
 			return n.isHalted()

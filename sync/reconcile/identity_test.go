@@ -23,7 +23,7 @@ func TestVolumesMissingFromAResponseAreNotRecreated(t *testing.T) {
 		lists := regexp.MustCompile(`(?s)<volumeSet>.*etcd-main.*etcd-main.*</volumeSet>`)
 		proc.rewriteResponse = func(body string) string { return lists.ReplaceAllString(body, "<volumeSet/>") }
 		for range 3 {
-			if r := proc.reconcile(t, sim, clusterOf(t, small), "another commit"); r.Err == nil || !strings.Contains(r.Err.Error(), "so it is not recreated") {
+			if r := proc.reconcile(t, sim, small, "another commit"); r.Err == nil || !strings.Contains(r.Err.Error(), "so it is not recreated") {
 				t.Errorf("error = %v, want a refusal to recreate the volumes", r.Err)
 			}
 		}
@@ -31,7 +31,7 @@ func TestVolumesMissingFromAResponseAreNotRecreated(t *testing.T) {
 			t.Errorf("inventory (-want +got):\n%s", d)
 		}
 		proc.rewriteResponse = nil
-		proc.converge(t, sim, clusterOf(t, small), "another commit")
+		proc.converge(t, sim, small, "another commit")
 	})
 }
 
@@ -43,7 +43,7 @@ func TestClusterIsNotRecreatedInAnotherAccount(t *testing.T) {
 		otherAccount := awssim.New(awssim.Config{Account: "222222222222"})
 		t.Cleanup(otherAccount.Close)
 		proc := &serviceProcess{region: otherAccount, buckets: sim.region}
-		r := proc.reconcile(t, sim, clusterOf(t, small), firstCommit)
+		r := proc.reconcile(t, sim, small, firstCommit)
 		if r.Err == nil || !strings.Contains(r.Err.Error(), "is in AWS account 123456789012, but the credentials are for account 222222222222") {
 			t.Errorf("error = %v, want an account mismatch", r.Err)
 		}

@@ -53,7 +53,8 @@ func TestUnrequestedKopsVersionIsRefusedButRepairsContinue(t *testing.T) {
 			{"1.36.2 1.36.3", "1.36.3", "", drift},
 			{"1.36.2 1.36.3", "1.36.3", "1.36.2", drift},
 		} {
-			kops.versions, kops.stored, n.want.Policy.KopsVersion = strings.Fields(c.installed), c.stored, c.annotation
+			kops.versions, kops.stored = strings.Fields(c.installed), c.stored
+			n.annotate("kops-version", c.annotation)
 			n.reconcileForMinutes(2)
 			if why := n.last.Status.SyncReason().String(); !n.isIdle() || !strings.Contains(why, c.want) {
 				t.Fatalf("%+v: want an idle service with the expected reason, got: %s", c, why)
@@ -67,10 +68,10 @@ func TestUnrequestedKopsVersionIsRefusedButRepairsContinue(t *testing.T) {
 		})
 		n.wantQuorum()
 
-		n.want.Policy.KopsVersion = "1.36.3"
+		n.annotate("kops-version", "1.36.3")
 		n.until("the cluster has the new version", time.Hour, n.isConverged)
 
-		n.want.Policy.KopsVersion = "1.36.2"
+		n.annotate("kops-version", "1.36.2")
 		if n.reconcileForMinutes(2); !strings.Contains(n.last.Status.SyncReason().String(), "kops 1.36.3 has been applied, and kops cannot be downgraded") {
 			t.Errorf("after a revert, want the downgrade refused, got: %s", n.last.Status.SyncReason().String())
 		}

@@ -93,7 +93,7 @@ func TestAPIStaysAvailableDuringLoadBalancerMigration(t *testing.T) {
 		}
 		sim.region.ResetCalls()
 		caller := sim.startAPIClient(t)
-		if !proc.converge(t, sim, clusterOf(t, small), "network") {
+		if !proc.converge(t, sim, small, "network") {
 			t.Fatal("the cluster did not converge")
 		}
 		caller.stopAndCheck(t)

@@ -3,14 +3,12 @@
 package reconcile_test
 
 import (
-	"errors"
 	"regexp"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sync/reconcile"
 )
 
@@ -22,16 +20,16 @@ func TestBlockedRolloutFinishesOnlyWhatIsInFlight(t *testing.T) {
 		hold func(*scenario)
 		code condition.Code
 	}{
-		"paused":       {func(n *scenario) { n.want.Policy.Paused = "incident" }, condition.Paused},
-		"not approved": {func(n *scenario) { n.unapproved = true }, ""},
+		"paused":   {func(n *scenario) { n.annotate("paused", "incident") }, condition.Paused},
+		"a freeze": {func(n *scenario) { n.frozen = true }, condition.EnvironmentFrozen},
 		"a forbidden change": {func(n *scenario) {
 			n.commitManifest(strings.ReplaceAll(large, "172.20.", "172.21."), "another range")
 		}, ""},
-		"a manifest that kops refuses": {func(n *scenario) { n.commitUnrendered(strings.ReplaceAll(large, "m5.large", "m5large")) }, condition.ManifestRefused},
+		"a manifest that kops refuses": {func(n *scenario) { n.manifest = strings.ReplaceAll(large, "m5.large", "m5large") }, condition.ManifestRefused},
 		"an image that does not exist": {func(n *scenario) {
 			n.commitManifest(regexp.MustCompile(`image: .*`).ReplaceAllString(large, "image: ami-00000000000000000"), "another image")
 		}, ""},
-		"a full audit log": {func(n *scenario) { n.auditError = errors.New("no space left on device") }, ""},
+		"no audit record": {func(n *scenario) { n.process.refusesAudit.Store(true) }, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -60,24 +58,22 @@ func TestBlockedRolloutFinishesOnlyWhatIsInFlight(t *testing.T) {
 	}
 }
 
-// commitUnrendered commits a manifest that parses, without rendering it with kops first.
-func (n *scenario) commitUnrendered(manifest string) {
-	clusters, problems := desired.Build([]desired.File{{Name: "cluster.yaml", Data: []byte(manifest)}})
-	if len(clusters) != 1 {
-		n.Fatal(problems)
-	}
-	n.want, n.commit = clusters[0], "typo"
-}
-
 func TestNothingIsChangedWithoutAnAuditRecord(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
-		n.toleratesErrors, n.auditError = true, errors.New("no space left on device")
+		n.toleratesErrors = true
+		n.process.refusesAudit.Store(true)
 		n.commitManifest(moreWorkers(small), "more workers")
 		before := n.countMutations()
-		if n.reconcileForMinutes(3); n.countMutations() != before || !strings.Contains(n.last.Status.SyncReason().String(), "cannot write the audit record") {
-			t.Errorf("want no mutating call and an audit error, got %d calls: %s", n.countMutations()-before, n.last.Status.SyncReason().String())
+		if n.reconcileForMinutes(3); n.countMutations() != before {
+			t.Errorf("got %d mutating calls, want 0", n.countMutations()-before)
+		}
+		if err := n.last.Err; err == nil || !strings.Contains(err.Error(), "cannot write the audit record") {
+			t.Errorf("error = %v, want one about the audit record", err)
+		}
+		if why := n.last.Status.SyncReason().String(); !strings.Contains(why, "AWS denied s3:PutObject") {
+			t.Errorf("reason = %q, want the denied action", why)
 		}
 	})
 }

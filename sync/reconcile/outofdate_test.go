@@ -29,7 +29,7 @@ func TestRolloutKeepsCapacitySetByAnAutoscaler(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		sim := newSimWithCluster(t, sixWorkers)
 		o, proc, reconciles := newOperator(t, sim), &serviceProcess{region: sim.region}, 0
-		proc.converge(t, sim, clusterOf(t, sixLarge), "large", func(reconcile.Result) {
+		proc.converge(t, sim, sixLarge, "large", func(reconcile.Result) {
 			if reconciles++; reconciles == 3 {
 				_, err := o.AutoScaling.SetDesiredCapacity(t.Context(), &autoscaling.SetDesiredCapacityInput{AutoScalingGroupName: aws.String(workers), DesiredCapacity: aws.Int32(8)})
 				o.must(err)
@@ -89,14 +89,14 @@ func TestRollAtReplacesEveryInstanceOnce(t *testing.T) {
 		at := time.Now().UTC().Add(time.Second)
 		annotated := strings.Replace(small, "  name: ha.example.com\n", "  name: ha.example.com\n  annotations: {quorate.dev/roll-at: \""+at.Format(time.RFC3339Nano)+"\"}\n", 1)
 		advance(time.Minute)
-		proc.converge(t, sim, clusterOf(t, annotated), "roll")
+		proc.converge(t, sim, annotated, "roll")
 		advance(10 * time.Minute) // the last instance is still shutting down
 		after := o.runningInstanceIDs()
 		if slices.ContainsFunc(slices.Collect(maps.Keys(after)), func(id string) bool { return before[id] }) {
 			t.Fatalf("some instances were not replaced: before %v, after %v", before, after)
 		}
 		sim.checkLostZones(t, "us-east-1a", "us-east-1b", "us-east-1c")
-		result := proc.reconcile(t, sim, clusterOf(t, annotated), "roll")
+		result := proc.reconcile(t, sim, annotated, "roll")
 		if again := o.runningInstanceIDs(); !result.Status.Converged || !maps.Equal(after, again) {
 			t.Errorf("want a converged cluster with the same instances, got %v, then %v", after, again)
 		}

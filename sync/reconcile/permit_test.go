@@ -27,10 +27,6 @@ func servePause(w http.ResponseWriter, _ *http.Request) {
 	_, _ = io.WriteString(w, `{"pause": {"reason": "incident", "by": "ada"}}`)
 }
 
-func serveAccessDenied(w http.ResponseWriter, _ *http.Request) {
-	http.Error(w, "<Error><Code>AccessDenied</Code></Error>", http.StatusForbidden)
-}
-
 func moreWorkers(manifest string) string {
 	return strings.Replace(manifest, "minSize: 3\n  maxSize: 6\n", "minSize: 8\n  maxSize: 12\n", 1)
 }
@@ -120,9 +116,9 @@ func TestWorkersAreAddedWhileTheGateIsClosed(t *testing.T) {
 
 		newGroup := strings.ReplaceAll(allLarge[strings.LastIndex(allLarge, "---\n"):], ": nodes\n", ": extra\n")
 		urgent := moreWorkers(allLarge) + newGroup
-		n.commitUnapproved(urgent)
+		n.commitFrozen(urgent)
 		n.reconcile()
-		n.unapproved, n.process.latePause = false, servePause
+		n.frozen, n.process.latePause = false, servePause
 		n.commitManifest(moreWorkers(allLarge), "more workers")
 		n.reconcile()
 		n.wantSizes(3, 3, 6)

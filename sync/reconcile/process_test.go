@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"log/slog"
 	"maps"
 	"net/http"
 	"net/http/httptest"
@@ -19,7 +18,6 @@ import (
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/controlplane/etcdclient"
 	"github.com/quorate/quorate/apply/quorum"
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/examples"
 	"github.com/quorate/quorate/internal/awsapi"
@@ -29,9 +27,8 @@ import (
 	"github.com/quorate/quorate/sim/sketchtest"
 	"github.com/quorate/quorate/sync"
 	"github.com/quorate/quorate/sync/access"
-	"github.com/quorate/quorate/sync/approval/promotion"
-	"github.com/quorate/quorate/sync/approval/rules"
 	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/status"
 )
 
 func TestMain(m *testing.M) {
@@ -58,25 +55,35 @@ type serviceProcess struct {
 	killed     atomic.Bool
 	// drainsOnly keeps a service without access to Kubernetes from getting quorate.dev/cloud-only.
 	drainsOnly bool
+	// planOnly is quorate run --plan-only.
+	planOnly bool
 	// latency is added to every request.
 	latency time.Duration
 	// kops, if set, replaces the default, which renders no boot files; see plainKops.
 	kops reconcile.Kops
 	// buckets, if set, is the region that has the state store.
 	buckets *awssim.Region
+	// reconciling is set during a reconcile. Only then do rewriteResponse and latePause apply, because the service also polls the
+	// pause while the test changes them.
+	reconciling atomic.Bool
 	// rewriteResponse, if set, rewrites the body of each response from the region.
 	rewriteResponse func(body string) string
 
 	// latePause, if set, serves every read of pause.json in a reconcile except the first, which is the planner's.
 	latePause  http.HandlerFunc
 	pauseReads atomic.Int32
-	// stateWrites counts the writes below .quorate/, apart from the lease.
+	// stateWrites counts the writes below .quorate/, apart from those to the bookkeeping region.
 	stateWrites atomic.Int32
 
-	// leases is a separate region for this process's lease. In the main region, the lease would distort the call counts, and the
-	// next process would have to wait for it to expire. The scripts and the chaos suite test leases.
-	leases  *awssim.Region
-	session *sync.Session
+	// refusesAudit makes S3 deny writes of the audit records that are not yet in Git.
+	refusesAudit atomic.Bool
+
+	// bookkeeping is a separate region for the documents that [isBookkeeping] selects. They are written in the background, so in the
+	// main region they would move the crash points. The next process would also have to wait for the leases to expire. The
+	// scripts and the chaos suite test how one service takes over from another.
+	bookkeeping *awssim.Region
+	repository  *repository
+	service     *steppedService
 	// deps are the dependencies of the current reconcile.
 	deps  dependencies
 	calls callCounter
@@ -110,15 +117,20 @@ func (proc *serviceProcess) RoundTrip(request *http.Request) (response *http.Res
 	if request.Method == http.MethodPut && strings.Contains(request.URL.Path, "/.quorate/") && proc.regionFor(request) == proc.region {
 		proc.stateWrites.Add(1)
 	}
-	if proc.latePause != nil && strings.HasSuffix(request.URL.Path, "/pause.json") && proc.pauseReads.Add(1) > 1 {
+	isFromReconcile := proc.reconciling.Load() && !isBookkeeping(request.URL.Path)
+	isPause := strings.HasSuffix(request.URL.Path, "/pause.json")
+	switch {
+	case isFromReconcile && isPause && proc.latePause != nil && proc.pauseReads.Add(1) > 1:
 		proc.latePause(recorder, request)
-	} else {
+	case strings.HasSuffix(request.URL.Path, "/audit.json") && proc.refusesAudit.Load():
+		serveAccessDenied(recorder, request)
+	default:
 		proc.regionFor(request).ServeHTTP(recorder, request)
 	}
 	if proc.killed.Load() {
 		return nil, errKilled
 	}
-	if proc.rewriteResponse != nil {
+	if isFromReconcile && proc.rewriteResponse != nil {
 		recorder.Body = bytes.NewBufferString(proc.rewriteResponse(recorder.Body.String()))
 	}
 	return recorder.Result(), nil
@@ -145,12 +157,18 @@ func (proc *serviceProcess) kopsOrDefault(t testing.TB) reconcile.Kops {
 
 func (proc *serviceProcess) regionFor(request *http.Request) *awssim.Region {
 	switch {
-	case strings.HasSuffix(request.URL.Path, "/lease.json") && proc.leases != nil:
-		return proc.leases
+	case isBookkeeping(request.URL.Path) && proc.bookkeeping != nil:
+		return proc.bookkeeping
 	case strings.Contains(request.Header.Get("Authorization"), "/s3/") && proc.buckets != nil:
 		return proc.buckets
 	}
 	return proc.region
+}
+
+// isBookkeeping reports whether an S3 path is a lease, a published status, or one of the leader's documents.
+func isBookkeeping(path string) bool {
+	isClusterDocument := strings.HasSuffix(path, "/lease.json") || strings.HasSuffix(path, "/"+status.StoredFileName)
+	return isClusterDocument || strings.Contains(path, "/.quorate/services/")
 }
 
 // callCounter counts requests by operation.
@@ -242,61 +260,57 @@ func (unreachableEtcd) Observe(_ context.Context, clusters []etcdclient.Cluster)
 	return reports
 }
 
-// fakeRepository is a Git repository whose drift is tracked, and whose rules approve either everything or nothing.
-type fakeRepository struct {
-	reconcile.Operator
-	unapproved bool
-	// gatesFirstPlan makes a disruptive first plan wait for its confirmation.
-	gatesFirstPlan bool
-	// auditError is what writing the audit log fails with.
-	auditError error
-}
-
-func (fakeRepository) TracksDrift() bool { return true }
-
-func (r fakeRepository) ConfirmsPlans() bool { return !r.gatesFirstPlan }
-
-func (r fakeRepository) RecordStart(context.Context, reconcile.Result, string) error { return r.auditError }
-
-func (r fakeRepository) EvaluateRules(ctx context.Context, req promotion.Request) promotion.Decision {
-	if r.unapproved {
-		return notApproved(ctx, req)
-	}
-	return r.Operator.EvaluateRules(ctx, req)
-}
-
-// run runs one reconcile. The first call builds the process's service with sync.New.
-func (proc *serviceProcess) run(t testing.TB, w dependencies, c desired.Cluster, commit string, source reconcile.Source) reconcile.Result {
+// run commits the revision, and has the service reconcile it once. The first call starts the service.
+func (proc *serviceProcess) run(t testing.TB, w dependencies, next revision) reconcile.Result {
 	t.Helper()
 	w.Kops = proc.kopsOrDefault(t)
 	proc.deps = w
 	if w.nodes == nil && !proc.drainsOnly {
-		c.Rolling = maps.Clone(c.Rolling)
-		for group, pace := range c.Rolling {
-			pace.CloudOnly = true
-			c.Rolling[group] = pace
-		}
+		next.manifest = annotateCluster(next.manifest, "cloud-only", "true")
 	}
+	if proc.repository == nil {
+		proc.repository = newRepository(t)
+	}
+	proc.repository.commit(t, next)
 	proc.pauseReads.Store(0)
-	if proc.session == nil {
-		proc.leases = awssim.New(awssim.Config{Region: c.Region})
-		proc.leases.AddBucket(stateBucket)
-		service, err := sync.New(sync.Config{Access: proc.accessConfig(&proc.deps), Log: slog.New(slog.DiscardHandler)})
-		if err == nil {
-			proc.session, err = service.OpenSession(t.Context(), c)
-		}
-		if err != nil {
-			return reconcile.Result{Err: err}
-		}
-		t.Cleanup(func() { proc.session.Close(context.Background()); proc.leases.Close() })
+	proc.reconciling.Store(true)
+	defer proc.reconciling.Store(false)
+	if proc.service == nil {
+		proc.start(t)
+	} else {
+		proc.service.beginReconcile(t, proc.repository.head)
 	}
-	return proc.session.Reconcile(t.Context(), c, commit, source)
+	return proc.service.awaitResult(t)
+}
+
+func (proc *serviceProcess) start(t testing.TB) {
+	t.Helper()
+	proc.bookkeeping = awssim.New(awssim.Config{Region: clusterOf(t, proc.repository.latest.manifest).Region})
+	t.Cleanup(proc.bookkeeping.Close)
+	proc.bookkeeping.AddBucket(stateBucket)
+	proc.service = startService(t, proc.repository, sync.Config{
+		PlanOnly: proc.planOnly,
+		Access:   proc.accessConfig(&proc.deps),
+	})
+}
+
+// stop shuts the service down.
+func (proc *serviceProcess) stop() { proc.service.stop() }
+
+// successor stops the process, and returns a new one for the same region and repository.
+func (proc *serviceProcess) successor() *serviceProcess {
+	proc.stop()
+	return &serviceProcess{
+		region:          proc.region,
+		repository:      proc.repository,
+		rewriteResponse: proc.rewriteResponse,
+	}
 }
 
 // reconcile runs one reconcile without access to Kubernetes.
-func (proc *serviceProcess) reconcile(t testing.TB, sim *sim, c desired.Cluster, commit string) reconcile.Result {
+func (proc *serviceProcess) reconcile(t testing.TB, sim *sim, manifest, message string) reconcile.Result {
 	t.Helper()
-	return proc.run(t, dependencies{Etcd: sim}, c, commit, fakeRepository{})
+	return proc.run(t, dependencies{Etcd: sim}, revision{message: message, manifest: manifest})
 }
 
 const stateBucket = "state.example.com"
@@ -321,11 +335,11 @@ func (g *sim) pollUntil(done func() bool) bool {
 
 // converge reconciles until the cluster has converged or the process is killed, and returns false if it was killed. Each observer
 // is called with every result.
-func (proc *serviceProcess) converge(t testing.TB, sim *sim, c desired.Cluster, commit string, observers ...func(reconcile.Result)) (converged bool) {
+func (proc *serviceProcess) converge(t testing.TB, sim *sim, manifest, message string, observers ...func(reconcile.Result)) (converged bool) {
 	t.Helper()
 	var result reconcile.Result
 	ended := sim.pollUntil(func() bool {
-		result = proc.reconcile(t, sim, c, commit)
+		result = proc.reconcile(t, sim, manifest, message)
 		if proc.killed.Load() {
 			return true
 		}
@@ -355,6 +369,6 @@ var (
 	allGroupsLarge = strings.ReplaceAll(small, "machineType: t3.medium\n", "machineType: m5.large\n")
 )
 
-func notApproved(context.Context, promotion.Request) promotion.Decision {
-	return promotion.Decision{Verdict: rules.Verdict{Answer: rules.Wait, Reason: condition.Of(condition.Paused, "why", "not approved")}}
+func serveAccessDenied(w http.ResponseWriter, _ *http.Request) {
+	http.Error(w, "<Error><Code>AccessDenied</Code></Error>", http.StatusForbidden)
 }

@@ -93,7 +93,7 @@ func TestScaleDownThatLeavesPodsPendingUncordonsUntilConfirmed(t *testing.T) {
 
 func TestInterruptedScaleDownResumesLaunches(t *testing.T) {
 	for name, interrupt := range map[string]func(*scenario){
-		"a pause":          func(n *scenario) { n.want.Policy.Paused = "we need these workers" },
+		"a pause":          func(n *scenario) { n.annotate("paused", "we need these workers") },
 		"a revert":         func(n *scenario) { n.commitManifest(small, "reverted") },
 		"a refused commit": func(n *scenario) { n.commitManifest(onSpot(oneWorker, "Node"), "refused") },
 		"a long wait": func(n *scenario) {
@@ -133,12 +133,12 @@ func TestBlockedPlanUncordonsANodeWhoseDrainIsOverdue(t *testing.T) {
 				w.budget = true
 				n.commitManifest(manifest, "larger")
 				n.until("the drain is overdue", time.Hour, n.hasCondition(condition.DrainOverdue))
-				n.commitUnapproved(manifest)
+				n.commitFrozen(manifest)
 				for range 3 {
 					n.reconcileForMinutes(1)
 					w.wantNoNodeOrGroupBlocked()
 				}
-				n.unapproved = false
+				n.frozen = false
 				n.until("the drain goes on", 10*time.Minute, func() bool { return w.countNodes(isCordoned) > 0 })
 			})
 		})
@@ -207,11 +207,11 @@ func TestAccessIsRevokedWhileARolloutIsBlocked(t *testing.T) {
 			return count
 		}
 		n.commitManifest(strings.NewReplacer("0.0.0.0/0", "198.51.100.0/24", "::/0", "2001:db8::/32").Replace(largerWorkers), "closed")
-		n.want.Policy.Paused = "not now"
+		n.annotate("paused", "not now")
 		if n.reconcileForMinutes(2); open() == 0 || !slices.ContainsFunc(n.last.Planned.Plan.Warnings, func(w string) bool { return strings.Contains(w, "API is closed to 0.0.0.0/0") }) {
 			t.Fatalf("during a pause, %d rules are open and the warnings are %q, want open rules and a warning about the API", open(), n.last.Planned.Plan.Warnings)
 		}
-		n.want.Policy.Paused = ""
+		n.annotate("paused", "")
 		if n.reconcileForMinutes(2); open() > 0 {
 			t.Errorf("%d rules are still open: %s", open(), n.last.Status.SyncReason().String())
 		}
@@ -229,8 +229,7 @@ func TestTheOldAPIEndpointIsRememberedUntilTheChangeIsComplete(t *testing.T) {
 			n.must(err)
 			return settings.PreviousAPI
 		}
-		n.commitManifest(largerWorkers, "renamed")
-		n.want.API = "kubernetes.example.com"
+		n.commitManifest(strings.Replace(largerWorkers, "masterPublicName: api.ha.example.com", "masterPublicName: kubernetes.example.com", 1), "renamed")
 		if n.reconcileForMinutes(2); previous() == nil || previous().API != "api.ha.example.com" {
 			t.Errorf("during the change, PreviousAPI = %+v, want api.ha.example.com", previous())
 		}

@@ -66,12 +66,12 @@ type removalFault struct {
 }
 
 func pauseHalfway(n *scenario) {
-	n.want.Policy.Paused = "halfway"
+	n.annotate("paused", "halfway")
 	n.reconcileForMinutes(6)
 	if !n.last.Report.Halted { // a rollback continues during a pause
 		n.workloads.wantNoNodeOrGroupBlocked()
 	}
-	n.want.Policy.Paused = ""
+	n.annotate("paused", "")
 }
 
 func killHalfway(n *scenario) {
@@ -85,7 +85,7 @@ func killHalfway(n *scenario) {
 	})
 	n.until("the service is killed", time.Hour, victim.killed.Load)
 	n.sim.region.SetIntercept(nil)
-	n.process = &serviceProcess{region: n.sim.region, rewriteResponse: victim.rewriteResponse}
+	n.process = victim.successor()
 }
 
 func TestEveryRemovalFinishesOrStopsAfterOneBatch(t *testing.T) {

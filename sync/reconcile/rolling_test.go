@@ -65,8 +65,8 @@ func TestWorkersAreReplacedAtThePaceOfTheManifest(t *testing.T) {
 				sim := newSimWithCluster(t, sixWorkers)
 				o := newOperator(t, sim)
 				proc := &serviceProcess{region: sim.region}
-				want, minRunning, maxRunning, surge := clusterOf(t, c.manifest), 6, 0, 0
-				proc.converge(t, sim, want, "large", func(reconcile.Result) {
+				minRunning, maxRunning, surge := 6, 0, 0
+				proc.converge(t, sim, c.manifest, "large", func(reconcile.Result) {
 					attached, detached := o.countWorkers()
 					minRunning, maxRunning, surge = min(minRunning, attached+detached), max(maxRunning, attached+detached), max(surge, detached)
 				})

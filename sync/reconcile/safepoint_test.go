@@ -29,14 +29,14 @@ func TestAPausedGroupDoesNotShrink(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, sixWorkers)
 		n.commitManifest(twoWorkers, "fewer")
-		n.want.Policy.Paused = "it is Friday"
+		n.annotate("paused", "it is Friday")
 		n.reconcileForMinutes(3)
 		if g := n.group(workers); len(g.Instances) != 6 || aws.ToInt32(g.MinSize) != 6 || len(g.SuspendedProcesses) > 0 {
 			t.Errorf("while paused, got %d instances, minSize %d and %d suspended processes, want 6, 6 and 0", len(g.Instances), aws.ToInt32(g.MinSize), len(g.SuspendedProcesses))
 		}
-		n.want.Policy.Paused = ""
+		n.annotate("paused", "")
 		n.reconcileForMinutes(1)
-		n.want.Policy.Paused = "it is Friday again"
+		n.annotate("paused", "it is Friday again")
 		n.reconcileForMinutes(6)
 		if attached, _ := n.countWorkers(); attached != 5 {
 			t.Errorf("got %d workers, want 5: only the removal that had started may finish", attached)

@@ -14,6 +14,7 @@ import (
 	asgtypes "github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"go.yaml.in/yaml/v4"
 
 	"github.com/quorate/quorate/apply/restore"
 	"github.com/quorate/quorate/desired"
@@ -29,8 +30,10 @@ type scenario struct {
 	operator
 	sim     *sim
 	process *serviceProcess
-	want    desired.Cluster
-	commit  string
+	// revision is what the next reconcile finds in Git.
+	revision
+	// want is the cluster of the last manifest that was given to [scenario.commitManifest].
+	want desired.Cluster
 	// reasons are the distinct reasons that reconciles have reported, in order.
 	reasons []string
 	// last is the result of the latest reconcile.
@@ -43,14 +46,8 @@ type scenario struct {
 	noKubernetes bool
 	// workloads, if set, is the Kubernetes API in place of the sim.
 	workloads *workloads
-	// unapproved makes the rules block every plan.
-	unapproved bool
-	// gatesFirstPlan is [fakeRepository.gatesFirstPlan].
-	gatesFirstPlan bool
 	// restores counts the restore commands that were executed since [scenario.takeBackup] was called.
 	restores int
-	// auditError is what writing the audit log fails with.
-	auditError error
 	// ids are the AWS IDs of the resources that the cluster was created with.
 	ids topology.Bindings
 }
@@ -66,10 +63,15 @@ func newScenario(t testing.TB, manifest string) *scenario {
 	return n
 }
 
-// commitManifest sets the manifest and the commit that later reconciles apply.
-func (n *scenario) commitManifest(manifest, commit string) {
-	n.want, n.commit = clusterOf(n, manifest), commit
+// commitManifest sets the manifest and the message of the commit that is made before the next reconcile.
+func (n *scenario) commitManifest(manifest, message string) {
+	n.want = clusterOf(n, manifest)
+	n.manifest = manifest
+	n.message = message
 }
+
+// annotate sets quorate.dev/KEY on the Cluster in the next commit. An empty value removes it.
+func (n *scenario) annotate(key, value string) { n.manifest = annotateCluster(n.manifest, key, value) }
 
 func (n *scenario) isConverged() bool { return n.last.Status.Converged }
 
@@ -103,7 +105,7 @@ func (n *scenario) reconcile() {
 	if n.noKubernetes {
 		w.nodes = nil
 	}
-	n.last = n.process.run(n.TB, w, n.want, n.commit, fakeRepository{unapproved: n.unapproved, gatesFirstPlan: n.gatesFirstPlan, auditError: n.auditError})
+	n.last = n.process.run(n.TB, w, n.revision)
 	if n.last.Err != nil && !n.process.killed.Load() && !n.toleratesErrors {
 		n.Fatalf("reconcile failed: %v", n.last.Err)
 	}
@@ -315,11 +317,30 @@ func (g *sim) Uncordon(_ context.Context, node kube.Node) error {
 	return nil
 }
 
-// annotateCluster returns the manifest with the annotation quorate.dev/KEY added to its Cluster.
+// annotateCluster returns the manifest with the annotation quorate.dev/KEY set on its Cluster. An empty value removes it.
 func annotateCluster(manifest, key, value string) string {
-	const head = "kind: Cluster\nmetadata:\n"
-	manifest = strings.Replace(manifest, head+"  annotations:\n", head, 1)
-	return strings.Replace(manifest, head, fmt.Sprintf("%s  annotations:\n    quorate.dev/%s: %q\n", head, key, value), 1)
+	documents := strings.Split(manifest, "---\n")
+	at := slices.IndexFunc(documents, func(document string) bool { return strings.Contains(document, "kind: Cluster\n") })
+	var cluster map[string]any
+	if err := yaml.Unmarshal([]byte(documents[at]), &cluster); err != nil {
+		panic(err)
+	}
+	metadata := cluster["metadata"].(map[string]any)
+	annotations := map[string]any{}
+	if existing, found := metadata["annotations"].(map[string]any); found {
+		annotations = existing
+	}
+	annotations["quorate.dev/"+key] = value
+	if value == "" {
+		delete(annotations, "quorate.dev/"+key)
+	}
+	metadata["annotations"] = annotations
+	annotated, err := yaml.Marshal(cluster)
+	if err != nil {
+		panic(err)
+	}
+	documents[at] = string(annotated)
+	return strings.Join(documents, "---\n")
 }
 
 func withConfirmation(manifest, id string) string { return annotateCluster(manifest, "confirm", id) }
@@ -347,7 +368,7 @@ func (n *scenario) deleteOwnState() {
 	}
 }
 
-// isIdle reports whether Quorate has nothing more to do, and is not waiting for an approval or a resume.
+// isIdle reports whether Quorate has nothing more to do, and is not waiting for the rules or a resume.
 func (n *scenario) isIdle() bool {
 	s := n.last.Status
 	return s.Reconcile.Requeue == status.RequeueNever && (s.Applied || s.Reconcile.Stuck || s.Reconcile.Outcome == status.OutcomeRefused)

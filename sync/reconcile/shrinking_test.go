@@ -80,7 +80,7 @@ func TestWorkersAreRemovedAtThePaceOfTheirGroup(t *testing.T) {
 					t.Errorf("the plan is %s and names %d instances, want %s and %d", planned.Plan.Risk(), leave, c.risk, c.leave)
 				}
 				most, before := 0, 6
-				proc.converge(t, sim, want, "after", func(reconcile.Result) {
+				proc.converge(t, sim, c.after, "after", func(reconcile.Result) {
 					now := 0
 					for _, n := range o.workersByZone() {
 						now += n
@@ -105,7 +105,7 @@ func TestScalingThatCanTerminateWorkersHasRollingRisk(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
-		n.commitUnapproved(withAnnotation(small, "nodes", `scaling-cpu-target: "99"`))
+		n.commitFrozen(withAnnotation(small, "nodes", `scaling-cpu-target: "99"`))
 		if n.reconcile(); n.last.Planned.Plan.Risk() != diff.RiskRolling {
 			t.Errorf("risk = %s, want rolling", n.last.Planned.Plan.Risk())
 		}

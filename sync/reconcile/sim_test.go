@@ -150,7 +150,7 @@ type savedCluster struct {
 // savedClusters maps a manifest to its *savedCluster.
 var savedClusters gosync.Map
 
-// firstCommit is the commit that a saved cluster was built from.
+// firstCommit is the message of the commit that a saved cluster was built from.
 const firstCommit = "first"
 
 // newSimWithCluster creates a region in which the manifest's cluster is running. Each cluster is built once for all tests.
@@ -177,7 +177,9 @@ func (s *savedCluster) buildOnce(t testing.TB, manifest string) {
 	}
 	g := newSim(t)
 	defer g.region.Close()
-	(&serviceProcess{region: g.region}).converge(t, g, clusterOf(t, manifest), firstCommit)
+	builder := &serviceProcess{region: g.region}
+	builder.converge(t, g, manifest, firstCommit)
+	builder.stop()
 	var err error
 	saved := g.pollUntil(func() bool { // its load balancer may still be provisioning
 		s.region, err = g.region.Save()

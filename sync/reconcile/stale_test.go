@@ -56,7 +56,8 @@ func TestStaleReadsCreateNothingTwice(t *testing.T) {
 					n.reconcileWithFault(random)
 					n.wantNoDuplicates()
 					if n.process.killed.Load() {
-						n.process, n.commit = &serviceProcess{region: sim.region}, fmt.Sprint("commit at ", time.Now())
+						n.process = n.process.successor()
+						n.message = fmt.Sprint("commit at ", time.Now())
 					} else if n.last.Report.State() == apply.Failed || len(n.last.Planned.Plan.Forbidden()) > 0 {
 						t.Fatalf("a reconcile failed: %s", n.last.Status.SyncReason().String())
 					} else if n.isConverged() {

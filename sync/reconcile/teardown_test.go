@@ -21,14 +21,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// withDeletion returns the manifest with the annotation that deletes its cluster.
-func withDeletion(manifest, cluster string) string {
-	const metadata = "metadata:\n"
-	annotated := metadata + "  annotations:\n    quorate.dev/deletion: " + cluster + "\n"
-	return strings.Replace(manifest, metadata, annotated, 1)
-}
-
-var deletionManifest = withDeletion(small, "ha.example.com")
+var deletionManifest = annotateCluster(small, "deletion", clusterName)
 
 // withEtcdSnapshots returns the inventory plus the etcd snapshots that a deleted HA cluster leaves.
 func withEtcdSnapshots(before map[string]int) map[string]int {
@@ -75,9 +68,8 @@ func TestDeletionReportsAndKeepsResourcesCreatedByKubernetes(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		g := newBareSim(t, "us-east-1")
-		c := clusterOf(t, small)
 		proc := &serviceProcess{region: g.region}
-		proc.reconcileUntil(t, g, c, isCreated)
+		proc.reconcileUntil(t, g, small, isCreated)
 		o := newOperator(t, g)
 		kubernetes := topology.Tags{topology.OwnershipTag(clusterName): "owned", "kubernetes.io/service-name": "shop/web"}
 		vpc, subnet := itemsByName(g, "vpc")[clusterName].ID, itemsByName(g, "subnet")["us-east-1a."+clusterName].ID
@@ -105,8 +97,7 @@ func TestDeletionReportsAndKeepsResourcesCreatedByKubernetes(t *testing.T) {
 		stray := o.launch("nodes."+clusterName, subnet)
 		kept := g.region.Inventory()
 
-		c.Policy.Deletion = true
-		stuck := proc.reconcileUntil(t, g, c, func(r reconcile.Result) bool {
+		stuck := proc.reconcileUntil(t, g, deletionManifest, func(r reconcile.Result) bool {
 			return strings.HasPrefix(r.Status.SyncReason().String(), "in the way: ") && !r.Report.Acted() || isDeleted(r)
 		})
 		for _, part := range []string{"load-balancer a1b2: Kubernetes created it for shop/web", "security-group " + *group.GroupId + ": Kubernetes created the group k8s-elb-a1b2"} {
@@ -128,7 +119,7 @@ func TestDeletionReportsAndKeepsResourcesCreatedByKubernetes(t *testing.T) {
 		advance(10 * time.Minute)
 		_, err = o.EC2.DeleteSecurityGroup(t.Context(), &ec2.DeleteSecurityGroupInput{GroupId: group.GroupId})
 		o.must(err)
-		end := proc.reconcileUntil(t, g, c, isDeleted)
+		end := proc.reconcileUntil(t, g, deletionManifest, isDeleted)
 		leftovers := end.Planned.DescribeLeftovers()
 		if !strings.HasPrefix(leftovers, "deleted; 6 snapshots of its etcd volumes are kept; left to you: ") ||
 			!strings.Contains(leftovers, "volume "+*volume.VolumeId) || !strings.Contains(leftovers, "volume "+*outlived.VolumeId) {
@@ -141,9 +132,9 @@ func TestKarpenterInstancesAreKeptUntilTheClusterIsDeleted(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		g := newBareSim(t, "us-east-1")
-		c := clusterOf(t, small+karpenterPool)
+		manifest := small + karpenterPool
 		proc := &serviceProcess{region: g.region}
-		proc.reconcileUntil(t, g, c, isCreated)
+		proc.reconcileUntil(t, g, manifest, isCreated)
 		o := newOperator(t, g)
 		out, err := o.EC2.RunInstances(t.Context(), &ec2.RunInstancesInput{ // Karpenter has removed its template by now
 			ImageId: aws.String("ami-0123456789abcdef0"), InstanceType: "t3.medium", MinCount: aws.Int32(1), MaxCount: aws.Int32(1),
@@ -153,13 +144,12 @@ func TestKarpenterInstancesAreKeptUntilTheClusterIsDeleted(t *testing.T) {
 		o.must(err)
 		for range 3 { // longer than an instance of an Auto Scaling group has to join
 			advance(10 * time.Minute)
-			seen := proc.reconcileUntil(t, g, c, isCreated).Planned.State.Instances
+			seen := proc.reconcileUntil(t, g, manifest, isCreated).Planned.State.Instances
 			if !slices.ContainsFunc(seen, func(m topology.Instance) bool { return m.ID == *out.Instances[0].InstanceId && m.State == "running" }) {
 				t.Fatal("the Karpenter instance was terminated")
 			}
 		}
-		c.Policy.Deletion = true
-		proc.reconcileUntil(t, g, c, isDeleted)
+		proc.reconcileUntil(t, g, annotateCluster(manifest, "deletion", clusterName), isDeleted)
 	})
 }
 
@@ -180,16 +170,14 @@ func TestRevertedDeletionRecreatesTheClusterOnItsOldVolumes(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		g := newBareSim(t, "us-east-1")
-		c := clusterOf(t, small)
 		proc := &serviceProcess{region: g.region}
-		proc.reconcileUntil(t, g, c, isCreated)
+		proc.reconcileUntil(t, g, small, isCreated)
 		volumes := itemsByName(g, "volume")
 
-		c.Policy.Deletion = true
-		proc.reconcileUntil(t, g, c, func(r reconcile.Result) bool {
+		proc.reconcileUntil(t, g, deletionManifest, func(r reconcile.Result) bool {
 			return len(itemsByName(g, "vpc")) == 0 && len(itemsByName(g, "snapshot")) > 0
 		})
-		c.Policy.Deletion = false
+		c := clusterOf(t, small)
 		planned, err := proc.planner(t, c).Plan(t.Context(), c)
 		if err != nil {
 			t.Fatal(err)
@@ -199,7 +187,7 @@ func TestRevertedDeletionRecreatesTheClusterOnItsOldVolumes(t *testing.T) {
 				t.Errorf("reason of %s %s = %q, want it to mention the cancelled deletion", change.Effect, change.Ref, change.Reason)
 			}
 		}
-		proc.reconcileUntil(t, g, c, isCreated)
+		proc.reconcileUntil(t, g, small, isCreated)
 		for name, v := range itemsByName(g, "volume") {
 			if volumes[name].ID != v.ID || v.Tags[topology.TagRetired] != "" {
 				t.Errorf("volume %s is %s with the tags %v, want %s without the retired tag", name, v.ID, v.Tags, volumes[name].ID)

@@ -17,7 +17,6 @@ import (
 	"golang.org/x/tools/txtar"
 
 	"github.com/quorate/quorate/apply"
-	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/topology"
@@ -35,11 +34,11 @@ func newBareSim(t *testing.T, region string) *sim {
 const maxReconciles = 40
 
 // reconcileUntil reconciles every ten minutes until done returns true, and returns that result.
-func (proc *serviceProcess) reconcileUntil(t *testing.T, g *sim, c desired.Cluster, done func(reconcile.Result) bool) reconcile.Result {
+func (proc *serviceProcess) reconcileUntil(t *testing.T, g *sim, manifest string, done func(reconcile.Result) bool) reconcile.Result {
 	t.Helper()
 	var result reconcile.Result
 	for range maxReconciles {
-		result = proc.reconcile(t, g, c, "c0ffee")
+		result = proc.reconcile(t, g, manifest, "change")
 		if result.Err != nil || result.Report.State() == apply.Failed {
 			t.Fatalf("reconcile failed: %v: %s", result.Err, result.Report.Reason())
 		}
@@ -144,13 +143,13 @@ func TestAfterItsEndAClusterLeavesOnlySnapshots(t *testing.T) {
 			simulate(t, func(t *testing.T) {
 				region := clusterOf(t, manifest).Region
 				g := newBareSim(t, region)
-				c := clusterOf(t, createSharedResources(t, g, region, manifest))
+				manifest := createSharedResources(t, g, region, manifest)
+				c := clusterOf(t, manifest)
 				before := g.region.Inventory()
 
 				proc := &serviceProcess{region: g.region}
-				proc.reconcileUntil(t, g, c, isCreated)
-				c.Policy.Deletion = true
-				proc.reconcileUntil(t, g, c, isDeleted)
+				proc.reconcileUntil(t, g, manifest, isCreated)
+				proc.reconcileUntil(t, g, annotateCluster(manifest, "deletion", c.Name), isDeleted)
 
 				var after []awssim.Item
 				snapshots := map[string]bool{}

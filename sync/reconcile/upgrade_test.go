@@ -72,8 +72,8 @@ func TestOneCommitUpgradesAcrossFourMinorVersions(t *testing.T) {
 		sim := newSim(t)
 		proc := &serviceProcess{region: sim.region}
 		proc.usePlainKops(t, "us-east-1")
-		proc.converge(t, sim, clusterOf(t, withKubernetesVersion("v1.32.0")+karpenterPool), "base")
-		want := clusterOf(t, withKubernetesVersion("v1.36.1")+karpenterPool)
+		proc.converge(t, sim, withKubernetesVersion("v1.32.0")+karpenterPool, "base")
+		want := withKubernetesVersion("v1.36.1") + karpenterPool
 		var upgradeSteps []string
 		minors := map[string]int{}
 		proc.converge(t, sim, want, "climb", func(result reconcile.Result) {

@@ -3,14 +3,11 @@
 package reconcile_test
 
 import (
-	"log/slog"
 	"slices"
 	"strings"
 	gosync "sync"
 	"testing"
 	"time"
-
-	"github.com/quorate/quorate/sync"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
@@ -157,15 +154,14 @@ func TestAServiceThatOnlyPlansReportsQuorumAndItsLoss(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
-		service, err := sync.New(sync.Config{PlanOnly: true, StateDir: t.TempDir(), Access: n.process.accessConfig(&n.process.deps), Log: slog.New(slog.DiscardHandler)})
-		n.must(err)
-		planning, err := service.OpenSession(t.Context(), n.want)
-		n.must(err)
-		if r := planning.Reconcile(t.Context(), n.want, n.commit, fakeRepository{}).Report; len(r.Etcd) != 2 || r.Etcd[0].Margin.HealthyNow != 3 || len(r.Status.Nodes) != 3 {
+		n.process = &serviceProcess{region: n.sim.region, planOnly: true}
+		n.reconcile()
+		if r := n.last.Report; len(r.Etcd) != 2 || r.Etcd[0].Margin.HealthyNow != 3 || len(r.Status.Nodes) != 3 {
 			t.Errorf("a healthy cluster is reported as %+v", r)
 		}
 		n.setUnreachableZones("a", "b", "c")
-		if r := planning.Reconcile(t.Context(), n.want, n.commit, fakeRepository{}).Report; len(r.Etcd) != 2 || r.Etcd[0].Margin.HealthyNow != 0 {
+		n.reconcile()
+		if r := n.last.Report; len(r.Etcd) != 2 || r.Etcd[0].Margin.HealthyNow != 0 {
 			t.Errorf("a cluster without a healthy member is reported as %+v", r)
 		}
 	})

@@ -17,10 +17,10 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// commitUnapproved commits a manifest that the rules block.
-func (n *scenario) commitUnapproved(manifest string) {
-	n.commitManifest(manifest, "unapproved")
-	n.unapproved = true
+// commitFrozen commits a manifest together with rules that block every change.
+func (n *scenario) commitFrozen(manifest string) {
+	n.commitManifest(manifest, "during a freeze")
+	n.frozen = true
 }
 
 // awaitNothingInFlight reconciles until no operation is in flight, as the service would.
@@ -50,7 +50,7 @@ func withWorkerSpec(manifest, line string) string {
 	return strings.Replace(manifest, "  role: Node\n", "  role: Node\n  "+line+"\n", 1)
 }
 
-func TestAnUnapprovedCommitDoesNotLeaveAZoneOutOfService(t *testing.T) {
+func TestAFrozenCommitDoesNotLeaveAZoneOutOfService(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
@@ -58,10 +58,12 @@ func TestAnUnapprovedCommitDoesNotLeaveAZoneOutOfService(t *testing.T) {
 		n.sim.withLock(func() { n.sim.blocksDrains = true })
 		for _, deletion := range []bool{false, true} {
 			n.commitManifest(newerImage, "newer")
-			n.unapproved = false
+			n.frozen = false
 			n.until("the first node is drained", 10*time.Minute, func() bool { return n.countCordoned() > 0 })
-			n.commitUnapproved(newestImage)
-			n.want.Policy.Deletion = deletion
+			n.commitFrozen(newestImage)
+			if deletion {
+				n.annotate("deletion", clusterName)
+			}
 			n.awaitNothingInFlight(10 * time.Minute)
 			if states := n.targetStates(instance); !slices.Equal(states, []string{"healthy"}) || n.countCordoned() > 0 || n.tagsOf(instance)[topology.TagLeaving] != "" {
 				t.Errorf("deletion %t: target states = %v and %d nodes are cordoned, want [healthy], 0 and no leaving tag", deletion, states, n.countCordoned())
@@ -71,7 +73,7 @@ func TestAnUnapprovedCommitDoesNotLeaveAZoneOutOfService(t *testing.T) {
 	})
 }
 
-func TestAnUnapprovedCommitNeitherDelaysNorLiftsAHalt(t *testing.T) {
+func TestAFrozenCommitNeitherDelaysNorLiftsAHalt(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
@@ -79,18 +81,18 @@ func TestAnUnapprovedCommitNeitherDelaysNorLiftsAHalt(t *testing.T) {
 		n.commitManifest(withAnnotation(newerImage, "ha.example.com", "ready-within: 8m"), "newer")
 		n.awaitFirstTermination()
 		fix := withAnnotation(newestImage, "ha.example.com", "ready-within: 100h")
-		n.commitUnapproved(fix)
+		n.commitFrozen(fix)
 		n.awaitNothingInFlight(30 * time.Minute)
 		n.wantVersions("1 [1]", "1 [1]", "1 [1]", "1 [1 1 1]")
 		n.wantReported("did not recover within 8 min")
-		if n.reconcileForMinutes(2); !strings.Contains(n.last.Status.SyncReason().String(), "not approved; halted") || n.isIdle() || !n.last.Report.Halted {
-			t.Errorf("want a halted rollout that waits for approval, got idle: %t, halted: %t; %s", n.isIdle(), n.last.Report.Halted, n.last.Status.SyncReason().String())
+		if n.reconcileForMinutes(2); !strings.Contains(n.last.Status.SyncReason().String(), "audit; halted") || n.isIdle() || !n.last.Report.Halted {
+			t.Errorf("want a halted rollout that waits for the freeze, got idle: %t, halted: %t; %s", n.isIdle(), n.last.Report.Halted, n.last.Status.SyncReason().String())
 		}
 
-		// The approval lifts the halt permanently. It does not return when the plan is blocked again, as when a window closes.
-		n.unapproved = false
+		// The end of the freeze lifts the halt permanently. It does not return when the plan is blocked again, as when a window closes.
+		n.frozen = false
 		n.awaitFirstTermination()
-		n.unapproved = true
+		n.frozen = true
 		n.awaitNothingInFlight(30 * time.Minute)
 		n.wantVersions("3 [3]", "1 [1]", "1 [1]", "1 [1 1 1]")
 		n.wantQuorum()
@@ -131,9 +133,9 @@ func TestACommitThatMayNotProceedForcesNoDrainAndLeavesNoWorkerCordoned(t *testi
 			{"a refused change", onSpot(twoWorkers, "Node"), false},
 		} {
 			n.commitManifest(twoWorkers, "fewer")
-			n.unapproved = false
+			n.frozen = false
 			n.until("a worker is drained", 10*time.Minute, func() bool { return n.countCordoned() > 0 })
-			n.commitUnapproved(c.manifest)
+			n.commitFrozen(c.manifest)
 			n.reconcileForMinutes(2)
 			if attached, _ := n.countWorkers(); attached != 6 || !c.continues && n.countCordoned() > 0 {
 				t.Errorf("%s: got %d workers, %d of them cordoned; want 6, and none cordoned unless the drain continues", c.name, attached, n.countCordoned())
@@ -149,23 +151,23 @@ func TestAWarmPoolIsNotRenewedWhileTheClusterIsPaused(t *testing.T) {
 		n := newScenario(t, warm)
 		n.reconcileForMinutes(3)
 		n.commitManifest(withAnnotation(warm, "nodes", `roll-at: "`+time.Now().Format(time.RFC3339)+`"`), "roll")
-		n.want.Policy.Paused = "it is Friday"
+		n.annotate("paused", "it is Friday")
 		before := n.countMutations()
 		if n.reconcileForMinutes(1); n.countMutations() > before {
 			t.Errorf("got %d mutating calls while paused, want 0", n.countMutations()-before)
 		}
-		n.want.Policy.Paused = ""
+		n.annotate("paused", "")
 		n.reconcileForMinutes(1)
 		n.wantReported("warm pool")
 	})
 }
 
-func TestAnUnapprovedCommitThatBeganNothingDoesNotWaitForEtcd(t *testing.T) {
+func TestAFrozenCommitThatBeganNothingDoesNotWaitForEtcd(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
 		n.setUnreachableZones("a", "b", "c")
-		n.commitUnapproved(newerImage)
+		n.commitFrozen(newerImage)
 		n.awaitNothingInFlight(3 * time.Minute)
 	})
 }
@@ -178,22 +180,22 @@ func newRecordedScenario(t *testing.T, manifest string) *scenario {
 	return n
 }
 
-func TestARepairCausesDowntimeOnlyIfTheApprovedAndTheNewestCommitAllowIt(t *testing.T) {
+func TestARepairCausesDowntimeOnlyIfTheAppliedAndTheNewestCommitAllowIt(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
-		approved, proposed string
-		replaced           bool
+		applied, proposed string
+		replaced          bool
 	}{
-		"only the newest":   {small, withAllowDowntime(large), false},
-		"an empty plan":     {small, withAllowDowntime(small), false},
-		"only the approved": {withAllowDowntime(small), large, false},
-		"both":              {withAllowDowntime(small), withAllowDowntime(large), true},
+		"only the newest":  {small, withAllowDowntime(large), false},
+		"an empty plan":    {small, withAllowDowntime(small), false},
+		"only the applied": {withAllowDowntime(small), large, false},
+		"both":             {withAllowDowntime(small), withAllowDowntime(large), true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			simulate(t, func(t *testing.T) {
-				n := newRecordedScenario(t, withSingleControlPlaneNode(c.approved))
-				n.commitUnapproved(withSingleControlPlaneNode(c.proposed))
+				n := newRecordedScenario(t, withSingleControlPlaneNode(c.applied))
+				n.commitFrozen(withSingleControlPlaneNode(c.proposed))
 				instance := n.instanceOf(controlPlaneGroup("a"))
 				n.sim.region.KillInstance(instance)
 				n.reconcileForMinutes(30)
@@ -205,14 +207,14 @@ func TestARepairCausesDowntimeOnlyIfTheApprovedAndTheNewestCommitAllowIt(t *test
 	}
 }
 
-func TestUnapprovedCommitDoesNotOverrideDrainAndTerminate(t *testing.T) {
+func TestAFrozenCommitDoesNotOverrideDrainAndTerminate(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newRecordedScenario(t, small)
 		bigger := withWorkerSpec(small, "rootVolumeSize: 200")
 		n.commitManifest(withWorkerSpec(bigger, "rollingUpdate: {drainAndTerminate: false, maxSurge: 3}"), "surge")
 		n.until("all are detached", time.Hour, func() bool { _, detached := n.countWorkers(); return detached == 3 })
-		n.commitUnapproved(bigger)
+		n.commitFrozen(bigger)
 		n.reconcileForMinutes(5)
 		if _, detached := n.countWorkers(); detached != 3 {
 			t.Errorf("%d detached workers are running, want 3", detached)
@@ -220,7 +222,7 @@ func TestUnapprovedCommitDoesNotOverrideDrainAndTerminate(t *testing.T) {
 	})
 }
 
-func TestAnUnapprovedCommitLeavesNoDetachedWorkerCordoned(t *testing.T) {
+func TestAFrozenCommitLeavesNoDetachedWorkerCordoned(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		surging := strings.Replace(small, "minSize: 3\n", "minSize: 1\n", 1)
@@ -228,7 +230,7 @@ func TestAnUnapprovedCommitLeavesNoDetachedWorkerCordoned(t *testing.T) {
 		n.sim.withLock(func() { n.sim.blocksDrains = true })
 		n.commitManifest(withWorkerSpec(surging, "rootVolumeSize: 200"), "bigger")
 		n.until("the worker is drained", time.Hour, func() bool { return n.countCordoned() > 0 })
-		n.commitUnapproved(withWorkerSpec(surging, "rootVolumeSize: 300"))
+		n.commitFrozen(withWorkerSpec(surging, "rootVolumeSize: 300"))
 		n.reconcileForMinutes(2)
 		if _, detached := n.countWorkers(); detached != 1 || n.countCordoned() > 0 {
 			t.Errorf("%d workers are detached and %d are cordoned, want 1 and 0", detached, n.countCordoned())
@@ -241,7 +243,7 @@ func TestAPausedCommitDoesNotCountAsBegun(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		n := newDriftScenario(t, small)
 		n.commitManifest(large, "paused")
-		n.want.Policy.Paused = "it is Friday"
+		n.annotate("paused", "it is Friday")
 		n.reconcileForMinutes(1)
 		n.commitManifest(small, "reverted")
 		if n.reconcileForMinutes(1); !n.wasApplied() {
@@ -250,7 +252,7 @@ func TestAPausedCommitDoesNotCountAsBegun(t *testing.T) {
 	})
 }
 
-func TestAnUnapprovedCommitDoesNotMakeQuorateForgetAVolume(t *testing.T) {
+func TestAFrozenCommitDoesNotMakeQuorateForgetAVolume(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		for _, deletion := range []bool{true, false} {
@@ -264,15 +266,17 @@ func TestAnUnapprovedCommitDoesNotMakeQuorateForgetAVolume(t *testing.T) {
 			}
 			_, err := n.EC2.DeleteVolume(t.Context(), &ec2.DeleteVolumeInput{VolumeId: &volume})
 			n.must(err)
-			n.commitUnapproved(small)
-			if n.want.Policy.Deletion = deletion; !deletion {
-				n.want.Policy.Confirm = []string{n.awaitRequest(confirm.GiveUpLost)}
+			n.commitFrozen(small)
+			if deletion {
+				n.annotate("deletion", clusterName)
+			} else {
+				n.annotate("confirm", n.awaitRequest(confirm.GiveUpLost))
 			}
 			if n.reconcileForMinutes(1); !n.last.Status.Reconcile.Gated {
 				t.Errorf("deletion %t: want the plan gated, got: %s", deletion, n.last.Status.SyncReason().String())
 			}
 			n.commitManifest(small, "reverted")
-			n.unapproved = false
+			n.frozen = false
 			if n.reconcileForMinutes(1); n.last.Status.SyncReason().Code != condition.EtcdVolumeLost {
 				t.Errorf("deletion %t: want EtcdVolumeLost after the revert, got: %s", deletion, n.last.Status.SyncReason().String())
 			}
@@ -280,7 +284,7 @@ func TestAnUnapprovedCommitDoesNotMakeQuorateForgetAVolume(t *testing.T) {
 	})
 }
 
-func TestLooseningSafetySettingsNeedsTheApprovalOfARollout(t *testing.T) {
+func TestLooseningSafetySettingsHasTheRiskOfARollout(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		cautious := withAnnotation(small, "nodes", "drain-force-after: 2h")
@@ -304,29 +308,29 @@ func TestLooseningSafetySettingsNeedsTheApprovalOfARollout(t *testing.T) {
 			"no force":              {small, diff.RiskNothing},
 			"a newer snapshot":      {forAll("snapshot-max-age: 10m"), diff.RiskNothing},
 		} {
-			n.commitManifest(cautious, "approved")
-			n.unapproved = false
+			n.commitManifest(cautious, "cautious")
+			n.frozen = false
 			n.reconcileForMinutes(1)
-			n.commitUnapproved(c.manifest)
+			n.commitFrozen(c.manifest)
 			n.reconcileForMinutes(2)
 			blocked := c.risk > diff.RiskNothing
 			if r := n.last; r.Planned.Plan.Risk() != c.risk || r.Status.Reconcile.Gated != blocked || r.Status.Converged == blocked || r.Status.Operation.InFlight {
 				t.Errorf("%s: want the expected risk, gated only if there is one; got risk %s, converged %t: %s", name, r.Planned.Plan.Risk(), r.Status.Converged, r.Status.SyncReason().String())
 			}
-			n.unapproved = false
+			n.frozen = false
 			if n.reconcileForMinutes(2); !n.isConverged() || n.last.Planned.Plan.Risk() != diff.RiskNothing {
-				t.Errorf("%s: want a converged cluster after the approval, got risk %s: %s", name, n.last.Planned.Plan.Risk(), n.last.Status.SyncReason().String())
+				t.Errorf("%s: want a converged cluster after the freeze, got risk %s: %s", name, n.last.Planned.Plan.Risk(), n.last.Status.SyncReason().String())
 			}
 		}
 	})
 }
 
-func TestANodeIsRepairedWhileADeletionWaitsForApproval(t *testing.T) {
+func TestANodeIsRepairedWhileADeletionWaitsForAFreeze(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newRecordedScenario(t, small)
-		n.commitUnapproved(small)
-		n.want.Policy.Deletion = true
+		n.commitFrozen(small)
+		n.annotate("deletion", clusterName)
 		n.sim.region.KillInstance(n.instanceOf(controlPlaneGroup("b")))
 		n.until("its successor is up", time.Hour, func() bool { return strings.HasSuffix(n.sim.describeLosses(), "6 of 6 members up") })
 		n.awaitNothingInFlight(10 * time.Minute)
