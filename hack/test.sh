@@ -110,6 +110,9 @@ soak_random-user() { long_test -run='^TestRandomUser$' ./sim/randomuser -args -s
 # kill the service at DEATHS (all) AWS calls of each scenario, and simulate three days of autoscaling
 soak_crashes() { long_test -run='^Test(Killed|ADayOfAutoscalers)' ./sync/reconcile -args -deaths "${DEATHS:-1000000}" -days 3; }
 
+# remove workers for each reason, such as a rollout or a repair, with each fault
+soak_removals() { long_test -run='^TestEveryRemoval' ./sync/reconcile -args -every-removal-fault; }
+
 # the long scripts, such as a key rotation and a Kubernetes upgrade; SCRIPTS=regexp selects some
 soak_scripts() { long_test -run="^Test(Gitea)?SoakScript$/${SCRIPTS:-}" ./cmd/quorate; }
 

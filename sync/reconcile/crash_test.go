@@ -106,12 +106,13 @@ func TestKilledCreationOrRolloutEndsWithTheSameResources(t *testing.T) {
 	})
 }
 
-var crashCount = flag.Int("deaths", 3, "at how many calls of each story, spread over all, the service is killed")
+var crashCount = flag.Int("deaths", 1, "at how many calls of each story, spread over all, the service is killed")
 
 // crashPoints returns the crash points to test, spread over the given number of mutating calls.
 func crashPoints(calls int) []crashPoint {
 	var all []crashPoint
-	for at := 1; at <= calls; at += 1 + (calls-1) / *crashCount {
+	step := 1 + (calls-1) / *crashCount
+	for at := 1 + step/2; at <= calls; at += step {
 		all = append(all, crashPoint{at, awssim.DropRequest}, crashPoint{at, awssim.DropResponse})
 	}
 	return all

@@ -3,6 +3,7 @@
 package reconcile_test
 
 import (
+	"flag"
 	"slices"
 	"strings"
 	"testing"
@@ -88,6 +89,8 @@ func killHalfway(n *scenario) {
 	n.process = victim.successor()
 }
 
+var everyRemovalFault = flag.Bool("every-removal-fault", false, "try each fault with each reason for a removal, instead of a sample")
+
 func TestEveryRemovalFinishesOrStopsAfterOneBatch(t *testing.T) {
 	faults := []removalFault{
 		{name: "never join", workloadFaults: workloadFaults{neverJoin: true}},
@@ -98,8 +101,12 @@ func TestEveryRemovalFinishesOrStopsAfterOneBatch(t *testing.T) {
 		{name: "pause", halfway: pauseHalfway},
 		{name: "kill", halfway: killHalfway},
 	}
-	for _, reason := range removalReasons() {
-		for _, fault := range faults {
+	for i, reason := range removalReasons() {
+		for j, fault := range faults {
+			inSample := (i+j)%4 == 2 // it has each reason and each fault at least once
+			if !inSample && !*everyRemovalFault {
+				continue
+			}
 			t.Run(reason.name+"/"+fault.name, func(t *testing.T) {
 				t.Parallel()
 				simulate(t, func(t *testing.T) { runRemoval(newScenario(t, reason.before), reason, fault) })
