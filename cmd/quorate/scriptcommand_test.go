@@ -190,8 +190,8 @@ unset GIT_{AUTHOR,COMMITTER}_{NAME,EMAIL} # a reader may have no Git identity
 quorate() {
 	[ "$*" != "demo --exit" ] || set -- "$@" --help # the-demo-succeeds runs this very command
 	[ "$1" != sim ] || set -- "$@" --speed 200
-	[ "$1" != run ] || set -- "$@" --soon 5s # also during a rollout
-	[ "$1" != apply ] || set -- "$@" --interval 5s
+	[ "$1" != run ] || set -- "$@" --poll 1s --soon 1s
+	[ "$1" != apply ] || set -- "$@" --interval 500ms
 	[ $BASHPID = $$ ] || exec quorate "$@" # in the background it is the job itself, which the trap ends
 	command quorate "$@" || { local code=$?; [ "$1 $code" = "plan 2" ] || { echo "failed: quorate $*" >&2; return $code; }; }
 }
