@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/view/statustext"
 )
@@ -15,8 +16,20 @@ import (
 // statusText returns the status that quorate check prints.
 func (n *scenario) statusText() string {
 	n.Helper()
+	return n.statusTextOf(n.want)
+}
+
+// observedStatusText is like statusText, in a checkout with an edit that the service has not seen. quorate check then relies on
+// its own observation, rather than on the status that the service has published.
+func (n *scenario) observedStatusText() string {
+	n.Helper()
+	return n.statusTextOf(clusterOf(n, annotateCluster(n.manifest, "drift-schedule", "0 * * * *")))
+}
+
+func (n *scenario) statusTextOf(c desired.Cluster) string {
+	n.Helper()
 	var text strings.Builder
-	n.must(statustext.WriteDetails(&text, access.New(n.process.accessConfig(&n.process.deps)).Status(n.Context(), n.want), time.Now()))
+	n.must(statustext.WriteDetails(&text, access.New(n.process.accessConfig(&n.process.deps)).Status(n.Context(), c), time.Now()))
 	return text.String()
 }
 
@@ -40,7 +53,10 @@ func TestStatusExplainsABadImageUntilACommitFixesIt(t *testing.T) {
 		n.commitManifest(newerImage, "newer")
 		n.until("the first zone is in progress", time.Hour, func() bool { return n.hasReported("is being replaced") })
 		n.advanceMinute()
-		if text := n.statusText(); !strings.Contains(text, "no action needed before ") {
+		if text := n.statusText(); !strings.Contains(text, "code: InstanceReplaced") || strings.Contains(text, "who must act") {
+			t.Errorf("while the first zone is being replaced, want the service's status to ask for no action, got:\n%s", text)
+		}
+		if text := n.observedStatusText(); !strings.Contains(text, "no action needed before ") {
 			t.Errorf("while the first zone is being replaced, want a status that needs no action, got:\n%s", text)
 		}
 
@@ -60,7 +76,10 @@ Sync:       Blocked
 
 		n.commitManifest(newestImage, "newest")
 		n.reconcile()
-		if text := n.statusText(); strings.Contains(text, "halted") || !strings.Contains(text, "control plane: 0 of 3 instances are up to date") {
+		if text := n.statusText(); strings.Contains(text, "halted") || !strings.Contains(text, "control plane 0/3: ") {
+			t.Errorf("after the next commit, want the service to report a rollout that has restarted, got:\n%s", text)
+		}
+		if text := n.observedStatusText(); strings.Contains(text, "halted") || !strings.Contains(text, "control plane: 0 of 3 instances are up to date") {
 			t.Errorf("after the next commit, want a rollout that has restarted, got:\n%s", text)
 		}
 		n.until("the next commit rolls", 3*time.Hour, n.isConverged)

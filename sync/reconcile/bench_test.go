@@ -42,8 +42,9 @@ func TestAPlanWithNothingToChangeCostsFewCalls(t *testing.T) {
 			simulate(t, func(t *testing.T) {
 				sim := newSimWithCluster(t, c.manifest)
 				proc := &serviceProcess{region: sim.region}
-				planner := proc.planner(t, clusterOf(t, c.manifest))
-				planned, err := planner.Plan(t.Context(), clusterOf(t, c.manifest))
+				applied := clusterOf(t, withCloudOnly(c.manifest))
+				planner := proc.planner(t, applied)
+				planned, err := planner.Plan(t.Context(), applied)
 				if err != nil || !planned.Plan.Empty() {
 					t.Fatalf("want an empty plan, got changes %v and error %v", planned.Plan.Changes, err)
 				}
@@ -53,7 +54,7 @@ func TestAPlanWithNothingToChangeCostsFewCalls(t *testing.T) {
 					t.Logf("%d calls", n)
 				}
 				cold := proc.calls.Total()
-				if planned, err = planner.Plan(t.Context(), clusterOf(t, c.manifest)); err != nil || !planned.Plan.Empty() {
+				if planned, err = planner.Plan(t.Context(), applied); err != nil || !planned.Plan.Empty() {
 					t.Fatalf("with a warm cache, want an empty plan, got changes %v and error %v", planned.Plan.Changes, err)
 				}
 				// The cache has the versions of six launch templates, the account and the region of the bucket.
@@ -70,7 +71,7 @@ func TestAPlanWithNothingToChangeCostsFewCalls(t *testing.T) {
 func BenchmarkPlanWithNothingToChange(b *testing.B) {
 	sim := newRealTimeSim(b)
 	noCrash.apply(b, sim, threeGroups(), "bench")
-	c := clusterOf(b, threeGroups())
+	c := clusterOf(b, withCloudOnly(threeGroups()))
 	proc := &serviceProcess{region: sim.region, latency: awsLatency}
 	planner := proc.planner(b, c)
 	b.ResetTimer()

@@ -266,7 +266,7 @@ func (proc *serviceProcess) run(t testing.TB, w dependencies, next revision) rec
 	w.Kops = proc.kopsOrDefault(t)
 	proc.deps = w
 	if w.nodes == nil && !proc.drainsOnly {
-		next.manifest = annotateCluster(next.manifest, "cloud-only", "true")
+		next.manifest = withCloudOnly(next.manifest)
 	}
 	if proc.repository == nil {
 		proc.repository = newRepository(t)
@@ -282,6 +282,9 @@ func (proc *serviceProcess) run(t testing.TB, w dependencies, next revision) rec
 	}
 	return proc.service.awaitResult(t)
 }
+
+// withCloudOnly returns the manifest as it is committed for a service without access to Kubernetes.
+func withCloudOnly(manifest string) string { return annotateCluster(manifest, "cloud-only", "true") }
 
 func (proc *serviceProcess) start(t testing.TB) {
 	t.Helper()
