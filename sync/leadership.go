@@ -12,11 +12,11 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/durable"
 	"github.com/quorate/quorate/sync/access"
-	"github.com/quorate/quorate/sync/approval/rules"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/leader"
+	"github.com/quorate/quorate/sync/rules"
 	"github.com/quorate/quorate/sync/view/notify"
 )
 

@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/sync/approval/promotion"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
+	"github.com/quorate/quorate/sync/promotion"
 	"github.com/quorate/quorate/sync/reconcile"
 )
 

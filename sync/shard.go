@@ -10,9 +10,9 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/sync/approval/promotion"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/host"
+	"github.com/quorate/quorate/sync/promotion"
 )
 
 // shardNamePattern matches the name of a shard, one of several services that each manage one folder of a repository. The name is

@@ -4,8 +4,8 @@ import (
 	"path/filepath"
 
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/sync/approval/rules"
 	"github.com/quorate/quorate/sync/git/gitrepo"
+	"github.com/quorate/quorate/sync/rules"
 )
 
 // checkRules returns the problems of quorate.yaml files: invalid rules, and environments that match none of the clusters.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/quorate/quorate/sync/approval/rules"
+	"github.com/quorate/quorate/sync/rules"
 )
 
 // addStateStoreFlag adds --state-store, which is like kops's --state. It is used for manifests without configBase.

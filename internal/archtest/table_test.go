@@ -201,7 +201,7 @@ var importRules = map[string]importRule{
 			"apply/controlplane/etcdclient", "apply/preflight", "apply/quorum", "apply/validation", "condition", "desired",
 			"desired/channel", "desired/kopsbin", "desired/kopsfields", "desired/kopsspec", "desired/rendering",
 			"desired/templates", "internal/awsapi", "internal/durable", "internal/etcdbackup", "internal/keysample",
-			"internal/kopskeys", "internal/kopsstore", "internal/kube", "internal/printable", "sync/approval/rules",
+			"internal/kopskeys", "internal/kopsstore", "internal/kube", "internal/printable", "sync/rules",
 			"sync/checkup", "sync/leader", "sync/queue", "sync/reconcile", "sync/reconcile/backups",
 			"sync/reconcile/bootfiles", "sync/reconcile/drift", "sync/reconcile/identity", "sync/reconcile/lease",
 			"sync/state", "sync/status", "topology",
@@ -232,7 +232,7 @@ var importRules = map[string]importRule{
 			"apply/validation", "condition", "desired", "desired/channel", "desired/kopsbin", "desired/rendering", "diff",
 			"diff/render", "internal/awsapi", "internal/confirm", "internal/durable", "internal/etcdbackup",
 			"internal/kopsstore", "internal/kube", "internal/prices", "internal/printable", "internal/zoneloss",
-			"sync/approval/promotion", "sync/approval/rules", "sync/hosts/commitstatus", "sync/reconcile/...", "sync/state",
+			"sync/promotion", "sync/rules", "sync/hosts/commitstatus", "sync/reconcile/...", "sync/state",
 			"sync/status", "topology",
 		},
 		"it connects the stages; AWS clients are injected, so that a reconcile can run against any backend",
@@ -269,7 +269,7 @@ var importRules = map[string]importRule{
 	"sync/review": {
 		[]string{
 			"apply", "condition", "desired", "desired/kopsbin", "desired/kopsspec", "desired/templates", "diff", "diff/render",
-			"internal/printable", "sync/approval/rules", "sync/git/gitrepo", "sync/git/manifests",
+			"internal/printable", "sync/rules", "sync/git/gitrepo", "sync/git/manifests",
 			"sync/hosts/commitstatus", "sync/hosts/host", "sync/reconcile", "sync/schedule",
 			"sync/view/rollouts", "topology",
 		},
@@ -317,11 +317,11 @@ var importRules = map[string]importRule{
 		[]string{"sync/hosts/host"},
 		"it receives webhooks in the format of each Git host, and does not depend on their consumers",
 	},
-	"sync/approval/promotion": {
-		[]string{"condition", "desired", "diff", "sync/approval/rules", "sync/git/gitrepo", "sync/state"},
+	"sync/promotion": {
+		[]string{"condition", "desired", "diff", "sync/rules", "sync/git/gitrepo", "sync/state"},
 		"it tracks how far a change has been promoted, and does not depend on the reconcile",
 	},
-	"sync/approval/rules": {
+	"sync/rules": {
 		[]string{"condition", "desired", "desired/kopsspec", "diff", "internal/pathpattern", "internal/printable"},
 		"it decides from the risk of a plan, without AWS or Git",
 	},

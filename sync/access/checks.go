@@ -18,7 +18,7 @@ import (
 	"github.com/quorate/quorate/apply/validation"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/awsapi"
-	"github.com/quorate/quorate/sync/approval/rules"
+	"github.com/quorate/quorate/sync/rules"
 )
 
 // checkTimeout limits the time to evaluate a cluster's health checks, which run concurrently.

@@ -13,8 +13,8 @@ import (
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/sync/approval/promotion"
-	"github.com/quorate/quorate/sync/approval/rules"
+	"github.com/quorate/quorate/sync/promotion"
+	"github.com/quorate/quorate/sync/rules"
 	"github.com/quorate/quorate/topology"
 )
 

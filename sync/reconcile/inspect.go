@@ -6,8 +6,8 @@ import (
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/sync/approval/promotion"
-	"github.com/quorate/quorate/sync/approval/rules"
+	"github.com/quorate/quorate/sync/promotion"
+	"github.com/quorate/quorate/sync/rules"
 	"github.com/quorate/quorate/sync/status"
 )
 

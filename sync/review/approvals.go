@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/sync/approval/rules"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
+	"github.com/quorate/quorate/sync/rules"
 )
 
 // approvalsContext is the context of the commit status that says whether a pull request has its approvals. Nothing checks
@@ -54,7 +54,7 @@ func (s *Service) judgeApprovals(ctx context.Context, res reviewResult) (commits
 	if err != nil {
 		return "", condition.Condition{}, err
 	}
-	approvers, hiddenTeam, err := s.lookUpTeams(ctx, names, rules.Teams(required))
+	approvers, hiddenTeam, err := s.findTeams(ctx, names, rules.Teams(required))
 	if err != nil {
 		return "", condition.Condition{}, err
 	}
@@ -103,9 +103,9 @@ func (res reviewResult) proposal() rules.Proposal {
 	return p
 }
 
-// lookUpTeams returns the users, each with those of the teams that they are in. hiddenTeam is a team that the Git host refused
+// findTeams returns the users, each with those of the teams that they are in. hiddenTeam is a team that the Git host refused
 // to show, if any.
-func (s *Service) lookUpTeams(ctx context.Context, users, teams []string) (all []rules.Person, hiddenTeam string, err error) {
+func (s *Service) findTeams(ctx context.Context, users, teams []string) (all []rules.Person, hiddenTeam string, err error) {
 	for _, user := range users {
 		person := rules.Person{Name: user}
 		for _, team := range teams {

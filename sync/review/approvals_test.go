@@ -10,8 +10,8 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/sync/approval/rules"
 	"github.com/quorate/quorate/sync/hosts/host"
+	"github.com/quorate/quorate/sync/rules"
 )
 
 // rulesWithApproval returns a quorate.yaml in which the creation of a cluster needs one approval from the given users.

@@ -165,7 +165,7 @@ func serviceMutants() []mutant {
 		}},
 		// A pull request needs the approvals of its base branch's rules, for its last commit.
 		{"a change of the rules needs the strictest approvals", test("sync/review", "^TestApprovalsStatus$"), []edit{
-			{"sync/approval/rules/approvals.go", "if r.isChangedBy(p) {", "if r.isChangedBy(p) && !MISSING {"},
+			{"sync/rules/approvals.go", "if r.isChangedBy(p) {", "if r.isChangedBy(p) && !MISSING {"},
 		}},
 		{"an approval counts for one commit", test("sync/review", "^TestApprovalsStatusFollows"), []edit{
 			{"sync/hosts/host/approvals.go", "r.Commit != pr.Head {", "r.Commit != pr.Head && !MISSING {"},

@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/sync/approval/promotion"
+	"github.com/quorate/quorate/sync/promotion"
 	"github.com/quorate/quorate/sync/status"
 )
 

@@ -28,7 +28,7 @@ func recordSetKeys(v reflect.Value, path string, set map[string]bool) {
 }
 
 func TestDocumentedExampleUsesEveryKeyAndNoUnknownKey(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/how-to/require-approvals.md")
+	page, err := os.ReadFile("../../docs/how-to/require-approvals.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -48,7 +48,7 @@ func TestDocumentedExampleUsesEveryKeyAndNoUnknownKey(t *testing.T) {
 }
 
 func TestDocumentedKeyTableIsUpToDate(t *testing.T) {
-	doctest.Table(t, "../../../docs/how-to/require-approvals.md", "All keys", doctest.Keys(t, reflect.TypeFor[document](), ""), *update)
+	doctest.Table(t, "../../docs/how-to/require-approvals.md", "All keys", doctest.Keys(t, reflect.TypeFor[document](), ""), *update)
 }
 
 func TestJSONSchemaIsUpToDate(t *testing.T) {
@@ -56,5 +56,5 @@ func TestJSONSchemaIsUpToDate(t *testing.T) {
 	properties := schema["properties"].(doctest.Object)
 	properties["apiVersion"], properties["kind"] = doctest.Object{"const": "quorate.dev/v1"}, doctest.Object{"const": "Rules"}
 	schema["required"] = []string{"apiVersion", "kind"}
-	doctest.SchemaFile(t, "../../../docs/public/schemas/quorate.json", "quorate.yaml", schema, *update)
+	doctest.SchemaFile(t, "../../docs/public/schemas/quorate.json", "quorate.yaml", schema, *update)
 }

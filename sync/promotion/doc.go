@@ -1,6 +1,6 @@
 // Package promotion decides whether the repository's rules allow a cluster to change now.
 //
-// The rules are in quorate.yaml, for example: staging before production, and only at night. Package sync/approval/rules evaluates
+// The rules are in quorate.yaml, for example: staging before production, and only at night. Package sync/rules evaluates
 // them as a pure function, and this package gathers its input. The service makes three calls:
 //
 //   - [Promotion.SetHead] for each new commit, with its rules (rulebook.go) and its clusters.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/sync/approval/rules"
+	"github.com/quorate/quorate/sync/rules"
 )
 
 // A Request describes the plan of one cluster.
