@@ -140,7 +140,7 @@ func TestARevertedDeletionIsNoDrift(t *testing.T) {
 		n.mustCall(n.EC2.CreateSecurityGroup(n.Context(), &ec2.CreateSecurityGroupInput{GroupName: new("rds"), Description: new("rds"), VpcId: new(n.id("vpc/ha.example.com"))}))
 		n.commitManifest(strings.Replace(withDriftPolicy("report"), "  annotations:\n", "  annotations:\n    quorate.dev/deletion: ha.example.com\n", 1), "delete")
 		n.reconcile()
-		if text := n.statusText(); !strings.Contains(text, "code: DeletionBlocked") {
+		if text := n.observedStatusText(); !strings.Contains(text, "code: DeletionBlocked") {
 			t.Errorf("want code DeletionBlocked in the status:\n%s", text)
 		}
 		n.commitManifest(withDriftPolicy("report"), "revert")
