@@ -111,7 +111,6 @@ func scriptParams(setup func(*testscript.Env) error) testscript.Params {
 			"signal":                 signalCommand,
 			"hunt":                   huntCommand,
 			"short-leases":           shortLeasesCommand,
-			"outlast":                outlastCommand,
 			"eventually":             eventuallyCommand,
 			"learn":                  learnCommand,
 			"annotate":               annotateCommand,

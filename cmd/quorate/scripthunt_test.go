@@ -45,16 +45,6 @@ func shortLeasesCommand(ts *testscript.TestScript, neg bool, args []string) {
 	ts.Setenv(access.LeaseTimeVariable, scriptLeaseDuration().String())
 }
 
-// outlastCommand is: outlast LEASES
-//
-// It sleeps for LEASES times the duration that short-leases sets, to prolong a fault. To wait for a condition, use eventually.
-func outlastCommand(ts *testscript.TestScript, neg bool, args []string) {
-	requireUsage(ts, !neg && len(args) == 1, "outlast LEASES")
-	leases, err := strconv.Atoi(args[0])
-	ts.Check(err)
-	<-time.After(time.Duration(leases) * scriptLeaseDuration())
-}
-
 // huntCommand is: hunt TIMES MANIFEST NAME…
 //
 // It repeats this TIMES times: kill the leader at a random moment, wait for a new leader, and restart the killed service with

@@ -89,15 +89,11 @@ func compareUnits(branch, merged map[string]manifests.Unit) pullImpact {
 			continue
 		}
 		for _, c := range u.Clusters {
-			var before []desired.File
-			for _, basePath := range basePaths[c.Name] {
-				before = append(before, manifestFiles(branch[basePath])...)
-			}
 			impact.changes = append(impact.changes, change{
 				name:      c.Name,
 				path:      path,
 				want:      c,
-				files:     changedFiles(before, manifestFiles(u)),
+				files:     changedFiles(filesOf(branch, basePaths[c.Name]), manifestFiles(u)),
 				filesHash: u.Hash,
 			})
 		}
@@ -114,6 +110,15 @@ func compareUnits(branch, merged map[string]manifests.Unit) pullImpact {
 	}
 	impact.sortAndDeduplicate()
 	return impact
+}
+
+// filesOf returns the manifests of the units at the given paths.
+func filesOf(units map[string]manifests.Unit, paths []string) []desired.File {
+	var files []desired.File
+	for _, path := range paths {
+		files = append(files, manifestFiles(units[path])...)
+	}
+	return files
 }
 
 // changedFiles returns the sorted names of the files that differ between two lists.

@@ -113,7 +113,7 @@ environments:
 			p.Manifests = map[string]string{"dev": "dev/cluster.yaml", "prod": "prod/cluster.yaml"}
 			p.CodeOwners = []byte(cmp.Or(c.owners, owners))
 			var approvers []Person
-			for _, word := range strings.Fields(c.approvers) {
+			for word := range strings.FieldsSeq(c.approvers) {
 				name, team, _ := strings.Cut(word, ":")
 				approvers = append(approvers, Person{Name: name, Teams: strings.Fields(team)})
 			}

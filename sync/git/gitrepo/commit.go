@@ -99,5 +99,5 @@ func (r *Repo) File(commit, path string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return readObject(r.store, plumbing.BlobObject, file.Hash, r.cfg.Limits.FileBytes)
+	return readBlob(r.store, file.Hash, r.cfg.Limits.FileBytes)
 }

@@ -157,7 +157,7 @@ func (m *merger) mergeFile(ancestor, base, head version) (merged version, ok boo
 		if size, err := m.store.EncodedObjectSize(v.hash); err == nil && size > m.limits.FileBytes {
 			return version{}, false, nil
 		}
-		data, err := readObject(m.store, plumbing.BlobObject, v.hash, m.limits.TotalBytes-m.bytesRead)
+		data, err := readBlob(m.store, v.hash, m.limits.TotalBytes-m.bytesRead)
 		if err != nil || bytes.IndexByte(data, 0) >= 0 {
 			return version{}, false, err
 		}

@@ -58,7 +58,7 @@ func (n *Notes) findNote(commit string) (notePath []string, text string, err err
 			return append(notePath, commit), "", nil
 		}
 		if entries[i].Mode != filemode.Dir {
-			data, err := readObject(n.store, plumbing.BlobObject, entries[i].Hash, maxNoteBytes)
+			data, err := readBlob(n.store, entries[i].Hash, maxNoteBytes)
 			return append(notePath, commit), string(data), err
 		}
 		notePath = append(notePath, commit[:2])
@@ -143,7 +143,7 @@ func (n *Notes) Read(path string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return readObject(n.store, plumbing.BlobObject, e.Hash, maxNotesFileBytes)
+	return readBlob(n.store, e.Hash, maxNotesFileBytes)
 }
 
 // Put writes a file to the notes ref. The path must start with a folder whose name is longer than two characters, so that git

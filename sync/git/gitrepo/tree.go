@@ -114,7 +114,7 @@ func (t commitTree) list(dir entry) ([]entry, error) {
 }
 
 func (t commitTree) read(file entry, limit int64) ([]byte, error) {
-	return readObject(t.store, plumbing.BlobObject, file.hash, limit)
+	return readBlob(t.store, file.hash, limit)
 }
 
 // linksToFolder reports whether a link's target exists in the commit and is not a regular file.
@@ -182,26 +182,26 @@ func findFolder(store storer.EncodedObjectStorer, root plumbing.Hash, dir string
 	return e.Hash, err
 }
 
-// readObject reads at most limit bytes; a larger object is ErrTooLarge and is not loaded.
-func readObject(store storer.EncodedObjectStorer, kind plumbing.ObjectType, hash plumbing.Hash, limit int64) ([]byte, error) {
+// readBlob reads at most limit bytes; a larger blob is ErrTooLarge and is not loaded.
+func readBlob(store storer.EncodedObjectStorer, hash plumbing.Hash, limit int64) ([]byte, error) {
 	if size, err := store.EncodedObjectSize(hash); err == nil && size > limit {
-		return nil, fmt.Errorf("%w: %s %s has %d bytes", ErrTooLarge, kind, hash, size)
+		return nil, fmt.Errorf("%w: blob %s has %d bytes", ErrTooLarge, hash, size)
 	}
-	o, err := store.EncodedObject(kind, hash)
+	o, err := store.EncodedObject(plumbing.BlobObject, hash)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %s %s: %w", ErrCorrupt, kind, hash, err)
+		return nil, fmt.Errorf("%w: blob %s: %w", ErrCorrupt, hash, err)
 	}
 	if o.Size() > limit {
-		return nil, fmt.Errorf("%w: %s %s has %d bytes", ErrTooLarge, kind, hash, o.Size())
+		return nil, fmt.Errorf("%w: blob %s has %d bytes", ErrTooLarge, hash, o.Size())
 	}
 	r, err := o.Reader()
 	if err != nil {
-		return nil, fmt.Errorf("%w: %s %s: %w", ErrCorrupt, kind, hash, err)
+		return nil, fmt.Errorf("%w: blob %s: %w", ErrCorrupt, hash, err)
 	}
 	data := make([]byte, o.Size()) // it may stay in a cache, so it has no spare capacity
 	_, err = io.ReadFull(r, data)
 	if err := errors.Join(err, r.Close()); err != nil {
-		return nil, fmt.Errorf("%w: %s %s: %w", ErrCorrupt, kind, hash, err)
+		return nil, fmt.Errorf("%w: blob %s: %w", ErrCorrupt, hash, err)
 	}
 	return data, nil
 }
