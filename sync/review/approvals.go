@@ -20,6 +20,7 @@ const approvalsContext = "quorate/approvals"
 // postApprovals posts whether the head of a pull request has the approvals that the base branch's rules ask for. It returns an
 // error if the Git host could not tell. The status is then not a success.
 func (s *Service) postApprovals(ctx context.Context, res reviewResult) error {
+	res.approvedBy = nil
 	state, why, err := s.judgeApprovals(ctx, res)
 	if ctx.Err() != nil {
 		return ctx.Err()
@@ -61,11 +62,31 @@ func (s *Service) judgeApprovals(ctx context.Context, res reviewResult) (commits
 	missing := rules.CheckApprovals(required, approvers)
 	switch {
 	case missing.Code == "":
+		res.approvedBy = names
 		return commitstatus.Success, noCondition("approved by " + strings.Join(names, ", ")), nil
 	case hiddenTeam != "": // another approval may not help
 		return commitstatus.Pending, condition.Of(condition.TeamHidden, "team", hiddenTeam), nil
 	}
 	return commitstatus.Pending, missing, nil
+}
+
+// hasLostApproval reports whether a review on which the status rests is gone. Gitea does not update the pull request
+// when a review is deleted.
+func (s *Service) hasLostApproval(ctx context.Context, p *pullState) bool {
+	if len(p.approvedBy) == 0 {
+		return false
+	}
+	reviews, err := s.cfg.Host.Reviews(ctx, p.lastSeen.Number)
+	if err != nil {
+		return true // judging it again reports the error
+	}
+	for _, name := range p.approvedBy {
+		approves := func(r host.Review) bool { return r.Author == name && r.Approved && r.Commit == p.lastSeen.Head }
+		if !slices.ContainsFunc(reviews, approves) {
+			return true
+		}
+	}
+	return false
 }
 
 // unknownRisk returns why the approvals that the pull request needs cannot be determined, or the zero condition if they can.

@@ -157,6 +157,12 @@ func TestApprovalsStatusFollowsThePullRequest(t *testing.T) {
 		expect("opened", "b", "pending: ")
 		d.review("ada", true)
 		expect("approved", "b", "success: ")
+		d.mu.Lock()
+		delete(d.reviews, 7) // the pull request's timestamp stays
+		d.mu.Unlock()
+		expect("deleted", "b", "pending: ")
+		d.review("ada", true)
+		expect("repeated", "b", "success: ")
 		d.review("ada", false)
 		expect("withdrawn", "b", "pending: ")
 		d.review("ada", true)

@@ -58,6 +58,8 @@ type pullState struct {
 	// commentExpires is when the comment must be rewritten because a freeze, a period in which quorate.yaml forbids changes,
 	// begins or ends. Zero means never.
 	commentExpires time.Time
+	// approvedBy are the reviewers on whose approvals a successful status rests.
+	approvedBy []string
 	// permittedHead is the head commit of a fork that a reviewer has asked to plan.
 	permittedHead string
 	// needsRecheck is true if the last review found the pull request changed. It is then checked once more, because the Git
@@ -127,7 +129,7 @@ func (s *Service) enqueueChangedPulls(ctx context.Context, open map[int]host.Pul
 			continue
 		}
 		p := s.pulls[number]
-		if p.hasMoved(pr) || p.mayHaveUpdates(pr) || s.hasStalePlan(p) {
+		if p.hasMoved(pr) || p.mayHaveUpdates(pr) || s.hasStalePlan(p) || s.hasLostApproval(ctx, p) {
 			s.schedule.RequeueSoon(strconv.Itoa(number))
 		}
 	}

@@ -132,11 +132,15 @@ func (h *giteaHost) branchTip(ctx context.Context, branch string) (string, error
 }
 
 // requiresStatus reads the patterns of the required statuses, in which * also matches a slash. A branch that checks statuses but
-// has no patterns can be merged before a status has been posted.
+// has no patterns can be merged before a status has been posted. Gitea checks no status of a direct push, and tells only an
+// administrator who may push, so the token's own user stands for all.
 func (h *giteaHost) requiresStatus(ctx context.Context, branch, status string) (bool, error) {
 	b, _, err := h.newClient(ctx).GetRepoBranch(h.owner, h.name, branch)
-	if err != nil || b == nil || !b.EnableStatusCheck {
+	if err != nil || b == nil {
 		return false, err
+	}
+	if !b.EnableStatusCheck || b.UserCanPush {
+		return false, nil
 	}
 	withoutSlashes := strings.NewReplacer("/", "\x00")
 	return slices.ContainsFunc(b.StatusCheckContexts, func(pattern string) bool {

@@ -57,7 +57,7 @@ type Host interface {
 	// Merged returns the pull request that merged a commit into a branch, or ErrNotFound if none did.
 	Merged(ctx context.Context, branch, commit string) (PullRequest, error)
 
-	// RequiresStatus reports whether a pull request into the branch can be merged only after the status with that context has
+	// RequiresStatus reports whether a commit can reach the branch only after the status with that context has
 	// succeeded. The error is [errors.ErrUnsupported] if the host has no such setting.
 	RequiresStatus(ctx context.Context, branch, status string) (bool, error)
 }

@@ -52,6 +52,10 @@ func TestRequiresStatus(t *testing.T) {
 			responses: map[string]string{giteaBranch: `{"enable_status_check": true, "status_check_contexts": ["quorate*"]}`},
 			want:      true,
 		},
+		"Gitea, with direct pushes": {
+			kind:      host.Gitea,
+			responses: map[string]string{giteaBranch: `{"enable_status_check": true, "status_check_contexts": ["*"], "user_can_push": true}`},
+		},
 		"Gitea, switched off": {
 			kind:      host.Gitea,
 			responses: map[string]string{giteaBranch: `{"status_check_contexts": ["quorate/approvals"]}`},
