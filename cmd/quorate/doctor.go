@@ -69,7 +69,16 @@ type doctorOptions struct {
 func (d *doctorOptions) diagnoseCluster(ctx context.Context, c *cobra.Command, cluster desired.Cluster) error {
 	provider := d.access()
 	report := checkup.Report{Cluster: cluster.Name, Region: cluster.Region, Findings: provider.Diagnose(ctx, cluster, d.planOnly), At: provider.Now()}
-	if findNearestRules(d.paths[0]).HasApprovals() {
+	nearest, problems := findNearestRules(d.paths[0])
+	for _, p := range problems {
+		report.Findings = append(report.Findings, checkup.Finding{
+			Check:    "rules",
+			Severity: checkup.Failure,
+			Code:     condition.RulesBroken,
+			Message:  p.String(),
+		})
+	}
+	if nearest.HasApprovals() {
 		report.Findings = append(report.Findings, d.checkApprovals(ctx))
 	}
 	if ctx.Err() != nil {

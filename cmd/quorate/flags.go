@@ -72,6 +72,12 @@ func addRepositoryFlags(c *cobra.Command, r *sync.RepositoryConfig) {
 		}
 		return nil
 	})
+	cli.AddCheck(c, func() error {
+		if c.Flags().Changed("trusted-keys-file") && r.TrustedKeysFile == "" { // as from an unset shell variable
+			return errors.New("--trusted-keys-file is empty: name a file, or leave the flag out to apply unsigned commits")
+		}
+		return nil
+	})
 	addHostFlags(c, &r.Host)
 	addGroupedFlags(c, groupGitHost, func(f *pflag.FlagSet) {
 		f.StringVar(&r.WebhookSecretFile, "webhook-secret-file", "", "file with the secret that webhooks are signed with")

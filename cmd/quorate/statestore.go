@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sync/rules"
 )
 
@@ -19,26 +20,26 @@ func addStateStoreFlag(c *cobra.Command, store *string) {
 // resolveStateStore returns the first that is set: the flag, stateStore in the quorate.yaml for the path of the manifests, or
 // $KOPS_STATE_STORE.
 func resolveStateStore(flag, manifests string) string {
-	return cmp.Or(flag, findNearestRules(manifests).StateStore, os.Getenv("KOPS_STATE_STORE"))
+	nearest, _ := findNearestRules(manifests) // quorate validate reports the problems
+	return cmp.Or(flag, nearest.StateStore, os.Getenv("KOPS_STATE_STORE"))
 }
 
-// findNearestRules returns the rules in the nearest quorate.yaml in or above the path of the manifests. The search ends
-// at the root of the Git repository. It returns the zero value if there is no such file.
-func findNearestRules(manifests string) rules.Rules {
+// findNearestRules returns the rules and problems of the nearest quorate.yaml in or above the path of the manifests. The search ends
+// at the root of the Git repository. It returns zero values if there is no such file.
+func findNearestRules(manifests string) (rules.Rules, []desired.Problem) {
 	folder, err := filepath.Abs(manifests)
 	if err != nil {
-		return rules.Rules{}
+		return rules.Rules{}, nil
 	}
 	for {
 		if data, err := os.ReadFile(filepath.Join(folder, rules.File)); err == nil {
-			parsed, _ := rules.Read(data) // quorate validate reports the problems
-			return parsed
+			return rules.Read(data)
 		}
 		_, err := os.Stat(filepath.Join(folder, ".git"))
 		isRepositoryRoot := err == nil
 		parent := filepath.Dir(folder)
 		if isRepositoryRoot || parent == folder {
-			return rules.Rules{}
+			return rules.Rules{}, nil
 		}
 		folder = parent
 	}

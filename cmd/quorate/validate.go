@@ -38,7 +38,11 @@ clusters that have changed.`,
 			if len(m.clusters) == 0 && len(m.rules) == 0 && !slices.ContainsFunc(m.problems, isError) {
 				return noClusterError(selected.paths, m.problems)
 			}
-			return printProblems(c, output, m.clusters, append(checkRules(m.rules, m.clusters), m.problems...))
+			problems := checkRules(m.rules, m.clusters)
+			if len(m.rules) == 0 { // it is above the paths, so its other clusters are unknown
+				_, problems = findNearestRules(selected.paths[0])
+			}
+			return printProblems(c, output, m.clusters, append(problems, m.problems...))
 		},
 	}
 	selected.addPathFlags(c)
