@@ -397,7 +397,19 @@ func (p Planned) targetTopology() topology.Topology {
 	if p.Plan.IsTeardown() {
 		return topology.Topology{}
 	}
-	return p.Cluster.Topology
+	target := p.Cluster.Topology
+	for _, group := range topology.Of[topology.AutoScalingGroup](target) { // scheduled actions may overrule the manifests' sizes
+		sized, found := p.Plan.Change(group.Ref()).Want.(topology.AutoScalingGroup)
+		if !found {
+			sized, found = topology.Find[topology.AutoScalingGroup](p.State.Topology, group.Ref())
+		}
+		if found {
+			group.Min = sized.Min
+			group.Max = sized.Max
+			target = target.Swap(group.Ref(), group)
+		}
+	}
+	return target
 }
 
 // listKeptRefs returns the resources that the plan leaves in place although the manifests do not ask for them.
