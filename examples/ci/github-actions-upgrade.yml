@@ -40,4 +40,7 @@ jobs:
           git switch -c "$branch"
           git -c user.name=ci -c user.email=ci@example.com commit -a -m "Upgrade $CLUSTERS" -m "$changes"
           git push origin "$branch"
-          gh pr create --head "$branch" --fill
+          if ! gh pr create --head "$branch" --fill; then
+            git push origin --delete "$branch" # so that the next run tries again
+            exit 1
+          fi
