@@ -58,13 +58,14 @@ check_format() {
 packages_with() { grep -rlE --include='*_test.go' "$1" . | xargs -r -n1 dirname | sort -u; }
 
 # run_tests FLAG… runs the tests of all packages. Packages with real etcd members run last, because CPU-bound tests would
-# delay their heartbeats.
+# delay their heartbeats. Results are not cached: for that, go test would log and then hash each of the millions of files and
+# variables that the scenarios read.
 run_tests() {
 	local clusters others
 	mapfile -t clusters < <(go list "$@" $(packages_with 'testprocess\.(Schedule|AcquireSlot)\('))
 	mapfile -t others < <(go list "$@" ./... | grep -vxFf <(printf '%s\n' "${clusters[@]}"))
-	stage "tables and scenarios" go_test "$@" -timeout=20m "${others[@]}"
-	stage "scripts and etcd" go_test "$@" -timeout=50m "${clusters[@]}"
+	stage "tables and scenarios" go_test "$@" -count=1 -timeout=20m "${others[@]}"
+	stage "scripts and etcd" go_test "$@" -count=1 -timeout=50m "${clusters[@]}"
 }
 
 presubmit() {
