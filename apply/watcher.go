@@ -2,6 +2,7 @@ package apply
 
 import (
 	"context"
+	"fmt"
 	"iter"
 	"sync"
 	"time"
@@ -95,6 +96,23 @@ func (w Watcher) ListPods(ctx context.Context, namespaces ...string) (pods []kub
 		pods = append(pods, listed...)
 	}
 	return pods, nil
+}
+
+// ListCriticalWorkloads is like [Watcher.ListPods] for the controllers of system-critical pods.
+func (w Watcher) ListCriticalWorkloads(ctx context.Context, namespaces ...string) (workloads []kube.Workload, _ error) {
+	ctx, cancel := context.WithTimeout(ctx, monitor.Timeout)
+	defer cancel()
+	if len(namespaces) == 0 {
+		return w.cfg.Nodes.CriticalWorkloads(ctx, "")
+	}
+	for _, namespace := range namespaces {
+		listed, err := w.cfg.Nodes.CriticalWorkloads(ctx, namespace)
+		if err != nil {
+			return nil, fmt.Errorf("namespace %s: %w", namespace, err)
+		}
+		workloads = append(workloads, listed...)
+	}
+	return workloads, nil
 }
 
 // HaltedRemoval returns what a user must confirm to resume a removal of workers that has halted because their pods may have

@@ -11,7 +11,7 @@ var (
 	NoWorkerReady        = define("NoWorkerReady", Operator, "no worker is ready: {why}", "The control plane works, but workloads have no node to run on.", "{remedy}")
 	WorkerDown           = define("WorkerDown", Operator, "{why}", "A worker instance has no Ready node in Kubernetes.", "{remedy}")
 	WorkersMissing       = define("WorkersMissing", Operator, "{group} has {count} of at least {least} instances", "Auto Scaling has not launched the missing instances, for example for lack of capacity.", "aws autoscaling describe-scaling-activities --max-items 3 --auto-scaling-group-name {group}")
-	SystemPodFailing     = define("SystemPodFailing", Operator, "{why}", "A pod with a system-critical priority class is not ready. kops validate cluster fails for the same reason.", "{remedy}")
+	SystemPodFailing     = define("SystemPodFailing", Operator, "{why}", "A pod with a system-critical priority class is not ready, or its controller has not created it.", "{remedy}")
 	HealthStale          = define("HealthStale", Operator, "the cluster has not been observed for {age}", "The service probes each cluster every 30 seconds. The latest result is too old to rely on.", "read the service's log")
 	HealthNoAccess       = define("HealthNoAccess", Operator, "Quorate has no credentials for {what}", "Quorate needs credentials for Kubernetes and etcd to determine the health of the cluster.", "give --keys-from-state or --kubeconfig: docs/how-to/access-kubernetes.md")
 	ClusterUnreachable   = define("ClusterUnreachable", Operator, "{what} cannot be reached: {why}", "Either the network between Quorate and the cluster fails, or the cluster is down. A loss of etcd quorum can have the same symptom.", "follow docs/how-to/on-call.md#health-is-unknown")

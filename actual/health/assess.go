@@ -29,12 +29,16 @@ func Assess(o Observation, previous Report) Report {
 	}
 	if a.canReadKubernetes() {
 		a.failures = Validate(o.Cluster)
+		a.working = a.listWorkingNodes()
 	}
 	a.checkEtcd()
 	a.checkKubernetesAPI()
 	a.checkControlPlaneNodes()
-	a.checkWorkers()
-	a.checkSystemPods()
+	if a.canReadKubernetes() {
+		a.checkWorkers()
+		a.checkSystemPods()
+		a.checkWorkloads()
+	}
 	a.checkGroupSizes()
 	if o.FailingCheck.Code != "" {
 		a.addFinding(Degraded, o.FailingCheck)
@@ -50,6 +54,8 @@ type assessment struct {
 	Observation
 	previous Report
 	failures []Failure
+	// working are the instances whose nodes are ready, and have no failing static pod or critical pod of a DaemonSet.
+	working []topology.Instance
 
 	findings map[State][]condition.Condition
 	pending  []condition.Condition
@@ -69,7 +75,14 @@ func (a *assessment) reportMissingControlPlane() Report {
 
 // buildReport assembles the collected findings into a report. The findings of the overall state come first.
 func (a *assessment) buildReport() Report {
-	r := Report{State: a.overallState(), Pending: a.pending, ObservedAt: a.At, readyInstances: a.listReadyInstances()}
+	r := Report{
+		State:          a.overallState(),
+		Pending:        a.pending,
+		ObservedAt:     a.At,
+		readyInstances: a.listReadyInstances(),
+		workingCounts:  a.countWorking(),
+		expectsWorker:  a.expectsWorker(),
+	}
 	r.Findings = a.findings[r.State]
 	for _, state := range States() {
 		if state != r.State {
@@ -181,6 +194,16 @@ func (a *assessment) addPending(c condition.Condition) {
 	a.pending = append(a.pending, a.withSince(c).WithActor(condition.Service))
 }
 
+// wasReported reports whether the previous report had the finding, and it was not expected. Only evidence of a recovery ends it.
+func (a *assessment) wasReported(c condition.Condition) bool {
+	return findSame(a.previous.Findings, c).Code != "" && !a.previous.Expected
+}
+
+// isWithin reports whether a finding is younger than the limit.
+func (a *assessment) isWithin(limit time.Duration, c condition.Condition) bool {
+	return a.At.Sub(a.withSince(c).Since) < limit
+}
+
 // A subject identifies what a finding is about, to distinguish findings with the same code.
 type subject string
 
@@ -285,7 +308,7 @@ func (a *assessment) isPlannedReplacement(n ControlPlaneNode, finding condition.
 	switch {
 	case !n.Leaving.IsZero():
 		return true // a drain has its own timeout, and an overdue drain is reported separately
-	case findSame(a.previous.Findings, finding).Code != "" && !a.previous.Expected:
+	case a.wasReported(finding):
 		return false // the node failed before the change began, or has already exceeded its limit
 	case !wasPlanned && !a.Intent.ReplacesControlPlane:
 		return false
@@ -295,143 +318,4 @@ func (a *assessment) isPlannedReplacement(n ControlPlaneNode, finding condition.
 	return a.At.Sub(finding.Since) < 2*limit // includes the time to drain the previous instance
 }
 
-// isRecentlyLaunched reports whether an instance is still within the time that its group allows for becoming ready.
-func (a *assessment) isRecentlyLaunched(m topology.Instance) bool {
-	return m.ID != "" && a.At.Sub(m.Launched) < a.recoveryLimit(cmp.Or(m.Group, m.Detached))
-}
-
-// isLeaving reports whether Quorate, an autoscaler or a termination handler is removing a worker.
-func (a *assessment) isLeaving(m topology.Instance) bool {
-	node := a.Nodes[m.ID]
-	return !node.Draining.IsZero() || node.Deleting
-}
-
-// isBooting reports whether an instance was launched recently, has never been ready, and was not already reported as failed.
-func (a *assessment) isBooting(m topology.Instance, finding condition.Condition) bool {
-	if a.Nodes[m.ID].WasReady || m.ReadyAfter > 0 || a.previous.readyInstances[m.ID] {
-		return false
-	}
-	return a.isRecentlyLaunched(m) && findSame(a.previous.Findings, finding).Code == ""
-}
-
-// listReadyInstances returns the IDs of the recently launched instances that are ready now or were ready earlier.
-func (a *assessment) listReadyInstances() map[string]bool {
-	ready := map[string]bool{}
-	for _, m := range a.Instances {
-		if a.isRecentlyLaunched(m) && (a.Nodes[m.ID].Ready || a.previous.readyInstances[m.ID]) {
-			ready[m.ID] = true
-		}
-	}
-	return ready
-}
-
 func isControlPlane(g topology.AutoScalingGroup) bool { return g.Role == topology.ControlPlane }
-
-func needsWorkers(g topology.AutoScalingGroup) bool { return g.Role == topology.Worker && g.Min > 0 }
-
-func isWorker(m topology.Instance) bool { return m.Role != topology.ControlPlane }
-
-// checkWorkers adds a finding for each failing worker, which does not affect the cluster's state if the worker is booting or
-// being removed. The cluster is Down if workers have failed and none is ready.
-func (a *assessment) checkWorkers() {
-	var down []Failure
-	for _, f := range a.failures {
-		if f.Pod.Name != "" || !isWorker(f.Instance) {
-			continue
-		}
-		finding := condition.Of(condition.WorkerDown, "why", f.Summary, "remedy", f.Remedy).WithSubject(subject(f.Instance.ID))
-		if a.isLeaving(f.Instance) || a.isBooting(f.Instance, finding) {
-			a.addPending(finding)
-			continue
-		}
-		down = append(down, f)
-		a.addFinding(Degraded, finding)
-	}
-	hasReadyWorker := slices.ContainsFunc(a.Members(), func(m topology.Instance) bool { return isWorker(m) && a.Nodes[m.ID].Ready })
-	previousOutage := findSame(a.previous.Findings, condition.Condition{Code: condition.NoWorkerReady})
-	switch {
-	case hasReadyWorker:
-	case len(down) > 0:
-		a.addFinding(Down, condition.Of(condition.NoWorkerReady, "why", down[0].Summary, "remedy", down[0].Remedy))
-	case previousOutage.Code != "" && slices.ContainsFunc(a.Groups, needsWorkers):
-		a.addFinding(Down, condition.Of(condition.NoWorkerReady, "why", "their successors are not ready yet", "remedy", "kubectl get nodes"))
-	}
-}
-
-// checkSystemPods adds at most one finding for each workload that has failing system pods. A pod that has failed takes
-// precedence over one that is still starting.
-func (a *assessment) checkSystemPods() {
-	for _, f := range a.failures {
-		if f.Pod.Name == "" {
-			continue
-		}
-		finding := condition.Of(condition.SystemPodFailing, "why", describePod(f), "remedy", f.Remedy).WithSubject(subject(f.Pod.Workload))
-		switch {
-		case slices.ContainsFunc(a.findings[Degraded], finding.HasSameCodeAndSubject): // the workload is already reported
-		case !a.isPodStarting(f, a.withSince(finding).Since):
-			a.pending = slices.DeleteFunc(a.pending, finding.HasSameCodeAndSubject)
-			a.addFinding(Degraded, finding)
-		case !slices.ContainsFunc(a.pending, finding.HasSameCodeAndSubject):
-			a.addPending(finding)
-		}
-	}
-}
-
-func describePod(f Failure) string {
-	if f.Pod.IsCrashing() {
-		return fmt.Sprintf("system pod %s on %s keeps crashing (%s)", f.Pod.Name, f.Pod.Node, f.Pod.State)
-	}
-	return "system " + f.Summary.Whole
-}
-
-// podStartLimit is how long a system pod may take to be scheduled, pull its image and become ready. It is kops's default
-// for --validation-timeout.
-const podStartLimit = topology.DefaultReadyWithin
-
-// isPodStarting reports whether a system pod's failure is expected to be temporary: its node is joining or leaving, or the pod
-// is new and within [podStartLimit].
-func (a *assessment) isPodStarting(f Failure, failingSince time.Time) bool {
-	pod := f.Pod
-	switch {
-	case a.isLeaving(f.Instance):
-		return true
-	case pod.IsCrashing():
-		return false
-	case pod.PerNode && a.isRecentlyLaunched(f.Instance):
-		return true
-	case pod.PerNode && pod.Created.IsZero():
-		return false // a static pod that is missing
-	}
-	age := a.At.Sub(cmp.Or(pod.Created, failingSince))
-	return age < podStartLimit && (a.Intent.Changing || a.hasReadyPod(pod.Workload))
-}
-
-func (a *assessment) hasReadyPod(workload string) bool {
-	for _, pod := range a.Pods {
-		if pod.Workload == workload && pod.Ready {
-			return true
-		}
-	}
-	return false
-}
-
-// checkGroupSizes adds a finding for each group below its minimum size, except for control-plane and bastion groups.
-func (a *assessment) checkGroupSizes() {
-	for _, group := range a.Groups {
-		count := 0
-		for _, m := range a.Members() {
-			if m.Group == group.Ref() || m.Detached == group.Ref() {
-				count++
-			}
-		}
-		if group.Role == topology.ControlPlane || group.Role == topology.Bastion || count >= group.Min {
-			continue
-		}
-		finding := a.withSince(condition.Of(condition.WorkersMissing, "group", group.Name, "count", count, "least", group.Min).WithSubject(group.Ref()))
-		if a.Intent.Changing && a.At.Sub(finding.Since) < a.recoveryLimit(group.Ref()) {
-			a.addPending(finding)
-		} else {
-			a.addFinding(Degraded, finding)
-		}
-	}
-}

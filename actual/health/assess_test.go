@@ -36,6 +36,7 @@ func healthyCluster() Observation {
 		o.Nodes[id] = kube.Node{Name: id, Ready: true}
 		o.Pods = append(o.Pods, kube.Pod{Name: "kube-system/coredns-" + id, Node: id, Workload: "kube-system/Deployment/coredns", Critical: true, Ready: true, Created: launched})
 	}
+	o.Workloads = []kube.Workload{{Namespace: "kube-system", Kind: kube.KindDeployment, Name: "coredns", Replicas: 2, IsDNS: true}}
 	o.Etcd = []EtcdCluster{{Quorum: Quorum{Name: "main", Voters: 3, Healthy: 3, Majority: 2}, HasLeader: true}}
 	return o
 }
@@ -88,6 +89,48 @@ func failPods(state string, created time.Time, count int) change {
 	}
 }
 
+func deletePods(count int) change {
+	return func(o *Observation) { o.Pods = o.Pods[:len(o.Pods)-count] }
+}
+
+// crashPlugin adds a crashing pod of a DaemonSet to each node.
+func crashPlugin(nodes ...string) change {
+	return func(o *Observation) {
+		for _, node := range nodes {
+			o.Pods = append(o.Pods, kube.Pod{
+				Name:     "kube-system/cilium-" + node,
+				Node:     node,
+				Workload: "kube-system/DaemonSet/cilium",
+				PerNode:  true,
+				Critical: true,
+				Problem:  "is not ready",
+				State:    "CrashLoopBackOff",
+			})
+		}
+	}
+}
+
+// sized sets the minimum and the desired capacity of the workers' group.
+func sized(minimum, desired int) change {
+	return func(o *Observation) {
+		o.Groups[0].Min = minimum
+		o.Desired = map[topology.Ref]int{workers.Ref(): desired}
+	}
+}
+
+func keepWorkers(count int) change {
+	return func(o *Observation) { o.Instances = o.Instances[:3+count] }
+}
+
+func deleting(o *Observation) { o.Nodes["w1"] = kube.Node{Deleting: true} }
+
+func noDNS(o *Observation) { o.Workloads = nil }
+
+func singleReplica(o *Observation) {
+	o.Workloads[0].Replicas = 1
+	o.Workloads[0].IsDNS = false
+}
+
 func after(d time.Duration) change { return func(o *Observation) { o.At = o.At.Add(d) } }
 
 func describe(r Report) string {
@@ -112,6 +155,8 @@ func TestAssess(t *testing.T) {
 		justLaunched(3, 4)(o)
 		o.Instances[3].ID = "w3"
 		o.Instances[4].ID = "w4"
+		delete(o.Nodes, "w1")
+		delete(o.Nodes, "w2")
 	}
 	survivorFails := func(o *Observation) {
 		o.ControlPlane[2].HasVolumes = true
@@ -128,7 +173,7 @@ func TestAssess(t *testing.T) {
 		steps []step // each step is one observation
 		want  string
 	}{
-		"the successors of all workers boot":          {[]step{{notReady("w1", "w2")}, {replaceWorkers}}, "Down NoWorkerReady 2 pending"},
+		"the successors of all workers boot":          {[]step{{notReady("w1", "w2")}, {replaceWorkers}}, "Down NoWorkerReady SystemPodFailing 2 pending"},
 		"a node that only the manifests have":         {[]step{{terminate(0), func(o *Observation) { o.ControlPlane[0].IsNew = true }}}, "Healthy"},
 		"the control plane was deleted":               {[]step{{noControlPlane}}, "Down ControlPlaneMissing"},
 		"a fault passes without credentials":          {[]step{{noAccess}, {noAccess, terminate(0)}, {noAccess}}, "Unknown expected HealthNoAccess"},
@@ -155,11 +200,32 @@ func TestAssess(t *testing.T) {
 		"the credentials were withdrawn":      {[]step{{}, {noAccess}}, "Unknown HealthNoAccess"},
 
 		"one worker is not ready":         {[]step{{notReady("w1")}}, "Degraded WorkerDown"},
-		"no worker is ready":              {[]step{{notReady("w1", "w2")}}, "Down NoWorkerReady WorkerDown"},
-		"workers boot":                    {[]step{{allYoung, notReady("w1", "w2")}}, "Healthy 2 pending"},
-		"young workers were ready before": {[]step{{allYoung}, {allYoung, notReady("w1", "w2")}}, "Down NoWorkerReady WorkerDown"},
-		"an autoscaler removes a worker":  {[]step{{func(o *Observation) { o.Nodes["w1"] = kube.Node{Deleting: true} }}}, "Healthy 1 pending"},
+		"no worker is ready":              {[]step{{notReady("w1", "w2")}}, "Down NoWorkerReady WorkerDown SystemPodFailing"},
+		"a worker boots":                  {[]step{{allYoung, notReady("w1")}}, "Healthy 1 pending"},
+		"young workers were ready before": {[]step{{allYoung}, {allYoung, notReady("w1", "w2")}}, "Down NoWorkerReady WorkerDown SystemPodFailing"},
+		"an autoscaler removes a worker":  {[]step{{deleting}}, "Healthy 1 pending"},
 		"a group is below its minimum":    {[]step{{func(o *Observation) { o.Instances = o.Instances[:4] }}}, "Degraded WorkersMissing"},
+
+		"all workers vanish in a rollout":        {[]step{{}, {rolling, replaceWorkers}}, "Down NoWorkerReady SystemPodFailing 2 pending"},
+		"so do those of a group without minimum": {[]step{{sized(0, 2)}, {sized(0, 2), noDNS, replaceWorkers}}, "Down NoWorkerReady 2 pending"},
+		"an autoscaler scales up from zero":      {[]step{{}, {sized(0, 0), noDNS, keepWorkers(0)}, {sized(0, 2), noDNS, replaceWorkers}}, "Healthy 2 pending"},
+		"an autoscaler asks for a worker":        {[]step{{sized(2, 3)}}, "Healthy 1 pending"},
+		"that worker is never launched":          {[]step{{sized(2, 3)}, {sized(2, 3), after(15 * time.Minute)}}, "Degraded WorkersMissing"},
+		"a rollout begins in a short group":      {[]step{{keepWorkers(1)}, {keepWorkers(1), rolling}}, "Degraded WorkersMissing"},
+		"the removal of a worker never ends":     {[]step{{deleting}, {deleting, after(15 * time.Minute)}}, "Degraded WorkerDown"},
+
+		"a pod crashes while its node starts":    {[]step{{justLaunched(3), crashPlugin("w1")}}, "Healthy 1 pending"},
+		"that node was ready before it had pods": {[]step{{justLaunched(3)}, {justLaunched(3), crashPlugin("w1")}}, "Healthy 1 pending"},
+		"that node had started":                  {[]step{{justLaunched(3)}, {justLaunched(3)}, {justLaunched(3), crashPlugin("w1")}}, "Degraded SystemPodFailing"},
+		"that pod never stops crashing":          {[]step{{justLaunched(3), crashPlugin("w1"), after(15 * time.Minute)}}, "Degraded SystemPodFailing"},
+		"it crashes on all workers":              {[]step{{allYoung, crashPlugin("w1", "w2")}}, "Degraded SystemPodFailing"},
+
+		"a pod is about to be created":            {[]step{{deletePods(1)}}, "Healthy 1 pending"},
+		"a pod is never created":                  {[]step{{deletePods(1)}, {deletePods(1), after(15 * time.Minute)}}, "Degraded SystemPodFailing"},
+		"a crashing pod is deleted":               {[]step{{failPods("CrashLoopBackOff", noon, 1)}, {deletePods(1)}}, "Degraded SystemPodFailing"},
+		"the last DNS pod is gone in a rollout":   {[]step{{rolling, deletePods(2)}}, "Degraded SystemPodFailing"},
+		"no DNS pod is ready in a rollout":        {[]step{{rolling, failPods("Pending", noon, 2)}}, "Degraded SystemPodFailing"},
+		"the only pod of a controller is evicted": {[]step{{rolling, singleReplica, deletePods(1), failPods("Pending", noon, 1)}}, "Healthy 1 pending"},
 
 		"CoreDNS crashes":              {[]step{{failPods("CrashLoopBackOff", noon, 2)}}, "Degraded SystemPodFailing"},
 		"it crashes during a rollout":  {[]step{{rolling, failPods("CrashLoopBackOff", noon, 1)}}, "Degraded SystemPodFailing"},

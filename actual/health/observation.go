@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -13,6 +14,10 @@ type Observation struct {
 	Cluster
 	// Groups are the observed Auto Scaling groups.
 	Groups []topology.AutoScalingGroup
+	// Desired is the desired capacity of each group.
+	Desired map[topology.Ref]int
+	// Workloads are the controllers of the system-critical pods.
+	Workloads []kube.Workload
 	// Rolling has each group's rolling update settings, which say how long a new instance may take to become ready. It may be
 	// nil.
 	Rolling map[topology.Ref]topology.RollingUpdate
@@ -20,7 +25,7 @@ type Observation struct {
 	// ControlPlane is empty if there is none, or if it was not observed for lack of credentials.
 	ControlPlane []ControlPlaneNode
 	Etcd         []EtcdCluster
-	// KubernetesError is the reason why the API did not respond. If it is set, Nodes and Pods are ignored.
+	// KubernetesError is the reason why the API did not respond. If it is set, Nodes, Pods and Workloads are ignored.
 	KubernetesError string
 	// NoKubernetesAccess and NoEtcdAccess are set if Quorate has no credentials.
 	NoKubernetesAccess, NoEtcdAccess bool

@@ -49,6 +49,10 @@ type Report struct {
 	// readyInstances has the IDs of the recently launched instances that have been ready at some point, and so are no longer
 	// booting.
 	readyInstances map[string]bool
+	// workingCounts has, for each recently launched instance, the number of observations in which its node worked.
+	workingCounts map[string]int
+	// expectsWorker is set from when a worker is ready until no group wants one.
+	expectsWorker bool
 }
 
 // A Quorum counts the voting members of one etcd cluster.

@@ -20,6 +20,7 @@ import (
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/keysample"
+	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -35,6 +36,7 @@ type Kubernetes interface {
 	controlplane.Nodes
 	monitor.Kubernetes
 	node.Kubernetes
+	CriticalWorkloads(ctx context.Context, namespace string) ([]kube.Workload, error)
 }
 
 // RestoreFinisher compares the restored etcd main with a sample of its backup, and deletes the entries of API servers that are

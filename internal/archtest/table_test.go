@@ -170,7 +170,7 @@ var importRules = map[string]importRule{
 			"actual/health", "apply/controlplane", "apply/controlplane/etcdclient", "apply/controlplane/repair",
 			"apply/creation", "apply/disruption", "apply/monitor", "apply/node", "apply/order", "apply/resource",
 			"apply/restore", "apply/step", "apply/validation", "condition", "diff", "internal/awsapi", "internal/confirm",
-			"internal/keysample", "topology",
+			"internal/keysample", "internal/kube", "topology",
 		},
 		"it holds what all operations share, so it must not depend on any of them",
 	},

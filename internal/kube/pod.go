@@ -80,7 +80,7 @@ func (c Cluster) PodsIn(ctx context.Context, namespace string) ([]Pod, error) {
 func convertPod(pod corev1.Pod, now time.Time) Pod {
 	p := Pod{
 		Name: namespacedName(pod), Node: pod.Spec.NodeName, Created: pod.CreationTimestamp.Time, Restarting: isRestarting(pod, now),
-		Critical: pod.Spec.PriorityClassName == "system-cluster-critical" || pod.Spec.PriorityClassName == "system-node-critical",
+		Critical: isCritical(pod.Spec),
 		Ready:    pod.DeletionTimestamp == nil && podutils.IsPodReady(&pod),
 	}
 	if pod.Namespace == metav1.NamespaceSystem {
@@ -101,11 +101,11 @@ func convertPod(pod corev1.Pod, now time.Time) Pod {
 		p.PerNode = true
 	case owner == nil:
 		p.Workload = id("Pod", pod.Name)
-	case owner.Kind == "DaemonSet", owner.Kind == "Job":
+	case owner.Kind == KindDaemonSet, owner.Kind == "Job":
 		p.Workload = id(owner.Kind, owner.Name)
-		p.PerNode = owner.Kind == "DaemonSet"
+		p.PerNode = owner.Kind == KindDaemonSet
 	case owner.Kind == "ReplicaSet" && hash != "":
-		p.Workload = id("Deployment", strings.TrimSuffix(owner.Name, "-"+hash))
+		p.Workload = id(KindDeployment, strings.TrimSuffix(owner.Name, "-"+hash))
 		p.Controller = id(owner.Kind, owner.Name)
 	default:
 		p.Workload = id(owner.Kind, owner.Name)

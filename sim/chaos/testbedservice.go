@@ -229,6 +229,11 @@ func (t *testbed) Pods(context.Context) (pods []kube.Pod, _ error) {
 // InstalledAddons returns no addons, because instance models do not use the state store.
 func (t *testbed) InstalledAddons(context.Context) (map[string]string, error) { return nil, nil }
 
+// CriticalWorkloads returns none, because all system pods here are static.
+func (t *testbed) CriticalWorkloads(context.Context, string) ([]kube.Workload, error) {
+	return nil, nil
+}
+
 // PostponeDrain is the same as Uncordon.
 func (t *testbed) PostponeDrain(ctx context.Context, node kube.Node) error {
 	return t.Uncordon(ctx, node)

@@ -37,7 +37,9 @@ func (s *servers) routeKubernetes() http.Handler {
 		"GET /api/v1/nodes/{name}":                                    (*cluster).getNode,
 		"PATCH /api/v1/nodes/{name}":                                  (*cluster).patchNode,
 		"GET /api/v1/namespaces/shop/pods/{name}":                     (*cluster).getWorkloadPod,
-		"GET /apis/apps/v1/namespaces/shop/replicasets/{name}":        func(*cluster, *http.Request) (any, error) { return struct{}{}, nil },
+		"GET /apis/apps/v1/namespaces/shop/replicasets/{name}":        getEmptyObject,
+		"GET /apis/apps/v1/{workloads}":                               getEmptyObject,
+		"GET /apis/apps/v1/namespaces/kube-system/{workloads}":        getEmptyObject,
 		"GET /api/v1/pods":                                            (*cluster).getPods,
 		"GET /api/v1/namespaces/kube-system/pods":                     (*cluster).getPods,
 		"GET /apis/policy/v1/poddisruptionbudgets":                    (*cluster).getBudgets,
@@ -64,6 +66,8 @@ func (s *servers) routeKubernetes() http.Handler {
 	})
 	return mux
 }
+
+func getEmptyObject(*cluster, *http.Request) (any, error) { return struct{}{}, nil }
 
 func clusterOf(r *http.Request) *cluster {
 	return r.Context().Value(http.LocalAddrContextKey).(endpoint).cluster

@@ -184,10 +184,12 @@ func (c *cluster) daemonSets() []daemonSet {
 	return sets
 }
 
-func (c *cluster) listDaemonSets(request) (any, *apierrors.StatusError) {
+func (c *cluster) listDaemonSets(r request) (any, *apierrors.StatusError) {
 	list := appsv1.DaemonSetList{TypeMeta: metav1.TypeMeta{APIVersion: "apps/v1", Kind: "DaemonSetList"}}
 	for _, set := range c.daemonSets() {
-		list.Items = append(list.Items, set.object())
+		if object := set.object(); r.selector()(&object, nil) {
+			list.Items = append(list.Items, object)
+		}
 	}
 	return list, nil
 }

@@ -124,6 +124,9 @@ var handlers = map[string]handler{
 	"POST /api/v1/namespaces/{namespace}/pods/{name}/eviction": (*cluster).evictPod,
 
 	"GET /apis/apps/v1/daemonsets":                                   (*cluster).listDaemonSets,
+	"GET /apis/apps/v1/deployments":                                  (*cluster).listDeployments,
+	"GET /apis/apps/v1/namespaces/{namespace}/daemonsets":            (*cluster).listDaemonSets,
+	"GET /apis/apps/v1/namespaces/{namespace}/deployments":           (*cluster).listDeployments,
 	"GET /apis/apps/v1/namespaces/{namespace}/daemonsets/{name}":     (*cluster).getDaemonSet,
 	"GET /apis/apps/v1/namespaces/{namespace}/replicasets/{name}":    (*cluster).getReplicaSet,
 	"POST /apis/apps/v1/namespaces/{namespace}/deployments":          (*cluster).createDeployment,

@@ -192,6 +192,16 @@ func (c *cluster) renderDeployment(stored *appsv1.Deployment) *appsv1.Deployment
 	return &d
 }
 
+func (c *cluster) listDeployments(r request) (any, *apierrors.StatusError) {
+	list := appsv1.DeploymentList{TypeMeta: metav1.TypeMeta{APIVersion: "apps/v1", Kind: "DeploymentList"}}
+	for _, key := range slices.Sorted(maps.Keys(c.deployments)) {
+		if d := c.deployments[key]; r.selector()(d, nil) {
+			list.Items = append(list.Items, *c.renderDeployment(d))
+		}
+	}
+	return list, nil
+}
+
 func (c *cluster) getDeployment(r request) (any, *apierrors.StatusError) {
 	d := c.deployments[r.key()]
 	if d == nil {

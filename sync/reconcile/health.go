@@ -31,6 +31,7 @@ type healthFacts struct {
 	awsReadAt    time.Time
 	instances    []topology.Instance
 	groups       []topology.AutoScalingGroup
+	desired      map[topology.Ref]int
 	controlPlane *controlplane.Status
 	// podNamespaces are the namespaces with system-critical pods. It is empty until all pods have been listed once.
 	podNamespaces []string
@@ -171,6 +172,7 @@ func (f healthFacts) withAWS(c desired.Cluster, state actual.State, seen *contro
 	f.cluster = c.Settings().Cluster()
 	f.awsReadAt = at
 	f.instances = state.Instances
+	f.desired = state.Facts.Desired
 	f.groups = nil
 	for _, g := range topology.Of[topology.AutoScalingGroup](state.Topology) {
 		f.groups = append(f.groups, topology.AutoScalingGroup{Name: g.Name, Role: g.Role, Min: g.Min})
@@ -197,27 +199,43 @@ func (p Planner) assessHealth(ctx context.Context, f healthFacts, seen *controlp
 	}
 	o.Instances = f.instances
 	o.Groups = f.groups
+	o.Desired = f.desired
 	o.Rolling = f.cluster.Rolling
 	o.FailingCheck = f.failingCheck
 	o.Intent = f.intent
 	o.NoKubernetesAccess = !p.Watcher.HasKubernetes()
-	if o.Nodes != nil && o.KubernetesError == "" && pods == nil {
+	if o.Nodes != nil && o.KubernetesError == "" {
 		var err error
-		if pods, err = p.Watcher.ListPods(ctx, f.podNamespaces...); err != nil {
+		o.Pods, o.Workloads, err = p.readSystemPods(ctx, f.podNamespaces, pods)
+		if err != nil {
 			o.KubernetesError = err.Error()
 		}
 	}
-	o.Pods = pods
-	if len(pods) > 0 {
-		f.podNamespaces = listCriticalNamespaces(pods)
+	if len(o.Pods) > 0 {
+		f.podNamespaces = listCriticalNamespaces(o.Pods, o.Workloads)
 	}
 	f.report = health.Assess(o, f.report)
 	return f
 }
 
-// listCriticalNamespaces returns kube-system and the namespaces with system-critical pods. Later probes list pods only there.
-func listCriticalNamespaces(pods []kube.Pod) []string {
+// readSystemPods returns the pods and the critical workloads of the namespaces, or of all if there are none. It lists the pods
+// only if known is nil.
+func (p Planner) readSystemPods(ctx context.Context, namespaces []string, known []kube.Pod) ([]kube.Pod, []kube.Workload, error) {
+	workloads, err := p.Watcher.ListCriticalWorkloads(ctx, namespaces...)
+	if err != nil || known != nil {
+		return known, workloads, err
+	}
+	pods, err := p.Watcher.ListPods(ctx, namespaces...)
+	return pods, workloads, err
+}
+
+// listCriticalNamespaces returns kube-system and the namespaces that have or want system-critical pods. Later probes list only
+// those.
+func listCriticalNamespaces(pods []kube.Pod, workloads []kube.Workload) []string {
 	namespaces := map[string]bool{"kube-system": true}
+	for _, w := range workloads {
+		namespaces[w.Namespace] = true
+	}
 	for _, pod := range pods {
 		if pod.Critical {
 			namespaces[pod.Namespace()] = true

@@ -307,6 +307,9 @@ func (g *sim) Pods(context.Context) (pods []kube.Pod, _ error) {
 // InstalledAddons returns none, because the instances do not boot from a state store.
 func (g *sim) InstalledAddons(context.Context) (map[string]string, error) { return nil, nil }
 
+// CriticalWorkloads returns none, because all system pods here are static.
+func (g *sim) CriticalWorkloads(context.Context, string) ([]kube.Workload, error) { return nil, nil }
+
 // PostponeDrain makes the node schedulable again, like Uncordon.
 func (g *sim) PostponeDrain(ctx context.Context, node kube.Node) error { return g.Uncordon(ctx, node) }
 

@@ -1,0 +1,154 @@
+package health
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/topology"
+)
+
+const (
+	// podStartLimit is how long a system pod may take to be created and scheduled, pull its image and become ready. It is kops's
+	// default for --validation-timeout.
+	podStartLimit = topology.DefaultReadyWithin
+	// observationsToStart is how often a new node must be seen working before it counts as started, because a node is ready
+	// before its DaemonSets have pods. It is the default of kops rolling-update --validate-count.
+	observationsToStart = 2
+)
+
+// checkSystemPods judges the system pods that exist and fail.
+func (a *assessment) checkSystemPods() {
+	for _, f := range a.failures {
+		if f.Pod.Name == "" {
+			continue
+		}
+		finding := condition.Of(condition.SystemPodFailing, "why", describePod(f), "remedy", f.Remedy).WithSubject(subject(f.Pod.Workload))
+		a.addWorkloadFinding(finding, a.isPodExcused(f, finding))
+	}
+}
+
+// checkWorkloads compares the pods of each critical workload with what its controller wants. A pod that was never created has
+// no failure, as under a quota or an admission webhook that is down.
+func (a *assessment) checkWorkloads() {
+	for _, w := range a.Workloads {
+		ready := a.countReadyPods(w.ID())
+		why := fmt.Sprintf("%s %s/%s has %d of %d pods ready", w.Kind, w.Namespace, w.Name, ready, w.Replicas)
+		remedy := fmt.Sprintf("kubectl -n %s describe %s %s", w.Namespace, strings.ToLower(w.Kind), w.Name)
+		finding := condition.Of(condition.SystemPodFailing, "why", why, "remedy", remedy).WithSubject(subject(w.ID()))
+		switch {
+		case ready == 0 && mustStayAvailable(w):
+			a.addWorkloadFinding(finding, false)
+		case a.countLivePods(w.ID()) < w.Replicas:
+			a.addWorkloadFinding(finding, a.isWithin(podStartLimit, finding) && !a.wasReported(finding))
+		}
+	}
+}
+
+// mustStayAvailable reports whether nothing excuses the loss of a workload's last pod. Any other Deployment with one replica is
+// unavailable during each drain, and a DaemonSet may have only nodes that boot.
+func mustStayAvailable(w kube.Workload) bool {
+	if w.IsDNS {
+		return w.Replicas > 0
+	}
+	return w.Kind == kube.KindDeployment && w.Replicas > 1
+}
+
+// addWorkloadFinding keeps at most one finding for each workload. One that is not excused replaces one that is.
+func (a *assessment) addWorkloadFinding(finding condition.Condition, isExcused bool) {
+	switch {
+	case slices.ContainsFunc(a.findings[Degraded], finding.HasSameCodeAndSubject):
+	case !isExcused:
+		a.pending = slices.DeleteFunc(a.pending, finding.HasSameCodeAndSubject)
+		a.addFinding(Degraded, finding)
+	case !slices.ContainsFunc(a.pending, finding.HasSameCodeAndSubject):
+		a.addPending(finding)
+	}
+}
+
+func describePod(f Failure) string {
+	if f.Pod.IsCrashing() {
+		return fmt.Sprintf("system pod %s on %s keeps crashing (%s)", f.Pod.Name, f.Pod.Node, f.Pod.State)
+	}
+	return "system " + f.Summary.Whole
+}
+
+// isPodExcused reports whether a system pod's failure is expected to be temporary: its node is starting or leaving, or the pod
+// is new and within [podStartLimit].
+func (a *assessment) isPodExcused(f Failure, finding condition.Condition) bool {
+	pod := f.Pod
+	switch {
+	case a.isLeaving(f.Instance, finding):
+		return true
+	case pod.IsCrashing():
+		return pod.PerNode && a.mayCrashWhileStarting(f.Instance)
+	case pod.PerNode && a.isRecentlyLaunched(f.Instance):
+		return true
+	case pod.PerNode && pod.Created.IsZero():
+		return false // a static pod that is missing
+	}
+	age := a.At.Sub(cmp.Or(pod.Created, a.withSince(finding).Since))
+	return age < podStartLimit && (a.Intent.Changing || a.countReadyPods(pod.Workload) > 0)
+}
+
+// mayCrashWhileStarting reports whether the node's own pods may crash, as they do until its network or a driver is there. They
+// may if the node has not started yet, and another node of its role works.
+func (a *assessment) mayCrashWhileStarting(m topology.Instance) bool {
+	if !a.isRecentlyLaunched(m) || a.previous.workingCounts[m.ID] >= observationsToStart {
+		return false
+	}
+	return slices.ContainsFunc(a.working, func(other topology.Instance) bool { return other.Role == m.Role })
+}
+
+func (a *assessment) listWorkingNodes() []topology.Instance {
+	failing := map[string]bool{}
+	for _, f := range a.failures {
+		if f.Pod.Name == "" || f.Pod.PerNode {
+			failing[f.Instance.ID] = true
+		}
+	}
+	return slices.DeleteFunc(a.Members(), func(m topology.Instance) bool { return failing[m.ID] })
+}
+
+// countWorking adds this observation to the previous report's workingCounts.
+func (a *assessment) countWorking() map[string]int {
+	counts := map[string]int{}
+	for _, m := range a.Instances {
+		if a.isRecentlyLaunched(m) {
+			counts[m.ID] = a.previous.workingCounts[m.ID]
+		}
+	}
+	for _, m := range a.working {
+		if a.isRecentlyLaunched(m) {
+			counts[m.ID]++
+		}
+	}
+	return counts
+}
+
+// countReadyPods counts the ready pods of a workload on ready nodes. A pod stays ready for a while after its node has failed.
+func (a *assessment) countReadyPods(workload string) (count int) {
+	isReady := map[string]bool{}
+	for _, node := range a.Nodes {
+		isReady[node.Name] = node.Ready
+	}
+	for _, pod := range a.Pods {
+		if pod.Workload == workload && pod.Ready && isReady[pod.Node] {
+			count++
+		}
+	}
+	return count
+}
+
+// countLivePods counts the pods of a workload that have neither ended nor are terminating.
+func (a *assessment) countLivePods(workload string) (count int) {
+	for _, pod := range a.Pods {
+		if pod.Workload == workload && (pod.Ready || pod.Problem != "") {
+			count++
+		}
+	}
+	return count
+}

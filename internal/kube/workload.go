@@ -1,0 +1,63 @@
+package kube
+
+import (
+	"context"
+	"fmt"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+)
+
+// A Workload is a Deployment or a DaemonSet, with the number of pods that it wants.
+type Workload struct {
+	Namespace, Kind, Name string
+	// Replicas is spec.replicas of a Deployment, and status.desiredNumberScheduled of a DaemonSet.
+	Replicas int
+	// IsDNS is set if its pods have the label k8s-app=kube-dns, which the cluster's DNS Service selects.
+	IsDNS bool
+}
+
+// The values of [Workload.Kind].
+const (
+	KindDeployment = "Deployment"
+	KindDaemonSet  = "DaemonSet"
+)
+
+// ID returns the value that its pods have in [Pod.Workload].
+func (w Workload) ID() string { return w.Namespace + "/" + w.Kind + "/" + w.Name }
+
+// CriticalWorkloads returns the workloads whose pods have a system-critical priority class. An empty namespace means all.
+func (c Cluster) CriticalWorkloads(ctx context.Context, namespace string) ([]Workload, error) {
+	deployments, err := c.api.AppsV1().Deployments(namespace).List(ctx, metav1.ListOptions{})
+	if err != nil {
+		return nil, fmt.Errorf("list deployments: %w", err)
+	}
+	daemonSets, err := c.api.AppsV1().DaemonSets(namespace).List(ctx, metav1.ListOptions{})
+	if err != nil {
+		return nil, fmt.Errorf("list daemonsets: %w", err)
+	}
+	var workloads []Workload
+	add := func(kind string, meta metav1.ObjectMeta, pods corev1.PodTemplateSpec, replicas int32) {
+		if !isCritical(pods.Spec) || meta.DeletionTimestamp != nil {
+			return
+		}
+		workloads = append(workloads, Workload{
+			Namespace: meta.Namespace,
+			Kind:      kind,
+			Name:      meta.Name,
+			Replicas:  int(replicas),
+			IsDNS:     pods.Labels["k8s-app"] == "kube-dns",
+		})
+	}
+	for _, d := range deployments.Items {
+		add(KindDeployment, d.ObjectMeta, d.Spec.Template, *d.Spec.Replicas) // the API server sets the default
+	}
+	for _, d := range daemonSets.Items {
+		add(KindDaemonSet, d.ObjectMeta, d.Spec.Template, d.Status.DesiredNumberScheduled)
+	}
+	return workloads, nil
+}
+
+func isCritical(pod corev1.PodSpec) bool {
+	return pod.PriorityClassName == "system-cluster-critical" || pod.PriorityClassName == "system-node-critical"
+}
