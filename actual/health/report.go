@@ -82,10 +82,20 @@ func (r Report) OnlyLacksAccess() bool {
 	return len(r.Findings) > 0 && !slices.ContainsFunc(r.Findings, func(c condition.Condition) bool { return c.Code != condition.HealthNoAccess })
 }
 
+// IsUnmonitored reports whether the health is unknown only because Quorate was never given credentials.
+func (r Report) IsUnmonitored() bool { return r.Expected && r.OnlyLacksAccess() }
+
 // IsAboutAccess reports whether a finding is about Quorate's ability to observe the cluster rather than about the cluster
 // itself.
 func IsAboutAccess(c condition.Condition) bool {
 	return slices.Contains([]condition.Code{condition.HealthNoAccess, condition.HealthStale, condition.ClusterUnreachable}, c.Code)
+}
+
+// AreAboutWorkers reports whether all findings are about single workers, which any cluster loses now and then.
+func AreAboutWorkers(findings []condition.Condition) bool {
+	return !slices.ContainsFunc(findings, func(c condition.Condition) bool {
+		return c.Code != condition.WorkerDown && c.Code != condition.WorkersMissing
+	})
 }
 
 // WorstFinding returns the worst finding, or zero if there is none.

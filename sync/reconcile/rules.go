@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
@@ -62,7 +63,9 @@ func describePromotionProblem(r Result) (why string, transient bool) {
 		return why, false
 	case s.Reconcile.Stopped:
 		return "it is stopped", false
-	case s.Converged:
+	case s.Converged && len(s.Health.Findings) > 0 && !s.Health.IsUnmonitored():
+		return s.Health.WorstFinding().Cause(), s.Health.State == health.Unknown || health.AreAboutWorkers(s.Health.Findings)
+	case s.Converged: // a workload or a check may be worse than before the rollout
 		return r.Report.Health.Problem.Cause(), r.Report.Health.Transient
 	case r.Report.State() == apply.Done:
 		return "it had drifted, and is corrected", false

@@ -94,7 +94,7 @@ func (i *incident) observeHealth(report health.Report, now time.Time) []Event {
 	case report.State == health.Healthy && i.isStillPending(report):
 		i.suspendRecovery()
 		return nil
-	case report.State == health.Healthy, report.Expected && report.OnlyLacksAccess():
+	case report.State == health.Healthy, report.IsUnmonitored():
 		isConfirmed := i.setHealthState("", report, now)
 		if !isConfirmed && i.Last.Kind != "" {
 			return nil
@@ -193,13 +193,10 @@ func hasCode(all []condition.Condition, code condition.Code) bool {
 
 // healthDelay returns how long a state with these findings must last before it causes an event.
 func healthDelay(state health.State, findings ...condition.Condition) time.Duration {
-	isNotAboutWorkers := func(c condition.Condition) bool {
-		return c.Code != condition.WorkerDown && c.Code != condition.WorkersMissing
-	}
 	switch {
 	case state == health.Down:
 		return downDelay
-	case slices.ContainsFunc(findings, isNotAboutWorkers):
+	case !health.AreAboutWorkers(findings):
 		return problemDelay
 	}
 	return workerDelay
