@@ -93,7 +93,9 @@ func (r Report) State() State {
 	switch {
 	case r.Has(Failed) || slices.ContainsFunc(r.Repairs, func(m controlplane.Repair) bool { return m.Err != nil }):
 		return Failed
-	case r.Has(Waiting) || len(r.NotReady) > 0 || len(r.Repairs) > 0:
+	case r.Has(Waiting) || len(r.NotReady) > 0:
+		return Waiting
+	case slices.ContainsFunc(r.Repairs, func(m controlplane.Repair) bool { return !m.Advisory }):
 		return Waiting
 	}
 	return Done

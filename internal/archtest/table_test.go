@@ -270,7 +270,7 @@ var importRules = map[string]importRule{
 		[]string{
 			"apply", "condition", "desired", "desired/kopsbin", "desired/kopsspec", "desired/templates", "diff", "diff/render",
 			"internal/printable", "sync/rules", "sync/git/gitrepo", "sync/git/manifests",
-			"sync/hosts/commitstatus", "sync/hosts/host", "sync/reconcile", "sync/schedule",
+			"sync/hosts/commitstatus", "sync/hosts/host", "sync/reconcile", "sync/schedule", "sync/status",
 			"sync/view/rollouts", "topology",
 		},
 		"it connects plans to the Git host; its access to AWS is injected and read-only",

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/status"
 )
 
 // An observation summarizes the cluster state that pull request plans depend on, as one reconcile saw it.
@@ -31,7 +32,7 @@ func (s *Service) Observe(cluster string, r reconcile.Result) {
 	s.mu.Unlock()
 	next := observation{aws: last.aws, at: last.at, blockers: digestBlockers(r)}
 	switch {
-	case r.Report.Acted() || r.Mode.AppliesPlan() && r.Status.Operation.InFlight:
+	case isMakingProgress(r.Status):
 		next.aws = digestChanging
 		next.at = time.Time{}
 	case r.Err != nil:
@@ -50,13 +51,19 @@ func (s *Service) Observe(cluster string, r reconcile.Result) {
 	}
 }
 
+// isMakingProgress reports whether a plan is being applied, and will end by itself. A repair or a wait for a person can last
+// for days.
+func isMakingProgress(s status.Status) bool {
+	return s.Sync == status.Progressing && s.Operation.Kind != "" && s.Operation.Kind != status.Repair
+}
+
 // digestBlockers returns a digest of what blocks changes to the cluster, and of node readiness. It uses only the codes of
 // conditions, because their messages contain times and counts.
 func digestBlockers(r reconcile.Result) [sha256.Size]byte {
 	text := fmt.Appendln(nil, len(r.Planned.Blockers))
 	text = fmt.Appendln(text, r.Hold.Code, r.Planned.ReportedDrift().Code)
-	if status := r.Report.Status; status != nil {
-		for _, node := range status.Nodes {
+	if seen := r.Report.Status; seen != nil {
+		for _, node := range seen.Nodes {
 			text = fmt.Appendln(text, node.Group, node.Ready())
 		}
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/rules"
+	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -159,6 +160,8 @@ func TestReconcileTriggersAReplanOnlyIfItSeesAChange(t *testing.T) {
 			name, instance string
 			blockers       []string
 			err            error
+			sync           status.Sync
+			operation      status.OperationKind
 			planned        bool
 		}{
 			{name: "the first check", instance: "i-1", planned: true},
@@ -167,10 +170,21 @@ func TestReconcileTriggersAReplanOnlyIfItSeesAChange(t *testing.T) {
 			{name: "AWS is back", instance: "i-1"},
 			{name: "another instance", instance: "i-2", planned: true},
 			{name: "a blocker", instance: "i-2", blockers: []string{"a disruption budget"}, planned: true},
+			{name: "a rollout starts", instance: "i-3", sync: status.Progressing, operation: status.Rollout, planned: true},
+			{name: "it replaces an instance", instance: "i-4", sync: status.Progressing, operation: status.Rollout},
+			{name: "it waits for a person", instance: "i-4", sync: status.Blocked, operation: status.Rollout, planned: true},
+			{name: "the group grows meanwhile", instance: "i-5", sync: status.Blocked, operation: status.Rollout, planned: true},
+			{name: "a repair starts", instance: "i-5", sync: status.Progressing, operation: status.Repair},
+			{name: "the group grows again", instance: "i-6", sync: status.Progressing, operation: status.Repair, planned: true},
 		} {
 			seen := reconcile.Planned{At: time.Now(), Blockers: step.blockers}
 			seen.State.Instances = []topology.Instance{{ID: step.instance}}
-			s.Observe("one.example.com", reconcile.Result{Planned: seen, Err: step.err}.WithStatus())
+			s.Observe("one.example.com", reconcile.Result{
+				Planned: seen,
+				Err:     step.err,
+				Mode:    reconcile.Apply,
+				Status:  status.Status{Sync: step.sync, Operation: status.Operation{Kind: step.operation, InFlight: step.operation != ""}},
+			})
 			advance(time.Minute)
 			if got := d.takePlanned(); (got != "") != step.planned {
 				t.Errorf("%s: unexpected list of planned clusters: %q", step.name, got)

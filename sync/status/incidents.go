@@ -219,6 +219,8 @@ func (i *incident) observeSync(s Status, isStillUnhealthy bool, now time.Time) [
 		return nil
 	case s.Sync == Blocked && s.Operation.InFlight:
 		return i.reportOnce(EventBlocked, why, problemDelay, now)
+	case s.Sync == Blocked && s.Applied && isStillUnhealthy: // "down" must arrive before the repairs that it calls for
+		return i.reportOnce(EventBlocked, why, problemDelay, now)
 	case s.Sync == Blocked:
 		if why.Code == condition.ManifestInvalid {
 			why.About = why.Cause() // a different mistake in the manifests gets its own event

@@ -66,6 +66,8 @@ type Advice struct {
 	Volume, Instance string
 	// Inconclusive is set if it is unknown whether the instance is broken.
 	Inconclusive bool
+	// Advisory is set if Quorate leaves the problem to an operator, and the manifests can be applied regardless.
+	Advisory bool
 	// AttachedAt is when the volume was attached to the instance.
 	AttachedAt time.Time
 	// Reason tells what is wrong, what is done about it, and who can unblock it.

@@ -190,7 +190,12 @@ func (w Workers) terminateUnjoined() Advice {
 		case w.IsOverdue(m) && IsConfirmedBroken(m.HealthChecks), w.exceedsTerminationLimit(m):
 			late = append(late, m)
 		default:
-			fallback = Advice{Verb: Wait, Instance: m.ID, Reason: condition.Of(condition.WorkerNotReady, "instance", m.ID, "group", w.Ref, "why", m.NotReadyReason, "doubt", describeDoubt(m.HealthChecks))}
+			fallback = Advice{
+				Verb:     Wait,
+				Instance: m.ID,
+				Advisory: true,
+				Reason:   condition.Of(condition.WorkerNotReady, "instance", m.ID, "group", w.Ref, "why", m.NotReadyReason, "doubt", describeDoubt(m.HealthChecks)),
+			}
 		}
 	}
 	if len(late) == 0 {
