@@ -123,7 +123,7 @@ type leaderNotes struct {
 }
 
 func (n leaderNotes) PostAll(ctx context.Context, statuses []commitstatus.Status) error {
-	if n.elector.IsDeposed(ctx) {
+	if !n.elector.MayPost(ctx) {
 		return nil
 	}
 	return n.notes.PostAll(ctx, statuses)

@@ -58,7 +58,7 @@ func (r *repository) pollAsLeader(ctx context.Context) ([]desired.Cluster, error
 	return slices.Collect(maps.Values(r.managedClusters())), err
 }
 
-// isActive reports whether this service may poll Git and post statuses.
+// isActive reports whether this service may poll Git and monitor the clusters.
 func (s *Service) isActive(ctx context.Context) bool {
 	if s.cfg.PlanOnly {
 		return ctx.Err() == nil
@@ -156,14 +156,14 @@ type leaderHost struct {
 }
 
 func (h leaderHost) Post(ctx context.Context, s commitstatus.Status) error {
-	if h.elector.IsDeposed(ctx) {
+	if !h.elector.MayPost(ctx) {
 		return nil
 	}
 	return h.Host.Post(ctx, s)
 }
 
 func (h leaderHost) UpsertComment(ctx context.Context, number int, c host.StickyComment) error {
-	if h.elector.IsDeposed(ctx) {
+	if !h.elector.MayPost(ctx) {
 		return nil
 	}
 	return h.Host.UpsertComment(ctx, number, c)

@@ -148,6 +148,16 @@ func (p *publisher) setPolled(err error) {
 	}
 }
 
+// withdraw ends the publication when the service stops being active, so that no output keeps showing an old health as current.
+// No reconcile or probe may be running.
+func (p *publisher) withdraw() {
+	s := p.repo.service
+	for name, entry := range p.clusters {
+		s.metrics.Forget(name)
+		s.board.SetStatus(status.NotReconciled(name), entry.commit)
+	}
+}
+
 func (p *publisher) forgetCluster(cluster string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -164,7 +174,7 @@ func (p *publisher) recordEvent(ctx context.Context, s status.Status, e status.E
 	}
 	r := p.repo
 	r.log.Log(ctx, level, "status changed", "cluster", s.Name, "event", e.Kind, "health", s.Health.State, "sync", s.Sync, "cause", e.Cause, "remedy", e.Remedy, "code", e.Code)
-	if r.service.cfg.PlanOnly || s.Commit == "" { // an audit record needs a commit
+	if r.service.cfg.PlanOnly || r.service.elector.OnlyMonitors() || s.Commit == "" { // an audit record needs a commit
 		return
 	}
 	prefix := string(e.Kind) + ": "

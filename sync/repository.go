@@ -265,7 +265,9 @@ func (r *repository) runController(ctx context.Context) {
 	r.controller.Store(c)
 	c.tasks.Go(func() { r.watchHealth(ctx, c) })
 	c.tasks.Go(func() { r.watchPauses(ctx, c) })
-	c.tasks.Go(func() { r.watchBackups(ctx, c) })
+	if !s.elector.OnlyMonitors() {
+		c.tasks.Go(func() { r.watchBackups(ctx, c) })
+	}
 	c.Run(ctx)
 }
 

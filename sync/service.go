@@ -236,6 +236,7 @@ func (s *Service) runTerm(ctx context.Context) error {
 		term.Resign(err)
 		return nil
 	}
+	defer repo.publisher.withdraw()
 	term.Monitor(repo.selfCheck(repo.pollAsLeader))
 	return s.runRepository(term.Context, repo) //nolint:contextcheck // the term's context derives from ctx
 }
@@ -250,6 +251,12 @@ func (s *Service) runRepository(ctx context.Context, repo *repository) error {
 	defer stopNotifier()
 	s.repo.Store(repo)
 	defer s.repo.Store(nil)
+	if s.elector.OnlyMonitors() {
+		s.log.Warn("the leader is unknown; this service only monitors the clusters")
+		s.showStandby("it cannot be seen which service leads")
+		repo.runController(ctx)
+		return nil
+	}
 	s.showLeading(repo)
 	if s.cfg.WebhookAddress != "" {
 		hooks, err := newWebhookHandler(repo.RepositoryConfig, repo.handleWebhook, s.log)

@@ -109,10 +109,10 @@ func (s *Service) showLeading(r *repository) {
 	}
 }
 
-// newAuditRecorder returns a recorder that writes to the audit log and to the UI. It returns nil for a plan-only service, which
-// has nothing to record.
+// newAuditRecorder returns a recorder that writes to the audit log and to the UI. It returns nil for a service that only
+// plans or monitors, which has nothing to record.
 func (r *repository) newAuditRecorder() audit.Recorder {
-	if r.service.cfg.PlanOnly {
+	if r.service.cfg.PlanOnly || r.service.elector.OnlyMonitors() {
 		return nil
 	}
 	return rolloutRecorder{r.service.board.WrapRecorder(r.auditLog, func(commit string) string { return r.describeCommit(commit).Subject }), r.rollouts}

@@ -75,7 +75,7 @@ type Elector struct {
 	leaderErr    error
 	// nextLease is a lease that was won while the leader was unknown. The next term starts with it.
 	nextLease *lease.Lease
-	// sawLeader is set if another service may still lead. This service then posts nothing while the lease cannot be read.
+	// sawLeader is set if another service may still lead. While the lease cannot be read, this service then only monitors.
 	sawLeader bool
 	deposed   bool
 	// acquireDelay is how long this service leaves a free lease to others, because a check failed or because it resigned.
@@ -108,6 +108,7 @@ func (e *Elector) Await(ctx context.Context, c Candidacy) *Term {
 		store := e.newStateStore()
 		reporter.Go(func() { e.reportAsStandby(reporting, store, c.Check) })
 	})
+	var leaderSeenAt time.Time
 	for ctx.Err() == nil {
 		held, err := e.acquireLease(ctx, e.onWait)
 		if held != nil {
@@ -121,11 +122,11 @@ func (e *Elector) Await(ctx context.Context, c Candidacy) *Term {
 		case !e.sawLeader:
 			return e.startUnknownTerm(ctx, err)
 		case alive:
+			leaderSeenAt = time.Now()
 			startReporting()
-			e.logStandby(other.Record.ID, other.Record.String())
-			e.cfg.OnStandby("")
-			e.Web.forwardTo(other.Record.Holder.Web, other.Record.Holder.Secret)
-			e.Webhooks.forwardTo(other.Record.Holder.Webhooks, "")
+			e.followLeader(other.Record)
+		case time.Since(leaderSeenAt) > roundsWithoutStore*e.roundDuration():
+			return e.startUnknownTerm(ctx, err) // S3 may be down for all services, and one of them must notify
 		default:
 			e.logStandby("error "+awsapi.Code(err), err.Error())
 			e.cfg.OnStandby("it cannot be seen which service leads")
@@ -136,6 +137,14 @@ func (e *Elector) Await(ctx context.Context, c Candidacy) *Term {
 		_ = e.nextLease.Release(ctx) // a lease that cannot be released expires
 	}
 	return nil
+}
+
+// followLeader makes this service a ready standby, which forwards requests to the holder of the lease.
+func (e *Elector) followLeader(held lease.Record) {
+	e.logStandby(held.ID, held.String())
+	e.cfg.OnStandby("")
+	e.Web.forwardTo(held.Holder.Web, held.Holder.Secret)
+	e.Webhooks.forwardTo(held.Holder.Webhooks, "")
 }
 
 // onWait logs and reports who has the lease that this service waits for, and when it expires if its holder is dead. It does
@@ -185,7 +194,7 @@ func (e *Elector) stepDown(next *lease.Lease) {
 	e.endTerm()
 }
 
-// IsActive reports whether this service may poll Git and post statuses. While the leader is unknown, each call tries to acquire the
+// IsActive reports whether this service may poll Git and monitor the clusters. While the leader is unknown, each call tries to acquire the
 // lease again, and ends the term if the leader has become known.
 func (e *Elector) IsActive(ctx context.Context) bool {
 	e.acquireMu.Lock()
@@ -217,6 +226,17 @@ func (e *Elector) Lease() (*lease.Lease, error) {
 	}
 	return e.currentLease, nil
 }
+
+// OnlyMonitors reports whether the leader is unknown, and may be another service. This one then observes health and sends
+// notifications, because a duplicate is better than none. It must not replace the leader's statuses with its own errors.
+func (e *Elector) OnlyMonitors() bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.sawLeader
+}
+
+// MayPost reports whether this service may write statuses and comments to the Git host.
+func (e *Elector) MayPost(ctx context.Context) bool { return !e.IsDeposed(ctx) && !e.OnlyMonitors() }
 
 // IsDeposed reports whether another service has taken over, in which case this one must not post or notify any more. If the lease
 // was not renewed in time, it blocks until the next renewal has succeeded or failed.

@@ -149,7 +149,7 @@ func (e *election) checkOneWriter() {
 	}
 }
 
-// expectTerms advances the clock by an hour, and checks the leaders of all terms so far. Only the last may still be active.
+// expectTerms advances the clock by an hour, and checks the leaders of all terms so far. Only the last may still post.
 func (e *election) expectTerms(terms ...string) {
 	e.t.Helper()
 	time.Sleep(time.Hour)
@@ -159,8 +159,8 @@ func (e *election) expectTerms(terms ...string) {
 		e.t.Fatalf("terms: %v, want %v", e.terms, terms)
 	}
 	for _, s := range e.services {
-		if s.term.Load() != nil && s.name != terms[len(terms)-1] {
-			e.t.Errorf("%s is still active, but is not the last leader", s.name)
+		if s.term.Load() != nil && s.MayPost(e.t.Context()) && s.name != terms[len(terms)-1] {
+			e.t.Errorf("%s may still post, but is not the last leader", s.name)
 		}
 	}
 }
@@ -269,6 +269,26 @@ func TestOneServiceLeadsAfterAnOutageOfS3(t *testing.T) {
 		e.expectTerms("a", "a")
 		b.broken.Clear()
 		e.expectTerms("a", "a")
+	})
+}
+
+func TestClustersAreMonitoredWhileS3IsDownForAll(t *testing.T) {
+	runElection(t, func(t *testing.T, e *election) {
+		e.start("a", t.TempDir())
+		e.start("b", t.TempDir())
+		e.expectTerms("a")
+		for _, s := range e.services {
+			s.broken.Store("s3", true)
+		}
+		time.Sleep(90 * time.Second)
+		for _, s := range e.services { // each must assume that the other is dead
+			if s.term.Load() == nil || s.IsDeposed(t.Context()) {
+				t.Errorf("%s neither monitors nor notifies", s.name)
+			}
+			if s.MayPost(t.Context()) {
+				t.Errorf("%s may replace the statuses of a leader that it cannot see", s.name)
+			}
+		}
 	})
 }
 
