@@ -97,7 +97,7 @@ func auditedIdentity(r reconcile.Result) *audit.Identity {
 // flushAuditLog pushes, in the background, the audit records that could not be pushed earlier.
 func (s *controller) flushAuditLog(ctx context.Context) {
 	s.tasks.Go(func() {
-		s.writeAuditLog(ctx, repositoryAuditKey, func(ctx context.Context) error { return s.cfg.Auditor.Flush(ctx) })
+		s.writeAuditLog(ctx, repositoryName, func(ctx context.Context) error { return s.cfg.Auditor.Flush(ctx) })
 	})
 }
 

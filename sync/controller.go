@@ -71,6 +71,8 @@ type controllerConfig struct {
 	Schema desired.SchemaFunc
 	// Plan computes the plan for a cluster without changing anything, like [reconcile.Planner.Plan].
 	Plan func(ctx context.Context, c desired.Cluster) (reconcile.Planned, error)
+	// IsHandedBack reports whether a cluster whose manifests were removed may be forgotten, like [repository.isHandedBack].
+	IsHandedBack func(context.Context, desired.Cluster) bool
 	// Queue runs the reconciles.
 	Queue *queue.Queue
 	Log   *slog.Logger
@@ -79,6 +81,8 @@ type controllerConfig struct {
 	// OnTurn is called before each poll of the repository, as a sign of life. OnPoll is called with the result of the poll.
 	OnTurn func()
 	OnPoll func(commit string, err error)
+	// OnVerdict is called after each poll that has reached Git.
+	OnVerdict func(context.Context, headVerdict)
 	// OnHead is called when the controller moves to a new commit, its head, or the set of clusters changes. It gets the head, its
 	// manifests by path, and the names of the managed clusters.
 	OnHead func(commit gitrepo.Commit, units map[string]manifests.Unit, clusters []string)
@@ -121,6 +125,8 @@ type task struct {
 	commit  string
 	// skipErr, if set, is why there are no manifests to plan.
 	skipErr error
+	// monitorOnly is set if the cluster must not be locked or repaired.
+	monitorOnly bool
 	// accepted is the region and state store in the cluster's saved entry, which a commit that is not allowed to be applied does
 	// not change. It is zero for a new cluster.
 	accepted leader.Location
@@ -166,8 +172,6 @@ type managedCluster struct {
 	changeSummaryCommit, changeSummary string
 	// succeededCommit is the commit whose last status is a success.
 	succeededCommit string
-	// failedObservations counts the reconciles that could not observe the cluster since its manifests were removed.
-	failedObservations int
 	// hasReconciled is set once the cluster has been reconciled since the service started.
 	hasReconciled bool
 	// lastStatusFinal is set if the last reconcile ended with a status other than pending.
@@ -367,6 +371,13 @@ func (s *controller) reconcileAndReport(ctx context.Context, m *managedCluster, 
 	if gone {
 		return // the manifests were removed while the reconcile was queued; the poll reports that
 	}
+	isRemoved := errors.Is(t.skipErr, errManifestGone)
+	t.monitorOnly = isRemoved && !entry.InFlight
+	wasDeleted := entry.Deletion && !entry.InFlight
+	if isRemoved && (wasDeleted || s.cfg.IsHandedBack(ctx, t.cluster)) {
+		s.releaseRemoved(ctx, m)
+		return
+	}
 	want := t.cluster
 	t.etcdCompacted = m.etcdCompacted
 	isFromPoll := reason != schedule.Drift && reason != schedule.Retry
@@ -391,9 +402,6 @@ func (s *controller) reconcileAndReport(ctx context.Context, m *managedCluster, 
 	}
 	s.logResult(ctx, want.Name, head.Hash, reason, result, state, text)
 	s.cfg.OnResult(reason, want, result)
-	if errors.Is(t.skipErr, errManifestGone) {
-		s.releaseRemoved(ctx, m, result)
-	}
 }
 
 // logResult logs the end of a reconcile. An error, and the hint on how to override a failed pre-apply check, get lines of their

@@ -156,6 +156,8 @@ func withStandaloneDefaults(cfg controllerConfig) controllerConfig {
 	cfg.Verify = func(string) (string, error) { return "", nil }
 	cfg.LastHead = &memoryDocument{}
 	cfg.OnRemoved = func(string) {}
+	cfg.IsHandedBack = func(context.Context, desired.Cluster) bool { return true }
+	cfg.OnVerdict = func(context.Context, headVerdict) {}
 	cfg.OnTurn, cfg.OnPoll = func() {}, func(string, error) {}
 	cfg.OnHead = func(gitrepo.Commit, map[string]manifests.Unit, []string) {}
 	if cfg.Statuses == nil {

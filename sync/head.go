@@ -15,9 +15,9 @@ import (
 	"github.com/quorate/quorate/sync/view/audit"
 )
 
-// repositoryAuditKey takes the place of the cluster name in audit records about the whole repository, such as a refused push. It
+// repositoryName takes the place of the cluster name in audit records and notifications about the whole repository. It
 // cannot collide with a cluster name, which always contains a dot.
-const repositoryAuditKey = "repository"
+const repositoryName = "repository"
 
 // signaturesContext is the context of the commit status about the signature of the head.
 const signaturesContext = "quorate/signatures"
@@ -62,8 +62,9 @@ type savedHead struct {
 type refusal struct{ commit, cause string }
 
 // admitHead verifies a head that differs from the controller's, and returns the commit to move to. That is normally the head. If
-// a service that has just started finds the head refused, it is the last accepted head. It returns false if there is none.
-func (s *controller) admitHead(ctx context.Context, head gitrepo.Commit) (gitrepo.Commit, bool) {
+// the head is refused, it also returns why. The commit is then the last accepted head for a service that has just started, and
+// otherwise zero.
+func (s *controller) admitHead(ctx context.Context, head gitrepo.Commit) (gitrepo.Commit, condition.Condition) {
 	s.mu.Lock()
 	last := s.lastHead.Commit
 	hasHead := s.head.Hash != ""
@@ -73,12 +74,15 @@ func (s *controller) admitHead(ctx context.Context, head gitrepo.Commit) (gitrep
 	}
 	fingerprint, err := s.cfg.Verify(head.Hash)
 	if err != nil {
-		s.refuseHead(ctx, head, apply.ReasonOf(err))
+		why := apply.ReasonOf(err)
+		s.refuseHead(ctx, head, why)
 		if hasHead || last == "" {
-			return gitrepo.Commit{}, false
+			return gitrepo.Commit{}, why
 		}
-		_, err := s.cfg.Verify(last) // the keys may have changed since
-		return gitrepo.Commit{Hash: last}, err == nil
+		if _, err := s.cfg.Verify(last); err != nil { // the keys may have changed since
+			return gitrepo.Commit{}, why
+		}
+		return gitrepo.Commit{Hash: last}, why
 	}
 	if fingerprint != "" {
 		s.postStatus(ctx, commitstatus.Status{
@@ -92,7 +96,7 @@ func (s *controller) admitHead(ctx context.Context, head gitrepo.Commit) (gitrep
 		head.Previous = last // refused commits in between were never accepted
 	}
 	s.saveHead(head.Hash)
-	return head, true
+	return head, condition.Condition{}
 }
 
 // saveHead records that a head was accepted.
@@ -162,9 +166,9 @@ func (s *controller) reportForcePush(ctx context.Context, head gitrepo.Commit, l
 // auditPush writes an audit record about a push as a whole, rather than about one cluster.
 func (s *controller) auditPush(ctx context.Context, head gitrepo.Commit, result audit.Result, why condition.Condition) {
 	now := time.Now()
-	s.writeAuditLog(context.WithoutCancel(ctx), repositoryAuditKey, func(ctx context.Context) error {
+	s.writeAuditLog(context.WithoutCancel(ctx), repositoryName, func(ctx context.Context) error {
 		return s.cfg.Auditor.Record(ctx, audit.Record{
-			Cluster: repositoryAuditKey, Commit: head.Hash, Author: head.Author, Trigger: string(schedule.Poll),
+			Cluster: repositoryName, Commit: head.Hash, Author: head.Author, Trigger: string(schedule.Poll),
 			Result: result, Reason: why.Cause(), Code: string(why.Code), Began: now, Ended: now,
 		})
 	})

@@ -74,7 +74,7 @@ func TestWhichHeadIsApplied(t *testing.T) {
 					runs := strings.TrimSuffix(strings.Join(env.takeRuns(), ", "), " one.example.com")
 					var audited []string
 					for _, r := range auditor.records {
-						if r.Cluster == repositoryAuditKey {
+						if r.Cluster == repositoryName {
 							audited = append(audited, r.Code)
 						}
 					}

@@ -32,6 +32,8 @@ type inventoryEntry struct {
 	DriftSchedule string `json:"driftSchedule,omitempty"`
 	// InFlight is set if the last reconcile left a change or a repair unfinished.
 	InFlight bool `json:"inFlight,omitempty"`
+	// Deletion is set if the manifests asked for the cluster to be deleted.
+	Deletion bool `json:"deletion,omitempty"`
 	// Files is the hash of the cluster's manifest files at Commit.
 	Files string `json:"filesHash,omitempty"`
 	// VerifyBackups is false for a cluster that has not opted in to backup verification, which saves reading its settings. If it
@@ -91,6 +93,7 @@ func (s *controller) recordAccepted(m *managedCluster, t task, r reconcile.Resul
 			Unit:          m.unit,
 			DriftSchedule: t.cluster.Policy.DriftSchedule,
 			InFlight:      r.Status.Operation.InFlight,
+			Deletion:      t.cluster.Policy.Deletion && accepted,
 			Files:         t.filesHash,
 			VerifyBackups: t.cluster.Policy.VerifyBackups > 0 && !t.cluster.Policy.Deletion,
 		}
@@ -132,7 +135,7 @@ func (s *controller) fallBackToInventory(cause error) (added []string) {
 }
 
 // clustersToManage returns the clusters that the units, each a folder or file of manifests, describe, by name. It adds the
-// inventory's clusters that an invalid unit may describe, and removed clusters with unfinished work. The added ones are not
+// inventory's clusters that an invalid unit may describe, and those whose manifests were removed. The added ones are not
 // planned, and keep their last accepted settings. The caller must hold s.mu.
 func (s *controller) clustersToManage(units map[string]manifests.Unit) map[string]managedCluster {
 	all := map[string]managedCluster{}
@@ -163,36 +166,29 @@ func mayDescribe(units map[string]manifests.Unit, path, cluster string, entry in
 	return entry.Unit == path || movedHere || mayHaveMovedHere
 }
 
-// addRemoved adds to all the clusters whose manifests were removed in the middle of a change. The caller must hold s.mu.
+// addRemoved adds to all the clusters whose manifests were removed, unless they were deleted first. The caller must hold s.mu.
 func (s *controller) addRemoved(all map[string]managedCluster) {
 	for name, entry := range s.inventory {
 		if _, described := all[name]; described {
 			continue
 		}
 		running := s.clusters[name] != nil && s.clusters[name].running
-		if entry.InFlight || running {
+		if !entry.Deletion || entry.InFlight || running {
 			all[name] = managedCluster{want: entry.toCluster(), unit: entry.Unit, skipErr: errManifestGone}
 		}
 	}
 }
 
-// errManifestGone is the skipErr of a cluster whose manifests were removed. Such a cluster is still reconciled until the work
-// that has already begun, such as the replacement of a node, has ended.
+// errManifestGone is the skipErr of a cluster whose manifests were removed. Work that has begun, such as the replacement of a
+// node, is finished. After that the cluster is only monitored, because an operator may be changing it with kops.
 var errManifestGone = condition.Fail(condition.Of(condition.ManifestGone))
 
-// maxFailedObservations is how many reconciles may fail to observe a removed cluster before Quorate stops managing it.
-const maxFailedObservations = 5
-
-// releaseRemoved stops managing a cluster whose manifests were removed, once no change or repair of it is in progress.
-func (s *controller) releaseRemoved(ctx context.Context, m *managedCluster, r reconcile.Result) {
-	if r.Report.Status == nil {
-		m.failedObservations++
-	}
+// releaseRemoved forgets a cluster, unless its manifests were restored.
+func (s *controller) releaseRemoved(ctx context.Context, m *managedCluster) {
 	s.mu.Lock()
 	name := m.want.Name
 	stillRemoved := errors.Is(m.skipErr, errManifestGone) && s.clusters[name] == m
-	retryObservation := r.Report.Status == nil && m.failedObservations < maxFailedObservations
-	if !stillRemoved || r.Status.Operation.InFlight || retryObservation {
+	if !stillRemoved {
 		s.mu.Unlock()
 		return
 	}

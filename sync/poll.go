@@ -25,27 +25,71 @@ func (s *controller) poll(ctx context.Context) ([]string, error) {
 		}
 		return nil, err
 	}
-	return s.advanceHead(ctx, commit), nil
+	changed, refused := s.advanceHead(ctx, commit)
+	if ctx.Err() == nil {
+		s.cfg.OnVerdict(ctx, headVerdict{
+			commit:  commit.Hash,
+			refused: refused,
+			invalid: s.findUnreportedProblems(),
+		})
+	}
+	return changed, nil
 }
 
-// advanceHead makes a commit the controller's head, the commit that it applies, unless its signature is refused or it cannot be
-// read. It returns the clusters that need a reconcile.
-func (s *controller) advanceHead(ctx context.Context, commit gitrepo.Commit) []string {
+// A headVerdict says what is wrong with the head of the branch, apart from what the reconciles of its clusters report.
+type headVerdict struct {
+	commit string
+	// refused is why nothing of the commit is applied.
+	refused condition.Condition
+	// invalid describes the errors in quorate.yaml, and in the manifests of clusters that are not managed yet.
+	invalid condition.Condition
+}
+
+// findUnreportedProblems returns a condition for the errors that are in the status of no cluster, or zero if there are none.
+func (s *controller) findUnreportedProblems() condition.Condition {
+	if why := s.cfg.Promotion.CurrentRulebook().InvalidReason(); why.Code != "" {
+		return why
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	hasCluster := map[string]bool{}
+	for _, m := range s.clusters {
+		hasCluster[m.unit] = true
+	}
+	var problems []desired.Problem
+	for _, path := range slices.Sorted(maps.Keys(s.units)) {
+		if !hasCluster[path] {
+			problems = append(problems, s.units[path].Errors()...)
+		}
+	}
+	if len(problems) == 0 {
+		return condition.Condition{}
+	}
+	return condition.Of(condition.ManifestInvalid, "why", desired.SummarizeProblems(problems))
+}
+
+// advanceHead makes a commit the controller's head, the commit that it applies, and returns the clusters that need a reconcile.
+// If the commit's signature is refused or it cannot be read, refused says why.
+func (s *controller) advanceHead(ctx context.Context, commit gitrepo.Commit) (changed []string, refused condition.Condition) {
 	s.mu.Lock()
 	alreadySeen := commit.Hash == s.head.Hash
 	s.mu.Unlock()
 	if alreadySeen {
-		return s.rereadIfNeeded(ctx)
+		return s.rereadIfNeeded(ctx), refused
 	}
-	commit, admitted := s.admitHead(ctx, commit)
-	if !admitted {
-		return s.rereadIfNeeded(ctx)
+	commit, refused = s.admitHead(ctx, commit)
+	if commit.Hash == "" {
+		return s.rereadIfNeeded(ctx), refused
 	}
-	book, readable := s.readRules(ctx, commit)
-	if !readable {
-		return nil
+	book, unreadable := s.readRules(ctx, commit)
+	if unreadable.Code != "" {
+		return nil, unreadable
 	}
-	return s.acceptCommit(ctx, commit, book)
+	changed, unreadable = s.acceptCommit(ctx, commit, book)
+	if unreadable.Code != "" {
+		return nil, unreadable
+	}
+	return changed, refused
 }
 
 // rereadIfNeeded reads the manifests of the current head again if kops could not be run on its templates. It returns the
@@ -61,28 +105,23 @@ func (s *controller) rereadIfNeeded(ctx context.Context) []string {
 	if !retry || head.Hash == "" {
 		return nil
 	}
-	return s.acceptCommit(ctx, head, s.cfg.Promotion.CurrentRulebook())
+	changed, _ := s.acceptCommit(ctx, head, s.cfg.Promotion.CurrentRulebook()) // after a failure, the manifests stay invalid
+	return changed
 }
 
 // acceptCommit reads the manifests of a commit, reports their problems, and makes the commit the controller's head. It returns
-// the sorted names of the clusters that need a reconcile. If the commit cannot be read, the head stays as it is.
-func (s *controller) acceptCommit(ctx context.Context, commit gitrepo.Commit, book promotion.Rulebook) []string {
+// the sorted names of the clusters that need a reconcile. If the commit cannot be read, it returns why instead.
+func (s *controller) acceptCommit(ctx context.Context, commit gitrepo.Commit, book promotion.Rulebook) (changed []string, unreadable condition.Condition) {
 	var unmanaged []promotion.Cluster
 	units, err := s.manifests.At(commit.Hash, book.Rules.StateStore)
 	if err == nil {
 		unmanaged, err = s.readUnmanagedClusters(commit.Hash, book, units)
 	}
 	if ctx.Err() != nil {
-		return nil // templates whose expansion was interrupted are not invalid
+		return nil, unreadable // templates whose expansion was interrupted are not invalid
 	}
 	if err != nil {
-		s.cfg.Log.Error("cannot read the manifests", "commit", commit.Hash, "error", err)
-		if errors.Is(err, gitrepo.ErrPathMissing) { // this summary status is replaced once --path is corrected
-			s.postFailure(ctx, commit.Hash, s.rollUpContext(), commitstatus.Error, condition.Of(condition.FolderMissing, "path", s.cfg.Path))
-		} else {
-			s.postFailure(ctx, commit.Hash, "quorate/manifests", commitstatus.Error, condition.Of(condition.CommitUnreadable, "why", err))
-		}
-		return nil
+		return nil, s.reportUnreadable(ctx, commit.Hash, err)
 	}
 	s.mu.Lock()
 	old := s.units
@@ -99,7 +138,7 @@ func (s *controller) acceptCommit(ctx context.Context, commit gitrepo.Commit, bo
 	s.cfg.OnHead(commit, units, slices.Sorted(maps.Keys(members)))
 
 	s.mu.Lock()
-	changed := s.replaceClusters(units, members)
+	changed = s.replaceClusters(units, members)
 	before := s.cfg.Promotion.CurrentRulebook()
 	s.units = units
 	changed = append(changed, s.acceptRules(commit, book, unmanaged)...)
@@ -108,7 +147,20 @@ func (s *controller) acceptCommit(ctx context.Context, commit gitrepo.Commit, bo
 	s.mu.Unlock()
 	s.postRollUp(ctx)
 	slices.Sort(changed)
-	return slices.Compact(changed)
+	return slices.Compact(changed), unreadable
+}
+
+// reportUnreadable logs and posts why the manifests of a commit cannot be read, and returns that as a condition.
+func (s *controller) reportUnreadable(ctx context.Context, commit string, err error) condition.Condition {
+	s.cfg.Log.Error("cannot read the manifests", "commit", commit, "error", err)
+	name := "quorate/manifests"
+	why := condition.Of(condition.CommitUnreadable, "why", err)
+	if errors.Is(err, gitrepo.ErrPathMissing) {
+		name = s.rollUpContext() // this summary status is replaced once --path is corrected
+		why = condition.Of(condition.FolderMissing, "path", s.cfg.Path)
+	}
+	s.postFailure(ctx, commit, name, commitstatus.Error, why)
+	return why
 }
 
 const manifestsPrefix = "quorate/manifests/"

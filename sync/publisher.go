@@ -27,6 +27,8 @@ type publisher struct {
 	// failedPolls counts the consecutive failed polls of Git, and pollError is the last error.
 	failedPolls int
 	pollError   error
+	// refusal is why the head of the branch is not applied, or zero if it is.
+	refusal condition.Condition
 }
 
 // A publication is the published status of one cluster. Its lock ensures that the outputs receive updates in order.
@@ -71,14 +73,17 @@ func (p *publisher) updateAndPublish(ctx context.Context, cluster string, change
 	change(entry)
 	current := entry.status.WithRepositoryFailure(failure)
 	s := p.repo.service
+	events := s.notifier.Observe(current) // a refused head is notified once, and not for each cluster
+	current = current.WithRefusedHead(p.currentRefusal())
 	s.board.SetStatus(current, entry.commit)
 	if current.Reconcile.Deleted {
 		s.metrics.Forget(cluster)
 	} else {
 		s.metrics.SetStatus(current)
 	}
-	for _, event := range s.notifier.Observe(current) {
-		p.recordEvent(ctx, current, event)
+	for _, event := range events {
+		p.logEvent(ctx, current, event)
+		p.auditEvent(current, event)
 	}
 	p.writeToStateStore(ctx, entry, current)
 }
@@ -148,6 +153,29 @@ func (p *publisher) setPolled(err error) {
 	}
 }
 
+// setVerdict notifies the problems of the repository as a whole. If the head is refused, each cluster's status says so.
+func (p *publisher) setVerdict(ctx context.Context, v headVerdict) {
+	p.mu.Lock()
+	hasChanged := p.refusal.Code != v.refused.Code
+	p.refusal = v.refused
+	p.mu.Unlock()
+	if hasChanged {
+		for cluster := range p.repo.managedClusters() {
+			p.republish(ctx, cluster, 0)
+		}
+	}
+	current := status.OfRepository(repositoryName, v.commit, v.refused, v.invalid)
+	for _, event := range p.repo.service.notifier.Observe(current) {
+		p.logEvent(ctx, current, event)
+	}
+}
+
+func (p *publisher) currentRefusal() condition.Condition {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.refusal
+}
+
 // withdraw ends the publication when the service stops being active, so that no output keeps showing an old health as current.
 // No reconcile or probe may be running.
 func (p *publisher) withdraw() {
@@ -166,14 +194,17 @@ func (p *publisher) forgetCluster(cluster string) {
 
 var eventLevels = map[status.EventKind]slog.Level{status.EventDown: slog.LevelError, status.EventRecovered: slog.LevelInfo}
 
-// recordEvent writes a change of status to the log and to the audit log. The next poll pushes the audit log.
-func (p *publisher) recordEvent(ctx context.Context, s status.Status, e status.Event) {
+func (p *publisher) logEvent(ctx context.Context, s status.Status, e status.Event) {
 	level, known := eventLevels[e.Kind]
 	if !known {
 		level = slog.LevelWarn
 	}
+	p.repo.log.Log(ctx, level, "status changed", "cluster", s.Name, "event", e.Kind, "health", s.Health.State, "sync", s.Sync, "cause", e.Cause, "remedy", e.Remedy, "code", e.Code)
+}
+
+// auditEvent writes a change of status to the audit log, which the next poll pushes.
+func (p *publisher) auditEvent(s status.Status, e status.Event) {
 	r := p.repo
-	r.log.Log(ctx, level, "status changed", "cluster", s.Name, "event", e.Kind, "health", s.Health.State, "sync", s.Sync, "cause", e.Cause, "remedy", e.Remedy, "code", e.Code)
 	if r.service.cfg.PlanOnly || r.service.elector.OnlyMonitors() || s.Commit == "" { // an audit record needs a commit
 		return
 	}
@@ -190,13 +221,20 @@ func (p *publisher) recordEvent(ctx context.Context, s status.Status, e status.E
 // writeToStateStore saves a changed status in the cluster's state store, where commands without --server read it. A failed write
 // is retried with the next update.
 func (p *publisher) writeToStateStore(ctx context.Context, entry *publication, current status.Status) {
-	key := fmt.Sprint(entry.digest, entry.paused, statusFingerprint(current))
+	isRefused := p.currentRefusal().Code != ""
+	key := fmt.Sprint(entry.digest, entry.paused, isRefused, statusFingerprint(current))
 	if entry.storeTarget.Name == "" || key == entry.storedKey || ctx.Err() != nil {
 		return
 	}
 	s := p.repo.service
 	current.Layout = status.Layout{}
-	doc := status.Stored{Status: current, Digest: entry.digest, Paused: entry.paused, Service: s.elector.Folder()}
+	doc := status.Stored{
+		Status:      current,
+		Digest:      entry.digest,
+		Paused:      entry.paused,
+		HeadRefused: isRefused,
+		Service:     s.elector.Folder(),
+	}
 	ctx, cancel := context.WithTimeout(ctx, postTimeout)
 	defer cancel()
 	store, err := s.access.ClusterStore(ctx, entry.storeTarget)

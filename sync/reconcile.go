@@ -51,6 +51,9 @@ func (r *repository) reconcileAndPublish(ctx context.Context, t task) reconcile.
 		s.access.Disconnect(c.Name)
 	}
 	r.updateRollout(ctx, t, result)
+	if t.monitorOnly {
+		r.endRemovedRollouts(t.commit, func(cluster string) bool { return cluster == c.Name })
+	}
 	s.metrics.Reconciled(result.Status, time.Since(began), time.Now(), r.schedule.NextDriftCheck(c.Name))
 	if ctx.Err() == nil && !errors.Is(result.Err, context.Canceled) { // a shutdown makes probes and steps fail
 		r.publisher.setReconciled(ctx, t, result.Status, hadLease && !s.cfg.PlanOnly)
@@ -69,6 +72,9 @@ func (r *repository) reconcileAndPublish(ctx context.Context, t task) reconcile.
 // region and state store that it had before.
 func (r *repository) reconcileWithClaims(ctx context.Context, t task) reconcile.Result {
 	req := reconcile.Request{Cluster: r.upgradeSteps.addTo(t.cluster), Commit: t.commit, Skip: t.skipErr, EtcdCompacted: t.etcdCompacted}
+	if t.monitorOnly {
+		return r.service.reconciler.Run(ctx, req)
+	}
 	if t.skipErr != nil {
 		return r.reconcileUnderLease(ctx, req)
 	}

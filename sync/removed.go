@@ -6,7 +6,11 @@ import (
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
+	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/state"
+	"github.com/quorate/quorate/sync/status"
 )
 
 // startRemovalReport posts the commit status of a cluster whose manifests were removed. It does so in the background, because it
@@ -49,4 +53,23 @@ func (s *controller) removedManifestStatus(ctx context.Context, c desired.Cluste
 		return commitstatus.Success, planned.DescribeLeftovers()
 	}
 	return commitstatus.Failure, commitstatus.Describe(condition.Of(condition.DeletionUnfinished, "resources", len(planned.Plan.Changes), "instances", len(planned.Plan.Instances)))
+}
+
+// isHandedBack reports whether the state store shows that a cluster is not this service's to monitor: no manifests were ever
+// applied to it, an operator has deleted Quorate's records of it, or another service has taken it over. It is false if the store
+// cannot be read, which the reconcile then logs.
+func (r *repository) isHandedBack(ctx context.Context, c desired.Cluster) bool {
+	store, err := r.service.access.ClusterStore(ctx, c)
+	if err != nil {
+		return false
+	}
+	settings, _, err := reconcile.AcceptedSettings(ctx, store)
+	if err != nil {
+		return awsapi.Code(err) == "NoSuchBucket"
+	}
+	if settings.Digest == "" {
+		return true
+	}
+	stored, found, err := state.Get[status.Stored](ctx, store, status.StoredFileName)
+	return err == nil && found && stored.Service != r.service.elector.Folder()
 }

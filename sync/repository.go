@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -242,17 +243,19 @@ func (r *repository) runController(ctx context.Context) {
 			r.publisher.setPolled(err)
 			s.cfg.Listeners.OnPoll(commit, err)
 		},
+		OnVerdict: r.publisher.setVerdict,
 		OnHead: func(commit gitrepo.Commit, units map[string]manifests.Unit, clusters []string) {
 			s.board.SetHead(r.describeCommit(commit.Hash), units, clusters...)
 			if commit.Hash != "" {
 				r.logUnsavedClaims(r.claims.releaseUnmanaged(clusters))
 			}
-			r.endRemovedRollouts(commit.Hash, clusters)
+			r.endRemovedRollouts(commit.Hash, func(cluster string) bool { return !slices.Contains(clusters, cluster) })
 		},
 		CheckEnforcement: func(ctx context.Context) condition.Condition {
 			return review.CheckEnforcement(ctx, r.host, r.branch(), s.cfg.Shard)
 		},
-		Leads: s.isActive,
+		IsHandedBack: r.isHandedBack,
+		Leads:        s.isActive,
 		OnRemoved: func(cluster string) {
 			s.metrics.Forget(cluster)
 			s.health.Forget(cluster)

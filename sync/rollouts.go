@@ -99,14 +99,14 @@ func (r *repository) updateRollout(ctx context.Context, t task, result reconcile
 	}
 }
 
-// endRemovedRollouts ends the rollouts of the clusters that a commit has removed. clusters are those that remain.
-func (r *repository) endRemovedRollouts(commit string, clusters []string) {
+// endRemovedRollouts ends the rollouts of the clusters that a commit has removed.
+func (r *repository) endRemovedRollouts(commit string, isRemoved func(cluster string) bool) {
 	if commit == "" || r.service.cfg.PlanOnly {
 		return
 	}
 	var removed []string
 	r.rollouts.EndRemoved(commit, func(cluster string) bool {
-		if slices.Contains(clusters, cluster) {
+		if !isRemoved(cluster) {
 			return false
 		}
 		removed = append(removed, cluster)

@@ -32,13 +32,14 @@ func (s *controller) recordProgress(ctx context.Context, head gitrepo.Commit, wa
 }
 
 // readRules reads the rules of a commit, and posts a status if they are invalid, have changed, or ask for approvals that may not be
-// enforced. It returns false if they cannot be read right now. The caller must then not accept the commit yet.
-func (s *controller) readRules(ctx context.Context, commit gitrepo.Commit) (promotion.Rulebook, bool) {
+// enforced. If they cannot be read right now, it returns why. The caller must then not accept the commit yet.
+func (s *controller) readRules(ctx context.Context, commit gitrepo.Commit) (promotion.Rulebook, condition.Condition) {
 	book, err := s.cfg.Promotion.Read(commit.Hash)
 	if err != nil {
 		s.cfg.Log.Error("cannot read the rules", "commit", commit.Hash, "error", err)
-		s.postFailure(ctx, commit.Hash, rulesContext, commitstatus.Error, condition.Of(condition.CommitUnreadable, "why", err))
-		return promotion.Rulebook{}, false
+		why := condition.Of(condition.CommitUnreadable, "why", err)
+		s.postFailure(ctx, commit.Hash, rulesContext, commitstatus.Error, why)
+		return promotion.Rulebook{}, why
 	}
 	for _, p := range book.Problems {
 		s.cfg.Log.Error("problem", "at", p.String())
@@ -63,7 +64,7 @@ func (s *controller) readRules(ctx context.Context, commit gitrepo.Commit) (prom
 	case book.Text != before.Text:
 		s.postStatus(ctx, commitstatus.Status{Commit: commit.Hash, Context: rulesContext, State: commitstatus.Success, Description: book.Summary()})
 	}
-	return book, true
+	return book, condition.Condition{}
 }
 
 // acceptRules gives the rules and the clusters of a newly read commit to the evaluator of quorate.yaml. It returns the clusters

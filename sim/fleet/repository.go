@@ -16,6 +16,7 @@ import (
 type repository struct {
 	t         testing.TB
 	dir       string
+	folder    string // that has the manifests
 	git       *git.Repository
 	manifests map[string]string        // by cluster
 	blobs     map[string]plumbing.Hash // by file name
@@ -24,7 +25,7 @@ type repository struct {
 
 func newRepository(t testing.TB) *repository {
 	t.Helper()
-	r := &repository{t: t, dir: t.TempDir(), manifests: map[string]string{}, blobs: map[string]plumbing.Hash{}}
+	r := &repository{t: t, dir: t.TempDir(), folder: "clusters", manifests: map[string]string{}, blobs: map[string]plumbing.Hash{}}
 	var err error
 	r.git, err = git.PlainInitWithOptions(r.dir, &git.PlainInitOptions{Bare: true, InitOptions: git.InitOptions{DefaultBranch: plumbing.Main}})
 	check(t, err)
@@ -49,7 +50,7 @@ func (r *repository) commit(manifests map[string]string) string {
 	for _, name := range slices.Sorted(maps.Keys(r.blobs)) {
 		folder.Entries = append(folder.Entries, object.TreeEntry{Name: name, Mode: filemode.Regular, Hash: r.blobs[name]})
 	}
-	root := object.Tree{Entries: []object.TreeEntry{{Name: "clusters", Mode: filemode.Dir, Hash: r.store(folder.Encode)}}}
+	root := object.Tree{Entries: []object.TreeEntry{{Name: r.folder, Mode: filemode.Dir, Hash: r.store(folder.Encode)}}}
 	author := object.Signature{Name: "Operator", Email: "operator@example.com", When: time.Now()}
 	commit := object.Commit{Author: author, Committer: author, Message: "Update clusters\n", TreeHash: r.store(root.Encode), ParentHashes: r.parents}
 	head := r.store(commit.Encode)

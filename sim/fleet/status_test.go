@@ -224,6 +224,7 @@ func startStatusHarness(t *testing.T, f *Fleet) *statusHarness {
 	t.Helper()
 	sh := &statusHarness{Fleet: f, t: t, name: f.Names[0], audited: map[string]bool{}, commitStatuses: map[string]string{}}
 	sh.service = f.Start(func(cfg *sync.Config) {
+		cfg.Repository.Path = "clusters"
 		cfg.HealthInterval = 0
 		cfg.Schedule.Rand = func() float64 { return 0.5 } // the same jitter, in whatever order goroutines ask for it
 		cfg.Receivers = []notify.Receiver{sh}

@@ -64,7 +64,7 @@ func (f Facts) isServiceCurrent() bool {
 	case service.Paused != (f.Cluster.Policy.Paused != ""):
 		return false
 	}
-	return service.Digest == "" || service.Digest == f.Digest
+	return service.HeadRefused || service.Digest == "" || service.Digest == f.Digest
 }
 
 // expectedReport returns what a reconcile would report before changing anything: the control plane's status, the repairs that are

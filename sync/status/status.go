@@ -147,13 +147,44 @@ func (s Status) WithHealth(report health.Report) Status {
 // WithRepositoryFailure returns the status with a condition saying that Git cannot be read. A synced cluster becomes [Failed],
 // because a newer commit may exist.
 func (s Status) WithRepositoryFailure(why condition.Condition) Status {
+	return s.withUnappliedHead(Failed, why)
+}
+
+// WithRefusedHead returns the status with the reason why the head of the branch is not applied, if there is one. A synced cluster
+// becomes [Blocked].
+func (s Status) WithRefusedHead(why condition.Condition) Status {
+	if why.Code != "" && s.SyncReason().Code == condition.RepositoryUnavailable { // the refusal is why there is no commit
+		s.Sync = Blocked
+		s.Conditions = slices.Concat([]condition.Condition{why}, s.Conditions[1:])
+		return s
+	}
+	return s.withUnappliedHead(Blocked, why)
+}
+
+func (s Status) withUnappliedHead(sync Sync, why condition.Condition) Status {
 	switch {
 	case why.Code == "", s.SyncReason().Code == condition.RepositoryUnavailable:
 	case s.Sync == Synced:
-		s.Sync = Failed
+		s.Sync = sync
 		s.Conditions = slices.Concat([]condition.Condition{why}, s.Conditions)
 	default:
 		s.Conditions = append(slices.Clip(s.Conditions), why)
+	}
+	return s
+}
+
+// OfRepository returns a status for the problems of a commit that belong to no cluster, so that they are notified in the same
+// way. Zero conditions are ignored. It has no health.
+func OfRepository(name, commit string, problems ...condition.Condition) Status {
+	s := Status{
+		Name:       name,
+		Commit:     commit,
+		Sync:       Blocked,
+		Conditions: uniqueConditions(problems),
+	}
+	if len(s.Conditions) == 0 {
+		s.Sync = Synced
+		s.Applied = true
 	}
 	return s
 }
@@ -168,6 +199,8 @@ type Stored struct {
 	// Digest is the hash of the manifests. It is empty if the service has no valid manifests.
 	Digest string `json:"manifestDigest,omitempty"`
 	Paused bool   `json:"paused,omitempty"`
+	// HeadRefused is set if the service does not apply the newest commit, so that the status also applies to newer manifests.
+	HeadRefused bool `json:"headRefused,omitempty"`
 	// Service names the folder with the lock that the service's active replica keeps renewing, which tells whether the service is
 	// still running.
 	Service string `json:"service"`
