@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -151,6 +152,7 @@ func New(cfg Config) (*Service, error) {
 	cfg.Access.ReadOnly = cfg.PlanOnly
 	onAnswer := cfg.Access.OnResponse
 	cfg.Access.OnResponse = func(a awsapi.RequestOutcome) {
+		s.logWrite(a)
 		s.metrics.RecordAWSCall(a.Service, a.Operation, a.Throttled)
 		for _, l := range a.Limits {
 			s.metrics.RecordRateLimit(l.Account, l.Region, l.Family, l.PerSecond, l.Waited)
@@ -169,6 +171,24 @@ func New(cfg Config) (*Service, error) {
 	var err error
 	s.reconciler, err = s.newReconciler(s.access)
 	return s, err
+}
+
+// logWrite logs a request if it is mutating. Quorate's own state is logged at debug level, because leases are renewed every few
+// seconds.
+func (s *Service) logWrite(request awsapi.RequestOutcome) {
+	write := request.Write
+	if write == nil {
+		return
+	}
+	attrs := []any{"service", request.Service, "operation", request.Operation, "resource", write.Resource, "requestID", write.RequestID}
+	if write.Err != nil {
+		attrs = append(attrs, "error", cmp.Or(awsapi.Code(write.Err), "no response")) // AWS's message can quote the request
+	}
+	if strings.Contains(write.Resource, ".quorate/") {
+		s.log.Debug("AWS write", attrs...)
+		return
+	}
+	s.log.Info("AWS write", attrs...)
 }
 
 func (s *Service) newReconciler(backend reconcile.Backend) (*reconcile.Reconciler, error) {

@@ -27,6 +27,12 @@ func TestOnResponseReportsEveryAttemptAndThrottling(t *testing.T) {
 	if _, err := clients.EC2.DeleteVpc(t.Context(), &ec2.DeleteVpcInput{VpcId: aws.String("vpc-1")}); !awsapi.IsNotFound(err) {
 		t.Fatal(err)
 	}
+	for i, o := range outcomes {
+		if o.Write.Resource != "VpcId=vpc-1" || o.Write.RequestID == "" || o.Write.Err == nil {
+			t.Errorf("write = %+v, want its resource, request ID and error", o.Write)
+		}
+		outcomes[i].Write = nil
+	}
 	want := []awsapi.RequestOutcome{{Service: "EC2", Operation: "DeleteVpc", Throttled: true}, {Service: "EC2", Operation: "DeleteVpc"}}
 	if d := cmp.Diff(want, outcomes); d != "" {
 		t.Errorf("outcomes given to OnResponse (-want +got):\n%s", d)

@@ -60,9 +60,14 @@ func recordRequest(ctx context.Context, operation string, metadata middleware.Me
 	if !collecting || !IsMutating(operation) {
 		return
 	}
+	r.add(Request{Operation: operation, ID: requestID(metadata, err), Failed: err != nil})
+}
+
+// requestID returns AWS's ID of a request, or "" if no response arrived.
+func requestID(metadata middleware.Metadata, err error) string {
 	id, _ := awsmiddleware.GetRequestIDMetadata(metadata)
 	if responseErr, ok := errors.AsType[*awshttp.ResponseError](err); ok && id == "" {
-		id = responseErr.ServiceRequestID()
+		return responseErr.ServiceRequestID()
 	}
-	r.add(Request{Operation: operation, ID: id, Failed: err != nil})
+	return id
 }

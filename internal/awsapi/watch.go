@@ -68,7 +68,7 @@ var errReadOnly = errors.New("these AWS clients are read-only")
 // cluster) and the permit (the short-lived authorization that a call needs if it can remove capacity). The second runs inside the
 // SDK's retry loop and sends each attempt through [Options.sendAttempt].
 func (o Options) guardAndCountCalls(stack *middleware.Stack) error {
-	var operation string // each call has a stack of its own
+	var operation, resource string // each call has a stack of its own
 	guard := middleware.InitializeMiddlewareFunc("quorate/guard", func(ctx context.Context, in middleware.InitializeInput, next middleware.InitializeHandler) (middleware.InitializeOutput, middleware.Metadata, error) {
 		operation = awsmiddleware.GetOperationName(ctx)
 		if isDryRun(in.Parameters) {
@@ -80,11 +80,12 @@ func (o Options) guardAndCountCalls(stack *middleware.Stack) error {
 			}
 			defer cancel()
 			ctx = permitted
+			resource = describeResource(in.Parameters)
 		}
 		return next.HandleInitialize(ctx, in)
 	})
 	attempt := middleware.FinalizeMiddlewareFunc("quorate/attempt", func(ctx context.Context, in middleware.FinalizeInput, next middleware.FinalizeHandler) (middleware.FinalizeOutput, middleware.Metadata, error) {
-		return o.sendAttempt(ctx, operation, in, next)
+		return o.sendAttempt(ctx, operation, resource, in, next)
 	})
 	return errors.Join(
 		stack.Initialize.Add(guard, middleware.After),
@@ -94,7 +95,7 @@ func (o Options) guardAndCountCalls(stack *middleware.Stack) error {
 
 // sendAttempt sends one attempt of a call. It waits for the rate limiters, enforces the deadlines of the permit and the lease,
 // and records the request. If a retry would be unsafe, it returns an error that the SDK does not retry.
-func (o Options) sendAttempt(ctx context.Context, operation string, in middleware.FinalizeInput, next middleware.FinalizeHandler) (out middleware.FinalizeOutput, metadata middleware.Metadata, err error) {
+func (o Options) sendAttempt(ctx context.Context, operation, resource string, in middleware.FinalizeInput, next middleware.FinalizeHandler) (out middleware.FinalizeOutput, metadata middleware.Metadata, err error) {
 	result := RequestOutcome{Service: awsmiddleware.GetServiceID(ctx), Operation: awsmiddleware.GetOperationName(ctx)}
 	needsPermit := Classify(operation) != Harmless
 	if needsPermit && isPastDeadline(ctx) {
@@ -116,6 +117,13 @@ func (o Options) sendAttempt(ctx context.Context, operation string, in middlewar
 	out, metadata, err = next.HandleFinalize(ctx, in)
 	updateClockSkew(metadata)
 	recordRequest(ctx, operation, metadata, err)
+	if IsMutating(operation) {
+		result.Write = &Write{
+			Resource:  resource,
+			RequestID: requestID(metadata, err),
+			Err:       err,
+		}
+	}
 	result.Throttled = err != nil && IsThrottled(err)
 	result.Limits = rateTicket.finish(result.Throttled)
 	if o.OnResponse != nil {
@@ -170,6 +178,17 @@ type RequestOutcome struct {
 	Throttled bool
 	// Limits has an entry for each rate limiter that applied to the request.
 	Limits []RateLimit
+	// Write is nil for a read or a dry run.
+	Write *Write
+}
+
+// A Write identifies a mutating request, so that it can be found in CloudTrail.
+type Write struct {
+	// Resource has the IDs and names in the request, as in "VpcId=vpc-1".
+	Resource string
+	// RequestID is empty if no response arrived.
+	RequestID string
+	Err       error
 }
 
 // checkGuard returns an error if this process no longer holds the cluster's lease, according to o.Guard, or if there is no guard,
