@@ -73,7 +73,7 @@ func (r *repository) openReviews() (*review.Service, error) {
 		PublishPlan: s.publishPlan, PendingStatuses: r.spool.Pending, Rollouts: r.mergedPullRequests(), IsApplying: r.promotion.IsApplying,
 		Rules:     func(commit string) []desired.Problem { return validateRules(mirror, commit) },
 		PlanForks: cfg.PlanForks, NoSandbox: kopsbin.CheckSandbox(), MaxAge: cfg.MaxAge, Poll: s.cfg.Schedule.Poll, MaxClusters: cfg.MaxClusters, Parallel: s.cfg.Parallel, Log: r.log,
-	})
+	}), nil
 }
 
 // pullRequestAccess returns the AWS access for the plans of pull requests. It is read-only and cannot reach Kubernetes, because

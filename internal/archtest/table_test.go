@@ -270,7 +270,7 @@ var importRules = map[string]importRule{
 		[]string{
 			"apply", "condition", "desired", "desired/kopsbin", "desired/kopsspec", "desired/templates", "diff", "diff/render",
 			"internal/printable", "sync/rules", "sync/git/gitrepo", "sync/git/manifests",
-			"sync/hosts/commitstatus", "sync/hosts/host", "sync/reconcile", "sync/schedule", "sync/status",
+			"sync/hosts/commitstatus", "sync/hosts/host", "sync/reconcile", "sync/status",
 			"sync/view/rollouts", "topology",
 		},
 		"it connects plans to the Git host; its access to AWS is injected and read-only",
@@ -559,9 +559,9 @@ var libraryRules = []struct {
 		"k8s.io/",
 		[]string{
 			"desired/terraform", "internal/awsapi", "internal/cli", "internal/kopskeys", "internal/kube", "sim/fleet",
-			"sim/kopsnode", "sim/kubetest", "sim/standalone", "sync/access", "sync/queue",
+			"sim/kopsnode", "sim/kubetest", "sim/standalone", "sync/access", "sync/queue", "sync/review",
 		},
-		"Kubernetes types stay at the edges; other code uses those of internal/kube. internal/awsapi and sync/queue use only the cache and the work queue",
+		"Kubernetes types stay at the edges; other code uses those of internal/kube. internal/awsapi, sync/queue and sync/review use only the cache and the work queue",
 	},
 	{
 		"go.etcd.io/etcd/server",

@@ -2,7 +2,6 @@ package review
 
 import (
 	"context"
-	"strconv"
 	"strings"
 
 	"github.com/quorate/quorate/condition"
@@ -15,7 +14,6 @@ func (s *Service) finishClosedPulls(ctx context.Context, open map[int]host.PullR
 	for number := range s.pulls {
 		if _, isOpen := open[number]; !isOpen && !s.deferPoll(number) {
 			delete(s.pulls, number)
-			s.schedule.CancelRetry(strconv.Itoa(number))
 		}
 	}
 	s.failAbandonedStatuses(ctx, open)

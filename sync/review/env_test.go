@@ -428,11 +428,7 @@ func (d *fakeEnv) newService(t *testing.T, options ...func(*Config)) *Service {
 	for _, set := range options {
 		set(&cfg)
 	}
-	s, err := New(cfg)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return s
+	return New(cfg)
 }
 
 // advance advances the fake clock by d, and waits until all other goroutines are blocked.

@@ -22,7 +22,7 @@ type Rollouts struct {
 }
 
 // RolloutChanged schedules an update of the progress comments. It does not block.
-func (s *Service) RolloutChanged() { s.schedule.Wake("") }
+func (s *Service) RolloutChanged() { s.queue.Add(pollItem) }
 
 // followMerged updates the progress comments of merged pull requests.
 func (s *Service) followMerged(ctx context.Context) {

@@ -17,7 +17,7 @@ type mergeGroup struct {
 	running bool
 }
 
-// syncMergeGroups lists the merge groups and schedules those that need a plan. A group's key in the schedule is its ref.
+// syncMergeGroups lists the merge groups and schedules those that need a plan.
 func (s *Service) syncMergeGroups(ctx context.Context, open map[int]host.PullRequest) {
 	listed, err := s.cfg.Host.MergeGroups(ctx, s.cfg.Branch)
 	if err != nil {
@@ -40,7 +40,7 @@ func (s *Service) syncMergeGroups(ctx context.Context, open map[int]host.PullReq
 		group.listed = pr
 		groups[pr.HeadRef] = group
 		if !group.running && (group.hasMoved() || s.hasStalePlan(group.planned)) {
-			s.schedule.RequeueSoon(pr.HeadRef)
+			s.queue.Add(workItem{mergeGroup: pr.HeadRef})
 		}
 	}
 	s.mergeGroups = groups
@@ -48,27 +48,20 @@ func (s *Service) syncMergeGroups(ctx context.Context, open map[int]host.PullReq
 
 func (g *mergeGroup) hasMoved() bool { return g.planned == nil || g.planned.lastSeen != g.listed }
 
-// reviewMergeGroup posts the statuses of a merge group, and schedules a retry if that failed.
-func (s *Service) reviewMergeGroup(ctx context.Context, ref string) {
+// reviewMergeGroup posts the statuses of a merge group, and reports whether that must be retried.
+func (s *Service) reviewMergeGroup(ctx context.Context, ref string) (retry bool) {
 	group := s.mergeGroups[ref]
 	if group == nil {
-		s.schedule.CancelRetry(ref)
-		return
-	}
-	if group.running {
-		return
+		return false
 	}
 	group.running = true
 	retry, err := s.planMergeGroup(kopsbin.ForPullRequest(ctx, group.listed.Fork), group)
 	group.running = false
-	if ctx.Err() != nil {
-		return
+	retry = retry || err != nil
+	if retry && ctx.Err() == nil {
+		s.cfg.Log.Warn("cannot plan a merge group", "ref", ref, "error", err)
 	}
-	if retry || err != nil {
-		s.cfg.Log.Warn("cannot plan a merge group", "ref", ref, "error", err, "again", s.schedule.RequeueAfterFailure(ref))
-		return
-	}
-	s.schedule.CancelRetry(ref)
+	return retry
 }
 
 // planMergeGroup plans the clusters that a merge group changes, and posts the commit statuses. retry is true if they include a

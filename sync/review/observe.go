@@ -84,7 +84,7 @@ func (s *Service) MarkClusterChanged(cluster string) {
 	defer s.mu.Unlock()
 	if _, watched := s.clusterChangedAt[cluster]; watched {
 		s.clusterChangedAt[cluster] = time.Now()
-		s.schedule.Wake("")
+		s.queue.Add(pollItem)
 	}
 }
 

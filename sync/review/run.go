@@ -1,50 +1,64 @@
 package review
 
 import (
+	"cmp"
 	"context"
-	"strconv"
 	"sync"
+	"time"
+
+	"k8s.io/apimachinery/pkg/util/wait"
+	"k8s.io/client-go/util/workqueue"
 
 	"github.com/quorate/quorate/desired/kopsbin"
 	"github.com/quorate/quorate/desired/kopsspec"
 	"github.com/quorate/quorate/desired/templates"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/host"
-	"github.com/quorate/quorate/sync/schedule"
 )
 
 // maxRunningReviews limits how many pull requests are planned concurrently, and with that the calls to AWS.
 const maxRunningReviews = 4
 
+// defaultPoll is the default of --poll.
+const defaultPoll = 30 * time.Second
+
 // A runningReview is a review in progress. It has exclusive use of its pull request's entry in [Service.pulls].
 type runningReview struct {
 	head string
-	// wake holds the schedule keys to trigger again after the review: the pull request's number, or "" for a poll.
-	wake map[string]bool
+	// pollAfter is set if a poll has skipped the pull request because of this review.
+	pollAfter bool
 }
 
 // Run reviews pull requests until ctx ends. A review holds s.workLock, so that only one at a time uses the mirror, the Git host
 // and the service's fields. It releases the lock while it plans or expands templates, so that a slow review does not delay
 // others.
 func (s *Service) Run(ctx context.Context) {
-	var reviews sync.WaitGroup
-	defer reviews.Wait()
-	slots := make(chan struct{}, maxRunningReviews)
-	for trigger := range s.schedule.Triggers(ctx) {
-		slots <- struct{}{}
-		s.workLock <- struct{}{}
-		reviews.Go(func() {
-			defer func() {
-				<-s.workLock
-				<-slots
-			}()
-			if ctx.Err() == nil {
-				s.handleTrigger(ctx, trigger)
-			}
-		})
-		// Wait for the lock before taking the next trigger, so that the schedule can merge and prioritize those that arrive meanwhile.
-		s.workLock <- struct{}{}
-		<-s.workLock
+	queue := workqueue.NewTypedDelayingQueueWithConfig(workqueue.TypedDelayingQueueConfig[workItem]{Queue: s.queue})
+	backoff := workqueue.NewTypedItemExponentialFailureRateLimiter[workItem](firstRetry, maxRetry)
+	var workers sync.WaitGroup
+	for range maxRunningReviews {
+		workers.Go(func() { s.runWorker(ctx, queue, backoff) })
+	}
+	wait.Until(func() { queue.Add(pollItem) }, cmp.Or(s.cfg.Poll, defaultPoll), ctx.Done())
+	queue.ShutDown()
+	workers.Wait()
+}
+
+// runWorker processes items until the queue is shut down. The queue never gives the same item to two workers at once.
+func (s *Service) runWorker(ctx context.Context, queue workqueue.TypedDelayingInterface[workItem], backoff workqueue.TypedRateLimiter[workItem]) {
+	for {
+		item, isShutDown := queue.Get()
+		if isShutDown {
+			return
+		}
+		if retry := s.processItem(ctx, item); retry {
+			delay := backoff.When(item)
+			s.cfg.Log.Info("a review is retried", "number", item.number, "ref", item.mergeGroup, "again", delay)
+			queue.AddAfter(item, delay)
+		} else {
+			backoff.Forget(item)
+		}
+		queue.Done(item)
 	}
 }
 
@@ -77,54 +91,53 @@ func (s *Service) unlockDuringKops(pr host.PullRequest, kops manifests.Kops) man
 	return wrapped
 }
 
-// handleTrigger handles one entry of the schedule. trigger.Cluster is a merge group's ref, a pull request's number, or "" for a
-// poll.
-func (s *Service) handleTrigger(ctx context.Context, trigger schedule.Trigger) {
-	if _, queued := host.ParseMergeGroup(trigger.Cluster, s.cfg.Branch); queued {
-		s.reviewMergeGroup(ctx, trigger.Cluster)
-		return
+// processItem does the work of one item, and reports whether it must be retried.
+func (s *Service) processItem(ctx context.Context, item workItem) (retry bool) {
+	s.workLock <- struct{}{}
+	defer func() { <-s.workLock }()
+	if ctx.Err() != nil {
+		return false
 	}
-	number, _ := strconv.Atoi(trigger.Cluster) // 0 for a poll
-	if r, running := s.running[number]; running {
-		r.wake[trigger.Cluster] = true
-		return
+	if item.mergeGroup != "" {
+		return s.reviewMergeGroup(ctx, item.mergeGroup)
 	}
 	open, err := s.listOpenPulls(ctx)
-	pr, isOpen := open[number]
+	pr, isOpen := open[item.number]
 	switch {
-	case err != nil && ctx.Err() != nil:
+	case ctx.Err() != nil:
 	case err != nil:
 		s.cfg.Log.Warn("cannot list the pull requests", "error", err)
-		if trigger.Cluster != "" {
-			s.schedule.RequeueAfterFailure(trigger.Cluster)
-		}
-	case trigger.Cluster == "":
+		return item != pollItem
+	case item == pollItem:
 		s.syncMergeGroups(ctx, open)
 		s.enqueueChangedPulls(ctx, open)
 		s.followMerged(ctx)
 	case isOpen:
-		s.runReview(ctx, pr)
+		return s.runReview(ctx, pr)
 	default:
+		s.notified.Delete(item)
 		s.finishClosedPulls(ctx, open)
 	}
+	return false
 }
 
-// runReview marks a pull request as running while it is reviewed, and then replays the triggers that arrived meanwhile.
-func (s *Service) runReview(ctx context.Context, pr host.PullRequest) {
-	r := &runningReview{head: pr.Head, wake: map[string]bool{}}
+// runReview marks a pull request as running while it is reviewed, and reports whether the review must be retried.
+func (s *Service) runReview(ctx context.Context, pr host.PullRequest) (retry bool) {
+	r := &runningReview{head: pr.Head}
 	s.running[pr.Number] = r
-	s.reviewAndRequeue(kopsbin.ForPullRequest(ctx, pr.Fork), pr)
+	retry = s.reviewAndLog(kopsbin.ForPullRequest(ctx, pr.Fork), pr)
 	delete(s.running, pr.Number)
-	for key := range r.wake {
-		s.schedule.Wake(key)
+	if r.pollAfter {
+		s.queue.Add(pollItem)
 	}
+	return retry
 }
 
 // deferPoll reports whether a pull request is being reviewed. If so, it schedules another poll for after that review.
 func (s *Service) deferPoll(number int) bool {
 	r, running := s.running[number]
 	if running {
-		r.wake[""] = true
+		r.pollAfter = true
 	}
 	return running
 }

@@ -5,9 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"sync"
 	"time"
+
+	"k8s.io/client-go/util/workqueue"
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/printable"
@@ -16,15 +17,16 @@ import (
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/rules"
-	"github.com/quorate/quorate/sync/schedule"
 )
 
 // A Service reviews the open pull requests of a repository. Its in-memory state is only a cache: after a restart, every pull
 // request is planned again.
 type Service struct {
 	cfg       Config
-	schedule  *schedule.Schedule
 	manifests *manifests.Reader
+	queue     workqueue.TypedInterface[workItem]
+	// notified has a [workItem] for each pull request that a webhook has named since its last review. Those go first.
+	notified sync.Map
 
 	// workLock is a mutex, in the form of a channel, that guards the fields from here to mu. See [Service.Run].
 	workLock chan struct{}
@@ -42,8 +44,6 @@ type Service struct {
 	clusterChangedAt map[string]time.Time
 	// observations holds the observation from each cluster's last reconcile.
 	observations map[string]observation
-	// notified holds the pull requests that a webhook has named since their last review.
-	notified map[int]bool
 }
 
 // pullState is the cached state of a pull request as of its last review.
@@ -68,39 +68,35 @@ type pullState struct {
 }
 
 // New creates a Service.
-func New(cfg Config) (*Service, error) {
-	// Pull requests that a poll finds are queued behind those that a webhook named.
-	queue, err := schedule.New(schedule.Config{Poll: cfg.Poll, Drift: "0 0 1 1 *", WaitInterval: time.Millisecond, FirstRetry: time.Second})
-	if err != nil {
-		return nil, err
-	}
+func New(cfg Config) *Service {
 	s := &Service{
 		cfg:              cfg,
-		schedule:         queue,
 		workLock:         make(chan struct{}, 1),
 		running:          map[int]*runningReview{},
 		pulls:            map[int]*pullState{},
 		progressComments: map[int]string{},
 		clusterChangedAt: map[string]time.Time{},
 		observations:     map[string]observation{},
-		notified:         map[int]bool{},
 	}
 	// The reader does not validate with kops. kops sees a pull request's manifests only once they are valid and may be planned.
 	s.manifests = &manifests.Reader{Owner: cfg.Owner, Repository: cfg.Repository, Path: cfg.Path}
-	return s, nil
+	s.queue = newQueue(func(item workItem) bool {
+		_, isNotified := s.notified.Load(item)
+		return isNotified
+	})
+	return s
 }
 
 // HandleWebhook schedules the work for a webhook event. It does not block.
 func (s *Service) HandleWebhook(e host.WebhookEvent) {
 	if e.Number > 0 {
-		s.mu.Lock()
-		s.notified[e.Number] = true
-		s.mu.Unlock()
-		s.schedule.Wake(strconv.Itoa(e.Number))
+		item := workItem{number: e.Number}
+		s.notified.Store(item, true)
+		s.queue.Add(item)
 	}
 	_, queued := host.ParseMergeGroup(e.Ref, s.cfg.Branch)
 	if queued || e.Ref == "refs/heads/"+s.cfg.Branch {
-		s.schedule.Wake("")
+		s.queue.Add(pollItem)
 	}
 }
 
@@ -130,7 +126,7 @@ func (s *Service) enqueueChangedPulls(ctx context.Context, open map[int]host.Pul
 		}
 		p := s.pulls[number]
 		if p.hasMoved(pr) || p.mayHaveUpdates(pr) || s.hasStalePlan(p) || s.hasLostApproval(ctx, p) {
-			s.schedule.RequeueSoon(strconv.Itoa(number))
+			s.queue.Add(workItem{number: number})
 		}
 	}
 }
@@ -181,26 +177,22 @@ func (s *Service) hasStalePlan(p *pullState) bool {
 	})
 }
 
-// reviewAndRequeue reviews one pull request, logs the outcome, and schedules a retry if the review failed.
-func (s *Service) reviewAndRequeue(ctx context.Context, pr host.PullRequest) {
-	number := pr.Number
-	s.mu.Lock()
-	notified := s.notified[number]
-	delete(s.notified, number)
-	s.mu.Unlock()
+// reviewAndLog reviews one pull request, logs the outcome, and reports whether the review must be retried.
+func (s *Service) reviewAndLog(ctx context.Context, pr host.PullRequest) (retry bool) {
+	_, notified := s.notified.LoadAndDelete(workItem{number: pr.Number})
 	began := time.Now()
 	retry, err := s.reviewPull(ctx, pr, notified)
-	key := strconv.Itoa(number)
+	log := s.cfg.Log.With("number", pr.Number, "head", pr.Head)
 	switch {
 	case ctx.Err() != nil:
 	case err != nil:
-		s.cfg.Log.Warn("pull request", "number", number, "head", pr.Head, "error", err, "again", s.schedule.RequeueAfterFailure(key))
+		log.Warn("pull request", "error", err)
 	case retry:
-		s.cfg.Log.Warn("pull request: not all could be planned", "number", number, "head", pr.Head, "again", s.schedule.RequeueAfterFailure(key))
+		log.Warn("pull request: not all could be planned")
 	default:
-		s.schedule.CancelRetry(key)
-		s.cfg.Log.Info("pull request", "number", number, "head", pr.Head, "base", pr.BaseCommit, "took", time.Since(began).Round(time.Millisecond))
+		log.Info("pull request", "base", pr.BaseCommit, "took", time.Since(began).Round(time.Millisecond))
 	}
+	return retry || err != nil
 }
 
 // reviewPull runs the pull request's new commands, plans it, and updates its commit statuses and its comment. notified is true if

@@ -1,0 +1,47 @@
+package review
+
+import (
+	"slices"
+	"time"
+
+	"k8s.io/client-go/util/workqueue"
+)
+
+// A failed review is retried after firstRetry. The delay doubles up to maxRetry, as it does for clusters.
+const (
+	firstRetry = time.Second
+	maxRetry   = 10 * time.Minute
+)
+
+// A workItem names a pull request or the ref of a merge group.
+type workItem struct {
+	number     int
+	mergeGroup string
+}
+
+// pollItem asks for the pull requests to be listed.
+var pollItem = workItem{}
+
+// urgentFirst is the order of the work queue: urgent items, and otherwise the oldest. It implements [workqueue.Queue].
+type urgentFirst struct {
+	items []workItem
+	// isUrgent is called with the work queue locked.
+	isUrgent func(workItem) bool
+}
+
+func (q *urgentFirst) Touch(workItem) {}
+
+func (q *urgentFirst) Push(item workItem) { q.items = append(q.items, item) }
+
+func (q *urgentFirst) Len() int { return len(q.items) }
+
+func (q *urgentFirst) Pop() workItem {
+	i := max(0, slices.IndexFunc(q.items, q.isUrgent))
+	item := q.items[i]
+	q.items = slices.Delete(q.items, i, i+1)
+	return item
+}
+
+func newQueue(isUrgent func(workItem) bool) workqueue.TypedInterface[workItem] {
+	return workqueue.NewTypedWithConfig(workqueue.TypedQueueConfig[workItem]{Queue: &urgentFirst{isUrgent: isUrgent}})
+}
