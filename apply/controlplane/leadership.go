@@ -126,7 +126,10 @@ func (p *replacement) transferLeadership(ctx context.Context) error {
 		}
 		if err := p.Leadership.TransferLeadership(ctx, p.status.probeTargets[i], m.Name, previous); err != nil {
 			attempts.Error = err.Error()
-			return cmp.Or(record(), condition.Wait(transferFailed(m.Etcd, attempts.Count, attempts.Error)))
+			if err := record(); err != nil {
+				return err
+			}
+			return condition.Wait(transferFailed(m.Etcd, attempts.Count, attempts.Error))
 		}
 	}
 	return nil

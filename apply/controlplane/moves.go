@@ -1,7 +1,6 @@
 package controlplane
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -155,7 +154,10 @@ func (p *replacement) drainNode(ctx context.Context) (err error) {
 	if err := p.returnToService(ctx, p.node); err != nil {
 		return err
 	}
-	return cmp.Or(p.Remover.PostponeDrain(ctx, p.node.kubeNode), condition.Wait(p.Paused))
+	if err := p.Remover.PostponeDrain(ctx, p.node.kubeNode); err != nil {
+		return err
+	}
+	return condition.Wait(p.Paused)
 }
 
 // terminateInstance terminates the instance, or calls p.remove instead if the node's etcd members get new volumes. For a repair

@@ -3,6 +3,7 @@ package controlplane
 import (
 	"cmp"
 	"context"
+	"fmt"
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/topology"
@@ -28,13 +29,15 @@ func (r *Run) SnapshotBeforeStop(ctx context.Context) error {
 			waits = append(waits, condition.Of(condition.SnapshotImpossible, "etcd", b.Etcd, "why", b.NoSourceReason))
 		default:
 			if b.Pending == "" {
-				err = cmp.Or(err, r.startSnapshots(ctx, s, all, etcd.Name))
+				if err := r.startSnapshots(ctx, s, all, etcd.Name); err != nil {
+					return fmt.Errorf("snapshot etcd %s: %w", etcd.Name, err)
+				}
 			}
 			waits = append(waits, condition.Of(condition.WaitingForSnapshot, "what", "etcd "+b.Etcd+", before the control plane stops", "progress", cmp.Or(b.Pending, "just started")))
 		}
 	}
-	if err != nil || len(waits) == 0 {
-		return err
+	if len(waits) == 0 {
+		return nil
 	}
 	return condition.Wait(waits[0])
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -89,13 +88,17 @@ func (x *checkOptions) runRemotely(c *cobra.Command, args []string) error {
 	for i, s := range all {
 		if x.output == "json" {
 			report := checkup.Report{Cluster: s.Name, Region: s.Region, At: time.Now(), Status: &s, Healthy: !isUnhealthy(s), Findings: []checkup.Finding{}}
-			err = cmp.Or(err, writeJSON(c.OutOrStdout(), report))
+			if err := writeJSON(c.OutOrStdout(), report); err != nil {
+				return fmt.Errorf("print the status of %s: %w", s.Name, err)
+			}
 			continue
 		}
 		if i > 0 {
 			fmt.Fprintln(c.OutOrStdout())
 		}
-		err = cmp.Or(err, statustext.WriteDetails(c.OutOrStdout(), s, time.Now()))
+		if err := statustext.WriteDetails(c.OutOrStdout(), s, time.Now()); err != nil {
+			return fmt.Errorf("print the status of %s: %w", s.Name, err)
+		}
 	}
 	switch {
 	case len(all) == 0:

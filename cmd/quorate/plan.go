@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -78,7 +77,10 @@ func (p *planOptions) planAll(ctx context.Context, c *cobra.Command, priceTable 
 	if err != nil && !isReported {
 		fmt.Fprintln(&problems, err)
 	}
-	return cmp.Or(p.comment.postPlans(ctx, p.plans, problems.String()), err)
+	if postErr := p.comment.postPlans(ctx, p.plans, problems.String()); postErr != nil {
+		return postErr
+	}
+	return err
 }
 
 // planCluster prints one cluster's plan. It returns an [exitError] if the plan has changes, drift or a forbidden change.

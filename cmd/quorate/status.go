@@ -73,12 +73,19 @@ Exits 1 if a cluster is Degraded, Down or Unknown, unless that is planned. With
 		if slices.ContainsFunc(all, isUnhealthy) || timedOut {
 			err = errProblems
 		}
-		if output == "json" {
-			return cmp.Or(writeJSON(c.OutOrStdout(), all), err)
+		if err := writeStatuses(c.OutOrStdout(), output, all, now()); err != nil {
+			return fmt.Errorf("print the statuses: %w", err)
 		}
-		return cmp.Or(statustext.WriteTable(c.OutOrStdout(), all, now()), err)
+		return err
 	}
 	return c
+}
+
+func writeStatuses(w io.Writer, output string, all []status.Status, now time.Time) error {
+	if output == "json" {
+		return writeJSON(w, all)
+	}
+	return statustext.WriteTable(w, all, now)
 }
 
 // isUnhealthy reports whether a cluster is unexpectedly not healthy, or cannot be observed for lack of credentials.

@@ -134,7 +134,7 @@ var importRules = map[string]importRule{
 	},
 	"apply/operation/rollout": {
 		[]string{
-			"apply/controlplane/repair", "apply/disruption", "apply/order", "apply/resource", "apply/scope", "apply/step",
+			"apply/controlplane", "apply/controlplane/repair", "apply/disruption", "apply/order", "apply/resource", "apply/scope", "apply/step",
 			"condition", "diff", "internal/awsapi", "internal/kube", "topology",
 		},
 		operationReason,

@@ -4,7 +4,6 @@
 package member
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -57,7 +56,10 @@ func (o Operation) RunStep(ctx context.Context, s order.Step, out *step.Outcome)
 		if m.From.Min == 0 && gateClosed {
 			// An earlier attempt left the group at zero. Start it again, because its members may be needed for quorum.
 			out.Acted = true
-			return cmp.Or(o.startGroup(ctx, m.From, m.From.Subnets), err)
+			if startErr := o.startGroup(ctx, m.From, m.From.Subnets); startErr != nil {
+				return startErr
+			}
+			return err
 		}
 		return err
 	}

@@ -126,7 +126,10 @@ func (s *restorer) startIfQueued(ctx context.Context) error {
 	}
 	if why != "" {
 		s.Phase = restore.Canceled
-		return cmp.Or(s.SaveRestore(ctx, s.Restore), condition.Wait(condition.Of(condition.RestoreExpired, "why", why)))
+		if err := s.SaveRestore(ctx, s.Restore); err != nil {
+			return err
+		}
+		return condition.Wait(condition.Of(condition.RestoreExpired, "why", why))
 	}
 	if !s.resolveSubnets() {
 		return condition.Wait(condition.Of(condition.RestoreStopping, "what", "the subnets in the new zones"))
@@ -302,8 +305,11 @@ func (s *restorer) startControlPlane(ctx context.Context, out *step.Outcome) err
 	if len(pending) == 0 {
 		return s.finishRestore(ctx, out)
 	}
-	if err := cmp.Or(s.checkBackupsExist(ctx), startErr); err != nil {
+	if err := s.checkBackupsExist(ctx); err != nil {
 		return err
+	}
+	if startErr != nil {
+		return startErr
 	}
 	if missing != "" {
 		return s.waitOrEscalate(condition.Of(condition.RestoreStarting, "what", missing), s.Stopped)

@@ -1,7 +1,6 @@
 package rollout
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -34,14 +33,7 @@ func (o *Operation) RunEarly(ctx context.Context, s order.Step, ready bool, out 
 	if err != nil {
 		return false, err
 	}
-	next := disruption.AddCapacity(have, want, empty)
-	if ready {
-		next = disruption.AttachBalancers(next, want)
-	}
-	if o.ControlPlane.CheckRolloutAllowed() != nil && want.Role != topology.ControlPlane {
-		next = withNonDisruptiveSettings(next, want, c)
-	}
-	partial := c.Partial(next)
+	partial := o.earlyPart(c, ready, empty)
 	applyAll := false
 	if empty && ready {
 		if applyAll, err = o.canUpdateEmptyGroup(ctx, c); err != nil {
@@ -62,7 +54,24 @@ func (o *Operation) RunEarly(ctx context.Context, s order.Step, ready bool, out 
 			return len(c.Old) == 0, nil
 		}
 	}
-	return false, cmp.Or(o.Resources.Update(ctx, partial), err)
+	if updateErr := o.Resources.Update(ctx, partial); updateErr != nil {
+		return false, updateErr
+	}
+	return false, err
+}
+
+// earlyPart returns the part of a group's change that need not wait for earlier groups.
+func (o *Operation) earlyPart(c diff.Change, ready, empty bool) diff.Change {
+	want, _ := c.Want.(topology.AutoScalingGroup)
+	have, _ := c.Have.(topology.AutoScalingGroup)
+	next := disruption.AddCapacity(have, want, empty)
+	if ready {
+		next = disruption.AttachBalancers(next, want)
+	}
+	if o.ControlPlane.CheckRolloutAllowed() != nil && want.Role != topology.ControlPlane {
+		next = withNonDisruptiveSettings(next, want, c)
+	}
+	return c.Partial(next)
 }
 
 // needsTemplateNow reports whether a group must get its new launch template before its own step. That is the case once the

@@ -1,10 +1,10 @@
 package rollout
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 
+	"github.com/quorate/quorate/apply/controlplane"
 	"github.com/quorate/quorate/apply/controlplane/repair"
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/order"
@@ -29,16 +29,7 @@ func (o *Operation) rollGroup(ctx context.Context, s order.Step, out *step.Outco
 		return err
 	}
 	if group.Role == topology.ControlPlane {
-		if err := o.Resources.AwaitVolumeGrowth(ctx, s.Change, o.Have); err != nil {
-			return err
-		}
-		result, err := o.ControlPlane.Replace(ctx, status, group)
-		out.Verdict = result.Verdict
-		out.Acted = result.Acted
-		if condition.IsWait(err) && !result.Acted {
-			return cmp.Or(o.checkVersionChange(), err)
-		}
-		return err
+		return o.rollControlPlane(ctx, s.Change, group, status, out)
 	}
 	if err := o.ControlPlane.ReturnToServiceExcept(ctx, status, topology.Ref{}); err != nil {
 		return err
@@ -47,22 +38,38 @@ func (o *Operation) rollGroup(ctx context.Context, s order.Step, out *step.Outco
 		return err
 	}
 	if paused := o.CheckPause(ctx, disruption.Start); paused != nil && o.ControlPlane.CheckRolloutAllowed() == nil {
-		return cmp.Or(o.rollWorkers(ctx, group, out), paused) // only drains in progress continue
+		return o.continueDrains(ctx, group, out, paused)
 	}
 	if unhealthy := o.checkMayPin(s.Change); unhealthy != nil && o.ControlPlane.CheckRolloutAllowed() == nil {
-		return cmp.Or(o.rollWorkers(ctx, group, out), unhealthy) // only drains in progress continue
+		return o.continueDrains(ctx, group, out, unhealthy)
 	}
 	if err := o.ControlPlane.BeginGroupRollout(ctx, group); err != nil {
 		return err
 	}
 	if o.Paused.Code != "" { // the group's settings wait, but drains in progress continue
-		return cmp.Or(o.rollWorkers(ctx, group, out), o.ControlPlane.PauseError())
+		return o.continueDrains(ctx, group, out, o.ControlPlane.PauseError())
 	}
 	out.Acted = true
 	if err := o.UpdateGroup(ctx, group); err != nil {
 		return err
 	}
 	return o.rollWorkers(ctx, group, out)
+}
+
+// rollControlPlane advances the replacement of the node of a control-plane group.
+func (o *Operation) rollControlPlane(ctx context.Context, c diff.Change, group topology.AutoScalingGroup, status controlplane.Status, out *step.Outcome) error {
+	if err := o.Resources.AwaitVolumeGrowth(ctx, c, o.Have); err != nil {
+		return err
+	}
+	result, err := o.ControlPlane.Replace(ctx, status, group)
+	out.Verdict = result.Verdict
+	out.Acted = result.Acted
+	if condition.IsWait(err) && !result.Acted {
+		if gated := o.checkVersionChange(); gated != nil {
+			return gated
+		}
+	}
+	return err
 }
 
 // checkMayPin returns a [*condition.WaitError] until at least one instance of the group may be replaced. The group keeps its
@@ -91,6 +98,14 @@ func (o *Operation) checkWorkersMayBeRemoved(ctx context.Context) error {
 		return err
 	}
 	return status.CheckWorkersMayRoll(o.Now())
+}
+
+// continueDrains advances the drains in progress of a group that may start no other. Once they have ended, it returns wait.
+func (o *Operation) continueDrains(ctx context.Context, group topology.AutoScalingGroup, out *step.Outcome, wait error) error {
+	if err := o.rollWorkers(ctx, group, out); err != nil {
+		return err
+	}
+	return wait
 }
 
 func (o *Operation) rollWorkers(ctx context.Context, group topology.AutoScalingGroup, out *step.Outcome) error {

@@ -6,7 +6,6 @@
 package rollout
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -89,7 +88,10 @@ func (o *Operation) RunStep(ctx context.Context, s order.Step, out *step.Outcome
 		}
 		return o.Resources.Takeovers.Finish(ctx, takeover)
 	case diff.Replace:
-		return cmp.Or(o.deleteResource(ctx, c), condition.Wait(condition.Of(condition.LeftToNext, "why", "the old one is removed")))
+		if err := o.deleteResource(ctx, c); err != nil {
+			return err
+		}
+		return condition.Wait(condition.Of(condition.LeftToNext, "why", "the old one is removed"))
 	case diff.Retire:
 		return errors.New("an etcd volume is deleted only with its cluster")
 	case diff.None, diff.Roll, diff.Forbid:
@@ -105,7 +107,10 @@ func (o *Operation) checkStepMayBegin(ctx context.Context, c diff.Change) error 
 		if err := o.checkWorkersMayBeRemoved(ctx); err != nil {
 			return err
 		}
-		return cmp.Or(condition.WaitIdle(o.Health.MayReplace(c.Ref, "", false)), o.CheckPause(ctx, disruption.Start))
+		if err := condition.WaitIdle(o.Health.MayReplace(c.Ref, "", false)); err != nil {
+			return err
+		}
+		return o.CheckPause(ctx, disruption.Start)
 	case c.Effect == diff.InPlace && disruption.NeedsGate(c):
 		return o.ControlPlane.BeginChange(ctx, c.Ref, describeChange(c))
 	}
