@@ -176,9 +176,9 @@ func (p *publisher) currentRefusal() condition.Condition {
 	return p.refusal
 }
 
-// withdraw ends the publication when the service stops being active, so that no output keeps showing an old health as current.
+// clearStatuses is called when the service stops being active, so that no output keeps showing an old health as current.
 // No reconcile or probe may be running.
-func (p *publisher) withdraw() {
+func (p *publisher) clearStatuses() {
 	s := p.repo.service
 	for name, entry := range p.clusters {
 		s.metrics.Forget(name)

@@ -256,7 +256,7 @@ func (s *Service) runTerm(ctx context.Context) error {
 		term.Resign(err)
 		return nil
 	}
-	defer repo.publisher.withdraw()
+	defer repo.publisher.clearStatuses()
 	term.Monitor(repo.selfCheck(repo.pollAsLeader))
 	return s.runRepository(term.Context, repo) //nolint:contextcheck // the term's context derives from ctx
 }

@@ -124,11 +124,19 @@ func (s *Service) enqueueChangedPulls(ctx context.Context, open map[int]host.Pul
 		if s.deferPoll(number) {
 			continue
 		}
-		p := s.pulls[number]
-		if p.hasMoved(pr) || p.mayHaveUpdates(pr) || s.hasStalePlan(p) || s.hasLostApproval(ctx, p) {
+		if s.needsReview(ctx, pr) {
 			s.queue.Add(workItem{number: number})
 		}
 	}
+}
+
+// needsReview reports whether the last review of a pull request may be out of date. It asks the Git host only as a last resort.
+func (s *Service) needsReview(ctx context.Context, pr host.PullRequest) bool {
+	p := s.pulls[pr.Number]
+	if p.hasMoved(pr) || p.mayHaveUpdates(pr) {
+		return true
+	}
+	return s.hasStalePlan(p) || s.hasLostApproval(ctx, p)
 }
 
 // hasMoved reports whether the head or the base of the pull request has changed. It is true for a new pull request, whose p is
