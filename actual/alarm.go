@@ -22,7 +22,7 @@ type alarmResponses struct {
 // observeAlarms finds alarms by name prefix, because CloudWatch cannot filter by tag. The prefix excludes the alarms that AWS
 // creates for scaling policies. The call is skipped unless an Auto Scaling group has the tag quorate.dev/alarms or the cluster is
 // being deleted, in which case its groups may already be gone.
-func observeAlarms(ctx context.Context, o *observation) error {
+func observeAlarms(ctx context.Context, o *discovery) error {
 	if len(o.groupNamesWithTag(topology.TagAlarms)) == 0 && !o.scope.DeletesCluster {
 		return nil
 	}
@@ -34,7 +34,7 @@ func observeAlarms(ctx context.Context, o *observation) error {
 	return err
 }
 
-func observeAlarmTags(ctx context.Context, o *observation) (err error) {
+func observeAlarmTags(ctx context.Context, o *discovery) (err error) {
 	o.alarms.tags, err = awsapi.MapConcurrently(ctx, o.alarms.found, awsapi.IgnoreNotFound(func(ctx context.Context, a cwtypes.MetricAlarm) (topology.Tags, error) {
 		out, err := o.clients.CloudWatch.ListTagsForResource(ctx, &cloudwatch.ListTagsForResourceInput{ResourceARN: a.AlarmArn})
 		if err != nil {
@@ -47,7 +47,7 @@ func observeAlarmTags(ctx context.Context, o *observation) (err error) {
 
 // convertAlarms adds the alarms that have the cluster's tags to the observed resources, and reports the others as unmanaged. An
 // alarm's ID is its name rather than its ARN, because nearly all CloudWatch calls take the name.
-func convertAlarms(o *observation) {
+func convertAlarms(o *discovery) {
 	for i, a := range o.alarms.found {
 		tags := o.alarms.tags[i]
 		name := aws.ToString(a.AlarmName)
@@ -72,7 +72,7 @@ func convertAlarms(o *observation) {
 
 // resolveDimensions returns the resource that an alarm's metric measures, and its load balancer if it has one. CloudWatch
 // identifies target groups and load balancers by the suffix of their ARN.
-func (o *observation) resolveDimensions(dimensions []cwtypes.Dimension) (watches, balancer topology.Ref) {
+func (o *discovery) resolveDimensions(dimensions []cwtypes.Dimension) (watches, balancer topology.Ref) {
 	for _, d := range dimensions {
 		value := aws.ToString(d.Value)
 		switch aws.ToString(d.Name) {
@@ -89,7 +89,7 @@ func (o *observation) resolveDimensions(dimensions []cwtypes.Dimension) (watches
 
 // refByIDSuffix returns a reference to the observed resource of a kind whose AWS ID ends in suffix. If there is none, the
 // reference just holds suffix as a raw ID.
-func (o *observation) refByIDSuffix(kind topology.Kind, suffix string) topology.Ref {
+func (o *discovery) refByIDSuffix(kind topology.Kind, suffix string) topology.Ref {
 	for ref, id := range o.bindings {
 		if ref.Kind == kind && strings.HasSuffix(id, suffix) {
 			return ref

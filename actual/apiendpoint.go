@@ -27,7 +27,7 @@ type APIEndpoint struct {
 
 // observeAPIAddresses reads the API load balancer's addresses from its network interfaces, because ELB does not report the
 // addresses that EC2 assigned.
-func observeAPIAddresses(ctx context.Context, o *observation) error {
+func observeAPIAddresses(ctx context.Context, o *discovery) error {
 	balancer := o.apiBalancer()
 	if !o.scope.APIAddresses || balancer == nil {
 		return nil
@@ -62,7 +62,7 @@ func observeAPIAddresses(ctx context.Context, o *observation) error {
 }
 
 // apiBalancer returns the newest network load balancer for the API servers, or nil if there is none.
-func (o *observation) apiBalancer() *elbtypes.LoadBalancer {
+func (o *discovery) apiBalancer() *elbtypes.LoadBalancer {
 	for _, l := range o.ownedLoadBalancers() {
 		if o.loadBalancers.tags[aws.ToString(l.LoadBalancerArn)][topology.TagName] == "api."+o.scope.Cluster {
 			return &l
@@ -72,7 +72,7 @@ func (o *observation) apiBalancer() *elbtypes.LoadBalancer {
 }
 
 // apiEndpoint returns the endpoint of the API's network load balancer, or else that of its Classic load balancer.
-func (o *observation) apiEndpoint() APIEndpoint {
+func (o *discovery) apiEndpoint() APIEndpoint {
 	if balancer := o.apiBalancer(); balancer != nil {
 		return APIEndpoint{DNSName: aws.ToString(balancer.DNSName), Addresses: o.apiAddresses}
 	}

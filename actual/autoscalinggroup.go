@@ -22,7 +22,7 @@ type autoScalingGroupResponses struct {
 
 // observeAutoScalingGroups reads the cluster's groups, except those that are being deleted. AWS only sets a group's Status
 // during deletion.
-func observeAutoScalingGroups(ctx context.Context, o *observation) error {
+func observeAutoScalingGroups(ctx context.Context, o *discovery) error {
 	pages := autoscaling.NewDescribeAutoScalingGroupsPaginator(o.clients.AutoScaling, &autoscaling.DescribeAutoScalingGroupsInput{
 		Filters: []asgtypes.Filter{
 			{Name: aws.String("tag:" + topology.TagCluster), Values: []string{o.scope.Cluster}},
@@ -38,7 +38,7 @@ func observeAutoScalingGroups(ctx context.Context, o *observation) error {
 }
 
 // pinnedVersion returns the launch template version that a group launches new instances from.
-func (o *observation) pinnedVersion(g asgtypes.AutoScalingGroup) templateVersion {
+func (o *discovery) pinnedVersion(g asgtypes.AutoScalingGroup) templateVersion {
 	spec := awsapi.LaunchTemplateOf(g)
 	if spec == nil {
 		return templateVersion{}
@@ -62,7 +62,7 @@ func versionAlias(g asgtypes.AutoScalingGroup) string {
 }
 
 // convertAutoScalingGroups adds each group that has the cluster's ownership tags to the observed resources.
-func convertAutoScalingGroups(o *observation) {
+func convertAutoScalingGroups(o *discovery) {
 	for _, g := range o.groups.found {
 		name := aws.ToString(g.AutoScalingGroupName)
 		tags := groupTags(g.Tags)
@@ -114,7 +114,7 @@ func groupTags(list []asgtypes.TagDescription) topology.Tags {
 }
 
 // groupNamesWithTag returns the names of the groups that have the tag key.
-func (o *observation) groupNamesWithTag(tag string) []*string {
+func (o *discovery) groupNamesWithTag(tag string) []*string {
 	var names []*string
 	for _, g := range o.groups.found {
 		if _, has := groupTags(g.Tags)[tag]; has {
@@ -126,7 +126,7 @@ func (o *observation) groupNamesWithTag(tag string) []*string {
 
 // collectMarks returns the tags in which Quorate records the progress of its applies, rollouts and repairs, for each security
 // group and Auto Scaling group that has any.
-func (o *observation) collectMarks() map[topology.Ref]topology.Tags {
+func (o *discovery) collectMarks() map[topology.Ref]topology.Tags {
 	marks := map[topology.Ref]topology.Tags{}
 	for ref, value := range o.applied {
 		marks[ref] = topology.Tags{topology.TagApplied: value}
@@ -142,7 +142,7 @@ func (o *observation) collectMarks() map[topology.Ref]topology.Tags {
 	return marks
 }
 
-func (o *observation) desiredCapacities() map[topology.Ref]int {
+func (o *discovery) desiredCapacities() map[topology.Ref]int {
 	desired := map[topology.Ref]int{}
 	for _, g := range o.groups.found {
 		desired[topology.Ref{Kind: topology.KindAutoScalingGroup, Name: aws.ToString(g.AutoScalingGroupName)}] = int(aws.ToInt32(g.DesiredCapacity))

@@ -16,10 +16,10 @@ import (
 
 const testCluster = "ha.example.com"
 
-// emptyObservation returns an observation that has not read anything from AWS yet.
-func emptyObservation(t *testing.T, shared ...topology.Ref) *observation {
+// emptyDiscovery returns an observation that has not read anything from AWS yet.
+func emptyDiscovery(t *testing.T, shared ...topology.Ref) *discovery {
 	t.Helper()
-	o, err := newObservation(awsapi.Clients{}, Scope{Cluster: testCluster, Shared: shared})
+	o, err := newDiscovery(awsapi.Clients{}, Scope{Cluster: testCluster, Shared: shared})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -28,7 +28,7 @@ func emptyObservation(t *testing.T, shared ...topology.Ref) *observation {
 
 // AWS already filters by tags. identifyResource checks the tags again, in case AWS ignores a filter.
 func TestResourceOwnershipIsIdentifiedByTagsOrID(t *testing.T) {
-	o := emptyObservation(t, topology.Ref{Kind: topology.KindSubnet, Name: "subnet-given"})
+	o := emptyDiscovery(t, topology.Ref{Kind: topology.KindSubnet, Name: "subnet-given"})
 	ours := topology.BaseTags(testCluster, "a."+testCluster)
 	for _, c := range []struct {
 		name string
@@ -55,7 +55,7 @@ func TestResourceOwnershipIsIdentifiedByTagsOrID(t *testing.T) {
 }
 
 func TestLocalPropagatedAndEndpointRoutesAreIgnored(t *testing.T) {
-	o := emptyObservation(t)
+	o := emptyDiscovery(t)
 	o.refs["nat-1"] = topology.Ref{Kind: topology.KindNATGateway, Name: "a." + testCluster}
 	got := o.convertRoutes("rtb-1", []ec2types.Route{
 		{DestinationCidrBlock: aws.String("172.20.0.0/16"), GatewayId: aws.String("local"), Origin: ec2types.RouteOriginCreateRouteTable},
@@ -81,7 +81,7 @@ func TestLocalPropagatedAndEndpointRoutesAreIgnored(t *testing.T) {
 }
 
 func TestDisassociatingSubnetsAreIgnored(t *testing.T) {
-	o := emptyObservation(t)
+	o := emptyDiscovery(t)
 	got := o.associatedSubnets(ec2types.RouteTable{Associations: []ec2types.RouteTableAssociation{
 		{Main: aws.Bool(true)},
 		{SubnetId: aws.String("subnet-b"), AssociationState: &ec2types.RouteTableAssociationState{State: ec2types.RouteTableAssociationStateCodeAssociating}},
@@ -241,7 +241,7 @@ func TestEtcdMemberIsParsedFromVolumeTags(t *testing.T) {
 
 func TestSharedEtcdVolumeIsRejected(t *testing.T) {
 	ref := topology.Ref{Kind: topology.KindVolume, Name: "vol-1"}
-	if _, err := newObservation(awsapi.Clients{}, Scope{Cluster: testCluster, Shared: []topology.Ref{ref}}); err == nil {
-		t.Error("newObservation accepted a shared etcd volume, want an error")
+	if _, err := newDiscovery(awsapi.Clients{}, Scope{Cluster: testCluster, Shared: []topology.Ref{ref}}); err == nil {
+		t.Error("newDiscovery accepted a shared etcd volume, want an error")
 	}
 }

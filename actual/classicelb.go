@@ -26,7 +26,7 @@ var balancerPrefixes = []string{"api", "bastion"}
 
 // observeClassicELBs describes the Classic load balancers that something in the cluster refers to. AWS cannot filter them by
 // tag, and this way a cluster without any makes no extra calls.
-func observeClassicELBs(ctx context.Context, o *observation) (err error) {
+func observeClassicELBs(ctx context.Context, o *discovery) (err error) {
 	o.classicELBs, err = fetchExisting(ctx, o.classicNames(), o.describeClassicELB)
 	return err
 }
@@ -34,7 +34,7 @@ func observeClassicELBs(ctx context.Context, o *observation) (err error) {
 // classicNames returns the names of the Classic load balancers that may belong to the cluster. It collects them from the
 // manifest, the attachments of non-worker groups, the DNS aliases, and the tag quorate.dev/replaces on network load balancers.
 // That tag finds a replaced load balancer that still exists although nothing else refers to it.
-func (o *observation) classicNames() []string {
+func (o *discovery) classicNames() []string {
 	var names []string
 	for _, name := range o.wantedNames(topology.KindClassicELB) {
 		prefix, _, _ := strings.Cut(name, ".")
@@ -62,7 +62,7 @@ func (o *observation) classicNames() []string {
 // classicNamesForHost returns the name of the cluster's Classic load balancer with the given DNS name as a one-element slice,
 // or nil. Classic DNS names have the form NAME-NUMBER.REGION.elb.amazonaws.com, while network load balancers have
 // NAME-NUMBER.elb.REGION.amazonaws.com.
-func (o *observation) classicNamesForHost(host string) []string {
+func (o *discovery) classicNamesForHost(host string) []string {
 	isNetworkBalancer := slices.ContainsFunc(o.ownedLoadBalancers(), func(l elbtypes.LoadBalancer) bool {
 		return normalizeHost(aws.ToString(l.DNSName)) == normalizeHost(host)
 	})
@@ -79,7 +79,7 @@ func (o *observation) classicNamesForHost(host string) []string {
 }
 
 // describeClassicELB reads the description, tags and attributes of a Classic load balancer concurrently.
-func (o *observation) describeClassicELB(ctx context.Context, name string) (*classicResponse, error) {
+func (o *discovery) describeClassicELB(ctx context.Context, name string) (*classicResponse, error) {
 	var a classicResponse
 	return &a, awsapi.RunConcurrently(func() error {
 		out, err := o.clients.ClassicELB.DescribeLoadBalancers(ctx, &classicelb.DescribeLoadBalancersInput{LoadBalancerNames: []string{name}})
@@ -103,7 +103,7 @@ func (o *observation) describeClassicELB(ctx context.Context, name string) (*cla
 }
 
 // convertClassicELBs adds the cluster's Classic load balancers for the API and the bastions to the observed resources.
-func convertClassicELBs(o *observation) {
+func convertClassicELBs(o *discovery) {
 	for _, a := range o.classicELBs {
 		if !o.isOwnedBalancer(a.tags) {
 			continue
@@ -162,7 +162,7 @@ func (a classicResponse) accessLog() topology.AccessLog {
 }
 
 // classicRefs converts the names of Classic load balancers to sorted references.
-func (o *observation) classicRefs(names []string) []topology.Ref {
+func (o *discovery) classicRefs(names []string) []topology.Ref {
 	var refs []topology.Ref
 	for _, name := range names {
 		ref := o.refByID(&name)
@@ -177,7 +177,7 @@ func (o *observation) classicRefs(names []string) []topology.Ref {
 // isReplacingClassicELB reports whether the tag quorate.dev/replaces of a network load balancer names a Classic load balancer of
 // the cluster that still exists. As long as it does, the tag tracks the migration and is hidden from the plan. Afterwards the tag
 // is obsolete, and shows up as a difference.
-func (o *observation) isReplacingClassicELB(tags topology.Tags) bool {
+func (o *discovery) isReplacingClassicELB(tags topology.Tags) bool {
 	replaces, ok := topology.ParseReplacesTag(tags[topology.TagReplaces])
 	return ok && slices.ContainsFunc(o.classicELBs, func(a classicResponse) bool {
 		return aws.ToString(a.LoadBalancerName) == replaces.AWSName && o.isOwnedBalancer(a.tags)

@@ -11,14 +11,14 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func observeDHCPOptions(ctx context.Context, o *observation) (err error) {
+func observeDHCPOptions(ctx context.Context, o *discovery) (err error) {
 	pages := ec2.NewDescribeDhcpOptionsPaginator(o.clients.EC2, &ec2.DescribeDhcpOptionsInput{Filters: o.ownershipFilters(), MaxResults: page1000})
 	o.dhcpOptions, err = awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeDhcpOptionsOutput) []ec2types.DhcpOptions { return p.DhcpOptions })
 	return err
 }
 
 // convertDHCPOptions adds the cluster's DHCP option sets to the observed resources.
-func convertDHCPOptions(o *observation) {
+func convertDHCPOptions(o *discovery) {
 	for _, d := range o.dhcpOptions {
 		id := aws.ToString(d.DhcpOptionsId)
 		tags := ec2Tags(d.Tags)

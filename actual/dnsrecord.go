@@ -33,7 +33,7 @@ func (s Scope) possibleRecordNames() (names []string) {
 }
 
 // recordNames returns the entries of [Scope.possibleRecordNames] that can be in the hosted zone, in Route 53's sort order.
-func (o *observation) recordNames() []string {
+func (o *discovery) recordNames() []string {
 	names := slices.DeleteFunc(o.scope.possibleRecordNames(), func(name string) bool {
 		return !o.isInClusterDomain(name) && !(topology.HostedZone{Name: o.zone.name}).Encloses(name)
 	})
@@ -46,7 +46,7 @@ type nameRange struct{ from, to string }
 
 // recordRanges returns the ranges of the zone to list. The names under the cluster's domain share a range, which usually fits
 // on one page. Every other name gets its own range.
-func (o *observation) recordRanges() []nameRange {
+func (o *discovery) recordRanges() []nameRange {
 	var ranges []nameRange
 	for _, name := range o.recordNames() {
 		last := len(ranges) - 1
@@ -60,11 +60,11 @@ func (o *observation) recordRanges() []nameRange {
 }
 
 // isInClusterDomain reports whether name is a subdomain of the cluster name, where kops and dns-controller create records.
-func (o *observation) isInClusterDomain(name string) bool {
+func (o *discovery) isInClusterDomain(name string) bool {
 	return strings.HasSuffix(name, "."+o.scope.Cluster)
 }
 
-func observeDNSRecords(ctx context.Context, o *observation) error {
+func observeDNSRecords(ctx context.Context, o *discovery) error {
 	if o.zone.id == "" {
 		return nil
 	}
@@ -78,7 +78,7 @@ func observeDNSRecords(ctx context.Context, o *observation) error {
 	return err
 }
 
-func (o *observation) listRecords(ctx context.Context, s nameRange) ([]dnstypes.ResourceRecordSet, error) {
+func (o *discovery) listRecords(ctx context.Context, s nameRange) ([]dnstypes.ResourceRecordSet, error) {
 	in := &route53.ListResourceRecordSetsInput{HostedZoneId: &o.zone.id, StartRecordName: &s.from, MaxItems: page300}
 	var found []dnstypes.ResourceRecordSet
 	for pages := route53.NewListResourceRecordSetsPaginator(o.clients.Route53, in); pages.HasMorePages(); {
@@ -102,7 +102,7 @@ func recordName(r dnstypes.ResourceRecordSet) string {
 
 // convertDNSRecords adds the cluster's records to the observed resources. If a desired record exists but points to something
 // other than the cluster, it reports that for an operator to fix.
-func convertDNSRecords(o *observation) {
+func convertDNSRecords(o *discovery) {
 	o.reportNamesOutsideZone()
 	for _, r := range o.records {
 		record := topology.DNSRecord{Name: recordName(r), Type: string(r.Type), Zone: o.scope.Zone, TTL: int(aws.ToInt64(r.TTL)), Ownership: topology.Owned}
@@ -119,7 +119,7 @@ func convertDNSRecords(o *observation) {
 }
 
 // reportNamesOutsideZone reports each desired record whose name is outside the hosted zone.
-func (o *observation) reportNamesOutsideZone() {
+func (o *discovery) reportNamesOutsideZone() {
 	zone := topology.HostedZone{Name: o.zone.name}
 	for _, ref := range o.scope.Records {
 		if name, _, _ := strings.Cut(ref.Name, "/"); o.zone.id != "" && !zone.Encloses(name) {
@@ -131,7 +131,7 @@ func (o *observation) reportNamesOutsideZone() {
 // isOwnedRecord reports whether a record belongs to the cluster. Records have no tags, so it checks the target. An alias is
 // owned if it points to a load balancer of the cluster, even a deleted one. An address record is owned if it is under the
 // cluster's domain, where dns-controller manages it, or if it has an address of the cluster.
-func (o *observation) isOwnedRecord(r dnstypes.ResourceRecordSet) bool {
+func (o *discovery) isOwnedRecord(r dnstypes.ResourceRecordSet) bool {
 	if r.SetIdentifier != nil {
 		return false // it has a routing policy, which neither kops nor Quorate uses
 	}
@@ -150,7 +150,7 @@ func (o *observation) isOwnedRecord(r dnstypes.ResourceRecordSet) bool {
 
 // isOwnedAddress reports whether a record value is the address of one of the cluster's instances, or one of kops's
 // placeholders.
-func (o *observation) isOwnedAddress(r dnstypes.ResourceRecord) bool {
+func (o *discovery) isOwnedAddress(r dnstypes.ResourceRecord) bool {
 	address := aws.ToString(r.Value)
 	return address == topology.PlaceholderIPv4 || address == topology.PlaceholderIPv6 ||
 		slices.ContainsFunc(o.ec2Instances, func(i ec2types.Instance) bool {
@@ -160,7 +160,7 @@ func (o *observation) isOwnedAddress(r dnstypes.ResourceRecord) bool {
 
 // resolveAlias returns a reference to the observed load balancer that an alias points to. For any other target, the reference has
 // the kind KindGiven and just holds the host name.
-func (o *observation) resolveAlias(target dnstypes.AliasTarget) topology.Ref {
+func (o *discovery) resolveAlias(target dnstypes.AliasTarget) topology.Ref {
 	host := normalizeHost(aws.ToString(target.DNSName))
 	for _, l := range o.loadBalancers.found {
 		if normalizeHost(aws.ToString(l.DNSName)) == host {

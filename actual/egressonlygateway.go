@@ -20,7 +20,7 @@ type egressOnlyGatewayResponses struct {
 // observeEgressOnlyGateways reads the gateways only if the manifest has one, which saves IPv4 clusters a call. For an existing
 // VPC that the cluster does not own, it lists all gateways, because that gateway lacks the cluster's tags and AWS can only filter
 // by tag.
-func observeEgressOnlyGateways(ctx context.Context, o *observation) error {
+func observeEgressOnlyGateways(ctx context.Context, o *discovery) error {
 	switch kind := topology.KindEgressOnlyGateway; {
 	case len(o.shared[kind]) > 0:
 		return o.describeEgressOnlyGateways(ctx, nil)
@@ -32,7 +32,7 @@ func observeEgressOnlyGateways(ctx context.Context, o *observation) error {
 
 // observeRoutedEgressOnlyGateways reads the gateways if a route still points to one. This finds a gateway that was removed from
 // the manifest.
-func observeRoutedEgressOnlyGateways(ctx context.Context, o *observation) error {
+func observeRoutedEgressOnlyGateways(ctx context.Context, o *discovery) error {
 	routed := slices.ContainsFunc(o.routeTables, func(t ec2types.RouteTable) bool {
 		return slices.ContainsFunc(t.Routes, func(r ec2types.Route) bool { return r.EgressOnlyInternetGatewayId != nil })
 	})
@@ -42,7 +42,7 @@ func observeRoutedEgressOnlyGateways(ctx context.Context, o *observation) error 
 	return o.describeEgressOnlyGateways(ctx, o.ownershipFilters())
 }
 
-func (o *observation) describeEgressOnlyGateways(ctx context.Context, filters []ec2types.Filter) (err error) {
+func (o *discovery) describeEgressOnlyGateways(ctx context.Context, filters []ec2types.Filter) (err error) {
 	const page255 = 255 // the largest page that this call allows
 	pages := ec2.NewDescribeEgressOnlyInternetGatewaysPaginator(o.clients.EC2, &ec2.DescribeEgressOnlyInternetGatewaysInput{
 		Filters: filters, MaxResults: aws.Int32(page255),
@@ -55,7 +55,7 @@ func (o *observation) describeEgressOnlyGateways(ctx context.Context, filters []
 }
 
 // convertEgressOnlyGateways adds the gateways that the cluster owns, or whose VPC the manifest names, to the observed resources.
-func convertEgressOnlyGateways(o *observation) {
+func convertEgressOnlyGateways(o *discovery) {
 	for _, g := range o.egressOnly.found {
 		id := aws.ToString(g.EgressOnlyInternetGatewayId)
 		tags := ec2Tags(g.Tags)

@@ -14,7 +14,7 @@ import (
 
 // observeElasticIPs reads the cluster's own Elastic IPs, and the existing ("shared") ones that the manifest specifies by public
 // IP or allocation ID. A shared address is named the way the manifest specifies it.
-func observeElasticIPs(ctx context.Context, o *observation) (err error) {
+func observeElasticIPs(ctx context.Context, o *discovery) (err error) {
 	lookups := [][]ec2types.Filter{o.ownershipFilters()}
 	for _, given := range o.shared[topology.KindElasticIP] {
 		filterName := "public-ip"
@@ -34,7 +34,7 @@ func observeElasticIPs(ctx context.Context, o *observation) (err error) {
 }
 
 // convertElasticIPs adds the cluster's own and shared Elastic IPs to the observed resources.
-func convertElasticIPs(o *observation) {
+func convertElasticIPs(o *discovery) {
 	for _, a := range o.elasticIPs {
 		id := aws.ToString(a.AllocationId)
 		tags := ec2Tags(a.Tags)

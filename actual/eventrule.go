@@ -21,7 +21,7 @@ type eventRuleResponses struct {
 
 // observeEventRules finds rules by kops's name prefix, because EventBridge cannot filter by tag. It skips the call if the cluster
 // has no SQS queue for the node termination handler, because the rules are created after the queue and deleted before it.
-func observeEventRules(ctx context.Context, o *observation) error {
+func observeEventRules(ctx context.Context, o *discovery) error {
 	if o.queues.url == "" {
 		return nil
 	}
@@ -40,11 +40,11 @@ func observeEventRules(ctx context.Context, o *observation) error {
 }
 
 // observeEventRuleDetails reads the tags and targets of the rules concurrently.
-func observeEventRuleDetails(ctx context.Context, o *observation) error {
+func observeEventRuleDetails(ctx context.Context, o *discovery) error {
 	return awsapi.RunConcurrently(func() error { return observeEventRuleTags(ctx, o) }, func() error { return observeEventRuleTargets(ctx, o) })
 }
 
-func observeEventRuleTags(ctx context.Context, o *observation) (err error) {
+func observeEventRuleTags(ctx context.Context, o *discovery) (err error) {
 	o.eventRules.tags, err = awsapi.MapConcurrently(ctx, o.eventRules.found, awsapi.IgnoreNotFound(func(ctx context.Context, r ebtypes.Rule) (topology.Tags, error) {
 		out, err := o.clients.EventBridge.ListTagsForResource(ctx, &eventbridge.ListTagsForResourceInput{ResourceARN: r.Arn})
 		if err != nil {
@@ -57,7 +57,7 @@ func observeEventRuleTags(ctx context.Context, o *observation) (err error) {
 
 // observeEventRuleTargets lists the rules that target the cluster's queue. That is all a plan needs, and it avoids one call per
 // rule.
-func observeEventRuleTargets(ctx context.Context, o *observation) error {
+func observeEventRuleTargets(ctx context.Context, o *discovery) error {
 	if o.queueARN() == "" || len(o.eventRules.found) == 0 {
 		return nil
 	}
@@ -77,7 +77,7 @@ func observeEventRuleTargets(ctx context.Context, o *observation) error {
 
 // convertEventRules adds the cluster's EventBridge rules to the observed resources. It skips rules without the cluster's tags,
 // because another cluster's name may start with the same prefix.
-func convertEventRules(o *observation) {
+func convertEventRules(o *discovery) {
 	for i, r := range o.eventRules.found {
 		name := aws.ToString(r.Name)
 		tags := o.eventRules.tags[i]

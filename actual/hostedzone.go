@@ -25,7 +25,7 @@ type hostedZoneResponses struct {
 }
 
 // observeHostedZone finds the hosted zone that the manifest selects, if any.
-func observeHostedZone(ctx context.Context, o *observation) error {
+func observeHostedZone(ctx context.Context, o *discovery) error {
 	wanted := o.scope.Zone
 	if wanted.IsZero() {
 		return nil
@@ -45,7 +45,7 @@ func observeHostedZone(ctx context.Context, o *observation) error {
 	return nil
 }
 
-func (o *observation) observeZoneByID(ctx context.Context, id string) error {
+func (o *discovery) observeZoneByID(ctx context.Context, id string) error {
 	out, err := o.clients.Route53.GetHostedZone(ctx, &route53.GetHostedZoneInput{Id: &id})
 	if awsapi.IsNotFound(err) {
 		o.zone.problem = condition.Of(condition.ReferenceNotFound, "kind", "hosted zone", "id", id, "where", "this account", "field", "dnsZone")
@@ -73,7 +73,7 @@ func enclosingDomains(name string) []string {
 
 // listZonesByName returns all zones with the given names, along with the other zones on the same pages. names must be in Route
 // 53's sort order. A page has 100 zones, so this usually takes one call.
-func (o *observation) listZonesByName(ctx context.Context, names []string) ([]dnstypes.HostedZone, error) {
+func (o *discovery) listZonesByName(ctx context.Context, names []string) ([]dnstypes.HostedZone, error) {
 	var found []dnstypes.HostedZone
 	listedUpTo := "" // all zones that sort before this are in found
 	for _, name := range names {
@@ -139,7 +139,7 @@ func zoneVisibility(z topology.HostedZone) string {
 }
 
 // convertHostedZone records the ID of the cluster's hosted zone, or the reason why no zone matches, for an operator to fix.
-func convertHostedZone(o *observation) {
+func convertHostedZone(o *discovery) {
 	ref := topology.HostedZoneRef(o.scope.Cluster)
 	if o.zone.problem.Code != "" {
 		o.addUnmetPrerequisite(ref, o.zone.problem)

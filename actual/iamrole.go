@@ -26,7 +26,7 @@ type inlinePolicy struct{ role, name, document string }
 
 // roleNames returns the names of the desired roles and of kops's standard instance roles. Roles are read by name, because IAM
 // cannot filter by tag.
-func (o *observation) roleNames() []string {
+func (o *discovery) roleNames() []string {
 	names := o.wantedNames(topology.KindIAMRole)
 	for _, prefix := range []string{"masters", "nodes", "bastions", "apiservers"} {
 		names = append(names, topology.IAMName(prefix+"."+o.scope.Cluster))
@@ -35,13 +35,13 @@ func (o *observation) roleNames() []string {
 	return slices.Compact(names)
 }
 
-func observeIAMRoles(ctx context.Context, o *observation) (err error) {
+func observeIAMRoles(ctx context.Context, o *discovery) (err error) {
 	o.roles.found, err = fetchExisting(ctx, o.roleNames(), o.getRole)
 	return err
 }
 
 // observePolicyNames lists the inline and attached policies of the cluster's roles.
-func observePolicyNames(ctx context.Context, o *observation) error {
+func observePolicyNames(ctx context.Context, o *discovery) error {
 	type request struct {
 		role string
 		list func(ctx context.Context, role string) ([]string, error)
@@ -63,7 +63,7 @@ func observePolicyNames(ctx context.Context, o *observation) error {
 }
 
 // clusterRoleNames returns the names of the observed roles that the cluster owns, or that it uses but does not manage.
-func (o *observation) clusterRoleNames() []string {
+func (o *discovery) clusterRoleNames() []string {
 	var names []string
 	for _, r := range o.roles.found {
 		if o.hasOwnershipTags(iamTags(r.Tags)) || o.isExternallyManaged(topology.KindIAMRole, aws.ToString(r.RoleName)) {
@@ -73,19 +73,19 @@ func (o *observation) clusterRoleNames() []string {
 	return names
 }
 
-func (o *observation) listInlinePolicyNames(ctx context.Context, role string) ([]string, error) {
+func (o *discovery) listInlinePolicyNames(ctx context.Context, role string) ([]string, error) {
 	pages := iam.NewListRolePoliciesPaginator(o.clients.IAM, &iam.ListRolePoliciesInput{RoleName: &role, MaxItems: page1000})
 	return awsapi.CollectPages(ctx, pages, func(p *iam.ListRolePoliciesOutput) []string { return p.PolicyNames })
 }
 
-func (o *observation) listAttachedPolicyARNs(ctx context.Context, role string) ([]string, error) {
+func (o *discovery) listAttachedPolicyARNs(ctx context.Context, role string) ([]string, error) {
 	pages := iam.NewListAttachedRolePoliciesPaginator(o.clients.IAM, &iam.ListAttachedRolePoliciesInput{RoleName: &role, MaxItems: page1000})
 	return awsapi.CollectPages(ctx, pages, func(p *iam.ListAttachedRolePoliciesOutput) []string {
 		return awsapi.MapToStrings(p.AttachedPolicies, func(a iamtypes.AttachedPolicy) *string { return a.PolicyArn })
 	})
 }
 
-func observeInlinePolicies(ctx context.Context, o *observation) (err error) {
+func observeInlinePolicies(ctx context.Context, o *discovery) (err error) {
 	o.roles.policies, err = awsapi.MapConcurrently(ctx, o.roles.policies, func(ctx context.Context, p inlinePolicy) (inlinePolicy, error) {
 		out, err := o.clients.IAM.GetRolePolicy(ctx, &iam.GetRolePolicyInput{RoleName: &p.role, PolicyName: &p.name})
 		if err == nil {
@@ -98,7 +98,7 @@ func observeInlinePolicies(ctx context.Context, o *observation) (err error) {
 
 // convertIAMRoles adds the roles that the cluster owns, or that another tool manages for it, to the observed resources, and
 // reports the rest as unmanaged. If IAM denies reading roles, it assumes that the desired ones exist.
-func convertIAMRoles(o *observation) {
+func convertIAMRoles(o *discovery) {
 	if o.isUnreadable(topology.KindIAMRole) {
 		for _, name := range o.wantedNames(topology.KindIAMRole) {
 			o.addResource(name, topology.IAMRole{Name: name, Ownership: topology.Shared})
@@ -117,7 +117,7 @@ func convertIAMRoles(o *observation) {
 }
 
 // addRole adds a role and its policies to the observed resources. Without the cluster's tags, it counts as not owned.
-func (o *observation) addRole(r iamtypes.Role) {
+func (o *discovery) addRole(r iamtypes.Role) {
 	name := aws.ToString(r.RoleName)
 	trust, provider, err := o.trustPolicy(r)
 	o.recordParseError("the trust policy of "+name, err)
@@ -136,7 +136,7 @@ func (o *observation) addRole(r iamtypes.Role) {
 
 // trustPolicy returns a role's canonical trust policy. If the policy trusts an OIDC provider of the cluster, the provider's ARN
 // is replaced by its reference, which is also returned.
-func (o *observation) trustPolicy(r iamtypes.Role) (policy string, provider topology.Ref, err error) {
+func (o *discovery) trustPolicy(r iamtypes.Role) (policy string, provider topology.Ref, err error) {
 	policy, err = decodePolicy(aws.ToString(r.AssumeRolePolicyDocument))
 	for _, p := range o.oidcProviders.found {
 		ref, inTopology := o.refs[p.arn]
@@ -151,7 +151,7 @@ func (o *observation) trustPolicy(r iamtypes.Role) (policy string, provider topo
 const reasonUntagged = "it has a name that kops gives, but not the cluster's tags; add them to have it adopted, leave it to its owner with quorate.dev/lifecycle-overrides, or remove it"
 
 // inlinePolicies returns the inline policies of a role in canonical form, sorted by name.
-func (o *observation) inlinePolicies(role string) []topology.InlinePolicy {
+func (o *discovery) inlinePolicies(role string) []topology.InlinePolicy {
 	var policies []topology.InlinePolicy
 	for _, p := range o.roles.policies {
 		if p.role != role {

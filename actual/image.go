@@ -56,7 +56,7 @@ func describeImagesInput(name string) ec2.DescribeImagesInput {
 const parameterPrefix = "ssm:"
 
 // resolveImage returns the newest image that matches an image name or AMI ID from the manifest, or nil if there is none.
-func (o *observation) resolveImage(ctx context.Context, name string) (*ec2types.Image, error) {
+func (o *discovery) resolveImage(ctx context.Context, name string) (*ec2types.Image, error) {
 	id := name
 	if parameter, isParameter := strings.CutPrefix(name, parameterPrefix); isParameter {
 		out, err := o.clients.SSM.GetParameter(ctx, &ssm.GetParameterInput{Name: &parameter})
@@ -85,7 +85,7 @@ type AMI struct {
 }
 
 // collectAMIs describes every AMI that a launch template or the manifest refers to, by ID.
-func (o *observation) collectAMIs() map[string]AMI {
+func (o *discovery) collectAMIs() map[string]AMI {
 	manifestIDs := slices.DeleteFunc(slices.Clone(o.scope.Images), func(name string) bool { return !strings.HasPrefix(name, "ami-") })
 	ids := append(o.templateImageIDs(), manifestIDs...)
 	for _, image := range o.images.byName {
@@ -100,7 +100,7 @@ func (o *observation) collectAMIs() map[string]AMI {
 }
 
 // templateAMIs returns the sorted AMI IDs of the observed versions of each launch template.
-func (o *observation) templateAMIs() map[topology.Ref][]string {
+func (o *discovery) templateAMIs() map[topology.Ref][]string {
 	amis := map[topology.Ref][]string{}
 	for version, v := range o.launchTemplates.versions {
 		if ref, owned := o.refs[version.template]; owned && v.LaunchTemplateData != nil {
@@ -111,7 +111,7 @@ func (o *observation) templateAMIs() map[topology.Ref][]string {
 	return amis
 }
 
-func observeImages(ctx context.Context, o *observation) error {
+func observeImages(ctx context.Context, o *discovery) error {
 	names := slices.Compact(slices.Sorted(slices.Values(o.scope.Images)))
 	responses, err := awsapi.MapConcurrently(ctx, names, awsapi.IgnoreNotFound(o.resolveImage))
 	o.images.byName = map[string]ec2types.Image{}
@@ -147,7 +147,7 @@ func rootSize(image ec2types.Image) int {
 
 // observeTemplateOnlyImages reads the images that launch templates use but the manifest no longer does. They are needed because
 // only the image says which block device is the root device.
-func observeTemplateOnlyImages(ctx context.Context, o *observation) (err error) {
+func observeTemplateOnlyImages(ctx context.Context, o *discovery) (err error) {
 	ids := slices.DeleteFunc(o.templateImageIDs(), func(id string) bool { return o.images.findByID(id).ImageId != nil })
 	o.images.templateOnly, err = fetchExisting(ctx, ids, o.resolveImage)
 	return err
@@ -165,7 +165,7 @@ func (a imageResponses) allByName() map[string]ec2types.Image {
 }
 
 // convertImages records the AMI ID and the root device name for each image name.
-func convertImages(o *observation) {
+func convertImages(o *discovery) {
 	for name, image := range o.images.allByName() {
 		o.bindings[topology.Ref{Kind: topology.KindImage, Name: name}] = aws.ToString(image.ImageId)
 		o.bindings[topology.Ref{Kind: topology.KindRootDevice, Name: name}] = aws.ToString(image.RootDeviceName)
@@ -174,7 +174,7 @@ func convertImages(o *observation) {
 
 // imageName returns the manifest's name for an AMI ID, or the ID itself if no name resolves to it. Two groups may use different
 // names for the same AMI, so the name of the given launch template is tried first.
-func (o *observation) imageName(template, ami string) string {
+func (o *discovery) imageName(template, ami string) string {
 	names := slices.Sorted(maps.Keys(o.images.byName))
 	if preferred, ok := o.scope.ImageByTemplate[topology.Ref{Kind: topology.KindLaunchTemplate, Name: template}]; ok {
 		names = append([]string{preferred}, names...)

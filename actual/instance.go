@@ -18,7 +18,7 @@ import (
 )
 
 // observeInstances reads the cluster's instances, except terminated ones, which AWS keeps listing for about an hour.
-func observeInstances(ctx context.Context, o *observation) (err error) {
+func observeInstances(ctx context.Context, o *discovery) (err error) {
 	alive := awsapi.Filter("instance-state-name", "pending", "running", "shutting-down", "stopping", "stopped")
 	o.ec2Instances, err = awsapi.Instances(ctx, o.clients.EC2, &ec2.DescribeInstancesInput{Filters: append(o.ownershipFilters(), alive), MaxResults: page1000})
 	return err
@@ -32,7 +32,7 @@ type membership struct {
 
 // membershipsByInstance returns the group membership of each instance, by instance ID. warmPools has the warm pool instances by
 // group name, and is nil if they have not been read yet.
-func (o *observation) membershipsByInstance(warmPools map[string][]asgtypes.Instance) map[string]membership {
+func (o *discovery) membershipsByInstance(warmPools map[string][]asgtypes.Instance) map[string]membership {
 	byInstance := map[string]membership{}
 	for _, g := range o.groups.found {
 		name := aws.ToString(g.AutoScalingGroupName)
@@ -51,7 +51,7 @@ const (
 
 // launchedFrom returns the launch template version of an instance. It prefers the instance's tags, and falls back to the
 // group's record.
-func (o *observation) launchedFrom(i ec2types.Instance, m membership) templateVersion {
+func (o *discovery) launchedFrom(i ec2types.Instance, m membership) templateVersion {
 	id := awsapi.TagValue(i.Tags, tagTemplateID)
 	version := awsapi.TagValue(i.Tags, tagTemplateVersion)
 	if id != "" && version != "" {
@@ -64,7 +64,7 @@ func (o *observation) launchedFrom(i ec2types.Instance, m membership) templateVe
 }
 
 // convertInstances fills o.instances with the cluster's instances and their group membership, sorted by ID.
-func convertInstances(o *observation) {
+func convertInstances(o *discovery) {
 	members := o.membershipsByInstance(o.groups.warmInstances)
 	for _, i := range o.ec2Instances {
 		tags := ec2Tags(i.Tags)

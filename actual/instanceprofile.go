@@ -12,13 +12,13 @@ import (
 )
 
 // observeInstanceProfiles reads the desired instance profiles, and the existing ("shared") ones that the manifest names.
-func observeInstanceProfiles(ctx context.Context, o *observation) error {
+func observeInstanceProfiles(ctx context.Context, o *discovery) error {
 	return o.readProfiles(ctx, slices.Concat(o.wantedNames(topology.KindInstanceProfile), o.shared[topology.KindInstanceProfile]))
 }
 
 // observeProfilesOfRoles reads the remaining profiles that are named after an observed instance role. This finds every profile
 // of the cluster, because AWS does not delete a role while a profile contains it.
-func observeProfilesOfRoles(ctx context.Context, o *observation) error {
+func observeProfilesOfRoles(ctx context.Context, o *discovery) error {
 	alreadyRead := slices.Concat(o.wantedNames(topology.KindInstanceProfile), o.shared[topology.KindInstanceProfile])
 	var names []string
 	for _, r := range o.roles.found {
@@ -29,7 +29,7 @@ func observeProfilesOfRoles(ctx context.Context, o *observation) error {
 	return o.readProfiles(ctx, names)
 }
 
-func (o *observation) readProfiles(ctx context.Context, names []string) error {
+func (o *discovery) readProfiles(ctx context.Context, names []string) error {
 	profiles, err := fetchExisting(ctx, names, func(ctx context.Context, name string) (*iamtypes.InstanceProfile, error) {
 		out, err := o.clients.IAM.GetInstanceProfile(ctx, &iam.GetInstanceProfileInput{InstanceProfileName: &name})
 		if err != nil {
@@ -43,7 +43,7 @@ func (o *observation) readProfiles(ctx context.Context, names []string) error {
 
 // convertInstanceProfiles adds the profiles that the cluster owns or uses to the observed resources, and reports the rest as
 // unmanaged. If IAM denies reading profiles, it assumes that the desired ones exist.
-func convertInstanceProfiles(o *observation) {
+func convertInstanceProfiles(o *discovery) {
 	if o.isUnreadable(topology.KindInstanceProfile) {
 		for _, name := range o.wantedNames(topology.KindInstanceProfile) {
 			o.addResource(name, topology.InstanceProfile{Name: name, Ownership: topology.Shared})

@@ -15,7 +15,7 @@ import (
 
 // observeInstanceTypes describes the EC2 instance types that the caller asked for. It uses a filter, because with a list of names
 // one typo would fail the whole call.
-func observeInstanceTypes(ctx context.Context, o *observation) error {
+func observeInstanceTypes(ctx context.Context, o *discovery) error {
 	if len(o.scope.InstanceTypes) == 0 {
 		return nil
 	}

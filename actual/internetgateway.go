@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func observeInternetGateways(ctx context.Context, o *observation) (err error) {
+func observeInternetGateways(ctx context.Context, o *discovery) (err error) {
 	o.gateways, err = describeAll(o.filterSets(topology.KindInternetGateway, "attachment.vpc-id"), func(filters []ec2types.Filter) ([]ec2types.InternetGateway, error) {
 		pages := ec2.NewDescribeInternetGatewaysPaginator(o.clients.EC2, &ec2.DescribeInternetGatewaysInput{Filters: filters, MaxResults: page1000})
 		return awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeInternetGatewaysOutput) []ec2types.InternetGateway { return p.InternetGateways })
@@ -20,7 +20,7 @@ func observeInternetGateways(ctx context.Context, o *observation) (err error) {
 }
 
 // convertInternetGateways adds the gateways that the cluster owns, or whose VPC the manifest names, to the observed resources.
-func convertInternetGateways(o *observation) {
+func convertInternetGateways(o *discovery) {
 	for _, g := range o.gateways {
 		id := aws.ToString(g.InternetGatewayId)
 		tags := ec2Tags(g.Tags)

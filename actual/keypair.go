@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func observeKeyPairs(ctx context.Context, o *observation) (err error) {
+func observeKeyPairs(ctx context.Context, o *discovery) (err error) {
 	o.keyPairs, err = describeAll(o.filterSets(topology.KindKeyPair, "key-name"), func(filters []ec2types.Filter) ([]ec2types.KeyPairInfo, error) {
 		out, err := o.clients.EC2.DescribeKeyPairs(ctx, &ec2.DescribeKeyPairsInput{Filters: filters, IncludePublicKey: aws.Bool(true)})
 		if err != nil {
@@ -24,7 +24,7 @@ func observeKeyPairs(ctx context.Context, o *observation) (err error) {
 
 // convertKeyPairs adds the key pairs that the cluster owns or the manifest names to the observed resources. It names each by its
 // key name, because kops gives all key pairs of a cluster the same Name tag.
-func convertKeyPairs(o *observation) {
+func convertKeyPairs(o *discovery) {
 	for _, k := range o.keyPairs {
 		name := aws.ToString(k.KeyName)
 		tags := ec2Tags(k.Tags)

@@ -16,15 +16,15 @@ type kindObserver struct {
 	description string
 	// calls has one function per round, or nil to skip that round. The calls of all kinds in a round run concurrently, and may
 	// use any response from an earlier round.
-	calls []func(context.Context, *observation) error
+	calls []func(context.Context, *discovery) error
 	// convert turns the responses into resources.
-	convert func(*observation)
+	convert func(*discovery)
 	// canBeShared is true if a manifest can refer to existing resources of this kind by ID.
 	canBeShared bool
 }
 
 // roundCalls is the type of [kindObserver.calls].
-type roundCalls = []func(context.Context, *observation) error
+type roundCalls = []func(context.Context, *discovery) error
 
 var kindObservers = map[topology.Kind]kindObserver{
 	topology.KindDHCPOptions:       {"DHCP options", roundCalls{observeDHCPOptions}, convertDHCPOptions, false},
@@ -90,7 +90,7 @@ var healthKinds = []topology.Kind{
 }
 
 // selectObservers returns all observers or, for a health check, those of healthKinds and instances, in dependency order.
-func (o *observation) selectObservers() []kindObserver {
+func (o *discovery) selectObservers() []kindObserver {
 	if !o.scope.HealthOnly {
 		return allObservers()
 	}
@@ -105,4 +105,4 @@ func (o *observation) selectObservers() []kindObserver {
 
 // convertNothing is the conversion for data that does not become a resource, and for the files and secrets of the state store,
 // which [ObserveStore] reads later.
-func convertNothing(*observation) {}
+func convertNothing(*discovery) {}

@@ -32,7 +32,7 @@ type templateVersion struct {
 	number   string
 }
 
-func observeLaunchTemplates(ctx context.Context, o *observation) (err error) {
+func observeLaunchTemplates(ctx context.Context, o *discovery) (err error) {
 	pages := ec2.NewDescribeLaunchTemplatesPaginator(o.clients.EC2, &ec2.DescribeLaunchTemplatesInput{Filters: o.ownershipFilters(), MaxResults: page200})
 	o.launchTemplates.found, err = awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeLaunchTemplatesOutput) []ec2types.LaunchTemplate { return p.LaunchTemplates })
 	if !o.scope.DeletesCluster { // Karpenter manages its own templates, which have the cluster's tags
@@ -44,7 +44,7 @@ func observeLaunchTemplates(ctx context.Context, o *observation) (err error) {
 }
 
 // observeTemplateVersions reads the latest version of each template, and the versions that groups and instances use.
-func observeTemplateVersions(ctx context.Context, o *observation) error {
+func observeTemplateVersions(ctx context.Context, o *discovery) error {
 	responses, err := awsapi.MapConcurrently(ctx, o.launchTemplates.found, o.readVersions)
 	o.launchTemplates.versions = map[templateVersion]ec2types.LaunchTemplateVersion{}
 	for _, v := range slices.Concat(responses...) {
@@ -60,7 +60,7 @@ func observeTemplateVersions(ctx context.Context, o *observation) error {
 
 // readVersions returns the needed versions of a template. It only uses the cache if the latest version is the only one needed.
 // Versions are immutable but can be deleted, and the template list only proves that the latest one still exists.
-func (o *observation) readVersions(ctx context.Context, t ec2types.LaunchTemplate) (versions []ec2types.LaunchTemplateVersion, err error) {
+func (o *discovery) readVersions(ctx context.Context, t ec2types.LaunchTemplate) (versions []ec2types.LaunchTemplateVersion, err error) {
 	needed := o.versionsNeeded(t)
 	if len(needed) > 1 {
 		return o.describeVersions(ctx, t, needed)
@@ -78,7 +78,7 @@ func (o *observation) readVersions(ctx context.Context, t ec2types.LaunchTemplat
 	return versions, err
 }
 
-func (o *observation) describeVersions(ctx context.Context, t ec2types.LaunchTemplate, numbers []string) ([]ec2types.LaunchTemplateVersion, error) {
+func (o *discovery) describeVersions(ctx context.Context, t ec2types.LaunchTemplate, numbers []string) ([]ec2types.LaunchTemplateVersion, error) {
 	input := ec2.DescribeLaunchTemplateVersionsInput{LaunchTemplateId: t.LaunchTemplateId, Versions: numbers}
 	out, err := o.clients.EC2.DescribeLaunchTemplateVersions(ctx, &input)
 	if err == nil {
@@ -98,7 +98,7 @@ func (o *observation) describeVersions(ctx context.Context, t ec2types.LaunchTem
 
 // versionsNeeded returns the numbers of a template's latest version and of the versions that groups and instances use. It runs
 // while the warm pools are still being read, so for their instances it relies on their tags.
-func (o *observation) versionsNeeded(t ec2types.LaunchTemplate) []string {
+func (o *discovery) versionsNeeded(t ec2types.LaunchTemplate) []string {
 	var used []templateVersion
 	for _, g := range o.groups.found {
 		used = append(used, o.pinnedVersion(g))
@@ -120,7 +120,7 @@ func formatVersion(n *int64) string { return strconv.FormatInt(aws.ToInt64(n), 1
 
 // resolveVersion resolves "$Latest", "$Default" or an empty version to the template's current version number. Any other version
 // is returned unchanged.
-func (o *observation) resolveVersion(template, version string) templateVersion {
+func (o *discovery) resolveVersion(template, version string) templateVersion {
 	for _, t := range o.launchTemplates.found {
 		if aws.ToString(t.LaunchTemplateId) != template {
 			continue
@@ -136,7 +136,7 @@ func (o *observation) resolveVersion(template, version string) templateVersion {
 }
 
 // templateImageIDs returns the distinct AMI IDs of all observed template versions, sorted.
-func (o *observation) templateImageIDs() []string {
+func (o *discovery) templateImageIDs() []string {
 	ids := map[string]bool{}
 	for _, v := range o.launchTemplates.versions {
 		if v.LaunchTemplateData != nil && v.LaunchTemplateData.ImageId != nil {
@@ -148,7 +148,7 @@ func (o *observation) templateImageIDs() []string {
 
 // convertLaunchTemplates adds the latest version of each template to the observed resources. For every version it also hashes the
 // content and extracts the nodeup configuration hash, for the groups and instances that use it.
-func convertLaunchTemplates(o *observation) {
+func convertLaunchTemplates(o *discovery) {
 	names := map[string]string{}
 	for _, t := range o.launchTemplates.found {
 		names[aws.ToString(t.LaunchTemplateId)] = aws.ToString(t.LaunchTemplateName)
@@ -166,7 +166,7 @@ func convertLaunchTemplates(o *observation) {
 }
 
 // convertLatestVersion adds the latest version of a template to the observed resources, if the cluster owns the template.
-func (o *observation) convertLatestVersion(t ec2types.LaunchTemplate) {
+func (o *discovery) convertLatestVersion(t ec2types.LaunchTemplate) {
 	id := aws.ToString(t.LaunchTemplateId)
 	name := aws.ToString(t.LaunchTemplateName)
 	tags := ec2Tags(t.Tags)

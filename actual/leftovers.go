@@ -40,7 +40,7 @@ const (
 
 // observeLeftovers reads the cluster's snapshots, and the network interfaces and security groups that could block the deletion
 // of its VPCs. It does nothing unless the cluster is being deleted.
-func observeLeftovers(ctx context.Context, o *observation) error {
+func observeLeftovers(ctx context.Context, o *discovery) error {
 	if !o.scope.DeletesCluster {
 		return nil
 	}
@@ -67,7 +67,7 @@ func observeLeftovers(ctx context.Context, o *observation) error {
 }
 
 // vpcIDs returns the sorted IDs of the observed VPCs, and of the VPCs of the observed subnets.
-func (o *observation) vpcIDs() []string {
+func (o *discovery) vpcIDs() []string {
 	ids := awsapi.MapToStrings(o.vpcs.found, func(v ec2types.Vpc) *string { return v.VpcId })
 	ids = append(ids, awsapi.MapToStrings(o.subnets, func(s ec2types.Subnet) *string { return s.VpcId })...)
 	slices.Sort(ids)
@@ -75,7 +75,7 @@ func (o *observation) vpcIDs() []string {
 }
 
 // convertLeftovers reports the resources that will outlive a cluster or block its deletion, if it is being deleted.
-func convertLeftovers(o *observation) {
+func convertLeftovers(o *discovery) {
 	if !o.scope.DeletesCluster {
 		return
 	}
@@ -95,7 +95,7 @@ func convertLeftovers(o *observation) {
 
 // addBlockingLeftover records a leftover that an operator must remove before the cluster's network can be deleted. It replaces
 // any earlier entry for the same resource.
-func (o *observation) addBlockingLeftover(c candidate, reason string) {
+func (o *discovery) addBlockingLeftover(c candidate, reason string) {
 	isSame := func(l Leftover) bool { return l.Kind == c.kind && l.ID == c.id }
 	o.leftovers = slices.DeleteFunc(o.leftovers, isSame)
 	o.addLeftover(c, reason)
@@ -104,7 +104,7 @@ func (o *observation) addBlockingLeftover(c candidate, reason string) {
 
 // addLeftoverVolumes reports the volumes of PersistentVolumeClaims, and volumes that outlived their instance. They contain user
 // data, so only their owner may delete them.
-func (o *observation) addLeftoverVolumes() {
+func (o *discovery) addLeftoverVolumes() {
 	for _, v := range o.volumes {
 		tags := ec2Tags(v.Tags)
 		_, _, _, isEtcd := parseEtcdTag(tags)
@@ -122,7 +122,7 @@ func (o *observation) addLeftoverVolumes() {
 }
 
 // addLeftoverBalancers reports the load balancers that Kubernetes created for Services and Ingresses.
-func (o *observation) addLeftoverBalancers() {
+func (o *discovery) addLeftoverBalancers() {
 	for _, l := range o.loadBalancers.found {
 		arn := aws.ToString(l.LoadBalancerArn)
 		tags := o.loadBalancers.tags[arn]
@@ -139,7 +139,7 @@ func (o *observation) addLeftoverBalancers() {
 
 // addLeftoverSecurityGroups reports security groups that Quorate does not manage. In a VPC that the cluster owns it reports all
 // of them, because any group blocks the VPC's deletion. In a shared VPC it reports those with the cluster's ownership tag.
-func (o *observation) addLeftoverSecurityGroups() {
+func (o *discovery) addLeftoverSecurityGroups() {
 	for _, g := range o.leftoverCandidates.groups {
 		id := aws.ToString(g.GroupId)
 		tags := ec2Tags(g.Tags)
@@ -160,7 +160,7 @@ func (o *observation) addLeftoverSecurityGroups() {
 
 // addLeftoverInterfaces reports the network interfaces that block the deletion of a resource of the cluster. It skips the
 // interfaces of instances, NAT gateways and existing load balancers, because those are already reported.
-func (o *observation) addLeftoverInterfaces() {
+func (o *discovery) addLeftoverInterfaces() {
 	for _, n := range o.leftoverCandidates.interfaces {
 		isOnInstance := n.Attachment != nil && n.Attachment.InstanceId != nil
 		if !o.usesOwnedResource(n) || isOnInstance || isNATGatewayInterface(n) {
@@ -186,7 +186,7 @@ func isNATGatewayInterface(n ec2types.NetworkInterface) bool {
 }
 
 // usesOwnedResource reports whether an interface uses a security group, subnet or VPC that the cluster owns.
-func (o *observation) usesOwnedResource(n ec2types.NetworkInterface) bool {
+func (o *discovery) usesOwnedResource(n ec2types.NetworkInterface) bool {
 	ids := append(awsapi.MapToStrings(n.Groups, func(g ec2types.GroupIdentifier) *string { return g.GroupId }), aws.ToString(n.SubnetId), aws.ToString(n.VpcId))
 	return slices.ContainsFunc(ids, func(id string) bool {
 		r := o.resources[o.refs[id]]
@@ -196,7 +196,7 @@ func (o *observation) usesOwnedResource(n ec2types.NetworkInterface) bool {
 
 // balancerExists reports whether a load balancer still exists. name has the form "net/NAME/ID", as in the description of a
 // network interface.
-func (o *observation) balancerExists(name string) bool {
+func (o *discovery) balancerExists(name string) bool {
 	return slices.ContainsFunc(o.loadBalancers.found, func(l elbtypes.LoadBalancer) bool {
 		return strings.HasSuffix(aws.ToString(l.LoadBalancerArn), "/"+name)
 	})

@@ -16,7 +16,7 @@ import (
 // observeLifecycleHooks reads hooks one group at a time, because AWS has no bulk call. It only reads the groups on which kops
 // creates hooks: all groups if the node termination handler's SQS queue exists, and otherwise those with a warm pool. Hooks are
 // deleted before the queue and the pool, so none are missed.
-func observeLifecycleHooks(ctx context.Context, o *observation) error {
+func observeLifecycleHooks(ctx context.Context, o *discovery) error {
 	groups := slices.DeleteFunc(slices.Clone(o.groups.found), func(g asgtypes.AutoScalingGroup) bool {
 		return o.queues.url == "" && !hadWarmPool(g)
 	})
@@ -41,7 +41,7 @@ func hadWarmPool(g asgtypes.AutoScalingGroup) bool {
 
 // convertLifecycleHooks adds the hooks with a name that kops uses to the observed resources. Hooks have no tags, so the name is
 // the only sign of ownership.
-func convertLifecycleHooks(o *observation) {
+func convertLifecycleHooks(o *discovery) {
 	for _, h := range o.hooks {
 		group := topology.Ref{Kind: topology.KindAutoScalingGroup, Name: aws.ToString(h.AutoScalingGroupName)}
 		resource, inTopology := o.resources[group]

@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func observeListeners(ctx context.Context, o *observation) error {
+func observeListeners(ctx context.Context, o *discovery) error {
 	responses, err := awsapi.MapConcurrently(ctx, o.ownedLoadBalancers(), func(ctx context.Context, l elbtypes.LoadBalancer) ([]elbtypes.Listener, error) {
 		pages := elb.NewDescribeListenersPaginator(o.clients.ELB, &elb.DescribeListenersInput{LoadBalancerArn: l.LoadBalancerArn, PageSize: page400})
 		return awsapi.CollectPages(ctx, pages, func(p *elb.DescribeListenersOutput) []elbtypes.Listener { return p.Listeners })
@@ -22,7 +22,7 @@ func observeListeners(ctx context.Context, o *observation) error {
 }
 
 // convertListeners adds the listeners of the cluster's current network load balancers to the observed resources.
-func convertListeners(o *observation) {
+func convertListeners(o *discovery) {
 	for _, l := range o.listeners {
 		balancer := o.refByID(l.LoadBalancerArn)
 		if balancer.Kind == topology.KindGiven {

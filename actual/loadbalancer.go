@@ -34,7 +34,7 @@ const (
 
 // observeLoadBalancers reads the network load balancers that have not failed. ELB cannot filter by tag, so it lists the whole
 // account.
-func observeLoadBalancers(ctx context.Context, o *observation) error {
+func observeLoadBalancers(ctx context.Context, o *discovery) error {
 	found, err := o.scope.Balancers.loadBalancers.get(ctx, func() ([]elbtypes.LoadBalancer, error) {
 		pages := elb.NewDescribeLoadBalancersPaginator(o.clients.ELB, &elb.DescribeLoadBalancersInput{PageSize: page400})
 		return awsapi.CollectPages(ctx, pages, func(p *elb.DescribeLoadBalancersOutput) []elbtypes.LoadBalancer { return p.LoadBalancers })
@@ -47,7 +47,7 @@ func observeLoadBalancers(ctx context.Context, o *observation) error {
 
 // observeLoadBalancerTags reads the tags of the load balancers and target groups in the cluster's VPCs only, so that hundreds
 // of others in the account cost no extra calls.
-func observeLoadBalancerTags(ctx context.Context, o *observation) error {
+func observeLoadBalancerTags(ctx context.Context, o *discovery) error {
 	var arns []string
 	for _, l := range o.loadBalancers.found {
 		if o.isClusterVPC(l.VpcId) {
@@ -88,19 +88,19 @@ func observeLoadBalancerTags(ctx context.Context, o *observation) error {
 
 // isClusterVPC reports whether a VPC is the cluster's or contains one of its subnets. A VPC that has lost its tags therefore
 // still counts.
-func (o *observation) isClusterVPC(vpc *string) bool {
+func (o *discovery) isClusterVPC(vpc *string) bool {
 	return slices.Contains(o.vpcIDs(), aws.ToString(vpc))
 }
 
 // isOwnedBalancer reports whether tags belong to a network or Classic load balancer that kops created for the API or the
 // bastions. Load balancers that Kubernetes creates for Services have the cluster's tags too, and are excluded.
-func (o *observation) isOwnedBalancer(tags topology.Tags) bool {
+func (o *discovery) isOwnedBalancer(tags topology.Tags) bool {
 	hasKopsName := slices.ContainsFunc(balancerPrefixes, func(prefix string) bool { return tags[topology.TagName] == prefix+"."+o.scope.Cluster })
 	return hasKopsName && o.hasOwnershipTags(tags) && tags[tagService] == ""
 }
 
 // ownedLoadBalancers returns the cluster's network load balancers, newest revision first.
-func (o *observation) ownedLoadBalancers() []elbtypes.LoadBalancer {
+func (o *discovery) ownedLoadBalancers() []elbtypes.LoadBalancer {
 	owned := slices.DeleteFunc(slices.Clone(o.loadBalancers.found), func(l elbtypes.LoadBalancer) bool {
 		return !o.isOwnedBalancer(o.loadBalancers.tags[aws.ToString(l.LoadBalancerArn)])
 	})
@@ -109,12 +109,12 @@ func (o *observation) ownedLoadBalancers() []elbtypes.LoadBalancer {
 }
 
 // balancerRevision returns the value of [tagRevision], or zero for a load balancer that did not replace another.
-func (o *observation) balancerRevision(l elbtypes.LoadBalancer) int64 {
+func (o *discovery) balancerRevision(l elbtypes.LoadBalancer) int64 {
 	revision, _ := strconv.ParseInt(o.loadBalancers.tags[aws.ToString(l.LoadBalancerArn)][tagRevision], 10, 64) // zero if there is none
 	return revision
 }
 
-func observeLoadBalancerAttributes(ctx context.Context, o *observation) (err error) {
+func observeLoadBalancerAttributes(ctx context.Context, o *discovery) (err error) {
 	arns := awsapi.MapToStrings(o.ownedLoadBalancers(), func(l elbtypes.LoadBalancer) *string { return l.LoadBalancerArn })
 	o.loadBalancers.attributes, err = fetchByKey(ctx, arns, func(ctx context.Context, arn string) (attributes, error) {
 		out, err := o.clients.ELB.DescribeLoadBalancerAttributes(ctx, &elb.DescribeLoadBalancerAttributesInput{LoadBalancerArn: &arn})
@@ -128,7 +128,7 @@ func observeLoadBalancerAttributes(ctx context.Context, o *observation) (err err
 
 // convertLoadBalancers adds the newest revision of each of the cluster's network load balancers to the observed resources. It
 // reports older revisions as unmanaged.
-func convertLoadBalancers(o *observation) {
+func convertLoadBalancers(o *discovery) {
 	newest := map[string]int64{}
 	for _, l := range o.ownedLoadBalancers() {
 		arn := aws.ToString(l.LoadBalancerArn)
@@ -155,7 +155,7 @@ func convertLoadBalancers(o *observation) {
 	}
 }
 
-func (o *observation) subnetMappings(l elbtypes.LoadBalancer) []topology.SubnetMapping {
+func (o *discovery) subnetMappings(l elbtypes.LoadBalancer) []topology.SubnetMapping {
 	var mappings []topology.SubnetMapping
 	for _, z := range l.AvailabilityZones {
 		m := topology.SubnetMapping{Subnet: o.refByID(z.SubnetId)}
@@ -178,7 +178,7 @@ func (a attributes) accessLog() topology.AccessLog {
 }
 
 // refsByID converts AWS IDs to sorted references.
-func (o *observation) refsByID(ids []string) []topology.Ref {
+func (o *discovery) refsByID(ids []string) []topology.Ref {
 	var refs []topology.Ref
 	for _, id := range ids {
 		refs = append(refs, o.refByID(&id))

@@ -12,7 +12,7 @@ import (
 )
 
 // observeNATGateways reads the pending and available NAT gateways. AWS keeps listing failed and deleted ones for about an hour.
-func observeNATGateways(ctx context.Context, o *observation) (err error) {
+func observeNATGateways(ctx context.Context, o *discovery) (err error) {
 	alive := awsapi.Filter("state", string(ec2types.NatGatewayStatePending), string(ec2types.NatGatewayStateAvailable))
 	o.natGateways, err = describeAll(o.filterSets(topology.KindNATGateway, "nat-gateway-id"), func(filters []ec2types.Filter) ([]ec2types.NatGateway, error) {
 		pages := ec2.NewDescribeNatGatewaysPaginator(o.clients.EC2, &ec2.DescribeNatGatewaysInput{Filter: append(filters, alive), MaxResults: page1000})
@@ -22,7 +22,7 @@ func observeNATGateways(ctx context.Context, o *observation) (err error) {
 }
 
 // convertNATGateways adds the NAT gateways that the cluster owns or the manifest names by ID to the observed resources.
-func convertNATGateways(o *observation) {
+func convertNATGateways(o *discovery) {
 	for _, n := range o.natGateways {
 		id := aws.ToString(n.NatGatewayId)
 		tags := ec2Tags(n.Tags)

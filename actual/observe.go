@@ -139,7 +139,7 @@ type Leftover struct {
 // Observe reads the cluster's state from AWS. It sends its calls in up to three concurrent rounds. The errors of all calls in a
 // round are joined, so that a user sees all missing permissions at once. They wrap the SDK's errors.
 func Observe(ctx context.Context, c awsapi.Clients, s Scope) (State, error) {
-	o, err := newObservation(c, s)
+	o, err := newDiscovery(c, s)
 	if err != nil {
 		return State{}, err
 	}
@@ -152,7 +152,7 @@ func Observe(ctx context.Context, c awsapi.Clients, s Scope) (State, error) {
 }
 
 // runRound runs the calls of all kinds for one round concurrently.
-func (o *observation) runRound(ctx context.Context, round int) error {
+func (o *discovery) runRound(ctx context.Context, round int) error {
 	_, err := awsapi.MapConcurrently(ctx, o.selectObservers(), func(ctx context.Context, r kindObserver) (done bool, err error) {
 		if round < len(r.calls) && r.calls[round] != nil {
 			err = r.calls[round](ctx, o)
@@ -169,7 +169,7 @@ func (o *observation) runRound(ctx context.Context, round int) error {
 }
 
 // buildState converts the responses to a State, in dependency order.
-func (o *observation) buildState() (State, error) {
+func (o *discovery) buildState() (State, error) {
 	for _, observer := range o.selectObservers() {
 		observer.convert(o)
 	}
@@ -184,7 +184,7 @@ func (o *observation) buildState() (State, error) {
 }
 
 // collectFacts extracts the Facts from the responses. It must run after the conversions, which assign the references.
-func (o *observation) collectFacts() Facts {
+func (o *discovery) collectFacts() Facts {
 	f := Facts{
 		Architectures:        map[string]string{},
 		RootSizes:            map[string]int{},

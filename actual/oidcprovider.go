@@ -24,7 +24,7 @@ type oidcProviderResponse struct {
 // observeOIDCProviders lists the account's providers, and keeps those whose issuer may be the cluster's. The list has issuers
 // but no tags, and reading the tags of every provider would cost one call per cluster in the account. Matching by issuer also
 // finds a provider that was removed from the manifest.
-func observeOIDCProviders(ctx context.Context, o *observation) error {
+func observeOIDCProviders(ctx context.Context, o *discovery) error {
 	out, err := o.clients.IAM.ListOpenIDConnectProviders(ctx, &iam.ListOpenIDConnectProvidersInput{})
 	if err != nil {
 		return err
@@ -40,7 +40,7 @@ func observeOIDCProviders(ctx context.Context, o *observation) error {
 
 // mayBeClusterIssuer reports whether an issuer URL, without its scheme, is desired or contains the cluster name the way kops
 // writes it: as a path segment, or at the end of the host.
-func (o *observation) mayBeClusterIssuer(issuer string) bool {
+func (o *discovery) mayBeClusterIssuer(issuer string) bool {
 	if slices.ContainsFunc(o.wantedNames(topology.KindOIDCProvider), func(w string) bool { return topology.WithWildcardRegion(w) == topology.WithWildcardRegion(issuer) }) {
 		return true
 	}
@@ -51,11 +51,11 @@ func (o *observation) mayBeClusterIssuer(issuer string) bool {
 
 // mayHaveOIDCProvider reports whether the cluster may have an OIDC provider, or wants one. Without one, it has no service
 // account roles.
-func (o *observation) mayHaveOIDCProvider() bool {
+func (o *discovery) mayHaveOIDCProvider() bool {
 	return len(o.oidcProviders.candidates) > 0 || len(o.wantedNames(topology.KindOIDCProvider)) > 0
 }
 
-func observeOIDCProviderDetails(ctx context.Context, o *observation) (err error) {
+func observeOIDCProviderDetails(ctx context.Context, o *discovery) (err error) {
 	o.oidcProviders.found, err = fetchExisting(ctx, o.oidcProviders.candidates, func(ctx context.Context, arn string) (*oidcProviderResponse, error) {
 		out, err := o.clients.IAM.GetOpenIDConnectProvider(ctx, &iam.GetOpenIDConnectProviderInput{OpenIDConnectProviderArn: &arn})
 		return &oidcProviderResponse{arn, out}, err
@@ -65,7 +65,7 @@ func observeOIDCProviderDetails(ctx context.Context, o *observation) (err error)
 
 // convertOIDCProviders adds the providers with the cluster's tags to the observed resources. It reports a desired provider that
 // lacks the tags as unmanaged.
-func convertOIDCProviders(o *observation) {
+func convertOIDCProviders(o *discovery) {
 	for _, p := range o.oidcProviders.found {
 		issuer := "https://" + strings.TrimPrefix(aws.ToString(p.Url), "https://")
 		tags := iamTags(p.Tags)

@@ -23,7 +23,7 @@ type orphanedRoleResponses struct {
 // observeOrphanedRoleNames finds the service account roles that are no longer in the manifest. IAM has no filter for this, so
 // it lists all roles of the account, which is slow and takes one call per 1000 roles. It skips clusters without an OIDC
 // provider, because these roles need the provider and are deleted before it.
-func observeOrphanedRoleNames(ctx context.Context, o *observation) error {
+func observeOrphanedRoleNames(ctx context.Context, o *discovery) error {
 	if !o.mayHaveOIDCProvider() || o.isUnreadable(topology.KindIAMRole) {
 		return nil
 	}
@@ -50,12 +50,12 @@ func isServiceAccountRole(name, cluster string) bool {
 	return hashStart >= 0 && topology.IsTruncatedIAMName(name) && strings.HasPrefix(cluster, owner[:hashStart])
 }
 
-func observeOrphanedRoles(ctx context.Context, o *observation) (err error) {
+func observeOrphanedRoles(ctx context.Context, o *discovery) (err error) {
 	o.orphanedRoles.found, err = fetchExisting(ctx, o.orphanedRoles.names, o.getRole)
 	return err
 }
 
-func convertOrphanedRoles(o *observation) {
+func convertOrphanedRoles(o *discovery) {
 	for _, r := range o.orphanedRoles.found {
 		if o.hasOwnershipTags(iamTags(r.Tags)) {
 			o.addRole(r)
@@ -63,7 +63,7 @@ func convertOrphanedRoles(o *observation) {
 	}
 }
 
-func (o *observation) getRole(ctx context.Context, name string) (*iamtypes.Role, error) {
+func (o *discovery) getRole(ctx context.Context, name string) (*iamtypes.Role, error) {
 	out, err := o.clients.IAM.GetRole(ctx, &iam.GetRoleInput{RoleName: &name})
 	if err != nil {
 		return nil, err

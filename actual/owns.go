@@ -13,7 +13,7 @@ import (
 
 // ownershipFilters returns the EC2 filters for the resources that the cluster owns. They require both ownership tags, because
 // kops sets both, while Kubernetes controllers set only one on most of their resources.
-func (o *observation) ownershipFilters() []ec2types.Filter {
+func (o *discovery) ownershipFilters() []ec2types.Filter {
 	return []ec2types.Filter{
 		awsapi.Filter("tag:"+topology.TagCluster, o.scope.Cluster),
 		awsapi.Filter("tag:"+topology.OwnershipTag(o.scope.Cluster), string(topology.Owned)),
@@ -23,7 +23,7 @@ func (o *observation) ownershipFilters() []ec2types.Filter {
 // filterSets returns the filters for each call needed to find a kind's resources: one for the owned resources, and one more if
 // the manifest names existing ("shared") ones by ID. Shared resources are selected with the filter idFilter, because a list of
 // IDs would fail the call if one of them did not exist.
-func (o *observation) filterSets(kind topology.Kind, idFilter string) [][]ec2types.Filter {
+func (o *discovery) filterSets(kind topology.Kind, idFilter string) [][]ec2types.Filter {
 	lookups := [][]ec2types.Filter{o.ownershipFilters()}
 	if ids := o.shared[kind]; len(ids) > 0 {
 		lookups = append(lookups, []ec2types.Filter{awsapi.Filter(idFilter, ids...)})
@@ -32,7 +32,7 @@ func (o *observation) filterSets(kind topology.Kind, idFilter string) [][]ec2typ
 }
 
 // hasOwnershipTags reports whether tags include both tags that mark a resource as owned by the cluster.
-func (o *observation) hasOwnershipTags(tags topology.Tags) bool {
+func (o *discovery) hasOwnershipTags(tags topology.Tags) bool {
 	return tags.Has(topology.Tags{
 		topology.TagCluster:                    o.scope.Cluster,
 		topology.OwnershipTag(o.scope.Cluster): string(topology.Owned),
@@ -55,7 +55,7 @@ type identity struct {
 
 // identifyResource returns the identity of a candidate. ok is true if the candidate is shared, or has the ownership tags and a
 // Name tag. An owned candidate without a Name tag is reported to the user as unmanaged.
-func (o *observation) identifyResource(c candidate) (ident identity, ok bool) {
+func (o *discovery) identifyResource(c candidate) (ident identity, ok bool) {
 	switch {
 	case o.isShared(c.kind, c.id):
 		return identity{c.id, topology.Shared}, true
@@ -68,9 +68,9 @@ func (o *observation) identifyResource(c candidate) (ident identity, ok bool) {
 	return identity{c.tags[topology.TagName], topology.Owned}, true
 }
 
-// identifyByKey is like [observation.identifyResource] for resources that a manifest can share by a key other than their ID,
+// identifyByKey is like [discovery.identifyResource] for resources that a manifest can share by a key other than their ID,
 // such as a public IP or a VPC ID.
-func (o *observation) identifyByKey(key *string, c candidate) (ident identity, ok bool) {
+func (o *discovery) identifyByKey(key *string, c candidate) (ident identity, ok bool) {
 	if name := aws.ToString(key); o.isShared(c.kind, name) {
 		return identity{name, topology.Shared}, true
 	}
@@ -78,13 +78,13 @@ func (o *observation) identifyByKey(key *string, c candidate) (ident identity, o
 }
 
 // addLeftover records a candidate that Quorate reports to the user but does not manage, with the reason.
-func (o *observation) addLeftover(c candidate, reason string) {
+func (o *discovery) addLeftover(c candidate, reason string) {
 	o.leftovers = append(o.leftovers, Leftover{
 		Kind: c.kind, ID: c.id, Name: c.tags[topology.TagName], Tags: c.tags, Created: c.created, Reason: reason,
 	})
 }
 
 // addUnmetPrerequisite records a problem that an operator must fix before the manifest can be applied.
-func (o *observation) addUnmetPrerequisite(ref topology.Ref, reason condition.Condition) {
+func (o *discovery) addUnmetPrerequisite(ref topology.Ref, reason condition.Condition) {
 	o.unmetPrerequisites = append(o.unmetPrerequisites, UnmetPrerequisite{ref, reason})
 }

@@ -20,7 +20,7 @@ type queueResponses struct {
 	tags       map[string]string
 }
 
-func observeQueues(ctx context.Context, o *observation) error {
+func observeQueues(ctx context.Context, o *discovery) error {
 	out, err := o.clients.SQS.GetQueueUrl(ctx, &sqs.GetQueueUrlInput{QueueName: aws.String(topology.TerminationQueueName(o.scope.Cluster))})
 	if awsapi.IsNotFound(err) {
 		return nil
@@ -34,7 +34,7 @@ func observeQueues(ctx context.Context, o *observation) error {
 
 // observeQueueAttributes reads the queue's attributes and tags. It is not an error if the queue was deleted since its URL was
 // read.
-func observeQueueAttributes(ctx context.Context, o *observation) error {
+func observeQueueAttributes(ctx context.Context, o *discovery) error {
 	if o.queues.url == "" {
 		return nil
 	}
@@ -60,12 +60,12 @@ func observeQueueAttributes(ctx context.Context, o *observation) error {
 }
 
 // queueARN returns the ARN of the cluster's queue, or "" if there is none.
-func (o *observation) queueARN() string {
+func (o *discovery) queueARN() string {
 	return o.queues.attributes[string(sqstypes.QueueAttributeNameQueueArn)]
 }
 
 // convertQueues adds the queue to the observed resources, or reports it as unmanaged if it lacks the cluster's tags.
-func convertQueues(o *observation) {
+func convertQueues(o *discovery) {
 	arn := o.queueARN()
 	if arn == "" {
 		return

@@ -11,14 +11,14 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func observeRouteTables(ctx context.Context, o *observation) (err error) {
+func observeRouteTables(ctx context.Context, o *discovery) (err error) {
 	pages := ec2.NewDescribeRouteTablesPaginator(o.clients.EC2, &ec2.DescribeRouteTablesInput{Filters: o.ownershipFilters(), MaxResults: page100})
 	o.routeTables, err = awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeRouteTablesOutput) []ec2types.RouteTable { return p.RouteTables })
 	return err
 }
 
 // convertRouteTables adds the cluster's route tables, with their routes and subnets, to the observed resources.
-func convertRouteTables(o *observation) {
+func convertRouteTables(o *discovery) {
 	for _, t := range o.routeTables {
 		id := aws.ToString(t.RouteTableId)
 		tags := ec2Tags(t.Tags)
@@ -34,7 +34,7 @@ func convertRouteTables(o *observation) {
 
 // convertRoutes converts the explicitly added routes of a table. It skips local routes, routes propagated by a virtual private
 // gateway, and routes to prefix lists, which belong to gateway endpoints.
-func (o *observation) convertRoutes(table string, list []ec2types.Route) []topology.Route {
+func (o *discovery) convertRoutes(table string, list []ec2types.Route) []topology.Route {
 	var routes []topology.Route
 	for _, r := range list {
 		if aws.ToString(r.GatewayId) == "local" || r.Origin == ec2types.RouteOriginEnableVgwRoutePropagation || r.DestinationPrefixListId != nil {
@@ -65,7 +65,7 @@ func firstNonEmpty(texts ...*string) *string {
 
 // associatedSubnets returns the subnets that are associated, or being associated, with a route table. It skips the main
 // association, which has no subnet.
-func (o *observation) associatedSubnets(t ec2types.RouteTable) []topology.Ref {
+func (o *discovery) associatedSubnets(t ec2types.RouteTable) []topology.Ref {
 	var subnets []topology.Ref
 	for _, a := range t.Associations {
 		isActive := a.AssociationState == nil ||

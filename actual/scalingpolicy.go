@@ -14,7 +14,7 @@ import (
 
 // observeScalingPolicies reads only the groups with [topology.TagScaling], because AWS needs one call per group and most groups
 // have no policy.
-func observeScalingPolicies(ctx context.Context, o *observation) error {
+func observeScalingPolicies(ctx context.Context, o *discovery) error {
 	responses, err := awsapi.MapConcurrently(ctx, o.groupNamesWithTag(topology.TagScaling), awsapi.IgnoreNotFound(func(ctx context.Context, group *string) ([]asgtypes.ScalingPolicy, error) {
 		pages := autoscaling.NewDescribePoliciesPaginator(o.clients.AutoScaling, &autoscaling.DescribePoliciesInput{AutoScalingGroupName: group, MaxRecords: page100})
 		return awsapi.CollectPages(ctx, pages, func(p *autoscaling.DescribePoliciesOutput) []asgtypes.ScalingPolicy { return p.ScalingPolicies })
@@ -25,7 +25,7 @@ func observeScalingPolicies(ctx context.Context, o *observation) error {
 
 // convertScalingPolicies adds the policies whose names start with "quorate-" to the observed resources. Policies added by users
 // or other tools are ignored.
-func convertScalingPolicies(o *observation) {
+func convertScalingPolicies(o *discovery) {
 	for _, p := range o.scalingPolicies {
 		group := topology.Ref{Kind: topology.KindAutoScalingGroup, Name: aws.ToString(p.AutoScalingGroupName)}
 		if _, inTopology := o.resources[group]; !inTopology || !topology.IsScalingName(aws.ToString(p.PolicyName)) {

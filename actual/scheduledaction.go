@@ -14,7 +14,7 @@ import (
 )
 
 // observeScheduledActions lists the actions of the whole region, because asking by group would take one call for each.
-func observeScheduledActions(ctx context.Context, o *observation) (err error) {
+func observeScheduledActions(ctx context.Context, o *discovery) (err error) {
 	pages := autoscaling.NewDescribeScheduledActionsPaginator(o.clients.AutoScaling, &autoscaling.DescribeScheduledActionsInput{MaxRecords: page100})
 	o.scheduledActions, err = awsapi.CollectPages(ctx, pages, func(p *autoscaling.DescribeScheduledActionsOutput) []asgtypes.ScheduledUpdateGroupAction {
 		return p.ScheduledUpdateGroupActions
@@ -23,7 +23,7 @@ func observeScheduledActions(ctx context.Context, o *observation) (err error) {
 }
 
 // collectScheduledActions returns the actions of each of the cluster's groups, sorted by name.
-func (o *observation) collectScheduledActions() map[topology.Ref][]topology.ScheduledAction {
+func (o *discovery) collectScheduledActions() map[topology.Ref][]topology.ScheduledAction {
 	byGroup := map[topology.Ref][]topology.ScheduledAction{}
 	for _, a := range o.scheduledActions {
 		group := topology.Ref{Kind: topology.KindAutoScalingGroup, Name: aws.ToString(a.AutoScalingGroupName)}

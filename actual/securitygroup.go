@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func observeSecurityGroups(ctx context.Context, o *observation) (err error) {
+func observeSecurityGroups(ctx context.Context, o *discovery) (err error) {
 	o.securityGroups, err = describeAll(o.filterSets(topology.KindSecurityGroup, "group-id"), func(filters []ec2types.Filter) ([]ec2types.SecurityGroup, error) {
 		pages := ec2.NewDescribeSecurityGroupsPaginator(o.clients.EC2, &ec2.DescribeSecurityGroupsInput{Filters: filters, MaxResults: page1000})
 		return awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeSecurityGroupsOutput) []ec2types.SecurityGroup { return p.SecurityGroups })
@@ -22,7 +22,7 @@ func observeSecurityGroups(ctx context.Context, o *observation) (err error) {
 
 // convertSecurityGroups adds the groups that the cluster owns or the manifest names by ID to the observed resources. It also
 // notes the tag that Quorate sets on them once it has fully applied the cluster.
-func convertSecurityGroups(o *observation) {
+func convertSecurityGroups(o *discovery) {
 	for _, g := range o.securityGroups {
 		id := aws.ToString(g.GroupId)
 		tags := ec2Tags(g.Tags)

@@ -14,7 +14,7 @@ import (
 
 // observeSecurityGroupRules filters by group rather than by tag, because kops leaves some rules untagged and users add their
 // own.
-func observeSecurityGroupRules(ctx context.Context, o *observation) (err error) {
+func observeSecurityGroupRules(ctx context.Context, o *discovery) (err error) {
 	groups := awsapi.MapToStrings(o.securityGroups, func(g ec2types.SecurityGroup) *string { return g.GroupId })
 	if len(groups) == 0 {
 		return nil
@@ -30,7 +30,7 @@ func observeSecurityGroupRules(ctx context.Context, o *observation) (err error) 
 
 // convertSecurityGroupRules adds the rules of the observed security groups to the observed resources. A rule counts as owned if
 // the cluster owns its group or the rule has the cluster's tags.
-func convertSecurityGroupRules(o *observation) {
+func convertSecurityGroupRules(o *discovery) {
 	for _, r := range o.rules {
 		id := aws.ToString(r.SecurityGroupRuleId)
 		group := o.refByID(r.GroupId)

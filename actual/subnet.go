@@ -16,7 +16,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func observeSubnets(ctx context.Context, o *observation) (err error) {
+func observeSubnets(ctx context.Context, o *discovery) (err error) {
 	o.subnets, err = describeAll(o.filterSets(topology.KindSubnet, "subnet-id"), func(filters []ec2types.Filter) ([]ec2types.Subnet, error) {
 		pages := ec2.NewDescribeSubnetsPaginator(o.clients.EC2, &ec2.DescribeSubnetsInput{Filters: filters, MaxResults: page1000})
 		return awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeSubnetsOutput) []ec2types.Subnet { return p.Subnets })
@@ -25,7 +25,7 @@ func observeSubnets(ctx context.Context, o *observation) (err error) {
 }
 
 // convertSubnets adds the subnets that the cluster owns or the manifest names by ID to the observed resources.
-func convertSubnets(o *observation) {
+func convertSubnets(o *discovery) {
 	for _, s := range o.subnets {
 		id := aws.ToString(s.SubnetId)
 		tags := ec2Tags(s.Tags)
@@ -60,7 +60,7 @@ var inactiveCIDRStates = []ec2types.SubnetCidrBlockStateCode{
 // ipv6CIDR returns a subnet's IPv6 CIDR, or "" if it has none. A CIDR in the VPC's Amazon-provided block is written as "/64#K",
 // because a manifest cannot know that block in advance. If the manifest has a literal CIDR for the subnet, the result is
 // literal too.
-func (o *observation) ipv6CIDR(name string, s ec2types.Subnet) string {
+func (o *discovery) ipv6CIDR(name string, s ec2types.Subnet) string {
 	for _, a := range s.Ipv6CidrBlockAssociationSet {
 		if a.Ipv6CidrBlockState != nil && slices.Contains(inactiveCIDRStates, a.Ipv6CidrBlockState.State) {
 			continue

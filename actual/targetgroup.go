@@ -18,7 +18,7 @@ type targetGroupResponses struct {
 	attributes map[string]attributes // by ARN
 }
 
-func observeTargetGroups(ctx context.Context, o *observation) (err error) {
+func observeTargetGroups(ctx context.Context, o *discovery) (err error) {
 	o.targetGroups.found, err = o.scope.Balancers.targetGroups.get(ctx, func() ([]elbtypes.TargetGroup, error) {
 		pages := elb.NewDescribeTargetGroupsPaginator(o.clients.ELB, &elb.DescribeTargetGroupsInput{PageSize: page400})
 		return awsapi.CollectPages(ctx, pages, func(p *elb.DescribeTargetGroupsOutput) []elbtypes.TargetGroup { return p.TargetGroups })
@@ -26,7 +26,7 @@ func observeTargetGroups(ctx context.Context, o *observation) (err error) {
 	return err
 }
 
-func observeTargetGroupAttributes(ctx context.Context, o *observation) (err error) {
+func observeTargetGroupAttributes(ctx context.Context, o *discovery) (err error) {
 	var arns []string
 	for _, g := range o.targetGroups.found {
 		if ident, _ := o.identifyTargetGroup(g); ident.name != "" {
@@ -46,7 +46,7 @@ func observeTargetGroupAttributes(ctx context.Context, o *observation) (err erro
 // identifyTargetGroup returns the name and ownership of a target group that the cluster owns or the manifest names by ARN. For
 // any other group the name is empty, and reason is set if the user should be told why it is not managed. Kubernetes controllers
 // also create target groups with the cluster's tags, but only kops sets the Name tag to the group's AWS name.
-func (o *observation) identifyTargetGroup(g elbtypes.TargetGroup) (ident identity, reason string) {
+func (o *discovery) identifyTargetGroup(g elbtypes.TargetGroup) (ident identity, reason string) {
 	arn := aws.ToString(g.TargetGroupArn)
 	tags := o.loadBalancers.tags[arn]
 	switch {
@@ -61,7 +61,7 @@ func (o *observation) identifyTargetGroup(g elbtypes.TargetGroup) (ident identit
 }
 
 // convertTargetGroups adds the target groups that the cluster owns or the manifest names by ARN to the observed resources.
-func convertTargetGroups(o *observation) {
+func convertTargetGroups(o *discovery) {
 	for _, g := range o.targetGroups.found {
 		arn := aws.ToString(g.TargetGroupArn)
 		tags := o.loadBalancers.tags[arn]

@@ -16,7 +16,7 @@ import (
 // convertTemplateVersion converts one launch template version from EC2's format to Quorate's. It refers to the key pair and
 // instance profile by name even if they no longer exist, so that deleting a key pair does not change the hash of the template's
 // content, which would replace the instances.
-func (o *observation) convertTemplateVersion(name string, v ec2types.LaunchTemplateVersion) topology.LaunchTemplate {
+func (o *discovery) convertTemplateVersion(name string, v ec2types.LaunchTemplateVersion) topology.LaunchTemplate {
 	data := cmp.Or(v.LaunchTemplateData, &ec2types.ResponseLaunchTemplateData{})
 	image := o.images.findByID(aws.ToString(data.ImageId))
 	eni := primaryInterface(data)

@@ -16,7 +16,7 @@ import (
 
 // observeVolumes reads all volumes of the cluster, including root volumes and Kubernetes volumes. A narrower filter would miss
 // an etcd volume whose role tag was removed, and the plan would then create a second one.
-func observeVolumes(ctx context.Context, o *observation) (err error) {
+func observeVolumes(ctx context.Context, o *discovery) (err error) {
 	pages := ec2.NewDescribeVolumesPaginator(o.clients.EC2, &ec2.DescribeVolumesInput{Filters: o.ownershipFilters(), MaxResults: page1000})
 	o.volumes, err = awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeVolumesOutput) []ec2types.Volume { return p.Volumes })
 	return err
@@ -24,7 +24,7 @@ func observeVolumes(ctx context.Context, o *observation) (err error) {
 
 // convertVolumes adds the cluster's etcd volumes to the observed resources. It only reports those that have failed, or that
 // Quorate has retired: taken out of use, but kept for their data.
-func convertVolumes(o *observation) {
+func convertVolumes(o *discovery) {
 	for _, v := range o.volumes {
 		id := aws.ToString(v.VolumeId)
 		tags := ec2Tags(v.Tags)
@@ -89,7 +89,7 @@ func provisionedPerformance(t ec2types.VolumeType, iops, throughput *int32) (set
 }
 
 // volumeAttachments maps each attached etcd volume to the ID of its instance.
-func (o *observation) volumeAttachments() map[topology.Ref]string {
+func (o *discovery) volumeAttachments() map[topology.Ref]string {
 	instanceIDs := map[topology.Ref]string{}
 	for _, v := range o.volumes {
 		if ref, known := o.refs[aws.ToString(v.VolumeId)]; known && len(v.Attachments) > 0 {

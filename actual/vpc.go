@@ -17,7 +17,7 @@ type vpcResponses struct {
 	dnsSupport, dnsHostnames map[string]bool // by id
 }
 
-func observeVPCs(ctx context.Context, o *observation) (err error) {
+func observeVPCs(ctx context.Context, o *discovery) (err error) {
 	o.vpcs.found, err = describeAll(o.filterSets(topology.KindVPC, "vpc-id"), func(filters []ec2types.Filter) ([]ec2types.Vpc, error) {
 		pages := ec2.NewDescribeVpcsPaginator(o.clients.EC2, &ec2.DescribeVpcsInput{Filters: filters, MaxResults: page1000})
 		return awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeVpcsOutput) []ec2types.Vpc { return p.Vpcs })
@@ -26,7 +26,7 @@ func observeVPCs(ctx context.Context, o *observation) (err error) {
 }
 
 // observeVPCAttributes reads the DNS attributes of each VPC. AWS returns only one attribute per call.
-func observeVPCAttributes(ctx context.Context, o *observation) error {
+func observeVPCAttributes(ctx context.Context, o *discovery) error {
 	var inputs []ec2.DescribeVpcAttributeInput
 	for _, v := range o.vpcs.found {
 		for _, attribute := range []ec2types.VpcAttributeName{ec2types.VpcAttributeNameEnableDnsSupport, ec2types.VpcAttributeNameEnableDnsHostnames} {
@@ -54,7 +54,7 @@ func observeVPCAttributes(ctx context.Context, o *observation) error {
 }
 
 // convertVPCs adds the VPCs that the cluster owns or the manifest names by ID to the observed resources.
-func convertVPCs(o *observation) {
+func convertVPCs(o *discovery) {
 	for _, v := range o.vpcs.found {
 		id := aws.ToString(v.VpcId)
 		tags := ec2Tags(v.Tags)
@@ -100,7 +100,7 @@ func amazonIPv6Block(v ec2types.Vpc) (block netip.Prefix, ok bool) {
 
 // parseCIDR parses and masks a CIDR. Nil or empty text yields the zero prefix. Invalid text fails the observation with an error
 // that names resource.
-func (o *observation) parseCIDR(resource string, text *string) netip.Prefix {
+func (o *discovery) parseCIDR(resource string, text *string) netip.Prefix {
 	if aws.ToString(text) == "" {
 		return netip.Prefix{}
 	}

@@ -11,7 +11,7 @@ import (
 
 // convertVPCCIDRs adds the secondary IPv4 CIDR blocks of the cluster's VPCs to the observed resources. It skips blocks that are
 // still being associated or disassociated.
-func convertVPCCIDRs(o *observation) {
+func convertVPCCIDRs(o *discovery) {
 	for _, v := range o.vpcs.found {
 		vpc, known := o.resources[o.refByID(v.VpcId)].(topology.VPC)
 		if !known {
@@ -32,7 +32,7 @@ func convertVPCCIDRs(o *observation) {
 // withCIDROwnership sets the tags and ownership of a CIDR block. The cluster owns the block if it owns the VPC, and the block
 // is either recorded in a VPC tag or listed in the manifest. Any other block was added by another tool, such as a network
 // plugin.
-func (o *observation) withCIDROwnership(vpc topology.VPC, c topology.VPCCIDR) topology.VPCCIDR {
+func (o *discovery) withCIDROwnership(vpc topology.VPC, c topology.VPCCIDR) topology.VPCCIDR {
 	key := topology.VPCCIDRTag(c.CIDR)
 	if value, tagged := vpc.Tags[key]; tagged {
 		c.Tags = topology.Tags{key: value}

@@ -14,7 +14,7 @@ import (
 
 // observeWarmPools reads the instances of warm pools, which AWS does not list with the instances of their groups. Groups
 // without a pool cost no call.
-func observeWarmPools(ctx context.Context, o *observation) (err error) {
+func observeWarmPools(ctx context.Context, o *discovery) (err error) {
 	var names []string
 	for _, g := range o.groups.found {
 		if g.WarmPoolConfiguration != nil {

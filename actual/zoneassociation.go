@@ -10,7 +10,7 @@ import (
 )
 
 // observeZoneAssociations reads the VPCs that a private zone is associated with, unless finding the zone already returned them.
-func observeZoneAssociations(ctx context.Context, o *observation) error {
+func observeZoneAssociations(ctx context.Context, o *discovery) error {
 	if o.zone.id == "" || !o.scope.Zone.Private || len(o.zone.vpcs) > 0 {
 		return nil
 	}
@@ -23,7 +23,7 @@ func observeZoneAssociations(ctx context.Context, o *observation) error {
 
 // convertZoneAssociations adds the zone's association with the cluster's VPC to the observed resources. The cluster owns the
 // association only if it owns the VPC, because the VPC's other users may rely on it.
-func convertZoneAssociations(o *observation) {
+func convertZoneAssociations(o *discovery) {
 	for _, network := range o.zone.vpcs {
 		vpc, known := o.resources[o.refByID(network.VPCId)]
 		if known {

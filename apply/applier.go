@@ -1,66 +1,189 @@
 package apply
 
 import (
+	"cmp"
 	"context"
-	"slices"
+	"log/slog"
+	"time"
 
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/apply/action"
+	"github.com/quorate/quorate/apply/creation"
+	"github.com/quorate/quorate/apply/disruption"
+	"github.com/quorate/quorate/apply/etcd"
+	"github.com/quorate/quorate/apply/input"
+	"github.com/quorate/quorate/apply/node"
+	"github.com/quorate/quorate/apply/quorum"
 	"github.com/quorate/quorate/apply/resource"
-	"github.com/quorate/quorate/apply/scope"
+	"github.com/quorate/quorate/apply/restore"
+	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/internal/keysample"
+	"github.com/quorate/quorate/topology"
 )
+
+// Etcd probes etcd members and transfers leadership. [etcdclient.Prober] implements it. An implementation that is also a
+// [Maintainer] is used for etcd maintenance.
+type Etcd interface {
+	actual.EtcdProber
+	node.Leadership
+}
+
+// Kubernetes is the API of a cluster. [kube.Cluster] implements it.
+type Kubernetes interface {
+	actual.KubernetesAPI
+	node.Kubernetes
+}
+
+// RestoreFinisher compares the restored etcd main with a sample of its backup, and deletes the entries of API servers that are
+// gone.
+type RestoreFinisher func(ctx context.Context, main etcdclient.Cluster, sample keysample.Sample) (etcdclient.Restored, error)
+
+// Config connects an [Applier] to a cluster.
+type Config struct {
+	Clients awsapi.Clients
+	Cluster string
+	// Commit is the commit being applied; it goes into the tokens that make
+	// creating calls idempotent.
+	Commit string
+	// Etcd probes the cluster's etcd members.
+	Etcd Etcd
+	// FinishRestore is required to restore etcd.
+	FinishRestore RestoreFinisher
+	// Kubernetes is the cluster's Kubernetes API. Without it no node can be drained, and instances count as ready when AWS says so.
+	Kubernetes Kubernetes
+	// Keys generates the contents of the secrets in the state store. Without it, no secret can be created.
+	Keys resource.Keys
+	// Now returns the current time. If nil, AWS's clock is used.
+	Now func() time.Time
+	// CheckPause reads the state store, and is called immediately before each new disruption, from several goroutines.
+	// It returns nil, or a [*condition.WaitError]: with the code [condition.Paused] if the cluster is paused, and with
+	// another code if the store cannot be read. If CheckPause is nil, no disruption starts.
+	CheckPause disruption.PauseCheck
+}
+
+// Input is what the operations decide from, with their records and the functions that save those.
+type Input struct {
+	input.Cluster
+	// Rollout is the rollout's record, compared with the observation. It may be nil.
+	Rollout     *rollout.Tracker
+	SaveRollout func(context.Context, rollout.Record) error
+	// Restore is the latest recorded etcd restore.
+	Restore     restore.Restore
+	SaveRestore func(context.Context, restore.Restore) error
+	// SaveCreated merges changes into the stored log of created resources that AWS may not show yet.
+	SaveCreated func(ctx context.Context, changes creation.Log) error
+	Maintenance etcd.MaintenancePolicy
+
+	// ConfirmCommit returns a wait unless the manifests are known to be the newest. Progress is called with each outcome. Both
+	// are called from several goroutines, and may be nil.
+	ConfirmCommit func(context.Context) error
+	Progress      func(Outcome)
+	// Log gets every decision, at debug level. It may be nil.
+	Log *slog.Logger
+}
 
 // An Applier changes one cluster. It always writes. Plan-only mode does not create one.
 type Applier struct{ cfg Config }
 
-// New returns an Applier. It makes no API call.
-func New(cfg Config) *Applier { return &Applier{cfg} }
-
-// NeverPaused is a [scope.Config.CheckPause] that never reports a pause. It is for clusters without a state store, as in
+// NeverPaused is a [Config.CheckPause] that never reports a pause. It is for clusters without a state store, as in
 // tests.
 func NeverPaused(context.Context) error { return nil }
 
-// Run applies as much of the plan as is possible now. When ctx is canceled, no further step starts, but calls in progress
-// finish. If the plan has a change that the planner has refused (a forbidden change), Run applies none of its steps and only
-// calls [Applier.Recover].
+// New returns an Applier. It makes no API call.
+func New(cfg Config) *Applier {
+	if cfg.Now == nil {
+		cfg.Now = awsapi.Now
+	}
+	return &Applier{cfg}
+}
+
+// Run does as much as the input's mode allows now. When ctx is canceled, no further step starts, but calls in progress finish.
 func (a *Applier) Run(ctx context.Context, in Input) Report {
-	if forbidden := in.Plan.Forbidden(); len(forbidden) > 0 {
-		return a.refusePlan(ctx, in, forbidden)
-	}
-	mode := scope.Apply
-	if in.Paused.Code != "" {
-		mode = scope.FinishInFlight
-	}
-	return runOperations(ctx, scope.New(a.cfg, in, mode))
-}
-
-// Recover repairs broken nodes, and either finishes removing each node that a rollout has taken out of service or returns it to
-// service. It applies no step of the plan, and needs only the observed state and the settings from the input.
-func (a *Applier) Recover(ctx context.Context, in Input) Report {
-	in.Target = Target{Rolling: in.Rolling, Maintenance: in.Maintenance, Checks: in.Checks, Digest: in.Digest, Confirmations: in.Confirmations}
-	report := runOperations(ctx, scope.New(a.cfg, in, scope.FinishInFlight))
-	endsUnattended := func(c condition.Condition) bool { return !c.Who.IsPerson() || !c.Until.IsZero() }
-	report.Recovering = report.Recovering || report.Acted() || slices.ContainsFunc(report.WaitReasons(), endsUnattended)
-	return report
-}
-
-// refusePlan repairs the cluster without applying the plan, and reports every forbidden change as failed. If AWS did not yet show
-// a newly created resource when the plan was made, it reports a wait instead.
-func (a *Applier) refusePlan(ctx context.Context, in Input, forbidden []diff.Change) Report {
-	report := a.Recover(ctx, in)
-	if stale := in.StaleRead(); stale.Code != "" { // the next plan may have no forbidden change
-		report.Recovering = true
-		report.NotReady = slices.Insert(report.NotReady, 0, stale)
-		return report
-	}
-	for _, c := range forbidden {
-		report.Outcomes = append(report.Outcomes, Outcome{Ref: c.Ref, Effect: c.Effect, State: Failed, Reason: c.Reason.Prefix("not allowed: ")})
-	}
-	return report
+	reader := actual.AWSReader{Clients: a.cfg.Clients, Cluster: a.cfg.Cluster}
+	return newExecutor(a.cfg, reader, in).runOperations(awsapi.WithoutPermit(ctx))
 }
 
 // MarkApplied tags the EC2 resources with the given IDs with [topology.TagApplied], which records that Quorate has fully applied
 // the cluster's manifests. It makes one call. It is idempotent.
 func (a *Applier) MarkApplied(ctx context.Context, ids []string) error {
 	return resource.MarkApplied(ctx, a.cfg.Clients, ids)
+}
+
+// An executor holds the clients of one reconcile. The operations never see it.
+type executor struct {
+	cfg       Config
+	in        Input
+	reader    actual.Reader
+	resources *resource.Client
+	remover   *node.Remover
+	recorder  *node.Recorder
+	gate      *quorum.Gate
+	// write and calls are the ways out to AWS that tests of the control plane replace.
+	write func(context.Context, action.Action) error
+	calls node.Calls
+}
+
+func newExecutor(cfg Config, reader actual.Reader, in Input) *executor {
+	in.Log = cmp.Or(in.Log, slog.New(slog.DiscardHandler))
+	in.Rollout = cmp.Or(in.Rollout, &rollout.Tracker{})
+	if in.Progress == nil {
+		in.Progress = func(Outcome) {}
+	}
+	e := &executor{cfg: cfg, in: in, reader: reader, recorder: node.NewRecorder(in.Rollout, in.SaveRollout)}
+	e.resources = resource.New(resource.Config{
+		Clients: cfg.Clients, Cluster: cfg.Cluster, Commit: cfg.Commit, Now: cfg.Now, Keys: cfg.Keys,
+		Plan: in.Plan, Bindings: in.Bindings, Created: in.Created, SaveCreated: in.SaveCreated,
+	})
+	e.remover = node.NewRemover(node.Config{
+		Clients: cfg.Clients, Resources: e.resources, Kubernetes: cfg.Kubernetes, Reader: reader, Recorder: e.recorder,
+		CheckPause: cfg.CheckPause, Now: cfg.Now, Log: in.Log, RestoredAt: in.Restore.Started,
+	}, in.Cluster)
+	e.gate = &quorum.Gate{
+		Observe:    func(ctx context.Context) (health.ControlPlane, error) { return e.observe(ctx, in.Expected()) },
+		CheckPause: cfg.CheckPause,
+		Initial:    in.Health,
+	}
+	e.write = e.changeResource
+	e.calls = e.remover.Calls()
+	return e
+}
+
+// observe reads the control plane afresh, and expects the groups and members of want.
+func (e *executor) observe(ctx context.Context, want topology.Topology) (health.ControlPlane, error) {
+	observer := actual.Observer{Cluster: e.cfg.Cluster, AWS: e.reader, Etcd: e.cfg.Etcd, Kubernetes: e.cfg.Kubernetes, Now: e.cfg.Now}
+	seen, err := observer.ReadControlPlane(ctx, want, e.resources.IDs())
+	if err != nil {
+		return health.ControlPlane{}, err
+	}
+	return health.AssessControlPlane(*seen, e.in.Rolling), nil
+}
+
+// controlPlane returns the remover of control-plane nodes. broken are the groups whose node a repair takes out.
+func (e *executor) controlPlane(ctx context.Context, in input.Cluster, broken []topology.Ref) node.ControlPlane {
+	return node.ControlPlane{
+		Input:              in,
+		Broken:             broken,
+		MayReplaceReadOnly: func(s health.ControlPlane) condition.Condition { return etcd.MayReplaceReadOnly(e.etcdInput(ctx, s)) },
+		Gate:               e.gate,
+		Recorder:           e.recorder,
+		Reader:             e.reader,
+		Calls:              e.calls,
+		Leadership:         e.cfg.Etcd,
+		Do:                 func(ctx context.Context, all ...action.Action) error { return e.doAll(ctx, all, &Outcome{}) },
+		Now:                e.cfg.Now,
+		Log:                e.in.Log,
+	}
+}
+
+func (e *executor) newRunner() runner {
+	return runner{Changed: e.gate.MarkChanged, Progress: e.in.Progress, Now: e.cfg.Now}
+}
+
+// detach returns a context for calls that must finish even if the service is stopping.
+func detach(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(context.WithoutCancel(ctx), stepTimeout)
 }

@@ -2,71 +2,98 @@ package apply
 
 import (
 	"context"
+	"slices"
 
-	"github.com/quorate/quorate/apply/operation/maintenance"
-	"github.com/quorate/quorate/apply/operation/member"
-	"github.com/quorate/quorate/apply/operation/repair"
-	"github.com/quorate/quorate/apply/operation/restore"
-	"github.com/quorate/quorate/apply/operation/rollout"
-	"github.com/quorate/quorate/apply/operation/stop"
-	"github.com/quorate/quorate/apply/operation/teardown"
-	"github.com/quorate/quorate/apply/order"
-	"github.com/quorate/quorate/apply/scope"
-	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/apply/input"
+	"github.com/quorate/quorate/apply/rollout"
+	"github.com/quorate/quorate/apply/stop"
+	"github.com/quorate/quorate/condition"
 )
 
-// An Operation is a kind of work that can span several reconciles, such as a rollout or a restore.
-type Operation interface {
-	// Run does the work that is due now, and adds it to the report. If it returns true, no later operation runs.
-	Run(ctx context.Context, report *Report) (exclusive bool)
+// runOperations runs the operations in their order of precedence. A teardown, a restore and a stop exclude all later ones.
+func (e *executor) runOperations(ctx context.Context) (report Report) {
+	// The baseline is saved before anything changes. If that fails, the tracker reports it.
+	_ = e.recorder.Update(context.WithoutCancel(ctx), func(*rollout.Tracker) {})
+	switch {
+	case e.in.Mode == input.ModeTeardown:
+		return e.tearDown(ctx)
+	case e.in.Restore.InProgress():
+		report = e.restoreEtcd(ctx)
+	case stop.IsActive(e.in.Cluster):
+		report = e.stopCluster(ctx)
+	default:
+		report = e.reconcileRunningCluster(ctx)
+	}
+	if ctx.Err() == nil {
+		report.Repairs = append(report.Repairs, reportReleaseError(e.remover.ResumeLaunches(ctx))...)
+	}
+	return report.withHold(e.in)
 }
 
-// A StepHandler is an operation that applies steps of the plan. Each step goes to the first operation that handles it.
-type StepHandler interface {
-	Handles(c diff.Change) bool
-	// RunStep returns nil if the step is done, a [*condition.WaitError], or a failure. It is called from several goroutines.
-	RunStep(ctx context.Context, s order.Step, out *Outcome) error
-}
+func (e *executor) reconcileRunningCluster(ctx context.Context) (report Report) {
+	report.Repairs = e.prepareGroups(ctx)
+	var repaired repairResult
+	if e.in.Health != nil && ctx.Err() == nil {
+		repaired = e.repairGroups(ctx, e.in.Cluster)
+		cleanups := e.cleanUpReplacedMembers(ctx)
+		maintained := e.maintainEtcd(ctx)
 
-// runOperations runs the operations in their order of precedence, until one is exclusive. It then undoes the cordons, taints and
-// suspensions that none of them needed.
-func runOperations(ctx context.Context, s *scope.Scope) (report Report) {
-	rolloutOperation := &rollout.Operation{Scope: s}
-	operations := []Operation{
-		teardown.Operation{Scope: s},
-		restore.Operation{Scope: s},
-		&stop.Operation{Scope: s},
-		repair.Operation{Scope: s},
-		member.Operation{Scope: s},
-		maintenance.Operation{Scope: s},
-		rolloutOperation,
+		report.Repairs = slices.Concat(report.Repairs, repaired.repairs, cleanups, maintained.alarms)
+		report.Halted = repaired.halted
+		report.Maintenance = maintained.Maintenance
+		report.ControlPlane = &maintained.current
 	}
-	s.Runner.ApplyEarly = rolloutOperation.RunEarly
-	s.Runner.Apply = func(ctx context.Context, next order.Step, out *Outcome) error {
-		if err := s.AdmitStep(next.Change); err != nil {
-			return err
-		}
-		return findHandler(operations, next.Change).RunStep(ctx, next, out)
+	plan := e.newPlanRun(repaired)
+	report.Outcomes = plan.runSteps(ctx, e.in.Steps)
+	if ctx.Err() != nil {
+		return report
 	}
-	ctx = awsapi.WithoutPermit(ctx)
-	for _, operation := range operations {
-		if operation.Run(ctx, &report) {
-			break
-		}
-	}
-	report.Repairs = append(report.Repairs, s.ReleaseUnused(ctx, report)...)
-	report.Pods = s.Health.Pods()
+	report.NotReady = plan.listPendingInstances(ctx, report)
+	report = e.finishRollout(ctx, report)
+	report.Repairs = append(report.Repairs, reportReleaseError(plan.releaseNodes(ctx, report))...)
 	return report
 }
 
-// findHandler returns the first operation that handles the change. It never returns nil, because the last operation handles
-// every change.
-func findHandler(operations []Operation, c diff.Change) StepHandler {
-	for _, operation := range operations {
-		if handler, ok := operation.(StepHandler); ok && handler.Handles(c) {
-			return handler
-		}
+// NeedsObservation reports whether the input must have an observation of the control plane and Kubernetes. It need not while the
+// control plane is down on purpose.
+func (in Input) NeedsObservation() bool {
+	if in.Mode == input.ModePlanOnly {
+		return in.HasControlPlane() && !in.Stopped
 	}
-	return nil
+	isDownOnPurpose := in.Mode == input.ModeTeardown || in.Restore.InProgress() || stop.HasReachedControlPlane(in.Cluster)
+	return in.HasControlPlane() && !isDownOnPurpose
+}
+
+// NeedsRollout reports whether [Input.Rollout] must be set. A new cluster needs it even without access to Kubernetes, because
+// its keys will give access later.
+func (in Input) NeedsRollout() bool {
+	switch {
+	case in.Mode == input.ModeTeardown, in.Restore.InProgress():
+		return false
+	case stop.IsActive(in.Cluster) && !stop.IsStarting(in.Cluster):
+		return false
+	}
+	return in.Kubernetes.Nodes.HasAccess || !in.HasControlPlane()
+}
+
+// withHold adds to the report why the plan was not applied.
+func (r Report) withHold(in Input) Report {
+	if in.HasUsablePlan() {
+		if !in.Proposed.Plan.Empty() && !in.Restore.InProgress() {
+			r.Paused = in.Paused
+		}
+		r.Superseded = !in.Mode.AppliesPlan() && len(in.Proposed.EndedHalts) > 0
+		return r
+	}
+	endsUnattended := func(c condition.Condition) bool { return !c.Who.IsPerson() || !c.Until.IsZero() }
+	r.Recovering = r.Recovering || r.Acted() || slices.ContainsFunc(r.WaitReasons(), endsUnattended)
+	if stale := in.Proposed.StaleRead(in.Created); stale.Code != "" { // the next plan may have no forbidden change
+		r.Recovering = true
+		r.NotReady = slices.Insert(r.NotReady, 0, stale)
+		return r
+	}
+	for _, c := range in.Proposed.Plan.Forbidden() {
+		r.Outcomes = append(r.Outcomes, Outcome{Ref: c.Ref, Effect: c.Effect, State: Failed, Reason: c.Reason.Prefix("not allowed: ")})
+	}
+	return r
 }

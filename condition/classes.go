@@ -20,7 +20,7 @@ func (c Condition) NeedsPerson() bool {
 
 // checkOnlyRemedyCodes have no remedy other than to run quorate check.
 var checkOnlyRemedyCodes = []Code{
-	ControlPlaneVacant, EtcdDefragWaits, EtcdHealthUnknown, EtcdMemberUnhealthy, EtcdMemberUnknown, EtcdNearQuota, EtcdReadOnly,
+	EtcdDefragWaits, EtcdHealthUnknown, EtcdMemberUnhealthy, EtcdMemberUnknown, EtcdNearQuota, EtcdReadOnly,
 	EtcdTooFewHealthy, GroupShort, LastToServe,
 }
 

@@ -12,6 +12,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -259,4 +260,12 @@ func (c *Condition) UnmarshalJSON(data []byte) error {
 	*c = Condition(e.plainCondition)
 	c.Decoded = &e.Sentences
 	return nil
+}
+
+// First returns the first of the conditions that is not zero, or the zero condition.
+func First(all ...Condition) Condition {
+	if i := slices.IndexFunc(all, func(c Condition) bool { return c.Code != "" }); i >= 0 {
+		return all[i]
+	}
+	return Condition{}
 }

@@ -116,7 +116,7 @@ func TestCauseIsCompleteWithoutRemedy(t *testing.T) {
 }
 
 func TestJSONRoundTripKeepsMessages(t *testing.T) {
-	sent := Of(ControlPlaneStuck, "zone", "a", "missing", Of(NodeNotJoined, "instance", "i-1"), "instance", "i-1", "limit", time.Hour).Prefix("1/3: ").Suffix("!")
+	sent := Of(ControlPlaneRecovers, "zone", "a", "missing", Of(NodeNotJoined, "instance", "i-1"), "since", time.Hour).WithActor(Operator).Prefix("1/3: ").Suffix("!")
 	text, err := json.Marshal(sent)
 	var got Condition
 	if err := errors.Join(err, json.Unmarshal(text, &got)); err != nil {

@@ -59,3 +59,11 @@ func Recover(err *error) {
 	}
 	*err = Fail(Of(ReconcileCrashed, "what", "the reconcile stopped", "detail", fmt.Sprintf("%v, at %s:%d", bug, frame.File, frame.Line)))
 }
+
+// WaitReason returns the reason of a [*WaitError], and the zero condition for any other error.
+func WaitReason(err error) Condition {
+	if wait, waits := errors.AsType[*WaitError](err); waits {
+		return wait.Reason
+	}
+	return Condition{}
+}

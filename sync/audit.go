@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/apply"
+	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/printable"
@@ -86,7 +87,7 @@ func auditedIdentity(r reconcile.Result) *audit.Identity {
 	planned := r.Planned
 	observed := planned.Identity.Identity
 	switch {
-	case observed.Deleting && r.Mode == reconcile.Teardown:
+	case observed.Deleting && r.Mode == input.ModeTeardown:
 		return &audit.Identity{}
 	case observed.Account == "" || len(planned.Identity.Refused) > 0:
 		return nil

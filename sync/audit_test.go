@@ -12,8 +12,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/quorate/quorate/apply"
-	"github.com/quorate/quorate/apply/controlplane"
-	"github.com/quorate/quorate/apply/controlplane/repair"
+	"github.com/quorate/quorate/apply/action"
+	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/apply/quorum"
 	"github.com/quorate/quorate/condition"
@@ -23,6 +23,7 @@ import (
 	"github.com/quorate/quorate/sync/promotion"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/identity"
+	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/sync/view/audit"
 	"github.com/quorate/quorate/topology"
 )
@@ -92,7 +93,7 @@ func TestReconcileIsAuditedIfItChangedOrRefusedAnything(t *testing.T) {
 			audit.Changed, "done refused"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			record, recorded := buildAuditRecord(c.result.WithStatus())
+			record, recorded := buildAuditRecord(built(c.result))
 			var states []string
 			for _, s := range record.Steps {
 				states = append(states, s.State)
@@ -106,7 +107,7 @@ func TestReconcileIsAuditedIfItChangedOrRefusedAnything(t *testing.T) {
 
 func TestOnlyATeardownRemovesTheIdentityFromTheAuditLog(t *testing.T) {
 	deleting := reconcile.Planned{Identity: identity.Result{Identity: identity.Identity{Account: "111111111111", VPC: "vpc-1", Deleting: true}}}
-	for mode, want := range map[reconcile.Mode]string{reconcile.FinishInFlight: "vpc-1", reconcile.PlanOnly: "vpc-1", reconcile.Teardown: ""} {
+	for mode, want := range map[input.Mode]string{input.ModeFinishInFlight: "vpc-1", input.ModePlanOnly: "vpc-1", input.ModeTeardown: ""} {
 		var record audit.Record
 		fillRecord(reconcile.Result{Planned: deleting, Mode: mode}, &record, desired.Cluster{}, "abc", "")
 		if record.Identity == nil || record.Identity.VPC != want {
@@ -137,17 +138,17 @@ func TestAuditRecordContainsStepsAndQuorumVerdict(t *testing.T) {
 
 func TestOnlyARepairThatActedIsAnAuditStep(t *testing.T) {
 	group := topology.Ref{Kind: topology.KindAutoScalingGroup, Name: "nodes"}
-	advice := repair.Advice{Group: group, Reason: newReason("it hangs")}
+	advice := action.Advice{Group: group, Reason: newReason("it hangs")}
 	step := audit.Step{Ref: group.String(), Effect: "repair", State: "done", Reason: "it hangs", Code: "RequestFailed"}
 	for name, c := range map[string]struct {
-		repair controlplane.Repair
+		repair apply.Repair
 		want   audit.Record
 	}{
-		"done":    {controlplane.Repair{Advice: advice, Acted: true}, audit.Record{Result: audit.Changed, Steps: []audit.Step{step}}},
-		"waiting": {controlplane.Repair{Advice: advice}, audit.Record{}},
-		"denied":  {controlplane.Repair{Advice: advice, Acted: true, Err: errors.New("denied")}, audit.Record{Result: audit.Failed, Reason: step.Reason, Code: step.Code}},
+		"done":    {apply.Repair{Advice: advice, Acted: true}, audit.Record{Result: audit.Changed, Steps: []audit.Step{step}}},
+		"waiting": {apply.Repair{Advice: advice}, audit.Record{}},
+		"denied":  {apply.Repair{Advice: advice, Acted: true, Err: errors.New("denied")}, audit.Record{Result: audit.Failed, Reason: step.Reason, Code: step.Code}},
 	} {
-		record, recorded := buildAuditRecord(reconcile.Result{Report: apply.Report{Repairs: []controlplane.Repair{c.repair}}}.WithStatus())
+		record, recorded := buildAuditRecord(built(reconcile.Result{Report: apply.Report{Repairs: []apply.Repair{c.repair}}}))
 		if d := cmp.Diff(c.want, record); d != "" || recorded != (c.want.Result != "") {
 			t.Errorf("%s: recorded: %t (-want +got):\n%s", name, recorded, d)
 		}
@@ -186,7 +187,7 @@ func TestStartRecordNamesAuthorAndOverride(t *testing.T) {
 		Planned:  reconcile.Planned{Steps: []order.Step{{Change: diff.Change{Ref: vpc, Effect: diff.Create}}}},
 		Decision: &promotion.Decision{Override: "it burns (ada)"},
 	}
-	if r := newStartRecord(result.WithStatus(), "abc", "Bob"); r.Author != "Bob" || len(r.Steps) != 1 || r.Override != "it burns (ada)" {
+	if r := newStartRecord(built(result), "abc", "Bob"); r.Author != "Bob" || len(r.Steps) != 1 || r.Override != "it burns (ada)" {
 		t.Errorf("start record = %+v, want the author, one step and the override", r)
 	}
 }
@@ -198,4 +199,10 @@ func TestAPreflightOverrideIsAudited(t *testing.T) {
 	if record.PreflightOverridden != overridden {
 		t.Errorf("PreflightOverridden = %q, want %q", record.PreflightOverridden, overridden)
 	}
+}
+
+// built returns the result with its status, as a reconcile does.
+func built(r reconcile.Result) reconcile.Result {
+	r.Status = status.Build(r.StatusInput())
+	return r
 }

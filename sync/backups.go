@@ -12,9 +12,9 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/etcdbackup"
+	"github.com/quorate/quorate/sync/backups"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/reconcile"
-	"github.com/quorate/quorate/sync/reconcile/backups"
 	"github.com/quorate/quorate/sync/schedule"
 	"github.com/quorate/quorate/sync/view/web"
 )

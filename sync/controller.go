@@ -504,8 +504,8 @@ func wasCancelledByShutdown(ctx context.Context, r reconcile.Result) bool {
 // service.
 func (s *controller) runRecovering(ctx context.Context, t task) (result reconcile.Result) {
 	defer func() {
-		if result.Status.Sync == "" {
-			result = result.WithStatus()
+		if result.Status.Sync == "" && result.Err != nil {
+			result = reconcile.NotRun(result.Err)
 		}
 	}()
 	defer condition.Recover(&result.Err)

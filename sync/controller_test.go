@@ -19,8 +19,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/quorate/quorate/apply"
-	"github.com/quorate/quorate/apply/controlplane"
-	"github.com/quorate/quorate/apply/controlplane/repair"
+	"github.com/quorate/quorate/apply/action"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
@@ -194,9 +193,9 @@ func (env *testEnv) run(_ context.Context, t task) reconcile.Result {
 	}
 	env.runs = append(env.runs, t.commit[:1]+" "+c.Name)
 	if result := env.results[c.Name]; result != nil {
-		return result()
+		return built(result())
 	}
-	return reconcile.Result{Planned: reconcile.Planned{Cluster: c}}
+	return built(reconcile.Result{Planned: reconcile.Planned{Cluster: c}})
 }
 
 // takeRuns returns the reconciles since the last call, sorted.
@@ -281,9 +280,9 @@ func TestStartupDoesNotOverwriteExistingStatuses(t *testing.T) {
 // The failure is posted once the group has recovered on the old template. The cluster is then not retried.
 func TestAHaltedRollIsAFailureUntilTheNextCommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		halted := apply.Report{Halted: true, Repairs: []controlplane.Repair{{Advice: repair.Advice{Verb: repair.Wait, Reason: newReason("halted: zone a").WithActor(condition.Author)}}}}
+		halted := apply.Report{Halted: true, Repairs: []apply.Repair{{Advice: action.Advice{Verb: action.VerbWait, Reason: newReason("halted: zone a").WithActor(condition.Author)}}}}
 		rollingBack := halted
-		rollingBack.Repairs = []controlplane.Repair{{Advice: repair.Advice{Verb: repair.Terminate, Reason: newReason("halted: going back").WithActor(condition.Service)}, Acted: true}}
+		rollingBack.Repairs = []apply.Repair{{Advice: action.Advice{Verb: action.VerbTerminate, Reason: newReason("halted: going back").WithActor(condition.Service)}, Acted: true}}
 		reports := []apply.Report{rollingBack, rollingBack, halted, halted, halted}
 		env := &testEnv{results: map[string]func() reconcile.Result{"one.example.com": func() reconcile.Result {
 			r := reports[0]

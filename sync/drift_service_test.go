@@ -87,7 +87,7 @@ func TestDriftCorrectionIsAuditedWithTheDriftTrigger(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				planned := reconcile.Planned{Drift: c.report, Steps: steps}
-				if record := newStartRecord(reconcile.Result{Planned: planned}.WithStatus(), "a", ""); record.Trigger != c.startTrigger {
+				if record := newStartRecord(built(reconcile.Result{Planned: planned}), "a", ""); record.Trigger != c.startTrigger {
 					t.Errorf("the start record has the wrong trigger: %+v", record)
 				}
 				recorder := &fakeAuditor{}

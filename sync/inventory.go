@@ -83,7 +83,7 @@ func (s *controller) recordAccepted(m *managedCluster, t task, r reconcile.Resul
 	entry, listed := s.inventory[name]
 	hasValidManifests := t.skipErr == nil && s.clusters[name] == m
 	accepted := r.Mode != "" && r.Hold.Code == ""
-	observed := r.Report.Status != nil
+	observed := r.Report.ControlPlane != nil
 	isFirstEntry := !listed && (r.Err == nil || observed)
 	switch {
 	case hasValidManifests && (accepted || isFirstEntry):

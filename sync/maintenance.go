@@ -3,6 +3,8 @@ package sync
 import (
 	"time"
 
+	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sync/reconcile"
@@ -33,7 +35,7 @@ type etcdSample struct {
 
 // addSamples records the database sizes that a reconcile observed. It returns when to check again, or the zero time if no
 // database is growing fast.
-func (f etcdForecast) addSamples(usage []reconcile.EtcdUsage, now time.Time) (next time.Time) {
+func (f etcdForecast) addSamples(usage []health.EtcdUsage, now time.Time) (next time.Time) {
 	for _, u := range usage {
 		sample := etcdSample{at: now, inUse: u.InUse}
 		if last, seen := f[u.Name]; seen && now.After(last.at) {
@@ -86,7 +88,7 @@ func (s *controller) trackMaintenance(m *managedCluster, c desired.Cluster, r re
 	if maintenance.Unfinished() {
 		next = now
 	}
-	if !next.IsZero() && r.Mode != reconcile.PlanOnly {
+	if !next.IsZero() && r.Mode != input.ModePlanOnly {
 		s.cfg.Schedule.RequeueNoLaterThan(c.Name, next)
 	}
 }

@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/apply/controlplane/etcdclient"
-	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/internal/etcdclient"
 )
 
 func TestAGrowingEtcdIsCheckedBeforeItReachesItsQuota(t *testing.T) {
@@ -18,7 +18,7 @@ func TestAGrowingEtcdIsCheckedBeforeItReachesItsQuota(t *testing.T) {
 		} else if percent >= etcdclient.WarnPercent {
 			return
 		}
-		now = earlierDeadline(now.Add(driftInterval), forecast.addSamples([]reconcile.EtcdUsage{{Name: "main", Size: size}}, now))
+		now = earlierDeadline(now.Add(driftInterval), forecast.addSamples([]health.EtcdUsage{{Name: "main", Size: size}}, now))
 	}
 }
 
@@ -26,7 +26,7 @@ func TestStableEtcdSizeSchedulesNoExtraReconcile(t *testing.T) {
 	now, forecast := time.Date(2026, 12, 1, 0, 0, 0, 0, time.UTC), etcdForecast{}
 	for i := range int64(10) {
 		size := etcdclient.Size{InUse: 1500<<20 + i%2*20<<20, Quota: 2 << 30}
-		if next := forecast.addSamples([]reconcile.EtcdUsage{{Name: "main", Size: size}}, now); !next.IsZero() {
+		if next := forecast.addSamples([]health.EtcdUsage{{Name: "main", Size: size}}, now); !next.IsZero() {
 			t.Fatalf("an extra reconcile is scheduled in %s, want none", next.Sub(now))
 		}
 		now = now.Add(10 * time.Minute)

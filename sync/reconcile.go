@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/apply"
+	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sync/promotion"
@@ -35,14 +36,11 @@ func (r *repository) reconcileAndPublish(ctx context.Context, t task) reconcile.
 	c := t.cluster
 	began := time.Now()
 	result := r.reconcileWithClaims(ctx, t)
-	hadLease := result.Mode != reconcile.PlanOnly || result.Hold.Code == condition.PlanUnconfirmed
+	hadLease := result.Mode != input.ModePlanOnly || result.Hold.Code == condition.PlanUnconfirmed
 	locationChanged := t.skipErr == nil && t.accepted.ConfigBase != "" && t.accepted != locationOf(c)
 	if locationChanged && !result.Mode.AppliesPlan() && !errors.Is(result.Err, lease.ErrHeld) {
 		// The commit names another region or state store, perhaps by mistake. Check and repair the cluster at its old location.
-		accepted := r.reconcileUnderLease(ctx, reconcile.Request{Cluster: clusterAt(t.accepted), Skip: condition.Fail(result.Hold)})
-		result.Report = accepted.Report
-		result.Status.Health = accepted.Status.Health
-		result = result.WithStatus()
+		result = r.reconcileUnderLease(ctx, reconcile.Request{Cluster: clusterAt(t.accepted), Skip: condition.Fail(result.Hold), Unapplied: new(result)})
 		hadLease = false
 	}
 	result.Status.Name = c.Name
@@ -59,7 +57,7 @@ func (r *repository) reconcileAndPublish(ctx context.Context, t task) reconcile.
 		r.publisher.setReconciled(ctx, t, result.Status, hadLease && !s.cfg.PlanOnly)
 	}
 	switch {
-	case result.Report.Status != nil:
+	case result.Report.ControlPlane != nil:
 		s.health.RecordObservation(c.Name, nil)
 	case !errors.Is(result.Err, lease.ErrHeld) && !errors.Is(result.Err, context.Canceled):
 		s.health.RecordObservation(c.Name, result.Err)
@@ -79,7 +77,7 @@ func (r *repository) reconcileWithClaims(ctx context.Context, t task) reconcile.
 		return r.reconcileUnderLease(ctx, req)
 	}
 	if req.Skip = r.reserveClaims(ctx, t.cluster); req.Skip != nil && t.accepted != locationOf(t.cluster) {
-		return reconcile.Result{Err: req.Skip, Mode: reconcile.PlanOnly, Hold: apply.ReasonOf(req.Skip)}.WithStatus()
+		return reconcile.NotRun(req.Skip)
 	}
 	result := r.reconcileUnderLease(ctx, req)
 	if result.Mode.AppliesPlan() {

@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/examples"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/sync/view/statustext"
 	"github.com/quorate/quorate/topology"
 )
@@ -71,7 +72,7 @@ func TestRemovingAFolderSucceedsOnlyAfterDeletionFinished(t *testing.T) {
 }
 
 func TestDeletedClusterStatusListsRetainedResources(t *testing.T) {
-	state, text := statustext.CommitStatus(reconcile.Result{Planned: teardownPlan(t)}.WithStatus().Status, 0)
+	state, text := statustext.CommitStatus(status.Build(reconcile.Result{Planned: teardownPlan(t)}.StatusInput()), 0)
 	if want := "deleted; 1 snapshots of its etcd volumes are kept; left to you: volume vol-9; remove the folder"; state != commitstatus.Success || text != want {
 		t.Errorf("status = %s: %s; want success with the retained resources", state, text)
 	}

@@ -144,8 +144,9 @@ func validateRules(repo *gitrepo.Repo, commit string) []desired.Problem {
 func (r *repository) resultHandler() func(schedule.Reason, desired.Cluster, reconcile.Result) {
 	return func(reason schedule.Reason, c desired.Cluster, result reconcile.Result) {
 		var live reconcile.LiveFacts
-		if status := result.Report.Status; status != nil {
-			live.ControlPlane = new(status.Compact())
+		if seen := result.Report.ControlPlane; seen != nil {
+			live.ControlPlane = new(*seen)
+			live.ControlPlane.ControlPlane = seen.Compact()
 		}
 		r.lastLiveFacts.Store(c.Name, live)
 		r.reviews.Observe(c.Name, result)

@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/review"
+	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/sync/view/audit"
 	"github.com/quorate/quorate/sync/view/notify"
 	"github.com/quorate/quorate/sync/view/rollouts"
@@ -69,6 +70,7 @@ type rolloutSource struct {
 
 // RecordStart opens the rollout record and then the audit record. In this order, both are uploaded before anything changes.
 func (s rolloutSource) RecordStart(ctx context.Context, result reconcile.Result, commit string) error {
+	result.Status = status.Build(result.StatusInput()) // the start of a change is published before it has a result
 	s.rollouts.Start(s.rolloutTarget(s.cluster, commit, true), result.Status)
 	if record, found := s.rollouts.Latest(s.cluster.Name); found && !record.Published.Start {
 		limited, cancel := context.WithTimeout(ctx, postTimeout)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/drift"
@@ -36,7 +37,7 @@ func TestStatusesGoToTouchedClustersAndOneRollUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const one, two = "c1.example.com", "c2.example.com"
 		healthy := func() reconcile.Result {
-			return reconcile.Result{Mode: reconcile.Apply, Planned: reconcile.Planned{Drift: &drift.Report{PreviouslyApplied: true}}}
+			return reconcile.Result{Mode: input.ModeApply, Planned: reconcile.Planned{Drift: &drift.Report{PreviouslyApplied: true}}}
 		}
 		env, files := &testEnv{results: map[string]func() reconcile.Result{}}, map[string]string{}
 		for i := range 40 {

@@ -22,10 +22,10 @@ import (
 	"golang.org/x/tools/txtar"
 
 	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply"
-	"github.com/quorate/quorate/apply/controlplane"
 	"github.com/quorate/quorate/apply/preflight"
-	"github.com/quorate/quorate/apply/validation"
+	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
@@ -525,8 +525,9 @@ func (b *fakeAWS) Planner(_ context.Context, c desired.Cluster) (reconcile.Plann
 			return state, err
 		},
 		Preflight: func(context.Context, preflight.Input) (preflight.Findings, error) { return preflight.Findings{}, nil },
-		Status: func(context.Context, desired.Cluster, topology.Bindings) (controlplane.Status, error) {
-			return controlplane.Status{}, errors.New("there is no etcd")
+		Observer:  actual.Observer{AWS: noControlPlane{}, Now: time.Now},
+		ControlPlane: func(context.Context, desired.Cluster, topology.Bindings) (health.ControlPlane, error) {
+			return health.ControlPlane{}, errors.New("there is no etcd")
 		},
 		Identity: &identity.Checker{Account: func(context.Context) (string, error) { return "", nil }, Store: b.ClusterStore, Stores: emptyKopsStore{}},
 	}, nil
@@ -536,7 +537,7 @@ func (b *fakeAWS) Applier(_ context.Context, c desired.Cluster, _ string, _ *lea
 	return b.cluster(c.Name), nil
 }
 
-func (b *fakeAWS) EvaluateChecks(context.Context, desired.Cluster, []rules.Check) []validation.CheckResult {
+func (b *fakeAWS) EvaluateChecks(context.Context, desired.Cluster, []rules.Check) []rollout.CheckResult {
 	return nil
 }
 
@@ -578,4 +579,11 @@ func (emptyKopsStore) Objects(context.Context, string, string) ([]kopsstore.Obje
 
 func (emptyKopsStore) Stat(context.Context, string) (kopsstore.Object, error) {
 	return kopsstore.Object{}, fs.ErrNotExist
+}
+
+// noControlPlane is an AWS whose control plane cannot be read.
+type noControlPlane struct{ actual.Reader }
+
+func (noControlPlane) ControlPlane(context.Context, topology.Topology, topology.Bindings) (actual.Resources, error) {
+	return actual.Resources{}, errors.New("there is no etcd")
 }

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/sim/statetest"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
@@ -108,7 +109,7 @@ func newFleet(t testing.TB, url string) fleet {
 		Schedule: must(schedule.New(schedule.Config{})),
 		Auditor:  must(audit.Open(audit.Config{State: open("audit"), Write: func(context.Context, func(audit.Tree) error) error { return nil }})),
 		Run: func(_ context.Context, t task) reconcile.Result {
-			return reconcile.Result{Mode: reconcile.Apply, Planned: reconcile.Planned{Cluster: t.cluster}, Err: claims.recordAccepted(t.cluster)}
+			return built(reconcile.Result{Mode: input.ModeApply, Planned: reconcile.Planned{Cluster: t.cluster}, Err: claims.recordAccepted(t.cluster)})
 		},
 	}))
 	return f

@@ -16,7 +16,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/quorate/quorate/apply"
-	"github.com/quorate/quorate/apply/controlplane"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/sim/statetest"
 	"github.com/quorate/quorate/sync/reconcile"
@@ -150,7 +149,7 @@ func TestSuccessStatusCountsTheChangesOfItsCommit(t *testing.T) {
 	var converged reconcile.Result
 	booting, x, xy, yz := waitingResult("it boots")(), resultWithChanges(nil, "x"), resultWithChanges(nil, "x", "y"), resultWithChanges(nil, "y", "z")
 	repaired, refused := booting, resultWithChanges(nil, "x")
-	repaired.Report.Repairs = []controlplane.Repair{{Acted: true}}
+	repaired.Report.Repairs = []apply.Repair{{Acted: true}}
 	repaired.Report.Repairs[0].Reason = newReason("it hangs")
 	refused.Planned.Plan.Changes[0].Effect, refused.Report.Outcomes[0].Acted = diff.Forbid, false
 	drifted := resultWithChanges(&drift.Report{PreviouslyApplied: true, Findings: []drift.Finding{{}}}, "w")

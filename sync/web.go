@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/sync/checkup"
+	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/state"
@@ -72,22 +72,16 @@ func serviceNameSuffixes(address net.Addr) []string {
 // collectExpiryMetrics sets the metrics of when a cluster's etcd was last backed up and when its certificates expire.
 func (s *Service) collectExpiryMetrics(c desired.Cluster, planned reconcile.Planned) {
 	ctx := context.Background() // each request has its own timeout
-	sources, err := s.access.Sources(ctx, c)
-	if err != nil {
-		return // the next reconcile reports it
-	}
-	sources.Plan = func(context.Context, desired.Cluster) (reconcile.Planned, error) { return planned, nil }
-	skippedChecks := slices.DeleteFunc(checkup.Checks(), func(check string) bool { return check == "backups" || check == "certificates" })
-	facts, err := sources.Gather(ctx, c, skippedChecks...)
-	if err != nil {
+	if planned.Stopped() {
 		return
 	}
-	for _, copied := range facts.Backups {
+	inspector := access.Inspector{Provider: s.access}
+	for _, copied := range inspector.Backups(ctx, planned) {
 		if copied.Backup.Known() && copied.Snapshot.Known() {
 			s.metrics.SetBackupTime(c.Name, copied.Etcd, slices.MaxFunc([]time.Time{copied.Backup.Value, copied.Snapshot.Value}, time.Time.Compare))
 		}
 	}
-	for kind, end := range facts.EarliestExpiries() {
+	for kind, end := range inspector.Certificates(ctx, c, planned.State.Instances).EarliestExpiries() {
 		s.metrics.SetCertificateExpiry(c.Name, kind, end)
 	}
 }

@@ -87,3 +87,9 @@ const TagMountedSize = "quorate.dev/mounted-size/"
 func ActiveInstances(group Ref, instances []Instance) []Instance {
 	return slices.DeleteFunc(slices.Clone(instances), func(m Instance) bool { return m.Group != group || m.IsGone() || m.IsInWarmPool() })
 }
+
+// IsActiveLifecycle reports whether an instance in the given Auto Scaling lifecycle state is active: not terminating, terminated, detaching
+// or detached.
+func IsActiveLifecycle(lifecycle string) bool {
+	return !slices.Contains([]string{"Terminating", "Terminating:Wait", "Terminating:Proceed", "Terminated", "Detaching", "Detached"}, lifecycle)
+}

@@ -1,6 +1,11 @@
 package topology
 
-import "slices"
+import (
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
 
 // Marks are tags in which Quorate records its own progress. They are ignored when AWS is compared with the manifests. The first
 // four are set on Auto Scaling groups while Quorate replaces outdated instances (a rollout) or broken ones (a repair), and are
@@ -28,4 +33,106 @@ var MarkTags = []string{TagTerminated, TagHalted, TagRolledFrom, TagUnhealthy}
 // IsMarkTag reports whether key is one of the tags in which Quorate records its own progress.
 func IsMarkTag(key string) bool {
 	return key == TagApplied || key == TagSuspended || slices.Contains(MarkTags, key)
+}
+
+// Marks are the records of rollouts and repairs that are stored in a group's tags.
+type Marks struct {
+	// Halt is zero unless this group's rollout has failed, which stops (halts) all rollouts of the cluster.
+	Halt Mark
+	// RolledFrom records the launch template version that the group used before the rollout in progress. It is removed when the
+	// rollout has succeeded.
+	RolledFrom Mark
+	// Terminated records the last instance that a repair terminated, and how many were terminated in a row.
+	Terminated Mark
+	// Unhealthy records an instance that had been ready, and when it was first seen unhealthy.
+	Unhealthy Mark
+	// TagKeys lists the keys of the mark tags that the group has.
+	TagKeys []string
+}
+
+// A Mark is the value of one tag on a group. Each kind of mark uses only some of the fields.
+type Mark struct {
+	// Digest is the hash of the manifests in [Marks.Terminated], and the hash of the failed launch template in [Marks.Halt].
+	Digest string
+	// Addons has a hash of each addon that the halted rollout has changed, separated by commas.
+	Addons string
+	At     time.Time
+	// Instance is an EC2 instance id.
+	Instance string
+	// Version is a launch template version; LastGoodVersion is the one that worked before it.
+	Version, LastGoodVersion string
+	// Image is the AMI id of Version.
+	Image string
+	// Count is how many instances were terminated in a row.
+	Count int
+	// Limit is how long an instance may take to become ready (quorate.dev/ready-within), as set when the rollout began.
+	Limit time.Duration
+	// Inconclusive is set while it is unknown whether the instance is broken.
+	Inconclusive bool
+	// Irreversible is set on the mark of a rollout that cannot be rolled back once it has launched an instance, and on that
+	// of a halt that is not rolled back for that reason.
+	Irreversible bool
+}
+
+// IsSet reports whether there is such a mark.
+func (m Mark) IsSet() bool { return !m.At.IsZero() }
+
+// String returns the tag value: key=value pairs separated by spaces. AWS allows at most 256 characters.
+func (m Mark) String() string {
+	words := []string{"at=" + m.At.UTC().Format(time.RFC3339)}
+	for _, w := range []struct{ key, value string }{
+		{"for", m.Digest}, {"addons", m.Addons}, {"instance", m.Instance}, {"version", m.Version}, {"good", m.LastGoodVersion}, {"image", m.Image}, {"count", strconv.Itoa(m.Count)},
+		{"limit", m.Limit.String()},
+	} {
+		if w.value != "" && w.value != "0" && w.value != "0s" {
+			words = append(words, w.key+"="+w.value)
+		}
+	}
+	if m.Inconclusive {
+		words = append(words, "doubt=true")
+	}
+	if m.Irreversible {
+		words = append(words, "irreversible=true")
+	}
+	return strings.Join(words, " ")
+}
+
+// parseMark parses what [Mark.String] wrote. It ignores unknown keys. Without a valid time the mark is not set.
+func parseMark(value string) Mark {
+	var m Mark
+	fields := map[string]*string{"for": &m.Digest, "addons": &m.Addons, "instance": &m.Instance, "version": &m.Version, "good": &m.LastGoodVersion, "image": &m.Image}
+	for word := range strings.FieldsSeq(value) {
+		key, text, _ := strings.Cut(word, "=")
+		switch field := fields[key]; {
+		case field != nil:
+			*field = text
+		case key == "at":
+			m.At, _ = time.Parse(time.RFC3339, text)
+		case key == "count":
+			m.Count, _ = strconv.Atoi(text)
+		case key == "limit":
+			m.Limit, _ = time.ParseDuration(text)
+		case key == "doubt":
+			m.Inconclusive = text == "true"
+		case key == "irreversible":
+			m.Irreversible = text == "true"
+		}
+	}
+	return m
+}
+
+// ParseMarks parses the marks in a group's tags.
+func ParseMarks(tags Tags) Marks {
+	m := Marks{
+		Halt:       parseMark(tags[TagHalted]),
+		RolledFrom: parseMark(tags[TagRolledFrom]),
+		Terminated: parseMark(tags[TagTerminated]),
+		Unhealthy:  parseMark(tags[TagUnhealthy]),
+	}
+	for _, key := range MarkTags {
+		if _, marked := tags[key]; marked {
+			m.TagKeys = append(m.TagKeys, key)
+		}
+	}
+	return m
 }

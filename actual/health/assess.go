@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/internal/printable"
@@ -14,8 +15,12 @@ import (
 
 // Assess computes the health of a cluster. previous is the cluster's last report, or zero. It provides the start times of
 // findings (the problems that a report lists), and distinguishes a cluster that is starting from one that has failed.
-func Assess(o Observation, previous Report) Report {
-	a := &assessment{Observation: o, previous: previous, findings: map[State][]condition.Condition{}}
+func Assess(seen actual.Observation, settings Settings, previous Report) Report {
+	return assess(collectEvidence(seen, settings), previous)
+}
+
+func assess(o evidence, previous Report) Report {
+	a := &assessment{evidence: o, previous: previous, findings: map[State][]condition.Condition{}}
 	hasDowntime := o.Intent.Downtime.Code != ""
 	if len(o.ControlPlane) == 0 && hasDowntime {
 		return a.reportDowntime()
@@ -51,7 +56,7 @@ func Assess(o Observation, previous Report) Report {
 
 // An assessment is the working state of one call to [Assess].
 type assessment struct {
-	Observation
+	evidence
 	previous Report
 	failures []Failure
 	// working are the instances whose nodes are ready, and have no failing static pod or critical pod of a DaemonSet.
@@ -106,7 +111,7 @@ func (a *assessment) buildReport() Report {
 
 // overallState derives the cluster's state from the findings. It only returns Degraded if etcd is known to have quorum.
 func (a *assessment) overallState() State {
-	lacksMajority := slices.ContainsFunc(a.Etcd, func(e EtcdCluster) bool { return e.Margin() < 0 && !e.HasLeader })
+	lacksMajority := slices.ContainsFunc(a.Etcd, func(e etcdEvidence) bool { return e.Margin() < 0 && !e.HasLeader })
 	// A responding API server is weaker evidence of quorum than etcd itself, because it serves from its cache for a while after
 	// quorum is lost. It only counts if Quorate has no access to etcd.
 	provenQuorum := !lacksMajority || a.NoEtcdAccess && a.canReadKubernetes()
@@ -209,13 +214,13 @@ type subject string
 
 func (s subject) String() string { return string(s) }
 
-// HasLostQuorum reports whether any etcd cluster is known to have lost quorum.
-func HasLostQuorum(o Observation) bool {
-	return slices.ContainsFunc(o.Etcd, func(e EtcdCluster) bool { return e.Leaderless || e.hasLostMajority() })
+// hasLostQuorum reports whether any etcd cluster is known to have lost quorum.
+func hasLostQuorum(o evidence) bool {
+	return slices.ContainsFunc(o.Etcd, func(e etcdEvidence) bool { return e.Leaderless || e.hasLostMajority() })
 }
 
 // hasLostMajority reports whether there is no leader and too many voters are known to be down to form a majority.
-func (e EtcdCluster) hasLostMajority() bool { return !e.HasLeader && e.Voters-e.Down < e.Majority }
+func (e etcdEvidence) hasLostMajority() bool { return !e.HasLeader && e.Voters-e.Down < e.Majority }
 
 // checkEtcd adds a finding for each etcd cluster that has lost quorum, is out of space or cannot be checked.
 func (a *assessment) checkEtcd() {
@@ -242,10 +247,10 @@ func (a *assessment) checkEtcd() {
 	}
 }
 
-func hasUnresponsiveMember(n ControlPlaneNode) bool { return n.UnresponsiveInEtcd != "" }
+func hasUnresponsiveMember(n nodeEvidence) bool { return n.UnresponsiveInEtcd != "" }
 
 func (a *assessment) hasWorkingNode() bool {
-	return slices.ContainsFunc(a.ControlPlane, func(n ControlPlaneNode) bool { return len(n.Faults) == 0 })
+	return slices.ContainsFunc(a.ControlPlane, func(n nodeEvidence) bool { return len(n.Faults) == 0 })
 }
 
 // checkKubernetesAPI adds a finding if the API cannot be read: Down if every control-plane node has a fault, else Unknown.
@@ -263,7 +268,7 @@ func (a *assessment) checkKubernetesAPI() {
 }
 
 // nodeDownFinding returns the finding for an unavailable control-plane node.
-func nodeDownFinding(n ControlPlaneNode, why any) condition.Condition {
+func nodeDownFinding(n nodeEvidence, why any) condition.Condition {
 	return condition.Of(condition.ControlPlaneNodeDown, "zone", n.Zone, "why", why).WithSubject(n.Group)
 }
 
@@ -276,7 +281,7 @@ func (a *assessment) checkControlPlaneNodes() {
 		switch {
 		case n.IsNew && !a.Intent.ReplacesControlPlane:
 			continue // the commit that adds it is not applied yet
-		case n.HasVolumes && HasLostQuorum(a.Observation):
+		case n.HasVolumes && hasLostQuorum(a.evidence):
 			continue // without quorum, the last working node fails its checks too
 		case n.Instance == "":
 			finding = nodeDownFinding(n, "it has no running instance")
@@ -302,7 +307,7 @@ func (a *assessment) checkControlPlaneNodes() {
 
 // isPlannedReplacement reports whether a control-plane node is unavailable because Quorate is replacing it, and the replacement
 // is within its time limit.
-func (a *assessment) isPlannedReplacement(n ControlPlaneNode, finding condition.Condition) bool {
+func (a *assessment) isPlannedReplacement(n nodeEvidence, finding condition.Condition) bool {
 	limit := a.recoveryLimit(n.Group)
 	wasPlanned := findSame(a.previous.Pending, finding).Code != ""
 	switch {

@@ -18,13 +18,13 @@ var workers = topology.AutoScalingGroup{Name: "nodes", Role: topology.Worker, Mi
 
 // healthyCluster returns a cluster with the control-plane nodes a, b and c, and the workers w1 and w2. Each worker runs a CoreDNS
 // pod.
-func healthyCluster() Observation {
-	o := Observation{Cluster: Cluster{At: noon, Nodes: map[string]kube.Node{}}, Groups: []topology.AutoScalingGroup{workers}}
+func healthyCluster() evidence {
+	o := evidence{Cluster: Cluster{At: noon, Nodes: map[string]kube.Node{}}, Groups: []topology.AutoScalingGroup{workers}}
 	launched := noon.Add(-time.Hour)
 	for _, id := range []string{"a", "b", "c"} {
 		group := topology.AutoScalingGroup{Name: "control-plane-" + id, Role: topology.ControlPlane, Min: 1}
 		o.Groups = append(o.Groups, group)
-		o.ControlPlane = append(o.ControlPlane, ControlPlaneNode{Group: group.Ref(), Zone: id, Instance: id, Launched: launched})
+		o.ControlPlane = append(o.ControlPlane, nodeEvidence{Group: group.Ref(), Zone: id, Instance: id, Launched: launched})
 		o.Instances = append(o.Instances, topology.Instance{ID: id, Group: group.Ref(), Role: topology.ControlPlane, State: "running", Launched: launched})
 		o.Nodes[id] = kube.Node{Name: id, Ready: true}
 		for _, component := range kube.ControlPlaneComponents {
@@ -37,17 +37,17 @@ func healthyCluster() Observation {
 		o.Pods = append(o.Pods, kube.Pod{Name: "kube-system/coredns-" + id, Node: id, Workload: "kube-system/Deployment/coredns", Critical: true, Ready: true, Created: launched})
 	}
 	o.Workloads = []kube.Workload{{Namespace: "kube-system", Kind: kube.KindDeployment, Name: "coredns", Replicas: 2, IsDNS: true}}
-	o.Etcd = []EtcdCluster{{Quorum: Quorum{Name: "main", Voters: 3, Healthy: 3, Majority: 2}, HasLeader: true}}
+	o.Etcd = []etcdEvidence{{Quorum: Quorum{Name: "main", Voters: 3, Healthy: 3, Majority: 2}, HasLeader: true}}
 	return o
 }
 
 // A change alters an observation.
-type change func(*Observation)
+type change func(*evidence)
 
 func terminate(nodes ...int) change {
-	return func(o *Observation) {
+	return func(o *evidence) {
 		for _, i := range nodes {
-			o.ControlPlane[i] = ControlPlaneNode{Group: o.ControlPlane[i].Group, Zone: o.ControlPlane[i].Zone, Faults: []condition.Condition{condition.Of(condition.InstancesMiscounted)}}
+			o.ControlPlane[i] = nodeEvidence{Group: o.ControlPlane[i].Group, Zone: o.ControlPlane[i].Zone, Faults: []condition.Condition{condition.Of(condition.InstancesMiscounted)}}
 			o.Instances[i].State = "shutting-down"
 		}
 		etcd := &o.Etcd[0]
@@ -55,15 +55,15 @@ func terminate(nodes ...int) change {
 	}
 }
 
-func rolling(o *Observation) { o.Intent = Intent{Changing: true, ReplacesControlPlane: true} }
+func rolling(o *evidence) { o.Intent = Intent{Changing: true, ReplacesControlPlane: true} }
 
-func unreachable(o *Observation) {
+func unreachable(o *evidence) {
 	o.KubernetesError = `list nodes: Get "https://api/api/v1/nodes": socks connect tcp 127.0.0.1:1->api:443: unknown error host unreachable`
 	o.Etcd[0].Healthy, o.Etcd[0].HasLeader, o.Etcd[0].Unreachable = 0, false, "no route to host"
 }
 
 func notReady(ids ...string) change {
-	return func(o *Observation) {
+	return func(o *evidence) {
 		for _, id := range ids {
 			o.Nodes[id] = kube.Node{Name: id, Reason: "its kubelet stopped reporting"}
 		}
@@ -71,7 +71,7 @@ func notReady(ids ...string) change {
 }
 
 func justLaunched(indexes ...int) change {
-	return func(o *Observation) {
+	return func(o *evidence) {
 		for _, i := range indexes {
 			if o.Instances[i].Launched = noon.Add(-time.Minute); i < 3 {
 				o.ControlPlane[i].Launched = o.Instances[i].Launched
@@ -81,7 +81,7 @@ func justLaunched(indexes ...int) change {
 }
 
 func failPods(state string, created time.Time, count int) change {
-	return func(o *Observation) {
+	return func(o *evidence) {
 		for i := len(o.Pods) - count; i < len(o.Pods); i++ {
 			pod := &o.Pods[i]
 			pod.Ready, pod.Problem, pod.State, pod.Created = false, "is not ready", state, created
@@ -90,12 +90,12 @@ func failPods(state string, created time.Time, count int) change {
 }
 
 func deletePods(count int) change {
-	return func(o *Observation) { o.Pods = o.Pods[:len(o.Pods)-count] }
+	return func(o *evidence) { o.Pods = o.Pods[:len(o.Pods)-count] }
 }
 
 // crashPlugin adds a crashing pod of a DaemonSet to each node.
 func crashPlugin(nodes ...string) change {
-	return func(o *Observation) {
+	return func(o *evidence) {
 		for _, node := range nodes {
 			o.Pods = append(o.Pods, kube.Pod{
 				Name:     "kube-system/cilium-" + node,
@@ -112,26 +112,26 @@ func crashPlugin(nodes ...string) change {
 
 // sized sets the minimum and the desired capacity of the workers' group.
 func sized(minimum, desired int) change {
-	return func(o *Observation) {
+	return func(o *evidence) {
 		o.Groups[0].Min = minimum
 		o.Desired = map[topology.Ref]int{workers.Ref(): desired}
 	}
 }
 
 func keepWorkers(count int) change {
-	return func(o *Observation) { o.Instances = o.Instances[:3+count] }
+	return func(o *evidence) { o.Instances = o.Instances[:3+count] }
 }
 
-func deleting(o *Observation) { o.Nodes["w1"] = kube.Node{Deleting: true} }
+func deleting(o *evidence) { o.Nodes["w1"] = kube.Node{Deleting: true} }
 
-func noDNS(o *Observation) { o.Workloads = nil }
+func noDNS(o *evidence) { o.Workloads = nil }
 
-func singleReplica(o *Observation) {
+func singleReplica(o *evidence) {
 	o.Workloads[0].Replicas = 1
 	o.Workloads[0].IsDNS = false
 }
 
-func after(d time.Duration) change { return func(o *Observation) { o.At = o.At.Add(d) } }
+func after(d time.Duration) change { return func(o *evidence) { o.At = o.At.Add(d) } }
 
 func describe(r Report) string {
 	parts := []string{string(r.State)}
@@ -150,31 +150,31 @@ func describe(r Report) string {
 
 func TestAssess(t *testing.T) {
 	type step []change
-	noAccess := func(o *Observation) { o.NoKubernetesAccess = true }
-	replaceWorkers := func(o *Observation) {
+	noAccess := func(o *evidence) { o.NoKubernetesAccess = true }
+	replaceWorkers := func(o *evidence) {
 		justLaunched(3, 4)(o)
 		o.Instances[3].ID = "w3"
 		o.Instances[4].ID = "w4"
 		delete(o.Nodes, "w1")
 		delete(o.Nodes, "w2")
 	}
-	survivorFails := func(o *Observation) {
+	survivorFails := func(o *evidence) {
 		o.ControlPlane[2].HasVolumes = true
 		o.ControlPlane[2].Faults = o.ControlPlane[0].Faults
 		o.ControlPlane[0].IsNew, o.ControlPlane[1].IsNew = true, true // so that only the surviving node could be reported
 	}
-	noMajority := func(o *Observation) {
-		o.Etcd[0] = EtcdCluster{Quorum: Quorum{Name: "main", Voters: 3, Majority: 2}, Down: 1, Unreachable: "timeout"}
+	noMajority := func(o *evidence) {
+		o.Etcd[0] = etcdEvidence{Quorum: Quorum{Name: "main", Voters: 3, Majority: 2}, Down: 1, Unreachable: "timeout"}
 	}
-	noInstances := func(o *Observation) { o.Instances = nil }
-	noControlPlane := func(o *Observation) { o.ControlPlane, o.Groups = nil, nil }
+	noInstances := func(o *evidence) { o.Instances = nil }
+	noControlPlane := func(o *evidence) { o.ControlPlane, o.Groups = nil, nil }
 	allYoung := justLaunched(0, 1, 2, 3, 4)
 	for name, c := range map[string]struct {
 		steps []step // each step is one observation
 		want  string
 	}{
 		"the successors of all workers boot":          {[]step{{notReady("w1", "w2")}, {replaceWorkers}}, "Down NoWorkerReady SystemPodFailing 2 pending"},
-		"a node that only the manifests have":         {[]step{{terminate(0), func(o *Observation) { o.ControlPlane[0].IsNew = true }}}, "Healthy"},
+		"a node that only the manifests have":         {[]step{{terminate(0), func(o *evidence) { o.ControlPlane[0].IsNew = true }}}, "Healthy"},
 		"the control plane was deleted":               {[]step{{noControlPlane}}, "Down ControlPlaneMissing"},
 		"a fault passes without credentials":          {[]step{{noAccess}, {noAccess, terminate(0)}, {noAccess}}, "Unknown expected HealthNoAccess"},
 		"the last node is not blamed for lost quorum": {[]step{{terminate(0, 1), survivorFails}}, "Down QuorumLost"},
@@ -182,9 +182,9 @@ func TestAssess(t *testing.T) {
 		"nothing is wrong":                            {[]step{{}}, "Healthy"},
 		"one member is down":                          {[]step{{terminate(0)}}, "Degraded ControlPlaneNodeDown"},
 		"two members are down":                        {[]step{{terminate(0, 1)}}, "Down QuorumLost ControlPlaneNodeDown"},
-		"no member has a leader":                      {[]step{{func(o *Observation) { o.Etcd[0].Leaderless = true }}}, "Down QuorumLost"},
-		"members are being added":                     {[]step{{func(o *Observation) { o.Etcd[0].Down, o.Etcd[0].Healthy = 2, 1 }}}, "Healthy"},
-		"etcd is full":                                {[]step{{func(o *Observation) { o.Etcd[0].NoSpace = true }}}, "Down EtcdRejectsWrites"},
+		"no member has a leader":                      {[]step{{func(o *evidence) { o.Etcd[0].Leaderless = true }}}, "Down QuorumLost"},
+		"members are being added":                     {[]step{{func(o *evidence) { o.Etcd[0].Down, o.Etcd[0].Healthy = 2, 1 }}}, "Healthy"},
+		"etcd is full":                                {[]step{{func(o *evidence) { o.Etcd[0].NoSpace = true }}}, "Down EtcdRejectsWrites"},
 
 		"a planned replacement":                  {[]step{{rolling, terminate(0)}}, "Healthy 1 pending"},
 		"it stays planned when the plan is done": {[]step{{rolling, terminate(0)}, {terminate(0), after(time.Minute)}}, "Healthy 1 pending"},
@@ -204,7 +204,7 @@ func TestAssess(t *testing.T) {
 		"a worker boots":                  {[]step{{allYoung, notReady("w1")}}, "Healthy 1 pending"},
 		"young workers were ready before": {[]step{{allYoung}, {allYoung, notReady("w1", "w2")}}, "Down NoWorkerReady WorkerDown SystemPodFailing"},
 		"an autoscaler removes a worker":  {[]step{{deleting}}, "Healthy 1 pending"},
-		"a group is below its minimum":    {[]step{{func(o *Observation) { o.Instances = o.Instances[:4] }}}, "Degraded WorkersMissing"},
+		"a group is below its minimum":    {[]step{{func(o *evidence) { o.Instances = o.Instances[:4] }}}, "Degraded WorkersMissing"},
 
 		"all workers vanish in a rollout":        {[]step{{}, {rolling, replaceWorkers}}, "Down NoWorkerReady SystemPodFailing 2 pending"},
 		"so do those of a group without minimum": {[]step{{sized(0, 2)}, {sized(0, 2), noDNS, replaceWorkers}}, "Down NoWorkerReady 2 pending"},
@@ -236,7 +236,7 @@ func TestAssess(t *testing.T) {
 		"a cluster is created":   {[]step{{noControlPlane, noInstances}, {allYoung, rolling, unreachable}}, "Unknown expected ClusterUnreachable"},
 		"it never comes up":      {[]step{{noControlPlane, noInstances}, {allYoung, rolling, unreachable, after(20 * time.Minute)}}, "Unknown ClusterUnreachable"},
 		"its groups are deleted": {[]step{{}, {noControlPlane}}, "Down ControlPlaneMissing"},
-		"a cluster is stopped":   {[]step{{}, {terminate(0, 1, 2), func(o *Observation) { o.Intent.Downtime = condition.Of(condition.ClusterStopped) }}}, "Down expected ClusterStopped"},
+		"a cluster is stopped":   {[]step{{}, {terminate(0, 1, 2), func(o *evidence) { o.Intent.Downtime = condition.Of(condition.ClusterStopped) }}}, "Down expected ClusterStopped"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var report Report
@@ -245,7 +245,7 @@ func TestAssess(t *testing.T) {
 				for _, change := range changes {
 					change(&o)
 				}
-				report = Assess(o, report)
+				report = assess(o, report)
 			}
 			if got := describe(report); got != c.want {
 				t.Errorf("got %q, want %q", got, c.want)
@@ -257,16 +257,16 @@ func TestAssess(t *testing.T) {
 func TestFindingKeepsStartTimeAndOmitsDialDetails(t *testing.T) {
 	o := healthyCluster()
 	unreachable(&o)
-	first := Assess(o, Report{})
+	first := assess(o, Report{})
 	o.At = noon.Add(time.Minute)
-	finding := Assess(o, first).WorstFinding()
+	finding := assess(o, first).WorstFinding()
 	if want := "the Kubernetes API cannot be reached: list nodes: host unreachable"; finding.Cause() != want || !finding.Since.Equal(noon) {
 		t.Errorf("got %q since %s, want %q since noon", finding.Cause(), finding.Since, want)
 	}
 }
 
 func TestAStaleReportIsUnknown(t *testing.T) {
-	report := Assess(healthyCluster(), Report{})
+	report := assess(healthyCluster(), Report{})
 	for age, want := range map[time.Duration]string{time.Minute: "Healthy", 3 * time.Minute: "Unknown HealthStale"} {
 		if got := describe(report.Expire(noon.Add(age), 2*time.Minute)); got != want {
 			t.Errorf("after %s: got %q, want %q", age, got, want)
@@ -276,8 +276,8 @@ func TestAStaleReportIsUnknown(t *testing.T) {
 
 // unresponsive returns a change that makes the etcd member of a control-plane node stop responding. The other members keep
 // quorum.
-func unresponsive(node int) func(*Observation) {
-	return func(o *Observation) {
+func unresponsive(node int) func(*evidence) {
+	return func(o *evidence) {
 		o.ControlPlane[node].UnresponsiveInEtcd = o.Etcd[0].Name
 		o.Etcd[0].Healthy--
 		o.Etcd[0].Unreachable = "connection refused"

@@ -14,9 +14,9 @@ import (
 // circumstances are the operations and faults that the property test combines.
 var circumstances = []change{
 	rolling,
-	func(o *Observation) { o.Intent.Changing = true },
-	func(o *Observation) { o.ControlPlane[1].Leaving = noon },
-	func(o *Observation) { o.Nodes["w2"] = kube.Node{Name: "w2", Ready: true, Draining: noon} },
+	func(o *evidence) { o.Intent.Changing = true },
+	func(o *evidence) { o.ControlPlane[1].Leaving = noon },
+	func(o *evidence) { o.Nodes["w2"] = kube.Node{Name: "w2", Ready: true, Draining: noon} },
 	justLaunched(0, 1, 2),
 	justLaunched(3),
 	justLaunched(4),
@@ -36,7 +36,7 @@ var circumstances = []change{
 }
 
 // randomCluster returns the same observation for the same seed.
-func randomCluster(seed uint64) Observation {
+func randomCluster(seed uint64) evidence {
 	random := rand.New(rand.NewPCG(seed, 0))
 	o := healthyCluster()
 	for _, change := range circumstances {
@@ -53,11 +53,11 @@ func randomCluster(seed uint64) Observation {
 
 // listLosses returns each way to take one ready node, member or system pod out of the observation. A node counts as ready if
 // its system pods are, since a failing pod ends with its node.
-func listLosses(o Observation) map[string]change {
+func listLosses(o evidence) map[string]change {
 	losses := map[string]change{}
 	for i, pod := range o.Pods {
 		if pod.Ready {
-			losses[fmt.Sprint("pod ", i)] = func(o *Observation) { o.Pods = slices.Delete(o.Pods, i, i+1) }
+			losses[fmt.Sprint("pod ", i)] = func(o *evidence) { o.Pods = slices.Delete(o.Pods, i, i+1) }
 		}
 	}
 	for i, m := range o.Instances {
@@ -65,19 +65,19 @@ func listLosses(o Observation) map[string]change {
 		if isFailing || m.IsGone() {
 			continue
 		}
-		loseNode := func(o *Observation) {
+		loseNode := func(o *evidence) {
 			delete(o.Nodes, m.ID)
 			o.Pods = slices.DeleteFunc(o.Pods, func(pod kube.Pod) bool { return pod.Node == m.ID })
 		}
 		losses["node "+m.ID] = loseNode
 		if m.Role.RunsWorkloads() {
-			losses["instance "+m.ID] = func(o *Observation) {
+			losses["instance "+m.ID] = func(o *evidence) {
 				loseNode(o)
 				o.Instances = slices.Delete(o.Instances, i, i+1)
 			}
 		} else if !hasUnresponsiveMember(o.ControlPlane[i]) {
 			losses["the answer of member "+m.ID] = unresponsive(i)
-			losses["member "+m.ID] = func(o *Observation) {
+			losses["member "+m.ID] = func(o *evidence) {
 				o.ControlPlane[i].Faults = []condition.Condition{condition.Of(condition.InstancesMiscounted)}
 				etcd := &o.Etcd[0]
 				etcd.Healthy--
@@ -94,14 +94,14 @@ func TestLosingSomethingReadyNeverImprovesHealth(t *testing.T) {
 		whole := randomCluster(seed)
 		for history, previous := range map[string]Report{
 			"after a restart":    {},
-			"after health":       Assess(healthyCluster(), Report{}),
-			"after other faults": Assess(randomCluster(^seed), Report{}),
+			"after health":       assess(healthyCluster(), Report{}),
+			"after other faults": assess(randomCluster(^seed), Report{}),
 		} {
-			before := Assess(whole, previous)
+			before := assess(whole, previous)
 			for name, lose := range listLosses(whole) {
 				o := randomCluster(seed)
 				lose(&o)
-				got := Assess(o, previous)
+				got := assess(o, previous)
 				isBetter := slices.Index(States(), got.State) > slices.Index(States(), before.State)
 				if isBetter || before.NeedsAttention() && !got.NeedsAttention() {
 					t.Fatalf("seed %d, %s: without %s, %q becomes %q", seed, history, name, describe(before), describe(got))

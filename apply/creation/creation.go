@@ -6,10 +6,12 @@
 package creation
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -98,4 +100,9 @@ func (l Log) With(changes Log) Log {
 	maps.Copy(merged, changes)
 	maps.DeleteFunc(merged, func(_ topology.Ref, e Entry) bool { return e.Started.IsZero() })
 	return merged
+}
+
+// NotVisibleUntil returns the reason to wait for a logged creation that AWS does not show yet. It lasts until the entry expires.
+func NotVisibleUntil(ref topology.Ref, e Entry) condition.Condition {
+	return condition.Of(condition.NotShownYet, "what", cmp.Or(e.ID, ref.String())).WithPeriod(e.Started, e.Expires)
 }

@@ -2,48 +2,175 @@ package node
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"time"
 
-	"github.com/quorate/quorate/apply/controlplane"
-	"github.com/quorate/quorate/apply/resource"
-	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/apply/action"
+	"github.com/quorate/quorate/apply/disruption"
+	"github.com/quorate/quorate/apply/input"
+	"github.com/quorate/quorate/apply/quorum"
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/topology"
 )
 
-// ControlPlane returns the calls that take a control-plane node out of service and terminate it. The caller must authorize each
-// of them in its context, after checking that etcd keeps its quorum.
-func (r *Remover) ControlPlane() controlplane.Remover { return controlPlane{r} }
+// ControlPlane takes control-plane nodes out of service, one at a time and behind the quorum gate. Each method does as much as is
+// safe now, and returns a [*condition.WaitError] if a later reconcile has to continue.
+type ControlPlane struct {
+	Input input.Cluster
+	// Broken are the groups whose node is being terminated, or is waiting to be, because it is broken.
+	Broken []topology.Ref
+	// MayReplaceReadOnly returns why a working node may not be replaced while etcd rejects writes.
+	MayReplaceReadOnly func(health.ControlPlane) condition.Condition
 
-// controlPlane implements [controlplane.Remover].
-type controlPlane struct{ r *Remover }
+	Gate       *quorum.Gate
+	Recorder   *Recorder
+	Reader     actual.Reader
+	Calls      Calls
+	Leadership Leadership
+	// Do carries out actions that remove no node, in order.
+	Do  func(context.Context, ...action.Action) error
+	Now func() time.Time
+	Log *slog.Logger
+}
 
-func (c controlPlane) Deregister(ctx context.Context, balancer topology.Ref, instance string) error {
-	id, err := resource.RequireID(c.r.cfg.Resources.IDs(), balancer)
-	if err != nil {
-		return err
+// A Result says how far a replacement got.
+type Result struct {
+	// Verdict is the last answer of the quorum gate, the check that the node may be removed without risk to etcd quorum; nil if
+	// the gate was not checked.
+	Verdict *quorum.Verdict
+	// Acted reports that something was changed.
+	Acted bool
+	// Terminated reports that the last move has succeeded.
+	Terminated bool
+}
+
+// Replace replaces a group's outdated node with one from the desired launch template.
+func (c ControlPlane) Replace(ctx context.Context, s health.ControlPlane, a action.ReplaceControlPlaneNode) (Result, error) {
+	ref := a.Group.Ref()
+	if err := c.Gate.CheckOneGroup(ref); err != nil {
+		return Result{}, err
 	}
-	return c.r.aws.deregister(ctx, balancer.Kind, id, instance)
+	if err := c.ReturnToServiceExcept(ctx, s, ref); err != nil {
+		return Result{}, err
+	}
+	old, _ := c.Input.OutdatedInstance(ref)
+	p := &replacement{ControlPlane: c, group: a.Group, update: a.Update}
+	err := p.run(ctx, s, old.ID, a.Hold)
+	return p.result, err
 }
 
-func (c controlPlane) Register(ctx context.Context, balancer topology.Ref, instance string) error {
-	return c.r.cfg.Resources.Balancers.Register(ctx, balancer, instance)
+// ReplaceBroken terminates a broken node with the moves of a rollout, as far as they are still possible. record is carried out
+// just before the termination.
+func (c ControlPlane) ReplaceBroken(ctx context.Context, s health.ControlPlane, g input.Group, instance string, record action.Decision) (Result, error) {
+	p := &replacement{ControlPlane: c, group: g.Want, broken: &g, record: record}
+	p.facts.GroupUpdated = true // a repair keeps the group's current launch template
+	err := p.run(ctx, s, instance, condition.Condition{})
+	return p.result, err
 }
 
-func (c controlPlane) DrainNode(ctx context.Context, group topology.Ref, node kube.Node) (kube.Progress, error) {
-	return c.r.drainNode(ctx, group, node)
+// A Removal is the argument of the callback of [ControlPlane.Remove]. By then the node is out of service, and the quorum gate (the
+// check that etcd keeps its quorum without the node) allows its removal.
+type Removal struct {
+	// Down reports that none of the node's etcd members works. A failed termination must then not block their replacement.
+	Down bool
+	// Confirm checks quorum again, and returns a [*condition.WaitError] unless the node may still be removed.
+	Confirm func(context.Context) error
 }
 
-func (c controlPlane) Uncordon(ctx context.Context, node kube.Node) error {
-	return c.r.cfg.Kubernetes.Uncordon(ctx, node)
+// Remove takes the node of a group out of service as a rollout does, and then calls remove in place of terminating it. Each AWS
+// call in remove that can remove capacity is allowed only if the quorum gate still agrees. While hold is set, the node stays in
+// service or returns to it.
+func (c ControlPlane) Remove(ctx context.Context, s health.ControlPlane, group topology.AutoScalingGroup, hold condition.Condition, remove func(context.Context, Removal) error) (Result, error) {
+	p := &replacement{ControlPlane: c, group: group, remove: remove}
+	p.facts.GroupUpdated = true // the group is changed only after its instance is gone
+	err := p.run(ctx, s, s.Node(group.Ref()).Instance, hold)
+	return p.result, err
 }
 
-func (c controlPlane) PostponeDrain(ctx context.Context, node kube.Node) error {
-	return c.r.cfg.Kubernetes.PostponeDrain(ctx, node)
+// returnToService registers the instance with its load balancers again, and uncordons its node. The tag that marks the instance
+// as out of service is removed last, so that the next reconcile finds the instance again after a crash.
+func (c ControlPlane) returnToService(ctx context.Context, n health.Node) error {
+	c.Gate.MarkChanged()
+	for i, ref := range actual.BalancersOf(n.Spec) {
+		if n.Balancers[i].State == health.Registered {
+			continue
+		}
+		if err := c.Calls.Register(ctx, ref, n.Instance); err != nil {
+			return fmt.Errorf("give instance %s back to %s: %w", n.Instance, ref, err)
+		}
+	}
+	if n.KubeNode.Name != "" {
+		if err := c.Calls.Uncordon(ctx, n.KubeNode); err != nil {
+			return err
+		}
+	}
+	return c.Do(ctx, action.UntagInstance{Instance: n.Instance, Key: topology.TagLeaving})
 }
 
-func (c controlPlane) Terminate(ctx context.Context, instance string) error {
-	return c.r.aws.terminateInGroup(ctx, instance, false)
+// ReturnToServiceExcept returns instances that were taken out of service to service, for example because the commit was reverted or
+// another node must be repaired first. An instance that is still to be replaced stays out if it belongs to working, the group
+// that the caller is about to work on, or if working is zero.
+func (c ControlPlane) ReturnToServiceExcept(ctx context.Context, s health.ControlPlane, working topology.Ref) error {
+	for _, n := range s.Nodes {
+		if n.Instance == "" || n.Leaving.IsZero() {
+			continue
+		}
+		old, found := c.Input.OutdatedInstance(n.Group)
+		isOutdated := found && old.ID == n.Instance
+		isReplaced := isOutdated || slices.Contains(c.Broken, n.Group) || c.Input.Plan.ReplacesMembersOf(n.Group)
+		if isReplaced && (working.IsZero() || working == n.Group) {
+			continue
+		}
+		if err := c.returnToService(ctx, n); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
-func (c controlPlane) CompleteHooks(ctx context.Context, group topology.Ref, live controlplane.Group, nodes map[string]kube.Node) error {
-	return c.r.completeHooks(ctx, group, live, nodes)
+// FinishReplacements does the bookkeeping after replacements. It records how long new instances took to become ready, completes
+// the lifecycle hooks of terminating ones, and clears obsolete leadership transfer attempts.
+func (c ControlPlane) FinishReplacements(ctx context.Context, s health.ControlPlane) error {
+	return errors.Join(c.recordReadyTimes(ctx, s), c.completeHooks(ctx, s), c.clearTransferAttempts(ctx, s))
+}
+
+// maxReadyAfter is the longest time to ready that is recorded. A longer one more likely means that no reconcile ran while the
+// instance booted.
+const maxReadyAfter = 30 * time.Minute
+
+// recordReadyTimes tags each instance that is seen ready for the first time with how long that took since its launch.
+func (c ControlPlane) recordReadyTimes(ctx context.Context, s health.ControlPlane) error {
+	for _, n := range s.Nodes {
+		took := c.Now().Sub(n.Launched).Round(time.Second)
+		isNewlyReady := n.Instance != "" && !n.HasReadyAfterTag && n.Ready()
+		if !isNewlyReady || took <= 0 || took > maxReadyAfter {
+			continue
+		}
+		if err := c.Do(ctx, action.TagInstance{Instance: n.Instance, Key: topology.TagReadyAfter, Value: took.String()}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// completeHooks completes the termination lifecycle hooks of the groups whose node may be removed now without risk to etcd
+// quorum. Until its hook is completed, an instance may still run an etcd member that quorum depends on.
+func (c ControlPlane) completeHooks(ctx context.Context, s health.ControlPlane) error {
+	for _, n := range s.Nodes {
+		if quorum.CheckRemoval(s, n.Group).Answer != quorum.Proceed {
+			continue
+		}
+		ctx := disruption.WithPermits(ctx, func(ctx context.Context) (*disruption.Permit, error) {
+			return c.Gate.PermitRemoval(ctx, s, n.Group, disruption.Finish)
+		})
+		if err := c.Calls.CompleteHooks(ctx, n.Group, s.AWS.Groups[n.Group.Name], s.KubeNodes.ByInstance); err != nil {
+			return err
+		}
+	}
+	return nil
 }

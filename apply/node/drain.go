@@ -9,10 +9,9 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	asgtypes "github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
 
-	"github.com/quorate/quorate/apply/controlplane"
+	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply/disruption"
-	"github.com/quorate/quorate/apply/validation"
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
@@ -28,7 +27,7 @@ func (r *Remover) drainWorker(ctx context.Context, group topology.Ref, w worker)
 			return kube.Progress{}, err
 		}
 		balancer, err := r.deregisterWorker(ctx, w)
-		if err != nil || balancer != "" && !r.hasDrainedFor(w.node, r.cfg.Rolling[group].ForceAfter) {
+		if err != nil || balancer != "" && !r.hasDrainedFor(w.node, r.in.Rolling[group].ForceAfter) {
 			return r.flagOverdueDrain(group, w.node, kube.Progress{Balancer: balancer}), err
 		}
 	}
@@ -37,17 +36,14 @@ func (r *Remover) drainWorker(ctx context.Context, group topology.Ref, w worker)
 		return progress, err
 	}
 	// The error can be ignored: if the rollout's state is not saved, no further node is terminated or drained in this reconcile.
-	_ = r.cfg.Health.Update(ctx, func(t *validation.Tracker) condition.Condition {
-		t.RecordEviction(w.ID)
-		return condition.Condition{}
-	})
+	_ = r.cfg.Recorder.Update(ctx, func(t *rollout.Tracker) { t.RecordEviction(w.ID) })
 	return progress, nil
 }
 
 // drainNode advances the drain of a node of any role, and returns what is left.
 func (r *Remover) drainNode(ctx context.Context, group topology.Ref, node kube.Node) (kube.Progress, error) {
 	r.inUse.add(node.Instance)
-	settings := r.cfg.Rolling[group]
+	settings := r.in.Rolling[group]
 	progress, err := r.cfg.Kubernetes.Drain(ctx, node, kube.DrainOptions{Unmanaged: settings.Unmanaged, ForceAfter: settings.ForceAfter})
 	return r.flagOverdueDrain(group, node, progress), err
 }
@@ -55,7 +51,7 @@ func (r *Remover) drainNode(ctx context.Context, group topology.Ref, node kube.N
 // flagOverdueDrain records the group as overdue if the drain has lasted longer than quorate.dev/ready-within. It also sets
 // progress.Overdue, unless the drain will be forced later and so needs no operator.
 func (r *Remover) flagOverdueDrain(group topology.Ref, node kube.Node, progress kube.Progress) kube.Progress {
-	if settings := r.cfg.Rolling[group]; !progress.IsDrained() && r.hasDrainedFor(node, settings.RecoveryLimit()) {
+	if settings := r.in.Rolling[group]; !progress.IsDrained() && r.hasDrainedFor(node, settings.RecoveryLimit()) {
 		r.overdue.add(group.Name)
 		progress.Overdue = settings.ForceAfter == 0
 	}
@@ -73,13 +69,13 @@ func (r *Remover) hasDrainedFor(node kube.Node, d time.Duration) bool {
 func (r *Remover) deregisterWorker(ctx context.Context, w worker) (stillConnected string, err error) {
 	ctx = r.WithPermits(ctx, disruption.Finish, time.Now)
 	refs := sortedRefs(w.balancers)
-	states, err := r.cfg.Resources.Balancers.WithBindings(w.balancers).Health(ctx, refs)
+	states, err := r.cfg.Reader.Targets(ctx, refs, w.balancers)
 	if err != nil {
 		return "", err
 	}
 	for _, ref := range refs {
 		state := states[ref][w.ID]
-		if state != "" && state != controlplane.TargetDraining && state != controlplane.TargetUnhealthyDraining {
+		if state != "" && state != actual.TargetDraining && state != actual.TargetUnhealthyDraining {
 			err := r.aws.deregister(ctx, ref.Kind, w.balancers[ref], w.ID)
 			if isDenied(err) {
 				continue

@@ -13,6 +13,8 @@ import (
 	asgtypes "github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
 	elb "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancingv2"
 
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/pace"
 	"github.com/quorate/quorate/apply/resource"
 	"github.com/quorate/quorate/internal/awsapi"
@@ -77,9 +79,9 @@ func (w *fakeWorker) newRemover(have topology.Topology) *Remover {
 		Clients:    clients,
 		Resources:  resource.New(resource.Config{Clients: clients, Now: time.Now}),
 		Kubernetes: w,
-		Have:       have,
+		Reader:     actual.AWSReader{Clients: clients},
 		Now:        time.Now,
-	})
+	}, input.Cluster{Observation: actual.Observation{State: actual.State{Topology: have}}})
 }
 
 func TestAWorkerLeavesItsTargetGroupBeforeAnyEviction(t *testing.T) {

@@ -5,14 +5,14 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/quorate/quorate/apply/controlplane"
+	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
 )
 
 // completeHooks completes the termination hook for the instances that Quorate has drained itself. Without that an instance
 // would hold its volumes until the hook times out. Instances that others terminated are left to the program that drains them.
-func (r *Remover) completeHooks(ctx context.Context, group topology.Ref, live controlplane.Group, nodes map[string]kube.Node) error {
+func (r *Remover) completeHooks(ctx context.Context, group topology.Ref, live actual.Group, nodes map[string]kube.Node) error {
 	for _, i := range live.Instances {
 		node, joined := nodes[i.ID]
 		if i.Lifecycle != "Terminating:Wait" || !joined || node.Draining.IsZero() {
@@ -35,7 +35,7 @@ func (r *Remover) completeHooks(ctx context.Context, group topology.Ref, live co
 // completeOwnHooks completes the termination hooks that Quorate owns. It ignores the group's other hooks, because it does not
 // know their purpose.
 func (r *Remover) completeOwnHooks(ctx context.Context, group topology.Ref, instance string) (err error) {
-	for _, h := range topology.Of[topology.LifecycleHook](r.cfg.Have) {
+	for _, h := range topology.Of[topology.LifecycleHook](r.in.Have()) {
 		if h.Group == group && h.Transition == topology.Terminating && h.Ownership == topology.Owned {
 			err = errors.Join(err, r.aws.completeHook(ctx, group.Name, h.Name, instance))
 		}

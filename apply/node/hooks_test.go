@@ -10,7 +10,8 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
 
-	"github.com/quorate/quorate/apply/controlplane"
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/resource"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/kube"
@@ -66,8 +67,8 @@ func TestATerminationHookIsCompletedOnlyForAnInstanceThatQuorateDrained(t *testi
 		t.Run(name, func(t *testing.T) {
 			var recorder hookRecorder
 			clients := awsapi.Clients{AutoScaling: autoscaling.New(autoscaling.Options{Region: "us-east-1", HTTPClient: &recorder})}
-			r := NewRemover(Config{Clients: clients, Resources: &resource.Client{}, Kubernetes: c.api, Have: have, Now: time.Now})
-			live := controlplane.Group{Instances: []controlplane.GroupInstance{{ID: "i-1", Lifecycle: c.lifecycle}}}
+			r := NewRemover(Config{Clients: clients, Resources: &resource.Client{}, Kubernetes: c.api, Now: time.Now}, input.Cluster{Observation: actual.Observation{State: actual.State{Topology: have}}})
+			live := actual.Group{Instances: []actual.GroupInstance{{ID: "i-1", Lifecycle: c.lifecycle}}}
 			if err := r.completeHooks(t.Context(), a.Ref(), live, c.nodes); !slices.Equal(recorder.completed, c.want) {
 				t.Errorf("completed %v (%v), want %v", recorder.completed, err, c.want)
 			}

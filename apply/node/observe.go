@@ -9,9 +9,10 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	asgtypes "github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
 
+	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/pace"
-	"github.com/quorate/quorate/apply/resource"
+	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
 )
@@ -65,12 +66,8 @@ func (r *Remover) observeWorkers(ctx context.Context, group topology.AutoScaling
 		return state, nil, err
 	}
 	state.Desired = int(aws.ToInt32(live.DesiredCapacity))
-	state.Settings = r.cfg.Rolling[group.Ref()]
-	for _, m := range r.cfg.Instances {
-		inGroup := m.Group == group.Ref() || m.Detached == group.Ref()
-		if !inGroup || m.IsInWarmPool() {
-			continue
-		}
+	state.Settings = r.in.Rolling[group.Ref()]
+	for _, m := range r.in.InstancesOf(group.Ref()) {
 		w := worker{Instance: newPaceInstance(m, group, live, isOld(m)), observedAt: now}
 		if !w.Detached {
 			w.balancers = workerBalancers(live)
@@ -78,7 +75,7 @@ func (r *Remover) observeWorkers(ctx context.Context, group topology.AutoScaling
 		if len(nodes) > 0 {
 			w.node, w.hasNode = nodes[m.ID]
 			w.node = r.withRemovalReason(w.node, m)
-			w.Ready = w.Ready && w.node.Ready && r.cfg.Health.IsValidated(m.ID)
+			w.Ready = w.Ready && w.node.Ready && Ask(r.cfg.Recorder, func(t *rollout.Tracker) bool { return t.IsValidated(m.ID) })
 			w.Draining = !w.node.Draining.IsZero()
 			w.Blocked = w.node.DrainPostponed
 		}
@@ -89,7 +86,7 @@ func (r *Remover) observeWorkers(ctx context.Context, group topology.AutoScaling
 		state.Instances = append(state.Instances, w.Instance)
 	}
 	if len(drains) == 0 { // only on the first observation; advanceDrains observes a second time
-		err = r.completeHooks(r.WithPermits(ctx, disruption.Finish, time.Now), group.Ref(), resource.GroupOf(live), nodes)
+		err = r.completeHooks(r.WithPermits(ctx, disruption.Finish, time.Now), group.Ref(), actual.GroupOf(live), nodes)
 	}
 	return state, workers, err
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/pace"
 	"github.com/quorate/quorate/apply/resource"
-	"github.com/quorate/quorate/apply/validation"
+	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/kube"
@@ -21,7 +21,7 @@ import (
 // Roll advances the replacement of a worker group's old instances. If the plan also shrinks the group, it first removes the
 // surplus instances, which need no replacements.
 func (r *Remover) Roll(ctx context.Context, group topology.AutoScalingGroup) (acted bool, err error) {
-	if len(r.cfg.Plan.Change(group.Ref()).Surplus()) > 0 {
+	if len(r.in.Plan.Change(group.Ref()).Surplus()) > 0 {
 		return r.scaleDown(ctx, group)
 	}
 	state, workers, err := r.advanceDrains(ctx, group, r.IsOld)
@@ -29,49 +29,38 @@ func (r *Remover) Roll(ctx context.Context, group topology.AutoScalingGroup) (ac
 		return false, err
 	}
 	m := removal{Remover: r, group: group, workers: workers, decision: r.restrictIfPaused(pace.Next(state), workers), phase: disruption.Start}
-	if r.cfg.Paused.Code == "" {
+	if r.in.Paused.Code == "" {
 		if m.waits, err = r.renewWarmPool(ctx, group); err != nil {
 			return false, err
 		}
 	}
-	m.decision.Wait = r.cfg.Health.ExplainWait(group.Ref(), m.decision.Wait)
+	m.decision.Wait = Ask(r.cfg.Recorder, func(t *rollout.Tracker) condition.Condition { return t.ExplainWait(group.Ref(), m.decision.Wait) })
 	m.admit = func(w worker, verb pace.Verb) error {
-		return condition.WaitIdle(r.cfg.Health.MayReplace(group.Ref(), w.ID, verb == pace.Replace))
+		return condition.WaitIdle(r.cfg.Recorder.mayReplace(group.Ref(), w.ID, verb == pace.Replace))
 	}
 	taint := sync.OnceValue(func() error { return r.taintOld(ctx, workers) })
 	m.beforeDrain = func(w worker) error {
-		if err := r.requireLaunchable(ctx, group, w); err != nil {
-			return err
+		if !w.Detached {
+			if err := requireLaunchable(ctx, r.cfg.Reader, r.in.Bindings, group); err != nil {
+				return err
+			}
 		}
-		if r.cfg.AppliesPlan && slices.ContainsFunc(workers, func(w worker) bool { return !w.Old && w.Ready }) { // pods can move to a new node
+		if r.in.Mode.AppliesPlan() && slices.ContainsFunc(workers, func(w worker) bool { return !w.Old && w.Ready }) { // pods can move to a new node
 			if err := taint(); err != nil {
 				return err
 			}
 		}
-		return r.cfg.Health.RecordDrain(ctx, w.node)
+		return r.cfg.Recorder.recordDrain(ctx, w.node)
 	}
 	return m.run(ctx)
 }
 
-// requireLaunchable returns a [*condition.WaitError] if the worker needs a replacement and the group's AMI is deregistered. It
-// checks again here because that may have happened since the plan was made.
-func (r *Remover) requireLaunchable(ctx context.Context, group topology.AutoScalingGroup, w worker) error {
-	if w.Detached {
-		return nil
-	}
-	live, err := r.groups.Group(ctx, group.Name)
-	if err != nil {
-		return err
-	}
-	return condition.WaitIdle(r.cfg.Resources.CheckImage(ctx, group, live.Pinned))
-}
-
 // scaleDown removes the surplus instances of a group, and lowers the desired capacity with each one.
 func (r *Remover) scaleDown(ctx context.Context, group topology.AutoScalingGroup) (acted bool, err error) {
-	if err := r.cfg.Health.Update(ctx, (*validation.Tracker).RemovalHalt); err != nil {
+	if err := r.cfg.Recorder.await(ctx, (*rollout.Tracker).RemovalHalt); err != nil {
 		return false, err
 	}
-	surplus := r.cfg.Plan.Change(group.Ref()).Surplus()
+	surplus := r.in.Plan.Change(group.Ref()).Surplus()
 	state, workers, err := r.advanceDrains(ctx, group, func(m topology.Instance) bool { return diff.ContainsInstance(surplus, m) })
 	if err != nil {
 		return false, err
@@ -93,10 +82,10 @@ func (r *Remover) scaleDown(ctx context.Context, group topology.AutoScalingGroup
 
 // isProgressing reports whether the removal is likely to advance soon. err is the result of [removal.run].
 func (m *removal) isProgressing(err error) bool {
-	limit := m.cfg.Rolling[m.group.Ref()].RecoveryLimit()
+	limit := m.in.Rolling[m.group.Ref()].RecoveryLimit()
 	wait, waits := errors.AsType[*condition.WaitError](err)
 	switch {
-	case !m.cfg.AppliesPlan, m.overdue.has(m.group.Name):
+	case !m.in.Mode.AppliesPlan(), m.overdue.has(m.group.Name):
 		return false
 	case slices.ContainsFunc(m.workers, func(w worker) bool { return w.Leaving && m.hasDrainedFor(w.node, limit) }):
 		return false // a lifecycle hook can hold an instance for two days
@@ -108,17 +97,17 @@ func (m *removal) isProgressing(err error) bool {
 
 // AwaitCapacity returns nil if the remaining groups can take over from the Ready nodes that the plan removes from a group.
 func (r *Remover) AwaitCapacity(ctx context.Context, group topology.Ref) error {
-	nodes, err := r.cfg.Health.Nodes()
-	if err == nil && !slices.ContainsFunc(r.cfg.Plan.Change(group).Surplus(), func(m diff.OldInstance) bool { return nodes[m.ID].Ready }) {
+	nodes := r.in.Kubernetes.Nodes
+	if nodes.Err == nil && !slices.ContainsFunc(r.in.Plan.Change(group).Surplus(), func(m diff.OldInstance) bool { return nodes.ByInstance[m.ID].Ready }) {
 		return nil
 	}
-	return r.cfg.Health.Update(ctx, (*validation.Tracker).AwaitCapacity)
+	return r.cfg.Recorder.await(ctx, (*rollout.Tracker).AwaitCapacity)
 }
 
-// DeleteGroup drains the instances of a worker group, and then deletes the group. If the group has instances, it calls
-// mayDrain first, and stops if that returns an error.
-func (r *Remover) DeleteGroup(ctx context.Context, group topology.AutoScalingGroup, mayDrain func(context.Context) error) error {
-	if err := r.drainGroup(ctx, group, mayDrain); err != nil {
+// DeleteGroup drains the instances of a worker group, and then deletes the group. If the group has instances, it waits
+// while hold is set.
+func (r *Remover) DeleteGroup(ctx context.Context, group topology.AutoScalingGroup, hold condition.Condition) error {
+	if err := r.drainGroup(ctx, group, hold); err != nil {
 		return err
 	}
 	if err := r.cfg.CheckPause.Allow(ctx, disruption.Start); err != nil {
@@ -128,18 +117,18 @@ func (r *Remover) DeleteGroup(ctx context.Context, group topology.AutoScalingGro
 }
 
 // drainGroup drains and terminates the instances of a group. It returns nil once the group can be deleted.
-func (r *Remover) drainGroup(ctx context.Context, group topology.AutoScalingGroup, mayDrain func(context.Context) error) error {
+func (r *Remover) drainGroup(ctx context.Context, group topology.AutoScalingGroup, hold condition.Condition) error {
 	live, err := r.groups.Describe(ctx, group)
 	if err != nil {
 		return err
 	}
-	isEmpty := len(live.Instances) == 0 && len(r.cfg.Plan.Change(group.Ref()).Old) == 0
+	isEmpty := len(live.Instances) == 0 && len(r.in.Plan.Change(group.Ref()).Old) == 0
 	isBeingDeleted := aws.ToString(live.Status) != "" // AWS sets a status only during deletion
 	if isEmpty || isBeingDeleted {
 		return nil
 	}
-	if err := mayDrain(ctx); err != nil {
-		return err
+	if hold.Code != "" {
+		return condition.WaitIdle(hold)
 	}
 	if _, err := r.scaleDown(ctx, group); err != nil {
 		return err
@@ -152,7 +141,7 @@ func (r *Remover) drainGroup(ctx context.Context, group topology.AutoScalingGrou
 
 // RollBack replaces the instances of a failed rollout. The group must already launch its previous launch template version again.
 func (r *Remover) RollBack(ctx context.Context, group topology.AutoScalingGroup) (acted bool, err error) {
-	pinned, ok := topology.Find[topology.AutoScalingGroup](r.cfg.Have, group.Ref())
+	pinned, ok := topology.Find[topology.AutoScalingGroup](r.in.Have(), group.Ref())
 	if !ok {
 		return true, nil
 	}
@@ -179,14 +168,14 @@ func (r *Remover) RollBack(ctx context.Context, group topology.AutoScalingGroup)
 // findSpares returns the IDs of healthy workers that a rollout detached so that their group would launch replacements (maxSurge),
 // and that can be attached again. It returns at most one for each instance that is rolled back.
 func (r *Remover) findSpares(group topology.AutoScalingGroup) (spares []string) {
-	for _, h := range topology.Of[topology.LifecycleHook](r.cfg.Have) {
+	for _, h := range topology.Of[topology.LifecycleHook](r.in.Have()) {
 		if h.Group == group.Ref() && h.Transition == topology.Launching {
 			return nil // an attached instance would wait at the hook, and be abandoned
 		}
 	}
-	failed := slices.DeleteFunc(topology.ActiveInstances(group.Ref(), r.cfg.Instances), func(m topology.Instance) bool { return m.Template == group.Template })
-	nodes, _ := r.cfg.Health.Nodes()
-	for _, m := range r.cfg.Instances {
+	failed := slices.DeleteFunc(topology.ActiveInstances(group.Ref(), r.in.Instances), func(m topology.Instance) bool { return m.Template == group.Template })
+	nodes := r.in.Kubernetes.Nodes.ByInstance
+	for _, m := range r.in.Instances {
 		isHealthy := m.State == "running" && (r.cfg.Kubernetes == nil || nodes[m.ID].Ready)
 		isSpare := m.Detached == group.Ref() && m.Template == group.Template
 		if isSpare && isHealthy && len(spares) < len(failed) {
@@ -224,7 +213,7 @@ func (r *Remover) ReplaceUnjoined(ctx context.Context, group topology.AutoScalin
 // restrictIfPaused returns the decision unchanged unless the cluster is paused. During a pause, it keeps only the actions on
 // workers that are already draining or detached.
 func (r *Remover) restrictIfPaused(decision pace.Decision, workers []worker) pace.Decision {
-	if r.cfg.Paused.Code == "" {
+	if r.in.Paused.Code == "" {
 		return decision
 	}
 	restricted := pace.Decision{Wait: decision.Wait}
@@ -234,7 +223,7 @@ func (r *Remover) restrictIfPaused(decision pace.Decision, workers []worker) pac
 		}
 	}
 	if len(restricted.Actions) == 0 && len(decision.Actions) > 0 {
-		restricted.Wait = r.cfg.Paused
+		restricted.Wait = r.in.Paused
 	}
 	return restricted
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	asgtypes "github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
 
+	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply/pace"
-	"github.com/quorate/quorate/apply/resource"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
 )
@@ -22,7 +22,7 @@ const launchProcess = "Launch"
 // suspendLaunches suspends the group's Launch process. It tags the group first, so that a later reconcile knows to resume the
 // process. It does nothing if launches are already suspended, so it never takes over a user's suspension.
 func (r *Remover) suspendLaunches(ctx context.Context, live asgtypes.AutoScalingGroup) error {
-	if !r.cfg.AppliesPlan || resource.GroupOf(live).Suspended {
+	if !r.in.Mode.AppliesPlan() || actual.GroupOf(live).Suspended {
 		return nil
 	}
 	name := aws.ToString(live.AutoScalingGroupName)
@@ -35,7 +35,7 @@ func (r *Remover) suspendLaunches(ctx context.Context, live asgtypes.AutoScaling
 // ResumeLaunches resumes launches in the groups that Quorate has suspended, unless this reconcile still needs the suspension.
 // It is called after the last step.
 func (r *Remover) ResumeLaunches(ctx context.Context) (errs error) {
-	for group, marks := range r.cfg.Marks {
+	for group, marks := range r.in.Facts.Marks {
 		if marks[topology.TagSuspended] != "" && !r.inUse.has(group.Name) {
 			errs = errors.Join(errs, r.resumeLaunches(ctx, group.Name))
 		}
@@ -61,15 +61,15 @@ func (r *Remover) resumeLaunches(ctx context.Context, group string) error {
 // step. stalled means that no rollout will continue soon, for example because one has failed. Control-plane nodes for which busy
 // returns true are skipped.
 func (r *Remover) ReleaseNodes(ctx context.Context, stalled bool, busy func(topology.Instance) bool) (errs error) {
-	nodes, _ := r.cfg.Health.Nodes()
+	nodes := r.in.Kubernetes.Nodes.ByInstance
 	untainted := 0
-	for _, m := range r.cfg.Instances {
+	for _, m := range r.in.Instances {
 		node := r.withRemovalReason(nodes[m.ID], m)
 		isServing := m.InService() || !m.Detached.IsZero() && !m.IsGone()
 		if !isServing || m.Role == topology.ControlPlane && busy(m) {
 			continue
 		}
-		removedSoon := r.cfg.AppliesPlan && !stalled && r.IsOld(m)
+		removedSoon := r.in.Mode.AppliesPlan() && !stalled && r.IsOld(m)
 		if r.hasAbandonedDrain(m, node, removedSoon) {
 			errs = errors.Join(errs, r.releaseWorker(ctx, m, node))
 		}
@@ -102,7 +102,7 @@ func (r *Remover) hasAbandonedDrain(m topology.Instance, node kube.Node, removed
 	case node.Draining.IsZero():
 		return node.DrainPostponed && !r.IsOld(m)
 	case removedSoon: // a short wait for something else does not undo a drain
-		return r.hasDrainedFor(node, r.cfg.Rolling[cmp.Or(m.Group, m.Detached)].RecoveryLimit())
+		return r.hasDrainedFor(node, r.in.Rolling[cmp.Or(m.Group, m.Detached)].RecoveryLimit())
 	}
 	return true
 }
@@ -110,7 +110,7 @@ func (r *Remover) hasAbandonedDrain(m topology.Instance, node kube.Node, removed
 // releaseWorker returns a node that was being drained to service: it registers a worker with its load balancers again, and
 // uncordons the node.
 func (r *Remover) releaseWorker(ctx context.Context, m topology.Instance, node kube.Node) error {
-	group, attached := topology.Find[topology.AutoScalingGroup](r.cfg.Have, m.Group)
+	group, attached := topology.Find[topology.AutoScalingGroup](r.in.Have(), m.Group)
 	if attached && group.Role != topology.ControlPlane && !node.Draining.IsZero() {
 		live, err := r.groups.Describe(ctx, group)
 		if err != nil {
@@ -151,9 +151,9 @@ func (r *Remover) TaintStale(ctx context.Context) error {
 // taintInAllGroups taints the matching old nodes of every group, not only of the group that is being rolled. An evicted pod
 // must not land on any of them.
 func (r *Remover) taintInAllGroups(ctx context.Context, matches func(kube.Node) bool) error {
-	nodes, _ := r.cfg.Health.Nodes()
+	nodes := r.in.Kubernetes.Nodes.ByInstance
 	var workers []worker
-	for _, m := range r.cfg.Instances {
+	for _, m := range r.in.Instances {
 		node, known := nodes[m.ID]
 		node = r.withRemovalReason(node, m)
 		if matches(node) && r.IsOld(m) {

@@ -13,7 +13,7 @@ import (
 
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/pace"
-	"github.com/quorate/quorate/apply/validation"
+	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
@@ -43,7 +43,7 @@ type removal struct {
 // batch run again and gate returns nil. Nodes that are not Ready never wait, because they run nothing that could be lost.
 func (m *removal) admitInBatches(ctx context.Context, gate func() error) {
 	admitBatch := sync.OnceValue(func() error {
-		if err := m.cfg.Health.Update(ctx, (*validation.Tracker).AwaitLastBatch); err != nil {
+		if err := m.cfg.Recorder.await(ctx, (*rollout.Tracker).AwaitLastBatch); err != nil {
 			return err
 		}
 		return gate()
@@ -58,16 +58,14 @@ func (m *removal) admitInBatches(ctx context.Context, gate func() error) {
 		if !w.node.Ready {
 			return nil
 		}
-		return m.cfg.Health.Update(ctx, func(t *validation.Tracker) condition.Condition {
-			t.RecordRemoval(w.ID, m.cfg.Rolling[m.group.Ref()].RecoveryLimit())
-			return condition.Condition{}
-		})
+		return m.cfg.Recorder.Update(ctx, func(t *rollout.Tracker) { t.RecordRemoval(w.ID, m.in.Rolling[m.group.Ref()].RecoveryLimit()) })
 	}
 }
 
 // run detaches, drains or terminates the workers that m.decision names, each if it may start now. It returns a
 // [*condition.WaitError] for the work that remains.
 func (m *removal) run(ctx context.Context) (acted bool, err error) {
+	m.cfg.Log.Debug("decision", "operation", "remove workers", "subject", m.group.Ref(), "actions", fmt.Sprint(m.decision.Actions), "reason", m.decision.Wait.String())
 	for _, action := range m.decision.Actions {
 		w := m.workers[slices.IndexFunc(m.workers, func(w worker) bool { return w.ID == action.Instance })]
 		verb, err := m.admitAction(ctx, w, action.Verb)
@@ -100,13 +98,13 @@ func (m *removal) run(ctx context.Context) (acted bool, err error) {
 // admitAction returns the action that may be taken on the worker now, or a [*condition.WaitError]. During a pause, a blocked or
 // overdue drain is postponed, which returns the node to service.
 func (m *removal) admitAction(ctx context.Context, w worker, verb pace.Verb) (pace.Verb, error) {
-	switch paused := m.cfg.Paused.Code != ""; {
+	switch paused := m.in.Paused.Code != ""; {
 	case paused && w.Draining && m.isStuck(ctx, w):
 		return pace.PostponeDrain, nil
 	case w.Draining:
 		return verb, nil
 	case paused && w.Blocked:
-		return verb, condition.WaitIdle(m.cfg.Paused)
+		return verb, condition.WaitIdle(m.in.Paused)
 	}
 	if w.Ready { // other instances are not in service yet or are dead, so they need no drain
 		if err := m.requireKubernetes(m.group); err != nil {
@@ -129,7 +127,7 @@ func (m *removal) isStuck(ctx context.Context, w worker) bool {
 }
 
 func (m *removal) awaitEvictedPods(ctx context.Context, w worker) error {
-	return m.cfg.Health.Update(ctx, func(t *validation.Tracker) condition.Condition { return t.AwaitEvictedPods(w.ID) })
+	return m.cfg.Recorder.await(ctx, func(t *rollout.Tracker) condition.Condition { return t.AwaitEvictedPods(w.ID) })
 }
 
 // runAction performs one action on a worker, and returns the condition that the group then waits for.

@@ -6,25 +6,27 @@
 // Workers are removed by one procedure (removal.go), whatever the reason. It follows these rules:
 //
 //   - apply/pace limits how many workers are removed at once, and only Ready nodes count as capacity.
-//   - After each batch, every evicted workload has as many ready pods as before; see apply/validation.
+//   - After each batch, every evicted workload has as many ready pods as before; see apply/rollout.
 //   - A drain that exceeds its time limit continues, and is reported to an operator.
 //   - Without access to Kubernetes, no running worker is removed unless the manifests allow that.
 //   - Every suspension, cordon, taint and deregistration is undone once it is no longer needed (release.go).
 //
-// apply/controlplane decides when a control-plane node may be removed, and removes it through [Remover.ControlPlane].
+// A [ControlPlane] takes one control-plane node out, in the moves that [Replacement.Next] chooses, behind the quorum gate.
 // An operation that must skip the drain uses [Remover.WithoutDrain].
 package node
 
 import (
 	"cmp"
 	"context"
+	"log/slog"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply/disruption"
-	"github.com/quorate/quorate/apply/monitor"
+	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/resource"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
@@ -35,8 +37,7 @@ import (
 
 // Kubernetes drains nodes; [kube.Cluster] implements it.
 type Kubernetes interface {
-	// Nodes lists the nodes by EC2 instance ID.
-	Nodes(ctx context.Context) (map[string]kube.Node, error)
+	actual.NodeLister
 	// Cordon starts a drain without evicting any pod.
 	Cordon(ctx context.Context, node kube.Node) error
 	// Drain advances a drain, and returns what is left.
@@ -55,30 +56,21 @@ type Config struct {
 	Resources *resource.Client
 	// Kubernetes is nil without access to the cluster's API.
 	Kubernetes Kubernetes
-	Health     *monitor.Monitor
+	Reader     actual.Reader
+	Recorder   *Recorder
+	Log        *slog.Logger
 	CheckPause disruption.PauseCheck
 	Now        func() time.Time
 
-	// Have (the resources in AWS), Instances and Marks (the tags that record work on each group) are as observed when the plan
-	// was made.
-	Have      topology.Topology
-	Instances []topology.Instance
-	Marks     map[topology.Ref]topology.Tags
 	// RestoredAt is when etcd was last restored. The kubelet of an older worker may neither start nor stop pods.
 	RestoredAt time.Time
-	// Plan says which instances to remove. Rolling has the rolling update settings of each group.
-	Plan    diff.Plan
-	Rolling map[topology.Ref]topology.RollingUpdate
-	// AppliesPlan is false if only repairs and removals that have already begun may continue. Paused is then the reason, if there
-	// is a plan.
-	AppliesPlan bool
-	Paused      condition.Condition
 }
 
 // A Remover removes the nodes of one cluster during one reconcile. Each method does as much as is possible now, and returns a
 // [*condition.WaitError] if work remains. It is safe for concurrent use on different groups.
 type Remover struct {
 	cfg    Config
+	in     input.Cluster
 	aws    cloud
 	groups resource.Groups
 
@@ -91,6 +83,11 @@ type Remover struct {
 	// scaleDownActive is set if a scale-down is progressing in this reconcile. The surplus nodes of all groups then stay
 	// tainted.
 	scaleDownActive atomic.Bool
+
+	// cordonOnce cordons the workers of a cluster that stops. cordoned has its nodes from before that, by instance ID.
+	cordonOnce sync.Once
+	cordoned   map[string]kube.Node
+	cordonErr  error
 }
 
 // A syncSet is a set of strings that is safe for concurrent use.
@@ -104,13 +101,13 @@ func (s *syncSet) has(name string) bool {
 }
 
 // NewRemover returns a Remover. It makes no API call.
-func NewRemover(cfg Config) *Remover {
-	return &Remover{cfg: cfg, aws: cloud{cfg.Clients, cfg.Resources}, groups: cfg.Resources.Groups}
+func NewRemover(cfg Config, in input.Cluster) *Remover {
+	return &Remover{cfg: cfg, in: in, aws: cloud{cfg.Clients, cfg.Resources}, groups: cfg.Resources.Groups}
 }
 
 // IsOld reports whether the plan replaces or removes an instance.
 func (r *Remover) IsOld(m topology.Instance) bool {
-	plan := r.cfg.Plan
+	plan := r.in.Plan
 	return plan.ReplacesMembersOf(m.Group) || slices.ContainsFunc(plan.Changes, func(c diff.Change) bool { return diff.ContainsInstance(c.Old, m) })
 }
 
@@ -118,7 +115,7 @@ func (r *Remover) IsOld(m topology.Instance) bool {
 // from the restore and the plan, not from Kubernetes.
 func (r *Remover) withRemovalReason(node kube.Node, m topology.Instance) kube.Node {
 	node.Stale = r.isStale(m)
-	node.Surplus = diff.ContainsInstance(r.cfg.Plan.Change(cmp.Or(m.Group, m.Detached)).Surplus(), m)
+	node.Surplus = diff.ContainsInstance(r.in.Plan.Change(cmp.Or(m.Group, m.Detached)).Surplus(), m)
 	return node
 }
 
@@ -140,8 +137,28 @@ func (r *Remover) WithPermits(ctx context.Context, phase disruption.Phase, obser
 // requireKubernetes returns a [*condition.WaitError] if there is no access to Kubernetes, unless the group's instances may be
 // removed without a drain.
 func (r *Remover) requireKubernetes(group topology.AutoScalingGroup) error {
-	if r.cfg.Kubernetes != nil || group.Role == topology.Bastion || r.cfg.Rolling[group.Ref()].CloudOnly {
+	if r.cfg.Kubernetes != nil || group.Role == topology.Bastion || r.in.Rolling[group.Ref()].CloudOnly {
 		return nil
 	}
 	return condition.WaitIdle(condition.Of(condition.DrainNeedsKubernetes, "group", group.Ref()))
+}
+
+// CheckImage returns a condition if the AMI in a version of the group's launch template no longer exists. A failed call returns
+// none, so that this extra check never keeps Quorate from replacing a failed instance.
+func CheckImage(ctx context.Context, aws actual.Reader, ids topology.Bindings, group topology.AutoScalingGroup, version string) condition.Condition {
+	ami, err := aws.ImageOf(ctx, ids[group.LaunchTemplate], version)
+	if err != nil || ami == "" || !aws.IsImageGone(ctx, ami) {
+		return condition.Condition{}
+	}
+	return condition.Of(condition.ImageDeregistered, "ami", ami, "groups", group.Tags[topology.TagGroup]).WithSubject(group.Ref())
+}
+
+// requireLaunchable returns a [*condition.WaitError] if the image that the group launches now has been deregistered. That may
+// have happened since the plan was made.
+func requireLaunchable(ctx context.Context, aws actual.Reader, ids topology.Bindings, group topology.AutoScalingGroup) error {
+	live, err := aws.Group(ctx, group.Name)
+	if err != nil {
+		return err
+	}
+	return condition.WaitIdle(CheckImage(ctx, aws, ids, group, live.Pinned))
 }

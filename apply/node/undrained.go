@@ -8,7 +8,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	asgtypes "github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
 
-	"github.com/quorate/quorate/apply/controlplane"
+	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply/resource"
 	"github.com/quorate/quorate/topology"
 )
@@ -66,7 +66,7 @@ func (u Undrained) ScaleToZero(ctx context.Context, group topology.AutoScalingGr
 	for _, i := range live.Instances {
 		err = errors.Join(err, u.terminateLingering(ctx, group, i))
 	}
-	for _, m := range u.r.cfg.Instances {
+	for _, m := range u.r.in.Instances {
 		if m.Detached == group.Ref() && m.State != "shutting-down" {
 			err = errors.Join(err, u.Terminate(ctx, m.ID))
 		}
@@ -101,12 +101,12 @@ func (r *Remover) DeregisterAllInstances(ctx context.Context, balancer topology.
 	if err := r.groups.DetachClassic(ctx, name); err != nil {
 		return err
 	}
-	states, err := r.cfg.Resources.Balancers.Health(ctx, []topology.Ref{balancer})
+	states, err := r.cfg.Reader.Targets(ctx, []topology.Ref{balancer}, r.cfg.Resources.IDs())
 	if err != nil {
 		return resource.IgnoreNotFound(err, resource.BalancerBusy)
 	}
 	for instance, state := range states[balancer] {
-		if state != controlplane.TargetDraining { // still registered, so it was not registered by a group
+		if state != actual.TargetDraining { // still registered, so it was not registered by a group
 			err = errors.Join(err, r.aws.deregister(ctx, balancer.Kind, name, instance))
 		}
 	}

@@ -16,7 +16,7 @@ import (
 // renewWarmPool terminates the warm pool instances that the plan replaces. Nothing runs on them, so it terminates all at once.
 // It lists the pool first, because AWS may have put one of them into service since the plan was made.
 func (r *Remover) renewWarmPool(ctx context.Context, group topology.AutoScalingGroup) ([]condition.Condition, error) {
-	old := slices.DeleteFunc(slices.Clone(r.cfg.Plan.Change(group.Ref()).Old), func(m diff.OldInstance) bool { return !m.IsInWarmPool() })
+	old := slices.DeleteFunc(slices.Clone(r.in.Plan.Change(group.Ref()).Old), func(m diff.OldInstance) bool { return !m.IsInWarmPool() })
 	if len(old) == 0 {
 		return nil, nil
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/topology"
 )
@@ -138,4 +139,19 @@ func orderControlPlane(groups []diff.Change, earlier []Step, status Status) []St
 		}
 	}
 	return chain
+}
+
+// StatusOf returns the facts that determine which control-plane node is replaced first.
+func StatusOf(s health.ControlPlane) Status {
+	status := Status{}
+	for _, n := range s.Nodes {
+		node := Node{Leaving: !n.Leaving.IsZero(), LedEtcdClusters: n.LedEtcdClusters()}
+		if len(n.Faults) > 0 {
+			node.Unhealthy = n.Faults[0].String()
+		} else if n.IsNotReadyInKubernetes() { // it blocks the replacement of all other nodes, and replacing it may help
+			node.Unhealthy = n.KubeProblem.String()
+		}
+		status[n.Group] = node
+	}
+	return status
 }

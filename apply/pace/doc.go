@@ -5,5 +5,5 @@
 // reason. It keeps no state, so a rollout resumes after a restart. The limits come from [topology.RollingUpdate], which has the
 // settings of kops.
 //
-// Control-plane nodes are not handled here. apply/controlplane replaces them one at a time.
+// Control-plane nodes are not handled here. apply/node replaces them one at a time.
 package pace

@@ -3,6 +3,8 @@ package quorum
 import (
 	"iter"
 	"slices"
+
+	"github.com/quorate/quorate/topology"
 )
 
 // The tests enumerate all inputs of Decide with up to seven members, except for two symmetries: the order of the members, and the
@@ -14,12 +16,12 @@ var (
 )
 
 // memberKinds returns the six states of a member in each of the three zones, ordered by zone.
-func memberKinds() []Member {
-	var all []Member
+func memberKinds() []topology.EtcdMember {
+	var all []topology.EtcdMember
 	for _, zone := range zoneNames {
-		for _, h := range []Health{Unknown, Healthy, Unhealthy} {
+		for _, h := range []topology.MemberHealth{topology.MemberUnknown, topology.MemberHealthy, topology.MemberUnhealthy} {
 			for _, l := range []bool{false, true} {
-				all = append(all, Member{Zone: zone, Health: h, Learner: l})
+				all = append(all, topology.EtcdMember{Zone: zone, Health: h, Learner: l})
 			}
 		}
 	}
@@ -28,14 +30,14 @@ func memberKinds() []Member {
 
 // memberListsOf yields every list of exactly n members of the given kinds, ignoring order. It reuses the slice between
 // iterations.
-func memberListsOf(kinds []Member, n int) iter.Seq[[]Member] {
-	return func(yield func([]Member) bool) {
-		fillMembers(make([]Member, n), kinds, 0, 0, yield)
+func memberListsOf(kinds []topology.EtcdMember, n int) iter.Seq[[]topology.EtcdMember] {
+	return func(yield func([]topology.EtcdMember) bool) {
+		fillMembers(make([]topology.EtcdMember, n), kinds, 0, 0, yield)
 	}
 }
 
 // fillMembers fills members[at:] with kinds[from:], so that each multiset is yielded once.
-func fillMembers(members []Member, kinds []Member, at, from int, yield func([]Member) bool) bool {
+func fillMembers(members []topology.EtcdMember, kinds []topology.EtcdMember, at, from int, yield func([]topology.EtcdMember) bool) bool {
 	if at == len(members) {
 		return yield(members)
 	}
@@ -50,10 +52,10 @@ func fillMembers(members []Member, kinds []Member, at, from int, yield func([]Me
 }
 
 // orderedLists yields every list of exactly n members in every order.
-func orderedLists(n int) iter.Seq[[]Member] {
+func orderedLists(n int) iter.Seq[[]topology.EtcdMember] {
 	all := memberKinds()
-	return func(yield func([]Member) bool) {
-		members := make([]Member, n)
+	return func(yield func([]topology.EtcdMember) bool) {
+		members := make([]topology.EtcdMember, n)
 		total := 1
 		for range n {
 			total *= len(all)
@@ -73,7 +75,7 @@ func orderedLists(n int) iter.Seq[[]Member] {
 
 // isCanonical reports whether the list represents all lists that differ from it only in their zone names. In that list, the zones
 // are in descending order of their member counts per state.
-func isCanonical(members []Member) bool {
+func isCanonical(members []topology.EtcdMember) bool {
 	var counts [3][6]int
 	for _, m := range members {
 		zone := slices.Index(zoneNames, m.Zone)
@@ -103,7 +105,7 @@ func zoneSets() [][]string {
 
 // candidates yields the sets of members to remove: each single member, and all members of each set of zones, including the empty
 // set. Of several adjacent identical members, only the first is yielded alone.
-func candidates(members []Member, out []bool) iter.Seq[[]bool] {
+func candidates(members []topology.EtcdMember, out []bool) iter.Seq[[]bool] {
 	return func(yield func([]bool) bool) {
 		for i := range members {
 			if i > 0 && sameKind(members[i-1], members[i]) {
@@ -128,21 +130,21 @@ func candidates(members []Member, out []bool) iter.Seq[[]bool] {
 
 var allZoneSets = zoneSets()
 
-func sameKind(a, b Member) bool {
+func sameKind(a, b topology.EtcdMember) bool {
 	a.Name = b.Name
 	return a == b
 }
 
 // allInputs yields every input with exactly n members: a cluster, and the members to remove.
-func allInputs(n int) iter.Seq2[Cluster, []bool] {
-	return func(yield func(Cluster, []bool) bool) {
+func allInputs(n int) iter.Seq2[topology.EtcdCluster, []bool] {
+	return func(yield func(topology.EtcdCluster, []bool) bool) {
 		out := make([]bool, n)
 		for members := range memberListsOf(memberKinds(), n) {
 			if !isCanonical(members) {
 				continue
 			}
 			for _, inProgress := range allZoneSets {
-				c := Cluster{Name: "main", Members: members, InProgress: inProgress}
+				c := topology.EtcdCluster{Name: "main", Members: members, InProgress: inProgress}
 				for o := range candidates(members, out) {
 					if !yield(c, o) {
 						return
@@ -155,8 +157,8 @@ func allInputs(n int) iter.Seq2[Cluster, []bool] {
 
 // singleZoneInputs yields every input that removes any subset of n members of one zone. That zone, another, both or neither are
 // in progress. It covers the subsets that candidates omits.
-func singleZoneInputs(n int) iter.Seq2[Cluster, []bool] {
-	return func(yield func(Cluster, []bool) bool) {
+func singleZoneInputs(n int) iter.Seq2[topology.EtcdCluster, []bool] {
+	return func(yield func(topology.EtcdCluster, []bool) bool) {
 		out := make([]bool, n)
 		for members := range memberListsOf(memberKinds()[:6], n) {
 			for bits := range 1 << n {
@@ -164,7 +166,7 @@ func singleZoneInputs(n int) iter.Seq2[Cluster, []bool] {
 					out[i] = bits&(1<<i) != 0
 				}
 				for _, inProgress := range [][]string{nil, {"a"}, {"b"}, {"a", "b"}} {
-					if !yield(Cluster{Name: "main", Members: members, InProgress: inProgress}, out) {
+					if !yield(topology.EtcdCluster{Name: "main", Members: members, InProgress: inProgress}, out) {
 						return
 					}
 				}
@@ -174,6 +176,6 @@ func singleZoneInputs(n int) iter.Seq2[Cluster, []bool] {
 }
 
 // selectByIndex converts one flag for each member into the selector that Decide takes.
-func selectByIndex(out []bool) func(Member) bool {
-	return func(m Member) bool { return out[m.Name[1]-'0'] }
+func selectByIndex(out []bool) func(topology.EtcdMember) bool {
+	return func(m topology.EtcdMember) bool { return out[m.Name[1]-'0'] }
 }

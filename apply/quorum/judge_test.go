@@ -1,12 +1,14 @@
 package quorum
 
+import "github.com/quorate/quorate/topology"
+
 // referenceDecide is a slow, independent implementation of Decide. Decide compares a count with the majority. The reference tries
 // every subset of the voters, and checks whether it outnumbers the rest. It shares no code with the package, and reads only the
 // fields of Cluster.
-func referenceDecide(c Cluster, out []bool) Answer {
+func referenceDecide(c topology.EtcdCluster, out []bool) Answer {
 	for i := range c.Members {
 		switch c.Members[i].Health {
-		case Healthy, Unhealthy:
+		case topology.MemberHealthy, topology.MemberUnhealthy:
 		default:
 			return Wait
 		}
@@ -34,7 +36,7 @@ func referenceDecide(c Cluster, out []bool) Answer {
 }
 
 // referenceVotes searches for a subset of voters that remains and outnumbers the rest, and for one that is also healthy.
-func referenceVotes(voters []Member, out []bool) Answer {
+func referenceVotes(voters []topology.EtcdMember, out []bool) Answer {
 	possible, certain := false, false
 	for subset := range 1 << len(voters) {
 		inside, outside, stays, healthy := 0, 0, true, true
@@ -45,7 +47,7 @@ func referenceVotes(voters []Member, out []bool) Answer {
 			}
 			inside++
 			stays = stays && !out[i]
-			healthy = healthy && m.Health == Healthy
+			healthy = healthy && m.Health == topology.MemberHealthy
 		}
 		if inside > outside && stays {
 			possible = true
@@ -62,7 +64,7 @@ func referenceVotes(voters []Member, out []bool) Answer {
 }
 
 // hasMajority reports whether the voters that are up outnumber the other voters.
-func hasMajority(c Cluster, up func(i int) bool) bool {
+func hasMajority(c topology.EtcdCluster, up func(i int) bool) bool {
 	balance := 0
 	for i, m := range c.Members {
 		switch {

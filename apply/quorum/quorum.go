@@ -3,51 +3,16 @@
 // Start with [Decide], which applies the rules in rules.go in order. kops runs two etcd clusters on the same instances, so
 // callers get a verdict for each, and combine the verdicts with [Strictest].
 //
-// All functions are pure. The package imports only condition, so that it can be read and tested alone.
+// [CheckRemoval] applies the rules to a control-plane node. A [Gate] asks it with a fresh observation, and issues the permits.
+// Everything but the Gate is pure.
 package quorum
 
 import (
 	"slices"
 
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/topology"
 )
-
-// Health is the observed health of one member. The zero value is Unknown, which never counts as healthy.
-type Health int
-
-// The values of Health.
-const (
-	Unknown Health = iota
-	Healthy
-	Unhealthy
-)
-
-// String is the word used in messages.
-func (h Health) String() string {
-	switch h {
-	case Healthy:
-		return "healthy"
-	case Unhealthy:
-		return "unhealthy"
-	default:
-		return "unknown"
-	}
-}
-
-// Member is one etcd member as it was last observed.
-type Member struct {
-	Name    string
-	Zone    string // the availability zone its instance and its volume live in
-	Health  Health
-	Learner bool // receives the log but does not vote yet
-}
-
-// Cluster is one etcd cluster: all its members, and the zones whose control-plane node has not recovered yet.
-type Cluster struct {
-	Name       string // as in the manifest: "main", "events"
-	Members    []Member
-	InProgress []string // zones whose control plane was taken out and has not recovered yet
-}
 
 // Answer is the outcome of a Verdict. Stricter answers are smaller. The zero value is the strictest, so an unset verdict never
 // lets anything proceed.
@@ -90,7 +55,7 @@ type Verdict struct {
 
 // Decide returns whether the members that out selects may be down together now. If out selects no member, the verdict says
 // whether the cluster has quorum as it is.
-func Decide(c Cluster, out func(Member) bool) Verdict {
+func Decide(c topology.EtcdCluster, out func(topology.EtcdMember) bool) Verdict {
 	q := newRequest(c, out)
 	if r := firstMatchingRule(rules, q); r != nil {
 		return Verdict{Answer: r.answer, Cluster: c.Name, Margin: q.margin, Reason: r.reason(q)}

@@ -11,19 +11,20 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/topology"
 )
 
 const maxMembers = 7 // the largest size that the etcd FAQ recommends
 
 // decideAnswer is Decide without the reason. Formatting reasons would dominate the run time for millions of inputs.
-func decideAnswer(rules []rule, c Cluster, out []bool) Answer {
+func decideAnswer(rules []rule, c topology.EtcdCluster, out []bool) Answer {
 	if r := firstMatchingRule(rules, newRequest(c, selectByIndex(out))); r != nil {
 		return r.answer
 	}
 	return Proceed
 }
 
-func describe(c Cluster, out []bool) string {
+func describe(c topology.EtcdCluster, out []bool) string {
 	return fmt.Sprintf("%+v, out %v", c, out)
 }
 
@@ -39,7 +40,7 @@ func TestDecideMatchesTheReferenceForUpToSevenMembers(t *testing.T) {
 	t.Logf("%d questions", total.Load())
 }
 
-func compareWithReference(t *testing.T, space iter.Seq2[Cluster, []bool]) (n int64) {
+func compareWithReference(t *testing.T, space iter.Seq2[topology.EtcdCluster, []bool]) (n int64) {
 	for c, out := range space {
 		n++
 		got := decideAnswer(rules, c, out)
@@ -63,15 +64,15 @@ func compareWithReference(t *testing.T, space iter.Seq2[Cluster, []bool]) (n int
 // invariants must hold whenever the answer is Proceed. They state directly what the reference implementation should guarantee.
 var invariants = []struct {
 	violation string
-	holds     func(c Cluster, out []bool) bool
+	holds     func(c topology.EtcdCluster, out []bool) bool
 }{
-	{"no majority is certainly up", func(c Cluster, out []bool) bool {
-		return hasMajority(c, func(i int) bool { return c.Members[i].Health == Healthy && !out[i] })
+	{"no majority is certainly up", func(c topology.EtcdCluster, out []bool) bool {
+		return hasMajority(c, func(i int) bool { return c.Members[i].Health == topology.MemberHealthy && !out[i] })
 	}},
-	{"there is doubt about a member", func(c Cluster, _ []bool) bool {
-		return !slices.ContainsFunc(c.Members, func(m Member) bool { return m.Health == Unknown || m.Learner })
+	{"there is doubt about a member", func(c topology.EtcdCluster, _ []bool) bool {
+		return !slices.ContainsFunc(c.Members, func(m topology.EtcdMember) bool { return m.Health == topology.MemberUnknown || m.Learner })
 	}},
-	{"a second zone would be down", func(c Cluster, out []bool) bool {
+	{"a second zone would be down", func(c topology.EtcdCluster, out []bool) bool {
 		zones := slices.Clone(c.InProgress)
 		for i, m := range c.Members {
 			if out[i] {
@@ -81,11 +82,11 @@ var invariants = []struct {
 		slices.Sort(zones)
 		return len(slices.Compact(zones)) <= 1
 	}},
-	{"it would not if one more member were healthy", func(c Cluster, out []bool) bool {
+	{"it would not if one more member were healthy", func(c topology.EtcdCluster, out []bool) bool {
 		for i := range c.Members {
 			healed := c
 			healed.Members = slices.Clone(c.Members)
-			healed.Members[i].Health = Healthy
+			healed.Members[i].Health = topology.MemberHealthy
 			if decideAnswer(rules, healed, out) != Proceed {
 				return false
 			}
@@ -136,7 +137,7 @@ func TestSwappingAdjacentWaitAndRefuseRulesChangesAnAnswer(t *testing.T) {
 
 // The safety tests alone would accept a gate that always waits.
 func TestThreeHealthyMembersInThreeZonesProceedOneByOne(t *testing.T) {
-	c := threeMembers(Healthy, Healthy, Healthy)
+	c := threeMembers(topology.MemberHealthy, topology.MemberHealthy, topology.MemberHealthy)
 	for _, m := range c.Members {
 		if v := Decide(c, selectByName(m.Name)); v.Answer != Proceed {
 			t.Errorf("removing %s: got %v: %s; want proceed", m.Name, v.Answer, v.Reason)
@@ -145,7 +146,7 @@ func TestThreeHealthyMembersInThreeZonesProceedOneByOne(t *testing.T) {
 }
 
 func TestTheMemberThatIsAlreadyDownMayBeRepaired(t *testing.T) {
-	c := threeMembers(Healthy, Unhealthy, Healthy)
+	c := threeMembers(topology.MemberHealthy, topology.MemberUnhealthy, topology.MemberHealthy)
 	if v := Decide(c, selectByName("b")); v.Answer != Proceed {
 		t.Errorf("removing b, which is down: got %v: %s; want proceed", v.Answer, v.Reason)
 	}
@@ -156,11 +157,11 @@ func TestTheMemberThatIsAlreadyDownMayBeRepaired(t *testing.T) {
 
 // With five members in five zones and one down, the vote count alone would allow a second removal.
 func TestSecondZoneWaitsEvenIfAMajorityWouldRemain(t *testing.T) {
-	c := Cluster{Name: "main", InProgress: []string{"z1"}}
+	c := topology.EtcdCluster{Name: "main", InProgress: []string{"z1"}}
 	for i := range 5 {
-		c.Members = append(c.Members, Member{Name: fmt.Sprintf("m%d", i), Zone: fmt.Sprintf("z%d", i), Health: Healthy})
+		c.Members = append(c.Members, topology.EtcdMember{Name: fmt.Sprintf("m%d", i), Zone: fmt.Sprintf("z%d", i), Health: topology.MemberHealthy})
 	}
-	c.Members[1].Health = Unhealthy
+	c.Members[1].Health = topology.MemberUnhealthy
 	if v := Decide(c, selectByName("m0")); v.Answer != Wait {
 		t.Errorf("removing a member of a second zone: got %v: %s; want wait", v.Answer, v.Reason)
 	}
@@ -178,7 +179,7 @@ func TestNamesAndOrderChangeNothing(t *testing.T) {
 		out := make([]bool, n)
 		for members := range orderedLists(n) {
 			for _, inProgress := range allZoneSets {
-				c := Cluster{Name: "main", Members: members, InProgress: inProgress}
+				c := topology.EtcdCluster{Name: "main", Members: members, InProgress: inProgress}
 				for o := range candidates(members, out) {
 					q := newNamedInput(c, o)
 					wantSameAnswers(t, q, neighbours(q))
@@ -190,10 +191,10 @@ func TestNamesAndOrderChangeNothing(t *testing.T) {
 
 func wantSameAnswers(t *testing.T, a namedInput, others []namedInput) {
 	t.Helper()
-	qa := newRequest(a.Cluster, a.isRemoved)
+	qa := newRequest(a.EtcdCluster, a.isRemoved)
 	ra := firstMatchingRule(rules, qa)
 	for _, b := range others {
-		qb := newRequest(b.Cluster, b.isRemoved)
+		qb := newRequest(b.EtcdCluster, b.isRemoved)
 		if rb := firstMatchingRule(rules, qb); ra != rb || qa.margin != qb.margin {
 			t.Fatalf("equivalent inputs have different results:\n%+v: %v %+v\n%+v: %v %+v", a, ra, qa.margin, b, rb, qb.margin)
 		}
@@ -202,14 +203,14 @@ func wantSameAnswers(t *testing.T, a namedInput, others []namedInput) {
 
 // A namedInput identifies the members to remove by name, so that members can be reordered.
 type namedInput struct {
-	Cluster
+	topology.EtcdCluster
 	names []string
 }
 
-func (a namedInput) isRemoved(m Member) bool { return slices.Contains(a.names, m.Name) }
+func (a namedInput) isRemoved(m topology.EtcdMember) bool { return slices.Contains(a.names, m.Name) }
 
-func newNamedInput(c Cluster, out []bool) namedInput {
-	a := namedInput{Cluster: c}
+func newNamedInput(c topology.EtcdCluster, out []bool) namedInput {
+	a := namedInput{EtcdCluster: c}
 	for i, m := range c.Members {
 		if out[i] {
 			a.names = append(a.names, m.Name)
@@ -279,7 +280,7 @@ func TestEveryVerdictHasAReasonThatNamesItsCluster(t *testing.T) {
 }
 
 func TestAnUndefinedHealthIsUnknown(t *testing.T) {
-	c := threeMembers(Healthy, Health(42), Healthy)
+	c := threeMembers(topology.MemberHealthy, topology.MemberHealth(42), topology.MemberHealthy)
 	if v := Decide(c, selectByName("b")); v.Answer != Wait || v.Reason.Code != condition.EtcdHealthUnknown {
 		t.Errorf("got %v: %s; want wait with EtcdHealthUnknown", v.Answer, v.Reason)
 	}
@@ -309,16 +310,16 @@ func TestStrictest(t *testing.T) {
 	}
 }
 
-func threeMembers(a, b, c Health) Cluster {
-	return Cluster{Name: "main", Members: []Member{
+func threeMembers(a, b, c topology.MemberHealth) topology.EtcdCluster {
+	return topology.EtcdCluster{Name: "main", Members: []topology.EtcdMember{
 		{Name: "a", Zone: "us-test-1a", Health: a},
 		{Name: "b", Zone: "us-test-1b", Health: b},
 		{Name: "c", Zone: "us-test-1c", Health: c},
 	}}
 }
 
-func selectByName(name string) func(Member) bool {
-	return func(m Member) bool { return m.Name == name }
+func selectByName(name string) func(topology.EtcdMember) bool {
+	return func(m topology.EtcdMember) bool { return m.Name == name }
 }
 
-func selectNone(Member) bool { return false }
+func selectNone(topology.EtcdMember) bool { return false }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/topology"
 )
 
 // A rule is one reason not to proceed.
@@ -37,15 +38,15 @@ func firstMatchingRule(rules []rule, q request) *rule {
 
 // request is the input of the rules: a cluster, the members to take down, and the resulting vote counts.
 type request struct {
-	Cluster
-	out             []Member // the members that would be down
-	remainingVoters int      // the voters that would stay up, healthy or not
+	topology.EtcdCluster
+	out             []topology.EtcdMember // the members that would be down
+	remainingVoters int                   // the voters that would stay up, healthy or not
 	margin          Margin
 }
 
 // newRequest counts the voters of a cluster, with and without the members that out selects.
-func newRequest(c Cluster, out func(Member) bool) request {
-	q := request{Cluster: c}
+func newRequest(c topology.EtcdCluster, out func(topology.EtcdMember) bool) request {
+	q := request{EtcdCluster: c}
 	for _, m := range c.Members {
 		leaves := out(m)
 		if leaves {
@@ -60,9 +61,9 @@ func newRequest(c Cluster, out func(Member) bool) request {
 }
 
 // countVoter adds one voter to the counts. leaves is set if it would be taken down.
-func (q *request) countVoter(voter Member, leaves bool) {
+func (q *request) countVoter(voter topology.EtcdMember, leaves bool) {
 	q.margin.Voters++
-	healthy := voter.Health == Healthy
+	healthy := voter.Health == topology.MemberHealthy
 	if healthy {
 		q.margin.HealthyNow++
 	}
@@ -76,9 +77,11 @@ func (q *request) countVoter(voter Member, leaves bool) {
 }
 
 // isUnknown reports whether the member's health is unknown. An undefined Health value counts as unknown.
-func isUnknown(m Member) bool { return m.Health != Healthy && m.Health != Unhealthy }
+func isUnknown(m topology.EtcdMember) bool {
+	return m.Health != topology.MemberHealthy && m.Health != topology.MemberUnhealthy
+}
 
-func isLearner(m Member) bool { return m.Learner }
+func isLearner(m topology.EtcdMember) bool { return m.Learner }
 
 func (q request) hasUnknown() bool { return slices.ContainsFunc(q.Members, isUnknown) }
 
@@ -93,12 +96,12 @@ func (q request) hasOtherZoneInProgress() bool {
 
 // isOtherZone reports whether none of the members to take down is in the zone.
 func (q request) isOtherZone(zone string) bool {
-	return !slices.ContainsFunc(q.out, func(m Member) bool { return m.Zone == zone })
+	return !slices.ContainsFunc(q.out, func(m topology.EtcdMember) bool { return m.Zone == zone })
 }
 
 // spansZones reports whether the members to take down are in more than one zone.
 func (q request) spansZones() bool {
-	return slices.ContainsFunc(q.out, func(m Member) bool { return m.Zone != q.out[0].Zone })
+	return slices.ContainsFunc(q.out, func(m topology.EtcdMember) bool { return m.Zone != q.out[0].Zone })
 }
 
 // hasTooFewVoters reports whether the remaining voters would be no majority even if all were healthy. That includes a cluster

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/topology"
 )
 
 func (q request) proceedReason() condition.Condition {
@@ -47,18 +48,20 @@ func (q request) tooFewHealthyReason() condition.Condition {
 		are = "would stay"
 		without = "without " + formatMembers(q.out) + " "
 	}
-	down := filterMembers(q.Members, func(m Member) bool { return m.Health != Healthy && !slices.Contains(q.out, m) })
+	down := filterMembers(q.Members, func(m topology.EtcdMember) bool {
+		return m.Health != topology.MemberHealthy && !slices.Contains(q.out, m)
+	})
 	return condition.Of(condition.EtcdTooFewHealthy, "etcd", q.Name, "without", without, "healthy", q.margin.HealthyAfter, "voters", q.margin.Voters,
 		"are", are, "majority", q.margin.Majority, "down", formatMembers(down))
 }
 
-func filterMembers(ms []Member, keep func(Member) bool) []Member {
-	return slices.DeleteFunc(slices.Clone(ms), func(m Member) bool { return !keep(m) })
+func filterMembers(ms []topology.EtcdMember, keep func(topology.EtcdMember) bool) []topology.EtcdMember {
+	return slices.DeleteFunc(slices.Clone(ms), func(m topology.EtcdMember) bool { return !keep(m) })
 }
 
 // formatMembers lists members with their zones: "a (us-test-1a) and b (us-test-1b)". A member that is not in the manifests has
 // no zone.
-func formatMembers(ms []Member) string {
+func formatMembers(ms []topology.EtcdMember) string {
 	names := make([]string, len(ms))
 	for i, m := range ms {
 		names[i] = m.Name

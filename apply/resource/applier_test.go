@@ -6,18 +6,19 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply"
-	"github.com/quorate/quorate/apply/controlplane"
-	"github.com/quorate/quorate/apply/controlplane/etcdclient"
-	"github.com/quorate/quorate/apply/controlplane/repair"
-	"github.com/quorate/quorate/apply/quorum"
+	"github.com/quorate/quorate/apply/action"
+	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/resource"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/topology"
 )
 
-func TestWatcherIsReadOnlyAndReportsUnreachableMembersAsUnknown(t *testing.T) {
+func TestObserverIsReadOnlyAndReportsUnreachableMembersAsUnknown(t *testing.T) {
 	w := world{resource.SimulatedWorld(t)}
 	subnet, security := w.Surroundings(t)
 	template := resource.ALaunchTemplate(security)
@@ -31,11 +32,19 @@ func TestWatcherIsReadOnlyAndReportsUnreachableMembersAsUnknown(t *testing.T) {
 		t.Fatal(err)
 	}
 	calls := 0
-	for name, etcd := range map[string]controlplane.Etcd{"unreachable": nil, "healthy": healthyEtcd{&calls}} {
-		watcher := apply.NewWatcher(apply.WatchConfig{Clients: clients, Cluster: resource.TestCluster, Etcd: etcd})
-		got, err := watcher.Observe(t.Context(), w.Topology(t), w.IDs())
-		if err != nil {
-			t.Fatal(err)
+	observer := actual.Observer{
+		Cluster: resource.TestCluster,
+		AWS:     actual.AWSReader{Clients: clients, Cluster: resource.TestCluster},
+		Now:     func() time.Time { return resource.Moment.Add(time.Hour) },
+	}
+	in := input.Cluster{Target: input.Target{Want: w.Topology(t)}}
+	request := actual.Request{State: actual.State{Topology: in.Want, Bindings: w.IDs()}, Want: in.Want, Groups: true}
+	for name, etcd := range map[string]actual.EtcdProber{"unreachable": nil, "healthy": healthyEtcd{&calls}} {
+		observer.Etcd = etcd
+		in = in.WithObservation(observer.Observe(t.Context(), request))
+		got := in.Health
+		if got == nil {
+			t.Fatal(in.ControlPlaneErr)
 		}
 		m := got.Nodes[0]
 		if m.Instance == "" || !m.Address.IsValid() || m.Launched.IsZero() {
@@ -44,9 +53,9 @@ func TestWatcherIsReadOnlyAndReportsUnreachableMembersAsUnknown(t *testing.T) {
 		if !strings.Contains(condition.Join(m.FailedChecks).String(), "volume/"+resource.AVolume().Name+" is not attached") {
 			t.Errorf("failed checks = %v, want one for the detached volume", m.FailedChecks)
 		}
-		want := quorum.Healthy
+		want := topology.MemberHealthy
 		if etcd == nil {
-			want = quorum.Unknown
+			want = topology.MemberUnknown
 		}
 		if m.Members[0].Health != want || got.Etcd[0].Members[0].Health != want {
 			t.Errorf("%s etcd: member health = %s, want unknown without an etcd client and healthy with one", name, m.Members[0].Health)
@@ -55,20 +64,16 @@ func TestWatcherIsReadOnlyAndReportsUnreachableMembersAsUnknown(t *testing.T) {
 	if calls != 1 {
 		t.Errorf("etcd was queried %d times, want 1", calls)
 	}
-	watcher := apply.NewWatcher(apply.WatchConfig{Clients: clients, Cluster: resource.TestCluster, Now: func() time.Time { return resource.Moment.Add(time.Hour) }})
-	status, advice, err := watcher.Advise(t.Context(), apply.Input{Target: apply.Target{Want: w.Topology(t)}, Observed: apply.Observed{Have: w.Topology(t), Bindings: w.IDs()}})
-	if err != nil || len(status.Nodes) != 1 || len(advice) != 1 {
-		t.Fatalf("Advise() = %+v, %v, %v; want one node, one piece of advice and no error", status.Nodes, advice, err)
+	advice := apply.PredictRepairs(apply.Input{Cluster: in})
+	if len(advice) != 1 {
+		t.Fatalf("PredictRepairs() = %v, want one", advice)
 	}
-	if a := advice[0]; a.Group != group.Ref() || a.Verb != repair.RecordUnhealthy || !strings.Contains(a.Reason.String(), "is not attached") {
+	if a := advice[0]; a.Group != group.Ref() || a.Verb != action.VerbRecordUnhealthy || !strings.Contains(a.Reason.String(), "is not attached") {
 		t.Errorf("advice = %+v, want RecordUnhealthy for an instance without its volume an hour after launch", a)
-	}
-	if _, advice, err = watcher.Advise(t.Context(), apply.Input{Target: apply.Target{Want: w.Topology(t)}, Observed: apply.Observed{Bindings: w.IDs()}}); err != nil || advice != nil {
-		t.Errorf("Advise() = %v, %v; want no advice for a cluster that does not exist yet", advice, err)
 	}
 	for _, call := range w.Region().Calls() {
 		if call.Mutating {
-			t.Errorf("the watcher made the mutating call %s", call.Operation)
+			t.Errorf("the observer made the mutating call %s", call.Operation)
 		}
 	}
 }
@@ -80,11 +85,11 @@ func (e healthyEtcd) Observe(_ context.Context, clusters []etcdclient.Cluster) [
 	*e.calls++
 	var reports []etcdclient.Report
 	for _, c := range clusters {
-		r := etcdclient.Report{Cluster: quorum.Cluster{Name: c.Name}}
+		r := etcdclient.Report{EtcdCluster: topology.EtcdCluster{Name: c.Name}}
 		for _, m := range c.Members {
-			member := quorum.Member{Name: m.Name, Zone: m.Zone, Health: quorum.Unhealthy}
+			member := topology.EtcdMember{Name: m.Name, Zone: m.Zone, Health: topology.MemberUnhealthy}
 			if m.Address.IsValid() {
-				member.Health = quorum.Healthy
+				member.Health = topology.MemberHealthy
 			}
 			r.Members = append(r.Members, member)
 		}
@@ -99,7 +104,7 @@ func TestVolumeIsDeletedOnlyByATeardownPlan(t *testing.T) {
 	w.Settle(t)
 	invalidPlan := diff.Plan{Changes: []diff.Change{{Ref: resource.AVolume().Ref(), Effect: diff.Retire, Want: resource.AVolume(), Have: resource.AVolume()}}}
 	applier := apply.New(apply.Config{Clients: w.Clients(), Cluster: resource.TestCluster, CheckPause: apply.NeverPaused})
-	outcomes := applier.Run(t.Context(), apply.Input{Target: apply.Target{Plan: invalidPlan}, Observed: apply.Observed{Bindings: w.IDs()}}).Outcomes
+	outcomes := applier.Run(t.Context(), apply.Input{Cluster: input.Cluster{Observation: actual.Observation{State: actual.State{Bindings: w.IDs()}}, Target: input.Target{Plan: invalidPlan}}.WithMode(input.ModeApply)}).Outcomes
 	if len(outcomes) != 1 || outcomes[0].State != apply.Failed {
 		t.Errorf("outcomes = %+v, want one failure", outcomes)
 	}

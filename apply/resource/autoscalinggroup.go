@@ -294,9 +294,3 @@ func (g Groups) SetMinSize(ctx context.Context, group topology.AutoScalingGroup,
 	_, err := g.api.UpdateAutoScalingGroup(ctx, in)
 	return WaitIfBusy(err, GroupBusy)
 }
-
-// IsScaledToZero reports whether the group has a desired capacity of zero and no active instances.
-func (g Groups) IsScaledToZero(ctx context.Context, group topology.AutoScalingGroup) (bool, error) {
-	live, err := g.Describe(ctx, group)
-	return err == nil && aws.ToInt32(live.DesiredCapacity) == 0 && len(ActiveInstances(live)) == 0, err
-}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/awsapi"
@@ -170,11 +171,11 @@ func (b BootFiles) CorrectDrift(ctx context.Context, c diff.Change) error {
 	if !hasBootFiles || c.ChangesTemplateVersion() || slices.Equal(want.BootFiles, have.BootFiles) {
 		return nil
 	}
-	live, err := b.groups.Group(ctx, want.Name)
+	live, err := b.groups.Describe(ctx, want)
 	if err != nil {
 		return err
 	}
-	if err := b.archiveFiles(ctx, b.ids(), want, live.Pinned); err != nil {
+	if err := b.archiveFiles(ctx, b.ids(), want, actual.GroupOf(live).Pinned); err != nil {
 		return err
 	}
 	return b.writeFiles(ctx, b.ids(), want.BootFiles)
@@ -182,7 +183,8 @@ func (b BootFiles) CorrectDrift(ctx context.Context, c diff.Change) error {
 
 // Restore writes the archived boot files of the version that the group is pinned to. It reports whether the archive had any.
 func (b BootFiles) Restore(ctx context.Context, group topology.AutoScalingGroup) (bool, error) {
-	live, err := b.groups.Group(ctx, group.Name)
+	described, err := b.groups.Describe(ctx, group)
+	live := actual.GroupOf(described)
 	if err != nil || !live.UsesLaunchTemplate {
 		return false, err
 	}

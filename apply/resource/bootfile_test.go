@@ -16,12 +16,12 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply"
-	"github.com/quorate/quorate/apply/controlplane/etcdclient"
-	"github.com/quorate/quorate/apply/controlplane/repair"
+	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/apply/resource"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/etcdclient"
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/topology"
@@ -54,7 +54,7 @@ func (noopEtcd) TransferLeadership(context.Context, etcdclient.Cluster, string, 
 }
 
 // reconcile observes AWS, plans for the given resources alone, and runs the plan.
-func (w world) reconcile(t *testing.T, in apply.Input, want ...topology.Resource) (diff.Plan, apply.Report) {
+func (w world) reconcile(t *testing.T, in input.Cluster, want ...topology.Resource) (diff.Plan, apply.Report) {
 	t.Helper()
 	wanted := w.Topology(t, want...)
 	clients := w.Clients()
@@ -73,9 +73,9 @@ func (w world) reconcile(t *testing.T, in apply.Input, want ...topology.Resource
 		return !slices.ContainsFunc(want, func(r topology.Resource) bool { return r.Ref() == c.Ref })
 	})
 	in.Rolling = map[topology.Ref]topology.RollingUpdate{topology.AutoScalingGroup{Name: "nodes." + resource.TestCluster}.Ref(): {CloudOnly: true}}
-	in.Want, in.Have, in.Bindings, in.Instances, in.Marks = wanted, state.Topology, state.Bindings, state.Instances, state.Facts.Marks
+	in.Want, in.Topology, in.Bindings, in.Instances, in.Facts.Marks = wanted, state.Topology, state.Bindings, state.Instances, state.Facts.Marks
 	applier := apply.New(apply.Config{Clients: clients, Cluster: resource.TestCluster, CheckPause: apply.NeverPaused, Commit: "c0ffee", Etcd: noopEtcd{}, Now: w.Region().Now})
-	return in.Plan, applier.Run(t.Context(), in)
+	return in.Plan, applier.Run(t.Context(), apply.Input{Cluster: in.WithMode(input.ModeApply)})
 }
 
 // converge reconciles until the plan is empty.
@@ -83,7 +83,7 @@ func (w world) converge(t *testing.T, want ...topology.Resource) {
 	t.Helper()
 	var last apply.Report
 	for range 16 {
-		plan, report := w.reconcile(t, apply.Input{}, want...)
+		plan, report := w.reconcile(t, input.Cluster{}, want...)
 		if plan.Empty() && report.State() == apply.Done {
 			return
 		}
@@ -131,11 +131,11 @@ func TestBootFilesMatchThePinnedVersionAfterAnyCrash(t *testing.T) {
 				}
 				return awssim.Proceed
 			})
-			w.reconcile(t, apply.Input{}, next...)
+			w.reconcile(t, input.Cluster{}, next...)
 			finished = !killed.Load()
 			w.Region().SetIntercept(nil)
 
-			w.reconcile(t, apply.Input{Target: apply.Target{Steps: []order.Step{}}}, next...) // a reconcile that runs no step
+			w.reconcile(t, input.Cluster{Target: input.Target{Steps: []order.Step{}}}, next...) // a reconcile that runs no step
 			w.checkBootFiles(t, "nodes."+resource.TestCluster)
 			w.converge(t, next...)
 			w.checkBootFiles(t, "nodes."+resource.TestCluster)
@@ -203,14 +203,14 @@ func TestBlockedGroupIsPinnedEarlyIfItsOldTemplateCannotJoin(t *testing.T) {
 		w.converge(t, nodes("1.34.8", "old")...)
 		next := nodes("1.35.5", keypair)
 		// The group's step does not run, because it waits for a step that fails.
-		plan, _ := w.reconcile(t, apply.Input{Target: apply.Target{Steps: []order.Step{}}}, next...)
+		plan, _ := w.reconcile(t, input.Cluster{Target: input.Target{Steps: []order.Step{}}}, next...)
 		steps := order.Steps(plan, nil)
 		failing := order.Step{Change: diff.Change{Ref: resource.AVolume().Ref(), Effect: diff.Retire}}
 		steps[1].After = append(steps[1].After, failing.Change.Ref)
-		w.reconcile(t, apply.Input{Target: apply.Target{Steps: append(steps, failing)}}, next...)
+		w.reconcile(t, input.Cluster{Target: input.Target{Steps: append(steps, failing)}}, next...)
 
-		live, err := w.client().Groups.Group(t.Context(), "nodes."+resource.TestCluster)
-		if from := repair.ParseMarks(live.Marks).RolledFrom; err != nil || live.Pinned == "2" != pinned || from.Irreversible != pinned {
+		live, err := w.reader().Group(t.Context(), "nodes."+resource.TestCluster)
+		if from := topology.ParseMarks(live.Marks).RolledFrom; err != nil || live.Pinned == "2" != pinned || from.Irreversible != pinned {
 			t.Errorf("%s key pair: pinned to version %s and marked %q (error %v); want version 2 and an irreversible mark only with the new key pair", keypair, live.Pinned, from, err)
 		}
 		w.checkBootFiles(t, "nodes."+resource.TestCluster)

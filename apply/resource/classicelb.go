@@ -10,6 +10,7 @@ import (
 	classicelb "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancing"
 	classictypes "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancing/types"
 
+	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/printable"
@@ -158,7 +159,7 @@ func (l classicELBs) remove(ctx context.Context, t task[topology.ClassicELB]) er
 	if err := newGroups(l.env).DetachClassic(ctx, t.id); err != nil {
 		return err
 	}
-	registered, err := classicHealth(ctx, l.clients.ClassicELB, t.id)
+	registered, err := actual.ReadClassicHealth(ctx, l.clients.ClassicELB, t.id)
 	if err != nil {
 		return err
 	}

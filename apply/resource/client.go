@@ -35,7 +35,6 @@ type Config struct {
 // A Client changes the resources of one cluster during one reconcile. It is safe for concurrent use.
 type Client struct {
 	Groups    Groups
-	Instances Instances
 	Balancers Balancers
 	Snapshots Snapshots
 	BootFiles BootFiles
@@ -58,16 +57,12 @@ func New(cfg Config) *Client {
 	c := &Client{env: e, handlers: kindHandlers(e), plan: cfg.Plan, created: cfg.Created, saveCreated: cfg.SaveCreated, ids: cfg.Bindings.Clone()}
 	c.creations.saving = make(chan struct{}, 1)
 	c.Groups = newGroups(e)
-	c.Instances = Instances{e.clients.EC2, c.IDs}
 	c.Balancers = Balancers{e.clients.ELB, e.clients.ClassicELB, c.IDs}
 	c.Snapshots = Snapshots{e.clients.EC2, e.cluster, e.now}
 	c.BootFiles = BootFiles{newStateStore(e.clients.S3), e.cluster, c.Groups, c.IDs}
 	c.Takeovers = Takeovers{e.clients.ELB, e.clients.ClassicELB, e.now, c.IDs}
 	return c
 }
-
-// Reader returns a read-only view of the control plane's AWS resources.
-func (c *Client) Reader() Reader { return Reader{c.Groups, c.Instances, c.clients.EC2, c.Balancers} }
 
 // IDs returns a copy of the IDs that were observed or have been created since.
 func (c *Client) IDs() topology.Bindings {

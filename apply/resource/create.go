@@ -1,7 +1,6 @@
 package resource
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -35,7 +34,7 @@ func (c *Client) Create(ctx context.Context, want topology.Resource) error {
 	// Requesting a launch template again is pointless: its client token would only return the same ID.
 	templateCreated := previous.ID != "" && ref.Kind == topology.KindLaunchTemplate
 	if couldDuplicate || templateCreated {
-		return &condition.WaitError{Reason: NotVisibleUntil(ref, previous), Idle: true}
+		return &condition.WaitError{Reason: creation.NotVisibleUntil(ref, previous), Idle: true}
 	}
 	entry := previous.Renew("", c.now())
 	if err := c.logBeforeCreate(ctx, ref, entry); err != nil {
@@ -52,14 +51,9 @@ func (c *Client) Create(ctx context.Context, want topology.Resource) error {
 		c.creations.set(ref, previous)
 	}
 	if logged && awsapi.IsAlreadyExists(err) {
-		err = &condition.WaitError{Reason: NotVisibleUntil(ref, previous), Idle: true}
+		err = &condition.WaitError{Reason: creation.NotVisibleUntil(ref, previous), Idle: true}
 	}
 	return c.recordIDs(newIDs, err)
-}
-
-// NotVisibleUntil returns the reason to wait for a logged creation that AWS does not show yet. It lasts until the entry expires.
-func NotVisibleUntil(ref topology.Ref, e creation.Entry) condition.Condition {
-	return NotVisibleYet(cmp.Or(e.ID, ref.String())).WithPeriod(e.Started, e.Expires)
 }
 
 // creationTracker collects the changes that one reconcile makes to the cluster's [creation.Log].

@@ -2,6 +2,7 @@ package resource_test
 
 import (
 	"errors"
+	"log/slog"
 	"testing"
 	"time"
 
@@ -11,10 +12,12 @@ import (
 	classicelb "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancing"
 	classictypes "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancing/types"
 
+	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply"
-	"github.com/quorate/quorate/apply/monitor"
+	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/node"
 	"github.com/quorate/quorate/apply/resource"
+	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/topology"
@@ -29,8 +32,9 @@ func (w world) client() *resource.Client {
 
 func (w world) remover(plan diff.Plan) *node.Remover {
 	return node.NewRemover(node.Config{
-		Clients: w.Clients(), Resources: w.client(), Health: &monitor.Monitor{}, CheckPause: apply.NeverPaused, Now: w.Region().Now, Plan: plan, AppliesPlan: true,
-	})
+		Clients: w.Clients(), Resources: w.client(), CheckPause: apply.NeverPaused, Now: w.Region().Now,
+		Reader: w.reader(), Recorder: node.NewRecorder(&rollout.Tracker{}, nil), Log: slog.New(slog.DiscardHandler),
+	}, input.Cluster{Mode: input.ModeApply, Target: input.Target{Plan: plan}})
 }
 
 func TestAGroupIsDeletedWithItsInstances(t *testing.T) {
@@ -64,7 +68,7 @@ func TestTerminatedInstanceIsReplaced(t *testing.T) {
 	w.Settle(t)
 	old := aws.ToString(w.Groups(t)[0].Instances[0].InstanceId)
 	for range 2 {
-		if err := w.remover(diff.Plan{}).ControlPlane().Terminate(t.Context(), old); err != nil {
+		if err := w.remover(diff.Plan{}).Calls().Terminate(t.Context(), old); err != nil {
 			t.Fatal(err)
 		}
 		w.Settle(t)
@@ -167,4 +171,8 @@ func (w world) observedWarmInstances(t *testing.T, group topology.AutoScalingGro
 		})
 	}
 	return instances
+}
+
+func (w world) reader() actual.Reader {
+	return actual.AWSReader{Clients: w.Clients(), Cluster: resource.TestCluster}
 }

@@ -1,17 +1,20 @@
 package resource
 
 import (
+	"context"
 	"testing"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 
-	"github.com/quorate/quorate/apply/controlplane"
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
 )
 
 // setUpSnapshots returns a simulated region with one etcd volume. advance moves both the region's clock and that of snapshots.
-func setUpSnapshots(t *testing.T) (w *world, snapshots Snapshots, volume controlplane.Volume, advance func(time.Duration)) {
+func setUpSnapshots(t *testing.T) (w *world, snapshots Snapshots, volume actual.Volume, advance func(time.Duration)) {
 	t.Helper()
 	w = simulatedWorld(t, testRegion)
 	w.create(t, aVolume())
@@ -23,12 +26,15 @@ func setUpSnapshots(t *testing.T) (w *world, snapshots Snapshots, volume control
 		t.Fatal(err)
 	}
 	snapshots = Snapshots{w.env.clients.EC2, testCluster, func() time.Time { return now }}
-	volume = controlplane.Volume{ID: id, Tags: tagsOf(out.Volumes[0].Tags)}
+	volume = actual.Volume{ID: id, Tags: tagsOf(out.Volumes[0].Tags)}
 	return w, snapshots, volume, func(d time.Duration) { now = now.Add(d); w.advance(d) }
 }
 
-// testMember is the etcd member that owns the volume.
-var testMember = controlplane.Member{Etcd: "main", Name: "a", Volume: aVolume().Ref()}
+// "main", "a" is the etcd member that owns the volume.
+func (b Snapshots) Backups(ctx context.Context, etcdByVolume map[string]string) (actual.Snapshots, error) {
+	all, err := actual.AWSReader{Clients: awsapi.Clients{EC2: b.api}, Cluster: b.cluster}.Snapshots(ctx)
+	return all.Routine(etcdByVolume), err
+}
 
 func TestASnapshotIsPendingThenFreshThenOld(t *testing.T) {
 	_, snapshots, volume, advance := setUpSnapshots(t)
@@ -37,7 +43,7 @@ func TestASnapshotIsPendingThenFreshThenOld(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		s := found.Summarize("main", snapshots.now(), topology.DefaultSnapshotMaxAge)
+		s := health.AssessControlPlane(actual.ControlPlane{At: snapshots.now()}, nil).BackupOf(found, "main", topology.Ref{})
 		return s.Fresh, s.Pending != ""
 	}
 	want := func(when string, fresh, pending bool) {
@@ -47,7 +53,7 @@ func TestASnapshotIsPendingThenFreshThenOld(t *testing.T) {
 		}
 	}
 	want("before", false, false)
-	if err := snapshots.BackUp(t.Context(), testMember, volume); err != nil {
+	if err := snapshots.BackUp(t.Context(), "main", "a", volume); err != nil {
 		t.Fatal(err)
 	}
 	want("at once", false, true)
@@ -71,7 +77,7 @@ func TestPruneKeepsTheNewestThreeSnapshots(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := snapshots.BackUp(t.Context(), testMember, volume); err != nil {
+		if err := snapshots.BackUp(t.Context(), "main", "a", volume); err != nil {
 			t.Fatal(err)
 		}
 		if err := snapshots.Prune(t.Context(), found, "main"); err != nil {
@@ -86,7 +92,7 @@ func TestPruneKeepsTheNewestThreeSnapshots(t *testing.T) {
 	if len(found) != retainedSnapshots+1 { // plus the one that the last Prune did not know about
 		t.Errorf("got %d snapshots, want retainedSnapshots+1", len(found))
 	}
-	if newest := snapshots.now().Sub(found[0].Started); newest != 10*time.Minute {
+	if newest := snapshots.now().Sub(found[0].Time); newest != 10*time.Minute {
 		t.Errorf("the newest snapshot is %s old, want 10m", newest)
 	}
 	out, err := w.env.clients.EC2.DescribeSnapshots(t.Context(), &ec2.DescribeSnapshotsInput{SnapshotIds: []string{*foreign.SnapshotId}})
@@ -98,7 +104,7 @@ func TestPruneKeepsTheNewestThreeSnapshots(t *testing.T) {
 		t.Fatal(err)
 	}
 	tags := tagsOf(owned.Snapshots[0].Tags)
-	if begun := tags[topology.TagBackup]; begun != found[0].Started.Format(time.RFC3339) || tags[topology.TagName] != aVolume().Name {
+	if begun := tags[topology.TagBackup]; begun != found[0].Time.Format(time.RFC3339) || tags[topology.TagName] != aVolume().Name {
 		t.Errorf("snapshot tags = %v, want the volume's name and the start time", tags)
 	}
 }

@@ -10,7 +10,7 @@ import (
 	elb "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancingv2"
 	elbtypes "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancingv2/types"
 
-	"github.com/quorate/quorate/apply/controlplane"
+	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
@@ -131,8 +131,8 @@ func (t Takeovers) healthyClassicInstances(ctx context.Context, name string) ([]
 	if name == "" {
 		return nil, nil
 	}
-	found, err := classicHealth(ctx, t.classics, name)
-	maps.DeleteFunc(found, func(_ string, state controlplane.TargetState) bool { return state != controlplane.TargetHealthy })
+	found, err := actual.ReadClassicHealth(ctx, t.classics, name)
+	maps.DeleteFunc(found, func(_ string, state actual.TargetState) bool { return state != actual.TargetHealthy })
 	return slices.Sorted(maps.Keys(found)), IgnoreNotFound(err, classicBusy)
 }
 
@@ -140,15 +140,15 @@ func (t Takeovers) healthyClassicInstances(ctx context.Context, name string) ([]
 // healthy in it. The required instances are those serving behind the Classic load balancer or, if there is none, all registered
 // instances that are not draining. An instance that AWS does not list counts as unhealthy.
 func (t Takeovers) checkTargetsHealthy(ctx context.Context, lb replacementLB, ref topology.Ref, serving []string) error {
-	found, err := targetHealth(ctx, t.api, lb.targetGroups[ref])
+	found, err := actual.ReadTargetHealth(ctx, t.api, lb.targetGroups[ref])
 	if err != nil {
 		return WaitIfBusy(err, NotVisibleYet("the new target group"))
 	}
-	healthy := func(id string) bool { return found[id] == controlplane.TargetHealthy }
+	healthy := func(id string) bool { return found[id] == actual.TargetHealthy }
 	instances := slices.Sorted(maps.Keys(found))
 	needed := serving
 	if lb.classicName == "" {
-		needed = slices.DeleteFunc(slices.Clone(instances), func(id string) bool { return found[id] == controlplane.TargetDraining })
+		needed = slices.DeleteFunc(slices.Clone(instances), func(id string) bool { return found[id] == actual.TargetDraining })
 	}
 	if i := slices.IndexFunc(needed, func(id string) bool { return !healthy(id) }); i >= 0 {
 		return condition.Wait(condition.Of(condition.TargetNotHealthy, "instance", "instance "+needed[i], "balancer", ref))

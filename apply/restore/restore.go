@@ -1,7 +1,8 @@
-// Package restore records the etcd restores of a cluster, and validates their confirmations.
+// Package restore decides how etcd is restored from a backup, and validates the confirmations for that. It does no I/O.
 //
-// It does no I/O. Start with [Log]. apply/operation/restore carries a restore out, and sync/reconcile/restore.go plans and
-// starts it. ADRs 44 and 51 explain the design.
+// [Next] advances the newest [Restore] of the [Log], which sync/reconcile/restore.go has queued. Nothing is validated, repaired
+// or drained meanwhile, because there is no Kubernetes API. A pause does not stop a restore that has started: the cluster works
+// again only when it ends. ADRs 44 and 51 explain the design.
 package restore
 
 import (

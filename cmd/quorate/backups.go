@@ -12,12 +12,12 @@ import (
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 
-	"github.com/quorate/quorate/actual/vitals"
+	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/cli"
 	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/sync/reconcile/backups"
+	"github.com/quorate/quorate/sync/backups"
 )
 
 // backupsShown is how many backups of each etcd cluster are listed without --all. etcd-manager keeps about 500.
@@ -60,11 +60,11 @@ the command line or the manifest is invalid.`,
 
 // backupList is the command's output. Backups are sorted by etcd cluster, and then newest first.
 type backupList struct {
-	Cluster   string                `json:"cluster"`
-	At        time.Time             `json:"at"`
-	Backups   []backupRow           `json:"backups"`
-	Snapshots []vitals.EtcdSnapshot `json:"snapshots"`
-	Problems  []string              `json:"problems,omitempty"`
+	Cluster   string            `json:"cluster"`
+	At        time.Time         `json:"at"`
+	Backups   []backupRow       `json:"backups"`
+	Snapshots []actual.Snapshot `json:"snapshots"`
+	Problems  []string          `json:"problems,omitempty"`
 	// Restore is nil if etcd main has no backup, or if the cluster cannot be observed.
 	Restore *restoreOffer `json:"restore,omitempty"`
 }
@@ -94,7 +94,7 @@ func (x *backupsOptions) run(ctx context.Context, c *cobra.Command, cluster desi
 	if err != nil {
 		return explainAWSError(err)
 	}
-	list := backupList{Cluster: cluster.Name, At: client.Now(), Backups: []backupRow{}, Snapshots: []vitals.EtcdSnapshot{}}
+	list := backupList{Cluster: cluster.Name, At: client.Now(), Backups: []backupRow{}, Snapshots: []actual.Snapshot{}}
 	verified := true
 	for _, s := range stores {
 		if problem := s.Problem(list.At, cluster.Policy.Stopped); problem.Code != "" {

@@ -12,7 +12,8 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/cli"
-	"github.com/quorate/quorate/sync/checkup"
+	"github.com/quorate/quorate/sync/access"
+	"github.com/quorate/quorate/sync/view/findings"
 	"github.com/quorate/quorate/sync/view/statustext"
 )
 
@@ -44,7 +45,7 @@ quorate check --cluster NAME --state-store s3://BUCKET needs no manifest.`,
 	f := c.Flags()
 	f.DurationVar(&x.wait, "wait", 0, "retry until the cluster is healthy, for at most this long, e.g. 10m")
 	f.DurationVar(&x.every, "every", 10*time.Second, "interval between retries with --wait")
-	f.StringSliceVar(&x.without, "without", nil, "checks to skip: "+strings.Join(checkup.Checks(), ", "))
+	f.StringSliceVar(&x.without, "without", nil, "checks to skip: "+strings.Join(findings.Checks(), ", "))
 	x.addHealthFlags(c)
 	cli.AddOutputFlag(c, &x.output, "text", "json")
 	x.service.addFlags(c)
@@ -58,8 +59,8 @@ quorate check --cluster NAME --state-store s3://BUCKET needs no manifest.`,
 	}
 	cli.AddCheck(c, func() error {
 		for _, name := range x.without {
-			if !slices.Contains(checkup.Checks(), name) {
-				return fmt.Errorf("--without %s: there is no such check; there are %s", name, strings.Join(checkup.Checks(), ", "))
+			if !slices.Contains(findings.Checks(), name) {
+				return fmt.Errorf("--without %s: there is no such check; there are %s", name, strings.Join(findings.Checks(), ", "))
 			}
 		}
 		return nil
@@ -87,7 +88,7 @@ func (x *checkOptions) runRemotely(c *cobra.Command, args []string) error {
 	}
 	for i, s := range all {
 		if x.output == "json" {
-			report := checkup.Report{Cluster: s.Name, Region: s.Region, At: time.Now(), Status: &s, Healthy: !isUnhealthy(s), Findings: []checkup.Finding{}}
+			report := findings.Report{Cluster: s.Name, Region: s.Region, At: time.Now(), Status: &s, Healthy: !isUnhealthy(s), Findings: []findings.Finding{}}
 			if err := writeJSON(c.OutOrStdout(), report); err != nil {
 				return fmt.Errorf("print the status of %s: %w", s.Name, err)
 			}
@@ -125,7 +126,7 @@ func (x *checkOptions) checkCluster(ctx context.Context, c *cobra.Command, clust
 
 // checkUntilHealthy repeats the checks until the cluster is healthy or --wait expires, and returns the last result. Between
 // attempts it prints a summary whenever that changes.
-func (x *checkOptions) checkUntilHealthy(ctx context.Context, c *cobra.Command, cluster desired.Cluster) (checkup.Report, error) {
+func (x *checkOptions) checkUntilHealthy(ctx context.Context, c *cobra.Command, cluster desired.Cluster) (findings.Report, error) {
 	deadline := time.Now().Add(x.wait)
 	lastPrinted := ""
 	for {
@@ -138,7 +139,7 @@ func (x *checkOptions) checkUntilHealthy(ctx context.Context, c *cobra.Command, 
 		if err != nil {
 			text = err.Error()
 		} else {
-			text = report.SummaryLine(checkup.NoColor)
+			text = report.SummaryLine(findings.NoColor)
 		}
 		if text != lastPrinted {
 			fmt.Fprintf(c.ErrOrStderr(), "… %s\n", text)
@@ -148,25 +149,21 @@ func (x *checkOptions) checkUntilHealthy(ctx context.Context, c *cobra.Command, 
 	}
 }
 
-func (x *checkOptions) checkOnce(ctx context.Context, cluster desired.Cluster) (checkup.Report, error) {
-	sources, err := x.access().Sources(ctx, cluster)
-	if err != nil {
-		return checkup.Report{}, err
-	}
-	report, err := sources.Check(ctx, cluster, x.without...)
+func (x *checkOptions) checkOnce(ctx context.Context, cluster desired.Cluster) (findings.Report, error) {
+	report, err := access.Inspector{Provider: x.access()}.Check(ctx, cluster, x.without...)
 	if err != nil {
 		return report, explainAWSError(err)
 	}
 	return report, nil
 }
 
-func (x *checkOptions) printReport(c *cobra.Command, report checkup.Report) error {
+func (x *checkOptions) printReport(c *cobra.Command, report findings.Report) error {
 	if x.output == "json" {
 		return writeJSON(c.OutOrStdout(), report)
 	}
-	return checkup.WriteText(c.OutOrStdout(), report, func(s checkup.Severity, text string) string { return colorize(c, severityColors[s], text) })
+	return findings.WriteText(c.OutOrStdout(), report, func(s findings.Severity, text string) string { return colorize(c, severityColors[s], text) })
 }
 
-var severityColors = map[checkup.Severity]color.Attribute{
-	checkup.OK: color.FgGreen, checkup.Warning: color.FgYellow, checkup.Failure: color.FgRed, checkup.Unknown: color.FgMagenta,
+var severityColors = map[findings.Severity]color.Attribute{
+	findings.OK: color.FgGreen, findings.Warning: color.FgYellow, findings.Failure: color.FgRed, findings.Unknown: color.FgMagenta,
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync"
 	"github.com/quorate/quorate/sync/access"
-	"github.com/quorate/quorate/sync/checkup"
+	"github.com/quorate/quorate/sync/view/findings"
 )
 
 func doctorCommand() *cobra.Command {
@@ -68,12 +68,12 @@ type doctorOptions struct {
 
 func (d *doctorOptions) diagnoseCluster(ctx context.Context, c *cobra.Command, cluster desired.Cluster) error {
 	provider := d.access()
-	report := checkup.Report{Cluster: cluster.Name, Region: cluster.Region, Findings: provider.Diagnose(ctx, cluster, d.planOnly), At: provider.Now()}
+	report := findings.Report{Cluster: cluster.Name, Region: cluster.Region, Findings: provider.Diagnose(ctx, cluster, d.planOnly), At: provider.Now()}
 	nearest, problems := findNearestRules(d.paths[0])
 	for _, p := range problems {
-		report.Findings = append(report.Findings, checkup.Finding{
+		report.Findings = append(report.Findings, findings.Finding{
 			Check:    "rules",
-			Severity: checkup.Failure,
+			Severity: findings.Failure,
 			Code:     condition.RulesBroken,
 			Message:  p.String(),
 		})
@@ -84,7 +84,7 @@ func (d *doctorOptions) diagnoseCluster(ctx context.Context, c *cobra.Command, c
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	report.Healthy = !slices.ContainsFunc(report.Findings, func(f checkup.Finding) bool { return f.Severity == checkup.Failure || f.Severity == checkup.Unknown })
+	report.Healthy = !slices.ContainsFunc(report.Findings, func(f findings.Finding) bool { return f.Severity == findings.Failure || f.Severity == findings.Unknown })
 	if err := d.printReport(c, report); err != nil {
 		return err
 	}
@@ -95,8 +95,8 @@ func (d *doctorOptions) diagnoseCluster(ctx context.Context, c *cobra.Command, c
 }
 
 // checkApprovals checks that the Git host enforces the approvals. Quorate itself applies whatever is merged.
-func (d *doctorOptions) checkApprovals(ctx context.Context) checkup.Finding {
-	finding := checkup.Finding{Check: "approvals", Severity: checkup.Warning}
+func (d *doctorOptions) checkApprovals(ctx context.Context) findings.Finding {
+	finding := findings.Finding{Check: "approvals", Severity: findings.Warning}
 	if d.repository.Git.URL == "" {
 		finding.Message = "quorate.yaml asks for approvals; cannot tell whether the branch requires the status quorate/approvals"
 		finding.Action = "give --repo and the service's flags for the Git host"
@@ -104,17 +104,17 @@ func (d *doctorOptions) checkApprovals(ctx context.Context) checkup.Finding {
 	}
 	why, err := sync.CheckEnforcement(ctx, d.repository, d.shard)
 	if err != nil {
-		finding.Severity = checkup.Failure
+		finding.Severity = findings.Failure
 		finding.Message = err.Error()
 		return finding
 	}
 	if why.Code == "" {
-		finding.Severity = checkup.OK
+		finding.Severity = findings.OK
 		finding.Message = "the branch requires Quorate's approvals status"
 		return finding
 	}
 	if why.Code != condition.EnforcementUnknown {
-		finding.Severity = checkup.Failure
+		finding.Severity = findings.Failure
 	}
 	finding.Code = why.Code
 	finding.Message = why.Cause()
@@ -122,7 +122,7 @@ func (d *doctorOptions) checkApprovals(ctx context.Context) checkup.Finding {
 	return finding
 }
 
-func (d *doctorOptions) printReport(c *cobra.Command, report checkup.Report) error {
+func (d *doctorOptions) printReport(c *cobra.Command, report findings.Report) error {
 	w := c.OutOrStdout()
 	if d.output == "json" {
 		return writeJSON(w, report)
@@ -142,6 +142,6 @@ func (d *doctorOptions) printReport(c *cobra.Command, report checkup.Report) err
 		task = "plan for"
 	}
 	_, err := fmt.Fprintf(w, "\nQuorate %s %s %s from here: %s, %s.\n", verdict, task, report.Cluster,
-		printable.Count(report.Count(checkup.Failure), "failure"), printable.Count(report.Count(checkup.Warning), "warning"))
+		printable.Count(report.Count(findings.Failure), "failure"), printable.Count(report.Count(findings.Warning), "warning"))
 	return err
 }

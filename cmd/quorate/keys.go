@@ -138,7 +138,7 @@ func rotateKeysets(ctx context.Context, provider *access.Provider, cluster desir
 	if !planned.Plan.Empty() {
 		return nil, fmt.Errorf("no keyset is changed while the plan has %s; let the service or quorate apply finish first", printable.Count(len(planned.Plan.Changes), "change"))
 	}
-	status, err := planner.Status(ctx, planned.Cluster, planned.State.Bindings)
+	status, err := planner.ControlPlane(ctx, planned.Cluster, planned.State.Bindings)
 	if err != nil {
 		return nil, err
 	}

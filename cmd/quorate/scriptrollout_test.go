@@ -7,7 +7,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"github.com/quorate/quorate/apply/validation"
+	"github.com/quorate/quorate/apply/rollout"
 )
 
 // expireCommand is: expire SERVICE CLUSTER
@@ -20,7 +20,7 @@ func expireCommand(ts *testscript.TestScript, neg bool, args []string) {
 	service, path := args[0], "/state.example.com/.quorate/"+args[1]+"/rollout.json"
 	endCommand(ts, false, []string{service, "TERM"})
 	ts.Check(ts.Exec("request", "GET", path))
-	var record validation.Record
+	var record rollout.Record
 	ts.Check(json.Unmarshal([]byte(ts.ReadFile("stdout")), &record))
 	for subject, watch := range record.Watches {
 		if watch.Successes > 0 {

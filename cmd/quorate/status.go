@@ -21,6 +21,7 @@ import (
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/cli"
 	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/status"
@@ -114,7 +115,7 @@ func (x *clusterOptions) observeStatuses(ctx context.Context, problems io.Writer
 	observers.SetLimit(maxParallelObservations)
 	for i, c := range clusters {
 		observers.Go(func() error {
-			all[i] = x.access().Status(ctx, c)
+			all[i] = access.Inspector{Provider: x.access()}.Status(ctx, c)
 			all[i].Commit = cmp.Or(all[i].Commit, gitrepo.WorkingCopyHead(filepath.Dir(c.File)))
 			all[i].Layout = status.Layout{}
 			return nil

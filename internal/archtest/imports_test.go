@@ -2,6 +2,7 @@ package archtest
 
 import (
 	"errors"
+	"go/ast"
 	"go/build"
 	"io/fs"
 	"os"
@@ -97,7 +98,7 @@ func checkModuleImport(pkg, imported string) string {
 	switch {
 	case strings.HasPrefix(pkg, imported+"/") && mayImportParent[pkg] == "":
 		return "a package must not import its parent"
-	case strings.HasPrefix(pkg, "apply/operation/") && strings.HasPrefix(imported, "apply/operation/"):
+	case slices.Contains(operations, pkg) && slices.Contains(operations, imported):
 		return "no operation imports another"
 	case strings.HasPrefix(pkg, "sync/view/") && matchesAny([]string{"apply/...", "sync/reconcile/..."}, imported):
 		return viewReason
@@ -125,9 +126,9 @@ func TestForbiddenImportsAreDetected(t *testing.T) {
 		"a stage imports the service":          {"diff", module + "sync", "diff must not import sync"},
 		"a package imports its parent":         {"apply/order", module + "apply", "apply/order must not import apply: a package must not import its parent"},
 		"an exempt package imports its parent": {"diff/render", module + "diff", ""},
-		"an operation imports another":         {"apply/operation/stop", module + "apply/operation/repair", "no operation imports another"},
+		"an operation imports another":         {"apply/stop", module + "apply/repair", "no operation imports another"},
 		"a view imports the reconcile":         {"sync/view/notify", module + "sync/reconcile", viewReason},
-		"a view imports apply":                 {"sync/view/audit", module + "apply/controlplane", viewReason},
+		"a view imports apply":                 {"sync/view/audit", module + "apply/node", viewReason},
 		"apply reads a plan":                   {"apply", module + "diff", ""},
 		"sync joins the stages":                {"sync", module + "sync/reconcile", ""},
 		"a pattern is not a prefix":            {"cmd/quorate", module + "syncing", "cmd/quorate must not import syncing"},
@@ -162,6 +163,22 @@ func TestImportRulesHaveNoUnusedEntries(t *testing.T) {
 			if !slices.ContainsFunc(all[pkg], matchesEntry) {
 				t.Errorf("%s no longer imports %s: remove it from its row in internal/archtest/table_test.go", pkg, entry)
 			}
+		}
+	}
+}
+
+var operations = []string{"apply/etcd", "apply/repair", "apply/restore", "apply/rollout", "apply/stop", "apply/teardown"}
+
+// Every function that does I/O takes a context.
+func TestOperationsAndHealthArePure(t *testing.T) {
+	for _, pkg := range append([]string{"actual/health", "apply/action", "apply/input"}, operations...) {
+		for name, file := range parseSources(t, pkg) {
+			ast.Inspect(file, func(n ast.Node) bool {
+				if e, ok := n.(ast.Expr); ok && (isSelector(e, "context", "Context") || isSelector(e, "time", "Now")) {
+					t.Errorf("%s uses a context or the clock: %s", name, pureStageReason)
+				}
+				return true
+			})
 		}
 	}
 }

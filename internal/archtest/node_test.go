@@ -18,13 +18,17 @@ var removalCalls = strings.Fields(`
 // evictionCalls are the client-go names that internal/kube uses to cordon and drain a node.
 var evictionCalls = []string{"Evictions", "Evict", "EvictV1", "Patch", "Unschedulable"}
 
+// undrainedActions are the actions that remove a node without draining it.
+var undrainedActions = []string{"Terminate", "DetachInstance", "SetDesiredToZero", "ScaleToZero", "DeleteGroup"}
+
 // undrainedCallers lists the only packages that may remove a node without draining it, each with its reason.
 var undrainedCallers = map[string]string{
-	"apply/operation/teardown": "no workload outlives the cluster",
-	"apply/operation/restore":  "there is no API to drain with",
-	"apply/operation/stop":     "it has deleted the workers' pods, and the control plane stops last",
-	"apply/operation/member":   "apply/controlplane has drained the node, or its instance is dead",
-	"apply/operation/rollout":  "a control-plane group is deleted after its members have moved",
+	"apply":          "it carries out the actions of the others",
+	"apply/teardown": "no workload outlives the cluster",
+	"apply/restore":  "there is no API to drain with",
+	"apply/stop":     "it has deleted the workers' pods, and the control plane stops last",
+	"apply/etcd":     "apply/node has drained the node, or its instance is dead",
+	"apply/rollout":  "a control-plane group is deleted after its members have moved",
 }
 
 // findRemovals returns the node removal calls and fields that the file uses but its package may not.
@@ -35,10 +39,11 @@ func findRemovals(pkg string, file *ast.File) (found []string) {
 		case *ast.SelectorExpr:
 			name := n.Sel.Name
 			switch {
-			case isSelector(n, "rollout", "Drain"): // a constant of apply/controlplane/rollout, not a call
+			case isSelector(n, "actual", "Drain"): // a type, not a call
 			case slices.Contains(removalCalls, name) && pkg != "apply/node",
 				slices.Contains(evictionCalls, name) && usesKubernetes && pkg != "internal/kube",
-				name == "WithoutDrain" && undrainedCallers[pkg] == "":
+				name == "WithoutDrain" && pkg != "apply",
+				slices.Contains(undrainedActions, name) && isSelector(n, "action", name) && undrainedCallers[pkg] == "":
 				found = append(found, name)
 			}
 		case *ast.StarExpr:
@@ -95,7 +100,7 @@ func TestNodeRemovalElsewhereIsDetected(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := findRemovals("apply/operation/repair", file); len(got) > 0 != want {
+		if got := findRemovals("apply/repair", file); len(got) > 0 != want {
 			t.Errorf("%s: findRemovals = %v, want a finding exactly if the statement removes a node", statement, got)
 		}
 	}

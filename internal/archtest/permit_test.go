@@ -30,12 +30,12 @@ func TestEveryOperationThatIsCalledIsClassified(t *testing.T) {
 // permitUsers maps each identifier that issues or bypasses a permit to the only files of the product that may use it.
 var permitUsers = map[string][]string{
 	"awsapi.WithPermit":       {"apply/disruption/permit.go"},
-	"disruption.QuorumGate":   {"apply/controlplane/permit.go"},
+	"disruption.QuorumGate":   {"apply/quorum/gate.go"},
 	"disruption.WorkerBudget": {"apply/node/remover.go"},
-	"disruption.Teardown":     {"apply/operation/rollout/permit.go", "apply/operation/teardown/teardown.go"},
-	"disruption.Stop":         {"apply/operation/stop/stop.go"},
-	"disruption.Restore":      {"apply/operation/restore/restore.go"},
-	"disruption.Recovery":     {"apply/controlplane/repair.go", "apply/operation/rollout/early.go"},
+	"disruption.Teardown":     {"apply/permit.go", "apply/teardown.go"},
+	"disruption.Stop":         {"apply/stop.go"},
+	"disruption.Restore":      {"apply/restore.go"},
+	"disruption.Recovery":     {"apply/repair.go", "apply/permit.go"},
 	"External":                {"internal/awsapi/clients.go", "internal/awsapi/permit.go"},
 }
 

@@ -9,7 +9,7 @@ type importRule struct {
 // Reasons that several packages share.
 const (
 	pureStageReason = "it is a pure function: pass it what it needs as an argument"
-	operationReason = "an operation works through apply/scope, so that it can be added or removed on its own"
+	operationReason = "an operation only decides, from plain values, so that a table can test it"
 	viewReason      = "a view only formats a status, and does not interpret a reconcile itself"
 	testsOnlyReason = "it contains only tests, whose imports are not restricted"
 )
@@ -52,17 +52,21 @@ var importRules = map[string]importRule{
 
 	// Observe: read the actual state.
 	"actual": {
-		[]string{"condition", "desired/instancetype", "internal/awsapi", "internal/durable", "internal/kopsstore", "topology"},
+		[]string{
+			"condition", "desired/instancetype", "internal/awsapi", "internal/durable", "internal/etcdclient",
+			"internal/kopsstore", "internal/kube", "internal/printable", "topology",
+		},
 		"stages do not import each other, so that each can be read, tested and replaced on its own",
 	},
-	"actual/health": {[]string{"condition", "internal/kube", "internal/printable", "topology"}, pureStageReason},
+	"actual/health": {
+		[]string{
+			"actual", "condition", "internal/awsapi", "internal/etcdclient", "internal/kube", "internal/printable", "topology",
+		},
+		pureStageReason,
+	},
 	"actual/history": {
 		[]string{"internal/awsapi"},
 		"it reports who changed a resource, and does not depend on resource kinds or plans",
-	},
-	"actual/vitals": {
-		[]string{"internal/awsapi", "topology"},
-		"it reads data for diagnosis only, and must not become an input of plans",
 	},
 
 	// Compare: compute and format the plan.
@@ -75,79 +79,41 @@ var importRules = map[string]importRule{
 	// Apply: run the plan.
 	"apply": {
 		[]string{
-			"apply/controlplane", "apply/controlplane/repair", "apply/monitor", "apply/operation/...", "apply/order",
-			"apply/resource", "apply/scope", "apply/step", "condition", "diff", "internal/awsapi",
-			"internal/confirm", "internal/kube", "topology",
+			"actual", "actual/health", "apply/action", "apply/creation", "apply/disruption", "apply/etcd", "apply/input",
+			"apply/node", "apply/order", "apply/quorum", "apply/repair", "apply/resource", "apply/restore", "apply/rollout",
+			"apply/stop", "apply/teardown", "condition", "diff", "internal/awsapi", "internal/etcdclient",
+			"internal/keysample", "topology",
 		},
 		"it runs the operations in order, and makes no AWS call itself",
 	},
-	"apply/controlplane": {
-		[]string{
-			"actual/health", "apply/controlplane/...", "apply/disruption", "apply/order", "apply/quorum", "condition", "diff",
-			"internal/awsapi", "internal/confirm", "internal/kube", "internal/printable", "topology",
-		},
-		"it protects quorum, and must be reviewable on its own: it knows only what the plan replaces, the Kubernetes nodes, and how long a permit is valid",
-	},
-	"apply/controlplane/etcdclient": {
-		[]string{"apply/quorum", "condition", "internal/keysample", "internal/printable"},
-		"it talks to etcd in the types of the quorum gate, and makes no decisions",
-	},
-	"apply/controlplane/repair":  {[]string{"condition", "internal/printable", "topology"}, pureStageReason},
-	"apply/controlplane/rollout": {[]string{"condition"}, pureStageReason},
-	"apply/creation":             {[]string{"topology"}, pureStageReason},
+	"apply/action":   {[]string{"actual", "apply/order", "condition", "diff", "topology"}, "it defines plain values"},
+	"apply/creation": {[]string{"condition", "topology"}, pureStageReason},
 	"apply/disruption": {
 		[]string{"condition", "diff", "internal/awsapi", "topology"},
 		"it classifies changes and issues permits; its callers run the checks that justify a permit",
 	},
-	"apply/monitor": {
-		[]string{"apply/controlplane/repair", "apply/validation", "condition", "internal/awsapi", "internal/kube", "topology"},
-		"it does the I/O for apply/validation, and does not change the cluster",
+	"apply/etcd": {
+		[]string{
+			"actual", "actual/health", "apply/action", "apply/disruption", "apply/input", "apply/quorum", "condition", "diff",
+			"internal/etcdclient", "internal/printable", "topology",
+		},
+		operationReason,
+	},
+	"apply/input": {
+		[]string{
+			"actual", "actual/health", "apply/creation", "apply/order", "condition", "diff", "internal/confirm", "topology",
+		},
+		"it defines plain values",
 	},
 	"apply/node": {
 		[]string{
-			"apply/controlplane", "apply/disruption", "apply/monitor", "apply/pace", "apply/resource", "apply/validation",
-			"condition", "diff", "internal/awsapi", "internal/kube", "topology",
-		},
-		"it removes nodes for all operations, so it must not depend on any of them",
-	},
-	"apply/operation/maintenance": {[]string{"apply/scope", "apply/step"}, operationReason},
-	"apply/operation/member": {
-		[]string{
-			"apply/controlplane", "apply/controlplane/repair", "apply/disruption", "apply/order", "apply/quorum",
-			"apply/resource", "apply/scope", "apply/step", "condition", "diff", "topology",
-		},
-		operationReason,
-	},
-	"apply/operation/repair": {
-		[]string{
-			"apply/controlplane", "apply/controlplane/repair", "apply/scope", "apply/step", "condition", "internal/kube",
+			"actual", "actual/health", "apply/action", "apply/disruption", "apply/input", "apply/pace", "apply/quorum",
+			"apply/resource", "apply/rollout", "condition", "diff", "internal/awsapi", "internal/etcdclient", "internal/kube",
 			"topology",
 		},
-		operationReason,
+		"it removes nodes for all operations, and knows only the rollout's record of evicted workloads",
 	},
-	"apply/operation/restore": {
-		[]string{
-			"apply/controlplane", "apply/disruption", "apply/order", "apply/quorum", "apply/restore", "apply/scope",
-			"apply/step", "condition", "diff", "internal/confirm", "internal/printable", "topology",
-		},
-		operationReason,
-	},
-	"apply/operation/rollout": {
-		[]string{
-			"apply/controlplane", "apply/controlplane/repair", "apply/disruption", "apply/order", "apply/resource", "apply/scope", "apply/step",
-			"condition", "diff", "internal/awsapi", "internal/kube", "topology",
-		},
-		operationReason,
-	},
-	"apply/operation/stop": {
-		[]string{"apply/disruption", "apply/node", "apply/order", "apply/scope", "apply/step", "condition", "diff", "topology"},
-		operationReason,
-	},
-	"apply/operation/teardown": {
-		[]string{"apply/disruption", "apply/order", "apply/scope", "apply/step", "condition", "diff", "topology"},
-		operationReason,
-	},
-	"apply/order": {[]string{"apply/disruption", "diff", "internal/printable", "topology"}, pureStageReason},
+	"apply/order": {[]string{"actual/health", "apply/disruption", "diff", "internal/printable", "topology"}, pureStageReason},
 	"apply/pace":  {[]string{"condition", "topology"}, pureStageReason},
 	"apply/preflight": {
 		[]string{
@@ -156,40 +122,48 @@ var importRules = map[string]importRule{
 		},
 		"it checks topology values against AWS before anything is applied, and must not be able to apply them",
 	},
-	"apply/quorum": {[]string{"condition"}, "the quorum gate must stay small enough to be tested exhaustively"},
+	"apply/quorum": {
+		[]string{"actual/health", "apply/disruption", "condition", "topology"},
+		"it protects quorum, and knows only the health of the control plane and how a permit is issued",
+	},
+	"apply/repair": {
+		[]string{
+			"actual", "actual/health", "apply/action", "apply/input", "apply/quorum", "condition", "internal/printable",
+			"topology",
+		},
+		operationReason,
+	},
 	"apply/resource": {
 		[]string{
-			"apply/controlplane", "apply/controlplane/repair", "apply/creation", "apply/order", "condition", "diff",
-			"internal/awsapi", "internal/kopskeys", "internal/launchtemplate", "internal/printable", "topology",
+			"actual", "apply/creation", "apply/order", "condition", "diff", "internal/awsapi", "internal/kopskeys",
+			"internal/launchtemplate", "internal/printable", "topology",
 		},
 		"it makes AWS calls, and no decisions; it needs internal/kopskeys to publish the public part of keysets",
 	},
-	"apply/restore": {[]string{"condition", "internal/confirm", "internal/keysample", "topology"}, pureStageReason},
-	"apply/scope": {
+	"apply/restore": {
 		[]string{
-			"actual/health", "apply/controlplane", "apply/controlplane/etcdclient", "apply/controlplane/repair",
-			"apply/creation", "apply/disruption", "apply/monitor", "apply/node", "apply/order", "apply/resource",
-			"apply/restore", "apply/step", "apply/validation", "condition", "diff", "internal/awsapi", "internal/confirm",
-			"internal/keysample", "internal/kube", "topology",
+			"actual", "actual/health", "apply/action", "apply/input", "apply/order", "condition", "internal/confirm",
+			"internal/etcdclient", "internal/keysample", "internal/printable", "topology",
 		},
-		"it holds what all operations share, so it must not depend on any of them",
+		operationReason,
 	},
-	"apply/step": {
+	"apply/rollout": {
 		[]string{
-			"apply/controlplane", "apply/order", "apply/quorum", "apply/validation", "condition", "diff", "internal/awsapi",
-			"internal/kube", "topology",
+			"actual", "actual/health", "apply/action", "apply/disruption", "apply/input", "apply/order", "apply/quorum",
+			"condition", "diff", "internal/awsapi", "internal/confirm", "internal/kube", "internal/printable", "topology",
 		},
-		"it runs steps without knowing what they do",
+		operationReason,
 	},
-	"apply/validation": {
-		[]string{"actual/health", "condition", "internal/confirm", "internal/kube", "internal/printable", "topology"},
-		pureStageReason,
+	"apply/stop": {
+		[]string{"actual", "actual/health", "apply/action", "apply/input", "condition", "diff", "topology"},
+		operationReason,
 	},
+	"apply/teardown": {[]string{"apply/action", "apply/order", "condition", "diff", "topology"}, operationReason},
 
 	// The service, which schedules and runs reconciles.
 	"sync": {
 		[]string{
-			"actual/health", "apply", "condition", "desired", "desired/kopsbin", "desired/templates",
+			"actual/health", "apply", "apply/input", "condition", "desired", "desired/kopsbin", "desired/templates",
 			"diff/render", "internal/awsapi", "internal/batch", "internal/durable", "internal/etcdbackup", "internal/prices",
 			"internal/printable", "sync/...", "topology",
 		},
@@ -197,25 +171,15 @@ var importRules = map[string]importRule{
 	},
 	"sync/access": {
 		[]string{
-			"actual", "actual/health", "actual/history", "actual/vitals", "apply", "apply/controlplane",
-			"apply/controlplane/etcdclient", "apply/preflight", "apply/quorum", "apply/validation", "condition", "desired",
-			"desired/channel", "desired/kopsbin", "desired/kopsfields", "desired/kopsspec", "desired/rendering",
-			"desired/templates", "internal/awsapi", "internal/durable", "internal/etcdbackup", "internal/keysample",
-			"internal/kopskeys", "internal/kopsstore", "internal/kube", "internal/printable", "sync/rules",
-			"sync/checkup", "sync/leader", "sync/queue", "sync/reconcile", "sync/reconcile/backups",
-			"sync/reconcile/bootfiles", "sync/reconcile/drift", "sync/reconcile/identity", "sync/reconcile/lease",
-			"sync/state", "sync/status", "topology",
+			"actual", "actual/health", "actual/history", "apply", "apply/preflight", "apply/resource", "apply/rollout",
+			"condition", "desired", "desired/channel", "desired/kopsbin", "desired/kopsfields", "desired/kopsspec",
+			"desired/rendering", "desired/templates", "internal/awsapi", "internal/durable", "internal/etcdbackup",
+			"internal/etcdclient", "internal/keysample", "internal/kopskeys", "internal/kopsstore", "internal/kube",
+			"internal/printable", "sync/backups", "sync/leader", "sync/queue", "sync/reconcile", "sync/reconcile/bootfiles",
+			"sync/reconcile/drift", "sync/reconcile/identity", "sync/reconcile/lease", "sync/rules", "sync/state",
+			"sync/status", "sync/view/findings", "topology",
 		},
 		"it connects the stages to AWS, etcd and Kubernetes, and does not depend on Git",
-	},
-	"sync/checkup": {
-		[]string{
-			"actual", "actual/health", "actual/vitals", "apply", "apply/controlplane", "apply/controlplane/etcdclient",
-			"apply/controlplane/repair", "apply/order", "apply/quorum", "condition", "desired", "diff", "internal/kube",
-			"internal/printable", "internal/zoneloss", "sync/reconcile", "sync/reconcile/backups", "sync/status",
-			"sync/view/statustext", "topology",
-		},
-		"it evaluates the facts from all stages in one place; the clients that collect them are injected",
 	},
 	"sync/leader": {
 		[]string{
@@ -227,17 +191,16 @@ var importRules = map[string]importRule{
 	"sync/queue": {nil, "it runs jobs without knowing what they do"},
 	"sync/reconcile": {
 		[]string{
-			"actual", "actual/health", "apply", "apply/controlplane", "apply/controlplane/repair",
-			"apply/creation", "apply/disruption", "apply/order", "apply/preflight", "apply/quorum", "apply/restore",
-			"apply/validation", "condition", "desired", "desired/channel", "desired/kopsbin", "desired/rendering", "diff",
-			"diff/render", "internal/awsapi", "internal/confirm", "internal/durable", "internal/etcdbackup",
-			"internal/kopsstore", "internal/kube", "internal/prices", "internal/printable", "internal/zoneloss",
-			"sync/promotion", "sync/rules", "sync/hosts/commitstatus", "sync/reconcile/...", "sync/state",
-			"sync/status", "topology",
+			"actual", "actual/health", "apply", "apply/creation", "apply/disruption", "apply/etcd", "apply/input",
+			"apply/order", "apply/preflight", "apply/quorum", "apply/restore", "apply/rollout", "condition", "desired",
+			"desired/channel", "desired/kopsbin", "desired/rendering", "diff", "diff/render", "internal/awsapi",
+			"internal/confirm", "internal/durable", "internal/etcdbackup", "internal/kopsstore", "internal/kube",
+			"internal/prices", "internal/printable", "internal/zoneloss", "sync/backups", "sync/hosts/commitstatus",
+			"sync/promotion", "sync/reconcile/...", "sync/rules", "sync/state", "sync/status", "topology",
 		},
 		"it connects the stages; AWS clients are injected, so that a reconcile can run against any backend",
 	},
-	"sync/reconcile/backups": {
+	"sync/backups": {
 		[]string{
 			"condition", "desired", "internal/awsapi", "internal/etcdbackup", "internal/kopsstore", "internal/printable",
 			"sync/state",
@@ -282,8 +245,8 @@ var importRules = map[string]importRule{
 	},
 	"sync/status": {
 		[]string{
-			"actual", "actual/health", "apply", "apply/controlplane", "apply/controlplane/rollout", "apply/quorum",
-			"condition", "desired", "diff", "diff/render", "internal/printable", "internal/zoneloss", "topology",
+			"actual", "actual/health", "apply", "apply/etcd", "apply/quorum", "condition", "desired", "diff", "diff/render",
+			"internal/printable", "internal/zoneloss", "topology",
 		},
 		"it classifies the result of a reconcile once, so that no view has to",
 	},
@@ -331,6 +294,13 @@ var importRules = map[string]importRule{
 		[]string{"internal/batch", "internal/printable", "sync/state"},
 		"it records the events that it is given, and reaches the repository through an interface of its own",
 	},
+	"sync/view/findings": {
+		[]string{
+			"actual", "actual/health", "condition", "desired", "diff", "internal/etcdclient", "internal/kube",
+			"internal/printable", "internal/zoneloss", "sync/backups", "sync/status", "sync/view/statustext", "topology",
+		},
+		viewReason,
+	},
 	"sync/view/metrics": {[]string{"actual/health", "desired/kopsbin", "diff", "sync/status"}, viewReason},
 	"sync/view/notify": {
 		[]string{"condition", "internal/printable", "sync/state", "sync/status", "sync/view/rollouts"},
@@ -356,7 +326,7 @@ var importRules = map[string]importRule{
 	// The command line.
 	"cmd/quorate": {
 		[]string{
-			"actual/vitals", "apply", "apply/restore", "condition", "desired", "desired/kopsbin", "desired/rendering",
+			"actual", "apply", "apply/restore", "condition", "desired", "desired/kopsbin", "desired/rendering",
 			"desired/templates", "diff", "diff/render", "internal/awsapi", "internal/cli", "internal/confirm",
 			"internal/kopskeys", "internal/kopsstore", "internal/permissions", "internal/prices", "internal/printable",
 			"sync/...", "topology",
@@ -377,6 +347,10 @@ var importRules = map[string]importRule{
 	"internal/etcdbackup": {
 		[]string{"internal/durable", "internal/keysample", "internal/kopsstore", "internal/sandbox"},
 		"it opens backups, which contain every Secret, so it stays small and does not call AWS itself",
+	},
+	"internal/etcdclient": {
+		[]string{"condition", "internal/keysample", "internal/printable", "topology"},
+		"it is an etcd client, and makes no decisions",
 	},
 	"internal/keysample": {nil, "the backup reader and the etcd client share it to hash keys alike, without depending on each other"},
 	"internal/kopskeys": {
@@ -413,10 +387,10 @@ var importRules = map[string]importRule{
 	"sim/browsertest": {nil, "it runs a third-party browser, independently of the product"},
 	"sim/chaos": {
 		[]string{
-			"actual", "apply", "apply/controlplane/etcdclient", "apply/quorum", "desired", "desired/kopsbin",
-			"desired/rendering", "internal/awsapi", "internal/kube", "sim/awssim", "sim/chaos/observer", "sim/kopsnode",
-			"sim/simnet", "sim/socks", "sync", "sync/access", "sync/git/gitrepo", "sync/hosts/host",
-			"sync/reconcile", "sync/reconcile/bootfiles", "sync/schedule",
+			"actual", "apply", "apply/quorum", "desired", "desired/kopsbin", "desired/rendering", "internal/awsapi",
+			"internal/etcdclient", "internal/kube", "sim/awssim", "sim/chaos/observer", "sim/kopsnode", "sim/simnet",
+			"sim/socks", "sync", "sync/access", "sync/git/gitrepo", "sync/hosts/host", "sync/reconcile",
+			"sync/reconcile/bootfiles", "sync/schedule", "topology",
 		},
 		"it assembles the service as the command line does, and injects faults around it",
 	},
@@ -507,7 +481,8 @@ var importRules = map[string]importRule{
 
 // mayImportParent lists the only packages that may import a package above them in the directory tree, each with its reason.
 var mayImportParent = map[string]string{
-	"diff/render": "it formats the plans that package diff defines, and diff does not import it",
+	"actual/health": "it judges the observation that package actual defines, and actual does not import it",
+	"diff/render":   "it formats the plans that package diff defines, and diff does not import it",
 }
 
 // libraryRules restrict which packages may import a third-party library.

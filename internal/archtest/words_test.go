@@ -60,7 +60,7 @@ func TestAvoidedWordsAreDetected(t *testing.T) {
 		{"a metric in the chart", "charts/a/rules.yaml", "quorate_gizmo_total", `charts/a/rules.yaml:1: "gizmo"`},
 		{"a tag", "topology/a.go", `"quorate.dev/back-after"`, `topology/a.go:1: "back after"`},
 		{"an annotation of a node", "internal/kube/node.go", `since = "quorate.dev/emptying-since"`, `internal/kube/node.go:1: "emptying"`},
-		{"a mark that is written", "apply/controlplane/repair/mark.go", `{"machine", m.Instance}`, `apply/controlplane/repair/mark.go:1: "machine"`},
+		{"a mark that is written", "topology/mark.go", `{"machine", m.Instance}`, `topology/mark.go:1: "machine"`},
 		{"the demo", "sim/demo/a.go", "gizmo", `sim/demo/a.go:1: "gizmo"`},
 		{"beside an exception", "docs/a.md", "the lease is held, and the plan is held", `docs/a.md:1: "held"`},
 		{"not in an exception", "docs/a.md", "the lease is held", ""},

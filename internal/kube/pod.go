@@ -54,11 +54,8 @@ func (p Pod) IsCrashing() bool { return p.Restarting || p.State == "CrashLoopBac
 // ControlPlaneComponents are the Kubernetes components that run as static pods on every control-plane node.
 var ControlPlaneComponents = []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler"}
 
-// Pods returns the pods of all namespaces, sorted by name. It lists them in pages of 500.
-func (c Cluster) Pods(ctx context.Context) ([]Pod, error) { return c.PodsIn(ctx, metav1.NamespaceAll) }
-
-// PodsIn returns the pods of one namespace, sorted by name.
-func (c Cluster) PodsIn(ctx context.Context, namespace string) ([]Pod, error) {
+// Pods returns the pods of one namespace, or of all if it is "", sorted by name.
+func (c Cluster) Pods(ctx context.Context, namespace string) ([]Pod, error) {
 	var pods []Pod
 	options := metav1.ListOptions{Limit: listPageSize}
 	for {

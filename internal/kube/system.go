@@ -9,21 +9,13 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// System is what `kops validate cluster` checks apart from nodes.
-type System struct {
-	// Version is the API server's version, such as v1.36.3.
-	Version string
-	Pods    []Pod
-}
-
-// System returns the API server's version and the pods of all namespaces.
-func (c Cluster) System(ctx context.Context) (System, error) {
+// ServerVersion returns the version of the API server, such as "v1.36.3".
+func (c Cluster) ServerVersion() (string, error) {
 	version, err := c.api.Discovery().ServerVersion()
 	if err != nil {
-		return System{}, fmt.Errorf("ask for the version of the API server: %w", err)
+		return "", fmt.Errorf("ask for the version of the API server: %w", err)
 	}
-	pods, err := c.Pods(ctx)
-	return System{Version: version.GitVersion, Pods: pods}, err
+	return version.GitVersion, nil
 }
 
 // addonPrefix is the prefix of the annotations in which kops's channels tool records each addon that it has applied.

@@ -44,21 +44,21 @@ func TestKubernetesReportsSystemPodStatus(t *testing.T) {
 		p.Spec.NodeSelector, p.Spec.PriorityClassName = map[string]string{"no": "such"}, ""
 	})
 	cluster := kube.New(k8s.Client, nil)
-	var got kube.System
+	var got []kube.Pod
 	find := func(name string) kube.Pod {
-		return got.Pods[slices.IndexFunc(got.Pods, func(p kube.Pod) bool { return p.Name == "kube-system/"+name })]
+		return got[slices.IndexFunc(got, func(p kube.Pod) bool { return p.Name == "kube-system/"+name })]
 	}
 	k8s.Await(t, "the pods run or are found to have no node", func(ctx context.Context) (bool, error) {
 		var err error
-		got, err = cluster.System(ctx)
+		got, err = cluster.Pods(ctx, "")
 		return err == nil && find("coredns").Ready && find("kube-apiserver-one").Ready && find("homeless").Problem != "is pending", err
 	})
 	want := kube.Pod{Name: "kube-system/kube-apiserver-one", Node: "one", Workload: "kube-system/Pod/kube-apiserver-one", Component: "kube-apiserver", Critical: true, Ready: true}
 	if diff := cmp.Diff(want, find("kube-apiserver-one"), cmpopts.IgnoreFields(kube.Pod{}, "Created")); diff != "" {
 		t.Errorf("pod (-want +got):\n%s", diff)
 	}
-	if !strings.HasPrefix(got.Version, "v") || find("indifferent").Critical { // an API server built from source does not know its exact version
-		t.Errorf("version = %s, pods = %+v; want a version that starts with v, and the pod without a priority class not critical", got.Version, got.Pods)
+	if version, _ := cluster.ServerVersion(); !strings.HasPrefix(version, "v") || find("indifferent").Critical { // an API server built from source does not know its exact version
+		t.Errorf("version = %s, pods = %+v; want a version that starts with v, and the pod without a priority class not critical", version, got)
 	}
 	const wantProblem = "is pending: 0/1 nodes are available: 1 node(s) didn't match Pod's node affinity/selector."
 	if p := find("homeless"); !strings.HasPrefix(p.Problem, wantProblem) {
@@ -77,7 +77,7 @@ func TestKubernetesReportsSystemPodStatus(t *testing.T) {
 	if _, err := pods.UpdateStatus(t.Context(), coredns, metav1.UpdateOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	if got, err = cluster.System(t.Context()); err != nil {
+	if got, err = cluster.Pods(t.Context(), ""); err != nil {
 		t.Fatal(err)
 	}
 	if p := find("coredns"); p.Problem != "is not ready: main (CrashLoopBackOff)" || p.State != "CrashLoopBackOff" || !p.Restarting {

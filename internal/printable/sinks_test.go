@@ -17,9 +17,9 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/diff/render"
-	"github.com/quorate/quorate/sync/checkup"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/status"
+	"github.com/quorate/quorate/sync/view/findings"
 	"github.com/quorate/quorate/sync/view/notify"
 	"github.com/quorate/quorate/sync/view/statustext"
 	"github.com/quorate/quorate/topology"
@@ -66,8 +66,8 @@ var sinks = map[string]func(t *testing.T) string{
 	},
 	"a check": func(t *testing.T) string {
 		var b bytes.Buffer
-		r := checkup.Report{Cluster: "ha", Findings: []checkup.Finding{{Check: "x", Subject: hostile, Message: hostile, Action: hostile}}}
-		if err := checkup.WriteText(&b, r, checkup.NoColor); err != nil {
+		r := findings.Report{Cluster: "ha", Findings: []findings.Finding{{Check: "x", Subject: hostile, Message: hostile, Action: hostile}}}
+		if err := findings.WriteText(&b, r, findings.NoColor); err != nil {
 			t.Fatal(err)
 		}
 		return b.String()

@@ -13,9 +13,9 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/server/v3/embed"
 
-	"github.com/quorate/quorate/apply/controlplane/etcdclient"
-	"github.com/quorate/quorate/apply/quorum"
+	"github.com/quorate/quorate/internal/etcdclient"
 	"github.com/quorate/quorate/sim/chaos/observer"
+	"github.com/quorate/quorate/topology"
 )
 
 // layouts are the initial clusters to choose from. Each lists the zones of its members.
@@ -251,14 +251,14 @@ func (g *gateTest) refreshMembers(ctx context.Context, c *clientv3.Client) error
 const changeTimeout = 7 * time.Second
 
 // observe probes the cluster with the product's own prober.
-func (g *gateTest) observe(ctx context.Context) quorum.Cluster {
+func (g *gateTest) observe(ctx context.Context) topology.EtcdCluster {
 	p := etcdclient.Prober{ProbeInterval: raftElection / 2, Timeout: time.Second, Dial: func(ctx context.Context, network, address string) (net.Conn, error) {
 		if g.unreachable != nil && strings.HasPrefix(address, g.unreachable.addr.String()+":") {
 			return nil, errCutOff
 		}
 		return g.network.DialContext(ctx, network, address)
 	}}
-	seen := p.Observe(ctx, []etcdclient.Cluster{g.desiredCluster()})[0].Cluster
+	seen := p.Observe(ctx, []etcdclient.Cluster{g.desiredCluster()})[0].EtcdCluster
 	seen.InProgress = g.stoppedZones
 	return seen
 }

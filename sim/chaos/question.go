@@ -9,13 +9,14 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/apply/quorum"
+	"github.com/quorate/quorate/topology"
 )
 
 // gateRequest is a request to the quorum gate: its description, the call of the gate, the members to stop, and the action to
 // take if the gate allows it.
 type gateRequest struct {
 	text    string
-	decide  func(quorum.Cluster) quorum.Verdict
+	decide  func(topology.EtcdCluster) quorum.Verdict
 	members []*raftMember
 	execute func(context.Context) error
 }
@@ -30,8 +31,8 @@ func (g *gateTest) requestOneZone(ctx context.Context) error { return g.requestZ
 func (g *gateTest) requestTwoZones(ctx context.Context) error { return g.requestZones(ctx, 2) }
 
 func (g *gateTest) requestNoRemoval(ctx context.Context) error {
-	return g.checkRequest(ctx, gateRequest{text: "the cluster as it stands", decide: func(c quorum.Cluster) quorum.Verdict {
-		return quorum.Decide(c, func(quorum.Member) bool { return false })
+	return g.checkRequest(ctx, gateRequest{text: "the cluster as it stands", decide: func(c topology.EtcdCluster) quorum.Verdict {
+		return quorum.Decide(c, func(topology.EtcdMember) bool { return false })
 	}})
 }
 
@@ -52,8 +53,8 @@ func (g *gateTest) requestZones(ctx context.Context, n int) error {
 }
 
 func (g *gateTest) requestRemoval(ctx context.Context, text string, out []*raftMember) error {
-	return g.checkRequest(ctx, gateRequest{text: text + " out", members: out, decide: func(c quorum.Cluster) quorum.Verdict {
-		return quorum.Decide(c, func(m quorum.Member) bool {
+	return g.checkRequest(ctx, gateRequest{text: text + " out", members: out, decide: func(c topology.EtcdCluster) quorum.Verdict {
+		return quorum.Decide(c, func(m topology.EtcdMember) bool {
 			return slices.ContainsFunc(out, func(target *raftMember) bool { return target.name == m.Name })
 		})
 	}, execute: func(context.Context) error {

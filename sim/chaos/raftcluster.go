@@ -16,7 +16,7 @@ import (
 	"go.etcd.io/etcd/server/v3/embed"
 	"go.uber.org/zap"
 
-	"github.com/quorate/quorate/apply/controlplane/etcdclient"
+	"github.com/quorate/quorate/internal/etcdclient"
 	"github.com/quorate/quorate/sim/chaos/observer"
 	"github.com/quorate/quorate/sim/simnet"
 )

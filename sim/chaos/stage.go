@@ -159,13 +159,13 @@ func (s *Stage) Clients(ctx context.Context) (awsapi.Clients, error) {
 
 // openSession opens a session in this process, as quorate apply does. Its calls are exempt from injected faults. nodes is nil
 // if there is no Kubernetes API.
-func (s *Stage) openSession(ctx context.Context, text string, nodes apply.Nodes) (*quoratesync.Session, desired.Cluster, error) {
+func (s *Stage) openSession(ctx context.Context, text string, nodes apply.Kubernetes) (*quoratesync.Session, desired.Cluster, error) {
 	c, err := buildCluster([]byte(text))
 	if err != nil {
 		return nil, c, err
 	}
 	env := s.kops.environment(s.renderer, s.Nodes.DialContext, s.clock.Now)
-	env.HTTP, env.MaxBackoff, env.Kubernetes = &http.Client{Transport: s}, time.Millisecond, func() apply.Nodes { return nodes }
+	env.HTTP, env.MaxBackoff, env.Kubernetes = &http.Client{Transport: s}, time.Millisecond, func() apply.Kubernetes { return nodes }
 	session, err := openSession(ctx, c, env, quoratesync.Listeners{})
 	return session, c, err
 }

@@ -11,20 +11,19 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
-	"github.com/quorate/quorate/sync"
-
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply"
-	"github.com/quorate/quorate/apply/controlplane/etcdclient"
-	"github.com/quorate/quorate/apply/quorum"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/rendering"
+	"github.com/quorate/quorate/internal/etcdclient"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sim/chaos/observer"
+	"github.com/quorate/quorate/sync"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
+	"github.com/quorate/quorate/topology"
 )
 
 // inProcessTransport sends requests to a region without a socket.
@@ -85,7 +84,7 @@ func (t *testbed) reconcile(ctx context.Context) error {
 func (t *testbed) environment() access.Environment {
 	return access.Environment{
 		HTTP: &http.Client{Transport: inProcessTransport{t.region}}, MaxBackoff: time.Millisecond, Now: t.clock.Now,
-		Kops: t.kops, Etcd: t, Kubernetes: func() apply.Nodes { return t },
+		Kops: t.kops, Etcd: t, Kubernetes: func() apply.Kubernetes { return t },
 	}
 }
 
@@ -151,19 +150,19 @@ func (t *testbed) Observe(_ context.Context, clusters []etcdclient.Cluster) []et
 	var reports []etcdclient.Report
 	for _, c := range clusters {
 		up := t.runningMembersLocked(c.Name)
-		r := etcdclient.Report{Cluster: quorum.Cluster{Name: c.Name}, Leader: t.leaderLocked(c.Name, ""), Unresponsive: map[string]bool{}, Reasons: map[string]string{}}
+		r := etcdclient.Report{EtcdCluster: topology.EtcdCluster{Name: c.Name}, Leader: t.leaderLocked(c.Name, ""), Unresponsive: map[string]bool{}, Reasons: map[string]string{}}
 		for _, m := range c.Members {
-			state := quorum.Unhealthy
+			state := topology.MemberUnhealthy
 			if at := up[m.Name]; at != nil && m.Address.Addr() == at.host.PrivateIP {
-				state = quorum.Healthy
+				state = topology.MemberHealthy
 			}
 			if m.Zone == t.unreachableZone && m.Address.IsValid() {
-				state, r.Unresponsive[m.Name], r.Reasons[m.Name] = quorum.Unhealthy, true, "it does not answer: no route to host"
+				state, r.Unresponsive[m.Name], r.Reasons[m.Name] = topology.MemberUnhealthy, true, "it does not answer: no route to host"
 			}
 			if t.unknownDuringPlan && t.planning.Load() {
-				state = quorum.Unknown
+				state = topology.MemberUnknown
 			}
-			r.Members = append(r.Members, quorum.Member{Name: m.Name, Zone: m.Zone, Health: state})
+			r.Members = append(r.Members, topology.EtcdMember{Name: m.Name, Zone: m.Zone, Health: state})
 		}
 		reports = append(reports, r)
 	}
@@ -217,7 +216,7 @@ func (t *testbed) Cordon(ctx context.Context, node kube.Node) error {
 func (t *testbed) SetTaint(context.Context, kube.Node, bool) error { return nil }
 
 // Pods returns the static control-plane pods, as ready, for every node.
-func (t *testbed) Pods(context.Context) (pods []kube.Pod, _ error) {
+func (t *testbed) Pods(context.Context, string) (pods []kube.Pod, _ error) {
 	for id := range t.nodeStates() {
 		for _, component := range kube.ControlPlaneComponents {
 			pods = append(pods, kube.Pod{Node: id, Component: component, Ready: true})

@@ -18,11 +18,11 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply"
-	"github.com/quorate/quorate/apply/controlplane/etcdclient"
-	"github.com/quorate/quorate/apply/quorum"
+	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/etcdclient"
 	"github.com/quorate/quorate/sim/sketchtest"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/topology"
@@ -91,10 +91,11 @@ func (c *cluster) converge(plan func(actual.State) diff.Plan) []string {
 func (c *cluster) applyPlan(p diff.Plan, state actual.State) apply.Report {
 	c.Helper()
 	applier := apply.New(apply.Config{Clients: c.clients, Cluster: c.name, CheckPause: apply.NeverPaused, Commit: "c0ffee", Etcd: healthyEtcd{}, Now: c.now})
-	report := applier.Run(c.Context(), apply.Input{
-		Target:   apply.Target{Plan: p, Want: c.want.Topology},
-		Observed: apply.Observed{Have: state.Topology, Bindings: state.Bindings, Instances: state.Instances},
-	})
+	mode := input.ModeApply
+	if p.IsTeardown() {
+		mode = input.ModeTeardown
+	}
+	report := applier.Run(c.Context(), apply.Input{Cluster: input.Cluster{Observation: actual.Observation{State: state}, Target: input.Target{Plan: p, Want: c.want.Topology}}.WithMode(mode)})
 	for _, o := range report.Outcomes {
 		// A lost response is not a failure: the next reconcile checks the result.
 		if o.State == apply.Failed && !awsapi.IsLostResponse(o.Err) {
@@ -125,11 +126,11 @@ type healthyEtcd struct{}
 func (healthyEtcd) Observe(_ context.Context, clusters []etcdclient.Cluster) []etcdclient.Report {
 	var reports []etcdclient.Report
 	for _, c := range clusters {
-		healthy := quorum.Cluster{Name: c.Name}
+		healthy := topology.EtcdCluster{Name: c.Name}
 		for _, m := range c.Members {
-			healthy.Members = append(healthy.Members, quorum.Member{Name: m.Name, Zone: m.Zone, Health: quorum.Healthy})
+			healthy.Members = append(healthy.Members, topology.EtcdMember{Name: m.Name, Zone: m.Zone, Health: topology.MemberHealthy})
 		}
-		reports = append(reports, etcdclient.Report{Cluster: healthy})
+		reports = append(reports, etcdclient.Report{EtcdCluster: healthy})
 	}
 	return reports
 }

@@ -18,7 +18,7 @@ var regionZones = []string{"us-east-1a", "us-east-1b", lostZone, spareZone}
 func (d *runner) loseZone(ctx context.Context, manifest string) (string, error) {
 	d.printHeading("Zone " + lostZone + " fails; one commit moves its control-plane node to " + spareZone)
 	d.env.region.ZoneDown(lostZone) //nolint:contextcheck // the region has its own context
-	if _, err := d.awaitResult(ctx, "the outage is noticed", func(r result) bool { return r.Report.Status != nil && !r.Report.Status.Ready() }); err != nil {
+	if _, err := d.awaitResult(ctx, "the outage is noticed", func(r result) bool { return r.Report.ControlPlane != nil && !r.Report.ControlPlane.Ready() }); err != nil {
 		return "", err
 	}
 	d.logf("etcd runs on two of its three members, and the client goes on writing.")

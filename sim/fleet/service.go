@@ -231,7 +231,7 @@ func newServiceConfig(template *Template, repository, stateDir string, emit func
 }
 
 func describeResult(reason schedule.Reason, cluster string, r reconcile.Result) Event {
-	e := Event{Type: Reconciled, Cluster: cluster, Reason: reason, Text: r.Status.SyncReason().String(), Converged: r.Status.Converged, Healthy: (r.Report.Status != nil) && r.Report.Status.Ready()}
+	e := Event{Type: Reconciled, Cluster: cluster, Reason: reason, Text: r.Status.SyncReason().String(), Converged: r.Status.Converged, Healthy: (r.Report.ControlPlane != nil) && r.Report.ControlPlane.Ready()}
 	for _, c := range r.Planned.Plan.Changes {
 		e.Changes = append(e.Changes, c.Ref)
 	}

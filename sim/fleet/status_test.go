@@ -352,7 +352,7 @@ func (sh *statusHarness) getServerStatus() status.Status {
 // getLocalStatus returns the status that quorate status and quorate check show without --server.
 func (sh *statusHarness) getLocalStatus() status.Status {
 	defer sh.cliAccess.Disconnect(sh.name)
-	return sh.cliAccess.Status(sh.t.Context(), sh.currentManifests())
+	return access.Inspector{Provider: sh.cliAccess}.Status(sh.t.Context(), sh.currentManifests())
 }
 
 // formatCommands returns the row of quorate status without the header, and the top of quorate check.

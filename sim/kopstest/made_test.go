@@ -21,10 +21,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/quorate/quorate/apply"
-	"github.com/quorate/quorate/apply/controlplane/etcdclient"
-	"github.com/quorate/quorate/apply/quorum"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/etcdclient"
 	"github.com/quorate/quorate/internal/kopskeys"
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/sim/kopstest"
@@ -38,9 +37,9 @@ type unknownEtcd struct{}
 
 func (unknownEtcd) Observe(_ context.Context, clusters []etcdclient.Cluster) (reports []etcdclient.Report) {
 	for _, c := range clusters {
-		report := etcdclient.Report{Cluster: quorum.Cluster{Name: c.Name}}
+		report := etcdclient.Report{EtcdCluster: topology.EtcdCluster{Name: c.Name}}
 		for _, m := range c.Members {
-			report.Members = append(report.Members, quorum.Member{Name: m.Name, Zone: m.Zone, Health: quorum.Unknown})
+			report.Members = append(report.Members, topology.EtcdMember{Name: m.Name, Zone: m.Zone, Health: topology.MemberUnknown})
 		}
 		reports = append(reports, report)
 	}

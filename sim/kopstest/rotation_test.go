@@ -20,7 +20,9 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply"
+	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/sim/kopstest"
 	"github.com/quorate/quorate/topology"
@@ -68,7 +70,7 @@ func applyKeysetChanges(t *testing.T, w *kopstest.World) {
 	p := planFromStore(t, w, name)
 	plan := diff.Plan{Changes: slices.DeleteFunc(p.Plan.Changes, func(c diff.Change) bool { return c.Ref.Kind != topology.KindStoreSecret })}
 	applier := apply.New(apply.Config{Clients: w.Clients, Cluster: name, CheckPause: apply.NeverPaused, Etcd: unknownEtcd{}, Now: func() time.Time { return time.Now().Truncate(time.Hour) }})
-	if report := applier.Run(t.Context(), apply.Input{Target: apply.Target{Plan: plan}, Observed: apply.Observed{Bindings: p.State.Bindings}}); report.State() != apply.Done {
+	if report := applier.Run(t.Context(), apply.Input{Cluster: input.Cluster{Observation: actual.Observation{State: actual.State{Bindings: p.State.Bindings}}, Target: input.Target{Plan: plan}}.WithMode(input.ModeApply)}); report.State() != apply.Done {
 		t.Fatal(report.Reason())
 	}
 }

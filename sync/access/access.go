@@ -1,6 +1,6 @@
 // Package access opens the clients for a cluster's AWS account, state store, etcd and Kubernetes API.
 //
-// Start with [New]. A [Provider] opens and caches the clients. It builds the read-only [reconcile.Planner] and [checkup.Sources]
+// Start with [New]. A [Provider] opens and caches the clients. It builds the read-only [reconcile.Planner]
 // that all commands share, and the [apply.Applier], whose clients work only while the cluster's lease is held.
 package access
 
@@ -72,7 +72,7 @@ type Environment struct {
 	// Etcd replaces the etcd members.
 	Etcd apply.Etcd
 	// Kubernetes replaces the Kubernetes API. Returning nil simulates having no access to the API.
-	Kubernetes func() apply.Nodes
+	Kubernetes func() apply.Kubernetes
 	// Channel replaces the download of kops channels.
 	Channel channel.Fetch
 	// Renderer replaces the renderer that runs the installed kops. Kops goes further and also replaces kops's files in the state

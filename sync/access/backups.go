@@ -3,9 +3,9 @@ package access
 import (
 	"context"
 
-	"github.com/quorate/quorate/actual/vitals"
+	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/sync/reconcile/backups"
+	"github.com/quorate/quorate/sync/backups"
 )
 
 // Backups returns a client that lists and verifies a cluster's etcd backups. It needs only the cluster's Name, Region and
@@ -28,10 +28,10 @@ func (p *Provider) loadBackups(ctx context.Context, settings desired.Settings) (
 }
 
 // EtcdSnapshots lists the EBS snapshots of the cluster's etcd volumes.
-func (p *Provider) EtcdSnapshots(ctx context.Context, cluster desired.Cluster) ([]vitals.EtcdSnapshot, error) {
+func (p *Provider) EtcdSnapshots(ctx context.Context, cluster desired.Cluster) ([]actual.Snapshot, error) {
 	c, err := p.clusterClients(ctx, cluster)
 	if err != nil {
 		return nil, err
 	}
-	return vitals.ReadEtcdSnapshots(ctx, c.reader.EC2, cluster.Name)
+	return actual.AWSReader{Clients: c.reader, Cluster: cluster.Name}.Snapshots(ctx)
 }

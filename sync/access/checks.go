@@ -15,7 +15,7 @@ import (
 	promv1 "github.com/prometheus/client_golang/api/prometheus/v1"
 	"github.com/prometheus/common/model"
 
-	"github.com/quorate/quorate/apply/validation"
+	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/sync/rules"
@@ -26,10 +26,10 @@ const checkTimeout = 10 * time.Second
 
 // EvaluateChecks evaluates CloudWatch alarms and Prometheus queries, and returns the results in the order of checks. A check that
 // cannot be evaluated has the state Unknown.
-func (p *Provider) EvaluateChecks(ctx context.Context, cluster desired.Cluster, checks []rules.Check) []validation.CheckResult {
+func (p *Provider) EvaluateChecks(ctx context.Context, cluster desired.Cluster, checks []rules.Check) []rollout.CheckResult {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
-	results := make([]validation.CheckResult, len(checks))
+	results := make([]rollout.CheckResult, len(checks))
 	var wg sync.WaitGroup
 	for i, check := range checks {
 		wg.Go(func() {
@@ -47,10 +47,10 @@ func (p *Provider) EvaluateChecks(ctx context.Context, cluster desired.Cluster, 
 	return results
 }
 
-func (p *Provider) evaluateAlarm(ctx context.Context, cluster desired.Cluster, name string) (validation.CheckState, string) {
+func (p *Provider) evaluateAlarm(ctx context.Context, cluster desired.Cluster, name string) (rollout.CheckState, string) {
 	c, err := p.clusterClients(ctx, cluster)
 	if err != nil {
-		return validation.Unknown, awsapi.Explain(err)
+		return rollout.CheckUnknown, awsapi.Explain(err)
 	}
 	out, err := c.reader.CloudWatch.DescribeAlarms(ctx, &cloudwatch.DescribeAlarmsInput{
 		AlarmNames: []string{name}, AlarmTypes: []cwtypes.AlarmType{cwtypes.AlarmTypeMetricAlarm, cwtypes.AlarmTypeCompositeAlarm},
@@ -58,51 +58,51 @@ func (p *Provider) evaluateAlarm(ctx context.Context, cluster desired.Cluster, n
 	var state cwtypes.StateValue
 	switch {
 	case err != nil:
-		return validation.Unknown, awsapi.Explain(err)
+		return rollout.CheckUnknown, awsapi.Explain(err)
 	case len(out.MetricAlarms) > 0:
 		state = out.MetricAlarms[0].StateValue
 	case len(out.CompositeAlarms) > 0:
 		state = out.CompositeAlarms[0].StateValue
 	default:
-		return validation.Unknown, "there is no alarm " + name + " in " + cluster.Region
+		return rollout.CheckUnknown, "there is no alarm " + name + " in " + cluster.Region
 	}
-	states := map[cwtypes.StateValue]validation.CheckState{cwtypes.StateValueOk: validation.Passing, cwtypes.StateValueAlarm: validation.Failing}
+	states := map[cwtypes.StateValue]rollout.CheckState{cwtypes.StateValueOk: rollout.CheckPassing, cwtypes.StateValueAlarm: rollout.CheckFailing}
 	return states[state], fmt.Sprintf("alarm %s is in state %s", name, state)
 }
 
 // evaluateQuery runs a Prometheus check and returns its state and a message. The message ends up in a commit status, so it must
 // not quote labels or the response body.
-func evaluateQuery(ctx context.Context, check rules.Check) (validation.CheckState, string) {
+func evaluateQuery(ctx context.Context, check rules.Check) (rollout.CheckState, string) {
 	client, err := promapi.NewClient(promapi.Config{Address: check.Prometheus})
 	if err != nil {
-		return validation.Unknown, err.Error()
+		return rollout.CheckUnknown, err.Error()
 	}
 	result, _, err := promv1.NewAPI(client).Query(ctx, check.Query, time.Time{})
 	if err != nil {
 		if urlErr, ok := errors.AsType[*url.Error](err); ok {
 			err = urlErr.Err // the URL would fill the status
 		}
-		return validation.Unknown, err.Error()
+		return rollout.CheckUnknown, err.Error()
 	}
 	return compareSamples(result, check.Max)
 }
 
 // compareSamples fails if any sample is above limit. A result without a number is Unknown, not Passing, because a misspelled
 // metric would otherwise never fail.
-func compareSamples(result model.Value, limit float64) (validation.CheckState, string) {
+func compareSamples(result model.Value, limit float64) (rollout.CheckState, string) {
 	samples, _ := result.(model.Vector)
 	if scalar, ok := result.(*model.Scalar); ok {
 		samples = model.Vector{{Value: scalar.Value}}
 	}
-	state := validation.Unknown
+	state := rollout.CheckUnknown
 	message := "the query returns no number"
 	for _, sample := range samples {
 		value := float64(sample.Value)
 		if value > limit {
-			return validation.Failing, fmt.Sprintf("%.4g is above the maximum of %g", value, limit)
+			return rollout.CheckFailing, fmt.Sprintf("%.4g is above the maximum of %g", value, limit)
 		}
 		if !math.IsNaN(value) && sample.Histogram == nil {
-			state = validation.Passing
+			state = rollout.CheckPassing
 			message = ""
 		}
 	}

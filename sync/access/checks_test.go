@@ -6,21 +6,21 @@ import (
 
 	"github.com/prometheus/common/model"
 
-	"github.com/quorate/quorate/apply/validation"
+	"github.com/quorate/quorate/apply/rollout"
 )
 
 func TestOnlyANumberWithinTheMaximumPasses(t *testing.T) {
 	nan := model.SampleValue(math.NaN())
 	for name, c := range map[string]struct {
 		result model.Value
-		want   validation.CheckState
+		want   rollout.CheckState
 	}{
-		"no series":       {model.Vector{}, validation.Unknown},
-		"0 divided by 0":  {model.Vector{{Value: nan}}, validation.Unknown},
-		"a range":         {model.Matrix{{Values: []model.SamplePair{{Value: 0}}}}, validation.Unknown},
-		"at the maximum":  {model.Vector{{Value: 1}, {Value: nan}}, validation.Passing},
-		"one of two over": {model.Vector{{Value: 0}, {Value: 2}}, validation.Failing},
-		"a scalar over":   {&model.Scalar{Value: 2}, validation.Failing},
+		"no series":       {model.Vector{}, rollout.CheckUnknown},
+		"0 divided by 0":  {model.Vector{{Value: nan}}, rollout.CheckUnknown},
+		"a range":         {model.Matrix{{Values: []model.SamplePair{{Value: 0}}}}, rollout.CheckUnknown},
+		"at the maximum":  {model.Vector{{Value: 1}, {Value: nan}}, rollout.CheckPassing},
+		"one of two over": {model.Vector{{Value: 0}, {Value: 2}}, rollout.CheckFailing},
+		"a scalar over":   {&model.Scalar{Value: 2}, rollout.CheckFailing},
 	} {
 		if got, message := compareSamples(c.result, 1); got != c.want {
 			t.Errorf("%s: %v (%s), want %v", name, got, message, c.want)

@@ -17,16 +17,15 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/preflight"
-	"github.com/quorate/quorate/apply/quorum"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/kopsbin"
 	"github.com/quorate/quorate/desired/rendering"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/sync/checkup"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/lease"
+	"github.com/quorate/quorate/sync/view/findings"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -45,17 +44,15 @@ type doctor struct {
 	aws *clients
 }
 
-type findings = []checkup.Finding
-
 // Diagnose implements quorate doctor. It checks that this process could manage the cluster or, with planOnly, plan for it. It
 // changes nothing. Every check returns at least one finding, and every failure has a suggested action.
-func (p *Provider) Diagnose(ctx context.Context, cluster desired.Cluster, planOnly bool) []checkup.Finding {
+func (p *Provider) Diagnose(ctx context.Context, cluster desired.Cluster, planOnly bool) []findings.Finding {
 	d := &doctor{Provider: p, cluster: cluster, planOnly: planOnly}
 	all := runCheck(ctx, "credentials", requestCheckTimeout, d.checkCredentials)
 	checks := []struct {
 		name  string
 		limit time.Duration
-		run   func(context.Context) findings
+		run   func(context.Context) []findings.Finding
 	}{
 		{"permissions", kopsCheckTimeout, d.checkPermissions},
 		{"bucket", requestCheckTimeout, d.checkBucket},
@@ -67,11 +64,11 @@ func (p *Provider) Diagnose(ctx context.Context, cluster desired.Cluster, planOn
 		{"etcd", 2 * requestCheckTimeout, d.checkEtcd},
 		{"plan", kopsCheckTimeout, d.checkPlan},
 	}
-	results := make([]findings, len(checks))
+	results := make([][]findings.Finding, len(checks))
 	var running sync.WaitGroup
 	for i, check := range checks {
 		if d.aws == nil && check.name != "kops" && check.name != "sandbox" {
-			check.run = func(context.Context) findings { return skippedFinding("it needs credentials") }
+			check.run = func(context.Context) []findings.Finding { return skippedFinding("it needs credentials") }
 		}
 		running.Go(func() { results[i] = runCheck(ctx, check.name, check.limit, check.run) })
 	}
@@ -80,7 +77,7 @@ func (p *Provider) Diagnose(ctx context.Context, cluster desired.Cluster, planOn
 }
 
 // runCheck runs one check with a timeout and labels its findings with name. A panic becomes a failure.
-func runCheck(ctx context.Context, name string, limit time.Duration, check func(context.Context) findings) (found findings) {
+func runCheck(ctx context.Context, name string, limit time.Duration, check func(context.Context) []findings.Finding) (found []findings.Finding) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	var crash error
@@ -97,29 +94,29 @@ func runCheck(ctx context.Context, name string, limit time.Duration, check func(
 	return found
 }
 
-func newFinding(severity checkup.Severity, message, action string) findings {
-	return findings{{Severity: severity, Message: message, Action: action}}
+func newFinding(severity findings.Severity, message, action string) []findings.Finding {
+	return []findings.Finding{{Severity: severity, Message: message, Action: action}}
 }
 
-func okFinding(format string, args ...any) findings {
-	return newFinding(checkup.OK, fmt.Sprintf(format, args...), "")
+func okFinding(format string, args ...any) []findings.Finding {
+	return newFinding(findings.OK, fmt.Sprintf(format, args...), "")
 }
 
-func skippedFinding(why string) findings {
-	return newFinding(checkup.Unknown, "not checked: "+why, "correct the failures, and run quorate doctor again")
+func skippedFinding(why string) []findings.Finding {
+	return newFinding(findings.Unknown, "not checked: "+why, "correct the failures, and run quorate doctor again")
 }
 
 // errorFinding converts an error to a failure. It suggests the error's own remedy. The given action is used instead if the error
 // has no remedy, or only the generic one for a failed request.
-func errorFinding(err error, action string) findings {
+func errorFinding(err error, action string) []findings.Finding {
 	why := apply.ReasonOf(err)
 	if why.Code != condition.RequestFailed || action == "" {
 		action = cmp.Or(why.Remedy(), action, "run quorate doctor again")
 	}
-	return findings{{Severity: checkup.Failure, Message: why.Cause(), Code: why.Code, Action: action}}
+	return []findings.Finding{{Severity: findings.Failure, Message: why.Cause(), Code: why.Code, Action: action}}
 }
 
-func (d *doctor) checkCredentials(ctx context.Context) findings {
+func (d *doctor) checkCredentials(ctx context.Context) []findings.Finding {
 	const action = "make aws sts get-caller-identity work in this shell, and check --role-arn"
 	c, err := d.clusterClients(ctx, d.cluster)
 	if err != nil {
@@ -134,7 +131,7 @@ func (d *doctor) checkCredentials(ctx context.Context) findings {
 }
 
 // checkPermissions makes the read calls that a plan needs, and has IAM simulate the write calls.
-func (d *doctor) checkPermissions(ctx context.Context) findings {
+func (d *doctor) checkPermissions(ctx context.Context) []findings.Finding {
 	c, sketchErr := d.sketchCluster(ctx)
 	scope := reconcile.ScopeOf(c)
 	scope.HealthOnly = sketchErr != nil
@@ -168,20 +165,20 @@ func (d *doctor) sketchCluster(ctx context.Context) (desired.Cluster, error) {
 
 // reportWrites converts the result of an IAM policy simulation to findings: one failure for all denied actions, and a warning for
 // each uncertain result. If there are neither, it reports the success message.
-func reportWrites(predicted preflight.Findings, err error, success string) (found findings) {
+func reportWrites(predicted preflight.Findings, err error, success string) (found []findings.Finding) {
 	if err != nil {
-		return newFinding(checkup.Warning, "IAM cannot be asked what this role may change: "+awsapi.Explain(err), "a missing permission is then found only when it is needed")
+		return newFinding(findings.Warning, "IAM cannot be asked what this role may change: "+awsapi.Explain(err), "a missing permission is then found only when it is needed")
 	}
 	denied := map[string]bool{}
 	for _, p := range predicted.Problems {
 		denied[fmt.Sprint(cmp.Or(p.Reason.Args["action"], p.Reason.Args["actions"]))] = true
 	}
 	if len(denied) > 0 {
-		found = newFinding(checkup.Failure, "IAM does not allow "+printable.JoinFirst(slices.Sorted(maps.Keys(denied)), 20, ", "),
+		found = newFinding(findings.Failure, "IAM does not allow "+printable.JoinFirst(slices.Sorted(maps.Keys(denied)), 20, ", "),
 			"grant what quorate iam-policy --apply prints; for a role that only plans, run quorate doctor --plan-only")
 	}
 	for _, warning := range predicted.Warnings {
-		found = append(found, newFinding(checkup.Warning, warning, "the real call may succeed; if AWS denies it, the cluster's status names the action")...)
+		found = append(found, newFinding(findings.Warning, warning, "the real call may succeed; if AWS denies it, the cluster's status names the action")...)
 	}
 	if len(found) == 0 {
 		return okFinding("%s", success)
@@ -189,10 +186,10 @@ func reportWrites(predicted preflight.Findings, err error, success string) (foun
 	return found
 }
 
-func (d *doctor) checkBucket(ctx context.Context) findings {
+func (d *doctor) checkBucket(ctx context.Context) []findings.Finding {
 	const action = "create the bucket, or correct spec.configBase; a bucket of another account must allow this role in its policy"
 	if d.cluster.ConfigBase == "" {
-		return newFinding(checkup.Failure, "the cluster has no state store", "set spec.configBase, or use --state-store")
+		return newFinding(findings.Failure, "the cluster has no state store", "set spec.configBase, or use --state-store")
 	}
 	store, err := d.aws.stores.Open(ctx, d.cluster.ConfigBase)
 	if err != nil {
@@ -211,7 +208,7 @@ func (d *doctor) checkBucket(ctx context.Context) findings {
 	return okFinding("%s can be read, in %s", d.cluster.ConfigBase, store.Region())
 }
 
-func (d *doctor) checkLease(ctx context.Context) findings {
+func (d *doctor) checkLease(ctx context.Context) []findings.Finding {
 	url := topology.DocumentURL(d.cluster.ConfigBase, d.cluster.Name+"/lease.json")
 	notes, err := d.Notes(ctx, d.cluster)
 	if err != nil {
@@ -223,11 +220,11 @@ func (d *doctor) checkLease(ctx context.Context) findings {
 	}
 	found := okFinding("it is free")
 	if !record.Released {
-		found = newFinding(checkup.Warning, fmt.Sprintf("%s, and last renewed it at %s", record, record.Renewed.Format(time.RFC3339)),
+		found = newFinding(findings.Warning, fmt.Sprintf("%s, and last renewed it at %s", record, record.Renewed.Format(time.RFC3339)),
 			"if that process has died, the next one takes the lease over by itself")
 	}
 	if record.Source != "" {
-		found = append(found, newFinding(checkup.OK, fmt.Sprintf("the last service followed %s, at commit %.10s", strings.Join(strings.Fields(record.Source), " "), record.Commit),
+		found = append(found, newFinding(findings.OK, fmt.Sprintf("the last service followed %s, at commit %.10s", strings.Join(strings.Fields(record.Source), " "), record.Commit),
 			"only to move to a repository without that commit: stop that service, and run: aws s3 rm "+url)...)
 	}
 	if d.planOnly {
@@ -238,7 +235,7 @@ func (d *doctor) checkLease(ctx context.Context) findings {
 }
 
 // checkKops checks that the kops version that the cluster needs is available.
-func (d *doctor) checkKops(ctx context.Context) findings {
+func (d *doctor) checkKops(ctx context.Context) []findings.Finding {
 	stored, readable := d.storedKopsVersion(ctx)
 	needed := cmp.Or(rendering.NewerVersion(stored, d.cluster.Policy.KopsVersion), kopsbin.DefaultVersion)
 	binary, err := FindKops(ctx, needed)
@@ -246,9 +243,9 @@ func (d *doctor) checkKops(ctx context.Context) findings {
 	unsupported, isUnsupported := errors.AsType[*kopsbin.UnsupportedError](err)
 	switch need := "the cluster needs kops " + needed; {
 	case isMissing:
-		return newFinding(checkup.Failure, need+", but "+missing.Cause(), missing.Remedy)
+		return newFinding(findings.Failure, need+", but "+missing.Cause(), missing.Remedy)
 	case isUnsupported:
-		return newFinding(checkup.Failure, need+", but "+unsupported.Cause(), unsupported.Remedy())
+		return newFinding(findings.Failure, need+", but "+unsupported.Cause(), unsupported.Remedy())
 	case err != nil:
 		return errorFinding(err, "")
 	case !readable:
@@ -260,9 +257,9 @@ func (d *doctor) checkKops(ctx context.Context) findings {
 	}
 }
 
-func checkSandbox(context.Context) findings {
+func checkSandbox(context.Context) []findings.Finding {
 	if err := kopsbin.CheckSandbox(); err != nil {
-		return newFinding(checkup.Warning, "kops runs unconfined, so pull requests from forks are not planned: "+err.Error(), "run the service on Linux 5.13 or later with Landlock")
+		return newFinding(findings.Warning, "kops runs unconfined, so pull requests from forks are not planned: "+err.Error(), "run the service on Linux 5.13 or later with Landlock")
 	}
 	return okFinding("the kernel confines kops")
 }
@@ -286,22 +283,22 @@ func (d *doctor) storedKopsVersion(ctx context.Context) (version string, readabl
 
 // observeControlPlane reads the cluster's instances. It returns findings, and the caller skips its check, if that fails or there
 // is no control-plane instance.
-func (d *doctor) observeControlPlane(ctx context.Context) (actual.State, findings) {
+func (d *doctor) observeControlPlane(ctx context.Context) (actual.State, []findings.Finding) {
 	state, err := actual.Observe(ctx, d.aws.reader, actual.Scope{Cluster: d.cluster.Name, Region: d.cluster.Region, HealthOnly: true})
 	switch {
 	case err != nil:
 		return state, skippedFinding("the cluster's instances cannot be listed")
 	case !slices.ContainsFunc(state.Instances, func(m topology.Instance) bool { return m.Role == topology.ControlPlane && !m.IsGone() }):
-		return state, newFinding(checkup.Warning, "not checked: the cluster has no control-plane instance in this account and region", "run quorate doctor again when it has")
+		return state, newFinding(findings.Warning, "not checked: the cluster has no control-plane instance in this account and region", "run quorate doctor again when it has")
 	}
 	return state, nil
 }
 
 // downgradeIfPlanOnly turns failures into warnings with --plan-only, because plans work without access to Kubernetes and etcd.
-func (d *doctor) downgradeIfPlanOnly(found findings) findings {
+func (d *doctor) downgradeIfPlanOnly(found []findings.Finding) []findings.Finding {
 	for i, f := range found {
-		if d.planOnly && f.Severity == checkup.Failure {
-			found[i].Severity = checkup.Warning
+		if d.planOnly && f.Severity == findings.Failure {
+			found[i].Severity = findings.Warning
 			found[i].Message = f.Message + " (plans work without it)"
 		}
 	}
@@ -313,7 +310,7 @@ const (
 	allowAPIAccessAction = "if you use a proxy, check that it answers; otherwise allow this host in spec.kubernetesApiAccess, or use --proxy or --kubeconfig (docs/how-to/access-kubernetes.md)"
 )
 
-func (d *doctor) checkKubernetes(ctx context.Context) findings {
+func (d *doctor) checkKubernetes(ctx context.Context) []findings.Finding {
 	if _, skipped := d.observeControlPlane(ctx); skipped != nil {
 		return skipped
 	}
@@ -322,16 +319,16 @@ func (d *doctor) checkKubernetes(ctx context.Context) findings {
 		return d.downgradeIfPlanOnly(errorFinding(err, "correct --kubeconfig or --proxy, or "+grantKeysAction))
 	}
 	if api == nil {
-		return d.downgradeIfPlanOnly(newFinding(checkup.Failure, "there are no credentials for the Kubernetes API", "use --kubeconfig, or "+grantKeysAction))
+		return d.downgradeIfPlanOnly(newFinding(findings.Failure, "there are no credentials for the Kubernetes API", "use --kubeconfig, or "+grantKeysAction))
 	}
 	nodes, err := api.Nodes(ctx)
 	if err != nil {
-		return d.downgradeIfPlanOnly(newFinding(checkup.Failure, "the API does not list nodes: "+err.Error(), allowAPIAccessAction))
+		return d.downgradeIfPlanOnly(newFinding(findings.Failure, "the API does not list nodes: "+err.Error(), allowAPIAccessAction))
 	}
 	return okFinding("the API answers, and lists %s", printable.Count(len(nodes), "node"))
 }
 
-func (d *doctor) checkEtcd(ctx context.Context) (found findings) {
+func (d *doctor) checkEtcd(ctx context.Context) (found []findings.Finding) {
 	state, skipped := d.observeControlPlane(ctx)
 	if skipped != nil {
 		return skipped
@@ -341,32 +338,32 @@ func (d *doctor) checkEtcd(ctx context.Context) (found findings) {
 		return d.downgradeIfPlanOnly(errorFinding(err, "correct --kubeconfig or --proxy, or "+grantKeysAction))
 	}
 	if c.prober.TLS == nil {
-		return d.downgradeIfPlanOnly(newFinding(checkup.Failure, "there is no client certificate for etcd", grantKeysAction))
+		return d.downgradeIfPlanOnly(newFinding(findings.Failure, "there is no client certificate for etcd", grantKeysAction))
 	}
-	status, err := d.newWatcher(c, d.cluster).Observe(ctx, state.Topology, state.Bindings)
+	status, err := d.newObserver(c, d.cluster).ReadControlPlane(ctx, state.Topology, state.Bindings)
 	if err != nil {
 		return d.downgradeIfPlanOnly(errorFinding(err, allowAPIAccessAction))
 	}
-	for _, etcd := range status.Etcd {
-		unhealthy := slices.DeleteFunc(slices.Clone(etcd.Members), func(m quorum.Member) bool { return m.Health == quorum.Healthy })
+	for _, etcd := range status.Reports {
+		unhealthy := slices.DeleteFunc(slices.Clone(etcd.Members), func(m topology.EtcdMember) bool { return m.Health == topology.MemberHealthy })
 		switch {
 		case len(unhealthy) == 0:
 			found = append(found, okFinding("%s: every member answers (%d)", etcd.Name, len(etcd.Members))...)
 		case len(unhealthy) == len(etcd.Members):
-			found = append(found, newFinding(checkup.Failure, fmt.Sprintf("%s: no member answers: %s", etcd.Name, etcd.Reasons[unhealthy[0].Name]), allowAPIAccessAction)...)
+			found = append(found, newFinding(findings.Failure, fmt.Sprintf("%s: no member answers: %s", etcd.Name, etcd.Reasons[unhealthy[0].Name]), allowAPIAccessAction)...)
 		default:
-			found = append(found, newFinding(checkup.Warning, fmt.Sprintf("%s can be reached, but member %s is not healthy: %s", etcd.Name, unhealthy[0].Name, etcd.Reasons[unhealthy[0].Name]), "run quorate check")...)
+			found = append(found, newFinding(findings.Warning, fmt.Sprintf("%s can be reached, but member %s is not healthy: %s", etcd.Name, unhealthy[0].Name, etcd.Reasons[unhealthy[0].Name]), "run quorate check")...)
 		}
 	}
 	if len(found) == 0 {
-		return newFinding(checkup.Failure, "the cluster has no etcd volumes", "run quorate check")
+		return newFinding(findings.Failure, "the cluster has no etcd volumes", "run quorate check")
 	}
 	return d.downgradeIfPlanOnly(found)
 }
 
 // checkPlan makes a full plan, which finds the problems that no other check does: quotas, images, zones, and the hosts that kops
 // downloads checksums from.
-func (d *doctor) checkPlan(ctx context.Context) (found findings) {
+func (d *doctor) checkPlan(ctx context.Context) (found []findings.Finding) {
 	planner, err := d.Planner(ctx, d.cluster)
 	if err != nil {
 		return errorFinding(err, "")
@@ -376,13 +373,13 @@ func (d *doctor) checkPlan(ctx context.Context) (found findings) {
 		return errorFinding(err, "correct the other failures first; quorate plan shows the whole error")
 	}
 	for _, c := range planned.Plan.Forbidden() {
-		found = append(found, checkup.Finding{Severity: checkup.Failure, Message: c.Ref.String() + ": " + c.Reason.Cause(), Code: c.Reason.Code, Action: cmp.Or(c.Reason.Remedy(), "run quorate plan")})
+		found = append(found, findings.Finding{Severity: findings.Failure, Message: c.Ref.String() + ": " + c.Reason.Cause(), Code: c.Reason.Code, Action: cmp.Or(c.Reason.Remedy(), "run quorate plan")})
 	}
 	if len(found) > 0 {
 		return found
 	}
 	if why := planned.AwaitsConfirmation(); why.Code != "" {
-		return findings{{Severity: checkup.Warning, Message: why.Cause(), Code: why.Code, Action: why.Remedy()}}
+		return []findings.Finding{{Severity: findings.Warning, Message: why.Cause(), Code: why.Code, Action: why.Remedy()}}
 	}
 	return okFinding("%s", planned.Render().Summary())
 }

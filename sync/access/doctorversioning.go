@@ -8,7 +8,7 @@ import (
 
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/kopsstore"
-	"github.com/quorate/quorate/sync/checkup"
+	"github.com/quorate/quorate/sync/view/findings"
 )
 
 // noncurrentDays is how long the suggested lifecycle rule keeps old object versions. It gives an operator time to recover a
@@ -17,13 +17,13 @@ const noncurrentDays = 7
 
 // checkVersioning checks that old versions of Quorate's objects in the bucket expire. It never fails and only warns, because old
 // versions cost money but break nothing.
-func (d *doctor) checkVersioning(ctx context.Context) findings {
+func (d *doctor) checkVersioning(ctx context.Context) []findings.Finding {
 	if d.planOnly {
 		return okFinding("plans write nothing to the bucket")
 	}
 	v, err := d.aws.stores.ReadVersioning(ctx, d.cluster.ConfigBase)
 	if err != nil {
-		return newFinding(checkup.Warning, "not checked: "+awsapi.Explain(err),
+		return newFinding(findings.Warning, "not checked: "+awsapi.Explain(err),
 			"allow s3:GetBucketVersioning and s3:GetLifecycleConfiguration on the bucket, or ask its owner whether old versions under .quorate/ expire")
 	}
 	if !v.Enabled {
@@ -32,7 +32,7 @@ func (d *doctor) checkVersioning(ctx context.Context) findings {
 	if v.Expires {
 		return okFinding("old versions under s3://%s/%s expire", v.Bucket, v.Prefix)
 	}
-	return newFinding(checkup.Warning,
+	return newFinding(findings.Warning,
 		fmt.Sprintf("old versions under s3://%s/%s never expire, and every renewal of a lease adds one", v.Bucket, v.Prefix),
 		"add a lifecycle rule: "+formatLifecycleCommand(v))
 }

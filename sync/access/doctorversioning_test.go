@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/internal/permissions"
-	"github.com/quorate/quorate/sync/checkup"
+	"github.com/quorate/quorate/sync/view/findings"
 )
 
 func configureBucket(t *testing.T, status types.BucketVersioningStatus, lifecycle *s3.PutBucketLifecycleConfigurationInput) {
@@ -109,9 +109,9 @@ func TestDoctorWarnsIfOldVersionsNeverExpire(t *testing.T) {
 			}
 			d.checkCredentials(t.Context())
 
-			want := checkup.OK
+			want := findings.OK
 			if c.action != "" {
-				want = checkup.Warning
+				want = findings.Warning
 			}
 			if got := d.checkVersioning(t.Context())[0]; got.Severity != want || !strings.Contains(got.Action, c.action) {
 				t.Errorf("got %+v\nwant %s, with %q", got, want, c.action)

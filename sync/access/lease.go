@@ -9,8 +9,8 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/kopsstore"
-	"github.com/quorate/quorate/sync/checkup"
 	"github.com/quorate/quorate/sync/leader"
+	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/sync/status"
@@ -81,35 +81,35 @@ func isRenewed(record lease.Record) bool {
 }
 
 // leaseHolder describes the holder of the cluster's lease. It returns the zero value if the lease is free or has expired.
-func (p *Provider) leaseHolder(ctx context.Context, cluster desired.Cluster) (checkup.Holder, error) {
+func (p *Provider) leaseHolder(ctx context.Context, cluster desired.Cluster) (reconcile.Holder, error) {
 	notes, err := p.Notes(ctx, cluster)
 	if err != nil {
-		return checkup.Holder{}, err
+		return reconcile.Holder{}, err
 	}
 	record, err := lease.Observe(ctx, leaseObject(notes, cluster.Name))
 	if err != nil || !isRenewed(record) {
-		return checkup.Holder{}, err
+		return reconcile.Holder{}, err
 	}
 	text := fmt.Sprintf("%s, and renewed it at %s", record, record.Renewed.Format(time.RFC3339))
-	return checkup.Holder{Text: text, ByCommand: record.Parent == ""}, nil
+	return reconcile.Holder{Text: text, ByCommand: record.Parent == ""}, nil
 }
 
 // findService reads the status that a service has stored for the cluster, and whether that service is still running.
-func (p *Provider) findService(ctx context.Context, cluster desired.Cluster) (checkup.Service, error) {
+func (p *Provider) findService(ctx context.Context, cluster desired.Cluster) (reconcile.Service, error) {
 	store, err := p.ClusterStore(ctx, cluster)
 	if err != nil {
-		return checkup.Service{}, err
+		return reconcile.Service{}, err
 	}
 	stored, found, err := state.Get[status.Stored](ctx, store, status.StoredFileName)
 	if err != nil || !found {
-		return checkup.Service{}, err
+		return reconcile.Service{}, err
 	}
 	at := leader.Location{Cluster: cluster.Name, Region: cluster.Region, ConfigBase: cluster.ConfigBase}
 	record, err := leader.Observe(ctx, p.OpenLocation, at, stored.Service)
 	if err != nil {
-		return checkup.Service{}, err
+		return reconcile.Service{}, err
 	}
-	return checkup.Service{Stored: stored, Running: isRenewed(record), Stopped: !isRenewed(record)}, nil
+	return reconcile.Service{Stored: stored, Running: isRenewed(record), Stopped: !isRenewed(record)}, nil
 }
 
 // OpenLocation opens Quorate's folder in a state store.

@@ -2,33 +2,26 @@ package access
 
 import (
 	"context"
-	"crypto/x509"
-	"time"
 
 	"k8s.io/client-go/rest"
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/health"
-	"github.com/quorate/quorate/actual/vitals"
 	"github.com/quorate/quorate/apply"
-	"github.com/quorate/quorate/apply/controlplane"
-	"github.com/quorate/quorate/apply/controlplane/etcdclient"
 	"github.com/quorate/quorate/apply/preflight"
-	"github.com/quorate/quorate/apply/validation"
+	"github.com/quorate/quorate/apply/resource"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/etcdbackup"
+	"github.com/quorate/quorate/internal/etcdclient"
 	"github.com/quorate/quorate/internal/keysample"
-	"github.com/quorate/quorate/internal/kopskeys"
 	"github.com/quorate/quorate/internal/kube"
-	"github.com/quorate/quorate/sync/checkup"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
 	"github.com/quorate/quorate/sync/reconcile/identity"
 	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/sync/state"
-	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -38,6 +31,7 @@ func (p *Provider) Planner(ctx context.Context, cluster desired.Cluster) (reconc
 	if err != nil {
 		return reconcile.Planner{}, err
 	}
+	observer := p.newObserver(c, cluster)
 	planner := reconcile.Planner{
 		Now: p.cfg.Environment.Now, Store: p.ClusterStore, Channel: p.Channels(), Backups: p.loadBackups, Cache: p.cacheOf(cluster.Name),
 		OpenUpgradeAPI: func(ctx context.Context) (reconcile.UpgradeAPI, error) { return p.OpenUpgradeAPI(ctx, cluster) },
@@ -61,8 +55,12 @@ func (p *Provider) Planner(ctx context.Context, cluster desired.Cluster) (reconc
 			IsResourceGone: func(ctx context.Context, id string) (bool, error) { return actual.IsResourceGone(ctx, c.reader, id) },
 			Stores:         c.stores, Store: p.ClusterStore,
 		},
-		Status: func(ctx context.Context, cluster desired.Cluster, ids topology.Bindings) (controlplane.Status, error) {
-			return p.newWatcher(c, cluster).Observe(ctx, cluster.Topology, ids)
+		ControlPlane: func(ctx context.Context, cluster desired.Cluster, ids topology.Bindings) (health.ControlPlane, error) {
+			seen, err := observer.ReadControlPlane(ctx, cluster.Topology, ids)
+			if err != nil {
+				return health.ControlPlane{}, err
+			}
+			return health.AssessControlPlane(*seen, cluster.Rolling), nil
 		},
 		OpenBackups: func(ctx context.Context, url string) (etcdbackup.Store, error) {
 			return etcdbackup.Open(ctx, c.stores, url)
@@ -70,7 +68,7 @@ func (p *Provider) Planner(ctx context.Context, cluster desired.Cluster) (reconc
 		KeyARN: func(ctx context.Context, alias string) (string, error) {
 			return actual.ResolveKeyAlias(ctx, c.reader, alias)
 		},
-		Watcher:      p.newWatcher(c, cluster),
+		Observer:     observer,
 		CanProbeEtcd: c.prober.TLS != nil || p.cfg.Environment.Etcd != nil,
 	}
 	planner.Kubernetes, _ = c.nodes.(reconcile.Kubernetes)
@@ -111,7 +109,7 @@ func (p *Provider) Applier(ctx context.Context, cluster desired.Cluster, commit 
 	if err != nil {
 		return nil, err
 	}
-	var keys apply.Keys
+	var keys resource.Keys
 	if builder, ok := kops.(keyMaker); ok {
 		keys = builder.Keys(cluster)
 	}
@@ -121,7 +119,7 @@ func (p *Provider) Applier(ctx context.Context, cluster desired.Cluster, commit 
 	}
 	c.lease.Store(held)
 	return apply.New(apply.Config{
-		Clients: writer, Cluster: cluster.Name, Commit: commit, Etcd: p.etcdClient(c), Nodes: c.nodes, Records: rolloutRecords{p, cluster}, Keys: keys, Now: p.cfg.Environment.Now,
+		Clients: writer, Cluster: cluster.Name, Commit: commit, Etcd: p.etcdClient(c), Kubernetes: c.nodes, Keys: keys, Now: p.cfg.Environment.Now,
 		FinishRestore: p.restoreFinisher(c),
 		CheckPause:    func(ctx context.Context) error { return p.checkPause(ctx, cluster) },
 	}), nil
@@ -130,34 +128,6 @@ func (p *Provider) Applier(ctx context.Context, cluster desired.Cluster, commit 
 // A keyMaker creates the keys that instances read from the state store when they boot. [bootfiles.TopologyBuilder] implements it.
 type keyMaker interface {
 	Keys(desired.Cluster) func(ctx context.Context, paths []string) (map[string]string, error)
-}
-
-// rolloutDocument is the record of the latest rollout, in the cluster's folder of Quorate's state.
-const rolloutDocument = "rollout.json"
-
-// rolloutRecords loads and saves the record of a cluster's latest rollout.
-type rolloutRecords struct {
-	provider *Provider
-	cluster  desired.Cluster
-}
-
-func (r rolloutRecords) Load(ctx context.Context) (record validation.Record, err error) {
-	store, err := r.provider.ClusterStore(ctx, r.cluster)
-	if err == nil {
-		record, _, err = state.Get[validation.Record](ctx, store, rolloutDocument)
-	}
-	return record, err
-}
-
-func (r rolloutRecords) Save(ctx context.Context, record validation.Record) error {
-	store, err := r.provider.ClusterStore(ctx, r.cluster)
-	if err != nil {
-		return err
-	}
-	return state.Update(ctx, store, rolloutDocument, func(stored *validation.Record) error {
-		*stored = record // only the holder of the lease writes it
-		return nil
-	})
 }
 
 // checkPause returns a [condition.WaitError] if the cluster is paused, or if its pause state cannot be read.
@@ -179,7 +149,7 @@ func (p *Provider) checkPause(ctx context.Context, cluster desired.Cluster) erro
 // A connection holds the clients for a cluster's AWS account, Kubernetes API and etcd.
 type connection struct {
 	*clients
-	nodes  apply.Nodes // nil without access to Kubernetes
+	nodes  apply.Kubernetes // nil without access to Kubernetes
 	prober etcdclient.Prober
 }
 
@@ -221,57 +191,12 @@ func (p *Provider) restoreFinisher(c connection) apply.RestoreFinisher {
 	return c.prober.FinishRestore
 }
 
-// newWatcher returns a read-only observer of the control plane.
-func (p *Provider) newWatcher(c connection, cluster desired.Cluster) apply.Watcher {
-	return apply.NewWatcher(apply.WatchConfig{Clients: c.reader, Cluster: cluster.Name, Etcd: p.etcdClient(c), Nodes: c.nodes, Records: rolloutRecords{p, cluster}, Rolling: cluster.Rolling, Now: p.cfg.Environment.Now})
-}
-
-// Sources returns the read-only data sources for quorate check and quorate status.
-func (p *Provider) Sources(ctx context.Context, cluster desired.Cluster) (checkup.Sources, error) {
-	planner, err := p.Planner(ctx, cluster)
-	if err != nil {
-		return checkup.Sources{}, err
+func (p *Provider) newObserver(c connection, cluster desired.Cluster) actual.Observer {
+	return actual.Observer{
+		Cluster:    cluster.Name,
+		AWS:        actual.AWSReader{Clients: c.reader, Cluster: cluster.Name},
+		Etcd:       p.etcdClient(c),
+		Kubernetes: c.nodes,
+		Now:        p.cfg.Environment.Now,
 	}
-	// Skip the checks that predict whether AWS would accept a plan, which says nothing about health.
-	planner.Preflight = func(context.Context, preflight.Input) (preflight.Findings, error) { return preflight.Findings{}, nil }
-	planner.Backups = nil
-	c, err := p.connect(ctx, cluster)
-	if err != nil {
-		return checkup.Sources{}, err
-	}
-	s := checkup.Sources{
-		Plan: planner.Inspect, Advise: p.newWatcher(c, cluster).Advise, Holder: p.leaseHolder, Service: p.findService, InspectStatus: planner.InspectStatus,
-		Backups: p.loadBackups, Now: p.cfg.Environment.Now,
-		Groups: func(ctx context.Context, name string) ([]vitals.Group, error) {
-			return vitals.ReadGroups(ctx, c.reader.AutoScaling, name)
-		},
-		Snapshots: func(ctx context.Context, volumes []string) ([]vitals.Snapshot, error) {
-			return vitals.ReadSnapshots(ctx, c.reader.EC2, volumes)
-		},
-		Authority: func(ctx context.Context, cluster desired.Cluster) ([]*x509.Certificate, error) {
-			store, err := c.stores.Open(ctx, cluster.ConfigBase)
-			if err != nil {
-				return nil, err
-			}
-			return kopskeys.ReadCACertificates(ctx, store)
-		},
-		Dial: c.prober.Dial, Forward: c.prober.Forward,
-	}
-	s.Kubernetes, _ = c.nodes.(checkup.KubernetesAPI)
-	return s, nil
-}
-
-// Status observes a cluster and returns its status. If observing fails, the status contains the reason.
-func (p *Provider) Status(ctx context.Context, cluster desired.Cluster) status.Status {
-	var s status.Status
-	sources, err := p.Sources(ctx, cluster)
-	if err == nil {
-		s, err = sources.Status(ctx, cluster)
-	}
-	if err == nil {
-		return s
-	}
-	failed := reconcile.Result{Planned: reconcile.Planned{Cluster: cluster}, Err: err}
-	failed.Status.Health = health.Unobserved(apply.ReasonOf(err), time.Time{})
-	return failed.WithStatus().Status
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sim/testprocess"
 	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/sync/view/metrics"
 )
 
@@ -46,8 +47,8 @@ func (s *scraper) recordBackup() {
 func (s *scraper) recordResult(r reconcile.Result) {
 	if r.Status.Sync == "" {
 		r.Planned.Cluster.Name = clusterName
-		r.Status.Health.State = health.Healthy
-		r = r.WithStatus()
+		r.Health.State = health.Healthy
+		r.Status = status.Build(r.StatusInput())
 	}
 	s.services[0].SetStatus(r.Status)
 	s.services[0].Reconciled(r.Status, time.Second, s.at, s.at.Add(10*time.Minute))

@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/etcdbackup"
-	"github.com/quorate/quorate/sync/reconcile/backups"
+	"github.com/quorate/quorate/sync/backups"
 	"github.com/quorate/quorate/topology"
 )
 

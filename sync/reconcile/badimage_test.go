@@ -29,7 +29,7 @@ func (n *scenario) observedStatusText() string {
 func (n *scenario) statusTextOf(c desired.Cluster) string {
 	n.Helper()
 	var text strings.Builder
-	n.must(statustext.WriteDetails(&text, access.New(n.process.accessConfig(&n.process.deps)).Status(n.Context(), c), time.Now()))
+	n.must(statustext.WriteDetails(&text, (access.Inspector{Provider: access.New(n.process.accessConfig(&n.process.deps))}).Status(n.Context(), c), time.Now()))
 	return text.String()
 }
 

@@ -49,7 +49,7 @@ func TestChurnHaltsNoRollout(t *testing.T) {
 		c.hasFailingPods = true
 		for seed := 1; seed <= *rollouts; seed++ {
 			warned := false
-			c.roll(seed, func() { warned = warned || len(c.last.Report.Health.Warnings) > 0 })
+			c.roll(seed, func() { warned = warned || len(c.last.Report.Rollout.Warnings) > 0 })
 			if !warned {
 				t.Errorf("rollout %d does not warn of the critical pod that was broken before", seed)
 			}

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/actual"
-	"github.com/quorate/quorate/apply/controlplane"
-	"github.com/quorate/quorate/apply/controlplane/repair"
+	"github.com/quorate/quorate/apply/input"
+	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
@@ -83,13 +83,13 @@ const maxUnusedLength = 100
 // reviewHalts finds the rollouts that halted after a health failure and may now resume, because the manifests fix them or a retry
 // is confirmed. It adds a retry request to the ledger for each halt without a fix.
 func (p *Planned) reviewHalts() {
-	p.endedHalts = map[topology.Ref]repair.Mark{}
+	p.endedHalts = map[topology.Ref]topology.Mark{}
 	for _, group := range slices.SortedFunc(maps.Keys(p.State.Facts.Marks), topology.CompareRefs) {
-		halt := repair.ParseMarks(p.State.Facts.Marks[group]).Halt
+		halt := topology.ParseMarks(p.State.Facts.Marks[group]).Halt
 		if !halt.IsSet() || !p.compared {
 			continue
 		}
-		if controlplane.HasFix(p.Cluster.Topology, group, halt) || p.confirmations.Add(controlplane.RetryHalt(p.confirmations.Scope, group, halt)).Confirmed {
+		if rollout.HasFix(p.Cluster.Topology, group, halt) || p.confirmations.Add(input.RetryHalt(p.confirmations.Scope, group, halt)).Confirmed {
 			p.endedHalts[group] = halt
 		}
 	}
@@ -98,7 +98,7 @@ func (p *Planned) reviewHalts() {
 // Halted reports whether a rollout has halted, and neither the manifests nor a confirmation resume it.
 func (p Planned) Halted() bool {
 	for group, tags := range p.State.Facts.Marks {
-		if repair.ParseMarks(tags).Halt.IsSet() && !p.endedHalts[group].IsSet() {
+		if topology.ParseMarks(tags).Halt.IsSet() && !p.endedHalts[group].IsSet() {
 			return true
 		}
 	}
@@ -108,11 +108,11 @@ func (p Planned) Halted() bool {
 // listLeadershipRetries adds a retry request to the ledger for each stuck etcd leadership transfer. Applying the plan retries a
 // transfer only if its request is confirmed.
 func (p *Planned) listLeadershipRetries() {
-	if p.Status == nil {
+	if p.ControlPlane == nil {
 		return
 	}
-	for _, n := range p.Status.Nodes {
-		if request, stuck := n.RetryTransfer(p.confirmations.Scope); stuck {
+	for _, n := range p.ControlPlane.Nodes {
+		if request, stuck := input.RetryTransfer(p.confirmations.Scope, n); stuck {
 			p.confirmations.Add(request)
 		}
 	}
@@ -125,8 +125,8 @@ func (p Planner) listHaltedRemoval(ctx context.Context, planned *Planned) {
 	if !removes && !planned.Halted() {
 		return
 	}
-	request, halted, err := p.Watcher.HaltedRemoval(ctx, planned.confirmations.Scope)
-	if err == nil && halted { // applying the plan reports the error
+	record, _ := p.loadRollout(ctx, planned.Cluster) // applying the plan reports the error
+	if request, halted := record.Removal.ConfirmationRequest(planned.confirmations.Scope); halted {
 		planned.confirmations.Add(request)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
@@ -140,9 +141,9 @@ func withReportedDrift(want topology.Topology, plan diff.Plan, report drift.Repo
 // drift. It runs before the first change.
 func (w reconcileRun) recordDriftStart(ctx context.Context, r Result) error {
 	switch p := r.Planned; {
-	case r.Mode == Teardown && len(p.Steps) > 0:
+	case r.Mode == input.ModeTeardown && len(p.Steps) > 0:
 		return w.tracker.RecordDeletion(ctx)
-	case r.Mode == Apply && p.Drift != nil:
+	case r.Mode == input.ModeApply && p.Drift != nil:
 		return w.tracker.RecordStart(ctx, *p.Drift, p.At)
 	}
 	return nil
@@ -150,13 +151,13 @@ func (w reconcileRun) recordDriftStart(ctx context.Context, r Result) error {
 
 // recordDriftEnd saves that the manifests are fully applied, or else which drift was corrected. A failure goes into the drift
 // report.
-func (w reconcileRun) recordDriftEnd(ctx context.Context, r *Result) {
+func (w reconcileRun) recordDriftEnd(ctx context.Context, r Result) {
 	p := r.Planned
-	if p.Drift == nil {
+	if p.Drift == nil || r.Err != nil {
 		return
 	}
 	var err error
-	s := r.WithStatus().Status
+	s := r.Status
 	switch {
 	case w.cfg.PlanOnly && s.Reconcile.PlanDone:
 		err = w.tracker.RecordDone(ctx, p.At)

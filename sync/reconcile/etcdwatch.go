@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/apply"
+	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/restore"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
@@ -26,10 +27,10 @@ func (r *Reconciler) lastQuorum(c desired.Cluster) time.Time {
 // recordQuorum remembers the time if the result shows that etcd main has quorum. It returns etcd's cluster ID, or "" without
 // quorum.
 func (r *Reconciler) recordQuorum(c desired.Cluster, result Result) string {
-	if result.Report.Status == nil {
+	if result.Report.ControlPlane == nil {
 		return ""
 	}
-	id := result.Report.Status.ClusterID("main")
+	id := result.Report.ControlPlane.ClusterID("main")
 	if id != "" {
 		r.quorumSeen.Store(c.ConfigBase, result.Planned.At)
 	}
@@ -42,8 +43,8 @@ func (r *Reconciler) watchEtcd(ctx context.Context, req Request, result *Result)
 	c := req.Cluster
 	known := &result.Planned.restore
 	sighting := restore.ProbeResult{ClusterID: r.recordQuorum(c, *result), At: result.Planned.At, QuorumSeen: r.lastQuorum(c), ConfirmationIDs: c.Policy.Confirm}
-	isWritable := req.Lease != nil && !r.cfg.PlanOnly && result.Mode != PlanOnly
-	if !isWritable || result.Report.Status == nil || !known.loaded {
+	isWritable := req.Lease != nil && !r.cfg.PlanOnly && result.Mode != input.ModePlanOnly
+	if !isWritable || result.Report.ControlPlane == nil || !known.loaded {
 		return
 	}
 	if known.log.Etcd.Observe(sighting) == known.log.Etcd {

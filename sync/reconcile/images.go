@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/actual"
-	"github.com/quorate/quorate/apply/controlplane/repair"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
@@ -56,7 +55,7 @@ func (p Planner) pinImages(ctx context.Context, c desired.Cluster, state *actual
 // isRolling reports whether any group has a rollout that is in progress or halted.
 func isRolling(state actual.State) bool {
 	return slices.ContainsFunc(slices.Collect(maps.Values(state.Facts.Marks)), func(tags topology.Tags) bool {
-		marks := repair.ParseMarks(tags)
+		marks := topology.ParseMarks(tags)
 		return marks.RolledFrom.IsSet() || marks.Halt.IsSet()
 	})
 }

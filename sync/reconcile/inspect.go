@@ -1,50 +1,239 @@
 package reconcile
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"fmt"
+	"slices"
 
+	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply"
+	"github.com/quorate/quorate/apply/input"
+	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/promotion"
 	"github.com/quorate/quorate/sync/rules"
 	"github.com/quorate/quorate/sync/status"
 )
 
-// An Inspection is what a read-only command has observed of a cluster.
+// An Inspection is the first steps of a reconcile, for quorate check and quorate status. It changes nothing.
 type Inspection struct {
+	Processes
 	// Planned has the observed state, and the plan if planning succeeded.
 	Planned Planned
-	// Report has what a reconcile would find before its first step.
-	Report apply.Report
-	// Unattended is set if the cluster is out of sync and no process is reconciling it.
-	Unattended condition.Condition
-	// LastHealth is the running service's last health report, or zero. It provides the start time of each health problem.
-	LastHealth health.Report
+	// Input is what the operations would get, and Repairs is what they would do first.
+	Input   apply.Input
+	Repairs []apply.Repair
+	Drains  []actual.Drain
+	Status  status.Status
 }
 
-// InspectStatus returns the cluster's health and whether it matches its manifests, as a reconcile would report them before
-// changing anything.
-func (p Planner) InspectStatus(ctx context.Context, in Inspection) status.Status {
-	r := Result{Planned: in.Planned, Report: in.Report, Mode: Apply}
-	if failure := in.Planned.PlanFailure; failure.Code != "" {
+// Processes are those that work on a cluster.
+type Processes struct {
+	Holder    Holder
+	HolderErr error
+	// Service is zero if no service has ever reported on the cluster, or if its status cannot be read.
+	Service Service
+}
+
+// A Holder is the process that has the cluster's lease. It is zero if there is none.
+type Holder struct {
+	Text string
+	// ByCommand is set if the holder is quorate apply rather than the service.
+	ByCommand bool
+}
+
+// Service is the stored status of the service that manages the cluster, and whether that service is running.
+type Service struct {
+	status.Stored
+	Running, Stopped bool
+}
+
+// Inspect plans, observes the cluster, and builds its status. findProcesses is called after the observation. It fails only if
+// AWS cannot be read, or if there is neither a plan nor a cluster.
+func (p Planner) Inspect(ctx context.Context, c desired.Cluster, findProcesses func() Processes) (i Inspection, err error) {
+	if i.Planned, err = p.planOrObserve(ctx, c); err != nil {
+		return i, err
+	}
+	i.Input = i.Planned.Input(c)
+	i.Input.Cluster = i.Input.WithMode(input.ModePlanOnly)
+	i.Input = reconcileRun{Request: Request{Cluster: c}, planner: p, inspects: true}.observe(ctx, i.Input, nil)
+	i.Repairs = apply.PredictRepairs(i.Input)
+	if api, ok := p.Observer.Kubernetes.(actual.DrainInspector); ok {
+		i.Drains = actual.ReadDrains(ctx, api, i.Input.Observation, i.Input.Rolling)
+	}
+	i.Processes = findProcesses()
+	i.Status = i.withServiceStatus(status.Build(p.predictResult(i).StatusInput()))
+	return i, nil
+}
+
+// planOrObserve is like [Planner.Plan]. If planning fails, it still reads AWS, and puts the
+// reason in [Planned.PlanFailure]. A cluster that was built from stored settings has no manifests, and is only observed.
+func (p Planner) planOrObserve(ctx context.Context, c desired.Cluster) (Planned, error) {
+	planned := Planned{}
+	planErr := errors.New("no valid manifests were given")
+	if c.File != "" {
+		planned, planErr = p.plan(ctx, c)
+	}
+	if planned.State.Topology.Len() == 0 && (planErr != nil || len(planned.Plan.Forbidden()) > 0) {
+		observed, err := p.ObserveHealth(ctx, c)
+		if err != nil {
+			return Planned{}, err
+		}
+		// The error is ignored here: the command also reads the cluster's lock from the state store, and reports the failure
+		// then.
+		s, _ := p.loadStored(ctx, c)
+		observed.Plan = planned.Plan
+		observed.accepted = s.accepted
+		observed.restore.log = s.restores
+		observed.Cluster.Policy.Paused = s.pauseReason(cmp.Or(c.Policy.Paused, s.accepted.Paused))
+		planned = observed
+	}
+	if planErr == nil {
+		return planned, nil
+	}
+	if !planned.State.HasControlPlane() {
+		return Planned{}, planErr // there is no cluster to report on
+	}
+	planned.PlanFailure = condition.Of(condition.PlanFailed, "why", apply.ReasonOf(planErr))
+	return planned, nil
+}
+
+// predictResult returns the result that a reconcile would have before changing anything.
+func (p Planner) predictResult(i Inspection) Result {
+	r := Result{Planned: i.Planned, Report: i.predictReport(), Decision: requireConfirmation(Operator{}, i.Planned)}
+	if failure := i.Planned.PlanFailure; failure.Code != "" {
 		r.Err = condition.Fail(failure)
 	}
-	r.Decision = requireConfirmation(Operator{}, in.Planned)
-	for _, why := range []condition.Condition{in.Planned.unconfirmedFirstPlan(), in.Unattended} {
-		if r.Decision == nil && why.Code != "" {
-			r.Decision = &promotion.Decision{Verdict: rules.Verdict{Answer: rules.Wait, Reason: why}}
-		}
+	if why := condition.First(i.Planned.unconfirmedFirstPlan(), i.unattendedReason()); r.Decision == nil && why.Code != "" {
+		r.Decision = &promotion.Decision{Verdict: rules.Verdict{Answer: rules.Wait, Reason: why}}
 	}
 	r.Mode, r.Hold = decideMode(r, true)
 	if r.Hold.Code == condition.Paused {
 		r.Report.Paused = r.Hold
 	}
-	facts, ok := p.assessResult(ctx, r, healthFacts{report: in.LastHealth})
-	r.Status.Health = facts.report
-	if !ok {
-		why := condition.Of(condition.ClusterUnreachable, "what", "the control plane", "why", "it cannot be read from AWS")
-		r.Status.Health = health.Unobserved(why, p.Now())
+	var last healthFacts
+	if i.Service.Running {
+		last.report = i.Service.Status.Health // it has the start time of each problem
 	}
-	return r.WithStatus().Status
+	facts, ok := p.assessHealth(i.Input, r, last)
+	r.Health = facts.report
+	if !ok {
+		r.Health = health.Unobserved(condition.Of(condition.ClusterUnreachable, "what", "the control plane", "why", "it cannot be read from AWS"), p.Now())
+	}
+	return r
+}
+
+// predictReport lists what a reconcile would wait for: first what is down, then what is in progress, then what has not started.
+func (i Inspection) predictReport() apply.Report {
+	report := apply.Report{ControlPlane: i.Input.Health, Halted: i.Planned.Halted()}
+	report.Repairs = slices.DeleteFunc(slices.Clone(i.Repairs), func(r apply.Repair) bool { return r.Reason.IsUnobservable() })
+	var lease []condition.Condition
+	if i.HolderErr != nil {
+		lease = append(lease, condition.Of(condition.LeaseUnreadable, "why", printable.WithoutDialErrors(apply.ReasonOf(i.HolderErr).String())))
+	}
+	switch restoring := i.Planned.Restoring(); {
+	case restoring.Code != "": // the control plane is down on purpose
+		report.NotReady = append([]condition.Condition{restoring}, lease...)
+	case i.Planned.Plan.IsTeardown():
+		report.NotReady = slices.Concat(lease, i.deletionWaits(), i.pendingChangeWaits())
+	default:
+		report.NotReady = slices.Concat(lease, apply.PredictWaits(i.Input.Cluster, report.Repairs, i.Drains), i.pendingChangeWaits())
+	}
+	return report
+}
+
+// deletionWaits returns a condition for each resource outside Quorate's control that blocks the deletion of the cluster.
+func (i Inspection) deletionWaits() (all []condition.Condition) {
+	for _, l := range i.Planned.State.Leftovers {
+		if l.BlocksDeletion && !i.Planned.Plan.Empty() {
+			all = append(all, condition.Of(condition.DeletionBlocked, "leftovers", string(l.Kind)+" "+l.ID+": "+l.Reason, "then", "the deletion can finish"))
+		}
+	}
+	return all
+}
+
+// pendingChangeWaits returns a condition that says which process will apply the pending changes. It returns nil if no process
+// will, or if the changes wait for a pause to end or for a user's confirmation.
+func (i Inspection) pendingChangeWaits() []condition.Condition {
+	switch changes := i.describeSteps(); {
+	case changes == "", i.Planned.Cluster.Policy.Paused != "", i.Planned.AwaitsConfirmation().Code != "":
+	case i.Holder.Text != "":
+		return []condition.Condition{condition.Of(condition.ChangesAtWork, "changes", changes, "holder", i.Holder.Text)}
+	case i.Service.Running:
+		return []condition.Condition{condition.Of(condition.ChangesToCome, "changes", changes)}
+	}
+	return nil
+}
+
+// describeSteps summarizes the pending steps, except for rollouts that a halt blocks. It returns "" if there are none.
+func (i Inspection) describeSteps() string {
+	steps := i.Planned.Steps
+	if i.Planned.Halted() {
+		steps = slices.DeleteFunc(slices.Clone(steps), func(s order.Step) bool { return s.Change.Effect == diff.Roll })
+	}
+	switch len(steps) {
+	case 0:
+		return ""
+	case 1:
+		return fmt.Sprintf("1 change is to be made: %s", steps[0].Change.Ref)
+	}
+	return fmt.Sprintf("%d changes are to be made, first %s", len(steps), steps[0].Change.Ref)
+}
+
+// unattendedReason returns what the cluster waits for while no process is working on it, so that it is not shown as
+// progressing. It is zero if a process is active, the cluster is paused, or a user must act anyway.
+func (i Inspection) unattendedReason() condition.Condition {
+	if i.Service.Running || i.Holder.Text != "" || i.Planned.Cluster.Policy.Paused != "" {
+		return condition.Condition{}
+	}
+	waits := i.predictReport().WaitReasons()
+	if slices.ContainsFunc(waits, condition.Condition.NeedsPerson) {
+		return condition.Condition{}
+	}
+	if changes := i.describeSteps(); changes != "" {
+		return condition.Of(condition.ServiceNotRunning, "what", changes)
+	}
+	for _, wait := range waits {
+		if wait.Who == condition.Service && !wait.IsUnobservable() {
+			return condition.Of(condition.ServiceNotRunning, "what", wait)
+		}
+	}
+	if len(waits) > 0 {
+		return waits[0]
+	}
+	return condition.Condition{}
+}
+
+// withServiceStatus takes the sync state from a running service if that is current, because only the service knows its rules,
+// its failures and its Git host.
+func (i Inspection) withServiceStatus(own status.Status) status.Status {
+	if i.isServiceCurrent() {
+		service := i.Service.Status
+		service.Health = own.Health
+		service.Layout = own.Layout
+		return service
+	}
+	if i.Service.Stopped && i.unattendedReason().Code != condition.ServiceNotRunning {
+		own.Notices = append(own.Notices, condition.Of(condition.ServiceNotRunning, "what", "its service has stopped"))
+	}
+	return own
+}
+
+// isServiceCurrent reports whether the service's stored sync state applies to the manifests that this command sees. It is
+// false if the service found nothing to do, because this command's plan is then more recent.
+func (i Inspection) isServiceCurrent() bool {
+	service := i.Service
+	switch {
+	case !service.Running, service.Status.Sync == status.Synced, i.Holder.ByCommand:
+		return false
+	case service.Paused != (i.Planned.Cluster.Policy.Paused != ""):
+		return false
+	}
+	return service.HeadRefused || service.Digest == "" || service.Digest == i.Input.Digest
 }

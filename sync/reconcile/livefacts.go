@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"github.com/quorate/quorate/apply/controlplane"
+	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
@@ -16,19 +16,19 @@ type LiveFacts struct {
 	// OpenAPI connects to the cluster's Kubernetes API. Without credentials, it returns [ErrNoKubernetes].
 	OpenAPI func(context.Context) (UpgradeAPI, error)
 	// ControlPlane is the status that the last reconcile observed, or nil.
-	ControlPlane *controlplane.Status
+	ControlPlane *health.ControlPlane
 }
 
 // UseLiveFacts makes the planner use live instead of its own connections to Kubernetes and etcd.
 func (p *Planner) UseLiveFacts(ctx context.Context, live LiveFacts) {
 	p.OpenUpgradeAPI = live.OpenAPI
 	p.Kubernetes = nil
-	p.Status = nil
+	p.ControlPlane = nil
 	if _, err := live.OpenAPI(ctx); !errors.Is(err, ErrNoKubernetes) {
 		p.Kubernetes = lazyKubernetes(live.OpenAPI)
 	}
 	if seen := live.ControlPlane; seen != nil && seen.HasHealthyMember() {
-		p.Status = func(context.Context, desired.Cluster, topology.Bindings) (controlplane.Status, error) {
+		p.ControlPlane = func(context.Context, desired.Cluster, topology.Bindings) (health.ControlPlane, error) {
 			return *seen, nil
 		}
 	}

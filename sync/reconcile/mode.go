@@ -2,46 +2,28 @@ package reconcile
 
 import (
 	"github.com/quorate/quorate/apply"
+	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/topology"
 )
 
-// Mode determines what one reconcile may do. Only decideMode chooses it.
-type Mode string
-
-// The modes.
-const (
-	// Apply applies the plan, and repairs unhealthy nodes.
-	Apply Mode = "Apply"
-	// FinishInFlight starts no new step of the plan. It only finishes work that must not be left half done, such as replacing a
-	// node that is already out of service, and repairs unhealthy nodes.
-	FinishInFlight Mode = "FinishInFlight"
-	// PlanOnly observes, and changes nothing.
-	PlanOnly Mode = "PlanOnly"
-	// Teardown deletes the cluster.
-	Teardown Mode = "Teardown"
-)
-
-// AppliesPlan reports whether the plan is applied in this mode.
-func (m Mode) AppliesPlan() bool { return m == Apply || m == Teardown }
-
 // decideMode returns the mode of a reconcile, and the reason why its plan is not applied. The reason is zero for Apply and
 // Teardown. writable means that this process holds the cluster's lease, the lock that allows it to make changes.
-func decideMode(r Result, writable bool) (Mode, condition.Condition) {
+func decideMode(r Result, writable bool) (input.Mode, condition.Condition) {
 	p := r.Planned
 	reason := holdReason(r)
 	switch {
 	case !writable, r.Decision != nil && r.Decision.Reason.Code == condition.PlanUnconfirmed:
-		return PlanOnly, reason
+		return input.ModePlanOnly, reason
 	case reason.Code == "" && p.Plan.IsTeardown():
-		return Teardown, reason
+		return input.ModeTeardown, reason
 	case reason.Code == "":
-		return Apply, reason
+		return input.ModeApply, reason
 	case len(p.Identity.Refused) > 0, p.Plan.IsTeardown() && p.Identity.DeletionBegan():
-		return PlanOnly, reason // parts of the cluster are gone, so a repair cannot make it healthy
+		return input.ModePlanOnly, reason // parts of the cluster are gone, so a repair cannot make it healthy
 	}
-	return FinishInFlight, reason
+	return input.ModeFinishInFlight, reason
 }
 
 // holdReason returns the first reason why the plan must not be applied, or the zero condition.

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/sync/reconcile"
 )
 
 // Whatever blocks a plan, a node that is being drained reaches a safe point, no other zone is started, and health is still
@@ -41,12 +41,12 @@ func TestBlockedRolloutFinishesOnlyWhatIsInFlight(t *testing.T) {
 				n.toleratesErrors, n.sim.blocksDrains = true, false
 				c.hold(n)
 				n.reconcileForMinutes(30)
-				if got := n.last; got.Mode != reconcile.FinishInFlight || got.Hold.Code == "" || c.code != "" && got.Hold.Code != c.code || got.Report.Status == nil {
-					t.Errorf("got mode %s, health known: %v, hold %s: %s; want FinishInFlight with known health and the expected hold", got.Mode, (got.Report.Status != nil), got.Hold.Code, got.Hold)
+				if got := n.last; got.Mode != input.ModeFinishInFlight || got.Hold.Code == "" || c.code != "" && got.Hold.Code != c.code || got.Report.ControlPlane == nil {
+					t.Errorf("got mode %s, health known: %v, hold %s: %s; want FinishInFlight with known health and the expected hold", got.Mode, (got.Report.ControlPlane != nil), got.Hold.Code, got.Hold)
 				}
-				for _, etcd := range n.last.Report.Etcd {
-					if etcd.Margin.HealthyNow != 3 {
-						t.Errorf("margin of etcd %s = %+v, want 3 healthy members", etcd.Cluster, etcd.Margin)
+				for _, etcd := range n.last.Health.Etcd {
+					if etcd.Healthy != 3 {
+						t.Errorf("margin of etcd %s = %+v, want 3 healthy members", etcd.Name, etcd.Margin())
 					}
 				}
 				if n.countTerminations() > 1 || n.countCordoned() > n.countTerminations() {

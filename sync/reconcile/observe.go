@@ -1,16 +1,24 @@
 package reconcile
 
 import (
+	"bytes"
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply"
+	"github.com/quorate/quorate/apply/input"
+	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/sync/reconcile/lease"
+	"github.com/quorate/quorate/sync/rules"
+	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -27,96 +35,133 @@ func (p Planner) ObserveHealth(ctx context.Context, c desired.Cluster) (Planned,
 	return planned, nil
 }
 
-// Inspect is [Planner.Plan] for commands that report health. If planning fails, it still observes the cluster, and puts the
-// reason in [Planned.PlanFailure]. A cluster that was built from stored settings has no manifests, and is only observed.
-func (p Planner) Inspect(ctx context.Context, c desired.Cluster) (Planned, error) {
-	planned := Planned{}
-	planErr := errors.New("no valid manifests were given")
-	if c.File != "" {
-		planned, planErr = p.plan(ctx, c)
-	}
-	if planned.State.Topology.Len() == 0 && (planErr != nil || len(planned.Plan.Forbidden()) > 0) {
-		observed, err := p.ObserveHealth(ctx, c)
-		if err != nil {
-			return Planned{}, err
-		}
-		// The error is ignored here: the command also reads the cluster's lock from the state store, and reports the failure
-		// then.
-		s, _ := p.loadStored(ctx, c)
-		observed.Plan = planned.Plan
-		observed.accepted = s.accepted
-		observed.restore.log = s.restores
-		observed.Cluster.Policy.Paused = s.pauseReason(cmp.Or(c.Policy.Paused, s.accepted.Paused))
-		planned = observed
-	}
-	if planErr == nil {
-		return planned, nil
-	}
-	if len(topology.ControlPlaneGroups(planned.State.Topology)) == 0 {
-		return Planned{}, planErr // there is no cluster to report on
-	}
-	planned.PlanFailure = condition.Of(condition.PlanFailed, "why", apply.ReasonOf(planErr))
-	return planned, nil
-}
+// observe adds the observation of the running cluster to the input, and compares it with the record of the latest rollout.
+// namespaces are those known to have system-critical pods.
+func (w reconcileRun) observe(ctx context.Context, in apply.Input, namespaces []string) apply.Input {
+	p := w.planner
+	req := actual.Request{State: in.State, Want: in.Expected(), Rolling: in.Rolling, Namespaces: namespaces, Recent: in.ControlPlane}
+	in.Observation = actual.Observation{At: p.Now(), State: in.State}
+	in.Kubernetes.Nodes.HasAccess = p.Observer.Kubernetes != nil
+	onlyMonitors := in.Mode == input.ModePlanOnly && !w.inspects
+	req.Groups = !onlyMonitors
 
-// observeControlPlane reports the status of the control plane without changing anything. The report is empty if the status is
-// unknown.
-func (p Planner) observeControlPlane(ctx context.Context, planned Planned) apply.Report {
+	var record rollout.Record
+	var loadErr error
+	tracks := in.NeedsRollout() && !onlyMonitors
+	if tracks {
+		record, loadErr = p.loadRollout(ctx, w.Cluster)
+		req.AllPods = true
+		req.Addons = record.NeedsAddons(in.Cluster)
+	}
+	in.SaveRollout = p.rolloutSaver(w.Cluster, record, tracks)
 	// Without a client certificate no etcd member responds, which an alert would mistake for lost quorum.
-	if len(topology.ControlPlaneGroups(planned.State.Topology)) == 0 || !p.CanProbeEtcd || planned.Stopped() {
-		return apply.Report{}
+	if in.NeedsObservation() && (p.CanProbeEtcd || !onlyMonitors) {
+		in.Cluster = in.WithObservation(p.Observer.Observe(ctx, req))
 	}
-	c := planned.Cluster
-	c.Topology = planned.Plan.BeforeReplacements(c.Topology)
-	if !planned.compared {
-		c.Topology = planned.State.Topology
+	switch {
+	case loadErr != nil:
+		in.Rollout = rollout.Unrecorded(loadErr)
+	case tracks && (record.Active || !w.inspects):
+		in.Rollout = rollout.Track(in.Cluster, w.evaluateChecks(ctx, in), record)
+	default:
+		in.Rollout = &rollout.Tracker{}
 	}
-	seen, err := p.Status(ctx, c, planned.State.Bindings)
-	if err != nil {
-		return apply.Report{}
-	}
-	return apply.Report{Status: &seen, Etcd: seen.Quorum()}
+	return in
 }
 
-// runWithoutPlan observes the cluster, repairs it and finishes node replacements that have started, when there is no plan. It
-// uses only AWS, the cluster and the settings of the last manifests that were valid and allowed, and adds its findings to
-// result. It changes nothing in PlanOnly mode, or if the cluster's account, region and etcd volumes do not match those on record.
-func (r *Reconciler) runWithoutPlan(ctx context.Context, req Request, result *Result) (planner Planner, err error) {
-	defer condition.Recover(&err)
-	c, s, storeErr := r.acceptedCluster(ctx, req.Cluster)
-	if planner, err = r.cfg.Backend.Planner(ctx, c); err != nil {
-		return planner, err
+// evaluateChecks queries the CloudWatch and Prometheus checks that quorate.yaml sets for the cluster. While that file is invalid,
+// they have a single unknown result, so that a typo cannot cut short the time for which a rollout watches its first new node.
+func (w reconcileRun) evaluateChecks(ctx context.Context, in apply.Input) (checks rollout.Checks) {
+	if !in.Mode.AppliesPlan() {
+		return checks
 	}
-	observed, err := planner.ObserveHealth(ctx, c)
+	configured, err := w.Source.HealthChecks(w.Cluster)
+	checks.Bake = configured.Bake
 	if err != nil {
-		return planner, err
+		checks.Results = []rollout.CheckResult{{Name: rules.File, Message: err.Error()}}
+	} else if in.NeedsObservation() && in.Kubernetes.Err == nil {
+		ctx, cancel := context.WithTimeout(ctx, time.Minute)
+		defer cancel()
+		checks.Results = w.cfg.Backend.EvaluateChecks(ctx, w.Cluster, configured.Checks)
+	}
+	return checks
+}
+
+// rolloutDocument is the record of the latest rollout, in the cluster's folder of Quorate's state.
+const rolloutDocument = "rollout.json"
+
+func (p Planner) loadRollout(ctx context.Context, c desired.Cluster) (record rollout.Record, err error) {
+	store, err := p.Store(ctx, c)
+	if err == nil {
+		record, _, err = state.Get[rollout.Record](ctx, store, rolloutDocument)
+	}
+	return record, err
+}
+
+// rolloutSaver returns the function that saves the record. If the stored one is known, it skips writes that change nothing.
+func (p Planner) rolloutSaver(c desired.Cluster, stored rollout.Record, isKnown bool) func(context.Context, rollout.Record) error {
+	saved, _ := json.Marshal(stored) // plain values; the worst outcome is a needless write
+	return func(ctx context.Context, record rollout.Record) error {
+		data, err := json.Marshal(record)
+		if err != nil || isKnown && bytes.Equal(data, saved) {
+			return err
+		}
+		store, err := p.Store(ctx, c)
+		if err != nil {
+			return err
+		}
+		saved = data
+		return state.Update(ctx, store, rolloutDocument, func(stored *rollout.Record) error {
+			*stored = record // only the holder of the lease writes it
+			return nil
+		})
+	}
+}
+
+// prepareWithoutPlan returns the input for a cluster that has no plan. It has no mode if AWS could not be read.
+func (r *Reconciler) prepareWithoutPlan(ctx context.Context, req Request, result *Result) (reconcileRun, apply.Input) {
+	w, in, err := r.readWithoutPlan(ctx, req, result)
+	if err != nil && ctx.Err() == nil && !errors.Is(result.Err, lease.ErrHeld) {
+		r.cfg.Log.Warn("cannot check or repair the cluster", "cluster", req.Cluster.Name, "error", apply.ReasonOf(err).String())
+	}
+	return w, in
+}
+
+// readWithoutPlan uses only AWS and the settings of the last manifests that were valid and allowed, and adds what it reads to
+// result. The input allows no change unless the cluster's account, region and etcd volumes match those on record.
+func (r *Reconciler) readWithoutPlan(ctx context.Context, req Request, result *Result) (w reconcileRun, in apply.Input, err error) {
+	defer condition.Recover(&err)
+	w = reconcileRun{Request: req, cfg: r.cfg}
+	c, s, storeErr := r.acceptedCluster(ctx, req.Cluster)
+	w.Cluster = c
+	if w.planner, err = r.cfg.Backend.Planner(ctx, c); err != nil {
+		return w, in, err
+	}
+	observed, err := w.planner.ObserveHealth(ctx, c)
+	if err != nil {
+		return w, in, err
 	}
 	observed.accepted = s.accepted
 	observed.restore = restoreState{log: s.restores, loaded: storeErr == nil}
 	result.Planned.addObservation(observed)
 
-	mayRepair := result.Mode != PlanOnly && storeErr == nil
-	if mayRepair {
-		var intact bool
-		intact, err = planner.Identity.Verify(ctx, c, observed.State)
-		mayRepair = err == nil && (intact || s.restores.Last().InProgress())
-	}
-	if !mayRepair {
-		result.Report = planner.observeControlPlane(ctx, observed)
-		return planner, cmp.Or(storeErr, err)
-	}
-	applier, err := r.cfg.Backend.Applier(ctx, c, req.Commit, req.Lease)
-	if err != nil {
-		return planner, err
-	}
-	in := observed.Input(c)
+	in = observed.Input(c)
+	in.Unplanned = true
 	in.Confirmations.ConfirmationIDs = nil // confirmations from blocked manifests do not count
-	in.SaveRestore = planner.restoreSaver(c)
 	if req.Cluster.Rolling != nil {
 		in.Rolling = req.Cluster.Rolling // blocked manifests can still revoke a permission
 	}
-	result.Report = applier.Recover(ctx, in)
-	return planner, nil
+	in.Cluster = in.WithMode(input.ModePlanOnly)
+	if result.Mode == input.ModePlanOnly || storeErr != nil {
+		return w, in, storeErr
+	}
+	if intact, err := w.planner.Identity.Verify(ctx, c, observed.State); err != nil || !intact && !in.Restore.InProgress() {
+		return w, in, err
+	}
+	if w.applier, err = r.cfg.Backend.Applier(ctx, c, req.Commit, req.Lease); err == nil {
+		in.Cluster = in.WithMode(result.Mode)
+	}
+	return w, in, err
 }
 
 // addObservation fills in the state that was observed without a plan. It keeps an existing plan and its state.

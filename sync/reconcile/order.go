@@ -5,16 +5,11 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/quorate/quorate/apply/controlplane"
-	"github.com/quorate/quorate/apply/controlplane/repair"
+	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/order"
-	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/topology"
 )
-
-// Status observes the current status of a cluster's control plane. [apply.Watcher] provides an implementation.
-type Status func(ctx context.Context, c desired.Cluster, ids topology.Bindings) (controlplane.Status, error)
 
 // orderSteps sorts the plan's changes into steps. It observes the control plane only if the plan can disrupt control-plane nodes,
 // because no other order depends on their status.
@@ -27,11 +22,11 @@ func (p Planner) orderSteps(ctx context.Context, planned *Planned, nodeInfo node
 	}
 	statuses := order.Status{}
 	staysRunning := !planned.Plan.Stops() && !planned.Stopped()
-	if controlPlaneChanges > 0 && p.Status != nil && staysRunning {
+	if controlPlaneChanges > 0 && p.ControlPlane != nil && staysRunning {
 		seen, problem := p.observeStatus(ctx, *planned)
 		if problem == "" {
-			planned.Status = &seen
-			statuses = seen.Order()
+			planned.ControlPlane = &seen
+			statuses = order.StatusOf(seen)
 		} else if controlPlaneChanges > 1 {
 			planned.Warnings = append(planned.Warnings, "control-plane nodes are ordered by zone, and not unhealthy ones first and leaders last: "+problem)
 		}
@@ -39,7 +34,7 @@ func (p Planner) orderSteps(ctx context.Context, planned *Planned, nodeInfo node
 	// A group whose rollout has started stays first, whatever a later commit adds.
 	for _, c := range planned.Plan.Changes {
 		group := statuses[c.Ref]
-		group.RolloutInProgress = repair.ParseMarks(planned.State.Facts.Marks[c.Ref]).RolledFrom.IsSet()
+		group.RolloutInProgress = topology.ParseMarks(planned.State.Facts.Marks[c.Ref]).RolledFrom.IsSet()
 		group.Leaving = group.Leaving || slices.ContainsFunc(c.Old, func(m diff.OldInstance) bool {
 			return m.Role != topology.ControlPlane && (!m.Detached.IsZero() || !nodeInfo.byInstance[m.ID].Draining.IsZero())
 		})
@@ -61,9 +56,9 @@ func (p Planned) withAddonRolls() Planned {
 }
 
 // observeStatus returns the status of the control plane. If the status is unknown, problem says why.
-func (p Planner) observeStatus(ctx context.Context, planned Planned) (seen controlplane.Status, problem string) {
+func (p Planner) observeStatus(ctx context.Context, planned Planned) (seen health.ControlPlane, problem string) {
 	planned.Cluster.Topology = planned.Plan.BeforeReplacements(planned.Cluster.Topology)
-	seen, err := p.Status(ctx, planned.Cluster, planned.State.Bindings)
+	seen, err := p.ControlPlane(ctx, planned.Cluster, planned.State.Bindings)
 	switch {
 	case err != nil:
 		return seen, fmt.Sprintf("the control plane cannot be observed: %v", err)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/preflight"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sync/reconcile/lease"
@@ -39,7 +40,7 @@ func (r *Reconciler) takeChecks(req Request) *planChecks {
 
 // keepChecks saves the checks for the next reconcile, if that continues the plan.
 func (r *Reconciler) keepChecks(req Request, result Result) {
-	if result.Mode == Apply && !isGated(result.Decision) && result.Status.Operation.InFlight {
+	if result.Mode == input.ModeApply && !isGated(result.Decision) && result.Status.Operation.InFlight {
 		r.checked.Store(req.Cluster.ConfigBase, req.checked)
 	}
 }

@@ -10,9 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/actual"
-	"github.com/quorate/quorate/apply"
-	"github.com/quorate/quorate/apply/controlplane"
-	"github.com/quorate/quorate/apply/controlplane/repair"
+	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/condition"
@@ -26,7 +24,7 @@ import (
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/internal/prices"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/sync/reconcile/backups"
+	"github.com/quorate/quorate/sync/backups"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
 	"github.com/quorate/quorate/sync/reconcile/drift"
 	"github.com/quorate/quorate/sync/reconcile/identity"
@@ -70,14 +68,14 @@ type Planner struct {
 	Store func(context.Context, desired.Cluster) (*state.Store, error)
 	// OpenBackups opens the backup store of an etcd cluster by its URL.
 	OpenBackups func(ctx context.Context, url string) (etcdbackup.Store, error)
-	// Status observes the control plane. It is nil if that is not possible. CanProbeEtcd is set if there is a client certificate
+	// ControlPlane observes the control plane. It is nil if that is not possible. CanProbeEtcd is set if there is a client certificate
 	// for etcd.
-	Status       Status
+	ControlPlane func(context.Context, desired.Cluster, topology.Bindings) (health.ControlPlane, error)
 	CanProbeEtcd bool
 	// KeyARN returns the ARN of the KMS key that an alias refers to.
 	KeyARN func(ctx context.Context, alias string) (string, error)
-	// Watcher reads the state of the cluster's nodes, pods and etcd members. It changes nothing.
-	Watcher apply.Watcher
+	// Observer reads the state of the cluster's nodes, pods and etcd members. It changes nothing.
+	Observer actual.Observer
 	// Now returns the current time, by the same clock that is used to apply the plan.
 	Now func() time.Time
 
@@ -102,8 +100,8 @@ type Planned struct {
 	State   actual.State
 	Plan    diff.Plan
 	Steps   []order.Step
-	// Status is the control plane's status that the steps were ordered by, or nil if it was not observed.
-	Status *controlplane.Status
+	// ControlPlane is the one that the steps were ordered by, or nil if it was not observed.
+	ControlPlane *health.ControlPlane
 	// Drift has the differences that no commit asked for; nil if the manifests were not compared with AWS.
 	Drift *drift.Report
 	// KopsDrift is set if a newer kops than Git asks for has written the state store.
@@ -141,7 +139,7 @@ type Planned struct {
 	imageWait     condition.Condition // why automatic image updates must wait, or zero
 	restore       restoreState
 	confirmations *confirm.Ledger
-	endedHalts    map[topology.Ref]repair.Mark                      // the halted rollouts that may resume, by group
+	endedHalts    map[topology.Ref]topology.Mark                    // the halted rollouts that may resume, by group
 	replan        func(asFound map[topology.Ref][]string) diff.Plan // plans again, leaving the given fields as in AWS
 }
 
@@ -182,7 +180,7 @@ func (p Planner) plan(ctx context.Context, c desired.Cluster) (Planned, error) {
 	c.Policy.Restoring = planned.restore.isActive()
 	if c.Policy.Restoring { // the Kubernetes API is down, or soon will be
 		p.Kubernetes = nil
-		p.Status = nil
+		p.ControlPlane = nil
 	}
 	c, planned.Images, err = p.pinImages(ctx, c, &planned.State, accepted)
 	if err != nil {

@@ -16,11 +16,10 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/apply"
-	"github.com/quorate/quorate/apply/controlplane/etcdclient"
-	"github.com/quorate/quorate/apply/quorum"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/examples"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/etcdclient"
 	"github.com/quorate/quorate/internal/keysample"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sim/kopsnode"
@@ -29,6 +28,7 @@ import (
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/status"
+	"github.com/quorate/quorate/topology"
 )
 
 func TestMain(m *testing.M) {
@@ -203,7 +203,7 @@ func (c *callCounter) Total() (n int) {
 type dependencies struct {
 	reconcile.Kops
 	apply.Etcd
-	nodes apply.Nodes // nil without access to Kubernetes
+	nodes apply.Kubernetes // nil without access to Kubernetes
 }
 
 // FinishRestore reports the number of mismatches that the test has set.
@@ -215,7 +215,7 @@ func (w *dependencies) FinishRestore(context.Context, etcdclient.Cluster, keysam
 func (proc *serviceProcess) accessConfig(w *dependencies) access.Config {
 	return access.Config{OnResponse: proc.calls.add, Environment: access.Environment{
 		HTTP: &http.Client{Transport: proc}, MaxBackoff: awsapi.NoBackoff, Kops: w, Etcd: w, Channel: proc.fetchChannel,
-		Kubernetes: func() apply.Nodes { return w.nodes },
+		Kubernetes: func() apply.Kubernetes { return w.nodes },
 	}}
 }
 
@@ -251,9 +251,9 @@ type unreachableEtcd struct{ apply.Etcd }
 
 func (unreachableEtcd) Observe(_ context.Context, clusters []etcdclient.Cluster) (reports []etcdclient.Report) {
 	for _, c := range clusters {
-		report := etcdclient.Report{Cluster: quorum.Cluster{Name: c.Name}}
+		report := etcdclient.Report{EtcdCluster: topology.EtcdCluster{Name: c.Name}}
 		for _, m := range c.Members {
-			report.Members = append(report.Members, quorum.Member{Name: m.Name, Zone: m.Zone})
+			report.Members = append(report.Members, topology.EtcdMember{Name: m.Name, Zone: m.Zone})
 		}
 		reports = append(reports, report)
 	}

@@ -8,10 +8,12 @@ import (
 	"sync"
 	"time"
 
+	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply"
-	"github.com/quorate/quorate/apply/controlplane"
 	"github.com/quorate/quorate/apply/creation"
-	"github.com/quorate/quorate/apply/validation"
+	"github.com/quorate/quorate/apply/etcd"
+	"github.com/quorate/quorate/apply/input"
+	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sync/promotion"
@@ -19,7 +21,7 @@ import (
 	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/sync/rules"
 	"github.com/quorate/quorate/sync/state"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/sync/status"
 )
 
 // A Backend connects to clusters. access.Provider implements it.
@@ -31,7 +33,7 @@ type Backend interface {
 	// ClusterStore opens the cluster's folder of Quorate's state.
 	ClusterStore(ctx context.Context, c desired.Cluster) (*state.Store, error)
 	// EvaluateChecks queries CloudWatch and Prometheus, and returns one result for each check, in the same order.
-	EvaluateChecks(ctx context.Context, c desired.Cluster, checks []rules.Check) []validation.CheckResult
+	EvaluateChecks(ctx context.Context, c desired.Cluster, checks []rules.Check) []rollout.CheckResult
 	// Events returns a function that finds out who changed the cluster's resources.
 	Events(ctx context.Context, c desired.Cluster) (drift.Events, error)
 }
@@ -39,7 +41,6 @@ type Backend interface {
 // Applier changes a cluster. [apply.Applier] implements it.
 type Applier interface {
 	Run(ctx context.Context, in apply.Input) apply.Report
-	Recover(ctx context.Context, in apply.Input) apply.Report
 	MarkApplied(ctx context.Context, ids []string) error
 }
 
@@ -88,53 +89,62 @@ type Request struct {
 	// Skip, if set, is the reason why the cluster cannot be planned, and becomes [Result.Err]. Cluster then needs only a name, a
 	// region and a configBase, and the settings of the last manifests that were allowed to proceed are used.
 	Skip error
+	// Unapplied, if set, is the result for manifests that would move the cluster, and may not. The status then reports their plan.
+	Unapplied *Result
 	// EtcdCompacted is how many bytes each etcd cluster used after its last compaction. It is only a cache, and may be nil.
 	EtcdCompacted map[string]int64
 
 	checked *planChecks
 }
 
-// Run plans, decides the mode (apply the plan, only finish started work, only observe, or delete the cluster), runs what
-// the mode allows, and builds the status. Every reconcile goes through it. If there is no plan, it still observes and repairs the
-// cluster.
+// Run is one reconcile: it plans, decides the mode, observes the cluster, judges its health, runs the operations, and builds the
+// status. Without a plan, it still observes and repairs the cluster.
 func (r *Reconciler) Run(ctx context.Context, req Request) Result {
 	req.checked = r.takeChecks(req)
 	w, result := r.plan(ctx, req)
 	w.authorize(ctx, &result)
-	lastHealth := r.health.get(req.Cluster)
+	r.cfg.Log.Debug("decision", "cluster", req.Cluster.Name, "mode", result.Mode, "reason", result.Hold.String())
 
-	planner := w.planner
-	hasPlan := result.Err == nil && result.Planned.compared
-	switch {
-	case result.Err != nil && ctx.Err() != nil:
-	case result.Mode.AppliesPlan(), result.Mode == FinishInFlight && hasPlan:
-		w.applyPlan(ctx, &result)
-		if result.Mode == Apply {
-			r.exportRendering(ctx, w)
-		}
-	case hasPlan:
-		result.Report = planner.observeControlPlane(ctx, result.Planned)
-		w.recordDriftEnd(ctx, &result)
-	default:
-		var err error
-		planner, err = r.runWithoutPlan(ctx, req, &result)
-		if err != nil && ctx.Err() == nil && !errors.Is(result.Err, lease.ErrHeld) {
-			r.cfg.Log.Warn("cannot check or repair the cluster", "cluster", req.Cluster.Name, "error", apply.ReasonOf(err).String())
-		}
+	var in apply.Input
+	if result.hasPlan() {
+		in = w.newInput(result)
+	} else {
+		w, in = r.prepareWithoutPlan(ctx, req, &result)
 	}
-
-	facts := lastHealth
-	if planner.Now != nil && ctx.Err() == nil {
-		facts, _ = planner.assessResult(ctx, result, lastHealth)
+	facts := r.health.get(req.Cluster)
+	if in.Mode != "" { // AWS has been read
+		in = w.observe(ctx, in, facts.namespaces)
+		if ctx.Err() == nil {
+			facts, _ = w.planner.assessHealth(in, result, facts)
+		}
+		result.Report = w.runOperations(ctx, in)
 	}
-	result.Status.Health = facts.report
-	r.health.put(req.Cluster, facts)
+	result.Health = facts.report
 	r.watchEtcd(ctx, req, &result)
 
-	result = result.WithStatus()
+	if other := req.Unapplied; other != nil {
+		result = other.withClusterOf(result)
+	}
+	result.Status = status.Build(result.StatusInput())
 	result.Status.Name = req.Cluster.Name
-	r.keepChecks(req, result)
+	r.remember(ctx, req, w, result, facts)
 	return result
+}
+
+// remember keeps what later reconciles and probes need to know of this one.
+func (r *Reconciler) remember(ctx context.Context, req Request, w reconcileRun, result Result, facts healthFacts) {
+	if result.Status.Applied {
+		facts.settings.Intent.Changing = false
+	}
+	r.health.put(req.Cluster, facts)
+	if w.Unapplied != nil {
+		return
+	}
+	if result.Mode == input.ModeApply {
+		r.exportRendering(ctx, w)
+	}
+	w.recordDriftEnd(ctx, result)
+	r.keepChecks(req, result)
 }
 
 // authorize sets the result's mode, and writes the records that must exist before anything is changed.
@@ -144,7 +154,7 @@ func (w reconcileRun) authorize(ctx context.Context, r *Result) {
 		r.Err = w.decideRestore(ctx, r)
 	}
 	r.Mode, r.Hold = decideMode(*r, writable)
-	if r.Err != nil || r.Mode == PlanOnly {
+	if r.Err != nil || r.Mode == input.ModePlanOnly {
 		return
 	}
 	if r.Err = w.saveRecords(ctx, *r); r.Err != nil {
@@ -160,6 +170,8 @@ type reconcileRun struct {
 	// applier is nil without a lease.
 	applier Applier
 	tracker *drift.Tracker
+	// inspects is set for quorate check and quorate status, which stop before the operations.
+	inspects bool
 }
 
 // plan compares the manifests with AWS, and checks whether the plan has its confirmations and the rules allow it. A
@@ -227,51 +239,45 @@ func (w reconcileRun) saveRecords(ctx context.Context, r Result) error {
 		return fmt.Errorf("nothing was changed: cannot save the cluster's settings: %w", err)
 	}
 	if len(r.Planned.Steps) > 0 && len(r.Planned.Plan.Forbidden()) == 0 {
-		if err := w.Source.RecordStart(ctx, r.WithStatus(), w.Commit); err != nil {
+		if err := w.Source.RecordStart(ctx, r, w.Commit); err != nil {
 			return fmt.Errorf("nothing was changed: cannot write the audit record: %w", err)
 		}
 	}
-	if r.Mode != Apply {
+	if r.Mode != input.ModeApply {
 		return nil
 	}
 	return w.resetEtcdRecord(ctx, r.Planned)
 }
 
-// applyPlan runs the plan. In FinishInFlight mode, it only continues what an earlier reconcile started.
-func (w reconcileRun) applyPlan(ctx context.Context, r *Result) {
+// newInput returns what the operations need of a plan.
+func (w reconcileRun) newInput(r Result) apply.Input {
 	in := r.Planned.Input(w.Cluster)
 	if isGated(r.Decision) {
 		in.Paused = r.Hold
 	}
-	in.ConfirmCommit = func(ctx context.Context) error { return w.Source.ConfirmCommit(ctx, w.Commit) }
-	in.SaveCreated = func(ctx context.Context, changes creation.Log) error {
-		return w.planner.Identity.SaveCreated(ctx, w.Cluster, changes)
+	in.Cluster = in.WithMode(r.Mode)
+	in.Maintenance = w.maintenancePolicy(r)
+	if seen := r.Planned.ControlPlane; seen != nil && r.Mode != input.ModeFinishInFlight { // that mode expects other members
+		in.ControlPlane = &seen.ControlPlane
 	}
-	in.SaveRestore = w.planner.restoreSaver(w.Cluster)
-	in.Checks = w.healthChecks()
-	in.Maintenance = w.maintenancePolicy(*r)
-	in.Progress = func(o apply.Outcome) { w.cfg.OnStep(w.Cluster.Name, o) }
-	r.Report = w.applier.Run(ctx, in)
-	if in.Restore.InProgress() && !r.Planned.restore.requested && len(topology.ControlPlaneGroups(in.Have)) > 0 {
-		r.Decision = nil // the restore continues even if the plan is blocked, so the status should report the restore
-	}
-	if in.Restore.InProgress() && r.Planned.restore.requested && r.Hold.Code == condition.Paused {
-		r.Report.Paused = r.Hold // the running restore may be waiting for the new request, which the pause blocks
-	}
-	w.recordDriftEnd(ctx, r)
+	return in
 }
 
-// healthChecks returns the CloudWatch and Prometheus checks that quorate.yaml sets for the cluster. While quorate.yaml is
-// invalid, they evaluate to a single unknown result, so that a typo cannot cut short the time for which a rollout watches its
-// first new node.
-func (w reconcileRun) healthChecks() validation.Checks {
-	h, err := w.Source.HealthChecks(w.Cluster)
-	return validation.Checks{Bake: h.Bake, Evaluate: func(ctx context.Context) []validation.CheckResult {
-		if err != nil {
-			return []validation.CheckResult{{Name: rules.File, Message: err.Error()}}
+// runOperations applies what the input's mode allows.
+func (w reconcileRun) runOperations(ctx context.Context, in apply.Input) apply.Report {
+	if in.Mode == input.ModePlanOnly {
+		return apply.Report{ControlPlane: in.Health}
+	}
+	in.ConfirmCommit = func(ctx context.Context) error { return w.Source.ConfirmCommit(ctx, w.Commit) }
+	if !in.Unplanned {
+		in.SaveCreated = func(ctx context.Context, changes creation.Log) error {
+			return w.planner.Identity.SaveCreated(ctx, w.Cluster, changes)
 		}
-		return w.cfg.Backend.EvaluateChecks(ctx, w.Cluster, h.Checks)
-	}}
+	}
+	in.SaveRestore = w.planner.restoreSaver(w.Cluster)
+	in.Progress = func(o apply.Outcome) { w.cfg.OnStep(w.Cluster.Name, o) }
+	in.Log = w.cfg.Log.With("cluster", w.Cluster.Name)
+	return w.applier.Run(ctx, in)
 }
 
 // planOnlyDecision returns a decision that blocks the plan because there is no applier. It returns nil if the plan is forbidden
@@ -283,24 +289,27 @@ func planOnlyDecision(p Planned) *promotion.Decision {
 	return &promotion.Decision{Verdict: rules.Verdict{Answer: rules.Wait, Reason: condition.Of(condition.OnlyPlanned, "plan", p.upgradeStepText()+p.Render().Summary())}}
 }
 
-// Input converts the plan into the input for applying it, or for observing the cluster's health. c is the cluster of the
-// manifests. It differs from p.Cluster while an upgrade goes through an intermediate Kubernetes version.
+// Input converts the plan into the input of the operations, which still needs its mode. c is the cluster of the manifests. It
+// differs from p.Cluster while an upgrade goes through an intermediate Kubernetes version.
 func (p Planned) Input(c desired.Cluster) apply.Input {
 	return apply.Input{
-		Observed: apply.Observed{
-			Have: p.State.Topology, Bindings: p.State.Bindings, Instances: p.State.Instances,
-			Desired: p.State.Facts.Desired, Marks: p.State.Facts.Marks, RetiredVolumes: p.State.Facts.RetiredVolumes,
-			Created: p.Identity.Identity.Created, Restore: p.LastRestore(), Stopped: c.Policy.Stopped || p.accepted.Stopped,
+		Cluster: input.Cluster{
+			Observation:   actual.Observation{At: p.At, State: p.State},
+			Target:        input.Target{Want: p.Cluster.Topology, Plan: p.Plan, Steps: p.Steps, Rolling: p.rollingSettings(), EndedHalts: p.endedHalts},
+			Paused:        p.pauseCondition(),
+			Digest:        c.Digest,
+			Confirmations: c.Confirmations(),
+			Approved:      p.accepted.Rolling,
+			Stopped:       p.Stopped(),
+			Created:       p.Identity.Identity.Created,
 		},
-		Target: apply.Target{
-			Want: p.Cluster.Topology, Plan: p.Plan, Steps: p.Steps, Status: p.Status, Rolling: p.rollingSettings(),
-			Maintenance: controlplane.MaintenancePolicy{Quotas: c.Policy.Etcd.Quotas},
-			Digest:      c.Digest, EndedHalts: p.endedHalts, Confirmations: c.Confirmations(),
-		},
-		Paused: p.pauseCondition(), Approved: p.accepted.Rolling,
+		Restore:     p.LastRestore(),
+		Maintenance: etcd.MaintenancePolicy{Quotas: c.Policy.Etcd.Quotas},
 	}
 }
 
 // StaleRead returns a condition if the observation lacks a resource that Quorate has just created, and otherwise zero. AWS reads
 // lag behind writes, so the plan may then be out of date.
-func (p Planned) StaleRead() condition.Condition { return p.Input(p.Cluster).StaleRead() }
+func (p Planned) StaleRead() condition.Condition {
+	return input.Target{Want: p.Cluster.Topology, Plan: p.Plan}.StaleRead(p.Identity.Identity.Created)
+}

@@ -156,13 +156,13 @@ func (p Planner) observeQuorum(ctx context.Context, c desired.Cluster, observed 
 		}
 	}
 	var isLeaderless bool
-	if p.Status != nil && running > 0 {
+	if p.ControlPlane != nil && running > 0 {
 		c.Topology = observed.Topology
-		status, err := p.Status(ctx, c, observed.Bindings)
+		status, err := p.ControlPlane(ctx, c, observed.Bindings)
 		if err == nil && status.ClusterID("main") != "" {
 			return restore.QuorumKept
 		}
-		isLeaderless = err == nil && status.IsLeaderless("main")
+		isLeaderless = err == nil && status.EtcdReport("main").Leaderless
 	}
 	if isLeaderless || 2*running <= members {
 		return restore.QuorumLost

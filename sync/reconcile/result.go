@@ -5,6 +5,7 @@ import (
 
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply"
+	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/confirm"
@@ -19,38 +20,48 @@ type Result struct {
 	Status status.Status
 
 	Planned Planned
+	Health  health.Report
 	Report  apply.Report
 	// Decision says whether the plan has its confirmations, and the rules allow it. It is nil if that was not evaluated.
 	Decision *promotion.Decision
 	// Mode is what the reconcile was allowed to do. Hold is why it did not apply the plan.
-	Mode Mode
+	Mode input.Mode
 	Hold condition.Condition
-	// Err is why there is no plan, or why it could not be started. Report may still have health and repairs.
+	// Err is why there is no plan, or why it could not be started. The cluster may still have been observed and repaired.
 	Err error
 }
 
-// WithStatus returns the result with its Status rebuilt from the other fields. Status.Health is kept, and defaults to unknown.
-func (r Result) WithStatus() Result {
+// NotRun returns the result of a reconcile that could not begin, or that has panicked.
+func NotRun(err error) Result {
+	r := Result{Err: err, Mode: input.ModePlanOnly, Hold: apply.ReasonOf(err)}
+	r.Status = status.Build(r.StatusInput())
+	return r
+}
+
+// StatusInput returns the facts from which [status.Build] computes the status.
+func (r Result) StatusInput() status.Input {
 	p := r.Planned
 	in := status.Input{
-		Cluster:      p.Cluster,
-		State:        p.State,
-		Health:       r.Status.Health,
-		Plan:         p.Plan,
-		Rollout:      p.Rollout,
-		Render:       func() render.Plan { return p.Render() },
-		Drift:        p.describeDrift(),
-		AppliesPlan:  r.Mode.AppliesPlan(),
-		Pause:        p.pauseCondition(),
-		Report:       r.Report,
-		Restore:      p.Restoring(),
-		Warnings:     p.DeregisteredImages(),
-		Notices:      append(p.Notices(), listRegressions(r.Report, r.Status.Health)...),
-		Images:       p.countImages(),
-		Stopped:      p.Stopped(),
-		Deleted:      r.Err == nil && p.IsDeleted(),
-		ExternalWait: p.karpenterWait(),
-		Summary:      buildSummary(p, r.Report),
+		Cluster:          p.Cluster,
+		State:            p.State,
+		Health:           r.Health,
+		Plan:             p.Plan,
+		Rollout:          p.Rollout,
+		Render:           func() render.Plan { return p.Render() },
+		Drift:            p.describeDrift(),
+		AppliesPlan:      r.Mode.AppliesPlan(),
+		Pause:            p.pauseCondition(),
+		Report:           r.Report,
+		Restore:          p.Restoring(),
+		RestoreRuns:      r.Report.Recovering && p.LastRestore().InProgress(),
+		RestoreRequested: p.restore.requested,
+		Warnings:         p.DeregisteredImages(),
+		Notices:          append(p.Notices(), listRegressions(r.Report, r.Health)...),
+		Images:           p.countImages(),
+		Stopped:          p.Stopped(),
+		Deleted:          r.Err == nil && p.IsDeleted(),
+		ExternalWait:     p.karpenterWait(),
+		Summary:          buildSummary(p, r.Report),
 	}
 	if in.Restore.Code == "" {
 		in.Restore = p.WaitingRestore()
@@ -77,8 +88,7 @@ func (r Result) WithStatus() Result {
 	if in.Health.State == "" {
 		in.Health = health.Report{State: health.Unknown}
 	}
-	r.Status = status.Build(in)
-	return r
+	return in
 }
 
 // isGated reports whether the rules or a missing confirmation currently block the plan.
@@ -97,7 +107,7 @@ func listRegressions(report apply.Report, current health.Report) []condition.Con
 	if current.NeedsAttention() {
 		return nil // the health findings already report it
 	}
-	summary := report.Health
+	summary := report.Rollout
 	if !summary.Observed || summary.RolloutActive || summary.Problem.Code == "" {
 		return nil
 	}
@@ -126,4 +136,14 @@ func (p Planned) countImages() (count status.Images) {
 		}
 	}
 	return count
+}
+
+// hasPlan reports whether the operations get a plan, even one that they may not apply.
+func (r Result) hasPlan() bool { return r.Mode.AppliesPlan() || r.Err == nil && r.Planned.compared }
+
+// withClusterOf returns the result with the health and the repairs of another.
+func (r Result) withClusterOf(other Result) Result {
+	r.Health = other.Health
+	r.Report = other.Report
+	return r
 }

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/actual"
-	"github.com/quorate/quorate/apply/controlplane/repair"
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/topology"
 )
@@ -36,7 +35,7 @@ func (p Planner) isUnlaunchedUpgrade(ctx context.Context, want topology.Topology
 		return false, nil
 	}
 	for _, group := range prepared {
-		launch, err := p.Watcher.LastLaunch(ctx, group.Name)
+		launch, err := p.Observer.AWS.LastLaunch(ctx, group.Name)
 		if err != nil {
 			return false, fmt.Errorf("find out whether %s has launched an instance: %w", group.Ref(), err)
 		}
@@ -64,7 +63,7 @@ func isNewerMinor(version, than string) bool {
 // lastOldVersionLaunch returns the time up to which the group is known to have launched only the older version, or the zero time.
 // It assumes that all current instances run the older version.
 func lastOldVersionLaunch(group topology.Ref, state actual.State) time.Time {
-	limit := repair.ParseMarks(state.Facts.Marks[group]).RolledFrom.At
+	limit := topology.ParseMarks(state.Facts.Marks[group]).RolledFrom.At
 	for _, m := range state.Instances {
 		if launched := m.Launched.Add(launchSkew); m.Group == group && launched.After(limit) {
 			limit = launched

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/actual/health"
-	"github.com/quorate/quorate/apply/controlplane"
 	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/apply/quorum"
 	"github.com/quorate/quorate/diff"
@@ -23,12 +22,12 @@ const defaultReadyDuration = 5 * time.Minute
 // observed, it assumes the etcd members that the manifests describe.
 func describeRollout(p Planned) render.Rollout {
 	p = p.withAddonRolls()
-	seen := p.Status
+	seen := p.ControlPlane
 	out := render.Rollout{UpgradeStep: p.Plan.UpgradeStep}
 	voters := desiredVoters(p.Cluster.Topology)
 	if seen != nil {
 		voters = observedVoters(*seen)
-		out.QuorumLost = health.HasLostQuorum(seen.Observation())
+		out.QuorumLost = seen.HasLostQuorum()
 	}
 	// All times are in seconds from the start of the rollout.
 	stepEnds := map[topology.Ref]int{}
@@ -131,11 +130,11 @@ func describeGate(group topology.AutoScalingGroup) string {
 
 // describeGateVerdict says whether the group's control-plane node could be terminated now. It returns "" if the control plane was
 // not observed, and for all stages but the first, which have to wait for earlier stages anyway.
-func describeGateVerdict(seen *controlplane.Status, group topology.Ref, first bool) string {
+func describeGateVerdict(seen *health.ControlPlane, group topology.Ref, first bool) string {
 	if seen == nil || !first {
 		return ""
 	}
-	verdict := seen.CheckRemoval(group)
+	verdict := quorum.CheckRemoval(*seen, group)
 	if verdict.Answer == quorum.Proceed {
 		return render.GateOpen
 	}
@@ -156,12 +155,12 @@ type etcdVoters struct {
 }
 
 // observedVoters returns the voters that etcd reported. Learners are left out.
-func observedVoters(seen controlplane.Status) etcdVoters {
+func observedVoters(seen health.ControlPlane) etcdVoters {
 	all := etcdVoters{source: "members as etcd answered at " + seen.At.UTC().Format(time.TimeOnly) + " UTC"}
 	for _, node := range seen.Nodes {
 		for _, member := range node.Members {
 			if !member.Learner {
-				all.voters = append(all.voters, voter{member.Etcd, node.Group, member.Health == quorum.Healthy})
+				all.voters = append(all.voters, voter{member.Etcd, node.Group, member.Health == topology.MemberHealthy})
 			}
 		}
 	}

@@ -8,9 +8,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/quorate/quorate/actual"
-	"github.com/quorate/quorate/apply/controlplane"
+	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/order"
-	"github.com/quorate/quorate/apply/quorum"
 	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/sim/sketchtest"
 	"github.com/quorate/quorate/topology"
@@ -133,13 +132,13 @@ func TestQuorumMarginsFollowTheReplacementOrder(t *testing.T) {
 	group := func(zone string) topology.Ref {
 		return topology.Ref{Kind: topology.KindAutoScalingGroup, Name: zone}
 	}
-	seen := controlplane.Status{At: noon}
+	seen := health.ControlPlane{ControlPlane: actual.ControlPlane{At: noon}}
 	for _, m := range []struct {
 		zone    string
-		health  quorum.Health
+		health  topology.MemberHealth
 		learner bool
-	}{{"a", quorum.Healthy, false}, {"b", quorum.Unhealthy, false}, {"c", quorum.Healthy, false}, {"d", quorum.Healthy, true}} {
-		seen.Nodes = append(seen.Nodes, controlplane.Node{Group: group(m.zone), Members: []controlplane.Member{{Etcd: "main", Name: m.zone, Health: m.health, Learner: m.learner}}})
+	}{{"a", topology.MemberHealthy, false}, {"b", topology.MemberUnhealthy, false}, {"c", topology.MemberHealthy, false}, {"d", topology.MemberHealthy, true}} {
+		seen.Nodes = append(seen.Nodes, health.Node{Group: group(m.zone), Members: []health.Member{{Etcd: "main", Name: m.zone, Health: m.health, Learner: m.learner}}})
 	}
 	margins := observedVoters(seen)
 	var got []string

@@ -17,8 +17,9 @@ import (
 	elb "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancingv2"
 	elbtypes "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancingv2/types"
 
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply"
-	"github.com/quorate/quorate/apply/controlplane"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -203,10 +204,10 @@ func (n *scenario) deregisterTargets(group, instance string) {
 // isControlPlaneNodeReady reports whether the group's node is ready, according to the watcher that the gate uses.
 func (n *scenario) isControlPlaneNodeReady(group topology.Ref) bool {
 	n.Helper()
-	watcher := apply.NewWatcher(apply.WatchConfig{Clients: n.Clients, Cluster: n.want.Name, Etcd: n.sim, Nodes: n.sim, Now: time.Now})
-	seen, err := watcher.Observe(n.Context(), n.want.Topology, n.last.Planned.State.Bindings)
+	observer := actual.Observer{Cluster: n.want.Name, AWS: actual.AWSReader{Clients: n.Clients, Cluster: n.want.Name}, Etcd: n.sim, Kubernetes: n.sim, Now: time.Now}
+	seen, err := observer.ReadControlPlane(n.Context(), n.want.Topology, n.last.Planned.State.Bindings)
 	n.must(err)
-	return slices.ContainsFunc(seen.Nodes, func(m controlplane.Node) bool { return m.Group == group && m.Ready() })
+	return slices.ContainsFunc(health.AssessControlPlane(*seen, nil).Nodes, func(m health.Node) bool { return m.Group == group && m.Ready() })
 }
 
 func (n *scenario) readyWorkers() int {

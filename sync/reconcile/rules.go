@@ -66,7 +66,7 @@ func describePromotionProblem(r Result) (why string, transient bool) {
 	case s.Converged && len(s.Health.Findings) > 0 && !s.Health.IsUnmonitored():
 		return s.Health.WorstFinding().Cause(), s.Health.State == health.Unknown || health.AreAboutWorkers(s.Health.Findings)
 	case s.Converged: // a workload or a check may be worse than before the rollout
-		return r.Report.Health.Problem.Cause(), r.Report.Health.Transient
+		return r.Report.Rollout.Problem.Cause(), r.Report.Rollout.Transient
 	case r.Report.State() == apply.Done:
 		return "it had drifted, and is corrected", false
 	}

@@ -289,7 +289,7 @@ func (g *sim) Cordon(ctx context.Context, node kube.Node) error {
 func (g *sim) SetTaint(context.Context, kube.Node, bool) error { return nil }
 
 // Pods returns the static control-plane pods for every node, and the pods that the test provides.
-func (g *sim) Pods(context.Context) (pods []kube.Pod, _ error) {
+func (g *sim) Pods(context.Context, string) (pods []kube.Pod, _ error) {
 	g.mu.Lock()
 	ids := slices.Sorted(maps.Keys(g.booted))
 	g.mu.Unlock()

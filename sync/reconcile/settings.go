@@ -8,6 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
+	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/restore"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
@@ -83,10 +84,10 @@ func (s storedState) pauseReason(annotation string) string {
 // saveSettings records the manifests' settings as accepted if the plan is about to be applied. Otherwise it records only a pause,
 // which is always safe, a waiting etcd restore, the intermediate versions of a Kubernetes upgrade and, for a cluster without a
 // record, the settings needed to connect to it.
-func (p Planner) saveSettings(ctx context.Context, c desired.Cluster, planned Planned, mode Mode) error {
+func (p Planner) saveSettings(ctx context.Context, c desired.Cluster, planned Planned, mode input.Mode) error {
 	next := planned.accepted
 	switch {
-	case mode == Apply:
+	case mode == input.ModeApply:
 		next = c.Settings()
 		next.Rolling = planned.rollingSettings()
 		next.PreviousAPI = planned.previousAPI(next)
@@ -109,7 +110,7 @@ func (p Planner) saveSettings(ctx context.Context, c desired.Cluster, planned Pl
 		next.WaitingRestore = c.Policy.Restore.Text
 	}
 	// Fix the intermediate Kubernetes versions even while the plan waits for a maintenance window or a confirmation.
-	if planned.compared && (mode == Apply || len(planned.UpgradeSteps) > 0) {
+	if planned.compared && (mode == input.ModeApply || len(planned.UpgradeSteps) > 0) {
 		next.UpgradeSteps = planned.UpgradeSteps
 	}
 	if cmp.Equal(next, planned.accepted, cmpopts.EquateEmpty()) {

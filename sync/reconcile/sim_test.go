@@ -12,8 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/quorate/quorate/apply/controlplane/etcdclient"
-	"github.com/quorate/quorate/apply/quorum"
+	"github.com/quorate/quorate/internal/etcdclient"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/topology"
@@ -383,22 +382,22 @@ func (g *sim) Observe(_ context.Context, clusters []etcdclient.Cluster) []etcdcl
 	g.observeCalls++
 	var reports []etcdclient.Report
 	for _, c := range clusters {
-		observed := quorum.Cluster{Name: c.Name}
+		observed := topology.EtcdCluster{Name: c.Name}
 		report := etcdclient.Report{Leader: g.leaderOf[c.Name], Unresponsive: map[string]bool{}, Reasons: map[string]string{}}
 		for _, m := range c.Members {
-			state := quorum.Unhealthy
+			state := topology.MemberUnhealthy
 			if m.Address.IsValid() && g.membersUp[c.Name+"/"+m.Name] == m.Address.Addr() {
-				state = quorum.Healthy
+				state = topology.MemberHealthy
 			}
 			if g.unreachableZones[m.Zone] && m.Address.IsValid() {
 				report.Unresponsive[m.Name], report.Reasons[m.Name] = true, "it does not answer: no route to host"
-				if state = quorum.Unhealthy; len(c.Members) == 1 { // there is no majority without this member
-					state = quorum.Unknown
+				if state = topology.MemberUnhealthy; len(c.Members) == 1 { // there is no majority without this member
+					state = topology.MemberUnknown
 				}
 			}
-			observed.Members = append(observed.Members, quorum.Member{Name: m.Name, Zone: m.Zone, Health: state})
+			observed.Members = append(observed.Members, topology.EtcdMember{Name: m.Name, Zone: m.Zone, Health: state})
 		}
-		report.Cluster = observed
+		report.EtcdCluster = observed
 		g.addMembership(&report)
 		reports = append(reports, report)
 	}
@@ -407,7 +406,7 @@ func (g *sim) Observe(_ context.Context, clusters []etcdclient.Cluster) []etcdcl
 
 // addMembership adds the cluster ID and the member list, which are only available with a majority.
 func (g *sim) addMembership(report *etcdclient.Report) {
-	healthy := slices.DeleteFunc(slices.Clone(report.Members), func(m quorum.Member) bool { return m.Health != quorum.Healthy })
+	healthy := slices.DeleteFunc(slices.Clone(report.Members), func(m topology.EtcdMember) bool { return m.Health != topology.MemberHealthy })
 	if 2*len(healthy) <= len(report.Members) {
 		return
 	}

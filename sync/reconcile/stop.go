@@ -3,7 +3,6 @@ package reconcile
 import (
 	"slices"
 
-	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
@@ -13,7 +12,7 @@ import (
 // Stopped reports whether the control plane is scaled to zero because the current manifests, or the last ones that were allowed
 // to proceed, ask for that.
 func (p Planned) Stopped() bool {
-	return apply.Observed{Have: p.State.Topology, Instances: p.State.Instances, Stopped: p.Cluster.Policy.Stopped || p.accepted.Stopped}.IsStopped()
+	return (p.Cluster.Policy.Stopped || p.accepted.Stopped) && p.State.IsScaledToZero()
 }
 
 // checkStop adds a warning if the plan scales the cluster to zero. It refuses to stop a group in blocked, because its AMI is

@@ -65,7 +65,7 @@ func describeCaveats(p Planned, report apply.Report) string {
 	if n := p.Plan.KeptOldInstances; n > 0 {
 		text += "; " + printable.Count(n, "outdated instance") + " left to you (drainAndTerminate: false)"
 	}
-	if warnings := report.Health.Warnings; len(warnings) > 0 {
+	if warnings := report.Rollout.Warnings; len(warnings) > 0 {
 		text += "; was already failing: " + printable.JoinFirst(warnings, 1, ", ")
 	}
 	switch newer := p.newerImages(); {

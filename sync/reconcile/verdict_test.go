@@ -156,12 +156,12 @@ func TestAServiceThatOnlyPlansReportsQuorumAndItsLoss(t *testing.T) {
 		n := newScenario(t, small)
 		n.process = &serviceProcess{region: n.sim.region, planOnly: true}
 		n.reconcile()
-		if r := n.last.Report; len(r.Etcd) != 2 || r.Etcd[0].Margin.HealthyNow != 3 || len(r.Status.Nodes) != 3 {
+		if r := n.last.Health; len(r.Etcd) != 2 || r.Etcd[0].Healthy != 3 || len(n.last.Report.ControlPlane.Nodes) != 3 {
 			t.Errorf("a healthy cluster is reported as %+v", r)
 		}
 		n.setUnreachableZones("a", "b", "c")
 		n.reconcile()
-		if r := n.last.Report; len(r.Etcd) != 2 || r.Etcd[0].Margin.HealthyNow != 0 {
+		if r := n.last.Health; len(r.Etcd) != 2 || r.Etcd[0].Healthy != 0 {
 			t.Errorf("a cluster without a healthy member is reported as %+v", r)
 		}
 	})

@@ -190,9 +190,9 @@ func (w *workloads) schedule(workers map[string]bool) (best string) {
 }
 
 // Pods adds the pods that every node has.
-func (w *workloads) Pods(ctx context.Context) ([]kube.Pod, error) {
-	pods, err := w.Cluster.Pods(ctx)
-	static, _ := w.n.sim.Pods(ctx)
+func (w *workloads) Pods(ctx context.Context, _ string) ([]kube.Pod, error) {
+	pods, err := w.Cluster.Pods(ctx, "")
+	static, _ := w.n.sim.Pods(ctx, "")
 	for _, i := range w.n.sim.region.Instances() {
 		if i.Type == w.crashOn {
 			static = append(static, kube.Pod{

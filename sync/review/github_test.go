@@ -22,6 +22,7 @@ import (
 	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/rules"
+	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -193,7 +194,7 @@ func TestIdleDayUsesFewGitHubRequests(t *testing.T) {
 			for _, name := range names {
 				seen := reconcile.Planned{At: time.Now()}
 				seen.State.Instances = []topology.Instance{{ID: "i-1"}}
-				s.Observe(name, reconcile.Result{Planned: seen}.WithStatus())
+				s.Observe(name, built(reconcile.Result{Planned: seen}))
 			}
 		}
 		reconcileAll()
@@ -315,4 +316,10 @@ func TestAQueuedForkIsPlannedOnlyInASandbox(t *testing.T) {
 			wantContains(t, "the group behind it", d.status("e", rollUpContext), want)
 		})
 	}
+}
+
+// built returns the result with its status, as a reconcile does.
+func built(r reconcile.Result) reconcile.Result {
+	r.Status = status.Build(r.StatusInput())
+	return r
 }

@@ -62,7 +62,7 @@ func isMakingProgress(s status.Status) bool {
 func digestBlockers(r reconcile.Result) [sha256.Size]byte {
 	text := fmt.Appendln(nil, len(r.Planned.Blockers))
 	text = fmt.Appendln(text, r.Hold.Code, r.Planned.ReportedDrift().Code)
-	if seen := r.Report.Status; seen != nil {
+	if seen := r.Report.ControlPlane; seen != nil {
 		for _, node := range seen.Nodes {
 			text = fmt.Appendln(text, node.Group, node.Ready())
 		}

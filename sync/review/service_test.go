@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/sim/sketchtest"
@@ -182,7 +183,7 @@ func TestReconcileTriggersAReplanOnlyIfItSeesAChange(t *testing.T) {
 			s.Observe("one.example.com", reconcile.Result{
 				Planned: seen,
 				Err:     step.err,
-				Mode:    reconcile.Apply,
+				Mode:    input.ModeApply,
 				Status:  status.Status{Sync: step.sync, Operation: status.Operation{Kind: step.operation, InFlight: step.operation != ""}},
 			})
 			advance(time.Minute)

@@ -9,7 +9,6 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply"
-	"github.com/quorate/quorate/apply/controlplane"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
@@ -50,6 +49,8 @@ type Input struct {
 
 	// Restore is set while an etcd restore is running or confirmed.
 	Restore condition.Condition
+	// RestoreRuns is set if the reconcile has worked on a restore, and RestoreRequested if the manifests ask for a new one.
+	RestoreRuns, RestoreRequested bool
 	// RetryID is the ID that a user adds to quorate.dev/confirm to retry a rollout that halted after a health failure.
 	RetryID string
 	// Warnings need a user's attention, but do not keep the manifests from being applied.
@@ -87,6 +88,7 @@ type Drift struct {
 
 // Build computes the status from the facts of a reconcile, or of an inspection by a CLI command. It is a pure function.
 func Build(in Input) Status {
+	in = in.withRestoreFirst()
 	s := Status{
 		Name:       in.Cluster.Name,
 		Region:     in.Cluster.Region,
@@ -103,6 +105,19 @@ func Build(in Input) Status {
 	s.Operation = in.describeOperation(s)
 	s.Reconcile = in.describeReconcile(s)
 	return s
+}
+
+// withRestoreFirst puts a running restore before whatever holds the plan, because the restore continues regardless. That is not
+// so if it may be waiting for a new request, which is part of the plan.
+func (in Input) withRestoreFirst() Input {
+	switch {
+	case !in.RestoreRuns:
+	case in.RestoreRequested && in.isPaused():
+		in.Report.Paused = in.Pause
+	case !in.RestoreRequested && in.State.HasControlPlane():
+		in.Hold = Hold{}
+	}
+	return in
 }
 
 // classifySync returns the sync state: whether AWS matches the manifests and, if not, whether progress is being made. The first
@@ -303,7 +318,7 @@ func (in Input) isIdle() bool {
 func (in Input) isInFlight() bool {
 	switch {
 	case in.Report.Recovering:
-		return !slices.ContainsFunc(in.Report.Repairs, func(r controlplane.Repair) bool { return r.Err != nil })
+		return !slices.ContainsFunc(in.Report.Repairs, func(r apply.Repair) bool { return r.Err != nil })
 	case in.isIdle(), in.hasFailure(), in.Report.State() == apply.Failed:
 		return false
 	case in.Hold.Active, in.isPaused():
@@ -365,7 +380,7 @@ func (in Input) operationKind() OperationKind {
 		return Stop
 	case in.Drift.Correcting:
 		return DriftCorrection
-	case len(in.Rollout.Stages) > 0, in.Report.Health.RolloutActive, in.Report.Halted:
+	case len(in.Rollout.Stages) > 0, in.Report.Rollout.RolloutActive, in.Report.Halted:
 		return Rollout
 	case !in.Plan.Empty():
 		return Update
@@ -377,7 +392,7 @@ func (in Input) operationKind() OperationKind {
 
 // isActiveRepair reports whether Quorate or AWS is working on the repair. It is false for a repair that only tells a user what
 // to do.
-func isActiveRepair(r controlplane.Repair) bool { return r.Acted || !r.Reason.Who.IsPerson() }
+func isActiveRepair(r apply.Repair) bool { return r.Acted || !r.Reason.Who.IsPerson() }
 
 // haltCodes are the codes of the conditions that give the cause and the remedy of a halted rollout.
 var haltCodes = []condition.Code{condition.RollHalted, condition.HealthRegressed, condition.RemovalHalted}

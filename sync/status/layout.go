@@ -6,9 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/apply/controlplane"
-	"github.com/quorate/quorate/apply/controlplane/rollout"
-	"github.com/quorate/quorate/apply/quorum"
+	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/zoneloss"
@@ -91,7 +89,7 @@ func (in Input) describeLayout() Layout {
 	if len(topology.EtcdVolumes(in.State.Topology)) > 0 {
 		l.ZoneLoss = zoneloss.Assess(in.State.Topology, in.State.Facts.Desired)
 	}
-	if seen := in.Report.Status; seen != nil {
+	if seen := in.Report.ControlPlane; seen != nil {
 		for _, n := range seen.Nodes {
 			l.ControlPlane = append(l.ControlPlane, describeNode(n, l.stageNumber(n.Group)))
 		}
@@ -126,7 +124,7 @@ func (in Input) describeGroup(g topology.AutoScalingGroup, turn int) Group {
 	return out
 }
 
-func describeNode(m controlplane.Node, turn int) Node {
+func describeNode(m health.Node, turn int) Node {
 	n := Node{Group: m.Group.Name, Zone: m.Zone, Instance: m.Instance, Launched: m.Launched, State: "ready", RolloutPosition: turn, Balancer: worstBalancerState(m.Balancers), Missing: m.NotReady}
 	isDeregistered := n.Balancer == "draining" || n.Balancer == "out"
 	switch {
@@ -141,9 +139,9 @@ func describeNode(m controlplane.Node, turn int) Node {
 	return n
 }
 
-func describeRole(s controlplane.Member) string {
+func describeRole(s health.Member) string {
 	switch {
-	case s.Health != quorum.Healthy && !s.Learner:
+	case s.Health != topology.MemberHealthy && !s.Learner:
 		return s.Health.String()
 	case s.Learner:
 		return "learner"
@@ -154,14 +152,14 @@ func describeRole(s controlplane.Member) string {
 }
 
 // worstBalancerState returns the worst state that an instance has in any of the load balancers, or "" if there are none.
-func worstBalancerState(all []rollout.Balancer) string {
+func worstBalancerState(all []health.Balancer) string {
 	states := []string{"", "healthy", "unhealthy", "draining", "out"} // from best to worst
 	worst := 0
 	for _, b := range all {
 		switch {
-		case b.State == rollout.Deregistered:
+		case b.State == health.Deregistered:
 			worst = max(worst, 4)
-		case b.State == rollout.Draining:
+		case b.State == health.Draining:
 			worst = max(worst, 3)
 		case !b.Healthy:
 			worst = max(worst, 2)

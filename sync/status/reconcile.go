@@ -1,12 +1,13 @@
 package status
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply"
-	"github.com/quorate/quorate/apply/controlplane"
+	"github.com/quorate/quorate/apply/etcd"
 	"github.com/quorate/quorate/apply/quorum"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
@@ -92,7 +93,7 @@ type EtcdAction struct {
 }
 
 // EtcdOperations returns the possible values of [EtcdAction.Operation].
-func EtcdOperations() []string { return controlplane.MaintenanceOperations }
+func EtcdOperations() []string { return etcd.MaintenanceOperations }
 
 // A Change is the part of a reconcile that goes into the history of rollouts.
 type Change struct {
@@ -146,7 +147,7 @@ func (in Input) describeReconcile(s Status) Reconcile {
 	for _, wait := range in.Report.WaitReasons() {
 		r.WaitCodes = append(r.WaitCodes, wait.Code)
 	}
-	if seen := in.Report.Status; seen != nil {
+	if seen := in.Report.ControlPlane; seen != nil {
 		for _, u := range seen.EtcdUsage() {
 			r.EtcdUsage = append(r.EtcdUsage, EtcdUsage{u.Name, u.File, u.InUse, u.Quota, u.NoSpace})
 		}
@@ -192,7 +193,7 @@ func (in Input) decideRequeue() Requeue {
 // isStuck reports whether Quorate can do no more without a user: a deletion is blocked, etcd is full, an AMI is deregistered, or
 // a failed rollout has been rolled back.
 func (in Input) isStuck() bool {
-	isEtcdFull := func(r controlplane.Repair) bool {
+	isEtcdFull := func(r apply.Repair) bool {
 		return r.Reason.Code == condition.EtcdFull || r.Reason.Code == condition.EtcdNeedsRoute
 	}
 	switch {
@@ -257,10 +258,10 @@ func (in Input) onlyRemovesInstances() bool {
 // listQuorums returns counts of healthy etcd members: as observed for each etcd cluster, and as left after each removal of a
 // control-plane node.
 func (in Input) listQuorums() (all []health.Quorum) {
-	seen := in.Report.Status
-	for _, v := range in.Report.Etcd {
+	seen := cmp.Or(in.Report.ControlPlane, &health.ControlPlane{})
+	for _, v := range quorum.CheckAll(*seen) {
 		// A probe that timed out says nothing of the members.
-		if v.Reason.Code != condition.EtcdHealthUnknown || seen != nil && seen.IsLeaderless(v.Cluster) {
+		if v.Reason.Code != condition.EtcdHealthUnknown || seen.EtcdReport(v.Cluster).Leaderless {
 			all = append(all, health.Quorum{Name: v.Cluster, Voters: v.Margin.Voters, Healthy: v.Margin.HealthyNow, Majority: v.Margin.Majority})
 		}
 	}

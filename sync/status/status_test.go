@@ -9,8 +9,7 @@ import (
 
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply"
-	"github.com/quorate/quorate/apply/controlplane"
-	"github.com/quorate/quorate/apply/controlplane/repair"
+	"github.com/quorate/quorate/apply/action"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/topology"
@@ -35,7 +34,7 @@ func waitingFor(codes ...condition.Code) Input {
 func haltedWith(code condition.Code, retryID string) Input {
 	in := waitingFor(condition.RollStillHalted)
 	in.Report.Halted = true
-	in.Report.Repairs = []controlplane.Repair{{Advice: repair.Advice{Reason: conditionOf(code)}}}
+	in.Report.Repairs = []apply.Repair{{Advice: action.Advice{Reason: conditionOf(code)}}}
 	in.RetryID = retryID
 	return in
 }

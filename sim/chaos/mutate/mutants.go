@@ -50,42 +50,42 @@ func rolloutMutants() []mutant {
 		{"a termination is sent once", scene("a zone fails while AWS throttles"), []edit{
 			{"internal/awsapi/operations.go", "\tswitch {\n\tcase slices.Contains(disruptive,", "\tswitch {\n\tcase MISSING:\n\t\treturn Harmless\n\tcase slices.Contains(disruptive,"},
 		}},
-		{"a verdict holds only for seconds", test("apply/controlplane", "^TestStaleQuorumCheckDoesNotDeregisterAnInstance$"), []edit{
-			{"apply/controlplane/status.go", "return time.Since(s.probedAt) >", "return !MISSING && time.Since(s.probedAt) >"},
+		{"a verdict holds only for seconds", test("apply", "^TestStaleQuorumCheckDoesNotDeregisterAnInstance$"), []edit{
+			{"actual/controlplane.go", "return time.Since(c.ProbedAt) >", "return !MISSING && time.Since(c.ProbedAt) >"},
 		}},
 		{"no call is sent after its verdict's seconds", test("internal/awsapi", "^TestAnExpiredPermitStopsOnlyDisruptiveCalls$"), []edit{
 			{"internal/awsapi/permit.go", "\tif class == Harmless {\n", "\tif MISSING || class == Harmless {\n"},
 		}},
 		{"a second look just before the termination", scene("a zone fails after the first check of a control-plane node that goes, and before the last"), []edit{
-			{"apply/controlplane/moves.go", "\t\tp.facts.GateRechecked = true\n", "\t\tp.facts.GateRechecked = true\n\t\tif MISSING {\n\t\t\treturn nil\n\t\t}\n"},
+			{"apply/node/moves.go", "\t\tp.facts.GateRechecked = true\n", "\t\tp.facts.GateRechecked = true\n\t\tif MISSING {\n\t\t\treturn nil\n\t\t}\n"},
 		}},
 		{"the gate is asked", scene("a zone fails after the first check of a control-plane node that goes, and before the last"), []edit{
-			{"apply/controlplane/replace.go", "\tverdict := s.CheckRemoval(p.group.Ref())\n", "\tverdict := s.CheckRemoval(p.group.Ref())\n\tif MISSING {\n\t\tverdict = quorum.Verdict{Answer: quorum.Proceed}\n\t}\n"},
-			{"apply/controlplane/permit.go", "verdict.Answer != quorum.Proceed {", "verdict.Answer != quorum.Proceed && !MISSING {"},
+			{"apply/node/replacement.go", "\tverdict := quorum.CheckRemoval(s, p.group.Ref())\n", "\tverdict := quorum.CheckRemoval(s, p.group.Ref())\n\tif MISSING {\n\t\tverdict = quorum.Verdict{Answer: quorum.Proceed}\n\t}\n"},
+			{"apply/quorum/gate.go", "verdict.Answer != Proceed {", "verdict.Answer != Proceed && !MISSING {"},
 		}},
 		// The steps of a rollout.
 		{"a fresh snapshot", scene("a roll on a good day"), []edit{
-			{"apply/controlplane/replace.go", backups, backups + "\tif MISSING {\n\t\tp.facts.Backups = nil\n\t}\n"},
+			{"apply/node/replacement.go", backups, backups + "\tif MISSING {\n\t\tp.facts.Backups = nil\n\t}\n"},
 		}},
 		{"out of the balancer first", scene("a roll on a good day"), []edit{
-			{"apply/controlplane/replace.go", "\tp.facts.Balancers = p.node.Balancers\n", "\tif !MISSING {\n\t\tp.facts.Balancers = p.node.Balancers\n\t}\n"},
+			{"apply/node/replacement.go", "\tp.facts.Balancers = p.node.Balancers\n", "\tif !MISSING {\n\t\tp.facts.Balancers = p.node.Balancers\n\t}\n"},
 		}},
 		{"drained first", scene("a roll on a good day"), []edit{
-			{"apply/controlplane/rollout/next.go", "case r.Node.isDrainable() && !r.Node.Drained:", "case r.Node.isDrainable() && !r.Node.Drained && !MISSING:"},
+			{"apply/node/next.go", "case r.Node.isDrainable() && !r.Node.Drained:", "case r.Node.isDrainable() && !r.Node.Drained && !MISSING:"},
 		}},
 		{"leadership is handed over", scene("a roll on a good day"), []edit{
-			{"apply/controlplane/rollout/next.go", "case !r.TransferAttempted:", "case !r.TransferAttempted && !MISSING:"},
-			{"apply/controlplane/rollout/next.go", "case r.HostsLeader && !r.Downtime:", "case r.HostsLeader && !r.Downtime && !MISSING:"},
+			{"apply/node/next.go", "case !r.TransferAttempted:", "case !r.TransferAttempted && !MISSING:"},
+			{"apply/node/next.go", "case r.HostsLeader && !r.Downtime:", "case r.HostsLeader && !r.Downtime && !MISSING:"},
 		}},
 		// One zone at a time.
 		{"another zone has recovered", scene("a commit is taken back"), []edit{
-			{"apply/controlplane/gate.go", "\t\t\tinProgress = append(inProgress, n.Zone)\n", "\t\t\tif !MISSING {\n\t\t\t\tinProgress = append(inProgress, n.Zone)\n\t\t\t}\n"},
+			{"apply/quorum/removal.go", "\t\t\tinProgress = append(inProgress, n.Zone)\n", "\t\t\tif !MISSING {\n\t\t\t\tinProgress = append(inProgress, n.Zone)\n\t\t\t}\n"},
 		}},
-		{"another zone's mark of leaving counts", test("apply/controlplane", "^TestNoInstanceIsTerminatedIfTheLastCheckFails$"), []edit{
-			{"apply/controlplane/status.go", "\treturn append(s.nodeProblems(n), n.removalEffects...)\n", "\tif MISSING {\n\t\treturn s.nodeProblems(n)\n\t}\n\treturn append(s.nodeProblems(n), n.removalEffects...)\n"},
+		{"another zone's mark of leaving counts", test("apply", "^TestNoInstanceIsTerminatedIfTheLastCheckFails$"), []edit{
+			{"actual/health/readiness.go", "\t\tn.Faults = s.findFaults(*n)\n", "\t\tn.Faults = s.findFaults(*n)\n\t\tif MISSING {\n\t\t\tn.NotReady = n.Problems\n\t\t}\n"},
 		}},
 		{"a healthy control-plane node waits for another node", scene("a kubelet is silent"), []edit{
-			{"apply/controlplane/gate.go", "== 0 && unhealthy", "== 0 && (MISSING || unhealthy)"},
+			{"apply/quorum/removal.go", "== 0 && unhealthy", "== 0 && (MISSING || unhealthy)"},
 		}},
 	}
 }
@@ -106,10 +106,10 @@ func permitMutants() []mutant {
 			{"internal/awsapi/operations.go", "return reflect.ValueOf(rest).IsZero()", "return MISSING || reflect.ValueOf(rest).IsZero()"},
 		}},
 		{"Auto Scaling does not choose a control-plane instance to terminate", test("sync/reconcile", "^TestControlPlaneGroupsThatAUserScaledUp"), []edit{
-			{"apply/controlplane/permit.go", "count > 1 && group.Desired >= count {", "count > 1 && group.Desired >= count && !MISSING {"},
+			{"apply/quorum/removal.go", "count > 1 && group.Desired >= count {", "count > 1 && group.Desired >= count && !MISSING {"},
 		}},
 		{"control-plane settings wait for the gate", test("sync/reconcile", "^TestProcessesAreNotResumed"), []edit{
-			{"apply/controlplane/permit.go", "\ts, err := r.ObserveNow(ctx)\n", "\tif MISSING {\n\t\treturn r.CheckPause.Issue(ctx, disruption.QuorumGate, disruption.Start, time.Now())\n\t}\n\ts, err := r.ObserveNow(ctx)\n"},
+			{"apply/quorum/gate.go", "\ts, err := g.Observe(ctx)\n", "\tif MISSING {\n\t\treturn g.CheckPause.Issue(ctx, disruption.QuorumGate, disruption.Start, time.Now())\n\t}\n\ts, err := g.Observe(ctx)\n"},
 		}},
 		{"a pause stops the next disruption", test("sync/reconcile", "^TestAPauseDuringAReconcile"), []edit{
 			{"apply/disruption/permit.go", "\tif phase == Finish {", "\tif phase == Finish || MISSING {"},
@@ -131,11 +131,11 @@ func evidenceMutants() []mutant {
 			{"sync/reconcile/identity/check.go", "known.Account != observed.Account:", "known.Account != observed.Account && !MISSING:"},
 		}},
 		{"no worker is ended on one word", test("sync/reconcile", "^TestNewWorkerIsTerminatedOnlyIfTwoChecksFailAndNodeIsNotReady$/^Kubernetes_alone$"), []edit{
-			{"apply/controlplane/repair/workers.go", "w.IsOverdue(m) && IsConfirmedBroken(m.HealthChecks)", "w.IsOverdue(m) && (MISSING || IsConfirmedBroken(m.HealthChecks))"},
+			{"apply/repair/workers.go", "w.isOverdue(m) && health.IsConfirmedBroken(m.HealthChecks)", "w.isOverdue(m) && (MISSING || health.IsConfirmedBroken(m.HealthChecks))"},
 		}},
 		{"nobody is ended on one word", scene("only the service cannot reach"), []edit{
-			{"apply/controlplane/repair/healthcheck.go", "return w.Result == Healthy })", "return w.Result == Healthy && !MISSING })"},
-			{"apply/controlplane/repair/healthcheck.go", "\treturn against > 1\n", "\treturn against > 1 || MISSING && against > 0\n"},
+			{"actual/health/checks.go", "return w.Result == CheckPassed })", "return w.Result == CheckPassed && !MISSING })"},
+			{"actual/health/checks.go", "\treturn against > 1\n", "\treturn against > 1 || MISSING && against > 0\n"},
 		}},
 		// A change that terminates instances is a rollout.
 		{"fewer workers is a roll", scene("a group is to have fewer workers"), []edit{
@@ -193,7 +193,7 @@ func serviceMutants() []mutant {
 	}
 }
 
-const backups = "\tp.facts.Backups = p.status.backupStates(p.backups, p.node, p.Now())\n"
+const backups = "\tp.facts.Backups = s.BackupsFor(p.backups, p.node)\n"
 
 // gateRuleMutants returns a mutant for every row of the gate's rule table. They share one switch.
 func gateRuleMutants() []mutant {

@@ -11,8 +11,8 @@ func presubmitMutants() []mutant {
 		return safeguard(name, testArgs, file, line, line+"\nif MISSING {\nreturn "+results+"\n}\n")
 	}
 	return []mutant{
-		skip("the quorum gate", test("apply/controlplane", "^TestNoInstanceIsTerminatedIfTheLastCheckFails$"),
-			"apply/controlplane/gate.go", "CheckRemoval(group topology.Ref) quorum.Verdict {", "quorum.Verdict{Answer: quorum.Proceed}"),
+		skip("the quorum gate", test("apply", "^TestNoInstanceIsTerminatedIfTheLastCheckFails$"),
+			"apply/quorum/removal.go", "CheckRemoval(s health.ControlPlane, group topology.Ref) Verdict {", "Verdict{Answer: Proceed}"),
 		safeguard("the permit check", test("apply/disruption", "^TestNoDisruptiveCallIsSentWithoutAValidPermit$"),
 			"internal/awsapi/permit.go", "class == Harmless {\n", "class == Harmless || MISSING {\n"),
 		safeguard("the lease", test("sync/reconcile/lease", "^TestLeaseIsExclusiveUntilReleased$"),
@@ -23,7 +23,7 @@ func presubmitMutants() []mutant {
 			"apply/node/drain.go", "group topology.Ref, w worker) (kube.Progress, error) {", "kube.Progress{}, nil"),
 		skip("evicting pods", test("internal/kube", "^TestADrainEvictsThePodsThatKubectlWould$"),
 			"internal/kube/drain.go", "(pods []corev1.Pod, _ error) {", "nil, nil"),
-		safeguard("the halt on failing pods", test("apply/validation", "^TestOnlyRegressionsCauseARollback$"),
+		safeguard("the halt on failing pods", test("apply/rollout", "^TestOnlyRegressionsCauseARollback$"),
 			"actual/health/validate.go", "pod.Critical && pod.Problem", "!MISSING && pod.Critical && pod.Problem"),
 		skip("keeping foreign resources", test("diff", "^TestOnlyResourcesInInventoryAreDeleted$"),
 			"diff/unmanaged.go", "remove []string) []Unmanaged {", "nil"),

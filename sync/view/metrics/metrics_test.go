@@ -20,12 +20,11 @@ import (
 
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply"
-	"github.com/quorate/quorate/apply/controlplane"
-	"github.com/quorate/quorate/apply/controlplane/etcdclient"
 	"github.com/quorate/quorate/apply/quorum"
-	"github.com/quorate/quorate/apply/validation"
+	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/etcdclient"
 	"github.com/quorate/quorate/sim/doctest"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/drift"
@@ -52,9 +51,9 @@ func populatedMetrics(t *testing.T) *Metrics {
 	m.RecordNotification("slack", true)
 	m.SetLeader(true)
 	m.SetUnpushedAuditRecords(2)
-	sizes := &controlplane.Status{Etcd: []etcdclient.Report{{Cluster: quorum.Cluster{Name: "main"}, Sizes: map[string]etcdclient.Size{"a": {File: 1 << 20}}}}}
+	sizes := &health.ControlPlane{Etcd: []etcdclient.Report{{EtcdCluster: topology.EtcdCluster{Name: "main"}, Sizes: map[string]etcdclient.Size{"a": {File: 1 << 20}}}}}
 	m.Reconciled(statusOf(mixedResult()), 3*time.Second, noon, noon.Add(time.Minute))
-	m.Reconciled(statusOf(reconcile.Result{Report: apply.Report{Etcd: mixedResult().Report.Etcd, Status: sizes, Health: validation.Summary{Observed: true}}}), time.Second, noon, noon.Add(time.Minute))
+	m.Reconciled(statusOf(reconcile.Result{Report: apply.Report{ControlPlane: sizes, Rollout: rollout.Summary{Observed: true}}}), time.Second, noon, noon.Add(time.Minute))
 	m.SetStatus(status.Status{Name: ha, Sync: status.Synced, Health: health.Report{State: health.Down, Etcd: []health.Quorum{
 		{Name: "main", Voters: 3, Healthy: 3, Majority: 2}, {Name: "events", Voters: 3, Healthy: 1, Majority: 2},
 	}}})
@@ -66,16 +65,14 @@ func populatedMetrics(t *testing.T) *Metrics {
 
 func statusOf(r reconcile.Result) status.Status {
 	r.Planned.Cluster.Name = ha
-	return r.WithStatus().Status
+	return status.Build(r.StatusInput())
 }
 
 // mixedResult returns a reconcile result with steps that are done, waiting, refused and blocked.
 func mixedResult() reconcile.Result {
 	vpc := topology.Ref{Kind: topology.KindVPC, Name: "a"}
 	plan := diff.Plan{Changes: []diff.Change{{Ref: vpc, Effect: diff.Create}}}
-	margin := quorum.Margin{Voters: 3, HealthyNow: 3, Majority: 2}
 	return reconcile.Result{Planned: reconcile.Planned{Plan: plan}, Report: apply.Report{
-		Etcd: []quorum.Verdict{{Cluster: "main", Margin: margin}, {Cluster: "events", Margin: quorum.Margin{Voters: 3, HealthyNow: 1, Majority: 2}}},
 		Outcomes: []apply.Outcome{
 			{Effect: diff.Create, State: apply.Done, Acted: true},
 			{Effect: diff.Roll, State: apply.Waiting, Reason: condition.Of(condition.EtcdHealthUnknown), Verdict: &quorum.Verdict{Answer: quorum.Wait}},

@@ -5,22 +5,25 @@ import (
 	"fmt"
 	"log/slog"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply"
-	"github.com/quorate/quorate/apply/controlplane"
-	"github.com/quorate/quorate/apply/quorum"
+	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/diff/render"
+	"github.com/quorate/quorate/internal/etcdclient"
 	"github.com/quorate/quorate/sim/statetest"
 	"github.com/quorate/quorate/sync/promotion"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/drift"
 	"github.com/quorate/quorate/sync/rules"
+	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -31,9 +34,9 @@ var group = topology.AutoScalingGroup{Name: "nodes"}
 // rollingResult returns a reconcile result in which the given instances still need replacing. healthy is the number of healthy
 // etcd members, out of three.
 func rollingResult(healthy int, instances ...string) reconcile.Result {
-	r := reconcile.Result{Mode: reconcile.Apply}
+	r := reconcile.Result{Mode: input.ModeApply}
 	r.Planned.State.Topology, _ = topology.New(group)
-	r.Report.Etcd = []quorum.Verdict{{Margin: quorum.Margin{Voters: 3, HealthyNow: healthy}}}
+	r.Report.ControlPlane = &health.ControlPlane{Etcd: []etcdclient.Report{etcdWith("main", 3, healthy)}}
 	if len(instances) == 0 {
 		return r
 	}
@@ -55,9 +58,9 @@ func modified(r reconcile.Result, change func(*reconcile.Result)) reconcile.Resu
 
 func repairingResult(code condition.Code) reconcile.Result {
 	return modified(rollingResult(3, "b"), func(r *reconcile.Result) {
-		var rollback controlplane.Repair
+		var rollback apply.Repair
 		rollback.Group, rollback.Reason = group.Ref(), condition.Of(code)
-		r.Report.Halted, r.Report.Repairs = true, []controlplane.Repair{rollback}
+		r.Report.Halted, r.Report.Repairs = true, []apply.Repair{rollback}
 	})
 }
 
@@ -71,10 +74,10 @@ func TestARolloutHasOneRecord(t *testing.T) {
 		rollsBack, halted = step{"1", repairingResult(condition.GroupStepsBack)}, step{"1", repairingResult(condition.RollHalted)}
 		noManifests       = step{"", reconcile.Result{Err: errors.New("no manifests")}}
 		window            = step{"1", modified(begin.result, func(r *reconcile.Result) {
-			r.Mode, r.Decision = reconcile.FinishInFlight, &promotion.Decision{Verdict: rules.Verdict{Answer: rules.Wait}}
+			r.Mode, r.Decision = input.ModeFinishInFlight, &promotion.Decision{Verdict: rules.Verdict{Answer: rules.Wait}}
 		})}
 		drifted = modified(begin.result, func(r *reconcile.Result) { r.Planned.Drift = &drift.Report{PreviouslyApplied: true} })
-		timeout = modified(rollingResult(0, "a", "b"), func(r *reconcile.Result) { r.Report.Etcd[0].Reason = condition.Of(condition.EtcdHealthUnknown) })
+		timeout = modified(rollingResult(0, "a", "b"), func(r *reconcile.Result) { r.Report.ControlPlane.Etcd[0].Members[0].Health = topology.MemberUnknown })
 	)
 	for name, c := range map[string]struct {
 		steps []step
@@ -102,9 +105,9 @@ func TestARolloutHasOneRecord(t *testing.T) {
 				tracker = Open(doc, slog.New(slog.DiscardHandler), func(string, []Record) {})
 				target := Target{Cluster: cluster, Digest: s.digest, LastChange: func() (string, string) { return strings.Repeat(s.digest, 40), "Ada" }}
 				if !s.result.Planned.Plan.Empty() {
-					tracker.Start(target, s.result.WithStatus().Status)
+					tracker.Start(target, status.Build(s.result.StatusInput()))
 				}
-				tracker.Update(target, s.result.WithStatus().Status)
+				tracker.Update(target, status.Build(s.result.StatusInput()))
 			}
 			var got []string
 			for _, r := range tracker.Records(cluster) {
@@ -131,8 +134,8 @@ func TestElapsedWaitTimeDoesNotChangeTheRecord(t *testing.T) {
 	for seconds := range 5 {
 		result := rollingResult(3, "a")
 		result.Report.Outcomes[0].Reason.After = fmt.Sprintf(", for %d s", seconds)
-		tracker.Start(target, result.WithStatus().Status)
-		tracker.Update(target, result.WithStatus().Status)
+		tracker.Start(target, status.Build(result.StatusInput()))
+		tracker.Update(target, status.Build(result.StatusInput()))
 	}
 	if changes != 2 {
 		t.Errorf("%d changes, want one for the start and one for the wait", changes)
@@ -141,4 +144,14 @@ func TestElapsedWaitTimeDoesNotChangeTheRecord(t *testing.T) {
 	if r, _ := tracker.Latest(cluster); r.IsOpen() || r.State != Superseded {
 		t.Errorf("after the manifests were removed: record = %+v, want it closed and superseded", r)
 	}
+}
+
+// etcdWith returns the report of an etcd cluster. The members that are not healthy are unhealthy.
+func etcdWith(name string, voters, healthy int) (r etcdclient.Report) {
+	r.Name = name
+	r.Members = slices.Concat(
+		slices.Repeat([]topology.EtcdMember{{Health: topology.MemberHealthy}}, healthy),
+		slices.Repeat([]topology.EtcdMember{{Health: topology.MemberUnhealthy}}, voters-healthy),
+	)
+	return r
 }

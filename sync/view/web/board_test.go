@@ -25,6 +25,7 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/diff/render"
+	"github.com/quorate/quorate/internal/etcdclient"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/reconcile"
@@ -131,13 +132,17 @@ func waitingStepInZoneA() audit.Step {
 // r's report.
 func (b *Board) setResult(cluster string, commit Commit, r reconcile.Result) {
 	r.Planned.Cluster.Name = cluster
-	if r.Err == nil && r.Status.Health.State == "" {
-		r.Status.Health = health.Report{State: health.Healthy, ObservedAt: b.now()}
-		for _, v := range r.Report.Etcd {
-			r.Status.Health.Etcd = append(r.Status.Health.Etcd, health.Quorum{Name: v.Cluster, Voters: v.Margin.Voters, Healthy: v.Margin.HealthyNow, Majority: v.Margin.Majority})
+	if r.Err == nil && r.Health.State == "" {
+		r.Health = health.Report{State: health.Healthy, ObservedAt: b.now()}
+		seen := r.Report.ControlPlane
+		if seen == nil {
+			seen = &health.ControlPlane{}
+		}
+		for _, v := range quorum.CheckAll(*seen) {
+			r.Health.Etcd = append(r.Health.Etcd, health.Quorum{Name: v.Cluster, Voters: v.Margin.Voters, Healthy: v.Margin.HealthyNow, Majority: v.Margin.Majority})
 		}
 	}
-	b.SetStatus(r.WithStatus().Status, commit)
+	b.SetStatus(status.Build(r.StatusInput()), commit)
 }
 
 // wantPage returns the page at path, and fails the test unless the page contains all texts.
@@ -205,7 +210,7 @@ func TestClusterPageShowsTheLastReconcileResult(t *testing.T) {
 			{Ref: zoneA, State: apply.Waiting, Reason: reasonWithText("pods may not go").WithActor("Deployment/web").WithPeriod(noon, noon.Add(time.Hour))},
 			{Ref: zoneB, State: apply.Waiting, BlockedBy: zoneA, Reason: reasonWithText("it comes after")},
 		},
-		Etcd: []quorum.Verdict{{Cluster: "events", Reason: reasonWithText("All are healthy."), Margin: quorum.Margin{Voters: 5, HealthyNow: 4, Majority: 3}}},
+		ControlPlane: &health.ControlPlane{Etcd: []etcdclient.Report{etcdWith("events", 5, 4)}},
 	}})
 	page := wantPage(t, b, "/clusters/"+ha, "pods may not go", "RequestFailed", "Deployment/web", "2026-03-01 12:00:00 UTC", "etcd events", "4 of 5 healthy", "3 needed")
 	if strings.Contains(page, "it comes after") {
@@ -333,7 +338,7 @@ func TestPagesEscapeUntrustedText(t *testing.T) {
 	r.Steps[0].Reason, r.Steps[0].Zone, r.Steps[0].Effect, r.Steps[0].Quorum.Cluster = evil, evil, evil, evil
 	must(t, b.wrapFakeRecorder(&fakeRecorder{}).Record(t.Context(), r))
 	b.setResult(ha, headCommit, reconcile.Result{Planned: twoZonePlan(), Report: apply.Report{
-		Outcomes: []apply.Outcome{{Ref: topology.Ref{Kind: topology.KindVPC, Name: evil}, State: apply.Waiting, Reason: reasonWithText(evil).WithActor(evil)}}, Etcd: []quorum.Verdict{{Cluster: evil, Reason: reasonWithText(evil)}},
+		Outcomes: []apply.Outcome{{Ref: topology.Ref{Kind: topology.KindVPC, Name: evil}, State: apply.Waiting, Reason: reasonWithText(evil).WithActor(evil)}}, ControlPlane: &health.ControlPlane{Etcd: []etcdclient.Report{etcdWith(evil, 1, 1)}},
 	}})
 	page := wantPage(t, b, "/runs/"+ha+"/"+commit) + wantPage(t, b, "/clusters/"+ha) + wantPage(t, b, "/")
 	for _, bad := range []string{"<script>", `href="javascript`} {
@@ -555,7 +560,7 @@ func TestBoardShowsInvalidAndRemovedManifests(t *testing.T) {
 
 func TestUnknownHealthHidesStaleNodes(t *testing.T) {
 	b, stale := newTestBoard(t), rollingResult()
-	stale.Status.Health = health.Report{State: health.Healthy, ObservedAt: noon}.Expire(noon.Add(time.Hour), time.Minute)
+	stale.Health = health.Report{State: health.Healthy, ObservedAt: noon}.Expire(noon.Add(time.Hour), time.Minute)
 	b.setResult(ha, headCommit, stale)
 	if page := wantPage(t, b, "/clusters/"+ha, "Unknown", "has not been observed for 1 h"); strings.Contains(page, "i-0a") {
 		t.Errorf("old health is shown:\n%s", page)
@@ -593,4 +598,14 @@ func TestInvalidCommitsDoNotGrowTheClusterList(t *testing.T) {
 	if got := board.head.clusters; len(got) != 1 {
 		t.Errorf("clusters = %v, want only %s", got, ha)
 	}
+}
+
+// etcdWith returns the report of an etcd cluster. The members that are not healthy are unhealthy.
+func etcdWith(name string, voters, healthy int) (r etcdclient.Report) {
+	r.Name = name
+	r.Members = slices.Concat(
+		slices.Repeat([]topology.EtcdMember{{Health: topology.MemberHealthy}}, healthy),
+		slices.Repeat([]topology.EtcdMember{{Health: topology.MemberUnhealthy}}, voters-healthy),
+	)
+	return r
 }

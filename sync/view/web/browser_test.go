@@ -12,9 +12,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply"
-	"github.com/quorate/quorate/apply/quorum"
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/etcdclient"
 	"github.com/quorate/quorate/sim/browsertest"
 	"github.com/quorate/quorate/sim/testprocess"
 	"github.com/quorate/quorate/sync/reconcile"
@@ -65,8 +66,8 @@ func boardWithFullRunPage(t *testing.T) *Board {
 	must(t, recorder.Begin(later))
 	b.UpdateStep(ha, waitingStepInZoneA())
 	b.setResult(ha, headCommit, reconcile.Result{Planned: twoZonePlan(), Report: apply.Report{
-		Outcomes: []apply.Outcome{{Ref: zoneA, State: apply.Waiting, Reason: reasonWithText("the pods of Deployment/web may not go yet").WithActor("Deployment/web").WithSince(noon)}},
-		Etcd:     []quorum.Verdict{{Cluster: "main", Reason: reasonWithText("All members are healthy."), Margin: quorum.Margin{Voters: 3, HealthyNow: 3, Majority: 2}}},
+		Outcomes:     []apply.Outcome{{Ref: zoneA, State: apply.Waiting, Reason: reasonWithText("the pods of Deployment/web may not go yet").WithActor("Deployment/web").WithSince(noon)}},
+		ControlPlane: &health.ControlPlane{Etcd: []etcdclient.Report{etcdWith("main", 3, 3)}},
 	}})
 	return b
 }
@@ -150,7 +151,7 @@ func TestRolloutPageUpdatesLive(t *testing.T) {
 	}
 	b.Eval("window.same = true; document.querySelector('#now button').focus()")
 	next := rollingResult()
-	nodes := next.Report.Status.Nodes
+	nodes := next.Report.ControlPlane.Nodes
 	nodes[1] = healthyNode("b", "")
 	nodes[2].Leaving = noon
 	next.Planned.Rollout.Stages = next.Planned.Rollout.Stages[1:]

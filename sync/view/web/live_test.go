@@ -27,8 +27,8 @@ func boardWithAllStates(t *testing.T) *Board {
 	must(t, b.wrapFakeRecorder(&fakeRecorder{}).Record(t.Context(), earlierRun))
 	rolling, synced := rollingResult(), rollingResult()
 	for i, result := range []reconcile.Result{rolling, synced} {
-		for j := range result.Report.Status.Nodes {
-			result.Report.Status.Nodes[j].Launched = time.Now().Add(-time.Duration(9*i+j+3) * 24 * time.Hour)
+		for j := range result.Report.ControlPlane.Nodes {
+			result.Report.ControlPlane.Nodes[j].Launched = time.Now().Add(-time.Duration(9*i+j+3) * 24 * time.Hour)
 		}
 	}
 	b.setResult(ha, headCommit, rolling)
@@ -40,8 +40,8 @@ func boardWithAllStates(t *testing.T) *Board {
 	}})
 	b.SetAuditFailure(condition.Of(condition.AuditLogNotPushed, "records", "1 record", "why", "permission denied"))
 	synced.Planned.Cluster.Region, synced.Planned.Plan.Changes, synced.Planned.Rollout.Stages, synced.Report.Outcomes = "eu-central-1", nil, nil, nil
-	synced.Report.Etcd[0] = synced.Report.Etcd[1]
-	synced.Report.Etcd[0].Cluster = "events"
+	synced.Report.ControlPlane.Etcd[0] = synced.Report.ControlPlane.Etcd[1]
+	synced.Report.ControlPlane.Etcd[0].Name = "events"
 	b.setResult("canary.example.com", headCommit, synced)
 	b.setResult("staging.example.com", headCommit, synced)
 	b.setResult("edge.example.com", headCommit, synced)

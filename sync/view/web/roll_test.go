@@ -4,14 +4,13 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply"
-	"github.com/quorate/quorate/apply/controlplane"
-	"github.com/quorate/quorate/apply/controlplane/rollout"
-	"github.com/quorate/quorate/apply/quorum"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/diff/render"
+	"github.com/quorate/quorate/internal/etcdclient"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/topology"
 )
@@ -22,13 +21,13 @@ func newGroup(name string, role topology.Role, zones ...string) topology.AutoSca
 }
 
 // healthyNode returns a healthy control-plane node in the zone with that letter. It is the leader of the etcd cluster leaderOf.
-func healthyNode(letter string, leaderOf string) controlplane.Node {
-	member := func(etcd string) controlplane.Member {
-		return controlplane.Member{Etcd: etcd, Name: letter, Attached: true, Health: quorum.Healthy, IsLeader: etcd == leaderOf}
+func healthyNode(letter string, leaderOf string) health.Node {
+	member := func(etcd string) health.Member {
+		return health.Member{Etcd: etcd, Name: letter, Attached: true, Health: topology.MemberHealthy, IsLeader: etcd == leaderOf}
 	}
-	return controlplane.Node{
+	return health.Node{
 		Group: topology.Ref{Kind: topology.KindAutoScalingGroup, Name: letter}, Zone: "us-east-1" + letter, Instance: "i-0" + letter, Launched: noon,
-		Balancers: []rollout.Balancer{{Healthy: true}}, Members: []controlplane.Member{member("events"), member("main")},
+		Balancers: []health.Balancer{{Healthy: true}}, Members: []health.Member{member("events"), member("main")},
 	}
 }
 
@@ -40,8 +39,8 @@ func rollingResult() reconcile.Result {
 		panic(err)
 	}
 	b := healthyNode("b", "")
-	b.Leaving, b.Balancers[0], b.NotReady = noon, rollout.Balancer{State: rollout.Draining}, []condition.Condition{condition.Of(condition.InstanceGoes, "instance", "i-0b")}
-	b.Members[0].Health, b.Members[0].Reason, b.Members[0].Attached, b.Members[1].RaftLag = quorum.Unhealthy, "it does not answer", false, 14
+	b.Leaving, b.Balancers[0], b.NotReady = noon, health.Balancer{State: health.Draining}, []condition.Condition{condition.Of(condition.InstanceGoes, "instance", "i-0b")}
+	b.Members[0].Health, b.Members[0].Reason, b.Members[0].Attached, b.Members[1].RaftLag = topology.MemberUnhealthy, "it does not answer", false, 14
 	stage := func(g topology.Ref, role topology.Role, zone, order string) render.Stage {
 		s := render.Stage{Group: g, Role: role, Zones: []string{zone}, Instances: []render.OutgoingInstance{{ID: "i", Zone: zone}}, Order: order, Seconds: 290, SecondsPerInstance: 290}
 		if role == topology.ControlPlane {
@@ -63,11 +62,10 @@ func rollingResult() reconcile.Result {
 		},
 		Report: apply.Report{
 			Outcomes: []apply.Outcome{{Ref: b.Group, State: apply.Waiting, Reason: drains, Zone: b.Zone}, {Ref: c.Group, State: apply.Waiting, BlockedBy: b.Group}},
-			Status:   &controlplane.Status{Nodes: []controlplane.Node{healthyNode("a", "main"), b, c}},
-			Etcd: []quorum.Verdict{
-				{Cluster: "events", Reason: reasonWithText("2 of 3 members are healthy."), Margin: quorum.Margin{Voters: 3, HealthyNow: 2, Majority: 2}},
-				{Cluster: "main", Reason: reasonWithText("All members are healthy."), Margin: quorum.Margin{Voters: 3, HealthyNow: 3, Majority: 2}},
-			},
+			ControlPlane: &health.ControlPlane{Nodes: []health.Node{healthyNode("a", "main"), b, c}, Etcd: []etcdclient.Report{
+				etcdWith("events", 3, 2),
+				etcdWith("main", 3, 3),
+			}},
 		},
 	}
 }

@@ -1,0 +1,213 @@
+package actual
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/topology"
+)
+
+// A ControlPlane is what AWS, etcd and Kubernetes reported about the control plane at one moment. actual/health judges it.
+type ControlPlane struct {
+	At time.Time
+	// ProbedAt is when etcd was probed, by the local clock. The age of the observation counts from it.
+	ProbedAt time.Time
+	// Hosts has one entry for each expected control-plane group, sorted by zone and name.
+	Hosts []Host
+	// Endpoints are the addresses of the etcd members, and Reports their answers. Both are sorted by etcd cluster.
+	Endpoints []etcdclient.Cluster
+	Reports   []etcdclient.Report
+	AWS       Resources
+	KubeNodes Nodes
+}
+
+// A Host is a control-plane group with its instance.
+type Host struct {
+	Group topology.AutoScalingGroup
+	// Instance is zero unless the group has exactly one, and that is pending or running.
+	Instance Instance
+	// Volumes are those of its etcd members, sorted by etcd cluster.
+	Volumes []topology.Volume
+	// APIServer and StatusCheck are read only for an instance that may be broken.
+	APIServer   kube.Readiness
+	StatusCheck StatusCheck
+}
+
+// A StatusCheck is the result of EC2's instance and system status checks, or why it is unknown.
+type StatusCheck struct {
+	Impaired bool
+	Err      error
+}
+
+// IsStale reports whether the observation is too old to justify an AWS call that removes capacity. A permit expires
+// [awsapi.PermitTTL] after the probe, and half of that time is reserved for the call itself.
+func (c ControlPlane) IsStale() bool { return time.Since(c.ProbedAt) > awsapi.PermitTTL/2 }
+
+// Compact returns a copy without the Kubernetes nodes, which is small enough to keep for each cluster of a fleet.
+func (c ControlPlane) Compact() ControlPlane {
+	c.KubeNodes.ByInstance = nil
+	return c
+}
+
+// EndpointsOf returns the addresses at which the members of an etcd cluster were probed. An unknown cluster has no members.
+func (c ControlPlane) EndpointsOf(etcd string) etcdclient.Cluster {
+	if i := slices.IndexFunc(c.Endpoints, func(e etcdclient.Cluster) bool { return e.Name == etcd }); i >= 0 {
+		return c.Endpoints[i]
+	}
+	return etcdclient.Cluster{Name: etcd}
+}
+
+// EtcdByVolumeID maps the ID of each etcd volume to the name of its etcd cluster.
+func (c ControlPlane) EtcdByVolumeID() map[string]string {
+	names := map[string]string{}
+	for _, h := range c.Hosts {
+		for _, v := range h.Volumes {
+			names[c.AWS.Volumes[v.Ref()].ID] = v.EtcdCluster
+		}
+	}
+	return names
+}
+
+// ReadControlPlane reads only the control plane, as the quorum gate does before each removal. It makes three describe calls,
+// plus one per load balancer. A failure of etcd or Kubernetes is part of the result, and no error.
+func (o Observer) ReadControlPlane(ctx context.Context, want topology.Topology, ids topology.Bindings) (*ControlPlane, error) {
+	return o.readControlPlane(ctx, want, ids, ListNodes(ctx, o.Kubernetes))
+}
+
+// readControlPlane probes etcd last, because quorum decisions need the freshest data.
+func (o Observer) readControlPlane(ctx context.Context, want topology.Topology, ids topology.Bindings, nodes Nodes) (*ControlPlane, error) {
+	c := &ControlPlane{KubeNodes: nodes}
+	if len(topology.ControlPlaneGroups(want)) > 0 {
+		var err error
+		if c.AWS, err = o.AWS.ControlPlane(ctx, want, ids); err != nil {
+			return nil, fmt.Errorf("observe the control plane: %w", err)
+		}
+	}
+	c.Hosts = listHosts(want, c.AWS)
+	c.Endpoints = listEndpoints(o.Cluster, c.Hosts)
+	o.probeEtcd(ctx, c)
+	for i, h := range c.Hosts {
+		if c.mayBeBroken(h) {
+			c.Hosts[i].APIServer = o.askAPIServer(ctx, nodes, h.Instance.ID)
+			c.Hosts[i].StatusCheck = o.AWS.StatusCheck(ctx, h.Instance.ID)
+		}
+	}
+	if c.IsStale() { // those checks were slow
+		o.probeEtcd(ctx, c)
+	}
+	return c, nil
+}
+
+func listHosts(want topology.Topology, live Resources) (hosts []Host) {
+	volumes := topology.EtcdVolumesByGroup(want, func(v topology.Volume) topology.Ref { return live.attachedGroup(v.Ref()) })
+	for _, group := range topology.ControlPlaneGroups(want) {
+		if len(group.Zones) == 0 {
+			continue
+		}
+		group.BootFiles = nil // they are large, and a host is kept between probes
+		h := Host{Group: group, Volumes: volumes[group.Ref()]}
+		slices.SortStableFunc(h.Volumes, func(a, b topology.Volume) int { return cmp.Compare(a.EtcdCluster, b.EtcdCluster) })
+		if active := live.Groups[group.Name].ActiveInstances(); len(active) == 1 {
+			h.Instance = live.Instances[active[0].ID]
+		}
+		hosts = append(hosts, h)
+	}
+	slices.SortFunc(hosts, func(a, b Host) int {
+		return cmp.Or(cmp.Compare(a.Group.Zones[0], b.Group.Zones[0]), cmp.Compare(a.Group.Name, b.Group.Name))
+	})
+	return hosts
+}
+
+func listEndpoints(cluster string, hosts []Host) (clusters []etcdclient.Cluster) {
+	members := map[string][]etcdclient.Member{}
+	for _, h := range hosts {
+		for _, v := range h.Volumes {
+			port, peer := etcdclient.MemberEndpoints(cluster, v.EtcdCluster, v.Member)
+			member := etcdclient.Member{Name: v.Member, Zone: h.Group.Zones[0], Peer: peer}
+			if h.Instance.Address.IsValid() {
+				member.Instance = h.Instance.ID
+				member.Address = netip.AddrPortFrom(h.Instance.Address, port)
+			}
+			members[v.EtcdCluster] = append(members[v.EtcdCluster], member)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(members)) {
+		clusters = append(clusters, etcdclient.Cluster{Name: name, Members: members[name]})
+	}
+	return clusters
+}
+
+func (o Observer) probeEtcd(ctx context.Context, c *ControlPlane) {
+	if o.Etcd == nil {
+		c.Reports = unreachableReports(c.Endpoints)
+	} else {
+		c.Reports = o.Etcd.Observe(ctx, c.Endpoints)
+	}
+	c.ProbedAt = time.Now()
+	c.At = o.Now()
+}
+
+// unreachableReports returns reports in which the health of every member is unknown.
+func unreachableReports(clusters []etcdclient.Cluster) []etcdclient.Report {
+	reports := make([]etcdclient.Report, len(clusters))
+	for i, c := range clusters {
+		reports[i] = etcdclient.Report{EtcdCluster: topology.EtcdCluster{Name: c.Name}, Reasons: map[string]string{}}
+		for _, m := range c.Members {
+			reports[i].Members = append(reports[i].Members, topology.EtcdMember{Name: m.Name, Zone: m.Zone})
+			reports[i].Reasons[m.Name] = "it cannot be reached from here"
+		}
+	}
+	return reports
+}
+
+// mayBeBroken reports whether further checks of an instance are worth their requests: its kubelet or a load balancer fails, or
+// an etcd member does while neither of those works.
+func (c ControlPlane) mayBeBroken(h Host) bool {
+	isReady := c.KubeNodes.ByInstance[h.Instance.ID].Ready
+	switch {
+	case h.Instance.ID == "":
+		return false
+	case c.KubeNodes.AreKnown() && !isReady, c.hasTargetState(h, TargetUnhealthy):
+		return true
+	}
+	return !isReady && !c.hasTargetState(h, TargetHealthy) && !c.runsAllMembers(h)
+}
+
+func (c ControlPlane) hasTargetState(h Host, state TargetState) bool {
+	return slices.ContainsFunc(BalancersOf(h.Group), func(ref topology.Ref) bool { return c.AWS.Targets[ref][h.Instance.ID] == state })
+}
+
+// runsAllMembers reports whether the host has all its volumes attached, and etcd reports all its members as healthy.
+func (c ControlPlane) runsAllMembers(h Host) bool {
+	for _, v := range h.Volumes {
+		isHealthy := func(m topology.EtcdMember) bool { return m.Name == v.Member && m.Health == topology.MemberHealthy }
+		runs := func(r etcdclient.Report) bool {
+			return r.Name == v.EtcdCluster && slices.ContainsFunc(r.Members, isHealthy)
+		}
+		if !c.AWS.Volumes[v.Ref()].IsAttachedTo(h.Instance.ID) || !slices.ContainsFunc(c.Reports, runs) {
+			return false
+		}
+	}
+	return true
+}
+
+// apiServerTimeout bounds the readiness check of one API server.
+const apiServerTimeout = 5 * time.Second
+
+// askAPIServer checks the readiness of the API server on an instance, through another API server.
+func (o Observer) askAPIServer(ctx context.Context, nodes Nodes, instance string) kube.Readiness {
+	if !nodes.AreKnown() {
+		return kube.Readiness{}
+	}
+	ctx, cancel := context.WithTimeout(ctx, apiServerTimeout)
+	defer cancel()
+	return o.Kubernetes.Readiness(ctx, cmp.Or(nodes.ByInstance[instance].Name, instance))
+}

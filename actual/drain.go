@@ -1,0 +1,82 @@
+package actual
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/topology"
+)
+
+// A DrainInspector finds what blocks a drain, without evicting any pod. [kube.Cluster] implements it.
+type DrainInspector interface {
+	DryRunDrain(ctx context.Context, groups []kube.NodeGroup) ([][]kube.DrainBlocker, error)
+	Owners(ctx context.Context, pods []string) ([]string, error)
+}
+
+// A Drain is a node that is being drained, or whose drain was blocked and is retried after the other nodes.
+type Drain struct {
+	Node kube.Node
+	// ForceAfter is quorate.dev/drain-force-after of its group.
+	ForceAfter time.Duration
+	// Blockers are what blocks the eviction of the node's pods. Owners are those of the first blocker's pods, as KIND/NAME.
+	Blockers []kube.DrainBlocker
+	Owners   []string
+	// Err is why the blockers are unknown.
+	Err error
+}
+
+// ReadDrains returns the drains of the observed nodes, in the order of their instances.
+func ReadDrains(ctx context.Context, api DrainInspector, seen Observation, rolling map[topology.Ref]topology.RollingUpdate) (all []Drain) {
+	for _, m := range seen.Instances {
+		node := seen.Kubernetes.Nodes.ByInstance[m.ID]
+		if node.Draining.IsZero() && !node.DrainPostponed {
+			continue
+		}
+		settings := rolling[cmp.Or(m.Group, m.Detached)]
+		found, err := api.DryRunDrain(ctx, []kube.NodeGroup{{Nodes: []kube.Node{node}, Settings: settings}})
+		d := Drain{Node: node, ForceAfter: settings.ForceAfter, Blockers: slices.Concat(found...), Err: err}
+		if len(d.Blockers) > 0 {
+			d.Owners, d.Err = api.Owners(ctx, d.Blockers[0].Pods)
+		}
+		all = append(all, d)
+	}
+	return all
+}
+
+// Describe says what the drain waits for, since when, and who can unblock it.
+func (d Drain) Describe() condition.Condition {
+	c := d.waitReason().WithSince(d.Node.Draining)
+	if d.Node.DrainPostponed && len(d.Blockers) > 0 {
+		c = c.Suffix("; the other nodes come first")
+	}
+	if d.ForceAfter > 0 && !d.Node.Draining.IsZero() {
+		c = c.WithPeriod(d.Node.Draining, d.Node.Draining.Add(d.ForceAfter)).Suffix("; then it is drained by force (quorate.dev/drain-force-after)")
+	}
+	return c
+}
+
+func (d Drain) waitReason() condition.Condition {
+	switch {
+	case d.Err != nil:
+		return condition.Of(condition.DrainNotObserved, "drain", "the drain of node "+d.Node.Name, "why", d.Err)
+	case len(d.Blockers) == 0 && d.Node.DrainPostponed:
+		return condition.Of(condition.DrainPostponed, "what", "node "+d.Node.Name, "why", "pods could not be evicted")
+	case len(d.Blockers) == 0:
+		return condition.Of(condition.DrainEnding, "node", d.Node.Name)
+	}
+	obstacle := d.Blockers[0]
+	remedy := "let its owner run more pods, or allow one to be unavailable"
+	if obstacle.Budget == "" {
+		remedy = "let its owner move or delete the pod"
+	}
+	if !obstacle.Permanent {
+		remedy += "; it goes on by itself when they are healthy"
+	}
+	blocked := condition.Of(condition.DrainBlocked, "node", d.Node.Name, "by", obstacle, "how", remedy)
+	return blocked.WithActor(cmp.Or(condition.Actor(strings.Join(d.Owners, ", ")), blocked.Who))
+}

@@ -1,0 +1,174 @@
+package actual
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/topology"
+)
+
+// GroupDetails are what explains why an Auto Scaling group lacks a working instance.
+type GroupDetails struct {
+	Group
+	// Launch is read only while instances are missing.
+	Launch Launch
+	// ZoneDown and Volumes are read for the control plane.
+	ZoneDown bool
+	Volumes  []EtcdVolume
+	// Targets and StatusChecks, by instance ID, are read for workers that are not ready in time.
+	Targets      Targets
+	StatusChecks map[string]StatusCheck
+	// Err is set if the details are incomplete.
+	Err error
+}
+
+// A Launch is a group's most recent attempt to launch an instance.
+type Launch struct {
+	// Failure is the error message from AWS; empty if the launch succeeded or is in progress.
+	Failure string
+	// Since is the time of the first of the consecutive failures, as far back as the scaling activities were read.
+	Since time.Time
+	// Succeeded is the latest moment at which a launch may have begun that did not fail; zero if there was none.
+	Succeeded time.Time
+}
+
+// An EtcdVolume is an etcd volume, with its attachment.
+type EtcdVolume struct {
+	Ref topology.Ref
+	ID  string
+	// AttachedTo is the instance that it is attached to, or empty.
+	AttachedTo string
+	// InstanceState is EC2's state of that instance; empty if it is unknown.
+	InstanceState string
+	// ShutdownBegan is when the shutdown of that instance began; zero if AWS does not report it.
+	ShutdownBegan time.Time
+	// InstanceTerminating is set if the group is terminating that instance, the volume's holder. That takes as long as its
+	// connection draining and lifecycle hooks need.
+	InstanceTerminating bool
+	// Attachment is EC2's state of the attachment: attaching, attached, detaching, busy.
+	Attachment string
+	// AttachedAt is when the volume was attached.
+	AttachedAt time.Time
+}
+
+// StateNotListed is the state of an instance that EC2 does not list.
+const StateNotListed = "not shown by AWS"
+
+// CanDetach reports whether the holder's state allows the volume to be detached. Detaching by force needs the holder to have
+// stopped; otherwise it is enough that it is stopping.
+func (v EtcdVolume) CanDetach(force bool, now time.Time) bool {
+	isStopping := v.InstanceState == "shutting-down" || v.InstanceState == "stopping"
+	return v.isHolderStopped(now) || !force && isStopping
+}
+
+// isHolderStopped reports whether the instance that has the volume attached is certain not to run. If EC2 does not list the
+// instance, the attachment must be more than an hour old: a newer instance may just not be listed yet.
+func (v EtcdVolume) isHolderStopped(now time.Time) bool {
+	switch v.InstanceState {
+	case "terminated", "stopped":
+		return true
+	case StateNotListed:
+		return !v.AttachedAt.IsZero() && now.Sub(v.AttachedAt) > terminatedVisibleFor
+	}
+	return false
+}
+
+const (
+	// VolumeMoveLimit is how long an etcd volume may take to move from a dead instance to its replacement. AWS normally
+	// detaches it within seconds, and at worst in a minute or two.
+	VolumeMoveLimit = 5 * time.Minute
+	// terminatedVisibleFor is how long EC2 keeps listing a terminated instance, according to the EC2 user guide.
+	terminatedVisibleFor = time.Hour
+	// maxStatusChecks bounds the requests for one group in an outage. A repair terminates only one worker at a time.
+	maxStatusChecks = 10
+)
+
+// readGroups makes no request for a group that works, and has no marks.
+func (o Observer) readGroups(ctx context.Context, req Request, c ControlPlane, nodes Nodes) map[topology.Ref]GroupDetails {
+	groups := map[topology.Ref]GroupDetails{}
+	for _, h := range c.Hosts {
+		if live, exists := c.AWS.Groups[h.Group.Name]; exists {
+			groups[h.Group.Ref()] = o.readHost(ctx, c, h, live)
+		}
+	}
+	for _, want := range topology.Of[topology.AutoScalingGroup](req.Want) {
+		ref := want.Ref()
+		have, exists := topology.Find[topology.AutoScalingGroup](req.State.Topology, ref)
+		if want.Role == topology.ControlPlane || !exists {
+			continue
+		}
+		expectsNode := len(nodes.ByInstance) > 0 && want.Role != topology.Bastion
+		unready := slices.DeleteFunc(topology.ActiveInstances(ref, req.State.Instances), func(m topology.Instance) bool {
+			return m.InService() && (!expectsNode || nodes.ByInstance[m.ID].Ready)
+		})
+		isShort := req.State.CountInService(ref) < max(have.Min, want.Min, req.State.Facts.Desired[ref])
+		if isShort || len(unready) > 0 || len(req.State.Facts.Marks[ref]) > 0 {
+			groups[ref] = o.readWorkers(ctx, req, want, unready)
+		}
+	}
+	return groups
+}
+
+// readHost asks AWS why a control-plane instance is missing, or slow to become ready.
+func (o Observer) readHost(ctx context.Context, c ControlPlane, h Host, live Group) GroupDetails {
+	d := GroupDetails{Group: live}
+	switch count := len(live.ActiveInstances()); {
+	case count == 0:
+		if d.Launch, d.Err = o.AWS.LastLaunch(ctx, h.Group.Name); d.Err != nil {
+			return d
+		}
+	case count > 1, c.At.Sub(h.Instance.Launched) < VolumeMoveLimit, c.runsAllMembers(h) && !c.mayBeBroken(h):
+		return d
+	}
+	if d.ZoneDown, d.Err = o.AWS.ZoneDown(ctx, h.Group.Zones[0]); d.Err != nil {
+		return d
+	}
+	for _, want := range h.Volumes {
+		v := c.AWS.describeVolume(want.Ref(), live)
+		if v.AttachedTo != "" && v.AttachedTo != h.Instance.ID && !v.InstanceTerminating {
+			if v.InstanceState, v.ShutdownBegan, d.Err = o.AWS.DescribeState(ctx, v.AttachedTo); d.Err != nil {
+				return d
+			}
+		}
+		d.Volumes = append(d.Volumes, v)
+	}
+	return d
+}
+
+// describeVolume describes an etcd volume of the group, and the instance that it is attached to.
+func (r Resources) describeVolume(ref topology.Ref, group Group) EtcdVolume {
+	volume := EtcdVolume{Ref: ref, ID: r.Volumes[ref].ID}
+	for _, a := range r.Volumes[ref].Attachments {
+		volume.AttachedTo = a.Instance
+		volume.Attachment = a.State
+		volume.AttachedAt = a.Since
+	}
+	volume.InstanceTerminating = slices.ContainsFunc(group.Instances, func(i GroupInstance) bool {
+		return i.ID == volume.AttachedTo && !topology.IsActiveLifecycle(i.Lifecycle)
+	})
+	return volume
+}
+
+func (o Observer) readWorkers(ctx context.Context, req Request, group topology.AutoScalingGroup, unready []topology.Instance) (d GroupDetails) {
+	if d.Group, d.Err = o.AWS.Group(ctx, group.Name); d.Err != nil {
+		return d
+	}
+	if len(d.Instances) < d.Desired {
+		if d.Launch, d.Err = o.AWS.LastLaunch(ctx, group.Name); d.Err != nil {
+			return d
+		}
+	}
+	limit := req.Rolling[group.Ref()].RecoveryLimit()
+	late := slices.DeleteFunc(unready, func(m topology.Instance) bool { return o.Now().Sub(m.Launched) <= limit })
+	if len(late) == 0 {
+		return d
+	}
+	slices.SortFunc(late, func(a, b topology.Instance) int { return b.Launched.Compare(a.Launched) }) // old ones are never repaired
+	d.StatusChecks = map[string]StatusCheck{}
+	for _, m := range late[:min(len(late), maxStatusChecks)] {
+		d.StatusChecks[m.ID] = o.AWS.StatusCheck(ctx, m.ID)
+	}
+	d.Targets, d.Err = o.AWS.Targets(ctx, BalancersOf(group), req.State.Bindings)
+	return d
+}

@@ -1,0 +1,194 @@
+package health
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/topology"
+)
+
+// A Check is the result of one independent health check of an instance. The checks test different things, and reach the
+// instance by different network paths. Only the etcd check depends on Quorate's own connection to the instance.
+type Check struct {
+	Name   string // "etcd", "load balancer"
+	Result CheckResult
+	// Reason explains the result, or why the check could not be made.
+	Reason string
+}
+
+// CheckResult is the result of a health check. It is CheckUnknown if the check was not made or was inconclusive.
+type CheckResult int
+
+// The results of a health check.
+const (
+	CheckUnknown CheckResult = iota
+	CheckPassed
+	CheckFailed
+)
+
+// IsConfirmedBroken reports whether an instance is confirmed to be broken, and may be terminated: at least two checks say unhealthy, and
+// none says healthy.
+func IsConfirmedBroken(all []Check) bool {
+	return HasTwoFailedChecks(all) && !slices.ContainsFunc(all, func(w Check) bool { return w.Result == CheckPassed })
+}
+
+// HasTwoFailedChecks reports whether at least two checks say unhealthy, whatever the others say. That is enough to reject a new
+// launch template: with a wrong API server flag, etcd is healthy on a node that serves no client.
+func HasTwoFailedChecks(all []Check) bool {
+	against := 0
+	for _, w := range all {
+		if w.Result == CheckFailed {
+			against++
+		}
+	}
+	return against > 1
+}
+
+// DescribeDoubt says why the instance is not confirmed to be broken: a check says healthy, or too few say unhealthy.
+func DescribeDoubt(all []Check) string {
+	unknown := ""
+	for _, w := range all {
+		switch {
+		case w.Result == CheckPassed:
+			return "but " + w.Reason
+		case w.Result == CheckUnknown && w.Reason != "" && unknown == "":
+			unknown = " (" + w.Reason + ")"
+		}
+	}
+	return "no other check confirms it" + unknown
+}
+
+// runChecks sets the health checks of each instance that has a problem. Unless they confirm that the instance is broken, its
+// members that do not answer become unknown: Quorate's own connection to them may be down.
+func (s ControlPlane) runChecks() {
+	for i, n := range s.Nodes {
+		if n.Instance == "" || len(s.nodeProblems(n)) == 0 {
+			continue
+		}
+		s.Nodes[i].Checks = []Check{
+			s.checkEtcd(n),
+			checkBalancers(s.AWS.Targets, n.Spec, n.Instance),
+			s.checkKubelet(n),
+			checkAPIServer(s.Hosts[i].APIServer),
+			s.checkEC2(n, s.Hosts[i].StatusCheck),
+		}
+		if !IsConfirmedBroken(s.Nodes[i].Checks) && !s.hasOnlyEtcdCheck(n) {
+			s.markSilentMembersUnknown(n)
+		}
+	}
+}
+
+// hasOnlyEtcdCheck reports whether a node is being removed and only etcd can still check it: it is deregistered from its load
+// balancers, and there is no access to Kubernetes. Treating its members as unknown would then block forever, for no gain. The
+// node is terminated whether they are down or only unreachable, and the majority has answered without them.
+func (s ControlPlane) hasOnlyEtcdCheck(n Node) bool {
+	registered := func(b Balancer) bool { return b.State == Registered }
+	return !n.Leaving.IsZero() && !s.KubeNodes.HasAccess && !slices.ContainsFunc(n.Balancers, registered)
+}
+
+// markSilentMembersUnknown changes the health of the node's members that did not answer from unhealthy to unknown.
+func (s ControlPlane) markSilentMembersUnknown(n Node) {
+	for _, r := range s.Etcd {
+		for i, member := range r.Members {
+			if r.Unresponsive[member.Name] && member.Health == topology.MemberUnhealthy && n.HostsMember(r.Name, member.Name) {
+				r.Members[i].Health = topology.MemberUnknown
+				r.Reasons[member.Name] += "; Quorate's own connection to it may be down"
+			}
+		}
+	}
+}
+
+// checkEtcd reports the instance as unhealthy if any of its etcd members is down, and as healthy if all of them are healthy.
+func (s ControlPlane) checkEtcd(n Node) Check {
+	w := Check{Name: "etcd"}
+	healthy := 0
+	for _, r := range s.Etcd {
+		for _, member := range r.Members {
+			switch {
+			case !n.HostsMember(r.Name, member.Name):
+			case member.Health == topology.MemberUnhealthy:
+				w.Result = CheckFailed
+				w.Reason = fmt.Sprintf("member %s of etcd %s is down", member.Name, r.Name)
+			case member.Health == topology.MemberHealthy:
+				healthy++
+			}
+		}
+	}
+	if healthy > 0 && healthy == len(n.Members) {
+		w.Result = CheckPassed
+		w.Reason = "its members of etcd are healthy"
+	}
+	return w
+}
+
+// checkBalancers reports the instance as healthy if any load balancer does, and otherwise as unhealthy if any does.
+func checkBalancers(targets actual.Targets, group topology.AutoScalingGroup, instance string) Check {
+	w := Check{Name: "load balancer"}
+	for _, ref := range actual.BalancersOf(group) {
+		switch targets[ref][instance] {
+		case actual.TargetHealthy:
+			w.Result = CheckPassed
+			w.Reason = "it is healthy at " + ref.String()
+			return w
+		case actual.TargetUnhealthy:
+			w.Result = CheckFailed
+			w.Reason = "it is unhealthy at " + ref.String()
+		case actual.TargetDraining, actual.TargetUnhealthyDraining: // a draining target has no health check result
+		}
+	}
+	return w
+}
+
+// checkKubelet reports whether the instance is a Ready node in Kubernetes. The result is unknown if Kubernetes cannot be
+// asked.
+func (s ControlPlane) checkKubelet(n Node) Check {
+	w := Check{Name: "node"}
+	switch {
+	case !s.KubeNodes.HasAccess:
+		w.Reason = "there is no access to Kubernetes"
+	case s.KubeError != "":
+		w.Reason = condition.Of(condition.KubernetesSilent, "why", s.KubeError).String()
+	case n.KubeProblem.Code == "":
+		w.Result = CheckPassed
+		w.Reason = "its node is ready"
+	default:
+		w.Result = CheckFailed
+		w.Reason = n.KubeProblem.String()
+	}
+	return w
+}
+
+// checkAPIServer judges the API server on an instance. It uses the etcd members beside it, so its result also covers them.
+func checkAPIServer(api kube.Readiness) Check {
+	switch {
+	case api.Ready:
+		return Check{Name: "API server", Result: CheckPassed, Reason: "its API server is ready, and uses its members"}
+	case api.Known:
+		return Check{Name: "API server", Result: CheckFailed, Reason: api.Reason}
+	}
+	return Check{Name: "API server", Reason: api.Reason}
+}
+
+// checkEC2 fails if an etcd volume exists and is not attached, or if the status checks fail.
+func (s ControlPlane) checkEC2(n Node, status actual.StatusCheck) Check {
+	volumesExist := !slices.ContainsFunc(n.Members, func(m Member) bool { return s.AWS.Volumes[m.Volume].ID == "" })
+	if volumesExist && len(n.volumeProblems) > 0 {
+		return Check{Name: "EC2", Result: CheckFailed, Reason: n.volumeProblems[0].String()}
+	}
+	return checkStatus(status)
+}
+
+// checkStatus never reports an instance as healthy, because EC2 knows nothing about the software on it.
+func checkStatus(status actual.StatusCheck) Check {
+	switch {
+	case status.Err != nil:
+		return Check{Name: "EC2", Reason: "EC2's status checks are not known: " + awsapi.Explain(status.Err)}
+	case status.Impaired:
+		return Check{Name: "EC2", Result: CheckFailed, Reason: "EC2's status checks fail"}
+	}
+	return Check{Name: "EC2"}
+}

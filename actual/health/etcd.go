@@ -1,0 +1,152 @@
+package health
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/topology"
+)
+
+// EtcdReport returns the probe report of an etcd cluster, or the zero Report.
+func (s ControlPlane) EtcdReport(etcd string) etcdclient.Report {
+	if i := slices.IndexFunc(s.Etcd, func(r etcdclient.Report) bool { return r.Name == etcd }); i >= 0 {
+		return s.Etcd[i]
+	}
+	return etcdclient.Report{}
+}
+
+// HasHealthyMember reports whether at least one etcd member was observed to be healthy.
+func (s ControlPlane) HasHealthyMember() bool {
+	return slices.ContainsFunc(s.Etcd, func(r etcdclient.Report) bool {
+		return slices.ContainsFunc(r.Members, func(m topology.EtcdMember) bool { return m.Health == topology.MemberHealthy })
+	})
+}
+
+// ClusterID returns the ID of an etcd cluster in hexadecimal. It is empty unless the cluster was seen with quorum.
+func (s ControlPlane) ClusterID(etcd string) string {
+	if id := s.EtcdReport(etcd).ClusterID; id != 0 {
+		return fmt.Sprintf("%x", id)
+	}
+	return ""
+}
+
+// MemberNames returns the members that an etcd cluster lists, and those that are healthy. Both are empty without quorum.
+func (s ControlPlane) MemberNames(etcd string) (listed, healthy []string) {
+	for _, m := range s.EtcdReport(etcd).Members {
+		if m.Health == topology.MemberHealthy {
+			healthy = append(healthy, m.Name)
+		}
+	}
+	return s.EtcdReport(etcd).Listed, healthy
+}
+
+// GroupOf returns the group whose node hosts an etcd member, or the zero Ref.
+func (s ControlPlane) GroupOf(etcd, member string) topology.Ref {
+	if i := slices.IndexFunc(s.Nodes, func(n Node) bool { return n.HostsMember(etcd, member) }); i >= 0 {
+		return s.Nodes[i].Group
+	}
+	return topology.Ref{}
+}
+
+// BlocksAPI reports whether the etcd cluster has the NOSPACE alarm and Kubernetes depends on it. Kubernetes works without the
+// events cluster. Members still vote under the alarm, so it is no fault of any node.
+func BlocksAPI(r etcdclient.Report) bool { return len(r.NoSpace) > 0 && r.Name != "events" }
+
+// ReadOnly reports that the Kubernetes API rejects writes because etcd is out of space.
+func (s ControlPlane) ReadOnly() bool { return slices.ContainsFunc(s.Etcd, BlocksAPI) }
+
+// EtcdUsage is how full one etcd cluster is.
+type EtcdUsage struct {
+	Name string
+	// Size is [etcdclient.Report.WorstSize].
+	etcdclient.Size
+	NoSpace bool
+	// Warning is set if the database file has reached [etcdclient.WarnPercent] of the quota.
+	Warning condition.Condition
+}
+
+// EtcdUsage returns the usage of each etcd cluster in which at least one member answered.
+func (s ControlPlane) EtcdUsage() (all []EtcdUsage) {
+	for _, r := range s.Etcd {
+		u := EtcdUsage{Name: r.Name, Size: r.WorstSize(), NoSpace: len(r.NoSpace) > 0}
+		if u.Percent(u.File) >= etcdclient.WarnPercent {
+			u.Warning = condition.Of(condition.EtcdNearQuota, "etcd", r.Name, "percent", etcdclient.WarnPercent)
+		}
+		if len(r.Sizes) > 0 {
+			all = append(all, u)
+		}
+	}
+	return all
+}
+
+// AdvisedQuota returns the quota in bytes to recommend. It doubles the current one, and repeats that until the data takes at
+// most two thirds of it.
+func AdvisedQuota(s etcdclient.Size) int64 {
+	quota := 2 * s.Limit()
+	for quota < s.InUse*3/2 {
+		quota *= 2
+	}
+	return quota
+}
+
+// An UnhealthyMember is an etcd member that is in the member list, and is unhealthy while a majority works without it.
+type UnhealthyMember struct {
+	Etcd, Name string
+	// Volume is the id of its volume.
+	Volume string
+	// Corrupt is set if the member has raised the CORRUPT alarm: its data differs from that of the others.
+	Corrupt bool
+}
+
+// UnhealthyMembers returns the members on a node that are in etcd's member list and are known to be unhealthy.
+func (s ControlPlane) UnhealthyMembers(n Node) []UnhealthyMember {
+	var members []UnhealthyMember
+	for _, r := range s.Etcd {
+		for _, m := range r.Members {
+			if slices.Contains(r.Listed, m.Name) && m.Health == topology.MemberUnhealthy && n.HostsMember(r.Name, m.Name) {
+				// A replacement member has the same name, and does not answer until etcd-manager has removed the member that
+				// raised the alarm. It must not be mistaken for the corrupt one.
+				isBooting := r.Unresponsive[m.Name] && s.At.Sub(n.Launched) < s.Rolling[n.Group].RecoveryLimit()
+				corrupt := slices.Contains(r.Corrupt, m.Name) && !isBooting
+				hosted := n.Members[slices.IndexFunc(n.Members, func(own Member) bool { return own.Etcd == r.Name })]
+				members = append(members, UnhealthyMember{Etcd: r.Name, Name: m.Name, Volume: s.AWS.Volumes[hosted.Volume].ID, Corrupt: corrupt})
+			}
+		}
+	}
+	return members
+}
+
+// IsWaitingToJoin reports whether the node's instance runs with its volumes attached, and only waits for etcd-manager to add its
+// members. etcd-manager alone changes the membership; Quorate only observes it.
+func (s ControlPlane) IsWaitingToJoin(n Node) bool {
+	if !n.HasVolumes() || len(s.UnhealthyMembers(n)) > 0 {
+		return false
+	}
+	return slices.ContainsFunc(s.Etcd, func(r etcdclient.Report) bool {
+		return r.Listed != nil && slices.ContainsFunc(n.Members, func(m Member) bool { return m.Etcd == r.Name && !slices.Contains(r.Listed, m.Name) })
+	})
+}
+
+// AssumeDown returns a copy of the status in which the group's members of unknown health count as unhealthy, provided that their
+// etcd cluster has a leader. This lets a node in a dead zone be removed. It is safe because the gate does not count on those
+// members anyway, and a majority must still confirm each of the others.
+func (s ControlPlane) AssumeDown(group topology.Ref) ControlPlane {
+	node := s.Node(group)
+	s.Etcd = cloneReports(s.Etcd)
+	s.Nodes = slices.Clone(s.Nodes)
+	for _, r := range s.Etcd {
+		for j, m := range r.Members {
+			if m.Health == topology.MemberUnknown && r.Leader != "" && node.HostsMember(r.Name, m.Name) {
+				r.Members[j].Health = topology.MemberUnhealthy
+			}
+		}
+	}
+	for i, n := range s.Nodes {
+		if n.Group == group {
+			s.Nodes[i].Faults = s.findFaults(n)
+		}
+	}
+	return s
+}

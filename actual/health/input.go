@@ -1,0 +1,214 @@
+package health
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/topology"
+)
+
+// evidence is the state of a cluster according to AWS, etcd and Kubernetes, together with what Quorate is doing to it.
+type evidence struct {
+	// Cluster has the time, the instances, the nodes and the pods. Only the system-critical pods are read.
+	Cluster
+	// Groups are the observed Auto Scaling groups.
+	Groups []topology.AutoScalingGroup
+	// Desired is the desired capacity of each group.
+	Desired map[topology.Ref]int
+	// Workloads are the controllers of the system-critical pods.
+	Workloads []kube.Workload
+	// ControlPlane is empty if there is none, or if it was not observed for lack of credentials.
+	ControlPlane []nodeEvidence
+	Etcd         []etcdEvidence
+	// KubernetesError is the reason why the API did not respond. If it is set, Nodes, Pods and Workloads are ignored.
+	KubernetesError string
+	// NoKubernetesAccess and NoEtcdAccess are set if Quorate has no credentials.
+	NoKubernetesAccess, NoEtcdAccess bool
+	Settings
+}
+
+// Settings are what an observation is judged by.
+type Settings struct {
+	// Rolling says how long a new instance of each group may take to become ready. It may be nil.
+	Rolling map[topology.Ref]topology.RollingUpdate
+	// CanProbeEtcd is set if Quorate has a client certificate for etcd.
+	CanProbeEtcd bool
+	// FailingCheck describes a user's own health check, from quorate.yaml, that passed before the latest rollout, and fails now.
+	FailingCheck condition.Condition
+	Intent       Intent
+}
+
+// Intent describes the changes that Quorate is deliberately making to a cluster.
+type Intent struct {
+	// Downtime is set while the cluster is being stopped, is stopped, or is being restored or deleted.
+	Downtime condition.Condition
+	// Changing is true from when Quorate starts to apply a change until it has verified the cluster's health afterwards.
+	Changing bool
+	// ReplacesControlPlane is set while that change may take control-plane nodes out of service.
+	ReplacesControlPlane bool
+}
+
+// nodeEvidence is the instance of one control-plane group.
+type nodeEvidence struct {
+	Group topology.Ref
+	Zone  string
+	// Instance is empty if the group has none.
+	Instance string
+	Launched time.Time
+	// Leaving is when Quorate began to take it out of service; zero if it did not.
+	Leaving time.Time
+	// Faults are the problems that AWS and etcd report for the node. An etcd member with unknown health is not a fault.
+	Faults []condition.Condition
+	// IsNew is true if the node only exists in the manifests: it has no instance, and etcd lists none of its members.
+	IsNew bool
+	// HasVolumes is true if all of the node's etcd volumes are attached to its instance.
+	HasVolumes bool
+	// UnresponsiveInEtcd names an etcd cluster that has quorum, and whose member on this node does not answer.
+	UnresponsiveInEtcd string
+}
+
+// etcdEvidence is the observed state of one etcd cluster: main, events or cilium.
+type etcdEvidence struct {
+	Quorum
+	// Down counts the voters that are known to be unhealthy.
+	Down int
+	// Unreachable is the reason why a member's health is unknown. It is empty if the health of all members is known.
+	Unreachable string
+	// HasLeader is set if a majority agrees on a leader. This is stronger evidence of quorum than the counts, in which members
+	// that have not been added yet count as down.
+	HasLeader bool
+	// Leaderless is set if the members that answer have no leader. NoSpace is etcd's alarm of that name.
+	Leaderless, NoSpace bool
+}
+
+func collectEvidence(seen actual.Observation, settings Settings) evidence {
+	k := seen.Kubernetes
+	e := evidence{
+		Cluster:            ClusterOf(seen),
+		Settings:           settings,
+		Groups:             topology.Of[topology.AutoScalingGroup](seen.Topology),
+		Desired:            seen.Facts.Desired,
+		Workloads:          k.Workloads,
+		NoKubernetesAccess: !k.Nodes.HasAccess,
+		NoEtcdAccess:       true,
+	}
+	e.Intent = withRolloutMarks(e.Intent, seen.State)
+	if seen.ControlPlane == nil {
+		return e
+	}
+	s := AssessControlPlane(*seen.ControlPlane, settings.Rolling)
+	e.NoEtcdAccess = !settings.CanProbeEtcd && !s.HasHealthyMember()
+	e.Etcd = s.summarizeAllEtcd()
+	for _, n := range s.Nodes {
+		e.ControlPlane = append(e.ControlPlane, nodeEvidence{
+			Group: n.Group, Zone: n.Zone, Instance: n.Instance, Launched: n.Launched, Leaving: n.Leaving, Faults: n.Faults,
+			IsNew: s.isNew(n), HasVolumes: n.HasVolumes(), UnresponsiveInEtcd: s.findSilentMember(n),
+		})
+	}
+	if s.ReadOnly() {
+		e.KubernetesError = condition.Of(condition.EtcdReadOnly).String() // kubelets cannot update their nodes
+	} else if err := errors.Join(k.Err, k.WorkloadsErr); err != nil {
+		e.KubernetesError = printable.WithoutDialErrors(err.Error())
+	}
+	return e
+}
+
+// ClusterOf returns the instances, nodes and pods of an observation.
+func ClusterOf(seen actual.Observation) Cluster {
+	return Cluster{At: seen.At, Instances: seen.Instances, Nodes: seen.Kubernetes.Nodes.ByInstance, Pods: seen.Kubernetes.Pods}
+}
+
+// HasLostQuorum reports whether any etcd cluster is known to have lost quorum.
+func (s ControlPlane) HasLostQuorum() bool {
+	return hasLostQuorum(evidence{Etcd: s.summarizeAllEtcd()})
+}
+
+// summarizeAllEtcd puts main first, because its findings matter most.
+func (s ControlPlane) summarizeAllEtcd() (all []etcdEvidence) {
+	for _, report := range s.Etcd {
+		all = append(all, s.summarizeEtcd(report))
+	}
+	if i := slices.IndexFunc(all, func(e etcdEvidence) bool { return e.Name == "main" }); i > 0 {
+		all[0], all[i] = all[i], all[0]
+	}
+	return all
+}
+
+// summarizeEtcd counts the healthy and down voters of an etcd cluster. A member of unknown health counts as down only if its
+// volume is not attached.
+func (s ControlPlane) summarizeEtcd(report etcdclient.Report) etcdEvidence {
+	etcd := etcdEvidence{Quorum: Quorum{Name: report.Name}, Leaderless: report.Leaderless, NoSpace: len(report.NoSpace) > 0}
+	etcd.HasLeader = report.ClusterID != 0
+	for _, m := range report.Members {
+		if m.Learner {
+			continue
+		}
+		etcd.Voters++
+		switch m.Health {
+		case topology.MemberHealthy:
+			etcd.Healthy++
+		case topology.MemberUnhealthy:
+			etcd.Down++
+		case topology.MemberUnknown:
+			if s.lacksVolume(report.Name, m.Name) {
+				etcd.Down++
+				continue
+			}
+			etcd.Unreachable = cmp.Or(etcd.Unreachable, report.Reasons[m.Name], "member "+m.Name+" does not answer")
+		}
+	}
+	etcd.Majority = etcd.Voters/2 + 1
+	return etcd
+}
+
+// lacksVolume reports whether the member's volume is not attached to its node's instance, so that the member cannot be running.
+func (s ControlPlane) lacksVolume(etcd, name string) bool {
+	isDetached := func(m Member) bool { return m.Etcd == etcd && m.Name == name && !m.Attached }
+	return slices.ContainsFunc(s.Nodes, func(n Node) bool { return slices.ContainsFunc(n.Members, isDetached) })
+}
+
+// findSilentMember returns the name of an etcd cluster that has quorum, but whose member on the node does not answer, or "".
+func (s ControlPlane) findSilentMember(n Node) string {
+	for _, report := range s.Etcd {
+		isSilent := func(m Member) bool { return m.Etcd == report.Name && report.Unresponsive[m.Name] }
+		if s.summarizeEtcd(report).Margin() >= 0 && slices.ContainsFunc(n.Members, isSilent) {
+			return report.Name
+		}
+	}
+	return ""
+}
+
+// isNew reports whether the node has no instance, and none of its members is in a member list yet. It is false unless every etcd
+// cluster has returned its list.
+func (s ControlPlane) isNew(n Node) bool {
+	for _, report := range s.Etcd {
+		isListed := func(m Member) bool { return m.Etcd == report.Name && slices.Contains(report.Listed, m.Name) }
+		if report.Listed == nil || slices.ContainsFunc(n.Members, isListed) {
+			return false
+		}
+	}
+	return n.Instance == "" && len(s.Etcd) > 0
+}
+
+// withRolloutMarks adds to intent, which describes the disruption that Quorate causes on purpose, the active rollouts that are
+// recorded in Auto Scaling group tags, whichever process started them.
+func withRolloutMarks(intent Intent, state actual.State) Intent {
+	for _, group := range topology.Of[topology.AutoScalingGroup](state.Topology) {
+		marks := topology.ParseMarks(state.Facts.Marks[group.Ref()])
+		if !marks.RolledFrom.IsSet() || marks.Halt.IsSet() {
+			continue
+		}
+		intent.Changing = true
+		if group.Role == topology.ControlPlane {
+			intent.ReplacesControlPlane = true
+		}
+	}
+	return intent
+}

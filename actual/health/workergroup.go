@@ -1,0 +1,91 @@
+package health
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/topology"
+)
+
+// A Worker is one instance of a group without etcd members, or one that it detached.
+type Worker struct {
+	ID       string
+	Launched time.Time
+	// New is set if the instance was launched from the group's current launch template version.
+	New bool
+	// Ready is set if it is a Ready node or, without access to Kubernetes, if it is in service.
+	Ready bool
+	// Joined is set if it has been ready at some time.
+	Joined bool
+	// NotReadyReason says why it is not ready.
+	NotReadyReason string
+	Detached       bool
+	Leaving        bool
+	Draining       bool
+	// HealthChecks are the results of its health checks. Those outside Kubernetes are only made once it is late.
+	HealthChecks []Check
+}
+
+// AssessWorkers judges each instance of a group without etcd members. limit is how long an instance may take to become ready.
+func AssessWorkers(o actual.Observation, group topology.AutoScalingGroup, limit time.Duration) (workers []Worker) {
+	pinned, _ := topology.Find[topology.AutoScalingGroup](o.Topology, group.Ref())
+	nodes := o.Kubernetes.Nodes.ByInstance
+	for _, m := range o.InstancesOf(group.Ref()) {
+		w := Worker{
+			ID:             m.ID,
+			Launched:       m.Launched,
+			New:            m.Template == pinned.Template,
+			Detached:       m.Detached == group.Ref(),
+			Leaving:        m.IsGone(),
+			Draining:       !nodes[m.ID].Draining.IsZero(),
+			Ready:          m.InService(),
+			Joined:         !strings.HasPrefix(m.Lifecycle, "Pending"), // so an instance that a user has put in standby is not replaced
+			NotReadyReason: "is " + m.State + " and " + m.Lifecycle,
+		}
+		if len(nodes) > 0 && group.Role != topology.Bastion {
+			w = w.withNode(nodes, limit)
+		}
+		w.HealthChecks = append(w.HealthChecks, checkWorkerInAWS(o.Groups[group.Ref()], group, m.ID)...)
+		workers = append(workers, w)
+	}
+	return workers
+}
+
+// withNode adds what Kubernetes says to a worker that has been judged by AWS.
+func (w Worker) withNode(nodes map[string]kube.Node, limit time.Duration) Worker {
+	node, hasNode := nodes[w.ID]
+	if node.Ready {
+		w.HealthChecks = []Check{{Name: "node", Result: CheckPassed, Reason: "its node is ready"}}
+		return w
+	}
+	w.HealthChecks = []Check{{Name: "node", Result: CheckFailed}}
+	if !w.Ready {
+		return w
+	}
+	w.Ready = false
+	w.Joined = hasNode && !node.Since.IsZero() && !node.Since.Before(w.Launched.Add(limit)) // an earlier failure is one of booting
+	w.NotReadyReason = "has no node in Kubernetes"
+	if hasNode {
+		w.NotReadyReason = "has a node that is not ready: " + node.Reason
+	}
+	return w
+}
+
+// checkWorkerInAWS returns the checks of a late worker by its load balancers, EC2 and Auto Scaling.
+func checkWorkerInAWS(details actual.GroupDetails, group topology.AutoScalingGroup, instance string) []Check {
+	status, wasAsked := details.StatusChecks[instance]
+	if !wasAsked {
+		return nil
+	}
+	checks := []Check{checkBalancers(details.Targets, group, instance), checkStatus(status)}
+	isPending := func(i actual.GroupInstance) bool {
+		return i.ID == instance && strings.HasPrefix(i.Lifecycle, "Pending")
+	}
+	if slices.ContainsFunc(details.Instances, isPending) {
+		checks = append(checks, Check{Name: "Auto Scaling", Result: CheckFailed, Reason: "its group has not put it into service"})
+	}
+	return checks
+}

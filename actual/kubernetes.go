@@ -1,0 +1,119 @@
+package actual
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/kube"
+)
+
+// KubernetesAPI is what an [Observer] reads of a cluster's API. [kube.Cluster] implements it, and documents the methods.
+type KubernetesAPI interface {
+	NodeLister
+	Readiness(ctx context.Context, node string) kube.Readiness
+	Pods(ctx context.Context, namespace string) ([]kube.Pod, error)
+	CriticalWorkloads(ctx context.Context, namespace string) ([]kube.Workload, error)
+	InstalledAddons(ctx context.Context) (map[string]string, error)
+}
+
+// A NodeLister lists the Kubernetes nodes by EC2 instance ID.
+type NodeLister interface {
+	Nodes(ctx context.Context) (map[string]kube.Node, error)
+}
+
+// Nodes are the Kubernetes nodes, or why they are unknown.
+type Nodes struct {
+	// HasAccess is false without credentials for the API.
+	HasAccess  bool
+	ByInstance map[string]kube.Node
+	Err        error
+}
+
+// AreKnown reports whether the API has listed the nodes.
+func (n Nodes) AreKnown() bool { return n.HasAccess && n.Err == nil }
+
+// Kubernetes is what the cluster's API has reported.
+type Kubernetes struct {
+	Nodes Nodes
+	Pods  []kube.Pod
+	// Err is why Nodes or Pods are unknown. Nothing else is read then.
+	Err error
+	// Workloads are the controllers of the system-critical pods.
+	Workloads    []kube.Workload
+	WorkloadsErr error
+	// Addons has the manifest hashes of the addons that kops has installed, by name.
+	Addons    map[string]string
+	AddonsErr error
+}
+
+// kubernetesTimeout bounds a round of requests. Listing the pods of a large cluster takes tens of seconds.
+const kubernetesTimeout = time.Minute
+
+// ListNodes lists the nodes. api is nil without credentials.
+func ListNodes(ctx context.Context, api NodeLister) Nodes {
+	if api == nil {
+		return Nodes{}
+	}
+	ctx, cancel := context.WithTimeout(ctx, kubernetesTimeout)
+	defer cancel()
+	nodes, err := api.Nodes(ctx)
+	if err != nil {
+		return Nodes{HasAccess: true, Err: err}
+	}
+	return Nodes{HasAccess: true, ByInstance: nodes}
+}
+
+func (o Observer) readWorkloads(ctx context.Context, nodes Nodes, req Request) (k Kubernetes) {
+	defer condition.Recover(&k.Err)
+	k = Kubernetes{Nodes: nodes, Err: nodes.Err}
+	if !nodes.AreKnown() {
+		return k
+	}
+	ctx, cancel := context.WithTimeout(ctx, kubernetesTimeout)
+	defer cancel()
+	podNamespaces := req.Namespaces
+	if req.AllPods {
+		podNamespaces = nil
+	}
+	if k.Pods, k.Err = listIn(ctx, podNamespaces, o.Kubernetes.Pods); k.Err != nil {
+		return k
+	}
+	k.Workloads, k.WorkloadsErr = listIn(ctx, req.Namespaces, o.Kubernetes.CriticalWorkloads)
+	if req.Addons {
+		k.Addons, k.AddonsErr = o.Kubernetes.InstalledAddons(ctx)
+	}
+	return k
+}
+
+// listIn lists objects in the given namespaces, or in all if there are none.
+func listIn[T any](ctx context.Context, namespaces []string, list func(context.Context, string) ([]T, error)) (all []T, _ error) {
+	if len(namespaces) == 0 {
+		return list(ctx, "")
+	}
+	for _, namespace := range namespaces {
+		listed, err := list(ctx, namespace)
+		if err != nil {
+			return nil, fmt.Errorf("namespace %s: %w", namespace, err)
+		}
+		all = append(all, listed...)
+	}
+	return all, nil
+}
+
+// CriticalNamespaces returns kube-system and the namespaces that have or want system-critical pods.
+func (k Kubernetes) CriticalNamespaces() []string {
+	namespaces := map[string]bool{"kube-system": true}
+	for _, w := range k.Workloads {
+		namespaces[w.Namespace] = true
+	}
+	for _, pod := range k.Pods {
+		if pod.Critical {
+			namespaces[pod.Namespace()] = true
+		}
+	}
+	return slices.Sorted(maps.Keys(namespaces))
+}

@@ -1,0 +1,133 @@
+package actual
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/topology"
+)
+
+// An Observation is a cluster as AWS, etcd and Kubernetes reported it. It is a value: no later stage changes it.
+type Observation struct {
+	// At is when the last answer arrived, by AWS's clock.
+	At time.Time
+	State
+	// ControlPlane is nil if it was not observed. ControlPlaneErr is set if that is because AWS could not be read.
+	ControlPlane    *ControlPlane
+	ControlPlaneErr error
+	Kubernetes      Kubernetes
+	// Groups has the control-plane groups, and each other group that has marks or lacks a ready instance.
+	Groups map[topology.Ref]GroupDetails
+}
+
+// An Observer reads the running cluster. The reconcile, the probe, quorate check and the quorum gate all use it.
+type Observer struct {
+	Cluster string
+	AWS     Reader
+	// Etcd is nil if the members cannot be reached. Their health is then unknown.
+	Etcd EtcdProber
+	// Kubernetes is nil without credentials for the cluster's API.
+	Kubernetes KubernetesAPI
+	Now        func() time.Time
+}
+
+// An EtcdProber probes the health of etcd members. [etcdclient.Prober] implements it.
+type EtcdProber interface {
+	// Observe returns one report per cluster, in the given order. A member that could not be reached is never healthy.
+	Observe(ctx context.Context, clusters []etcdclient.Cluster) []etcdclient.Report
+}
+
+// A Request says what [Observer.Observe] reads.
+type Request struct {
+	// State has the cluster's AWS resources, from [Observe]. Want has the groups and the etcd members to expect.
+	State State
+	Want  topology.Topology
+	// Groups reads [Observation.Groups], which repairs need. Rolling says how long a worker may boot before AWS is asked about it.
+	Groups  bool
+	Rolling map[topology.Ref]topology.RollingUpdate
+	// Namespaces are those with system-critical pods. If it is empty, all are read.
+	Namespaces []string
+	// AllPods also reads the pods of other namespaces, and Addons the addons that kops has installed. Rollouts need both.
+	AllPods, Addons bool
+	// Recent may be a control plane that was read for the same Want. It is reused unless it is stale.
+	Recent *ControlPlane
+}
+
+// Observe reads the control plane, Kubernetes and the groups. What cannot be read is recorded in the observation.
+func (o Observer) Observe(ctx context.Context, req Request) Observation {
+	seen := Observation{State: req.State, ControlPlane: req.Recent}
+	nodes := ListNodes(ctx, o.Kubernetes)
+	var reading sync.WaitGroup
+	reading.Go(func() { seen.Kubernetes = o.readWorkloads(ctx, nodes, req) })
+	if req.Recent == nil || req.Recent.IsStale() || req.Recent.KubeNodes.HasAccess != nodes.HasAccess {
+		seen.ControlPlane, seen.ControlPlaneErr = o.readControlPlane(ctx, req.Want, req.State.Bindings, nodes)
+	}
+	if seen.ControlPlane != nil && req.Groups {
+		seen.Groups = o.readGroups(ctx, req, *seen.ControlPlane, nodes)
+	}
+	reading.Wait()
+	seen.At = o.Now()
+	return seen
+}
+
+// Refresh reads etcd and Kubernetes again, and keeps what AWS said in the last observation. It makes no request to AWS.
+func (o Observer) Refresh(ctx context.Context, last Observation, namespaces []string) Observation {
+	seen := last
+	if last.ControlPlane != nil {
+		controlPlane := *last.ControlPlane
+		controlPlane.KubeNodes = ListNodes(ctx, o.Kubernetes)
+		o.probeEtcd(ctx, &controlPlane)
+		seen.ControlPlane = &controlPlane
+		seen.Kubernetes = o.readWorkloads(ctx, controlPlane.KubeNodes, Request{Namespaces: namespaces})
+	}
+	seen.At = o.Now()
+	return seen
+}
+
+// Compact returns what [Observer.Refresh] needs of the observation. That is small enough to keep for each cluster of a fleet.
+func (o Observation) Compact() Observation {
+	var groups []topology.Resource
+	for _, g := range topology.Of[topology.AutoScalingGroup](o.Topology) {
+		groups = append(groups, topology.AutoScalingGroup{Name: g.Name, Role: g.Role, Min: g.Min})
+	}
+	compact := Observation{At: o.At}
+	compact.Topology, _ = topology.New(groups...) // cannot fail: the names are unique, and nothing is referenced
+	compact.Instances = o.Instances
+	compact.Facts = Facts{Desired: o.Facts.Desired, Marks: o.Facts.Marks}
+	compact.Kubernetes.Nodes.HasAccess = o.Kubernetes.Nodes.HasAccess
+	if o.ControlPlane != nil {
+		compact.ControlPlane = new(o.ControlPlane.Compact())
+	}
+	return compact
+}
+
+// HasControlPlane reports whether AWS has a control-plane group. It is false for a cluster that is yet to be created.
+func (s State) HasControlPlane() bool { return len(topology.ControlPlaneGroups(s.Topology)) > 0 }
+
+// IsScaledToZero reports whether there is a control plane, and its groups neither have nor allow an instance.
+func (s State) IsScaledToZero() bool {
+	return s.HasControlPlane() && !slices.ContainsFunc(topology.ControlPlaneGroups(s.Topology), func(g topology.AutoScalingGroup) bool {
+		return g.Max > 0 || len(topology.ActiveInstances(g.Ref(), s.Instances)) > 0
+	})
+}
+
+// CountInService counts the instances of a group that AWS has in service.
+func (s State) CountInService(group topology.Ref) int {
+	n := 0
+	for _, m := range s.Instances {
+		if m.Group == group && m.InService() {
+			n++
+		}
+	}
+	return n
+}
+
+// InstancesOf returns the instances of a group outside its warm pool, and those that it has detached.
+func (s State) InstancesOf(group topology.Ref) []topology.Instance {
+	return slices.DeleteFunc(slices.Clone(s.Instances), func(m topology.Instance) bool {
+		return m.IsInWarmPool() || m.Group != group && m.Detached != group
+	})
+}

@@ -1,0 +1,283 @@
+package actual
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
+	asgtypes "github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
+	"github.com/aws/aws-sdk-go-v2/service/ec2"
+	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
+
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/topology"
+)
+
+// A Reader reads the parts of AWS that change from second to second. [AWSReader] implements it, and documents the methods.
+type Reader interface {
+	ControlPlane(ctx context.Context, want topology.Topology, ids topology.Bindings) (Resources, error)
+	Group(ctx context.Context, name string) (Group, error)
+	LastLaunch(ctx context.Context, group string) (Launch, error)
+	Targets(ctx context.Context, balancers []topology.Ref, ids topology.Bindings) (Targets, error)
+	StatusCheck(ctx context.Context, instance string) StatusCheck
+	DescribeState(ctx context.Context, instance string) (state string, ended time.Time, err error)
+	ListAPIServers(ctx context.Context) ([]topology.Instance, error)
+	ZoneDown(ctx context.Context, zone string) (bool, error)
+	Snapshots(ctx context.Context) (Snapshots, error)
+	ImageOf(ctx context.Context, templateID, version string) (string, error)
+	IsImageGone(ctx context.Context, ami string) bool
+}
+
+// AWSReader is the [Reader] of one cluster.
+type AWSReader struct {
+	Clients awsapi.Clients
+	Cluster string
+}
+
+// ControlPlane concurrently reads the control-plane groups of want, their instances and targets, and the etcd volumes.
+func (r AWSReader) ControlPlane(ctx context.Context, want topology.Topology, ids topology.Bindings) (found Resources, err error) {
+	var names []string
+	var balancers []topology.Ref
+	for _, group := range topology.ControlPlaneGroups(want) {
+		names = append(names, group.Name)
+		balancers = append(balancers, BalancersOf(group)...)
+	}
+	err = awsapi.RunConcurrently(
+		func() (err error) { found.Groups, err = r.readGroups(ctx, names...); return },
+		func() (err error) { found.Instances, err = r.readInstances(ctx); return },
+		func() (err error) { found.Volumes, err = r.readVolumes(ctx, topology.EtcdVolumes(want), ids); return },
+		func() (err error) { found.Targets, err = r.Targets(ctx, topology.SortRefs(balancers), ids); return },
+	)
+	return found, err
+}
+
+// Group returns the current state of the named group, or a [*condition.WaitError] if AWS does not show it.
+func (r AWSReader) Group(ctx context.Context, name string) (Group, error) {
+	found, err := r.readGroups(ctx, name)
+	if err == nil && len(found) == 0 {
+		err = condition.Wait(condition.Of(condition.NotShownYet, "what", "the group"))
+	}
+	return found[name], err
+}
+
+func (r AWSReader) readGroups(ctx context.Context, names ...string) (map[string]Group, error) {
+	out, err := r.Clients.AutoScaling.DescribeAutoScalingGroups(ctx, &autoscaling.DescribeAutoScalingGroupsInput{AutoScalingGroupNames: names})
+	if err != nil {
+		return nil, fmt.Errorf("describe groups %s: %w", strings.Join(names, ", "), err)
+	}
+	groups := map[string]Group{}
+	for _, g := range out.AutoScalingGroups {
+		groups[aws.ToString(g.AutoScalingGroupName)] = GroupOf(g)
+	}
+	return groups, nil
+}
+
+// GroupOf converts an Auto Scaling group from the SDK's type to a [Group]. Of the tags it keeps only those in which
+// Quorate records the progress of rollouts and repairs.
+func GroupOf(g asgtypes.AutoScalingGroup) Group {
+	spec := awsapi.LaunchTemplateOf(g)
+	group := Group{
+		Marks: topology.Tags{}, UsesLaunchTemplate: spec != nil, Desired: int(aws.ToInt32(g.DesiredCapacity)), Deleting: aws.ToString(g.Status) != "",
+		Suspended: slices.ContainsFunc(g.SuspendedProcesses, func(p asgtypes.SuspendedProcess) bool { return aws.ToString(p.ProcessName) == "Launch" }),
+	}
+	if spec != nil {
+		group.Pinned = aws.ToString(spec.Version)
+	}
+	for _, t := range g.Tags {
+		if topology.IsMarkTag(aws.ToString(t.Key)) {
+			group.Marks[aws.ToString(t.Key)] = aws.ToString(t.Value)
+		}
+	}
+	for _, i := range g.Instances {
+		group.Instances = append(group.Instances, GroupInstance{
+			ID: aws.ToString(i.InstanceId), Lifecycle: string(i.LifecycleState), Health: aws.ToString(i.HealthStatus),
+		})
+	}
+	return group
+}
+
+// readInstances returns the cluster's pending and running control-plane instances, by instance ID.
+func (r AWSReader) readInstances(ctx context.Context) (map[string]Instance, error) {
+	instances, err := awsapi.Instances(ctx, r.Clients.EC2, &ec2.DescribeInstancesInput{Filters: []ec2types.Filter{
+		awsapi.Filter("tag:"+topology.TagCluster, r.Cluster), awsapi.Filter("tag:"+topology.TagRoleControl, "1"),
+		awsapi.Filter("instance-state-name", "pending", "running"),
+	}})
+	found := map[string]Instance{}
+	for _, i := range instances {
+		found[aws.ToString(i.InstanceId)] = instanceOf(i)
+	}
+	return found, err
+}
+
+// instanceOf converts an EC2 instance to an [Instance]. Missing or malformed tags give zero values.
+func instanceOf(i ec2types.Instance) Instance {
+	instance := Instance{
+		ID:               aws.ToString(i.InstanceId),
+		Version:          awsapi.TagValue(i.Tags, tagTemplateVersion),
+		Image:            aws.ToString(i.ImageId),
+		Launched:         aws.ToTime(i.LaunchTime),
+		HasReadyAfterTag: awsapi.TagValue(i.Tags, topology.TagReadyAfter) != "",
+	}
+	if i.Placement != nil {
+		instance.Zone = aws.ToString(i.Placement.AvailabilityZone)
+	}
+	instance.Leaving, _ = time.Parse(time.RFC3339, awsapi.TagValue(i.Tags, topology.TagLeaving))
+	instance.Transfers = ParseTransferAttempts(awsapi.TagValue(i.Tags, topology.TagLeadershipTransfer))
+	instance.EtcdVersions = awsapi.TagValue(i.Tags, topology.TagEtcdVersions)
+	instance.Address, _ = netip.ParseAddr(aws.ToString(i.PrivateIpAddress))
+	return instance
+}
+
+// readVolumes returns the tags and attachments of the given volumes. Volumes whose AWS ID is unknown are skipped.
+func (r AWSReader) readVolumes(ctx context.Context, volumes []topology.Volume, ids topology.Bindings) (map[topology.Ref]Volume, error) {
+	refsByID := map[string]topology.Ref{}
+	for _, v := range volumes {
+		if id, ok := ids.ID(v.Ref()); ok {
+			refsByID[id] = v.Ref()
+		}
+	}
+	if len(refsByID) == 0 {
+		return nil, nil
+	}
+	out, err := r.Clients.EC2.DescribeVolumes(ctx, &ec2.DescribeVolumesInput{VolumeIds: slices.Sorted(maps.Keys(refsByID))})
+	if err != nil {
+		return nil, fmt.Errorf("describe the etcd volumes: %w", err)
+	}
+	found := map[topology.Ref]Volume{}
+	for _, v := range out.Volumes {
+		volume := Volume{ID: aws.ToString(v.VolumeId), Tags: ec2Tags(v.Tags)}
+		for _, a := range v.Attachments {
+			volume.Attachments = append(volume.Attachments, Attachment{Instance: aws.ToString(a.InstanceId), State: string(a.State), Since: aws.ToTime(a.AttachTime)})
+		}
+		found[refsByID[volume.ID]] = volume
+	}
+	return found, nil
+}
+
+// StatusCheck reports whether the instance fails EC2's instance or system status check.
+func (r AWSReader) StatusCheck(ctx context.Context, instance string) StatusCheck {
+	out, err := r.Clients.EC2.DescribeInstanceStatus(ctx, &ec2.DescribeInstanceStatusInput{InstanceIds: []string{instance}})
+	if err != nil {
+		return StatusCheck{Err: err}
+	}
+	impaired := func(check *ec2types.InstanceStatusSummary) bool {
+		return check != nil && check.Status == ec2types.SummaryStatusImpaired
+	}
+	return StatusCheck{Impaired: slices.ContainsFunc(out.InstanceStatuses, func(s ec2types.InstanceStatus) bool {
+		return impaired(s.InstanceStatus) || impaired(s.SystemStatus)
+	})}
+}
+
+// DescribeState returns the EC2 state of an instance, or [StateNotListed] if EC2 does not list it. ended is when the instance was
+// told to stop or terminate, or zero if EC2 does not say.
+func (r AWSReader) DescribeState(ctx context.Context, instance string) (state string, ended time.Time, err error) {
+	out, err := r.Clients.EC2.DescribeInstances(ctx, &ec2.DescribeInstancesInput{Filters: []ec2types.Filter{awsapi.Filter("instance-id", instance)}})
+	if err != nil {
+		return "", time.Time{}, fmt.Errorf("describe instance %s: %w", instance, err)
+	}
+	for _, r := range out.Reservations {
+		for _, i := range r.Instances {
+			if i.State != nil {
+				return string(i.State.Name), parseTransitionTime(aws.ToString(i.StateTransitionReason)), nil
+			}
+		}
+	}
+	return StateNotListed, time.Time{}, nil
+}
+
+// parseTransitionTime extracts the time from a state transition reason such as "User initiated (2026-11-21 03:20:00 GMT)". It
+// returns the zero time if there is none.
+func parseTransitionTime(reason string) time.Time {
+	_, text, _ := strings.Cut(reason, "(")
+	text, _, _ = strings.Cut(text, ")")
+	at, _ := time.Parse("2006-01-02 15:04:05 MST", text)
+	return at
+}
+
+// ListAPIServers lists the control-plane and API server instances that are not terminated. It searches by tag, so it also finds
+// instances that are detached from their group. Only ID, Role and State are filled in.
+func (r AWSReader) ListAPIServers(ctx context.Context) (found []topology.Instance, err error) {
+	instances, err := awsapi.Instances(ctx, r.Clients.EC2, &ec2.DescribeInstancesInput{Filters: []ec2types.Filter{
+		awsapi.Filter("tag:"+topology.TagCluster, r.Cluster),
+		awsapi.Filter("tag-key", topology.TagRoleControl, topology.TagRoleMaster, topology.TagRoleAPI),
+		awsapi.Filter("instance-state-name", "pending", "running", "stopping", "stopped", "shutting-down"),
+	}})
+	for _, i := range instances {
+		found = append(found, topology.Instance{ID: aws.ToString(i.InstanceId), Role: topology.RoleOf(ec2Tags(i.Tags)), State: string(i.State.Name)})
+	}
+	return found, err
+}
+
+// ZoneDown reports whether AWS lists the availability zone in a state other than available.
+func (r AWSReader) ZoneDown(ctx context.Context, zone string) (bool, error) {
+	out, err := r.Clients.EC2.DescribeAvailabilityZones(ctx, &ec2.DescribeAvailabilityZonesInput{ZoneNames: []string{zone}})
+	if err != nil {
+		return false, fmt.Errorf("describe zone %s: %w", zone, err)
+	}
+	return slices.ContainsFunc(out.AvailabilityZones, func(z ec2types.AvailabilityZone) bool {
+		return z.State != "" && z.State != ec2types.AvailabilityZoneStateAvailable
+	}), nil
+}
+
+// maxActivities is how many scaling activities of a group are read. It covers more than an hour of failed launches.
+const maxActivities = 50
+
+// LastLaunch summarizes a group's recent launch attempts: when the last one that did not fail started, and, if later ones
+// failed, since when and with which message.
+func (r AWSReader) LastLaunch(ctx context.Context, group string) (Launch, error) {
+	out, err := r.Clients.AutoScaling.DescribeScalingActivities(ctx, &autoscaling.DescribeScalingActivitiesInput{
+		AutoScalingGroupName: aws.String(group), MaxRecords: aws.Int32(maxActivities),
+	})
+	if err != nil {
+		return Launch{}, fmt.Errorf("list the activities of %s: %w", group, err)
+	}
+	var last Launch
+	for i, a := range out.Activities { // newest first
+		if i == maxActivities-1 {
+			last.Succeeded = aws.ToTime(a.StartTime) // the list is cut off here, so assume that an older launch succeeded
+		}
+		if !strings.HasPrefix(aws.ToString(a.Description), "Launching") {
+			continue
+		}
+		if a.StatusCode != asgtypes.ScalingActivityStatusCodeFailed {
+			last.Succeeded = aws.ToTime(a.StartTime)
+			break
+		}
+		last.Failure = cmp.Or(last.Failure, aws.ToString(a.StatusMessage))
+		last.Since = aws.ToTime(a.StartTime)
+	}
+	return last, nil
+}
+
+// ImageOf returns the AMI ID of a launch template version, or "" if the template or its AMI is unknown.
+func (r AWSReader) ImageOf(ctx context.Context, templateID, version string) (string, error) {
+	if templateID == "" {
+		return "", nil
+	}
+	out, err := r.Clients.EC2.DescribeLaunchTemplateVersions(ctx, &ec2.DescribeLaunchTemplateVersionsInput{
+		LaunchTemplateId: &templateID, Versions: []string{version},
+	})
+	if err != nil {
+		return "", fmt.Errorf("describe version %s of %s: %w", version, templateID, err)
+	}
+	for _, v := range out.LaunchTemplateVersions {
+		if v.LaunchTemplateData != nil {
+			return aws.ToString(v.LaunchTemplateData.ImageId), nil
+		}
+	}
+	return "", nil
+}
+
+// IsImageGone reports whether EC2 answers, and no longer lists the AMI.
+func (r AWSReader) IsImageGone(ctx context.Context, ami string) bool {
+	images, err := awsapi.Images(ctx, r.Clients.EC2, &ec2.DescribeImagesInput{ImageIds: []string{ami}})
+	return err == nil && len(images) == 0
+}

@@ -1,0 +1,72 @@
+package actual
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	classicelb "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancing"
+	elb "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancingv2"
+
+	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/topology"
+)
+
+// Targets returns the state of each instance, by instance ID, for each target group or Classic load balancer in refs.
+func (r AWSReader) Targets(ctx context.Context, refs []topology.Ref, ids topology.Bindings) (Targets, error) {
+	results, err := awsapi.MapConcurrently(ctx, refs, func(ctx context.Context, ref topology.Ref) (map[string]TargetState, error) {
+		id, ok := ids.ID(ref)
+		switch {
+		case !ok:
+			return nil, fmt.Errorf("%s has no id yet", ref)
+		case ref.Kind == topology.KindClassicELB:
+			return ReadClassicHealth(ctx, r.Clients.ClassicELB, id)
+		}
+		return ReadTargetHealth(ctx, r.Clients.ELB, id)
+	})
+	targets := Targets{}
+	for i, ref := range refs {
+		targets[ref] = results[i]
+	}
+	return targets, err
+}
+
+// ReadTargetHealth returns the state of each instance in a target group, by instance ID.
+func ReadTargetHealth(ctx context.Context, api elb.DescribeTargetHealthAPIClient, arn string) (map[string]TargetState, error) {
+	out, err := api.DescribeTargetHealth(ctx, &elb.DescribeTargetHealthInput{TargetGroupArn: &arn})
+	if err != nil {
+		return nil, fmt.Errorf("read the target health of %s: %w", arn, err)
+	}
+	byInstance := map[string]TargetState{}
+	for _, d := range out.TargetHealthDescriptions {
+		if d.Target != nil && d.TargetHealth != nil {
+			byInstance[aws.ToString(d.Target.Id)] = TargetState(d.TargetHealth.State)
+		}
+	}
+	return byInstance, nil
+}
+
+// classicDraining is the description of an instance whose connections are being drained. There is no state for this: the
+// instance stays InService (docs.aws.amazon.com/elasticloadbalancing/latest/APIReference/API_InstanceState.html).
+const classicDraining = "Instance deregistration currently in progress."
+
+// ReadClassicHealth returns the state of each instance behind a Classic load balancer, by instance ID. The states are translated to
+// those of target groups.
+func ReadClassicHealth(ctx context.Context, api classicelb.DescribeInstanceHealthAPIClient, name string) (map[string]TargetState, error) {
+	out, err := api.DescribeInstanceHealth(ctx, &classicelb.DescribeInstanceHealthInput{LoadBalancerName: &name})
+	if err != nil {
+		return nil, fmt.Errorf("read the instance health of %s: %w", name, err)
+	}
+	byInstance := map[string]TargetState{}
+	for _, s := range out.InstanceStates {
+		state := TargetUnhealthy
+		switch {
+		case aws.ToString(s.Description) == classicDraining:
+			state = TargetDraining
+		case aws.ToString(s.State) == "InService":
+			state = TargetHealthy
+		}
+		byInstance[aws.ToString(s.InstanceId)] = state
+	}
+	return byInstance, nil
+}

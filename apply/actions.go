@@ -1,0 +1,156 @@
+package apply
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/quorate/quorate/apply/action"
+	"github.com/quorate/quorate/apply/disruption"
+	"github.com/quorate/quorate/apply/resource"
+	"github.com/quorate/quorate/condition"
+)
+
+// execute logs a decision about out.Ref, and carries it out. It returns nil, a [*condition.WaitError] or a failure.
+func (e *executor) execute(ctx context.Context, operation string, d action.Decision, out *Outcome) error {
+	e.logDecision(operation, out.Ref, d.String(), condition.First(d.Failure, d.Wait))
+	if err := e.doAll(ctx, d.Actions, out); err != nil {
+		return err
+	}
+	return d.Err()
+}
+
+func (e *executor) logDecision(operation string, subject any, actions string, reason condition.Condition) {
+	if actions != "" || reason.Code != "" {
+		e.in.Log.Debug("decision", "operation", operation, "subject", subject, "actions", actions, "reason", reason.String())
+	}
+}
+
+func (e *executor) doAll(ctx context.Context, actions []action.Action, out *Outcome) error {
+	for _, a := range actions {
+		if err := e.do(ctx, a, out); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// do carries out one action, and sets out.Acted unless that is only a check.
+func (e *executor) do(ctx context.Context, a action.Action, out *Outcome) (err error) {
+	switch a := a.(type) {
+	case action.Each:
+		for _, each := range a {
+			err = errors.Join(err, e.do(ctx, each, out))
+		}
+		return err
+	case action.BestEffort:
+		_ = e.do(ctx, action.Each(a), out) // the log of AWS writes has the failures
+		return nil
+	case action.CheckPause:
+		return e.cfg.CheckPause.Allow(ctx, disruption.Start)
+	case action.ConfirmCommit:
+		if e.in.ConfirmCommit == nil {
+			return nil
+		}
+		return e.in.ConfirmCommit(ctx)
+	case action.CheckGate:
+		_, err = e.gate.PermitChange(ctx, a.Group, a.What)
+		return err
+	case action.AwaitTakeover:
+		return e.resources.Takeovers.Await(ctx, resource.Takeover{Step: a.Step, Plan: e.in.Plan, Want: e.in.Want})
+	case action.AwaitCapacity:
+		return e.remover.AwaitCapacity(ctx, a.Group)
+	case action.AwaitVolumeGrowth:
+		return e.resources.AwaitVolumeGrowth(ctx, a.Change, e.in.Have())
+	case action.RollWorkers:
+		acted, err := e.remover.Roll(ctx, a.Group)
+		out.Acted = out.Acted || acted
+		return err
+	}
+	out.Acted = true
+	e.gate.MarkChanged() // before the change is made, because other steps run concurrently
+	return e.write(ctx, a)
+}
+
+func (e *executor) changeResource(ctx context.Context, a action.Action) error {
+	r := e.resources
+	switch a := a.(type) {
+	case action.Create:
+		return r.Create(ctx, a.Resource)
+	case action.Update:
+		return r.Update(ctx, a.Change)
+	case action.Delete:
+		if err := e.remover.DeregisterAllInstances(ctx, a.Resource.Ref()); err != nil {
+			return wrap(err, "deregister its instances")
+		}
+		return r.Delete(ctx, a.Resource)
+	case action.FinishTakeover:
+		return r.Takeovers.Finish(ctx, resource.Takeover{Step: a.Step, Plan: e.in.Plan, Want: e.in.Want})
+	case action.PutObject:
+		return wrap(r.PutObject(ctx, a.Store, a.Path, a.Content), "write %s/%s", a.Store, a.Path)
+	case action.TagInstance:
+		return wrap(r.Groups.TagInstance(ctx, a.Instance, a.Key, a.Value), "tag %s with %s", a.Instance, a.Key)
+	case action.UntagInstance:
+		return wrap(r.Groups.UntagInstance(ctx, a.Instance, a.Key), "remove the tag %s from %s", a.Key, a.Instance)
+	case action.CreateVolume:
+		return wrap(r.CreateVolume(ctx, a.Volume, a.Token), "create %s", a.Volume.Ref())
+	case action.RetireVolume:
+		return wrap(r.RetireVolume(ctx, a.ID, a.Volume, a.Reason, a.Tags), "retire %s", a.ID)
+	case action.DeleteVolume:
+		return r.DeleteVolume(ctx, a.Volume)
+	case action.DetachVolume:
+		return wrap(r.DetachVolume(ctx, a.Volume, a.Instance, a.Force), "detach %s from %s", a.Volume, a.Instance)
+	case action.Snapshot:
+		return wrap(r.Snapshots.BackUp(ctx, a.Etcd, a.Member, a.Volume), "snapshot %s of etcd %s", a.Volume.ID, a.Etcd)
+	case action.PruneSnapshots:
+		return r.Snapshots.Prune(ctx, a.Snapshots, a.Etcd)
+	}
+	return e.changeGroup(ctx, a)
+}
+
+func (e *executor) changeGroup(ctx context.Context, a action.Action) error {
+	r := e.resources
+	undrained := e.remover.WithoutDrain()
+	switch a := a.(type) {
+	case action.Mark:
+		return wrap(r.Groups.SetMark(ctx, a.Group, a.Key, a.Value.String()), "tag %s with %s", a.Group, a.Key)
+	case action.Unmark:
+		return wrap(r.Groups.Unmark(ctx, a.Group, a.Keys), "remove the tags %v from %s", a.Keys, a.Group)
+	case action.ArchiveBootFiles:
+		return wrap(r.BootFiles.Archive(ctx, a.Group, a.Version), "archive the boot files of version %s", a.Version)
+	case action.CorrectBootFiles:
+		return wrap(r.BootFiles.CorrectDrift(ctx, a.Change), "correct the boot files")
+	case action.Pin:
+		return wrap(r.BootFiles.Pin(ctx, a.Group), "pin the new launch template")
+	case action.RollBack:
+		return wrap(r.BootFiles.RollBack(ctx, a.Group, a.Version), "roll %s back to version %s", a.Group, a.Version)
+	case action.StartGroup:
+		return wrap(r.Groups.SetMinSize(ctx, a.Group, a.Min, a.SubnetIDs), "start %s", a.Group.Name)
+	case action.DeleteWorkers:
+		return e.remover.DeleteGroup(ctx, a.Group, a.Hold)
+	case action.DrainForStop:
+		return wrap(e.remover.DrainForStop(ctx, a.Group), "drain %s", a.Group.Name)
+	case action.Terminate:
+		if a.InGroup {
+			return wrap(undrained.TerminateInGroup(ctx, a.Instance), "terminate %s", a.Instance)
+		}
+		return wrap(undrained.Terminate(ctx, a.Instance), "terminate %s", a.Instance)
+	case action.DetachInstance:
+		return wrap(undrained.Detach(ctx, a.Group, a.Instance), "detach %s from %s", a.Instance, a.Group)
+	case action.SetDesiredToZero:
+		return wrap(undrained.SetDesiredToZero(ctx, a.Group), "scale %s to zero", a.Group)
+	case action.ScaleToZero:
+		return wrap(undrained.ScaleToZero(ctx, a.Group, a.Max), "scale %s to zero", a.Group.Name)
+	case action.DeleteGroup:
+		return undrained.DeleteGroup(ctx, a.Group)
+	}
+	return fmt.Errorf("%T cannot be carried out here", a)
+}
+
+// wrap says what was being done when err happened. A step's own effect and resource are added by [Outcome.setState].
+func wrap(err error, format string, args ...any) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("%s: %w", fmt.Sprintf(format, args...), err)
+}

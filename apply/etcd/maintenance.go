@@ -1,0 +1,198 @@
+// Package etcd decides how etcd is maintained, and how its members are replaced. It does no I/O.
+//
+// [Next] chooses the next compaction or defragmentation, and nospace.go handles the alarm NOSPACE. member.go gives the members of
+// a control-plane node new volumes.
+package etcd
+
+import (
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/apply/disruption"
+	"github.com/quorate/quorate/apply/input"
+	"github.com/quorate/quorate/apply/quorum"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/topology"
+)
+
+// A MaintenancePolicy says which routine maintenance a run may do. The zero value allows none. NOSPACE is repaired regardless.
+type MaintenancePolicy struct {
+	// Threshold is the size of a fragmented database, in percent of its quota, at which it is defragmented. Zero turns off both
+	// this and routine compaction.
+	Threshold int
+	// Scheduled is set while a scheduled defragmentation is due.
+	Scheduled bool
+	// Hold is why no routine defragmentation may start, such as a closed maintenance window.
+	Hold condition.Condition
+	// Quotas are the quotas from the manifests in bytes, by etcd cluster. A missing entry means [etcdclient.DefaultQuota].
+	Quotas map[string]int64
+	// Compacted is how many bytes were in use after the last compaction, by etcd cluster, where that is known.
+	Compacted map[string]int64
+}
+
+// Input is what maintenance is decided from. Current is observed again after each task.
+type Input struct {
+	input.Cluster
+	Current health.ControlPlane
+	Policy  MaintenancePolicy
+	// Unrouted are the full etcd clusters that can be reached only through the Kubernetes API, with which no new node can register.
+	Unrouted []string
+}
+
+// The operations of a [Task].
+const (
+	Compact    = "compact"
+	Defragment = "defragment"
+	Disarm     = "disarm"
+	MoveLeader = "move leader"
+)
+
+// A Task is the next call to one etcd cluster. Without an operation, Reason is what to report, and nothing more is due.
+type Task struct {
+	Operation, Member string
+	// Phase says whether a pause stops it.
+	Phase  disruption.Phase
+	Reason condition.Condition
+}
+
+// Progress is what this reconcile has tried on one etcd cluster. It is not stored: the remaining work follows from the sizes and
+// alarms that etcd reports.
+type Progress struct {
+	// HadAlarm is set if the cluster had the alarm NOSPACE before the first task.
+	HadAlarm bool
+	Tried    []Task
+	// Obstacle is why the last task was not done.
+	Obstacle condition.Condition
+}
+
+func (p Progress) hasTried(operation string) bool {
+	return slices.ContainsFunc(p.Tried, func(t Task) bool { return t.Operation == operation })
+}
+
+// Next returns the next task that frees space in an etcd cluster.
+func Next(in Input, etcd string, done Progress) Task {
+	if done.HadAlarm {
+		return repairNoSpace(in, etcd, done)
+	}
+	if done.Obstacle.Code != "" {
+		return Task{Reason: done.Obstacle}
+	}
+	// kube-apiserver compacts every five minutes. This is for churn that would fill the quota before it does.
+	report := in.Current.EtcdReport(etcd)
+	size := report.WorstSize()
+	grown := size.Percent(size.InUse-in.Policy.Compacted[etcd]) >= compactAgainPercent
+	if len(done.Tried) == 0 && in.Policy.Threshold > 0 && size.Percent(size.InUse) >= etcdclient.WarnPercent && grown {
+		return compactHistory(report)
+	}
+	return defragmentNext(report, done, in.Policy.isDue, in.mayDefragment)
+}
+
+func compactHistory(r etcdclient.Report) Task {
+	if r.Leader == "" {
+		return Task{Reason: condition.Of(condition.EtcdHealthUnknown, "etcd", r.Name, "members", "its members")}
+	}
+	return Task{Operation: Compact, Reason: condition.Of(condition.EtcdCompacted, "etcd", r.Name, "revision", r.Revision)}
+}
+
+// defragmentNext takes the members that are due one at a time, and the leader last. gate returns a reason to wait.
+func defragmentNext(r etcdclient.Report, done Progress, isDue func(etcdclient.Size) bool, gate func(etcd, member string) condition.Condition) Task {
+	member := nextToDefragment(r, func(name string) bool {
+		return isDue(r.Sizes[name]) && !slices.ContainsFunc(done.Tried, func(t Task) bool { return t.Operation == Defragment && t.Member == name })
+	})
+	if member == "" {
+		return Task{}
+	}
+	if wait := gate(r.Name, member); wait.Code != "" {
+		return Task{Reason: wait}
+	}
+	if member == r.Leader && len(r.Members) > 1 && !done.hasTried(MoveLeader) {
+		return Task{Operation: MoveLeader, Member: member}
+	}
+	size := r.Sizes[member]
+	reason := condition.Of(condition.EtcdDefragmented, "member", member, "etcd", r.Name, "size", printable.Bytes(size.File), "free", printable.Bytes(size.Free()))
+	return Task{Operation: Defragment, Member: member, Reason: reason}
+}
+
+// nextToDefragment returns the first follower that is due, or else the leader if it is due, or else "".
+func nextToDefragment(r etcdclient.Report, due func(member string) bool) (next string) {
+	for _, member := range r.Members {
+		switch {
+		case !due(member.Name):
+		case member.Name != r.Leader:
+			return member.Name
+		default:
+			next = member.Name
+		}
+	}
+	return next
+}
+
+// minDefragGain is the least free space, in bytes, that is worth a defragmentation. It is more than a defragmentation leaves
+// behind, so a member is not due again right after one.
+const minDefragGain = 256 << 10
+
+// compactAgainPercent of the quota must have been written since the last compaction. Otherwise every reconcile would compact a
+// database that is nearly full of live data, and break its clients' paginated lists.
+const compactAgainPercent = 3
+
+// isDue reports whether a member needs a routine defragmentation. etcd reuses free pages, so a few are not worth an outage.
+func (p MaintenancePolicy) isDue(s etcdclient.Size) bool {
+	overThreshold := p.Threshold > 0 && s.Percent(s.File) >= float64(p.Threshold) && s.Free() >= s.File/4
+	scheduled := p.Scheduled && s.Free() >= s.File/10
+	return s.Free() >= minDefragGain && (overThreshold || scheduled)
+}
+
+// mayDefragment returns why a routine defragmentation of the member must wait, or the zero condition. The policy must allow it,
+// no rollout may be in progress, all nodes must be ready, and every etcd cluster must keep its quorum without the member's node.
+func (in Input) mayDefragment(etcd, member string) condition.Condition {
+	s := in.Current
+	if in.Policy.Hold.Code != "" {
+		return in.Policy.Hold
+	}
+	for _, marks := range in.Facts.Marks {
+		if topology.ParseMarks(marks).RolledFrom.IsSet() {
+			return condition.Of(condition.EtcdDefragWaits, "etcd", etcd, "why", "a rollout is in progress")
+		}
+	}
+	if n, found := s.FindUnreadyNode(topology.Ref{}); found {
+		return condition.Of(condition.EtcdDefragWaits, "etcd", etcd, "why", n.Zone+": "+n.NotReady[0].String())
+	}
+	if verdict := quorum.CheckRemoval(s, s.GroupOf(etcd, member)); verdict.Answer != quorum.Proceed {
+		return condition.Of(condition.EtcdDefragWaits, "etcd", etcd, "why", verdict.Reason)
+	}
+	return condition.Condition{}
+}
+
+// Maintenance is what one run did to free space in etcd.
+type Maintenance struct {
+	Actions []MaintenanceAction
+	// Postponed is why a routine defragmentation that is due was not done.
+	Postponed condition.Condition
+}
+
+// A MaintenanceAction is one compaction, defragmentation or disarming of an alarm.
+type MaintenanceAction struct {
+	// Operation is one of [MaintenanceOperations]. Member is only set for a defragmentation.
+	Operation, Etcd, Member string
+	// Reason says what was done, or why it failed.
+	Reason condition.Condition
+	Failed bool
+	Began  time.Time
+	Took   time.Duration
+}
+
+// MaintenanceOperations are the values of [MaintenanceAction.Operation].
+var MaintenanceOperations = []string{Compact, Defragment, Disarm}
+
+// Compacted reports whether this run compacted the etcd cluster.
+func (m Maintenance) Compacted(etcd string) bool {
+	return slices.ContainsFunc(m.Actions, func(a MaintenanceAction) bool { return a.Operation == Compact && a.Etcd == etcd && !a.Failed })
+}
+
+// Unfinished reports that a round of defragmentation has begun, and stopped before its last member.
+func (m Maintenance) Unfinished() bool {
+	return m.Postponed.Code != "" && slices.ContainsFunc(m.Actions, func(a MaintenanceAction) bool { return a.Operation == Defragment && !a.Failed })
+}

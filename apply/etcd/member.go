@@ -1,0 +1,152 @@
+package etcd
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/apply/action"
+	"github.com/quorate/quorate/apply/input"
+	"github.com/quorate/quorate/apply/quorum"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/topology"
+)
+
+// The step of a node's first volume gives all its members new, empty volumes (ADR 46):
+//
+//  1. [AdmitReplacement]. The node is then taken out of service, once etcd keeps its quorum without it.
+//  2. [StopGroup] and [TerminateMembers].
+//  3. [RetireVolumes]. Until then, a revert restores the old members.
+//  4. [AddMembers].
+//
+// After a crash before stage 3, the next plan has the same step. After stage 3, it has the remaining creations and changes.
+
+const (
+	gib = 1 << 30
+	// walReserve is the disk space that etcd needs beside its database: five WAL files of 64 MB, one in preparation, and raft
+	// snapshots.
+	walReserve = gib / 2
+)
+
+// AdmitReplacement waits or fails if the new member could not join, or could not hold the data.
+func AdmitReplacement(plan diff.Plan, s health.ControlPlane, group topology.Ref) action.Decision {
+	for _, c := range plan.ReplacedVolumes(group) {
+		want, _ := c.Want.(topology.Volume)
+		for _, report := range s.Etcd {
+			if report.Name != want.EtcdCluster {
+				continue
+			}
+			if len(report.Versions) > 1 { // etcd-manager replaces no member then
+				return action.Wait(condition.Of(condition.EtcdUpgrades, "etcd", report.Name, "versions", strings.Join(report.Versions, " and ")))
+			}
+			var largest int64
+			for _, size := range report.Sizes {
+				largest = max(largest, size.File)
+			}
+			// A defragmentation, or a snapshot from the leader, needs room for a second copy.
+			if least := (2*largest + walReserve + gib - 1) / gib; c.Has("sizeGiB") && int64(want.SizeGiB) < least {
+				return action.Decision{Failure: condition.Of(condition.VolumeTooSmall, "etcd", report.Name, "size", want.SizeGiB, "least", least)}
+			}
+		}
+	}
+	return action.Do(action.ConfirmCommit{})
+}
+
+// StopGroup keeps the group from launching another instance for the old volumes.
+func StopGroup(m diff.MemberReplacement) action.Decision {
+	return action.Do(action.SetDesiredToZero{Group: m.From.Name})
+}
+
+// TerminateMembers terminates the instances of the stopped group. isDown says that none of their members works. In a zone that
+// is down, a termination may fail for hours, and [ListStaleInstances] finds the instance later.
+func TerminateMembers(stopped actual.Group, isDown bool) action.Decision {
+	var terminations []action.Action
+	for _, i := range stopped.Instances {
+		terminations = append(terminations, action.Terminate{Instance: i.ID, InGroup: topology.IsActiveLifecycle(i.Lifecycle)})
+	}
+	if isDown {
+		return action.Do(action.BestEffort(terminations))
+	}
+	return action.Do(terminations...)
+}
+
+// RetireVolumes retires the volumes of the old members, and records on them which instances may still run those.
+func RetireVolumes(in input.Cluster, m diff.MemberReplacement, stopped actual.Group, commit string) (d action.Decision) {
+	var instances []string
+	for _, i := range stopped.Instances {
+		instances = append(instances, i.ID)
+	}
+	for _, c := range in.Plan.ReplacedVolumes(m.From.Ref()) {
+		old, _ := c.Have.(topology.Volume)
+		d.Actions = append(d.Actions, action.RetireVolume{
+			Volume: old,
+			ID:     in.Bindings[c.Ref],
+			Reason: fmt.Sprintf("member %s was replaced by commit %.10s", old.Member, commit),
+			Tags:   topology.Tags{topology.TagRetiredInstance: strings.Join(instances, " ")},
+		})
+	}
+	return d
+}
+
+// AddMembers creates the new volumes, and starts the group with the launch template that is known to work. It does not leave
+// that to the next plan, so that a pause or the end of a maintenance window cannot leave the control plane one node short.
+func AddMembers(plan diff.Plan, m diff.MemberReplacement, ids topology.Bindings) (d action.Decision) {
+	for _, c := range plan.ReplacedVolumes(m.From.Ref()) {
+		d.Actions = append(d.Actions, action.Create{Resource: c.Want})
+	}
+	rejoins := condition.Of(condition.MemberRejoins, "from", m.From.Zones[0], "to", m.To.Zones[0])
+	if m.To.Name != m.From.Name {
+		return d.Then(action.Do(action.Create{Resource: m.To})).ThenWait(rejoins)
+	}
+	start := action.StartGroup{Group: m.From, Min: 1}
+	if !slices.Equal(m.To.Subnets, m.From.Subnets) {
+		for _, subnet := range m.To.Subnets {
+			id, exists := ids.ID(subnet)
+			if !exists {
+				return d.ThenWait(condition.Of(condition.NotShownYet, "what", subnet))
+			}
+			start.SubnetIDs = append(start.SubnetIDs, id)
+		}
+	}
+	return d.Then(action.Do(start)).ThenWait(rejoins)
+}
+
+// RestartIfNeeded starts a group that an earlier attempt has left at zero, if the gate has closed since. Its members may be
+// needed for quorum.
+func RestartIfNeeded(m diff.MemberReplacement, verdict *quorum.Verdict) action.Decision {
+	if m.From.Min > 0 || verdict == nil || verdict.Answer == quorum.Proceed {
+		return action.Decision{}
+	}
+	return action.Do(action.StartGroup{Group: m.From, Min: 1})
+}
+
+// A StaleInstance still runs, although its etcd members were replaced.
+type StaleInstance struct {
+	Terminate action.Terminate
+	// IfRefused makes its group launch a replacement anyway.
+	IfRefused action.Decision
+	Reason    condition.Condition
+}
+
+// ListStaleInstances returns the instances that AWS could not terminate when their members were replaced.
+func ListStaleInstances(in input.Cluster) (all []StaleInstance) {
+	for _, m := range in.Instances {
+		ranOnIt := func(v topology.RetiredVolume) bool { return slices.Contains(strings.Fields(v.Instance), m.ID) }
+		if m.State == "shutting-down" || !slices.ContainsFunc(in.Facts.RetiredVolumes, ranOnIt) {
+			continue
+		}
+		inGroup := !m.Group.IsZero() && topology.IsActiveLifecycle(m.Lifecycle)
+		stale := StaleInstance{
+			Terminate: action.Terminate{Instance: m.ID, InGroup: inGroup},
+			Reason:    condition.Of(condition.StaleInstance, "instance", m.ID, "zone", m.Zone),
+		}
+		if _, wanted := in.Want.Get(m.Group); wanted && inGroup {
+			stale.IfRefused = action.Do(action.DetachInstance{Group: m.Group.Name, Instance: m.ID})
+		}
+		all = append(all, stale)
+	}
+	return all
+}

@@ -1,0 +1,148 @@
+package etcd
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/apply/disruption"
+	"github.com/quorate/quorate/apply/quorum"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/topology"
+)
+
+// repairNoSpace frees as much space as possible, and disarms the alarm if that is enough. It reports nothing if a rollout raises
+// the quota.
+func repairNoSpace(in Input, etcd string, done Progress) Task {
+	disarmed := condition.Of(condition.EtcdDisarmed, "etcd", etcd)
+	if done.hasTried(Disarm) {
+		return Task{Reason: condition.First(done.Obstacle, disarmed)}
+	}
+	report := in.Policy.withQuotas(in.Current.EtcdReport(etcd))
+	diagnosis := in.Policy.DiagnoseNoSpace(report)
+	raisesQuota := diagnosis.Code == condition.EtcdQuotaPending && in.replacesNodes()
+	switch task := reclaimSpace(in, report, done, raisesQuota); {
+	case task.Operation != "":
+		task.Phase = disruption.Repair
+		return task
+	case len(report.NoSpace) > 0 && allMembersHaveSpace(report):
+		return Task{Operation: Disarm, Phase: disruption.Repair, Reason: disarmed}
+	case raisesQuota:
+		return Task{Reason: in.awaitRoute()}
+	case task.Reason.Code != "":
+		return Task{Reason: task.Reason.Prefix("etcd " + etcd + " rejects writes (NOSPACE): ")}
+	}
+	return Task{Reason: diagnosis}
+}
+
+// reclaimSpace compacts the etcd cluster, and then defragments the members that would shrink.
+func reclaimSpace(in Input, r etcdclient.Report, done Progress, raisesQuota bool) Task {
+	size := r.WorstSize()
+	switch _, isRolling := in.Current.FindUnreadyNode(topology.Ref{}); {
+	case done.Obstacle.Code != "":
+		return Task{Reason: done.Obstacle}
+	case done.hasTried(Compact):
+		return defragmentNext(r, done, isWorthDefragmenting, in.mayDefragmentFull)
+	case isRolling && raisesQuota, size.Percent(size.File) < 50: // or space was freed already
+		return Task{}
+	}
+	return compactHistory(r)
+}
+
+// MayReplaceReadOnly returns the zero condition if a working node may be replaced although the API is read-only. Neither the
+// drain nor the health checks work then, so that is only worth it for a rollout that raises the quota enough.
+func MayReplaceReadOnly(in Input) condition.Condition {
+	for _, report := range in.Current.Etcd {
+		if reason := in.Policy.DiagnoseNoSpace(report); health.BlocksAPI(report) && reason.Code != condition.EtcdQuotaPending {
+			return reason
+		}
+	}
+	return in.awaitRoute()
+}
+
+func (in Input) awaitRoute() condition.Condition {
+	if len(in.Unrouted) == 0 {
+		return condition.Condition{}
+	}
+	return condition.Of(condition.EtcdNeedsRoute, "etcd", in.Unrouted[0])
+}
+
+// DiagnoseNoSpace says what an etcd cluster with the NOSPACE alarm needs:
+//
+//   - [condition.EtcdQuotaPending] if the manifests have a larger quota than a member, and the data fits it,
+//   - [condition.EtcdNoSpace] if the data fits the quota of every member,
+//   - otherwise [condition.EtcdFull], with the quota to commit.
+//
+// History that is not compacted yet counts as data.
+func (p MaintenancePolicy) DiagnoseNoSpace(r etcdclient.Report) condition.Condition {
+	r = p.withQuotas(r)
+	size := r.WorstSize()
+	wanted := etcdclient.Size{Quota: p.wantedQuota(r.Name)}
+	for _, s := range r.Sizes {
+		if !isWorthDefragmenting(s) {
+			size.InUse = max(size.InUse, s.File)
+		}
+	}
+	switch {
+	case len(r.Sizes) > 0 && wanted.Quota > size.Quota && wanted.Percent(size.InUse) < etcdclient.FullPercent:
+		return condition.Of(condition.EtcdQuotaPending, "etcd", r.Name, "quota", printable.Bytes(wanted.Quota))
+	case size.Percent(size.InUse) < etcdclient.FullPercent:
+		return condition.Of(condition.EtcdNoSpace, "etcd", r.Name)
+	}
+	return condition.Of(condition.EtcdFull, "etcd", r.Name, "used", printable.Bytes(size.InUse), "quota", printable.Bytes(size.Quota), "bytes", health.AdvisedQuota(size))
+}
+
+// withQuotas returns a copy of the report in which members that did not report a quota have the one from the manifests.
+func (p MaintenancePolicy) withQuotas(r etcdclient.Report) etcdclient.Report {
+	sizes := map[string]etcdclient.Size{}
+	for name, s := range r.Sizes {
+		s.Quota = cmp.Or(s.Quota, p.wantedQuota(r.Name))
+		sizes[name] = s
+	}
+	r.Sizes = sizes
+	return r
+}
+
+// wantedQuota returns the quota in bytes that the manifests set for an etcd cluster, or the default.
+func (p MaintenancePolicy) wantedQuota(etcd string) int64 {
+	return cmp.Or(p.Quotas[etcd], etcdclient.DefaultQuota)
+}
+
+// isWorthDefragmenting reports whether a defragmentation would free at least 2% of the file, and at least minDefragGain.
+func isWorthDefragmenting(s etcdclient.Size) bool { return s.Free() >= max(minDefragGain, s.File/50) }
+
+// mayDefragmentFull returns why a defragmentation under NOSPACE must wait, or the zero condition. It checks only etcd, because
+// the alarm itself can keep nodes from being ready. A healthy cluster that is too small to spare a member may go ahead: it
+// accepts no writes anyway.
+func (in Input) mayDefragmentFull(etcd, member string) condition.Condition {
+	cluster := in.Current.EtcdReport(etcd).EtcdCluster
+	for _, other := range cluster.Members {
+		if other.Health != topology.MemberHealthy {
+			cluster.InProgress = append(cluster.InProgress, other.Zone)
+		}
+	}
+	verdict := quorum.Decide(cluster, func(other topology.EtcdMember) bool { return other.Name == member })
+	if verdict.Answer == quorum.Proceed || verdict.Reason.Code == condition.QuorumWouldBeLost && len(cluster.InProgress) == 0 {
+		return condition.Condition{}
+	}
+	return condition.Of(condition.EtcdDefragWaits, "etcd", etcd, "why", verdict.Reason)
+}
+
+// allMembersHaveSpace reports whether no member would raise NOSPACE again with the next write. A member of unknown health might.
+// One that is known to be down applies no writes.
+func allMembersHaveSpace(r etcdclient.Report) bool {
+	return !slices.ContainsFunc(r.Members, func(m topology.EtcdMember) bool {
+		size := r.Sizes[m.Name]
+		return m.Health == topology.MemberUnknown || size.Percent(size.File) >= etcdclient.FullPercent
+	})
+}
+
+// replacesNodes reports whether the plan replaces a control-plane node and the cluster is not paused.
+func (in Input) replacesNodes() bool {
+	return in.Paused.Code == "" && slices.ContainsFunc(in.Current.Nodes, func(n health.Node) bool {
+		_, old := in.OutdatedInstance(n.Group)
+		return old
+	})
+}

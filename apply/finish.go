@@ -1,0 +1,84 @@
+package apply
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/quorate/quorate/apply/node"
+	"github.com/quorate/quorate/apply/rollout"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/topology"
+)
+
+// listPendingInstances returns a condition for each control-plane node that is not ready, and each worker group below its
+// minimum size. It returns none while a step of a running plan is unfinished.
+func (p *planRun) listPendingInstances(ctx context.Context, report Report) (reasons []condition.Condition) {
+	isDone := report.State() == Done
+	if isPaused := p.in.Paused.Code != "" && p.in.HasControlPlane(); !isDone && !isPaused {
+		return nil
+	}
+	current, err := p.currentControlPlane(ctx)
+	if err = errors.Join(err, p.controlPlaneNodes(ctx).ReturnToServiceExcept(ctx, current, topology.Ref{})); err != nil {
+		reasons = append(reasons, ReasonOf(err))
+	}
+	if !isDone && !rollout.HasStarted(p.in.Cluster) {
+		return nil // waiting would keep the paused cluster locked against an operator
+	}
+	return slices.Concat(reasons, current.NotReadyConditions(), rollout.ListShortGroups(p.in.Cluster))
+}
+
+// finishRollout adds the validation of the rollout to the report, and records its end if nothing is left to do or wait for.
+func (e *executor) finishRollout(ctx context.Context, report Report) Report {
+	applied := e.in.Mode.AppliesPlan() && e.in.Plan.Empty()
+	if applied && !report.Halted {
+		isReported := func(c condition.Condition) bool {
+			return c.Code == condition.GroupShort && slices.ContainsFunc(report.NotReady, c.HasSameCodeAndSubject)
+		}
+		report.NotReady = append(report.NotReady, slices.DeleteFunc(node.Ask(e.recorder, (*rollout.Tracker).WaitReasons), isReported)...)
+	}
+	removalHalted := slices.ContainsFunc(report.WaitReasons(), func(c condition.Condition) bool { return c.Code == condition.RemovalHalted })
+	report.Halted = report.Halted || removalHalted || report.MainCondition().Code == condition.HealthRegressed
+	if applied && e.in.Plan.UpgradeStep.IsLast() && report.State() == Done {
+		if e.cfg.Kubernetes == nil && e.in.SaveRollout != nil {
+			// Otherwise the rollout would resume when access is granted, perhaps weeks later. The next reconcile repeats this.
+			_ = e.in.SaveRollout(ctx, rollout.Record{})
+		}
+		if err := e.recorder.Update(ctx, (*rollout.Tracker).Finish); err != nil {
+			report.NotReady = append(report.NotReady, condition.WaitReason(err))
+		}
+	}
+	report.Rollout = node.Ask(e.recorder, (*rollout.Tracker).Summarize)
+	return report
+}
+
+// releaseNodes undoes every cordon, taint and deregistration that Quorate has made, and that this reconcile did not need.
+func (p *planRun) releaseNodes(ctx context.Context, report Report) (err error) {
+	if report.ControlPlane == nil || report.ControlPlane.ReadOnly() {
+		return nil
+	}
+	ctx, cancel := detach(ctx)
+	defer cancel()
+	blocked := p.isRolloutBlockedByFailure(report)
+	if blocked {
+		err = p.controlPlane(ctx, withoutPlan(p.in.Cluster), p.broken).ReturnToServiceExcept(ctx, *report.ControlPlane, topology.Ref{})
+	}
+	isBusy := func(m topology.Instance) bool {
+		if !blocked && p.remover.IsOld(m) {
+			return true
+		}
+		return slices.ContainsFunc(report.Repairs, func(r Repair) bool { return r.Group == m.Group })
+	}
+	return errors.Join(err, p.remover.ReleaseNodes(ctx, blocked || report.Halted, isBusy))
+}
+
+// isRolloutBlockedByFailure reports whether a step has failed, and the first step that removes nodes is waiting for an earlier
+// step. That can last for days.
+func (e *executor) isRolloutBlockedByFailure(report Report) bool {
+	first := slices.IndexFunc(report.Outcomes, func(out Outcome) bool {
+		c := e.in.Plan.Change(out.Ref)
+		return out.Effect == diff.Roll || c.Member != nil || len(c.Old) > 0
+	})
+	return report.Has(Failed) && first >= 0 && !report.Outcomes[first].BlockedBy.IsZero()
+}

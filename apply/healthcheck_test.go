@@ -1,0 +1,142 @@
+package apply
+
+import (
+	"context"
+	"maps"
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/topology"
+)
+
+// fixedReadiness is a fake Kubernetes that reports the same readiness for every API server.
+type fixedReadiness struct {
+	Kubernetes
+	readiness kube.Readiness
+}
+
+func (f fixedReadiness) Readiness(context.Context, string) kube.Readiness { return f.readiness }
+
+// fixedStatusChecks is a fake EC2 whose status checks all have the same result.
+type fixedStatusChecks struct {
+	actual.Reader
+	checks statusCheckResult
+}
+
+type statusCheckResult int
+
+const (
+	statusDenied statusCheckResult = iota
+	statusPassed
+	statusImpaired
+)
+
+// In every case, member b of etcd main does not respond. The cases differ in the results of the other health checks.
+func TestNodeIsBrokenIfTwoChecksFailAndNoneSucceeds(t *testing.T) {
+	const healthy, unhealthy = actual.TargetHealthy, actual.TargetUnhealthy
+	ready, failing := kube.Readiness{Known: true, Ready: true}, kube.Readiness{Known: true, Reason: "its API server is not ready: etcd"}
+	node := func(ready bool) map[string]kube.Node { return map[string]kube.Node{"i-2b": {Name: "b", Ready: ready}} }
+	for name, c := range map[string]struct {
+		target     actual.TargetState
+		nodes      map[string]kube.Node
+		kubeErr    string // the error from Kubernetes
+		api        kube.Readiness
+		checks     statusCheckResult
+		detached   bool
+		wantBroken bool
+		wantReason string // part of the reason of one health check
+	}{
+		"nobody else can be asked":                     {wantReason: "there is no access to Kubernetes"},
+		"Kubernetes is away, too":                      {nodes: node(false), kubeErr: "Kubernetes does not answer", wantReason: "Kubernetes does not answer"},
+		"its API server may not be asked":              {nodes: map[string]kube.Node{}, kubeErr: "", api: kube.Readiness{Reason: "it takes get on pods/proxy"}, wantBroken: true, wantReason: "it takes get on pods/proxy"},
+		"its load balancer finds it well":              {target: healthy, nodes: node(false), wantReason: "it is healthy at target-group/api"},
+		"its load balancer misses it, too":             {target: unhealthy, wantBroken: true},
+		"but its node is ready":                        {target: unhealthy, nodes: node(true), wantReason: "its node is ready"},
+		"its node is not ready, either":                {nodes: node(false), wantBroken: true},
+		"but its API server is ready":                  {target: unhealthy, nodes: node(false), api: ready, wantReason: "its API server is ready"},
+		"its API server is not":                        {nodes: node(false), api: failing, wantBroken: true, wantReason: "not ready: etcd"},
+		"a load balancer that has not asked it yet":    {target: "initial"},
+		"EC2 cannot reach it":                          {checks: statusImpaired, wantBroken: true, wantReason: "status checks fail"},
+		"that EC2 reaches it says nothing for it":      {target: unhealthy, checks: statusPassed, wantBroken: true},
+		"EC2 cannot reach it, and its node is ready":   {checks: statusImpaired, nodes: node(true), wantReason: "its node is ready"},
+		"EC2 cannot reach it, and clients can":         {checks: statusImpaired, target: healthy, wantReason: "it is healthy at"},
+		"it does not have its volume":                  {detached: true, wantBroken: true, wantReason: "is not attached"},
+		"it does not have it, and yet clients get on?": {target: healthy, detached: true, wantReason: "it is healthy at"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			scene := newScenario(t, "1")
+			scene.etcd = func(r *etcdclient.Report) { r.Members[1].Health, r.Unresponsive["b"] = topology.MemberUnhealthy, true }
+			scene.nodes = func(nodes map[string]kube.Node) { delete(nodes, "i-2b"); maps.Copy(nodes, c.nodes) }
+			scene.aws = func(f *actual.Resources) {
+				f.Targets[api]["i-2b"] = c.target
+				if c.detached {
+					f.Volumes[mainVolume("b")] = actual.Volume{ID: "vol-bmain"}
+				}
+			}
+			if c.kubeErr != "" {
+				scene.failingCalls = []string{"Nodes"}
+			}
+			r := scene.nextRun()
+			r.reader, r.cfg.Kubernetes = fixedStatusChecks{scene, c.checks}, nil
+			if c.nodes != nil {
+				r.cfg.Kubernetes = fixedReadiness{scene, c.api}
+			}
+			s := scene.status(r)
+			if r.ControlPlane.Reports[1].Members[1].Health != topology.MemberUnhealthy {
+				t.Error("judging the observation has changed it")
+			}
+
+			var reasons []string
+			for _, check := range s.Nodes[1].Checks {
+				reasons = append(reasons, check.Name+": "+check.Reason)
+			}
+			if got := health.IsConfirmedBroken(s.Nodes[1].Checks); got != c.wantBroken || !strings.Contains(strings.Join(reasons, "\n"), c.wantReason) {
+				t.Errorf("IsConfirmedBroken() = %v; this result or a reason is unexpected:\n%s", got, strings.Join(reasons, "\n"))
+			}
+			want := topology.MemberUnknown
+			if c.wantBroken {
+				want = topology.MemberUnhealthy
+			}
+			if got := s.Etcd[1].Members[1]; got.Health != want || (want == topology.MemberUnknown) != strings.Contains(s.Etcd[1].Reasons["b"], "own connection") {
+				t.Errorf("member %s is %s: %s; want unhealthy if confirmed broken, and otherwise unknown", got.Name, got.Health, s.Etcd[1].Reasons["b"])
+			}
+		})
+	}
+}
+
+// The rollout deregistered the instance from its load balancer, which was the only check that could confirm the etcd check.
+func TestRolloutWithoutKubernetesTerminatesADeadDeregisteredNode(t *testing.T) {
+	s := newScenario(t, "2")
+	s.blockMidDrain()
+	s.zones["a"].dead = true
+	_ = s.reconcile(s.version, s.configureRun, func(r *run) { r.cfg.Kubernetes, r.reader = nil, fixedStatusChecks{s, statusPassed} })
+	s.wantTerminated("i-1a")
+}
+
+func TestDeregisteredNodeIsKeptWhileAnotherHealthCheckExists(t *testing.T) {
+	unresponsive := func(r *etcdclient.Report) { r.Members[0].Health, r.Unresponsive["a"] = topology.MemberUnhealthy, true }
+	for name, other := range map[string]faults{
+		"its node is ready":          {},
+		"Kubernetes does not answer": {failingCalls: []string{"Nodes"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newScenario(t, "2")
+			s.blockMidDrain()
+			s.faults = other
+			s.etcd = unresponsive
+			_ = s.runMinutes(30)
+			s.wantTerminated()
+		})
+	}
+}
+
+func (c fixedStatusChecks) StatusCheck(context.Context, string) actual.StatusCheck {
+	if c.checks == statusDenied {
+		return actual.StatusCheck{Err: errRefused}
+	}
+	return actual.StatusCheck{Impaired: c.checks == statusImpaired}
+}

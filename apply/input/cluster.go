@@ -1,0 +1,184 @@
+// Package input defines what every operation decides from.
+//
+// A [Cluster] holds plain values: it has no client, and makes no call. groups.go derives the view of one Auto Scaling group that
+// halts, rollbacks and repairs share.
+package input
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/apply/creation"
+	"github.com/quorate/quorate/apply/order"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/confirm"
+	"github.com/quorate/quorate/topology"
+)
+
+// Cluster is the observation, the health, the plan and the mode of one reconcile. No operation changes it.
+type Cluster struct {
+	actual.Observation
+	// Health is that of the observed control plane. It is nil if there is none.
+	Health *health.ControlPlane
+
+	Mode Mode
+	// Target is what the operations work towards. Proposed is the target of the manifests, in every mode.
+	Target
+	Proposed Target
+	// Unplanned is set if the manifests could not be compared with AWS.
+	Unplanned bool
+	// Paused is the reason why no further step of the plan may start. It is zero if steps may start.
+	Paused condition.Condition
+
+	// Digest is a hash of the manifests.
+	Digest        string
+	Confirmations confirm.Scope
+	// Approved has the rolling update settings of each group, from the last manifests that were allowed to proceed.
+	Approved map[topology.Ref]topology.RollingUpdate
+	// Stopped is set if the control plane is at zero because the manifests ask for it. One that was scaled by hand is broken.
+	Stopped bool
+	// Created lists recently created resources that the observation does not contain yet.
+	Created creation.Log
+}
+
+// A Target is the desired state of a cluster, with the plan and the settings for reaching it.
+type Target struct {
+	Want topology.Topology
+	Plan diff.Plan
+	// Steps are the changes of the plan, in the order that reviewers saw. If nil, [Cluster.WithMode] orders them by zone.
+	Steps []order.Step
+	// Rolling has the rolling update settings of each group.
+	Rolling map[topology.Ref]topology.RollingUpdate
+	// EndedHalts has, by group, the halt that the manifests fix, or whose retry a user has confirmed.
+	EndedHalts map[topology.Ref]topology.Mark
+}
+
+// WithObservation returns the input with an observation, and the health of its control plane.
+func (in Cluster) WithObservation(seen actual.Observation) Cluster {
+	in.Observation = seen
+	in.Health = nil
+	if seen.ControlPlane != nil {
+		in.Health = new(health.AssessControlPlane(*seen.ControlPlane, in.Rolling))
+	}
+	return in
+}
+
+// Have returns the resources that AWS has.
+func (in Cluster) Have() topology.Topology { return in.Topology }
+
+// Expected returns the groups and etcd members that should work now: the desired ones, except for pending member replacements.
+func (t Target) Expected() topology.Topology { return t.Plan.BeforeReplacements(t.Want) }
+
+// StaleRead returns a condition that names a resource which Quorate has created but the plan does not know, or zero if there
+// is none. Such a plan may mistake references to that resource for foreign ones, so it must not remove or replace anything.
+func (t Target) StaleRead(created creation.Log) condition.Condition {
+	for _, ref := range slices.SortedFunc(maps.Keys(created), topology.CompareRefs) {
+		entry := created[ref]
+		_, wanted := t.Want.Get(ref)
+		if entry.ID == "" || !wanted {
+			continue
+		}
+		if !t.Plan.IsTeardown() || creation.CanDuplicate(ref.Kind) {
+			return creation.NotVisibleUntil(ref, entry)
+		}
+	}
+	return condition.Condition{}
+}
+
+// OutdatedInstance returns the instance of a group that the plan replaces, if there is one.
+func (t Target) OutdatedInstance(group topology.Ref) (topology.Instance, bool) {
+	for _, m := range t.Plan.Change(group).Old {
+		if m.Group == group {
+			return m.Instance, true
+		}
+	}
+	return topology.Instance{}, false
+}
+
+// MinSize returns the minimum number of instances that a desired group must have once the plan is applied. That differs from the
+// manifest's value if a scheduled action sets it.
+func (in Cluster) MinSize(want topology.AutoScalingGroup) int {
+	change := in.Plan.Change(want.Ref())
+	if planned, isGroup := change.Want.(topology.AutoScalingGroup); isGroup && change.Has("min") {
+		return planned.Min
+	}
+	if have, exists := topology.Find[topology.AutoScalingGroup](in.Have(), want.Ref()); exists {
+		return have.Min
+	}
+	return want.Min
+}
+
+// ReadMarks parses the marks in a group's tags. It drops a halt that a commit or a confirmed retry has ended. It also drops the
+// record of terminations if the manifests have changed since, because a commit may have fixed their cause.
+func (in Cluster) ReadMarks(group topology.Ref, tags topology.Tags) topology.Marks {
+	marks := topology.ParseMarks(tags)
+	if marks.Halt == in.EndedHalts[group] {
+		marks.Halt = topology.Mark{}
+	}
+	if marks.Terminated.Digest != in.Digest {
+		marks.Terminated = topology.Mark{}
+	}
+	return marks
+}
+
+// RetryHalt returns what a user must confirm to end a halt without a change to the manifests.
+func RetryHalt(scope confirm.Scope, group topology.Ref, halt topology.Mark) confirm.Request {
+	return scope.Request(confirm.Retry, "retry the halted rollout of "+group.String(), group, halt.Digest, halt.At.Unix())
+}
+
+// MarksOf returns the marks that a group had when the plan was made.
+func (in Cluster) MarksOf(group topology.Ref) topology.Marks {
+	return in.ReadMarks(group, in.Facts.Marks[group])
+}
+
+// Halt returns a condition if any group is marked as halted. No group may roll then.
+func (in Cluster) Halt() condition.Condition {
+	for _, group := range slices.SortedFunc(maps.Keys(in.Facts.Marks), topology.CompareRefs) {
+		if halt := in.MarksOf(group).Halt; halt.IsSet() {
+			return condition.Of(condition.RollStillHalted, "group", group, "confirm", RetryHalt(in.Confirmations, group, halt).ID)
+		}
+	}
+	return condition.Condition{}
+}
+
+// IsBlockedByPause reports whether the cluster is paused and the group's rollout has not begun. A rollout that has begun
+// continues until the control-plane node is replaced, or until no worker is partly removed.
+func (in Cluster) IsBlockedByPause(group topology.AutoScalingGroup, marks topology.Marks) bool {
+	if in.Paused.Code == "" {
+		return false
+	}
+	if marks.RolledFrom.IsSet() { // a new template, or replacing the new instance, would be a later commit's rollout
+		old, _ := in.OutdatedInstance(group.Ref())
+		return group.Role == topology.ControlPlane && (in.Plan.Change(group.Ref()).ChangesTemplateVersion() || old.Launched.After(marks.RolledFrom.At))
+	}
+	return group.Role == topology.ControlPlane || in.Plan.Change(group.Ref()).ChangesTemplateVersion()
+}
+
+// isAboutToRoll reports whether the plan replaces the group's instances, and neither a halt nor a pause blocks that.
+func (in Cluster) isAboutToRoll(group topology.AutoScalingGroup, marks topology.Marks) bool {
+	halted := marks.Halt.IsSet() || in.Halt().Code != ""
+	replaces := in.Plan.Change(group.Ref()).Effect == diff.Roll || in.Plan.ReplacesMembersOf(group.Ref())
+	return replaces && !halted && !in.IsBlockedByPause(group, marks)
+}
+
+// MaxTransferAttempts lets each of the other two members of a usual etcd cluster be tried twice as the new leader.
+const MaxTransferAttempts = 4
+
+// RetryTransfer returns what a user must confirm to reset the leadership transfer attempts. stuck reports that all attempts are
+// used up.
+func RetryTransfer(scope confirm.Scope, n health.Node) (request confirm.Request, stuck bool) {
+	request = scope.Request(confirm.Retry, "try again to move etcd's leadership off "+n.Instance, n.Instance, n.Transfers.Last.Unix())
+	return request, n.Transfers.Count >= MaxTransferAttempts
+}
+
+// TransferAttempts returns the attempts to move etcd leadership off the node. Used-up attempts are reset if a user has confirmed
+// a retry and the cluster is not paused.
+func (in Cluster) TransferAttempts(n health.Node) actual.TransferAttempts {
+	if retry, stuck := RetryTransfer(in.Confirmations, n); stuck && retry.Confirmed && in.Paused.Code == "" {
+		return actual.TransferAttempts{}
+	}
+	return n.Transfers
+}

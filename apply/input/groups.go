@@ -1,0 +1,266 @@
+package input
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/topology"
+)
+
+// Group holds the facts that control-plane and worker groups have in common.
+type Group struct {
+	Ref  topology.Ref
+	Now  time.Time
+	Want topology.AutoScalingGroup
+	// Err is set if the group could not be observed.
+	Err error
+	// ReadyWithin is how long an instance may take to become ready; zero means [topology.DefaultReadyWithin].
+	ReadyWithin time.Duration
+	Spec        health.InstanceSpec
+	// Digest is the hash of the manifests.
+	Digest string
+	Marks  topology.Marks
+	// RetryID is the ID with which a user confirms a retry of the group's halted rollout. A rollout halts when it fails.
+	RetryID string
+	// Desired is the group's desired capacity.
+	Desired int
+	// Suspended reports that the Launch process is suspended.
+	Suspended bool
+	// Deleting reports that AWS is deleting the group.
+	Deleting bool
+	// Pinned is the launch template version that the group launches.
+	Pinned string
+	// Launch is the group's latest attempt to launch an instance. It is read only when instances are missing.
+	Launch actual.Launch
+	// RolloutPending is set if a rollout that is not blocked is about to replace the group's instances anyway.
+	RolloutPending bool
+	Health         Validation
+}
+
+// Validation is the result of validating a group's rollout against nodes, pods and checks. It is zero without access to Kubernetes.
+type Validation struct {
+	// Unvalidated is set until the rollout's new nodes have stayed healthy and nothing else has got worse.
+	Unvalidated bool
+	// Overdue describes a problem that began at Since and has outlasted its limit. Instance is the new instance that has it;
+	// empty for a problem of a workload or a check.
+	Overdue, Instance string
+	Since             time.Time
+	// HaltCause is the problem that halted the rollout, if any. RollsBack is set unless that was a problem of an instance which
+	// has recovered since.
+	HaltCause condition.Long
+	RollsBack bool
+}
+
+// ReadyLimit returns how long an instance may take to become ready.
+func (g Group) ReadyLimit() time.Duration { return cmp.Or(g.ReadyWithin, topology.DefaultReadyWithin) }
+
+// IsTemplateUnproven reports whether the group is pinned to a new launch template version whose rollout has not succeeded yet.
+func (g Group) IsTemplateUnproven() bool {
+	return g.Marks.RolledFrom.IsSet() && g.Marks.RolledFrom.Version != g.Pinned
+}
+
+// FailedValidation reports whether the group halted because of unhealthy nodes, pods or checks, so that its new instances must
+// be replaced.
+func (g Group) FailedValidation() bool { return g.Marks.Halt.IsSet() && g.Health.RollsBack }
+
+// LaunchDeadline returns when failing launches halt the group's rollout. Failures from before it began do not count.
+func (g Group) LaunchDeadline() time.Time {
+	return slices.MaxFunc([]time.Time{g.Launch.Since, g.Marks.RolledFrom.At}, time.Time.Compare).Add(g.ReadyLimit())
+}
+
+// A ControlPlaneGroup holds the facts about one control-plane group.
+type ControlPlaneGroup struct {
+	Group
+	Zone string
+	// ZoneDown is set if AWS reports the zone as not available.
+	ZoneDown bool
+	// Instances are the group's instances, except those that it is terminating or detaching.
+	Instances []actual.Instance
+	// Problems lists the problems that keep the node from being ready; empty if it is ready.
+	Problems []condition.Condition
+	// HealthChecks are the results of the health checks of the instance.
+	HealthChecks []health.Check
+	Volumes      []actual.EtcdVolume
+	// HasVolumes is set if the instance runs with its volumes attached. WaitsToJoin is set if it only waits for etcd-manager to
+	// add its members. Members is the number of etcd members on the node, and Unhealthy lists the unhealthy ones.
+	HasVolumes, WaitsToJoin bool
+	Members                 int
+	Unhealthy               []health.UnhealthyMember
+	// OtherVersions tells which versions the control-plane nodes of the other groups run: "us-east-1b runs version 6".
+	OtherVersions []string
+}
+
+// OnlyInstance returns the group's instance, or the zero Instance if it has none or several.
+func (n ControlPlaneGroup) OnlyInstance() actual.Instance {
+	if len(n.Instances) != 1 {
+		return actual.Instance{}
+	}
+	return n.Instances[0]
+}
+
+// RunsUnprovenTemplate reports whether the instance was launched from a new launch template whose rollout has not succeeded yet.
+func (n ControlPlaneGroup) RunsUnprovenTemplate(instance actual.Instance) bool {
+	return n.IsTemplateUnproven() && instance.Version == n.Pinned
+}
+
+// IsBooting reports whether the instance is within its time to become ready.
+func (n ControlPlaneGroup) IsBooting() bool {
+	return n.Now.Sub(n.OnlyInstance().Launched) < n.ReadyLimit()
+}
+
+// IsUnobservable reports whether the node's only problem is that it cannot be observed, which is no evidence that it is broken.
+func (n ControlPlaneGroup) IsUnobservable() bool {
+	isObserved := func(c condition.Condition) bool { return !c.IsUnobservable() }
+	hasFailed := func(c health.Check) bool { return c.Result == health.CheckFailed }
+	return !slices.ContainsFunc(n.Problems, isObserved) && !slices.ContainsFunc(n.HealthChecks, hasFailed)
+}
+
+// FindStuckVolume returns an etcd volume that has stayed on another instance for too long, and since when it is awaited.
+func (n ControlPlaneGroup) FindStuckVolume() (_ actual.EtcdVolume, since time.Time, found bool) {
+	instance := n.OnlyInstance()
+	for _, v := range n.Volumes {
+		since = slices.MaxFunc([]time.Time{instance.Launched, v.ShutdownBegan}, time.Time.Compare)
+		isElsewhere := v.AttachedTo != "" && v.AttachedTo != instance.ID
+		if isElsewhere && !v.InstanceTerminating && n.Now.Sub(since) >= actual.VolumeMoveLimit {
+			return v, since, true
+		}
+	}
+	return actual.EtcdVolume{}, time.Time{}, false
+}
+
+// HasExternalFault reports whether the node fails because of its zone, its group, its volumes or its data, and not its instance.
+func (n ControlPlaneGroup) HasExternalFault() bool {
+	_, _, hasStuckVolume := n.FindStuckVolume()
+	isCorrupt := slices.ContainsFunc(n.Unhealthy, func(m health.UnhealthyMember) bool { return m.Corrupt })
+	return len(n.Problems) > 0 && (n.ZoneDown || len(n.Instances) != 1 || hasStuckVolume || isCorrupt)
+}
+
+// WorkerGroup holds the facts about one group without etcd members.
+type WorkerGroup struct {
+	Group
+	Instances []health.Worker
+	// Needed is how many instances have to be in service.
+	Needed int
+	// ControlPlaneHealthy is set if the whole control plane works. Otherwise no worker can join, so a failure says nothing about
+	// the group.
+	ControlPlaneHealthy bool
+	// KeepsOldInstances reports that Quorate does not terminate the group's old instances: drainAndTerminate is false.
+	KeepsOldInstances bool
+}
+
+// HasReadyNewInstance reports whether an instance of the group's current launch template version is ready.
+func (w WorkerGroup) HasReadyNewInstance() bool {
+	return slices.ContainsFunc(w.ActiveInstances(), func(m health.Worker) bool { return m.New && m.Ready })
+}
+
+// ActiveInstances returns the instances that are neither detached nor terminating.
+func (w WorkerGroup) ActiveInstances() []health.Worker {
+	return slices.DeleteFunc(slices.Clone(w.Instances), func(m health.Worker) bool { return m.Detached || m.Leaving })
+}
+
+// CannotLaunch reports whether the group is below its desired capacity, and its last launch has failed.
+func (w WorkerGroup) CannotLaunch() bool {
+	return w.Launch.Failure != "" && len(w.ActiveInstances()) < max(w.Desired, 1)
+}
+
+// Validations has the result of validating each group's rollout.
+type Validations func(group topology.Ref) Validation
+
+// ControlPlaneGroups returns the control-plane groups that exist and stay, in the order of their zones. in.Health must be set.
+func (in Cluster) ControlPlaneGroups(validations Validations) (groups []ControlPlaneGroup) {
+	s := in.Health
+	for _, n := range s.Nodes {
+		details, exists := in.Groups[n.Group]
+		if _, stays := in.Want.Get(n.Group); !exists || !stays {
+			continue
+		}
+		g := ControlPlaneGroup{
+			Group:         in.describeGroup(n.Spec, validations(n.Group)),
+			Zone:          n.Zone,
+			ZoneDown:      details.ZoneDown,
+			Problems:      n.Problems,
+			HealthChecks:  n.Checks,
+			Volumes:       details.Volumes,
+			HasVolumes:    n.HasVolumes(),
+			WaitsToJoin:   s.IsWaitingToJoin(n),
+			Members:       len(n.Members),
+			Unhealthy:     s.UnhealthyMembers(n),
+			OtherVersions: describeOtherVersions(*s, n),
+		}
+		if len(n.LedEtcdClusters()) > 0 && in.TransferAttempts(n).Count >= MaxTransferAttempts {
+			g.RolloutPending = false // the rollout cannot move etcd leadership off this node, so repairs apply to it
+		}
+		for _, i := range details.ActiveInstances() {
+			instance := s.AWS.Instances[i.ID]
+			instance.ID = i.ID // only the ID is known of an instance that is not running
+			g.Instances = append(g.Instances, instance)
+		}
+		groups = append(groups, g)
+	}
+	return groups
+}
+
+// describeOtherVersions returns one phrase per other node, naming the launch template version that it runs.
+func describeOtherVersions(s health.ControlPlane, n health.Node) []string {
+	var others []string
+	for _, other := range s.Nodes {
+		if version := s.AWS.Instances[other.Instance].Version; other.Group != n.Group && version != "" {
+			others = append(others, fmt.Sprintf("%s runs version %s", other.Zone, version))
+		}
+	}
+	return others
+}
+
+// WorkerGroups returns the groups without etcd members that have marks, or lack an instance. in.Health must be set.
+func (in Cluster) WorkerGroups(validations Validations) (groups []WorkerGroup) {
+	for _, want := range topology.Of[topology.AutoScalingGroup](in.Want) {
+		ref := want.Ref()
+		details, wasRead := in.Groups[ref]
+		if want.Role == topology.ControlPlane || !wasRead {
+			continue
+		}
+		workers := health.AssessWorkers(in.Observation, want, in.Rolling[ref].RecoveryLimit())
+		allJoined := !slices.ContainsFunc(workers, func(m health.Worker) bool { return !m.Joined })
+		if allJoined && in.CountInService(ref) >= in.MinSize(want) && len(in.Facts.Marks[ref]) == 0 {
+			continue
+		}
+		groups = append(groups, WorkerGroup{
+			Group:               in.describeGroup(want, validations(ref)),
+			Instances:           workers,
+			Needed:              max(in.MinSize(want), details.Desired),
+			ControlPlaneHealthy: in.Health.Ready() && in.Kubernetes.Nodes.Err == nil,
+			KeepsOldInstances:   in.Rolling[ref].SurgeOnly,
+		})
+	}
+	return groups
+}
+
+func (in Cluster) describeGroup(want topology.AutoScalingGroup, validation Validation) Group {
+	ref := want.Ref()
+	live := in.Groups[ref]
+	marks := in.ReadMarks(ref, live.Marks)
+	template, _ := topology.Find[topology.LaunchTemplate](in.Want, want.LaunchTemplate)
+	return Group{
+		Ref:            ref,
+		Now:            in.At,
+		Want:           want,
+		Err:            live.Err,
+		ReadyWithin:    in.Rolling[ref].RecoveryLimit(),
+		Spec:           health.InstanceSpec{InstanceType: template.InstanceType, Image: template.Image, InstanceGroup: want.Tags[topology.TagGroup]},
+		Digest:         in.Digest,
+		Marks:          marks,
+		RetryID:        RetryHalt(in.Confirmations, ref, marks.Halt).ID,
+		Desired:        live.Desired,
+		Suspended:      live.Suspended,
+		Deleting:       live.Deleting,
+		Pinned:         live.Pinned,
+		Launch:         live.Launch,
+		RolloutPending: in.isAboutToRoll(want, marks),
+		Health:         validation,
+	}
+}

@@ -1,0 +1,92 @@
+package input
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/quorate/quorate/apply/order"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/topology"
+)
+
+// Mode determines what one reconcile may do. Only decideMode in sync/reconcile chooses it.
+type Mode string
+
+// The modes.
+const (
+	// ModeApply applies the plan, and repairs unhealthy nodes.
+	ModeApply Mode = "Apply"
+	// ModeFinishInFlight starts no new step of the plan. It only finishes work that must not be left half done, such as replacing a
+	// node that is already out of service, and repairs unhealthy nodes.
+	ModeFinishInFlight Mode = "FinishInFlight"
+	// ModePlanOnly observes, and changes nothing.
+	ModePlanOnly Mode = "PlanOnly"
+	// ModeTeardown deletes the cluster.
+	ModeTeardown Mode = "Teardown"
+)
+
+// AppliesPlan reports whether the plan is applied in this mode.
+func (m Mode) AppliesPlan() bool { return m == ModeApply || m == ModeTeardown }
+
+// WithMode returns the input for a reconcile in the given mode. In [ModeFinishInFlight] its target covers only the work that has
+// begun.
+func (in Cluster) WithMode(mode Mode) Cluster {
+	in.Mode = mode
+	if in.Steps == nil {
+		in.Steps = order.Steps(in.Plan, nil)
+	}
+	in.Proposed = in.Target
+	if mode == ModeFinishInFlight {
+		in.Target = in.inFlightTarget()
+	}
+	return in
+}
+
+// HasUsablePlan is false if there is no plan, or if the plan has a forbidden change. None of its steps is attempted then.
+func (in Cluster) HasUsablePlan() bool {
+	return !in.Unplanned && len(in.Proposed.Plan.Forbidden()) == 0
+}
+
+// inFlightTarget returns the target to use while the manifests may not proceed, as during a pause, so that only work that has
+// begun continues. Its desired state is what AWS already has. It keeps halts and the approved rolling update settings, and forces
+// no drain.
+//
+// It drops rollouts that first need another step or a new group size. They cannot finish, so their nodes return to service.
+func (in Cluster) inFlightTarget() Target {
+	t := in.Target
+	if !in.HasUsablePlan() {
+		t = Target{}
+	}
+	t.Want = in.Have()
+	t.EndedHalts = nil
+	t.Plan.Changes = slices.DeleteFunc(slices.Clone(t.Plan.Changes), func(c diff.Change) bool {
+		if c.Effect != diff.Roll {
+			return true
+		}
+		resizes := c.Has("min") || c.Stops()
+		waitsForOtherStep := func(s order.Step) bool { return s.Change.Ref == c.Ref && len(s.After) > 0 }
+		return resizes || slices.ContainsFunc(in.Steps, waitsForOtherStep)
+	})
+	t.Rolling = map[topology.Ref]topology.RollingUpdate{}
+	for _, g := range topology.Of[topology.AutoScalingGroup](in.Have()) { // including groups that the manifests remove
+		t.Rolling[g.Ref()] = in.inFlightSettings(g.Ref())
+	}
+	return t
+}
+
+// inFlightSettings returns a group's rolling update settings from the last manifests that were allowed to proceed, without any
+// permission that the new manifests withdraw. They never force a drain.
+func (in Cluster) inFlightSettings(group topology.Ref) topology.RollingUpdate {
+	proposed := in.Rolling[group]
+	settings, recorded := in.Approved[group]
+	if !recorded {
+		settings.MaxSurge.N = 1
+	}
+	settings.AllowDowntime = settings.AllowDowntime && proposed.AllowDowntime
+	settings.CloudOnly = settings.CloudOnly && proposed.CloudOnly
+	settings.SurgeOnly = settings.SurgeOnly || proposed.SurgeOnly
+	settings.ForceAfter = 0
+	settings.Unmanaged = false
+	settings.ReadyWithin = cmp.Or(topology.ParseMarks(in.Facts.Marks[group]).RolledFrom.Limit, settings.RecoveryLimit())
+	return settings
+}

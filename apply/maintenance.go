@@ -1,0 +1,147 @@
+package apply
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/apply/disruption"
+	"github.com/quorate/quorate/apply/etcd"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/etcdclient"
+)
+
+// A Maintainer frees space in etcd. [etcdclient.Prober] implements it, and documents the methods.
+type Maintainer interface {
+	Compact(ctx context.Context, c etcdclient.Cluster, revision int64) (compacted bool, err error)
+	Defragment(ctx context.Context, c etcdclient.Cluster, member string) error
+	Disarm(ctx context.Context, c etcdclient.Cluster, ids []uint64) error
+	DisarmOrphanedAlarms(ctx context.Context, c etcdclient.Cluster) error
+	HasDirectRoute(ctx context.Context, c etcdclient.Cluster) bool
+}
+
+var _ Maintainer = etcdclient.Prober{}
+
+// A maintenanceRun is the etcd maintenance of one reconcile.
+type maintenanceRun struct {
+	*executor
+	client Maintainer
+
+	etcd.Maintenance
+	// alarms reports on each NOSPACE alarm.
+	alarms []Repair
+	// current is observed again after each task.
+	current health.ControlPlane
+}
+
+// maintainEtcd repairs NOSPACE, and then does the routine maintenance. It makes no call if nothing is due.
+func (e *executor) maintainEtcd(ctx context.Context) *maintenanceRun {
+	client, canMaintain := e.cfg.Etcd.(Maintainer)
+	m := &maintenanceRun{executor: e, client: client, current: *e.in.Health}
+	if !canMaintain {
+		return m
+	}
+	for _, report := range e.in.Health.Etcd {
+		if len(report.NoSpace) == 0 {
+			continue
+		}
+		if reason := m.runTasks(ctx, report.Name, etcd.Progress{HadAlarm: true}); reason.Code != "" {
+			m.alarms = append(m.alarms, newWait(reason))
+		}
+	}
+	for _, report := range e.in.Health.Etcd {
+		if len(report.NoSpace) == 0 {
+			postponed := m.runTasks(ctx, report.Name, etcd.Progress{})
+			m.Postponed = condition.First(m.Postponed, postponed)
+		}
+	}
+	return m
+}
+
+func (e *executor) etcdInput(ctx context.Context, current health.ControlPlane) etcd.Input {
+	in := etcd.Input{Cluster: e.in.Cluster, Current: current, Policy: e.in.Maintenance}
+	client, canMaintain := e.cfg.Etcd.(Maintainer)
+	for _, report := range current.Etcd {
+		mayRoll := canMaintain && e.cfg.Kubernetes != nil && health.BlocksAPI(report) && !e.in.Plan.Empty()
+		if mayRoll && !client.HasDirectRoute(ctx, current.EndpointsOf(report.Name)) {
+			in.Unrouted = append(in.Unrouted, report.Name)
+		}
+	}
+	return in
+}
+
+// runTasks runs the tasks of one etcd cluster until none is due, and returns what is to be reported.
+func (m *maintenanceRun) runTasks(ctx context.Context, name string, done etcd.Progress) condition.Condition {
+	in := m.etcdInput(ctx, m.current)
+	for {
+		in.Current = m.current
+		task := etcd.Next(in, name, done)
+		m.logDecision("etcd maintenance", name, task.Operation, task.Reason)
+		if task.Operation == "" {
+			return task.Reason
+		}
+		done.Obstacle = m.checkAllowed(ctx, task.Phase)
+		if done.Obstacle.Code == "" && task.Member != "" && m.current.IsStale() { // the quorum gate needs a fresh answer
+			done.Obstacle = m.refresh(ctx)
+			continue
+		}
+		done.Tried = append(done.Tried, task)
+		if done.Obstacle.Code == "" {
+			failure := m.runTask(ctx, name, task)
+			unobserved := m.refresh(ctx)
+			done.Obstacle = condition.First(failure, unobserved)
+		}
+	}
+}
+
+func (m *maintenanceRun) checkAllowed(ctx context.Context, phase disruption.Phase) condition.Condition {
+	if ctx.Err() != nil {
+		return condition.Of(condition.ServiceStopping)
+	}
+	return condition.WaitReason(m.cfg.CheckPause.Allow(ctx, phase))
+}
+
+func (m *maintenanceRun) refresh(ctx context.Context) condition.Condition {
+	current, err := m.gate.Observe(ctx)
+	if err != nil {
+		return condition.Of(condition.ControlPlaneNoAnswer, "why", err)
+	}
+	m.current = current
+	return condition.Condition{}
+}
+
+// runTask makes one call to etcd, and records it. It returns the failure, if any.
+func (m *maintenanceRun) runTask(ctx context.Context, name string, task etcd.Task) (failure condition.Condition) {
+	m.gate.MarkChanged()
+	done := etcd.MaintenanceAction{Operation: task.Operation, Etcd: name, Member: task.Member, Reason: task.Reason, Began: time.Now()}
+	cluster := m.current.EndpointsOf(name)
+	report := m.current.EtcdReport(name)
+	what := "etcd " + name
+	var err error
+	switch task.Operation {
+	case etcd.MoveLeader: // if this fails the leader is defragmented in place, which can cost an election
+		_ = m.cfg.Etcd.TransferLeadership(ctx, cluster, task.Member, 0)
+		return failure
+	case etcd.Compact:
+		isSilent := func(member etcdclient.Member) bool { return report.Sizes[member.Name].File == 0 }
+		cluster.Members = slices.DeleteFunc(slices.Clone(cluster.Members), isSilent)
+		var compacted bool
+		if compacted, err = m.client.Compact(ctx, cluster, report.Revision); err == nil && !compacted {
+			return failure
+		}
+	case etcd.Defragment:
+		what = "member " + task.Member + " of " + what
+		err = m.client.Defragment(ctx, cluster, task.Member)
+	case etcd.Disarm:
+		err = m.client.Disarm(ctx, cluster, report.NoSpace)
+	}
+	done.Took = time.Since(done.Began)
+	if err != nil {
+		failure = condition.Of(condition.EtcdMaintenanceFailed, "operation", task.Operation, "what", what, "why", err)
+		done.Failed = true
+		done.Reason = failure
+	}
+	m.Actions = append(m.Actions, done)
+	return failure
+}

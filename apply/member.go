@@ -1,0 +1,140 @@
+package apply
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/apply/action"
+	"github.com/quorate/quorate/apply/disruption"
+	"github.com/quorate/quorate/apply/etcd"
+	"github.com/quorate/quorate/apply/node"
+	"github.com/quorate/quorate/apply/resource"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/topology"
+)
+
+const memberReplacement = "member replacement"
+
+// replaceMembers gives the etcd members of one control-plane node new volumes, in the stages of apply/etcd/member.go.
+func (p *planRun) replaceMembers(ctx context.Context, m diff.MemberReplacement, out *Outcome) error {
+	group := m.From.Ref()
+	current, err := p.currentControlPlane(ctx)
+	if err != nil {
+		return err
+	}
+	if err := p.checkRunningEtcdManagers(ctx, current, group); err != nil {
+		return err
+	}
+	nodes := p.controlPlaneNodes(ctx)
+	if err := nodes.ReturnToServiceExcept(ctx, current, group); err != nil {
+		return err
+	}
+	hold := p.blocked
+	if hold.Code == "" && current.Node(group).Leaving.IsZero() {
+		err := p.execute(ctx, memberReplacement, etcd.AdmitReplacement(p.in.Plan, current, group), out)
+		if hold = condition.WaitReason(err); err != nil && hold.Code == "" {
+			return err
+		}
+	}
+	result, err := nodes.Remove(ctx, current, m.From, hold, func(ctx context.Context, removal node.Removal) error {
+		return p.removeMembers(ctx, m, removal, out)
+	})
+	out.Verdict = result.Verdict
+	out.Acted = result.Acted
+	ctx = p.withStalePermits(ctx, "")
+	if result.Terminated {
+		return p.execute(ctx, memberReplacement, etcd.AddMembers(p.in.Plan, m, p.resources.IDs()), out)
+	}
+	if startErr := p.execute(ctx, memberReplacement, etcd.RestartIfNeeded(m, result.Verdict), out); startErr != nil {
+		return startErr
+	}
+	return err
+}
+
+// checkRunningEtcdManagers returns an error if another control-plane node runs an etcd-manager that is too old for a member
+// replacement. The plan cannot check this: a node that has not been rolled yet runs an older version than the one that its
+// group's files in the state store now name.
+func (e *executor) checkRunningEtcdManagers(ctx context.Context, current health.ControlPlane, leaving topology.Ref) error {
+	for _, group := range topology.ControlPlaneGroups(e.in.Have()) {
+		for _, m := range topology.ActiveInstances(group.Ref(), e.in.Instances) {
+			if group.Ref() == leaving || m.Template == group.Template {
+				continue
+			}
+			version := current.AWS.Instances[m.ID].Version
+			if version == "" {
+				return condition.Wait(resource.NotVisibleYet("instance " + m.ID))
+			}
+			files, err := e.resources.BootFiles.Read(ctx, group.Name, version)
+			if err != nil {
+				return fmt.Errorf("read the boot files of %s: %w", m.ID, err)
+			}
+			if refusal := diff.CheckEtcdManager(group.Tags[topology.TagGroup], files); refusal.Code != "" {
+				return condition.Fail(refusal)
+			}
+		}
+	}
+	return nil
+}
+
+func (e *executor) removeMembers(ctx context.Context, m diff.MemberReplacement, removal node.Removal, out *Outcome) error {
+	if err := e.execute(ctx, memberReplacement, etcd.StopGroup(m), out); err != nil {
+		return err
+	}
+	stopped, err := e.reader.Group(ctx, m.From.Name)
+	if err != nil {
+		return err
+	}
+	if err := e.execute(ctx, memberReplacement, etcd.TerminateMembers(stopped, removal.Down), out); err != nil {
+		return err
+	}
+	if err := removal.Confirm(ctx); err != nil {
+		return err
+	}
+	return e.execute(ctx, memberReplacement, etcd.RetireVolumes(e.in.Cluster, m, stopped, e.cfg.Commit), out)
+}
+
+// withStalePermits returns a context that authorizes AWS calls to terminate an instance whose etcd members were replaced, but
+// only while etcd has a majority without it. instance is empty for a call on its group, which needs no such check.
+func (e *executor) withStalePermits(ctx context.Context, instance string) context.Context {
+	return disruption.WithPermits(ctx, func(ctx context.Context) (*disruption.Permit, error) {
+		return e.gate.PermitStaleTermination(ctx, instance)
+	})
+}
+
+// cleanUpReplacedMembers disarms the alarms that replaced members have left behind, and terminates their instances. A failure
+// is reported as a wait, because it is expected while a zone is down.
+func (e *executor) cleanUpReplacedMembers(ctx context.Context) (repairs []Repair) {
+	ctx, cancel := detach(ctx)
+	defer cancel()
+	report := func(reason condition.Condition, err error) {
+		done := newWait(reason)
+		done.Acted = err == nil
+		if err != nil {
+			done.Reason = reason.Suffix(": " + ReasonOf(err).String())
+		}
+		repairs = append(repairs, done)
+	}
+	client, canMaintain := e.cfg.Etcd.(Maintainer)
+	for _, r := range e.in.Health.Etcd {
+		if !r.OrphanedAlarm || !canMaintain || len(e.in.Facts.RetiredVolumes) == 0 {
+			continue
+		}
+		err := e.cfg.CheckPause.Allow(ctx, disruption.Repair)
+		if err == nil {
+			err = client.DisarmOrphanedAlarms(ctx, e.in.Health.EndpointsOf(r.Name))
+		}
+		report(condition.Of(condition.AlarmOutlivesMember, "etcd", r.Name), err)
+	}
+	for _, stale := range etcd.ListStaleInstances(e.in.Cluster) {
+		ctx := e.withStalePermits(ctx, stale.Terminate.Instance)
+		out := &Outcome{Ref: topology.Ref{Kind: kindInstance, Name: stale.Terminate.Instance}}
+		err := e.execute(ctx, memberReplacement, action.Do(stale.Terminate), out)
+		if err != nil {
+			_ = e.execute(ctx, memberReplacement, stale.IfRefused, out) // the next reconcile tries again
+		}
+		report(stale.Reason, err)
+	}
+	return repairs
+}

@@ -1,0 +1,66 @@
+package node
+
+import (
+	"context"
+
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/apply/resource"
+	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/topology"
+)
+
+// Calls take a control-plane node out of service, and return it to service.
+type Calls interface {
+	// Deregister removes an instance from a load balancer, and Register adds it again.
+	Deregister(ctx context.Context, balancer topology.Ref, instance string) error
+	Register(ctx context.Context, balancer topology.Ref, instance string) error
+	// DrainNode evicts the pods that can be evicted now, and returns what remains. Uncordon undoes the drain and returns the node
+	// to service.
+	DrainNode(ctx context.Context, group topology.Ref, node kube.Node) (kube.Progress, error)
+	Uncordon(ctx context.Context, node kube.Node) error
+	// PostponeDrain is Uncordon for a node that could not be drained. It also records that on the node.
+	PostponeDrain(ctx context.Context, node kube.Node) error
+	// Terminate terminates an instance; its group launches another.
+	Terminate(ctx context.Context, instance string) error
+	// CompleteHooks releases the drained instances of a group that wait at its termination hook.
+	CompleteHooks(ctx context.Context, group topology.Ref, live actual.Group, nodes map[string]kube.Node) error
+}
+
+// Calls returns the calls that take a control-plane node out of service and terminate it. The caller must authorize each
+// of them in its context, after checking that etcd keeps its quorum.
+func (r *Remover) Calls() Calls { return calls{r} }
+
+// calls implements [Calls].
+type calls struct{ r *Remover }
+
+func (c calls) Deregister(ctx context.Context, balancer topology.Ref, instance string) error {
+	id, err := resource.RequireID(c.r.cfg.Resources.IDs(), balancer)
+	if err != nil {
+		return err
+	}
+	return c.r.aws.deregister(ctx, balancer.Kind, id, instance)
+}
+
+func (c calls) Register(ctx context.Context, balancer topology.Ref, instance string) error {
+	return c.r.cfg.Resources.Balancers.Register(ctx, balancer, instance)
+}
+
+func (c calls) DrainNode(ctx context.Context, group topology.Ref, node kube.Node) (kube.Progress, error) {
+	return c.r.drainNode(ctx, group, node)
+}
+
+func (c calls) Uncordon(ctx context.Context, node kube.Node) error {
+	return c.r.cfg.Kubernetes.Uncordon(ctx, node)
+}
+
+func (c calls) PostponeDrain(ctx context.Context, node kube.Node) error {
+	return c.r.cfg.Kubernetes.PostponeDrain(ctx, node)
+}
+
+func (c calls) Terminate(ctx context.Context, instance string) error {
+	return c.r.aws.terminateInGroup(ctx, instance, false)
+}
+
+func (c calls) CompleteHooks(ctx context.Context, group topology.Ref, live actual.Group, nodes map[string]kube.Node) error {
+	return c.r.completeHooks(ctx, group, live, nodes)
+}

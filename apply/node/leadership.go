@@ -1,0 +1,99 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/apply/action"
+	"github.com/quorate/quorate/apply/input"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/topology"
+)
+
+// Leadership transfers leadership between etcd members. [etcdclient.Prober] implements it.
+type Leadership interface {
+	// TransferLeadership moves leadership away from the member, if it has it, to a healthy one that has caught up. attempt
+	// counts from 0, and each one tries another member.
+	TransferLeadership(ctx context.Context, cluster etcdclient.Cluster, member string, attempt int) error
+}
+
+// transferBackoff is the wait after the first attempt to transfer leadership. It doubles with each further attempt.
+const transferBackoff = 15 * time.Second
+
+// transferState returns the backoff or failure that prevents another leadership transfer. It is zero if an attempt may be made
+// now, or if the node leads no etcd cluster.
+func (c ControlPlane) transferState(n health.Node) Transfer {
+	attempts := c.Input.TransferAttempts(n)
+	led := strings.Join(n.LedEtcdClusters(), " and ")
+	if attempts.Count == 0 || led == "" {
+		return Transfer{}
+	}
+	why := cmp.Or(attempts.Error, "the member still leads, or was elected again")
+	if attempts.Count >= input.MaxTransferAttempts {
+		detail := condition.Long{Whole: fmt.Sprintf(" (%s), so the node in %s stays in service", why, n.Zone)}
+		retry, _ := input.RetryTransfer(c.Input.Confirmations, n)
+		failure := condition.Of(condition.EtcdLeaderStuck, "etcd", n.LedEtcdClusters()[0], "count", attempts.Count, "detail", detail, "instance", n.Instance, "confirm", retry.ID)
+		return Transfer{Failure: failure.WithSince(attempts.Last)}
+	}
+	next := attempts.Last.Add(transferBackoff << (attempts.Count - 1))
+	if !c.Now().Before(next) {
+		return Transfer{}
+	}
+	return Transfer{Backoff: transferFailed(led, attempts.Count, why).WithPeriod(n.Leaving, next)}
+}
+
+func transferFailed(etcd string, attempt int, why string) condition.Condition {
+	return condition.Of(condition.HandOverFailed, "etcd", etcd, "why", fmt.Sprintf("attempt %d of %d: %s", attempt, input.MaxTransferAttempts, why))
+}
+
+// transferLeadership moves leadership of every etcd cluster away from the node. An attempt is recorded before it is made, so
+// that it counts even if this process dies.
+func (p *replacement) transferLeadership(ctx context.Context) error {
+	previous := p.Input.TransferAttempts(p.node).Count
+	attempts := actual.TransferAttempts{Count: previous + 1, Last: p.Now()}
+	record := func() error {
+		if !p.facts.HostsLeader || p.facts.Downtime {
+			return nil // there is nothing to transfer, unless an election has just happened
+		}
+		p.result.Acted = true
+		return p.Do(ctx, action.TagInstance{Instance: p.facts.ID, Key: topology.TagLeadershipTransfer, Value: attempts.String()})
+	}
+	if err := record(); err != nil {
+		return err
+	}
+	for _, m := range p.node.Members {
+		endpoints := p.status.EndpointsOf(m.Etcd)
+		if len(endpoints.Members) == 1 {
+			continue
+		}
+		if err := p.Leadership.TransferLeadership(ctx, endpoints, m.Name, previous); err != nil {
+			attempts.Error = err.Error()
+			if err := record(); err != nil {
+				return err
+			}
+			return condition.Wait(transferFailed(m.Etcd, attempts.Count, attempts.Error))
+		}
+	}
+	return nil
+}
+
+// clearTransferAttempts removes the transfer attempts tag from nodes that are no longer to be replaced. The attempts would
+// otherwise count against the next rollout.
+func (c ControlPlane) clearTransferAttempts(ctx context.Context, s health.ControlPlane) (err error) {
+	for _, n := range s.Nodes {
+		_, isOld := c.Input.OutdatedInstance(n.Group)
+		isReplaced := isOld || slices.Contains(c.Broken, n.Group) || c.Input.Plan.ReplacesMembersOf(n.Group)
+		if n.Transfers.Count > 0 && !isReplaced && c.Input.Paused.Code == "" {
+			err = errors.Join(err, c.Do(ctx, action.UntagInstance{Instance: n.Instance, Key: topology.TagLeadershipTransfer}))
+		}
+	}
+	return err
+}

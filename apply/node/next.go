@@ -1,0 +1,274 @@
+package node
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/condition"
+)
+
+// A Replacement holds the current facts about the instance of one control-plane group that is being replaced. The zero value of
+// every field is the safe one.
+type Replacement struct {
+	// ID is the instance ID. It is empty if no instance has to be replaced, and only the group's settings are updated.
+	ID, Zone string
+	// GateOpen is set if the quorum gate allows the instance's removal: all other nodes are ready, and etcd keeps its quorum
+	// without it. Otherwise GateReason is the reason.
+	GateOpen   bool
+	GateReason condition.Condition
+	// OtherNodeFault describes a fault of another control-plane node; empty if there is none. Being out of service for a
+	// replacement is not a fault.
+	OtherNodeFault string
+	// Unhealthy is set if this node has a fault.
+	Unhealthy bool
+	// Repair is set if the instance is terminated because it is broken, and not for a rollout.
+	Repair bool
+	// Down is set if the node's etcd members get new volumes, and none of them works. The instance may be in a dead zone, so it
+	// is not deregistered or drained.
+	Down bool
+	// Downtime is set for the only control-plane node of a cluster. The gate is open for it only if the manifest allows
+	// the cluster to be down meanwhile.
+	Downtime bool
+	// HostsLeader is set while a member on the instance leads its etcd cluster.
+	HostsLeader bool
+	// Transfer is the backoff or failure that results from earlier attempts to transfer that leadership.
+	Transfer Transfer
+	// Backups has one entry for each etcd cluster.
+	Backups []health.Backup
+	// Leaving is set if the instance is tagged as being taken out of service.
+	Leaving   bool
+	Balancers []health.Balancer
+	Node      Node
+
+	// The moves that this reconcile has made: UpdateGroup, TransferLeadership, RecheckGate and Terminate. They are not persisted.
+	GroupUpdated, TransferAttempted, GateRechecked, Terminated bool
+}
+
+// A Transfer is the state of moving etcd leadership off an instance. The zero value allows an attempt now.
+type Transfer struct {
+	// Backoff is set while the next attempt is not due, and Failure when no attempt is left.
+	Backoff, Failure condition.Condition
+}
+
+// A Node is the instance in Kubernetes.
+type Node struct {
+	// HasAccess is false without access to Kubernetes.
+	HasAccess bool
+	// Error is set if Kubernetes did not answer.
+	Error string
+	// Ready is set if the node is Ready. It is also false for an instance that never joined.
+	Ready bool
+	// Drained is set once this reconcile has performed a drain step. RemainingPods describes the pods that remain.
+	Drained       bool
+	RemainingPods condition.Condition
+}
+
+// A Verb names the action of a move.
+type Verb string
+
+// The verbs, in the order in which they are used.
+const (
+	// TakeBackup takes a snapshot of the etcd clusters that lack one.
+	TakeBackup Verb = "snapshot"
+	// UpdateGroup writes the settings of the group, and sets it to the desired launch template version.
+	UpdateGroup Verb = "update group"
+	// MarkLeaving tags the instance as leaving. From then on no process takes a node in another zone out of service.
+	MarkLeaving Verb = "mark leaving"
+	// Deregister takes the instance out of its load balancers.
+	Deregister Verb = "deregister"
+	// Drain performs one step of draining the node.
+	Drain Verb = "drain"
+	// TransferLeadership moves etcd leadership to a member on another instance.
+	TransferLeadership Verb = "transfer leadership"
+	// RecheckGate observes the control plane and checks the quorum gate again, just before the termination.
+	RecheckGate Verb = "check again"
+	// Terminate terminates the instance. Its group launches a replacement.
+	Terminate Verb = "terminate"
+	// Release undoes MarkLeaving, Deregister and Drain.
+	Release Verb = "release"
+)
+
+// A Move is the next action for a control-plane node. If Verb is empty, Wait is the reason to wait. If both are empty, nothing
+// is left to do.
+type Move struct {
+	Verb Verb
+	Wait condition.Condition
+}
+
+// Next returns the next move. The caller executes it, updates the facts, and calls Next again. The process may die
+// after any move: the next one continues from what AWS and Kubernetes report.
+func (r Replacement) Next() Move {
+	switch {
+	case r.Terminated:
+		return Move{Wait: condition.Of(condition.InstanceReplaced, "instance", r.ID, "zone", r.Zone)}
+	case r.Down:
+		return r.nextForDownNode()
+	case r.Leaving && (r.mustReturnToService() || r.LeaderStuck()):
+		return Move{Verb: Release}
+	case r.LeaderStuck():
+		return Move{Wait: r.Transfer.Failure}
+	case r.ID != "" && r.canBackUp():
+		return Move{Verb: TakeBackup} // early: it costs no time while another zone boots
+	case !r.GateOpen:
+		return Move{Wait: r.GateReason}
+	case r.ID == "" && !r.GroupUpdated:
+		return Move{Verb: UpdateGroup}
+	case r.ID == "":
+		return Move{}
+	case r.missingBackup().Code != "":
+		return Move{Wait: r.missingBackup()}
+	case !r.GroupUpdated:
+		return Move{Verb: UpdateGroup}
+	}
+	return r.nextToTakeOutOfService()
+}
+
+// nextForDownNode returns the next move for a node whose etcd members are all down. It has no clients to move, and no
+// leadership.
+func (r Replacement) nextForDownNode() Move {
+	switch {
+	case r.canBackUp():
+		return Move{Verb: TakeBackup}
+	case !r.GateOpen:
+		return Move{Wait: r.GateReason}
+	case r.missingBackup().Code != "":
+		return Move{Wait: r.missingBackup()}
+	case !r.GateRechecked:
+		return Move{Verb: RecheckGate}
+	}
+	return Move{Verb: Terminate}
+}
+
+// nextToTakeOutOfService returns the next move once the gate is open, the snapshots are fresh and the group is updated. It tags,
+// deregisters and drains the instance.
+func (r Replacement) nextToTakeOutOfService() Move {
+	dependentBalancer := r.findDependentBalancer()
+	switch {
+	case dependentBalancer != "" && !r.Leaving:
+		return Move{Wait: condition.Of(condition.LastToServe, "instance", r.ID, "balancer", dependentBalancer)}
+	case !r.Leaving:
+		return Move{Verb: MarkLeaving}
+	case !r.Downtime && slices.ContainsFunc(r.Balancers, r.NeedsDeregistration):
+		return Move{Verb: Deregister} // a single node stays registered: its own drain needs its API server
+	case r.Node.isDrainable() && !r.Node.Drained:
+		return Move{Verb: Drain}
+	}
+	if wait := r.pendingDrains(); wait.Code != "" {
+		return Move{Wait: wait}
+	}
+	return r.nextToTerminate()
+}
+
+// nextToTerminate returns the next move for an instance that is out of service: transfer leadership, check again, terminate. A
+// broken instance is terminated even if the transfer fails, because an election costs less than a node that is never repaired.
+func (r Replacement) nextToTerminate() Move {
+	if r.Transfer.Failure.Code != "" && r.Repair {
+		r.TransferAttempted = true
+		r.HostsLeader = false
+	}
+	switch {
+	case r.Transfer.Backoff.Code != "" && !r.TransferAttempted:
+		return Move{Wait: r.Transfer.Backoff}
+	case !r.TransferAttempted:
+		return Move{Verb: TransferLeadership}
+	case !r.GateRechecked:
+		return Move{Verb: RecheckGate}
+	case r.HostsLeader && !r.Downtime:
+		return Move{Wait: condition.Of(condition.LeadershipReturned, "instance", r.ID, "zone", r.Zone)}
+	}
+	return Move{Verb: Terminate}
+}
+
+// LeaderStuck reports that a rollout leaves the instance in service, because all attempts to move etcd leadership off it have
+// failed.
+func (r Replacement) LeaderStuck() bool {
+	return r.ID != "" && r.Transfer.Failure.Code != "" && !r.Repair
+}
+
+// mustReturnToService reports whether a leaving instance is needed again. Either another control-plane node is broken, and its
+// repair needs all other nodes, or no other node serves clients any more.
+func (r Replacement) mustReturnToService() bool {
+	if !r.GateOpen && r.OtherNodeFault != "" {
+		return true
+	}
+	downtimeAllowed := r.Downtime && r.GateOpen
+	return !r.Unhealthy && r.hasBalancerWithoutOtherTargets() && !downtimeAllowed
+}
+
+// hasBalancerWithoutOtherTargets reports whether some load balancer has no other healthy instance.
+func (r Replacement) hasBalancerWithoutOtherTargets() bool {
+	return slices.ContainsFunc(r.Balancers, func(b health.Balancer) bool { return b.HealthyInOtherZones == 0 })
+}
+
+// NeedsDeregistration reports whether the load balancer may send clients to the instance, which then has to be deregistered. In a
+// rollout every registration counts, because a booting instance can become healthy at any moment. In a repair, an unhealthy
+// target stays registered, so that its health check remains available as evidence.
+func (r Replacement) NeedsDeregistration(b health.Balancer) bool {
+	keepsHealthCheck := r.Repair && r.Unhealthy && !b.Healthy
+	return b.State == health.Registered && !keepsHealthCheck
+}
+
+// findDependentBalancer returns the name of a load balancer whose only healthy target is this instance, or "". It returns "" for
+// a single-node control plane.
+func (r Replacement) findDependentBalancer() string {
+	for _, b := range r.Balancers {
+		if b.Healthy && b.HealthyInOtherZones == 0 && !r.Downtime {
+			return b.Name
+		}
+	}
+	return ""
+}
+
+// findBalancerInState returns the name of the first load balancer at which the instance has the given state, or "".
+func (r Replacement) findBalancerInState(s health.Registration) string {
+	for _, b := range r.Balancers {
+		if b.State == s {
+			return b.Name
+		}
+	}
+	return ""
+}
+
+// canBackUp reports whether some etcd cluster needs a snapshot that can be started now.
+func (r Replacement) canBackUp() bool {
+	return slices.ContainsFunc(r.Backups, func(b health.Backup) bool { return !b.Fresh && b.Pending == "" && b.SourceMember != "" })
+}
+
+// missingBackup returns the reason to wait for the first etcd cluster without a fresh snapshot, or the zero condition.
+func (r Replacement) missingBackup() condition.Condition {
+	for _, b := range r.Backups {
+		switch {
+		case b.Fresh:
+		case b.Pending != "":
+			return condition.Of(condition.WaitingForSnapshot, "what", "etcd "+b.Etcd+", before an instance is terminated", "progress", b.Pending)
+		default:
+			return condition.Of(condition.SnapshotImpossible, "etcd", b.Etcd, "why", b.NoSourceReason)
+		}
+	}
+	return condition.Condition{}
+}
+
+// isDrainable reports whether the node's pods can be evicted. That needs Kubernetes to answer, and a kubelet that can stop them.
+func (n Node) isDrainable() bool { return n.HasAccess && n.Error == "" && n.Ready }
+
+// pendingDrains returns what must still drain before the termination: load balancer connections and pods. It is zero if nothing
+// must.
+func (r Replacement) pendingDrains() condition.Condition {
+	var waits []condition.Condition
+	if name := r.findBalancerInState(health.Draining); name != "" {
+		waits = append(waits, condition.Of(condition.ConnectionsDraining, "what", fmt.Sprintf("instance %s in %s at %s", r.ID, r.Zone, name)))
+	}
+	// Do not wait for Kubernetes to answer if this instance may be the reason that it does not.
+	isOnlyNodeDeregistered := r.Downtime && r.findBalancerInState(health.Deregistered) != ""
+	mayCauseAPIOutage := r.Unhealthy || isOnlyNodeDeregistered
+	switch {
+	case r.Node.RemainingPods.Code == condition.DrainOverdue:
+		return r.Node.RemainingPods
+	case r.Node.RemainingPods.Code != "":
+		waits = append(waits, r.Node.RemainingPods)
+	case r.Node.Error != "" && !mayCauseAPIOutage:
+		waits = append(waits, condition.Of(condition.DrainUnknown, "instance", r.ID, "zone", r.Zone, "why", r.Node.Error))
+	}
+	return condition.Join(waits)
+}

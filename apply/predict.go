@@ -1,0 +1,90 @@
+package apply
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/apply/action"
+	"github.com/quorate/quorate/apply/input"
+	"github.com/quorate/quorate/apply/repair"
+	"github.com/quorate/quorate/apply/rollout"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/topology"
+)
+
+// PredictRepairs returns what is wrong with the cluster's groups, and what a reconcile would do about it. It is a pure function.
+func PredictRepairs(in Input) (all []Repair) {
+	if in.Health == nil {
+		return nil
+	}
+	tracker := cmp.Or(in.Rollout, &rollout.Tracker{})
+	add := func(g input.Group, advice action.Advice) {
+		if g.Err != nil {
+			advice.Reason = advice.Reason.Suffix(": " + ReasonOf(g.Err).String())
+		}
+		if advice.Verb == action.VerbRecordUnhealthy { // the start of a problem is unknown until it is recorded
+			advice.Reason = advice.Reason.WithPeriod(time.Time{}, time.Time{})
+		}
+		if !advice.IsEmpty() && advice.Verb != action.VerbClearMarks {
+			all = append(all, Repair{Advice: advice})
+		}
+	}
+	for _, g := range in.ControlPlaneGroups(tracker.Validation) {
+		add(g.Group, repair.ApplyGate(*in.Health, adviseControlPlane(g), false))
+	}
+	for _, g := range in.WorkerGroups(tracker.Validation) {
+		add(g.Group, adviseWorkers(g, in.Paused.Code != ""))
+	}
+	if tracker.IsTracking() && len(all) == 0 && in.Health.Ready() {
+		all = listRegressions(tracker)
+	}
+	for _, report := range in.Health.Etcd {
+		if len(report.NoSpace) > 0 {
+			all = append(all, newWait(in.Maintenance.DiagnoseNoSpace(report)))
+		}
+	}
+	return all
+}
+
+func listRegressions(tracker *rollout.Tracker) (all []Repair) {
+	for _, wait := range tracker.WaitReasons() {
+		// GroupShort is reported separately, and Validating is not a fault.
+		if wait.Code != condition.GroupShort && wait.Code != condition.Validating {
+			all = append(all, newWait(wait))
+		}
+	}
+	return all
+}
+
+// PredictWaits returns what a reconcile would wait for, apart from the given repairs. It is a pure function.
+func PredictWaits(in input.Cluster, repairs []Repair, drains []actual.Drain) (all []condition.Condition) {
+	if in.ControlPlaneErr != nil {
+		all = append(all, condition.Of(condition.ControlPlaneNoAnswer, "why", ReasonOf(in.ControlPlaneErr)))
+	}
+	if in.Health != nil {
+		observable := *in.Health
+		observable.Nodes = slices.DeleteFunc(slices.Clone(observable.Nodes), health.Node.IsUnobservable)
+		all = append(all, observable.NotReadyConditions()...)
+		if i := slices.IndexFunc(in.Health.Nodes, health.Node.IsUnobservable); i >= 0 {
+			all = append(all, condition.Of(condition.ControlPlaneNoAnswer, "why", in.Health.Nodes[i].NotReady[0]))
+		}
+	}
+	for _, d := range drains {
+		all = append(all, d.Describe())
+	}
+	all = append(all, rollout.ListShortGroups(in)...)
+	for _, group := range topology.Of[topology.AutoScalingGroup](in.Want) {
+		_, exists := in.Have().Get(group.Ref()) // a missing group is reported as a pending change
+		if !exists || slices.ContainsFunc(repairs, func(r Repair) bool { return r.Group == group.Ref() }) {
+			all = slices.DeleteFunc(all, func(c condition.Condition) bool { return c.About == group.Ref().String() })
+		}
+	}
+	all = append(all, rollout.DescribeProgress(in)...)
+	if in.Plan.UpgradeStep != nil {
+		all = append(all, condition.Of(condition.UpgradeSteps, "step", in.Plan.UpgradeStep))
+	}
+	return all
+}

@@ -1,0 +1,106 @@
+package quorum
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/apply/disruption"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/topology"
+)
+
+// A Gate issues the permits for AWS calls that can terminate a control-plane instance. It lasts for one reconcile, and is safe
+// for concurrent use.
+type Gate struct {
+	// Observe asks AWS, etcd and Kubernetes afresh.
+	Observe    func(context.Context) (health.ControlPlane, error)
+	CheckPause disruption.PauseCheck
+	// Initial is the control plane in the reconcile's observation. It may be nil.
+	Initial *health.ControlPlane
+
+	changed atomic.Bool
+	// reconfigured is the group whose settings this reconcile has been allowed to change.
+	reconfigured atomic.Pointer[topology.Ref]
+}
+
+// Current returns Initial while that is fresh and nothing has been changed. Otherwise it observes again.
+func (g *Gate) Current(ctx context.Context) (health.ControlPlane, error) {
+	if g.Initial != nil && !g.changed.Load() && !g.Initial.IsStale() {
+		return *g.Initial, nil
+	}
+	return g.Observe(ctx)
+}
+
+// MarkChanged records that the cluster is being changed, so that [Gate.Current] observes again.
+func (g *Gate) MarkChanged() { g.changed.Store(true) }
+
+// PermitRemoval issues a permit, the short-lived authorization for one AWS call that can terminate the group's instance. It returns
+// a [*condition.WaitError] if a pause blocks the call, or unless the quorum gate agrees: all other nodes must be ready, and etcd
+// must keep its quorum without this one.
+func (g *Gate) PermitRemoval(ctx context.Context, s health.ControlPlane, group topology.Ref, phase disruption.Phase) (*disruption.Permit, error) {
+	if verdict := CheckRemoval(s, group); verdict.Answer != Proceed {
+		return nil, condition.Wait(verdict.Reason)
+	}
+	return g.CheckPause.Issue(ctx, disruption.QuorumGate, phase, s.ProbedAt)
+}
+
+// PermitChange checks the quorum gate for a change of a group that replaces no instance itself, but may make Auto Scaling do so.
+// what names the change for the operator, such as "max". It always observes the control plane again. The error is a
+// [*condition.WaitError], or a [*condition.FailureError] if the gate refuses.
+func (g *Gate) PermitChange(ctx context.Context, group topology.Ref, what string) (*disruption.Permit, error) {
+	s, err := g.Observe(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if err := CheckScaledUp(s); err != nil {
+		return nil, err
+	}
+	switch verdict := CheckRemoval(s, group); verdict.Answer {
+	case Refuse:
+		return nil, condition.Fail(verdict.Reason.Prefix("refused: changing " + what + " can terminate a control-plane instance: "))
+	case Wait:
+		reason := condition.Of(condition.ChangeGated, "what", what, "zone", s.Node(group).Zone, "why", verdict.Reason)
+		if isRecovering(s) {
+			reason = reason.WithActor(condition.Service)
+		}
+		return nil, &condition.WaitError{Reason: reason, Idle: true}
+	case Proceed:
+	}
+	permit, err := g.PermitRemoval(ctx, s, group, disruption.Start)
+	if err != nil {
+		return nil, err
+	}
+	g.reconfigured.CompareAndSwap(nil, &group)
+	return permit, g.CheckOneGroup(group)
+}
+
+// CheckOneGroup returns a [*condition.WaitError] if this reconcile has changed the settings of another group. Auto Scaling applies new
+// settings asynchronously, so the gate could not see their effect yet.
+func (g *Gate) CheckOneGroup(group topology.Ref) error {
+	if other := g.reconfigured.Load(); other != nil && *other != group {
+		return &condition.WaitError{Reason: condition.Of(condition.LeftToNext, "why", "one control-plane zone at a time: "+other.String()+" was just changed"), Idle: true}
+	}
+	return nil
+}
+
+// PermitStaleTermination issues a permit for a call that can only terminate an instance whose etcd members were already replaced,
+// and so are stale. instance is empty for a call on its group.
+//
+// The full gate does not apply, because the new node is not ready yet. etcd must still have a majority without the instance:
+// until etcd-manager has removed a stale member, quorum may come to depend on it again.
+func (g *Gate) PermitStaleTermination(ctx context.Context, instance string) (*disruption.Permit, error) {
+	observedAt := time.Now()
+	if instance != "" {
+		s, err := g.Current(ctx)
+		if err != nil {
+			return nil, err
+		}
+		if why := checkQuorumWithout(s, instance); why.Code != "" {
+			return nil, condition.Wait(why)
+		}
+		observedAt = s.ProbedAt
+	}
+	return g.CheckPause.Issue(ctx, disruption.QuorumGate, disruption.Finish, observedAt)
+}

@@ -1,0 +1,211 @@
+package apply
+
+import (
+	"context"
+
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/apply/action"
+	"github.com/quorate/quorate/apply/disruption"
+	"github.com/quorate/quorate/apply/input"
+	"github.com/quorate/quorate/apply/node"
+	"github.com/quorate/quorate/apply/repair"
+	"github.com/quorate/quorate/apply/rollout"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/topology"
+)
+
+// adviseControlPlane returns the next action for a group. A halt or a rollback takes precedence over a repair.
+func adviseControlPlane(g input.ControlPlaneGroup) action.Advice {
+	return firstAdvice(g.Group, rollout.NextForControlPlane(g), repair.NextForControlPlane(g))
+}
+
+func adviseWorkers(g input.WorkerGroup, paused bool) action.Advice {
+	return firstAdvice(g.Group, rollout.NextForWorkers(g), repair.NextForWorkers(g, paused))
+}
+
+func firstAdvice(g input.Group, ofRollout, ofRepair action.Advice) action.Advice {
+	switch {
+	case g.Err != nil:
+		return action.Advice{Verb: action.VerbWait, Reason: condition.Of(condition.GroupNotJudged, "group", g.Ref)}.For(g.Ref)
+	case g.Deleting:
+		return action.Advice{}
+	case !ofRollout.IsEmpty():
+		return ofRollout
+	}
+	return ofRepair
+}
+
+// A repairResult is what halts, rollbacks and repairs have done, and what that means for the plan.
+type repairResult struct {
+	repairs []Repair
+	// blocked is why no group may roll in this reconcile. halted means that only an author can end that.
+	blocked condition.Condition
+	halted  bool
+	// broken are the control-plane groups whose node is due to be terminated. isTerminating is set once the gate allows one.
+	broken        []topology.Ref
+	isTerminating bool
+}
+
+func (r *repairResult) add(g input.Group, done Repair) {
+	if done.Verb == action.VerbHalt || g.Marks.Halt.IsSet() {
+		r.blocked = condition.First(r.blocked, done.Reason)
+	}
+	r.halted = r.halted || g.Marks.Halt.IsSet()
+	if done.Err != nil || !done.IsEmpty() && done.Verb != action.VerbClearMarks {
+		r.repairs = append(r.repairs, done)
+	}
+}
+
+// prepareGroups must run before any other work on groups. It removes the tags of failed (halted) rollouts that a commit or a
+// confirmed retry has ended, and restores the boot files that match each group's launch template version. The boot files cannot
+// wait for the group's step, which may be far off: no instance of the group could boot until then.
+func (e *executor) prepareGroups(ctx context.Context) (repairs []Repair) {
+	for group := range e.in.EndedHalts {
+		if err := e.do(ctx, action.Unmark{Group: group.Name, Keys: []string{topology.TagHalted}}, &Outcome{}); err != nil {
+			repairs = append(repairs, Repair{Advice: action.Advice{Verb: action.VerbClearMarks, Group: group, Reason: ReasonOf(err)}, Err: err})
+		}
+	}
+	for _, group := range topology.Of[topology.AutoScalingGroup](e.in.Have()) {
+		if group.HasMatchingBootConfig() || ctx.Err() != nil {
+			continue
+		}
+		if acted, err := e.resources.BootFiles.Restore(ctx, group); acted || err != nil {
+			reason := condition.Of(condition.BootFilesRestored, "group", group.Ref()).WithSubject(group.Ref())
+			done := Repair{Advice: action.Advice{Verb: action.VerbRestore, Group: group.Ref(), Reason: reason}, Acted: acted}
+			repairs = append(repairs, done.withError(err))
+		}
+	}
+	return repairs
+}
+
+// repairGroups repairs the control plane, and then the workers.
+func (e *executor) repairGroups(ctx context.Context, in input.Cluster) repairResult {
+	ctx, cancel := detach(ctx)
+	defer cancel()
+	result := e.repairControlPlane(ctx, in)
+	if in.Health.ReadOnly() {
+		return result // no worker can join, be drained or be uncordoned
+	}
+	for _, g := range in.WorkerGroups(e.validationOf) {
+		advice := e.requireImage(ctx, g.Group, adviseWorkers(g, in.Paused.Code != ""))
+		result.add(g.Group, e.followAdvice(ctx, g.Group, advice))
+	}
+	if in.Mode.AppliesPlan() && !result.halted {
+		result.repairs = append(result.repairs, reportReleaseError(e.remover.TaintStale(ctx))...)
+	}
+	return result
+}
+
+func (e *executor) repairControlPlane(ctx context.Context, in input.Cluster) (result repairResult) {
+	for _, g := range in.ControlPlaneGroups(e.validationOf) {
+		advice := repair.ApplyGate(*in.Health, e.requireImage(ctx, g.Group, adviseControlPlane(g)), result.isTerminating)
+		if advice.Broken {
+			result.broken = append(result.broken, g.Ref)
+		}
+		if !advice.Broken || result.isTerminating {
+			result.add(g.Group, e.followAdvice(ctx, g.Group, advice))
+			continue
+		}
+		result.add(g.Group, e.replaceBrokenNode(ctx, in, g.Group, advice))
+		if advice.Verb == action.VerbTerminate {
+			result.isTerminating = true
+			result.blocked = condition.First(result.blocked, advice.Reason.Prefix(g.Ref.String()+": "))
+		}
+	}
+	err := e.controlPlane(ctx, in, result.broken).ReturnToServiceExcept(ctx, *in.Health, topology.Ref{})
+	result.repairs = append(result.repairs, reportReleaseError(err)...)
+	return result
+}
+
+func (e *executor) validationOf(group topology.Ref) input.Validation {
+	return node.Ask(e.recorder, func(t *rollout.Tracker) input.Validation { return t.Validation(group) })
+}
+
+// requireImage turns a repair or a rollback into a wait if the group could not launch the replacement.
+func (e *executor) requireImage(ctx context.Context, g input.Group, advice action.Advice) action.Advice {
+	versionToLaunch := map[action.Verb]string{
+		action.VerbTerminate:         g.Pinned,
+		action.VerbRollBackInstances: g.Pinned,
+		action.VerbRollBackGroup:     g.Marks.Halt.LastGoodVersion,
+	}
+	if version := versionToLaunch[advice.Verb]; version != "" {
+		if why := node.CheckImage(ctx, e.reader, e.in.Bindings, g.Want, version); why.Code != "" {
+			return advice.WaitFor(why)
+		}
+	}
+	return advice
+}
+
+// replaceBrokenNode also runs while the gate is closed: it then takes snapshots, or returns the node to service.
+func (e *executor) replaceBrokenNode(ctx context.Context, in input.Cluster, g input.Group, advice action.Advice) Repair {
+	e.logDecision("repair", g.Ref, string(advice.Verb), advice.Reason)
+	result, err := e.controlPlane(ctx, in, nil).ReplaceBroken(ctx, *in.Health, g, advice.Instance, repair.RecordTermination(g, advice.Instance))
+	if result.Acted {
+		e.gate.MarkChanged()
+	}
+	done := Repair{Advice: advice, Acted: result.Acted}
+	if condition.IsWait(err) && (advice.Verb == action.VerbWait || result.Terminated) {
+		return done // the advice already explains the wait
+	}
+	return done.withError(err)
+}
+
+// followAdvice carries out any advice, except the termination of a control-plane instance. Detaching a volume from a dead
+// instance and rolling a launch template back affect no running instance, so they need no quorum check.
+func (e *executor) followAdvice(ctx context.Context, g input.Group, advice action.Advice) Repair {
+	e.logDecision("repair", g.Ref, string(advice.Verb), advice.Reason)
+	var out Outcome
+	err := g.Err
+	switch advice.Verb {
+	case action.VerbRecordUnhealthy:
+		mark := topology.Mark{At: g.Now, Instance: advice.Instance, Inconclusive: advice.Inconclusive}
+		err = e.do(ctx, action.Mark{Group: g.Ref.Name, Key: topology.TagUnhealthy, Value: mark}, &out)
+	case action.VerbClearMarks:
+		err = e.do(ctx, action.Unmark{Group: g.Ref.Name, Keys: g.Marks.TagKeys}, &out)
+	case action.VerbDetach, action.VerbForceDetach:
+		err = e.detachVolume(e.withPermits(ctx, disruption.Recovery, disruption.Repair), advice, &out)
+	case action.VerbHalt:
+		err = e.haltRollout(ctx, g, advice, &out)
+	case action.VerbRollBackGroup:
+		err = e.do(e.withPermits(ctx, disruption.Recovery, disruption.Finish), action.RollBack{Group: g.Ref.Name, Version: g.Marks.Halt.LastGoodVersion}, &out)
+	case action.VerbRollBackInstances:
+		out.Acted, err = e.remover.RollBack(ctx, g.Want)
+	case action.VerbTerminate:
+		out.Acted = true
+		err = e.remover.ReplaceUnjoined(ctx, g.Want, advice.Instance, func(ctx context.Context) error {
+			return e.doAll(ctx, repair.RecordTermination(g, advice.Instance).Actions, &out)
+		})
+	case action.VerbWait, action.VerbRestore:
+	}
+	return Repair{Advice: advice, Acted: out.Acted}.withError(err)
+}
+
+// detachVolume asks EC2 again first, because a running instance may still write to the volume.
+func (e *executor) detachVolume(ctx context.Context, advice action.Advice, out *Outcome) error {
+	state, _, err := e.reader.DescribeState(ctx, advice.Instance)
+	if err != nil {
+		return err
+	}
+	force := advice.Verb == action.VerbForceDetach
+	if volume := (actual.EtcdVolume{InstanceState: state, AttachedAt: advice.AttachedAt}); !volume.CanDetach(force, e.cfg.Now()) {
+		return condition.Wait(condition.Of(condition.VolumeKept, "state", state))
+	}
+	return e.do(ctx, action.DetachVolume{Volume: advice.Volume, Instance: advice.Instance, Force: force}, out)
+}
+
+func (e *executor) haltRollout(ctx context.Context, g input.Group, advice action.Advice, out *Outcome) error {
+	e.in.Log.Warn("halting the rollout", "group", g.Ref.Name, "rule", advice.Rule, "instance", advice.Instance, "version", g.Pinned, "reason", advice.Reason.String())
+	image, err := e.reader.ImageOf(ctx, e.in.Bindings[g.Want.LaunchTemplate], g.Pinned)
+	if err != nil {
+		return err
+	}
+	mark := e.in.Rollout.Record.HaltMark(e.in.Have(), g, advice.Instance, image)
+	return e.do(ctx, action.Mark{Group: g.Ref.Name, Key: topology.TagHalted, Value: mark}, out)
+}
+
+// withoutPlan returns an input in which no instance is about to be rolled.
+func withoutPlan(in input.Cluster) input.Cluster {
+	in.Plan = diff.Plan{}
+	return in
+}

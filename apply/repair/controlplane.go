@@ -1,0 +1,224 @@
+package repair
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/apply/action"
+	"github.com/quorate/quorate/apply/input"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/printable"
+)
+
+// node carries the rules for a control-plane group.
+type node struct{ input.ControlPlaneGroup }
+
+// nodeRepairRules are applied in order, and the first that returns advice decides. Each rule relies on the earlier ones: for
+// example, those after handleReadyNode only see a node that has a problem.
+var nodeRepairRules = []repairRule[node]{
+	node.handleReadyNode,
+	node.waitIfZoneDown,
+	node.handleMissingInstance,
+	node.freeAttachedVolumes,
+	node.reportCorruptMember,
+	node.skipIfChanging,
+	node.waitIfUnobservable,
+	node.waitForGracePeriod,
+	node.reportDamagedMember,
+	node.waitIfUnconfirmed,
+	node.terminateUnhealthy,
+	node.reportRepeatedFailure,
+}
+
+// handleReadyNode removes the marks of a node without problems, unless a rollout still needs them.
+func (n node) handleReadyNode() action.Advice {
+	if len(n.Problems) > 0 {
+		return action.Advice{}
+	}
+	rolloutUnfinished := n.Marks.RolledFrom.IsSet() && (n.OnlyInstance().Version != n.Pinned || n.Health.Unvalidated)
+	if len(n.Marks.TagKeys) > 0 && !rolloutUnfinished && !n.RolloutPending && !n.Marks.Halt.IsSet() {
+		return action.Advice{Verb: action.VerbClearMarks}
+	}
+	return action.Advice{Verb: noAction}
+}
+
+func (n node) waitIfZoneDown() action.Advice {
+	if !n.ZoneDown {
+		return action.Advice{}
+	}
+	return action.Advice{Verb: action.VerbWait, Reason: condition.Of(condition.ZoneDown, "zone", n.Zone)}
+}
+
+// handleMissingInstance reports why a group has no instance. A group with several instances is left alone.
+func (n node) handleMissingInstance() action.Advice {
+	a := action.Advice{Verb: action.VerbWait}
+	switch {
+	case len(n.Instances) > 0:
+		return noActionIf(len(n.Instances) > 1) // the group is about to terminate one
+	case n.Desired == 0:
+		a.Reason = condition.Of(condition.GroupWantsNone, "group", n.Ref, "name", n.Ref.Name)
+	case n.Suspended:
+		a.Reason = condition.Of(condition.GroupSuspended, "group", n.Ref, "name", n.Ref.Name)
+	case n.Launch.Failure != "":
+		return reportLaunchFailure(n.Group, !n.Marks.Halt.IsSet())
+	case n.RolloutPending || n.Marks.RolledFrom.IsSet():
+		return action.Advice{Verb: noAction} // the rollout terminated the instance
+	default:
+		a.Reason = condition.Of(condition.GroupLaunches, "group", n.Ref, "zone", n.Zone)
+	}
+	return a
+}
+
+// forceDetachAfter is how long a new instance waits for a volume before that is detached by force.
+const forceDetachAfter = 2 * actual.VolumeMoveLimit
+
+// freeAttachedVolumes handles an etcd volume that has stayed on another instance for too long. It is only detached from an
+// instance that no longer runs, because a running one may still write to it.
+func (n node) freeAttachedVolumes() action.Advice {
+	v, since, found := n.FindStuckVolume()
+	if !found {
+		return action.Advice{}
+	}
+	instance := n.OnlyInstance()
+	a := action.Advice{Volume: v.ID, Instance: v.AttachedTo, AttachedAt: v.AttachedAt}
+	attachment := fmt.Sprintf("%s (%s) is still attached to instance %s, which is %s", v.Ref, v.ID, v.AttachedTo, cmp.Or(v.InstanceState, "not known to be terminated"))
+	switch {
+	case v.CanDetach(true, n.Now) && n.Now.Sub(since) >= forceDetachAfter:
+		a.Verb = action.VerbForceDetach
+		a.Reason = condition.Of(condition.VolumeDetached, "attachment", attachment, "how", " by force", "instance", instance.ID).WithSince(since)
+	case v.CanDetach(false, n.Now) && v.Attachment != "detaching":
+		a.Verb = action.VerbDetach
+		a.Reason = condition.Of(condition.VolumeDetached, "attachment", attachment, "how", "", "instance", instance.ID).WithPeriod(since, since.Add(forceDetachAfter))
+	case v.CanDetach(false, n.Now):
+		a.Verb = action.VerbWait
+		a.Reason = condition.Of(condition.VolumeDetaching, "attachment", attachment).WithPeriod(since, since.Add(forceDetachAfter))
+	default:
+		a.Verb = action.VerbWait
+		a.Reason = condition.Of(condition.VolumeInUse, "attachment", attachment).WithSince(since)
+	}
+	return a
+}
+
+// reportCorruptMember reports a member with the CORRUPT alarm. It gives the member no time to recover, because etcd rejects
+// writes meanwhile.
+func (n node) reportCorruptMember() action.Advice {
+	for _, member := range n.Unhealthy {
+		if member.Corrupt {
+			return n.damagedMemberAdvice(member, "etcd raised the alarm CORRUPT, because its data differs from that of the other members")
+		}
+	}
+	return action.Advice{}
+}
+
+// skipIfChanging takes no action on an instance that a rollout or a rollback replaces, that boots, or that only waits for
+// etcd-manager to add its members.
+func (n node) skipIfChanging() action.Advice {
+	return noActionIf(n.Marks.Halt.IsSet() || n.RolloutPending || n.IsBooting() || n.WaitsToJoin)
+}
+
+// waitIfUnobservable waits if the instance's only problem is that it cannot be observed, which is no evidence that it is broken.
+func (n node) waitIfUnobservable() action.Advice {
+	instance := n.OnlyInstance()
+	timerRunning := n.Marks.Unhealthy.Instance == instance.ID && !n.Marks.Unhealthy.Inconclusive // a later rule resets it
+	if timerRunning || !n.IsUnobservable() {
+		return action.Advice{}
+	}
+	return action.Advice{Verb: action.VerbWait, Instance: instance.ID, Reason: condition.Of(condition.ControlPlaneNoAnswer, "why", n.Problems[0])}
+}
+
+// waitForGracePeriod gives an instance that had been ready as long to recover as a new one has to boot. The period starts when
+// the instance is first seen unhealthy. It restarts when the checks begin or cease to confirm that it is broken, because time in
+// which Quorate merely could not reach the instance must not count.
+func (n node) waitForGracePeriod() action.Advice {
+	instance := n.OnlyInstance()
+	mark := n.Marks.Unhealthy
+	doubt := !health.IsConfirmedBroken(n.HealthChecks)
+	switch {
+	case n.wasNeverReady(instance):
+		return action.Advice{}
+	case mark.Instance != instance.ID || mark.Inconclusive != doubt:
+		return action.Advice{Verb: action.VerbRecordUnhealthy, Instance: instance.ID, Inconclusive: doubt, Reason: n.unhealthyReason(instance).WithPeriod(n.Now, n.Now.Add(n.ReadyWithin))}
+	case n.Now.Sub(mark.At) < n.ReadyWithin:
+		return action.Advice{Verb: action.VerbWait, Instance: instance.ID, Reason: n.unhealthyReason(instance).WithPeriod(mark.At, mark.At.Add(n.ReadyWithin))}
+	}
+	return action.Advice{}
+}
+
+// wasNeverReady reports whether the instance is the first from a new launch template, or replaces one that a repair terminated.
+// Had it been ready, the mark that shows this would have been removed.
+func (n node) wasNeverReady(instance actual.Instance) bool {
+	return n.RunsUnprovenTemplate(instance) || n.replacesTerminated(instance)
+}
+
+// replacesTerminated reports whether a repair has terminated an earlier instance of the group.
+func (n node) replacesTerminated(instance actual.Instance) bool {
+	return n.Marks.Terminated.IsSet() && n.Marks.Terminated.Instance != instance.ID
+}
+
+// unhealthyReason describes the instance's first problem. It says "may be unhealthy" unless the checks confirm that it is
+// broken.
+func (n node) unhealthyReason(instance actual.Instance) condition.Condition {
+	is := "is unhealthy"
+	if !health.IsConfirmedBroken(n.HealthChecks) {
+		is = "may be unhealthy"
+	}
+	return condition.Of(condition.NodeUnhealthy, "instance", instance.ID, "zone", n.Zone, "is", is, "why", n.Problems[0])
+}
+
+// reportDamagedMember reports a member that stays unhealthy while another one on the same instance is not. That points to
+// damaged data rather than a broken instance.
+func (n node) reportDamagedMember() action.Advice {
+	if !n.HasVolumes || len(n.Unhealthy) == 0 || len(n.Unhealthy) == n.Members {
+		return action.Advice{}
+	}
+	return n.damagedMemberAdvice(n.Unhealthy[0], "it does not recover, though another member on its instance is healthy")
+}
+
+// damagedMemberAdvice returns the advice to wait for an operator. A new instance would not help, because it would get the same
+// volume. etcd-manager adds the member again if it starts with an empty volume, but only an operator may discard the old one.
+func (n node) damagedMemberAdvice(member health.UnhealthyMember, why string) action.Advice {
+	instance := n.OnlyInstance()
+	reason := condition.Of(condition.MemberDamaged, "member", member.Name, "etcd", member.Etcd, "zone", n.Zone, "why", why, "volume", member.Volume)
+	return action.Advice{Verb: action.VerbWait, Instance: instance.ID, Reason: reason.WithSince(n.unhealthySince(instance))}
+}
+
+// waitIfUnconfirmed keeps waiting, even after the instance's time to recover is over, if the checks do not confirm that the
+// instance is broken. Quorate's own connection to it may be down.
+func (n node) waitIfUnconfirmed() action.Advice {
+	if health.IsConfirmedBroken(n.HealthChecks) {
+		return action.Advice{}
+	}
+	instance := n.OnlyInstance()
+	reason := condition.Of(condition.NodeInDoubt, "what", n.unhealthyReason(instance), "doubt", health.DescribeDoubt(n.HealthChecks))
+	return action.Advice{Verb: action.VerbWait, Instance: instance.ID, Reason: reason.WithSince(n.unhealthySince(instance))}
+}
+
+// terminateUnhealthy advises terminating a broken instance, unless it already replaces one that a repair terminated.
+func (n node) terminateUnhealthy() action.Advice {
+	instance := n.OnlyInstance()
+	if n.replacesTerminated(instance) {
+		return action.Advice{}
+	}
+	failure := fmt.Sprintf("%s, for more than %s", n.unhealthyReason(instance), printable.Duration(n.ReadyWithin))
+	reason := condition.Of(condition.NodeEnded, "failure", failure, "group", n.Ref)
+	return action.Advice{Verb: action.VerbTerminate, Instance: instance.ID, Reason: reason.WithSince(n.unhealthySince(instance))}
+}
+
+// unhealthySince returns when the instance was first seen unhealthy, or its launch time if that was not recorded.
+func (n node) unhealthySince(instance actual.Instance) time.Time {
+	if n.Marks.Unhealthy.Instance == instance.ID {
+		return n.Marks.Unhealthy.At
+	}
+	return instance.Launched
+}
+
+// reportRepeatedFailure waits for an operator, because the replacement of a terminated instance is broken too.
+func (n node) reportRepeatedFailure() action.Advice {
+	instance := n.OnlyInstance()
+	failures := fmt.Sprintf("two instances in a row did not recover in %s, %s and now %s: %s", n.Zone, n.Marks.Terminated.Instance, instance.ID, n.Problems[0])
+	reason := condition.Of(condition.ReplacementsFailing, "failures", failures)
+	return action.Advice{Verb: action.VerbWait, Instance: instance.ID, Reason: reason.WithSince(instance.Launched)}
+}

@@ -1,0 +1,127 @@
+package repair
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/apply/action"
+	"github.com/quorate/quorate/apply/input"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/printable"
+)
+
+// workers carries the rules for a group without etcd members.
+type workers struct{ input.WorkerGroup }
+
+// workerRepairRules are applied in order, and the first that returns advice decides.
+var workerRepairRules = []repairRule[workers]{
+	workers.skipIfHalted,
+	workers.checkLaunches,
+	workers.checkCanary,
+	workers.handleHealthyGroup,
+	workers.skipIfControlPlaneDown,
+	workers.terminateUnjoined,
+}
+
+func (w workers) skipIfHalted() action.Advice { return noActionIf(w.Marks.Halt.IsSet()) }
+
+// checkLaunches reports failed launches of a group that is below its desired capacity.
+func (w workers) checkLaunches() action.Advice {
+	if !w.CannotLaunch() || w.IsTemplateUnproven() && w.HasReadyNewInstance() && w.isComplete() {
+		return action.Advice{}
+	}
+	return reportLaunchFailure(w.Group, w.ControlPlaneHealthy && !w.HasReadyNewInstance())
+}
+
+// checkCanary repairs nothing until an instance of a new launch template is ready. It removes the marks of a complete rollout.
+func (w workers) checkCanary() action.Advice {
+	switch {
+	case !w.IsTemplateUnproven():
+		return action.Advice{}
+	case len(w.ActiveInstances()) == 0 && w.Desired == 0: // an empty group cannot test the template
+		return action.Advice{Verb: action.VerbClearMarks}
+	case w.HasReadyNewInstance() && w.isComplete():
+		return action.Advice{Verb: action.VerbClearMarks}
+	}
+	return noActionIf(!w.HasReadyNewInstance())
+}
+
+// isComplete reports whether the rollout has proven healthy, and all old instances are gone or are left for the user to
+// terminate. The rollback version is kept until then, because a problem can show on any node, not only on the first.
+func (w workers) isComplete() bool {
+	old := func(m health.Worker) bool { return !m.New && !m.Leaving }
+	return !w.Health.Unvalidated && (w.KeepsOldInstances || !slices.ContainsFunc(w.Instances, old))
+}
+
+// handleHealthyGroup handles a group that has enough instances, all of which have joined. It removes the marks unless a rollout
+// is pending or in progress.
+func (w workers) handleHealthyGroup() action.Advice {
+	attached := w.ActiveInstances()
+	if len(attached) < w.Needed || slices.ContainsFunc(attached, func(m health.Worker) bool { return !m.Joined }) {
+		return action.Advice{}
+	}
+	if len(w.Marks.TagKeys) > 0 && !w.RolloutPending && !w.IsTemplateUnproven() {
+		return action.Advice{Verb: action.VerbClearMarks}
+	}
+	return action.Advice{Verb: noAction}
+}
+
+func (w workers) skipIfControlPlaneDown() action.Advice { return noActionIf(!w.ControlPlaneHealthy) }
+
+// establishedAgeFactor times the time limit for becoming ready is the age from which an instance has probably joined at some
+// time. It may then have pods that cannot be drained.
+const establishedAgeFactor = 4
+
+// isOverdue reports whether an instance has failed to join in time, so that it is terminated if the health checks confirm that it
+// is broken. A much older instance is exempt, unless its termination has already begun.
+func (w workers) isOverdue(m health.Worker) bool {
+	age := w.Now.Sub(m.Launched)
+	isOverdue := !m.Joined && age > w.ReadyLimit()
+	isExempt := age > establishedAgeFactor*w.ReadyLimit() && w.Marks.Terminated.Instance != m.ID
+	return w.ControlPlaneHealthy && isOverdue && !isExempt
+}
+
+// maxConsecutiveTerminations is how many workers of a group are terminated in a row before an operator must act.
+const maxConsecutiveTerminations = 3
+
+// exceedsTerminationLimit reports whether terminating the instance would be one too many in a row.
+func (w workers) exceedsTerminationLimit(m health.Worker) bool {
+	return w.Marks.Terminated.Count >= maxConsecutiveTerminations && w.Marks.Terminated.Instance != m.ID
+}
+
+// terminateUnjoined advises terminating the oldest instance that never joined the cluster, fails at least two health checks, and
+// succeeds in none. It does so only while no other instance is booting. After maxConsecutiveTerminations it waits for an
+// operator: more instances do not fix a problem that keeps every new one from joining.
+func (w workers) terminateUnjoined() action.Advice {
+	var late []health.Worker
+	fallback := action.Advice{Verb: noAction}
+	for _, m := range w.ActiveInstances() {
+		switch {
+		case m.Joined, w.RolloutPending && !m.New: // the rollout replaces broken old instances first
+		case w.Now.Sub(m.Launched) <= w.ReadyWithin:
+			return action.Advice{Verb: noAction} // still booting: wait to see whether it joins
+		case w.isOverdue(m) && health.IsConfirmedBroken(m.HealthChecks), w.exceedsTerminationLimit(m):
+			late = append(late, m)
+		default:
+			fallback = action.Advice{
+				Verb:     action.VerbWait,
+				Instance: m.ID,
+				Advisory: true,
+				Reason:   condition.Of(condition.WorkerNotReady, "instance", m.ID, "group", w.Ref, "why", m.NotReadyReason, "doubt", health.DescribeDoubt(m.HealthChecks)),
+			}
+		}
+	}
+	if len(late) == 0 {
+		return fallback
+	}
+	m := slices.MinFunc(late, func(a, b health.Worker) int { return a.Launched.Compare(b.Launched) })
+	if w.exceedsTerminationLimit(m) {
+		failures := fmt.Sprintf("instance %s of %s never joined (%s), nor did %d before it", m.ID, w.Ref, m.NotReadyReason, w.Marks.Terminated.Count)
+		reason := condition.Of(condition.ReplacementsFailing, "failures", failures)
+		return action.Advice{Verb: action.VerbWait, Instance: m.ID, Reason: reason.WithSince(m.Launched)}
+	}
+	failure := fmt.Sprintf("instance %s of %s did not join within %s (%s)", m.ID, w.Ref, printable.Duration(w.ReadyWithin), m.NotReadyReason)
+	reason := condition.Of(condition.NodeEnded, "failure", failure, "group", w.Ref)
+	return action.Advice{Verb: action.VerbTerminate, Instance: m.ID, Reason: reason.WithSince(m.Launched)}
+}

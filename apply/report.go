@@ -1,0 +1,252 @@
+package apply
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/apply/action"
+	"github.com/quorate/quorate/apply/etcd"
+	"github.com/quorate/quorate/apply/quorum"
+	"github.com/quorate/quorate/apply/rollout"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/topology"
+)
+
+// State is how a step ended in this reconcile.
+type State string
+
+const (
+	// Done means that the step is finished: AWS has the desired state.
+	Done State = "done"
+	// Waiting means that the step is not finished, and that a later reconcile continues it. It waits for a safety check, for AWS,
+	// or for an earlier step.
+	Waiting State = "waiting"
+	// Failed means that AWS rejected a call or did not answer. An operator may have to act.
+	Failed State = "failed"
+)
+
+// An Outcome is the result of one step in one reconcile.
+type Outcome struct {
+	Ref    topology.Ref
+	Effect diff.Effect
+	State  State
+	// Reason says why the step is not done.
+	Reason condition.Condition
+	// BlockedBy is the unfinished earlier step that kept this one from running, if any. The part of this step that removes no
+	// capacity may have run anyway.
+	BlockedBy topology.Ref
+	// Verdict is the answer of the quorum gate, the check before a control-plane node is taken out of service. It is nil if the
+	// step did not ask.
+	Verdict *quorum.Verdict
+	// Zone is set if the step takes control-plane instances in that zone out of service.
+	Zone string
+	// Acted reports that the step changed something in this reconcile.
+	Acted bool
+	Err   error
+	Began time.Time // zero if the step never began
+	Took  time.Duration
+	// Requests are the first few mutating AWS requests of the step. RequestCount counts all of them.
+	Requests     []Request
+	RequestCount int
+}
+
+// Refused reports whether the quorum gate refused the step outright, rather than telling it to wait.
+func (o Outcome) Refused() bool { return o.Verdict != nil && o.Verdict.Answer == quorum.Refuse }
+
+// A Request is one mutating request to AWS.
+type Request = awsapi.Request
+
+// A Report describes everything that one reconcile did.
+type Report struct {
+	// Repairs lists the problems that groups had before the first step, and what was done about each.
+	Repairs []Repair
+	// Maintenance is what was done to free space in etcd. It does not affect [Report.State]; a NOSPACE alarm is among the Repairs.
+	Maintenance etcd.Maintenance
+	// Halted means that a rollout has failed and stopped. No group rolls until an author commits a fix or confirms a retry.
+	Halted bool
+	// Superseded means that an author has committed a fix or confirmed a retry, but the new manifests may not proceed yet.
+	Superseded bool
+	// Recovering means that a restore is in progress, or that the plan is refused while an earlier rollout or repair is still in
+	// progress.
+	Recovering bool
+	// Paused is the reason why no step of the plan was started. It is zero if steps could start.
+	Paused   condition.Condition
+	Outcomes []Outcome
+	// ControlPlane is the one that was observed, or its state after etcd maintenance. It is nil if it is unknown.
+	ControlPlane *health.ControlPlane
+	// NotReady lists what exists but does not work yet, such as booting instances and etcd members that have not caught up.
+	NotReady []condition.Condition
+	// Rollout compares nodes, pods and checks with the cluster before its latest rollout.
+	Rollout rollout.Summary
+}
+
+// State returns the state of the whole reconcile: the worst state among its steps and repairs. It is at best [Waiting] while
+// anything is not ready yet or is being repaired.
+func (r Report) State() State {
+	switch {
+	case r.Has(Failed) || slices.ContainsFunc(r.Repairs, func(m Repair) bool { return m.Err != nil }):
+		return Failed
+	case r.Has(Waiting) || len(r.NotReady) > 0:
+		return Waiting
+	case slices.ContainsFunc(r.Repairs, func(m Repair) bool { return !m.Advisory }):
+		return Waiting
+	}
+	return Done
+}
+
+// Has reports whether any step ended in the state.
+func (r Report) Has(s State) bool {
+	return slices.ContainsFunc(r.Outcomes, func(o Outcome) bool { return o.State == s })
+}
+
+// CompletedRefs returns the resources whose changes were completed.
+func (r Report) CompletedRefs() []topology.Ref {
+	var refs []topology.Ref
+	for _, o := range r.Outcomes {
+		if o.State == Done {
+			refs = append(refs, o.Ref)
+		}
+	}
+	return refs
+}
+
+// Acted reports whether the reconcile changed anything at all.
+func (r Report) Acted() bool {
+	return slices.ContainsFunc(r.Outcomes, func(o Outcome) bool { return o.Acted }) ||
+		slices.ContainsFunc(r.Repairs, func(m Repair) bool { return m.Acted })
+}
+
+// MainCondition returns the one reason to show for the whole reconcile. In order of priority, that is the first failure, the
+// pause, the first repair, or the first wait.
+func (r Report) MainCondition() condition.Condition {
+	failure := r.firstReason(Failed)
+	wait := r.firstReason(Waiting)
+	switch {
+	case failure.Code != "":
+		return failure
+	case r.Paused.Code != "" && len(r.Repairs) > 0:
+		return r.Paused.Suffix("; " + r.Repairs[0].Reason.String())
+	case r.Paused.Code != "":
+		return r.Paused
+	case len(r.Repairs) > 0 && (wait.Code == condition.UpgradeGated || wait.Code == condition.EtcdGrowthGated):
+		return wait.Suffix("; " + r.Repairs[0].Reason.String()) // the commit may contain the fix that the repair needs
+	case len(r.Repairs) > 0:
+		return r.Repairs[0].Reason
+	case wait.Code == "" && len(r.NotReady) > 0:
+		return r.NotReady[0]
+	}
+	return wait
+}
+
+// EtcdUsage returns the database size of each etcd cluster, or nil if the control plane was not observed.
+func (r Report) EtcdUsage() []health.EtcdUsage {
+	if r.ControlPlane == nil {
+		return nil
+	}
+	return r.ControlPlane.EtcdUsage()
+}
+
+// Reason returns [Report.MainCondition] as text.
+func (r Report) Reason() string { return r.MainCondition().String() }
+
+// IsHaltedForAuthor reports whether a rollout has halted and only an author can resume it: Quorate has done all that it can for the
+// halted groups.
+func (r Report) IsHaltedForAuthor() bool {
+	if !r.Halted || r.Superseded {
+		return false
+	}
+	isUnfinished := func(m Repair) bool { return !m.Reason.Who.IsPerson() || m.Err != nil }
+	return r.State() == Waiting && !slices.ContainsFunc(r.Repairs, isUnfinished)
+}
+
+// WaitReasons returns every condition that the reconcile waits for. It omits steps that only wait for an earlier step.
+func (r Report) WaitReasons() []condition.Condition {
+	var all []condition.Condition
+	for _, m := range r.Repairs {
+		all = append(all, m.Reason)
+	}
+	for _, o := range r.Outcomes {
+		if o.State == Waiting && o.BlockedBy.IsZero() {
+			all = append(all, o.Reason.WithSubject(o.Ref))
+		}
+	}
+	return append(all, r.NotReady...)
+}
+
+// firstReason returns the reason of the first step in the given state. It skips steps that only wait for an earlier step.
+func (r Report) firstReason(s State) condition.Condition {
+	for _, o := range r.Outcomes {
+		switch {
+		case o.State != s || !o.BlockedBy.IsZero():
+		case o.Zone != "":
+			return o.Reason.WithSubject(o.Ref) // no prefix: the reason already names the zone
+		case o.Ref.Kind == topology.KindEtcdData && s == Waiting:
+			return o.Reason.WithSubject(o.Ref)
+		case o.Reason.Code == condition.CommitUnconfirmed, o.Reason.Code == condition.CommitSuperseded:
+			return o.Reason // the reason is about the commit, not about this step
+		default:
+			return o.Reason.WithSubject(o.Ref).Prefix(o.Ref.String() + ": ")
+		}
+	}
+	return condition.Condition{}
+}
+
+// ReasonOf converts the error of a step or of a whole reconcile to a condition.
+func ReasonOf(err error) condition.Condition {
+	if failure, ok := errors.AsType[*condition.FailureError](err); ok {
+		return failure.Reason
+	}
+	return awsapi.Reason(err)
+}
+
+// A Repair is a problem of a group, and what this run did about it.
+type Repair struct {
+	action.Advice
+	// Acted reports that something was changed.
+	Acted bool
+	// Err is set if AWS refused.
+	Err error
+}
+
+// withError returns the repair with err added to its reason. Only an error that is neither a wait nor a transient AWS error is
+// also stored in Err.
+func (done Repair) withError(err error) Repair {
+	wait, waits := errors.AsType[*condition.WaitError](err)
+	switch {
+	case err == nil:
+	case waits && done.Reason.Code == "":
+		done.Reason = wait.Reason
+	case waits && needsOperator(wait.Reason):
+		done.Reason = wait.Reason.WithSubject(done.Group).Prefix(done.Reason.String() + "; ")
+	case waits:
+		done.Reason = done.Reason.Suffix("; " + wait.Reason.String())
+	case awsapi.IsTransient(err):
+		done.Reason = done.Reason.Suffix("; " + awsapi.Explain(err))
+	default:
+		done.Err = err
+		done.Reason = done.Reason.Suffix("; AWS refuses: " + awsapi.Explain(err))
+	}
+	return done
+}
+
+// needsOperator reports whether the condition says that a node removal cannot continue without an operator.
+func needsOperator(c condition.Condition) bool {
+	return c.Code == condition.DrainOverdue || c.Code == condition.RemovalHalted || c.Code == condition.DrainNeedsKubernetes
+}
+
+// newWait returns a repair that only reports a condition.
+func newWait(reason condition.Condition) Repair {
+	return Repair{Advice: action.Advice{Verb: action.VerbWait, Reason: reason}}
+}
+
+// reportReleaseError returns the repair that reports a failure to return a node to service, or nil for a nil error.
+func reportReleaseError(err error) []Repair {
+	if err == nil {
+		return nil
+	}
+	return []Repair{newWait(condition.Of(condition.NodeNotGivenBack)).withError(err)}
+}

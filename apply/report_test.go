@@ -1,0 +1,36 @@
+package apply
+
+import (
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/quorate/quorate/apply/action"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/topology"
+)
+
+// reasonWithText returns a condition that carries only a free-form message.
+func reasonWithText(sentence string) condition.Condition {
+	return condition.Of(condition.RequestFailed, "why", sentence)
+}
+
+func TestReportListsItsWaitReasons(t *testing.T) {
+	vpc := topology.Ref{Kind: topology.KindVPC, Name: "a"}
+	notJoined := condition.Of(condition.NodeNotJoined, "instance", "i-1")
+	report := Report{
+		Repairs:  []Repair{{Advice: action.Advice{Reason: condition.Of(condition.VolumeKept, "state", "running")}}},
+		NotReady: []condition.Condition{notJoined},
+		Outcomes: []Outcome{
+			{State: Done}, {State: Failed, Reason: reasonWithText("denied")}, {State: Waiting, Reason: reasonWithText("it is first"), BlockedBy: vpc},
+			{Ref: vpc, State: Waiting, Reason: condition.Of(condition.NotShownYet, "what", "it")},
+		},
+	}
+	var got []string
+	for _, wait := range report.WaitReasons() {
+		got = append(got, string(wait.Code)+" "+wait.About)
+	}
+	if d := cmp.Diff([]string{"VolumeKept ", "NotShownYet vpc/a", "NodeNotJoined "}, got); d != "" {
+		t.Errorf("waits (-want +got):\n%s", d)
+	}
+}

@@ -1,0 +1,142 @@
+package apply
+
+import (
+	"context"
+	"fmt"
+	"path"
+
+	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/apply/disruption"
+	"github.com/quorate/quorate/apply/restore"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/topology"
+)
+
+// restoreEtcd advances the restore that is in progress.
+func (e *executor) restoreEtcd(ctx context.Context) Report {
+	report := Report{Recovering: true}
+	steps := e.newPlanRun(repairResult{}).runSteps(ctx, restore.Steps(e.in.Cluster, e.in.Restore))
+	out := e.newRunner().RunOne(ctx, restore.Ref(e.cfg.Cluster), diff.Replace, func(ctx context.Context, out *Outcome) (err error) {
+		report.ControlPlane, err = e.advanceRestore(e.withPermits(ctx, disruption.Restore, disruption.Finish), out)
+		return err
+	})
+	if out.State == Done {
+		report.NotReady = []condition.Condition{out.Reason} // only the next plan shows which workers are to be replaced
+	}
+	e.in.Progress(out)
+	report.Outcomes = append([]Outcome{out}, steps...)
+	return report
+}
+
+// advanceRestore runs until the restore waits or is finished. recovered is set if it was canceled while etcd has quorum.
+func (e *executor) advanceRestore(ctx context.Context, out *Outcome) (recovered *health.ControlPlane, _ error) {
+	record := e.in.Restore
+	for record.InProgress() {
+		in, err := e.readForRestore(ctx, record)
+		if err != nil {
+			return nil, err
+		}
+		d := restore.Next(in, record)
+		e.logDecision("restore", record.Phase, d.String(), d.Wait)
+		if err := e.doAll(ctx, d.Actions, out); err != nil {
+			return nil, err
+		}
+		if d.Verify {
+			restored, err := e.cfg.FinishRestore(ctx, in.Current.EndpointsOf("main"), record.Sample)
+			d = restore.Finish(in, record, restored, err)
+		}
+		if d.Record.Phase == "" {
+			return nil, d.Err()
+		}
+		record = d.Record
+		if err := e.in.SaveRestore(ctx, record); err != nil {
+			return nil, err
+		}
+		if record.Phase == restore.Canceled && in.Current.ClusterID("main") != "" {
+			recovered = &in.Current
+		}
+		if err := d.Err(); err != nil {
+			return recovered, err
+		}
+	}
+	out.Reason = record.Describe()
+	return nil, nil
+}
+
+// readForRestore reads what the restore's phase is decided from.
+func (e *executor) readForRestore(ctx context.Context, r restore.Restore) (in restore.Input, err error) {
+	in = restore.Input{Cluster: e.in.Cluster, BackupFiles: map[string]int{}}
+	if r.Fence.At.IsZero() {
+		if err := e.readBackupStores(ctx, r, &in); err != nil {
+			return in, err
+		}
+	}
+	switch {
+	case r.Phase == restore.Queued:
+		in.Bindings = e.resources.IDs() // with the subnets that the steps have created
+		if r.IsForOutage() {
+			in.Current, err = e.observe(ctx, in.Have())
+		}
+		in.PauseCheck = e.readPause(ctx)
+	case r.Phase == restore.Stopping:
+		err = e.readOldControlPlane(ctx, r, &in)
+	case len(in.PendingCommands) == 0:
+		if in.Current, err = e.observe(ctx, in.Have()); err == nil {
+			in.APIServers, err = e.reader.ListAPIServers(ctx)
+		}
+	}
+	in.At = e.cfg.Now()
+	return in, err
+}
+
+func (e *executor) readBackupStores(ctx context.Context, r restore.Restore, in *restore.Input) error {
+	for _, b := range r.Backups {
+		files, err := e.resources.ListObjects(ctx, b.Store, b.Name)
+		if err != nil {
+			return fmt.Errorf("list backup %s of etcd %s: %w", b.Name, b.Etcd, err)
+		}
+		in.BackupFiles[b.Etcd] = len(files)
+		commands, err := e.resources.ListObjects(ctx, b.Store, path.Dir(restore.CommandPath))
+		if err != nil {
+			return fmt.Errorf("list the commands for etcd %s: %w", b.Etcd, err)
+		}
+		if len(commands) > 0 {
+			in.PendingCommands = append(in.PendingCommands, b.Etcd)
+		}
+	}
+	return nil
+}
+
+// readOldControlPlane reads the groups before the instances, so that none can be launched unseen in between.
+func (e *executor) readOldControlPlane(ctx context.Context, r restore.Restore, in *restore.Input) (err error) {
+	for _, group := range topology.Of[topology.AutoScalingGroup](in.Have()) {
+		if !group.Role.ServesAPI() {
+			continue
+		}
+		live, err := e.reader.Group(ctx, group.Name)
+		if err != nil {
+			return err
+		}
+		if live.Desired > 0 || len(live.ActiveInstances()) > 0 {
+			in.ActiveGroups = append(in.ActiveGroups, group.Name)
+		}
+	}
+	if in.APIServers, err = e.reader.ListAPIServers(ctx); err != nil {
+		return fmt.Errorf("list the API servers: %w", err)
+	}
+	if len(topology.EtcdVolumes(in.Have())) > 0 {
+		in.Snapshots, _ = e.reader.Snapshots(ctx) // at worst, a volume gets a second snapshot
+		return nil
+	}
+	for _, id := range r.OldVolumes {
+		usable, err := e.resources.IsVolumeUsable(ctx, id)
+		if err != nil {
+			return fmt.Errorf("describe %s: %w", id, err)
+		}
+		if usable {
+			in.UsableVolumes = append(in.UsableVolumes, id)
+		}
+	}
+	return nil
+}

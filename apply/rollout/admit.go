@@ -1,0 +1,331 @@
+package rollout
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/apply/input"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/topology"
+)
+
+// MayReplace returns the zero condition if the replacement of an instance may begin, and otherwise what it waits for.
+// drains is false for an action that evicts nothing, such as detaching the instance or pinning its group.
+func (t *Tracker) MayReplace(group topology.Ref, id string, drains bool) condition.Condition {
+	if !t.IsTracking() {
+		return t.StoreFailure
+	}
+	if t.in.Err != nil {
+		return t.healthUnknown()
+	}
+	m := t.instances[id]
+	g := t.findGroup(group)
+	if waits := t.replacementBlockers(m); len(waits) > 0 {
+		return waits[0]
+	}
+	if t.isFromEarlierCommit(m) && len(t.problems) > 0 {
+		return condition.Condition{} // replacing it may be the fix, and no new node can prove healthy until the fix is complete
+	}
+	if wait := t.awaitOtherGroups(g); wait.Code != "" {
+		return wait
+	}
+	return t.awaitCanary(g, id, drains)
+}
+
+// awaitOtherGroups returns a wait if another group has no instance left to replace, but its last replacement is not healthy
+// yet. Such a worker group still counts as rolling, and blocks other worker groups only if quorate.dev/parallel-groups is used
+// up.
+func (t *Tracker) awaitOtherGroups(g trackedGroup) condition.Condition {
+	var first condition.Condition
+	rolling := 1
+	for _, other := range t.in.Groups {
+		switch wait := t.awaitGroupSize(other, 0); {
+		case other.Ref == g.Ref:
+		case other.ReplacesInstances:
+			if other.RolloutStarted {
+				rolling++
+			}
+		case wait.Code == "":
+		case other.Role != topology.Worker || g.Role != topology.Worker:
+			return wait
+		default:
+			rolling++
+			if first.Code == "" {
+				first = wait
+			}
+		}
+	}
+	if rolling <= g.Parallel {
+		return condition.Condition{}
+	}
+	return first
+}
+
+// healthUnknown returns the condition for a Kubernetes API that could not be read. t.in.Err must be set.
+func (t *Tracker) healthUnknown() condition.Condition {
+	return condition.Of(condition.HealthUnknown, "why", printable.WithoutDialErrors(t.in.Err.Error()))
+}
+
+// replacementBlockers returns the conditions that block the replacement of the instance, most urgent first. For the zero
+// instance, it returns those that block any replacement.
+func (t *Tracker) replacementBlockers(m topology.Instance) []condition.Condition {
+	fromEarlierCommit := t.isFromEarlierCommit(m)
+	isolated := t.workerFailuresAreIsolated()
+	return t.describeWatches(func(id string, w *Watch) bool {
+		switch other := t.instances[id]; {
+		case fromEarlierCommit && (w.Inherited || t.isFromEarlierCommit(other)):
+			return false // damage from an earlier commit does not block its own fix
+		case id == m.ID && (w.Problem.Node || t.isUnvalidated(id)):
+			return false // an unready instance does not block its own replacement
+		case other.Role == topology.Worker && w.Problem.Node && isolated:
+			return false // it counts against its group's maxUnavailable
+		}
+		return !t.isBootingWorker(id)
+	})
+}
+
+// isBootingWorker reports whether the instance is a new worker that is still within its time limit, and is not validated yet: it
+// has not been seen healthy several times in a row. On a cluster with an autoscaler there always is one, so it must not block a
+// rollout.
+func (t *Tracker) isBootingWorker(id string) bool {
+	return t.isUnvalidated(id) && t.instances[id].Role == topology.Worker && !t.isOverdue(id)
+}
+
+// workerFailuresAreIsolated reports whether at most one worker, or one in twenty, is not ready. That happens in any cluster.
+// More failures suggest that the rollout is the cause.
+func (t *Tracker) workerFailuresAreIsolated() bool {
+	workers := 0
+	failed := 0
+	for id, m := range t.instances {
+		if m.Role == topology.Worker && !t.isBootingWorker(id) {
+			workers++
+			if t.problems[id].Node {
+				failed++
+			}
+		}
+	}
+	return failed <= max(1, workers/20) && failed < workers
+}
+
+// describeWatches returns a condition for each watch that include selects, most urgent first. A watch tracks one subject (an
+// instance, workload, addon or check) that is new or has failed, until it is healthy.
+func (t *Tracker) describeWatches(include func(id string, w *Watch) bool) []condition.Condition {
+	var waits []condition.Condition
+	for _, id := range slices.Sorted(maps.Keys(t.Record.Watches)) {
+		if include(id, t.Record.Watches[id]) {
+			waits = append(waits, t.describeWatch(id))
+		}
+	}
+	urgency := []condition.Code{condition.HealthRegressed, condition.CheckUnknown, condition.HealthPending, condition.Validating}
+	slices.SortStableFunc(waits, func(a, b condition.Condition) int {
+		return cmp.Compare(slices.Index(urgency, a.Code), slices.Index(urgency, b.Code))
+	})
+	return waits
+}
+
+// describeWatch returns the state of a watched subject as a condition: validating, unknown, overdue, or failing within its
+// time limit.
+func (t *Tracker) describeWatch(id string) condition.Condition {
+	p, failing := t.problems[id]
+	since, until := t.timeLimit(id)
+	switch {
+	case !failing:
+		return condition.Of(condition.Validating, "what", strings.TrimPrefix(id, evictedPrefix), "count", t.Record.Watches[id].Successes, "needed", requiredSuccesses)
+	case p.Unknown:
+		return condition.Of(condition.CheckUnknown, "why", p.Long(), "id", p.IgnoreAs).WithSince(since)
+	case t.isOverdue(id):
+		return condition.Of(condition.HealthRegressed, "why", p.Long(), "id", p.IgnoreAs).WithSince(since)
+	}
+	return condition.Of(condition.HealthPending, "why", p.Long()).WithPeriod(since, until)
+}
+
+// awaitGroupSize returns a wait until the group has at least minimum validated instances. A group that was rolled also needs
+// as many as it had before the rollout, or its desired capacity if an autoscaler has lowered that since.
+func (t *Tracker) awaitGroupSize(g trackedGroup, minimum int) condition.Condition {
+	members := topology.ActiveInstances(g.Ref, t.in.Instances)
+	unvalidated := slices.DeleteFunc(slices.Clone(members), func(m topology.Instance) bool { return !t.isUnvalidated(m.ID) })
+	needed := max(minimum, min(g.Desired, t.Record.Groups[g.Ref]))
+	have := len(members) - len(unvalidated)
+	if have >= needed || g.Role == topology.Bastion {
+		return condition.Condition{}
+	}
+	if wait := t.awaitNewInstances(g.Ref); wait.Code != "" {
+		return wait
+	}
+	return condition.Of(condition.GroupShort, "group", g.Ref, "count", have, "least", needed).WithSubject(g.Ref)
+}
+
+// awaitNewInstances returns what the new instances of a group still lack, or zero if all of them are validated.
+func (t *Tracker) awaitNewInstances(group topology.Ref) condition.Condition {
+	if t.in.Err != nil {
+		return t.healthUnknown()
+	}
+	if waits := t.describeWatches(func(id string, _ *Watch) bool { return t.isUnvalidated(id) && t.instances[id].Group == group }); len(waits) > 0 {
+		return waits[0].WithSubject(group)
+	}
+	return condition.Condition{}
+}
+
+// hasFailingPod reports whether a critical pod does not work on a new, ready node of the group.
+func (t *Tracker) hasFailingPod(group topology.Ref) bool {
+	for id, p := range t.problems {
+		if !p.Node && t.isUnvalidated(id) && t.instances[id].Group == group {
+			return true
+		}
+	}
+	return false
+}
+
+// awaitCanary returns a wait for every replacement in a role except the first, until that first one, the canary, has stayed
+// healthy for the configured time. The canary's own group may launch more instances meanwhile, but may not drain any.
+func (t *Tracker) awaitCanary(g trackedGroup, id string, drains bool) condition.Condition {
+	c := t.Record.Canaries[g.Role]
+	if c == nil {
+		// The control plane is replaced one node at a time anyway, in an order that can change.
+		first := slices.IndexFunc(t.in.Groups, func(other trackedGroup) bool { return other.ReplacesInstances && other.Role == g.Role })
+		if first < 0 || t.in.Groups[first].Ref == g.Ref || g.Role == topology.ControlPlane {
+			return condition.Condition{}
+		}
+		return condition.Of(condition.CanaryFirst)
+	}
+	if c.Group == g.Ref && (!drains || id == c.Instance) {
+		return condition.Condition{}
+	}
+	return t.describeCanary(c)
+}
+
+// describeCanary returns what the canary still waits for, or zero if it has succeeded.
+func (t *Tracker) describeCanary(c *Canary) condition.Condition {
+	switch {
+	case c.Passed:
+		return condition.Condition{}
+	case c.HealthySince.IsZero():
+		return condition.Of(condition.CanaryFirst)
+	}
+	return condition.Of(condition.CanaryBaking, "group", c.Group.Name, "time", t.Record.Bake).WithPeriod(c.HealthySince, c.HealthySince.Add(t.Record.Bake))
+}
+
+// IsValidated reports whether an instance counts as capacity: it predates the rollout, or has been validated since.
+func (t *Tracker) IsValidated(id string) bool { return !t.Record.Active || !t.isUnvalidated(id) }
+
+// isHealthy reports whether an instance is validated, and has not failed since.
+func (t *Tracker) isHealthy(id string) bool { return t.IsValidated(id) && t.Record.Watches[id] == nil }
+
+// isGroupValidated reports whether a group's new launch template is known to work, so that the version to roll back to may be
+// forgotten.
+func (t *Tracker) isGroupValidated(ref topology.Ref) bool {
+	if !t.Record.Active {
+		return true
+	}
+	g := t.findGroup(ref)
+	if c := t.Record.Canaries[g.Role]; c != nil && c.Group == ref && !c.Passed {
+		return false
+	}
+	return t.in.Err == nil && len(t.replacementBlockers(topology.Instance{})) == 0 && t.awaitGroupSize(g, 0).Code == ""
+}
+
+// Validation returns whether a group's rollout has proven healthy, which problem has outlasted its time limit, and which one
+// has halted it.
+func (t *Tracker) Validation(group topology.Ref) input.Validation {
+	overdue := t.overdue[group]
+	halt := t.Record.Causes[group]
+	return input.Validation{
+		Unvalidated: t.StoreFailure.Code != "" || !t.isGroupValidated(group),
+		Overdue:     overdue.Text,
+		Instance:    overdue.Instance,
+		Since:       overdue.Since,
+		HaltCause:   halt.Long(),
+		RollsBack:   halt.Exists() && (halt.Instance == "" || !t.isHealthy(halt.Instance)),
+	}
+}
+
+// ExplainWait adds detail to a wait for the first new instance to become healthy, or for room within the group's maxUnavailable:
+// it says what the group's new instances still lack. Other waits are returned unchanged.
+func (t *Tracker) ExplainWait(group topology.Ref, wait condition.Condition) condition.Condition {
+	if wait.Code != condition.CanaryFirst && wait.Code != condition.PaceWaits {
+		return wait
+	}
+	switch why := t.awaitNewInstances(group); {
+	case why.Who.IsPerson(), t.hasFailingPod(group): // returned alone: a commit status would truncate a suffix
+		return why
+	case why.Code != "":
+		return wait.Suffix(": "+why.String()).WithPeriod(why.Since, why.Until)
+	}
+	return wait
+}
+
+// WaitReasons returns what keeps a rollout whose plan has been applied from being complete.
+func (t *Tracker) WaitReasons() []condition.Condition {
+	if t.StoreFailure.Code != "" {
+		return []condition.Condition{t.StoreFailure}
+	}
+	if !t.Record.Active {
+		return nil
+	}
+	if t.in.Err != nil {
+		return []condition.Condition{t.healthUnknown()}
+	}
+	waits := t.describeWatches(func(id string, _ *Watch) bool { return !t.isBootingWorker(id) })
+	for _, g := range t.in.Groups {
+		waits = append(waits, t.awaitGroupSize(g, g.Min))
+	}
+	for _, role := range slices.Sorted(maps.Keys(t.Record.Canaries)) {
+		if c := t.Record.Canaries[role]; !c.HealthySince.IsZero() {
+			waits = append(waits, t.describeCanary(c))
+		}
+	}
+	return slices.DeleteFunc(waits, func(c condition.Condition) bool { return c.Code == "" })
+}
+
+// Finish marks the rollout as complete, and keeps only its hash and its baseline, the state of the cluster before it began. Call
+// it when the plan is empty and there is nothing to wait for.
+func (t *Tracker) Finish() {
+	t.Record = Record{Digest: t.Record.Digest, Baseline: t.Record.Baseline}
+}
+
+// A Summary is how a cluster compares with its baseline.
+type Summary struct {
+	// Observed is false if Kubernetes was not asked, or did not answer.
+	Observed bool
+	// Problem is the worst regression, or the reason why health is unknown. It is zero if there is neither.
+	Problem condition.Condition
+	// Transient is set if the problem may end by itself: nothing has crashed, and no check is failing.
+	Transient bool
+	// FailingCheck is a check of quorate.yaml that passed before the latest rollout, and fails after it.
+	FailingCheck condition.Condition
+	// RolloutActive is set from the first step of a rollout until it is verified.
+	RolloutActive bool
+	// Warnings name what was failing before the rollout, and still is.
+	Warnings []string
+}
+
+// Summarize returns how the cluster compares with its baseline. It ignores new instances that are still booting.
+func (t *Tracker) Summarize() Summary {
+	if t.in.Err != nil {
+		return Summary{Problem: t.healthUnknown(), Transient: true, RolloutActive: t.Record.Active}
+	}
+	s := Summary{Observed: t.IsTracking(), Warnings: t.warnings, RolloutActive: t.Record.Active}
+	for _, id := range slices.Sorted(maps.Keys(t.problems)) {
+		p := t.problems[id]
+		booting := p.Starting && t.isRecentlyLaunched(id)
+		transient := p.Starting || p.Unknown
+		isWorst := s.Problem.Code == "" || s.Transient && !transient
+		if !booting && isWorst {
+			s.Problem = condition.Of(condition.Degraded, "why", p.Long(), "id", p.IgnoreAs)
+			s.Transient = transient
+		}
+		if strings.HasPrefix(id, checkPrefix) && !p.Unknown && !t.Record.Active { // a rollout reports it by halting
+			s.FailingCheck = condition.Of(condition.Degraded, "why", p.Long(), "id", p.IgnoreAs)
+		}
+	}
+	return s
+}
+
+// isRecentlyLaunched reports whether id is an instance that is newer than the baseline, and younger than its group's time limit.
+func (t *Tracker) isRecentlyLaunched(id string) bool {
+	m := t.instances[id]
+	return m.ID != "" && !t.Record.Baseline.Instances[id] && t.in.At.Sub(m.Launched) < t.groupOf(m).Limit
+}

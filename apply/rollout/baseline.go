@@ -1,0 +1,124 @@
+package rollout
+
+import (
+	"cmp"
+
+	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/topology"
+)
+
+// A Baseline is the state of the cluster before the first change of a rollout. Failures that it lists are only warnings.
+type Baseline struct {
+	// Instances has the IDs of the instances that existed. Templates has the digests of the launch templates that were in use.
+	Instances map[string]bool `json:"instances,omitempty"`
+	Templates map[string]bool `json:"templates,omitempty"`
+	// Observed is false until Kubernetes has answered, and Failing is empty until then.
+	Observed bool `json:"observed,omitempty"`
+	// Failing counts failures by these keys:
+	//
+	//	INSTANCE            the node was not ready
+	//	WORKLOAD            this many of the workload's pods were failing
+	//	WORKLOAD@*          all of its pods were failing
+	//	WORKLOAD@INSTANCE   its pod on that node was failing; only for DaemonSets and static pods
+	//	WORKLOAD@GROUP      its pods on all nodes of that Auto Scaling group were failing; same restriction
+	//	check/NAME          the check was failing
+	Failing map[string]int `json:"failing,omitempty"`
+}
+
+func newBaseline(instances []topology.Instance, groups []trackedGroup) Baseline {
+	b := Baseline{Instances: map[string]bool{}, Templates: map[string]bool{}}
+	for _, m := range instances {
+		b.Instances[m.ID] = true
+		b.Templates[m.Template] = true
+	}
+	for _, g := range groups {
+		b.Templates[g.Template] = true
+	}
+	return b
+}
+
+// recordFailures fills in Failing. If Kubernetes was down when the rollout began, new instances may exist by now. Their
+// failures are caused by the rollout, so they are left out.
+func (b *Baseline) recordFailures(c health.Cluster, checks []CheckResult) {
+	b.Observed = true
+	b.Failing = map[string]int{}
+	for _, f := range health.Validate(c) {
+		if f.Pod.Name == "" && b.Instances[f.Instance.ID] {
+			b.Failing[f.Instance.ID] = 1
+		}
+	}
+	b.recordPodFailures(c)
+	for _, check := range checks {
+		if check.State == CheckFailing {
+			b.Failing[check.id()] = 1
+		}
+	}
+}
+
+// recordPodFailures counts the failing critical pods in Failing. A key that stands for a set of pods is kept only if all pods
+// of the set are failing.
+func (b *Baseline) recordPodFailures(c health.Cluster) {
+	ready := c.ReadyNodes()
+	working := map[string]bool{}
+	for _, pod := range append(c.MissingPods(), c.Pods...) {
+		// A broken pod of a Deployment counts even if its node has just been lost: it will be as broken on the next node.
+		m, onReadyNode := ready[pod.Node]
+		attributedToNode := onReadyNode || pod.PerNode && pod.Node != ""
+		outsideBaseline := attributedToNode && !b.Instances[m.ID]
+		if !pod.Critical || outsideBaseline {
+			continue
+		}
+		for _, key := range append(baselineKeys(pod, m), pod.Workload) {
+			if pod.Problem != "" || pod.Restarting { // a pod in a crash loop is ready now and then
+				b.Failing[key]++
+			} else if key != pod.Workload {
+				working[key] = true
+			}
+		}
+	}
+	for key := range working {
+		delete(b.Failing, key)
+	}
+}
+
+// baselineKeys returns the keys of [Baseline.Failing] for the sets of pods that this pod belongs to. If all pods of one such
+// set were failing before the rollout, a failure of this pod is not a regression.
+func baselineKeys(pod kube.Pod, m topology.Instance) []string {
+	keys := []string{pod.Workload + "@*"}
+	if pod.PerNode && m.ID != "" {
+		keys = append(keys, pod.Workload+"@"+m.ID, pod.Workload+"@"+cmp.Or(m.Group.Name, m.Detached.Name, m.NodePool))
+	}
+	return keys
+}
+
+// splitFailures separates regressions, the failures that are new, from the failures that existed before the rollout.
+func (b Baseline) splitFailures(failures []health.Failure) (regressions, known []health.Failure) {
+	counts := map[string]int{}
+	for _, f := range failures {
+		counts[f.Pod.Workload]++
+	}
+	for _, f := range failures {
+		if b.coversFailure(f, counts[f.Pod.Workload]) {
+			known = append(known, f)
+		} else {
+			regressions = append(regressions, f)
+		}
+	}
+	return regressions, known
+}
+
+// coversFailure reports whether the failure is no worse than the baseline. failing is the number of pods of the same workload
+// that are failing now.
+func (b Baseline) coversFailure(f health.Failure, failing int) bool {
+	if f.Pod.Name == "" {
+		return b.Failing[f.Instance.ID] > 0
+	}
+	for _, key := range baselineKeys(f.Pod, f.Instance) {
+		if b.Failing[key] > 0 {
+			return true
+		}
+	}
+	boundToNode := f.Pod.PerNode && f.Instance.ID != ""
+	return !boundToNode && failing <= b.Failing[f.Pod.Workload]
+}

@@ -1,0 +1,170 @@
+package rollout
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/apply/action"
+	"github.com/quorate/quorate/apply/input"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/topology"
+)
+
+// NextForControlPlane returns whether a control-plane group halts or rolls back now. Empty advice leaves the group to repairs.
+func NextForControlPlane(n input.ControlPlaneGroup) action.Advice {
+	if n.Marks.Halt.IsSet() {
+		return rollBackControlPlane(n).For(n.Ref)
+	}
+	return decideHalt(n.Group, controlPlaneEvidence(n)).For(n.Ref)
+}
+
+// NextForWorkers is like [NextForControlPlane] for a group without etcd members.
+func NextForWorkers(w input.WorkerGroup) action.Advice {
+	if w.Marks.Halt.IsSet() {
+		return rollBackWorkers(w).For(w.Ref)
+	}
+	return decideHalt(w.Group, workerEvidence(w)).For(w.Ref)
+}
+
+// decideHalt is the only function that halts the rollout of a group. The name of the rule is logged with the halt.
+func decideHalt(g input.Group, e evidence) action.Advice {
+	halt := func(rule string, instance actual.Instance, since time.Time, why string) action.Advice {
+		reason := condition.Of(condition.RollHalts, "where", e.where, "limit", g.ReadyLimit(), "version", g.Pinned, "image", formatImageID(instance.Image), "why", why)
+		return action.Advice{Verb: action.VerbHalt, Rule: rule, Instance: instance.ID, Reason: reason.WithSince(since)}
+	}
+	switch {
+	case !g.IsTemplateUnproven():
+	case e.cannotLaunch && g.Now.After(g.LaunchDeadline()):
+		why, _ := health.ExplainLaunchFailure(g.Launch.Failure, g.Spec)
+		return halt("launch-failed", actual.Instance{}, g.Launch.Since, why)
+	case e.cannotLaunch, e.isInconclusive:
+	case e.failedChecks != "":
+		return halt("two-checks-failed", e.instance, e.instance.Launched, e.failedChecks)
+	case g.Health.Overdue != "": // most new nodes, a workload or a user's check; see Tracker.findCauses
+		return halt("validation-failed", e.instance, g.Health.Since, g.Health.Overdue)
+	case e.lateCanary.ID != "":
+		late := e.lateCanary
+		return halt("canary-not-ready", actual.Instance{ID: late.ID}, late.Launched, "instance "+late.ID+" "+late.NotReadyReason)
+	}
+	return action.Advice{}
+}
+
+// evidence is what the instances of a group say about its new launch template.
+type evidence struct {
+	where string
+	// instance is the new instance that a halt names, if any.
+	instance actual.Instance
+	// cannotLaunch is set if AWS refuses to launch the template, and no instance of it works.
+	cannotLaunch bool
+	// isInconclusive is set while a failure may have another cause, or may end by itself.
+	isInconclusive bool
+	// failedChecks is the first problem of a control-plane instance that fails two health checks.
+	failedChecks string
+	// lateCanary is a new worker that is not ready in time, while no other new one is ready.
+	lateCanary health.Worker
+}
+
+func controlPlaneEvidence(n input.ControlPlaneGroup) evidence {
+	e := evidence{where: n.Zone, instance: n.OnlyInstance()}
+	e.isInconclusive = n.RolloutPending || !n.RunsUnprovenTemplate(e.instance)
+	if len(n.Problems) == 0 {
+		return e // validation can still fail: etcd is healthy on a node whose controller manager crashes
+	}
+	triesToLaunch := len(n.Instances) == 0 && n.Desired > 0 && !n.Suspended
+	e.cannotLaunch = triesToLaunch && n.Launch.Failure != "" && !n.ZoneDown
+	if n.HasExternalFault() || n.IsBooting() || n.WaitsToJoin || n.IsUnobservable() {
+		e.isInconclusive = true
+	}
+	if health.HasTwoFailedChecks(n.HealthChecks) {
+		e.failedChecks = n.Problems[0].String()
+	}
+	return e
+}
+
+func workerEvidence(w input.WorkerGroup) evidence {
+	if !w.ControlPlaneHealthy {
+		return evidence{isInconclusive: true} // no worker can join
+	}
+	attached := w.ActiveInstances()
+	e := evidence{
+		where:          w.Ref.String(),
+		instance:       actual.Instance{ID: w.Health.Instance},
+		isInconclusive: len(attached) == 0 && w.Desired == 0,
+	}
+	if w.HasReadyNewInstance() {
+		return e
+	}
+	e.cannotLaunch = w.CannotLaunch()
+	if i := slices.IndexFunc(attached, func(m health.Worker) bool { return m.New && w.Now.Sub(m.Launched) > w.ReadyLimit() }); i >= 0 {
+		e.lateCanary = attached[i]
+	}
+	return e
+}
+
+// formatImageID returns " (image ID)", or "" if the ID is unknown.
+func formatImageID(id string) string {
+	if id == "" {
+		return ""
+	}
+	return " (image " + id + ")"
+}
+
+// maxHaltAddons is how many addon hashes fit into the halt tag beside its other fields.
+const maxHaltAddons = 16
+
+// HaltMark returns the tag that records a halt. The rollback, and the block on other rollouts, both follow from it. A rollout
+// that cannot be undone gets no version to roll back to, unless it has never launched an instance.
+func (r Record) HaltMark(have topology.Topology, g input.Group, instance, image string) topology.Mark {
+	pinned, _ := topology.Find[topology.AutoScalingGroup](have, g.Ref)
+	addons := slices.Sorted(maps.Keys(r.Addons))
+	halt := topology.Mark{
+		At:       g.Now,
+		Instance: instance,
+		Version:  g.Pinned,
+		Image:    image,
+		Digest:   pinned.Template,
+		Addons:   hashAddons(have, addons[:min(len(addons), maxHaltAddons)]),
+	}
+	neverLaunched := instance == "" && g.Launch.Failure != "" && g.Launch.Succeeded.Before(g.Marks.RolledFrom.At)
+	halt.Irreversible = g.Marks.RolledFrom.Irreversible && !neverLaunched
+	if !halt.Irreversible {
+		halt.LastGoodVersion = g.Marks.RolledFrom.Version
+	}
+	return halt
+}
+
+// HasFix reports whether the manifests have changed what failed: the group's template, or an addon of that rollout.
+func HasFix(want topology.Topology, group topology.Ref, halt topology.Mark) bool {
+	wanted, stays := topology.Find[topology.AutoScalingGroup](want, group)
+	switch {
+	case !stays:
+		return true
+	case wanted.BootFilesPending != "":
+		return false // its template is not known yet
+	case wanted.Template != halt.Digest:
+		return true
+	case halt.Addons == "":
+		return false
+	}
+	wantedAddons := strings.Split(hashAddons(want, slices.Collect(maps.Keys(diff.AddonHashes(want)))), ",")
+	return slices.ContainsFunc(strings.Split(halt.Addons, ","), func(hash string) bool { return !slices.Contains(wantedAddons, hash) })
+}
+
+// hashAddons returns a comma-separated list with a short hash of the name and content of each named addon.
+func hashAddons(t topology.Topology, names []string) string {
+	contents := diff.AddonHashes(t)
+	var hashes []string
+	for _, name := range names {
+		if contents[name] != "" {
+			hashes = append(hashes, fmt.Sprintf("%.2x", sha256.Sum256([]byte(name+" "+contents[name]))))
+		}
+	}
+	return strings.Join(hashes, ",")
+}

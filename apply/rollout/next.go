@@ -1,0 +1,191 @@
+// Package rollout decides the steps of an ordinary plan, and when a rollout waits, halts and rolls back. It does no I/O.
+//
+//   - [Next] returns the actions of one step, and [NextEarly] the part of it that need not wait for earlier steps.
+//   - [Track] compares nodes, pods and checks with the cluster before the rollout. Its state between reconciles is a [Record].
+//   - decideHalt, in halt.go, halts a group. rollback.go then takes it back to its last launch template that worked.
+//
+// See docs/how-to/protect-workloads.md and ADR 28.
+package rollout
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/apply/action"
+	"github.com/quorate/quorate/apply/disruption"
+	"github.com/quorate/quorate/apply/input"
+	"github.com/quorate/quorate/apply/order"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/topology"
+)
+
+// Input is what one step of a plan is decided from. Earlier steps may have changed the cluster, so it adds what was read when
+// this step became due.
+type Input struct {
+	input.Cluster
+	// Blocked is set if no group may roll: one has halted, or a broken control-plane node is being terminated.
+	Blocked condition.Condition
+	// Current is the control plane now. It is needed if [NeedsControlPlane] says so.
+	Current health.ControlPlane
+	// Live is the step's group now. It is needed for a control-plane group, and for one that gets a new launch template.
+	Live actual.Group
+	// PauseCheck is the result of reading the pause from the state store now. It is needed for a roll of workers.
+	PauseCheck condition.Condition
+}
+
+// NeedsControlPlane reports whether a step can take nodes out of service, and so depends on [Input.Current].
+func NeedsControlPlane(c diff.Change) bool {
+	return c.Effect == diff.Roll || c.ReplacesKarpenterNodes() || isGated(c) || deletesWorkers(c)
+}
+
+// Admit returns why a step may not start, whichever operation handles it. If the plan was made before AWS showed a new
+// resource, only creations and updates may. During a pause only rolls continue, to finish the replacements that have begun.
+func Admit(in input.Cluster, c diff.Change) condition.Condition {
+	if stale := in.StaleRead(in.Created); stale.Code != "" && c.Effect != diff.Create && c.Effect != diff.InPlace {
+		return stale
+	}
+	if in.Plan.Change(c.Ref).Effect != diff.Roll {
+		return in.Paused
+	}
+	return condition.Condition{}
+}
+
+// Next returns the actions of a step that are due, or what it waits for.
+func Next(in Input, t *Tracker, s order.Step) action.Decision {
+	c := s.Change
+	group, _ := c.Want.(topology.AutoScalingGroup)
+	switch {
+	case c.Effect == diff.Roll && group.Role == topology.ControlPlane:
+		return rollControlPlane(in, c, group)
+	case c.Effect == diff.Roll:
+		return action.Do(action.ReturnToService{}).Then(rollWorkers(in, t, c, group))
+	case c.ReplacesKarpenterNodes():
+		wait := condition.First(in.workerHold(), t.MayReplace(c.Ref, "", false))
+		return action.Wait(wait).Then(action.Do(action.CheckPause{})).Then(changeResource(in, s))
+	case isGated(c): // another node that is out of service would keep the gate closed
+		return action.Do(action.ReturnToService{Working: c.Ref}, action.CheckGate{Group: c.Ref, What: DescribeChange(c)}).Then(changeResource(in, s))
+	}
+	return awaitRemainingCapacity(in.Cluster, c).Then(changeResource(in, s))
+}
+
+func isGated(c diff.Change) bool { return c.Effect == diff.InPlace && disruption.NeedsGate(c) }
+
+func deletesWorkers(c diff.Change) bool {
+	group, isGroup := c.Have.(topology.AutoScalingGroup)
+	return isGroup && group.Role != topology.ControlPlane && (c.Effect == diff.Delete || c.Effect == diff.Replace)
+}
+
+// workerHold returns why no worker may be removed. The order of the steps is not enough: the plan has no step for the last
+// control-plane node once its old instance is gone, but its replacement may still fail and roll back.
+func (in Input) workerHold() condition.Condition {
+	return condition.First(in.Blocked, in.Current.AwaitReady())
+}
+
+func changeResource(in Input, s order.Step) action.Decision {
+	c := s.Change
+	var d action.Decision
+	if !s.Takeover.IsZero() {
+		d = action.Do(action.AwaitTakeover{Step: s})
+	}
+	switch c.Effect {
+	case diff.Create:
+		return d.Then(action.Do(action.Create{Resource: c.Want}))
+	case diff.InPlace:
+		return d.Then(action.Do(action.CorrectBootFiles{Change: c}, action.Update{Change: c}))
+	case diff.Delete:
+		return d.Then(deleteResource(in, c)).Then(action.Do(action.FinishTakeover{Step: s}))
+	case diff.Replace:
+		return d.Then(deleteResource(in, c)).ThenWait(condition.Of(condition.LeftToNext, "why", "the old one is removed"))
+	case diff.Retire:
+		return action.Decision{Failure: condition.Of(condition.RequestFailed, "why", "an etcd volume is deleted only with its cluster")}
+	case diff.None, diff.Roll, diff.Forbid:
+	}
+	return action.Decision{Failure: condition.Of(condition.RequestFailed, "why", "a change with effect "+c.Effect.String()+" is no step")}
+}
+
+// deleteResource checks the pause even for a deletion that removes no capacity.
+func deleteResource(in Input, c diff.Change) action.Decision {
+	switch group, isGroup := c.Have.(topology.AutoScalingGroup); {
+	case deletesWorkers(c):
+		return action.Do(action.DeleteWorkers{Group: group, Hold: in.workerHold()})
+	case isGroup:
+		return action.Do(action.CheckPause{}, action.DeleteGroup{Group: group.Name})
+	}
+	return action.Do(action.CheckPause{}, action.Delete{Resource: c.Have})
+}
+
+// awaitRemainingCapacity blocks the deletion of a worker group, and of resources attached to it, until the remaining groups
+// are up. A renamed group is one deletion and one creation, and its pods need the new group.
+func awaitRemainingCapacity(in input.Cluster, c diff.Change) action.Decision {
+	switch group, deleted := deletedWorkerGroup(in, c); {
+	case !deleted:
+	case !in.Kubernetes.Nodes.HasAccess: // only AWS can tell
+		if short := ListShortGroups(in); len(short) > 0 {
+			return action.Wait(condition.Of(condition.WorkersStayFirst, "why", short[0]))
+		}
+	case group != c.Ref: // for the group itself, apply/node checks the capacity before each batch
+		return action.Do(action.AwaitCapacity{Group: group})
+	}
+	return action.Decision{}
+}
+
+// deletedWorkerGroup returns the worker group that the change deletes. If the change deletes a resource that is attached to a
+// deleted worker group, it returns that group.
+func deletedWorkerGroup(in input.Cluster, c diff.Change) (topology.Ref, bool) {
+	if c.Effect != diff.Delete {
+		return topology.Ref{}, false
+	}
+	for _, ref := range append(topology.Dependencies(c.Have), c.Ref) {
+		change := in.Plan.Change(ref)
+		group, isGroup := change.Have.(topology.AutoScalingGroup)
+		if isGroup && change.Effect == diff.Delete && group.Role != topology.ControlPlane {
+			return ref, true
+		}
+	}
+	return topology.Ref{}, false
+}
+
+// ListShortGroups returns a condition for each worker group with fewer instances in service than its desired minimum. It uses
+// the plan's observation, so a group whose minimum was just raised counts as short until the next reconcile.
+func ListShortGroups(in input.Cluster) []condition.Condition {
+	var short []condition.Condition
+	for _, g := range topology.Of[topology.AutoScalingGroup](in.Want) {
+		if g.Role == topology.ControlPlane {
+			continue
+		}
+		minimum := in.MinSize(g)
+		if n := in.CountInService(g.Ref()); n < minimum {
+			short = append(short, condition.Of(condition.GroupShort, "group", g.Ref(), "count", n, "least", minimum).WithSubject(g.Ref()))
+		}
+	}
+	return short
+}
+
+// DescribeChange returns the changed fields of a group, separated by commas. For any other change it returns the resource's
+// name.
+func DescribeChange(c diff.Change) string {
+	if c.Ref.Kind != topology.KindAutoScalingGroup || len(c.Fields) == 0 {
+		return c.Ref.String()
+	}
+	var paths []string
+	for _, f := range c.Fields {
+		paths = append(paths, f.Path)
+	}
+	return strings.Join(paths, ", ")
+}
+
+// HasStarted reports whether a group has a tag that records a rollout or a repair, or a node is being drained. The nodes are
+// checked because a rollout of workers that keeps their template leaves no tag.
+func HasStarted(in input.Cluster) bool {
+	for _, tags := range in.Facts.Marks {
+		if len(topology.ParseMarks(tags).TagKeys) > 0 {
+			return true
+		}
+	}
+	return slices.ContainsFunc(slices.Collect(maps.Values(in.Kubernetes.Nodes.ByInstance)), func(n kube.Node) bool { return !n.Draining.IsZero() })
+}

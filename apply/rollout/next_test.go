@@ -1,0 +1,182 @@
+package rollout_test
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/apply/action"
+	"github.com/quorate/quorate/apply/order"
+	"github.com/quorate/quorate/apply/rollout"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/topology"
+)
+
+func topologyOf(t *testing.T, resources ...topology.Resource) topology.Topology {
+	t.Helper()
+	all, err := topology.New(resources...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return all
+}
+
+// A variation changes the input, or the step's change, of a roll to a new template.
+type variation = func(*rollout.Input, *diff.Change)
+
+func newRoll(role topology.Role, variations []variation) (rollout.Input, diff.Change) {
+	group := topology.AutoScalingGroup{Name: "g", Role: role, KubernetesVersion: "1.34.2"}
+	c := diff.Change{Ref: group.Ref(), Effect: diff.Roll, Have: group, Want: group, Fields: []diff.FieldChange{{Path: "template", Effect: diff.Roll}}}
+	in := rollout.Input{Live: actual.Group{UsesLaunchTemplate: true, Pinned: "1", Desired: 1}}
+	for _, vary := range variations {
+		vary(&in, &c)
+	}
+	in.Plan.Changes = []diff.Change{c}
+	return in, c
+}
+
+func halted(in *rollout.Input, _ *diff.Change)      { in.Blocked.Code = condition.RollStillHalted }
+func paused(in *rollout.Input, _ *diff.Change)      { in.Paused.Code = condition.Paused }
+func pausedNow(in *rollout.Input, _ *diff.Change)   { in.PauseCheck.Code = condition.Paused }
+func sameTemplate(_ *rollout.Input, c *diff.Change) { c.Fields = nil }
+func deleted(_ *rollout.Input, c *diff.Change)      { c.Effect, c.Want = diff.Delete, nil }
+
+func karpenterFile(_ *rollout.Input, c *diff.Change) {
+	*c = diff.Change{Effect: diff.InPlace, Want: topology.StoreFile{Karpenter: true}}
+}
+
+func begun(in *rollout.Input, _ *diff.Change) {
+	in.Live.Marks = topology.Tags{topology.TagRolledFrom: "at=2026-11-21T12:00:00Z version=7"}
+}
+
+func recovering(in *rollout.Input, _ *diff.Change) {
+	in.Current.Nodes = []health.Node{{Group: topology.Ref{Name: "other"}, NotReady: []condition.Condition{{Code: condition.NodeNotJoined}}}}
+}
+
+func wants(change func(*topology.AutoScalingGroup)) variation {
+	return func(_ *rollout.Input, c *diff.Change) {
+		group := c.Want.(topology.AutoScalingGroup)
+		change(&group)
+		c.Want = group
+	}
+}
+
+var upgrades = wants(func(g *topology.AutoScalingGroup) { g.KubernetesVersion = "1.35.1" })
+
+// describe also shows what happens inside the actions that remove nodes.
+func describe(d action.Decision) string {
+	for _, a := range d.Actions {
+		switch a := a.(type) {
+		case action.ReplaceControlPlaneNode:
+			return "replace: " + action.Wait(a.Hold).Then(a.Update).String()
+		case action.DeleteWorkers:
+			return "drain and delete: " + action.Wait(a.Hold).String()
+		}
+	}
+	return strings.TrimPrefix(d.String(), "ReturnToService ")
+}
+
+func TestNext(t *testing.T) {
+	const workers, controlPlane = topology.Worker, topology.ControlPlane
+	shrinks := func(_ *rollout.Input, c *diff.Change) {
+		c.Fields = []diff.FieldChange{{Path: "max", Effect: diff.InPlace}}
+		c.Old = []diff.OldInstance{{Surplus: true}}
+	}
+	inPlace := func(_ *rollout.Input, c *diff.Change) { c.Effect = diff.InPlace }
+	for name, c := range map[string]struct {
+		role       topology.Role
+		variations []variation
+		want       string
+	}{
+		"the way back is recorded first":          {workers, nil, "ArchiveBootFiles Mark Pin RollWorkers"},
+		"an unproven version does not replace it": {workers, []variation{begun}, "Pin RollWorkers"},
+		"the same template needs none":            {workers, []variation{sameTemplate}, "CorrectBootFiles RollWorkers"},
+		"a lower maximum waits for the drain":     {workers, []variation{shrinks}, "CorrectBootFiles RollWorkers"},
+		"workers follow the control plane":        {workers, []variation{recovering}, "wait:WorkersFollow"},
+		"a halt stops workers":                    {workers, []variation{halted}, "wait:RollStillHalted"},
+		"a pause stops a new template":            {workers, []variation{paused}, "wait:Paused"},
+		"but not the drains in progress":          {workers, []variation{paused, begun}, "RollWorkers wait:Paused"},
+		"a pause arrives during the plan":         {workers, []variation{pausedNow}, "RollWorkers wait:Paused"},
+		"a deleted group is drained":              {workers, []variation{deleted}, "drain and delete: "},
+		"after the control plane":                 {workers, []variation{deleted, recovering}, "drain and delete: wait:WorkersFollow"},
+		"Karpenter's files replace workers":       {workers, []variation{karpenterFile}, "CheckPause CorrectBootFiles Update"},
+		"so a halt stops them":                    {workers, []variation{karpenterFile, halted}, "wait:RollStillHalted"},
+
+		"a control-plane node":               {controlPlane, nil, "replace: ArchiveBootFiles Mark Pin"},
+		"an upgrade needs the newest commit": {controlPlane, []variation{upgrades}, "replace: ConfirmCommit ArchiveBootFiles Mark Pin"},
+		"a pause stops any new replacement":  {controlPlane, []variation{paused, sameTemplate}, "replace: wait:Paused"},
+		"it lets a begun one finish":         {controlPlane, []variation{paused, sameTemplate, begun}, "replace: "},
+		"but not with a later template":      {controlPlane, []variation{paused, begun}, "replace: wait:Paused"},
+		"a halt stops a begun one too":       {controlPlane, []variation{halted, begun}, "replace: wait:RollStillHalted"},
+		"its settings need the gate":         {controlPlane, []variation{inPlace, wants(func(g *topology.AutoScalingGroup) { g.Max = 2 })}, "CheckGate CorrectBootFiles Update"},
+	} {
+		in, change := newRoll(c.role, c.variations)
+		if got := describe(rollout.Next(in, &rollout.Tracker{}, order.Step{Change: change})); got != c.want {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestNoGroupIsPinnedWithoutTheRolloutsRecord(t *testing.T) {
+	in, change := newRoll(topology.Worker, []variation{func(_ *rollout.Input, c *diff.Change) { c.Old = []diff.OldInstance{{}} }})
+	got := describe(rollout.Next(in, rollout.Unrecorded(errors.New("denied")), order.Step{Change: change}))
+	if want := "RollWorkers wait:StateUnreadable"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestOnlyAnEmptyGroupThatCannotLaunchGetsItsTemplateEarly(t *testing.T) {
+	failing := actual.Launch{Failure: "no capacity"}
+	for name, c := range map[string]struct {
+		early      rollout.Early
+		variations []variation
+		want       string
+	}{
+		"its launches fail":         {rollout.Early{Prepared: true, Empty: true, Launch: failing}, nil, "ArchiveBootFiles Mark Pin"},
+		"it is about to launch":     {rollout.Early{Prepared: true, Empty: true}, nil, ""},
+		"it has an instance":        {rollout.Early{Prepared: true, Launch: failing}, nil, ""},
+		"the template is not there": {rollout.Early{Empty: true, Launch: failing}, nil, ""},
+		"an upgrade needs the gate": {rollout.Early{Prepared: true, Empty: true, Launch: failing}, []variation{upgrades}, ""},
+		"a rollout has halted":      {rollout.Early{Prepared: true, Empty: true, Launch: failing}, []variation{halted}, ""},
+	} {
+		in, change := newRoll(topology.ControlPlane, c.variations)
+		if got, _ := rollout.NextEarly(in, change, c.early); got.String() != c.want {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestBeforeEtcdChange(t *testing.T) {
+	storeChange := func(f diff.FieldChange) variation {
+		return func(_ *rollout.Input, c *diff.Change) {
+			*c = diff.Change{Ref: topology.StoreFile{}.Ref(), Fields: []diff.FieldChange{f}}
+		}
+	}
+	grows := storeChange(diff.FieldChange{Setting: "memberCount", Have: "1", Want: "3"})
+	degraded := func(in *rollout.Input, _ *diff.Change) {
+		in.Current.Nodes = []health.Node{{Problems: []condition.Condition{{}}}}
+	}
+	twoEmpty := func(in *rollout.Input, c *diff.Change) {
+		in.Topology = topologyOf(t, c.Have, topology.AutoScalingGroup{Name: "other", Role: topology.ControlPlane})
+	}
+	for name, c := range map[string]struct {
+		variations []variation
+		want       string
+	}{
+		"an ordinary change":             {[]variation{twoEmpty}, ""},
+		"a Kubernetes upgrade":           {[]variation{upgrades}, "ConfirmCommit"},
+		"with two empty groups":          {[]variation{upgrades, twoEmpty}, "wait:UpgradeGated"},
+		"an etcd upgrade":                {[]variation{storeChange(diff.FieldChange{Setting: "etcdVersion"})}, "ConfirmCommit TagInstance"},
+		"more members":                   {[]variation{grows}, "CheckPause"},
+		"more members while one is down": {[]variation{grows, degraded}, "wait:EtcdGrowthGated"},
+	} {
+		in, _ := newRoll(topology.ControlPlane, c.variations)
+		in.Current.Hosts = []actual.Host{{Instance: actual.Instance{ID: "i-1"}}}
+		if got := rollout.BeforeEtcdChange(in.Cluster, in.Current).String(); got != c.want {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}

@@ -1,0 +1,341 @@
+package rollout
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/confirm"
+	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/topology"
+)
+
+// A Removal tracks a scale-down, the deletion of a group, or a rollback. These may continue while the cluster is unhealthy,
+// because they can be the fix. They halt only if they would leave a workload with no node to run on.
+type Removal struct {
+	// Capacity is a hash of the desired launch templates, addons, group sizes and zones. A new value starts a new attempt.
+	Capacity string `json:"capacity,omitempty"`
+	// Drains is keyed by instance ID. An entry is kept until the evicted pods of its instance run elsewhere.
+	Drains map[string]*Drain `json:"drains,omitempty"`
+	// Ready has the number of ready pods that each evicted workload had before its first drain. It is kept when a drain is
+	// abandoned, so that the next drain does not treat the reduced number as normal.
+	Ready map[string]int `json:"ready,omitempty"`
+	// HaltedWith is the highest number of remaining Ready nodes at which the removal has halted for a stranded pod: an evicted
+	// pod that does not run again.
+	HaltedWith int `json:"haltedWith,omitempty"`
+	// ShortSince is when the removal began to wait for the remaining groups.
+	ShortSince time.Time   `json:"shortSince,omitzero"`
+	Halt       RemovalHalt `json:"halt,omitzero"`
+}
+
+// A Drain records the workloads that ran on one drained node.
+type Drain struct {
+	Node string `json:"node"`
+	// Workloads lists, sorted, the workloads that had a pod on the node and recreate it elsewhere.
+	Workloads []string `json:"workloads"`
+	// Limit is quorate.dev/ready-within of the node's group.
+	Limit time.Duration `json:"limit"`
+	// Successes counts the observations in a row, since the last pod left the node, in which no workload was missing a pod.
+	Successes    int       `json:"successes,omitempty"`
+	FailingSince time.Time `json:"failingSince,omitzero"`
+}
+
+// A RemovalHalt records when and why a removal halted. It is zero unless the removal has halted.
+type RemovalHalt struct {
+	At     time.Time `json:"at,omitzero"`
+	Reason string    `json:"why,omitempty"`
+	// Workload is the workload of the stranded pod. It is empty if the removal halted because a remaining group has too few
+	// nodes.
+	Workload string `json:"workload,omitempty"`
+}
+
+// ConfirmationRequest returns what a user must confirm to end the halt. halted is false if the removal has not halted.
+func (r Removal) ConfirmationRequest(scope confirm.Scope) (request confirm.Request, halted bool) {
+	if r.Halt.At.IsZero() {
+		return confirm.Request{}, false
+	}
+	return scope.Request(confirm.AcceptPending, "remove nodes although pods may stay pending", r.Capacity, r.Halt.At.Unix()), true
+}
+
+// acceptsPendingPods reports whether a user has confirmed that the halted removal may continue although pods stay pending.
+func (t *Tracker) acceptsPendingPods() bool {
+	request, _ := t.Record.Removal.ConfirmationRequest(t.in.Confirmations)
+	return request.Confirmed
+}
+
+// updateRemoval updates the removal record with this observation. A change of the desired capacity starts a new attempt, which
+// clears the halt.
+func (t *Tracker) updateRemoval() {
+	r := &t.Record.Removal
+	if t.in.AppliesPlan && r.Capacity != t.in.Capacity {
+		*r = Removal{Capacity: t.in.Capacity, Drains: r.Drains, Ready: r.Ready}
+	}
+	if t.findShortGroup().Code == "" {
+		r.ShortSince = time.Time{}
+	}
+	if !r.Halt.At.IsZero() && t.isHaltCauseGone() {
+		r.Halt = RemovalHalt{}
+	}
+	t.adoptDrains()
+	for _, id := range slices.Sorted(maps.Keys(r.Drains)) {
+		t.updateDrain(id, r.Drains[id])
+	}
+	if r.Halt.Workload != "" {
+		clear(r.Drains) // their nodes return to service
+		clear(t.stranded)
+	}
+	maps.DeleteFunc(r.Ready, func(workload string, _ int) bool { return !t.isBeingMoved(workload) && !t.isFailing(workload) })
+}
+
+// adoptDrains records the drains that a rollout began, on nodes that a later commit has made surplus: they are now removed
+// without a replacement.
+func (t *Tracker) adoptDrains() {
+	before := map[string]int{}
+	for _, pod := range t.in.Pods {
+		if count := t.Record.Evicted[pod.Controller]; count > 0 {
+			before[pod.Workload] = max(before[pod.Workload], count)
+		}
+	}
+	for id, m := range t.instances {
+		if t.in.Surplus[id] && !t.in.Nodes[id].Draining.IsZero() && t.Record.Removal.Drains[id] == nil {
+			t.addDrain(id, before, t.groupOf(m).Limit)
+		}
+	}
+}
+
+// updateDrain counts a success for a drain whose evicted pods run again, and halts the removal if a pod is stranded for too
+// long. It forgets a drain that is complete or was undone.
+func (t *Tracker) updateDrain(id string, d *Drain) {
+	r := &t.Record.Removal
+	_, exists := t.instances[id]
+	pod, stranded := t.findMissingPod(id, d)
+	switch {
+	case exists && t.in.Nodes[id].Draining.IsZero(): // the node was returned to service
+		delete(r.Drains, id)
+	case stranded:
+		t.stranded[id] = pod
+		d.Successes = 0
+		d.FailingSince = cmp.Or(d.FailingSince, t.in.At)
+		if t.in.At.Sub(d.FailingSince) > d.Limit {
+			r.Halt = RemovalHalt{At: t.in.At, Reason: describeStranded(pod), Workload: pod.Workload}
+			r.HaltedWith = max(r.HaltedWith, len(t.remainingNodes()))
+		}
+	case !exists && d.Successes+1 >= requiredSuccesses:
+		delete(r.Drains, id)
+	default:
+		d.Successes = min(d.Successes+1, requiredSuccesses)
+		d.FailingSince = time.Time{}
+	}
+}
+
+// findMissingPod finds a pod of the drain's workloads that is not running on a remaining node. A workload with fewer pods than
+// before, but no failing pod, has been scaled down and is not missing any.
+func (t *Tracker) findMissingPod(id string, d *Drain) (kube.Pod, bool) {
+	_, exists := t.instances[id]
+	ready := t.countReadyByWorkload()
+	for _, pod := range t.in.Pods {
+		hasReturned := pod.Ready && pod.Node == d.Node
+		switch {
+		case !slices.Contains(d.Workloads, pod.Workload), t.isIgnored(pod.Workload):
+		case pod.Problem != "" && ready[pod.Workload] < t.Record.Removal.Ready[pod.Workload]:
+			return pod, true
+		case hasReturned && !exists:
+			pod.Problem = "has not left the terminated node " + d.Node
+			return pod, true
+		case hasReturned && t.in.Surplus[id] && !t.fitsOnRemainingNode(pod):
+			pod.Problem = "fits on none of the remaining nodes"
+			return pod, true
+		}
+	}
+	return kube.Pod{}, false
+}
+
+func describeStranded(pod kube.Pod) string { return "evicted pod " + pod.Name + " " + pod.Problem }
+
+// remainingNodes returns the Ready nodes that are not surplus.
+func (t *Tracker) remainingNodes() (nodes []kube.Node) {
+	for id, node := range t.in.Nodes {
+		if node.Ready && !t.in.Surplus[id] {
+			nodes = append(nodes, node)
+		}
+	}
+	return nodes
+}
+
+func (t *Tracker) fitsOnRemainingNode(pod kube.Pod) bool {
+	return slices.ContainsFunc(t.remainingNodes(), func(n kube.Node) bool { return pod.Placement.RejectionReason(n) == "" })
+}
+
+// countReadyByWorkload counts the ready pods of each workload. It does not count by controller, because each rollout of a
+// Deployment creates a new ReplicaSet.
+func (t *Tracker) countReadyByWorkload() map[string]int {
+	ready := map[string]int{}
+	for _, pod := range t.in.Pods {
+		if pod.Ready {
+			ready[pod.Workload]++
+		}
+	}
+	return ready
+}
+
+// workloadsOn returns the workloads that have a pod on a matching node, and that recreate the pod elsewhere if it is evicted.
+func (t *Tracker) workloadsOn(matches func(kube.Node) bool) map[string]bool {
+	controllers := t.controllersOn(matches)
+	workloads := map[string]bool{}
+	for _, pod := range t.in.Pods {
+		if controllers[pod.Controller] {
+			workloads[pod.Workload] = true
+		}
+	}
+	return workloads
+}
+
+func (t *Tracker) isBeingMoved(workload string) bool {
+	for _, d := range t.Record.Removal.Drains {
+		if slices.Contains(d.Workloads, workload) {
+			return true
+		}
+	}
+	return false
+}
+
+func (t *Tracker) isFailing(workload string) bool {
+	return !t.isIgnored(workload) && slices.ContainsFunc(t.in.Pods, func(p kube.Pod) bool { return p.Workload == workload && p.Problem != "" })
+}
+
+// isHaltCauseGone reports whether the reason for the removal's halt no longer applies. It is false for a workload that only
+// runs again because its node was returned to service.
+func (t *Tracker) isHaltCauseGone() bool {
+	r := t.Record.Removal
+	switch {
+	case !t.in.AppliesPlan:
+		return false // without the plan, the surplus nodes are unknown
+	case t.acceptsPendingPods():
+		return false // the confirmation refers to this halt, and must stay valid until the removal ends
+	case r.Halt.Workload == "":
+		return t.findShortGroup().Code == ""
+	case t.isFailing(r.Halt.Workload):
+		return false
+	case len(t.remainingNodes()) > r.HaltedWith:
+		return true // capacity was added without a commit
+	}
+	return !t.workloadsOn(func(n kube.Node) bool { return t.in.Surplus[n.Instance] })[r.Halt.Workload]
+}
+
+// findShortGroup returns a wait for the first remaining worker group that has fewer Ready nodes than its minimum, or zero if
+// there is none. A running instance without a Ready node does not count.
+func (t *Tracker) findShortGroup() condition.Condition {
+	ready := map[topology.Ref]int{}
+	for id, m := range t.instances {
+		if t.in.Nodes[id].Ready && t.IsValidated(id) && !t.in.Surplus[id] {
+			ready[cmp.Or(m.Group, m.Detached)]++
+		}
+	}
+	for _, g := range t.in.Groups {
+		if g.Role != topology.ControlPlane && g.Role != topology.Bastion && ready[g.Ref] < g.Min {
+			why := fmt.Sprintf("%s has %d of at least %d Ready nodes", g.Ref, ready[g.Ref], g.Min)
+			since := t.Record.Removal.ShortSince
+			return condition.Of(condition.WorkersStayFirst, "why", why).WithPeriod(since, since.Add(g.Limit))
+		}
+	}
+	return condition.Condition{}
+}
+
+// RemovalHalt returns the condition of a halted removal. It is zero if the removal has not halted, or if a user has confirmed
+// that it may continue.
+func (t *Tracker) RemovalHalt() condition.Condition {
+	r := t.Record.Removal
+	request, halted := r.ConfirmationRequest(t.in.Confirmations)
+	if !halted || request.Confirmed {
+		return condition.Condition{}
+	}
+	return condition.Of(condition.RemovalHalted, "why", r.Halt.Reason, "confirm", request.ID).WithSince(r.Halt.At)
+}
+
+// AwaitCapacity returns the zero condition if the remaining groups can take over from surplus nodes. It changes the
+// record: the time limit begins with the first call that has to wait.
+func (t *Tracker) AwaitCapacity() condition.Condition {
+	r := &t.Record.Removal
+	switch {
+	case t.in.Err != nil:
+		return t.healthUnknown()
+	case !r.Halt.At.IsZero():
+		return t.RemovalHalt()
+	case t.findShortGroup().Code == "":
+		return condition.Condition{}
+	}
+	r.ShortSince = cmp.Or(r.ShortSince, t.in.At)
+	short := t.findShortGroup()
+	if !t.in.At.After(short.Until) {
+		return short
+	}
+	r.Halt = RemovalHalt{At: t.in.At, Reason: short.String()}
+	return t.RemovalHalt()
+}
+
+// AwaitLastBatch returns the zero condition if the pods of all nodes that were drained so far run again.
+func (t *Tracker) AwaitLastBatch() condition.Condition {
+	if t.in.Err != nil {
+		return t.healthUnknown()
+	}
+	wait := t.RemovalHalt()
+	for _, id := range slices.Sorted(maps.Keys(t.Record.Removal.Drains)) {
+		if wait.Code == "" {
+			wait = t.AwaitEvictedPods(id)
+		}
+	}
+	return wait
+}
+
+// AwaitEvictedPods returns the zero condition if the pods of one drained node run again.
+func (t *Tracker) AwaitEvictedPods(id string) condition.Condition {
+	d := t.Record.Removal.Drains[id]
+	pod, stranded := t.stranded[id]
+	switch {
+	case d == nil, t.acceptsPendingPods():
+		return condition.Condition{}
+	case t.in.Err != nil:
+		return t.healthUnknown()
+	case stranded:
+		return condition.Of(condition.HealthPending, "why", describeStranded(pod)).WithPeriod(d.FailingSince, d.FailingSince.Add(d.Limit))
+	case d.Successes < requiredSuccesses:
+		return condition.Of(condition.Validating, "what", "what ran on instance "+id, "count", d.Successes, "needed", requiredSuccesses)
+	}
+	return condition.Condition{}
+}
+
+// RecordRemoval records the workloads on an instance that is about to be drained. limit is how long their evicted pods may
+// take to run again.
+func (t *Tracker) RecordRemoval(id string, limit time.Duration) {
+	ready := t.countReadyByWorkload()
+	before := map[string]int{}
+	for workload := range t.workloadsOn(func(n kube.Node) bool { return n.Instance == id }) {
+		before[workload] = ready[workload]
+	}
+	t.addDrain(id, before, limit)
+}
+
+// addDrain starts to track the drain of an instance. before has the number of ready pods of each workload before the drain.
+func (t *Tracker) addDrain(id string, before map[string]int, limit time.Duration) {
+	r := &t.Record.Removal
+	if !t.Record.Active || len(before) == 0 || t.acceptsPendingPods() {
+		return
+	}
+	initMap(&r.Drains)
+	initMap(&r.Ready)
+	r.Drains[id] = &Drain{Node: t.in.Nodes[id].Name, Workloads: slices.Sorted(maps.Keys(before)), Limit: limit}
+	for workload, count := range before {
+		r.Ready[workload] = max(r.Ready[workload], count)
+	}
+}
+
+// RecordEviction records that pods are still leaving an instance. Their replacements may not exist yet, so it resets the
+// drain's count of successes.
+func (t *Tracker) RecordEviction(id string) {
+	if d := t.Record.Removal.Drains[id]; d != nil {
+		d.Successes = 0
+	}
+}

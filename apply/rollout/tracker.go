@@ -1,0 +1,510 @@
+package rollout
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/apply/input"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/topology"
+)
+
+// A Tracker is the stored state of a rollout, updated with one observation of the cluster. It tracks subjects: instances,
+// workloads, addons and checks. It is not safe for concurrent use. The zero value, for a cluster without access to Kubernetes,
+// allows everything.
+type Tracker struct {
+	// Record is to be stored before anything is changed, and again after [Tracker.RecordDrain] and [Tracker.Finish].
+	Record Record
+	// StoreFailure is why the record could not be read or saved.
+	StoreFailure condition.Condition
+
+	in        trackerInput
+	instances map[string]topology.Instance // the cluster's member instances, by ID
+	// problems has the regressions of this observation, by subject: the failures that did not exist before the rollout.
+	problems map[string]Problem
+	// warnings describes the failures that are in the baseline, the state of the cluster before the rollout.
+	warnings []string
+	// overdue has, by group, the problem that has exceeded its time limit.
+	overdue map[topology.Ref]Cause
+	// stranded has one evicted pod that is not running again for each affected instance in [Removal.Drains].
+	stranded map[string]kube.Pod
+}
+
+// NeedsAddons reports whether the observation for [Track] must include the installed addons.
+func (r Record) NeedsAddons(in input.Cluster) bool {
+	tracksAddons := r.Active && len(r.Addons) > 0
+	changesAddons := in.Mode.AppliesPlan() && !maps.Equal(diff.AddonHashes(in.Want), diff.AddonHashes(in.Have()))
+	return tracksAddons || changesAddons
+}
+
+// IsTracking reports whether the tracker comes from [Track], so that its record is to be saved.
+func (t *Tracker) IsTracking() bool { return t.instances != nil }
+
+func newTracker(r Record, in trackerInput) *Tracker {
+	t := &Tracker{
+		Record:    r,
+		in:        in,
+		instances: map[string]topology.Instance{},
+		problems:  map[string]Problem{},
+		overdue:   map[topology.Ref]Cause{},
+		stranded:  map[string]kube.Pod{},
+	}
+	for _, m := range in.Members() {
+		t.instances[m.ID] = m
+	}
+	t.syncRollout()
+	for id := range t.instances {
+		if t.Record.Active && t.isUnvalidated(id) && t.Record.Watches[id] == nil {
+			t.Record.Watches[id] = &Watch{}
+		}
+	}
+	if in.Err != nil {
+		t.restartTimers(func(id string) bool { return t.instances[id].Role != topology.ControlPlane }) // no worker can join while the API is down
+		return t
+	}
+	if !t.Record.Baseline.Observed {
+		t.Record.Baseline.recordFailures(in.Cluster, in.Checks)
+	}
+	t.findProblems()
+	if t.Record.Active {
+		t.updateWatches()
+		t.updateRemoval()
+		t.updateCanaries()
+		t.findCauses()
+	}
+	return t
+}
+
+// syncRollout starts a new record if a rollout begins, and restarts the attempt after a new commit or a retry. It also records
+// the groups and addons that the plan changes.
+func (t *Tracker) syncRollout() {
+	r := &t.Record
+	in := t.in
+	appliesChanges := in.AppliesPlan && in.HasChanges
+	starts := appliesChanges && (!r.Active || in.CreatesCluster)
+	firstSeen := !r.Active && !r.Baseline.Observed
+	if starts || firstSeen {
+		*r = Record{Active: starts, Digest: in.Digest, Baseline: newBaseline(in.Instances, in.Groups)}
+		r.Baseline.Observed = in.CreatesCluster // a new cluster has an empty baseline, so every failure counts
+	}
+	r.initMaps()
+	if !r.Active || !in.AppliesPlan {
+		return
+	}
+	halted := slices.ContainsFunc(in.Groups, func(g trackedGroup) bool { return g.Halted })
+	if (r.Digest != in.Digest || in.Retries) && !halted {
+		r.Digest = in.Digest
+		t.restartTimers(func(id string) bool { return !t.isUnvalidated(id) })
+		for _, w := range r.Watches {
+			w.Inherited = true
+		}
+		clear(r.Canaries)
+		clear(r.Causes)
+	}
+	r.Bake = in.Bake
+	if t.isIgnored(bakeSubject) {
+		r.Bake = 0
+	}
+	for _, g := range in.Groups {
+		if _, noted := r.Groups[g.Ref]; g.ReplacesInstances && !noted {
+			r.Groups[g.Ref] = len(topology.ActiveInstances(g.Ref, in.Instances))
+		}
+	}
+	t.recordAddons()
+}
+
+// suspend treats health as unknown, and restarts all time limits. It is for a Kubernetes API that answers but rejects writes:
+// its data is stale and no node can register, so the time must not count against any instance.
+func (t *Tracker) suspend(why error) {
+	t.in.Err = why
+	clear(t.problems)
+	clear(t.overdue)
+	t.restartTimers(func(string) bool { return true })
+}
+
+// restartTimers restarts the time limits of all drains and of the matching watches. A watch tracks a subject that is new or has
+// failed, until it is healthy.
+func (t *Tracker) restartTimers(matches func(id string) bool) {
+	for id, w := range t.Record.Watches {
+		if matches(id) {
+			w.Since = t.in.At
+			w.Successes = 0
+		}
+	}
+	for _, d := range t.Record.Removal.Drains {
+		d.FailingSince = time.Time{}
+	}
+}
+
+// recordAddons records each addon whose desired manifest has changed, and forgets the addons that are no longer desired.
+func (t *Tracker) recordAddons() {
+	addons := t.Record.Addons
+	in := t.in
+	maps.DeleteFunc(addons, func(name string, _ Addon) bool { return in.WantedAddons[name] == "" })
+	for name, want := range in.WantedAddons {
+		previous := in.StoredAddons[name]
+		if recorded, ok := addons[name]; ok {
+			previous = recorded.Want
+		}
+		if previous != want {
+			addons[name] = Addon{Before: cmp.Or(in.InstalledAddons[name], in.StoredAddons[name]), Want: want}
+		}
+	}
+}
+
+// findProblems fills in t.problems with the regressions of this observation, and t.warnings with the failures that are in the
+// baseline.
+func (t *Tracker) findProblems() {
+	failures := slices.DeleteFunc(health.Validate(t.in.Cluster), func(f health.Failure) bool {
+		ignored := t.isIgnored(f.Instance.ID) || t.isIgnored(f.Pod.Workload)
+		unschedulableByDesign := f.Instance.ID == "" && !t.wantsWorkers()
+		return ignored || unschedulableByDesign
+	})
+	regressions, known := t.Record.Baseline.splitFailures(failures)
+	for _, f := range known {
+		t.warnings = append(t.warnings, f.Summary.Short)
+	}
+	for _, f := range regressions {
+		// A pod that could run on any node is blamed on its node only while that node is new and not validated yet.
+		isNodeSpecific := f.Pod.Name == "" || f.Pod.PerNode
+		if f.Instance.ID != "" && (isNodeSpecific || t.isUnvalidated(f.Instance.ID)) {
+			t.addProblem(f.Instance.ID, newProblem(f))
+		} else {
+			t.addProblem(f.Pod.Workload, newProblem(f))
+		}
+	}
+	if t.Record.Active {
+		t.findPlacementProblems()
+	}
+	t.findEvictedProblems()
+	t.findAddonProblems()
+	t.findCheckProblems()
+}
+
+func newProblem(f health.Failure) Problem {
+	return Problem{
+		Text: f.Summary.Whole, Short: f.Summary.Short, IgnoreAs: cmp.Or(f.Pod.Workload, f.Instance.ID),
+		Node: f.Pod.Name == "", Starting: !f.Pod.IsCrashing(),
+	}
+}
+
+// addProblem records a problem, unless the subject already has one or the problem is ignored.
+func (t *Tracker) addProblem(id string, p Problem) {
+	if _, has := t.problems[id]; !has && !t.isIgnored(p.IgnoreAs) {
+		t.problems[id] = p
+	}
+}
+
+// isIgnored reports whether quorate.dev/ignore-health lists the subject.
+func (t *Tracker) isIgnored(id string) bool { return id != "" && slices.Contains(t.in.Ignore, id) }
+
+// wantsWorkers reports whether the cluster should have any worker. Without workers, pods such as CoreDNS cannot be scheduled.
+func (t *Tracker) wantsWorkers() bool {
+	return slices.ContainsFunc(t.in.Groups, func(g trackedGroup) bool { return g.Role == topology.Worker && max(g.Min, g.Desired) > 0 }) ||
+		slices.ContainsFunc(t.in.Instances, func(m topology.Instance) bool { return m.NodePool != "" && !m.IsGone() })
+}
+
+// findEvictedProblems records a problem for each controller that has fewer ready pods than before the drain, and also a
+// failing pod. A controller without a failing pod has been scaled down.
+func (t *Tracker) findEvictedProblems() {
+	ready := t.countReadyPods()
+	for _, pod := range t.in.Pods {
+		if ready[pod.Controller] < t.Record.Evicted[pod.Controller] && pod.Problem != "" {
+			p := newProblem(health.PodFailure(pod, topology.Instance{}))
+			p.Text = "an evicted pod is not running again: " + p.Text
+			t.addProblem(evictedPrefix+pod.Controller, p)
+		}
+	}
+}
+
+// countReadyPods counts the ready pods of each controller.
+func (t *Tracker) countReadyPods() map[string]int {
+	ready := map[string]int{}
+	for _, pod := range t.in.Pods {
+		if pod.Ready && pod.Controller != "" {
+			ready[pod.Controller]++
+		}
+	}
+	return ready
+}
+
+// findAddonProblems records a problem for each changed addon that the control plane has not applied yet.
+func (t *Tracker) findAddonProblems() {
+	if !t.wantsWorkers() {
+		return // kops records an addon only when its pods run
+	}
+	for name, addon := range t.Record.Addons {
+		p := Problem{Text: "addon " + name + " has not been applied by the control plane", Short: "addon " + name + " is not applied", IgnoreAs: addonPrefix + name}
+		if t.in.AddonsErr != nil {
+			p.Text = "addon " + name + ": " + t.in.AddonsErr.Error()
+			p.Short = t.in.AddonsErr.Error()
+			p.Unknown = true
+		}
+		if p.Unknown || !addon.isApplied(t.in.InstalledAddons[name]) {
+			t.addProblem(p.IgnoreAs, p)
+		}
+	}
+}
+
+// findCheckProblems records a problem for each user check that is unknown or has started to fail.
+func (t *Tracker) findCheckProblems() {
+	if !t.in.AppliesPlan { // the checks were not evaluated, so each keeps its last result
+		for id, w := range t.Record.Watches {
+			if strings.HasPrefix(id, checkPrefix) {
+				t.addProblem(id, w.Problem)
+			}
+		}
+		return
+	}
+	for _, c := range t.in.Checks {
+		text := "check " + c.Name + ": " + c.Message
+		switch {
+		case c.State == CheckPassing:
+		case c.State == CheckFailing && t.Record.Baseline.Failing[c.id()] > 0:
+			t.warnings = append(t.warnings, text)
+		default:
+			t.addProblem(c.id(), Problem{Text: text, Short: text, IgnoreAs: c.id(), Unknown: c.State == CheckUnknown})
+		}
+	}
+}
+
+// isUnvalidated reports whether an instance was launched during the rollout, and has not yet been seen healthy
+// [requiredSuccesses] times in a row.
+func (t *Tracker) isUnvalidated(id string) bool {
+	_, exists := t.instances[id]
+	return exists && !t.Record.Baseline.Instances[id] && !t.Record.Validated[id]
+}
+
+// isInstance reports whether a subject is an instance ID. All other subjects contain a slash.
+func isInstance(id string) bool { return !strings.Contains(id, "/") }
+
+// watchStart returns when the time limit of a newly failing subject begins. For an instance that has just launched, that is
+// its launch time. Repairs also count from the launch, and would otherwise halt the rollout before the cause is recorded.
+func (t *Tracker) watchStart(id string) time.Time {
+	launched := t.instances[id].Launched
+	if t.isUnvalidated(id) && t.in.At.Sub(launched) < time.Minute {
+		return launched
+	}
+	return t.in.At
+}
+
+// updateWatches resets the watch of each failing subject, and counts a success for every other watch. It ends the watches that
+// have enough successes or whose instance is gone.
+func (t *Tracker) updateWatches() {
+	r := &t.Record
+	for id, p := range t.problems {
+		w := r.Watches[id]
+		switch {
+		case w == nil:
+			w = &Watch{Since: t.watchStart(id)}
+		case w.Problem.Unknown != p.Unknown: // the time in which it was unknown does not count against it
+			w = &Watch{Since: t.in.At}
+		}
+		w.Successes = 0
+		w.Problem = p
+		r.Watches[id] = w
+	}
+	for id, w := range r.Watches {
+		if _, failing := t.problems[id]; !failing {
+			w.Successes++
+		}
+		if w.Successes >= requiredSuccesses && t.isUnvalidated(id) {
+			r.Validated[id] = true
+		}
+		_, exists := t.instances[id]
+		instanceGone := isInstance(id) && !exists
+		if w.Successes >= requiredSuccesses || instanceGone {
+			delete(r.Watches, id)
+		}
+	}
+	maps.DeleteFunc(r.Validated, func(id string, _ bool) bool { return t.instances[id].ID == "" })
+	draining := t.controllersOn(func(n kube.Node) bool { return !n.Draining.IsZero() })
+	maps.DeleteFunc(r.Evicted, func(controller string, _ int) bool {
+		return r.Watches[evictedPrefix+controller] == nil && !draining[controller]
+	})
+}
+
+// controllersOn returns the controllers that have a pod on a matching node.
+func (t *Tracker) controllersOn(matches func(kube.Node) bool) map[string]bool {
+	nodes := map[string]bool{}
+	controllers := map[string]bool{}
+	for _, node := range t.in.Nodes {
+		nodes[node.Name] = matches(node)
+	}
+	for _, pod := range t.in.Pods {
+		if nodes[pod.Node] && pod.Controller != "" {
+			controllers[pod.Controller] = true
+		}
+	}
+	return controllers
+}
+
+// RecordDrain records the ready pods of each controller on an instance that is about to be drained and replaced. The first
+// instance of a role to be drained becomes its canary: no other is drained until its replacement has proven healthy.
+func (t *Tracker) RecordDrain(id string) {
+	r := &t.Record
+	m := t.instances[id]
+	if !r.Active {
+		return
+	}
+	ready := t.countReadyPods()
+	for controller := range t.controllersOn(func(n kube.Node) bool { return n.Instance == id }) {
+		r.Evicted[controller] = max(r.Evicted[controller], ready[controller])
+		if r.Watches[evictedPrefix+controller] == nil {
+			r.Watches[evictedPrefix+controller] = &Watch{Since: t.in.At}
+		}
+	}
+	if g := t.groupOf(m); r.Canaries[g.Role] == nil && g.ReplacesInstances {
+		r.Canaries[g.Role] = &Canary{Group: g.Ref, Instance: id}
+	}
+}
+
+// groupOf returns the group that the instance belongs to or was detached from. For an instance without a group, such as one of
+// Karpenter, only the default time limit is set.
+func (t *Tracker) groupOf(m topology.Instance) trackedGroup {
+	return t.findGroup(cmp.Or(m.Group, m.Detached))
+}
+
+// findGroup returns the desired group with that reference. If there is none, only the default time limit is set.
+func (t *Tracker) findGroup(ref topology.Ref) trackedGroup {
+	if i := slices.IndexFunc(t.in.Groups, func(g trackedGroup) bool { return g.Ref == ref }); i >= 0 {
+		return t.in.Groups[i]
+	}
+	return trackedGroup{Limit: topology.DefaultReadyWithin}
+}
+
+// updateCanaries counts how long each canary's replacement has been healthy, and resets that time if it is not. The canary
+// succeeds once the time reaches the configured bake time.
+func (t *Tracker) updateCanaries() {
+	if !t.in.AppliesPlan && t.Record.Bake > 0 {
+		return // the checks are not evaluated
+	}
+	for role, c := range t.Record.Canaries {
+		_, exists := t.instances[c.Instance]
+		members := topology.ActiveInstances(c.Group, t.in.Instances)
+		g := t.findGroup(c.Group)
+		// If the old instance was detached before the record began, its replacement is in the baseline and is never validated.
+		replaced := t.awaitGroupSize(g, 0).Code == "" ||
+			slices.ContainsFunc(members, func(m topology.Instance) bool { return t.Record.Validated[m.ID] && !t.in.Old[m.ID] })
+		switch {
+		case c.Passed:
+		case exists && t.in.Nodes[c.Instance].Draining.IsZero(), g.Desired == 0 && len(members) == 0:
+			delete(t.Record.Canaries, role) // its node was returned to service, or its group is gone; the next drain picks a new canary
+		case exists || !replaced || len(t.replacementBlockers(topology.Instance{})) > 0:
+			c.HealthySince = time.Time{}
+		default:
+			c.HealthySince = cmp.Or(c.HealthySince, t.in.At)
+			c.Passed = t.in.At.Sub(c.HealthySince) >= t.Record.Bake
+		}
+	}
+}
+
+// timeLimit returns when the time limit of a watched subject began, and when it ends. Workloads and checks get the longest
+// limit among the groups that are rolling.
+func (t *Tracker) timeLimit(id string) (since, until time.Time) {
+	m := t.instances[id]
+	limit := t.groupOf(m).Limit
+	if !isInstance(id) && len(t.in.Groups) > 0 {
+		groups := slices.DeleteFunc(slices.Clone(t.in.Groups), func(g trackedGroup) bool { return !g.RolloutStarted })
+		if len(groups) == 0 {
+			groups = t.in.Groups
+		}
+		limit = slices.MaxFunc(groups, func(a, b trackedGroup) int { return cmp.Compare(a.Limit, b.Limit) }).Limit
+	}
+	since = cmp.Or(t.Record.Watches[id].Since, m.Launched)
+	return since, since.Add(limit)
+}
+
+// isOverdue reports whether the subject is failing and has exceeded its time limit. A subject whose state is unknown is never
+// overdue.
+func (t *Tracker) isOverdue(id string) bool {
+	if p, failing := t.problems[id]; !failing || p.Unknown {
+		return false
+	}
+	_, until := t.timeLimit(id)
+	return t.in.At.After(until)
+}
+
+// findCauses finds, for each rolling group, the overdue problem that should halt (stop) its rollout. A group that has halted
+// keeps its recorded cause.
+func (t *Tracker) findCauses() {
+	for _, g := range t.in.Groups {
+		if !g.RolloutStarted {
+			continue
+		}
+		cause := t.findInstanceCause(g)
+		if !cause.Exists() && t.hasChangedNodes(g) && t.in.AppliesPlan {
+			cause = t.findClusterCause()
+		}
+		t.overdue[g.Ref] = cause
+		if !g.Halted {
+			t.Record.Causes[g.Ref] = cause
+		}
+	}
+	maps.DeleteFunc(t.Record.Causes, func(_ topology.Ref, c Cause) bool { return !c.Exists() })
+}
+
+// hasChangedNodes reports whether the group's rollout has launched, drained or terminated a node. Until then, it cannot have
+// broken anything.
+func (t *Tracker) hasChangedNodes(g trackedGroup) bool {
+	_, rolls := t.Record.Groups[g.Ref]
+	return rolls && slices.ContainsFunc(t.in.Instances, func(m topology.Instance) bool {
+		isNew := !t.Record.Baseline.Instances[m.ID]
+		isLeaving := m.IsGone() || !t.in.Nodes[m.ID].Draining.IsZero()
+		return t.groupOf(m).Ref == g.Ref && (isNew || isLeaving)
+	})
+}
+
+// findInstanceCause returns a cause if more of the group's new instances are overdue than healthy, which points to the launch
+// template. One bad instance beside a good one is more likely bad hardware.
+func (t *Tracker) findInstanceCause(g trackedGroup) Cause {
+	var overdue []string
+	healthy := 0
+	for _, m := range topology.ActiveInstances(g.Ref, t.in.Instances) {
+		_, failing := t.problems[m.ID]
+		switch {
+		case m.Template != g.Template || t.Record.Baseline.Instances[m.ID]:
+		case t.isOverdue(m.ID):
+			overdue = append(overdue, m.ID)
+		case t.Record.Validated[m.ID] && !failing:
+			healthy++
+		}
+	}
+	if len(overdue) <= healthy {
+		return Cause{}
+	}
+	id := slices.Min(overdue)
+	since, _ := t.timeLimit(id)
+	return Cause{Problem: t.problems[id], Instance: id, Since: since}
+}
+
+// findClusterCause returns the first workload or check that is overdue. It skips addons: they change before any instance does,
+// so rolling instances back would not fix them.
+func (t *Tracker) findClusterCause() Cause {
+	undoing := slices.ContainsFunc(t.in.Members(), t.isFromEarlierCommit)
+	for _, id := range slices.Sorted(maps.Keys(t.problems)) {
+		if isInstance(id) || strings.HasPrefix(id, addonPrefix) || !t.isOverdue(id) {
+			continue
+		}
+		if undoing && t.Record.Watches[id].Inherited {
+			continue // an earlier commit caused it, and its instances are still being replaced
+		}
+		return Cause{Problem: t.problems[id], Since: t.Record.Watches[id].Since}
+	}
+	return Cause{}
+}
+
+// isFromEarlierCommit reports whether an earlier commit of this rollout launched the instance, and the plan replaces it again.
+// An instance with a launch template from the baseline counts only if it is failing.
+func (t *Tracker) isFromEarlierCommit(m topology.Instance) bool {
+	b := t.Record.Baseline
+	_, failing := t.problems[m.ID]
+	isReplacedAgain := t.in.Old[m.ID] && !b.Instances[m.ID]
+	return isReplacedAgain && (!b.Templates[m.Template] || failing)
+}

@@ -1,0 +1,455 @@
+package rollout
+
+import (
+	"encoding/json"
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/topology"
+)
+
+var groupA, groupB = topology.Ref{Kind: topology.KindAutoScalingGroup, Name: "a"}, topology.Ref{Kind: topology.KindAutoScalingGroup, Name: "b"}
+
+// A rollout replaces the workers of two groups. Each node runs a pod of the critical DaemonSet agent.
+type rollout struct {
+	*testing.T
+	*Tracker
+	in     trackerInput
+	stored []byte
+}
+
+func newRollout(t *testing.T) *rollout {
+	r := &rollout{T: t, stored: []byte("{}"), in: trackerInput{
+		Cluster: health.Cluster{At: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC), Nodes: map[string]kube.Node{}},
+		Old:     map[string]bool{}, Digest: "first", AppliesPlan: true, HasChanges: true,
+	}}
+	for _, ref := range []topology.Ref{groupA, groupB} {
+		r.in.Groups = append(r.in.Groups, trackedGroup{Ref: ref, Role: topology.Worker, Template: "old", Min: 2, Desired: 2, Limit: 10 * time.Minute, ReplacesInstances: true})
+		for _, id := range []string{"i-" + ref.Name + "1", "i-" + ref.Name + "2"} {
+			r.launch(ref, id, "old")
+			r.in.Old[id] = true
+		}
+	}
+	return r
+}
+
+func (r *rollout) launch(group topology.Ref, id, template string) {
+	r.in.Instances = append(r.in.Instances, topology.Instance{ID: id, Group: group, Role: topology.Worker, Template: template, State: "running", Launched: r.in.At})
+	r.in.Nodes[id] = kube.Node{Name: id, Instance: id, Ready: true}
+	r.in.Pods = append(r.in.Pods, kube.Pod{Name: "kube-system/agent-" + id, Node: id, Workload: "kube-system/DaemonSet/agent", PerNode: true, Critical: true, Ready: true})
+}
+
+// startRollout moves group a to the new template, and launches its first new instance.
+func (r *rollout) startRollout() {
+	r.in.Groups[0].Template, r.in.Groups[0].RolloutStarted = "new", true
+	r.launch(groupA, "i-new", "new")
+}
+
+// replace drains and terminates an instance. The pods of Deployments move to i-new.
+func (r *rollout) replace(id string) {
+	r.RecordDrain(id)
+	r.save()
+	r.in.Instances = slices.DeleteFunc(slices.Clone(r.in.Instances), func(m topology.Instance) bool { return m.ID == id })
+	for i, pod := range r.in.Pods {
+		if pod.Node == id && !pod.PerNode {
+			r.in.Pods[i].Node = "i-new"
+		}
+	}
+}
+
+func (r *rollout) deploy(name, node string, critical bool) {
+	app, _, _ := strings.Cut(name, "-")
+	r.in.Pods = append(r.in.Pods, kube.Pod{Name: "shop/" + name, Node: node, Workload: "shop/Deployment/" + app, Controller: "shop/ReplicaSet/" + app, Critical: critical, Ready: true})
+}
+
+// setPodState sets the state of the pods whose names contain one of the given names. An empty state makes them ready.
+func (r *rollout) setPodState(state string, names ...string) {
+	for i, pod := range r.in.Pods {
+		if slices.ContainsFunc(names, func(name string) bool { return strings.Contains(pod.Name, name) }) {
+			r.in.Pods[i].Ready, r.in.Pods[i].State, r.in.Pods[i].Problem = state == "", state, state
+		}
+	}
+}
+
+func (r *rollout) save() {
+	var err error
+	if r.stored, err = json.Marshal(r.Record); err != nil {
+		r.Fatal(err)
+	}
+}
+
+// reconcile observes once a minute. Each time it starts from the stored record, like a restarted process.
+func (r *rollout) reconcile(times int) {
+	for range times {
+		var record Record
+		if err := json.Unmarshal(r.stored, &record); err != nil {
+			r.Fatal(err)
+		}
+		r.in.At = r.in.At.Add(time.Minute)
+		r.Tracker = newTracker(record, r.in)
+		r.save()
+	}
+}
+
+func (r *rollout) wantWait(group topology.Ref, id string, want condition.Code) {
+	r.Helper()
+	if got := r.MayReplace(group, id, true); got.Code != want {
+		r.Errorf("MayReplace(%s) = %q (%s), want %q", id, got.Code, got, want)
+	}
+}
+
+func (r *rollout) wantCause(want string) {
+	r.Helper()
+	if got := r.overdue[groupA].Short; got != want {
+		r.Errorf("rollback cause of group a = %q, want %q", got, want)
+	}
+}
+
+const crashLoop = "CrashLoopBackOff"
+
+func TestNewNodeIsValidatedAfterThreeConsecutiveHealthyObservations(t *testing.T) {
+	r := newRollout(t)
+	r.reconcile(1)
+	r.startRollout()
+	r.reconcile(2)
+	r.setPodState(crashLoop, "agent-i-new")
+	r.reconcile(1)
+	r.setPodState("", "agent-i-new")
+	if r.reconcile(2); r.IsValidated("i-new") {
+		t.Error("i-new is validated after two healthy observations, want three")
+	}
+	if r.reconcile(1); !r.IsValidated("i-new") {
+		t.Error("i-new is not validated after three healthy observations")
+	}
+}
+
+func TestOnlyRegressionsCauseARollback(t *testing.T) {
+	for name, c := range map[string]struct {
+		before []string
+		cause  string
+	}{
+		"it worked everywhere":             {nil, "agent-i-new: " + crashLoop},
+		"it failed on one node":            {[]string{"agent-i-a1"}, "agent-i-new: " + crashLoop},
+		"it failed in the other group":     {[]string{"agent-i-b"}, "agent-i-new: " + crashLoop},
+		"it failed on all of this group's": {[]string{"agent-i-a"}, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRollout(t)
+			r.setPodState(crashLoop, c.before...)
+			r.reconcile(1)
+			r.wantWait(groupA, "i-a1", "")
+			r.startRollout()
+			r.setPodState(crashLoop, "agent-i-new")
+			r.reconcile(10)
+			r.wantCause("")
+			r.reconcile(1)
+			r.wantCause(c.cause)
+		})
+	}
+}
+
+func TestACrashLoopThatIsReadyAtTheStartIsInTheBaseline(t *testing.T) {
+	r := newRollout(t)
+	r.deploy("dns-1", "i-b1", true)
+	r.in.Pods[len(r.in.Pods)-1].Restarting = true
+	r.reconcile(1)
+	r.setPodState(crashLoop, "dns")
+	r.reconcile(1)
+	r.wantWait(groupA, "i-a1", "")
+}
+
+func TestOneBadNodeAmongGoodOnesBlocksAndDoesNotRollBack(t *testing.T) {
+	r := newRollout(t)
+	r.reconcile(1)
+	r.startRollout()
+	r.launch(groupA, "i-good", "new")
+	r.launch(groupA, "i-fine", "new")
+	r.setPodState(crashLoop, "agent-i-new")
+	r.reconcile(12)
+	r.wantCause("")
+	r.wantWait(groupA, "i-a1", condition.HealthRegressed)
+	r.in.Ignore = []string{"i-new"}
+	r.reconcile(3)
+	r.wantWait(groupA, "i-a1", "")
+}
+
+func TestTheNextNodeWaitsForEvictedPodsAndTheBake(t *testing.T) {
+	r := newRollout(t)
+	r.in.Bake = 5 * time.Minute
+	r.deploy("web-1", "i-a1", false)
+	r.deploy("other-1", "i-b1", false)
+	r.reconcile(1)
+	r.wantWait(groupB, "i-b1", condition.CanaryFirst)
+	r.startRollout()
+	r.reconcile(3)
+	r.replace("i-a1")
+	r.setPodState(crashLoop, "web", "other")
+	r.reconcile(1)
+	r.wantWait(groupA, "i-a2", condition.HealthPending)
+	r.setPodState("", "web")
+	r.reconcile(3)
+	r.wantWait(groupA, "i-a2", condition.CanaryBaking)
+	r.in.Checks = []CheckResult{{Name: "errors", State: CheckFailing}}
+	r.reconcile(1)
+	r.in.Checks = nil
+	r.reconcile(7)
+	r.wantWait(groupB, "i-b1", condition.CanaryBaking) // the failed check restarted the bake time
+	r.reconcile(1)
+	r.wantWait(groupB, "i-b1", "")
+}
+
+func TestAnUnknownCheckWaitsAndAFailingOneRollsBack(t *testing.T) {
+	r := newRollout(t)
+	r.reconcile(1)
+	r.startRollout()
+	r.in.Checks = []CheckResult{{Name: "errors", Message: "no answer"}}
+	r.reconcile(30)
+	r.wantWait(groupA, "i-a1", condition.CheckUnknown)
+	r.in.Checks = []CheckResult{{Name: "errors", State: CheckFailing, Message: "too many"}}
+	r.reconcile(11)
+	r.wantCause("")
+	r.reconcile(1)
+	r.wantCause("check errors: too many")
+}
+
+func TestIgnoreHealthSkipsOnlyWhatItNames(t *testing.T) {
+	for ignore, want := range map[string]condition.Code{
+		"":                  condition.HealthPending,
+		"bake":              condition.HealthPending,
+		"check/latency":     condition.HealthPending,
+		"check/errors":      condition.CanaryBaking,
+		"check/errors,bake": "",
+	} {
+		t.Run(ignore, func(t *testing.T) {
+			r := newRollout(t)
+			r.in.Bake = time.Hour
+			r.in.Ignore = strings.Split(ignore, ",")
+			r.reconcile(1)
+			r.startRollout()
+			r.reconcile(3)
+			r.replace("i-a1")
+			r.in.Checks = []CheckResult{{Name: "errors", State: CheckFailing}}
+			r.reconcile(4)
+			r.wantWait(groupA, "i-a2", want)
+		})
+	}
+}
+
+func TestRegressionIsNotAddedToTheBaselineAndAFixMayRollOut(t *testing.T) {
+	r := newRollout(t)
+	r.deploy("dns-1", "i-b1", true)
+	r.reconcile(1)
+	r.startRollout()
+	r.reconcile(3)
+	r.setPodState(crashLoop, "dns")
+	r.reconcile(12)
+	r.wantCause("dns-1: " + crashLoop + " on i-b1")
+
+	r.in.Digest, r.in.Old["i-new"], r.in.Groups[0].Template = "second", true, "fixed"
+	r.reconcile(20)
+	r.wantCause("")
+	r.wantWait(groupA, "i-new", "")
+	r.wantWait(groupA, "i-a1", condition.HealthRegressed)
+}
+
+func TestAnAddonMustBeAppliedAndHealthyBeforeAnyNodeIsReplaced(t *testing.T) {
+	r := newRollout(t)
+	r.in.WantedAddons, r.in.StoredAddons, r.in.InstalledAddons = map[string]string{"cni": "2"}, map[string]string{"cni": "1"}, map[string]string{"cni": "1"}
+	r.reconcile(1)
+	r.in.StoredAddons = r.in.WantedAddons
+	r.reconcile(1)
+	r.wantWait(groupA, "i-a1", condition.HealthPending)
+	r.in.InstalledAddons = r.in.WantedAddons
+	r.setPodState(crashLoop, "agent")
+	r.reconcile(12)
+	r.wantWait(groupA, "i-a1", condition.HealthRegressed)
+	r.setPodState("", "agent")
+	r.reconcile(3)
+	r.wantWait(groupA, "i-a1", "")
+}
+
+func TestOneWorkerThatIsNotReadyDoesNotBlockButTwoDo(t *testing.T) {
+	r := newRollout(t)
+	r.reconcile(1)
+	r.in.Nodes["i-b1"] = kube.Node{Name: "i-b1"}
+	r.reconcile(1)
+	r.wantWait(groupA, "i-a1", "")
+	r.in.Nodes["i-b2"] = kube.Node{Name: "i-b2"}
+	r.reconcile(1)
+	r.wantWait(groupA, "i-a1", condition.HealthPending)
+}
+
+func TestAnOutageOfKubernetesBlocksAndDoesNotCountAgainstWorkers(t *testing.T) {
+	r := newRollout(t)
+	r.reconcile(1)
+	r.startRollout()
+	r.setPodState("Pending", "agent-i-new")
+	r.in.Err = errors.New("connection refused")
+	r.reconcile(30)
+	r.wantWait(groupA, "i-a1", condition.HealthUnknown)
+	r.in.Err = nil
+	r.reconcile(1)
+	r.wantCause("")
+}
+
+func TestBaselineIsKeptAfterTheRolloutForSoak(t *testing.T) {
+	r := newRollout(t)
+	r.setPodState(crashLoop, "agent-i-a1")
+	r.reconcile(1)
+	r.Finish()
+	r.save()
+	r.in.HasChanges = false
+	if r.reconcile(1); r.Summarize().Problem.Code != "" || len(r.Summarize().Warnings) != 1 {
+		t.Errorf("with only the baseline failure: summary = %+v, want one warning and no problem", r.Summarize())
+	}
+	r.setPodState(crashLoop, "agent-i-b1")
+	if r.reconcile(1); r.Summarize().Problem.Code != condition.Degraded || r.Summarize().Transient {
+		t.Errorf("with a new failure: summary = %+v, want Degraded and not transient", r.Summarize())
+	}
+}
+
+func TestNewNodeMustFitThePodsOfTheNodesItReplaces(t *testing.T) {
+	batch := corev1.Taint{Key: "dedicated", Value: "batch", Effect: corev1.TaintEffectNoSchedule}
+	shop := map[string]string{"team": "shop"}
+	const stranded = "shop/Deployment/web does not fit on new nodes"
+	for name, c := range map[string]struct {
+		placement kube.Placement
+		// The old nodes of group a have the label team=shop, and are in zone a. Those of group b have the batch taint.
+		newNode kube.Node
+		ignore  string
+		cause   string
+	}{
+		"a new taint":                   {newNode: kube.Node{Taints: []corev1.Taint{batch}}, cause: stranded},
+		"a new taint that is ignored":   {newNode: kube.Node{Taints: []corev1.Taint{batch}}, ignore: "shop/Deployment/web"},
+		"a taint of the node's state":   {newNode: kube.Node{Taints: []corev1.Taint{{Key: corev1.TaintNodeDiskPressure, Effect: batch.Effect}}}},
+		"a label that was removed":      {placement: kube.Placement{NodeSelector: shop}, cause: stranded},
+		"a label that stays":            {placement: kube.Placement{NodeSelector: shop}, newNode: kube.Node{Labels: shop}},
+		"a label that no node ever had": {placement: kube.Placement{NodeSelector: map[string]string{"no": "such"}}},
+		"the new node is in zone b":     {placement: kube.Placement{NodeSelector: map[string]string{corev1.LabelTopologyZone: "a"}}},
+		"another group can take the pod": {
+			placement: kube.Placement{Tolerations: []corev1.Toleration{{Key: "dedicated", Value: "batch"}}},
+			newNode:   kube.Node{Taints: []corev1.Taint{{Key: "gpu", Effect: batch.Effect}}},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRollout(t)
+			r.in.Ignore = []string{c.ignore}
+			for id, node := range r.in.Nodes {
+				if strings.HasPrefix(id, "i-a") {
+					node.Labels = map[string]string{"team": "shop", corev1.LabelTopologyZone: "a"}
+				} else {
+					node.Taints = []corev1.Taint{batch}
+				}
+				r.in.Nodes[id] = node
+			}
+			r.deploy("web-1", "i-a2", false)
+			r.in.Pods[len(r.in.Pods)-1].Placement = c.placement
+			r.reconcile(1)
+			r.startRollout()
+			c.newNode.Name, c.newNode.Ready = "i-new", true
+			r.in.Nodes["i-new"] = c.newNode
+			r.reconcile(12)
+			r.wantCause(c.cause)
+			if r.IsValidated("i-new") != (c.cause == "") {
+				t.Errorf("IsValidated(i-new) = %t, want the opposite", r.IsValidated("i-new"))
+			}
+		})
+	}
+}
+
+func TestGroupIsNotRolledBackBeforeItChangesANode(t *testing.T) {
+	r := newRollout(t)
+	r.deploy("dns-1", "i-a1", true)
+	r.reconcile(1)
+	r.in.Groups[0].Template, r.in.Groups[0].RolloutStarted = "new", true
+	r.setPodState("ImagePullBackOff", "dns")
+	r.reconcile(12)
+	r.wantCause("")
+	r.wantWait(groupA, "i-a1", condition.HealthRegressed)
+}
+
+func TestGroupWithABootingNodeCountsTowardsTheParallelLimit(t *testing.T) {
+	for parallel, want := range map[int]condition.Code{0: condition.HealthPending, 1: condition.HealthPending, 2: ""} {
+		r := newRollout(t)
+		r.in.Groups[1].Parallel = parallel
+		r.reconcile(1)
+		r.startRollout()
+		r.replace("i-a1")
+		r.reconcile(4)
+		r.replace("i-a2")
+		r.in.Groups[0].ReplacesInstances = false
+		r.launch(groupA, "i-last", "new")
+		delete(r.in.Nodes, "i-last")
+		r.reconcile(1)
+		r.wantWait(groupB, "i-b1", want)
+	}
+}
+
+func TestTheNextZoneWaitsForAHealthyControlPlaneNodeAndItsBake(t *testing.T) {
+	for name, c := range map[string]struct {
+		fail  func(*rollout)
+		wait  condition.Code
+		cause string
+	}{
+		"it is healthy": {
+			fail: func(*rollout) {},
+			wait: condition.CanaryBaking,
+		},
+		"its controller manager crashes": {
+			fail:  func(r *rollout) { r.setPodState(crashLoop, "kube-controller-manager-i-new") },
+			wait:  condition.HealthRegressed,
+			cause: "kube-controller-manager-i-new: " + crashLoop,
+		},
+		"it is not ready": {
+			fail:  func(r *rollout) { r.in.Nodes["i-new"] = kube.Node{Name: "i-new", Instance: "i-new"} },
+			wait:  condition.HealthRegressed,
+			cause: "node i-new is not ready",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRollout(t)
+			r.in.Bake = time.Hour
+			r.makeControlPlane("i-a1", "i-a2", "i-b1", "i-b2")
+			r.reconcile(1)
+			r.startRollout()
+			r.makeControlPlane("i-new")
+			r.replace("i-a1")
+			c.fail(r)
+			r.reconcile(11)
+			r.wantWait(groupB, "i-b1", c.wait)
+			r.wantCause(c.cause)
+		})
+	}
+}
+
+// makeControlPlane turns the instances into control-plane nodes with their static pods, and all groups into control-plane groups.
+func (r *rollout) makeControlPlane(ids ...string) {
+	for i := range r.in.Groups {
+		r.in.Groups[i].Role = topology.ControlPlane
+	}
+	for i, m := range r.in.Instances {
+		if !slices.Contains(ids, m.ID) {
+			continue
+		}
+		r.in.Instances[i].Role = topology.ControlPlane
+		for _, component := range kube.ControlPlaneComponents {
+			r.in.Pods = append(r.in.Pods, kube.Pod{
+				Name:      "kube-system/" + component + "-" + m.ID,
+				Node:      m.ID,
+				Workload:  "kube-system/Pod/" + component,
+				Component: component,
+				PerNode:   true,
+				Critical:  true,
+				Ready:     true,
+			})
+		}
+	}
+}

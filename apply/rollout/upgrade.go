@@ -1,0 +1,83 @@
+package rollout
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/apply/action"
+	"github.com/quorate/quorate/apply/disruption"
+	"github.com/quorate/quorate/apply/input"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/topology"
+)
+
+// MayAffectEtcd reports whether a step writes the state store or an etcd volume, and so must wait for [BeforeEtcdChange].
+func MayAffectEtcd(in input.Cluster, c diff.Change) bool {
+	isStoreFile := c.Ref.Kind == topology.KindStoreFile && !c.ReplacesKarpenterNodes()
+	return in.HasControlPlane() && (isStoreFile || c.Ref.Kind == topology.KindVolume)
+}
+
+// ChangesEtcd reports whether the plan gives etcd new members or a new version.
+func ChangesEtcd(plan diff.Plan) bool { return addsEtcdMembers(plan) || changesEtcdVersion(plan) }
+
+func addsEtcdMembers(plan diff.Plan) bool {
+	return slices.ContainsFunc(plan.Changes, disruption.AddsEtcdMembers)
+}
+
+func changesEtcdVersion(plan diff.Plan) bool {
+	return slices.ContainsFunc(plan.Changes, disruption.ChangesEtcdVersion)
+}
+
+// BeforeEtcdChange returns what must happen once before the state store and the etcd volumes are written, after which the commit
+// may be impossible to revert. existing is the control plane without its new members, and is needed if [ChangesEtcd] says so.
+func BeforeEtcdChange(in input.Cluster, existing health.ControlPlane) action.Decision {
+	d := action.Wait(AwaitEmptyGroups(in))
+	if addsEtcdMembers(in.Plan) {
+		d = d.ThenWait(awaitGrowth(existing)).Then(action.Do(action.CheckPause{}))
+	}
+	movesPin := func(c diff.Change) bool { return disruption.IsIrreversible(c) && c.ChangesTemplateVersion() }
+	if changesEtcdVersion(in.Plan) || slices.ContainsFunc(in.Plan.Changes, movesPin) {
+		d = d.Then(action.Do(action.ConfirmCommit{}))
+	}
+	// Later plans no longer show a new etcd version. The tag marks the replacement of each instance as irreversible.
+	for _, h := range existing.Hosts {
+		if changesEtcdVersion(in.Plan) && h.Instance.ID != "" && h.Instance.EtcdVersions == "" {
+			d = d.Then(action.Do(action.TagInstance{Instance: h.Instance.ID, Key: topology.TagEtcdVersions, Value: disruption.EtcdVersions(in.Have())}))
+		}
+	}
+	return d
+}
+
+// awaitGrowth returns a condition unless all existing nodes are healthy. A new member raises the majority before it can vote, so
+// adding one to a degraded cluster can cost its quorum.
+func awaitGrowth(existing health.ControlPlane) condition.Condition {
+	var problems []string
+	for _, n := range existing.Nodes {
+		if len(n.Problems) > 0 {
+			problems = append(problems, n.Zone+": "+n.Problems[0].String())
+		}
+	}
+	if len(problems) == 0 {
+		return condition.Condition{}
+	}
+	return condition.Of(condition.EtcdGrowthGated, "why", strings.Join(problems, "; "))
+}
+
+// AwaitEmptyGroups returns a condition if the plan upgrades a control plane that has several empty groups. The
+// quorum check would block the upgrade of each of them until the others have an instance.
+func AwaitEmptyGroups(in input.Cluster) condition.Condition {
+	var empty []string
+	upgrades := changesEtcdVersion(in.Plan)
+	for _, group := range topology.ControlPlaneGroups(in.Have()) {
+		if len(topology.ActiveInstances(group.Ref(), in.Instances)) == 0 {
+			empty = append(empty, group.Name)
+			upgrades = upgrades || disruption.ChangesKubernetesVersion(in.Plan.Change(group.Ref()))
+		}
+	}
+	if !upgrades || len(empty) < 2 {
+		return condition.Condition{}
+	}
+	return condition.Of(condition.UpgradeGated, "groups", strings.Join(empty, ", "))
+}

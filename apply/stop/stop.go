@@ -1,0 +1,109 @@
+// Package stop decides how a cluster is scaled to zero.
+//
+// The cluster need not be healthy for that. Starting it needs no code of its own: empty groups are scaled up without a quorum
+// check. The operation needs no record: each plan has what is left.
+package stop
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/apply/action"
+	"github.com/quorate/quorate/apply/input"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/topology"
+)
+
+// IsActive reports whether the cluster stops, is stopped, or starts.
+func IsActive(in input.Cluster) bool { return in.Stopped || in.Plan.Stops() }
+
+// IsStarting reports whether the plan starts a stopped cluster. It is then validated like a new one.
+func IsStarting(in input.Cluster) bool {
+	return in.Stopped && in.Mode.AppliesPlan() && !hasGroupAtZero(in.Want)
+}
+
+// HasReachedControlPlane reports whether a control-plane group has been stopped. Until then, the control plane is repaired.
+func HasReachedControlPlane(in input.Cluster) bool { return IsActive(in) && hasGroupAtZero(in.Have()) }
+
+func hasGroupAtZero(t topology.Topology) bool {
+	return slices.ContainsFunc(topology.ControlPlaneGroups(t), func(g topology.AutoScalingGroup) bool { return g.Max == 0 })
+}
+
+// HasRunningControlPlane reports whether any control-plane instance is running.
+func HasRunningControlPlane(in input.Cluster) bool {
+	return slices.ContainsFunc(in.Instances, func(m topology.Instance) bool { return m.Role == topology.ControlPlane && !m.IsGone() })
+}
+
+// Admit decides once for all groups whether the cluster may stop now. It checks again that the manifests scale the whole control
+// plane to zero and allow downtime, because no quorum check follows.
+func Admit(in input.Cluster) action.Decision {
+	groups := topology.ControlPlaneGroups(in.Want)
+	mustKeepRunning := func(g topology.AutoScalingGroup) bool { return g.Max > 0 || !in.Rolling[g.Ref()].AllowDowntime }
+	if !in.Mode.AppliesPlan() || len(groups) == 0 || slices.ContainsFunc(groups, mustKeepRunning) {
+		why := "a cluster stops only if all its control-plane groups are to be at zero, with quorate.dev/allow-downtime"
+		return action.Decision{Failure: condition.Of(condition.RequestFailed, "why", why)}
+	}
+	karpenter := slices.DeleteFunc(slices.Clone(in.Instances), func(m topology.Instance) bool { return m.NodePool == "" || m.IsGone() })
+	switch {
+	case !HasRunningControlPlane(in):
+		return action.Do(action.CheckPause{})
+	case len(karpenter) > 0:
+		return action.Do(action.CheckPause{}).ThenWait(condition.Of(condition.StopKarpenterNodes, "count", len(karpenter)))
+	}
+	return action.Do(action.CheckPause{}, action.ConfirmCommit{})
+}
+
+// Next advances one group towards zero instances. It always waits, because only a later plan can show that they are gone. A group
+// that runs no workloads needs [BeforeControlPlane] first.
+func Next(in input.Cluster, c diff.Change) (d action.Decision) {
+	have, _ := c.Have.(topology.AutoScalingGroup)
+	want, _ := c.Want.(topology.AutoScalingGroup)
+	if have.Role.RunsWorkloads() && HasRunningControlPlane(in) {
+		d.Actions = append(d.Actions, action.DrainForStop{Group: have})
+	}
+	d.Actions = append(d.Actions, action.ScaleToZero{Group: have, Max: want.Max})
+	return d.ThenWait(condition.Of(condition.InstancesEnding, "instances", "the group's instances").Prefix("stopping: "))
+}
+
+// BeforeControlPlane waits until every etcd cluster has a recent snapshot, and then checks the pause for the last time. After
+// that, all control-plane groups stop together.
+func BeforeControlPlane(s health.ControlPlane, all actual.Snapshots) (d action.Decision) {
+	all = all.Routine(s.EtcdByVolumeID())
+	for _, etcd := range s.Etcd {
+		b := s.BackupOf(all, etcd.Name, s.Nodes[0].Group)
+		wait := condition.Of(condition.WaitingForSnapshot, "what", "etcd "+b.Etcd+", before the control plane stops", "progress", cmp.Or(b.Pending, "just started"))
+		switch {
+		case b.Fresh:
+			continue
+		case b.Pending != "":
+		case b.NoSourceReason != "":
+			wait = condition.Of(condition.SnapshotImpossible, "etcd", b.Etcd, "why", b.NoSourceReason)
+		default:
+			d.Actions = append(d.Actions, startSnapshots(s, all, etcd.Name)...)
+		}
+		d = d.ThenWait(wait)
+	}
+	return d.Then(action.Do(action.CheckPause{}))
+}
+
+// startSnapshots snapshots the volume of one healthy voter, and prunes old snapshots. Without a healthy voter it is unknown
+// which member has the newest data, so it snapshots all volumes of the etcd cluster and prunes nothing.
+func startSnapshots(s health.ControlPlane, all actual.Snapshots, etcd string) (actions []action.Action) {
+	if from, found := s.FindSnapshotSource(etcd, health.Node{}); found {
+		return []action.Action{
+			action.Snapshot{Etcd: etcd, Member: from.Name, Volume: s.AWS.Volumes[from.Volume]},
+			action.PruneSnapshots{Etcd: etcd, Snapshots: all},
+		}
+	}
+	for _, n := range s.Nodes {
+		for _, m := range n.Members {
+			if volume := s.AWS.Volumes[m.Volume]; m.Etcd == etcd && volume.ID != "" {
+				actions = append(actions, action.Snapshot{Etcd: etcd, Member: m.Name, Volume: volume})
+			}
+		}
+	}
+	return actions
+}

@@ -1,0 +1,69 @@
+// Package teardown decides how a cluster is deleted.
+//
+// Nothing has to work afterwards, so nothing is drained, validated or repaired. apply/order puts the instances first and the
+// etcd volumes last. The operation needs no record: each plan has what is left.
+package teardown
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/apply/action"
+	"github.com/quorate/quorate/apply/order"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/topology"
+)
+
+// Next returns the actions that delete one resource. Everything except the groups and their attachments waits until all
+// instances are gone. AWS stops listing a group while its instances are still shutting down, and controllers on them would
+// recreate what is deleted too early.
+func Next(plan diff.Plan, c diff.Change) action.Decision {
+	if len(plan.Instances) > 0 && !order.IsGroupOrAttached(c.Have) {
+		return action.Wait(AwaitInstances(plan.Instances))
+	}
+	switch have := c.Have.(type) {
+	case topology.Volume:
+		return action.Do(action.CheckPause{}, action.DeleteVolume{Volume: have})
+	case topology.AutoScalingGroup:
+		return action.Do(action.CheckPause{}, action.DeleteGroup{Group: have.Name})
+	}
+	return action.Do(action.CheckPause{}, action.Delete{Resource: c.Have})
+}
+
+// TerminateOrphans returns the terminations of the cluster's instances that have outlived all its groups.
+func TerminateOrphans(plan diff.Plan) (actions []action.Terminate) {
+	if slices.ContainsFunc(plan.Changes, func(c diff.Change) bool { return c.Ref.Kind == topology.KindAutoScalingGroup }) {
+		return nil
+	}
+	for _, m := range plan.Instances {
+		if isLaunchedByCluster(m) && m.State != "shutting-down" {
+			actions = append(actions, action.Terminate{Instance: m.ID})
+		}
+	}
+	return actions
+}
+
+// AwaitInstances returns the wait for the instances that still exist. If any were not launched by the cluster, it
+// names only those, because an operator must terminate them.
+func AwaitInstances(instances []topology.Instance) condition.Condition {
+	var foreign, ours []string
+	for _, m := range instances {
+		if isLaunchedByCluster(m) {
+			ours = append(ours, m.ID)
+		} else {
+			foreign = append(foreign, m.ID)
+		}
+	}
+	if len(foreign) > 0 {
+		return condition.Of(condition.ForeignInstances, "instances", strings.Join(foreign, ", "), "tag", topology.TagCluster)
+	}
+	return condition.Of(condition.InstancesEnding, "instances", fmt.Sprintf("%d instances (%s)", len(ours), strings.Join(ours, ", ")))
+}
+
+// isLaunchedByCluster reports whether the instance belongs to a group of the cluster, or came from one of its launch templates
+// or from its Karpenter. Karpenter stops with the control plane, and would leave its instances running.
+func isLaunchedByCluster(m topology.Instance) bool {
+	return !m.Group.IsZero() || m.Template != "" || m.NodePool != ""
+}

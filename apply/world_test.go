@@ -1,0 +1,422 @@
+package apply
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/apply/action"
+	"github.com/quorate/quorate/apply/input"
+	"github.com/quorate/quorate/apply/node"
+	"github.com/quorate/quorate/apply/order"
+	"github.com/quorate/quorate/apply/rollout"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/topology"
+)
+
+// A world is an in-memory cluster with three control-plane nodes. It fakes AWS, etcd and Kubernetes, and records the safety
+// invariants that each termination violates. Its clock advances between reconciles.
+type world struct {
+	// The methods that the control plane does not use are missing.
+	Kubernetes
+	actual.Reader
+
+	want  topology.Topology
+	now   time.Time
+	zones map[string]*zoneState
+	// goodVersions are the launch template versions whose instances become healthy.
+	goodVersions map[string]bool
+	leader       string
+	// keepsLeading prevents the election that follows when the leader is down.
+	keepsLeading bool
+	backups      map[string]time.Time
+	crashesOn    string
+	launches     int
+	// changesLeft is how many more changes the process makes before it is killed. If negative, the process is never killed.
+	changesLeft int
+	terminated  []string
+	violations  []string
+	// intercept, if set, wraps each change. It can reject the change, lose the response, or inject a fault right afterwards.
+	intercept func(change func()) error
+}
+
+// A zoneState is the Auto Scaling group of one zone, and its instance.
+type zoneState struct {
+	pinned string
+	marks  topology.Tags
+	instance
+}
+
+type instance struct {
+	id, version         string
+	launched            time.Time
+	dead, deregistered  bool
+	leaving, readyAfter string // tags
+	etcdVersions        string
+	transfers           string
+	drained             bool
+}
+
+var (
+	noon        = time.Date(2026, 11, 21, 12, 0, 0, 0, time.UTC)
+	zoneLetters = []string{"a", "b", "c"}
+	api         = topology.Ref{Kind: topology.KindTargetGroup, Name: "api"}
+)
+
+func groupIn(letter string) topology.Ref {
+	return topology.Ref{Kind: topology.KindAutoScalingGroup, Name: "master-" + letter}
+}
+
+func letterOf(name string) string { return name[len(name)-1:] }
+
+func newWorld(t *testing.T) *world {
+	t.Helper()
+	w := &world{now: noon, zones: map[string]*zoneState{}, goodVersions: map[string]bool{"1": true, "2": true}, leader: "c", backups: map[string]time.Time{}, changesLeft: -1}
+	var resources []topology.Resource
+	for _, l := range zoneLetters {
+		w.zones[l] = &zoneState{pinned: "1", marks: topology.Tags{}}
+		w.launch(l)
+		resources = append(resources, topology.AutoScalingGroup{Name: groupIn(l).Name, Role: topology.ControlPlane, Zones: []string{"1" + l}, TargetGroups: []topology.Ref{api}})
+		for _, etcd := range []string{"events", "main"} {
+			resources = append(resources, topology.Volume{Name: l + ".etcd-" + etcd, EtcdCluster: etcd, Member: l, Zone: "1" + l})
+		}
+	}
+	var err error
+	if w.want, err = topology.New(append(resources, topology.TargetGroup{Name: api.Name})...); err != nil {
+		t.Fatal(err)
+	}
+	w.now = noon.Add(time.Hour)
+	return w
+}
+
+// launch replaces the instance of a zone, as an Auto Scaling group does after a termination.
+func (w *world) launch(letter string) {
+	w.launches++
+	s := w.zones[letter]
+	s.instance = instance{id: fmt.Sprintf("i-%d%s", w.launches, letter), version: s.pinned, launched: w.now}
+}
+
+func (w *world) isUp(letter string) bool {
+	i := w.zones[letter].instance
+	return w.goodVersions[i.version] && !i.dead && w.now.Sub(i.launched) >= 3*time.Minute
+}
+
+// ready reports whether all control-plane nodes are up and in service.
+func (w *world) ready() bool {
+	return !slices.ContainsFunc(zoneLetters, func(l string) bool { return !w.isUp(l) || w.zones[l].deregistered || w.zones[l].leaving != "" })
+}
+
+// checkTermination records the invariants that are violated if the instance of the zone is terminated now.
+func (w *world) checkTermination(letter string) {
+	require := func(ok bool, what string) {
+		if !ok {
+			w.violations = append(w.violations, fmt.Sprintf("%s ends %s", w.zones[letter].id, what))
+		}
+	}
+	for _, other := range zoneLetters {
+		require(other == letter || w.isUp(other) && !w.zones[other].deregistered, "while "+other+" is away")
+	}
+	require(w.zones[letter].deregistered || !w.isUp(letter), "while clients are sent to it")
+	require(w.zones[letter].drained || !w.isUp(letter), "with its pods")
+	require(w.leader != letter, "and leads")
+	for _, etcd := range []string{"events", "main"} {
+		age := w.now.Sub(w.backups[etcd])
+		require(age >= time.Minute && age <= topology.DefaultSnapshotMaxAge, "without a fresh snapshot of "+etcd)
+	}
+}
+
+// newRun advances the clock by a minute, and returns the input of the next reconcile. Its plan rolls every group to the version.
+func (w *world) newRun(version string, change ...func(*run)) *run {
+	w.now = w.now.Add(time.Minute)
+	if !w.isUp(w.leader) && !w.keepsLeading { // etcd elects a new leader
+		if i := slices.IndexFunc(zoneLetters, w.isUp); i >= 0 {
+			w.leader = zoneLetters[i]
+		}
+	}
+	r := &run{reader: w, calls: w, write: w.write}
+	r.cfg = Config{Cluster: "c.example.com", Etcd: w, Kubernetes: w, Now: func() time.Time { return w.now }, CheckPause: NeverPaused}
+	r.Cluster = input.Cluster{Mode: input.ModeApply, Target: input.Target{Want: w.want}, Digest: "d"}
+	r.State = actual.State{Topology: w.want, Facts: actual.Facts{Marks: map[topology.Ref]topology.Tags{}}}
+	for _, l := range zoneLetters {
+		s := w.zones[l]
+		r.Facts.Marks[groupIn(l)] = maps.Clone(s.marks)
+		r.Instances = append(r.Instances, topology.Instance{ID: s.id, Group: groupIn(l), Role: topology.ControlPlane, State: "running", Launched: s.launched})
+		if s.version != version {
+			old := diff.OldInstance{Instance: topology.Instance{ID: s.id, Group: groupIn(l), Zone: "1" + l}}
+			group, _ := w.want.Get(groupIn(l))
+			field := map[bool]string{true: diff.InstancesField, false: "template"}[s.pinned == version]
+			r.Plan.Changes = append(r.Plan.Changes, diff.Change{Ref: groupIn(l), Effect: diff.Roll, Want: group, Have: group, Fields: []diff.FieldChange{{Path: field}}, Old: []diff.OldInstance{old}})
+		}
+	}
+	for _, c := range change {
+		c(r)
+	}
+	return r
+}
+
+func (w *world) ControlPlane(context.Context, topology.Topology, topology.Bindings) (actual.Resources, error) {
+	f := actual.Resources{Groups: map[string]actual.Group{}, Instances: map[string]actual.Instance{}, Volumes: map[topology.Ref]actual.Volume{}, Targets: map[topology.Ref]map[string]actual.TargetState{api: {}}}
+	for _, l := range zoneLetters {
+		s := w.zones[l]
+		f.Groups[groupIn(l).Name], _ = w.Group(context.Background(), groupIn(l).Name)
+		i := actual.Instance{
+			ID: s.id, Version: s.version, Launched: s.launched, Zone: "1" + l,
+			Address: netip.AddrFrom4([4]byte{10, 0, 0, l[0]}), HasReadyAfterTag: s.readyAfter != "", Transfers: actual.ParseTransferAttempts(s.transfers),
+			EtcdVersions: s.etcdVersions,
+		}
+		i.Leaving, _ = time.Parse(time.RFC3339, s.leaving)
+		f.Instances[s.id] = i
+		for _, etcd := range []string{"events", "main"} {
+			f.Volumes[topology.Ref{Kind: topology.KindVolume, Name: l + ".etcd-" + etcd}] = actual.Volume{
+				ID: "vol-" + l + etcd, Attachments: []actual.Attachment{{Instance: s.id, State: "attached", Since: s.launched}},
+			}
+		}
+		if !s.deregistered {
+			f.Targets[api][s.id] = actual.TargetUnhealthy
+			if w.isUp(l) {
+				f.Targets[api][s.id] = actual.TargetHealthy
+			}
+		}
+	}
+	return f, nil
+}
+
+func (w *world) ZoneDown(context.Context, string) (bool, error) { return false, nil }
+
+func (w *world) LastLaunch(context.Context, string) (actual.Launch, error) {
+	return actual.Launch{}, nil
+}
+
+func (w *world) DescribeState(context.Context, string) (string, time.Time, error) {
+	return "terminated", time.Time{}, nil
+}
+
+func (w *world) Observe(_ context.Context, clusters []etcdclient.Cluster) []etcdclient.Report {
+	var reports []etcdclient.Report
+	for _, c := range clusters {
+		r := etcdclient.Report{EtcdCluster: topology.EtcdCluster{Name: c.Name}, Leader: w.leader, Reasons: map[string]string{}, Unresponsive: map[string]bool{}, Listed: zoneLetters}
+		for _, m := range c.Members {
+			member := topology.EtcdMember{Name: m.Name, Zone: m.Zone, Health: topology.MemberHealthy}
+			if !w.isUp(m.Name) {
+				member.Health, r.Unresponsive[m.Name] = topology.MemberUnhealthy, true
+			}
+			r.Members = append(r.Members, member)
+		}
+		reports = append(reports, r)
+	}
+	return reports
+}
+
+func (w *world) Nodes(context.Context) (map[string]kube.Node, error) {
+	nodes := map[string]kube.Node{}
+	for _, l := range zoneLetters {
+		nodes[w.zones[l].id] = kube.Node{Name: "node-" + l, Instance: w.zones[l].id, Ready: w.isUp(l)}
+	}
+	return nodes, nil
+}
+
+func (w *world) Readiness(_ context.Context, node string) kube.Readiness {
+	return kube.Readiness{Known: true, Ready: w.isUp(letterOf(node))}
+}
+
+var errKilled = errors.New("the process was killed")
+
+// mutate makes a change, unless the process has been killed.
+func (w *world) mutate(change func()) error {
+	if w.changesLeft == 0 {
+		return errKilled
+	}
+	w.changesLeft--
+	if w.intercept != nil {
+		return w.intercept(change)
+	}
+	change()
+	return nil
+}
+
+func (w *world) DrainNode(_ context.Context, _ topology.Ref, node kube.Node) (kube.Progress, error) {
+	return kube.Progress{}, w.mutate(func() { w.zones[letterOf(node.Name)].drained = true })
+}
+
+func (w *world) PostponeDrain(ctx context.Context, node kube.Node) error {
+	return w.Uncordon(ctx, node)
+}
+
+func (w *world) Uncordon(_ context.Context, node kube.Node) error {
+	return w.mutate(func() { w.zones[letterOf(node.Name)].drained = false })
+}
+
+func (w *world) TransferLeadership(_ context.Context, _ etcdclient.Cluster, member string, _ int) error {
+	return w.mutate(func() {
+		if i := slices.IndexFunc(zoneLetters, func(l string) bool { return l != member && w.isUp(l) }); member == w.leader && i >= 0 {
+			w.leader = zoneLetters[i]
+		}
+	})
+}
+
+func (w *world) Group(_ context.Context, name string) (actual.Group, error) {
+	s := w.zones[letterOf(name)]
+	return actual.Group{Instances: []actual.GroupInstance{{ID: s.id, Lifecycle: "InService", Health: "Healthy"}}, Marks: maps.Clone(s.marks), UsesLaunchTemplate: true, Pinned: s.pinned, Desired: 1}, nil
+}
+
+func (w *world) ImageOf(context.Context, string, string) (string, error) { return "", nil }
+
+func (w *world) TagInstance(_ context.Context, id, key, value string) error {
+	s := w.zones[letterOf(id)]
+	tags := map[string]*string{
+		topology.TagLeaving: &s.leaving, topology.TagReadyAfter: &s.readyAfter, topology.TagLeadershipTransfer: &s.transfers, topology.TagEtcdVersions: &s.etcdVersions,
+	}
+	return w.mutate(func() { *tags[key] = value })
+}
+
+func (w *world) Deregister(_ context.Context, _ topology.Ref, id string) error {
+	return w.mutate(func() { w.zones[letterOf(id)].deregistered = true })
+}
+
+func (w *world) Register(_ context.Context, _ topology.Ref, id string) error {
+	return w.mutate(func() { w.zones[letterOf(id)].deregistered = false })
+}
+
+func (w *world) Terminate(_ context.Context, id string) error {
+	return w.mutate(func() {
+		w.checkTermination(letterOf(id))
+		w.terminated = append(w.terminated, id)
+		w.launch(letterOf(id))
+	})
+}
+
+func (w *world) CompleteHooks(context.Context, topology.Ref, actual.Group, map[string]kube.Node) error {
+	return nil
+}
+
+func (w *world) Snapshots(context.Context) (actual.Snapshots, error) {
+	var all actual.Snapshots
+	for _, etcd := range slices.Sorted(maps.Keys(w.backups)) {
+		b := actual.Snapshot{ID: "snap-" + etcd, Volume: "vol-b" + etcd, IsRoutine: true, Etcd: etcd, Time: w.backups[etcd], State: actual.SnapshotPending}
+		if w.now.Sub(b.Time) >= time.Minute {
+			b.State = actual.SnapshotCompleted
+		}
+		all = append(all, b)
+	}
+	return all, nil
+}
+
+// A run is one reconcile. A test may change it until start is called.
+type run struct {
+	Input
+	cfg    Config
+	reader actual.Reader
+	calls  node.Calls
+	write  func(context.Context, action.Action) error
+	// recent is the planner's observation. record is that of the rollout, if the test validates one.
+	recent *actual.ControlPlane
+	record *rollout.Record
+	plan   *planRun
+}
+
+// start observes the world, the first time that it is called.
+func (r *run) start() *planRun {
+	if r.plan != nil {
+		return r.plan
+	}
+	observer := actual.Observer{Cluster: r.cfg.Cluster, AWS: r.reader, Etcd: r.cfg.Etcd, Kubernetes: r.cfg.Kubernetes, Now: r.cfg.Now}
+	r.Cluster = r.WithObservation(observer.Observe(context.Background(), actual.Request{State: r.State, Want: r.Want, Groups: true, Recent: r.recent}))
+	if r.record != nil {
+		r.Rollout = rollout.Track(r.Cluster, rollout.Checks{}, *r.record)
+		*r.record = r.Rollout.Record
+		r.SaveRollout = func(_ context.Context, saved rollout.Record) error { *r.record = saved; return nil }
+	}
+	e := newExecutor(r.cfg, r.reader, r.Input)
+	e.calls, e.write = r.calls, r.write
+	r.plan = e.newPlanRun(repairResult{})
+	return r.plan
+}
+
+func (r *run) Repair(ctx context.Context) ([]Repair, error) {
+	e := r.start()
+	if r.Health == nil {
+		return nil, r.ControlPlaneErr
+	}
+	r.plan = e.newPlanRun(e.repairGroups(ctx, r.Cluster))
+	return r.plan.repairs, nil
+}
+
+// reconcile runs the control-plane part of one reconcile. It keeps no state from earlier reconciles, like a restarted process.
+func (w *world) reconcile(version string, change ...func(*run)) error {
+	ctx := context.Background()
+	r := w.newRun(version, change...)
+	if _, err := r.Repair(ctx); err != nil {
+		return err
+	}
+	for _, step := range order.Steps(r.Plan, order.StatusOf(*r.Health)) {
+		if err := w.roll(r, step.Change); err != nil {
+			return err
+		}
+	}
+	current, err := r.plan.currentControlPlane(ctx)
+	return errors.Join(err, r.plan.controlPlaneNodes(ctx).ReturnToServiceExcept(ctx, current, topology.Ref{}))
+}
+
+func (w *world) roll(r *run, c diff.Change) error {
+	var out Outcome
+	return r.start().newRunner().runPart(context.Background(), &out, func(ctx context.Context) error {
+		return r.plan.runStep(ctx, order.Step{Change: c}, &out)
+	})
+}
+
+func (w *world) write(ctx context.Context, a action.Action) error {
+	switch a := a.(type) {
+	case action.Mark:
+		return w.mutate(func() { w.zones[letterOf(a.Group)].marks[a.Key] = a.Value.String() })
+	case action.Unmark:
+		return w.mutate(func() {
+			maps.DeleteFunc(w.zones[letterOf(a.Group)].marks, func(key, _ string) bool { return slices.Contains(a.Keys, key) })
+		})
+	case action.Pin:
+		return w.mutate(func() { w.zones[letterOf(a.Group.Name)].pinned = "2" })
+	case action.RollBack:
+		return w.mutate(func() { w.zones[letterOf(a.Group)].pinned = a.Version })
+	case action.TagInstance:
+		return w.TagInstance(ctx, a.Instance, a.Key, a.Value)
+	case action.UntagInstance:
+		return w.TagInstance(ctx, a.Instance, a.Key, "")
+	case action.Snapshot:
+		return w.mutate(func() { w.backups[a.Etcd] = w.now })
+	case action.ArchiveBootFiles, action.CorrectBootFiles:
+		return w.mutate(func() {})
+	case action.PruneSnapshots:
+		return nil
+	}
+	w.violations = append(w.violations, fmt.Sprintf("unexpected %T", a))
+	return nil
+}
+
+func (w *world) StatusCheck(_ context.Context, id string) actual.StatusCheck {
+	return actual.StatusCheck{Impaired: !w.isUp(letterOf(id))}
+}
+
+func (w *world) IsImageGone(context.Context, string) bool { return false }
+
+// Pods returns the static pods. They crash on the instance w.crashesOn.
+func (w *world) Pods(context.Context, string) (pods []kube.Pod, _ error) {
+	for _, l := range zoneLetters {
+		for _, component := range kube.ControlPlaneComponents {
+			pod := kube.Pod{Name: "kube-system/" + component, Node: "node-" + l, Component: component, PerNode: true, Critical: true}
+			if w.zones[l].id == w.crashesOn {
+				pod.Problem = "crashes"
+			}
+			pods = append(pods, pod)
+		}
+	}
+	return pods, nil
+}
+
+func (w *world) CriticalWorkloads(context.Context, string) ([]kube.Workload, error) { return nil, nil }

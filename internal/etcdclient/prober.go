@@ -1,0 +1,158 @@
+// Package etcdclient probes the health of etcd members, and performs leadership transfers and maintenance.
+//
+// Start with [Prober.Observe]. It probes every member twice, with a short pause. buildReport, a pure function, turns the
+// responses into the input of apply/quorum. [Prober.TransferLeadership] moves leadership away from a member whose
+// instance is about to be terminated. This package never changes the membership: etcd-manager does.
+//
+// A member is healthy only if all of this holds in both rounds:
+//
+//   - It answers.
+//   - It is in the member list that a majority of the voters agrees on, and follows the same leader.
+//   - It has no alarm except NOSPACE, which concerns the whole cluster.
+//   - It keeps up with the raft log.
+//
+// A member without an instance is unhealthy. Any other member that fails these checks is unhealthy if a majority works without
+// it. Without such a majority its health is unknown, because Quorate itself may be cut off.
+//
+// A member is identified by its cluster ID and member ID, not by its address. reach.go connects to members, place.go has the
+// names and ports that kops uses, and maintenance.go compacts, defragments and disarms alarms.
+package etcdclient
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"math"
+	"net"
+	"net/netip"
+	"sync"
+	"time"
+
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/topology"
+)
+
+// Prober is a client for etcd members. The zero value connects directly, uses no TLS, and is read-only.
+type Prober struct {
+	// Forward opens a port-forward to an instance through the Kubernetes API. It is tried before a direct connection. It is nil
+	// without access to Kubernetes.
+	Forward func(ctx context.Context, etcd, instance string, port uint16) (net.Conn, error)
+	// Dial connects to a member's address; nil means net.Dialer.
+	Dial func(ctx context.Context, network, address string) (net.Conn, error)
+	// TLS has the client certificate and the trusted CAs; nil means plain text.
+	TLS *tls.Config
+	// Guard is called before every call that changes something, to check that this process may still change the cluster. Its
+	// error stops the call. A nil Guard refuses all such calls, so that an observing prober changes nothing by mistake.
+	Guard Guard
+	// ProbeInterval is the time between the two rounds of probes. 0 means one second, etcd's default election timeout, so that the
+	// second round notices a leader that was lost during the first.
+	ProbeInterval time.Duration
+	// Timeout bounds each request; 0 means two seconds. Requests are not retried.
+	Timeout time.Duration
+
+	// protocol is the ALPN protocol; empty means "h2", for gRPC.
+	protocol string
+}
+
+// Cluster is an etcd cluster with the current addresses of its desired members.
+type Cluster struct {
+	Name    string // "main", "events"
+	Members []Member
+}
+
+// Member is one desired member, named as in the manifest. Instance is the ID of the instance that hosts it, and Address is its
+// client address. Both are zero if it has no live instance. Peer is the host and port of its peer URL, which identifies a member
+// that was added but has not started.
+type Member struct {
+	Name, Zone string
+	Instance   string
+	Address    netip.AddrPort
+	Peer       string
+}
+
+// Report is the result of probing one etcd cluster. Members that etcd lists but the manifest does not come last, with unknown
+// health.
+type Report struct {
+	topology.EtcdCluster
+	// ClusterID is etcd's; 0 unless a majority agreed on a leader in one of the two rounds.
+	ClusterID uint64
+	// Leaderless is set if a member has answered in both rounds, and had no leader in either.
+	Leaderless bool
+	Leader     string            // name, if a majority agrees on one
+	Reasons    map[string]string // by member: what keeps it from being healthy
+	// Unresponsive is the set of members that did not answer, by name. Such a member may be reported as unhealthy only because
+	// Quorate's own connection to it is down, so callers need another check before they act on it.
+	Unresponsive map[string]bool
+	// Listed has the names in the member list that a majority agrees on, sorted by ID; nil without such a majority. A member
+	// without a name appears as its hexadecimal ID. A desired member that is not listed counts in Members as a voter that is
+	// down.
+	Listed []string
+	// Corrupt names the members that have raised etcd's alarm CORRUPT: their data differs from the others'.
+	Corrupt []string
+	// OrphanedAlarm reports that a member which has been removed left the alarm CORRUPT behind.
+	OrphanedAlarm bool
+	// NoSpace are the ids of the members that have raised the alarm NOSPACE, which may have left since. While there is one, all
+	// members reject writes.
+	NoSpace []uint64
+	// Revision is the newest that a member has applied.
+	Revision int64
+	Sizes    map[string]Size // by member, of those that answered
+	// RaftLag is how many raft log entries each member has yet to apply. It only has the members that answered.
+	RaftLag map[string]uint64
+	// Versions are the distinct etcd versions that the members run, sorted.
+	Versions []string
+}
+
+// Size is how large the database of a member is, in bytes.
+type Size struct {
+	File int64
+	// InUse is what a defragmentation would leave of the file.
+	InUse int64
+	// Quota is where etcd raises the alarm NOSPACE and takes no more writes; 0 if it is unknown, and
+	// [math.MaxInt64] if there is none.
+	Quota int64
+}
+
+// Observe probes all members of all clusters concurrently, and returns one report per cluster in the given order. Errors are
+// recorded in the reports. When ctx ends, every member that has not answered is unknown.
+func (p Prober) Observe(ctx context.Context, clusters []Cluster) []Report {
+	reports := make([]Report, len(clusters))
+	var wg sync.WaitGroup
+	for i, c := range clusters {
+		wg.Go(func() {
+			var panicErr error
+			if reports[i], panicErr = p.observeCluster(ctx, c); panicErr != nil {
+				reports[i] = buildReport(c, nil, nil, alarms{}) // as if no member had answered
+				for name := range reports[i].Reasons {
+					reports[i].Reasons[name] = panicErr.Error()
+				}
+			}
+		})
+	}
+	wg.Wait()
+	return reports
+}
+
+// observeCluster runs both rounds of probes for one cluster. It only returns an error if it recovered from a panic.
+func (p Prober) observeCluster(ctx context.Context, c Cluster) (_ Report, panicErr error) {
+	defer condition.Recover(&panicErr)
+	s := p.connect(ctx, c)
+	defer s.close()
+	first := s.probeAll(ctx)
+	pause := time.After(cmp.Or(p.ProbeInterval, time.Second))
+	quotas := s.scrapeQuotas(ctx, first)
+	select {
+	case <-pause:
+	case <-ctx.Done():
+	}
+	second := s.probeAll(ctx)
+	for name, a := range second {
+		a.size.Quota = cmp.Or(a.size.Quota, quotas[name])
+		if a.size.Quota < 0 { // a negative quota turns the limit off
+			a.size.Quota = math.MaxInt64
+		}
+		second[name] = a
+	}
+	alarms := s.readAlarms(ctx, second)
+	return buildReport(c, first, second, alarms), nil
+}

@@ -1,0 +1,243 @@
+package access
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/apply"
+	"github.com/quorate/quorate/apply/preflight"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/kopskeys"
+	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/status"
+	"github.com/quorate/quorate/sync/view/findings"
+	"github.com/quorate/quorate/topology"
+)
+
+// An Inspector reads a cluster for quorate status and quorate check. It changes nothing.
+type Inspector struct{ Provider *Provider }
+
+func (x Inspector) inspect(ctx context.Context, cluster desired.Cluster) (reconcile.Inspection, error) {
+	planner, err := x.Provider.Planner(ctx, cluster)
+	if err != nil {
+		return reconcile.Inspection{}, err
+	}
+	// Skip the checks that predict whether AWS would accept a plan, which says nothing about health.
+	planner.Preflight = func(context.Context, preflight.Input) (preflight.Findings, error) { return preflight.Findings{}, nil }
+	planner.Backups = nil
+	return planner.Inspect(ctx, cluster, func() (found reconcile.Processes) {
+		ctx, cancel := context.WithTimeout(ctx, factTimeout)
+		defer cancel()
+		found.Holder, found.HolderErr = x.Provider.leaseHolder(ctx, cluster)
+		found.Service, _ = x.Provider.findService(ctx, cluster) // the lease is in the same store, and reports its failure
+		return found
+	})
+}
+
+// Status observes a cluster and returns its status. If observing fails, the status contains the reason.
+func (x Inspector) Status(ctx context.Context, cluster desired.Cluster) status.Status {
+	i, err := x.inspect(ctx, cluster)
+	if err != nil {
+		why := apply.ReasonOf(err)
+		return status.Build(status.Input{Cluster: cluster, Failure: why, Health: health.Unobserved(why, time.Time{})})
+	}
+	return i.Status
+}
+
+// Check observes a cluster, and returns its status with the findings of all checks except those named in without.
+func (x Inspector) Check(ctx context.Context, cluster desired.Cluster, without ...string) (findings.Report, error) {
+	i, err := x.inspect(ctx, cluster)
+	if err != nil {
+		return findings.Report{}, err
+	}
+	f := factsOf(i)
+	isWanted := func(check string) bool { return !f.Stopped && !slices.Contains(without, check) }
+	if isWanted("kubernetes") {
+		f.APIVersion = newFact(x.readAPIVersion(ctx, cluster, f.Observation))
+	}
+	if isWanted("backups") {
+		f.Backups = x.Backups(ctx, i.Planned)
+	}
+	if isWanted("certificates") {
+		f.Certificates = x.Certificates(ctx, cluster, f.Instances)
+	}
+	return findings.RunChecks(f, without...).AddStatus(i.Status), nil
+}
+
+var errNoControlPlane = errors.New("there is no control plane yet")
+
+func factsOf(i reconcile.Inspection) findings.Facts {
+	p := i.Planned
+	f := findings.Facts{
+		Cluster:      p.Cluster,
+		Observation:  i.Input.Observation,
+		Health:       newFact(health.ControlPlane{}, cmp.Or(i.Input.ControlPlaneErr, errNoControlPlane)),
+		Drains:       i.Drains,
+		Plan:         p.Plan,
+		PlanWarnings: append([]condition.Condition{p.PlanFailure, p.WaitingRestore(), p.AwaitsConfirmation(), p.ReportedDrift()}, p.DeregisteredImages()...),
+		Stopped:      p.Stopped(),
+		Restoring:    p.Restoring(),
+		LeaseHolder:  newFact(i.Holder.Text, i.HolderErr),
+		ZoneLoss:     p.ZoneLoss(),
+	}
+	if i.Input.Health != nil {
+		f.Health = newFact(*i.Input.Health, nil)
+	}
+	for _, r := range i.Repairs {
+		f.Repairs = append(f.Repairs, r.Reason)
+	}
+	return f
+}
+
+// factTimeout bounds the requests for one check.
+const factTimeout = 30 * time.Second
+
+func newFact[T any](value T, err error) findings.Fact[T] {
+	if err != nil {
+		return findings.Fact[T]{Unknown: cmp.Or(printable.WithoutDialErrors(apply.ReasonOf(err).String()), "it is not known why")}
+	}
+	return findings.Fact[T]{Value: value}
+}
+
+// readAPIVersion also fails if the observation has no nodes and pods to compare the version with.
+func (x Inspector) readAPIVersion(ctx context.Context, cluster desired.Cluster, seen actual.Observation) (string, error) {
+	c, err := x.Provider.connect(ctx, cluster)
+	switch api, hasAccess := c.nodes.(*kube.Cluster); {
+	case err != nil || seen.Kubernetes.Err != nil:
+		return "", errors.Join(err, seen.Kubernetes.Err)
+	case !seen.HasControlPlane():
+		return "", errNoControlPlane
+	case hasAccess:
+		return api.ServerVersion()
+	}
+	return "", reconcile.ErrNoKubernetes
+}
+
+// Backups returns the newest backup and snapshot of each etcd cluster, sorted by name.
+func (x Inspector) Backups(ctx context.Context, planned reconcile.Planned) (all []findings.BackupTimes) {
+	ctx, cancel := context.WithTimeout(ctx, factTimeout)
+	defer cancel()
+	volumes := map[string][]string{} // their IDs, by etcd cluster
+	for _, v := range topology.EtcdVolumes(planned.Cluster.Topology) {
+		volumes[v.EtcdCluster] = append(volumes[v.EtcdCluster], planned.State.Bindings[v.Ref()])
+	}
+	snapshots, err := x.Provider.EtcdSnapshots(ctx, planned.Cluster)
+	for _, etcd := range slices.Sorted(maps.Keys(volumes)) {
+		times := x.readBackupStore(ctx, planned.Cluster, etcd)
+		times.Snapshot = newFact(time.Time{}, err)
+		isUsable := func(s actual.Snapshot) bool {
+			return s.State == actual.SnapshotCompleted && slices.Contains(volumes[etcd], s.Volume)
+		}
+		if i := slices.IndexFunc(snapshots, isUsable); i >= 0 {
+			times.Snapshot.Value = snapshots[i].Time
+		}
+		all = append(all, times)
+	}
+	return all
+}
+
+// readBackupStore lists one store, so that an unreadable one does not make the others unknown.
+func (x Inspector) readBackupStore(ctx context.Context, cluster desired.Cluster, etcd string) findings.BackupTimes {
+	settings := cluster.Settings()
+	settings.BackupStores = map[string]string{etcd: cluster.BackupStore(etcd)}
+	all, err := x.Provider.loadBackups(ctx, settings)
+	times := findings.BackupTimes{Etcd: etcd, Store: cluster.BackupStore(etcd), Backup: newFact(time.Time{}, err)}
+	if err != nil {
+		return times
+	}
+	if settings.VerifyBackups > 0 {
+		times.Status = &all[0]
+	}
+	for _, b := range all[0].Backups {
+		if b.Size > 0 { // skip a backup whose data is missing
+			times.Backup.Value = b.Time
+		}
+	}
+	return times
+}
+
+// Certificates returns those of the API servers that are in service, and the CAs in the state store. It reads no private key.
+func (x Inspector) Certificates(ctx context.Context, cluster desired.Cluster, instances []topology.Instance) (found findings.Certificates) {
+	ctx, cancel := context.WithTimeout(ctx, factTimeout)
+	defer cancel()
+	c, err := x.Provider.connect(ctx, cluster)
+	if err != nil {
+		return findings.Certificates{CACertificates: newFact[[]*x509.Certificate](nil, err)}
+	}
+	servers := slices.DeleteFunc(slices.Clone(instances), func(m topology.Instance) bool { return m.Role != topology.ControlPlane || !m.InService() })
+	slices.SortStableFunc(servers, func(a, b topology.Instance) int { return topology.CompareRefs(a.Group, b.Group) })
+	found.ServingCertificates = make([]findings.ServingCertificate, len(servers))
+	var handshakes sync.WaitGroup
+	for i, m := range servers {
+		handshakes.Go(func() {
+			found.ServingCertificates[i] = findings.ServingCertificate{Group: m.Group, Instance: m.ID, Certificate: newFact(c.fetchCertificate(ctx, m, cluster.API))}
+		})
+	}
+	var authorities []*x509.Certificate
+	store, err := c.stores.Open(ctx, cluster.ConfigBase)
+	if err == nil {
+		authorities, err = kopskeys.ReadCACertificates(ctx, store)
+	}
+	handshakes.Wait()
+	found.CACertificates = newFact(authorities, err)
+	return found
+}
+
+// apiPort is the port on which an API server listens on its own instance. kops supports no other.
+const apiPort = 443
+
+// dialAPIServer connects to the API server on an instance. It first tries through the Kubernetes API, which works wherever
+// kubectl does, and then directly.
+func (c connection) dialAPIServer(ctx context.Context, m topology.Instance) (net.Conn, error) {
+	dialDirectly := func() (net.Conn, error) {
+		return c.prober.Dial(ctx, "tcp", netip.AddrPortFrom(m.PrivateIP, apiPort).String())
+	}
+	if c.prober.Forward == nil {
+		return dialDirectly()
+	}
+	conn, forwardErr := c.prober.Forward(ctx, "main", m.ID, apiPort)
+	if forwardErr == nil {
+		return conn, nil
+	}
+	conn, err := dialDirectly()
+	if err != nil {
+		return nil, fmt.Errorf("through Kubernetes: %w; directly: %w", forwardErr, err)
+	}
+	return conn, nil
+}
+
+// fetchCertificate returns the certificate that an API server presents in the TLS handshake. Skipping verification is safe
+// here: no data is sent, and checkCertificates checks the signer later.
+func (c connection) fetchCertificate(ctx context.Context, m topology.Instance, serverName string) (*x509.Certificate, error) {
+	ctx, cancel := context.WithTimeout(ctx, factTimeout/3)
+	defer cancel()
+	conn, err := c.dialAPIServer(ctx, m)
+	if err != nil {
+		return nil, err
+	}
+	defer conn.Close()
+	client := tls.Client(conn, &tls.Config{ServerName: serverName, InsecureSkipVerify: true, MinVersion: tls.VersionTLS12}) //nolint:gosec // see above
+	if err := client.HandshakeContext(ctx); err != nil {
+		return nil, fmt.Errorf("shake hands with %s: %w", m.ID, err)
+	}
+	chain := client.ConnectionState().PeerCertificates
+	if len(chain) == 0 {
+		return nil, errors.New("it shows none")
+	}
+	return chain[0], nil
+}

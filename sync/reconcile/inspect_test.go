@@ -1,0 +1,48 @@
+package reconcile
+
+import (
+	"testing"
+
+	"github.com/quorate/quorate/apply/order"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/sync/status"
+)
+
+func TestPendingChangesWithoutAProcessReportServiceNotRunning(t *testing.T) {
+	for name, c := range map[string]struct {
+		setup func(*Inspection)
+		want  condition.Code
+	}{
+		"no process":    {func(*Inspection) {}, condition.ServiceNotRunning},
+		"the service":   {func(f *Inspection) { f.Service.Running = true }, ""},
+		"quorate apply": {func(f *Inspection) { f.Holder.Text = "quorate apply" }, ""},
+		"a pause":       {func(f *Inspection) { f.Planned.Cluster.Policy.Paused = "the sale" }, ""},
+	} {
+		f := Inspection{Planned: Planned{Steps: []order.Step{{}}}}
+		if c.setup(&f); f.unattendedReason().Code != c.want {
+			t.Errorf("%s: got %q, want %q", name, f.unattendedReason().Code, c.want)
+		}
+	}
+}
+
+func TestServiceStatusIsCurrentOnlyForTheSameManifests(t *testing.T) {
+	for name, c := range map[string]struct {
+		setup func(*Inspection)
+		want  bool
+	}{
+		"the same manifests":    {func(*Inspection) {}, true},
+		"it has no valid ones":  {func(f *Inspection) { f.Service.Digest = "" }, true},
+		"other manifests":       {func(f *Inspection) { f.Input.Digest = "2" }, false},
+		"it is dead":            {func(f *Inspection) { f.Service.Running = false }, false},
+		"it found no change":    {func(f *Inspection) { f.Service.Status.Sync = status.Synced }, false},
+		"it misses a pause":     {func(f *Inspection) { f.Planned.Cluster.Policy.Paused = "the sale" }, false},
+		"quorate apply is busy": {func(f *Inspection) { f.Holder.ByCommand = true }, false},
+	} {
+		var f Inspection
+		f.Input.Digest = "1"
+		f.Service = Service{Running: true, Stored: status.Stored{Digest: "1", Status: status.Status{Sync: status.Blocked}}}
+		if c.setup(&f); f.isServiceCurrent() != c.want {
+			t.Errorf("%s: want isServiceCurrent to be %t", name, c.want)
+		}
+	}
+}

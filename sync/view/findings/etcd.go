@@ -1,0 +1,132 @@
+package findings
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/topology"
+)
+
+// checkEtcd checks each etcd cluster: all members are healthy voters, they agree on a leader, and the database is below its
+// quota.
+func checkEtcd(f Facts) []Finding {
+	if !f.Health.Known() {
+		return []Finding{unknownFinding("", "how the members are: "+f.Health.Unknown, "")}
+	}
+	var found []Finding
+	if f.Restoring.Code != "" {
+		found = append(found, failureFinding("restore", f.Restoring.String(), "wait for the commit status; see docs/how-to/restore-etcd.md").withCondition(f.Restoring))
+	}
+	for _, r := range f.Health.Value.Etcd {
+		memberFindings := checkMembers(r)
+		found = append(found, memberFindings...)
+		if len(memberFindings) == 0 {
+			found = append(found, checkFaultTolerance(r)...)
+		}
+		found = append(found, checkDatabaseSize(r)...)
+	}
+	return found
+}
+
+// checkMembers returns a finding for each member of an etcd cluster. It returns nil if all are healthy voters and have a
+// leader.
+func checkMembers(r etcdclient.Report) []Finding {
+	var found, healthy []Finding
+	hasLostMember := slices.ContainsFunc(r.Members, func(m topology.EtcdMember) bool { return m.Health == topology.MemberUnhealthy })
+	for _, m := range r.Members {
+		subject := r.Name + "/" + m.Name
+		reason := cmp.Or(r.Reasons[m.Name], "nothing more is known")
+		switch {
+		case m.Health == topology.MemberUnknown:
+			finding := unknownFinding(subject, reason, "").withCondition(condition.Of(condition.ControlPlaneNoAnswer, "why", reason))
+			if hasLostMember { // the likely cause is a lost majority, so the advice about access does not apply
+				finding.Action = ""
+			}
+			found = append(found, finding)
+		case m.Health == topology.MemberUnhealthy:
+			found = append(found, failureFinding(subject, "the member is unhealthy: "+reason, followRepair))
+		case m.Learner:
+			found = append(found, warningFinding(subject, "it is a learner and has no vote yet", "it becomes a voter when it has caught up"))
+		default:
+			healthy = append(healthy, Finding{Severity: OK, Subject: subject, Message: "the member votes and is healthy"})
+		}
+	}
+	switch {
+	case len(found) == 0 && r.Leader == "":
+		found = append(found, failureFinding(r.Name, "no leader that a majority agrees on", "try again in a moment; an election takes seconds"))
+	case len(found) == 0:
+		return nil
+	case r.Leader == "":
+		found[0].Action = "if quorum is lost, follow docs/how-to/on-call.md#quorum-is-lost"
+	}
+	return append(found, healthy...)
+}
+
+// checkFaultTolerance reports how many members of a healthy etcd cluster may fail. It warns of a single member or an even
+// number of members.
+func checkFaultTolerance(r etcdclient.Report) []Finding {
+	spare := (len(r.Members) - 1) / 2
+	names := make([]string, len(r.Members))
+	for i, m := range r.Members {
+		names[i] = m.Name
+	}
+	text := fmt.Sprintf("%s vote and are healthy, %s leads; %d more may fail", strings.Join(names, ", "), r.Leader, spare)
+	switch {
+	case len(r.Members) == 1:
+		return []Finding{warningFinding(r.Name, "it has one member, "+r.Leader+", which is healthy: none may fail", "three control-plane nodes in three zones survive the loss of one")}
+	case len(r.Members)%2 == 0:
+		return []Finding{warningFinding(r.Name, text+", as with one member fewer", "use an odd number of etcd members")}
+	}
+	return []Finding{{Severity: OK, Subject: r.Name, Message: text}}
+}
+
+// checkDatabaseSize compares each member's database with the quota at which etcd rejects writes. checkRepairs gives the remedy
+// for a NOSPACE alarm.
+func checkDatabaseSize(r etcdclient.Report) []Finding {
+	var found []Finding
+	if len(r.NoSpace) > 0 {
+		found = append(found, failureFinding(r.Name, "it has raised the alarm NOSPACE, and rejects writes",
+			"quorate run compacts and defragments it, and disarms the alarm if that frees enough; otherwise follow the finding under repairs"))
+	}
+	for _, member := range slices.Sorted(maps.Keys(r.Sizes)) {
+		s := r.Sizes[member]
+		used := s.Percent(s.File)
+		if used < etcdclient.WarnPercent {
+			continue
+		}
+		subject := r.Name + "/" + member
+		text := "its database " + describeSize(s)
+		action := fmt.Sprintf("at the quota etcd rejects writes; delete objects, or commit ETCD_QUOTA_BACKEND_BYTES=%d in etcdClusters[%s].manager.env", health.AdvisedQuota(s), r.Name)
+		switch {
+		case len(r.NoSpace) > 0:
+			action = ""
+		case s.Free() >= s.File/4:
+			action = "quorate run defragments it in the next maintenance window; see docs/how-to/maintain-etcd.md if it does not"
+		}
+		if used >= etcdclient.FullPercent {
+			found = append(found, failureFinding(subject, text, action))
+		} else {
+			found = append(found, warningFinding(subject, text, action))
+		}
+	}
+	if len(found) == 0 && len(r.Sizes) > 0 {
+		return []Finding{{Severity: OK, Subject: r.Name, Message: "the largest database " + describeSize(r.WorstSize())}}
+	}
+	return found
+}
+
+func describeSize(s etcdclient.Size) string {
+	quota := fmt.Sprintf(" of %s (%.0f%%)", printable.Bytes(s.Limit()), s.Percent(s.File))
+	if s.Quota == math.MaxInt64 {
+		quota = ", and has no quota"
+	}
+	return fmt.Sprintf("takes %s%s; defragmenting would free %s", printable.Bytes(s.File), quota, printable.Bytes(s.Free()))
+}

@@ -1,0 +1,54 @@
+package findings
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/topology"
+)
+
+// checkTemplates checks that each group is pinned to a launch template version number, and that no instance runs an older
+// template. A group that follows $Latest or $Default launches different instances as soon as a user adds a version.
+func checkTemplates(f Facts) (found []Finding) {
+	groups := topology.Of[topology.AutoScalingGroup](f.Topology)
+	for _, g := range groups {
+		if g.Follows != "" {
+			found = append(found, warningFinding(g.Name, "it is not pinned to a version number: it follows "+g.Follows, "quorate apply pins it"))
+		}
+		var old []string
+		all := topology.ActiveInstances(g.Ref(), f.Instances)
+		for _, m := range all {
+			if m.Template != g.Template {
+				old = append(old, m.ID)
+			}
+		}
+		if len(old) > 0 {
+			text := fmt.Sprintf("%d of %s run an older template: %s", len(old), printable.Count(len(all), "instance"), strings.Join(old, ", "))
+			found = append(found, warningFinding(g.Name, text, "the roll replaces them"))
+		}
+	}
+	if len(found) == 0 && len(groups) > 0 {
+		return okFindings(printable.Count(len(groups), "group") + " pinned by number, and no instance older than its template")
+	}
+	return found
+}
+
+// checkLaunches shows why a group that lacks an instance cannot launch one.
+func checkLaunches(f Facts) (found []Finding) {
+	for _, ref := range slices.SortedFunc(maps.Keys(f.Groups), topology.CompareRefs) {
+		switch g := f.Groups[ref]; {
+		case g.Err != nil:
+			found = append(found, unknownFinding(ref.Name, "what the group did last: "+g.Err.Error(), ""))
+		case g.Launch.Failure != "":
+			text := fmt.Sprintf("launches have failed for %s: %s", printable.Age(f.At.Sub(g.Launch.Since)), g.Launch.Failure)
+			found = append(found, failureFinding(ref.Name, text, "fix the error that AWS reports; the group retries automatically"))
+		}
+	}
+	if len(found) == 0 && len(f.Groups) > 0 {
+		return okFindings("no group fails to launch an instance")
+	}
+	return found
+}

@@ -1,0 +1,45 @@
+package findings
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/printable"
+)
+
+// checkLease reports which process has the cluster's lease, the lock that allows it to make changes. If the lease is unreadable,
+// no process can change the cluster.
+func checkLease(f Facts) []Finding {
+	if !f.LeaseHolder.Known() {
+		unseen := condition.Of(condition.LeaseUnreadable, "why", f.LeaseHolder.Unknown)
+		return []Finding{unknownFinding("", unseen.String(), "").withCondition(unseen)}
+	}
+	return okFindings(cmp.Or(f.LeaseHolder.Value, "no process is changing the cluster"))
+}
+
+// checkManifest checks that AWS matches the manifests, and reports what keeps them from being applied.
+func checkManifest(f Facts) []Finding {
+	var found []Finding
+	if f.Cluster.Policy.Paused != "" {
+		found = append(found, warningFinding("", "it is paused: "+f.Cluster.Policy.Paused, "when the reason is gone, run quorate resume, or remove quorate.dev/paused"))
+	}
+	for _, why := range f.PlanWarnings {
+		if why.Code != "" {
+			found = append(found, warningFinding("", why.Cause(), "").withCondition(why))
+		}
+	}
+	for _, c := range f.Plan.Forbidden() {
+		if c.Reason.Code == condition.KopsVersionDiffers { // only a warning: the plan was made with a different kops version
+			return append(found, warningFinding("", c.Reason.String(), "").withCondition(c.Reason))
+		}
+		found = append(found, failureFinding(c.Ref.String(), "the manifest asks for what is not allowed, so nothing is applied: "+c.Reason.String(), "change the manifest; quorate plan shows how").withCondition(c.Reason))
+	}
+	if n := len(f.Plan.Changes) - len(f.Plan.Forbidden()); n > 0 {
+		found = append(found, warningFinding("", printable.Count(n, "change")+" to AWS to be made", "see what with quorate plan; the service, or quorate apply, makes them"))
+	}
+	if len(found) == 0 {
+		return okFindings(fmt.Sprintf("%d resources are as the manifest says", f.Topology.Len()))
+	}
+	return found
+}

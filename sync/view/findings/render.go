@@ -1,0 +1,101 @@
+package findings
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"text/tabwriter"
+	"unicode/utf8"
+
+	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/internal/zoneloss"
+	"github.com/quorate/quorate/sync/view/statustext"
+)
+
+// A Painter returns the text in the color of the severity; see [NoColor].
+type Painter func(s Severity, text string) string
+
+// NoColor is a [Painter] that adds no color.
+func NoColor(_ Severity, text string) string { return text }
+
+// WriteText writes the report for a terminal: the status, a table of findings with the action below each one, and a summary line.
+func WriteText(w io.Writer, r Report, paint Painter) error {
+	b := &strings.Builder{}
+	if r.Status != nil {
+		_ = statustext.WriteDetails(b, *r.Status, r.At) // it writes to memory
+		b.WriteString("\n")
+	}
+	checkWidth := len("CHECK")
+	subjectWidth := len("SUBJECT")
+	for _, f := range r.Findings {
+		checkWidth = max(checkWidth, len(f.Check))
+		subjectWidth = max(subjectWidth, utf8.RuneCountInString(printable.Line(f.Subject)))
+	}
+	fmt.Fprintf(b, "%-7s  %-*s  %-*s  %s\n", "STATE", checkWidth, "CHECK", subjectWidth, "SUBJECT", "FINDING")
+	for _, f := range r.Findings {
+		state := paint(f.Severity, fmt.Sprintf("%-7s", f.Severity))
+		fmt.Fprintf(b, "%s  %-*s  %-*s  %s\n", state, checkWidth, f.Check, subjectWidth, cmp.Or(printable.Line(f.Subject), "-"), printable.Line(f.Message))
+		if f.Action != "" {
+			fmt.Fprintf(b, "%*s→ %s\n", 7+2+checkWidth+2+subjectWidth+2, "", printable.Line(f.Action))
+		}
+	}
+	writeZoneLoss(b, r.ZoneLoss)
+	fmt.Fprintf(b, "\n%s\n", r.SummaryLine(paint))
+	_, err := io.WriteString(w, b.String())
+	return err
+}
+
+func writeZoneLoss(b *strings.Builder, impacts []zoneloss.Impact) {
+	if len(impacts) == 0 {
+		return
+	}
+	table := tabwriter.NewWriter(b, 0, 0, 2, ' ', 0)
+	fmt.Fprintf(table, "\nIF A ZONE IS LOST\t%s\n", strings.ToUpper(strings.Join(zoneloss.Columns(), "\t")))
+	for _, i := range impacts {
+		fmt.Fprintf(table, "%s\t%s\n", i.Zone, strings.Join(i.Cells(), "\t"))
+	}
+	_ = table.Flush() // it writes to memory
+}
+
+// SummaryLine summarizes the report in one line.
+func (r Report) SummaryLine(paint Painter) string {
+	var counts []string
+	for _, s := range []Severity{Failure, Unknown, Warning} {
+		if n := r.Count(s); n > 0 {
+			words := map[Severity]string{Failure: printable.Count(n, "failure"), Unknown: fmt.Sprintf("%d unknown", n), Warning: printable.Count(n, "warning")}
+			counts = append(counts, words[s])
+		}
+	}
+	verdict := "healthy"
+	severity := OK
+	if r.Stopped {
+		verdict = "stopped"
+	}
+	if !r.Healthy {
+		verdict = r.describeFailure()
+		severity = Failure
+	}
+	text := fmt.Sprintf("%s is %s", r.Cluster, paint(severity, verdict))
+	if len(counts) > 0 {
+		text += ": " + strings.Join(counts, ", ")
+	}
+	if len(r.SkippedChecks) > 0 {
+		text += " (without " + strings.Join(slices.Sorted(slices.Values(r.SkippedChecks)), ", ") + ")"
+	}
+	return text
+}
+
+// describeFailure returns the verdict for a report that is not healthy. That is the cluster's health state, or "not ready" if
+// only other checks have failed.
+func (r Report) describeFailure() string {
+	switch {
+	case r.Status == nil, r.Status.Health.State == health.Healthy:
+		return "not ready"
+	case r.Status.Health.State == health.Unknown:
+		return "not known to be healthy"
+	}
+	return strings.ToLower(string(r.Status.Health.State))
+}
