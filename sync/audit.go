@@ -2,6 +2,7 @@ package sync
 
 import (
 	"context"
+	"log/slog"
 	"time"
 
 	"github.com/quorate/quorate/apply"
@@ -14,6 +15,13 @@ import (
 	"github.com/quorate/quorate/sync/schedule"
 	"github.com/quorate/quorate/sync/view/audit"
 )
+
+// An auditWriter turns reconciles and pushes into audit records.
+type auditWriter struct {
+	// recorder is nil if the service has no audit log.
+	recorder audit.Recorder
+	log      *slog.Logger
+}
 
 // newStartRecord returns the audit record of a reconcile that is about to apply its plan.
 func newStartRecord(result reconcile.Result, commit, author string) audit.Record {
@@ -31,14 +39,14 @@ func newStartRecord(result reconcile.Result, commit, author string) audit.Record
 // auditReconcile writes the outcome of a finished reconcile to the audit log. If the reconcile failed and reports no change, the
 // record that it opened, if any, is closed as interrupted. Otherwise a record is written only if something was changed, was
 // refused or failed.
-func (s *controller) auditReconcile(ctx context.Context, commit gitrepo.Commit, reason schedule.Reason, want desired.Cluster, r reconcile.Result, began time.Time) {
-	s.writeAuditLog(context.WithoutCancel(ctx), want.Name, func(ctx context.Context) error {
+func (w *auditWriter) auditReconcile(ctx context.Context, commit gitrepo.Commit, reason schedule.Reason, want desired.Cluster, r reconcile.Result, began time.Time) {
+	w.writeAuditLog(context.WithoutCancel(ctx), want.Name, func(ctx context.Context) error {
 		record, worthRecording := buildAuditRecord(r)
 		switch {
 		case r.Err != nil && !r.Report.Acted() && len(r.Report.Maintenance.Actions) == 0:
-			return s.cfg.Auditor.Interrupt(ctx, want.Name, r.Status.SyncReason().String())
+			return w.recorder.Interrupt(ctx, want.Name, r.Status.SyncReason().String())
 		case !worthRecording:
-			return s.cfg.Auditor.Forget(want.Name)
+			return w.recorder.Forget(want.Name)
 		}
 		fillRecord(r, &record, want, commit.Hash, reason)
 		record.Began = began
@@ -46,20 +54,20 @@ func (s *controller) auditReconcile(ctx context.Context, commit gitrepo.Commit, 
 		if !record.Maintenance { // the commit's author did not ask for maintenance
 			record.Author = commit.Author
 		}
-		return s.cfg.Auditor.Record(ctx, record)
+		return w.recorder.Record(ctx, record)
 	})
 }
 
 // writeAuditLog calls write with a timeout, unless the service has no audit log. A failure is only logged, because records that
 // are not pushed now are pushed later.
-func (s *controller) writeAuditLog(ctx context.Context, cluster string, write func(context.Context) error) {
-	if s.cfg.Auditor == nil {
+func (w *auditWriter) writeAuditLog(ctx context.Context, cluster string, write func(context.Context) error) {
+	if w.recorder == nil {
 		return
 	}
 	limited, cancel := context.WithTimeout(ctx, postTimeout)
 	defer cancel()
 	if err := write(limited); err != nil && ctx.Err() == nil {
-		s.cfg.Log.Warn("audit log not pushed yet", "cluster", cluster, "error", err, "code", condition.AuditLogNotPushed)
+		w.log.Warn("audit log not pushed yet", "cluster", cluster, "error", err, "code", condition.AuditLogNotPushed)
 	}
 }
 
@@ -98,7 +106,7 @@ func auditedIdentity(r reconcile.Result) *audit.Identity {
 // flushAuditLog pushes, in the background, the audit records that could not be pushed earlier.
 func (s *controller) flushAuditLog(ctx context.Context) {
 	s.tasks.Go(func() {
-		s.writeAuditLog(ctx, repositoryName, func(ctx context.Context) error { return s.cfg.Auditor.Flush(ctx) })
+		s.audit.writeAuditLog(ctx, repositoryName, func(ctx context.Context) error { return s.cfg.Auditor.Flush(ctx) })
 	})
 }
 
@@ -165,4 +173,15 @@ func auditStepOf(o apply.Outcome, forbidden bool) audit.Step {
 		s.Requests = append(s.Requests, audit.Request(request))
 	}
 	return s
+}
+
+// auditPush writes an audit record about a push as a whole, rather than about one cluster.
+func (w *auditWriter) auditPush(ctx context.Context, head gitrepo.Commit, result audit.Result, why condition.Condition) {
+	now := time.Now()
+	w.writeAuditLog(context.WithoutCancel(ctx), repositoryName, func(ctx context.Context) error {
+		return w.recorder.Record(ctx, audit.Record{
+			Cluster: repositoryName, Commit: head.Hash, Author: head.Author, Trigger: string(schedule.Poll),
+			Result: result, Reason: why.Cause(), Code: string(why.Code), Began: now, Ended: now,
+		})
+	})
 }

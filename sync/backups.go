@@ -40,13 +40,12 @@ type backupReport struct {
 
 // watchBackups periodically test-restores the etcd backups of the clusters that have opted in, until ctx ends. It takes neither a
 // reconcile worker nor a cluster's lock, so it never delays a reconcile.
-func (r *repository) watchBackups(ctx context.Context, c *controller) {
+func (s *Service) watchBackups(ctx context.Context, c *controller) {
 	etcdbackup.RemoveLeftovers()
-	s := r.service
 	reports := map[string]backupReport{}
 	interval := min(max(10*cmp.Or(s.cfg.Schedule.Poll, maxBackupPoll), minBackupPoll), maxBackupPoll)
 	for {
-		inventory, _ := c.acceptedClusters()
+		inventory, _ := c.set.acceptedClusters()
 		for name := range reports {
 			if _, managed := inventory[name]; !managed {
 				delete(reports, name)
@@ -57,14 +56,14 @@ func (r *repository) watchBackups(ctx context.Context, c *controller) {
 			report := backupReport{result: verificationOff}
 			rows := []web.Backup(nil)
 			if _, err := s.elector.Lease(); err == nil && inventory[name].VerifyBackups { // a plan-only service has no lease
-				report, rows = r.verifyBackups(ctx, inventory[name].toCluster())
+				report, rows = s.verifyBackups(ctx, inventory[name].toCluster())
 			}
 			if ctx.Err() != nil {
 				return
 			}
 			s.board.SetBackups(name, rows)
 			s.metrics.SetBackupVerification(name, report.result)
-			_, report.commit = c.acceptedClusters()
+			_, report.commit = c.set.acceptedClusters()
 			c.reportBackups(ctx, name, reports[name], report)
 			reports[name] = report
 		}
@@ -76,22 +75,15 @@ func (r *repository) watchBackups(ctx context.Context, c *controller) {
 	}
 }
 
-// acceptedClusters returns a copy of the saved list of managed clusters, by name, and the hash of the commit being applied.
-func (s *controller) acceptedClusters() (map[string]inventoryEntry, string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return maps.Clone(s.inventory), s.head.Hash
-}
-
 // verifyBackups runs the backup verifications that are due for a cluster, and returns a summary and the rows for the UI. It uses
 // the settings of the manifests that were last allowed to be applied, so neither a pull request nor a blocked commit can
 // cause a backup to be opened.
-func (r *repository) verifyBackups(ctx context.Context, cluster desired.Cluster) (backupReport, []web.Backup) {
+func (s *Service) verifyBackups(ctx context.Context, cluster desired.Cluster) (backupReport, []web.Backup) {
 	ctx, cancel := context.WithTimeout(ctx, verifyTimeout)
 	defer cancel()
 	var settings desired.Settings
 	var all []backups.Status
-	client, err := r.service.access.Backups(ctx, cluster)
+	client, err := s.access.Backups(ctx, cluster)
 	if err == nil {
 		settings, _, err = reconcile.AcceptedSettings(ctx, client.State)
 	}
@@ -104,7 +96,7 @@ func (r *repository) verifyBackups(ctx context.Context, cluster desired.Cluster)
 			if v.Outcome == backups.Verified {
 				level = slog.LevelInfo
 			}
-			r.log.Log(ctx, level, "backup verification", "cluster", cluster.Name, "etcd", etcd, "backup", v.Backup, "outcome", v.Outcome, "reason", v.Reason)
+			s.log.Log(ctx, level, "backup verification", "cluster", cluster.Name, "etcd", etcd, "backup", v.Backup, "outcome", v.Outcome, "reason", v.Reason)
 		})
 	}
 	if err != nil {
@@ -165,5 +157,5 @@ func (s *controller) reportBackups(ctx context.Context, cluster string, previous
 	case current.result != string(backups.Verified):
 		return
 	}
-	s.postStatus(ctx, status)
+	s.poster.postStatus(ctx, status)
 }

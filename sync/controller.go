@@ -9,7 +9,6 @@ import (
 	"runtime"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate/condition"
@@ -25,7 +24,6 @@ import (
 	"github.com/quorate/quorate/sync/schedule"
 	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/sync/view/audit"
-	"github.com/quorate/quorate/sync/view/statustext"
 )
 
 // Repository is the source of the manifests. [gitrepo.Repo] implements it.
@@ -49,7 +47,7 @@ type controllerConfig struct {
 	Statuses func(commit string) []commitstatus.Status
 	// Auditor, if set, records the outcome of each reconcile.
 	Auditor audit.Recorder
-	// Verify decides whether a commit may be applied at all, like [repository.verifyCommit].
+	// Verify decides whether a commit may be applied at all, like [checkout.verifyCommit].
 	Verify func(commit string) (fingerprint string, err error)
 	// LastHead stores a [savedHead].
 	LastHead document
@@ -71,7 +69,7 @@ type controllerConfig struct {
 	Schema desired.SchemaFunc
 	// Plan computes the plan for a cluster without changing anything, like [reconcile.Planner.Plan].
 	Plan func(ctx context.Context, c desired.Cluster) (reconcile.Planned, error)
-	// IsHandedBack reports whether a cluster whose manifests were removed may be forgotten, like [repository.isHandedBack].
+	// IsHandedBack reports whether a cluster whose manifests were removed may be forgotten, like [Service.isHandedBack].
 	IsHandedBack func(context.Context, desired.Cluster) bool
 	// Queue runs the reconciles.
 	Queue *queue.Queue
@@ -93,30 +91,15 @@ type controllerConfig struct {
 	Leads func(context.Context) bool
 }
 
-// A controller polls the repository and reconciles its clusters. It keeps in memory only what can be rebuilt after a restart, such as
-// which manifests were read at which commit.
+// A controller decides when each cluster is reconciled, and runs the reconciles.
 type controller struct {
-	cfg       controllerConfig
-	manifests *manifests.Reader
-	// repoManifests reads the manifests of the whole repository, to find the clusters outside Path.
-	repoManifests *manifests.Reader
-	tasks         sync.WaitGroup
-
-	mu        sync.Mutex
-	head      gitrepo.Commit
-	lastHead  savedHead
-	refused   refusal
-	units     map[string]manifests.Unit  // by path
-	clusters  map[string]*managedCluster // by name
-	inventory map[string]inventoryEntry  // by name
-	removing  map[string]bool            // the clusters whose removal has not been posted yet
-
-	// rollUpMu guards rollUp, the last posted commit status that summarizes all clusters. It is locked before mu.
-	rollUpMu sync.Mutex
-	rollUp   commitstatus.Status
-	// rollUpStale is set when a reconcile has changed a state that rollUp summarizes.
-	rollUpStale atomic.Bool
-	digests     digestCache
+	cfg      controllerConfig
+	set      *clusterSet
+	poller   *poller
+	poster   *statusPoster
+	reporter *commitReporter
+	audit    *auditWriter
+	tasks    sync.WaitGroup
 }
 
 // A task is the input of one reconcile of one cluster.
@@ -160,7 +143,7 @@ type managedCluster struct {
 	// unreachableCount counts the consecutive reconciles that could not reach the cluster.
 	unreachableCount int
 
-	// The remaining fields are not guarded by controller.mu. Only the running reconcile uses them.
+	// The remaining fields are not guarded by clusterSet.mu. Only the running reconcile uses them.
 
 	// wait is what the last reconcile waited for.
 	wait waitState
@@ -185,19 +168,31 @@ type managedCluster struct {
 
 func newController(cfg controllerConfig) *controller {
 	s := &controller{
+		cfg:    cfg,
+		set:    loadClusterSet(cfg),
+		poster: &statusPoster{next: cfg.Poster, log: cfg.Log},
+		audit:  &auditWriter{recorder: cfg.Auditor, log: cfg.Log},
+	}
+	reader := &manifests.Reader{
+		Repository: cfg.Repository, Path: cfg.Path, Validate: cfg.Judge, Expand: cfg.Expand, Schema: cfg.Schema,
+		Owner: s.set.ownerUnit, Parallel: runtime.GOMAXPROCS(0),
+	}
+	s.reporter = &commitReporter{
 		cfg:       cfg,
-		clusters:  map[string]*managedCluster{},
-		inventory: map[string]inventoryEntry{},
+		set:       s.set,
+		poster:    s.poster,
+		manifests: reader,
+		tasks:     &s.tasks,
 		removing:  map[string]bool{},
 	}
-	s.manifests = &manifests.Reader{
-		Repository: cfg.Repository, Path: cfg.Path, Validate: cfg.Judge, Expand: cfg.Expand, Schema: cfg.Schema,
-		Owner: s.ownerUnit, Parallel: runtime.GOMAXPROCS(0),
-	}
-	s.repoManifests = &manifests.Reader{Repository: cfg.Repository, Expand: cfg.Expand, Owner: s.ownerUnit, Parallel: s.manifests.Parallel}
-	s.loadInventory()
-	if err := cfg.LastHead.Load(&s.lastHead); err != nil {
-		cfg.Log.Warn("cannot read the last accepted commit", "error", err)
+	s.poller = &poller{
+		cfg:           cfg,
+		set:           s.set,
+		gate:          loadHeadGate(cfg, s.poster, s.audit),
+		poster:        s.poster,
+		reporter:      s.reporter,
+		manifests:     reader,
+		repoManifests: &manifests.Reader{Repository: cfg.Repository, Expand: cfg.Expand, Owner: reader.Owner, Parallel: reader.Parallel},
 	}
 	return s
 }
@@ -238,22 +233,22 @@ func (s *controller) pollAndEnqueue(ctx context.Context, reason schedule.Reason)
 		return
 	}
 	s.flushAuditLog(ctx)
-	s.mu.Lock()
-	isFirstPoll := s.head.Hash == ""
-	s.mu.Unlock()
-	changed, err := s.poll(ctx)
+	s.set.mu.Lock()
+	isFirstPoll := s.set.head.Hash == ""
+	s.set.mu.Unlock()
+	changed, err := s.poller.poll(ctx)
 	if ctx.Err() != nil {
 		return
 	}
-	changed = append(changed, s.fallBackToInventory(cmp.Or(err, errNoCommit))...)
-	s.mu.Lock()
+	changed = append(changed, s.set.fallBackToInventory(cmp.Or(err, errNoCommit))...)
+	s.set.mu.Lock()
 	for _, name := range changed {
-		if m := s.clusters[name]; m != nil {
+		if m := s.set.clusters[name]; m != nil {
 			s.enqueue(ctx, m, reason, s.pollPriority(name, m, isFirstPoll))
 		}
 	}
-	head := s.head.Hash
-	s.mu.Unlock()
+	head := s.set.head.Hash
+	s.set.mu.Unlock()
 	s.cfg.OnPoll(head, err)
 }
 
@@ -261,9 +256,9 @@ var errNoCommit = errors.New("the head of the branch was not accepted; see its c
 
 // pollPriority returns the priority of a reconcile that a poll triggers. That is normally the priority of a push. The first poll
 // after a start reconciles every cluster, so unchanged and unknown clusters only get the lower priority of a drift check. The
-// caller must hold s.mu.
+// caller must hold s.set.mu.
 func (s *controller) pollPriority(name string, m *managedCluster, isFirstPoll bool) queue.Priority {
-	switch entry, known := s.inventory[name]; {
+	switch entry, known := s.set.inventory[name]; {
 	case entry.InFlight:
 		return queue.Rollout
 	case isFirstPoll && (!known || entry.Files == m.filesHash):
@@ -272,7 +267,7 @@ func (s *controller) pollPriority(name string, m *managedCluster, isFirstPoll bo
 	return queue.Push
 }
 
-// priorityFor returns the priority of a retry or a drift check of the cluster. The caller must hold controller.mu.
+// priorityFor returns the priority of a retry or a drift check of the cluster. The caller must hold clusterSet.mu.
 func (m *managedCluster) priorityFor(reason schedule.Reason) queue.Priority {
 	if reason == schedule.Drift {
 		return max(m.retryPriority, queue.Check)
@@ -283,10 +278,10 @@ func (m *managedCluster) priorityFor(reason schedule.Reason) queue.Priority {
 // checkAll queues a drift check of all clusters that have no drift schedule of their own. The order is always the same, so that
 // each cluster's checks are one interval apart. The number of workers and the rate limiter set the pace.
 func (s *controller) checkAll(ctx context.Context) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, name := range slices.Sorted(maps.Keys(s.clusters)) {
-		if m := s.clusters[name]; m.want.Policy.DriftSchedule == "" {
+	s.set.mu.Lock()
+	defer s.set.mu.Unlock()
+	for _, name := range slices.Sorted(maps.Keys(s.set.clusters)) {
+		if m := s.set.clusters[name]; m.want.Policy.DriftSchedule == "" {
 			s.enqueue(ctx, m, schedule.Drift, m.priorityFor(schedule.Drift))
 		}
 	}
@@ -294,15 +289,15 @@ func (s *controller) checkAll(ctx context.Context) {
 
 // enqueueByName queues a retry or a drift check of the named cluster. It ignores a cluster that is not managed.
 func (s *controller) enqueueByName(ctx context.Context, name string, reason schedule.Reason) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if m, known := s.clusters[name]; known {
+	s.set.mu.Lock()
+	defer s.set.mu.Unlock()
+	if m, known := s.set.clusters[name]; known {
 		s.enqueue(ctx, m, reason, m.priorityFor(reason))
 	}
 }
 
 // enqueue queues a reconcile of a cluster, and merges it with one that is already queued. If a reconcile is running, the new one
-// runs after it. The caller must hold s.mu.
+// runs after it. The caller must hold s.set.mu.
 func (s *controller) enqueue(ctx context.Context, m *managedCluster, reason schedule.Reason, p queue.Priority) {
 	if !m.running {
 		m.running = true
@@ -326,7 +321,7 @@ func (s *controller) enqueue(ctx context.Context, m *managedCluster, reason sche
 
 // runQueued runs the reconcile that is queued for a cluster. It is the job that enqueue adds to the queue.
 func (s *controller) runQueued(ctx context.Context, m *managedCluster) {
-	s.mu.Lock()
+	s.set.mu.Lock()
 	reason := m.startedReason
 	priority := m.startedPriority
 	m.startedReason = ""
@@ -335,7 +330,7 @@ func (s *controller) runQueued(ctx context.Context, m *managedCluster) {
 		priority = m.queuedPriority
 		m.queuedReason = ""
 	}
-	s.mu.Unlock()
+	s.set.mu.Unlock()
 	if reason == "" {
 		return // the previous job has already run this reconcile
 	}
@@ -343,8 +338,8 @@ func (s *controller) runQueued(ctx context.Context, m *managedCluster) {
 	if ctx.Err() == nil || isForPush { // a pushed commit gets a status even during a shutdown
 		s.reconcileAndReport(ctx, m, reason)
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.set.mu.Lock()
+	defer s.set.mu.Unlock()
 	m.running = m.queuedReason != ""
 	if !m.running {
 		s.tasks.Done()
@@ -354,9 +349,9 @@ func (s *controller) runQueued(ctx context.Context, m *managedCluster) {
 // reconcileAndReport runs one reconcile of a cluster. It then posts the commit statuses, writes the audit log and schedules the
 // next reconcile.
 func (s *controller) reconcileAndReport(ctx context.Context, m *managedCluster, reason schedule.Reason) {
-	s.mu.Lock()
-	entry := s.inventory[m.want.Name]
-	head := s.head
+	s.set.mu.Lock()
+	entry := s.set.inventory[m.want.Name]
+	head := s.set.head
 	began := time.Now()
 	t := task{
 		cluster:    m.want,
@@ -366,8 +361,8 @@ func (s *controller) reconcileAndReport(ctx context.Context, m *managedCluster, 
 		filesHash:  m.filesHash,
 		generation: m.status.generation,
 	}
-	gone := s.clusters[m.want.Name] != m
-	s.mu.Unlock()
+	gone := s.set.clusters[m.want.Name] != m
+	s.set.mu.Unlock()
 	if gone {
 		return // the manifests were removed while the reconcile was queued; the poll reports that
 	}
@@ -375,26 +370,27 @@ func (s *controller) reconcileAndReport(ctx context.Context, m *managedCluster, 
 	t.monitorOnly = isRemoved && !entry.InFlight
 	wasDeleted := entry.Deletion && !entry.InFlight
 	if isRemoved && (wasDeleted || s.cfg.IsHandedBack(ctx, t.cluster)) {
-		s.releaseRemoved(ctx, m)
+		s.set.releaseRemoved(m)
+		s.reporter.postRollUp(ctx)
 		return
 	}
 	want := t.cluster
 	t.etcdCompacted = m.etcdCompacted
 	isFromPoll := reason != schedule.Drift && reason != schedule.Retry
-	if t.skipErr == nil && isFromPoll && s.shouldPostStatus(m, want.Name, t.commit, false) {
+	if t.skipErr == nil && isFromPoll && s.reporter.shouldPostStatus(m, want.Name, t.commit, false) {
 		m.succeededCommit = ""
-		s.postStatus(ctx, commitstatus.Status{Commit: t.commit, Context: applyContext(want.Name), State: commitstatus.Pending, Description: "observing AWS", First: !m.hasReconciled})
+		s.poster.postStatus(ctx, commitstatus.Status{Commit: t.commit, Context: applyContext(want.Name), State: commitstatus.Pending, Description: "observing AWS", First: !m.hasReconciled})
 	}
 	result := s.runRecovering(ctx, t)
-	s.recordAccepted(m, t, result)
-	state, text := s.reportResult(ctx, m, t, result)
+	s.set.recordAccepted(m, t, result)
+	state, text := s.reporter.reportResult(ctx, m, t, result)
 	if ctx.Err() == nil || state == commitstatus.Success {
-		s.updateRollUp(ctx)
+		s.reporter.updateRollUp(ctx)
 	}
 	m.hasReconciled = true
 	m.lastStatusFinal = state != commitstatus.Pending
 	head.Hash = cmp.Or(head.Hash, entry.Commit) // so that a repair is audited even while Git is down
-	s.auditReconcile(ctx, head, reason, want, result, began)
+	s.audit.auditReconcile(ctx, head, reason, want, result, began)
 	s.scheduleNext(m, want.Name, result)
 	s.trackMaintenance(m, want, result)
 	if t.skipErr == nil {
@@ -422,84 +418,6 @@ func (s *controller) logResult(ctx context.Context, cluster, commit string, reas
 		"changes", len(result.Planned.Plan.Changes), "text", text, "code", code, "health", result.Status.Health.State, "sync", result.Status.Sync)
 }
 
-// reportResult posts the commit statuses of a reconcile. It returns the state and the text of the cluster's apply status.
-func (s *controller) reportResult(ctx context.Context, m *managedCluster, t task, result reconcile.Result) (commitstatus.State, string) {
-	m.wait = m.wait.updated(result.Status, time.Now())
-	state, text := statustext.CommitStatus(result.Status, time.Since(m.wait.since))
-	if wasCancelledByShutdown(ctx, result) {
-		state = commitstatus.Pending
-		text = commitstatus.Describe(condition.Of(condition.ServiceStopping))
-	}
-	if s.reportShutdown(ctx, m, t, result, state, text) {
-		return state, text
-	}
-	s.mu.Lock()
-	gone := s.clusters[t.cluster.Name] != m || errors.Is(m.skipErr, errManifestGone)
-	s.mu.Unlock()
-	if state == commitstatus.Pending && gone {
-		state = commitstatus.Failure
-		text = commitstatus.Describe(condition.Of(condition.ManifestGone))
-	}
-	if result.Hold.Code == condition.NewerCommit {
-		return state, text // the next reconcile reports on the newer commit; this commit keeps its status
-	}
-	if t.skipErr != nil {
-		if t.commit != "" && !gone { // reportRemovedManifest posts the status of a removed cluster
-			s.reportApply(ctx, m, t, false, state, "", text)
-		}
-		return state, text
-	}
-	return state, s.reportPlannedResult(ctx, m, t, result, state, text)
-}
-
-// reportPlannedResult posts the apply and drift statuses of a cluster with valid manifests, and ends the pending statuses of
-// earlier commits. It returns text, prefixed with the summary of the applied changes.
-func (s *controller) reportPlannedResult(ctx context.Context, m *managedCluster, t task, result reconcile.Result, state commitstatus.State, text string) string {
-	want := t.cluster
-	commit := t.commit
-	paused := result.Status.Reconcile.Paused
-	if !s.shouldPostApplyStatus(m, t, paused, state, text) {
-		m.changeSummary = "" // no status is posted, so the audit log need not be read
-	} else if state != commitstatus.Success || m.changeSummaryCommit != commit || m.changeSummary == "" { // a repeated success reuses the summary
-		m.changeSummary = s.summarizeChanges(ctx, want, state, commit)
-		m.changeSummaryCommit = commit
-	}
-	m.succeededCommit = ""
-	if state == commitstatus.Success {
-		m.succeededCommit = commit
-	}
-	s.reportApply(ctx, m, t, paused, state, m.changeSummary, text)
-	if state != commitstatus.Pending || m.supersededBy != commit {
-		m.supersededBy = commit
-		s.endPending(ctx, commit, want, state, text)
-	}
-	s.reportDrift(ctx, m, commit, want, result)
-	return m.changeSummary + text
-}
-
-// reportShutdown handles the status of a reconcile that did not succeed while the service was shutting down. A shutdown makes
-// probes and steps fail, even without an error of the reconcile, and such a failure must not replace the commit's earlier result.
-// It returns false if the caller is to report the result as usual.
-func (s *controller) reportShutdown(ctx context.Context, m *managedCluster, t task, result reconcile.Result, state commitstatus.State, text string) bool {
-	switch {
-	case ctx.Err() == nil || state == commitstatus.Success || t.commit == "":
-		return false
-	case m.succeededCommit == t.commit:
-		return true
-	case !m.lastStatusFinal && m.hasReconciled || result.Report.Acted():
-		return false
-	}
-	if s.shouldPostStatus(m, t.cluster.Name, t.commit, false) { // First keeps a result that was posted before a restart
-		s.postStatus(ctx, commitstatus.Status{Commit: t.commit, Context: applyContext(t.cluster.Name), State: state, Description: text, First: true})
-	}
-	return true
-}
-
-// wasCancelledByShutdown reports whether the shutdown of the service cancelled the reconcile.
-func wasCancelledByShutdown(ctx context.Context, r reconcile.Result) bool {
-	return ctx.Err() != nil && errors.Is(r.Err, context.Canceled)
-}
-
 // runRecovering runs a reconcile and turns a panic into an error, so that a bug that affects one cluster does not crash the
 // service.
 func (s *controller) runRecovering(ctx context.Context, t task) (result reconcile.Result) {
@@ -515,8 +433,8 @@ func (s *controller) runRecovering(ctx context.Context, t task) (result reconcil
 // scheduleNext schedules the cluster's next reconcile according to the result of this one. A problem that an operator must fix
 // first is not retried before the next commit or drift check.
 func (s *controller) scheduleNext(m *managedCluster, cluster string, r reconcile.Result) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.set.mu.Lock()
+	defer s.set.mu.Unlock()
 	unreachable := m.unreachableCount
 	m.retryPriority = queue.Push
 	m.unreachableCount = 0
@@ -529,7 +447,7 @@ func (s *controller) scheduleNext(m *managedCluster, cluster string, r reconcile
 		m.retryPriority = queue.Rollout
 		s.cfg.Schedule.RequeueAfter(cluster, r.Status.RequeueDelay(s.cfg.Schedule.WaitInterval()))
 	case next.Requeue == status.RequeueFailed:
-		if !s.inventory[cluster].InFlight {
+		if !s.set.inventory[cluster].InFlight {
 			m.retryPriority = queue.Check
 		}
 		s.cfg.Schedule.RequeueAfterFailure(cluster)

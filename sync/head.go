@@ -2,16 +2,14 @@ package sync
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"time"
+	"log/slog"
+	"sync"
 
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/sync/git/gitrepo"
-	"github.com/quorate/quorate/sync/git/signature"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
-	"github.com/quorate/quorate/sync/schedule"
 	"github.com/quorate/quorate/sync/view/audit"
 )
 
@@ -22,37 +20,6 @@ const repositoryName = "repository"
 // signaturesContext is the context of the commit status about the signature of the head.
 const signaturesContext = "quorate/signatures"
 
-// verifyCommit returns the fingerprint of the trusted key that signed a commit, or "" if signatures are not required. An error
-// is a [condition.FailureError], and means that nothing in the commit may be used.
-func (r *repository) verifyCommit(commit string) (fingerprint string, err error) {
-	if r.TrustedKeysFile == "" {
-		return "", nil
-	}
-	short := fmt.Sprintf("%.10s", commit)
-	keys, err := signature.ReadKeys(r.TrustedKeysFile)
-	if err != nil {
-		return "", condition.Fail(condition.Of(condition.SignaturesUnchecked, "commit", short, "why", err))
-	}
-	payload, sig, err := r.git.Signature(commit)
-	if err != nil {
-		return "", condition.Fail(condition.Of(condition.CommitUnreadable, "why", err))
-	}
-	fingerprint, err = keys.Verify(payload, sig)
-	if errors.Is(err, signature.ErrUnsigned) {
-		return "", condition.Fail(condition.Of(condition.CommitUnsigned, "commit", short))
-	}
-	if err != nil {
-		return "", condition.Fail(condition.Of(condition.SignatureRefused, "commit", short, "why", err))
-	}
-	return fingerprint, nil
-}
-
-// isTrusted reports whether a commit has a trusted signature, or needs none.
-func (r *repository) isTrusted(commit string) bool {
-	_, err := r.verifyCommit(commit)
-	return err == nil
-}
-
 // savedHead is the last head that the service accepted. It outlives a restart.
 type savedHead struct {
 	Commit string `json:"commit"`
@@ -61,31 +28,60 @@ type savedHead struct {
 // A refusal is a head that is not applied because of its signature, and the reported cause.
 type refusal struct{ commit, cause string }
 
+// A headGate checks the signature and the history of each new head of the branch.
+type headGate struct {
+	repository Repository
+	verify     func(commit string) (fingerprint string, err error)
+	saved      document
+	poster     *statusPoster
+	audit      *auditWriter
+	log        *slog.Logger
+
+	mu       sync.Mutex
+	lastHead savedHead
+	refused  refusal
+}
+
+// loadHeadGate reads the last accepted head, and logs a failure.
+func loadHeadGate(cfg controllerConfig, poster *statusPoster, writer *auditWriter) *headGate {
+	g := &headGate{
+		repository: cfg.Repository,
+		verify:     cfg.Verify,
+		saved:      cfg.LastHead,
+		poster:     poster,
+		audit:      writer,
+		log:        cfg.Log,
+	}
+	if err := g.saved.Load(&g.lastHead); err != nil {
+		g.log.Warn("cannot read the last accepted commit", "error", err)
+	}
+	return g
+}
+
 // admitHead verifies a head that differs from the controller's, and returns the commit to move to. That is normally the head. If
 // the head is refused, it also returns why. The commit is then the last accepted head for a service that has just started, and
 // otherwise zero.
-func (s *controller) admitHead(ctx context.Context, head gitrepo.Commit) (gitrepo.Commit, condition.Condition) {
-	s.mu.Lock()
-	last := s.lastHead.Commit
-	hasHead := s.head.Hash != ""
-	s.mu.Unlock()
-	if !s.isRefused(head.Hash) { // a refused head is verified at every poll, because its key may be added
-		s.reportForcePush(ctx, head, last)
+func (g *headGate) admitHead(ctx context.Context, head gitrepo.Commit, hasHead bool) (gitrepo.Commit, condition.Condition) {
+	g.mu.Lock()
+	last := g.lastHead.Commit
+	g.mu.Unlock()
+	if !g.isRefused(head.Hash) { // a refused head is verified at every poll, because its key may be added
+		g.reportForcePush(ctx, head, last)
 	}
-	fingerprint, err := s.cfg.Verify(head.Hash)
+	fingerprint, err := g.verify(head.Hash)
 	if err != nil {
 		why := apply.ReasonOf(err)
-		s.refuseHead(ctx, head, why)
+		g.refuseHead(ctx, head, why)
 		if hasHead || last == "" {
 			return gitrepo.Commit{}, why
 		}
-		if _, err := s.cfg.Verify(last); err != nil { // the keys may have changed since
+		if _, err := g.verify(last); err != nil { // the keys may have changed since
 			return gitrepo.Commit{}, why
 		}
 		return gitrepo.Commit{Hash: last}, why
 	}
 	if fingerprint != "" {
-		s.postStatus(ctx, commitstatus.Status{
+		g.poster.postStatus(ctx, commitstatus.Status{
 			Commit:      head.Hash,
 			Context:     signaturesContext,
 			State:       commitstatus.Success,
@@ -95,56 +91,56 @@ func (s *controller) admitHead(ctx context.Context, head gitrepo.Commit) (gitrep
 	if last != "" && last != head.Hash {
 		head.Previous = last // refused commits in between were never accepted
 	}
-	s.saveHead(head.Hash)
+	g.saveHead(head.Hash)
 	return head, condition.Condition{}
 }
 
 // saveHead records that a head was accepted.
-func (s *controller) saveHead(commit string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.refused = refusal{}
-	s.lastHead.Commit = commit
-	if err := s.cfg.LastHead.SaveBatched(&s.mu, func() any { return s.lastHead }); err != nil {
-		s.cfg.Log.Warn("cannot save the last accepted commit", "error", err)
+func (g *headGate) saveHead(commit string) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.refused = refusal{}
+	g.lastHead.Commit = commit
+	if err := g.saved.SaveBatched(&g.mu, func() any { return g.lastHead }); err != nil {
+		g.log.Warn("cannot save the last accepted commit", "error", err)
 	}
 }
 
 // refuseHead reports in the log, a commit status and the audit log why a head is not applied, once for each cause.
-func (s *controller) refuseHead(ctx context.Context, head gitrepo.Commit, why condition.Condition) {
+func (g *headGate) refuseHead(ctx context.Context, head gitrepo.Commit, why condition.Condition) {
 	next := refusal{
 		commit: head.Hash,
 		cause:  why.Cause(),
 	}
-	s.mu.Lock()
-	isReported := s.refused == next
-	s.refused = next
-	s.mu.Unlock()
+	g.mu.Lock()
+	isReported := g.refused == next
+	g.refused = next
+	g.mu.Unlock()
 	if isReported {
 		return
 	}
-	s.cfg.Log.Error("the push is not applied", "head", head.Hash, "reason", why.Cause())
-	s.postFailure(ctx, head.Hash, signaturesContext, commitstatus.Failure, why.Prefix("not applied: "))
-	s.auditPush(ctx, head, audit.Refused, why)
+	g.log.Error("the push is not applied", "head", head.Hash, "reason", why.Cause())
+	g.poster.postFailure(ctx, head.Hash, signaturesContext, commitstatus.Failure, why.Prefix("not applied: "))
+	g.audit.auditPush(ctx, head, audit.Refused, why)
 }
 
 // isRefused reports whether the commit is a head that is not applied because of its signature.
-func (s *controller) isRefused(commit string) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.refused.commit == commit
+func (g *headGate) isRefused(commit string) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.refused.commit == commit
 }
 
 // findDroppedHead returns the earlier head that a force push removed from the branch, or "" if there is none. It also checks the
 // last accepted head, because a previous process may have stopped after it fetched the force push but before it reported it.
-func (s *controller) findDroppedHead(head gitrepo.Commit, last string) string {
+func (g *headGate) findDroppedHead(head gitrepo.Commit, last string) string {
 	if head.Rewritten {
 		return head.Previous
 	}
 	if last == "" {
 		return ""
 	}
-	if isAncestor, err := s.cfg.Repository.IsDescendant(head.Hash, last); err != nil || isAncestor {
+	if isAncestor, err := g.repository.IsDescendant(head.Hash, last); err != nil || isAncestor {
 		return "" // an error means a damaged mirror, which the next poll recreates
 	}
 	return last
@@ -152,24 +148,13 @@ func (s *controller) findDroppedHead(head gitrepo.Commit, last string) string {
 
 // reportForcePush reports in the log, a commit status and the audit log if the history of the branch was rewritten. last is the
 // last accepted head.
-func (s *controller) reportForcePush(ctx context.Context, head gitrepo.Commit, last string) {
-	dropped := s.findDroppedHead(head, last)
+func (g *headGate) reportForcePush(ctx context.Context, head gitrepo.Commit, last string) {
+	dropped := g.findDroppedHead(head, last)
 	if dropped == "" {
 		return
 	}
-	s.cfg.Log.Warn("the branch was rewritten", "was", dropped, "is", head.Hash)
+	g.log.Warn("the branch was rewritten", "was", dropped, "is", head.Hash)
 	why := condition.Of(condition.BranchRewritten, "commit", fmt.Sprintf("%.10s", dropped))
-	s.postFailure(ctx, head.Hash, "quorate/history", commitstatus.Failure, why)
-	s.auditPush(ctx, head, audit.Noticed, why)
-}
-
-// auditPush writes an audit record about a push as a whole, rather than about one cluster.
-func (s *controller) auditPush(ctx context.Context, head gitrepo.Commit, result audit.Result, why condition.Condition) {
-	now := time.Now()
-	s.writeAuditLog(context.WithoutCancel(ctx), repositoryName, func(ctx context.Context) error {
-		return s.cfg.Auditor.Record(ctx, audit.Record{
-			Cluster: repositoryName, Commit: head.Hash, Author: head.Author, Trigger: string(schedule.Poll),
-			Result: result, Reason: why.Cause(), Code: string(why.Code), Began: now, Ended: now,
-		})
-	})
+	g.poster.postFailure(ctx, head.Hash, "quorate/history", commitstatus.Failure, why)
+	g.audit.auditPush(ctx, head, audit.Noticed, why)
 }

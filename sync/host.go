@@ -12,10 +12,12 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/batch"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/hosts/webhook"
 	"github.com/quorate/quorate/sync/review"
+	"github.com/quorate/quorate/sync/view/audit"
 )
 
 // openHost opens the Git host of a repository. If no kind of host is configured and there is no API credential, statuses are
@@ -129,16 +131,24 @@ func (n leaderNotes) PostAll(ctx context.Context, statuses []commitstatus.Status
 	return n.notes.PostAll(ctx, statuses)
 }
 
+// An outbox pushes queued audit records and commit statuses in batches.
+type outbox struct {
+	service  *Service
+	batches  *batch.Window
+	spool    *commitstatus.Spool
+	auditLog *audit.Log
+}
+
 // flushOutputs pushes the queued audit records and commit statuses each time that a batch of them is due, until ctx ends. Once
 // per poll interval it also retries the statuses that could not be posted.
-func (r *repository) flushOutputs(ctx context.Context) {
-	tick := time.Tick(cmp.Or(r.service.cfg.Schedule.Poll, 30*time.Second))
+func (o *outbox) flushOutputs(ctx context.Context) {
+	tick := time.Tick(cmp.Or(o.service.cfg.Schedule.Poll, 30*time.Second))
 	for ctx.Err() == nil {
-		r.flushStatuses(ctx)
+		o.flushStatuses(ctx)
 		select {
 		case <-tick:
-		case <-r.batches.Due():
-			r.flushAuditBatch(ctx)
+		case <-o.batches.Due():
+			o.flushAuditBatch(ctx)
 		case <-ctx.Done():
 		}
 	}
@@ -146,33 +156,33 @@ func (r *repository) flushOutputs(ctx context.Context) {
 
 // flushLastBatch pushes the audit records and commit statuses that are still queued when the service stops. Whatever it cannot
 // write is left to the next leader.
-func (r *repository) flushLastBatch(ctx context.Context) {
-	if !r.batches.IsBusy() {
+func (o *outbox) flushLastBatch(ctx context.Context) {
+	if !o.batches.IsBusy() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), postTimeout)
 	defer cancel()
-	r.flushAuditBatch(ctx)
-	r.flushStatuses(ctx)
+	o.flushAuditBatch(ctx)
+	o.flushStatuses(ctx)
 }
 
 // flushAuditBatch pushes the batched audit records. Call it before flushStatuses, so that no status announces a result that the
 // audit log lacks.
-func (r *repository) flushAuditBatch(ctx context.Context) {
-	if !r.service.cfg.PlanOnly && !r.service.elector.IsDeposed(ctx) {
-		_ = r.auditLog.Flush(ctx) // the next poll tries again, and logs the error
+func (o *outbox) flushAuditBatch(ctx context.Context) {
+	if !o.service.cfg.PlanOnly && !o.service.elector.IsDeposed(ctx) {
+		_ = o.auditLog.Flush(ctx) // the next poll tries again, and logs the error
 	}
 }
 
 // flushStatuses posts the queued statuses. It warns about a status that the queue has dropped, because the host rejected it or it
 // failed for too long. Statuses that stay queued for a retry are logged only at debug level, because the message would repeat on
 // every flush.
-func (r *repository) flushStatuses(ctx context.Context) {
-	switch err := r.spool.Flush(ctx); {
+func (o *outbox) flushStatuses(ctx context.Context) {
+	switch err := o.spool.Flush(ctx); {
 	case err == nil:
 	case errors.Is(err, commitstatus.ErrDeferred):
-		r.log.Debug("statuses still wait to be posted", "reason", err)
+		o.service.log.Debug("statuses still wait to be posted", "reason", err)
 	default:
-		r.log.Warn("a status could not be posted", "error", err)
+		o.service.log.Warn("a status could not be posted", "error", err)
 	}
 }

@@ -11,12 +11,9 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/durable"
-	"github.com/quorate/quorate/sync/access"
-	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/leader"
-	"github.com/quorate/quorate/sync/rules"
 	"github.com/quorate/quorate/sync/view/notify"
 )
 
@@ -24,10 +21,10 @@ import (
 func (s *Service) awaitLeadership(ctx context.Context, r *repository) *leader.Term {
 	var known []desired.Cluster
 	return s.elector.Await(ctx, leader.Candidacy{
-		Source:    r.sourceID(),
+		Source:    r.checkout.sourceID(),
 		Locations: r.findStateStores,
 		Check: r.selfCheck(func(ctx context.Context) ([]desired.Cluster, error) {
-			clusters, err := r.trustedClusters(ctx)
+			clusters, err := r.checkout.trustedClusters(ctx)
 			if err == nil {
 				known = clusters
 			}
@@ -66,11 +63,6 @@ func (s *Service) isActive(ctx context.Context) bool {
 	return s.elector.IsActive(ctx)
 }
 
-// sourceID identifies where the manifests come from: the URL, the followed ref and the folder.
-func (r *repository) sourceID() string {
-	return r.git.String() + " " + r.Git.DescribeRef() + " " + r.Path
-}
-
 func locationOf(c desired.Cluster) leader.Location {
 	return leader.Location{Cluster: c.Name, Region: c.Region, ConfigBase: c.ConfigBase}
 }
@@ -79,7 +71,7 @@ func locationOf(c desired.Cluster) leader.Location {
 // the locally cached list of clusters, the configured [Config.StateStore] and earlier commits.
 func (r *repository) findStateStores(ctx context.Context) (map[string]leader.Location, error) {
 	found := map[string]leader.Location{}
-	clusters, err := r.trustedClusters(ctx)
+	clusters, err := r.checkout.trustedClusters(ctx)
 	for _, c := range clusters {
 		found[locationOf(c).Store()] = locationOf(c)
 	}
@@ -98,55 +90,10 @@ func (r *repository) findStateStores(ctx context.Context) (map[string]leader.Loc
 	if len(found) > 0 || err != nil {
 		return found, err
 	}
-	for _, c := range r.lastReadableClusters(ctx) {
+	for _, c := range r.checkout.lastReadableClusters(ctx) {
 		found[locationOf(c).Store()] = locationOf(c)
 	}
 	return found, nil
-}
-
-// trustedClusters returns the clusters of the newest commit, or none if its signature is refused.
-func (r *repository) trustedClusters(ctx context.Context) ([]desired.Cluster, error) {
-	commit, err := r.git.Peek(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if !r.isTrusted(commit) {
-		return nil, nil
-	}
-	all, _, err := r.clustersAt(ctx, commit)
-	return all, err
-}
-
-// maxInvalidCommits bounds the search through history for valid manifests. All manifests are parsed again for each commit.
-const maxInvalidCommits = 20
-
-// lastReadableClusters returns the clusters of the newest commit that is trusted and has valid manifests.
-func (r *repository) lastReadableClusters(ctx context.Context) []desired.Cluster {
-	commit, err := r.git.Peek(ctx)
-	for range maxInvalidCommits {
-		if err != nil || commit == "" {
-			break
-		}
-		if r.isTrusted(commit) {
-			if clusters, invalid, _ := r.clustersAt(ctx, commit); len(clusters) > 0 || !invalid {
-				return clusters
-			}
-		}
-		commit, err = r.git.Parent(commit)
-	}
-	return nil
-}
-
-// clustersAt returns the clusters that a commit describes, and whether any of its manifests are invalid.
-func (r *repository) clustersAt(ctx context.Context, commit string) (all []desired.Cluster, invalid bool, err error) {
-	data, _ := r.git.File(commit, rules.File) // without a rules file, each manifest names its state store
-	book, _ := rules.Read(data)               // problems are reported in the commit's status
-	units, err := (&manifests.Reader{Repository: r.git, Path: r.Path, Expand: access.ExpandTemplates(ctx)}).At(commit, book.StateStore)
-	for _, name := range slices.Sorted(maps.Keys(units)) {
-		all = append(all, units[name].Clusters...)
-		invalid = invalid || len(units[name].Errors()) > 0
-	}
-	return all, invalid, err
 }
 
 // leaderHost wraps a Git host, and drops statuses and comments once this service has lost the leadership.

@@ -17,19 +17,27 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
+// A leaseKeeper acquires the leases of clusters during one term as the leader.
+type leaseKeeper struct {
+	service  *Service
+	checkout *checkout
+	// leasedCommits maps a cluster name to the commit for which it was last locked in this term.
+	leasedCommits sync.Map
+}
+
 // acquireLease returns a cluster's lease, the lock in its state store that lets only one process change it, and remembers the
 // commit that it was acquired for. commit is empty for a reconcile that only repairs.
-func (r *repository) acquireLease(ctx context.Context, c desired.Cluster, commit string) (*lease.Lease, error) {
-	held, err := r.reuseOrAcquireLease(ctx, c, commit)
+func (k *leaseKeeper) acquireLease(ctx context.Context, c desired.Cluster, commit string) (*lease.Lease, error) {
+	held, err := k.reuseOrAcquireLease(ctx, c, commit)
 	if err == nil && commit != "" {
-		r.leasedCommits.Store(c.Name, commit)
+		k.leasedCommits.Store(c.Name, commit)
 	}
 	return held, err
 }
 
 // reuseOrAcquireLease returns the lease that the previous reconcile kept, or else acquires the lease in the state store.
-func (r *repository) reuseOrAcquireLease(ctx context.Context, c desired.Cluster, commit string) (*lease.Lease, error) {
-	s := r.service
+func (k *leaseKeeper) reuseOrAcquireLease(ctx context.Context, c desired.Cluster, commit string) (*lease.Lease, error) {
+	s := k.service
 	if s.elector.IsDeposed(ctx) {
 		return nil, context.Canceled
 	}
@@ -48,10 +56,10 @@ func (r *repository) reuseOrAcquireLease(ctx context.Context, c desired.Cluster,
 	holder := access.Identity("quorate run")
 	source := ""
 	if commit != "" {
-		source = r.sourceID()
+		source = k.checkout.sourceID()
 	}
 	admit := func(ctx context.Context, before lease.Record) error {
-		return r.admitLease(ctx, c, commit, source, before)
+		return k.admitLease(ctx, c, commit, source, before)
 	}
 	held, err := s.access.AcquireLease(ctx, c, lease.Claim{Holder: holder, Commit: commit, Source: source, Parent: leaderLease, Admit: admit})
 	if err == nil || errors.Is(err, lease.ErrHeld) || ctx.Err() != nil {
@@ -66,32 +74,32 @@ func (r *repository) reuseOrAcquireLease(ctx context.Context, c desired.Cluster,
 
 // admitLease runs before a cluster's lease is taken over from its previous holder, whose record is before. It writes the location
 // of the leader's lease to the cluster's state store, and refuses a commit that could undo the previous holder's commit.
-func (r *repository) admitLease(ctx context.Context, c desired.Cluster, commit, source string, before lease.Record) error {
-	if err := r.service.elector.Announce(ctx, locationOf(c)); err != nil {
+func (k *leaseKeeper) admitLease(ctx context.Context, c desired.Cluster, commit, source string, before lease.Record) error {
+	if err := k.service.elector.Announce(ctx, locationOf(c)); err != nil {
 		return err
 	}
 	if commit == "" || before.Commit == "" || before.Commit == commit {
 		return nil
 	}
-	if own, _ := r.leasedCommits.Load(c.Name); own == before.Commit && before.Source == source {
+	if own, _ := k.leasedCommits.Load(c.Name); own == before.Commit && before.Source == source {
 		return nil // this process applied that commit; its branch may have been reset since
 	}
-	return r.checkCommitOrder(ctx, c, commit, before)
+	return k.checkCommitOrder(ctx, c, commit, before)
 }
 
 // checkCommitOrder refuses a commit that could undo the commit of the previous lease holder. If that holder followed another
 // repository, ref or folder, its commit must be in this commit's history, because this mirror may not know a newer one. If it
 // followed the same one, the commit may move backwards, if the branch was reset.
-func (r *repository) checkCommitOrder(ctx context.Context, c desired.Cluster, commit string, before lease.Record) error {
-	newer, err := r.git.IsSupersededBy(ctx, commit, before.Commit)
+func (k *leaseKeeper) checkCommitOrder(ctx context.Context, c desired.Cluster, commit string, before lease.Record) error {
+	newer, err := k.checkout.git.IsSupersededBy(ctx, commit, before.Commit)
 	if newer {
 		why := condition.Of(condition.CommitOvertaken, "holder", before.Holder, "newer", fmt.Sprintf("%.10s", before.Commit), "commit", fmt.Sprintf("%.10s", commit))
 		return fmt.Errorf("%w: %w", lease.ErrHeld, condition.Fail(why))
 	}
-	if err != nil || before.Source == "" || before.Source == r.sourceID() {
+	if err != nil || before.Source == "" || before.Source == k.checkout.sourceID() {
 		return err
 	}
-	if isAncestor, err := r.git.IsDescendant(commit, before.Commit); err != nil || isAncestor {
+	if isAncestor, err := k.checkout.git.IsDescendant(commit, before.Commit); err != nil || isAncestor {
 		return err
 	}
 	return condition.Fail(condition.Of(condition.ServiceConflict, "holder", before.Holder, "commit", fmt.Sprintf("%.10s", before.Commit),

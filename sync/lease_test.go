@@ -50,7 +50,7 @@ func TestAnOlderCommitNeverUndoesANewerOne(t *testing.T) {
 	older, newer := commits.older, commits.newer
 	main, reset, tag := gitrepo.Config{}, gitrepo.Config{Branch: "reset"}, gitrepo.Config{Tag: "v1"}
 	byOther := func(commit string) lease.Claim { return lease.Claim{Commit: commit, Source: "another source"} }
-	byReplica := lease.Claim{Commit: newer, Source: commits.follow(t, reset).sourceID()}
+	byReplica := lease.Claim{Commit: newer, Source: commits.follow(t, reset).checkout.sourceID()}
 	byOperator := lease.Claim{Commit: "digest of the manifests"}
 	for name, c := range map[string]struct {
 		before  []lease.Claim // the earlier holders of the lease
@@ -77,7 +77,7 @@ func TestAnOlderCommitNeverUndoesANewerOne(t *testing.T) {
 				}
 			}
 			term := r.service.elector.Await(t.Context(), leader.Candidacy{
-				Source: r.sourceID(),
+				Source: r.checkout.sourceID(),
 				Locations: func(context.Context) (map[string]leader.Location, error) {
 					return map[string]leader.Location{locationOf(cluster).Store(): locationOf(cluster)}, nil
 				},
@@ -85,7 +85,7 @@ func TestAnOlderCommitNeverUndoesANewerOne(t *testing.T) {
 			defer term.End(t.Context())
 
 			var got condition.Code
-			if held, err := r.acquireLease(t.Context(), cluster, c.commit); err != nil {
+			if held, err := r.leases.acquireLease(t.Context(), cluster, c.commit); err != nil {
 				got = apply.ReasonOf(err).Code
 			} else {
 				defer held.Release(t.Context())

@@ -5,17 +5,10 @@ import (
 
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/input"
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/view/audit"
 )
-
-// CheckWindow returns why the time windows and change freezes in quorate.yaml forbid maintenance of the cluster now. It returns
-// the zero condition if they allow it.
-func (r *repository) CheckWindow(c desired.Cluster) condition.Condition {
-	return r.promotion.CurrentRulebook().CheckWindow(c.File, time.Now())
-}
 
 // forecastHorizon is the longest delay with which a growing etcd database schedules an extra reconcile. Slower growth is left to
 // the drift checks.

@@ -140,7 +140,7 @@ func (r *repository) ownerUnit(cluster string) string {
 	if c == nil {
 		return ""
 	}
-	return c.ownerUnit(cluster)
+	return c.set.ownerUnit(cluster)
 }
 
 // checkManaged returns an error if a pull request names an existing cluster that the repository does not manage. A plan would
@@ -166,9 +166,9 @@ func (r *repository) isAcceptedAt(c desired.Cluster) bool {
 	if s == nil {
 		return false
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.inventory[c.Name].Location == locationOf(c)
+	s.set.mu.Lock()
+	defer s.set.mu.Unlock()
+	return s.set.inventory[c.Name].Location == locationOf(c)
 }
 
 // hasResources reports whether any resource in the region has the cluster's tags. This finds a cluster of the same name that uses

@@ -37,11 +37,11 @@ func (r *repository) watchPauses(ctx context.Context, c *controller) {
 	}
 	seen := map[string]*pauseVersion{}
 	for {
-		clusters, commit := c.snapshotClusters()
+		clusters, commit := c.set.snapshotClusters()
 		var readers errgroup.Group
 		readers.SetLimit(pauseReaders)
 		next := map[string]*pauseVersion{}
-		listed := r.listPauses(ctx, clusters)
+		listed := r.service.listPauses(ctx, clusters)
 		for name, cluster := range clusters {
 			version := seen[name]
 			if version == nil {
@@ -86,7 +86,7 @@ const minClustersToList = 5
 // listPauses returns the ETag of each cluster's pause document, or "none" if it has no such document. It lists the objects of
 // each state store that at least minClustersToList clusters share. Clusters in smaller stores, or in a store that cannot be listed,
 // are left out.
-func (r *repository) listPauses(ctx context.Context, clusters map[string]desired.Cluster) map[string]string {
+func (s *Service) listPauses(ctx context.Context, clusters map[string]desired.Cluster) map[string]string {
 	type store struct {
 		account access.Account
 		url     string
@@ -94,7 +94,7 @@ func (r *repository) listPauses(ctx context.Context, clusters map[string]desired
 	byStore := map[store][]desired.Cluster{}
 	versions := map[string]string{}
 	for _, c := range clusters {
-		key := store{r.service.access.AccountOf(c), topology.ParentFolder(c.ConfigBase)}
+		key := store{s.access.AccountOf(c), topology.ParentFolder(c.ConfigBase)}
 		byStore[key] = append(byStore[key], desired.Cluster{Name: c.Name, Region: c.Region, ConfigBase: c.ConfigBase})
 	}
 	for _, sharing := range byStore {
@@ -103,7 +103,7 @@ func (r *repository) listPauses(ctx context.Context, clusters map[string]desired
 		}
 		limited, cancel := context.WithTimeout(ctx, maxPausePoll)
 		var listed map[string]string
-		notes, err := r.service.access.Notes(limited, sharing[0])
+		notes, err := s.access.Notes(limited, sharing[0])
 		if err == nil {
 			listed, err = state.ListPauses(limited, notes)
 		}
@@ -176,25 +176,13 @@ func (r *repository) auditPauses(ctx context.Context, store *state.Store, cluste
 	return store.MarkAudited(ctx, events)
 }
 
-// snapshotClusters returns the managed clusters by name, and the hash of the commit being applied. The hash is empty until the
-// controller has read a commit.
-func (s *controller) snapshotClusters() (clusters map[string]desired.Cluster, commit string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	clusters = map[string]desired.Cluster{}
-	for name, m := range s.clusters {
-		clusters[name] = m.want
-	}
-	return clusters, s.head.Hash
-}
-
 // managedClusters returns the clusters that the controller reconciles, by name. It returns nil before the controller runs.
 func (r *repository) managedClusters() map[string]desired.Cluster {
 	c := r.controller.Load()
 	if c == nil {
 		return nil
 	}
-	clusters, _ := c.snapshotClusters()
+	clusters, _ := c.set.snapshotClusters()
 	return clusters
 }
 

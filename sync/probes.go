@@ -32,7 +32,7 @@ func (r *repository) watchHealth(ctx context.Context, c *controller) {
 	interval := cmp.Or(r.service.cfg.HealthInterval, defaultHealthInterval)
 	var probing sync.Map // the names of the clusters whose probe is queued or running
 	for round := time.Now(); sleepUntil(ctx, round); round = laterTime(round.Add(interval), time.Now()) {
-		clusters := c.probeTargets()
+		clusters := c.set.probeTargets()
 		for i, name := range slices.Sorted(maps.Keys(clusters)) {
 			if !sleepUntil(ctx, round.Add(interval*time.Duration(i)/time.Duration(len(clusters)))) {
 				return
@@ -56,7 +56,7 @@ func (r *repository) watchHealth(ctx context.Context, c *controller) {
 // probeHealth observes and publishes the health of a cluster, and reports whether it has changed.
 func (r *repository) probeHealth(ctx context.Context, c *controller, cluster desired.Cluster, interval time.Duration) bool {
 	s := r.service
-	if ctx.Err() != nil || !c.isManaged(cluster.Name) {
+	if ctx.Err() != nil || !c.set.isManaged(cluster.Name) {
 		return false
 	}
 	if observedAt := r.publisher.republish(ctx, cluster.Name, 0); s.access.Now().Sub(observedAt) < interval/3 {
@@ -66,7 +66,7 @@ func (r *repository) probeHealth(ctx context.Context, c *controller, cluster des
 	defer cancel()
 	report := s.reconciler.Probe(limited, cluster)
 	s.access.Disconnect(cluster.Name)
-	if ctx.Err() != nil || !c.isManaged(cluster.Name) { // a shutdown makes probes fail
+	if ctx.Err() != nil || !c.set.isManaged(cluster.Name) { // a shutdown makes probes fail
 		return false
 	}
 	return r.publisher.setHealth(ctx, cluster.Name, report)
@@ -88,31 +88,11 @@ func laterTime(a, b time.Time) time.Time {
 	return b
 }
 
-// probeTargets returns the managed clusters by name, each with only the region and state store that the controller has saved for
-// it. A cluster without a saved entry is left out, because there is nothing to probe.
-func (s *controller) probeTargets() map[string]desired.Cluster {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	clusters := map[string]desired.Cluster{}
-	for name := range s.clusters {
-		if entry, accepted := s.inventory[name]; accepted {
-			clusters[name] = clusterAt(entry.Location)
-		}
-	}
-	return clusters
-}
-
-func (s *controller) isManaged(cluster string) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.clusters[cluster] != nil
-}
-
 // reconcileNow queues a reconcile ahead of new commits and drift checks, because a repair may be due.
 func (s *controller) reconcileNow(ctx context.Context, cluster string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if m := s.clusters[cluster]; m != nil && ctx.Err() == nil {
+	s.set.mu.Lock()
+	defer s.set.mu.Unlock()
+	if m := s.set.clusters[cluster]; m != nil && ctx.Err() == nil {
 		s.enqueue(ctx, m, schedule.Retry, queue.Rollout)
 	}
 }

@@ -90,7 +90,7 @@ func (p *publisher) updateAndPublish(ctx context.Context, cluster string, change
 
 // setReconciled publishes the status of a reconcile.
 func (p *publisher) setReconciled(ctx context.Context, t task, next status.Status, hadLease bool) {
-	commit := p.repo.describeCommit(t.commit)
+	commit := p.repo.checkout.describeCommit(t.commit)
 	p.updateAndPublish(ctx, next.Name, func(entry *publication) {
 		entry.commit = commit
 		entry.paused = next.Reconcile.Paused

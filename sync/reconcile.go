@@ -3,7 +3,6 @@ package sync
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"time"
 
@@ -11,11 +10,8 @@ import (
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/sync/promotion"
 	"github.com/quorate/quorate/sync/reconcile"
-	"github.com/quorate/quorate/sync/reconcile/identity"
 	"github.com/quorate/quorate/sync/reconcile/lease"
-	"github.com/quorate/quorate/sync/rules"
 	"github.com/quorate/quorate/sync/status"
 )
 
@@ -48,9 +44,9 @@ func (r *repository) reconcileAndPublish(ctx context.Context, t task) reconcile.
 	if !result.Status.Operation.InFlight {
 		s.access.Disconnect(c.Name)
 	}
-	r.updateRollout(ctx, t, result)
+	r.rollouts.updateRollout(ctx, t, result)
 	if t.monitorOnly {
-		r.endRemovedRollouts(t.commit, func(cluster string) bool { return cluster == c.Name })
+		r.rollouts.endRemovedRollouts(t.commit, func(cluster string) bool { return cluster == c.Name })
 	}
 	s.metrics.Reconciled(result.Status, time.Since(began), time.Now(), r.schedule.NextDriftCheck(c.Name))
 	if ctx.Err() == nil && !errors.Is(result.Err, context.Canceled) { // a shutdown makes probes and steps fail
@@ -90,12 +86,12 @@ func (r *repository) reconcileWithClaims(ctx context.Context, t task) reconcile.
 // the lease cannot be acquired, nothing is changed, but the cluster's health is still observed.
 func (r *repository) reconcileUnderLease(ctx context.Context, req reconcile.Request) (result reconcile.Result) {
 	s := r.service
-	req.Source = rolloutSource{r, req.Cluster}
+	req.Source = gitSource{r, req.Cluster}
 	if req.Skip != nil {
 		req.Commit = "" // the commit is not applied, so the lease must not name it
 	}
 	if !s.cfg.PlanOnly {
-		held, err := r.acquireLease(ctx, req.Cluster, req.Commit)
+		held, err := r.leases.acquireLease(ctx, req.Cluster, req.Commit)
 		if err != nil {
 			req.Skip = err
 		} else {
@@ -108,57 +104,6 @@ func (r *repository) reconcileUnderLease(ctx context.Context, req reconcile.Requ
 	}
 	return s.reconciler.Run(ctx, req)
 }
-
-// EvaluateRules decides by the rules in quorate.yaml whether a plan may proceed.
-func (r *repository) EvaluateRules(ctx context.Context, req promotion.Request) promotion.Decision {
-	return r.promotion.Decide(ctx, req)
-}
-
-// ConfirmCommit asks the Git remote whether the commit is still the head. If it is not, the repository is polled at once.
-func (r *repository) ConfirmCommit(ctx context.Context, commit string) error {
-	head, err := r.git.Peek(ctx)
-	if err != nil {
-		return &condition.WaitError{Reason: condition.Of(condition.CommitUnconfirmed, "commit", fmt.Sprintf("%.10s", commit), "why", err), Idle: true}
-	}
-	if head == commit {
-		return nil
-	}
-	reason := condition.Of(condition.CommitSuperseded, "commit", fmt.Sprintf("%.10s", head))
-	if c := r.controller.Load(); c != nil && c.isRefused(head) {
-		reason = reason.WithActor(condition.Author).Suffix(", which is refused; see its status")
-	} else {
-		r.schedule.Wake("")
-	}
-	return &condition.WaitError{Reason: reason, Idle: true}
-}
-
-// HealthChecks returns the health checks that quorate.yaml defines for the cluster.
-func (r *repository) HealthChecks(c desired.Cluster) (rules.HealthChecks, error) {
-	return r.promotion.CurrentRulebook().HealthChecks(c.File)
-}
-
-// RecordStart saves that a reconcile is about to change the cluster, so that the audit log gets a record even if the process is
-// killed.
-func (r *repository) RecordStart(_ context.Context, result reconcile.Result, commit string) error {
-	author, _ := r.git.Author(commit) // an unknown author must not block the reconcile
-	return r.newAuditRecorder().Begin(newStartRecord(result, commit, author))
-}
-
-// AuditedIdentity returns the account, region and VPC that the audit log last recorded for the cluster. It returns a zero
-// identity for a plan-only service, which has no audit log.
-func (r *repository) AuditedIdentity(ctx context.Context, cluster string) (identity.Identity, error) {
-	if r.service.cfg.PlanOnly {
-		return identity.Identity{}, nil
-	}
-	audited, err := r.auditLog.Identity(ctx, cluster)
-	return identity.Identity{Account: audited.Account, Region: audited.Region, VPC: audited.VPC}, err
-}
-
-// TracksDrift returns true: drift is tracked for every cluster that is managed from Git.
-func (*repository) TracksDrift() bool { return true }
-
-// ConfirmsPlans returns false. A commit states the desired state, but does not confirm what may be removed to reach it.
-func (*repository) ConfirmsPlans() bool { return false }
 
 // onPlan shows a plan with changes in the UI, and calls the listener.
 func (s *Service) onPlan(p reconcile.Planned) {

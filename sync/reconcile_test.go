@@ -18,12 +18,12 @@ func TestOnlyTheHeadOfAReachableRepositoryIsConfirmed(t *testing.T) {
 	r := commits.follow(t, gitrepo.Config{})
 	wantWait := func(commit string, want condition.Code) {
 		t.Helper()
-		err := r.ConfirmCommit(t.Context(), commit)
+		err := (gitSource{repo: r}).ConfirmCommit(t.Context(), commit)
 		if wait, waits := errors.AsType[*condition.WaitError](err); !waits || wait.Reason.Code != want {
 			t.Errorf("ConfirmCommit() = %v, want a wait with %s", err, want)
 		}
 	}
-	if err := r.ConfirmCommit(t.Context(), commits.newer); err != nil {
+	if err := (gitSource{repo: r}).ConfirmCommit(t.Context(), commits.newer); err != nil {
 		t.Errorf("the head is not confirmed: %v", err)
 	}
 	wantWait(commits.older, condition.CommitSuperseded)
@@ -45,7 +45,7 @@ func TestAnotherServiceFindsTheClustersAccountInGit(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	got, err := commits.follow(t, gitrepo.Config{}).AuditedIdentity(t.Context(), cluster)
+	got, err := gitSource{repo: commits.follow(t, gitrepo.Config{})}.AuditedIdentity(t.Context(), cluster)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -15,37 +15,37 @@ import (
 
 // startRemovalReport posts the commit status of a cluster whose manifests were removed. It does so in the background, because it
 // may have to ask AWS. The status that summarizes all clusters stays pending until then.
-func (s *controller) startRemovalReport(ctx context.Context, commit string, c desired.Cluster) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.removing[c.Name] = true
-	s.tasks.Go(func() {
-		s.reportRemovedManifest(ctx, commit, c)
-		s.mu.Lock()
-		delete(s.removing, c.Name)
-		s.mu.Unlock()
-		s.postRollUp(ctx)
+func (cr *commitReporter) startRemovalReport(ctx context.Context, commit string, c desired.Cluster) {
+	cr.set.mu.Lock()
+	defer cr.set.mu.Unlock()
+	cr.removing[c.Name] = true
+	cr.tasks.Go(func() {
+		cr.reportRemovedManifest(ctx, commit, c)
+		cr.set.mu.Lock()
+		delete(cr.removing, c.Name)
+		cr.set.mu.Unlock()
+		cr.postRollUp(ctx)
 	})
 }
 
 // reportRemovedManifest posts the status of a cluster whose manifests were removed from the branch. It is a success only if the
 // cluster had been deleted before.
-func (s *controller) reportRemovedManifest(ctx context.Context, commit string, c desired.Cluster) {
+func (cr *commitReporter) reportRemovedManifest(ctx context.Context, commit string, c desired.Cluster) {
 	state := commitstatus.Failure
 	text := commitstatus.Describe(condition.Of(condition.ManifestGone))
 	if !c.Policy.Deletion {
-		s.cfg.Log.Warn("a manifest is gone; nothing is destroyed", "cluster", c.Name, "commit", commit)
+		cr.cfg.Log.Warn("a manifest is gone; nothing is destroyed", "cluster", c.Name, "commit", commit)
 	} else {
-		state, text = s.removedManifestStatus(ctx, c)
-		s.cfg.Log.Info("the manifest of a cluster that was to be deleted is gone", "cluster", c.Name, "commit", commit, "text", text)
+		state, text = cr.removedManifestStatus(ctx, c)
+		cr.cfg.Log.Info("the manifest of a cluster that was to be deleted is gone", "cluster", c.Name, "commit", commit, "text", text)
 	}
-	s.postApplyStatus(ctx, commit, c.Name, state, text)
-	s.endPending(ctx, commit, c, state, text)
+	cr.poster.postApplyStatus(ctx, commit, c.Name, state, text)
+	cr.endPending(ctx, commit, c, state, text)
 }
 
 // removedManifestStatus asks AWS whether the deletion of a cluster has finished, and returns the state and text to post.
-func (s *controller) removedManifestStatus(ctx context.Context, c desired.Cluster) (commitstatus.State, string) {
-	planned, err := s.cfg.Plan(ctx, c)
+func (cr *commitReporter) removedManifestStatus(ctx context.Context, c desired.Cluster) (commitstatus.State, string) {
+	planned, err := cr.cfg.Plan(ctx, c)
 	switch {
 	case err != nil:
 		return commitstatus.Error, commitstatus.Describe(apply.ReasonOf(err).Prefix("its manifest is gone, and whether its deletion was finished is unknown: "))
@@ -58,8 +58,8 @@ func (s *controller) removedManifestStatus(ctx context.Context, c desired.Cluste
 // isHandedBack reports whether the state store shows that a cluster is not this service's to monitor: no manifests were ever
 // applied to it, an operator has deleted Quorate's records of it, or another service has taken it over. It is false if the store
 // cannot be read, which the reconcile then logs.
-func (r *repository) isHandedBack(ctx context.Context, c desired.Cluster) bool {
-	store, err := r.service.access.ClusterStore(ctx, c)
+func (s *Service) isHandedBack(ctx context.Context, c desired.Cluster) bool {
+	store, err := s.access.ClusterStore(ctx, c)
 	if err != nil {
 		return false
 	}
@@ -71,5 +71,5 @@ func (r *repository) isHandedBack(ctx context.Context, c desired.Cluster) bool {
 		return true
 	}
 	stored, found, err := state.Get[status.Stored](ctx, store, status.StoredFileName)
-	return err == nil && found && stored.Service != r.service.elector.Folder()
+	return err == nil && found && stored.Service != s.elector.Folder()
 }

@@ -29,7 +29,6 @@ import (
 	"github.com/quorate/quorate/sync/schedule"
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/sync/view/audit"
-	"github.com/quorate/quorate/sync/view/rollouts"
 )
 
 // RepositoryConfig names the repository, ref and folder that the service watches, and the credentials for them.
@@ -63,7 +62,9 @@ type repository struct {
 	batches   *batch.Window
 	spool     *commitstatus.Spool
 	auditLog  *audit.Log
-	rollouts  *rollouts.Tracker
+	rollouts  *rolloutPublisher
+	checkout  *checkout
+	leases    *leaseKeeper
 	lastHead  *state.Document
 	schedule  *schedule.Schedule
 	inventory *state.Document
@@ -80,8 +81,6 @@ type repository struct {
 	// lastLiveFacts maps a cluster name to a reconcile.LiveFacts with the control-plane status that its last reconcile observed,
 	// for the plans of pull requests.
 	lastLiveFacts sync.Map
-	// leasedCommits maps a cluster name to the commit for which this service last locked the cluster since it became the leader.
-	leasedCommits sync.Map
 }
 
 // openRepository opens the repository and its state documents, without contacting the Git remote.
@@ -141,7 +140,9 @@ func (r *repository) openInputs() (err error) {
 	if r.git, err = gitrepo.Open(r.Git); err != nil {
 		return err
 	}
-	source := sha256.Sum256([]byte(r.sourceID()))
+	r.checkout = &checkout{RepositoryConfig: r.RepositoryConfig, git: r.git}
+	r.leases = &leaseKeeper{service: r.service, checkout: r.checkout}
+	source := sha256.Sum256([]byte(r.checkout.sourceID()))
 	if r.lastHead, err = r.session.Open(fmt.Sprintf("head-%.6x.json", source)); err != nil {
 		return err
 	}
@@ -215,14 +216,15 @@ func (r *repository) openPromotion() error {
 // run reconciles the repository's clusters and plans its pull requests until ctx ends.
 func (r *repository) run(ctx context.Context) {
 	if !r.service.cfg.PlanOnly {
-		r.resumeRollouts()
+		r.rollouts.resumeRollouts()
 	}
+	out := &outbox{service: r.service, batches: r.batches, spool: r.spool, auditLog: r.auditLog}
 	var tasks sync.WaitGroup
-	tasks.Go(func() { r.flushOutputs(ctx) })
+	tasks.Go(func() { out.flushOutputs(ctx) })
 	tasks.Go(func() { r.reviews.Run(ctx) })
 	r.runController(ctx)
 	tasks.Wait()
-	r.flushLastBatch(ctx)
+	out.flushLastBatch(ctx)
 }
 
 // runController builds the controller, and runs it together with the health, pause and backup watchers until ctx ends.
@@ -232,9 +234,9 @@ func (r *repository) runController(ctx context.Context) {
 	c := newController(controllerConfig{
 		Repository: r.git, Path: r.Path, Shard: s.cfg.Shard,
 		Pending: r.spool.Pending, Statuses: r.spool.Statuses,
-		Auditor: r.newAuditRecorder(), Verify: r.verifyCommit, LastHead: r.lastHead, Promotion: r.promotion,
+		Auditor: r.newAuditRecorder(), Verify: r.checkout.verifyCommit, LastHead: r.lastHead, Promotion: r.promotion,
 		Poster:   notifyingPoster{s.withLinks(r.spool), s.cfg.Listeners.OnStatus},
-		Schedule: r.schedule, Judge: r.validateWithKops, Expand: access.ExpandTemplates(ctx), Schema: s.access.KopsSchema(ctx),
+		Schedule: r.schedule, Judge: s.validateWithKops, Expand: access.ExpandTemplates(ctx), Schema: s.access.KopsSchema(ctx),
 		Run: r.reconcileAndPublish, Inventory: r.inventory, Plan: r.planCluster, Queue: queue.New(s.cfg.Parallel), Log: r.log,
 		OnResult: r.resultHandler(), //nolint:contextcheck // it has its own timeout
 		OnTurn:   s.health.RecordLoopIteration,
@@ -245,16 +247,16 @@ func (r *repository) runController(ctx context.Context) {
 		},
 		OnVerdict: r.publisher.setVerdict,
 		OnHead: func(commit gitrepo.Commit, units map[string]manifests.Unit, clusters []string) {
-			s.board.SetHead(r.describeCommit(commit.Hash), units, clusters...)
+			s.board.SetHead(r.checkout.describeCommit(commit.Hash), units, clusters...)
 			if commit.Hash != "" {
 				r.logUnsavedClaims(r.claims.releaseUnmanaged(clusters))
 			}
-			r.endRemovedRollouts(commit.Hash, func(cluster string) bool { return !slices.Contains(clusters, cluster) })
+			r.rollouts.endRemovedRollouts(commit.Hash, func(cluster string) bool { return !slices.Contains(clusters, cluster) })
 		},
 		CheckEnforcement: func(ctx context.Context) condition.Condition {
 			return review.CheckEnforcement(ctx, r.host, r.branch(), s.cfg.Shard)
 		},
-		IsHandedBack: r.isHandedBack,
+		IsHandedBack: s.isHandedBack,
 		Leads:        s.isActive,
 		OnRemoved: func(cluster string) {
 			s.metrics.Forget(cluster)
@@ -262,14 +264,14 @@ func (r *repository) runController(ctx context.Context) {
 			s.reconciler.Forget(cluster)
 			s.notifier.Forget(cluster)
 			r.publisher.forgetCluster(cluster)
-			r.reviews.Forget(cluster)
+			r.reviews.Clusters.Forget(cluster)
 		},
 	})
 	r.controller.Store(c)
 	c.tasks.Go(func() { r.watchHealth(ctx, c) })
 	c.tasks.Go(func() { r.watchPauses(ctx, c) })
 	if !s.elector.OnlyMonitors() {
-		c.tasks.Go(func() { r.watchBackups(ctx, c) })
+		c.tasks.Go(func() { s.watchBackups(ctx, c) })
 	}
 	c.Run(ctx)
 }
@@ -287,9 +289,9 @@ func (r *repository) handleWebhook(e host.WebhookEvent) {
 
 // validateWithKops returns the problems that kops finds in manifests which already have an error. It returns none if kops is not
 // available.
-func (r *repository) validateWithKops(c desired.Cluster, refused bool) (desired.Cluster, []desired.Problem) {
+func (s *Service) validateWithKops(c desired.Cluster, refused bool) (desired.Cluster, []desired.Problem) {
 	ctx := context.Background() // kops has its own timeout
-	kops, err := r.service.access.Renderer()
+	kops, err := s.access.Renderer()
 	if err != nil {
 		return c, nil
 	}

@@ -70,7 +70,7 @@ func (r *repository) openReviews() (*review.Service, error) {
 			return r.checkManaged(ctx, provider, c, described)
 		},
 		Owner:       r.ownerUnit,
-		PublishPlan: s.publishPlan, PendingStatuses: r.spool.Pending, Rollouts: r.mergedPullRequests(), IsApplying: r.promotion.IsApplying,
+		PublishPlan: s.publishPlan, PendingStatuses: r.spool.Pending, Rollouts: r.rollouts.mergedPullRequests(), IsApplying: r.promotion.IsApplying,
 		Rules:     func(commit string) []desired.Problem { return validateRules(mirror, commit) },
 		PlanForks: cfg.PlanForks, NoSandbox: kopsbin.CheckSandbox(), MaxAge: cfg.MaxAge, Poll: s.cfg.Schedule.Poll, MaxClusters: cfg.MaxClusters, Parallel: s.cfg.Parallel, Log: r.log,
 	}), nil
@@ -149,7 +149,7 @@ func (r *repository) resultHandler() func(schedule.Reason, desired.Cluster, reco
 			live.ControlPlane.ControlPlane = seen.Compact()
 		}
 		r.lastLiveFacts.Store(c.Name, live)
-		r.reviews.Observe(c.Name, result)
+		r.reviews.Clusters.Observe(c.Name, result)
 		driftCheckSucceeded := reason == schedule.Drift && result.Err == nil
 		servesMetrics := r.service.cfg.Web.Address != ""
 		if driftCheckSucceeded && servesMetrics {

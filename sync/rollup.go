@@ -16,7 +16,7 @@ import (
 )
 
 // clusterStatus decides whether a cluster gets its own statuses on a commit, and what it contributes to the roll-up, the one
-// status that summarizes all clusters. It is guarded by controller.mu.
+// status that summarizes all clusters. It is guarded by clusterSet.mu.
 type clusterStatus struct {
 	// apply and drift are the latest states, whether or not they were posted; empty if there is none yet. text describes apply.
 	apply, drift commitstatus.State
@@ -30,12 +30,12 @@ type clusterStatus struct {
 	postedOn string
 }
 
-// markAffected sets needsPost for the clusters whose manifests or rules a new head changes. The caller must hold s.mu, and s.head
+// markAffected sets needsPost for the clusters whose manifests or rules a new head changes. The caller must hold set.mu, and set.head
 // must still be the previous head.
-func (s *controller) markAffected(changed []string, before, now promotion.Rulebook) {
-	for name, m := range s.clusters {
-		switch entry := s.inventory[name]; {
-		case s.head.Hash == "": // after a start, every cluster is reconciled
+func (set *clusterSet) markAffected(changed []string, before, now promotion.Rulebook) {
+	for name, m := range set.clusters {
+		switch entry := set.inventory[name]; {
+		case set.head.Hash == "": // after a start, every cluster is reconciled
 			m.status.needsPost = entry.Files != m.filesHash || entry.InFlight
 		case slices.Contains(changed, name):
 			m.status.apply = commitstatus.Pending
@@ -60,31 +60,31 @@ func rulesChangedFor(path string, before, now promotion.Rulebook) bool {
 
 // shouldPostStatus reports whether a cluster gets its own status on a commit, and remembers the commit if so. It does if
 // needsPost or noteworthy is set, or if the commit already has a status of the cluster, which must be kept up to date.
-func (s *controller) shouldPostStatus(m *managedCluster, name, commit string, noteworthy bool) bool {
-	s.mu.Lock()
+func (cr *commitReporter) shouldPostStatus(m *managedCluster, name, commit string, noteworthy bool) bool {
+	cr.set.mu.Lock()
 	post := noteworthy || m.status.needsPost || m.status.postedOn == commit
-	s.mu.Unlock()
-	if !post && !slices.ContainsFunc(s.cfg.Statuses(commit), func(posted commitstatus.Status) bool {
+	cr.set.mu.Unlock()
+	if !post && !slices.ContainsFunc(cr.cfg.Statuses(commit), func(posted commitstatus.Status) bool {
 		return posted.Context == applyContext(name) || posted.Context == reconcile.DriftContext(name)
 	}) {
 		return false
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	cr.set.mu.Lock()
+	defer cr.set.mu.Unlock()
 	m.status.postedOn = commit
 	return true
 }
 
 // reportApply posts the status that says whether a commit was applied to a cluster, and saves its state for the roll-up. Nothing
 // is posted if the commit did not affect the cluster and its status is unchanged.
-func (s *controller) reportApply(ctx context.Context, m *managedCluster, t task, paused bool, state commitstatus.State, prefix, text string) {
-	if s.shouldPostApplyStatus(m, t, paused, state, text) {
-		s.postApplyStatus(ctx, t.commit, t.cluster.Name, state, prefix+text)
+func (cr *commitReporter) reportApply(ctx context.Context, m *managedCluster, t task, paused bool, state commitstatus.State, prefix, text string) {
+	if cr.shouldPostApplyStatus(m, t, paused, state, text) {
+		cr.poster.postApplyStatus(ctx, t.commit, t.cluster.Name, state, prefix+text)
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	cr.set.mu.Lock()
+	defer cr.set.mu.Unlock()
 	if m.status.apply != state || m.status.generation != t.generation {
-		s.rollUpStale.Store(true)
+		cr.rollUpStale.Store(true)
 	}
 	if m.status.generation == t.generation {
 		m.status.apply = state
@@ -95,19 +95,19 @@ func (s *controller) reportApply(ctx context.Context, m *managedCluster, t task,
 
 // shouldPostApplyStatus reports whether the result of a reconcile gets a commit status. It does if it is not a success, its text
 // has changed or the cluster is paused, and also if the commit affects the cluster or already has a status of it.
-func (s *controller) shouldPostApplyStatus(m *managedCluster, t task, paused bool, state commitstatus.State, text string) bool {
-	s.mu.Lock()
+func (cr *commitReporter) shouldPostApplyStatus(m *managedCluster, t task, paused bool, state commitstatus.State, text string) bool {
+	cr.set.mu.Lock()
 	changed := m.status.text != "" && m.status.text != text
-	s.mu.Unlock()
-	return s.shouldPostStatus(m, t.cluster.Name, t.commit, state != commitstatus.Success || changed || paused)
+	cr.set.mu.Unlock()
+	return cr.shouldPostStatus(m, t.cluster.Name, t.commit, state != commitstatus.Success || changed || paused)
 }
 
 // rollUpContext returns the context of the status that summarizes all clusters. Each shard has its own.
-func (s *controller) rollUpContext() string {
-	if s.cfg.Shard == "" {
+func (cr *commitReporter) rollUpContext() string {
+	if cr.cfg.Shard == "" {
 		return "quorate/apply"
 	}
-	return "quorate/apply@" + s.cfg.Shard
+	return "quorate/apply@" + cr.cfg.Shard
 }
 
 // worseState returns whichever state needs more attention.
@@ -118,22 +118,22 @@ func worseState(a, b commitstatus.State) commitstatus.State {
 
 // updateRollUp posts the summary of all clusters again, but only if a cluster's state has changed. This avoids iterating over all
 // clusters after each reconcile.
-func (s *controller) updateRollUp(ctx context.Context) {
-	if s.rollUpStale.Swap(false) {
-		s.postRollUp(ctx)
+func (cr *commitReporter) updateRollUp(ctx context.Context) {
+	if cr.rollUpStale.Swap(false) {
+		cr.postRollUp(ctx)
 	}
 }
 
 // postRollUp posts the summary of all clusters on the head, if it has changed. It also ends the pending roll-ups of earlier
 // commits.
-func (s *controller) postRollUp(ctx context.Context) {
-	s.rollUpMu.Lock()
-	defer s.rollUpMu.Unlock()
-	s.mu.Lock()
-	status := commitstatus.Status{Commit: s.head.Hash, Context: s.rollUpContext()}
+func (cr *commitReporter) postRollUp(ctx context.Context) {
+	cr.rollUpMu.Lock()
+	defer cr.rollUpMu.Unlock()
+	cr.set.mu.Lock()
+	status := commitstatus.Status{Commit: cr.set.head.Hash, Context: cr.rollUpContext()}
 	states := map[string]commitstatus.State{}
 	invalid := map[string]bool{}
-	for name, m := range s.clusters {
+	for name, m := range cr.set.clusters {
 		if errors.Is(m.skipErr, errManifestGone) {
 			continue // the removal has its own status
 		}
@@ -141,14 +141,14 @@ func (s *controller) postRollUp(ctx context.Context) {
 		invalid[manifestsContext(m.unit)] = m.skipErr != nil // the cluster is counted instead of its manifests
 		status.First = status.First || m.status.apply == ""  // a restart must not replace an earlier result
 	}
-	for name := range s.removing {
+	for name := range cr.removing {
 		states[name] = commitstatus.Pending
 	}
-	s.mu.Unlock()
+	cr.set.mu.Unlock()
 	if status.Commit == "" {
 		return
 	}
-	for _, posted := range s.cfg.Statuses(status.Commit) {
+	for _, posted := range cr.cfg.Statuses(status.Commit) {
 		name, isCluster := strings.CutPrefix(posted.Context, applyContext(""))
 		switch {
 		case posted.State == commitstatus.Success, invalid[posted.Context]:
@@ -159,11 +159,11 @@ func (s *controller) postRollUp(ctx context.Context) {
 		}
 	}
 	status.State, status.Description = summarizeStates(states)
-	if status != s.rollUp {
-		s.postStatus(ctx, status)
-		s.rollUp = status
+	if status != cr.rollUp {
+		cr.poster.postStatus(ctx, status)
+		cr.rollUp = status
 	}
-	s.endRollUps(ctx, status.Commit)
+	cr.endRollUps(ctx, status.Commit)
 }
 
 // summarizeStates returns the worst of the states, and a description that names the failed and pending entries. Causes and
@@ -192,21 +192,21 @@ func summarizeStates(states map[string]commitstatus.State) (commitstatus.State, 
 }
 
 // endRollUps gives the pending roll-up of each earlier commit a final state, once none of that commit's clusters is pending.
-func (s *controller) endRollUps(ctx context.Context, head string) {
-	for _, old := range s.cfg.Pending() {
-		if old.Context != s.rollUpContext() || old.Commit == head {
+func (cr *commitReporter) endRollUps(ctx context.Context, head string) {
+	for _, old := range cr.cfg.Pending() {
+		if old.Context != cr.rollUpContext() || old.Commit == head {
 			continue
 		}
 		state := commitstatus.Success
 		pending := false
-		for _, posted := range s.cfg.Statuses(old.Commit) {
+		for _, posted := range cr.cfg.Statuses(old.Commit) {
 			if strings.HasPrefix(posted.Context, applyContext("")) {
 				state = worseState(state, posted.State)
 				pending = pending || posted.State == commitstatus.Pending
 			}
 		}
 		if !pending {
-			s.postStatus(ctx, commitstatus.Status{Commit: old.Commit, Context: old.Context, State: state, Description: fmt.Sprintf("no longer in progress; commit %.10s has the current state", head)})
+			cr.poster.postStatus(ctx, commitstatus.Status{Commit: old.Commit, Context: old.Context, State: state, Description: fmt.Sprintf("no longer in progress; commit %.10s has the current state", head)})
 		}
 	}
 }

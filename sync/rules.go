@@ -23,8 +23,8 @@ func (s *controller) recordProgress(ctx context.Context, head gitrepo.Commit, wa
 		return // a reconcile that a shutdown interrupted says nothing about the cluster
 	}
 	if r.Decision != nil && r.Decision.Override != "" && !r.Status.Reconcile.Gated {
-		s.postStatus(ctx, commitstatus.Status{Commit: head.Hash, Context: rulesContext, State: commitstatus.Success, Description: r.Decision.Reason.String()})
-		s.rollUpStale.Store(true)
+		s.poster.postStatus(ctx, commitstatus.Status{Commit: head.Hash, Context: rulesContext, State: commitstatus.Success, Description: r.Decision.Reason.String()})
+		s.reporter.rollUpStale.Store(true)
 	}
 	for _, name := range s.cfg.Promotion.Record(reconcile.PromotionOutcome(r, want)) {
 		s.cfg.Schedule.RequeueAt(name, time.Now())
@@ -33,55 +33,55 @@ func (s *controller) recordProgress(ctx context.Context, head gitrepo.Commit, wa
 
 // readRules reads the rules of a commit, and posts a status if they are invalid, have changed, or ask for approvals that may not be
 // enforced. If they cannot be read right now, it returns why. The caller must then not accept the commit yet.
-func (s *controller) readRules(ctx context.Context, commit gitrepo.Commit) (promotion.Rulebook, condition.Condition) {
-	book, err := s.cfg.Promotion.Read(commit.Hash)
+func (p *poller) readRules(ctx context.Context, commit gitrepo.Commit) (promotion.Rulebook, condition.Condition) {
+	book, err := p.cfg.Promotion.Read(commit.Hash)
 	if err != nil {
-		s.cfg.Log.Error("cannot read the rules", "commit", commit.Hash, "error", err)
+		p.cfg.Log.Error("cannot read the rules", "commit", commit.Hash, "error", err)
 		why := condition.Of(condition.CommitUnreadable, "why", err)
-		s.postFailure(ctx, commit.Hash, rulesContext, commitstatus.Error, why)
+		p.poster.postFailure(ctx, commit.Hash, rulesContext, commitstatus.Error, why)
 		return promotion.Rulebook{}, why
 	}
-	for _, p := range book.Problems {
-		s.cfg.Log.Error("problem", "at", p.String())
+	for _, problem := range book.Problems {
+		p.cfg.Log.Error("problem", "at", problem.String())
 	}
 	var unenforced condition.Condition
 	if book.Rules.HasApprovals() {
 		limited, cancel := context.WithTimeout(ctx, postTimeout)
-		unenforced = s.cfg.CheckEnforcement(limited)
+		unenforced = p.cfg.CheckEnforcement(limited)
 		cancel()
 	}
-	switch before := s.cfg.Promotion.CurrentRulebook(); {
+	switch before := p.cfg.Promotion.CurrentRulebook(); {
 	case len(book.Problems) > 0:
-		s.postFailure(ctx, commit.Hash, rulesContext, commitstatus.Failure, book.InvalidReason())
+		p.poster.postFailure(ctx, commit.Hash, rulesContext, commitstatus.Failure, book.InvalidReason())
 	case unenforced.Code != "": // not a failure, because the commit is applied
-		s.cfg.Log.Warn("approvals may not be enforced", "why", unenforced.String(), "code", unenforced.Code)
-		s.postStatus(ctx, commitstatus.Status{
+		p.cfg.Log.Warn("approvals may not be enforced", "why", unenforced.String(), "code", unenforced.Code)
+		p.poster.postStatus(ctx, commitstatus.Status{
 			Commit:      commit.Hash,
 			Context:     rulesContext,
 			State:       commitstatus.Success,
 			Description: commitstatus.Describe(unenforced.Prefix("warning: ")),
 		})
 	case book.Text != before.Text:
-		s.postStatus(ctx, commitstatus.Status{Commit: commit.Hash, Context: rulesContext, State: commitstatus.Success, Description: book.Summary()})
+		p.poster.postStatus(ctx, commitstatus.Status{Commit: commit.Hash, Context: rulesContext, State: commitstatus.Success, Description: book.Summary()})
 	}
 	return book, condition.Condition{}
 }
 
 // acceptRules gives the rules and the clusters of a newly read commit to the evaluator of quorate.yaml. It returns the clusters
-// that may no longer have to wait. The caller must hold s.mu.
-func (s *controller) acceptRules(commit gitrepo.Commit, book promotion.Rulebook, unmanaged []promotion.Cluster) []string {
+// that may no longer have to wait. The caller must hold p.set.mu.
+func (p *poller) acceptRules(commit gitrepo.Commit, book promotion.Rulebook, unmanaged []promotion.Cluster) []string {
 	var clusters []promotion.Cluster
-	for name, m := range s.clusters {
+	for name, m := range p.set.clusters {
 		if m.skipErr == nil {
-			clusters = append(clusters, promotion.Cluster{Name: name, Unit: m.unit, Path: m.want.File, Inputs: s.units[m.unit].Inputs, Digest: m.want.Digest})
+			clusters = append(clusters, promotion.Cluster{Name: name, Unit: m.unit, Path: m.want.File, Inputs: p.set.units[m.unit].Inputs, Digest: m.want.Digest})
 		}
 	}
-	for path, u := range s.units {
+	for path, u := range p.set.units {
 		if len(u.Errors()) > 0 {
 			clusters = append(clusters, describeInvalidUnit(path, u))
 		}
 	}
-	return s.cfg.Promotion.SetHead(commit, book, append(clusters, unmanaged...))
+	return p.cfg.Promotion.SetHead(commit, book, append(clusters, unmanaged...))
 }
 
 // describeInvalidUnit returns a placeholder cluster for a folder or file of invalid manifests. Clusters that must change after it

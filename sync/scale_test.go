@@ -117,7 +117,7 @@ func newFleet(t testing.TB, url string) fleet {
 
 // check reconciles all clusters sequentially.
 func (f fleet) check(ctx context.Context, reason schedule.Reason) {
-	for _, m := range f.clusters {
+	for _, m := range f.set.clusters {
 		f.reconcileAndReport(ctx, m, reason)
 	}
 	_ = f.session.Flush()
@@ -134,10 +134,10 @@ func heapMiB() float64 {
 func TestACheckOfUnchangedClustersWritesNothing(t *testing.T) {
 	repo := newLargeRepository(t, 3, 0)
 	f := newFleet(t, repo.dir)
-	must(f.poll(t.Context()))
+	must(f.poller.poll(t.Context()))
 	f.check(t.Context(), schedule.Poll)
 	repo.commit("main", "main", map[string]string{"README.md": "no cluster"})
-	must(f.poll(t.Context()))
+	must(f.poller.poll(t.Context()))
 	posted := len(f.poster.posted)
 	if err := os.RemoveAll(f.stateDir); err != nil {
 		t.Fatal(err)
@@ -146,7 +146,7 @@ func TestACheckOfUnchangedClustersWritesNothing(t *testing.T) {
 	if written, _ := filepath.Glob(filepath.Join(f.stateDir, "*")); len(written) > 0 || len(f.poster.posted) > posted {
 		t.Errorf("wrote %v and posted %v, want nothing", written, f.poster.posted[posted:])
 	}
-	if got := f.poster.last("quorate/apply"); got.Commit != f.head.Hash || got.Description != "3 clusters up to date" {
+	if got := f.poster.last("quorate/apply"); got.Commit != f.set.head.Hash || got.Description != "3 clusters up to date" {
 		t.Errorf("roll-up status = %+v, want 3 clusters up to date on the head commit", got)
 	}
 }
@@ -157,7 +157,7 @@ func BenchmarkLargeRepository(b *testing.B) {
 	repo := newLargeRepository(b, clusters, 50_000)
 	url := repo.serveHTTP()
 	poll := func(b *testing.B, f fleet, want int) {
-		if changed, err := f.poll(b.Context()); err != nil || len(changed) != want {
+		if changed, err := f.poller.poll(b.Context()); err != nil || len(changed) != want {
 			b.Fatalf("%d clusters changed, want %d: %v", len(changed), want, err)
 		}
 	}

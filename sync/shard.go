@@ -33,13 +33,13 @@ func normalizePath(folder string) string { return strings.TrimPrefix(path.Clean(
 // readUnmanagedClusters returns the clusters outside the service's folder, so that the rules do not take their environments for
 // empty. own are the units, each a folder or file of manifests, inside the folder. It adds an error to each of them that
 // duplicates a cluster outside.
-func (s *controller) readUnmanagedClusters(commit string, book promotion.Rulebook, own map[string]manifests.Unit) ([]promotion.Cluster, error) {
-	folder := s.cfg.Path
-	isStandalone := s.cfg.Shard == "" && book.Text == ""
+func (p *poller) readUnmanagedClusters(commit string, book promotion.Rulebook, own map[string]manifests.Unit) ([]promotion.Cluster, error) {
+	folder := p.cfg.Path
+	isStandalone := p.cfg.Shard == "" && book.Text == ""
 	if folder == "" || isStandalone {
 		return nil, nil
 	}
-	units, err := s.repoManifests.At(commit, book.Rules.StateStore)
+	units, err := p.repoManifests.At(commit, book.Rules.StateStore)
 	if err != nil {
 		return nil, fmt.Errorf("read the clusters outside of %s: %w", folder, err)
 	}

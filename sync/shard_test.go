@@ -61,10 +61,10 @@ func TestShardRefusesToFollowAnEnvironmentOutsideItsFolder(t *testing.T) {
 			env := &testEnv{}
 			env.branch.push("a", map[string]string{"east/prod": manifestNamed(cluster), c.folder: c.manifest})
 			east := newShard(t, env, "east")
-			east.acceptCommit(t.Context(), env.branch.head, book)
+			east.poller.acceptCommit(t.Context(), env.branch.head, book)
 			got := east.cfg.Promotion.Decide(t.Context(), promotion.Request{
 				Cluster: cluster,
-				Digest:  east.clusters[cluster].want.Digest,
+				Digest:  east.set.clusters[cluster].want.Digest,
 				Commit:  env.branch.head.Hash,
 				Risk:    diff.RiskQuorum,
 			})
@@ -110,7 +110,7 @@ func TestShardsShareALeaderOnlyForTheSameFolder(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		return r.sourceID()
+		return r.checkout.sourceID()
 	}
 	for folder, want := range map[string]bool{"./east/": true, "west": false, "": false} {
 		if got := sourceOf(folder) == sourceOf("east"); got != want {

@@ -3,6 +3,7 @@ package sync
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"slices"
 	"sync"
 	"time"
@@ -15,6 +16,12 @@ import (
 	"github.com/quorate/quorate/sync/status"
 )
 
+// A statusPoster posts commit statuses, and logs those that must be retried.
+type statusPoster struct {
+	next commitstatus.Poster
+	log  *slog.Logger
+}
+
 // postTimeout bounds one write of a status or an audit record, also during a shutdown.
 const postTimeout = 10 * time.Second
 
@@ -22,17 +29,17 @@ const postTimeout = 10 * time.Second
 func applyContext(cluster string) string { return "quorate/apply/" + cluster }
 
 // postApplyStatus posts the status that shows whether a commit was applied to a cluster.
-func (s *controller) postApplyStatus(ctx context.Context, commit, cluster string, state commitstatus.State, text string) {
-	s.postStatus(ctx, commitstatus.Status{Commit: commit, Context: applyContext(cluster), State: state, Description: text})
+func (p *statusPoster) postApplyStatus(ctx context.Context, commit, cluster string, state commitstatus.State, text string) {
+	p.postStatus(ctx, commitstatus.Status{Commit: commit, Context: applyContext(cluster), State: state, Description: text})
 }
 
 // postStatus posts a commit status. It does so even during a shutdown, because commits would otherwise stay pending forever. A
 // failure is only logged: the poster keeps the status and retries.
-func (s *controller) postStatus(ctx context.Context, posted commitstatus.Status) {
+func (p *statusPoster) postStatus(ctx context.Context, posted commitstatus.Status) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), postTimeout)
 	defer cancel()
-	if err := s.cfg.Poster.Post(ctx, posted); err != nil {
-		s.cfg.Log.Warn("status not posted yet", "context", posted.Context, "error", err)
+	if err := p.next.Post(ctx, posted); err != nil {
+		p.log.Warn("status not posted yet", "context", posted.Context, "error", err)
 	}
 }
 
@@ -53,35 +60,35 @@ func (w waitState) updated(s status.Status, now time.Time) waitState {
 // endPending ends a cluster's pending statuses on earlier commits. A commit with the same manifests gets the final result of this
 // commit. A commit with other manifests is immediately marked as superseded. That is posted as a success, because its author did
 // nothing wrong and no Git host has a state for it.
-func (s *controller) endPending(ctx context.Context, commit string, want desired.Cluster, state commitstatus.State, text string) {
+func (cr *commitReporter) endPending(ctx context.Context, commit string, want desired.Cluster, state commitstatus.State, text string) {
 	commits := []string{commit}
 	name := applyContext(want.Name)
-	for _, old := range slices.Backward(s.cfg.Pending()) {
+	for _, old := range slices.Backward(cr.cfg.Pending()) {
 		switch {
 		case old.Context != name || old.Commit == commit:
 			continue
-		case s.digestAt(old.Commit, want.Name) != want.Digest:
-			s.postApplyStatus(ctx, old.Commit, want.Name, commitstatus.Success, fmt.Sprintf("superseded by commit %.10s before it was applied", commit))
+		case cr.digestAt(old.Commit, want.Name) != want.Digest:
+			cr.poster.postApplyStatus(ctx, old.Commit, want.Name, commitstatus.Success, fmt.Sprintf("superseded by commit %.10s before it was applied", commit))
 		case state != commitstatus.Pending:
 			commits = append(commits, old.Commit) // its change may have been applied while a later commit was the head
-			s.postApplyStatus(ctx, old.Commit, want.Name, state, s.summarizeChanges(ctx, want, state, commits...)+text)
+			cr.poster.postApplyStatus(ctx, old.Commit, want.Name, state, cr.summarizeChanges(ctx, want, state, commits...)+text)
 		}
-		s.rollUpStale.Store(true) // the earlier commit's summary of all clusters may be able to end now
+		cr.rollUpStale.Store(true) // the earlier commit's summary of all clusters may be able to end now
 	}
 }
 
 // summarizeChanges returns the prefix of a success status, such as "applied 3 changes; ", for the given commits. It returns ""
 // for other states, for a deletion, or if the number is unknown. The number comes from the audit log, because the last reconcile
 // of a change has an empty plan and may have run in another process.
-func (s *controller) summarizeChanges(ctx context.Context, want desired.Cluster, state commitstatus.State, commits ...string) string {
-	if state != commitstatus.Success || s.cfg.Auditor == nil || want.Policy.Deletion {
+func (cr *commitReporter) summarizeChanges(ctx context.Context, want desired.Cluster, state commitstatus.State, commits ...string) string {
+	if state != commitstatus.Success || cr.cfg.Auditor == nil || want.Policy.Deletion {
 		return ""
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), postTimeout)
 	defer cancel()
-	switch n, err := s.cfg.Auditor.Changes(ctx, want.Name, commits...); {
+	switch n, err := cr.cfg.Auditor.Changes(ctx, want.Name, commits...); {
 	case err != nil:
-		s.cfg.Log.Warn("cannot read in the audit log what the commit changed", "cluster", want.Name, "error", err)
+		cr.cfg.Log.Warn("cannot read in the audit log what the commit changed", "cluster", want.Name, "error", err)
 		return ""
 	case n > 0:
 		return "applied " + printable.Count(n, "change") + "; "
@@ -100,9 +107,9 @@ type digestCache struct {
 const maxDigestCommits = 8
 
 // digestAt returns the digest of a cluster's manifests at a commit, or "" if they can no longer be read.
-func (s *controller) digestAt(commit, cluster string) string {
-	store := s.cfg.Promotion.CurrentRulebook().Rules.StateStore
-	cache := &s.digests
+func (cr *commitReporter) digestAt(commit, cluster string) string {
+	store := cr.cfg.Promotion.CurrentRulebook().Rules.StateStore
+	cache := &cr.digests
 	key := [2]string{commit, store}
 	cache.mu.Lock()
 	digest := cache.byCommit[key][cluster]
@@ -110,7 +117,7 @@ func (s *controller) digestAt(commit, cluster string) string {
 	if digest != "" {
 		return digest
 	}
-	units, _ := s.manifests.At(commit, store)
+	units, _ := cr.manifests.At(commit, store)
 	digests := map[string]string{}
 	for name, c := range manifests.Clusters(units) {
 		digests[name] = c.Digest
@@ -125,6 +132,6 @@ func (s *controller) digestAt(commit, cluster string) string {
 }
 
 // postFailure posts a status with the context name that says why a commit is not applied.
-func (s *controller) postFailure(ctx context.Context, commit, name string, state commitstatus.State, why condition.Condition) {
-	s.postStatus(ctx, commitstatus.Status{Commit: commit, Context: name, State: state, Description: commitstatus.Describe(why)})
+func (p *statusPoster) postFailure(ctx context.Context, commit, name string, state commitstatus.State, why condition.Condition) {
+	p.postStatus(ctx, commitstatus.Status{Commit: commit, Context: name, State: state, Description: commitstatus.Describe(why)})
 }

@@ -109,7 +109,7 @@ func (r *repository) newAuditRecorder() audit.Recorder {
 	if r.service.cfg.PlanOnly || r.service.elector.OnlyMonitors() {
 		return nil
 	}
-	return rolloutRecorder{r.service.board.WrapRecorder(r.auditLog, func(commit string) string { return r.describeCommit(commit).Subject }), r.rollouts}
+	return rolloutRecorder{r.service.board.WrapRecorder(r.auditLog, func(commit string) string { return r.checkout.describeCommit(commit).Subject }), r.rollouts.tracker}
 }
 
 // reportAuditPush shows in the UI, the API and the metrics how the last push of the audit log ended.
@@ -141,13 +141,4 @@ func (s *Service) publishPlan(p render.Page) (clusterURL, overviewURL string) {
 		return "", ""
 	}
 	return web.PlanPageURLs(s.cfg.Web.PublicURL, p.Head, p.Cluster)
-}
-
-// describeCommit returns the author and subject of a commit for the UI. They are empty if they cannot be read.
-func (r *repository) describeCommit(commit string) web.Commit {
-	if commit == "" {
-		return web.Commit{} // return early, to avoid waiting for a mirror that is being fetched
-	}
-	author, subject, _ := r.git.AuthorAndSubject(commit)
-	return web.Commit{Hash: commit, Subject: subject, Author: author}
 }

@@ -83,23 +83,37 @@ type Environment struct {
 	Schema desired.SchemaFunc
 }
 
-// A Provider opens the clients of clusters. It is safe for concurrent use.
+// A Provider assembles the planner and the applier of a cluster from its clients and kops. It is safe for concurrent use.
 type Provider struct {
+	*Accounts
+	connector *connector
+
+	// kopsMu guards renderer and registries, which are nil until kops is first needed.
+	kopsMu     sync.Mutex
+	renderer   *rendering.Renderer
+	registries rendering.Registries
+}
+
+// Accounts opens and caches the AWS clients and the state stores of clusters. It is safe for concurrent use.
+type Accounts struct {
 	cfg   Config
 	calls *awsapi.Calls
 	pool  *awsapi.Pool
 	cache sync.Map // values read from state stores and STS; see readThroughCache
 	// immutable caches data that never changes in AWS. Access it through cacheOf.
 	immutable *durable.Cache
-	// transports maps a cluster name to the HTTP transport that was last used for its Kubernetes API.
-	transports sync.Map
 
 	mu       sync.Mutex
 	accounts map[Account]*accountClients
 	clusters map[string]*clients
-	// renderer and registries are nil until kops is first needed.
-	renderer   *rendering.Renderer
-	registries rendering.Registries
+}
+
+// A connector finds the credentials and the route to a cluster's etcd members and Kubernetes API.
+type connector struct {
+	cfg      Config
+	accounts *Accounts
+	// transports maps a cluster name to the HTTP transport that was last used for its Kubernetes API.
+	transports sync.Map
 }
 
 // New creates a Provider. It makes no network call.
@@ -107,7 +121,15 @@ func New(cfg Config) *Provider {
 	if cfg.Environment.Now == nil {
 		cfg.Environment.Now = awsapi.Now
 	}
-	return &Provider{cfg: cfg, immutable: newAWSCache(cfg.Environment), calls: &awsapi.Calls{}, pool: awsapi.NewPool(cfg.RateLimit), accounts: map[Account]*accountClients{}, clusters: map[string]*clients{}}
+	accounts := &Accounts{
+		cfg:       cfg,
+		immutable: newAWSCache(cfg.Environment),
+		calls:     &awsapi.Calls{},
+		pool:      awsapi.NewPool(cfg.RateLimit),
+		accounts:  map[Account]*accountClients{},
+		clusters:  map[string]*clients{},
+	}
+	return &Provider{Accounts: accounts, connector: &connector{cfg: cfg, accounts: accounts}}
 }
 
 // Derive creates a Provider with different roles or permissions that shares p's connections, proxies and rate limits.
@@ -120,20 +142,20 @@ func (p *Provider) Derive(cfg Config) *Provider {
 }
 
 // Now returns the current time according to AWS's clock.
-func (p *Provider) Now() time.Time { return p.cfg.Environment.Now() }
+func (a *Accounts) Now() time.Time { return a.cfg.Environment.Now() }
 
 // AWSRequestCount returns the number of AWS requests sent so far, including retries.
-func (p *Provider) AWSRequestCount() int { return p.calls.Total() }
+func (a *Accounts) AWSRequestCount() int { return a.calls.Total() }
 
 // TrimClients drops all cached clients once there are clients for limit or more clusters. It bounds memory, because pull requests can
 // name any number of clusters.
-func (p *Provider) TrimClients(limit int) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if len(p.clusters) >= limit {
-		clear(p.clusters)
-		clear(p.accounts)
-		p.cache.Clear()
+func (a *Accounts) TrimClients(limit int) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if len(a.clusters) >= limit {
+		clear(a.clusters)
+		clear(a.accounts)
+		a.cache.Clear()
 	}
 }
 
@@ -146,16 +168,16 @@ type Account struct {
 }
 
 // AccountOf returns the region and role that are used for a cluster. It needs only the cluster's Name and Region.
-func (p *Provider) AccountOf(c desired.Cluster) Account {
-	return Account{c.Region, cmp.Or(p.cfg.Roles[c.Name], p.cfg.Role), cmp.Or(p.cfg.ExternalIDs[c.Name], p.cfg.ExternalID)}
+func (a *Accounts) AccountOf(c desired.Cluster) Account {
+	return Account{c.Region, cmp.Or(a.cfg.Roles[c.Name], a.cfg.Role), cmp.Or(a.cfg.ExternalIDs[c.Name], a.cfg.ExternalID)}
 }
 
 // awsOptions returns the options for read-only AWS clients that use the cluster's role in the given region.
-func (p *Provider) awsOptions(cluster, region string) awsapi.Options {
-	a := p.AccountOf(desired.Cluster{Name: cluster, Region: region})
+func (a *Accounts) awsOptions(cluster, region string) awsapi.Options {
+	account := a.AccountOf(desired.Cluster{Name: cluster, Region: region})
 	return awsapi.Options{
-		Region: region, RoleARN: a.Role, ExternalID: a.ExternalID, SessionName: sessionName(""),
-		Pool: p.pool, Calls: p.calls, OnResponse: p.cfg.OnResponse, HTTP: p.cfg.Environment.HTTP, MaxBackoff: p.cfg.Environment.MaxBackoff,
+		Region: region, RoleARN: account.Role, ExternalID: account.ExternalID, SessionName: sessionName(""),
+		Pool: a.pool, Calls: a.calls, OnResponse: a.cfg.OnResponse, HTTP: a.cfg.Environment.HTTP, MaxBackoff: a.cfg.Environment.MaxBackoff,
 	}
 }
 
@@ -192,47 +214,47 @@ func (c *clients) leaseDeadline() time.Time {
 }
 
 // clusterClients returns the cached clients of a cluster, and creates them on first use.
-func (p *Provider) clusterClients(ctx context.Context, cluster desired.Cluster) (*clients, error) {
-	shared, err := p.accountClients(ctx, cluster)
+func (a *Accounts) clusterClients(ctx context.Context, cluster desired.Cluster) (*clients, error) {
+	shared, err := a.accountClients(ctx, cluster)
 	if err != nil {
 		return nil, err
 	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
+	a.mu.Lock()
+	defer a.mu.Unlock()
 	key := cluster.Region + "/" + cluster.Name
-	if p.clusters[key] == nil {
-		p.clusters[key] = &clients{accountClients: shared}
+	if a.clusters[key] == nil {
+		a.clusters[key] = &clients{accountClients: shared}
 	}
-	return p.clusters[key], nil
+	return a.clusters[key], nil
 }
 
 // accountClients returns the cached clients of the cluster's [Account], and creates them on first use.
-func (p *Provider) accountClients(ctx context.Context, cluster desired.Cluster) (*accountClients, error) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	key := p.AccountOf(cluster)
-	if p.accounts[key] == nil {
-		reader, err := awsapi.Load(ctx, p.awsOptions(cluster.Name, cluster.Region))
+func (a *Accounts) accountClients(ctx context.Context, cluster desired.Cluster) (*accountClients, error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	key := a.AccountOf(cluster)
+	if a.accounts[key] == nil {
+		reader, err := awsapi.Load(ctx, a.awsOptions(cluster.Name, cluster.Region))
 		if err != nil {
 			return nil, err
 		}
 		location := desired.Cluster{Name: cluster.Name, Region: cluster.Region}
-		p.accounts[key] = &accountClients{
+		a.accounts[key] = &accountClients{
 			reader:    reader,
 			balancers: actual.NewBalancers(),
-			stores:    p.Buckets(location),
-			notes:     p.WritableBuckets(location),
+			stores:    a.Buckets(location),
+			notes:     a.WritableBuckets(location),
 		}
 	}
-	return p.accounts[key], nil
+	return a.accounts[key], nil
 }
 
 // newWriteClients returns AWS clients that can change the cluster while its lease is held. An assumed role gets a new session for
 // each commit.
-func (p *Provider) newWriteClients(ctx context.Context, c *clients, cluster desired.Cluster, commit string) (awsapi.Clients, error) {
-	o := p.awsOptions(cluster.Name, cluster.Region)
+func (a *Accounts) newWriteClients(ctx context.Context, c *clients, cluster desired.Cluster, commit string) (awsapi.Clients, error) {
+	o := a.awsOptions(cluster.Name, cluster.Region)
 	o.SessionName = sessionName(commit)
-	if !p.cfg.ReadOnly {
+	if !a.cfg.ReadOnly {
 		o.Guard = c.requireLease
 		o.LeaseDeadline = c.leaseDeadline
 	}
@@ -249,19 +271,19 @@ func sessionName(commit string) string {
 }
 
 // Buckets opens state stores for reading, with the role of the cluster.
-func (p *Provider) Buckets(cluster desired.Cluster) *kopsstore.Buckets {
+func (a *Accounts) Buckets(cluster desired.Cluster) *kopsstore.Buckets {
 	return kopsstore.NewBuckets(cluster.Region, func(ctx context.Context, region string) (awsapi.Clients, error) {
-		return awsapi.Load(ctx, p.awsOptions(cluster.Name, region))
+		return awsapi.Load(ctx, a.awsOptions(cluster.Name, region))
 	})
 }
 
 // WritableBuckets opens state stores for writing without a lease. The only mutating calls allowed are PutObject and DeleteObject.
-func (p *Provider) WritableBuckets(cluster desired.Cluster) *kopsstore.Buckets {
+func (a *Accounts) WritableBuckets(cluster desired.Cluster) *kopsstore.Buckets {
 	return kopsstore.NewBuckets(cluster.Region, func(ctx context.Context, region string) (awsapi.Clients, error) {
-		o := p.awsOptions(cluster.Name, region)
+		o := a.awsOptions(cluster.Name, region)
 		o.MaxAttempts = 3
 		o.MaxBackoff = min(cmp.Or(o.MaxBackoff, time.Second), time.Second)
-		if !p.cfg.ReadOnly {
+		if !a.cfg.ReadOnly {
 			o.Guard = allowObjectWrites
 		}
 		return awsapi.Load(ctx, o)
@@ -276,8 +298,8 @@ func allowObjectWrites(_ context.Context, operation string) error {
 }
 
 // Notes opens the .quorate folder beside the cluster's folder in its state store.
-func (p *Provider) Notes(ctx context.Context, cluster desired.Cluster) (kopsstore.Notes, error) {
-	c, err := p.clusterClients(ctx, cluster)
+func (a *Accounts) Notes(ctx context.Context, cluster desired.Cluster) (kopsstore.Notes, error) {
+	c, err := a.clusterClients(ctx, cluster)
 	if err != nil {
 		return nil, err
 	}
@@ -285,8 +307,8 @@ func (p *Provider) Notes(ctx context.Context, cluster desired.Cluster) (kopsstor
 }
 
 // Events returns a function that queries CloudTrail for who changed a resource of the cluster.
-func (p *Provider) Events(ctx context.Context, cluster desired.Cluster) (drift.Events, error) {
-	c, err := p.clusterClients(ctx, cluster)
+func (a *Accounts) Events(ctx context.Context, cluster desired.Cluster) (drift.Events, error) {
+	c, err := a.clusterClients(ctx, cluster)
 	if err != nil {
 		return nil, err
 	}
@@ -314,8 +336,8 @@ const cacheTTL = 5 * time.Minute
 // readThroughCache returns the cached value for key, and calls read if it is missing or expired. If ctx is from [WithCachedKeys],
 // as for health probes, entries never expire and a cached access-denied error is returned too. Otherwise a denied read is always
 // retried.
-func readThroughCache[T any](ctx context.Context, p *Provider, key string, read func() (T, error)) (T, error) {
-	if found, ok := p.cache.Load(key); ok {
+func readThroughCache[T any](ctx context.Context, a *Accounts, key string, read func() (T, error)) (T, error) {
+	if found, ok := a.cache.Load(key); ok {
 		entry := found.(cacheEntry)
 		acceptsStale := ctx.Value(cachedKeysKey{}) != nil
 		isFresh := entry.denied == nil && time.Now().Before(entry.expires)
@@ -325,7 +347,7 @@ func readThroughCache[T any](ctx context.Context, p *Provider, key string, read 
 	}
 	value, err := read()
 	if _, denied := awsapi.DeniedAction(err); err == nil || denied {
-		p.cache.Store(key, cacheEntry{value, err, time.Now().Add(cacheTTL)})
+		a.cache.Store(key, cacheEntry{value, err, time.Now().Add(cacheTTL)})
 	}
 	return value, err
 }

@@ -23,12 +23,12 @@ func TestKubernetesClientUsesStateStoreKeysOnlyIfAllowed(t *testing.T) {
 		return d.DialContext(ctx, network, strings.TrimPrefix(k8s.Config.Host, "https://"))
 	}}})
 
-	if k, err := r.openKubernetes(t.Context(), cluster); k != nil || err != nil || len(region.Calls()) > 0 {
+	if k, err := r.connector.openKubernetes(t.Context(), cluster); k != nil || err != nil || len(region.Calls()) > 0 {
 		t.Fatalf("without UseKeys: client = %v, error = %v, AWS calls = %v; want none", k, err, region.Calls())
 	}
-	r.cfg.UseKeys = true
+	r.connector.cfg.UseKeys = true
 	for range 2 {
-		k, err := r.openKubernetes(t.Context(), cluster)
+		k, err := r.connector.openKubernetes(t.Context(), cluster)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -10,17 +10,17 @@ import (
 
 // Backups returns a client that lists and verifies a cluster's etcd backups. It needs only the cluster's Name, Region and
 // ConfigBase.
-func (p *Provider) Backups(ctx context.Context, cluster desired.Cluster) (backups.Client, error) {
-	c, err := p.clusterClients(ctx, cluster)
+func (a *Accounts) Backups(ctx context.Context, cluster desired.Cluster) (backups.Client, error) {
+	c, err := a.clusterClients(ctx, cluster)
 	if err != nil {
 		return backups.Client{}, err
 	}
-	store, err := p.ClusterStore(ctx, cluster)
-	return backups.Client{Buckets: c.stores, State: store, Now: p.Now}, err
+	store, err := a.ClusterStore(ctx, cluster)
+	return backups.Client{Buckets: c.stores, State: store, Now: a.Now}, err
 }
 
-func (p *Provider) loadBackups(ctx context.Context, settings desired.Settings) ([]backups.Status, error) {
-	client, err := p.Backups(ctx, settings.Cluster())
+func (a *Accounts) loadBackups(ctx context.Context, settings desired.Settings) ([]backups.Status, error) {
+	client, err := a.Backups(ctx, settings.Cluster())
 	if err != nil {
 		return nil, err
 	}
@@ -28,8 +28,8 @@ func (p *Provider) loadBackups(ctx context.Context, settings desired.Settings) (
 }
 
 // EtcdSnapshots lists the EBS snapshots of the cluster's etcd volumes.
-func (p *Provider) EtcdSnapshots(ctx context.Context, cluster desired.Cluster) ([]actual.Snapshot, error) {
-	c, err := p.clusterClients(ctx, cluster)
+func (a *Accounts) EtcdSnapshots(ctx context.Context, cluster desired.Cluster) ([]actual.Snapshot, error) {
+	c, err := a.clusterClients(ctx, cluster)
 	if err != nil {
 		return nil, err
 	}

@@ -23,6 +23,6 @@ func newAWSCache(e Environment) *durable.Cache {
 
 // cacheOf returns the AWS cache scoped to the endpoint and the cluster's role, so that one role cannot see what only another may
 // read.
-func (p *Provider) cacheOf(cluster string) durable.EncryptedCache {
-	return durable.EncryptedCache{Cache: p.immutable, Scope: os.Getenv("AWS_ENDPOINT_URL") + " " + cmp.Or(p.cfg.Roles[cluster], p.cfg.Role)}
+func (a *Accounts) cacheOf(cluster string) durable.EncryptedCache {
+	return durable.EncryptedCache{Cache: a.immutable, Scope: os.Getenv("AWS_ENDPOINT_URL") + " " + cmp.Or(a.cfg.Roles[cluster], a.cfg.Role)}
 }

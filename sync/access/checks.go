@@ -26,7 +26,7 @@ const checkTimeout = 10 * time.Second
 
 // EvaluateChecks evaluates CloudWatch alarms and Prometheus queries, and returns the results in the order of checks. A check that
 // cannot be evaluated has the state Unknown.
-func (p *Provider) EvaluateChecks(ctx context.Context, cluster desired.Cluster, checks []rules.Check) []rollout.CheckResult {
+func (a *Accounts) EvaluateChecks(ctx context.Context, cluster desired.Cluster, checks []rules.Check) []rollout.CheckResult {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	results := make([]rollout.CheckResult, len(checks))
@@ -36,7 +36,7 @@ func (p *Provider) EvaluateChecks(ctx context.Context, cluster desired.Cluster, 
 			r := &results[i]
 			check = check.ForCluster(cluster.Name)
 			if check.Alarm != "" {
-				r.State, r.Message = p.evaluateAlarm(ctx, cluster, check.Alarm)
+				r.State, r.Message = a.evaluateAlarm(ctx, cluster, check.Alarm)
 			} else {
 				r.State, r.Message = evaluateQuery(ctx, check)
 			}
@@ -47,8 +47,8 @@ func (p *Provider) EvaluateChecks(ctx context.Context, cluster desired.Cluster, 
 	return results
 }
 
-func (p *Provider) evaluateAlarm(ctx context.Context, cluster desired.Cluster, name string) (rollout.CheckState, string) {
-	c, err := p.clusterClients(ctx, cluster)
+func (a *Accounts) evaluateAlarm(ctx context.Context, cluster desired.Cluster, name string) (rollout.CheckState, string) {
+	c, err := a.clusterClients(ctx, cluster)
 	if err != nil {
 		return rollout.CheckUnknown, awsapi.Explain(err)
 	}

@@ -314,7 +314,7 @@ func (d *doctor) checkKubernetes(ctx context.Context) []findings.Finding {
 	if _, skipped := d.observeControlPlane(ctx); skipped != nil {
 		return skipped
 	}
-	api, err := d.openKubernetes(ctx, d.cluster)
+	api, err := d.connector.openKubernetes(ctx, d.cluster)
 	if err != nil {
 		return d.downgradeIfPlanOnly(errorFinding(err, "correct --kubeconfig or --proxy, or "+grantKeysAction))
 	}
@@ -333,7 +333,7 @@ func (d *doctor) checkEtcd(ctx context.Context) (found []findings.Finding) {
 	if skipped != nil {
 		return skipped
 	}
-	c, err := d.connect(ctx, d.cluster)
+	c, err := d.connector.connect(ctx, d.cluster)
 	if err != nil {
 		return d.downgradeIfPlanOnly(errorFinding(err, "correct --kubeconfig or --proxy, or "+grantKeysAction))
 	}

@@ -22,21 +22,21 @@ const forwardTimeout = 5 * time.Second
 
 // newEtcdProber returns a prober for the cluster's etcd members. It connects through the Kubernetes API if nodes is not nil, and
 // directly otherwise. Its TLS field is nil if the CA keys are not available.
-func (p *Provider) newEtcdProber(ctx context.Context, cluster desired.Cluster, nodes *kube.Cluster) (etcdclient.Prober, error) {
-	dial, err := p.newInstanceDialer(cluster.Name)
-	prober := etcdclient.Prober{Dial: blockingDialer(dial), ProbeInterval: p.cfg.Environment.ProbeInterval, Timeout: p.cfg.Environment.ProbeTimeout}
-	if err != nil || !p.cfg.UseKeys {
+func (n *connector) newEtcdProber(ctx context.Context, cluster desired.Cluster, nodes *kube.Cluster) (etcdclient.Prober, error) {
+	dial, err := n.newInstanceDialer(cluster.Name)
+	prober := etcdclient.Prober{Dial: blockingDialer(dial), ProbeInterval: n.cfg.Environment.ProbeInterval, Timeout: n.cfg.Environment.ProbeTimeout}
+	if err != nil || !n.cfg.UseKeys {
 		return prober, err
 	}
-	prober.TLS, err = p.etcdTLS(ctx, cluster)
+	prober.TLS, err = n.etcdTLS(ctx, cluster)
 	if errors.Is(err, fs.ErrNotExist) {
 		return prober, nil // the CA does not exist yet, so there are no members
 	}
 	if err != nil {
-		return prober, p.keyError(err)
+		return prober, n.keyError(err)
 	}
 	if nodes != nil {
-		ports := kube.PortForwarder{Cluster: *nodes, Config: func(ctx context.Context) (*rest.Config, error) { return p.streamConfig(ctx, cluster) }}
+		ports := kube.PortForwarder{Cluster: *nodes, Config: func(ctx context.Context) (*rest.Config, error) { return n.streamConfig(ctx, cluster) }}
 		prober.Forward = ports.Dial
 		prober.Timeout = forwardTimeout
 	}
@@ -45,15 +45,15 @@ func (p *Provider) newEtcdProber(ctx context.Context, cluster desired.Cluster, n
 
 // etcdTLS returns a TLS configuration with client certificates for all of the cluster's etcd clusters. Cilium's etcd has its own
 // CA.
-func (p *Provider) etcdTLS(ctx context.Context, cluster desired.Cluster) (*tls.Config, error) {
-	return readThroughCache(ctx, p, "etcd/"+cluster.ConfigBase+"/"+cluster.Name, func() (*tls.Config, error) {
+func (n *connector) etcdTLS(ctx context.Context, cluster desired.Cluster) (*tls.Config, error) {
+	return readThroughCache(ctx, n.accounts, "etcd/"+cluster.ConfigBase+"/"+cluster.Name, func() (*tls.Config, error) {
 		purposes := []kopskeys.Purpose{kopskeys.Etcd("main")}
 		if cluster.HasEtcd("cilium") {
 			purposes = append(purposes, kopskeys.Etcd("cilium"))
 		}
 		var authorities []kopskeys.Authority
 		for _, purpose := range purposes {
-			a, err := p.openCA(ctx, cluster, purpose)
+			a, err := n.openCA(ctx, cluster, purpose)
 			if err != nil {
 				return nil, err
 			}
@@ -64,8 +64,8 @@ func (p *Provider) etcdTLS(ctx context.Context, cluster desired.Cluster) (*tls.C
 }
 
 // openCA reads a CA with its private key.
-func (p *Provider) openCA(ctx context.Context, cluster desired.Cluster, purpose kopskeys.Purpose) (kopskeys.Authority, error) {
-	c, err := p.clusterClients(ctx, cluster)
+func (n *connector) openCA(ctx context.Context, cluster desired.Cluster, purpose kopskeys.Purpose) (kopskeys.Authority, error) {
+	c, err := n.accounts.clusterClients(ctx, cluster)
 	if err != nil {
 		return kopskeys.Authority{}, err
 	}

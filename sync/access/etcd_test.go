@@ -63,15 +63,15 @@ func TestEtcdClientUsesStateStoreKeysOnlyIfAllowed(t *testing.T) {
 	}
 
 	r := New(Config{Kubeconfig: kubeconfig})
-	nodes, err := r.openKubernetes(t.Context(), cluster)
+	nodes, err := r.connector.openKubernetes(t.Context(), cluster)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if p, err := r.newEtcdProber(t.Context(), cluster, nodes); err != nil || p.TLS != nil || p.Forward != nil || len(region.Calls()) > 0 {
+	if p, err := r.connector.newEtcdProber(t.Context(), cluster, nodes); err != nil || p.TLS != nil || p.Forward != nil || len(region.Calls()) > 0 {
 		t.Fatalf("without UseKeys: prober = %+v, error = %v, AWS calls = %v; want no TLS, no forwarding and no calls", p, err, region.Calls())
 	}
-	r.cfg.UseKeys = true
-	p, err := r.newEtcdProber(t.Context(), cluster, nodes)
+	r.connector.cfg.UseKeys = true
+	p, err := r.connector.newEtcdProber(t.Context(), cluster, nodes)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,7 +13,7 @@ import (
 // Disconnect closes the idle connections to a cluster's Kubernetes API. A service with many clusters would otherwise keep one
 // open for each cluster that was checked in the last 90 seconds.
 func (p *Provider) Disconnect(cluster string) {
-	if transport, found := p.transports.LoadAndDelete(cluster); found {
+	if transport, found := p.connector.transports.LoadAndDelete(cluster); found {
 		utilnet.CloseIdleConnectionsFor(transport.(http.RoundTripper))
 	}
 }

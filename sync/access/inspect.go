@@ -116,7 +116,7 @@ func newFact[T any](value T, err error) findings.Fact[T] {
 
 // readAPIVersion also fails if the observation has no nodes and pods to compare the version with.
 func (x Inspector) readAPIVersion(ctx context.Context, cluster desired.Cluster, seen actual.Observation) (string, error) {
-	c, err := x.Provider.connect(ctx, cluster)
+	c, err := x.Provider.connector.connect(ctx, cluster)
 	switch api, hasAccess := c.nodes.(*kube.Cluster); {
 	case err != nil || seen.Kubernetes.Err != nil:
 		return "", errors.Join(err, seen.Kubernetes.Err)
@@ -175,7 +175,7 @@ func (x Inspector) readBackupStore(ctx context.Context, cluster desired.Cluster,
 func (x Inspector) Certificates(ctx context.Context, cluster desired.Cluster, instances []topology.Instance) (found findings.Certificates) {
 	ctx, cancel := context.WithTimeout(ctx, factTimeout)
 	defer cancel()
-	c, err := x.Provider.connect(ctx, cluster)
+	c, err := x.Provider.connector.connect(ctx, cluster)
 	if err != nil {
 		return findings.Certificates{CACertificates: newFact[[]*x509.Certificate](nil, err)}
 	}

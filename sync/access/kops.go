@@ -32,8 +32,8 @@ func (p *Provider) Renderer() (bootfiles.Renderer, error) {
 // InstalledKopsRenderer returns the shared renderer that runs the installed kops binaries. It caches their output in the user's cache
 // directory.
 func (p *Provider) InstalledKopsRenderer() (*rendering.Renderer, error) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
+	p.kopsMu.Lock()
+	defer p.kopsMu.Unlock()
 	if p.renderer != nil {
 		return p.renderer, nil
 	}
@@ -100,8 +100,8 @@ func (p *Provider) newKops(ctx context.Context, cluster desired.Cluster) (reconc
 }
 
 // lookupAccount returns the ID and partition of the AWS account that the cluster's credentials belong to. The result is cached.
-func (p *Provider) lookupAccount(ctx context.Context, api *sts.Client, cluster string) (bootfiles.Account, error) {
-	return readThroughCache(ctx, p, "account/"+cluster, func() (bootfiles.Account, error) {
+func (a *Accounts) lookupAccount(ctx context.Context, api *sts.Client, cluster string) (bootfiles.Account, error) {
+	return readThroughCache(ctx, a, "account/"+cluster, func() (bootfiles.Account, error) {
 		out, err := api.GetCallerIdentity(ctx, &sts.GetCallerIdentityInput{})
 		if err != nil {
 			return bootfiles.Account{}, err

@@ -30,20 +30,20 @@ import (
 // openKubernetes opens the cluster's Kubernetes API. It uses --kubeconfig, or else a client certificate signed with the CA in the
 // state store. It returns nil if neither is allowed or has credentials for the cluster. It never falls back to a default
 // kubeconfig, because a service must not act with credentials that it merely finds.
-func (p *Provider) openKubernetes(ctx context.Context, cluster desired.Cluster) (*kube.Cluster, error) {
-	config, err := p.loadKubeconfig(cluster.Name)
+func (n *connector) openKubernetes(ctx context.Context, cluster desired.Cluster) (*kube.Cluster, error) {
+	config, err := n.loadKubeconfig(cluster.Name)
 	if err != nil {
 		return nil, fmt.Errorf("--kubeconfig: %w", err)
 	}
-	if config == nil && p.cfg.UseKeys {
-		admin, err := p.loadAdminAccess(ctx, cluster)
+	if config == nil && n.cfg.UseKeys {
+		admin, err := n.loadAdminAccess(ctx, cluster)
 		switch {
 		case errors.Is(err, fs.ErrNotExist):
 			return nil, nil // the CA does not exist yet, so there are no instances
 		case awsapi.IsNotFound(err):
 			admin.config.Host = "https://api." + cluster.Name // unreachable until the load balancer is created
 		case err != nil:
-			return nil, p.keyError(err)
+			return nil, n.keyError(err)
 		}
 		config = rest.CopyConfig(&admin.config)
 	}
@@ -53,23 +53,23 @@ func (p *Provider) openKubernetes(ctx context.Context, cluster desired.Cluster) 
 	config.UserAgent = "quorate"
 	config.QPS = -1 // no client-side rate limit; the API server throttles requests itself
 	config.Wrap(func(next http.RoundTripper) http.RoundTripper {
-		p.transports.Store(cluster.Name, next)
+		n.transports.Store(cluster.Name, next)
 		return blockingTransport{quickRetryTransport{next}}
 	})
 	client, err := kubernetes.NewForConfig(config)
 	if err != nil {
 		return nil, fmt.Errorf("open the Kubernetes API of %s: %w", cluster.Name, err)
 	}
-	k := kube.New(client, p.cfg.Environment.Now)
+	k := kube.New(client, n.cfg.Environment.Now)
 	return &k, nil
 }
 
 // keyError converts an error from reading CA keys for the user. It returns nil if access was denied and RequireKeys is not set,
 // because the caller that needs the keys reports their absence. Otherwise it prefixes the error with --keys-from-state, unless it
 // is a general AWS failure that any other call would have had too.
-func (p *Provider) keyError(err error) error {
+func (n *connector) keyError(err error) error {
 	_, denied := awsapi.DeniedAction(err)
-	if denied && !p.cfg.RequireKeys {
+	if denied && !n.cfg.RequireKeys {
 		return nil
 	}
 	if awsapi.IsCredentialsError(err) || !denied && awsapi.Code(err) != "" {
@@ -83,17 +83,17 @@ func (p *Provider) keyError(err error) error {
 //
 // A single file must have a context named after the cluster, as `kops export kubeconfig` writes it. A directory has one file for
 // each cluster, like a mounted secret. If such a file has no context with the cluster's name, its current context is used.
-func (p *Provider) loadKubeconfig(cluster string) (*rest.Config, error) {
-	if p.cfg.Kubeconfig == "" {
+func (n *connector) loadKubeconfig(cluster string) (*rest.Config, error) {
+	if n.cfg.Kubeconfig == "" {
 		return nil, nil
 	}
-	info, err := os.Stat(p.cfg.Kubeconfig)
+	info, err := os.Stat(n.cfg.Kubeconfig)
 	if err != nil {
 		return nil, err
 	}
-	files := []string{p.cfg.Kubeconfig}
+	files := []string{n.cfg.Kubeconfig}
 	if info.IsDir() {
-		files = []string{filepath.Join(p.cfg.Kubeconfig, cluster), filepath.Join(p.cfg.Kubeconfig, cluster+".yaml")}
+		files = []string{filepath.Join(n.cfg.Kubeconfig, cluster), filepath.Join(n.cfg.Kubeconfig, cluster+".yaml")}
 	}
 	for _, name := range files {
 		file, err := clientcmd.LoadFromFile(name)
@@ -102,9 +102,9 @@ func (p *Provider) loadKubeconfig(cluster string) (*rest.Config, error) {
 		case err != nil:
 			return nil, err
 		case file.Contexts[cluster] != nil:
-			return p.buildConfig(file, cluster, cluster)
+			return n.buildConfig(file, cluster, cluster)
 		case info.IsDir():
-			return p.buildConfig(file, file.CurrentContext, cluster)
+			return n.buildConfig(file, file.CurrentContext, cluster)
 		}
 	}
 	return nil, nil
@@ -112,8 +112,8 @@ func (p *Provider) loadKubeconfig(cluster string) (*rest.Config, error) {
 
 // buildConfig builds the client configuration for one context of a kubeconfig. The file's proxy-url takes precedence over
 // --proxy. With neither, client-go follows HTTPS_PROXY and NO_PROXY.
-func (p *Provider) buildConfig(file *clientcmdapi.Config, context, cluster string) (*rest.Config, error) {
-	proxy, err := p.findProxy(cluster)
+func (n *connector) buildConfig(file *clientcmdapi.Config, context, cluster string) (*rest.Config, error) {
+	proxy, err := n.findProxy(cluster)
 	if err != nil {
 		return nil, err
 	}
@@ -154,22 +154,22 @@ type adminAccess struct {
 }
 
 // loadAdminAccess returns the cluster's cached adminAccess, with config.Host set to the first server that is reachable.
-func (p *Provider) loadAdminAccess(ctx context.Context, cluster desired.Cluster) (adminAccess, error) {
-	a, err := readThroughCache(ctx, p, fmt.Sprint("kubernetes/", cluster.Name, cluster.ConfigBase, cluster.API, cluster.Balancer()), func() (adminAccess, error) {
-		authority, err := p.openCA(ctx, cluster, kopskeys.Kubernetes)
+func (n *connector) loadAdminAccess(ctx context.Context, cluster desired.Cluster) (adminAccess, error) {
+	a, err := readThroughCache(ctx, n.accounts, fmt.Sprint("kubernetes/", cluster.Name, cluster.ConfigBase, cluster.API, cluster.Balancer()), func() (adminAccess, error) {
+		authority, err := n.openCA(ctx, cluster, kopskeys.Kubernetes)
 		if err != nil {
 			return adminAccess{}, err
 		}
-		servers, err := p.apiServers(ctx, cluster)
+		servers, err := n.apiServers(ctx, cluster)
 		if err != nil {
 			return adminAccess{}, err
 		}
-		proxy, err := p.chooseAPIProxy(cluster.Name)
+		proxy, err := n.chooseAPIProxy(cluster.Name)
 		if err != nil {
 			return adminAccess{}, err
 		}
 		transport := authority.Transport(nil, proxy, time.Now)
-		if dial := p.cfg.Environment.Dial; dial != nil { // a simulated network has no proxy
+		if dial := n.cfg.Environment.Dial; dial != nil { // a simulated network has no proxy
 			transport = authority.Transport(dial, nil, time.Now)
 		}
 		return adminAccess{authority.PEMSource(time.Now), rest.Config{Transport: transport, Proxy: proxy}, servers}, nil
@@ -182,9 +182,9 @@ func (p *Provider) loadAdminAccess(ctx context.Context, cluster desired.Cluster)
 
 // apiServers returns the candidate URLs of the API: the earlier endpoints first, and the desired one last. A new name or port
 // works only after the change that introduces it is applied, and applying that change may need the API.
-func (p *Provider) apiServers(ctx context.Context, cluster desired.Cluster) (servers []string, err error) {
+func (n *connector) apiServers(ctx context.Context, cluster desired.Cluster) (servers []string, err error) {
 	var accepted desired.Settings
-	if store, err := p.ClusterStore(ctx, cluster); err == nil {
+	if store, err := n.accounts.ClusterStore(ctx, cluster); err == nil {
 		accepted, _, _ = reconcile.AcceptedSettings(ctx, store) // the planner reports an error
 	}
 	for _, endpoint := range []*desired.APIEndpoint{accepted.PreviousAPI, &accepted.APIEndpoint} {
@@ -192,11 +192,11 @@ func (p *Provider) apiServers(ctx context.Context, cluster desired.Cluster) (ser
 			continue
 		}
 		running := desired.Settings{Name: cluster.Name, Region: cluster.Region, APIEndpoint: *endpoint}.Cluster()
-		if server, err := p.apiServer(ctx, running); err == nil { // its load balancer may be gone by now
+		if server, err := n.apiServer(ctx, running); err == nil { // its load balancer may be gone by now
 			servers = append(servers, server)
 		}
 	}
-	wanted, err := p.apiServer(ctx, cluster)
+	wanted, err := n.apiServer(ctx, cluster)
 	if err == nil {
 		servers = append(servers, wanted)
 	}
@@ -231,11 +231,11 @@ func firstReachableServer(ctx context.Context, transport http.RoundTripper, serv
 
 // streamConfig returns the client configuration for streaming connections such as port forwarding. client-go accepts no custom
 // transport for those, so the configuration carries the certificates itself.
-func (p *Provider) streamConfig(ctx context.Context, cluster desired.Cluster) (*rest.Config, error) {
-	if config, err := p.loadKubeconfig(cluster.Name); config != nil || err != nil {
+func (n *connector) streamConfig(ctx context.Context, cluster desired.Cluster) (*rest.Config, error) {
+	if config, err := n.loadKubeconfig(cluster.Name); config != nil || err != nil {
 		return config, err
 	}
-	admin, err := p.loadAdminAccess(ctx, cluster)
+	admin, err := n.loadAdminAccess(ctx, cluster)
 	if err != nil {
 		return nil, err
 	}
@@ -250,7 +250,7 @@ const tlsPassthroughPort = 8443
 
 // apiServer returns the API URL as kops writes it into a kubeconfig. It uses the cluster's DNS name, or the load balancer's if
 // the cluster has no DNS.
-func (p *Provider) apiServer(ctx context.Context, cluster desired.Cluster) (string, error) {
+func (n *connector) apiServer(ctx context.Context, cluster desired.Cluster) (string, error) {
 	host := cluster.API
 	port := ""
 	if cluster.Balancer().TerminatesTLS {
@@ -258,7 +258,7 @@ func (p *Provider) apiServer(ctx context.Context, cluster desired.Cluster) (stri
 	}
 	if host == "" {
 		var err error
-		if host, err = p.lookupBalancerDNSName(ctx, cluster); err != nil {
+		if host, err = n.lookupBalancerDNSName(ctx, cluster); err != nil {
 			return "", err
 		}
 	}
@@ -266,8 +266,8 @@ func (p *Provider) apiServer(ctx context.Context, cluster desired.Cluster) (stri
 }
 
 // lookupBalancerDNSName returns the DNS name of the load balancer in front of the API servers.
-func (p *Provider) lookupBalancerDNSName(ctx context.Context, cluster desired.Cluster) (string, error) {
-	c, err := p.clusterClients(ctx, cluster)
+func (n *connector) lookupBalancerDNSName(ctx context.Context, cluster desired.Cluster) (string, error) {
+	c, err := n.accounts.clusterClients(ctx, cluster)
 	if err != nil {
 		return "", err
 	}

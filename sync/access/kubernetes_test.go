@@ -65,7 +65,7 @@ func stateBucket(t *testing.T, objects map[string]string) *awssim.Region {
 func TestMissingCAKeyYieldsNoClientAndNoError(t *testing.T) {
 	stateBucket(t, nil)
 	r := New(Config{UseKeys: true, RequireKeys: true})
-	if k, err := r.openKubernetes(t.Context(), exampleCluster(t)); k != nil || err != nil {
+	if k, err := r.connector.openKubernetes(t.Context(), exampleCluster(t)); k != nil || err != nil {
 		t.Errorf("got %v, %v; want no client and no error", k, err)
 	}
 }
@@ -81,7 +81,7 @@ func TestUnreadableCAKeyReturnsAClearError(t *testing.T) {
 	} {
 		region.SetIntercept(func(awssim.Call) awssim.Outcome { return c.outcome })
 		r := New(Config{UseKeys: true, RequireKeys: true})
-		k, err := r.openKubernetes(t.Context(), exampleCluster(t))
+		k, err := r.connector.openKubernetes(t.Context(), exampleCluster(t))
 		if k != nil || err == nil || !strings.HasPrefix(err.Error(), c.want) {
 			t.Errorf("got %v, %v, want %q", k, err, c.want)
 		}
@@ -93,10 +93,10 @@ func TestAccessDeniedIsIgnoredIfKeysAreOptional(t *testing.T) {
 	region := stateBucket(t, nil)
 	region.SetIntercept(func(awssim.Call) awssim.Outcome { return awssim.Deny })
 	r := New(Config{UseKeys: true})
-	if k, err := r.openKubernetes(t.Context(), exampleCluster(t)); k != nil || err != nil {
+	if k, err := r.connector.openKubernetes(t.Context(), exampleCluster(t)); k != nil || err != nil {
 		t.Errorf("Kubernetes: got %v, %v; want no client and no error", k, err)
 	}
-	if p, err := r.newEtcdProber(t.Context(), exampleCluster(t), nil); p.TLS != nil || err != nil {
+	if p, err := r.connector.newEtcdProber(t.Context(), exampleCluster(t), nil); p.TLS != nil || err != nil {
 		t.Errorf("etcd: got %v, %v; want no TLS configuration and no error", p.TLS, err)
 	}
 }
@@ -131,7 +131,7 @@ func TestKubeconfigIsLoadedFromAFileOrAFolder(t *testing.T) {
 		{folder, "c.example.com", ""},
 		{"", "a.example.com", ""},
 	} {
-		config, err := New(Config{Kubeconfig: c.path}).loadKubeconfig(c.cluster)
+		config, err := New(Config{Kubeconfig: c.path}).connector.loadKubeconfig(c.cluster)
 		got := ""
 		if config != nil {
 			got = config.Host
@@ -143,13 +143,13 @@ func TestKubeconfigIsLoadedFromAFileOrAFolder(t *testing.T) {
 
 	r := New(Config{Kubeconfig: folder})
 	writeKubeconfig(t, filepath.Join(folder, "a.example.com"), "moved", "moved")
-	if config, err := r.loadKubeconfig("a.example.com"); err != nil || config.Host != "https://moved" {
+	if config, err := r.connector.loadKubeconfig("a.example.com"); err != nil || config.Host != "https://moved" {
 		t.Errorf("after the file changed: got %v, %v; want the new server", config, err)
 	}
 	if err := os.WriteFile(filepath.Join(folder, "d.example.com"), []byte("{"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := r.loadKubeconfig("d.example.com"); err == nil {
+	if _, err := r.connector.loadKubeconfig("d.example.com"); err == nil {
 		t.Error("loadKubeconfig accepted a malformed file, want an error")
 	}
 }
@@ -190,7 +190,7 @@ func TestReachableAPIEndpointIsUsedWhileTheEndpointChanges(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			servers, err := p.apiServers(t.Context(), cluster)
+			servers, err := p.connector.apiServers(t.Context(), cluster)
 			if err != nil {
 				t.Fatal(err)
 			}

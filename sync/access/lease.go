@@ -54,8 +54,8 @@ func leaseObject(notes kopsstore.Notes, cluster string) lease.Object {
 
 // AcquireLease takes the cluster's lease, and waits until the previous holder's changes are visible in AWS. The error wraps
 // [lease.ErrHeld] if another process has the lease.
-func (p *Provider) AcquireLease(ctx context.Context, cluster desired.Cluster, claim lease.Claim) (*lease.Lease, error) {
-	notes, err := p.Notes(ctx, cluster)
+func (a *Accounts) AcquireLease(ctx context.Context, cluster desired.Cluster, claim lease.Claim) (*lease.Lease, error) {
+	notes, err := a.Notes(ctx, cluster)
 	if err != nil {
 		return nil, fmt.Errorf("the lease of %s cannot be read: %w", cluster.Name, err)
 	}
@@ -81,8 +81,8 @@ func isRenewed(record lease.Record) bool {
 }
 
 // leaseHolder describes the holder of the cluster's lease. It returns the zero value if the lease is free or has expired.
-func (p *Provider) leaseHolder(ctx context.Context, cluster desired.Cluster) (reconcile.Holder, error) {
-	notes, err := p.Notes(ctx, cluster)
+func (a *Accounts) leaseHolder(ctx context.Context, cluster desired.Cluster) (reconcile.Holder, error) {
+	notes, err := a.Notes(ctx, cluster)
 	if err != nil {
 		return reconcile.Holder{}, err
 	}
@@ -95,8 +95,8 @@ func (p *Provider) leaseHolder(ctx context.Context, cluster desired.Cluster) (re
 }
 
 // findService reads the status that a service has stored for the cluster, and whether that service is still running.
-func (p *Provider) findService(ctx context.Context, cluster desired.Cluster) (reconcile.Service, error) {
-	store, err := p.ClusterStore(ctx, cluster)
+func (a *Accounts) findService(ctx context.Context, cluster desired.Cluster) (reconcile.Service, error) {
+	store, err := a.ClusterStore(ctx, cluster)
 	if err != nil {
 		return reconcile.Service{}, err
 	}
@@ -105,7 +105,7 @@ func (p *Provider) findService(ctx context.Context, cluster desired.Cluster) (re
 		return reconcile.Service{}, err
 	}
 	at := leader.Location{Cluster: cluster.Name, Region: cluster.Region, ConfigBase: cluster.ConfigBase}
-	record, err := leader.Observe(ctx, p.OpenLocation, at, stored.Service)
+	record, err := leader.Observe(ctx, a.OpenLocation, at, stored.Service)
 	if err != nil {
 		return reconcile.Service{}, err
 	}
@@ -113,6 +113,6 @@ func (p *Provider) findService(ctx context.Context, cluster desired.Cluster) (re
 }
 
 // OpenLocation opens Quorate's folder in a state store.
-func (p *Provider) OpenLocation(ctx context.Context, at leader.Location) (kopsstore.Notes, error) {
-	return p.Notes(ctx, desired.Cluster{Name: at.Cluster, Region: at.Region, ConfigBase: at.ConfigBase})
+func (a *Accounts) OpenLocation(ctx context.Context, at leader.Location) (kopsstore.Notes, error) {
+	return a.Notes(ctx, desired.Cluster{Name: at.Cluster, Region: at.Region, ConfigBase: at.ConfigBase})
 }

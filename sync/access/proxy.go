@@ -58,17 +58,17 @@ func parseProxy(address string) (*url.URL, error) {
 }
 
 // findProxy returns the proxy that --proxy sets for the cluster, or nil if there is none.
-func (p *Provider) findProxy(cluster string) (*url.URL, error) {
-	if address, found := p.cfg.Proxies[cluster]; found {
+func (n *connector) findProxy(cluster string) (*url.URL, error) {
+	if address, found := n.cfg.Proxies[cluster]; found {
 		return parseProxy(address)
 	}
-	return parseProxy(p.cfg.Proxy)
+	return parseProxy(n.cfg.Proxy)
 }
 
 // chooseAPIProxy returns the proxy function for the cluster's Kubernetes API. It uses --proxy if set, and otherwise HTTPS_PROXY
 // and NO_PROXY.
-func (p *Provider) chooseAPIProxy(cluster string) (func(*http.Request) (*url.URL, error), error) {
-	u, err := p.findProxy(cluster)
+func (n *connector) chooseAPIProxy(cluster string) (func(*http.Request) (*url.URL, error), error) {
+	u, err := n.findProxy(cluster)
 	if err != nil {
 		return nil, err
 	}
@@ -81,11 +81,11 @@ func (p *Provider) chooseAPIProxy(cluster string) (func(*http.Request) (*url.URL
 
 // newInstanceDialer returns a dialer for the cluster's instances. It uses the cluster's SOCKS5 proxy if there is one, and
 // otherwise connects directly. An HTTP proxy is used only for the Kubernetes API.
-func (p *Provider) newInstanceDialer(cluster string) (Dialer, error) {
-	if dial := p.cfg.Environment.Dial; dial != nil {
+func (n *connector) newInstanceDialer(cluster string) (Dialer, error) {
+	if dial := n.cfg.Environment.Dial; dial != nil {
 		return dial, nil
 	}
-	u, err := p.findProxy(cluster)
+	u, err := n.findProxy(cluster)
 	if err != nil {
 		return nil, err
 	}

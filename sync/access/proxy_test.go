@@ -60,12 +60,12 @@ func TestTheMostSpecificProxyIsUsed(t *testing.T) {
 			t.Setenv("NO_PROXY", c.noProxy)
 			t.Setenv("no_proxy", "")
 			p := newProviderWithProxies(t, Config{Kubeconfig: writeProxyKubeconfig(t, c.proxyURL)}, c.flags...)
-			proxy, err := p.chooseAPIProxy("a.example.com")
+			proxy, err := p.connector.chooseAPIProxy("a.example.com")
 			if err != nil {
 				t.Fatal(err)
 			}
 			if strings.Contains(name, "kubeconfig") {
-				config, err := p.loadKubeconfig("a.example.com")
+				config, err := p.connector.loadKubeconfig("a.example.com")
 				if err != nil || config.Proxy == nil {
 					t.Fatalf("the loaded kubeconfig has no proxy (error: %v)", err)
 				}
@@ -85,7 +85,7 @@ func TestTheMostSpecificProxyIsUsed(t *testing.T) {
 
 func TestAnInvalidProxyIsRejectedWithoutItsPassword(t *testing.T) {
 	for _, address := range []string{"ftp://ada:hush@proxy", "ada:hush@proxy:3128", "http://ada:hush%@proxy", "http://ada:hush@proxy:port", "http://ada:1/hush@proxy"} {
-		_, kubeconfigErr := New(Config{Kubeconfig: writeProxyKubeconfig(t, address)}).loadKubeconfig("a.example.com")
+		_, kubeconfigErr := New(Config{Kubeconfig: writeProxyKubeconfig(t, address)}).connector.loadKubeconfig("a.example.com")
 		for _, err := range []error{new(Config).SetProxy(address), new(Config).SetProxy("a.example.com=" + address), kubeconfigErr} {
 			if err == nil || strings.Contains(err.Error(), "hush") {
 				t.Errorf("%s: error = %v, want one without the password", address, err)
@@ -153,11 +153,11 @@ func TestRequestsAndPortForwardingGoThroughAnHTTPProxy(t *testing.T) {
 				t.Setenv("HTTPS_PROXY", "http://127.0.0.1:1")
 				p = newProviderWithProxies(t, Config{UseKeys: true}, cluster.Name+"="+proxy)
 			}
-			nodes, err := p.openKubernetes(t.Context(), cluster)
+			nodes, err := p.connector.openKubernetes(t.Context(), cluster)
 			if err != nil {
 				t.Fatal(err)
 			}
-			prober, err := p.newEtcdProber(t.Context(), cluster, nodes)
+			prober, err := p.connector.newEtcdProber(t.Context(), cluster, nodes)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -175,7 +175,7 @@ func TestRequestsAndPortForwardingGoThroughAnHTTPProxy(t *testing.T) {
 
 func TestInstancesAreDialedThroughTheirClustersProxy(t *testing.T) {
 	p := newProviderWithProxies(t, Config{}, "socks5://127.0.0.1:1", "a.example.com=socks5://ada:hush@127.0.0.1:2")
-	dial, err := p.Derive(Config{ReadOnly: true}).newInstanceDialer("a.example.com")
+	dial, err := p.Derive(Config{ReadOnly: true}).connector.newInstanceDialer("a.example.com")
 	if err != nil {
 		t.Fatal(err)
 	}

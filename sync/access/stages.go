@@ -27,7 +27,7 @@ import (
 
 // Planner returns a planner for the cluster. All of its clients are read-only.
 func (p *Provider) Planner(ctx context.Context, cluster desired.Cluster) (reconcile.Planner, error) {
-	c, err := p.connect(ctx, cluster)
+	c, err := p.connector.connect(ctx, cluster)
 	if err != nil {
 		return reconcile.Planner{}, err
 	}
@@ -83,7 +83,7 @@ func (p *Provider) Planner(ctx context.Context, cluster desired.Cluster) (reconc
 // OpenUpgradeAPI connects to the Kubernetes API that the cluster's manifests name. Never call it with the manifests of a pull
 // request, which could name any address.
 func (p *Provider) OpenUpgradeAPI(ctx context.Context, cluster desired.Cluster) (reconcile.UpgradeAPI, error) {
-	c, err := p.connect(ctx, cluster)
+	c, err := p.connector.connect(ctx, cluster)
 	if err != nil {
 		return nil, err
 	}
@@ -91,13 +91,13 @@ func (p *Provider) OpenUpgradeAPI(ctx context.Context, cluster desired.Cluster) 
 	if !ok {
 		return nil, reconcile.ErrNoKubernetes
 	}
-	return kube.PortForwarder{Cluster: *api, Config: func(ctx context.Context) (*rest.Config, error) { return p.streamConfig(ctx, cluster) }}, nil
+	return kube.PortForwarder{Cluster: *api, Config: func(ctx context.Context) (*rest.Config, error) { return p.connector.streamConfig(ctx, cluster) }}, nil
 }
 
 // Applier returns an applier for the cluster. Its clients can make changes only while this process has the given lease, the lock
 // on the cluster.
 func (p *Provider) Applier(ctx context.Context, cluster desired.Cluster, commit string, held *lease.Lease) (reconcile.Applier, error) {
-	c, err := p.connect(ctx, cluster)
+	c, err := p.connector.connect(ctx, cluster)
 	if err != nil {
 		return nil, err
 	}
@@ -131,9 +131,9 @@ type keyMaker interface {
 }
 
 // checkPause returns a [condition.WaitError] if the cluster is paused, or if its pause state cannot be read.
-func (p *Provider) checkPause(ctx context.Context, cluster desired.Cluster) error {
+func (a *Accounts) checkPause(ctx context.Context, cluster desired.Cluster) error {
 	var pause *state.Pause
-	store, err := p.ClusterStore(ctx, cluster)
+	store, err := a.ClusterStore(ctx, cluster)
 	if err == nil {
 		pause, err = store.Pause(ctx)
 	}
@@ -154,15 +154,15 @@ type connection struct {
 }
 
 // connect opens the clients for a cluster's AWS account, Kubernetes API and etcd.
-func (p *Provider) connect(ctx context.Context, cluster desired.Cluster) (c connection, err error) {
-	if c.clients, err = p.clusterClients(ctx, cluster); err != nil {
+func (n *connector) connect(ctx context.Context, cluster desired.Cluster) (c connection, err error) {
+	if c.clients, err = n.accounts.clusterClients(ctx, cluster); err != nil {
 		return c, err
 	}
 	var api *kube.Cluster
-	if replaced := p.cfg.Environment.Kubernetes; replaced != nil {
+	if replaced := n.cfg.Environment.Kubernetes; replaced != nil {
 		c.nodes = replaced()
 	} else {
-		api, err = p.openKubernetes(ctx, cluster)
+		api, err = n.openKubernetes(ctx, cluster)
 		if err != nil {
 			return c, err
 		}
@@ -170,7 +170,7 @@ func (p *Provider) connect(ctx context.Context, cluster desired.Cluster) (c conn
 			c.nodes = api
 		}
 	}
-	c.prober, err = p.newEtcdProber(ctx, cluster, api)
+	c.prober, err = n.newEtcdProber(ctx, cluster, api)
 	return c, err
 }
 

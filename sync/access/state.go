@@ -15,8 +15,8 @@ import (
 )
 
 // ClusterStore opens the documents that Quorate stores for a cluster. It needs only the cluster's Name, Region and ConfigBase.
-func (p *Provider) ClusterStore(ctx context.Context, cluster desired.Cluster) (*state.Store, error) {
-	notes, err := p.Notes(ctx, cluster)
+func (a *Accounts) ClusterStore(ctx context.Context, cluster desired.Cluster) (*state.Store, error) {
+	notes, err := a.Notes(ctx, cluster)
 	if err != nil {
 		return nil, err
 	}
@@ -25,8 +25,8 @@ func (p *Provider) ClusterStore(ctx context.Context, cluster desired.Cluster) (*
 
 // ClusterExists reports whether the state store has any object of the cluster, from Quorate or from kops. It lists objects and
 // reads none.
-func (p *Provider) ClusterExists(ctx context.Context, cluster desired.Cluster) (bool, error) {
-	notes, err := p.Notes(ctx, cluster)
+func (a *Accounts) ClusterExists(ctx context.Context, cluster desired.Cluster) (bool, error) {
+	notes, err := a.Notes(ctx, cluster)
 	if err != nil {
 		return false, err
 	}
@@ -34,7 +34,7 @@ func (p *Provider) ClusterExists(ctx context.Context, cluster desired.Cluster) (
 	if err != nil || len(objects) > 0 {
 		return err == nil, err
 	}
-	store, err := p.Buckets(cluster).Open(ctx, cluster.ConfigBase)
+	store, err := a.Buckets(cluster).Open(ctx, cluster.ConfigBase)
 	if err != nil {
 		return false, err
 	}
@@ -44,8 +44,8 @@ func (p *Provider) ClusterExists(ctx context.Context, cluster desired.Cluster) (
 
 // CallerARN returns the ARN of the user's own credentials, before any role is assumed. The assumed role would not identify the
 // user, because all of its sessions have the same name.
-func (p *Provider) CallerARN(ctx context.Context, region string) (string, error) {
-	o := p.awsOptions("", region)
+func (a *Accounts) CallerARN(ctx context.Context, region string) (string, error) {
+	o := a.awsOptions("", region)
 	o.RoleARN = ""
 	o.MaxAttempts = 2
 	clients, err := awsapi.Load(ctx, o)
@@ -64,30 +64,30 @@ const probeTimeout = 15 * time.Second
 
 // Probe checks that EC2 and the state store can be read. It makes two requests for each group of clusters that share a role, a
 // region and a state store. It returns an error, or nil on success, for each cluster name.
-func (p *Provider) Probe(ctx context.Context, clusters []desired.Cluster) map[string]error {
+func (a *Accounts) Probe(ctx context.Context, clusters []desired.Cluster) map[string]error {
 	results := map[string]error{}
 	probed := map[[4]string]error{}
 	for _, c := range clusters {
-		o := p.awsOptions(c.Name, c.Region)
+		o := a.awsOptions(c.Name, c.Region)
 		key := [4]string{o.RoleARN, o.ExternalID, c.Region, topology.ParentFolder(c.ConfigBase)}
 		if _, done := probed[key]; !done {
-			probed[key] = p.probeCluster(ctx, c)
+			probed[key] = a.probeCluster(ctx, c)
 		}
 		results[c.Name] = probed[key]
 	}
 	return results
 }
 
-func (p *Provider) probeCluster(ctx context.Context, cluster desired.Cluster) error {
+func (a *Accounts) probeCluster(ctx context.Context, cluster desired.Cluster) error {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	c, err := p.clusterClients(ctx, cluster)
+	c, err := a.clusterClients(ctx, cluster)
 	if err != nil {
 		return err
 	}
 	if _, err := c.reader.EC2.DescribeVpcs(ctx, &ec2.DescribeVpcsInput{MaxResults: aws.Int32(5)}); err != nil {
 		return err
 	}
-	_, err = p.leaseHolder(ctx, cluster)
+	_, err = a.leaseHolder(ctx, cluster)
 	return err
 }

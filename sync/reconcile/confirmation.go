@@ -82,7 +82,7 @@ const maxUnusedLength = 100
 
 // reviewHalts finds the rollouts that halted after a health failure and may now resume, because the manifests fix them or a retry
 // is confirmed. It adds a retry request to the ledger for each halt without a fix.
-func (p *Planned) reviewHalts() {
+func (p *draft) reviewHalts() {
 	p.endedHalts = map[topology.Ref]topology.Mark{}
 	for _, group := range slices.SortedFunc(maps.Keys(p.State.Facts.Marks), topology.CompareRefs) {
 		halt := topology.ParseMarks(p.State.Facts.Marks[group]).Halt
@@ -107,7 +107,7 @@ func (p Planned) Halted() bool {
 
 // listLeadershipRetries adds a retry request to the ledger for each stuck etcd leadership transfer. Applying the plan retries a
 // transfer only if its request is confirmed.
-func (p *Planned) listLeadershipRetries() {
+func (p *draft) listLeadershipRetries() {
 	if p.ControlPlane == nil {
 		return
 	}
@@ -120,7 +120,7 @@ func (p *Planned) listLeadershipRetries() {
 
 // listHaltedRemoval adds a retry request to the ledger if a scale-down of workers has halted because their pods may have nowhere
 // to run. No more nodes are removed until that request is confirmed.
-func (p Planner) listHaltedRemoval(ctx context.Context, planned *Planned) {
+func (p Planner) listHaltedRemoval(ctx context.Context, planned *draft) {
 	removes := slices.ContainsFunc(planned.Plan.Changes, func(c diff.Change) bool { return len(c.Surplus()) > 0 })
 	if !removes && !planned.Halted() {
 		return

@@ -37,7 +37,7 @@ func (r *Reconciler) driftTracker(ctx context.Context, req Request) (*drift.Trac
 
 // applyDriftPolicy sets the drift report, and removes from the plan the drift that the cluster's policy says to report rather
 // than correct.
-func (p Planner) applyDriftPolicy(ctx context.Context, c desired.Cluster, planned *Planned) error {
+func (p Planner) applyDriftPolicy(ctx context.Context, c desired.Cluster, planned *draft) error {
 	if !planned.compared || c.ConfigBase == "" {
 		return nil
 	}

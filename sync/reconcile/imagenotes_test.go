@@ -22,7 +22,7 @@ func TestAPlanNamesTheDefaultImageOfANewGroup(t *testing.T) {
 		"a group that exists":          {isDefault: true, have: []topology.Resource{template}},
 	} {
 		request := desired.ImageRequest{Template: template.Ref(), Name: "ubuntu", Default: c.isDefault}
-		p := Planned{Images: []GroupImage{{ImageRequest: request}}}
+		p := draft{Planned: Planned{Images: []GroupImage{{ImageRequest: request}}}}
 		var err error
 		if p.State.Topology, err = topology.New(c.have...); err != nil {
 			t.Fatal(err)

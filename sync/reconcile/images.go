@@ -186,7 +186,7 @@ func (p Planned) Notices() (notices []condition.Condition) {
 }
 
 // addImageNotes adds notes to the plan about image choices that the manifests do not show, and warns about deregistered AMIs.
-func (p *Planned) addImageNotes() {
+func (p *draft) addImageNotes() {
 	for _, g := range p.Images {
 		_, exists := p.State.Topology.Get(g.Template)
 		text := ""

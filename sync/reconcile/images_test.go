@@ -114,7 +114,7 @@ func TestTheStateOfAnImageIsReported(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			p := Planned{Images: []GroupImage{c.image}, imageWait: c.wait}
+			p := draft{Planned: Planned{Images: []GroupImage{c.image}, imageWait: c.wait}}
 			p.addImageNotes()
 			note := ""
 			for _, n := range p.Plan.Notes {
@@ -123,7 +123,7 @@ func TestTheStateOfAnImageIsReported(t *testing.T) {
 			if !strings.Contains(note, c.note) || (note == "") != (c.note == "") {
 				t.Errorf("note = %q, want %q in it", note, c.note)
 			}
-			if got := buildSummary(p, apply.Report{}); !strings.Contains(got, c.summary) {
+			if got := buildSummary(p.Planned, apply.Report{}); !strings.Contains(got, c.summary) {
 				t.Errorf("summary = %q, want %q in it", got, c.summary)
 			}
 			if got := p.countImages(); got != c.count {

@@ -19,7 +19,8 @@ func TestAnUnsupportedKopsInTheStateStoreIsRefusedOnlyIfACommitCanFixIt(t *testi
 		{stored: kopsbin.UnsupportedError{Version: "1.99.0"}, want: condition.KopsUnavailable},
 		{stored: kopsbin.UnsupportedError{Version: "1.20.0", TooOld: true}, refused: true, want: condition.KopsVersionDiffers},
 	} {
-		planned, err := Planned{}.refuseMissingKops(&c.stored)
+		var planned draft
+		err := planned.refuseMissingKops(&c.stored)
 		forbidden := planned.Plan.Forbidden()
 		if refused := len(forbidden) > 0; refused != c.refused || refused == (err != nil) {
 			t.Fatalf("%s: refusals = %v, error = %v; want refused = %t, and otherwise an error", c.stored.Version, forbidden, err, c.refused)

@@ -23,7 +23,7 @@ func kopsVersionIn(t topology.Topology) string {
 
 // refuseUnexpectedKops refuses the plan if it was rendered by a newer kops than Git asks for. That happens after a user has run
 // the newer kops by hand. Applying the plan could replace every instance without a commit.
-func (p *Planned) refuseUnexpectedKops() {
+func (p *draft) refuseUnexpectedKops() {
 	if why, isNewer := p.kopsDrift(kopsVersionIn(p.Cluster.Topology)); isNewer {
 		p.Plan.Refuse(kopsVersionRef, why)
 		p.KopsDrift = why
@@ -47,7 +47,7 @@ func (p Planned) kopsDrift(needed string) (why condition.Condition, isNewer bool
 
 // refuseMissingKops converts a rendering error into a plan that is refused, and so never applied, if the state store needs an
 // unavailable kops version and a commit could fix that. It returns any other error.
-func (p Planned) refuseMissingKops(err error) (Planned, error) {
+func (p *draft) refuseMissingKops(err error) error {
 	var why condition.Condition
 	if missing, ok := errors.AsType[*kopsbin.NotFoundError](err); ok && missing.Version != p.Cluster.Policy.KopsVersion {
 		var drifted bool
@@ -64,11 +64,11 @@ func (p Planned) refuseMissingKops(err error) (Planned, error) {
 		why = condition.Of(condition.KopsVersionDiffers, "version", old.Version, "why", "is older than "+kopsbin.OldestMinor, "action", "write", "build", kopsbin.DefaultVersion)
 	}
 	if why.Code == "" {
-		return p, explainKopsError(err)
+		return explainKopsError(err)
 	}
 	p.Plan = diff.Plan{Cluster: p.Cluster.Name, Region: p.Cluster.Region}
 	p.Plan.Refuse(kopsVersionRef, why)
-	return p, nil
+	return nil
 }
 
 // explainKopsError adds a code and a remedy for the user to an error about a missing or unsupported kops. It remains an error, so

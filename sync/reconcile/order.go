@@ -13,7 +13,7 @@ import (
 
 // orderSteps sorts the plan's changes into steps. It observes the control plane only if the plan can disrupt control-plane nodes,
 // because no other order depends on their status.
-func (p Planner) orderSteps(ctx context.Context, planned *Planned, nodeInfo nodeList) {
+func (p Planner) orderSteps(ctx context.Context, planned *draft, nodeInfo nodeList) {
 	controlPlaneChanges := 0
 	for _, c := range planned.Plan.WithAddonRolls().Changes {
 		if order.NeedsStatus(c) {
@@ -23,7 +23,7 @@ func (p Planner) orderSteps(ctx context.Context, planned *Planned, nodeInfo node
 	statuses := order.Status{}
 	staysRunning := !planned.Plan.Stops() && !planned.Stopped()
 	if controlPlaneChanges > 0 && p.ControlPlane != nil && staysRunning {
-		seen, problem := p.observeStatus(ctx, *planned)
+		seen, problem := p.observeStatus(ctx, planned.Planned)
 		if problem == "" {
 			planned.ControlPlane = &seen
 			statuses = order.StatusOf(seen)

@@ -47,8 +47,8 @@ func (r *Reconciler) keepChecks(req Request, result Result) {
 
 // runChecks checks whether AWS would accept the plan's changes, and whether the pods on the nodes to be replaced could be
 // evicted. It reuses the results of an earlier reconcile that covered the same changes.
-func (p Planner) runChecks(ctx context.Context, c desired.Cluster, planned *Planned, nodeInfo nodeList) error {
-	changes := changesOf(*planned)
+func (p Planner) runChecks(ctx context.Context, c desired.Cluster, planned *draft, nodeInfo nodeList) error {
+	changes := changesOf(planned.Planned)
 	if p.checked != nil && p.checked.changes.containsAll(changes) {
 		if !planned.Plan.Empty() {
 			planned.enforcePreflight(c, p.checked.overridden)
@@ -57,7 +57,7 @@ func (p Planner) runChecks(ctx context.Context, c desired.Cluster, planned *Plan
 		}
 		return nil
 	}
-	found, err := p.runPreflight(ctx, c, *planned)
+	found, err := p.runPreflight(ctx, c, planned.Planned)
 	if err != nil {
 		return err
 	}

@@ -130,7 +130,6 @@ type Planned struct {
 	// UpgradeSteps are the Kubernetes versions between the running one and the desired one, by minor version.
 	UpgradeSteps map[int]string
 
-	minorUpgrade  bool                // an API server runs an older minor version than the desired one
 	accepted      desired.Settings    // the settings of the last manifests that could proceed, or zero
 	inventory     diff.Inventory      // the resources that the cluster is proven to own
 	orderedBy     order.Status        // the group statuses that Steps is sorted by
@@ -139,8 +138,16 @@ type Planned struct {
 	imageWait     condition.Condition // why automatic image updates must wait, or zero
 	restore       restoreState
 	confirmations *confirm.Ledger
-	endedHalts    map[topology.Ref]topology.Mark                    // the halted rollouts that may resume, by group
-	replan        func(asFound map[topology.Ref][]string) diff.Plan // plans again, leaving the given fields as in AWS
+	endedHalts    map[topology.Ref]topology.Mark // the halted rollouts that may resume, by group
+}
+
+// A draft is a plan that is being computed. The checks of the planner add their refusals, warnings and notes to it.
+type draft struct {
+	Planned
+	// minorUpgrade is set if an API server runs an older minor version than the desired one.
+	minorUpgrade bool
+	// replan plans again, and leaves the given fields as they are in AWS.
+	replan func(asFound map[topology.Ref][]string) diff.Plan
 }
 
 // Plan observes AWS and computes a plan. It makes only read calls and dry runs. If kops rejects the manifests, it returns a plan
@@ -173,8 +180,9 @@ func (p Planner) plan(ctx context.Context, c desired.Cluster) (Planned, error) {
 	}
 	read := awaitPrefetch()
 	accepted := read.stored.accepted
-	planned := Planned{State: state, At: at, imageWait: p.imageWait, accepted: accepted, confirmations: newLedger(c, state, accepted)}
-	if err := p.checkRestoreAndIdentity(ctx, c, &planned, read); err != nil {
+	planned := &draft{}
+	planned.Planned = Planned{State: state, At: at, imageWait: p.imageWait, accepted: accepted, confirmations: newLedger(c, state, accepted)}
+	if err := p.checkRestoreAndIdentity(ctx, c, planned, read); err != nil {
 		return Planned{}, err
 	}
 	c.Policy.Restoring = planned.restore.isActive()
@@ -189,20 +197,20 @@ func (p Planner) plan(ctx context.Context, c desired.Cluster) (Planned, error) {
 	planned.Cluster = c
 	nodeInfo := p.listNodes(ctx, c, planned.State.Instances)
 	planned.State.Instances = nodeInfo.fillVersions(planned.State.Instances)
-	planned, err = p.computeDiff(ctx, planned, nodeInfo.markedForUpdate(), accepted.Inventory)
+	err = p.computeDiff(ctx, planned, nodeInfo.markedForUpdate(), accepted.Inventory)
 	planned.incomplete = incomplete || nodeInfo.err != nil || c.Policy.Restoring
 	planned.Cluster.Policy.Paused = read.stored.pauseReason(c.Policy.Paused)
 	if err != nil {
-		return planned, err
+		return planned.Planned, err
 	}
-	err = p.finishPlan(ctx, c, &planned, nodeInfo)
-	return planned, err
+	err = p.finishPlan(ctx, c, planned, nodeInfo)
+	return planned.Planned, err
 }
 
 // checkRestoreAndIdentity finds out whether an etcd restore is requested or running, and checks the cluster's identity: its
 // account, region, VPC and etcd volumes. It stores both results in planned. An identity error takes precedence over an error from
 // reading the stored state.
-func (p Planner) checkRestoreAndIdentity(ctx context.Context, c desired.Cluster, planned *Planned, read prefetched) (err error) {
+func (p Planner) checkRestoreAndIdentity(ctx context.Context, c desired.Cluster, planned *draft, read prefetched) (err error) {
 	if read.err == nil {
 		planned.restore, read.err = p.reviewRestore(ctx, c, planned.State, read.stored.restores, planned.confirmations)
 	}
@@ -217,7 +225,7 @@ func (p Planner) checkRestoreAndIdentity(ctx context.Context, c desired.Cluster,
 
 // finishPlan applies the restore, identity, drift and preflight checks to a plan, orders its steps, and estimates its rollout and
 // cost.
-func (p Planner) finishPlan(ctx context.Context, c desired.Cluster, planned *Planned, nodeInfo nodeList) error {
+func (p Planner) finishPlan(ctx context.Context, c desired.Cluster, planned *draft, nodeInfo nodeList) error {
 	if planned.compared {
 		planned.Plan.RecordRelaxedSettings(planned.Cluster.Topology, c.Rolling, planned.accepted.Rolling)
 		planned.classifySecurity(c)
@@ -232,14 +240,14 @@ func (p Planner) finishPlan(ctx context.Context, c desired.Cluster, planned *Pla
 	if err := p.applyDriftPolicy(ctx, c, planned); err != nil {
 		return err
 	}
-	planned.FirstPlan = reviewFirstPlan(*planned)
+	planned.FirstPlan = reviewFirstPlan(planned.Planned)
 	if err := p.runChecks(ctx, c, planned, nodeInfo); err != nil {
 		return err
 	}
 	p.orderSteps(ctx, planned, nodeInfo)
 	planned.listLeadershipRetries()
 	p.listHaltedRemoval(ctx, planned)
-	planned.Rollout = describeRollout(*planned)
+	planned.Rollout = describeRollout(planned.Planned)
 	planned.warnOfZoneLoss()
 	if len(p.Prices.Regions) > 0 {
 		planned.Cost = p.Prices.Compare(c.Region, planned.targetTopology(), planned.State.Topology, listKeptRefs(planned.Plan), planned.State.Instances)
@@ -298,7 +306,7 @@ func countMissing(c desired.Cluster, state actual.State) (n int) {
 
 // computeDiff plans the cluster's deletion, its next upgrade step, or all changes that the manifests ask for. marked has the
 // instances whose nodes request replacement, and recorded is the stored list of resources that the cluster owns.
-func (p Planner) computeDiff(ctx context.Context, planned Planned, marked map[string]bool, recorded diff.Inventory) (Planned, error) {
+func (p Planner) computeDiff(ctx context.Context, planned *draft, marked map[string]bool, recorded diff.Inventory) error {
 	c := planned.Cluster
 	state := planned.State
 	overrides, warnings := effectiveLifecycles(c, state.Facts)
@@ -310,19 +318,19 @@ func (p Planner) computeDiff(ctx context.Context, planned Planned, marked map[st
 		next, err := p.resolveTarget(ctx, c, state, planned.accepted.UpgradeSteps)
 		if refusal, ok := errors.AsType[bootfiles.RefusalError](err); ok {
 			planned.Plan = refusedPlan(c, refusal)
-			return planned, nil
+			return nil
 		}
 		if err != nil {
 			return planned.refuseMissingKops(err)
 		}
 		policy := planned.diffPolicy(next, marked)
 		if policy.UnlaunchedUpgrade, err = p.isUnlaunchedUpgrade(ctx, next.cluster.Topology, next.state); err != nil {
-			return planned, err
+			return err
 		}
 		var unresolved []string
 		policy.KeyARNs, unresolved = p.resolveKeyAliases(ctx, next.cluster.Topology, next.state.Topology)
 		if planned.inventory, err = p.loadInventory(ctx, next.cluster, next.state.Topology, recorded); err != nil {
-			return planned, err
+			return err
 		}
 		policy.Lifecycles = overrides
 		policy.Unmanaged = diff.FindUnmanaged(next.cluster.Topology, next.state.Topology, planned.inventory, c.Policy.RemoveUnmanaged)
@@ -350,7 +358,7 @@ func (p Planner) computeDiff(ctx context.Context, planned Planned, marked map[st
 	for _, l := range planned.State.UnmetPrerequisites {
 		planned.Plan.Refuse(l.Ref, l.Reason)
 	}
-	return planned, nil
+	return nil
 }
 
 // diffPolicy returns the options for comparing the desired with the observed topology, except for those that need I/O. p.Cluster

@@ -37,7 +37,7 @@ func (p Planner) runPreflight(ctx context.Context, c desired.Cluster, planned Pl
 // enforcePreflight refuses the changes that have a problem, which blocks the whole plan, unless a user overrides that with
 // quorate.dev/confirm. An override covers these manifests and these kinds of problems. It does not name resources, because the
 // resource that a problem is reported for changes during a rollout.
-func (p *Planned) enforcePreflight(c desired.Cluster, problems []preflight.Finding) {
+func (p *draft) enforcePreflight(c desired.Cluster, problems []preflight.Finding) {
 	if len(problems) == 0 {
 		return
 	}

@@ -18,9 +18,9 @@ func TestAPreflightRefusalNamesTheIDThatOverridesIt(t *testing.T) {
 		Reason: condition.Of(condition.ZoneMissing, "zone", "f", "region", "us-east-1", "zones", "a"),
 	}
 	enforce := func(ids ...string) Planned {
-		p := Planned{confirmations: confirm.NewLedger(confirm.Scope{ConfirmationIDs: ids}, confirm.Record{})}
+		p := draft{Planned: Planned{confirmations: confirm.NewLedger(confirm.Scope{ConfirmationIDs: ids}, confirm.Record{})}}
 		p.enforcePreflight(desired.Cluster{}, []preflight.Finding{problem})
-		return p
+		return p.Planned
 	}
 
 	refused := enforce()

@@ -62,7 +62,7 @@ func (n nodeList) fillVersions(instances []topology.Instance) []topology.Instanc
 
 // rehearseDrains does a dry run of draining the instances that the plan replaces, and warns about the pods that could not be
 // evicted. Without access to Kubernetes, it warns about that instead. It never fails the plan.
-func (p Planner) rehearseDrains(ctx context.Context, planned *Planned, n nodeList) {
+func (p Planner) rehearseDrains(ctx context.Context, planned *draft, n nodeList) {
 	var undrained, names []string
 	var groups []kube.NodeGroup
 	for _, change := range planned.Plan.WithAddonRolls().Changes {
@@ -100,7 +100,7 @@ func (n nodeList) replacedBy(change diff.Change) []kube.Node {
 
 // rehearseGroups simulates draining the groups, and adds each obstacle to Blockers and Warnings. It handles all groups in one
 // call, so that pods are listed only once.
-func (p *Planned) rehearseGroups(ctx context.Context, api Kubernetes, names []string, groups []kube.NodeGroup) {
+func (p *draft) rehearseGroups(ctx context.Context, api Kubernetes, names []string, groups []kube.NodeGroup) {
 	if len(groups) == 0 {
 		return
 	}

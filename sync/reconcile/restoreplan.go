@@ -23,7 +23,7 @@ import (
 
 // planRestore adds the etcd restore that the manifests request to the plan. While a restore is requested or running, it removes
 // volume changes and rollouts from the plan, but keeps forbidden changes.
-func (p Planner) planRestore(ctx context.Context, c desired.Cluster, planned *Planned) error {
+func (p Planner) planRestore(ctx context.Context, c desired.Cluster, planned *draft) error {
 	if !planned.compared || !planned.restore.isActive() {
 		planned.warnOfLostQuorum()
 		return nil
@@ -57,7 +57,7 @@ func (p Planner) planRestore(ctx context.Context, c desired.Cluster, planned *Pl
 }
 
 // warnOfLostQuorum warns that a restore is needed if the plan recreates so many lost volumes that an etcd cluster has no quorum.
-func (p *Planned) warnOfLostQuorum() {
+func (p *draft) warnOfLostQuorum() {
 	lost := map[string]int{}
 	for _, change := range p.Plan.Changes {
 		v, _ := change.Want.(topology.Volume)
@@ -92,7 +92,7 @@ func (p Planned) findRestoreConflict(c desired.Cluster) condition.Condition {
 
 // completeRestore builds the requested restore in planned.restore.next, or returns why it is refused. It lists the backup stores,
 // but downloads no backup.
-func (p Planner) completeRestore(ctx context.Context, c desired.Cluster, planned *Planned) (refusal condition.Condition, err error) {
+func (p Planner) completeRestore(ctx context.Context, c desired.Cluster, planned *draft) (refusal condition.Condition, err error) {
 	request := c.Policy.Restore
 	want := planned.Cluster.Topology
 	next := restore.Restore{

@@ -41,12 +41,13 @@ func exampleWithInstances(t *testing.T, workers int, edit func(i int, m *topolog
 
 func planAtNoon(t *testing.T, annotations string, have topology.Topology, instances []topology.Instance) Planned {
 	t.Helper()
-	p, err := Planner{Kops: sketchtest.New(t)}.computeDiff(t.Context(), Planned{Cluster: exampleAtVersion(t, "v1.34.2", annotations), State: actual.State{Topology: have, Instances: instances}, At: noon}, nil, nil)
+	p := &draft{Planned: Planned{Cluster: exampleAtVersion(t, "v1.34.2", annotations), State: actual.State{Topology: have, Instances: instances}, At: noon}}
+	err := Planner{Kops: sketchtest.New(t)}.computeDiff(t.Context(), p, nil, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	p.Steps = order.Steps(p.Plan, nil)
-	return p
+	return p.Planned
 }
 
 const rollNow = `quorate.dev/roll-at: "2026-11-21T12:00:00Z"`

@@ -8,7 +8,7 @@ import (
 // classifySecurity adds the security-relevant changes to the plan. It compares the manifests with those in the state store, so
 // that a pull request, quorate plan and the reconcile after the merge all agree. Manifests that an earlier reconcile already
 // allowed to proceed have no findings, because reapplying them grants no new access.
-func (p *Planned) classifySecurity(c desired.Cluster) {
+func (p *draft) classifySecurity(c desired.Cluster) {
 	if p.accepted.Digest == c.Digest {
 		return
 	}

@@ -17,7 +17,7 @@ func (p Planned) Stopped() bool {
 
 // checkStop adds a warning if the plan scales the cluster to zero. It refuses to stop a group in blocked, because its AMI is
 // deregistered and it could not be started again.
-func (p *Planned) checkStop(blocked map[topology.Ref]condition.Condition) {
+func (p *draft) checkStop(blocked map[topology.Ref]condition.Condition) {
 	if !p.Plan.Stops() {
 		return
 	}
@@ -31,7 +31,7 @@ func (p *Planned) checkStop(blocked map[topology.Ref]condition.Condition) {
 
 // refuseUpgrade refuses version changes and new etcd members if the control plane cannot be rolled, because the cluster is
 // stopped or an API server's AMI is deregistered. Workers would otherwise be upgraded before the control plane.
-func (p *Planned) refuseUpgrade(blocked map[topology.Ref]condition.Condition) {
+func (p *draft) refuseUpgrade(blocked map[topology.Ref]condition.Condition) {
 	changesEtcd := slices.ContainsFunc(p.Plan.Changes, func(c diff.Change) bool { return disruption.ChangesEtcdVersion(c) || disruption.AddsEtcdMembers(c) })
 	for _, want := range topology.Of[topology.AutoScalingGroup](p.Cluster.Topology) {
 		have, exists := p.State.Topology.Get(want.Ref())

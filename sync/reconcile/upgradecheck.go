@@ -31,7 +31,7 @@ const upgradeCheckTimeout = 30 * time.Second
 // checkUpgrade warns about what a minor upgrade would break or wait for: removed APIs that are in use, and obstacles to draining
 // any worker, including those that are replaced only at a later minor version of the upgrade. It reports whether the check ran
 // and reached Kubernetes.
-func (p Planner) checkUpgrade(ctx context.Context, c desired.Cluster, planned *Planned, nodeInfo nodeList) (reached bool) {
+func (p Planner) checkUpgrade(ctx context.Context, c desired.Cluster, planned *draft, nodeInfo nodeList) (reached bool) {
 	if !planned.minorUpgrade || planned.Plan.Empty() {
 		return false
 	}

@@ -20,7 +20,7 @@ func (p Planned) ZoneLoss() []zoneloss.Impact {
 
 // warnOfZoneLoss warns if the plan makes the cluster less resilient to the loss of a zone. It applies the changes to the observed
 // topology, so that resources which the plan keeps count both before and after.
-func (p *Planned) warnOfZoneLoss() {
+func (p *draft) warnOfZoneLoss() {
 	if p.Plan.Empty() || p.Plan.IsTeardown() {
 		return
 	}

@@ -3,17 +3,12 @@ package review
 import (
 	"bytes"
 	"cmp"
-	"context"
-	"errors"
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
-	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/rules"
 )
 
@@ -212,43 +207,4 @@ func manifestFiles(u manifests.Unit) []desired.File {
 	files := slices.Clone(u.Files)
 	files[0].Name = u.Template.Config
 	return files
-}
-
-// readUnitsAt reads the manifests at a commit. It returns nil if the commit does not have the clusters' folder.
-func (s *Service) readUnitsAt(commit string, kops manifests.Kops) (map[string]manifests.Unit, error) {
-	units, err := s.manifests.AtWith(commit, s.stateStore(commit), kops)
-	if errors.Is(err, gitrepo.ErrPathMissing) {
-		return nil, nil
-	}
-	return units, err
-}
-
-// kopsTimeout limits the total time of the kops runs that read one pull request.
-const kopsTimeout = time.Minute
-
-// readUnits reads the manifests of the base branch and of commit, the merge result. It runs kops on the merge result only if at
-// most MaxClusters clusters change, and expands its templates only if mayPlan is true.
-func (s *Service) readUnits(ctx context.Context, commit string, pr host.PullRequest, mayPlan bool) (branch, merged map[string]manifests.Unit, err error) {
-	kops := func(ctx context.Context) manifests.Kops {
-		if s.cfg.Kops == nil {
-			return manifests.Kops{}
-		}
-		return s.unlockDuringKops(pr, s.cfg.Kops(ctx))
-	}
-	if branch, err = s.readUnitsAt(pr.BaseCommit, kops(ctx)); err != nil {
-		return nil, nil, err
-	}
-	if merged, err = s.readUnitsAt(commit, manifests.Kops{}); err != nil {
-		return nil, nil, err
-	}
-	if t := compareUnits(branch, merged); max(t.notExpanded, len(t.changes)) <= s.cfg.MaxClusters {
-		limited, cancel := context.WithTimeout(ctx, kopsTimeout)
-		defer cancel()
-		mergeKops := kops(limited)
-		if !mayPlan {
-			mergeKops.Expand = nil // the check for unknown fields can stay, because kops sees only field names
-		}
-		merged, err = s.readUnitsAt(commit, mergeKops)
-	}
-	return branch, merged, cmp.Or(err, ctx.Err())
 }

@@ -194,7 +194,7 @@ func TestIdleDayUsesFewGitHubRequests(t *testing.T) {
 			for _, name := range names {
 				seen := reconcile.Planned{At: time.Now()}
 				seen.State.Instances = []topology.Instance{{ID: "i-1"}}
-				s.Observe(name, built(reconcile.Result{Planned: seen}))
+				s.Clusters.Observe(name, built(reconcile.Result{Planned: seen}))
 			}
 		}
 		reconcileAll()
@@ -230,7 +230,7 @@ func TestUnchangedPlanDoesNotEditTheComment(t *testing.T) {
 			ctx, stop := context.WithCancel(t.Context())
 			go s.Run(ctx)
 			advance(5 * time.Minute)
-			s.MarkClusterChanged("one.example.com")
+			s.Clusters.MarkClusterChanged("one.example.com")
 			advance(5 * time.Minute)
 			stop()
 			synctest.Wait()

@@ -12,8 +12,8 @@ import (
 
 // markDescribed marks the clusters that the base branch has at the same configBase, or that its quorate.yaml lists under adopt,
 // as existing clusters that a pull request may add.
-func (s *Service) markDescribed(impact pullImpact, base string) {
-	adoptable := s.readRules(base).Adopt
+func (l *loader) markDescribed(impact pullImpact, base string) {
+	adoptable := l.readRules(base).Adopt
 	for i, c := range impact.changes {
 		onBase, found := impact.baseClusters[c.name]
 		impact.changes[i].described = found && storeOf(onBase) == storeOf(c.want) || slices.Contains(adoptable, c.name)
@@ -21,16 +21,16 @@ func (s *Service) markDescribed(impact pullImpact, base string) {
 }
 
 // planManaged plans a cluster. It returns an error instead if the cluster exists outside the repository.
-func (s *Service) planManaged(ctx context.Context, c change) (reconcile.Planned, error) {
-	if c.trustedStore && s.cfg.CheckManaged != nil { // Plan rejects an untrusted store without reading it
-		if err := s.cfg.CheckManaged(ctx, c.want, c.described); err != nil {
+func (cp *clusterPlanner) planManaged(ctx context.Context, c change) (reconcile.Planned, error) {
+	if c.trustedStore && cp.cfg.CheckManaged != nil { // Plan rejects an untrusted store without reading it
+		if err := cp.cfg.CheckManaged(ctx, c.want, c.described); err != nil {
 			return reconcile.Planned{}, err
 		}
 	}
 	if c.removed {
 		c.want.Policy.Deletion = true // a deletion plan lists the resources that still exist
 	}
-	return s.cfg.Plan(ctx, c.want, c.trustedStore)
+	return cp.cfg.Plan(ctx, c.want, c.trustedStore)
 }
 
 // planFromError converts a planning error to a result. The commit status is a failure if the manifests name a cluster that the

@@ -24,28 +24,35 @@ type Rollouts struct {
 // RolloutChanged schedules an update of the progress comments. It does not block.
 func (s *Service) RolloutChanged() { s.queue.Add(pollItem) }
 
+// A progressCommenter follows the rollouts of merged pull requests. It is not safe for concurrent use.
+type progressCommenter struct {
+	cfg Config
+	// written holds the progress comments as they were last written, by the number of the pull request.
+	written map[int]string
+}
+
 // followMerged updates the progress comments of merged pull requests.
-func (s *Service) followMerged(ctx context.Context) {
-	if s.cfg.Rollouts.Tracker == nil {
+func (p *progressCommenter) followMerged(ctx context.Context) {
+	if p.cfg.Rollouts.Tracker == nil {
 		return
 	}
-	byNumber := s.rolloutsByPullRequest(ctx)
+	byNumber := p.rolloutsByPullRequest(ctx)
 	maps.DeleteFunc(byNumber, func(_ int, records []rollouts.Record) bool { return !slices.ContainsFunc(records, needsComment) })
-	maps.DeleteFunc(s.progressComments, func(number int, _ string) bool { return byNumber[number] == nil })
+	maps.DeleteFunc(p.written, func(number int, _ string) bool { return byNumber[number] == nil })
 	for _, number := range slices.Sorted(maps.Keys(byNumber)) {
-		if err := s.updateProgress(ctx, number, byNumber[number]); err != nil && ctx.Err() == nil {
-			s.cfg.Log.Warn("cannot update a merged pull request", "number", number, "error", err)
+		if err := p.updateProgress(ctx, number, byNumber[number]); err != nil && ctx.Err() == nil {
+			p.cfg.Log.Warn("cannot update a merged pull request", "number", number, "error", err)
 		}
 	}
 }
 
 // rolloutsByPullRequest groups the rollout records by pull request number. Each group has the newest record of each cluster,
 // sorted by cluster.
-func (s *Service) rolloutsByPullRequest(ctx context.Context) map[int][]rollouts.Record {
-	tracker := s.cfg.Rollouts.Tracker
+func (p *progressCommenter) rolloutsByPullRequest(ctx context.Context) map[int][]rollouts.Record {
+	tracker := p.cfg.Rollouts.Tracker
 	for _, r := range tracker.All() {
 		if needsComment(r) {
-			s.cfg.Rollouts.FindPullRequest(ctx, r)
+			p.cfg.Rollouts.FindPullRequest(ctx, r)
 		}
 	}
 	byNumber := map[int][]rollouts.Record{}
@@ -64,16 +71,16 @@ func needsComment(r rollouts.Record) bool {
 }
 
 // updateProgress writes the progress comment if its text has changed, and marks the ended rollouts as published.
-func (s *Service) updateProgress(ctx context.Context, number int, records []rollouts.Record) error {
-	if body := progressComment(records); body != s.progressComments[number] {
-		if err := s.cfg.Host.UpsertComment(ctx, number, host.StickyComment{Name: progressCommentName, Body: body}); err != nil {
+func (p *progressCommenter) updateProgress(ctx context.Context, number int, records []rollouts.Record) error {
+	if body := progressComment(records); body != p.written[number] {
+		if err := p.cfg.Host.UpsertComment(ctx, number, host.StickyComment{Name: progressCommentName, Body: body}); err != nil {
 			return err
 		}
-		s.progressComments[number] = body
+		p.written[number] = body
 	}
 	for _, shown := range records {
 		if needsComment(shown) && !shown.IsOpen() {
-			s.cfg.Rollouts.Tracker.Modify(shown, func(r *rollouts.Record) { r.Published.Comment = r.Ended.Equal(shown.Ended) })
+			p.cfg.Rollouts.Tracker.Modify(shown, func(r *rollouts.Record) { r.Published.Comment = r.Ended.Equal(shown.Ended) })
 		}
 	}
 	return nil

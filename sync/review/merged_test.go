@@ -25,14 +25,14 @@ func (h *commentHost) UpsertComment(_ context.Context, _ int, c host.StickyComme
 }
 
 // serviceWithRollouts returns a Service whose rollout tracker has the given records.
-func serviceWithRollouts(t *testing.T, h host.Host, records ...rollouts.Record) *Service {
+func serviceWithRollouts(t *testing.T, h host.Host, records ...rollouts.Record) *progressCommenter {
 	t.Helper()
 	doc, log := statetest.Document(t, filepath.Join(t.TempDir(), "rollouts.json")), slog.New(slog.DiscardHandler)
 	if err := doc.Save(map[string][]rollouts.Record{"a.example.com": records}); err != nil {
 		t.Fatal(err)
 	}
 	tracker := rollouts.Open(doc, log, func(string, []rollouts.Record) {})
-	return &Service{progressComments: map[int]string{}, cfg: Config{Host: h, Log: log, Rollouts: Rollouts{Tracker: tracker, FindPullRequest: func(context.Context, rollouts.Record) {}}}}
+	return &progressCommenter{written: map[int]string{}, cfg: Config{Host: h, Log: log, Rollouts: Rollouts{Tracker: tracker, FindPullRequest: func(context.Context, rollouts.Record) {}}}}
 }
 
 func TestTheProgressCommentIsWrittenOnlyWhenItChanges(t *testing.T) {
@@ -48,7 +48,7 @@ func TestTheProgressCommentIsWrittenOnlyWhenItChanges(t *testing.T) {
 	s.cfg.Rollouts.Tracker.Modify(record, func(r *rollouts.Record) { r.State, r.Replaced, r.Ended = rollouts.Succeeded, 2, time.Now() })
 	for range 3 {
 		s.followMerged(t.Context())
-		clear(s.progressComments) // as after a restart
+		clear(s.written) // as after a restart
 	}
 	if len(h.written) != 2 || !strings.Contains(h.written[0], "0 of 2 instances") || !strings.Contains(h.written[1], "rollout succeeded") {
 		t.Fatalf("unexpected comments were written: %q", h.written)

@@ -39,7 +39,7 @@ func (s *Service) syncMergeGroups(ctx context.Context, open map[int]host.PullReq
 		}
 		group.listed = pr
 		groups[pr.HeadRef] = group
-		if !group.running && (group.hasMoved() || s.hasStalePlan(group.planned)) {
+		if !group.running && (group.hasMoved() || s.planner.hasStalePlan(group.planned)) {
 			s.queue.Add(workItem{mergeGroup: pr.HeadRef})
 		}
 	}
@@ -70,7 +70,7 @@ func (s *Service) planMergeGroup(ctx context.Context, group *mergeGroup) (retry 
 	pr := group.listed
 	// Only a user with write access can queue a pull request, and that permits the plan of a fork.
 	permitted := &pullState{permittedHead: pr.Head}
-	p, err := s.loadPull(ctx, pr, s.mayPlan(pr, permitted))
+	p, err := s.loader.loadPull(ctx, pr, s.mayPlan(pr, permitted))
 	if err != nil {
 		return false, err
 	}

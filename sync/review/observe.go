@@ -5,11 +5,31 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/status"
 )
+
+// A ClusterWatch notices when a cluster changes in a way that makes the plans of pull requests stale.
+type ClusterWatch struct {
+	onChange func()
+
+	mu sync.Mutex
+	// clusterChangedAt has an entry for each cluster that an open pull request has a plan for. The value is when the cluster was
+	// last seen to change in AWS.
+	clusterChangedAt map[string]time.Time
+	// observations holds the observation from each cluster's last reconcile.
+	observations map[string]observation
+}
+
+// changedSince reports whether a watched cluster was seen to change after the given time.
+func (w *ClusterWatch) changedSince(cluster string, since time.Time) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.clusterChangedAt[cluster].After(since)
+}
 
 // An observation summarizes the cluster state that pull request plans depend on, as one reconcile saw it.
 type observation struct {
@@ -26,10 +46,10 @@ const digestChanging = "changing"
 
 // Observe must be called with the result of every reconcile. If the cluster has changed since its previous reconcile, the pull
 // requests that change it are planned again.
-func (s *Service) Observe(cluster string, r reconcile.Result) {
-	s.mu.Lock()
-	last := s.observations[cluster]
-	s.mu.Unlock()
+func (w *ClusterWatch) Observe(cluster string, r reconcile.Result) {
+	w.mu.Lock()
+	last := w.observations[cluster]
+	w.mu.Unlock()
 	next := observation{aws: last.aws, at: last.at, blockers: digestBlockers(r)}
 	switch {
 	case isMakingProgress(r.Status):
@@ -41,13 +61,13 @@ func (s *Service) Observe(cluster string, r reconcile.Result) {
 		next.aws = digestAWSState(r.Planned)
 		next.at = r.Planned.At
 	}
-	s.mu.Lock()
-	s.observations[cluster] = next
-	s.mu.Unlock()
+	w.mu.Lock()
+	w.observations[cluster] = next
+	w.mu.Unlock()
 	// A reconcile observes AWS before it acts, so the digests do not reflect a change that it has just completed.
 	completedChange := r.Report.Acted() && !r.Status.Operation.InFlight
 	if next.aws != last.aws || next.blockers != last.blockers || completedChange {
-		s.MarkClusterChanged(cluster)
+		w.MarkClusterChanged(cluster)
 	}
 }
 
@@ -71,29 +91,29 @@ func digestBlockers(r reconcile.Result) [sha256.Size]byte {
 }
 
 // Forget drops the observation of a cluster that is no longer managed.
-func (s *Service) Forget(cluster string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	delete(s.observations, cluster)
+func (w *ClusterWatch) Forget(cluster string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	delete(w.observations, cluster)
 }
 
 // MarkClusterChanged records that a cluster has changed in AWS, so that its pull request plans are redone. If the cluster has no such plans,
 // the Git host is not polled.
-func (s *Service) MarkClusterChanged(cluster string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if _, watched := s.clusterChangedAt[cluster]; watched {
-		s.clusterChangedAt[cluster] = time.Now()
-		s.queue.Add(pollItem)
+func (w *ClusterWatch) MarkClusterChanged(cluster string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if _, watched := w.clusterChangedAt[cluster]; watched {
+		w.clusterChangedAt[cluster] = time.Now()
+		w.onChange()
 	}
 }
 
 // watchCluster starts recording when a cluster changes in AWS. It must be called before the cluster is planned.
-func (s *Service) watchCluster(cluster string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if _, watched := s.clusterChangedAt[cluster]; !watched {
-		s.clusterChangedAt[cluster] = time.Time{}
+func (w *ClusterWatch) watchCluster(cluster string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if _, watched := w.clusterChangedAt[cluster]; !watched {
+		w.clusterChangedAt[cluster] = time.Time{}
 	}
 }
 
@@ -111,7 +131,11 @@ func (s *Service) unwatchClusters() {
 			touched[c.name] = true
 		}
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	maps.DeleteFunc(s.clusterChangedAt, func(cluster string, _ time.Time) bool { return !touched[cluster] })
+	s.Clusters.watchOnly(touched)
+}
+
+func (w *ClusterWatch) watchOnly(touched map[string]bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	maps.DeleteFunc(w.clusterChangedAt, func(cluster string, _ time.Time) bool { return !touched[cluster] })
 }

@@ -48,19 +48,25 @@ type clusterPlan struct {
 	retry               bool // planning failed, and a retry may succeed without any change to the pull request
 }
 
+// A clusterPlanner plans the clusters that a pull request changes, and reuses the plans that are still current.
+type clusterPlanner struct {
+	cfg   Config
+	watch *ClusterWatch
+}
+
 // planClusters plans the changed clusters concurrently and returns the plans by cluster name. It reuses the previous plans that
 // are still current.
-func (s *Service) planClusters(ctx context.Context, changes []change, previous map[string]clusterPlan) map[string]clusterPlan {
+func (cp *clusterPlanner) planClusters(ctx context.Context, changes []change, previous map[string]clusterPlan) map[string]clusterPlan {
 	plans := make([]clusterPlan, len(changes))
 	var tasks errgroup.Group
-	tasks.SetLimit(s.cfg.Parallel)
+	tasks.SetLimit(cp.cfg.Parallel)
 	for i, c := range changes {
-		if old, known := previous[c.name]; known && s.isPlanCurrent(old, c) {
+		if old, known := previous[c.name]; known && cp.isPlanCurrent(old, c) {
 			plans[i] = old
 			continue
 		}
 		tasks.Go(func() error {
-			plans[i] = s.planCluster(ctx, c)
+			plans[i] = cp.planCluster(ctx, c)
 			return nil
 		})
 	}
@@ -74,13 +80,10 @@ func (s *Service) planClusters(ctx context.Context, changes []change, previous m
 
 // isPlanCurrent reports whether a plan can be reused: it did not fail, its files and state store are the same, it has not
 // expired, and the cluster has not been seen to change in AWS since.
-func (s *Service) isPlanCurrent(plan clusterPlan, c change) bool {
-	s.mu.Lock()
-	changedAt := s.clusterChangedAt[c.name]
-	s.mu.Unlock()
-	expired := s.cfg.MaxAge > 0 && time.Since(plan.plannedAt) >= s.cfg.MaxAge
+func (cp *clusterPlanner) isPlanCurrent(plan clusterPlan, c change) bool {
+	expired := cp.cfg.MaxAge > 0 && time.Since(plan.plannedAt) >= cp.cfg.MaxAge
 	sameInputs := plan.filesHash == c.filesHash && plan.rulesKey == c.rulesKey()
-	stale := expired || changedAt.After(plan.plannedAt)
+	stale := expired || cp.watch.changedSince(c.name, plan.plannedAt)
 	return !plan.retry && sameInputs && !stale
 }
 
@@ -88,12 +91,12 @@ func (s *Service) isPlanCurrent(plan clusterPlan, c change) bool {
 func (c change) rulesKey() string { return fmt.Sprint(c.want.ConfigBase, c.trustedStore, c.described) }
 
 // planCluster plans one cluster. Errors and panics become a failed plan.
-func (s *Service) planCluster(ctx context.Context, c change) (result clusterPlan) {
-	s.watchCluster(c.name)
+func (cp *clusterPlanner) planCluster(ctx context.Context, c change) (result clusterPlan) {
+	cp.watch.watchCluster(c.name)
 	startedAt := time.Now()
 	defer func() {
 		if bug := recover(); bug != nil {
-			s.cfg.Log.Error("planning ended in a bug", "cluster", c.name, "bug", bug)
+			cp.cfg.Log.Error("planning ended in a bug", "cluster", c.name, "bug", bug)
 			result = failedPlan(c, condition.Of(condition.ReconcileCrashed, "what", "planning failed", "detail", "the effect of this change is unknown"))
 		}
 		result.filesHash = c.filesHash
@@ -102,7 +105,7 @@ func (s *Service) planCluster(ctx context.Context, c change) (result clusterPlan
 	}()
 	ctx, cancel := context.WithTimeout(ctx, planTimeout)
 	defer cancel()
-	planned, err := s.planManaged(ctx, c)
+	planned, err := cp.planManaged(ctx, c)
 	if err != nil {
 		return planFromError(c, err)
 	}
@@ -110,8 +113,8 @@ func (s *Service) planCluster(ctx context.Context, c change) (result clusterPlan
 		return removalPlan(c, planned)
 	}
 	plan := completedPlan(c, planned)
-	if s.cfg.IsApplying(c.name) {
-		plan.notes = append(plan.notes, fmt.Sprintf("This plan includes earlier commits of %s that %s has not applied yet.", s.cfg.Branch, c.name))
+	if cp.cfg.IsApplying(c.name) {
+		plan.notes = append(plan.notes, fmt.Sprintf("This plan includes earlier commits of %s that %s has not applied yet.", cp.cfg.Branch, c.name))
 	}
 	return plan
 }
@@ -213,13 +216,13 @@ func digestAWSState(p reconcile.Planned) string {
 
 // publishPlans publishes a page in the web UI for each plan that has none for this head yet. It returns the URL of the index of
 // all plans.
-func (s *Service) publishPlans(pr host.PullRequest, p *pullState) (indexURL string) {
+func (cp *clusterPlanner) publishPlans(pr host.PullRequest, p *pullState) (indexURL string) {
 	for name, plan := range p.plans {
 		if plan.planDigest == "" {
 			continue
 		}
 		if plan.publishedHead != pr.Head {
-			plan.url, plan.indexURL = s.cfg.PublishPlan(render.Page{
+			plan.url, plan.indexURL = cp.cfg.PublishPlan(render.Page{
 				Cluster: plan.name, Head: pr.Head, Base: pr.BaseCommit, Branch: pr.Base, PullRequest: pr.Number, Risk: plan.risk.String(), Text: plan.why.String(),
 				Notes: plan.notes, Plan: plan.fullText, Digest: plan.planDigest, AWSStateDigest: plan.awsDigest, At: plan.plannedAt,
 			})

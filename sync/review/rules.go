@@ -21,9 +21,9 @@ type baseRulebook struct {
 }
 
 // readRulebook reads quorate.yaml and CODEOWNERS at the base of a pull request.
-func (s *Service) readRulebook(base string) (baseRulebook, error) {
+func (l *loader) readRulebook(base string) (baseRulebook, error) {
 	var book baseRulebook
-	text, err := s.cfg.Repository.File(base, rules.File)
+	text, err := l.cfg.Repository.File(base, rules.File)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 	case errors.Is(err, gitrepo.ErrTooLarge):
@@ -35,17 +35,17 @@ func (s *Service) readRulebook(base string) (baseRulebook, error) {
 		book.baseRules = parsed
 		book.baseRulesInvalid = len(problems) > 0
 	}
-	book.baseOwners, err = s.readFirstFile(base, host.OwnersFiles()...)
+	book.baseOwners, err = l.readFirstFile(base, host.OwnersFiles()...)
 	return book, err
 }
 
 // hasChanged reports whether the first of the files that exists differs between two commits.
-func (s *Service) hasChanged(before, after string, files ...string) (bool, error) {
-	old, err := s.readFirstFile(before, files...)
+func (l *loader) hasChanged(before, after string, files ...string) (bool, error) {
+	old, err := l.readFirstFile(before, files...)
 	if err != nil {
 		return false, err
 	}
-	updated, err := s.readFirstFile(after, files...)
+	updated, err := l.readFirstFile(after, files...)
 	if err != nil {
 		return false, err
 	}
@@ -53,9 +53,9 @@ func (s *Service) hasChanged(before, after string, files ...string) (bool, error
 }
 
 // readFirstFile returns the first of the files that exists at a commit, or nil if none does.
-func (s *Service) readFirstFile(commit string, files ...string) ([]byte, error) {
+func (l *loader) readFirstFile(commit string, files ...string) ([]byte, error) {
 	for _, file := range files {
-		data, err := s.cfg.Repository.File(commit, file)
+		data, err := l.cfg.Repository.File(commit, file)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
@@ -68,11 +68,11 @@ func (s *Service) readFirstFile(commit string, files ...string) ([]byte, error) 
 }
 
 // stateStore returns the default state store from quorate.yaml at a commit.
-func (s *Service) stateStore(commit string) string { return s.readRules(commit).StateStore }
+func (l *loader) stateStore(commit string) string { return l.readRules(commit).StateStore }
 
 // readRules returns the rules at a commit, or the zero value if quorate.yaml is missing or invalid.
-func (s *Service) readRules(commit string) rules.Rules {
-	data, _ := s.cfg.Repository.File(commit, rules.File)
+func (l *loader) readRules(commit string) rules.Rules {
+	data, _ := l.cfg.Repository.File(commit, rules.File)
 	parsed, _ := rules.Read(data)
 	return parsed
 }

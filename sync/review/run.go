@@ -111,7 +111,7 @@ func (s *Service) processItem(ctx context.Context, item workItem) (retry bool) {
 	case item == pollItem:
 		s.syncMergeGroups(ctx, open)
 		s.enqueueChangedPulls(ctx, open)
-		s.followMerged(ctx)
+		s.progress.followMerged(ctx)
 	case isOpen:
 		return s.runReview(ctx, pr)
 	default:

@@ -3,7 +3,6 @@ package review
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -11,8 +10,6 @@ import (
 	"k8s.io/client-go/util/workqueue"
 
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
@@ -22,28 +19,24 @@ import (
 // A Service reviews the open pull requests of a repository. Its in-memory state is only a cache: after a restart, every pull
 // request is planned again.
 type Service struct {
-	cfg       Config
-	manifests *manifests.Reader
-	queue     workqueue.TypedInterface[workItem]
+	// Clusters must be told about every reconcile.
+	Clusters *ClusterWatch
+
+	cfg     Config
+	loader  *loader
+	planner *clusterPlanner
+	queue   workqueue.TypedInterface[workItem]
 	// notified has a [workItem] for each pull request that a webhook has named since its last review. Those go first.
 	notified sync.Map
 
-	// workLock is a mutex, in the form of a channel, that guards the fields from here to mu. See [Service.Run].
+	// workLock is a mutex, in the form of a channel, that guards the fields below. See [Service.Run].
 	workLock chan struct{}
 	// running holds the reviews in progress, by pull request number.
-	running map[int]*runningReview
-	pulls   map[int]*pullState
-	// progressComments holds the progress comments as they were last written, by the number of the merged pull request.
-	progressComments map[int]string
+	running  map[int]*runningReview
+	pulls    map[int]*pullState
+	progress *progressCommenter
 	// mergeGroups holds the entries of the branch's merge queue, by ref.
 	mergeGroups map[string]*mergeGroup
-
-	mu sync.Mutex
-	// clusterChangedAt has an entry for each cluster that an open pull request has a plan for. The value is when the cluster was
-	// last seen to change in AWS.
-	clusterChangedAt map[string]time.Time
-	// observations holds the observation from each cluster's last reconcile.
-	observations map[string]observation
 }
 
 // pullState is the cached state of a pull request as of its last review.
@@ -70,16 +63,21 @@ type pullState struct {
 // New creates a Service.
 func New(cfg Config) *Service {
 	s := &Service{
-		cfg:              cfg,
-		workLock:         make(chan struct{}, 1),
-		running:          map[int]*runningReview{},
-		pulls:            map[int]*pullState{},
-		progressComments: map[int]string{},
+		cfg:      cfg,
+		workLock: make(chan struct{}, 1),
+		running:  map[int]*runningReview{},
+		pulls:    map[int]*pullState{},
+		progress: &progressCommenter{cfg: cfg, written: map[int]string{}},
+	}
+	s.Clusters = &ClusterWatch{
+		onChange:         func() { s.queue.Add(pollItem) },
 		clusterChangedAt: map[string]time.Time{},
 		observations:     map[string]observation{},
 	}
+	s.planner = &clusterPlanner{cfg: cfg, watch: s.Clusters}
 	// The reader does not validate with kops. kops sees a pull request's manifests only once they are valid and may be planned.
-	s.manifests = &manifests.Reader{Owner: cfg.Owner, Repository: cfg.Repository, Path: cfg.Path}
+	reader := &manifests.Reader{Owner: cfg.Owner, Repository: cfg.Repository, Path: cfg.Path}
+	s.loader = &loader{cfg: cfg, manifests: reader, unlockDuringKops: s.unlockDuringKops}
 	s.queue = newQueue(func(item workItem) bool {
 		_, isNotified := s.notified.Load(item)
 		return isNotified
@@ -136,7 +134,7 @@ func (s *Service) needsReview(ctx context.Context, pr host.PullRequest) bool {
 	if p.hasMoved(pr) || p.mayHaveUpdates(pr) {
 		return true
 	}
-	return s.hasStalePlan(p) || s.hasLostApproval(ctx, p)
+	return s.planner.hasStalePlan(p) || s.hasLostApproval(ctx, p)
 }
 
 // hasMoved reports whether the head or the base of the pull request has changed. It is true for a new pull request, whose p is
@@ -178,10 +176,10 @@ func findNextFreezeChange(r rules.Rules, now time.Time) time.Time {
 
 // hasStalePlan reports whether any plan of the pull request is out of date. It ignores failed plans, which have their own
 // retries.
-func (s *Service) hasStalePlan(p *pullState) bool {
+func (cp *clusterPlanner) hasStalePlan(p *pullState) bool {
 	return slices.ContainsFunc(p.impact.changes, func(c change) bool {
 		plan, planned := p.plans[c.name]
-		return planned && !plan.retry && !s.isPlanCurrent(plan, c)
+		return planned && !plan.retry && !cp.isPlanCurrent(plan, c)
 	})
 }
 
@@ -209,7 +207,7 @@ func (s *Service) reviewPull(ctx context.Context, pr host.PullRequest, notified 
 	p := s.pulls[pr.Number]
 	moved := p.hasMoved(pr)
 	if moved {
-		fresh, err := s.loadPull(ctx, pr, s.mayPlan(pr, p))
+		fresh, err := s.loader.loadPull(ctx, pr, s.mayPlan(pr, p))
 		if err != nil {
 			return false, err
 		}
@@ -267,96 +265,12 @@ func (s *Service) reloadIfNeeded(ctx context.Context, pr host.PullRequest, p *pu
 	if !needsReload || !s.mayPlan(pr, p) {
 		return nil
 	}
-	fresh, err := s.loadPull(ctx, pr, true)
+	fresh, err := s.loader.loadPull(ctx, pr, true)
 	if err == nil {
 		p.impact = fresh.impact
 		p.refused = fresh.refused
 	}
 	return err
-}
-
-// loadPull fetches a pull request and finds what merging it would change. A problem that the author must fix is recorded in the
-// result's refused field, and is not returned as an error.
-func (s *Service) loadPull(ctx context.Context, pr host.PullRequest, mayPlan bool) (*pullState, error) {
-	p := &pullState{}
-	if err := s.fetchRef(ctx, "refs/heads/"+pr.Base, pr.BaseCommit); err != nil {
-		return nil, err
-	}
-	book, err := s.readRulebook(pr.BaseCommit)
-	if err != nil {
-		return nil, err
-	}
-	impact, err := s.computeImpact(ctx, pr, book, mayPlan)
-	impact.baseRulebook = book // also for a pull request that is refused, so that it does not count as needing no approval
-	switch {
-	case errors.Is(err, gitrepo.ErrTooLarge):
-		p.refused = condition.Of(condition.PullRequestTooLarge, "why", err)
-	case errors.Is(err, gitrepo.ErrUnrelated):
-		p.refused = condition.Of(condition.PullRequestUnrelated, "base", pr.Base)
-	case err != nil:
-		return nil, err
-	}
-	if n := max(len(impact.changes), impact.notExpanded); n > s.cfg.MaxClusters {
-		p.refused = condition.Of(condition.PullRequestTooLarge, "why", fmt.Sprintf("it touches %d clusters, and the limit is %d", n, s.cfg.MaxClusters))
-		impact.changes = nil
-	}
-	p.impact = impact
-	if len(impact.conflicts) > 0 {
-		files := condition.Long{Whole: printable.JoinFirst(impact.conflicts, 5, ", "), Short: printable.Count(len(impact.conflicts), "file")}
-		p.refused = condition.Of(condition.MergeConflict, "base", pr.Base, "files", files)
-	}
-	return p, nil
-}
-
-// fetchRef fetches a ref into the mirror. It fails if the ref is no longer at the commit that the Git host listed.
-func (s *Service) fetchRef(ctx context.Context, ref, want string) error {
-	got, err := s.cfg.Repository.Fetch(ctx, ref)
-	if err != nil {
-		return err
-	}
-	if got != want {
-		return fmt.Errorf("%s is %.12s and not %.12s: it moved while it was planned", ref, got, want)
-	}
-	return nil
-}
-
-// computeImpact fetches the head of a pull request, and finds what merging it would change. Its base must be in the mirror.
-func (s *Service) computeImpact(ctx context.Context, pr host.PullRequest, book baseRulebook, mayPlan bool) (pullImpact, error) {
-	if err := s.fetchRef(ctx, pr.HeadRef, pr.Head); err != nil {
-		return pullImpact{}, err
-	}
-	result, err := s.cfg.Repository.Merge(pr.BaseCommit, pr.Head)
-	if err != nil {
-		return pullImpact{}, err
-	}
-	branch, merged, err := s.readUnits(ctx, result.Commit, pr, mayPlan)
-	if err != nil {
-		return pullImpact{}, err
-	}
-	impact := compareUnits(branch, merged)
-	impact.alreadyMerged = result.AlreadyMerged
-	impact.markTrustedStores(s.stateStore(pr.BaseCommit))
-	s.markDescribed(impact, pr.BaseCommit)
-	impact.conflicts = result.Conflicts
-	if len(impact.conflicts) > 0 {
-		impact.problems = nil // they may come from the half-merged files
-		return impact, nil
-	}
-	if impact.rulesChanged, err = s.hasChanged(pr.BaseCommit, result.Commit, rules.File); err != nil {
-		return impact, err
-	}
-	if impact.ownersChanged, err = s.hasChanged(pr.BaseCommit, result.Commit, host.OwnersFiles()...); err != nil {
-		return impact, err
-	}
-	if impact.rulesChanged {
-		impact.problems = append(impact.problems, s.cfg.Rules(result.Commit)...)
-	}
-	if impact.rulesChanged && len(impact.errorProblems()) == 0 {
-		after := s.readRules(result.Commit)
-		impact.ruleChanges = book.diffRules(after, manifestPaths(merged))
-		impact.problems = append(impact.problems, after.FindUnmatchedEnvironments(manifestPaths(merged))...)
-	}
-	return impact, nil
 }
 
 // planPull plans the clusters that the pull request changes, unless it is refused or is a fork that may not be planned.
@@ -379,8 +293,8 @@ func (s *Service) planPull(ctx context.Context, pr host.PullRequest, p *pullStat
 			s.postStatuses(ctx, commitstatus.Status{Commit: pr.Head, Context: approvalsContext, State: commitstatus.Pending, Description: why})
 		}
 	}
-	s.runUnlocked(func() { p.plans = s.planClusters(ctx, p.impact.changes, p.plans) })
-	result.indexURL = s.publishPlans(pr, p)
+	s.runUnlocked(func() { p.plans = s.planner.planClusters(ctx, p.impact.changes, p.plans) })
+	result.indexURL = s.planner.publishPlans(pr, p)
 	return result
 }
 

@@ -134,7 +134,7 @@ func TestClusterIsReplannedWhenBaseHeadOrAWSChanges(t *testing.T) {
 		if got := d.takePlanned(); got != "one.example.com" {
 			t.Errorf("after the branch changed one.example.com: planned %q, want only that cluster", got)
 		}
-		s.MarkClusterChanged("two.example.com")
+		s.Clusters.MarkClusterChanged("two.example.com")
 		advance(time.Second)
 		if got := d.takePlanned(); got != "two.example.com" {
 			t.Errorf("after two.example.com changed in AWS: planned %q, want only that cluster", got)
@@ -180,7 +180,7 @@ func TestReconcileTriggersAReplanOnlyIfItSeesAChange(t *testing.T) {
 		} {
 			seen := reconcile.Planned{At: time.Now(), Blockers: step.blockers}
 			seen.State.Instances = []topology.Instance{{ID: step.instance}}
-			s.Observe("one.example.com", reconcile.Result{
+			s.Clusters.Observe("one.example.com", reconcile.Result{
 				Planned: seen,
 				Err:     step.err,
 				Mode:    input.ModeApply,
@@ -282,7 +282,7 @@ func TestRemovingAFolderSucceedsOnlyAfterTheClusterIsDeleted(t *testing.T) {
 		d.mu.Lock()
 		d.observe = nil
 		d.mu.Unlock()
-		s.MarkClusterChanged("two.example.com")
+		s.Clusters.MarkClusterChanged("two.example.com")
 		advance(time.Minute)
 		wantContains(t, "in time", d.status("b", "quorate/plan"), "success: two.example.com: deleted; 0 snapshots")
 		wantContains(t, "in time", d.stickyComment(7, "plan"), "### two.example.com: remove the manifests", "The cluster is already deleted")

@@ -1,0 +1,114 @@
+package sync
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/sync/access"
+	"github.com/quorate/quorate/sync/git/gitrepo"
+	"github.com/quorate/quorate/sync/git/manifests"
+	"github.com/quorate/quorate/sync/git/signature"
+	"github.com/quorate/quorate/sync/rules"
+	"github.com/quorate/quorate/sync/view/web"
+)
+
+// A checkout reads commits of the watched ref and folder from the mirror.
+type checkout struct {
+	RepositoryConfig
+	git *gitrepo.Repo
+}
+
+// verifyCommit returns the fingerprint of the trusted key that signed a commit, or "" if signatures are not required. An error
+// is a [condition.FailureError], and means that nothing in the commit may be used.
+func (c *checkout) verifyCommit(commit string) (fingerprint string, err error) {
+	if c.TrustedKeysFile == "" {
+		return "", nil
+	}
+	short := fmt.Sprintf("%.10s", commit)
+	keys, err := signature.ReadKeys(c.TrustedKeysFile)
+	if err != nil {
+		return "", condition.Fail(condition.Of(condition.SignaturesUnchecked, "commit", short, "why", err))
+	}
+	payload, sig, err := c.git.Signature(commit)
+	if err != nil {
+		return "", condition.Fail(condition.Of(condition.CommitUnreadable, "why", err))
+	}
+	fingerprint, err = keys.Verify(payload, sig)
+	if errors.Is(err, signature.ErrUnsigned) {
+		return "", condition.Fail(condition.Of(condition.CommitUnsigned, "commit", short))
+	}
+	if err != nil {
+		return "", condition.Fail(condition.Of(condition.SignatureRefused, "commit", short, "why", err))
+	}
+	return fingerprint, nil
+}
+
+// isTrusted reports whether a commit has a trusted signature, or needs none.
+func (c *checkout) isTrusted(commit string) bool {
+	_, err := c.verifyCommit(commit)
+	return err == nil
+}
+
+// sourceID identifies where the manifests come from: the URL, the followed ref and the folder.
+func (c *checkout) sourceID() string {
+	return c.git.String() + " " + c.Git.DescribeRef() + " " + c.Path
+}
+
+// trustedClusters returns the clusters of the newest commit, or none if its signature is refused.
+func (c *checkout) trustedClusters(ctx context.Context) ([]desired.Cluster, error) {
+	commit, err := c.git.Peek(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if !c.isTrusted(commit) {
+		return nil, nil
+	}
+	all, _, err := c.clustersAt(ctx, commit)
+	return all, err
+}
+
+// maxInvalidCommits bounds the search through history for valid manifests. All manifests are parsed again for each commit.
+const maxInvalidCommits = 20
+
+// lastReadableClusters returns the clusters of the newest commit that is trusted and has valid manifests.
+func (c *checkout) lastReadableClusters(ctx context.Context) []desired.Cluster {
+	commit, err := c.git.Peek(ctx)
+	for range maxInvalidCommits {
+		if err != nil || commit == "" {
+			break
+		}
+		if c.isTrusted(commit) {
+			if clusters, invalid, _ := c.clustersAt(ctx, commit); len(clusters) > 0 || !invalid {
+				return clusters
+			}
+		}
+		commit, err = c.git.Parent(commit)
+	}
+	return nil
+}
+
+// clustersAt returns the clusters that a commit describes, and whether any of its manifests are invalid.
+func (c *checkout) clustersAt(ctx context.Context, commit string) (all []desired.Cluster, invalid bool, err error) {
+	data, _ := c.git.File(commit, rules.File) // without a rules file, each manifest names its state store
+	book, _ := rules.Read(data)               // problems are reported in the commit's status
+	units, err := (&manifests.Reader{Repository: c.git, Path: c.Path, Expand: access.ExpandTemplates(ctx)}).At(commit, book.StateStore)
+	for _, name := range slices.Sorted(maps.Keys(units)) {
+		all = append(all, units[name].Clusters...)
+		invalid = invalid || len(units[name].Errors()) > 0
+	}
+	return all, invalid, err
+}
+
+// describeCommit returns the author and subject of a commit for the UI. They are empty if they cannot be read.
+func (c *checkout) describeCommit(commit string) web.Commit {
+	if commit == "" {
+		return web.Commit{} // return early, to avoid waiting for a mirror that is being fetched
+	}
+	author, subject, _ := c.git.AuthorAndSubject(commit)
+	return web.Commit{Hash: commit, Subject: subject, Author: author}
+}

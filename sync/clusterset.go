@@ -1,0 +1,317 @@
+package sync
+
+import (
+	"errors"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/sync/git/gitrepo"
+	"github.com/quorate/quorate/sync/git/manifests"
+	"github.com/quorate/quorate/sync/leader"
+	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/schedule"
+)
+
+// A clusterSet holds the managed clusters, and the commit that they were read from. Only the inventory outlives a restart.
+type clusterSet struct {
+	saved     document
+	schedule  *schedule.Schedule
+	log       *slog.Logger
+	onHead    func(commit gitrepo.Commit, units map[string]manifests.Unit, clusters []string)
+	onRemoved func(cluster string)
+
+	mu        sync.Mutex
+	head      gitrepo.Commit
+	units     map[string]manifests.Unit  // by path
+	clusters  map[string]*managedCluster // by name
+	inventory map[string]inventoryEntry  // by name
+}
+
+// document is one JSON value of the service's state. [state.Document] implements it.
+type document interface {
+	Load(value any) error
+	SaveBatched(lock sync.Locker, get func() any) error
+}
+
+// An inventoryEntry is one cluster in the inventory, the saved list of managed clusters. It has the region and state store of the
+// cluster's last accepted manifests, meaning the last that the service was allowed to apply. It lets the service check and repair
+// the cluster while Git is down or the cluster's manifests are invalid.
+type inventoryEntry struct {
+	leader.Location
+	// Commit is the last accepted commit, and Unit is the path of the cluster's manifests.
+	Commit        string `json:"commit"`
+	Unit          string `json:"unit"`
+	DriftSchedule string `json:"driftSchedule,omitempty"`
+	// InFlight is set if the last reconcile left a change or a repair unfinished.
+	InFlight bool `json:"inFlight,omitempty"`
+	// Deletion is set if the manifests asked for the cluster to be deleted.
+	Deletion bool `json:"deletion,omitempty"`
+	// Files is the hash of the cluster's manifest files at Commit.
+	Files string `json:"filesHash,omitempty"`
+	// VerifyBackups is false for a cluster that has not opted in to backup verification, which saves reading its settings. If it
+	// is true, the accepted settings decide.
+	VerifyBackups bool `json:"verifyBackups,omitempty"`
+}
+
+// clusterAt returns a cluster with only the fields that are needed to find its lock and its saved settings in the state store.
+func clusterAt(l leader.Location) desired.Cluster {
+	return desired.Cluster{Name: l.Cluster, Region: l.Region, ConfigBase: l.ConfigBase}
+}
+
+// toCluster returns a cluster with only the entry's location and drift schedule.
+func (e inventoryEntry) toCluster() desired.Cluster {
+	c := clusterAt(e.Location)
+	c.Policy.DriftSchedule = e.DriftSchedule
+	return c
+}
+
+// loadClusterSet reads the saved list of managed clusters, and logs a failure.
+func loadClusterSet(cfg controllerConfig) *clusterSet {
+	set := &clusterSet{
+		saved:     cfg.Inventory,
+		schedule:  cfg.Schedule,
+		log:       cfg.Log,
+		onHead:    cfg.OnHead,
+		onRemoved: cfg.OnRemoved,
+		clusters:  map[string]*managedCluster{},
+		inventory: map[string]inventoryEntry{},
+	}
+	if err := set.saved.Load(&set.inventory); err != nil {
+		set.log.Error("cannot read the list of clusters; none is repaired without valid manifests", "error", err)
+	}
+	return set
+}
+
+// ownerUnit returns the path of the manifests from which a cluster was last accepted, or "" if it never was.
+func (set *clusterSet) ownerUnit(cluster string) string {
+	set.mu.Lock()
+	defer set.mu.Unlock()
+	return set.inventory[cluster].Unit
+}
+
+// saveInventory writes the inventory to the service's state, and logs a failure. The caller must hold set.mu.
+func (set *clusterSet) saveInventory() {
+	if err := set.saved.SaveBatched(&set.mu, func() any { return set.inventory }); err != nil {
+		set.log.Warn("cannot save the list of clusters", "error", err)
+	}
+}
+
+// recordAccepted updates a cluster's inventory entry after a reconcile. An existing entry is replaced only if the manifests were
+// allowed to proceed, so that a typo in the region or state store does not lose track of the cluster.
+func (set *clusterSet) recordAccepted(m *managedCluster, t task, r reconcile.Result) {
+	set.mu.Lock()
+	defer set.mu.Unlock()
+	name := t.cluster.Name
+	entry, listed := set.inventory[name]
+	hasValidManifests := t.skipErr == nil && set.clusters[name] == m
+	accepted := r.Mode != "" && r.Hold.Code == ""
+	observed := r.Report.ControlPlane != nil
+	isFirstEntry := !listed && (r.Err == nil || observed)
+	switch {
+	case hasValidManifests && (accepted || isFirstEntry):
+		set.inventory[name] = inventoryEntry{
+			Location:      locationOf(t.cluster),
+			Commit:        t.commit,
+			Unit:          m.unit,
+			DriftSchedule: t.cluster.Policy.DriftSchedule,
+			InFlight:      r.Status.Operation.InFlight,
+			Deletion:      t.cluster.Policy.Deletion && accepted,
+			Files:         t.filesHash,
+			VerifyBackups: t.cluster.Policy.VerifyBackups > 0 && !t.cluster.Policy.Deletion,
+		}
+		entry.Commit = t.commit // a new commit alone is not worth a write; it is saved with the next change
+		if entry != set.inventory[name] {
+			set.saveInventory()
+		}
+	case listed && observed && entry.InFlight != r.Status.Operation.InFlight:
+		entry.InFlight = r.Status.Operation.InFlight
+		set.inventory[name] = entry
+		set.saveInventory()
+	}
+}
+
+// fallBackToInventory manages the clusters of the saved inventory as long as no commit has been accepted. They are only checked
+// and repaired, and their statuses give cause as the reason. It returns the names of the clusters that it added.
+func (set *clusterSet) fallBackToInventory(cause error) (added []string) {
+	set.mu.Lock()
+	if set.head.Hash != "" {
+		set.mu.Unlock()
+		return nil
+	}
+	skip := condition.Fail(condition.Of(condition.RepositoryUnavailable, "why", cause))
+	for name, entry := range set.inventory {
+		m := set.clusters[name]
+		if m == nil {
+			m = &managedCluster{want: entry.toCluster(), unit: entry.Unit}
+			added = append(added, name)
+			set.clusters[name] = m
+			set.scheduleDrift(name, entry.DriftSchedule)
+		}
+		m.skipErr = skip
+	}
+	set.mu.Unlock()
+	if len(added) > 0 {
+		set.onHead(gitrepo.Commit{}, nil, added)
+	}
+	return added
+}
+
+// clustersToManage returns the clusters that the units, each a folder or file of manifests, describe, by name. It adds the
+// inventory's clusters that an invalid unit may describe, and those whose manifests were removed. The added ones are not
+// planned, and keep their last accepted settings. The caller must hold set.mu.
+func (set *clusterSet) clustersToManage(units map[string]manifests.Unit) map[string]managedCluster {
+	all := map[string]managedCluster{}
+	for _, path := range slices.Sorted(maps.Keys(units)) {
+		u := units[path]
+		if len(u.Errors()) == 0 {
+			for _, c := range u.Clusters {
+				all[c.Name] = managedCluster{want: c, unit: path}
+			}
+			continue
+		}
+		skip := condition.Fail(condition.Of(condition.ManifestInvalid, "why", desired.SummarizeProblems(u.Errors())))
+		for name, entry := range set.inventory {
+			if _, taken := all[name]; !taken && mayDescribe(units, path, name, entry) {
+				all[name] = managedCluster{want: entry.toCluster(), unit: path, skipErr: skip}
+			}
+		}
+	}
+	set.addRemoved(all)
+	return all
+}
+
+// mayDescribe reports whether the invalid unit at path may hold the manifests of a cluster of the inventory.
+func mayDescribe(units map[string]manifests.Unit, path, cluster string, entry inventoryEntry) bool {
+	invalid, previous := units[path], units[entry.Unit]
+	movedHere := slices.Contains(invalid.Names, cluster) && !slices.Contains(previous.Names, cluster)
+	mayHaveMovedHere := len(invalid.Names) == 0 && previous.Hash == "" // no name is readable here, and the previous unit is gone
+	return entry.Unit == path || movedHere || mayHaveMovedHere
+}
+
+// addRemoved adds to all the clusters whose manifests were removed, unless they were deleted first. The caller must hold set.mu.
+func (set *clusterSet) addRemoved(all map[string]managedCluster) {
+	for name, entry := range set.inventory {
+		if _, described := all[name]; described {
+			continue
+		}
+		running := set.clusters[name] != nil && set.clusters[name].running
+		if !entry.Deletion || entry.InFlight || running {
+			all[name] = managedCluster{want: entry.toCluster(), unit: entry.Unit, skipErr: errManifestGone}
+		}
+	}
+}
+
+// errManifestGone is the skipErr of a cluster whose manifests were removed. Work that has begun, such as the replacement of a
+// node, is finished. After that the cluster is only monitored, because an operator may be changing it with kops.
+var errManifestGone = condition.Fail(condition.Of(condition.ManifestGone))
+
+// releaseRemoved forgets a cluster, unless its manifests were restored.
+func (set *clusterSet) releaseRemoved(m *managedCluster) {
+	set.mu.Lock()
+	name := m.want.Name
+	stillRemoved := errors.Is(m.skipErr, errManifestGone) && set.clusters[name] == m
+	if !stillRemoved {
+		set.mu.Unlock()
+		return
+	}
+	delete(set.clusters, name)
+	delete(set.inventory, name)
+	set.forgetCluster(name)
+	set.saveInventory()
+	head := set.head
+	units := set.units
+	names := slices.Sorted(maps.Keys(set.clusters))
+	set.mu.Unlock()
+	set.onHead(head, units, names)
+}
+
+// forgetCluster cancels the retries and drift checks of a cluster that is no longer managed, and calls OnRemoved.
+func (set *clusterSet) forgetCluster(name string) {
+	set.schedule.CancelRetry(name)
+	set.scheduleDrift(name, "")
+	set.onRemoved(name)
+}
+
+// replaceClusters replaces the set of managed clusters, and returns the names of those whose manifests are new or changed. A
+// running reconcile finishes with the manifests that it started with, and another follows it. The caller must hold set.mu.
+func (set *clusterSet) replaceClusters(units map[string]manifests.Unit, members map[string]managedCluster) []string {
+	var changed []string
+	clusters := map[string]*managedCluster{}
+	for name, next := range members {
+		m, known := set.clusters[name]
+		if !known {
+			m = &managedCluster{}
+		}
+		filesChanged := m.unit != next.unit || set.units[next.unit].Hash != units[next.unit].Hash
+		validityChanged := (m.skipErr == nil) != (next.skipErr == nil)
+		if !known || filesChanged || validityChanged {
+			changed = append(changed, name)
+		}
+		m.want = next.want
+		m.unit = next.unit
+		m.skipErr = next.skipErr
+		m.filesHash = units[next.unit].Hash
+		clusters[name] = m
+		set.scheduleDrift(name, m.want.Policy.DriftSchedule)
+	}
+	for name := range set.clusters {
+		if clusters[name] == nil {
+			set.forgetCluster(name)
+		}
+	}
+	set.clusters = clusters
+	maps.DeleteFunc(set.inventory, func(name string, _ inventoryEntry) bool { return clusters[name] == nil })
+	set.saveInventory()
+	return changed
+}
+
+// scheduleDrift sets a cluster's own cron schedule for drift checks. If cron is empty or invalid, the cluster is checked together
+// with all others.
+func (set *clusterSet) scheduleDrift(cluster, cron string) {
+	if err := set.schedule.SetDriftSchedule(cluster, cron); err != nil {
+		set.log.Error("drift is checked with that of all others", "cluster", cluster, "error", err)
+	}
+}
+
+// acceptedClusters returns a copy of the saved list of managed clusters, by name, and the hash of the commit being applied.
+func (set *clusterSet) acceptedClusters() (map[string]inventoryEntry, string) {
+	set.mu.Lock()
+	defer set.mu.Unlock()
+	return maps.Clone(set.inventory), set.head.Hash
+}
+
+// snapshotClusters returns the managed clusters by name, and the hash of the commit being applied. The hash is empty until the
+// controller has read a commit.
+func (set *clusterSet) snapshotClusters() (clusters map[string]desired.Cluster, commit string) {
+	set.mu.Lock()
+	defer set.mu.Unlock()
+	clusters = map[string]desired.Cluster{}
+	for name, m := range set.clusters {
+		clusters[name] = m.want
+	}
+	return clusters, set.head.Hash
+}
+
+// probeTargets returns the managed clusters by name, each with only the region and state store that the controller has saved for
+// it. A cluster without a saved entry is left out, because there is nothing to probe.
+func (set *clusterSet) probeTargets() map[string]desired.Cluster {
+	set.mu.Lock()
+	defer set.mu.Unlock()
+	clusters := map[string]desired.Cluster{}
+	for name := range set.clusters {
+		if entry, accepted := set.inventory[name]; accepted {
+			clusters[name] = clusterAt(entry.Location)
+		}
+	}
+	return clusters
+}
+
+func (set *clusterSet) isManaged(cluster string) bool {
+	set.mu.Lock()
+	defer set.mu.Unlock()
+	return set.clusters[cluster] != nil
+}

@@ -1,0 +1,229 @@
+package sync
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/sync/git/gitrepo"
+	"github.com/quorate/quorate/sync/git/manifests"
+	"github.com/quorate/quorate/sync/hosts/commitstatus"
+	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/view/statustext"
+)
+
+// A commitReporter decides which statuses a commit gets, and posts them.
+type commitReporter struct {
+	cfg       controllerConfig
+	set       *clusterSet
+	poster    *statusPoster
+	manifests *manifests.Reader
+	tasks     *sync.WaitGroup
+	digests   digestCache
+	// removing has the clusters whose removal has not been posted yet. It is guarded by set.mu.
+	removing map[string]bool
+
+	// rollUpMu guards rollUp, the last posted commit status that summarizes all clusters. It is locked before set.mu.
+	rollUpMu sync.Mutex
+	rollUp   commitstatus.Status
+	// rollUpStale is set when a reconcile has changed a state that rollUp summarizes.
+	rollUpStale atomic.Bool
+}
+
+// reportResult posts the commit statuses of a reconcile. It returns the state and the text of the cluster's apply status.
+func (cr *commitReporter) reportResult(ctx context.Context, m *managedCluster, t task, result reconcile.Result) (commitstatus.State, string) {
+	m.wait = m.wait.updated(result.Status, time.Now())
+	state, text := statustext.CommitStatus(result.Status, time.Since(m.wait.since))
+	if wasCancelledByShutdown(ctx, result) {
+		state = commitstatus.Pending
+		text = commitstatus.Describe(condition.Of(condition.ServiceStopping))
+	}
+	if cr.reportShutdown(ctx, m, t, result, state, text) {
+		return state, text
+	}
+	cr.set.mu.Lock()
+	gone := cr.set.clusters[t.cluster.Name] != m || errors.Is(m.skipErr, errManifestGone)
+	cr.set.mu.Unlock()
+	if state == commitstatus.Pending && gone {
+		state = commitstatus.Failure
+		text = commitstatus.Describe(condition.Of(condition.ManifestGone))
+	}
+	if result.Hold.Code == condition.NewerCommit {
+		return state, text // the next reconcile reports on the newer commit; this commit keeps its status
+	}
+	if t.skipErr != nil {
+		if t.commit != "" && !gone { // reportRemovedManifest posts the status of a removed cluster
+			cr.reportApply(ctx, m, t, false, state, "", text)
+		}
+		return state, text
+	}
+	return state, cr.reportPlannedResult(ctx, m, t, result, state, text)
+}
+
+// reportPlannedResult posts the apply and drift statuses of a cluster with valid manifests, and ends the pending statuses of
+// earlier commits. It returns text, prefixed with the summary of the applied changes.
+func (cr *commitReporter) reportPlannedResult(ctx context.Context, m *managedCluster, t task, result reconcile.Result, state commitstatus.State, text string) string {
+	want := t.cluster
+	commit := t.commit
+	paused := result.Status.Reconcile.Paused
+	if !cr.shouldPostApplyStatus(m, t, paused, state, text) {
+		m.changeSummary = "" // no status is posted, so the audit log need not be read
+	} else if state != commitstatus.Success || m.changeSummaryCommit != commit || m.changeSummary == "" { // a repeated success reuses the summary
+		m.changeSummary = cr.summarizeChanges(ctx, want, state, commit)
+		m.changeSummaryCommit = commit
+	}
+	m.succeededCommit = ""
+	if state == commitstatus.Success {
+		m.succeededCommit = commit
+	}
+	cr.reportApply(ctx, m, t, paused, state, m.changeSummary, text)
+	if state != commitstatus.Pending || m.supersededBy != commit {
+		m.supersededBy = commit
+		cr.endPending(ctx, commit, want, state, text)
+	}
+	cr.reportDrift(ctx, m, commit, want, result)
+	return m.changeSummary + text
+}
+
+// reportShutdown handles the status of a reconcile that did not succeed while the service was shutting down. A shutdown makes
+// probes and steps fail, even without an error of the reconcile, and such a failure must not replace the commit's earlier result.
+// It returns false if the caller is to report the result as usual.
+func (cr *commitReporter) reportShutdown(ctx context.Context, m *managedCluster, t task, result reconcile.Result, state commitstatus.State, text string) bool {
+	switch {
+	case ctx.Err() == nil || state == commitstatus.Success || t.commit == "":
+		return false
+	case m.succeededCommit == t.commit:
+		return true
+	case !m.lastStatusFinal && m.hasReconciled || result.Report.Acted():
+		return false
+	}
+	if cr.shouldPostStatus(m, t.cluster.Name, t.commit, false) { // First keeps a result that was posted before a restart
+		cr.poster.postStatus(ctx, commitstatus.Status{Commit: t.commit, Context: applyContext(t.cluster.Name), State: state, Description: text, First: true})
+	}
+	return true
+}
+
+// wasCancelledByShutdown reports whether the shutdown of the service cancelled the reconcile.
+func wasCancelledByShutdown(ctx context.Context, r reconcile.Result) bool {
+	return ctx.Err() != nil && errors.Is(r.Err, context.Canceled)
+}
+
+// reportUnreadable logs and posts why the manifests of a commit cannot be read, and returns that as a condition.
+func (cr *commitReporter) reportUnreadable(ctx context.Context, commit string, err error) condition.Condition {
+	cr.cfg.Log.Error("cannot read the manifests", "commit", commit, "error", err)
+	name := "quorate/manifests"
+	why := condition.Of(condition.CommitUnreadable, "why", err)
+	if errors.Is(err, gitrepo.ErrPathMissing) {
+		name = cr.rollUpContext() // this summary status is replaced once --path is corrected
+		why = condition.Of(condition.FolderMissing, "path", cr.cfg.Path)
+	}
+	cr.poster.postFailure(ctx, commit, name, commitstatus.Error, why)
+	return why
+}
+
+const manifestsPrefix = "quorate/manifests/"
+
+// manifestsContext returns the context of the commit status for the manifests at a path.
+func manifestsContext(path string) string { return manifestsPrefix + statusContext(path) }
+
+// reportManifests posts a status for each unit that is invalid or has become valid again. It also reports the clusters whose
+// manifests were removed.
+func (cr *commitReporter) reportManifests(ctx context.Context, commit string, old, units map[string]manifests.Unit, members map[string]managedCluster) {
+	for _, path := range slices.Sorted(maps.Keys(units)) {
+		status := commitstatus.Status{Commit: commit, Context: manifestsContext(path), State: commitstatus.Success, Description: "the manifests are valid"}
+		if refused := units[path].Errors(); len(refused) > 0 {
+			status.State, status.Description = commitstatus.Failure, commitstatus.Describe(condition.Of(condition.ManifestInvalid, "why", desired.SummarizeProblems(refused)))
+			for _, p := range refused {
+				cr.cfg.Log.Error("problem", "at", p.String())
+			}
+		} else if len(old[path].Errors()) == 0 {
+			continue // it is still valid, so there is nothing new to post
+		}
+		cr.poster.postStatus(ctx, status)
+	}
+	current := manifests.Clusters(units)
+	before := manifests.Clusters(old)
+	cr.set.mu.Lock()
+	for name, m := range cr.set.clusters {
+		if _, described := before[name]; !described {
+			before[name] = m.want // its manifests were invalid, or could not be read
+		}
+	}
+	cr.set.mu.Unlock()
+	paths := manifests.Paths(old)
+	for name, c := range before {
+		_, described := current[name]
+		next, stillManaged := members[name]
+		stillManaged = stillManaged && !errors.Is(next.skipErr, errManifestGone)
+		invalid := slices.ContainsFunc(paths[name], func(path string) bool { return len(units[path].Errors()) > 0 }) // invalid manifests may still describe the cluster
+		if !described && !stillManaged && !invalid {
+			cr.startRemovalReport(ctx, commit, c)
+		}
+	}
+}
+
+// statusContext turns a path into a part of a status context, which must not contain spaces or unprintable characters.
+func statusContext(path string) string {
+	if path == "" || path == "." {
+		return "root"
+	}
+	return strings.Map(func(r rune) rune {
+		if r == ' ' || !printable.IsPrintable(r) {
+			return '_'
+		}
+		return r
+	}, path)
+}
+
+// reportDrift posts the commit status that says whether AWS still matches a cluster's applied manifests. "no drift" is posted
+// only once per commit, because repeating it would make the Git notes grow without bound.
+func (cr *commitReporter) reportDrift(ctx context.Context, m *managedCluster, commit string, want desired.Cluster, r reconcile.Result) {
+	if why := r.Planned.KopsDrift; why.Code != "" && r.Err == nil {
+		m.noDriftCommit = ""
+		cr.recordDrift(m, want.Name, commit, commitstatus.Failure)
+		cr.poster.postStatus(ctx, commitstatus.Status{Commit: commit, Context: reconcile.DriftContext(want.Name), State: commitstatus.Failure, Description: commitstatus.Describe(why)})
+		return
+	}
+	report := r.Planned.Drift
+	if r.Err != nil || report == nil || r.Planned.Plan.IsTeardown() {
+		return
+	}
+	isApplied := report.PreviouslyApplied || r.Status.Applied
+	if !isApplied && r.Planned.ReportedDrift().Code == "" {
+		return
+	}
+	state, text := report.Status(want.Name)
+	if !cr.recordDrift(m, want.Name, commit, state) {
+		return
+	}
+	switch {
+	case state != commitstatus.Success:
+		m.noDriftCommit = ""
+	case m.noDriftCommit == commit:
+		return
+	default:
+		m.noDriftCommit = commit
+	}
+	cr.poster.postStatus(ctx, commitstatus.Status{Commit: commit, Context: reconcile.DriftContext(want.Name), State: state, Description: text})
+}
+
+// recordDrift saves a cluster's drift state for the commit status that summarizes all clusters, and reports whether the drift
+// status should be posted on the commit.
+func (cr *commitReporter) recordDrift(m *managedCluster, name, commit string, state commitstatus.State) bool {
+	cr.set.mu.Lock()
+	noteworthy := worseState(m.status.drift, state) != commitstatus.Success
+	if m.status.drift != state {
+		cr.rollUpStale.Store(true)
+	}
+	m.status.drift = state
+	cr.set.mu.Unlock()
+	return cr.shouldPostStatus(m, name, commit, noteworthy)
+}

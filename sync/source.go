@@ -1,0 +1,81 @@
+package sync
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/sync/promotion"
+	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/reconcile/identity"
+	"github.com/quorate/quorate/sync/rules"
+	"github.com/quorate/quorate/sync/status"
+)
+
+// A gitSource gives one reconcile access to the repository's rules, audit log and rollout records. It keeps the cluster as the
+// manifests describe it, because the plan may be for an intermediate Kubernetes version on the way to theirs.
+type gitSource struct {
+	repo    *repository
+	cluster desired.Cluster
+}
+
+// RecordStart opens the rollout record and then the audit record, so that both exist even if the process is killed. In this order,
+// both are uploaded before anything changes.
+func (s gitSource) RecordStart(ctx context.Context, result reconcile.Result, commit string) error {
+	result.Status = status.Build(result.StatusInput()) // the start of a change is published before it has a result
+	s.repo.rollouts.startRollout(ctx, s.cluster, commit, result.Status)
+	author, _ := s.repo.git.Author(commit) // an unknown author must not block the reconcile
+	return s.repo.newAuditRecorder().Begin(newStartRecord(result, commit, author))
+}
+
+// EvaluateRules decides by the rules in quorate.yaml whether a plan may proceed.
+func (s gitSource) EvaluateRules(ctx context.Context, req promotion.Request) promotion.Decision {
+	return s.repo.promotion.Decide(ctx, req)
+}
+
+// ConfirmCommit asks the Git remote whether the commit is still the head. If it is not, the repository is polled at once.
+func (s gitSource) ConfirmCommit(ctx context.Context, commit string) error {
+	head, err := s.repo.git.Peek(ctx)
+	if err != nil {
+		return &condition.WaitError{Reason: condition.Of(condition.CommitUnconfirmed, "commit", fmt.Sprintf("%.10s", commit), "why", err), Idle: true}
+	}
+	if head == commit {
+		return nil
+	}
+	reason := condition.Of(condition.CommitSuperseded, "commit", fmt.Sprintf("%.10s", head))
+	if c := s.repo.controller.Load(); c != nil && c.poller.gate.isRefused(head) {
+		reason = reason.WithActor(condition.Author).Suffix(", which is refused; see its status")
+	} else {
+		s.repo.schedule.Wake("")
+	}
+	return &condition.WaitError{Reason: reason, Idle: true}
+}
+
+// HealthChecks returns the health checks that quorate.yaml defines for the cluster.
+func (s gitSource) HealthChecks(c desired.Cluster) (rules.HealthChecks, error) {
+	return s.repo.promotion.CurrentRulebook().HealthChecks(c.File)
+}
+
+// AuditedIdentity returns the account, region and VPC that the audit log last recorded for the cluster. It returns a zero
+// identity for a plan-only service, which has no audit log.
+func (s gitSource) AuditedIdentity(ctx context.Context, cluster string) (identity.Identity, error) {
+	if s.repo.service.cfg.PlanOnly {
+		return identity.Identity{}, nil
+	}
+	audited, err := s.repo.auditLog.Identity(ctx, cluster)
+	return identity.Identity{Account: audited.Account, Region: audited.Region, VPC: audited.VPC}, err
+}
+
+// TracksDrift returns true: drift is tracked for every cluster that is managed from Git.
+func (gitSource) TracksDrift() bool { return true }
+
+// ConfirmsPlans returns false. A commit states the desired state, but does not confirm what may be removed to reach it.
+func (gitSource) ConfirmsPlans() bool { return false }
+
+// CheckWindow returns why the time windows and change freezes in quorate.yaml forbid maintenance of the cluster now. It returns
+// the zero condition if they allow it.
+func (s gitSource) CheckWindow(c desired.Cluster) condition.Condition {
+	return s.repo.promotion.CurrentRulebook().CheckWindow(c.File, time.Now())
+}
