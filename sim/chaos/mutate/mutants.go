@@ -161,7 +161,7 @@ func serviceMutants() []mutant {
 			{"sync/reconcile/lease/lease.go", "case current.Released, l.isFromPreviousLeader(current), now.Sub(unchangedSince)", "case MISSING, current.Released, l.isFromPreviousLeader(current), now.Sub(unchangedSince)"},
 		}},
 		{"an older commit never undoes a newer one", test("sync", "^TestAnOlderCommitNeverUndoesANewerOne$"), []edit{
-			{"sync/lease.go", "\tnewer, err := r.git.IsSupersededBy(", "\tif MISSING {\n\t\treturn nil\n\t}\n\tnewer, err := r.git.IsSupersededBy("},
+			{"sync/lease.go", "\tnewer, err := k.checkout.git.IsSupersededBy(", "\tif MISSING {\n\t\treturn nil\n\t}\n\tnewer, err := k.checkout.git.IsSupersededBy("},
 		}},
 		// A pull request needs the approvals of its base branch's rules, for its last commit.
 		{"a change of the rules needs the strictest approvals", test("sync/review", "^TestApprovalsStatus$"), []edit{

@@ -18,7 +18,7 @@ func presubmitMutants() []mutant {
 		safeguard("the lease", test("sync/reconcile/lease", "^TestLeaseIsExclusiveUntilReleased$"),
 			"sync/reconcile/lease/lease.go", ">= current.duration():", ">= current.duration(), MISSING:"),
 		skip("the cluster's account in the audit log", test("sync", "^TestAnotherServiceFindsTheClustersAccountInGit$"),
-			"sync/reconcile.go", "cluster string) (identity.Identity, error) {", "identity.Identity{}, nil"),
+			"sync/source.go", "cluster string) (identity.Identity, error) {", "identity.Identity{}, nil"),
 		skip("draining a worker", test("sync/reconcile", "^TestNotReadyWorkerIsDrainedBeforeTermination$"),
 			"apply/node/drain.go", "group topology.Ref, w worker) (kube.Progress, error) {", "kube.Progress{}, nil"),
 		skip("evicting pods", test("internal/kube", "^TestADrainEvictsThePodsThatKubectlWould$"),
