@@ -66,7 +66,7 @@ func (p Prober) dialMember(ctx context.Context, c Cluster, m Member) (_ net.Conn
 		if err == nil {
 			return conn, nil
 		}
-		if isConnectionRefused(err) { // the instance was reached, so another route would not help
+		if isConnectionRefused(err) && !isKubeletUnreachable(err) { // the port was reached, so another route would not help
 			return nil, p.explainRefusal(ctx, c, r, err)
 		}
 		tried = append(tried, r.name+": "+err.Error())
@@ -75,6 +75,11 @@ func (p Prober) dialMember(ctx context.Context, c Cluster, m Member) (_ net.Conn
 }
 
 func isConnectionRefused(err error) bool { return strings.Contains(err.Error(), "connection refused") }
+
+// isKubeletUnreachable recognizes the API server's error for a port-forward that has not reached the node. etcd may run there.
+func isKubeletUnreachable(err error) bool {
+	return strings.Contains(err.Error(), "error dialing backend")
+}
 
 // explainRefusal is called when the client port refuses connections. It returns errQuarantined if etcd serves at the quarantine
 // port instead, and otherwise the refusal.
