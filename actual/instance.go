@@ -81,6 +81,7 @@ func convertInstances(o *discovery) {
 			InstanceType: string(i.InstanceType),
 			Template:     o.launchTemplates.digests[version],
 			Lifecycle:    string(member.LifecycleState),
+			Protected:    aws.ToBool(member.ProtectedFromScaleIn),
 			Healthy:      strings.EqualFold(aws.ToString(member.HealthStatus), "Healthy"),
 			Launched:     aws.ToTime(i.LaunchTime),
 			MountedGiB:   parseMountedSizes(tags),

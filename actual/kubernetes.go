@@ -17,6 +17,7 @@ type KubernetesAPI interface {
 	Readiness(ctx context.Context, node string) kube.Readiness
 	Pods(ctx context.Context, namespace string) ([]kube.Pod, error)
 	CriticalWorkloads(ctx context.Context, namespace string) ([]kube.Workload, error)
+	Replicas(ctx context.Context) (map[string]int, error)
 	InstalledAddons(ctx context.Context) (map[string]string, error)
 }
 
@@ -40,7 +41,9 @@ func (n Nodes) AreKnown() bool { return n.HasAccess && n.Err == nil }
 type Kubernetes struct {
 	Nodes Nodes
 	Pods  []kube.Pod
-	// Err is why Nodes or Pods are unknown. Nothing else is read then.
+	// Replicas has the number of pods that each Deployment and StatefulSet wants.
+	Replicas map[string]int
+	// Err is why Nodes, Pods or Replicas are unknown. Nothing else is read then.
 	Err error
 	// Workloads are the controllers of the system-critical pods.
 	Workloads    []kube.Workload
@@ -83,6 +86,9 @@ func (o Observer) readWorkloads(ctx context.Context, nodes Nodes, req Request) (
 		return k
 	}
 	k.Workloads, k.WorkloadsErr = listIn(ctx, req.Namespaces, o.Kubernetes.CriticalWorkloads)
+	if req.Rollout {
+		k.Replicas, k.Err = o.Kubernetes.Replicas(ctx)
+	}
 	if req.Addons {
 		k.Addons, k.AddonsErr = o.Kubernetes.InstalledAddons(ctx)
 	}

@@ -21,6 +21,8 @@ type Observation struct {
 	Kubernetes      Kubernetes
 	// Groups has the control-plane groups, and each other group that has marks or lacks a ready instance.
 	Groups map[topology.Ref]GroupDetails
+	// WorkerTargets has the load balancers of the worker groups, unless they could not be read.
+	WorkerTargets Targets
 }
 
 // An Observer reads the running cluster. The reconcile, the probe, quorate check and the quorum gate all use it.
@@ -52,6 +54,8 @@ type Request struct {
 	Namespaces []string
 	// AllPods also reads the pods of other namespaces, and Addons the addons that kops has installed. Rollouts need both.
 	AllPods, Addons bool
+	// Rollout reads [Kubernetes.Replicas] and [Observation.WorkerTargets].
+	Rollout bool
 	// Recent may be a control plane that was read for the same Want. It is reused unless it is stale.
 	Recent *ControlPlane
 }
@@ -68,9 +72,27 @@ func (o Observer) Observe(ctx context.Context, req Request) Observation {
 	if seen.ControlPlane != nil && req.Groups {
 		seen.Groups = o.readGroups(ctx, req, *seen.ControlPlane, nodes)
 	}
+	if req.Rollout {
+		seen.WorkerTargets = o.readWorkerTargets(ctx, req.State)
+	}
 	reading.Wait()
 	seen.At = o.Now()
 	return seen
+}
+
+func (o Observer) readWorkerTargets(ctx context.Context, state State) Targets {
+	targets := Targets{}
+	for _, group := range topology.Of[topology.AutoScalingGroup](state.Topology) {
+		for _, ref := range slices.Concat(group.TargetGroups, group.ClassicLoadBalancers) {
+			if group.Role != topology.Worker || targets[ref] != nil {
+				continue
+			}
+			if read, err := o.AWS.Targets(ctx, []topology.Ref{ref}, state.Bindings); err == nil {
+				targets[ref] = read[ref]
+			}
+		}
+	}
+	return targets
 }
 
 // Refresh reads etcd and Kubernetes again, and keeps what AWS said in the last observation. It makes no request to AWS.

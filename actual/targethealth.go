@@ -3,6 +3,7 @@ package actual
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	classicelb "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancing"
@@ -19,7 +20,7 @@ func (r AWSReader) Targets(ctx context.Context, refs []topology.Ref, ids topolog
 		switch {
 		case !ok:
 			return nil, fmt.Errorf("%s has no id yet", ref)
-		case ref.Kind == topology.KindClassicELB:
+		case ref.Kind == topology.KindClassicELB, ref.Kind == topology.KindGiven && !strings.HasPrefix(id, "arn:"):
 			return ReadClassicHealth(ctx, r.Clients.ClassicELB, id)
 		}
 		return ReadTargetHealth(ctx, r.Clients.ELB, id)

@@ -107,6 +107,11 @@ func (a *Applier) Run(ctx context.Context, in Input) Report {
 	return newExecutor(a.cfg, reader, in).runOperations(awsapi.WithoutPermit(ctx))
 }
 
+// GiveBack is [node.Remover.GiveBack].
+func (a *Applier) GiveBack(ctx context.Context, in Input) error {
+	return newExecutor(a.cfg, nil, in).remover.GiveBack(awsapi.WithoutPermit(ctx))
+}
+
 // MarkApplied tags the EC2 resources with the given IDs with [topology.TagApplied], which records that Quorate has fully applied
 // the cluster's manifests. It makes one call. It is idempotent.
 func (a *Applier) MarkApplied(ctx context.Context, ids []string) error {

@@ -420,3 +420,6 @@ func (w *world) Pods(context.Context, string) (pods []kube.Pod, _ error) {
 }
 
 func (w *world) CriticalWorkloads(context.Context, string) ([]kube.Workload, error) { return nil, nil }
+
+// Replicas lists no controller, so each workload wants the pods that it has.
+func (w *world) Replicas(context.Context) (map[string]int, error) { return nil, nil }

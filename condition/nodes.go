@@ -3,7 +3,7 @@ package condition
 // Conditions of instances that are not ready, and of drains and rolling updates.
 var (
 	CanaryBaking         = define("CanaryBaking", Service, "the first new node of {group} must stay healthy for {time}", "quorate.yaml sets a bake time for this environment. The timer restarts whenever a health check fails. To skip it, add bake to quorate.dev/ignore-health.", "")
-	CheckUnknown         = define("CheckUnknown", Operator, "cannot evaluate {why}", "A health check could not be evaluated. Until it can, the rollout neither continues nor rolls back.", "restore access, or add {id} to quorate.dev/ignore-health")
+	CheckUnknown         = define("CheckUnknown", Operator, "cannot evaluate {why}", "A health check could not be evaluated. Until it can, the rollout does not continue.", "restore access, or add {id} to quorate.dev/ignore-health")
 	HealthPending        = define("HealthPending", Service, "{why}", "A node, pod, addon or health check is not healthy yet. Quorate waits for up to quorate.dev/ready-within, and replaces no other node meanwhile.", "")
 	HealthRegressed      = define("HealthRegressed", Operator, "halted: {why}", "A node, workload or health check was healthy when the rollout started, and has not recovered in time. The rollout continues automatically once it is healthy again.", "fix it, or set quorate.dev/ignore-health: {id}")
 	HealthUnknown        = define("HealthUnknown", Operator, "the health of nodes and pods is unknown: {why}", "No healthy node is replaced until the Kubernetes API responds.", "check that Quorate's credentials can run kubectl get pods --all-namespaces")
@@ -17,6 +17,8 @@ var (
 	DetachedInstances    = define("DetachedInstances", Operator, "drainAndTerminate is false: {count} instances are detached, and you must terminate them", "Their replacements are running. With this setting, Quorate neither drains nor terminates the old instances.", "move their workloads, then run aws ec2 terminate-instances")
 	DrainBlocked         = define("DrainBlocked", Operator, "the drain of node {node} is blocked by {by}", "Pods cannot be evicted from the node, for example because of a PodDisruptionBudget.", "{how}")
 	DrainEnding          = define("DrainEnding", Service, "the drain of node {node}: its pods are terminating", "Quorate waits for each pod's termination grace period.", "")
+	OtherGroupDrains     = define("OtherGroupDrains", Service, "nodes of {groups} are drained first", "Nodes of only one worker group are drained at a time, or of as many as quorate.dev/parallel-groups allows.", "")
+	VolumesStranded      = define("VolumesStranded", Author, "no worker would remain for {volumes}", "The change removes the last worker of a zone, and a pod there has a volume that cannot leave that zone.", "keep a worker there, or set quorate.dev/confirm: {confirm}")
 	DrainPostponed       = define("DrainPostponed", Service, "the drain of {what} is postponed, and other nodes go first: {why}", "The drain is blocked. It is retried when the other nodes are done.", "")
 	DrainUnknown         = define("DrainUnknown", Operator, "cannot tell whether instance {instance} in {zone} is drained: {why}", "Quorate does not terminate an instance that may still be running pods.", "check that the API server responds: kubectl get nodes")
 	DrainNotObserved     = define("DrainNotObserved", Operator, "{drain} cannot be observed: {why}", "The Kubernetes API did not respond.", "check that the API server responds: kubectl get nodes")

@@ -103,10 +103,10 @@ func validateGroupCount(_ manifest, value string) string {
 	return ""
 }
 
-var healthSubject = regexp.MustCompile(`^(bake|i-[0-9a-f]+|(addon|check)/[^/]+|[a-z0-9-]+/[A-Z][A-Za-z0-9]*/[^/]+)$`)
+var healthSubject = regexp.MustCompile(`^(bake|i-[0-9a-f]+|(addon|check|load-balancer)/[^/]+|[a-z0-9-]+/[A-Z][A-Za-z0-9]*/[^/]+)$`)
 
 func validateHealthSubjects(_ manifest, value string) string {
-	const want = "; write NAMESPACE/KIND/NAME (kube-system/DaemonSet/cilium), addon/NAME, check/NAME or an instance id, as the status names it; or bake"
+	const want = "; write NAMESPACE/KIND/NAME (kube-system/DaemonSet/cilium), addon/NAME, check/NAME, load-balancer/NAME or an instance id, as the status names it; or bake"
 	for _, id := range splitList(value) {
 		if !healthSubject.MatchString(id) {
 			return strconv.Quote(id) + " is not something that Quorate checks" + want

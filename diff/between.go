@@ -46,7 +46,7 @@ func (p Policy) buildPlan(have topology.Topology, instances []topology.Instance)
 		c.refuseRename(want, have)
 		if differs && c.dropExpectedDifferences(have) {
 			if !p.Stopped {
-				c.planScaleDown(instances)
+				plan.planScaleDown(&c, instances, p.Usefulness)
 			}
 			plan.noteKarpenter(c, instances)
 			plan.Changes = append(plan.Changes, c)

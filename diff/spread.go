@@ -33,6 +33,13 @@ func suspendRebalanceIfNeeded(want, have topology.Resource, instances []topology
 	return want
 }
 
+// OnlySuspendsRebalance reports whether the change adds AZRebalance to a group's suspended processes, and alters no other.
+func (c Change) OnlySuspendsRebalance() bool {
+	want, _ := c.Want.(topology.AutoScalingGroup)
+	have, _ := c.Have.(topology.AutoScalingGroup)
+	return c.Has("suspendedProcesses") && slices.Equal(want.SuspendedProcesses, withSuspendedProcess(have, azRebalance).SuspendedProcesses)
+}
+
 func withSuspendedProcess(group topology.AutoScalingGroup, process string) topology.AutoScalingGroup {
 	group.SuspendedProcesses = append(slices.Clone(group.SuspendedProcesses), process)
 	slices.Sort(group.SuspendedProcesses)

@@ -20,12 +20,16 @@ func (c Change) Surplus() []OldInstance {
 
 // planScaleDown adds the instances that exceed a group's new maxSize to c.Old as surplus, so that they are drained first.
 // Otherwise AWS would terminate them all at once, without draining.
-func (c *Change) planScaleDown(instances []topology.Instance) {
+func (p *Plan) planScaleDown(c *Change, instances []topology.Instance, usefulness map[string]int) {
 	group, ok := c.Want.(topology.AutoScalingGroup)
 	if !ok || !c.Has("max") || group.Role == topology.ControlPlane {
 		return
 	}
-	surplus := selectSurplusInstances(group, instances, c.Old)
+	surplus := selectSurplusInstances(group, instances, c.Old, usefulness)
+	if staying := len(topology.ActiveInstances(c.Ref, instances)) - len(surplus); staying > group.Max {
+		p.Warnings = append(p.Warnings, fmt.Sprintf("%s keeps %d instances with scale-in protection, although its maxSize is %d; "+
+			"remove the protection before this change to have them drained", c.Ref, staying, group.Max))
+	}
 	if len(surplus) == 0 {
 		return
 	}
@@ -41,9 +45,10 @@ func (c *Change) planScaleDown(instances []topology.Instance) {
 	c.updateEffect()
 }
 
-// selectSurplusInstances picks instances to terminate until the group fits its maxSize. It prefers instances that are not in
-// service, then those that would be replaced anyway, then those in the zone with the most instances, then the oldest.
-func selectSurplusInstances(group topology.AutoScalingGroup, instances []topology.Instance, old []OldInstance) []OldInstance {
+// selectSurplusInstances picks instances to terminate until the group fits its maxSize. It never picks one with scale-in
+// protection. It prefers instances that are not in service, then the least useful, then those that would be replaced anyway,
+// then those in the zone with the most instances, then the oldest.
+func selectSurplusInstances(group topology.AutoScalingGroup, instances []topology.Instance, old []OldInstance, usefulness map[string]int) []OldInstance {
 	remaining := topology.ActiveInstances(group.Ref(), instances)
 	var surplus []OldInstance
 	for len(remaining) > group.Max {
@@ -53,12 +58,17 @@ func selectSurplusInstances(group topology.AutoScalingGroup, instances []topolog
 		}
 		next := slices.MinFunc(remaining, func(a, b topology.Instance) int {
 			return cmp.Or(
+				cmp.Compare(boolToInt(a.Protected), boolToInt(b.Protected)),
 				cmp.Compare(boolToInt(a.InService()), boolToInt(b.InService())),
+				cmp.Compare(usefulness[a.ID], usefulness[b.ID]),
 				cmp.Compare(boolToInt(ContainsInstance(old, b)), boolToInt(ContainsInstance(old, a))),
 				cmp.Compare(perZone[b.Zone], perZone[a.Zone]),
 				compareByAge(a, b),
 			)
 		})
+		if next.Protected {
+			break
+		}
 		remaining = slices.DeleteFunc(remaining, func(m topology.Instance) bool { return m.ID == next.ID })
 		surplus = append(surplus, OldInstance{Instance: next, Reason: fmt.Sprintf("exceeds maxSize %d", group.Max), Surplus: true})
 	}

@@ -587,3 +587,5 @@ type noControlPlane struct{ actual.Reader }
 func (noControlPlane) ControlPlane(context.Context, topology.Topology, topology.Bindings) (actual.Resources, error) {
 	return actual.Resources{}, errors.New("there is no etcd")
 }
+
+func (*fakeCluster) GiveBack(context.Context, apply.Input) error { return nil }

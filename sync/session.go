@@ -2,6 +2,7 @@ package sync
 
 import (
 	"context"
+	"time"
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sync/access"
@@ -56,6 +57,16 @@ func (s *Session) Plan(ctx context.Context, c desired.Cluster) (reconcile.Planne
 // Reconcile runs one reconcile of the cluster. commit identifies the version of its manifests.
 func (s *Session) Reconcile(ctx context.Context, c desired.Cluster, commit string, source reconcile.Source) reconcile.Result {
 	return s.service.reconciler.Run(ctx, reconcile.Request{Cluster: c, Commit: commit, Source: source, Lease: s.lease})
+}
+
+// giveBackTimeout is within the 30 seconds that Kubernetes and most CI systems allow between SIGTERM and SIGKILL.
+const giveBackTimeout = 20 * time.Second
+
+// GiveBack is [reconcile.Reconciler.GiveBack]. It also works after ctx has ended.
+func (s *Session) GiveBack(ctx context.Context, c desired.Cluster) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), giveBackTimeout)
+	defer cancel()
+	return s.service.reconciler.GiveBack(ctx, reconcile.Request{Cluster: c, Commit: c.Digest, Source: reconcile.Operator{}, Lease: s.lease})
 }
 
 // AWSRequestCount returns the number of AWS requests that the service has sent.

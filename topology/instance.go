@@ -33,6 +33,8 @@ type Instance struct {
 	State string `json:"state"`
 	// Lifecycle is the Auto Scaling lifecycle state: Pending, InService, Terminating, …
 	Lifecycle string `json:"lifecycle,omitempty"`
+	// Protected is set for an instance with scale-in protection.
+	Protected bool `json:"protected,omitempty"`
 	// Healthy is the health status that Auto Scaling reports.
 	Healthy   bool       `json:"healthy"`
 	PrivateIP netip.Addr `json:"privateIP"`

@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/rollout"
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
@@ -31,7 +32,14 @@ func (r *Remover) drainWorker(ctx context.Context, group topology.Ref, w worker)
 			return r.flagOverdueDrain(group, w.node, kube.Progress{Balancer: balancer}), err
 		}
 	}
-	progress, err := r.drainNode(ctx, group, w.node)
+	var keep []string
+	if w.node.Ready && !w.node.Stale {
+		if wait := Ask(r.cfg.Recorder, (*rollout.Tracker).AwaitEvidence); wait.Code != "" {
+			return kube.Progress{}, condition.Wait(wait)
+		}
+		keep = Ask(r.cfg.Recorder, func(t *rollout.Tracker) []string { return t.ClaimEvictions(w.ID) })
+	}
+	progress, err := r.drainNode(ctx, group, w.node, keep...)
 	if err != nil || len(progress.Terminating) == 0 {
 		return progress, err
 	}
@@ -41,21 +49,30 @@ func (r *Remover) drainWorker(ctx context.Context, group topology.Ref, w worker)
 }
 
 // drainNode advances the drain of a node of any role, and returns what is left.
-func (r *Remover) drainNode(ctx context.Context, group topology.Ref, node kube.Node) (kube.Progress, error) {
+func (r *Remover) drainNode(ctx context.Context, group topology.Ref, node kube.Node, keep ...string) (kube.Progress, error) {
 	r.inUse.add(node.Instance)
 	settings := r.in.Rolling[group]
-	progress, err := r.cfg.Kubernetes.Drain(ctx, node, kube.DrainOptions{Unmanaged: settings.Unmanaged, ForceAfter: settings.ForceAfter})
+	progress, err := r.cfg.Kubernetes.Drain(ctx, node, kube.DrainOptions{Unmanaged: settings.Unmanaged, ForceAfter: settings.ForceAfter, Keep: keep})
 	return r.flagOverdueDrain(group, node, progress), err
 }
 
 // flagOverdueDrain records the group as overdue if the drain has lasted longer than quorate.dev/ready-within. It also sets
-// progress.Overdue, unless the drain will be forced later and so needs no operator.
+// progress.Overdue, unless the drain will be forced or end by itself, and so needs no operator.
 func (r *Remover) flagOverdueDrain(group topology.Ref, node kube.Node, progress kube.Progress) kube.Progress {
 	if settings := r.in.Rolling[group]; !progress.IsDrained() && r.hasDrainedFor(node, settings.RecoveryLimit()) {
 		r.overdue.add(group.Name)
-		progress.Overdue = settings.ForceAfter == 0
+		progress.Overdue = settings.ForceAfter == 0 && !progress.EndsByItself()
 	}
 	return progress
+}
+
+// isBlocked reports whether other nodes should be drained first. A budget that only spaces evictions out is no reason.
+func (r *Remover) isBlocked(group topology.Ref, w worker) bool {
+	if len(w.progress.Kept) > 0 && Ask(r.cfg.Recorder, func(t *rollout.Tracker) bool { return t.AwaitsFix(w.ID) }) {
+		return true
+	}
+	isRefused := len(w.progress.Blocked)+len(w.progress.Kept) > 0
+	return w.progress.BlockedForever || isRefused && r.hasDrainedFor(w.node, r.in.Rolling[group].RecoveryLimit())
 }
 
 // hasDrainedFor reports whether the node has been draining for at least d. It returns false if d is zero.

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -17,6 +18,8 @@ import (
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/pace"
 	"github.com/quorate/quorate/apply/resource"
+	"github.com/quorate/quorate/apply/rollout"
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
@@ -76,6 +79,7 @@ func (w *fakeWorker) newRemover(have topology.Topology) *Remover {
 		ELB:         elb.New(elb.Options{Region: "us-east-1", HTTPClient: w}),
 	}
 	return NewRemover(Config{
+		Recorder:   NewRecorder(&rollout.Tracker{}, nil),
 		Clients:    clients,
 		Resources:  resource.New(resource.Config{Clients: clients, Now: time.Now}),
 		Kubernetes: w,
@@ -125,5 +129,38 @@ func TestAWorkerThatStaysRejoinsItsTargetGroup(t *testing.T) {
 	}
 	if want := (workerState{target: "initial"}); fake.workerState != want {
 		t.Errorf("worker = %+v, want %+v", fake.workerState, want)
+	}
+}
+
+func TestOnlyALastingRefusalPostponesADrain(t *testing.T) {
+	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+	r := &Remover{cfg: Config{Now: func() time.Time { return now }}}
+	refused := []kube.BlockedPod{{Pod: "shop/web"}}
+	for name, c := range map[string]struct {
+		progress           kube.Progress
+		after              time.Duration
+		postponed, overdue bool
+	}{
+		"a budget spaces evictions out": {progress: kube.Progress{Blocked: refused}, after: time.Minute},
+		"it refuses for an hour":        {progress: kube.Progress{Blocked: refused}, after: time.Hour, postponed: true, overdue: true},
+		"it can never allow one":        {progress: kube.Progress{Blocked: refused, BlockedForever: true}, postponed: true},
+		"a long grace period":           {progress: kube.Progress{Terminating: []string{"shop/queue"}}, after: time.Hour},
+	} {
+		w := worker{node: kube.Node{Draining: now.Add(-c.after)}, progress: c.progress}
+		postponed := r.isBlocked(topology.Ref{}, w)
+		overdue := r.flagOverdueDrain(topology.Ref{}, w.node, w.progress).Overdue
+		if postponed != c.postponed || overdue != c.overdue {
+			t.Errorf("%s: postponed = %t, overdue = %t; want %t and %t", name, postponed, overdue, c.postponed, c.overdue)
+		}
+	}
+}
+
+func TestNothingIsEvictedWhileTheLastReplicasAreUnknown(t *testing.T) {
+	fake := &fakeWorker{}
+	r := fake.newRemover(topology.Topology{})
+	r.cfg.Recorder = NewRecorder(rollout.Unrecorded(errors.New("S3 is down")), nil)
+	_, err := r.drainWorker(t.Context(), topology.Ref{}, worker{node: kube.Node{Ready: true}})
+	if !condition.IsWait(err) || fake.evicted {
+		t.Errorf("error = %v, evicted = %t; want a wait and no eviction", err, fake.evicted)
 	}
 }

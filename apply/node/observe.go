@@ -74,13 +74,13 @@ func (r *Remover) observeWorkers(ctx context.Context, group topology.AutoScaling
 		}
 		if len(nodes) > 0 {
 			w.node, w.hasNode = nodes[m.ID]
-			w.node = r.withRemovalReason(w.node, m)
+			w.node.Stale = r.isStale(m)
 			w.Ready = w.Ready && w.node.Ready && Ask(r.cfg.Recorder, func(t *rollout.Tracker) bool { return t.IsValidated(m.ID) })
 			w.Draining = !w.node.Draining.IsZero()
 			w.Blocked = w.node.DrainPostponed
 		}
 		if w.progress, w.drainAdvanced = drains[m.ID]; w.drainAdvanced {
-			w.Blocked = len(w.progress.Blocked) > 0
+			w.Blocked = r.isBlocked(group.Ref(), w)
 		}
 		workers = append(workers, w)
 		state.Instances = append(state.Instances, w.Instance)

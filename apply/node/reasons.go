@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -14,7 +15,6 @@ import (
 	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -70,12 +70,13 @@ func (r *Remover) scaleDown(ctx context.Context, group topology.AutoScalingGroup
 		if err := r.AwaitCapacity(ctx, group.Ref()); err != nil {
 			return err
 		}
-		return r.taintInAllGroups(ctx, func(n kube.Node) bool { return n.Surplus })
+		return r.taintInAllGroups(ctx, func(m topology.Instance) bool {
+			return diff.ContainsInstance(r.in.Plan.Change(cmp.Or(m.Group, m.Detached)).Surplus(), m)
+		})
 	})
 	acted, err = m.run(ctx)
 	if m.isProgressing(err) {
 		r.inUse.add(group.Name)
-		r.scaleDownActive.Store(true)
 	}
 	return acted, err
 }

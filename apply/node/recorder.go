@@ -22,7 +22,7 @@ func NewRecorder(tracker *rollout.Tracker, save func(context.Context, rollout.Re
 	return &Recorder{tracker: tracker, save: save}
 }
 
-// Ask returns the result of a function that only reads the tracker.
+// Ask returns the result of a function that does not change the tracker's record.
 func Ask[T any](r *Recorder, question func(*rollout.Tracker) T) T {
 	r.mu.Lock()
 	defer r.mu.Unlock()

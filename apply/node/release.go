@@ -64,7 +64,7 @@ func (r *Remover) ReleaseNodes(ctx context.Context, stalled bool, busy func(topo
 	nodes := r.in.Kubernetes.Nodes.ByInstance
 	untainted := 0
 	for _, m := range r.in.Instances {
-		node := r.withRemovalReason(nodes[m.ID], m)
+		node := nodes[m.ID]
 		isServing := m.InService() || !m.Detached.IsZero() && !m.IsGone()
 		if !isServing || m.Role == topology.ControlPlane && busy(m) {
 			continue
@@ -73,7 +73,7 @@ func (r *Remover) ReleaseNodes(ctx context.Context, stalled bool, busy func(topo
 		if r.hasAbandonedDrain(m, node, removedSoon) {
 			errs = errors.Join(errs, r.releaseWorker(ctx, m, node))
 		}
-		if node.Tainted && !r.shouldKeepTaint(m, node, removedSoon) && untainted < taintsPerRun {
+		if node.Tainted && !r.shouldKeepTaint(m, removedSoon) && untainted < taintsPerRun {
 			errs = errors.Join(errs, r.cfg.Kubernetes.SetTaint(ctx, node, false))
 			untainted++
 		}
@@ -83,14 +83,27 @@ func (r *Remover) ReleaseNodes(ctx context.Context, stalled bool, busy func(topo
 
 // shouldKeepTaint reports whether a tainted node still needs its taint. removedSoon means that the plan is about to remove the
 // node.
-func (r *Remover) shouldKeepTaint(m topology.Instance, node kube.Node, removedSoon bool) bool {
-	switch {
-	case r.tainted.has(m.ID), r.isStale(m): // a pod might never start on a node from before an etcd restore
+func (r *Remover) shouldKeepTaint(m topology.Instance, removedSoon bool) bool {
+	if r.tainted.has(m.ID) || r.isStale(m) { // a pod might never start on a node from before an etcd restore
 		return true
-	case !removedSoon, !node.HasTaint(), r.overdue.has(cmp.Or(m.Group, m.Detached).Name):
-		return false
 	}
-	return !node.Surplus || r.scaleDownActive.Load()
+	return removedSoon && !r.overdue.has(cmp.Or(m.Group, m.Detached).Name)
+}
+
+// GiveBack resumes the launches that Quorate has suspended, and removes its taints. It is for a command that ends before the
+// rollout does. As with kops, a node in the middle of its drain stays cordoned.
+func (r *Remover) GiveBack(ctx context.Context) error {
+	errs := r.ResumeLaunches(ctx)
+	if r.cfg.Kubernetes == nil {
+		return errs
+	}
+	nodes, err := r.cfg.Kubernetes.Nodes(ctx)
+	for _, m := range r.in.Instances {
+		if node := nodes[m.ID]; node.Tainted && !r.isStale(m) {
+			errs = errors.Join(errs, r.cfg.Kubernetes.SetTaint(ctx, node, false))
+		}
+	}
+	return errors.Join(errs, err)
 }
 
 // hasAbandonedDrain reports whether a node is marked as draining or as having a postponed drain, although no removal is working
@@ -101,7 +114,7 @@ func (r *Remover) hasAbandonedDrain(m topology.Instance, node kube.Node, removed
 		return false
 	case node.Draining.IsZero():
 		return node.DrainPostponed && !r.IsOld(m)
-	case removedSoon: // a short wait for something else does not undo a drain
+	case removedSoon && !r.budgetWanted.Load(): // a short wait for something else does not undo a drain
 		return r.hasDrainedFor(node, r.in.Rolling[cmp.Or(m.Group, m.Detached)].RecoveryLimit())
 	}
 	return true
@@ -132,7 +145,7 @@ const taintsPerRun = 100
 func (r *Remover) taintOld(ctx context.Context, workers []worker) error {
 	todo := slices.DeleteFunc(slices.Clone(workers), func(w worker) bool {
 		isOldNode := w.Old && w.hasNode && !w.Leaving
-		return !isOldNode || w.node.HasTaint()
+		return !isOldNode || w.node.Tainted
 	})
 	for _, w := range todo[:min(len(todo), taintsPerRun)] {
 		r.tainted.add(w.ID)
@@ -145,18 +158,18 @@ func (r *Remover) taintOld(ctx context.Context, workers []worker) error {
 
 // TaintStale taints the workers that were launched before an etcd restore, because pods might never start on them.
 func (r *Remover) TaintStale(ctx context.Context) error {
-	return r.taintInAllGroups(ctx, func(n kube.Node) bool { return n.Stale })
+	return r.taintInAllGroups(ctx, r.isStale)
 }
 
 // taintInAllGroups taints the matching old nodes of every group, not only of the group that is being rolled. An evicted pod
-// must not land on any of them.
-func (r *Remover) taintInAllGroups(ctx context.Context, matches func(kube.Node) bool) error {
+// should not land on any of them.
+func (r *Remover) taintInAllGroups(ctx context.Context, matches func(topology.Instance) bool) error {
 	nodes := r.in.Kubernetes.Nodes.ByInstance
 	var workers []worker
 	for _, m := range r.in.Instances {
 		node, known := nodes[m.ID]
-		node = r.withRemovalReason(node, m)
-		if matches(node) && r.IsOld(m) {
+		node.Stale = r.isStale(m)
+		if matches(m) && r.IsOld(m) {
 			workers = append(workers, worker{Instance: pace.Instance{ID: m.ID, Old: true}, node: node, hasNode: known})
 		}
 	}

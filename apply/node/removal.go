@@ -89,7 +89,7 @@ func (m *removal) run(ctx context.Context) (acted bool, err error) {
 	if len(m.waits) == 0 {
 		return acted, nil
 	}
-	if i := slices.IndexFunc(m.waits, func(c condition.Condition) bool { return c.Code == condition.DrainOverdue }); i >= 0 {
+	if i := slices.IndexFunc(m.waits, func(c condition.Condition) bool { return c.Who.IsPerson() }); i >= 0 {
 		return acted, condition.Wait(m.waits[i]) // returned alone, so that a commit status does not truncate its remedy
 	}
 	return acted, condition.Wait(condition.Join(m.waits))
@@ -116,6 +116,10 @@ func (m *removal) admitAction(ctx context.Context, w worker, verb pace.Verb) (pa
 	}
 	if err := m.cfg.CheckPause.Allow(ctx, m.phase); err != nil || verb == pace.Detach {
 		return verb, err
+	}
+	if wait := Ask(m.cfg.Recorder, func(t *rollout.Tracker) condition.Condition { return t.ClaimBudget(w.ID) }); wait.Code != "" {
+		m.budgetWanted.Store(true)
+		return verb, condition.WaitIdle(wait)
 	}
 	return verb, m.beforeDrain(w)
 }
@@ -151,7 +155,7 @@ func (m *removal) runAction(ctx context.Context, w worker, verb pace.Verb) (reas
 	}
 	switch {
 	case !w.progress.IsDrained():
-		return w.progress.WaitCondition(w.ID, w.Zone), nil
+		return m.describeDrain(w), nil
 	case verb == pace.Remove:
 		return m.terminateSurplus(ctx, w)
 	}
@@ -163,6 +167,12 @@ func (m *removal) runAction(ctx context.Context, w worker, verb pace.Verb) (reas
 		return reason, m.swapForSpare(ctx, w)
 	}
 	return reason, m.aws.terminateInGroup(ctx, w.ID, false)
+}
+
+// describeDrain returns what a drain waits for. For a last replica, that is why the workload's other pods do not run.
+func (m *removal) describeDrain(w worker) condition.Condition {
+	cause := Ask(m.cfg.Recorder, func(t *rollout.Tracker) condition.Condition { return t.ExplainKept(w.ID, w.progress.Kept) })
+	return condition.First(cause, w.progress.WaitCondition(w.ID, w.Zone))
 }
 
 // terminateSurplus terminates a drained worker that gets no replacement, and lowers the group's desired capacity. It keeps the

@@ -16,7 +16,6 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"log/slog"
 	"slices"
@@ -80,9 +79,8 @@ type Remover struct {
 	overdue syncSet
 	// tainted has the IDs of the instances that this reconcile has tainted.
 	tainted syncSet
-	// scaleDownActive is set if a scale-down is progressing in this reconcile. The surplus nodes of all groups then stay
-	// tainted.
-	scaleDownActive atomic.Bool
+	// budgetWanted is set if a drain waits for those of other groups.
+	budgetWanted atomic.Bool
 
 	// cordonOnce cordons the workers of a cluster that stops. cordoned has its nodes from before that, by instance ID.
 	cordonOnce sync.Once
@@ -109,14 +107,6 @@ func NewRemover(cfg Config, in input.Cluster) *Remover {
 func (r *Remover) IsOld(m topology.Instance) bool {
 	plan := r.in.Plan
 	return plan.ReplacesMembersOf(m.Group) || slices.ContainsFunc(plan.Changes, func(c diff.Change) bool { return diff.ContainsInstance(c.Old, m) })
-}
-
-// withRemovalReason returns the node with Stale (it predates an etcd restore) and Surplus (it gets no replacement) set. They come
-// from the restore and the plan, not from Kubernetes.
-func (r *Remover) withRemovalReason(node kube.Node, m topology.Instance) kube.Node {
-	node.Stale = r.isStale(m)
-	node.Surplus = diff.ContainsInstance(r.in.Plan.Change(cmp.Or(m.Group, m.Detached)).Surplus(), m)
-	return node
 }
 
 // isStale reports whether the instance is a worker that was launched before the last etcd restore. Its kubelet may report Ready,

@@ -169,7 +169,7 @@ func (t *Tracker) awaitNewInstances(group topology.Ref) condition.Condition {
 	return condition.Condition{}
 }
 
-// hasFailingPod reports whether a critical pod does not work on a new, ready node of the group.
+// hasFailingPod reports whether a critical pod or a load balancer's health check fails on a new, ready node of the group.
 func (t *Tracker) hasFailingPod(group topology.Ref) bool {
 	for id, p := range t.problems {
 		if !p.Node && t.isUnvalidated(id) && t.instances[id].Group == group {
@@ -238,7 +238,7 @@ func (t *Tracker) Validation(group topology.Ref) input.Validation {
 		Instance:    overdue.Instance,
 		Since:       overdue.Since,
 		HaltCause:   halt.Long(),
-		RollsBack:   halt.Exists() && (halt.Instance == "" || !t.isHealthy(halt.Instance)),
+		RollsBack:   halt.Exists() && !t.isHealthy(halt.Instance),
 	}
 }
 

@@ -47,7 +47,7 @@ func decideHalt(g input.Group, e evidence) action.Advice {
 	case e.cannotLaunch, e.isInconclusive:
 	case e.failedChecks != "":
 		return halt("two-checks-failed", e.instance, e.instance.Launched, e.failedChecks)
-	case g.Health.Overdue != "": // most new nodes, a workload or a user's check; see Tracker.findCauses
+	case g.Health.Overdue != "": // most new nodes are not Ready, or fail their critical pods or load balancers
 		return halt("validation-failed", e.instance, g.Health.Since, g.Health.Overdue)
 	case e.lateCanary.ID != "":
 		late := e.lateCanary

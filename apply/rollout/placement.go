@@ -1,56 +1,118 @@
 package rollout
 
 import (
+	"cmp"
+	"maps"
 	"slices"
 
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
 )
 
-// findPlacementProblems records a problem for each new worker whose taints or labels exclude a pod of the nodes that it
-// replaces. Watching evicted pods would show this too late: they move to the group's other old nodes until the last one is
-// drained.
-func (t *Tracker) findPlacementProblems() {
-	for _, m := range t.in.Members() {
-		isNew := t.isUnvalidated(m.ID) && !t.in.Old[m.ID] && t.findGroup(m.Group).ReplacesInstances
-		if m.Role != topology.Worker || !isNew || !t.in.Nodes[m.ID].Ready {
-			continue
-		}
-		if p, found := t.findStrandedPod(m); found {
-			t.addProblem(m.ID, p)
-		}
-	}
+// A Forecast says where pods can run once a plan has been applied. It knows labels, taints and zones, but not free resources.
+type Forecast struct {
+	// leaving has the workers that the plan removes, by node name.
+	leaving map[string]leavingNode
+	staying []kube.Node
+	// launching are the worker groups that can get a new node.
+	launching []topology.AutoScalingGroup
+	// zones are those that keep or can get a worker.
+	zones map[string]bool
 }
 
-// findStrandedPod finds a pod on an old node of the new instance's group that fits neither on the new instance nor on any
-// remaining node.
-func (t *Tracker) findStrandedPod(m topology.Instance) (Problem, bool) {
-	replaced := map[string]kube.Node{}
-	others := []kube.Node{}
-	for id, other := range t.instances {
-		switch node, joined := t.in.Nodes[id]; {
-		case !joined:
-		case t.in.Old[id] && t.groupOf(other).Ref == m.Group:
-			replaced[node.Name] = node
+type leavingNode struct {
+	kube.Node
+	zone  string
+	group topology.AutoScalingGroup
+}
+
+// NewForecast returns the forecast for a plan. ok is false if the plan leaves pods the same choice of nodes, or if Karpenter may
+// launch any node that they need.
+func NewForecast(plan diff.Plan, want topology.Topology, state actual.State, nodes map[string]kube.Node) (f Forecast, ok bool) {
+	f = Forecast{leaving: map[string]leavingNode{}, zones: map[string]bool{}}
+	kept := map[topology.Ref]int{}
+	for _, m := range (health.Cluster{Instances: state.Instances}).Members() {
+		node, hasJoined := nodes[m.ID]
+		c := plan.Change(cmp.Or(m.Group, m.Detached))
+		switch group, _ := c.Have.(topology.AutoScalingGroup); {
+		case m.NodePool != "":
+			return Forecast{}, false
+		case !hasJoined:
+		case m.Role != topology.Worker:
+			f.staying = append(f.staying, node)
+		case diff.ContainsInstance(c.Old, m):
+			f.leaving[node.Name] = leavingNode{Node: node, zone: m.Zone, group: group}
+			ok = ok || changesPlacement(c, m)
 		default:
-			others = append(others, node)
+			f.staying = append(f.staying, node)
+			f.zones[m.Zone] = true
+			kept[m.Group]++
 		}
 	}
-	successor := t.in.Nodes[m.ID]
-	for _, pod := range t.in.Pods {
-		old, onOldNode := replaced[pod.Node]
-		mustMove := onOldNode && pod.Controller != "" && pod.Ready
-		if !mustMove || t.isIgnored(pod.Workload) {
+	for _, group := range topology.Of[topology.AutoScalingGroup](want) {
+		if group.Role == topology.Worker && kept[group.Ref()] < group.Max {
+			f.launching = append(f.launching, group)
+			for _, zone := range group.Zones {
+				f.zones[zone] = true
+			}
+		}
+	}
+	return f, ok
+}
+
+func changesPlacement(c diff.Change, m topology.Instance) bool {
+	have, _ := c.Have.(topology.AutoScalingGroup)
+	want, _ := c.Want.(topology.AutoScalingGroup)
+	return len(c.Surplus()) > 0 || !slices.Contains(want.Zones, m.Zone) || !maps.Equal(have.Tags, want.Tags)
+}
+
+// ListMisfits describes each workload with an evicted pod that is predicted to fit on no node.
+func (f Forecast) ListMisfits(pods []kube.Pod) (warnings []string) {
+	listed := map[string]bool{}
+	for _, pod := range pods {
+		from, mustMove := f.leaving[pod.Node]
+		if !mustMove || !pod.Movable || listed[pod.Workload] {
 			continue
 		}
-		fits := func(n kube.Node) bool { return pod.Placement.RejectionReason(n) == "" }
-		// A pod that does not fit on its current node would be stranded by any drain, so the new template is not at fault.
-		if why := pod.Placement.RejectionReason(successor.WithLocationOf(old)); why != "" && fits(old) && !slices.ContainsFunc(others, fits) {
-			return Problem{
-				Text:  "pod " + pod.Name + " cannot move to the new node " + successor.Name + " or to another group: " + why,
-				Short: pod.Workload + " does not fit on new nodes", IgnoreAs: pod.Workload,
-			}, true
+		if why := f.findRejection(pod, from); why != "" {
+			listed[pod.Workload] = true
+			warnings = append(warnings, "pod "+pod.Name+" of "+pod.Workload+" may fit on no node after this change: "+why)
 		}
 	}
-	return Problem{}, false
+	return warnings
+}
+
+func (f Forecast) findRejection(pod kube.Pod, from leavingNode) string {
+	if slices.ContainsFunc(f.staying, func(n kube.Node) bool { return pod.Placement.RejectionReason(n) == "" }) {
+		return ""
+	}
+	why := "no node that accepts it remains"
+	for _, group := range f.launching {
+		for _, zone := range group.Zones {
+			if why = pod.Placement.RejectionReason(from.Successor(from.group, group, zone)); why == "" {
+				return ""
+			}
+		}
+	}
+	return why
+}
+
+// A StrandedClaim is the PersistentVolumeClaim of a pod in a zone that is left without workers.
+type StrandedClaim struct{ Claim, Pod, Zone string }
+
+func (s StrandedClaim) String() string { return s.Claim + " of pod " + s.Pod + " in " + s.Zone }
+
+// ListStrandedClaims returns the claims that no node can mount afterwards if their volumes are bound to their zones.
+func (f Forecast) ListStrandedClaims(pods []kube.Pod) (stranded []StrandedClaim) {
+	for _, pod := range pods {
+		if from, mustMove := f.leaving[pod.Node]; mustMove && !f.zones[from.zone] {
+			for _, claim := range pod.Placement.Claims {
+				stranded = append(stranded, StrandedClaim{Claim: claim, Pod: pod.Name, Zone: from.zone})
+			}
+		}
+	}
+	return stranded
 }

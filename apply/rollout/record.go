@@ -21,10 +21,15 @@ type Record struct {
 	Baseline Baseline `json:"baseline"`
 	// Validated has the IDs of the new instances that have been healthy for [requiredSuccesses] observations in a row.
 	Validated map[string]bool `json:"validated,omitempty"`
-	// Watches is keyed by subject: an instance ID, a workload, evicted/CONTROLLER, addon/NAME or check/NAME.
+	// Watches is keyed by subject: an instance ID, a workload, evicted/WORKLOAD, addon/NAME or check/NAME.
 	Watches map[string]*Watch `json:"watches,omitempty"`
-	// Evicted has the number of ready pods that each controller had before a drain.
-	Evicted map[string]int `json:"evicted,omitempty"`
+	// Evicted has the number of ready pods that each workload had before the rollout first evicted one. Moving has those of them
+	// that have not recovered from their latest eviction.
+	Evicted map[string]int  `json:"evicted,omitempty"`
+	Moving  map[string]bool `json:"moving,omitempty"`
+	// Touched has the worker groups that the rollout changes. TouchesAll is set if it changes something that all nodes use.
+	Touched    map[topology.Ref]bool `json:"touched,omitempty"`
+	TouchesAll bool                  `json:"touchesAll,omitempty"`
 	// Addons has the addons that the rollout changes, by name.
 	Addons map[string]Addon `json:"addons,omitempty"`
 	// Groups has the size that each rolled group had before its instances were replaced.
@@ -96,10 +101,10 @@ type Canary struct {
 	Passed       bool      `json:"passed,omitempty"`
 }
 
-// A Cause is a problem that has exceeded its time limit while a group was rolling, and so halts the rollout.
+// A Cause is a problem of a new instance that has exceeded its time limit, and so rolls its group back.
 type Cause struct {
 	Problem
-	// Instance is the new instance that has the problem. It is empty for a problem of a workload or a check.
+	// Instance is the new instance that has the problem.
 	Instance string    `json:"instance,omitempty"`
 	Since    time.Time `json:"since,omitzero"`
 }
@@ -112,6 +117,8 @@ func (r *Record) initMaps() {
 	initMap(&r.Validated)
 	initMap(&r.Watches)
 	initMap(&r.Evicted)
+	initMap(&r.Moving)
+	initMap(&r.Touched)
 	initMap(&r.Addons)
 	initMap(&r.Groups)
 	initMap(&r.Canaries)

@@ -94,10 +94,8 @@ func (t *Tracker) updateRemoval() {
 // without a replacement.
 func (t *Tracker) adoptDrains() {
 	before := map[string]int{}
-	for _, pod := range t.in.Pods {
-		if count := t.Record.Evicted[pod.Controller]; count > 0 {
-			before[pod.Workload] = max(before[pod.Workload], count)
-		}
+	for workload := range t.Record.Moving {
+		before[workload] = t.Record.Evicted[workload]
 	}
 	for id, m := range t.instances {
 		if t.in.Surplus[id] && !t.in.Nodes[id].Draining.IsZero() && t.Record.Removal.Drains[id] == nil {
@@ -111,16 +109,16 @@ func (t *Tracker) adoptDrains() {
 func (t *Tracker) updateDrain(id string, d *Drain) {
 	r := &t.Record.Removal
 	_, exists := t.instances[id]
-	pod, stranded := t.findMissingPod(id, d)
+	problem, stranded := t.findStranded(id, d)
 	switch {
 	case exists && t.in.Nodes[id].Draining.IsZero(): // the node was returned to service
 		delete(r.Drains, id)
 	case stranded:
-		t.stranded[id] = pod
+		t.stranded[id] = problem
 		d.Successes = 0
 		d.FailingSince = cmp.Or(d.FailingSince, t.in.At)
 		if t.in.At.Sub(d.FailingSince) > d.Limit {
-			r.Halt = RemovalHalt{At: t.in.At, Reason: describeStranded(pod), Workload: pod.Workload}
+			r.Halt = RemovalHalt{At: t.in.At, Reason: problem.Text, Workload: problem.IgnoreAs}
 			r.HaltedWith = max(r.HaltedWith, len(t.remainingNodes()))
 		}
 	case !exists && d.Successes+1 >= requiredSuccesses:
@@ -131,29 +129,25 @@ func (t *Tracker) updateDrain(id string, d *Drain) {
 	}
 }
 
-// findMissingPod finds a pod of the drain's workloads that is not running on a remaining node. A workload with fewer pods than
-// before, but no failing pod, has been scaled down and is not missing any.
-func (t *Tracker) findMissingPod(id string, d *Drain) (kube.Pod, bool) {
+// findStranded finds a workload of the drain that does not run on the remaining nodes as it did before.
+func (t *Tracker) findStranded(id string, d *Drain) (Problem, bool) {
 	_, exists := t.instances[id]
-	ready := t.countReadyByWorkload()
-	for _, pod := range t.in.Pods {
-		hasReturned := pod.Ready && pod.Node == d.Node
-		switch {
-		case !slices.Contains(d.Workloads, pod.Workload), t.isIgnored(pod.Workload):
-		case pod.Problem != "" && ready[pod.Workload] < t.Record.Removal.Ready[pod.Workload]:
-			return pod, true
-		case hasReturned && !exists:
-			pod.Problem = "has not left the terminated node " + d.Node
-			return pod, true
-		case hasReturned && t.in.Surplus[id] && !t.fitsOnRemainingNode(pod):
-			pod.Problem = "fits on none of the remaining nodes"
-			return pod, true
+	for _, workload := range d.Workloads {
+		if p, isShort := t.findShortfall(workload, t.Record.Removal.Ready[workload]); isShort {
+			return p, true
+		}
+		for _, pod := range t.workload(workload).ready {
+			switch {
+			case pod.Node != d.Node, t.isIgnored(workload):
+			case !exists:
+				return Problem{Text: "evicted pod " + pod.Name + " has not left the terminated node " + d.Node, IgnoreAs: workload}, true
+			case t.in.Surplus[id] && !t.fitsOnRemainingNode(pod):
+				return Problem{Text: "evicted pod " + pod.Name + " fits on none of the remaining nodes", IgnoreAs: workload}, true
+			}
 		}
 	}
-	return kube.Pod{}, false
+	return Problem{}, false
 }
-
-func describeStranded(pod kube.Pod) string { return "evicted pod " + pod.Name + " " + pod.Problem }
 
 // remainingNodes returns the Ready nodes that are not surplus.
 func (t *Tracker) remainingNodes() (nodes []kube.Node) {
@@ -169,30 +163,6 @@ func (t *Tracker) fitsOnRemainingNode(pod kube.Pod) bool {
 	return slices.ContainsFunc(t.remainingNodes(), func(n kube.Node) bool { return pod.Placement.RejectionReason(n) == "" })
 }
 
-// countReadyByWorkload counts the ready pods of each workload. It does not count by controller, because each rollout of a
-// Deployment creates a new ReplicaSet.
-func (t *Tracker) countReadyByWorkload() map[string]int {
-	ready := map[string]int{}
-	for _, pod := range t.in.Pods {
-		if pod.Ready {
-			ready[pod.Workload]++
-		}
-	}
-	return ready
-}
-
-// workloadsOn returns the workloads that have a pod on a matching node, and that recreate the pod elsewhere if it is evicted.
-func (t *Tracker) workloadsOn(matches func(kube.Node) bool) map[string]bool {
-	controllers := t.controllersOn(matches)
-	workloads := map[string]bool{}
-	for _, pod := range t.in.Pods {
-		if controllers[pod.Controller] {
-			workloads[pod.Workload] = true
-		}
-	}
-	return workloads
-}
-
 func (t *Tracker) isBeingMoved(workload string) bool {
 	for _, d := range t.Record.Removal.Drains {
 		if slices.Contains(d.Workloads, workload) {
@@ -203,7 +173,8 @@ func (t *Tracker) isBeingMoved(workload string) bool {
 }
 
 func (t *Tracker) isFailing(workload string) bool {
-	return !t.isIgnored(workload) && slices.ContainsFunc(t.in.Pods, func(p kube.Pod) bool { return p.Workload == workload && p.Problem != "" })
+	_, isShort := t.findShortfall(workload, t.Record.Removal.Ready[workload])
+	return isShort
 }
 
 // isHaltCauseGone reports whether the reason for the removal's halt no longer applies. It is false for a workload that only
@@ -293,14 +264,14 @@ func (t *Tracker) AwaitLastBatch() condition.Condition {
 // AwaitEvictedPods returns the zero condition if the pods of one drained node run again.
 func (t *Tracker) AwaitEvictedPods(id string) condition.Condition {
 	d := t.Record.Removal.Drains[id]
-	pod, stranded := t.stranded[id]
+	problem, stranded := t.stranded[id]
 	switch {
 	case d == nil, t.acceptsPendingPods():
 		return condition.Condition{}
 	case t.in.Err != nil:
 		return t.healthUnknown()
 	case stranded:
-		return condition.Of(condition.HealthPending, "why", describeStranded(pod)).WithPeriod(d.FailingSince, d.FailingSince.Add(d.Limit))
+		return condition.Of(condition.HealthPending, "why", problem.Text).WithPeriod(d.FailingSince, d.FailingSince.Add(d.Limit))
 	case d.Successes < requiredSuccesses:
 		return condition.Of(condition.Validating, "what", "what ran on instance "+id, "count", d.Successes, "needed", requiredSuccesses)
 	}
@@ -310,10 +281,9 @@ func (t *Tracker) AwaitEvictedPods(id string) condition.Condition {
 // RecordRemoval records the workloads on an instance that is about to be drained. limit is how long their evicted pods may
 // take to run again.
 func (t *Tracker) RecordRemoval(id string, limit time.Duration) {
-	ready := t.countReadyByWorkload()
 	before := map[string]int{}
 	for workload := range t.workloadsOn(func(n kube.Node) bool { return n.Instance == id }) {
-		before[workload] = ready[workload]
+		before[workload] = t.countToRecover(workload)
 	}
 	t.addDrain(id, before, limit)
 }

@@ -83,7 +83,7 @@ func TestAwaitLastBatch(t *testing.T) {
 		}, condition.HealthPending},
 		"the pending pod is redeployed": {func(r *rollout) {
 			r.drainTo("")
-			r.webPod().Controller = "shop/ReplicaSet/web-new"
+			r.webPod().Name = "shop/web-new"
 		}, condition.HealthPending},
 		"a rollout began the drain": {func(r *rollout) {
 			r.RecordDrain("i-a1")
@@ -93,7 +93,7 @@ func TestAwaitLastBatch(t *testing.T) {
 		}, condition.HealthPending},
 		"halted, and redeployed": {func(r *rollout) {
 			r.haltRemoval()
-			r.webPod().Controller = "shop/ReplicaSet/web-new"
+			r.webPod().Name = "shop/web-new"
 		}, condition.RemovalHalted},
 		"halted, and the pod moves": {func(r *rollout) {
 			r.haltRemoval()

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/condition"
@@ -38,6 +39,11 @@ type trackerInput struct {
 	health.Cluster
 	// Err is why Kubernetes could not be read. Nodes and Pods are ignored then.
 	Err error
+	// Replicas has the number of pods that each Deployment and StatefulSet wants.
+	Replicas map[string]int
+	Targets  actual.Targets
+	// TouchesAll is set if the plan changes something other than worker groups and their own resources.
+	TouchesAll bool
 	// Groups are the desired Auto Scaling groups. Those that roll are in the order of their steps.
 	Groups []trackedGroup
 	// Old has the IDs of the instances that the plan replaces or removes.
@@ -79,6 +85,10 @@ type trackedGroup struct {
 	Limit time.Duration
 	// Parallel is quorate.dev/parallel-groups: how many worker groups may roll at once. Zero means one.
 	Parallel int
+	// Balancers are its target groups and Classic load balancers.
+	Balancers []topology.Ref
+	// Changes is set if the plan changes the group.
+	Changes bool
 	// ReplacesInstances is set if the plan drains and replaces instances of the group.
 	ReplacesInstances bool
 	// RolloutStarted is set from the start of the group's rollout until it has proven healthy. Halted is set if that rollout has
@@ -106,7 +116,7 @@ func (c CheckResult) id() string { return checkPrefix + c.Name }
 // A CheckState is the verdict of a check.
 type CheckState int
 
-// The states of a check. An unknown check blocks a rollout, but never rolls it back.
+// The states of a check. An unknown check blocks a rollout too.
 const (
 	CheckUnknown CheckState = iota
 	CheckPassing
@@ -119,15 +129,19 @@ const bakeSubject = "bake"
 
 // Prefixes of the keys under which the health of checks, addons and evicted pods is tracked. Instances and workloads have none.
 const (
-	checkPrefix   = "check/"
-	addonPrefix   = "addon/"
-	evictedPrefix = "evicted/"
+	checkPrefix    = "check/"
+	addonPrefix    = "addon/"
+	balancerPrefix = "load-balancer/"
+	evictedPrefix  = "evicted/"
 )
 
 func newTrackerInput(in input.Cluster, checks Checks) trackerInput {
 	t := trackerInput{
 		Cluster:         health.ClusterOf(in.Observation),
 		Err:             in.Kubernetes.Err,
+		Replicas:        in.Kubernetes.Replicas,
+		Targets:         in.WorkerTargets,
+		TouchesAll:      slices.ContainsFunc(in.Plan.Changes, touchesAllNodes),
 		Old:             map[string]bool{},
 		Surplus:         map[string]bool{},
 		Digest:          rolloutDigest(in.Want),
@@ -144,10 +158,15 @@ func newTrackerInput(in input.Cluster, checks Checks) trackerInput {
 		Checks:          checks.Results,
 		Bake:            checks.Bake,
 	}
+	t.addPlan(in)
 	if t.CreatesCluster {
 		t.Err = errors.New("the cluster has no control plane yet")
 		t.StoredAddons = nil // no addon is installed yet
 	}
+	return t
+}
+
+func (t *trackerInput) addPlan(in input.Cluster) {
 	for _, c := range in.Plan.Changes {
 		for _, m := range c.Old {
 			t.Old[m.ID] = true
@@ -163,7 +182,17 @@ func newTrackerInput(in input.Cluster, checks Checks) trackerInput {
 		t.Ignore = append(t.Ignore, in.Rolling[g.Ref()].IgnoreHealth...)
 	}
 	slices.SortStableFunc(t.Groups, func(a, b trackedGroup) int { return cmp.Compare(stepIndex[a.Ref], stepIndex[b.Ref]) })
-	return t
+}
+
+// touchesAllNodes reports whether a change can affect the nodes of groups that do not change. Addons are tracked separately.
+func touchesAllNodes(c diff.Change) bool {
+	switch r := cmp.Or(c.Want, c.Have).(type) {
+	case topology.AutoScalingGroup:
+		return r.Role.ServesAPI()
+	case topology.LaunchTemplate, topology.LifecycleHook, topology.StoreFile:
+		return false
+	}
+	return true
 }
 
 // newTrackedGroup describes a desired group for judging the health of a rollout, using its observed state and its planned change.
@@ -177,6 +206,8 @@ func newTrackedGroup(in input.Cluster, want topology.AutoScalingGroup) trackedGr
 	isReplaced := func(m diff.OldInstance) bool { return !m.Surplus && !m.IsInWarmPool() }
 	return trackedGroup{
 		Ref: ref, Role: want.Role, Template: pinned.Template, Min: in.MinSize(want), Desired: in.Facts.Desired[ref], Limit: settings.RecoveryLimit(),
+		Balancers:         slices.Concat(pinned.TargetGroups, pinned.ClassicLoadBalancers),
+		Changes:           change.Effect != diff.None,
 		ReplacesInstances: slices.ContainsFunc(change.Old, isReplaced) && !settings.SurgeOnly && want.Role != topology.Bastion,
 		RolloutStarted:    marks.RolledFrom.IsSet(), Halted: marks.Halt.IsSet(), Parallel: settings.ParallelGroups,
 	}

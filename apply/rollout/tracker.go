@@ -32,8 +32,12 @@ type Tracker struct {
 	warnings []string
 	// overdue has, by group, the problem that has exceeded its time limit.
 	overdue map[topology.Ref]Cause
-	// stranded has one evicted pod that is not running again for each affected instance in [Removal.Drains].
-	stranded map[string]kube.Pod
+	// stranded says what has not recovered, for each affected instance in [Removal.Drains].
+	stranded map[string]Problem
+	// workloads has the movable pods of this observation.
+	workloads map[string]*workload
+	// evicting has the names of the pods that this reconcile evicts, and claimed the IDs of the instances that it begins to drain.
+	evicting, claimed map[string]bool
 }
 
 // NeedsAddons reports whether the observation for [Track] must include the installed addons.
@@ -53,11 +57,14 @@ func newTracker(r Record, in trackerInput) *Tracker {
 		instances: map[string]topology.Instance{},
 		problems:  map[string]Problem{},
 		overdue:   map[topology.Ref]Cause{},
-		stranded:  map[string]kube.Pod{},
+		stranded:  map[string]Problem{},
+		evicting:  map[string]bool{},
+		claimed:   map[string]bool{},
 	}
 	for _, m := range in.Members() {
 		t.instances[m.ID] = m
 	}
+	t.workloads = t.indexWorkloads()
 	t.syncRollout()
 	for id := range t.instances {
 		if t.Record.Active && t.isUnvalidated(id) && t.Record.Watches[id] == nil {
@@ -70,6 +77,8 @@ func newTracker(r Record, in trackerInput) *Tracker {
 	}
 	if !t.Record.Baseline.Observed {
 		t.Record.Baseline.recordFailures(in.Cluster, in.Checks)
+		t.Record.Baseline.Ready = t.listShortWorkloads()
+		t.Record.Baseline.Balancers = t.listHealthyBalancers()
 	}
 	t.findProblems()
 	if t.Record.Active {
@@ -111,12 +120,29 @@ func (t *Tracker) syncRollout() {
 	if t.isIgnored(bakeSubject) {
 		r.Bake = 0
 	}
-	for _, g := range in.Groups {
+	t.recordAddons()
+	t.recordGroups()
+}
+
+// recordGroups records the groups that the plan changes.
+func (t *Tracker) recordGroups() {
+	r := &t.Record
+	r.TouchesAll = r.TouchesAll || t.in.TouchesAll || t.in.CreatesCluster || len(r.Addons) > 0
+	for _, g := range t.in.Groups {
+		if g.Changes || g.ReplacesInstances {
+			r.Touched[g.Ref] = true
+		}
 		if _, noted := r.Groups[g.Ref]; g.ReplacesInstances && !noted {
-			r.Groups[g.Ref] = len(topology.ActiveInstances(g.Ref, in.Instances))
+			r.Groups[g.Ref] = len(topology.ActiveInstances(g.Ref, t.in.Instances))
 		}
 	}
-	t.recordAddons()
+}
+
+// isTouched reports whether a failure of the instance may be due to the rollout. As in kops, the nodes of other worker groups
+// do not count. actual/health still reports them.
+func (t *Tracker) isTouched(m topology.Instance) bool {
+	r := t.Record
+	return !r.Active || r.TouchesAll || m.Role != topology.Worker || r.Touched[cmp.Or(m.Group, m.Detached)]
 }
 
 // suspend treats health as unknown, and restarts all time limits. It is for a Kubernetes API that answers but rejects writes:
@@ -171,16 +197,16 @@ func (t *Tracker) findProblems() {
 		t.warnings = append(t.warnings, f.Summary.Short)
 	}
 	for _, f := range regressions {
-		// A pod that could run on any node is blamed on its node only while that node is new and not validated yet.
-		isNodeSpecific := f.Pod.Name == "" || f.Pod.PerNode
-		if f.Instance.ID != "" && (isNodeSpecific || t.isUnvalidated(f.Instance.ID)) {
-			t.addProblem(f.Instance.ID, newProblem(f))
-		} else {
+		isNodeSpecific := f.Instance.ID != "" && (f.Pod.Name == "" || f.Pod.PerNode)
+		switch {
+		case !isNodeSpecific:
 			t.addProblem(f.Pod.Workload, newProblem(f))
+		case t.isTouched(f.Instance):
+			t.addProblem(f.Instance.ID, newProblem(f))
 		}
 	}
 	if t.Record.Active {
-		t.findPlacementProblems()
+		t.findTargetProblems()
 	}
 	t.findEvictedProblems()
 	t.findAddonProblems()
@@ -208,30 +234,6 @@ func (t *Tracker) isIgnored(id string) bool { return id != "" && slices.Contains
 func (t *Tracker) wantsWorkers() bool {
 	return slices.ContainsFunc(t.in.Groups, func(g trackedGroup) bool { return g.Role == topology.Worker && max(g.Min, g.Desired) > 0 }) ||
 		slices.ContainsFunc(t.in.Instances, func(m topology.Instance) bool { return m.NodePool != "" && !m.IsGone() })
-}
-
-// findEvictedProblems records a problem for each controller that has fewer ready pods than before the drain, and also a
-// failing pod. A controller without a failing pod has been scaled down.
-func (t *Tracker) findEvictedProblems() {
-	ready := t.countReadyPods()
-	for _, pod := range t.in.Pods {
-		if ready[pod.Controller] < t.Record.Evicted[pod.Controller] && pod.Problem != "" {
-			p := newProblem(health.PodFailure(pod, topology.Instance{}))
-			p.Text = "an evicted pod is not running again: " + p.Text
-			t.addProblem(evictedPrefix+pod.Controller, p)
-		}
-	}
-}
-
-// countReadyPods counts the ready pods of each controller.
-func (t *Tracker) countReadyPods() map[string]int {
-	ready := map[string]int{}
-	for _, pod := range t.in.Pods {
-		if pod.Ready && pod.Controller != "" {
-			ready[pod.Controller]++
-		}
-	}
-	return ready
 }
 
 // findAddonProblems records a problem for each changed addon that the control plane has not applied yet.
@@ -324,45 +326,10 @@ func (t *Tracker) updateWatches() {
 		}
 	}
 	maps.DeleteFunc(r.Validated, func(id string, _ bool) bool { return t.instances[id].ID == "" })
-	draining := t.controllersOn(func(n kube.Node) bool { return !n.Draining.IsZero() })
-	maps.DeleteFunc(r.Evicted, func(controller string, _ int) bool {
-		return r.Watches[evictedPrefix+controller] == nil && !draining[controller]
+	draining := t.workloadsOn(func(n kube.Node) bool { return !n.Draining.IsZero() })
+	maps.DeleteFunc(r.Moving, func(workload string, _ bool) bool {
+		return r.Watches[evictedPrefix+workload] == nil && !draining[workload]
 	})
-}
-
-// controllersOn returns the controllers that have a pod on a matching node.
-func (t *Tracker) controllersOn(matches func(kube.Node) bool) map[string]bool {
-	nodes := map[string]bool{}
-	controllers := map[string]bool{}
-	for _, node := range t.in.Nodes {
-		nodes[node.Name] = matches(node)
-	}
-	for _, pod := range t.in.Pods {
-		if nodes[pod.Node] && pod.Controller != "" {
-			controllers[pod.Controller] = true
-		}
-	}
-	return controllers
-}
-
-// RecordDrain records the ready pods of each controller on an instance that is about to be drained and replaced. The first
-// instance of a role to be drained becomes its canary: no other is drained until its replacement has proven healthy.
-func (t *Tracker) RecordDrain(id string) {
-	r := &t.Record
-	m := t.instances[id]
-	if !r.Active {
-		return
-	}
-	ready := t.countReadyPods()
-	for controller := range t.controllersOn(func(n kube.Node) bool { return n.Instance == id }) {
-		r.Evicted[controller] = max(r.Evicted[controller], ready[controller])
-		if r.Watches[evictedPrefix+controller] == nil {
-			r.Watches[evictedPrefix+controller] = &Watch{Since: t.in.At}
-		}
-	}
-	if g := t.groupOf(m); r.Canaries[g.Role] == nil && g.ReplacesInstances {
-		r.Canaries[g.Role] = &Canary{Group: g.Ref, Instance: id}
-	}
 }
 
 // groupOf returns the group that the instance belongs to or was detached from. For an instance without a group, such as one of
@@ -431,7 +398,7 @@ func (t *Tracker) isOverdue(id string) bool {
 	return t.in.At.After(until)
 }
 
-// findCauses finds, for each rolling group, the overdue problem that should halt (stop) its rollout. A group that has halted
+// findCauses finds, for each rolling group, the evidence against its new nodes that rolls it back. A group that has halted
 // keeps its recorded cause.
 func (t *Tracker) findCauses() {
 	for _, g := range t.in.Groups {
@@ -439,26 +406,12 @@ func (t *Tracker) findCauses() {
 			continue
 		}
 		cause := t.findInstanceCause(g)
-		if !cause.Exists() && t.hasChangedNodes(g) && t.in.AppliesPlan {
-			cause = t.findClusterCause()
-		}
 		t.overdue[g.Ref] = cause
 		if !g.Halted {
 			t.Record.Causes[g.Ref] = cause
 		}
 	}
 	maps.DeleteFunc(t.Record.Causes, func(_ topology.Ref, c Cause) bool { return !c.Exists() })
-}
-
-// hasChangedNodes reports whether the group's rollout has launched, drained or terminated a node. Until then, it cannot have
-// broken anything.
-func (t *Tracker) hasChangedNodes(g trackedGroup) bool {
-	_, rolls := t.Record.Groups[g.Ref]
-	return rolls && slices.ContainsFunc(t.in.Instances, func(m topology.Instance) bool {
-		isNew := !t.Record.Baseline.Instances[m.ID]
-		isLeaving := m.IsGone() || !t.in.Nodes[m.ID].Draining.IsZero()
-		return t.groupOf(m).Ref == g.Ref && (isNew || isLeaving)
-	})
 }
 
 // findInstanceCause returns a cause if more of the group's new instances are overdue than healthy, which points to the launch
@@ -482,22 +435,6 @@ func (t *Tracker) findInstanceCause(g trackedGroup) Cause {
 	id := slices.Min(overdue)
 	since, _ := t.timeLimit(id)
 	return Cause{Problem: t.problems[id], Instance: id, Since: since}
-}
-
-// findClusterCause returns the first workload or check that is overdue. It skips addons: they change before any instance does,
-// so rolling instances back would not fix them.
-func (t *Tracker) findClusterCause() Cause {
-	undoing := slices.ContainsFunc(t.in.Members(), t.isFromEarlierCommit)
-	for _, id := range slices.Sorted(maps.Keys(t.problems)) {
-		if isInstance(id) || strings.HasPrefix(id, addonPrefix) || !t.isOverdue(id) {
-			continue
-		}
-		if undoing && t.Record.Watches[id].Inherited {
-			continue // an earlier commit caused it, and its instances are still being replaced
-		}
-		return Cause{Problem: t.problems[id], Since: t.Record.Watches[id].Since}
-	}
-	return Cause{}
 }
 
 // isFromEarlierCommit reports whether an earlier commit of this rollout launched the instance, and the plan replaces it again.

@@ -8,8 +8,6 @@ import (
 	"testing"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
-
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/kube"
@@ -67,7 +65,7 @@ func (r *rollout) replace(id string) {
 
 func (r *rollout) deploy(name, node string, critical bool) {
 	app, _, _ := strings.Cut(name, "-")
-	r.in.Pods = append(r.in.Pods, kube.Pod{Name: "shop/" + name, Node: node, Workload: "shop/Deployment/" + app, Controller: "shop/ReplicaSet/" + app, Critical: critical, Ready: true})
+	r.in.Pods = append(r.in.Pods, kube.Pod{Name: "shop/" + name, Node: node, Workload: "shop/Deployment/" + app, Movable: true, Critical: critical, Ready: true})
 }
 
 // setPodState sets the state of the pods whose names contain one of the given names. An empty state makes them ready.
@@ -206,7 +204,7 @@ func TestTheNextNodeWaitsForEvictedPodsAndTheBake(t *testing.T) {
 	r.wantWait(groupB, "i-b1", "")
 }
 
-func TestAnUnknownCheckWaitsAndAFailingOneRollsBack(t *testing.T) {
+func TestAnUnknownCheckWaitsAndAFailingOneHalts(t *testing.T) {
 	r := newRollout(t)
 	r.reconcile(1)
 	r.startRollout()
@@ -215,9 +213,10 @@ func TestAnUnknownCheckWaitsAndAFailingOneRollsBack(t *testing.T) {
 	r.wantWait(groupA, "i-a1", condition.CheckUnknown)
 	r.in.Checks = []CheckResult{{Name: "errors", State: CheckFailing, Message: "too many"}}
 	r.reconcile(11)
-	r.wantCause("")
+	r.wantWait(groupA, "i-a1", condition.HealthPending)
 	r.reconcile(1)
-	r.wantCause("check errors: too many")
+	r.wantWait(groupA, "i-a1", condition.HealthRegressed)
+	r.wantCause("")
 }
 
 func TestIgnoreHealthSkipsOnlyWhatItNames(t *testing.T) {
@@ -251,7 +250,8 @@ func TestRegressionIsNotAddedToTheBaselineAndAFixMayRollOut(t *testing.T) {
 	r.reconcile(3)
 	r.setPodState(crashLoop, "dns")
 	r.reconcile(12)
-	r.wantCause("dns-1: " + crashLoop + " on i-b1")
+	r.wantCause("")
+	r.wantWait(groupA, "i-a1", condition.HealthRegressed)
 
 	r.in.Digest, r.in.Old["i-new"], r.in.Groups[0].Template = "second", true, "fixed"
 	r.reconcile(20)
@@ -314,66 +314,6 @@ func TestBaselineIsKeptAfterTheRolloutForSoak(t *testing.T) {
 	if r.reconcile(1); r.Summarize().Problem.Code != condition.Degraded || r.Summarize().Transient {
 		t.Errorf("with a new failure: summary = %+v, want Degraded and not transient", r.Summarize())
 	}
-}
-
-func TestNewNodeMustFitThePodsOfTheNodesItReplaces(t *testing.T) {
-	batch := corev1.Taint{Key: "dedicated", Value: "batch", Effect: corev1.TaintEffectNoSchedule}
-	shop := map[string]string{"team": "shop"}
-	const stranded = "shop/Deployment/web does not fit on new nodes"
-	for name, c := range map[string]struct {
-		placement kube.Placement
-		// The old nodes of group a have the label team=shop, and are in zone a. Those of group b have the batch taint.
-		newNode kube.Node
-		ignore  string
-		cause   string
-	}{
-		"a new taint":                   {newNode: kube.Node{Taints: []corev1.Taint{batch}}, cause: stranded},
-		"a new taint that is ignored":   {newNode: kube.Node{Taints: []corev1.Taint{batch}}, ignore: "shop/Deployment/web"},
-		"a taint of the node's state":   {newNode: kube.Node{Taints: []corev1.Taint{{Key: corev1.TaintNodeDiskPressure, Effect: batch.Effect}}}},
-		"a label that was removed":      {placement: kube.Placement{NodeSelector: shop}, cause: stranded},
-		"a label that stays":            {placement: kube.Placement{NodeSelector: shop}, newNode: kube.Node{Labels: shop}},
-		"a label that no node ever had": {placement: kube.Placement{NodeSelector: map[string]string{"no": "such"}}},
-		"the new node is in zone b":     {placement: kube.Placement{NodeSelector: map[string]string{corev1.LabelTopologyZone: "a"}}},
-		"another group can take the pod": {
-			placement: kube.Placement{Tolerations: []corev1.Toleration{{Key: "dedicated", Value: "batch"}}},
-			newNode:   kube.Node{Taints: []corev1.Taint{{Key: "gpu", Effect: batch.Effect}}},
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			r := newRollout(t)
-			r.in.Ignore = []string{c.ignore}
-			for id, node := range r.in.Nodes {
-				if strings.HasPrefix(id, "i-a") {
-					node.Labels = map[string]string{"team": "shop", corev1.LabelTopologyZone: "a"}
-				} else {
-					node.Taints = []corev1.Taint{batch}
-				}
-				r.in.Nodes[id] = node
-			}
-			r.deploy("web-1", "i-a2", false)
-			r.in.Pods[len(r.in.Pods)-1].Placement = c.placement
-			r.reconcile(1)
-			r.startRollout()
-			c.newNode.Name, c.newNode.Ready = "i-new", true
-			r.in.Nodes["i-new"] = c.newNode
-			r.reconcile(12)
-			r.wantCause(c.cause)
-			if r.IsValidated("i-new") != (c.cause == "") {
-				t.Errorf("IsValidated(i-new) = %t, want the opposite", r.IsValidated("i-new"))
-			}
-		})
-	}
-}
-
-func TestGroupIsNotRolledBackBeforeItChangesANode(t *testing.T) {
-	r := newRollout(t)
-	r.deploy("dns-1", "i-a1", true)
-	r.reconcile(1)
-	r.in.Groups[0].Template, r.in.Groups[0].RolloutStarted = "new", true
-	r.setPodState("ImagePullBackOff", "dns")
-	r.reconcile(12)
-	r.wantCause("")
-	r.wantWait(groupA, "i-a1", condition.HealthRegressed)
 }
 
 func TestGroupWithABootingNodeCountsTowardsTheParallelLimit(t *testing.T) {

@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/apply/restore"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/prices"
 	"github.com/quorate/quorate/internal/printable"
@@ -24,6 +25,7 @@ import (
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/sync/status"
+	"github.com/quorate/quorate/topology"
 )
 
 func applyCommand() *cobra.Command {
@@ -85,6 +87,8 @@ type applyOptions struct {
 	progress *progress
 	cluster  desired.Cluster // the one that is being applied
 	warnings []desired.Problem
+	// removesWorkers is set once a plan has had a worker to remove.
+	removesWorkers bool
 }
 
 // createService creates a service without a Git repository, which reports its plans and steps to the progress display.
@@ -131,10 +135,24 @@ func (a *applyOptions) converge(ctx context.Context, session *sync.Session) erro
 		fmt.Fprintf(a.cmd.OutOrStdout(), "etcd: %s.\n", last.Describe())
 	}
 	if err != nil {
+		a.giveBack(ctx, session)
 		return err
 	}
 	a.printSuccess(result.Planned)
 	return nil
+}
+
+// giveBack undoes what the removal of workers has suspended and tainted, because no later reconcile may do that.
+func (a *applyOptions) giveBack(ctx context.Context, session *sync.Session) {
+	if !a.removesWorkers {
+		return
+	}
+	if ctx.Err() != nil {
+		fmt.Fprintln(a.cmd.OutOrStdout(), "A node that was being drained stays cordoned. To return it to service, use kubectl uncordon.")
+	}
+	if err := session.GiveBack(ctx, a.cluster); err != nil {
+		fmt.Fprintf(a.cmd.ErrOrStderr(), "warning: Launch may stay suspended, and nodes tainted, until you run the command again: %v\n", explainAWSError(err))
+	}
 }
 
 func (a *applyOptions) printSuccess(planned reconcile.Planned) {
@@ -232,6 +250,7 @@ func (a *applyOptions) reconcileUntilDone(ctx context.Context, session *sync.Ses
 	for {
 		result := session.Reconcile(ctx, a.cluster, a.cluster.Digest, reconcile.Operator{})
 		report := result.Report
+		a.removesWorkers = a.removesWorkers || slices.ContainsFunc(result.Planned.Plan.Changes, removesWorkers)
 		switch {
 		case ctx.Err() != nil:
 			return result, errStopped
@@ -255,6 +274,11 @@ func (a *applyOptions) reconcileUntilDone(ctx context.Context, session *sync.Ses
 			sleep(ctx, result.Status.RequeueDelay(a.interval))
 		}
 	}
+}
+
+func removesWorkers(c diff.Change) bool {
+	group, drains := c.DrainedGroup()
+	return drains && group.Role != topology.ControlPlane
 }
 
 // describeStop returns the error for a reconcile that ended with changes left, but with no started operation for the next

@@ -29,6 +29,7 @@ const (
 	CorrectDrift  Action = "drift"     // overwrite drift that is only reported
 	Retry         Action = "retry"     // continue a rollout that has halted
 	AcceptPending Action = "pending"   // remove nodes although their pods have nowhere to go
+	StrandVolumes Action = "volumes"   // remove the last worker of a zone in which pods have volumes
 	AcceptData    Action = "data"      // continue after etcd's data has changed unexpectedly
 	Restore       Action = "restore"   // restore etcd after it has lost quorum
 	Overwrite     Action = "overwrite" // restore etcd although it has quorum

@@ -24,6 +24,10 @@ import (
 type Progress struct {
 	// Terminating lists the terminating pods, as NAMESPACE/NAME.
 	Terminating []string
+	// Lingering lists those of them whose grace period is over.
+	Lingering []string
+	// Kept lists the pods of [DrainOptions.Keep] that are still to be evicted.
+	Kept []string
 	// Blocked lists the pods that cannot be evicted now.
 	Blocked []BlockedPod
 	// Balancer names a load balancer that the instance must leave before any pod is evicted. The caller of Drain sets it.
@@ -59,11 +63,16 @@ func (p Progress) remedy() string {
 		return "give its workload more replicas, a laxer budget or a controller; to free only this node, run " + deletePod(p.Blocked[0].Pod)
 	case len(p.Blocked) > 0:
 		return "make the pod evictable, or run " + deletePod(p.Blocked[0].Pod)
-	case len(p.Terminating) > 0:
-		return "remove the pod's finalizers, if any, and run " + deletePod(p.Terminating[0]) + " --force"
+	case len(p.Kept) > 0:
+		return "find out why its workload's other pods do not run, or run " + deletePod(p.Kept[0])
+	case len(p.Lingering) > 0:
+		return "remove the pod's finalizers, if any, and run " + deletePod(p.Lingering[0]) + " --force"
 	}
 	return ""
 }
+
+// EndsByItself reports whether all that is left are pods within their grace period.
+func (p Progress) EndsByItself() bool { return p.remedy() == "" }
 
 // IsStuck reports whether the drain is overdue or has a blocked pod, so that it might not finish by itself.
 func (p Progress) IsStuck() bool { return p.Overdue || len(p.Blocked) > 0 }
@@ -78,13 +87,17 @@ type DrainOptions struct {
 	// ForceAfter is the time from the start of the drain until it is forced. A forced drain implies Unmanaged and
 	// DisableEviction, and waits at most [forceGrace] for a pod to terminate. Zero means never.
 	ForceAfter time.Duration
+	// Keep lists pods, as NAMESPACE/NAME, that are evicted only by a forced drain.
+	Keep []string
 }
 
 // forceGrace is twice the default terminationGracePeriodSeconds.
 const forceGrace = time.Minute
 
 // IsDrained reports whether the drain is complete: no pod is left to evict, and no load balancer is draining connections.
-func (p Progress) IsDrained() bool { return len(p.Terminating)+len(p.Blocked) == 0 && p.Balancer == "" }
+func (p Progress) IsDrained() bool {
+	return len(p.Terminating)+len(p.Blocked)+len(p.Kept) == 0 && p.Balancer == ""
+}
 
 // Describe describes what the drain waits for. It returns "" if the drain is complete.
 func (p Progress) Describe() string {
@@ -93,6 +106,8 @@ func (p Progress) Describe() string {
 		return "connections from " + p.Balancer + " are draining"
 	case len(p.Blocked) > 0:
 		return printable.JoinFirst(p.Blocked, 1, "; ")
+	case len(p.Kept) > 0:
+		return "pod " + p.Kept[0] + " is the last ready pod of its workload, and stays until another one is ready"
 	case len(p.Terminating) > 1:
 		return "pod " + printable.JoinFirst(p.Terminating, 1, ", ") + " are ending"
 	case len(p.Terminating) == 1:
@@ -134,20 +149,30 @@ func (c Cluster) Drain(ctx context.Context, node Node, options DrainOptions) (Pr
 	if pods, err = c.keepFirstListed(ctx, node, pods); err != nil {
 		return Progress{}, err
 	}
-	var progress Progress
-	var refused []corev1.Pod
 	var forcedAt time.Time
 	if at := node.Draining.Add(options.ForceAfter); options.ForceAfter > 0 && !c.now().Before(at) {
 		forcedAt = at
 		options.Unmanaged = true
 		options.DisableEviction = true
+		options.Keep = nil
 	}
+	pods = slices.DeleteFunc(pods, func(pod corev1.Pod) bool { return pod.DeletionTimestamp != nil && c.isAbandoned(pod, node, forcedAt) })
+	return c.evictPods(ctx, pods, options)
+}
+
+func (c Cluster) evictPods(ctx context.Context, pods []corev1.Pod, options DrainOptions) (Progress, error) {
+	var progress Progress
+	var refused []corev1.Pod
 	for _, pod := range pods {
-		if pod.DeletionTimestamp != nil && c.isAbandoned(pod, node, forcedAt) {
-			continue
-		}
 		if pod.DeletionTimestamp != nil {
 			progress.Terminating = append(progress.Terminating, namespacedName(pod))
+			if !isInGracePeriod(pod, c.now()) {
+				progress.Lingering = append(progress.Lingering, namespacedName(pod))
+			}
+			continue
+		}
+		if slices.Contains(options.Keep, namespacedName(pod)) {
+			progress.Kept = append(progress.Kept, namespacedName(pod))
 			continue
 		}
 		var blocked *BlockedPod
@@ -360,12 +385,18 @@ func (c Cluster) evictPod(ctx context.Context, pod corev1.Pod, options DrainOpti
 			return &BlockedPod{Pod: name, Reason: cause.Message}, nil
 		}
 		return &BlockedPod{Pod: name, Reason: "the API server is too busy to evict it"}, nil
-	case apierrors.IsInternalError(err):
+	case apierrors.IsInternalError(err), isDeniedByWebhook(err):
 		return &BlockedPod{Pod: name, Reason: "Kubernetes refuses to evict it: " + err.Error()}, nil
 	case apierrors.IsForbidden(err) && apierrors.HasStatusCause(err, corev1.NamespaceTerminatingCause):
 		return nil, nil // the pod is being deleted with its namespace
 	}
 	return nil, ignoreNotFound(err, "evict pod "+name)
+}
+
+// isDeniedByWebhook recognizes the refusal of an admission webhook by its message, because the webhook chooses the status code.
+// Database operators refuse evictions in this way, and then move the pod themselves.
+func isDeniedByWebhook(err error) bool {
+	return err != nil && strings.HasPrefix(err.Error(), "admission webhook ")
 }
 
 // ignoreNotFound returns nil if err is nil or a NotFound error. It prefixes any other error with the operation.

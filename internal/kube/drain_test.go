@@ -1,6 +1,7 @@
 package kube_test
 
 import (
+	"errors"
 	"testing"
 	"time"
 
@@ -21,6 +22,7 @@ func TestADrainEvictsThePodsThatKubectlWould(t *testing.T) {
 		static                  bool
 		phase                   corev1.PodPhase
 		options                 kube.DrainOptions
+		refusal                 error
 		evicted, blocked        bool
 	}{
 		"a pod of a ReplicaSet":              {apiVersion: "apps/v1", kind: "ReplicaSet", owner: "web", evicted: true},
@@ -28,6 +30,8 @@ func TestADrainEvictsThePodsThatKubectlWould(t *testing.T) {
 		"a pod of a DaemonSet that is gone":  {apiVersion: "apps/v1", kind: "DaemonSet", owner: "deleted", evicted: true},
 		"a failed pod of a DaemonSet":        {apiVersion: "apps/v1", kind: "DaemonSet", owner: "agent", phase: corev1.PodFailed, evicted: true},
 		"a pod of another group's DaemonSet": {apiVersion: "apps.example.com/v1", kind: "DaemonSet", owner: "agent", evicted: true},
+		"a pod that is kept":                 {kind: "ReplicaSet", options: kube.DrainOptions{Keep: []string{"shop/pod"}}},
+		"a pod that its operator moves":      {kind: "StatefulSet", refusal: errors.New(`admission webhook "db" denied the request`), evicted: true, blocked: true},
 		"a static pod":                       {static: true},
 		"a pod without a controller":         {blocked: true},
 		"the same with drain-unmanaged":      {options: kube.DrainOptions{Unmanaged: true}, evicted: true},
@@ -48,7 +52,7 @@ func TestADrainEvictsThePodsThatKubectlWould(t *testing.T) {
 			evicted := false
 			api.PrependReactor("create", "pods", func(action clienttesting.Action) (bool, runtime.Object, error) {
 				evicted = action.GetSubresource() == "eviction"
-				return true, nil, nil
+				return true, nil, tc.refusal
 			})
 			progress, err := kube.New(api, nil).Drain(t.Context(), kube.Node{Name: "node", Ready: true}, tc.options)
 			if blocked := len(progress.Blocked) > 0; err != nil || evicted != tc.evicted || blocked != tc.blocked {
@@ -123,5 +127,16 @@ func TestAForcedDrainDeletesAPodWithoutAController(t *testing.T) {
 	})
 	if len(progress.Blocked) > 0 || len(progress.Terminating) != 1 {
 		t.Errorf("progress = %+v, want one terminating pod and none blocked", progress)
+	}
+}
+
+func TestOnlyAPodBeyondItsGracePeriodNeedsAnOperator(t *testing.T) {
+	for left, want := range map[time.Duration]bool{time.Hour: true, -time.Minute: false} {
+		progress := drainTwice(t, kube.DrainOptions{}, true, func(pod *corev1.Pod, now *time.Time) {
+			pod.DeletionTimestamp = &metav1.Time{Time: now.Add(left)}
+		})
+		if progress.IsDrained() || progress.EndsByItself() != want {
+			t.Errorf("with %s of grace left: progress = %+v, want EndsByItself = %t", left, progress, want)
+		}
 	}
 }

@@ -97,8 +97,6 @@ type Node struct {
 	// Stale is set by package apply/node for a node that predates a restore of etcd. A restore resets revisions, so the kubelet
 	// may be watching from a revision far in the future. It then reports Ready, but neither starts nor stops pods.
 	Stale bool
-	// Surplus is set by package apply/node for a node that is removed without being replaced in its group.
-	Surplus bool
 	// Labels and Taints are those of the Node object. Callers must not modify them.
 	Labels map[string]string
 	Taints []corev1.Taint
@@ -241,6 +239,9 @@ func cordonParts(n corev1.Node) string {
 	}
 	return strings.Join(parts, ",")
 }
+
+// IsScaleDownDisabled reports whether a user has told the cluster autoscaler to keep the node.
+func (n Node) IsScaleDownDisabled() bool { return n.hadBeforeDrain(scaleDownDisabledAnnotation) }
 
 // hadBeforeDrain reports whether the node had this part of a cordon before Quorate began to drain it.
 func (n Node) hadBeforeDrain(part string) bool {

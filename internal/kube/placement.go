@@ -1,13 +1,18 @@
 package kube
 
 import (
+	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/component-helpers/scheduling/corev1/nodeaffinity"
 	"k8s.io/klog/v2"
+
+	"github.com/quorate/quorate/topology"
 )
 
 // Placement is the part of a pod's spec that restricts it to some kinds of nodes. The zero value accepts any node without taints.
@@ -15,6 +20,18 @@ type Placement struct {
 	NodeSelector map[string]string
 	Affinity     *corev1.Affinity
 	Tolerations  []corev1.Toleration
+	// Claims are its PersistentVolumeClaims, as NAMESPACE/NAME.
+	Claims []string
+}
+
+func placementOf(pod corev1.Pod) Placement {
+	p := Placement{NodeSelector: pod.Spec.NodeSelector, Affinity: pod.Spec.Affinity, Tolerations: pod.Spec.Tolerations}
+	for _, v := range pod.Spec.Volumes {
+		if v.PersistentVolumeClaim != nil {
+			p.Claims = append(p.Claims, pod.Namespace+"/"+v.PersistentVolumeClaim.ClaimName)
+		}
+	}
+	return p
 }
 
 // RejectionReason returns why the scheduler would never put the pod on the node, or "" if it might. Free resources, volumes, other
@@ -42,21 +59,68 @@ func isStateTaint(t corev1.Taint) bool {
 	return strings.HasPrefix(t.Key, "node.kubernetes.io/") || strings.HasSuffix(t.Key, "ClusterAutoscaler") || strings.HasPrefix(t.Key, "aws-node-termination-handler/")
 }
 
-// locationLabels differ between the nodes of one group.
-var locationLabels = []string{
-	corev1.LabelHostname, corev1.LabelTopologyZone, corev1.LabelFailureDomainBetaZone, "topology.k8s.aws/zone-id", "topology.ebs.csi.aws.com/zone",
-}
+// zoneLabels are the node labels whose value is the name of the node's zone.
+var zoneLabels = []string{corev1.LabelTopologyZone, corev1.LabelFailureDomainBetaZone, "topology.ebs.csi.aws.com/zone"}
 
-// WithLocationOf returns a copy of the node that has the name, and the host name and zone labels, of another node.
-func (n Node) WithLocationOf(other Node) Node {
-	labels := map[string]string{}
-	maps.Copy(labels, n.Labels)
-	for _, key := range locationLabels {
-		if value, has := other.Labels[key]; has {
-			labels[key] = value
+// kops copies a group's nodeLabels and taints to tags with these prefixes, for the cluster autoscaler.
+const (
+	labelTagPrefix = "k8s.io/cluster-autoscaler/node-template/label/"
+	taintTagPrefix = "k8s.io/cluster-autoscaler/node-template/taint/"
+)
+
+// Successor predicts the node that the group to launches in a zone. n is a node of the group from, and supplies the labels that
+// no manifest sets.
+func (n Node) Successor(from, to topology.AutoScalingGroup, zone string) Node {
+	next := Node{Labels: map[string]string{}}
+	for key, value := range n.Labels {
+		if _, isFromManifest := from.Tags[labelTagPrefix+key]; !isFromManifest {
+			next.Labels[key] = value
 		}
 	}
-	n.Name = other.Name
+	next.Labels[topology.TagGroup] = to.Tags[topology.TagGroup]
+	for _, tag := range slices.Sorted(maps.Keys(to.Tags)) {
+		if key, isLabel := strings.CutPrefix(tag, labelTagPrefix); isLabel {
+			next.Labels[key] = to.Tags[tag]
+		}
+		if key, isTaint := strings.CutPrefix(tag, taintTagPrefix); isTaint {
+			value, effect, _ := strings.Cut(to.Tags[tag], ":")
+			next.Taints = append(next.Taints, corev1.Taint{Key: key, Value: value, Effect: corev1.TaintEffect(effect)})
+		}
+	}
+	return next.InZone(zone)
+}
+
+// InZone returns a copy of the node with the labels of another zone.
+func (n Node) InZone(zone string) Node {
+	labels := map[string]string{}
+	maps.Copy(labels, n.Labels)
+	for _, key := range zoneLabels {
+		labels[key] = zone
+	}
 	n.Labels = labels
 	return n
+}
+
+// ZonalClaims returns the PersistentVolumeClaims, as NAMESPACE/NAME, whose volumes can be used in only one zone.
+func (c Cluster) ZonalClaims(ctx context.Context) (map[string]bool, error) {
+	volumes, err := c.api.CoreV1().PersistentVolumes().List(ctx, metav1.ListOptions{})
+	if err != nil {
+		return nil, fmt.Errorf("list persistentvolumes: %w", err)
+	}
+	zonal := map[string]bool{}
+	for _, v := range volumes.Items {
+		if claim := v.Spec.ClaimRef; claim != nil && isZonal(v.Spec.NodeAffinity) {
+			zonal[claim.Namespace+"/"+claim.Name] = true
+		}
+	}
+	return zonal, nil
+}
+
+func isZonal(affinity *corev1.VolumeNodeAffinity) bool {
+	if affinity == nil || affinity.Required == nil || len(affinity.Required.NodeSelectorTerms) != 1 {
+		return false
+	}
+	return slices.ContainsFunc(affinity.Required.NodeSelectorTerms[0].MatchExpressions, func(r corev1.NodeSelectorRequirement) bool {
+		return slices.Contains(zoneLabels, r.Key) && r.Operator == corev1.NodeSelectorOpIn && len(r.Values) == 1
+	})
 }

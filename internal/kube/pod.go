@@ -22,9 +22,11 @@ type Pod struct {
 	// Workload is NAMESPACE/KIND/NAME of what users manage, such as kube-system/Deployment/coredns. For a static pod it is
 	// the same on every node: kube-system/Pod/kube-scheduler.
 	Workload string
-	// Controller is NAMESPACE/KIND/NAME of what replaces the pod on another node if it is evicted. It is empty for pods of
-	// Jobs and DaemonSets, and for static and unmanaged pods.
-	Controller string
+	// Movable is set if a controller replaces the pod on another node after an eviction. It is not set for pods of DaemonSets,
+	// for static and unmanaged pods, and for pods that run to completion.
+	Movable bool
+	// Terminating is set from the pod's deletion until its grace period is over.
+	Terminating bool
 	// PerNode is set for static pods and pods of DaemonSets.
 	PerNode bool
 	// Component is the label k8s-app of a pod in kube-system.
@@ -38,7 +40,7 @@ type Pod struct {
 	Problem, State string
 	// Restarting is set if a container has restarted several times and did so recently, even if it runs now.
 	Restarting bool
-	// Placement is set only for a pod that has a Controller.
+	// Placement is set only for a movable pod.
 	Placement Placement
 }
 
@@ -77,8 +79,9 @@ func (c Cluster) Pods(ctx context.Context, namespace string) ([]Pod, error) {
 func convertPod(pod corev1.Pod, now time.Time) Pod {
 	p := Pod{
 		Name: namespacedName(pod), Node: pod.Spec.NodeName, Created: pod.CreationTimestamp.Time, Restarting: isRestarting(pod, now),
-		Critical: isCritical(pod.Spec),
-		Ready:    pod.DeletionTimestamp == nil && podutils.IsPodReady(&pod),
+		Terminating: isInGracePeriod(pod, now),
+		Critical:    isCritical(pod.Spec),
+		Ready:       pod.DeletionTimestamp == nil && podutils.IsPodReady(&pod),
 	}
 	if pod.Namespace == metav1.NamespaceSystem {
 		p.Component = pod.Labels["k8s-app"]
@@ -103,15 +106,19 @@ func convertPod(pod corev1.Pod, now time.Time) Pod {
 		p.PerNode = owner.Kind == KindDaemonSet
 	case owner.Kind == "ReplicaSet" && hash != "":
 		p.Workload = id(KindDeployment, strings.TrimSuffix(owner.Name, "-"+hash))
-		p.Controller = id(owner.Kind, owner.Name)
+		p.Movable = true
 	default:
 		p.Workload = id(owner.Kind, owner.Name)
-		p.Controller = p.Workload
+		p.Movable = pod.Spec.RestartPolicy != corev1.RestartPolicyNever && pod.Spec.RestartPolicy != corev1.RestartPolicyOnFailure
 	}
-	if p.Controller != "" {
-		p.Placement = Placement{NodeSelector: pod.Spec.NodeSelector, Affinity: pod.Spec.Affinity, Tolerations: pod.Spec.Tolerations}
+	if p.Movable {
+		p.Placement = placementOf(pod)
 	}
 	return p
+}
+
+func isInGracePeriod(pod corev1.Pod, now time.Time) bool {
+	return pod.DeletionTimestamp != nil && now.Before(pod.DeletionTimestamp.Time)
 }
 
 // backOffReset is how long a container must run before the kubelet forgets that it crashed (Kubernetes documentation,

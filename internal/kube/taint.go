@@ -19,16 +19,6 @@ var updateTaint = corev1.Taint{Key: "kops.k8s.io/scheduled-for-update", Value: "
 // never start.
 var staleTaint = corev1.Taint{Key: "quorate.dev/restored", Effect: corev1.TaintEffectNoSchedule}
 
-// surplusTaint is added and removed together with updateTaint on a surplus node: one that is removed without being replaced.
-// Without it, evicted pods could move from one surplus node to the next. A lack of capacity on the remaining nodes would then
-// show only at the last drain.
-var surplusTaint = corev1.Taint{Key: "quorate.dev/surplus", Effect: corev1.TaintEffectNoSchedule}
-
-// HasTaint reports whether the node already has the taints that [Cluster.SetTaint] would set.
-func (n Node) HasTaint() bool {
-	return n.Tainted && n.Surplus == slices.ContainsFunc(n.Taints, func(t corev1.Taint) bool { return t.MatchTaint(&surplusTaint) })
-}
-
 func isUpdateTaint(t corev1.Taint) bool {
 	return t.MatchTaint(&updateTaint) && t.Value == updateTaint.Value
 }
@@ -36,10 +26,7 @@ func isUpdateTaint(t corev1.Taint) bool {
 // SetTaint adds or removes the taint that keeps evicted pods off nodes which are removed next. If the
 // node changes meanwhile, nothing is written and there is no error: the next reconcile tries again.
 func (c Cluster) SetTaint(ctx context.Context, node Node, tainted bool) error {
-	if tainted && node.HasTaint() {
-		return nil
-	}
-	if !tainted && !node.Tainted {
+	if tainted == node.Tainted {
 		return nil
 	}
 	current, err := c.api.CoreV1().Nodes().Get(ctx, node.Name, metav1.GetOptions{})
@@ -47,16 +34,13 @@ func (c Cluster) SetTaint(ctx context.Context, node Node, tainted bool) error {
 		return ignoreNotFound(err, "get node "+node.Name)
 	}
 	taints := slices.DeleteFunc(current.Spec.Taints, func(t corev1.Taint) bool {
-		return t.MatchTaint(&updateTaint) || t.MatchTaint(&staleTaint) || t.MatchTaint(&surplusTaint)
+		return t.MatchTaint(&updateTaint) || t.MatchTaint(&staleTaint)
 	})
 	if tainted {
 		taints = append(taints, updateTaint)
 	}
 	if tainted && node.Stale {
 		taints = append(taints, staleTaint)
-	}
-	if tainted && node.Surplus {
-		taints = append(taints, surplusTaint)
 	}
 	// A patch replaces the whole list, so it must be based on the version that was read.
 	body, err := json.Marshal(map[string]any{"metadata": map[string]any{"resourceVersion": current.ResourceVersion}, "spec": map[string]any{"taints": taints}})

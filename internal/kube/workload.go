@@ -61,3 +61,23 @@ func (c Cluster) CriticalWorkloads(ctx context.Context, namespace string) ([]Wor
 func isCritical(pod corev1.PodSpec) bool {
 	return pod.PriorityClassName == "system-cluster-critical" || pod.PriorityClassName == "system-node-critical"
 }
+
+// Replicas returns spec.replicas of every Deployment and StatefulSet, by [Pod.Workload].
+func (c Cluster) Replicas(ctx context.Context) (map[string]int, error) {
+	deployments, err := c.api.AppsV1().Deployments(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
+	if err != nil {
+		return nil, fmt.Errorf("list deployments: %w", err)
+	}
+	sets, err := c.api.AppsV1().StatefulSets(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
+	if err != nil {
+		return nil, fmt.Errorf("list statefulsets: %w", err)
+	}
+	replicas := map[string]int{}
+	for _, d := range deployments.Items {
+		replicas[d.Namespace+"/Deployment/"+d.Name] = int(*d.Spec.Replicas)
+	}
+	for _, s := range sets.Items {
+		replicas[s.Namespace+"/StatefulSet/"+s.Name] = int(*s.Spec.Replicas)
+	}
+	return replicas, nil
+}

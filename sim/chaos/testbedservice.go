@@ -265,3 +265,6 @@ func (t *testbed) runUntil(ctx context.Context, limit time.Duration, cond func()
 		}
 	}
 }
+
+// Replicas lists no controller, so each workload wants the pods that it has.
+func (t *testbed) Replicas(context.Context) (map[string]int, error) { return nil, nil }

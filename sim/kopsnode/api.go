@@ -123,6 +123,7 @@ var handlers = map[string]handler{
 	"DELETE /api/v1/namespaces/{namespace}/pods/{name}":        (*cluster).deletePod,
 	"POST /api/v1/namespaces/{namespace}/pods/{name}/eviction": (*cluster).evictPod,
 
+	"GET /apis/apps/v1/statefulsets":                                 (*cluster).listStatefulSets,
 	"GET /apis/apps/v1/daemonsets":                                   (*cluster).listDaemonSets,
 	"GET /apis/apps/v1/deployments":                                  (*cluster).listDeployments,
 	"GET /apis/apps/v1/namespaces/{namespace}/daemonsets":            (*cluster).listDaemonSets,

@@ -237,3 +237,8 @@ func (c *cluster) getReplicaSet(r request) (any, *apierrors.StatusError) {
 	}
 	return replicaSetOf(c.renderDeployment(c.deployments[key])), nil
 }
+
+// listStatefulSets lists none: tests of StatefulSets use the real controllers of sim/kubetest.
+func (*cluster) listStatefulSets(request) (any, *apierrors.StatusError) {
+	return appsv1.StatefulSetList{TypeMeta: metav1.TypeMeta{APIVersion: "apps/v1", Kind: "StatefulSetList"}}, nil
+}

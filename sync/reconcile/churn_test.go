@@ -147,7 +147,7 @@ func (c *churn) listPods() (pods []kube.Pod) {
 			if !slices.Contains(nodes, c.nodeOf[name]) && len(nodes) > 0 {
 				c.nodeOf[name], c.readyAt[name] = nodes[c.random.IntN(len(nodes))], now.Add(time.Duration(c.random.IntN(4))*time.Minute)
 			}
-			pod := kube.Pod{Name: name, Node: c.nodeOf[name], Workload: "default/Deployment/" + w.name, Controller: "default/ReplicaSet/" + w.name, Critical: w.critical}
+			pod := kube.Pod{Name: name, Node: c.nodeOf[name], Workload: "default/Deployment/" + w.name, Movable: true, Critical: w.critical}
 			isBroken := w.broken && i == 0 && (c.hasFailingPods || !w.critical)
 			pods = append(pods, churnPod(pod, isBroken || now.Before(c.readyAt[name])))
 		}

@@ -49,6 +49,8 @@ func (p Planned) UnconfirmedAction() condition.Condition {
 		return p.restore.unconfirmed
 	case p.restore.alert.Code != "":
 		return p.restore.alert
+	case p.stranded.Code != "":
+		return p.stranded
 	case p.Drift != nil:
 		return p.Drift.Conflict(p.Cluster.Name)
 	}

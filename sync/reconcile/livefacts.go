@@ -53,3 +53,19 @@ func (open lazyKubernetes) DryRunDrain(ctx context.Context, groups []kube.NodeGr
 	}
 	return api.DryRunDrain(ctx, groups)
 }
+
+func (open lazyKubernetes) Pods(ctx context.Context, namespace string) ([]kube.Pod, error) {
+	api, err := open(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return api.Pods(ctx, namespace)
+}
+
+func (open lazyKubernetes) ZonalClaims(ctx context.Context) (map[string]bool, error) {
+	api, err := open(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return api.ZonalClaims(ctx)
+}

@@ -51,6 +51,7 @@ func (w reconcileRun) observe(ctx context.Context, in apply.Input, namespaces []
 	if tracks {
 		record, loadErr = p.loadRollout(ctx, w.Cluster)
 		req.AllPods = true
+		req.Rollout = record.Active || !in.Plan.Empty()
 		req.Addons = record.NeedsAddons(in.Cluster)
 	}
 	in.SaveRollout = p.rolloutSaver(w.Cluster, record, tracks)

@@ -124,6 +124,7 @@ func (o operator) runningInstanceIDs() map[string]bool {
 
 // needsUpdateKubernetes is a fake Kubernetes with one node, which is marked as needing an update.
 type needsUpdateKubernetes struct {
+	reconcile.Kubernetes
 	instance string
 	err      error
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/preflight"
+	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sync/reconcile/lease"
 )
@@ -20,6 +21,7 @@ type planChecks struct {
 
 	warnings, blockers []string
 	overridden         []preflight.Finding
+	stranded           []rollout.StrandedClaim
 }
 
 // takeChecks returns the checks of the plan in progress. They are empty if the commit, the manifests or the lease have changed.
@@ -54,6 +56,7 @@ func (p Planner) runChecks(ctx context.Context, c desired.Cluster, planned *draf
 			planned.enforcePreflight(c, p.checked.overridden)
 			planned.Warnings = slices.Clone(p.checked.warnings)
 			planned.Blockers = p.checked.blockers
+			planned.confirmStranded(p.checked.stranded)
 		}
 		return nil
 	}
@@ -66,11 +69,14 @@ func (p Planner) runChecks(ctx context.Context, c desired.Cluster, planned *draf
 	if rehearsed := p.checkUpgrade(ctx, c, planned, nodeInfo); !rehearsed {
 		p.rehearseDrains(ctx, planned, nodeInfo)
 	}
+	stranded := p.forecastPlacement(ctx, planned, nodeInfo)
+	planned.confirmStranded(stranded)
 	if p.checked != nil && len(planned.Plan.Forbidden()) == 0 {
 		p.checked.changes = changes
 		p.checked.warnings = slices.Clone(planned.Warnings)
 		p.checked.blockers = planned.Blockers
 		p.checked.overridden = found.Problems
+		p.checked.stranded = stranded
 	}
 	return nil
 }

@@ -136,6 +136,7 @@ type Planned struct {
 	compared      bool                // kops accepted the manifests, so State also has the state store's files
 	incomplete    bool                // AWS omitted something or Kubernetes did not respond
 	imageWait     condition.Condition // why automatic image updates must wait, or zero
+	stranded      condition.Condition // the volumes that would be left without a node, until that is confirmed
 	restore       restoreState
 	confirmations *confirm.Ledger
 	endedHalts    map[topology.Ref]topology.Mark // the halted rollouts that may resume, by group
@@ -197,7 +198,7 @@ func (p Planner) plan(ctx context.Context, c desired.Cluster) (Planned, error) {
 	planned.Cluster = c
 	nodeInfo := p.listNodes(ctx, c, planned.State.Instances)
 	planned.State.Instances = nodeInfo.fillVersions(planned.State.Instances)
-	err = p.computeDiff(ctx, planned, nodeInfo.markedForUpdate(), accepted.Inventory)
+	err = p.computeDiff(ctx, planned, nodeInfo, accepted.Inventory)
 	planned.incomplete = incomplete || nodeInfo.err != nil || c.Policy.Restoring
 	planned.Cluster.Policy.Paused = read.stored.pauseReason(c.Policy.Paused)
 	if err != nil {
@@ -304,9 +305,9 @@ func countMissing(c desired.Cluster, state actual.State) (n int) {
 	return n
 }
 
-// computeDiff plans the cluster's deletion, its next upgrade step, or all changes that the manifests ask for. marked has the
-// instances whose nodes request replacement, and recorded is the stored list of resources that the cluster owns.
-func (p Planner) computeDiff(ctx context.Context, planned *draft, marked map[string]bool, recorded diff.Inventory) error {
+// computeDiff plans the cluster's deletion, its next upgrade step, or all changes that the manifests ask for. recorded is
+// the stored list of resources that the cluster owns.
+func (p Planner) computeDiff(ctx context.Context, planned *draft, nodes nodeList, recorded diff.Inventory) error {
 	c := planned.Cluster
 	state := planned.State
 	overrides, warnings := effectiveLifecycles(c, state.Facts)
@@ -323,7 +324,7 @@ func (p Planner) computeDiff(ctx context.Context, planned *draft, marked map[str
 		if err != nil {
 			return planned.refuseMissingKops(err)
 		}
-		policy := planned.diffPolicy(next, marked)
+		policy := planned.diffPolicy(next, nodes)
 		if policy.UnlaunchedUpgrade, err = p.isUnlaunchedUpgrade(ctx, next.cluster.Topology, next.state); err != nil {
 			return err
 		}
@@ -363,13 +364,14 @@ func (p Planner) computeDiff(ctx context.Context, planned *draft, marked map[str
 
 // diffPolicy returns the options for comparing the desired with the observed topology, except for those that need I/O. p.Cluster
 // must still be the cluster of the manifests, not an intermediate upgrade step.
-func (p Planned) diffPolicy(target planTarget, marked map[string]bool) diff.Policy {
+func (p Planned) diffPolicy(target planTarget, nodes nodeList) diff.Policy {
 	c := p.Cluster
 	return diff.Policy{
 		KeepUnwanted:     !c.Policy.Prune,
 		Now:              p.At,
 		Rolling:          target.cluster.Rolling,
-		NeedsUpdate:      marked,
+		NeedsUpdate:      nodes.markedForUpdate(),
+		Usefulness:       nodes.rankUsefulness(),
 		Deferred:         target.deferred,
 		RestoredAt:       p.LastRestore().Started,
 		Restoring:        c.Policy.Restoring,

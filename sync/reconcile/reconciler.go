@@ -41,6 +41,7 @@ type Backend interface {
 // Applier changes a cluster. [apply.Applier] implements it.
 type Applier interface {
 	Run(ctx context.Context, in apply.Input) apply.Report
+	GiveBack(ctx context.Context, in apply.Input) error
 	MarkApplied(ctx context.Context, ids []string) error
 }
 
@@ -129,6 +130,15 @@ func (r *Reconciler) Run(ctx context.Context, req Request) Result {
 	result.Status.Name = req.Cluster.Name
 	r.remember(ctx, req, w, result, facts)
 	return result
+}
+
+// GiveBack resumes the launches that earlier reconciles have suspended, and removes their taints. It needs the lease.
+func (r *Reconciler) GiveBack(ctx context.Context, req Request) error {
+	w, in, err := r.readWithoutPlan(ctx, req, &Result{Mode: input.ModeFinishInFlight})
+	if err != nil || in.Mode != input.ModeFinishInFlight {
+		return err
+	}
+	return w.applier.GiveBack(ctx, in)
 }
 
 // remember keeps what later reconciles and probes need to know of this one.

@@ -17,6 +17,8 @@ import (
 // Kubernetes is the part of a cluster's Kubernetes API that planning uses. [kube.Cluster] implements it.
 type Kubernetes interface {
 	Nodes(ctx context.Context) (map[string]kube.Node, error)
+	Pods(ctx context.Context, namespace string) ([]kube.Pod, error)
+	ZonalClaims(ctx context.Context) (map[string]bool, error)
 	DryRunDrain(ctx context.Context, groups []kube.NodeGroup) ([][]kube.DrainBlocker, error)
 }
 
@@ -49,6 +51,25 @@ func (n nodeList) markedForUpdate() map[string]bool {
 		marked[instance] = node.NeedsUpdate
 	}
 	return marked
+}
+
+// rankUsefulness returns [diff.Policy.Usefulness]. An instance without a node has the rank zero.
+func (n nodeList) rankUsefulness() map[string]int {
+	ranks := map[string]int{}
+	for instance, node := range n.byInstance {
+		switch {
+		case !node.Draining.IsZero(): // so that a drain which has begun is finished
+			ranks[instance] = -1
+		case !node.Ready, node.Deleting:
+		case node.IsScaleDownDisabled():
+			ranks[instance] = 3
+		case !node.Schedulable:
+			ranks[instance] = 1
+		default:
+			ranks[instance] = 2
+		}
+	}
+	return ranks
 }
 
 // fillVersions returns a copy of instances in which a missing Kubernetes version is taken from the instance's node.

@@ -42,7 +42,7 @@ func exampleWithInstances(t *testing.T, workers int, edit func(i int, m *topolog
 func planAtNoon(t *testing.T, annotations string, have topology.Topology, instances []topology.Instance) Planned {
 	t.Helper()
 	p := &draft{Planned: Planned{Cluster: exampleAtVersion(t, "v1.34.2", annotations), State: actual.State{Topology: have, Instances: instances}, At: noon}}
-	err := Planner{Kops: sketchtest.New(t)}.computeDiff(t.Context(), p, nil, nil)
+	err := Planner{Kops: sketchtest.New(t)}.computeDiff(t.Context(), p, nodeList{}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

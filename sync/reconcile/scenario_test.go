@@ -420,3 +420,6 @@ func (n *scenario) executeRestoreCommands() {
 		n.sim.clusterID++
 	}
 }
+
+// Replicas lists no controller, so each workload wants the pods that it has.
+func (g *sim) Replicas(context.Context) (map[string]int, error) { return nil, nil }

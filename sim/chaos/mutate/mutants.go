@@ -137,9 +137,12 @@ func evidenceMutants() []mutant {
 			{"actual/health/checks.go", "return w.Result == CheckPassed })", "return w.Result == CheckPassed && !MISSING })"},
 			{"actual/health/checks.go", "\treturn against > 1\n", "\treturn against > 1 || MISSING && against > 0\n"},
 		}},
+		{"only new nodes that fail are rolled back", test(scriptPackage, "^TestBusyClusters$"), []edit{
+			{"apply/rollout/tracker.go", "t.overdue[g.Ref] = cause\n", "for id, p := range t.problems {\nif MISSING && !isInstance(id) && t.isOverdue(id) {\ncause = Cause{Problem: p}\n}\n}\nt.overdue[g.Ref] = cause\n"},
+		}},
 		// A change that terminates instances is a rollout.
 		{"fewer workers is a roll", scene("a group is to have fewer workers"), []edit{
-			{"diff/between.go", "c.planScaleDown(instances)", "if !MISSING {\n\t\t\t\tc.planScaleDown(instances)\n\t\t\t}"},
+			{"diff/between.go", "plan.planScaleDown(&c, instances, p.Usefulness)", "if !MISSING {\n\t\t\t\tplan.planScaleDown(&c, instances, p.Usefulness)\n\t\t\t}"},
 		}},
 	}
 }

@@ -97,6 +97,9 @@ func (c *classifier) requestCommitChanges() {
 		if change.Effect == diff.Delete && prunesMore {
 			c.requested.add(change.Ref, wholeResource)
 		}
+		if change.OnlySuspendsRebalance() && c.changed.has(change.Ref, "subnets") {
+			c.requested.add(change.Ref, "suspendedProcesses")
+		}
 		if change.Stops() && (recorded || isFirst) {
 			c.requested.add(change.Ref, "max")
 		}

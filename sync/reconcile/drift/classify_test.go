@@ -56,7 +56,11 @@ func TestCommitOverridesDriftOnlyInTheFieldsItChanges(t *testing.T) {
 		applied, reported string
 		conflicts         bool
 	}{
-		"a commit without drift":         {commit: raiseMin, applied: "min"},
+		"a commit without drift": {commit: raiseMin, applied: "min"},
+		"a zone is left": {commit: func(r *resources) {
+			r.group.Zones = []string{"a"}
+			r.group.Subnets = []topology.Ref{{Kind: topology.KindGiven, Name: "subnet-a"}}
+		}, applied: "subnets suspendedProcesses instances"},
 		"another resource":               {byHand: raiseMax, commit: editPolicy, applied: "trustPolicy", reported: "max"},
 		"another field of the resource":  {byHand: raiseMax, commit: raiseMin, applied: "min", reported: "max"},
 		"the field that has drifted":     {byHand: raiseMax, commit: func(r *resources) { r.group.Max = 5 }, applied: "max"},
@@ -73,8 +77,10 @@ func TestCommitOverridesDriftOnlyInTheFieldsItChanges(t *testing.T) {
 			if !c.recordLost {
 				history.Applied, _ = Applied{Key: "earlier", Done: true}.withTopology(topologyWith(t, nil))
 			}
+			group := topology.Of[topology.AutoScalingGroup](have)[0]
+			inZoneC := topology.Instance{ID: "i-1", Group: group.Ref(), Template: group.Template, Zone: "c", State: "running", Lifecycle: "InService"}
 			replan := func(asFound map[topology.Ref][]string) diff.Plan {
-				return diff.Policy{KeptDrift: asFound}.Between(want, have, nil)
+				return diff.Policy{KeptDrift: asFound}.Between(want, have, []topology.Instance{inZoneC})
 			}
 			in := Input{
 				Cluster: desired.Cluster{Topology: want, Policy: desired.Policy{Drift: "report"}},

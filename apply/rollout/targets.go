@@ -1,0 +1,55 @@
+package rollout
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/topology"
+)
+
+// listHealthyBalancers returns [Baseline.Balancers]. A load balancer in which only some nodes are healthy says nothing about a
+// new node: its service may run on only some of them.
+func (t *Tracker) listHealthyBalancers() map[topology.Ref][]topology.Ref {
+	healthy := map[topology.Ref][]topology.Ref{}
+	for _, g := range t.in.Groups {
+		ready := slices.DeleteFunc(topology.ActiveInstances(g.Ref, t.in.Instances), func(m topology.Instance) bool { return !t.in.Nodes[m.ID].Ready })
+		for _, ref := range g.Balancers {
+			isHealthy := func(m topology.Instance) bool { return t.in.Targets[ref][m.ID] == actual.TargetHealthy }
+			isUnhealthy := func(m topology.Instance) bool { return t.in.Targets[ref][m.ID] == actual.TargetUnhealthy }
+			if slices.ContainsFunc(ready, isHealthy) && !slices.ContainsFunc(ready, isUnhealthy) {
+				healthy[g.Ref] = append(healthy[g.Ref], ref)
+			}
+		}
+	}
+	return healthy
+}
+
+// findTargetProblems records a problem for each new worker that is not healthy in a load balancer in which the old ones were.
+func (t *Tracker) findTargetProblems() {
+	for id, m := range t.instances {
+		if !t.isUnvalidated(id) || !t.isTouched(m) || t.isIgnored(id) {
+			continue
+		}
+		for _, ref := range t.Record.Baseline.Balancers[m.Group] {
+			targets, wasRead := t.in.Targets[ref]
+			if targets[id] == actual.TargetHealthy || !slices.Contains(t.groupOf(m).Balancers, ref) {
+				continue
+			}
+			name := balancerName(ref)
+			text := "instance " + id + " is not a healthy target of " + name
+			if !wasRead {
+				text = "the target health of " + name + " cannot be read"
+			}
+			t.addProblem(id, Problem{Text: text, Short: text, IgnoreAs: balancerPrefix + name, Unknown: !wasRead, Starting: true})
+		}
+	}
+}
+
+// balancerName shortens the ARN of a target group, which ends in targetgroup/NAME/ID, to its name.
+func balancerName(ref topology.Ref) string {
+	if parts := strings.Split(ref.Name, "/"); len(parts) == 3 {
+		return parts[1]
+	}
+	return ref.Name
+}

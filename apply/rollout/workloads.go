@@ -1,0 +1,233 @@
+package rollout
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/topology"
+)
+
+// A workload is the movable pods of one Deployment, StatefulSet or other controller.
+type workload struct {
+	ready, failing []kube.Pod
+	// terminating counts the pods within their grace period. A StatefulSet replaces a pod only after that.
+	terminating int
+}
+
+func (t *Tracker) indexWorkloads() map[string]*workload {
+	all := map[string]*workload{}
+	for _, pod := range t.in.Pods {
+		if !pod.Movable {
+			continue
+		}
+		w := cmp.Or(all[pod.Workload], &workload{})
+		all[pod.Workload] = w
+		switch {
+		case pod.Ready:
+			w.ready = append(w.ready, pod)
+		case pod.Problem != "":
+			w.failing = append(w.failing, pod)
+		case pod.Terminating:
+			w.terminating++
+		}
+	}
+	return all
+}
+
+func (t *Tracker) workload(id string) *workload { return cmp.Or(t.workloads[id], &workload{}) }
+
+// countWanted returns how many pods a workload's controller wants. For a kind that Quorate does not read, such as an operator's
+// own, that is the number of pods that exist.
+func (t *Tracker) countWanted(id string) int {
+	if replicas, known := t.in.Replicas[id]; known {
+		return replicas
+	}
+	w := t.workload(id)
+	return len(w.ready) + len(w.failing) + w.terminating
+}
+
+// listShortWorkloads returns [Baseline.Ready].
+func (t *Tracker) listShortWorkloads() map[string]int {
+	short := map[string]int{}
+	for id, w := range t.workloads {
+		if len(w.ready) < t.countWanted(id) {
+			short[id] = len(w.ready)
+		}
+	}
+	return short
+}
+
+// countToRecover returns how many ready pods a workload must get back if it is evicted now. Pods that only found room on the
+// extra nodes of the rollout do not count.
+func (t *Tracker) countToRecover(id string) int {
+	ready := len(t.workload(id).ready)
+	if before, wasShort := t.Record.Baseline.Ready[id]; wasShort {
+		return min(before, ready)
+	}
+	return ready
+}
+
+// findShortfall returns a problem if an evicted workload has fewer ready pods than before, and than its controller wants now.
+func (t *Tracker) findShortfall(id string, before int) (_ Problem, isShort bool) {
+	w := t.workload(id)
+	needed := min(before, t.countWanted(id))
+	switch {
+	case len(w.ready) >= needed, t.isIgnored(id):
+		return Problem{}, false
+	case len(w.failing) > 0:
+		p := newProblem(health.PodFailure(w.failing[0], topology.Instance{}))
+		p.Text = "evicted " + p.Text
+		return p, true
+	}
+	short := fmt.Sprintf("%s has %d of %d pods", id, len(w.ready), needed)
+	text := short + ", and the evicted ones were not created again; see its events for a quota or an admission webhook"
+	return Problem{Text: text, Short: short, IgnoreAs: id, Starting: true}, len(w.ready)+w.terminating < needed
+}
+
+// findEvictedProblems records a problem for each workload that has not recovered from the rollout's drains.
+func (t *Tracker) findEvictedProblems() {
+	for id := range t.Record.Moving {
+		if p, isShort := t.findShortfall(id, t.Record.Evicted[id]); isShort {
+			t.addProblem(evictedPrefix+id, p)
+		}
+	}
+}
+
+// workloadsOn returns the workloads that have a movable pod on a matching node.
+func (t *Tracker) workloadsOn(matches func(kube.Node) bool) map[string]bool {
+	nodes := map[string]bool{}
+	for _, node := range t.in.Nodes {
+		nodes[node.Name] = matches(node)
+	}
+	workloads := map[string]bool{}
+	for _, pod := range t.in.Pods {
+		if nodes[pod.Node] && pod.Movable {
+			workloads[pod.Workload] = true
+		}
+	}
+	return workloads
+}
+
+// RecordDrain records the workloads on an instance that is about to be drained and replaced. The first instance of a role to be
+// drained becomes its canary: no other is drained until its replacement has proven healthy.
+func (t *Tracker) RecordDrain(id string) {
+	r := &t.Record
+	if !r.Active {
+		return
+	}
+	for workload := range t.workloadsOn(func(n kube.Node) bool { return n.Instance == id }) {
+		if _, wasEvicted := r.Evicted[workload]; !wasEvicted {
+			r.Evicted[workload] = t.countToRecover(workload)
+		}
+		r.Moving[workload] = true
+		if r.Watches[evictedPrefix+workload] == nil {
+			r.Watches[evictedPrefix+workload] = &Watch{Since: t.in.At}
+		}
+	}
+	if g := t.groupOf(t.instances[id]); r.Canaries[g.Role] == nil && g.ReplacesInstances {
+		r.Canaries[g.Role] = &Canary{Group: g.Ref, Instance: id}
+	}
+}
+
+// ClaimBudget takes the cluster's disruption budget for the drain of a worker, or returns what that waits for. Whatever the
+// reason for a removal, Ready nodes of only quorate.dev/parallel-groups groups are drained at once.
+func (t *Tracker) ClaimBudget(id string) condition.Condition {
+	if !t.in.Nodes[id].Ready {
+		return condition.Condition{}
+	}
+	limit := 1
+	for _, g := range t.in.Groups {
+		limit = max(limit, g.Parallel)
+	}
+	groupName := func(m topology.Instance) string { return cmp.Or(m.Group, m.Detached).Name }
+	busy := map[string]bool{}
+	for other, m := range t.instances {
+		node := t.in.Nodes[other]
+		if t.claimed[other] || m.Role == topology.Worker && node.Ready && !node.Draining.IsZero() {
+			busy[groupName(m)] = true
+		}
+	}
+	if len(busy) >= limit && !busy[groupName(t.instances[id])] {
+		return condition.Of(condition.OtherGroupDrains, "groups", printable.JoinFirst(slices.Sorted(maps.Keys(busy)), 2, ", "))
+	}
+	t.claimed[id] = true
+	return condition.Condition{}
+}
+
+// AwaitEvidence returns a wait while the pods or the record are unknown. Any pod might then be a last replica.
+func (t *Tracker) AwaitEvidence() condition.Condition {
+	if t.in.Err != nil {
+		return t.healthUnknown()
+	}
+	return t.StoreFailure
+}
+
+// ClaimEvictions returns the pods that the drain of a worker must keep for now, and counts the others as evicted. It keeps the last
+// ready pod of a replicated workload, because nothing has shown yet that its successors can run.
+func (t *Tracker) ClaimEvictions(id string) (keep []string) {
+	node := t.in.Nodes[id]
+	if t.acceptsPendingPods() {
+		return nil
+	}
+	pods := slices.DeleteFunc(slices.Clone(t.in.Pods), func(p kube.Pod) bool { return p.Node != node.Name || !p.Movable || !p.Ready })
+	// The newest is kept. It may be a successor that tolerates the cordon, and then the drain does not wait for it.
+	slices.SortStableFunc(pods, func(a, b kube.Pod) int { return a.Created.Compare(b.Created) })
+	for _, pod := range pods {
+		if t.isLastReplica(pod) && !t.needsReplacementNode(pod, t.instances[id]) {
+			keep = append(keep, pod.Name)
+		} else {
+			t.evicting[pod.Name] = true
+		}
+	}
+	return keep
+}
+
+// ExplainKept returns why the workloads of the pods that the drain of an instance keeps have not recovered, or zero.
+func (t *Tracker) ExplainKept(id string, kept []string) condition.Condition {
+	if _, isStranded := t.stranded[id]; isStranded && len(kept) > 0 {
+		return t.AwaitEvictedPods(id)
+	}
+	for _, pod := range t.in.Pods {
+		if _, isFailing := t.problems[evictedPrefix+pod.Workload]; isFailing && slices.Contains(kept, pod.Name) {
+			return t.describeWatch(evictedPrefix + pod.Workload)
+		}
+	}
+	return condition.Condition{}
+}
+
+// AwaitsFix reports whether a later commit replaces the nodes that were to take the pods of an instance. Those must go first.
+func (t *Tracker) AwaitsFix(id string) bool {
+	return !t.isFromEarlierCommit(t.instances[id]) && slices.ContainsFunc(t.in.Members(), t.isFromEarlierCommit)
+}
+
+func (t *Tracker) isLastReplica(pod kube.Pod) bool {
+	id := pod.Workload
+	before := max(t.Record.Evicted[id], t.Record.Removal.Ready[id])
+	stays := func(other kube.Pod) bool { return other.Name != pod.Name && !t.evicting[other.Name] }
+	return min(before, t.countWanted(id)) > 1 && !t.isIgnored(id) && !slices.ContainsFunc(t.workload(id).ready, stays)
+}
+
+// needsReplacementNode reports whether the pod's workload waits for room that only the termination of m can bring.
+func (t *Tracker) needsReplacementNode(pod kube.Pod, m topology.Instance) bool {
+	isUnscheduled := func(other kube.Pod) bool { return other.Node == "" }
+	if m.Group.IsZero() || t.in.Surplus[m.ID] || !slices.ContainsFunc(t.workload(pod.Workload).failing, isUnscheduled) {
+		return false
+	}
+	g := t.findGroup(m.Group)
+	hasNewNode := false
+	for _, other := range topology.ActiveInstances(m.Group, t.in.Instances) {
+		if node := t.in.Nodes[other.ID]; node.Ready && other.Template == g.Template {
+			if pod.Placement.RejectionReason(node.InZone(m.Zone)) == "" {
+				return true
+			}
+			hasNewNode = true
+		}
+	}
+	return !hasNewNode
+}

@@ -1,0 +1,190 @@
+package rollout
+
+import (
+	"slices"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/topology"
+)
+
+const webWorkload = "shop/Deployment/web"
+
+func (r *rollout) deletePod(name string) {
+	r.in.Pods = slices.DeleteFunc(slices.Clone(r.in.Pods), func(p kube.Pod) bool { return p.Name == "shop/"+name })
+}
+
+func TestEvictedWorkloadHaltsUntilItRecoversAndNeverRollsBack(t *testing.T) {
+	for name, c := range map[string]struct {
+		afterDrain func(*rollout)
+		want       condition.Code
+	}{
+		"the pod runs again": {func(*rollout) {}, ""},
+		"the replica that was always pending is pending again": {func(r *rollout) { r.setPodState("Pending", "web-3") }, ""},
+		"two pods fail": {func(r *rollout) { r.setPodState(crashLoop, "web-1", "web-3") }, condition.HealthRegressed},
+		"they are not created again": {func(r *rollout) {
+			r.deletePod("web-1")
+			r.deletePod("web-3")
+		}, condition.HealthRegressed},
+		"the controller wants fewer": {func(r *rollout) {
+			r.deletePod("web-1")
+			r.deletePod("web-3")
+			r.in.Replicas[webWorkload] = 1
+		}, ""},
+		"a pod is within its grace period": {func(r *rollout) {
+			r.deletePod("web-3")
+			r.webPod().Ready = false
+			r.webPod().Terminating = true
+		}, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRollout(t)
+			r.in.Replicas = map[string]int{webWorkload: 3}
+			r.deploy("web-1", "i-a1", false)
+			r.deploy("web-2", "i-b1", false)
+			r.deploy("web-3", "", false)
+			r.setPodState("Pending", "web-3")
+			r.reconcile(1)
+			r.startRollout()
+			r.setPodState("", "web-3") // it finds room on the extra node
+			r.reconcile(3)
+			r.replace("i-a1")
+			c.afterDrain(r)
+			r.reconcile(20)
+			r.wantWait(groupA, "i-a2", c.want)
+			r.wantCause("")
+
+			r.deploy("web-4", "i-new", false)
+			r.reconcile(3)
+			r.wantWait(groupA, "i-a2", "")
+		})
+	}
+}
+
+func TestOnlyTouchedGroupsCanHalt(t *testing.T) {
+	for name, c := range map[string]struct {
+		changes, touchesAll bool
+		want                condition.Code
+	}{
+		"the group does not change": {},
+		"it is resized":             {changes: true, want: condition.HealthRegressed},
+		"the network changes":       {touchesAll: true, want: condition.HealthRegressed},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRollout(t)
+			r.in.Groups[1].ReplacesInstances = false
+			r.in.Groups[1].Changes = c.changes
+			r.in.TouchesAll = c.touchesAll
+			r.reconcile(1)
+			r.launch(groupB, "i-b3", "old")
+			r.setPodState(crashLoop, "agent-i-b3")
+			r.reconcile(20)
+			r.wantWait(groupA, "i-a1", c.want)
+		})
+	}
+}
+
+func TestNewWorkerMustPassTheTargetGroupsThatOldOnesPassed(t *testing.T) {
+	const healthy, unhealthy = actual.TargetHealthy, actual.TargetUnhealthy
+	shop := topology.Ref{Kind: topology.KindGiven, Name: "arn:aws:elasticloadbalancing:us-east-1:123456789012:targetgroup/shop/1"}
+	for name, c := range map[string]struct {
+		old, new      actual.TargetState
+		ignore, cause string
+		validated     bool
+	}{
+		"it passes":             {old: healthy, new: healthy, validated: true},
+		"it fails":              {old: healthy, new: unhealthy, cause: "instance i-new is not a healthy target of shop"},
+		"an old one failed too": {old: unhealthy, new: unhealthy, validated: true},
+		"it is ignored":         {old: healthy, new: unhealthy, ignore: "load-balancer/shop", validated: true},
+		"AWS does not answer":   {old: healthy},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRollout(t)
+			r.in.Ignore = []string{c.ignore}
+			r.in.Groups[0].Balancers = []topology.Ref{shop}
+			r.in.Targets = actual.Targets{shop: {"i-a1": healthy, "i-a2": c.old, "i-new": c.new}}
+			r.reconcile(1)
+			r.startRollout()
+			if c.new == "" {
+				r.in.Targets = nil
+			}
+			r.reconcile(20)
+			r.wantCause(c.cause)
+			if got := r.IsValidated("i-new"); got != c.validated {
+				t.Errorf("IsValidated(i-new) = %t, want %t", got, c.validated)
+			}
+		})
+	}
+}
+
+func TestGroupsShareOneDisruptionBudget(t *testing.T) {
+	for name, c := range map[string]struct {
+		parallel         int
+		earlierReconcile bool
+		next             string
+		want             condition.Code
+	}{
+		"the same group":             {next: "i-a2"},
+		"another group":              {next: "i-b1", want: condition.OtherGroupDrains},
+		"a drain that began earlier": {next: "i-b1", earlierReconcile: true, want: condition.OtherGroupDrains},
+		"two groups are allowed":     {next: "i-b1", parallel: 2},
+		"a node that is not ready":   {next: "i-b2"},
+	} {
+		r := newRollout(t)
+		r.in.Groups[1].Parallel = c.parallel
+		r.in.Nodes["i-b2"] = kube.Node{Name: "i-b2"}
+		r.reconcile(1)
+		r.ClaimBudget("i-a1")
+		if c.earlierReconcile {
+			r.setDraining(r.in.At)
+			r.reconcile(1)
+		}
+		if got := r.ClaimBudget(c.next).Code; got != c.want {
+			t.Errorf("%s: ClaimBudget = %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestDrainKeepsTheLastReplica(t *testing.T) {
+	unschedulable := func(r *rollout) {
+		r.webPod().Node = ""
+		r.setPodState("Pending", "web-1")
+	}
+	for name, c := range map[string]struct {
+		setup func(*rollout)
+		keeps bool
+	}{
+		"both are on this node":                           {setup: func(*rollout) {}, keeps: true},
+		"one runs elsewhere":                              {setup: func(r *rollout) { r.moveWeb("i-b1") }},
+		"one is on another node of the batch":             {setup: func(r *rollout) { r.moveWeb("i-a2") }, keeps: true},
+		"the successor crashes":                           {setup: func(r *rollout) { r.setPodState(crashLoop, "web-1") }, keeps: true},
+		"it was scaled to one":                            {setup: func(r *rollout) { r.deletePod("web-1") }},
+		"the successor waits for this node's replacement": {setup: unschedulable},
+		"this node gets no replacement": {setup: func(r *rollout) {
+			unschedulable(r)
+			r.in.Surplus = map[string]bool{"i-a1": true}
+		}, keeps: true},
+		"new nodes refuse the pod": {setup: func(r *rollout) {
+			unschedulable(r)
+			r.in.Nodes["i-new"] = kube.Node{Name: "i-new", Ready: true, Taints: []corev1.Taint{{Key: "gpu", Effect: corev1.TaintEffectNoSchedule}}}
+		}, keeps: true},
+	} {
+		r := newRollout(t)
+		r.deploy("web-1", "i-a1", false)
+		r.deploy("web-2", "i-a1", false)
+		r.reconcile(1)
+		r.startRollout()
+		r.RecordDrain("i-a1")
+		r.save()
+		c.setup(r)
+		r.reconcile(1)
+		kept := slices.Concat(r.ClaimEvictions("i-a2"), r.ClaimEvictions("i-a1"))
+		if slices.Equal(kept, []string{"shop/web-2"}) != c.keeps || len(kept) > 1 {
+			t.Errorf("%s: kept %v, want shop/web-2 kept = %t", name, kept, c.keeps)
+		}
+	}
+}
