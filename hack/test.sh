@@ -150,6 +150,9 @@ soak_kops-foreign() { long_test -run='^TestKopsKeepsNothing' ./sim/kopstest -arg
 # give kops and Quorate the same ten faults, and compare how many nodes each replaces; FAULTS=regexp selects some
 soak_kops-faults() { long_test -run='^TestKopsStops' ./cmd/quorate -args -faults "${FAULTS:-.}"; }
 
+# let kops and Quorate roll SEEDS (30) generated busy clusters, from FIRST (1) on, under the real scheduler
+soak_kops-busy() { long_test -run='^TestBusyClusters$' ./cmd/quorate -args -busy-seeds "${SEEDS:-30}" -busy-first "${FIRST:-1}"; }
+
 # adopt and roll a cluster of each of KOPS_VERSIONS, and upgrade kops by KOPS_UPGRADES; each kops takes minutes to build
 soak_kops-versions() {
 	local versions=${KOPS_VERSIONS-1.32.1 1.33.1 1.35.0 1.36.2 1.37.0} upgrades=${KOPS_UPGRADES-1.35.0:1.35.1 1.36.2:1.37.0} version

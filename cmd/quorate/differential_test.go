@@ -1,12 +1,10 @@
-//go:build soak
+//go:build integration && soak
 
 package main
 
 import (
 	"flag"
-	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -70,7 +68,7 @@ var rolloutFaults = []rolloutFault{
 func TestKopsStopsNoEarlierThanQuorate(t *testing.T) {
 	t.Parallel()
 	if os.Getenv(aloneVariable) == "" {
-		rerunWithoutNetwork(t)
+		rerunWithoutNetwork(t, "faults")
 		return
 	}
 	selected, err := regexp.Compile(*faultsFlag)
@@ -107,24 +105,6 @@ func TestKopsStopsNoEarlierThanQuorate(t *testing.T) {
 	}
 	if !ran {
 		t.Fatalf("-faults %s matches no fault", selected)
-	}
-}
-
-// rerunWithoutNetwork runs the test in a network namespace, where kops cannot reach the internet.
-func rerunWithoutNetwork(t *testing.T) {
-	install(t, nil) // skips if kops is missing, and builds quorate while modules can be downloaded
-	self, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
-	args := []string{self, "-test.run=^" + t.Name() + "$"}
-	for _, name := range []string{"faults", "patience", "test.parallel", "test.timeout"} {
-		args = append(args, "-"+name+"="+flag.Lookup(name).Value.String())
-	}
-	out, err := exec.Command("alone", append(args, fmt.Sprint("-test.v=", testing.Verbose()))...).CombinedOutput()
-	t.Logf("%s", out)
-	if err != nil {
-		t.Error(err)
 	}
 }
 

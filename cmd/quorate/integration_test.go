@@ -3,7 +3,10 @@
 package main
 
 import (
+	"flag"
 	"fmt"
+	"os"
+	"os/exec"
 	"strings"
 	"testing"
 
@@ -26,5 +29,23 @@ func TestKopsVersions(t *testing.T) {
 		t.Run(version, func(t *testing.T) {
 			runWithKopsVersions(t, "testdata/kopsversions", map[string]string{"KOPS": version}, "KUBERNETES="+kubernetes)
 		})
+	}
+}
+
+// rerunWithoutNetwork runs the test in a network namespace, where kops cannot reach the internet.
+func rerunWithoutNetwork(t *testing.T, flags ...string) {
+	install(t, nil) // skips if kops is missing, and builds quorate while modules can be downloaded
+	self, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	args := []string{self, "-test.run=^" + t.Name() + "$"}
+	for _, name := range append(flags, "patience", "test.parallel", "test.timeout") {
+		args = append(args, "-"+name+"="+flag.Lookup(name).Value.String())
+	}
+	out, err := exec.Command("alone", append(args, fmt.Sprint("-test.v=", testing.Verbose()))...).CombinedOutput()
+	t.Logf("%s", out)
+	if err != nil {
+		t.Error(err)
 	}
 }

@@ -12,6 +12,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -45,12 +47,21 @@ type ControlPlane struct {
 
 	// binDir contains the binaries. dataDir contains all other files.
 	binDir, dataDir string
+	// missingImages has the images that no kubelet can pull.
+	missingImages sync.Map
+	nodeCount     atomic.Uint32
 }
 
 // Start runs a control plane until the test ends.
 func Start(t testing.TB) *ControlPlane {
 	t.Helper()
 	testprocess.Schedule(t)
+	return StartNow(t)
+}
+
+// StartNow is like [Start], for a test that already has its slot from [testprocess.AcquireSlot].
+func StartNow(t testing.TB) *ControlPlane {
+	t.Helper()
 	c := &ControlPlane{binDir: filepath.Dir(testprocess.Require(t, "kubernetes/kube-apiserver")), dataDir: t.TempDir()}
 	c.start(t, "--etcd-servers="+startEtcd(t, c.dataDir))
 	return c
@@ -76,7 +87,7 @@ func (c *ControlPlane) start(t testing.TB, etcd ...string) {
 	c.Await(t, "the API server is ready", c.isReady)
 	kubeconfig := c.Kubeconfig(t)
 	c.run(t, "kube-controller-manager", "--kubeconfig="+kubeconfig, "--leader-elect=false", "--secure-port=0",
-		"--controllers=disruption,replicaset,deployment,statefulset,daemonset,garbagecollector,serviceaccount-controller,namespace-controller")
+		"--controllers=disruption,replicaset,deployment,statefulset,daemonset,job,resourcequota,persistentvolume-binder,garbagecollector,serviceaccount-controller,namespace-controller")
 	c.run(t, "kube-scheduler", "--kubeconfig="+kubeconfig, "--leader-elect=false", "--secure-port=0")
 	for _, namespace := range []string{metav1.NamespaceDefault, metav1.NamespaceSystem} { // no pod is admitted without a service account
 		c.Await(t, "namespace "+namespace+" has its service account", func(ctx context.Context) (bool, error) {
@@ -121,7 +132,9 @@ func (c *ControlPlane) startAPIServer(t testing.TB, port int, etcd ...string) {
 		"--tls-cert-file="+serving, "--tls-private-key-file="+servingKey, "--client-ca-file="+filepath.Join(c.dataDir, "ca.crt"),
 		"--cert-dir="+filepath.Join(c.dataDir, "tls"), "--token-auth-file="+tokens, "--authorization-mode=RBAC",
 		"--service-cluster-ip-range=10.96.0.0/16", "--service-account-issuer=https://kubernetes.default.svc",
-		"--service-account-key-file="+key, "--service-account-signing-key-file="+key, "--endpoint-reconciler-type=none")...)
+		"--service-account-key-file="+key, "--service-account-signing-key-file="+key, "--endpoint-reconciler-type=none",
+		"--advertise-address=192.0.2.1", // unused; without it, the server needs a default route
+	)...)
 }
 
 func writeKey(t testing.TB, path string) {

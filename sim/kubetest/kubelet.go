@@ -3,7 +3,10 @@ package kubetest
 import (
 	"cmp"
 	"context"
+	"encoding/json"
+	"fmt"
 	"maps"
+	"sync"
 	"testing"
 	"time"
 
@@ -22,9 +25,12 @@ const serverVersion = "v1.36.3"
 // A Kubelet is a fake kubelet for one node. It registers the node, starts the pods that are scheduled to it, and removes
 // terminating pods.
 type Kubelet struct {
-	Node    string
-	version string
-	client  kubernetes.Interface
+	Node          string
+	version       string
+	client        kubernetes.Interface
+	missingImages *sync.Map
+	// address is how kops finds the node of a pod. Nothing listens there.
+	address string
 	stop    context.CancelFunc
 	done    chan struct{}
 }
@@ -42,8 +48,10 @@ func (c *ControlPlane) Join(t testing.TB, node, zone, instance string, labels ma
 
 // Register is like [ControlPlane.Join], for an instance that terminates before the test ends. The caller must call
 // [Kubelet.Terminate].
-func (c *ControlPlane) Register(ctx context.Context, node, zone, instance string, labels map[string]string) (*Kubelet, error) {
-	k := &Kubelet{Node: node, version: cmp.Or(c.KubeletVersion, serverVersion), client: c.Client, done: make(chan struct{})}
+func (c *ControlPlane) Register(ctx context.Context, node, zone, instance string, labels map[string]string, taints ...corev1.Taint) (*Kubelet, error) {
+	k := &Kubelet{Node: node, version: cmp.Or(c.KubeletVersion, serverVersion), client: c.Client, missingImages: &c.missingImages, done: make(chan struct{})}
+	number := c.nodeCount.Add(1)
+	k.address = fmt.Sprintf("127.255.%d.%d", number/256, number%256)
 	object := &corev1.Node{
 		ObjectMeta: metav1.ObjectMeta{Name: node, Labels: map[string]string{"topology.kubernetes.io/zone": zone, "kubernetes.io/hostname": node}},
 		Spec:       corev1.NodeSpec{ProviderID: "aws:///" + zone + "/" + instance},
@@ -54,7 +62,11 @@ func (c *ControlPlane) Register(ctx context.Context, node, zone, instance string
 	}
 	// The API server adds a not-ready taint to every new node. The node lifecycle controller would remove it, but that
 	// controller does not run here: it relies on heartbeats, which are too slow for tests.
-	if _, err := k.client.CoreV1().Nodes().Patch(ctx, k.Node, types.MergePatchType, []byte(`{"spec":{"taints":null}}`), metav1.PatchOptions{}); err != nil {
+	patch, err := json.Marshal(map[string]any{"spec": map[string]any{"taints": taints}})
+	if err != nil {
+		return nil, err
+	}
+	if _, err := k.client.CoreV1().Nodes().Patch(ctx, k.Node, types.MergePatchType, patch, metav1.PatchOptions{}); err != nil {
 		return nil, err
 	}
 	if err := k.reportReady(ctx, corev1.ConditionTrue); err != nil {
@@ -100,6 +112,7 @@ func (k *Kubelet) status(status corev1.ConditionStatus) corev1.NodeStatus {
 	size := corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("4"), corev1.ResourceMemory: resource.MustParse("8Gi"), corev1.ResourcePods: resource.MustParse("110")}
 	return corev1.NodeStatus{
 		Capacity: size, Allocatable: size, NodeInfo: corev1.NodeSystemInfo{KubeletVersion: k.version},
+		Addresses:  []corev1.NodeAddress{{Type: corev1.NodeInternalIP, Address: k.address}},
 		Conditions: []corev1.NodeCondition{{Type: corev1.NodeReady, Status: status, LastHeartbeatTime: metav1.Now(), LastTransitionTime: metav1.Now()}},
 	}
 }
@@ -149,13 +162,31 @@ func (k *Kubelet) syncPod(ctx context.Context, pod *corev1.Pod) {
 		_ = k.client.CoreV1().Pods(pod.Namespace).Delete(ctx, pod.Name, metav1.DeleteOptions{GracePeriodSeconds: &noGracePeriod})
 		return
 	}
-	if pod.Status.Phase == corev1.PodRunning {
+	if _, isMissing := k.missingImages.Load(pod.Spec.Containers[0].Image); isMissing || pod.Status.Phase == corev1.PodRunning {
 		return
 	}
 	pod.Status.Phase = corev1.PodRunning
+	pod.Status.HostIP = k.address
 	pod.Status.Conditions = []corev1.PodCondition{
 		{Type: corev1.PodReady, Status: corev1.ConditionTrue, LastTransitionTime: metav1.Now()},
 		{Type: corev1.ContainersReady, Status: corev1.ConditionTrue, LastTransitionTime: metav1.Now()},
 	}
 	_, _ = k.client.CoreV1().Pods(pod.Namespace).UpdateStatus(ctx, pod, metav1.UpdateOptions{})
+}
+
+// RemoveImage keeps the pods of an image pending, unless they already run.
+func (c *ControlPlane) RemoveImage(image string) { c.missingImages.Store(image, true) }
+
+// RestoreImage undoes [ControlPlane.RemoveImage].
+func (c *ControlPlane) RestoreImage(ctx context.Context, image string) error {
+	c.missingImages.Delete(image)
+	pods, err := c.Client.CoreV1().Pods("").List(ctx, metav1.ListOptions{FieldSelector: "spec.nodeName!="})
+	if err != nil {
+		return err
+	}
+	k := Kubelet{client: c.Client, missingImages: &c.missingImages}
+	for _, pod := range pods.Items {
+		k.syncPod(ctx, &pod)
+	}
+	return nil
 }
