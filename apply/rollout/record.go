@@ -52,6 +52,8 @@ type Watch struct {
 	Successes int       `json:"successes,omitempty"`
 	// Problem is the subject's latest failure.
 	Problem Problem `json:"problem,omitzero"`
+	// Moved is the most ready pods that an evicted workload has had outside the nodes that are draining.
+	Moved int `json:"moved,omitempty"`
 	// Inherited is set if the watch already existed under an earlier commit or attempt of this rollout.
 	Inherited bool `json:"inherited,omitempty"`
 }

@@ -83,6 +83,7 @@ func newTracker(r Record, in trackerInput) *Tracker {
 	t.findProblems()
 	if t.Record.Active {
 		t.updateWatches()
+		t.creditMovedPods()
 		t.updateRemoval()
 		t.updateCanaries()
 		t.findCauses()

@@ -99,6 +99,22 @@ func (t *Tracker) findEvictedProblems() {
 	}
 }
 
+// creditMovedPods restarts the time limit of an evicted workload whenever one more of its pods has moved. Under a disruption
+// budget, a workload is one pod short for as long as the drain lasts.
+func (t *Tracker) creditMovedPods() {
+	draining := map[string]bool{}
+	for _, node := range t.in.Nodes {
+		draining[node.Name] = !node.Draining.IsZero()
+	}
+	for id := range t.Record.Moving {
+		moved := slices.DeleteFunc(slices.Clone(t.workload(id).ready), func(pod kube.Pod) bool { return draining[pod.Node] })
+		if w := t.Record.Watches[evictedPrefix+id]; w != nil && len(moved) > w.Moved {
+			w.Moved = len(moved)
+			w.Since = t.in.At
+		}
+	}
+}
+
 // workloadsOn returns the workloads that have a movable pod on a matching node.
 func (t *Tracker) workloadsOn(matches func(kube.Node) bool) map[string]bool {
 	nodes := map[string]bool{}

@@ -188,3 +188,29 @@ func TestDrainKeepsTheLastReplica(t *testing.T) {
 		}
 	}
 }
+
+func TestSlowDrainDoesNotHaltWhileItsPodsMove(t *testing.T) {
+	r := newRollout(t)
+	pods := []string{"web-1", "web-2", "web-3", "web-4"}
+	for _, name := range pods {
+		r.deploy(name, "i-a1", false)
+	}
+	r.reconcile(1)
+	r.startRollout()
+	r.reconcile(3)
+	r.RecordDrain("i-a1")
+	r.save()
+	node := r.in.Nodes["i-a1"]
+	node.Draining = r.in.At
+	r.in.Nodes["i-a1"] = node
+	for _, name := range pods {
+		r.setPodState("", pods...)
+		r.deletePod(name)
+		r.deploy(name, "i-b1", false)
+		r.setPodState("Pending", name)
+		r.reconcile(7)
+		r.wantWait(groupA, "i-a2", condition.HealthPending)
+	}
+	r.reconcile(10)
+	r.wantWait(groupA, "i-a2", condition.HealthRegressed)
+}

@@ -60,7 +60,7 @@ func (r *busyRun) startKubernetes(ts *testscript.TestScript) {
 	case missingImage:
 		r.api.RemoveImage("web")
 	case fullQuota:
-		ts.Check(ts.Exec(kubectl, "create", "quota", "full", "--hard=pods=1"))
+		ts.Check(ts.Exec(kubectl, "create", "quota", "full", "--hard=pods=0"))
 		ts.Check(ts.Exec(kubectl, "wait", "quota/full", "--for=jsonpath={.status.used.pods}"))
 	case noHazard, newTaint, lostLabel:
 	}

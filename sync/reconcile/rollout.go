@@ -72,7 +72,7 @@ func (p Planned) describeStage(step order.Step, group topology.AutoScalingGroup)
 		return cmp.Or(cmp.Compare(a.Zone, b.Zone), cmp.Compare(a.ID, b.ID))
 	})
 	each, samples := medianReadyDuration(p.State.Instances, group.Role)
-	limits := p.Cluster.Rolling[group.Ref()]
+	limits := p.rollingSettings()[group.Ref()]
 	s.SecondsPerInstance = render.RoundToSeconds(each)
 	s.SampleSize = samples
 	s.ReadyWithin = render.RoundToSeconds(cmp.Or(limits.ReadyWithin, topology.DefaultReadyWithin))
@@ -109,6 +109,9 @@ func (p Planned) estimatePace(c diff.Change, limits topology.RollingUpdate, outd
 		return pace, 0 // the operator terminates the instances, so the duration is unknown
 	}
 	pace.Canary = !hasUpdatedInstance && outdated > 1
+	if len(c.Surplus()) == outdated && outdated > 0 { // nothing is launched for them
+		pace = &render.Pace{Unavailable: pace.Surge + pace.Unavailable}
+	}
 	rest := outdated
 	if pace.Canary {
 		batches = 1

@@ -123,6 +123,7 @@ func (w *workloads) runControllers() {
 	var booted, workers map[string]bool
 	w.n.sim.withLock(func() { booted, workers = maps.Clone(w.n.sim.booted), maps.Clone(w.n.sim.workers) })
 	w.registerNodes(booted, workers)
+	w.checkNoHardTaint()
 	nodes, count := w.nodes(), 0
 	for _, pod := range w.pods() {
 		if _, exists := nodes[pod.Spec.NodeName]; !exists && pod.Spec.NodeName != "" || pod.DeletionTimestamp != nil && !w.podHangs {
@@ -141,6 +142,19 @@ func (w *workloads) runControllers() {
 			pod.Status = corev1.PodStatus{Phase: corev1.PodRunning, Conditions: []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}}
 		}
 		w.n.must(w.api.Tracker().Update(podsResource, &pod, "shop"))
+	}
+}
+
+// checkNoHardTaint fails if a descheduler would evict the pods of a node that waits for its turn.
+func (w *workloads) checkNoHardTaint() {
+	nodes, err := w.api.CoreV1().Nodes().List(w.n.Context(), metav1.ListOptions{})
+	w.n.must(err)
+	for _, node := range nodes.Items {
+		for _, taint := range node.Spec.Taints {
+			if taint.Effect != corev1.TaintEffectPreferNoSchedule && w.n.restores == 0 {
+				w.n.Errorf("node %s has the taint %s", node.Name, taint.ToString())
+			}
+		}
 	}
 }
 
