@@ -154,7 +154,7 @@ func (o Observer) readWorkers(ctx context.Context, req Request, group topology.A
 	if d.Group, d.Err = o.AWS.Group(ctx, group.Name); d.Err != nil {
 		return d
 	}
-	if len(d.Instances) < d.Desired {
+	if len(d.ActiveInstances()) < d.Desired {
 		if d.Launch, d.Err = o.AWS.LastLaunch(ctx, group.Name); d.Err != nil {
 			return d
 		}

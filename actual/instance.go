@@ -73,6 +73,9 @@ func convertInstances(o *discovery) {
 		}
 		member := members[aws.ToString(i.InstanceId)]
 		version := o.launchedFrom(i, member)
+		if topology.IsDetaching(string(member.LifecycleState)) && tags[topology.TagDetachedFrom] != "" {
+			member = membership{}
+		}
 		instance := topology.Instance{
 			ID:           aws.ToString(i.InstanceId),
 			Role:         topology.RoleOf(tags),

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	elb "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancingv2"
@@ -26,8 +27,6 @@ type loadBalancerResponses struct {
 const (
 	// tagService is set by the Kubernetes cloud controller on the resources that it creates for a Service.
 	tagService = "kubernetes.io/service-name"
-	// tagRevision is set by kops on a load balancer that replaces another. Its value is in Unix seconds.
-	tagRevision = "kops.k8s.io/revision"
 	// maxTagARNs is the most ARNs that ELB accepts in one call.
 	maxTagARNs = 20
 )
@@ -108,10 +107,14 @@ func (o *discovery) ownedLoadBalancers() []elbtypes.LoadBalancer {
 	return owned
 }
 
-// balancerRevision returns the value of [tagRevision], or zero for a load balancer that did not replace another.
-func (o *discovery) balancerRevision(l elbtypes.LoadBalancer) int64 {
-	revision, _ := strconv.ParseInt(o.loadBalancers.tags[aws.ToString(l.LoadBalancerArn)][tagRevision], 10, 64) // zero if there is none
+// revisionOf returns the value of [topology.TagRevision], or zero for a resource that did not replace another.
+func revisionOf(tags topology.Tags) int64 {
+	revision, _ := strconv.ParseInt(tags[topology.TagRevision], 10, 64)
 	return revision
+}
+
+func (o *discovery) balancerRevision(l elbtypes.LoadBalancer) int64 {
+	return revisionOf(o.loadBalancers.tags[aws.ToString(l.LoadBalancerArn)])
 }
 
 func observeLoadBalancerAttributes(ctx context.Context, o *discovery) (err error) {
@@ -140,7 +143,7 @@ func convertLoadBalancers(o *discovery) {
 			continue
 		}
 		newest[name] = revision
-		delete(tags, tagRevision) // bookkeeping by kops, which the manifest does not specify
+		delete(tags, topology.TagRevision) // bookkeeping by kops, which the manifest does not specify
 		if o.isReplacingClassicELB(tags) {
 			delete(tags, topology.TagReplaces)
 		}
@@ -184,4 +187,48 @@ func (o *discovery) refsByID(ids []string) []topology.Ref {
 		refs = append(refs, o.refByID(&id))
 	}
 	return topology.SortRefs(refs)
+}
+
+// FindAPIBalancer returns the newest revision of the network load balancer of a cluster's API servers. awsName is the name of its
+// first revision. If there is none, the error is one for [awsapi.IsNotFound].
+func FindAPIBalancer(ctx context.Context, api *elb.Client, cluster, awsName string) (newest elbtypes.LoadBalancer, err error) {
+	pages := elb.NewDescribeLoadBalancersPaginator(api, &elb.DescribeLoadBalancersInput{PageSize: page400})
+	all, err := awsapi.CollectPages(ctx, pages, func(p *elb.DescribeLoadBalancersOutput) []elbtypes.LoadBalancer { return p.LoadBalancers })
+	if err != nil {
+		return newest, fmt.Errorf("list the load balancers: %w", err)
+	}
+	withoutHash := awsName[:strings.LastIndex(awsName, "-")+1]
+	var revision int64
+	for _, l := range all {
+		switch name := aws.ToString(l.LoadBalancerName); {
+		case name == awsName && revision == 0:
+			newest = l
+		case name != awsName && strings.HasPrefix(name, withoutHash):
+			found, err := readRevision(ctx, api, aws.ToString(l.LoadBalancerArn), "api."+cluster)
+			if err != nil {
+				return newest, fmt.Errorf("read the tags of %s: %w", name, err)
+			}
+			if found > revision {
+				newest = l
+				revision = found
+			}
+		}
+	}
+	if newest.LoadBalancerArn == nil {
+		return newest, &elbtypes.LoadBalancerNotFoundException{Message: aws.String("the load balancer " + awsName + " is not there")}
+	}
+	return newest, nil
+}
+
+// readRevision returns zero unless the load balancer has the given Name tag.
+func readRevision(ctx context.Context, api *elb.Client, arn, name string) (int64, error) {
+	out, err := api.DescribeTags(ctx, &elb.DescribeTagsInput{ResourceArns: []string{arn}})
+	if err != nil || len(out.TagDescriptions) == 0 {
+		return 0, err
+	}
+	tags := convertTags(out.TagDescriptions[0].Tags, func(t elbtypes.Tag) (*string, *string) { return t.Key, t.Value })
+	if tags[topology.TagName] != name {
+		return 0, nil
+	}
+	return revisionOf(tags), nil
 }

@@ -216,14 +216,14 @@ func (r AWSReader) ListAPIServers(ctx context.Context) (found []topology.Instanc
 	return found, err
 }
 
-// ZoneDown reports whether AWS lists the availability zone in a state other than available.
+// ZoneDown reports whether AWS lists the availability zone as impaired or unavailable.
 func (r AWSReader) ZoneDown(ctx context.Context, zone string) (bool, error) {
 	out, err := r.Clients.EC2.DescribeAvailabilityZones(ctx, &ec2.DescribeAvailabilityZonesInput{ZoneNames: []string{zone}})
 	if err != nil {
 		return false, fmt.Errorf("describe zone %s: %w", zone, err)
 	}
 	return slices.ContainsFunc(out.AvailabilityZones, func(z ec2types.AvailabilityZone) bool {
-		return z.State != "" && z.State != ec2types.AvailabilityZoneStateAvailable
+		return z.State == ec2types.AvailabilityZoneStateImpaired || z.State == ec2types.AvailabilityZoneStateUnavailable
 	}), nil
 }
 
@@ -247,14 +247,20 @@ func (r AWSReader) LastLaunch(ctx context.Context, group string) (Launch, error)
 		if !strings.HasPrefix(aws.ToString(a.Description), "Launching") {
 			continue
 		}
-		if a.StatusCode != asgtypes.ScalingActivityStatusCodeFailed {
+		if !hasFailed(a.StatusCode) {
 			last.Succeeded = aws.ToTime(a.StartTime)
 			break
 		}
-		last.Failure = cmp.Or(last.Failure, aws.ToString(a.StatusMessage))
+		last.Failure = cmp.Or(last.Failure, aws.ToString(a.StatusMessage), string(a.StatusCode))
 		last.Since = aws.ToTime(a.StartTime)
 	}
 	return last, nil
+}
+
+// hasFailed reports whether a launch has ended without an instance in service. One is Cancelled if its instance died while
+// pending, as with a KMS key that Auto Scaling may not use.
+func hasFailed(status asgtypes.ScalingActivityStatusCode) bool {
+	return status == asgtypes.ScalingActivityStatusCodeFailed || status == asgtypes.ScalingActivityStatusCodeCancelled
 }
 
 // ImageOf returns the AMI ID of a launch template version, or "" if the template or its AMI is unknown.

@@ -86,6 +86,7 @@ type TargetState string
 const (
 	TargetHealthy           TargetState = "healthy"
 	TargetUnhealthy         TargetState = "unhealthy"
+	TargetUnused            TargetState = "unused"
 	TargetDraining          TargetState = "draining"
 	TargetUnhealthyDraining TargetState = "unhealthy.draining"
 )

@@ -3,6 +3,8 @@ package actual
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"strconv"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -45,7 +47,7 @@ func observeTargetGroupAttributes(ctx context.Context, o *discovery) (err error)
 
 // identifyTargetGroup returns the name and ownership of a target group that the cluster owns or the manifest names by ARN. For
 // any other group the name is empty, and reason is set if the user should be told why it is not managed. Kubernetes controllers
-// also create target groups with the cluster's tags, but only kops sets the Name tag to the group's AWS name.
+// also create target groups with the cluster's tags, but only kops sets the Name tag to the group's AWS name, or a revision.
 func (o *discovery) identifyTargetGroup(g elbtypes.TargetGroup) (ident identity, reason string) {
 	arn := aws.ToString(g.TargetGroupArn)
 	tags := o.loadBalancers.tags[arn]
@@ -54,17 +56,27 @@ func (o *discovery) identifyTargetGroup(g elbtypes.TargetGroup) (ident identity,
 		return identity{arn, topology.Shared}, ""
 	case !o.hasOwnershipTags(tags) || tags[tagService] != "" || tags[topology.TagName] == "":
 		return identity{}, ""
-	case tags[topology.TagName] != aws.ToString(g.TargetGroupName):
+	case o.hasNewerRevision(tags):
+		return identity{}, "a newer revision took its place"
+	case tags[topology.TagName] != aws.ToString(g.TargetGroupName) && revisionOf(tags) == 0:
 		return identity{}, fmt.Sprintf("the target group is named %q, unlike its Name tag", aws.ToString(g.TargetGroupName))
 	}
 	return identity{tags[topology.TagName], topology.Owned}, ""
+}
+
+func (o *discovery) hasNewerRevision(tags topology.Tags) bool {
+	return slices.ContainsFunc(o.targetGroups.found, func(g elbtypes.TargetGroup) bool {
+		other := o.loadBalancers.tags[aws.ToString(g.TargetGroupArn)]
+		return other[topology.TagName] == tags[topology.TagName] && o.hasOwnershipTags(other) && revisionOf(other) > revisionOf(tags)
+	})
 }
 
 // convertTargetGroups adds the target groups that the cluster owns or the manifest names by ARN to the observed resources.
 func convertTargetGroups(o *discovery) {
 	for _, g := range o.targetGroups.found {
 		arn := aws.ToString(g.TargetGroupArn)
-		tags := o.loadBalancers.tags[arn]
+		tags := maps.Clone(o.loadBalancers.tags[arn])
+		delete(tags, topology.TagRevision)
 		ident, reason := o.identifyTargetGroup(g)
 		if reason != "" {
 			o.addLeftover(candidate{kind: topology.KindTargetGroup, id: arn, tags: tags}, reason)

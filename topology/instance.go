@@ -66,7 +66,7 @@ func (m Instance) IsGone() bool {
 	case "shutting-down", "terminated", "stopping", "stopped":
 		return true
 	}
-	return strings.HasPrefix(m.Lifecycle, "Terminat") || strings.HasPrefix(m.Lifecycle, "Detach")
+	return !IsActiveLifecycle(m.Lifecycle)
 }
 
 // TagLeaving is set on a control-plane instance that is being taken out of service for replacement. Its value is the start time
@@ -93,5 +93,9 @@ func ActiveInstances(group Ref, instances []Instance) []Instance {
 // IsActiveLifecycle reports whether an instance in the given Auto Scaling lifecycle state is active: not terminating, terminated, detaching
 // or detached.
 func IsActiveLifecycle(lifecycle string) bool {
-	return !slices.Contains([]string{"Terminating", "Terminating:Wait", "Terminating:Proceed", "Terminated", "Detaching", "Detached"}, lifecycle)
+	return !strings.HasPrefix(lifecycle, "Terminat") && !IsDetaching(lifecycle)
 }
+
+// IsDetaching reports whether an instance in the given lifecycle state has been detached. Its group lists it until the load
+// balancers have drained its connections, 300 seconds by default, but launches its replacement at once.
+func IsDetaching(lifecycle string) bool { return lifecycle == "Detaching" || lifecycle == "Detached" }

@@ -2,7 +2,7 @@ package topology
 
 // TargetGroup is the target group of a listener. Auto Scaling groups register their instances with it.
 type TargetGroup struct {
-	// Name is both the AWS name (shortened and hashed by kops's rule) and the Name tag.
+	// Name is the Name tag, shortened and hashed by kops's rule. It is also the AWS name, unless there is a [TagRevision].
 	Name     string `json:"name"`
 	VPC      Ref    `json:"vpc"`
 	Port     int    `json:"port"`
@@ -22,3 +22,7 @@ type TargetGroup struct {
 }
 
 func (g TargetGroup) Ref() Ref { return Ref{KindTargetGroup, g.Name} }
+
+// TagRevision is set by kops on a network load balancer that replaces another, and on its target groups. Its value is in Unix
+// seconds. kops 1.29 replaced every older one, to give it a security group.
+const TagRevision = "kops.k8s.io/revision"

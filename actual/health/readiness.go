@@ -105,7 +105,7 @@ func (s ControlPlane) setBalancerStates() {
 				balancer.State = Deregistered
 			case actual.TargetDraining, actual.TargetUnhealthyDraining:
 				balancer.State = Draining
-			case actual.TargetHealthy, actual.TargetUnhealthy: // these and all other states count as registered
+			case actual.TargetHealthy, actual.TargetUnhealthy, actual.TargetUnused: // these and all other states count as registered
 			}
 			n.Balancers = append(n.Balancers, balancer)
 		}

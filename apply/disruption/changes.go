@@ -79,7 +79,7 @@ func AddCapacity(have, want topology.AutoScalingGroup, empty bool) topology.Auto
 		have.Min = want.Min
 		have.Max = want.Max
 	}
-	if empty && have.WarmPool.IsZero() { // AWS allows no mixed instances policy together with a warm pool
+	if empty && have.WarmPool.IsZero() { // AWS allows no spot instances together with a warm pool
 		have.Mixed = want.Mixed
 	}
 	return have

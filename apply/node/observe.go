@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -107,7 +106,11 @@ func newPaceInstance(m topology.Instance, group topology.AutoScalingGroup, live 
 	}
 	member := live.Instances[i]
 	lifecycle := string(member.LifecycleState)
-	instance.Leaving = instance.Leaving || strings.HasPrefix(lifecycle, "Terminat") || strings.HasPrefix(lifecycle, "Detach")
+	if topology.IsDetaching(lifecycle) {
+		instance.Detached = true
+		return instance
+	}
+	instance.Leaving = instance.Leaving || !topology.IsActiveLifecycle(lifecycle)
 	instance.Ready = instance.Ready && member.LifecycleState == asgtypes.LifecycleStateInService && aws.ToString(member.HealthStatus) == "Healthy"
 	return instance
 }

@@ -261,18 +261,18 @@ func (g Groups) checkNewMaxSize(ctx context.Context, t task[topology.AutoScaling
 func ActiveInstances(group asgtypes.AutoScalingGroup) []asgtypes.Instance {
 	return slices.DeleteFunc(slices.Clone(group.Instances), func(i asgtypes.Instance) bool {
 		state := string(i.LifecycleState)
-		return strings.HasPrefix(state, "Warmed") || strings.HasPrefix(state, "Terminat") || strings.HasPrefix(state, "Detach")
+		return strings.HasPrefix(state, "Warmed") || !topology.IsActiveLifecycle(state)
 	})
 }
 
 // updateTags sets and removes tags on a group. If propagate is true, new instances inherit the tags.
 func (g Groups) updateTags(ctx context.Context, group string, tags tagChange, propagate bool) error {
-	removed := topology.Tags{}
-	for _, key := range tags.drop {
-		removed[key] = ""
+	var removed []asgtypes.Tag
+	for _, key := range tags.drop { // with a value, even an empty one, AWS deletes only a tag that has this value
+		removed = append(removed, asgtypes.Tag{Key: &key, ResourceId: &group, ResourceType: aws.String("auto-scaling-group")})
 	}
 	return WaitIfBusy(applyTagChange(ctx, tags, g.api.CreateOrUpdateTags, &autoscaling.CreateOrUpdateTagsInput{Tags: groupTags(group, tags.set, propagate)},
-		g.api.DeleteTags, &autoscaling.DeleteTagsInput{Tags: groupTags(group, removed, propagate)}), GroupBusy)
+		g.api.DeleteTags, &autoscaling.DeleteTagsInput{Tags: removed}), GroupBusy)
 }
 
 func groupTags(group string, tags topology.Tags, propagate bool) []asgtypes.Tag {

@@ -2,11 +2,15 @@ package resource
 
 import (
 	"context"
+	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	elb "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancingv2"
 	elbtypes "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancingv2/types"
 
+	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
@@ -18,6 +22,9 @@ func (e env) listeners() kindHandler {
 	l := listeners{e.clients.ELB}
 	return newKindHandler(handler[topology.Listener]{
 		create: func(ctx context.Context, t task[topology.Listener]) (string, error) {
+			if err := l.copyRevision(ctx, t); err != nil {
+				return "", err
+			}
 			arn, err := callForID(ctx, l.api.CreateListener, &elb.CreateListenerInput{
 				LoadBalancerArn: t.idOf(t.want.LoadBalancer), Port: aws.Int32(int32(t.want.Port)), Protocol: elbtypes.ProtocolEnum(t.want.Protocol),
 				DefaultActions: forwardActions(t), Certificates: certificatesOf(t.want), SslPolicy: awsapi.StringOrNil(t.want.SSLPolicy),
@@ -67,6 +74,12 @@ func (l listeners) modify(ctx context.Context, t task[topology.Listener]) error 
 		in.Protocol = elbtypes.ProtocolEnum(t.want.Protocol)
 	}
 	if t.change.Has("targetGroup") {
+		if err := l.awaitTargets(ctx, t); err != nil {
+			return err
+		}
+		if err := l.copyRevision(ctx, t); err != nil {
+			return err
+		}
 		in.DefaultActions = forwardActions(t)
 	}
 	if t.change.Has("certificate") {
@@ -77,4 +90,43 @@ func (l listeners) modify(ctx context.Context, t task[topology.Listener]) error 
 	}
 	_, err := l.api.ModifyListener(ctx, in)
 	return err
+}
+
+// copyRevision gives the listener's target group the revision of its load balancer. kops would replace one that has another.
+func (l listeners) copyRevision(ctx context.Context, t task[topology.Listener]) error {
+	revision, err := getELBTag(ctx, l.api, aws.ToString(t.idOf(t.want.LoadBalancer)), topology.TagRevision)
+	if err != nil || revision == "" {
+		return err
+	}
+	return setELBTags(ctx, l.api, aws.ToString(t.idOf(t.want.TargetGroup)), tagChange{set: topology.Tags{topology.TagRevision: revision}})
+}
+
+// awaitTargets returns a wait error if moving the listener would take it from healthy targets to none.
+func (l listeners) awaitTargets(ctx context.Context, t task[topology.Listener]) error {
+	if t.have.TargetGroup.IsZero() {
+		return nil
+	}
+	before, err := actual.ReadTargetHealth(ctx, l.api, aws.ToString(t.idOf(t.have.TargetGroup)))
+	if err != nil {
+		return fmt.Errorf("read the health of %s: %w", t.have.TargetGroup, err)
+	}
+	after, err := actual.ReadTargetHealth(ctx, l.api, aws.ToString(t.idOf(t.want.TargetGroup)))
+	if err != nil {
+		return fmt.Errorf("read the health of %s: %w", t.want.TargetGroup, err)
+	}
+	if losesAllTargets(before, after) {
+		return condition.WaitIdle(condition.Of(condition.TargetNotHealthy, "instance", "any instance", "balancer", t.want.TargetGroup))
+	}
+	return nil
+}
+
+// losesAllTargets compares the targets of two target groups, by instance ID. AWS checks no target of a group without a listener, so
+// such a target counts if it is healthy in the old group.
+func losesAllTargets(before, after map[string]actual.TargetState) bool {
+	for id, state := range after {
+		if state == actual.TargetHealthy || state == actual.TargetUnused && before[id] == actual.TargetHealthy {
+			return false
+		}
+	}
+	return slices.Contains(slices.Collect(maps.Values(before)), actual.TargetHealthy)
 }

@@ -54,20 +54,19 @@ func (g targetGroups) create(ctx context.Context, t task[topology.TargetGroup]) 
 	}, func(out *elb.CreateTargetGroupOutput) *string { return out.TargetGroups[0].TargetGroupArn })
 }
 
-// setHealthCheck sends the changed health check settings. Protocol and path are always sent together, because AWS validates them
-// together.
+// setHealthCheck sends what kops sends, and the interval if that has changed.
 func (g targetGroups) setHealthCheck(ctx context.Context, t task[topology.TargetGroup]) error {
 	want := t.want
-	have := t.have
 	in := &elb.ModifyTargetGroupInput{
 		TargetGroupArn:             &t.id,
-		HealthCheckIntervalSeconds: int32IfChanged(want.HealthInterval, have.HealthInterval),
-		HealthyThresholdCount:      int32IfChanged(want.HealthyThreshold, have.HealthyThreshold),
-		UnhealthyThresholdCount:    int32IfChanged(want.UnhealthyThreshold, have.UnhealthyThreshold),
+		HealthCheckProtocol:        elbtypes.ProtocolEnum(want.HealthProtocol),
+		HealthCheckIntervalSeconds: int32IfChanged(want.HealthInterval, t.have.HealthInterval),
+		HealthyThresholdCount:      aws.Int32(int32(want.HealthyThreshold)),
+		UnhealthyThresholdCount:    aws.Int32(int32(want.UnhealthyThreshold)),
 	}
-	if want.HealthProtocol != have.HealthProtocol || want.HealthPath != have.HealthPath {
-		in.HealthCheckProtocol = elbtypes.ProtocolEnum(want.HealthProtocol)
-		in.HealthCheckPath = awsapi.StringOrNil(want.HealthPath)
+	if want.HealthPath != "" {
+		in.HealthCheckPath = &want.HealthPath
+		in.Matcher = &elbtypes.Matcher{HttpCode: aws.String("200-399")} // AWS has a default only for a new target group
 	}
 	_, err := g.clients.ELB.ModifyTargetGroup(ctx, in)
 	return WaitIfBusy(err, BusyWith("the target group"))

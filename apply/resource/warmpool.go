@@ -32,7 +32,7 @@ func (g Groups) putWarmPool(ctx context.Context, t task[topology.AutoScalingGrou
 // removeWarmPool starts deleting an unwanted warm pool, and returns a wait error until the pool is gone. That takes several
 // reconciles, because its instances must terminate first.
 //
-// It runs before the group's other settings change. AWS rejects a mixed instances policy while a warm pool exists, and rejects a
+// It runs before the group's other settings change. AWS rejects spot instances while a warm pool exists, and rejects a
 // new pool while the old one is being deleted.
 func (g Groups) removeWarmPool(ctx context.Context, t task[topology.AutoScalingGroup]) error {
 	switch {

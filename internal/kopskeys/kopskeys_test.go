@@ -156,7 +156,7 @@ func TestAdminCertificateLastsAnHourAndIsRenewed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	client := &http.Client{Transport: a.Transport(dialerFor(server), nil, now)}
+	client := &http.Client{Transport: a.Transport("", dialerFor(server), nil, now)}
 	for i := range 20 { // one client for five hours
 		response, err := client.Get("https://api.ha.example.com/")
 		if err != nil {
@@ -203,7 +203,7 @@ func TestConnectionToAVanishedServerIsReplaced(t *testing.T) {
 			latest.Store(&blackholeConn{Conn: conn})
 			return latest.Load(), err
 		}
-		client := &http.Client{Transport: a.Transport(dial, nil, time.Now), Timeout: 20 * time.Second}
+		client := &http.Client{Transport: a.Transport("", dial, nil, time.Now), Timeout: 20 * time.Second}
 		defer client.CloseIdleConnections()
 		get := func() error {
 			response, err := client.Get("https://api.ha.example.com/")
@@ -239,7 +239,7 @@ func TestServerOfAnotherCAIsRejected(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	client := &http.Client{Transport: a.Transport(dialerFor(server), nil, time.Now)}
+	client := &http.Client{Transport: a.Transport("", dialerFor(server), nil, time.Now)}
 	response, err := client.Get("https://api.ha.example.com/")
 	if err == nil {
 		response.Body.Close()

@@ -24,16 +24,19 @@ type Dial = func(ctx context.Context, network, address string) (net.Conn, error)
 //
 // The API server checks a connection's client certificate on every request. The transport therefore reconnects with a new
 // certificate after half the certificate's lifetime.
-func (a Authority) Transport(dial Dial, proxy func(*http.Request) (*url.URL, error), now func() time.Time) http.RoundTripper {
-	return &renewingTransport{authority: a, dial: dial, proxy: proxy, now: now}
+//
+// The server's certificate must have serverName or, if that is empty, the host of the request.
+func (a Authority) Transport(serverName string, dial Dial, proxy func(*http.Request) (*url.URL, error), now func() time.Time) http.RoundTripper {
+	return &renewingTransport{authority: a, serverName: serverName, dial: dial, proxy: proxy, now: now}
 }
 
 // renewingTransport replaces its underlying transport before the client certificate expires.
 type renewingTransport struct {
-	authority Authority
-	dial      Dial
-	proxy     func(*http.Request) (*url.URL, error)
-	now       func() time.Time
+	authority  Authority
+	serverName string
+	dial       Dial
+	proxy      func(*http.Request) (*url.URL, error)
+	now        func() time.Time
 
 	mu      sync.Mutex
 	current *http.Transport
@@ -64,5 +67,6 @@ func (r *renewingTransport) currentTransport() *http.Transport {
 		TLSClientConfig: ClientTLSConfig(r.now, r.authority),
 		HTTP2:           &http.HTTP2Config{SendPingTimeout: pingAfterSilence, PingTimeout: pingTimeout},
 	}
+	r.current.TLSClientConfig.ServerName = r.serverName
 	return r.current
 }

@@ -190,10 +190,12 @@ type activitiesOutput struct {
 	Activities members[activityXML]
 }
 
-// detachScalingInstances removes instances from a group without terminating them.
+// detachScalingInstances removes instances from a group without terminating them. The group lists them until their
+// connections have drained.
 func (w *world) detachScalingInstances(in moveInstancesInput) (activitiesOutput, error) {
 	return w.takeOutOfService(in, "Detaching", func(g *scalingGroup, i *groupInstance) {
-		w.removeFromGroup(g, i)
+		i.State = "Detaching"
+		w.advanceLifecycle(g, i)
 	})
 }
 
@@ -258,12 +260,7 @@ func (w *world) takeOutOfService(in moveInstancesInput, action string, move func
 	}
 	var out activitiesOutput
 	for _, i := range list {
-		for _, arn := range g.TargetARNs {
-			if tg, exists := w.TargetGroups[arn]; exists {
-				w.deregister(tg, i.ID, 0)
-			}
-		}
-		w.deregisterFromClassics(g.Classic, i.ID)
+		w.drainConnections(g, i)
 		move(g, i)
 		out.Activities.Members = append(out.Activities.Members, w.recordMove(g, i, action+" EC2 instance: "+i.ID))
 	}

@@ -65,6 +65,10 @@ func (w *world) advanceLifecycle(g *scalingGroup, i *groupInstance) {
 		} else if len(i.Actions) == 0 {
 			w.enterService(g, i)
 		}
+	case "Detaching":
+		if !w.now().Before(i.DrainedAt) {
+			w.removeFromGroup(g, i)
+		}
 	case "Terminating":
 		w.advanceTerminating(g, i)
 	case "Terminating:Wait":
@@ -81,8 +85,12 @@ func (w *world) advanceLifecycle(g *scalingGroup, i *groupInstance) {
 // advancePending starts the launch lifecycle hooks once the instance is running, or puts it into service if there are none.
 func (w *world) advancePending(g *scalingGroup, i *groupInstance) {
 	instance := w.Instances[i.ID]
+	if instance != nil && instance.DiesWhilePending {
+		w.terminate(instance, "Client.InvalidKMSKey.InvalidState")
+	}
 	if instance == nil || !instance.alive() {
-		w.finishActivity(i.ActivityID, "Failed", fmt.Sprintf("Instance %s became unhealthy while waiting for it to run", i.ID))
+		w.finishActivity(i.ActivityID, "Cancelled", fmt.Sprintf("Instance %s became unhealthy while waiting for it to run", i.ID))
+		g.RetryAt[i.SubnetID] = w.now().Add(w.scaled(scalingRetryDelay))
 		w.removeFromGroup(g, i)
 		return
 	}
@@ -126,6 +134,15 @@ func (w *world) beginTermination(g *scalingGroup, i *groupInstance, cause string
 	a := w.beginActivity(g, "Terminating EC2 instance: "+i.ID, fmt.Sprintf("At %s an instance was taken out of service %s.",
 		w.now().Format(time.RFC3339), cause), i.SubnetID, i.Zone)
 	i.ActivityID, i.State, i.Actions = a.ID, "Terminating", nil
+	w.drainConnections(g, i)
+	if i.DrainedAt.After(w.now()) {
+		a.Status = "WaitingForELBConnectionDraining"
+	}
+	return a
+}
+
+// drainConnections deregisters an instance from the load balancers of its group, and sets its DrainedAt.
+func (w *world) drainConnections(g *scalingGroup, i *groupInstance) {
 	i.DrainedAt = w.now()
 	instance := w.Instances[i.ID]
 	for _, arn := range g.TargetARNs {
@@ -142,10 +159,6 @@ func (w *world) beginTermination(g *scalingGroup, i *groupInstance, cause string
 	if delay := w.deregisterFromClassics(g.Classic, i.ID); instance != nil && instance.State == "running" && !instance.Impaired {
 		i.DrainedAt = maxTime(i.DrainedAt, w.now().Add(w.scaled(delay)))
 	}
-	if i.DrainedAt.After(w.now()) {
-		a.Status = "WaitingForELBConnectionDraining"
-	}
-	return a
 }
 
 func maxTime(a, b time.Time) time.Time {

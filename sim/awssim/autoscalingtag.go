@@ -87,15 +87,29 @@ func (w *world) createOrUpdateScalingTags(in scalingTagsInput) (none, error) {
 	return none{}, nil
 }
 
-func (w *world) deleteScalingTags(in scalingTagsInput) (none, error) {
-	byGroup, err := w.tagsByScalingGroup(in.Tags)
-	for g, tags := range byGroup {
-		for _, t := range tags {
+type deleteScalingTagsInput struct {
+	Tags []struct {
+		ResourceID        string `wire:"ResourceId"`
+		ResourceType      string
+		Key               string
+		Value             *string
+		PropagateAtLaunch bool
+	}
+}
+
+// deleteScalingTags leaves a tag if the request names another value than the tag's.
+func (w *world) deleteScalingTags(in deleteScalingTagsInput) (none, error) {
+	for _, t := range in.Tags {
+		g, err := w.scalingGroup(t.ResourceID)
+		if err != nil {
+			return none{}, err
+		}
+		if t.Value == nil || *t.Value == w.Tags[g.ARN][t.Key] {
 			w.untag(g.ARN, t.Key)
 			delete(g.Propagate, t.Key)
 		}
 	}
-	return none{}, err
+	return none{}, nil
 }
 
 type describeScalingTagsInput struct {

@@ -25,6 +25,7 @@ const (
 	TypeNotInZone                         // Unsupported: the zone does not offer the type
 	NoAddressesLeft                       // InsufficientFreeAddressesInSubnet
 	UnrecognizedLaunchError               // PendingVerification: a code that Quorate has no specific message for
+	DiesWhilePending                      // the call succeeds, and the activity ends as Cancelled: Auto Scaling may not use the KMS key
 )
 
 // SetLaunchHook sets the hook that decides the outcome of each launch. With a nil hook, all launches proceed. The hook must not
@@ -121,6 +122,7 @@ func (w *world) launchHookError(i *instance, applies func(LaunchOutcome) bool) e
 		return nil
 	}
 	outcome := decide(w.launchOf(i))
+	i.DiesWhilePending = outcome == DiesWhilePending
 	if refused := outcome.launchError(w.launchOf(i)); refused != nil && applies(outcome) {
 		return refused
 	}

@@ -33,6 +33,8 @@ type instance struct {
 	Version       int
 	// Impaired is true if the instance fails its system status checks because its zone is down.
 	Impaired bool
+
+	DiesWhilePending bool // see [DiesWhilePending]
 }
 
 // stateCodes maps instance states to EC2's numeric state codes.

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 )
 
 // targetGroup is a set of load balancer targets and their health check.
@@ -275,6 +276,9 @@ func (w *world) modifyTargetGroup(in modifyTargetGroupInput) (targetGroupsOutput
 	g, err := w.targetGroup(in.TargetGroupARN)
 	if err != nil {
 		return targetGroupsOutput{}, err
+	}
+	if g.Check.Protocol == "TCP" && strings.HasPrefix(in.HealthCheckProtocol, "HTTP") && in.Matcher.HTTPCode == "" {
+		return targetGroupsOutput{}, invalidELB("Path and return code are required for layer 7 health checks.")
 	}
 	check, err := in.apply(g.Check)
 	if err != nil {

@@ -57,8 +57,8 @@ func (p *warmPool) check(g *scalingGroup) error {
 	switch {
 	case p.Deleting:
 		return invalidScaling("The warm pool of group %s is pending delete", g.Name)
-	case g.Mixed != nil:
-		return invalidScaling("You can't add a warm pool to an Auto Scaling group that has a mixed instances policy.")
+	case g.Mixed != nil && g.Mixed.Distribution.OnDemandPercent < 100:
+		return invalidScaling("You can't add a warm pool to an Auto Scaling group that requests Spot Instances.")
 	case p.PoolState != "Stopped" && p.PoolState != "Running":
 		return invalidScaling("the simulated region keeps warm pools Stopped or Running, not '%s'", p.PoolState)
 	case p.Reuse:

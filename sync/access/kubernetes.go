@@ -13,12 +13,12 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	classicelb "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancing"
-	elb "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancingv2"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 
+	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/awsapi"
@@ -168,9 +168,9 @@ func (n *connector) loadAdminAccess(ctx context.Context, cluster desired.Cluster
 		if err != nil {
 			return adminAccess{}, err
 		}
-		transport := authority.Transport(nil, proxy, time.Now)
+		transport := authority.Transport(apiServerName(cluster), nil, proxy, time.Now)
 		if dial := n.cfg.Environment.Dial; dial != nil { // a simulated network has no proxy
-			transport = authority.Transport(dial, nil, time.Now)
+			transport = authority.Transport(apiServerName(cluster), dial, nil, time.Now)
 		}
 		return adminAccess{authority.PEMSource(time.Now), rest.Config{Transport: transport, Proxy: proxy}, servers}, nil
 	})
@@ -179,6 +179,10 @@ func (n *connector) loadAdminAccess(ctx context.Context, cluster desired.Cluster
 	}
 	return a, err
 }
+
+// apiServerName returns the one name that the certificates of old and new API servers always share. kops also puts it into a
+// kubeconfig, as tls-server-name.
+func apiServerName(cluster desired.Cluster) string { return "api.internal." + cluster.Name }
 
 // apiServers returns the candidate URLs of the API: the earlier endpoints first, and the desired one last. A new name or port
 // works only after the change that introduces it is applied, and applying that change may need the API.
@@ -240,6 +244,7 @@ func (n *connector) streamConfig(ctx context.Context, cluster desired.Cluster) (
 		return nil, err
 	}
 	config := &rest.Config{Host: admin.config.Host, Proxy: admin.config.Proxy}
+	config.ServerName = apiServerName(cluster)
 	config.CAData, config.CertData, config.KeyData, err = admin.pem()
 	return config, err
 }
@@ -282,9 +287,6 @@ func (n *connector) lookupBalancerDNSName(ctx context.Context, cluster desired.C
 		}
 		return aws.ToString(out.LoadBalancerDescriptions[0].DNSName), nil
 	}
-	out, err := c.reader.ELB.DescribeLoadBalancers(ctx, &elb.DescribeLoadBalancersInput{Names: []string{lb.AWSName}})
-	if err != nil || len(out.LoadBalancers) != 1 {
-		return "", errors.Join(fmt.Errorf("the load balancer %s is not there", lb.AWSName), err)
-	}
-	return aws.ToString(out.LoadBalancers[0].DNSName), nil
+	found, err := actual.FindAPIBalancer(ctx, c.reader.ELB, cluster.Name, lb.AWSName)
+	return aws.ToString(found.DNSName), err
 }
