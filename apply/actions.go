@@ -122,6 +122,8 @@ func (e *executor) changeGroup(ctx context.Context, a action.Action) error {
 		return wrap(r.BootFiles.CorrectDrift(ctx, a.Change), "correct the boot files")
 	case action.Pin:
 		return wrap(r.BootFiles.Pin(ctx, a.Group), "pin the new launch template")
+	case action.Unpin:
+		return wrap(r.Groups.Unpin(ctx, a.Group), "let %s follow $Latest", a.Group)
 	case action.RollBack:
 		return wrap(r.BootFiles.RollBack(ctx, a.Group, a.Version), "roll %s back to version %s", a.Group, a.Version)
 	case action.StartGroup:

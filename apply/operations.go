@@ -26,6 +26,7 @@ func (e *executor) runOperations(ctx context.Context) (report Report) {
 	}
 	if ctx.Err() == nil {
 		report.Repairs = append(report.Repairs, reportReleaseError(e.remover.ResumeLaunches(ctx))...)
+		report.Repairs = append(report.Repairs, e.releasePins(ctx, report)...)
 	}
 	return report.withHold(e.in)
 }
@@ -38,7 +39,7 @@ func (e *executor) reconcileRunningCluster(ctx context.Context) (report Report) 
 		cleanups := e.cleanUpReplacedMembers(ctx)
 		maintained := e.maintainEtcd(ctx)
 
-		report.Repairs = slices.Concat(report.Repairs, repaired.repairs, cleanups, maintained.alarms)
+		report.Repairs = slices.Concat(report.Repairs, reportDeadNodes(e.in.Cluster), repaired.repairs, cleanups, maintained.alarms)
 		report.Halted = repaired.halted
 		report.Maintenance = maintained.Maintenance
 		report.ControlPlane = &maintained.current

@@ -156,6 +156,9 @@ func (p *planRun) runEarly(ctx context.Context, s order.Step, prepared bool, out
 			}
 		}
 	}
+	if dead, found := rollout.FindDeadNode(p.in.Cluster, c.Ref); found && prepared {
+		return false, p.replaceDeadNode(ctx, dead, out)
+	}
 	in, early, err := p.readForEarly(ctx, have, prepared)
 	if err != nil {
 		return false, err
@@ -178,9 +181,16 @@ func (p *planRun) runEarly(ctx context.Context, s order.Step, prepared bool, out
 	return false, wholeErr
 }
 
+func (p *planRun) replaceDeadNode(ctx context.Context, dead rollout.DeadNode, out *Outcome) error {
+	in := rollout.Input{Cluster: p.in.Cluster, Current: *p.in.Health, Live: p.in.Health.AWS.Groups[dead.Group.Name]}
+	in.At = p.cfg.Now()
+	return p.execute(p.gate.WithDeadNodePermits(ctx, dead.Node, dead.Confirmation.Confirmed), "rollout", rollout.ReplaceDeadNode(in, dead), out)
+}
+
 func (p *planRun) readForEarly(ctx context.Context, group topology.AutoScalingGroup, prepared bool) (in rollout.Input, early rollout.Early, err error) {
 	in = rollout.Input{Cluster: p.in.Cluster, Blocked: p.blocked}
 	early.Prepared = prepared
+	early.Restarts = p.in.Stopped || p.in.Restore.InProgress()
 	if early.Empty, err = p.isEmpty(ctx, group); err != nil || !early.Empty || !prepared {
 		return in, early, err
 	}

@@ -32,6 +32,7 @@ func PredictRepairs(in Input) (all []Repair) {
 			all = append(all, Repair{Advice: advice})
 		}
 	}
+	all = reportDeadNodes(in.Cluster)
 	for _, g := range in.ControlPlaneGroups(tracker.Validation) {
 		add(g.Group, repair.ApplyGate(*in.Health, adviseControlPlane(g), false))
 	}

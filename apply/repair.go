@@ -209,3 +209,22 @@ func withoutPlan(in input.Cluster) input.Cluster {
 	in.Plan = diff.Plan{}
 	return in
 }
+
+// releasePins reports only failures. The calls change what no group launches, so they need no quorum check.
+func (e *executor) releasePins(ctx context.Context, report Report) []Repair {
+	d := rollout.ReleasePins(e.in.Cluster, report.State() == Done)
+	if err := e.execute(e.withPermits(ctx, disruption.Recovery, disruption.Finish), "rollout", d, &Outcome{}); err != nil {
+		return []Repair{newWait(condition.Of(condition.LeftToNext, "why", "a group is still pinned")).withError(err)}
+	}
+	return nil
+}
+
+// reportDeadNodes returns a wait for each control-plane node that only a confirmation gives the new template now.
+func reportDeadNodes(in input.Cluster) (waits []Repair) {
+	for _, dead := range rollout.ListDeadNodes(in) {
+		if why := dead.Wait(); why.Code != "" {
+			waits = append(waits, newWait(why))
+		}
+	}
+	return waits
+}

@@ -64,6 +64,7 @@ func (p Policy) buildPlan(have topology.Topology, instances []topology.Instance)
 	plan.explainCancelledTeardown(have)
 	plan.describeUserDataChanges(want, have)
 	slices.SortFunc(plan.Changes, func(a, b Change) int { return topology.CompareRefs(a.Ref, b.Ref) })
+	plan.NeedlessPins = p.listNeedlessPins()
 	plan.ParallelGroups = p.maxParallelGroups()
 	p.addNotes(&plan, have, instances)
 	return plan
@@ -87,10 +88,9 @@ func (p Policy) maxParallelGroups() int {
 	return highest
 }
 
-// addNotes adds the plan's informational messages: about groups that use $Latest or $Default or have scheduled actions,
+// addNotes adds the plan's informational messages: about groups that have scheduled actions,
 // and about instances that are not replaced now, or that will be at a scheduled time.
 func (p Policy) addNotes(plan *Plan, have topology.Topology, instances []topology.Instance) {
-	plan.noteUnpinnedGroups(have)
 	p.noteScheduledActions(plan)
 	p.noteBlocked(plan, have, instances)
 	p.noteDeferred(plan, p.want, have)
@@ -122,9 +122,7 @@ func (p Policy) diffResource(want, have topology.Resource, found bool, instances
 		c.Fields = append(c.Fields, oldInstancesChange(group, c.Old)...)
 	}
 	c.updateEffect()
-	if group, ok := have.(topology.AutoScalingGroup); ok && c.Effect == Roll {
-		c.Fields = append(c.Fields, versionPinChange(want.(topology.AutoScalingGroup), group)...)
-	}
+	c.Fields = append(c.Fields, c.pinChange()...)
 	return c, c.Effect != None
 }
 

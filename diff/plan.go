@@ -30,6 +30,8 @@ type Plan struct {
 	// relaxedGroups lists the groups whose rolling update settings are more permissive than those of the last commit that Quorate
 	// accepted.
 	relaxedGroups []topology.AutoScalingGroup
+	// NeedlessPins lists the groups that are pinned to a launch template version, although $Latest has the same, desired content.
+	NeedlessPins []topology.Ref
 	// ParallelGroups is how many worker groups may roll at once. Zero means one.
 	ParallelGroups int
 	// KeptOldInstances counts the outdated instances that stay because their groups have drainAndTerminate: false.
@@ -152,3 +154,5 @@ func (c Change) Has(path string) bool {
 func (c Change) HasPrefix(prefix string) bool {
 	return slices.ContainsFunc(c.Fields, func(f FieldChange) bool { return strings.HasPrefix(f.Path, prefix) })
 }
+
+func (p *Plan) addNote(ref topology.Ref, text string) { p.Notes = append(p.Notes, Note{ref, text}) }

@@ -1,6 +1,7 @@
 package topology
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
@@ -98,4 +99,12 @@ func (t LaunchTemplate) Digest() string {
 	}
 	sum := sha256.Sum256(content)
 	return hex.EncodeToString(sum[:6])
+}
+
+// VersionNumber returns the number that $Latest of a launch template stands for. Any other version is returned as it is.
+func (b Bindings) VersionNumber(template Ref, version string) string {
+	if version != LatestVersion {
+		return version
+	}
+	return cmp.Or(b[Ref{Kind: KindTemplateVersion, Name: template.Name}], version)
 }

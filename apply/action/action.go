@@ -77,6 +77,8 @@ type (
 	CorrectBootFiles struct{ Change diff.Change }
 	// Pin sets a group to its desired launch template version and boot files.
 	Pin struct{ Group topology.AutoScalingGroup }
+	// Unpin lets a group follow $Latest of its launch template.
+	Unpin struct{ Group string }
 	// RollBack sets a group to an earlier launch template version and its boot files.
 	RollBack struct{ Group, Version string }
 	// StartGroup raises the minimum size of a group. It also moves the group, if SubnetIDs are given.

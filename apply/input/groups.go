@@ -81,6 +81,8 @@ type ControlPlaneGroup struct {
 	ZoneDown bool
 	// Instances are the group's instances, except those that it is terminating or detaching.
 	Instances []actual.Instance
+	// RunsSameContent is set if the group has an instance from a version with the same content as the one that it launches.
+	RunsSameContent bool
 	// Problems lists the problems that keep the node from being ready; empty if it is ready.
 	Problems []condition.Condition
 	// HealthChecks are the results of the health checks of the instance.
@@ -180,17 +182,18 @@ func (in Cluster) ControlPlaneGroups(validations Validations) (groups []ControlP
 			continue
 		}
 		g := ControlPlaneGroup{
-			Group:         in.describeGroup(n.Spec, validations(n.Group)),
-			Zone:          n.Zone,
-			ZoneDown:      details.ZoneDown,
-			Problems:      n.Problems,
-			HealthChecks:  n.Checks,
-			Volumes:       details.Volumes,
-			HasVolumes:    n.HasVolumes(),
-			WaitsToJoin:   s.IsWaitingToJoin(n),
-			Members:       len(n.Members),
-			Unhealthy:     s.UnhealthyMembers(n),
-			OtherVersions: describeOtherVersions(*s, n),
+			Group:           in.describeGroup(n.Spec, validations(n.Group)),
+			Zone:            n.Zone,
+			ZoneDown:        details.ZoneDown,
+			RunsSameContent: in.runsSameContent(n.Group),
+			Problems:        n.Problems,
+			HealthChecks:    n.Checks,
+			Volumes:         details.Volumes,
+			HasVolumes:      n.HasVolumes(),
+			WaitsToJoin:     s.IsWaitingToJoin(n),
+			Members:         len(n.Members),
+			Unhealthy:       s.UnhealthyMembers(n),
+			OtherVersions:   describeOtherVersions(*s, n),
 		}
 		if len(n.LedEtcdClusters()) > 0 && in.TransferAttempts(n).Count >= MaxTransferAttempts {
 			g.RolloutPending = false // the rollout cannot move etcd leadership off this node, so repairs apply to it
@@ -203,6 +206,11 @@ func (in Cluster) ControlPlaneGroups(validations Validations) (groups []ControlP
 		groups = append(groups, g)
 	}
 	return groups
+}
+
+func (in Cluster) runsSameContent(ref topology.Ref) bool {
+	group, _ := topology.Find[topology.AutoScalingGroup](in.Have(), ref)
+	return slices.ContainsFunc(topology.ActiveInstances(ref, in.Instances), func(m topology.Instance) bool { return m.Template != "" && m.Template == group.Template })
 }
 
 // describeOtherVersions returns one phrase per other node, naming the launch template version that it runs.
@@ -258,7 +266,7 @@ func (in Cluster) describeGroup(want topology.AutoScalingGroup, validation Valid
 		Desired:        live.Desired,
 		Suspended:      live.Suspended,
 		Deleting:       live.Deleting,
-		Pinned:         live.Pinned,
+		Pinned:         in.Bindings.VersionNumber(want.LaunchTemplate, live.Pinned),
 		Launch:         live.Launch,
 		RolloutPending: in.isAboutToRoll(want, marks),
 		Health:         validation,

@@ -104,3 +104,22 @@ func (g *Gate) PermitStaleTermination(ctx context.Context, instance string) (*di
 	}
 	return g.CheckPause.Issue(ctx, disruption.QuorumGate, disruption.Finish, observedAt)
 }
+
+// WithDeadNodePermits returns a context, for one goroutine, that permits calls on the group of a node that does not vote. Its
+// instance must hold no etcd volume or, if a user has confirmed its removal, etcd must have lost quorum.
+func (g *Gate) WithDeadNodePermits(ctx context.Context, dead health.Node, confirmed bool) context.Context {
+	var s health.ControlPlane
+	return disruption.WithPermits(ctx, func(ctx context.Context) (_ *disruption.Permit, err error) {
+		if s.IsStale() {
+			if s, err = g.Observe(ctx); err != nil {
+				return nil, err
+			}
+		}
+		n := s.Node(dead.Group)
+		isDead := HoldsNoVolume(s, n) || confirmed && IsDownWithoutQuorum(s, n)
+		if n.Instance != dead.Instance || !isDead {
+			return nil, condition.Wait(condition.Of(condition.NoLongerBroken))
+		}
+		return g.CheckPause.Issue(ctx, disruption.QuorumGate, disruption.Start, s.ProbedAt)
+	})
+}

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/topology"
@@ -153,4 +154,28 @@ func CheckAll(s health.ControlPlane) []Verdict {
 		verdicts = append(verdicts, Decide(report.EtcdCluster, func(topology.EtcdMember) bool { return false }))
 	}
 	return verdicts
+}
+
+// HoldsNoVolume reports whether the node's instance provably runs no etcd member: AWS shows that each of its volumes is free.
+func HoldsNoVolume(s health.ControlPlane, n health.Node) bool {
+	for _, m := range n.Members {
+		if volume, found := s.AWS.Volumes[m.Volume]; !found || len(volume.Attachments) > 0 {
+			return false
+		}
+	}
+	for _, volume := range s.AWS.Volumes { // it may have taken one of another node in its zone
+		if slices.ContainsFunc(volume.Attachments, func(a actual.Attachment) bool { return a.Instance == n.Instance }) {
+			return false
+		}
+	}
+	return len(n.Members) > 0 && !hasHealthyMember(n)
+}
+
+// IsDownWithoutQuorum reports whether etcd has lost quorum, and no member on the node works.
+func IsDownWithoutQuorum(s health.ControlPlane, n health.Node) bool {
+	return s.HasLostQuorum() && !hasHealthyMember(n)
+}
+
+func hasHealthyMember(n health.Node) bool {
+	return slices.ContainsFunc(n.Members, func(m health.Member) bool { return m.Health == topology.MemberHealthy })
 }

@@ -38,7 +38,8 @@ func (n node) handleReadyNode() action.Advice {
 	if len(n.Problems) > 0 {
 		return action.Advice{}
 	}
-	rolloutUnfinished := n.Marks.RolledFrom.IsSet() && (n.OnlyInstance().Version != n.Pinned || n.Health.Unvalidated)
+	isOutdated := n.OnlyInstance().Version != n.Pinned && !n.RunsSameContent
+	rolloutUnfinished := n.Marks.RolledFrom.IsSet() && (isOutdated || n.Health.Unvalidated)
 	if len(n.Marks.TagKeys) > 0 && !rolloutUnfinished && !n.RolloutPending && !n.Marks.Halt.IsSet() {
 		return action.Advice{Verb: action.VerbClearMarks}
 	}

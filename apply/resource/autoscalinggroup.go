@@ -21,9 +21,8 @@ var GroupBusy = BusyWith("the group's last change")
 
 var groupNotVisible = NotVisibleYet("the new group")
 
-// autoScalingGroups returns the handler for Auto Scaling groups. A group's ID is its name. A group is pinned to a launch template
-// version: it names that version by number. Updates never change the version or replace instances, because Quorate must first
-// check that etcd would keep quorum.
+// autoScalingGroups returns the handler for Auto Scaling groups. A group's ID is its name. Updates never change its launch
+// template version or replace instances, because Quorate must first check that etcd would keep quorum; see pin.go.
 func (e env) autoScalingGroups() kindHandler {
 	g := newGroups(e)
 	return newKindHandler(handler[topology.AutoScalingGroup]{
@@ -66,16 +65,13 @@ func newGroups(e env) Groups {
 	return Groups{e.clients.AutoScaling, e.clients.EC2, e.cluster}
 }
 
-// create creates the group, pinned to the latest version number of its launch template. The desired capacity is set only here.
+// create creates the group, which follows $Latest of its launch template. The desired capacity is set only here.
 // Afterwards AWS and autoscalers control it.
 func (g Groups) create(ctx context.Context, t task[topology.AutoScalingGroup]) (string, error) {
 	want := t.want
-	template, err := latestTemplateSpec(want, t.ids)
-	if err != nil {
-		return "", err
-	}
+	template := &asgtypes.LaunchTemplateSpecification{LaunchTemplateId: t.idOf(want.LaunchTemplate), Version: aws.String(topology.LatestVersion)}
 	plainTemplate, mixedPolicy := templateOrMixedPolicy(want, template)
-	_, err = g.api.CreateAutoScalingGroup(ctx, &autoscaling.CreateAutoScalingGroupInput{
+	_, err := g.api.CreateAutoScalingGroup(ctx, &autoscaling.CreateAutoScalingGroupInput{
 		AutoScalingGroupName: &want.Name, LaunchTemplate: plainTemplate, MixedInstancesPolicy: mixedPolicy,
 		MinSize: aws.Int32(int32(want.Min)), MaxSize: aws.Int32(int32(want.Max)), DesiredCapacity: aws.Int32(int32(want.Min)),
 		VPCZoneIdentifier: aws.String(strings.Join(t.idsOf(want.Subnets), ",")), TargetGroupARNs: t.idsOf(want.TargetGroups),

@@ -175,7 +175,7 @@ func (b BootFiles) CorrectDrift(ctx context.Context, c diff.Change) error {
 	if err != nil {
 		return err
 	}
-	if err := b.archiveFiles(ctx, b.ids(), want, actual.GroupOf(live).Pinned); err != nil {
+	if err := b.archiveFiles(ctx, b.ids(), want, b.ids().VersionNumber(want.LaunchTemplate, actual.GroupOf(live).Pinned)); err != nil {
 		return err
 	}
 	return b.writeFiles(ctx, b.ids(), want.BootFiles)
@@ -188,7 +188,7 @@ func (b BootFiles) Restore(ctx context.Context, group topology.AutoScalingGroup)
 	if err != nil || !live.UsesLaunchTemplate {
 		return false, err
 	}
-	files, err := b.Read(ctx, group.Name, live.Pinned)
+	files, err := b.Read(ctx, group.Name, b.ids().VersionNumber(group.LaunchTemplate, live.Pinned))
 	if err != nil {
 		return false, err
 	}

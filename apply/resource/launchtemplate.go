@@ -106,7 +106,7 @@ func (l launchTemplates) updateContent(ctx context.Context, t task[topology.Laun
 		return WaitIfBusy(err, NotVisibleYet("the template"))
 	}
 	t.ids[latestRef] = version
-	// The default version matters only to users and other tools. Quorate pins its groups to version numbers.
+	// As in kops. The default version matters only to users and other tools.
 	_, err = l.clients.EC2.ModifyLaunchTemplate(ctx, &ec2.ModifyLaunchTemplateInput{LaunchTemplateId: &t.id, DefaultVersion: &version})
 	return WaitIfBusy(err, NotVisibleYet("the new version"))
 }

@@ -72,6 +72,18 @@ func (g Groups) pinUnpinnedGroups(ctx context.Context, templateID string, resolv
 	return nil
 }
 
+// Unpin lets a group follow $Latest again.
+func (g Groups) Unpin(ctx context.Context, group string) error {
+	live, err := g.Describe(ctx, topology.AutoScalingGroup{Name: group})
+	if err != nil {
+		return err
+	}
+	if _, err := g.api.UpdateAutoScalingGroup(ctx, pinVersionInput(live, topology.LatestVersion)); err != nil && !isImageMissing(err) {
+		return WaitIfBusy(err, GroupBusy)
+	}
+	return nil
+}
+
 // pinVersionInput returns the request that pins a group to the given version of its current launch template. It preserves the
 // group's mixed instances policy.
 func pinVersionInput(group asgtypes.AutoScalingGroup, version string) *autoscaling.UpdateAutoScalingGroupInput {

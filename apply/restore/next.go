@@ -99,7 +99,7 @@ func leaveQueue(in Input, r Restore) Decision {
 	}
 	r.Phase = Stopping
 	r.Started = in.At.Truncate(time.Second)
-	r.Groups = groups
+	r.Groups = withOldTemplates(in.Cluster, groups)
 	return Decision{Record: r}
 }
 
@@ -224,7 +224,9 @@ func retireVolumes(in Input, r Restore) (d action.Decision) {
 // fail because one zone is down do not block the other zones.
 func startControlPlane(in Input, r Restore) Decision {
 	start, missing := createVolumes(in, r)
-	start = append(start, startGroups(in, r)...)
+	starts, awaited := startGroups(in, r)
+	start = append(start, starts...)
+	missing = cmp.Or(awaited, missing)
 	if len(in.PendingCommands) == 0 {
 		d := planFence(in, r)
 		d.Actions = []action.Action{action.BestEffort(start)}
@@ -262,8 +264,8 @@ func createVolumes(in Input, r Restore) (actions []action.Action, missing string
 }
 
 // startGroups restores the zones and minimum sizes of the groups. The plan does that too, but it may be blocked, or there may
-// be no plan.
-func startGroups(in Input, r Restore) (actions []action.Action) {
+// be no plan. A group that gets another template is left to the plan, and awaited says so.
+func startGroups(in Input, r Restore) (actions []action.Action, awaited string) {
 	for _, name := range slices.Sorted(maps.Keys(r.Groups)) {
 		want := r.Groups[name]
 		group, exists := topology.Find[topology.AutoScalingGroup](in.Have(), topology.AutoScalingGroup{Name: name}.Ref())
@@ -272,12 +274,38 @@ func startGroups(in Input, r Restore) (actions []action.Action) {
 		if !exists || isStarted {
 			continue
 		}
+		if awaitsTemplate(in.Cluster, group, want) {
+			awaited = "the new launch template of " + name
+			if !in.Mode.AppliesPlan() {
+				awaited += ", which needs the manifests to be applied: resume the cluster, or run quorate apply"
+			}
+			continue
+		}
 		if !moves {
 			want.SubnetIDs = nil
 		}
 		actions = append(actions, action.StartGroup{Group: group, Min: want.Min, SubnetIDs: want.SubnetIDs})
 	}
-	return actions
+	return actions, awaited
+}
+
+// withOldTemplates records the choice of templates, for reconciles that have no plan to apply.
+func withOldTemplates(in input.Cluster, groups map[string]Group) map[string]Group {
+	groups = maps.Clone(groups)
+	for _, have := range topology.Of[topology.AutoScalingGroup](in.Have()) {
+		if group, restarts := groups[have.Name]; restarts && awaitsTemplate(in, have, group) {
+			group.OldTemplate = have.Template
+			groups[have.Name] = group
+		}
+	}
+	return groups
+}
+
+func awaitsTemplate(in input.Cluster, have topology.AutoScalingGroup, recorded Group) bool {
+	if in.Mode.AppliesPlan() {
+		return in.ChooseTemplate(have.Ref(), input.Idle) == input.WantedTemplate
+	}
+	return recorded.OldTemplate != "" && have.Template == recorded.OldTemplate
 }
 
 // escalate returns the condition of a wait. After restoreOverdue, that asks an operator to act.

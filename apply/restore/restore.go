@@ -85,6 +85,8 @@ type Group struct {
 	Subnets []topology.Ref `json:"subnets"`
 	// SubnetIDs are set before the control plane stops, if the group moves to other zones.
 	SubnetIDs []string `json:"subnetIDs,omitempty"`
+	// OldTemplate is the digest of the group's launch template, if the manifests that asked for the restore replace it.
+	OldTemplate string `json:"oldTemplate,omitempty"`
 }
 
 // A Fence records the IDs of the instances and volumes that are removed after a restore: nodes whose etcd-manager could run the

@@ -18,6 +18,8 @@ type Early struct {
 	// Empty is set if no instance of the group is running or starting. Launch and [Input.Live] are then needed.
 	Empty  bool
 	Launch actual.Launch
+	// Restarts is set if Quorate has scaled the cluster down, for a stop or a restore.
+	Restarts bool
 }
 
 // NextEarly returns the part of a group's change that removes no capacity: a larger size, and more load balancers. An empty group
@@ -32,7 +34,8 @@ func NextEarly(in Input, c diff.Change, early Early) (whole, partial action.Deci
 	if in.Blocked.Code != "" && want.Role != topology.ControlPlane {
 		next = withNonDisruptiveSettings(next, want, c)
 	}
-	if part := c.Partial(next); len(part.Fields) > 0 {
+	awaitsTemplate := early.Empty && early.Restarts && in.ChooseTemplate(c.Ref, input.Idle) == input.WantedTemplate
+	if part := c.Partial(next); len(part.Fields) > 0 && !awaitsTemplate {
 		partial = action.Do(action.Update{Change: part})
 	}
 	if !early.Empty || !early.Prepared || !canUpdateEmptyGroup(in, c, early.Launch) {
@@ -58,14 +61,16 @@ func withNonDisruptiveSettings(next, want topology.AutoScalingGroup, c diff.Chan
 }
 
 func canUpdateEmptyGroup(in Input, c diff.Change, launch actual.Launch) bool {
+	state := input.Serving
 	switch {
 	case !c.ChangesTemplateVersion():
 		return c.Effect == diff.InPlace
-	case in.Blocked.Code != "", disruption.ChangesKubernetesVersion(c), changesEtcdVersion(in.Plan):
-		return false
+	case in.Live.Desired == 0, in.Live.Suspended:
+		state = input.Idle
+	case launch.Failure != "":
+		state = input.Failing
 	}
-	// A group that is about to replace a lost instance keeps the template that is known to work, unless its launches fail.
-	return in.Live.Desired == 0 || in.Live.Suspended || launch.Failure != ""
+	return in.ChooseTemplate(c.Ref, state) == input.WantedTemplate
 }
 
 // NeedsEarlyPin reports whether a group must get its new launch template before its own step. That is the case once the control
@@ -75,7 +80,7 @@ func NeedsEarlyPin(in input.Cluster, c diff.Change) bool {
 		group, _ := other.Want.(topology.AutoScalingGroup)
 		return group.Role == topology.ControlPlane && other.Effect == diff.Roll
 	})
-	return c.OldTemplateCannotJoin() && !controlPlaneRolls && !in.MarksOf(c.Ref).Halt.IsSet()
+	return c.OldTemplateCannotJoin() && !controlPlaneRolls && in.ChooseTemplate(c.Ref, input.Failing) == input.WantedTemplate
 }
 
 // PinEarly pins such a group, even while another group has halted. Its instances are replaced later, in its own step.

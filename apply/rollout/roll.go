@@ -5,6 +5,7 @@ import (
 
 	"github.com/quorate/quorate/apply/action"
 	"github.com/quorate/quorate/apply/disruption"
+	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/topology"
@@ -64,14 +65,15 @@ func beginRoll(in Input, group topology.AutoScalingGroup) (d action.Decision) {
 	case !in.Live.UsesLaunchTemplate, !c.ChangesTemplateVersion() && from.IsSet():
 		return d
 	}
+	current := in.Bindings.VersionNumber(group.LaunchTemplate, in.Live.Pinned)
 	irreversible := isIrreversible(in, group)
 	if irreversible {
 		d = action.Do(action.ConfirmCommit{})
 	}
 	switch {
-	case !from.IsSet(), from.Version == in.Live.Pinned && (irreversible || from.Irreversible): // an earlier rollout left nothing behind
-		d = d.Then(action.Do(action.ArchiveBootFiles{Group: c.Have, Version: in.Live.Pinned}))
-		from = topology.Mark{At: in.At, Version: in.Live.Pinned, Limit: in.Rolling[group.Ref()].ReadyWithin}
+	case !from.IsSet(), from.Version == current && (irreversible || from.Irreversible): // an earlier rollout left nothing behind
+		d = d.Then(action.Do(action.ArchiveBootFiles{Group: c.Have, Version: current}))
+		from = topology.Mark{At: in.At, Version: current, Limit: in.Rolling[group.Ref()].ReadyWithin}
 	case !irreversible || from.Irreversible:
 		return d
 	}
@@ -105,11 +107,45 @@ func updateGroup(in Input, group topology.AutoScalingGroup) (d action.Decision) 
 		terminatesOld := f.Path == "maxInstanceLifetime" && len(c.Old) > 0
 		return terminatesSurplus || terminatesOld
 	})
+	if in.ChooseTemplate(c.Ref, input.InTurn) == input.PinnedTemplate {
+		return updateSettings(c).Then(action.Do(action.CorrectBootFiles{Change: c}))
+	}
+	others, launching := splitLaunchSettings(c)
+	return updateSettings(others).Then(action.Do(action.Pin{Group: group})).Then(updateSettings(launching))
+}
+
+func updateSettings(c diff.Change) action.Decision {
 	if slices.ContainsFunc(c.Fields, func(f diff.FieldChange) bool { return f.Effect == diff.InPlace }) {
-		d = action.Do(action.Update{Change: c})
+		return action.Do(action.Update{Change: c})
 	}
-	if c.ChangesTemplateVersion() {
-		return d.Then(action.Do(action.Pin{Group: group}))
+	return action.Decision{}
+}
+
+// splitLaunchSettings separates the settings that make a group launch instances at once, which must get the new template.
+func splitLaunchSettings(c diff.Change) (others, launching diff.Change) {
+	want, _ := c.Want.(topology.AutoScalingGroup)
+	have, _ := c.Have.(topology.AutoScalingGroup)
+	launches := map[string]bool{
+		"min":                want.Min > have.Min,
+		"suspendedProcesses": slices.Contains(have.SuspendedProcesses, "Launch"),
 	}
-	return d.Then(action.Do(action.CorrectBootFiles{Change: c}))
+	others, launching = c, c
+	others.Fields = slices.DeleteFunc(slices.Clone(c.Fields), func(f diff.FieldChange) bool { return launches[f.Path] })
+	launching.Fields = slices.DeleteFunc(slices.Clone(c.Fields), func(f diff.FieldChange) bool { return !launches[f.Path] })
+	return others, launching
+}
+
+// ReleasePins lets groups follow $Latest again once the plan is applied, because changes made with kops do not reach a pinned
+// group. A group that may still roll back stays pinned, unless this reconcile has finished the rollout.
+func ReleasePins(in input.Cluster, finished bool) (d action.Decision) {
+	isApplied := in.Mode.AppliesPlan() && in.Plan.Empty() && in.Plan.UpgradeStep.IsLast()
+	if !isApplied || in.Halt().Code != "" {
+		return d
+	}
+	for _, group := range in.Plan.NeedlessPins {
+		if finished || !in.MarksOf(group).RolledFrom.IsSet() {
+			d.Actions = append(d.Actions, action.Unpin{Group: group.Name})
+		}
+	}
+	return d
 }

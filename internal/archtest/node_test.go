@@ -28,7 +28,7 @@ var undrainedCallers = map[string]string{
 	"apply/restore":  "there is no API to drain with",
 	"apply/stop":     "it has deleted the workers' pods, and the control plane stops last",
 	"apply/etcd":     "apply/node has drained the node, or its instance is dead",
-	"apply/rollout":  "a control-plane group is deleted after its members have moved",
+	"apply/rollout":  "a control-plane group is deleted after its members have moved, and a dead node runs nothing",
 }
 
 // findRemovals returns the node removal calls and fields that the file uses but its package may not.

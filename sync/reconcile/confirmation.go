@@ -120,6 +120,17 @@ func (p *draft) listLeadershipRetries() {
 	}
 }
 
+// listDeadNodes adds a request to the ledger for each control-plane node that a user can have replaced without quorum.
+func (p *draft) listDeadNodes(c desired.Cluster) {
+	in := p.Input(c).Cluster
+	in.Health = p.ControlPlane
+	for _, dead := range rollout.ListDeadNodes(in) {
+		if !dead.Proven {
+			p.confirmations.Add(dead.Confirmation)
+		}
+	}
+}
+
 // listHaltedRemoval adds a retry request to the ledger if a scale-down of workers has halted because their pods may have nowhere
 // to run. No more nodes are removed until that request is confirmed.
 func (p Planner) listHaltedRemoval(ctx context.Context, planned *draft) {

@@ -247,6 +247,7 @@ func (p Planner) finishPlan(ctx context.Context, c desired.Cluster, planned *dra
 	}
 	p.orderSteps(ctx, planned, nodeInfo)
 	planned.listLeadershipRetries()
+	planned.listDeadNodes(c)
 	p.listHaltedRemoval(ctx, planned)
 	planned.Rollout = describeRollout(planned.Planned)
 	planned.warnOfZoneLoss()
@@ -511,6 +512,11 @@ func (p Planned) Render(problems ...desired.Problem) render.Plan {
 	}
 	for _, addon := range p.Cluster.Addons() {
 		out.Notes = append(slices.Clip(out.Notes), diff.Note{Ref: topology.StoreFile{Path: "clusteraddons/default"}.Ref(), Text: "installs as an addon: " + addon})
+	}
+	for _, group := range p.Plan.NeedlessPins {
+		if p.Plan.Empty() {
+			out.Notes = append(slices.Clip(out.Notes), diff.Note{Ref: group, Text: "it is pinned to a version number, and will follow $Latest, which has the same content"})
+		}
 	}
 	for _, l := range p.State.Leftovers {
 		out.Leftovers = append(out.Leftovers, render.Leftover{Kind: l.Kind, ID: l.ID, Name: l.Name, Created: l.Created, Reason: l.Reason, InTheWay: l.BlocksDeletion})

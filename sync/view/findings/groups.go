@@ -10,14 +10,10 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// checkTemplates checks that each group is pinned to a launch template version number, and that no instance runs an older
-// template. A group that follows $Latest or $Default launches different instances as soon as a user adds a version.
+// checkTemplates checks that no instance runs an older template than its group.
 func checkTemplates(f Facts) (found []Finding) {
 	groups := topology.Of[topology.AutoScalingGroup](f.Topology)
 	for _, g := range groups {
-		if g.Follows != "" {
-			found = append(found, warningFinding(g.Name, "it is not pinned to a version number: it follows "+g.Follows, "quorate apply pins it"))
-		}
 		var old []string
 		all := topology.ActiveInstances(g.Ref(), f.Instances)
 		for _, m := range all {
@@ -31,7 +27,7 @@ func checkTemplates(f Facts) (found []Finding) {
 		}
 	}
 	if len(found) == 0 && len(groups) > 0 {
-		return okFindings(printable.Count(len(groups), "group") + " pinned by number, and no instance older than its template")
+		return okFindings(printable.Count(len(groups), "group") + ", and no instance older than its template")
 	}
 	return found
 }
