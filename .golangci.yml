@@ -71,9 +71,9 @@ linters:
     exhaustive:
       # A default clause counts as handling the remaining values.
       default-signifies-exhaustive: true
-      # Third-party enums grow at any time, and only a few of their values matter here.
+      # AWS's states are checked. Other third-party enums grow at any time, and only a few of their values matter here.
       # Resource kinds are handled by tables, which internal/archtest checks for completeness.
-      ignore-enum-types: ^((reflect|go/.*|github\.com/aws/.*|github\.com/go-git/.*|go\.yaml\.in/.*)\.|.*/topology\.Kind$)
+      ignore-enum-types: ^((reflect|go/.*|github\.com/go-git/.*|go\.yaml\.in/.*)\.|.*/topology\.Kind$)
     forbidigo:
       analyze-types: true
       forbid:

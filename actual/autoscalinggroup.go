@@ -92,10 +92,30 @@ func convertAutoScalingGroups(o *discovery) {
 			CapacityRebalance:    aws.ToBool(g.CapacityRebalance),
 			BalancerHealth:       topology.RoleOf(tags) == topology.ControlPlane && strings.Contains(aws.ToString(g.HealthCheckType), "ELB"),
 			WarmPool:             convertWarmPool(g.WarmPoolConfiguration),
+			FormerTags:           o.formerTags(pinned.template, tags),
 			Tags:                 tags,
 			Ownership:            topology.Owned,
 		})
 	}
+}
+
+// formerTags returns [topology.AutoScalingGroup.FormerTags] for a group with the given template ID and tags.
+func (o *discovery) formerTags(template string, onGroup topology.Tags) []string {
+	latest := o.launchTemplates.tags[o.resolveVersion(template, topology.LatestVersion)]
+	former := map[string]bool{}
+	for version, tags := range o.launchTemplates.tags {
+		if version.template != template {
+			continue
+		}
+		for key := range tags {
+			_, isOnGroup := onGroup[key]
+			_, isInLatest := latest[key]
+			if isOnGroup && !isInLatest {
+				former[key] = true
+			}
+		}
+	}
+	return slices.Sorted(maps.Keys(former))
 }
 
 // suspendedProcesses returns a group's suspended processes, except the one that Quorate has suspended during a scale-down and

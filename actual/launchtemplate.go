@@ -19,6 +19,7 @@ import (
 
 type launchTemplateResponses struct {
 	found    []ec2types.LaunchTemplate
+	tags     map[templateVersion]topology.Tags
 	versions map[templateVersion]ec2types.LaunchTemplateVersion
 	// digests has the content digest of each version. convertLaunchTemplates fills it.
 	digests map[templateVersion]string
@@ -153,10 +154,12 @@ func convertLaunchTemplates(o *discovery) {
 	for _, t := range o.launchTemplates.found {
 		names[aws.ToString(t.LaunchTemplateId)] = aws.ToString(t.LaunchTemplateName)
 	}
+	o.launchTemplates.tags = map[templateVersion]topology.Tags{}
 	o.launchTemplates.digests = map[templateVersion]string{}
 	o.launchTemplates.bootHashes = map[templateVersion]string{}
 	for version, v := range o.launchTemplates.versions {
 		content := o.convertTemplateVersion(names[version.template], v)
+		o.launchTemplates.tags[version] = content.Tags
 		o.launchTemplates.digests[version] = content.Digest()
 		o.launchTemplates.bootHashes[version] = bootHash(content.UserData)
 	}

@@ -40,11 +40,9 @@ func convertSecurityGroups(o *discovery) {
 		if ident.owner == topology.Shared {
 			description = "" // chosen by the group's owner, and not in the manifest
 		}
-		network := tags[topology.TagNetwork]
-		delete(tags, topology.TagNetwork)
 		if applied := awsapi.TagValue(g.Tags, topology.TagApplied); applied != "" {
 			o.applied[topology.Ref{Kind: topology.KindSecurityGroup, Name: ident.name}] = applied
 		}
-		o.addResource(id, topology.SecurityGroup{Name: ident.name, Description: description, VPC: o.refByID(g.VpcId), Network: network, Tags: tags, Ownership: ident.owner})
+		o.addResource(id, topology.SecurityGroup{Name: ident.name, Description: description, VPC: o.refByID(g.VpcId), Tags: tags, Ownership: ident.owner})
 	}
 }

@@ -45,6 +45,8 @@ func ObserveStore(ctx context.Context, stores kopsstore.Opener, base string, wan
 	return s.buildState(base)
 }
 
+const completedSpec = "cluster-completed.spec"
+
 // A storeObserver is the working state of one call to [ObserveStore].
 type storeObserver struct {
 	stores       kopsstore.Opener
@@ -106,7 +108,7 @@ func (s *storeObserver) statUnlisted(ctx context.Context) error {
 func (s *storeObserver) readContents(ctx context.Context) error {
 	wanted := map[string]string{}
 	for _, f := range topology.Of[topology.StoreFile](s.want) {
-		if f.Pending == "" {
+		if f.Pending == "" || f.Path == completedSpec { // the guards compare the spec before its keys exist
 			wanted[f.Path] = f.Content
 		}
 	}
@@ -187,25 +189,28 @@ func (s *storeObserver) buildState(base string) (State, error) {
 	return state, nil
 }
 
-// groupFolder has the manifest of each instance group. It is the only folder from which kops deletes files, which it does when
-// a group is deleted. Stale files in other folders are never read.
+// groupFolder has the manifest of each instance group. kops deletes one with its group.
 const groupFolder = "instancegroup/"
 
-// storeFiles returns the desired files that exist. If any instance group manifest is desired, it also returns those that are no
-// longer desired.
+// storeFiles returns the desired files that exist. If any instance group manifest or SSH key is desired, it also returns those
+// that are no longer desired.
 func (s *storeObserver) storeFiles() []topology.Resource {
 	var found []topology.Resource
 	wanted := map[string]bool{}
 	wantsGroups := false
+	wantsKey := false
 	for _, f := range topology.Of[topology.StoreFile](s.want) {
 		wanted[f.Path] = true
 		wantsGroups = wantsGroups || strings.HasPrefix(f.Path, groupFolder)
+		wantsKey = wantsKey || strings.HasPrefix(f.Path, topology.SSHKeyFolder)
 		if _, exists := s.found[f.Path]; exists {
 			found = append(found, topology.StoreFile{Path: f.Path, Content: s.contents[f.Path], Ownership: topology.Owned})
 		}
 	}
 	for _, path := range slices.Sorted(maps.Keys(s.found)) {
-		if strings.HasPrefix(path, groupFolder) && !wanted[path] && wantsGroups {
+		isGroup := wantsGroups && strings.HasPrefix(path, groupFolder)
+		isKey := wantsKey && strings.HasPrefix(path, topology.SSHKeyFolder)
+		if !wanted[path] && (isGroup || isKey) {
 			found = append(found, topology.StoreFile{Path: path, Content: s.contents[path], Ownership: topology.Owned})
 		}
 	}
@@ -249,7 +254,7 @@ func ReadImageFiles(ctx context.Context, store kopsstore.Store, others []kopssto
 		return nil, err
 	}
 	for _, o := range others {
-		if strings.HasPrefix(o.Key, "igconfig/") || strings.HasPrefix(o.Key, "manifests/") || o.Key == "cluster-completed.spec" {
+		if strings.HasPrefix(o.Key, "igconfig/") || strings.HasPrefix(o.Key, "manifests/") || o.Key == completedSpec {
 			files = append(files, o)
 		}
 	}

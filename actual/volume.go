@@ -84,6 +84,7 @@ func provisionedPerformance(t ec2types.VolumeType, iops, throughput *int32) (set
 		return cmp.Or(int(aws.ToInt32(iops)), gp3IOPS), cmp.Or(int(aws.ToInt32(throughput)), gp3Throughput)
 	case ec2types.VolumeTypeIo1, ec2types.VolumeTypeIo2:
 		return int(aws.ToInt32(iops)), 0
+	case ec2types.VolumeTypeStandard, ec2types.VolumeTypeGp2, ec2types.VolumeTypeSc1, ec2types.VolumeTypeSt1: // neither can be set
 	}
 	return 0, 0
 }

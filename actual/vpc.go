@@ -93,6 +93,8 @@ func amazonIPv6Block(v ec2types.Vpc) (block netip.Prefix, ok bool) {
 		case ec2types.VpcCidrBlockStateCodeAssociated, ec2types.VpcCidrBlockStateCodeAssociating:
 			block, _ = netip.ParsePrefix(aws.ToString(a.Ipv6CidrBlock))
 			return block.Masked(), true
+		case ec2types.VpcCidrBlockStateCodeDisassociating,
+			ec2types.VpcCidrBlockStateCodeDisassociated, ec2types.VpcCidrBlockStateCodeFailing, ec2types.VpcCidrBlockStateCodeFailed:
 		}
 	}
 	return netip.Prefix{}, false

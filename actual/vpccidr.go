@@ -1,8 +1,6 @@
 package actual
 
 import (
-	"slices"
-
 	"github.com/aws/aws-sdk-go-v2/aws"
 	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
@@ -24,21 +22,7 @@ func convertVPCCIDRs(o *discovery) {
 				continue
 			}
 			cidr := o.parseCIDR(vpc.Name, a.CidrBlock)
-			o.addResource(aws.ToString(a.AssociationId), o.withCIDROwnership(vpc, topology.VPCCIDR{VPC: vpc.Ref(), CIDR: cidr, Ownership: topology.Shared}))
+			o.addResource(aws.ToString(a.AssociationId), topology.VPCCIDR{VPC: vpc.Ref(), CIDR: cidr, Ownership: vpc.Ownership})
 		}
 	}
-}
-
-// withCIDROwnership sets the tags and ownership of a CIDR block. The cluster owns the block if it owns the VPC, and the block
-// is either recorded in a VPC tag or listed in the manifest. Any other block was added by another tool, such as a network
-// plugin.
-func (o *discovery) withCIDROwnership(vpc topology.VPC, c topology.VPCCIDR) topology.VPCCIDR {
-	key := topology.VPCCIDRTag(c.CIDR)
-	if value, tagged := vpc.Tags[key]; tagged {
-		c.Tags = topology.Tags{key: value}
-	}
-	if vpc.Ownership == topology.Owned && (c.Tags != nil || slices.Contains(o.scope.NamedInManifest, c.Ref())) {
-		c.Ownership = topology.Owned
-	}
-	return c
 }

@@ -1,7 +1,6 @@
 package actual_test
 
 import (
-	"net/netip"
 	"testing"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -22,21 +21,11 @@ func vpcCIDR(cidr string) topology.Ref { return topology.Ref{Kind: topology.Kind
 // A network plugin that gives pods their own addresses may add a CIDR block to the cluster's VPC.
 func TestForeignVPCCIDRIsNotDrift(t *testing.T) {
 	onSimulatorAndMoto(t, func(t *testing.T, w *world) {
-		vpc := w.createVPC("172.20.0.0/16", baseTags(cluster).With(topology.Tags{topology.VPCCIDRTag(netip.MustParsePrefix("10.3.0.0/16")): "owned"}))
-		for _, cidr := range []string{"100.64.0.0/16", "10.1.0.0/16", "10.3.0.0/16"} {
-			w.associateCIDR(vpc, cidr)
-		}
+		vpc := w.createVPC("172.20.0.0/16", baseTags(cluster))
+		w.associateCIDR(vpc, "100.64.0.0/16")
+		w.associateCIDR(vpc, "10.3.0.0/16")
 		w.settle()
-		state := w.observe(func(s *actual.Scope) { s.NamedInManifest = append(s.NamedInManifest, vpcCIDR("10.1.0.0/16")) })
-		for cidr, want := range map[string]topology.Ownership{
-			"100.64.0.0/16": topology.Shared, // added manually
-			"10.1.0.0/16":   topology.Owned,  // in the manifest
-			"10.3.0.0/16":   topology.Owned,  // a tag on the VPC records that an earlier manifest had it
-		} {
-			if got, ok := topology.Find[topology.VPCCIDR](state.Topology, vpcCIDR(cidr)); !ok || got.Ownership != want {
-				t.Errorf("the ownership of %s is %q, want %s", cidr, got.Ownership, want)
-			}
-		}
+		state := w.observe()
 
 		var wanted []topology.Resource
 		for _, r := range state.Topology.All() {
@@ -48,10 +37,9 @@ func TestForeignVPCCIDRIsNotDrift(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, c := range (diff.Policy{}).Between(want, state.Topology, nil).Changes {
-			if c.Ref == vpcCIDR("100.64.0.0/16") {
-				t.Errorf("the foreign CIDR block has a change with effect %s, want no change", c.Effect)
-			}
+		unmanaged := diff.FindUnmanaged(want, state.Topology, diff.Inventory{vpcCIDR("10.3.0.0/16").String()}, nil)
+		if len(unmanaged) != 1 || unmanaged[0].Ref != vpcCIDR("100.64.0.0/16") || unmanaged[0].IsDrift() {
+			t.Errorf("unmanaged = %v, want only the block that no manifest has had", unmanaged)
 		}
 	})
 }

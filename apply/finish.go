@@ -38,6 +38,9 @@ func (e *executor) finishRollout(ctx context.Context, report Report) Report {
 		}
 		report.NotReady = append(report.NotReady, slices.DeleteFunc(node.Ask(e.recorder, (*rollout.Tracker).WaitReasons), isReported)...)
 	}
+	if applied && report.State() == Done && rollout.MayReleasePermissions(e.in.Cluster) {
+		report.NotReady = append(report.NotReady, condition.Of(condition.LeftToNext, "why", "the permissions of the old nodes can go"))
+	}
 	removalHalted := slices.ContainsFunc(report.WaitReasons(), func(c condition.Condition) bool { return c.Code == condition.RemovalHalted })
 	report.Halted = report.Halted || removalHalted || report.MainCondition().Code == condition.HealthRegressed
 	if applied && e.in.Plan.UpgradeStep.IsLast() && report.State() == Done {

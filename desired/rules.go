@@ -15,7 +15,7 @@ type rule struct {
 }
 
 // rules are the checks that kops lacks. kops validates every manifest too, so its checks are not repeated here. The rules reject
-// what would harm a cluster, and what AWS would only reject later, when some changes are already made.
+// what would harm a cluster, and what AWS would only reject once harm is done.
 var rules = slices.Concat(clusterRules, annotationRules, networkRules, etcdRules, groupRules, scalingRules, awsRules)
 
 // checkOwners reports documents that belong to no cluster, and clusters with a missing or duplicate name.

@@ -2,85 +2,42 @@ package desired
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
-	"time"
-	"unicode/utf8"
 
 	"github.com/quorate/quorate/desired/kopsspec"
 	"github.com/quorate/quorate/topology"
 )
 
+// awsRules have only what AWS would refuse too late: when an instance is already terminated, or an etcd volume retired.
 var awsRules = []rule{
-	{"tags are tags of AWS, and none of kops's", tagRule},
-	{"IAM statements are complete", iamPolicyRule},
+	{"tags are none of kops's", tagRule},
 	{"what is given by ARN can be reached", arnRule},
 	{"encryption keys are keys of the region", kmsKeyRule},
 	{"disks are disks of EBS", diskRule},
 	{"extra disks have devices that EC2 knows", deviceRule},
-	{"spot instances and several types are possible", mixedInstancesRule},
-	{"settings are within AWS's bounds", boundsRule},
+	{"a spot price is a price", maxPriceRule},
+	{"sizes are not negative", minSizeRule},
 }
 
 // The limits of AWS for tags (Tagging AWS Resources User Guide, "Tag naming limits and requirements").
 const (
-	maxTags     = 50
-	maxTagKey   = 128
-	maxTagValue = 256
+	maxTags   = 50
+	maxTagKey = 128
 )
 
 // kopsTagKey matches the keys of the tags that kops sets and depends on. kops itself only rejects them on instance groups.
 var kopsTagKey = regexp.MustCompile(`^(Name$|KubernetesCluster$|kubernetes\.io/cluster/|k8s\.io/role/|kops\.k8s\.io/)`)
 
-// tagRule checks cloudLabels against AWS's rules for tags, and rejects kops's own tags on the Cluster. [Cluster.WithTopology]
+// tagRule rejects kops's own tags on the Cluster. [Cluster.WithTopology]
 // checks the number of tags, because that includes the tags that kops adds.
 func tagRule(m manifest, r *report) {
 	for key := range m.Spec.CloudLabels {
 		if kopsTagKey.MatchString(key) {
 			r.errorf(m.Source, kopsspec.JoinYAMLPath("spec.cloudLabels", key), "kops writes the tag %s itself; remove it from cloudLabels", key)
-		}
-	}
-	checkTags(r, m.Source, m.Spec.CloudLabels)
-	for _, g := range m.groups {
-		checkTags(r, g.Source, g.Spec.CloudLabels)
-	}
-}
-
-// checkTags reports tags that use the reserved prefix aws:, or that are too long.
-func checkTags(r *report, s kopsspec.Source, labels map[string]string) {
-	for key, value := range labels {
-		switch path := kopsspec.JoinYAMLPath("spec.cloudLabels", key); {
-		case strings.HasPrefix(strings.ToLower(key), "aws:"):
-			r.errorf(s, path, "AWS reserves keys that begin with aws:; choose another one")
-		case utf8.RuneCountInString(key) > maxTagKey || utf8.RuneCountInString(value) > maxTagValue:
-			r.errorf(s, path, "a key has at most %d characters, and a value %d; shorten it", maxTagKey, maxTagValue)
-		}
-	}
-}
-
-// iamPolicyRule checks that each inline IAM statement has the required elements. kops does not check this, so IAM would only
-// reject it when the role is created (IAM User Guide, "Grammar of the IAM JSON policy language").
-func iamPolicyRule(m manifest, r *report) {
-	texts := map[string]string{}
-	for role, text := range m.Spec.AdditionalPolicies {
-		texts[kopsspec.JoinYAMLPath("spec.additionalPolicies", role)] = text
-	}
-	for i, e := range m.Spec.IAM.ServiceAccountExternalPermissions {
-		texts[itemPath("spec.iam.serviceAccountExternalPermissions", i)+".aws.inlinePolicy"] = e.AWS.InlinePolicy
-	}
-	for path, text := range texts {
-		var statements []struct{ Effect, Action, NotAction, Resource, NotResource any }
-		if text != "" && json.Unmarshal([]byte(text), &statements) != nil {
-			r.errorf(m.Source, path, "expected a JSON list of IAM statements")
-		}
-		for i, s := range statements {
-			if s.Effect == nil || cmp.Or(s.Action, s.NotAction) == nil || cmp.Or(s.Resource, s.NotResource) == nil {
-				r.errorf(m.Source, path, "statement %d is not complete; write Effect, Action and Resource", i+1)
-			}
 		}
 	}
 }
@@ -279,68 +236,20 @@ func deviceRule(m manifest, r *report) {
 	}
 }
 
-// mixedInstancesRule checks maxPrice and mixedInstancesPolicy against the limits of Auto Scaling groups. It skips Karpenter
-// groups, which have no Auto Scaling group.
-func mixedInstancesRule(m manifest, r *report) {
+// maxPriceRule checks the spot price, which EC2 only rejects when it launches an instance.
+func maxPriceRule(m manifest, r *report) {
 	for _, g := range slices.DeleteFunc(slices.Clone(m.groups), kopsspec.InstanceGroup.UsesKarpenter) {
 		if price, err := strconv.ParseFloat(cmp.Or(g.Spec.MaxPrice, "1"), 64); err != nil || price <= 0 {
 			r.errorf(g.Source, "spec.maxPrice", "%q is not a price; write US dollars per hour, such as \"0.10\"", g.Spec.MaxPrice)
 		}
-		p := g.Spec.MixedInstancesPolicy
-		if p == nil {
-			continue
-		}
-		if len(p.Instances) > 0 && p.InstanceRequirements != nil {
-			r.errorf(g.Source, "spec.mixedInstancesPolicy.instanceRequirements", "AWS accepts either instance types or instance requirements; remove one of them")
-		}
-		for i, name := range p.Instances {
-			if slices.Contains(p.Instances[:i], name) {
-				r.errorf(g.Source, itemPath("spec.mixedInstancesPolicy.instances", i), "type %s is listed twice; keep one", name)
-			}
-		}
-		hasOwnPool := g.Source.Has("spec.warmPool")
-		inheritsPool := m.Source.Has("spec.warmPool") && (g.Role() == kopsspec.Node || g.Role() == kopsspec.APIServer)
-		poolSize := cmp.Or(g.Spec.WarmPool.MaxSize, m.Spec.WarmPool.MaxSize)
-		if (hasOwnPool || inheritsPool) && intOrDefault(poolSize, 1) != 0 {
-			r.errorf(g.Source, "spec.warmPool", "AWS does not support a warm pool for group %s, which has a mixedInstancesPolicy; give the group warmPool.maxSize: 0", g.Name())
-		}
 	}
 }
 
-// scalingProcesses are the Auto Scaling processes that can be suspended (Amazon EC2 Auto Scaling User Guide, "Types of
-// processes").
-var scalingProcesses = []string{
-	"AddToLoadBalancer", "AlarmNotification", "AZRebalance", "HealthCheck", "InstanceRefresh",
-	"Launch", "ReplaceUnhealthy", "ScheduledActions", "Terminate",
-}
-
-// boundsRule checks numeric and enumerated settings against the values that AWS allows. It skips fields that are not set.
-func boundsRule(m manifest, r *report) {
-	checkRange := func(s kopsspec.Source, path string, n, minimum, maximum int) {
-		if n != 0 && (n < minimum || n > maximum) {
-			r.errorf(s, path, "%d is not within AWS's bounds; use %d to %d", n, minimum, maximum)
-		}
-	}
-	checkOneOf := func(s kopsspec.Source, path, value string, known ...string) {
-		if value != "" && !slices.Contains(known, value) {
-			r.errorf(s, path, "%q is not known here; use %s", value, strings.Join(known, ", "))
-		}
-	}
-	checkRange(m.Source, "spec.warmPool.lifecycleHookTimeout", m.Spec.WarmPool.LifecycleHookTimeout, 30, 7200)
+// minSizeRule rejects a negative size, towards which Quorate would drain nodes before AWS sees it.
+func minSizeRule(m manifest, r *report) {
 	for _, g := range m.groups {
 		if minSize := intOrDefault(g.Spec.MinSize, 0); minSize < 0 {
 			r.errorf(g.Source, "spec.minSize", "group %s has minSize %d; use 0 or more", g.Name(), minSize)
-		}
-		checkRange(g.Source, "spec.warmPool.lifecycleHookTimeout", g.Spec.WarmPool.LifecycleHookTimeout, 30, 7200)
-		if d, _ := time.ParseDuration(g.Spec.MaxInstanceLifetime); d > 365*24*time.Hour {
-			r.errorf(g.Source, "spec.maxInstanceLifetime", "AWS allows a lifetime of at most a year; use 24h to 8760h, or 0 for no limit")
-		}
-		if p := g.Spec.MixedInstancesPolicy; p != nil {
-			checkRange(g.Source, "spec.mixedInstancesPolicy.spotInstancePools", p.SpotInstancePools, 1, 20)
-			checkOneOf(g.Source, "spec.mixedInstancesPolicy.onDemandAllocationStrategy", p.OnDemandAllocationStrategy, "prioritized", "lowest-price")
-		}
-		for i, process := range g.Spec.SuspendProcesses {
-			checkOneOf(g.Source, itemPath("spec.suspendProcesses", i), process, scalingProcesses...)
 		}
 	}
 }

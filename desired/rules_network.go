@@ -15,7 +15,6 @@ var networkRules = []rule{
 	{"services have no more addresses than the API server counts", serviceRangeRule},
 	{"given subnets are in a given VPC", existingSubnetsRule},
 	{"an address serves one NAT gateway", publicIPRule},
-	{"a load balancer is once in a zone", loadBalancerZoneRule},
 	{"access lists say nothing twice", accessRule},
 }
 
@@ -124,21 +123,6 @@ func publicIPRule(m manifest, r *report) {
 			r.errorf(m.Source, subnetPath(i, "publicIP"), "%s is already the address of the NAT gateway of zone %s; give each its own", s.PublicIP, other)
 		}
 		zones[s.PublicIP] = s.Zone
-	}
-}
-
-// loadBalancerZoneRule allows the API load balancer only one subnet per zone.
-func loadBalancerZoneRule(m manifest, r *report) {
-	if m.Spec.API.LoadBalancer == nil {
-		return
-	}
-	zones := map[string]string{}
-	for i, given := range m.Spec.API.LoadBalancer.Subnets {
-		zone := m.findSubnet(given.Name).Zone
-		if other, taken := zones[zone]; taken && zone != "" {
-			r.errorf(m.Source, itemPath("spec.api.loadBalancer.subnets", i)+".name", "subnets %s and %s are both in zone %s; a load balancer can use only one subnet per zone", other, given.Name, zone)
-		}
-		zones[zone] = given.Name
 	}
 }
 

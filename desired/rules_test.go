@@ -135,9 +135,6 @@ var ruleCases = map[string][]ruleCase{
 		{[]edit{{"{name: a,", "{name: a, publicIP: 203.0.113.1,"}, {"{name: b,", "{name: b, publicIP: 203.0.113.1,"}},
 			`spec.subnets[1].publicIP: 203.0.113.1 is already the address of the NAT gateway of zone eu-west-1a`},
 	},
-	"a load balancer is once in a zone": {
-		replaceCase("      type: Public\n", "      type: Public\n      subnets: [{name: utility-a}, {name: a}]\n", `spec.api.loadBalancer.subnets[1].name: subnets utility-a and a are both in zone eu-west-1a`),
-	},
 	"access lists say nothing twice": {
 		replaceCase("  - 10.0.0.0/8\n", "  - 10.0.0.0/8\n  - 10.0.0.0/8\n", `spec.sshAccess[1]: 10.0.0.0/8 is listed twice`),
 	},
@@ -214,16 +211,8 @@ var ruleCases = map[string][]ruleCase{
 		{"  name: nodes\n", "  name: nodes\n  annotations: {quorate.dev/scaling-cpu-target: \"60\"}\n"},
 		{"  minSize: 3\n  maxSize: 6\n", "  minSize: 3\n  maxSize: 3\n"},
 	}, `metadata.annotations["quorate.dev/scaling-cpu-target"]: minSize and maxSize are both 3`}},
-	"tags are tags of AWS, and none of kops's": {
+	"tags are none of kops's": {
 		replaceCase("    team: platform\n", "    KubernetesCluster: other\n", `spec.cloudLabels.KubernetesCluster: kops writes the tag KubernetesCluster itself`),
-		replaceCase("    team: platform\n", "    aws:team: platform\n", `spec.cloudLabels["aws:team"]: AWS reserves keys that begin with aws:`),
-		replaceCase("    team: platform\n", "    "+strings.Repeat("k", 129)+": platform\n", `spec.cloudLabels["`+strings.Repeat("k", 60)+`…"]: a key has at most 128 characters`),
-		inNodesSpec("cloudLabels: {team: "+strings.Repeat("v", 257)+"}", `spec.cloudLabels.team: a key has at most 128 characters, and a value 256`),
-	},
-	"IAM statements are complete": {
-		inClusterSpec(`additionalPolicies: {node: '[{"Effect": "Allow", "Resource": "*"}]'}`, `spec.additionalPolicies.node: statement 1 is not complete; write Effect, Action and Resource`),
-		inClusterSpec(`additionalPolicies: {node: '[{"Effect": "Allow", "Action": "s3:*"}]'}`, `spec.additionalPolicies.node: statement 1 is not complete`),
-		inClusterSpec("iam: {serviceAccountExternalPermissions: [{name: a, namespace: b, aws: {inlinePolicy: '{}'}}]}", `spec.iam.serviceAccountExternalPermissions[0].aws.inlinePolicy: expected a JSON list of IAM statements`),
 	},
 	"what is given by ARN can be reached": {
 		replaceCase("      type: Public\n", "      type: Public\n      sslCertificate: mine\n", `spec.api.loadBalancer.sslCertificate: "mine" is not the ARN of a certificate of ACM; write one such as arn:aws:acm:eu-west-1:ACCOUNT:certificate/…`),
@@ -258,23 +247,17 @@ var ruleCases = map[string][]ruleCase{
 		inNodesSpec("volumes: [{device: /dev/xvda, size: 1}]", `spec.volumes[0].device: /dev/xvda is already used by the root volume or another volume`),
 		inNodesSpec("volumes: [{device: /dev/xvdd, size: 1}, {device: /dev/xvdd, size: 1}]", `spec.volumes[1].device: /dev/xvdd is already used by the root volume or another volume`),
 	},
-	"spot instances and several types are possible": {
+	"a spot price is a price": {
 		inNodesSpec("maxPrice: cheap", `spec.maxPrice: "cheap" is not a price`),
 		inNodesSpec("maxPrice: \"-1\"", `spec.maxPrice: "-1" is not a price`),
-		inNodesSpec("mixedInstancesPolicy: {instances: [m5.large, m5.large]}", `spec.mixedInstancesPolicy.instances[1]: type m5.large is listed twice`),
-		inNodesSpec("mixedInstancesPolicy: {instances: [m5.large], instanceRequirements: {cpu: {min: \"2\"}}}", `spec.mixedInstancesPolicy.instanceRequirements: AWS accepts either instance types or instance requirements`),
-		inNodesSpec("warmPool: {maxSize: 1}\n  mixedInstancesPolicy: {instances: [t3.large]}", `spec.warmPool: AWS does not support a warm pool for group nodes, which has a mixedInstancesPolicy`),
-		{[]edit{{"  cloudProvider: aws\n", "  cloudProvider: aws\n  warmPool: {minSize: 2}\n"}, {"  minSize: 3\n", "  mixedInstancesPolicy: {instances: [t3.large]}\n  minSize: 3\n"}},
-			`spec.warmPool: AWS does not support a warm pool for group nodes`},
 	},
-	"settings are within AWS's bounds": {
+	"sizes are not negative": {
 		replaceCase("minSize: 3", "minSize: -1", `spec.minSize: group nodes has minSize -1; use 0 or more`),
-		inClusterSpec("warmPool: {lifecycleHookTimeout: 10}", `spec.warmPool.lifecycleHookTimeout: 10 is not within AWS's bounds; use 30 to 7200`),
-		inNodesSpec("maxInstanceLifetime: 8784h", `spec.maxInstanceLifetime: AWS allows a lifetime of at most a year; use 24h to 8760h`),
-		inNodesSpec("mixedInstancesPolicy: {spotInstancePools: 21}", `spec.mixedInstancesPolicy.spotInstancePools: 21 is not within AWS's bounds; use 1 to 20`),
-		inNodesSpec("mixedInstancesPolicy: {onDemandAllocationStrategy: cheapest}", `spec.mixedInstancesPolicy.onDemandAllocationStrategy: "cheapest" is not known here; use prioritized, lowest-price`),
-		inNodesSpec("suspendProcesses: [Rebalance]", `spec.suspendProcesses[0]: "Rebalance" is not known here; use AddToLoadBalancer`),
 	},
+	"annotations that replace instances reach them": {{
+		append(onGroup("nodes", `quorate.dev/roll-at: "2026-01-01T00:00:00Z"`, "").edits, inNodesSpec("manager: Karpenter", "").edits...),
+		`warning: metadata.annotations["quorate.dev/roll-at"]: this has no effect on group nodes`,
+	}},
 }
 
 const subnetLines = `  subnets:

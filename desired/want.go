@@ -26,15 +26,10 @@ func (c Cluster) WithTopology(rendered topology.Topology) (Cluster, error) {
 	return c, err
 }
 
-// customizeResource adds Quorate's own settings to a resource that kops rendered: the network plugin to the control plane's
-// security group, the chosen AMI to a launch template, and the tags for alarms and scaling to an Auto Scaling group.
+// customizeResource adds Quorate's own settings to a resource that kops rendered: the chosen AMI to a launch template,
+// and the tags for alarms and scaling to an Auto Scaling group.
 func (m manifest) customizeResource(r topology.Resource) topology.Resource {
 	switch typed := r.(type) {
-	case topology.SecurityGroup:
-		if typed.Name == m.qualifiedName("masters") {
-			typed.Network = m.networkPlugin()
-		}
-		return typed
 	case topology.LaunchTemplate:
 		typed.Image = cmp.Or(m.images[typed.Name].Image, typed.Image)
 		return typed

@@ -14,7 +14,7 @@ var autoScalingGroupFields = []fieldComparator{
 	// changes too, they are written during the group's rolling update.
 	compareWith(bootFilesChange),
 	// A new mixed instances policy applies only to instances that are launched later. The exception is a new share of on-demand
-	// instances, which refuseSpotShare forbids.
+	// instances; see checkSpotShare.
 	compareFields(InPlace, "mixed"),
 	// Scheduled actions may decide min and max; see keepScheduledSizes. The desired capacity is never compared.
 	compareFields(InPlace, "min", "max"),

@@ -29,9 +29,7 @@ func (p Policy) buildPlan(have topology.Topology, instances []topology.Instance)
 		if p.isPostponed(desired, found, have) {
 			continue
 		}
-		desired = p.keepAsFound(desired, actual)
-		desired = p.keepScheduledSizes(desired, actual)
-		desired = p.keepUnmanagedEntries(desired, actual)
+		desired = p.keepWhatOthersSet(desired, actual)
 		desired, managed := p.applyLifecycles(&plan, desired, actual)
 		if !managed {
 			overridden = append(overridden, ref)
@@ -42,7 +40,7 @@ func (p Policy) buildPlan(have topology.Topology, instances []topology.Instance)
 		c, differs := p.diffResource(desired, actual, found, instances)
 		c.allowUnlaunchedRevert(p.UnlaunchedUpgrade)
 		c.refuseVersionSkips(instances)
-		c.refuseSpotShare(instances)
+		plan.checkSpotShare(&c, instances)
 		c.refuseRename(want, have)
 		if differs && c.dropExpectedDifferences(have) {
 			if !p.Stopped {
@@ -53,6 +51,7 @@ func (p Policy) buildPlan(have topology.Topology, instances []topology.Instance)
 		}
 	}
 	p.refuseMissingDependencies(&plan, have)
+	p.refuseUnknownSpec(&plan)
 	p.planDeletions(&plan, have)
 	p.planMemberReplacements(&plan, have, instances)
 	p.warnOfUnusedOverrides(&plan, have)
@@ -68,6 +67,13 @@ func (p Policy) buildPlan(have topology.Topology, instances []topology.Instance)
 	plan.ParallelGroups = p.maxParallelGroups()
 	p.addNotes(&plan, have, instances)
 	return plan
+}
+
+// keepWhatOthersSet returns the desired resource with the actual values of the fields that are not Quorate's to correct.
+func (p Policy) keepWhatOthersSet(desired, actual topology.Resource) topology.Resource {
+	desired = p.keepAsFound(desired, actual)
+	desired = p.keepScheduledSizes(desired, actual)
+	return p.keepUnmanagedEntries(desired, actual)
 }
 
 // isPostponed reports whether a desired resource is left out of this plan: it exists and is the launch template of a group whose
@@ -91,6 +97,7 @@ func (p Policy) maxParallelGroups() int {
 // addNotes adds the plan's informational messages: about groups that have scheduled actions,
 // and about instances that are not replaced now, or that will be at a scheduled time.
 func (p Policy) addNotes(plan *Plan, have topology.Topology, instances []topology.Instance) {
+	plan.noteLostPermissions()
 	p.noteScheduledActions(plan)
 	p.noteBlocked(plan, have, instances)
 	p.noteDeferred(plan, p.want, have)
@@ -139,7 +146,7 @@ func (c *Change) dropExpectedDifferences(have topology.Topology) bool {
 	}
 	template, _ := topology.Find[topology.LaunchTemplate](have, group.LaunchTemplate)
 	c.Fields = slices.DeleteFunc(c.Fields, func(f FieldChange) bool {
-		return f.Want == "" && (markerInUse[f.Path] || isUserAddedTag(f.Path, template))
+		return f.Want == "" && (markerInUse[f.Path] || isUserAddedTag(f.Path, group, template))
 	})
 	c.recomputeEffect()
 	return c.Effect != None
@@ -147,11 +154,12 @@ func (c *Change) dropExpectedDifferences(have topology.Topology) bool {
 
 // isUserAddedTag reports whether path, such as "tags[team]", names a group tag that a user added by hand. Kubernetes does not
 // read such a tag, and it is missing from the launch template, which gets all the tags that the manifests give the group.
-func isUserAddedTag(path string, template topology.LaunchTemplate) bool {
+func isUserAddedTag(path string, group topology.AutoScalingGroup, template topology.LaunchTemplate) bool {
 	key, isTag := strings.CutPrefix(path, "tags[")
 	key = strings.TrimSuffix(key, "]")
 	_, onTemplate := template.Tags[key]
-	return isTag && !onTemplate && !topology.IsSystemTag(key)
+	isFromManifests := onTemplate || slices.Contains(group.FormerTags, key)
+	return isTag && !isFromManifests && !topology.IsSystemTag(key)
 }
 
 // updateEffect raises c.Effect to the strongest effect among c.Fields (in place < roll < replace < forbid), and takes the reason

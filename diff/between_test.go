@@ -236,9 +236,7 @@ var uncompared = map[string]string{
 	"LoadBalancer.AWSName":               "the Name tag identifies the load balancer; its AWS name cannot change",
 	"ClassicELB.AWSName":                 "the Name tag identifies the load balancer; its AWS name cannot change",
 	"SecurityGroupRule.*":                "these fields together identify the rule; only its tags are compared",
-	"SecurityGroup.Network":              "compared only when both the old and the new network plugin are known",
 	"VPCCIDR.CIDR":                       "identifies the resource",
-	"VPCCIDR.Tags":                       "a CIDR block that kops added has no tags, and does not need to be recreated",
 	"DNSRecord.Zone":                     "Quorate reads records only from the hosted zone in the manifest",
 	"StoreFile.Path":                     "identifies the resource",
 	"StoreFile.Public":                   "only sets the ACL of a new file",
@@ -256,8 +254,9 @@ var uncompared = map[string]string{
 	"AutoScalingGroup.Role":              "derived from the tags",
 	"AutoScalingGroup.Zones":             "derived from the subnets",
 	"AutoScalingGroup.KubernetesVersion": "covered by comparing the launch template and the boot files",
+	"AutoScalingGroup.FormerTags":        "covered by comparing the tags",
 	"AutoScalingGroup.BootHash":          "covered by comparing the launch template",
-	"AutoScalingGroup.Follows":           "Quorate compares the template version that the group currently uses, and pins the group to a version number with the next change",
+	"AutoScalingGroup.Follows":           "Quorate compares the template version that the group currently uses, and pins the group only for a rollout",
 }
 
 // everyStruct has the zero value of each resource kind.

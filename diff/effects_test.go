@@ -111,8 +111,6 @@ func specialDecisions() []decision {
 		with(controlPlane, func(g *topology.AutoScalingGroup) { g.Zones, g.Subnets = []string{"b"}, nil }), controlPlane)
 	key := topology.Volume{KMSKey: "arn:aws:kms:us-east-1:123456789012:key/k"}
 	add("kmsKey", "same key, by ID instead of ARN", with(key, func(v *topology.Volume) { v.KMSKey = "k" }), key)
-	plugin := topology.SecurityGroup{Network: "cilium"}
-	add("network", "to another plugin", with(plugin, func(g *topology.SecurityGroup) { g.Network = "calico" }), plugin)
 	workers := topology.AutoScalingGroup{Name: "nodes", Max: 2, Tags: topology.Tags{"people": "theirs"}}
 	addFromPlan := func(field, change string, want topology.AutoScalingGroup, instances ...topology.Instance) {
 		c := Change{Effect: None}

@@ -39,9 +39,14 @@ func permissionsRemoved(names []string) condition.Condition {
 func inlinePolicyChanges(want, have topology.IAMRole) []FieldChange {
 	w := inlinePoliciesByName(want)
 	h := inlinePoliciesByName(have)
+	var changes []FieldChange
+	if name := topology.RetainedPolicy; w[name] != h[name] { // the loss is reported once, where it begins
+		changes = append(changes, FieldChange{Path: "inlinePolicies[" + name + "]", Have: h[name], Want: w[name], Effect: InPlace})
+	}
+	delete(w, topology.RetainedPolicy)
+	delete(h, topology.RetainedPolicy)
 	names := maps.Clone(w)
 	maps.Copy(names, h)
-	var changes []FieldChange
 	for _, name := range slices.Sorted(maps.Keys(names)) {
 		if w[name] != h[name] {
 			// A statement may move from one policy to another, so allows are searched in all desired policies. Denies only

@@ -2,11 +2,13 @@ package diff
 
 import (
 	"fmt"
+	"maps"
 	"net/netip"
 	"slices"
 	"strings"
 
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/topology"
 )
 
 // clusterFile is the completed cluster spec: the state store file to which kops writes the Cluster, with all defaults filled
@@ -136,4 +138,48 @@ func checkIPAMChange(_, _ string) condition.Condition { return condition.Of(cond
 func parseCIDR(text string) netip.Prefix {
 	p, _ := netip.ParsePrefix(text) // the zero prefix contains no address
 	return p.Masked()
+}
+
+// networkPluginChange forbids another network plugin in the completed cluster spec, until confirmNetworkSwitch allows it.
+func networkPluginChange(want, have string) []FieldChange {
+	f := newSettingChange("spec.networking", networkPlugin(want), networkPlugin(have))
+	if f.Want == f.Have || f.Have == "" { // see refuseUnknownSpec
+		return nil
+	}
+	f.forbid(condition.Of(condition.NetworkIsCut))
+	return []FieldChange{f}
+}
+
+func networkPlugin(completedSpec string) string {
+	spec, _ := readFields(completedSpec)["spec"].(map[string]any)
+	plugins, _ := spec["networking"].(map[string]any)
+	return strings.Join(slices.Sorted(maps.Keys(plugins)), " and ")
+}
+
+// refuseUnknownSpec forbids a change of the nodes of a running cluster whose completed spec is missing or damaged, because none of
+// the guards in this file can compare with it.
+func (p Policy) refuseUnknownSpec(plan *Plan) {
+	ref := topology.StoreFile{Path: clusterFile}.Ref()
+	applied, _ := topology.Find[topology.StoreFile](p.have, ref)
+	if plan.Change(ref).Want == nil || p.Restoring || len(topology.ControlPlaneGroups(p.have)) == 0 {
+		return
+	}
+	if networkPlugin(applied.Content) == "" && writesTemplate(p.want, p.have) {
+		plan.Refuse(ref, condition.Of(condition.AppliedSpecUnknown))
+	}
+}
+
+// confirmNetworkSwitch allows the field changes that interrupt the pod network if the user has confirmed them. Otherwise it
+// replaces their reason with one that says how to confirm.
+func (p Policy) confirmNetworkSwitch(fields []FieldChange) {
+	for i, f := range fields {
+		if f.Reason.Code != condition.NetworkIsCut || p.ConfirmNetwork == nil {
+			continue
+		}
+		if value, confirmed := p.ConfirmNetwork(f.Have, f.Want); confirmed {
+			fields[i].Effect = InPlace
+		} else {
+			fields[i].Reason = condition.Of(condition.NetworkWouldBeCut, "confirm", value, "old", f.Have)
+		}
+	}
 }

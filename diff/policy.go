@@ -92,7 +92,7 @@ func isSetting(want topology.Topology, have topology.Resource) bool {
 	case topology.ScalingPolicy:
 		parent = have.Group
 	default:
-		return false
+		return isSSHKeyFile(have.Ref())
 	}
 	_, wanted := want.Get(parent)
 	return wanted || parent.Kind == topology.KindGiven

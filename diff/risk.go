@@ -141,7 +141,9 @@ func (p Plan) scaleInRisk(c Change) Risk {
 		have, _ := c.Have.(topology.AutoScalingGroup)
 		from := have.MaxInstanceLifetime
 		to := want.MaxInstanceLifetime
-		if to > 0 && (from == 0 || to < from) { // zero means unlimited
+		shortensLifetime := to > 0 && (from == 0 || to < from) // zero means unlimited
+		changesShare := slices.ContainsFunc(c.Fields, func(f FieldChange) bool { return f.Reason.Code == condition.SpotShareChanged })
+		if shortensLifetime || changesShare {
 			group = c.Ref
 		}
 	}

@@ -4,23 +4,32 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/topology"
 )
 
 // State store files are compared as YAML, with one change for each setting that differs.
-var storeFileFields = []fieldComparator{
-	compareWith(func(want, have topology.StoreFile) []FieldChange {
-		if want.Pending != "" {
-			return []FieldChange{{Path: "content", Have: "as it is", Want: "not known yet: " + want.Pending, Effect: InPlace}}
-		}
-		changes := documentChanges(want.Path, want.Content, have.Content)
-		if want.Path == clusterFile {
-			changes = refuseImmutableSettings(changes)
-		}
-		return refuseLowerMemberCount(summarizeChanges(append(changes, fileChanges(want.With, have.With)...)))
-	}),
+var storeFileFields = []fieldComparator{compareWith(storeFileChanges)}
+
+func storeFileChanges(want, have topology.StoreFile) []FieldChange {
+	changes := documentChanges(want.Path, want.Content, have.Content)
+	if want.Path == clusterFile && len(changes) > 0 {
+		changes = append(networkPluginChange(want.Content, have.Content), refuseImmutableSettings(changes)...)
+	}
+	changes = refuseLowerMemberCount(changes)
+	if want.Pending != "" { // only keys and addresses are unknown, so the guards apply before these are created
+		refused := slices.DeleteFunc(changes, func(f FieldChange) bool { return f.Effect != Forbid })
+		return append(refused, FieldChange{Path: "content", Have: "as it is", Want: "not known yet: " + want.Pending, Effect: InPlace})
+	}
+	return summarizeChanges(append(changes, fileChanges(want.With, have.With)...))
+}
+
+// isSSHKeyFile reports whether ref is a public SSH key in the state store. One that the manifests replace is always deleted, because
+// kops refuses to work with two.
+func isSSHKeyFile(ref topology.Ref) bool {
+	return ref.Kind == topology.KindStoreFile && strings.HasPrefix(ref.Name, topology.SSHKeyFolder)
 }
 
 // refuseLowerMemberCount forbids lowering the memberCount that etcd-manager reads. It modifies and returns changes.

@@ -82,10 +82,9 @@ func boolToInt(b bool) int {
 	return 0
 }
 
-// refuseSpotShare forbids a mixed instances policy that changes how many of the running instances are on-demand. Auto Scaling
-// would replace instances itself (see the API reference of UpdateAutoScalingGroup), ignoring etcd quorum and the group's rolling
-// update settings.
-func (c *Change) refuseSpotShare(instances []topology.Instance) {
+// checkSpotShare warns of a mixed instances policy that changes how many of the running instances are on-demand. Auto Scaling then
+// replaces instances itself (see the API reference of UpdateAutoScalingGroup). For the control plane, that is forbidden.
+func (p *Plan) checkSpotShare(c *Change, instances []topology.Instance) {
 	want, _ := c.Want.(topology.AutoScalingGroup)
 	have, _ := c.Have.(topology.AutoScalingGroup)
 	i := slices.IndexFunc(c.Fields, func(f FieldChange) bool { return f.Path == "mixed" })
@@ -95,9 +94,11 @@ func (c *Change) refuseSpotShare(instances []topology.Instance) {
 	if n := len(topology.ActiveInstances(want.Ref(), instances)); want.Mixed.OnDemandCount(n) == have.Mixed.OnDemandCount(n) {
 		return
 	}
-	c.Fields[i].forbid(condition.Of(condition.SpotShareChanged))
 	if want.Role == topology.ControlPlane {
-		c.Fields[i].Reason = condition.Of(condition.SpotControlPlane)
+		c.Fields[i].forbid(condition.Of(condition.SpotControlPlane))
+		c.updateEffect()
+		return
 	}
-	c.updateEffect()
+	c.Fields[i].Reason = condition.Of(condition.SpotShareChanged)
+	p.Warnings = append(p.Warnings, fmt.Sprintf("%s: %s; only the node termination handler drains them", c.Ref, c.Fields[i].Reason))
 }

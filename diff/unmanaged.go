@@ -55,9 +55,9 @@ func isExclusive(want topology.Resource, i Item) bool {
 	case "capacityRebalance":
 		return isControlPlaneGroup(want) // AWS would replace etcd members without the quorum gate
 	case "inlinePolicies":
-		return i.Key == role.Name || i.Key == "additional."+role.Name
+		return i.Key == role.Name || i.Key == "additional."+role.Name || i.Key == topology.RetainedPolicy
 	case "managedPolicies":
-		return len(role.ManagedPolicies) > 0 || slices.Contains(instanceRoles(role.Tags[topology.TagCluster]), role.Name)
+		return len(role.ManagedPolicies) > 0 || isInstanceRole(role)
 	}
 	return false
 }
@@ -183,7 +183,7 @@ func FindUnmanaged(want, have topology.Topology, inventory Inventory, remove []s
 			candidates = []Item{{Ref: ref}}
 		}
 		for _, i := range candidates {
-			if inventory.contains(i.String()) {
+			if inventory.contains(i.String()) || isSSHKeyFile(ref) {
 				continue
 			}
 			u := Unmanaged{Item: i, Exposes: describeExposure(h, want)}

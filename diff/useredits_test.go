@@ -48,38 +48,6 @@ func TestRenamingEtcdMemberIsForbidden(t *testing.T) {
 	}
 }
 
-func TestNetworkPluginChangeNeedsConfirmation(t *testing.T) {
-	securityGroup := func(plugin string) topology.Resource {
-		return topology.SecurityGroup{Name: "masters." + cluster, Network: plugin, Ownership: topology.Owned}
-	}
-	for name, tc := range map[string]struct {
-		have      string
-		confirmed string
-		want      Effect
-	}{
-		"nobody agreed":            {"cilium", "", Forbid},
-		"people agreed to another": {"cilium", "cilium", Forbid},
-		"people agreed":            {"cilium", "calico", InPlace},
-		"it is the same":           {"calico", "", None},
-		"nobody knows the old one": {"", "", None},
-	} {
-		t.Run(name, func(t *testing.T) {
-			confirm := func(_, to string) (string, bool) { return "network-0a", to == tc.confirmed }
-			plan := Policy{ConfirmNetwork: confirm}.Between(newTopology(t, securityGroup("calico")), newTopology(t, securityGroup(tc.have)), nil)
-			got := None
-			for _, c := range plan.Changes {
-				got = c.Effect
-				if !strings.Contains(c.Reason.String(), "cannot reach each other") {
-					t.Errorf("reason = %q, want it to say that pods cannot reach each other", c.Reason)
-				}
-			}
-			if got != tc.want {
-				t.Errorf("the effect is %s, want %s", got, tc.want)
-			}
-		})
-	}
-}
-
 func TestTagsThatUsersPutOnAGroupStay(t *testing.T) {
 	lt := template("t3.medium")
 	lt.Tags = topology.Tags{"team": "platform"} // from cloudLabels that are no longer in the manifest

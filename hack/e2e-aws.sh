@@ -16,6 +16,7 @@ run=quorate-e2e-$(date -u +%m%d%H%M%S)
 cluster=$run.example.com # it has no DNS records, so the domain need not be yours
 export KOPS_STATE_STORE=${STATE_STORE%/}/$run
 owned="Name=tag:KubernetesCluster,Values=$cluster"
+workers=nodes-${zones%%,*}.$cluster
 step_limit=${STEP_LIMIT:-3600} # seconds
 service=
 
@@ -70,6 +71,24 @@ expect() {
 	"${@:2}" 2>&1 | tee output
 	grep -qF "$1" output || fail "${*:2} did not print: $1"
 }
+
+# belief NAME WANT COMMAND… checks something that the simulator only assumes. AWS may take a moment to show it.
+belief() {
+	local got
+	for _ in $(seq 30); do
+		got=$("${@:3}" 2>&1) || true
+		if [ "$got" = "$2" ]; then
+			echo "belief holds: $1"
+			return
+		fi
+		sleep 2
+	done
+	fail "belief does not hold: $1: got '$got', want '$2'"
+}
+
+query_workers() { aws autoscaling describe-auto-scaling-groups --auto-scaling-group-names "$workers" --query "AutoScalingGroups[0] | $1" --output text; }
+count_plan_changes() { quorate plan clusters | grep -cE '^Plan for .*: [0-9]+ '; }
+has_six_snapshots() { list_snapshots | awk 'END { print (NR >= 6) }'; }
 
 delete_cluster() {
 	step "Deleting $cluster. Do not interrupt this. If it does not finish, run: kops delete cluster $cluster --state $KOPS_STATE_STORE --region $AWS_REGION --yes"
@@ -153,11 +172,18 @@ survivors=$(comm -12 <(echo "$instances") <(list_instances))
 [ -z "$survivors" ] || fail "these instances were not replaced: $survivors"
 [ "$(list_etcd_volumes)" = "$volumes" ] || fail "the etcd volumes are not the same as before"
 
+step "Checking what the simulator assumes"
+belief delete-tags-needs-no-value 0 query_workers "length(Tags[?Key=='quorate.dev/rolled-from'])"
+belief a-pinned-group-can-follow-latest-again "\$Latest" query_workers LaunchTemplate.Version
+belief a-detached-instance-is-replaced-once 1 query_workers 'length(Instances)'
+belief a-snapshot-of-an-attached-volume-keeps-its-tags 1 has_six_snapshots
+belief aws-returns-what-was-written 0 count_plan_changes
+
 step "Changing AWS by hand while the service is stopped"
 stop_service
 group=$(ec2 describe-security-groups --filters "Name=group-name,Values=nodes.$cluster" --query 'SecurityGroups[].GroupId')
 aws ec2 revoke-security-group-ingress --group-id "$group" --protocol tcp --port 22 --cidr 192.0.2.0/24 >/dev/null
-aws autoscaling update-auto-scaling-group --auto-scaling-group-name "nodes-${zones%%,*}.$cluster" --max-size 2
+aws autoscaling update-auto-scaling-group --auto-scaling-group-name "$workers" --max-size 2
 for _ in $(seq 30); do # AWS may take a moment to show the changes
 	quorate plan clusters >plan.txt || [ $? = 2 ]
 	! grep -qF ': 1 create, 1 in-place' plan.txt || break

@@ -153,9 +153,18 @@ soak_kops-faults() { long_test -run='^TestKopsStops' ./cmd/quorate -args -faults
 # let kops and Quorate roll SEEDS (30) generated busy clusters, from FIRST (1) on, under the real scheduler
 soak_kops-busy() { long_test -run='^TestBusyClusters$' ./cmd/quorate -args -busy-seeds "${SEEDS:-30}" -busy-first "${FIRST:-1}"; }
 
+# give kops and Quorate the same edits and the upgrades along UPGRADE_PATH, and compare their requests; EDITS=regexp selects some
+soak_kops-writes() {
+	local versions=${UPGRADE_PATH-1.32.1 1.33.1 1.34.1 1.35.0 1.36.2 1.37.0} version
+	for version in $versions; do
+		[ "$version" = 1.36.2 ] || make --no-print-directory "bin/kops-$version" || return
+	done
+	long_test -run="^TestWritesMatchKops$/${EDITS:-}" ./sim/kopstest -args -all-edits -upgrade-path "$versions"
+}
+
 # adopt and roll a cluster of each of KOPS_VERSIONS, and upgrade kops by KOPS_UPGRADES; each kops takes minutes to build
 soak_kops-versions() {
-	local versions=${KOPS_VERSIONS-1.32.1 1.33.1 1.35.0 1.36.2 1.37.0} upgrades=${KOPS_UPGRADES-1.35.0:1.35.1 1.36.2:1.37.0} version
+	local versions=${KOPS_VERSIONS-1.32.1 1.33.1 1.35.0 1.36.2 1.37.0} upgrades=${KOPS_UPGRADES-1.35.0:1.36.2 1.36.2:1.37.0} version
 	for version in $versions ${upgrades//:/ }; do
 		[ "$version" = 1.36.2 ] || make --no-print-directory "bin/kops-$version" || return
 	done

@@ -47,6 +47,9 @@ type AutoScalingGroup struct {
 	BalancerHealth bool `json:"balancerHealth,omitempty"`
 	// WarmPool is zero for a group without one.
 	WarmPool WarmPool `json:"warmPool,omitzero"`
+	// FormerTags are the sorted keys of Tags that an older template version in use has, and the latest lacks. That tells a tag
+	// which the manifests have lost from one that a user added. It is only set on a group that was read from AWS.
+	FormerTags []string `json:"formerTags,omitempty"`
 	// Tags are all propagated to the instances.
 	Tags      Tags      `json:"tags"`
 	Ownership Ownership `json:"ownership"`

@@ -27,3 +27,7 @@ type InlinePolicy struct {
 }
 
 func (r IAMRole) Ref() Ref { return Ref{KindIAMRole, r.Name} }
+
+// RetainedPolicy is the inline policy that keeps, during a rollout, the permissions that only old nodes need. Its name sorts before
+// those of kops's policies.
+const RetainedPolicy = "QuorateOldNodes"

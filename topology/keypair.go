@@ -11,3 +11,6 @@ type KeyPair struct {
 }
 
 func (k KeyPair) Ref() Ref { return Ref{KindKeyPair, k.Name} }
+
+// SSHKeyFolder has the public key of the SSHCredential, below a cluster's folder of the state store.
+const SSHKeyFolder = "pki/ssh/public/admin/"

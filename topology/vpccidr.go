@@ -7,13 +7,8 @@ import "net/netip"
 type VPCCIDR struct {
 	VPC  Ref          `json:"vpc"`
 	CIDR netip.Prefix `json:"cidr"`
-	// Tags are stored on the VPC, because AWS cannot tag a CIDR block; see [VPCCIDRTag].
-	Tags      Tags      `json:"tags,omitempty"`
+	// Ownership is that of the VPC, because AWS cannot tag a CIDR block.
 	Ownership Ownership `json:"ownership"`
 }
 
 func (c VPCCIDR) Ref() Ref { return Ref{KindVPCCIDR, c.CIDR.String()} }
-
-// VPCCIDRTag returns the key of the VPC tag which records that a CIDR block was added for the cluster. A block without this tag
-// may have been added by another tool, such as a network plugin, and must not be removed.
-func VPCCIDRTag(cidr netip.Prefix) string { return "quorate.dev/network-cidr/" + cidr.String() }

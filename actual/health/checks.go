@@ -137,7 +137,7 @@ func checkBalancers(targets actual.Targets, group topology.AutoScalingGroup, ins
 		case actual.TargetUnhealthy:
 			w.Result = CheckFailed
 			w.Reason = "it is unhealthy at " + ref.String()
-		case actual.TargetDraining, actual.TargetUnhealthyDraining: // a draining target has no health check result
+		case actual.TargetDraining, actual.TargetUnhealthyDraining, actual.TargetUnused: // these have no health check result
 		}
 	}
 	return w

@@ -43,6 +43,7 @@ func applyHarmless(have, want topology.AutoScalingGroup) topology.AutoScalingGro
 	// These describe what was observed, and are never written.
 	next.Follows = want.Follows
 	next.BootHash = want.BootHash
+	next.FormerTags = want.FormerTags
 	next.Ownership = want.Ownership
 	return next
 }

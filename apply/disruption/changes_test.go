@@ -36,7 +36,7 @@ func setNonZero(t *testing.T, v reflect.Value) {
 
 // The test iterates over the fields of the type, so it expects a new field to be gated without any change to the test.
 func TestEveryFieldOfAControlPlaneGroupIsGatedUnlessItIsListed(t *testing.T) {
-	const always = "Tags Metrics ProtectFromScaleIn BootFiles BootFilesPending KubernetesVersion Follows BootHash Ownership "
+	const always = "Tags FormerTags Metrics ProtectFromScaleIn BootFiles BootFilesPending KubernetesVersion Follows BootHash Ownership "
 	harmlessToSet := strings.Fields(always + "TargetGroups ClassicLoadBalancers SuspendedProcesses")
 	harmlessToClear := strings.Fields(always + "BalancerHealth")
 	for field := range reflect.TypeFor[topology.AutoScalingGroup]().Fields() {

@@ -308,7 +308,8 @@ func orderByDependency(changes []diff.Change, earlier []Step) []Step {
 			}
 		}
 		for _, other := range changes {
-			if dependsOn(c.Want, other.Ref) {
+			awaitsRole := c.Ref.Kind == topology.KindLaunchTemplate && diff.RetainsPermissions(other.Want)
+			if dependsOn(c.Want, other.Ref) || awaitsRole {
 				after = append(after, other.Ref)
 			}
 		}

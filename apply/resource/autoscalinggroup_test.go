@@ -27,7 +27,7 @@ func TestGroupIsCreatedAndUpdated(t *testing.T) {
 		want := aGroup(template, subnet)
 		want.SuspendedProcesses, want.MaxInstanceLifetime, want.ProtectFromScaleIn = []string{"AZRebalance"}, 86400, true
 		w.create(t, b, other, template, want)
-		wantGroup(t, w, want, "1")
+		wantGroup(t, w, want, topology.LatestVersion)
 
 		want.Role, want.Min, want.Max, want.Tags = topology.Worker, 2, 4, want.Tags.With(topology.Tags{"kops.k8s.io/instancegroup": "blue"})
 		want.Subnets, want.Zones = append(want.Subnets, b.Ref()), append(want.Zones, b.Zone)
@@ -35,14 +35,14 @@ func TestGroupIsCreatedAndUpdated(t *testing.T) {
 		want.SuspendedProcesses, want.MaxInstanceLifetime = []string{"ReplaceUnhealthy"}, 0
 		want.ProtectFromScaleIn, want.CapacityRebalance = false, true
 		w.update(t, want)
-		wantGroup(t, w, want, "1")
+		wantGroup(t, w, want, topology.LatestVersion)
 
 		want.TargetGroups, want.SuspendedProcesses, want.Tags = nil, nil, template.Tags
 		if w.simulated { // moto cannot disable metrics collection
 			want.Metrics = nil
 		}
 		w.update(t, want)
-		wantGroup(t, w, want, "1")
+		wantGroup(t, w, want, topology.LatestVersion)
 
 		w.deleteGroup(t, want.Ref())
 	})
@@ -82,7 +82,7 @@ func TestClassicLoadBalancersAreAttachedAndDetached(t *testing.T) {
 		for _, names := range [][]topology.Ref{{topology.Given("api"), topology.Given("web")}, {topology.Given("web")}, nil} {
 			want.ClassicLoadBalancers = names
 			w.update(t, want)
-			wantGroup(t, w, want, "1")
+			wantGroup(t, w, want, topology.LatestVersion)
 		}
 	})
 }

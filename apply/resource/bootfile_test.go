@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/ec2"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
 	"github.com/quorate/quorate/actual"
@@ -101,9 +102,15 @@ func (w world) checkBootFiles(t *testing.T, name string) {
 		t.Fatal(err)
 	}
 	spec := awsapi.LaunchTemplateOf(live)
-	saved := w.Stored(t, ".quorate/"+resource.TestCluster+"/boot/"+name+"/"+aws.ToString(spec.Version)+"/"+configFile)
-	if current := w.Stored(t, resource.TestCluster+"/"+configFile); saved == "" || current != saved {
-		t.Errorf("the group is pinned to version %s with configuration %q, but the state store has %q", aws.ToString(spec.Version), saved, current)
+	in := &ec2.DescribeLaunchTemplateVersionsInput{LaunchTemplateId: spec.LaunchTemplateId, Versions: []string{*spec.Version}}
+	out, err := w.Clients().EC2.DescribeLaunchTemplateVersions(t.Context(), in)
+	if err != nil {
+		t.Fatal(err)
+	}
+	userData, _ := base64.StdEncoding.DecodeString(aws.ToString(out.LaunchTemplateVersions[0].LaunchTemplateData.UserData))
+	current := w.Stored(t, resource.TestCluster+"/"+configFile)
+	if sum := sha256.Sum256([]byte(current)); !strings.Contains(string(userData), base64.StdEncoding.EncodeToString(sum[:])) {
+		t.Errorf("the group launches version %s, which does not expect the state store's configuration %q", *spec.Version, current)
 	}
 }
 

@@ -113,7 +113,6 @@ func (d dnsRecords) submitChange(ctx context.Context, zone string, action dnstyp
 	_, err := d.clients.Route53.ChangeResourceRecordSets(ctx, &route53.ChangeResourceRecordSetsInput{
 		HostedZoneId: &zone,
 		ChangeBatch: &dnstypes.ChangeBatch{
-			Comment: aws.String("cluster " + d.cluster),
 			Changes: []dnstypes.Change{{Action: action, ResourceRecordSet: &set}},
 		},
 	})

@@ -32,7 +32,7 @@ func anInternetGateway() topology.InternetGateway {
 
 func aVPCCIDR() topology.VPCCIDR {
 	cidr := netip.MustParsePrefix("10.1.0.0/16")
-	return topology.VPCCIDR{VPC: aVPC().Ref(), CIDR: cidr, Tags: topology.Tags{topology.VPCCIDRTag(cidr): "owned"}, Ownership: topology.Owned}
+	return topology.VPCCIDR{VPC: aVPC().Ref(), CIDR: cidr, Ownership: topology.Owned}
 }
 
 func anEgressOnlyGateway() topology.EgressOnlyGateway {

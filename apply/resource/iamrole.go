@@ -82,7 +82,12 @@ func (r iamRoles) setBoundary(ctx context.Context, t task[topology.IAMRole]) err
 // setInlinePolicies writes the new and changed inline policies, and then deletes the unwanted ones. It fills in the ID of the
 // cluster's hosted zone where a policy refers to it.
 func (r iamRoles) setInlinePolicies(ctx context.Context, t task[topology.IAMRole]) error {
-	for _, policy := range difference(t.want.InlinePolicies, t.have.InlinePolicies) {
+	changed := slices.DeleteFunc(slices.Clone(t.want.InlinePolicies), func(p topology.InlinePolicy) bool {
+		canonical, err := topology.CanonicalPolicy(p.Document)
+		return err == nil && slices.Contains(t.have.InlinePolicies, topology.InlinePolicy{Name: p.Name, Document: canonical})
+	})
+	slices.SortFunc(changed, func(a, b topology.InlinePolicy) int { return strings.Compare(a.Name, b.Name) }) // topology.RetainedPolicy first
+	for _, policy := range changed {
 		if topology.NeedsZone(policy.Document) {
 			zone, err := RequireID(t.ids, topology.HostedZoneRef(r.cluster))
 			if err != nil {

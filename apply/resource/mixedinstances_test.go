@@ -60,7 +60,7 @@ func TestGroupIsCreatedWithMixedInstancesPolicy(t *testing.T) {
 		want := aGroup(template, subnet)
 		want.Mixed = aMixedPolicy()
 		w.create(t, template, want)
-		wantMixedPolicy(t, w, want, "1")
+		wantMixedPolicy(t, w, want, topology.LatestVersion)
 	})
 }
 

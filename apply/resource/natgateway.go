@@ -23,7 +23,7 @@ func (e env) natGateways() kindHandler {
 				return *id, nil
 			}
 			in := &ec2.CreateNatGatewayInput{
-				SubnetId: t.idOf(t.want.Subnet), AllocationId: t.idOf(t.want.ElasticIP), ConnectivityType: ec2types.ConnectivityTypePublic,
+				SubnetId: t.idOf(t.want.Subnet), AllocationId: t.idOf(t.want.ElasticIP),
 				TagSpecifications: awsapi.TagSpecifications(ec2types.ResourceTypeNatgateway, t.want.Tags),
 			}
 			return e.clientTokens().createWithToken(ctx, t.want.Ref(), in, func(token string) (string, error) {
@@ -53,6 +53,7 @@ func (e env) natGatewayLiveness(ctx context.Context, id string) (liveness, error
 		return resourceDead, fmt.Errorf("AWS could not create NAT gateway %s: %s: %s", id, aws.ToString(gateway.FailureCode), aws.ToString(gateway.FailureMessage))
 	case ec2types.NatGatewayStateDeleting, ec2types.NatGatewayStateDeleted:
 		return resourceDead, nil
+	case ec2types.NatGatewayStatePending, ec2types.NatGatewayStateAvailable:
 	}
 	return resourceLive, nil
 }

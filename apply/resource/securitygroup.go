@@ -20,7 +20,7 @@ func (e env) securityGroups() kindHandler {
 		create: func(ctx context.Context, t task[topology.SecurityGroup]) (string, error) {
 			return callForID(ctx, api.CreateSecurityGroup, &ec2.CreateSecurityGroupInput{
 				GroupName: &t.want.Name, Description: &t.want.Description, VpcId: t.idOf(t.want.VPC),
-				TagSpecifications: awsapi.TagSpecifications(ec2types.ResourceTypeSecurityGroup, t.want.Tags.With(networkTag(t.want))),
+				TagSpecifications: awsapi.TagSpecifications(ec2types.ResourceTypeSecurityGroup, t.want.Tags),
 			}, func(out *ec2.CreateSecurityGroupOutput) *string { return out.GroupId })
 		},
 		// Names are unique within a VPC.
@@ -37,18 +37,7 @@ func (e env) securityGroups() kindHandler {
 			return aws.ToString(out.SecurityGroups[0].GroupId), nil
 		},
 		updateTags: e.tagEC2,
-		fields: []fieldUpdater[topology.SecurityGroup]{{"network", func(ctx context.Context, t task[topology.SecurityGroup]) error {
-			return e.tagEC2(ctx, t.id, tagChange{set: networkTag(t.want)})
-		}, onChange}},
-		remove:   sdkCall(api.DeleteSecurityGroup, func(t task[topology.SecurityGroup], in *ec2.DeleteSecurityGroupInput) { in.GroupId = &t.id }),
-		notReady: vpcNotPropagated, inUse: usedBy("a network interface or another group's rule"),
+		remove:     sdkCall(api.DeleteSecurityGroup, func(t task[topology.SecurityGroup], in *ec2.DeleteSecurityGroupInput) { in.GroupId = &t.id }),
+		notReady:   vpcNotPropagated, inUse: usedBy("a network interface or another group's rule"),
 	})
-}
-
-// networkTag returns the tag that records the cluster's network plugin, or nil if this security group does not carry it.
-func networkTag(g topology.SecurityGroup) topology.Tags {
-	if g.Network == "" {
-		return nil
-	}
-	return topology.Tags{topology.TagNetwork: g.Network}
 }

@@ -71,7 +71,11 @@ func (r securityGroupRules) adopt(ctx context.Context, t task[topology.SecurityG
 // permissionOf converts the desired rule to EC2's format.
 func permissionOf(t task[topology.SecurityGroupRule]) ec2types.IpPermission {
 	want := t.want
-	p := ec2types.IpPermission{IpProtocol: &want.Protocol, FromPort: aws.Int32(int32(want.FromPort)), ToPort: aws.Int32(int32(want.ToPort))}
+	p := ec2types.IpPermission{IpProtocol: &want.Protocol}
+	if want.Protocol != "-1" { // a rule for all protocols has no ports
+		p.FromPort = aws.Int32(int32(want.FromPort))
+		p.ToPort = aws.Int32(int32(want.ToPort))
+	}
 	switch {
 	case want.CIDR.IsValid() && want.CIDR.Addr().Is4():
 		p.IpRanges = []ec2types.IpRange{{CidrIp: aws.String(want.CIDR.String())}}

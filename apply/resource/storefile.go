@@ -33,7 +33,7 @@ func (e env) storeFiles(store *stateStore) kindHandler {
 		fields: []fieldUpdater[topology.StoreFile]{{"*", write, onChange}},
 		remove: func(ctx context.Context, t task[topology.StoreFile]) error {
 			for _, folder := range protectedFolders {
-				if strings.Contains("/"+t.have.Path, "/"+folder) {
+				if strings.Contains("/"+t.have.Path, "/"+folder) && !strings.HasPrefix(t.have.Path, topology.SSHKeyFolder) {
 					return fmt.Errorf("nothing below %s is ever removed", folder)
 				}
 			}

@@ -44,7 +44,7 @@ type targetGroups struct{ env }
 func (g targetGroups) create(ctx context.Context, t task[topology.TargetGroup]) (string, error) {
 	want := t.want
 	return callForID(ctx, g.clients.ELB.CreateTargetGroup, &elb.CreateTargetGroupInput{
-		Name: &want.Name, VpcId: t.idOf(want.VPC), TargetType: elbtypes.TargetTypeEnumInstance,
+		Name: &want.Name, VpcId: t.idOf(want.VPC),
 		Port: aws.Int32(int32(want.Port)), Protocol: elbtypes.ProtocolEnum(want.Protocol),
 		HealthCheckProtocol: elbtypes.ProtocolEnum(want.HealthProtocol), HealthCheckPath: awsapi.StringOrNil(want.HealthPath),
 		HealthCheckIntervalSeconds: aws.Int32(int32(want.HealthInterval)),

@@ -70,6 +70,7 @@ func (v volumes) checkLiveness(ctx context.Context, id string) (liveness, error)
 		return resourceDead, fmt.Errorf("AWS could not create volume %s; with encryption this usually means that its key cannot be used", id)
 	case ec2types.VolumeStateDeleting, ec2types.VolumeStateDeleted:
 		return resourceDead, nil
+	case ec2types.VolumeStateCreating, ec2types.VolumeStateAvailable, ec2types.VolumeStateInUse:
 	}
 	return resourceLive, nil
 }

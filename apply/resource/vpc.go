@@ -91,6 +91,8 @@ func findIPv6Block(vpc ec2types.Vpc) (ec2types.VpcIpv6CidrBlockAssociation, bool
 		switch a.Ipv6CidrBlockState.State {
 		case ec2types.VpcCidrBlockStateCodeAssociated, ec2types.VpcCidrBlockStateCodeAssociating:
 			return a, true
+		case ec2types.VpcCidrBlockStateCodeDisassociating,
+			ec2types.VpcCidrBlockStateCodeDisassociated, ec2types.VpcCidrBlockStateCodeFailing, ec2types.VpcCidrBlockStateCodeFailed:
 		}
 	}
 	return ec2types.VpcIpv6CidrBlockAssociation{}, false

@@ -20,14 +20,9 @@ func (e env) vpcCIDRs() kindHandler {
 
 type vpcCIDRs struct{ env }
 
-// create records the CIDR in a tag on the VPC, and then associates it. An association cannot be tagged, so in the opposite order
-// a crash could leave a CIDR that is not known to belong to the cluster. AWS rejects a CIDR that the VPC already has, so create
-// checks for that first.
+// create associates the CIDR. AWS rejects one that the VPC already has, so create checks for that first.
 func (c vpcCIDRs) create(ctx context.Context, t task[topology.VPCCIDR]) (string, error) {
 	vpc := aws.ToString(t.idOf(t.want.VPC))
-	if err := c.tagEC2(ctx, vpc, tagChange{set: t.want.Tags}); err != nil {
-		return "", err
-	}
 	found, err := c.findAssociation(ctx, vpc, t.want)
 	if err == nil && found.AssociationId == nil {
 		_, err = c.clients.EC2.AssociateVpcCidrBlock(ctx, &ec2.AssociateVpcCidrBlockInput{VpcId: &vpc, CidrBlock: aws.String(t.want.CIDR.String())})
@@ -58,21 +53,17 @@ func (c vpcCIDRs) findAssociation(ctx context.Context, vpc string, want topology
 				return a, nil
 			case ec2types.VpcCidrBlockStateCodeDisassociating:
 				return none, condition.Wait(BusyWith("taking the range from the VPC, and can add it again only then"))
+			case ec2types.VpcCidrBlockStateCodeDisassociated, ec2types.VpcCidrBlockStateCodeFailing, ec2types.VpcCidrBlockStateCodeFailed:
 			}
 		}
 	}
 	return none, nil
 }
 
-// remove disassociates the CIDR, and only then removes the tag that records it from the VPC.
 func (c vpcCIDRs) remove(ctx context.Context, t task[topology.VPCCIDR]) error {
-	vpc, err := RequireID(t.ids, t.have.VPC)
-	if err != nil {
-		return err
+	_, err := c.clients.EC2.DisassociateVpcCidrBlock(ctx, &ec2.DisassociateVpcCidrBlockInput{AssociationId: &t.id})
+	if awsapi.IsNotFound(err) {
+		return nil
 	}
-	_, err = c.clients.EC2.DisassociateVpcCidrBlock(ctx, &ec2.DisassociateVpcCidrBlockInput{AssociationId: &t.id})
-	if err != nil && !awsapi.IsNotFound(err) {
-		return err
-	}
-	return c.tagEC2(ctx, vpc, tagChange{drop: []string{topology.VPCCIDRTag(t.have.CIDR)}})
+	return err
 }

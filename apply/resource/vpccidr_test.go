@@ -17,8 +17,8 @@ func TestVPCCIDRIsAssociatedUsedAndDisassociated(t *testing.T) {
 		w.create(t, aDHCPOptions(), aVPC())
 		w.addCIDR(t, want)
 		w.addCIDR(t, want)
-		if got := w.countAdditionalCIDRs(t); got != 1 || !w.hasCIDRTag(t, want) {
-			t.Fatalf("got %d additional CIDRs, tagged = %v; want 1 and true", got, w.hasCIDRTag(t, want))
+		if got := w.countAdditionalCIDRs(t); got != 1 {
+			t.Fatalf("got %d additional CIDRs, want 1", got)
 		}
 
 		subnet := aSubnet("a", "10.1.32.0/20")
@@ -30,8 +30,8 @@ func TestVPCCIDRIsAssociatedUsedAndDisassociated(t *testing.T) {
 		}
 		w.remove(t, subnet)
 		w.remove(t, want)
-		if got := w.countAdditionalCIDRs(t); got != 0 || w.hasCIDRTag(t, want) {
-			t.Errorf("got %d additional CIDRs, tagged = %v; want 0 and false", got, w.hasCIDRTag(t, want))
+		if got := w.countAdditionalCIDRs(t); got != 0 {
+			t.Errorf("got %d additional CIDRs, want 0", got)
 		}
 	})
 }
@@ -69,12 +69,6 @@ func (w *world) countAdditionalCIDRs(t *testing.T) int {
 		}
 	}
 	return n
-}
-
-func (w *world) hasCIDRTag(t *testing.T, c topology.VPCCIDR) bool {
-	t.Helper()
-	_, ok := tagsOf(w.vpcs(t)[0].Tags)[topology.VPCCIDRTag(c.CIDR)]
-	return ok
 }
 
 func isWait(err error) bool {

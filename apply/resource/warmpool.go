@@ -41,7 +41,7 @@ func (g Groups) removeWarmPool(ctx context.Context, t task[topology.AutoScalingG
 	case t.have.WarmPool.IsZero() || !t.want.WarmPool.IsZero():
 		return nil
 	}
-	_, err := g.api.DeleteWarmPool(ctx, &autoscaling.DeleteWarmPoolInput{AutoScalingGroupName: aws.String(t.want.Name)})
+	_, err := g.api.DeleteWarmPool(ctx, &autoscaling.DeleteWarmPoolInput{AutoScalingGroupName: aws.String(t.want.Name), ForceDelete: aws.Bool(true)})
 	if err := IgnoreNotFound(err, GroupBusy); err != nil {
 		return err
 	}

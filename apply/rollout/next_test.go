@@ -64,6 +64,17 @@ func wants(change func(*topology.AutoScalingGroup)) variation {
 	}
 }
 
+func wantedFailed(in *rollout.Input, c *diff.Change) {
+	in.Topology, _ = topology.New(c.Have)
+	in.Facts.Marks = map[topology.Ref]topology.Tags{c.Ref: {topology.TagHalted: "at=2026-11-21T12:00:00Z"}}
+}
+
+func starts(in *rollout.Input, c *diff.Change) {
+	in.Live.Desired = 0
+	wants(func(g *topology.AutoScalingGroup) { g.Min = 1 })(in, c)
+	c.Fields = append(c.Fields, diff.FieldChange{Path: "min", Effect: diff.InPlace})
+}
+
 var upgrades = wants(func(g *topology.AutoScalingGroup) { g.KubernetesVersion = "1.35.1" })
 
 // describe also shows what happens inside the actions that remove nodes.
@@ -140,7 +151,10 @@ func TestOnlyAnEmptyGroupThatCannotLaunchGetsItsTemplateEarly(t *testing.T) {
 		"it has an instance":        {rollout.Early{Prepared: true, Launch: failing}, nil, ""},
 		"the template is not there": {rollout.Early{Empty: true, Launch: failing}, nil, ""},
 		"an upgrade needs the gate": {rollout.Early{Prepared: true, Empty: true, Launch: failing}, []variation{upgrades}, ""},
-		"a rollout has halted":      {rollout.Early{Prepared: true, Empty: true, Launch: failing}, []variation{halted}, ""},
+		"a rollout has halted":      {rollout.Early{Prepared: true, Empty: true, Launch: failing}, []variation{wantedFailed}, ""},
+		"workers have halted":       {rollout.Early{Prepared: true, Empty: true, Launch: failing}, []variation{halted}, "ArchiveBootFiles Mark Pin"},
+		"it is started":             {rollout.Early{Prepared: true, Empty: true}, []variation{starts}, "ArchiveBootFiles Mark Pin Update"},
+		"it is started in a halt":   {rollout.Early{Prepared: true, Empty: true}, []variation{starts, wantedFailed}, ""},
 	} {
 		in, change := newRoll(topology.ControlPlane, c.variations)
 		if got, _ := rollout.NextEarly(in, change, c.early); got.String() != c.want {

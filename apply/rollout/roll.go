@@ -149,3 +149,11 @@ func ReleasePins(in input.Cluster, finished bool) (d action.Decision) {
 	}
 	return d
 }
+
+// MayReleasePermissions reports whether the roles retain permissions for a rollback. Once that is no longer possible, the next plan
+// removes them.
+func MayReleasePermissions(in input.Cluster) bool {
+	retains := slices.ContainsFunc(topology.Of[topology.IAMRole](in.Want), func(r topology.IAMRole) bool { return diff.RetainsPermissions(r) })
+	mayRollBack := slices.ContainsFunc(topology.Of[topology.AutoScalingGroup](in.Want), func(g topology.AutoScalingGroup) bool { return in.MarksOf(g.Ref()).RolledFrom.IsSet() })
+	return retains && mayRollBack
+}

@@ -129,6 +129,7 @@ func installPrograms(t testing.TB, others map[string]string) string {
 //	region turns LIMIT    prints who changed the groups, in order; see printWriterSequence
 //	region groups CLUSTER prints the cluster's groups
 //	region role NAME      creates a role that anyone in the account may assume, with the policy from standard input
+//	region watch-roles CLUSTER  checks until SIGTERM that each role allows what its groups need; see watchRoles
 //	region grow GROUP     raises the maximum size of an Auto Scaling group
 //	region lose CLUSTER   terminates a control-plane instance whose group still has the first launch template version
 func regionMain() {
@@ -147,6 +148,8 @@ func regionMain() {
 		err = printGroups(ctx, clients, name)
 	case "role":
 		err = createRole(ctx, clients, name)
+	case "watch-roles":
+		err = watchRoles(ctx, clients, name)
 	case "grow":
 		_, err = clients.AutoScaling.UpdateAutoScalingGroup(ctx, &autoscaling.UpdateAutoScalingGroupInput{AutoScalingGroupName: &name, MaxSize: aws.Int32(9)})
 	case "lose":

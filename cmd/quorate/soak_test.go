@@ -15,9 +15,15 @@ func TestKopsUpgrades(t *testing.T) {
 	t.Parallel()
 	for upgrade := range strings.FieldsSeq(*kopsUpgrades) {
 		from, to, _ := strings.Cut(upgrade, ":")
-		t.Run(upgrade, func(t *testing.T) {
-			runWithKopsVersions(t, "testdata/kopsupgrade", map[string]string{"FROM": from, "TO": to})
-		})
+		lost := ""
+		if strings.HasPrefix(from, "1.35.") && strings.HasPrefix(to, "1.36.") {
+			lost = "kms:GenerateRandom"
+		}
+		for _, dns := range []string{"none", "private"} {
+			t.Run(upgrade+"-dns-"+dns, func(t *testing.T) {
+				runWithKopsVersions(t, "testdata/kopsupgrade", map[string]string{"FROM": from, "TO": to}, "DNS="+dns, "LOST="+lost)
+			})
+		}
 	}
 }
 

@@ -56,8 +56,10 @@ func (j *job) newUpdateInput(created createOutput, channelImages string) (update
 	if origin := j.loopbackChannel(); origin != "" {
 		in.Files[clusterFile] = strings.Replace(in.Files[clusterFile], "\n  channel: "+origin, "\n  channel: "+channelPlaceholder, 1)
 	}
+	hasSSHKey := slices.ContainsFunc(slices.Collect(maps.Keys(created.Files)), func(path string) bool { return strings.HasPrefix(path, sshFolder) })
 	for path, text := range r.Store { // as after `kops replace -f`, these stay if the manifests have none
-		if in.Files[path] == "" && (path == addonsFile || strings.HasPrefix(path, sshFolder)) {
+		keepsSSHKey := strings.HasPrefix(path, sshFolder) && !hasSSHKey
+		if in.Files[path] == "" && (path == addonsFile || keepsSSHKey) {
 			in.Files[path] = text
 		}
 	}

@@ -101,9 +101,10 @@ var importRules = map[string]importRule{
 	},
 	"apply/input": {
 		[]string{
-			"actual", "actual/health", "apply/creation", "apply/order", "condition", "diff", "internal/confirm", "topology",
+			"actual", "actual/health", "apply/creation", "apply/disruption", "apply/order", "condition", "diff",
+			"internal/confirm", "topology",
 		},
-		"it defines plain values",
+		"it defines plain values, and which template a group launches",
 	},
 	"apply/node": {
 		[]string{
@@ -123,8 +124,8 @@ var importRules = map[string]importRule{
 		"it checks topology values against AWS before anything is applied, and must not be able to apply them",
 	},
 	"apply/quorum": {
-		[]string{"actual/health", "apply/disruption", "condition", "topology"},
-		"it protects quorum, and knows only the health of the control plane and how a permit is issued",
+		[]string{"actual", "actual/health", "apply/disruption", "condition", "topology"},
+		"it protects quorum, and knows only the state of the control plane and how a permit is issued",
 	},
 	"apply/repair": {
 		[]string{

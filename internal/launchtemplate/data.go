@@ -75,8 +75,8 @@ func metadataOptions(want topology.LaunchTemplate) *ec2types.LaunchTemplateInsta
 		ipv6 = ec2types.LaunchTemplateInstanceMetadataProtocolIpv6Enabled
 	}
 	return &ec2types.LaunchTemplateInstanceMetadataOptionsRequest{
-		HttpEndpoint: ec2types.LaunchTemplateInstanceMetadataEndpointStateEnabled, HttpProtocolIpv6: ipv6,
-		HttpTokens: ec2types.LaunchTemplateHttpTokensState(want.HTTPTokens), HttpPutResponseHopLimit: aws.Int32(int32(want.HTTPHopLimit)),
+		HttpProtocolIpv6: ipv6,
+		HttpTokens:       ec2types.LaunchTemplateHttpTokensState(want.HTTPTokens), HttpPutResponseHopLimit: aws.Int32(int32(want.HTTPHopLimit)),
 	}
 }
 

@@ -281,7 +281,7 @@ var applyGrants = []grant{
 	{sid: "KeepIssuerPublic", actions: "s3:GetObjectAcl s3:PutObjectAcl", resources: serviceARNs("s3", Cluster.discoveryObjects)},
 	{sid: "ReadKeys", actions: "s3:GetObject", resources: stateStoreARNs([]string{"pki/private/*", topology.CiliumPassword, topology.EncryptionConfig}, []string{"*"})},
 	{sid: "ReadBackups", actions: "s3:GetObject", resources: serviceARNs("s3", Cluster.backupObjects)},
-	{sid: "RemoveState", actions: "s3:DeleteObject", resources: stateStoreARNs([]string{"instancegroup/*"}, nil)},
+	{sid: "RemoveState", actions: "s3:DeleteObject", resources: stateStoreARNs([]string{"instancegroup/*", "pki/ssh/public/*"}, nil)},
 	// Quorate processes that watch the same repository elect their leader and share its state in this folder.
 	{sid: "LeadServices", actions: "s3:GetObject s3:PutObject", resources: serviceARNs("s3", func(c Cluster) []string {
 		_, quorateFolder := c.stateFolders()

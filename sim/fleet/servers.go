@@ -235,7 +235,7 @@ func (c *cluster) issueTLS(ca keyset.Keyset, serverName string) (*tls.Config, er
 	if config := c.tls[ca.Name]; config != nil {
 		return config, nil
 	}
-	pair, err := ca.Keys[0].Issue(keyset.Subject{Name: c.name, Names: []string{serverName, "127.0.0.1"}, Usages: keyset.Server})
+	pair, err := ca.Keys[0].Issue(keyset.Subject{Name: c.name, Names: []string{serverName, "api.internal." + c.name, "127.0.0.1"}, Usages: keyset.Server})
 	certificate, parseErr := pair.TLS()
 	if err := cmp.Or(err, parseErr); err != nil {
 		return nil, err

@@ -37,7 +37,8 @@ type World struct {
 	// Cluster is the name of the cluster under test. The test sets it for its helpers.
 	Cluster string
 
-	program string
+	// Program is the path of kops.
+	Program string
 }
 
 // Start serves a region until the test ends.
@@ -47,7 +48,7 @@ func Start(t testing.TB, config awssim.Config) *World {
 	if config.Region == "" {
 		config.Region = "us-east-1"
 	}
-	w := &World{Region: awssim.New(config), program: program}
+	w := &World{Region: awssim.New(config), Program: program}
 	t.Cleanup(w.Region.Close)
 	url, stop, err := w.Region.Listen("127.0.0.1:0")
 	if err != nil {
@@ -118,7 +119,7 @@ func (w *World) Try(t testing.TB, args ...string) (string, error) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), commandTimeout)
 	defer cancel()
-	process := exec.CommandContext(ctx, w.program, args...)
+	process := exec.CommandContext(ctx, w.Program, args...)
 	process.Env = w.Env
 	var out, errors strings.Builder
 	process.Stdout, process.Stderr = &out, &errors

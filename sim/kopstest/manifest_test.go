@@ -70,5 +70,8 @@ func mergeMaps(base, patch map[string]any) {
 			continue
 		}
 		base[key] = value
+		if value == nil {
+			delete(base, key)
+		}
 	}
 }

@@ -64,7 +64,7 @@ func (a Authority) WriteServingCertificate(t testing.TB, folder string) (certifi
 	template := &x509.Certificate{
 		SerialNumber: big.NewInt(2), Subject: pkix.Name{CommonName: "kubernetes-master"}, NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(365 * 24 * time.Hour),
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
-		DNSNames: []string{"localhost", "api.ha.example.com", "api.small.example.com"},
+		DNSNames: []string{"localhost", "api.internal.ha.example.com", "api.internal.small.example.com"},
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, a.parsed, pair.Public(), a.key)
 	if err != nil {

@@ -22,11 +22,11 @@ func CacheDir() string {
 	return cmp.Or(os.Getenv("QUORATE_TEST_CACHE"), filepath.Join(os.TempDir(), fmt.Sprint("quorate-test-cache-", os.Getuid())))
 }
 
-// Config returns a configuration that uses the kops binaries in bin/kops. It needs no internet access, because the checksums and
+// Config returns a configuration that uses the kops binaries in bin. It needs no internet access, because the checksums and
 // the channel come from the simulator.
 func Config() rendering.Config {
 	return rendering.Config{
-		Kops:  kopsbin.NewFinder(kopsbin.Config{Dirs: []string{filepath.Dir(testprocess.Path(testprocess.KopsProgram))}, Cache: CacheDir()}),
+		Kops:  kopsbin.NewFinder(kopsbin.Config{Dirs: []string{filepath.Dir(testprocess.Path(testprocess.KopsProgram)), testprocess.Path(".")}, Cache: CacheDir()}),
 		Cache: CacheDir(), Checksum: kopsnode.Checksum,
 		Channel: func(context.Context, string) (string, error) { return kopsnode.StableChannel, nil },
 	}

@@ -62,10 +62,6 @@ func (n *scenario) haltAt(manifest string) string {
 	return manifest
 }
 
-func withNetwork(manifest, plugin string) string {
-	return strings.NewReplacer("cilium: {}", plugin+": {}", "calico: {}", plugin+": {}").Replace(manifest)
-}
-
 var guardedActions = []guardedAction{{
 	action:   confirm.FirstPlan,
 	manifest: withDriftPolicy("report"),
@@ -98,17 +94,6 @@ var guardedActions = []guardedAction{{
 	},
 	repeat: func(n *scenario, manifest string) { setMax(6)(n, manifest) },
 	effect: maxOfWorkers,
-}, {
-	action:   confirm.SwitchNetwork,
-	manifest: small,
-	request:  func(_ *scenario, manifest string) string { return withNetwork(manifest, "kindnet") },
-	change:   func(_ *scenario, manifest string) string { return strings.Replace(manifest, "kindnet", "calico", 1) },
-	repeat: func(n *scenario, _ string) {
-		n.commitManifest(small, "switch back")
-		n.commitManifest(withConfirmation(small, n.awaitRequest(confirm.SwitchNetwork)), "confirm the way back")
-		n.until("the network is as before", 3*time.Hour, n.isConverged)
-	},
-	effect: func(n *scenario) string { return readTags(controlPlaneSGRef)(n) + readRules(controlPlaneSGRef)(n) },
 }, {
 	action:   confirm.GiveUpLost,
 	manifest: small,

@@ -60,5 +60,6 @@ func (p Planner) resolveTarget(ctx context.Context, c desired.Cluster, observed 
 	if target.cluster.KubernetesVersion != c.KubernetesVersion {
 		target.cluster, target.state, err = p.Kops.Complete(ctx, target.cluster, observed)
 	}
+	target.cluster.Topology = diff.RetainPermissions(target.cluster.Topology, target.state.Topology, target.state.Facts.Marks)
 	return target, err
 }

@@ -439,7 +439,7 @@ func listKeptRefs(plan diff.Plan) []topology.Ref {
 // balancers or additional VPC CIDR blocks by tag. Egress-only internet gateways are observed only if the manifests ask for one.
 var kindsFoundByName = map[topology.Kind]bool{
 	topology.KindClassicELB: true, topology.KindIAMRole: true, topology.KindInstanceProfile: true, topology.KindOIDCProvider: true,
-	topology.KindVPCCIDR: true, topology.KindEgressOnlyGateway: true,
+	topology.KindEgressOnlyGateway: true,
 }
 
 // ScopeOf returns what to observe for a cluster: its own resources, the shared ones that its manifests give by ID, those that can

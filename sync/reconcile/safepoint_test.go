@@ -116,16 +116,23 @@ func TestNewWorkerIsTerminatedOnlyIfTwoChecksFailAndNodeIsNotReady(t *testing.T)
 	}
 }
 
-func TestSwitchingRunningGroupsToSpotIsRefused(t *testing.T) {
+func TestOnlyWorkersCanSwitchToSpot(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
-		for role, want := range map[string]condition.Code{"Master": condition.SpotControlPlane, "Node": condition.SpotShareChanged} {
-			n.commitManifest(onSpot(small, role), "spot")
-			n.reconcileForMinutes(1)
-			if got := n.last.Status.SyncReason().Code; got != want || slices.ContainsFunc(allGroups, func(g string) bool { return n.group(g).MixedInstancesPolicy != nil }) {
-				t.Errorf("role %s: want the change to Spot refused and no group changed, got code %s: %s", role, got, n.last.Status.SyncReason().String())
-			}
+		n.commitManifest(onSpot(small, "Master"), "spot")
+		n.reconcileForMinutes(1)
+		if n.last.Hold.Code != condition.SpotControlPlane || slices.ContainsFunc(allGroups, func(g string) bool { return n.group(g).MixedInstancesPolicy != nil }) {
+			t.Errorf("want SpotControlPlane and no group changed, got: %s", n.last.Status.SyncReason())
+		}
+		n.commitManifest(onSpot(small, "Node"), "spot workers")
+		n.reconcileForMinutes(1)
+		if warnings := strings.Join(n.last.Planned.Plan.Warnings, "; "); !strings.Contains(warnings, "share of spot") {
+			t.Errorf("warnings = %q, want one about the share of spot instances", warnings)
+		}
+		n.until("it is applied", time.Hour, n.isConverged)
+		if n.group(workers).MixedInstancesPolicy == nil {
+			t.Error("the workers have no mixed instances policy")
 		}
 	})
 }
@@ -137,7 +144,7 @@ func TestARefusedCommitDoesNotLeaveAZoneOutOfService(t *testing.T) {
 		instance := n.instanceOf(controlPlaneGroup("a"))
 		n.commitManifest(large, "large")
 		n.until("the first instance leaves", 10*time.Minute, func() bool { return n.tagsOf(instance)[topology.TagLeaving] != "" })
-		n.commitManifest(onSpot(large, "Node"), "refused")
+		n.commitManifest(onSpot(large, "Master"), "refused")
 		n.until("nothing is left to do", 30*time.Minute, func() bool { return n.isIdle() })
 		if states := n.targetStates(instance); !slices.Equal(states, []string{"healthy"}) {
 			t.Errorf("target states = %v, want [healthy]", states)

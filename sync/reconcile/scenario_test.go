@@ -169,7 +169,11 @@ func (n *scenario) versions(names ...string) []string {
 				instances = append(instances, aws.ToString(i.LaunchTemplate.Version))
 			}
 		}
-		all = append(all, fmt.Sprintf("%s %v", aws.ToString(g.LaunchTemplate.Version), instances))
+		launches, err := n.EC2.DescribeLaunchTemplateVersions(n.Context(), &ec2.DescribeLaunchTemplateVersionsInput{
+			LaunchTemplateId: g.LaunchTemplate.LaunchTemplateId, Versions: []string{*g.LaunchTemplate.Version},
+		})
+		n.must(err)
+		all = append(all, fmt.Sprintf("%d %v", *launches.LaunchTemplateVersions[0].VersionNumber, instances))
 	}
 	return all
 }

@@ -87,15 +87,27 @@ func (f TopologyBuilder) Complete(ctx context.Context, c desired.Cluster, state 
 	}
 	c.StoredManifests = manifestsAmong(request.Store, nil)
 	c.RenderedManifests = manifestsAmong(result.Files, request.Store)
-	if request.Store[addonsFile] != "" && result.Files[addonsFile] == "" {
-		c.Warnings = append(c.Warnings, fmt.Sprintf("the manifests have no addon objects, but kops keeps installing those that were applied before. "+
-			"To remove them, run aws s3 rm %s/%s, let Quorate apply the next plan, and delete them with kubectl", c.ConfigBase, addonsFile))
-	}
+	c.Warnings = append(c.Warnings, warnOfKeptFiles(c, request.Store, result.Files)...)
 	c.SecretsDigest = request.secretsDigest(result.Secrets)
 	if err := f.refuseRecreation(ctx, c, state); err != nil {
 		return c, state, err
 	}
 	return f.observeStore(ctx, c, state, request, result)
+}
+
+// warnOfKeptFiles names what kops keeps using from the state store, although the manifests no longer have it.
+func warnOfKeptFiles(c desired.Cluster, stored, rendered map[string]string) (warnings []string) {
+	if stored[addonsFile] != "" && rendered[addonsFile] == "" {
+		warnings = append(warnings, fmt.Sprintf("the manifests have no addon objects, but kops keeps installing those that were applied before. "+
+			"To remove them, run aws s3 rm %s/%s, let Quorate apply the next plan, and delete them with kubectl", c.ConfigBase, addonsFile))
+	}
+	hasKey := slices.ContainsFunc(slices.Collect(maps.Keys(rendered)), func(path string) bool { return strings.HasPrefix(path, topology.SSHKeyFolder) })
+	importsKey := slices.ContainsFunc(topology.Of[topology.KeyPair](c.Topology), func(k topology.KeyPair) bool { return k.Ownership == topology.Owned })
+	if importsKey && !hasKey {
+		warnings = append(warnings, `the manifests have no SSHCredential, but nodes keep getting the SSH key in the state store. `+
+			`To take it off them, write sshKeyName: "" in the Cluster, or add an SSHCredential with another key`)
+	}
+	return warnings
 }
 
 // observeStore adds the state store's current files to the state. It then adjusts the desired topology where that depends on them.

@@ -202,10 +202,7 @@ func TestChecksDetectEachProblem(t *testing.T) {
 		"a database of an old member": {func(f *Facts) { main(f).Sizes["b"] = etcdclient.Size{File: 2 << 30, InUse: 1 << 20} }, "failure etcd main/b: its database takes 2.0 GiB of 2.0 GiB (100%); defragmenting would free 2.0 GiB"},
 		"a roll has halted":           {withRepair(newReason("halted: us-east-1b did not recover").WithSince(testTime.Add(-time.Hour))), "failure repairs master-b: halted: us-east-1b did not recover (since 1 h)"},
 		"a volume hangs":              {withRepair(newReason("AWS is detaching it").WithActor(condition.AWS)), "warning repairs master-b: AWS is detaching it"},
-		"a group follows a word": {func(f *Facts) {
-			f.Topology = f.Topology.Swap(groupRef("nodes"), topology.AutoScalingGroup{Name: "nodes", Follows: "$Latest"})
-		}, "warning templates nodes: it is not pinned to a version number: it follows $Latest"},
-		"an instance is older": {func(f *Facts) { f.Instances[3].Template = "old" }, "warning templates nodes: 1 of 2 instances run an older template: i-1"},
+		"an instance is older":        {func(f *Facts) { f.Instances[3].Template = "old" }, "warning templates nodes: 1 of 2 instances run an older template: i-1"},
 		"the last launch failed, and hurts": {func(f *Facts) {
 			f.Groups[groupRef("nodes")] = actual.GroupDetails{Launch: actual.Launch{Failure: "no capacity", Since: testTime.Add(-time.Minute)}}
 			f.Instances = f.Instances[:4]
@@ -339,7 +336,7 @@ ok       etcd           events    the largest database takes 100 MiB of 2.0 GiB 
 ok       etcd           main      a, b, c vote and are healthy, a leads; 1 more may fail
 ok       etcd           main      the largest database takes 100 MiB of 2.0 GiB (5%); defragmenting would free 10 MiB
 ok       repairs        -         no roll has halted, and nothing waits to be repaired
-ok       templates      -         4 groups pinned by number, and no instance older than its template
+ok       templates      -         4 groups, and no instance older than its template
 ok       launches       -         no group fails to launch an instance
 ok       dns            -         2 records there, and none is a placeholder
 unknown  kubernetes     -         nodes, pods and versions are unknown: there is no access to Kubernetes

@@ -1,0 +1,42 @@
+package diff
+
+import (
+	"testing"
+
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/topology"
+)
+
+func TestGuardsCompareWithTheAppliedSpec(t *testing.T) {
+	const cilium, calico = "spec: {networking: {cilium: {}}}", "spec: {networking: {calico: {}}}"
+	for name, c := range map[string]struct {
+		applied, wanted, pending string
+		confirmed, sameNodes     bool
+		want                     condition.Code
+	}{
+		"a setting of the plugin":         {applied: cilium, wanted: "spec: {networking: {cilium: {debug: true}}}"},
+		"another plugin":                  {applied: cilium, wanted: calico, want: condition.NetworkWouldBeCut},
+		"it is confirmed":                 {applied: cilium, wanted: calico, confirmed: true},
+		"with a new load balancer":        {applied: cilium, wanted: calico, pending: "no address yet", want: condition.NetworkWouldBeCut},
+		"the applied spec is lost":        {wanted: calico, want: condition.AppliedSpecUnknown},
+		"it is lost, and no node changes": {wanted: cilium, sameNodes: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			old := kopsTemplate("t3.medium")
+			next := old
+			if !c.sameNodes {
+				next.UserData = "another configuration"
+			}
+			have := newTopology(t, old, group(topology.ControlPlane, old), topology.StoreFile{Path: clusterFile, Content: c.applied, Ownership: topology.Owned})
+			want := newTopology(t, next, group(topology.ControlPlane, next), topology.StoreFile{Path: clusterFile, Content: c.wanted, Pending: c.pending, Ownership: topology.Owned})
+			policy := Policy{ConfirmNetwork: func(from, to string) (string, bool) { return "id", c.confirmed && from == "cilium" && to == "calico" }}
+			var got condition.Code
+			for _, refused := range policy.Between(want, have, nil).Forbidden() {
+				got = refused.Reason.Code
+			}
+			if got != c.want {
+				t.Errorf("refusal = %q, want %q", got, c.want)
+			}
+		})
+	}
+}

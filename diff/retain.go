@@ -1,0 +1,125 @@
+package diff
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/topology"
+)
+
+// maxInlinePolicyBytes is IAM's quota for all inline policies of a role, without white space (IAM User Guide, "IAM and STS
+// character limits").
+const maxInlinePolicyBytes = 10240
+
+// RetainPermissions returns want with one more inline policy on each instance role from which kops removes permissions. The policy
+// keeps them while any group can launch an old template: nodeup 1.35 does not boot without kms:GenerateRandom, which kops 1.36
+// removes. marks are the tags that record rollouts, by group.
+//
+// What the manifests themselves revoke is not retained. It is in other policies, except for iam.allowContainerRegistry.
+func RetainPermissions(want, have topology.Topology, marks map[topology.Ref]topology.Tags) topology.Topology {
+	if !canLaunchOldTemplate(want, have, marks) {
+		return want
+	}
+	for _, role := range topology.Of[topology.IAMRole](want) {
+		current, exists := topology.Find[topology.IAMRole](have, role.Ref())
+		if !exists || !isInstanceRole(role) {
+			continue
+		}
+		policies := inlinePoliciesByName(current)
+		needed := []string{policies[topology.RetainedPolicy]}
+		if writesTemplate(want, have) { // roles are written first, so any later difference is drift
+			needed = append(needed, policies[role.Name])
+		}
+		document := subtractPolicy(needed, inlinePoliciesByName(role)[role.Name])
+		size := len(document) + len(strings.Join(slices.Collect(maps.Values(inlinePoliciesByName(role))), ""))
+		if document == "" || size > maxInlinePolicyBytes-len(document) { // for a moment, the old policy has them too
+			continue
+		}
+		role.InlinePolicies = slices.Insert(slices.Clone(role.InlinePolicies), 0, topology.InlinePolicy{Name: topology.RetainedPolicy, Document: document})
+		want = want.Swap(role.Ref(), role)
+	}
+	return want
+}
+
+func isInstanceRole(role topology.IAMRole) bool {
+	return slices.Contains(instanceRoles(role.Tags[topology.TagCluster]), role.Name)
+}
+
+// canLaunchOldTemplate reports whether a group waits for its new template, or may still roll back.
+func canLaunchOldTemplate(want, have topology.Topology, marks map[topology.Ref]topology.Tags) bool {
+	return slices.ContainsFunc(topology.Of[topology.AutoScalingGroup](want), func(group topology.AutoScalingGroup) bool {
+		current, exists := topology.Find[topology.AutoScalingGroup](have, group.Ref())
+		return exists && (current.Template != group.Template || topology.ParseMarks(marks[group.Ref()]).RolledFrom.IsSet())
+	})
+}
+
+// writesTemplate reports whether a launch template is yet to get new user data, which is what decides how a node boots.
+func writesTemplate(want, have topology.Topology) bool {
+	return slices.ContainsFunc(topology.Of[topology.LaunchTemplate](want), func(template topology.LaunchTemplate) bool {
+		latest, exists := topology.Find[topology.LaunchTemplate](have, template.Ref())
+		return exists && latest.UserData != template.UserData
+	})
+}
+
+// subtractPolicy returns a policy document with what the old documents allow and the new one does not, or "".
+func subtractPolicy(old []string, document string) string {
+	allowed := parseGrants(document)
+	actions := map[grant][]string{} // by resource and condition
+	for _, g := range parseGrants(old...) {
+		isAllowed := slices.ContainsFunc(allowed, func(other grant) bool { return other.covers(g) })
+		if !g.deny && !isAllowed && !strings.HasPrefix(g.action, "ecr:") {
+			scope := grant{resource: g.resource, rest: g.rest}
+			actions[scope] = append(actions[scope], g.action)
+		}
+	}
+	var statements []string
+	for scope, names := range actions {
+		slices.Sort(names)
+		statement := map[string]any{"Effect": "Allow", "Action": slices.Compact(names), "Resource": scope.resource}
+		_ = json.Unmarshal([]byte(scope.rest), &statement) // parseGrants has encoded it
+		statements = append(statements, formatValue(statement))
+	}
+	if len(statements) == 0 {
+		return ""
+	}
+	slices.Sort(statements)
+	return canonicalize(`{"Version":"2012-10-17","Statement":[`+strings.Join(statements, ",")+`]}`, topology.CanonicalPolicy)
+}
+
+// RetainsPermissions reports whether a resource is a role with the policy of [RetainPermissions].
+func RetainsPermissions(r topology.Resource) bool {
+	role, _ := r.(topology.IAMRole)
+	return slices.ContainsFunc(role.InlinePolicies, func(p topology.InlinePolicy) bool { return p.Name == topology.RetainedPolicy })
+}
+
+// noteLostPermissions says when the instance roles lose their permissions, if the plan changes a template.
+func (p *Plan) noteLostPermissions() {
+	if !slices.ContainsFunc(p.Changes, Change.ChangesTemplateVersion) {
+		return
+	}
+	for _, c := range p.Changes {
+		want, _ := c.Want.(topology.IAMRole)
+		have, _ := c.Have.(topology.IAMRole)
+		if c.Effect != InPlace || !isInstanceRole(want) {
+			continue
+		}
+		if RetainsPermissions(want) {
+			p.addNote(c.Ref, "the policy "+topology.RetainedPolicy+" keeps what old nodes need, until no group can launch them")
+		}
+		if lost := listLostPermissions(want, have); len(lost) > 0 {
+			p.Warnings = append(p.Warnings, fmt.Sprintf("%s loses %s at once; if old nodes need that to boot, neither a waiting group nor a rollback can launch one, "+
+				"so remove it in a later commit", c.Ref, printable.JoinFirst(lost, 3, ", ")))
+		}
+	}
+}
+
+func listLostPermissions(want, have topology.IAMRole) []string {
+	after := parseGrants(slices.Collect(maps.Values(inlinePoliciesByName(want)))...)
+	before := parseGrants(slices.Collect(maps.Values(inlinePoliciesByName(have)))...)
+	detached := slices.DeleteFunc(slices.Clone(have.ManagedPolicies), func(arn string) bool { return slices.Contains(want.ManagedPolicies, arn) })
+	return append(lostActions(after, before), detached...)
+}

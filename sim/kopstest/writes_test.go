@@ -1,0 +1,357 @@
+//go:build integration
+
+package kopstest_test
+
+import (
+	"bufio"
+	"context"
+	"flag"
+	"fmt"
+	"log/slog"
+	"maps"
+	"net/netip"
+	"os/exec"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/apply"
+	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/desired/kopsbin"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/sim/awssim"
+	"github.com/quorate/quorate/sim/kopstest"
+	"github.com/quorate/quorate/sim/testprocess"
+	"github.com/quorate/quorate/sync"
+	"github.com/quorate/quorate/sync/access"
+	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/topology"
+)
+
+var (
+	allEdits    = flag.Bool("all-edits", false, "compare the writes of every history, and not only of the first")
+	upgradePath = flag.String("upgrade-path", "", "versions of kops to compare the upgrades of, separated by spaces")
+)
+
+// TestWritesMatchKops gives kops and Quorate the same edits. Their requests and the resulting clusters may differ only as
+// docs/reference/aws-writes.md says.
+func TestWritesMatchKops(t *testing.T) {
+	selected := histories[:1]
+	if *allEdits {
+		selected = histories
+	}
+	if *upgradePath != "" {
+		selected = slices.Concat(selected, upgradeHistories(strings.Fields(*upgradePath)))
+	}
+	page := readWritesPage(t)
+	completed := 0
+	for _, h := range selected {
+		t.Run(h.name, func(t *testing.T) {
+			h.play(t, page)
+			completed++
+		})
+	}
+	if *allEdits && *upgradePath != "" && completed == len(selected) {
+		page.checkCoverage(t)
+	}
+}
+
+// A stage is a cluster between two steps.
+type stage struct {
+	region                 []byte
+	manifest, sshKey, kops string
+}
+
+func (h history) play(t *testing.T, page *writesPage) {
+	w := stage{kops: kopsbin.DefaultVersion}.start(t)
+	createHostedZone(t, w)
+	createDiscoveryBucket(t, w)
+	createExistingResources(t, w, false)
+	s := stage{region: saveRegion(t, w), manifest: generateManifest(t, w, h.flags), kops: kopsbin.DefaultVersion}
+	for i, step := range h.steps {
+		s = s.withEdits(t, step)
+		var next []byte
+		t.Run(step.name, func(t *testing.T) {
+			byKops := s.start(t)
+			step.changeByHand(t, byKops)
+			kopsWrites := recordWrites(byKops, func() { s.applyWithKops(t, byKops, step, i == 0) })
+			next = saveRegion(t, byKops)
+			leftByKops := describeChanges(planFromStore(t, byKops, name).Plan)
+
+			byQuorate := s.start(t)
+			step.changeByHand(t, byQuorate)
+			quorateWrites := recordWrites(byQuorate, func() { s.applyWithQuorate(t, byQuorate, page) })
+			page.compare(t, kopsWrites, quorateWrites, leftByKops)
+			checkSameToKops(t, byKops, byQuorate)
+		})
+		if s.region = next; next == nil {
+			t.FailNow()
+		}
+		for _, r := range h.refusals {
+			if i == 0 {
+				t.Run(string(r.code), func(t *testing.T) { s.checkRefusal(t, r) })
+			}
+		}
+	}
+}
+
+func (s stage) withEdits(t *testing.T, next step) stage {
+	s.manifest = applyEdits(t, s.manifest, next.edits)
+	if next.sshKey != "" {
+		s.sshKey = next.sshKey
+	}
+	if next.kops != "" {
+		s.kops = next.kops
+	}
+	return s
+}
+
+func (s stage) documents() string {
+	if s.sshKey == "" {
+		return s.manifest
+	}
+	return s.manifest + "---\napiVersion: kops.k8s.io/v1alpha2\nkind: SSHCredential\nmetadata: {name: admin, labels: {kops.k8s.io/cluster: " + name + "}}\nspec: {publicKey: " + s.sshKey + "}\n"
+}
+
+func (s step) changeByHand(t *testing.T, w *kopstest.World) {
+	for call := range strings.Lines(s.byHand) {
+		callAWS(t, w, call)
+	}
+}
+
+// start serves a copy of the stage's region. Quorate uses the one that was started last.
+func (s stage) start(t *testing.T) *kopstest.World {
+	t.Helper()
+	w := kopstest.Start(t, awssim.Config{
+		Speed: 1000, Seed: 1, Dir: t.TempDir(), Boot: attachEtcdVolumes,
+		NoForwarding: true, Listens: func(netip.AddrPort) bool { return true },
+	})
+	w.Cluster = name
+	if s.kops != kopsbin.DefaultVersion {
+		w.Program = testprocess.Require(t, "kops-"+s.kops)
+	}
+	if s.region != nil {
+		if err := w.Region.Restore(s.region); err != nil {
+			t.Fatal(err)
+		}
+	}
+	startFakeInternet(t, w)
+	return w
+}
+
+// eventually polls until done returns nil.
+func eventually(t *testing.T, done func() error) {
+	t.Helper()
+	deadline := time.Now().Add(time.Minute)
+	for range time.Tick(20 * time.Millisecond) {
+		err := done()
+		if err == nil {
+			return
+		}
+		if time.Now().After(deadline) {
+			t.Fatal(err)
+		}
+	}
+}
+
+func saveRegion(t *testing.T, w *kopstest.World) (saved []byte) {
+	t.Helper()
+	eventually(t, func() (err error) {
+		saved, err = w.Region.Save()
+		return err
+	})
+	return saved
+}
+
+// idleProcess is the software of an instance that does nothing.
+type idleProcess struct {
+	kill func()
+	done <-chan struct{}
+}
+
+func (p idleProcess) Kill()                 { p.kill() }
+func (p idleProcess) Done() <-chan struct{} { return p.done }
+
+// attachEtcdVolumes is all that an instance must do to be rolled, without access to Kubernetes.
+func attachEtcdVolumes(ctx context.Context, host awssim.Guest) (awssim.Process, error) {
+	for etcd, device := range map[string]string{"main": "/dev/xvdu", "events": "/dev/xvdv"} {
+		attached := topology.RoleOf(host.Tags) != topology.ControlPlane
+		for retry := time.Tick(5 * time.Millisecond); !attached && ctx.Err() == nil; <-retry {
+			for _, v := range host.Volumes(map[string]string{topology.TagEtcdPrefix + etcd: ""}) {
+				_, err := host.Attach(v.ID, device)
+				attached = err == nil
+			}
+		}
+	}
+	running, kill := context.WithCancel(context.Background())
+	return idleProcess{kill, running.Done()}, nil
+}
+
+// healthyEtcd reports a member as healthy if an instance has its volume.
+type healthyEtcd struct{ unknownEtcd }
+
+func (e healthyEtcd) Observe(ctx context.Context, clusters []etcdclient.Cluster) []etcdclient.Report {
+	reports := e.unknownEtcd.Observe(ctx, clusters)
+	for i, c := range clusters {
+		for j, m := range c.Members {
+			if m.Address.IsValid() {
+				reports[i].Members[j].Health = topology.MemberHealthy
+				reports[i].ClusterID = 1
+			}
+		}
+	}
+	return reports
+}
+
+func (s stage) applyWithKops(t *testing.T, w *kopstest.World, step step, isNew bool) {
+	verb := "create"
+	if !isNew {
+		verb = "replace"
+	}
+	if !isNew && step.sshKey != "" {
+		w.Run(t, "delete", "sshpublickey", name)
+	}
+	w.Run(t, verb, "-f", tempFile(t, []byte(s.documents())))
+	if err := updateWithKops(t, w); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// updateWithKops runs kops update cluster. It does not let kops retry a task that cannot succeed, which takes ten minutes.
+func updateWithKops(t *testing.T, w *kopstest.World) error {
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	defer cancel()
+	process := exec.CommandContext(ctx, w.Program, "update", "cluster", name, "--yes", "--prune", "--create-kube-config=false")
+	process.Env = w.Env
+	lines := bufio.NewScanner(must(process.StderrPipe()).of(t))
+	if err := process.Start(); err != nil {
+		t.Fatal(err)
+	}
+	var log []string
+	hasFailed := false
+	for lines.Scan() {
+		log = append(log, lines.Text())
+		hasFailed = hasFailed || strings.Contains(lines.Text(), "error running task")
+		if hasFailed && strings.Contains(lines.Text(), "Continuing to run") {
+			cancel()
+		}
+	}
+	if err := process.Wait(); err != nil {
+		return fmt.Errorf("%w: %s", err, strings.Join(log[max(0, len(log)-4):], "\n"))
+	}
+	return nil
+}
+
+// newOperator returns a function that does one reconcile of quorate apply.
+func (s stage) newOperator(t *testing.T, w *kopstest.World, confirmation string) func() reconcile.Result {
+	annotations := "quorate.dev/allow-downtime: 'true', quorate.dev/cloud-only: 'true', quorate.dev/kops-version: " + s.kops
+	if confirmation != "" {
+		annotations += ", quorate.dev/confirm: " + confirmation
+	}
+	manifest := strings.Replace(s.documents(), "metadata:\n", "metadata:\n    annotations: {"+annotations+"}\n", 1)
+	clusters, problems := desired.Build([]desired.File{{Name: "cluster.yaml", Data: []byte(manifest)}})
+	if len(clusters) != 1 {
+		t.Fatal(problems)
+	}
+	env := access.Environment{Kops: newTopologyBuilder(t, w), Etcd: healthyEtcd{}}
+	service := must(sync.New(sync.Config{Access: access.Config{Environment: env}, Log: slog.New(slog.DiscardHandler)})).of(t)
+	return func() reconcile.Result {
+		session := must(service.OpenSession(t.Context(), clusters[0])).of(t)
+		defer session.Close(t.Context())
+		result := session.Reconcile(t.Context(), clusters[0], "c0ffee", reconcile.Operator{})
+		if result.Err != nil {
+			t.Fatal(result.Err)
+		}
+		return result
+	}
+}
+
+func (s stage) applyWithQuorate(t *testing.T, w *kopstest.World, page *writesPage) {
+	reconcileOnce := s.newOperator(t, w, "")
+	eventually(t, func() error {
+		result := reconcileOnce()
+		page.recordFields(result.Planned.Plan)
+		switch {
+		case result.Report.State() == apply.Failed:
+			t.Fatal(result.Report.Reason())
+		case !result.Status.Applied:
+			return fmt.Errorf("%s\n%.2000s", result.Status.SyncReason(), formatChanges(result))
+		}
+		return nil
+	})
+	if strings.Contains(callAWS(t, w, "iam ListRolePolicies RoleName=masters."+name), topology.RetainedPolicy) {
+		t.Errorf("the policy %s is left", topology.RetainedPolicy)
+	}
+}
+
+// describeChanges lists what Quorate would change in a cluster, apart from replacing instances.
+func describeChanges(plan diff.Plan) (found []difference) {
+	for _, c := range plan.Changes {
+		if len(c.Fields) == 0 {
+			found = append(found, difference{only: "Quorate", name: "state:" + string(c.Ref.Kind) + " " + c.Effect.String(), value: c.Ref.Name})
+		}
+		for _, f := range c.Fields {
+			if f.Path != diff.InstancesField && f.Path != "follows" {
+				found = append(found, difference{only: "Quorate", name: "state:" + string(c.Ref.Kind) + " " + f.Path, value: f.Want})
+			}
+		}
+	}
+	return found
+}
+
+// checkSameToKops fails if kops would change anything in Quorate's cluster that it would not change again in its own.
+func checkSameToKops(t *testing.T, byKops, byQuorate *kopstest.World) {
+	t.Helper()
+	pending := parseKopsChanges(pendingKopsChanges(t, byQuorate))
+	if len(pending) == 0 {
+		return
+	}
+	perpetual := parseKopsChanges(pendingKopsChanges(t, byKops))
+	for field, line := range pending {
+		if perpetual[field] == "" {
+			t.Errorf("kops would change %s in Quorate's cluster: %s", field, line)
+		}
+	}
+}
+
+// parseKopsChanges returns the lines of a preview of kops update cluster, by task and field.
+func parseKopsChanges(preview string) map[string]string {
+	changes := map[string]string{}
+	task := ""
+	for line := range strings.Lines(preview) {
+		indented, isChange := strings.CutPrefix(strings.TrimRight(line, " \t\n"), "  ")
+		switch {
+		case !isChange:
+		case strings.HasPrefix(indented, "\t"):
+			changes[task+" "+strings.TrimSpace(strings.Split(indented, "\t")[1])] += indented
+		default:
+			task = generatedID.ReplaceAllString(indented, "-ID")
+			changes[task] = indented
+		}
+	}
+	return changes
+}
+
+func (s stage) checkRefusal(t *testing.T, r refusal) {
+	s = s.withEdits(t, step{edits: []edit{r.edit}})
+	w := s.start(t)
+	before := readStore(t, w, kopstest.Bucket)
+	var result reconcile.Result
+	written := recordWrites(w, func() { result = s.newOperator(t, w, "")() })
+	delete(written, "ec2:CreateTags") // how long the instance took to become ready
+	if !slices.ContainsFunc(result.Planned.Plan.Forbidden(), func(c diff.Change) bool { return c.Reason.Code == r.code }) {
+		t.Errorf("want the refusal %s, got %s: %s", r.code, result.Hold.Code, result.Hold)
+	}
+	if len(written) > 0 || !maps.Equal(before, readStore(t, w, kopstest.Bucket)) {
+		t.Errorf("the refused edit has changed the state store or AWS: %v", slices.Sorted(maps.Keys(written)))
+	}
+	_, err := w.Try(t, "replace", "-f", tempFile(t, []byte(s.manifest)))
+	if err == nil {
+		err = updateWithKops(t, w)
+	}
+	if (err == nil) == (r.protects == "") {
+		t.Errorf("the table says that the refusal protects %q, but kops returns: %v", r.protects, err)
+	}
+}

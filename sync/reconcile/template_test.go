@@ -1,0 +1,144 @@
+//go:build integration
+
+package reconcile_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
+	"github.com/aws/aws-sdk-go-v2/service/ec2"
+
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/internal/confirm"
+	"github.com/quorate/quorate/sim/awssim"
+	"github.com/quorate/quorate/topology"
+)
+
+// wantAtRest checks that the groups are as kops leaves them.
+func (n *scenario) wantAtRest() {
+	n.Helper()
+	for _, name := range allGroups {
+		if g := actual.GroupOf(n.group(name)); g.Pinned != topology.LatestVersion || len(g.Marks) > 0 {
+			n.Errorf("%s launches version %s and has the tags %v, want $Latest and none", name, g.Pinned, g.Marks)
+		}
+	}
+}
+
+func TestCancelledLaunchesRollBackAndARevertReleasesThePins(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		n := newScenario(t, small)
+		n.wantAtRest()
+		n.sim.region.SetLaunchHook(func(l awssim.Launch) awssim.LaunchOutcome {
+			if l.Version == 2 {
+				return awssim.DiesWhilePending
+			}
+			return awssim.LaunchSucceeds
+		})
+		n.commitManifest(newerImage, "an image with a foreign key")
+		n.until("it has rolled back", time.Hour, n.isHalted)
+		n.wantReported("became unhealthy while waiting")
+		n.wantVersions("1 [1]", "1 [1]", "1 [1]", "1 [1 1 1]")
+
+		n.commitManifest(small, "revert")
+		n.until("the revert is applied", time.Hour, n.isApplied)
+		n.wantAtRest()
+		n.wantVersions("3 [1]", "3 [1]", "3 [1]", "3 [1 1 1]")
+		n.wantQuorum()
+	})
+}
+
+func TestDetachingInstancesCountAsSurge(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		n := newScenario(t, small)
+		n.mustCall(n.AutoScaling.AttachLoadBalancerTargetGroups(t.Context(), &autoscaling.AttachLoadBalancerTargetGroupsInput{
+			AutoScalingGroupName: new(workers), TargetGroupARNs: []string{n.createUnhealthyTargetGroup()},
+		}))
+		n.commitManifest(newerImage, "newer")
+		detaching := map[string]bool{}
+		n.until("it is applied", 4*time.Hour, func() bool {
+			for _, i := range n.group(workers).Instances {
+				if i.LifecycleState == "Detaching" {
+					detaching[*i.InstanceId] = true
+				}
+			}
+			return n.isApplied()
+		})
+		if len(detaching) != 1 {
+			t.Errorf("%d instances were detached with maxSurge 1", len(detaching))
+		}
+		n.wantAtRest()
+	})
+}
+
+func TestAFixReachesTwoDeadNodes(t *testing.T) {
+	t.Parallel()
+	for name, holdVolumes := range map[string]bool{"they hold no volume": false, "they hold their volumes": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			simulate(t, func(t *testing.T) {
+				n := newScenario(t, small)
+				n.sim.region.SetBootHook(failBootsOfVersion(1))
+				for _, group := range allGroups[:2] {
+					volumes := n.volumesOf(n.instanceOf(group))
+					n.terminate(n.instanceOf(group))
+					advance(10 * time.Minute)
+					if holdVolumes {
+						n.mustCall(n.EC2.AttachVolume(t.Context(), &ec2.AttachVolumeInput{VolumeId: &volumes[0], InstanceId: new(n.instanceOf(group)), Device: new("/dev/xvdu")}))
+					}
+				}
+				before := n.controlPlaneInstances()
+				n.commitManifest(large, "a template that boots")
+				if holdVolumes {
+					n.reconcileForMinutes(30)
+					if !slices.Equal(before, n.controlPlaneInstances()) {
+						t.Fatal("an instance with an etcd volume was replaced without quorum or a confirmation")
+					}
+					id := n.awaitRequest(confirm.ReplaceNode)
+					n.wantReported(id)
+					n.commitManifest(withConfirmation(large, id), "confirm")
+				}
+				n.until("all members are up", time.Hour, func() bool { return strings.Contains(n.sim.describeLosses(), "6 of 6") })
+				if n.controlPlaneInstances()[2] != before[2] {
+					t.Error("the last working node was replaced first")
+				}
+				n.until("it is applied", 2*time.Hour, n.isApplied)
+				n.wantVersions("2 [2]", "2 [2]", "2 [2]", "1 [1 1 1]")
+				n.wantAtRest()
+			})
+		})
+	}
+}
+
+func TestARestoreStartsOnlyTheTemplateOfItsCommit(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		n := newScenario(t, small)
+		n.takeBackup()
+		n.commitManifest(withRestoreRequest(large), "ask")
+		confirmed := withConfirmation(n.manifest, n.awaitRequest(confirm.Overwrite))
+		n.sim.region.SetIntercept(func(c awssim.Call) awssim.Outcome {
+			if c.Mutating && c.Operation == "CreateLaunchTemplateVersion" {
+				return awssim.Throttle
+			}
+			return awssim.Proceed
+		})
+		n.commitManifest(confirmed, "confirm")
+		n.reconcileForMinutes(12)
+		n.wantVersions("1 []", "1 []", "1 []", "1 [1 1 1]")
+
+		n.sim.region.SetIntercept(nil)
+		n.commitManifest(annotateCluster(confirmed, "paused", "incident"), "pause")
+		n.reconcileForMinutes(3)
+		n.wantReported("resume the cluster")
+		n.wantVersions("1 []", "1 []", "1 []", "1 [1 1 1]")
+
+		n.commitManifest(confirmed, "resume")
+		n.until("etcd is restored", time.Hour, func() bool { return n.restores > 0 })
+		n.wantVersions("2 [2]", "2 [2]", "2 [2]", "1 [1 1 1]")
+	})
+}
