@@ -6,9 +6,12 @@
 #
 # MODULE and PACKAGE select another program that is built on kops's packages. LDFLAGS are flags for the linker.
 set -euo pipefail
-output=$(realpath -m "$1")
+mkdir -p "$(dirname "$1")"
+output=$(cd "$(dirname "$1")" && pwd)/$(basename "$1")
 version=${2:-}
-mkdir -p "$(dirname "$output")"
+
+# Quorate gives kops the certificate of its proxy in SSL_CERT_FILE, which Go reads on macOS from version 1.27.
+[ "$(uname)" != Darwin ] || export GOTOOLCHAIN=go1.27.3
 
 # kops shares its largest dependencies with Quorate. They keep Go's default flags, so that they are compiled once.
 # The clients of other clouds never run, and compile three times as fast without optimization.

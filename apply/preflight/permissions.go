@@ -428,6 +428,9 @@ func (s *simulation) contextEntries(callerARN, service, region string) []iamtype
 		return iamtypes.ContextEntry{ContextKeyName: &key, ContextKeyType: kind, ContextKeyValues: values}
 	}
 	list := []iamtypes.ContextEntry{entry("aws:PrincipalArn", iamtypes.ContextKeyTypeEnumString, callerARN), entry("aws:RequestedRegion", iamtypes.ContextKeyTypeEnumString, region)}
+	if role, _ := s.resource.(topology.IAMRole); role.PermissionsBoundary != "" {
+		list = append(list, entry("iam:PermissionsBoundary", iamtypes.ContextKeyTypeEnumString, role.PermissionsBoundary))
+	}
 	record, isRecord := s.resource.(topology.DNSRecord)
 	switch {
 	case isRecord:

@@ -78,7 +78,7 @@ func (o s3Path) sibling(names ...string) s3Path {
 
 // put writes an object. If createOnly is true, S3 rejects the write if the object exists.
 func (s *stateStore) put(ctx context.Context, location s3Path, content string, createOnly bool) error {
-	in := &s3.PutObjectInput{Bucket: aws.String(location.bucket), Key: aws.String(location.key), Body: strings.NewReader(content)}
+	in := &s3.PutObjectInput{Bucket: aws.String(location.bucket), Key: aws.String(location.key), Body: strings.NewReader(content), ACL: awsapi.StateACL()}
 	if createOnly {
 		in.IfNoneMatch = aws.String("*")
 	}

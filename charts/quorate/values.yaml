@@ -16,6 +16,9 @@ repository:
   path: ""
   shard: "" # this release's name, if several releases watch different paths; see docs/how-to/shard-a-repository.md
 
+# The kops state store, such as s3://state.example.com. With it, a new pod finds its clusters and repairs nodes while Git is down.
+stateStore: ""
+
 # The kind of Git host, such as github or git, if it cannot be detected from the URL. See docs/how-to/connect-a-git-host.md.
 host:
   kind: ""

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"os"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -27,8 +28,12 @@ func doctorCommand() *cobra.Command {
 		Long: `Check the AWS credentials and their permissions, the state store bucket and the
 expiry of its old versions, the cluster's lease (its lock), the kops version,
 the connections to Kubernetes and etcd, and that planning works. All problems
-are listed at once, each with a remedy. Nothing is changed: write permissions
-are tested with the IAM policy simulator.
+are listed at once, each with a remedy. The cluster is not changed: write
+permissions are tested with the IAM policy simulator.
+
+What an emergency needs is tried for real, unless you give --plan-only: writing
+doctor.json under .quorate/ in the state store, reading an etcd backup and, with
+--repo, pushing refs/notes/quorate-doctor.
 
 If quorate.yaml asks for approvals, it also checks that the branch of --repo
 requires the status quorate/approvals.
@@ -46,12 +51,10 @@ Exits 0 if there are at most warnings, 1 if a check failed or could not run, and
 		return access.New(cfg)
 	}
 	c.Flags().BoolVar(&d.planOnly, "plan-only", false, "check only what quorate plan and quorate run --plan-only need")
-	addGroupedFlags(c, groupGitHost, func(f *pflag.FlagSet) {
-		f.StringVar(&d.repository.Git.URL, "repo", "", "URL of the repository, to check its branch protection")
-		f.StringVar(&d.repository.Git.Branch, "branch", "", "branch that the service follows (default main)")
+	addRepositoryFlags(c, &d.repository)
+	addGroupedFlags(c, groupRepository, func(f *pflag.FlagSet) {
 		f.StringVar(&d.shard, "shard", "", "name of the service, if it is one of several")
 	})
-	addHostFlags(c, &d.repository.Host)
 	cli.AddOutputFlag(c, &d.output, "text", "json")
 	d.runForEachCluster(c, d.diagnoseCluster)
 	return c
@@ -78,6 +81,9 @@ func (d *doctorOptions) diagnoseCluster(ctx context.Context, c *cobra.Command, c
 			Message:  p.String(),
 		})
 	}
+	if d.repository.Git.URL != "" && !d.planOnly {
+		report.Findings = append(report.Findings, d.checkNotes(ctx))
+	}
 	if nearest.HasApprovals() {
 		report.Findings = append(report.Findings, d.checkApprovals(ctx))
 	}
@@ -92,6 +98,19 @@ func (d *doctorOptions) diagnoseCluster(ctx context.Context, c *cobra.Command, c
 		return errProblems
 	}
 	return nil
+}
+
+func (d *doctorOptions) checkNotes(ctx context.Context) findings.Finding {
+	d.repository.Git.Auth.Token = os.Getenv("QUORATE_GIT_TOKEN")
+	if err := sync.PushTestNote(ctx, d.repository); err != nil {
+		return findings.Finding{
+			Check:    "audit-log",
+			Severity: findings.Failure,
+			Message:  err.Error(),
+			Action:   "let these credentials push refs/notes/*; if the host checks addresses, set GIT_COMMITTER_EMAIL",
+		}
+	}
+	return findings.Finding{Check: "audit-log", Severity: findings.OK, Message: "the Git host accepts Quorate's notes"}
 }
 
 // checkApprovals checks that the Git host enforces the approvals. Quorate itself applies whatever is merged.

@@ -6,11 +6,14 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/cli"
 	"github.com/quorate/quorate/internal/permissions"
+	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -19,6 +22,7 @@ type iamPolicyOptions struct {
 	selection
 	plan, apply                   bool
 	dir, account, cluster, region string
+	output                        string
 }
 
 func iamPolicyCommand() *cobra.Command {
@@ -29,14 +33,16 @@ func iamPolicyCommand() *cobra.Command {
 		Short:   "Print the least-privilege IAM policy that Quorate needs",
 		Example: "  quorate iam-policy --apply clusters --account 123456789012 --dir policies",
 		Long: `Print, as JSON, the least-privilege IAM policy that Quorate needs to plan
-(--plan) or to apply changes (--apply). It needs no access to AWS.
+(--plan) or to apply changes (--apply). It asks AWS only for the roles of
+instance profiles that the manifests name.
 
 With paths, the policy is limited to the clusters in those manifests and the
-resources that they reference. Without manifests, limit it with --cluster,
---region and --state-store. Otherwise it covers every cluster in the account.
+resources that they reference. Without manifests, it covers every cluster in
+the state store, or the one that --cluster and --region name.
 
 A managed policy is limited to 6,144 characters, so --apply produces several.
-They are printed one after another, or with --dir written to separate files.`,
+They are printed one after another, or with --dir written to separate files.
+--output cloudformation prints a template of the whole role instead.`,
 		RunE: func(c *cobra.Command, paths []string) error {
 			r.paths = append(paths, *files...)
 			if len(r.paths) > 0 && r.cluster != "" {
@@ -54,6 +60,8 @@ They are printed one after another, or with --dir written to separate files.`,
 	f.StringVar(&r.account, "account", "", "12-digit AWS account ID")
 	f.StringVar(&r.dir, "dir", "", "write the policies to this folder (quorate-plan-1.json and so on) instead of printing them")
 	addStateStoreFlag(c, &r.store)
+	cli.AddOutputFlag(c, &r.output, "json", "cloudformation")
+	c.MarkFlagsMutuallyExclusive("dir", "output")
 	c.MarkFlagsOneRequired("plan", "apply")
 	c.MarkFlagsMutuallyExclusive("plan", "apply")
 	return c
@@ -74,6 +82,13 @@ func (r iamPolicyOptions) run(c *cobra.Command) error {
 	policies, err := buildPolicies(scope)
 	if err != nil {
 		return err
+	}
+	if permissions.CanEscalate(policies) {
+		fmt.Fprintln(c.ErrOrStderr(), "warning: this role can make itself an administrator of the account, by way of the nodes' roles;",
+			"to prevent that, set spec.iam.permissionsBoundary in each cluster, and run this command on the manifests")
+	}
+	if r.output == "cloudformation" {
+		return permissions.WriteCloudFormation(c.OutOrStdout(), policies...)
 	}
 	if r.dir == "" {
 		return permissions.Write(c.OutOrStdout(), policies...)
@@ -97,26 +112,53 @@ func (r iamPolicyOptions) run(c *cobra.Command) error {
 // buildScope returns the clusters and resources that the policy is limited to. They come from the manifests or, if no path is
 // given, from the flags.
 func (r iamPolicyOptions) buildScope(c *cobra.Command) (permissions.Scope, error) {
-	scope := permissions.Scope{Account: r.account}
+	scope := permissions.Scope{Account: r.account, WritesACL: awsapi.StateACL() != ""}
 	if len(r.paths) == 0 {
-		store := strings.TrimSuffix(r.store, "/")
-		if store != "" {
-			store += "/" + cmp.Or(r.cluster, "*")
+		folder := resolveConfigBase(r.store, "", ".", cmp.Or(r.cluster, "*"))
+		if folder == "" {
+			return scope, errPolicyNeedsStore
 		}
-		if r.cluster != "" || r.region != "" || store != "" {
-			scope.Clusters = []permissions.Cluster{{Name: r.cluster, Region: r.region, Folder: store}}
-		}
+		scope.Clusters = []permissions.Cluster{{Name: r.cluster, Region: r.region, Folder: folder}}
 		return scope, nil
 	}
 	clusters, _, err := r.loadClusters(c.Context(), c.ErrOrStderr())
-	for _, c := range clusters {
-		cluster := permissions.Cluster{Name: c.Name, Region: c.Region, Folder: c.ConfigBase, CustomStores: c.CustomStores(), DiscoveryStore: c.DiscoveryStore(), Images: c.Images(), Topology: c.Topology}
-		cluster.Lifecycles = c.Policy.Lifecycles
-		cluster.VerifyBackups = c.Policy.VerifyBackups > 0 || c.Policy.Restore.Text != ""
-		for _, v := range topology.EtcdVolumes(c.Topology) {
-			cluster.BackupStores = append(cluster.BackupStores, c.BackupStore(v.EtcdCluster))
-		}
-		scope.Clusters = append(scope.Clusters, cluster)
+	if err != nil {
+		return scope, err
 	}
-	return scope, err
+	for _, cluster := range clusters {
+		if cluster.ConfigBase == "" {
+			return scope, errPolicyNeedsStore
+		}
+		scope.Clusters = append(scope.Clusters, r.describeCluster(c, cluster))
+	}
+	return scope, nil
+}
+
+var errPolicyNeedsStore = errors.New("name the state store with --state-store or KOPS_STATE_STORE, so that the policy opens no other bucket")
+
+func (r iamPolicyOptions) describeCluster(c *cobra.Command, cluster desired.Cluster) permissions.Cluster {
+	described := permissions.Cluster{
+		Name:           cluster.Name,
+		Region:         cluster.Region,
+		Folder:         cluster.ConfigBase,
+		CustomStores:   cluster.CustomStores(),
+		DiscoveryStore: cluster.DiscoveryStore(),
+		Images:         cluster.Images(),
+		Topology:       cluster.Topology,
+		Lifecycles:     cluster.Policy.Lifecycles,
+		VerifyBackups:  cluster.Policy.VerifyBackups > 0 || cluster.Policy.Restore.Text != "",
+	}
+	for _, v := range topology.EtcdVolumes(cluster.Topology) {
+		described.BackupStores = append(described.BackupStores, cluster.BackupStore(v.EtcdCluster))
+	}
+	if !r.apply {
+		return described
+	}
+	var err error
+	described.ProfileRoles, err = access.New(access.Config{ReadOnly: true}).ReadProfileRoles(c.Context(), cluster)
+	if err != nil {
+		fmt.Fprintf(c.ErrOrStderr(), "warning: %s: iam:PassRole assumes that each instance profile's role has the profile's name; "+
+			"run this command with credentials for the account to get the real roles: %v\n", cluster.Name, explainAWSError(err))
+	}
+	return described
 }

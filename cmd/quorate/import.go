@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/desired/kopsbin"
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/sync/access"
 )
@@ -41,8 +42,8 @@ Exits 1 if the manifests need a correction; the files are still written.`,
 		RunE: func(c *cobra.Command, _ []string) error { return i.run(c.Context(), c) },
 	}
 	f := c.Flags()
-	f.StringVar(&i.store, "state-store", "", "state store: s3://bucket/prefix, or a folder with a copy of one")
-	f.StringVar(&i.name, "cluster", "", "cluster to import (default: list them)")
+	f.StringVar(&i.store, "state-store", "", "state store: s3://bucket/prefix, or a folder with a copy of one (default $KOPS_STATE_STORE)")
+	f.StringVar(&i.name, "cluster", "", "cluster to import (default $KOPS_CLUSTER_NAME; without either, list them)")
 	f.StringVar(&i.dir, "dir", ".", "folder in which to create the cluster's folder")
 	f.StringVar(&i.region, "region", cmp.Or(os.Getenv("AWS_REGION"), "us-east-1"), "region in which to look up the bucket's location")
 	f.BoolVar(&i.force, "force", false, "overwrite existing files that differ")
@@ -74,8 +75,10 @@ func (i importOptions) lifecycleOverrides() (string, error) {
 
 // run imports the cluster or, without --cluster, lists the clusters in the state store.
 func (i importOptions) run(ctx context.Context, c *cobra.Command) error {
+	i.store = cmp.Or(i.store, os.Getenv("KOPS_STATE_STORE"))
+	i.name = cmp.Or(i.name, os.Getenv("KOPS_CLUSTER_NAME"))
 	if i.store == "" {
-		return errors.New("--state-store is required: s3://bucket/prefix, or a folder")
+		return errors.New("--state-store is required: s3://bucket/prefix, or a folder; or set KOPS_STATE_STORE")
 	}
 	overrides, err := i.lifecycleOverrides()
 	if err != nil {
@@ -158,8 +161,15 @@ func (i importOptions) writeAndValidate(c *cobra.Command, cluster kopsstore.Clus
 	if err := printProblems(c, "text", clusters, problems); err != nil {
 		return err
 	}
-	fmt.Fprintf(w, "next: quorate plan %s\n", dir)
+	fmt.Fprintln(w, describeNextStep(dir, findKopsErr))
 	return nil
+}
+
+func describeNextStep(dir string, findKopsErr error) string {
+	if errors.Is(findKopsErr, kopsbin.ErrNotFound) {
+		return "next, to download that kops and verify its checksum: quorate plan " + dir + " --kops-sources download"
+	}
+	return "next: quorate plan " + dir
 }
 
 // writeFiles writes the files into dir. Without --force, it writes nothing if one of them exists with different content.

@@ -7,6 +7,7 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
+	"errors"
 	"fmt"
 	"io"
 	"log"
@@ -52,8 +53,8 @@ func (a *certificateAuthority) issueCertificate(hello *tls.ClientHelloInfo) (*tl
 const maxRequestBytes = 16 << 20
 
 // newProxy returns a function that serves an HTTP proxy on a listener. The proxy makes no outgoing connections: it terminates
-// TLS, and sends every request to the handler.
-func (a *certificateAuthority) newProxy(handler http.Handler) func(net.Listener) {
+// TLS, and sends every request to the handler. It calls abort if kops rejects its certificate.
+func (a *certificateAuthority) newProxy(handler http.Handler, abort func(error)) func(net.Listener) {
 	config := &tls.Config{GetCertificate: a.issueCertificate, CurvePreferences: []tls.CurveID{tls.X25519}, MinVersion: tls.VersionTLS13}
 	return func(listener net.Listener) {
 		tunnels := &tunnelListener{Listener: listener, conns: make(chan net.Conn), closed: make(chan struct{})}
@@ -63,13 +64,29 @@ func (a *certificateAuthority) newProxy(handler http.Handler) func(net.Listener)
 				http.MaxBytesHandler(handler, maxRequestBytes).ServeHTTP(w, r)
 			} else if conn, _, err := http.NewResponseController(w).Hijack(); err == nil {
 				_, _ = io.WriteString(conn, "HTTP/1.1 200 OK\r\n\r\n") // a write error also fails the TLS handshake
-				tunnels.enqueue(tls.Server(conn, config))
+				tunnel := tls.Server(conn, config)
+				if isAlert(tunnel.HandshakeContext(r.Context())) {
+					abort(fmt.Errorf("fetch from %s: %w", r.Host, ErrProxyDistrusted))
+				}
+				tunnels.enqueue(tunnel)
 			}
 		})
 		go server.Serve(tunnels)
 		_ = server.Serve(listener)
 		_ = server.Close()
 	}
+}
+
+// ErrProxyDistrusted means that kops does not accept the certificate of the proxy that answers its requests.
+var ErrProxyDistrusted = errors.New("this kops ignores SSL_CERT_FILE, as one that was built before Go 1.27 does on macOS; " +
+	"in a clone of Quorate, run make bin/kops-VERSION and give --kops-dir bin, or run Quorate in a container: " +
+	`docker run --rm -it -v "$PWD:/src" -v "$HOME/clusters:/clusters" -v "$HOME/.aws:/root/.aws" -e AWS_PROFILE -w /src ` +
+	"golang:1.26 go run ./cmd/quorate plan /clusters --kops-sources download")
+
+// isAlert reports whether the client has ended a TLS handshake with an alert. A client that only hangs up sends none.
+func isAlert(err error) bool {
+	op, ok := errors.AsType[*net.OpError](err)
+	return ok && op.Op == "remote error"
 }
 
 // A tunnelListener hands the connections that were opened with CONNECT back to the server.

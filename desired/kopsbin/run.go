@@ -2,6 +2,7 @@ package kopsbin
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"io/fs"
@@ -103,10 +104,13 @@ func (w *Workspace) runInSandbox(ctx context.Context, limits sandbox.Limits, arg
 		"GOGC=400", // kops lives for seconds, and would spend a fifth of them collecting garbage
 		// On a busy host, Go's preemption signals can interrupt one supervised system call thousands of times in a row, and the
 		// sandbox counts each attempt against its limit on writes.
-		"GODEBUG=asyncpreemptoff=1",
+		// The second setting makes Go 1.27 read SSL_CERT_FILE on macOS, also in a module for an older Go.
+		"GODEBUG=asyncpreemptoff=1,x509sslcertoverrideplatform=1",
 		fmt.Sprint("GOMEMLIMIT=", sandbox.DefaultLimits.Memory/2),
 		fmt.Sprint("GOMAXPROCS=", min(runtime.GOMAXPROCS(0), 4)), // kops cannot read its cgroup's quota
 	}, w.Env...)}
+	ctx, abort := context.WithCancelCause(ctx)
+	defer abort(nil)
 	if w.Network != nil {
 		ca, err := loadAuthority()
 		if err != nil {
@@ -115,14 +119,18 @@ func (w *Workspace) runInSandbox(ctx context.Context, limits sandbox.Limits, arg
 		if err := w.Write(caFile, ca.pem); err != nil {
 			return sandbox.Output{}, err
 		}
-		command.Env = append(command.Env, "SSL_CERT_FILE="+filepath.Join(w.Name(), caFile), "SSL_CERT_DIR="+filepath.Join(w.Name(), "none"))
-		command.Proxy = ca.newProxy(w.Network)
+		caPath := filepath.Join(w.Name(), caFile)
+		command.Env = append(command.Env, "AWS_CA_BUNDLE="+caPath, "SSL_CERT_FILE="+caPath, "SSL_CERT_DIR="+filepath.Join(w.Name(), "none"))
+		command.Proxy = ca.newProxy(w.Network, abort)
 		command.Resolver = answerDNS
 	}
 	if len(args) > 0 && runCounts[args[0]] != nil {
 		runCounts[args[0]].Add(1)
 	}
 	out, err := sandbox.Run(ctx, command)
+	if cause := context.Cause(ctx); errors.Is(cause, ErrProxyDistrusted) {
+		err = cause
+	}
 	if err != nil {
 		return out, fmt.Errorf("run %s: %w", strings.TrimSpace("kops "+w.binary.Version), err)
 	}

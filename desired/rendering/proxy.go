@@ -3,6 +3,7 @@ package rendering
 import (
 	"context"
 	"encoding/xml"
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -76,6 +77,9 @@ func (p *proxy) runKops(ctx context.Context, w *kopsbin.Workspace, args ...strin
 	}
 	if download := p.firstFailedDownload(); err != nil && download != nil && missingChecksum.MatchString(err.Error()) {
 		return download // kops's error omits the cause, and the manifests may be valid
+	}
+	if err != nil && strings.Contains(err.Error(), "error doing DNS lookup for NS records") {
+		return errors.New("kops runs without a sandbox on this host, and so needs working DNS: " + err.Error())
 	}
 	return err
 }

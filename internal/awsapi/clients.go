@@ -5,6 +5,8 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"os"
+	"strings"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -130,6 +132,11 @@ func Load(ctx context.Context, o Options) (Clients, error) {
 		STS:         sts.NewFromConfig(cfg),
 	}
 	return *o.clients, nil
+}
+
+// StateACL returns the canned ACL for every write to a state store, or "". As in kops, it comes from KOPS_STATE_S3_ACL.
+func StateACL() s3types.ObjectCannedACL {
+	return s3types.ObjectCannedACL(strings.TrimSpace(os.Getenv("KOPS_STATE_S3_ACL")))
 }
 
 // usePathStyle puts the bucket name in the URL's path if the user has set a custom endpoint. A bucket name with dots would

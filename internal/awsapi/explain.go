@@ -3,6 +3,8 @@ package awsapi
 import (
 	"cmp"
 	"errors"
+	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -23,17 +25,16 @@ func Explain(err error) string { return Reason(err).String() }
 // serious cause and says how many others there are. Unrecognized errors are quoted.
 func Reason(err error) condition.Condition {
 	var reasons []rankedReason
-	var deniedActions []string
+	var denials []error
 	for _, e := range splitJoinedErrors(err) {
-		if action, is := DeniedAction(e); is {
-			deniedActions = append(deniedActions, action)
+		if _, is := DeniedAction(e); is {
+			denials = append(denials, e)
 			continue
 		}
 		reasons = append(reasons, explainError(e))
 	}
-	slices.Sort(deniedActions)
-	if deniedActions = slices.Compact(deniedActions); len(deniedActions) > 0 {
-		reasons = append(reasons, rankedReason{rankDenied, condition.Of(condition.AccessDenied, "actions", strings.Join(deniedActions, ", "), "how", AccessDeniedRemedy(deniedActions...))})
+	if len(denials) > 0 {
+		reasons = append(reasons, rankedReason{rankDenied, explainDenials(denials)})
 	}
 	slices.SortFunc(reasons, func(a, b rankedReason) int {
 		return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(a.String(), b.String()))
@@ -144,4 +145,37 @@ func splitJoinedErrors(err error) []error {
 		}
 	}
 	return []error{err}
+}
+
+var (
+	// deniedResource matches IAM's own wording, or the URL that the caller has added, because S3 tells other accounts nothing.
+	deniedResource = regexp.MustCompile(`on resource: "?(arn:[^\s"]+)|(s3://[^\s:]+)`)
+	// secretObject matches what only the policy for applying may read.
+	secretObject = regexp.MustCompile(`/private/|/secrets/|/etcd\.backup\.gz$|/_etcd_backup\.meta$`)
+)
+
+// explainDenials names each denied action once, with the first resource that it was denied on.
+func explainDenials(denials []error) condition.Condition {
+	resources := map[string]string{}
+	for _, err := range denials {
+		action, _ := DeniedAction(err)
+		if resources[action] != "" {
+			continue
+		}
+		resources[action] = ""
+		if match := deniedResource.FindStringSubmatch(err.Error()); match != nil {
+			resources[action] = " on " + match[1] + match[2]
+		}
+	}
+	actions := slices.Sorted(maps.Keys(resources))
+	remedy := AccessDeniedRemedy(actions...)
+	if secretObject.MatchString(resources["s3:GetObject"]) {
+		remedy = "grant what quorate iam-policy --apply prints"
+	}
+	var described []string
+	for _, action := range actions {
+		described = append(described, action+resources[action])
+	}
+	text := condition.Long{Whole: strings.Join(described, ", "), Short: strings.Join(actions, ", ")}
+	return condition.Of(condition.AccessDenied, "actions", text, "how", remedy)
 }

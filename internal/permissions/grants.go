@@ -47,6 +47,55 @@ func serviceARNs(service string, names func(Cluster) []string) func(Scope) []str
 	return func(s Scope) []string { return s.collectFromClusters(s.arnBuilder(service, names)) }
 }
 
+// ofAnyAccount returns the ARNs with a wildcard for the account. AWS checks a shared subnet under its owner's ARN, and its ID is
+// unique without that.
+func ofAnyAccount(arns func(Scope) []string) func(Scope) []string {
+	return func(s Scope) []string {
+		s.Account = ""
+		return arns(s)
+	}
+}
+
+// roleARNs returns patterns for the roles of the clusters that have a permissions boundary, or of those that have none.
+func roleARNs(bounded bool) func(Scope) []string {
+	return serviceARNs("iam", func(c Cluster) (names []string) {
+		if (c.Boundary() != "") != bounded {
+			return nil
+		}
+		for _, role := range c.roleNames() {
+			names = append(names, "role/"+role)
+		}
+		return names
+	})
+}
+
+func requireBoundary(s Scope) Conditions {
+	boundaries := s.collectFromClusters(func(c Cluster) []string { return strings.Fields(c.Boundary()) })
+	return Conditions{"StringEquals": {"iam:PermissionsBoundary": boundaries}}
+}
+
+// empoweringActions decide what a role may do, and who may assume it.
+const empoweringActions = "iam:AttachRolePolicy iam:CreateRole iam:PutRolePermissionsBoundary iam:PutRolePolicy iam:UpdateAssumeRolePolicy"
+
+var writtenStateARNs = joinARNs(
+	stateStoreARNs([]string{"*"}, []string{"*"}),
+	serviceARNs("s3", Cluster.secretStores),
+	serviceARNs("s3", func(c Cluster) []string { return c.externalObjects("cluster-spec") }),
+)
+
+var serviceStateARNs = serviceARNs("s3", func(c Cluster) []string {
+	_, quorateFolder := c.stateFolders()
+	return []string{path.Join(path.Dir(quorateFolder), "services/*")}
+})
+
+// aclARNs returns all that is written with an ACL, for which S3 checks a second action.
+func aclARNs(s Scope) []string {
+	if !s.WritesACL {
+		return nil
+	}
+	return joinARNs(writtenStateARNs, serviceStateARNs, serviceARNs("s3", Cluster.restoreCommands))(s)
+}
+
 // fixedNames returns a function that gives the same resource names for every cluster.
 func fixedNames(names ...string) func(Cluster) []string {
 	return func(Cluster) []string { return names }
@@ -132,7 +181,7 @@ var planGrants = []grant{
 		return bucketsOf(slices.Concat(c.externalObjects("cluster-*"), c.secretStores(), []string{folder}))
 	})},
 	{sid: "ReadState", actions: "s3:GetObject", resources: stateStoreARNs([]string{
-		"addons/*", "backups/etcd/*/control/etcd-cluster-*", "cluster*", "config", "igconfig/*", "instancegroup/*", "kops-version.txt", "manifests/*",
+		"addons/*", "backups/etcd/*/control/etcd-cluster-*", "cluster*.spec", "clusteraddons/*", "config", "igconfig/*", "instancegroup/*", "kops-version.txt", "manifests/*",
 		"pki/issued/*", "pki/ssh/public/*",
 	}, []string{"drift.json", "identity.json", "lease.json", "pause.json", "pki/*", "rendering.json", "restore.json", "rollout.json", "settings.json", "status.json"})},
 	{sid: "ReadLeader", actions: "s3:GetObject", resources: serviceARNs("s3", func(c Cluster) []string {
@@ -199,14 +248,14 @@ var applyGrants = []grant{
 	// Auto Scaling checks that the creator of a group may start its instances.
 	{sid: "StartInstances", actions: "ec2:RunInstances", resources: serviceARNs("ec2",
 		fixedNames("image/*", "key-pair/*", "network-interface/*", "snapshot/*", "spot-instances-request/*"))},
-	{sid: "StartInWhatIsGiven", actions: "ec2:RunInstances", resources: serviceARNs("ec2", func(c Cluster) []string {
+	{sid: "StartInWhatIsGiven", actions: "ec2:RunInstances", resources: ofAnyAccount(serviceARNs("ec2", func(c Cluster) []string {
 		return append(c.sharedResources("subnet", "subnet"), c.sharedResources("sg", "security-group")...)
-	})},
-	{sid: "BuildInWhatIsGiven", resources: serviceARNs("ec2", func(c Cluster) []string {
+	}))},
+	{sid: "BuildInWhatIsGiven", resources: ofAnyAccount(serviceARNs("ec2", func(c Cluster) []string {
 		return append(append(c.sharedResources("vpc", "vpc"), c.sharedResources("subnet", "subnet")...), c.sharedResources("eipalloc", "elastic-ip")...)
-	}), actions: `ec2:AssociateRouteTable ec2:CreateEgressOnlyInternetGateway ec2:CreateNatGateway ec2:CreateRouteTable ec2:CreateSecurityGroup ec2:CreateSubnet`},
+	})), actions: `ec2:AssociateRouteTable ec2:CreateEgressOnlyInternetGateway ec2:CreateNatGateway ec2:CreateRouteTable ec2:CreateSecurityGroup ec2:CreateSubnet`},
 	// Kubernetes finds subnets by their tags. On shared subnets the role may write only these tag keys.
-	{sid: "TagWhatIsGiven", actions: "ec2:CreateTags", resources: serviceARNs("ec2", func(c Cluster) []string { return c.sharedResources("subnet", "subnet") }), conditions: func(Scope) Conditions {
+	{sid: "TagWhatIsGiven", actions: "ec2:CreateTags", resources: ofAnyAccount(serviceARNs("ec2", func(c Cluster) []string { return c.sharedResources("subnet", "subnet") })), conditions: func(Scope) Conditions {
 		return Conditions{"ForAllValues:StringLike": {"aws:TagKeys": {"SubnetType", "kubernetes.io/cluster/*", "kubernetes.io/role/*"}}}
 	}},
 	{sid: "ChangeRoles", resources: serviceARNs("iam", func(c Cluster) []string {
@@ -226,22 +275,24 @@ var applyGrants = []grant{
 		}
 		return names
 	}), actions: `
-		iam:AddClientIDToOpenIDConnectProvider iam:AddRoleToInstanceProfile iam:AttachRolePolicy iam:CreateInstanceProfile iam:CreateOpenIDConnectProvider
-		iam:CreateRole iam:DeleteInstanceProfile iam:DeleteOpenIDConnectProvider iam:DeleteRole iam:DeleteRolePermissionsBoundary iam:DeleteRolePolicy
-		iam:DetachRolePolicy iam:PutRolePermissionsBoundary iam:PutRolePolicy iam:RemoveClientIDFromOpenIDConnectProvider
+		iam:AddClientIDToOpenIDConnectProvider iam:AddRoleToInstanceProfile iam:CreateInstanceProfile iam:CreateOpenIDConnectProvider
+		iam:DeleteInstanceProfile iam:DeleteOpenIDConnectProvider iam:DeleteRole iam:DeleteRolePolicy
+		iam:DetachRolePolicy iam:RemoveClientIDFromOpenIDConnectProvider
 		iam:RemoveRoleFromInstanceProfile iam:TagInstanceProfile iam:TagOpenIDConnectProvider iam:TagRole iam:UntagInstanceProfile
-		iam:UntagOpenIDConnectProvider iam:UntagRole iam:UpdateAssumeRolePolicy iam:UpdateOpenIDConnectProviderThumbprint`},
+		iam:UntagOpenIDConnectProvider iam:UntagRole iam:UpdateOpenIDConnectProviderThumbprint`},
+	{sid: "GrantWithinBoundary", actions: empoweringActions, resources: roleARNs(true), conditions: requireBoundary},
+	{sid: "GrantAnything", actions: empoweringActions + " iam:DeleteRolePermissionsBoundary", resources: roleARNs(false)},
 	{sid: "GiveInstancesTheirRoles", actions: "iam:PassRole", resources: serviceARNs("iam", func(c Cluster) []string {
 		names := c.roleNames()
 		for _, p := range topology.Of[topology.InstanceProfile](c.Topology) {
-			if topology.OwnershipOf(p) == topology.Shared { // a profile's role usually has the same name
+			if topology.OwnershipOf(p) == topology.Shared && c.ProfileRoles == nil { // a profile's role usually has the same name
 				names = append(names, p.Name)
 			}
 		}
 		for i := range names {
 			names[i] = "role/" + names[i]
 		}
-		return names
+		return append(names, c.ProfileRoles...)
 	}), conditions: func(Scope) Conditions {
 		return Conditions{"StringLike": {"iam:PassedToService": {"ec2.amazonaws.com*"}}}
 	}},
@@ -276,17 +327,16 @@ var applyGrants = []grant{
 		return Conditions{"ForAllValues:StringLike": {"route53:ChangeResourceRecordSetsNormalizedRecordNames": names}}
 	}},
 	{sid: "ChangeWhoSeesNames", actions: "route53:AssociateVPCWithHostedZone route53:DisassociateVPCFromHostedZone", resources: serviceARNs("route53", fixedNames("hostedzone/*"))},
-	{sid: "WriteState", actions: "s3:PutObject", resources: joinARNs(stateStoreARNs([]string{"*"}, []string{"*"}), serviceARNs("s3", Cluster.secretStores), serviceARNs("s3", func(c Cluster) []string { return c.externalObjects("cluster-spec") }))},
+	{sid: "WriteState", actions: "s3:PutObject", resources: writtenStateARNs},
+	{sid: "SetStateACL", actions: "s3:PutObjectAcl", resources: aclARNs},
 	{sid: "WriteRestoreCommands", actions: "s3:PutObject", resources: serviceARNs("s3", Cluster.restoreCommands)},
 	{sid: "KeepIssuerPublic", actions: "s3:GetObjectAcl s3:PutObjectAcl", resources: serviceARNs("s3", Cluster.discoveryObjects)},
 	{sid: "ReadKeys", actions: "s3:GetObject", resources: stateStoreARNs([]string{"pki/private/*", topology.CiliumPassword, topology.EncryptionConfig}, []string{"*"})},
+	// A restore needs the backups. They show nothing that the CA keys do not open anyway.
 	{sid: "ReadBackups", actions: "s3:GetObject", resources: serviceARNs("s3", Cluster.backupObjects)},
 	{sid: "RemoveState", actions: "s3:DeleteObject", resources: stateStoreARNs([]string{"instancegroup/*", "pki/ssh/public/*"}, nil)},
 	// Quorate processes that watch the same repository elect their leader and share its state in this folder.
-	{sid: "LeadServices", actions: "s3:GetObject s3:PutObject", resources: serviceARNs("s3", func(c Cluster) []string {
-		_, quorateFolder := c.stateFolders()
-		return []string{path.Join(path.Dir(quorateFolder), "services/*")}
-	})},
+	{sid: "LeadServices", actions: "s3:GetObject s3:PutObject", resources: serviceStateARNs},
 	{sid: "EncryptVolumes", actions: "kms:CreateGrant kms:Decrypt kms:DescribeKey kms:GenerateDataKeyWithoutPlaintext",
 		resources: serviceARNs("kms", Cluster.kmsKeys), conditions: func(Scope) Conditions {
 			return Conditions{"StringLike": {"kms:ViaService": {"ec2.*"}}}

@@ -53,6 +53,18 @@ func Apply(s Scope) ([]Document, error) {
 	return append(plan, more...), err
 }
 
+// CanEscalate reports whether the policies let their role give any permission to a role that it can then assume.
+func CanEscalate(documents []Document) bool {
+	for _, d := range documents {
+		for _, s := range d.Statement {
+			if s.Condition == nil && slices.Contains(s.Action, "iam:PutRolePolicy") {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // Write writes the documents as JSON, one after another.
 func Write(w io.Writer, documents ...Document) error {
 	encoder := json.NewEncoder(w)

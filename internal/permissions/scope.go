@@ -14,6 +14,8 @@ import (
 type Scope struct {
 	Account  string
 	Clusters []Cluster
+	// WritesACL is set if the state store is written with KOPS_STATE_S3_ACL.
+	WritesACL bool
 }
 
 // Cluster describes a cluster for which a policy is generated. Fields that are unknown may be empty.
@@ -26,7 +28,9 @@ type Cluster struct {
 	CustomStores map[string]string
 	// BackupStores are the URLs of the etcd clusters' backup stores.
 	BackupStores []string
-	// VerifyBackups lets the role that applies read the backups, which hold all Secrets.
+	// ProfileRoles are the ARNs of the roles in the instance profiles that the manifests name. It is nil if they are unknown.
+	ProfileRoles []string
+	// VerifyBackups lets the role that plans read the results of backup verifications.
 	VerifyBackups bool
 	// DiscoveryStore is the URL of the OIDC discovery documents of the service account issuer, if the cluster has one.
 	DiscoveryStore string
@@ -62,7 +66,7 @@ func (s Scope) regions() []string {
 }
 
 // arnBuilder returns a function that turns a cluster's resource names into ARNs of the service. An unknown region or account
-// becomes "*". Both are omitted where the service's ARNs do not have them.
+// becomes "*". Both are omitted where the service's ARNs do not have them. A name that is an ARN stays as it is.
 func (s Scope) arnBuilder(service string, names func(Cluster) []string) func(Cluster) []string {
 	return func(c Cluster) []string {
 		region := cmp.Or(c.Region, "*")
@@ -76,6 +80,10 @@ func (s Scope) arnBuilder(service string, names func(Cluster) []string) func(Clu
 		}
 		var arns []string
 		for _, name := range names(c) {
+			if strings.HasPrefix(name, "arn:") {
+				arns = append(arns, name)
+				continue
+			}
 			owner := account
 			if s.Account != "" && hasNoAccountInARN(service, name) {
 				owner = ""
@@ -103,6 +111,16 @@ func patternAndUnmatched(pattern string, names ...string) []string {
 	head, tail, _ := strings.Cut(pattern, "*")
 	covered := func(name string) bool { return strings.HasPrefix(name, head) && strings.HasSuffix(name, tail) }
 	return append([]string{pattern}, slices.DeleteFunc(names, covered)...)
+}
+
+// Boundary returns the ARN of the permissions boundary of the cluster's roles, or "".
+func (c Cluster) Boundary() string {
+	for _, r := range topology.Of[topology.IAMRole](c.Topology) {
+		if r.PermissionsBoundary != "" {
+			return r.PermissionsBoundary
+		}
+	}
+	return ""
 }
 
 // roleNames returns a pattern for the cluster's IAM roles, which usually also matches its instance profiles. It adds the names
@@ -138,7 +156,7 @@ func (c Cluster) sharedResources(prefix, resourceType string) []string {
 	return found
 }
 
-// kmsKeys returns "key/ID" for each KMS key that encrypts a volume. IAM cannot refer to a key by its alias, so an alias gives
+// kmsKeys returns the ARN or "key/ID" of each KMS key that encrypts a volume. IAM cannot refer to a key by its alias, so an alias gives
 // "key/*".
 func (c Cluster) kmsKeys() []string {
 	if c.Topology.Len() == 0 {
@@ -146,12 +164,12 @@ func (c Cluster) kmsKeys() []string {
 	}
 	var keys []string
 	add := func(key string) {
-		_, idFromARN, _ := strings.Cut(key, "key/")
+		owner, _, isAlias := strings.Cut(key, "alias/")
 		switch {
-		case idFromARN != "":
-			keys = append(keys, "key/"+idFromARN)
-		case strings.Contains(key, "alias/"):
-			keys = append(keys, "key/*")
+		case isAlias:
+			keys = append(keys, owner+"key/*")
+		case strings.HasPrefix(key, "arn:"):
+			keys = append(keys, key)
 		case key != "":
 			keys = append(keys, "key/"+key)
 		}
@@ -244,12 +262,16 @@ func (c Cluster) externalObjects(control string) []string {
 	return names
 }
 
-// backupObjects returns patterns for etcd-manager's backups, or none unless VerifyBackups is set.
+// backupObjects returns patterns for etcd-manager's backups. Without manifests, they are for kops's default location.
 func (c Cluster) backupObjects() (names []string) {
-	for _, store := range c.BackupStores {
-		if folder := strings.TrimPrefix(store, "s3://"); c.VerifyBackups {
-			names = append(names, path.Join(folder, "*/etcd.backup.gz"), path.Join(folder, "*/_etcd_backup.meta"))
-		}
+	stores := c.BackupStores
+	if len(stores) == 0 {
+		folder, _ := c.stateFolders()
+		stores = []string{folder + "/backups/etcd"}
+	}
+	for _, store := range stores {
+		folder := strings.TrimPrefix(store, "s3://")
+		names = append(names, path.Join(folder, "*/etcd.backup.gz"), path.Join(folder, "*/_etcd_backup.meta"))
 	}
 	return names
 }

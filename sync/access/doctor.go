@@ -45,7 +45,7 @@ type doctor struct {
 }
 
 // Diagnose implements quorate doctor. It checks that this process could manage the cluster or, with planOnly, plan for it. It
-// changes nothing. Every check returns at least one finding, and every failure has a suggested action.
+// writes only [probeFile]. Every failure has a suggested action.
 func (p *Provider) Diagnose(ctx context.Context, cluster desired.Cluster, planOnly bool) []findings.Finding {
 	d := &doctor{Provider: p, cluster: cluster, planOnly: planOnly}
 	all := runCheck(ctx, "credentials", requestCheckTimeout, d.checkCredentials)
@@ -57,6 +57,8 @@ func (p *Provider) Diagnose(ctx context.Context, cluster desired.Cluster, planOn
 		{"permissions", kopsCheckTimeout, d.checkPermissions},
 		{"bucket", requestCheckTimeout, d.checkBucket},
 		{"lease", requestCheckTimeout, d.checkLease},
+		{"state", requestCheckTimeout, d.checkStateWrite},
+		{"backups", requestCheckTimeout, d.checkBackupRead},
 		{"versioning", requestCheckTimeout, d.checkVersioning},
 		{"kops", kopsCheckTimeout, d.checkKops},
 		{"sandbox", requestCheckTimeout, checkSandbox},
@@ -227,11 +229,7 @@ func (d *doctor) checkLease(ctx context.Context) []findings.Finding {
 		found = append(found, newFinding(findings.OK, fmt.Sprintf("the last service followed %s, at commit %.10s", strings.Join(strings.Fields(record.Source), " "), record.Commit),
 			"only to move to a repository without that commit: stop that service, and run: aws s3 rm "+url)...)
 	}
-	if d.planOnly {
-		return found
-	}
-	writes, err := preflight.CheckObjectWrite(ctx, d.aws.reader, url)
-	return append(found, reportWrites(writes, err, "IAM allows writing it")...)
+	return found
 }
 
 // checkKops checks that the kops version that the cluster needs is available.

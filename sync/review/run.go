@@ -101,6 +101,11 @@ func (s *Service) processItem(ctx context.Context, item workItem) (retry bool) {
 	if item.mergeGroup != "" {
 		return s.reviewMergeGroup(ctx, item.mergeGroup)
 	}
+	polled, wasPolled := s.polled[item.number]
+	delete(s.polled, item.number)
+	if _, hasNews := s.notified.Load(item); wasPolled && !hasNews {
+		return s.runReview(ctx, polled)
+	}
 	open, err := s.listOpenPulls(ctx)
 	pr, isOpen := open[item.number]
 	switch {

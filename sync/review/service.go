@@ -32,7 +32,9 @@ type Service struct {
 	// workLock is a mutex, in the form of a channel, that guards the fields below. See [Service.Run].
 	workLock chan struct{}
 	// running holds the reviews in progress, by pull request number.
-	running  map[int]*runningReview
+	running map[int]*runningReview
+	// polled holds the pull requests that the last poll has queued, so that their reviews need not list all of them again.
+	polled   map[int]host.PullRequest
 	pulls    map[int]*pullState
 	progress *progressCommenter
 	// mergeGroups holds the entries of the branch's merge queue, by ref.
@@ -118,11 +120,13 @@ func (s *Service) listOpenPulls(ctx context.Context) (map[int]host.PullRequest, 
 func (s *Service) enqueueChangedPulls(ctx context.Context, open map[int]host.PullRequest) {
 	s.finishClosedPulls(ctx, open)
 	s.unwatchClusters()
+	s.polled = map[int]host.PullRequest{}
 	for number, pr := range open {
 		if s.deferPoll(number) {
 			continue
 		}
 		if s.needsReview(ctx, pr) {
+			s.polled[number] = pr
 			s.queue.Add(workItem{number: number})
 		}
 	}

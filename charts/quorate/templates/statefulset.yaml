@@ -47,6 +47,9 @@ spec:
             - run
             {{- include "quorate.repository" . | nindent 12 }}
             - --cache-dir=/var/lib/quorate
+            {{- with .Values.stateStore }}
+            - {{ printf "--state-store=%s" . | quote }}
+            {{- end }}
             {{- if .Values.planOnly }}
             - --plan-only
             {{- end }}

@@ -1,10 +1,12 @@
 package gitrepo
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"time"
 
 	gitconfig "github.com/go-git/go-git/v5/config"
@@ -14,11 +16,15 @@ import (
 	"github.com/go-git/go-git/v5/storage/transactional"
 )
 
-// The author and committer of the commits that Quorate makes.
-const (
-	committerName  = "Quorate"
-	committerEmail = "quorate@localhost"
-)
+// signatureOf returns the AUTHOR or the COMMITTER of Quorate's commits. It reads Git's own variables, because a host may accept only
+// some addresses.
+func signatureOf(role string) object.Signature {
+	return object.Signature{
+		Name:  cmp.Or(os.Getenv("GIT_"+role+"_NAME"), os.Getenv("GIT_COMMITTER_NAME"), "Quorate"),
+		Email: cmp.Or(os.Getenv("GIT_"+role+"_EMAIL"), os.Getenv("GIT_COMMITTER_EMAIL"), "quorate@localhost"),
+		When:  time.Now(),
+	}
+}
 
 // noteAttempts is how often a push is tried while other writers keep moving the ref.
 const noteAttempts = 8
@@ -45,10 +51,11 @@ func (r *Repo) WriteNotes(ctx context.Context, ref string, change func(*Notes) e
 	}
 	for attempt := 1; ; attempt++ {
 		err := r.writeNotesOnce(ctx, name, change)
+		mayBeRace := errors.Is(err, errConcurrentUpdate) || errors.Is(err, errPushRefused)
 		switch {
 		case err == nil:
 			return nil
-		case !errors.Is(err, errConcurrentUpdate) || attempt == noteAttempts:
+		case !mayBeRace || attempt == noteAttempts:
 			r.corrupt = r.corrupt || errors.Is(err, ErrCorrupt)
 			return fmt.Errorf("write %s of %s: %w", ref, r, err)
 		}
@@ -135,8 +142,7 @@ func listNewObjects(fresh *memory.Storage, hash plumbing.Hash) (objects []plumbi
 
 // writeCommit stores a commit of the current notes tree. parent is zero for the first commit of the ref.
 func (n *Notes) writeCommit(parent plumbing.Hash) (plumbing.Hash, error) {
-	by := object.Signature{Name: committerName, Email: committerEmail, When: time.Now()}
-	c := &object.Commit{Author: by, Committer: by, TreeHash: n.root, Message: "Notes added by Quorate\n"}
+	c := &object.Commit{Author: signatureOf("AUTHOR"), Committer: signatureOf("COMMITTER"), TreeHash: n.root, Message: "Notes added by Quorate\n"}
 	if !parent.IsZero() {
 		c.ParentHashes = []plumbing.Hash{parent}
 	}

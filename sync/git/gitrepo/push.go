@@ -5,17 +5,37 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/go-git/go-git/v5/plumbing"
 	"github.com/go-git/go-git/v5/plumbing/format/packfile"
 	"github.com/go-git/go-git/v5/plumbing/protocol/packp"
+	"github.com/go-git/go-git/v5/plumbing/protocol/packp/capability"
 	"github.com/go-git/go-git/v5/plumbing/storer"
 	"github.com/go-git/go-git/v5/plumbing/transport"
 	"github.com/go-git/go-git/v5/plumbing/transport/client"
+
+	"github.com/quorate/quorate/internal/printable"
 )
 
-// errConcurrentUpdate means that another writer moved the ref, or may have. The caller should read it again and retry.
+// errConcurrentUpdate means that another writer moved the ref. The caller should read it again and retry.
 var errConcurrentUpdate = errors.New("another writer was faster")
+
+// errPushRefused is followed by the host's own words. The protocol does not tell a push rule from a lost race.
+var errPushRefused = errors.New("the Git host refused the push")
+
+// maxHostMessage limits, in characters, what is shown of a host's hooks.
+const maxHostMessage = 300
+
+// A hostMessage keeps the beginning of what the host prints during a push.
+type hostMessage struct{ text []byte }
+
+func (m *hostMessage) Write(p []byte) (int, error) {
+	if len(m.text) < maxHostMessage {
+		m.text = append(m.text, p...)
+	}
+	return len(p), nil
+}
 
 // pushSession is one session with the remote's receive-pack. It replaces go-git's Remote.Push, which walks the whole history
 // to find new objects. Callers here already know which objects they created.
@@ -48,18 +68,23 @@ func (r *Repo) openPush(ctx context.Context) (*pushSession, error) {
 	return &pushSession{s, adv}, nil
 }
 
-// compareAndSwapRef moves a remote ref from old to next, and sends the given objects of store. It returns errConcurrentUpdate
+// compareAndSwapRef moves a remote ref from old to next, and sends the given objects of store. It returns errPushRefused
 // if the remote refuses, as it does when the ref is no longer at old.
 func (s *pushSession) compareAndSwapRef(ctx context.Context, name plumbing.ReferenceName, old, next plumbing.Hash, store storer.EncodedObjectStorer, objects []plumbing.Hash) error {
 	req := packp.NewReferenceUpdateRequestFromCapabilities(s.advertised.Capabilities)
 	req.Commands = []*packp.Command{{Name: name, Old: old, New: next}}
+	var message hostMessage
+	if s.advertised.Capabilities.Supports(capability.Sideband64k) && req.Capabilities.Set(capability.Sideband64k) == nil {
+		req.Progress = &message
+	}
 	pr := encodePack(store, objects)
 	req.Packfile = pr
 	report, err := s.session.ReceivePack(ctx, req)
 	// A refused push leaves the encoder blocked unless its reader goes away.
 	pr.CloseWithError(io.ErrClosedPipe)
 	if report != nil && report.Error() != nil {
-		return fmt.Errorf("%w: %w", errConcurrentUpdate, report.Error())
+		words := strings.Fields(fmt.Sprintf("%s (%v)", message.text, report.Error()))
+		return fmt.Errorf("%w: %s", errPushRefused, printable.Shorten(strings.Join(words, " "), maxHostMessage))
 	}
 	if err != nil {
 		return classifyError(ctx, err)

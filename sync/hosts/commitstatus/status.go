@@ -99,7 +99,7 @@ func (s Status) Normalize() (Status, error) {
 	if strings.ContainsFunc(s.URL, unicode.IsSpace) || s.URL != printable.Line(s.URL) {
 		return s, fmt.Errorf("%w: URL %q must be one printable word", ErrRejected, s.URL)
 	}
-	s.Description = printable.Shorten(s.Description, MaxDescription)
+	s.Description = printable.Shorten(strings.Map(replaceEmoji, s.Description), MaxDescription)
 	if s.At.IsZero() {
 		s.At = time.Now()
 	}
@@ -169,4 +169,12 @@ func joinRemedy(cause, remedy string) string {
 		return cause
 	}
 	return strings.TrimSuffix(cause, ".") + "; " + remedy
+}
+
+// replaceEmoji replaces the characters that take four bytes, because GitHub rejects a status that has one.
+func replaceEmoji(r rune) rune {
+	if utf8.RuneLen(r) == utf8.UTFMax {
+		return '?'
+	}
+	return r
 }
