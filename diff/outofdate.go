@@ -21,6 +21,8 @@ type OldInstance struct {
 	// Outdated is set if the instance was launched from another template than its group's desired one. It is not set for an
 	// instance that is merely too old, or that Quorate has already detached from its group to make AWS launch a replacement.
 	Outdated bool
+	// NewType is the instance type of the replacement. It is empty if that is the same, or up to a mixed instances policy.
+	NewType string
 	// EnlargedVolumes lists the instance's etcd volumes that were or will be enlarged, in their desired state. Only the replacement
 	// instance can use the new size.
 	EnlargedVolumes []topology.Volume
@@ -41,6 +43,12 @@ func (p Policy) findOldInstances(group topology.AutoScalingGroup, instances []to
 	for _, m := range instances {
 		if why := p.replacementReason(group, m); why != "" && !m.IsGone() {
 			old = append(old, OldInstance{Instance: m, Reason: why, Outdated: m.Detached != group.Ref() && m.Template != group.Template, EnlargedVolumes: p.grownVolumes(m)})
+		}
+	}
+	template, _ := topology.Find[topology.LaunchTemplate](p.want, group.LaunchTemplate)
+	for i, m := range old {
+		if group.Mixed.IsZero() && m.InstanceType != "" && m.InstanceType != template.InstanceType {
+			old[i].NewType = template.InstanceType
 		}
 	}
 	slices.SortFunc(old, func(a, b OldInstance) int { return compareByAge(a.Instance, b.Instance) })

@@ -358,7 +358,13 @@ func usesNewImage(e fieldEdit) string {
 	if e.after == nil {
 		return e.describe()
 	}
-	return fmt.Sprintf("Nodes of %s boot another image: %v", e.owner, e.after)
+	// Without the group's name, one image in several groups is one warning. The name begins with the owner, and ends with the version.
+	const head, tail = 20, 52
+	image := []rune(fmt.Sprint(e.after))
+	if len(image) > head+tail+1 {
+		image = slices.Concat(image[:head], []rune{'…'}, image[len(image)-tail:])
+	}
+	return "Nodes boot another image: " + string(image)
 }
 
 var etcdTuning = regexp.MustCompile(`^ETCD_(QUOTA_BACKEND_BYTES|AUTO_COMPACTION_(MODE|RETENTION)|SNAPSHOT_COUNT|MAX_REQUEST_BYTES|HEARTBEAT_INTERVAL|ELECTION_TIMEOUT|MANAGER_(HOURLY|DAILY)_BACKUPS_RETENTION)$`)

@@ -143,7 +143,7 @@ func (p *rolloutPublisher) publishRollouts(cluster string) (appended bool) {
 			continue
 		}
 		// After a failed upload the record stays queued in the audit log, and the upload is retried.
-		if err := p.auditLog.Append(rolloutAuditRecord(record)); err != nil {
+		if err := p.auditLog.Append(rolloutAuditRecord(record.Attributed())); err != nil {
 			p.service.log.Warn("the result of a rollout is not in the state store yet", "cluster", cluster, "error", err)
 		}
 		if record.State != rollouts.Halted { // a halt was notified when it happened, before the rollback
@@ -177,7 +177,7 @@ func (s *Service) latestRollout(cluster string) rollouts.Record {
 		return rollouts.Record{}
 	}
 	record, _ := repo.rollouts.tracker.Latest(cluster)
-	return record
+	return record.Attributed()
 }
 
 // findPullRequest asks the Git host which pull request merged a rollout's commit and who approved it, and saves the answer in

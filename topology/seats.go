@@ -39,3 +39,15 @@ func EtcdVolumes(t Topology) []Volume {
 func ControlPlaneGroups(t Topology) []AutoScalingGroup {
 	return slices.DeleteFunc(Of[AutoScalingGroup](t), func(g AutoScalingGroup) bool { return g.Role != ControlPlane })
 }
+
+// CountLostVolumes returns how many control-plane groups have no volume of an etcd cluster, and whether too few are left for a quorum.
+func CountLostVolumes(have Topology, etcd string) (lost int, losesQuorum bool) {
+	groups := len(ControlPlaneGroups(have))
+	lost = groups
+	for _, v := range EtcdVolumes(have) {
+		if v.EtcdCluster == etcd {
+			lost--
+		}
+	}
+	return max(lost, 0), lost > 0 && 2*lost >= groups
+}

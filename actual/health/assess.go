@@ -225,14 +225,17 @@ func (e etcdEvidence) hasLostMajority() bool { return !e.HasLeader && e.Voters-e
 // checkEtcd adds a finding for each etcd cluster that has lost quorum, is out of space or cannot be checked.
 func (a *assessment) checkEtcd() {
 	for _, etcd := range a.Etcd {
-		lost := func(why string) {
-			a.addFinding(Down, condition.Of(condition.QuorumLost, "etcd", etcd.Name, "why", why).WithSubject(subject(etcd.Name)))
+		lost := func(why string, first condition.Long) {
+			a.addFinding(Down, condition.Of(condition.QuorumLost, "etcd", etcd.Name, "why", why, "first", first).WithSubject(subject(etcd.Name)))
 		}
 		switch {
+		case etcd.LostVolumes > 0 && !etcd.HasLeader:
+			why := printable.Count(etcd.LostVolumes, "volume is", "volumes are") + " deleted, so only a restore helps"
+			lost(why, runFirst("quorate backups --cluster "+a.Groups[0].Tags[topology.TagCluster]))
 		case etcd.hasLostMajority():
-			lost(fmt.Sprintf("%d of %s down", etcd.Down, printable.Count(etcd.Voters, "member is", "members are")))
+			lost(fmt.Sprintf("%d of %s down", etcd.Down, printable.Count(etcd.Voters, "member is", "members are")), a.findSuspect().diagnosis())
 		case etcd.Leaderless:
-			lost("its members have no leader")
+			lost("its members have no leader", a.findSuspect().diagnosis())
 		case etcd.NoSpace:
 			a.addFinding(Down, condition.Of(condition.EtcdRejectsWrites, "etcd", etcd.Name).WithSubject(subject(etcd.Name)))
 		case etcd.Unreachable == "", a.NoEtcdAccess:
@@ -245,6 +248,33 @@ func (a *assessment) checkEtcd() {
 	if a.NoEtcdAccess {
 		a.addFinding(Unknown, condition.Of(condition.HealthNoAccess, "what", "etcd").WithSubject(subject("etcd")))
 	}
+}
+
+// runFirst returns the start of a remedy. A commit status has no room for it.
+func runFirst(command string) condition.Long {
+	return condition.Long{Whole: "run " + command + "; then "}
+}
+
+// diagnosis returns the command that shows why a node does not work.
+func (n nodeEvidence) diagnosis() condition.Long {
+	if n.Instance == "" {
+		return runFirst("aws autoscaling describe-scaling-activities --max-items 3 --auto-scaling-group-name " + n.Group.Name)
+	}
+	return runFirst("aws ec2 get-console-output --latest --output text --instance-id " + n.Instance)
+}
+
+// findSuspect returns the node that is most likely a cause of the lost quorum. All others fail too, as a consequence.
+func (a *assessment) findSuspect() nodeEvidence {
+	for _, isSuspect := range []func(nodeEvidence) bool{
+		func(n nodeEvidence) bool { return n.Instance == "" },
+		func(n nodeEvidence) bool { return !n.HasVolumes },
+		hasUnresponsiveMember,
+	} {
+		if i := slices.IndexFunc(a.ControlPlane, isSuspect); i >= 0 {
+			return a.ControlPlane[i]
+		}
+	}
+	return a.ControlPlane[0]
 }
 
 func hasUnresponsiveMember(n nodeEvidence) bool { return n.UnresponsiveInEtcd != "" }
@@ -269,7 +299,7 @@ func (a *assessment) checkKubernetesAPI() {
 
 // nodeDownFinding returns the finding for an unavailable control-plane node.
 func nodeDownFinding(n nodeEvidence, why any) condition.Condition {
-	return condition.Of(condition.ControlPlaneNodeDown, "zone", n.Zone, "why", why).WithSubject(n.Group)
+	return condition.Of(condition.ControlPlaneNodeDown, "zone", n.Zone, "why", why, "first", n.diagnosis()).WithSubject(n.Group)
 }
 
 // checkControlPlaneNodes adds a finding for each unavailable control-plane node. The finding does not affect the cluster's state

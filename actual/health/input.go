@@ -77,6 +77,8 @@ type nodeEvidence struct {
 // etcdEvidence is the observed state of one etcd cluster: main, events or cilium.
 type etcdEvidence struct {
 	Quorum
+	// LostVolumes counts the deleted volumes. It is zero while the others can form a quorum.
+	LostVolumes int
 	// Down counts the voters that are known to be unhealthy.
 	Down int
 	// Unreachable is the reason why a member's health is unknown. It is empty if the health of all members is known.
@@ -106,6 +108,11 @@ func collectEvidence(seen actual.Observation, settings Settings) evidence {
 	s := AssessControlPlane(*seen.ControlPlane, settings.Rolling)
 	e.NoEtcdAccess = !settings.CanProbeEtcd && !s.HasHealthyMember()
 	e.Etcd = s.summarizeAllEtcd()
+	for i, etcd := range e.Etcd {
+		if lost, losesQuorum := topology.CountLostVolumes(seen.Topology, etcd.Name); losesQuorum {
+			e.Etcd[i].LostVolumes = lost
+		}
+	}
 	for _, n := range s.Nodes {
 		e.ControlPlane = append(e.ControlPlane, nodeEvidence{
 			Group: n.Group, Zone: n.Zone, Instance: n.Instance, Launched: n.Launched, Leaving: n.Leaving, Faults: n.Faults,

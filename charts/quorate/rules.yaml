@@ -81,9 +81,9 @@ groups:
           summary: "The etcd backups of {{ $labels.cluster }} cannot be verified"
           runbook_url: https://github.com/quorate/quorate/blob/main/docs/how-to/on-call.md#quoratebackupunverified
       - alert: QuorateCertificateEnds
-        # Replacing an instance renews its API server's certificate, but rotating a CA takes days.
+        # Replacing an instance renews its own certificates, but rotating a CA takes days.
         expr: >-
-          quorate_certificate_end_timestamp_seconds{certificate="api-server"} - time() < 30 * 86400
+          quorate_certificate_end_timestamp_seconds{certificate=~"api-server|kubelet"} - time() < 30 * 86400
           or quorate_certificate_end_timestamp_seconds{certificate="authority"} - time() < 180 * 86400
         for: 1h
         labels: {severity: warning}

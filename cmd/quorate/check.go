@@ -14,7 +14,6 @@ import (
 	"github.com/quorate/quorate/internal/cli"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/view/findings"
-	"github.com/quorate/quorate/sync/view/statustext"
 )
 
 func checkCommand() *cobra.Command {
@@ -30,6 +29,10 @@ Below that, check what kops validate cluster checks (instances, nodes, system
 pods, the API's DNS name), and also etcd members, volumes, load balancer
 targets, launch template versions, failed launches, drains, version skew,
 backups and certificates. These checks need AWS, so --server leaves them out.
+
+The output has at most 25 lines: the root cause with the next command, and the
+worst problem of each check. --output wide shows every result, and what the loss
+of each zone would cost.
 
 Each result is ok, warning, failure or unknown, and comes with a remedy. Unknown
 does not count as ok: use --without to skip a check for which Quorate has no
@@ -47,7 +50,7 @@ quorate check --cluster NAME --state-store s3://BUCKET needs no manifest.`,
 	f.DurationVar(&x.every, "every", 10*time.Second, "interval between retries with --wait")
 	f.StringSliceVar(&x.without, "without", nil, "checks to skip: "+strings.Join(findings.Checks(), ", "))
 	x.addHealthFlags(c)
-	cli.AddOutputFlag(c, &x.output, "text", "json")
+	cli.AddOutputFlag(c, &x.output, "text", "wide", "json")
 	x.service.addFlags(c)
 	x.runForEachCluster(c, x.checkCluster)
 	runLocally := c.RunE
@@ -87,17 +90,11 @@ func (x *checkOptions) runRemotely(c *cobra.Command, args []string) error {
 		all = awaitReady(c.Context(), c.ErrOrStderr(), x.service.fetchStatuses, all, x.wait)
 	}
 	for i, s := range all {
-		if x.output == "json" {
-			report := findings.Report{Cluster: s.Name, Region: s.Region, At: time.Now(), Status: &s, Healthy: !isUnhealthy(s), Findings: []findings.Finding{}}
-			if err := writeJSON(c.OutOrStdout(), report); err != nil {
-				return fmt.Errorf("print the status of %s: %w", s.Name, err)
-			}
-			continue
-		}
-		if i > 0 {
+		if i > 0 && x.output != "json" {
 			fmt.Fprintln(c.OutOrStdout())
 		}
-		if err := statustext.WriteDetails(c.OutOrStdout(), s, time.Now()); err != nil {
+		report := findings.Report{Cluster: s.Name, Region: s.Region, At: time.Now(), Status: &s, Healthy: !isUnhealthy(s), Findings: []findings.Finding{}}
+		if err := x.printReport(c, report); err != nil {
 			return fmt.Errorf("print the status of %s: %w", s.Name, err)
 		}
 	}
@@ -161,7 +158,11 @@ func (x *checkOptions) printReport(c *cobra.Command, report findings.Report) err
 	if x.output == "json" {
 		return writeJSON(c.OutOrStdout(), report)
 	}
-	return findings.WriteText(c.OutOrStdout(), report, func(s findings.Severity, text string) string { return colorize(c, severityColors[s], text) })
+	write := findings.WriteBrief
+	if x.output == "wide" {
+		write = findings.WriteText
+	}
+	return write(c.OutOrStdout(), report, func(s findings.Severity, text string) string { return colorize(c, severityColors[s], text) })
 }
 
 var severityColors = map[findings.Severity]color.Attribute{

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/cli"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/git/gitrepo"
@@ -223,6 +224,9 @@ func appendCode(reason, code string) string { return strings.TrimSuffix(reason+"
 func summarizeSteps(r audit.Record) string {
 	counts := map[string]int{}
 	for _, s := range r.Steps {
+		if s.Code == string(condition.GroupStepsBack) || s.Code == string(condition.RollHalts) {
+			return "rollback: " + appendCode(s.Reason, s.Code)
+		}
 		counts[s.State]++
 	}
 	var parts []string

@@ -36,7 +36,7 @@ func serveClusters(w http.ResponseWriter, r *http.Request) {
 	cluster := func(name string, healthy int, sync status.Sync, waiting ...condition.Condition) web.Cluster {
 		report := health.Report{State: health.Healthy, ObservedAt: time.Now(), Etcd: []health.Quorum{{Voters: 3, Healthy: 3, Majority: 2}, {Voters: 3, Healthy: healthy, Majority: 2}}}
 		if name == "lab" && r.URL.Path == "/outage/api/clusters" {
-			report.State, report.Findings = health.Down, []condition.Condition{condition.Of(condition.QuorumLost, "etcd", "main", "why", "2 of 3 members are down")}
+			report.State, report.Findings = health.Down, []condition.Condition{condition.Of(condition.QuorumLost, "first", "", "etcd", "main", "why", "2 of 3 members are down")}
 		}
 		s := status.Status{Name: name, Region: "eu-west-1", Kubernetes: "1.34.2", Health: report, Sync: sync, Conditions: waiting}
 		s.Stages = []render.Stage{{Group: topology.Ref{Kind: topology.KindAutoScalingGroup, Name: "nodes"}, Role: topology.Worker}}

@@ -43,7 +43,7 @@ func (p Plan) Headline() string {
 	case p.anyChange(startsControlPlane):
 		return "start the cluster"
 	}
-	phrases := slices.Concat(p.memberPhrases(), p.versionPhrases(), p.groupPhrases(), p.settingPhrases())
+	phrases := slices.Concat(p.memberPhrases(), p.versionPhrases(), p.unfinishedTypePhrases(), p.groupPhrases(), p.settingPhrases())
 	if p.anyChange(func(c diff.Change) bool { return c.Ref == addonsFile }) {
 		phrases = append(phrases, "change the addon objects")
 	}
@@ -312,4 +312,20 @@ func (p Plan) resourcePhrases() []string {
 		}
 	}
 	return phrases
+}
+
+// unfinishedTypePhrases describes the changes of the instance type that the state store already has, and some instances do not.
+func (p Plan) unfinishedTypePhrases() []string {
+	var list phraseList
+	settings := p.changedSettings()
+	for _, l := range p.Lines {
+		want, _ := groupSides(l.Change)
+		isEdited := slices.ContainsFunc(settings, func(s diff.Setting) bool { return s.Group == groupName(want) && s.Path == "spec.machineType" })
+		i := slices.IndexFunc(l.Change.Old, func(m diff.OldInstance) bool { return m.NewType != "" })
+		if i >= 0 && !isEdited {
+			old := l.Change.Old[i]
+			list.add("change machineType of ", groupName(want), " from "+old.InstanceType+" to "+shortenValue(old.NewType))
+		}
+	}
+	return list.phrases()
 }

@@ -18,6 +18,8 @@ type Rollout struct {
 	// QuorumLost is set if etcd has no quorum now. The counts of healthy members in Stages are then those expected after it has
 	// recovered.
 	QuorumLost bool `json:"-"`
+	// VolumesLost is set if too few volumes of etcd main are left for a quorum.
+	VolumesLost bool `json:"-"`
 	// UpgradeStep is nil unless an upgrade spans several Kubernetes minor versions. It then says which of them this rollout goes
 	// to.
 	UpgradeStep *diff.UpgradeStep `json:"upgradeStep,omitempty"`

@@ -278,11 +278,13 @@ func (p Plan) availabilityLine() string {
 	switch {
 	case p.isOutage():
 		return "The API and all workloads go down."
+	case p.Rollout.VolumesLost:
+		return "⚠ The API is down, and this plan does not bring the cluster's data back."
 	case p.createsCluster() || p.anyChange(startsControlPlane):
 		return ""
 	case p.anyChange(replacesMember):
 		sentences = append(sentences, p.memberAvailability())
-	case touchesEtcd && p.Rollout.QuorumLost:
+	case p.Rollout.QuorumLost:
 		sentences = append(sentences, "etcd has lost quorum, and the API is down now.")
 	case touchesEtcd && margin.During < margin.Majority:
 		sentences = append(sentences, "The API is down while the control-plane node is replaced: etcd has no member to spare.")
@@ -351,6 +353,9 @@ func (p Plan) rollbackLine() string {
 // listBlockers returns what the plan would wait for if it started now.
 func (p Plan) listBlockers() []string {
 	lines := slices.Clone(p.Blockers)
+	if p.Rollout.VolumesLost && !p.isOutage() && !p.anyChange(diff.Change.RestoresEtcd) {
+		lines = append(lines, "most etcd volumes are deleted: run quorate backups, and follow docs/how-to/restore-etcd.md")
+	}
 	for _, s := range p.Rollout.Stages {
 		if s.Now != "" && s.Now != GateOpen {
 			lines = append(lines, "the control plane is not ready: "+s.Now)

@@ -24,7 +24,7 @@ func (d *runner) onPlan(p reconcile.Planned) {
 	d.mu.Unlock()
 	if hasNewChange {
 		plan := p.Render()
-		d.logf("Plan: %s", plan.Summary())
+		d.logf("Plan: %s", plan.Headline())
 		d.printList(summarizePlan(plan))
 		for _, c := range p.Plan.Forbidden() {
 			d.logf("%s is refused: %s", c.Ref, c.Reason)

@@ -57,13 +57,13 @@ func TestSummarizePlan(t *testing.T) {
 		p.Lines = append(p.Lines,
 			render.Line{Change: diff.Change{Ref: topology.Ref{Kind: "subnet", Name: zone}, Effect: diff.Create}},
 			render.Line{Change: diff.Change{Ref: topology.Ref{Kind: "launch-template", Name: zone}, Effect: diff.InPlace, Fields: []diff.FieldChange{{Path: "instanceType", Have: "t3", Want: "m5"}}}},
-			render.Line{Change: diff.Change{Ref: g.Ref(), Effect: diff.Roll, Want: g, Fields: []diff.FieldChange{{Path: "template", Have: "1", Want: "2"}}}})
+			render.Line{Change: diff.Change{Ref: g.Ref(), Effect: diff.Roll, Want: g, Old: []diff.OldInstance{{}}, Fields: []diff.FieldChange{{Path: "template", Have: "1", Want: "2"}}}})
 		p.Rollout.Stages = append(p.Rollout.Stages, render.Stage{Zones: []string{zone}, Margins: []render.Margin{
 			{Etcd: "events", Voters: 3, Before: 3, During: 2, After: 3}, {Etcd: "main", Voters: 3, Before: 3, During: 2, After: 3},
 		}})
 	}
-	want := `3 subnet
-3 × launch-template instanceType: t3 → m5
+	want := `Replaces: 3 control-plane nodes (one zone at a time).
+Availability: etcd stays at 2 of 3 members or better. No API downtime is expected.
 1. roll a: etcd has 3, then 2, then 3 of 3 members
 2. roll b: etcd has 3, then 2, then 3 of 3 members
 3. roll c: etcd has 3, then 2, then 3 of 3 members`

@@ -175,9 +175,12 @@ func (x Inspector) readBackupStore(ctx context.Context, cluster desired.Cluster,
 func (x Inspector) Certificates(ctx context.Context, cluster desired.Cluster, instances []topology.Instance) (found findings.Certificates) {
 	ctx, cancel := context.WithTimeout(ctx, factTimeout)
 	defer cancel()
+	found.Kubelets = slices.DeleteFunc(slices.Clone(instances), func(m topology.Instance) bool { return m.Role != topology.Worker || m.IsGone() || m.IsInWarmPool() })
+	slices.SortFunc(found.Kubelets, func(a, b topology.Instance) int { return a.Launched.Compare(b.Launched) })
 	c, err := x.Provider.connector.connect(ctx, cluster)
 	if err != nil {
-		return findings.Certificates{CACertificates: newFact[[]*x509.Certificate](nil, err)}
+		found.CACertificates = newFact[[]*x509.Certificate](nil, err)
+		return found
 	}
 	servers := slices.DeleteFunc(slices.Clone(instances), func(m topology.Instance) bool { return m.Role != topology.ControlPlane || !m.InService() })
 	slices.SortStableFunc(servers, func(a, b topology.Instance) int { return topology.CompareRefs(a.Group, b.Group) })

@@ -24,6 +24,7 @@ func describeRollout(p Planned) render.Rollout {
 	p = p.withAddonRolls()
 	seen := p.ControlPlane
 	out := render.Rollout{UpgradeStep: p.Plan.UpgradeStep}
+	_, out.VolumesLost = topology.CountLostVolumes(p.State.Topology, "main")
 	voters := desiredVoters(p.Cluster.Topology)
 	if seen != nil {
 		voters = observedVoters(*seen)

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/mod/semver"
+
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply"
@@ -92,7 +94,7 @@ func Build(in Input) Status {
 	s := Status{
 		Name:       in.Cluster.Name,
 		Region:     in.Cluster.Region,
-		Kubernetes: strings.TrimPrefix(in.Cluster.KubernetesVersion, "v"),
+		Kubernetes: in.oldestRunningVersion(),
 		Health:     in.Health,
 		Conditions: in.listConditions(),
 		Notices:    in.Notices,
@@ -105,6 +107,19 @@ func Build(in Input) Status {
 	s.Operation = in.describeOperation(s)
 	s.Reconcile = in.describeReconcile(s)
 	return s
+}
+
+func (in Input) oldestRunningVersion() (oldest string) {
+	for _, m := range in.State.Instances {
+		version := strings.TrimPrefix(m.KubernetesVersion, "v")
+		if version == "" || m.IsGone() || m.IsInWarmPool() {
+			continue
+		}
+		if oldest == "" || semver.Compare("v"+version, "v"+oldest) < 0 {
+			oldest = version
+		}
+	}
+	return oldest
 }
 
 // withRestoreFirst puts a running restore before whatever holds the plan, because the restore continues regardless. That is not

@@ -52,8 +52,10 @@ type Member struct {
 	// Behind is the number of Raft log entries that the member has not applied yet.
 	Behind uint64 `json:"behind"`
 	// Attached is set if the member's volume is attached to the instance.
-	Attached bool   `json:"volumeAttached"`
-	Reason   string `json:"reason,omitempty"`
+	Attached bool `json:"volumeAttached"`
+	// Deleted is set if the volume does not exist.
+	Deleted bool   `json:"volumeDeleted,omitempty"`
+	Reason  string `json:"reason,omitempty"`
 }
 
 // A Group is an Auto Scaling group outside the control plane.
@@ -91,7 +93,7 @@ func (in Input) describeLayout() Layout {
 	}
 	if seen := in.Report.ControlPlane; seen != nil {
 		for _, n := range seen.Nodes {
-			l.ControlPlane = append(l.ControlPlane, describeNode(n, l.stageNumber(n.Group)))
+			l.ControlPlane = append(l.ControlPlane, in.describeNode(n, l.stageNumber(n.Group)))
 		}
 	}
 	for _, g := range topology.Of[topology.AutoScalingGroup](in.Cluster.Topology) {
@@ -124,7 +126,7 @@ func (in Input) describeGroup(g topology.AutoScalingGroup, turn int) Group {
 	return out
 }
 
-func describeNode(m health.Node, turn int) Node {
+func (in Input) describeNode(m health.Node, turn int) Node {
 	n := Node{Group: m.Group.Name, Zone: m.Zone, Instance: m.Instance, Launched: m.Launched, State: "ready", RolloutPosition: turn, Balancer: worstBalancerState(m.Balancers), Missing: m.NotReady}
 	isDeregistered := n.Balancer == "draining" || n.Balancer == "out"
 	switch {
@@ -134,7 +136,16 @@ func describeNode(m health.Node, turn int) Node {
 		n.State = "recovering"
 	}
 	for _, s := range m.Members {
-		n.Members = append(n.Members, Member{Etcd: s.Etcd, Name: s.Name, Role: describeRole(s), Behind: s.RaftLag, Attached: s.Attached, Reason: s.Reason})
+		_, exists := in.State.Topology.Get(s.Volume)
+		n.Members = append(n.Members, Member{
+			Etcd:     s.Etcd,
+			Name:     s.Name,
+			Role:     describeRole(s),
+			Behind:   s.RaftLag,
+			Attached: s.Attached,
+			Deleted:  !exists && !s.Attached,
+			Reason:   s.Reason,
+		})
 	}
 	return n
 }

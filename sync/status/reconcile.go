@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/diff/render"
+	"github.com/quorate/quorate/topology"
 )
 
 // Reconcile is what one reconcile did, for the scheduler, the metrics and the rollout records.
@@ -258,6 +259,10 @@ func (in Input) onlyRemovesInstances() bool {
 // listQuorums returns counts of healthy etcd members: as observed for each etcd cluster, and as left after each removal of a
 // control-plane node.
 func (in Input) listQuorums() (all []health.Quorum) {
+	if in.RestoreRuns && in.Health.State == health.Down { // a restore stops every member
+		voters := len(topology.ControlPlaneGroups(in.State.Topology))
+		return []health.Quorum{{Name: "main", Voters: voters, Majority: voters/2 + 1}}
+	}
 	seen := cmp.Or(in.Report.ControlPlane, &health.ControlPlane{})
 	for _, v := range quorum.CheckAll(*seen) {
 		// A probe that timed out says nothing of the members.

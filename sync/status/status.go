@@ -39,7 +39,7 @@ func Syncs() []Sync { return []Sync{Blocked, Failed, Paused, Waiting, Progressin
 type Status struct {
 	Name   string `json:"name"`
 	Region string `json:"region,omitempty"`
-	// Kubernetes is the version in the manifests, without the v.
+	// Kubernetes is the oldest version that an instance runs, without the v. It is empty if none is known.
 	Kubernetes string `json:"kubernetes,omitempty"`
 	// Commit is the hash of the commit that the manifests were read from; empty if that is unknown.
 	Commit string `json:"commit,omitempty"`

@@ -256,10 +256,10 @@ func withoutRetired(ids []string, state actual.State) []string {
 
 // adviseRestore returns the advice to restore etcd, as part of a message. It returns "" if a majority of the members still have
 // their volumes, because they can replicate the data to an empty one.
-func adviseRestore(lost topology.Volume, state actual.State) string {
+func adviseRestore(lost topology.Volume, state actual.State) condition.Long {
 	left := slices.DeleteFunc(topology.EtcdVolumes(state.Topology), func(v topology.Volume) bool { return v.EtcdCluster != lost.EtcdCluster })
 	if 2*len(left) > len(lost.Members) {
-		return ""
+		return condition.Long{}
 	}
-	return "restore etcd, or "
+	return condition.Long{Whole: "run quorate backups and restore etcd, or ", Short: "restore etcd, or "}
 }

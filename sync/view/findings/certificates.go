@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/topology"
 )
 
 // How long before its expiry a certificate becomes a warning, and then a failure. An API server gets its certificate when its
@@ -17,7 +18,10 @@ const (
 	authorityWarning, authorityFailure = 180 * 24 * time.Hour, 30 * 24 * time.Hour
 )
 
-// EarliestExpiries returns the earliest expiry time for each kind of certificate: "api-server" and "authority". A kind is missing if none
+// kubeletLifetime is the shortest that kops-controller gives a node's certificates. It adds up to 30 days, and never renews them.
+const kubeletLifetime = 455 * 24 * time.Hour
+
+// EarliestExpiries returns the earliest expiry time for each kind of certificate: "api-server", "kubelet" and "authority". A kind is missing if none
 // of its certificates could be read.
 func (f Certificates) EarliestExpiries() map[string]time.Time {
 	expiries := map[string]time.Time{}
@@ -34,13 +38,31 @@ func (f Certificates) EarliestExpiries() map[string]time.Time {
 	for _, c := range f.CACertificates.Value {
 		recordEarliest("authority", c)
 	}
+	if len(f.Kubelets) > 0 {
+		expiries["kubelet"] = f.Kubelets[0].Launched.Add(kubeletLifetime)
+	}
 	return expiries
+}
+
+// checkKubeletCertificates reports the oldest instance of each group, if its certificate can end soon.
+func checkKubeletCertificates(f Facts) (found []Finding) {
+	seen := map[topology.Ref]bool{}
+	for _, m := range f.Kubelets {
+		if seen[m.Group] {
+			continue
+		}
+		seen[m.Group] = true
+		what := "at the earliest, the kubelet certificate of " + m.ID
+		const action = "replace the group's nodes: set quorate.dev/roll-at, or quorate.dev/max-instance-age"
+		found = append(found, checkExpiry(m.Group.Name, what, m.Launched.Add(kubeletLifetime), f.At, servingWarning, servingFailure, action)...)
+	}
+	return found
 }
 
 // checkCertificates checks when the certificates of the API servers and of their CA expire, and that the CA signed the
 // servers' certificates.
 func checkCertificates(f Facts) []Finding {
-	var found []Finding
+	found := checkKubeletCertificates(f)
 	for _, s := range f.ServingCertificates {
 		if !s.Certificate.Known() {
 			found = append(found, unknownFinding(s.Group.Name, "the certificate of the API server: "+s.Certificate.Unknown, "give access to Kubernetes and to the keys in the state store (--kubeconfig, --keys-from-state), make instance "+s.Instance+" reachable from here (--proxy), or leave the check out (--without certificates)"))

@@ -21,6 +21,51 @@ type Painter func(s Severity, text string) string
 // NoColor is a [Painter] that adds no color.
 func NoColor(_ Severity, text string) string { return text }
 
+// ScreenLines is the most that [WriteBrief] writes: the height of a default terminal.
+const ScreenLines = 25
+
+// WriteBrief is [WriteText] for the root causes, and as many of the other problems as fit on one screen.
+func WriteBrief(w io.Writer, r Report, paint Painter) error {
+	b := &strings.Builder{}
+	folded, omitted := r.Status.Fold()
+	_ = statustext.WriteDetails(b, folded, r.At) // it writes to memory
+
+	const frameLines = 5 // two empty lines, the header, the summary and the hint
+	rows := r.listMainProblems()
+	room := max(0, ScreenLines-frameLines-strings.Count(b.String(), "\n")) / 2
+	rows = rows[:min(len(rows), room)]
+	if len(rows) > 0 {
+		b.WriteString("\n")
+		writeRows(b, rows, paint)
+	}
+	if len(r.Findings) > 0 {
+		fmt.Fprintf(b, "\n%s\n", r.SummaryLine(paint))
+	}
+	if omitted += len(r.Findings) - len(rows); omitted > 0 {
+		fmt.Fprintf(b, "--output wide shows %s\n", printable.Count(omitted, "more result"))
+	}
+	_, err := io.WriteString(w, b.String())
+	return err
+}
+
+// outageChecks can find the cause of an outage, or what keeps a restore from ending it. The others find its consequences.
+var outageChecks = []string{"launches", "dns", "backups", "certificates"}
+
+// listMainProblems returns the worst problem of each check, failures first.
+func (r Report) listMainProblems() (rows []Finding) {
+	seen := map[string]bool{}
+	for _, severity := range []Severity{Failure, Unknown, Warning} {
+		for _, f := range r.Findings {
+			isConsequence := r.Status.IsOutage() && (severity != Failure || !slices.Contains(outageChecks, f.Check))
+			if f.Severity == severity && !seen[f.Check] && !isConsequence {
+				seen[f.Check] = true
+				rows = append(rows, f)
+			}
+		}
+	}
+	return rows
+}
+
 // WriteText writes the report for a terminal: the status, a table of findings with the action below each one, and a summary line.
 func WriteText(w io.Writer, r Report, paint Painter) error {
 	b := &strings.Builder{}
@@ -28,24 +73,30 @@ func WriteText(w io.Writer, r Report, paint Painter) error {
 		_ = statustext.WriteDetails(b, *r.Status, r.At) // it writes to memory
 		b.WriteString("\n")
 	}
+	if len(r.Findings) > 0 {
+		writeRows(b, r.Findings, paint)
+		writeZoneLoss(b, r.ZoneLoss)
+		fmt.Fprintf(b, "\n%s\n", r.SummaryLine(paint))
+	}
+	_, err := io.WriteString(w, b.String())
+	return err
+}
+
+func writeRows(b *strings.Builder, rows []Finding, paint Painter) {
 	checkWidth := len("CHECK")
 	subjectWidth := len("SUBJECT")
-	for _, f := range r.Findings {
+	for _, f := range rows {
 		checkWidth = max(checkWidth, len(f.Check))
 		subjectWidth = max(subjectWidth, utf8.RuneCountInString(printable.Line(f.Subject)))
 	}
 	fmt.Fprintf(b, "%-7s  %-*s  %-*s  %s\n", "STATE", checkWidth, "CHECK", subjectWidth, "SUBJECT", "FINDING")
-	for _, f := range r.Findings {
+	for _, f := range rows {
 		state := paint(f.Severity, fmt.Sprintf("%-7s", f.Severity))
 		fmt.Fprintf(b, "%s  %-*s  %-*s  %s\n", state, checkWidth, f.Check, subjectWidth, cmp.Or(printable.Line(f.Subject), "-"), printable.Line(f.Message))
 		if f.Action != "" {
 			fmt.Fprintf(b, "%*s→ %s\n", 7+2+checkWidth+2+subjectWidth+2, "", printable.Line(f.Action))
 		}
 	}
-	writeZoneLoss(b, r.ZoneLoss)
-	fmt.Fprintf(b, "\n%s\n", r.SummaryLine(paint))
-	_, err := io.WriteString(w, b.String())
-	return err
 }
 
 func writeZoneLoss(b *strings.Builder, impacts []zoneloss.Impact) {

@@ -76,7 +76,7 @@ func New(version string) *Metrics {
 		unhealthyMembers: newGauge("etcd_unhealthy_members", "Number of voting etcd members that are unhealthy or whose health is unknown.", "cluster", "etcd"),
 		backup:           newGauge("backup_timestamp_seconds", "Time of the latest etcd backup or snapshot, or 0 if there is none.", "cluster", "etcd"),
 		verification:     newGauge("backup_verification", "1 for the result of the latest verification of the cluster's backups: off, pending, verified, failed or corrupt.", "cluster", "result"),
-		certificate:      newGauge("certificate_end_timestamp_seconds", "Earliest certificate expiry time, by type: api-server or authority.", "cluster", "certificate"),
+		certificate:      newGauge("certificate_end_timestamp_seconds", "Earliest certificate expiry time, by type: api-server, kubelet or authority.", "cluster", "certificate"),
 		awsCalls:         newCounter("aws_calls_total", "Number of completed AWS requests, including retries.", "service", "operation"),
 		awsThrottles:     newCounter("aws_throttles_total", "Number of requests that AWS throttled.", "service", "operation"),
 		rateLimit:        newGauge("aws_rate_limit", "Requests per second that Quorate allows itself. It falls when AWS throttles, and recovers within a minute.", "account", "region", "family"),

@@ -79,6 +79,11 @@ type Record struct {
 	// Rollbacks names the Auto Scaling groups that were rolled back.
 	Rollbacks []string `json:"rollbacks,omitempty"`
 
+	// Inherited has, by Auto Scaling group, the earlier commit whose launch template this rollout goes on to roll out.
+	Inherited map[string]Origin `json:"inherited,omitempty"`
+	// HaltedBy is the entry of Inherited whose group has halted. It is zero otherwise.
+	HaltedBy Origin `json:"haltedBy,omitzero"`
+
 	Published Published `json:"published,omitzero"`
 }
 

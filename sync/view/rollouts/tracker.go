@@ -143,7 +143,9 @@ func newRecord(target Target, s status.Status, last Record, now time.Time) (Reco
 		return Record{}, false
 	}
 	r := Record{ID: rand.Text(), Cluster: target.Cluster, Digest: target.Digest, Commit: target.Head, Maintenance: maintenance, State: Waiting, Created: now}
-	r.describePlan(change.Render())
+	plan := change.Render()
+	r.describePlan(plan)
+	r.inheritFrom(last, plan, s.Stages)
 	r.Removes = change.OnlyRemoves
 	if maintenance && change.CorrectsDrift {
 		r.Change = shortenText("correct drift: " + r.Change)

@@ -2,9 +2,11 @@ package rollouts
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/printable"
@@ -119,7 +121,9 @@ func (r *Record) addReport(s status.Status) {
 		return
 	}
 	for _, q := range s.Reconcile.Change.Quorums {
-		r.trackLowestQuorum(Quorum{q.Healthy, q.Voters})
+		if r.Instances > 0 || s.Operation.Kind == status.Restore { // a new cluster starts without healthy members
+			r.trackLowestQuorum(Quorum{q.Healthy, q.Voters})
+		}
 	}
 	for _, group := range s.Reconcile.Change.RolledBack {
 		if !slices.Contains(r.Rollbacks, group) {
@@ -128,10 +132,9 @@ func (r *Record) addReport(s status.Status) {
 	}
 }
 
-// trackLowestQuorum saves q if it tolerates fewer member failures than LowestQuorum. It ignores a rollout that replaces no
-// instances, because a new cluster starts without healthy members.
+// trackLowestQuorum saves q if it tolerates fewer member failures than LowestQuorum.
 func (r *Record) trackLowestQuorum(q Quorum) {
-	if r.Instances <= 0 || q.Members <= 0 {
+	if q.Members <= 0 {
 		return
 	}
 	margin := func(q Quorum) int { return q.Healthy - q.Members/2 }
@@ -147,12 +150,13 @@ func (r *Record) applyStatus(s status.Status, now time.Time) {
 	r.addPlan(s)
 	r.addReport(s)
 	r.State = r.nextState(s)
+	r.attributeHalt(s.Stages)
 	// Messages include elapsed times. Keeping the first wording avoids an upload and a comment edit in every reconcile.
 	why := s.SyncReason()
 	isNewCondition := why.Code != r.Reason.Code || why.About != r.Reason.About
 	hasAdvanced := r.State != before.State || r.Replaced != before.Replaced
 	if isNewCondition || hasAdvanced {
-		r.Reason = Reason{why.Code, why.About, shortenText(why.Cause()), shortenText(why.Remedy())}
+		r.Reason = r.describeReason(why)
 	}
 	switch {
 	case r.State == Succeeded:
@@ -161,9 +165,16 @@ func (r *Record) applyStatus(s status.Status, now time.Time) {
 		r.Remaining = nil
 		r.Ended = now
 	case r.State == Halted && s.Reconcile.Outcome != status.OutcomeError && s.Reconcile.Stuck:
-		r.Reason = Reason{why.Code, why.About, shortenText(why.Cause()), shortenText(why.Remedy())}
+		r.Reason = r.describeReason(why)
 		r.Ended = now
 	}
+}
+
+func (r *Record) describeReason(why condition.Condition) Reason {
+	if r.HaltedBy.Commit != "" {
+		why = why.Prefix(fmt.Sprintf("the change of commit %.10s: ", r.HaltedBy.Commit))
+	}
+	return Reason{why.Code, why.About, shortenText(why.Cause()), shortenText(why.Remedy())}
 }
 
 // nextState returns the rollout's state after a reconcile. A reconcile that failed before it had a plan does not end a halt.

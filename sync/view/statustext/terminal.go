@@ -147,25 +147,15 @@ func describeHealth(report health.Report, now time.Time) string {
 	return text
 }
 
-// maxListed limits each list of conditions. A large cluster can have hundreds of nodes that fail for the same reason.
-const maxListed = 10
-
 func writeCauses(b *strings.Builder, prefix string, conditions []condition.Condition) {
-	for _, c := range conditions[:min(len(conditions), maxListed)] {
+	for _, c := range conditions {
 		fmt.Fprintf(b, "  %s%s\n", prefix, printable.Line(c.Cause()))
 	}
-	writeOmittedCount(b, len(conditions))
 }
 
-func writeOmittedCount(b *strings.Builder, total int) {
-	if total > maxListed {
-		fmt.Fprintf(b, "  %s\n", printable.AndMore(total-maxListed))
-	}
-}
-
-// writeConditions writes the first maxListed conditions (reasons why a cluster is unhealthy or waits), each with its details.
+// writeConditions writes conditions (reasons why a cluster is unhealthy or waits), each with its details.
 func writeConditions(b *strings.Builder, now time.Time, conditions ...condition.Condition) {
-	for _, c := range conditions[:min(len(conditions), maxListed)] {
+	for _, c := range conditions {
 		if c.Code == "" {
 			continue
 		}
@@ -174,26 +164,24 @@ func writeConditions(b *strings.Builder, now time.Time, conditions ...condition.
 			fmt.Fprintf(b, "    %s\n", printable.Line(line))
 		}
 	}
-	writeOmittedCount(b, len(conditions))
 }
 
-// describeCondition returns the detail lines of a problem or wait: since when, who must act, what to do next, and its code.
+// describeCondition returns the detail lines of a problem or wait: what to do next, and then who must act, since when, and its code.
 func describeCondition(c condition.Condition, now time.Time) (lines []string) {
-	if !c.Since.IsZero() {
-		lines = append(lines, fmt.Sprintf("since %s (%s)", formatClock(c.Since, now), printable.Duration(now.Sub(c.Since))))
-	}
-	if c.Until.After(now) {
-		lines = append(lines, "no action needed before "+formatClock(c.Until, now))
-	}
-	if c.Who.IsPerson() {
-		lines = append(lines, "who must act: "+string(c.Who))
-	} else {
-		lines = append(lines, "waits for: "+string(c.Who))
-	}
 	if remedy := c.Remedy(); remedy != "" && !c.PointsToCheck() {
 		lines = append(lines, "next: "+remedy)
 	}
-	return append(lines, "code: "+string(c.Code))
+	facts := []string{"waits for: " + string(c.Who)}
+	if c.Who.IsPerson() {
+		facts = []string{"who must act: " + string(c.Who)}
+	}
+	if !c.Since.IsZero() {
+		facts = append(facts, fmt.Sprintf("since %s (%s)", formatClock(c.Since, now), printable.Duration(now.Sub(c.Since))))
+	}
+	if c.Until.After(now) {
+		facts = append(facts, "no action needed before "+formatClock(c.Until, now))
+	}
+	return append(lines, strings.Join(append(facts, "code: "+string(c.Code)), "; "))
 }
 
 // formatClock formats t in local time, and includes the date unless it is today.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"html/template"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -31,10 +32,20 @@ var templates = template.Must(template.New("").Funcs(template.FuncMap{
 	"margins":         formatMargins,
 	"short":           shortHash,
 	"zoneLossColumns": zoneloss.Columns,
+	"splitAtGuide":    splitAtGuide,
 	"join":            strings.Join,
 	"trim":            func(name, cluster string) string { return strings.TrimSuffix(name, "."+cluster) },
 	"class":           func(state any) string { return strings.ToLower(fmt.Sprint(state)) },
 }).ParseFS(embeddedFiles, "pages/*.html"))
+
+var guidePath = regexp.MustCompile(`docs/[a-z-]+/[a-z-]+\.md(#[a-z-]+)?`)
+
+// splitAtGuide finds the page of the documentation that a remedy names, so that it can be linked.
+func splitAtGuide(remedy string) (parts struct{ Before, Guide, After string }) {
+	parts.Guide = guidePath.FindString(remedy)
+	parts.Before, parts.After, _ = strings.Cut(remedy, parts.Guide)
+	return parts
+}
 
 func formatStepDuration(d time.Duration) string {
 	switch {

@@ -290,6 +290,7 @@ components:
               name: {type: string}
               role: {type: string, enum: [leader, follower, learner, unhealthy, unknown]}
               behind: {type: integer, description: Entries of the log that it has not applied yet}
+              volumeDeleted: {type: boolean}
               volumeAttached: {type: boolean}
               reason: {type: string}
         missing: {type: array, items: {$ref: "#/components/schemas/Condition"}}

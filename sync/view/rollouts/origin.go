@@ -1,0 +1,63 @@
+package rollouts
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/quorate/quorate/diff/render"
+	"github.com/quorate/quorate/topology"
+)
+
+// An Origin is the commit that has started a rollout. Its fields are those of [Record].
+type Origin struct {
+	Commit      string      `json:"commit"`
+	Author      string      `json:"author,omitempty"`
+	PullRequest PullRequest `json:"pullRequest,omitzero"`
+	Approvers   string      `json:"approvers,omitempty"`
+	Change      string      `json:"change"`
+}
+
+// inheritFrom notes the groups that an unfinished rollout has left, and whose launch template this plan does not change again.
+func (r *Record) inheritFrom(last Record, plan render.Plan, stages []render.Stage) {
+	if last.Started.IsZero() || last.State == Succeeded || last.Maintenance {
+		return
+	}
+	own := Origin{
+		Commit:      last.Commit,
+		Author:      last.Author,
+		PullRequest: last.PullRequest,
+		Approvers:   last.Approvers,
+		Change:      last.Change,
+	}
+	r.Inherited = map[string]Origin{}
+	for _, stage := range stages {
+		template := topology.LaunchTemplate{Name: stage.Group.Name}.Ref()
+		if !slices.ContainsFunc(plan.Lines, func(l render.Line) bool { return l.Change.Ref == template }) {
+			r.Inherited[stage.Group.Name] = cmp.Or(last.Inherited[stage.Group.Name], own)
+		}
+	}
+}
+
+// attributeHalt sets HaltedBy. If no group was rolled back, the halt belongs to the group whose turn it is.
+func (r *Record) attributeHalt(stages []render.Stage) {
+	switch {
+	case r.State != Halted:
+		r.HaltedBy = Origin{}
+	case len(r.Rollbacks) > 0:
+		r.HaltedBy = r.Inherited[r.Rollbacks[len(r.Rollbacks)-1]]
+	case len(stages) > 0:
+		r.HaltedBy = r.Inherited[stages[0].Group.Name]
+	}
+}
+
+// Attributed returns the record under the commit that has caused its halt, which is the one to revert.
+func (r Record) Attributed() Record {
+	if o := r.HaltedBy; o.Commit != "" {
+		r.Commit = o.Commit
+		r.Author = o.Author
+		r.PullRequest = o.PullRequest
+		r.Approvers = o.Approvers
+		r.Change = o.Change
+	}
+	return r
+}
