@@ -94,7 +94,7 @@ func TestSecurityFindings(t *testing.T) {
 		"no RBAC":             {cluster("authorization: null"), "authentication: RBAC is switched off: every authenticated user may do everything"},
 		"an open kubelet":     {cluster("kubelet: null"), "authentication: kubelet.anonymousAuth is removed"},
 		"a plain etcd volume": {cluster("etcdClusters: [{name: main, etcdMembers: [{name: a}]}]"), "encryption: etcdClusters.main.etcdMembers.a.encryptedVolume is removed"},
-		"another image":       {newGroup("image: evil"), "code on nodes: Nodes of batch boot another image: evil"},
+		"another image":       {newGroup("image: evil"), "code on nodes: Nodes boot another image: evil"},
 		"a hook":              {cluster("hooks: [{name: logLevel, manifest: x}]"), "code on nodes: hooks is added"},
 		"a component's image": {cluster("kubeProxy: {image: evil, logLevel: 2}"), "code on nodes: kubeProxy.image is set to evil"},
 		"an unknown field":    {cluster("future: {a: 1}"), "unclassified: future.a is set to 1"},

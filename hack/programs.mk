@@ -11,7 +11,7 @@ package = rm -rf $(@D) && $(call conda,$(@D)/prefix,$(1)) && cd $(@D) && ln -s $
 compile = go run -C $(1) -exec 'sh -c "mkdir -p $(CURDIR)/$(@D) && install $$0 $(CURDIR)/$(@D)"'
 
 .PHONY: integration-programs
-integration-programs: build bin/kubernetes/kubectl bin/gitea/gitea $(HELM) bin/prometheus/firing bin/axe/axe.min.js
+integration-programs: build bin/kubernetes/kubectl bin/gitea/gitea $(HELM) bin/prometheus/firing bin/axe/axe.min.js bin/iam/evaluate.cjs
 
 # One rule installs all programs of Kubernetes. kubectl is the last.
 bin/kubernetes/kube-apiserver: bin/kubernetes/kubectl
@@ -60,6 +60,13 @@ bin/axe/axe.min.js:
 	cd $(@D) && tar -xzOf "$$(npm pack --silent axe-core@4.14.1)" package/axe.min.js >$(@F).new && rm axe-core-*.tgz
 	echo "29348999450cdf2849a8e70b7912fc2da85a849da39c0d0d5394f51d4a9ed95c  $@.new" | sha256sum --check --quiet
 	mv $@.new $@
+
+# An implementation of IAM's evaluation logic, which judges the policies of quorate iam-policy.
+bin/iam/evaluate.cjs: $(wildcard hack/tools/iam/*)
+	mkdir -p $(@D)
+	cp hack/tools/iam/package*.json $(@D)
+	npm --prefix $(@D) ci --silent --ignore-scripts
+	install hack/tools/iam/evaluate.cjs $@
 
 # An etcd member of the chaos suite. It starts three times as fast as the test binary would.
 .PHONY: bin/chaos-member

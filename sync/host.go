@@ -8,11 +8,13 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"os"
 	"sync"
 	"time"
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/batch"
+	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/hosts/webhook"
@@ -42,6 +44,23 @@ func CheckEnforcement(ctx context.Context, r RepositoryConfig, shard string) (co
 		return condition.Condition{}, err
 	}
 	return review.CheckEnforcement(ctx, h, r.branch(), shard), nil
+}
+
+// PushTestNote pushes a note as the audit log would, but to refs/notes/quorate-doctor.
+func PushTestNote(ctx context.Context, r RepositoryConfig) (err error) {
+	const emptyTree = "4b825dc642cb6eb9a060e54bf8d69288fbee4904" // an object that every repository has
+	if err := configureGitAuth(&r); err != nil {
+		return fmt.Errorf("choose the credentials for Git: %w", err)
+	}
+	if r.Git.Dir, err = os.MkdirTemp("", "quorate-doctor-*"); err != nil {
+		return fmt.Errorf("create a scratch directory: %w", err)
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(r.Git.Dir)) }()
+	repo, err := gitrepo.Open(r.Git)
+	if err != nil {
+		return fmt.Errorf("open the repository: %w", err)
+	}
+	return repo.EditNote(ctx, audit.Ref+"-doctor", emptyTree, func(string) string { return time.Now().Format(time.RFC3339Nano) + "\n" })
 }
 
 // findMergedBy returns the user who merged a commit in a pull request, or "" if no pull request brought it.

@@ -293,7 +293,7 @@ func (a *assessment) checkKubernetesAPI() {
 		unreachable := condition.Of(condition.ClusterUnreachable, "what", "the Kubernetes API", "why", printable.WithoutDialErrors(a.KubernetesError))
 		a.findings[Unknown] = slices.Insert(a.findings[Unknown], 0, a.withSince(unreachable))
 	default:
-		a.addFinding(Down, condition.Of(condition.APIDown, "why", a.ControlPlane[0].Faults[0]))
+		a.addFinding(Down, condition.Of(condition.APIDown, "why", a.ControlPlane[0].Faults[0], "first", a.ControlPlane[0].diagnosis()))
 	}
 }
 

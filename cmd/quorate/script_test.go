@@ -16,8 +16,8 @@ import (
 func TestMain(m *testing.M) {
 	flag.DurationVar(&waitTimeout, "patience", waitTimeout, "how long a script waits for a condition before it fails")
 	testscript.Main(suite{m}, map[string]func(){"get": getMain, "receive": receiveMain,
-		"copybackup": copyBackupMain,
-		"awscall":    awscallMain, "alarm": alarmMain, "request": requestMain, "show": showMain,
+		"copybackup": copyBackupMain, "deploystack": deployStackMain,
+		"awscall": awscallMain, "alarm": alarmMain, "request": requestMain, "show": showMain,
 		"api": apiMain, "statuses": statusesMain, "comments": commentsMain, "largest": largestMain, "region": regionMain, "write": writeMain, "alone": aloneMain,
 		"cijob": ciJobMain, "etcdload": etcdLoadMain, "etcd": etcdMain, "terraform-front": terraformFrontMain})
 }
@@ -122,6 +122,8 @@ func scriptParams(setup func(*testscript.Env) error) testscript.Params {
 			"expire":                 expireCommand,
 			"alerts":                 alertsCommand,
 			"browse":                 browseCommand,
+			"see-at-top":             seeAtTopCommand,
+			"management-cluster":     managementClusterCommand,
 			"see":                    seeCommand,
 			"type":                   typeCommand,
 			"press":                  pressCommand,
@@ -171,6 +173,7 @@ func setUpScriptEnv(env *testscript.Env) error {
 	// Concurrent scripts already fill the CPUs, so more threads per program only add scheduling overhead.
 	env.Setenv("GOMAXPROCS", "1")
 	env.Values[processesKey{}] = map[string]*process{}
+	env.Values[scriptKey{}] = env.T()
 	env.Values[browserSession{}] = &browserSession{}
 	return nil
 }

@@ -54,6 +54,23 @@ func seeCommand(ts *testscript.TestScript, neg bool, args []string) {
 	}
 }
 
+// seeAtTopCommand is: see-at-top SELECTOR REGEXP
+//
+// It waits until the element's text matches. On a phone and on a laptop, the element must be visible without scrolling.
+func seeAtTopCommand(ts *testscript.TestScript, neg bool, args []string) {
+	requireUsage(ts, !neg && len(args) == 2, "see-at-top SELECTOR REGEXP")
+	const screenHeight = 600 // CSS pixels, below the browser's own bars
+	page := ts.Value(browserSession{}).(*browserSession).page
+	element := fmt.Sprintf("document.querySelector(%q)", args[0])
+	page.WaitUntil(fmt.Sprintf("new RegExp(%q).test(%s?.innerText)", args[1], element))
+	for _, width := range []int{390, 1280} {
+		page.SetWidth(width)
+		if bottom := page.Eval(element + ".getBoundingClientRect().bottom + scrollY").(float64); bottom > screenHeight {
+			ts.Fatalf("at a width of %d, %s ends at %.0f pixels", width, args[0], bottom)
+		}
+	}
+}
+
 // typeCommand is: type SELECTOR TEXT
 func typeCommand(ts *testscript.TestScript, neg bool, args []string) {
 	requireUsage(ts, !neg && len(args) == 2, "type SELECTOR TEXT")

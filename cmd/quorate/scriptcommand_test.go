@@ -183,19 +183,8 @@ func pageCommand(ts *testscript.TestScript, neg bool, args []string) {
 	requireUsage(ts, !neg && len(args) >= 1, "page FILE[:-STEP][,FILE[:-STEP]…] [PROGRAM…]")
 	root, err := filepath.Abs("../..")
 	ts.Check(err)
-	script := `trap 'kill $(jobs -p) 2>/dev/null || true' EXIT
-set -E; trap 'echo "exit $?: $BASH_COMMAND" >&2; exit 1' ERR
-make() { command make -n -C ` + root + ` "$@" >/dev/null && mkdir -p bin && ln -s "$(command -v quorate)" "$(command -v kops)" bin && ln -s ` + root + `/examples .; }
-unset GIT_{AUTHOR,COMMITTER}_{NAME,EMAIL} # a reader may have no Git identity
-quorate() {
-	[ "$*" != "demo --exit" ] || set -- "$@" --help # the-demo-succeeds runs this very command
-	[ "$1" != sim ] || set -- "$@" --speed 200
-	[ "$1" != run ] || set -- "$@" --poll 1s --soon 1s
-	[ "$1" != apply ] || set -- "$@" --interval 500ms
-	[ $BASHPID = $$ ] || exec quorate "$@" # in the background it is the job itself, which the trap ends
-	command quorate "$@" || { local code=$?; [ "$1 $code" = "plan 2" ] || { echo "failed: quorate $*" >&2; return $code; }; }
-}
-`
+	ts.Setenv("REPOSITORY", root)
+	script := ts.ReadFile(filepath.Join(root, "cmd/quorate/testdata/reader.sh"))
 	for page := range strings.SplitSeq(args[0], ",") {
 		file, skipped, _ := strings.Cut(page, ":-")
 		script += readCommands(ts, filepath.Join(root, "docs", file), skipped)
@@ -203,6 +192,8 @@ quorate() {
 	shell := append(args[1:], "bash", "-c", script)
 	ts.Check(ts.Exec(shell[0], shell[1:]...))
 }
+
+var shellBlock = regexp.MustCompile("(?ms)^```sh\n(.*?)^```$")
 
 // readCommands returns the sh blocks of a page, without those below the heading "## SKIPPED. …".
 func readCommands(ts *testscript.TestScript, file, skipped string) (commands string) {
@@ -215,7 +206,7 @@ func readCommands(ts *testscript.TestScript, file, skipped string) (commands str
 		if skipped != "" && strings.HasPrefix(section, skipped+". ") {
 			continue
 		}
-		for _, block := range regexp.MustCompile("(?ms)^```sh\n(.*?)^```$").FindAllStringSubmatch(section, -1) {
+		for _, block := range shellBlock.FindAllStringSubmatch(section, -1) {
 			commands += block[1]
 		}
 	}

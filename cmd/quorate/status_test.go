@@ -93,8 +93,8 @@ func TestCheckSaysWhoMustActAndHow(t *testing.T) {
 	t.Setenv("QUORATE_TOKEN", "hush")
 	for cluster, want := range map[string]string{
 		"dev":  `Health: +Healthy .*\nSync: +Synced\n`,
-		"shop": `Sync: +Paused\n  paused: sale.*\n    who must act: operator\n    next: run quorate resume`,
-		"lab":  `Sync: +Blocked\n  two instances in a row .*\n    who must act: operator\n`,
+		"shop": `Sync: +Paused\n  paused: sale.*\n    next: run quorate resume.*\n    who must act: operator`,
+		"lab":  `Sync: +Blocked\n  two instances in a row .*\n.*\n    who must act: operator`,
 	} {
 		out, err := executeLine(t, "check --server "+server.URL+" --cluster "+cluster)
 		if err != nil || !regexp.MustCompile(want).MatchString(out) {

@@ -66,7 +66,7 @@ func (a *certificateAuthority) newProxy(handler http.Handler, abort func(error))
 				_, _ = io.WriteString(conn, "HTTP/1.1 200 OK\r\n\r\n") // a write error also fails the TLS handshake
 				tunnel := tls.Server(conn, config)
 				if isAlert(tunnel.HandshakeContext(r.Context())) {
-					abort(fmt.Errorf("fetch from %s: %w", r.Host, ErrProxyDistrusted))
+					abort(ErrProxyDistrusted)
 				}
 				tunnels.enqueue(tunnel)
 			}
@@ -78,10 +78,12 @@ func (a *certificateAuthority) newProxy(handler http.Handler, abort func(error))
 }
 
 // ErrProxyDistrusted means that kops does not accept the certificate of the proxy that answers its requests.
-var ErrProxyDistrusted = errors.New("this kops ignores SSL_CERT_FILE, as one that was built before Go 1.27 does on macOS; " +
-	"in a clone of Quorate, run make bin/kops-VERSION and give --kops-dir bin, or run Quorate in a container: " +
+var ErrProxyDistrusted = errors.New("this kops ignores SSL_CERT_FILE, as one that was built before Go 1.27 does on macOS")
+
+// distrustRemedy is a format for the version of kops. No image of Quorate is published yet, so the container builds it.
+const distrustRemedy = "in a clone of Quorate, run make bin/kops-%s and give --kops-dir bin; or use a container, with your manifests in ~/clusters: " +
 	`docker run --rm -it -v "$PWD:/src" -v "$HOME/clusters:/clusters" -v "$HOME/.aws:/root/.aws" -e AWS_PROFILE -w /src ` +
-	"golang:1.26 go run ./cmd/quorate plan /clusters --kops-sources download")
+	"golang:1.26 go run ./cmd/quorate plan /clusters --kops-sources download"
 
 // isAlert reports whether the client has ended a TLS handshake with an alert. A client that only hangs up sends none.
 func isAlert(err error) bool {

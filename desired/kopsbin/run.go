@@ -129,7 +129,7 @@ func (w *Workspace) runInSandbox(ctx context.Context, limits sandbox.Limits, arg
 	}
 	out, err := sandbox.Run(ctx, command)
 	if cause := context.Cause(ctx); errors.Is(cause, ErrProxyDistrusted) {
-		err = cause
+		err = fmt.Errorf("%w; "+distrustRemedy, cause, w.binary.Version)
 	}
 	if err != nil {
 		return out, fmt.Errorf("run %s: %w", strings.TrimSpace("kops "+w.binary.Version), err)

@@ -14,7 +14,7 @@ func TestPrivateKeysAreOpenedInOnePlace(t *testing.T) {
 }
 
 func TestBackupsAreOpenedInOnePlace(t *testing.T) {
-	checkOnlyCalledIn(t, "internal/etcdbackup", "OpenBackup(", 2)
+	checkOnlyCalledIn(t, "internal/etcdbackup", "OpenBackup(", 3)
 }
 
 // checkOnlyCalledIn checks that the text of a call occurs exactly wantCalls times in pkg, and in no other package but

@@ -308,7 +308,7 @@ var importRules = map[string]importRule{
 		viewReason,
 	},
 	"sync/view/rollouts": {
-		[]string{"condition", "diff", "diff/render", "internal/printable", "sync/state", "sync/status"},
+		[]string{"condition", "diff", "diff/render", "internal/printable", "sync/state", "sync/status", "topology"},
 		"it summarizes statuses as rollout records, and does not depend on where those are shown",
 	},
 	"sync/view/statustext": {

@@ -1,6 +1,7 @@
 package awssim
 
 import (
+	"cmp"
 	"net/url"
 	"slices"
 	"strings"
@@ -11,6 +12,7 @@ type iamResource struct {
 	arn          string
 	resourceTags map[string]string // its current tags
 	requestTags  map[string]string // the tags that the request sets
+	boundary     string            // the permissions boundary that a role has after the call
 }
 
 // newAccessRequest returns the access request for an action on one resource. extraContext alternates condition keys and values.
@@ -26,6 +28,9 @@ func (w *world) newAccessRequest(action string, t iamResource, extraContext ...s
 	for key, value := range t.requestTags {
 		q.context[strings.ToLower("aws:requesttag/"+key)] = []string{value}
 		q.context["aws:tagkeys"] = append(q.context["aws:tagkeys"], key)
+	}
+	if t.boundary != "" {
+		q.context["iam:permissionsboundary"] = []string{t.boundary}
 	}
 	for i := 0; i < len(extraContext); i += 2 {
 		q.context[extraContext[i]] = append(q.context[extraContext[i]], extraContext[i+1])
@@ -116,9 +121,9 @@ func (w *world) ec2ARN(resourceType, id string) string {
 
 func (w *world) ec2IAMResource(id string, requestTags map[string]string) iamResource {
 	if key, exists := w.KeyPairs[id]; exists {
-		return iamResource{w.ec2ARN("key-pair", key.Name), w.Tags[id], requestTags}
+		return iamResource{arn: w.ec2ARN("key-pair", key.Name), resourceTags: w.Tags[id], requestTags: requestTags}
 	}
-	return iamResource{w.ec2ARN(ec2Type(id), id), w.Tags[id], requestTags}
+	return iamResource{arn: w.ec2ARN(ec2Type(id), id), resourceTags: w.Tags[id], requestTags: requestTags}
 }
 
 // ec2AccessRequests returns the access requests for an EC2 call, including those for tagging the resources that it creates.
@@ -287,7 +292,7 @@ func (w *world) balancerResources(operation string, in requestAttributes) (list 
 		arns = append(arns, w.arn("elasticloadbalancing", kind+name+"/*"))
 	}
 	for _, arn := range arns {
-		list = append(list, iamResource{arn, w.Tags[arn], in.tags[""]})
+		list = append(list, iamResource{arn: arn, resourceTags: w.Tags[arn], requestTags: in.tags[""]})
 	}
 	return list
 }
@@ -304,14 +309,15 @@ func (w *world) iamResources(in requestAttributes) []iamResource {
 		if kind.prefix == "" {
 			return []iamResource{{arn: name}}
 		}
+		boundary := cmp.Or(in.values["PermissionsBoundary"]...)
 		if r, exists := w.Roles[name]; exists && kind.field == "RoleName" {
-			return []iamResource{{arn: r.ARN}}
+			return []iamResource{{arn: r.ARN, boundary: cmp.Or(boundary, r.Boundary)}}
 		}
 		issuer, err := url.Parse(name)
 		if kind.field == "URL" && err == nil {
 			name = issuer.Host + issuer.Path
 		}
-		return []iamResource{{arn: w.iamARN(kind.prefix + "/" + name)}}
+		return []iamResource{{arn: w.iamARN(kind.prefix + "/" + name), boundary: boundary}}
 	}
 	return nil
 }

@@ -34,6 +34,7 @@ import (
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/sync/view/audit"
+	"github.com/quorate/quorate/sync/view/findings"
 	"github.com/quorate/quorate/sync/view/notify"
 	"github.com/quorate/quorate/sync/view/statustext"
 	"github.com/quorate/quorate/sync/view/web"
@@ -48,6 +49,8 @@ type scenario struct {
 	health          health.State
 	sync            status.Sync
 	notification    string
+	// next is the beginning of the first remedy that quorate check prints. It is empty if no one must act.
+	next string
 	// notifyWithin is the longest time from setUp until the notification, with default settings.
 	notifyWithin time.Duration
 	// needsAWS is set if a command without --server cannot observe the cluster, while the service still reports its last
@@ -77,26 +80,31 @@ var scenarios = []scenario{
 	{name: "healthy", health: health.Healthy, sync: status.Synced},
 	{
 		name:  "one member down",
+		next:  "run aws ec2 get-console-output",
 		setUp: withFaults(Faults{DeadMembers: []string{"b"}}), tearDown: clearFaults,
 		health: health.Degraded, sync: status.Progressing, notification: "degraded", notifyWithin: 3 * time.Minute,
 	},
 	{
 		name:  "quorum lost",
+		next:  "run aws ec2 get-console-output",
 		setUp: withFaults(Faults{DeadMembers: []string{"a", "b"}}), tearDown: clearFaults,
 		health: health.Down, sync: status.Waiting, notification: "down", notifyWithin: 2 * time.Minute,
 	},
 	{
 		name:  "system pods failing",
+		next:  "kubectl -n kube-system describe pod coredns",
 		setUp: withFaults(Faults{DNSCrashes: true}), tearDown: clearFaults,
 		health: health.Degraded, sync: status.Synced, notification: "degraded", notifyWithin: 3 * time.Minute,
 	},
 	{
 		name:  "all workers NotReady",
+		next:  "kubectl describe node",
 		setUp: withFaults(Faults{NotReadyType: "t3.large"}), tearDown: clearFaults,
 		health: health.Down, sync: status.Blocked, notification: "down", notifyWithin: 2 * time.Minute,
 	},
 	{
 		name:  "cluster unreachable",
+		next:  "run kubectl get --raw /readyz",
 		setUp: func(sh *statusHarness) { sh.SetUnreachable(sh.name, true) }, tearDown: func(sh *statusHarness) { sh.SetUnreachable(sh.name, false) },
 		health: health.Unknown, sync: status.Waiting, notification: "unknown", notifyWithin: 3 * time.Minute,
 	},
@@ -115,17 +123,20 @@ var scenarios = []scenario{
 	},
 	{
 		name:     "Git unreachable",
+		next:     "restore access to the Git host",
 		setUp:    func(sh *statusHarness) { check(sh.t, os.Rename(sh.Repository, sh.Repository+".away")) },
 		tearDown: func(sh *statusHarness) { check(sh.t, os.Rename(sh.Repository+".away", sh.Repository)) },
 		health:   health.Healthy, sync: status.Failed, notification: "failed", notifyWithin: 10 * time.Minute,
 	},
 	{
 		name:  "paused",
+		next:  "run quorate resume",
 		setUp: (*statusHarness).pause, tearDown: (*statusHarness).resume,
 		health: health.Healthy, sync: status.Paused,
 	},
 	{
 		name:  "invalid manifests",
+		next:  "run quorate validate",
 		setUp: withCommit("machineType: t3.large", "machineType: [t3.large"), tearDown: withCommit("machineType: [t3.large", "machineType: t3.large"),
 		health: health.Healthy, sync: status.Blocked, notification: "blocked", notifyWithin: 2 * time.Minute,
 	},
@@ -138,6 +149,7 @@ var scenarios = []scenario{
 	},
 	{
 		name: "reported drift",
+		next: "commit it, or set quorate.dev/confirm: drift-",
 		setUp: func(sh *statusHarness) {
 			sh.Push("kind: Cluster\nmetadata:\n", reportOnlyMetadata, sh.name)
 			sh.runFor(3 * time.Minute)
@@ -148,12 +160,14 @@ var scenarios = []scenario{
 	},
 	{
 		name:     "halted",
+		next:     "fix it, or set quorate.dev/confirm: retry-",
 		setUp:    inOrder(withFaults(Faults{NotReadyType: "c5.large"}), withCommit("machineType: t3.large", "machineType: c5.large")),
 		tearDown: withCommit("machineType: c5.large", "machineType: t3.large"),
 		health:   health.Healthy, sync: status.Blocked, notification: "halted", notifyWithin: 30 * time.Minute,
 	},
 	{
 		name:  "a drain that cannot end",
+		next:  "give its workload more replicas",
 		setUp: inOrder(withFaults(Faults{Undrainable: true}), withCommit("machineType: t3.large", "machineType: m5.large")), tearDown: clearFaults,
 		health: health.Healthy, sync: status.Blocked, notification: "blocked", notifyWithin: 10 * time.Minute,
 	},
@@ -179,6 +193,7 @@ func TestAllStatusOutputsAgreeInEveryScenario(t *testing.T) {
 			fmt.Fprintf(&got, "==== %s\n", s.name)
 			sh.enterScenario(s)
 			got.WriteString(sh.compareOutputs(s))
+			sh.checkFirstScreen(s)
 			if s.tearDown != nil {
 				s.tearDown(sh)
 				sh.awaitState(s.name+" is over", time.Hour, health.Healthy, status.Synced)
@@ -360,7 +375,7 @@ func formatCommands(flags string, s status.Status) string {
 	var table, details strings.Builder
 	s.Commit = ""
 	_ = statustext.WriteTable(&table, []status.Status{s}, time.Now())
-	_ = statustext.WriteDetails(&details, s, time.Now())
+	_ = findings.WriteBrief(&details, findings.Report{Status: &s, At: time.Now()}, findings.NoColor)
 	_, row, _ := strings.Cut(table.String(), "\n")
 	_, text, _ := strings.Cut(strings.TrimSpace(details.String()), "\n")
 	return fmt.Sprintf("status%s: %s\ncheck%s:\n    %s\n", flags, strings.Join(strings.Fields(row), " "), flags, strings.ReplaceAll(text, "\n", "\n    "))
@@ -406,6 +421,23 @@ func (sh *statusHarness) compareOutputs(s scenario) string {
 	text += fmt.Sprintf("commit status: %s\ndrift status: %s\n", sh.commitStatuses["quorate/apply/"+sh.name], sh.commitStatuses["quorate/drift/"+sh.name])
 	text += fmt.Sprintf("UI: %s: %s\nmetrics: %s\n", stripTags(row[1]), stripTags(row[2]), gauges)
 	return text + sh.takeEvents(s.name, "")
+}
+
+// checkFirstScreen fails the test unless all of quorate check fits on one screen, and leads with the scenario's remedy.
+func (sh *statusHarness) checkFirstScreen(s scenario) {
+	sh.t.Helper()
+	defer sh.cliAccess.Disconnect(sh.name)
+	report, err := access.Inspector{Provider: sh.cliAccess}.Check(sh.t.Context(), sh.currentManifests())
+	if s.needsAWS {
+		return // the command prints only the error
+	}
+	check(sh.t, err)
+	var text strings.Builder
+	check(sh.t, findings.WriteBrief(&text, report, findings.NoColor))
+	_, next, hasNext := strings.Cut(text.String(), "next: ")
+	if strings.Count(text.String(), "\n") > 25 || hasNext != (s.next != "") || !strings.HasPrefix(next, s.next) {
+		sh.t.Errorf("%s: want at most 25 lines, and first the remedy %q:\n%s", s.name, s.next, text.String())
+	}
 }
 
 // takeEvents returns the notifications, logged status changes and audit records since its last call. It fails the test unless the

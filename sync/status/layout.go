@@ -143,7 +143,7 @@ func (in Input) describeNode(m health.Node, turn int) Node {
 			Role:     describeRole(s),
 			Behind:   s.RaftLag,
 			Attached: s.Attached,
-			Deleted:  !exists && !s.Attached,
+			Deleted:  !exists && in.State.HasControlPlane(),
 			Reason:   s.Reason,
 		})
 	}

@@ -232,3 +232,26 @@ func TestOnlyNotesCanBeWritten(t *testing.T) {
 		t.Error("EditNote() with a branch name instead of a commit hash succeeded, want an error")
 	}
 }
+
+func TestAPushRuleIsReportedInTheHostsWords(t *testing.T) {
+	o := newOrigin(t)
+	hash := o.commit(someFiles)
+	const rule = `#!/bin/sh
+read old new ref
+git log -1 --format=%ae,%ce $new | grep -q '@example.com,.*@example.com$' || { echo "use a company address" >&2; exit 1; }
+`
+	hooks := filepath.Join(o.dir, "hooks")
+	if err := errors.Join(os.MkdirAll(hooks, 0o700), os.WriteFile(filepath.Join(hooks, "pre-receive"), []byte(rule), 0o700)); err != nil {
+		t.Fatal(err)
+	}
+	r := open(t, o.serve("").url())
+	t.Setenv("GIT_AUTHOR_EMAIL", "")
+	t.Setenv("GIT_COMMITTER_EMAIL", "")
+	if err := r.EditNote(t.Context(), notesRef, hash, appendLine("x")); err == nil || !strings.Contains(err.Error(), "refused the push: use a company address") {
+		t.Errorf("error = %v, want the hook's message", err)
+	}
+	t.Setenv("GIT_COMMITTER_EMAIL", "quorate@example.com")
+	if err := r.EditNote(t.Context(), notesRef, hash, appendLine("x")); err != nil {
+		t.Error(err)
+	}
+}

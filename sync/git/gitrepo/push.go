@@ -83,7 +83,7 @@ func (s *pushSession) compareAndSwapRef(ctx context.Context, name plumbing.Refer
 	// A refused push leaves the encoder blocked unless its reader goes away.
 	pr.CloseWithError(io.ErrClosedPipe)
 	if report != nil && report.Error() != nil {
-		words := strings.Fields(fmt.Sprintf("%s (%v)", message.text, report.Error()))
+		words := append(strings.Fields(string(message.text)), fmt.Sprintf("(%v)", report.Error()))
 		return fmt.Errorf("%w: %s", errPushRefused, printable.Shorten(strings.Join(words, " "), maxHostMessage))
 	}
 	if err != nil {

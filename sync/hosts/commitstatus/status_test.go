@@ -122,3 +122,10 @@ func TestALongDescriptionDropsTheClusterNameBeforeTheCause(t *testing.T) {
 		t.Errorf("Describe() = %q, want the whole cause without the cluster name", got)
 	}
 }
+
+func TestADescriptionHasNoEmoji(t *testing.T) {
+	s, err := Status{Commit: strings.Repeat("a", 40), Context: "quorate/apply", State: Pending, Description: "paused: 🔥 → later"}.Normalize()
+	if want := "paused: ? → later"; err != nil || s.Description != want {
+		t.Errorf("description = %q (%v), want %q", s.Description, err, want)
+	}
+}

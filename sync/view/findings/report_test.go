@@ -202,7 +202,10 @@ func TestChecksDetectEachProblem(t *testing.T) {
 		"a database of an old member": {func(f *Facts) { main(f).Sizes["b"] = etcdclient.Size{File: 2 << 30, InUse: 1 << 20} }, "failure etcd main/b: its database takes 2.0 GiB of 2.0 GiB (100%); defragmenting would free 2.0 GiB"},
 		"a roll has halted":           {withRepair(newReason("halted: us-east-1b did not recover").WithSince(testTime.Add(-time.Hour))), "failure repairs master-b: halted: us-east-1b did not recover (since 1 h)"},
 		"a volume hangs":              {withRepair(newReason("AWS is detaching it").WithActor(condition.AWS)), "warning repairs master-b: AWS is detaching it"},
-		"an instance is older":        {func(f *Facts) { f.Instances[3].Template = "old" }, "warning templates nodes: 1 of 2 instances run an older template: i-1"},
+		"a kubelet's certificate can end": {func(f *Facts) {
+			f.Kubelets = []topology.Instance{{ID: "i-1", Group: groupRef("nodes"), Launched: f.At.Add(-440 * 24 * time.Hour)}}
+		}, "warning certificates nodes: at the earliest, the kubelet certificate of i-1 ends in 15 days"},
+		"an instance is older": {func(f *Facts) { f.Instances[3].Template = "old" }, "warning templates nodes: 1 of 2 instances run an older template: i-1"},
 		"the last launch failed, and hurts": {func(f *Facts) {
 			f.Groups[groupRef("nodes")] = actual.GroupDetails{Launch: actual.Launch{Failure: "no capacity", Since: testTime.Add(-time.Minute)}}
 			f.Instances = f.Instances[:4]

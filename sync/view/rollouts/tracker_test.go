@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/input"
+	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/diff/render"
@@ -154,4 +155,29 @@ func etcdWith(name string, voters, healthy int) (r etcdclient.Report) {
 		slices.Repeat([]topology.EtcdMember{{Health: topology.MemberUnhealthy}}, voters-healthy),
 	)
 	return r
+}
+
+func TestAHaltBelongsToTheCommitThatChangedTheTemplate(t *testing.T) {
+	resize := rollingResult(3, "a")
+	newTemplate := modified(resize, func(r *reconcile.Result) {
+		change := diff.Change{Ref: topology.LaunchTemplate{Name: group.Name}.Ref(), Effect: diff.InPlace}
+		r.Planned.Plan.Changes = append(r.Planned.Plan.Changes, change)
+		r.Planned.Steps = []order.Step{{Change: change}}
+	})
+	for want, commits := range map[string][]reconcile.Result{
+		"0": {newTemplate, resize, resize},
+		"1": {newTemplate, newTemplate, resize},
+		"2": {newTemplate, resize, newTemplate},
+	} {
+		tracker := Open(statetest.Document(t, filepath.Join(t.TempDir(), "rollouts.json")), slog.New(slog.DiscardHandler), func(string, []Record) {})
+		var target Target
+		for i, result := range commits {
+			target = Target{Cluster: cluster, Digest: fmt.Sprint(i), LastChange: func() (string, string) { return fmt.Sprint(i), "Ada" }}
+			tracker.Start(target, status.Build(result.StatusInput()))
+		}
+		tracker.Update(target, status.Build(repairingResult(condition.GroupStepsBack).StatusInput()))
+		if record, _ := tracker.Latest(cluster); record.Attributed().Commit != want {
+			t.Errorf("the halt is attributed to commit %s, want %s", record.Attributed().Commit, want)
+		}
+	}
 }
