@@ -257,6 +257,9 @@ func runFirst(command string) condition.Long {
 
 // diagnosis returns the command that shows why a node does not work.
 func (n nodeEvidence) diagnosis() condition.Long {
+	if len(n.Faults) > 0 && n.Faults[0].Code == condition.VolumeMissing {
+		return runFirst("quorate plan")
+	}
 	if n.Instance == "" {
 		return runFirst("aws autoscaling describe-scaling-activities --max-items 3 --auto-scaling-group-name " + n.Group.Name)
 	}

@@ -175,7 +175,7 @@ func AccessDeniedRemedy(actions ...string) string {
 		switch {
 		case operation == "AssumeRole": // the policies from quorate iam-policy never include it
 			return "check the role's ARN, its trust policy, and that the caller may assume it"
-		case IsMutating(operation) || operation == "LookupEvents":
+		case IsMutating(operation), operation == "LookupEvents", operation == "GetBucketVersioning", operation == "GetLifecycleConfiguration":
 			flag = "--apply"
 		}
 	}

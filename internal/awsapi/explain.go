@@ -149,7 +149,7 @@ func splitJoinedErrors(err error) []error {
 
 var (
 	// deniedResource matches IAM's own wording, or the URL that the caller has added, because S3 tells other accounts nothing.
-	deniedResource = regexp.MustCompile(`on resource: "?(arn:[^\s"]+)|(s3://[^\s:]+)`)
+	deniedResource = regexp.MustCompile(`on resource: "?(arn:[^\s"]+)|(s3://\S*[^\s:])`)
 	// secretObject matches what only the policy for applying may read.
 	secretObject = regexp.MustCompile(`/private/|/secrets/|/etcd\.backup\.gz$|/_etcd_backup\.meta$`)
 )
