@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/quorate/quorate/actual"
@@ -168,7 +169,8 @@ func (e *executor) followAdvice(ctx context.Context, g input.Group, advice actio
 	case action.VerbHalt:
 		err = e.haltRollout(ctx, g, advice, &out)
 	case action.VerbRollBackGroup:
-		err = e.do(e.withPermits(ctx, disruption.Recovery, disruption.Finish), action.RollBack{Group: g.Ref.Name, Version: g.Marks.Halt.LastGoodVersion}, &out)
+		version := cmp.Or(g.Marks.Halt.LastGoodVersion, g.Marks.RolledFrom.Version)
+		err = e.do(e.withPermits(ctx, disruption.Recovery, disruption.Finish), action.RollBack{Group: g.Ref.Name, Version: version}, &out)
 	case action.VerbRollBackInstances:
 		out.Acted, err = e.remover.RollBack(ctx, g.Want)
 	case action.VerbTerminate:

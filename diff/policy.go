@@ -92,7 +92,7 @@ func isSetting(want topology.Topology, have topology.Resource) bool {
 	case topology.ScalingPolicy:
 		parent = have.Group
 	default:
-		return isSSHKeyFile(have.Ref())
+		return IsSSHKeyFile(have.Ref())
 	}
 	_, wanted := want.Get(parent)
 	return wanted || parent.Kind == topology.KindGiven

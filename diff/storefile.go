@@ -26,9 +26,9 @@ func storeFileChanges(want, have topology.StoreFile) []FieldChange {
 	return summarizeChanges(append(changes, fileChanges(want.With, have.With)...))
 }
 
-// isSSHKeyFile reports whether ref is a public SSH key in the state store. One that the manifests replace is always deleted, because
+// IsSSHKeyFile reports whether ref is a public SSH key in the state store. One that the manifests replace is always deleted, because
 // kops refuses to work with two.
-func isSSHKeyFile(ref topology.Ref) bool {
+func IsSSHKeyFile(ref topology.Ref) bool {
 	return ref.Kind == topology.KindStoreFile && strings.HasPrefix(ref.Name, topology.SSHKeyFolder)
 }
 

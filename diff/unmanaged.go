@@ -183,7 +183,7 @@ func FindUnmanaged(want, have topology.Topology, inventory Inventory, remove []s
 			candidates = []Item{{Ref: ref}}
 		}
 		for _, i := range candidates {
-			if inventory.contains(i.String()) || isSSHKeyFile(ref) {
+			if inventory.contains(i.String()) || IsSSHKeyFile(ref) {
 				continue
 			}
 			u := Unmanaged{Item: i, Exposes: describeExposure(h, want)}

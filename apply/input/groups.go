@@ -39,7 +39,9 @@ type Group struct {
 	Launch actual.Launch
 	// RolloutPending is set if a rollout that is not blocked is about to replace the group's instances anyway.
 	RolloutPending bool
-	Health         Validation
+	// HasNewerTemplate is set if the plan that is being applied replaces the pinned template.
+	HasNewerTemplate bool
+	Health           Validation
 }
 
 // Validation is the result of validating a group's rollout against nodes, pods and checks. It is zero without access to Kubernetes.
@@ -254,21 +256,22 @@ func (in Cluster) describeGroup(want topology.AutoScalingGroup, validation Valid
 	marks := in.ReadMarks(ref, live.Marks)
 	template, _ := topology.Find[topology.LaunchTemplate](in.Want, want.LaunchTemplate)
 	return Group{
-		Ref:            ref,
-		Now:            in.At,
-		Want:           want,
-		Err:            live.Err,
-		ReadyWithin:    in.Rolling[ref].RecoveryLimit(),
-		Spec:           health.InstanceSpec{InstanceType: template.InstanceType, Image: template.Image, InstanceGroup: want.Tags[topology.TagGroup]},
-		Digest:         in.Digest,
-		Marks:          marks,
-		RetryID:        RetryHalt(in.Confirmations, ref, marks.Halt).ID,
-		Desired:        live.Desired,
-		Suspended:      live.Suspended,
-		Deleting:       live.Deleting,
-		Pinned:         in.Bindings.VersionNumber(want.LaunchTemplate, live.Pinned),
-		Launch:         live.Launch,
-		RolloutPending: in.isAboutToRoll(want, marks),
-		Health:         validation,
+		Ref:              ref,
+		Now:              in.At,
+		Want:             want,
+		Err:              live.Err,
+		ReadyWithin:      in.Rolling[ref].RecoveryLimit(),
+		Spec:             health.InstanceSpec{InstanceType: template.InstanceType, Image: template.Image, InstanceGroup: want.Tags[topology.TagGroup]},
+		Digest:           in.Digest,
+		Marks:            marks,
+		RetryID:          RetryHalt(in.Confirmations, ref, marks.Halt).ID,
+		Desired:          live.Desired,
+		Suspended:        live.Suspended,
+		Deleting:         live.Deleting,
+		Pinned:           in.Bindings.VersionNumber(want.LaunchTemplate, live.Pinned),
+		Launch:           live.Launch,
+		RolloutPending:   in.isAboutToRoll(want, marks),
+		HasNewerTemplate: in.Mode.AppliesPlan() && in.Plan.Change(ref).Has("template") && want.BootFilesPending == "",
+		Health:           validation,
 	}
 }

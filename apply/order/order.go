@@ -137,6 +137,7 @@ func groupByPhase(changes []diff.Change) phases {
 			phase = &byPhase.etcdVersions
 		case addsHealthCheckPath(c):
 			phase = &byPhase.healthChecks
+		case diff.IsSSHKeyFile(c.Ref): // the old one goes with the arrival of the new one
 		case c.Revokes:
 			phase = &byPhase.revocations
 		case c.Effect == diff.Delete:

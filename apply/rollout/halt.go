@@ -36,6 +36,9 @@ func NextForWorkers(w input.WorkerGroup) action.Advice {
 // decideHalt is the only function that halts the rollout of a group. The name of the rule is logged with the halt.
 func decideHalt(g input.Group, e evidence) action.Advice {
 	halt := func(rule string, instance actual.Instance, since time.Time, why string) action.Advice {
+		if g.HasNewerTemplate {
+			return abandonTemplate(g, why)
+		}
 		reason := condition.Of(condition.RollHalts, "where", e.where, "limit", g.ReadyLimit(), "version", g.Pinned, "image", formatImageID(instance.Image), "why", why)
 		return action.Advice{Verb: action.VerbHalt, Rule: rule, Instance: instance.ID, Reason: reason.WithSince(since)}
 	}
@@ -54,6 +57,17 @@ func decideHalt(g input.Group, e evidence) action.Advice {
 		return halt("canary-not-ready", actual.Instance{ID: late.ID}, late.Launched, "instance "+late.ID+" "+late.NotReadyReason)
 	}
 	return action.Advice{}
+}
+
+// abandonTemplate takes a group off a failed template that the manifests have replaced already. A halt would end at once, and
+// begin again in each reconcile, ahead of the fix.
+func abandonTemplate(g input.Group, why string) action.Advice {
+	from := g.Marks.RolledFrom
+	if from.Irreversible {
+		return action.Advice{}
+	}
+	reason := condition.Of(condition.GroupStepsBack, "story", why, "group", g.Ref, "version", from.Version)
+	return action.Advice{Verb: action.VerbRollBackGroup, Reason: reason}
 }
 
 // evidence is what the instances of a group say about its new launch template.

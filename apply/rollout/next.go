@@ -70,7 +70,23 @@ func Next(in Input, t *Tracker, s order.Step) action.Decision {
 	case isGated(c): // another node that is out of service would keep the gate closed
 		return action.Do(action.ReturnToService{Working: c.Ref}, action.CheckGate{Group: c.Ref, What: DescribeChange(c)}).Then(changeResource(in, s))
 	}
-	return awaitRemainingCapacity(in.Cluster, c).Then(changeResource(in, s))
+	return awaitRemainingCapacity(in.Cluster, c).Then(keepForRollback(in.Cluster, c)).Then(changeResource(in, s))
+}
+
+// templateKinds are the resources that a launch template names.
+var templateKinds = []topology.Kind{topology.KindKeyPair, topology.KindInstanceProfile, topology.KindSecurityGroup}
+
+// keepForRollback delays the deletion of what an old template may name, until no group can roll back.
+func keepForRollback(in input.Cluster, c diff.Change) (d action.Decision) {
+	if c.Effect != diff.Delete || !slices.Contains(templateKinds, c.Ref.Kind) {
+		return d
+	}
+	for _, g := range topology.Of[topology.AutoScalingGroup](in.Want) {
+		if in.MarksOf(g.Ref()).RolledFrom.IsSet() && in.Facts.Desired[g.Ref()] > 0 {
+			return action.Wait(condition.Of(condition.HealthPending, "why", "it is kept until the rollout of "+g.Name+" is validated"))
+		}
+	}
+	return d
 }
 
 func isGated(c diff.Change) bool { return c.Effect == diff.InPlace && disruption.NeedsGate(c) }

@@ -142,3 +142,16 @@ func TestARestoreStartsOnlyTheTemplateOfItsCommit(t *testing.T) {
 		n.wantVersions("2 [2]", "2 [2]", "2 [2]", "1 [1 1 1]")
 	})
 }
+
+func TestAFixThatComesBeforeTheRollbackEndsTheHalt(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		n := newScenario(t, small)
+		n.sim.region.SetBootHook(failBootsOfVersion(2))
+		n.commitManifest(strings.Replace(small, "t3.medium\n  minSize: 3", "c5.large\n  minSize: 3", 1), "a type that fails")
+		n.until("it halts", time.Hour, func() bool { return topology.ParseMarks(actual.GroupOf(n.group(workers)).Marks).Halt.IsSet() })
+		n.commitManifest(small, "revert")
+		n.until("the revert is applied", time.Hour, n.isApplied)
+		n.wantAtRest()
+	})
+}
