@@ -661,7 +661,7 @@ func TestNoCommitStaysPending(t *testing.T) {
 				}
 			}
 		}
-		const done, superseded = "success: 0 resources as the manifest says", "success: superseded by commit cccccccccc before it was applied"
+		const done, superseded = "success: 0 resources as the manifest says", "success: superseded by commit cccccccccc before its rollout ended"
 		if diff := cmp.Diff([]string{"a " + superseded, "b " + superseded, "c " + done, "d " + done}, got); diff != "" {
 			t.Errorf("final statuses (-want +got):\n%s", diff)
 		}

@@ -68,7 +68,7 @@ func (cr *commitReporter) endPending(ctx context.Context, commit string, want de
 		case old.Context != name || old.Commit == commit:
 			continue
 		case cr.digestAt(old.Commit, want.Name) != want.Digest:
-			cr.poster.postApplyStatus(ctx, old.Commit, want.Name, commitstatus.Success, fmt.Sprintf("superseded by commit %.10s before it was applied", commit))
+			cr.poster.postApplyStatus(ctx, old.Commit, want.Name, commitstatus.Success, fmt.Sprintf("superseded by commit %.10s before its rollout ended", commit))
 		case state != commitstatus.Pending:
 			commits = append(commits, old.Commit) // its change may have been applied while a later commit was the head
 			cr.poster.postApplyStatus(ctx, old.Commit, want.Name, state, cr.summarizeChanges(ctx, want, state, commits...)+text)

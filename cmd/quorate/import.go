@@ -108,6 +108,12 @@ func (i importOptions) run(ctx context.Context, c *cobra.Command) error {
 		}
 		fmt.Fprintf(c.OutOrStdout(), "set %s: %s\n", desired.LifecycleAnnotation, overrides)
 	}
+	// Commands that do not read the state store would otherwise ask for the default kops.
+	if version := cluster.KopsVersion; version != kopsbin.DefaultVersion && kopsbin.CheckVersion(version) == nil {
+		if err := cluster.Annotate("quorate.dev/kops-version", version); err != nil {
+			return fmt.Errorf("record the version of kops: %w", err)
+		}
+	}
 	return i.writeAndValidate(c, cluster)
 }
 

@@ -259,7 +259,8 @@ func (in Input) onlyRemovesInstances() bool {
 // listQuorums returns counts of healthy etcd members: as observed for each etcd cluster, and as left after each removal of a
 // control-plane node.
 func (in Input) listQuorums() (all []health.Quorum) {
-	if in.RestoreRuns && in.Health.State == health.Down { // a restore stops every member
+	isStoppedByRestore := in.RestoreRuns && in.Health.State == health.Down
+	if isStoppedByRestore || in.Health.WorstFinding().Code == condition.QuorumLost && !in.Health.Expected {
 		voters := len(topology.ControlPlaneGroups(in.State.Topology))
 		return []health.Quorum{{Name: "main", Voters: voters, Majority: voters/2 + 1}}
 	}
