@@ -69,7 +69,7 @@ func Steps(plan diff.Plan, status Status) []Step {
 		return orderStop(plan, changes)
 	}
 	phase := groupByPhase(changes)
-	steps := append(afterAll(phase.launchHookRemovals, nil, ""), orderByDependency(phase.infrastructure, nil)...)
+	steps := append(afterAll(phase.firstRemovals, nil, ""), orderByDependency(phase.infrastructure, nil)...)
 	for i := range steps {
 		steps[i].Prepares = true
 	}
@@ -98,20 +98,20 @@ func Steps(plan diff.Plan, status Status) []Step {
 
 // phases holds the changes of a plan, grouped by phase. The fields are in the order in which the phases run.
 type phases struct {
-	launchHookRemovals []diff.Change // deleted launch hooks, which new instances would never complete
-	infrastructure     []diff.Change // everything that belongs to no other phase
-	etcdVersions       []diff.Change // changes of the etcd version
-	groups             []diff.Change // new groups, and group updates that replace no instance
-	attached           []diff.Change // hooks, scaling policies and alarms
-	members            []diff.Change // etcd volumes that are replaced
-	successors         []diff.Change // new groups that take over the members of those volumes
-	onSuccessors       []diff.Change // resources attached to the successor groups
-	trafficMoves       []diff.Change // DNS records and listeners that get a new target
-	rollouts           []diff.Change // changes that replace instances or need a quorum check
-	launchHooks        []diff.Change // launch hooks, which only the new instances complete
-	healthChecks       []diff.Change // health checks that old instances may fail
-	revocations        []diff.Change // CIDRs that lose access
-	removals           []diff.Change
+	firstRemovals  []diff.Change // launch hooks that new instances would never complete, and a replaced SSH key file
+	infrastructure []diff.Change // everything that belongs to no other phase
+	etcdVersions   []diff.Change // changes of the etcd version
+	groups         []diff.Change // new groups, and group updates that replace no instance
+	attached       []diff.Change // hooks, scaling policies and alarms
+	members        []diff.Change // etcd volumes that are replaced
+	successors     []diff.Change // new groups that take over the members of those volumes
+	onSuccessors   []diff.Change // resources attached to the successor groups
+	trafficMoves   []diff.Change // DNS records and listeners that get a new target
+	rollouts       []diff.Change // changes that replace instances or need a quorum check
+	launchHooks    []diff.Change // launch hooks, which only the new instances complete
+	healthChecks   []diff.Change // health checks that old instances may fail
+	revocations    []diff.Change // CIDRs that lose access
+	removals       []diff.Change
 }
 
 // groupByPhase assigns each change to a phase. The first matching case wins.
@@ -129,15 +129,14 @@ func groupByPhase(changes []diff.Change) phases {
 			phase = &byPhase.trafficMoves
 		case isLaunchHook(c) && isDeletedWithGroup(c, changes):
 			phase = &byPhase.removals // the deletion waits for the new groups, so they must not wait for the deletion
-		case isLaunchHook(c) && c.Effect == diff.Delete:
-			phase = &byPhase.launchHookRemovals
+		case c.Effect == diff.Delete && (isLaunchHook(c) || diff.IsSSHKeyFile(c.Ref)):
+			phase = &byPhase.firstRemovals
 		case isLaunchHook(c):
 			phase = &byPhase.launchHooks
 		case disruption.ChangesEtcdVersion(c):
 			phase = &byPhase.etcdVersions
 		case addsHealthCheckPath(c):
 			phase = &byPhase.healthChecks
-		case diff.IsSSHKeyFile(c.Ref): // the old one goes with the arrival of the new one
 		case c.Revokes:
 			phase = &byPhase.revocations
 		case c.Effect == diff.Delete:

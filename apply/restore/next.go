@@ -293,7 +293,8 @@ func startGroups(in Input, r Restore) (actions []action.Action, awaited string) 
 func withOldTemplates(in input.Cluster, groups map[string]Group) map[string]Group {
 	groups = maps.Clone(groups)
 	for _, have := range topology.Of[topology.AutoScalingGroup](in.Have()) {
-		if group, restarts := groups[have.Name]; restarts && awaitsTemplate(in, have, group) {
+		want, _ := topology.Find[topology.AutoScalingGroup](in.Want, have.Ref())
+		if group, restarts := groups[have.Name]; restarts && want.Template != have.Template {
 			group.OldTemplate = have.Template
 			groups[have.Name] = group
 		}

@@ -250,7 +250,7 @@ func (s stage) newOperator(t *testing.T, w *kopstest.World, confirmation string)
 	if confirmation != "" {
 		annotations += ", quorate.dev/confirm: " + confirmation
 	}
-	manifest := strings.Replace(s.documents(), "metadata:\n", "metadata:\n    annotations: {"+annotations+"}\n", 1)
+	manifest := strings.Replace(applyEdits(t, s.documents(), nil), "metadata:\n", "metadata:\n    annotations: {"+annotations+"}\n", 1)
 	clusters, problems := desired.Build([]desired.File{{Name: "cluster.yaml", Data: []byte(manifest)}})
 	if len(clusters) != 1 {
 		t.Fatal(problems)

@@ -68,10 +68,8 @@ Operation:  rollout, halted
 Health:     Healthy (observed 0s ago)
 Sync:       Blocked
   `+strings.TrimSuffix(halted, ": fix it, or set quorate.dev/confirm: retry-…")+`
-    since … (… min)
-    who must act: author
     next: fix it, or set quorate.dev/confirm: retry-…
-    code: RollHalted
+    who must act: author; since … (… min); code: RollHalted
 `)
 
 		n.commitManifest(newestImage, "newest")

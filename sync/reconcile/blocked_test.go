@@ -111,7 +111,7 @@ func TestTemplateThatFailsToLaunchRollsBackAfterARefusedCommit(t *testing.T) {
 		})
 		n.commitManifest(newerImage, "newer")
 		n.awaitFirstTermination()
-		n.commitManifest(onSpot(newerImage, "Node"), "refused")
+		n.commitManifest(onSpot(newerImage, "Master"), "refused")
 		n.awaitNothingInFlight(time.Hour)
 		n.wantVersions("1 [1]", "1 [1]", "1 [1]", "1 [1 1 1]")
 	})
@@ -130,7 +130,7 @@ func TestACommitThatMayNotProceedForcesNoDrainAndLeavesNoWorkerCordoned(t *testi
 			{"unmanaged pods", withAnnotation(twoWorkers, "nodes", `drain-unmanaged: "true"`), true},
 			{"another template", withWorkerSpec(twoWorkers, "rootVolumeSize: 200"), false},
 			{"another size", strings.Replace(sixWorkers, sixNodes, "minSize: 0\n  maxSize: 1\n", 1), false},
-			{"a refused change", onSpot(twoWorkers, "Node"), false},
+			{"a refused change", onSpot(twoWorkers, "Master"), false},
 		} {
 			n.commitManifest(twoWorkers, "fewer")
 			n.frozen = false

@@ -240,7 +240,7 @@ func TestBadEtcdManagerSettingsHaltAtTheFirstZoneAndRollBack(t *testing.T) {
 
 		n.commitManifest(logging("1"), "reverted")
 		n.until("nothing is left to do", 10*time.Minute, n.isConverged)
-		n.wantVersions("2 [2]", "2 [2]", "2 [2]", "2 [2 2 2]")
+		n.wantVersions("4 [2]", "4 [2]", "4 [2]", "2 [2 2 2]")
 
 		n.commitManifest(logging("3"), "better")
 		n.until("the control plane rolls", 3*time.Hour, n.isConverged)

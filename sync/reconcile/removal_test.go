@@ -95,7 +95,7 @@ func TestInterruptedScaleDownResumesLaunches(t *testing.T) {
 	for name, interrupt := range map[string]func(*scenario){
 		"a pause":          func(n *scenario) { n.annotate("paused", "we need these workers") },
 		"a revert":         func(n *scenario) { n.commitManifest(small, "reverted") },
-		"a refused commit": func(n *scenario) { n.commitManifest(onSpot(oneWorker, "Node"), "refused") },
+		"a refused commit": func(n *scenario) { n.commitManifest(onSpot(oneWorker, "Master"), "refused") },
 		"a long wait": func(n *scenario) {
 			n.workloads.budget = true
 			n.until("the drain is overdue", time.Hour, n.hasCondition(condition.DrainOverdue))

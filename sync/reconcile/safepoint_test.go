@@ -160,11 +160,11 @@ func TestRefusedCommitDoesNotBlockARollback(t *testing.T) {
 		n.sim.region.SetBootHook(failBootsOfVersion(2))
 		n.commitManifest(newerImage, "newer")
 		n.until("the first instance has ended", time.Hour, func() bool { return strings.HasPrefix(n.sim.describeLosses(), "us-east-1a taken out") })
-		n.commitManifest(onSpot(newerImage, "Node"), "refused")
+		n.commitManifest(onSpot(newerImage, "Master"), "refused")
 		n.until("nothing is left to do", 2*time.Hour, func() bool { return !n.last.Status.Operation.InFlight })
 		n.wantVersions("1 [1]", "1 [1]", "1 [1]", "1 [1 1 1]")
 		n.wantQuorum()
-		n.commitManifest(onSpot(newestImage, "Node"), "refused again")
+		n.commitManifest(onSpot(newestImage, "Master"), "refused again")
 		if n.reconcileForMinutes(2); !n.last.Report.Halted {
 			t.Error("a refused commit lifted the halt")
 		}

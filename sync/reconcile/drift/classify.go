@@ -69,13 +69,24 @@ func newClassifier(in Input, history History) *classifier {
 	c := &classifier{Input: in, history: history, changed: Parts{}}
 	c.known = applied.Done && applied.Key == Key(in.Cluster)
 	c.requested = applied.Pending.withoutApplied(in.Cluster.Topology, in.Have)
-	for _, ref := range in.Requested {
-		c.requested.add(ref, wholeResource)
-	}
 	if !c.known {
 		c.requestCommitChanges()
 	}
+	for _, ref := range in.Requested {
+		c.requested.add(ref, c.listNeededParts(ref)...)
+	}
 	return c
+}
+
+// listNeededParts returns what an operation needs of a resource. A group that follows a drifted launch template can start from it.
+func (c *classifier) listNeededParts(ref topology.Ref) []string {
+	want, _ := topology.Find[topology.AutoScalingGroup](c.Cluster.Topology, ref)
+	have, _ := topology.Find[topology.AutoScalingGroup](c.Have, ref)
+	followsDrift := have.Follows != "" && have.Template != want.Template && !c.requested.has(ref, diff.TemplatePart)
+	if !followsDrift {
+		return []string{wholeResource}
+	}
+	return slices.DeleteFunc(diff.DifferingParts(want, have), func(part string) bool { return part == diff.TemplatePart })
 }
 
 // requestCommitChanges marks as requested the parts that changed since the last applied manifests. It skips parts that can only
