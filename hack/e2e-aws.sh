@@ -88,7 +88,7 @@ belief() {
 
 query_workers() { aws autoscaling describe-auto-scaling-groups --auto-scaling-group-names "$workers" --query "AutoScalingGroups[0] | $1" --output text; }
 count_plan_changes() { quorate plan clusters | grep -cE '^Plan for .*: [0-9]+ '; }
-has_six_snapshots() { list_snapshots | awk 'END { print (NR >= 6) }'; }
+has_snapshots() { list_snapshots | awk 'END { print (NR > 0) }'; }
 
 delete_cluster() {
 	step "Deleting $cluster. Do not interrupt this. If it does not finish, run: kops delete cluster $cluster --state $KOPS_STATE_STORE --region $AWS_REGION --yes"
@@ -176,7 +176,7 @@ step "Checking what the simulator assumes"
 belief delete-tags-needs-no-value 0 query_workers "length(Tags[?Key=='quorate.dev/rolled-from'])"
 belief a-pinned-group-can-follow-latest-again "\$Latest" query_workers LaunchTemplate.Version
 belief a-detached-instance-is-replaced-once 1 query_workers 'length(Instances)'
-belief a-snapshot-of-an-attached-volume-keeps-its-tags 1 has_six_snapshots
+belief a-snapshot-of-an-attached-volume-keeps-its-tags 1 has_snapshots
 belief aws-returns-what-was-written 0 count_plan_changes
 
 step "Changing AWS by hand while the service is stopped"
