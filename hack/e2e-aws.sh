@@ -88,7 +88,7 @@ belief() {
 
 query_workers() { aws autoscaling describe-auto-scaling-groups --auto-scaling-group-names "$workers" --query "AutoScalingGroups[0] | $1" --output text; }
 count_plan_changes() { quorate plan clusters | grep -cE '^Plan for .*: [0-9]+ '; }
-has_snapshots() { list_snapshots | awk 'END { print (NR > 0) }'; }
+has_snapshots() { list_snapshots | awk 'END { print (NR >= 2) }'; }
 
 delete_cluster() {
 	step "Deleting $cluster. Do not interrupt this. If it does not finish, run: kops delete cluster $cluster --state $KOPS_STATE_STORE --region $AWS_REGION --yes"

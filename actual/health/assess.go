@@ -233,9 +233,9 @@ func (a *assessment) checkEtcd() {
 			why := printable.Count(etcd.LostVolumes, "volume is", "volumes are") + " deleted, so only a restore helps"
 			lost(why, runFirst("quorate backups --cluster "+a.Groups[0].Tags[topology.TagCluster]))
 		case etcd.hasLostMajority():
-			lost(fmt.Sprintf("%d of %s down", etcd.Down, printable.Count(etcd.Voters, "member is", "members are")), a.findSuspect().diagnosis())
+			lost(fmt.Sprintf("%d of %s down", etcd.Down, printable.Count(etcd.Voters, "member is", "members are")), a.findSuspect().suggestCommand())
 		case etcd.Leaderless:
-			lost("its members have no leader", a.findSuspect().diagnosis())
+			lost("its members have no leader", a.findSuspect().suggestCommand())
 		case etcd.NoSpace:
 			a.addFinding(Down, condition.Of(condition.EtcdRejectsWrites, "etcd", etcd.Name).WithSubject(subject(etcd.Name)))
 		case etcd.Unreachable == "", a.NoEtcdAccess:
@@ -255,8 +255,8 @@ func runFirst(command string) condition.Long {
 	return condition.Long{Whole: "run " + command + "; then "}
 }
 
-// diagnosis returns the command that shows why a node does not work.
-func (n nodeEvidence) diagnosis() condition.Long {
+// suggestCommand returns the command that shows why a node does not work.
+func (n nodeEvidence) suggestCommand() condition.Long {
 	if len(n.Faults) > 0 && n.Faults[0].Code == condition.VolumeMissing {
 		return runFirst("quorate plan")
 	}
@@ -296,13 +296,13 @@ func (a *assessment) checkKubernetesAPI() {
 		unreachable := condition.Of(condition.ClusterUnreachable, "what", "the Kubernetes API", "why", printable.WithoutDialErrors(a.KubernetesError))
 		a.findings[Unknown] = slices.Insert(a.findings[Unknown], 0, a.withSince(unreachable))
 	default:
-		a.addFinding(Down, condition.Of(condition.APIDown, "why", a.ControlPlane[0].Faults[0], "first", a.ControlPlane[0].diagnosis()))
+		a.addFinding(Down, condition.Of(condition.APIDown, "why", a.ControlPlane[0].Faults[0], "first", a.ControlPlane[0].suggestCommand()))
 	}
 }
 
 // nodeDownFinding returns the finding for an unavailable control-plane node.
 func nodeDownFinding(n nodeEvidence, why any) condition.Condition {
-	return condition.Of(condition.ControlPlaneNodeDown, "zone", n.Zone, "why", why, "first", n.diagnosis()).WithSubject(n.Group)
+	return condition.Of(condition.ControlPlaneNodeDown, "zone", n.Zone, "why", why, "first", n.suggestCommand()).WithSubject(n.Group)
 }
 
 // checkControlPlaneNodes adds a finding for each unavailable control-plane node. The finding does not affect the cluster's state

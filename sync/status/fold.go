@@ -31,7 +31,9 @@ func (s Status) Fold() (folded Status, omitted int) {
 
 // isConsequence reports whether a condition adds nothing that a person can do about an outage.
 func (s Status) isConsequence(c condition.Condition) bool {
-	return c.IsUnobservable() || !c.NeedsPerson() || !c.Until.IsZero() || c.Code == s.Health.WorstFinding().Code
+	endsByItself := !c.NeedsPerson() || !c.Until.IsZero()
+	repeatsCause := c.Code == s.Health.WorstFinding().Code
+	return c.IsUnobservable() || endsByItself || repeatsCause
 }
 
 func (s Status) countConditions() int {
