@@ -70,10 +70,10 @@ func (r *Region) newGuest(w *world, i *instance) Guest {
 		Receive:      r.receive,
 		Delete:       r.deleteMessage,
 		Complete:     r.completeAction,
-		Read:         r.readObject,
-		Write:        r.writeObject,
-		List:         r.listObjectURLs,
-		Remove:       r.removeObject,
+		Read:         r.ReadObject,
+		Write:        r.WriteObject,
+		List:         r.ListObjects,
+		Remove:       r.RemoveObject,
 		Now:          r.Now,
 		Instances:    r.Instances,
 	}
@@ -166,6 +166,8 @@ type Instance struct {
 	Impaired  bool   // its zone is down
 	PrivateIP netip.Addr
 	Tags      map[string]string
+	// Template is what the instance was launched from.
+	Template Template
 	// Up is true if the guest is booting or running.
 	Up bool
 	// BootError is set if the guest failed to boot.
@@ -178,7 +180,16 @@ func (r *Region) Instances() []Instance {
 	defer r.mu.Unlock()
 	var list []Instance
 	for id, i := range r.world.Instances {
-		x := Instance{ID: id, Type: i.Type, Zone: i.Zone, State: i.State, Impaired: i.Impaired, PrivateIP: i.PrivateIP, Tags: maps.Clone(r.world.Tags[id])}
+		x := Instance{
+			ID: id,
+			Type: i.Type,
+			Zone: i.Zone,
+			State: i.State,
+			Impaired: i.Impaired,
+			PrivateIP: i.PrivateIP,
+			Tags: maps.Clone(r.world.Tags[id]),
+			Template: i.Data.summarize(),
+		}
 		if s := r.software[id]; s != nil {
 			select {
 			case <-s.exited:

@@ -21,8 +21,8 @@ func (w *world) objectRequest(url string) (s3Request, error) {
 	return s3Request{Region: b.Region, Bucket: bucket, Key: key}, nil
 }
 
-// readObject reads an S3 object on behalf of a guest.
-func (r *Region) readObject(url string) ([]byte, error) {
+// ReadObject reads an S3 object by URL, for a guest or a test.
+func (r *Region) ReadObject(url string) ([]byte, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	in, err := r.world.objectRequest(url)
@@ -36,8 +36,8 @@ func (r *Region) readObject(url string) ([]byte, error) {
 	return []byte(response.data), err
 }
 
-// writeObject writes an S3 object on behalf of a guest.
-func (r *Region) writeObject(url string, data []byte) error {
+// WriteObject writes an S3 object by URL, for a guest or a test.
+func (r *Region) WriteObject(url string, data []byte) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	in, err := r.world.objectRequest(url)
@@ -50,8 +50,8 @@ func (r *Region) writeObject(url string, data []byte) error {
 	return err
 }
 
-// listObjectURLs lists S3 objects on behalf of a guest. It returns nil if the bucket does not exist.
-func (r *Region) listObjectURLs(prefix string) (urls []string) {
+// ListObjects lists S3 objects by URL, for a guest or a test. It returns nil if the bucket does not exist.
+func (r *Region) ListObjects(prefix string) (urls []string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	in, err := r.world.objectRequest(prefix)
@@ -67,8 +67,8 @@ func (r *Region) listObjectURLs(prefix string) (urls []string) {
 	return urls
 }
 
-// removeObject deletes an S3 object on behalf of a guest.
-func (r *Region) removeObject(url string) error {
+// RemoveObject deletes an S3 object by URL, for a guest or a test.
+func (r *Region) RemoveObject(url string) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	in, err := r.world.objectRequest(url)

@@ -43,3 +43,10 @@ func (s *idSource) uuid() string {
 	a, b := s.rand.Uint64(), s.rand.Uint64()
 	return fmt.Sprintf("%08x-%04x-4%03x-8%03x-%012x", a>>32, a>>16&0xffff, a&0xfff, b>>52, b&0xffffffffffff)
 }
+
+// Reseed makes the next IDs depend only on the seed, and not on the calls so far. A seed that is used twice repeats IDs.
+func (r *Region) Reseed(seed uint64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.ids.source.Seed(seed, r.ids.seed)
+}

@@ -2,6 +2,7 @@ package awssim
 
 import (
 	"maps"
+"slices"
 	"time"
 )
 
@@ -56,4 +57,109 @@ func (r *Region) Healthy(instanceID string) bool {
 		}
 	}
 	return found
+}
+
+// A Template is the part of a launch template version by which tests tell versions apart.
+type Template struct {
+	Type     string
+	Image    string // an AMI ID
+	KeyName  string
+	UserData string // in base64
+	RootGiB  int    // the size of the first block device, or 0
+}
+
+func (d launchTemplateData) summarize() Template {
+	t := Template{Type: d.InstanceType, Image: d.ImageID, KeyName: d.KeyName, UserData: d.UserData}
+	if len(d.BlockDevices) == 0 {
+		return t
+	}
+
+	if root := d.BlockDevices[0].EBS; root != nil && root.VolumeSize != nil {
+		t.RootGiB = *root.VolumeSize
+	}
+	return t
+}
+
+// A Group is an Auto Scaling group.
+type Group struct {
+	Name              string
+	Min, Max, Desired int
+	// Version is a number, $Latest or $Default. Launches is that version of the launch template, and Latest is the newest. All
+	// are zero for a group with a mixed instances policy.
+	Version          string
+	Launches, Latest Template
+	// Lifecycles has the state of each instance, such as InService, by its ID.
+	Lifecycles map[string]string
+	Suspended  []string // the names of processes, sorted
+	Tags       map[string]string
+}
+
+// Groups returns all Auto Scaling groups, sorted by name.
+func (r *Region) Groups() []Group {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	var list []Group
+	for _, g := range sortedRows(r.world.ScalingGroups) {
+		lifecycles := map[string]string{}
+		for _, i := range g.Instances {
+			lifecycles[i.ID] = i.State
+		}
+
+		list = append(list, Group{
+			Name:       g.Name,
+			Min:        g.Min,
+			Max:        g.Max,
+			Desired:    g.Desired,
+			Version:    g.Template.Version,
+			Launches:   r.world.summarizeTemplate(g.Template.ID, g.Template.Version),
+			Latest:     r.world.summarizeTemplate(g.Template.ID, "$Latest"),
+			Lifecycles: lifecycles,
+			Suspended:  slices.Sorted(maps.Keys(g.Suspended)),
+			Tags:       maps.Clone(r.world.Tags[g.ARN]),
+		})
+	}
+	return list
+}
+
+// summarizeTemplate returns the zero value if the version does not exist.
+func (w *world) summarizeTemplate(id, version string) Template {
+	template, exists := w.LaunchTemplates[id]
+	if !exists {
+		return Template{}
+	}
+
+	v, err := template.version(version)
+	if err != nil {
+		return Template{}
+	}
+	return v.Data.summarize()
+}
+
+// A Volume is an EBS volume.
+type Volume struct {
+	ID         string
+	Zone       string
+	SizeGiB    int
+	AttachedTo string // an instance ID, or empty
+}
+
+// Volumes returns the volumes that have a tag with the given key, sorted by ID.
+func (r *Region) Volumes(tagKey string) []Volume {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	var list []Volume
+	for _, v := range sortedRows(r.world.Volumes) {
+		if _, tagged := r.world.Tags[v.ID][tagKey]; !tagged {
+			continue
+		}
+
+		found := Volume{ID: v.ID, Zone: v.Zone, SizeGiB: v.Size}
+		if v.Attachment != nil {
+			found.AttachedTo = v.Attachment.InstanceID
+		}
+		list = append(list, found)
+	}
+	return list
 }

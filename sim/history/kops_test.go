@@ -1,0 +1,204 @@
+package history
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/desired/rendering"
+	"github.com/quorate/quorate/sim/sketchtest"
+	"github.com/quorate/quorate/sync/reconcile/bootfiles"
+	"github.com/quorate/quorate/topology"
+)
+
+// cachedKops renders the manifests of every history from one run of kops, because a run takes longer than a history. That run
+// has all groups. cachedKops leaves out those that the manifests lack, and fills in the fields that histories edit. Its boot
+// files have only what Quorate and the simulated instances read.
+type cachedKops struct {
+	base    rendering.Result
+	results sync.Map // by the text of the manifests
+}
+
+func newCachedKops(t *testing.T) *cachedKops {
+	t.Helper()
+	s := newSpec()
+	for _, name := range []string{"batch", "db", "web"} {
+		s.Groups[name] = newGroupSpec(1, 1)
+	}
+	return &cachedKops{base: renderSketch(t, sketchtest.New(t), s)}
+}
+
+func renderSketch(t *testing.T, kops bootfiles.Renderer, s spec) rendering.Result {
+	t.Helper()
+	clusters, problems := desired.Build([]desired.File{{Name: "cluster.yaml", Data: []byte(s.manifest())}})
+	if len(clusters) != 1 {
+		t.Fatalf("the manifest is invalid: %v", problems)
+	}
+
+	result, err := kops.Render(t.Context(), "", clusters[0].SketchRequest(bootfiles.PlaceholderAccount))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(result.Problems) > 0 {
+		t.Fatalf("kops rejects the manifest: %v", result.Problems)
+	}
+	return result
+}
+
+func (*cachedKops) Keys(context.Context, string, rendering.Request) (map[string]string, error) {
+	return nil, errors.New("the cluster of a history has no keys")
+}
+
+func (k *cachedKops) Render(_ context.Context, _ string, request rendering.Request) (rendering.Result, error) {
+	key := strings.Join(request.Manifests, "\n")
+	cached, found := k.results.Load(key)
+	if !found {
+		rendered, err := k.render(request.Manifests)
+		if err != nil {
+			return rendering.Result{}, err
+		}
+		cached, _ = k.results.LoadOrStore(key, rendered)
+	}
+
+	result := cached.(rendering.Result)
+	if request.Sketch {
+		result.Groups = nil
+	}
+	return result, nil
+}
+
+// editedFields are the fields of a Cluster and of an InstanceGroup that histories edit, and that kops's output depends on.
+type editedFields struct {
+	KubernetesVersion string
+	SSHKeyName        string
+	EtcdClusters      []struct{ EtcdMembers []struct{ VolumeSize int } }
+
+	MachineType       string
+	Image             string
+	RootVolumeSize    int
+	MinSize, MaxSize  int
+	CapacityRebalance bool
+	Kubelet           struct{ MaxPods int }
+}
+
+func (k *cachedKops) render(manifests []string) (rendering.Result, error) {
+	documents := map[string]editedFields{}
+	for _, text := range manifests {
+		var document struct {
+			Metadata struct{ Name string }
+			Spec     editedFields
+		}
+		if err := json.Unmarshal([]byte(text), &document); err != nil {
+			return rendering.Result{}, fmt.Errorf("decode a manifest: %w", err)
+		}
+		documents[document.Metadata.Name] = document.Spec
+	}
+
+	var resources []topology.Resource
+	for _, resource := range k.base.Topology.All() {
+		if edited, isWanted := editResource(resource, documents); isWanted {
+			resources = append(resources, edited)
+		}
+	}
+	wanted, err := topology.New(resources...)
+	if err != nil {
+		return rendering.Result{}, fmt.Errorf("edit kops's output: %w", err)
+	}
+
+	groups := map[string]rendering.Group{}
+	for _, template := range topology.Of[topology.LaunchTemplate](wanted) {
+		name := template.Tags[topology.TagGroup]
+		config := nodeupConfig(documents[clusterName].KubernetesVersion, documents[name].Kubelet.MaxPods)
+		files := map[string]string{nodeupConfigPath(name): config}
+		if isControlPlane(name) {
+			files["manifests/etcd/main-"+name+".yaml"] = "image: etcd-manager:" + topology.EtcdManagerReplacesMembers + "\n"
+		}
+		groups[name] = rendering.Group{Template: template.Name, UserData: userData(config), Files: files}
+	}
+	return rendering.Result{KopsVersion: k.base.KopsVersion, Topology: wanted, Groups: groups}, nil
+}
+
+func editResource(resource topology.Resource, documents map[string]editedFields) (_ topology.Resource, isWanted bool) {
+	cluster := documents[clusterName]
+
+	switch r := resource.(type) {
+	case topology.KeyPair:
+		r.Name = cluster.SSHKeyName
+		return r, true
+
+	case topology.Volume:
+		r.SizeGiB = cluster.EtcdClusters[0].EtcdMembers[0].VolumeSize
+		return r, true
+
+	case topology.LaunchTemplate:
+		group, exists := documents[r.Tags[topology.TagGroup]]
+		r.InstanceType = group.MachineType
+		r.Image = group.Image
+		r.KeyPair.Name = cluster.SSHKeyName
+		r.BlockDevices = slices.Clone(r.BlockDevices)
+		r.BlockDevices[0].SizeGiB = group.RootVolumeSize
+		return r, exists
+
+	case topology.AutoScalingGroup:
+		group, exists := documents[r.Tags[topology.TagGroup]]
+		r.Min = group.MinSize
+		r.Max = group.MaxSize
+		r.CapacityRebalance = group.CapacityRebalance
+		return r, exists
+	}
+	return resource, true
+}
+
+const nodeupConfigFormat = "KubernetesVersion: %s\nMaxPods: %d\n"
+
+func nodeupConfig(version string, maxPods int) string {
+	return fmt.Sprintf(nodeupConfigFormat, strings.TrimPrefix(version, "v"), maxPods)
+}
+
+func nodeupConfigPath(group string) string {
+	if isControlPlane(group) {
+		return "igconfig/control-plane/" + group + "/nodeupconfig.yaml"
+	}
+	return "igconfig/node/" + group + "/nodeupconfig.yaml"
+}
+
+// userData returns a script that accepts only this nodeup configuration.
+func userData(config string) string {
+	sum := sha256.Sum256([]byte(config))
+	return "#!/bin/bash\nNodeupConfigHash: " + base64.StdEncoding.EncodeToString(sum[:]) + "\n"
+}
+
+// encodedUserData is [userData] as a launch template has it.
+func encodedUserData(config string) string {
+	return base64.StdEncoding.EncodeToString([]byte(userData(config)))
+}
+
+func TestCachedKopsAgreesWithKops(t *testing.T) {
+	s := newSpec()
+	s.Cluster = clusterSpec{Version: versions[1], KeyName: "other", VolumeGiB: 30}
+	s.Groups["db"] = groupSpec{Min: 2, Max: 3, Held: true, Rebalance: true}
+	s.edit("all", func(g *groupSpec) {
+		g.Node = nodeSpec{Type: typeNoBoot, Image: 20251002, RootGiB: misreadRootGiB, MaxPods: 50}
+	})
+
+	describe := func(kops bootfiles.Renderer) string {
+		text, err := json.MarshalIndent(renderSketch(t, kops, s).Topology, "", " ")
+		if err != nil {
+			t.Fatal(err)
+		}
+		return string(text)
+	}
+	if diff := cmp.Diff(describe(sketchtest.New(t)), describe(newCachedKops(t))); diff != "" {
+		t.Errorf("the resources differ (-kops +cached):\n%s", diff)
+	}
+}

@@ -1,0 +1,155 @@
+package history
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"strings"
+	"time"
+)
+
+// slowLatency is the time that EC2 and Auto Scaling take to answer while AWS is slow.
+const slowLatency = 3 * time.Second
+
+var (
+	errKilled      = errors.New("the process was killed")
+	errUnreachable = errors.New("no route to host")
+)
+
+// A transport carries requests without a socket, which would stop the simulated clock.
+type transport func(*http.Request) (*http.Response, error)
+
+func (t transport) RoundTrip(request *http.Request) (*http.Response, error) { return t(request) }
+
+// serve gives a handler the request as a server would.
+func serve(handler http.Handler, request *http.Request) *httptest.ResponseRecorder {
+	request.Host = cmp.Or(request.Host, request.URL.Host)
+	if request.Body == nil {
+		request.Body = http.NoBody
+	}
+
+	response := httptest.NewRecorder()
+	handler.ServeHTTP(response, request)
+	return response
+}
+
+// A call is a request to EC2, Auto Scaling or Elastic Load Balancing. It is zero for the other services, which have no faults.
+type call struct {
+	action string
+	// parameters leave out what differs between two attempts at the same write.
+	parameters url.Values
+}
+
+func parseCall(request *http.Request) (call, error) {
+	service, _, _ := strings.Cut(request.URL.Host, ".")
+	if service != "ec2" && service != "autoscaling" && service != "elasticloadbalancing" {
+		return call{}, nil
+	}
+
+	body, err := io.ReadAll(request.Body)
+	if err != nil {
+		return call{}, fmt.Errorf("read the request: %w", err)
+	}
+	request.Body = io.NopCloser(bytes.NewReader(body))
+
+	parameters, err := url.ParseQuery(string(body))
+	if err != nil {
+		return call{}, fmt.Errorf("parse the request: %w", err)
+	}
+	parameters.Del("ClientToken")
+	parameters.Del("SourceVersion")
+	return call{action: parameters.Get("Action"), parameters: parameters}, nil
+}
+
+func (c call) isWrite() bool {
+	isRead := strings.HasPrefix(c.action, "Describe") || strings.HasPrefix(c.action, "Get") || c.parameters.Has("DryRun")
+	return c.action != "" && !isRead
+}
+
+// awaitTurn delays a write by up to a millisecond, depending on its content. Concurrent writes so take effect in the same order
+// each time that a history is played.
+func awaitTurn(content string) {
+	time.Sleep(1 + time.Duration(crc32.ChecksumIEEE([]byte(content)))%time.Millisecond)
+}
+
+// callAWS serves a request of the process.
+func (p *process) callAWS(request *http.Request) (*http.Response, error) {
+	w := p.world
+	c, err := parseCall(request)
+	if err != nil {
+		return nil, err
+	}
+
+	var fault string
+	if c.action != "" {
+		w.act(func() { fault = w.faults.aws })
+	}
+	if fault == "slow" {
+		time.Sleep(slowLatency)
+	}
+	if c.isWrite() {
+		awaitTurn(c.parameters.Encode())
+	}
+
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	switch {
+	case p.isDead():
+		return nil, errKilled
+	case fault == "down":
+		return nil, errUnreachable
+	case c.isWrite():
+		return p.write(c, request)
+	}
+	return misread(c, serve(w.region, request)), nil
+}
+
+func (p *process) write(c call, request *http.Request) (*http.Response, error) {
+	w := p.world
+	if w.faults.aws == "stale" {
+		w.region.SetStaleReads(tick) // reads miss this write until the next tick, or the next write
+	}
+
+	w.reseed()
+	response := serve(w.region, request)
+	w.observe(byQuorate)
+	if response.Code == http.StatusOK {
+		w.checker.onWrite(c)
+	}
+
+	p.writesLeft--
+	if p.writesLeft == 0 {
+		p.die()
+		return nil, errKilled
+	}
+	return response.Result(), nil
+}
+
+// misreadings are the values that AWS accepts, and returns differently. They stand for the surprises that we do not know yet.
+var misreadings = map[string]struct{ written, read string }{
+	"DescribeLaunchTemplateVersions": {
+		written: fmt.Sprintf("<volumeSize>%d<", misreadRootGiB),
+		read:    fmt.Sprintf("<volumeSize>%d<", misreadRootGiB+1),
+	},
+	"DescribeAutoScalingGroups": {
+		written: "<CapacityRebalance>true<",
+		read:    "<CapacityRebalance>false<",
+	},
+}
+
+func misread(c call, response *httptest.ResponseRecorder) *http.Response {
+	if m, found := misreadings[c.action]; found {
+		response.Body = bytes.NewBuffer(bytes.ReplaceAll(response.Body.Bytes(), []byte(m.written), []byte(m.read)))
+	}
+
+	result := response.Result()
+	result.ContentLength = int64(response.Body.Len())
+	return result
+}

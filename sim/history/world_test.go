@@ -1,0 +1,338 @@
+package history
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/quorate/quorate/sim/awssim"
+	"github.com/quorate/quorate/topology"
+)
+
+// tick is the step of the world. The service has timers of its own, and runs between the ticks.
+const tick = 10 * time.Second
+
+// A world is everything outside Quorate, and the record of what has happened there. It changes only in a tick, while the service
+// is idle, or in a request of the service. Both hold mu.
+type world struct {
+	t  *testing.T
+	mu sync.Mutex
+
+	region   *awssim.Region
+	clock    regionClock
+	etcd     []*etcdCluster
+	kube     *kubernetes
+	operator *operator
+	service  *service
+	checker  *checker
+
+	// groups and instances are in the order in which they appeared. Terminated instances are left out.
+	groups    []*group
+	instances []*instance
+	launches  map[string]int // by group
+	guests    sync.Map       // the awssim.Guest of each instance that has booted, by its ID
+
+	hasAutoscaler bool
+	faults        faults
+	// hasFaults is set by the first event that may call for an alarm.
+	hasFaults bool
+
+	began time.Time
+	// progressAt is when a node last began to work or was taken out, a pod was evicted, or an event happened.
+	progressAt time.Time
+	// damagedAt is when a fault last kept an instance from working.
+	damagedAt time.Time
+	// editedAt is when somebody last changed AWS by hand.
+	editedAt time.Time
+
+	trace []string
+}
+
+// faults are the lasting faults of the world. The zero value has none.
+type faults struct {
+	aws        string // "slow", "stale" or "down"
+	noCapacity string // the target whose groups cannot launch
+	// gitDownAt is when Git became unreachable, and sshOpenedAt is when SSH was opened to the internet.
+	gitDownAt, sshOpenedAt time.Time
+}
+
+// A group is an Auto Scaling group, with what the rules remember about it.
+type group struct {
+	awssim.Group
+	name string // of the instance group
+
+	// switchedAt is when it began to launch its present template, and firstLaunchAt is when it first did so.
+	switchedAt, firstLaunchAt time.Time
+	// joinedAt is when one of its nodes last began to work.
+	joinedAt time.Time
+	// proven has the templates of which a node has been Ready.
+	proven map[awssim.Template]bool
+	// isShrinking means that Quorate has lowered its capacity, so that Auto Scaling's next terminations are Quorate's.
+	isShrinking bool
+	// hasHook means that a lifecycle hook delays its terminations.
+	hasHook bool
+
+	change change
+}
+
+// A change is the time in which the operator asks nothing new of a group. The backstops bound what it may cost.
+type change struct {
+	// peak is the largest number of instances that the group had.
+	peak int
+	// removed counts the working nodes that Quorate took out, by their template.
+	removed map[awssim.Template]int
+	// risked counts those that it took out for an unproven template.
+	risked int
+	// writes counts equal requests.
+	writes map[string]int
+}
+
+func newChange() change {
+	return change{removed: map[awssim.Template]int{}, writes: map[string]int{}}
+}
+
+// regionClock is the simulated time. AWS's transitions wait for the next tick, and then run in a fixed order.
+type regionClock struct{ queue *awssim.ManualClock }
+
+func (regionClock) Now() time.Time { return time.Now().UTC() }
+
+func (c regionClock) AfterFunc(d time.Duration, transition func()) {
+	c.queue.At(time.Now().Add(d), transition)
+}
+
+// newWorld returns an empty region, and a repository without commits. Call it in a synctest bubble.
+func newWorld(t *testing.T, kops *cachedKops) *world {
+	t.Helper()
+	w := &world{
+		t:        t,
+		clock:    regionClock{awssim.NewManualClock(time.Now())},
+		etcd:     []*etcdCluster{{name: "main", device: "/dev/xvdu"}, {name: "events", device: "/dev/xvdv"}},
+		launches: map[string]int{},
+		began:    time.Now(),
+	}
+	w.region = awssim.New(awssim.Config{
+		Clock:        w.clock,
+		Dir:          t.TempDir(),
+		Boot:         w.boot,
+		Listens:      w.isServing,
+		NoForwarding: true,
+		Seed:         1,
+	})
+	t.Cleanup(w.region.Close)
+	w.region.SetLaunchHook(w.decideLaunch)
+
+	w.kube = newKubernetes(w)
+	w.operator = newOperator(w)
+	w.service = &service{world: w, kops: kops}
+	w.checker = newChecker(w)
+	return w
+}
+
+// step lets the service run for a tick, and then moves the world.
+func (w *world) step() {
+	time.Sleep(tick)
+	synctest.Wait()
+
+	w.act(func() {
+		w.region.SetStaleReads(0)
+		w.reseed()
+		w.clock.queue.Advance(time.Since(w.clock.queue.Now()))
+		synctest.Wait() // for the guests that boot or lose power
+		w.observe(byWorld)
+
+		for _, i := range w.instances {
+			w.runSoftware(i)
+			w.removeIfUnregistered(i)
+		}
+		for _, e := range w.etcd {
+			e.manage(w)
+		}
+		w.kube.runControllers()
+	})
+}
+
+// act runs f with the lock.
+func (w *world) act(f func()) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	f()
+}
+
+// reseed makes new IDs depend on the time alone, and not on how many requests the service's goroutines have sent.
+func (w *world) reseed() { w.region.Reseed(uint64(time.Now().UnixNano())) }
+
+// An actor is who has changed the region.
+type actor string
+
+const (
+	byQuorate actor = "Quorate"
+	byWorld   actor = "the world"
+)
+
+// observe reads the region, and attributes what has changed to the actor. It follows every write, so that the checker need not
+// know which requests can remove a node.
+func (w *world) observe(by actor) {
+	var exist []string
+	for _, seen := range w.region.Groups() {
+		w.observeGroup(seen, by)
+		exist = append(exist, seen.Name)
+	}
+	for _, seen := range w.region.Instances() {
+		w.observeInstance(seen, by)
+	}
+
+	w.groups = slices.DeleteFunc(w.groups, func(g *group) bool { return !slices.Contains(exist, g.Name) })
+	w.instances = slices.DeleteFunc(w.instances, func(i *instance) bool { return i.State == "terminated" })
+
+	for _, g := range w.groups {
+		g.change.peak = max(g.change.peak, w.count(g, (*instance).stays))
+		hasSurplus := w.count(g, (*instance).countsAsCapacity) > g.Desired
+		g.isShrinking = g.isShrinking && hasSurplus
+	}
+}
+
+func (w *world) observeGroup(seen awssim.Group, by actor) {
+	name := groupName(seen.Name)
+	g := w.group(name)
+	if g == nil {
+		g = &group{Group: seen, name: name, switchedAt: time.Now(), proven: map[awssim.Template]bool{}, change: newChange()}
+		w.groups = append(w.groups, g)
+	}
+
+	before := g.Group
+	g.Group = seen
+
+	if seen.Desired != before.Desired {
+		w.logf("%s sets the capacity of %s to %d", by, name, seen.Desired)
+		g.isShrinking = by == byQuorate && seen.Desired < before.Desired
+	}
+	if seen.Launches != before.Launches {
+		w.logf("%s switches %s to version %s (%s)", by, name, seen.Version, seen.Launches.Type)
+		g.switchedAt = time.Now()
+		g.firstLaunchAt = time.Time{}
+		w.progressAt = time.Now()
+		if by == byQuorate {
+			w.checker.onSwitch(g, before.Launches)
+		}
+	}
+}
+
+func (w *world) observeInstance(seen awssim.Instance, by actor) {
+	i := w.instance(seen.ID)
+	if i == nil {
+		if seen.State != "terminated" {
+			w.addInstance(seen)
+		}
+		return
+	}
+
+	isEnding := seen.State == "shutting-down" || strings.HasPrefix(i.group.Lifecycles[i.ID], "Terminating")
+	if isEnding && i.stays() {
+		if i.group.isShrinking {
+			by = byQuorate
+		}
+		w.recordRemoval(i, by)
+	}
+
+	i.Instance = seen
+	if seen.State != "pending" && seen.State != "running" {
+		w.powerOff(i)
+	}
+	if seen.State == "terminated" {
+		w.kube.deleteNode(i)
+	}
+}
+
+func (w *world) addInstance(seen awssim.Instance) {
+	g := w.group(seen.Tags[topology.TagGroup])
+	if g.firstLaunchAt.IsZero() {
+		g.firstLaunchAt = time.Now()
+	}
+
+	w.launches[g.name]++
+	i := &instance{
+		Instance:   seen,
+		name:       fmt.Sprintf("%s/%d", g.name, w.launches[g.name]),
+		group:      g,
+		launchedAt: time.Now(),
+		volumes:    map[string]string{},
+	}
+	w.instances = append(w.instances, i)
+	w.logf("%s launches as %s (%s)", i.name, i.ID, i.Type)
+}
+
+// recordRemoval is called before the instance loses power, so that the rules see what is lost with it.
+func (w *world) recordRemoval(i *instance, by actor) {
+	w.logf("%s terminates %s", by, i.name)
+	i.isLeaving = true
+	if by != byQuorate {
+		return
+	}
+
+	if i.isReady() {
+		w.progressAt = time.Now()
+	}
+	w.checker.onRemoval(i)
+}
+
+// groupName returns the instance group of an Auto Scaling group or a launch template.
+func groupName(resource string) string {
+	name, _, _ := strings.Cut(resource, ".")
+	return name
+}
+
+// group returns nil if there is no such group.
+func (w *world) group(name string) *group {
+	return find(w.groups, func(g *group) bool { return g.name == name })
+}
+
+// instance returns nil if there is no such instance.
+func (w *world) instance(id string) *instance {
+	return find(w.instances, func(i *instance) bool { return i.ID == id })
+}
+
+// find returns the first item that matches, or nil.
+func find[T any](items []*T, matches func(*T) bool) *T {
+	if at := slices.IndexFunc(items, matches); at >= 0 {
+		return items[at]
+	}
+	return nil
+}
+
+// count counts the instances of a group that match, including those that were detached from it.
+func (w *world) count(g *group, matches func(*instance) bool) (n int) {
+	for _, i := range w.instances {
+		if i.group == g && matches(i) {
+			n++
+		}
+	}
+	return n
+}
+
+// logf adds a line to the trace.
+func (w *world) logf(format string, args ...any) {
+	w.trace = append(w.trace, fmt.Sprintf("%6s  %s", w.format(time.Now()), fmt.Sprintf(format, args...)))
+}
+
+// format returns the minutes and seconds since the history began.
+func (w *world) format(moment time.Time) string {
+	seconds := max(0, int(moment.Sub(w.began).Seconds()))
+	return fmt.Sprintf("%d:%02d", seconds/60, seconds%60)
+}
+
+func (w *world) must(err error) {
+	w.t.Helper()
+	if err != nil {
+		w.t.Fatalf("%v\n%s", err, strings.Join(w.trace, "\n"))
+	}
+}
+
+// mustCall takes the results of a call of the AWS SDK.
+func (w *world) mustCall(_ any, err error) {
+	w.t.Helper()
+	w.must(err)
+}
