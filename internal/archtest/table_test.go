@@ -434,13 +434,14 @@ var importRules = map[string]importRule{
 	"sim/keyset":    {nil, "it implements kops's keyset format, and does not depend on its users"},
 	"sim/kopsfiles": {[]string{"sim/keyset"}, "it writes kops's formats independently, to test the code that reads them"},
 	"sim/kopsnode": {
-		[]string{"sim/awssim", "sim/etcdmanager", "sim/keyset"},
+		[]string{"sim/awssim", "sim/etcdmanager", "sim/keyset", "sim/kubesim"},
 		"it boots from kops's files as a real node does, and must not adapt to what the product writes",
 	},
 	"sim/kopstest": {
 		[]string{"internal/awsapi", "sim/awssim", "sim/kopsnode", "sim/testprocess"},
 		"it runs the real kops, independently of the product",
 	},
+	"sim/kubesim":              {[]string{"sim/awssim"}, "it answers as Kubernetes does, and must not adapt to the product's client"},
 	"sim/kubetest":             {[]string{"sim/testprocess"}, "it runs the real Kubernetes, independently of the product"},
 	"sim/mototest":             {[]string{"sim/testprocess"}, "it runs a third-party AWS emulator, independently of the product"},
 	"sim/randomuser":           {nil, testsOnlyReason},
@@ -462,7 +463,7 @@ var importRules = map[string]importRule{
 	},
 	"sim/socks": {nil, "it forwards connections into the simulated network without inspecting them"},
 	"sim/standalone": {
-		[]string{"desired/rendering", "sim/awssim", "sim/kopsnode", "sim/simnet", "sim/socks", "topology"},
+		[]string{"desired/rendering", "sim/awssim", "sim/kopsnode", "sim/kubesim", "sim/simnet", "sim/socks", "topology"},
 		"it assembles a region, its instances and the proxy, and makes no plans",
 	},
 	"sim/statetest":   {[]string{"internal/kopsstore", "sync/state"}, "it only replaces S3 in tests"},
@@ -535,7 +536,7 @@ var libraryRules = []struct {
 		"k8s.io/",
 		[]string{
 			"desired/terraform", "internal/awsapi", "internal/cli", "internal/kopskeys", "internal/kube", "sim/fleet",
-			"sim/kopsnode", "sim/kubetest", "sim/standalone", "sync/access", "sync/queue", "sync/review",
+			"sim/kopsnode", "sim/kubesim", "sim/kubetest", "sim/standalone", "sync/access", "sync/queue", "sync/review",
 		},
 		"Kubernetes types stay at the edges; other code uses those of internal/kube. internal/awsapi, sync/queue and sync/review use only the cache and the work queue",
 	},

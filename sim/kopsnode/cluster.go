@@ -7,83 +7,72 @@ import (
 	"strings"
 	"sync"
 
-	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
-	policyv1 "k8s.io/api/policy/v1"
+
+	"github.com/quorate/quorate/sim/kubesim"
 )
 
-// cluster holds the Kubernetes objects that a real API server keeps in etcd. Statuses are not stored: they are computed for
-// each request from the nodes, the clock and the faults. The caller must hold mu, except for register, tryRegister and
-// servingNodes.
+// cluster is the Kubernetes of one cluster, and the nodes that have booted into it.
 type cluster struct {
-	region *Nodes
+	kubernetes *kubesim.Cluster
 
-	mu      sync.Mutex
-	nodes   map[string]*node        // by name, which is the instance's id
-	objects map[string]*corev1.Node // by name; missing for a Node that was deleted
-	serial  int                     // the last number used in a pod's name or UID
-
-	// By NAMESPACE/NAME.
-	pods        map[string]*storedPod
-	deployments map[string]*appsv1.Deployment
-	budgets     map[string]policyv1.PodDisruptionBudget
-
-	addons  map[string]*installedAddon // by name
-	channel []byte                     // the bootstrap channel that was last applied in full
+	mu    sync.Mutex
+	nodes map[string]*node // by instance ID
 }
 
 func (all *Nodes) cluster(name string) *cluster {
 	all.mu.Lock()
 	defer all.mu.Unlock()
+
 	c := all.clusters[name]
 	if c == nil {
 		c = &cluster{
-			region: all, nodes: map[string]*node{}, objects: map[string]*corev1.Node{}, pods: map[string]*storedPod{},
-			deployments: map[string]*appsv1.Deployment{coreDNSKey: newCoreDNS()},
-			budgets:     map[string]policyv1.PodDisruptionBudget{}, addons: map[string]*installedAddon{},
+			kubernetes: kubesim.New(kubesim.Config{RealDuration: all.config.RealDuration}),
+			nodes:      map[string]*node{},
 		}
+		c.kubernetes.SetFaults(all.faults)
 		all.clusters[name] = c
 	}
 	return c
 }
 
-// register creates the Node of a kubelet that has started. After a reboot the object is kept.
-func (c *cluster) register(n *node) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	name := n.host.InstanceID
-	c.nodes[name] = n
-	if c.objects[name] == nil {
-		c.objects[name] = n.newNodeObject()
+// SetFaults replaces the faults of all clusters, including later ones. They take effect with the next API request.
+func (all *Nodes) SetFaults(faults kubesim.Faults) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+
+	all.faults = faults
+	for _, c := range all.clusters {
+		c.kubernetes.SetFaults(faults)
 	}
 }
 
-// withCluster locks the cluster, runs its controllers, and calls f.
-func (n *node) withCluster(f func(*cluster)) {
-	c := n.cluster
+// add starts the kubelet of a node that nodeup has configured. It does not create the Node object.
+func (c *cluster) add(n *node) {
+	n.kubernetes = c.kubernetes.AddNode(kubesim.Machine{
+		Host:        n.host,
+		Config:      n.nodeup.NodeConfig,
+		Store:       n.boot.Store,
+		KubeletUp:   func() bool { return n.ctx.Err() == nil },
+		APIServerUp: n.isServing,
+	})
+
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	exists := map[string]bool{}
-	for _, i := range n.host.Instances() {
-		exists[i.ID] = i.State != "terminated"
-	}
-	for name := range c.nodes {
-		if !exists[name] { // as the cloud controller manager does
-			delete(c.nodes, name)
-			delete(c.objects, name)
-		}
-	}
-	c.reconcilePods()
-	f(c)
+	c.nodes[n.host.InstanceID] = n
 }
 
-// registeredNodes returns the nodes that have a Node object, sorted by name.
-func (c *cluster) registeredNodes() []*node {
-	var list []*node
-	for _, name := range slices.Sorted(maps.Keys(c.objects)) {
-		list = append(list, c.nodes[name])
+// locatePod returns the node of a pod, or nil.
+func (c *cluster) locatePod(namespace, name string) *node {
+	pods := c.kubernetes.Pods(namespace)
+	i := slices.IndexFunc(pods, func(pod corev1.Pod) bool { return pod.Name == name })
+	if i < 0 {
+		return nil
 	}
-	return list
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.nodes[pods[i].Spec.NodeName]
 }
 
 // servingNodes returns the nodes on which the API server and kops-controller are up.

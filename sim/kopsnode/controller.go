@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/sim/keyset"
+	"github.com/quorate/quorate/sim/kubesim"
 )
 
 // bootstrapRequest is a worker's request to kops-controller. It has only the fields that the simulation uses.
@@ -68,7 +69,7 @@ func (n *node) serveBootstrap(w http.ResponseWriter, r *http.Request) {
 	}
 	var out bootstrapResponse
 	if in.IncludeNodeConfig {
-		data, err := n.host.Read(configPath(n.boot.Store, "Node", group))
+		data, err := n.host.Read(kubesim.NodeConfigURL(n.boot.Store, kubesim.RoleNode, group))
 		if err != nil {
 			http.Error(w, "no configuration for "+group, http.StatusBadRequest)
 			return
@@ -97,8 +98,8 @@ func (n *node) join(ctx context.Context) error {
 			n.log.Info("kops-controller gives no configuration", "server", server, "error", err)
 			continue
 		}
-		c, err := parseConfig([]byte(first.NodeConfig.Text), n.boot.Hash)
-		if err != nil {
+		var c nodeConfig
+		if err := n.boot.DecodeNodeConfig([]byte(first.NodeConfig.Text), &c); err != nil {
 			return err
 		}
 		if err := n.requestBootstrap(ctx, server, bootstrapRequest{KeypairIDs: c.KeypairIDs}, &second); err != nil {

@@ -40,7 +40,7 @@ func (n *node) serve(ctx context.Context) {
 		n.log.Error("the API server has no certificate", "error", err)
 		return
 	}
-	healthcheck := &endpoint{port: healthcheckPort, handler: http.HandlerFunc(n.serveHealthcheck)}
+	healthcheck := &endpoint{port: healthcheckPort, handler: http.HandlerFunc(n.kubernetes.ServeHealthcheck)}
 	ticker := time.NewTicker(endpointInterval)
 	defer ticker.Stop()
 	for {
@@ -125,13 +125,4 @@ func (e *endpoint) serve(l net.Listener) {
 	// Discard the error log: a load balancer's TCP health check would show up as a failed handshake.
 	e.server = &http.Server{Handler: e.handler, ReadHeaderTimeout: 10 * time.Second, ErrorLog: log.New(io.Discard, "", 0)}
 	go e.server.Serve(l)
-}
-
-// serveHealthcheck simulates the health check of the API server's pod, which uses plain HTTP without authentication.
-func (n *node) serveHealthcheck(w http.ResponseWriter, _ *http.Request) {
-	if !n.isServing() {
-		http.Error(w, "[-]etcd failed: reason withheld\nreadyz check failed", http.StatusInternalServerError)
-		return
-	}
-	_, _ = w.Write([]byte("ok"))
 }

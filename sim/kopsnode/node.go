@@ -11,13 +11,14 @@ import (
 
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sim/etcdmanager"
+	"github.com/quorate/quorate/sim/kubesim"
 )
 
 // node is one instance with kops's software.
 type node struct {
 	*Nodes
 	host    awssim.Guest
-	boot    BootConfig
+	boot    kubesim.BootConfig
 	cluster *cluster
 	log     *slog.Logger
 
@@ -26,6 +27,7 @@ type node struct {
 	nodeup      nodeConfig
 	authorities authorities
 	managers    []*etcdmanager.Manager
+	kubernetes  *kubesim.Node
 }
 
 // nodeupInterval is how long nodeup waits after a failure. It retries forever, and nothing runs until it succeeds.
@@ -37,8 +39,10 @@ func (n *node) run(ctx context.Context) {
 	if n.configureWithRetry(ctx) != nil {
 		return
 	}
+	n.cluster.add(n)
+
 	var wg sync.WaitGroup
-	if !n.cluster.tryRegister(ctx, n) {
+	if !n.tryRegister(ctx) {
 		wg.Go(func() { n.registerWhenWritable(ctx) })
 	}
 	for _, m := range n.managers {
@@ -71,15 +75,15 @@ func (n *node) configure(ctx context.Context) error {
 	if n.boot.Store == "" {
 		return n.join(ctx)
 	}
-	data, err := n.host.Read(configPath(n.boot.Store, n.boot.Role, n.boot.Group))
+	data, err := n.host.Read(kubesim.NodeConfigURL(n.boot.Store, n.boot.Role, n.boot.Group))
 	if err != nil {
 		return err
 	}
-	c, err := parseConfig(data, n.boot.Hash)
-	if err != nil {
+	var c nodeConfig
+	if err := n.boot.DecodeNodeConfig(data, &c); err != nil {
 		return err
 	}
-	if n.boot.Role == "Node" {
+	if n.boot.Role == kubesim.RoleNode {
 		return n.joinByGossip(ctx, c)
 	}
 	keys, err := n.readAuthorities(c)
@@ -129,6 +133,29 @@ func (n *node) readManifests(c nodeConfig, keys authorities) ([]*etcdmanager.Man
 		managers = append(managers, n.Nodes.managers.Manager(n.host, flags, clients, peers))
 	}
 	return managers, nil
+}
+
+// channelsInterval is the --interval of kops's channels pod, in simulated time.
+const channelsInterval = time.Minute
+
+// runChannels applies the bootstrap channel while this node's API server is up. It also runs the controllers, which otherwise
+// run only when a request arrives.
+func (n *node) runChannels(ctx context.Context) {
+	for {
+		pause := endpointInterval
+		if n.isServing() {
+			pause = n.config.RealDuration(channelsInterval)
+			if err := n.kubernetes.ApplyChannel(); err != nil {
+				n.log.Debug("the bootstrap channel was not applied", "error", err)
+			}
+		}
+
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+			return
+		}
+	}
 }
 
 // isServing reports whether the node's API server is up. An API server uses only the etcd members on its own node.

@@ -8,10 +8,10 @@ import (
 	"log/slog"
 	"net"
 	"sync"
-	"sync/atomic"
 
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sim/etcdmanager"
+	"github.com/quorate/quorate/sim/kubesim"
 )
 
 // Config configures the simulation. The zero value is valid.
@@ -33,10 +33,9 @@ type Nodes struct {
 	ctx      context.Context // ends with Close
 	stop     context.CancelFunc
 
-	faults atomic.Pointer[Faults]
-
 	mu       sync.Mutex
 	clusters map[string]*cluster
+	faults   kubesim.Faults
 }
 
 // New returns the Nodes for one region. The caller must have called Main first.
@@ -63,7 +62,7 @@ func (all *Nodes) Close() {
 // Managers returns the simulated etcd-managers for a node whose other software is real. It configures them from the user data
 // and the state store, and retries until that succeeds or ctx ends.
 func (all *Nodes) Managers(ctx context.Context, host awssim.Guest) ([]*etcdmanager.Manager, error) {
-	boot, err := ParseUserData(host.UserData)
+	boot, err := kubesim.ParseUserData(host.UserData)
 	if err != nil {
 		return nil, err
 	}
@@ -72,7 +71,7 @@ func (all *Nodes) Managers(ctx context.Context, host awssim.Guest) ([]*etcdmanag
 	return n.managers, err
 }
 
-func (all *Nodes) node(host awssim.Guest, boot BootConfig) *node {
+func (all *Nodes) node(host awssim.Guest, boot kubesim.BootConfig) *node {
 	return &node{
 		Nodes: all, host: host, boot: boot, cluster: all.cluster(boot.Cluster),
 		log: slog.New(slog.NewTextHandler(all.config.Log, nil)).With("node", host.InstanceID, "group", boot.Group),
@@ -81,8 +80,8 @@ func (all *Nodes) node(host awssim.Guest, boot BootConfig) *node {
 
 // Boot starts the software of one node. An instance whose user data is not from kops runs but does nothing.
 func (all *Nodes) Boot(_ context.Context, host awssim.Guest) (awssim.Process, error) {
-	boot, err := ParseUserData(host.UserData)
-	if err != nil && !errors.Is(err, ErrNotKops) {
+	boot, err := kubesim.ParseUserData(host.UserData)
+	if err != nil && !errors.Is(err, kubesim.ErrNotKops) {
 		return nil, fmt.Errorf("boot %s: %w", host.InstanceID, err)
 	}
 	ctx, kill := context.WithCancel(all.ctx)

@@ -31,21 +31,18 @@ func (n *node) registerWhenWritable(ctx context.Context) {
 		case <-ticker.C:
 		}
 		if servers := n.cluster.servingNodes(); len(servers) > 0 && !servers[0].rejectsWrites(ctx) {
-			n.cluster.register(n)
+			n.kubernetes.Register()
 			return
 		}
 	}
 }
 
-// tryRegister registers the node. If the API rejects writes, it adds the node to the cluster without a Node object and returns
-// false.
-func (c *cluster) tryRegister(ctx context.Context, n *node) (registered bool) {
-	if servers := c.servingNodes(); len(servers) == 0 || !servers[0].rejectsWrites(ctx) {
-		c.register(n)
-		return true
+// tryRegister creates the Node object, unless the API rejects writes.
+func (n *node) tryRegister(ctx context.Context) (registered bool) {
+	if servers := n.cluster.servingNodes(); len(servers) > 0 && servers[0].rejectsWrites(ctx) {
+		return false
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.nodes[n.host.InstanceID] = n
-	return false
+
+	n.kubernetes.Register()
+	return true
 }

@@ -18,14 +18,16 @@ import (
 	"k8s.io/streaming/pkg/httpstream"
 	"k8s.io/streaming/pkg/httpstream/spdy"
 	"k8s.io/streaming/pkg/httpstream/wsstream"
+
+	"github.com/quorate/quorate/sim/kubesim"
 )
 
 // forwardPort connects a client to ports of a pod's node. It speaks the protocol of kubectl port-forward: SPDY, which newer
 // clients tunnel through a WebSocket.
 func (n *node) forwardPort(w http.ResponseWriter, r *http.Request) {
-	podNode := n.locatePod(r.PathValue("namespace") + "/" + r.PathValue("name"))
+	podNode := n.cluster.locatePod(r.PathValue("namespace"), r.PathValue("name"))
 	if podNode == nil {
-		writeError(w, notFound("pods", r.PathValue("name")))
+		kubesim.WriteError(w, podNotFound(r.PathValue("name")))
 		return
 	}
 	ctx, cancel := context.WithCancel(podNode.ctx)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sim/kopsnode"
+	"github.com/quorate/quorate/sim/kubesim"
 )
 
 // FaultsPath is where a region's faults are read (GET) and set (PUT). It cannot conflict with an AWS API: those calls use POST,
@@ -40,7 +41,7 @@ type Faults struct {
 	ForeignBuckets []string        `json:"foreignBuckets"`
 	ALBAddresses   int             `json:"albAddresses"`
 	// Faults has the faults of nodes, pods and addons. Their JSON keys are at the same level as the others.
-	kopsnode.Faults
+	kubesim.Faults
 	// Catalog has newer images and instance types. Its JSON keys are also at the top level.
 	awssim.Catalog
 

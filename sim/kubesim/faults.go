@@ -1,10 +1,12 @@
-package kopsnode
+package kubesim
 
-import "slices"
+import (
+	"slices"
+)
 
-// Faults are failures of nodes, pods and addons in all clusters of a region. The zero value injects no faults.
+// Faults are failures of nodes, pods and addons. The zero value injects no faults.
 type Faults struct {
-	// Each of these lists instance types, and affects every node of those types.
+	// Each of these lists instance types or instance IDs, and affects the nodes that match.
 	CrashNodeCritical      []string `json:"crashNodeCritical"`      // system-node-critical pods crash
 	CrashClusterCritical   []string `json:"crashClusterCritical"`   // system-cluster-critical pods crash, except static ones
 	CrashControllerManager []string `json:"crashControllerManager"` // kube-controller-manager crashes
@@ -27,22 +29,18 @@ type Faults struct {
 }
 
 // SetFaults replaces all faults. They take effect with the next API request.
-func (all *Nodes) SetFaults(f Faults) { all.faults.Store(&f) }
+func (c *Cluster) SetFaults(f Faults) { c.faults.Store(&f) }
 
-func (all *Nodes) currentFaults() *Faults {
-	if f := all.faults.Load(); f != nil {
-		return f
-	}
-	return &Faults{}
-}
+func (c *Cluster) currentFaults() *Faults { return c.faults.Load() }
 
-func (n *node) hasInstanceType(types []string) bool {
-	return slices.Contains(types, n.host.InstanceType)
+// isIn reports whether a list of [Faults] has the type or the ID of the node's instance.
+func (n *Node) isIn(list []string) bool {
+	return slices.Contains(list, n.machine.Host.InstanceType) || slices.Contains(list, n.name())
 }
 
 // crashes reports whether a pod of this priority class and workload (NAMESPACE/NAME) crashes on a node.
-func (c *cluster) crashes(on *node, priority, workload string) bool {
-	faults := c.region.currentFaults()
+func (c *Cluster) crashes(on *Node, priority, workload string) bool {
+	faults := c.currentFaults()
 	for _, addon := range c.addons {
 		if addon.broken && slices.Contains(addon.workloads, workload) {
 			return true
@@ -55,5 +53,5 @@ func (c *cluster) crashes(on *node, priority, workload string) bool {
 	case clusterCritical:
 		types = faults.CrashClusterCritical
 	}
-	return on.hasInstanceType(types) || slices.Contains(faults.CrashWorkloads, workload)
+	return on.isIn(types) || slices.Contains(faults.CrashWorkloads, workload)
 }

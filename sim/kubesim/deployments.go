@@ -1,7 +1,6 @@
-package kopsnode
+package kubesim
 
 import (
-	"encoding/json"
 	"maps"
 	"slices"
 	"strings"
@@ -12,6 +11,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 )
 
@@ -25,6 +25,7 @@ const (
 const (
 	coreDNSKey       = "kube-system/coredns"
 	controlPlaneRole = "node-role.kubernetes.io/control-plane" // a label and a taint
+	workerRole       = "node-role.kubernetes.io/node"          // a label
 	// templateHash is the hash of every pod template. Templates never change in the simulation.
 	templateHash     = "5d8f7c9b6"
 	replicaSetSuffix = "-" + templateHash
@@ -33,7 +34,7 @@ const (
 // newCoreDNS returns the Deployment that every cluster has. Unlike kops's, it tolerates the control plane, so that a
 // cluster without workers can be healthy.
 func newCoreDNS() *appsv1.Deployment {
-	return withDefaults(&appsv1.Deployment{
+	return &appsv1.Deployment{
 		ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceSystem, Name: "coredns"},
 		Spec: appsv1.DeploymentSpec{Replicas: new(int32(2)), Template: corev1.PodTemplateSpec{
 			ObjectMeta: metav1.ObjectMeta{Labels: map[string]string{"k8s-app": "kube-dns"}},
@@ -42,58 +43,111 @@ func newCoreDNS() *appsv1.Deployment {
 				Tolerations: []corev1.Toleration{{Key: controlPlaneRole, Operator: corev1.TolerationOpExists}},
 			},
 		}},
-	})
+	}
 }
 
-func withDefaults(d *appsv1.Deployment) *appsv1.Deployment {
+// NewDeployment returns a Deployment whose pods have the label app=NAME.
+func NewDeployment(namespace, name string, replicas int) *appsv1.Deployment {
+	podLabels := map[string]string{"app": name}
+	return &appsv1.Deployment{
+		ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name},
+		Spec: appsv1.DeploymentSpec{
+			Replicas: new(int32(replicas)),
+			Selector: &metav1.LabelSelector{MatchLabels: podLabels},
+			Template: corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: podLabels}},
+		},
+	}
+}
+
+// ApplyDeployment creates or scales a Deployment. A change of its template affects only the pods that are created later.
+func (c *Cluster) ApplyDeployment(d *appsv1.Deployment) {
+	c.lock()
+	defer c.unlock()
+
+	c.storeDeployment(d.DeepCopy())
+	c.reconcilePods()
+}
+
+// DeleteDeployment deletes a Deployment and its pods.
+func (c *Cluster) DeleteDeployment(namespace, name string) {
+	c.lock()
+	defer c.unlock()
+
+	delete(c.deployments, namespace+"/"+name)
+}
+
+func (c *Cluster) storeDeployment(d *appsv1.Deployment) {
 	d.TypeMeta = metav1.TypeMeta{APIVersion: "apps/v1", Kind: "Deployment"}
-	d.UID, d.CreationTimestamp = types.UID("deployment-"+d.Namespace+"-"+d.Name), metav1.Now()
+	d.UID = types.UID("deployment-" + d.Namespace + "-" + d.Name)
+	d.CreationTimestamp = c.now()
 	if d.Spec.Replicas == nil {
 		d.Spec.Replicas = new(int32(1))
 	}
-	return d
+
+	c.deployments[keyOf(d)] = d
 }
 
 // reconcilePods does the work of the pod garbage collector, the ReplicaSet controller and the scheduler.
-func (c *cluster) reconcilePods() {
-	replicas := map[string]int32{}
-	for key, p := range c.pods {
-		if c.shouldDelete(p) {
-			delete(c.pods, key)
-		} else {
-			replicas[p.deployment]++
-		}
-	}
-	for _, key := range slices.Sorted(maps.Keys(c.deployments)) {
-		for range *c.deployments[key].Spec.Replicas - replicas[key] {
-			c.createReplica(c.deployments[key])
-		}
-	}
+func (c *Cluster) reconcilePods() {
+	maps.DeleteFunc(c.pods, func(_ string, p *storedPod) bool { return c.shouldDelete(p) })
+	c.scaleDeployments()
+
 	for _, key := range slices.Sorted(maps.Keys(c.pods)) {
 		switch p := c.pods[key]; {
 		case p.object.Spec.NodeName == "":
-			p.object.Spec.NodeName, p.started = c.selectNode(p), time.Now().Add(c.region.config.RealDuration(podStartup))
-		case p.deployment == coreDNSKey && c.isControlPlane(p.object.Spec.NodeName):
+			c.schedule(p)
+		case p.deployment == coreDNSKey && !p.isTerminating() && c.isControlPlane(p.object.Spec.NodeName):
 			c.moveToWorker(p)
 		}
 	}
 }
 
-func (c *cluster) shouldDelete(p *storedPod) bool {
+// scaleDeployments creates the pods that are missing, and terminates the youngest where there are too many.
+func (c *Cluster) scaleDeployments() {
+	replicas := map[string]int32{}
+	for _, key := range slices.Sorted(maps.Keys(c.pods)) {
+		p := c.pods[key]
+		if p.deployment == "" || p.isTerminating() {
+			continue
+		}
+
+		replicas[p.deployment]++
+		if replicas[p.deployment] > *c.deployments[p.deployment].Spec.Replicas {
+			c.terminatePod(p)
+		}
+	}
+
+	for _, key := range slices.Sorted(maps.Keys(c.deployments)) {
+		for range *c.deployments[key].Spec.Replicas - replicas[key] {
+			c.createReplica(c.deployments[key])
+		}
+	}
+}
+
+func (c *Cluster) schedule(p *storedPod) {
+	if name := c.selectNode(p); name != "" {
+		p.object.Spec.NodeName = name
+		p.started = c.now().Add(c.config.RealDuration(c.config.PodStartup()))
+	}
+}
+
+func (c *Cluster) shouldDelete(p *storedPod) bool {
 	name := p.object.Spec.NodeName
 	switch {
 	case p.deployment != "" && c.deployments[p.deployment] == nil, name != "" && c.objects[name] == nil:
 		return true
+	case p.isTerminating(): // only the kubelet can confirm that it has ended
+		return c.nodes[name].isAlive() && len(p.object.Finalizers) == 0 && !c.config.Now().Before(p.object.DeletionTimestamp.Time)
 	case p.deployment == "" || name == "" || c.nodes[name].isAlive():
 		p.unreachableSince = time.Time{}
 		return false
 	case p.unreachableSince.IsZero():
-		p.unreachableSince = time.Now()
+		p.unreachableSince = c.config.Now()
 	}
-	return time.Since(p.unreachableSince) >= c.region.config.RealDuration(unreachableToleration)
+	return c.now().Sub(p.unreachableSince) >= c.config.RealDuration(unreachableToleration)
 }
 
-func (c *cluster) createReplica(d *appsv1.Deployment) *storedPod {
+func (c *Cluster) createReplica(d *appsv1.Deployment) *storedPod {
 	set := replicaSetOf(d)
 	return c.storePod(corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{
@@ -106,21 +160,21 @@ func (c *cluster) createReplica(d *appsv1.Deployment) *storedPod {
 }
 
 // moveToWorker replaces a pod on the control plane by one that has already started, if a worker can take it.
-func (c *cluster) moveToWorker(p *storedPod) {
+func (c *Cluster) moveToWorker(p *storedPod) {
 	if name := c.selectNode(p); name != "" && !c.isControlPlane(name) {
 		delete(c.pods, keyOf(&p.object))
 		c.createReplica(c.deployments[p.deployment]).object.Spec.NodeName = name
 	}
 }
 
-func (c *cluster) isControlPlane(name string) bool {
+func (c *Cluster) isControlPlane(name string) bool {
 	_, found := c.objects[name].Labels[controlPlaneRole]
 	return found
 }
 
 // selectNode returns the name of the best node for a pod, or "" if none fits. It prefers workers, then nodes without
 // a PreferNoSchedule taint, then those with the fewest replicas of the pod.
-func (c *cluster) selectNode(p *storedPod) string {
+func (c *Cluster) selectNode(p *storedPod) string {
 	replicas := map[string]int{}
 	for _, other := range c.pods {
 		if other.deployment == p.deployment {
@@ -129,7 +183,7 @@ func (c *cluster) selectNode(p *storedPod) string {
 	}
 	best, lowest := "", []int(nil)
 	for _, n := range c.registeredNodes() {
-		name := n.host.InstanceID
+		name := n.name()
 		if !c.fits(p.object.Spec, n) {
 			continue
 		}
@@ -144,11 +198,11 @@ func (c *cluster) selectNode(p *storedPod) string {
 	return best
 }
 
-func (c *cluster) fits(pod corev1.PodSpec, n *node) bool {
-	faults, object := n.currentFaults(), c.objects[n.host.InstanceID]
+func (c *Cluster) fits(pod corev1.PodSpec, n *Node) bool {
+	faults, object := n.cluster.currentFaults(), c.objects[n.name()]
 	critical := pod.PriorityClassName == nodeCritical || pod.PriorityClassName == clusterCritical
-	return n.isAlive() && !n.hasInstanceType(faults.NotReady) && !n.hasInstanceType(faults.NetworkUnavailable) && !object.Spec.Unschedulable &&
-		(critical || !n.hasInstanceType(faults.RejectUserPods)) &&
+	return n.isAlive() && !n.isIn(faults.NotReady) && !n.isIn(faults.NetworkUnavailable) && !object.Spec.Unschedulable &&
+		(critical || !n.isIn(faults.RejectUserPods)) &&
 		labels.SelectorFromSet(pod.NodeSelector).Matches(labels.Set(object.Labels)) &&
 		countUntolerated(pod, object, corev1.TaintEffectNoSchedule, corev1.TaintEffectNoExecute) == 0
 }
@@ -166,25 +220,25 @@ func countUntolerated(pod corev1.PodSpec, node *corev1.Node, effects ...corev1.T
 	return count
 }
 
-func (c *cluster) createDeployment(r request) (any, *apierrors.StatusError) {
+func (c *Cluster) createDeployment(r request) (runtime.Object, *apierrors.StatusError) {
 	var d appsv1.Deployment
-	if err := json.Unmarshal(r.body, &d); err != nil {
+	if err := r.decode(&d); err != nil {
 		return nil, apierrors.NewBadRequest(err.Error())
 	}
 	d.Namespace = r.namespace()
 	if c.deployments[keyOf(&d)] != nil {
 		return nil, apierrors.NewAlreadyExists(appsv1.Resource("deployments"), d.Name)
 	}
-	c.deployments[keyOf(&d)] = withDefaults(&d)
+	c.storeDeployment(&d)
 	c.reconcilePods()
 	return c.renderDeployment(&d), nil
 }
 
-func (c *cluster) renderDeployment(stored *appsv1.Deployment) *appsv1.Deployment {
+func (c *Cluster) renderDeployment(stored *appsv1.Deployment) *appsv1.Deployment {
 	d := *stored
 	d.Status = appsv1.DeploymentStatus{Replicas: *d.Spec.Replicas}
 	for _, p := range c.pods {
-		if p.deployment == keyOf(&d) && isReady(c.renderPod(p)) {
+		if p.deployment == keyOf(&d) && IsPodReady(c.renderPod(p)) {
 			d.Status.ReadyReplicas++
 			d.Status.AvailableReplicas++
 		}
@@ -192,17 +246,17 @@ func (c *cluster) renderDeployment(stored *appsv1.Deployment) *appsv1.Deployment
 	return &d
 }
 
-func (c *cluster) listDeployments(r request) (any, *apierrors.StatusError) {
+func (c *Cluster) listDeployments(r request) (runtime.Object, *apierrors.StatusError) {
 	list := appsv1.DeploymentList{TypeMeta: metav1.TypeMeta{APIVersion: "apps/v1", Kind: "DeploymentList"}}
 	for _, key := range slices.Sorted(maps.Keys(c.deployments)) {
-		if d := c.deployments[key]; r.selector()(d, nil) {
+		if d := c.deployments[key]; r.selector()(d) {
 			list.Items = append(list.Items, *c.renderDeployment(d))
 		}
 	}
-	return list, nil
+	return &list, nil
 }
 
-func (c *cluster) getDeployment(r request) (any, *apierrors.StatusError) {
+func (c *Cluster) getDeployment(r request) (runtime.Object, *apierrors.StatusError) {
 	d := c.deployments[r.key()]
 	if d == nil {
 		return nil, notFound("deployments", r.name())
@@ -210,12 +264,12 @@ func (c *cluster) getDeployment(r request) (any, *apierrors.StatusError) {
 	return c.renderDeployment(d), nil
 }
 
-func (c *cluster) deleteDeployment(r request) (any, *apierrors.StatusError) {
+func (c *Cluster) deleteDeployment(r request) (runtime.Object, *apierrors.StatusError) {
 	if c.deployments[r.key()] == nil {
 		return nil, notFound("deployments", r.name())
 	}
 	delete(c.deployments, r.key())
-	return success, nil
+	return newSuccess(), nil
 }
 
 func replicaSetOf(d *appsv1.Deployment) appsv1.ReplicaSet {
@@ -230,15 +284,15 @@ func replicaSetOf(d *appsv1.Deployment) appsv1.ReplicaSet {
 	}
 }
 
-func (c *cluster) getReplicaSet(r request) (any, *apierrors.StatusError) {
+func (c *Cluster) getReplicaSet(r request) (runtime.Object, *apierrors.StatusError) {
 	key, found := strings.CutSuffix(r.key(), replicaSetSuffix)
 	if !found || c.deployments[key] == nil {
 		return nil, notFound("replicasets", r.name())
 	}
-	return replicaSetOf(c.renderDeployment(c.deployments[key])), nil
+	return new(replicaSetOf(c.renderDeployment(c.deployments[key]))), nil
 }
 
 // listStatefulSets lists none: tests of StatefulSets use the real controllers of sim/kubetest.
-func (*cluster) listStatefulSets(request) (any, *apierrors.StatusError) {
-	return appsv1.StatefulSetList{TypeMeta: metav1.TypeMeta{APIVersion: "apps/v1", Kind: "StatefulSetList"}}, nil
+func (*Cluster) listStatefulSets(request) (runtime.Object, *apierrors.StatusError) {
+	return &appsv1.StatefulSetList{TypeMeta: metav1.TypeMeta{APIVersion: "apps/v1", Kind: "StatefulSetList"}}, nil
 }

@@ -1,7 +1,6 @@
-package kopsnode
+package kubesim
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"io/fs"
@@ -23,42 +22,55 @@ import (
 // fixture is a cluster's API without instances or etcd. It has the control-plane node cp and the workers a and b. Each node's
 // instance type is the same as its name.
 type fixture struct {
-	t     *testing.T
-	all   *Nodes
-	api   *node
-	store map[string]string
-	kill  map[string]context.CancelFunc
+	t       *testing.T
+	cluster *Cluster
+	store   map[string]string
+	nodes   map[string]*Node
 }
 
-func newFixture(t *testing.T) *fixture {
-	f := &fixture{t: t, all: &Nodes{clusters: map[string]*cluster{}}, store: map[string]string{}, kill: map[string]context.CancelFunc{}}
-	for _, name := range []string{"cp", "a", "b"} {
-		n := f.all.node(awssim.Guest{
-			InstanceID: name, InstanceType: name, PrivateIP: netip.MustParseAddr("10.0.0.1"),
-			Instances: func() []awssim.Instance { return []awssim.Instance{{ID: "cp"}, {ID: "a"}, {ID: "b"}} },
-			Read: func(url string) ([]byte, error) {
-				if text, found := f.store[url]; found {
-					return []byte(text), nil
-				}
-				return nil, fs.ErrNotExist
-			},
-		}, BootConfig{Store: "s3://b/c"})
-		n.ctx, f.kill[name] = context.WithCancel(t.Context())
-		n.nodeup.Kubelet.Labels = map[string]string{"node-role.kubernetes.io/node": ""}
-		if name == "cp" {
-			n.nodeup.Kubelet.Labels, n.nodeup.Kubelet.Taints = map[string]string{controlPlaneRole: ""}, []string{controlPlaneRole + "=:NoSchedule"}
-			f.api = n
-		}
-		n.cluster.register(n)
-	}
+func newFixture(t *testing.T, config Config) *fixture {
+	f := &fixture{t: t, cluster: New(config), store: map[string]string{}, nodes: map[string]*Node{}}
+	f.join(f.launch("cp", RoleControlPlane, "1.36.0"))
+	f.join(f.launch("a", RoleNode, "1.36.0"))
+	f.join(f.launch("b", RoleNode, "1.36.0"))
 	return f
+}
+
+// launch writes the boot files of a role's group, and returns an instance with the matching user data.
+func (f *fixture) launch(name, role, version string) awssim.Guest {
+	userData, files := RenderBootFiles(BootConfig{Cluster: "c", Store: "s3://b/c", Group: role, Role: role}, version)
+	for path, text := range files {
+		f.store["s3://b/c/"+path] = text
+	}
+
+	return awssim.Guest{
+		InstanceID:   name,
+		InstanceType: name,
+		PrivateIP:    netip.MustParseAddr("10.0.0.1"),
+		UserData:     []byte(userData),
+		Read: func(url string) ([]byte, error) {
+			if text, found := f.store[url]; found {
+				return []byte(text), nil
+			}
+			return nil, fs.ErrNotExist
+		},
+	}
+}
+
+func (f *fixture) join(host awssim.Guest) {
+	f.t.Helper()
+	node, err := f.cluster.Join(host)
+	if err != nil {
+		f.t.Fatal(err)
+	}
+	f.nodes[host.InstanceID] = node
 }
 
 func (f *fixture) send(code int, method, path, body string) string {
 	f.t.Helper()
 	r, w := httptest.NewRequest(method, path, strings.NewReader(body)), httptest.NewRecorder()
 	r.Header.Set("Content-Type", string(types.StrategicMergePatchType))
-	if f.api.routes().ServeHTTP(w, r); w.Code != code {
+	if f.cluster.Handler().ServeHTTP(w, r); w.Code != code {
 		f.t.Fatalf("%s %s: unexpected status %d: %s", method, path, w.Code, w.Body)
 	}
 	return w.Body.String()
@@ -75,7 +87,7 @@ func (f *fixture) expectPods(label, want string) (names []string) {
 	for _, pod := range list.Items {
 		state := "Unready"
 		switch containers := pod.Status.ContainerStatuses; {
-		case isReady(pod):
+		case IsPodReady(pod):
 			state = "Ready"
 		case len(containers) == 0:
 			state = string(pod.Status.Phase)
@@ -92,7 +104,7 @@ func (f *fixture) expectPods(label, want string) (names []string) {
 
 func TestPodsAreRescheduledWithinTheirBudget(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newFixture(t)
+		f := newFixture(t, Config{})
 		evict := func(code int, pod string) { f.send(code, "POST", "/api/v1/namespaces/shop/pods/"+pod+"/eviction", "") }
 		f.send(200, "POST", "/apis/apps/v1/namespaces/shop/deployments", `{"metadata": {"name": "web"}, "spec": {"replicas": 2, "template": {"metadata": {"labels": {"app": "web"}}}}}`)
 		f.send(200, "POST", "/apis/policy/v1/namespaces/shop/poddisruptionbudgets", `{"metadata": {"name": "web"}, "spec": {"maxUnavailable": 1, "selector": {"matchLabels": {"app": "web"}}}}`)
@@ -107,29 +119,29 @@ func TestPodsAreRescheduledWithinTheirBudget(t *testing.T) {
 		evict(429, pods[1])
 		time.Sleep(podStartup)
 
-		f.all.SetFaults(Faults{CrashUserPods: []string{"b"}, RejectUserPods: []string{"a"}})
+		f.cluster.SetFaults(Faults{CrashUserPods: []string{"b"}, RejectUserPods: []string{"a"}})
 		f.expectPods("app=web", "b:CrashLoopBackOff,b:CrashLoopBackOff")
 		f.expectPods("k8s-app=kube-dns", "a:Ready,b:Ready")
-		f.kill["b"]()
+		f.nodes["b"].Stop()
 		f.expectPods("k8s-app=kube-dns", "a:Ready,b:Unready")
 		time.Sleep(unreachableToleration)
 		f.expectPods("app=web", ":Pending,:Pending")
 
 		f.send(200, "DELETE", "/api/v1/nodes/a", "")
 		f.expectPods("k8s-app=kube-dns", "cp:ContainerCreating,cp:ContainerCreating")
-		f.api.cluster.register(f.api.cluster.nodes["a"])
+		f.nodes["a"].Register()
 		f.expectPods("k8s-app=kube-dns", "a:Ready,a:Ready")
 	})
 }
 
 func TestAddonsAreAppliedFromBootstrapChannel(t *testing.T) {
-	f := newFixture(t)
+	f := newFixture(t, Config{})
 	f.store["s3://b/c/addons/cni.yaml"] = "apiVersion: apps/v1\nkind: DaemonSet\nmetadata: {name: cni, namespace: kube-system}\n" +
 		"spec: {template: {spec: {priorityClassName: system-node-critical, containers: [{name: agent}]}}}\n"
 	apply := func(hash, needsRollingUpdate, wantHash string, wantMarked int) {
 		t.Helper()
 		f.store["s3://b/c/addons/bootstrap-channel.yaml"] = fmt.Sprintf("spec: {addons: [{name: cni, id: k8s, manifest: cni.yaml, manifestHash: %s, needsRollingUpdate: %s}]}", hash, needsRollingUpdate)
-		if err := f.api.cluster.applyChannel(f.api); err != nil {
+		if err := f.nodes["cp"].ApplyChannel(); err != nil {
 			t.Fatal(err)
 		}
 		want := fmt.Sprintf(`"addons.k8s.io/cni":%q`, `{"channel":"s3://b/c/addons/bootstrap-channel.yaml","id":"k8s","manifestHash":"`+wantHash+`","systemGeneration":1}`)
@@ -140,15 +152,15 @@ func TestAddonsAreAppliedFromBootstrapChannel(t *testing.T) {
 			t.Errorf("%d nodes are marked, want %d", got, wantMarked)
 		}
 	}
-	f.all.SetFaults(Faults{BreakAddons: []string{"cni"}})
+	f.cluster.SetFaults(Faults{BreakAddons: []string{"cni"}})
 	apply("first", "all", "first", 0)
 	f.expectPods("k8s-app=cni", "a:Ready,b:Ready,cp:Ready")
 	apply("second", "control-plane", "second", 0)
 	f.expectPods("k8s-app=cni", "a:CrashLoopBackOff,b:CrashLoopBackOff,cp:CrashLoopBackOff")
 	apply("third", "workers", "third", 2)
 	f.expectPods("k8s-app=cni", "a:Ready,b:Ready,cp:Ready")
-	f.all.SetFaults(Faults{SkipAddons: true})
+	f.cluster.SetFaults(Faults{SkipAddons: true})
 	apply("fourth", "all", "third", 2)
-	f.all.SetFaults(Faults{})
+	f.cluster.SetFaults(Faults{})
 	apply("fourth", "all", "fourth", 3)
 }

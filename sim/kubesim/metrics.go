@@ -1,4 +1,4 @@
-package kopsnode
+package kubesim
 
 import (
 	"fmt"
@@ -16,12 +16,10 @@ type DeprecatedRequest struct {
 }
 
 // serveMetrics serves the only API server metric that Quorate reads.
-func (n *node) serveMetrics(w http.ResponseWriter, _ *http.Request) {
-	var requests []DeprecatedRequest
-	n.withCluster(func(c *cluster) { requests = c.region.currentFaults().DeprecatedRequests })
+func (n *Node) serveMetrics(w http.ResponseWriter, _ *http.Request) {
 	fmt.Fprintln(w, "# TYPE apiserver_requested_deprecated_apis gauge")
-	for _, r := range requests {
-		if r.Zone == "" || r.Zone == n.host.Zone {
+	for _, r := range n.cluster.currentFaults().DeprecatedRequests {
+		if r.Zone == "" || r.Zone == n.machine.Host.Zone {
 			fmt.Fprintf(w, "apiserver_requested_deprecated_apis{group=%q,removed_release=%q,resource=%q,subresource=\"\",version=%q} 1\n", r.Group, r.RemovedRelease, r.Resource, r.Version)
 		}
 	}

@@ -1,7 +1,6 @@
-package kopsnode
+package kubesim
 
 import (
-	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -11,8 +10,36 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/intstr"
 )
+
+// NewBudget returns a PodDisruptionBudget for the pods of the [NewDeployment] of the same name.
+func NewBudget(namespace, name string, maxUnavailable int) policyv1.PodDisruptionBudget {
+	return policyv1.PodDisruptionBudget{
+		ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name},
+		Spec: policyv1.PodDisruptionBudgetSpec{
+			Selector:       &metav1.LabelSelector{MatchLabels: map[string]string{"app": name}},
+			MaxUnavailable: new(intstr.FromInt(maxUnavailable)),
+		},
+	}
+}
+
+// ApplyBudget creates or replaces a PodDisruptionBudget. One with neither minAvailable nor maxUnavailable keeps its status.
+func (c *Cluster) ApplyBudget(budget policyv1.PodDisruptionBudget) {
+	c.lock()
+	defer c.unlock()
+
+	c.budgets[keyOf(&budget)] = budget
+}
+
+// DeleteBudget deletes a PodDisruptionBudget.
+func (c *Cluster) DeleteBudget(namespace, name string) {
+	c.lock()
+	defer c.unlock()
+
+	delete(c.budgets, namespace+"/"+name)
+}
 
 func selectsPod(budget policyv1.PodDisruptionBudget, pod corev1.Pod) bool {
 	selector, err := metav1.LabelSelectorAsSelector(budget.Spec.Selector)
@@ -21,15 +48,15 @@ func selectsPod(budget policyv1.PodDisruptionBudget, pod corev1.Pod) bool {
 
 // renderBudget computes a budget's status as the disruption controller does. A budget with neither minAvailable nor
 // maxUnavailable keeps the status that it was created with.
-func (c *cluster) renderBudget(budget policyv1.PodDisruptionBudget) policyv1.PodDisruptionBudget {
+func (c *Cluster) renderBudget(budget policyv1.PodDisruptionBudget) policyv1.PodDisruptionBudget {
 	if budget.Spec.MinAvailable == nil && budget.Spec.MaxUnavailable == nil {
 		return budget
 	}
 	var expected, healthy int
 	for _, p := range c.pods {
-		if selectsPod(budget, p.object) {
+		if !p.isTerminating() && selectsPod(budget, p.object) {
 			expected++
-			if isReady(c.renderPod(p)) {
+			if IsPodReady(c.renderPod(p)) {
 				healthy++
 			}
 		}
@@ -46,14 +73,14 @@ func (c *cluster) renderBudget(budget policyv1.PodDisruptionBudget) policyv1.Pod
 }
 
 // evictPod deletes a pod unless a budget forbids it.
-func (c *cluster) evictPod(r request) (any, *apierrors.StatusError) {
+func (c *Cluster) evictPod(r request) (runtime.Object, *apierrors.StatusError) {
 	p := c.pods[r.key()]
 	if p == nil {
 		return nil, notFound("pods", r.name())
 	}
 	pod := c.renderPod(p)
-	for _, budget := range c.budgets {
-		if budget = c.renderBudget(budget); selectsPod(budget, pod) && !allowsEviction(budget, pod) {
+	for _, key := range slices.Sorted(maps.Keys(c.budgets)) {
+		if budget := c.renderBudget(c.budgets[key]); selectsPod(budget, pod) && !allowsEviction(budget, pod) {
 			blocked := apierrors.NewTooManyRequests("Cannot evict pod as it would violate the pod's disruption budget.", 0)
 			blocked.ErrStatus.Details.Causes = []metav1.StatusCause{{
 				Type:    policyv1.DisruptionBudgetCause,
@@ -63,37 +90,37 @@ func (c *cluster) evictPod(r request) (any, *apierrors.StatusError) {
 		}
 	}
 	_, err := c.deletePod(r)
-	return success, err
+	return newSuccess(), err
 }
 
 // allowsEviction follows the default unhealthyPodEvictionPolicy, IfHealthyBudget.
 func allowsEviction(budget policyv1.PodDisruptionBudget, pod corev1.Pod) bool {
 	s := budget.Status
-	return s.DisruptionsAllowed > 0 || pod.Status.Phase == corev1.PodPending || !isReady(pod) && s.CurrentHealthy >= s.DesiredHealthy
+	return s.DisruptionsAllowed > 0 || pod.Status.Phase == corev1.PodPending || (!IsPodReady(pod) && s.CurrentHealthy >= s.DesiredHealthy)
 }
 
-func (c *cluster) createBudget(r request) (any, *apierrors.StatusError) {
+func (c *Cluster) createBudget(r request) (runtime.Object, *apierrors.StatusError) {
 	budget := policyv1.PodDisruptionBudget{TypeMeta: metav1.TypeMeta{APIVersion: "policy/v1", Kind: "PodDisruptionBudget"}}
-	if err := json.Unmarshal(r.body, &budget); err != nil {
+	if err := r.decode(&budget); err != nil {
 		return nil, apierrors.NewBadRequest(err.Error())
 	}
 	budget.Namespace = r.namespace()
 	c.budgets[keyOf(&budget)] = budget
-	return c.renderBudget(budget), nil
+	return new(c.renderBudget(budget)), nil
 }
 
-func (c *cluster) deleteBudget(r request) (any, *apierrors.StatusError) {
+func (c *Cluster) deleteBudget(r request) (runtime.Object, *apierrors.StatusError) {
 	if _, found := c.budgets[r.key()]; !found {
 		return nil, notFound("poddisruptionbudgets", r.name())
 	}
 	delete(c.budgets, r.key())
-	return success, nil
+	return newSuccess(), nil
 }
 
-func (c *cluster) listBudgets(request) (any, *apierrors.StatusError) {
+func (c *Cluster) listBudgets(request) (runtime.Object, *apierrors.StatusError) {
 	list := policyv1.PodDisruptionBudgetList{TypeMeta: metav1.TypeMeta{APIVersion: "policy/v1", Kind: "PodDisruptionBudgetList"}}
 	for _, key := range slices.Sorted(maps.Keys(c.budgets)) {
 		list.Items = append(list.Items, c.renderBudget(c.budgets[key]))
 	}
-	return list, nil
+	return &list, nil
 }

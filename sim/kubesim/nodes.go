@@ -1,9 +1,10 @@
-package kopsnode
+package kubesim
 
 import (
 	"encoding/json"
 	"errors"
 	"maps"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -11,28 +12,29 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/strategicpatch"
 )
 
 // newNodeObject returns the Node object that the kubelet registers.
-func (n *node) newNodeObject() *corev1.Node {
-	zone, name := n.host.Zone, n.host.InstanceID
+func (n *Node) newNodeObject() *corev1.Node {
+	zone, name := n.machine.Host.Zone, n.name()
 	labels := map[string]string{
 		corev1.LabelHostname: name, corev1.LabelTopologyZone: zone, corev1.LabelTopologyRegion: strings.TrimRight(zone, "abcdef"),
-		corev1.LabelInstanceTypeStable: n.host.InstanceType,
+		corev1.LabelInstanceTypeStable: n.machine.Host.InstanceType,
 	}
-	maps.Copy(labels, n.nodeup.Kubelet.Labels)
+	maps.Copy(labels, n.machine.Config.Kubelet.Labels)
 	object := &corev1.Node{
 		TypeMeta:   metav1.TypeMeta{APIVersion: "v1", Kind: "Node"},
-		ObjectMeta: metav1.ObjectMeta{Name: name, UID: types.UID(name), ResourceVersion: "1", Labels: labels, CreationTimestamp: metav1.Now()},
+		ObjectMeta: metav1.ObjectMeta{Name: name, UID: types.UID(name), ResourceVersion: "1", Labels: labels, CreationTimestamp: n.cluster.now()},
 		Spec:       corev1.NodeSpec{ProviderID: "aws:///" + zone + "/" + name},
 		Status: corev1.NodeStatus{
-			Addresses: []corev1.NodeAddress{{Type: corev1.NodeInternalIP, Address: n.host.PrivateIP.String()}, {Type: corev1.NodeHostName, Address: name}},
-			NodeInfo:  corev1.NodeSystemInfo{KubeletVersion: "v" + strings.TrimPrefix(n.nodeup.KubernetesVersion, "v")},
+			Addresses: []corev1.NodeAddress{{Type: corev1.NodeInternalIP, Address: n.machine.Host.PrivateIP.String()}, {Type: corev1.NodeHostName, Address: name}},
+			NodeInfo:  corev1.NodeSystemInfo{KubeletVersion: n.version()},
 		},
 	}
-	for _, taint := range n.nodeup.Kubelet.Taints { // KEY=VALUE:EFFECT
+	for _, taint := range n.machine.Config.Kubelet.Taints { // KEY=VALUE:EFFECT
 		rest, effect, _ := strings.Cut(taint, ":")
 		key, value, _ := strings.Cut(rest, "=")
 		object.Spec.Taints = append(object.Spec.Taints, corev1.Taint{Key: key, Value: value, Effect: corev1.TaintEffect(effect)})
@@ -41,16 +43,20 @@ func (n *node) newNodeObject() *corev1.Node {
 }
 
 // conditions returns the node conditions that the kubelet and the node controller report.
-func (n *node) conditions(since metav1.Time) []corev1.NodeCondition {
-	faults := n.currentFaults()
-	ready := corev1.NodeCondition{Type: corev1.NodeReady, Status: corev1.ConditionTrue, Reason: "KubeletReady", LastHeartbeatTime: metav1.Now(), LastTransitionTime: since}
+func (n *Node) conditions(since metav1.Time) []corev1.NodeCondition {
+	faults := n.cluster.currentFaults()
+	ready := corev1.NodeCondition{Type: corev1.NodeReady, Status: corev1.ConditionTrue, Reason: "KubeletReady", LastHeartbeatTime: n.cluster.now(), LastTransitionTime: since}
+	if changed := n.kubeletChanged.Load(); changed != nil {
+		ready.LastTransitionTime = *changed
+	}
+
 	switch {
 	case !n.isAlive():
 		ready.Status, ready.Reason = corev1.ConditionUnknown, "NodeStatusUnknown"
-	case n.hasInstanceType(faults.NotReady):
+	case n.isIn(faults.NotReady):
 		ready.Status, ready.Reason, ready.Message = corev1.ConditionFalse, "KubeletNotReady", "container runtime network not ready: cni plugin not initialized"
 	}
-	if !n.hasInstanceType(faults.NetworkUnavailable) {
+	if !n.isIn(faults.NetworkUnavailable) {
 		return []corev1.NodeCondition{ready}
 	}
 	return []corev1.NodeCondition{
@@ -59,25 +65,63 @@ func (n *node) conditions(since metav1.Time) []corev1.NodeCondition {
 	}
 }
 
-func (n *node) isAlive() bool { return n.ctx.Err() == nil }
-
-func (c *cluster) renderNode(name string) *corev1.Node {
-	object := c.objects[name].DeepCopy()
+// renderNode returns a shallow copy with a status. That is safe because stored objects are replaced, and never modified.
+func (c *Cluster) renderNode(name string) *corev1.Node {
+	object := *c.objects[name]
 	object.Status.Conditions = c.nodes[name].conditions(object.CreationTimestamp)
-	return object
+	return &object
 }
 
-func (c *cluster) listNodes(r request) (any, *apierrors.StatusError) {
-	list, selected := corev1.NodeList{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "NodeList"}}, r.selector()
+// Nodes returns the Node objects, sorted by name. A node is named after the ID of its instance.
+func (c *Cluster) Nodes() []corev1.Node {
+	c.lock()
+	defer c.unlock()
+
+	return c.allNodes()
+}
+
+func (c *Cluster) allNodes() []corev1.Node {
+	list := make([]corev1.Node, 0, len(c.objects))
 	for _, n := range c.registeredNodes() {
-		if object := c.renderNode(n.host.InstanceID); selected(object, nil) {
-			list.Items = append(list.Items, *object)
-		}
+		list = append(list, *c.renderNode(n.name()))
 	}
-	return list, nil
+	return list
 }
 
-func (c *cluster) getNode(r request) (any, *apierrors.StatusError) {
+// IsNodeReady reports whether the node's Ready condition is True.
+func IsNodeReady(node corev1.Node) bool {
+	return slices.ContainsFunc(node.Status.Conditions, func(c corev1.NodeCondition) bool {
+		return c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue
+	})
+}
+
+// UpdateNode changes the metadata or spec of a Node, if it exists. change must not call the cluster.
+func (c *Cluster) UpdateNode(name string, change func(*corev1.Node)) {
+	c.lock()
+	defer c.unlock()
+
+	if object := c.objects[name].DeepCopy(); object != nil {
+		change(object)
+		c.updateNode(object)
+	}
+}
+
+// DeleteNode deletes a Node and its pods. [Node.Register] creates it again.
+func (c *Cluster) DeleteNode(name string) {
+	c.lock()
+	defer c.unlock()
+
+	delete(c.objects, name)
+}
+
+func (c *Cluster) listNodes(r request) (runtime.Object, *apierrors.StatusError) {
+	return &corev1.NodeList{
+		TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "NodeList"},
+		Items:    filter(c.allNodes(), r.selector()),
+	}, nil
+}
+
+func (c *Cluster) getNode(r request) (runtime.Object, *apierrors.StatusError) {
 	if c.objects[r.name()] == nil {
 		return nil, notFound("nodes", r.name())
 	}
@@ -85,16 +129,16 @@ func (c *cluster) getNode(r request) (any, *apierrors.StatusError) {
 }
 
 // deleteNode removes the object. As in Kubernetes, the kubelet registers again only when it restarts.
-func (c *cluster) deleteNode(r request) (any, *apierrors.StatusError) {
+func (c *Cluster) deleteNode(r request) (runtime.Object, *apierrors.StatusError) {
 	if c.objects[r.name()] == nil {
 		return nil, notFound("nodes", r.name())
 	}
 	delete(c.objects, r.name())
-	return success, nil
+	return newSuccess(), nil
 }
 
 // patchNode applies a strategic merge patch or, for any other content type, a JSON merge patch.
-func (c *cluster) patchNode(r request) (any, *apierrors.StatusError) {
+func (c *Cluster) patchNode(r request) (runtime.Object, *apierrors.StatusError) {
 	old := c.objects[r.name()]
 	if old == nil {
 		return nil, notFound("nodes", r.name())
@@ -129,7 +173,7 @@ func applyPatch(old *corev1.Node, r request) (*corev1.Node, error) {
 }
 
 // updateNode stores a Node with the next resource version.
-func (c *cluster) updateNode(object *corev1.Node) {
+func (c *Cluster) updateNode(object *corev1.Node) {
 	version, _ := strconv.Atoi(object.ResourceVersion) // only this package writes it
 	object.ResourceVersion = strconv.Itoa(version + 1)
 	c.objects[object.Name] = object

@@ -1,7 +1,6 @@
-package kopsnode
+package kubesim
 
 import (
-	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -10,7 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/fields"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 )
 
@@ -51,8 +50,9 @@ func stateOf(crashes bool) podState {
 }
 
 // withStatus returns the pod as the kubelet of this node reports it.
-func (n *node) withStatus(pod corev1.Pod, state podState, started time.Time) corev1.Pod {
-	since, address := metav1.NewTime(started), n.host.PrivateIP.String()
+func (n *Node) withStatus(pod corev1.Pod, state podState, started time.Time) corev1.Pod {
+	since, address := metav1.NewTime(started), n.machine.Host.PrivateIP.String()
+	now := n.cluster.now()
 	container := corev1.ContainerStatus{Ready: state == podReady}
 	pod.Status = corev1.PodStatus{Phase: corev1.PodRunning, HostIP: address, PodIP: address, StartTime: &since}
 	switch state {
@@ -60,12 +60,12 @@ func (n *node) withStatus(pod corev1.Pod, state podState, started time.Time) cor
 		pod.Status.Phase = corev1.PodPending
 		container.State.Waiting = &corev1.ContainerStateWaiting{Reason: "ContainerCreating"}
 	case podCrashing:
-		container.RestartCount = 1 + int32(time.Since(started)/n.config.RealDuration(crashBackOff))
+		container.RestartCount = 1 + int32(now.Sub(started)/n.cluster.config.RealDuration(crashBackOff))
 		container.State.Waiting = &corev1.ContainerStateWaiting{Reason: "CrashLoopBackOff", Message: "back-off 5m0s restarting failed container"}
-		container.LastTerminationState.Terminated = &corev1.ContainerStateTerminated{ExitCode: 1, Reason: "Error", FinishedAt: metav1.Now()}
-		if n.currentFaults().SlowCrashes {
-			container.LastTerminationState.Terminated.StartedAt = metav1.NewTime(time.Now().Add(-time.Minute))
-			container.Ready, container.State = true, corev1.ContainerState{Running: &corev1.ContainerStateRunning{StartedAt: metav1.Now()}}
+		container.LastTerminationState.Terminated = &corev1.ContainerStateTerminated{ExitCode: 1, Reason: "Error", FinishedAt: now}
+		if n.cluster.currentFaults().SlowCrashes {
+			container.LastTerminationState.Terminated.StartedAt = metav1.NewTime(now.Add(-time.Minute))
+			container.Ready, container.State = true, corev1.ContainerState{Running: &corev1.ContainerStateRunning{StartedAt: now}}
 		}
 	case podReady, podUnready:
 		container.State.Running = &corev1.ContainerStateRunning{StartedAt: since}
@@ -88,13 +88,14 @@ func (n *node) withStatus(pod corev1.Pod, state podState, started time.Time) cor
 	return pod
 }
 
-func isReady(pod corev1.Pod) bool {
-	return slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
+// IsPodReady reports whether the pod is ready and not terminating.
+func IsPodReady(pod corev1.Pod) bool {
+	return pod.DeletionTimestamp == nil && slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
 		return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
 	})
 }
 
-func (c *cluster) renderPod(p *storedPod) corev1.Pod {
+func (c *Cluster) renderPod(p *storedPod) corev1.Pod {
 	pod, on := p.object, c.nodes[p.object.Spec.NodeName]
 	switch {
 	case on == nil:
@@ -103,32 +104,31 @@ func (c *cluster) renderPod(p *storedPod) corev1.Pod {
 			Message: fmt.Sprintf("0/%d nodes are available", len(c.objects)), LastTransitionTime: pod.CreationTimestamp,
 		}}}
 		return pod
-	case time.Now().Before(p.started):
+	case c.config.Now().Before(p.started):
 		return on.withStatus(pod, podStarting, pod.CreationTimestamp.Time)
 	}
 	return on.withStatus(pod, stateOf(c.crashes(on, pod.Spec.PriorityClassName, p.deployment)), p.started)
 }
 
-// systemPods returns a node's static pods and DaemonSet pods.
-func (c *cluster) systemPods(n *node, sets []daemonSet) []corev1.Pod {
-	node, faults := c.objects[n.host.InstanceID], n.currentFaults()
-	var list []corev1.Pod
+// appendSystemPods appends a node's static pods and DaemonSet pods.
+func (c *Cluster) appendSystemPods(list []corev1.Pod, n *Node, sets []daemonSet) []corev1.Pod {
+	node, faults := c.objects[n.name()], n.cluster.currentFaults()
 	add := func(pod corev1.Pod, state podState) {
 		list = append(list, n.withStatus(pod, state, node.CreationTimestamp.Time))
 	}
-	for _, name := range n.nodeup.EtcdClusters {
+	for _, name := range n.machine.Config.EtcdClusters {
 		add(staticPod(node, "etcd-manager-"+name), podReady) // it has no probe, so this says nothing about etcd
 	}
-	if len(n.managers) > 0 {
+	if n.hasAPIServer() {
 		state := podUnready
 		if n.isServing() {
 			state = podReady
 		}
 		add(staticPod(node, "kube-apiserver"), state)
-		if !n.hasInstanceType(faults.MissingScheduler) {
+		if !n.isIn(faults.MissingScheduler) {
 			add(staticPod(node, "kube-scheduler"), state)
 		}
-		if n.hasInstanceType(faults.CrashControllerManager) {
+		if n.isIn(faults.CrashControllerManager) {
 			state = podCrashing
 		}
 		add(staticPod(node, "kube-controller-manager"), state)
@@ -163,62 +163,74 @@ func controllerRef(apiVersion, kind, name string, uid types.UID) []metav1.OwnerR
 	return []metav1.OwnerReference{{APIVersion: apiVersion, Kind: kind, Name: name, UID: uid, Controller: new(true)}}
 }
 
-// allPods returns every pod with its status: the stored ones by name, then those of each node.
-func (c *cluster) allPods() []corev1.Pod {
-	var list []corev1.Pod
+// Pods returns the pods of one namespace, or of all if it is "".
+func (c *Cluster) Pods(namespace string) []corev1.Pod {
+	c.lock()
+	defer c.unlock()
+
+	return c.podsIn(namespace)
+}
+
+// podsIn returns the pods of a namespace with their status: the stored ones by name, then those of each node.
+func (c *Cluster) podsIn(namespace string) []corev1.Pod {
+	sets := c.daemonSets()
+	var nodes []*Node
+	if namespace == metav1.NamespaceAll || slices.ContainsFunc(sets, func(set daemonSet) bool { return set.namespace == namespace }) {
+		nodes = c.registeredNodes() // kube-system, where the static pods are, always has a DaemonSet
+	}
+
+	// Growing the list would cost more than filling it. A node has about three static pods on average.
+	list := make([]corev1.Pod, 0, len(c.pods)+len(nodes)*(len(sets)+3))
 	for _, key := range slices.Sorted(maps.Keys(c.pods)) {
 		list = append(list, c.renderPod(c.pods[key]))
 	}
-	sets := c.daemonSets()
-	for _, n := range c.registeredNodes() {
-		list = append(list, c.systemPods(n, sets)...)
+	for _, n := range nodes {
+		list = c.appendSystemPods(list, n, sets)
 	}
-	return list
+	return filter(list, func(pod metav1.Object) bool { return isInNamespace(pod, namespace) })
 }
 
 func keyOf(object metav1.Object) string { return object.GetNamespace() + "/" + object.GetName() }
 
-func (c *cluster) findPod(key string) (corev1.Pod, bool) {
-	for _, pod := range c.allPods() {
-		if keyOf(&pod) == key {
-			return pod, true
-		}
-	}
-	return corev1.Pod{}, false
+func (c *Cluster) listPods(r request) (runtime.Object, *apierrors.StatusError) {
+	return &corev1.PodList{
+		TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "PodList"},
+		Items:    filter(c.podsIn(r.namespace()), r.selector()),
+	}, nil
 }
 
-func (c *cluster) listPods(r request) (any, *apierrors.StatusError) {
-	list, selected := corev1.PodList{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "PodList"}}, r.selector()
-	for _, pod := range c.allPods() {
-		if selected(&pod, fields.Set{"spec.nodeName": pod.Spec.NodeName, "status.phase": string(pod.Status.Phase)}) {
-			list.Items = append(list.Items, pod)
+func (c *Cluster) getPod(r request) (runtime.Object, *apierrors.StatusError) {
+	for _, pod := range c.podsIn(r.namespace()) {
+		if pod.Name == r.name() {
+			return new(pod), nil
 		}
 	}
-	return list, nil
+	return nil, notFound("pods", r.name())
 }
 
-func (c *cluster) getPod(r request) (any, *apierrors.StatusError) {
-	pod, found := c.findPod(r.key())
-	if !found {
-		return nil, notFound("pods", r.name())
-	}
-	return pod, nil
+// CreatePod creates a pod that no controller replaces. With a nodeName it starts immediately, and otherwise it is scheduled.
+func (c *Cluster) CreatePod(pod corev1.Pod) {
+	c.lock()
+	defer c.unlock()
+
+	c.storePod(pod, "")
+	c.reconcilePods()
 }
 
 // createPod creates a pod, which must have a nodeName. The pod starts immediately, and replaces any pod of the same name.
-func (c *cluster) createPod(r request) (any, *apierrors.StatusError) {
+func (c *Cluster) createPod(r request) (runtime.Object, *apierrors.StatusError) {
 	var pod corev1.Pod
-	if err := json.Unmarshal(r.body, &pod); err != nil {
+	if err := r.decode(&pod); err != nil {
 		return nil, apierrors.NewBadRequest(err.Error())
 	}
 	if c.objects[pod.Spec.NodeName] == nil {
 		return nil, notFound("nodes", pod.Spec.NodeName)
 	}
 	pod.Namespace = r.namespace()
-	return c.renderPod(c.storePod(pod, "")), nil
+	return new(c.renderPod(c.storePod(pod, ""))), nil
 }
 
-func (c *cluster) storePod(pod corev1.Pod, deployment string) *storedPod {
+func (c *Cluster) storePod(pod corev1.Pod, deployment string) *storedPod {
 	c.serial++
 	if pod.Name == "" {
 		pod.Name = fmt.Sprintf("%s%05d", pod.GenerateName, c.serial)
@@ -226,20 +238,49 @@ func (c *cluster) storePod(pod corev1.Pod, deployment string) *storedPod {
 	if len(pod.Spec.Containers) == 0 {
 		pod.Spec.Containers = []corev1.Container{{Name: "app"}}
 	}
-	pod.TypeMeta, pod.UID, pod.ResourceVersion, pod.CreationTimestamp = podType, types.UID(fmt.Sprint("pod-", c.serial)), "1", metav1.Now()
-	stored := &storedPod{object: pod, deployment: deployment, started: time.Now()}
+	pod.TypeMeta, pod.UID, pod.ResourceVersion, pod.CreationTimestamp = podType, types.UID(fmt.Sprint("pod-", c.serial)), "1", c.now()
+	stored := &storedPod{object: pod, deployment: deployment, started: c.config.Now()}
 	c.pods[keyOf(&pod)] = stored
 	return stored
 }
 
-// deletePod removes a pod without a grace period.
-func (c *cluster) deletePod(r request) (any, *apierrors.StatusError) {
+// DeletePod removes a pod without a grace period, and without calling [Config.OnEviction].
+func (c *Cluster) DeletePod(namespace, name string) {
+	c.lock()
+	defer c.unlock()
+
+	delete(c.pods, namespace+"/"+name)
+	c.reconcilePods()
+}
+
+// deletePod terminates a pod within [Config.PodShutdown].
+func (c *Cluster) deletePod(r request) (runtime.Object, *apierrors.StatusError) {
 	p := c.pods[r.key()]
 	if p == nil {
 		return nil, notFound("pods", r.name())
 	}
 	pod := c.renderPod(p)
-	delete(c.pods, r.key())
+	if p.isTerminating() {
+		return &pod, nil
+	}
+
+	c.terminatePod(p)
 	c.reconcilePods()
-	return pod, nil
+	if c.config.OnEviction != nil {
+		c.evicted = append(c.evicted, pod)
+	}
+	return &pod, nil
 }
+
+func (c *Cluster) terminatePod(p *storedPod) {
+	if c.config.PodShutdown == 0 || p.object.Spec.NodeName == "" {
+		delete(c.pods, keyOf(&p.object))
+		return
+	}
+
+	grace := c.config.RealDuration(c.config.PodShutdown)
+	p.object.DeletionTimestamp = new(metav1.NewTime(c.now().Add(grace)))
+	p.object.DeletionGracePeriodSeconds = new(int64(grace.Seconds()))
+}
+
+func (p *storedPod) isTerminating() bool { return p.object.DeletionTimestamp != nil }

@@ -1,32 +1,28 @@
-package kopsnode
+package kubesim
 
 import (
 	"bytes"
 	"cmp"
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"go.yaml.in/yaml/v4"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 )
-
-// channelsInterval is the --interval of kops's channels pod, in simulated time.
-const channelsInterval = time.Minute
 
 // rollingUpdateLabels maps a value of needsRollingUpdate to the label of the nodes to mark. Any other value selects all nodes.
 // The labels are those of kops 1.36 (channels/pkg/channels/addon.go). No current node has the master label, so "control-plane"
 // marks none.
-var rollingUpdateLabels = map[string]string{"control-plane": "node-role.kubernetes.io/master", "workers": "node-role.kubernetes.io/node"}
+var rollingUpdateLabels = map[string]string{"control-plane": "node-role.kubernetes.io/master", "workers": workerRole}
 
 // addonSpec is an entry of bootstrap-channel.yaml.
 type addonSpec struct {
@@ -70,32 +66,17 @@ func (d daemonSet) object() appsv1.DaemonSet {
 	}
 }
 
-// runChannels applies the bootstrap channel while this node's API server is up. It also runs the controllers, which otherwise
-// run only when a request arrives.
-func (n *node) runChannels(ctx context.Context) {
-	for {
-		pause := endpointInterval
-		if n.isServing() {
-			pause = n.config.RealDuration(channelsInterval)
-			n.withCluster(func(c *cluster) {
-				if err := c.applyChannel(n); err != nil {
-					n.log.Debug("the bootstrap channel was not applied", "error", err)
-				}
-			})
-		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
-			return
-		}
-	}
-}
+// ApplyChannel installs and updates the addons of the bootstrap channel in the state store, as kops's channels pod does on a
+// control-plane node once a minute.
+func (n *Node) ApplyChannel() error {
+	c := n.cluster
+	c.lock()
+	defer c.unlock()
 
-func (c *cluster) applyChannel(n *node) error {
-	folder := strings.TrimSuffix(n.boot.Store, "/") + "/addons/"
+	folder := strings.TrimSuffix(n.machine.Store, "/") + "/addons/"
 	url := folder + "bootstrap-channel.yaml"
-	data, err := n.host.Read(url)
-	if err != nil || bytes.Equal(data, c.channel) || n.currentFaults().SkipAddons {
+	data, err := n.machine.Host.Read(url)
+	if err != nil || bytes.Equal(data, c.channel) || n.cluster.currentFaults().SkipAddons {
 		return err
 	}
 	var channel struct {
@@ -112,7 +93,7 @@ func (c *cluster) applyChannel(n *node) error {
 		if old := c.addons[spec.Name]; old != nil && old.version.ID == spec.ID && old.version.ManifestHash == spec.ManifestHash {
 			continue
 		}
-		manifest, err := n.host.Read(folder + spec.Manifest)
+		manifest, err := n.machine.Host.Read(folder + spec.Manifest)
 		if err != nil {
 			failures = append(failures, err)
 			continue
@@ -125,13 +106,13 @@ func (c *cluster) applyChannel(n *node) error {
 	return errors.Join(failures...)
 }
 
-func (c *cluster) installAddon(spec addonSpec, version addonVersion, manifest []byte) {
+func (c *Cluster) installAddon(spec addonSpec, version addonVersion, manifest []byte) {
 	addon := &installedAddon{namespace: cmp.Or(spec.Namespace, metav1.NamespaceSystem), version: version}
 	for document := range strings.SplitSeq(string(manifest), "\n---\n") {
 		addon.addWorkload(document)
 	}
 	if old := c.addons[spec.Name]; old != nil {
-		addon.broken = !old.broken && slices.Contains(c.region.currentFaults().BreakAddons, spec.Name)
+		addon.broken = !old.broken && slices.Contains(c.currentFaults().BreakAddons, spec.Name)
 		if spec.NeedsRollingUpdate != "" {
 			c.markNodes(rollingUpdateLabels[spec.NeedsRollingUpdate])
 		}
@@ -167,16 +148,17 @@ func (a *installedAddon) addWorkload(document string) {
 }
 
 // markNodes sets kops's needs-update annotation on the nodes that have label, or on all nodes if label is empty.
-func (c *cluster) markNodes(label string) {
+func (c *Cluster) markNodes(label string) {
 	for _, object := range c.objects {
 		if _, found := object.Labels[label]; found || label == "" {
+			object = object.DeepCopy()
 			metav1.SetMetaDataAnnotation(&object.ObjectMeta, "kops.k8s.io/needs-update", "")
 			c.updateNode(object)
 		}
 	}
 }
 
-func (c *cluster) daemonSets() []daemonSet {
+func (c *Cluster) daemonSets() []daemonSet {
 	sets := []daemonSet{ebsCSINode}
 	for _, name := range slices.Sorted(maps.Keys(c.addons)) {
 		sets = append(sets, c.addons[name].daemonSets...)
@@ -184,27 +166,27 @@ func (c *cluster) daemonSets() []daemonSet {
 	return sets
 }
 
-func (c *cluster) listDaemonSets(r request) (any, *apierrors.StatusError) {
+func (c *Cluster) listDaemonSets(r request) (runtime.Object, *apierrors.StatusError) {
 	list := appsv1.DaemonSetList{TypeMeta: metav1.TypeMeta{APIVersion: "apps/v1", Kind: "DaemonSetList"}}
 	for _, set := range c.daemonSets() {
-		if object := set.object(); r.selector()(&object, nil) {
+		if object := set.object(); r.selector()(&object) {
 			list.Items = append(list.Items, object)
 		}
 	}
-	return list, nil
+	return &list, nil
 }
 
-func (c *cluster) getDaemonSet(r request) (any, *apierrors.StatusError) {
+func (c *Cluster) getDaemonSet(r request) (runtime.Object, *apierrors.StatusError) {
 	for _, set := range c.daemonSets() {
 		if set.key() == r.key() {
-			return set.object(), nil
+			return new(set.object()), nil
 		}
 	}
 	return nil, notFound("daemonsets", r.name())
 }
 
 // namespaces returns kube-system and the namespaces of addons, by name.
-func (c *cluster) namespaces() map[string]*corev1.Namespace {
+func (c *Cluster) namespaces() map[string]*corev1.Namespace {
 	all := map[string]*corev1.Namespace{}
 	ensure := func(name string) *corev1.Namespace {
 		if all[name] == nil {
@@ -220,15 +202,15 @@ func (c *cluster) namespaces() map[string]*corev1.Namespace {
 	return all
 }
 
-func (c *cluster) listNamespaces(request) (any, *apierrors.StatusError) {
+func (c *Cluster) listNamespaces(request) (runtime.Object, *apierrors.StatusError) {
 	list, all := corev1.NamespaceList{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "NamespaceList"}}, c.namespaces()
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		list.Items = append(list.Items, *all[name])
 	}
-	return list, nil
+	return &list, nil
 }
 
-func (c *cluster) getNamespace(r request) (any, *apierrors.StatusError) {
+func (c *Cluster) getNamespace(r request) (runtime.Object, *apierrors.StatusError) {
 	namespace := c.namespaces()[r.name()]
 	if namespace == nil {
 		return nil, notFound("namespaces", r.name())

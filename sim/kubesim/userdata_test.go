@@ -1,4 +1,4 @@
-package kopsnode
+package kubesim
 
 import (
 	"errors"

@@ -1,0 +1,126 @@
+package kubesim
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"strings"
+
+	"go.yaml.in/yaml/v4"
+
+	"github.com/quorate/quorate/sim/awssim"
+)
+
+// The values of [BootConfig.Role], as kops spells them.
+const (
+	RoleControlPlane = "ControlPlane"
+	RoleAPIServer    = "APIServer"
+	RoleNode         = "Node"
+)
+
+// roleFolders maps the role of an instance group to its folder under igconfig in the state store.
+var roleFolders = map[string]string{RoleControlPlane: "control-plane", RoleAPIServer: "apiserver", RoleNode: "node"}
+
+// NodeConfig has the fields of a group's nodeupconfig.yaml that show in the Kubernetes API.
+type NodeConfig struct {
+	KubernetesVersion string   `yaml:"KubernetesVersion"`
+	EtcdClusters      []string `yaml:"EtcdClusterNames,omitempty"`
+	Kubelet           struct {
+		Labels map[string]string `yaml:"nodeLabels"`
+		Taints []string          `yaml:"taints,omitempty"` // KEY=VALUE:EFFECT
+	} `yaml:"KubeletConfig"`
+}
+
+// NewNodeConfig returns the label, taint and etcd clusters that kops gives [RoleControlPlane] or [RoleNode] by default.
+func NewNodeConfig(role, kubernetesVersion string) NodeConfig {
+	config := NodeConfig{KubernetesVersion: kubernetesVersion}
+	if role != RoleControlPlane {
+		config.Kubelet.Labels = map[string]string{workerRole: ""}
+		return config
+	}
+
+	config.EtcdClusters = []string{"main", "events"}
+	config.Kubelet.Labels = map[string]string{controlPlaneRole: ""}
+	config.Kubelet.Taints = []string{controlPlaneRole + "=:NoSchedule"}
+	return config
+}
+
+// Join makes one attempt to register an instance as a node. Like nodeup, it fails unless the group's nodeupconfig.yaml in the
+// state store has the hash in the instance's user data. A worker also needs a control-plane node that serves the API. The error
+// is [ErrNotKops] for an instance that is not meant to join, such as a bastion.
+func (c *Cluster) Join(host awssim.Guest) (*Node, error) {
+	boot, err := ParseUserData(host.UserData)
+	if err != nil {
+		return nil, err
+	}
+
+	machine := Machine{Host: host, Store: boot.Store}
+	reader := machine
+	if boot.Role == RoleNode {
+		// kops-controller reads the state store on behalf of workers.
+		server := c.findAPIServer()
+		if server == nil {
+			return nil, errors.New("no kops-controller is up")
+		}
+		reader = server.machine
+	}
+
+	url := NodeConfigURL(cmp.Or(boot.Store, reader.Store), boot.Role, boot.Group)
+	data, err := reader.Host.Read(url)
+	if err != nil {
+		return nil, fmt.Errorf("read %s: %w", url, err)
+	}
+	if err := boot.DecodeNodeConfig(data, &machine.Config); err != nil {
+		return nil, err
+	}
+
+	n := c.AddNode(machine)
+	n.Register()
+	return n, nil
+}
+
+// NodeConfigURL returns the URL of a group's nodeupconfig.yaml. store is s3://BUCKET/CLUSTER.
+func NodeConfigURL(store, role, group string) string {
+	return strings.TrimSuffix(store, "/") + "/" + nodeConfigPath(role, group)
+}
+
+func nodeConfigPath(role, group string) string {
+	return "igconfig/" + roleFolders[role] + "/" + group + "/nodeupconfig.yaml"
+}
+
+// DecodeNodeConfig decodes nodeupconfig.yaml into config. It fails if the file's SHA-256 differs from b.Hash.
+func (b BootConfig) DecodeNodeConfig(data []byte, config any) error {
+	if actual := hashNodeConfig(data); actual != b.Hash {
+		return fmt.Errorf("nodeupconfig.yaml has the hash %s, and the user data wants %s", actual, b.Hash)
+	}
+	if err := yaml.Unmarshal(data, config); err != nil {
+		return fmt.Errorf("read nodeupconfig.yaml: %w", err)
+	}
+	return nil
+}
+
+func hashNodeConfig(data []byte) string {
+	sum := sha256.Sum256(data)
+	return base64.StdEncoding.EncodeToString(sum[:])
+}
+
+const minimalUserData = `#!/bin/bash
+cat > ` + bootConfigPath + ` << '__EOF_KUBE_ENV'
+ClusterName: %s
+ConfigBase: %s
+InstanceGroupName: %s
+InstanceGroupRole: %s
+NodeupConfigHash: %s
+
+__EOF_KUBE_ENV
+`
+
+// RenderBootFiles returns the least that [Cluster.Join] needs, for tests that cannot afford to run kops. It reads the Cluster,
+// Store, Group and Role of boot. The keys of files are relative to the Store.
+func RenderBootFiles(boot BootConfig, kubernetesVersion string) (userData string, files map[string]string) {
+	config, _ := yaml.Marshal(NewNodeConfig(boot.Role, kubernetesVersion)) // strings cannot fail
+	userData = fmt.Sprintf(minimalUserData, boot.Cluster, boot.Store, boot.Group, boot.Role, hashNodeConfig(config))
+	return userData, map[string]string{nodeConfigPath(boot.Role, boot.Group): string(config)}
+}
