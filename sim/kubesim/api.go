@@ -93,7 +93,7 @@ func (n *Node) proxyHealthcheck(w http.ResponseWriter, r *http.Request) {
 	c := n.cluster
 	c.lock()
 	target := c.nodes[name]
-	exists := c.objects[name] != nil && target.hasAPIServer()
+	exists := c.objects[name] != nil && target.machine.isControlPlane()
 	c.unlock()
 
 	if !exists {

@@ -14,7 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 )
 
-// NewBudget returns a PodDisruptionBudget for the pods of the [NewDeployment] of the same name.
+// NewBudget returns a PodDisruptionBudget for the pods with the label app=NAME.
 func NewBudget(namespace, name string, maxUnavailable int) policyv1.PodDisruptionBudget {
 	return policyv1.PodDisruptionBudget{
 		ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name},
@@ -23,6 +23,15 @@ func NewBudget(namespace, name string, maxUnavailable int) policyv1.PodDisruptio
 			MaxUnavailable: new(intstr.FromInt(maxUnavailable)),
 		},
 	}
+}
+
+// NewExhaustedBudget returns a budget that refuses to evict the ready pods with the label app=NAME. Its status always says that
+// one of three pods is down. So unlike with a maxUnavailable of zero, a client has reason to wait.
+func NewExhaustedBudget(namespace, name string) policyv1.PodDisruptionBudget {
+	budget := NewBudget(namespace, name, 0)
+	budget.Spec.MaxUnavailable = nil
+	budget.Status = policyv1.PodDisruptionBudgetStatus{ExpectedPods: 3, CurrentHealthy: 2, DesiredHealthy: 2}
+	return budget
 }
 
 // ApplyBudget creates or replaces a PodDisruptionBudget. One with neither minAvailable nor maxUnavailable keeps its status.

@@ -24,6 +24,8 @@ type Config struct {
 	PodStartup func() time.Duration
 	// PodShutdown is how long an evicted or deleted pod is terminating. With zero it disappears at once.
 	PodShutdown time.Duration
+	// NoCoreDNS omits the Deployment kube-system/coredns, so that a drain finds only the pods that the test creates.
+	NoCoreDNS bool
 	// OnEviction is called after a client of the API has evicted or deleted a pod, with the pod as it was before. It may call
 	// the cluster.
 	OnEviction func(corev1.Pod)
@@ -51,7 +53,7 @@ type Cluster struct {
 	channel []byte                     // the bootstrap channel that was last applied in full
 }
 
-// New returns a cluster that has the Deployment kube-system/coredns, and no nodes.
+// New returns a cluster without nodes.
 func New(config Config) *Cluster {
 	if config.Now == nil {
 		config.Now = time.Now
@@ -73,7 +75,9 @@ func New(config Config) *Cluster {
 		addons:      map[string]*installedAddon{},
 	}
 	c.SetFaults(Faults{})
-	c.storeDeployment(newCoreDNS())
+	if !config.NoCoreDNS {
+		c.storeDeployment(newCoreDNS())
+	}
 	return c
 }
 

@@ -137,7 +137,7 @@ func (c *Cluster) shouldDelete(p *storedPod) bool {
 	case p.deployment != "" && c.deployments[p.deployment] == nil, name != "" && c.objects[name] == nil:
 		return true
 	case p.isTerminating(): // only the kubelet can confirm that it has ended
-		return c.nodes[name].isAlive() && len(p.object.Finalizers) == 0 && !c.config.Now().Before(p.object.DeletionTimestamp.Time)
+		return c.nodes[name].isAlive() && !c.currentFaults().HangTerminations && !c.config.Now().Before(p.object.DeletionTimestamp.Time)
 	case p.deployment == "" || name == "" || c.nodes[name].isAlive():
 		p.unreachableSince = time.Time{}
 		return false
@@ -187,6 +187,10 @@ func (c *Cluster) selectNode(p *storedPod) string {
 		if !c.fits(p.object.Spec, n) {
 			continue
 		}
+		if hasNoRoom := c.currentFaults().HasNoRoom; hasNoRoom != nil && hasNoRoom(name, replicas[name]) {
+			continue
+		}
+
 		cost := []int{0, countUntolerated(p.object.Spec, c.objects[name], corev1.TaintEffectPreferNoSchedule), replicas[name]}
 		if c.isControlPlane(name) {
 			cost[0] = 1

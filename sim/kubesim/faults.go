@@ -2,6 +2,8 @@ package kubesim
 
 import (
 	"slices"
+
+	corev1 "k8s.io/api/core/v1"
 )
 
 // Faults are failures of nodes, pods and addons. The zero value injects no faults.
@@ -26,6 +28,17 @@ type Faults struct {
 	SkipAddons bool `json:"skipAddons"`
 	// DeprecatedRequests are what the API servers report in apiserver_requested_deprecated_apis.
 	DeprecatedRequests []DeprecatedRequest `json:"deprecatedRequests"`
+
+	// MissingEtcdPods omits the pods of etcd-manager, so that a client cannot forward ports to etcd.
+	MissingEtcdPods bool `json:"-"`
+	// HangTerminations keeps pods terminating for as long as their node exists. It needs [Config.PodShutdown].
+	HangTerminations bool `json:"-"`
+	// ReturnEvictedPods puts the replacement of an evicted pod on the same node, as if it tolerated the cordon.
+	ReturnEvictedPods bool `json:"-"`
+	// HasNoRoom keeps a pod off a node that has this many pods of the same Deployment. It must not call the cluster.
+	HasNoRoom func(node string, replicas int) bool `json:"-"`
+	// FailsReadiness selects running pods whose readiness probe fails. It must not call the cluster.
+	FailsReadiness func(corev1.Pod) bool `json:"-"`
 }
 
 // SetFaults replaces all faults. They take effect with the next API request.

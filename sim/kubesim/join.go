@@ -47,38 +47,53 @@ func NewNodeConfig(role, kubernetesVersion string) NodeConfig {
 	return config
 }
 
-// Join makes one attempt to register an instance as a node. Like nodeup, it fails unless the group's nodeupconfig.yaml in the
-// state store has the hash in the instance's user data. A worker also needs a control-plane node that serves the API. The error
-// is [ErrNotKops] for an instance that is not meant to join, such as a bastion.
+// Join makes one attempt to register an instance as a node. It fails if [Configure] does. A worker also needs a control-plane
+// node that serves the API, because it gets its configuration from kops-controller.
 func (c *Cluster) Join(host awssim.Guest) (*Node, error) {
-	boot, err := ParseUserData(host.UserData)
+	var store string
+	server := c.findAPIServer()
+	if server != nil {
+		store = server.machine.Store
+	}
+
+	machine, err := Configure(host, store)
 	if err != nil {
 		return nil, err
 	}
-
-	machine := Machine{Host: host, Store: boot.Store}
-	reader := machine
-	if boot.Role == RoleNode {
-		// kops-controller reads the state store on behalf of workers.
-		server := c.findAPIServer()
-		if server == nil {
-			return nil, errors.New("no kops-controller is up")
-		}
-		reader = server.machine
-	}
-
-	url := NodeConfigURL(cmp.Or(boot.Store, reader.Store), boot.Role, boot.Group)
-	data, err := reader.Host.Read(url)
-	if err != nil {
-		return nil, fmt.Errorf("read %s: %w", url, err)
-	}
-	if err := boot.DecodeNodeConfig(data, &machine.Config); err != nil {
-		return nil, err
+	if server == nil && !machine.isControlPlane() {
+		return nil, errNoController
 	}
 
 	n := c.AddNode(machine)
 	n.Register()
 	return n, nil
+}
+
+var errNoController = errors.New("no kops-controller is up")
+
+// Configure reads the boot files of an instance. Like nodeup, it fails unless the group's nodeupconfig.yaml has the hash in the
+// user data. The error is [ErrNotKops] for an instance that is not meant to join, such as a bastion. controllerStore is where
+// kops-controller reads the file for a worker whose user data names no state store, as s3://BUCKET/CLUSTER.
+func Configure(host awssim.Guest, controllerStore string) (Machine, error) {
+	boot, err := ParseUserData(host.UserData)
+	if err != nil {
+		return Machine{}, err
+	}
+
+	machine := Machine{Host: host, Store: cmp.Or(boot.Store, controllerStore)}
+	if machine.Store == "" {
+		return Machine{}, errNoController
+	}
+
+	url := NodeConfigURL(machine.Store, boot.Role, boot.Group)
+	data, err := host.Read(url)
+	if err != nil {
+		return Machine{}, fmt.Errorf("read %s: %w", url, err)
+	}
+	if err := boot.DecodeNodeConfig(data, &machine.Config); err != nil {
+		return Machine{}, err
+	}
+	return machine, nil
 }
 
 // NodeConfigURL returns the URL of a group's nodeupconfig.yaml. store is s3://BUCKET/CLUSTER.

@@ -23,6 +23,8 @@ type Machine struct {
 	KubeletUp, APIServerUp func() bool
 }
 
+func (m Machine) isControlPlane() bool { return len(m.Config.EtcdClusters) > 0 }
+
 // A Node is the kubelet of one instance and, on the control plane, its API server. Both are up at first.
 type Node struct {
 	cluster *Cluster
@@ -78,12 +80,10 @@ func (n *Node) version() string {
 	return "v" + strings.TrimPrefix(n.machine.Config.KubernetesVersion, "v")
 }
 
-func (n *Node) hasAPIServer() bool { return len(n.machine.Config.EtcdClusters) > 0 }
-
 func (n *Node) isAlive() bool { return !n.kubeletDown.Load() && passes(n.machine.KubeletUp) }
 
 func (n *Node) isServing() bool {
-	return n.hasAPIServer() && !n.apiServerDown.Load() && passes(n.machine.APIServerUp)
+	return n.machine.isControlPlane() && !n.apiServerDown.Load() && passes(n.machine.APIServerUp)
 }
 
 func passes(probe func() bool) bool { return probe == nil || probe() }

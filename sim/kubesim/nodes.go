@@ -95,6 +95,19 @@ func IsNodeReady(node corev1.Node) bool {
 	})
 }
 
+// IsDrained reports whether a node is cordoned, and has only static pods and pods of DaemonSets.
+func (c *Cluster) IsDrained(name string) bool {
+	c.lock()
+	defer c.unlock()
+
+	for _, p := range c.pods {
+		if p.object.Spec.NodeName == name {
+			return false
+		}
+	}
+	return c.objects[name] != nil && c.objects[name].Spec.Unschedulable
+}
+
 // UpdateNode changes the metadata or spec of a Node, if it exists. change must not call the cluster.
 func (c *Cluster) UpdateNode(name string, change func(*corev1.Node)) {
 	c.lock()

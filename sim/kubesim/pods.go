@@ -51,6 +51,10 @@ func stateOf(crashes bool) podState {
 
 // withStatus returns the pod as the kubelet of this node reports it.
 func (n *Node) withStatus(pod corev1.Pod, state podState, started time.Time) corev1.Pod {
+	if fails := n.cluster.currentFaults().FailsReadiness; state == podReady && fails != nil && fails(pod) {
+		state = podUnready
+	}
+
 	since, address := metav1.NewTime(started), n.machine.Host.PrivateIP.String()
 	now := n.cluster.now()
 	container := corev1.ContainerStatus{Ready: state == podReady}
@@ -117,9 +121,11 @@ func (c *Cluster) appendSystemPods(list []corev1.Pod, n *Node, sets []daemonSet)
 		list = append(list, n.withStatus(pod, state, node.CreationTimestamp.Time))
 	}
 	for _, name := range n.machine.Config.EtcdClusters {
-		add(staticPod(node, "etcd-manager-"+name), podReady) // it has no probe, so this says nothing about etcd
+		if !faults.MissingEtcdPods {
+			add(staticPod(node, "etcd-manager-"+name), podReady) // it has no probe, so this says nothing about etcd
+		}
 	}
-	if n.hasAPIServer() {
+	if n.machine.isControlPlane() {
 		state := podUnready
 		if n.isServing() {
 			state = podReady
@@ -208,6 +214,19 @@ func (c *Cluster) getPod(r request) (runtime.Object, *apierrors.StatusError) {
 	return nil, notFound("pods", r.name())
 }
 
+// NewJobPod returns the pod JOB-NODE, with the label app=JOB. A drain must evict it, and nothing waits for a replacement.
+func NewJobPod(namespace, job, node string) corev1.Pod {
+	return corev1.Pod{
+		ObjectMeta: metav1.ObjectMeta{
+			Namespace:       namespace,
+			Name:            job + "-" + node,
+			Labels:          map[string]string{"app": job},
+			OwnerReferences: controllerRef("batch/v1", "Job", job, types.UID("job-"+job)),
+		},
+		Spec: corev1.PodSpec{NodeName: node},
+	}
+}
+
 // CreatePod creates a pod that no controller replaces. With a nodeName it starts immediately, and otherwise it is scheduled.
 func (c *Cluster) CreatePod(pod corev1.Pod) {
 	c.lock()
@@ -253,6 +272,15 @@ func (c *Cluster) DeletePod(namespace, name string) {
 	c.reconcilePods()
 }
 
+// DeletePods is [Cluster.DeletePod] for all pods of a namespace, except static ones and those of DaemonSets.
+func (c *Cluster) DeletePods(namespace string) {
+	c.lock()
+	defer c.unlock()
+
+	maps.DeleteFunc(c.pods, func(_ string, p *storedPod) bool { return p.object.Namespace == namespace })
+	c.reconcilePods()
+}
+
 // deletePod terminates a pod within [Config.PodShutdown].
 func (c *Cluster) deletePod(r request) (runtime.Object, *apierrors.StatusError) {
 	p := c.pods[r.key()]
@@ -265,7 +293,11 @@ func (c *Cluster) deletePod(r request) (runtime.Object, *apierrors.StatusError) 
 	}
 
 	c.terminatePod(p)
+	if d := c.deployments[p.deployment]; d != nil && c.currentFaults().ReturnEvictedPods {
+		c.createReplica(d).object.Spec.NodeName = pod.Spec.NodeName
+	}
 	c.reconcilePods()
+
 	if c.config.OnEviction != nil {
 		c.evicted = append(c.evicted, pod)
 	}
