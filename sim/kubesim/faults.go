@@ -1,10 +1,14 @@
-package kopsnode
+package kubesim
 
-import "slices"
+import (
+	"slices"
 
-// Faults are failures of nodes, pods and addons in all clusters of a region. The zero value injects no faults.
+	corev1 "k8s.io/api/core/v1"
+)
+
+// Faults are failures of nodes, pods and addons. The zero value injects no faults.
 type Faults struct {
-	// Each of these lists instance types, and affects every node of those types.
+	// Each of these lists instance types or instance IDs, and affects the nodes that match.
 	CrashNodeCritical      []string `json:"crashNodeCritical"`      // system-node-critical pods crash
 	CrashClusterCritical   []string `json:"crashClusterCritical"`   // system-cluster-critical pods crash, except static ones
 	CrashControllerManager []string `json:"crashControllerManager"` // kube-controller-manager crashes
@@ -24,25 +28,32 @@ type Faults struct {
 	SkipAddons bool `json:"skipAddons"`
 	// DeprecatedRequests are what the API servers report in apiserver_requested_deprecated_apis.
 	DeprecatedRequests []DeprecatedRequest `json:"deprecatedRequests"`
+
+	// MissingEtcdPods omits the pods of etcd-manager, so that a client cannot forward ports to etcd.
+	MissingEtcdPods bool `json:"-"`
+	// HangTerminations keeps pods terminating for as long as their node exists. It needs [Config.PodShutdown].
+	HangTerminations bool `json:"-"`
+	// ReturnEvictedPods puts the replacement of an evicted pod on the same node, as if it tolerated the cordon.
+	ReturnEvictedPods bool `json:"-"`
+	// HasNoRoom keeps a pod off a node that has this many pods of the same Deployment. It must not call the cluster.
+	HasNoRoom func(node string, replicas int) bool `json:"-"`
+	// FailsReadiness selects running pods whose readiness probe fails. It must not call the cluster.
+	FailsReadiness func(corev1.Pod) bool `json:"-"`
 }
 
 // SetFaults replaces all faults. They take effect with the next API request.
-func (all *Nodes) SetFaults(f Faults) { all.faults.Store(&f) }
+func (c *Cluster) SetFaults(f Faults) { c.faults.Store(&f) }
 
-func (all *Nodes) currentFaults() *Faults {
-	if f := all.faults.Load(); f != nil {
-		return f
-	}
-	return &Faults{}
-}
+func (c *Cluster) currentFaults() *Faults { return c.faults.Load() }
 
-func (n *node) hasInstanceType(types []string) bool {
-	return slices.Contains(types, n.host.InstanceType)
+// isIn reports whether a list of [Faults] has the type or the ID of the node's instance.
+func (n *Node) isIn(list []string) bool {
+	return slices.Contains(list, n.machine.Host.InstanceType) || slices.Contains(list, n.name())
 }
 
 // crashes reports whether a pod of this priority class and workload (NAMESPACE/NAME) crashes on a node.
-func (c *cluster) crashes(on *node, priority, workload string) bool {
-	faults := c.region.currentFaults()
+func (c *Cluster) crashes(on *Node, priority, workload string) bool {
+	faults := c.currentFaults()
 	for _, addon := range c.addons {
 		if addon.broken && slices.Contains(addon.workloads, workload) {
 			return true
@@ -55,5 +66,5 @@ func (c *cluster) crashes(on *node, priority, workload string) bool {
 	case clusterCritical:
 		types = faults.CrashClusterCritical
 	}
-	return on.hasInstanceType(types) || slices.Contains(faults.CrashWorkloads, workload)
+	return on.isIn(types) || slices.Contains(faults.CrashWorkloads, workload)
 }
