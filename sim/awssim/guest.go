@@ -181,14 +181,14 @@ func (r *Region) Instances() []Instance {
 	var list []Instance
 	for id, i := range r.world.Instances {
 		x := Instance{
-			ID: id,
-			Type: i.Type,
-			Zone: i.Zone,
-			State: i.State,
-			Impaired: i.Impaired,
+			ID:        id,
+			Type:      i.Type,
+			Zone:      i.Zone,
+			State:     i.State,
+			Impaired:  i.Impaired,
 			PrivateIP: i.PrivateIP,
-			Tags: maps.Clone(r.world.Tags[id]),
-			Template: i.Data.summarize(),
+			Tags:      maps.Clone(r.world.Tags[id]),
+			Template:  i.Data.summarize(),
 		}
 		if s := r.software[id]; s != nil {
 			select {

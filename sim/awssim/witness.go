@@ -2,7 +2,7 @@ package awssim
 
 import (
 	"maps"
-"slices"
+	"slices"
 	"time"
 )
 
@@ -84,6 +84,7 @@ func (d launchTemplateData) summarize() Template {
 type Group struct {
 	Name              string
 	Min, Max, Desired int
+	TemplateID        string
 	// Version is a number, $Latest or $Default. Launches is that version of the launch template, and Latest is the newest. All
 	// are zero for a group with a mixed instances policy.
 	Version          string
@@ -111,6 +112,7 @@ func (r *Region) Groups() []Group {
 			Min:        g.Min,
 			Max:        g.Max,
 			Desired:    g.Desired,
+			TemplateID: g.Template.ID,
 			Version:    g.Template.Version,
 			Launches:   r.world.summarizeTemplate(g.Template.ID, g.Template.Version),
 			Latest:     r.world.summarizeTemplate(g.Template.ID, "$Latest"),

@@ -31,8 +31,9 @@ type instance struct {
 	// version is that of Kubernetes. It is empty until nodeup has accepted the boot files.
 	version string
 	// volumes has the ID of the volume that etcd-manager has attached, by etcd cluster.
-	volumes   map[string]string
-	hasJoined bool
+	volumes    map[string]string
+	hasJoined  bool
+	isCordoned bool
 	// isOff means that its software has stopped for good.
 	isOff bool
 	// isLeaving means that its termination was requested. It may run for much longer.
@@ -120,6 +121,10 @@ func (w *world) powerOff(i *instance) {
 		i.isOff = true
 		w.kube.stopNode(i)
 	}
+}
+
+func (w *world) isDeregistered(i *instance) bool {
+	return i.isControlPlane() && !w.region.Registered(i.ID)
 }
 
 func (w *world) isAPIUp() bool { return w.etcd[0].hasQuorum(w) }

@@ -45,6 +45,8 @@ type service struct {
 	// status and notices are its outputs: what its API last showed, and all notifications.
 	status  status.Status
 	notices []notice
+	// syncedAt is when the status was last Synced, and steadyAt is when it was Healthy twice in a row with nothing pending.
+	syncedAt, steadyAt time.Time
 }
 
 type notice struct {
@@ -148,6 +150,13 @@ func (s *service) readStatus() {
 	s.status = status.NotReconciled(clusterName)
 	if len(page.Clusters) > 0 {
 		s.status = page.Clusters[0].Summarize()
+	}
+
+	if s.status.Sync == status.Synced {
+		s.syncedAt = time.Now()
+	}
+	if s.status.Health.IsSteady() && before.Health.IsSteady() {
+		s.steadyAt = time.Now()
 	}
 
 	if now := s.status; now.Health.State != before.Health.State {

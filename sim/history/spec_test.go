@@ -110,6 +110,9 @@ func (s spec) clone() spec {
 
 func (s spec) isPaused() bool { return s.Annotations["paused"] != "" }
 
+// isStopped reports whether no planned change may start.
+func (s spec) isStopped() bool { return s.isPaused() || s.Frozen }
+
 // edit changes the groups that a target selects.
 func (s spec) edit(target string, change func(*groupSpec)) {
 	for name, g := range s.Groups {

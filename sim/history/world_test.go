@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -42,7 +43,7 @@ type world struct {
 	hasFaults bool
 
 	began time.Time
-	// progressAt is when a node last began to work or was taken out, a pod was evicted, or an event happened.
+	// progressAt is when a node last began to work or was taken out, a pod was evicted, or a template or Git changed.
 	progressAt time.Time
 	// damagedAt is when a fault last kept an instance from working.
 	damagedAt time.Time
@@ -65,12 +66,14 @@ type group struct {
 	awssim.Group
 	name string // of the instance group
 
-	// switchedAt is when it began to launch its present template, and firstLaunchAt is when it first did so.
-	switchedAt, firstLaunchAt time.Time
+	// firstLaunchAt is when it first launched an instance of its present template, or zero.
+	firstLaunchAt time.Time
 	// joinedAt is when one of its nodes last began to work.
 	joinedAt time.Time
 	// proven has the templates of which a node has been Ready.
 	proven map[awssim.Template]bool
+	// isRolling means that it had instances to replace when it began to launch its present template.
+	isRolling bool
 	// isShrinking means that Quorate has lowered its capacity, so that Auto Scaling's next terminations are Quorate's.
 	isShrinking bool
 	// hasHook means that a lifecycle hook delays its terminations.
@@ -132,6 +135,12 @@ func newWorld(t *testing.T, kops *cachedKops) *world {
 	return w
 }
 
+func (w *world) stepFor(d time.Duration) {
+	for range d / tick {
+		w.step()
+	}
+}
+
 // step lets the service run for a tick, and then moves the world.
 func (w *world) step() {
 	time.Sleep(tick)
@@ -151,8 +160,25 @@ func (w *world) step() {
 		for _, e := range w.etcd {
 			e.manage(w)
 		}
-		w.kube.runControllers()
+		w.kube.RunControllers()
+		w.recordTimes()
 	})
+}
+
+// recordTimes notes when the states that the rules ask about began, or were last seen.
+func (w *world) recordTimes() {
+	for _, i := range w.instances {
+		isDetached := !i.countsAsCapacity()
+		if i.isCordoned || isDetached || w.isDeregistered(i) {
+			i.takenOutAt = cmp.Or(i.takenOutAt, time.Now())
+		} else {
+			i.takenOutAt = time.Time{}
+		}
+	}
+
+	if w.faults.noCapacity != "" || !w.isAPIUp() {
+		w.damagedAt = time.Now()
+	}
 }
 
 // act runs f with the lock.
@@ -199,7 +225,7 @@ func (w *world) observeGroup(seen awssim.Group, by actor) {
 	name := groupName(seen.Name)
 	g := w.group(name)
 	if g == nil {
-		g = &group{Group: seen, name: name, switchedAt: time.Now(), proven: map[awssim.Template]bool{}, change: newChange()}
+		g = &group{Group: seen, name: name, proven: map[awssim.Template]bool{}, change: newChange()}
 		w.groups = append(w.groups, g)
 	}
 
@@ -212,7 +238,7 @@ func (w *world) observeGroup(seen awssim.Group, by actor) {
 	}
 	if seen.Launches != before.Launches {
 		w.logf("%s switches %s to version %s (%s)", by, name, seen.Version, seen.Launches.Type)
-		g.switchedAt = time.Now()
+		g.isRolling = w.count(g, (*instance).stays) > 0
 		g.firstLaunchAt = time.Time{}
 		w.progressAt = time.Now()
 		if by == byQuorate {
@@ -243,7 +269,7 @@ func (w *world) observeInstance(seen awssim.Instance, by actor) {
 		w.powerOff(i)
 	}
 	if seen.State == "terminated" {
-		w.kube.deleteNode(i)
+		w.kube.DeleteNode(i.ID)
 	}
 }
 

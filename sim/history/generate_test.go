@@ -1,0 +1,159 @@
+package history
+
+import (
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+)
+
+// The minutes after an event. The short waits land in each phase of an operation, and the long ones outlast its deadlines.
+var (
+	waits     = []int{0, 1, 1, 2, 2, 3, 4, 5, 7, 10, 18, 35}
+	lastWaits = []int{2, 10, 35, 35}
+)
+
+// generate draws a history. A seed uses only some kinds of event, so that rare kinds meet ("swarm testing").
+func generate(seed int) (h history) {
+	random := rand.New(rand.NewPCG(uint64(seed), 0))
+	for _, t := range traits {
+		if random.IntN(100) < t.percent {
+			h = append(h, "with="+t.name)
+		}
+	}
+
+	openers, kinds := drawKinds(random)
+	var endings []string
+	for n := range 2 + random.IntN(4) {
+		e := pick(random, kinds)
+		if n == 0 {
+			e = pick(random, openers)
+		} else if minutes := pick(random, waits); minutes > 0 {
+			h = append(h, strconv.Itoa(minutes))
+		}
+
+		if len(endings) > 0 && random.IntN(4) == 0 {
+			h = append(h, endings[0])
+			endings = endings[1:]
+			continue
+		}
+
+		h = append(h, h.drawWord(random, e))
+		if e.endedBy != "" {
+			endings = append(endings, e.endedBy)
+		}
+	}
+	return append(h, strconv.Itoa(pick(random, lastWaits)))
+}
+
+// drawKinds selects about a third of the events, and lists each as often as its weight says. One seed in five has no faults.
+func drawKinds(random *rand.Rand) (openers, kinds []event) {
+	allowsFaults := random.IntN(5) > 0
+	for len(openers) == 0 {
+		for _, e := range events {
+			if random.IntN(3) > 0 || (e.isFault && !allowsFaults) {
+				continue
+			}
+
+			weighted := slices.Repeat([]event{e}, e.weight)
+			kinds = append(kinds, weighted...)
+			if e.opens {
+				openers = append(openers, weighted...)
+			}
+		}
+	}
+	return openers, kinds
+}
+
+// drawWord draws a value for the event, other than a group that the cluster lacks.
+func (h history) drawWord(random *rand.Rand, e event) string {
+	values := slices.DeleteFunc(slices.Clone(e.values), func(value string) bool {
+		return (value == "db" || value == "batch") && !h.has(value)
+	})
+	if len(values) == 0 {
+		return e.name
+	}
+	return e.name + "=" + pick(random, values)
+}
+
+func pick[T any](random *rand.Rand, items []T) T { return items[random.IntN(len(items))] }
+
+// shrink returns a history that still fails, and from which no word can be left out. Each attempt costs a whole history, so it
+// first tries to drop all traits at once, and does not shorten the waits.
+func shrink(h history, fails func(history) bool) history {
+	tried := map[string]bool{h.String(): true}
+	try := func(shorter history) {
+		shorter = joinWaits(shorter)
+		if tried[shorter.String()] {
+			return
+		}
+
+		tried[shorter.String()] = true
+		if fails(shorter) {
+			h = shorter
+		}
+	}
+
+	try(slices.DeleteFunc(slices.Clone(h), func(word string) bool { return strings.HasPrefix(word, "with=") }))
+	for before := 0; len(h) != before; {
+		before = len(h)
+		for at := len(h) - 1; at >= 0; at = min(at, len(h)) - 1 {
+			try(slices.Concat(h[:at], h[at+1:]))
+		}
+	}
+	return h
+}
+
+// joinWaits adds up consecutive numbers.
+func joinWaits(h history) (joined history) {
+	total := 0
+	for _, word := range h {
+		minutes, isWait := parseMinutes(word)
+		if !isWait {
+			total = 0
+			joined = append(joined, word)
+			continue
+		}
+
+		if total > 0 {
+			joined = joined[:len(joined)-1]
+		}
+		total += minutes
+		joined = append(joined, strconv.Itoa(total))
+	}
+	return joined
+}
+
+func TestSeedsDrawEveryEvent(t *testing.T) {
+	drawn := map[string]bool{}
+	for seed := range 300 {
+		h := generate(seed)
+		if err := h.validate(); err != nil {
+			t.Errorf("seed %d: %v", seed, err)
+		}
+
+		for _, word := range h {
+			e, _, _ := parseEvent(word)
+			drawn[e.name] = true
+		}
+	}
+
+	for _, e := range events {
+		if !drawn[e.name] {
+			t.Errorf("no seed draws %s", e.name)
+		}
+	}
+}
+
+func TestShrink(t *testing.T) {
+	const line = "with=db with=budget upgrade 2 kill 3 pause 10"
+	for _, needed := range []string{"pause", "with=db upgrade pause", "upgrade 2 kill", line} {
+		fails := func(h history) bool {
+			return !slices.ContainsFunc(strings.Fields(needed), func(word string) bool { return !slices.Contains(h, word) })
+		}
+		if got := shrink(strings.Fields(line), fails).String(); got != needed {
+			t.Errorf("shrank to %q, want %q", got, needed)
+		}
+	}
+}

@@ -1,0 +1,139 @@
+package history
+
+import (
+	"net/http"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/sim/awssim"
+	"github.com/quorate/quorate/sim/kubesim"
+)
+
+// The application is one Deployment.
+const (
+	appNamespace = "shop"
+	appName      = "front"
+	appReplicas  = 3
+)
+
+// kubernetes connects the instances of the world to the fake Kubernetes.
+type kubernetes struct {
+	*kubesim.Cluster
+	world *world
+	nodes map[string]*kubesim.Node // by instance ID
+	// hasBudget means that the application has a PodDisruptionBudget of one pod.
+	hasBudget bool
+}
+
+func newKubernetes(w *world) *kubernetes {
+	k := &kubernetes{world: w, nodes: map[string]*kubesim.Node{}}
+	k.Cluster = kubesim.New(kubesim.Config{OnEviction: k.recordEviction})
+	k.SetFaults(kubesim.Faults{
+		CrashNodeCritical: []string{typeBadCNI},
+		CrashUserPods:     []string{typeBadApp},
+	})
+	return k
+}
+
+// client returns the product's own client for a process.
+func (k *kubernetes) client(p *process) kube.Cluster {
+	api := k.Handler()
+	handler := http.HandlerFunc(func(response http.ResponseWriter, request *http.Request) {
+		isWrite := request.Method != http.MethodGet
+		if isWrite {
+			awaitTurn(request.URL.Path)
+		}
+
+		k.world.mu.Lock()
+		defer k.world.mu.Unlock()
+		if p.isDead() {
+			http.Error(response, errKilled.Error(), http.StatusBadGateway)
+			return
+		}
+
+		api.ServeHTTP(response, request)
+		if isWrite {
+			k.observeCordons()
+		}
+	})
+	return kube.New(kubesim.NewClientset(handler), nil)
+}
+
+func (k *kubernetes) observeCordons() {
+	for _, node := range k.Nodes() {
+		k.world.instance(node.Name).isCordoned = node.Spec.Unschedulable
+	}
+}
+
+func (k *kubernetes) recordEviction(pod corev1.Pod) {
+	w := k.world
+	w.progressAt = time.Now()
+	if pod.Namespace == appNamespace && kubesim.IsPodReady(pod) {
+		w.logf("Quorate evicts a pod from %s", w.instance(pod.Spec.NodeName).name)
+		w.checker.onEviction()
+	}
+}
+
+// addNode registers an instance whose boot files [world.bootVersion] has accepted.
+func (k *kubernetes) addNode(i *instance) {
+	role := kubesim.RoleNode
+	if i.isControlPlane() {
+		role = kubesim.RoleControlPlane
+	}
+
+	guest, _ := k.world.guests.Load(i.ID)
+	host := guest.(awssim.Guest)
+	host.Instances = nil // the world deletes the Node, which is cheaper than a list of all instances for each request
+
+	k.nodes[i.ID] = k.AddNode(kubesim.Machine{
+		Host:        host,
+		Config:      kubesim.NewNodeConfig(role, i.version),
+		Store:       configBase,
+		APIServerUp: k.world.isAPIUp,
+	})
+	k.nodes[i.ID].Register()
+}
+
+func (k *kubernetes) stopNode(i *instance) {
+	if node := k.nodes[i.ID]; node != nil {
+		node.Stop()
+	}
+}
+
+func (k *kubernetes) deployApplication() {
+	k.ApplyDeployment(kubesim.NewDeployment(appNamespace, appName, appReplicas))
+	k.resetBudget()
+}
+
+func (k *kubernetes) setBudget(maxUnavailable int) {
+	k.ApplyBudget(kubesim.NewBudget(appNamespace, appName, maxUnavailable))
+}
+
+func (k *kubernetes) resetBudget() {
+	k.DeleteBudget(appNamespace, appName)
+	if k.hasBudget {
+		k.setBudget(1)
+	}
+}
+
+// readyPods returns the name of the node of each of the application's ready pods.
+func (k *kubernetes) readyPods() (nodes []string) {
+	for _, pod := range k.Pods(appNamespace) {
+		if kubesim.IsPodReady(pod) {
+			nodes = append(nodes, pod.Spec.NodeName)
+		}
+	}
+	return nodes
+}
+
+// podsOn counts the pods of Deployments on an instance.
+func (k *kubernetes) podsOn(i *instance) (n int) {
+	for _, pod := range k.Pods("") {
+		if pod.Spec.NodeName == i.ID && pod.OwnerReferences[0].Kind == "ReplicaSet" {
+			n++
+		}
+	}
+	return n
+}
