@@ -105,8 +105,13 @@ soak_kubernetes() { long_test -run='^TestRolloutOfTheEtcdThatKubernetesUses$' ./
 # disable each safety rule and feature in turn, and check that a test fails; MUTANTS=regexp selects some
 soak_mutants() { go run ./sim/chaos/mutate -only "${MUTANTS:-}"; }
 
-# a randomized operator: SEEDS (100) seeds from FIRST (1), on WORLDS (1) clusters at once
-soak_random-user() { long_test -run='^TestRandomUser$' ./sim/randomuser -args -seeds "${SEEDS:-100}" -first "${FIRST:-1}" -worlds "${WORLDS:-1}"; }
+# generated histories: SEEDS (300) seeds from FIRST (1); SHRINK=false skips shrinking; HISTORY='WORD…' replays a line
+soak_histories() {
+	# Without hack/testreport, which would keep the findings back until a test ends.
+	go test -vet=off -tags=integration -count=1 -timeout=12h -v -run='^TestHistories$' ./sim/history -args \
+		-seeds "${SEEDS:-300}" -first "${FIRST:-1}" -shrink="${SHRINK:-true}" -history "${HISTORY:-}" -traces "${TRACES:-}" -log="${LOG:-false}" |
+		grep --line-buffered -vE '^ *(=== |--- PASS)'
+}
 
 # kill the service at DEATHS (all) AWS calls of each scenario, and simulate three days of autoscaling
 soak_crashes() { long_test -run='^Test(Killed|ADayOfAutoscalers)' ./sync/reconcile -args -deaths "${DEATHS:-1000000}" -days 3; }

@@ -431,6 +431,7 @@ var importRules = map[string]importRule{
 		"it generates many clusters, and runs the real service on them",
 	},
 	"sim/giteatest": {[]string{"sim/testprocess"}, "it runs a third-party Git host, independently of the product"},
+	"sim/history":   {nil, testsOnlyReason},
 	"sim/keyset":    {nil, "it implements kops's keyset format, and does not depend on its users"},
 	"sim/kopsfiles": {[]string{"sim/keyset"}, "it writes kops's formats independently, to test the code that reads them"},
 	"sim/kopsnode": {
@@ -444,7 +445,6 @@ var importRules = map[string]importRule{
 	"sim/kubesim":              {[]string{"sim/awssim"}, "it answers as Kubernetes does, and must not adapt to the product's client"},
 	"sim/kubetest":             {[]string{"sim/testprocess"}, "it runs the real Kubernetes, independently of the product"},
 	"sim/mototest":             {[]string{"sim/testprocess"}, "it runs a third-party AWS emulator, independently of the product"},
-	"sim/randomuser":           {nil, testsOnlyReason},
 	"sim/realmachines":         {nil, testsOnlyReason},
 	"sim/realmachines/shop":    {nil, "it is a sample workload, independent of the product"},
 	"sim/realmachines/standin": {nil, "it replaces programs in Kubernetes' images, independently of the product"},

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -23,6 +24,7 @@ var (
 	seedCount = flag.Int("seeds", 2, "how many seeds to play")
 	shrinks   = flag.Bool("shrink", false, "shrink each history that breaks a rule")
 	replay    = flag.String("history", "", "play this line in place of the seeds, and print its trace")
+	traceDir  = flag.String("traces", "", "save the trace of each seed in this directory")
 	withLog   = flag.Bool("log", false, "add the service's log to traces")
 )
 
@@ -33,6 +35,12 @@ func TestMain(m *testing.M) {
 	os.Setenv(access.LeaseTimeVariable, leaseTime.String())
 	os.Unsetenv("AWS_CA_BUNDLE") // the SDK cannot add it to another HTTP client
 	os.Unsetenv("AWS_ENDPOINT_URL")
+
+	// The service writes Git objects and its cache in every reconcile, which is much cheaper in memory.
+	if dir, err := os.MkdirTemp("/dev/shm", "quorate-history-"); err == nil {
+		defer os.RemoveAll(dir)
+		os.Setenv("GOTMPDIR", dir) // for t.TempDir
+	}
 	m.Run()
 }
 
@@ -61,6 +69,7 @@ func TestHistories(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			result := judge(t, name, generate(seed))
+			saveTrace(t, name, generate(seed), result)
 
 			mu.Lock()
 			defer mu.Unlock()
@@ -89,6 +98,18 @@ func judge(t *testing.T, name string, h history) outcome {
 		}
 	}
 	return result
+}
+
+func saveTrace(t *testing.T, name string, h history, result outcome) {
+	t.Helper()
+	if *traceDir == "" {
+		return
+	}
+
+	text := fmt.Appendf(nil, "%s\n%s\n", h, result.trace)
+	if err := os.WriteFile(filepath.Join(*traceDir, name+".txt"), text, 0o644); err != nil {
+		t.Error(err)
+	}
 }
 
 func breaks(t *testing.T, h history, rule string) bool {
