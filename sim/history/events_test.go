@@ -77,7 +77,7 @@ var events = []event{
 	{name: "kops", values: []string{"update", "edit"}, weight: 2, isFault: true, play: runKops},
 	{name: "edit-size", weight: 1, isFault: true, play: editSize},
 	{name: "open-ssh", weight: 1, isFault: true, play: openSSH},
-	{name: "block-drains", weight: 1, isFault: true, endedBy: "mend", play: func(w *world, _ string) { w.kube.setBudget(0) }},
+	{name: "block-drains", weight: 1, isFault: true, endedBy: "heal", play: func(w *world, _ string) { w.kube.setBudget(0) }},
 
 	// Faults.
 	{name: "kill", weight: 2, play: func(w *world, _ string) { w.service.process.die() }},
@@ -85,12 +85,12 @@ var events = []event{
 	{name: "lose", values: oneGroup, weight: 3, isFault: true, play: damage((*world).terminate)},
 	{name: "hang", values: oneGroup, weight: 3, isFault: true, play: damage((*world).powerOff)},
 	{name: "slow-termination", values: []string{"cp-a", "cp-b", "nodes"}, weight: 2, isFault: true, play: addTerminationHook},
-	{name: "no-capacity", values: anyGroups, weight: 2, isFault: true, endedBy: "mend", play: exhaustCapacity},
+	{name: "no-capacity", values: anyGroups, weight: 2, isFault: true, endedBy: "heal", play: exhaustCapacity},
 	{name: "delete-image", weight: 1, isFault: true, endedBy: "image=all", play: deleteImage},
 	{name: "delete-key", weight: 1, isFault: true, play: deleteKey},
-	{name: "aws", values: []string{"slow", "stale", "down"}, weight: 3, isFault: true, endedBy: "mend", play: degradeAWS},
-	{name: "git-down", weight: 1, isFault: true, endedBy: "mend", play: disconnectGit},
-	{name: "mend", play: mend},
+	{name: "aws", values: []string{"slow", "stale", "down"}, weight: 3, isFault: true, endedBy: "heal", play: degradeAWS},
+	{name: "git-down", weight: 1, isFault: true, endedBy: "heal", play: disconnectGit},
+	{name: "heal", play: heal},
 }
 
 func badCommit(name string, weight int, edit func(*groupSpec)) event {
@@ -361,8 +361,8 @@ func disconnectGit(w *world, _ string) {
 	}
 }
 
-// mend ends the lasting faults of the world.
-func mend(w *world, _ string) {
+// heal ends the lasting faults of the world.
+func heal(w *world, _ string) {
 	if !w.faults.gitDownAt.IsZero() {
 		w.must(os.Symlink(w.operator.dir, w.operator.remote))
 	}

@@ -219,7 +219,7 @@ func (p player) comeToRest() {
 	p.act(func() {
 		p.logf("> the faults end, and the operator reverts the bad commits")
 		p.service.process.writesLeft = 0
-		mend(p.world, "")
+		heal(p.world, "")
 		revertBadCommits(p.world)
 	})
 
