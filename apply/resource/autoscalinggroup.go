@@ -115,6 +115,15 @@ func isImageMissing(err error) bool {
 	return awsapi.Code(err) == "ValidationError" && (strings.Contains(text, "image id") || strings.Contains(text, "ami id"))
 }
 
+// isTemplateRefused reports whether Auto Scaling has tried a launch template version, and found that it cannot launch. Its image or
+// key pair may be gone, or the zone may not offer its instance type.
+func isTemplateRefused(err error) bool {
+	if isImageMissing(err) {
+		return true
+	}
+	return awsapi.Code(err) == "ValidationError" && strings.Contains(err.Error(), "valid fully-formed launch template")
+}
+
 // adopt is called when a group with the desired name already exists, and never returns an ID. If the cluster owns the existing
 // group, it returns a wait error, because AWS may still be deleting that group. Otherwise the name conflict is an error.
 func (g Groups) adopt(ctx context.Context, t task[topology.AutoScalingGroup], conflict error) (string, error) {

@@ -63,9 +63,9 @@ func (g Groups) pinUnpinnedGroups(ctx context.Context, templateID string, resolv
 		if err != nil {
 			return err
 		}
-		// AWS refuses a version whose AMI is deregistered. Such a group cannot launch instances anyway, so it stays unpinned and
-		// picks up the next version.
-		if _, err := g.api.UpdateAutoScalingGroup(ctx, pinVersionInput(group, version)); err != nil && !isImageMissing(err) {
+		// A group whose version AWS refuses cannot launch instances anyway. It stays unpinned, and picks up the next version,
+		// which may be the fix.
+		if _, err := g.api.UpdateAutoScalingGroup(ctx, pinVersionInput(group, version)); err != nil && !isTemplateRefused(err) {
 			return WaitIfBusy(err, GroupBusy)
 		}
 	}
@@ -78,7 +78,7 @@ func (g Groups) Unpin(ctx context.Context, group string) error {
 	if err != nil {
 		return err
 	}
-	if _, err := g.api.UpdateAutoScalingGroup(ctx, pinVersionInput(live, topology.LatestVersion)); err != nil && !isImageMissing(err) {
+	if _, err := g.api.UpdateAutoScalingGroup(ctx, pinVersionInput(live, topology.LatestVersion)); err != nil && !isTemplateRefused(err) {
 		return WaitIfBusy(err, GroupBusy)
 	}
 	return nil
