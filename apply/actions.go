@@ -67,9 +67,7 @@ func (e *executor) do(ctx context.Context, a action.Action, out *Outcome) (err e
 		out.Acted = out.Acted || acted
 		return err
 	}
-	out.Acted = true
-	e.gate.MarkChanged() // before the change is made, because other steps run concurrently
-	return e.write(ctx, a)
+	return e.writeWithinLimit(ctx, a, out)
 }
 
 func (e *executor) changeResource(ctx context.Context, a action.Action) error {

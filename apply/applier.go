@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/action"
+	"github.com/quorate/quorate/apply/backstop"
 	"github.com/quorate/quorate/apply/creation"
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/etcd"
@@ -71,6 +72,9 @@ type Input struct {
 	// Rollout is the rollout's record, compared with the observation. It may be nil.
 	Rollout     *rollout.Tracker
 	SaveRollout func(context.Context, rollout.Record) error
+	// Backstops is the record that [input.Cluster.Limits] comes from. SaveBackstops may be nil.
+	Backstops     backstop.Record
+	SaveBackstops func(context.Context, backstop.Record) error
 	// Restore is the latest recorded etcd restore.
 	Restore     restore.Restore
 	SaveRestore func(context.Context, restore.Restore) error
@@ -104,7 +108,10 @@ func New(cfg Config) *Applier {
 // Run does as much as the input's mode allows now. When ctx is canceled, no further step starts, but calls in progress finish.
 func (a *Applier) Run(ctx context.Context, in Input) Report {
 	reader := actual.AWSReader{Clients: a.cfg.Clients, Cluster: a.cfg.Cluster}
-	return newExecutor(a.cfg, reader, in).runOperations(awsapi.WithoutPermit(ctx))
+	e := newExecutor(a.cfg, reader, in)
+
+	ctx = awsapi.WithoutPermit(ctx)
+	return e.concludeBackstops(ctx, e.runOperations(ctx))
 }
 
 // GiveBack is [node.Remover.GiveBack].
@@ -126,6 +133,7 @@ type executor struct {
 	resources *resource.Client
 	remover   *node.Remover
 	recorder  *node.Recorder
+	backstops backstopLedger
 	gate      *quorum.Gate
 	// write and calls are the ways out to AWS that tests of the control plane replace.
 	write func(context.Context, action.Action) error
@@ -139,13 +147,22 @@ func newExecutor(cfg Config, reader actual.Reader, in Input) *executor {
 		in.Progress = func(Outcome) {}
 	}
 	e := &executor{cfg: cfg, in: in, reader: reader, recorder: node.NewRecorder(in.Rollout, in.SaveRollout)}
+	e.backstops = newBackstopLedger(in)
 	e.resources = resource.New(resource.Config{
 		Clients: cfg.Clients, Cluster: cfg.Cluster, Commit: cfg.Commit, Now: cfg.Now, Keys: cfg.Keys,
 		Plan: in.Plan, Bindings: in.Bindings, Created: in.Created, SaveCreated: in.SaveCreated,
 	})
 	e.remover = node.NewRemover(node.Config{
-		Clients: cfg.Clients, Resources: e.resources, Kubernetes: cfg.Kubernetes, Reader: reader, Recorder: e.recorder,
-		CheckPause: cfg.CheckPause, Now: cfg.Now, Log: in.Log, RestoredAt: in.Restore.Started,
+		Clients:     cfg.Clients,
+		Resources:   e.resources,
+		Kubernetes:  cfg.Kubernetes,
+		Reader:      reader,
+		Recorder:    e.recorder,
+		SpendCanary: e.backstops.spendCanary,
+		CheckPause:  cfg.CheckPause,
+		Now:         cfg.Now,
+		Log:         in.Log,
+		RestoredAt:  in.Restore.Started,
 	}, in.Cluster)
 	e.gate = &quorum.Gate{
 		Observe:    func(ctx context.Context) (health.ControlPlane, error) { return e.observe(ctx, in.Expected()) },

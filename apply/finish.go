@@ -63,7 +63,7 @@ func (p *planRun) releaseNodes(ctx context.Context, report Report) (err error) {
 	}
 	ctx, cancel := detach(ctx)
 	defer cancel()
-	blocked := p.isRolloutBlockedByFailure(report)
+	blocked := p.isRolloutBlocked(report)
 	if blocked {
 		err = p.controlPlane(ctx, withoutPlan(p.in.Cluster), p.broken).ReturnToServiceExcept(ctx, *report.ControlPlane, topology.Ref{})
 	}
@@ -73,15 +73,26 @@ func (p *planRun) releaseNodes(ctx context.Context, report Report) (err error) {
 		}
 		return slices.ContainsFunc(report.Repairs, func(r Repair) bool { return r.Group == m.Group })
 	}
-	return errors.Join(err, p.remover.ReleaseNodes(ctx, blocked || report.Halted, isBusy))
+	return errors.Join(err, p.remover.ReleaseNodes(ctx, blocked || report.Halted || p.in.Limits.Stalled, isBusy))
 }
 
-// isRolloutBlockedByFailure reports whether a step has failed, and the first step that removes nodes is waiting for an earlier
-// step. That can last for days.
-func (e *executor) isRolloutBlockedByFailure(report Report) bool {
-	first := slices.IndexFunc(report.Outcomes, func(out Outcome) bool {
+// isRolloutBlocked reports whether the first step that removes nodes cannot run, and that may last for days: a step has failed, or
+// the work has stalled.
+func (e *executor) isRolloutBlocked(report Report) bool {
+	index := slices.IndexFunc(report.Outcomes, func(out Outcome) bool {
 		c := e.in.Plan.Change(out.Ref)
-		return out.Effect == diff.Roll || c.Member != nil || len(c.Old) > 0
+		removesNodes := out.Effect == diff.Roll || c.Member != nil || len(c.Old) > 0
+		return removesNodes && !e.in.IsSetAside(out.Ref)
 	})
-	return report.Has(Failed) && first >= 0 && !report.Outcomes[first].BlockedBy.IsZero()
+	if index < 0 {
+		return false
+	}
+
+	first := report.Outcomes[index]
+	if !first.BlockedBy.IsZero() {
+		return e.in.Limits.Stalled || report.Has(Failed)
+	}
+
+	// A step that gets as far as the quorum gate gives its node back itself.
+	return e.in.Limits.Stalled && first.Verdict == nil
 }

@@ -2,6 +2,7 @@ package apply
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"time"
 
@@ -82,6 +83,9 @@ func PredictWaits(in input.Cluster, repairs []Repair, drains []actual.Drain) (al
 		if !exists || slices.ContainsFunc(repairs, func(r Repair) bool { return r.Group == group.Ref() }) {
 			all = slices.DeleteFunc(all, func(c condition.Condition) bool { return c.About == group.Ref().String() })
 		}
+	}
+	for _, ref := range slices.SortedFunc(maps.Keys(in.Limits.Stopped), topology.CompareRefs) {
+		all = append(all, in.Limits.Stopped[ref])
 	}
 	all = append(all, rollout.DescribeProgress(in)...)
 	if in.Plan.UpgradeStep != nil {

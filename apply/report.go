@@ -82,6 +82,13 @@ type Report struct {
 	NotReady []condition.Condition
 	// Rollout compares nodes, pods and checks with the cluster before its latest rollout.
 	Rollout rollout.Summary
+
+	// AtLimit means that all that is left of the plan has reached a limit of apply/backstop, or depends on a step that has.
+	AtLimit bool
+	// QuietSince is when the work last made progress, or when a wait with a known end is over. It is zero if no progress is
+	// expected. StalledFor is the time since then. It is zero until the progress deadline is exceeded.
+	QuietSince time.Time
+	StalledFor time.Duration
 }
 
 // State returns the state of the whole reconcile: the worst state among its steps and repairs. It is at best [Waiting] while
@@ -182,8 +189,8 @@ func (r Report) firstReason(s State) condition.Condition {
 	for _, o := range r.Outcomes {
 		switch {
 		case o.State != s || !o.BlockedBy.IsZero():
-		case o.Zone != "":
-			return o.Reason.WithSubject(o.Ref) // no prefix: the reason already names the zone
+		case o.Zone != "", o.Reason.IsLimit():
+			return o.Reason.WithSubject(o.Ref) // no prefix: the reason already names the zone or the resource
 		case o.Ref.Kind == topology.KindEtcdData && s == Waiting:
 			return o.Reason.WithSubject(o.Ref)
 		case o.Reason.Code == condition.CommitUnconfirmed, o.Reason.Code == condition.CommitSuperseded:

@@ -26,3 +26,16 @@ var checkOnlyRemedyCodes = []Code{
 
 // PointsToCheck reports whether the remedy is only to run quorate check. The output of that command omits such a remedy.
 func (c Condition) PointsToCheck() bool { return slices.Contains(checkOnlyRemedyCodes, c.Code) }
+
+// knownEndCodes are waits that end at [Condition.Until], if that is set. For other codes, it is a time limit.
+var knownEndCodes = []Code{CanaryBaking, InstanceDraining, NameRemembered, NodeUnhealthy, VolumeJustChanged}
+
+// HasKnownEnd reports whether the condition only waits for a time that is known.
+func (c Condition) HasKnownEnd() bool {
+	return !c.Until.IsZero() && slices.Contains(knownEndCodes, c.Code)
+}
+
+// IsLimit reports whether the condition says that Quorate has stopped changing one resource, while other changes go on.
+func (c Condition) IsLimit() bool {
+	return c.Code == WriteNotEffective || c.Code == ReplacementLimitReached
+}

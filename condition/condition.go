@@ -127,6 +127,9 @@ func Join(all []Condition) Condition {
 	return first
 }
 
+// IsSet reports whether there is a condition, as opposed to the zero value.
+func (c Condition) IsSet() bool { return c.Code != "" }
+
 // Prefix returns a copy with text added before the message.
 func (c Condition) Prefix(text string) Condition {
 	c.Before = text + c.Before

@@ -86,6 +86,13 @@ func (u RollingUpdate) RecoveryLimit() time.Duration {
 	return cmp.Or(u.ReadyWithin, DefaultReadyWithin)
 }
 
+// progressMargin lets a more specific time limit report its cause before the progress deadline does. It is also the default
+// deregistration delay of a target group, and the timeout of kops's termination hook.
+const progressMargin = 5 * time.Minute
+
+// ProgressLimit returns how long work on the group may go without progress: 20 minutes, unless ReadyWithin is set.
+func (u RollingUpdate) ProgressLimit() time.Duration { return u.RecoveryLimit() + progressMargin }
+
 // Count is a number of instances, or a percentage of the group's size.
 type Count struct {
 	N       int  `json:"n,omitzero"`

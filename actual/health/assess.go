@@ -45,6 +45,7 @@ func assess(o evidence, previous Report) Report {
 		a.checkWorkloads()
 	}
 	a.checkGroupSizes()
+	a.checkReadyCounts()
 	if o.FailingCheck.Code != "" {
 		a.addFinding(Degraded, o.FailingCheck)
 	}
@@ -64,6 +65,8 @@ type assessment struct {
 
 	findings map[State][]condition.Condition
 	pending  []condition.Condition
+	// shortSince becomes that of the report.
+	shortSince map[topology.Ref]time.Time
 }
 
 // reportDowntime returns the report for a cluster that is down on purpose.
@@ -87,6 +90,7 @@ func (a *assessment) buildReport() Report {
 		readyInstances: a.listReadyInstances(),
 		workingCounts:  a.countWorking(),
 		expectsWorker:  a.expectsWorker(),
+		shortSince:     a.shortSince,
 	}
 	r.Findings = a.findings[r.State]
 	for _, state := range States() {
@@ -312,7 +316,7 @@ func (a *assessment) checkControlPlaneNodes() {
 		failureIndex := slices.IndexFunc(a.failures, func(f Failure) bool { return f.Pod.Name == "" && f.Instance.ID == n.Instance })
 		var finding condition.Condition
 		switch {
-		case n.IsNew && !a.Intent.ReplacesControlPlane:
+		case n.IsNew && !a.isChanged(n.Group, nodeDownFinding(n, "")):
 			continue // the commit that adds it is not applied yet
 		case n.HasVolumes && hasLostQuorum(a.evidence):
 			continue // without quorum, the last working node fails its checks too
@@ -341,19 +345,24 @@ func (a *assessment) checkControlPlaneNodes() {
 // isPlannedReplacement reports whether a control-plane node is unavailable because Quorate is replacing it, and the replacement
 // is within its time limit.
 func (a *assessment) isPlannedReplacement(n nodeEvidence, finding condition.Condition) bool {
-	limit := a.recoveryLimit(n.Group)
-	wasPlanned := findSame(a.previous.Pending, finding).Code != ""
+	limit := a.Rolling[n.Group].ProgressLimit()
+
 	switch {
 	case !n.Leaving.IsZero():
-		return true // a drain has its own timeout, and an overdue drain is reported separately
+		return a.At.Sub(n.Leaving) < limit || a.At.Before(a.Intent.Deadline)
 	case a.wasReported(finding):
 		return false // the node failed before the change began, or has already exceeded its limit
-	case !wasPlanned && !a.Intent.ReplacesControlPlane:
+	case !a.isChanged(n.Group, finding):
 		return false
-	case n.Instance != "":
-		return a.At.Sub(n.Launched) < limit
+	case n.Instance != "" && a.At.Sub(n.Launched) >= a.recoveryLimit(n.Group):
+		return false
 	}
-	return a.At.Sub(finding.Since) < 2*limit // includes the time to drain the previous instance
+	return a.At.Before(cmp.Or(a.Intent.Deadline, finding.Since.Add(limit)))
+}
+
+// isChanged reports whether a finding about a group began while Quorate was taking a node from that group, or adding one.
+func (a *assessment) isChanged(group topology.Ref, finding condition.Condition) bool {
+	return slices.Contains(a.Intent.Groups, group) || findSame(a.previous.Pending, finding).IsSet()
 }
 
 func isControlPlane(g topology.AutoScalingGroup) bool { return g.Role == topology.ControlPlane }

@@ -55,7 +55,17 @@ func terminate(nodes ...int) change {
 	}
 }
 
-func rolling(o *evidence) { o.Intent = Intent{Changing: true, ReplacesControlPlane: true} }
+// rolling has taken a node from every group.
+func rolling(o *evidence) { rollingOnly(0, 1, 2, 3)(o) }
+
+func rollingOnly(groups ...int) change {
+	return func(o *evidence) {
+		o.Intent = Intent{Changing: true}
+		for _, i := range groups {
+			o.Intent.Groups = append(o.Intent.Groups, o.Groups[i].Ref())
+		}
+	}
+}
 
 func unreachable(o *evidence) {
 	o.KubernetesError = `list nodes: Get "https://api/api/v1/nodes": socks connect tcp 127.0.0.1:1->api:443: unknown error host unreachable`

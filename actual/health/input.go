@@ -51,8 +51,10 @@ type Intent struct {
 	Downtime condition.Condition
 	// Changing is true from when Quorate starts to apply a change until it has verified the cluster's health afterwards.
 	Changing bool
-	// ReplacesControlPlane is set while that change may take control-plane nodes out of service.
-	ReplacesControlPlane bool
+	// Groups are the Auto Scaling groups from which that change has taken a node, or to which it adds one.
+	Groups []topology.Ref
+	// Deadline is when the change must have made progress. It excuses no node after that. It is zero if it is unknown.
+	Deadline time.Time
 }
 
 // nodeEvidence is the instance of one control-plane group.
@@ -213,9 +215,7 @@ func withRolloutMarks(intent Intent, state actual.State) Intent {
 			continue
 		}
 		intent.Changing = true
-		if group.Role == topology.ControlPlane {
-			intent.ReplacesControlPlane = true
-		}
+		intent.Groups = append(slices.Clip(intent.Groups), group.Ref())
 	}
 	return intent
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/topology"
 )
 
 // A State is the health of a cluster in one word.
@@ -53,6 +54,8 @@ type Report struct {
 	workingCounts map[string]int
 	// expectsWorker is set from when a worker is ready until no group wants one.
 	expectsWorker bool
+	// shortSince has, for each worker group with fewer Ready nodes than it wants, since when no new one has become Ready.
+	shortSince map[topology.Ref]time.Time
 }
 
 // A Quorum counts the voting members of one etcd cluster.

@@ -2,7 +2,9 @@ package health
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
+	"time"
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/topology"
@@ -63,13 +65,70 @@ func (a *assessment) checkGroupSizes() {
 			continue
 		}
 		finding := condition.Of(condition.WorkersMissing, "group", group.Name, "count", count, "least", wanted).WithSubject(group.Ref())
-		mayBeLaunching := a.Intent.Changing || count >= group.Min
+		isCauseUnknown := a.Intent.Changing && a.mayBeStarting()
+		mayBeLaunching := a.isChanged(group.Ref(), finding) || isCauseUnknown || count >= group.Min
 		if mayBeLaunching && a.isWithin(a.recoveryLimit(group.Ref()), finding) && !a.wasReported(finding) {
 			a.addPending(finding)
 		} else {
 			a.addFinding(Degraded, finding)
 		}
 	}
+}
+
+// checkReadyCounts adds a finding for each worker group that stays short of Ready nodes. The other checks miss a group whose
+// instances are replaced again and again, because each of those is still booting.
+func (a *assessment) checkReadyCounts() {
+	if !a.canReadKubernetes() {
+		a.shortSince = a.previous.shortSince
+		return
+	}
+
+	a.shortSince = map[topology.Ref]time.Time{}
+	for _, group := range a.Groups {
+		ref := group.Ref()
+		ready, hasNew := a.countReadyNodes(ref)
+		wanted := max(group.Min, a.Desired[ref])
+		if group.Role == topology.ControlPlane || group.Role == topology.Bastion || ready >= wanted {
+			continue
+		}
+
+		// A group that keeps growing is always short, but its new nodes work.
+		since := cmp.Or(a.previous.shortSince[ref], a.At)
+		if hasNew {
+			since = a.At
+		}
+		a.shortSince[ref] = since
+
+		if a.At.Sub(since) >= a.Rolling[ref].ProgressLimit() && !a.hasFindingAbout(ref) {
+			why := fmt.Sprintf("%s has %d of %d nodes Ready, and its new instances are replaced before they join", group.Name, ready, wanted)
+			remedy := "aws autoscaling describe-scaling-activities --max-items 3 --auto-scaling-group-name " + group.Name
+			a.addFinding(Degraded, condition.Of(condition.WorkerDown, "why", why, "remedy", remedy).WithSubject(ref).WithSince(since))
+		}
+	}
+}
+
+// countReadyNodes returns the number of Ready nodes of a group, and whether one of them is Ready for the first time.
+func (a *assessment) countReadyNodes(group topology.Ref) (count int, hasNew bool) {
+	for _, instance := range a.Members() {
+		if cmp.Or(instance.Group, instance.Detached) != group || !a.Nodes[instance.ID].Ready {
+			continue
+		}
+
+		count++
+		if a.isRecentlyLaunched(instance) && !a.previous.readyInstances[instance.ID] {
+			hasNew = true
+		}
+	}
+	return count, hasNew
+}
+
+// hasFindingAbout reports whether the group or one of its instances already degrades the cluster.
+func (a *assessment) hasFindingAbout(group topology.Ref) bool {
+	subjects := []string{group.String()}
+	for _, instance := range topology.ActiveInstances(group, a.Instances) {
+		subjects = append(subjects, instance.ID)
+	}
+	return slices.ContainsFunc(a.findings[Degraded], func(finding condition.Condition) bool { return slices.Contains(subjects, finding.About) })
 }
 
 // isRecentlyLaunched reports whether an instance is still within the time that its group allows for becoming ready.

@@ -42,6 +42,7 @@ type Cluster struct {
 	Stopped bool
 	// Created lists recently created resources that the observation does not contain yet.
 	Created creation.Log
+	Limits  Limits
 }
 
 // A Target is the desired state of a cluster, with the plan and the settings for reaching it.
@@ -157,11 +158,11 @@ func (in Cluster) IsBlockedByPause(group topology.AutoScalingGroup, marks topolo
 	return group.Role == topology.ControlPlane || in.Plan.Change(group.Ref()).ChangesTemplateVersion()
 }
 
-// isAboutToRoll reports whether the plan replaces the group's instances, and neither a halt nor a pause blocks that.
+// isAboutToRoll reports whether the plan replaces the group's instances, and no halt, limit or pause blocks that.
 func (in Cluster) isAboutToRoll(group topology.AutoScalingGroup, marks topology.Marks) bool {
 	halted := marks.Halt.IsSet() || in.Halt().Code != ""
 	replaces := in.Plan.Change(group.Ref()).Effect == diff.Roll || in.Plan.ReplacesMembersOf(group.Ref())
-	return replaces && !halted && !in.IsBlockedByPause(group, marks)
+	return replaces && !halted && !in.IsSetAside(group.Ref()) && !in.IsBlockedByPause(group, marks)
 }
 
 // MaxTransferAttempts lets each of the other two members of a usual etcd cluster be tried twice as the new leader.

@@ -42,6 +42,7 @@ type Group struct {
 	// HasNewerTemplate is set if the plan that is being applied replaces the pinned template.
 	HasNewerTemplate bool
 	Health           Validation
+	Limits           GroupLimits
 }
 
 // Validation is the result of validating a group's rollout against nodes, pods and checks. It is zero without access to Kubernetes.
@@ -60,6 +61,11 @@ type Validation struct {
 
 // ReadyLimit returns how long an instance may take to become ready.
 func (g Group) ReadyLimit() time.Duration { return cmp.Or(g.ReadyWithin, topology.DefaultReadyWithin) }
+
+// IsLate reports whether a new instance with this launch time should be ready by now.
+func (g Group) IsLate(launched time.Time) bool {
+	return g.Now.Sub(g.Limits.ReadySince(launched)) >= g.ReadyLimit()
+}
 
 // IsTemplateUnproven reports whether the group is pinned to a new launch template version whose rollout has not succeeded yet.
 func (g Group) IsTemplateUnproven() bool {
@@ -114,7 +120,17 @@ func (n ControlPlaneGroup) RunsUnprovenTemplate(instance actual.Instance) bool {
 
 // IsBooting reports whether the instance is within its time to become ready.
 func (n ControlPlaneGroup) IsBooting() bool {
-	return n.Now.Sub(n.OnlyInstance().Launched) < n.ReadyLimit()
+	return !n.IsLate(n.OnlyInstance().Launched)
+}
+
+// FindPredecessor returns the terminating instance that still has one of the node's etcd volumes, or "".
+func (n ControlPlaneGroup) FindPredecessor() string {
+	for _, volume := range n.Volumes {
+		if volume.InstanceTerminating {
+			return volume.AttachedTo
+		}
+	}
+	return ""
 }
 
 // IsUnobservable reports whether the node's only problem is that it cannot be observed, which is no evidence that it is broken.
@@ -273,5 +289,6 @@ func (in Cluster) describeGroup(want topology.AutoScalingGroup, validation Valid
 		RolloutPending:   in.isAboutToRoll(want, marks),
 		HasNewerTemplate: in.Mode.AppliesPlan() && in.Plan.Change(ref).Has("template") && want.BootFilesPending == "",
 		Health:           validation,
+		Limits:           in.Limits.Groups[ref],
 	}
 }

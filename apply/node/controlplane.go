@@ -96,6 +96,20 @@ func (c ControlPlane) Remove(ctx context.Context, s health.ControlPlane, group t
 // as out of service is removed last, so that the next reconcile finds the instance again after a crash.
 func (c ControlPlane) returnToService(ctx context.Context, n health.Node) error {
 	c.Gate.MarkChanged()
+	if err := c.register(ctx, n); err != nil {
+		return err
+	}
+
+	if n.KubeNode.Name != "" {
+		if err := c.Calls.Uncordon(ctx, n.KubeNode); err != nil {
+			return err
+		}
+	}
+	return c.Do(ctx, action.UntagInstance{Instance: n.Instance, Key: topology.TagLeaving})
+}
+
+// register adds the instance to the load balancers that it has left.
+func (c ControlPlane) register(ctx context.Context, n health.Node) error {
 	for i, ref := range actual.BalancersOf(n.Spec) {
 		if n.Balancers[i].State == health.Registered {
 			continue
@@ -104,12 +118,7 @@ func (c ControlPlane) returnToService(ctx context.Context, n health.Node) error 
 			return fmt.Errorf("give instance %s back to %s: %w", n.Instance, ref, err)
 		}
 	}
-	if n.KubeNode.Name != "" {
-		if err := c.Calls.Uncordon(ctx, n.KubeNode); err != nil {
-			return err
-		}
-	}
-	return c.Do(ctx, action.UntagInstance{Instance: n.Instance, Key: topology.TagLeaving})
+	return nil
 }
 
 // ReturnToServiceExcept returns instances that were taken out of service to service, for example because the commit was reverted or
@@ -121,7 +130,7 @@ func (c ControlPlane) ReturnToServiceExcept(ctx context.Context, s health.Contro
 			continue
 		}
 		old, found := c.Input.OutdatedInstance(n.Group)
-		isOutdated := found && old.ID == n.Instance
+		isOutdated := found && old.ID == n.Instance && !c.Input.IsSetAside(n.Group)
 		isReplaced := isOutdated || slices.Contains(c.Broken, n.Group) || c.Input.Plan.ReplacesMembersOf(n.Group)
 		if isReplaced && (working.IsZero() || working == n.Group) {
 			continue

@@ -56,14 +56,28 @@ func (r *Remover) drainNode(ctx context.Context, group topology.Ref, node kube.N
 	return r.flagOverdueDrain(group, node, progress), err
 }
 
-// flagOverdueDrain records the group as overdue if the drain has lasted longer than quorate.dev/ready-within. It also sets
-// progress.Overdue, unless the drain will be forced or end by itself, and so needs no operator.
+// flagOverdueDrain records the group as overdue if the drain has stalled. It then sets progress.Overdue if an operator must act,
+// and otherwise the time by which the drain ends.
 func (r *Remover) flagOverdueDrain(group topology.Ref, node kube.Node, progress kube.Progress) kube.Progress {
-	if settings := r.in.Rolling[group]; !progress.IsDrained() && r.hasDrainedFor(node, settings.RecoveryLimit()) {
-		r.overdue.add(group.Name)
-		progress.Overdue = settings.ForceAfter == 0 && !progress.EndsByItself()
+	if progress.IsDrained() || !r.hasDrainStalled(group, node) {
+		return progress
+	}
+	r.overdue.add(group.Name)
+
+	switch forceAfter := r.in.Rolling[group].ForceAfter; {
+	case forceAfter > 0:
+		progress.EndsBy = node.Draining.Add(forceAfter)
+	case progress.EndsByItself():
+		progress.EndsBy = progress.GraceEnds
+	default:
+		progress.Overdue = true
 	}
 	return progress
+}
+
+// hasDrainStalled reports whether no pod has left a draining node for quorate.dev/ready-within.
+func (r *Remover) hasDrainStalled(group topology.Ref, node kube.Node) bool {
+	return r.hasDrainedFor(node, r.in.Limits.DrainAdvanced[node.Instance]+r.in.Rolling[group].RecoveryLimit())
 }
 
 // isBlocked reports whether other nodes should be drained first. A budget that only spaces evictions out is no reason.
@@ -72,7 +86,7 @@ func (r *Remover) isBlocked(group topology.Ref, w worker) bool {
 		return true
 	}
 	isRefused := len(w.progress.Blocked)+len(w.progress.Kept) > 0
-	return w.progress.BlockedForever || isRefused && r.hasDrainedFor(w.node, r.in.Rolling[group].RecoveryLimit())
+	return w.progress.BlockedForever || (isRefused && r.hasDrainStalled(group, w.node))
 }
 
 // hasDrainedFor reports whether the node has been draining for at least d. It returns false if d is zero.

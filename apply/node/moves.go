@@ -27,10 +27,17 @@ func (p *replacement) executeMove(ctx context.Context, verb Verb) error {
 		}
 		p.result.Acted = true
 		p.facts.Leaving = true
+		p.facts.Stalled = false
 		p.node.Leaving = p.Now()
 		return p.Do(ctx, action.TagInstance{Instance: p.facts.ID, Key: topology.TagLeaving, Value: p.Now().UTC().Format(time.RFC3339)})
 	case Deregister:
 		return p.deregisterInstance(ctx)
+	case Register:
+		p.result.Acted = true
+		if err := p.register(ctx, p.node); err != nil {
+			return err
+		}
+		return p.waitError(p.facts.Node.RemainingPods)
 	case Drain:
 		return p.drainNode(ctx)
 	case TransferLeadership:

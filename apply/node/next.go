@@ -30,6 +30,8 @@ type Replacement struct {
 	// Downtime is set for the only control-plane node of a cluster. The gate is open for it only if the manifest allows
 	// the cluster to be down meanwhile.
 	Downtime bool
+	// Stalled is set if the work on the cluster has made no progress in time. The instance then serves clients while it waits.
+	Stalled bool
 	// HostsLeader is set while a member on the instance leads its etcd cluster.
 	HostsLeader bool
 	// Transfer is the backoff or failure that results from earlier attempts to transfer that leadership.
@@ -85,6 +87,8 @@ const (
 	RecheckGate Verb = "check again"
 	// Terminate terminates the instance. Its group launches a replacement.
 	Terminate Verb = "terminate"
+	// Register undoes Deregister, for as long as a drain is stuck.
+	Register Verb = "register"
 	// Release undoes MarkLeaving, Deregister and Drain.
 	Release Verb = "release"
 )
@@ -149,6 +153,10 @@ func (r Replacement) nextToTakeOutOfService() Move {
 		return Move{Wait: condition.Of(condition.LastToServe, "instance", r.ID, "balancer", dependentBalancer)}
 	case !r.Leaving:
 		return Move{Verb: MarkLeaving}
+	case r.Stalled && r.Node.isDrainable() && !r.Node.Drained:
+		return Move{Verb: Drain} // first, because the result decides whether the instance stays registered
+	case r.Stalled && r.Node.RemainingPods.IsSet():
+		return r.nextForStuckDrain()
 	case !r.Downtime && slices.ContainsFunc(r.Balancers, r.NeedsDeregistration):
 		return Move{Verb: Deregister} // a single node stays registered: its own drain needs its API server
 	case r.Node.isDrainable() && !r.Node.Drained:
@@ -158,6 +166,14 @@ func (r Replacement) nextToTakeOutOfService() Move {
 		return Move{Wait: wait}
 	}
 	return r.nextToTerminate()
+}
+
+// nextForStuckDrain gives the API server back to its clients. The node stays cordoned, so that its drain can continue.
+func (r Replacement) nextForStuckDrain() Move {
+	if r.findBalancerInState(health.Deregistered) != "" {
+		return Move{Verb: Register}
+	}
+	return Move{Wait: r.Node.RemainingPods}
 }
 
 // nextToTerminate returns the next move for an instance that is out of service: transfer leadership, check again, terminate. A
@@ -187,11 +203,15 @@ func (r Replacement) LeaderStuck() bool {
 }
 
 // mustReturnToService reports whether a leaving instance is needed again. Either another control-plane node is broken, and its
-// repair needs all other nodes, or no other node serves clients any more.
+// repair needs all other nodes, or the gate has stayed closed for too long, or no other node serves clients any more.
 func (r Replacement) mustReturnToService() bool {
 	if !r.GateOpen && r.OtherNodeFault != "" {
 		return true
 	}
+	if !r.GateOpen && r.Stalled {
+		return true
+	}
+
 	downtimeAllowed := r.Downtime && r.GateOpen
 	return !r.Unhealthy && r.hasBalancerWithoutOtherTargets() && !downtimeAllowed
 }

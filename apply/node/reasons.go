@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
 
@@ -28,6 +29,8 @@ func (r *Remover) Roll(ctx context.Context, group topology.AutoScalingGroup) (ac
 	if err != nil {
 		return false, err
 	}
+
+	state.CanarySpent = r.in.Limits.Groups[group.Ref()].CanarySpent
 	m := removal{Remover: r, group: group, workers: workers, decision: r.restrictIfPaused(pace.Next(state), workers), phase: disruption.Start}
 	if r.in.Paused.Code == "" {
 		if m.waits, err = r.renewWarmPool(ctx, group); err != nil {
@@ -39,20 +42,32 @@ func (r *Remover) Roll(ctx context.Context, group topology.AutoScalingGroup) (ac
 		return condition.WaitIdle(r.cfg.Recorder.mayReplace(group.Ref(), w.ID, verb == pace.Replace))
 	}
 	taint := sync.OnceValue(func() error { return r.taintOld(ctx, workers) })
-	m.beforeDrain = func(w worker) error {
-		if !w.Detached {
-			if err := requireLaunchable(ctx, r.cfg.Reader, r.in.Bindings, group); err != nil {
-				return err
-			}
-		}
-		if r.in.Mode.AppliesPlan() && slices.ContainsFunc(workers, func(w worker) bool { return !w.Old && w.Ready }) { // pods can move to a new node
-			if err := taint(); err != nil {
-				return err
-			}
-		}
-		return r.cfg.Recorder.recordDrain(ctx, w.node)
-	}
+	m.beforeDrain = func(w worker) error { return m.prepareReplacement(ctx, w, taint) }
+
 	return m.run(ctx)
+}
+
+// prepareReplacement does what must precede the drain of a worker in a rollout.
+func (m *removal) prepareReplacement(ctx context.Context, w worker, taintOld func() error) error {
+	if !w.Detached {
+		if err := requireLaunchable(ctx, m.cfg.Reader, m.in.Bindings, m.group); err != nil {
+			return err
+		}
+	}
+
+	hasNewNode := slices.ContainsFunc(m.workers, func(other worker) bool { return !other.Old && other.Ready })
+	if hasNewNode && m.in.Mode.AppliesPlan() {
+		if err := taintOld(); err != nil {
+			return fmt.Errorf("taint the old nodes: %w", err)
+		}
+	}
+	if !hasNewNode && w.Ready {
+		if err := m.cfg.SpendCanary(ctx, m.group.Ref(), w.ID); err != nil {
+			return fmt.Errorf("record the first node to go: %w", err)
+		}
+	}
+
+	return m.cfg.Recorder.recordDrain(ctx, w.node)
 }
 
 // scaleDown removes the surplus instances of a group, and lowers the desired capacity with each one.
@@ -83,13 +98,10 @@ func (r *Remover) scaleDown(ctx context.Context, group topology.AutoScalingGroup
 
 // isProgressing reports whether the removal is likely to advance soon. err is the result of [removal.run].
 func (m *removal) isProgressing(err error) bool {
-	limit := m.in.Rolling[m.group.Ref()].RecoveryLimit()
 	wait, waits := errors.AsType[*condition.WaitError](err)
 	switch {
-	case !m.in.Mode.AppliesPlan(), m.overdue.has(m.group.Name):
+	case !m.in.Mode.AppliesPlan(), m.in.Limits.Stalled, m.overdue.has(m.group.Name):
 		return false
-	case slices.ContainsFunc(m.workers, func(w worker) bool { return w.Leaving && m.hasDrainedFor(w.node, limit) }):
-		return false // a lifecycle hook can hold an instance for two days
 	case waits:
 		return !wait.Reason.Who.IsPerson() && wait.Reason.Code != condition.WorkersStayFirst
 	}

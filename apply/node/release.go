@@ -69,7 +69,7 @@ func (r *Remover) ReleaseNodes(ctx context.Context, stalled bool, busy func(topo
 		if !isServing || m.Role == topology.ControlPlane && busy(m) {
 			continue
 		}
-		removedSoon := r.in.Mode.AppliesPlan() && !stalled && r.IsOld(m)
+		removedSoon := r.in.Mode.AppliesPlan() && !stalled && r.IsOld(m) && !r.in.IsSetAside(cmp.Or(m.Group, m.Detached))
 		if r.hasAbandonedDrain(m, node, removedSoon) {
 			errs = errors.Join(errs, r.releaseWorker(ctx, m, node))
 		}
@@ -114,10 +114,10 @@ func (r *Remover) hasAbandonedDrain(m topology.Instance, node kube.Node, removed
 		return false
 	case node.Draining.IsZero():
 		return node.DrainPostponed && !r.IsOld(m)
-	case removedSoon && !r.budgetWanted.Load(): // a short wait for something else does not undo a drain
-		return r.hasDrainedFor(node, r.in.Rolling[cmp.Or(m.Group, m.Detached)].RecoveryLimit())
 	}
-	return true
+
+	// A short wait for something else does not undo a drain.
+	return !removedSoon || r.budgetWanted.Load()
 }
 
 // releaseWorker returns a node that was being drained to service: it registers a worker with its load balancers again, and

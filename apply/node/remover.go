@@ -61,6 +61,8 @@ type Config struct {
 	CheckPause disruption.PauseCheck
 	Now        func() time.Time
 
+	// SpendCanary records that a working node is about to be drained, although its group has no working new node.
+	SpendCanary func(ctx context.Context, group topology.Ref, instance string) error
 	// RestoredAt is when etcd was last restored. The kubelet of an older worker may neither start nor stop pods.
 	RestoredAt time.Time
 }

@@ -42,6 +42,7 @@ type replacement struct {
 // run replaces the given instance. In a rollout it may be empty, and only the group's settings are updated.
 func (p *replacement) run(ctx context.Context, s health.ControlPlane, instance string, hold condition.Condition) error {
 	p.facts.ID = instance
+	p.facts.Stalled = p.Input.Limits.Stalled
 	p.facts.Zone = s.Node(p.group.Ref()).Zone
 	p.updateFacts(s)
 	switch {

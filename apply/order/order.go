@@ -44,6 +44,8 @@ type Step struct {
 	Early bool
 	// Prerequisites are the steps that prepare the network, launch template and files of an existing group, sorted.
 	Prerequisites []topology.Ref
+	// SetAside is true for a step that will not run until a person acts; see [SetAside].
+	SetAside bool
 }
 
 // NeedsStatus reports whether the change is applied to one control-plane node at a time, so that its position depends on the

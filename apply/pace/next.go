@@ -37,6 +37,8 @@ type Group struct {
 	Desired   int
 	Instances []Instance
 	Settings  topology.RollingUpdate
+	// CanarySpent is true if the group has given up a working instance, and no new one has been ready since.
+	CanarySpent bool
 }
 
 // A Verb is an operation on an instance.
@@ -99,8 +101,14 @@ func (s groupState) startCanary() []Action {
 	if notReady := s.startReplacements(0, 1); len(notReady) > 0 {
 		return notReady
 	}
-	if s.maxSurge > s.detached {
+
+	// An autoscaler that scales in can remove a good canary. Detaching gets another one at no loss, and only brings the group back
+	// to the number of instances that it had.
+	if s.maxSurge > s.detached || (s.CanarySpent && s.detached == 0) {
 		return s.detachForSurge(1, nil)
+	}
+	if s.CanarySpent {
+		return nil
 	}
 	return s.startReplacements(s.freeSlots(), 1)
 }
@@ -241,6 +249,8 @@ func (s groupState) waitReason() condition.Condition {
 		return condition.Of(condition.DetachedInstances, "count", s.detached)
 	case s.Settings.SurgeOnly:
 		return condition.Of(condition.PaceAllowsNone)
+	case s.CanarySpent && !s.canaryReady:
+		return condition.Of(condition.CanaryLost)
 	}
 	return condition.Of(condition.PaceWaits, "working", s.available, "desired", s.Desired, "missing", s.maxUnavailable)
 }

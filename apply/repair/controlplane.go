@@ -23,6 +23,7 @@ var nodeRepairRules = []repairRule[node]{
 	node.waitIfZoneDown,
 	node.handleMissingInstance,
 	node.freeAttachedVolumes,
+	node.waitForPredecessor,
 	node.reportCorruptMember,
 	node.skipIfChanging,
 	node.waitIfUnobservable,
@@ -101,6 +102,23 @@ func (n node) freeAttachedVolumes() action.Advice {
 		a.Reason = condition.Of(condition.VolumeInUse, "attachment", attachment).WithSince(since)
 	}
 	return a
+}
+
+// waitForPredecessor leaves an instance alone while the one that it replaces still has the etcd volumes. It names that one once
+// this takes unusually long.
+func (n node) waitForPredecessor() action.Advice {
+	predecessor := n.FindPredecessor()
+	if predecessor == "" {
+		return action.Advice{}
+	}
+
+	instance := n.OnlyInstance()
+	if n.Now.Sub(instance.Launched) < actual.VolumeMoveLimit {
+		return action.Advice{Verb: noAction}
+	}
+
+	reason := condition.Of(condition.PredecessorHasVolumes, "old", predecessor, "zone", n.Zone, "instance", instance.ID, "name", n.Ref.Name)
+	return action.Advice{Verb: action.VerbWait, Instance: predecessor, Reason: reason.WithSince(instance.Launched)}
 }
 
 // reportCorruptMember reports a member with the CORRUPT alarm. It gives the member no time to recover, because etcd rejects

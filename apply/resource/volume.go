@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
@@ -86,6 +87,7 @@ func (v volumes) modifyVolume(ctx context.Context, t task[topology.Volume]) erro
 	})
 	if err != nil && awsapi.IsResourceBusy(err) {
 		reason := condition.Of(condition.VolumeJustChanged, "hours", modificationCooldownHours)
+		reason.Until = v.now().Add(modificationCooldownHours * time.Hour) // at the latest
 		return &condition.WaitError{Reason: reason.Suffix(" (AWS says " + awsapi.Code(err) + ")"), Idle: !t.change.HasPrefix("tags[")}
 	}
 	return WaitIfBusy(err, NotVisibleYet("the volume"))

@@ -74,7 +74,7 @@ func (n DeadNode) Wait() condition.Condition {
 // ReplaceDeadNode gives the node's group the wanted template, and terminates its instance. The etcd volumes stay as they are.
 func ReplaceDeadNode(in Input, n DeadNode) action.Decision {
 	group, _ := in.Plan.Change(n.Group).Want.(topology.AutoScalingGroup)
-	d := action.Wait(n.Wait()).Then(action.Do(action.CheckPause{}))
+	d := action.Wait(n.Wait()).ThenWait(awaitBackstops(in.Cluster, in.Plan.Change(n.Group))).Then(action.Do(action.CheckPause{}))
 	d = d.Then(beginRoll(in, group)).Then(updateGroup(in, group))
 	return d.Then(action.Do(action.Terminate{Instance: n.Instance, InGroup: true}))
 }

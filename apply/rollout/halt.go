@@ -49,12 +49,14 @@ func decideHalt(g input.Group, e evidence) action.Advice {
 		return halt("launch-failed", actual.Instance{}, g.Launch.Since, why)
 	case e.cannotLaunch, e.isInconclusive:
 	case e.failedChecks != "":
-		return halt("two-checks-failed", e.instance, e.instance.Launched, e.failedChecks)
+		return halt("two-checks-failed", e.instance, g.Limits.ReadySince(e.instance.Launched), e.failedChecks)
 	case g.Health.Overdue != "": // most new nodes are not Ready, or fail their critical pods or load balancers
 		return halt("validation-failed", e.instance, g.Health.Since, g.Health.Overdue)
 	case e.lateCanary.ID != "":
 		late := e.lateCanary
-		return halt("canary-not-ready", actual.Instance{ID: late.ID}, late.Launched, "instance "+late.ID+" "+late.NotReadyReason)
+		return halt("canary-not-ready", actual.Instance{ID: late.ID}, g.Limits.ReadySince(late.Launched), "instance "+late.ID+" "+late.NotReadyReason)
+	case e.canariesRemoved:
+		return halt("canary-removed", actual.Instance{}, g.Limits.TrialStart, "each new instance was removed before it became ready")
 	}
 	return action.Advice{}
 }
@@ -83,6 +85,8 @@ type evidence struct {
 	failedChecks string
 	// lateCanary is a new worker that is not ready in time, while no other new one is ready.
 	lateCanary health.Worker
+	// canariesRemoved is set if the time limit is over, and none of the new workers is left.
+	canariesRemoved bool
 }
 
 func controlPlaneEvidence(n input.ControlPlaneGroup) evidence {
@@ -116,9 +120,12 @@ func workerEvidence(w input.WorkerGroup) evidence {
 		return e
 	}
 	e.cannotLaunch = w.CannotLaunch()
-	if i := slices.IndexFunc(attached, func(m health.Worker) bool { return m.New && w.Now.Sub(m.Launched) > w.ReadyLimit() }); i >= 0 {
+	if i := slices.IndexFunc(attached, func(m health.Worker) bool { return m.New && w.IsLate(m.Launched) }); i >= 0 {
 		e.lateCanary = attached[i]
 	}
+
+	// Even an instance that was launched now would be late.
+	e.canariesRemoved = w.IsLate(w.Now)
 	return e
 }
 

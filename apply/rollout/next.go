@@ -49,8 +49,27 @@ func Admit(in input.Cluster, c diff.Change) condition.Condition {
 	if stale := in.StaleRead(in.Created); stale.Code != "" && c.Effect != diff.Create && c.Effect != diff.InPlace {
 		return stale
 	}
-	if in.Plan.Change(c.Ref).Effect != diff.Roll {
+	if in.Paused.IsSet() && in.Plan.Change(c.Ref).Effect != diff.Roll {
 		return in.Paused
+	}
+	return awaitBackstops(in, c)
+}
+
+// awaitBackstops returns a wait for a step that has reached a limit, or that would take a node out for a launch template which
+// has not read back as written. A template has done so once the plan no longer changes it.
+func awaitBackstops(in input.Cluster, c diff.Change) condition.Condition {
+	if stopped := in.Limits.Stopped[c.Ref]; stopped.IsSet() {
+		return stopped
+	}
+
+	group, _ := c.Want.(topology.AutoScalingGroup)
+	if c.Member != nil {
+		group = c.Member.To
+	}
+
+	takesNodeOut := c.Member != nil || (len(c.Old) > 0 && !c.Stops())
+	if takesNodeOut && in.Plan.Change(group.LaunchTemplate).Effect != diff.None {
+		return condition.Of(condition.LeftToNext, "why", "the new launch template is read back before a node is replaced")
 	}
 	return condition.Condition{}
 }

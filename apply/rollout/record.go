@@ -45,6 +45,11 @@ type Record struct {
 	Causes map[topology.Ref]Cause `json:"causes,omitempty"`
 }
 
+// IsValidated reports whether an instance predates the rollout, or has been validated since.
+func (r Record) IsValidated(id string) bool {
+	return !r.Active || r.Baseline.Instances[id] || r.Validated[id]
+}
+
 // A Watch tracks a subject that is new or has failed, until it has been healthy for [requiredSuccesses] observations in a row.
 type Watch struct {
 	// Since is when its time limit began. It is zero for a new instance, whose limit begins with its launch.

@@ -21,6 +21,8 @@ func rollBackControlPlane(n input.ControlPlaneGroup) action.Advice {
 	switch {
 	case good != "" && n.Pinned != good:
 		return rollBackGroup(n.Group, n.Zone)
+	case good != "" && n.Limits.NoRollback.IsSet():
+		return action.Advice{Verb: action.VerbWait, Reason: n.Limits.NoRollback}
 	case good != "" && len(n.Instances) == 1 && instance.Version != good && hasFailed:
 		reason := rollBackGroup(n.Group, n.Zone).Reason.Suffix(": instance " + instance.ID + " is terminated and replaced")
 		return action.Advice{Verb: action.VerbTerminate, Instance: instance.ID, Reason: reason}
@@ -69,6 +71,10 @@ func rollBackWorkers(w input.WorkerGroup) action.Advice {
 	if w.Pinned != h.LastGoodVersion {
 		return rollBackGroup(w.Group, w.Ref.String())
 	}
+	if w.Limits.NoRollback.IsSet() {
+		return action.Advice{Verb: action.VerbWait, Reason: w.Limits.NoRollback}
+	}
+
 	needsRollback := func(m health.Worker) bool { return !m.Leaving && (!m.New || m.Detached) }
 	if w.Health.Instance != "" && !slices.ContainsFunc(w.Instances, func(m health.Worker) bool { return needsRollback(m) && m.Draining }) {
 		return waitWhileHalted(w.Group, w.Ref.String(), "new instances of version "+h.LastGoodVersion+" are not healthy either, so no more are replaced: "+w.Health.Overdue)

@@ -83,6 +83,8 @@ type trackedGroup struct {
 	Min, Desired int
 	// Limit is quorate.dev/ready-within: how long a new node or an evicted pod may take to become ready.
 	Limit time.Duration
+	// TrialStart is the earliest time from which Limit counts for a new node. It may be zero.
+	TrialStart time.Time
 	// Parallel is quorate.dev/parallel-groups: how many worker groups may roll at once. Zero means one.
 	Parallel int
 	// Balancers are its target groups and Classic load balancers.
@@ -204,12 +206,22 @@ func newTrackedGroup(in input.Cluster, want topology.AutoScalingGroup) trackedGr
 	marks := in.MarksOf(ref)
 	settings := in.Rolling[ref]
 	isReplaced := func(m diff.OldInstance) bool { return !m.Surplus && !m.IsInWarmPool() }
+	drainsNodes := !settings.SurgeOnly && want.Role != topology.Bastion && !in.IsSetAside(ref)
+
 	return trackedGroup{
-		Ref: ref, Role: want.Role, Template: pinned.Template, Min: in.MinSize(want), Desired: in.Facts.Desired[ref], Limit: settings.RecoveryLimit(),
+		Ref:               ref,
+		Role:              want.Role,
+		Template:          pinned.Template,
+		Min:               in.MinSize(want),
+		Desired:           in.Facts.Desired[ref],
+		Limit:             settings.RecoveryLimit(),
+		TrialStart:        in.Limits.Groups[ref].TrialStart,
+		Parallel:          settings.ParallelGroups,
 		Balancers:         slices.Concat(pinned.TargetGroups, pinned.ClassicLoadBalancers),
 		Changes:           change.Effect != diff.None,
-		ReplacesInstances: slices.ContainsFunc(change.Old, isReplaced) && !settings.SurgeOnly && want.Role != topology.Bastion,
-		RolloutStarted:    marks.RolledFrom.IsSet(), Halted: marks.Halt.IsSet(), Parallel: settings.ParallelGroups,
+		ReplacesInstances: drainsNodes && slices.ContainsFunc(change.Old, isReplaced),
+		RolloutStarted:    marks.RolledFrom.IsSet(),
+		Halted:            marks.Halt.IsSet(),
 	}
 }
 

@@ -385,7 +385,11 @@ func (t *Tracker) timeLimit(id string) (since, until time.Time) {
 		}
 		limit = slices.MaxFunc(groups, func(a, b trackedGroup) int { return cmp.Compare(a.Limit, b.Limit) }).Limit
 	}
+
 	since = cmp.Or(t.Record.Watches[id].Since, m.Launched)
+	if g := t.groupOf(m); t.isUnvalidated(id) && m.Template == g.Template && g.TrialStart.After(since) {
+		since = g.TrialStart
+	}
 	return since, since.Add(limit)
 }
 

@@ -243,10 +243,8 @@ func (a *applyOptions) askForConfirmation(ctx context.Context, question string) 
 }
 
 // reconcileUntilDone reconciles until the manifests are applied, the work stops, or there is no progress for progressDeadline.
-// A reconcile makes progress if it changes something or waits for a new reason.
 func (a *applyOptions) reconcileUntilDone(ctx context.Context, session *sync.Session) (reconcile.Result, error) {
-	lastProgress := time.Now()
-	var lastReason condition.Condition
+	began := time.Now()
 	for {
 		result := session.Reconcile(ctx, a.cluster, a.cluster.Digest, reconcile.Operator{})
 		report := result.Report
@@ -263,17 +261,24 @@ func (a *applyOptions) reconcileUntilDone(ctx context.Context, session *sync.Ses
 		}
 		why := result.Status.SyncReason()
 		a.progress.recordWait(why)
-		if report.Acted() || !why.HasSameCodeAndSubject(lastReason) {
-			lastProgress = time.Now()
-			lastReason = why
+
+		// The work may have stalled before this command began.
+		quietFor := min(time.Since(began), result.Planned.At.Sub(report.QuietSince))
+		if quietFor > a.progressDeadline {
+			return result, noProgressError(why, a.progressDeadline)
 		}
-		if time.Since(lastProgress) > a.progressDeadline {
-			return result, fmt.Errorf("no progress for %s: %s", printable.Duration(a.progressDeadline), why)
-		}
+
 		if report.State() != apply.Done {
 			sleep(ctx, result.Status.RequeueDelay(a.interval))
 		}
 	}
+}
+
+func noProgressError(why condition.Condition, limit time.Duration) error {
+	if why.Code == condition.ProgressDeadlineExceeded {
+		return errors.New(why.WithRemedy())
+	}
+	return fmt.Errorf("no progress for %s: %s", printable.Duration(limit), why)
 }
 
 func removesWorkers(c diff.Change) bool {

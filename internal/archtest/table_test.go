@@ -79,14 +79,21 @@ var importRules = map[string]importRule{
 	// Apply: run the plan.
 	"apply": {
 		[]string{
-			"actual", "actual/health", "apply/action", "apply/creation", "apply/disruption", "apply/etcd", "apply/input",
+			"actual", "actual/health", "apply/action", "apply/backstop", "apply/creation", "apply/disruption", "apply/etcd", "apply/input",
 			"apply/node", "apply/order", "apply/quorum", "apply/repair", "apply/resource", "apply/restore", "apply/rollout",
 			"apply/stop", "apply/teardown", "condition", "diff", "internal/awsapi", "internal/etcdclient",
 			"internal/keysample", "topology",
 		},
 		"it runs the operations in order, and makes no AWS call itself",
 	},
-	"apply/action":   {[]string{"actual", "apply/order", "condition", "diff", "topology"}, "it defines plain values"},
+	"apply/action": {[]string{"actual", "apply/order", "condition", "diff", "topology"}, "it defines plain values"},
+	"apply/backstop": {
+		[]string{
+			"apply/action", "apply/creation", "apply/input", "apply/order", "condition", "diff", "internal/confirm",
+			"internal/printable", "topology",
+		},
+		pureStageReason,
+	},
 	"apply/creation": {[]string{"condition", "topology"}, pureStageReason},
 	"apply/disruption": {
 		[]string{"condition", "diff", "internal/awsapi", "topology"},
@@ -192,7 +199,7 @@ var importRules = map[string]importRule{
 	"sync/queue": {nil, "it runs jobs without knowing what they do"},
 	"sync/reconcile": {
 		[]string{
-			"actual", "actual/health", "apply", "apply/creation", "apply/disruption", "apply/etcd", "apply/input",
+			"actual", "actual/health", "apply", "apply/backstop", "apply/creation", "apply/disruption", "apply/etcd", "apply/input",
 			"apply/order", "apply/preflight", "apply/quorum", "apply/restore", "apply/rollout", "condition", "desired",
 			"desired/channel", "desired/kopsbin", "desired/rendering", "diff", "diff/render", "internal/awsapi",
 			"internal/confirm", "internal/durable", "internal/etcdbackup", "internal/kopsstore", "internal/kube",

@@ -26,6 +26,8 @@ type Progress struct {
 	Terminating []string
 	// Lingering lists those of them whose grace period is over.
 	Lingering []string
+	// GraceEnds is when the last grace period ends, of the pods that were terminating already.
+	GraceEnds time.Time
 	// Kept lists the pods of [DrainOptions.Keep] that are still to be evicted.
 	Kept []string
 	// Blocked lists the pods that cannot be evicted now.
@@ -34,6 +36,8 @@ type Progress struct {
 	Balancer string
 	// Overdue is set by the caller of Drain once the drain has exceeded its group's time limit and will not be forced.
 	Overdue bool
+	// EndsBy is set by the caller of Drain instead of Overdue, if the drain will end without an operator.
+	EndsBy time.Time
 	// BlockedForever is set if a blocked pod can never be evicted, and the drain is never forced.
 	BlockedForever bool
 }
@@ -47,7 +51,7 @@ func (p Progress) WaitCondition(instance, zone string) condition.Condition {
 	if p.BlockedForever {
 		return condition.Of(condition.InstanceDraining, "instance", instance, "zone", zone, "left", p.Describe(), "remedy", p.remedy()).WithActor(condition.Operator)
 	}
-	return condition.Of(condition.InstanceDraining, "instance", instance, "zone", zone, "left", p.Describe(), "remedy", "")
+	return condition.Of(condition.InstanceDraining, "instance", instance, "zone", zone, "left", p.Describe(), "remedy", "").WithPeriod(time.Time{}, p.EndsBy)
 }
 
 // remedy returns what an operator can do to unblock the drain, or "" if nothing is left.
@@ -166,6 +170,9 @@ func (c Cluster) evictPods(ctx context.Context, pods []corev1.Pod, options Drain
 	for _, pod := range pods {
 		if pod.DeletionTimestamp != nil {
 			progress.Terminating = append(progress.Terminating, namespacedName(pod))
+			if pod.DeletionTimestamp.After(progress.GraceEnds) {
+				progress.GraceEnds = pod.DeletionTimestamp.Time
+			}
 			if !isInGracePeriod(pod, c.now()) {
 				progress.Lingering = append(progress.Lingering, namespacedName(pod))
 			}

@@ -131,15 +131,24 @@ func (p *draft) listDeadNodes(c desired.Cluster) {
 	}
 }
 
-// listHaltedRemoval adds a retry request to the ledger if a scale-down of workers has halted because their pods may have nowhere
-// to run. No more nodes are removed until that request is confirmed.
-func (p Planner) listHaltedRemoval(ctx context.Context, planned *draft) {
-	removes := slices.ContainsFunc(planned.Plan.Changes, func(c diff.Change) bool { return len(c.Surplus()) > 0 })
-	if !removes && !planned.Halted() {
+// listStoppedWork adds a request to the ledger for each step that has reached a limit, and for a scale-down of workers that has
+// halted because their pods may have nowhere to run.
+func (p Planner) listStoppedWork(ctx context.Context, c desired.Cluster, planned *draft) {
+	if planned.Plan.Empty() && !planned.Halted() {
 		return
 	}
-	record, _ := p.loadRollout(ctx, planned.Cluster) // applying the plan reports the error
-	if request, halted := record.Removal.ConfirmationRequest(planned.confirmations.Scope); halted {
+	stored, _ := p.loadRollout(ctx, planned.Cluster) // applying the plan reports the error
+
+	for _, stop := range stored.Backstops.ListStops(planned.Input(c).WithMode(input.ModePlanOnly)) {
+		if !planned.confirmations.Add(stop.Retry).Confirmed {
+			planned.Warnings = append(planned.Warnings, stop.Reason.Cause())
+			planned.Blockers = append(slices.Clip(planned.Blockers), stop.Reason.Cause())
+		}
+	}
+
+	removes := slices.ContainsFunc(planned.Plan.Changes, func(c diff.Change) bool { return len(c.Surplus()) > 0 })
+	request, halted := stored.Removal.ConfirmationRequest(planned.confirmations.Scope)
+	if halted && (removes || planned.Halted()) {
 		planned.confirmations.Add(request)
 	}
 }

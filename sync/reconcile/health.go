@@ -30,8 +30,8 @@ type healthFacts struct {
 	// namespaces are those with system-critical pods. It is empty until all pods have been listed once.
 	namespaces []string
 	settings   health.Settings
-	// changesControlPlane is set if the plan removes or adds a control-plane node. The effect shows in the next observation.
-	changesControlPlane bool
+	// launching are the groups that the plan makes launch an instance. The effect shows in the next observation.
+	launching []topology.Ref
 }
 
 // healthCache stores health facts by cluster name and location, so that a commit with a mistyped region does not overwrite them.
@@ -86,9 +86,10 @@ func (p Planner) assessHealth(in apply.Input, r Result, last healthFacts) (facts
 	if r.Err == nil {
 		summary := in.Rollout.Summarize()
 		facts.settings.FailingCheck = summary.FailingCheck
-		facts.changesControlPlane = r.Mode.AppliesPlan() && slices.ContainsFunc(r.Planned.Plan.Changes, changesControlPlane)
+		facts.launching = listLaunchingGroups(r)
 		intent.Changing = summary.RolloutActive || appliesChange(r)
-		intent.ReplacesControlPlane = facts.changesControlPlane || last.changesControlPlane
+		intent.Groups = slices.Concat(facts.launching, last.launching)
+		intent.Deadline = in.Backstops.Progress.Deadline(in.Cluster)
 	}
 	if errors.Is(r.Err, lease.ErrHeld) { // another process, such as quorate apply, is changing the cluster
 		intent.Changing = true
@@ -121,15 +122,28 @@ func appliesChange(r Result) bool {
 	return r.Mode.AppliesPlan() && (isNewCommit || !r.Planned.Plan.Empty())
 }
 
-func changesControlPlane(c diff.Change) bool {
-	group, isGroup := c.Want.(topology.AutoScalingGroup)
-	switch {
-	case c.Member != nil:
-		return true
-	case !isGroup || group.Role != topology.ControlPlane:
-		return false
+// listLaunchingGroups returns the groups that lack an instance because of the plan. It leaves out the rollouts that tag their
+// group when its turn comes: those of the control plane, and those with a new launch template.
+func listLaunchingGroups(r Result) (groups []topology.Ref) {
+	if !r.Mode.AppliesPlan() {
+		return nil
 	}
-	return c.Effect == diff.Create || c.Effect == diff.Roll
+
+	for _, change := range r.Planned.Plan.Changes {
+		if change.Member != nil {
+			groups = append(groups, change.Member.From.Ref(), change.Member.To.Ref())
+		}
+		if change.Ref.Kind != topology.KindAutoScalingGroup {
+			continue
+		}
+
+		isResized := change.Effect == diff.Create || change.Has("min") || len(change.Surplus()) > 0
+		isTagged := diff.HostsEtcdMember(change.Want) || change.ChangesTemplateVersion()
+		if isResized || (change.Effect == diff.Roll && !isTagged) {
+			groups = append(groups, change.Ref)
+		}
+	}
+	return groups
 }
 
 // plannedDowntime returns why the cluster is expected to be down: a restore, a deletion or a stop. Otherwise it returns zero.

@@ -1,16 +1,15 @@
 package reconcile
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"time"
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply"
+	"github.com/quorate/quorate/apply/backstop"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/condition"
@@ -18,7 +17,6 @@ import (
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/sync/rules"
-	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -45,28 +43,54 @@ func (w reconcileRun) observe(ctx context.Context, in apply.Input, namespaces []
 	onlyMonitors := in.Mode == input.ModePlanOnly && !w.inspects
 	req.Groups = !onlyMonitors
 
-	var record rollout.Record
+	var stored rolloutRecords
 	var loadErr error
+	if !onlyMonitors {
+		stored, loadErr = p.loadRollout(ctx, w.Cluster)
+	}
+	in.SaveRollout = newRecordSaver(w, stored, loadErr, func(r *rolloutRecords) *rollout.Record { return &r.Record })
+	in.SaveBackstops = newRecordSaver(w, stored, loadErr, func(r *rolloutRecords) *backstop.Record { return &r.Backstops })
+
+	record := stored.Record
 	tracks := in.NeedsRollout() && !onlyMonitors
 	if tracks {
-		record, loadErr = p.loadRollout(ctx, w.Cluster)
 		req.AllPods = true
 		req.Rollout = record.Active || !in.Plan.Empty()
 		req.Addons = record.NeedsAddons(in.Cluster)
 	}
-	in.SaveRollout = p.rolloutSaver(w.Cluster, record, tracks)
+
 	// Without a client certificate no etcd member responds, which an alert would mistake for lost quorum.
 	if in.NeedsObservation() && (p.CanProbeEtcd || !onlyMonitors) {
 		in.Cluster = in.WithObservation(p.Observer.Observe(ctx, req))
 	}
+
+	// The rollout is tracked within the limits, so they come first.
+	in = withBackstops(in, stored)
+
 	switch {
-	case loadErr != nil:
+	case tracks && loadErr != nil:
 		in.Rollout = rollout.Unrecorded(loadErr)
 	case tracks && (record.Active || !w.inspects):
 		in.Rollout = rollout.Track(in.Cluster, w.evaluateChecks(ctx, in), record)
 	default:
 		in.Rollout = &rollout.Tracker{}
 	}
+	return in
+}
+
+// withBackstops compares the observation with the record of the backstops, and adds the resulting limits to the input.
+func withBackstops(in apply.Input, stored rolloutRecords) apply.Input {
+	observed := backstop.Input{
+		Cluster:     in.Cluster,
+		IsValidated: func(id string) bool { return !in.Kubernetes.Nodes.HasAccess || stored.IsValidated(id) },
+	}
+	if in.Restore.InProgress() {
+		observed.RestorePhase = string(in.Restore.Phase)
+	}
+
+	in.Backstops = stored.Backstops
+	in.Backstops.Observe(observed)
+	in.Cluster = in.Backstops.Enforce(in.Cluster)
 	return in
 }
 
@@ -86,37 +110,6 @@ func (w reconcileRun) evaluateChecks(ctx context.Context, in apply.Input) (check
 		checks.Results = w.cfg.Backend.EvaluateChecks(ctx, w.Cluster, configured.Checks)
 	}
 	return checks
-}
-
-// rolloutDocument is the record of the latest rollout, in the cluster's folder of Quorate's state.
-const rolloutDocument = "rollout.json"
-
-func (p Planner) loadRollout(ctx context.Context, c desired.Cluster) (record rollout.Record, err error) {
-	store, err := p.Store(ctx, c)
-	if err == nil {
-		record, _, err = state.Get[rollout.Record](ctx, store, rolloutDocument)
-	}
-	return record, err
-}
-
-// rolloutSaver returns the function that saves the record. If the stored one is known, it skips writes that change nothing.
-func (p Planner) rolloutSaver(c desired.Cluster, stored rollout.Record, isKnown bool) func(context.Context, rollout.Record) error {
-	saved, _ := json.Marshal(stored) // plain values; the worst outcome is a needless write
-	return func(ctx context.Context, record rollout.Record) error {
-		data, err := json.Marshal(record)
-		if err != nil || isKnown && bytes.Equal(data, saved) {
-			return err
-		}
-		store, err := p.Store(ctx, c)
-		if err != nil {
-			return err
-		}
-		saved = data
-		return state.Update(ctx, store, rolloutDocument, func(stored *rollout.Record) error {
-			*stored = record // only the holder of the lease writes it
-			return nil
-		})
-	}
 }
 
 // prepareWithoutPlan returns the input for a cluster that has no plan. It has no mode if AWS could not be read.

@@ -248,7 +248,7 @@ func (p Planner) finishPlan(ctx context.Context, c desired.Cluster, planned *dra
 	p.orderSteps(ctx, planned, nodeInfo)
 	planned.listLeadershipRetries()
 	planned.listDeadNodes(c)
-	p.listHaltedRemoval(ctx, planned)
+	p.listStoppedWork(ctx, c, planned)
 	planned.Rollout = describeRollout(planned.Planned)
 	planned.warnOfZoneLoss()
 	if len(p.Prices.Regions) > 0 {

@@ -75,6 +75,7 @@ func (r Result) StatusInput() status.Input {
 	for _, request := range p.Confirmations() {
 		if request.Action == confirm.Retry && !request.Confirmed {
 			in.RetryID = request.ID
+			break // the requests of halts come first
 		}
 	}
 	if d := r.Decision; d != nil {

@@ -104,6 +104,7 @@ func Build(in Input) Status {
 	}
 	s.Converged = s.Applied && in.Drift.Reported.Code == ""
 	s.Sync = in.classifySync(s)
+	s = in.withProgressDeadline(s)
 	s.Operation = in.describeOperation(s)
 	s.Reconcile = in.describeReconcile(s)
 	return s
@@ -160,6 +161,8 @@ func (in Input) classifySync(s Status) Sync {
 		return Waiting
 	case s.Applied:
 		return Synced
+	case why.HasKnownEnd() && in.Report.StalledFor == 0:
+		return Waiting
 	}
 	return Progressing
 }
@@ -326,7 +329,7 @@ func (in Input) isIdle() bool {
 	case in.isRefused() && !in.Report.Recovering:
 		return true
 	}
-	return in.isApplied() || in.isBlockedByImage() || in.isHaltedAndRolledBack()
+	return in.isApplied() || in.isBlockedByImage() || in.isHaltedAndRolledBack() || in.Report.AtLimit
 }
 
 // isInFlight reports whether work has started that the next reconcile must continue.

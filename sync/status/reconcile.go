@@ -203,7 +203,7 @@ func (in Input) isStuck() bool {
 	case slices.ContainsFunc(in.Report.Repairs, isEtcdFull):
 		return true
 	}
-	return in.isBlockedByImage() || in.isHaltedAndRolledBack()
+	return in.isBlockedByImage() || in.isHaltedAndRolledBack() || in.Report.AtLimit
 }
 
 // countDrift counts drifted resources by risk: those that the plan corrects, and those that are left to a user. While a new

@@ -1,0 +1,176 @@
+// Package backstop limits the cost of a fault without knowing its cause.
+//
+//   - A write must take effect (writes.go).
+//   - Disruption is bounded: one change replaces a node once (replacements.go), and a new launch template has a limited time to
+//     produce a working node (trials.go).
+//   - Progress has a deadline (progress.go).
+//
+// A reconcile calls [Record.Observe] and [Record.Enforce] before its operations, and [Record.Conclude] after them. The operations
+// see only the resulting [input.Limits]. The package does no I/O. See docs/adr/0059-three-backstops.md.
+package backstop
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/quorate/quorate/apply/input"
+	"github.com/quorate/quorate/apply/order"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/confirm"
+	"github.com/quorate/quorate/topology"
+)
+
+// A Record has the clocks and the counts of the backstops. They belong to a resource or a group, so they survive a restart, an
+// unrelated commit and a replaced instance. It is stored as JSON, and is zero for a cluster at rest. Losing it starts each limit
+// again.
+type Record struct {
+	Writes       map[topology.Ref]Write       `json:"writes,omitempty"`
+	Replacements map[topology.Ref]Replacement `json:"replacements,omitempty"`
+	Trials       map[topology.Ref]Trial       `json:"trials,omitempty"`
+	Progress     Progress                     `json:"progress,omitzero"`
+}
+
+// Input is what one reconcile has observed and planned.
+type Input struct {
+	input.Cluster
+
+	// IsValidated reports whether the instance with this ID has passed the rollout's validation, or needs none.
+	IsValidated func(id string) bool
+	// RestorePhase is the phase of the etcd restore in progress, or empty.
+	RestorePhase string
+}
+
+// Observe updates the record with the observation and the plan of a reconcile.
+func (r *Record) Observe(in Input) {
+	if in.HasUsablePlan() {
+		r.forgetEffectiveWrites(in.Cluster)
+		r.observeReplacements(in)
+	}
+
+	for _, stop := range r.ListStops(in.Cluster) {
+		if stop.Retry.Confirmed && in.Mode.AppliesPlan() {
+			delete(r.Writes, stop.Ref)
+			delete(r.Replacements, stop.Ref)
+			r.Progress = Progress{}
+		}
+	}
+
+	// The start of a trial counts as progress, so the trials come first.
+	r.observeTrials(in)
+	r.observeProgress(in)
+}
+
+// Enforce returns the input with its limits. Its steps no longer wait for a stopped one, unless they depend on it.
+func (r Record) Enforce(in input.Cluster) input.Cluster {
+	in.Limits = input.Limits{
+		Stopped:       map[topology.Ref]condition.Condition{},
+		Groups:        map[topology.Ref]input.GroupLimits{},
+		Stalled:       r.Progress.isStalled(in),
+		DrainAdvanced: r.Progress.listDrainAdvances(),
+	}
+
+	for _, group := range topology.Of[topology.AutoScalingGroup](in.Have()) {
+		ref := group.Ref()
+		in.Limits.Groups[ref] = input.GroupLimits{
+			TrialStart:  r.Trials[ref].start(in.At),
+			Proven:      r.Trials[ref].Proven,
+			CanarySpent: r.isCanarySpent(in, ref),
+			NoRollback:  r.limitRollback(in, group),
+		}
+	}
+
+	for _, stop := range r.ListStops(in) {
+		in.Limits.Stopped[stop.Ref] = stop.Reason
+	}
+	if len(in.Limits.Stopped) > 0 {
+		in.Steps = order.SetAside(in.Steps, slices.Collect(maps.Keys(in.Limits.Stopped)))
+	}
+	return in
+}
+
+// A Stop is a resource that Quorate no longer changes, because it has reached a limit.
+type Stop struct {
+	Ref    topology.Ref
+	Reason condition.Condition
+	// Retry is the confirmation that starts the limit again.
+	Retry confirm.Request
+}
+
+// ListStops returns the changes of the plan that have reached a limit. It does not need [Record.Observe] to have run.
+func (r Record) ListStops(in input.Cluster) (stops []Stop) {
+	for _, change := range in.Proposed.Plan.Changes {
+		if stop, found := r.findIneffectiveWrite(in, change); found {
+			stops = append(stops, stop)
+		} else if stop, found := r.findRepeatedReplacement(in, change); found {
+			stops = append(stops, stop)
+		}
+	}
+	return stops
+}
+
+// A Result is what the operations of a reconcile have done.
+type Result struct {
+	// AtRest is set if nothing is left to do or to wait for. Idle is set if all that is left has reached a limit.
+	AtRest, Idle bool
+	// Unfinished are the steps that ran, and waited or failed.
+	Unfinished []topology.Ref
+	// Rolled are the groups whose rollout has acted.
+	Rolled []topology.Ref
+	// Repaired are the IDs of the instances that a repair has worked on.
+	Repaired []string
+	Waits    []condition.Condition
+}
+
+// Conclude updates the record with the result of a reconcile.
+func (r *Record) Conclude(in input.Cluster, result Result) {
+	if result.AtRest {
+		*r = Record{}
+		return
+	}
+
+	for _, group := range result.Rolled {
+		r.beginReplacement(in, group)
+	}
+	r.concludeProgress(in, result)
+}
+
+// isWorking reports whether an instance is a validated, Ready node. Without access to Kubernetes, it only has to be in service.
+func (in Input) isWorking(instance topology.Instance) bool {
+	if instance.IsGone() || !in.IsValidated(instance.ID) {
+		return false
+	}
+
+	nodes := in.Kubernetes.Nodes
+	switch {
+	case instance.Role == topology.ControlPlane && in.Health != nil:
+		node := in.Health.Node(instance.Group)
+		return node.Instance == instance.ID && node.Ready()
+	case nodes.HasAccess && instance.Role != topology.Bastion:
+		return nodes.ByInstance[instance.ID].Ready
+	}
+	return instance.InService()
+}
+
+// listUpToDate returns the active instances of a group that the plan keeps.
+func listUpToDate(in input.Cluster, group topology.Ref) []topology.Instance {
+	old := in.Proposed.Plan.Change(group).Old
+	return slices.DeleteFunc(topology.ActiveInstances(group, in.Instances), func(instance topology.Instance) bool {
+		return diff.ContainsInstance(old, instance)
+	})
+}
+
+// hash returns a short digest of plain values.
+func hash(values ...any) string {
+	return fmt.Sprintf("%.8x", sha256.Sum256(fmt.Appendln(nil, values...)))
+}
+
+// put sets a key of a map that may be nil, as it is after decoding.
+func put[K comparable, V any](m *map[K]V, key K, value V) {
+	if *m == nil {
+		*m = map[K]V{}
+	}
+	(*m)[key] = value
+}

@@ -1,0 +1,276 @@
+package backstop
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/apply/input"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/topology"
+)
+
+// maxExtensions is how often waits with a known end may move the deadline without progress in between. A bake time that begins
+// again for ever has no known end.
+const maxExtensions = 3
+
+// Progress records how far the work on a cluster has come. It is zero while there is none, or while it is paused or frozen.
+//
+// Progress means reaching a state that the work has not had before. Activity is not enough, because a loop has plenty of that.
+type Progress struct {
+	// Since is when the work began, or last made progress.
+	Since time.Time `json:"since"`
+	// Until is the end of a wait that is known to last longer, such as a bake time. Extensions counts such waits.
+	Until      time.Time `json:"until,omitzero"`
+	Extensions int       `json:"extensions,omitempty"`
+	// Manifests is the digest of the manifests, and Templates a hash of their launch templates.
+	Manifests string `json:"manifests,omitempty"`
+	Templates string `json:"templates,omitempty"`
+	// Best has the highest value that each measure has had.
+	Best map[string]int `json:"best,omitempty"`
+	// Unfinished are the steps that have waited or failed. Blockers are the conditions that have waited for a person.
+	Unfinished []topology.Ref `json:"unfinished,omitempty"`
+	Blockers   []string       `json:"blockers,omitempty"`
+	// Awaited are the subjects of the last reconcile's waits.
+	Awaited []string `json:"awaited,omitempty"`
+	// Drains is keyed by instance ID.
+	Drains map[string]Drain `json:"drains,omitempty"`
+}
+
+// A Drain records how far the drain of one node has come.
+type Drain struct {
+	// Pods is the fewest pods that the node has had. After is how long the drain took to get there, in nanoseconds.
+	Pods  int           `json:"pods"`
+	After time.Duration `json:"after,omitempty"`
+}
+
+// Deadline returns when the work counts as blocked unless it makes progress. It is zero if there is no work.
+func (p Progress) Deadline(in input.Cluster) time.Time {
+	if p.Since.IsZero() {
+		return time.Time{}
+	}
+	return p.QuietSince().Add(progressLimit(in))
+}
+
+// QuietSince returns the time from which progress is expected. It is in the future during a wait with a known end.
+func (p Progress) QuietSince() time.Time {
+	if p.Until.After(p.Since) {
+		return p.Until
+	}
+	return p.Since
+}
+
+// isStalled disregards waits with a known end, because no node should stay out of service during one.
+func (p Progress) isStalled(in input.Cluster) bool {
+	return !p.Since.IsZero() && in.At.Sub(p.Since) > progressLimit(in)
+}
+
+// progressLimit returns the longest limit among the groups, because any step may be waiting for a node of any group.
+func progressLimit(in input.Cluster) (limit time.Duration) {
+	for _, settings := range in.Rolling {
+		limit = max(limit, settings.ProgressLimit())
+	}
+	return cmp.Or(limit, topology.RollingUpdate{}.ProgressLimit())
+}
+
+// observeProgress restarts the clock if the observation shows progress.
+func (r *Record) observeProgress(in Input) {
+	p := &r.Progress
+	isExpected := in.Mode.AppliesPlan() || in.RestorePhase != ""
+
+	switch {
+	case isExpected:
+		p.follow(in)
+	case in.Unplanned, in.Mode == input.ModePlanOnly:
+		return // an occasional failure must not start the clock again
+	default:
+		*p = Progress{Drains: p.Drains}
+		p.observeDrains(in)
+		return
+	}
+
+	if p.observeDrains(in) {
+		p.restart(in.At)
+	}
+	p.reach("restore "+in.RestorePhase, 1, in.At)
+	p.reach("teardown", -len(in.Plan.Instances), in.At)
+	for _, group := range topology.Of[topology.AutoScalingGroup](in.Have()) {
+		p.observeGroup(in, group, r.Trials[group.Ref()])
+	}
+}
+
+// follow starts from nothing if work begins, a halt ends, or a commit changes a launch template. Other commits leave the clock
+// alone.
+func (p *Progress) follow(in Input) {
+	var templates []string
+	for _, group := range topology.Of[topology.AutoScalingGroup](in.Want) {
+		templates = append(templates, group.Template)
+	}
+	target := hash(templates, in.Plan.IsTeardown())
+
+	isNewRollout := p.Manifests != in.Digest && p.Templates != target
+	if p.Since.IsZero() || isNewRollout || len(in.EndedHalts) > 0 {
+		*p = Progress{Since: in.At, Drains: p.Drains}
+	}
+	p.Manifests = in.Digest
+	p.Templates = target
+}
+
+// observeGroup measures a group by its counts and not by its instances, so that an autoscaler cannot keep the clock from running.
+func (p *Progress) observeGroup(in Input, group topology.AutoScalingGroup, trial Trial) {
+	ref := group.Ref()
+	change := in.Plan.Change(ref)
+	name := group.Name + " " + group.Template
+
+	p.reach("old "+name, -len(change.Old), in.At)
+	if !trial.Since.IsZero() && trial.SuspendedAt.IsZero() {
+		p.reach("launched "+name, 1, in.At)
+	}
+
+	for _, instance := range in.InstancesOf(ref) {
+		if isTakenOut(in, instance) {
+			p.reach("out "+instance.ID, 1, in.At)
+		}
+	}
+
+	working := len(slices.DeleteFunc(listCandidates(in, group), func(instance topology.Instance) bool { return !in.isWorking(instance) }))
+	awaitsTurn := change.Has("template") && !in.MarksOf(ref).RolledFrom.IsSet()
+	isAwaited := trial.Version != "" || group.Role == topology.ControlPlane || slices.Contains(p.Awaited, ref.String())
+	if isAwaited && !awaitsTurn {
+		p.reach("working "+name, working, in.At)
+	}
+}
+
+func isTakenOut(in Input, instance topology.Instance) bool {
+	if !instance.Detached.IsZero() || !in.Kubernetes.Nodes.ByInstance[instance.ID].Draining.IsZero() {
+		return true
+	}
+	return in.Health != nil && !in.Health.Node(instance.Group).Leaving.IsZero()
+}
+
+// observeDrains reports whether a pod has left a node that is being drained.
+func (p *Progress) observeDrains(in Input) (moved bool) {
+	if in.Kubernetes.Err != nil {
+		return false
+	}
+
+	pods := map[string]int{}
+	for _, pod := range in.Kubernetes.Pods {
+		if !pod.PerNode {
+			pods[pod.Node]++
+		}
+	}
+
+	previous := p.Drains
+	p.Drains = nil
+	for id, node := range in.Kubernetes.Nodes.ByInstance {
+		if node.Draining.IsZero() {
+			continue
+		}
+
+		drain, found := previous[id]
+		if !found {
+			drain.Pods = pods[node.Name]
+		}
+		if pods[node.Name] < drain.Pods {
+			drain = Drain{Pods: pods[node.Name], After: in.At.Sub(node.Draining)}
+			moved = true
+		}
+		put(&p.Drains, id, drain)
+	}
+	return moved
+}
+
+// listDrainAdvances returns [input.Limits.DrainAdvanced].
+func (p Progress) listDrainAdvances() map[string]time.Duration {
+	advances := map[string]time.Duration{}
+	for id, drain := range p.Drains {
+		advances[id] = drain.After
+	}
+	return advances
+}
+
+// concludeProgress restarts the clock if something that the work had waited for is over. The steps of an unrelated commit do not
+// count, because they never wait.
+func (r *Record) concludeProgress(in input.Cluster, result Result) {
+	p := &r.Progress
+	if result.Idle {
+		*p = Progress{}
+	}
+	if p.Since.IsZero() || in.Unplanned {
+		return
+	}
+
+	for _, ref := range p.Unfinished {
+		if in.Plan.Change(ref).Effect == diff.None {
+			p.reach("done "+ref.String(), 1, in.At)
+		}
+	}
+	p.Unfinished = topology.SortRefs(append(p.Unfinished, result.Unfinished...))
+
+	for _, instance := range result.Repaired {
+		p.reach("repaired "+instance, 1, in.At)
+	}
+
+	p.observeWaits(result.Waits, in.At)
+	p.extend(result.Waits, in.At)
+}
+
+func (p *Progress) observeWaits(waits []condition.Condition, now time.Time) {
+	var blockers []string
+	p.Awaited = nil
+
+	for _, wait := range waits {
+		p.Awaited = append(p.Awaited, wait.About)
+		if wait.NeedsPerson() {
+			blockers = append(blockers, string(wait.Code)+" "+wait.About)
+		}
+		if wait.Code == condition.WaitingForSnapshot {
+			p.reach("snapshot "+hash(wait.About, wait.Args["progress"]), 1, now)
+		}
+	}
+
+	for _, blocker := range p.Blockers {
+		if !slices.Contains(blockers, blocker) {
+			p.reach("resolved "+blocker, 1, now)
+		}
+	}
+	p.Blockers = blockers
+}
+
+// extend moves the deadline past the waits that have a known end.
+func (p *Progress) extend(waits []condition.Condition, now time.Time) {
+	var end time.Time
+	for _, wait := range waits {
+		if wait.HasKnownEnd() && wait.Until.After(end) {
+			end = wait.Until
+		}
+	}
+
+	switch {
+	case end.IsZero() && p.Until.After(now):
+		p.Until = now
+	case end.After(p.Until) && !p.Until.After(now) && p.Extensions < maxExtensions:
+		p.Until = end
+		p.Extensions++
+	}
+}
+
+// reach records the value of a measure, and restarts the clock if that is its best so far. A count of what is left is given as a
+// negative value, so that its first one is no progress.
+func (p *Progress) reach(measure string, value int, now time.Time) {
+	best, known := p.Best[measure]
+	if value > best {
+		p.restart(now)
+	}
+	if value > best || (!known && value < 0) {
+		put(&p.Best, measure, value)
+	}
+}
+
+func (p *Progress) restart(now time.Time) {
+	p.Since = now
+	p.Until = time.Time{}
+	p.Extensions = 0
+}

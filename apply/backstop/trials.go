@@ -1,0 +1,136 @@
+package backstop
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/topology"
+)
+
+// A Trial is the time that a rolling group has had to produce a working node from one launch template. It outlives the instances,
+// which Auto Scaling or an autoscaler may replace before any of them is late.
+type Trial struct {
+	// Version is that of the launch template. PinnedAt is when the group was first seen with it.
+	Version  string    `json:"version"`
+	PinnedAt time.Time `json:"pinnedAt"`
+	// Since is when its first instance was launched, or zero.
+	Since time.Time `json:"since,omitzero"`
+	// Excused is the part of the time since then that does not count, in nanoseconds.
+	Excused time.Duration `json:"excused,omitempty"`
+	// SuspendedAt is set while the time does not count.
+	SuspendedAt time.Time `json:"suspendedAt,omitzero"`
+	// Proven is set once one of its nodes has worked.
+	Proven bool `json:"proven,omitempty"`
+}
+
+// start returns the time from which quorate.dev/ready-within counts, or zero before the first instance.
+func (t Trial) start(now time.Time) time.Time {
+	start := t.Since.Add(t.Excused)
+	if !t.SuspendedAt.IsZero() {
+		return start.Add(now.Sub(t.SuspendedAt))
+	}
+	return start
+}
+
+// observeTrials keeps a trial for each group whose rollout has begun.
+func (r *Record) observeTrials(in Input) {
+	previous := r.Trials
+	r.Trials = nil
+
+	for _, group := range topology.Of[topology.AutoScalingGroup](in.Have()) {
+		ref := group.Ref()
+		if !in.MarksOf(ref).RolledFrom.IsSet() {
+			continue
+		}
+
+		trial, found := previous[ref]
+		version := in.Bindings.VersionNumber(group.LaunchTemplate, in.Groups[ref].Pinned)
+		version = cmp.Or(version, trial.Version) // the group could not be read
+		if !found || trial.Version != version || in.EndedHalts[ref].IsSet() {
+			trial = Trial{Version: version, PinnedAt: in.At}
+		}
+
+		put(&r.Trials, ref, r.advanceTrial(in, group, trial))
+	}
+}
+
+func (r Record) advanceTrial(in Input, group topology.AutoScalingGroup, trial Trial) Trial {
+	candidates := listCandidates(in, group)
+	for _, instance := range candidates {
+		if trial.Since.IsZero() || instance.Launched.Before(trial.Since) {
+			trial.Since = instance.Launched
+		}
+	}
+	if trial.Since.IsZero() {
+		return trial
+	}
+
+	trial.Proven = trial.Proven || slices.ContainsFunc(candidates, in.isWorking)
+	isIdle := len(candidates) == 0 && !r.isAwaitingInstance(in, group.Ref())
+
+	switch {
+	case cannotJoin(in, group, trial):
+		// No node of any template could have worked, so the whole time limit begins again.
+		trial.Excused = in.At.Sub(trial.Since)
+		trial.SuspendedAt = in.At
+	case isIdle, in.Health == nil:
+		trial.SuspendedAt = cmp.Or(trial.SuspendedAt, in.At)
+	default:
+		trial.Excused = trial.start(in.At).Sub(trial.Since)
+		trial.SuspendedAt = time.Time{}
+	}
+	return trial
+}
+
+// listCandidates returns the active instances that can prove the group's template. One that is replaced although it has the
+// desired template, as under quorate.dev/roll-at, is a predecessor.
+func listCandidates(in Input, group topology.AutoScalingGroup) []topology.Instance {
+	old := in.Proposed.Plan.Change(group.Ref()).Old
+	return slices.DeleteFunc(topology.ActiveInstances(group.Ref(), in.Instances), func(instance topology.Instance) bool {
+		isPredecessor := slices.ContainsFunc(old, func(o diff.OldInstance) bool { return o.ID == instance.ID && !o.Outdated })
+		return instance.Template != group.Template || isPredecessor
+	})
+}
+
+// isAwaitingInstance reports whether a group without a new instance should have one: it is short, or has given up a node for one.
+func (r Record) isAwaitingInstance(in Input, group topology.Ref) bool {
+	if len(topology.ActiveInstances(group, in.Instances)) < in.Facts.Desired[group] {
+		return true
+	}
+	return in.Mode.AppliesPlan() && r.isCanarySpent(in.Cluster, group)
+}
+
+// cannotJoin reports whether something other than its template keeps a new node of the group from working.
+func cannotJoin(in Input, group topology.AutoScalingGroup, trial Trial) bool {
+	switch {
+	case in.Health == nil:
+		return false
+	case in.Health.ReadOnly():
+		return true
+	case group.Role != topology.ControlPlane:
+		return in.Kubernetes.Nodes.Err != nil
+	}
+	return in.Groups[group.Ref()].ZoneDown || hasVolumeOnPredecessor(in, group, trial)
+}
+
+// hasVolumeOnPredecessor does not count the trial's own instances. Otherwise each recycled one would start the time limit again.
+func hasVolumeOnPredecessor(in Input, group topology.AutoScalingGroup, trial Trial) bool {
+	node := in.Health.Node(group.Ref())
+
+	isOnTrial := map[string]bool{}
+	for _, instance := range in.Instances {
+		isOnTrial[instance.ID] = instance.Template == group.Template && !instance.Launched.Before(trial.Since)
+	}
+	isOnTrial[node.Instance] = true
+
+	for _, member := range node.Members {
+		for _, attachment := range in.Health.AWS.Volumes[member.Volume].Attachments {
+			if !isOnTrial[attachment.Instance] {
+				return true
+			}
+		}
+	}
+	return false
+}

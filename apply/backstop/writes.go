@@ -1,0 +1,205 @@
+package backstop
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/apply/action"
+	"github.com/quorate/quorate/apply/creation"
+	"github.com/quorate/quorate/apply/input"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/confirm"
+	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/topology"
+)
+
+const (
+	// maxWrites is how often the same value is written without reading back. The second write is for a value that a user has
+	// changed again before Quorate could read it.
+	maxWrites = 2
+	// wholeResource stands for a field in a creation or a deletion.
+	wholeResource = "*"
+	// maxValueLength limits a value in a message, in characters. The plan has all of it.
+	maxValueLength = 120
+)
+
+// A Write records what AWS has accepted for one resource, and has not shown yet.
+type Write struct {
+	// Want is a hash of the desired resource. Another desired state is another write.
+	Want string `json:"want"`
+	// Counts has how often each field was written.
+	Counts map[string]int `json:"counts"`
+	// Since is the time of the latest write.
+	Since time.Time `json:"since"`
+	// Version is the number of the launch template version that was written. It is zero for other kinds.
+	Version int `json:"version,omitempty"`
+}
+
+// AdmitWrite returns a wait if the action would only repeat a write that has not shown yet. It returns zero for any other action.
+func (r Record) AdmitWrite(in input.Cluster, a action.Action) condition.Condition {
+	change, fields := describeWrite(in, a)
+	if len(fields) == 0 {
+		return condition.Condition{}
+	}
+
+	write := r.findPendingWrite(change)
+	isReadStale := latestVersion(in.Bindings, change.Ref) < write.Version
+	mayWrite := func(field string) bool { return write.Counts[field] < maxWrites }
+	if slices.ContainsFunc(fields, mayWrite) && (!isReadStale || write.hasSettled(in.At)) {
+		return condition.Condition{}
+	}
+	return condition.Of(condition.NotShownYet, "what", "the change").WithPeriod(write.Since, write.Since.Add(creation.MaxLag))
+}
+
+// CountWrite records that AWS has accepted an action. ids are the bindings after it.
+func (r *Record) CountWrite(in input.Cluster, a action.Action, ids topology.Bindings, now time.Time) {
+	change, fields := describeWrite(in, a)
+
+	// A replacement is counted once, when a later reconcile creates the resource again.
+	if len(fields) == 0 || change.Effect == diff.Replace {
+		return
+	}
+
+	write := r.findPendingWrite(change)
+	write.Want = hash(change.Want)
+	write.Since = now
+	write.Version = latestVersion(ids, change.Ref)
+	for _, field := range fields {
+		put(&write.Counts, field, write.Counts[field]+1)
+	}
+	put(&r.Writes, change.Ref, write)
+}
+
+// describeWrite returns the planned change that an action works on, and the fields that it gives their desired value.
+func describeWrite(in input.Cluster, a action.Action) (change diff.Change, fields []string) {
+	switch a := a.(type) {
+	case action.Create:
+		change = in.Plan.Change(a.Resource.Ref())
+		fields = []string{wholeResource}
+	case action.Delete:
+		change = in.Plan.Change(a.Resource.Ref())
+		fields = []string{wholeResource}
+	case action.Pin:
+		change = in.Plan.Change(a.Group.Ref())
+		fields = []string{"template", "launchTemplate", "follows"}
+	case action.Update:
+		change = in.Plan.Change(a.Change.Ref)
+		fields = listUpdatedFields(change, a.Change)
+	}
+	return change, slices.DeleteFunc(fields, func(field string) bool { return !differs(change, field) })
+}
+
+// listUpdatedFields returns the fields of a planned change that an update completes. An update may be only a part of that change.
+func listUpdatedFields(planned, update diff.Change) (fields []string) {
+	for _, field := range update.Fields {
+		awaitsPin := planned.ChangesTemplateVersion() && planned.PartOf(field) == diff.TemplatePart
+		if field.Effect == diff.InPlace && !awaitsPin && field.Want == findField(planned, field.Path).Want {
+			fields = append(fields, field.Path)
+		}
+	}
+
+	slices.Sort(fields)
+	return slices.Compact(fields)
+}
+
+// findPendingWrite returns what was written for the change's desired state, and still differs.
+func (r Record) findPendingWrite(change diff.Change) Write {
+	write, found := r.Writes[change.Ref]
+	if !found || write.Want != hash(change.Want) {
+		return Write{}
+	}
+
+	write.Counts = maps.Clone(write.Counts)
+	maps.DeleteFunc(write.Counts, func(field string, _ int) bool { return !differs(change, field) })
+	return write
+}
+
+func (r *Record) forgetEffectiveWrites(in input.Cluster) {
+	for ref := range r.Writes {
+		r.Writes[ref] = r.findPendingWrite(in.Proposed.Plan.Change(ref))
+		if len(r.Writes[ref].Counts) == 0 {
+			delete(r.Writes, ref)
+		}
+	}
+}
+
+// findIneffectiveWrite returns a stop if a field still differs after it was written, and the read cannot be stale.
+func (r Record) findIneffectiveWrite(in input.Cluster, change diff.Change) (Stop, bool) {
+	write := r.findPendingWrite(change)
+
+	// A launch template version never changes, so reading it once is proof. Only the template's own tags can lag.
+	readsOwnVersion := write.Version > 0 && write.Version == latestVersion(in.Bindings, change.Ref)
+
+	var differences []string
+	for _, field := range slices.Sorted(maps.Keys(write.Counts)) {
+		isProven := readsOwnVersion && field != wholeResource && !strings.HasPrefix(field, "tags")
+		isUsedUp := write.Counts[field] >= maxWrites && write.hasSettled(in.At)
+		if isProven || isUsedUp {
+			differences = append(differences, describeDifference(change, field))
+		}
+	}
+	if len(differences) == 0 {
+		return Stop{}, false
+	}
+
+	retry := in.Confirmations.Request(confirm.Retry, "write "+change.Ref.String()+" again", change.Ref, write.Since.Unix())
+	reason := condition.Of(condition.WriteNotEffective, "resource", change.Ref, "difference", printable.JoinFirst(differences, 3, "; "), "confirm", retry.ID)
+	return Stop{Ref: change.Ref, Reason: reason.WithSubject(change.Ref).WithSince(write.Since), Retry: retry}, true
+}
+
+// hasSettled reports whether AWS's reads must have caught up with the write.
+func (w Write) hasSettled(now time.Time) bool { return now.Sub(w.Since) >= creation.MaxLag }
+
+// describeDifference uses the values that the plan prints, which have no secrets.
+func describeDifference(change diff.Change, path string) string {
+	field := findField(change, path)
+	switch {
+	case path != wholeResource:
+	case change.Effect == diff.Delete:
+		return "it was deleted, but AWS still lists it"
+	case len(change.Fields) == 0:
+		return "it was created, but AWS does not list it"
+	default:
+		field = change.Fields[0]
+	}
+
+	show := func(value string) string {
+		return cmp.Or(printable.Shorten(printable.Line(value), maxValueLength), "empty")
+	}
+	return fmt.Sprintf("%s was written as %s, but reads back as %s", field.Path, show(field.Want), show(field.Have))
+}
+
+func differs(change diff.Change, field string) bool {
+	if field == wholeResource {
+		return change.Effect == diff.Create || change.Effect == diff.Replace || change.Effect == diff.Delete
+	}
+	return change.Has(field)
+}
+
+func findField(change diff.Change, path string) diff.FieldChange {
+	for _, field := range change.Fields {
+		if field.Path == path {
+			return field
+		}
+	}
+	return diff.FieldChange{}
+}
+
+// latestVersion returns the newest version of a launch template. It is zero if that is unknown, or ref is of another kind.
+func latestVersion(ids topology.Bindings, ref topology.Ref) int {
+	if ref.Kind != topology.KindLaunchTemplate {
+		return 0
+	}
+
+	version, err := strconv.Atoi(ids.VersionNumber(ref, topology.LatestVersion))
+	if err != nil {
+		return 0
+	}
+	return version
+}

@@ -1,0 +1,146 @@
+package apply
+
+import (
+	"context"
+	"slices"
+
+	"github.com/quorate/quorate/apply/action"
+	"github.com/quorate/quorate/apply/backstop"
+	"github.com/quorate/quorate/apply/input"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/topology"
+)
+
+// A backstopLedger lets steps that run in parallel use the record of the backstops.
+type backstopLedger struct {
+	in   input.Cluster
+	save func(context.Context, backstop.Record) error
+
+	// record is a channel of capacity one. A step takes the record out while it uses it.
+	record chan *backstop.Record
+}
+
+func newBackstopLedger(in Input) backstopLedger {
+	ledger := backstopLedger{in: in.Cluster, save: in.SaveBackstops, record: make(chan *backstop.Record, 1)}
+	ledger.record <- &in.Backstops
+	return ledger
+}
+
+func (l backstopLedger) use(f func(*backstop.Record)) {
+	record := <-l.record
+	defer func() { l.record <- record }()
+	f(record)
+}
+
+// update changes the record and saves it. It returns a [*condition.WaitError] if that fails.
+func (l backstopLedger) update(ctx context.Context, change func(*backstop.Record)) (err error) {
+	l.use(func(record *backstop.Record) {
+		change(record)
+		if l.save != nil {
+			err = l.save(ctx, *record)
+		}
+	})
+	if err != nil {
+		return condition.WaitIdle(condition.Of(condition.StateUnreadable, "why", awsapi.Explain(err)))
+	}
+	return nil
+}
+
+// spendCanary implements [node.Config.SpendCanary].
+func (l backstopLedger) spendCanary(ctx context.Context, group topology.Ref, instance string) error {
+	return l.update(ctx, func(record *backstop.Record) { record.SpendCanary(l.in, group, instance) })
+}
+
+// writeWithinLimit carries out an action that changes AWS, unless that would repeat a write which has not taken effect.
+func (e *executor) writeWithinLimit(ctx context.Context, a action.Action, out *Outcome) error {
+	var wait condition.Condition
+	e.backstops.use(func(record *backstop.Record) { wait = record.AdmitWrite(e.in.Cluster, a) })
+	if wait.IsSet() {
+		return condition.WaitIdle(condition.First(e.in.Limits.Stopped[out.Ref], wait))
+	}
+
+	// The gate is told before the change is made, because other steps run concurrently.
+	out.Acted = true
+	e.gate.MarkChanged()
+	if err := e.write(ctx, a); err != nil {
+		return err
+	}
+
+	e.backstops.use(func(record *backstop.Record) { record.CountWrite(e.in.Cluster, a, e.resources.IDs(), e.cfg.Now()) })
+	return nil
+}
+
+// concludeBackstops records what the reconcile has done, and adds the state of its progress to the report.
+func (e *executor) concludeBackstops(ctx context.Context, report Report) Report {
+	isInterrupted := ctx.Err() != nil
+	ctx, cancel := detach(ctx)
+	defer cancel()
+
+	report.AtLimit = e.isAtLimit(report)
+	result := e.summarizeForBackstops(report)
+	result.AtRest = result.AtRest && !isInterrupted
+
+	err := e.backstops.update(ctx, func(record *backstop.Record) {
+		record.Conclude(e.in.Cluster, result)
+
+		deadline := record.Progress.Deadline(e.in.Cluster)
+		report.QuietSince = record.Progress.QuietSince()
+		if !deadline.IsZero() && e.in.At.After(deadline) {
+			report.StalledFor = e.in.At.Sub(report.QuietSince)
+		}
+	})
+
+	// Without the record no limit would ever be reached, so the failure must not be silent.
+	if err != nil && !result.AtRest {
+		report.NotReady = append(report.NotReady, condition.WaitReason(err))
+	}
+	return report
+}
+
+// isAtLimit computes [Report.AtLimit].
+func (e *executor) isAtLimit(report Report) bool {
+	if len(e.in.Limits.Stopped) == 0 || !e.in.Mode.AppliesPlan() {
+		return false
+	}
+	if report.Acted() || report.State() != Waiting || len(report.Repairs) > 0 {
+		return false
+	}
+
+	// A group that has been rolled is no longer in the plan, but its last node may still fail.
+	for group := range e.in.Facts.Marks {
+		if e.in.MarksOf(group).RolledFrom.IsSet() && !e.in.IsSetAside(group) {
+			return false
+		}
+	}
+	return !slices.ContainsFunc(report.WaitReasons(), func(wait condition.Condition) bool { return !wait.IsLimit() })
+}
+
+func (e *executor) summarizeForBackstops(report Report) backstop.Result {
+	isApplied := e.in.HasUsablePlan() && e.in.Proposed.Plan.Empty() && e.in.Plan.UpgradeStep.IsLast()
+	result := backstop.Result{
+		AtRest: isApplied && report.State() == Done,
+		Idle:   report.AtLimit,
+		Waits:  report.WaitReasons(),
+	}
+
+	for _, out := range report.Outcomes {
+		if !out.BlockedBy.IsZero() {
+			continue
+		}
+		if out.State != Done {
+			result.Unfinished = append(result.Unfinished, out.Ref)
+		}
+		if out.Effect == diff.Roll && out.Acted {
+			result.Rolled = append(result.Rolled, out.Ref)
+		}
+	}
+
+	for _, repair := range report.Repairs {
+		if repair.Acted && repair.Verb != action.VerbRecordUnhealthy {
+			result.Repaired = append(result.Repaired, repair.Instance)
+		}
+	}
+	return result
+}

@@ -1,0 +1,48 @@
+package input
+
+import (
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/apply/order"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/topology"
+)
+
+// Limits are what apply/backstop allows the operations of one reconcile. The zero value limits nothing.
+type Limits struct {
+	// Stopped has the reason for each resource whose step may not run.
+	Stopped map[topology.Ref]condition.Condition
+	Groups  map[topology.Ref]GroupLimits
+	// Stalled is set if the work has made no progress in time. What is out of service for a step that waits is then given back.
+	Stalled bool
+	// DrainAdvanced has, by instance ID, how long after the start of its drain a pod last left the node.
+	DrainAdvanced map[string]time.Duration
+}
+
+// GroupLimits bound the disruption that one change causes in a group.
+type GroupLimits struct {
+	// TrialStart is when the time limit of the group's launch template began. It is zero outside a rollout, and before the first
+	// instance. Proven is set once a node of that template has worked.
+	TrialStart time.Time
+	Proven     bool
+	// CanarySpent is set if the group has lost a working node, and no new node has worked since. It may lose no other.
+	CanarySpent bool
+	// NoRollback is why a rollback may replace no more instances, or zero.
+	NoRollback condition.Condition
+}
+
+// ReadySince returns the time from which quorate.dev/ready-within counts for an instance with the given launch time. Until the
+// template is proven, all its instances share one time limit.
+func (l GroupLimits) ReadySince(launched time.Time) time.Time {
+	if l.TrialStart.IsZero() || (l.Proven && launched.After(l.TrialStart)) {
+		return launched
+	}
+	return l.TrialStart
+}
+
+// IsSetAside reports whether the step of a resource has reached a limit, or depends on one that has. It may wait for days, so
+// nothing else should wait for it.
+func (t Target) IsSetAside(ref topology.Ref) bool {
+	return slices.ContainsFunc(t.Steps, func(step order.Step) bool { return step.SetAside && step.Change.Ref == ref })
+}

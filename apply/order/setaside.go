@@ -1,0 +1,72 @@
+package order
+
+import (
+	"slices"
+
+	"github.com/quorate/quorate/apply/disruption"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/topology"
+)
+
+// SetAside returns the steps of a plan in which the given ones will not run. The steps that need one of those are set aside too.
+// All others stop waiting for them, and keep their order among themselves.
+func SetAside(steps []Step, stopped []topology.Ref) []Step {
+	steps = slices.Clone(steps)
+	earlier := map[topology.Ref][]topology.Ref{}
+	aside := map[topology.Ref]diff.Change{}
+
+	// A step lists only the last of the steps before it, so leaving one out would also drop what that one waits for.
+	expand := func(refs []topology.Ref) []topology.Ref {
+		all := slices.Clone(refs)
+		for _, ref := range refs {
+			all = append(all, earlier[ref]...)
+		}
+		return topology.SortRefs(all)
+	}
+	isAside := func(ref topology.Ref) bool {
+		_, found := aside[ref]
+		return found
+	}
+
+	for i := range steps {
+		step := &steps[i]
+		ref := step.Change.Ref
+		earlier[ref] = expand(step.After)
+
+		isIndependent := func(other topology.Ref) bool { return isAside(other) && !needs(step.Change, aside[other]) }
+		step.After = slices.DeleteFunc(slices.Clone(earlier[ref]), isIndependent)
+		step.Prerequisites = slices.DeleteFunc(expand(step.Prerequisites), isIndependent)
+
+		step.SetAside = slices.Contains(stopped, ref) || slices.ContainsFunc(step.After, isAside)
+		if step.SetAside {
+			aside[ref] = step.Change
+		}
+	}
+	return steps
+}
+
+// needs reports whether a change is unsafe without an earlier one.
+func needs(change, earlier diff.Change) bool {
+	switch {
+	case change.Want == nil, change.Member != nil, earlier.Member != nil, disruption.ChangesEtcdVersion(change):
+		return true // these cannot be undone
+	case isLaunchHook(change), isLaunchHook(earlier), addsHealthCheckPath(change):
+		return true // these must match all instances
+	case change.Ref.Kind == topology.KindDNSRecord, change.Ref.Kind == topology.KindListener:
+		return true // traffic moves only to what is complete
+	case roleOf(earlier).ServesAPI() && changesBootFiles(earlier):
+		return true // no node may get a version or a key before the API servers have it
+	case earlier.Ref.Kind == topology.KindVolume:
+		return diff.HostsEtcdMember(change.Want)
+	}
+	return dependsOn(change.Want, earlier.Ref)
+}
+
+func changesBootFiles(change diff.Change) bool {
+	want, _ := change.Want.(topology.AutoScalingGroup)
+	have, _ := change.Have.(topology.AutoScalingGroup)
+
+	// A group that has its new template already does not tell what its old instances booted from.
+	hasOutdated := slices.ContainsFunc(change.Old, func(old diff.OldInstance) bool { return old.Outdated })
+	return !slices.Equal(want.BootFiles, have.BootFiles) || (hasOutdated && !change.Has("template"))
+}
