@@ -26,6 +26,8 @@ type Scope struct {
 	// Shared are the existing resources that the manifest refers to by ID. Each Name is the AWS ID: the name for key pairs and
 	// instance profiles, the ARN for target groups, and the VPC ID for an internet gateway.
 	Shared []topology.Ref
+	// Owned are the desired resources that the cluster creates. Each keeps its name, even if Shared also has its ID.
+	Owned []topology.Ref
 	// NamedInManifest are the desired resources that are only read, or only recognized as the cluster's, if the manifest names
 	// them: IAM roles, instance profiles, OIDC providers, Classic load balancers, additional VPC CIDR blocks and egress-only
 	// internet gateways.

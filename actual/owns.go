@@ -1,6 +1,7 @@
 package actual
 
 import (
+	"slices"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -57,7 +58,7 @@ type identity struct {
 // Name tag. An owned candidate without a Name tag is reported to the user as unmanaged.
 func (o *discovery) identifyResource(c candidate) (ident identity, ok bool) {
 	switch {
-	case o.isShared(c.kind, c.id):
+	case o.isShared(c.kind, c.id) && !o.isWantedAsOwned(c):
 		return identity{c.id, topology.Shared}, true
 	case !o.hasOwnershipTags(c.tags):
 		return identity{}, false
@@ -66,6 +67,12 @@ func (o *discovery) identifyResource(c candidate) (ident identity, ok bool) {
 		return identity{}, false
 	}
 	return identity{c.tags[topology.TagName], topology.Owned}, true
+}
+
+// isWantedAsOwned reports whether the candidate is one of the resources that the manifest has the cluster create.
+func (o *discovery) isWantedAsOwned(c candidate) bool {
+	ref := topology.Ref{Kind: c.kind, Name: c.tags[topology.TagName]}
+	return o.hasOwnershipTags(c.tags) && slices.Contains(o.scope.Owned, ref)
 }
 
 // identifyByKey is like [discovery.identifyResource] for resources that a manifest can share by a key other than their ID,

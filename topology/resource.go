@@ -54,7 +54,8 @@ func collectRefs(v reflect.Value) (refs []Ref) {
 type Ownership string
 
 // A resource is owned if it has the tag kubernetes.io/cluster/NAME=owned, and shared if the manifest refers to it by ID. A
-// shared resource is named by its AWS ID and accepted as it is. Quorate never creates, changes or deletes it.
+// shared resource is named by its AWS ID and accepted as it is. Quorate never creates, changes or deletes it. One that has
+// the cluster's tags may have its observed name instead; see [Topology.ResolveIDs].
 const (
 	Owned  Ownership = "owned"
 	Shared Ownership = "shared"

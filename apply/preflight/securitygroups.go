@@ -20,8 +20,11 @@ func checkSecurityGroups(ctx context.Context, c awsapi.Clients, in Input, f *Fin
 	users := map[string]topology.Ref{}
 	for _, t := range changesOf[topology.LaunchTemplate](in) {
 		for _, group := range t.want.SecurityGroups {
-			if group.Kind == topology.KindGiven && t.touches("securityGroups") {
-				users[group.Name] = t.Ref
+			id, isKnown := in.Have.Bindings.ID(group)
+			wanted, _ := topology.Find[topology.SecurityGroup](in.Want, group)
+			isGivenByID := group.Kind == topology.KindGiven || wanted.Ownership == topology.Shared
+			if isKnown && isGivenByID && t.touches("securityGroups") {
+				users[id] = t.Ref
 			}
 		}
 	}

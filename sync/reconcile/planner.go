@@ -285,7 +285,7 @@ func (p Planner) observeWithRetry(ctx context.Context, c desired.Cluster) (state
 // countMissing counts what an observation lacks: desired resources, and launch template versions that are in use. Having no
 // instances at all counts as one.
 func countMissing(c desired.Cluster, state actual.State) (n int) {
-	for ref := range c.Topology.All() {
+	for ref := range c.Topology.ResolveIDs(state.Topology, state.Bindings).All() {
 		have, shown := state.Topology.Get(ref)
 		group, isGroup := have.(topology.AutoScalingGroup)
 		isObservedLater := ref.Kind == topology.KindStoreFile || ref.Kind == topology.KindStoreSecret
@@ -449,6 +449,8 @@ func ScopeOf(c desired.Cluster) actual.Scope {
 	for ref, r := range c.Topology.All() {
 		if topology.OwnershipOf(r) == topology.Shared {
 			scope.Shared = append(scope.Shared, ref)
+		} else {
+			scope.Owned = append(scope.Owned, ref)
 		}
 		if topology.OwnershipOf(r) == topology.Owned && kindsFoundByName[ref.Kind] {
 			scope.NamedInManifest = append(scope.NamedInManifest, ref)

@@ -81,8 +81,7 @@ func (f TopologyBuilder) Complete(ctx context.Context, c desired.Cluster, state 
 	if slices.Contains(result.MissingSecrets, caKeysetPath) && len(topology.ControlPlaneGroups(state.Topology)) > 0 {
 		return c, state, fmt.Errorf("%s has instances, and %s does not contain their keys: correct spec.configBase, because new keys would split the cluster", c.Name, c.ConfigBase)
 	}
-	zone, _ := state.Bindings.ID(topology.HostedZoneRef(c.Name))
-	if c, err = withRendering(c, result, zone); err != nil {
+	if c, err = withRendering(c, result, state); err != nil {
 		return c, state, err
 	}
 	c.StoredManifests = manifestsAmong(request.Store, nil)
