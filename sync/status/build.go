@@ -86,6 +86,8 @@ type Drift struct {
 	// correct it.
 	Reported    condition.Condition
 	Uncorrected []diff.Change
+	// Findings has one condition for each drifted field or resource that is left to a person.
+	Findings []condition.Condition
 }
 
 // Build computes the status from the facts of a reconcile, or of an inspection by a CLI command. It is a pure function.
@@ -102,6 +104,8 @@ func Build(in Input) Status {
 		Summary:    in.Summary,
 		Layout:     in.describeLayout(),
 	}
+	s.Drifted = in.Drift.Findings
+	s.NoUsablePlan = in.hasFailure() || in.isRefused()
 	s.Converged = s.Applied && in.Drift.Reported.Code == ""
 	s.Sync = in.classifySync(s)
 	s.Operation = in.describeOperation(s)

@@ -57,6 +57,10 @@ type Status struct {
 	Applied bool `json:"applied"`
 	// Converged means that Applied is set and no reported drift remains.
 	Converged bool `json:"-"`
+	// NoUsablePlan means that planning has failed or the plan is refused, so that problems of its steps cannot show.
+	NoUsablePlan bool `json:"-"`
+	// Drifted has one condition for each drifted field or resource that is left to a person.
+	Drifted []condition.Condition `json:"-"`
 	// Summary says what the reconcile did, if none of its steps waits or has failed.
 	Summary string `json:"-"`
 

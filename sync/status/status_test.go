@@ -34,7 +34,7 @@ func waitingFor(codes ...condition.Code) Input {
 func haltedWith(code condition.Code, retryID string) Input {
 	in := waitingFor(condition.RollStillHalted)
 	in.Report.Halted = true
-	in.Report.Repairs = []apply.Repair{{Advice: action.Advice{Reason: conditionOf(code)}}}
+	in.Report.Repairs = []apply.Repair{{Advice: action.Advice{Reason: condition.Of(code, "confirm", retryID)}}}
 	in.RetryID = retryID
 	return in
 }

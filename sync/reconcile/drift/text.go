@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 )
@@ -63,6 +64,32 @@ func (r Report) Condition(cluster string) condition.Condition {
 		return condition.Of(condition.DriftPaused, "count", len(names), "since", since+by, "fields", fields)
 	}
 	return condition.Of(condition.DriftCorrecting, "count", len(names), "since", since+by, "fields", fields)
+}
+
+// DescribeUncorrected returns one condition for each finding that is left to a person, the most urgent first. Its subject is
+// the resource, followed by the field if there is one. It omits forbidden corrections, which the plan already refuses.
+func (r Report) DescribeUncorrected(cluster string, plan diff.Plan) []condition.Condition {
+	confirmable := 0
+	for _, f := range r.Findings {
+		if f.AwaitsConfirmation() {
+			confirmable++
+		}
+	}
+
+	var all []condition.Condition
+	for _, f := range r.byUrgency() {
+		if !f.Blocked() || plan.Change(f.Ref).Effect == diff.Forbid {
+			continue
+		}
+
+		c := Report{Findings: []Finding{f}, Correct: r.Correct}.Condition(cluster)
+		c.About = strings.TrimSpace(f.key())
+		if f.AwaitsConfirmation() && confirmable > 1 {
+			c = c.Suffix(fmt.Sprintf(" (one of %d that a confirmation corrects together)", confirmable))
+		}
+		all = append(all, c)
+	}
+	return all
 }
 
 // Conflict returns a condition if applying the manifests would overwrite drift that is only reported, and otherwise zero.

@@ -1,0 +1,150 @@
+package status
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/quorate/quorate/condition"
+)
+
+// A source is the part of the service that finds a problem. Only a status to which it has contributed can show that the problem
+// is over.
+type source string
+
+const (
+	sourceGit       source = "git"       // a poll of the repository
+	sourceReconcile source = "reconcile" // a reconcile that has failed, or whose plan is refused
+	sourceDrift     source = "drift"     // the comparison of AWS with the applied manifests
+	sourceHalt      source = "halt"      // a rollout that has halted
+	sourceStep      source = "step"      // a step or a repair that waits
+)
+
+// A problem is something in a status that a person must know about, apart from the cluster's health.
+type problem struct {
+	kind   EventKind
+	source source
+	why    condition.Condition
+	// isMain is set for the reason why the sync is Failed or Blocked.
+	isMain bool
+}
+
+var (
+	// gitCodes say that Git is down. A restart of the service turns the first into the second.
+	gitCodes = []condition.Code{condition.RepositoryUnreachable, condition.RepositoryUnavailable}
+	// connectionCodes have one cause, whichever resource a request was for.
+	connectionCodes = []condition.Code{condition.AWSUnreachable, condition.CredentialsFailed, condition.CredentialsMissing, condition.CredentialsRefused}
+	// driftSummaryCodes sum up what [Status.Drifted] lists one by one.
+	driftSummaryCodes = []condition.Code{condition.DriftBlocked, condition.DriftForbidden, condition.DriftReturns}
+	// notReconciledCodes are the reasons for a reconcile that did not run.
+	notReconciledCodes = []condition.Code{condition.LeaseHeld, condition.CommitOvertaken, condition.FirstReconcile}
+)
+
+// key identifies a problem from one status to the next. It leaves out the message, which has durations and counts.
+func (p problem) key() string {
+	subject := p.why.About
+	switch {
+	case p.source == sourceGit:
+		return string(sourceGit)
+	case p.source == sourceHalt:
+		retryID, _ := p.why.Args["confirm"].(string) // each halt has its own
+		return string(sourceHalt) + " " + retryID
+	case p.why.Code == condition.ManifestInvalid:
+		subject = p.why.Cause() // a different mistake in the manifests is a different problem
+	case p.why.Code == condition.AccessDenied:
+		subject = fmt.Sprint(p.why.Shorten().Args["actions"]) // the short form names no resource
+	case slices.Contains(connectionCodes, p.why.Code):
+		subject = ""
+	}
+	return fmt.Sprintf("%s %s %s", p.kind, p.why.Code, subject)
+}
+
+// listProblems returns all problems of the status.
+func (s Status) listProblems() []problem {
+	var problems []problem
+	if s.Operation.Halt.Code != "" {
+		problems = append(problems, problem{kind: EventHalted, source: sourceHalt, why: s.Operation.Halt})
+	}
+
+	for i, c := range s.Conditions {
+		if p, isProblem := s.classifyCondition(c, i == 0); isProblem {
+			problems = append(problems, p)
+		}
+	}
+
+	for _, c := range s.Drifted {
+		problems = append(problems, problem{kind: EventBlocked, source: sourceDrift, why: c})
+	}
+	return problems
+}
+
+// classifyCondition returns the problem that a condition stands for, if any. isFirst is set for the sync reason.
+func (s Status) classifyCondition(c condition.Condition, isFirst bool) (_ problem, isProblem bool) {
+	from := sourceStep
+	if s.NoUsablePlan {
+		from = sourceReconcile
+	}
+
+	switch {
+	case slices.Contains(gitCodes, c.Code):
+		return problem{kind: EventFailed, source: sourceGit, why: c}, true
+	case s.isInconclusive():
+		return problem{}, false
+	case isFirst && s.Sync == Failed:
+		return problem{kind: EventFailed, source: sourceReconcile, why: c, isMain: true}, true
+	case isHalt(c):
+		return problem{kind: EventHalted, source: sourceHalt, why: c}, s.isOpenHalt(c)
+	case slices.Contains(driftSummaryCodes, c.Code):
+		return problem{}, false // listProblems adds each drifted field
+	case isFirst && s.Sync == Blocked:
+		return problem{kind: EventBlocked, source: from, why: c, isMain: true}, true
+	}
+	return problem{kind: EventBlocked, source: from, why: c}, s.needsOwnEvent(c)
+}
+
+// isOpenHalt reports whether a condition about a halt gives the cause of one that is still in force.
+func (s Status) isOpenHalt(c condition.Condition) bool {
+	switch c.Code {
+	case condition.RollStillHalted:
+		return false // the group only waits for the halt of another
+	case condition.RollHalted:
+		return s.Operation.Halted // the condition remains while a fix waits for its turn
+	default:
+		return true
+	}
+}
+
+// needsOwnEvent reports whether a condition waits for a person, who has not heard of its cause in another way.
+func (s Status) needsOwnEvent(c condition.Condition) bool {
+	switch {
+	case !c.NeedsPerson(), !c.Until.IsZero(), c.Code == condition.Paused:
+		return false
+	case s.Sync == Failed && c.Code == s.SyncReason().Code:
+		return false
+	}
+	return !s.IsOutage() || !s.isConsequence(c)
+}
+
+// isInconclusive reports whether the status says nothing about the cluster's sync: the reconcile did not run, or its plan is
+// refused on the basis of a read that may be stale.
+func (s Status) isInconclusive() bool {
+	return slices.Contains(notReconciledCodes, s.SyncReason().Code) || (s.NoUsablePlan && s.Sync == Waiting)
+}
+
+// canShow reports whether the status would have a problem from this source, if the problem still existed.
+func (s Status) canShow(from source) bool {
+	switch {
+	case s.Applied, from == sourceGit, from == sourceReconcile:
+		return true
+	case s.NoUsablePlan:
+		return false
+	case from == sourceHalt:
+		return !s.Operation.Halted // the cause of a halt is not in every status
+	case from == sourceStep:
+		return s.Sync != Paused && !s.IsOutage()
+	}
+	return true
+}
+
+func isHalt(c condition.Condition) bool {
+	return slices.Contains(haltCodes, c.Code) || c.Code == condition.RollStillHalted
+}
