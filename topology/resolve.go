@@ -11,7 +11,7 @@ import (
 var kindsGivenByID = []Kind{KindSubnet, KindElasticIP, KindNATGateway, KindSecurityGroup, KindTargetGroup, KindClassicELB}
 
 // ResolveIDs returns the desired topology t with each AWS ID replaced by the name that the observed topology, have, uses for the
-// same resource. ids are the bindings of have. Call it before computing the digests of launch templates.
+// same resource. ids are the bindings of have. Each group gets the digest of its resolved launch template.
 //
 // For example, additionalSecurityGroups lists sg-123, which has the cluster's tags and is therefore observed as
 // security-group/ingress. Under two names, the launch template would never read back as it was written.
@@ -41,6 +41,7 @@ func (t Topology) ResolveIDs(have Topology, ids Bindings) Topology {
 		resolved[r.Ref()] = r
 	}
 
+	updateDigests(resolved)
 	for _, ref := range aliases {
 		addShared(resolved, have, ref)
 	}
@@ -66,6 +67,21 @@ func (t Topology) findAliases(have Topology, ids Bindings) map[Ref]Ref {
 		}
 	}
 	return aliases
+}
+
+// updateDigests gives each group the digest of its launch template, which covers the names of the security groups.
+func updateDigests(resources map[Ref]Resource) {
+	for ref, r := range resources {
+		group, isGroup := r.(AutoScalingGroup)
+		if !isGroup {
+			continue
+		}
+
+		if template, found := resources[group.LaunchTemplate].(LaunchTemplate); found {
+			group.Template = template.Digest()
+			resources[ref] = group
+		}
+	}
 }
 
 // addShared adds an observed resource and its dependencies to resources as [Shared], unless they are there already.

@@ -37,7 +37,10 @@ func TestResolveIDs(t *testing.T) {
 		subnet.Ref():  "subnet-1",
 		role.Ref():    "web",
 	}
-	template := func(groups ...Ref) Resource { return LaunchTemplate{Name: "web", SecurityGroups: groups} }
+	template := func(groups ...Ref) LaunchTemplate { return LaunchTemplate{Name: "web", SecurityGroups: groups} }
+	groupOf := func(lt LaunchTemplate) Resource {
+		return AutoScalingGroup{LaunchTemplate: lt.Ref(), Template: lt.Digest()}
+	}
 
 	for name, c := range map[string]struct {
 		desired []Resource
@@ -55,8 +58,8 @@ func TestResolveIDs(t *testing.T) {
 			want:    []Resource{VPC{Name: "ha", Ownership: Shared}, sharedIngress, template(ingress.Ref())},
 		},
 		"a security group that kops made": {
-			desired: []Resource{api, template(Given("sg-api"))},
-			want:    []Resource{api, template(api.Ref())},
+			desired: []Resource{api, template(Given("sg-api")), groupOf(template(Given("sg-api")))},
+			want:    []Resource{api, template(api.Ref()), groupOf(template(api.Ref()))},
 		},
 		"a security group that the template has already": {
 			desired: []Resource{nodes, template(nodes.Ref(), Given("sg-nodes"))},

@@ -34,10 +34,15 @@ func (k Kops) Sketch(ctx context.Context, c desired.Cluster) (desired.Cluster, e
 	return bootfiles.Sketch(ctx, k.Renderer, c, bootfiles.PlaceholderAccount)
 }
 
-// Complete returns the same cluster as Sketch, and the state unchanged.
+// Complete returns the cluster of Sketch with its AWS IDs resolved, and the state unchanged.
 func (k Kops) Complete(ctx context.Context, c desired.Cluster, state actual.State) (desired.Cluster, actual.State, error) {
 	c, err := k.Sketch(ctx, c)
-	return c, state, err
+	if err != nil {
+		return c, state, err
+	}
+
+	c.Topology = c.Topology.ResolveIDs(state.Topology, state.Bindings)
+	return c, state, nil
 }
 
 // Cluster returns the desired cluster of a manifest. It fails the test unless the manifest defines exactly one valid cluster.

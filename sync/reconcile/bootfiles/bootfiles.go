@@ -81,9 +81,14 @@ func (f TopologyBuilder) Complete(ctx context.Context, c desired.Cluster, state 
 	if slices.Contains(result.MissingSecrets, caKeysetPath) && len(topology.ControlPlaneGroups(state.Topology)) > 0 {
 		return c, state, fmt.Errorf("%s has instances, and %s does not contain their keys: correct spec.configBase, because new keys would split the cluster", c.Name, c.ConfigBase)
 	}
-	if c, err = withRendering(c, result, state); err != nil {
+	zone, _ := state.Bindings.ID(topology.HostedZoneRef(c.Name))
+	if c, err = withRendering(c, result, zone); err != nil {
 		return c, state, err
 	}
+
+	// The names must be final before observeStore compares the digests of templates with those in AWS.
+	c.Topology = c.Topology.ResolveIDs(state.Topology, state.Bindings)
+
 	c.StoredManifests = manifestsAmong(request.Store, nil)
 	c.RenderedManifests = manifestsAmong(result.Files, request.Store)
 	c.Warnings = append(c.Warnings, warnOfKeptFiles(c, request.Store, result.Files)...)

@@ -150,3 +150,38 @@ func TestManifestCanUpgradeKopsButNotDowngradeIt(t *testing.T) {
 		}
 	}
 }
+
+// templateRenderer is a fake kops that renders one launch template.
+type templateRenderer struct {
+	Renderer
+	template topology.LaunchTemplate
+}
+
+func (f templateRenderer) Render(context.Context, string, rendering.Request) (rendering.Result, error) {
+	rendered, err := topology.New(f.template)
+	return rendering.Result{Topology: rendered}, err
+}
+
+func TestSecurityGroupGivenByIDGetsItsObservedName(t *testing.T) {
+	ingress := topology.SecurityGroup{Name: "ingress", Ownership: topology.Owned}
+	have, err := topology.New(ingress)
+	if err != nil {
+		t.Fatal(err)
+	}
+	template := topology.LaunchTemplate{Name: "web", SecurityGroups: []topology.Ref{topology.Given("sg-1")}}
+	f := TopologyBuilder{
+		Renderer: templateRenderer{template: template},
+		Stores:   kopsstore.NewBuckets("", nil),
+		Account:  func(context.Context) (Account, error) { return Account{}, nil },
+	}
+
+	c, _, err := f.Complete(t.Context(), exampleCluster(t), actual.State{Topology: have, Bindings: topology.Bindings{ingress.Ref(): "sg-1"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	got, _ := topology.Find[topology.LaunchTemplate](c.Topology, template.Ref())
+	if diff := cmp.Diff([]topology.Ref{ingress.Ref()}, got.SecurityGroups); diff != "" {
+		t.Errorf("security groups (-want +got):\n%s", diff)
+	}
+}

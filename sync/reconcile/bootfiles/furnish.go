@@ -7,15 +7,14 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/rendering"
 	"github.com/quorate/quorate/topology"
 )
 
 // withRendering returns the cluster with the topology that kops rendered: the AWS resources, the files that each group's
-// instances read at boot, and the state store's files and secrets. state is zero if AWS has not been read.
-func withRendering(c desired.Cluster, result rendering.Result, state actual.State) (desired.Cluster, error) {
+// instances read at boot, and the state store's files and secrets. zone is the ID of the hosted zone, or "".
+func withRendering(c desired.Cluster, result rendering.Result, zone string) (desired.Cluster, error) {
 	if err := checkUserDataSize(result.Groups); err != nil {
 		return c, err
 	}
@@ -23,11 +22,6 @@ func withRendering(c desired.Cluster, result rendering.Result, state actual.Stat
 	if err != nil {
 		return c, err
 	}
-
-	// The names must be final before the templates are hashed.
-	c.Topology = c.Topology.ResolveIDs(state.Topology, state.Bindings)
-
-	zone, _ := state.Bindings.ID(topology.HostedZoneRef(c.Name))
 	groups := map[string]rendering.Group{}
 	for _, g := range result.Groups {
 		groups[g.Template] = g

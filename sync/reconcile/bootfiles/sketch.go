@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/kopsbin"
 	"github.com/quorate/quorate/desired/rendering"
@@ -62,7 +61,7 @@ func renderSketch(ctx context.Context, r Renderer, c desired.Cluster, version st
 	if len(result.Problems) > 0 {
 		return c, sketchRefusal(c, result)
 	}
-	sketched, err := withRendering(c, result, actual.State{})
+	sketched, err := withRendering(c, result, "")
 	if err != nil { // the sketch depends only on the manifests, so they are the cause
 		return c, RefusalError{Problems: []desired.Problem{c.Problem("", "", err.Error())}}
 	}
