@@ -85,6 +85,10 @@ func (f TopologyBuilder) Complete(ctx context.Context, c desired.Cluster, state 
 	if c, err = withRendering(c, result, zone); err != nil {
 		return c, state, err
 	}
+
+	// The names must be final before observeStore compares the digests of templates with those in AWS.
+	c.Topology = c.Topology.ResolveIDs(state.Topology, state.Bindings)
+
 	c.StoredManifests = manifestsAmong(request.Store, nil)
 	c.RenderedManifests = manifestsAmong(result.Files, request.Store)
 	c.Warnings = append(c.Warnings, warnOfKeptFiles(c, request.Store, result.Files)...)
