@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/sim/kubesim"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -131,7 +132,7 @@ func TestADeadNodeIsRepairedWhicheverGroupHaltedTheRoll(t *testing.T) {
 
 func TestANodeThatFailsValidationStopsTheRolloutAtItsZone(t *testing.T) {
 	s := newScenario(t, "2")
-	s.crashesOn = "i-4a" // the first new node, whose etcd members are healthy
+	s.kubernetes.SetFaults(kubesim.Faults{CrashControllerManager: []string{"i-4a"}}) // the first new node, whose etcd members are healthy
 	var record rollout.Record
 	var log strings.Builder
 	s.adjust = func(r *run) {

@@ -2,7 +2,6 @@ package apply
 
 import (
 	"context"
-	"maps"
 	"strings"
 	"testing"
 
@@ -13,7 +12,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// fixedReadiness is a fake Kubernetes that reports the same readiness for every API server.
+// fixedReadiness is a client that reports the same readiness for every API server.
 type fixedReadiness struct {
 	Kubernetes
 	readiness kube.Readiness
@@ -39,11 +38,13 @@ const (
 func TestNodeIsBrokenIfTwoChecksFailAndNoneSucceeds(t *testing.T) {
 	const healthy, unhealthy = actual.TargetHealthy, actual.TargetUnhealthy
 	ready, failing := kube.Readiness{Known: true, Ready: true}, kube.Readiness{Known: true, Reason: "its API server is not ready: etcd"}
-	node := func(ready bool) map[string]kube.Node { return map[string]kube.Node{"i-2b": {Name: "b", Ready: ready}} }
+	readyNode := &kubernetesFaults{}
+	silentNode := &kubernetesFaults{silentKubelet: "i-2b"}
+	noNode := &kubernetesFaults{missingNode: "i-2b"}
 	for name, c := range map[string]struct {
 		target     actual.TargetState
-		nodes      map[string]kube.Node
-		kubeErr    string // the error from Kubernetes
+		nodes      *kubernetesFaults // nil without access to Kubernetes
+		kubeErr    string            // the error from Kubernetes
 		api        kube.Readiness
 		checks     statusCheckResult
 		detached   bool
@@ -51,18 +52,18 @@ func TestNodeIsBrokenIfTwoChecksFailAndNoneSucceeds(t *testing.T) {
 		wantReason string // part of the reason of one health check
 	}{
 		"nobody else can be asked":                     {wantReason: "there is no access to Kubernetes"},
-		"Kubernetes is away, too":                      {nodes: node(false), kubeErr: "Kubernetes does not answer", wantReason: "Kubernetes does not answer"},
-		"its API server may not be asked":              {nodes: map[string]kube.Node{}, kubeErr: "", api: kube.Readiness{Reason: "it takes get on pods/proxy"}, wantBroken: true, wantReason: "it takes get on pods/proxy"},
-		"its load balancer finds it well":              {target: healthy, nodes: node(false), wantReason: "it is healthy at target-group/api"},
+		"Kubernetes is away, too":                      {nodes: silentNode, kubeErr: "Kubernetes does not answer", wantReason: "Kubernetes does not answer"},
+		"its API server may not be asked":              {nodes: noNode, kubeErr: "", api: kube.Readiness{Reason: "it takes get on pods/proxy"}, wantBroken: true, wantReason: "it takes get on pods/proxy"},
+		"its load balancer finds it well":              {target: healthy, nodes: silentNode, wantReason: "it is healthy at target-group/api"},
 		"its load balancer misses it, too":             {target: unhealthy, wantBroken: true},
-		"but its node is ready":                        {target: unhealthy, nodes: node(true), wantReason: "its node is ready"},
-		"its node is not ready, either":                {nodes: node(false), wantBroken: true},
-		"but its API server is ready":                  {target: unhealthy, nodes: node(false), api: ready, wantReason: "its API server is ready"},
-		"its API server is not":                        {nodes: node(false), api: failing, wantBroken: true, wantReason: "not ready: etcd"},
+		"but its node is ready":                        {target: unhealthy, nodes: readyNode, wantReason: "its node is ready"},
+		"its node is not ready, either":                {nodes: silentNode, wantBroken: true},
+		"but its API server is ready":                  {target: unhealthy, nodes: silentNode, api: ready, wantReason: "its API server is ready"},
+		"its API server is not":                        {nodes: silentNode, api: failing, wantBroken: true, wantReason: "not ready: etcd"},
 		"a load balancer that has not asked it yet":    {target: "initial"},
 		"EC2 cannot reach it":                          {checks: statusImpaired, wantBroken: true, wantReason: "status checks fail"},
 		"that EC2 reaches it says nothing for it":      {target: unhealthy, checks: statusPassed, wantBroken: true},
-		"EC2 cannot reach it, and its node is ready":   {checks: statusImpaired, nodes: node(true), wantReason: "its node is ready"},
+		"EC2 cannot reach it, and its node is ready":   {checks: statusImpaired, nodes: readyNode, wantReason: "its node is ready"},
 		"EC2 cannot reach it, and clients can":         {checks: statusImpaired, target: healthy, wantReason: "it is healthy at"},
 		"it does not have its volume":                  {detached: true, wantBroken: true, wantReason: "is not attached"},
 		"it does not have it, and yet clients get on?": {target: healthy, detached: true, wantReason: "it is healthy at"},
@@ -70,7 +71,6 @@ func TestNodeIsBrokenIfTwoChecksFailAndNoneSucceeds(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			scene := newScenario(t, "1")
 			scene.etcd = func(r *etcdclient.Report) { r.Members[1].Health, r.Unresponsive["b"] = topology.MemberUnhealthy, true }
-			scene.nodes = func(nodes map[string]kube.Node) { delete(nodes, "i-2b"); maps.Copy(nodes, c.nodes) }
 			scene.aws = func(f *actual.Resources) {
 				f.Targets[api]["i-2b"] = c.target
 				if c.detached {
@@ -83,7 +83,8 @@ func TestNodeIsBrokenIfTwoChecksFailAndNoneSucceeds(t *testing.T) {
 			r := scene.nextRun()
 			r.reader, r.cfg.Kubernetes = fixedStatusChecks{scene, c.checks}, nil
 			if c.nodes != nil {
-				r.cfg.Kubernetes = fixedReadiness{scene, c.api}
+				scene.kubernetesFaults = *c.nodes
+				r.cfg.Kubernetes = fixedReadiness{scene.client, c.api}
 			}
 			s := scene.status(r)
 			if r.ControlPlane.Reports[1].Members[1].Health != topology.MemberUnhealthy {

@@ -3,6 +3,7 @@ package apply
 import (
 	"context"
 	"errors"
+	"net/http"
 	"slices"
 	"strings"
 	"testing"
@@ -10,7 +11,6 @@ import (
 	"github.com/quorate/quorate/apply/etcd"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/etcdclient"
-	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -33,6 +33,7 @@ func newQuotaWorld(t *testing.T, file, live, history int64) *quotaWorld {
 	t.Helper()
 	w := &quotaWorld{world: newWorld(t), file: map[string]int64{"a": file * mib, "b": file * mib, "c": file * mib}, live: live * mib, history: history * mib}
 	w.leader = "a"
+	w.admit = w.admitRequest
 	return w
 }
 
@@ -49,22 +50,20 @@ func (w *quotaWorld) Observe(ctx context.Context, clusters []etcdclient.Cluster)
 	return reports
 }
 
-// Nodes omits new nodes while the NOSPACE alarm is raised, because they cannot register. DrainNode fails then too.
-func (w *quotaWorld) Nodes(ctx context.Context) (map[string]kube.Node, error) {
-	nodes, err := w.world.Nodes(ctx)
+// admitRequest rejects writes while the NOSPACE alarm is raised. New nodes cannot register then either.
+func (w *quotaWorld) admitRequest(r *http.Request) error {
 	for _, s := range w.zones {
 		if w.alarm && s.version != "1" {
-			delete(nodes, s.id)
+			w.kubernetes.DeleteNode(s.id)
+		} else {
+			s.node.Register()
 		}
 	}
-	return nodes, err
-}
 
-func (w *quotaWorld) DrainNode(ctx context.Context, group topology.Ref, node kube.Node) (kube.Progress, error) {
-	if w.alarm {
-		return kube.Progress{}, errors.New("database space exceeded")
+	if w.alarm && r.Method != http.MethodGet {
+		return errors.New("database space exceeded")
 	}
-	return w.world.DrainNode(ctx, group, node)
+	return nil
 }
 
 func (w *quotaWorld) Compact(context.Context, etcdclient.Cluster, int64) (bool, error) {
@@ -97,7 +96,7 @@ func (w *quotaWorld) HasDirectRoute(context.Context, etcdclient.Cluster) bool { 
 // maintain runs one reconcile. It returns the code of the first alarm, or else the reason why maintenance was postponed.
 func (w *quotaWorld) maintain(t *testing.T, version string, policy etcd.MaintenancePolicy, change ...func(*run)) condition.Code {
 	t.Helper()
-	r := w.newRun(version, append(change, func(r *run) { r.cfg.Etcd, r.calls, r.Maintenance = w, w, policy })...)
+	r := w.newRun(version, append(change, func(r *run) { r.cfg.Etcd, r.Maintenance = w, policy })...)
 	if _, err := r.Repair(t.Context()); err != nil {
 		t.Fatal(err)
 	}

@@ -12,7 +12,6 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/etcdclient"
-	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -66,7 +65,7 @@ func TestOneFailedHealthCheckNeverTerminatesANode(t *testing.T) {
 		"the load balancer misses it":     {aws: func(f *actual.Resources) { f.Targets[api]["i-2b"] = actual.TargetUnhealthy }},
 		"AWS lists no volumes":            {aws: func(f *actual.Resources) { clear(f.Volumes) }},
 		"AWS lists no instances":          {aws: func(f *actual.Resources) { clear(f.Instances) }},
-		"its kubelet is silent":           {nodes: func(n map[string]kube.Node) { n["i-2b"] = kube.Node{Name: "node-b"} }},
+		"its kubelet is silent":           {kubernetesFaults: kubernetesFaults{silentKubelet: "i-2b"}},
 		"Kubernetes does not answer":      {failingCalls: []string{"Nodes"}},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -12,7 +12,6 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/etcdclient"
-	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -76,8 +75,8 @@ func TestNextZoneWaitsUntilThePreviousZoneIsFullyReady(t *testing.T) {
 		"its member of events is down":    {etcd: setMemberHealth("events", "a", topology.MemberUnhealthy)},
 		"its member of main is unknown":   {etcd: setMemberHealth("main", "a", topology.MemberUnknown)},
 		"its members are learners":        {etcd: func(r *etcdclient.Report) { r.Members[0].Learner = true }},
-		"its node has not joined":         {nodes: func(n map[string]kube.Node) { delete(n, "i-4a") }},
-		"its node is not ready":           {nodes: func(n map[string]kube.Node) { n["i-4a"] = kube.Node{Name: "node-a"} }},
+		"its node has not joined":         {kubernetesFaults: kubernetesFaults{missingNode: "i-4a"}},
+		"its node is not ready":           {kubernetesFaults: kubernetesFaults{silentKubelet: "i-4a"}},
 		"Kubernetes does not answer":      {failingCalls: []string{"Nodes"}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -158,6 +157,7 @@ func TestASnapshotIsTakenAgainOnlyWhenItIsTooOld(t *testing.T) {
 }
 
 func TestAnInstanceIsNotTerminatedWhileItIsInUse(t *testing.T) {
+	withPods := func(pods podFault) faults { return faults{kubernetesFaults: kubernetesFaults{pods: pods}} }
 	draining := func(state actual.TargetState) faults {
 		return faults{aws: func(f *actual.Resources) { f.Targets[api]["i-1a"] = state }}
 	}
@@ -165,8 +165,8 @@ func TestAnInstanceIsNotTerminatedWhileItIsInUse(t *testing.T) {
 		faults
 		wantWait condition.Code
 	}{
-		"a budget blocks a pod":       {faults{pods: blockedByPDB}, condition.InstanceDraining},
-		"a pod is shutting down":      {faults{pods: kube.Progress{Terminating: []string{"shop/web-1"}}}, condition.InstanceDraining},
+		"a budget blocks a pod":       {withPods(blockedByPDB), condition.InstanceDraining},
+		"a pod is shutting down":      {withPods(slowShutdown), condition.InstanceDraining},
 		"connections are open":        {draining(actual.TargetDraining), condition.ConnectionsDraining},
 		"they outlast a failed check": {draining(actual.TargetUnhealthyDraining), condition.ConnectionsDraining},
 		"it is registered again":      {draining(actual.TargetHealthy), condition.ConnectionsDraining},
@@ -180,7 +180,7 @@ func TestAnInstanceIsNotTerminatedWhileItIsInUse(t *testing.T) {
 			if reason.Code != c.wantWait {
 				t.Errorf("wait code = %s (%s), want %s", reason.Code, reason, c.wantWait)
 			}
-			if len(c.pods.Blocked) > 0 && (reason.Who != "StatefulSet/db" || !reason.Since.Equal(began)) {
+			if c.pods == blockedByPDB && (reason.Who != "StatefulSet/db" || !reason.Since.Equal(began)) {
 				t.Errorf("waiting for %s since %s, want the pod's owner since %s", reason.Who, reason.Since, began)
 			}
 			s.wantTerminated()
@@ -276,9 +276,7 @@ func TestWaitForAnotherZoneReportsProgressAndDeadline(t *testing.T) {
 func TestWithoutAccessToKubernetesARollSkipsOnlyTheDrain(t *testing.T) {
 	s := newScenario(t, "2")
 	s.pods = blockedByPDB
-	for _, site := range s.zones {
-		site.drained = true // the node termination handler drains the nodes
-	}
+	s.drainsItself = true
 	for range 30 {
 		s.reconcile("2", s.configureRun, func(r *run) { r.cfg.Kubernetes = nil })
 	}

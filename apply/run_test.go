@@ -85,7 +85,7 @@ func TestRevertReturnsTheNodeToService(t *testing.T) {
 	w.reconcileUntil(t, "2", func() bool { w.changesLeft = 7; return w.zones["a"].deregistered })
 	w.changesLeft = -1
 	w.reconcileUntil(t, "1", func() bool { return w.ready() })
-	if len(w.terminated) > 0 || w.zones["a"].drained {
+	if len(w.terminated) > 0 || w.isCordoned("a") {
 		t.Errorf("terminated %v, want none, and zone a uncordoned\n%s", w.terminated, w)
 	}
 }

@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
@@ -15,6 +17,7 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/etcdclient"
 	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/sim/kubesim"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -38,40 +41,55 @@ type scenario struct {
 	endedHalts map[topology.Ref]topology.Mark
 	// adjust, if set, modifies each Run.
 	adjust func(*run)
+
+	mu       sync.Mutex // requests to Kubernetes are concurrent
+	injected kubernetesFaults
 }
 
 // faults are the faults to inject. The zero value injects none.
 type faults struct {
-	// These functions modify the responses of AWS, etcd and Kubernetes.
+	// These functions modify the responses of AWS and etcd.
 	aws       func(*actual.Resources)
 	etcd      func(*etcdclient.Report)
-	nodes     func(map[string]kube.Node)
 	snapshots func(actual.Snapshots)
 	// failingCalls names the methods that return errRefused.
 	failingCalls []string
-	// pods are the pods that remain on a node after each drain attempt.
-	pods       kube.Progress
+	kubernetesFaults
 	zoneDown   bool
 	lastLaunch actual.Launch
 	// oldInstanceState is the EC2 state of an instance that is in no group.
 	oldInstanceState string
 }
 
-var (
-	errRefused   = errors.New("access denied")
-	blockedByPDB = kube.Progress{Blocked: []kube.BlockedPod{{Pod: "shop/db-0", Owner: "StatefulSet/db", Reason: "its budget allows no eviction"}}}
+// kubernetesFaults take effect with the next request to Kubernetes.
+type kubernetesFaults struct {
+	// missingNode and silentKubelet are instance IDs.
+	missingNode, silentKubelet string
+	pods                       podFault
+}
+
+// A podFault gives each node a pod of the StatefulSet db that keeps its drain from finishing.
+type podFault int
+
+const (
+	noPods podFault = iota
+	blockedByPDB
+	slowShutdown
 )
+
+var errRefused = errors.New("access denied")
 
 // newScenario returns a cluster that runs template version 1, and whose manifests specify the given version.
 func newScenario(t *testing.T, version string) *scenario {
 	t.Helper()
 	s := &scenario{world: newWorld(t), t: t, version: version, digest: "first", bootFiles: map[string]string{}}
+	s.admit = s.admitRequest
 	t.Cleanup(func() { s.wantNoViolations(t) })
 	return s
 }
 
 func (s *scenario) configureRun(r *run) {
-	r.reader, r.cfg.Etcd, r.cfg.Kubernetes, r.calls, r.write = s, s, s, s, s.write
+	r.reader, r.cfg.Etcd, r.calls, r.write = s, s, s, s.write
 	if s.paused != "" {
 		r.Paused = condition.Of(condition.Paused, "why", s.paused)
 	}
@@ -153,7 +171,7 @@ func (s *scenario) wantTerminated(ids ...string) {
 func (s *scenario) wantInService(zones ...string) {
 	s.t.Helper()
 	for _, l := range zones {
-		if i := s.zones[l]; i.deregistered || i.drained || i.leaving != "" {
+		if i := s.zones[l]; i.deregistered || s.isCordoned(l) || i.leaving != "" {
 			s.t.Errorf("%s is not in service:\n%s", i.id, s.world)
 		}
 	}
@@ -238,12 +256,49 @@ func (s *scenario) Observe(ctx context.Context, clusters []etcdclient.Cluster) [
 	return reports
 }
 
-func (s *scenario) Nodes(ctx context.Context) (map[string]kube.Node, error) {
-	nodes, _ := s.world.Nodes(ctx)
-	if s.nodes != nil {
-		s.nodes(nodes)
+func (s *scenario) admitRequest(r *http.Request) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	if s.injected != s.kubernetesFaults {
+		s.injectKubernetesFaults()
+		s.injected = s.kubernetesFaults
 	}
-	return nodes, s.injectedError("Nodes")
+
+	if r.URL.Path == "/api/v1/nodes" {
+		return s.injectedError("Nodes")
+	}
+	return nil
+}
+
+func (s *scenario) injectKubernetesFaults() {
+	for _, zone := range s.zones {
+		zone.node.Register()
+		zone.node.SetKubelet(zone.id != s.silentKubelet)
+	}
+	s.kubernetes.DeleteNode(s.missingNode)
+
+	if s.pods == blockedByPDB {
+		s.kubernetes.ApplyBudget(kubesim.NewExhaustedBudget("shop", "db"))
+	} else {
+		s.kubernetes.DeleteBudget("shop", "db")
+	}
+
+	// Existing pods are kept, because a drain ignores those that arrive after it began.
+	if s.pods == noPods {
+		s.kubernetes.DeletePods("shop")
+	} else if s.injected.pods == noPods {
+		s.createDatabasePods()
+	}
+}
+
+func (s *scenario) createDatabasePods() {
+	for _, l := range zoneLetters {
+		pod := kubesim.NewJobPod("shop", "db", s.zones[l].id)
+		pod.OwnerReferences[0].APIVersion = "apps/v1"
+		pod.OwnerReferences[0].Kind = "StatefulSet"
+		s.kubernetes.CreatePod(pod)
+	}
 }
 
 func (s *scenario) Snapshots(ctx context.Context) (actual.Snapshots, error) {
@@ -252,11 +307,6 @@ func (s *scenario) Snapshots(ctx context.Context) (actual.Snapshots, error) {
 		s.snapshots(all)
 	}
 	return all, s.injectedError("Backups")
-}
-
-func (s *scenario) DrainNode(ctx context.Context, group topology.Ref, n kube.Node) (kube.Progress, error) {
-	_, err := s.world.DrainNode(ctx, group, n)
-	return s.pods, errors.Join(err, s.injectedError("Drain"))
 }
 
 func (s *scenario) TransferLeadership(ctx context.Context, c etcdclient.Cluster, member string, attempt int) error {

@@ -5,10 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net/http"
 	"net/netip"
 	"slices"
 	"testing"
 	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply/action"
@@ -19,15 +23,24 @@ import (
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/etcdclient"
 	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/sim/awssim"
+	"github.com/quorate/quorate/sim/kubesim"
 	"github.com/quorate/quorate/topology"
 )
 
-// A world is an in-memory cluster with three control-plane nodes. It fakes AWS, etcd and Kubernetes, and records the safety
+// A world is an in-memory cluster with three control-plane nodes. It fakes AWS and etcd, and records the safety
 // invariants that each termination violates. Its clock advances between reconciles.
 type world struct {
 	// The methods that the control plane does not use are missing.
-	Kubernetes
 	actual.Reader
+
+	// kubernetes is the fake that instances join, and client is the product's client for it.
+	kubernetes *kubesim.Cluster
+	client     kube.Cluster
+	// admit, if set, is called before each request to Kubernetes. Its error fails the request.
+	admit func(*http.Request) error
+	// drainsItself is set if the node termination handler drains the nodes.
+	drainsItself bool
 
 	want  topology.Topology
 	now   time.Time
@@ -38,7 +51,6 @@ type world struct {
 	// keepsLeading prevents the election that follows when the leader is down.
 	keepsLeading bool
 	backups      map[string]time.Time
-	crashesOn    string
 	launches     int
 	// changesLeft is how many more changes the process makes before it is killed. If negative, the process is never killed.
 	changesLeft int
@@ -62,7 +74,7 @@ type instance struct {
 	leaving, readyAfter string // tags
 	etcdVersions        string
 	transfers           string
-	drained             bool
+	node                *kubesim.Node
 }
 
 var (
@@ -80,6 +92,10 @@ func letterOf(name string) string { return name[len(name)-1:] }
 func newWorld(t *testing.T) *world {
 	t.Helper()
 	w := &world{now: noon, zones: map[string]*zoneState{}, goodVersions: map[string]bool{"1": true, "2": true}, leader: "c", backups: map[string]time.Time{}, changesLeft: -1}
+	clock := func() time.Time { return w.now }
+	w.kubernetes = kubesim.New(kubesim.Config{Now: clock, PodShutdown: 24 * time.Hour, NoCoreDNS: true}) // no test outlasts an evicted pod
+	w.client = kube.New(kubesim.NewClientset(http.HandlerFunc(w.serveKubernetes)), clock)
+
 	var resources []topology.Resource
 	for _, l := range zoneLetters {
 		w.zones[l] = &zoneState{pinned: "1", marks: topology.Tags{}}
@@ -101,7 +117,17 @@ func newWorld(t *testing.T) *world {
 func (w *world) launch(letter string) {
 	w.launches++
 	s := w.zones[letter]
+	w.kubernetes.DeleteNode(s.id)
 	s.instance = instance{id: fmt.Sprintf("i-%d%s", w.launches, letter), version: s.pinned, launched: w.now}
+
+	isUp := func() bool { return w.isUp(letter) }
+	s.node = w.kubernetes.AddNode(kubesim.Machine{
+		Host:        awssim.Guest{InstanceID: s.id, InstanceType: "t3.medium", Zone: "1" + letter},
+		Config:      kubesim.NewNodeConfig(kubesim.RoleControlPlane, "1.34.2"),
+		KubeletUp:   isUp,
+		APIServerUp: isUp,
+	})
+	s.node.Register()
 }
 
 func (w *world) isUp(letter string) bool {
@@ -125,7 +151,7 @@ func (w *world) checkTermination(letter string) {
 		require(other == letter || w.isUp(other) && !w.zones[other].deregistered, "while "+other+" is away")
 	}
 	require(w.zones[letter].deregistered || !w.isUp(letter), "while clients are sent to it")
-	require(w.zones[letter].drained || !w.isUp(letter), "with its pods")
+	require(w.kubernetes.IsDrained(w.zones[letter].id) || w.drainsItself || !w.isUp(letter), "with its pods")
 	require(w.leader != letter, "and leads")
 	for _, etcd := range []string{"events", "main"} {
 		age := w.now.Sub(w.backups[etcd])
@@ -142,7 +168,7 @@ func (w *world) newRun(version string, change ...func(*run)) *run {
 		}
 	}
 	r := &run{reader: w, calls: w, write: w.write}
-	r.cfg = Config{Cluster: "c.example.com", Etcd: w, Kubernetes: w, Now: func() time.Time { return w.now }, CheckPause: NeverPaused}
+	r.cfg = Config{Cluster: "c.example.com", Etcd: w, Kubernetes: w.client, Now: func() time.Time { return w.now }, CheckPause: NeverPaused}
 	r.Cluster = input.Cluster{Mode: input.ModeApply, Target: input.Target{Want: w.want}, Digest: "d"}
 	r.State = actual.State{Topology: w.want, Facts: actual.Facts{Marks: map[topology.Ref]topology.Tags{}}}
 	for _, l := range zoneLetters {
@@ -215,16 +241,19 @@ func (w *world) Observe(_ context.Context, clusters []etcdclient.Cluster) []etcd
 	return reports
 }
 
-func (w *world) Nodes(context.Context) (map[string]kube.Node, error) {
-	nodes := map[string]kube.Node{}
-	for _, l := range zoneLetters {
-		nodes[w.zones[l].id] = kube.Node{Name: "node-" + l, Instance: w.zones[l].id, Ready: w.isUp(l)}
+// serveKubernetes answers whichever nodes are down, so that tests can combine an outage of the API with any other fault.
+func (w *world) serveKubernetes(response http.ResponseWriter, r *http.Request) {
+	if w.admit != nil {
+		if err := w.admit(r); err != nil {
+			kubesim.WriteError(response, apierrors.NewServiceUnavailable(err.Error()))
+			return
+		}
 	}
-	return nodes, nil
+	w.zones["a"].node.ServeHTTP(response, r)
 }
 
-func (w *world) Readiness(_ context.Context, node string) kube.Readiness {
-	return kube.Readiness{Known: true, Ready: w.isUp(letterOf(node))}
+func (w *world) isCordoned(letter string) bool {
+	return slices.ContainsFunc(w.kubernetes.Nodes(), func(n corev1.Node) bool { return n.Name == w.zones[letter].id && n.Spec.Unschedulable })
 }
 
 var errKilled = errors.New("the process was killed")
@@ -242,16 +271,29 @@ func (w *world) mutate(change func()) error {
 	return nil
 }
 
-func (w *world) DrainNode(_ context.Context, _ topology.Ref, node kube.Node) (kube.Progress, error) {
-	return kube.Progress{}, w.mutate(func() { w.zones[letterOf(node.Name)].drained = true })
+// mutateKubernetes counts a call of the client as one change, however many requests it sends.
+func (w *world) mutateKubernetes(call func() error) error {
+	var callErr error
+	if err := w.mutate(func() { callErr = call() }); err != nil {
+		return err
+	}
+	return callErr
+}
+
+func (w *world) DrainNode(ctx context.Context, _ topology.Ref, node kube.Node) (progress kube.Progress, err error) {
+	err = w.mutateKubernetes(func() (err error) {
+		progress, err = w.client.Drain(ctx, node, kube.DrainOptions{})
+		return err
+	})
+	return progress, err
 }
 
 func (w *world) PostponeDrain(ctx context.Context, node kube.Node) error {
-	return w.Uncordon(ctx, node)
+	return w.mutateKubernetes(func() error { return w.client.PostponeDrain(ctx, node) })
 }
 
-func (w *world) Uncordon(_ context.Context, node kube.Node) error {
-	return w.mutate(func() { w.zones[letterOf(node.Name)].drained = false })
+func (w *world) Uncordon(ctx context.Context, node kube.Node) error {
+	return w.mutateKubernetes(func() error { return w.client.Uncordon(ctx, node) })
 }
 
 func (w *world) TransferLeadership(_ context.Context, _ etcdclient.Cluster, member string, _ int) error {
@@ -322,12 +364,24 @@ type run struct {
 	plan   *planRun
 }
 
+// withoutWorkloads skips the lists that only the validation of a rollout reads. They would take a third of the tests' time.
+type withoutWorkloads struct{ Kubernetes }
+
+func (withoutWorkloads) Pods(context.Context, string) ([]kube.Pod, error) { return nil, nil }
+
+func (withoutWorkloads) CriticalWorkloads(context.Context, string) ([]kube.Workload, error) {
+	return nil, nil
+}
+
 // start observes the world, the first time that it is called.
 func (r *run) start() *planRun {
 	if r.plan != nil {
 		return r.plan
 	}
 	observer := actual.Observer{Cluster: r.cfg.Cluster, AWS: r.reader, Etcd: r.cfg.Etcd, Kubernetes: r.cfg.Kubernetes, Now: r.cfg.Now}
+	if r.record == nil && r.cfg.Kubernetes != nil {
+		observer.Kubernetes = withoutWorkloads{r.cfg.Kubernetes}
+	}
 	r.Cluster = r.WithObservation(observer.Observe(context.Background(), actual.Request{State: r.State, Want: r.Want, Groups: true, Recent: r.recent}))
 	if r.record != nil {
 		r.Rollout = rollout.Track(r.Cluster, rollout.Checks{}, *r.record)
@@ -404,22 +458,3 @@ func (w *world) StatusCheck(_ context.Context, id string) actual.StatusCheck {
 }
 
 func (w *world) IsImageGone(context.Context, string) bool { return false }
-
-// Pods returns the static pods. They crash on the instance w.crashesOn.
-func (w *world) Pods(context.Context, string) (pods []kube.Pod, _ error) {
-	for _, l := range zoneLetters {
-		for _, component := range kube.ControlPlaneComponents {
-			pod := kube.Pod{Name: "kube-system/" + component, Node: "node-" + l, Component: component, PerNode: true, Critical: true}
-			if w.zones[l].id == w.crashesOn {
-				pod.Problem = "crashes"
-			}
-			pods = append(pods, pod)
-		}
-	}
-	return pods, nil
-}
-
-func (w *world) CriticalWorkloads(context.Context, string) ([]kube.Workload, error) { return nil, nil }
-
-// Replicas lists no controller, so each workload wants the pods that it has.
-func (w *world) Replicas(context.Context) (map[string]int, error) { return nil, nil }

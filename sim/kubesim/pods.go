@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -174,19 +175,27 @@ func (c *Cluster) Pods(namespace string) []corev1.Pod {
 	c.lock()
 	defer c.unlock()
 
-	return c.podsIn(namespace)
+	return c.renderPods(namespace, c.registeredNodes())
 }
 
-// podsIn returns the pods of a namespace with their status: the stored ones by name, then those of each node.
-func (c *Cluster) podsIn(namespace string) []corev1.Pod {
+// renderPods returns pods of a namespace with their status: all stored ones by name, then the system pods of the given nodes.
+func (c *Cluster) renderPods(namespace string, nodes []*Node) []corev1.Pod {
+	// The static pods are in kube-system, which always has a DaemonSet.
 	sets := c.daemonSets()
-	var nodes []*Node
-	if namespace == metav1.NamespaceAll || slices.ContainsFunc(sets, func(set daemonSet) bool { return set.namespace == namespace }) {
-		nodes = c.registeredNodes() // kube-system, where the static pods are, always has a DaemonSet
+	hasSystemPods := slices.ContainsFunc(sets, func(set daemonSet) bool { return set.namespace == namespace })
+	if namespace != metav1.NamespaceAll && !hasSystemPods {
+		nodes = nil
 	}
 
-	// Growing the list would cost more than filling it. A node has about three static pods on average.
-	list := make([]corev1.Pod, 0, len(c.pods)+len(nodes)*(len(sets)+3))
+	// Growing the list would cost more than filling it.
+	size := len(c.pods) + len(nodes)*len(sets)
+	for _, n := range nodes {
+		if n.machine.isControlPlane() {
+			size += len(n.machine.Config.EtcdClusters) + 3 // the API server, the scheduler and the controller manager
+		}
+	}
+
+	list := make([]corev1.Pod, 0, size)
 	for _, key := range slices.Sorted(maps.Keys(c.pods)) {
 		list = append(list, c.renderPod(c.pods[key]))
 	}
@@ -199,14 +208,20 @@ func (c *Cluster) podsIn(namespace string) []corev1.Pod {
 func keyOf(object metav1.Object) string { return object.GetNamespace() + "/" + object.GetName() }
 
 func (c *Cluster) listPods(r request) (runtime.Object, *apierrors.StatusError) {
+	// A drain asks for one node, so the pods of the others need not be rendered.
+	nodes := c.registeredNodes()
+	if name, found := strings.CutPrefix(r.FormValue("fieldSelector"), "spec.nodeName="); found && c.objects[name] != nil {
+		nodes = []*Node{c.nodes[name]}
+	}
+
 	return &corev1.PodList{
 		TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "PodList"},
-		Items:    filter(c.podsIn(r.namespace()), r.selector()),
+		Items:    filter(c.renderPods(r.namespace(), nodes), r.selector()),
 	}, nil
 }
 
 func (c *Cluster) getPod(r request) (runtime.Object, *apierrors.StatusError) {
-	for _, pod := range c.podsIn(r.namespace()) {
+	for _, pod := range c.renderPods(r.namespace(), c.registeredNodes()) {
 		if pod.Name == r.name() {
 			return new(pod), nil
 		}
