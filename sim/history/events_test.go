@@ -35,7 +35,7 @@ type event struct {
 
 // The values that name groups; see [selects].
 var (
-	anyGroups    = []string{"nodes", "nodes", "workers", "workers", "cp-a", "cp-b", "cp", "all"}
+	anyGroups    = []string{"nodes", "nodes", "workers", "workers", "workers", "cp-a", "cp-b", "cp", "all"}
 	workerGroups = []string{"nodes", "nodes", "db", "batch"}
 	oneGroup     = []string{"nodes", "nodes", "db", "cp-a", "cp-b", "cp-c"}
 )

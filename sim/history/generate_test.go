@@ -69,7 +69,8 @@ func drawKinds(random *rand.Rand) (openers, kinds []event) {
 // drawWord draws a value for the event, other than a group that the cluster lacks.
 func (h history) drawWord(random *rand.Rand, e event) string {
 	values := slices.DeleteFunc(slices.Clone(e.values), func(value string) bool {
-		return (value == "db" || value == "batch") && !h.has(value)
+		_, exists := h.firstSpec().Groups[value]
+		return (value == "db" || value == "batch") && !exists
 	})
 	if len(values) == 0 {
 		return e.name

@@ -47,6 +47,9 @@ func TestMain(m *testing.M) {
 // fails reports whether a finding fails a test. The others are only listed.
 func fails(f finding) bool { return f.class != liveness }
 
+// isUnsafe reports whether a finding ends its history, because all that follows may only be its consequence.
+func isUnsafe(f finding) bool { return f.class == safety }
+
 // TestHistories plays the seeds, or the line of -history. It is also the benchmark, because synctest needs a [testing.T].
 func TestHistories(t *testing.T) {
 	if *replay != "" {
@@ -83,7 +86,7 @@ func TestHistories(t *testing.T) {
 // judge plays a history, and prints each finding at once with the line that replays it.
 func judge(t *testing.T, name string, h history) outcome {
 	t.Helper()
-	result := play(t, h, fails)
+	result := play(t, h, isUnsafe)
 
 	for _, f := range result.findings {
 		line := h
@@ -114,7 +117,7 @@ func saveTrace(t *testing.T, name string, h history, result outcome) {
 
 func breaks(t *testing.T, h history, rule string) bool {
 	t.Helper()
-	result := play(t, h, func(f finding) bool { return f.rule == rule || fails(f) })
+	result := play(t, h, func(f finding) bool { return f.rule == rule || isUnsafe(f) })
 	return isBroken(result.findings, rule)
 }
 

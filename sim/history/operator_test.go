@@ -17,6 +17,7 @@ import (
 	"github.com/go-git/go-git/v5/plumbing"
 	"github.com/go-git/go-git/v5/plumbing/object"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/sim/awssim"
 )
@@ -198,6 +199,21 @@ func (o *operator) confirm(actions ...string) {
 			o.acceptsOutage = true
 		}
 		return
+	}
+}
+
+// followRunbook does what docs/how-to/on-call.md says for the status, unless that gives up data or pods.
+func (o *operator) followRunbook() {
+	o.confirm("retry", "drift", "replace", "restore", "overwrite")
+
+	w := o.world
+	terminateFor := []condition.Code{condition.WorkerDown, condition.NoWorkerReady, condition.NodeInDoubt}
+	for _, c := range slices.Concat(w.service.status.Conditions, w.service.status.Health.Findings) {
+		hung := find(w.instances, func(i *instance) bool { return i.isOff && i.stays() && strings.Contains(c.Cause(), i.ID) })
+		if hung != nil && slices.Contains(terminateFor, c.Code) {
+			w.logf("the operator follows the remedy of %s", c.Code)
+			w.terminate(hung)
+		}
 	}
 }
 

@@ -29,15 +29,21 @@ type trait struct {
 }
 
 var traits = []trait{
-	{name: "db", percent: 40, edit: func(s *spec) { s.Groups["db"] = newGroupSpec(1, 2) }},
+	{name: "db", percent: 25, edit: func(s *spec) { s.Groups["db"] = newGroupSpec(1, 2) }},
 	{name: "batch", percent: 25, edit: func(s *spec) { s.Groups["batch"] = newGroupSpec(0, 3) }},
-	{name: "held-db", percent: 35, edit: func(s *spec) { s.edit("db", func(g *groupSpec) { g.Held = true }) }},
+	{name: "held-db", percent: 25, edit: addHeldGroup},
 	{name: "no-surge", percent: 20, edit: func(s *spec) { s.Surge, s.Unavailable = 0, 1 }},
 	{name: "fast-roll", percent: 15, edit: func(s *spec) { s.Surge, s.Unavailable = 2, 1 }},
 	{name: "parallel-groups", percent: 15, edit: func(s *spec) { s.Annotations["parallel-groups"] = "2" }},
 	{name: "drift-report", percent: 20, edit: func(s *spec) { s.Annotations["drift"] = "report" }},
 	{name: "budget", percent: 40},     // see [kubernetes.hasBudget]
-	{name: "autoscaler", percent: 40}, // has added two workers; see also [world.removeIfUnregistered]
+	{name: "autoscaler", percent: 50}, // has added two workers; see also [world.removeIfUnregistered]
+}
+
+func addHeldGroup(s *spec) {
+	g := newGroupSpec(1, 2)
+	g.Held = true
+	s.Groups["db"] = g
 }
 
 // firstSpec returns the spec of the cluster with the history's traits.
@@ -210,8 +216,7 @@ const (
 	restLimit = 4 * time.Hour
 )
 
-// comeToRest ends the faults and reverts the bad commits. The operator then confirms what the status asks for, unless it
-// gives up data or pods.
+// comeToRest ends the faults and reverts the bad commits. The operator then does what the status says.
 func (p player) comeToRest() {
 	if p.isOver() {
 		return
@@ -234,7 +239,7 @@ func (p player) comeToRest() {
 			if why != "" && isStuck {
 				p.checker.report(restRule, fmt.Sprintf("%s [%s]", why, p.service.status.MainCondition().Code))
 			}
-			p.operator.confirm("retry", "drift", "replace", "restore", "overwrite")
+			p.operator.followRunbook()
 		})
 	}
 }

@@ -405,9 +405,10 @@ func withholdsCapacity(w *world, g *group) string {
 	return fmt.Sprintf("%s has not been raised to its minSize of %d", g.name, want)
 }
 
+// staysBroken is about the control plane. A worker that hangs after it has joined is left to the operator.
 func staysBroken(w *world, i *instance) string {
 	hasWayBack := w.operator.isGood(i.group.Launches) && w.faults.noCapacity == ""
-	if !i.isOff || !i.stays() || !hasWayBack || !w.isAPIUp() || !w.mayAct() {
+	if !i.isControlPlane() || !i.isOff || !i.stays() || !hasWayBack || !w.isAPIUp() || !w.mayAct() {
 		return ""
 	}
 	return i.name + " hangs, and is not replaced"

@@ -43,7 +43,7 @@ type world struct {
 	hasFaults bool
 
 	began time.Time
-	// progressAt is when a node last began to work or was taken out, a pod was evicted, or a template or Git changed.
+	// progressAt is when a node last joined or was terminated by Quorate, a pod was evicted, or a template or Git changed.
 	progressAt time.Time
 	// damagedAt is when a fault last kept an instance from working.
 	damagedAt time.Time
