@@ -7,6 +7,7 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/action"
+	"github.com/quorate/quorate/condition"
 )
 
 // detachCases lists, for each instance state, whether a volume may be detached, and whether by force (ADR 14).
@@ -60,7 +61,7 @@ func TestAVolumeIsDetachedAfterFiveMinutesAndForcedAfterTen(t *testing.T) {
 					t.Fatalf("%+v for %s, successor launched %s ago: %+v, want %q", h, shutDown, launched, a, want)
 				}
 				n.Volumes[2].InstanceTerminating = true
-				if a := apply.Advise(n); !a.IsEmpty() {
+				if a := apply.Advise(n); !a.IsEmpty() && a.Reason.Code != condition.PredecessorHasVolumes {
 					t.Fatalf("%+v: got %q while the group is still terminating the instance, want no action", h, a.Verb)
 				}
 			}

@@ -178,6 +178,13 @@ func TestAssess(t *testing.T) {
 	}
 	noInstances := func(o *evidence) { o.Instances = nil }
 	noControlPlane := func(o *evidence) { o.ControlPlane, o.Groups = nil, nil }
+	leaving := func(o *evidence) { o.ControlPlane[0].Leaving = noon }
+	deadlineIn := func(d time.Duration) change { return func(o *evidence) { o.Intent.Deadline = o.At.Add(d) } }
+	booting := func(o *evidence) {
+		notReady("w1")(o)
+		o.Instances[3].Launched = o.At
+	}
+	joined := func(o *evidence) { o.Instances[4].Launched = o.At }
 	allYoung := justLaunched(0, 1, 2, 3, 4)
 	for name, c := range map[string]struct {
 		steps []step // each step is one observation
@@ -200,6 +207,13 @@ func TestAssess(t *testing.T) {
 		"it stays planned when the plan is done": {[]step{{rolling, terminate(0)}, {terminate(0), after(time.Minute)}}, "Healthy 1 pending"},
 		"it takes too long":                      {[]step{{rolling, terminate(0)}, {rolling, terminate(0), after(31 * time.Minute)}}, "Degraded ControlPlaneNodeDown"},
 		"its instance never becomes ready":       {[]step{{rolling, justLaunched(0), notReady("a"), after(15 * time.Minute)}}, "Degraded ControlPlaneNodeDown"},
+		"another zone fails in a rollout":        {[]step{{rollingOnly(2), terminate(0)}}, "Degraded ControlPlaneNodeDown"},
+		"another group is short in a rollout":    {[]step{{}, {rollingOnly(2), keepWorkers(1)}}, "Degraded WorkersMissing"},
+		"a young instance after the deadline":    {[]step{{rolling, justLaunched(0), notReady("a"), deadlineIn(-time.Minute)}}, "Degraded ControlPlaneNodeDown"},
+		"a slow drain makes progress":            {[]step{{rolling, leaving, after(time.Hour), deadlineIn(time.Minute)}}, "Healthy 1 pending"},
+		"a node stays out of service":            {[]step{{rolling, leaving, after(time.Hour), deadlineIn(-time.Minute)}}, "Degraded ControlPlaneNodeDown"},
+		"a worker is recycled again and again":   {[]step{{booting}, {after(20 * time.Minute), booting}}, "Degraded WorkerDown 1 pending"},
+		"a group keeps growing":                  {[]step{{booting}, {after(20 * time.Minute), booting, joined}}, "Healthy 1 pending"},
 		"a rollout begins after a failure":       {[]step{{terminate(0)}, {rolling, terminate(0)}}, "Degraded ControlPlaneNodeDown"},
 		"a second member fails in a rollout":     {[]step{{allYoung}, {allYoung, rolling, terminate(0, 1)}}, "Down QuorumLost 2 pending"},
 

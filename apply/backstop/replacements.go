@@ -128,16 +128,20 @@ func (r Record) findRepeatedReplacement(in input.Cluster, change diff.Change) (S
 // limitRollback returns why a halted group's rollback may replace no more instances: it would replace one that it has launched.
 func (r Record) limitRollback(in input.Cluster, group topology.AutoScalingGroup) condition.Condition {
 	trial, found := r.Trials[group.Ref()]
-	if !found || !trial.Since.IsZero() {
+	if !found {
 		return condition.Condition{}
 	}
 
-	for _, instance := range topology.ActiveInstances(group.Ref(), in.Instances) {
-		if instance.Template != group.Template && instance.Launched.After(trial.PinnedAt) {
-			return condition.Of(condition.RollbackNotEffective, "group", group.Ref(), "name", group.Name, "instance", instance.ID).WithSince(instance.Launched)
-		}
+	launchedSince := slices.DeleteFunc(topology.ActiveInstances(group.Ref(), in.Instances), func(instance topology.Instance) bool {
+		return instance.Launched.Before(trial.PinnedAt)
+	})
+	isRolledBack := func(instance topology.Instance) bool { return instance.Template == group.Template }
+	if len(launchedSince) == 0 || slices.ContainsFunc(launchedSince, isRolledBack) {
+		return condition.Condition{}
 	}
-	return condition.Condition{}
+
+	repeat := launchedSince[0]
+	return condition.Of(condition.RollbackNotEffective, "group", group.Ref(), "name", group.Name, "instance", repeat.ID).WithSince(repeat.Launched)
 }
 
 // SpendCanary records that a working node is taken out of a group that has no working new node. Save the record before the drain.

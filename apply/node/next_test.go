@@ -96,3 +96,31 @@ func TestReplacementNext(t *testing.T) {
 func drainingReason(left string) condition.Condition {
 	return condition.Of(condition.InstanceDraining, "instance", "i-a", "zone", "1a", "left", left)
 }
+
+func TestAStalledReplacementGivesTheNodeBack(t *testing.T) {
+	stuck := func(r *Replacement) { r.Node.RemainingPods = drainingReason("pod a/b") }
+	registered := func(r *Replacement) { r.Balancers[0].State = health.Registered }
+	undrained := func(r *Replacement) { r.Node.Drained = false }
+	gateClosed := func(r *Replacement) { r.GateOpen = false }
+
+	for name, tc := range map[string]struct {
+		facts []func(*Replacement)
+		want  Verb
+	}{
+		"the gate stays closed":         {[]func(*Replacement){gateClosed}, Release},
+		"the drain is stuck":            {[]func(*Replacement){stuck}, Register},
+		"it is still tried":             {[]func(*Replacement){registered, undrained}, Drain},
+		"the instance stays registered": {[]func(*Replacement){registered, stuck}, ""},
+		"the drain has ended":           {[]func(*Replacement){registered}, Deregister},
+	} {
+		r := outOfService()
+		r.Stalled = true
+		for _, set := range tc.facts {
+			set(&r)
+		}
+
+		if got := r.Next().Verb; got != tc.want {
+			t.Errorf("%s: got %q, want %q", name, got, tc.want)
+		}
+	}
+}

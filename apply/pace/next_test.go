@@ -79,7 +79,7 @@ func TestNextChoosesTheInstanceToReplace(t *testing.T) {
 		"a group that is scaled to nothing has no old": {0, "", surge, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if d := cmp.Diff(c.want, formatDecision(Next(Group{c.desired, parseInstances(c.instances), c.settings}))); d != "" {
+			if d := cmp.Diff(c.want, formatDecision(Next(Group{Desired: c.desired, Instances: parseInstances(c.instances), Settings: c.settings}))); d != "" {
 				t.Error(d)
 			}
 		})
@@ -95,7 +95,7 @@ func TestNoDecisionExceedsMaxSurgeOrMaxUnavailable(t *testing.T) {
 	build = func(words []string) {
 		for desired := range 4 {
 			for pace := range 9 {
-				g := Group{desired, parseInstances(strings.Join(words, " ")), topology.RollingUpdate{MaxSurge: topology.Count{N: pace / 3}, MaxUnavailable: topology.Count{N: pace % 3}}}
+				g := Group{Desired: desired, Instances: parseInstances(strings.Join(words, " ")), Settings: topology.RollingUpdate{MaxSurge: topology.Count{N: pace / 3}, MaxUnavailable: topology.Count{N: pace % 3}}}
 				groups++
 				if violation := checkDecision(g, Next(g)); violation != "" {
 					t.Fatalf("desired %d, maxSurge %d, maxUnavailable %d, instances %v: decision %s violates an invariant: %s", desired, pace/3, pace%3, words, formatDecision(Next(g)), violation)
@@ -283,3 +283,17 @@ func TestRetireRespectsRollingUpdateSettings(t *testing.T) {
 
 // done reports whether the decision has no action and no reason to wait.
 func (d Decision) done() bool { return len(d.Actions) == 0 && d.Wait.Code == "" }
+
+func TestAGroupGivesUpOneInstanceForACanary(t *testing.T) {
+	for name, tc := range map[string]struct{ instances, want string }{
+		"a surge costs no instance":  {"ao bo", "detach 1"},
+		"there is no third attempt":  {"ao bo cod", "wait: the new instances were removed"},
+		"a broken one costs nothing": {"ao bo- cod", "replace 1"},
+		"a new one has become ready": {"ao bn", "replace 0"},
+	} {
+		got := formatDecision(Next(Group{Desired: 2, Instances: parseInstances(tc.instances), CanarySpent: true}))
+		if !strings.HasPrefix(got, tc.want) {
+			t.Errorf("%s: got %q, want %q", name, got, tc.want)
+		}
+	}
+}
