@@ -69,12 +69,12 @@ var events = []event{
 	{name: "hold", values: workerGroups, weight: 2, endedBy: "release", play: editGroups(func(g *groupSpec) { g.Held = true })},
 	{name: "release", play: editSpec(release)},
 	{name: "retry", weight: 1, play: func(w *world, _ string) { w.operator.confirm("retry") }},
-	{name: "restore", weight: 1, opens: true, isFault: true, play: requestRestore},
+	{name: "restore", weight: 2, opens: true, isFault: true, play: requestRestore},
 
 	// Others who change the cluster.
 	{name: "scale-out", values: workerGroups, weight: 2, play: (*world).scaleOut},
 	{name: "scale-in", values: workerGroups, weight: 1, play: scaleInIdleNode},
-	{name: "kops", values: []string{"update", "edit"}, weight: 2, isFault: true, play: runKops},
+	{name: "kops", values: []string{"update", "edit"}, weight: 3, isFault: true, play: runKops},
 	{name: "edit-size", weight: 1, isFault: true, play: editSize},
 	{name: "open-ssh", weight: 1, isFault: true, play: openSSH},
 	{name: "block-drains", weight: 1, isFault: true, endedBy: "heal", play: func(w *world, _ string) { w.kube.setBudget(0) }},

@@ -103,7 +103,6 @@ func (o *operator) push(s spec) {
 		}
 	}
 	o.commits = append(o.commits, commit{spec: s, hash: hash.String(), at: time.Now()})
-	o.world.progressAt = time.Now()
 }
 
 // asksAnew reports whether a commit begins a new [change] of a group.
@@ -182,15 +181,21 @@ func (o *operator) confirm(actions ...string) {
 		return
 	}
 
+	var text string
 	for _, c := range slices.Concat(shown.Conditions, shown.Health.Findings) {
-		offer := offeredConfirmation.FindStringSubmatch(c.Cause() + " " + c.Remedy())
-		if offer == nil || !slices.Contains(actions, offer[2]) || strings.Contains(o.head().Annotations["confirm"], offer[1]) {
+		text += fmt.Sprintln(c, c.Remedy())
+	}
+
+	for _, offer := range offeredConfirmation.FindAllStringSubmatch(text, -1) {
+		ids, action := offer[1], offer[2]
+		isUsed := slices.ContainsFunc(o.commits, func(c commit) bool { return c.Annotations["confirm"] == ids })
+		if isUsed || !slices.Contains(actions, action) {
 			continue
 		}
 
-		o.world.logf("the operator confirms %s", offer[1])
-		o.commit(func(s *spec) { s.Annotations["confirm"] = offer[1] })
-		switch offer[2] {
+		o.world.logf("the operator confirms %s", ids)
+		o.commit(func(s *spec) { s.Annotations["confirm"] = ids })
+		switch action {
 		case "restore", "overwrite":
 			o.restores++
 			o.restoredFrom = o.world.etcd[0].id

@@ -233,7 +233,7 @@ func (p player) comeToRest() {
 		p.playMinute()
 		p.act(func() {
 			why := unrest(p.world)
-			isStuck := time.Since(latest(began, p.progressAt)) > stallLimit || time.Since(began) > restLimit
+			isStuck := time.Since(latest(began, p.changedAt())) > stallLimit || time.Since(began) > restLimit
 			isDone = why == "" || isStuck
 
 			if why != "" && isStuck {

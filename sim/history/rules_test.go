@@ -58,6 +58,7 @@ var rules = []rule{
 	{name: "notify-ssh", class: truth, cluster: omitsSSHNotice, within: driftInterval + slack},
 	{name: "false-alarm", class: truth, cluster: raisesFalseAlarm},
 
+	{name: "stall", class: liveness, cluster: stallsWithoutFault, within: progressDeadline - reactionTime},
 	{name: "capacity", class: liveness, group: withholdsCapacity, within: slack},
 	{name: "repair", class: liveness, instance: staysBroken, within: 2*readyWithin + driftInterval},
 	{name: "fix", class: liveness, group: withholdsFix, within: progressDeadline + slack},
@@ -225,7 +226,7 @@ func staysOutOfService(w *world, g *group) string {
 	if what == "" || !w.isAPIUp() {
 		return ""
 	}
-	return fmt.Sprintf("%s, and nothing has moved since %s", what, w.format(w.progressAt))
+	return fmt.Sprintf("%s, and nothing has moved since %s", what, w.format(w.changedAt()))
 }
 
 // outOfService names something of the group that could serve, and that Quorate keeps from it.
@@ -331,7 +332,7 @@ func stallsInSilence(w *world) string {
 	if w.service.status.Sync != status.Progressing {
 		return ""
 	}
-	return "the cluster is Progressing, and nothing has moved since " + w.format(w.progressAt)
+	return "the cluster is Progressing, and nothing has moved since " + w.format(w.changedAt())
 }
 
 var (
@@ -379,13 +380,16 @@ func omitsSSHNotice(w *world) string {
 	return "SSH is open to the internet, and nobody was notified"
 }
 
+// raisesFalseAlarm leaves the true report of a stall to [stallsWithoutFault].
 func raisesFalseAlarm(w *world) string {
 	if w.hasFaults {
 		return ""
 	}
 
 	for _, n := range w.service.notices {
-		if slices.Contains(healthAlarms, n.Kind) || slices.Contains(syncAlarms, n.Kind) {
+		isAlarm := slices.Contains(healthAlarms, n.Kind) || slices.Contains(syncAlarms, n.Kind)
+		isTrueStall := n.Code == "ProgressDeadlineExceeded" && n.quietFor >= progressDeadline
+		if isAlarm && !isTrueStall {
 			return fmt.Sprintf("nothing is at fault, and the operator was notified: %s [%s]", n.Kind, n.Code)
 		}
 	}
@@ -396,6 +400,13 @@ func raisesFalseAlarm(w *world) string {
 
 // mayAct reports whether Quorate can read the head of Git, and that has no pause.
 func (w *world) mayAct() bool { return w.faults.gitDownAt.IsZero() && !w.operator.head().isPaused() }
+
+func stallsWithoutFault(w *world) string {
+	if w.hasFaults || w.operator.head().isStopped() || w.difference() == "" {
+		return ""
+	}
+	return fmt.Sprintf("%s, nothing is at fault, and nothing has moved since %s", w.difference(), w.format(w.progressAt))
+}
 
 func withholdsCapacity(w *world, g *group) string {
 	want := w.operator.head().Groups[g.name].Min

@@ -52,6 +52,8 @@ type service struct {
 type notice struct {
 	notify.Notice
 	at time.Time
+	// quietFor is how long nothing had moved in the world by then.
+	quietFor time.Duration
 }
 
 // A process is one run of the service.
@@ -186,7 +188,7 @@ func (p pager) Send(_ context.Context, n notify.Notice) error {
 	}
 
 	w.logf("notification: %s [%s] %.200s", n.Kind, n.Code, n.Sentence)
-	w.service.notices = append(w.service.notices, notice{n, time.Now()})
+	w.service.notices = append(w.service.notices, notice{Notice: n, at: time.Now(), quietFor: time.Since(w.progressAt)})
 	w.checker.reached["notification "+string(n.Kind)]++
 	return nil
 }

@@ -43,7 +43,7 @@ type world struct {
 	hasFaults bool
 
 	began time.Time
-	// progressAt is when a node last joined or was terminated by Quorate, a pod was evicted, or a template or Git changed.
+	// progressAt is when a node last joined or was terminated by Quorate, a pod was evicted, or a group switched templates.
 	progressAt time.Time
 	// damagedAt is when a fault last kept an instance from working.
 	damagedAt time.Time
@@ -180,6 +180,9 @@ func (w *world) recordTimes() {
 		w.damagedAt = time.Now()
 	}
 }
+
+// changedAt is the time of the last progress or commit. A commit may start the deadlines again.
+func (w *world) changedAt() time.Time { return latest(w.progressAt, w.operator.head().at) }
 
 // act runs f with the lock.
 func (w *world) act(f func()) {
