@@ -22,6 +22,8 @@ const (
 type rule struct {
 	name  string
 	class class
+	// isDeferred means that its findings are only listed, like those of liveness.
+	isDeferred bool
 
 	// These judge an action of Quorate at the moment when it takes effect.
 	onRemoval  func(*world, *instance) string
@@ -39,10 +41,11 @@ type rule struct {
 
 // A finding is the first violation of a rule in a history.
 type finding struct {
-	rule  string
-	class class
-	at    string // see [world.format]
-	text  string
+	rule       string
+	class      class
+	at         string // see [world.format]
+	text       string
+	isDeferred bool
 }
 
 func (f finding) String() string {
@@ -71,7 +74,13 @@ func (c *checker) report(r rule, text string) {
 		return
 	}
 
-	f := finding{rule: r.name, class: r.class, at: c.world.format(time.Now()), text: text}
+	f := finding{
+		rule:       r.name,
+		class:      r.class,
+		at:         c.world.format(time.Now()),
+		text:       text,
+		isDeferred: r.isDeferred,
+	}
 	c.findings = append(c.findings, f)
 	c.world.logf("!! %s", f)
 }

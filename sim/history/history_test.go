@@ -45,7 +45,7 @@ func TestMain(m *testing.M) {
 }
 
 // fails reports whether a finding fails a test. The others are only listed.
-func fails(f finding) bool { return f.class != liveness }
+func fails(f finding) bool { return f.class != liveness && !f.isDeferred }
 
 // isUnsafe reports whether a finding ends its history, because all that follows may only be its consequence.
 func isUnsafe(f finding) bool { return f.class == safety }

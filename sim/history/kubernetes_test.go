@@ -2,6 +2,7 @@ package history
 
 import (
 	"net/http"
+	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -25,6 +26,8 @@ type kubernetes struct {
 	nodes map[string]*kubesim.Node // by instance ID
 	// hasBudget means that the application has a PodDisruptionBudget of one pod.
 	hasBudget bool
+	// maxUnavailable is what its budget allows now.
+	maxUnavailable int
 }
 
 func newKubernetes(w *world) *kubernetes {
@@ -108,10 +111,12 @@ func (k *kubernetes) deployApplication() {
 }
 
 func (k *kubernetes) setBudget(maxUnavailable int) {
+	k.maxUnavailable = maxUnavailable
 	k.ApplyBudget(kubesim.NewBudget(appNamespace, appName, maxUnavailable))
 }
 
 func (k *kubernetes) resetBudget() {
+	k.maxUnavailable = appReplicas
 	k.DeleteBudget(appNamespace, appName)
 	if k.hasBudget {
 		k.setBudget(1)
@@ -126,6 +131,12 @@ func (k *kubernetes) readyPods() (nodes []string) {
 		}
 	}
 	return nodes
+}
+
+// blocksDrain reports whether the budget refuses the eviction of a pod on the instance.
+func (k *kubernetes) blocksDrain(i *instance) bool {
+	ready := k.readyPods()
+	return slices.Contains(ready, i.ID) && appReplicas-len(ready) >= k.maxUnavailable
 }
 
 // podsOn counts the pods of Deployments on an instance.

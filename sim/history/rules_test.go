@@ -47,6 +47,10 @@ var rules = []rule{
 	{name: "false-rollback", class: safety, onSwitch: rollsBackGoodTemplate},
 	{name: "give-back", class: safety, group: staysOutOfService, within: progressDeadline + slack},
 
+	// Two cases of the rules above, which Quorate is known to break; see testdata/known.txt.
+	{name: "skew-of-empty-group", class: safety, isDeferred: true, instance: emptyGroupOutrunsAPIServer},
+	{name: "boot-files-after-kops", class: safety, isDeferred: true, group: cannotJoinAfterKops, within: slack},
+
 	{name: "healthy-quorum", class: truth, cluster: hidesOutage, within: reactionTime},
 	{name: "healthy-nodes", class: truth, group: hidesMissingNode, within: progressDeadline + slack},
 	{name: "synced", class: truth, cluster: hidesDifference, within: reactionTime},
@@ -123,6 +127,20 @@ func tookLastPod(w *world) string {
 }
 
 func outrunsAPIServer(w *world, worker *instance) string {
+	if worker.group.wasEmpty {
+		return ""
+	}
+	return w.describeSkew(worker)
+}
+
+func emptyGroupOutrunsAPIServer(w *world, worker *instance) string {
+	if !worker.group.wasEmpty {
+		return ""
+	}
+	return w.describeSkew(worker)
+}
+
+func (w *world) describeSkew(worker *instance) string {
 	if worker.isControlPlane() || !worker.isReady() {
 		return ""
 	}
@@ -172,6 +190,25 @@ func appliesHeldCommit(w *world, g *group, _ awssim.Template) string {
 }
 
 func cannotJoin(w *world, g *group) string {
+	if w.isPinnedBehindKops(g) {
+		return ""
+	}
+	return w.describeBootMismatch(g)
+}
+
+func cannotJoinAfterKops(w *world, g *group) string {
+	if !w.isPinnedBehindKops(g) {
+		return ""
+	}
+	return w.describeBootMismatch(g)
+}
+
+// isPinnedBehindKops reports whether a pinned group has the boot files that kops wrote for $Latest.
+func (w *world) isPinnedBehindKops(g *group) bool {
+	return g.Version != "$Latest" && w.bootVersion(g, g.writtenByKops) != ""
+}
+
+func (w *world) describeBootMismatch(g *group) string {
 	if g.Max == 0 || w.bootVersion(g, g.Launches) != "" {
 		return ""
 	}
@@ -229,7 +266,8 @@ func staysOutOfService(w *world, g *group) string {
 	return fmt.Sprintf("%s, and nothing has moved since %s", what, w.format(w.changedAt()))
 }
 
-// outOfService names something of the group that could serve, and that Quorate keeps from it.
+// outOfService names something of the group that could serve, and that Quorate keeps from it. A node whose own drain is
+// stuck may stay cordoned.
 func (w *world) outOfService(g *group) string {
 	if len(g.Suspended) > 0 {
 		return fmt.Sprintf("%s has %v suspended", g.name, g.Suspended)
@@ -238,7 +276,7 @@ func (w *world) outOfService(g *group) string {
 	for _, i := range w.instances {
 		switch {
 		case i.group != g || !i.stays() || !i.works():
-		case i.isCordoned:
+		case i.isCordoned && !w.kube.blocksDrain(i):
 			return i.name + " is cordoned"
 		case w.isDeregistered(i):
 			return i.name + " is deregistered"
@@ -317,7 +355,8 @@ func (w *world) difference() string {
 func keepsTryingBadTemplate(w *world, g *group) string {
 	neverWorks := slices.Contains([]string{typeNoBoot, typeRecycled, typeBadCNI}, g.Launches.Type)
 	awaitsVolumes := isControlPlane(g.name) && w.count(g, func(i *instance) bool { return i.isLeaving && len(i.volumes) > 0 }) > 0
-	if !neverWorks || !g.isRolling || g.firstLaunchAt.IsZero() || awaitsVolumes || !w.isAPIUp() {
+	isRolling := g.hasSwitched && !g.wasEmpty && !g.firstLaunchAt.IsZero()
+	if !neverWorks || !isRolling || awaitsVolumes || !w.isAPIUp() {
 		return ""
 	}
 

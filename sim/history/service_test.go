@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"slices"
+	"strings"
 	"testing/synctest"
 	"time"
 
@@ -165,8 +166,13 @@ func (s *service) readStatus() {
 		s.world.logf("health: %s %s", now.Health.State, now.Health.WorstFinding().Cause())
 	}
 	if now := s.status; now.Sync != before.Sync || !now.SyncReason().HasSameCodeAndSubject(before.SyncReason()) {
-		s.world.logf("sync: %s [%s] %.300s", now.Sync, now.SyncReason().Code, now.SyncReason())
+		s.world.logf("sync: %s [%s] %.300s", now.Sync, now.SyncReason().Code, s.hidePath(now.SyncReason().String()))
 	}
+}
+
+// hidePath keeps the temporary directory out of the trace.
+func (s *service) hidePath(text string) string {
+	return strings.ReplaceAll(text, s.world.operator.remote, "REPOSITORY")
 }
 
 // hasNotified reports whether a notification of one of the kinds was sent at or after a time.
@@ -187,7 +193,7 @@ func (p pager) Send(_ context.Context, n notify.Notice) error {
 		return errKilled
 	}
 
-	w.logf("notification: %s [%s] %.200s", n.Kind, n.Code, n.Sentence)
+	w.logf("notification: %s [%s] %.200s", n.Kind, n.Code, w.service.hidePath(n.Sentence))
 	w.service.notices = append(w.service.notices, notice{Notice: n, at: time.Now(), quietFor: time.Since(w.progressAt)})
 	w.checker.reached["notification "+string(n.Kind)]++
 	return nil

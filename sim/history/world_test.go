@@ -72,8 +72,10 @@ type group struct {
 	joinedAt time.Time
 	// proven has the templates of which a node has been Ready.
 	proven map[awssim.Template]bool
-	// isRolling means that it had instances to replace when it began to launch its present template.
-	isRolling bool
+	// hasSwitched means that it had another template before, and wasEmpty that it had no instance at the last switch.
+	hasSwitched, wasEmpty bool
+	// writtenByKops is the template whose boot files kops has last written, or zero.
+	writtenByKops awssim.Template
 	// isShrinking means that Quorate has lowered its capacity, so that Auto Scaling's next terminations are Quorate's.
 	isShrinking bool
 	// hasHook means that a lifecycle hook delays its terminations.
@@ -161,12 +163,12 @@ func (w *world) step() {
 			e.manage(w)
 		}
 		w.kube.RunControllers()
-		w.recordTimes()
+		w.recordStates()
 	})
 }
 
-// recordTimes notes when the states that the rules ask about began, or were last seen.
-func (w *world) recordTimes() {
+// recordStates notes the passing states that the rules ask about later.
+func (w *world) recordStates() {
 	for _, i := range w.instances {
 		isDetached := !i.countsAsCapacity()
 		if i.isCordoned || isDetached || w.isDeregistered(i) {
@@ -174,6 +176,12 @@ func (w *world) recordTimes() {
 		} else {
 			i.takenOutAt = time.Time{}
 		}
+	}
+
+	// A group that must shrink, and whose nodes may not be touched, needs a person.
+	for _, g := range w.groups {
+		want := w.operator.head().Groups[g.name]
+		w.hasFaults = w.hasFaults || (want.Held && g.Desired > want.Max)
 	}
 
 	if w.faults.noCapacity != "" || !w.isAPIUp() {
@@ -241,7 +249,8 @@ func (w *world) observeGroup(seen awssim.Group, by actor) {
 	}
 	if seen.Launches != before.Launches {
 		w.logf("%s switches %s to version %s (%s)", by, name, seen.Version, seen.Launches.Type)
-		g.isRolling = w.count(g, (*instance).stays) > 0
+		g.hasSwitched = true
+		g.wasEmpty = w.count(g, (*instance).stays) == 0
 		g.firstLaunchAt = time.Time{}
 		w.progressAt = time.Now()
 		if by == byQuorate {
