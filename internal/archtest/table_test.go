@@ -389,7 +389,7 @@ var importRules = map[string]importRule{
 	"sim/chaos": {
 		[]string{
 			"actual", "apply", "apply/quorum", "desired", "desired/kopsbin", "desired/rendering", "internal/awsapi",
-			"internal/etcdclient", "internal/kube", "sim/awssim", "sim/chaos/observer", "sim/kopsnode", "sim/simnet",
+			"internal/etcdclient", "internal/kube", "sim/awssim", "sim/chaos/observer", "sim/kopsnode", "sim/kubesim", "sim/simnet",
 			"sim/socks", "sync", "sync/access", "sync/git/gitrepo", "sync/hosts/host", "sync/reconcile",
 			"sync/reconcile/bootfiles", "sync/schedule", "topology",
 		},
@@ -424,7 +424,7 @@ var importRules = map[string]importRule{
 	},
 	"sim/fleet": {
 		[]string{
-			"desired", "desired/rendering", "sim/awssim", "sim/keyset", "sim/kopsnode", "sim/kopstest", "sim/rendertest",
+			"desired", "desired/rendering", "sim/awssim", "sim/keyset", "sim/kopsnode", "sim/kopstest", "sim/kubesim", "sim/rendertest",
 			"sim/testprocess", "sync", "sync/access", "sync/git/gitrepo", "sync/hosts/commitstatus",
 			"sync/reconcile", "sync/schedule", "topology",
 		},

@@ -12,7 +12,7 @@
 //   - AWS is sim/awssim, over plain HTTP.
 //   - kops renders only the first cluster, and its output is renamed for the others. The service keeps no rendering for each
 //     cluster, in memory, on disk or in the state store, and does not check the fields of manifests against kops's schema.
-//   - etcd members and API servers return canned responses, but through the service's own probes, with TLS. A cluster has 21
-//     small static pods, and only the workloads that its [Faults] add. All clusters share their CA keys.
+//   - etcd members return canned responses, and Kubernetes is sim/kubesim. The service reaches both with its own clients and
+//     TLS. A cluster has about 30 small system pods, and the workloads that its [Faults] add. All clusters share their CA keys.
 //   - The Git host is a bare repository on disk, so statuses are Git notes.
 package fleet

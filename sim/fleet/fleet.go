@@ -18,6 +18,7 @@ import (
 
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sim/kopstest"
+	"github.com/quorate/quorate/sim/kubesim"
 )
 
 // A Fleet is a set of healthy clusters in one simulated account, and a Git repository with their manifests.
@@ -92,6 +93,7 @@ func (template *Template) generateAt(t testing.TB, clusters int, endpoint string
 	for i := range clusters {
 		name := fmt.Sprintf("c%04d.example.com", i+1)
 		f.Names, f.clusters[name] = append(f.Names, name), f.replayCreation(name, endpoint)
+		f.clusters[name].kubernetes = kubesim.New(kubesim.Config{Now: clock.Now})
 		manifests[name] = strings.ReplaceAll(template.Manifest, templateName, name)
 	}
 	f.git = newRepository(t)
@@ -100,6 +102,9 @@ func (template *Template) generateAt(t testing.TB, clusters int, endpoint string
 
 	clock.Advance(time.Minute)
 	f.servers.awaitBoots(clusters * instancesPerCluster)
+	for _, c := range f.clusters {
+		check(t, c.listNodes()[0].kubelet.ApplyChannel())
+	}
 	clock.Advance(time.Since(clock.Now()))
 	followClock(t, clock)
 	f.Region.ResetCalls()
@@ -160,7 +165,6 @@ func (f *Fleet) replayCreation(name, endpoint string) *cluster {
 	for path, text := range objects {
 		f.api.sendObject(http.MethodPut, name, path, text)
 	}
-	c.addons = listAddons(f.t, objects["addons/bootstrap-channel.yaml"])
 	return c
 }
 

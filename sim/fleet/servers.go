@@ -21,10 +21,11 @@ import (
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/test/bufconn"
-	corev1 "k8s.io/api/core/v1"
 
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sim/keyset"
+	"github.com/quorate/quorate/sim/kopstest"
+	"github.com/quorate/quorate/sim/kubesim"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -34,9 +35,8 @@ type cluster struct {
 	// created maps an AWS action, such as CreateVpc, to the ID of the first resource that it created.
 	created map[string]string
 	// volumes are the IDs of the etcd volumes, by zone.
-	volumes map[string][]string
-	// addons are the annotations of the namespace kube-system.
-	addons      map[string]string
+	volumes     map[string][]string
+	kubernetes  *kubesim.Cluster
 	unreachable atomic.Bool
 	faults      atomic.Pointer[Faults]
 	// hidesEtcdPods omits the etcd-manager pods from pod lists, so that a client cannot use port forwarding.
@@ -52,9 +52,9 @@ type node struct {
 	cluster *cluster
 	host    awssim.Guest
 	// member is the node's member name in both etcd clusters. It is empty for a worker.
-	member string
-	object *corev1.Node // never modified in place; replaced under the cluster's lock
-	done   chan struct{}
+	member  string
+	kubelet *kubesim.Node
+	done    chan struct{}
 }
 
 func (n *node) Done() <-chan struct{} { return n.done }
@@ -64,9 +64,13 @@ func (n *node) Kill() {
 	defer n.cluster.mu.Unlock()
 	if n.cluster.nodes[n.host.InstanceID] == n {
 		delete(n.cluster.nodes, n.host.InstanceID)
+		n.kubelet.Stop()
+		n.cluster.kubernetes.DeleteNode(n.host.InstanceID)
 		close(n.done)
 	}
 }
+
+func (n *node) isUp() bool { return !n.cluster.currentFaults().isDead(n.member) }
 
 // listNodes returns copies of the nodes, sorted by instance ID.
 func (c *cluster) listNodes() (nodes []node) {
@@ -114,8 +118,15 @@ func startServers(t testing.TB, template *Template, clusters map[string]*cluster
 }
 
 // boot implements [awssim.Boot]. A node is ready as soon as its instance is running and has attached its etcd volumes.
+// It never boots if the state store does not match its user data.
 func (s *servers) boot(ctx context.Context, host awssim.Guest) (awssim.Process, error) {
+	machine, err := kubesim.Configure(host, "s3://"+kopstest.Bucket+"/"+host.Tags[topology.TagCluster])
+	if err != nil {
+		return nil, err
+	}
+
 	host.UserData = nil
+	host.Instances = nil // it would scan the whole account, so Kill deletes the Node instead
 	n := &node{cluster: s.clusters[host.Tags[topology.TagCluster]], host: host, done: make(chan struct{})}
 	if topology.RoleOf(host.Tags) == topology.ControlPlane {
 		for !n.attachVolumes() {
@@ -126,7 +137,13 @@ func (s *servers) boot(ctx context.Context, host awssim.Guest) (awssim.Process, 
 			}
 		}
 	}
-	n.object = newNodeObject(host)
+
+	machine.Host = host
+	machine.KubeletUp = n.isUp
+	machine.APIServerUp = n.isUp
+	n.kubelet = n.cluster.kubernetes.AddNode(machine)
+	n.kubelet.Register()
+
 	n.cluster.mu.Lock()
 	n.cluster.nodes[host.InstanceID] = n
 	n.cluster.mu.Unlock()

@@ -179,6 +179,7 @@ func (f *Fleet) Start(configure func(*sync.Config)) *Service {
 	cfg.Access.Environment.HTTP, cfg.Access.Environment.Dial = &http.Client{Transport: directTransport{f.Region}}, f.servers.dial
 	for _, c := range f.clusters {
 		c.hidesEtcdPods.Store(true)
+		c.updateKubernetesFaults()
 	}
 	if configure != nil {
 		configure(&cfg)
