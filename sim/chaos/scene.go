@@ -84,17 +84,13 @@ var Scenes = []Scene{
 		return t.await(ctx, "the roll is done", t.isConverged)
 	}},
 	{"a kubelet is silent while others are to go", 0, func(ctx context.Context, t *testbed) error {
-		t.mu.Lock()
-		t.unreadyZone = "us-east-1c"
-		t.mu.Unlock()
+		t.setKubelets("us-east-1c", false)
 		t.watch.SetDesiredType(machineTypes[1])
 		t.manifest = testbedManifest([]string{machineTypes[1], machineTypes[1], machineTypes[0]}, 0) // if c changed too, it would be replaced first
 		if err := t.runFor(ctx, 10*time.Minute); err != nil {
 			return err
 		}
-		t.mu.Lock()
-		t.unreadyZone = ""
-		t.mu.Unlock()
+		t.setKubelets("us-east-1c", true)
 		return t.await(ctx, "the roll is done", t.isConverged)
 	}},
 	{"only the service cannot reach a control-plane node", 0, func(ctx context.Context, t *testbed) error {

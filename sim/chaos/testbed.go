@@ -17,12 +17,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	quoratesync "github.com/quorate/quorate/sync"
-
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sim/chaos/observer"
+	"github.com/quorate/quorate/sim/kubesim"
 	"github.com/quorate/quorate/sim/simnet"
+	quoratesync "github.com/quorate/quorate/sync"
 	"github.com/quorate/quorate/sync/reconcile"
 )
 
@@ -30,16 +30,17 @@ import (
 // only map entries, and nothing changes by itself during a reconcile. A scene can therefore inject a fault at the exact moment
 // when a rule is evaluated, and never waits in real time.
 type testbed struct {
-	region   *awssim.Region
-	clock    *awssim.ManualClock
-	network  simnet.Network
-	clients  awsapi.Clients
-	kops     awsOnlyKops
-	observer *observer.Observer
-	watch    *observer.Watch
-	dir      string
-	rng      *rand.Rand
-	closers  []func()
+	region     *awssim.Region
+	clock      *awssim.ManualClock
+	network    simnet.Network
+	clients    awsapi.Clients
+	kops       awsOnlyKops
+	kubernetes *kubesim.Cluster
+	observer   *observer.Observer
+	watch      *observer.Watch
+	dir        string
+	rng        *rand.Rand
+	closers    []func()
 	// follower, if set, reconciles commits from Git instead of the manifest field.
 	follower *gitFollower
 	// session reconciles the manifest field otherwise. planning is true until the current reconcile has made its plan.
@@ -56,9 +57,7 @@ type testbed struct {
 	instances         map[string]*instanceModel // running instances, by ID
 	leaders           map[string]string         // by etcd cluster
 	unreachableZone   string                    // the zone whose members the service cannot reach
-	unreadyZone       string                    // the zone whose kubelet is not ready
 	unknownDuringPlan bool                      // member health is unknown while the plan orders the nodes
-	drained           map[string]time.Time
 	// onLeaderTransfer is called once, when etcd leadership is transferred. That is between the first and the last safety check
 	// for a termination. intercept, if set, decides the outcome of AWS calls.
 	onLeaderTransfer func()
@@ -71,6 +70,7 @@ type instanceModel struct {
 	isControlPlane bool
 	members        map[string]string // by etcd cluster
 	listener       net.Listener
+	node           *kubesim.Node
 	kill           func()
 	done           chan struct{}
 }
@@ -83,7 +83,8 @@ func newTestbed(ctx context.Context, k Kops) (*testbed, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := &testbed{dir: dir, clock: awssim.NewManualClock(time.Date(2026, 11, 21, 3, 0, 0, 0, time.UTC)), instances: map[string]*instanceModel{}, leaders: map[string]string{}, drained: map[string]time.Time{}}
+	t := &testbed{dir: dir, clock: awssim.NewManualClock(time.Date(2026, 11, 21, 3, 0, 0, 0, time.UTC)), instances: map[string]*instanceModel{}, leaders: map[string]string{}}
+	t.kubernetes = kubesim.New(kubesim.Config{Now: t.clock.Now, NoCoreDNS: true})
 	t.closers = append(t.closers, func() { _ = os.RemoveAll(dir) })
 	network, release, err := simnet.Reserve()
 	if err != nil {
@@ -125,7 +126,12 @@ func (t *testbed) close() {
 func (t *testbed) boot(_ context.Context, host awssim.Guest) (awssim.Process, error) {
 	_, isControlPlane := host.Tags["k8s.io/role/control-plane"]
 	m := &instanceModel{host: host, isControlPlane: isControlPlane, members: map[string]string{}, done: make(chan struct{})}
+	m.node = t.registerNode(host, isControlPlane)
 	m.kill = sync.OnceFunc(func() {
+		wasDrained := t.kubernetes.IsDrained(host.InstanceID)
+		t.kubernetes.DeleteNode(host.InstanceID)
+		m.node.Stop()
+
 		t.mu.Lock()
 		defer t.mu.Unlock()
 		if m.listener != nil {
@@ -133,7 +139,7 @@ func (t *testbed) boot(_ context.Context, host awssim.Guest) (awssim.Process, er
 		}
 		delete(t.instances, host.InstanceID)
 		close(m.done)
-		if !m.isControlPlane && t.drained[host.InstanceID].IsZero() {
+		if !m.isControlPlane && !wasDrained {
 			t.watch.AddFinding(observer.UnsafeDisruption, "worker %s was ended with all that ran on it", host.InstanceID)
 		}
 	})
@@ -141,6 +147,36 @@ func (t *testbed) boot(_ context.Context, host awssim.Guest) (awssim.Process, er
 	defer t.mu.Unlock()
 	t.instances[host.InstanceID] = m
 	return m, nil
+}
+
+// registerNode adds an instance to Kubernetes. A worker gets a pod that its drain must evict.
+func (t *testbed) registerNode(host awssim.Guest, isControlPlane bool) *kubesim.Node {
+	role := kubesim.RoleNode
+	if isControlPlane {
+		role = kubesim.RoleControlPlane
+	}
+
+	host.Instances = nil // the model deletes its Node when it is killed
+	node := t.kubernetes.AddNode(kubesim.Machine{Host: host, Config: kubesim.NewNodeConfig(role, "1.34.2")})
+	node.SetAPIServer(false) // until it has its etcd volumes
+	node.Register()
+
+	if !isControlPlane {
+		t.kubernetes.CreatePod(kubesim.NewJobPod("batch", "report", host.InstanceID))
+	}
+	return node
+}
+
+// setKubelets starts or stops the kubelets of a zone.
+func (t *testbed) setKubelets(zone string, up bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	for _, m := range t.instances {
+		if m.host.Zone == zone {
+			m.node.SetKubelet(up)
+		}
+	}
 }
 
 // advanceMinute advances the clock by a minute, lets the instances settle, and samples the quorum margin.
@@ -181,6 +217,7 @@ func (t *testbed) settle(ctx context.Context) error {
 			return err
 		}
 		m.listener = l
+		m.node.SetAPIServer(true)
 		go serveHealthChecks(l)
 	}
 	return nil
@@ -265,11 +302,9 @@ func (t *testbed) leaderLocked(etcd, stepDown string) string {
 
 // nodeStates returns the state of the Kubernetes nodes, for the observer.
 func (t *testbed) nodeStates() map[string]observer.Node {
-	t.mu.Lock()
-	defer t.mu.Unlock()
 	nodes := map[string]observer.Node{}
-	for id, m := range t.instances {
-		nodes[id] = observer.Node{Ready: m.host.Zone != t.unreadyZone, Drained: !t.drained[id].IsZero()}
+	for _, node := range t.kubernetes.Nodes() {
+		nodes[node.Name] = observer.Node{Ready: kubesim.IsNodeReady(node), Drained: t.kubernetes.IsDrained(node.Name)}
 	}
 	return nodes
 }

@@ -82,9 +82,10 @@ func (t *testbed) reconcile(ctx context.Context) error {
 
 // environment connects a service to the testbed's region, clock, etcd and Kubernetes.
 func (t *testbed) environment() access.Environment {
+	client := kube.New(t.kubernetes.Clientset(), t.clock.Now)
 	return access.Environment{
 		HTTP: &http.Client{Transport: inProcessTransport{t.region}}, MaxBackoff: time.Millisecond, Now: t.clock.Now,
-		Kops: t.kops, Etcd: t, Kubernetes: func() apply.Kubernetes { return t },
+		Kops: t.kops, Etcd: t, Kubernetes: func() apply.Kubernetes { return client },
 	}
 }
 
@@ -182,70 +183,6 @@ func (t *testbed) TransferLeadership(_ context.Context, c etcdclient.Cluster, me
 	return nil
 }
 
-// Nodes returns a node for each running instance.
-func (t *testbed) Nodes(context.Context) (map[string]kube.Node, error) {
-	nodes := map[string]kube.Node{}
-	for id, n := range t.nodeStates() {
-		t.mu.Lock()
-		nodes[id] = kube.Node{Name: id, Instance: id, Ready: n.Ready, Reason: "its kubelet is silent", Schedulable: !n.Drained, Draining: t.drained[id]}
-		t.mu.Unlock()
-	}
-	return nodes, nil
-}
-
-// Readiness returns an unknown result, because the instances have no API servers.
-func (t *testbed) Readiness(context.Context, string) kube.Readiness { return kube.Readiness{} }
-
-// Drain marks the node as drained. There are no pods to evict.
-func (t *testbed) Drain(_ context.Context, node kube.Node, _ kube.DrainOptions) (kube.Progress, error) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.drained[node.Instance].IsZero() {
-		t.drained[node.Instance] = t.clock.Now()
-	}
-	return kube.Progress{}, nil
-}
-
-// Cordon is the same as Drain, because there are no pods to evict.
-func (t *testbed) Cordon(ctx context.Context, node kube.Node) error {
-	_, err := t.Drain(ctx, node, kube.DrainOptions{})
-	return err
-}
-
-// SetTaint has no effect: nothing is scheduled.
-func (t *testbed) SetTaint(context.Context, kube.Node, bool) error { return nil }
-
-// Pods returns the static control-plane pods, as ready, for every node.
-func (t *testbed) Pods(context.Context, string) (pods []kube.Pod, _ error) {
-	for id := range t.nodeStates() {
-		for _, component := range kube.ControlPlaneComponents {
-			pods = append(pods, kube.Pod{Node: id, Component: component, Ready: true})
-		}
-	}
-	return pods, nil
-}
-
-// InstalledAddons returns no addons, because instance models do not use the state store.
-func (t *testbed) InstalledAddons(context.Context) (map[string]string, error) { return nil, nil }
-
-// CriticalWorkloads returns none, because all system pods here are static.
-func (t *testbed) CriticalWorkloads(context.Context, string) ([]kube.Workload, error) {
-	return nil, nil
-}
-
-// PostponeDrain is the same as Uncordon.
-func (t *testbed) PostponeDrain(ctx context.Context, node kube.Node) error {
-	return t.Uncordon(ctx, node)
-}
-
-// Uncordon makes the node schedulable again.
-func (t *testbed) Uncordon(_ context.Context, node kube.Node) error {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	delete(t.drained, node.Instance)
-	return nil
-}
-
 const accountID = "123456789012"
 
 // runUntil reconciles once per simulated minute until cond is true. It returns false if limit is exceeded.
@@ -265,6 +202,3 @@ func (t *testbed) runUntil(ctx context.Context, limit time.Duration, cond func()
 		}
 	}
 }
-
-// Replicas lists no controller, so each workload wants the pods that it has.
-func (t *testbed) Replicas(context.Context) (map[string]int, error) { return nil, nil }

@@ -9,11 +9,13 @@ import (
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
+	corev1 "k8s.io/api/core/v1"
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/sim/awssim"
+	"github.com/quorate/quorate/sim/kubesim"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -38,7 +40,11 @@ func (n *scenario) awaitFirstTermination() {
 }
 
 func (n *scenario) countCordoned() (count int) {
-	n.sim.withLock(func() { count = len(n.sim.draining) })
+	for _, node := range n.sim.kubernetes.Nodes() {
+		if isCordoned(node) {
+			count++
+		}
+	}
 	return count
 }
 
@@ -55,7 +61,7 @@ func TestAFrozenCommitDoesNotLeaveAZoneOutOfService(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
 		instance := n.instanceOf(controlPlaneGroup("a"))
-		n.sim.withLock(func() { n.sim.blocksDrains = true })
+		n.sim.blockDrains()
 		for _, deletion := range []bool{false, true} {
 			n.commitManifest(newerImage, "newer")
 			n.frozen = false
@@ -121,7 +127,13 @@ func TestACommitThatMayNotProceedForcesNoDrainAndLeavesNoWorkerCordoned(t *testi
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, sixWorkers)
-		n.sim.withLock(func() { n.sim.blocksDrains = true })
+		for _, node := range n.sim.kubernetes.Nodes() {
+			unmanaged := kubesim.NewJobPod("batch", "report", node.Name)
+			unmanaged.OwnerReferences = nil // so that either annotation would remove it
+			n.sim.kubernetes.CreatePod(unmanaged)
+		}
+		n.sim.onEviction = func(pod corev1.Pod) { t.Errorf("pod %s was evicted", pod.Name) }
+
 		for _, c := range []struct {
 			name, manifest string
 			continues      bool
@@ -136,6 +148,7 @@ func TestACommitThatMayNotProceedForcesNoDrainAndLeavesNoWorkerCordoned(t *testi
 			n.frozen = false
 			n.until("a worker is drained", 10*time.Minute, func() bool { return n.countCordoned() > 0 })
 			n.commitFrozen(c.manifest)
+			advance(5 * time.Minute) // a forced drain would be due
 			n.reconcileForMinutes(2)
 			if attached, _ := n.countWorkers(); attached != 6 || !c.continues && n.countCordoned() > 0 {
 				t.Errorf("%s: got %d workers, %d of them cordoned; want 6, and none cordoned unless the drain continues", c.name, attached, n.countCordoned())
@@ -227,7 +240,7 @@ func TestAFrozenCommitLeavesNoDetachedWorkerCordoned(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		surging := strings.Replace(small, "minSize: 3\n", "minSize: 1\n", 1)
 		n := newScenario(t, surging)
-		n.sim.withLock(func() { n.sim.blocksDrains = true })
+		n.sim.blockDrains()
 		n.commitManifest(withWorkerSpec(surging, "rootVolumeSize: 200"), "bigger")
 		n.until("the worker is drained", time.Hour, func() bool { return n.countCordoned() > 0 })
 		n.commitFrozen(withWorkerSpec(surging, "rootVolumeSize: 300"))

@@ -7,16 +7,19 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"net/http"
 	"slices"
 	"strings"
+	gosync "sync"
 	"testing"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
+	corev1 "k8s.io/api/core/v1"
 
 	"github.com/quorate/quorate/examples"
-	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/sim/kubesim"
 	"github.com/quorate/quorate/sync/status"
 )
 
@@ -28,11 +31,13 @@ type churn struct {
 	random *rand.Rand
 	// hasFailingPods adds critical pods that are broken, or that fail for a few minutes.
 	hasFailingPods bool
-	// nodeOf and readyAt are keyed by pod name. failsUntil is keyed by node, and applies to the node's DaemonSet pod.
-	nodeOf     map[string]string
-	readyAt    map[string]time.Time
+	// failsUntil is keyed by node, and applies to the node's DaemonSet pod.
 	failsUntil map[string]time.Time
 	counts     map[string]int
+
+	mu gosync.Mutex
+	// brokenPods has the pod that is never ready, by workload.
+	brokenPods map[string]string
 }
 
 // churnWorkloads cover each combination of critical and broken. A broken workload has one pod that is never ready.
@@ -45,8 +50,7 @@ var churnWorkloads = []struct {
 func TestChurnHaltsNoRollout(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
-		c := newChurn(t)
-		c.hasFailingPods = true
+		c := newChurn(t, true)
 		for seed := 1; seed <= *rollouts; seed++ {
 			warned := false
 			c.roll(seed, func() { warned = warned || len(c.last.Report.Rollout.Warnings) > 0 })
@@ -62,7 +66,7 @@ func TestChurnHaltsNoRollout(t *testing.T) {
 func TestChurnRaisesNoIncident(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
-		c := newChurn(t)
+		c := newChurn(t, false)
 		var incidents status.Incidents
 		for seed := 1; seed <= *rollouts; seed++ {
 			c.roll(seed, func() {
@@ -75,10 +79,30 @@ func TestChurnRaisesNoIncident(t *testing.T) {
 	})
 }
 
-func newChurn(t *testing.T) *churn {
+func newChurn(t *testing.T, hasFailingPods bool) *churn {
 	t.Helper()
-	c := &churn{scenario: newScenario(t, string(examples.HA)), nodeOf: map[string]string{}, readyAt: map[string]time.Time{}, failsUntil: map[string]time.Time{}, counts: map[string]int{}}
-	c.sim.pods = c.listPods
+	c := &churn{
+		scenario:       newScenario(t, string(examples.HA)),
+		hasFailingPods: hasFailingPods,
+		failsUntil:     map[string]time.Time{},
+		counts:         map[string]int{},
+		brokenPods:     map[string]string{},
+	}
+
+	// A pod is ready within three minutes.
+	startups := rand.New(rand.NewPCG(1, 0))
+	c.sim.podStartup = func() time.Duration { return time.Duration(startups.IntN(4)) * time.Minute }
+
+	for _, w := range churnWorkloads {
+		deployment := kubesim.NewDeployment("default", w.name, w.replicas)
+		if w.critical {
+			deployment.Spec.Template.Spec.PriorityClassName = "system-cluster-critical"
+		}
+		c.sim.kubernetes.ApplyDeployment(deployment)
+	}
+	advance(3 * time.Minute)
+
+	c.sim.onKubernetesRequest = func(*http.Request) { c.breakPods() }
 	return c
 }
 
@@ -132,32 +156,29 @@ func (c *churn) workerNodes() []string {
 	return slices.Sorted(maps.Keys(c.sim.workers))
 }
 
-// listPods also simulates the scheduler: a pod moves off a node that is drained or gone, and is ready within three minutes.
-func (c *churn) listPods() (pods []kube.Pod) {
-	now, nodes := time.Now(), c.workerNodes()
-	for _, node := range nodes {
-		pods = append(pods, churnPod(kube.Pod{Name: "kube-system/agent-" + node, Node: node, Workload: "kube-system/DaemonSet/agent", PerNode: true, Critical: true}, now.Before(c.failsUntil[node])))
-	}
-	c.sim.mu.Lock()
-	nodes = slices.DeleteFunc(nodes, func(node string) bool { return !c.sim.draining[node].IsZero() })
-	c.sim.mu.Unlock()
-	for _, w := range churnWorkloads {
-		for i := range w.replicas {
-			name := fmt.Sprintf("default/%s-%d", w.name, i)
-			if !slices.Contains(nodes, c.nodeOf[name]) && len(nodes) > 0 {
-				c.nodeOf[name], c.readyAt[name] = nodes[c.random.IntN(len(nodes))], now.Add(time.Duration(c.random.IntN(4))*time.Minute)
-			}
-			pod := kube.Pod{Name: name, Node: c.nodeOf[name], Workload: "default/Deployment/" + w.name, Movable: true, Critical: w.critical}
-			isBroken := w.broken && i == 0 && (c.hasFailingPods || !w.critical)
-			pods = append(pods, churnPod(pod, isBroken || now.Before(c.readyAt[name])))
+// breakPods keeps one pod of each broken workload from being ready. When that pod goes, its replacement fails.
+func (c *churn) breakPods() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	replicas := map[string][]string{} // oldest first
+	for _, pod := range c.sim.kubernetes.Pods("default") {
+		if app := pod.Labels["app"]; pod.DeletionTimestamp == nil {
+			replicas[app] = append(replicas[app], pod.Name)
 		}
 	}
-	return pods
-}
-
-func churnPod(pod kube.Pod, failing bool) kube.Pod {
-	if pod.Ready = !failing; failing {
-		pod.Problem, pod.State = "is not ready", "not ready"
+	for _, w := range churnWorkloads {
+		isBroken := w.broken && (c.hasFailingPods || !w.critical)
+		if pods := replicas[w.name]; isBroken && !slices.Contains(pods, c.brokenPods[w.name]) {
+			c.brokenPods[w.name] = pods[len(pods)-1]
+		}
 	}
-	return pod
+
+	broken := maps.Clone(c.brokenPods)
+	c.sim.kubernetes.SetFaults(kubesim.Faults{FailsReadiness: func(pod corev1.Pod) bool {
+		if pod.OwnerReferences[0].Kind == "DaemonSet" {
+			return time.Now().Before(c.failsUntil[pod.Spec.NodeName])
+		}
+		return pod.Name == broken[pod.Labels["app"]]
+	}})
 }

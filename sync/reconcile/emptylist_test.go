@@ -144,7 +144,7 @@ func TestGroupMissingFromOneResponseIsNotDeletedWithItsWorkers(t *testing.T) {
 		at := strings.LastIndex(small, "---\n")
 		others := strings.ReplaceAll(small[at:], ": nodes\n", ": others\n")
 		n := newScenario(t, small+others)
-		n.sim.withLock(func() { n.sim.blocksDrains = true })
+		n.sim.blockDrains()
 		n.commitManifest(small[:at]+others, "without nodes")
 		var once gosync.Once
 		n.process.rewriteResponse = func(body string) string {

@@ -36,9 +36,10 @@ func TestBlockedRolloutFinishesOnlyWhatIsInFlight(t *testing.T) {
 			simulate(t, func(t *testing.T) {
 				n := newScenario(t, small)
 				n.commitManifest(large, "larger")
-				n.sim.blocksDrains = true
+				n.sim.blockDrains()
 				n.until("a node is being drained", time.Hour, func() bool { return n.countCordoned() > 0 })
-				n.toleratesErrors, n.sim.blocksDrains = true, false
+				n.toleratesErrors = true
+				n.sim.unblockDrains()
 				c.hold(n)
 				n.reconcileForMinutes(30)
 				if got := n.last; got.Mode != input.ModeFinishInFlight || got.Hold.Code == "" || c.code != "" && got.Hold.Code != c.code || got.Report.ControlPlane == nil {
@@ -49,7 +50,7 @@ func TestBlockedRolloutFinishesOnlyWhatIsInFlight(t *testing.T) {
 						t.Errorf("margin of etcd %s = %+v, want 3 healthy members", etcd.Name, etcd.Margin())
 					}
 				}
-				if n.countTerminations() > 1 || n.countCordoned() > n.countTerminations() {
+				if n.countTerminations() > 1 || n.countCordoned() > 0 {
 					t.Errorf("%d instances were terminated and %d nodes cordoned, want at most one termination and no other node cordoned", n.countTerminations(), n.countCordoned())
 				}
 				n.wantQuorum()

@@ -3,7 +3,6 @@
 package reconcile_test
 
 import (
-	"context"
 	"maps"
 	"slices"
 	"strconv"
@@ -16,8 +15,8 @@ import (
 	asgtypes "github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
+	corev1 "k8s.io/api/core/v1"
 
-	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/topology"
 )
@@ -122,21 +121,6 @@ func (o operator) runningInstanceIDs() map[string]bool {
 	return ids
 }
 
-// needsUpdateKubernetes is a fake Kubernetes with one node, which is marked as needing an update.
-type needsUpdateKubernetes struct {
-	reconcile.Kubernetes
-	instance string
-	err      error
-}
-
-func (a needsUpdateKubernetes) Nodes(context.Context) (map[string]kube.Node, error) {
-	return map[string]kube.Node{a.instance: {Instance: a.instance, NeedsUpdate: true}}, a.err
-}
-
-func (needsUpdateKubernetes) DryRunDrain(context.Context, []kube.NodeGroup) ([][]kube.DrainBlocker, error) {
-	return nil, nil
-}
-
 func TestNodeThatNeedsAnUpdateIsPlannedForReplacement(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
@@ -144,13 +128,19 @@ func TestNodeThatNeedsAnUpdateIsPlannedForReplacement(t *testing.T) {
 		o, proc := newOperator(t, sim), &serviceProcess{region: sim.region}
 		marked := *o.describeWorkerGroup().Instances[0].InstanceId
 		planner := proc.planner(t, clusterOf(t, small))
-		planner.Kubernetes = needsUpdateKubernetes{instance: marked}
+		planner.Kubernetes = sim.client
+		sim.kubernetes.UpdateNode(marked, func(node *corev1.Node) {
+			node.Annotations = map[string]string{"kops.k8s.io/needs-update": ""}
+		})
 		planned, err := planner.Plan(t.Context(), clusterOf(t, small))
 		o.must(err)
 		if len(planned.Plan.Changes) != 1 || len(planned.Plan.Changes[0].Old) != 1 || planned.Plan.Changes[0].Old[0].ID != marked {
 			t.Errorf("changes = %+v, want only the marked instance replaced", planned.Plan.Changes)
 		}
-		planner.Kubernetes = needsUpdateKubernetes{instance: marked, err: context.DeadlineExceeded}
+
+		for _, node := range sim.kubelets {
+			node.SetAPIServer(false)
+		}
 		planned, err = planner.Plan(t.Context(), clusterOf(t, small))
 		o.must(err)
 		if len(planned.Warnings) != 1 || !strings.HasPrefix(planned.Warnings[0], "whether nodes ask to be replaced, and whether instances can be drained, is unknown") {

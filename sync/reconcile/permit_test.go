@@ -200,9 +200,10 @@ func TestAPauseDuringAReconcileStopsTheNextDisruption(t *testing.T) {
 			simulate(t, func(t *testing.T) {
 				n := newScenario(t, small)
 				n.commitManifest(allLarge, "roll everything")
-				n.sim.blocksDrains = true
+				n.sim.blockDrains()
 				n.until("a node is being drained", time.Hour, func() bool { return n.countCordoned() > 0 })
-				n.process.latePause, n.sim.blocksDrains = stop, false
+				n.process.latePause = stop
+				n.sim.unblockDrains()
 				n.reconcileForMinutes(20)
 				n.wantVersions("2 [2]", "1 [1]", "1 [1]", "1 [1 1 1]")
 
@@ -214,10 +215,12 @@ func TestAPauseDuringAReconcileStopsTheNextDisruption(t *testing.T) {
 				n.reconcileForMinutes(20)
 				n.wantVersions("2 [2]", "2 [2]", "2 [2]", "1 [1 1 1]")
 
-				n.process.latePause, n.sim.blocksDrains = nil, true
+				n.process.latePause = nil
+				n.sim.blockDrains()
 				cordoned := n.countCordoned()
 				n.until("a worker is being drained", time.Hour, func() bool { return n.countCordoned() > cordoned })
-				n.process.latePause, n.sim.blocksDrains = stop, false
+				n.process.latePause = stop
+				n.sim.unblockDrains()
 				terminated := n.countTerminations()
 				if n.reconcileForMinutes(20); n.countTerminations() != terminated+1 {
 					t.Errorf("%d workers were terminated, want only the drained one", n.countTerminations()-terminated)

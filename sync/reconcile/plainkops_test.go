@@ -4,8 +4,6 @@ package reconcile_test
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/base64"
 	"regexp"
 	"strings"
 	"testing"
@@ -13,6 +11,7 @@ import (
 	"github.com/quorate/quorate/desired/rendering"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/kopsstore"
+	"github.com/quorate/quorate/sim/kubesim"
 	"github.com/quorate/quorate/sim/sketchtest"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
 	"github.com/quorate/quorate/topology"
@@ -23,8 +22,8 @@ var (
 	etcdManager       = regexp.MustCompile(`"manager":{[^}]*}`)
 )
 
-// plainKops renders minimal boot files, with only the Kubernetes version and etcd-manager's settings. That is enough here,
-// because instances never run them. Other tests cover the full output of kops.
+// plainKops renders minimal boot files, with only the Kubernetes version and etcd-manager's settings. An instance boots
+// only if they match its template. Other tests cover the full output of kops.
 type plainKops struct{ bootfiles.Renderer }
 
 func (k plainKops) Render(ctx context.Context, version string, r rendering.Request) (rendering.Result, error) {
@@ -37,12 +36,14 @@ func (k plainKops) Render(ctx context.Context, version string, r rendering.Reque
 	made.Groups = map[string]rendering.Group{}
 	for _, template := range topology.Of[topology.LaunchTemplate](made.Topology) {
 		group := template.Tags[topology.TagGroup]
-		config := "KubernetesVersion: " + kubernetesVersion.FindStringSubmatch(r.Manifests[0])[1] + "\n"
-		sum := sha256.Sum256([]byte(config))
-		made.Groups[group] = rendering.Group{
-			Template: template.Name, UserData: "#!/bin/bash\nNodeupConfigHash: " + base64.StdEncoding.EncodeToString(sum[:]) + "\n",
-			Files: map[string]string{"igconfig/" + group + "/nodeupconfig.yaml": config},
+		boot := kubesim.BootConfig{
+			Cluster: clusterName,
+			Store:   "s3://" + stateBucket + "/" + clusterName,
+			Group:   group,
+			Role:    kopsRole(template.Tags),
 		}
+		userData, files := kubesim.RenderBootFiles(boot, kubernetesVersion.FindStringSubmatch(r.Manifests[0])[1])
+		made.Groups[group] = rendering.Group{Template: template.Name, UserData: userData, Files: files}
 		if settings := etcdManager.FindString(r.Manifests[0]); settings != "" && topology.RoleOf(template.Tags) == topology.ControlPlane {
 			made.Groups[group].Files["manifests/etcd/main-"+group+".yaml"] = settings
 		}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/confirm"
+	"github.com/quorate/quorate/sim/kubesim"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 )
 
@@ -21,14 +22,15 @@ func TestNotReadyWorkerIsDrainedBeforeTermination(t *testing.T) {
 			n.sim.withLock(func() { gone = !n.sim.workers[worker] })
 			return gone
 		}
-		n.sim.withLock(func() { n.sim.notReadyNode, n.sim.blocksDrains = worker, true })
+		n.sim.kubernetes.SetFaults(kubesim.Faults{NotReady: []string{worker}})
+		n.sim.blockDrains()
 		n.process.rewriteResponse = failStatusChecks
 		advance(20 * time.Minute)
 		if n.reconcileForMinutes(3); gone() {
 			t.Fatalf("the worker was terminated although its drain is blocked; reported reasons: %s", n.reasons)
 		}
 		n.wantReported("did not join…is being drained")
-		n.sim.withLock(func() { n.sim.blocksDrains = false })
+		n.sim.unblockDrains()
 		n.until("it is ended", 10*time.Minute, gone)
 	})
 }

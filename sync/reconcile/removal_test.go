@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/confirm"
+	"github.com/quorate/quorate/sim/kubesim"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/topology"
@@ -99,7 +100,7 @@ func TestInterruptedScaleDownResumesLaunches(t *testing.T) {
 		"a long wait": func(n *scenario) {
 			n.workloads.budget = true
 			n.until("the drain is overdue", time.Hour, n.hasCondition(condition.DrainOverdue))
-			n.wantReported("the budget allows no disruption…kubectl -n shop delete pod web-")
+			n.wantReported("The disruption budget web needs…kubectl -n shop delete pod web-")
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -128,7 +129,7 @@ func TestBlockedPlanUncordonsANodeWhoseDrainIsOverdue(t *testing.T) {
 				n := newScenario(t, small)
 				w := n.runWorkloads()
 				for _, zone := range []string{"a", "b", "c"} {
-					w.createPod(n.instanceOf(controlPlaneGroup(zone)))
+					w.api.CreatePod(kubesim.NewJobPod("shop", "web", n.instanceOf(controlPlaneGroup(zone))))
 				}
 				w.budget = true
 				n.commitManifest(manifest, "larger")
@@ -184,7 +185,7 @@ func TestAControlPlaneNodeThatIsNotReadyIsReplacedFirst(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
 		broken := n.instanceOf(controlPlaneGroup("c"))
-		n.sim.withLock(func() { n.sim.notReadyNode = broken })
+		n.sim.kubernetes.SetFaults(kubesim.Faults{NotReady: []string{broken}})
 		n.commitManifest(large, "larger")
 		n.until("the control plane is replaced", 2*time.Hour, n.isConverged)
 		n.sim.checkLostZones(t, "us-east-1c", "us-east-1a", "us-east-1b")
@@ -195,7 +196,7 @@ func TestAccessIsRevokedWhileARolloutIsBlocked(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
-		n.sim.withLock(func() { n.sim.blocksDrains = true })
+		n.sim.blockDrains()
 		n.commitManifest(largerWorkers, "larger")
 		n.until("a worker is drained", time.Hour, func() bool { return n.countCordoned() > 0 })
 		open := func() (count int) {

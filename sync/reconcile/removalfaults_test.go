@@ -9,8 +9,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/kube"
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/quorate/quorate/sim/awssim"
+	"github.com/quorate/quorate/sim/kubesim"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -126,7 +128,7 @@ func runRemoval(n *scenario, reason removalReason, fault removalFault) {
 		n.until("it is handed to a person", 2*time.Hour, func() bool { return n.needsPerson() && !n.hasRolledBack(reason) })
 		n.reconcileForMinutes(4)
 		n.wantNoSuspendedProcesses()
-		cordoned := w.countNodes(func(node kube.Node) bool { return isCordoned(node) && node.Ready })
+		cordoned := w.countNodes(func(node corev1.Node) bool { return isCordoned(node) && kubesim.IsNodeReady(node) })
 		if lost := max(cordoned, w.countRemoved(), w.replicas-w.readyPods()); !n.needsPerson() || lost > reason.batchSize() {
 			n.Errorf("want a stop for a person after one batch; %d workers were removed, %d are cordoned, and %d of %d pods are ready: %s", w.countRemoved(), cordoned, w.readyPods(), w.replicas, n.last.Status.SyncReason().String())
 		}
@@ -135,6 +137,9 @@ func runRemoval(n *scenario, reason removalReason, fault removalFault) {
 	n.until("it finishes", 2*time.Hour, func() bool { return w.countRemoved() > 0 && (n.isConverged() || n.hasRolledBack(reason)) })
 	n.reconcileForMinutes(3)
 	w.wantNoNodeOrGroupBlocked()
+	if reason.name != "stop" && !fault.podReturns {
+		w.wantNoPodLost()
+	}
 	if reason.name != "stop" && fault.name != "no room" && w.readyPods() != w.replicas {
 		n.Errorf("only %d of %d pods are ready", w.readyPods(), w.replicas)
 	}
@@ -154,14 +159,4 @@ func (r removalReason) batchSize() int {
 		return 2
 	}
 	return 1
-}
-
-// spreadPods gives each worker one pod.
-func (w *workloads) spreadPods() {
-	for _, pod := range w.pods() {
-		w.n.must(w.api.Tracker().Delete(podsResource, "shop", pod.Name))
-	}
-	w.inject(workloadFaults{})
-	w.replicas = len(w.original)
-	w.runControllers()
 }

@@ -204,7 +204,7 @@ func (n *scenario) deregisterTargets(group, instance string) {
 // isControlPlaneNodeReady reports whether the group's node is ready, according to the watcher that the gate uses.
 func (n *scenario) isControlPlaneNodeReady(group topology.Ref) bool {
 	n.Helper()
-	observer := actual.Observer{Cluster: n.want.Name, AWS: actual.AWSReader{Clients: n.Clients, Cluster: n.want.Name}, Etcd: n.sim, Kubernetes: n.sim, Now: time.Now}
+	observer := actual.Observer{Cluster: n.want.Name, AWS: actual.AWSReader{Clients: n.Clients, Cluster: n.want.Name}, Etcd: n.sim, Kubernetes: n.sim.client, Now: time.Now}
 	seen, err := observer.ReadControlPlane(n.Context(), n.want.Topology, n.last.Planned.State.Bindings)
 	n.must(err)
 	return slices.ContainsFunc(health.AssessControlPlane(*seen, nil).Nodes, func(m health.Node) bool { return m.Group == group && m.Ready() })
@@ -213,8 +213,7 @@ func (n *scenario) isControlPlaneNodeReady(group topology.Ref) bool {
 func (n *scenario) readyWorkers() int {
 	n.Helper()
 	ready := 0
-	nodes, err := n.sim.Nodes(n.Context())
-	n.must(err)
+	nodes := n.nodes()
 	for _, i := range n.group(workers).Instances {
 		if i.LifecycleState == "InService" && nodes[aws.ToString(i.InstanceId)].Ready {
 			ready++

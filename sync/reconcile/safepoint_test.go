@@ -49,9 +49,9 @@ func TestWorkerIsUncordonedIfNoPlanRemovesIt(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
 		worker := aws.ToString(n.group(workers).Instances[0].InstanceId)
-		n.sim.withLock(func() { n.sim.draining[worker] = time.Now() })
+		n.cordon(worker)
 		n.reconcileForMinutes(1)
-		if nodes, _ := n.sim.Nodes(t.Context()); !nodes[worker].Schedulable {
+		if !n.nodes()[worker].Schedulable {
 			t.Errorf("%s is still cordoned", worker)
 		}
 	})
@@ -63,7 +63,7 @@ func TestOldWorkerIsNotTerminatedOnlyForAMissingNode(t *testing.T) {
 		n := newScenario(t, small)
 		advance(2 * time.Hour)
 		worker := n.instanceOf(workers)
-		n.sim.withLock(func() { n.sim.deletedNode = worker })
+		n.sim.kubernetes.DeleteNode(worker)
 		for range 4 {
 			n.reconcile()
 			advance(time.Hour)
@@ -100,7 +100,7 @@ func TestNewWorkerIsTerminatedOnlyIfTwoChecksFailAndNodeIsNotReady(t *testing.T)
 					return body
 				}
 				if c.nodeless {
-					n.sim.withLock(func() { n.sim.deletedNode = worker })
+					n.sim.kubernetes.DeleteNode(worker)
 				}
 				advance(20 * time.Minute)
 				n.reconcileForMinutes(3)
@@ -176,7 +176,7 @@ func TestAStepThatKeepsFailingDoesNotLeaveAZoneOutOfService(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
 		instance := n.instanceOf(controlPlaneGroup("a"))
-		n.sim.withLock(func() { n.sim.blocksDrains = true })
+		n.sim.blockDrains()
 		n.commitManifest(newerImage, "newer")
 		n.until("the first node is drained", 10*time.Minute, func() bool { return n.countCordoned() > 0 })
 		n.sim.region.SetIntercept(func(c awssim.Call) awssim.Outcome {
@@ -191,7 +191,7 @@ func TestAStepThatKeepsFailingDoesNotLeaveAZoneOutOfService(t *testing.T) {
 			t.Errorf("target states = %v and %d nodes are cordoned, want [healthy] and 0: %s", states, n.countCordoned(), n.last.Status.SyncReason().String())
 		}
 		n.sim.region.SetIntercept(nil)
-		n.sim.withLock(func() { n.sim.blocksDrains = false })
+		n.sim.unblockDrains()
 		n.until("the roll is done", 3*time.Hour, n.isConverged)
 		n.wantQuorum()
 	})

@@ -1,9 +1,7 @@
 package reconcile_test
 
 import (
-	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -19,7 +17,6 @@ import (
 	"github.com/quorate/quorate/apply/restore"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/confirm"
-	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/topology"
@@ -44,7 +41,7 @@ type scenario struct {
 	toleratesErrors bool
 	// noKubernetes is set for a service that has no access to Kubernetes.
 	noKubernetes bool
-	// workloads, if set, is the Kubernetes API in place of the sim.
+	// workloads, if set, is the application that runs on the workers.
 	workloads *workloads
 	// restores counts the restore commands that were executed since [scenario.takeBackup] was called.
 	restores int
@@ -97,10 +94,9 @@ func (n *scenario) reconcile() {
 	if n.sim.listsMembers {
 		n.executeRestoreCommands()
 	}
-	w := dependencies{Etcd: n.sim, nodes: n.sim}
+	w := dependencies{Etcd: n.sim, nodes: n.sim.client}
 	if n.workloads != nil {
-		n.workloads.runControllers()
-		w.nodes = n.workloads
+		n.workloads.beforeReconcile()
 	}
 	if n.noKubernetes {
 		w.nodes = nil
@@ -229,7 +225,7 @@ func (n *scenario) unbootedWorkers() []string {
 	defer n.sim.mu.Unlock()
 	var ids []string
 	for _, i := range n.group(workers).Instances {
-		if id := aws.ToString(i.InstanceId); !n.sim.booted[id] {
+		if id := aws.ToString(i.InstanceId); n.sim.kubelets[id] == nil {
 			ids = append(ids, id)
 		}
 	}
@@ -250,78 +246,6 @@ func (n *scenario) volumesOf(instance string) []string {
 		}
 	}
 	return ids
-}
-
-// Nodes returns a Node for each instance that has booted and is still up.
-func (g *sim) Nodes(context.Context) (map[string]kube.Node, error) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	nodes := map[string]kube.Node{}
-	for id := range g.booted {
-		began := g.draining[id]
-		nodes[id] = kube.Node{Name: id, Instance: id, Ready: id != g.notReadyNode, Schedulable: began.IsZero(), Draining: began}
-	}
-	delete(nodes, g.deletedNode)
-	return nodes, nil
-}
-
-// Readiness returns the zero value, because the instances have no API servers.
-func (g *sim) Readiness(context.Context, string) kube.Readiness { return kube.Readiness{} }
-
-// Drain finishes immediately, unless blocksDrains is set and the drain is not forced.
-func (g *sim) Drain(_ context.Context, node kube.Node, pace kube.DrainOptions) (kube.Progress, error) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if g.lostInDrain != "" {
-		g.deletedNode = g.lostInDrain
-	}
-	if g.draining[node.Instance].IsZero() {
-		g.draining[node.Instance] = time.Now()
-	}
-	if g.blocksDrains && pace.ForceAfter == 0 && !pace.Unmanaged && !pace.DisableEviction {
-		return kube.Progress{Blocked: []kube.BlockedPod{{}}}, nil
-	}
-	return kube.Progress{}, nil
-}
-
-func (g *sim) Cordon(ctx context.Context, node kube.Node) error {
-	_, err := g.Drain(ctx, node, kube.DrainOptions{})
-	return err
-}
-
-// SetTaint has no effect: nothing is scheduled.
-func (g *sim) SetTaint(context.Context, kube.Node, bool) error { return nil }
-
-// Pods returns the static control-plane pods for every node, and the pods that the test provides.
-func (g *sim) Pods(context.Context, string) (pods []kube.Pod, _ error) {
-	g.mu.Lock()
-	ids := slices.Sorted(maps.Keys(g.booted))
-	g.mu.Unlock()
-	for _, id := range ids {
-		for _, component := range kube.ControlPlaneComponents {
-			pods = append(pods, kube.Pod{Node: id, Component: component, Ready: true})
-		}
-	}
-	if g.pods != nil {
-		pods = append(pods, g.pods()...)
-	}
-	return pods, nil
-}
-
-// InstalledAddons returns none, because the instances do not boot from a state store.
-func (g *sim) InstalledAddons(context.Context) (map[string]string, error) { return nil, nil }
-
-// CriticalWorkloads returns none, because all system pods here are static.
-func (g *sim) CriticalWorkloads(context.Context, string) ([]kube.Workload, error) { return nil, nil }
-
-// PostponeDrain makes the node schedulable again, like Uncordon.
-func (g *sim) PostponeDrain(ctx context.Context, node kube.Node) error { return g.Uncordon(ctx, node) }
-
-func (g *sim) Uncordon(_ context.Context, node kube.Node) error {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	delete(g.draining, node.Instance)
-	return nil
 }
 
 // annotateCluster returns the manifest with the annotation quorate.dev/KEY set on its Cluster. An empty value removes it.
@@ -424,6 +348,3 @@ func (n *scenario) executeRestoreCommands() {
 		n.sim.clusterID++
 	}
 }
-
-// Replicas lists no controller, so each workload wants the pods that it has.
-func (g *sim) Replicas(context.Context) (map[string]int, error) { return nil, nil }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"net/http"
 	"net/netip"
 	"slices"
 	"strings"
@@ -12,9 +13,12 @@ import (
 	"testing/synctest"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/quorate/quorate/internal/etcdclient"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/sim/awssim"
+	"github.com/quorate/quorate/sim/kubesim"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -27,34 +31,34 @@ type sim struct {
 	realTime bool
 	// startupDelay is how long the software of an instance takes to start, before it attaches its volumes.
 	startupDelay time.Duration
-	// joinKubernetes, if set, registers each instance except bastions with Kubernetes. die is called when the instance
-	// terminates.
+	// joinKubernetes, if set, registers each instance except bastions with a real Kubernetes too. die is called when the
+	// instance terminates.
 	joinKubernetes func(host awssim.Guest, role topology.Role) (die func())
-	// pods, if set, lists the workloads.
-	pods func() []kube.Pod
+	// kubernetes is the fake that instances join, and client is the product's client for it.
+	kubernetes *kubesim.Cluster
+	client     kube.Cluster
+	// These optional hooks are set between reconciles. See [kubesim.Config] for the first two.
+	podStartup          func() time.Duration
+	onEviction          func(corev1.Pod)
+	onKubernetesRequest func(*http.Request)
 	// listening has the addresses of API servers. There are no sockets: they would stop the simulated clock.
 	listening gosync.Map
 
 	mu               gosync.Mutex
-	bootGate         chan struct{}         // if set, booting instances block until it is closed
-	membersUp        map[string]netip.Addr // instance address by member, such as "main/a"
-	wasComplete      bool                  // all six members have been up; losses are recorded from then on
-	minMembersUp     int                   // fewest members up in any etcd cluster since then
-	lostZones        []string              // zones in the order in which they lost their instance
-	leaderOf         map[string]string     // leader by etcd cluster, if it has one
-	lostLeaders      []string              // members that went down while they were the leader, such as "main/a"
-	workers          map[string]bool       // worker instances that are up
-	minWorkersUp     int                   // fewest workers up since the first one was lost; -1 until then
-	lostWorkerEarly  bool                  // a worker was lost before every zone had lost its control-plane node
-	observeCalls     int                   // number of calls of Observe
-	booted           map[string]bool       // instances that are up
-	draining         map[string]time.Time  // start of the drain, by instance
-	unreachableZones map[string]bool       // zones whose members the service cannot reach
-	blocksDrains     bool                  // every node has a pod that only a forced drain removes
-	deletedNode      string                // an instance whose Node was deleted
-	notReadyNode     string                // an instance whose Node is not ready
-	// lostInDrain is an instance whose node disappears while another is drained.
-	lostInDrain string
+	bootGate         chan struct{}            // if set, booting instances block until it is closed
+	membersUp        map[string]netip.Addr    // instance address by member, such as "main/a"
+	wasComplete      bool                     // all six members have been up; losses are recorded from then on
+	minMembersUp     int                      // fewest members up in any etcd cluster since then
+	lostZones        []string                 // zones in the order in which they lost their instance
+	leaderOf         map[string]string        // leader by etcd cluster, if it has one
+	lostLeaders      []string                 // members that went down while they were the leader, such as "main/a"
+	workers          map[string]bool          // worker instances that are up
+	minWorkersUp     int                      // fewest workers up since the first one was lost; -1 until then
+	lostWorkerEarly  bool                     // a worker was lost before every zone had lost its control-plane node
+	observeCalls     int                      // number of calls of Observe
+	kubelets         map[string]*kubesim.Node // of the instances that are up
+	unreachableZones map[string]bool          // zones whose members the service cannot reach
+	rejectsWorkers   bool                     // workers that boot do not register their Node
 	// clusterID is added to etcd's initial cluster ID. A restore increments it.
 	clusterID uint64
 	// listsMembers makes etcd report its member list. mismatches is the number of mismatches that a restore reports.
@@ -102,8 +106,7 @@ func (g *sim) start(t testing.TB, config awssim.Config) {
 	t.Helper()
 	g.membersUp = map[string]netip.Addr{}
 	g.workers = map[string]bool{}
-	g.booted = map[string]bool{}
-	g.draining = map[string]time.Time{}
+	g.startKubernetes()
 	g.minWorkersUp = -1
 	g.minMembersUp = 3
 	config.Dir = t.TempDir()
@@ -224,6 +227,11 @@ func (g *sim) boot(ctx context.Context, host awssim.Guest) (awssim.Process, erro
 	if err := g.waitForStartup(ctx); err != nil {
 		return nil, err
 	}
+	machine, err := g.runNodeup(ctx, host)
+	if err != nil {
+		return nil, err
+	}
+
 	var members []string
 	role := topology.RoleOf(host.Tags)
 	if role == topology.ControlPlane {
@@ -244,18 +252,17 @@ func (g *sim) boot(ctx context.Context, host awssim.Guest) (awssim.Process, erro
 	if g.joinKubernetes != nil && role != topology.Bastion {
 		die = g.joinKubernetes(host, role)
 	}
-	g.mu.Lock()
-	g.booted[host.InstanceID] = true
-	g.mu.Unlock()
+	if role != topology.Bastion {
+		g.startKubelet(machine, role)
+	}
+
 	done := make(chan struct{})
 	var once gosync.Once
 	return fakeInstance{done: done, kill: func() {
 		once.Do(func() {
 			die()
 			g.removeWorker(host.InstanceID)
-			g.mu.Lock()
-			delete(g.booted, host.InstanceID)
-			g.mu.Unlock()
+			g.stopKubelet(host.InstanceID)
 			if role == topology.ControlPlane {
 				g.listening.Delete(netip.AddrPortFrom(host.PrivateIP, 443))
 				g.markMembersDown(host, members)

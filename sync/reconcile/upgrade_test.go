@@ -132,9 +132,9 @@ func TestAnUpgradeCanBeRevertedUntilItHasLaunchedAControlPlaneNode(t *testing.T)
 		n := newScenario(t, small)
 		n.process.usePlainKops(t, "us-east-1")
 		n.until("the instances boot from the store", 3*time.Hour, n.isConverged)
-		n.sim.blocksDrains = true // no drain finishes
+		n.sim.blockDrains() // no drain finishes
 		n.commitManifest(withKubernetesVersion("v1.35.5"), "upgrade")
-		n.until("the first node is drained", time.Hour, func() bool { return len(n.sim.draining) > 0 })
+		n.until("the first node is drained", time.Hour, func() bool { return n.countCordoned() > 0 })
 		before := n.sim.describeLosses()
 
 		n.commitManifest(small, "revert")
@@ -143,7 +143,7 @@ func TestAnUpgradeCanBeRevertedUntilItHasLaunchedAControlPlaneNode(t *testing.T)
 			t.Errorf("versions = %s with %s, want 1.34.2 on all nodes and none replaced", got, n.sim.describeLosses())
 		}
 
-		n.sim.blocksDrains = false
+		n.sim.unblockDrains()
 		n.commitManifest(withKubernetesVersion("v1.35.5"), "upgrade again")
 		n.until("a node has the new version", time.Hour, func() bool { return strings.Contains(describeVersions(n.last.Planned.State.Instances), "1.35.5") })
 		n.commitManifest(small, "revert too late")

@@ -3,6 +3,7 @@
 package reconcile_test
 
 import (
+	"net/http"
 	"slices"
 	"strings"
 	gosync "sync"
@@ -188,7 +189,12 @@ func TestAWorkerThatFailsDuringADrainKeepsTheNextOneInService(t *testing.T) {
 			n.advanceMinute()
 		}
 		old, successor := slices.DeleteFunc(serving(), isNew), serving()[slices.IndexFunc(serving(), isNew)]
-		n.sim.withLock(func() { n.sim.draining[old[0]], n.sim.lostInDrain = time.Now(), successor })
+		n.cordon(old[0])
+		n.sim.onKubernetesRequest = func(r *http.Request) {
+			if r.FormValue("fieldSelector") == "spec.nodeName="+old[0] { // its drain lists the pods
+				n.sim.kubernetes.DeleteNode(successor)
+			}
+		}
 		if n.reconcile(); !slices.Contains(serving(), old[1]) {
 			t.Errorf("the last worker with a ready node was terminated: %s", n.last.Status.SyncReason().String())
 		}
@@ -200,11 +206,11 @@ func TestWorkerThatJoinsRightBeforeItsRepairIsKept(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
 		worker := n.instanceOf(workers)
-		n.sim.withLock(func() { n.sim.deletedNode = worker })
+		n.sim.kubernetes.DeleteNode(worker)
 		advance(20 * time.Minute)
 		n.process.rewriteResponse = func(body string) string { // the check queries Kubernetes first, and then AWS for this group alone
 			if strings.Count(body, "<AutoScalingGroupARN>") == 1 && strings.Contains(body, worker) {
-				n.sim.withLock(func() { n.sim.deletedNode = "" })
+				n.sim.registerNodes()
 			}
 			return failStatusChecks(body)
 		}

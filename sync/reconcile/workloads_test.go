@@ -1,40 +1,33 @@
 package reconcile_test
 
 import (
-	"context"
-	"fmt"
 	"maps"
 	"slices"
-	"strings"
+	gosync "sync"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
 	corev1 "k8s.io/api/core/v1"
-	policyv1 "k8s.io/api/policy/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/client-go/kubernetes/fake"
-	clienttesting "k8s.io/client-go/testing"
 
-	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/sim/awssim"
+	"github.com/quorate/quorate/sim/kubesim"
 )
 
-// workloads is the product's Kubernetes client on client-go's in-memory API. Before each reconcile it simulates the kubelets, the
-// scheduler, and the controller of an application that has one replica for each original worker.
+// workloads is the Deployment shop/web, which has one replica for each original worker.
 type workloads struct {
-	kube.Cluster
 	n   *scenario
-	api *fake.Clientset
+	api *kubesim.Cluster
 	// original are the workers from before the faults.
 	original map[string]bool
 	replicas int
-	serial   int
+	// The faults take effect with the next reconcile.
 	workloadFaults
 	// karpenter adds a node whenever a pod is pending.
 	karpenter bool
 	// crashOn is an instance type on which a critical DaemonSet crashes, and notReady a node that is not ready.
 	crashOn, notReady string
+	// notEvicted maps each pod that has been ready, and was not evicted since, to its node.
+	notEvicted gosync.Map
 }
 
 type workloadFaults struct {
@@ -45,193 +38,122 @@ type workloadFaults struct {
 	budget, podReturns, podHangs bool
 }
 
-var podsResource = corev1.SchemeGroupVersion.WithResource("pods")
-
 // runWorkloads starts the application.
 func (n *scenario) runWorkloads() *workloads {
-	w := &workloads{n: n, api: fake.NewSimpleClientset()} // NewClientset tracks field managers, at ten times the cost
-	w.Cluster = kube.New(w.api, nil)
-	w.api.PrependReactor("list", "pods", w.listPods)
-	w.api.PrependReactor("create", "pods", w.evictPod)
-	w.api.PrependReactor("delete", "pods", func(a clienttesting.Action) (bool, runtime.Object, error) {
-		return true, nil, w.terminate(a.(clienttesting.DeleteAction).GetName())
-	})
-	w.inject(workloadFaults{})
-	w.replicas = len(w.original)
+	w := &workloads{n: n, api: n.sim.kubernetes}
+	n.sim.onEviction = func(pod corev1.Pod) { w.notEvicted.Delete(pod.Name) }
+	w.spreadPods()
+
 	n.workloads = w
 	n.until("the application runs", time.Hour, n.isConverged)
 	return w
 }
 
+// spreadPods gives each worker one pod, which is ready at once.
+func (w *workloads) spreadPods() {
+	w.api.DeleteDeployment("shop", "web")
+	w.notEvicted.Clear()
+	w.inject(workloadFaults{})
+	w.replicas = len(w.original)
+
+	usualStartup := w.n.sim.podStartup
+	w.n.sim.podStartup = func() time.Duration { return 0 }
+	w.api.ApplyDeployment(kubesim.NewDeployment("shop", "web", w.replicas))
+	w.n.sim.podStartup = usualStartup
+}
+
 func (w *workloads) inject(faults workloadFaults) {
 	w.workloadFaults = faults
 	w.n.sim.withLock(func() { w.original = maps.Clone(w.n.sim.workers) })
+	w.applyFaults()
 }
 
-func (w *workloads) pods() []corev1.Pod {
-	list, err := w.api.Tracker().List(podsResource, corev1.SchemeGroupVersion.WithKind("Pod"), "shop")
-	w.n.must(err)
-	pods := list.(*corev1.PodList).Items
-	slices.SortFunc(pods, func(a, b corev1.Pod) int { return strings.Compare(a.Name, b.Name) })
-	return pods
-}
+func (w *workloads) applyFaults() {
+	w.api.SetFaults(kubesim.Faults{
+		CrashNodeCritical: []string{w.crashOn},
+		NotReady:          []string{w.notReady},
+		HangTerminations:  w.podHangs,
+		ReturnEvictedPods: w.podReturns,
+		HasNoRoom:         w.hasNoRoom,
+	})
 
-func (w *workloads) listPods(a clienttesting.Action) (bool, runtime.Object, error) {
-	node, selected := a.(clienttesting.ListAction).GetListRestrictions().Fields.RequiresExactMatch("spec.nodeName")
-	return true, &corev1.PodList{Items: slices.DeleteFunc(w.pods(), func(p corev1.Pod) bool { return selected && p.Spec.NodeName != node })}, nil
-}
-
-func (w *workloads) evictPod(a clienttesting.Action) (bool, runtime.Object, error) {
 	if w.budget {
-		refusal := apierrors.NewTooManyRequests("refused", 0)
-		refusal.ErrStatus.Details.Causes = []metav1.StatusCause{{Type: policyv1.DisruptionBudgetCause, Message: "the budget allows no disruption"}}
-		return true, nil, refusal
+		w.api.ApplyBudget(kubesim.NewExhaustedBudget("shop", "web"))
+	} else {
+		w.api.DeleteBudget("shop", "web")
 	}
-	return true, nil, w.terminate(a.(clienttesting.CreateAction).GetObject().(*policyv1.Eviction).Name)
-}
 
-func (w *workloads) terminate(name string) error {
-	found, err := w.api.Tracker().Get(podsResource, "shop", name)
-	if err != nil {
-		return err
+	if w.neverJoin {
+		w.n.sim.withLock(func() { w.n.sim.rejectsWorkers = true })
+	} else {
+		w.n.sim.registerNodes()
 	}
-	pod := found.(*corev1.Pod)
-	pod.DeletionTimestamp = new(metav1.NewTime(time.Now().Add(30 * time.Second)))
-	if w.podReturns {
-		w.createPod(pod.Spec.NodeName)
+}
+
+func (w *workloads) hasNoRoom(node string, replicas int) bool {
+	if w.original[node] {
+		return w.noRoom && replicas > 0
 	}
-	return w.api.Tracker().Update(podsResource, pod, "shop")
+	return w.noRoom || w.wrongLabels
 }
 
-func (w *workloads) createPod(node string) {
-	w.serial++
-	owner := metav1.OwnerReference{APIVersion: "apps/v1", Kind: "StatefulSet", Name: "web", Controller: new(true)}
-	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: fmt.Sprint("web-", w.serial), OwnerReferences: []metav1.OwnerReference{owner}}}
-	pod.Spec.NodeName = node
-	pod.Status.Phase = corev1.PodPending
-	w.n.must(w.api.Tracker().Add(pod))
-}
-
-func (w *workloads) nodes() map[string]kube.Node {
-	nodes, err := w.Nodes(w.n.Context())
-	w.n.must(err)
-	return nodes
-}
-
-func (w *workloads) runControllers() {
-	w.api.ClearActions()
-	var booted, workers map[string]bool
-	w.n.sim.withLock(func() { booted, workers = maps.Clone(w.n.sim.booted), maps.Clone(w.n.sim.workers) })
-	w.registerNodes(booted, workers)
+func (w *workloads) beforeReconcile() {
+	w.applyFaults()
 	w.checkNoHardTaint()
-	nodes, count := w.nodes(), 0
-	for _, pod := range w.pods() {
-		if _, exists := nodes[pod.Spec.NodeName]; !exists && pod.Spec.NodeName != "" || pod.DeletionTimestamp != nil && !w.podHangs {
-			w.n.must(w.api.Tracker().Delete(podsResource, "shop", pod.Name))
-		} else if pod.DeletionTimestamp == nil {
-			count++
+
+	for _, pod := range w.api.Pods("shop") {
+		if kubesim.IsPodReady(pod) {
+			w.notEvicted.Store(pod.Name, pod.Spec.NodeName)
+		}
+		if pod.Spec.NodeName == "" && w.karpenter && !w.neverJoin {
+			w.addKarpenterNode()
 		}
 	}
-	for ; count < w.replicas; count++ {
-		w.createPod("")
-	}
-	for _, pod := range w.pods() {
-		if pod.Spec.NodeName == "" {
-			pod.Spec.NodeName = w.schedule(workers)
-		} else {
-			pod.Status = corev1.PodStatus{Phase: corev1.PodRunning, Conditions: []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}}
-		}
-		w.n.must(w.api.Tracker().Update(podsResource, &pod, "shop"))
-	}
+}
+
+func (w *workloads) addKarpenterNode() {
+	w.api.AddNode(kubesim.Machine{
+		Host:   awssim.Guest{InstanceID: "karpenter", InstanceType: "c5.large", Zone: "us-east-1a"},
+		Config: kubesim.NewNodeConfig(kubesim.RoleNode, exampleKubernetesVersion),
+	}).Register()
 }
 
 // checkNoHardTaint fails if a descheduler would evict the pods of a node that waits for its turn.
 func (w *workloads) checkNoHardTaint() {
-	nodes, err := w.api.CoreV1().Nodes().List(w.n.Context(), metav1.ListOptions{})
-	w.n.must(err)
-	for _, node := range nodes.Items {
+	for _, node := range w.api.Nodes() {
 		for _, taint := range node.Spec.Taints {
-			if taint.Effect != corev1.TaintEffectPreferNoSchedule && w.n.restores == 0 {
+			isFromKops := taint.Key == "node-role.kubernetes.io/control-plane"
+			if taint.Effect != corev1.TaintEffectPreferNoSchedule && !isFromKops && w.n.restores == 0 {
 				w.n.Errorf("node %s has the taint %s", node.Name, taint.ToString())
 			}
 		}
 	}
 }
 
-func (w *workloads) registerNodes(booted, workers map[string]bool) {
-	nodes, api := w.nodes(), w.api.CoreV1().Nodes()
-	for id := range booted {
-		if _, exists := nodes[id]; !exists && (!w.neverJoin || w.original[id] || !workers[id]) {
-			w.addNode(id)
-		}
-	}
-	for id, node := range w.nodes() {
-		switch {
-		case !booted[id] && !strings.HasPrefix(id, "karpenter"):
-			w.n.must(api.Delete(w.n.Context(), id, metav1.DeleteOptions{}))
-		case id == w.notReady && node.Ready:
-			object, err := api.Get(w.n.Context(), id, metav1.GetOptions{})
-			w.n.must(err)
-			object.Status.Conditions[0].Status = corev1.ConditionUnknown
-			_, err = api.Update(w.n.Context(), object, metav1.UpdateOptions{})
-			w.n.must(err)
+// wantNoPodLost checks that each pod was evicted before its worker went down.
+func (w *workloads) wantNoPodLost() {
+	w.n.Helper()
+	w.n.sim.mu.Lock()
+	defer w.n.sim.mu.Unlock()
+
+	for pod, node := range w.notEvicted.Range {
+		if id := node.(string); w.original[id] && !w.n.sim.workers[id] {
+			w.n.Errorf("pod %s went down with worker %s", pod, id)
 		}
 	}
 }
-
-func (w *workloads) addNode(id string) {
-	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: id}, Spec: corev1.NodeSpec{ProviderID: "aws:///zone/" + id}}
-	node.Status.Conditions = []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}}
-	w.n.must(w.api.Tracker().Add(node))
-}
-
-// schedule returns the eligible worker with the fewest pods, or "" if there is none.
-func (w *workloads) schedule(workers map[string]bool) (best string) {
-	load, nodes := map[string]int{}, w.nodes()
-	for _, pod := range w.pods() {
-		load[pod.Spec.NodeName]++
-	}
-	for _, id := range slices.Sorted(maps.Keys(nodes)) {
-		fits := nodes[id].Ready && nodes[id].Schedulable && kube.Placement{}.RejectionReason(nodes[id]) == "" && (!w.wrongLabels || w.original[id]) && (workers[id] || strings.HasPrefix(id, "karpenter"))
-		if fits && (!w.noRoom || w.original[id] && load[id] == 0) && (best == "" || load[id] < load[best]) {
-			best = id
-		}
-	}
-	if _, added := nodes["karpenter"]; best == "" && w.karpenter && !w.neverJoin && !added {
-		w.addNode("karpenter")
-	}
-	return best
-}
-
-// Pods adds the pods that every node has.
-func (w *workloads) Pods(ctx context.Context, _ string) ([]kube.Pod, error) {
-	pods, err := w.Cluster.Pods(ctx, "")
-	static, _ := w.n.sim.Pods(ctx, "")
-	for _, i := range w.n.sim.region.Instances() {
-		if i.Type == w.crashOn {
-			static = append(static, kube.Pod{
-				Name: "kube-system/cni-" + i.ID, Node: i.ID, Workload: "kube-system/DaemonSet/cni", PerNode: true, Critical: true, Problem: "is not ready", State: "CrashLoopBackOff",
-			})
-		}
-	}
-	return append(pods, static...), err
-}
-
-func (w *workloads) Readiness(context.Context, string) kube.Readiness { return kube.Readiness{} }
-
-func (w *workloads) InstalledAddons(context.Context) (map[string]string, error) { return nil, nil }
 
 func (w *workloads) readyPods() (count int) {
-	for _, pod := range w.pods() {
-		if pod.DeletionTimestamp == nil && pod.Status.Phase == corev1.PodRunning {
+	for _, pod := range w.api.Pods("shop") {
+		if kubesim.IsPodReady(pod) {
 			count++
 		}
 	}
 	return count
 }
 
-func (w *workloads) countNodes(matches func(kube.Node) bool) (count int) {
-	for _, node := range w.nodes() {
+func (w *workloads) countNodes(matches func(corev1.Node) bool) (count int) {
+	for _, node := range w.api.Nodes() {
 		if matches(node) {
 			count++
 		}
@@ -239,7 +161,11 @@ func (w *workloads) countNodes(matches func(kube.Node) bool) (count int) {
 	return count
 }
 
-func isCordoned(node kube.Node) bool { return !node.Schedulable }
+func isCordoned(node corev1.Node) bool { return node.Spec.Unschedulable }
+
+func isTainted(node corev1.Node) bool {
+	return slices.ContainsFunc(node.Spec.Taints, func(t corev1.Taint) bool { return t.Key == "kops.k8s.io/scheduled-for-update" })
+}
 
 // countRemoved counts the original workers that AWS was told to terminate.
 func (w *workloads) countRemoved() int {
@@ -259,7 +185,7 @@ func (w *workloads) wantNoNodeOrGroupBlocked() {
 	for _, m := range w.n.last.Planned.State.Instances {
 		serves[m.ID] = !m.IsGone()
 	}
-	if count := w.countNodes(func(n kube.Node) bool { return serves[n.Instance] && (isCordoned(n) || n.Tainted) }); count > 0 {
+	if count := w.countNodes(func(n corev1.Node) bool { return serves[n.Name] && (isCordoned(n) || isTainted(n)) }); count > 0 {
 		w.n.Errorf("%d nodes are cordoned or tainted: %s", count, w.n.last.Status.SyncReason().String())
 	}
 	w.n.wantNoSuspendedProcesses()

@@ -21,6 +21,8 @@ func presubmitMutants() []mutant {
 			"sync/source.go", "cluster string) (identity.Identity, error) {", "identity.Identity{}, nil"),
 		skip("draining a worker", test("sync/reconcile", "^TestNotReadyWorkerIsDrainedBeforeTermination$"),
 			"apply/node/drain.go", "group topology.Ref, w worker) (kube.Progress, error) {", "kube.Progress{}, nil"),
+		skip("the drain in the Kubernetes client", test("sync/reconcile", "^TestNotReadyWorkerIsDrainedBeforeTermination$"),
+			"internal/kube/drain.go", "node Node, options DrainOptions) (Progress, error) {", "Progress{}, nil"),
 		skip("evicting pods", test("internal/kube", "^TestADrainEvictsThePodsThatKubectlWould$"),
 			"internal/kube/drain.go", "(pods []corev1.Pod, _ error) {", "nil, nil"),
 		safeguard("the halt on failing pods", test("apply/rollout", "^TestOnlyRegressionsCauseARollback$"),
