@@ -20,7 +20,13 @@ func Assess(seen actual.Observation, settings Settings, previous Report) Report 
 }
 
 func assess(o evidence, previous Report) Report {
-	a := &assessment{evidence: o, previous: previous, findings: map[State][]condition.Condition{}}
+	a := &assessment{
+		evidence:   o,
+		previous:   previous,
+		findings:   map[State][]condition.Condition{},
+		shortSince: map[topology.Ref]time.Time{},
+	}
+
 	hasDowntime := o.Intent.Downtime.Code != ""
 	if len(o.ControlPlane) == 0 && hasDowntime {
 		return a.reportDowntime()
@@ -45,7 +51,9 @@ func assess(o evidence, previous Report) Report {
 		a.checkWorkloads()
 	}
 	a.checkGroupSizes()
-	a.checkReadyCounts()
+	if a.canReadKubernetes() {
+		a.checkReadyCounts() // after the other checks, so that it repeats none of their findings
+	}
 	if o.FailingCheck.Code != "" {
 		a.addFinding(Degraded, o.FailingCheck)
 	}
@@ -333,6 +341,11 @@ func (a *assessment) checkControlPlaneNodes() {
 		default:
 			continue
 		}
+
+		if n.Leaving.IsZero() {
+			a.shortSince[n.Group] = a.findShortSince(n.Group)
+		}
+
 		finding = a.withSince(finding)
 		if a.isPlannedReplacement(n, finding) {
 			a.addPending(finding)
@@ -357,7 +370,15 @@ func (a *assessment) isPlannedReplacement(n nodeEvidence, finding condition.Cond
 	case n.Instance != "" && a.At.Sub(n.Launched) >= a.recoveryLimit(n.Group):
 		return false
 	}
-	return a.At.Before(cmp.Or(a.Intent.Deadline, finding.Since.Add(limit)))
+
+	// The deadline survives a restart, but progress elsewhere in the cluster moves it.
+	isPastDeadline := !a.Intent.Deadline.IsZero() && a.At.After(a.Intent.Deadline)
+	return !isPastDeadline && a.At.Sub(a.findShortSince(n.Group)) < limit
+}
+
+// findShortSince returns since when a group lacks a node, given that it does now.
+func (a *assessment) findShortSince(group topology.Ref) time.Time {
+	return cmp.Or(a.previous.shortSince[group], a.At)
 }
 
 // isChanged reports whether a finding about a group began while Quorate was taking a node from that group, or adding one.

@@ -54,7 +54,7 @@ type Report struct {
 	workingCounts map[string]int
 	// expectsWorker is set from when a worker is ready until no group wants one.
 	expectsWorker bool
-	// shortSince has, for each worker group with fewer Ready nodes than it wants, since when no new one has become Ready.
+	// shortSince has, for each group with fewer working nodes than it wants, since when no new one has become Ready.
 	shortSince map[topology.Ref]time.Time
 }
 

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/topology"
@@ -78,12 +77,6 @@ func (a *assessment) checkGroupSizes() {
 // checkReadyCounts adds a finding for each worker group that stays short of Ready nodes. The other checks miss a group whose
 // instances are replaced again and again, because each of those is still booting.
 func (a *assessment) checkReadyCounts() {
-	if !a.canReadKubernetes() {
-		a.shortSince = a.previous.shortSince
-		return
-	}
-
-	a.shortSince = map[topology.Ref]time.Time{}
 	for _, group := range a.Groups {
 		ref := group.Ref()
 		ready, hasNew := a.countReadyNodes(ref)
@@ -93,7 +86,7 @@ func (a *assessment) checkReadyCounts() {
 		}
 
 		// A group that keeps growing is always short, but its new nodes work.
-		since := cmp.Or(a.previous.shortSince[ref], a.At)
+		since := a.findShortSince(ref)
 		if hasNew {
 			since = a.At
 		}

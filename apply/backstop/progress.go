@@ -77,7 +77,10 @@ func progressLimit(in input.Cluster) (limit time.Duration) {
 // observeProgress restarts the clock if the observation shows progress.
 func (r *Record) observeProgress(in Input) {
 	p := &r.Progress
-	isExpected := in.Mode.AppliesPlan() || in.RestorePhase != ""
+
+	// Restores and repairs continue in a pause. With an empty plan, they are all that the status can show.
+	onlyRepairs := in.Mode == input.ModeFinishInFlight && in.HasUsablePlan() && in.Proposed.Plan.Empty()
+	isExpected := in.Mode.AppliesPlan() || in.RestorePhase != "" || onlyRepairs
 
 	switch {
 	case isExpected:

@@ -157,7 +157,7 @@ func (in Input) classifySync(s Status) Sync {
 		return Blocked
 	case in.Report.State() == apply.Failed:
 		return Failed
-	case why.Code == condition.Paused:
+	case why.Code == condition.Paused, in.isPaused() && in.Report.Superseded:
 		return Paused
 	case in.isBlocking(why), in.Hold.Refused:
 		return Blocked
