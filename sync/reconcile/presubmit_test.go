@@ -26,7 +26,10 @@ func TestNotReadyWorkerIsDrainedBeforeTermination(t *testing.T) {
 		n.sim.blockDrains()
 		n.process.rewriteResponse = failStatusChecks
 		advance(20 * time.Minute)
-		if n.reconcileForMinutes(3); gone() {
+		n.reconcileForMinutes(3)
+
+		// A terminated worker stays up while it waits at its lifecycle hook, so ask its group.
+		if first := n.group(workers).Instances[0]; *first.InstanceId != worker || first.LifecycleState != "InService" {
 			t.Fatalf("the worker was terminated although its drain is blocked; reported reasons: %s", n.reasons)
 		}
 		n.wantReported("did not join…is being drained")

@@ -25,12 +25,13 @@ func withKubernetesVersion(version string) string {
 func describeVersions(instances []topology.Instance) string {
 	controlPlane, workers := map[string]string{}, map[string]bool{}
 	for _, m := range instances {
+		version := strings.TrimPrefix(m.KubernetesVersion, "v") // a kubelet reports it with the prefix
 		switch {
 		case m.IsGone(), m.Group.IsZero() && m.Detached.IsZero():
 		case m.Role == topology.ControlPlane:
-			controlPlane[m.Zone] = m.KubernetesVersion
+			controlPlane[m.Zone] = version
 		case m.Role == topology.Worker:
-			workers[m.KubernetesVersion] = true
+			workers[version] = true
 		}
 	}
 	var text []string
