@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"slices"
 	"strconv"
@@ -10,9 +11,11 @@ import (
 
 // The minutes after an event. The short waits land in each phase of an operation, and the long ones outlast its deadlines.
 var (
-	waits     = []int{0, 1, 1, 2, 2, 3, 4, 5, 7, 10, 18, 35}
-	lastWaits = []int{2, 10, 35, 35}
+	waits     = []int{0, 1, 1, 2, 2, 3, 4, 5, 7, 10, 18}
+	lastWaits = []int{2, 10, longestWait}
 )
+
+const longestWait = 35
 
 // generate draws a history. A seed uses only some kinds of event, so that rare kinds meet ("swarm testing").
 func generate(seed int) (h history) {
@@ -24,25 +27,31 @@ func generate(seed int) (h history) {
 	}
 
 	openers, kinds := drawKinds(random)
-	var endings []string
-	for n := range 2 + random.IntN(4) {
-		e := pick(random, kinds)
-		if n == 0 {
-			e = pick(random, openers)
-		} else if minutes := pick(random, waits); minutes > 0 {
-			h = append(h, strconv.Itoa(minutes))
-		}
+	e := pick(random, openers)
+	h = append(h, h.drawWord(random, e))
 
-		if len(endings) > 0 && random.IntN(4) == 0 {
-			h = append(h, endings[0])
-			endings = endings[1:]
+	// Some faults show only if nothing disturbs them until all deadlines are over.
+	wait := pick(random, waits)
+	if e.isFault && random.IntN(3) == 0 {
+		wait = longestWait
+	}
+
+	ending := e.endedBy
+	for range 1 + random.IntN(4) {
+		if wait > 0 {
+			h = append(h, strconv.Itoa(wait))
+		}
+		wait = pick(random, waits)
+
+		if ending != "" && random.IntN(4) == 0 {
+			h = append(h, ending)
+			ending = ""
 			continue
 		}
 
+		e = pick(random, kinds)
 		h = append(h, h.drawWord(random, e))
-		if e.endedBy != "" {
-			endings = append(endings, e.endedBy)
-		}
+		ending = cmp.Or(e.endedBy, ending)
 	}
 	return append(h, strconv.Itoa(pick(random, lastWaits)))
 }
