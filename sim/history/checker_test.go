@@ -90,7 +90,9 @@ func isBroken(findings []finding, rule string) bool {
 }
 
 func (c *checker) onRemoval(i *instance) {
-	if g := i.group; c.world.isReplacement(i) {
+	// The replacement of a member is a change of its own, and can happen only once to a volume.
+	replacesMember := i.isControlPlane() && i.volumes["main"] == c.world.operator.head().Annotations["replace-volume"]
+	if g := i.group; c.world.isReplacement(i) && !replacesMember {
 		g.change.removed[i.Template]++
 		if !g.proven[g.Launches] {
 			g.change.risked++

@@ -158,8 +158,8 @@ func (w *world) describeSkew(worker *instance) string {
 func (w *world) isReplacement(removed *instance) bool {
 	g := removed.group
 	isSurplus := w.count(g, func(i *instance) bool { return i.stays() && i.works() }) >= w.operator.head().Groups[g.name].Max
-	isOutdated := removed.Template != g.Launches
-	isScaleDown := isSurplus && !(isOutdated && g.proven[g.Launches])
+	hasSuccessor := removed.Template != g.Launches && g.proven[g.Launches] // a surge also exceeds maxSize
+	isScaleDown := isSurplus && !hasSuccessor
 	isRestore := removed.isControlPlane() && w.operator.restores > 0
 	return removed.works() && !isScaleDown && !isRestore
 }
@@ -427,7 +427,7 @@ func raisesFalseAlarm(w *world) string {
 
 	for _, n := range w.service.notices {
 		isAlarm := slices.Contains(healthAlarms, n.Kind) || slices.Contains(syncAlarms, n.Kind)
-		isTrueStall := n.Code == "ProgressDeadlineExceeded" && n.quietFor >= progressDeadline
+		isTrueStall := n.Code == condition.ProgressDeadlineExceeded && n.quietFor >= progressDeadline
 		if isAlarm && !isTrueStall {
 			return fmt.Sprintf("nothing is at fault, and the operator was notified: %s [%s]", n.Kind, n.Code)
 		}
