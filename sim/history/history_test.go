@@ -131,6 +131,10 @@ func cpuTime(t *testing.T) time.Duration {
 }
 
 func TestASeedRepeatsItself(t *testing.T) {
+	if !testprocess.Integration {
+		t.Skip("make test-all plays a seed twice")
+	}
+
 	for seed := *firstSeed; seed < *firstSeed+max(1, *seedCount/2); seed++ {
 		first := play(t, generate(seed), fails)
 		second := play(t, generate(seed), fails)
