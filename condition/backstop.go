@@ -13,7 +13,7 @@ var (
 		"remove that cause, or revert the change; to replace the nodes once more, set quorate.dev/confirm: {confirm}")
 
 	RollbackNotEffective = define("RollbackNotEffective", Operator,
-		"the rollback of {group} has stopped: its new instance {instance} does not have the template that the group rolled back to; {do}",
+		"the rollback of {group} has stopped: its new instance {instance} was not launched from the earlier template; {do}",
 		"A rollback replaces each node once. The group launches something other than the launch template version that it names.",
 		"see what the group launches with aws autoscaling describe-auto-scaling-groups --auto-scaling-group-names {name}, correct that, and terminate {instance}")
 

@@ -98,7 +98,14 @@ func (m *removal) run(ctx context.Context) (acted bool, err error) {
 // admitAction returns the action that may be taken on the worker now, or a [*condition.WaitError]. During a pause, a blocked or
 // overdue drain is postponed, which returns the node to service.
 func (m *removal) admitAction(ctx context.Context, w worker, verb pace.Verb) (pace.Verb, error) {
-	switch paused := m.in.Paused.Code != ""; {
+	stalledBy := m.findStall(w)
+
+	switch paused := m.in.Paused.IsSet(); {
+	case stalledBy.IsSet() && w.Draining:
+		m.decision.Wait = stalledBy
+		return pace.PostponeDrain, nil
+	case stalledBy.IsSet():
+		return verb, condition.WaitIdle(stalledBy)
 	case paused && w.Draining && m.isStuck(ctx, w):
 		return pace.PostponeDrain, nil
 	case w.Draining:
@@ -122,6 +129,15 @@ func (m *removal) admitAction(ctx context.Context, w worker, verb pace.Verb) (pa
 		return verb, condition.WaitIdle(wait)
 	}
 	return verb, m.beforeDrain(w)
+}
+
+// findStall returns why a worker serves again after the progress deadline: its drain waits for pods on other nodes.
+func (m *removal) findStall(w worker) condition.Condition {
+	isForced := m.in.Rolling[m.group.Ref()].ForceAfter > 0
+	if !m.in.Limits.Stalled || !w.node.Ready || isForced {
+		return condition.Condition{}
+	}
+	return Ask(m.cfg.Recorder, func(t *rollout.Tracker) condition.Condition { return t.AwaitOtherReplicas(w.ID) })
 }
 
 // isStuck reports whether the removal of a worker is blocked by its drain, or by an evicted pod that does not run again.

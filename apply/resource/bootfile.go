@@ -113,9 +113,9 @@ func (b BootFiles) Archive(ctx context.Context, have topology.Resource, version 
 	return b.archiveFiles(ctx, b.ids(), group, version)
 }
 
-// writeForNewGroup archives and writes the boot files of a group that is about to be created. It does nothing for other kinds of
-// resource.
-func (b BootFiles) writeForNewGroup(ctx context.Context, want topology.Resource) error {
+// writeForLatest archives and writes the boot files of a group that launches the latest version of its template, as a new one
+// does. It does nothing for other kinds of resource.
+func (b BootFiles) writeForLatest(ctx context.Context, want topology.Resource) error {
 	if err := checkBootFilesKnown(want); err != nil {
 		return err
 	}

@@ -42,7 +42,6 @@ type Client struct {
 
 	env
 	handlers    map[topology.Kind]kindHandler
-	plan        diff.Plan
 	created     creation.Log
 	saveCreated func(ctx context.Context, changes creation.Log) error
 	creations   creationTracker
@@ -53,8 +52,16 @@ type Client struct {
 
 // New returns a Client. It makes no AWS calls.
 func New(cfg Config) *Client {
-	e := env{clients: cfg.Clients, cluster: cfg.Cluster, commit: cfg.Commit, now: cfg.Now, secrets: newSecretGenerator(cfg.Keys, cfg.Plan)}
-	c := &Client{env: e, handlers: kindHandlers(e), plan: cfg.Plan, created: cfg.Created, saveCreated: cfg.SaveCreated, ids: cfg.Bindings.Clone()}
+	e := env{
+		clients: cfg.Clients,
+		cluster: cfg.Cluster,
+		commit:  cfg.Commit,
+		now:     cfg.Now,
+		secrets: newSecretGenerator(cfg.Keys, cfg.Plan),
+		plan:    cfg.Plan,
+	}
+
+	c := &Client{env: e, handlers: kindHandlers(e), created: cfg.Created, saveCreated: cfg.SaveCreated, ids: cfg.Bindings.Clone()}
 	c.creations.saving = make(chan struct{}, 1)
 	c.Groups = newGroups(e)
 	c.Balancers = Balancers{e.clients.ELB, e.clients.ClassicELB, c.IDs}

@@ -21,7 +21,7 @@ import (
 // It returns a wait error if an earlier reconcile created the resource and AWS does not show it yet. A resource with a unique
 // name is requested again in that case: AWS rejects a duplicate, and a user may have deleted the original.
 func (c *Client) Create(ctx context.Context, want topology.Resource) error {
-	if err := c.BootFiles.writeForNewGroup(ctx, want); err != nil {
+	if err := c.BootFiles.writeForLatest(ctx, want); err != nil {
 		return err
 	}
 	ref := want.Ref()

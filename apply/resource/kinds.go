@@ -18,6 +18,7 @@ type env struct {
 	now    func() time.Time
 	// secrets generates the content of new state store secrets.
 	secrets *secretGenerator
+	plan    diff.Plan
 }
 
 // kindHandlers returns the handler for each kind of resource.

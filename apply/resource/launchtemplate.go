@@ -98,14 +98,30 @@ func (l launchTemplates) updateContent(ctx context.Context, t task[topology.Laun
 	if err != nil {
 		return err
 	}
-	if err := newGroups(l.env).pinUnpinnedGroups(ctx, t.id, func(alias string) (string, error) { return l.resolveVersionAlias(ctx, t.id, alias, t.ids[latestRef]) }); err != nil {
+
+	resolve := func(alias string) (string, error) { return l.resolveVersionAlias(ctx, t.id, alias, t.ids[latestRef]) }
+	refused, err := newGroups(l.env).pinUnpinnedGroups(ctx, t.id, resolve)
+	if err != nil {
 		return err
 	}
+	followers, err := listFollowers(l.plan, refused)
+	if err != nil {
+		return err
+	}
+
 	version, err := l.createVersion(ctx, t, data)
 	if err != nil {
 		return WaitIfBusy(err, NotVisibleYet("the template"))
 	}
 	t.ids[latestRef] = version
+
+	files := BootFiles{store: newStateStore(l.clients.S3), cluster: l.cluster, ids: t.ids.Clone}
+	for _, group := range followers {
+		if err := files.writeForLatest(ctx, group); err != nil {
+			return fmt.Errorf("write the boot files of %s: %w", group.Name, err)
+		}
+	}
+
 	// As in kops. The default version matters only to users and other tools.
 	_, err = l.clients.EC2.ModifyLaunchTemplate(ctx, &ec2.ModifyLaunchTemplateInput{LaunchTemplateId: &t.id, DefaultVersion: &version})
 	return WaitIfBusy(err, NotVisibleYet("the new version"))

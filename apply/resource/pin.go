@@ -8,6 +8,7 @@ import (
 	asgtypes "github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
 
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
 )
@@ -42,12 +43,14 @@ func (g Groups) pinToLatestVersion(ctx context.Context, group topology.AutoScali
 
 // pinUnpinnedGroups finds the cluster's groups that use $Latest or $Default of a launch template, and pins each: it replaces the
 // alias by the version number that resolve returns. It lists the groups in AWS, because a user may have switched one to $Latest
-// since the plan was made.
-func (g Groups) pinUnpinnedGroups(ctx context.Context, templateID string, resolve func(alias string) (string, error)) error {
+// since the plan was made. refused has AWS's error for each group whose version cannot launch.
+func (g Groups) pinUnpinnedGroups(ctx context.Context, templateID string, resolve func(alias string) (string, error)) (refused map[topology.Ref]error, _ error) {
 	groups, err := listClusterGroups(ctx, g.api, g.cluster)
 	if err != nil {
-		return err
+		return nil, err
 	}
+
+	refused = map[topology.Ref]error{}
 	for _, group := range groups {
 		spec := awsapi.LaunchTemplateOf(group)
 		usesTemplate := spec != nil && aws.ToString(spec.LaunchTemplateId) == templateID
@@ -61,15 +64,36 @@ func (g Groups) pinUnpinnedGroups(ctx context.Context, templateID string, resolv
 		}
 		version, err := resolve(alias)
 		if err != nil {
-			return err
+			return nil, err
 		}
-		// A group whose version AWS refuses cannot launch instances anyway. It stays unpinned, and picks up the next version,
-		// which may be the fix.
-		if _, err := g.api.UpdateAutoScalingGroup(ctx, pinVersionInput(group, version)); err != nil && !isTemplateRefused(err) {
-			return WaitIfBusy(err, GroupBusy)
+
+		_, err = g.api.UpdateAutoScalingGroup(ctx, pinVersionInput(group, version))
+		switch {
+		case err == nil:
+		case isTemplateRefused(err):
+			refused[topology.AutoScalingGroup{Name: aws.ToString(group.AutoScalingGroupName)}.Ref()] = err
+		default:
+			return nil, WaitIfBusy(err, GroupBusy)
 		}
 	}
-	return nil
+	return refused, nil
+}
+
+// listFollowers returns the desired state of the groups that AWS has refused to pin. They cannot launch instances anyway, so they
+// take the next version, which may be the fix, and its boot files. A new Kubernetes version must wait for the group's turn.
+func listFollowers(plan diff.Plan, refused map[topology.Ref]error) (followers []topology.AutoScalingGroup, _ error) {
+	for ref, refusal := range refused {
+		want, _ := plan.Change(ref).Want.(topology.AutoScalingGroup)
+		have, _ := plan.Change(ref).Have.(topology.AutoScalingGroup)
+
+		switch {
+		case have.KubernetesVersion == "", have.KubernetesVersion == want.KubernetesVersion:
+			followers = append(followers, want)
+		case !isImageMissing(refusal): // an upgrade is the usual way off an image that is gone
+			return nil, condition.Fail(condition.Of(condition.UpgradeAwaitsFix, "group", ref.Name, "why", awsapi.Explain(refusal)))
+		}
+	}
+	return followers, nil
 }
 
 // Unpin lets a group follow $Latest again.

@@ -217,6 +217,24 @@ func (t *Tracker) ExplainKept(id string, kept []string) condition.Condition {
 	return condition.Condition{}
 }
 
+// AwaitOtherReplicas returns a condition if an instance has the last ready pod of a workload whose other pods fail on their nodes.
+// It is zero if one of those has no node: uncordoning the instance would attract that pod, only to evict it again.
+func (t *Tracker) AwaitOtherReplicas(id string) condition.Condition {
+	if t.acceptsPendingPods() {
+		return condition.Condition{}
+	}
+
+	isUnscheduled := func(pod kube.Pod) bool { return pod.Node == "" }
+	var last []string
+	for _, pod := range t.in.Pods {
+		runsHere := pod.Node == t.in.Nodes[id].Name && pod.Movable && pod.Ready
+		if runsHere && t.isLastReplica(pod) && !slices.ContainsFunc(t.workload(pod.Workload).failing, isUnscheduled) {
+			last = append(last, pod.Name)
+		}
+	}
+	return t.ExplainKept(id, last)
+}
+
 // AwaitsFix reports whether a later commit replaces the nodes that were to take the pods of an instance. Those must go first.
 func (t *Tracker) AwaitsFix(id string) bool {
 	return !t.isFromEarlierCommit(t.instances[id]) && slices.ContainsFunc(t.in.Members(), t.isFromEarlierCommit)

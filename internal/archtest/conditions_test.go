@@ -99,6 +99,7 @@ var mayInspectMessages = map[string]string{
 	"internal/etcdclient/reach.go":       "proxies report a refused connection as text",
 	"internal/kube/forward.go":           "client-go reports a refused upgrade as text",
 	"internal/kube/readyz.go":            "the API server lists its checks as text",
+	"apply/backstop/replacements.go":     "it asks only whether two instances are replaced for the same reason, whichever that is",
 	"apply/node/cloud.go":                "Auto Scaling uses one error code for all refusals",
 	"actual/reader.go":                   "Auto Scaling says only in its description that an activity is a launch",
 	"cmd/quorate/check.go":               "it does not print the same line twice",

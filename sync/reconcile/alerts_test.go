@@ -117,7 +117,7 @@ func TestClusterIncidentsFireTheExpectedAlerts(t *testing.T) {
 		"every instance is replaced":              {small, func(n *scenario) { n.commitManifest(newerImage, "newer") }, nil},
 		"an instance ends, and another one comes": {small, func(n *scenario) { n.terminate(n.instanceOf(controlPlaneGroup("b"))) }, nil},
 		"a zone boots nothing any more":           {small, func(n *scenario) { loseZones(n, "b") }, []string{"QuorateBlocked", "QuorateDegraded"}},
-		"two zones boot nothing any more":         {small, func(n *scenario) { loseZones(n, "b", "c") }, []string{"QuorateDown"}},
+		"two zones boot nothing any more":         {small, func(n *scenario) { loseZones(n, "b", "c") }, []string{"QuorateBlocked", "QuorateDown"}},
 		"an image does not boot": {small, func(n *scenario) {
 			n.sim.region.SetBootHook(failBootsOfVersion(2))
 			n.commitManifest(newerImage, "newer")

@@ -94,7 +94,7 @@ func newSimulatedDay(t *testing.T, seed uint64) *simulatedDay {
 }
 
 // wantNoDrift reconciles, and checks that there is no drift and no mutating call. It allows writes of Quorate's own tags, which
-// record since when a control-plane node has been down.
+// record since when a control-plane node has been down, and of its progress clock.
 func (d *simulatedDay) wantNoDrift(after string) {
 	d.Helper()
 	var mu gosync.Mutex
@@ -102,7 +102,9 @@ func (d *simulatedDay) wantNoDrift(after string) {
 	d.sim.region.SetIntercept(func(c awssim.Call) awssim.Outcome {
 		mu.Lock()
 		defer mu.Unlock()
-		if isOwnTag := strings.HasSuffix(c.Operation, "Tags") && bytes.Contains(c.Body, []byte("quorate.dev%2F")); c.Mutating && !isOwnTag {
+		isOwnTag := strings.HasSuffix(c.Operation, "Tags") && bytes.Contains(c.Body, []byte("quorate.dev%2F"))
+		isRolloutRecord := c.Operation == "PutObject" && bytes.Contains(c.Body, []byte(`"baseline"`))
+		if c.Mutating && !isOwnTag && !isRolloutRecord {
 			mutations = append(mutations, c.Operation)
 		}
 		return awssim.Proceed

@@ -187,7 +187,7 @@ func (in Input) isBlocking(c condition.Condition) bool {
 // listConditions returns the conditions of the status, without duplicates. The main reason comes first, unless another
 // condition blocks progress until a user acts.
 func (in Input) listConditions() []condition.Condition {
-	all := slices.Concat([]condition.Condition{in.mainReason()}, in.Refusals, []condition.Condition{in.Pause}, in.listWaits())
+	all := slices.Concat([]condition.Condition{in.mainReason()}, in.Refusals, in.listOtherFailures(), []condition.Condition{in.Pause}, in.listWaits())
 	if in.Hold.Active {
 		all = append(all, in.Hold.Reason)
 	}
@@ -221,6 +221,22 @@ func (in Input) mergeUnobservable(all []condition.Condition) (kept []condition.C
 		}
 	}
 	return kept
+}
+
+// listOtherFailures returns the first failed step of each code, except for the code of the main reason.
+func (in Input) listOtherFailures() (failures []condition.Condition) {
+	if in.isRefused() {
+		return nil
+	}
+
+	listed := []condition.Code{in.mainReason().Code}
+	for _, out := range in.Report.Outcomes {
+		if out.State == apply.Failed && !slices.Contains(listed, out.Reason.Code) {
+			listed = append(listed, out.Reason.Code)
+			failures = append(failures, out.Reason.WithSubject(out.Ref).Prefix(out.Ref.String()+": "))
+		}
+	}
+	return failures
 }
 
 // listWaits returns what the reconcile waited for, except for steps that only wait for a pause to end or for the rules.

@@ -186,3 +186,18 @@ func TestEvents(t *testing.T) {
 		}
 	}
 }
+
+func TestAFailedStepHidesNoOtherKindOfFailure(t *testing.T) {
+	in := waitingFor(condition.AccessDenied, condition.AccessDenied, condition.RequestFailed)
+	for i := range in.Report.Outcomes {
+		in.Report.Outcomes[i].State = apply.Failed
+	}
+
+	var got []condition.Code
+	for _, p := range Build(in).listProblems() {
+		got = append(got, p.why.Code)
+	}
+	if d := cmp.Diff([]condition.Code{condition.AccessDenied, condition.RequestFailed}, got); d != "" {
+		t.Errorf("problems (-want +got):\n%s", d)
+	}
+}
