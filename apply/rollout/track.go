@@ -83,8 +83,8 @@ type trackedGroup struct {
 	Min, Desired int
 	// Limit is quorate.dev/ready-within: how long a new node or an evicted pod may take to become ready.
 	Limit time.Duration
-	// TrialStart is the earliest time from which Limit counts for a new node. It may be zero.
-	TrialStart time.Time
+	// Backstop says from when Limit counts for a new node.
+	Backstop input.GroupLimits
 	// Parallel is quorate.dev/parallel-groups: how many worker groups may roll at once. Zero means one.
 	Parallel int
 	// Balancers are its target groups and Classic load balancers.
@@ -215,7 +215,7 @@ func newTrackedGroup(in input.Cluster, want topology.AutoScalingGroup) trackedGr
 		Min:               in.MinSize(want),
 		Desired:           in.Facts.Desired[ref],
 		Limit:             settings.RecoveryLimit(),
-		TrialStart:        in.Limits.Groups[ref].TrialStart,
+		Backstop:          in.Limits.Groups[ref],
 		Parallel:          settings.ParallelGroups,
 		Balancers:         slices.Concat(pinned.TargetGroups, pinned.ClassicLoadBalancers),
 		Changes:           change.Effect != diff.None,

@@ -387,8 +387,11 @@ func (t *Tracker) timeLimit(id string) (since, until time.Time) {
 	}
 
 	since = cmp.Or(t.Record.Watches[id].Since, m.Launched)
-	if g := t.groupOf(m); t.isUnvalidated(id) && m.Template == g.Template && g.TrialStart.After(since) {
-		since = g.TrialStart
+	if g := t.groupOf(m); t.isUnvalidated(id) && m.Template == g.Template {
+		// The template's time limit is for joining. It never shortens the time of the pods on a node that has joined.
+		if start := g.Backstop.ReadySince(since); start.After(since) || t.problems[id].Node {
+			since = start
+		}
 	}
 	return since, since.Add(limit)
 }

@@ -360,6 +360,12 @@ func keepsTryingBadTemplate(w *world, g *group) string {
 		return ""
 	}
 
+	// A real worker can hang on the address of a control-plane node that is down, so Quorate does not blame its template then.
+	lacksNode := func(other *group) bool { return isControlPlane(other.name) && w.count(other, (*instance).works) == 0 }
+	if !isControlPlane(g.name) && slices.ContainsFunc(w.groups, lacksNode) {
+		return ""
+	}
+
 	want := w.operator.head()
 	if w.service.status.Operation.Halted || want.isStopped() || want.Groups[g.name].Held || g.Launches != w.operator.wanted(g) {
 		return ""
