@@ -31,6 +31,8 @@ type Applied struct {
 	Pending Parts `json:"pending,omitempty"`
 	// Pruning encodes the annotations that decide which unwanted resources are deleted.
 	Pruning string `json:"pruning,omitempty"`
+	// SurgeOnly lists the groups with drainAndTerminate: false. They keep outdated instances although their change is done.
+	SurgeOnly []topology.Ref `json:"surgeOnly,omitempty"`
 	// ByOperator is set if quorate apply wrote the record.
 	ByOperator bool `json:"byOperator,omitempty"`
 	// Hash is the SHA-256 of the JSON in Topology. Topology is what the manifests asked for, as gzipped JSON.
@@ -38,6 +40,15 @@ type Applied struct {
 	Topology []byte `json:"topology,omitempty"`
 	// AMIs has the AMI of each launch template. The topology may have only a name, which resolves to another AMI later.
 	AMIs map[topology.Ref]string `json:"amis,omitempty"`
+}
+
+func listSurgeOnly(c desired.Cluster) (groups []topology.Ref) {
+	for group, settings := range c.Rolling {
+		if settings.SurgeOnly {
+			groups = append(groups, group)
+		}
+	}
+	return topology.SortRefs(groups)
 }
 
 func pinnedAMIs(c desired.Cluster) map[topology.Ref]string {

@@ -75,6 +75,13 @@ func newClassifier(in Input, history History) *classifier {
 	for _, ref := range in.Requested {
 		c.requested.add(ref, c.listNeededParts(ref)...)
 	}
+
+	// The instances that a group has kept were outdated by a commit, so replacing them later corrects no drift.
+	for _, group := range applied.SurgeOnly {
+		if change := in.Plan.Change(group); len(change.Old) > 0 && !change.Has("template") {
+			c.requested.add(group, diff.TemplatePart)
+		}
+	}
 	return c
 }
 
