@@ -33,11 +33,7 @@ func (p *replacement) executeMove(ctx context.Context, verb Verb) error {
 	case Deregister:
 		return p.deregisterInstance(ctx)
 	case Register:
-		p.result.Acted = true
-		if err := p.register(ctx, p.node); err != nil {
-			return err
-		}
-		return p.waitError(p.facts.Node.RemainingPods)
+		return p.registerDuringDrain(ctx)
 	case Drain:
 		return p.drainNode(ctx)
 	case TransferLeadership:
@@ -110,6 +106,15 @@ func (p *replacement) deregisterInstance(ctx context.Context) error {
 		p.facts.Balancers[i].State = health.Draining
 	}
 	return nil
+}
+
+// registerDuringDrain lets the instance serve clients again, and returns what its drain waits for.
+func (p *replacement) registerDuringDrain(ctx context.Context) error {
+	p.result.Acted = true
+	if err := p.register(ctx, p.node); err != nil {
+		return err
+	}
+	return p.waitError(p.facts.Node.RemainingPods)
 }
 
 // drainNode evicts the pods that can be evicted now. If the cluster is paused and the drain of a rollout is blocked or overdue,

@@ -61,7 +61,9 @@ func (m *removal) prepareReplacement(ctx context.Context, w worker, taintOld fun
 			return fmt.Errorf("taint the old nodes: %w", err)
 		}
 	}
-	if !hasNewNode && w.Ready {
+
+	// A node that has just joined works, although it is not validated yet.
+	if !hasNewNode && (w.Ready || w.node.Ready) {
 		if err := m.cfg.SpendCanary(ctx, m.group.Ref(), w.ID); err != nil {
 			return fmt.Errorf("record the first node to go: %w", err)
 		}

@@ -29,7 +29,7 @@ func (in Input) withProgressDeadline(s Status) Status {
 	if wait.IsSet() {
 		cause = wait.Cause()
 	}
-	remedy := cmp.Or(wait.Remedy(), "run quorate check to find the cause, or revert the change")
+	remedy := cmp.Or(wait.Remedy(), "remove the cause of that wait, or revert the change")
 
 	exceeded := condition.Of(condition.ProgressDeadlineExceeded, "time", in.Report.StalledFor.Truncate(time.Minute), "wait", cause, "remedy", remedy)
 	s.Conditions = slices.Insert(s.Conditions, 0, exceeded.WithSince(in.Report.QuietSince))
