@@ -102,6 +102,10 @@ func (s groupState) startCanary() []Action {
 		return notReady
 	}
 
+	// If the canary vanishes, the zones must still be balanced. Otherwise Auto Scaling rebalances them: it launches the unproven
+	// template again, and terminates a working instance for it.
+	s.old = s.listCanaryCandidates()
+
 	// An autoscaler that scales in can remove a good canary. Detaching gets another one at no loss, and only brings the group back
 	// to the number of instances that it had.
 	if s.maxSurge > s.detached || (s.CanarySpent && s.detached == 0) {
@@ -111,6 +115,27 @@ func (s groupState) startCanary() []Action {
 		return nil
 	}
 	return s.startReplacements(s.freeSlots(), 1)
+}
+
+// listCanaryCandidates returns the unblocked old instances in the zones with the most attached instances. If there are none, it
+// returns all old instances.
+func (s groupState) listCanaryCandidates() []Instance {
+	perZone := map[string]int{}
+	most := 0
+	for _, inst := range s.old {
+		if !inst.Detached {
+			perZone[inst.Zone]++
+			most = max(most, perZone[inst.Zone])
+		}
+	}
+
+	candidates := slices.DeleteFunc(slices.Clone(s.old), func(inst Instance) bool {
+		return inst.Detached || inst.Blocked || perZone[inst.Zone] < most
+	})
+	if len(candidates) == 0 {
+		return s.old
+	}
+	return candidates
 }
 
 // groupState is a group together with the limits and counts that decisions are based on.

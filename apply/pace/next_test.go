@@ -53,6 +53,8 @@ func TestNextChoosesTheInstanceToReplace(t *testing.T) {
 		"nothing is old": {3, "an bn cn", surge, ""},
 		"the first is a surge, of the one whose turn is last": {3, "ao bo co", surge, "detach 2"},
 		"nothing more until its successor is ready":           {3, "ao bo cod cn-", surge, "wait: the first new instance must be ready before the others are replaced"},
+		"the canary comes from a fullest zone":                {5, "ao ao bo bo co", surge, "detach 3"},
+		"so does its second attempt":                          {4, "aod ao bo bo co", surge, "replace 2"},
 		"nor before it is there":                              {3, "ao bo cod", surge, "wait: the first new instance must be ready before the others are replaced"},
 		"then the others go one by one":                       {3, "ao bo cod cn", surge, "replace 0"},
 		"what was begun goes on":                              {3, "aoe bo cod cn", surge, "replace 0"},
@@ -71,12 +73,12 @@ func TestNextChoosesTheInstanceToReplace(t *testing.T) {
 		"and goes on being tried":                             {3, "aoeb bn cn", oneUnavailable, "replace 0"},
 		"an interrupted roll's surge is no canary":            {3, "ao bo co cod", surge, "replace 2"},
 		"a new template during a roll starts over":            {3, "ao bo cod co-", surge, "replace 3"},
-		"both at once":                                 {3, "ao bo cn", topology.RollingUpdate{MaxSurge: topology.Count{N: 1}, MaxUnavailable: topology.Count{N: 1}}, "replace 0, detach 1"},
-		"a share of a group":                           {8, "ao|ao|bo|bo|co|co|cn|cn", topology.RollingUpdate{MaxUnavailable: topology.Count{N: 25, Percent: true}}, "replace 0, replace 1"},
-		"a share too small for one still moves":        {3, "ao bo cn", topology.RollingUpdate{MaxUnavailable: topology.Count{N: 10, Percent: true}}, "replace 0"},
-		"surge only stops after detaching":             {2, "ao bo", topology.RollingUpdate{MaxSurge: topology.Count{N: 2}, SurgeOnly: true}, "detach 1"},
-		"and leaves the rest to its owner":             {2, "aod bod an bn", topology.RollingUpdate{MaxSurge: topology.Count{N: 2}, SurgeOnly: true}, "wait: drainAndTerminate is false: 2 instances are detached, and you must terminate them"},
-		"a group that is scaled to nothing has no old": {0, "", surge, ""},
+		"both at once":                                        {3, "ao bo cn", topology.RollingUpdate{MaxSurge: topology.Count{N: 1}, MaxUnavailable: topology.Count{N: 1}}, "replace 0, detach 1"},
+		"a share of a group":                                  {8, "ao|ao|bo|bo|co|co|cn|cn", topology.RollingUpdate{MaxUnavailable: topology.Count{N: 25, Percent: true}}, "replace 0, replace 1"},
+		"a share too small for one still moves":               {3, "ao bo cn", topology.RollingUpdate{MaxUnavailable: topology.Count{N: 10, Percent: true}}, "replace 0"},
+		"surge only stops after detaching":                    {2, "ao bo", topology.RollingUpdate{MaxSurge: topology.Count{N: 2}, SurgeOnly: true}, "detach 1"},
+		"and leaves the rest to its owner":                    {2, "aod bod an bn", topology.RollingUpdate{MaxSurge: topology.Count{N: 2}, SurgeOnly: true}, "wait: drainAndTerminate is false: 2 instances are detached, and you must terminate them"},
+		"a group that is scaled to nothing has no old":        {0, "", surge, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if d := cmp.Diff(c.want, formatDecision(Next(Group{Desired: c.desired, Instances: parseInstances(c.instances), Settings: c.settings}))); d != "" {
