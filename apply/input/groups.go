@@ -64,7 +64,7 @@ func (g Group) ReadyLimit() time.Duration { return cmp.Or(g.ReadyWithin, topolog
 
 // IsLate reports whether a new instance with this launch time should be ready by now.
 func (g Group) IsLate(launched time.Time) bool {
-	return g.Now.Sub(g.Limits.ReadySince(launched)) > g.ReadyLimit()
+	return g.Now.Sub(g.Limits.ReadySince(launched)) >= g.ReadyLimit()
 }
 
 // IsTemplateUnproven reports whether the group is pinned to a new launch template version whose rollout has not succeeded yet.

@@ -402,8 +402,10 @@ func (t *Tracker) isOverdue(id string) bool {
 	if p, failing := t.problems[id]; !failing || p.Unknown {
 		return false
 	}
+
+	// An instance is late from the same moment as in [input.Group.IsLate]. Otherwise its group would halt without a cause.
 	_, until := t.timeLimit(id)
-	return t.in.At.After(until)
+	return t.in.At.After(until) || (t.problems[id].Node && t.in.At.Equal(until))
 }
 
 // findCauses finds, for each rolling group, the evidence against its new nodes that rolls it back. A group that has halted
