@@ -137,6 +137,9 @@ func TestASeedRepeatsItself(t *testing.T) {
 
 	for seed := *firstSeed; seed < *firstSeed+max(1, *seedCount/2); seed++ {
 		first := play(t, generate(seed), fails)
+
+		// Another process would also build the cluster again.
+		clear(builtClusters.regions)
 		second := play(t, generate(seed), fails)
 		if diff := cmp.Diff(first.trace, second.trace); diff != "" {
 			t.Fatalf("seed %d has two traces:\n%s", seed, diff)

@@ -117,7 +117,7 @@ func (p *process) write(c call, request *http.Request) (*http.Response, error) {
 		w.region.SetStaleReads(tick) // reads miss this write until the next tick, or the next write
 	}
 
-	w.reseed()
+	w.reseed(c.parameters.Encode())
 	response := serve(w.region, request)
 	w.observe(byQuorate)
 	if response.Code == http.StatusOK {

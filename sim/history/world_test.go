@@ -3,6 +3,7 @@ package history
 import (
 	"cmp"
 	"fmt"
+	"hash/fnv"
 	"slices"
 	"strings"
 	"sync"
@@ -22,6 +23,10 @@ const tick = 10 * time.Second
 type world struct {
 	t  *testing.T
 	mu sync.Mutex
+
+	// createdAt and causes determine the IDs of new resources; see [world.reseed].
+	createdAt time.Time
+	causes    map[string]int
 
 	region   *awssim.Region
 	clock    regionClock
@@ -113,11 +118,13 @@ func (c regionClock) AfterFunc(d time.Duration, transition func()) {
 func newWorld(t *testing.T, kops *cachedKops) *world {
 	t.Helper()
 	w := &world{
-		t:        t,
-		clock:    regionClock{awssim.NewManualClock(time.Now())},
-		etcd:     []*etcdCluster{{name: "main", device: "/dev/xvdu"}, {name: "events", device: "/dev/xvdv"}},
-		launches: map[string]int{},
-		began:    time.Now(),
+		t:         t,
+		createdAt: time.Now(),
+		causes:    map[string]int{},
+		clock:     regionClock{awssim.NewManualClock(time.Now())},
+		etcd:      []*etcdCluster{{name: "main", device: "/dev/xvdu"}, {name: "events", device: "/dev/xvdv"}},
+		launches:  map[string]int{},
+		began:     time.Now(),
 	}
 	w.region = awssim.New(awssim.Config{
 		Clock:        w.clock,
@@ -150,7 +157,7 @@ func (w *world) step() {
 
 	w.act(func() {
 		w.region.SetStaleReads(0)
-		w.reseed()
+		w.reseed("tick")
 		w.clock.queue.Advance(time.Since(w.clock.queue.Now()))
 		synctest.Wait() // for the guests that boot or lose power
 		w.observe(byWorld)
@@ -199,8 +206,15 @@ func (w *world) act(f func()) {
 	f()
 }
 
-// reseed makes new IDs depend on the time alone, and not on how many requests the service's goroutines have sent.
-func (w *world) reseed() { w.region.Reseed(uint64(time.Now().UnixNano())) }
+// reseed makes new IDs depend on their cause, such as a request, and on how often that has occurred. They must not depend on the
+// order or the exact time of requests, because a plan with many steps lets them race for their turn.
+func (w *world) reseed(cause string) {
+	w.causes[cause]++
+
+	seed := fnv.New64a()
+	fmt.Fprintln(seed, w.createdAt.Unix(), cause, w.causes[cause])
+	w.region.Reseed(seed.Sum64())
+}
 
 // An actor is who has changed the region.
 type actor string
