@@ -137,9 +137,29 @@ func (r *Record) Conclude(in input.Cluster, result Result) {
 	r.concludeProgress(in, result)
 }
 
-// isWorking reports whether an instance is a validated, Ready node. Without access to Kubernetes, it only has to be in service.
+// isWorking reports whether an instance is a Ready node that the rollout has validated.
 func (in Input) isWorking(instance topology.Instance) bool {
-	if instance.IsGone() || !in.IsValidated(instance.ID) {
+	return in.IsValidated(instance.ID) && in.hasReadyNode(instance)
+}
+
+// isReady is like isWorking, but one good observation is enough. An autoscaler may remove a good node before it is validated.
+func (in Input) isReady(instance topology.Instance) bool {
+	if !in.hasReadyNode(instance) {
+		return false
+	}
+
+	node := in.Kubernetes.Nodes.ByInstance[instance.ID].Name
+	for _, pod := range in.Kubernetes.Pods {
+		if pod.Node == node && pod.PerNode && pod.Critical && pod.Problem != "" {
+			return in.IsValidated(instance.ID) // the pod may have failed before the rollout
+		}
+	}
+	return true
+}
+
+// hasReadyNode asks only whether the instance is in service if there is no access to Kubernetes.
+func (in Input) hasReadyNode(instance topology.Instance) bool {
+	if instance.IsGone() {
 		return false
 	}
 

@@ -91,7 +91,7 @@ func (c *cluster) reconcile() {
 	}
 
 	in := c.observe()
-	c.record.Observe(Input{Cluster: in, IsValidated: func(string) bool { return true }})
+	c.record.Observe(Input{Cluster: in, IsValidated: func(id string) bool { return id != "unvalidated" }})
 	c.in = c.record.Enforce(in)
 }
 

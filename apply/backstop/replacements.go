@@ -50,7 +50,7 @@ func (r *Record) observeReplacements(in Input) {
 		}
 
 		replacement.Pinned = !in.Proposed.Plan.Change(group).Has("template")
-		if slices.ContainsFunc(listUpToDate(in.Cluster, group), in.isWorking) {
+		if slices.ContainsFunc(listUpToDate(in.Cluster, group), in.isReady) {
 			replacement.Canary = ""
 		}
 		r.Replacements[group] = replacement

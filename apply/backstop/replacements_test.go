@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -65,6 +66,10 @@ func TestARollbackReplacesANodeOnce(t *testing.T) {
 func spendCanary(c *cluster) { c.record.SpendCanary(c.in, nodes, "a") }
 
 func TestAnUnprovenTemplateCostsOneNode(t *testing.T) {
+	crashPlugin := func(c *cluster) {
+		c.pods = []kube.Pod{{Node: "unvalidated", PerNode: true, Critical: true, Problem: "is not ready"}}
+	}
+
 	for name, tc := range map[string]struct {
 		events    []event
 		wantSpent bool
@@ -73,6 +78,8 @@ func TestAnUnprovenTemplateCostsOneNode(t *testing.T) {
 		"it is gone":                    {[]event{spendCanary, terminate("a")}, true},
 		"its successor was removed":     {[]event{spendCanary, terminate("a"), launch("c", "new"), terminate("c"), unrelatedCommit}, true},
 		"its successor has worked":      {[]event{spendCanary, terminate("a"), launch("c", "new"), join("c"), terminate("c")}, false},
+		"it was Ready only briefly":     {[]event{spendCanary, terminate("a"), launch("unvalidated", "new"), join("unvalidated")}, false},
+		"its network plugin crashes":    {[]event{spendCanary, terminate("a"), launch("unvalidated", "new"), crashPlugin, join("unvalidated")}, true},
 		"a fix has its own canary":      {[]event{spendCanary, terminate("a"), commit("newer")}, false},
 		"an autoscaler removed the old": {[]event{terminate("a")}, false},
 	} {

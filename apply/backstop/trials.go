@@ -67,7 +67,7 @@ func (r Record) advanceTrial(in Input, group topology.AutoScalingGroup, trial Tr
 		return trial
 	}
 
-	trial.Proven = trial.Proven || slices.ContainsFunc(candidates, in.isWorking)
+	trial.Proven = trial.Proven || slices.ContainsFunc(candidates, in.isReady)
 	isIdle := len(candidates) == 0 && !r.isAwaitingInstance(in, group.Ref())
 
 	switch {

@@ -34,6 +34,9 @@ type churn struct {
 	// failsUntil is keyed by node, and applies to the node's DaemonSet pod.
 	failsUntil map[string]time.Time
 	counts     map[string]int
+	// readyOn has the nodes with a ready pod of each workload. lostAt is when all of those last went down without a drain.
+	readyOn map[string][]string
+	lostAt  map[string]time.Time
 
 	mu gosync.Mutex
 	// brokenPods has the pod that is never ready, by workload.
@@ -70,7 +73,12 @@ func TestChurnRaisesNoIncident(t *testing.T) {
 		var incidents status.Incidents
 		for seed := 1; seed <= *rollouts; seed++ {
 			c.roll(seed, func() {
+				c.recordLostWorkloads()
 				for _, event := range incidents.Observe(c.last.Status, time.Now()) {
+					if c.isAboutLostWorkload(event) {
+						t.Logf("rollout %d rightly notifies %s: %s", seed, event.Kind, event.Cause)
+						continue
+					}
 					t.Errorf("rollout %d notifies %s: %s", seed, event.Kind, event.Cause)
 				}
 			})
@@ -86,6 +94,7 @@ func newChurn(t *testing.T, hasFailingPods bool) *churn {
 		hasFailingPods: hasFailingPods,
 		failsUntil:     map[string]time.Time{},
 		counts:         map[string]int{},
+		lostAt:         map[string]time.Time{},
 		brokenPods:     map[string]string{},
 	}
 
@@ -148,6 +157,35 @@ func (c *churn) disturb() {
 		c.counts["passing failures of a critical pod"]++
 		c.failsUntil[node] = time.Now().Add(time.Duration(1+c.random.IntN(5)) * time.Minute)
 	}
+}
+
+// recordLostWorkloads finds the workloads whose last ready pods went down with their nodes, as in a spot interruption. An
+// eviction does not count.
+func (c *churn) recordLostWorkloads() {
+	isUp := func(node string) bool { return slices.Contains(c.workerNodes(), node) }
+	for workload, nodes := range c.readyOn {
+		if !slices.ContainsFunc(nodes, isUp) {
+			c.lostAt[workload] = time.Now()
+		}
+	}
+
+	isReady := func(c corev1.PodCondition) bool { return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue }
+	c.readyOn = map[string][]string{}
+	for _, pod := range c.sim.kubernetes.Pods("default") {
+		if app := pod.Labels["app"]; pod.DeletionTimestamp == nil && slices.ContainsFunc(pod.Status.Conditions, isReady) {
+			c.readyOn[app] = append(c.readyOn[app], pod.Spec.NodeName)
+		}
+	}
+}
+
+// isAboutLostWorkload reports whether an event is a true alarm, or its end.
+func (c *churn) isAboutLostWorkload(event status.Event) bool {
+	for workload, at := range c.lostAt {
+		if time.Since(at) < 15*time.Minute && strings.Contains(event.Cause, "default/"+workload+" has 0 of") {
+			return true
+		}
+	}
+	return false
 }
 
 func (c *churn) workerNodes() []string {

@@ -165,7 +165,7 @@ func (in Input) classifySync(s Status) Sync {
 		return Waiting
 	case s.Applied:
 		return Synced
-	case why.HasKnownEnd() && in.Report.StalledFor == 0:
+	case why.HasKnownEnd() && in.Report.StalledFor == 0 && in.operationKind() != Repair:
 		return Waiting
 	}
 	return Progressing
