@@ -30,7 +30,10 @@ func (r *Remover) Roll(ctx context.Context, group topology.AutoScalingGroup) (ac
 		return false, err
 	}
 
-	state.CanarySpent = r.in.Limits.Groups[group.Ref()].CanarySpent
+	limits := r.in.Limits.Groups[group.Ref()]
+	state.CanarySpent = limits.CanarySpent
+	state.Untried = r.in.MarksOf(group.Ref()).RolledFrom.IsSet() && limits.TrialStart.IsZero()
+
 	m := removal{Remover: r, group: group, workers: workers, decision: r.restrictIfPaused(pace.Next(state), workers), phase: disruption.Start}
 	if r.in.Paused.Code == "" {
 		if m.waits, err = r.renewWarmPool(ctx, group); err != nil {

@@ -39,6 +39,8 @@ type Group struct {
 	Settings  topology.RollingUpdate
 	// CanarySpent is true if the group has given up a working instance, and no new one has been ready since.
 	CanarySpent bool
+	// Untried is true if the group has a new launch template, and has not launched an instance from it yet.
+	Untried bool
 }
 
 // A Verb is an operation on an instance.
@@ -107,8 +109,9 @@ func (s groupState) startCanary() []Action {
 	s.old = s.listCanaryCandidates()
 
 	// An autoscaler that scales in can remove a good canary. Detaching gets another one at no loss, and only brings the group back
-	// to the number of instances that it had.
-	if s.maxSurge > s.detached || (s.CanarySpent && s.detached == 0) {
+	// to the number of instances that it had. An attempt that was canceled before its launch does not count.
+	mayTryAgain := s.CanarySpent && (s.detached == 0 || s.Untried)
+	if s.maxSurge > s.detached || mayTryAgain {
 		return s.detachForSurge(1, nil)
 	}
 	if s.CanarySpent {

@@ -299,3 +299,11 @@ func TestAGroupGivesUpOneInstanceForACanary(t *testing.T) {
 		}
 	}
 }
+
+func TestAnUntriedTemplateGetsAnotherSurge(t *testing.T) {
+	group := Group{Desired: 2, Instances: parseInstances("ao bo cod"), CanarySpent: true, Untried: true}
+
+	if got := formatDecision(Next(group)); got != "detach 1" {
+		t.Errorf("got %q, want another instance detached", got)
+	}
+}
