@@ -73,6 +73,7 @@ Sync:       Blocked
 `)
 
 		n.commitManifest(newestImage, "newest")
+		n.reconcile() // writes the templates
 		n.reconcile()
 		if text := n.statusText(); strings.Contains(text, "halted") || !strings.Contains(text, "control plane 0/3: ") {
 			t.Errorf("after the next commit, want the service to report a rollout that has restarted, got:\n%s", text)
