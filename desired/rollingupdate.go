@@ -23,7 +23,6 @@ func (m manifest) rollingUpdates() map[topology.Ref]topology.RollingUpdate {
 		if g.Role() == kopsspec.ControlPlane {
 			update.MaxSurge = topology.Count{}
 			update.MaxUnavailable = topology.Count{}
-			update.SurgeOnly = false
 		}
 		updates[m.groupRef(g)] = update
 	}
@@ -46,7 +45,7 @@ func (m manifest) rollingUpdate(g kopsspec.InstanceGroup) topology.RollingUpdate
 	drainAndTerminate := cmp.Or(ofGroup.DrainAndTerminate, ofCluster.DrainAndTerminate)
 	parallel, _ := strconv.Atoi(m.Metadata.Annotations[annotationPrefix+parallelGroups])
 	return topology.RollingUpdate{
-		MaxSurge: surge, MaxUnavailable: unavailable, SurgeOnly: drainAndTerminate != nil && !*drainAndTerminate,
+		MaxSurge: surge, MaxUnavailable: unavailable, Held: drainAndTerminate != nil && !*drainAndTerminate,
 		Unmanaged:   g.Metadata.Annotations[annotationPrefix+drainUnmanaged] == "true",
 		ForceAfter:  durationAnnotation(g.Metadata.Annotations, drainForceAfter),
 		RollAt:      m.rollTimes(g),

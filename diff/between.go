@@ -43,11 +43,7 @@ func (p Policy) buildPlan(have topology.Topology, instances []topology.Instance)
 		plan.checkSpotShare(&c, instances)
 		c.refuseRename(want, have)
 		if differs && c.dropExpectedDifferences(have) {
-			if !p.Stopped {
-				plan.planScaleDown(&c, instances, p.Usefulness)
-			}
-			plan.noteKarpenter(c, instances)
-			plan.Changes = append(plan.Changes, c)
+			p.addChange(&plan, c, instances)
 		}
 	}
 	p.refuseMissingDependencies(&plan, have)
@@ -67,6 +63,23 @@ func (p Policy) buildPlan(have topology.Topology, instances []topology.Instance)
 	plan.ParallelGroups = p.maxParallelGroups()
 	p.addNotes(&plan, have, instances)
 	return plan
+}
+
+// addChange adds a change to the plan, unless a hold leaves nothing of it.
+func (p Policy) addChange(plan *Plan, c Change, instances []topology.Instance) {
+	// A scale-down prefers outdated instances, so it chooses before they are held.
+	if !p.Stopped {
+		plan.planScaleDown(&c, instances, p.Usefulness)
+	}
+	if p.Rolling[c.Ref].Held {
+		plan.holdInstances(&c)
+	}
+	if c.Effect == None {
+		return
+	}
+
+	plan.noteKarpenter(c, instances)
+	plan.Changes = append(plan.Changes, c)
 }
 
 // keepWhatOthersSet returns the desired resource with the actual values of the fields that are not Quorate's to correct.
@@ -101,7 +114,7 @@ func (p Policy) addNotes(plan *Plan, have topology.Topology, instances []topolog
 	p.noteScheduledActions(plan)
 	p.noteBlocked(plan, have, instances)
 	p.noteDeferred(plan, p.want, have)
-	p.noteManualTerminations(plan, p.want, instances)
+	plan.noteHeld()
 	p.noteScheduledRolls(plan, p.want, instances)
 }
 
@@ -123,9 +136,6 @@ func (p Policy) diffResource(want, have topology.Resource, found bool, instances
 	if group, ok := want.(topology.AutoScalingGroup); ok && !p.Stopped && !p.isFrozen(group) {
 		c.Old = p.findOldInstances(group, instances)
 		c.Old = append(c.Old, p.findExpiredInstances(c, instances)...)
-		if p.awaitsManualTermination(group, c.Old, instances) {
-			c.Old = nil
-		}
 		c.Fields = append(c.Fields, oldInstancesChange(group, c.Old)...)
 	}
 	c.updateEffect()

@@ -31,7 +31,7 @@ func (p Policy) noteBlocked(plan *Plan, have topology.Topology, instances []topo
 		if !exists || reason.Code == "" {
 			continue
 		}
-		outdated := len(p.findOldInstances(group, instances)) > 0 && !p.Rolling[group.Ref()].SurgeOnly
+		outdated := len(p.findOldInstances(group, instances)) > 0 && !p.Rolling[group.Ref()].Held
 		if outdated || group.Template != current.Template || !slices.Equal(group.BootFiles, current.BootFiles) {
 			plan.Blocked = append(plan.Blocked, reason.WithSubject(group.Ref()))
 			plan.addNote(group.Ref(), "its rollout is halted, and its changes are not in this plan, because its image is deregistered")

@@ -160,34 +160,3 @@ func (p Policy) noteScheduledRolls(plan *Plan, want topology.Topology, instances
 		}
 	}
 }
-
-// awaitsManualTermination reports whether a group with drainAndTerminate: false has detached all of its old instances, or as
-// many as its surge allows. The operator then has to terminate them. That can take weeks, and is what the manifest asks for.
-func (p Policy) awaitsManualTermination(group topology.AutoScalingGroup, old []OldInstance, instances []topology.Instance) bool {
-	settings := p.Rolling[group.Ref()]
-	surge, _ := settings.SurgeAndUnavailable(len(topology.ActiveInstances(group.Ref(), instances)))
-	attached := slices.DeleteFunc(slices.Clone(old), func(m OldInstance) bool { return m.Detached == group.Ref() })
-	hasWarm := slices.ContainsFunc(old, func(m OldInstance) bool { return m.IsInWarmPool() })
-	if !settings.SurgeOnly || hasWarm { // warm instances run no workloads, so Quorate replaces them itself
-		return false
-	}
-	detached := len(old) - len(attached)
-	return len(attached) == 0 || detached >= surge
-}
-
-// noteManualTerminations adds a note for each group whose old instances the operator has to terminate, and counts those
-// instances in plan.KeptOldInstances.
-func (p Policy) noteManualTerminations(plan *Plan, want topology.Topology, instances []topology.Instance) {
-	for _, group := range topology.Of[topology.AutoScalingGroup](want) {
-		old := p.findOldInstances(group, instances)
-		if len(old) == 0 || !p.awaitsManualTermination(group, old, instances) {
-			continue
-		}
-		var ids []string
-		for _, m := range old {
-			ids = append(ids, m.ID)
-		}
-		plan.KeptOldInstances += len(old)
-		plan.addNote(group.Ref(), "drainAndTerminate is false, so its outdated instances stay until you terminate them: "+printable.JoinFirst(ids, 5, ", "))
-	}
-}

@@ -127,7 +127,7 @@ func TestOutdatedWorkersThatAreNotReplaced(t *testing.T) {
 			want: outcome{Rolls: true},
 		},
 		"drainAndTerminate is false, and maxSurge is 0": {
-			policy: Policy{Rolling: map[topology.Ref]topology.RollingUpdate{g.Ref(): {SurgeOnly: true}}},
+			policy: Policy{Rolling: map[topology.Ref]topology.RollingUpdate{g.Ref(): {Held: true}}},
 			want:   outcome{Kept: 1},
 		},
 		"the group's image is deregistered": {
@@ -142,7 +142,7 @@ func TestOutdatedWorkersThatAreNotReplaced(t *testing.T) {
 		plan := c.policy.Between(newTopology(t, lt, g), newTopology(t, lt, g), []topology.Instance{outdated})
 		got := outcome{
 			Rolls:   plan.Change(g.Ref()).Effect == Roll,
-			Kept:    plan.KeptOldInstances,
+			Kept:    plan.CountHeld(),
 			Blocked: len(plan.Blocked),
 		}
 		if got != c.want {

@@ -14,8 +14,8 @@ type RollingUpdate struct {
 	MaxSurge Count `json:"maxSurge,omitzero"`
 	// MaxUnavailable is how many instances may be unavailable during the update.
 	MaxUnavailable Count `json:"maxUnavailable,omitzero"`
-	// SurgeOnly corresponds to drainAndTerminate: false. Old instances are only detached, and the user terminates them.
-	SurgeOnly bool `json:"surgeOnly,omitzero"`
+	// Held corresponds to drainAndTerminate: false: outdated instances are not replaced. Stored settings have it as surgeOnly.
+	Held bool `json:"surgeOnly,omitzero"`
 	// Unmanaged allows a drain to evict pods that no controller would recreate.
 	Unmanaged bool `json:"unmanaged,omitzero"`
 	// CloudOnly lets workers be terminated undrained if there is no access to Kubernetes.
@@ -59,7 +59,7 @@ func (u RollingUpdate) Relaxes(earlier RollingUpdate, size int) bool {
 	switch {
 	case u.AllowDowntime && !earlier.AllowDowntime,
 		u.Unmanaged && !earlier.Unmanaged,
-		!u.SurgeOnly && earlier.SurgeOnly,
+		!u.Held && earlier.Held,
 		u.CloudOnly && !earlier.CloudOnly,
 		u.FollowImage && !earlier.FollowImage,
 		unavailable > earlierUnavailable,

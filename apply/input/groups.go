@@ -260,7 +260,7 @@ func (in Cluster) WorkerGroups(validations Validations) (groups []WorkerGroup) {
 			Instances:           workers,
 			Needed:              max(in.MinSize(want), details.Desired),
 			ControlPlaneHealthy: in.Health.Ready() && in.Kubernetes.Nodes.Err == nil,
-			KeepsOldInstances:   in.Rolling[ref].SurgeOnly,
+			KeepsOldInstances:   in.Rolling[ref].Held,
 		})
 	}
 	return groups

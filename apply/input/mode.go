@@ -60,7 +60,8 @@ func (in Cluster) inFlightTarget() Target {
 	t.Want = in.Have()
 	t.EndedHalts = nil
 	t.Plan.Changes = slices.DeleteFunc(slices.Clone(t.Plan.Changes), func(c diff.Change) bool {
-		if c.Effect != diff.Roll {
+		// A commit that may not proceed releases no held node.
+		if c.Effect != diff.Roll || in.inFlightSettings(c.Ref).Held {
 			return true
 		}
 		resizes := c.Has("min") || c.Stops()
@@ -84,7 +85,7 @@ func (in Cluster) inFlightSettings(group topology.Ref) topology.RollingUpdate {
 	}
 	settings.AllowDowntime = settings.AllowDowntime && proposed.AllowDowntime
 	settings.CloudOnly = settings.CloudOnly && proposed.CloudOnly
-	settings.SurgeOnly = settings.SurgeOnly || proposed.SurgeOnly
+	settings.Held = settings.Held || proposed.Held
 	settings.ForceAfter = 0
 	settings.Unmanaged = false
 	settings.ReadyWithin = cmp.Or(topology.ParseMarks(in.Facts.Marks[group]).RolledFrom.Limit, settings.RecoveryLimit())

@@ -222,14 +222,14 @@ func (s groupState) freeSlots() int {
 
 // continueDrains returns an action for each instance that is already draining. The drain of a blocked instance is postponed while
 // there are others to replace, but only if it is ready. One that is not ready adds no capacity, so it would be drained again at
-// once, and its drain would never time out. With SurgeOnly (drainAndTerminate: false), every drain is postponed.
+// once, and its drain would never time out.
 func (s groupState) continueDrains() []Action {
 	var actions []Action
 	othersWaiting := slices.ContainsFunc(s.old, func(inst Instance) bool { return !inst.Blocked && !inst.Draining })
 	for _, inst := range s.old {
 		switch {
 		case !inst.Draining:
-		case s.Settings.SurgeOnly, inst.Blocked && inst.Ready && othersWaiting:
+		case inst.Blocked && inst.Ready && othersWaiting:
 			actions = append(actions, Action{PostponeDrain, inst.ID})
 		default:
 			actions = append(actions, Action{Replace, inst.ID})
@@ -257,7 +257,7 @@ func (s groupState) detachForSurge(n int, started []Action) []Action {
 func (s groupState) startReplacements(slots, limit int) []Action {
 	var actions []Action
 	for _, inst := range s.old {
-		if inst.Draining || s.Settings.SurgeOnly || len(actions) == limit {
+		if inst.Draining || len(actions) == limit {
 			continue
 		}
 		if !inst.Ready {
@@ -272,12 +272,7 @@ func (s groupState) startReplacements(slots, limit int) []Action {
 
 // waitReason explains why no action is possible although the group has old instances.
 func (s groupState) waitReason() condition.Condition {
-	switch {
-	case s.Settings.SurgeOnly && s.detached > 0:
-		return condition.Of(condition.DetachedInstances, "count", s.detached)
-	case s.Settings.SurgeOnly:
-		return condition.Of(condition.PaceAllowsNone)
-	case s.CanarySpent && !s.canaryReady:
+	if s.CanarySpent && !s.canaryReady {
 		return condition.Of(condition.CanaryLost)
 	}
 	return condition.Of(condition.PaceWaits, "working", s.available, "desired", s.Desired, "missing", s.maxUnavailable)

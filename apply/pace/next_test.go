@@ -76,8 +76,6 @@ func TestNextChoosesTheInstanceToReplace(t *testing.T) {
 		"both at once":                                        {3, "ao bo cn", topology.RollingUpdate{MaxSurge: topology.Count{N: 1}, MaxUnavailable: topology.Count{N: 1}}, "replace 0, detach 1"},
 		"a share of a group":                                  {8, "ao|ao|bo|bo|co|co|cn|cn", topology.RollingUpdate{MaxUnavailable: topology.Count{N: 25, Percent: true}}, "replace 0, replace 1"},
 		"a share too small for one still moves":               {3, "ao bo cn", topology.RollingUpdate{MaxUnavailable: topology.Count{N: 10, Percent: true}}, "replace 0"},
-		"surge only stops after detaching":                    {2, "ao bo", topology.RollingUpdate{MaxSurge: topology.Count{N: 2}, SurgeOnly: true}, "detach 1"},
-		"and leaves the rest to its owner":                    {2, "aod bod an bn", topology.RollingUpdate{MaxSurge: topology.Count{N: 2}, SurgeOnly: true}, "wait: drainAndTerminate is false: 2 instances are detached, and you must terminate them"},
 		"a group that is scaled to nothing has no old":        {0, "", surge, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -273,7 +271,6 @@ func TestRetireRespectsRollingUpdateSettings(t *testing.T) {
 		"the one that is being drained":    {"ao boe cn", surge, "end 1"},
 		"the next when the last has ended": {"aol bo cn", surge, "wait: AWS is terminating 1 instances"},
 		"two where two may be missing":     {"ao bo co cn", two, "end 0, end 1"},
-		"none where others end them":       {"ao bo cn", topology.RollingUpdate{SurgeOnly: true}, "wait: drainAndTerminate is false and maxSurge is 0, so no instance may be replaced; set drainAndTerminate to true, or raise maxSurge"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if got := formatDecision(Retire(Group{Desired: 3, Instances: parseInstances(c.instances), Settings: c.settings})); got != c.want {

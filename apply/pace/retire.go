@@ -1,13 +1,9 @@
 package pace
 
 // Retire returns the next actions for removing a group's old instances without replacing them. Up to maxSurge plus
-// maxUnavailable instances, and at least one, are drained and terminated at a time. With SurgeOnly (drainAndTerminate: false) it
-// only waits.
+// maxUnavailable instances, and at least one, are drained and terminated at a time.
 func Retire(g Group) Decision {
 	s := newGroupState(g)
-	if g.Settings.SurgeOnly {
-		return Decision{Wait: s.waitReason()}
-	}
 	inProgress := s.terminating
 	var d Decision
 	for _, inst := range s.old {

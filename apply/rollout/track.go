@@ -206,7 +206,7 @@ func newTrackedGroup(in input.Cluster, want topology.AutoScalingGroup) trackedGr
 	marks := in.MarksOf(ref)
 	settings := in.Rolling[ref]
 	isReplaced := func(m diff.OldInstance) bool { return !m.Surplus && !m.IsInWarmPool() }
-	drainsNodes := !settings.SurgeOnly && want.Role != topology.Bastion && !in.IsSetAside(ref)
+	drainsNodes := want.Role != topology.Bastion && !in.IsSetAside(ref)
 
 	return trackedGroup{
 		Ref:               ref,

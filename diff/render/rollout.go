@@ -94,14 +94,9 @@ type Pace struct {
 	// uses the new template yet.
 	Batches int  `json:"batches"`
 	Canary  bool `json:"canary"`
-	// SurgeOnly is set if the operator has to terminate the old instances (drainAndTerminate: false).
-	SurgeOnly bool `json:"surgeOnly,omitempty"`
 }
 
 func (p Pace) String() string {
-	if p.SurgeOnly {
-		return fmt.Sprintf("%d at a time leave their group and keep running; drainAndTerminate is false, so you terminate them", p.Surge)
-	}
 	var parts []string
 	if p.Surge > 0 {
 		parts = append(parts, printable.Count(p.Surge, "extra instance"))

@@ -104,11 +104,8 @@ func medianReadyDuration(instances []topology.Instance, role topology.Role) (typ
 func (p Planned) estimatePace(c diff.Change, limits topology.RollingUpdate, outdated int) (pace *render.Pace, batches int) {
 	members := topology.ActiveInstances(c.Ref, p.State.Instances)
 	hasUpdatedInstance := slices.ContainsFunc(members, func(m topology.Instance) bool { return m.InService() && !diff.ContainsInstance(c.Old, m) })
-	pace = &render.Pace{SurgeOnly: limits.SurgeOnly}
+	pace = &render.Pace{}
 	pace.Surge, pace.Unavailable = limits.SurgeAndUnavailable(len(members))
-	if pace.SurgeOnly {
-		return pace, 0 // the operator terminates the instances, so the duration is unknown
-	}
 	pace.Canary = !hasUpdatedInstance && outdated > 1
 	if len(c.Surplus()) == outdated && outdated > 0 { // nothing is launched for them
 		pace = &render.Pace{Unavailable: pace.Surge + pace.Unavailable}

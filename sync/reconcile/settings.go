@@ -132,7 +132,6 @@ func (p Planned) rollingSettings() map[topology.Ref]topology.RollingUpdate {
 	paces := map[topology.Ref]topology.RollingUpdate{}
 	for _, group := range topology.Of[topology.AutoScalingGroup](p.State.Topology) {
 		if pace := p.accepted.Rolling[group.Ref()]; p.Plan.Change(group.Ref()).Effect == diff.Delete {
-			pace.SurgeOnly = false // a deletion must terminate the instances
 			pace.CloudOnly = isCloudOnly(p.Cluster)
 			paces[group.Ref()] = pace
 		}

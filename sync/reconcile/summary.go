@@ -62,8 +62,8 @@ func describeCaveats(p Planned, report apply.Report) string {
 	if unused := p.unusedConfirmations(); unused.Code != "" {
 		text += "; quorate.dev/confirm can be removed"
 	}
-	if n := p.Plan.KeptOldInstances; n > 0 {
-		text += "; " + printable.Count(n, "outdated instance") + " left to you (drainAndTerminate: false)"
+	if n := p.Plan.CountHeld(); n > 0 {
+		text += "; " + printable.Count(n, "outdated node") + " held (drainAndTerminate: false)"
 	}
 	if warnings := report.Rollout.Warnings; len(warnings) > 0 {
 		text += "; was already failing: " + printable.JoinFirst(warnings, 1, ", ")

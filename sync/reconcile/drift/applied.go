@@ -31,8 +31,8 @@ type Applied struct {
 	Pending Parts `json:"pending,omitempty"`
 	// Pruning encodes the annotations that decide which unwanted resources are deleted.
 	Pruning string `json:"pruning,omitempty"`
-	// SurgeOnly lists the groups with drainAndTerminate: false. They keep outdated instances although their change is done.
-	SurgeOnly []topology.Ref `json:"surgeOnly,omitempty"`
+	// Held lists the groups with drainAndTerminate: false. They keep outdated instances although their change is done.
+	Held []topology.Ref `json:"surgeOnly,omitempty"`
 	// ByOperator is set if quorate apply wrote the record.
 	ByOperator bool `json:"byOperator,omitempty"`
 	// Hash is the SHA-256 of the JSON in Topology. Topology is what the manifests asked for, as gzipped JSON.
@@ -42,9 +42,9 @@ type Applied struct {
 	AMIs map[topology.Ref]string `json:"amis,omitempty"`
 }
 
-func listSurgeOnly(c desired.Cluster) (groups []topology.Ref) {
+func listHeldGroups(c desired.Cluster) (groups []topology.Ref) {
 	for group, settings := range c.Rolling {
-		if settings.SurgeOnly {
+		if settings.Held {
 			groups = append(groups, group)
 		}
 	}

@@ -77,7 +77,7 @@ func newClassifier(in Input, history History) *classifier {
 	}
 
 	// The instances that a group has kept were outdated by a commit, so replacing them later corrects no drift.
-	for _, group := range applied.SurgeOnly {
+	for _, group := range applied.Held {
 		if change := in.Plan.Change(group); len(change.Old) > 0 && !change.Has("template") {
 			c.requested.add(group, diff.TemplatePart)
 		}

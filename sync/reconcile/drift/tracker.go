@@ -118,7 +118,7 @@ func (t *Tracker) saveApplied(ctx context.Context, progress Applied, now time.Ti
 		applied.Key = Key(t.cluster)
 		applied.Done = progress.Done
 		applied.Pruning = pruningOf(t.cluster)
-		applied.SurgeOnly = listSurgeOnly(t.cluster)
+		applied.Held = listHeldGroups(t.cluster)
 		applied.AMIs = pinnedAMIs(t.cluster)
 		applied.ByOperator = t.Role == Operator
 		if *applied, err = applied.withTopology(t.cluster.Topology); err != nil {

@@ -1,0 +1,104 @@
+package diff
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/topology"
+)
+
+// holdInstances moves the old instances of a group with drainAndTerminate: false from the change to [Plan.Held]. Surplus instances
+// stay in the change, because the manifest asks for their removal. So do those in a warm pool, which run no pods.
+func (p *Plan) holdInstances(c *Change) {
+	var held, warm []OldInstance
+	for _, m := range c.Old {
+		switch {
+		case m.IsInWarmPool():
+			warm = append(warm, m)
+		case !m.Surplus:
+			held = append(held, m)
+		}
+	}
+	if len(held) == 0 || c.Effect == Forbid {
+		return
+	}
+
+	if p.Held == nil {
+		p.Held = map[topology.Ref][]OldInstance{}
+	}
+	p.Held[c.Ref] = held
+
+	group, _ := c.Want.(topology.AutoScalingGroup)
+	c.Old = slices.Concat(warm, c.Surplus())
+	c.dropField(InstancesField)
+	c.dropField("follows")
+	c.Fields = append(c.Fields, oldInstancesChange(group, warm)...)
+
+	if c.shortensLifetime() {
+		c.dropField("maxInstanceLifetime")
+		p.addNote(c.Ref, "its new maxInstanceLifetime waits for the release, because AWS would terminate held nodes without a drain")
+	}
+	c.recomputeEffect()
+}
+
+func (c *Change) dropField(path string) {
+	c.Fields = slices.DeleteFunc(c.Fields, func(f FieldChange) bool { return f.Path == path })
+}
+
+// shortensLifetime reports whether the change gives a group a maxInstanceLifetime, or a shorter one.
+func (c Change) shortensLifetime() bool {
+	want, _ := c.Want.(topology.AutoScalingGroup)
+	have, _ := c.Have.(topology.AutoScalingGroup)
+	if want.MaxInstanceLifetime == 0 {
+		return false
+	}
+	return have.MaxInstanceLifetime == 0 || want.MaxInstanceLifetime < have.MaxInstanceLifetime
+}
+
+// noteHeld names the held instances of each group, and warns of those that keep a subnet from being deleted.
+func (p *Plan) noteHeld() {
+	for _, group := range p.heldGroups() {
+		var ids []string
+		for _, m := range p.Held[group] {
+			ids = append(ids, m.ID)
+			if p.Change(m.Subnet).Effect == Delete {
+				p.Warnings = append(p.Warnings, m.Subnet.String()+" cannot be deleted until a commit releases the held instance "+m.ID)
+			}
+		}
+		p.addNote(group, "its outdated instances are held until a commit removes drainAndTerminate: false: "+printable.JoinFirst(ids, 5, ", "))
+	}
+}
+
+func (p Plan) heldGroups() []topology.Ref {
+	return slices.SortedFunc(maps.Keys(p.Held), topology.CompareRefs)
+}
+
+// IsHeld reports whether an instance is in [Plan.Held].
+func (p Plan) IsHeld(m topology.Instance) bool {
+	return ContainsInstance(p.Held[m.Group], m) || ContainsInstance(p.Held[m.Detached], m)
+}
+
+// CountHeld returns the number of instances in [Plan.Held].
+func (p Plan) CountHeld() (count int) {
+	for _, instances := range p.Held {
+		count += len(instances)
+	}
+	return count
+}
+
+// HeldNotice returns the notice that counts the held instances and names their groups, or zero if there are none.
+func (p Plan) HeldNotice() condition.Condition {
+	if len(p.Held) == 0 {
+		return condition.Condition{}
+	}
+
+	var groups []string
+	for _, group := range p.heldGroups() {
+		groups = append(groups, strings.TrimSuffix(group.Name, "."+p.Cluster))
+	}
+	nodes := printable.Count(p.CountHeld(), "outdated node is", "outdated nodes are")
+	return condition.Of(condition.NodesHeld, "nodes", nodes, "groups", printable.JoinFirst(groups, 3, ", "))
+}
