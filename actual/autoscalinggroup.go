@@ -79,7 +79,7 @@ func convertAutoScalingGroups(o *discovery) {
 			Follows:              versionAlias(g),
 			BootHash:             o.launchTemplates.bootHashes[pinned],
 			Mixed:                convertMixedInstances(g.MixedInstancesPolicy),
-			Min:                  int(aws.ToInt32(g.MinSize)),
+			Min:                  minSize(g),
 			Max:                  int(aws.ToInt32(g.MaxSize)),
 			Subnets:              o.refsByID(splitSubnetIDs(aws.ToString(g.VPCZoneIdentifier))),
 			Zones:                slices.Sorted(slices.Values(g.AvailabilityZones)),
@@ -116,6 +116,17 @@ func (o *discovery) formerTags(template string, onGroup topology.Tags) []string 
 		}
 	}
 	return slices.Sorted(maps.Keys(former))
+}
+
+// minSize returns the minimum size of a group. That Quorate lowers it during a swap is no drift.
+func minSize(g asgtypes.AutoScalingGroup) int {
+	var swap topology.Swap
+	for _, tag := range g.Tags {
+		if aws.ToString(tag.Key) == topology.TagSwap {
+			swap, _ = topology.ParseSwap(aws.ToString(tag.Value))
+		}
+	}
+	return int(swap.RestoredMin(aws.ToInt32(g.MinSize)))
 }
 
 // suspendedProcesses returns a group's suspended processes, except the one that Quorate has suspended during a scale-down and

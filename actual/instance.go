@@ -95,6 +95,7 @@ func convertInstances(o *discovery) {
 			instance.Group = group
 		} else if o.resources[detachedFrom] != nil {
 			instance.Detached = detachedFrom
+			instance.AttachRefused = tags[topology.TagAttachRefused] != ""
 		}
 		if i.State != nil {
 			instance.State = string(i.State.Name)

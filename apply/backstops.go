@@ -110,7 +110,7 @@ func (e *executor) isAtLimit(report Report) bool {
 
 	// A group that has been rolled is no longer in the plan, but its last node may still fail.
 	for group := range e.in.Facts.Marks {
-		if e.in.MarksOf(group).RolledFrom.IsSet() && !e.in.IsSetAside(group) {
+		if e.in.IsRolling(group) && !e.in.IsSetAside(group) {
 			return false
 		}
 	}
@@ -118,7 +118,7 @@ func (e *executor) isAtLimit(report Report) bool {
 }
 
 func (e *executor) summarizeForBackstops(report Report) backstop.Result {
-	isApplied := e.in.HasUsablePlan() && e.in.Proposed.Plan.Empty() && e.in.Plan.UpgradeStep.IsLast()
+	isApplied := e.in.HasUsablePlan() && e.in.Proposed.Plan.Empty() && !e.in.Plan.UpgradeContinues()
 	result := backstop.Result{
 		AtRest: isApplied && report.State() == Done,
 		Idle:   report.AtLimit,

@@ -43,7 +43,7 @@ func (e *executor) finishRollout(ctx context.Context, report Report) Report {
 	}
 	removalHalted := slices.ContainsFunc(report.WaitReasons(), func(c condition.Condition) bool { return c.Code == condition.RemovalHalted })
 	report.Halted = report.Halted || removalHalted || report.MainCondition().Code == condition.HealthRegressed
-	if applied && e.in.Plan.UpgradeStep.IsLast() && report.State() == Done {
+	if applied && !e.in.Plan.UpgradeContinues() && report.State() == Done {
 		if e.cfg.Kubernetes == nil && e.in.SaveRollout != nil {
 			// Otherwise the rollout would resume when access is granted, perhaps weeks later. The next reconcile repeats this.
 			_ = e.in.SaveRollout(ctx, rollout.Record{})

@@ -33,6 +33,8 @@ func (e *executor) runOperations(ctx context.Context) (report Report) {
 
 func (e *executor) reconcileRunningCluster(ctx context.Context) (report Report) {
 	report.Repairs = e.prepareGroups(ctx)
+	report.Repairs = append(report.Repairs, reportReleaseError(e.remover.FinishSwaps(ctx))...)
+
 	var repaired repairResult
 	if e.in.Health != nil && ctx.Err() == nil {
 		repaired = e.repairGroups(ctx, e.in.Cluster)

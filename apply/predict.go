@@ -88,7 +88,7 @@ func PredictWaits(in input.Cluster, repairs []Repair, drains []actual.Drain) (al
 		all = append(all, in.Limits.Stopped[ref])
 	}
 	all = append(all, rollout.DescribeProgress(in)...)
-	if in.Plan.UpgradeStep != nil {
+	if in.Plan.UpgradeStep != nil && (!in.Plan.Empty() || len(in.Plan.Blocked) == 0) {
 		all = append(all, condition.Of(condition.UpgradeSteps, "step", in.Plan.UpgradeStep))
 	}
 	return all

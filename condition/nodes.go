@@ -43,6 +43,7 @@ var (
 	NoLongerBroken       = define("NoLongerBroken", Service, "the instance has recovered", "It recovered before Quorate terminated it, so the repair is cancelled.", "")
 	NodeNotJoined        = define("NodeNotJoined", AWS, "instance {instance} has not joined Kubernetes", "The kubelet registers the node a few minutes after the instance starts.", "")
 	NodeNotReady         = define("NodeNotReady", Service, "node {node} is not ready: {why}", "Its kubelet reports NotReady, or has stopped reporting.", "")
+	HeldNodesTooOld      = define("HeldNodesTooOld", Author, "the held nodes of {group} are too old for {version}; {do}", "The upgrade waits for them. A kubelet may be three minor versions older than the API servers and never newer, and API servers may differ by one.", "set drainAndTerminate: true, or replace them yourself")
 	NodesHeld            = define("NodesHeld", Author, "{nodes} held in {groups}; {do}", "With drainAndTerminate: false, only new nodes get a change.", "to have them replaced, remove rollingUpdate.drainAndTerminate: false")
 	PaceWaits            = define("PaceWaits", Service, "{working} of {desired} instances are ready, and {missing} may be unavailable; waiting before replacing the next", "maxUnavailable and maxSurge in the group's rollingUpdate settings limit how many instances are replaced at once.", "")
 	RollProgress         = define("RollProgress", Service, "{what}: {done} of {total} instances are up to date{gate}", "A rolling update is in progress.", "")

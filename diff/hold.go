@@ -37,7 +37,7 @@ func (p *Plan) holdInstances(c *Change) {
 	c.dropField("follows")
 	c.Fields = append(c.Fields, oldInstancesChange(group, warm)...)
 
-	if c.shortensLifetime() {
+	if c.ShortensLifetime() {
 		c.dropField("maxInstanceLifetime")
 		p.addNote(c.Ref, "its new maxInstanceLifetime waits for the release, because AWS would terminate held nodes without a drain")
 	}
@@ -48,8 +48,8 @@ func (c *Change) dropField(path string) {
 	c.Fields = slices.DeleteFunc(c.Fields, func(f FieldChange) bool { return f.Path == path })
 }
 
-// shortensLifetime reports whether the change gives a group a maxInstanceLifetime, or a shorter one.
-func (c Change) shortensLifetime() bool {
+// ShortensLifetime reports whether the change gives a group a maxInstanceLifetime, or a shorter one.
+func (c Change) ShortensLifetime() bool {
 	want, _ := c.Want.(topology.AutoScalingGroup)
 	have, _ := c.Have.(topology.AutoScalingGroup)
 	if want.MaxInstanceLifetime == 0 {

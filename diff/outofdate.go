@@ -21,6 +21,8 @@ type OldInstance struct {
 	// Outdated is set if the instance was launched from another template than its group's desired one. It is not set for an
 	// instance that is merely too old, or that Quorate has already detached from its group to make AWS launch a replacement.
 	Outdated bool
+	// OnlyDetached is set if the instance could stay if it were attached to its group again, as after a revert.
+	OnlyDetached bool
 	// NewType is the instance type of the replacement. It is empty if that is the same, or up to a mixed instances policy.
 	NewType string
 	// EnlargedVolumes lists the instance's etcd volumes that were or will be enlarged, in their desired state. Only the replacement
@@ -33,6 +35,11 @@ func ContainsInstance(old []OldInstance, m topology.Instance) bool {
 	return slices.ContainsFunc(old, func(o OldInstance) bool { return o.ID == m.ID })
 }
 
+// Rejects reports whether the change replaces an instance for another reason than that it is detached.
+func (c Change) Rejects(m topology.Instance) bool {
+	return slices.ContainsFunc(c.Old, func(old OldInstance) bool { return old.ID == m.ID && !old.OnlyDetached })
+}
+
 // InstancesField is the path of the pseudo-field that lists the instances of a group that are to be replaced.
 const InstancesField = "instances"
 
@@ -42,7 +49,13 @@ func (p Policy) findOldInstances(group topology.AutoScalingGroup, instances []to
 	var old []OldInstance
 	for _, m := range instances {
 		if why := p.replacementReason(group, m); why != "" && !m.IsGone() {
-			old = append(old, OldInstance{Instance: m, Reason: why, Outdated: m.Detached != group.Ref() && m.Template != group.Template, EnlargedVolumes: p.grownVolumes(m)})
+			old = append(old, OldInstance{
+				Instance:        m,
+				Reason:          why,
+				Outdated:        m.Detached != group.Ref() && m.Template != group.Template,
+				OnlyDetached:    p.outdatedReason(group, m) == "" && !p.exceedsLifetime(group, m),
+				EnlargedVolumes: p.grownVolumes(m),
+			})
 		}
 	}
 	template, _ := topology.Find[topology.LaunchTemplate](p.want, group.LaunchTemplate)
@@ -63,6 +76,11 @@ func (p Policy) replacementReason(group topology.AutoScalingGroup, m topology.In
 	if m.Group != group.Ref() {
 		return ""
 	}
+	return p.outdatedReason(group, m)
+}
+
+// outdatedReason returns why an instance cannot stay in the group, or "".
+func (p Policy) outdatedReason(group topology.AutoScalingGroup, m topology.Instance) string {
 	if m.Template != group.Template {
 		return "made from an older template" // compared by content: a new but identical version replaces nothing
 	}
@@ -112,17 +130,19 @@ func (p Policy) findExpiredInstances(c Change, instances []topology.Instance) []
 	if !ok || !c.Has("maxInstanceLifetime") {
 		return nil
 	}
-	if group.MaxInstanceLifetime == 0 || p.Now.IsZero() {
-		return nil
-	}
 	limit := time.Duration(group.MaxInstanceLifetime) * time.Second
 	var old []OldInstance
 	for _, m := range topology.ActiveInstances(group.Ref(), instances) {
-		if !ContainsInstance(c.Old, m) && p.Now.Sub(m.Launched) > limit {
+		if !ContainsInstance(c.Old, m) && p.exceedsLifetime(group, m) {
 			old = append(old, OldInstance{Instance: m, Reason: "launched longer ago than the new maxInstanceLifetime of " + printable.Duration(limit)})
 		}
 	}
 	return old
+}
+
+func (p Policy) exceedsLifetime(group topology.AutoScalingGroup, m topology.Instance) bool {
+	limit := time.Duration(group.MaxInstanceLifetime) * time.Second
+	return limit > 0 && !p.Now.IsZero() && p.Now.Sub(m.Launched) > limit
 }
 
 func formatTime(t time.Time) string { return t.UTC().Format(time.RFC3339) }

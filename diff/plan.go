@@ -34,10 +34,11 @@ type Plan struct {
 	NeedlessPins []topology.Ref
 	// ParallelGroups is how many worker groups may roll at once. Zero means one.
 	ParallelGroups int
-	// Held lists, by group and oldest first, the instances that would be replaced if the group did not have drainAndTerminate:
+	// Held lists, by group, the instances that would be replaced if the group did not have drainAndTerminate:
 	// false. They are not in [Change.Old]. A group without such instances has no entry.
 	Held map[topology.Ref][]OldInstance
-	// Blocked has a condition for each group whose instances should be replaced, but cannot be because its image is deregistered.
+	// Blocked has a condition for each group whose instances should be replaced, but cannot be: its image is deregistered, or
+	// they are held and an upgrade needs newer ones.
 	Blocked []condition.Condition
 	// addonRolls are the rolling updates that later plans will have, once this plan's addon updates have marked nodes as needing
 	// an update.

@@ -20,6 +20,9 @@ type UpgradeStep struct {
 // IsLast reports whether this is the final step. It is also true for a nil step.
 func (s *UpgradeStep) IsLast() bool { return s == nil || len(s.Next) == 0 }
 
+// UpgradeContinues reports whether further upgrade steps follow this plan, and none of them waits for a commit.
+func (p Plan) UpgradeContinues() bool { return !p.UpgradeStep.IsLast() && len(p.Blocked) == 0 }
+
 // String describes the step, such as "upgrade step 1 of 3: v1.32.13 now, then v1.33.13, v1.34.2".
 func (s *UpgradeStep) String() string {
 	text := fmt.Sprintf("upgrade step %d of %d: %s now", s.Number, s.Total, s.Version)

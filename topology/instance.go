@@ -16,6 +16,8 @@ type Instance struct {
 	Group Ref `json:"group"`
 	// Detached is the group that the instance was detached from to make the group launch a replacement, or zero.
 	Detached Ref `json:"detached,omitzero"`
+	// AttachRefused is set if AWS has refused to attach the detached instance again.
+	AttachRefused bool `json:"attachRefused,omitempty"`
 	// NodePool is the Karpenter node pool that launched the instance, or empty.
 	NodePool string `json:"nodePool,omitempty"`
 	Role     Role   `json:"role"`

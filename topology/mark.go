@@ -21,6 +21,10 @@ const (
 	TagUnhealthy = "quorate.dev/unhealthy"
 	// TagSuspended is set by apply/node on a group whose Launch process Quorate has suspended for a scale-down.
 	TagSuspended = "quorate.dev/suspended"
+	// TagSwap is set by apply/node on a group while a detached instance returns to it. Its value is a [Swap].
+	TagSwap = "quorate.dev/swap"
+	// TagAttachRefused is set on a detached instance that AWS has refused to attach again.
+	TagAttachRefused = "quorate.dev/attach-refused"
 	// TagApplied is set on the cluster's security groups once Quorate has first made AWS match the manifests in full, so that
 	// this fact survives the loss of the state store. kops ignores unknown tags on security groups, but not on Auto Scaling
 	// groups.
@@ -32,7 +36,7 @@ var MarkTags = []string{TagTerminated, TagHalted, TagRolledFrom, TagUnhealthy}
 
 // IsMarkTag reports whether key is one of the tags in which Quorate records its own progress.
 func IsMarkTag(key string) bool {
-	return key == TagApplied || key == TagSuspended || slices.Contains(MarkTags, key)
+	return key == TagApplied || key == TagSuspended || key == TagSwap || slices.Contains(MarkTags, key)
 }
 
 // Marks are the records of rollouts and repairs that are stored in a group's tags.

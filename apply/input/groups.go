@@ -171,6 +171,8 @@ type WorkerGroup struct {
 	ControlPlaneHealthy bool
 	// KeepsOldInstances reports that Quorate does not terminate the group's old instances: drainAndTerminate is false.
 	KeepsOldInstances bool
+	// HeldInRollback has the IDs of the instances that a rollback leaves alone; see [Cluster.IsHeldInRollback].
+	HeldInRollback []string
 }
 
 // HasReadyNewInstance reports whether an instance of the group's current launch template version is ready.
@@ -261,6 +263,7 @@ func (in Cluster) WorkerGroups(validations Validations) (groups []WorkerGroup) {
 			Needed:              max(in.MinSize(want), details.Desired),
 			ControlPlaneHealthy: in.Health.Ready() && in.Kubernetes.Nodes.Err == nil,
 			KeepsOldInstances:   in.Rolling[ref].Held,
+			HeldInRollback:      in.listHeldInRollback(ref),
 		})
 	}
 	return groups

@@ -46,7 +46,7 @@ func (c calls) Register(ctx context.Context, balancer topology.Ref, instance str
 }
 
 func (c calls) DrainNode(ctx context.Context, group topology.Ref, node kube.Node) (kube.Progress, error) {
-	return c.r.drainNode(ctx, group, node)
+	return c.r.drainNode(ctx, group, node, kube.KeptPods{})
 }
 
 func (c calls) Uncordon(ctx context.Context, node kube.Node) error {

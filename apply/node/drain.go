@@ -32,24 +32,25 @@ func (r *Remover) drainWorker(ctx context.Context, group topology.Ref, w worker)
 			return r.flagOverdueDrain(group, w.node, kube.Progress{Balancer: balancer}), err
 		}
 	}
-	var keep []string
+	var keep kube.KeptPods
 	if w.node.Ready && !w.node.Stale {
 		if wait := Ask(r.cfg.Recorder, (*rollout.Tracker).AwaitEvidence); wait.Code != "" {
 			return kube.Progress{}, condition.Wait(wait)
 		}
-		keep = Ask(r.cfg.Recorder, func(t *rollout.Tracker) []string { return t.ClaimEvictions(w.ID) })
+		keep = Ask(r.cfg.Recorder, func(t *rollout.Tracker) kube.KeptPods { return t.ClaimEvictions(w.ID) })
 	}
-	progress, err := r.drainNode(ctx, group, w.node, keep...)
+	progress, err := r.drainNode(ctx, group, w.node, keep)
 	if err != nil || len(progress.Terminating) == 0 {
 		return progress, err
 	}
+
 	// The error can be ignored: if the rollout's state is not saved, no further node is terminated or drained in this reconcile.
 	_ = r.cfg.Recorder.Update(ctx, func(t *rollout.Tracker) { t.RecordEviction(w.ID) })
 	return progress, nil
 }
 
 // drainNode advances the drain of a node of any role, and returns what is left.
-func (r *Remover) drainNode(ctx context.Context, group topology.Ref, node kube.Node, keep ...string) (kube.Progress, error) {
+func (r *Remover) drainNode(ctx context.Context, group topology.Ref, node kube.Node, keep kube.KeptPods) (kube.Progress, error) {
 	r.inUse.add(node.Instance)
 	settings := r.in.Rolling[group]
 	progress, err := r.cfg.Kubernetes.Drain(ctx, node, kube.DrainOptions{Unmanaged: settings.Unmanaged, ForceAfter: settings.ForceAfter, Keep: keep})
@@ -59,7 +60,7 @@ func (r *Remover) drainNode(ctx context.Context, group topology.Ref, node kube.N
 // flagOverdueDrain records the group as overdue if the drain has stalled. It then sets progress.Overdue if an operator must act,
 // and otherwise the time by which the drain ends.
 func (r *Remover) flagOverdueDrain(group topology.Ref, node kube.Node, progress kube.Progress) kube.Progress {
-	if progress.IsDrained() || !r.hasDrainStalled(group, node) {
+	if progress.IsDrained() || !r.hasDrainStalled(group, node) || r.awaitsItsWave(node, progress) {
 		return progress
 	}
 	r.overdue.add(group.Name)
@@ -75,6 +76,17 @@ func (r *Remover) flagOverdueDrain(group topology.Ref, node kube.Node, progress 
 	return progress
 }
 
+// awaitsItsWave reports whether a drain only waits for workloads that are within their time limit. The nodes of a batch share the
+// waves, so one of them can stand still for long while all is well.
+func (r *Remover) awaitsItsWave(node kube.Node, progress kube.Progress) bool {
+	if len(progress.Kept.LaterWaves) == 0 || len(progress.Blocked)+len(progress.Lingering) > 0 {
+		return false
+	}
+
+	cause := Ask(r.cfg.Recorder, func(t *rollout.Tracker) condition.Condition { return t.ExplainKept(node.Instance, progress.Kept.All()) })
+	return cause.Code != condition.HealthRegressed
+}
+
 // hasDrainStalled reports whether no pod has left a draining node for quorate.dev/ready-within.
 func (r *Remover) hasDrainStalled(group topology.Ref, node kube.Node) bool {
 	return r.hasDrainedFor(node, r.in.Limits.DrainAdvanced[node.Instance]+r.in.Rolling[group].RecoveryLimit())
@@ -82,10 +94,11 @@ func (r *Remover) hasDrainStalled(group topology.Ref, node kube.Node) bool {
 
 // isBlocked reports whether other nodes should be drained first. A budget that only spaces evictions out is no reason.
 func (r *Remover) isBlocked(group topology.Ref, w worker) bool {
-	if len(w.progress.Kept) > 0 && Ask(r.cfg.Recorder, func(t *rollout.Tracker) bool { return t.AwaitsFix(w.ID) }) {
+	if len(w.progress.Kept.All()) > 0 && Ask(r.cfg.Recorder, func(t *rollout.Tracker) bool { return t.AwaitsFix(w.ID) }) {
 		return true
 	}
-	isRefused := len(w.progress.Blocked)+len(w.progress.Kept) > 0
+
+	isRefused := len(w.progress.Blocked)+len(w.progress.Kept.All()) > 0 && !r.awaitsItsWave(w.node, w.progress)
 	return w.progress.BlockedForever || (isRefused && r.hasDrainStalled(group, w.node))
 }
 

@@ -18,7 +18,7 @@ func (r *Remover) completeHooks(ctx context.Context, group topology.Ref, live ac
 		if i.Lifecycle != "Terminating:Wait" || !joined || node.Draining.IsZero() {
 			continue
 		}
-		progress, err := r.drainNode(ctx, group, node)
+		progress, err := r.drainNode(ctx, group, node, kube.KeptPods{})
 		if err != nil {
 			return err
 		}

@@ -31,6 +31,10 @@ type worker struct {
 // advanceDrains advances the drains that are in progress in a group, which also shows whether anything blocks them. That can
 // be slow, so it observes the group again afterwards. isOld selects the instances that are to be removed.
 func (r *Remover) advanceDrains(ctx context.Context, group topology.AutoScalingGroup, isOld func(topology.Instance) bool) (pace.Group, []worker, error) {
+	if err := r.awaitSwap(group.Ref()); err != nil {
+		return pace.Group{}, nil, err
+	}
+
 	drains := map[string]kube.Progress{}
 	state, workers, err := r.observeWorkers(ctx, group, isOld, drains)
 	if err != nil {

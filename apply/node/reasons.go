@@ -25,7 +25,13 @@ func (r *Remover) Roll(ctx context.Context, group topology.AutoScalingGroup) (ac
 	if len(r.in.Plan.Change(group.Ref()).Surplus()) > 0 {
 		return r.scaleDown(ctx, group)
 	}
-	state, workers, err := r.advanceDrains(ctx, group, r.IsOld)
+
+	var swaps swapPlan
+	if !r.in.Rolling[group.Ref()].Held {
+		swaps = r.planSwaps(group.Ref(), r.in.Plan.Change(group.Ref()).Rejects)
+	}
+
+	state, workers, err := r.advanceDrains(ctx, group, swaps.amend(r.IsOld))
 	if err != nil {
 		return false, err
 	}
@@ -34,7 +40,14 @@ func (r *Remover) Roll(ctx context.Context, group topology.AutoScalingGroup) (ac
 	state.CanarySpent = limits.CanarySpent
 	state.Untried = r.in.MarksOf(group.Ref()).RolledFrom.IsSet() && limits.TrialStart.IsZero()
 
-	m := removal{Remover: r, group: group, workers: workers, decision: r.restrictIfPaused(pace.Next(state), workers), phase: disruption.Start}
+	m := removal{
+		Remover:  r,
+		group:    group,
+		workers:  workers,
+		decision: r.restrictIfPaused(pace.Next(state), workers),
+		phase:    disruption.Start,
+		spares:   swaps.spares,
+	}
 	if r.in.Paused.Code == "" {
 		if m.waits, err = r.renewWarmPool(ctx, group); err != nil {
 			return false, err
@@ -163,10 +176,14 @@ func (r *Remover) RollBack(ctx context.Context, group topology.AutoScalingGroup)
 	if !ok {
 		return true, nil
 	}
-	spares := r.findSpares(pinned)
-	state, workers, err := r.advanceDrains(ctx, group, func(m topology.Instance) bool {
-		return m.Template != pinned.Template || m.Detached == group.Ref() && !slices.Contains(spares, m.ID)
-	})
+
+	hasOtherTemplate := func(m topology.Instance) bool { return m.Template != pinned.Template && !r.in.IsHeldInRollback(m) }
+	isOld := func(m topology.Instance) bool {
+		return hasOtherTemplate(m) || (m.Detached == group.Ref() && !r.in.IsHeldInRollback(m))
+	}
+
+	swaps := r.planSwaps(group.Ref(), hasOtherTemplate)
+	state, workers, err := r.advanceDrains(ctx, group, swaps.amend(isOld))
 	if err != nil {
 		return true, err
 	}
@@ -175,32 +192,12 @@ func (r *Remover) RollBack(ctx context.Context, group topology.AutoScalingGroup)
 			r.inUse.add(w.ID) // the plan does not list it as old, and its drain must stay postponed
 		}
 	}
-	m := removal{Remover: r, group: group, workers: workers, decision: pace.Next(state), phase: disruption.Repair, spares: spares}
+	m := removal{Remover: r, group: group, workers: workers, decision: pace.Next(state), phase: disruption.Repair, spares: swaps.spares}
 	if slices.ContainsFunc(workers, func(w worker) bool { return w.Old && !w.Detached && w.Ready }) {
 		m.phase = disruption.Start // a pause stops the replacement of nodes that work
 	}
 	m.admitInBatches(ctx, func() error { return nil })
 	return m.run(ctx)
-}
-
-// findSpares returns the IDs of healthy workers that a rollout detached so that their group would launch replacements (maxSurge),
-// and that can be attached again. It returns at most one for each instance that is rolled back.
-func (r *Remover) findSpares(group topology.AutoScalingGroup) (spares []string) {
-	for _, h := range topology.Of[topology.LifecycleHook](r.in.Have()) {
-		if h.Group == group.Ref() && h.Transition == topology.Launching {
-			return nil // an attached instance would wait at the hook, and be abandoned
-		}
-	}
-	failed := slices.DeleteFunc(topology.ActiveInstances(group.Ref(), r.in.Instances), func(m topology.Instance) bool { return m.Template == group.Template })
-	nodes := r.in.Kubernetes.Nodes.ByInstance
-	for _, m := range r.in.Instances {
-		isHealthy := m.State == "running" && (r.cfg.Kubernetes == nil || nodes[m.ID].Ready)
-		isSpare := m.Detached == group.Ref() && m.Template == group.Template
-		if isSpare && isHealthy && len(spares) < len(failed) {
-			spares = append(spares, m.ID)
-		}
-	}
-	return spares
 }
 
 // ReplaceUnjoined terminates a worker that never joined the cluster. It first checks again that the worker is not ready,

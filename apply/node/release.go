@@ -169,7 +169,7 @@ func (r *Remover) taintInAllGroups(ctx context.Context, matches func(topology.In
 	for _, m := range r.in.Instances {
 		node, known := nodes[m.ID]
 		node.Stale = r.isStale(m)
-		if matches(m) && r.IsOld(m) {
+		if matches(m) && (r.IsOld(m) || r.in.Plan.IsHeld(m)) {
 			workers = append(workers, worker{Instance: pace.Instance{ID: m.ID, Old: true}, node: node, hasNode: known})
 		}
 	}

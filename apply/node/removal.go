@@ -15,7 +15,6 @@ import (
 	"github.com/quorate/quorate/apply/pace"
 	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -34,7 +33,9 @@ type removal struct {
 	phase       disruption.Phase
 	beforeDrain func(w worker) error
 	// spares are detached instances that return to the group in place of those that are replaced.
-	spares []string
+	spares []topology.Instance
+	// hasSwapped ends the work of this reconcile, because a read of the group may still show the sizes of the swap.
+	hasSwapped bool
 
 	waits []condition.Condition
 }
@@ -82,9 +83,16 @@ func (m *removal) run(ctx context.Context) (acted bool, err error) {
 		}
 		acted = true
 		m.waits = append(m.waits, reason)
+		if m.hasSwapped {
+			break
+		}
 	}
+
 	if m.decision.Wait.Code != "" {
 		m.waits = append(m.waits, m.decision.Wait)
+	}
+	if len(m.waits) == 0 && len(m.spares) > 0 {
+		return acted, condition.Wait(condition.Of(condition.InstanceDetached, "instance", m.spares[0].ID, "group", m.group.Ref()))
 	}
 	if len(m.waits) == 0 {
 		return acted, nil
@@ -176,18 +184,19 @@ func (m *removal) runAction(ctx context.Context, w worker, verb pace.Verb) (reas
 		return m.terminateSurplus(ctx, w)
 	}
 	reason = condition.Of(condition.InstanceReplaced, "instance", w.ID, "zone", w.Zone)
-	switch {
-	case w.Detached:
+	if w.Detached {
 		return reason, m.aws.terminateInEC2(ctx, w.ID)
-	case len(m.spares) > 0:
-		return reason, m.swapForSpare(ctx, w)
+	}
+	if spare := m.takeSpare(w); spare != "" {
+		m.hasSwapped = true
+		return reason, m.swapForSpare(ctx, w, spare)
 	}
 	return reason, m.aws.terminateInGroup(ctx, w.ID, false)
 }
 
-// describeDrain returns what a drain waits for. For a last replica, that is why the workload's other pods do not run.
+// describeDrain returns what a drain waits for. For a pod that it keeps, that is why the workload's other pods do not run.
 func (m *removal) describeDrain(w worker) condition.Condition {
-	cause := Ask(m.cfg.Recorder, func(t *rollout.Tracker) condition.Condition { return t.ExplainKept(w.ID, w.progress.Kept) })
+	cause := Ask(m.cfg.Recorder, func(t *rollout.Tracker) condition.Condition { return t.ExplainKept(w.ID, w.progress.Kept.All()) })
 	return condition.First(cause, w.progress.WaitCondition(w.ID, w.Zone))
 }
 
@@ -214,36 +223,4 @@ func (m *removal) terminateSurplus(ctx context.Context, w worker) (condition.Con
 		}
 	}
 	return reason, m.aws.terminateInGroup(ctx, w.ID, true)
-}
-
-// swapForSpare attaches a detached instance from m.spares, which raises the desired capacity, and terminates the worker, which
-// lowers it again. After a crash in between, the group has one instance too many, and the next plan scales it down.
-func (m *removal) swapForSpare(ctx context.Context, w worker) error {
-	spare := m.spares[0]
-	m.spares = m.spares[1:]
-	live, err := m.groups.Describe(ctx, m.group)
-	if err != nil {
-		return err
-	}
-	atMaxSize := aws.ToInt32(live.DesiredCapacity) >= aws.ToInt32(live.MaxSize)
-	if atMaxSize {
-		if err := m.aws.resize(ctx, m.group.Name, nil, new(aws.ToInt32(live.MaxSize)+1), nil); err != nil {
-			return err
-		}
-	}
-	attachErr := m.aws.attach(ctx, m.group.Name, spare)
-	if awsapi.IsTransient(attachErr) {
-		return attachErr // the spare may have been attached anyway
-	}
-	// If AWS refused to attach the spare, the group launches a replacement instead, and the spare is replaced later.
-	if err := m.aws.terminateInGroup(ctx, w.ID, attachErr == nil); err != nil {
-		return err
-	}
-	if atMaxSize {
-		err = m.aws.resize(m.WithPermits(ctx, disruption.Finish, time.Now), m.group.Name, nil, live.MaxSize, nil)
-	}
-	if attachErr == nil {
-		err = errors.Join(err, m.groups.UntagInstance(ctx, spare, topology.TagDetachedFrom))
-	}
-	return err
 }

@@ -47,8 +47,8 @@ func (w workers) checkCanary() action.Advice {
 	return noActionIf(!w.HasReadyNewInstance())
 }
 
-// isComplete reports whether the rollout has proven healthy, and all old instances are gone or are left for the user to
-// terminate. The rollback version is kept until then, because a problem can show on any node, not only on the first.
+// isComplete reports whether the rollout has proven healthy, and all old instances are gone or held.
+// The rollback version is kept until then, because a problem can show on any node, not only on the first.
 func (w workers) isComplete() bool {
 	old := func(m health.Worker) bool { return !m.New && !m.Leaving }
 	return !w.Health.Unvalidated && (w.KeepsOldInstances || !slices.ContainsFunc(w.Instances, old))

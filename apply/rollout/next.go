@@ -101,7 +101,7 @@ func keepForRollback(in input.Cluster, c diff.Change) (d action.Decision) {
 		return d
 	}
 	for _, g := range topology.Of[topology.AutoScalingGroup](in.Want) {
-		if in.MarksOf(g.Ref()).RolledFrom.IsSet() && in.Facts.Desired[g.Ref()] > 0 {
+		if in.IsRolling(g.Ref()) && in.Facts.Desired[g.Ref()] > 0 {
 			return action.Wait(condition.Of(condition.HealthPending, "why", "it is kept until the rollout of "+g.Name+" is validated"))
 		}
 	}

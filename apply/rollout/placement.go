@@ -86,7 +86,7 @@ func (f Forecast) ListMisfits(pods []kube.Pod) (warnings []string) {
 }
 
 func (f Forecast) findRejection(pod kube.Pod, from leavingNode) string {
-	if slices.ContainsFunc(f.staying, func(n kube.Node) bool { return pod.Placement.RejectionReason(n) == "" }) {
+	if pod.Placement.FitsAny(f.staying) {
 		return ""
 	}
 	why := "no node that accepts it remains"

@@ -38,11 +38,15 @@ func countUpdatedInstances(in input.Cluster, controlPlane bool) (done, total int
 		if _, exists := in.Have().Get(g.Ref()); (g.Role == topology.ControlPlane) != controlPlane || !exists {
 			continue
 		}
+		if len(in.Plan.Held[g.Ref()]) > 0 {
+			continue // its instances are neither up to date nor about to be
+		}
+
 		change := in.Plan.Change(g.Ref())
 		members := 0
 		for _, m := range topology.ActiveInstances(g.Ref(), in.Instances) {
 			members++
-			if !slices.ContainsFunc(change.Old, func(o diff.OldInstance) bool { return o.ID == m.ID }) {
+			if !diff.ContainsInstance(change.Old, m) {
 				done++
 			}
 		}

@@ -27,6 +27,9 @@ type Record struct {
 	// that have not recovered from their latest eviction.
 	Evicted map[string]int  `json:"evicted,omitempty"`
 	Moving  map[string]bool `json:"moving,omitempty"`
+	// WaveSizes has the most pods that one node had of each replicated workload, when the rollout first saw it. A workload
+	// without a disruption budget loses no more at a time.
+	WaveSizes map[string]int `json:"waveSizes,omitempty"`
 	// Touched has the worker groups that the rollout changes. TouchesAll is set if it changes something that all nodes use.
 	Touched    map[topology.Ref]bool `json:"touched,omitempty"`
 	TouchesAll bool                  `json:"touchesAll,omitempty"`
@@ -125,6 +128,7 @@ func (r *Record) initMaps() {
 	initMap(&r.Watches)
 	initMap(&r.Evicted)
 	initMap(&r.Moving)
+	initMap(&r.WaveSizes)
 	initMap(&r.Touched)
 	initMap(&r.Addons)
 	initMap(&r.Groups)

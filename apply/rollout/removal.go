@@ -2,7 +2,6 @@ package rollout
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -10,7 +9,6 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/internal/kube"
-	"github.com/quorate/quorate/topology"
 )
 
 // A Removal tracks a scale-down, the deletion of a group, or a rollback. These may continue while the cluster is unhealthy,
@@ -41,6 +39,8 @@ type Drain struct {
 	// Successes counts the observations in a row, since the last pod left the node, in which no workload was missing a pod.
 	Successes    int       `json:"successes,omitempty"`
 	FailingSince time.Time `json:"failingSince,omitzero"`
+	// Moved is the most ready pods that the workloads have had outside the nodes that are draining.
+	Moved int `json:"moved,omitempty"`
 }
 
 // A RemovalHalt records when and why a removal halted. It is zero unless the removal has halted.
@@ -141,7 +141,7 @@ func (t *Tracker) findStranded(id string, d *Drain) (Problem, bool) {
 			case pod.Node != d.Node, t.isIgnored(workload):
 			case !exists:
 				return Problem{Text: "evicted pod " + pod.Name + " has not left the terminated node " + d.Node, IgnoreAs: workload}, true
-			case t.in.Surplus[id] && !t.fitsOnRemainingNode(pod):
+			case t.in.Surplus[id] && !pod.Placement.FitsAny(t.remainingNodes()):
 				return Problem{Text: "evicted pod " + pod.Name + " fits on none of the remaining nodes", IgnoreAs: workload}, true
 			}
 		}
@@ -157,10 +157,6 @@ func (t *Tracker) remainingNodes() (nodes []kube.Node) {
 		}
 	}
 	return nodes
-}
-
-func (t *Tracker) fitsOnRemainingNode(pod kube.Pod) bool {
-	return slices.ContainsFunc(t.remainingNodes(), func(n kube.Node) bool { return pod.Placement.RejectionReason(n) == "" })
 }
 
 func (t *Tracker) isBeingMoved(workload string) bool {
@@ -194,25 +190,6 @@ func (t *Tracker) isHaltCauseGone() bool {
 		return true // capacity was added without a commit
 	}
 	return !t.workloadsOn(func(n kube.Node) bool { return t.in.Surplus[n.Instance] })[r.Halt.Workload]
-}
-
-// findShortGroup returns a wait for the first remaining worker group that has fewer Ready nodes than its minimum, or zero if
-// there is none. A running instance without a Ready node does not count.
-func (t *Tracker) findShortGroup() condition.Condition {
-	ready := map[topology.Ref]int{}
-	for id, m := range t.instances {
-		if t.in.Nodes[id].Ready && t.IsValidated(id) && !t.in.Surplus[id] {
-			ready[cmp.Or(m.Group, m.Detached)]++
-		}
-	}
-	for _, g := range t.in.Groups {
-		if g.Role != topology.ControlPlane && g.Role != topology.Bastion && ready[g.Ref] < g.Min {
-			why := fmt.Sprintf("%s has %d of at least %d Ready nodes", g.Ref, ready[g.Ref], g.Min)
-			since := t.Record.Removal.ShortSince
-			return condition.Of(condition.WorkersStayFirst, "why", why).WithPeriod(since, since.Add(g.Limit))
-		}
-	}
-	return condition.Condition{}
 }
 
 // RemovalHalt returns the condition of a halted removal. It is zero if the removal has not halted, or if a user has confirmed

@@ -154,6 +154,6 @@ func ReleasePins(in input.Cluster, finished bool) (d action.Decision) {
 // removes them.
 func MayReleasePermissions(in input.Cluster) bool {
 	retains := slices.ContainsFunc(topology.Of[topology.IAMRole](in.Want), func(r topology.IAMRole) bool { return diff.RetainsPermissions(r) })
-	mayRollBack := slices.ContainsFunc(topology.Of[topology.AutoScalingGroup](in.Want), func(g topology.AutoScalingGroup) bool { return in.MarksOf(g.Ref()).RolledFrom.IsSet() })
+	mayRollBack := slices.ContainsFunc(topology.Of[topology.AutoScalingGroup](in.Want), func(g topology.AutoScalingGroup) bool { return in.IsRolling(g.Ref()) })
 	return retains && mayRollBack
 }

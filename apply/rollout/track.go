@@ -37,6 +37,8 @@ func Unrecorded(err error) *Tracker {
 // trackerInput is what one reconcile has observed and planned.
 type trackerInput struct {
 	health.Cluster
+	// Have and Want are the observed and the desired resources.
+	Have, Want topology.Topology
 	// Err is why Kubernetes could not be read. Nodes and Pods are ignored then.
 	Err error
 	// Replicas has the number of pods that each Deployment and StatefulSet wants.
@@ -140,6 +142,8 @@ const (
 func newTrackerInput(in input.Cluster, checks Checks) trackerInput {
 	t := trackerInput{
 		Cluster:         health.ClusterOf(in.Observation),
+		Have:            in.Have(),
+		Want:            in.Expected(),
 		Err:             in.Kubernetes.Err,
 		Replicas:        in.Kubernetes.Replicas,
 		Targets:         in.WorkerTargets,

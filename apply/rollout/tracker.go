@@ -82,6 +82,7 @@ func newTracker(r Record, in trackerInput) *Tracker {
 	}
 	t.findProblems()
 	if t.Record.Active {
+		t.recordWaveSizes()
 		t.updateWatches()
 		t.creditMovedPods()
 		t.updateRemoval()

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/condition"
@@ -99,18 +100,33 @@ func (t *Tracker) findEvictedProblems() {
 	}
 }
 
-// creditMovedPods restarts the time limit of an evicted workload whenever one more of its pods has moved. Under a disruption
-// budget, a workload is one pod short for as long as the drain lasts.
+// creditMovedPods restarts the time limit of an evicted workload whenever one more of its pods has moved. In waves, or under
+// a disruption budget, a workload is short of pods for as long as the drain lasts.
 func (t *Tracker) creditMovedPods() {
 	draining := map[string]bool{}
 	for _, node := range t.in.Nodes {
 		draining[node.Name] = !node.Draining.IsZero()
 	}
+	countMoved := func(id string) int {
+		return len(slices.DeleteFunc(slices.Clone(t.workload(id).ready), func(pod kube.Pod) bool { return draining[pod.Node] }))
+	}
+
 	for id := range t.Record.Moving {
-		moved := slices.DeleteFunc(slices.Clone(t.workload(id).ready), func(pod kube.Pod) bool { return draining[pod.Node] })
-		if w := t.Record.Watches[evictedPrefix+id]; w != nil && len(moved) > w.Moved {
-			w.Moved = len(moved)
+		moved := countMoved(id)
+		if w := t.Record.Watches[evictedPrefix+id]; w != nil && moved > w.Moved {
+			w.Moved = moved
 			w.Since = t.in.At
+		}
+	}
+
+	for _, d := range t.Record.Removal.Drains {
+		moved := 0
+		for _, id := range d.Workloads {
+			moved += min(countMoved(id), t.Record.Removal.Ready[id])
+		}
+		if moved > d.Moved {
+			d.Moved = moved
+			d.FailingSince = time.Time{}
 		}
 	}
 }
@@ -182,86 +198,4 @@ func (t *Tracker) AwaitEvidence() condition.Condition {
 		return t.healthUnknown()
 	}
 	return t.StoreFailure
-}
-
-// ClaimEvictions returns the pods that the drain of a worker must keep for now, and counts the others as evicted. It keeps the last
-// ready pod of a replicated workload, because nothing has shown yet that its successors can run.
-func (t *Tracker) ClaimEvictions(id string) (keep []string) {
-	node := t.in.Nodes[id]
-	if t.acceptsPendingPods() {
-		return nil
-	}
-	pods := slices.DeleteFunc(slices.Clone(t.in.Pods), func(p kube.Pod) bool { return p.Node != node.Name || !p.Movable || !p.Ready })
-	// The newest is kept. It may be a successor that tolerates the cordon, and then the drain does not wait for it.
-	slices.SortStableFunc(pods, func(a, b kube.Pod) int { return a.Created.Compare(b.Created) })
-	for _, pod := range pods {
-		if t.isLastReplica(pod) && !t.needsReplacementNode(pod, t.instances[id]) {
-			keep = append(keep, pod.Name)
-		} else {
-			t.evicting[pod.Name] = true
-		}
-	}
-	return keep
-}
-
-// ExplainKept returns why the workloads of the pods that the drain of an instance keeps have not recovered, or zero.
-func (t *Tracker) ExplainKept(id string, kept []string) condition.Condition {
-	if _, isStranded := t.stranded[id]; isStranded && len(kept) > 0 {
-		return t.AwaitEvictedPods(id)
-	}
-	for _, pod := range t.in.Pods {
-		if _, isFailing := t.problems[evictedPrefix+pod.Workload]; isFailing && slices.Contains(kept, pod.Name) {
-			return t.describeWatch(evictedPrefix + pod.Workload)
-		}
-	}
-	return condition.Condition{}
-}
-
-// AwaitOtherReplicas returns a condition if an instance has the last ready pod of a workload whose other pods fail on their nodes.
-// It is zero if one of those has no node: uncordoning the instance would attract that pod, only to evict it again.
-func (t *Tracker) AwaitOtherReplicas(id string) condition.Condition {
-	if t.acceptsPendingPods() {
-		return condition.Condition{}
-	}
-
-	isUnscheduled := func(pod kube.Pod) bool { return pod.Node == "" }
-	var last []string
-	for _, pod := range t.in.Pods {
-		runsHere := pod.Node == t.in.Nodes[id].Name && pod.Movable && pod.Ready
-		if runsHere && t.isLastReplica(pod) && !slices.ContainsFunc(t.workload(pod.Workload).failing, isUnscheduled) {
-			last = append(last, pod.Name)
-		}
-	}
-	return t.ExplainKept(id, last)
-}
-
-// AwaitsFix reports whether a later commit replaces the nodes that were to take the pods of an instance. Those must go first.
-func (t *Tracker) AwaitsFix(id string) bool {
-	return !t.isFromEarlierCommit(t.instances[id]) && slices.ContainsFunc(t.in.Members(), t.isFromEarlierCommit)
-}
-
-func (t *Tracker) isLastReplica(pod kube.Pod) bool {
-	id := pod.Workload
-	before := max(t.Record.Evicted[id], t.Record.Removal.Ready[id])
-	stays := func(other kube.Pod) bool { return other.Name != pod.Name && !t.evicting[other.Name] }
-	return min(before, t.countWanted(id)) > 1 && !t.isIgnored(id) && !slices.ContainsFunc(t.workload(id).ready, stays)
-}
-
-// needsReplacementNode reports whether the pod's workload waits for room that only the termination of m can bring.
-func (t *Tracker) needsReplacementNode(pod kube.Pod, m topology.Instance) bool {
-	isUnscheduled := func(other kube.Pod) bool { return other.Node == "" }
-	if m.Group.IsZero() || t.in.Surplus[m.ID] || !slices.ContainsFunc(t.workload(pod.Workload).failing, isUnscheduled) {
-		return false
-	}
-	g := t.findGroup(m.Group)
-	hasNewNode := false
-	for _, other := range topology.ActiveInstances(m.Group, t.in.Instances) {
-		if node := t.in.Nodes[other.ID]; node.Ready && other.Template == g.Template {
-			if pod.Placement.RejectionReason(node.InZone(m.Zone)) == "" {
-				return true
-			}
-			hasNewNode = true
-		}
-	}
-	return !hasNewNode
 }

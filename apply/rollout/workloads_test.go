@@ -182,7 +182,7 @@ func TestDrainKeepsTheLastReplica(t *testing.T) {
 		r.save()
 		c.setup(r)
 		r.reconcile(1)
-		kept := slices.Concat(r.ClaimEvictions("i-a2"), r.ClaimEvictions("i-a1"))
+		kept := slices.Concat(r.ClaimEvictions("i-a2").All(), r.ClaimEvictions("i-a1").All())
 		if slices.Equal(kept, []string{"shop/web-2"}) != c.keeps || len(kept) > 1 {
 			t.Errorf("%s: kept %v, want shop/web-2 kept = %t", name, kept, c.keeps)
 		}

@@ -35,6 +35,8 @@ type Plan struct {
 	Instances []topology.Instance
 	// At is when AWS was observed. If it is zero, the ages of leftovers are not shown.
 	At time.Time
+	// Held counts the outdated nodes that the plan leaves, because their groups have drainAndTerminate: false. It may be zero.
+	Held condition.Condition
 	// Notes are informational messages that are not changes.
 	Notes []diff.Note
 	// Warnings are messages about the manifests that do not block the plan.

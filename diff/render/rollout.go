@@ -40,6 +40,8 @@ type Stage struct {
 	Instances []OutgoingInstance `json:"instances"`
 	// Warm counts the old instances in the group's warm pool. They are all replaced at once.
 	Warm int `json:"warm,omitempty"`
+	// Held counts the outdated instances that stay, because the group has drainAndTerminate: false.
+	Held int `json:"held,omitempty"`
 	// Order explains the group's position in the rollout.
 	Order string `json:"order"`
 	// Gate describes the condition that must hold before an instance is terminated. Now says whether that condition holds at
@@ -122,6 +124,9 @@ func (r Rollout) title() string {
 
 // describeDuration returns the expected duration of the stage, the basis of that estimate, and the readiness timeout.
 func (s Stage) describeDuration() string {
+	if len(s.Instances) == 0 && s.Held > 0 {
+		return printable.Count(s.Held, "instance is", "instances are") + " held; only new ones are made from the new template"
+	}
 	if len(s.Instances) == 0 {
 		return "no instance runs; the next one is made from the new template"
 	}

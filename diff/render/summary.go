@@ -57,6 +57,12 @@ func Summarize(p Plan) Summary {
 		s.Add("Security", orElse(p.securityLines(), p.accessLine())...)
 		s.Add("Cost", p.costLine())
 		s.Add("Traffic", p.trafficLine())
+	case p.Held.IsSet(), !p.Rollout.UpgradeStep.IsLast(): // the plan is empty if an upgrade cannot begin
+		s.Add("Blockers", blockers...)
+	}
+
+	if p.Held.IsSet() {
+		s.Add("Held", p.Held.String())
 	}
 	s.Add("Drift", p.listDrift()...)
 	s.Add("Confirm", p.listOpenRequests()...)

@@ -25,9 +25,6 @@ var wordExceptions = []struct{ path, text *regexp.Regexp }{
 	// Ordinary English, and the field's own expressions.
 	{anyPath, regexp.MustCompile(`\blooks? (like|up)\b|(tests?|checks?) (that )?pass(es)?\b|virtual machine|standing by`)},
 	{anyPath, regexp.MustCompile(`\bback (within|after)\b`)}, // rejected only as a name
-	// "Held" is the standard term for a lease, also in variable names.
-	{anyPath, regexp.MustCompile(`lease (is|that was) (not )?held|held the lease|ErrHeld|HeldError|LeaseHeld`)},
-	{regexp.MustCompile(`^sync/(access/|leader/|reconcile/lease/|[a-z]+\.go$)`), regexp.MustCompile(`\bheld\b`)},
 	// Keys of what Quorate has stored in its state folder, in leases and beside the state store.
 	{regexp.MustCompile(`^sync/reconcile/(drift|lease)/`), regexp.MustCompile(`json:"(standing|deed|pass)\b`)},
 	// The style guide quotes the words to say what replaces them.
@@ -49,7 +46,7 @@ func TestNoAvoidedWordIsUsed(t *testing.T) {
 }
 
 func TestAvoidedWordsAreDetected(t *testing.T) {
-	const table = "## Words to avoid\n| `gizmo`, `held`, `is back`, `back-after`, `emptying`, `machine` | this |\n"
+	const table = "## Words to avoid\n| `gizmo`, `is back`, `back-after`, `emptying`, `machine` | this |\n"
 	for _, c := range []struct{ name, path, text, want string }{
 		{"a string of one word", "apply/a.go", "package a\nvar s = \"gizmo\"", `apply/a.go:2: "gizmo"`},
 		{"after an escape", "apply/a.go", `"\ngizmo"`, `apply/a.go:1: "gizmo"`},
@@ -62,9 +59,9 @@ func TestAvoidedWordsAreDetected(t *testing.T) {
 		{"an annotation of a node", "internal/kube/node.go", `since = "quorate.dev/emptying-since"`, `internal/kube/node.go:1: "emptying"`},
 		{"a mark that is written", "topology/mark.go", `{"machine", m.Instance}`, `topology/mark.go:1: "machine"`},
 		{"the demo", "sim/demo/a.go", "gizmo", `sim/demo/a.go:1: "gizmo"`},
-		{"beside an exception", "docs/a.md", "the lease is held, and the plan is held", `docs/a.md:1: "held"`},
-		{"not in an exception", "docs/a.md", "the lease is held", ""},
-		{"not in a longer word", "docs/a.md", "withheld", ""},
+		{"beside an exception", "docs/a.md", "a virtual machine, and another machine", `docs/a.md:1: "machine"`},
+		{"not in an exception", "docs/a.md", "a virtual machine", ""},
+		{"not in a longer word", "docs/a.md", "machinery", ""},
 		{"not in a test", "apply/a_test.go", "gizmo", ""},
 	} {
 		var want []string

@@ -29,7 +29,7 @@ type Progress struct {
 	// GraceEnds is when the last grace period ends, of the pods that were terminating already.
 	GraceEnds time.Time
 	// Kept lists the pods of [DrainOptions.Keep] that are still to be evicted.
-	Kept []string
+	Kept KeptPods
 	// Blocked lists the pods that cannot be evicted now.
 	Blocked []BlockedPod
 	// Balancer names a load balancer that the instance must leave before any pod is evicted. The caller of Drain sets it.
@@ -67,8 +67,8 @@ func (p Progress) remedy() string {
 		return "give its workload more replicas, a laxer budget or a controller; to free only this node, run " + deletePod(p.Blocked[0].Pod)
 	case len(p.Blocked) > 0:
 		return "make the pod evictable, or run " + deletePod(p.Blocked[0].Pod)
-	case len(p.Kept) > 0:
-		return "find out why its workload's other pods do not run, or run " + deletePod(p.Kept[0])
+	case len(p.Kept.All()) > 0:
+		return "find out why its workload's other pods do not run, or run " + deletePod(p.Kept.All()[0])
 	case len(p.Lingering) > 0:
 		return "remove the pod's finalizers, if any, and run " + deletePod(p.Lingering[0]) + " --force"
 	}
@@ -91,16 +91,27 @@ type DrainOptions struct {
 	// ForceAfter is the time from the start of the drain until it is forced. A forced drain implies Unmanaged and
 	// DisableEviction, and waits at most [forceGrace] for a pod to terminate. Zero means never.
 	ForceAfter time.Duration
-	// Keep lists pods, as NAMESPACE/NAME, that are evicted only by a forced drain.
-	Keep []string
+	// Keep has the pods that only a forced drain evicts now.
+	Keep KeptPods
 }
+
+// KeptPods are the pods, as NAMESPACE/NAME, that a drain keeps until other pods of their workloads are ready.
+type KeptPods struct {
+	// LastReplicas are the last ready pods of their workloads.
+	LastReplicas []string
+	// LaterWaves wait for the successors of the pods before them, unless a PodDisruptionBudget sets their pace.
+	LaterWaves []string
+}
+
+// All returns the pods of both lists.
+func (k KeptPods) All() []string { return slices.Concat(k.LastReplicas, k.LaterWaves) }
 
 // forceGrace is twice the default terminationGracePeriodSeconds.
 const forceGrace = time.Minute
 
 // IsDrained reports whether the drain is complete: no pod is left to evict, and no load balancer is draining connections.
 func (p Progress) IsDrained() bool {
-	return len(p.Terminating)+len(p.Blocked)+len(p.Kept) == 0 && p.Balancer == ""
+	return len(p.Terminating)+len(p.Blocked)+len(p.Kept.All()) == 0 && p.Balancer == ""
 }
 
 // Describe describes what the drain waits for. It returns "" if the drain is complete.
@@ -110,8 +121,10 @@ func (p Progress) Describe() string {
 		return "connections from " + p.Balancer + " are draining"
 	case len(p.Blocked) > 0:
 		return printable.JoinFirst(p.Blocked, 1, "; ")
-	case len(p.Kept) > 0:
-		return "pod " + p.Kept[0] + " is the last ready pod of its workload, and stays until another one is ready"
+	case len(p.Kept.LaterWaves) > 0:
+		return "pod " + p.Kept.LaterWaves[0] + " has no disruption budget, and stays until the evicted pods of its workload run again"
+	case len(p.Kept.LastReplicas) > 0:
+		return "pod " + p.Kept.LastReplicas[0] + " is the last ready pod of its workload, and stays until another one is ready"
 	case len(p.Terminating) > 1:
 		return "pod " + printable.JoinFirst(p.Terminating, 1, ", ") + " are ending"
 	case len(p.Terminating) == 1:
@@ -158,10 +171,33 @@ func (c Cluster) Drain(ctx context.Context, node Node, options DrainOptions) (Pr
 		forcedAt = at
 		options.Unmanaged = true
 		options.DisableEviction = true
-		options.Keep = nil
+		options.Keep = KeptPods{}
 	}
 	pods = slices.DeleteFunc(pods, func(pod corev1.Pod) bool { return pod.DeletionTimestamp != nil && c.isAbandoned(pod, node, forcedAt) })
+
+	options.Keep.LaterWaves = c.withoutBudget(ctx, pods, options.Keep.LaterWaves)
 	return c.evictPods(ctx, pods, options)
+}
+
+// withoutBudget returns those of the named pods that no PodDisruptionBudget covers. Budgets that cannot be listed cover none.
+func (c Cluster) withoutBudget(ctx context.Context, pods []corev1.Pod, names []string) []string {
+	if len(names) == 0 {
+		return nil
+	}
+
+	list, err := c.api.PolicyV1().PodDisruptionBudgets(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
+	if err != nil {
+		return names
+	}
+	budgets := indexBudgets(list.Items)
+
+	var uncovered []string
+	for _, pod := range pods {
+		if name := namespacedName(pod); slices.Contains(names, name) && len(budgets.budgetsCovering(pod)) == 0 {
+			uncovered = append(uncovered, name)
+		}
+	}
+	return uncovered
 }
 
 func (c Cluster) evictPods(ctx context.Context, pods []corev1.Pod, options DrainOptions) (Progress, error) {
@@ -178,10 +214,16 @@ func (c Cluster) evictPods(ctx context.Context, pods []corev1.Pod, options Drain
 			}
 			continue
 		}
-		if slices.Contains(options.Keep, namespacedName(pod)) {
-			progress.Kept = append(progress.Kept, namespacedName(pod))
+
+		switch name := namespacedName(pod); {
+		case slices.Contains(options.Keep.LastReplicas, name):
+			progress.Kept.LastReplicas = append(progress.Kept.LastReplicas, name)
+			continue
+		case slices.Contains(options.Keep.LaterWaves, name):
+			progress.Kept.LaterWaves = append(progress.Kept.LaterWaves, name)
 			continue
 		}
+
 		var blocked *BlockedPod
 		err := c.sendGuarded(ctx, "the eviction of pod "+namespacedName(pod), func(ctx context.Context) (err error) {
 			blocked, err = c.evictPod(ctx, pod, options)

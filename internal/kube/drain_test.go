@@ -7,6 +7,7 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/client-go/kubernetes/fake"
@@ -17,9 +18,12 @@ import (
 
 // This test uses a fake client. TestKubernetesNodesAreDrained runs against a real API server.
 func TestADrainEvictsThePodsThatKubectlWould(t *testing.T) {
+	lastReplica := kube.DrainOptions{Keep: kube.KeptPods{LastReplicas: []string{"shop/pod"}}}
+	laterWave := kube.DrainOptions{Keep: kube.KeptPods{LaterWaves: []string{"shop/pod"}}}
+
 	for name, tc := range map[string]struct {
 		apiVersion, kind, owner string
-		static                  bool
+		static, hasBudget       bool
 		phase                   corev1.PodPhase
 		options                 kube.DrainOptions
 		refusal                 error
@@ -30,7 +34,9 @@ func TestADrainEvictsThePodsThatKubectlWould(t *testing.T) {
 		"a pod of a DaemonSet that is gone":  {apiVersion: "apps/v1", kind: "DaemonSet", owner: "deleted", evicted: true},
 		"a failed pod of a DaemonSet":        {apiVersion: "apps/v1", kind: "DaemonSet", owner: "agent", phase: corev1.PodFailed, evicted: true},
 		"a pod of another group's DaemonSet": {apiVersion: "apps.example.com/v1", kind: "DaemonSet", owner: "agent", evicted: true},
-		"a pod that is kept":                 {kind: "ReplicaSet", options: kube.DrainOptions{Keep: []string{"shop/pod"}}},
+		"a pod that is kept":                 {kind: "ReplicaSet", options: lastReplica, hasBudget: true},
+		"a pod of a later wave":              {kind: "ReplicaSet", options: laterWave},
+		"the same with a budget":             {kind: "ReplicaSet", options: laterWave, hasBudget: true, evicted: true},
 		"a pod that its operator moves":      {kind: "StatefulSet", refusal: errors.New(`admission webhook "db" denied the request`), evicted: true, blocked: true},
 		"a static pod":                       {static: true},
 		"a pod without a controller":         {blocked: true},
@@ -45,7 +51,11 @@ func TestADrainEvictsThePodsThatKubectlWould(t *testing.T) {
 			if tc.static {
 				pod.Annotations = map[string]string{corev1.MirrorPodAnnotationKey: "hash"}
 			}
-			api := fake.NewClientset(pod,
+			budget := &policyv1.PodDisruptionBudget{ObjectMeta: pod.ObjectMeta}
+			if tc.hasBudget {
+				budget.Spec.Selector = &metav1.LabelSelector{} // selects all pods
+			}
+			api := fake.NewClientset(pod, budget,
 				&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "node"}},
 				&appsv1.DaemonSet{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "agent"}},
 			)

@@ -53,6 +53,19 @@ func (p Placement) RejectionReason(node Node) string {
 	return ""
 }
 
+// FitsAny reports whether the scheduler might put the pod on one of the nodes.
+func (p Placement) FitsAny(nodes []Node) bool {
+	return slices.ContainsFunc(nodes, func(node Node) bool { return p.RejectionReason(node) == "" })
+}
+
+// Tolerating returns the placement of a pod that tolerates the taints of a node, and selects no labels.
+func Tolerating(node Node) (p Placement) {
+	for _, taint := range node.Taints {
+		p.Tolerations = append(p.Tolerations, corev1.Toleration{Key: taint.Key, Value: taint.Value, Effect: taint.Effect})
+	}
+	return p
+}
+
 // isStateTaint reports whether the taint reflects a node's temporary state. Kubernetes, the cluster autoscaler and the node
 // termination handler set such taints.
 func isStateTaint(t corev1.Taint) bool {

@@ -185,12 +185,6 @@ func (w *world) recordStates() {
 		}
 	}
 
-	// A group that must shrink, and whose nodes may not be touched, needs a person.
-	for _, g := range w.groups {
-		want := w.operator.head().Groups[g.name]
-		w.hasFaults = w.hasFaults || (want.Held && g.Desired > want.Max)
-	}
-
 	if w.faults.noCapacity != "" || !w.isAPIUp() {
 		w.damagedAt = time.Now()
 	}

@@ -223,14 +223,18 @@ func TestARepairCausesDowntimeOnlyIfTheAppliedAndTheNewestCommitAllowIt(t *testi
 func TestAFrozenCommitDoesNotOverrideDrainAndTerminate(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
-		n := newRecordedScenario(t, small)
-		bigger := withWorkerSpec(small, "rootVolumeSize: 200")
-		n.commitManifest(withWorkerSpec(bigger, "rollingUpdate: {drainAndTerminate: false, maxSurge: 3}"), "surge")
-		n.until("all are detached", time.Hour, func() bool { _, detached := n.countWorkers(); return detached == 3 })
+		single := strings.Replace(small, "minSize: 3\n", "minSize: 1\n", 1) // so that the detached worker is the next to go
+		n := newRecordedScenario(t, single)
+		bigger := withWorkerSpec(single, "rootVolumeSize: 200")
+		n.commitManifest(bigger, "surge")
+		n.until("a worker is detached", time.Hour, n.hasDetachedWorker)
+		n.commitManifest(withWorkerSpec(bigger, hold), "hold")
+		n.until("the hold is applied", time.Hour, n.isConverged)
+
 		n.commitFrozen(bigger)
 		n.reconcileForMinutes(5)
-		if _, detached := n.countWorkers(); detached != 3 {
-			t.Errorf("%d detached workers are running, want 3", detached)
+		if _, detached := n.countWorkers(); detached != 1 {
+			t.Errorf("%d detached workers are running, want 1", detached)
 		}
 	})
 }

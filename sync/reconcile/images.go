@@ -179,6 +179,9 @@ func (p Planned) Notices() (notices []condition.Condition) {
 	if p.Stopped() {
 		notices = append(notices, condition.Of(condition.ClusterStopped))
 	}
+	if held := p.Plan.HeldNotice(); held.IsSet() {
+		notices = append(notices, held)
+	}
 	if unused := p.unusedConfirmations(); unused.Code != "" {
 		notices = append(notices, unused)
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
@@ -37,6 +38,8 @@ type planTarget struct {
 	state       actual.State
 	upgradeStep *diff.UpgradeStep
 	deferred    map[topology.Ref]string
+	// blockingHolds has a condition for each held group that the upgrade waits for, now or in a later step.
+	blockingHolds []condition.Condition
 	// steps has the full version of each intermediate minor version. minorUpgrade is set if an API server runs an older minor
 	// version than the manifests ask for.
 	steps        map[int]string
@@ -56,6 +59,7 @@ func (p Planner) resolveTarget(ctx context.Context, c desired.Cluster, observed 
 		return target, err
 	}
 	target.cluster.UpgradeSteps = target.steps
+	target.blockingHolds = findBlockingHolds(target.cluster, target.state.Topology, target.state.Instances)
 	target.cluster, target.upgradeStep, target.deferred = nextUpgradeStep(target.cluster, target.state.Topology, target.state.Instances)
 	if target.cluster.KubernetesVersion != c.KubernetesVersion {
 		target.cluster, target.state, err = p.Kops.Complete(ctx, target.cluster, observed)

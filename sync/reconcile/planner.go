@@ -347,6 +347,7 @@ func (p Planner) computeDiff(ctx context.Context, planned *draft, nodes nodeList
 		}
 		planned.Plan = planned.replan(nil)
 		planned.Plan.UpgradeStep = next.upgradeStep
+		planned.Plan.Blocked = append(planned.Plan.Blocked, next.blockingHolds...)
 		planned.UpgradeSteps = next.steps
 		planned.minorUpgrade = next.minorUpgrade
 		planned.refuseUnexpectedKops()
@@ -489,6 +490,7 @@ func (p Planned) Render(problems ...desired.Problem) render.Plan {
 		Region:        p.Plan.Region,
 		Kept:          p.Plan.Kept,
 		Notes:         p.Plan.Notes,
+		Held:          p.Plan.HeldNotice(),
 		Warnings:      slices.Concat(warnings, p.Cluster.Warnings, p.Plan.Warnings, p.Warnings),
 		Cost:          p.Cost,
 		Rollout:       p.Rollout,

@@ -40,7 +40,7 @@ func describeRollout(p Planned) render.Rollout {
 		}
 		if group, ok := step.Change.DrainedGroup(); ok && !p.Cluster.Policy.Stopped {
 			s := p.describeStage(step, group)
-			if group.Role == topology.ControlPlane {
+			if group.Role == topology.ControlPlane && s.Held == 0 {
 				s.Margins = voters.marginsWithout(group.Ref())
 				s.Now = describeGateVerdict(seen, group.Ref(), len(out.Stages) == 0)
 				out.Members = voters.source
@@ -62,6 +62,7 @@ func describeRollout(p Planned) render.Rollout {
 // describeStage describes the rolling update of one group. The caller adds its effect on etcd.
 func (p Planned) describeStage(step order.Step, group topology.AutoScalingGroup) render.Stage {
 	s := render.Stage{Group: group.Ref(), Role: group.Role, Zones: group.Zones, Instances: []render.OutgoingInstance{}, Order: step.OrderReason, Gate: describeGate(group)}
+	s.Held = len(p.Plan.Held[group.Ref()])
 	for _, m := range step.Change.Old {
 		if m.IsInWarmPool() {
 			s.Warm++
@@ -78,7 +79,8 @@ func (p Planned) describeStage(step order.Step, group topology.AutoScalingGroup)
 	s.SampleSize = samples
 	s.ReadyWithin = render.RoundToSeconds(cmp.Or(limits.ReadyWithin, topology.DefaultReadyWithin))
 	batches := len(s.Instances)
-	if group.Role != topology.ControlPlane {
+	onlyHolds := s.Held > 0 && len(s.Instances) == 0
+	if group.Role != topology.ControlPlane && !onlyHolds {
 		s.Pace, batches = p.estimatePace(step.Change, limits, len(s.Instances))
 	}
 	s.Seconds = batches * s.SecondsPerInstance

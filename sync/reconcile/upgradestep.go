@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/mod/semver"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/channel"
 	"github.com/quorate/quorate/diff"
@@ -230,6 +231,11 @@ func withV(version string) string { return "v" + strings.TrimPrefix(version, "v"
 
 // deferredGroups returns the worker groups that the step to the given minor version leaves unchanged, each with the reason.
 func (path upgradePath) deferredGroups(to int) map[topology.Ref]string {
+	// An upgrade may stay at this step for weeks, and the other groups must get their changes meanwhile.
+	if to == path.oldest && len(path.findHeldKubelets(to+1)) > 0 {
+		return nil
+	}
+
 	deferred := map[topology.Ref]string{}
 	for _, group := range topology.Of[topology.AutoScalingGroup](path.want.Topology) {
 		if group.Role != topology.Worker {
@@ -244,4 +250,52 @@ func (path upgradePath) deferredGroups(to int) map[topology.Ref]string {
 		}
 	}
 	return deferred
+}
+
+// findBlockingHolds returns a condition for each group whose held nodes keep the cluster from reaching the Kubernetes version of
+// its manifests. The upgrade goes as far as the version skew policy allows.
+func findBlockingHolds(want desired.Cluster, have topology.Topology, instances []topology.Instance) []condition.Condition {
+	path := upgradePath{want: want, have: have, instances: instances, oldest: math.MaxInt, maxNext: math.MaxInt}
+	path.scanAPIServers()
+
+	var known bool
+	if path.wanted, known = topology.MinorVersion(want.KubernetesVersion); !known || path.oldest >= path.wanted {
+		return nil
+	}
+	return append(path.findHeldAPIServers(), path.findHeldKubelets(path.wanted)...)
+}
+
+// findHeldAPIServers returns a condition for each held group with an API server that lacks the wanted minor version.
+func (path upgradePath) findHeldAPIServers() (blockers []condition.Condition) {
+	isOlder := func(m topology.Instance) bool {
+		minor, known := topology.MinorVersion(m.KubernetesVersion)
+		return known && minor < path.wanted
+	}
+
+	for _, group := range path.heldGroups() {
+		if group.Role.ServesAPI() && slices.ContainsFunc(path.activeInstances(group.Ref()), isOlder) {
+			blockers = append(blockers, path.describeHold(group))
+		}
+	}
+	return blockers
+}
+
+// findHeldKubelets returns a condition for each held group with a worker that is too old for API servers of a minor version.
+func (path upgradePath) findHeldKubelets(minor int) (blockers []condition.Condition) {
+	for _, group := range path.heldGroups() {
+		if group.Role == topology.Worker && path.groupLags(group.Ref(), minor) {
+			blockers = append(blockers, path.describeHold(group))
+		}
+	}
+	return blockers
+}
+
+func (path upgradePath) heldGroups() []topology.AutoScalingGroup {
+	groups := slices.Clone(topology.Of[topology.AutoScalingGroup](path.have))
+	return slices.DeleteFunc(groups, func(g topology.AutoScalingGroup) bool { return !path.want.Rolling[g.Ref()].Held })
+}
+
+func (path upgradePath) describeHold(group topology.AutoScalingGroup) condition.Condition {
+	name := strings.TrimSuffix(group.Name, "."+path.want.Name)
+	return condition.Of(condition.HeldNodesTooOld, "group", name, "version", withV(path.want.KubernetesVersion)).WithSubject(group.Ref())
 }

@@ -175,3 +175,29 @@ func TestUpgradeStepsDoNotFollowTheChannelOnceTheyAreKnown(t *testing.T) {
 		t.Errorf("for a step that the channel lacks, error = %v, want it to mention quorate.dev/upgrade-steps", err)
 	}
 }
+
+func TestHeldNodesBlockAnUpgradeBeyondTheSkew(t *testing.T) {
+	for name, c := range map[string]struct {
+		held                  topology.Role
+		controlPlane, workers string
+		blockers              int
+	}{
+		"kubelets would be three behind": {topology.Worker, "1.34.2 1.34.2 1.34.2", "1.32.1", 0},
+		"they would be four behind":      {topology.Worker, "1.34.2 1.34.2 1.34.2", "1.34.2 1.31.1", 1},
+		"the same in a later step":       {topology.Worker, "1.31.1 1.31.1 1.31.1", "1.31.1", 1},
+		"they are not held":              {topology.Bastion, "1.34.2 1.34.2 1.34.2", "1.31.1", 0},
+		"two API servers are left":       {topology.ControlPlane, "1.35.5 1.34.2 1.34.2", "1.34.2", 2},
+		"they lack only a patch":         {topology.ControlPlane, "1.35.1 1.35.1 1.35.1", "1.35.1", 0},
+	} {
+		have, instances := stateWithVersions(t, c.controlPlane, c.workers)
+		want := exampleAtVersion(t, "v1.35.5", "")
+		want.Rolling = map[topology.Ref]topology.RollingUpdate{}
+		for _, group := range topology.Of[topology.AutoScalingGroup](have) {
+			want.Rolling[group.Ref()] = topology.RollingUpdate{Held: group.Role == c.held}
+		}
+
+		if got := findBlockingHolds(want, have, instances); len(got) != c.blockers {
+			t.Errorf("%s: blockers = %v, want %d", name, got, c.blockers)
+		}
+	}
+}

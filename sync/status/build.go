@@ -266,7 +266,7 @@ func (in Input) mainReason() condition.Condition {
 		return in.Refusals[0]
 	case in.Hold.Active && in.Report.State() != apply.Failed:
 		why = in.holdReason()
-	case in.isBlockedByImage():
+	case in.hasOnlyBlockedWork():
 		return in.Plan.Blocked[0]
 	case in.Report.State() == apply.Done && in.ExternalWait.Code != "":
 		return in.ExternalWait
@@ -324,8 +324,8 @@ func (in Input) isPlanDone() bool {
 // isApplied reports whether nothing is left to change or to wait for.
 func (in Input) isApplied() bool { return in.isPlanDone() && in.Report.State() == apply.Done }
 
-// isBlockedByImage reports whether the only work left is the rollout of groups whose AMI is deregistered.
-func (in Input) isBlockedByImage() bool {
+// hasOnlyBlockedWork reports whether the only work left is that of [diff.Plan.Blocked].
+func (in Input) hasOnlyBlockedWork() bool {
 	if in.hasFailure() || in.Hold.Active {
 		return false
 	}
@@ -349,7 +349,7 @@ func (in Input) isIdle() bool {
 	case in.isRefused() && !in.Report.Recovering:
 		return true
 	}
-	return in.isApplied() || in.isBlockedByImage() || in.isHaltedAndRolledBack() || in.Report.AtLimit
+	return in.isApplied() || in.hasOnlyBlockedWork() || in.isHaltedAndRolledBack() || in.Report.AtLimit
 }
 
 // isInFlight reports whether work has started that the next reconcile must continue.

@@ -36,6 +36,8 @@ type Node struct {
 	State string `json:"state"`
 	// RolloutPosition is the position of the node's group in the rollout, starting at 1. It is 0 if the node is not replaced.
 	RolloutPosition int `json:"turn,omitempty"`
+	// Held is set if the node is outdated, and stays because of drainAndTerminate: false.
+	Held bool `json:"held,omitempty"`
 	// Balancer is the node's worst state in any load balancer: "healthy", "unhealthy", "draining" or "out". It is empty
 	// without load balancers.
 	Balancer string                `json:"loadBalancer,omitempty"`
@@ -68,6 +70,8 @@ type Group struct {
 	// Old is the number of instances that are to be replaced.
 	Old             int `json:"old"`
 	RolloutPosition int `json:"turn,omitempty"`
+	// Held is the number of outdated instances that stay because of drainAndTerminate: false.
+	Held int `json:"held,omitempty"`
 	// Nodes are the group's instances.
 	Nodes []Worker `json:"nodes,omitempty"`
 }
@@ -82,8 +86,9 @@ type Worker struct {
 	Launched   time.Time `json:"launched,omitzero"`
 	// State is Auto Scaling's lifecycle state, such as InService, or Detached while a replacement starts beside it.
 	State string `json:"state"`
-	// Outdated instances are to be replaced.
+	// Outdated instances are to be replaced. Those that are also Held wait for a commit to release them.
 	Outdated bool `json:"outdated"`
+	Held     bool `json:"held,omitempty"`
 }
 
 func (in Input) describeLayout() Layout {
@@ -122,12 +127,15 @@ func (in Input) describeGroup(g topology.AutoScalingGroup, turn int) Group {
 		outdated = in.Rollout.Stages[turn-1].Instances
 	}
 	out.Old = len(outdated)
-	out.Nodes = listWorkers(g.Ref(), in.State.Instances, outdated)
+	out.Held = len(in.Plan.Held[g.Ref()])
+	out.Nodes = in.listWorkers(g.Ref(), outdated)
 	return out
 }
 
 func (in Input) describeNode(m health.Node, turn int) Node {
 	n := Node{Group: m.Group.Name, Zone: m.Zone, Instance: m.Instance, Launched: m.Launched, State: "ready", RolloutPosition: turn, Balancer: worstBalancerState(m.Balancers), Missing: m.NotReady}
+	n.Held = len(in.Plan.Held[m.Group]) > 0
+
 	isDeregistered := n.Balancer == "draining" || n.Balancer == "out"
 	switch {
 	case !m.Leaving.IsZero(), turn == 1 && isDeregistered: // a replacement starts with the deregistration
@@ -182,8 +190,8 @@ func worstBalancerState(all []health.Balancer) string {
 }
 
 // listWorkers lists the instances of a group, without those in its warm pool.
-func listWorkers(group topology.Ref, instances []topology.Instance, outdated []render.OutgoingInstance) (workers []Worker) {
-	for _, m := range instances {
+func (in Input) listWorkers(group topology.Ref, outdated []render.OutgoingInstance) (workers []Worker) {
+	for _, m := range in.State.Instances {
 		inGroup := m.Group == group || m.Detached == group
 		if !inGroup || m.IsInWarmPool() {
 			continue
@@ -192,7 +200,8 @@ func listWorkers(group topology.Ref, instances []topology.Instance, outdated []r
 		if m.Detached == group {
 			w.State = "Detached"
 		}
-		w.Outdated = slices.ContainsFunc(outdated, func(g render.OutgoingInstance) bool { return g.ID == m.ID })
+		w.Held = in.Plan.IsHeld(m)
+		w.Outdated = w.Held || slices.ContainsFunc(outdated, func(g render.OutgoingInstance) bool { return g.ID == m.ID })
 		workers = append(workers, w)
 	}
 	return workers

@@ -110,6 +110,8 @@ type Change struct {
 	Override string
 	// Running has the IDs of the instances that are not terminated; nil if AWS was not observed.
 	Running map[string]bool
+	// Held is the number of outdated instances that stay because of drainAndTerminate: false.
+	Held int
 	// Quorums has the numbers of healthy etcd members that were observed, and those that remained after Quorate took a
 	// control-plane node out of service.
 	Quorums []health.Quorum
@@ -203,7 +205,7 @@ func (in Input) isStuck() bool {
 	case slices.ContainsFunc(in.Report.Repairs, isEtcdFull):
 		return true
 	}
-	return in.isBlockedByImage() || in.isHaltedAndRolledBack() || in.Report.AtLimit
+	return in.hasOnlyBlockedWork() || in.isHaltedAndRolledBack() || in.Report.AtLimit
 }
 
 // countDrift counts drifted resources by risk: those that the plan corrects, and those that are left to a user. While a new
@@ -230,6 +232,7 @@ func (in Input) describeChange() Change {
 		c.Render = in.Render
 	}
 	if !in.hasFailure() && in.State.Topology.Len() > 0 {
+		c.Held = in.Plan.CountHeld()
 		c.Running = map[string]bool{}
 		for _, instance := range in.State.Instances {
 			c.Running[instance.ID] = !instance.IsGone()

@@ -76,10 +76,13 @@ func newClassifier(in Input, history History) *classifier {
 		c.requested.add(ref, c.listNeededParts(ref)...)
 	}
 
-	// The instances that a group has kept were outdated by a commit, so replacing them later corrects no drift.
+	// A commit asked for what a hold has postponed, so doing it later corrects no drift.
 	for _, group := range applied.Held {
 		if change := in.Plan.Change(group); len(change.Old) > 0 && !change.Has("template") {
 			c.requested.add(group, diff.TemplatePart)
+		}
+		if in.Plan.Change(group).ShortensLifetime() {
+			c.requested.add(group, "maxInstanceLifetime")
 		}
 	}
 	return c

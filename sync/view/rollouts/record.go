@@ -71,6 +71,8 @@ type Record struct {
 	Instances int      `json:"instances"`
 	Replaced  int      `json:"replaced"`
 	Remaining []string `json:"remaining,omitempty"`
+	// Held is the number of outdated instances that stay because of drainAndTerminate: false. They are not among Instances.
+	Held int `json:"held,omitempty"`
 	// Removes is set if the instances are terminated without replacement.
 	Removes bool `json:"removes,omitempty"`
 	// LowestQuorum has the etcd member counts from when the rollout was closest to losing quorum. It is zero unless instances
@@ -152,11 +154,15 @@ func (r Record) Progress() string {
 	return fmt.Sprintf("%d of %s %s", r.Replaced, printable.Count(r.Instances, "instance"), verb)
 }
 
-// Statistics returns the progress, the lowest quorum and the rollbacks in one line. It is empty if the record has none of them.
+// Statistics returns the progress, the held instances, the lowest quorum and the rollbacks in one line. It is empty if the record
+// has none of them.
 func (r Record) Statistics() string {
 	var parts []string
 	if r.Instances > 0 {
 		parts = append(parts, r.Progress())
+	}
+	if r.Held > 0 {
+		parts = append(parts, printable.Count(r.Held, "instance")+" held")
 	}
 	if r.LowestQuorum.Members > 0 {
 		parts = append(parts, "lowest etcd quorum "+r.LowestQuorum.String())

@@ -77,7 +77,10 @@ func TestARolloutHasOneRecord(t *testing.T) {
 		window            = step{"1", modified(begin.result, func(r *reconcile.Result) {
 			r.Mode, r.Decision = input.ModeFinishInFlight, &promotion.Decision{Verdict: rules.Verdict{Answer: rules.Wait}}
 		})}
-		drifted = modified(begin.result, func(r *reconcile.Result) { r.Planned.Drift = &drift.Report{PreviouslyApplied: true} })
+		drifted  = modified(begin.result, func(r *reconcile.Result) { r.Planned.Drift = &drift.Report{PreviouslyApplied: true} })
+		withHeld = modified(done.result, func(r *reconcile.Result) {
+			r.Planned.Plan.Held = map[topology.Ref][]diff.OldInstance{group.Ref(): {{}}}
+		})
 		timeout = modified(rollingResult(0, "a", "b"), func(r *reconcile.Result) { r.Report.ControlPlane.Etcd[0].Members[0].Health = topology.MemberUnknown })
 	)
 	for name, c := range map[string]struct {
@@ -88,6 +91,7 @@ func TestARolloutHasOneRecord(t *testing.T) {
 		"waiting for a window":  {[]step{window}, []string{"waiting, open: 0 of 2 instances replaced"}},
 		"half way":              {[]step{window, begin, half}, []string{"in progress, open: 1 of 2 instances replaced, lowest etcd quorum 2 of 3"}},
 		"finished":              {[]step{begin, half, done, done}, []string{"succeeded: 2 of 2 instances replaced, lowest etcd quorum 2 of 3"}},
+		"a node is held":        {[]step{begin, {"1", withHeld}}, []string{"succeeded: 2 of 2 instances replaced, 1 instance held, lowest etcd quorum 3 of 3"}},
 		"a probe times out":     {[]step{begin, {"1", timeout}, half, done}, []string{"succeeded: 2 of 2 instances replaced, lowest etcd quorum 2 of 3"}},
 		"an error ends nothing": {[]step{begin, noManifests}, []string{"blocked, open: 0 of 2 instances replaced, lowest etcd quorum 3 of 3"}},
 		"rolling back":          {[]step{begin, rollsBack}, []string{"halted, open: 1 of 2 instances replaced, lowest etcd quorum 3 of 3, rolled back nodes"}},

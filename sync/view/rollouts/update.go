@@ -85,7 +85,7 @@ func (r *Record) addPlan(s status.Status) {
 	r.countInstances(s)
 }
 
-// countInstances updates Instances, Replaced and Remaining. It does nothing if the reconcile did not observe AWS.
+// countInstances updates Instances, Replaced, Remaining and Held. It does nothing if the reconcile did not observe AWS.
 func (r *Record) countInstances(s status.Status) {
 	running := s.Reconcile.Change.Running
 	if running == nil {
@@ -113,6 +113,7 @@ func (r *Record) countInstances(s status.Status) {
 	}
 	slices.Sort(r.Remaining)
 	r.Instances = r.Replaced + len(r.Remaining)
+	r.Held = s.Reconcile.Change.Held
 }
 
 // addReport updates the lowest quorum and the rolled-back groups from a reconcile, once the rollout has started.

@@ -1,0 +1,253 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	asgtypes "github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
+
+	"github.com/quorate/quorate/apply/disruption"
+	"github.com/quorate/quorate/apply/resource"
+	"github.com/quorate/quorate/apply/rollout"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/topology"
+)
+
+// A swapPlan says which spares return to their group after a rollback or a revert. A spare is a healthy worker that the rollout
+// has detached (maxSurge), and that has the group's template again.
+type swapPlan struct {
+	spares []topology.Instance
+	// needless has the IDs of the up-to-date instances that make room for a spare, because they are still starting.
+	needless []string
+}
+
+// planSwaps finds a place for each spare: that of an instance which goes anyway, of one that is still starting, or of one that
+// the group has yet to launch. A spare without a place is drained, because its replacement already works. mustGo selects the
+// instances that cannot stay in the group.
+func (r *Remover) planSwaps(group topology.Ref, mustGo func(topology.Instance) bool) swapPlan {
+	spares := slices.DeleteFunc(r.listAttachable(group), mustGo)
+	members := topology.ActiveInstances(group, r.in.Instances)
+
+	places := max(0, r.in.Facts.Desired[group]-len(members))
+	for _, m := range members {
+		if mustGo(m) {
+			places++
+		}
+	}
+
+	var plan swapPlan
+	for _, m := range members {
+		if places < len(spares) && !mustGo(m) && r.isStarting(m) {
+			plan.needless = append(plan.needless, m.ID)
+			places++
+		}
+	}
+
+	plan.spares = spares[:min(len(spares), places)]
+	return plan
+}
+
+// listAttachable returns the healthy instances that were detached from a group, and may be attached again.
+func (r *Remover) listAttachable(group topology.Ref) []topology.Instance {
+	// Outside a rollout, someone has detached the instance to have it replaced, as kops delete instance does.
+	if !r.in.MarksOf(group).RolledFrom.IsSet() {
+		return nil
+	}
+
+	for _, hook := range topology.Of[topology.LifecycleHook](r.in.Have()) {
+		if hook.Group == group && hook.Transition == topology.Launching {
+			return nil // an attached instance would wait at the hook, and be abandoned
+		}
+	}
+
+	var attachable []topology.Instance
+	for _, m := range r.in.Instances {
+		node := r.in.Kubernetes.Nodes.ByInstance[m.ID]
+		serves := r.cfg.Kubernetes == nil || (node.Ready && node.Draining.IsZero())
+		if m.Detached == group && m.State == "running" && serves && !m.AttachRefused {
+			attachable = append(attachable, m)
+		}
+	}
+	return attachable
+}
+
+// isStarting reports whether an instance was launched during its group's rollout, and does not count as capacity yet.
+func (r *Remover) isStarting(m topology.Instance) bool {
+	isValidated := Ask(r.cfg.Recorder, func(t *rollout.Tracker) bool { return t.IsValidated(m.ID) })
+	return !isValidated && m.Launched.After(r.in.MarksOf(m.Group).RolledFrom.At)
+}
+
+// amend returns isOld without the spares, and with the instances that only make room for them.
+func (p swapPlan) amend(isOld func(topology.Instance) bool) func(topology.Instance) bool {
+	return func(m topology.Instance) bool {
+		isSpare := slices.ContainsFunc(p.spares, func(spare topology.Instance) bool { return spare.ID == m.ID })
+		return slices.Contains(p.needless, m.ID) || (isOld(m) && !isSpare)
+	}
+}
+
+// takeSpare returns the ID of the spare that takes the place of a worker, or "". A spare waits for a place in its own zone if
+// there will be one, because Auto Scaling rebalances zones without a drain.
+func (m *removal) takeSpare(w worker) string {
+	i := slices.IndexFunc(m.spares, func(spare topology.Instance) bool { return spare.Zone == w.Zone })
+	if i < 0 {
+		i = slices.IndexFunc(m.spares, func(spare topology.Instance) bool { return !m.freesPlaceIn(spare.Zone) })
+	}
+	if i < 0 {
+		return ""
+	}
+
+	spare := m.spares[i]
+	m.spares = slices.Concat(m.spares[:i], m.spares[i+1:])
+	return spare.ID
+}
+
+func (m *removal) freesPlaceIn(zone string) bool {
+	return slices.ContainsFunc(m.workers, func(w worker) bool { return w.Zone == zone && w.Old && !w.Detached && !w.Leaving })
+}
+
+// swapForSpare terminates a drained worker, which lowers the desired capacity, and attaches a spare, which raises it again. In
+// this order, an interruption leaves only capacity to add, which [Remover.FinishSwaps] can do in any mode and without a drain.
+func (m *removal) swapForSpare(ctx context.Context, w worker, spare string) error {
+	live, err := m.groups.Describe(ctx, m.group)
+	if err != nil {
+		return err
+	}
+
+	swap := topology.Swap{Spare: spare, Min: aws.ToInt32(live.MinSize), Desired: aws.ToInt32(live.DesiredCapacity)}
+	if err := m.groups.SetMark(ctx, m.group.Name, topology.TagSwap, swap.String()); err != nil {
+		return fmt.Errorf("record the swap: %w", err)
+	}
+
+	ctx = m.WithPermits(ctx, disruption.Finish, time.Now)
+	if swap.LowersMin() {
+		live.MinSize = new(swap.Min - 1)
+		if err := m.aws.resize(ctx, m.group.Name, live.MinSize, nil, nil); err != nil {
+			return fmt.Errorf("lower the minimum size: %w", err)
+		}
+	}
+
+	if err := m.makeRoom(ctx, w); err != nil {
+		return err
+	}
+
+	// A read may not show the termination yet.
+	live.DesiredCapacity = new(swap.Desired - 1)
+	return m.finishSwap(ctx, swap, live)
+}
+
+// makeRoom terminates a drained worker without a replacement. It observes the worker again, because the writes that prepare a
+// swap can outlast a permit.
+func (m *removal) makeRoom(ctx context.Context, drained worker) error {
+	_, workers, err := m.observeWorkers(ctx, m.group, m.IsOld, nil)
+	if err != nil {
+		return err
+	}
+
+	w := workers[slices.IndexFunc(workers, func(w worker) bool { return w.ID == drained.ID })]
+	if w.Leaving || (w.hasNode && !w.Draining) {
+		return condition.Wait(condition.Of(condition.LeftToNext, "why", "instance "+w.ID+" has joined or left meanwhile"))
+	}
+
+	ctx = m.WithPermits(ctx, disruption.Finish, func() time.Time { return w.observedAt })
+	return m.aws.terminateInGroup(ctx, w.ID, true)
+}
+
+// FinishSwaps gives each group with an interrupted swap its sizes back. Call it before repairs and the plan.
+func (r *Remover) FinishSwaps(ctx context.Context) (errs error) {
+	ctx = r.WithPermits(ctx, disruption.Finish, time.Now)
+
+	for _, group := range topology.Of[topology.AutoScalingGroup](r.in.Have()) {
+		swap, found := r.findSwap(group.Ref())
+		if !found {
+			continue
+		}
+
+		live, err := r.groups.Describe(ctx, group)
+		if err != nil {
+			errs = errors.Join(errs, err)
+			continue
+		}
+		errs = errors.Join(errs, r.finishSwap(ctx, swap, live))
+	}
+	return errs
+}
+
+func (r *Remover) findSwap(group topology.Ref) (topology.Swap, bool) {
+	return topology.ParseSwap(r.in.Facts.Marks[group][topology.TagSwap])
+}
+
+// awaitSwap returns a [*condition.WaitError] if a group was observed in the middle of a swap, when its sizes mislead.
+func (r *Remover) awaitSwap(group topology.Ref) error {
+	swap, found := r.findSwap(group)
+	if !found {
+		return nil
+	}
+	return condition.Wait(condition.Of(condition.LeftToNext, "why", "instance "+swap.Spare+" returns to its group"))
+}
+
+// finishSwap does what is left of a swap, whichever of its calls have been made. It removes the record last.
+func (r *Remover) finishSwap(ctx context.Context, swap topology.Swap, live asgtypes.AutoScalingGroup) error {
+	group := aws.ToString(live.AutoScalingGroupName)
+
+	isAttached, err := r.restoreCapacity(ctx, swap, live)
+	if err != nil {
+		return fmt.Errorf("restore the desired capacity of %s: %w", group, err)
+	}
+
+	if swap.LowersMin() {
+		minSize := min(swap.RestoredMin(aws.ToInt32(live.MinSize)), aws.ToInt32(live.MaxSize))
+		if err := r.aws.resize(ctx, group, &minSize, nil, nil); err != nil {
+			return fmt.Errorf("restore the minimum size of %s: %w", group, err)
+		}
+	}
+
+	if isAttached {
+		if err := r.groups.UntagInstance(ctx, swap.Spare, topology.TagDetachedFrom); err != nil {
+			return fmt.Errorf("untag %s: %w", swap.Spare, err)
+		}
+	}
+	return r.groups.Unmark(ctx, group, []string{topology.TagSwap})
+}
+
+// restoreCapacity gives a group at least the desired capacity that it had before a swap, and reports whether it has the spare.
+func (r *Remover) restoreCapacity(ctx context.Context, swap topology.Swap, live asgtypes.AutoScalingGroup) (isAttached bool, _ error) {
+	if slices.ContainsFunc(live.Instances, func(i asgtypes.Instance) bool { return aws.ToString(i.InstanceId) == swap.Spare }) {
+		return true, nil
+	}
+
+	group := aws.ToString(live.AutoScalingGroupName)
+	desired := min(swap.Desired, aws.ToInt32(live.MaxSize))
+
+	switch current := aws.ToInt32(live.DesiredCapacity); {
+	case current < desired:
+		return r.attachOrLaunch(ctx, group, swap.Spare, desired)
+	case current == desired: // no instance has made room, or the read does not show that yet
+		return false, r.aws.resize(ctx, group, nil, nil, &desired)
+	}
+	return false, nil
+}
+
+// attachOrLaunch raises a group to its desired capacity with the spare or, if AWS refuses that, with a new instance.
+func (r *Remover) attachOrLaunch(ctx context.Context, group, spare string, desired int32) (isAttached bool, _ error) {
+	refusal := r.aws.attach(ctx, group, spare)
+	if refusal == nil {
+		return true, nil
+	}
+	if awsapi.Code(refusal) != "ValidationError" && !isDenied(refusal) {
+		return false, resource.WaitIfBusy(refusal, resource.GroupBusy)
+	}
+
+	r.cfg.Log.Warn("a detached instance cannot return to its group", "group", group, "instance", spare, "reason", awsapi.Explain(refusal))
+	if err := r.aws.resize(ctx, group, nil, nil, &desired); err != nil {
+		return false, err
+	}
+
+	// Otherwise the new instance would make room for the same spare, and so would each one after it.
+	err := r.groups.TagInstance(ctx, spare, topology.TagAttachRefused, "true")
+	return false, resource.IgnoreNotFound(err, resource.BusyWith("the instance"))
+}

@@ -1,0 +1,70 @@
+package rollout
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/topology"
+)
+
+// findShortGroup returns a wait for the first worker group that must take over from the surplus nodes, and has fewer Ready nodes
+// than its minimum. It returns zero if there is none. A running instance without a Ready node does not count.
+func (t *Tracker) findShortGroup() condition.Condition {
+	ready := map[topology.Ref]int{}
+	for id, m := range t.instances {
+		if t.in.Nodes[id].Ready && t.IsValidated(id) && !t.in.Surplus[id] {
+			ready[cmp.Or(m.Group, m.Detached)]++
+		}
+	}
+
+	for _, g := range t.in.Groups {
+		runsPods := g.Role != topology.ControlPlane && g.Role != topology.Bastion
+		if runsPods && ready[g.Ref] < g.Min && t.mustTakeOver(g.Ref) {
+			why := fmt.Sprintf("%s has %d of at least %d Ready nodes", g.Ref, ready[g.Ref], g.Min)
+			since := t.Record.Removal.ShortSince
+			return condition.Of(condition.WorkersStayFirst, "why", why).WithPeriod(since, since.Add(g.Limit))
+		}
+	}
+	return condition.Condition{}
+}
+
+// mustTakeOver reports whether the removal relies on a group: its nodes would accept a pod of a surplus node, and either the
+// rollout creates or changes the group, or no remaining worker accepts that pod.
+func (t *Tracker) mustTakeOver(ref topology.Ref) bool {
+	to, _ := topology.Find[topology.AutoScalingGroup](t.in.Want, ref)
+	_, exists := t.in.Have.Get(ref)
+	isInRollout := t.Record.Touched[ref] || !exists
+
+	workers := slices.DeleteFunc(t.remainingNodes(), func(n kube.Node) bool { return t.instances[n.Instance].Role != topology.Worker })
+
+	for id, m := range t.instances {
+		if !t.in.Surplus[id] {
+			continue
+		}
+
+		from, _ := topology.Find[topology.AutoScalingGroup](t.in.Have, cmp.Or(m.Group, m.Detached))
+		var successors []kube.Node
+		for _, zone := range to.Zones {
+			successors = append(successors, t.in.Nodes[id].Successor(from, to, zone))
+		}
+
+		for _, placement := range t.listPlacements(id) {
+			if placement.FitsAny(successors) && (isInRollout || !placement.FitsAny(workers)) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// listPlacements returns the placements of the pods of an instance. The first stands for Jobs, and for pods that are yet to come.
+func (t *Tracker) listPlacements(id string) []kube.Placement {
+	placements := []kube.Placement{kube.Tolerating(t.in.Nodes[id])}
+	for _, pod := range t.listReadyPods(id) {
+		placements = append(placements, pod.Placement)
+	}
+	return placements
+}

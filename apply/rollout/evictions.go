@@ -1,0 +1,162 @@
+package rollout
+
+import (
+	"slices"
+
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/topology"
+)
+
+// recordWaveSizes adds the replicated workloads that the rollout sees for the first time to [Record.WaveSizes].
+func (t *Tracker) recordWaveSizes() {
+	for id, w := range t.workloads {
+		if t.Record.WaveSizes[id] > 0 || len(w.ready) < 2 {
+			continue
+		}
+
+		perNode := map[string]int{}
+		for _, pod := range slices.Concat(w.ready, w.failing) {
+			if pod.Node != "" {
+				perNode[pod.Node]++
+				t.Record.WaveSizes[id] = max(t.Record.WaveSizes[id], perNode[pod.Node])
+			}
+		}
+	}
+}
+
+// ClaimEvictions returns the pods that the drain of a worker must keep for now, because nothing has shown yet that their
+// successors can run. The other drains of this reconcile count the rest as evicted.
+func (t *Tracker) ClaimEvictions(id string) (keep kube.KeptPods) {
+	if t.acceptsPendingPods() {
+		return keep
+	}
+
+	for _, pod := range t.listReadyPods(id) {
+		canWait := !t.needsReplacementNode(pod, t.instances[id])
+		if canWait && t.isLastReplica(pod) {
+			keep.LastReplicas = append(keep.LastReplicas, pod.Name)
+			continue
+		}
+		if canWait && t.exceedsWave(pod, id) {
+			keep.LaterWaves = append(keep.LaterWaves, pod.Name)
+		}
+
+		// A pod of a later wave counts too, because it goes now if a disruption budget allows that.
+		t.evicting[pod.Name] = true
+	}
+	return keep
+}
+
+// listReadyPods returns the ready, movable pods of an instance, oldest first. The newest is the one to keep: it may be a successor
+// that tolerates the cordon, and then the drain does not wait for it.
+func (t *Tracker) listReadyPods(id string) []kube.Pod {
+	node := t.in.Nodes[id].Name
+	pods := slices.DeleteFunc(slices.Clone(t.in.Pods), func(p kube.Pod) bool { return p.Node != node || !p.Movable || !p.Ready })
+	slices.SortStableFunc(pods, func(a, b kube.Pod) int { return a.Created.Compare(b.Created) })
+	return pods
+}
+
+// countStaying returns how many ready pods the pod's workload has without it, and without those that this reconcile evicts.
+func (t *Tracker) countStaying(pod kube.Pod) (count int) {
+	for _, other := range t.workload(pod.Workload).ready {
+		if other.Name != pod.Name && !t.evicting[other.Name] {
+			count++
+		}
+	}
+	return count
+}
+
+func (t *Tracker) isLastReplica(pod kube.Pod) bool {
+	id := pod.Workload
+	before := max(t.Record.Evicted[id], t.Record.Removal.Ready[id])
+	return min(before, t.countWanted(id)) > 1 && !t.isIgnored(id) && t.countStaying(pod) == 0
+}
+
+// exceedsWave reports whether evicting a pod from an instance would leave its workload short of more than one wave of pods.
+func (t *Tracker) exceedsWave(pod kube.Pod, instance string) bool {
+	id := pod.Workload
+	if t.isIgnored(id) {
+		return false
+	}
+
+	// A removal may be the fix for what the rollout has cost, so it answers only for its own evictions.
+	before := t.Record.Evicted[id]
+	if t.Record.Removal.Drains[instance] != nil {
+		before = t.Record.Removal.Ready[id]
+	}
+	missing := min(before, t.countWanted(id)) - t.countStaying(pod)
+
+	if t.isFromEarlierCommit(t.instances[instance]) {
+		missing -= t.countAwaitingFix(id)
+	}
+	return missing > max(1, t.Record.WaveSizes[id])
+}
+
+// countAwaitingFix counts the pods of a workload that fail on nodes of an earlier commit whose drains have yet to begin. A fix that
+// waited for them would wait for itself.
+func (t *Tracker) countAwaitingFix(workload string) (count int) {
+	for _, pod := range t.workload(workload).failing {
+		for id, node := range t.in.Nodes {
+			if node.Name == pod.Node && node.Draining.IsZero() && t.isFromEarlierCommit(t.instances[id]) {
+				count++
+			}
+		}
+	}
+	return count
+}
+
+// AwaitOtherReplicas returns a condition if the drain of an instance must keep a pod of a workload whose other pods fail on their
+// nodes. It is zero if one of those has no node: uncordoning the instance would attract that pod, only to evict it again.
+func (t *Tracker) AwaitOtherReplicas(id string) condition.Condition {
+	if t.acceptsPendingPods() {
+		return condition.Condition{}
+	}
+
+	isUnscheduled := func(pod kube.Pod) bool { return pod.Node == "" }
+	var kept []string
+	for _, pod := range t.listReadyPods(id) {
+		mustStay := t.isLastReplica(pod) || t.exceedsWave(pod, id)
+		if mustStay && !slices.ContainsFunc(t.workload(pod.Workload).failing, isUnscheduled) {
+			kept = append(kept, pod.Name)
+		}
+	}
+	return t.ExplainKept(id, kept)
+}
+
+// ExplainKept returns why the workloads of the pods that the drain of an instance keeps have not recovered, or zero.
+func (t *Tracker) ExplainKept(id string, kept []string) condition.Condition {
+	if _, isStranded := t.stranded[id]; isStranded && len(kept) > 0 {
+		return t.AwaitEvictedPods(id)
+	}
+	for _, pod := range t.in.Pods {
+		if _, isFailing := t.problems[evictedPrefix+pod.Workload]; isFailing && slices.Contains(kept, pod.Name) {
+			return t.describeWatch(evictedPrefix + pod.Workload)
+		}
+	}
+	return condition.Condition{}
+}
+
+// AwaitsFix reports whether a later commit replaces the nodes that were to take the pods of an instance. Those must go first.
+func (t *Tracker) AwaitsFix(id string) bool {
+	return !t.isFromEarlierCommit(t.instances[id]) && slices.ContainsFunc(t.in.Members(), t.isFromEarlierCommit)
+}
+
+// needsReplacementNode reports whether the pod's workload waits for room that only the termination of m can bring.
+func (t *Tracker) needsReplacementNode(pod kube.Pod, m topology.Instance) bool {
+	isUnscheduled := func(other kube.Pod) bool { return other.Node == "" }
+	if m.Group.IsZero() || t.in.Surplus[m.ID] || !slices.ContainsFunc(t.workload(pod.Workload).failing, isUnscheduled) {
+		return false
+	}
+	g := t.findGroup(m.Group)
+	hasNewNode := false
+	for _, other := range topology.ActiveInstances(m.Group, t.in.Instances) {
+		if node := t.in.Nodes[other.ID]; node.Ready && other.Template == g.Template {
+			if pod.Placement.RejectionReason(node.InZone(m.Zone)) == "" {
+				return true
+			}
+			hasNewNode = true
+		}
+	}
+	return !hasNewNode
+}

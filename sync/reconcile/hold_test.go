@@ -1,0 +1,82 @@
+//go:build integration
+
+package reconcile_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/sync/status"
+)
+
+const hold = "rollingUpdate: {drainAndTerminate: false}"
+
+func TestAHoldOnTheClusterLeavesAllNodesUntilItIsReleased(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		n := newScenario(t, small)
+		n.commitManifest(strings.Replace(newerImage, "  kubernetesVersion:", "  "+hold+"\n  kubernetesVersion:", 1), "hold")
+		n.until("the change is applied", time.Hour, n.isConverged)
+
+		n.wantVersions("2 [1]", "2 [1]", "2 [1]", "2 [1 1 1]")
+		n.wantStatusText("during the hold", "6 outdated nodes are held")
+		if group := n.last.Status.Workers[0]; group.Held != 3 || !group.Nodes[0].Held {
+			t.Errorf("the workers are shown as %+v, want 3 held", group)
+		}
+		if node := n.last.Status.ControlPlane[0]; !node.Held {
+			t.Errorf("a control-plane node is shown as %+v, want it held", node)
+		}
+
+		n.commitManifest(newerImage, "release")
+		n.until("the nodes are replaced", 3*time.Hour, n.isConverged)
+		n.wantVersions("2 [2]", "2 [2]", "2 [2]", "2 [2 2 2]")
+		n.wantQuorum()
+	})
+}
+
+func TestAHoldEndsADrain(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		n := newScenario(t, small)
+		w := n.runWorkloads()
+		w.inject(workloadFaults{budget: true})
+		bigger := withWorkerSpec(small, "rootVolumeSize: 200")
+		n.commitManifest(bigger, "bigger")
+		n.until("a worker is drained", time.Hour, func() bool { return w.countNodes(isCordoned) > 0 })
+
+		n.commitManifest(withWorkerSpec(bigger, hold), "hold")
+		n.until("the hold is applied", time.Hour, n.isConverged)
+
+		w.wantNoNodeOrGroupBlocked()
+		if got := n.last.Planned.Plan.CountHeld(); got != 3 {
+			t.Errorf("%d workers are held, want 3", got)
+		}
+	})
+}
+
+func TestAnUpgradeWaitsForHeldKubeletsUntilTheyAreReleased(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		n := newScenario(t, withKubernetesVersion("v1.31.1"))
+		n.process.usePlainKops(t, "us-east-1")
+		n.until("the instances boot from the store", 3*time.Hour, n.isConverged)
+
+		upgraded := withKubernetesVersion("v1.35.5")
+		n.commitManifest(withWorkerSpec(upgraded, hold), "upgrade")
+		n.until("the upgrade waits", 6*time.Hour, func() bool { return n.last.Status.Sync == status.Blocked })
+		n.reconcileForMinutes(25)
+
+		if why := n.last.Status.SyncReason(); why.Code != condition.HeldNodesTooOld {
+			t.Errorf("the upgrade waits for %s (%s), want %s", why.Code, why, condition.HeldNodesTooOld)
+		}
+		n.wantStatusText("at the limit of the skew", "the held nodes of nodes are too old for v1.35.5")
+		if got, want := describeVersions(n.last.Planned.State.Instances), "1.34.4 1.34.4 1.34.4 workers 1.31.1"; got != want {
+			t.Errorf("versions = %s, want %s", got, want)
+		}
+
+		n.commitManifest(upgraded, "release")
+		n.until("the upgrade ends", 6*time.Hour, n.isConverged)
+	})
+}
