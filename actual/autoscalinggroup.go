@@ -37,8 +37,8 @@ func observeAutoScalingGroups(ctx context.Context, o *discovery) error {
 	return err
 }
 
-// pinnedVersion returns the launch template version that a group launches new instances from.
-func (o *discovery) pinnedVersion(g asgtypes.AutoScalingGroup) templateVersion {
+// launchedVersion returns the launch template version that a group launches new instances from.
+func (o *discovery) launchedVersion(g asgtypes.AutoScalingGroup) templateVersion {
 	spec := awsapi.LaunchTemplateOf(g)
 	if spec == nil {
 		return templateVersion{}
@@ -70,14 +70,14 @@ func convertAutoScalingGroups(o *discovery) {
 			continue
 		}
 		tags = markUnpropagated(tags, g.Tags)
-		pinned := o.pinnedVersion(g)
+		launched := o.launchedVersion(g)
 		o.addResource(name, topology.AutoScalingGroup{
 			Name:                 name,
 			Role:                 topology.RoleOf(tags),
-			LaunchTemplate:       o.refByID(&pinned.template),
-			Template:             o.launchTemplates.digests[pinned],
+			LaunchTemplate:       o.refByID(&launched.template),
+			Template:             o.launchTemplates.digests[launched],
 			Follows:              versionAlias(g),
-			BootHash:             o.launchTemplates.bootHashes[pinned],
+			BootHash:             o.launchTemplates.bootHashes[launched],
 			Mixed:                convertMixedInstances(g.MixedInstancesPolicy),
 			Min:                  int(aws.ToInt32(g.MinSize)),
 			Max:                  int(aws.ToInt32(g.MaxSize)),
@@ -92,7 +92,7 @@ func convertAutoScalingGroups(o *discovery) {
 			CapacityRebalance:    aws.ToBool(g.CapacityRebalance),
 			BalancerHealth:       topology.RoleOf(tags) == topology.ControlPlane && strings.Contains(aws.ToString(g.HealthCheckType), "ELB"),
 			WarmPool:             convertWarmPool(g.WarmPoolConfiguration),
-			FormerTags:           o.formerTags(pinned.template, tags),
+			FormerTags:           o.formerTags(launched.template, tags),
 			Tags:                 tags,
 			Ownership:            topology.Owned,
 		})

@@ -77,17 +77,19 @@ func convertInstances(o *discovery) {
 			member = membership{}
 		}
 		instance := topology.Instance{
-			ID:           aws.ToString(i.InstanceId),
-			Role:         topology.RoleOf(tags),
-			NodePool:     tags[topology.TagNodePool],
-			Subnet:       o.refByID(i.SubnetId),
-			InstanceType: string(i.InstanceType),
-			Template:     o.launchTemplates.digests[version],
-			Lifecycle:    string(member.LifecycleState),
-			Protected:    aws.ToBool(member.ProtectedFromScaleIn),
-			Healthy:      strings.EqualFold(aws.ToString(member.HealthStatus), "Healthy"),
-			Launched:     aws.ToTime(i.LaunchTime),
-			MountedGiB:   parseMountedSizes(tags),
+			ID:              aws.ToString(i.InstanceId),
+			Role:            topology.RoleOf(tags),
+			NodePool:        tags[topology.TagNodePool],
+			Subnet:          o.refByID(i.SubnetId),
+			InstanceType:    string(i.InstanceType),
+			Template:        o.launchTemplates.digests[version],
+			TemplateVersion: version.number,
+			EtcdVersions:    tags[topology.TagEtcdVersions],
+			Lifecycle:       string(member.LifecycleState),
+			Protected:       aws.ToBool(member.ProtectedFromScaleIn),
+			Healthy:         strings.EqualFold(aws.ToString(member.HealthStatus), "Healthy"),
+			Launched:        aws.ToTime(i.LaunchTime),
+			MountedGiB:      parseMountedSizes(tags),
 		}
 		group := topology.Ref{Kind: topology.KindAutoScalingGroup, Name: member.group}
 		detachedFrom := topology.Ref{Kind: topology.KindAutoScalingGroup, Name: tags[topology.TagDetachedFrom]}

@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 
+	asgtypes "github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
+
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
@@ -102,7 +104,8 @@ func (o *discovery) describeVersions(ctx context.Context, t ec2types.LaunchTempl
 func (o *discovery) versionsNeeded(t ec2types.LaunchTemplate) []string {
 	var used []templateVersion
 	for _, g := range o.groups.found {
-		used = append(used, o.pinnedVersion(g))
+		used = append(used, o.launchedVersion(g))
+		used = append(used, o.markedVersions(g)...)
 	}
 	members := o.membershipsByInstance(nil)
 	for _, i := range o.ec2Instances {
@@ -188,4 +191,37 @@ func (o *discovery) convertLatestVersion(t ec2types.LaunchTemplate) {
 	content.InstanceProfile = o.refByName(topology.KindInstanceProfile, content.InstanceProfile.Name)
 	o.addResource(id, content)
 	o.bindings[topology.Ref{Kind: topology.KindTemplateVersion, Name: name}] = latest
+}
+
+// markedVersions returns the versions that a group's rollout began from or has halted at. A rollback compares their content.
+func (o *discovery) markedVersions(g asgtypes.AutoScalingGroup) (versions []templateVersion) {
+	marks := topology.ParseMarks(GroupOf(g).Marks)
+
+	for _, number := range []string{marks.RolledFrom.Version, marks.Halt.Version, marks.Halt.LastGoodVersion} {
+		if topology.IsNewerTemplateVersion(number, "0") { // a tag can be edited, and EC2 rejects anything but a number
+			versions = append(versions, templateVersion{o.launchedVersion(g).template, number})
+		}
+	}
+	return versions
+}
+
+// TemplateContent identifies what a launch template version launches.
+type TemplateContent struct {
+	// Digest is [topology.LaunchTemplate.Digest]. It depends on the image's name, so compare it only within one observation.
+	Digest string
+	// BootHash is the hash of the nodeup configuration that its user data expects, or empty.
+	BootHash string
+}
+
+// describeTemplateVersions returns [Facts.TemplateVersions].
+func (o *discovery) describeTemplateVersions() map[topology.Ref]map[string]TemplateContent {
+	all := map[topology.Ref]map[string]TemplateContent{}
+	for version, digest := range o.launchTemplates.digests {
+		template := o.refByID(&version.template)
+		if all[template] == nil {
+			all[template] = map[string]TemplateContent{}
+		}
+		all[template][version.number] = TemplateContent{Digest: digest, BootHash: o.launchTemplates.bootHashes[version]}
+	}
+	return all
 }

@@ -89,6 +89,8 @@ type Facts struct {
 	AMIs map[string]AMI
 	// TemplateAMIs lists, for each launch template, the AMIs of its newest version and of those that groups and instances use.
 	TemplateAMIs map[topology.Ref][]string
+	// TemplateVersions describes the same versions, and those that the marks of a rollout name, by launch template and number.
+	TemplateVersions map[topology.Ref]map[string]TemplateContent
 	// InstanceTypes describes the entries of [Scope.InstanceTypes] that the region offers.
 	InstanceTypes map[string]instancetype.Type
 	// FreeAddresses counts the unused IPv4 addresses of each subnet found.
@@ -201,6 +203,7 @@ func (o *discovery) collectFacts() Facts {
 		AttachedTo:           o.volumeAttachments(),
 		AMIs:                 o.collectAMIs(),
 		TemplateAMIs:         o.templateAMIs(),
+		TemplateVersions:     o.describeTemplateVersions(),
 		InstanceTypes:        o.instanceTypes,
 	}
 	for name, image := range o.images.allByName() {

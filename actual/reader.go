@@ -89,7 +89,7 @@ func GroupOf(g asgtypes.AutoScalingGroup) Group {
 		Suspended: slices.ContainsFunc(g.SuspendedProcesses, func(p asgtypes.SuspendedProcess) bool { return aws.ToString(p.ProcessName) == "Launch" }),
 	}
 	if spec != nil {
-		group.Pinned = aws.ToString(spec.Version)
+		group.Version = aws.ToString(spec.Version)
 	}
 	for _, t := range g.Tags {
 		if topology.IsMarkTag(aws.ToString(t.Key)) {

@@ -27,9 +27,9 @@ type Group struct {
 	Instances []GroupInstance
 	// Marks are the tags in which Quorate records rollouts and repairs of the group.
 	Marks topology.Tags
-	// UsesLaunchTemplate is set if the group uses a launch template. Pinned is the version that it launches.
+	// UsesLaunchTemplate is set if the group uses a launch template. Version is the version that it launches.
 	UsesLaunchTemplate bool
-	Pinned             string
+	Version            string
 	Desired            int
 	// Deleting is set while the group is being deleted, and Suspended while its Launch process is suspended.
 	Deleting, Suspended bool

@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/resource"
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/topology"
 )
 
 // execute logs a decision about out.Ref, and carries it out. It returns nil, a [*condition.WaitError] or a failure.
@@ -63,7 +64,7 @@ func (e *executor) do(ctx context.Context, a action.Action, out *Outcome) (err e
 	case action.AwaitVolumeGrowth:
 		return e.resources.AwaitVolumeGrowth(ctx, a.Change, e.in.Have())
 	case action.RollWorkers:
-		acted, err := e.remover.Roll(ctx, a.Group)
+		acted, err := e.remover.Roll(ctx, a.Group, a.Only)
 		out.Acted = out.Acted || acted
 		return err
 	}
@@ -114,16 +115,6 @@ func (e *executor) changeGroup(ctx context.Context, a action.Action) error {
 		return wrap(r.Groups.SetMark(ctx, a.Group, a.Key, a.Value.String()), "tag %s with %s", a.Group, a.Key)
 	case action.Unmark:
 		return wrap(r.Groups.Unmark(ctx, a.Group, a.Keys), "remove the tags %v from %s", a.Keys, a.Group)
-	case action.ArchiveBootFiles:
-		return wrap(r.BootFiles.Archive(ctx, a.Group, a.Version), "archive the boot files of version %s", a.Version)
-	case action.CorrectBootFiles:
-		return wrap(r.BootFiles.CorrectDrift(ctx, a.Change), "correct the boot files")
-	case action.Pin:
-		return wrap(r.BootFiles.Pin(ctx, a.Group), "pin the new launch template")
-	case action.Unpin:
-		return wrap(r.Groups.Unpin(ctx, a.Group), "let %s follow $Latest", a.Group)
-	case action.RollBack:
-		return wrap(r.BootFiles.RollBack(ctx, a.Group, a.Version), "roll %s back to version %s", a.Group, a.Version)
 	case action.StartGroup:
 		return wrap(r.Groups.SetMinSize(ctx, a.Group, a.Min, a.SubnetIDs), "start %s", a.Group.Name)
 	case action.DeleteWorkers:
@@ -143,6 +134,30 @@ func (e *executor) changeGroup(ctx context.Context, a action.Action) error {
 		return wrap(undrained.ScaleToZero(ctx, a.Group, a.Max), "scale %s to zero", a.Group.Name)
 	case action.DeleteGroup:
 		return undrained.DeleteGroup(ctx, a.Group)
+	}
+	return e.changeTemplate(ctx, a)
+}
+
+func (e *executor) changeTemplate(ctx context.Context, a action.Action) error {
+	r := e.resources
+
+	switch a := a.(type) {
+	case action.ArchiveBootFiles:
+		return wrap(r.BootFiles.Archive(ctx, a.Group, a.Version), "archive the boot files of version %s", a.Version)
+	case action.CorrectBootFiles:
+		return wrap(r.BootFiles.CorrectDrift(ctx, a.Change), "correct the boot files")
+	case action.WriteTemplate:
+		return wrap(r.WriteTemplate(ctx, a.Group, a.Template), "write %s", a.Template.Ref)
+	case action.CopyTemplate:
+		group, _ := topology.Find[topology.AutoScalingGroup](e.in.Have(), topology.AutoScalingGroup{Name: a.Group}.Ref())
+		bootHash := e.in.Facts.TemplateVersions[group.LaunchTemplate][a.Version].BootHash
+		return wrap(r.CopyTemplate(ctx, group, a.Version, bootHash), "roll %s back to version %s", a.Group, a.Version)
+	case action.VerifyTemplate:
+		return r.Groups.VerifyTemplate(ctx, a.Group)
+	case action.FollowLatest:
+		return wrap(r.FollowLatest(ctx, a.Group), "let %s follow $Latest", a.Group.Name)
+	case action.Unpin:
+		return wrap(r.Groups.Unpin(ctx, a.Group), "let %s follow $Latest", a.Group)
 	}
 	return fmt.Errorf("%T cannot be carried out here", a)
 }

@@ -15,8 +15,8 @@ import (
 
 // nodeRules returns the invariants for control-plane groups; see workerRules.
 func nodeRules(n input.ControlPlaneGroup, a action.Advice, age time.Duration) []rule {
-	halted, trial := n.Marks.Halt.IsSet(), n.Marks.RolledFrom.IsSet() && n.Pinned == "7"
-	recovered, current := len(n.Problems) == 0, n.Instances[0].Version == n.Pinned
+	halted, trial := n.Marks.Halt.IsSet(), n.Marks.RolledFrom.IsSet() && n.Version == "7"
+	recovered, current := len(n.Problems) == 0, n.Instances[0].Version == n.Version
 	confirmed := len(n.HealthChecks) == 2 && n.HealthChecks[1].Result == health.CheckFailed
 	repairs := a.Verb == action.VerbTerminate && !halted
 	return []rule{
@@ -30,7 +30,7 @@ func nodeRules(n input.ControlPlaneGroup, a action.Advice, age time.Duration) []
 		{"no instance is replaced while its volume is elsewhere", repairs && n.Volumes[0].AttachedTo != "i-new"},
 		{"an unproven template is not tried twice", repairs && trial && current},
 		{"only an instance of an unproven template halts a roll, once", a.Verb == action.VerbHalt && (!trial || !current || halted)},
-		{"the pin goes back after a halt, and only then", (a.Verb == action.VerbRollBackGroup) != (halted && n.Pinned == "7")},
+		{"the pin goes back after a halt, and only then", (a.Verb == action.VerbRollBackGroup) != (halted && n.Version == "7")},
 		{"a step back terminates no instance of the good version", a.Verb == action.VerbTerminate && halted && current},
 		{"a halt is reported until it ends", halted && (a.Verb == action.VerbClearMarks || a.IsEmpty())},
 		{"the way back stays until the new instance has recovered", a.Verb == action.VerbClearMarks && (!recovered || !current)},

@@ -44,7 +44,7 @@ func TestNextActionForAMemberThatDoesNotStart(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			m := input.ControlPlaneGroup{
-				Group: input.Group{Now: now, Desired: 1, Pinned: "1", Marks: tc.marks}, Zone: "us-test-1b", Problems: []condition.Condition{condition.Of(condition.RequestFailed, "why", "member b is not well")},
+				Group: input.Group{Now: now, Desired: 1, Version: "1", Marks: tc.marks}, Zone: "us-test-1b", Problems: []condition.Condition{condition.Of(condition.RequestFailed, "why", "member b is not well")},
 				Instances: []actual.Instance{{ID: "i-2", Version: "1", Launched: tc.launched}}, HasVolumes: !tc.lacksVolumes, Members: 2, Unhealthy: tc.failing, WaitsToJoin: tc.waitsToJoin,
 				HealthChecks: []health.Check{{Name: "etcd", Result: health.CheckFailed}, {Name: "node", Result: health.CheckFailed}},
 			}

@@ -25,7 +25,7 @@ var (
 // failingNode returns a control-plane node in zone b whose instance was launched age ago, and fails two health checks.
 func failingNode(age time.Duration, change ...func(*input.ControlPlaneGroup)) input.ControlPlaneGroup {
 	m := input.ControlPlaneGroup{
-		Group:         input.Group{Ref: group, Now: now, Digest: "new", Desired: 1, Pinned: "7", Spec: health.InstanceSpec{InstanceType: "m5.large", Image: "ubuntu", InstanceGroup: "master-b"}},
+		Group:         input.Group{Ref: group, Now: now, Digest: "new", Desired: 1, Version: "7", Spec: health.InstanceSpec{InstanceType: "m5.large", Image: "ubuntu", InstanceGroup: "master-b"}},
 		Zone:          "b",
 		Instances:     []actual.Instance{{ID: "i-new", Version: "7", Image: "ami-7", Launched: now.Add(-age)}},
 		Problems:      []condition.Condition{condition.Of(condition.EtcdMemberUnhealthy, "member", "b", "etcd", "main", "why", "")},
@@ -69,7 +69,7 @@ func haltedAt7(m *input.ControlPlaneGroup) {
 	m.Marks.Halt = topology.Mark{Digest: "new", At: now.Add(-time.Hour), Instance: "i-new", Version: "7", LastGoodVersion: "6", Image: "ami-7"}
 }
 
-func pinned6(m *input.ControlPlaneGroup) { m.Pinned = "6" }
+func pinned6(m *input.ControlPlaneGroup) { m.Version = "6" }
 
 func instanceOf6(m *input.ControlPlaneGroup) { m.Instances[0].Version = "6" }
 

@@ -54,7 +54,7 @@ func newScenario(pinned string, age time.Duration) scenario {
 func (s scenario) observe(letter byte) (scenario, input.ControlPlaneGroup, action.Advice) {
 	s.now, s.history, s.instanceHistory = s.now.Add(tick), s.history+string(letter), s.instanceHistory+string(letter)
 	n := failingNode(0, observations[letter])
-	n.Now, n.Pinned, n.Instances, n.Volumes = s.now, s.pinned, []actual.Instance{s.instance}, nil
+	n.Now, n.Version, n.Instances, n.Volumes = s.now, s.pinned, []actual.Instance{s.instance}, nil
 	n.Marks = topology.ParseMarks(s.tags)
 	if letter == 'w' {
 		s.terminations = 0

@@ -18,7 +18,7 @@ import (
 // workerGroup returns a worker group on template version 7, with a healthy control plane. Its instances are i-0, i-1 and so on.
 func workerGroup(instances []health.Worker, change ...func(*input.WorkerGroup)) input.WorkerGroup {
 	w := input.WorkerGroup{
-		Group:     input.Group{Ref: group, Now: now, Digest: "new", Desired: len(instances), Pinned: "7"},
+		Group:     input.Group{Ref: group, Now: now, Digest: "new", Desired: len(instances), Version: "7"},
 		Instances: slices.Clone(instances), Needed: len(instances), ControlPlaneHealthy: true,
 	}
 	for i := range w.Instances {
@@ -61,7 +61,7 @@ func controlPlaneDown(w *input.WorkerGroup) { w.ControlPlaneHealthy = false }
 
 func rolling(w *input.WorkerGroup) { w.RolloutPending = true }
 
-func rolledBack(w *input.WorkerGroup) { w.Pinned = "6" }
+func rolledBack(w *input.WorkerGroup) { w.Version = "6" }
 
 func oneShort(w *input.WorkerGroup) { w.Desired++; w.Needed++ }
 
@@ -191,7 +191,7 @@ func workerRules(w input.WorkerGroup, a action.Advice) []rule {
 			isBooting = isBooting || m.Launched.Equal(booting.Launched)
 		}
 	}
-	halted, trial := w.Marks.Halt.IsSet(), w.Marks.RolledFrom.IsSet() && w.Pinned == "7"
+	halted, trial := w.Marks.Halt.IsSet(), w.Marks.RolledFrom.IsSet() && w.Version == "7"
 	return []rule{
 		{"an instance that has joined may run pods, and is not terminated", a.Verb == action.VerbTerminate && target.Joined},
 		{"no instance is terminated on one word", a.Verb == action.VerbTerminate && len(target.HealthChecks) < 2},
@@ -205,7 +205,7 @@ func workerRules(w input.WorkerGroup, a action.Advice) []rule {
 		{"a template with a ready instance halts no roll", a.Verb == action.VerbHalt && proven},
 		{"the way back stays until the template is proven", a.Verb == action.VerbClearMarks && trial && !proven},
 		{"a halted group only goes back or waits", halted && a.Verb != action.VerbRollBackGroup && a.Verb != action.VerbRollBackInstances && a.Verb != action.VerbWait},
-		{"the pin goes back after a halt, and only then", (a.Verb == action.VerbRollBackGroup) != (halted && w.Pinned == "7")},
+		{"the pin goes back after a halt, and only then", (a.Verb == action.VerbRollBackGroup) != (halted && w.Version == "7")},
 		{"instances go back only after a halt", a.Verb == action.VerbRollBackInstances && !halted},
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
+	"sync"
 	"time"
 
 	"github.com/quorate/quorate/actual"
@@ -135,6 +136,8 @@ type executor struct {
 	recorder  *node.Recorder
 	backstops backstopLedger
 	gate      *quorum.Gate
+	// updated has the references of the resources whose fields this reconcile has written.
+	updated sync.Map
 	// write and calls are the ways out to AWS that tests of the control plane replace.
 	write func(context.Context, action.Action) error
 	calls node.Calls
@@ -143,6 +146,7 @@ type executor struct {
 func newExecutor(cfg Config, reader actual.Reader, in Input) *executor {
 	in.Log = cmp.Or(in.Log, slog.New(slog.DiscardHandler))
 	in.Rollout = cmp.Or(in.Rollout, &rollout.Tracker{})
+	in.Restarts = in.Stopped || in.Restore.InProgress()
 	if in.Progress == nil {
 		in.Progress = func(Outcome) {}
 	}

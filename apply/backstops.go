@@ -69,7 +69,19 @@ func (e *executor) writeWithinLimit(ctx context.Context, a action.Action, out *O
 	}
 
 	e.backstops.use(func(record *backstop.Record) { record.CountWrite(e.in.Cluster, a, e.resources.IDs(), e.cfg.Now()) })
+
+	switch a := a.(type) {
+	case action.Update:
+		e.updated.Store(a.Change.Ref, true)
+	case action.WriteTemplate:
+		e.updated.Store(a.Template.Ref, true)
+	}
 	return nil
+}
+
+func (e *executor) wasUpdated(ref topology.Ref) bool {
+	_, found := e.updated.Load(ref)
+	return found
 }
 
 // concludeBackstops records what the reconcile has done, and adds the state of its progress to the report.

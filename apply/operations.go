@@ -26,7 +26,7 @@ func (e *executor) runOperations(ctx context.Context) (report Report) {
 	}
 	if ctx.Err() == nil {
 		report.Repairs = append(report.Repairs, reportReleaseError(e.remover.ResumeLaunches(ctx))...)
-		report.Repairs = append(report.Repairs, e.releasePins(ctx, report)...)
+		report.Repairs = append(report.Repairs, e.releasePins(ctx)...)
 	}
 	return report.withHold(e.in)
 }

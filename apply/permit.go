@@ -27,6 +27,18 @@ func (e *executor) readPause(ctx context.Context) condition.Condition {
 	return condition.WaitReason(e.cfg.CheckPause.Allow(ctx, disruption.Start))
 }
 
+// withTurnPermits is like withStepPermits, but a remedy for a group that runs nothing has its own safety check.
+func (e *executor) withTurnPermits(ctx context.Context, c diff.Change, scope rollout.Scope) context.Context {
+	switch group, _ := c.Have.(topology.AutoScalingGroup); {
+	case scope == rollout.ScopeDeadNode:
+		dead, _ := rollout.FindDeadNode(e.in.Cluster, c.Ref)
+		return e.gate.WithDeadNodePermits(ctx, dead.Node, dead.Confirmation.Confirmed)
+	case scope != rollout.ScopeAll && rollout.IsEmpty(e.in.Cluster, c.Ref):
+		return disruption.WithPermits(ctx, func(ctx context.Context) (*disruption.Permit, error) { return e.permitIfEmpty(ctx, group) })
+	}
+	return e.withStepPermits(ctx, c)
+}
+
 // withStepPermits returns a context that issues permits, the authorizations for AWS calls that can remove capacity, after the
 // safety check that suits the change. Steps of other kinds get none. Terminating an instance always needs a separate permit, from
 // the code that chose the instance.
@@ -93,12 +105,8 @@ func (e *executor) permitIfEmpty(ctx context.Context, group topology.AutoScaling
 	return e.cfg.CheckPause.Issue(ctx, disruption.Recovery, disruption.Start, observedAt)
 }
 
-// isEmpty reports whether no instance of the group is running or starting. It makes no API call if the group had such an instance
-// when the plan was made.
+// isEmpty reports whether no instance of the group is running or starting.
 func (e *executor) isEmpty(ctx context.Context, group topology.AutoScalingGroup) (bool, error) {
-	if len(topology.ActiveInstances(group.Ref(), e.in.Instances)) > 0 {
-		return false, nil
-	}
 	live, err := e.reader.Group(ctx, group.Name)
 	if err != nil {
 		return false, err

@@ -6,13 +6,11 @@ import (
 
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/action"
-	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/node"
 	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/topology"
 )
 
 // A planRun runs the steps of the plan, after the repairs.
@@ -51,18 +49,65 @@ func (p *planRun) runSteps(ctx context.Context, steps []order.Step) []Outcome {
 	defer p.resources.FinishCreations(ctx)
 	r := p.newRunner()
 	r.Apply = p.runStep
-	if p.in.Mode.AppliesPlan() {
-		r.ApplyEarly = p.runEarly
-	}
 	return r.Run(ctx, steps)
 }
 
-// runStep gives a step to the operation that decides it.
+// runStep does as much of a step as its turn allows.
 func (p *planRun) runStep(ctx context.Context, s order.Step, out *Outcome) error {
+	if !s.WrittenWith.IsZero() {
+		return p.reportTemplate(s, out)
+	}
+
+	turn := node.Ask(p.recorder, func(t *rollout.Tracker) rollout.Turn { return rollout.DecideTurn(p.in.Cluster, t, s) })
+	err := p.takeTurn(ctx, s, turn, out)
+	if err == nil || p.wasUpdated(s.Change.Ref) {
+		return err
+	}
+
+	// Whatever the group waits for, it may grow.
+	grown, growErr := p.addCapacity(ctx, s)
+	if growErr != nil && !condition.IsWait(growErr) {
+		return growErr
+	}
+	if wait := condition.WaitReason(err); grown && wait.IsSet() {
+		err = condition.Wait(wait) // the step is no longer idle
+	}
+
+	out.Acted = out.Acted || grown
+	out.BlockedBy = turn.Behind
+	return err
+}
+
+// reportTemplate returns the result for a launch template that the step of its group writes.
+func (p *planRun) reportTemplate(s order.Step, out *Outcome) error {
+	if p.wasUpdated(s.Change.Ref) {
+		out.Acted = true
+		return nil
+	}
+
+	out.BlockedBy = s.WrittenWith
+	return condition.Wait(condition.Of(condition.BehindStep, "step", s.WrittenWith))
+}
+
+func (p *planRun) addCapacity(ctx context.Context, s order.Step) (grown bool, _ error) {
+	d := rollout.AddCapacity(rollout.Input{Cluster: p.in.Cluster, Blocked: p.blocked}, s)
+
+	// Nothing here is a disruption, so only an actual pause stops it, and an unreadable state store does not.
+	if len(d.Actions) == 0 || p.readPause(ctx).Code == condition.Paused {
+		return false, nil
+	}
+
+	out := Outcome{Ref: s.Change.Ref}
+	err := p.execute(p.withTurnPermits(ctx, s.Change, rollout.ScopeNone), "rollout", d, &out)
+	return err == nil, err
+}
+
+// takeTurn gives a step to the operation that decides it.
+func (p *planRun) takeTurn(ctx context.Context, s order.Step, turn rollout.Turn, out *Outcome) error {
 	c := s.Change
-	switch wait := rollout.Admit(p.in.Cluster, c); {
-	case wait.Code != "":
-		return p.execute(ctx, "rollout", action.Wait(wait), out)
+	switch {
+	case turn.Scope == rollout.ScopeNone:
+		return p.execute(ctx, "rollout", action.Wait(turn.Wait), out)
 	case c.Stops() && p.stopGroup != nil:
 		return p.stopGroup(ctx, c, out)
 	case c.Member != nil:
@@ -72,14 +117,18 @@ func (p *planRun) runStep(ctx context.Context, s order.Step, out *Outcome) error
 			return err
 		}
 	}
-	in, err := p.readForStep(ctx, c)
+
+	in, err := p.readForStep(ctx, c, turn)
 	if err != nil {
 		return err
 	}
+
 	d := node.Ask(p.recorder, func(t *rollout.Tracker) action.Decision { return rollout.Next(in, t, s) })
 	p.logDecision("rollout", c.Ref, d.String(), condition.First(d.Failure, d.Wait))
+
+	ctx = p.withTurnPermits(ctx, c, turn.Scope)
 	for _, a := range d.Actions {
-		if err := p.doInStep(p.withStepPermits(ctx, c), in.Current, a, out); err != nil {
+		if err := p.doInStep(ctx, in.Current, a, out); err != nil {
 			return err
 		}
 	}
@@ -107,19 +156,32 @@ func (p *planRun) doInStep(ctx context.Context, current health.ControlPlane, a a
 }
 
 // readForStep reads what earlier steps may have changed, for a step that can take nodes out of service.
-func (p *planRun) readForStep(ctx context.Context, c diff.Change) (in rollout.Input, err error) {
-	in = rollout.Input{Cluster: p.in.Cluster, Blocked: p.blocked}
-	if !rollout.NeedsControlPlane(c) {
+func (p *planRun) readForStep(ctx context.Context, c diff.Change, turn rollout.Turn) (in rollout.Input, err error) {
+	in = rollout.Input{Cluster: p.in.Cluster, Turn: turn, Blocked: p.blocked}
+
+	switch {
+	case turn.Scope != rollout.ScopeAll:
+		// A remedy must work while the control plane does not answer.
+		if in.Health != nil {
+			in.Current = *in.Health
+		}
+	case !rollout.NeedsControlPlane(c):
 		return in, nil
+	default:
+		if in.Current, err = p.currentControlPlane(ctx); err != nil {
+			return in, err
+		}
+		if c.Effect != diff.Roll {
+			return in, nil
+		}
 	}
-	if in.Current, err = p.currentControlPlane(ctx); err != nil || c.Effect != diff.Roll {
-		return in, err
-	}
+
 	in.At = p.cfg.Now()
-	if live, isControlPlane := in.Current.AWS.Groups[c.Ref.Name]; isControlPlane {
+	if live, isControlPlane := in.Current.AWS.Groups[c.Ref.Name]; isControlPlane && turn.Scope == rollout.ScopeAll {
 		in.Live = live
 		return in, nil
 	}
+
 	in.PauseCheck = p.readPause(ctx)
 	in.Live, err = p.reader.Group(ctx, c.Ref.Name)
 	return in, err
@@ -142,61 +204,4 @@ func (p *planRun) prepareEtcdChange(ctx context.Context, out *Outcome) (err erro
 		}
 	}
 	return p.execute(ctx, "rollout", rollout.BeforeEtcdChange(p.in.Cluster, existing), out)
-}
-
-// runEarly implements [runner.ApplyEarly].
-func (p *planRun) runEarly(ctx context.Context, s order.Step, prepared bool, out *Outcome) (complete bool, _ error) {
-	c := s.Change
-	have, _ := c.Have.(topology.AutoScalingGroup)
-	ctx = p.withStepPermits(ctx, c)
-	if prepared && rollout.NeedsEarlyPin(p.in.Cluster, c) {
-		if in, err := p.readForStep(ctx, c); err == nil { // the group's own step reports the error
-			if err := p.execute(ctx, "rollout", rollout.PinEarly(in, c), out); err != nil {
-				return false, err
-			}
-		}
-	}
-	if dead, found := rollout.FindDeadNode(p.in.Cluster, c.Ref); found && prepared {
-		return false, p.replaceDeadNode(ctx, dead, out)
-	}
-	in, early, err := p.readForEarly(ctx, have, prepared)
-	if err != nil {
-		return false, err
-	}
-	whole, partial := rollout.NextEarly(in, c, early)
-	// Nothing here is a disruption, so only an actual pause stops it, and an unreadable state store does not.
-	if len(whole.Actions)+len(partial.Actions) == 0 || p.readPause(ctx).Code == condition.Paused {
-		return false, nil
-	}
-	if early.Empty {
-		ctx = disruption.WithPermits(ctx, func(ctx context.Context) (*disruption.Permit, error) { return p.permitIfEmpty(ctx, have) })
-	}
-	wholeErr := p.execute(ctx, "rollout", whole, out)
-	if len(whole.Actions) > 0 && wholeErr == nil {
-		return len(c.Old) == 0, nil
-	}
-	if err := p.execute(ctx, "rollout", partial, out); err != nil {
-		return false, err
-	}
-	return false, wholeErr
-}
-
-func (p *planRun) replaceDeadNode(ctx context.Context, dead rollout.DeadNode, out *Outcome) error {
-	in := rollout.Input{Cluster: p.in.Cluster, Current: *p.in.Health, Live: p.in.Health.AWS.Groups[dead.Group.Name]}
-	in.At = p.cfg.Now()
-	return p.execute(p.gate.WithDeadNodePermits(ctx, dead.Node, dead.Confirmation.Confirmed), "rollout", rollout.ReplaceDeadNode(in, dead), out)
-}
-
-func (p *planRun) readForEarly(ctx context.Context, group topology.AutoScalingGroup, prepared bool) (in rollout.Input, early rollout.Early, err error) {
-	in = rollout.Input{Cluster: p.in.Cluster, Blocked: p.blocked}
-	early.Prepared = prepared
-	early.Restarts = p.in.Stopped || p.in.Restore.InProgress()
-	if early.Empty, err = p.isEmpty(ctx, group); err != nil || !early.Empty || !prepared {
-		return in, early, err
-	}
-	if in.Live, err = p.reader.Group(ctx, group.Name); err != nil || in.Live.Desired == 0 {
-		return in, early, err
-	}
-	early.Launch, err = p.reader.LastLaunch(ctx, group.Name)
-	return in, early, err
 }

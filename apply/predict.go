@@ -29,7 +29,7 @@ func PredictRepairs(in Input) (all []Repair) {
 		if advice.Verb == action.VerbRecordUnhealthy { // the start of a problem is unknown until it is recorded
 			advice.Reason = advice.Reason.WithPeriod(time.Time{}, time.Time{})
 		}
-		if !advice.IsEmpty() && advice.Verb != action.VerbClearMarks {
+		if !advice.IsEmpty() && (advice.Verb != action.VerbClearMarks || advice.Reason.IsSet()) {
 			all = append(all, Repair{Advice: advice})
 		}
 	}

@@ -1,8 +1,8 @@
 package apply
 
 import (
-	"cmp"
 	"context"
+	"slices"
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply/action"
@@ -31,10 +31,38 @@ func firstAdvice(g input.Group, ofRollout, ofRepair action.Advice) action.Advice
 		return action.Advice{Verb: action.VerbWait, Reason: condition.Of(condition.GroupNotJudged, "group", g.Ref)}.For(g.Ref)
 	case g.Deleting:
 		return action.Advice{}
-	case !ofRollout.IsEmpty():
-		return ofRollout
 	}
-	return ofRepair
+
+	// A halt that only waits for its author does not keep a failed node from being repaired.
+	repairActs := !ofRepair.IsEmpty() && ofRepair.Verb != action.VerbWait
+	switch {
+	case ofRollout.IsEmpty():
+		return requireAcceptance(g, ofRepair)
+	case ofRollout.Verb != action.VerbWait || !repairActs:
+		return requireAcceptance(g, ofRollout)
+	case ofRepair.Verb == action.VerbClearMarks, ofRepair.Verb == action.VerbRecordUnhealthy:
+		ofRepair.Reason = ofRollout.Reason
+	}
+	return requireAcceptance(g, ofRepair)
+}
+
+// requireAcceptance keeps a group's nodes, and the way back in its marks, until Auto Scaling has accepted its launch template.
+func requireAcceptance(g input.Group, advice action.Advice) action.Advice {
+	needsTemplate := []action.Verb{action.VerbTerminate, action.VerbRollBackInstances, action.VerbClearMarks}
+	if !g.Unaccepted || (!advice.IsEmpty() && !slices.Contains(needsTemplate, advice.Verb)) {
+		return advice
+	}
+
+	why := condition.Of(condition.LeftToNext, "why", "Auto Scaling has not checked the launch template of "+g.Ref.Name+" yet")
+	switch {
+	case g.HasNewerTemplate && !g.Marks.Halt.IsSet():
+		return action.Advice{}
+	case g.Refusal != "":
+		why = condition.Of(condition.TemplateRefused, "group", g.Ref, "version", g.Version, "why", g.Refusal)
+	case advice.IsEmpty():
+		return advice
+	}
+	return action.Advice{Verb: action.VerbWait, Reason: why}.For(g.Ref)
 }
 
 // A repairResult is what halts, rollbacks and repairs have done, and what that means for the plan.
@@ -53,7 +81,9 @@ func (r *repairResult) add(g input.Group, done Repair) {
 		r.blocked = condition.First(r.blocked, done.Reason)
 	}
 	r.halted = r.halted || g.Marks.Halt.IsSet()
-	if done.Err != nil || !done.IsEmpty() && done.Verb != action.VerbClearMarks {
+
+	isSilent := done.IsEmpty() || (done.Verb == action.VerbClearMarks && !done.Reason.IsSet())
+	if done.Err != nil || !isSilent {
 		r.repairs = append(r.repairs, done)
 	}
 }
@@ -89,6 +119,7 @@ func (e *executor) repairGroups(ctx context.Context, in input.Cluster) repairRes
 		return result // no worker can join, be drained or be uncordoned
 	}
 	for _, g := range in.WorkerGroups(e.validationOf) {
+		result.repairs = append(result.repairs, e.verifyTemplate(ctx, &g.Group)...)
 		advice := e.requireImage(ctx, g.Group, adviseWorkers(g, in.Paused.Code != ""))
 		result.add(g.Group, e.followAdvice(ctx, g.Group, advice))
 	}
@@ -100,6 +131,7 @@ func (e *executor) repairGroups(ctx context.Context, in input.Cluster) repairRes
 
 func (e *executor) repairControlPlane(ctx context.Context, in input.Cluster) (result repairResult) {
 	for _, g := range in.ControlPlaneGroups(e.validationOf) {
+		result.repairs = append(result.repairs, e.verifyTemplate(ctx, &g.Group)...)
 		advice := repair.ApplyGate(*in.Health, e.requireImage(ctx, g.Group, adviseControlPlane(g)), result.isTerminating)
 		if advice.Broken {
 			result.broken = append(result.broken, g.Ref)
@@ -126,8 +158,8 @@ func (e *executor) validationOf(group topology.Ref) input.Validation {
 // requireImage turns a repair or a rollback into a wait if the group could not launch the replacement.
 func (e *executor) requireImage(ctx context.Context, g input.Group, advice action.Advice) action.Advice {
 	versionToLaunch := map[action.Verb]string{
-		action.VerbTerminate:         g.Pinned,
-		action.VerbRollBackInstances: g.Pinned,
+		action.VerbTerminate:         g.Version,
+		action.VerbRollBackInstances: g.Version,
 		action.VerbRollBackGroup:     g.Marks.Halt.LastGoodVersion,
 	}
 	if version := versionToLaunch[advice.Verb]; version != "" {
@@ -163,14 +195,15 @@ func (e *executor) followAdvice(ctx context.Context, g input.Group, advice actio
 		mark := topology.Mark{At: g.Now, Instance: advice.Instance, Inconclusive: advice.Inconclusive}
 		err = e.do(ctx, action.Mark{Group: g.Ref.Name, Key: topology.TagUnhealthy, Value: mark}, &out)
 	case action.VerbClearMarks:
-		err = e.do(ctx, action.Unmark{Group: g.Ref.Name, Keys: g.Marks.TagKeys}, &out)
+		err = e.do(ctx, action.Unmark{Group: g.Ref.Name, Keys: repair.ListObsoleteMarks(g)}, &out)
 	case action.VerbDetach, action.VerbForceDetach:
 		err = e.detachVolume(e.withPermits(ctx, disruption.Recovery, disruption.Repair), advice, &out)
 	case action.VerbHalt:
 		err = e.haltRollout(ctx, g, advice, &out)
 	case action.VerbRollBackGroup:
-		version := cmp.Or(g.Marks.Halt.LastGoodVersion, g.Marks.RolledFrom.Version)
-		err = e.do(e.withPermits(ctx, disruption.Recovery, disruption.Finish), action.RollBack{Group: g.Ref.Name, Version: version}, &out)
+		err = e.rollBackTemplate(ctx, g, &out)
+	case action.VerbAbandonRollback:
+		err = e.abandonRollback(ctx, g, &out)
 	case action.VerbRollBackInstances:
 		out.Acted, err = e.remover.RollBack(ctx, g.Want)
 	case action.VerbTerminate:
@@ -197,11 +230,17 @@ func (e *executor) detachVolume(ctx context.Context, advice action.Advice, out *
 }
 
 func (e *executor) haltRollout(ctx context.Context, g input.Group, advice action.Advice, out *Outcome) error {
-	e.in.Log.Warn("halting the rollout", "group", g.Ref.Name, "rule", advice.Rule, "instance", advice.Instance, "version", g.Pinned, "reason", advice.Reason.String())
-	image, err := e.reader.ImageOf(ctx, e.in.Bindings[g.Want.LaunchTemplate], g.Pinned)
+	e.in.Log.Warn("halting the rollout", "group", g.Ref.Name, "rule", advice.Rule, "instance", advice.Instance, "version", g.Version, "reason", advice.Reason.String())
+	image, err := e.reader.ImageOf(ctx, e.in.Bindings[g.Want.LaunchTemplate], g.Version)
 	if err != nil {
 		return err
 	}
+
+	if g.Refusal != "" {
+		// The halt matters more than its explanation.
+		_ = e.recorder.Update(ctx, func(t *rollout.Tracker) { t.RecordRefusal(g.Ref, g.Refusal) })
+	}
+
 	mark := e.in.Rollout.Record.HaltMark(e.in.Have(), g, advice.Instance, image)
 	return e.do(ctx, action.Mark{Group: g.Ref.Name, Key: topology.TagHalted, Value: mark}, out)
 }
@@ -213,8 +252,8 @@ func withoutPlan(in input.Cluster) input.Cluster {
 }
 
 // releasePins reports only failures. The calls change what no group launches, so they need no quorum check.
-func (e *executor) releasePins(ctx context.Context, report Report) []Repair {
-	d := rollout.ReleasePins(e.in.Cluster, report.State() == Done)
+func (e *executor) releasePins(ctx context.Context) []Repair {
+	d := rollout.ReleasePins(e.in.Cluster)
 	if err := e.execute(e.withPermits(ctx, disruption.Recovery, disruption.Finish), "rollout", d, &Outcome{}); err != nil {
 		return []Repair{newWait(condition.Of(condition.LeftToNext, "why", "a group is still pinned")).withError(err)}
 	}

@@ -22,14 +22,11 @@ const (
 	stepTimeout = 2 * time.Minute
 )
 
-// A runner runs steps. Its functions are called from several goroutines, and only ApplyEarly may be nil.
+// A runner runs steps. Its functions are called from several goroutines.
 type runner struct {
-	// Apply applies a step whose dependencies are done. It returns nil, a [*condition.WaitError] or a failure.
+	// Apply applies a step once the steps before it have ended, and gets only the unfinished ones in After and Prerequisites. Only
+	// a step that may go ahead can have any. It returns nil, a [*condition.WaitError] or a failure.
 	Apply func(ctx context.Context, s order.Step, out *Outcome) error
-	// ApplyEarly applies the part of a step that removes no capacity, and so need not wait for earlier steps. ready is true if
-	// the steps that prepare its group's network, launch template and files are done. complete is true if nothing is left for
-	// Apply to do.
-	ApplyEarly func(ctx context.Context, s order.Step, ready bool, out *Outcome) (complete bool, err error)
 	// Changed is called after a step has changed something.
 	Changed func()
 	// Progress is called with the outcome of each step, unless the step only waited for an earlier one.
@@ -46,15 +43,17 @@ func (r runner) Run(ctx context.Context, steps []order.Step) []Outcome {
 		ended[s.Change.Ref] = make(chan struct{})
 		index[s.Change.Ref] = i
 	}
-	await := func(refs []topology.Ref) (blocker topology.Ref) {
+
+	await := func(refs []topology.Ref) (unfinished []topology.Ref) {
 		for _, ref := range refs {
 			<-ended[ref]
 			if outcomes[index[ref]].State != Done {
-				return ref
+				unfinished = append(unfinished, ref)
 			}
 		}
-		return topology.Ref{}
+		return unfinished
 	}
+
 	slots := make(chan struct{}, maxParallelSteps)
 	var all sync.WaitGroup
 	for i, s := range steps {
@@ -67,49 +66,41 @@ func (r runner) Run(ctx context.Context, steps []order.Step) []Outcome {
 	return outcomes
 }
 
-// runStep runs one step and returns its outcome. await blocks until the given steps have ended, and returns the first one that
-// is not done. slots limits the number of steps that run at once.
-func (r runner) runStep(ctx context.Context, s order.Step, await func([]topology.Ref) topology.Ref, slots chan struct{}) Outcome {
+// runStep runs one step and returns its outcome. await blocks until the given steps have ended, and returns those that are not
+// done. slots limits the number of steps that run at once.
+func (r runner) runStep(ctx context.Context, s order.Step, await func([]topology.Ref) []topology.Ref, slots chan struct{}) Outcome {
 	out := Outcome{Ref: s.Change.Ref, Effect: s.Change.Effect, Zone: s.Zone}
+	s.After = await(s.After)
+	s.Prerequisites = await(s.Prerequisites)
+
+	// Such a step only reports what the step of its group has done.
+	if !s.WrittenWith.IsZero() {
+		await([]topology.Ref{s.WrittenWith})
+		s.After = nil
+	}
+
 	var requests awsapi.Requests
-	execute := func(part func(context.Context) error) error {
-		slots <- struct{}{}
-		defer func() { <-slots }()
-		return r.runPart(awsapi.WithRequests(ctx, &requests), &out, part)
-	}
-	var complete bool
 	var err error
-	if s.Early && r.ApplyEarly != nil {
-		ready := await(s.Prerequisites).IsZero()
-		// Only these steps wait for more than their prerequisites. Any other step that is ready runs in full below.
-		waitsLonger := s.Change.Effect == diff.Roll || s.Zone != ""
-		if !ready || waitsLonger {
-			err = execute(func(ctx context.Context) (err error) {
-				complete, err = r.ApplyEarly(ctx, s, ready, &out)
-				return err
-			})
-		}
-	}
-	_, earlyCalls := requests.All()
-	out.Acted = false
-	if condition.IsWait(err) {
-		err = nil // Apply reports the wait itself, and may have a drained node to terminate
-	}
-	blocker := await(s.After)
-	if err == nil && blocker.IsZero() && !complete {
-		err = execute(func(ctx context.Context) error { return r.Apply(ctx, s, &out) })
+	if len(s.After) == 0 || s.MayGoAhead {
+		slots <- struct{}{}
+		err = r.runPart(awsapi.WithRequests(ctx, &requests), &out, func(ctx context.Context) error { return r.Apply(ctx, s, &out) })
+		<-slots
 	}
 	out.Requests, out.RequestCount = requests.All()
+
+	// Later steps list only this one, and rely on it for all that come before it.
+	if err == nil && len(s.After) > 0 {
+		out.BlockedBy = s.After[0]
+		err = condition.Wait(condition.Of(condition.BehindStep, "step", out.BlockedBy))
+	}
 	out.setState(err)
-	if err == nil && !blocker.IsZero() {
-		out.State = Waiting
-		out.BlockedBy = blocker
-		out.Reason = condition.Of(condition.BehindStep, "step", blocker)
+
+	if !out.BlockedBy.IsZero() && !out.Acted {
+		out.Began = time.Time{}
+		out.Took = 0
+		return out
 	}
-	out.Acted = out.Acted || earlyCalls > 0
-	if out.BlockedBy.IsZero() || out.Acted {
-		r.Progress(out)
-	}
+	r.Progress(out)
 	return out
 }
 

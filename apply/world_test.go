@@ -306,7 +306,7 @@ func (w *world) TransferLeadership(_ context.Context, _ etcdclient.Cluster, memb
 
 func (w *world) Group(_ context.Context, name string) (actual.Group, error) {
 	s := w.zones[letterOf(name)]
-	return actual.Group{Instances: []actual.GroupInstance{{ID: s.id, Lifecycle: "InService", Health: "Healthy"}}, Marks: maps.Clone(s.marks), UsesLaunchTemplate: true, Pinned: s.pinned, Desired: 1}, nil
+	return actual.Group{Instances: []actual.GroupInstance{{ID: s.id, Lifecycle: "InService", Health: "Healthy"}}, Marks: maps.Clone(s.marks), UsesLaunchTemplate: true, Version: s.pinned, Desired: 1}, nil
 }
 
 func (w *world) ImageOf(context.Context, string, string) (string, error) { return "", nil }

@@ -76,11 +76,11 @@ func (p Policy) keepWhatOthersSet(desired, actual topology.Resource) topology.Re
 	return p.keepUnmanagedEntries(desired, actual)
 }
 
-// isPostponed reports whether a desired resource is left out of this plan: it exists and is the launch template of a group whose
-// image is deregistered, or it is (or depends on) a new worker group that must wait for the API servers to be upgraded.
+// isPostponed reports whether a desired resource is left out of this plan: it exists and is the launch template of a group that
+// must not change yet, or it is (or depends on) a new worker group that must wait for the API servers to be upgraded.
 func (p Policy) isPostponed(want topology.Resource, exists bool, have topology.Topology) bool {
 	if exists {
-		return p.isBlockedTemplate(want.Ref())
+		return p.isKeptTemplate(want.Ref())
 	}
 	return p.isCreationDeferred(want, have)
 }
@@ -129,7 +129,6 @@ func (p Policy) diffResource(want, have topology.Resource, found bool, instances
 		c.Fields = append(c.Fields, oldInstancesChange(group, c.Old)...)
 	}
 	c.updateEffect()
-	c.Fields = append(c.Fields, c.pinChange()...)
 	return c, c.Effect != None
 }
 

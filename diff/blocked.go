@@ -16,10 +16,14 @@ func (p Policy) isFrozen(group topology.AutoScalingGroup) bool {
 	return p.Stopped && staysUpWhenStopped(group)
 }
 
-// isBlockedTemplate reports whether ref is the launch template of a group whose image is deregistered. EC2 could not launch
-// instances from a new version of that template.
-func (p Policy) isBlockedTemplate(ref topology.Ref) bool {
-	return ref.Kind == topology.KindLaunchTemplate && p.Blocked[topology.AutoScalingGroup{Name: ref.Name}.Ref()].Code != ""
+// isKeptTemplate reports whether ref is the launch template of a deferred or frozen group. A new version would reach it at once.
+func (p Policy) isKeptTemplate(ref topology.Ref) bool {
+	if ref.Kind != topology.KindLaunchTemplate {
+		return false
+	}
+
+	group, _ := topology.Find[topology.AutoScalingGroup](p.want, topology.AutoScalingGroup{Name: ref.Name}.Ref())
+	return p.Deferred[group.Ref()] != "" || p.isFrozen(group)
 }
 
 // noteBlocked adds to plan.Blocked, and to the notes, each group whose instances would be replaced if its image were not

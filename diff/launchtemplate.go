@@ -7,8 +7,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Every difference creates a new version of the launch template, which touches no instance. Instances are replaced when their
-// group switches to the new version, and that is a change to the group.
+// Every difference creates a new version of the launch template, which touches no instance. Replacing the instances is a
+// change to the group; see [Plan.TemplateChange].
 var launchTemplateFields = []fieldComparator{
 	compareFields(InPlace, "image", "instanceType", "keyPair", "instanceProfile", "securityGroups", "associatePublicIP", "ipv6Addresses",
 		"blockDevices", "httpTokens", "httpHopLimit", "metadataIPv6", "monitoring", "ebsOptimized", "cpuCredits", "tenancy", "spot",

@@ -29,7 +29,7 @@ func (c Change) PartOf(f FieldChange) string {
 		return f.Path
 	case f.Path == SurplusField, f.Path == stopField, f.Path == "suspendedProcesses" && c.Has(SurplusField):
 		return "max" // these changes result from a lower maximum size
-	case f.Path == "launchTemplate", f.Path == "follows", f.Path == "bootFiles":
+	case f.Path == "launchTemplate", f.Path == "bootFiles":
 		return TemplatePart
 	case f.Setting != "", findField(topology.AutoScalingGroup{}, f.Path) < 0:
 		return TemplatePart // the instances, or a setting in a boot file

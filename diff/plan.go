@@ -30,7 +30,7 @@ type Plan struct {
 	// relaxedGroups lists the groups whose rolling update settings are more permissive than those of the last commit that Quorate
 	// accepted.
 	relaxedGroups []topology.AutoScalingGroup
-	// NeedlessPins lists the groups that are pinned to a launch template version, although $Latest has the same, desired content.
+	// NeedlessPins lists the groups that Terraform or a user has pinned to a version, although $Latest has the same, desired content.
 	NeedlessPins []topology.Ref
 	// ParallelGroups is how many worker groups may roll at once. Zero means one.
 	ParallelGroups int
@@ -142,7 +142,7 @@ func (c Change) RestoresEtcd() bool {
 
 // ChangesTemplateVersion reports whether the change switches a group to another launch template version.
 func (c Change) ChangesTemplateVersion() bool {
-	return c.Has("template") || c.Has("launchTemplate") || c.Has("follows")
+	return c.Has("template") || c.Has("launchTemplate")
 }
 
 // Has reports whether the change includes the field with this path.

@@ -31,7 +31,7 @@ func RetainPermissions(want, have topology.Topology, marks map[topology.Ref]topo
 		}
 		policies := inlinePoliciesByName(current)
 		needed := []string{policies[topology.RetainedPolicy]}
-		if writesTemplate(want, have) { // roles are written first, so any later difference is drift
+		if writesTemplate(want, have) && !arePreparationsDone(want, have, marks) {
 			needed = append(needed, policies[role.Name])
 		}
 		document := subtractPolicy(needed, inlinePoliciesByName(role)[role.Name])
@@ -122,4 +122,16 @@ func listLostPermissions(want, have topology.IAMRole) []string {
 	before := parseGrants(slices.Collect(maps.Values(inlinePoliciesByName(have)))...)
 	detached := slices.DeleteFunc(slices.Clone(have.ManagedPolicies), func(arn string) bool { return slices.Contains(want.ManagedPolicies, arn) })
 	return append(lostActions(after, before), detached...)
+}
+
+// arePreparationsDone reports whether a group has begun to roll for these manifests. The roles are written
+// before that, so any later difference in a role is drift.
+func arePreparationsDone(want, have topology.Topology, marks map[topology.Ref]topology.Tags) bool {
+	return slices.ContainsFunc(topology.Of[topology.AutoScalingGroup](want), func(group topology.AutoScalingGroup) bool {
+		current, _ := topology.Find[topology.AutoScalingGroup](have, group.Ref())
+		own := topology.ParseMarks(marks[group.Ref()])
+		isRolling := own.RolledFrom.IsSet() && current.Template == group.Template
+		hasHalted := own.Halt.IsSet() && own.Halt.Digest == group.Template
+		return isRolling || hasHalted
+	})
 }

@@ -6,7 +6,7 @@ type AutoScalingGroup struct {
 	Name string `json:"name"`
 	Role Role   `json:"role"`
 	// LaunchTemplate is the template for new instances. Template is the content hash ([LaunchTemplate.Digest]) of the version
-	// that the group is pinned to.
+	// that the group launches.
 	LaunchTemplate Ref    `json:"launchTemplate"`
 	Template       string `json:"template"`
 	// Follows is "$Latest" or "$Default" if the group uses that version alias, as groups created by kops do. Template is then the
@@ -17,11 +17,11 @@ type AutoScalingGroup struct {
 	// in BootFiles.
 	KubernetesVersion string `json:"kubernetesVersion,omitempty"`
 	// BootFiles are the state store files that instances need at boot, sorted by path. Bastions have none. Quorate writes them
-	// when it starts to replace the group's instances, together with the group's launch template version.
+	// together with the new version of the launch template, when the group's turn comes.
 	BootFiles []BootFile `json:"bootFiles,omitempty"`
 	// BootFilesPending is the reason why the boot files cannot be computed yet, or empty.
 	BootFilesPending string `json:"bootFilesPending,omitempty"`
-	// BootHash is the hash of the nodeup configuration that the user data of the pinned template version expects. It is empty if
+	// BootHash is the hash of the nodeup configuration that the user data of that template version expects. It is empty if
 	// the user data has no hash, and is only set on a group that was read from AWS.
 	BootHash string `json:"bootHash,omitempty"`
 	// Mixed is the mixed instances policy, or zero if the group has none.

@@ -26,6 +26,10 @@ type Instance struct {
 	// Template is the content hash ([LaunchTemplate.Digest]) of the launch template version that the instance was launched from.
 	// It is empty if that version has been deleted.
 	Template string `json:"template"`
+	// TemplateVersion is the number of that version.
+	TemplateVersion string `json:"-"`
+	// EtcdVersions is the value of [TagEtcdVersions], or empty.
+	EtcdVersions string `json:"-"`
 	// KubernetesVersion is the version that the instance's launch template version installs. It is empty if unknown, for
 	// example because the template version was deleted or another tool wrote its user data.
 	KubernetesVersion string `json:"kubernetesVersion,omitempty"`

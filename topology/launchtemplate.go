@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
+	"strconv"
 )
 
 // LaunchTemplate is the content of one version of an instance group's EC2 launch template.
@@ -107,4 +108,15 @@ func (b Bindings) VersionNumber(template Ref, version string) string {
 		return version
 	}
 	return cmp.Or(b[Ref{Kind: KindTemplateVersion, Name: template.Name}], version)
+}
+
+// IsNewerTemplateVersion compares two version numbers of a launch template. It is false unless both are numbers.
+func IsNewerTemplateVersion(version, than string) bool {
+	number, err := strconv.Atoi(version)
+	if err != nil {
+		return false
+	}
+
+	other, err := strconv.Atoi(than)
+	return err == nil && number > other
 }

@@ -13,7 +13,7 @@ import (
 const (
 	// TagHalted is set on the group whose rolling update failed, which stops the rollout for the whole cluster.
 	TagHalted = "quorate.dev/halted"
-	// TagRolledFrom records a group's previous launch template version during a rollout, until the new one is proven to work.
+	// TagRolledFrom records the launch template version that a rollback would copy, until the new one is proven to work.
 	TagRolledFrom = "quorate.dev/rolled-from"
 	// TagTerminated is set on a group after Quorate has terminated one of its instances for failing to recover.
 	TagTerminated = "quorate.dev/ended"
@@ -39,8 +39,8 @@ func IsMarkTag(key string) bool {
 type Marks struct {
 	// Halt is zero unless this group's rollout has failed, which stops (halts) all rollouts of the cluster.
 	Halt Mark
-	// RolledFrom records the launch template version that the group used before the rollout in progress. It is removed when the
-	// rollout has succeeded.
+	// RolledFrom records the last launch template version that had a validated node before the rollout in progress. It is removed
+	// when the rollout has succeeded.
 	RolledFrom Mark
 	// Terminated records the last instance that a repair terminated, and how many were terminated in a row.
 	Terminated Mark
@@ -61,9 +61,12 @@ type Mark struct {
 	Instance string
 	// Version is a launch template version; LastGoodVersion is the one that worked before it.
 	Version, LastGoodVersion string
+	// Accepted is the newest version that Auto Scaling has accepted for the group. Refused is a version that AWS would not launch
+	// or copy.
+	Accepted, Refused string
 	// Image is the AMI id of Version.
 	Image string
-	// Count is how many instances were terminated in a row.
+	// Count is how many instances were terminated in a row, or how often a halted group's template was rolled back.
 	Count int
 	// Limit is how long an instance may take to become ready (quorate.dev/ready-within), as set when the rollout began.
 	Limit time.Duration
@@ -82,7 +85,7 @@ func (m Mark) String() string {
 	words := []string{"at=" + m.At.UTC().Format(time.RFC3339)}
 	for _, w := range []struct{ key, value string }{
 		{"for", m.Digest}, {"addons", m.Addons}, {"instance", m.Instance}, {"version", m.Version}, {"good", m.LastGoodVersion}, {"image", m.Image}, {"count", strconv.Itoa(m.Count)},
-		{"limit", m.Limit.String()},
+		{"limit", m.Limit.String()}, {"accepted", m.Accepted}, {"refused", m.Refused},
 	} {
 		if w.value != "" && w.value != "0" && w.value != "0s" {
 			words = append(words, w.key+"="+w.value)
@@ -100,7 +103,17 @@ func (m Mark) String() string {
 // parseMark parses what [Mark.String] wrote. It ignores unknown keys. Without a valid time the mark is not set.
 func parseMark(value string) Mark {
 	var m Mark
-	fields := map[string]*string{"for": &m.Digest, "addons": &m.Addons, "instance": &m.Instance, "version": &m.Version, "good": &m.LastGoodVersion, "image": &m.Image}
+	fields := map[string]*string{
+		"for":      &m.Digest,
+		"addons":   &m.Addons,
+		"instance": &m.Instance,
+		"version":  &m.Version,
+		"good":     &m.LastGoodVersion,
+		"image":    &m.Image,
+		"accepted": &m.Accepted,
+		"refused":  &m.Refused,
+	}
+
 	for word := range strings.FieldsSeq(value) {
 		key, text, _ := strings.Cut(word, "=")
 		switch field := fields[key]; {

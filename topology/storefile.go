@@ -1,6 +1,9 @@
 package topology
 
-import "strings"
+import (
+	"encoding/json"
+	"strings"
+)
 
 // StoreFile is a cluster-wide file in the kops state store, such as an addon manifest, the completed cluster spec or another
 // file that kops reads. Files for a single group are in [AutoScalingGroup.BootFiles] instead.
@@ -57,3 +60,16 @@ func ParentFolder(folder string) string {
 func DocumentURL(folder, key string) string { return ParentFolder(folder) + "/.quorate/" + key }
 
 func (f StoreFile) Ref() Ref { return Ref{KindStoreFile, f.Path} }
+
+// EtcdVersions returns the etcd versions that the state store tells etcd-manager to run, separated by commas, such as
+// "3.6.5,3.6.5". There is one for each etcd cluster, ordered by path.
+func EtcdVersions(t Topology) string {
+	var versions []string
+	for _, f := range Of[StoreFile](t) {
+		var spec struct{ EtcdVersion string }
+		if strings.HasSuffix(f.Path, "/control/etcd-cluster-spec") && json.Unmarshal([]byte(f.Content), &spec) == nil {
+			versions = append(versions, spec.EtcdVersion)
+		}
+	}
+	return strings.Join(versions, ",")
+}

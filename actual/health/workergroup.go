@@ -31,13 +31,13 @@ type Worker struct {
 
 // AssessWorkers judges each instance of a group without etcd members. limit is how long an instance may take to become ready.
 func AssessWorkers(o actual.Observation, group topology.AutoScalingGroup, limit time.Duration) (workers []Worker) {
-	pinned, _ := topology.Find[topology.AutoScalingGroup](o.Topology, group.Ref())
+	current, _ := topology.Find[topology.AutoScalingGroup](o.Topology, group.Ref())
 	nodes := o.Kubernetes.Nodes.ByInstance
 	for _, m := range o.InstancesOf(group.Ref()) {
 		w := Worker{
 			ID:             m.ID,
 			Launched:       m.Launched,
-			New:            m.Template == pinned.Template,
+			New:            m.Template == current.Template,
 			Detached:       m.Detached == group.Ref(),
 			Leaving:        m.IsGone(),
 			Draining:       !nodes[m.ID].Draining.IsZero(),

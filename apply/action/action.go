@@ -75,12 +75,19 @@ type (
 	}
 	// CorrectBootFiles rewrites the boot files of a group, if they have drifted.
 	CorrectBootFiles struct{ Change diff.Change }
-	// Pin sets a group to its desired launch template version and boot files.
-	Pin struct{ Group topology.AutoScalingGroup }
-	// Unpin lets a group follow $Latest of its launch template.
+	// WriteTemplate writes a new version of the launch template that a group follows, together with the group's boot files.
+	WriteTemplate struct {
+		Group    topology.AutoScalingGroup
+		Template diff.Change
+	}
+	// CopyTemplate does the same with the content and the boot files of an earlier version.
+	CopyTemplate struct{ Group, Version string }
+	// VerifyTemplate fails unless Auto Scaling accepts the version that a group launches.
+	VerifyTemplate struct{ Group string }
+	// FollowLatest switches a group that Terraform or a user has pinned to $Latest, and writes the boot files of that version.
+	FollowLatest struct{ Group topology.AutoScalingGroup }
+	// Unpin is FollowLatest for a group whose version has the same content as $Latest.
 	Unpin struct{ Group string }
-	// RollBack sets a group to an earlier launch template version and its boot files.
-	RollBack struct{ Group, Version string }
 	// StartGroup raises the minimum size of a group. It also moves the group, if SubnetIDs are given.
 	StartGroup struct {
 		Group     topology.AutoScalingGroup
@@ -123,8 +130,11 @@ type (
 
 // Removals of nodes, which apply/node drains first.
 type (
-	// RollWorkers advances the removal of a group's old instances.
-	RollWorkers struct{ Group topology.AutoScalingGroup }
+	// RollWorkers advances the removal of a group's old instances. If Only has IDs, the other instances wait.
+	RollWorkers struct {
+		Group topology.AutoScalingGroup
+		Only  []string
+	}
 	// DeleteWorkers drains and deletes a group. Unless the group is empty, it waits while Hold is set.
 	DeleteWorkers struct {
 		Group topology.AutoScalingGroup

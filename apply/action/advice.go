@@ -25,6 +25,8 @@ const (
 	// worked.
 	VerbHalt          Verb = "halt"
 	VerbRollBackGroup Verb = "roll back group"
+	// VerbAbandonRollback records that AWS refuses that version, so that only a commit can help.
+	VerbAbandonRollback Verb = "abandon rollback"
 	// VerbRollBackInstances replaces the workers that do not run the version to which their group has rolled back.
 	VerbRollBackInstances Verb = "roll back instances"
 	// VerbRestore rewrites the state store files that a group's instances boot from, to match the launch template version that it

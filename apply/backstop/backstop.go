@@ -75,6 +75,7 @@ func (r Record) Enforce(in input.Cluster) input.Cluster {
 	for _, group := range topology.Of[topology.AutoScalingGroup](in.Have()) {
 		ref := group.Ref()
 		in.Limits.Groups[ref] = input.GroupLimits{
+			WrittenAt:   r.Trials[ref].WrittenAt,
 			TrialStart:  r.Trials[ref].start(in.At),
 			Proven:      r.Trials[ref].Proven,
 			CanarySpent: r.isCanarySpent(in, ref),

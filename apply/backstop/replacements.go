@@ -20,8 +20,8 @@ type Replacement struct {
 	// Originals has the IDs of the instances that the group had then, and Reasons says why they were to be replaced.
 	Originals []string `json:"originals,omitempty"`
 	Reasons   []string `json:"reasons,omitempty"`
-	// Pinned is set once the group was seen to launch the change's template.
-	Pinned bool `json:"pinned,omitempty"`
+	// Switched is set once the group was seen to launch the change's template.
+	Switched bool `json:"switched,omitempty"`
 	// Canary is the ID of the working node that was taken out while the group had no working new node.
 	Canary string `json:"canary,omitempty"`
 }
@@ -49,7 +49,7 @@ func (r *Record) observeReplacements(in Input) {
 			continue
 		}
 
-		replacement.Pinned = !in.Proposed.Plan.Change(group).Has("template")
+		replacement.Switched = !in.Proposed.Plan.Change(group).Has("template")
 		if slices.ContainsFunc(listUpToDate(in.Cluster, group), in.isReady) {
 			replacement.Canary = ""
 		}
@@ -59,7 +59,7 @@ func (r *Record) observeReplacements(in Input) {
 
 // isCurrent is false after another commit for the group, and once the group has left the template again, as in a rollback.
 func (r Replacement) isCurrent(in input.Cluster, group topology.Ref) bool {
-	hasLeftTemplate := r.Pinned && in.Proposed.Plan.Change(group).Has("template")
+	hasLeftTemplate := r.Switched && in.Proposed.Plan.Change(group).Has("template")
 	return !hasLeftTemplate && r.Change == identifyChange(in, group)
 }
 
@@ -133,7 +133,7 @@ func (r Record) limitRollback(in input.Cluster, group topology.AutoScalingGroup)
 	}
 
 	launchedSince := slices.DeleteFunc(topology.ActiveInstances(group.Ref(), in.Instances), func(instance topology.Instance) bool {
-		return instance.Launched.Before(trial.PinnedAt)
+		return instance.Launched.Before(trial.WrittenAt)
 	})
 	isRolledBack := func(instance topology.Instance) bool { return instance.Template == group.Template }
 	if len(launchedSince) == 0 || slices.ContainsFunc(launchedSince, isRolledBack) {

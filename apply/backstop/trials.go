@@ -12,9 +12,9 @@ import (
 // A Trial is the time that a rolling group has had to produce a working node from one launch template. It outlives the instances,
 // which Auto Scaling or an autoscaler may replace before any of them is late.
 type Trial struct {
-	// Version is that of the launch template. PinnedAt is when the group was first seen with it.
-	Version  string    `json:"version"`
-	PinnedAt time.Time `json:"pinnedAt"`
+	// Version is that of the launch template. WrittenAt is when the group was first seen with it.
+	Version   string    `json:"version"`
+	WrittenAt time.Time `json:"writtenAt"`
 	// Since is when its first instance was launched, or zero.
 	Since time.Time `json:"since,omitzero"`
 	// Excused is the part of the time since then that does not count, in nanoseconds.
@@ -46,10 +46,10 @@ func (r *Record) observeTrials(in Input) {
 		}
 
 		trial, found := previous[ref]
-		version := in.Bindings.VersionNumber(group.LaunchTemplate, in.Groups[ref].Pinned)
+		version := in.LaunchedVersion(ref, in.Groups[ref].Group)
 		version = cmp.Or(version, trial.Version) // the group could not be read
 		if !found || trial.Version != version || in.EndedHalts[ref].IsSet() {
-			trial = Trial{Version: version, PinnedAt: in.At}
+			trial = Trial{Version: version, WrittenAt: in.At}
 		}
 
 		put(&r.Trials, ref, r.advanceTrial(in, group, trial))

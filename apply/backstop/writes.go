@@ -85,11 +85,14 @@ func describeWrite(in input.Cluster, a action.Action) (change diff.Change, field
 	case action.Delete:
 		change = in.Plan.Change(a.Resource.Ref())
 		fields = []string{wholeResource}
-	case action.Pin:
+	case action.WriteTemplate:
+		change = a.Template
+		fields = listUpdatedFields(change, change)
+	case action.FollowLatest:
 		change = in.Plan.Change(a.Group.Ref())
-		fields = []string{"template", "launchTemplate", "follows"}
+		fields = []string{"template", "launchTemplate"}
 	case action.Update:
-		change = in.Plan.Change(a.Change.Ref)
+		change = in.Proposed.Plan.Change(a.Change.Ref) // a group grows even while its plan waits
 		fields = listUpdatedFields(change, a.Change)
 	}
 	return change, slices.DeleteFunc(fields, func(field string) bool { return !differs(change, field) })
@@ -98,8 +101,8 @@ func describeWrite(in input.Cluster, a action.Action) (change diff.Change, field
 // listUpdatedFields returns the fields of a planned change that an update completes. An update may be only a part of that change.
 func listUpdatedFields(planned, update diff.Change) (fields []string) {
 	for _, field := range update.Fields {
-		awaitsPin := planned.ChangesTemplateVersion() && planned.PartOf(field) == diff.TemplatePart
-		if field.Effect == diff.InPlace && !awaitsPin && field.Want == findField(planned, field.Path).Want {
+		awaitsTemplate := planned.ChangesTemplateVersion() && planned.PartOf(field) == diff.TemplatePart
+		if field.Effect == diff.InPlace && !awaitsTemplate && field.Want == findField(planned, field.Path).Want {
 			fields = append(fields, field.Path)
 		}
 	}

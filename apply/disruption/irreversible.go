@@ -1,9 +1,7 @@
 package disruption
 
 import (
-	"encoding/json"
 	"slices"
-	"strings"
 
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/topology"
@@ -26,17 +24,4 @@ func IsIrreversible(c diff.Change) bool {
 	}
 	have, _ := c.Have.(topology.AutoScalingGroup)
 	return isOlder(have.KubernetesVersion) || slices.ContainsFunc(c.Old, func(instance diff.OldInstance) bool { return isOlder(instance.KubernetesVersion) })
-}
-
-// EtcdVersions returns the etcd versions that the state store tells etcd-manager to run, separated by commas, such as
-// "3.6.5,3.6.5". There is one for each etcd cluster, ordered by path.
-func EtcdVersions(t topology.Topology) string {
-	var versions []string
-	for _, f := range topology.Of[topology.StoreFile](t) {
-		var spec struct{ EtcdVersion string }
-		if strings.HasSuffix(f.Path, "/control/etcd-cluster-spec") && json.Unmarshal([]byte(f.Content), &spec) == nil {
-			versions = append(versions, spec.EtcdVersion)
-		}
-	}
-	return strings.Join(versions, ",")
 }

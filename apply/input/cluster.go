@@ -32,6 +32,8 @@ type Cluster struct {
 	Unplanned bool
 	// Paused is the reason why no further step of the plan may start. It is zero if steps may start.
 	Paused condition.Condition
+	// MayAddCapacity is set if the plan waits only for a window, a freeze or an earlier environment. Worker groups still grow then.
+	MayAddCapacity bool
 
 	// Digest is a hash of the manifests.
 	Digest        string
@@ -40,6 +42,8 @@ type Cluster struct {
 	Approved map[topology.Ref]topology.RollingUpdate
 	// Stopped is set if the control plane is at zero because the manifests ask for it. One that was scaled by hand is broken.
 	Stopped bool
+	// Restarts is set if Quorate has scaled the control plane down, for a stop or a restore.
+	Restarts bool
 	// Created lists recently created resources that the observation does not contain yet.
 	Created creation.Log
 	Limits  Limits
@@ -146,23 +150,44 @@ func (in Cluster) Halt() condition.Condition {
 }
 
 // IsBlockedByPause reports whether the cluster is paused and the group's rollout has not begun. A rollout that has begun
-// continues until the control-plane node is replaced, or until no worker is partly removed.
+// continues until the control-plane node that is out of service is replaced, or until no worker is partly removed.
 func (in Cluster) IsBlockedByPause(group topology.AutoScalingGroup, marks topology.Marks) bool {
-	if in.Paused.Code == "" {
+	ref := group.Ref()
+	hasNewTemplate := in.Plan.Change(ref).ChangesTemplateVersion()
+
+	switch {
+	case !in.Paused.IsSet():
 		return false
+	case group.Role != topology.ControlPlane:
+		return hasNewTemplate && !marks.RolledFrom.IsSet()
+	case !marks.RolledFrom.IsSet(), in.Health != nil && in.Health.Node(ref).Ready():
+		return true
 	}
-	if marks.RolledFrom.IsSet() { // a new template, or replacing the new instance, would be a later commit's rollout
-		old, _ := in.OutdatedInstance(group.Ref())
-		return group.Role == topology.ControlPlane && (in.Plan.Change(group.Ref()).ChangesTemplateVersion() || old.Launched.After(marks.RolledFrom.At))
-	}
-	return group.Role == topology.ControlPlane || in.Plan.Change(group.Ref()).ChangesTemplateVersion()
+
+	// A new template, or replacing the new instance, would be a later commit's rollout.
+	old, _ := in.OutdatedInstance(ref)
+	return hasNewTemplate || old.Launched.After(marks.RolledFrom.At)
 }
 
-// isAboutToRoll reports whether the plan replaces the group's instances, and no halt, limit or pause blocks that.
+// isAboutToRoll reports whether the plan replaces the group's instances, and no halt, limit, pause or missing resource blocks that.
 func (in Cluster) isAboutToRoll(group topology.AutoScalingGroup, marks topology.Marks) bool {
-	halted := marks.Halt.IsSet() || in.Halt().Code != ""
-	replaces := in.Plan.Change(group.Ref()).Effect == diff.Roll || in.Plan.ReplacesMembersOf(group.Ref())
-	return replaces && !halted && !in.IsSetAside(group.Ref()) && !in.IsBlockedByPause(group, marks)
+	ref := group.Ref()
+
+	switch {
+	case marks.Halt.IsSet(), in.Halt().IsSet(), in.IsSetAside(ref), in.IsBlockedByPause(group, marks):
+		return false
+	case in.Limits.Stalled && len(in.StepOf(ref).Prerequisites) > 0:
+		return false
+	}
+	return in.Plan.Change(ref).Effect == diff.Roll || in.Plan.ReplacesMembersOf(ref)
+}
+
+// StepOf returns the step that changes a resource, or the zero Step.
+func (t Target) StepOf(ref topology.Ref) order.Step {
+	if i := slices.IndexFunc(t.Steps, func(step order.Step) bool { return step.Change.Ref == ref }); i >= 0 {
+		return t.Steps[i]
+	}
+	return order.Step{}
 }
 
 // MaxTransferAttempts lets each of the other two members of a usual etcd cluster be tried twice as the new leader.
@@ -182,4 +207,9 @@ func (in Cluster) TransferAttempts(n health.Node) actual.TransferAttempts {
 		return actual.TransferAttempts{}
 	}
 	return n.Transfers
+}
+
+// HasEtcdVolume reports whether an instance had an etcd volume attached when the plan was made.
+func (in Cluster) HasEtcdVolume(instance topology.Instance) bool {
+	return slices.Contains(slices.Collect(maps.Values(in.Facts.AttachedTo)), instance.ID)
 }

@@ -33,13 +33,16 @@ type Group struct {
 	Suspended bool
 	// Deleting reports that AWS is deleting the group.
 	Deleting bool
-	// Pinned is the launch template version that the group launches.
-	Pinned string
+	// Version is the launch template version that the group launches. If that is a copy of one in Marks, it is the original.
+	Version string
+	// Unaccepted is set until Auto Scaling has accepted that version. Refusal is its answer if it never will.
+	Unaccepted bool
+	Refusal    string
 	// Launch is the group's latest attempt to launch an instance. It is read only when instances are missing.
 	Launch actual.Launch
 	// RolloutPending is set if a rollout that is not blocked is about to replace the group's instances anyway.
 	RolloutPending bool
-	// HasNewerTemplate is set if the plan that is being applied replaces the pinned template.
+	// HasNewerTemplate is set if the plan that is being applied replaces the current template.
 	HasNewerTemplate bool
 	Health           Validation
 	Limits           GroupLimits
@@ -67,9 +70,14 @@ func (g Group) IsLate(launched time.Time) bool {
 	return g.Now.Sub(g.Limits.ReadySince(launched)) >= g.ReadyLimit()
 }
 
-// IsTemplateUnproven reports whether the group is pinned to a new launch template version whose rollout has not succeeded yet.
+// IsTemplateUnproven reports whether the group launches a new launch template version whose rollout has not succeeded yet.
 func (g Group) IsTemplateUnproven() bool {
-	return g.Marks.RolledFrom.IsSet() && g.Marks.RolledFrom.Version != g.Pinned
+	return g.Marks.RolledFrom.IsSet() && g.Marks.RolledFrom.Version != g.Version
+}
+
+// LaunchesFailedTemplate reports whether the group has halted, and has not been rolled back.
+func (g Group) LaunchesFailedTemplate() bool {
+	return g.Marks.Halt.IsSet() && g.Version == g.Marks.Halt.Version
 }
 
 // FailedValidation reports whether the group halted because of unhealthy nodes, pods or checks, so that its new instances must
@@ -87,10 +95,9 @@ type ControlPlaneGroup struct {
 	Zone string
 	// ZoneDown is set if AWS reports the zone as not available.
 	ZoneDown bool
-	// Instances are the group's instances, except those that it is terminating or detaching.
+	// Instances are the group's instances, except those that it is terminating or detaching. Their versions are
+	// comparable with [Group.Version].
 	Instances []actual.Instance
-	// RunsSameContent is set if the group has an instance from a version with the same content as the one that it launches.
-	RunsSameContent bool
 	// Problems lists the problems that keep the node from being ready; empty if it is ready.
 	Problems []condition.Condition
 	// HealthChecks are the results of the health checks of the instance.
@@ -115,7 +122,7 @@ func (n ControlPlaneGroup) OnlyInstance() actual.Instance {
 
 // RunsUnprovenTemplate reports whether the instance was launched from a new launch template whose rollout has not succeeded yet.
 func (n ControlPlaneGroup) RunsUnprovenTemplate(instance actual.Instance) bool {
-	return n.IsTemplateUnproven() && instance.Version == n.Pinned
+	return n.IsTemplateUnproven() && instance.Version == n.Version
 }
 
 // IsBooting reports whether the instance is within its time to become ready.
@@ -200,18 +207,17 @@ func (in Cluster) ControlPlaneGroups(validations Validations) (groups []ControlP
 			continue
 		}
 		g := ControlPlaneGroup{
-			Group:           in.describeGroup(n.Spec, validations(n.Group)),
-			Zone:            n.Zone,
-			ZoneDown:        details.ZoneDown,
-			RunsSameContent: in.runsSameContent(n.Group),
-			Problems:        n.Problems,
-			HealthChecks:    n.Checks,
-			Volumes:         details.Volumes,
-			HasVolumes:      n.HasVolumes(),
-			WaitsToJoin:     s.IsWaitingToJoin(n),
-			Members:         len(n.Members),
-			Unhealthy:       s.UnhealthyMembers(n),
-			OtherVersions:   describeOtherVersions(*s, n),
+			Group:         in.describeGroup(n.Spec, validations(n.Group)),
+			Zone:          n.Zone,
+			ZoneDown:      details.ZoneDown,
+			Problems:      n.Problems,
+			HealthChecks:  n.Checks,
+			Volumes:       details.Volumes,
+			HasVolumes:    n.HasVolumes(),
+			WaitsToJoin:   s.IsWaitingToJoin(n),
+			Members:       len(n.Members),
+			Unhealthy:     s.UnhealthyMembers(n),
+			OtherVersions: describeOtherVersions(*s, n),
 		}
 		if len(n.LedEtcdClusters()) > 0 && in.TransferAttempts(n).Count >= MaxTransferAttempts {
 			g.RolloutPending = false // the rollout cannot move etcd leadership off this node, so repairs apply to it
@@ -219,16 +225,12 @@ func (in Cluster) ControlPlaneGroups(validations Validations) (groups []ControlP
 		for _, i := range details.ActiveInstances() {
 			instance := s.AWS.Instances[i.ID]
 			instance.ID = i.ID // only the ID is known of an instance that is not running
+			instance.Version = in.OriginalVersion(n.Group, instance.Version, append(listVersions(g.Marks), g.Version)...)
 			g.Instances = append(g.Instances, instance)
 		}
 		groups = append(groups, g)
 	}
 	return groups
-}
-
-func (in Cluster) runsSameContent(ref topology.Ref) bool {
-	group, _ := topology.Find[topology.AutoScalingGroup](in.Have(), ref)
-	return slices.ContainsFunc(topology.ActiveInstances(ref, in.Instances), func(m topology.Instance) bool { return m.Template != "" && m.Template == group.Template })
 }
 
 // describeOtherVersions returns one phrase per other node, naming the launch template version that it runs.
@@ -284,11 +286,17 @@ func (in Cluster) describeGroup(want topology.AutoScalingGroup, validation Valid
 		Desired:          live.Desired,
 		Suspended:        live.Suspended,
 		Deleting:         live.Deleting,
-		Pinned:           in.Bindings.VersionNumber(want.LaunchTemplate, live.Pinned),
+		Version:          in.OriginalVersion(ref, in.LaunchedVersion(ref, live.Group), listVersions(marks)...),
+		Unaccepted:       marks.RolledFrom.IsSet() && in.NeedsAcceptance(ref, live.Group),
 		Launch:           live.Launch,
 		RolloutPending:   in.isAboutToRoll(want, marks),
 		HasNewerTemplate: in.Mode.AppliesPlan() && in.Plan.Change(ref).Has("template") && want.BootFilesPending == "",
 		Health:           validation,
 		Limits:           in.Limits.Groups[ref],
 	}
+}
+
+// listVersions returns the launch template versions that the marks name, the good ones first.
+func listVersions(marks topology.Marks) []string {
+	return []string{marks.Halt.LastGoodVersion, marks.RolledFrom.Version, marks.Halt.Version}
 }

@@ -1,10 +1,8 @@
 package input
 
 import (
-	"slices"
 	"time"
 
-	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/topology"
 )
@@ -22,6 +20,8 @@ type Limits struct {
 
 // GroupLimits bound the disruption that one change causes in a group.
 type GroupLimits struct {
+	// WrittenAt is when the group was first seen with its launch template version. It is zero outside a rollout.
+	WrittenAt time.Time
 	// TrialStart is when the time limit of the group's launch template began. It is zero outside a rollout, and before the first
 	// instance. Proven is set once a node of that template has worked.
 	TrialStart time.Time
@@ -44,5 +44,5 @@ func (l GroupLimits) ReadySince(launched time.Time) time.Time {
 // IsSetAside reports whether the step of a resource has reached a limit, or depends on one that has. It may wait for days, so
 // nothing else should wait for it.
 func (t Target) IsSetAside(ref topology.Ref) bool {
-	return slices.ContainsFunc(t.Steps, func(step order.Step) bool { return step.SetAside && step.Change.Ref == ref })
+	return t.StepOf(ref).SetAside
 }

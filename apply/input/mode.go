@@ -64,8 +64,8 @@ func (in Cluster) inFlightTarget() Target {
 			return true
 		}
 		resizes := c.Has("min") || c.Stops()
-		waitsForOtherStep := func(s order.Step) bool { return s.Change.Ref == c.Ref && len(s.After) > 0 }
-		return resizes || slices.ContainsFunc(in.Steps, waitsForOtherStep)
+		needsTemplate := in.Plan.TemplateChange(c.Ref).Effect != diff.None
+		return resizes || needsTemplate || len(in.StepOf(c.Ref).After) > 0
 	})
 	t.Rolling = map[topology.Ref]topology.RollingUpdate{}
 	for _, g := range topology.Of[topology.AutoScalingGroup](in.Have()) { // including groups that the manifests remove

@@ -1,53 +1,43 @@
 package input
 
 import (
+	"maps"
 	"slices"
 
+	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/topology"
 )
 
-// A Template is one of the two launch templates that a group can launch from.
-type Template string
-
-const (
-	// PinnedTemplate is the one that the group has.
-	PinnedTemplate Template = "pinned"
-	// WantedTemplate is the one of the manifests.
-	WantedTemplate Template = "wanted"
-)
-
-// A GroupState is what [Cluster.ChooseTemplate] needs to know of a group.
+// A GroupState is why a group could get its new launch template before its turn.
 type GroupState int
 
 const (
-	// Serving is a group that has an instance or is about to launch one, and waits for its turn.
+	// Serving is a group that has an instance or is about to launch one. It waits for its turn.
 	Serving GroupState = iota
-	// Idle is a group that launches nothing until Quorate starts it, as after a stop or in a restore.
+	// Idle is a group that launches nothing until Quorate starts it, or whose nodes all stay.
 	Idle
-	// Failing is a group whose pinned template has been seen not to launch, boot or join.
+	// Failing is a group whose current template has been seen not to launch, boot or join.
 	Failing
-	// InTurn is a group whose step of the rollout is due.
-	InTurn
 )
 
-// ChooseTemplate returns the template for the next instance of a group, in a rollout, a repair, a restore or a start.
-func (in Cluster) ChooseTemplate(group topology.Ref, state GroupState) Template {
+// MaySwitchEarly reports whether a group has a new launch template, and may get it without waiting for its turn.
+func (in Cluster) MaySwitchEarly(group topology.Ref, state GroupState) bool {
 	c := in.Plan.Change(group)
+	want, _ := c.Want.(topology.AutoScalingGroup)
+	upgradesEtcd := diff.HostsEtcdMember(want) && slices.ContainsFunc(in.Plan.Changes, disruption.ChangesEtcdVersion)
+	upgradesAPI := want.Role.ServesAPI() && disruption.ChangesKubernetesVersion(c)
+
 	switch {
 	case !c.ChangesTemplateVersion(), state == Serving:
-		return PinnedTemplate
-	case state == InTurn:
-		return WantedTemplate
-	case disruption.IsIrreversible(c), slices.ContainsFunc(in.Plan.Changes, disruption.ChangesEtcdVersion) && diff.HostsEtcdMember(c.Want):
-		return PinnedTemplate // what cannot be rolled back is only done behind the quorum gate
-	case state == Failing && !in.hasWantedTemplateFailed(c):
-		return WantedTemplate
-	case state == Idle && in.Halt().Code == "" && !disruption.ChangesKubernetesVersion(c):
-		return WantedTemplate
+		return false
+	case disruption.IsIrreversible(c), upgradesEtcd:
+		return false // what cannot be rolled back is only done behind the quorum gate
+	case state == Failing:
+		return !in.hasWantedTemplateFailed(c)
 	}
-	return PinnedTemplate
+	return !in.Halt().IsSet() && !upgradesAPI
 }
 
 // hasWantedTemplateFailed reports whether the group has halted. The templates of the control plane are alike, so there the halt of
@@ -56,5 +46,64 @@ func (in Cluster) hasWantedTemplateFailed(c diff.Change) bool {
 	if !diff.HostsEtcdMember(c.Want) {
 		return in.MarksOf(c.Ref).Halt.IsSet()
 	}
-	return slices.ContainsFunc(topology.ControlPlaneGroups(in.Have()), func(g topology.AutoScalingGroup) bool { return in.MarksOf(g.Ref()).Halt.IsSet() })
+
+	return slices.ContainsFunc(topology.ControlPlaneGroups(in.Have()), func(g topology.AutoScalingGroup) bool {
+		return in.MarksOf(g.Ref()).Halt.IsSet()
+	})
+}
+
+// LaunchedVersion returns the number of the launch template version that a group launches. live is the group in Auto Scaling.
+func (in Cluster) LaunchedVersion(ref topology.Ref, live actual.Group) string {
+	group, _ := topology.Find[topology.AutoScalingGroup](in.Have(), ref)
+
+	if group.Follows == topology.DefaultVersion {
+		for _, number := range slices.Sorted(maps.Keys(in.Facts.TemplateVersions[group.LaunchTemplate])) {
+			if in.ContentOf(ref, number) == group.Template {
+				return number
+			}
+		}
+	}
+	return in.Bindings.VersionNumber(group.LaunchTemplate, live.Version)
+}
+
+// ContentOf returns the digest of a version of a group's launch template, or "" if the observation lacks that version.
+func (in Cluster) ContentOf(ref topology.Ref, version string) string {
+	group, _ := topology.Find[topology.AutoScalingGroup](in.Have(), ref)
+	return in.Facts.TemplateVersions[group.LaunchTemplate][version].Digest
+}
+
+// OriginalVersion returns the first of the known versions that has the same content as version, or else version itself. A rollback
+// and a retry write copies, so two numbers can only be compared after this.
+func (in Cluster) OriginalVersion(group topology.Ref, version string, known ...string) string {
+	content := in.ContentOf(group, version)
+	for _, other := range known {
+		if content != "" && content == in.ContentOf(group, other) {
+			return other
+		}
+	}
+	return version
+}
+
+// ListRolledBack returns the groups that launch a copy of the version that their rollout began from.
+func (in Cluster) ListRolledBack() []topology.AutoScalingGroup {
+	return slices.DeleteFunc(topology.Of[topology.AutoScalingGroup](in.Have()), func(group topology.AutoScalingGroup) bool {
+		from := in.MarksOf(group.Ref()).RolledFrom.Version
+		isCopy := topology.IsNewerTemplateVersion(in.Bindings.VersionNumber(group.LaunchTemplate, group.Follows), from)
+		return !isCopy || in.ContentOf(group.Ref(), from) != group.Template
+	})
+}
+
+// NeedsAcceptance reports whether a rolling group launches a template version that Auto Scaling has not checked. No node is
+// taken out until it has. A version that the group names by number was checked when it was set.
+func (in Cluster) NeedsAcceptance(ref topology.Ref, live actual.Group) bool {
+	group, _ := topology.Find[topology.AutoScalingGroup](in.Have(), ref)
+	from := topology.ParseMarks(live.Marks).RolledFrom
+	version := in.LaunchedVersion(ref, live)
+	if group.Follows == "" || from.Accepted == version {
+		return false
+	}
+
+	isNew := from.IsSet() && from.Version != version
+	hasOtherTemplate := func(m topology.Instance) bool { return m.Template != group.Template && !m.IsGone() }
+	return isNew || slices.ContainsFunc(in.InstancesOf(ref), hasOtherTemplate)
 }

@@ -152,5 +152,5 @@ func requireLaunchable(ctx context.Context, aws actual.Reader, ids topology.Bind
 	if err != nil {
 		return err
 	}
-	return condition.WaitIdle(CheckImage(ctx, aws, ids, group, live.Pinned))
+	return condition.WaitIdle(CheckImage(ctx, aws, ids, group, live.Version))
 }

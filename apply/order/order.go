@@ -8,7 +8,8 @@
 //   - Control-plane zones are rolled one at a time, so a reviewer sees on the pull request the order that the quorum check
 //     enforces at run time. Worker groups follow, one at a time unless the cluster allows more, together with the files from
 //     which Karpenter launches nodes.
-//   - Added worker capacity and empty groups do not wait for the control plane; see [Step.Early].
+//   - A launch template gets its new version in the step of the group that follows it; see [Step.WrittenWith].
+//   - Remedies, such as more workers, wait only for what their group needs; see [Step.MayGoAhead].
 //   - Deletions come last, in reverse dependency order. Revoking a CIDR waits only for the security group rules being added.
 //
 // Everything else may run in parallel. Deleting a cluster has its own order (teardown.go): first the instances, then the
@@ -40,10 +41,12 @@ type Step struct {
 	Takeover topology.Ref
 	// Prepares is true for a step that sets up infrastructure for the groups, and changes neither a group nor etcd.
 	Prepares bool
-	// Early is true for a change to an existing group. The part of the change that removes no capacity does not wait for After.
-	Early bool
-	// Prerequisites are the steps that prepare the network, launch template and files of an existing group, sorted.
+	// MayGoAhead is true for a group whose step may be a remedy. rollout.DecideTurn says whether it waits for After.
+	MayGoAhead bool
+	// Prerequisites are the steps that such a group needs to launch its desired instances, sorted. It always waits for those.
 	Prerequisites []topology.Ref
+	// WrittenWith is the group whose step also writes this launch template, or zero.
+	WrittenWith topology.Ref
 	// SetAside is true for a step that will not run until a person acts; see [SetAside].
 	SetAside bool
 }
@@ -56,13 +59,18 @@ func NeedsStatus(c diff.Change) bool { return disruption.NeedsGate(c) || c.Membe
 // refused are omitted, and the order of plan.Changes does not matter. status decides which control-plane instance goes first. If
 // it is empty, the instances are ordered by zone.
 func Steps(plan diff.Plan, status Status) []Step {
+	steps := orderChanges(withoutGroupTemplates(plan), status)
+	return withGroupTemplates(withPrerequisites(steps, plan), plan)
+}
+
+func orderChanges(plan diff.Plan, status Status) []Step {
 	changes := slices.DeleteFunc(slices.Clone(plan.Changes), func(c diff.Change) bool { return c.Effect == diff.Forbid })
 	slices.SortFunc(changes, func(a, b diff.Change) int { return topology.CompareRefs(sortKey(a.Ref), sortKey(b.Ref)) })
 
 	if i := slices.IndexFunc(changes, diff.Change.RestoresEtcd); i >= 0 { // the other steps run once the control plane is stopped
 		first := Step{Change: changes[i]}
 		plan.Changes = slices.Delete(changes, i, i+1)
-		return slices.Insert(Steps(plan, status), 0, first)
+		return slices.Insert(orderChanges(plan, status), 0, first)
 	}
 	if plan.IsTeardown() {
 		return orderTeardown(changes)
@@ -75,8 +83,7 @@ func Steps(plan diff.Plan, status Status) []Step {
 	for i := range steps {
 		steps[i].Prepares = true
 	}
-	steps = append(steps, afterAll(phase.etcdVersions, steps, "after a crash, only the new templates tell that the control plane has yet to roll")...)
-	prerequisites := finalSteps(steps)
+	steps = append(steps, afterAll(phase.etcdVersions, steps, "a new version of etcd cannot be undone, so everything else is prepared first")...)
 	steps = append(steps, afterAll(phase.groups, steps, "instances start only when everything around them is in place")...)
 	steps = append(steps, orderByDependency(phase.attached, steps)...)
 	steps = append(steps, orderMemberReplacements(phase.members, steps, status)...)
@@ -86,14 +93,6 @@ func Steps(plan diff.Plan, status Status) []Step {
 	steps = slices.Concat(steps, orderTrafficMoves(phase.trafficMoves, steps), orderRollouts(phase.rollouts, steps, status, max(1, plan.ParallelGroups)))
 	steps = append(steps, afterAll(phase.launchHooks, steps, "instances that do not know of the hook would wait at it in vain")...)
 	steps = append(steps, afterAll(phase.healthChecks, steps, "old instances may fail the new health check")...)
-	for i, s := range steps {
-		if c := s.Change; c.Ref.Kind == topology.KindAutoScalingGroup && (c.Effect == diff.InPlace || c.Effect == diff.Roll) {
-			// A group that was scaled to zero to replace its etcd members must not start early: its new instance would attach
-			// the old volumes.
-			steps[i].Early = !plan.ReplacesMembersOf(c.Ref)
-			steps[i].Prerequisites = prerequisites
-		}
-	}
 	steps = append(steps, orderRevocations(phase.revocations, steps)...)
 	return append(steps, orderRemovals(phase.removals, steps)...)
 }

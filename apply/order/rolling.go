@@ -60,6 +60,11 @@ func (n Node) rankReason() string {
 // last, because operators need them to reach instances that do not become ready.
 var rolesAfterControlPlane = []topology.Role{topology.APIServer, topology.Worker, topology.Bastion}
 
+// ComesLater reports whether the groups of a role are rolled after those of another.
+func ComesLater(role, than topology.Role) bool {
+	return slices.Index(rolesAfterControlPlane, role) > slices.Index(rolesAfterControlPlane, than)
+}
+
 // rolePlurals names each role in a step's explanation.
 var rolePlurals = map[topology.Role]string{
 	topology.APIServer: "API servers",
@@ -86,7 +91,11 @@ func orderRollouts(rolls []diff.Change, earlier []Step, status Status, parallel 
 			why = rolePlurals[role] + " follow " + previousRole
 		}
 		slices.SortStableFunc(byRole[role], func(a, b diff.Change) int {
-			return cmp.Compare(status[a.Ref].rolloutRank(), status[b.Ref].rolloutRank())
+			// A scale-down waits for the nodes of the other groups, so those must not wait for it.
+			return cmp.Or(
+				cmp.Compare(status[a.Ref].rolloutRank(), status[b.Ref].rolloutRank()),
+				cmp.Compare(min(1, len(a.Surplus())), min(1, len(b.Surplus()))),
+			)
 		})
 		next := limitParallelism(afterAll(byRole[role], earlier, why), parallel)
 		if len(next) > 0 {

@@ -11,7 +11,7 @@ import (
 // SetAside returns the steps of a plan in which the given ones will not run. The steps that need one of those are set aside too.
 // All others stop waiting for them, and keep their order among themselves.
 func SetAside(steps []Step, stopped []topology.Ref) []Step {
-	steps = slices.Clone(steps)
+	steps = separateStoppedTemplates(steps, stopped)
 	earlier := map[topology.Ref][]topology.Ref{}
 	aside := map[topology.Ref]diff.Change{}
 
@@ -35,8 +35,14 @@ func SetAside(steps []Step, stopped []topology.Ref) []Step {
 
 		isIndependent := func(other topology.Ref) bool { return isAside(other) && !needs(step.Change, aside[other]) }
 		step.After = slices.DeleteFunc(slices.Clone(earlier[ref]), isIndependent)
-		step.Prerequisites = slices.DeleteFunc(expand(step.Prerequisites), isIndependent)
 
+		// A group needs whatever its new launch template needs, which is the step before it.
+		if i > 0 && steps[i-1].WrittenWith == ref {
+			needed := slices.DeleteFunc(slices.Clone(steps[i-1].After), func(other topology.Ref) bool { return !isAside(other) })
+			step.After = topology.SortRefs(append(step.After, needed...))
+		}
+
+		step.Prerequisites = slices.DeleteFunc(expand(step.Prerequisites), func(other topology.Ref) bool { return !slices.Contains(step.After, other) })
 		step.SetAside = slices.Contains(stopped, ref) || slices.ContainsFunc(step.After, isAside)
 		if step.SetAside {
 			aside[ref] = step.Change
@@ -69,4 +75,22 @@ func changesBootFiles(change diff.Change) bool {
 	// A group that has its new template already does not tell what its old instances booted from.
 	hasOutdated := slices.ContainsFunc(change.Old, func(old diff.OldInstance) bool { return old.Outdated })
 	return !slices.Equal(want.BootFiles, have.BootFiles) || (hasOutdated && !change.Has("template"))
+}
+
+// separateStoppedTemplates returns a copy of steps in which a stopped launch template is a step of its own, that its group needs.
+func separateStoppedTemplates(steps []Step, stopped []topology.Ref) []Step {
+	steps = slices.Clone(steps)
+
+	for i, template := range steps {
+		ref := template.Change.Ref
+		if template.WrittenWith.IsZero() || !slices.Contains(stopped, ref) {
+			continue
+		}
+
+		steps[i] = Step{Change: template.Change, OrderReason: template.OrderReason}
+		group := &steps[i+1]
+		group.After = append(slices.Clip(group.After), ref)
+		group.Prerequisites = append(slices.Clip(group.Prerequisites), ref)
+	}
+	return steps
 }

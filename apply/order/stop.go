@@ -30,8 +30,7 @@ func orderStop(plan diff.Plan, changes []diff.Change) []Step {
 	steps = append(steps, afterAll(workers, steps, "alarms are turned off first")...)
 	steps = append(steps, afterAll(others, steps, "the workers stop first, while the API is up")...)
 	stopped := finalSteps(steps)
-	for _, s := range Steps(plan, nil) {
-		s.Early = false
+	for _, s := range orderChanges(plan, nil) {
 		if len(s.After) == 0 {
 			s.After = stopped
 			s.OrderReason = "the cluster stops first"

@@ -39,9 +39,13 @@ func (n node) handleReadyNode() action.Advice {
 	if len(n.Problems) > 0 {
 		return action.Advice{}
 	}
-	isOutdated := n.OnlyInstance().Version != n.Pinned && !n.RunsSameContent
+	if n.Marks.Halt.IsSet() {
+		return clearRepairMarks(n.Group)
+	}
+
+	isOutdated := n.OnlyInstance().Version != n.Version
 	rolloutUnfinished := n.Marks.RolledFrom.IsSet() && (isOutdated || n.Health.Unvalidated)
-	if len(n.Marks.TagKeys) > 0 && !rolloutUnfinished && !n.RolloutPending && !n.Marks.Halt.IsSet() {
+	if len(n.Marks.TagKeys) > 0 && !rolloutUnfinished && !n.RolloutPending {
 		return action.Advice{Verb: action.VerbClearMarks}
 	}
 	return action.Advice{Verb: noAction}
@@ -135,7 +139,13 @@ func (n node) reportCorruptMember() action.Advice {
 // skipIfChanging takes no action on an instance that a rollout or a rollback replaces, that boots, or that only waits for
 // etcd-manager to add its members.
 func (n node) skipIfChanging() action.Advice {
-	return noActionIf(n.Marks.Halt.IsSet() || n.RolloutPending || n.IsBooting() || n.WaitsToJoin)
+	// Without a way back, a successor would fail as the instance did that halted the rollout.
+	instance := n.OnlyInstance()
+	if n.Marks.Halt.IsSet() && instance.Version == n.Marks.Halt.Version && !instance.HasReadyAfterTag {
+		return action.Advice{Verb: noAction}
+	}
+
+	return noActionIf(n.RolloutPending || n.IsBooting() || n.WaitsToJoin)
 }
 
 // waitIfUnobservable waits if the instance's only problem is that it cannot be observed, which is no evidence that it is broken.
@@ -169,7 +179,7 @@ func (n node) waitForGracePeriod() action.Advice {
 // wasNeverReady reports whether the instance is the first from a new launch template, or replaces one that a repair terminated.
 // Had it been ready, the mark that shows this would have been removed.
 func (n node) wasNeverReady(instance actual.Instance) bool {
-	return n.RunsUnprovenTemplate(instance) || n.replacesTerminated(instance)
+	return (n.RunsUnprovenTemplate(instance) && !n.Marks.Halt.IsSet()) || n.replacesTerminated(instance)
 }
 
 // replacesTerminated reports whether a repair has terminated an earlier instance of the group.

@@ -9,6 +9,8 @@
 package repair
 
 import (
+	"slices"
+
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/action"
 	"github.com/quorate/quorate/apply/input"
@@ -54,7 +56,7 @@ func ApplyGate(s health.ControlPlane, a action.Advice, isTerminatingAnother bool
 // RecordTermination returns what to write before a broken instance is terminated. The mark keeps its replacement from being
 // terminated in turn.
 func RecordTermination(g input.Group, instance string) action.Decision {
-	if g.Marks.Halt.IsSet() || g.Marks.Terminated.Instance == instance {
+	if g.Marks.Halt.Instance == instance || g.Marks.Terminated.Instance == instance {
 		return action.Decision{}
 	}
 	mark := topology.Mark{Digest: g.Digest, At: g.Now, Instance: instance, Count: g.Marks.Terminated.Count + 1}
@@ -101,4 +103,19 @@ func reportLaunchFailure(g input.Group, canHalt bool) action.Advice {
 		reason.Until = g.LaunchDeadline()
 	}
 	return action.Advice{Verb: action.VerbWait, Reason: reason}
+}
+
+// clearRepairMarks lets a halted group whose nodes work forget its earlier repairs.
+func clearRepairMarks(g input.Group) action.Advice {
+	if len(ListObsoleteMarks(g)) == 0 {
+		return action.Advice{Verb: noAction}
+	}
+	return action.Advice{Verb: action.VerbClearMarks}
+}
+
+// ListObsoleteMarks returns the keys of the tags that [action.VerbClearMarks] removes. A halt keeps those of its rollout.
+func ListObsoleteMarks(g input.Group) []string {
+	return slices.DeleteFunc(slices.Clone(g.Marks.TagKeys), func(key string) bool {
+		return g.Marks.Halt.IsSet() && (key == topology.TagHalted || key == topology.TagRolledFrom)
+	})
 }

@@ -16,7 +16,7 @@ type workers struct{ input.WorkerGroup }
 
 // workerRepairRules are applied in order, and the first that returns advice decides.
 var workerRepairRules = []repairRule[workers]{
-	workers.skipIfHalted,
+	workers.skipIfTemplateFailed,
 	workers.checkLaunches,
 	workers.checkCanary,
 	workers.handleHealthyGroup,
@@ -24,7 +24,10 @@ var workerRepairRules = []repairRule[workers]{
 	workers.terminateUnjoined,
 }
 
-func (w workers) skipIfHalted() action.Advice { return noActionIf(w.Marks.Halt.IsSet()) }
+// skipIfTemplateFailed repairs nothing in a halted group until it is rolled back. A successor would fail too.
+func (w workers) skipIfTemplateFailed() action.Advice {
+	return noActionIf(w.Marks.Halt.IsSet() && w.Version != w.Marks.Halt.LastGoodVersion)
+}
 
 // checkLaunches reports failed launches of a group that is below its desired capacity.
 func (w workers) checkLaunches() action.Advice {
@@ -61,7 +64,7 @@ func (w workers) handleHealthyGroup() action.Advice {
 	if len(attached) < w.Needed || slices.ContainsFunc(attached, func(m health.Worker) bool { return !m.Joined }) {
 		return action.Advice{}
 	}
-	if len(w.Marks.TagKeys) > 0 && !w.RolloutPending && !w.IsTemplateUnproven() {
+	if len(ListObsoleteMarks(w.Group)) > 0 && !w.RolloutPending && !w.IsTemplateUnproven() {
 		return action.Advice{Verb: action.VerbClearMarks}
 	}
 	return action.Advice{Verb: noAction}

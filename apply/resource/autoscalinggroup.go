@@ -22,7 +22,7 @@ var GroupBusy = BusyWith("the group's last change")
 var groupNotVisible = NotVisibleYet("the new group")
 
 // autoScalingGroups returns the handler for Auto Scaling groups. A group's ID is its name. Updates never change its launch
-// template version or replace instances, because Quorate must first check that etcd would keep quorum; see pin.go.
+// template version or replace instances, because Quorate must first check that etcd would keep quorum; see grouptemplate.go.
 func (e env) autoScalingGroups() kindHandler {
 	g := newGroups(e)
 	return newKindHandler(handler[topology.AutoScalingGroup]{
@@ -79,26 +79,15 @@ func (g Groups) create(ctx context.Context, t task[topology.AutoScalingGroup]) (
 		NewInstancesProtectedFromScaleIn: &want.ProtectFromScaleIn, CapacityRebalance: &want.CapacityRebalance,
 		MaxInstanceLifetime: awsapi.Int32OrNil(want.MaxInstanceLifetime), Tags: groupTags(want.Name, want.Tags, true),
 	})
-	if err != nil && isPropagating(err) {
+	if err != nil && IsPropagating(err) {
 		return "", condition.Wait(NotVisibleYet("the new instance profile or template"))
 	}
 	return want.Name, WaitIfBusy(err, NotVisibleYet("all that the group needs"))
 }
 
-// latestTemplateSpec refers to the latest version of the group's launch template by number. With $Latest, Auto Scaling could
-// replace a failed instance with a version that has not been rolled out.
-func latestTemplateSpec(group topology.AutoScalingGroup, ids topology.Bindings) (*asgtypes.LaunchTemplateSpecification, error) {
-	id, err := RequireID(ids, group.LaunchTemplate)
-	if err != nil {
-		return nil, err
-	}
-	version, err := RequireID(ids, latestVersionRef(group.LaunchTemplate))
-	return &asgtypes.LaunchTemplateSpecification{LaunchTemplateId: &id, Version: &version}, err
-}
-
-// isPropagating reports whether Auto Scaling rejected a launch template because a new IAM or EC2 resource has not propagated
+// IsPropagating reports whether Auto Scaling rejected a launch template because a new IAM or EC2 resource has not propagated
 // yet. There is no specific error code for this, so the message is checked.
-func isPropagating(err error) bool {
+func IsPropagating(err error) bool {
 	if awsapi.Code(err) != "ValidationError" {
 		return false
 	}
@@ -115,13 +104,16 @@ func isImageMissing(err error) bool {
 	return awsapi.Code(err) == "ValidationError" && (strings.Contains(text, "image id") || strings.Contains(text, "ami id"))
 }
 
-// isTemplateRefused reports whether Auto Scaling has tried a launch template version, and found that it cannot launch. Its image or
-// key pair may be gone, or the zone may not offer its instance type.
-func isTemplateRefused(err error) bool {
-	if isImageMissing(err) {
-		return true
+// IsTemplateRefused reports whether Auto Scaling has tried a launch template version, and found that it cannot launch. Its image or
+// key pair may be gone, the zone may not offer its instance type, or a policy may forbid it.
+func IsTemplateRefused(err error) bool {
+	switch awsapi.Code(err) {
+	case "ValidationError":
+		return isImageMissing(err) || strings.Contains(err.Error(), "valid fully-formed launch template")
+	case "AccessDenied":
+		return strings.Contains(err.Error(), "not authorized to use launch template")
 	}
-	return awsapi.Code(err) == "ValidationError" && strings.Contains(err.Error(), "valid fully-formed launch template")
+	return false
 }
 
 // adopt is called when a group with the desired name already exists, and never returns an ID. If the cluster owns the existing
@@ -182,11 +174,11 @@ func (g Groups) updateSettings(ctx context.Context, t task[topology.AutoScalingG
 		in.VPCZoneIdentifier = aws.String(strings.Join(t.idsOf(want.Subnets), ","))
 	}
 	if t.change.Has("mixed") {
-		pinned, err := g.currentTemplateSpec(ctx, want)
+		current, err := g.currentTemplateSpec(ctx, want)
 		if err != nil {
 			return err
 		}
-		in.LaunchTemplate, in.MixedInstancesPolicy = templateOrMixedPolicy(want, pinned)
+		in.LaunchTemplate, in.MixedInstancesPolicy = templateOrMixedPolicy(want, current)
 	}
 	_, err := g.api.UpdateAutoScalingGroup(ctx, in)
 	return err

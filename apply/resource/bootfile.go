@@ -14,12 +14,11 @@ import (
 )
 
 // Boot files are the state store files that a group's instances read at boot. They belong to the launch template version that the
-// group is pinned to, that is, names by number. If the hash of nodeupconfig.yaml differs from the one in its user data, an
+// group launches. If the hash of nodeupconfig.yaml differs from the one in its user data, an
 // instance does not boot, and retries every 30 seconds.
 //
-// Quorate therefore archives (copies to another S3 folder) the boot files of a version before it pins a group to it. If a rollout
-// was interrupted or rolled back, a group may have the files of another version. The next reconcile then restores the right ones
-// from the archive.
+// Quorate therefore archives (copies to another S3 folder) the boot files of a version before it writes that version. If it is
+// interrupted, the next reconcile takes the right files from the archive. So does a rollback.
 
 // BootFiles writes the files in the state store that instances boot from, and archives them per launch template version.
 type BootFiles struct {
@@ -103,7 +102,7 @@ func (b BootFiles) Read(ctx context.Context, group, version string) ([]topology.
 	return b.readArchive(ctx, b.ids(), group, version)
 }
 
-// Archive archives a group's current boot files before its rollout starts. If kops wrote them, they are not archived yet. It skips
+// Archive saves a group's boot files as those of a launch template version. It skips
 // files that do not match the hash in the group's user data.
 func (b BootFiles) Archive(ctx context.Context, have topology.Resource, version string) error {
 	group, hasBootFiles := groupWithBootFiles(have)
@@ -143,25 +142,7 @@ func checkBootFilesKnown(want topology.Resource) error {
 	return nil
 }
 
-// Pin pins a group to the latest version of its launch template, and then writes the boot files of that version. A new instance
-// waits until all files are written. The pin comes first, so that the group keeps its old files if AWS refuses it.
-func (b BootFiles) Pin(ctx context.Context, group topology.AutoScalingGroup) error {
-	if err := checkBootFilesKnown(group); err != nil {
-		return err
-	}
-	ids := b.ids()
-	if _, hasBootFiles := groupWithBootFiles(group); hasBootFiles {
-		if err := b.archiveFiles(ctx, ids, group, ids[latestVersionRef(group.LaunchTemplate)]); err != nil {
-			return err
-		}
-	}
-	if err := b.groups.pinToLatestVersion(ctx, group, ids); err != nil {
-		return err
-	}
-	return b.writeFiles(ctx, ids, group.BootFiles)
-}
-
-// CorrectDrift rewrites a group's boot files if they have drifted although the pinned launch template version stays the same.
+// CorrectDrift rewrites a group's boot files if they have drifted although its launch template version stays the same.
 func (b BootFiles) CorrectDrift(ctx context.Context, c diff.Change) error {
 	if err := checkBootFilesKnown(c.Want); err != nil {
 		return err
@@ -175,45 +156,31 @@ func (b BootFiles) CorrectDrift(ctx context.Context, c diff.Change) error {
 	if err != nil {
 		return err
 	}
-	if err := b.archiveFiles(ctx, b.ids(), want, b.ids().VersionNumber(want.LaunchTemplate, actual.GroupOf(live).Pinned)); err != nil {
+	if err := b.archiveFiles(ctx, b.ids(), want, b.ids().VersionNumber(want.LaunchTemplate, actual.GroupOf(live).Version)); err != nil {
 		return err
 	}
 	return b.writeFiles(ctx, b.ids(), want.BootFiles)
 }
 
-// Restore writes the archived boot files of the version that the group is pinned to. It reports whether the archive had any.
+// Restore writes the archived boot files of the version that the group launches. It reports whether the archive had them.
 func (b BootFiles) Restore(ctx context.Context, group topology.AutoScalingGroup) (bool, error) {
 	described, err := b.groups.Describe(ctx, group)
+	if err != nil {
+		return false, err
+	}
 	live := actual.GroupOf(described)
-	if err != nil || !live.UsesLaunchTemplate {
-		return false, err
+	if !live.UsesLaunchTemplate {
+		return false, nil
 	}
-	files, err := b.Read(ctx, group.Name, b.ids().VersionNumber(group.LaunchTemplate, live.Pinned))
-	if err != nil {
-		return false, err
-	}
-	return len(files) > 0, b.writeFiles(ctx, b.ids(), files)
-}
 
-// RollBack rolls a group back to an earlier launch template version, and restores the boot files of that version.
-//
-// All files except nodeupconfig.yaml, such as those of etcd, are written before the pin changes. No hash covers them, so after a
-// crash the next reconcile could not tell that they still have to be written.
-func (b BootFiles) RollBack(ctx context.Context, group, version string) error {
-	files, err := b.Read(ctx, group, version)
-	others, configuration := splitConfigFiles(files)
-	if err == nil {
-		err = b.writeFiles(ctx, b.ids(), others)
-	}
+	group.BootFiles, err = b.Read(ctx, group.Name, b.ids().VersionNumber(group.LaunchTemplate, live.Version))
 	if err != nil {
-		return err
+		return false, fmt.Errorf("read the archived boot files: %w", err)
 	}
-	live, err := b.groups.Describe(ctx, topology.AutoScalingGroup{Name: group})
-	if err == nil {
-		_, err = b.groups.api.UpdateAutoScalingGroup(ctx, pinVersionInput(live, version))
+
+	// Files are archived before their version exists, so kops may have taken its number.
+	if len(group.BootFiles) == 0 || !group.HasMatchingBootConfig() {
+		return false, nil
 	}
-	if err != nil {
-		return WaitIfBusy(err, GroupBusy)
-	}
-	return b.writeFiles(ctx, b.ids(), configuration)
+	return true, b.writeFiles(ctx, b.ids(), group.BootFiles)
 }

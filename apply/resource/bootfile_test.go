@@ -217,8 +217,8 @@ func TestBlockedGroupIsPinnedEarlyIfItsOldTemplateCannotJoin(t *testing.T) {
 		w.reconcile(t, input.Cluster{Target: input.Target{Steps: append(steps, failing)}}, next...)
 
 		live, err := w.reader().Group(t.Context(), "nodes."+resource.TestCluster)
-		if from := topology.ParseMarks(live.Marks).RolledFrom; err != nil || live.Pinned == "2" != pinned || from.Irreversible != pinned {
-			t.Errorf("%s key pair: pinned to version %s and marked %q (error %v); want version 2 and an irreversible mark only with the new key pair", keypair, live.Pinned, from, err)
+		if from := topology.ParseMarks(live.Marks).RolledFrom; err != nil || live.Version == "2" != pinned || from.Irreversible != pinned {
+			t.Errorf("%s key pair: pinned to version %s and marked %q (error %v); want version 2 and an irreversible mark only with the new key pair", keypair, live.Version, from, err)
 		}
 		w.checkBootFiles(t, "nodes."+resource.TestCluster)
 	}

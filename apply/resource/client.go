@@ -86,8 +86,8 @@ func (c *Client) recordIDs(newIDs topology.Bindings, err error) error {
 	return err
 }
 
-// Update applies the changed fields to an existing resource. It never switches an Auto Scaling group to a new launch template
-// version; [BootFiles.Pin] does that.
+// Update applies the changed fields to an existing resource. For a launch template that a group follows, use
+// [Client.WriteTemplate].
 func (c *Client) Update(ctx context.Context, change diff.Change) error {
 	return c.recordIDs(c.handlers[change.Ref.Kind].update(ctx, change, c.IDs()))
 }

@@ -87,76 +87,42 @@ func (l launchTemplates) adopt(ctx context.Context, t task[topology.LaunchTempla
 	return "", condition.Wait(condition.Of(condition.LeftToNext, "why", "the launch template already exists"))
 }
 
-// updateContent creates a new version of the template and makes it the default.
-//
-// Groups that use $Latest or $Default are first pinned, that is, switched to the number of the version that they use now.
-// Otherwise the next instance that AWS replaces, in any zone, would launch from the new version before Quorate has checked that
-// etcd would keep quorum.
+// updateContent creates a new version of the template. It sends the full content instead of inheriting from an older version, to
+// which a user may have added anything.
 func (l launchTemplates) updateContent(ctx context.Context, t task[topology.LaunchTemplate]) error {
-	latestRef := latestVersionRef(t.want.Ref())
 	data, err := l.templateData(t)
 	if err != nil {
 		return err
 	}
 
-	resolve := func(alias string) (string, error) { return l.resolveVersionAlias(ctx, t.id, alias, t.ids[latestRef]) }
-	refused, err := newGroups(l.env).pinUnpinnedGroups(ctx, t.id, resolve)
-	if err != nil {
-		return err
+	version, err := l.addVersion(ctx, t.want.Ref(), t.ids, &ec2.CreateLaunchTemplateVersionInput{
+		LaunchTemplateId:   &t.id,
+		LaunchTemplateData: data,
+		VersionDescription: versionDescription(t.want),
+	})
+	if version != "" {
+		t.ids[latestVersionRef(t.want.Ref())] = version
 	}
-	followers, err := listFollowers(l.plan, refused)
-	if err != nil {
-		return err
-	}
-
-	version, err := l.createVersion(ctx, t, data)
-	if err != nil {
-		return WaitIfBusy(err, NotVisibleYet("the template"))
-	}
-	t.ids[latestRef] = version
-
-	files := BootFiles{store: newStateStore(l.clients.S3), cluster: l.cluster, ids: t.ids.Clone}
-	for _, group := range followers {
-		if err := files.writeForLatest(ctx, group); err != nil {
-			return fmt.Errorf("write the boot files of %s: %w", group.Name, err)
-		}
-	}
-
-	// As in kops. The default version matters only to users and other tools.
-	_, err = l.clients.EC2.ModifyLaunchTemplate(ctx, &ec2.ModifyLaunchTemplateInput{LaunchTemplateId: &t.id, DefaultVersion: &version})
-	return WaitIfBusy(err, NotVisibleYet("the new version"))
+	return err
 }
 
-// resolveVersionAlias returns the version number that $Latest or $Default stands for. An empty alias means $Default. latest is
-// the template's newest version when AWS was last observed.
-func (l launchTemplates) resolveVersionAlias(ctx context.Context, id, alias, latest string) (string, error) {
-	if alias == topology.LatestVersion {
-		return latest, nil
-	}
-	out, err := l.clients.EC2.DescribeLaunchTemplates(ctx, &ec2.DescribeLaunchTemplatesInput{LaunchTemplateIds: []string{id}})
+// addVersion creates a template version, and makes it the default. If the version exists, it returns its number even with an error.
+func (l launchTemplates) addVersion(ctx context.Context, template topology.Ref, ids topology.Bindings, in *ec2.CreateLaunchTemplateVersionInput) (string, error) {
+	token, err := l.clientTokens().derive(template, in, "after version", ids[latestVersionRef(template)])
 	if err != nil {
 		return "", err
 	}
-	if len(out.LaunchTemplates) != 1 {
-		return "", condition.Wait(NotVisibleYet("the template"))
-	}
-	return formatVersion(out.LaunchTemplates[0].DefaultVersionNumber), nil
-}
 
-// createVersion creates a template version and returns its number. It sends the full content instead of inheriting from an older
-// version, to which a user may have added anything.
-func (l launchTemplates) createVersion(ctx context.Context, t task[topology.LaunchTemplate], data *ec2types.RequestLaunchTemplateData) (string, error) {
-	in := &ec2.CreateLaunchTemplateVersionInput{LaunchTemplateId: &t.id, LaunchTemplateData: data, VersionDescription: versionDescription(t.want)}
-	token, err := l.clientTokens().derive(t.want.Ref(), in, "after version", t.ids[latestVersionRef(t.want.Ref())])
-	if err != nil {
-		return "", err
-	}
 	in.ClientToken = &token
 	out, err := l.clients.EC2.CreateLaunchTemplateVersion(ctx, in)
 	if err != nil {
-		return "", err
+		return "", WaitIfBusy(err, NotVisibleYet("the template"))
 	}
-	return formatVersion(out.LaunchTemplateVersion.VersionNumber), nil
+	version := formatVersion(out.LaunchTemplateVersion.VersionNumber)
+
+	// As in kops. The default version matters only to users and other tools.
+	_, err = l.clients.EC2.ModifyLaunchTemplate(ctx, &ec2.ModifyLaunchTemplateInput{LaunchTemplateId: in.LaunchTemplateId, DefaultVersion: &version})
+	return version, WaitIfBusy(err, NotVisibleYet("the new version"))
 }
 
 func formatVersion(n *int64) string { return strconv.FormatInt(aws.ToInt64(n), 10) }

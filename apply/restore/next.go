@@ -225,7 +225,7 @@ func retireVolumes(in Input, r Restore) (d action.Decision) {
 func startControlPlane(in Input, r Restore) Decision {
 	start, missing := createVolumes(in, r)
 	starts, awaited := startGroups(in, r)
-	start = append(start, starts...)
+	start = slices.Concat(start, starts, replaceFailedStarts(in))
 	missing = cmp.Or(awaited, missing)
 	if len(in.PendingCommands) == 0 {
 		d := planFence(in, r)
@@ -304,7 +304,7 @@ func withOldTemplates(in input.Cluster, groups map[string]Group) map[string]Grou
 
 func awaitsTemplate(in input.Cluster, have topology.AutoScalingGroup, recorded Group) bool {
 	if in.Mode.AppliesPlan() {
-		return in.ChooseTemplate(have.Ref(), input.Idle) == input.WantedTemplate
+		return in.MaySwitchEarly(have.Ref(), input.Idle)
 	}
 	return recorded.OldTemplate != "" && have.Template == recorded.OldTemplate
 }
@@ -315,4 +315,20 @@ func (in Input) escalate(why condition.Condition, since time.Time) condition.Con
 		why = condition.Of(condition.RestoreOverdue, "for", restoreOverdue, "why", why)
 	}
 	return why.WithSince(since)
+}
+
+// replaceFailedStarts terminates the control-plane instances that have attached no etcd volume in time, if a commit has given their
+// group another launch template since. They run no member, and no repair would replace them without quorum.
+func replaceFailedStarts(in Input) (actions []action.Action) {
+	for _, group := range topology.ControlPlaneGroups(in.Have()) {
+		latest := in.Bindings.VersionNumber(group.LaunchTemplate, group.Follows)
+
+		for _, m := range topology.ActiveInstances(group.Ref(), in.Instances) {
+			isOutdated := m.Template != group.Template && topology.IsNewerTemplateVersion(latest, m.TemplateVersion)
+			if isOutdated && !in.HasEtcdVolume(m) && in.At.Sub(m.Launched) > deadZoneWait {
+				actions = append(actions, action.Terminate{Instance: m.ID, InGroup: true})
+			}
+		}
+	}
+	return actions
 }

@@ -7,13 +7,15 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/apply/input"
+	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
 )
 
 // MayReplace returns the zero condition if the replacement of an instance may begin, and otherwise what it waits for.
-// drains is false for an action that evicts nothing, such as detaching the instance or pinning its group.
+// drains is false for an action that evicts nothing, such as detaching the instance or writing its group's template.
 func (t *Tracker) MayReplace(group topology.Ref, id string, drains bool) condition.Condition {
 	if !t.IsTracking() {
 		return t.StoreFailure
@@ -23,6 +25,16 @@ func (t *Tracker) MayReplace(group topology.Ref, id string, drains bool) conditi
 	}
 	m := t.instances[id]
 	g := t.findGroup(group)
+
+	// A remedy waits for nothing that it may be the cure for. The pace, the budgets and the last replica still limit it.
+	isDamaged := slices.Contains(t.listDamagedWorkers(group), id)
+	switch {
+	case isDamaged && t.in.Nodes[id].Ready:
+		return t.awaitFailingFix(g)
+	case isDamaged, slices.Contains(t.listFailedWorkers(group), id):
+		return condition.Condition{}
+	}
+
 	if waits := t.replacementBlockers(m); len(waits) > 0 {
 		return waits[0]
 	}
@@ -35,6 +47,24 @@ func (t *Tracker) MayReplace(group topology.Ref, id string, drains bool) conditi
 	return t.awaitCanary(g, id, drains)
 }
 
+// awaitFailingFix returns a wait while the fix itself may be doing harm: a pod fails on one of its new nodes, or an evicted pod has
+// no node since the commit.
+func (t *Tracker) awaitFailingFix(g trackedGroup) condition.Condition {
+	isFixed := map[string]bool{}
+	for _, m := range topology.ActiveInstances(g.Ref, t.in.Instances) {
+		if node := t.in.Nodes[m.ID]; node.Name != "" && !t.in.Old[m.ID] {
+			isFixed[node.Name] = true
+		}
+	}
+
+	return condition.First(t.describeWatches(func(id string, w *Watch) bool {
+		workload, wasEvicted := strings.CutPrefix(id, evictedPrefix)
+		return wasEvicted && slices.ContainsFunc(t.workload(workload).failing, func(pod kube.Pod) bool {
+			return isFixed[pod.Node] || (pod.Node == "" && !w.Inherited)
+		})
+	})...)
+}
+
 // awaitOtherGroups returns a wait if another group has no instance left to replace, but its last replacement is not healthy
 // yet. Such a worker group still counts as rolling, and blocks other worker groups only if quorate.dev/parallel-groups is used
 // up.
@@ -43,7 +73,7 @@ func (t *Tracker) awaitOtherGroups(g trackedGroup) condition.Condition {
 	rolling := 1
 	for _, other := range t.in.Groups {
 		switch wait := t.awaitGroupSize(other, 0); {
-		case other.Ref == g.Ref:
+		case other.Ref == g.Ref, order.ComesLater(other.Role, g.Role):
 		case other.ReplacesInstances:
 			if other.RolloutStarted {
 				rolling++

@@ -35,7 +35,7 @@ func FindDeadNode(in input.Cluster, group topology.Ref) (dead DeadNode, found bo
 	switch {
 	case !isOutdated, in.Plan.ReplacesMembersOf(group), quorum.CheckRemoval(s, group).Answer == quorum.Proceed:
 		return dead, false
-	case c.ChangesTemplateVersion() && in.ChooseTemplate(group, input.Failing) == input.PinnedTemplate:
+	case c.ChangesTemplateVersion() && !in.MaySwitchEarly(group, input.Failing):
 		return dead, false
 	}
 	dead.Proven = quorum.HoldsNoVolume(s, dead.Node) && s.At.Sub(dead.Launched) > in.Rolling[group].RecoveryLimit()
@@ -71,10 +71,8 @@ func (n DeadNode) Wait() condition.Condition {
 	return condition.Of(condition.FixAwaitsQuorum, "instance", n.Instance, "zone", n.Zone, "confirm", n.Confirmation.ID).WithSubject(n.Group)
 }
 
-// ReplaceDeadNode gives the node's group the wanted template, and terminates its instance. The etcd volumes stay as they are.
-func ReplaceDeadNode(in Input, n DeadNode) action.Decision {
-	group, _ := in.Plan.Change(n.Group).Want.(topology.AutoScalingGroup)
-	d := action.Wait(n.Wait()).ThenWait(awaitBackstops(in.Cluster, in.Plan.Change(n.Group))).Then(action.Do(action.CheckPause{}))
-	d = d.Then(beginRoll(in, group)).Then(updateGroup(in, group))
-	return d.Then(action.Do(action.Terminate{Instance: n.Instance, InGroup: true}))
+// replaceDeadNode gives the node's group the wanted template, and terminates its instance. The etcd volumes stay as they are.
+func replaceDeadNode(in Input, t *Tracker, group topology.AutoScalingGroup) action.Decision {
+	terminate := action.Terminate{Instance: in.Current.Node(group.Ref()).Instance, InGroup: true}
+	return action.Do(action.CheckPause{}).Then(prepareGroup(in, t, group)).Then(action.Do(terminate))
 }

@@ -39,11 +39,14 @@ func decideHalt(g input.Group, e evidence) action.Advice {
 		if g.HasNewerTemplate {
 			return abandonTemplate(g, why)
 		}
-		reason := condition.Of(condition.RollHalts, "where", e.where, "limit", g.ReadyLimit(), "version", g.Pinned, "image", formatImageID(instance.Image), "why", why)
+		reason := condition.Of(condition.RollHalts, "where", e.where, "limit", g.ReadyLimit(), "version", g.Version, "image", formatImageID(instance.Image), "why", why)
 		return action.Advice{Verb: action.VerbHalt, Rule: rule, Instance: instance.ID, Reason: reason.WithSince(since)}
 	}
 	switch {
 	case !g.IsTemplateUnproven():
+	case g.Refusal != "" && !g.HasNewerTemplate:
+		reason := condition.Of(condition.TemplateRefused, "group", g.Ref, "version", g.Version, "why", g.Refusal)
+		return action.Advice{Verb: action.VerbHalt, Rule: "template-refused", Reason: reason.WithActor(condition.Service)}
 	case e.cannotLaunch && g.Now.After(g.LaunchDeadline()):
 		why, _ := health.ExplainLaunchFailure(g.Launch.Failure, g.Spec)
 		return halt("launch-failed", actual.Instance{}, g.Launch.Since, why)
@@ -143,17 +146,22 @@ const maxHaltAddons = 16
 // HaltMark returns the tag that records a halt. The rollback, and the block on other rollouts, both follow from it. A rollout
 // that cannot be undone gets no version to roll back to, unless it has never launched an instance.
 func (r Record) HaltMark(have topology.Topology, g input.Group, instance, image string) topology.Mark {
-	pinned, _ := topology.Find[topology.AutoScalingGroup](have, g.Ref)
+	current, _ := topology.Find[topology.AutoScalingGroup](have, g.Ref)
 	addons := slices.Sorted(maps.Keys(r.Addons))
 	halt := topology.Mark{
 		At:       g.Now,
 		Instance: instance,
-		Version:  g.Pinned,
+		Version:  g.Version,
 		Image:    image,
-		Digest:   pinned.Template,
+		Digest:   current.Template,
 		Addons:   hashAddons(have, addons[:min(len(addons), maxHaltAddons)]),
 	}
-	neverLaunched := instance == "" && g.Launch.Failure != "" && g.Launch.Succeeded.Before(g.Marks.RolledFrom.At)
+	if g.Refusal != "" {
+		halt.Refused = g.Version
+	}
+
+	launchesFail := g.Launch.Failure != "" && g.Launch.Succeeded.Before(g.Marks.RolledFrom.At)
+	neverLaunched := instance == "" && (launchesFail || (g.Refusal != "" && g.Limits.TrialStart.IsZero()))
 	halt.Irreversible = g.Marks.RolledFrom.Irreversible && !neverLaunched
 	if !halt.Irreversible {
 		halt.LastGoodVersion = g.Marks.RolledFrom.Version
@@ -188,4 +196,9 @@ func hashAddons(t topology.Topology, names []string) string {
 		}
 	}
 	return strings.Join(hashes, ",")
+}
+
+// RecordRefusal keeps AWS's reason for refusing a group's launch template, which is too long for the tag of its halt.
+func (t *Tracker) RecordRefusal(group topology.Ref, why string) {
+	t.Record.Causes[group] = Cause{Problem: Problem{Text: why, Short: why}}
 }

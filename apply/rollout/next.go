@@ -1,6 +1,6 @@
 // Package rollout decides the steps of an ordinary plan, and when a rollout waits, halts and rolls back. It does no I/O.
 //
-//   - [Next] returns the actions of one step, and [NextEarly] the part of it that need not wait for earlier steps.
+//   - [DecideTurn] says what a step may do now, and [Next] returns its actions. [AddCapacity] needs no turn.
 //   - [Track] compares nodes, pods and checks with the cluster before the rollout. Its state between reconciles is a [Record].
 //   - decideHalt, in halt.go, halts a group. rollback.go then takes it back to its last launch template that worked.
 //
@@ -28,6 +28,8 @@ import (
 // this step became due.
 type Input struct {
 	input.Cluster
+	// Turn is the result of [DecideTurn].
+	Turn Turn
 	// Blocked is set if no group may roll: one has halted, or a broken control-plane node is being terminated.
 	Blocked condition.Condition
 	// Current is the control plane now. It is needed if [NeedsControlPlane] says so.
@@ -43,9 +45,9 @@ func NeedsControlPlane(c diff.Change) bool {
 	return c.Effect == diff.Roll || c.ReplacesKarpenterNodes() || isGated(c) || deletesWorkers(c)
 }
 
-// Admit returns why a step may not start, whichever operation handles it. If the plan was made before AWS showed a new
+// admit returns why a step may not start, whichever operation handles it. If the plan was made before AWS showed a new
 // resource, only creations and updates may. During a pause only rolls continue, to finish the replacements that have begun.
-func Admit(in input.Cluster, c diff.Change) condition.Condition {
+func admit(in input.Cluster, c diff.Change) condition.Condition {
 	if stale := in.StaleRead(in.Created); stale.Code != "" && c.Effect != diff.Create && c.Effect != diff.InPlace {
 		return stale
 	}
@@ -56,7 +58,7 @@ func Admit(in input.Cluster, c diff.Change) condition.Condition {
 }
 
 // awaitBackstops returns a wait for a step that has reached a limit, or that would take a node out for a launch template which
-// has not read back as written. A template has done so once the plan no longer changes it.
+// an earlier step has only just written. A template has read back as written once the plan no longer changes it.
 func awaitBackstops(in input.Cluster, c diff.Change) condition.Condition {
 	if stopped := in.Limits.Stopped[c.Ref]; stopped.IsSet() {
 		return stopped
@@ -68,10 +70,15 @@ func awaitBackstops(in input.Cluster, c diff.Change) condition.Condition {
 	}
 
 	takesNodeOut := c.Member != nil || (len(c.Old) > 0 && !c.Stops())
-	if takesNodeOut && in.Plan.Change(group.LaunchTemplate).Effect != diff.None {
-		return condition.Of(condition.LeftToNext, "why", "the new launch template is read back before a node is replaced")
+	isWrittenEarlier := in.Plan.Change(group.LaunchTemplate).Effect != in.Plan.TemplateChange(group.Ref()).Effect
+	if takesNodeOut && isWrittenEarlier {
+		return awaitReadBack()
 	}
 	return condition.Condition{}
+}
+
+func awaitReadBack() condition.Condition {
+	return condition.Of(condition.LeftToNext, "why", "the new launch template is read back before a node is replaced")
 }
 
 // Next returns the actions of a step that are due, or what it waits for.
@@ -79,8 +86,14 @@ func Next(in Input, t *Tracker, s order.Step) action.Decision {
 	c := s.Change
 	group, _ := c.Want.(topology.AutoScalingGroup)
 	switch {
+	case in.Turn.Scope == ScopeTemplate:
+		return switchTemplate(in, t, group)
+	case in.Turn.Scope == ScopeDeadNode:
+		return replaceDeadNode(in, t, group)
+	case in.Turn.Scope == ScopeFix:
+		return fixWorkers(in, t, group)
 	case c.Effect == diff.Roll && group.Role == topology.ControlPlane:
-		return rollControlPlane(in, c, group)
+		return rollControlPlane(in, t, c, group)
 	case c.Effect == diff.Roll:
 		return action.Do(action.ReturnToService{}).Then(rollWorkers(in, t, c, group))
 	case c.ReplacesKarpenterNodes():

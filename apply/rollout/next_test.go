@@ -30,7 +30,7 @@ type variation = func(*rollout.Input, *diff.Change)
 func newRoll(role topology.Role, variations []variation) (rollout.Input, diff.Change) {
 	group := topology.AutoScalingGroup{Name: "g", Role: role, KubernetesVersion: "1.34.2"}
 	c := diff.Change{Ref: group.Ref(), Effect: diff.Roll, Have: group, Want: group, Fields: []diff.FieldChange{{Path: "template", Effect: diff.Roll}}}
-	in := rollout.Input{Live: actual.Group{UsesLaunchTemplate: true, Pinned: "1", Desired: 1}}
+	in := rollout.Input{Live: actual.Group{UsesLaunchTemplate: true, Version: "1", Desired: 1}}
 	for _, vary := range variations {
 		vary(&in, &c)
 	}

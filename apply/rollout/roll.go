@@ -1,6 +1,7 @@
 package rollout
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/quorate/quorate/apply/action"
@@ -11,10 +12,10 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func rollControlPlane(in Input, c diff.Change, group topology.AutoScalingGroup) action.Decision {
+func rollControlPlane(in Input, t *Tracker, c diff.Change, group topology.AutoScalingGroup) action.Decision {
 	replace := action.ReplaceControlPlaneNode{
 		Group:  group,
-		Update: beginRoll(in, group).Then(updateGroup(in, group)),
+		Update: prepareGroup(in, t, group),
 		Hold:   in.Blocked,
 	}
 	node := in.Current.Node(c.Ref)
@@ -25,23 +26,75 @@ func rollControlPlane(in Input, c diff.Change, group topology.AutoScalingGroup) 
 	return action.Do(action.AwaitVolumeGrowth{Change: c}, replace)
 }
 
-// rollWorkers pins a group to its new launch template, and replaces its instances. While it may not be pinned, only the drains
-// in progress continue.
+// rollWorkers gives a group its new launch template, and replaces its instances. While it may not get that, only the drains in
+// progress continue.
 func rollWorkers(in Input, t *Tracker, c diff.Change, group topology.AutoScalingGroup) action.Decision {
-	if wait := condition.First(in.Current.AwaitReady(), in.Blocked); wait.Code != "" {
+	if wait := condition.First(in.Current.AwaitReady(), in.Blocked); wait.IsSet() {
 		return action.Wait(wait)
 	}
+
 	roll := action.Do(action.RollWorkers{Group: group})
-	if wait := condition.First(in.PauseCheck, awaitFirstReplacement(in, t, c)); wait.Code != "" {
+	if wait := condition.First(in.PauseCheck, awaitFirstReplacement(in, t, c)); wait.IsSet() {
 		return roll.ThenWait(wait)
 	}
-	return beginRoll(in, group).Then(updateGroup(in, group)).Then(roll).ThenWait(in.Paused)
+	return prepareGroup(in, t, group).Then(roll).ThenWait(in.Paused)
+}
+
+// fixWorkers is like rollWorkers for the instances of [ScopeFix]. Only the group's own halt stops it.
+func fixWorkers(in Input, t *Tracker, group topology.AutoScalingGroup) action.Decision {
+	if in.ReadMarks(group.Ref(), in.Live.Marks).Halt.IsSet() {
+		return action.Wait(in.Blocked) // it has halted in this reconcile
+	}
+
+	d := action.Wait(in.PauseCheck).Then(prepareGroup(in, t, group))
+	d = d.Then(action.Do(action.RollWorkers{Group: group, Only: in.Turn.Instances}))
+	return d.ThenWait(condition.Of(condition.LeftToNext, "why", "the failed workers are gone"))
+}
+
+// switchTemplate gives a group its new launch template ahead of its turn. A control-plane group with an instance gets its other
+// settings later, behind the quorum gate.
+func switchTemplate(in Input, t *Tracker, group topology.AutoScalingGroup) action.Decision {
+	c := in.Plan.Change(group.Ref())
+
+	// Nothing here is a disruption, so only an actual pause stops it, and an unreadable state store does not.
+	if in.PauseCheck.Code == condition.Paused {
+		return action.Wait(in.PauseCheck)
+	}
+	if c.Effect != diff.Roll {
+		return updateGroup(in, group)
+	}
+
+	d := beginRoll(in, t, group)
+	if group.Role == topology.ControlPlane && !IsEmpty(in.Cluster, c.Ref) {
+		return d.Then(writeTemplate(in, group)).ThenWait(awaitReadBack())
+	}
+	return d.Then(updateGroup(in, group)).ThenWait(awaitReadBack())
+}
+
+// prepareGroup returns what must be done before a node of the group is replaced. It waits until a new launch template has read
+// back as written, and Auto Scaling has accepted it.
+func prepareGroup(in Input, t *Tracker, group topology.AutoScalingGroup) action.Decision {
+	c := in.Plan.Change(group.Ref())
+	d := beginRoll(in, t, group).Then(updateGroup(in, group))
+
+	switch {
+	case in.Plan.TemplateChange(c.Ref).Effect != diff.None:
+		return d.ThenWait(awaitReadBack())
+	case !c.ChangesTemplateVersion() && hasOutdated(c) && in.NeedsAcceptance(c.Ref, in.Live):
+		return d.ThenWait(condition.Of(condition.LeftToNext, "why", "Auto Scaling checks the launch template before a node is replaced"))
+	}
+	return d
+}
+
+func hasOutdated(c diff.Change) bool {
+	return slices.ContainsFunc(c.Old, func(old diff.OldInstance) bool { return old.Outdated })
 }
 
 // awaitFirstReplacement returns a condition until at least one instance of the group may be replaced. The group keeps its old
 // template until then, so that an earlier failure is not blamed on the new template and does not roll it back.
 func awaitFirstReplacement(in Input, t *Tracker, c diff.Change) (wait condition.Condition) {
-	if !c.ChangesTemplateVersion() || in.MarksOf(c.Ref).RolledFrom.IsSet() || len(c.Surplus()) > 0 {
+	isNewTemplate := c.ChangesTemplateVersion() || hasOutdated(c)
+	if !isNewTemplate || in.MarksOf(c.Ref).RolledFrom.IsSet() || len(c.Surplus()) > 0 {
 		return wait
 	}
 	for _, m := range c.Old {
@@ -53,32 +106,86 @@ func awaitFirstReplacement(in Input, t *Tracker, c diff.Change) (wait condition.
 }
 
 // beginRoll records the launch template version to roll back to, and whether that is possible, before a group is changed.
-func beginRoll(in Input, group topology.AutoScalingGroup) (d action.Decision) {
+func beginRoll(in Input, t *Tracker, group topology.AutoScalingGroup) (d action.Decision) {
 	c := in.Plan.Change(group.Ref())
-	marks := in.ReadMarks(group.Ref(), in.Live.Marks)
-	from := marks.RolledFrom
+	marks := in.ReadMarks(c.Ref, in.Live.Marks)
+	keepsTemplate := !c.ChangesTemplateVersion()
+
 	switch {
-	case !c.ChangesTemplateVersion() && group.Role != topology.ControlPlane:
+	case keepsTemplate && !hasOutdated(c) && group.Role != topology.ControlPlane:
 		return d
 	case in.IsBlockedByPause(group, marks):
 		return action.Wait(in.Paused)
-	case !in.Live.UsesLaunchTemplate, !c.ChangesTemplateVersion() && from.IsSet():
+	case group.BootFilesPending != "":
+		return action.Wait(condition.Of(condition.ContentUnknown, "why", group.BootFilesPending))
+	case !in.Live.UsesLaunchTemplate, keepsTemplate && marks.RolledFrom.IsSet():
 		return d
 	}
-	current := in.Bindings.VersionNumber(group.LaunchTemplate, in.Live.Pinned)
-	irreversible := isIrreversible(in, group)
-	if irreversible {
+
+	if isIrreversible(in, group) {
 		d = action.Do(action.ConfirmCommit{})
 	}
-	switch {
-	case !from.IsSet(), from.Version == current && (irreversible || from.Irreversible): // an earlier rollout left nothing behind
-		d = d.Then(action.Do(action.ArchiveBootFiles{Group: c.Have, Version: current}))
-		from = topology.Mark{At: in.At, Version: current, Limit: in.Rolling[group.Ref()].ReadyWithin}
-	case !irreversible || from.Irreversible:
-		return d
+	d = d.Then(action.Do(action.ArchiveBootFiles{Group: c.Have, Version: in.LaunchedVersion(c.Ref, in.Live)}))
+
+	if from := markWayBack(in, t, group, marks.RolledFrom); from != marks.RolledFrom {
+		d = d.Then(action.Do(action.Mark{Group: group.Name, Key: topology.TagRolledFrom, Value: from}))
 	}
-	from.Irreversible = irreversible
-	return d.Then(action.Do(action.Mark{Group: group.Name, Key: topology.TagRolledFrom, Value: from}))
+	return d
+}
+
+// markWayBack returns [topology.Marks.RolledFrom] for a group that is about to change. from is the mark that it has.
+func markWayBack(in Input, t *Tracker, group topology.AutoScalingGroup, from topology.Mark) topology.Mark {
+	ref := group.Ref()
+	current := in.OriginalVersion(ref, in.LaunchedVersion(ref, in.Live), from.Version)
+	good := in.OriginalVersion(ref, cmp.Or(findValidatedVersion(in, t, group, from), from.Version, current), from.Version, current)
+	irreversible := isIrreversible(in, group)
+
+	// An earlier attempt that was rolled back has left nothing behind that cannot be undone.
+	startsAfresh := current == from.Version && (irreversible || from.Irreversible)
+	if !from.IsSet() || good != from.Version || startsAfresh {
+		from = topology.Mark{At: in.At, Version: good, Limit: in.Rolling[ref].ReadyWithin}
+	}
+
+	from.Irreversible = from.Irreversible || irreversible
+	return from
+}
+
+// findValidatedVersion returns the newest launch template version of which the group has a healthy node, or "". The desired
+// content counts as newest, because a revert must not roll back to what it reverts.
+func findValidatedVersion(in Input, t *Tracker, group topology.AutoScalingGroup, from topology.Mark) (version string) {
+	ref := group.Ref()
+	if isRevert(in.Cluster, ref) {
+		return from.Version
+	}
+
+	for _, m := range in.InstancesOf(ref) {
+		isKnown := m.Template != "" && m.Template == in.ContentOf(ref, m.TemplateVersion)
+		if !isKnown || !isWorking(in, t, m) {
+			continue
+		}
+
+		if m.Template == group.Template {
+			return m.TemplateVersion
+		}
+		if topology.IsNewerTemplateVersion(m.TemplateVersion, cmp.Or(version, from.Version, "0")) {
+			version = m.TemplateVersion
+		}
+	}
+	return version
+}
+
+func isWorking(in Input, t *Tracker, m topology.Instance) bool {
+	nodes := in.Kubernetes.Nodes
+
+	switch {
+	case m.IsGone(), !t.isHealthy(m.ID):
+		return false
+	case m.Role == topology.ControlPlane:
+		return in.Health != nil && len(in.Health.Node(m.Group).Problems) == 0
+	case nodes.HasAccess && m.Role != topology.Bastion:
+		return nodes.ByInstance[m.ID].Ready
+	}
+	return m.InService()
 }
 
 // isIrreversible reports whether the rollout of a group cannot be undone once it has launched an instance.
@@ -92,10 +199,10 @@ func isIrreversible(in Input, group topology.AutoScalingGroup) bool {
 		return true
 	}
 	launchedFor := in.Current.AWS.Instances[in.Current.Node(group.Ref()).Instance].EtcdVersions
-	return launchedFor != "" && launchedFor != disruption.EtcdVersions(in.Want)
+	return launchedFor != "" && launchedFor != topology.EtcdVersions(in.Want)
 }
 
-// updateGroup writes the planned settings of a group, and then pins it. A lower maxSize or a shorter maxInstanceLifetime would
+// updateGroup writes the launch template and the settings of a group. A lower maxSize or a shorter maxInstanceLifetime would
 // make AWS terminate instances without a drain, so these two settings are postponed until the affected instances are gone.
 func updateGroup(in Input, group topology.AutoScalingGroup) (d action.Decision) {
 	if in.Paused.Code != "" {
@@ -107,11 +214,25 @@ func updateGroup(in Input, group topology.AutoScalingGroup) (d action.Decision) 
 		terminatesOld := f.Path == "maxInstanceLifetime" && len(c.Old) > 0
 		return terminatesSurplus || terminatesOld
 	})
-	if in.ChooseTemplate(c.Ref, input.InTurn) == input.PinnedTemplate {
-		return updateSettings(c).Then(action.Do(action.CorrectBootFiles{Change: c}))
+
+	switch {
+	case !c.ChangesTemplateVersion():
+		return action.Do(action.CorrectBootFiles{Change: c}).Then(updateSettings(c))
+	case in.Plan.TemplateChange(c.Ref).Effect != diff.None:
+		// As in kops. Auto Scaling checks some settings against the template, and the old one may be what is broken.
+		return writeTemplate(in, group).Then(updateSettings(c))
 	}
+
 	others, launching := splitLaunchSettings(c)
-	return updateSettings(others).Then(action.Do(action.Pin{Group: group})).Then(updateSettings(launching))
+	return updateSettings(others).Then(writeTemplate(in, group)).Then(updateSettings(launching))
+}
+
+// writeTemplate makes a group launch its desired template, with its boot files.
+func writeTemplate(in Input, group topology.AutoScalingGroup) action.Decision {
+	if template := in.Plan.TemplateChange(group.Ref()); template.Effect != diff.None {
+		return action.Do(action.WriteTemplate{Group: group, Template: template})
+	}
+	return action.Do(action.FollowLatest{Group: group})
 }
 
 func updateSettings(c diff.Change) action.Decision {
@@ -135,17 +256,16 @@ func splitLaunchSettings(c diff.Change) (others, launching diff.Change) {
 	return others, launching
 }
 
-// ReleasePins lets groups follow $Latest again once the plan is applied, because changes made with kops do not reach a pinned
-// group. A group that may still roll back stays pinned, unless this reconcile has finished the rollout.
-func ReleasePins(in input.Cluster, finished bool) (d action.Decision) {
+// ReleasePins lets the groups that Terraform or a user has pinned follow $Latest once the plan is applied, because changes made
+// with kops do not reach a pinned group.
+func ReleasePins(in input.Cluster) (d action.Decision) {
 	isApplied := in.Mode.AppliesPlan() && in.Plan.Empty() && in.Plan.UpgradeStep.IsLast()
-	if !isApplied || in.Halt().Code != "" {
+	if !isApplied {
 		return d
 	}
+
 	for _, group := range in.Plan.NeedlessPins {
-		if finished || !in.MarksOf(group).RolledFrom.IsSet() {
-			d.Actions = append(d.Actions, action.Unpin{Group: group.Name})
-		}
+		d.Actions = append(d.Actions, action.Unpin{Group: group.Name})
 	}
 	return d
 }

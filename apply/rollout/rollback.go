@@ -10,17 +10,21 @@ import (
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/topology"
 )
 
-// rollBackControlPlane first pins a halted group to the last launch template version that worked, and then terminates the failed
+// rollBackControlPlane first gives a halted group the last launch template version that worked, and then terminates the failed
 // instance. An instance that became ready late is kept: it votes, and terminating it would gain nothing.
 func rollBackControlPlane(n input.ControlPlaneGroup) action.Advice {
 	good := n.Marks.Halt.LastGoodVersion
 	instance := n.OnlyInstance()
 	hasFailed := n.FailedValidation() || len(n.Problems) > 0 && health.HasTwoFailedChecks(n.HealthChecks)
+
+	if advice := restoreTemplate(n.Group, n.Zone); !advice.IsEmpty() {
+		return advice
+	}
+
 	switch {
-	case good != "" && n.Pinned != good:
-		return rollBackGroup(n.Group, n.Zone)
 	case good != "" && n.Limits.NoRollback.IsSet():
 		return action.Advice{Verb: action.VerbWait, Reason: n.Limits.NoRollback}
 	case good != "" && len(n.Instances) == 1 && instance.Version != good && hasFailed:
@@ -39,12 +43,12 @@ func reportHalt(n input.ControlPlaneGroup) action.Advice {
 	isStarting := instance.ID == "" || n.IsBooting()
 	switch {
 	case good == "":
-		return waitWhileHalted(n.Group, n.Zone, withOtherVersions(n, "it stays on that version, because there is none to roll back to"))
-	case len(n.Problems) > 0 && (instance.Version == good || isStarting):
+		return waitWhileHalted(n.Group, n.Zone, withOtherVersions(n, "it stays on that version, because "+explainNoWayBack(n.Marks.Halt)))
+	case len(n.Problems) > 0 && instance.Version == good && !isStarting:
+		return waitWhileHalted(n.Group, n.Zone, fmt.Sprintf("its node of version %s is not healthy either: %s", good, n.Problems[0]))
+	case len(n.Problems) > 0 && isStarting:
 		a := waitWhileHalted(n.Group, n.Zone, fmt.Sprintf("it rolls back to version %s: %s", good, n.Problems[0]))
-		if isStarting {
-			a.Reason.Who = condition.AWS
-		}
+		a.Reason.Who = condition.AWS
 		return a
 	case len(n.Problems) > 0:
 		return waitWhileHalted(n.Group, n.Zone, fmt.Sprintf("it stays on that version until a second health check fails: %s", n.Problems[0]))
@@ -66,10 +70,10 @@ func withOtherVersions(n input.ControlPlaneGroup, state string) string {
 func rollBackWorkers(w input.WorkerGroup) action.Advice {
 	h := w.Marks.Halt
 	if h.LastGoodVersion == "" {
-		return waitWhileHalted(w.Group, w.Ref.String(), "some of its instances stay on that version, because there is none to roll back to")
+		return waitWhileHalted(w.Group, w.Ref.String(), "some of its instances stay on that version, because "+explainNoWayBack(h))
 	}
-	if w.Pinned != h.LastGoodVersion {
-		return rollBackGroup(w.Group, w.Ref.String())
+	if advice := restoreTemplate(w.Group, w.Ref.String()); !advice.IsEmpty() {
+		return advice
 	}
 	if w.Limits.NoRollback.IsSet() {
 		return action.Advice{Verb: action.VerbWait, Reason: w.Limits.NoRollback}
@@ -86,7 +90,38 @@ func rollBackWorkers(w input.WorkerGroup) action.Advice {
 	return waitWhileHalted(w.Group, w.Ref.String(), "the group runs version "+h.LastGoodVersion+" again")
 }
 
-// rollBackGroup returns the advice to pin the group to the last launch template version that worked.
+// restoreTemplate returns the advice for a halted group until it launches the content that it rolls back to.
+func restoreTemplate(g input.Group, where string) action.Advice {
+	good := g.Marks.Halt.LastGoodVersion
+
+	switch {
+	case good == "":
+		return action.Advice{}
+	case g.Version == good && g.Refusal != "":
+		reason := condition.Of(condition.TemplateRefused, "group", g.Ref, "version", good, "why", g.Refusal)
+		return action.Advice{Verb: action.VerbAbandonRollback, Reason: reason}
+	case g.Version == good:
+		return action.Advice{}
+	case !g.LaunchesFailedTemplate():
+		// That may be an operator's fix, made with kops.
+		return waitWhileHalted(g, where, "it is not rolled back, because it has got version "+g.Version+" since")
+	case g.Marks.Halt.Count >= maxRollbacks:
+		return waitWhileHalted(g, where, "it is not rolled back again, because the failed template keeps returning")
+	}
+	return rollBackGroup(g, where)
+}
+
+// maxRollbacks limits the versions that one halt writes. Each kops update cluster writes the failed template again.
+const maxRollbacks = 3
+
+func explainNoWayBack(halt topology.Mark) string {
+	if halt.Refused == "" || halt.Refused == halt.Version {
+		return "there is none to roll back to"
+	}
+	return "the earlier version " + halt.Refused + " can no longer be launched"
+}
+
+// rollBackGroup returns the advice to write a copy of the last launch template version that worked.
 func rollBackGroup(g input.Group, where string) action.Advice {
 	reason := condition.Of(condition.GroupStepsBack, "story", describeHalt(g, where), "group", g.Ref, "version", g.Marks.Halt.LastGoodVersion)
 	return action.Advice{Verb: action.VerbRollBackGroup, Reason: reason.WithSince(g.Marks.Halt.At)}
@@ -107,6 +142,10 @@ func waitWhileHalted(g input.Group, where, state string) action.Advice {
 func describeHalt(g input.Group, where string) any {
 	h := g.Marks.Halt
 	summary := fmt.Sprintf("halted: %s did not recover within %s with template version %s%s", where, printable.Duration(g.ReadyLimit()), h.Version, formatImageID(h.Image))
+	if h.Refused == h.Version && h.Refused != "" {
+		summary = fmt.Sprintf("halted: AWS refuses template version %s for %s", h.Version, where)
+	}
+
 	if cause := g.Health.HaltCause; cause.Whole != "" {
 		return condition.Long{Whole: summary + ": " + cause.Whole, Short: "halted: " + cause.Short}
 	}

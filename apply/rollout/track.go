@@ -78,8 +78,10 @@ type trackerInput struct {
 type trackedGroup struct {
 	Ref  topology.Ref
 	Role topology.Role
-	// Template is the digest of the launch template that the group is pinned to.
-	Template     string
+	// Template is the digest of the launch template that the group launches, and WantedTemplate that of the manifests.
+	Template, WantedTemplate string
+	// IsReverted is set if that is the one which its unfinished rollout began from.
+	IsReverted   bool
 	Min, Desired int
 	// Limit is quorate.dev/ready-within: how long a new node or an evicted pod may take to become ready.
 	Limit time.Duration
@@ -201,7 +203,7 @@ func touchesAllNodes(c diff.Change) bool {
 func newTrackedGroup(in input.Cluster, want topology.AutoScalingGroup) trackedGroup {
 	ref := want.Ref()
 	have, _ := in.Have().Get(ref)
-	pinned, _ := have.(topology.AutoScalingGroup)
+	current, _ := have.(topology.AutoScalingGroup)
 	change := in.Plan.Change(ref)
 	marks := in.MarksOf(ref)
 	settings := in.Rolling[ref]
@@ -211,13 +213,15 @@ func newTrackedGroup(in input.Cluster, want topology.AutoScalingGroup) trackedGr
 	return trackedGroup{
 		Ref:               ref,
 		Role:              want.Role,
-		Template:          pinned.Template,
+		Template:          current.Template,
+		WantedTemplate:    want.Template,
+		IsReverted:        isRevert(in, ref),
 		Min:               in.MinSize(want),
 		Desired:           in.Facts.Desired[ref],
 		Limit:             settings.RecoveryLimit(),
 		Backstop:          in.Limits.Groups[ref],
 		Parallel:          settings.ParallelGroups,
-		Balancers:         slices.Concat(pinned.TargetGroups, pinned.ClassicLoadBalancers),
+		Balancers:         slices.Concat(current.TargetGroups, current.ClassicLoadBalancers),
 		Changes:           change.Effect != diff.None,
 		ReplacesInstances: drainsNodes && slices.ContainsFunc(change.Old, isReplaced),
 		RolloutStarted:    marks.RolledFrom.IsSet(),

@@ -107,15 +107,15 @@ func (t *Tracker) syncRollout() {
 	if !r.Active || !in.AppliesPlan {
 		return
 	}
-	halted := slices.ContainsFunc(in.Groups, func(g trackedGroup) bool { return g.Halted })
-	if (r.Digest != in.Digest || in.Retries) && !halted {
+
+	if r.Digest != in.Digest || in.Retries {
 		r.Digest = in.Digest
 		t.restartTimers(func(id string) bool { return !t.isUnvalidated(id) })
 		for _, w := range r.Watches {
 			w.Inherited = true
 		}
 		clear(r.Canaries)
-		clear(r.Causes)
+		maps.DeleteFunc(r.Causes, func(group topology.Ref, _ Cause) bool { return !t.findGroup(group).Halted })
 	}
 	r.Bake = in.Bake
 	if t.isIgnored(bakeSubject) {

@@ -37,14 +37,14 @@ func BeforeEtcdChange(in input.Cluster, existing health.ControlPlane) action.Dec
 	if addsEtcdMembers(in.Plan) {
 		d = d.ThenWait(awaitGrowth(existing)).Then(action.Do(action.CheckPause{}))
 	}
-	movesPin := func(c diff.Change) bool { return disruption.IsIrreversible(c) && c.ChangesTemplateVersion() }
-	if changesEtcdVersion(in.Plan) || slices.ContainsFunc(in.Plan.Changes, movesPin) {
+	upgradesGroup := func(c diff.Change) bool { return disruption.IsIrreversible(c) && c.ChangesTemplateVersion() }
+	if changesEtcdVersion(in.Plan) || slices.ContainsFunc(in.Plan.Changes, upgradesGroup) {
 		d = d.Then(action.Do(action.ConfirmCommit{}))
 	}
 	// Later plans no longer show a new etcd version. The tag marks the replacement of each instance as irreversible.
 	for _, h := range existing.Hosts {
 		if changesEtcdVersion(in.Plan) && h.Instance.ID != "" && h.Instance.EtcdVersions == "" {
-			d = d.Then(action.Do(action.TagInstance{Instance: h.Instance.ID, Key: topology.TagEtcdVersions, Value: disruption.EtcdVersions(in.Have())}))
+			d = d.Then(action.Do(action.TagInstance{Instance: h.Instance.ID, Key: topology.TagEtcdVersions, Value: topology.EtcdVersions(in.Have())}))
 		}
 	}
 	return d

@@ -121,23 +121,23 @@ func isHarmlessUpdate(input any, group asgtypes.AutoScalingGroup) bool {
 	if aws.ToString(rest.HealthCheckType) == "EC2" { // this check cannot be turned off, so the call only removes others
 		rest.HealthCheckType = nil
 	}
-	if pinsFloatingVersion(rest, group) {
+	if keepsTemplate(rest, group) {
 		rest.LaunchTemplate = nil
 		rest.MixedInstancesPolicy = nil
 	}
 	return reflect.ValueOf(rest).IsZero()
 }
 
-// pinsFloatingVersion reports whether the update only replaces $Latest or $Default by a version of the same template.
-func pinsFloatingVersion(in autoscaling.UpdateAutoScalingGroupInput, group asgtypes.AutoScalingGroup) bool {
+// keepsTemplate reports whether the update names the launch template, version and instance types that the group has already.
+func keepsTemplate(in autoscaling.UpdateAutoScalingGroupInput, group asgtypes.AutoScalingGroup) bool {
 	updated := asgtypes.AutoScalingGroup{LaunchTemplate: in.LaunchTemplate, MixedInstancesPolicy: in.MixedInstancesPolicy}
 	from := LaunchTemplateOf(group)
 	to := LaunchTemplateOf(updated)
 	if from == nil || to == nil || aws.ToString(from.LaunchTemplateId) != aws.ToString(to.LaunchTemplateId) {
 		return false
 	}
-	isFloating := slices.Contains([]string{"$Latest", "$Default", ""}, aws.ToString(from.Version))
-	return isFloating && reflect.DeepEqual(instanceMix(group), instanceMix(updated))
+
+	return aws.ToString(from.Version) == aws.ToString(to.Version) && reflect.DeepEqual(instanceMix(group), instanceMix(updated))
 }
 
 // instanceMix returns a group's mixed instances policy without its launch template, or nil if the group has no such policy.

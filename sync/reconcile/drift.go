@@ -52,8 +52,17 @@ func (p Planner) applyDriftPolicy(ctx context.Context, c desired.Cluster, planne
 	c.SecretsDigest = planned.Cluster.SecretsDigest
 	c.Topology = planned.Cluster.Topology
 	in := drift.Input{
-		Cluster: c, Have: planned.State.Topology, IDs: planned.State.Bindings, Plan: planned.Plan, Replan: planned.replan, ImageName: planned.imageName,
-		Requested: planned.requestedResources(), NeverApplied: !planned.wasApplied(), Confirmations: planned.confirmations, Now: planned.At,
+		Cluster:       c,
+		Have:          planned.State.Topology,
+		IDs:           planned.State.Bindings,
+		Plan:          planned.Plan,
+		Replan:        planned.replan,
+		ImageName:     planned.imageName,
+		Requested:     planned.requestedResources(),
+		RolledBack:    planned.Input(c).ListRolledBack(),
+		NeverApplied:  !planned.wasApplied(),
+		Confirmations: planned.confirmations,
+		Now:           planned.At,
 	}
 	if p.planOnly { // a plan-only service has a separate history, so the service that applies would reject its confirmation IDs
 		in.NeverApplied = true

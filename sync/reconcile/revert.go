@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/actual"
-	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -31,7 +30,7 @@ func (p Planner) isUnlaunchedUpgrade(ctx context.Context, want topology.Topology
 			prepared = append(prepared, have)
 		}
 	}
-	if len(prepared) == 0 || disruption.EtcdVersions(want) != disruption.EtcdVersions(state.Topology) {
+	if len(prepared) == 0 || topology.EtcdVersions(want) != topology.EtcdVersions(state.Topology) {
 		return false, nil
 	}
 	for _, group := range prepared {

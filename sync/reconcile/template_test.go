@@ -21,8 +21,8 @@ import (
 func (n *scenario) wantAtRest() {
 	n.Helper()
 	for _, name := range allGroups {
-		if g := actual.GroupOf(n.group(name)); g.Pinned != topology.LatestVersion || len(g.Marks) > 0 {
-			n.Errorf("%s launches version %s and has the tags %v, want $Latest and none", name, g.Pinned, g.Marks)
+		if g := actual.GroupOf(n.group(name)); g.Version != topology.LatestVersion || len(g.Marks) > 0 {
+			n.Errorf("%s launches version %s and has the tags %v, want $Latest and none", name, g.Version, g.Marks)
 		}
 	}
 }

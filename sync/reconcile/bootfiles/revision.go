@@ -58,10 +58,16 @@ func withEtcdSetupHashes(want topology.Topology, state actual.State) (topology.T
 		usesTemplate := func(m topology.Instance) bool { return m.Template == group.Template }
 		inUse := current.Template == group.Template || slices.ContainsFunc(topology.ActiveInstances(group.Ref(), state.Instances), usesTemplate)
 		unchanged := inUse && hasEtcdSetup(state.Topology, current, setup)
-		// A new etcd version is written to the store before the group rolls. After that, only the newest template version
-		// shows that a roll is pending.
+
+		// A new etcd version is written to the store before the group's turn. Only a tag on the instance then shows that it has
+		// yet to roll.
+		hasOtherEtcd := func(m topology.Instance) bool {
+			return m.EtcdVersions != "" && m.EtcdVersions != topology.EtcdVersions(want)
+		}
+		awaitsEtcd := slices.ContainsFunc(topology.ActiveInstances(group.Ref(), state.Instances), hasOtherEtcd)
+
 		newest, _ := topology.Find[topology.LaunchTemplate](state.Topology, group.LaunchTemplate)
-		if !unchanged || newest.Digest() == template.Digest() {
+		if !unchanged || awaitsEtcd || newest.Digest() == template.Digest() {
 			group.Template = template.Digest()
 			versions = append(versions, template, group)
 		}

@@ -26,6 +26,8 @@ type Input struct {
 	ImageName func(template topology.Ref, ami string) string
 	// Requested are resources whose changes are not drift, because an operation needs them, such as the volumes of a restore.
 	Requested []topology.Ref
+	// RolledBack are the groups that a rollback has given an earlier launch template.
+	RolledBack []topology.AutoScalingGroup
 	// NeverApplied is set for a cluster that is new, or that Quorate is taking over from kops. It has no drift.
 	NeverApplied bool
 	// Confirmations collects the requests that a user can confirm, with quorate.dev/confirm, to have drift corrected. If it is
@@ -74,6 +76,11 @@ func newClassifier(in Input, history History) *classifier {
 	}
 	for _, ref := range in.Requested {
 		c.requested.add(ref, c.listNeededParts(ref)...)
+	}
+
+	for _, group := range in.RolledBack {
+		c.requested.add(group.Ref(), diff.TemplatePart)
+		c.requested.add(group.LaunchTemplate, wholeResource)
 	}
 
 	// The instances that a group has kept were outdated by a commit, so replacing them later corrects no drift.
@@ -369,7 +376,7 @@ func listDifferences(c diff.Change) []Finding {
 	hasOutdated := slices.ContainsFunc(c.Old, func(m diff.OldInstance) bool { return m.Outdated })
 	var found []Finding
 	for _, f := range c.Fields {
-		if f.Path != "follows" && (f.Path != diff.InstancesField || hasOutdated) {
+		if f.Path != diff.InstancesField || hasOutdated {
 			found = append(found, Finding{Ref: c.Ref, part: c.PartOf(f), Path: f.Path, Have: f.Have, Want: f.Want})
 		}
 	}

@@ -1,20 +1,22 @@
 package diff
 
 import (
-	"slices"
-
 	"github.com/quorate/quorate/topology"
 )
 
-// pinChange returns the field change that pins a group whose template has changed before its instances were replaced, as after
-// kops update cluster. A group whose template changes with this plan is pinned anyway.
-func (c Change) pinChange() []FieldChange {
+// TemplateChange returns the change of a launch template that takes effect in the group at once, because the group follows the
+// template's newest version. It must wait for the group's turn. For any other group or resource it returns the zero Change.
+func (p Plan) TemplateChange(group topology.Ref) Change {
+	c := p.Change(group)
 	have, _ := c.Have.(topology.AutoScalingGroup)
-	hasOutdated := slices.ContainsFunc(c.Old, func(m OldInstance) bool { return m.Outdated })
-	if have.Follows == "" || !hasOutdated || c.ChangesTemplateVersion() {
-		return nil
+	if have.Follows == "" || !c.Has("template") || c.Has("launchTemplate") {
+		return Change{}
 	}
-	return []FieldChange{{Path: "follows", Have: have.Follows, Want: "one version, until the rollout ends", Effect: Roll}}
+
+	if template := p.Change(have.LaunchTemplate); template.Effect == InPlace && c.Effect == Roll {
+		return template
+	}
+	return Change{}
 }
 
 // listNeedlessPins returns [Plan.NeedlessPins].

@@ -1,0 +1,106 @@
+package order
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/quorate/quorate/apply/disruption"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/topology"
+)
+
+// withoutGroupTemplates leaves out the launch templates that the step of their group writes.
+func withoutGroupTemplates(plan diff.Plan) diff.Plan {
+	isGroupTemplate := map[topology.Ref]bool{}
+	for _, c := range plan.Changes {
+		if c.Effect == diff.Roll {
+			isGroupTemplate[plan.TemplateChange(c.Ref).Ref] = true
+		}
+	}
+
+	plan.Changes = slices.DeleteFunc(slices.Clone(plan.Changes), func(c diff.Change) bool { return isGroupTemplate[c.Ref] })
+	return plan
+}
+
+// withGroupTemplates lists each of those templates just before its group.
+func withGroupTemplates(steps []Step, plan diff.Plan) (all []Step) {
+	for _, step := range steps {
+		if template := plan.TemplateChange(step.Change.Ref); template.Effect != diff.None {
+			all = append(all, Step{
+				Change:      template,
+				After:       step.After,
+				OrderReason: "its group launches the new version at once, so it is written when that group's turn comes",
+				WrittenWith: step.Change.Ref,
+			})
+		}
+		all = append(all, step)
+	}
+	return all
+}
+
+// withPrerequisites sets [Step.MayGoAhead] and [Step.Prerequisites]. It modifies steps in place.
+func withPrerequisites(steps []Step, plan diff.Plan) []Step {
+	if plan.Stops() {
+		return steps
+	}
+
+	for i, step := range steps {
+		c := step.Change
+		isUpdate := c.Ref.Kind == topology.KindAutoScalingGroup && (c.Effect == diff.InPlace || c.Effect == diff.Roll)
+		addsWorkers := c.Effect == diff.Create && roleOf(c) == topology.Worker
+
+		// A group that was scaled to zero to replace its etcd members must not start early: its new instance would attach
+		// the old volumes.
+		if (isUpdate || addsWorkers) && !plan.ReplacesMembersOf(c.Ref) {
+			steps[i].MayGoAhead = true
+			steps[i].Prerequisites = listPrerequisites(c, plan, steps[:i])
+		}
+	}
+	return steps
+}
+
+// listPrerequisites returns the earlier steps without which a new instance of the group might not work.
+func listPrerequisites(group diff.Change, plan diff.Plan, earlier []Step) (refs []topology.Ref) {
+	named := topology.Dependencies(group.Want)
+	if template := plan.TemplateChange(group.Ref); template.Want != nil {
+		named = append(named, topology.Dependencies(template.Want)...)
+	}
+
+	hasNewSubnet := slices.ContainsFunc(named, func(ref topology.Ref) bool {
+		return ref.Kind == topology.KindSubnet && plan.Change(ref).Effect == diff.Create
+	})
+
+	for _, step := range earlier {
+		c := step.Change
+		if !step.Prepares && !disruption.ChangesEtcdVersion(c) {
+			continue
+		}
+
+		// The routes of a subnet refer to it, and not the other way around.
+		if hasNewSubnet || slices.Contains(named, c.Ref) || isNeededAtBoot(c, group) {
+			refs = append(refs, c.Ref)
+		}
+	}
+	return topology.SortRefs(refs)
+}
+
+// isNeededAtBoot reports whether new instances of the group rely on a change, although none of the group's fields refers to it.
+func isNeededAtBoot(c, group diff.Change) bool {
+	want, _ := group.Want.(topology.AutoScalingGroup)
+	have, _ := group.Have.(topology.AutoScalingGroup)
+	hasNewSoftware := group.Have == nil || !slices.Equal(want.BootFiles, have.BootFiles)
+
+	switch resource := cmp.Or(c.Want, c.Have).(type) {
+	case topology.Volume:
+		return want.Role == topology.ControlPlane
+	case topology.StoreFile, topology.StoreSecret:
+		return hasNewSoftware || want.Role == topology.ControlPlane
+	case topology.IAMRole, topology.InstanceProfile, topology.LoadBalancer, topology.Listener:
+		return hasNewSoftware
+	case topology.SecurityGroupRule:
+		return hasNewSoftware && !resource.Peer.IsZero() // a rule for a CIDR admits clients
+	case topology.LifecycleHook:
+		return resource.Group == group.Ref
+	}
+	return false
+}

@@ -1,0 +1,223 @@
+package resource
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+
+	"github.com/aws/aws-sdk-go-v2/service/ec2"
+	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
+	asgtypes "github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
+
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/topology"
+)
+
+// Describe describes the group as AWS has it now. It returns a wait error if AWS does not show the group.
+func (g Groups) Describe(ctx context.Context, group topology.AutoScalingGroup) (asgtypes.AutoScalingGroup, error) {
+	found, err := g.Find(ctx, group.Name)
+	if err != nil {
+		return asgtypes.AutoScalingGroup{}, err
+	}
+	if len(found) == 0 {
+		return asgtypes.AutoScalingGroup{}, condition.Wait(NotVisibleYet("the group"))
+	}
+	return found[0], nil
+}
+
+// WriteTemplate writes a new version of the launch template that a group follows, and the boot files of that version. An
+// instance that is launched in between waits for the files.
+func (c *Client) WriteTemplate(ctx context.Context, group topology.AutoScalingGroup, template diff.Change) error {
+	if err := checkBootFilesKnown(group); err != nil {
+		return err
+	}
+
+	return c.writeVersion(ctx, group, func() error { return c.Update(ctx, template) })
+}
+
+// writeVersion calls create, which adds a version to the group's launch template, and then writes the group's boot files.
+func (c *Client) writeVersion(ctx context.Context, group topology.AutoScalingGroup, create func() error) error {
+	latest := latestVersionRef(group.LaunchTemplate)
+	previous := c.IDs()[latest]
+	number, err := strconv.Atoi(previous)
+	if err != nil {
+		return condition.Wait(NotVisibleYet("the template"))
+	}
+
+	// The archive comes first. After a crash, the next reconcile takes the files from there, even in a pause.
+	expected := strconv.Itoa(number + 1)
+	if err := c.BootFiles.Archive(ctx, group, expected); err != nil {
+		return fmt.Errorf("archive the boot files: %w", err)
+	}
+
+	// The group launches the version once it exists, even if a later call fails.
+	createErr := create()
+	switch c.IDs()[latest] {
+	case previous:
+		return createErr
+	case expected:
+		return cmp.Or(c.BootFiles.writeFiles(ctx, c.IDs(), group.BootFiles), createErr)
+	}
+	return cmp.Or(c.BootFiles.writeForLatest(ctx, group), createErr)
+}
+
+// ErrNoWayBack means that a launch template version or its boot files no longer exist.
+var ErrNoWayBack = errors.New("the launch template version or its boot files no longer exist")
+
+// CopyTemplate writes an earlier version of a group's launch template as a new one, together with its boot files. bootHash is
+// the hash of the nodeup configuration that the earlier version expects.
+func (c *Client) CopyTemplate(ctx context.Context, group topology.AutoScalingGroup, version, bootHash string) error {
+	source, err := c.describeVersion(ctx, group.LaunchTemplate, version)
+	if err != nil {
+		return err
+	}
+
+	archived, err := c.BootFiles.Read(ctx, group.Name, version)
+	if err != nil {
+		return fmt.Errorf("read the boot files of version %s: %w", version, err)
+	}
+	if len(archived) == 0 && bootHash != group.BootHash {
+		return ErrNoWayBack // kops has overwritten them
+	}
+	group.BootFiles = archived
+	group.BootHash = bootHash
+	if !group.HasMatchingBootConfig() {
+		return ErrNoWayBack
+	}
+
+	// No hash covers the files of etcd, so after a crash nothing would show that they are still to be written.
+	unhashed, _ := splitConfigFiles(archived)
+	if err := c.BootFiles.writeFiles(ctx, c.IDs(), unhashed); err != nil {
+		return err
+	}
+
+	if err := c.writeVersion(ctx, group, func() error { return c.copyVersion(ctx, group.LaunchTemplate, source) }); err != nil {
+		return err
+	}
+	if group.Follows == topology.LatestVersion {
+		return nil
+	}
+	return c.Groups.Unpin(ctx, group.Name)
+}
+
+func (c *Client) describeVersion(ctx context.Context, template topology.Ref, version string) (ec2types.LaunchTemplateVersion, error) {
+	id, err := RequireID(c.IDs(), template)
+	if err != nil {
+		return ec2types.LaunchTemplateVersion{}, err
+	}
+
+	out, err := c.clients.EC2.DescribeLaunchTemplateVersions(ctx, &ec2.DescribeLaunchTemplateVersionsInput{
+		LaunchTemplateId: &id,
+		Versions:         []string{version},
+	})
+	switch {
+	case awsapi.Code(err) == "InvalidLaunchTemplateId.VersionNotFound":
+		return ec2types.LaunchTemplateVersion{}, ErrNoWayBack
+	case err != nil:
+		return ec2types.LaunchTemplateVersion{}, fmt.Errorf("describe version %s: %w", version, err)
+	case len(out.LaunchTemplateVersions) == 0, out.LaunchTemplateVersions[0].LaunchTemplateData == nil:
+		return ec2types.LaunchTemplateVersion{}, condition.Wait(NotVisibleYet("version " + version + " of the template"))
+	}
+	return out.LaunchTemplateVersions[0], nil
+}
+
+func (c *Client) copyVersion(ctx context.Context, template topology.Ref, source ec2types.LaunchTemplateVersion) error {
+	version, err := launchTemplates{c.env}.addVersion(ctx, template, c.IDs(), &ec2.CreateLaunchTemplateVersionInput{
+		LaunchTemplateId:   source.LaunchTemplateId,
+		SourceVersion:      new(formatVersion(source.VersionNumber)),
+		VersionDescription: source.VersionDescription,
+		// EC2 requires at least one field, and takes all others from the source.
+		LaunchTemplateData: &ec2types.RequestLaunchTemplateData{ImageId: source.LaunchTemplateData.ImageId},
+	})
+	if version == "" {
+		return err
+	}
+	return c.recordIDs(topology.Bindings{latestVersionRef(template): version}, err)
+}
+
+// FollowLatest switches a group that names a version number, or another launch template, to $Latest of its desired one. It then
+// writes the boot files, so that the group keeps its old ones if AWS refuses.
+func (c *Client) FollowLatest(ctx context.Context, group topology.AutoScalingGroup) error {
+	if err := checkBootFilesKnown(group); err != nil {
+		return err
+	}
+
+	ids := c.IDs()
+	id, err := RequireID(ids, group.LaunchTemplate)
+	if err != nil {
+		return err
+	}
+	if err := c.BootFiles.Archive(ctx, group, ids[latestVersionRef(group.LaunchTemplate)]); err != nil {
+		return fmt.Errorf("archive the boot files: %w", err)
+	}
+
+	in := &autoscaling.UpdateAutoScalingGroupInput{AutoScalingGroupName: &group.Name}
+	latest := &asgtypes.LaunchTemplateSpecification{LaunchTemplateId: &id, Version: aws.String(topology.LatestVersion)}
+	in.LaunchTemplate, in.MixedInstancesPolicy = templateOrMixedPolicy(group, latest)
+	if _, err := c.clients.AutoScaling.UpdateAutoScalingGroup(ctx, in); err != nil {
+		if IsPropagating(err) {
+			return condition.Wait(NotVisibleYet("the new version of the template"))
+		}
+		return WaitIfBusy(err, GroupBusy)
+	}
+
+	return c.BootFiles.writeFiles(ctx, ids, group.BootFiles)
+}
+
+// VerifyTemplate sets a group to the launch template that it has already. That changes nothing, but makes Auto Scaling try a
+// launch in a dry run. EC2 itself accepts any content for a version. [IsTemplateRefused] recognizes the refusal.
+func (g Groups) VerifyTemplate(ctx context.Context, group string) error {
+	live, err := g.Describe(ctx, topology.AutoScalingGroup{Name: group})
+	if err != nil {
+		return err
+	}
+
+	_, err = g.api.UpdateAutoScalingGroup(ctx, setVersionInput(live, actual.GroupOf(live).Version))
+	if IsTemplateRefused(err) {
+		return err
+	}
+	return WaitIfBusy(err, GroupBusy)
+}
+
+// Unpin lets a group that names a version number follow $Latest. If AWS refuses that version, the group stays as it is.
+func (g Groups) Unpin(ctx context.Context, group string) error {
+	live, err := g.Describe(ctx, topology.AutoScalingGroup{Name: group})
+	if err != nil {
+		return err
+	}
+
+	_, err = g.api.UpdateAutoScalingGroup(ctx, setVersionInput(live, topology.LatestVersion))
+	if IsTemplateRefused(err) {
+		return nil
+	}
+	return WaitIfBusy(err, GroupBusy)
+}
+
+// setVersionInput returns the request that sets a group to the given version of its current launch template. It preserves the
+// group's mixed instances policy.
+func setVersionInput(group asgtypes.AutoScalingGroup, version string) *autoscaling.UpdateAutoScalingGroupInput {
+	spec := awsapi.LaunchTemplateOf(group)
+	policy := group.MixedInstancesPolicy
+	in := &autoscaling.UpdateAutoScalingGroupInput{AutoScalingGroupName: group.AutoScalingGroupName}
+	next := &asgtypes.LaunchTemplateSpecification{Version: awsapi.StringOrNil(version)}
+	if spec != nil {
+		next.LaunchTemplateId = spec.LaunchTemplateId
+	}
+	if policy == nil || policy.LaunchTemplate == nil {
+		in.LaunchTemplate = next
+		return in
+	}
+	in.MixedInstancesPolicy = &asgtypes.MixedInstancesPolicy{
+		LaunchTemplate:        &asgtypes.LaunchTemplate{LaunchTemplateSpecification: next, Overrides: policy.LaunchTemplate.Overrides},
+		InstancesDistribution: policy.InstancesDistribution,
+	}
+	return in
+}

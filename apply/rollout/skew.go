@@ -1,0 +1,82 @@
+package rollout
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"golang.org/x/mod/semver"
+
+	"github.com/quorate/quorate/apply/input"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/topology"
+)
+
+// awaitSkew is the only check that keeps a worker group from getting a version of Kubernetes, or a new CA, before all API servers
+// have it. It holds for remedies too.
+func awaitSkew(in input.Cluster, c diff.Change) condition.Condition {
+	want, _ := c.Want.(topology.AutoScalingGroup)
+	have, _ := c.Have.(topology.AutoScalingGroup)
+	if want.Role != topology.Worker || !c.ChangesTemplateVersion() || c.Stops() {
+		return condition.Condition{}
+	}
+
+	for _, server := range topology.Of[topology.AutoScalingGroup](in.Have()) {
+		versions := listOutdatedVersions(in, server)
+		isOlder := func(version string) bool { return isOlderVersion(version, want.KubernetesVersion) }
+
+		what := "Kubernetes " + want.KubernetesVersion
+		switch {
+		case len(versions) > 0 && c.OldTemplateCannotJoin():
+			what = "the new CA"
+		case !isOlder(have.KubernetesVersion), !slices.ContainsFunc(versions, isOlder):
+			continue
+		}
+
+		code := condition.AwaitsAPIServers
+		if in.Plan.Change(server.Ref()).Effect == diff.None && len(in.Plan.Held[server.Ref()]) > 0 {
+			code = condition.APIServersHeld
+		}
+		return condition.Of(code, "what", what, "server", cmp.Or(server.Tags[topology.TagGroup], server.Name))
+	}
+	return condition.Condition{}
+}
+
+// listOutdatedVersions returns the versions of Kubernetes that a group of API servers runs, launches or may roll back to, apart
+// from those of its desired template. An unknown version is listed as "".
+func listOutdatedVersions(in input.Cluster, server topology.AutoScalingGroup) (versions []string) {
+	ref := server.Ref()
+	want, stays := topology.Find[topology.AutoScalingGroup](in.Want, ref)
+	if !server.Role.ServesAPI() || !stays {
+		return nil
+	}
+
+	if server.Template != want.Template {
+		versions = append(versions, server.KubernetesVersion)
+	}
+	for _, m := range in.InstancesOf(ref) {
+		if !m.IsGone() && m.Template != want.Template {
+			versions = append(versions, m.KubernetesVersion)
+		}
+	}
+
+	isStarting := server.Role == topology.ControlPlane && in.Health != nil && !in.Health.Node(ref).Ready()
+	if isStarting && in.MarksOf(ref).RolledFrom.IsSet() && len(versions) == 0 {
+		versions = append(versions, "")
+	}
+	return versions
+}
+
+// isOlderVersion compares two versions of Kubernetes, with or without the prefix "v". An unknown one is older than any other.
+func isOlderVersion(version, than string) bool {
+	return semver.Compare("v"+strings.TrimPrefix(version, "v"), "v"+strings.TrimPrefix(than, "v")) < 0
+}
+
+// rollsAPIServers reports whether the plan replaces a control-plane node or an API server.
+func rollsAPIServers(in input.Cluster) bool {
+	return slices.ContainsFunc(in.Plan.Changes, func(c diff.Change) bool {
+		group, _ := c.Want.(topology.AutoScalingGroup)
+		return group.Role.ServesAPI() && c.Effect == diff.Roll
+	})
+}

@@ -1,0 +1,283 @@
+package rollout
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/apply/input"
+	"github.com/quorate/quorate/apply/order"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/topology"
+)
+
+// A Scope is how much of its change a step may make now. A group may add capacity in every scope; see [AddCapacity].
+type Scope string
+
+// The scopes. Those between the first and the last are remedies, which go ahead of the plan's order.
+const (
+	// ScopeNone is for a step that waits.
+	ScopeNone Scope = "none"
+	// ScopeTemplate writes a group's launch template, and takes no node out.
+	ScopeTemplate Scope = "template"
+	// ScopeDeadNode also replaces a [DeadNode], without quorum.
+	ScopeDeadNode Scope = "dead node"
+	// ScopeFix also replaces the workers in [Turn.Instances].
+	ScopeFix Scope = "fix"
+	// ScopeAll is for a step whose turn has come.
+	ScopeAll Scope = "all"
+)
+
+// A Turn says what a step may do now.
+type Turn struct {
+	Scope Scope
+	// Wait is the reason for [ScopeNone]. Behind is set if that is only another step.
+	Wait   condition.Condition
+	Behind topology.Ref
+	// Instances has the IDs for [ScopeFix].
+	Instances []string
+}
+
+// DecideTurn is the only function that says whose turn it is. In step, After and Prerequisites must list only the steps that are
+// unfinished. A step waits only for what comes earlier in this list, so waits cannot form a circle:
+//
+//	more capacity, failed nodes, fixes for failing groups, control plane, API servers, workers, bastions, removals
+//
+// The quorum gate and the disruption budget are checked later, for each node.
+func DecideTurn(in input.Cluster, t *Tracker, step order.Step) Turn {
+	c := step.Change
+	if len(step.Prerequisites) > 0 {
+		return waitBehind(step.Prerequisites[0])
+	}
+
+	turn := takeTurnInOrder(in, t, step)
+	if step.MayGoAhead && in.Mode.AppliesPlan() {
+		turn = goAheadIfRemedy(in, t, step, turn)
+	}
+	if turn.Scope == ScopeNone {
+		return turn
+	}
+
+	// A step that went ahead only because that costs nothing has no news for the operator while it waits.
+	wait := condition.First(admit(in, c), awaitSkew(in, c))
+	isUrgent := turn.Scope == ScopeFix || classifyGroup(in, t, c) == input.Failing
+	switch {
+	case !wait.IsSet():
+		return turn
+	case len(step.After) > 0 && !isUrgent:
+		return waitBehind(step.After[0])
+	}
+	return Turn{Scope: ScopeNone, Wait: wait}
+}
+
+func waitBehind(step topology.Ref) Turn {
+	return Turn{Scope: ScopeNone, Wait: condition.Of(condition.BehindStep, "step", step), Behind: step}
+}
+
+// takeTurnInOrder returns the turn of a step that is no remedy.
+func takeTurnInOrder(in input.Cluster, t *Tracker, step order.Step) Turn {
+	if len(step.After) > 0 {
+		return waitBehind(step.After[0])
+	}
+
+	// A control-plane node that is out of service already is replaced sooner than it is given back.
+	c := step.Change
+	if len(c.Old) == 0 || c.Stops() || isControlPlaneNodeOut(in, c) {
+		return Turn{Scope: ScopeAll}
+	}
+
+	for _, other := range in.Steps {
+		if other.Change.Ref != c.Ref && isBeingFixed(in, t, other) {
+			return waitBehind(other.Change.Ref)
+		}
+	}
+	return Turn{Scope: ScopeAll}
+}
+
+// goAheadIfRemedy returns the turn of a remedy, or inOrder if the step is none.
+func goAheadIfRemedy(in input.Cluster, t *Tracker, step order.Step, inOrder Turn) Turn {
+	c := step.Change
+	if c.Effect == diff.Create {
+		if in.HasControlPlane() {
+			return Turn{Scope: ScopeAll}
+		}
+		return inOrder
+	}
+
+	if dead, found := FindDeadNode(in, c.Ref); found && !dead.Wait().IsSet() {
+		return Turn{Scope: ScopeDeadNode}
+	}
+	if damaged := t.listDamagedWorkers(c.Ref); len(damaged) > 0 {
+		return Turn{Scope: ScopeFix, Instances: damaged}
+	}
+
+	// The settings of a group without instances can disrupt nothing.
+	if in.MaySwitchEarly(c.Ref, classifyGroup(in, t, c)) || (c.Effect == diff.InPlace && IsEmpty(in, c.Ref)) {
+		return Turn{Scope: ScopeTemplate}
+	}
+
+	// In its own turn, a group begins with its failed nodes anyway.
+	rollsNow := inOrder.Scope == ScopeAll && !in.Halt().IsSet()
+	if failed := t.listFailedWorkers(c.Ref); len(failed) > 0 && !rollsNow && !c.ChangesTemplateVersion() {
+		return Turn{Scope: ScopeFix, Instances: failed}
+	}
+
+	if isFirstFailedControlPlaneNode(in, c) {
+		return Turn{Scope: ScopeAll}
+	}
+	return inOrder
+}
+
+// isBeingFixed reports whether a group's step replaces damaged workers now. A fix that cannot run keeps no other step waiting.
+func isBeingFixed(in input.Cluster, t *Tracker, step order.Step) bool {
+	canRun := step.MayGoAhead && !step.SetAside && len(step.Prerequisites) == 0
+	if !canRun || !in.Mode.AppliesPlan() {
+		return false
+	}
+	return len(t.listDamagedWorkers(step.Change.Ref)) > 0 && !awaitSkew(in, step.Change).IsSet()
+}
+
+func isControlPlaneNodeOut(in input.Cluster, c diff.Change) bool {
+	return diff.HostsEtcdMember(c.Want) && in.Health != nil && !in.Health.Node(c.Ref).Ready()
+}
+
+// isFirstFailedControlPlaneNode reports whether the change replaces a node with a fault, and no other zone comes before it.
+func isFirstFailedControlPlaneNode(in input.Cluster, c diff.Change) bool {
+	first := slices.IndexFunc(in.Steps, func(step order.Step) bool { return step.Zone != "" })
+	if first < 0 || in.Steps[first].Change.Ref != c.Ref || in.Health == nil {
+		return false
+	}
+	return len(c.Old) > 0 && order.StatusOf(*in.Health)[c.Ref].Unhealthy != ""
+}
+
+// IsEmpty reports whether a group had no running or starting instance when the plan was made.
+func IsEmpty(in input.Cluster, group topology.Ref) bool {
+	return len(topology.ActiveInstances(group, in.Instances)) == 0
+}
+
+// classifyGroup says whether a group's current launch template is of any use to it.
+func classifyGroup(in input.Cluster, t *Tracker, c diff.Change) input.GroupState {
+	group, _ := c.Have.(topology.AutoScalingGroup)
+	isControlPlane := group.Role == topology.ControlPlane
+	isEmpty := IsEmpty(in, c.Ref)
+	launchesNothing := in.Facts.Desired[c.Ref] == 0 || slices.Contains(group.SuspendedProcesses, "Launch")
+
+	switch {
+	case !c.ChangesTemplateVersion():
+		return input.Serving
+	case isControlPlane && isEmpty && launchesNothing:
+		return input.Idle
+	case isControlPlane && failsToStart(in, c.Ref):
+		return input.Failing
+	case isControlPlane:
+		return input.Serving
+	case in.Groups[c.Ref].Launch.Failure != "", isRevert(in, c.Ref), t.hasFailingTemplate(c.Ref):
+		return input.Failing
+	case c.OldTemplateCannotJoin() && !rollsAPIServers(in):
+		return input.Failing
+	case len(c.Old) == 0 && (!isEmpty || launchesNothing):
+		return input.Idle
+	}
+	return input.Serving
+}
+
+// failsToStart reports whether a control-plane group cannot launch an instance, or has one that attaches no etcd volume.
+func failsToStart(in input.Cluster, group topology.Ref) bool {
+	instances := topology.ActiveInstances(group, in.Instances)
+	if len(instances) == 0 {
+		return in.Groups[group].Launch.Failure != "" || in.Restarts
+	}
+
+	// With quorum, the gate lets such a node go in its turn.
+	if in.Health != nil && in.Health.HasHealthyMember() {
+		return false
+	}
+	return !slices.ContainsFunc(instances, func(m topology.Instance) bool {
+		return in.HasEtcdVolume(m) || in.At.Sub(m.Launched) < actual.VolumeMoveLimit
+	})
+}
+
+// isRevert reports whether the manifests want the launch template back that a group's unfinished rollout began from.
+func isRevert(in input.Cluster, group topology.Ref) bool {
+	want, _ := in.Plan.Change(group).Want.(topology.AutoScalingGroup)
+	return want.Template != "" && want.Template == in.ContentOf(group, in.MarksOf(group).RolledFrom.Version)
+}
+
+// listDamagedWorkers returns the IDs of the workers that an earlier commit of this rollout has launched, if a later commit reverts
+// or fixes it. For a group that is only changed twice, and works, it returns none.
+func (t *Tracker) listDamagedWorkers(group topology.Ref) (ids []string) {
+	g := t.findGroup(group)
+	if g.Role != topology.Worker || g.Halted || t.in.Err != nil {
+		return nil
+	}
+
+	isUnderWay := false
+	for _, m := range t.listOldWorkers(group) {
+		isFromThisRollout := !t.Record.Baseline.Instances[m.ID] && !t.Record.Baseline.Templates[m.Template]
+		if isFromThisRollout && m.Template != g.WantedTemplate {
+			ids = append(ids, m.ID)
+			isUnderWay = isUnderWay || !t.in.Nodes[m.ID].Draining.IsZero()
+		}
+	}
+
+	isReverted := g.IsReverted || t.Record.Baseline.Templates[g.WantedTemplate]
+	if isReverted || isUnderWay || t.hasRegression(ids) {
+		return ids
+	}
+	return nil
+}
+
+// hasRegression reports whether one of the instances, a workload or a check has a problem that time alone will not solve.
+func (t *Tracker) hasRegression(instances []string) bool {
+	for id, problem := range t.problems {
+		isOfOtherNode := isInstance(id) && !slices.Contains(instances, id)
+		if isOfOtherNode || problem.Unknown || t.Record.Watches[id] == nil {
+			continue
+		}
+
+		// An addon is a problem from its commit until the control plane applies it.
+		needsTime := problem.Starting || strings.HasPrefix(id, addonPrefix)
+		if !needsTime || t.isOverdue(id) {
+			return true
+		}
+	}
+	return false
+}
+
+// listFailedWorkers returns the IDs of the old workers that have not been Ready for quorate.dev/ready-within.
+func (t *Tracker) listFailedWorkers(group topology.Ref) (ids []string) {
+	g := t.findGroup(group)
+	if g.Role != topology.Worker || g.Halted || t.in.Err != nil {
+		return nil
+	}
+
+	for _, m := range t.listOldWorkers(group) {
+		node := t.in.Nodes[m.ID]
+		if !node.Ready && t.in.At.Sub(cmp.Or(node.Since, m.Launched)) >= g.Limit {
+			ids = append(ids, m.ID)
+		}
+	}
+	return ids
+}
+
+// hasFailingTemplate reports whether a failed worker has never joined, or all have failed. One among many is only bad hardware.
+func (t *Tracker) hasFailingTemplate(group topology.Ref) bool {
+	failed := t.listFailedWorkers(group)
+	if len(failed) == 0 {
+		return false
+	}
+
+	hasNoNode := func(id string) bool { return t.in.Nodes[id].Name == "" }
+	return slices.ContainsFunc(failed, hasNoNode) || len(failed) == len(t.listOldWorkers(group))
+}
+
+func (t *Tracker) listOldWorkers(group topology.Ref) (old []topology.Instance) {
+	for _, m := range t.in.Instances {
+		if t.in.Old[m.ID] && cmp.Or(m.Group, m.Detached) == group && !m.IsInWarmPool() {
+			old = append(old, m)
+		}
+	}
+	return old
+}
