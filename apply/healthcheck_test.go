@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/etcdclient"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
@@ -118,21 +119,71 @@ func TestRolloutWithoutKubernetesTerminatesADeadDeregisteredNode(t *testing.T) {
 	s.wantTerminated("i-1a")
 }
 
-func TestDeregisteredNodeIsKeptWhileAnotherHealthCheckExists(t *testing.T) {
-	unresponsive := func(r *etcdclient.Report) { r.Members[0].Health, r.Unresponsive["a"] = topology.MemberUnhealthy, true }
-	for name, other := range map[string]faults{
-		"its node is ready":          {},
-		"Kubernetes does not answer": {failingCalls: []string{"Nodes"}},
+// silence makes a member stop answering for as long as its zone has the old instance.
+func (s *scenario) silence(etcd, letter string) {
+	s.etcd = func(r *etcdclient.Report) {
+		if r.Name == etcd && s.zones[letter].version == "1" {
+			setMemberHealth(etcd, letter, topology.MemberUnhealthy)(r)
+			r.Unresponsive[letter] = true
+		}
+	}
+}
+
+func TestASilentMemberDoesNotExcuseTheDrain(t *testing.T) {
+	s := newScenario(t, "2")
+	s.blockMidDrain()
+	s.faults = faults{failingCalls: []string{"Nodes"}}
+	s.silence("main", "a")
+
+	_ = s.runMinutes(30)
+	s.wantTerminated()
+
+	s.failingCalls = nil
+	s.runUntil(s.anyTerminated)
+	s.wantTerminated("i-1a")
+}
+
+// Only etcd misses the member, as when its disk is full. The leader is in zone c.
+func TestARollTakesTheNodeWithASilentMemberFirst(t *testing.T) {
+	for name, c := range map[string]struct {
+		etcd, silentKubelet string
+	}{
+		"of events":                       {etcd: "events"},
+		"of main":                         {etcd: "main"},
+		"before a node that is not Ready": {etcd: "events", silentKubelet: "i-1a"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newScenario(t, "2")
-			s.blockMidDrain()
-			s.faults = other
-			s.etcd = unresponsive
-			_ = s.runMinutes(30)
-			s.wantTerminated()
+			s.silence(c.etcd, "b")
+			s.silentKubelet = c.silentKubelet
+
+			s.runUntil(s.convergedTo("2"))
+			s.wantTerminated("i-2b", "i-1a", "i-3c")
 		})
 	}
+}
+
+func TestAnUnreachableLeaderStaysWhileItsNodeIsReady(t *testing.T) {
+	s := newScenario(t, "2")
+	s.silence("main", "c")
+
+	if reason := condition.WaitReason(s.runMinutes(30)); reason.Code != condition.EtcdLeaderUnreachable {
+		t.Errorf("wait reason = %s, want EtcdLeaderUnreachable", reason)
+	}
+	s.wantInService(zoneLetters...)
+
+	s.faults = faults{}
+	s.runUntil(s.convergedTo("2"))
+}
+
+func TestALeaderBehindADeadKubeletGoesWithoutATransfer(t *testing.T) {
+	s := newScenario(t, "2")
+	s.silence("main", "c")
+	s.silentKubelet = "i-3c"
+	s.failingCalls = []string{"TransferLeadership"}
+
+	s.runUntil(s.anyTerminated)
+	s.wantTerminated("i-3c")
 }
 
 func (c fixedStatusChecks) StatusCheck(context.Context, string) actual.StatusCheck {

@@ -3,7 +3,7 @@ package condition
 import "slices"
 
 // unobservableCodes say only that something could not be observed.
-var unobservableCodes = []Code{ControlPlaneNoAnswer, DrainNotObserved, EtcdMemberUnknown, HealthUnknown, KubernetesSilent, LeaseUnreadable}
+var unobservableCodes = []Code{ControlPlaneNoAnswer, DrainNotObserved, EtcdLeaderUnreachable, EtcdMemberUnknown, HealthUnknown, KubernetesSilent, LeaseUnreadable}
 
 // IsUnobservable reports whether the condition says only that something could not be observed. That counts as neither healthy
 // nor unhealthy.

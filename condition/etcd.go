@@ -3,7 +3,7 @@ package condition
 // Conditions of etcd members, and results of the quorum check that precedes the termination of a control-plane instance.
 var (
 	DowntimeAllowed      = define("DowntimeAllowed", Service, "{etcd}: its only member may be down, because the manifest allows downtime.", "The only control-plane node is being replaced. The API is down until the new one is ready.", "")
-	EtcdHealthUnknown    = define("EtcdHealthUnknown", Service, "{etcd}: the health of {members} is unknown.", "Quorate terminates no control-plane instance while an etcd member is unreachable, because quorum may depend on that member.", "see why with quorate check")
+	EtcdHealthUnknown    = define("EtcdHealthUnknown", Service, "{etcd}: the health of {members} is unknown.", "Quorate terminates no control-plane instance while an etcd member on another one is unreachable, because quorum may depend on that member.", "see why with quorate check")
 	EtcdHealthy          = define("EtcdHealthy", Service, "{etcd}: {healthy} of {voters} voters are healthy, and a majority is {majority}.", "The etcd cluster has quorum.", "")
 	EtcdLearnerPresent   = define("EtcdLearnerPresent", Service, "{etcd}: {members} must catch up and become a voter first.", "A learner (a non-voting etcd member) can be promoted at any moment, which changes the size of the quorum.", "")
 	EtcdGrowthGated      = define("EtcdGrowthGated", Operator, "etcd members are added only while all control-plane nodes are healthy: {why}", "Adding a member raises the size of the quorum before the new member can vote.", "repair the nodes that quorate check lists; if that takes a commit, revert the new members until the nodes have recovered")
@@ -23,3 +23,6 @@ var (
 	ZoneInProgress       = define("ZoneInProgress", Service, "{etcd}: work in {zones} is not finished, and only one zone at a time may be down.", "The next zone starts when the control plane in the current zone has recovered.", "")
 	ZoneNotRecovered     = define("ZoneNotRecovered", Service, "another control-plane node in {zone} is not ready: {why}", "The zone has several control-plane nodes, and Quorate replaces one only while the others are ready.", "")
 )
+
+// EtcdLeaderUnreachable is the wait for a leader that works, but that Quorate cannot ask to step down.
+var EtcdLeaderUnreachable = define("EtcdLeaderUnreachable", Operator, "instance {instance} in {zone} leads etcd, and Quorate cannot reach it to move leadership", "The other members follow it, so it works. If you terminate the instance, writes stall until a leader is elected.", "check how Quorate reaches it (--kubeconfig, --proxy), or terminate {instance}")

@@ -123,7 +123,7 @@ func (a *assessment) buildReport() Report {
 
 // overallState derives the cluster's state from the findings. It only returns Degraded if etcd is known to have quorum.
 func (a *assessment) overallState() State {
-	lacksMajority := slices.ContainsFunc(a.Etcd, func(e etcdEvidence) bool { return e.Margin() < 0 && !e.HasLeader })
+	lacksMajority := slices.ContainsFunc(a.Etcd, func(e etcdEvidence) bool { return !e.hasQuorum() })
 	// A responding API server is weaker evidence of quorum than etcd itself, because it serves from its cache for a while after
 	// quorum is lost. It only counts if Quorate has no access to etcd.
 	provenQuorum := !lacksMajority || a.NoEtcdAccess && a.canReadKubernetes()
@@ -228,8 +228,13 @@ func (s subject) String() string { return string(s) }
 
 // hasLostQuorum reports whether any etcd cluster is known to have lost quorum.
 func hasLostQuorum(o evidence) bool {
-	return slices.ContainsFunc(o.Etcd, func(e etcdEvidence) bool { return e.Leaderless || e.hasLostMajority() })
+	return slices.ContainsFunc(o.Etcd, etcdEvidence.hasLostQuorum)
 }
+
+func (e etcdEvidence) hasLostQuorum() bool { return e.Leaderless || e.hasLostMajority() }
+
+// hasQuorum is not the opposite of hasLostQuorum: both are false for a cluster that cannot be reached.
+func (e etcdEvidence) hasQuorum() bool { return e.HasLeader || e.Margin() >= 0 }
 
 // hasLostMajority reports whether there is no leader and too many voters are known to be down to form a majority.
 func (e etcdEvidence) hasLostMajority() bool { return !e.HasLeader && e.Voters-e.Down < e.Majority }

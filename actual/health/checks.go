@@ -39,13 +39,18 @@ func IsConfirmedBroken(all []Check) bool {
 // HasTwoFailedChecks reports whether at least two checks say unhealthy, whatever the others say. That is enough to reject a new
 // launch template: with a wrong API server flag, etcd is healthy on a node that serves no client.
 func HasTwoFailedChecks(all []Check) bool {
-	against := 0
+	against := CountFailedChecks(all)
+	return against > 1
+}
+
+// CountFailedChecks returns how many checks say unhealthy.
+func CountFailedChecks(all []Check) (count int) {
 	for _, w := range all {
 		if w.Result == CheckFailed {
-			against++
+			count++
 		}
 	}
-	return against > 1
+	return count
 }
 
 // DescribeDoubt says why the instance is not confirmed to be broken: a check says healthy, or too few say unhealthy.
@@ -76,18 +81,10 @@ func (s ControlPlane) runChecks() {
 			checkAPIServer(s.Hosts[i].APIServer),
 			s.checkEC2(n, s.Hosts[i].StatusCheck),
 		}
-		if !IsConfirmedBroken(s.Nodes[i].Checks) && !s.hasOnlyEtcdCheck(n) {
+		if !IsConfirmedBroken(s.Nodes[i].Checks) {
 			s.markSilentMembersUnknown(n)
 		}
 	}
-}
-
-// hasOnlyEtcdCheck reports whether a node is being removed and only etcd can still check it: it is deregistered from its load
-// balancers, and there is no access to Kubernetes. Treating its members as unknown would then block forever, for no gain. The
-// node is terminated whether they are down or only unreachable, and the majority has answered without them.
-func (s ControlPlane) hasOnlyEtcdCheck(n Node) bool {
-	registered := func(b Balancer) bool { return b.State == Registered }
-	return !n.Leaving.IsZero() && !s.KubeNodes.HasAccess && !slices.ContainsFunc(n.Balancers, registered)
 }
 
 // markSilentMembersUnknown changes the health of the node's members that did not answer from unhealthy to unknown.

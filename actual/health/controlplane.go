@@ -47,6 +47,8 @@ type Node struct {
 	// Faults lists the problems in AWS that Quorate did not cause itself, and the etcd members that are known to be unhealthy. A
 	// member of unknown health is not a fault.
 	Faults []condition.Condition
+	// silentMembers lists the members of unknown health whose etcd cluster has quorum without them.
+	silentMembers []condition.Condition
 	// Balancers has the state of the instance at each of its load balancers.
 	Balancers []Balancer
 	// Members are the etcd members on the node, sorted by etcd cluster.
@@ -145,6 +147,17 @@ func (n Node) Ready() bool { return len(n.NotReady) == 0 }
 // IsUnobservable reports whether the node is not ready only because it could not be observed.
 func (n Node) IsUnobservable() bool {
 	return !n.Ready() && !slices.ContainsFunc(n.NotReady, func(c condition.Condition) bool { return !c.IsUnobservable() })
+}
+
+// FirstSymptom returns the node's first fault, or else a member that is silent while the others have quorum, or zero. A symptom
+// does not prove that the node is broken, but no other node can be replaced while it lasts.
+func (n Node) FirstSymptom() condition.Condition {
+	return condition.First(slices.Concat(n.Faults, n.silentMembers)...)
+}
+
+// HostsUnreachableLeader reports whether a member on the node leads its etcd cluster, and does not answer Quorate.
+func (n Node) HostsUnreachableLeader() bool {
+	return slices.ContainsFunc(n.Members, func(m Member) bool { return m.IsLeader && m.Health == topology.MemberUnknown })
 }
 
 // IsNotReadyInKubernetes reports whether the node is NotReady or has not joined. It is false if Kubernetes does not answer.

@@ -128,25 +128,3 @@ func (s ControlPlane) IsWaitingToJoin(n Node) bool {
 		return r.Listed != nil && slices.ContainsFunc(n.Members, func(m Member) bool { return m.Etcd == r.Name && !slices.Contains(r.Listed, m.Name) })
 	})
 }
-
-// AssumeDown returns a copy of the status in which the group's members of unknown health count as unhealthy, provided that their
-// etcd cluster has a leader. This lets a node in a dead zone be removed. It is safe because the gate does not count on those
-// members anyway, and a majority must still confirm each of the others.
-func (s ControlPlane) AssumeDown(group topology.Ref) ControlPlane {
-	node := s.Node(group)
-	s.Etcd = cloneReports(s.Etcd)
-	s.Nodes = slices.Clone(s.Nodes)
-	for _, r := range s.Etcd {
-		for j, m := range r.Members {
-			if m.Health == topology.MemberUnknown && r.Leader != "" && node.HostsMember(r.Name, m.Name) {
-				r.Members[j].Health = topology.MemberUnhealthy
-			}
-		}
-	}
-	for i, n := range s.Nodes {
-		if n.Group == group {
-			s.Nodes[i].Faults = s.findFaults(n)
-		}
-	}
-	return s
-}

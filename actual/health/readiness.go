@@ -135,6 +135,7 @@ func (s ControlPlane) deriveReadiness() {
 		n.Problems = s.nodeProblems(*n)
 		n.NotReady = slices.Concat(n.Problems, n.removalEffects)
 		n.Faults = s.findFaults(*n)
+		n.silentMembers = s.listSilentMembers(*n)
 		for j := range n.Members {
 			s.setMemberHealth(&n.Members[j])
 		}
@@ -196,6 +197,22 @@ func (s ControlPlane) findFaults(n Node) []condition.Condition {
 		}
 	}
 	return reasons
+}
+
+// listSilentMembers returns a condition for each member on the node whose health is unknown, although its cluster has quorum.
+func (s ControlPlane) listSilentMembers(n Node) (silent []condition.Condition) {
+	for _, r := range s.Etcd {
+		if s.summarizeEtcd(r).Margin() < 0 {
+			continue // all members are unknown then, which says nothing about this node
+		}
+
+		for _, member := range r.Members {
+			if n.HostsMember(r.Name, member.Name) && member.Health == topology.MemberUnknown {
+				silent = append(silent, memberHealthProblem(r, member))
+			}
+		}
+	}
+	return silent
 }
 
 // memberHealthProblem returns the condition for an etcd member that is unhealthy, or whose health is unknown.

@@ -7,6 +7,7 @@ package input
 import (
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/health"
@@ -23,6 +24,8 @@ type Cluster struct {
 	actual.Observation
 	// Health is that of the observed control plane. It is nil if there is none.
 	Health *health.ControlPlane
+	// OutageSince is when earlier reconciles began to see a [health.Outage]. It is zero if the last one saw none.
+	OutageSince time.Time
 
 	Mode Mode
 	// Target is what the operations work towards. Proposed is the target of the manifests, in every mode.

@@ -34,6 +34,9 @@ type Replacement struct {
 	Stalled bool
 	// HostsLeader is set while a member on the instance leads its etcd cluster.
 	HostsLeader bool
+	// LeaderCutOff is set if that member does not answer and the node is not Ready. The route to a member leads through its kubelet,
+	// and only the leader can transfer leadership.
+	LeaderCutOff bool
 	// Transfer is the backoff or failure that results from earlier attempts to transfer that leadership.
 	Transfer Transfer
 	// Backups has one entry for each etcd cluster.
@@ -179,7 +182,7 @@ func (r Replacement) nextForStuckDrain() Move {
 // nextToTerminate returns the next move for an instance that is out of service: transfer leadership, check again, terminate. A
 // broken instance is terminated even if the transfer fails, because an election costs less than a node that is never repaired.
 func (r Replacement) nextToTerminate() Move {
-	if r.Transfer.Failure.Code != "" && r.Repair {
+	if r.Transfer.Failure.Code != "" && r.mayCauseElection() {
 		r.TransferAttempted = true
 		r.HostsLeader = false
 	}
@@ -199,8 +202,11 @@ func (r Replacement) nextToTerminate() Move {
 // LeaderStuck reports that a rollout leaves the instance in service, because all attempts to move etcd leadership off it have
 // failed.
 func (r Replacement) LeaderStuck() bool {
-	return r.ID != "" && r.Transfer.Failure.Code != "" && !r.Repair
+	return r.ID != "" && r.Transfer.Failure.Code != "" && !r.mayCauseElection()
 }
+
+// mayCauseElection reports whether the instance is terminated even if it still leads after the last attempt at a transfer.
+func (r Replacement) mayCauseElection() bool { return r.Repair || r.LeaderCutOff }
 
 // mustReturnToService reports whether a leaving instance is needed again. Either another control-plane node is broken, and its
 // repair needs all other nodes, or the gate has stayed closed for too long, or no other node serves clients any more.

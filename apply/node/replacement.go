@@ -86,7 +86,6 @@ func (p *replacement) runMoves(ctx context.Context) error {
 // updateFacts updates p.facts from a status: the gate's verdict, and the health of the instance.
 func (p *replacement) updateFacts(s health.ControlPlane) {
 	if p.remove != nil {
-		s = s.AssumeDown(p.group.Ref())
 		p.facts.ID = s.Node(p.group.Ref()).Instance
 		defer p.adjustFactsForRemoval()
 	}
@@ -101,30 +100,53 @@ func (p *replacement) updateFacts(s health.ControlPlane) {
 		p.facts.GateReason = condition.Of(condition.NoLongerBroken)
 	}
 	p.facts.OtherNodeFault = s.DescribeOtherFault(p.group.Ref())
-	p.facts.Unhealthy = len(p.node.Faults) > 0
+	p.facts.Unhealthy = p.isUnhealthy()
 	p.facts.Repair = p.broken != nil
 	p.facts.Downtime = s.IsOnlyNode(p.node)
 	p.facts.HostsLeader = len(p.node.LedEtcdClusters()) > 0
+	p.facts.LeaderCutOff = p.node.HostsUnreachableLeader() && p.node.IsNotReadyInKubernetes()
 	p.facts.Transfer = p.transferState(p.node)
 	p.facts.Balancers = p.node.Balancers
 	if p.node.Instance == "" {
 		return
 	}
 	p.facts.Leaving = p.facts.ID != "" && !p.node.Leaving.IsZero()
+
 	working := !p.facts.Unhealthy && !p.facts.Repair
-	removesWorkingNode := p.facts.GateOpen && p.facts.ID != "" && working
-	switch {
-	case removesWorkingNode && s.ReadOnly():
-		p.facts.GateReason = p.MayReplaceReadOnly(s)
-		p.facts.GateOpen = p.facts.GateReason.Code == ""
-	case removesWorkingNode && !p.facts.Leaving:
-		p.facts.GateReason = p.Recorder.mayReplace(p.group.Ref(), p.facts.ID, true)
-		p.facts.GateOpen = p.facts.GateReason.Code == ""
+	if p.facts.GateOpen && p.facts.ID != "" && working {
+		if wait := p.admitWorkingNode(); wait.IsSet() {
+			p.facts.GateOpen = false
+			p.facts.GateReason = wait
+		}
 	}
+
 	p.facts.Node = Node{
 		HasAccess: s.KubeNodes.HasAccess, Error: s.KubeError, Ready: p.node.KubeNode.Ready,
 		Drained: p.facts.Node.Drained, RemainingPods: p.facts.Node.RemainingPods,
 	}
+}
+
+// isUnhealthy reports whether the node may go without waiting for the health of the rollout. A silent member is enough only if
+// the manifests give it up. Otherwise one lost probe would take a working node past a halt.
+func (p *replacement) isUnhealthy() bool {
+	if p.remove != nil {
+		return p.node.FirstSymptom().IsSet()
+	}
+	return len(p.node.Faults) > 0
+}
+
+// admitWorkingNode returns what a node without a fault waits for although the gate is open, or zero.
+func (p *replacement) admitWorkingNode() condition.Condition {
+	switch {
+	case p.node.HostsUnreachableLeader() && !p.facts.LeaderCutOff:
+		// The other members follow it, so only Quorate's route fails. Each attempt to transfer leadership would be wasted.
+		return condition.Of(condition.EtcdLeaderUnreachable, "instance", p.facts.ID, "zone", p.facts.Zone)
+	case p.status.ReadOnly():
+		return p.MayReplaceReadOnly(p.status)
+	case !p.facts.Leaving:
+		return p.Recorder.mayReplace(p.group.Ref(), p.facts.ID, true)
+	}
+	return condition.Condition{}
 }
 
 // adjustFactsForRemoval adapts p.facts to a node whose etcd members get new volumes. An unhealthy node is removed as in a repair,
@@ -238,7 +260,6 @@ func (p *replacement) permitWithFreshStatus(ctx context.Context) (permit *disrup
 		}
 	}
 	if p.remove != nil {
-		s = s.AssumeDown(p.group.Ref())
 		p.status = s // observing a dead zone is slow, and more calls follow
 	}
 	if err := quorum.CheckScaledUp(s); err != nil {

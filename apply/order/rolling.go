@@ -143,12 +143,17 @@ func orderControlPlane(groups []diff.Change, earlier []Step, status Status) []St
 
 // StatusOf returns the facts that determine which control-plane node is replaced first.
 func StatusOf(s health.ControlPlane) Status {
+	hasSymptoms := slices.ContainsFunc(s.Nodes, func(n health.Node) bool { return n.FirstSymptom().IsSet() })
+
 	status := Status{}
 	for _, n := range s.Nodes {
 		node := Node{Leaving: !n.Leaving.IsZero(), LedEtcdClusters: n.LedEtcdClusters()}
-		if len(n.Faults) > 0 {
-			node.Unhealthy = n.Faults[0].String()
-		} else if n.IsNotReadyInKubernetes() { // it blocks the replacement of all other nodes, and replacing it may help
+
+		// The first node must be one for which the gate can open. A symptom closes it for all others, and a node that is only not
+		// Ready closes it for the healthy ones.
+		if symptom := n.FirstSymptom(); symptom.IsSet() {
+			node.Unhealthy = symptom.String()
+		} else if n.IsNotReadyInKubernetes() && !hasSymptoms {
 			node.Unhealthy = n.KubeProblem.String()
 		}
 		status[n.Group] = node

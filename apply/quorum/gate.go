@@ -105,8 +105,8 @@ func (g *Gate) PermitStaleTermination(ctx context.Context, instance string) (*di
 	return g.CheckPause.Issue(ctx, disruption.QuorumGate, disruption.Finish, observedAt)
 }
 
-// WithDeadNodePermits returns a context, for one goroutine, that permits calls on the group of a node that does not vote. Its
-// instance must hold no etcd volume or, if a user has confirmed its removal, etcd must have lost quorum.
+// WithDeadNodePermits returns a context, for one goroutine, that permits calls on the group of a dead node. Its instance must hold
+// no etcd volume or, if a user has confirmed its removal, the outage must still last.
 func (g *Gate) WithDeadNodePermits(ctx context.Context, dead health.Node, confirmed bool) context.Context {
 	var s health.ControlPlane
 	return disruption.WithPermits(ctx, func(ctx context.Context) (_ *disruption.Permit, err error) {
@@ -115,10 +115,19 @@ func (g *Gate) WithDeadNodePermits(ctx context.Context, dead health.Node, confir
 				return nil, err
 			}
 		}
+
 		n := s.Node(dead.Group)
-		isDead := HoldsNoVolume(s, n) || confirmed && IsDownWithoutQuorum(s, n)
+		isDead := HoldsNoVolume(s, n) || (confirmed && IsBlockedByOutage(s, n))
 		if n.Instance != dead.Instance || !isDead {
 			return nil, condition.Wait(condition.Of(condition.NoLongerBroken))
+		}
+
+		// Dead nodes are replaced concurrently, but an etcd cluster that still works can spare only one.
+		if hasHealthyMember(n) {
+			g.reconfigured.CompareAndSwap(nil, &dead.Group)
+			if err := g.CheckOneGroup(dead.Group); err != nil {
+				return nil, err
+			}
 		}
 		return g.CheckPause.Issue(ctx, disruption.QuorumGate, disruption.Start, s.ProbedAt)
 	})

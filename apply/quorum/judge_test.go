@@ -10,7 +10,9 @@ func referenceDecide(c topology.EtcdCluster, out []bool) Answer {
 		switch c.Members[i].Health {
 		case topology.MemberHealthy, topology.MemberUnhealthy:
 		default:
-			return Wait
+			if !out[i] {
+				return Wait
+			}
 		}
 	}
 	for i := range c.Members {

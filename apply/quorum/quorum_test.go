@@ -69,8 +69,13 @@ var invariants = []struct {
 	{"no majority is certainly up", func(c topology.EtcdCluster, out []bool) bool {
 		return hasMajority(c, func(i int) bool { return c.Members[i].Health == topology.MemberHealthy && !out[i] })
 	}},
-	{"there is doubt about a member", func(c topology.EtcdCluster, _ []bool) bool {
-		return !slices.ContainsFunc(c.Members, func(m topology.EtcdMember) bool { return m.Health == topology.MemberUnknown || m.Learner })
+	{"a member is joining, or there is doubt about one that stays", func(c topology.EtcdCluster, out []bool) bool {
+		for i, m := range c.Members {
+			if m.Learner || (m.Health == topology.MemberUnknown && !out[i]) {
+				return false
+			}
+		}
+		return true
 	}},
 	{"a second zone would be down", func(c topology.EtcdCluster, out []bool) bool {
 		zones := slices.Clone(c.InProgress)
@@ -281,7 +286,7 @@ func TestEveryVerdictHasAReasonThatNamesItsCluster(t *testing.T) {
 
 func TestAnUndefinedHealthIsUnknown(t *testing.T) {
 	c := threeMembers(topology.MemberHealthy, topology.MemberHealth(42), topology.MemberHealthy)
-	if v := Decide(c, selectByName("b")); v.Answer != Wait || v.Reason.Code != condition.EtcdHealthUnknown {
+	if v := Decide(c, selectByName("a")); v.Answer != Wait || v.Reason.Code != condition.EtcdHealthUnknown {
 		t.Errorf("got %v: %s; want wait with EtcdHealthUnknown", v.Answer, v.Reason)
 	}
 }

@@ -57,7 +57,8 @@ func etcdUpgradeInProgress(s health.ControlPlane) condition.Condition {
 		}
 	}
 	for _, r := range s.Etcd {
-		down := slices.ContainsFunc(r.Members, func(m topology.EtcdMember) bool { return m.Health != topology.MemberHealthy })
+		// A member of unknown health may be the one that is restarting, after which etcd-manager stops the next.
+		down := slices.ContainsFunc(r.Members, func(m topology.EtcdMember) bool { return m.Health == topology.MemberUnhealthy })
 		if len(r.Versions) > 1 && !down && s.At.Before(until) {
 			return condition.Of(condition.EtcdUpgrades, "etcd", r.Name, "versions", strings.Join(r.Versions, " and ")).WithPeriod(time.Time{}, until)
 		}
@@ -69,7 +70,7 @@ func etcdUpgradeInProgress(s health.ControlPlane) condition.Condition {
 // the other node's only problem is in Kubernetes, and the candidate is unhealthy. etcd and the load balancers do not depend on
 // Kubernetes readiness, and the candidate may be why Kubernetes does not answer.
 func canIgnoreNotReady(s health.ControlPlane, other, candidate health.Node) bool {
-	unhealthy := len(candidate.Faults) > 0 || candidate.IsNotReadyInKubernetes()
+	unhealthy := candidate.FirstSymptom().IsSet() || candidate.IsNotReadyInKubernetes()
 	return len(other.FailedChecks)+len(s.MemberProblems(other)) == 0 && unhealthy
 }
 
@@ -171,9 +172,20 @@ func HoldsNoVolume(s health.ControlPlane, n health.Node) bool {
 	return len(n.Members) > 0 && !hasHealthyMember(n)
 }
 
-// IsDownWithoutQuorum reports whether etcd has lost quorum, and no member on the node works.
-func IsDownWithoutQuorum(s health.ControlPlane, n health.Node) bool {
-	return s.HasLostQuorum() && !hasHealthyMember(n)
+// IsBlockedByOutage reports whether an outage keeps the gate closed for a node, so that a user may confirm its removal. A
+// confirmation stands in only for the etcd clusters that are not seen with quorum. Each of the others must keep its own.
+func IsBlockedByOutage(s health.ControlPlane, n health.Node) bool {
+	if !s.FindOutage().IsSet() {
+		return false
+	}
+
+	for _, r := range s.Etcd {
+		verdict := Decide(r.EtcdCluster, func(m topology.EtcdMember) bool { return n.HostsMember(r.Name, m.Name) })
+		if s.HasQuorum(r) && verdict.Answer != Proceed {
+			return false
+		}
+	}
+	return true
 }
 
 func hasHealthyMember(n health.Node) bool {

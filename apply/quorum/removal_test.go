@@ -96,7 +96,10 @@ func TestCheckRemoval(t *testing.T) {
 		{"events alone may say no", healthyStatus("1a", "1b", "1c").withHealth(0, "c", topology.MemberUnhealthy), "b", quorum.Wait, "events"},
 		{"main alone may say no", healthyStatus("1a", "1b", "1c").withHealth(1, "c", topology.MemberUnhealthy), "b", quorum.Wait, "main"},
 		{"the member that is down may be repaired", healthyStatus("1a", "1b", "1c").withHealth(1, "c", topology.MemberUnhealthy), "c", quorum.Proceed, ""},
-		{"unknown is never healthy", healthyStatus("1a", "1b", "1c").withHealth(1, "b", topology.MemberUnknown), "b", quorum.Wait, "unknown"},
+		{"unknown is never healthy", healthyStatus("1a", "1b", "1c").withHealth(1, "b", topology.MemberUnknown), "a", quorum.Wait, "unknown"},
+		{"the member that leaves may be unknown", healthyStatus("1a", "1b", "1c").withHealth(1, "b", topology.MemberUnknown), "b", quorum.Proceed, ""},
+		{"also beside a node that is not ready", healthyStatus("1a", "1b", "1c").withProblem("a", nodeNotReady).withHealth(0, "b", topology.MemberUnknown), "b", quorum.Proceed, ""},
+		{"but not while etcd-manager may be restarting it", healthyStatus("1a", "1b", "1c").withEtcdUpgrade(time.Minute).withHealth(1, "b", topology.MemberUnknown), "b", quorum.Wait, "etcd 3.5.31 and 3.6.12"},
 		{"a single control-plane node is never taken out", healthyStatus("1a"), "a", quorum.Refuse, "majority"},
 		{"an instance that is being taken out stops the next zone", healthyStatus("1a", "1b", "1c").withProblem("b", leavingService), "a", quorum.Wait, "i-b is being taken out of service"},
 		{"even the repair of another one", healthyStatus("1a", "1b", "1c").withProblem("b", leavingService).withHealth(1, "a", topology.MemberUnhealthy), "a", quorum.Wait, "i-b is being taken out of service"},
@@ -125,7 +128,7 @@ func TestCheckRemoval(t *testing.T) {
 // This test enumerates every status of a three-zone control plane: each node with each problem, and each member healthy,
 // unhealthy or unknown. If the gate allows a removal, the other zones must have no problem. The test decides that from its own
 // inputs, and not from the readiness that the gate derives. There is one exception: another Kubernetes node may be not ready if
-// the node to remove is broken.
+// the node to remove is broken, or has a silent member.
 func TestGateAllowsOneZoneAtATimeForEveryStatus(t *testing.T) {
 	healths := []topology.MemberHealth{topology.MemberUnknown, topology.MemberHealthy, topology.MemberUnhealthy}
 	names := []string{"a", "b", "c"}
@@ -150,7 +153,7 @@ func TestGateAllowsOneZoneAtATimeForEveryStatus(t *testing.T) {
 				continue
 			}
 			allowed++
-			broken := problems[i] == volumeDetached || problems[i] == nodeNotReady || members[i][0] == topology.MemberUnhealthy || members[i][1] == topology.MemberUnhealthy
+			broken := problems[i] == volumeDetached || problems[i] == nodeNotReady || members[i][0] != topology.MemberHealthy || members[i][1] != topology.MemberHealthy
 			for j := range names {
 				healthy := members[j] == [2]topology.MemberHealth{topology.MemberHealthy, topology.MemberHealthy} && (problems[j] == noProblem || problems[j] == nodeNotReady && broken)
 				if j != i && !healthy {

@@ -83,7 +83,13 @@ func isUnknown(m topology.EtcdMember) bool {
 
 func isLearner(m topology.EtcdMember) bool { return m.Learner }
 
-func (q request) hasUnknown() bool { return slices.ContainsFunc(q.Members, isUnknown) }
+// hasUnknown reports whether the health of a member that stays is unknown. No vote of a member that leaves is counted on, so its
+// health does not matter.
+func (q request) hasUnknown() bool { return slices.ContainsFunc(q.Members, q.staysUnknown) }
+
+func (q request) staysUnknown(m topology.EtcdMember) bool {
+	return isUnknown(m) && !slices.Contains(q.out, m)
+}
 
 // hasLearner reports whether a member is a learner. It can be promoted at any moment, which changes the majority.
 func (q request) hasLearner() bool { return slices.ContainsFunc(q.Members, isLearner) }

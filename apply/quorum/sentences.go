@@ -17,7 +17,7 @@ func (q request) proceedReason() condition.Condition {
 }
 
 func (q request) unknownReason() condition.Condition {
-	return condition.Of(condition.EtcdHealthUnknown, "etcd", q.Name, "members", formatMembers(filterMembers(q.Members, isUnknown)))
+	return condition.Of(condition.EtcdHealthUnknown, "etcd", q.Name, "members", formatMembers(filterMembers(q.Members, q.staysUnknown)))
 }
 
 func (q request) learnerReason() condition.Condition {

@@ -28,7 +28,7 @@ func TestVerdictReasons(t *testing.T) {
 		{"nobody", threeMembers(topology.MemberHealthy, topology.MemberHealthy, topology.MemberHealthy), selectNone, Proceed,
 			"main: 3 of 3 voters are healthy, and a majority is 2."},
 		{"unknown", threeMembers(topology.MemberUnknown, topology.MemberUnknown, topology.MemberUnknown), selectByName("b"), Wait,
-			"main: the health of a (us-test-1a), b (us-test-1b) and c (us-test-1c) is unknown."},
+			"main: the health of a (us-test-1a) and c (us-test-1c) is unknown."},
 		{"unwanted", unwanted, selectNone, Wait, "main: the health of d is unknown."},
 		{"learner", learner, selectByName("b"), Wait,
 			"main: c (us-test-1c) must catch up and become a voter first."},

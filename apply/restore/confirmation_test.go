@@ -77,6 +77,9 @@ func TestObserveUpdatesTheRecordedEtcdState(t *testing.T) {
 		"nothing has happened":   {healthy, ProbeResult{ClusterID: "a"}, healthy},
 		"an outage begins":       {healthy, ProbeResult{QuorumSeen: printedAt}, Etcd{ClusterID: "a", Outage: true, QuorumSeen: printedAt}},
 		"it ends":                {Etcd{ClusterID: "a", Outage: true}, ProbeResult{ClusterID: "a"}, Etcd{ClusterID: "a", QuorumSeen: now}},
+		"none has ever answered": {Etcd{}, ProbeResult{InOutage: true}, Etcd{OutageSince: now}},
+		"that lasts":             {Etcd{OutageSince: before}, ProbeResult{InOutage: true}, Etcd{OutageSince: before}},
+		"that ends":              {Etcd{OutageSince: before}, ProbeResult{ClusterID: "a"}, Etcd{ClusterID: "a", QuorumSeen: now}},
 		"a waiting ID is voided": {healthy, ProbeResult{ClusterID: "a", ConfirmationIDs: waiting}, Etcd{ClusterID: "a", QuorumSeen: now}},
 		"another cluster ID":     {healthy, ProbeResult{ClusterID: "b"}, Etcd{ClusterID: "b", QuorumSeen: before, Alert: Alert{Since: now, PreviousID: "a"}}},
 	} {

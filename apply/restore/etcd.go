@@ -16,6 +16,9 @@ type Etcd struct {
 	// operator approves a restore.
 	Outage     bool      `json:"outage,omitempty"`
 	QuorumSeen time.Time `json:"quorumSeen,omitzero"`
+	// OutageSince is the first of the probes in a row that had [ProbeResult.InOutage]. Unlike Outage, it covers all etcd clusters,
+	// and those that were never seen with quorum.
+	OutageSince time.Time `json:"outageSince,omitzero"`
 	// Alert is zero unless the data has changed in a way that no operator has accepted yet.
 	Alert Alert `json:"alert,omitzero"`
 }
@@ -34,6 +37,8 @@ type ProbeResult struct {
 	// ClusterID is empty if no majority answered.
 	ClusterID string
 	At        time.Time
+	// InOutage is set if any etcd cluster has lost quorum, or may have.
+	InOutage bool
 	// QuorumSeen is the last time at which this process saw quorum.
 	QuorumSeen time.Time
 	// ConfirmationIDs are the confirmation IDs that are set for the cluster.
@@ -43,6 +48,13 @@ type ProbeResult struct {
 // Observe returns the state updated with a probe. The result is unchanged unless something relevant has happened, so that
 // routine probes cause no write.
 func (e Etcd) Observe(s ProbeResult) Etcd {
+	switch {
+	case !s.InOutage:
+		e.OutageSince = time.Time{}
+	case e.OutageSince.IsZero():
+		e.OutageSince = s.At
+	}
+
 	if s.ClusterID == "" {
 		if e.ClusterID != "" && !e.Outage {
 			e.Outage = true

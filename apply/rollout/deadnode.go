@@ -1,7 +1,10 @@
 package rollout
 
 import (
+	"cmp"
 	"slices"
+	"strings"
+	"time"
 
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/action"
@@ -13,38 +16,78 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A DeadNode is an outdated control-plane node without a working etcd member, for which the quorum gate stays closed because
-// other nodes are down too. Waiting for the gate would keep the fix from ever reaching it.
+// minOutage is how long an outage lasts before a user is asked to confirm a replacement. It is the delay of a notification, and
+// outlasts an election or the restart of an API server.
+const minOutage = time.Minute
+
+// A DeadNode is a control-plane node that the plan replaces, and for which the quorum gate stays closed because other nodes are down
+// too, or cannot be reached. Waiting for the gate would keep the fix from ever reaching it.
 type DeadNode struct {
 	health.Node
 	// Proven is set if its instance has not attached an etcd volume in the time that it has to become ready.
 	Proven bool
-	// Confirmation stands in for that proof. It is zero while etcd has quorum.
+	// Confirmation stands in for that proof during Outage. Both are zero if Proven is set.
 	Confirmation confirm.Request
+	Outage       health.Outage
 }
 
-// FindDeadNode returns the node of a group, if it is dead and its replacement would get another template.
+// FindDeadNode returns the node of a group, if the plan replaces it, and it is dead or a user can confirm that.
 func FindDeadNode(in input.Cluster, group topology.Ref) (dead DeadNode, found bool) {
 	c := in.Plan.Change(group)
 	if in.Health == nil || c.Effect != diff.Roll || !diff.HostsEtcdMember(c.Want) {
 		return dead, false
 	}
+
 	s := *in.Health
 	dead.Node = s.Node(group)
-	isOutdated := slices.ContainsFunc(c.Old, func(m diff.OldInstance) bool { return m.ID == dead.Instance && m.Outdated })
+	old := slices.IndexFunc(c.Old, func(m diff.OldInstance) bool { return m.ID == dead.Instance })
+
+	// The gate can be open in an outage, for a single node. Its rollout still waits for the API unless the node has a fault.
+	rolloutProceeds := quorum.CheckRemoval(s, group).Answer == quorum.Proceed && len(dead.Faults) > 0
 	switch {
-	case !isOutdated, in.Plan.ReplacesMembersOf(group), quorum.CheckRemoval(s, group).Answer == quorum.Proceed:
+	case old < 0, in.Plan.ReplacesMembersOf(group), rolloutProceeds:
 		return dead, false
 	case c.ChangesTemplateVersion() && in.ChooseTemplate(group, input.Failing) == input.PinnedTemplate:
 		return dead, false
 	}
-	dead.Proven = quorum.HoldsNoVolume(s, dead.Node) && s.At.Sub(dead.Launched) > in.Rolling[group].RecoveryLimit()
+
+	isLate := s.At.Sub(dead.Launched) > in.Rolling[group].RecoveryLimit()
+	dead.Proven = c.Old[old].Outdated && isLate && quorum.HoldsNoVolume(s, dead.Node)
 	if dead.Proven {
 		return dead, true
 	}
-	want, _ := c.Want.(topology.AutoScalingGroup)
-	dead.Confirmation = in.Confirmations.Request(confirm.ReplaceNode, "terminate "+dead.Instance+" in "+dead.Zone+" although etcd has no quorum", dead.Instance, want.Template)
-	return dead, quorum.IsDownWithoutQuorum(s, dead.Node) && !isSurvivor(s, dead.Node)
+	return requestReplacement(in, dead.Node)
+}
+
+// requestReplacement returns the node with its confirmation, if a lasting outage is what keeps it from being replaced.
+func requestReplacement(in input.Cluster, n health.Node) (dead DeadNode, found bool) {
+	s := *in.Health
+	isLasting := !in.OutageSince.IsZero() && s.At.Sub(in.OutageSince) >= minOutage
+	if !isLasting || !quorum.IsBlockedByOutage(s, n) || isSurvivor(s, n) {
+		return DeadNode{}, false
+	}
+
+	dead = DeadNode{Node: n, Outage: s.FindOutage()}
+	effect := "terminate " + n.Instance + " in " + n.Zone + " although " + describeOutage(dead.Outage).Whole
+	want, _ := in.Plan.Change(n.Group).Want.(topology.AutoScalingGroup)
+	dead.Confirmation = in.Confirmations.Request(confirm.ReplaceNode, effect, n.Instance, want.Template, in.OutageSince.Unix())
+	return dead, true
+}
+
+// describeOutage says what is known about an outage, and what is not.
+func describeOutage(o health.Outage) condition.Long {
+	if o.Proven {
+		return condition.Long{Whole: "etcd " + o.Etcd + " has no quorum", Short: "no quorum"}
+	}
+
+	silent := "etcd " + o.Etcd
+	if o.APIDown {
+		silent = "the Kubernetes API"
+	}
+	return condition.Long{
+		Whole: silent + " does not answer, and Quorate cannot tell whether etcd has quorum or which members work",
+		Short: "quorum is unknown",
+	}
 }
 
 // isSurvivor reports whether the node has its volumes, and the nodes that lack theirs are enough to explain the lost quorum.
@@ -53,13 +96,17 @@ func isSurvivor(s health.ControlPlane, n health.Node) bool {
 	return n.HasVolumes() && 2*len(withoutVolumes) >= len(s.Nodes)
 }
 
-// ListDeadNodes is [FindDeadNode] for all groups.
+// ListDeadNodes is [FindDeadNode] for all groups. Those with the most failed checks come first, because a short status shows one.
 func ListDeadNodes(in input.Cluster) (all []DeadNode) {
 	for _, c := range in.Plan.Changes {
 		if dead, found := FindDeadNode(in, c.Ref); found {
 			all = append(all, dead)
 		}
 	}
+
+	slices.SortStableFunc(all, func(a, b DeadNode) int {
+		return cmp.Compare(health.CountFailedChecks(b.Checks), health.CountFailedChecks(a.Checks))
+	})
 	return all
 }
 
@@ -68,13 +115,36 @@ func (n DeadNode) Wait() condition.Condition {
 	if n.Proven || n.Confirmation.Confirmed {
 		return condition.Condition{}
 	}
-	return condition.Of(condition.FixAwaitsQuorum, "instance", n.Instance, "zone", n.Zone, "confirm", n.Confirmation.ID).WithSubject(n.Group)
+
+	return condition.Of(condition.FixAwaitsQuorum,
+		"outage", describeOutage(n.Outage),
+		"instance", n.Instance,
+		"zone", n.Zone,
+		"evidence", describeChecks(n.Checks),
+		"confirm", n.Confirmation.ID,
+	).WithSubject(n.Group)
+}
+
+// describeChecks lists the checks that have a result, so that a user can tell the broken nodes from the others.
+func describeChecks(checks []health.Check) condition.Long {
+	var results []string
+	for _, check := range checks {
+		if check.Result != health.CheckUnknown {
+			results = append(results, check.Reason)
+		}
+	}
+
+	if len(results) == 0 {
+		return condition.Long{}
+	}
+	return condition.Long{Whole: " (" + strings.Join(results, "; ") + ")"}
 }
 
 // ReplaceDeadNode gives the node's group the wanted template, and terminates its instance. The etcd volumes stay as they are.
 func ReplaceDeadNode(in Input, n DeadNode) action.Decision {
 	group, _ := in.Plan.Change(n.Group).Want.(topology.AutoScalingGroup)
 	d := action.Wait(n.Wait()).ThenWait(awaitBackstops(in.Cluster, in.Plan.Change(n.Group))).Then(action.Do(action.CheckPause{}))
+	d = d.Then(action.Do(action.AwaitVolumeGrowth{Change: in.Plan.Change(n.Group)}))
 	d = d.Then(beginRoll(in, group)).Then(updateGroup(in, group))
 	return d.Then(action.Do(action.Terminate{Instance: n.Instance, InGroup: true}))
 }

@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"sync"
 	"syscall"
@@ -26,7 +27,6 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
-	"golang.org/x/net/proxy"
 	"google.golang.org/grpc"
 
 	"github.com/quorate/quorate/desired"
@@ -35,6 +35,7 @@ import (
 	"github.com/quorate/quorate/internal/kopskeys"
 	"github.com/quorate/quorate/sim/kopstest"
 	"github.com/quorate/quorate/sim/rendertest"
+	"github.com/quorate/quorate/sim/simnet"
 	"github.com/quorate/quorate/sim/testprocess"
 	"github.com/quorate/quorate/sync/access"
 )
@@ -301,13 +302,13 @@ var loadClients = sync.OnceValues(func() (awsapi.Clients, error) {
 	return awsapi.Load(context.Background(), awsapi.Options{Region: "us-east-1"})
 })
 
-// dialEtcdMembers opens a connection to each reachable member of the main etcd.
+// dialEtcdMembers opens a connection to each reachable member of the main etcd. It bypasses the proxy, to which those ports are closed.
 func dialEtcdMembers(ctx context.Context, cluster desired.Cluster) ([]net.Conn, error) {
 	clients, err := loadClients()
 	if err != nil {
 		return nil, err
 	}
-	socks, err := proxy.SOCKS5("tcp", strings.TrimPrefix(os.Getenv("PROXY"), "socks5://"), nil, proxy.Direct)
+	octet, err := strconv.ParseUint(os.Getenv("LOOPBACK"), 10, 8)
 	if err != nil {
 		return nil, err
 	}
@@ -319,10 +320,12 @@ func dialEtcdMembers(ctx context.Context, cluster desired.Cluster) ([]net.Conn, 
 	if err != nil {
 		return nil, err
 	}
+
+	network := simnet.Network{Octet: byte(octet)}
 	var all []net.Conn
 	for _, reservation := range controlPlane.Reservations {
 		for _, i := range reservation.Instances {
-			if conn, err := socks.(proxy.ContextDialer).DialContext(ctx, "tcp", *i.PrivateIpAddress+":4001"); err == nil {
+			if conn, err := network.DialContext(ctx, "tcp", *i.PrivateIpAddress+":4001"); err == nil {
 				all = append(all, conn)
 			}
 		}

@@ -57,6 +57,7 @@ func startRegion(ts *testscript.TestScript, name string, flags []string) {
 	ts.Defer(release)
 	octet := int(network.Octet)
 	ts.Setenv("ADDRESS", fmt.Sprintf("127.%d.255.253", octet)) // no other test listens here
+	ts.Setenv("LOOPBACK", strconv.Itoa(octet))
 	// With the same seed, IDs are the same in every script, and kops's output can be shared.
 	startCommand(ts, false, append([]string{name, "env", kopsnode.ReduceSysmonWakeups, "quorate", "sim", "--listen", fmt.Sprintf("127.%d.255.252:4566", octet),
 		"--socks", "127.0.0.1:0", "--loopback", strconv.Itoa(octet), "--speed", "200", "--seed", "1"}, flags...))

@@ -56,3 +56,8 @@ func failedChecks(body string) string {
 	}
 	return strings.Join(names, ", ")
 }
+
+// IsAccessDenied reports whether an API server has answered, and has rejected the credentials or the request.
+func IsAccessDenied(err error) bool {
+	return apierrors.IsUnauthorized(err) || apierrors.IsForbidden(err)
+}

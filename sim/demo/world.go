@@ -106,14 +106,14 @@ func (e *environment) start() error {
 	return err
 }
 
-// dial connects to a simulated address or to the DNS name of a load balancer.
+// dial connects the service to a simulated address or to the DNS name of a load balancer.
 func (e *environment) dial(ctx context.Context, network, address string) (net.Conn, error) {
 	if host, port, err := net.SplitHostPort(address); err == nil {
 		if found := e.region.LookupHost(host); len(found) > 0 {
 			address = net.JoinHostPort(found[0].String(), port)
 		}
 	}
-	return e.network.DialContext(ctx, network, address)
+	return simnet.CloseEtcdPorts(e.network.DialContext)(ctx, network, address)
 }
 
 // close stops everything in reverse order of creation.

@@ -127,14 +127,18 @@ func (e *etcdCluster) addMember(i *instance) {
 	e.used = append(e.used, i.volumes[e.name])
 }
 
-// probe reports what [etcdclient.Prober] would.
+// probe reports what [etcdclient.Prober] would. As with kops's security groups, its only route to a member leads through the
+// API, and the kubelet of the member's node.
 func (e *etcdCluster) probe(w *world, members []etcdclient.Member) etcdclient.Report {
 	report := etcdclient.Report{
 		EtcdCluster:  topology.EtcdCluster{Name: e.name},
 		Reasons:      map[string]string{},
 		Unresponsive: map[string]bool{},
 	}
-	hasQuorum := e.hasQuorum(w)
+
+	answers := func(i *instance) bool { return i != nil && w.isAPIUp() && i.isReady() && e.runsOn(i) }
+	answering := slices.DeleteFunc(slices.Clone(members), func(m etcdclient.Member) bool { return !answers(w.instance(m.Instance)) })
+	hasQuorum := len(answering) >= majority
 	if hasQuorum {
 		report.ClusterID = e.id
 		report.Leader = e.leader
@@ -147,12 +151,12 @@ func (e *etcdCluster) probe(w *world, members []etcdclient.Member) etcdclient.Re
 		switch {
 		case m.Instance == "":
 			report.Reasons[m.Name] = "it has no instance"
-		case i == nil || !e.runsOn(i):
+		case !answers(i):
 			report.Reasons[m.Name] = "it does not answer"
 			report.Unresponsive[m.Name] = true
 		case !hasQuorum:
-			report.Reasons[m.Name] = "it has no leader"
-			report.Leaderless = true
+			report.Reasons[m.Name] = "no majority answers"
+			report.Leaderless = !e.hasQuorum(w)
 		default:
 			health = topology.MemberHealthy
 		}
@@ -187,6 +191,9 @@ func (c etcdClient) TransferLeadership(_ context.Context, cluster etcdclient.Clu
 	defer c.world.mu.Unlock()
 	if c.isDead() {
 		return errKilled
+	}
+	if !c.world.isAPIUp() {
+		return errUnreachable
 	}
 
 	e := c.cluster(cluster.Name)

@@ -1,10 +1,14 @@
 package standalone
 
-import "github.com/spf13/cobra"
+import (
+	"os"
+
+	"github.com/spf13/cobra"
+)
 
 // Command returns the command quorate sim.
 func Command() *cobra.Command {
-	var s Simulation
+	s := Simulation{OpenEtcdPorts: os.Getenv("QUORATE_SIM_OPEN_ETCD") == "1"}
 	c := &cobra.Command{
 		Use:     "sim",
 		Short:   "Serve a simulated AWS region over HTTP",
@@ -20,6 +24,9 @@ plane run real etcd members. You reach their simulated addresses through the
 SOCKS5 proxy, as those of a private cluster through ssh -D:
 
   quorate apply examples/ha.example.com --proxy socks5://127.0.0.1:4567
+
+As with kops's security groups, etcd can be reached only through the Kubernetes
+API. QUORATE_SIM_OPEN_ETCD=1 opens its ports to the proxy.
 
 Flags set the region's faults. A fault on every n-th call spares a client's
 final retry, unless n is 1.

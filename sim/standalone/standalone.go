@@ -34,6 +34,8 @@ const etcdHeartbeat = 200 * time.Millisecond
 type Simulation struct {
 	// Listen is the address of the AWS APIs. Socks is the address of the proxy to the instances; empty disables the proxy.
 	Listen, Socks string
+	// OpenEtcdPorts lets the proxy reach etcd, which kops's security groups do not allow.
+	OpenEtcdPorts bool
 	// Region is the region's name. Account is the account ID; empty means 123456789012.
 	Region, Account string
 	// Dir is the folder for volumes; empty means a temporary folder.
@@ -233,7 +235,12 @@ func (s Simulation) serve(r *Running) error {
 	if s.Socks == "" {
 		return nil
 	}
-	address, stop, err := socks.Listen(s.Socks, resolvingDialer(r.Region, r.Nodes, r.Network))
+
+	dial := resolvingDialer(r.Region, r.Nodes, r.Network)
+	if !s.OpenEtcdPorts {
+		dial = simnet.CloseEtcdPorts(dial)
+	}
+	address, stop, err := socks.Listen(s.Socks, dial)
 	if err != nil {
 		return err
 	}

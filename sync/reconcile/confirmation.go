@@ -123,7 +123,7 @@ func (p *draft) listLeadershipRetries() {
 // listDeadNodes adds a request to the ledger for each control-plane node that a user can have replaced without quorum.
 func (p *draft) listDeadNodes(c desired.Cluster) {
 	in := p.Input(c).Cluster
-	in.Health = p.ControlPlane
+	in.Health = p.probed
 	for _, dead := range rollout.ListDeadNodes(in) {
 		if !dead.Proven {
 			p.confirmations.Add(dead.Confirmation)

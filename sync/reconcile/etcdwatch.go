@@ -47,6 +47,8 @@ func (r *Reconciler) watchEtcd(ctx context.Context, req Request, result *Result)
 	if !isWritable || result.Report.ControlPlane == nil || !known.loaded {
 		return
 	}
+
+	sighting.InOutage = result.Report.ControlPlane.FindOutage().IsSet()
 	if known.log.Etcd.Observe(sighting) == known.log.Etcd {
 		return // nothing to write
 	}

@@ -24,6 +24,7 @@ func (p Planner) orderSteps(ctx context.Context, planned *draft, nodeInfo nodeLi
 	staysRunning := !planned.Plan.Stops() && !planned.Stopped()
 	if controlPlaneChanges > 0 && p.ControlPlane != nil && staysRunning {
 		seen, problem := p.observeStatus(ctx, planned.Planned)
+		planned.probed = &seen
 		if problem == "" {
 			planned.ControlPlane = &seen
 			statuses = order.StatusOf(seen)
@@ -62,6 +63,8 @@ func (p Planner) observeStatus(ctx context.Context, planned Planned) (seen healt
 	switch {
 	case err != nil:
 		return seen, fmt.Sprintf("the control plane cannot be observed: %v", err)
+	case !seen.HasHealthyMember() && seen.FindOutage().APIDown:
+		return seen, "neither the Kubernetes API nor etcd answers"
 	case !seen.HasHealthyMember():
 		return seen, "no member of etcd can be reached from here; that needs --keys-from-state, and access to Kubernetes or a --proxy"
 	}

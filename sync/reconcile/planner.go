@@ -147,6 +147,8 @@ type draft struct {
 	Planned
 	// minorUpgrade is set if an API server runs an older minor version than the desired one.
 	minorUpgrade bool
+	// probed is the control plane as it was observed for the order. Unlike ControlPlane, it is set even if no etcd member answered.
+	probed *health.ControlPlane
 	// replan plans again, and leaves the given fields as they are in AWS.
 	replan func(asFound map[topology.Ref][]string) diff.Plan
 }

@@ -307,6 +307,7 @@ func (p Planned) Input(c desired.Cluster) apply.Input {
 			Observation:   actual.Observation{At: p.At, State: p.State},
 			Target:        input.Target{Want: p.Cluster.Topology, Plan: p.Plan, Steps: p.Steps, Rolling: p.rollingSettings(), EndedHalts: p.endedHalts},
 			Paused:        p.pauseCondition(),
+			OutageSince:   p.restore.log.Etcd.OutageSince,
 			Digest:        c.Digest,
 			Confirmations: c.Confirmations(),
 			Approved:      p.accepted.Rolling,

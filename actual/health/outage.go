@@ -1,0 +1,53 @@
+package health
+
+import (
+	"slices"
+
+	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/internal/kube"
+)
+
+// An Outage is an etcd cluster that has lost quorum, or may have. The zero value is no outage.
+type Outage struct {
+	// Etcd names the cluster. It is main, if that is among several.
+	Etcd string
+	// Proven is set if AWS or a member shows that quorum is lost. Otherwise Quorate itself may be cut off.
+	Proven bool
+	// APIDown is set if the Kubernetes API does not answer.
+	APIDown bool
+}
+
+// IsSet reports whether there is an outage.
+func (o Outage) IsSet() bool { return o.Etcd != "" }
+
+// FindOutage returns the outage of the control plane, if it has one.
+//
+// It needs no answer from etcd. kops's security groups leave only the route through the API, which fails when quorum does.
+func (s ControlPlane) FindOutage() Outage {
+	all := s.summarizeAllEtcd()
+	i := slices.IndexFunc(all, func(e etcdEvidence) bool { return !e.hasQuorum() })
+	if i < 0 {
+		return Outage{}
+	}
+
+	outage := Outage{
+		Etcd:    all[i].Name,
+		Proven:  all[i].hasLostQuorum(),
+		APIDown: s.isAPIDown(),
+	}
+
+	// If the API works and no etcd cluster answers, Quorate only lacks access to etcd.
+	if !outage.Proven && !outage.APIDown && !s.HasHealthyMember() {
+		return Outage{}
+	}
+	return outage
+}
+
+// HasQuorum reports whether an etcd cluster was seen with quorum.
+func (s ControlPlane) HasQuorum(r etcdclient.Report) bool { return s.summarizeEtcd(r).hasQuorum() }
+
+// isAPIDown is false for an API that rejects Quorate's credentials, because that is an answer.
+func (s ControlPlane) isAPIDown() bool {
+	err := s.KubeNodes.Err
+	return err != nil && !kube.IsAccessDenied(err)
+}
