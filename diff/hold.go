@@ -34,7 +34,6 @@ func (p *Plan) holdInstances(c *Change) {
 	group, _ := c.Want.(topology.AutoScalingGroup)
 	c.Old = slices.Concat(warm, c.Surplus())
 	c.dropField(InstancesField)
-	c.dropField("follows")
 	c.Fields = append(c.Fields, oldInstancesChange(group, warm)...)
 
 	if c.shortensLifetime() {

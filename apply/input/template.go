@@ -3,6 +3,7 @@ package input
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply/disruption"
@@ -32,12 +33,18 @@ func (in Cluster) MaySwitchEarly(group topology.Ref, state GroupState) bool {
 	switch {
 	case !c.ChangesTemplateVersion(), state == Serving:
 		return false
-	case disruption.IsIrreversible(c), upgradesEtcd:
-		return false // what cannot be rolled back is only done behind the quorum gate
+	case disruption.IsIrreversible(c) && !in.hasAPIServerWith(want.KubernetesVersion), upgradesEtcd:
+		return false // what cannot be rolled back is only begun behind the quorum gate
 	case state == Failing:
 		return !in.hasWantedTemplateFailed(c)
 	}
 	return !in.Halt().IsSet() && !upgradesAPI
+}
+
+func (in Cluster) hasAPIServerWith(version string) bool {
+	return slices.ContainsFunc(in.Instances, func(m topology.Instance) bool {
+		return m.Role.ServesAPI() && strings.TrimPrefix(m.KubernetesVersion, "v") == version
+	})
 }
 
 // hasWantedTemplateFailed reports whether the group has halted. The templates of the control plane are alike, so there the halt of
