@@ -25,7 +25,9 @@ var checkOnlyRemedyCodes = []Code{
 }
 
 // PointsToCheck reports whether the remedy is only to run quorate check. The output of that command omits such a remedy.
-func (c Condition) PointsToCheck() bool { return slices.Contains(checkOnlyRemedyCodes, c.Code) }
+func (c Condition) PointsToCheck() bool {
+	return c.Override == "" && slices.Contains(checkOnlyRemedyCodes, c.Code)
+}
 
 // knownEndCodes are waits that end at [Condition.Until], if that is set. For other codes, it is a time limit.
 var knownEndCodes = []Code{CanaryBaking, InstanceDraining, NameRemembered, NodeUnhealthy, VolumeJustChanged}

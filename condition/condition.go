@@ -70,6 +70,8 @@ type Condition struct {
 	Until time.Time `json:"until,omitzero"`
 	// Args holds the parameters by name. Each value is a string, an int, a [Long] or a nested Condition.
 	Args map[string]any `json:"args,omitempty"`
+	// Override is the value of quorate.dev/confirm with which a user can skip this wait. It is empty for most conditions.
+	Override string `json:"override,omitempty"`
 	// Before and After are added around the message, for example to show progress or the error code from AWS.
 	Before string `json:"-"`
 	After  string `json:"-"`
@@ -194,7 +196,20 @@ func (c Condition) Remedy() string {
 	if c.Decoded != nil {
 		return c.Decoded.Remedy
 	}
-	return c.expand("{do}")
+
+	remedy := c.expand("{do}")
+	if remedy != "" && c.Override != "" {
+		remedy += "; "
+	}
+	return remedy + c.OverrideHint()
+}
+
+// OverrideHint returns the part of the remedy that says how to skip the wait, or "" if it cannot be skipped.
+func (c Condition) OverrideHint() string {
+	if c.Override == "" {
+		return ""
+	}
+	return "if urgent, set quorate.dev/confirm: " + c.Override
 }
 
 // Cause returns the message without the remedy, for callers that show the remedy separately.
@@ -206,8 +221,12 @@ func (c Condition) Cause() string {
 	return c.withAffixes(c.expand(strings.TrimRight(cause, " ;:,")))
 }
 
-// WithRemedy returns the message, followed by the remedy if a person must act.
+// WithRemedy returns the message, followed by the remedy if a person must act or can skip the wait.
 func (c Condition) WithRemedy() string {
+	if c.Override != "" {
+		return c.Cause() + "; " + c.Remedy()
+	}
+
 	def := definitions[c.Code]
 	includesRemedy := strings.HasSuffix(def.message, "{do}")
 	hasRemedyForPerson := c.Who.IsPerson() && c.Remedy() != ""

@@ -79,7 +79,7 @@ func (p Policy) replacementReason(group topology.AutoScalingGroup, m topology.In
 		return volumeGrownReason
 	}
 	if group.Role == topology.Worker && !m.Launched.IsZero() && m.Launched.Before(p.RestoredAt) {
-		return "launched before etcd was restored at " + formatTime(p.RestoredAt)
+		return restoredReason(p.RestoredAt)
 	}
 	if p.NeedsUpdate[m.ID] {
 		return "marked on its node (kops.k8s.io/needs-update)"

@@ -185,9 +185,9 @@ func TestStartRecordNamesAuthorAndOverride(t *testing.T) {
 	vpc := topology.Ref{Kind: topology.KindVPC, Name: "one.example.com"}
 	result := reconcile.Result{
 		Planned:  reconcile.Planned{Steps: []order.Step{{Change: diff.Change{Ref: vpc, Effect: diff.Create}}}},
-		Decision: &promotion.Decision{Override: "it burns (ada)"},
+		Decision: &promotion.Decision{Override: "now-3fa2b81c90de"},
 	}
-	if r := newStartRecord(built(result), "abc", "Bob"); r.Author != "Bob" || len(r.Steps) != 1 || r.Override != "it burns (ada)" {
+	if r := newStartRecord(built(result), "abc", "Bob"); r.Author != "Bob" || len(r.Steps) != 1 || r.Override != "now-3fa2b81c90de" {
 		t.Errorf("start record = %+v, want the author, one step and the override", r)
 	}
 }

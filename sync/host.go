@@ -63,15 +63,6 @@ func PushTestNote(ctx context.Context, r RepositoryConfig) (err error) {
 	return repo.EditNote(ctx, audit.Ref+"-doctor", emptyTree, func(string) string { return time.Now().Format(time.RFC3339Nano) + "\n" })
 }
 
-// findMergedBy returns the user who merged a commit in a pull request, or "" if no pull request brought it.
-func (r *repository) findMergedBy(ctx context.Context, commit string) (string, error) {
-	pr, err := r.host.Merged(ctx, r.branch(), commit)
-	if errors.Is(err, host.ErrNotFound) {
-		return "", nil
-	}
-	return pr.MergedBy, err
-}
-
 // newWebhookHandler returns the HTTP handler for the webhooks of a repository's Git host.
 func newWebhookHandler(r RepositoryConfig, deliver func(host.WebhookEvent), log *slog.Logger) (http.Handler, error) {
 	cfg := r.Host

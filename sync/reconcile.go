@@ -76,7 +76,7 @@ func (r *repository) reconcileWithClaims(ctx context.Context, t task) reconcile.
 		return reconcile.NotRun(req.Skip)
 	}
 	result := r.reconcileUnderLease(ctx, req)
-	if result.Mode.AppliesPlan() {
+	if result.AppliesManifests() {
 		r.logUnsavedClaims(r.claims.recordAccepted(t.cluster))
 	}
 	return result

@@ -209,7 +209,7 @@ func (r *repository) openPromotion() error {
 	if err != nil {
 		return err
 	}
-	r.promotion = promotion.New(promotion.Config{History: r.git, MergedBy: r.findMergedBy, State: doc, Log: r.log})
+	r.promotion = promotion.New(promotion.Config{History: r.git, State: doc, Log: r.log})
 	return nil
 }
 

@@ -129,8 +129,7 @@ type scriptEnv struct {
 // fakeCommit is a commit on the branch.
 type fakeCommit struct {
 	gitrepo.Commit
-	files    map[string]string
-	mergedBy string // empty for a direct push
+	files map[string]string
 }
 
 // runCommand runs one line of a script:
@@ -141,8 +140,8 @@ type fakeCommit struct {
 //	drop FILE                              delete a file from the working copy
 //	have CLUSTER…                          add the clusters to the working copy and, fully applied, to AWS
 //	change CLUSTER HOW                     edit a cluster's manifest; see editManifest
-//	push [override REASON…]                commit the working copy and push it as eve
-//	merge USER [override REASON…]          commit the working copy through a pull request that the user merges
+//	push                                   commit the working copy and push it
+//	confirm CLUSTER [OTHER]                annotate the cluster with the override ID of its plan, or of OTHER's
 //	unhealthy CLUSTER WHY… | well CLUSTER  set the cluster's health
 //	restart | forget                       restart the service; forget also deletes its state
 //	audit                                  print the overrides in the audit log
@@ -171,9 +170,9 @@ func (e *scriptEnv) runCommand(words []string) error {
 	case "change":
 		return e.editManifest(words[1], words[2])
 	case "push":
-		e.push("", words[1:])
-	case "merge":
-		e.push(words[1], words[2:])
+		e.push()
+	case "confirm":
+		return e.confirmOverride(words[1], words[len(words)-1])
 	case "unhealthy":
 		e.clusters[words[1]+".example.com"].unhealthyReason = rest
 	case "well":
@@ -228,7 +227,7 @@ func (e *scriptEnv) startAt(at, zone string) (err error) {
 	}
 	e.whileUnlocked(func() { time.Sleep(time.Until(moment)) })
 	if len(e.commits) == 0 {
-		e.push("", nil)
+		e.push()
 	}
 	e.startService()
 	return nil
@@ -246,6 +245,10 @@ func (e *scriptEnv) editManifest(name, how string) error {
 		text = strings.Replace(text, "  - 10.1.0.0/16\n", "  - 10.0.0.0/8\n", 1)
 	case "nodes":
 		text = controlPlane + "  name: nodes\n" + strings.Replace(workers, "t3.medium", "t3.large", 1)
+	case "nodes-back":
+		text = controlPlane + "  name: nodes\n" + strings.Replace(workers, "t3.large", "t3.medium", 1)
+	case "size":
+		text = controlPlane + "  name: nodes\n" + strings.Replace(workers, "maxSize: ", "maxSize: 1", 1)
 	case "masters":
 		text = strings.ReplaceAll(controlPlane, "t3.medium", "t3.large") + "  name: nodes\n" + workers
 	case "extra":
@@ -267,14 +270,30 @@ func (e *scriptEnv) editManifest(name, how string) error {
 	return nil
 }
 
-// push commits the working copy, with eve as the author. override is empty, or the word "override" and a reason.
-func (e *scriptEnv) push(mergedBy string, override []string) {
-	commit := fakeCommit{files: maps.Clone(e.workingCopy), mergedBy: mergedBy}
+var confirmLine = regexp.MustCompile(`  annotations: {quorate.dev/confirm: .*}\n`)
+
+// confirmOverride plans the working copy of the cluster idOf, as a pull request does, and gives its ID to the named cluster.
+func (e *scriptEnv) confirmOverride(name, idOf string) (err error) {
+	c := buildCluster(e.t, e.workingCopy[defaultManifestPath(idOf)])
+	planner, _ := e.backend.Planner(e.t.Context(), c)
+
+	var planned reconcile.Planned
+	e.whileUnlocked(func() { planned, err = planner.Plan(e.t.Context(), c) })
+	if err != nil {
+		return err
+	}
+
+	path := defaultManifestPath(name)
+	annotation := "metadata:\n  annotations: {" + planned.OverrideRequest().Line() + "}\n"
+	e.workingCopy[path] = strings.Replace(confirmLine.ReplaceAllString(e.workingCopy[path], ""), "metadata:\n", annotation, 1)
+	return nil
+}
+
+// push commits the working copy, with eve as the author.
+func (e *scriptEnv) push() {
+	commit := fakeCommit{files: maps.Clone(e.workingCopy)}
 	commit.Hash = fmt.Sprintf("%040x", len(e.commits)+1)
 	commit.Author = "eve"
-	if len(override) > 0 {
-		commit.Trailers = gitrepo.Trailers{{Name: "quorate-override", Value: strings.Join(override[1:], " ")}}
-	}
 	if len(e.commits) > 0 {
 		commit.Previous = e.commits[len(e.commits)-1].Hash
 	}
@@ -283,6 +302,9 @@ func (e *scriptEnv) push(mergedBy string, override []string) {
 
 // omittedDetails matches what transcripts leave out: the domain, node counts, resource names and waiting times.
 var omittedDetails = regexp.MustCompile(`\.example\.com|control plane [0-9]/[0-9], | [a-z-]+/[^ ]*:|(waiting) [0-9]+ (?:s|min|h [0-9]+ min|h|days)`)
+
+// overrideID matches an ID, which changes with any edit of the example manifest.
+var overrideID = regexp.MustCompile(`now-[0-9a-f]{12}`)
 
 // takeOutput returns the lines recorded since the last call, sorted by time and cluster.
 func (e *scriptEnv) takeOutput() string {
@@ -294,7 +316,7 @@ func (e *scriptEnv) takeOutput() string {
 	})
 	text := strings.Join(e.output, "")
 	e.output = nil
-	return text
+	return overrideID.ReplaceAllString(text, "now-ID")
 }
 
 // Post records a cluster's apply status with the current time, if the status has changed.
@@ -316,10 +338,9 @@ func (e *scriptEnv) startService() {
 		e.t.Fatal(err)
 	}
 	progress := promotion.New(promotion.Config{
-		History:  e,
-		MergedBy: func(_ context.Context, commit string) (string, error) { return e.findCommit(commit).mergedBy, nil },
-		State:    statetest.Document(e.t, e.stateFile),
-		Log:      slog.New(slog.DiscardHandler),
+		History: e,
+		State:   statetest.Document(e.t, e.stateFile),
+		Log:     slog.New(slog.DiscardHandler),
 	})
 	if e.backend == nil {
 		e.backend = &fakeAWS{scriptEnv: e}
@@ -502,8 +523,8 @@ type sourceWithRules struct {
 	promotion *promotion.Promotion
 }
 
-func (r sourceWithRules) EvaluateRules(ctx context.Context, req promotion.Request) promotion.Decision {
-	return r.promotion.Decide(ctx, req)
+func (r sourceWithRules) EvaluateRules(req promotion.Request) promotion.Decision {
+	return r.promotion.Decide(req)
 }
 
 // fakeAWS keeps its clusters as plain values, so that a script can span weeks on a fake clock. Its state store saves only the

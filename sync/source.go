@@ -31,8 +31,8 @@ func (s gitSource) RecordStart(ctx context.Context, result reconcile.Result, com
 }
 
 // EvaluateRules decides by the rules in quorate.yaml whether a plan may proceed.
-func (s gitSource) EvaluateRules(ctx context.Context, req promotion.Request) promotion.Decision {
-	return s.repo.promotion.Decide(ctx, req)
+func (s gitSource) EvaluateRules(req promotion.Request) promotion.Decision {
+	return s.repo.promotion.Decide(req)
 }
 
 // ConfirmCommit asks the Git remote whether the commit is still the head. If it is not, the repository is polled at once.

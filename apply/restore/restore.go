@@ -54,6 +54,8 @@ type Restore struct {
 	// Confirmation is the ID that confirmed the restore. It also identifies the restore.
 	Confirmation string `json:"confirmation"`
 	Phase        Phase  `json:"phase"`
+	// Manifests is the spec digest of the manifests whose plan was allowed together with the restore. It is empty if none was.
+	Manifests string `json:"manifests,omitempty"`
 	// Started is when the restore was recorded, and is reset when it leaves the queue. Stopped and Finished are when the phases
 	// Stopping and Restoring ended.
 	Started  time.Time `json:"started"`

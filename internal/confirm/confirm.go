@@ -34,6 +34,7 @@ const (
 	AcceptData    Action = "data"      // continue after etcd's data has changed unexpectedly
 	Restore       Action = "restore"   // restore etcd after it has lost quorum
 	Overwrite     Action = "overwrite" // restore etcd although it has quorum
+	OverrideRules Action = "now"       // apply a plan without waiting for a window, a freeze or an earlier environment
 )
 
 // A Scope is one cluster, with the confirmation IDs that the user has supplied for it.

@@ -14,6 +14,8 @@ type Record struct {
 	// InProgress has a hash of each item, such as a resource, that a user has confirmed and that was still in the last plan that
 	// Quorate let proceed.
 	InProgress []string `json:"inProgress,omitempty"`
+	// Override is set while a plan that overrides the rules is being applied.
+	Override Override `json:"override,omitzero"`
 }
 
 // A Ledger collects the actions of one plan that a user must confirm. A nil Ledger has no requests. It is not safe for concurrent
@@ -33,6 +35,14 @@ func NewLedger(scope Scope, previous Record) *Ledger {
 // Add adds a request, and returns it with the IDs of the earlier confirmed requests appended to its Value. If the ledger
 // already has the ID, Add returns the existing request.
 func (l *Ledger) Add(r Request) Request {
+	r = l.withConfirmedIDs(r)
+	if !slices.ContainsFunc(l.requests, func(other Request) bool { return other.ID == r.ID }) {
+		l.requests = append(l.requests, r)
+	}
+	return r
+}
+
+func (l *Ledger) withConfirmedIDs(r Request) Request {
 	r.Value = r.ID
 	for _, other := range l.requests {
 		if other.ID == r.ID {
@@ -42,7 +52,6 @@ func (l *Ledger) Add(r Request) Request {
 			r.Value += "," + other.ID
 		}
 	}
-	l.requests = append(l.requests, r)
 	return r
 }
 
@@ -71,14 +80,20 @@ func (l *Ledger) RequestOnce(action Action, effect string, items ...string) Requ
 // Record returns the record to store when the plan is accepted. newManifests means that the manifests have changed since the
 // last accepted plan.
 func (l *Ledger) Record(now time.Time, newManifests bool) Record {
-	next := Record{Serial: l.previous.Serial, InProgress: slices.Compact(slices.Sorted(slices.Values(l.inProgress)))}
+	next := Record{
+		Serial:     l.previous.Serial,
+		InProgress: slices.Compact(slices.Sorted(slices.Values(l.inProgress))),
+		Override:   l.previous.Override,
+	}
 	usesID := slices.ContainsFunc(next.InProgress, func(hash string) bool { return !slices.Contains(l.previous.InProgress, hash) })
 	if newManifests || usesID {
-		// Use the time: a plain counter would restart when the record is lost, and make old IDs valid again.
-		next.Serial = max(now.Unix(), next.Serial+1)
+		next.Serial = next.nextSerial(now)
 	}
 	return next
 }
+
+// nextSerial uses the time: a plain counter would restart when the record is lost, and make old IDs valid again.
+func (r Record) nextSerial(now time.Time) int64 { return max(now.Unix(), r.Serial+1) }
 
 // Requests returns all requests, confirmed or not, in the order in which they were added.
 func (l *Ledger) Requests() []Request {

@@ -1,9 +1,6 @@
 package promotion
 
 import (
-	"cmp"
-	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -24,18 +21,20 @@ type Request struct {
 	DestroyCount, Resources int
 	// DeletesCluster is true if the plan deletes the cluster.
 	DeletesCluster bool
+	// Overridden is true if the plan need not wait for a window, a freeze or the order of environments.
+	Overridden bool
 }
 
 // A Decision says whether a plan may be applied.
 type Decision struct {
 	rules.Verdict
-	// Override is "reason (user)" if a user overrode the rules, and empty otherwise.
+	// Override is the confirmation ID with which a user overrode the rules, or empty.
 	Override string
 }
 
 // Decide decides whether the plan may be applied now. If so, the cluster counts as busy until [Promotion.Record] reports that
 // nothing is left to apply.
-func (p *Promotion) Decide(ctx context.Context, r Request) Decision {
+func (p *Promotion) Decide(r Request) Decision {
 	p.mu.Lock()
 	c := p.findCluster(r.Cluster)
 	book := p.book
@@ -52,47 +51,12 @@ func (p *Promotion) Decide(ctx context.Context, r Request) Decision {
 		Cluster:        r.Cluster,
 		Path:           c.Path,
 		Risk:           r.Risk,
-		Override:       head.Trailers.Get(rules.OverrideTrailer),
+		Overridden:     r.Overridden,
 		DestroyCount:   r.DestroyCount,
 		Resources:      r.Resources,
 		DeletesCluster: r.DeletesCluster,
 	}
-	if q.Override != "" {
-		mergedBy, err := p.findMergedBy(ctx, head.Hash)
-		if err != nil && len(book.Rules.Overriders) > 0 {
-			why := condition.Of(condition.RequestFailed, "why", err)
-			return p.block(r.Cluster, rules.Verdict{Answer: rules.Wait, Reason: why, Until: time.Now().Add(time.Minute)})
-		}
-		q.OverriddenBy = cmp.Or(mergedBy, head.Author)
-		q.OverrideVerified = mergedBy != ""
-	}
-	d := Decision{Verdict: p.admit(q, r.Digest)}
-	if d.Answer == rules.Proceed && r.Risk > diff.RiskNothing && q.Override != "" {
-		d.Override = fmt.Sprintf("%s (%s)", q.Override, q.OverriddenBy)
-	}
-	return d
-}
-
-// findMergedBy returns the user who merged the head, or "" if no pull request brought it. A name is kept, so that a rollout does
-// not depend on the Git host from then on.
-func (p *Promotion) findMergedBy(ctx context.Context, head string) (string, error) {
-	p.mu.Lock()
-	known := p.mergedBy
-	isHead := p.head.Hash == head
-	p.mu.Unlock()
-	if isHead && known != "" {
-		return known, nil
-	}
-	user, err := p.cfg.MergedBy(ctx, head)
-	if err != nil {
-		return "", fmt.Errorf("verify the trailer %s: %w", rules.OverrideTrailer, err)
-	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.head.Hash == head {
-		p.mergedBy = user
-	}
-	return user, nil
+	return Decision{Verdict: p.admit(q, r.Digest)}
 }
 
 // admit evaluates the rules, and marks the cluster busy if they allow the change. It does so under one lock, so that concurrent

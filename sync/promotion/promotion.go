@@ -1,7 +1,6 @@
 package promotion
 
 import (
-	"context"
 	"log/slog"
 	"maps"
 	"slices"
@@ -21,8 +20,6 @@ type History interface {
 // Config holds the dependencies of a [Promotion].
 type Config struct {
 	History History
-	// MergedBy returns the user who merged a commit in a pull request, or "" if no pull request brought it.
-	MergedBy func(ctx context.Context, commit string) (string, error)
 	// State persists the progress of the clusters across restarts.
 	State *state.Document
 	Log   *slog.Logger
@@ -38,8 +35,6 @@ type Promotion struct {
 	clusters []Cluster           // the clusters at the head, sorted by name
 	blocked  map[string]bool     // the clusters that the rules currently block
 	progress map[string]progress // by cluster; [Config.State] holds it
-	// mergedBy is the user who merged the head. It is empty until the Git host has named one.
-	mergedBy string
 }
 
 // A Cluster is a cluster as the head of the branch describes it.
@@ -87,7 +82,6 @@ func (p *Promotion) SetHead(commit gitrepo.Commit, book Rulebook, clusters []Clu
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.head = commit
-	p.mergedBy = ""
 	p.book = book
 	p.clusters = clusters
 	slices.SortFunc(p.clusters, func(a, b Cluster) int { return strings.Compare(a.Name, b.Name) })

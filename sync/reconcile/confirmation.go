@@ -25,7 +25,13 @@ func newLedger(c desired.Cluster, state actual.State, accepted desired.Settings)
 	if record.Serial == 0 && hasAppliedTag(state) {
 		record.Serial = -1 // the record was lost; IDs from before the first apply must not become valid again
 	}
-	return confirm.NewLedger(c.Confirmations(), record)
+	ledger := confirm.NewLedger(c.Confirmations(), record)
+
+	// A given override comes first, so that the annotation that is printed for any other request keeps it.
+	if override := ledger.OverrideRequest(c.SpecDigest); slices.Contains(ledger.ConfirmationIDs, override.ID) {
+		ledger.Add(override)
+	}
+	return ledger
 }
 
 // Confirmations returns the plan's confirmation requests, both confirmed and unconfirmed.

@@ -143,10 +143,31 @@ func (w reconcileRun) recordDriftStart(ctx context.Context, r Result) error {
 	switch p := r.Planned; {
 	case r.Mode == input.ModeTeardown && len(p.Steps) > 0:
 		return w.tracker.RecordDeletion(ctx)
-	case r.Mode == input.ModeApply && p.Drift != nil:
+	case p.Drift == nil:
+		return nil
+	case r.AppliesManifests():
 		return w.tracker.RecordStart(ctx, *p.Drift, p.At)
 	}
-	return nil
+	return w.tracker.RecordPending(ctx, r.listPartsAhead())
+}
+
+// listPartsAhead returns what may change although the manifests wait: the sizes of worker groups, and the volumes of a restore.
+func (r Result) listPartsAhead() drift.Parts {
+	parts := drift.Parts{}
+	if r.mayAddCapacity() || r.postponed.IsSet() {
+		for _, c := range r.Planned.Plan.Changes {
+			for _, field := range c.AddedCapacity().Fields {
+				parts[c.Ref] = append(parts[c.Ref], field.Path)
+			}
+		}
+	}
+
+	if r.restoresAlone() {
+		for _, volume := range r.Planned.LastRestore().Volumes {
+			parts.AddResource(volume.Ref())
+		}
+	}
+	return parts
 }
 
 // recordDriftEnd saves that the manifests are fully applied, or else which drift was corrected. A failure goes into the drift

@@ -221,7 +221,7 @@ func (w reconcileRun) planWithImageUpdates(ctx context.Context) (Planned, error)
 	why := holdReason(Result{Planned: planned})
 	decision := planOnlyDecision(planned)
 	if w.applier != nil {
-		decision = evaluateRules(ctx, w.Request, planned)
+		decision = evaluateRules(w.Request, planned, false) // an override is not for an image that no commit asked for
 	}
 	if decision != nil && decision.Answer != rules.Proceed {
 		why = decision.Reason

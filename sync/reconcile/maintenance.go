@@ -17,7 +17,7 @@ func (w reconcileRun) maintenancePolicy(r Result) etcd.MaintenancePolicy {
 	switch {
 	case !w.Source.TracksDrift(), r.Planned.Cluster.Policy.Paused != "", r.Mode != input.ModeApply && !isGated(r.Decision):
 		return policy
-	case isGated(r.Decision):
+	case !r.AppliesManifests():
 		settings = r.Planned.accepted.Etcd
 	}
 	policy.Threshold = settings.Threshold()

@@ -42,7 +42,7 @@ func (r *Reconciler) takeChecks(req Request) *planChecks {
 
 // keepChecks saves the checks for the next reconcile, if that continues the plan.
 func (r *Reconciler) keepChecks(req Request, result Result) {
-	if result.Mode == input.ModeApply && !isGated(result.Decision) && result.Status.Operation.InFlight {
+	if result.Mode == input.ModeApply && result.AppliesManifests() && !isGated(result.Decision) && result.Status.Operation.InFlight {
 		r.checked.Store(req.Cluster.ConfigBase, req.checked)
 	}
 }

@@ -131,6 +131,7 @@ type Planned struct {
 	UpgradeSteps map[int]string
 
 	accepted      desired.Settings    // the settings of the last manifests that could proceed, or zero
+	specDigest    string              // of the manifests, also if Cluster is an intermediate upgrade step
 	inventory     diff.Inventory      // the resources that the cluster is proven to own
 	orderedBy     order.Status        // the group statuses that Steps is sorted by
 	compared      bool                // kops accepted the manifests, so State also has the state store's files
@@ -182,7 +183,14 @@ func (p Planner) plan(ctx context.Context, c desired.Cluster) (Planned, error) {
 	read := awaitPrefetch()
 	accepted := read.stored.accepted
 	planned := &draft{}
-	planned.Planned = Planned{State: state, At: at, imageWait: p.imageWait, accepted: accepted, confirmations: newLedger(c, state, accepted)}
+	planned.Planned = Planned{
+		State:         state,
+		At:            at,
+		imageWait:     p.imageWait,
+		accepted:      accepted,
+		specDigest:    c.SpecDigest,
+		confirmations: newLedger(c, state, accepted),
+	}
 	if err := p.checkRestoreAndIdentity(ctx, c, planned, read); err != nil {
 		return Planned{}, err
 	}

@@ -155,6 +155,9 @@ func (r *Reconciler) remember(ctx context.Context, req Request, w reconcileRun, 
 	}
 	w.recordDriftEnd(ctx, result)
 	r.keepChecks(req, result)
+	if err := w.endOverride(ctx, result); err != nil && ctx.Err() == nil {
+		r.cfg.Log.Warn("cannot record that the override of the rules has ended", "cluster", req.Cluster.Name, "error", err)
+	}
 }
 
 // authorize sets the result's mode, and writes the records that must exist before anything is changed.
@@ -208,7 +211,7 @@ func (r *Reconciler) plan(ctx context.Context, req Request) (w reconcileRun, res
 	}
 	result.Decision = requireConfirmation(req.Source, result.Planned)
 	if result.Decision == nil {
-		result.Decision = evaluateRules(ctx, req, result.Planned)
+		result.Err = w.enforceRules(ctx, &result)
 	}
 	return w, result
 }
@@ -242,10 +245,10 @@ func (w reconcileRun) saveRecords(ctx context.Context, r Result) error {
 	if err := w.recordDriftStart(ctx, r); err != nil {
 		return fmt.Errorf("nothing was changed: cannot record which manifests are being applied: %w", err)
 	}
-	if err := w.planner.Identity.Save(ctx, w.Cluster, r.Planned.Identity, r.Mode.AppliesPlan()); err != nil {
+	if err := w.planner.Identity.Save(ctx, w.Cluster, r.Planned.Identity, r.AppliesManifests() || r.restoresAlone()); err != nil {
 		return fmt.Errorf("nothing was changed: cannot save the cluster's identity: %w", err)
 	}
-	if err := w.planner.saveSettings(ctx, w.Cluster, r.Planned, r.Mode); err != nil {
+	if err := w.planner.saveSettings(ctx, w.Cluster, r); err != nil {
 		return fmt.Errorf("nothing was changed: cannot save the cluster's settings: %w", err)
 	}
 	if len(r.Planned.Steps) > 0 && len(r.Planned.Plan.Forbidden()) == 0 {
@@ -265,6 +268,7 @@ func (w reconcileRun) newInput(r Result) apply.Input {
 	if isGated(r.Decision) {
 		in.Paused = r.Hold
 	}
+	in.MayAddCapacity = r.mayAddCapacity()
 	in.Cluster = in.WithMode(r.Mode)
 	in.Maintenance = w.maintenancePolicy(r)
 	if seen := r.Planned.ControlPlane; seen != nil && r.Mode != input.ModeFinishInFlight { // that mode expects other members

@@ -40,6 +40,8 @@ type restoreState struct {
 	unconfirmed, refusal condition.Condition
 	// next is the requested restore, unless it is refused.
 	next restore.Restore
+	// alone is set if next may start although the rest of the plan waits for the rules.
+	alone bool
 	// newRefusals are the refusals that are not in the log yet, by confirmation ID.
 	newRefusals map[string]condition.Condition
 	// alert is zero unless etcd's data has changed unexpectedly. alertAccepted is set if a confirmation accepts that data.
@@ -383,10 +385,16 @@ func (p Planner) CancelRestore(ctx context.Context, c desired.Cluster, confirmat
 	return p.restoreSaver(c)(ctx, restore.Restore{Confirmation: confirmation, Phase: restore.Canceled})
 }
 
-// decideRestore queues the requested restore if the plan may proceed, and records the confirmation IDs that were refused, with
+// decideRestore queues the requested restore if it may proceed, and records the confirmation IDs that were refused, with
 // the reasons.
 func (w reconcileRun) decideRestore(ctx context.Context, r *Result) error {
-	if r.Planned.restore.requested && holdReason(*r).Code == "" && !r.Planned.Plan.IsTeardown() {
+	planProceeds := !holdReason(*r).IsSet()
+	if planProceeds {
+		r.Planned.restore.next.Manifests = r.Planned.specDigest
+	}
+
+	mayStart := planProceeds || r.Planned.restore.alone
+	if r.Planned.restore.requested && mayStart && !r.Planned.Plan.IsTeardown() {
 		if err := w.planner.QueueRestore(ctx, &r.Planned, func(ctx context.Context) error { return w.Source.ConfirmCommit(ctx, w.Commit) }); err != nil {
 			return err
 		}

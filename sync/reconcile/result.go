@@ -29,7 +29,13 @@ type Result struct {
 	Hold condition.Condition
 	// Err is why there is no plan, or why it could not be started. The cluster may still have been observed and repaired.
 	Err error
+
+	// postponed is why the manifests wait, if Planned was reduced to the cleanup after a restore.
+	postponed condition.Condition
 }
+
+// AppliesManifests reports whether the reconcile works towards the manifests, which makes them the accepted ones.
+func (r Result) AppliesManifests() bool { return r.Mode.AppliesPlan() && !r.postponed.IsSet() }
 
 // NotRun returns the result of a reconcile that could not begin, or that has panicked.
 func NotRun(err error) Result {
@@ -81,6 +87,11 @@ func (r Result) StatusInput() status.Input {
 	if d := r.Decision; d != nil {
 		in.Hold = status.Hold{Active: isGated(d), Reason: d.Reason, Refused: d.Answer == rules.Refuse, Until: d.Until}
 		in.Override = d.Override
+	}
+	if r.postponed.IsSet() {
+		in.Notices = append(in.Notices, r.postponed)
+	} else if in.RestoreRuns && r.Hold.Override != "" {
+		in.Notices = append(in.Notices, r.Hold) // the restore takes its place among the conditions
 	}
 	if r.Err != nil {
 		in.Failure = describeFailure(r.Err)

@@ -9,28 +9,115 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/sync/promotion"
+	"github.com/quorate/quorate/sync/rules"
+	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/sync/status"
 )
 
+// enforceRules sets the result's decision. If that is a wait which a user can override, it adds the ID for that, and lets the
+// work of a restore go ahead.
+func (w reconcileRun) enforceRules(ctx context.Context, r *Result) error {
+	override := r.Planned.OverrideRequest()
+	r.Decision = evaluateRules(w.Request, r.Planned, override.Confirmed || r.Planned.isPartOfRestore())
+	if r.Decision == nil {
+		return nil
+	}
+
+	if override.Confirmed && !isGated(r.Decision) {
+		r.Decision.Override = override.ID
+		r.Decision.Reason = condition.Of(condition.RulesOverridden, "id", override.ID, "cluster", w.Cluster.Name)
+	}
+	if !r.Decision.Overridable {
+		return nil
+	}
+
+	r.Decision.Reason.Override = r.Planned.confirmations.Add(override).Value
+	if r.mayAddCapacity() && r.Planned.Plan.AddsCapacity() {
+		// Whoever only needs the workers must not think that they need the ID.
+		r.Decision.Reason = r.Decision.Reason.Prefix("workers scale now, the rest later: ")
+	}
+
+	if r.Planned.restore.requested {
+		return w.planner.separateRestore(ctx, r)
+	}
+	r.reduceToRestoreCleanup()
+	return nil
+}
+
 // evaluateRules asks the rules of the manifests' source, such as a Git repository's quorate.yaml, whether the plan may
 // proceed. It returns nil if the plan has no effect, or if it is already refused or paused.
-func evaluateRules(ctx context.Context, req Request, planned Planned) *promotion.Decision {
+func evaluateRules(req Request, planned Planned, overridden bool) *promotion.Decision {
 	hasEffect := len(planned.Steps) > 0 || planned.Plan.HasRelaxedSettings() || len(planned.Plan.Security) > 0
 	if !hasEffect || holdReason(Result{Planned: planned}).Code != "" {
 		return nil
 	}
+
+	risk := planned.Plan.Risk()
+	if planned.OnlyAddsCapacity() {
+		risk = diff.RiskNothing // only invalid rules block such a plan
+	}
+
 	destructive := slices.DeleteFunc(slices.Clone(planned.Plan.Changes), func(c diff.Change) bool { return !c.Destroys() })
-	decision := req.Source.EvaluateRules(ctx, promotion.Request{
+	decision := req.Source.EvaluateRules(promotion.Request{
 		Cluster:        req.Cluster.Name,
 		Digest:         req.Cluster.Digest,
 		Commit:         req.Commit,
-		Risk:           planned.Plan.Risk(),
+		Risk:           risk,
 		DestroyCount:   len(destructive),
 		Resources:      planned.State.Topology.Len(),
 		DeletesCluster: planned.Plan.IsTeardown(),
+		Overridden:     overridden,
 	})
 	return &decision
+}
+
+// OnlyAddsCapacity reports whether the manifests ask for nothing but larger worker groups. During a restore that is unknown,
+// because the plan leaves out rollouts.
+func (p Planned) OnlyAddsCapacity() bool { return !p.restore.isActive() && p.Plan.OnlyAddsCapacity() }
+
+// mayAddCapacity reports whether the plan waits only for a window, a freeze or the order of environments. The rules are not asked
+// about a plan that is paused, refused or unconfirmed.
+func (r Result) mayAddCapacity() bool {
+	return r.Err == nil && isGated(r.Decision) && r.Decision.Overridable && r.Decision.Answer == rules.Wait
+}
+
+// OverrideRequest returns what a user must confirm for the plan to wait for no window, freeze or earlier environment.
+func (p Planned) OverrideRequest() confirm.Request {
+	return p.confirmations.OverrideRequest(p.specDigest)
+}
+
+// recordOverride returns the record with the override that is in force after this plan. Other manifests end an override even if
+// they have to wait, so that it does not survive a revert.
+func (p Planned) recordOverride(record confirm.Record, proceeds bool) confirm.Record {
+	request := p.OverrideRequest()
+	if request.Confirmed && proceeds {
+		return record.StartOverride(confirm.Override{ID: request.ID, Manifests: p.specDigest}, p.At)
+	}
+
+	if record.Override.Manifests != p.specDigest {
+		record.Override = confirm.Override{}
+	}
+	return record
+}
+
+// endOverride forgets an override once its plan is applied, so that it releases no later drift or maintenance. An empty plan is
+// not enough: a rollout can still roll back, and a restore is followed by a rollout.
+func (w reconcileRun) endOverride(ctx context.Context, r Result) error {
+	isOver := r.Status.Reconcile.PlanDone && !r.Report.Rollout.RolloutActive && !r.Planned.restore.isActive()
+	if !isOver || !r.Mode.AppliesPlan() || !r.Planned.OverrideRequest().Confirmed {
+		return nil
+	}
+
+	store, err := w.planner.Store(ctx, w.Cluster)
+	if err != nil {
+		return err
+	}
+	return state.Update(ctx, store, settingsDocument, func(s *desired.Settings) error {
+		s.Confirmations.Override = confirm.Override{}
+		return nil
+	})
 }
 
 // PromotionOutcome converts a reconcile result into the record from which the rules decide whether the commit may move

@@ -1,11 +1,14 @@
 package reconcile
 
 import (
+	"errors"
 	"testing"
 
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/sync/promotion"
+	"github.com/quorate/quorate/sync/rules"
 	"github.com/quorate/quorate/sync/status"
 )
 
@@ -34,5 +37,24 @@ func TestOnlyAHealthyClusterLetsAChangeBePromoted(t *testing.T) {
 				t.Errorf("got %+v, want blocks=%t and transient=%t", got, c.blocks, c.transient)
 			}
 		})
+	}
+}
+
+func TestWorkerGroupsGrowOnlyIfThePlanMerelyWaitsForItsTime(t *testing.T) {
+	frozen := &promotion.Decision{Verdict: rules.Verdict{Answer: rules.Wait, Overridable: true}}
+	for name, c := range map[string]struct {
+		result Result
+		want   bool
+	}{
+		"a freeze":                      {result: Result{Decision: frozen}, want: true},
+		"a freeze, and no audit record": {result: Result{Decision: frozen, Err: errors.New("denied")}},
+		"the rules were not asked":      {},
+		"another wait":                  {result: Result{Decision: &promotion.Decision{Verdict: rules.Verdict{Answer: rules.Wait}}}},
+		"a refusal":                     {result: Result{Decision: &promotion.Decision{Verdict: rules.Verdict{Answer: rules.Refuse, Overridable: true}}}},
+	} {
+		run := reconcileRun{Request: Request{Source: Operator{}}}
+		if got := run.newInput(c.result).MayAddCapacity; got != c.want {
+			t.Errorf("%s: MayAddCapacity = %t, want %t", name, got, c.want)
+		}
 	}
 }

@@ -1,6 +1,8 @@
 package reconcile
 
 import (
+	"slices"
+
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
 )
@@ -16,4 +18,11 @@ func (p *draft) classifySecurity(c desired.Cluster) {
 		diff.Manifests{Documents: p.Cluster.StoredManifests, Annotations: p.accepted.Annotations},
 		diff.Manifests{Documents: p.Cluster.RenderedManifests, Annotations: c.Annotations()},
 	)
+
+	// A restore that ran ahead of its manifests leaves an annotation that asks for nothing any more.
+	if p.WasRestored() && !p.restore.isActive() {
+		p.Plan.Security = slices.DeleteFunc(p.Plan.Security, func(f diff.SecurityFinding) bool {
+			return f.Path == "Cluster metadata.annotations[quorate.dev/restore]"
+		})
+	}
 }

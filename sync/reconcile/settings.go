@@ -84,10 +84,13 @@ func (s storedState) pauseReason(annotation string) string {
 // saveSettings records the manifests' settings as accepted if the plan is about to be applied. Otherwise it records only a pause,
 // which is always safe, a waiting etcd restore, the intermediate versions of a Kubernetes upgrade and, for a cluster without a
 // record, the settings needed to connect to it.
-func (p Planner) saveSettings(ctx context.Context, c desired.Cluster, planned Planned, mode input.Mode) error {
+func (p Planner) saveSettings(ctx context.Context, c desired.Cluster, r Result) error {
+	planned := r.Planned
+	accepts := r.Mode == input.ModeApply && r.AppliesManifests()
+
 	next := planned.accepted
 	switch {
-	case mode == input.ModeApply:
+	case accepts:
 		next = c.Settings()
 		next.Rolling = planned.rollingSettings()
 		next.PreviousAPI = planned.previousAPI(next)
@@ -105,12 +108,13 @@ func (p Planner) saveSettings(ctx context.Context, c desired.Cluster, planned Pl
 	case c.Policy.Paused != "":
 		next.Paused = c.Policy.Paused
 	}
+	next.Confirmations = planned.recordOverride(next.Confirmations, r.AppliesManifests())
 	next.WaitingRestore = ""
 	if planned.restore.requested {
 		next.WaitingRestore = c.Policy.Restore.Text
 	}
 	// Fix the intermediate Kubernetes versions even while the plan waits for a maintenance window or a confirmation.
-	if planned.compared && (mode == input.ModeApply || len(planned.UpgradeSteps) > 0) {
+	if planned.compared && (accepts || len(planned.UpgradeSteps) > 0) {
 		next.UpgradeSteps = planned.UpgradeSteps
 	}
 	if cmp.Equal(next, planned.accepted, cmpopts.EquateEmpty()) {

@@ -14,7 +14,7 @@ import (
 type Source interface {
 	// EvaluateRules decides whether a plan may be applied now. It is called in every reconcile that has a plan, so that a rollout
 	// stops when its maintenance window closes.
-	EvaluateRules(ctx context.Context, r promotion.Request) promotion.Decision
+	EvaluateRules(r promotion.Request) promotion.Decision
 	// ConfirmCommit is called before a step that cannot be undone. It returns a [*condition.WaitError], which makes the step
 	// wait, unless the commit is known to be the newest.
 	ConfirmCommit(ctx context.Context, commit string) error
@@ -40,7 +40,7 @@ type Source interface {
 type Operator struct{}
 
 // EvaluateRules lets every plan proceed.
-func (Operator) EvaluateRules(context.Context, promotion.Request) promotion.Decision {
+func (Operator) EvaluateRules(promotion.Request) promotion.Decision {
 	return promotion.Decision{Verdict: rules.Verdict{Answer: rules.Proceed}}
 }
 

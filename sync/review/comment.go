@@ -85,7 +85,10 @@ func (res reviewResult) groupByHeadline() (groups [][]clusterPlan) {
 
 // listRequirements describes what the rules in quorate.yaml require before the plan is merged and applied.
 func (res reviewResult) listRequirements(plan clusterPlan) []string {
-	lines := []string{strings.Join(res.impact.baseRules.Requirements(plan.file, plan.risks, res.at), " ")}
+	approvals := res.impact.baseRules.DescribeApprovals(plan.file, plan.risks)
+	waits := plan.exemptions.amend(res.impact.baseRules.DescribeWaits(plan.file, res.at))
+
+	lines := []string{strings.Join(slices.Concat(approvals, waits), " ")}
 	if res.changesEnvironment(plan) && res.impact.baseRules.HasApprovals() {
 		return append([]string{"⚠ The cluster moves to another environment, which needs the approvals of a change of the rules."}, lines...)
 	}
@@ -119,6 +122,7 @@ func (res reviewResult) writeSummary(b *strings.Builder, plans []clusterPlan) {
 	for _, note := range notes {
 		fmt.Fprintf(b, "\n%s\n", render.EscapeProse(printable.Shorten(note, maxNote)))
 	}
+	res.writeOverrides(b, plans)
 }
 
 // writeProblems lists up to maxListed problems in the manifests, each with its location.

@@ -33,6 +33,7 @@ type clusterPlan struct {
 	file       string              // the file with the Cluster document, which selects the rules
 	risk       diff.Risk
 	risks      []diff.Risk // the risks of all changes, highest first; each needs its own approvals
+	exemptions exemptions
 	summary    render.Summary
 	notes      []string // sentences below the summary
 	details    string   // the collapsible sections, in Markdown
@@ -130,6 +131,7 @@ func completedPlan(c change, p reconcile.Planned) clusterPlan {
 	plan.risk = p.Plan.Risk()
 	plan.risks = slices.Sorted(maps.Keys(p.Plan.Risks()))
 	slices.Reverse(plan.risks)
+	plan.exemptions = findExemptions(p)
 	plan.state = commitstatus.Success
 	plan.why = noCondition(statusText(plan, p))
 	if p.Plan.IsTeardown() {

@@ -62,7 +62,6 @@ func (r Rules) summarizeGlobalRules() []ruleSummary {
 	return []ruleSummary{
 		{"clusters at once", formatLimit(r.MaxConcurrent)},
 		{"quorum-affecting changes at once", formatLimit(r.MaxConcurrentQuorum)},
-		{"who may override", cmp.Or(strings.Join(r.Overriders, ", "), "everyone who may push")},
 		{"state store of manifests without configBase", cmp.Or(r.StateStore, "none")},
 		{"clusters that may be adopted", cmp.Or(strings.Join(r.Adopt, ", "), "none")},
 	}

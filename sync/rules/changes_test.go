@@ -45,10 +45,9 @@ environments:
   windows: [{days: Mon, from: "22:00", to: "02:30"}]
   overrun: finish
 quorumAtOnce: 1
-override: {by: [ann]}
 stateStore: s3://acme
 `, []Change{
-			{Differences: []string{"clusters at once: 4 → any number", "quorum-affecting changes at once: any number → 1", "who may override: everyone who may push → ann", "state store of manifests without configBase: none → s3://acme"}},
+			{Differences: []string{"clusters at once: 4 → any number", "quorum-affecting changes at once: any number → 1", "state store of manifests without configBase: none → s3://acme"}},
 			{Clusters: []string{"p1", "p2"}, Differences: []string{
 				"soak: 2 h → 30 min",
 				"windows: Mon Tue 09:00-16:00 Europe/Berlin → Mon 22:00-02:30 UTC",

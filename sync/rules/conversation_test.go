@@ -118,9 +118,8 @@ func (q *Request) applyWords(words []string) (err error) {
 			q.RiskInProgress, err = diff.ParseRisk(strings.ReplaceAll(next(), "_", " "))
 		case "destroys":
 			q.DestroyCount, err = strconv.Atoi(next())
-		case "overrides", "claims":
-			q.OverrideVerified = verb == "overrides"
-			q.OverriddenBy, q.Override, words = next(), strings.Join(words, " "), nil
+		case "overridden":
+			q.Overridden = true
 		case "other":
 			err = q.addOtherCluster(next(), next())
 		default:

@@ -20,12 +20,8 @@ type Request struct {
 	// RiskInProgress is the risk of the change that is already in progress on the cluster: this change, or one that it
 	// supersedes. A cluster with a change in progress already counts against the limits on concurrent changes.
 	RiskInProgress diff.Risk
-	// Override is the reason in the commit's Quorate-Override trailer, which asks to bypass rules, or empty without one.
-	// OverriddenBy is the user who wrote it.
-	Override, OverriddenBy string
-	// OverrideVerified is true if the Git host confirms OverriddenBy. The commit alone proves nothing, because it can carry any author
-	// name.
-	OverrideVerified bool
+	// Overridden is true if the change need not wait for a window, a freeze or the order of environments.
+	Overridden bool
 	// Others are the other clusters of the repository.
 	Others []OtherCluster
 	// DestroyCount is how many resources the change removes, and Resources is how many the cluster has.
@@ -71,10 +67,12 @@ func (a Answer) String() string { return [...]string{"refuse", "wait", "proceed"
 // A Verdict answers a Request.
 type Verdict struct {
 	Answer Answer
-	// Reason explains the answer. It is zero for Proceed, unless the rules were overridden.
+	// Reason explains the answer. It is zero for Proceed.
 	Reason condition.Condition
 	// Until is when to decide again. It is zero if that time is unknown.
 	Until time.Time
+	// Overridable is true if [Request.Overridden] would skip the rule that blocks the change.
+	Overridable bool
 }
 
 // EqualForPath reports whether the rules in r for the manifest at path equal the rules in other for the manifest at otherPath.
@@ -102,15 +100,13 @@ func (r Rules) Decide(q Request) Verdict {
 	}
 	e := r.newEvaluation(q)
 	for _, g := range gates {
-		if e.overridden && g.overridable {
+		if q.Overridden && g.overridable {
 			continue
 		}
 		if v := g.check(e); v.Answer != Proceed {
+			v.Overridable = g.overridable
 			return v
 		}
-	}
-	if e.overridden {
-		return Verdict{Answer: Proceed, Reason: condition.Of(condition.RulesOverridden, "who", q.OverriddenBy, "why", q.Override)}
 	}
 	return Verdict{Answer: Proceed}
 }

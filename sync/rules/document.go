@@ -10,9 +10,6 @@ type document struct {
 	QuorumAtOnce int                   `yaml:"quorumAtOnce" doc:"how many of these changes may affect a quorum"`
 	Adopt        []string              `yaml:"adopt" doc:"names of existing clusters that a pull request may [add and plan](../how-to/share-a-cluster.md#clusters-outside-the-repository)"`
 	StateStore   string                `yaml:"stateStore" doc:"s3://BUCKET, for manifests without configBase"`
-	Override     struct {
-		By []string `yaml:"by" doc:"users who may override"`
-	} `yaml:"override" doc:"the trailer Quorate-Override"`
 }
 
 type environmentDocument struct {

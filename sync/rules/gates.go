@@ -1,7 +1,6 @@
 package rules
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -13,7 +12,7 @@ import (
 
 // A gate checks one rule that can block a change.
 type gate struct {
-	// overridable is true if a user can skip this gate with the commit message trailer [OverrideTrailer].
+	// overridable is true if a user can skip this gate with a confirmation.
 	overridable bool
 	check       func(evaluation) Verdict
 }
@@ -21,7 +20,6 @@ type gate struct {
 // gates run in this order. Those that need action from a user come first, so that an author does not wait for a window only to
 // learn that the change is refused.
 var gates = []gate{
-	{check: evaluation.checkOverride},
 	{check: evaluation.checkDestroyLimit},
 	{check: evaluation.checkEnvironmentOrder, overridable: true},
 	{check: evaluation.checkPeerHealth, overridable: true},
@@ -35,31 +33,13 @@ type evaluation struct {
 	Request
 	rules Rules
 	env   Environment
-	// overridden is true if the commit has an override trailer from a user who may override.
-	overridden bool
 }
 
 func (r Rules) newEvaluation(q Request) evaluation {
-	isListed := slices.ContainsFunc(r.Overriders, func(name string) bool {
-		return strings.EqualFold(strings.TrimPrefix(name, "@"), q.OverriddenBy)
-	})
-	mayOverride := len(r.Overriders) == 0 || q.OverrideVerified && isListed
-	return evaluation{Request: q, rules: r, env: r.EnvironmentFor(q.Path), overridden: q.Override != "" && mayOverride}
+	return evaluation{Request: q, rules: r, env: r.EnvironmentFor(q.Path)}
 }
 
 var proceed = Verdict{Answer: Proceed}
-
-// checkOverride refuses a change whose override trailer comes from a user who may not override. Ignoring the trailer would
-// mislead the author, who expects it to take effect.
-func (e evaluation) checkOverride() Verdict {
-	if e.Override == "" || e.overridden {
-		return proceed
-	}
-	if !e.OverrideVerified {
-		return Verdict{Answer: Refuse, Reason: condition.Of(condition.OverrideUnverified, "trailer", OverrideTrailer, "may", strings.Join(e.rules.Overriders, " or "))}
-	}
-	return Verdict{Answer: Refuse, Reason: condition.Of(condition.OverrideForbidden, "who", cmp.Or(e.OverriddenBy, "the author"), "may", strings.Join(e.rules.Overriders, ", "), "trailer", OverrideTrailer)}
-}
 
 // checkDestroyLimit refuses a change that removes a larger share of the cluster's resources than the environment allows.
 func (e evaluation) checkDestroyLimit() Verdict {
@@ -144,9 +124,9 @@ func (e evaluation) checkWindows() Verdict {
 		return proceed
 	}
 	next := nextOpening(e.env.Windows, e.Now)
-	how := "outside the windows of " + e.env.Name
+	how := condition.Long{Whole: "outside the windows of " + e.env.Name, Short: "no window is open"}
 	if e.PartlyApplied {
-		how = "the window of " + e.env.Name + " has closed on a change that is in progress"
+		how.Whole = "the window of " + e.env.Name + " has closed on a change that is in progress"
 	}
 	return Verdict{Answer: Wait, Until: next, Reason: condition.Of(condition.OutsideWindows, "how", how, "next", formatTime(next))}
 }

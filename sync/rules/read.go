@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/kopsspec"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/internal/pathpattern"
 )
 
@@ -20,6 +21,12 @@ func Read(data []byte) (Rules, []desired.Problem) {
 	r := &reader{}
 	var doc document
 	r.Source, r.Problems = kopsspec.DecodeStrict(File, data, &doc)
+	for i, problem := range r.Problems {
+		if problem.Path == "override" {
+			r.Problems[i].Message = "this key was replaced by " + confirm.Annotation + "; remove it, and use approvals to limit who may confirm"
+		}
+	}
+
 	if len(r.Problems) == 0 {
 		r.parseDocument(doc)
 	}
@@ -40,7 +47,6 @@ func (r *reader) parseDocument(doc document) {
 	r.ExpectKind("Rules", doc.APIVersion, doc.Kind)
 	r.rules.MaxConcurrent = r.parseLimit("atOnce", doc.AtOnce)
 	r.rules.MaxConcurrentQuorum = r.parseLimit("quorumAtOnce", doc.QuorumAtOnce)
-	r.rules.Overriders = doc.Override.By
 	r.rules.Adopt = doc.Adopt
 	r.rules.StateStore = doc.StateStore
 	if doc.StateStore != "" && !strings.HasPrefix(doc.StateStore, "s3://") {

@@ -28,7 +28,6 @@ environments:
   atOnce: 1
 atOnce: 3
 quorumAtOnce: 1
-override: {by: [ann]}
 `
 
 func TestReadReportsEachProblemWithItsPosition(t *testing.T) {
@@ -36,6 +35,7 @@ func TestReadReportsEachProblemWithItsPosition(t *testing.T) {
 		{"kind: Rules", "kind: Rulez", `quorate.yaml:2:7: kind: "Rulez" is not read`},
 		{"kind: Rules", "kind: Rules\nsignatures: {allowedSignersFile: keys}", `quorate.yaml:3:1: signatures: `},
 		{"kind: Rules", "kind: Rules\nupgrades: {schedule: '0 8 * * *'}", `quorate.yaml:3:1: upgrades: `},
+		{"kind: Rules", "kind: Rules\noverride: {by: [ann]}", `quorate.yaml:3:1: override: this key was replaced by quorate.dev/confirm; remove it`},
 		{"quorate.dev/v1", "v9", `quorate.yaml:1:13: apiVersion: "v9" is not read`},
 		{"name: dev", "name: prod", `quorate.yaml:6:9: environments[1].name: "prod" is no name of its own`},
 		{"paths: [clusters/dev/**]", "paths: []", `environments[0].paths: no manifest belongs to it`},

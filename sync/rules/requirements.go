@@ -12,9 +12,8 @@ import (
 	"github.com/quorate/quorate/internal/printable"
 )
 
-// Requirements describes, in sentences, what a change with these risks to the manifest at path needs before it can start:
-// approvals, earlier environments, a time window, and the end of any no-change period that is active now.
-func (r Rules) Requirements(path string, risks []diff.Risk, now time.Time) (sentences []string) {
+// DescribeApprovals describes, in sentences, the approvals that a change with these risks to the manifest at path needs.
+func (r Rules) DescribeApprovals(path string, risks []diff.Risk) (sentences []string) {
 	e := r.EnvironmentFor(path)
 	for _, a := range e.Approvals {
 		if !slices.ContainsFunc(risks, a.appliesTo) {
@@ -32,6 +31,13 @@ func (r Rules) Requirements(path string, risks []diff.Risk, now time.Time) (sent
 	if len(sentences) == 0 {
 		sentences = append(sentences, "No approval.")
 	}
+	return sentences
+}
+
+// DescribeWaits describes, in sentences, what a merged change to the manifest at path waits for: earlier environments, a time
+// window, and the end of any freeze that is active now.
+func (r Rules) DescribeWaits(path string, now time.Time) (sentences []string) {
+	e := r.EnvironmentFor(path)
 	if after := strings.Join(e.After, " and "); after != "" && e.Soak > 0 {
 		sentences = append(sentences, fmt.Sprintf("Starts after %s has been healthy with it for %s.", after, printable.Duration(e.Soak)))
 	} else if after != "" {

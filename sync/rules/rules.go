@@ -18,9 +18,6 @@ type Rules struct {
 	// MaxConcurrent limits how many clusters may change at the same time, across all environments. MaxConcurrentQuorum limits how
 	// many of those changes may stop, add or remove etcd members. Zero means no limit.
 	MaxConcurrent, MaxConcurrentQuorum int
-	// Overriders are the users who may bypass rules with the commit message trailer [OverrideTrailer]. If it is empty, any user
-	// who may push can.
-	Overriders []string
 	// StateStore is the default for manifests without configBase. It has the form s3://BUCKET, like kops's --state.
 	StateStore string
 	// Adopt names the existing clusters outside the repository that a pull request may add and plan.
@@ -75,10 +72,6 @@ type Approval struct {
 
 // CodeOwners in [Approval.From] stands for the owners that the CODEOWNERS file names for the changed files.
 const CodeOwners = "codeowners"
-
-// OverrideTrailer is the commit message trailer that lets a change bypass time windows, no-change periods and the order of
-// environments. Its value is the reason. It does not bypass limits or signature checks.
-const OverrideTrailer = "Quorate-Override"
 
 // EnvironmentFor returns the environment of the manifest at path. If none matches, it returns the zero Environment, which has no rules.
 func (r Rules) EnvironmentFor(path string) Environment {

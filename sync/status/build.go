@@ -43,7 +43,7 @@ type Input struct {
 	AppliesPlan bool
 	Pause       condition.Condition
 	Hold        Hold
-	// Override is the reason for overriding the rules in quorate.yaml, if a user has.
+	// Override is the confirmation ID with which a user overrode the rules in quorate.yaml, or empty.
 	Override string
 	Report   apply.Report
 	// ExternalWait is what the cluster still waits for although the plan is empty, such as Karpenter replacing its nodes.

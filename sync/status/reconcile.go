@@ -106,7 +106,7 @@ type Change struct {
 	Maintenance, CorrectsDrift bool
 	// OnlyRemoves is set if instances are removed, and none of them is replaced.
 	OnlyRemoves bool
-	// Override is the reason for overriding the rules in quorate.yaml, if a user has.
+	// Override is the confirmation ID with which a user overrode the rules in quorate.yaml, or empty.
 	Override string
 	// Running has the IDs of the instances that are not terminated; nil if AWS was not observed.
 	Running map[string]bool

@@ -7,8 +7,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-
-	"github.com/google/go-cmp/cmp"
 )
 
 // workingCopy is a Git working copy that is changed with the git binary. Tests identify commits by their subjects.
@@ -145,27 +143,5 @@ func TestLastChangeStopsAtTheHistoryLimit(t *testing.T) {
 	}
 	if _, err := r.LastChange(head.Hash, isInClusterA); !errors.Is(err, ErrTooLarge) {
 		t.Errorf("LastChange() = %v, want ErrTooLarge", err)
-	}
-}
-
-func TestTrailersComeOnlyFromTheHeadCommit(t *testing.T) {
-	b := newWorkingCopy(t)
-	b.git("checkout", "--quiet", "-b", "topic")
-	b.git("commit", "--quiet", "--allow-empty", "--message", "Topic", "--message", "Quorate-Override: hidden in a topic")
-	b.git("checkout", "--quiet", "main")
-	b.git("merge", "--quiet", "--no-ff", "--message", "Merge the topic", "--message", "It is urgent.", "--message", "Reviewed-by: Ann\nQuorate-Override: the certificate expires", "topic")
-	head, err := b.open().Head(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	if d := cmp.Diff(Trailers{{"Reviewed-by", "Ann"}, {"Quorate-Override", "the certificate expires"}}, head.Trailers); d != "" {
-		t.Errorf("(-want +got):\n%s", d)
-	}
-	b.git("checkout", "--quiet", "-b", "second")
-	b.git("commit", "--quiet", "--allow-empty", "--message", "Topic", "--message", "Quorate-Override: hidden in a topic")
-	b.git("checkout", "--quiet", "main")
-	b.git("merge", "--quiet", "--no-ff", "--message", "Merge the second", "second")
-	if head, err = b.open().Head(t.Context()); err != nil || len(head.Trailers) != 0 {
-		t.Errorf("trailers of the merge commit = %v, %v; want none from the merged branch", head.Trailers, err)
 	}
 }

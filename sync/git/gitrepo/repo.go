@@ -47,8 +47,6 @@ type Config struct {
 type Commit struct {
 	Hash   string // 40 hex digits
 	Author string
-	// Trailers are the lines such as "Signed-off-by: Ann" at the end of the message.
-	Trailers Trailers
 
 	// Previous is the head at the last poll, by this process or an earlier one with the same cache folder. It is empty if the
 	// branch has not moved since.
@@ -225,9 +223,8 @@ func (r *Repo) describeCommit(c *object.Commit, previous plumbing.Hash) (Commit,
 		return Commit{}, fmt.Errorf("%w: tree of commit %s: %w", ErrCorrupt, c.Hash, err)
 	}
 	out := Commit{
-		Hash:     c.Hash.String(),
-		Author:   sanitizeCommitText(c.Author.Name),
-		Trailers: parseTrailers(c.Message),
+		Hash:   c.Hash.String(),
+		Author: sanitizeCommitText(c.Author.Name),
 	}
 	if previousCommit, err := r.resolveCommit(previous); err == nil {
 		previous = previousCommit.Hash // resolves an annotated tag; a commit that is gone from the mirror is no ancestor anyway

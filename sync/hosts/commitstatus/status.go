@@ -6,6 +6,7 @@
 package commitstatus
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -126,7 +127,7 @@ func Describe(why condition.Condition, omit ...string) string {
 	}
 	why = why.Shorten()
 	cause := why.Cause()
-	remedy := why.Remedy()
+	remedy := cmp.Or(why.OverrideHint(), why.Remedy())                // there is no room for both
 	isTruncatedProblem := why.Who == condition.Author && !fits(cause) // its remedy says where to read the rest
 	if !strings.Contains(why.WithRemedy(), remedy) && !isTruncatedProblem {
 		remedy = ""

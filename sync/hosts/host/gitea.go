@@ -103,7 +103,7 @@ func (h *giteaHost) listPullRequests(ctx context.Context, page int) ([]PullReque
 func convertGiteaPullRequest(pr *gitea.PullRequest) PullRequest {
 	out := PullRequest{
 		Number: int(pr.Index), HeadRef: fmt.Sprintf("refs/pull/%d/head", pr.Index), Fork: true,
-		Author: giteaLogin(pr.Poster), MergedBy: giteaLogin(pr.MergedBy), URL: pr.HTMLURL,
+		Author: giteaLogin(pr.Poster), URL: pr.HTMLURL,
 	}
 	if pr.Updated != nil {
 		out.Updated = *pr.Updated

@@ -123,7 +123,7 @@ func (h *gitHub) listMergeGroups(ctx context.Context, branch string) ([]PullRequ
 func convertGitHubPullRequest(pr *github.PullRequest) PullRequest {
 	return PullRequest{
 		Number: pr.GetNumber(), Head: pr.GetHead().GetSHA(), HeadRef: fmt.Sprintf("refs/pull/%d/head", pr.GetNumber()),
-		Base: pr.GetBase().GetRef(), Author: pr.GetUser().GetLogin(), MergedBy: pr.GetMergedBy().GetLogin(), URL: pr.GetHTMLURL(),
+		Base: pr.GetBase().GetRef(), Author: pr.GetUser().GetLogin(), URL: pr.GetHTMLURL(),
 		Fork: pr.GetHead().GetRepo().GetID() != pr.GetBase().GetRepo().GetID(), Updated: pr.GetUpdatedAt().Time,
 	}
 }

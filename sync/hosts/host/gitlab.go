@@ -113,9 +113,6 @@ func convertGitLabMergeRequest(mr *gitlab.BasicMergeRequest) PullRequest {
 	if mr.Author != nil {
 		pr.Author = mr.Author.Username
 	}
-	if mr.MergeUser != nil {
-		pr.MergedBy = mr.MergeUser.Username
-	}
 	if mr.UpdatedAt != nil {
 		pr.Updated = *mr.UpdatedAt
 	}

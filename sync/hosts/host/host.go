@@ -78,7 +78,6 @@ type PullRequest struct {
 	// BaseCommit is the tip of Base when the list was made.
 	BaseCommit string
 	Author     string
-	MergedBy   string // empty while it is open
 	Fork       bool   // the head comes from another repository
 	URL        string // its web page
 	// Updated is the time of the last change, including comments and reviews. Its resolution is one second.

@@ -137,6 +137,9 @@ func (p Parts) add(ref topology.Ref, parts ...string) {
 	}
 }
 
+// AddResource adds all parts of a resource, and whether it exists.
+func (p Parts) AddResource(ref topology.Ref) { p.add(ref, wholeResource) }
+
 func (p Parts) has(ref topology.Ref, part string) bool {
 	return slices.Contains(p[ref], part) || slices.Contains(p[ref], wholeResource)
 }

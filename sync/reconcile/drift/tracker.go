@@ -99,6 +99,14 @@ func (t *Tracker) RecordStart(ctx context.Context, report Report, now time.Time)
 	return t.saveApplied(ctx, Applied{Done: report.PreviouslyApplied, Pending: report.pending}, now)
 }
 
+// RecordPending saves parts that are about to change while the rest of the plan waits. Otherwise they would count as drift once
+// the commit is reverted.
+func (t *Tracker) RecordPending(ctx context.Context, parts Parts) error {
+	next := t.saved
+	next.Applied.Pending = next.Applied.Pending.union(parts)
+	return t.save(ctx, next)
+}
+
 // RecordDone saves that the evaluated manifests are fully applied, apart from drift that is only reported.
 func (t *Tracker) RecordDone(ctx context.Context, now time.Time) error {
 	return t.saveApplied(ctx, Applied{Done: true}, now)

@@ -72,7 +72,7 @@ type Record struct {
 	Author      string `json:"author,omitempty"`
 	PullRequest string `json:"pullRequest,omitempty"`
 	Approver    string `json:"approver,omitempty"`
-	// Override says who overrode the rules in quorate.yaml, and why.
+	// Override is the confirmation ID that overrode the rules in quorate.yaml.
 	Override string `json:"override,omitempty"`
 	// PreflightOverridden lists the first few checks that failed before the change was applied, and that a user overrode with
 	// a confirmation.

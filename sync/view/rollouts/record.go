@@ -44,7 +44,7 @@ type Record struct {
 	Author string `json:"author,omitempty"`
 	// PullRequest is zero for a direct push, for maintenance, and until the Git host has identified the pull request.
 	PullRequest PullRequest `json:"pullRequest,omitzero"`
-	// Approvers is a list of user names, separated by commas. Override is the reason for overriding the rules in
+	// Approvers is a list of user names, separated by commas. Override is the confirmation ID that overrode the rules in
 	// quorate.yaml.
 	Approvers string `json:"approvers,omitempty"`
 	Override  string `json:"override,omitempty"`

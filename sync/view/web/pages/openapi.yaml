@@ -246,7 +246,7 @@ components:
         author: {type: string}
         pullRequest: {type: object, required: [number, url], properties: {number: {type: integer}, url: {type: string}}}
         approvers: {type: string, description: "User names, separated by commas"}
-        override: {type: string, description: Why the rules were overridden}
+        override: {type: string, description: The confirmation ID that overrode the rules}
         maintenance: {type: boolean, description: Instances are replaced although the manifests did not change}
         change: {type: string, description: The headline of the plan}
         summary: {type: array, description: Only for the newest rollout, items: {type: object, required: [label, lines]}}

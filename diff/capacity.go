@@ -1,0 +1,89 @@
+package diff
+
+import (
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/quorate/quorate/topology"
+)
+
+// AddsCapacity reports whether the plan raises the minimum or maximum size of an existing worker group, in AWS or in the state
+// store.
+func (p Plan) AddsCapacity() bool {
+	return slices.ContainsFunc(p.Changes, func(c Change) bool { return slices.ContainsFunc(c.Fields, c.raisesWorkerSize) })
+}
+
+// OnlyAddsCapacity reports whether the plan does nothing but raise the sizes of existing worker groups.
+func (p Plan) OnlyAddsCapacity() bool {
+	if p.Empty() || len(p.Security) > 0 || p.HasRelaxedSettings() || p.UpgradeStep != nil {
+		return false
+	}
+
+	for _, c := range p.Changes {
+		if c.Effect != InPlace {
+			return false
+		}
+
+		changesMore := slices.ContainsFunc(c.Fields, func(f FieldChange) bool { return !c.raisesWorkerSize(f) })
+		if changesMore && !c.onlyResizesAutoscaler() {
+			return false
+		}
+	}
+	return true
+}
+
+// raisesWorkerSize reports whether a field of the change raises a size of a worker group, or of its stored InstanceGroup.
+func (c Change) raisesWorkerSize(f FieldChange) bool {
+	from, fromErr := strconv.Atoi(f.Have)
+	to, toErr := strconv.Atoi(f.Want)
+	if fromErr != nil || toErr != nil || to <= from {
+		return false
+	}
+
+	switch have := c.Have.(type) {
+	case topology.AutoScalingGroup:
+		return have.Role == topology.Worker && (f.Path == "min" || f.Path == "max")
+	case topology.StoreFile:
+		isSize := f.Setting == "spec.minSize" || f.Setting == "spec.maxSize"
+		return isSize && slices.ContainsFunc(decodeDocuments(have.Content), isWorkerManifest)
+	}
+	return false
+}
+
+func isWorkerManifest(doc map[string]any) bool {
+	return stringAt(doc, "kind") == kindGroup && stringAt(doc, "spec", "role") == "Node"
+}
+
+// autoscalerAddon is the name of kops's addon for the cluster autoscaler.
+const autoscalerAddon = "cluster-autoscaler.addons.k8s.io"
+
+// autoscalerSizes matches the sizes in --nodes=MIN:MAX:GROUP, which kops gives the cluster autoscaler for each worker group.
+var autoscalerSizes = regexp.MustCompile(`--nodes=\d+:\d+:`)
+
+// onlyResizesAutoscaler reports whether the change only passes new group sizes on to the cluster autoscaler.
+func (c Change) onlyResizesAutoscaler() bool {
+	want, _ := c.Want.(topology.StoreFile)
+	have, _ := c.Have.(topology.StoreFile)
+	if strings.HasPrefix(want.Path, "addons/"+autoscalerAddon+"/") {
+		return autoscalerSizes.ReplaceAllString(want.Content, "") == autoscalerSizes.ReplaceAllString(have.Content, "")
+	}
+
+	// The channel has a hash of the addon.
+	return len(c.Fields) == 1 && c.Fields[0].Setting == "spec.addons."+autoscalerAddon+".manifestHash"
+}
+
+// AddedCapacity returns the part of the change that raises the sizes of an existing worker group. It has no fields if there is
+// no such part.
+func (c Change) AddedCapacity() Change {
+	grown, exists := c.Have.(topology.AutoScalingGroup)
+	if !exists || grown.Role != topology.Worker {
+		return Change{}
+	}
+
+	want, _ := c.Want.(topology.AutoScalingGroup)
+	grown.Min = max(grown.Min, want.Min)
+	grown.Max = max(grown.Max, want.Max)
+	return c.Partial(grown)
+}

@@ -1,0 +1,31 @@
+package diff
+
+import (
+	"time"
+
+	"github.com/quorate/quorate/topology"
+)
+
+// AfterRestore reduces the change of a worker group to replacing the instances that were launched before etcd was restored. The
+// group keeps its template and all other settings, but may grow. The result has no fields if nothing is left.
+func (c Change) AfterRestore(restoredAt time.Time) Change {
+	reduced := c.AddedCapacity()
+	group, isWorkerGroup := reduced.Want.(topology.AutoScalingGroup)
+	if !isWorkerGroup {
+		return Change{}
+	}
+
+	for _, old := range c.Old {
+		if !old.Launched.IsZero() && old.Launched.Before(restoredAt) {
+			reduced.Old = append(reduced.Old, OldInstance{Instance: old.Instance, Reason: restoredReason(restoredAt)})
+		}
+	}
+
+	reduced.Fields = append(reduced.Fields, oldInstancesChange(group, reduced.Old)...)
+	reduced.updateEffect()
+	return reduced
+}
+
+func restoredReason(at time.Time) string {
+	return "launched before etcd was restored at " + formatTime(at)
+}

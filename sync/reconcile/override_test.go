@@ -1,0 +1,114 @@
+//go:build integration
+
+package reconcile_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
+
+	"github.com/quorate/quorate/apply/restore"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/confirm"
+	"github.com/quorate/quorate/topology"
+)
+
+func (n *scenario) onlyWaitsForFreeze() bool {
+	return n.last.Status.SyncReason().Code == condition.EnvironmentFrozen && !n.last.Status.Operation.InFlight
+}
+
+// wantRestored checks that etcd was restored once, has all its members, and that no instance is older than that.
+func (n *scenario) wantRestored() {
+	n.Helper()
+	if n.restores != 1 {
+		n.Errorf("etcd was restored %d times, want 1", n.restores)
+	}
+	if got := len(topology.EtcdVolumes(n.last.Planned.State.Topology)); got != 6 {
+		n.Errorf("got %d etcd volumes, want 6", got)
+	}
+	for _, m := range n.last.Planned.State.Instances {
+		if !m.IsGone() && m.Launched.Before(n.last.Planned.LastRestore().Started) {
+			n.Errorf("%s of %s is older than the restore", m.ID, m.Group)
+		}
+	}
+}
+
+func TestAnOverrideLastsForAllUpgradeStepsAndNoLonger(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		sim := newSim(t)
+		n := &scenario{operator: newOperator(t, sim), sim: sim, process: &serviceProcess{region: sim.region}}
+		n.process.usePlainKops(t, "us-east-1")
+		n.commitManifest(withKubernetesVersion("v1.32.0"), firstCommit)
+		n.until("the cluster is built", time.Hour, n.isConverged)
+
+		n.commitFrozen(small)
+		id := n.awaitRequest(confirm.OverrideRules)
+		n.annotate("confirm", id)
+		n.until("the upgrade is complete", 4*time.Hour, n.isConverged)
+
+		n.mustCall(n.AutoScaling.UpdateAutoScalingGroup(n.Context(), &autoscaling.UpdateAutoScalingGroupInput{
+			AutoScalingGroupName: new(workers),
+			MaxSize:              new(int32(50)),
+		}))
+		if next := n.awaitRequest(confirm.OverrideRules); next == id {
+			t.Errorf("the correction of later drift has the used ID %s", id)
+		}
+	})
+}
+
+func TestARestoreInAFreezeLeavesTheWaitingChangeAlone(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		n := newScenario(t, small)
+		n.takeBackup()
+		n.commitFrozen(withRestoreRequest(newerImage))
+		n.annotate("confirm", n.awaitRequest(confirm.Overwrite))
+		n.until("only the image is left", 2*time.Hour, n.onlyWaitsForFreeze)
+		n.wantRestored()
+		n.wantVersions("1 [1]", "1 [1]", "1 [1]", "1 [1 1 1]")
+
+		n.frozen = false
+		n.until("the image is rolled out", 2*time.Hour, n.isConverged)
+		n.wantVersions("2 [2]", "2 [2]", "2 [2]", "2 [2 2 2]")
+	})
+}
+
+func TestARestoreInAFreezeBringsBackTheMemberOfADeadZone(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		n := newScenario(t, withDriftPolicy("report"))
+		n.takeBackup()
+		n.sim.region.ZoneDown("us-east-1b")
+		n.commitFrozen(withRestoreRequest(n.manifest))
+		n.annotate("confirm", n.awaitRequest(confirm.Overwrite))
+		n.until("etcd is restored in two zones", time.Hour, func() bool { return n.last.Planned.LastRestore().Phase == restore.Finished })
+
+		n.sim.region.ZoneUp("us-east-1b")
+		n.until("nothing is left", time.Hour, n.isConverged)
+		n.wantRestored()
+	})
+}
+
+func TestARestoreThatNeedsItsPlanStartsAndEndsWithIt(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		n := newScenario(t, small)
+		n.takeBackup()
+		n.deregisterImageOf(n.instanceOf(controlPlaneGroup("a")))
+		n.commitFrozen(withRestoreRequest(newerImage))
+		id := n.awaitRequest(confirm.Overwrite)
+		n.annotate("confirm", id)
+		n.reconcileForMinutes(2)
+		if why := n.last.Status.SyncReason(); !strings.HasSuffix(why.Override, ","+id) || n.last.Planned.LastRestore().InProgress() {
+			t.Fatalf("want the restore to wait, and an annotation with both IDs; got: %s", why.WithRemedy())
+		}
+
+		n.frozen = false
+		n.reconcile()
+		n.frozen = true
+		n.until("etcd is restored", time.Hour, func() bool { return n.last.Planned.LastRestore().Phase == restore.Finished })
+	})
+}

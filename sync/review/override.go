@@ -1,0 +1,64 @@
+package review
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/confirm"
+	"github.com/quorate/quorate/sync/hosts/commitstatus"
+	"github.com/quorate/quorate/sync/reconcile"
+)
+
+// exemptions say how much of a plan waits for no window, freeze or earlier environment.
+type exemptions struct {
+	override                       confirm.Request
+	addsCapacity, onlyAddsCapacity bool
+	restores, canRestoreAlone      bool
+}
+
+func findExemptions(p reconcile.Planned) exemptions {
+	return exemptions{
+		override:         p.OverrideRequest(),
+		addsCapacity:     p.Plan.AddsCapacity(),
+		onlyAddsCapacity: p.OnlyAddsCapacity(),
+		restores:         slices.ContainsFunc(p.Plan.Changes, diff.Change.RestoresEtcd),
+		canRestoreAlone:  p.CanRestoreAlone(),
+	}
+}
+
+// amend takes the sentences that say what the changes of an environment wait for, and returns those for this plan.
+func (e exemptions) amend(waits []string) []string {
+	switch {
+	case e.override.Confirmed:
+		return []string{"⚠ This whole plan is confirmed to start without waiting for a window, a freeze or an earlier environment."}
+	case len(waits) == 0, e.onlyAddsCapacity:
+		return nil
+	case e.canRestoreAlone:
+		return append(waits, "The restore does not wait for that; any other change does.")
+	case e.restores:
+		return append(waits, "⚠ The restore waits too, because it needs other changes of this plan.")
+	case e.addsCapacity:
+		return append(waits, "Worker groups grow at once; only the rest waits.")
+	}
+	return waits
+}
+
+// writeOverrides writes the annotation that overrides the rules, for each plan that they may delay.
+func (res reviewResult) writeOverrides(b *strings.Builder, plans []clusterPlan) {
+	var list strings.Builder
+	for _, plan := range plans {
+		hasEffect := plan.state == commitstatus.Success && plan.risk != diff.RiskNothing
+		isExempt := plan.exemptions.override.Confirmed || plan.exemptions.onlyAddsCapacity
+		if hasEffect && !isExempt && len(res.impact.baseRules.DescribeWaits(plan.file, res.at)) > 0 {
+			fmt.Fprintf(&list, "- %s: %s\n", codeSpan(plan.name), codeSpan(plan.exemptions.override.Line()))
+		}
+	}
+	if list.Len() == 0 {
+		return
+	}
+
+	b.WriteString("\nIf the whole plan is too urgent to wait, add this to the Cluster's annotations in this pull request:\n\n")
+	b.WriteString(list.String())
+}
