@@ -3,7 +3,7 @@ package condition
 import "slices"
 
 // unobservableCodes say only that something could not be observed.
-var unobservableCodes = []Code{ControlPlaneNoAnswer, DrainNotObserved, EtcdMemberUnknown, HealthUnknown, KubernetesSilent, LeaseUnreadable}
+var unobservableCodes = []Code{ControlPlaneNoAnswer, DrainNotObserved, EtcdLeaderUnreachable, EtcdMemberUnknown, HealthUnknown, KubernetesSilent, LeaseUnreadable}
 
 // IsUnobservable reports whether the condition says only that something could not be observed. That counts as neither healthy
 // nor unhealthy.
@@ -25,7 +25,9 @@ var checkOnlyRemedyCodes = []Code{
 }
 
 // PointsToCheck reports whether the remedy is only to run quorate check. The output of that command omits such a remedy.
-func (c Condition) PointsToCheck() bool { return slices.Contains(checkOnlyRemedyCodes, c.Code) }
+func (c Condition) PointsToCheck() bool {
+	return c.Override == "" && slices.Contains(checkOnlyRemedyCodes, c.Code)
+}
 
 // knownEndCodes are waits that end at [Condition.Until], if that is set. For other codes, it is a time limit.
 var knownEndCodes = []Code{CanaryBaking, InstanceDraining, NameRemembered, NodeUnhealthy, VolumeJustChanged}

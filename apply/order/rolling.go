@@ -60,6 +60,11 @@ func (n Node) rankReason() string {
 // last, because operators need them to reach instances that do not become ready.
 var rolesAfterControlPlane = []topology.Role{topology.APIServer, topology.Worker, topology.Bastion}
 
+// ComesLater reports whether the groups of a role are rolled after those of another.
+func ComesLater(role, than topology.Role) bool {
+	return slices.Index(rolesAfterControlPlane, role) > slices.Index(rolesAfterControlPlane, than)
+}
+
 // rolePlurals names each role in a step's explanation.
 var rolePlurals = map[topology.Role]string{
 	topology.APIServer: "API servers",
@@ -86,7 +91,11 @@ func orderRollouts(rolls []diff.Change, earlier []Step, status Status, parallel 
 			why = rolePlurals[role] + " follow " + previousRole
 		}
 		slices.SortStableFunc(byRole[role], func(a, b diff.Change) int {
-			return cmp.Compare(status[a.Ref].rolloutRank(), status[b.Ref].rolloutRank())
+			// A scale-down waits for the nodes of the other groups, so those must not wait for it.
+			return cmp.Or(
+				cmp.Compare(status[a.Ref].rolloutRank(), status[b.Ref].rolloutRank()),
+				cmp.Compare(min(1, len(a.Surplus())), min(1, len(b.Surplus()))),
+			)
 		})
 		next := limitParallelism(afterAll(byRole[role], earlier, why), parallel)
 		if len(next) > 0 {
@@ -143,12 +152,17 @@ func orderControlPlane(groups []diff.Change, earlier []Step, status Status) []St
 
 // StatusOf returns the facts that determine which control-plane node is replaced first.
 func StatusOf(s health.ControlPlane) Status {
+	hasSymptoms := slices.ContainsFunc(s.Nodes, func(n health.Node) bool { return n.FirstSymptom().IsSet() })
+
 	status := Status{}
 	for _, n := range s.Nodes {
 		node := Node{Leaving: !n.Leaving.IsZero(), LedEtcdClusters: n.LedEtcdClusters()}
-		if len(n.Faults) > 0 {
-			node.Unhealthy = n.Faults[0].String()
-		} else if n.IsNotReadyInKubernetes() { // it blocks the replacement of all other nodes, and replacing it may help
+
+		// The first node must be one for which the gate can open. A symptom closes it for all others, and a node that is only not
+		// Ready closes it for the healthy ones.
+		if symptom := n.FirstSymptom(); symptom.IsSet() {
+			node.Unhealthy = symptom.String()
+		} else if n.IsNotReadyInKubernetes() && !hasSymptoms {
 			node.Unhealthy = n.KubeProblem.String()
 		}
 		status[n.Group] = node
