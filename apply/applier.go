@@ -136,6 +136,8 @@ type executor struct {
 	recorder  *node.Recorder
 	backstops backstopLedger
 	gate      *quorum.Gate
+	// refusals has Auto Scaling's answer for each group whose launch template it has checked. It is empty for an accepted one.
+	refusals map[topology.Ref]string
 	// updated has the references of the resources whose fields this reconcile has written.
 	updated sync.Map
 	// write and calls are the ways out to AWS that tests of the control plane replace.

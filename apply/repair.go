@@ -107,7 +107,8 @@ func (e *executor) prepareGroups(ctx context.Context) (repairs []Repair) {
 			repairs = append(repairs, done.withError(err))
 		}
 	}
-	return repairs
+
+	return append(repairs, e.verifyTemplates(ctx)...)
 }
 
 // repairGroups repairs the control plane, and then the workers.
@@ -119,7 +120,7 @@ func (e *executor) repairGroups(ctx context.Context, in input.Cluster) repairRes
 		return result // no worker can join, be drained or be uncordoned
 	}
 	for _, g := range in.WorkerGroups(e.validationOf) {
-		result.repairs = append(result.repairs, e.verifyTemplate(ctx, &g.Group)...)
+		g.Group = e.withAnswer(g.Group)
 		advice := e.requireImage(ctx, g.Group, adviseWorkers(g, in.Paused.Code != ""))
 		result.add(g.Group, e.followAdvice(ctx, g.Group, advice))
 	}
@@ -131,7 +132,7 @@ func (e *executor) repairGroups(ctx context.Context, in input.Cluster) repairRes
 
 func (e *executor) repairControlPlane(ctx context.Context, in input.Cluster) (result repairResult) {
 	for _, g := range in.ControlPlaneGroups(e.validationOf) {
-		result.repairs = append(result.repairs, e.verifyTemplate(ctx, &g.Group)...)
+		g.Group = e.withAnswer(g.Group)
 		advice := repair.ApplyGate(*in.Health, e.requireImage(ctx, g.Group, adviseControlPlane(g)), result.isTerminating)
 		if advice.Broken {
 			result.broken = append(result.broken, g.Ref)

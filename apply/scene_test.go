@@ -354,7 +354,7 @@ func (s *scenario) write(ctx context.Context, a action.Action) error {
 		}
 	case action.ArchiveBootFiles:
 		return s.mutate(func() { s.bootFiles[letterOf(a.Group.Ref().Name)] = a.Version })
-	case action.Pin:
+	case action.FollowLatest:
 		if l := letterOf(a.Group.Name); s.marks(l).RolledFrom.Version != "1" || s.bootFiles[l] != "1" {
 			s.t.Errorf("group %s was updated before rollback version 1 was saved: tags %v, boot files of version %q", l, s.zones[l].marks, s.bootFiles[l])
 		}

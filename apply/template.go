@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply/action"
 	"github.com/quorate/quorate/apply/creation"
 	"github.com/quorate/quorate/apply/disruption"
@@ -15,48 +16,71 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// verifyTemplate has Auto Scaling check the launch template version of a rolling group, and adds the answer to g. It reports only
-// a call that got no answer. It runs in a later reconcile than the write, because Auto Scaling may not know a version at once.
-func (e *executor) verifyTemplate(ctx context.Context, g *input.Group) []Repair {
-	if !g.Unaccepted || g.Err != nil || g.Deleting {
-		return nil
-	}
+// verifyTemplates has Auto Scaling check the launch template version of each rolling group, and keeps the answers for
+// [executor.withAnswer]. It reports only the calls that got none. It runs in a later reconcile than the write, because Auto Scaling
+// may not know a version at once.
+func (e *executor) verifyTemplates(ctx context.Context) (repairs []Repair) {
+	e.refusals = map[topology.Ref]string{}
 
-	if halt := g.Marks.Halt; halt.Refused != "" && g.LaunchesFailedTemplate() {
-		return nil // the answer would change nothing
-	}
+	for _, group := range topology.Of[topology.AutoScalingGroup](e.in.Have()) {
+		ref := group.Ref()
+		marks := e.in.MarksOf(ref)
+		live := actual.Group{Marks: e.in.Facts.Marks[ref], Version: group.Follows}
+		if ctx.Err() != nil || !marks.RolledFrom.IsSet() || !e.in.NeedsAcceptance(ref, live) {
+			continue
+		}
 
-	accepted := g.Marks.RolledFrom
-	accepted.Accepted = e.in.LaunchedVersion(g.Ref, e.in.Groups[g.Ref].Group)
+		// The answer would change nothing for a halt that has had its refusal.
+		if marks.Halt.Refused != "" && e.in.ContentOf(ref, marks.Halt.Version) == group.Template {
+			continue
+		}
+
+		if err := e.verifyTemplate(ctx, ref, e.in.LaunchedVersion(ref, live)); err != nil {
+			reason := condition.Of(condition.LeftToNext, "why", "Auto Scaling has not accepted the launch template of "+group.Name)
+			repairs = append(repairs, newWait(reason).withError(err))
+		}
+	}
+	return repairs
+}
+
+func (e *executor) verifyTemplate(ctx context.Context, group topology.Ref, version string) error {
+	accepted := e.in.MarksOf(group).RolledFrom
+	accepted.Accepted = version
 	verify := action.Do(
-		action.VerifyTemplate{Group: g.Ref.Name},
-		action.Mark{Group: g.Ref.Name, Key: topology.TagRolledFrom, Value: accepted},
+		action.VerifyTemplate{Group: group.Name},
+		action.Mark{Group: group.Name, Key: topology.TagRolledFrom, Value: accepted},
 	)
 
-	err := e.execute(e.withPermits(ctx, disruption.Recovery, disruption.Finish), "rollout", verify, &Outcome{Ref: g.Ref})
+	err := e.execute(e.withPermits(ctx, disruption.Recovery, disruption.Finish), "rollout", verify, &Outcome{Ref: group})
 	switch {
 	case err == nil:
-		g.Unaccepted = false
-		return nil
+		e.refusals[group] = ""
 	case !resource.IsTemplateRefused(err):
-	case e.mayRefusalEnd(*g, err):
-		err = condition.Wait(condition.Of(condition.NotShownYet, "what", "all that it needs ("+awsapi.Explain(err)+")"))
+		return err
+	case e.mayRefusalEnd(group, err):
+		return condition.Wait(condition.Of(condition.NotShownYet, "what", "all that it needs ("+awsapi.Explain(err)+")"))
 	default:
-		g.Refusal = awsapi.Explain(err)
-		return nil
+		e.refusals[group] = awsapi.Explain(err)
 	}
+	return nil
+}
 
-	reason := condition.Of(condition.LeftToNext, "why", "Auto Scaling has not accepted the launch template of "+g.Ref.Name)
-	return []Repair{newWait(reason).withError(err)}
+// withAnswer returns the group with what Auto Scaling has said of its launch template in this reconcile.
+func (e *executor) withAnswer(g input.Group) input.Group {
+	if refusal, hasAnswered := e.refusals[g.Ref]; hasAnswered {
+		g.Unaccepted = refusal != ""
+		g.Refusal = refusal
+	}
+	return g
 }
 
 // mayRefusalEnd reports whether a new template may be refused only because a resource that it names has not propagated, or because
 // the group still has its old instance types.
-func (e *executor) mayRefusalEnd(g input.Group, refusal error) bool {
-	if g.Marks.Halt.IsSet() || g.Now.Sub(g.Limits.WrittenAt) >= creation.MaxLag {
+func (e *executor) mayRefusalEnd(group topology.Ref, refusal error) bool {
+	if e.in.MarksOf(group).Halt.IsSet() || e.in.At.Sub(e.in.Limits.Groups[group].WrittenAt) >= creation.MaxLag {
 		return false
 	}
-	return resource.IsPropagating(refusal) || e.in.Plan.Change(g.Ref).Has("mixed")
+	return resource.IsPropagating(refusal) || e.in.Plan.Change(group).Has("mixed")
 }
 
 // rollBackTemplate writes the last launch template version that had a validated node as a new one.

@@ -434,9 +434,9 @@ func (w *world) write(ctx context.Context, a action.Action) error {
 		return w.mutate(func() {
 			maps.DeleteFunc(w.zones[letterOf(a.Group)].marks, func(key, _ string) bool { return slices.Contains(a.Keys, key) })
 		})
-	case action.Pin:
+	case action.FollowLatest:
 		return w.mutate(func() { w.zones[letterOf(a.Group.Name)].pinned = "2" })
-	case action.RollBack:
+	case action.CopyTemplate:
 		return w.mutate(func() { w.zones[letterOf(a.Group)].pinned = a.Version })
 	case action.TagInstance:
 		return w.TagInstance(ctx, a.Instance, a.Key, a.Value)

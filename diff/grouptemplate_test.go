@@ -24,20 +24,27 @@ func TestGroupOnLatestVersionIsNoChange(t *testing.T) {
 	}
 }
 
-func TestGroupIsPinnedWhenItsTemplateChanges(t *testing.T) {
-	have := kopsTemplate("t3.medium")
-	plan := Policy{}.Between(newTopology(t, kopsTemplate("m5.large"), group(topology.Worker, kopsTemplate("m5.large"))), newTopology(t, have, groupOnLatest(have)), nil)
-	if len(plan.Changes) != 2 || !plan.Changes[1].ChangesTemplateVersion() || plan.Changes[1].Effect != Roll {
-		t.Errorf("changes = %+v, want a template change and a roll that pins the group", plan.Changes)
-	}
-}
+func TestANewTemplateVersionWaitsForTheGroupThatFollowsIt(t *testing.T) {
+	old, wanted := kopsTemplate("t3.medium"), kopsTemplate("m5.large")
+	ref := groupOnLatest(old).Ref()
 
-func TestGroupIsPinnedWhenOutdatedInstancesAreRolled(t *testing.T) {
-	lt := kopsTemplate("t3.medium")
-	old := topology.Instance{ID: "i-1", Group: groupOnLatest(lt).Ref(), State: "running", Lifecycle: "InService", Healthy: true, Template: "old"}
-	plan := Policy{}.Between(newTopology(t, lt, group(topology.Worker, lt)), newTopology(t, lt, groupOnLatest(lt)), []topology.Instance{old})
-	if len(plan.Changes) != 1 || !plan.Changes[0].Has("follows") || len(plan.Notes) != 0 {
-		t.Errorf("got changes %+v and notes %v, want one change that pins the group and no notes", plan.Changes, plan.Notes)
+	for name, c := range map[string]struct {
+		policy             Policy
+		group              topology.AutoScalingGroup
+		planned, withGroup Effect
+	}{
+		"the group follows $Latest": {Policy{}, groupOnLatest(old), InPlace, InPlace},
+		"Terraform has pinned it":   {Policy{}, group(topology.Worker, old), InPlace, None},
+		"it skips an upgrade step":  {Policy{Deferred: map[topology.Ref]string{ref: "later"}}, groupOnLatest(old), None, None},
+	} {
+		plan := c.policy.Between(newTopology(t, wanted, group(topology.Worker, wanted)), newTopology(t, old, c.group), nil)
+
+		if got := plan.Change(old.Ref()).Effect; got != c.planned {
+			t.Errorf("%s: the plan has %v for the template, want %v", name, got, c.planned)
+		}
+		if got := plan.TemplateChange(ref).Effect; got != c.withGroup {
+			t.Errorf("%s: the group's step has %v for the template, want %v", name, got, c.withGroup)
+		}
 	}
 }
 

@@ -109,7 +109,7 @@ func (c *cluster) observe() (in input.Cluster) {
 	in.Instances = slices.Clone(c.instances)
 	in.Facts.Marks = map[topology.Ref]topology.Tags{nodes: c.marks}
 	in.Facts.Desired = map[topology.Ref]int{nodes: c.desired}
-	in.Groups = map[topology.Ref]actual.GroupDetails{nodes: {Group: actual.Group{Pinned: c.group.Template}}}
+	in.Groups = map[topology.Ref]actual.GroupDetails{nodes: {Group: actual.Group{Version: c.group.Template}}}
 	in.Kubernetes.Nodes = actual.Nodes{HasAccess: true, ByInstance: maps.Clone(c.nodes), Err: c.apiErr}
 	in.Kubernetes.Pods = c.pods
 
@@ -200,7 +200,7 @@ func conclude(result Result) event { return func(c *cluster) { c.record.Conclude
 
 // roll is the group's turn.
 func roll(c *cluster) {
-	c.record.CountWrite(c.in, action.Pin{Group: c.group}, nil, c.now)
+	c.record.CountWrite(c.in, action.FollowLatest{Group: c.group}, nil, c.now)
 	c.record.Conclude(c.in, Result{Rolled: []topology.Ref{nodes}})
 
 	c.group.Template = c.wanted

@@ -178,8 +178,8 @@ type WorkerGroup struct {
 	ControlPlaneHealthy bool
 	// KeepsOldInstances reports that Quorate does not terminate the group's old instances: drainAndTerminate is false.
 	KeepsOldInstances bool
-	// HeldInRollback has the IDs of the instances that a rollback leaves alone; see [Cluster.IsHeldInRollback].
-	HeldInRollback []string
+	// KeptInRollback has the IDs of the instances that a rollback leaves alone; see [Cluster.IsKeptInRollback].
+	KeptInRollback []string
 }
 
 // HasReadyNewInstance reports whether an instance of the group's current launch template version is ready.
@@ -265,7 +265,7 @@ func (in Cluster) WorkerGroups(validations Validations) (groups []WorkerGroup) {
 			Needed:              max(in.MinSize(want), details.Desired),
 			ControlPlaneHealthy: in.Health.Ready() && in.Kubernetes.Nodes.Err == nil,
 			KeepsOldInstances:   in.Rolling[ref].Held,
-			HeldInRollback:      in.listHeldInRollback(ref),
+			KeptInRollback:      in.listKeptInRollback(ref),
 		})
 	}
 	return groups

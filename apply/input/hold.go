@@ -6,16 +6,23 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// IsHeldInRollback reports whether a rollback must leave an instance alone. In a group with drainAndTerminate: false, it replaces
-// only the instances of the template that has failed.
-func (in Cluster) IsHeldInRollback(m topology.Instance) bool {
+// IsKeptInRollback reports whether a rollback must leave an instance alone. It undoes only what came after the last good template,
+// and in a group with drainAndTerminate: false only the template that has failed.
+func (in Cluster) IsKeptInRollback(m topology.Instance) bool {
 	group := cmp.Or(m.Group, m.Detached)
-	return in.Rolling[group].Held && m.Template != in.MarksOf(group).Halt.Digest
+	halt := in.MarksOf(group).Halt
+	if m.Template == cmp.Or(in.ContentOf(group, halt.Version), halt.Digest) {
+		return false
+	}
+
+	hasGoodContent := m.Template == in.ContentOf(group, halt.LastGoodVersion)
+	awaitsEarlierRollout := topology.IsNewerTemplateVersion(halt.LastGoodVersion, m.TemplateVersion) && !hasGoodContent
+	return in.Rolling[group].Held || awaitsEarlierRollout
 }
 
-func (in Cluster) listHeldInRollback(group topology.Ref) (ids []string) {
+func (in Cluster) listKeptInRollback(group topology.Ref) (ids []string) {
 	for _, m := range in.InstancesOf(group) {
-		if in.IsHeldInRollback(m) {
+		if in.IsKeptInRollback(m) {
 			ids = append(ids, m.ID)
 		}
 	}

@@ -20,9 +20,10 @@ import (
 )
 
 // Roll advances the replacement of a worker group's old instances. If the plan also shrinks the group, it first removes the
-// surplus instances, which need no replacements.
-func (r *Remover) Roll(ctx context.Context, group topology.AutoScalingGroup) (acted bool, err error) {
-	if len(r.in.Plan.Change(group.Ref()).Surplus()) > 0 {
+// surplus instances, which need no replacements. If only has IDs, no other instance begins to leave.
+func (r *Remover) Roll(ctx context.Context, group topology.AutoScalingGroup, only []string) (acted bool, err error) {
+	isDue := func(id string) bool { return len(only) == 0 || slices.Contains(only, id) }
+	if slices.ContainsFunc(r.in.Plan.Change(group.Ref()).Surplus(), func(m diff.OldInstance) bool { return isDue(m.ID) }) {
 		return r.scaleDown(ctx, group)
 	}
 
@@ -34,6 +35,10 @@ func (r *Remover) Roll(ctx context.Context, group topology.AutoScalingGroup) (ac
 	state, workers, err := r.advanceDrains(ctx, group, swaps.amend(r.IsOld))
 	if err != nil {
 		return false, err
+	}
+
+	for i, instance := range state.Instances {
+		state.Instances[i].Waits = instance.Old && !isDue(instance.ID)
 	}
 
 	limits := r.in.Limits.Groups[group.Ref()]
@@ -172,14 +177,14 @@ func (r *Remover) drainGroup(ctx context.Context, group topology.AutoScalingGrou
 
 // RollBack replaces the instances of a failed rollout. The group must already launch its previous launch template version again.
 func (r *Remover) RollBack(ctx context.Context, group topology.AutoScalingGroup) (acted bool, err error) {
-	pinned, ok := topology.Find[topology.AutoScalingGroup](r.in.Have(), group.Ref())
+	current, ok := topology.Find[topology.AutoScalingGroup](r.in.Have(), group.Ref())
 	if !ok {
 		return true, nil
 	}
 
-	hasOtherTemplate := func(m topology.Instance) bool { return m.Template != pinned.Template && !r.in.IsHeldInRollback(m) }
+	hasOtherTemplate := func(m topology.Instance) bool { return m.Template != current.Template && !r.in.IsKeptInRollback(m) }
 	isOld := func(m topology.Instance) bool {
-		return hasOtherTemplate(m) || (m.Detached == group.Ref() && !r.in.IsHeldInRollback(m))
+		return hasOtherTemplate(m) || (m.Detached == group.Ref() && !r.in.IsKeptInRollback(m))
 	}
 
 	swaps := r.planSwaps(group.Ref(), hasOtherTemplate)

@@ -16,6 +16,8 @@ type Instance struct {
 	Launched time.Time
 	// Old is true if the instance has to be replaced.
 	Old bool
+	// Waits is true for an old instance that stays in service for now, because others are replaced ahead of their turn.
+	Waits bool
 	// Ready is true if the instance is InService in AWS and, if Kubernetes is checked, its node is Ready.
 	Ready bool
 	// Detached is true if the instance has left the group as surge capacity. It runs pods until it is replaced.
@@ -171,9 +173,11 @@ func newGroupState(g Group) groupState {
 		if inst.isAvailable() {
 			s.available++
 		}
-		if inst.Old {
+		switch {
+		case inst.Waits && !inst.Draining:
+		case inst.Old:
 			s.old = append(s.old, inst)
-		} else if inst.Ready {
+		case inst.Ready:
 			s.canaryReady = true
 		}
 	}

@@ -61,7 +61,7 @@ func TestOnlyPinningChangesTheGroupsTemplateVersion(t *testing.T) {
 		w.update(t, want)
 		wantGroup(t, w, want, "1")
 
-		if err := newGroups(w.env).pinToLatestVersion(t.Context(), want, w.ids); err != nil {
+		if err := New(Config{Clients: w.env.clients, Bindings: w.ids}).FollowLatest(t.Context(), want); err != nil {
 			t.Fatal(err)
 		}
 		wantGroup(t, w, want, "2")

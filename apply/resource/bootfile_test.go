@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -59,22 +60,14 @@ func (w world) reconcile(t *testing.T, in input.Cluster, want ...topology.Resour
 	t.Helper()
 	wanted := w.Topology(t, want...)
 	clients := w.Clients()
-	state, err := actual.Observe(t.Context(), clients, actual.Scope{
-		Cluster: resource.TestCluster, Region: resource.TestRegion, Images: []string{resource.TestImage}, NamedInManifest: []topology.Ref{resource.ARole().Ref(), resource.AnInstanceProfile().Ref()},
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	stores := kopsstore.NewBuckets(resource.TestRegion, func(context.Context, string) (awsapi.Clients, error) { return clients, nil })
-	if state, err = actual.ObserveStore(t.Context(), stores, resource.StateFolder, wanted, state); err != nil {
-		t.Fatal(err)
-	}
+	state := w.observe(t, wanted)
 	in.Plan = diff.Policy{}.Between(wanted, state.Topology, state.Instances)
 	in.Plan.Changes = slices.DeleteFunc(in.Plan.Changes, func(c diff.Change) bool {
 		return !slices.ContainsFunc(want, func(r topology.Resource) bool { return r.Ref() == c.Ref })
 	})
 	in.Rolling = map[topology.Ref]topology.RollingUpdate{topology.AutoScalingGroup{Name: "nodes." + resource.TestCluster}.Ref(): {CloudOnly: true}}
-	in.Want, in.Topology, in.Bindings, in.Instances, in.Facts.Marks = wanted, state.Topology, state.Bindings, state.Instances, state.Facts.Marks
+	in.Want = wanted
+	in.State = state
 	applier := apply.New(apply.Config{Clients: clients, Cluster: resource.TestCluster, CheckPause: apply.NeverPaused, Commit: "c0ffee", Etcd: noopEtcd{}, Now: w.Region().Now})
 	return in.Plan, applier.Run(t.Context(), apply.Input{Cluster: in.WithMode(input.ModeApply)})
 }
@@ -116,7 +109,7 @@ func (w world) checkBootFiles(t *testing.T, name string) {
 
 // The process is killed at each point of a rollout. After the next reconcile, the group's next instance must be able to boot,
 // even if that reconcile runs no step.
-func TestBootFilesMatchThePinnedVersionAfterAnyCrash(t *testing.T) {
+func TestBootFilesMatchTheLaunchedVersionAfterAnyCrash(t *testing.T) {
 	for n := 1; ; n++ {
 		finished := false
 		t.Run(fmt.Sprintf("killed at change %d", n), func(t *testing.T) {
@@ -161,7 +154,26 @@ func TestRollbackRestoresBootFiles(t *testing.T) {
 	subnet, group := w.Surroundings(t)
 	w.converge(t, kopsNodes(subnet, group, "1.34.8")...)
 	w.converge(t, kopsNodes(subnet, group, "1.35.5")...)
-	if err := w.client().BootFiles.RollBack(t.Context(), "nodes."+resource.TestCluster, "1"); err != nil {
+
+	old := kopsNodes(subnet, group, "1.34.8")
+	plan, _ := w.reconcile(t, input.Cluster{Target: input.Target{Steps: []order.Step{}}}, old...)
+	change := plan.Change(old[1].Ref())
+	have := change.Have.(topology.AutoScalingGroup)
+	bootHash := change.Want.(topology.AutoScalingGroup).BootFiles[0].Hash()
+	client := resource.New(resource.Config{
+		Clients:  w.Clients(),
+		Cluster:  resource.TestCluster,
+		Now:      w.Region().Now,
+		Bindings: w.observe(t, w.Topology(t, old...)).Bindings,
+	})
+
+	for version, hash := range map[string]string{"1": "of files that are lost", "7": bootHash} {
+		if err := client.CopyTemplate(t.Context(), have, version, hash); !errors.Is(err, resource.ErrNoWayBack) {
+			t.Errorf("copy of version %s with the hash %s: got %v, want no way back", version, hash, err)
+		}
+	}
+
+	if err := client.CopyTemplate(t.Context(), have, "1", bootHash); err != nil {
 		t.Fatal(err)
 	}
 	w.checkBootFiles(t, "nodes."+resource.TestCluster)
@@ -200,8 +212,8 @@ func countTerminations(calls []awssim.CallCount) int {
 	return n
 }
 
-func TestBlockedGroupIsPinnedEarlyIfItsOldTemplateCannotJoin(t *testing.T) {
-	for keypair, pinned := range map[string]bool{"old": false, "new": true} {
+func TestBlockedGroupSwitchesEarlyIfItsOldTemplateCannotJoin(t *testing.T) {
+	for keypair, switches := range map[string]bool{"old": false, "new": true} {
 		w := world{resource.SimulatedWorld(t).WithStore(t)}
 		subnet, security := w.Surroundings(t)
 		nodes := func(version, keypair string) []topology.Resource {
@@ -217,9 +229,31 @@ func TestBlockedGroupIsPinnedEarlyIfItsOldTemplateCannotJoin(t *testing.T) {
 		w.reconcile(t, input.Cluster{Target: input.Target{Steps: append(steps, failing)}}, next...)
 
 		live, err := w.reader().Group(t.Context(), "nodes."+resource.TestCluster)
-		if from := topology.ParseMarks(live.Marks).RolledFrom; err != nil || live.Version == "2" != pinned || from.Irreversible != pinned {
-			t.Errorf("%s key pair: pinned to version %s and marked %q (error %v); want version 2 and an irreversible mark only with the new key pair", keypair, live.Version, from, err)
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		from := topology.ParseMarks(live.Marks).RolledFrom
+		version := w.observe(t, w.Topology(t, next...)).Bindings.VersionNumber(next[0].Ref(), live.Version)
+		if (version == "2") != switches || from.Irreversible != switches {
+			t.Errorf("%s key pair: launches version %s and is marked %q; want version 2 and an irreversible mark only with the new key pair", keypair, version, from)
 		}
 		w.checkBootFiles(t, "nodes."+resource.TestCluster)
 	}
+}
+
+func (w world) observe(t *testing.T, wanted topology.Topology) actual.State {
+	t.Helper()
+	clients := w.Clients()
+	state, err := actual.Observe(t.Context(), clients, actual.Scope{
+		Cluster: resource.TestCluster, Region: resource.TestRegion, Images: []string{resource.TestImage}, NamedInManifest: []topology.Ref{resource.ARole().Ref(), resource.AnInstanceProfile().Ref()},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	stores := kopsstore.NewBuckets(resource.TestRegion, func(context.Context, string) (awsapi.Clients, error) { return clients, nil })
+	if state, err = actual.ObserveStore(t.Context(), stores, resource.StateFolder, wanted, state); err != nil {
+		t.Fatal(err)
+	}
+	return state
 }

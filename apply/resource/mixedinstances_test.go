@@ -42,7 +42,7 @@ func TestMixedInstancesPolicyChangesKeepTheTemplateVersion(t *testing.T) {
 		wantMixedPolicy(t, w, want, "1")
 
 		want.Template = template.Digest()
-		if err := newGroups(w.env).pinToLatestVersion(t.Context(), want, w.ids); err != nil {
+		if err := New(Config{Clients: w.env.clients, Bindings: w.ids}).FollowLatest(t.Context(), want); err != nil {
 			t.Fatal(err)
 		}
 		wantMixedPolicy(t, w, want, "2")

@@ -115,7 +115,7 @@ func TestWarmPoolInstancesAreReplacedAllAtOnce(t *testing.T) {
 	w.Settle(t)
 	template.InstanceType = "t3.large"
 	w.Update(t, template)
-	if err := w.client().BootFiles.Pin(t.Context(), want); err != nil {
+	if err := w.client().FollowLatest(t.Context(), want); err != nil {
 		t.Fatal(err)
 	}
 	old := want.Template

@@ -111,7 +111,7 @@ func (w *world) runSteps(t *testing.T, plan diff.Plan) {
 			err = volumeDeleter{w.env.clients.EC2, testCluster, time.Now}.advanceDeletion(t.Context(), c.Have.(topology.Volume), w.ids)
 		case diff.Roll:
 			if newIDs, err = h.update(t.Context(), c, w.ids); err == nil {
-				err = newGroups(w.env).pinToLatestVersion(t.Context(), c.Want.(topology.AutoScalingGroup), w.ids)
+				err = New(Config{Clients: w.env.clients, Bindings: w.ids}).FollowLatest(t.Context(), c.Want.(topology.AutoScalingGroup))
 			}
 		default:
 			t.Fatalf("unexpected change %s %s: %s", c.Effect, c.Ref, c.Reason)

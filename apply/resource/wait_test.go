@@ -54,12 +54,12 @@ func TestPropagationDelayIsDistinguishedFromOtherErrors(t *testing.T) {
 		"You must use a valid fully-formed launch template. The specified launch template, with template ID lt-1, does not exist.":                                              true,
 		"Max bound, 1, must be greater than or equal to min bound, 2":                                                                                                           false,
 	} {
-		if got := isPropagating(&smithy.GenericAPIError{Code: "ValidationError", Message: message}); got != want {
-			t.Errorf("isPropagating(%q) = %v, want the opposite", message, got)
+		if got := IsPropagating(&smithy.GenericAPIError{Code: "ValidationError", Message: message}); got != want {
+			t.Errorf("IsPropagating(%q) = %v, want the opposite", message, got)
 		}
 	}
-	if isPropagating(&smithy.GenericAPIError{Code: "AccessDenied", Message: "the instance profile"}) {
-		t.Error("isPropagating(AccessDenied) = true, want false")
+	if IsPropagating(&smithy.GenericAPIError{Code: "AccessDenied", Message: "the instance profile"}) {
+		t.Error("IsPropagating(AccessDenied) = true, want false")
 	}
 }
 

@@ -30,10 +30,8 @@ func AddCapacity(in Input, step order.Step) action.Decision {
 			next = withNonDisruptiveSettings(next, want, c)
 		}
 		return updateSettings(c.Partial(next))
-	case in.MayAddCapacity && want.Role == topology.Worker && !in.Restarts:
-		next.Min = max(next.Min, want.Min)
-		next.Max = max(next.Max, want.Max)
-		return updateSettings(c.Partial(next))
+	case in.MayAddCapacity && !in.Restarts:
+		return updateSettings(c.AddedCapacity())
 	}
 	return action.Decision{}
 }

@@ -28,13 +28,14 @@ func topologyOf(t *testing.T, resources ...topology.Resource) topology.Topology 
 type variation = func(*rollout.Input, *diff.Change)
 
 func newRoll(role topology.Role, variations []variation) (rollout.Input, diff.Change) {
-	group := topology.AutoScalingGroup{Name: "g", Role: role, KubernetesVersion: "1.34.2"}
+	group := topology.AutoScalingGroup{Name: "g", Role: role, KubernetesVersion: "1.34.2", Follows: topology.LatestVersion}
+	group.LaunchTemplate = topology.LaunchTemplate{Name: "g"}.Ref()
 	c := diff.Change{Ref: group.Ref(), Effect: diff.Roll, Have: group, Want: group, Fields: []diff.FieldChange{{Path: "template", Effect: diff.Roll}}}
 	in := rollout.Input{Live: actual.Group{UsesLaunchTemplate: true, Version: "1", Desired: 1}}
 	for _, vary := range variations {
 		vary(&in, &c)
 	}
-	in.Plan.Changes = []diff.Change{c}
+	in.Plan.Changes = []diff.Change{c, {Ref: group.LaunchTemplate, Effect: diff.InPlace}}
 	return in, c
 }
 
@@ -52,6 +53,22 @@ func begun(in *rollout.Input, _ *diff.Change) {
 	in.Live.Marks = topology.Tags{topology.TagRolledFrom: "at=2026-11-21T12:00:00Z version=7"}
 }
 
+func accepted(in *rollout.Input, _ *diff.Change) {
+	in.Live.Marks[topology.TagRolledFrom] += " accepted=1"
+}
+
+func written(in *rollout.Input, c *diff.Change) {
+	in.Topology, _ = topology.New(c.Have, topology.LaunchTemplate{Name: "g"})
+	c.Fields = nil
+	c.Old = []diff.OldInstance{{Outdated: true}}
+}
+
+func pinned(_ *rollout.Input, c *diff.Change) {
+	group := c.Have.(topology.AutoScalingGroup)
+	group.Follows = ""
+	c.Have = group
+}
+
 func recovering(in *rollout.Input, _ *diff.Change) {
 	in.Current.Nodes = []health.Node{{Group: topology.Ref{Name: "other"}, NotReady: []condition.Condition{{Code: condition.NodeNotJoined}}}}
 }
@@ -62,17 +79,6 @@ func wants(change func(*topology.AutoScalingGroup)) variation {
 		change(&group)
 		c.Want = group
 	}
-}
-
-func wantedFailed(in *rollout.Input, c *diff.Change) {
-	in.Topology, _ = topology.New(c.Have)
-	in.Facts.Marks = map[topology.Ref]topology.Tags{c.Ref: {topology.TagHalted: "at=2026-11-21T12:00:00Z"}}
-}
-
-func starts(in *rollout.Input, c *diff.Change) {
-	in.Live.Desired = 0
-	wants(func(g *topology.AutoScalingGroup) { g.Min = 1 })(in, c)
-	c.Fields = append(c.Fields, diff.FieldChange{Path: "min", Effect: diff.InPlace})
 }
 
 var upgrades = wants(func(g *topology.AutoScalingGroup) { g.KubernetesVersion = "1.35.1" })
@@ -102,22 +108,25 @@ func TestNext(t *testing.T) {
 		variations []variation
 		want       string
 	}{
-		"the way back is recorded first":          {workers, nil, "ArchiveBootFiles Mark Pin RollWorkers"},
-		"an unproven version does not replace it": {workers, []variation{begun}, "Pin RollWorkers"},
+		"the way back is recorded first":          {workers, nil, "ArchiveBootFiles Mark WriteTemplate wait:LeftToNext"},
+		"Terraform has pinned the group":          {workers, []variation{pinned}, "ArchiveBootFiles Mark FollowLatest RollWorkers"},
+		"AWS has not checked the template":        {workers, []variation{begun, written}, "CorrectBootFiles wait:LeftToNext"},
+		"AWS has accepted it":                     {workers, []variation{begun, written, accepted}, "CorrectBootFiles RollWorkers"},
+		"an unproven version does not replace it": {workers, []variation{begun}, "ArchiveBootFiles WriteTemplate wait:LeftToNext"},
 		"the same template needs none":            {workers, []variation{sameTemplate}, "CorrectBootFiles RollWorkers"},
 		"a lower maximum waits for the drain":     {workers, []variation{shrinks}, "CorrectBootFiles RollWorkers"},
 		"workers follow the control plane":        {workers, []variation{recovering}, "wait:WorkersFollow"},
 		"a halt stops workers":                    {workers, []variation{halted}, "wait:RollStillHalted"},
 		"a pause stops a new template":            {workers, []variation{paused}, "wait:Paused"},
-		"but not the drains in progress":          {workers, []variation{paused, begun}, "RollWorkers wait:Paused"},
+		"but not the drains in progress":          {workers, []variation{paused, begun, sameTemplate}, "RollWorkers wait:Paused"},
 		"a pause arrives during the plan":         {workers, []variation{pausedNow}, "RollWorkers wait:Paused"},
 		"a deleted group is drained":              {workers, []variation{deleted}, "drain and delete: "},
 		"after the control plane":                 {workers, []variation{deleted, recovering}, "drain and delete: wait:WorkersFollow"},
 		"Karpenter's files replace workers":       {workers, []variation{karpenterFile}, "CheckPause CorrectBootFiles Update"},
 		"so a halt stops them":                    {workers, []variation{karpenterFile, halted}, "wait:RollStillHalted"},
 
-		"a control-plane node":               {controlPlane, nil, "replace: ArchiveBootFiles Mark Pin"},
-		"an upgrade needs the newest commit": {controlPlane, []variation{upgrades}, "replace: ConfirmCommit ArchiveBootFiles Mark Pin"},
+		"a control-plane node":               {controlPlane, nil, "replace: ArchiveBootFiles Mark WriteTemplate wait:LeftToNext"},
+		"an upgrade needs the newest commit": {controlPlane, []variation{upgrades}, "replace: ConfirmCommit ArchiveBootFiles Mark WriteTemplate wait:LeftToNext"},
 		"a pause stops any new replacement":  {controlPlane, []variation{paused, sameTemplate}, "replace: wait:Paused"},
 		"it lets a begun one finish":         {controlPlane, []variation{paused, sameTemplate, begun}, "replace: "},
 		"but not with a later template":      {controlPlane, []variation{paused, begun}, "replace: wait:Paused"},
@@ -131,35 +140,11 @@ func TestNext(t *testing.T) {
 	}
 }
 
-func TestNoGroupIsPinnedWithoutTheRolloutsRecord(t *testing.T) {
+func TestNoTemplateIsWrittenWithoutTheRolloutsRecord(t *testing.T) {
 	in, change := newRoll(topology.Worker, []variation{func(_ *rollout.Input, c *diff.Change) { c.Old = []diff.OldInstance{{}} }})
 	got := describe(rollout.Next(in, rollout.Unrecorded(errors.New("denied")), order.Step{Change: change}))
 	if want := "RollWorkers wait:StateUnreadable"; got != want {
 		t.Errorf("got %q, want %q", got, want)
-	}
-}
-
-func TestOnlyAnEmptyGroupThatCannotLaunchGetsItsTemplateEarly(t *testing.T) {
-	failing := actual.Launch{Failure: "no capacity"}
-	for name, c := range map[string]struct {
-		early      rollout.Early
-		variations []variation
-		want       string
-	}{
-		"its launches fail":         {rollout.Early{Prepared: true, Empty: true, Launch: failing}, nil, "ArchiveBootFiles Mark Pin"},
-		"it is about to launch":     {rollout.Early{Prepared: true, Empty: true}, nil, ""},
-		"it has an instance":        {rollout.Early{Prepared: true, Launch: failing}, nil, ""},
-		"the template is not there": {rollout.Early{Empty: true, Launch: failing}, nil, ""},
-		"an upgrade needs the gate": {rollout.Early{Prepared: true, Empty: true, Launch: failing}, []variation{upgrades}, ""},
-		"a rollout has halted":      {rollout.Early{Prepared: true, Empty: true, Launch: failing}, []variation{wantedFailed}, ""},
-		"workers have halted":       {rollout.Early{Prepared: true, Empty: true, Launch: failing}, []variation{halted}, "ArchiveBootFiles Mark Pin"},
-		"it is started":             {rollout.Early{Prepared: true, Empty: true}, []variation{starts}, "ArchiveBootFiles Mark Pin Update"},
-		"it is started in a halt":   {rollout.Early{Prepared: true, Empty: true}, []variation{starts, wantedFailed}, ""},
-	} {
-		in, change := newRoll(topology.ControlPlane, c.variations)
-		if got, _ := rollout.NextEarly(in, change, c.early); got.String() != c.want {
-			t.Errorf("%s: got %q, want %q", name, got, c.want)
-		}
 	}
 }
 
@@ -174,7 +159,7 @@ func TestBeforeEtcdChange(t *testing.T) {
 		in.Current.Nodes = []health.Node{{Problems: []condition.Condition{{}}}}
 	}
 	twoEmpty := func(in *rollout.Input, c *diff.Change) {
-		in.Topology = topologyOf(t, c.Have, topology.AutoScalingGroup{Name: "other", Role: topology.ControlPlane})
+		in.Topology = topologyOf(t, c.Have, topology.LaunchTemplate{Name: "g"}, topology.AutoScalingGroup{Name: "other", Role: topology.ControlPlane})
 	}
 	for name, c := range map[string]struct {
 		variations []variation

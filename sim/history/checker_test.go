@@ -22,8 +22,6 @@ const (
 type rule struct {
 	name  string
 	class class
-	// isDeferred means that its findings are only listed, like those of liveness.
-	isDeferred bool
 
 	// These judge an action of Quorate at the moment when it takes effect.
 	onRemoval  func(*world, *instance) string
@@ -41,11 +39,10 @@ type rule struct {
 
 // A finding is the first violation of a rule in a history.
 type finding struct {
-	rule       string
-	class      class
-	at         string // see [world.format]
-	text       string
-	isDeferred bool
+	rule  string
+	class class
+	at    string // see [world.format]
+	text  string
 }
 
 func (f finding) String() string {
@@ -75,11 +72,10 @@ func (c *checker) report(r rule, text string) {
 	}
 
 	f := finding{
-		rule:       r.name,
-		class:      r.class,
-		at:         c.world.format(time.Now()),
-		text:       text,
-		isDeferred: r.isDeferred,
+		rule:  r.name,
+		class: r.class,
+		at:    c.world.format(time.Now()),
+		text:  text,
 	}
 	c.findings = append(c.findings, f)
 	c.world.logf("!! %s", f)

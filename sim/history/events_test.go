@@ -219,7 +219,6 @@ func runKops(w *world, how string) {
 
 		config := nodeupConfig(s.Cluster.Version, s.Groups[g.name].Node.MaxPods)
 		w.must(w.region.WriteObject(configBase+"/"+nodeupConfigPath(g.name), []byte(config)))
-		g.writtenByKops = want
 		if want == g.Latest {
 			continue
 		}

@@ -44,8 +44,8 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// fails reports whether a finding fails a test. The others are only listed.
-func fails(f finding) bool { return f.class != liveness && !f.isDeferred }
+// isAny ends a history at its first finding.
+func isAny(finding) bool { return true }
 
 // isUnsafe reports whether a finding ends its history, because all that follows may only be its consequence.
 func isUnsafe(f finding) bool { return f.class == safety }
@@ -95,10 +95,8 @@ func judge(t *testing.T, name string, h history) outcome {
 		}
 		fmt.Printf("%s: %s; HISTORY='%s'\n", name, f, line)
 
-		if fails(f) {
-			// Deferred, because synctest stops a test that has failed, and the next finding is still to be shrunk.
-			defer t.Errorf("rule %s is broken; for the trace, run: make soak ONLY=histories HISTORY='%s'", f.rule, line)
-		}
+		// Deferred, because synctest stops a test that has failed, and the next finding is still to be shrunk.
+		defer t.Errorf("rule %s is broken; for the trace, run: make soak ONLY=histories HISTORY='%s'", f.rule, line)
 	}
 	return result
 }
@@ -136,11 +134,11 @@ func TestASeedRepeatsItself(t *testing.T) {
 	}
 
 	for seed := *firstSeed; seed < *firstSeed+max(1, *seedCount/2); seed++ {
-		first := play(t, generate(seed), fails)
+		first := play(t, generate(seed), isAny)
 
 		// Another process would also build the cluster again.
 		clear(builtClusters.regions)
-		second := play(t, generate(seed), fails)
+		second := play(t, generate(seed), isAny)
 		if diff := cmp.Diff(first.trace, second.trace); diff != "" {
 			t.Fatalf("seed %d has two traces:\n%s", seed, diff)
 		}
@@ -148,24 +146,16 @@ func TestASeedRepeatsItself(t *testing.T) {
 }
 
 func TestRegressions(t *testing.T) {
-	forEachLine(t, "testdata/regressions.txt", func(t *testing.T, rule string, h history) {
-		result := play(t, h, fails)
-		if isBroken(result.findings, rule) || slices.ContainsFunc(result.findings, fails) {
+	forEachLine(t, "testdata/regressions.txt", func(t *testing.T, h history) {
+		result := play(t, h, isAny)
+		if len(result.findings) > 0 {
 			t.Errorf("%s: %v\n%s", h, result.findings, result.trace)
 		}
 	})
 }
 
-func TestKnownFaults(t *testing.T) {
-	forEachLine(t, "testdata/known.txt", func(t *testing.T, rule string, h history) {
-		if !breaks(t, h, rule) {
-			t.Errorf("%q now keeps the rule %s; move it to testdata/regressions.txt", h, rule)
-		}
-	})
-}
-
 // forEachLine runs a subtest for each line "RULE: HISTORY" of a file. Lines that begin with # are comments.
-func forEachLine(t *testing.T, file string, test func(t *testing.T, rule string, h history)) {
+func forEachLine(t *testing.T, file string, test func(t *testing.T, h history)) {
 	t.Helper()
 	if !testprocess.Integration {
 		t.Skip("make test-all plays " + file)
@@ -186,7 +176,7 @@ func forEachLine(t *testing.T, file string, test func(t *testing.T, rule string,
 		}
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			test(t, name, strings.Fields(words))
+			test(t, strings.Fields(words))
 		})
 	}
 }

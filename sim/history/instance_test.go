@@ -27,6 +27,7 @@ type instance struct {
 	name       string // in the trace, such as nodes/3
 	group      *group
 	launchedAt time.Time
+	joinedAt   time.Time
 
 	// version is that of Kubernetes. It is empty until nodeup has accepted the boot files.
 	version string
@@ -96,6 +97,7 @@ func (w *world) runSoftware(i *instance) {
 
 	w.logf("%s joins with Kubernetes %s", i.name, i.version)
 	i.hasJoined = true
+	i.joinedAt = time.Now()
 	i.group.proven[i.Template] = true
 	i.group.joinedAt = time.Now()
 	w.progressAt = time.Now()

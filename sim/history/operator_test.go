@@ -210,6 +210,7 @@ func (o *operator) confirm(actions ...string) {
 // followRunbook does what docs/how-to/on-call.md says for the status, unless that gives up data or pods.
 func (o *operator) followRunbook() {
 	o.confirm("retry", "drift", "replace", "restore", "overwrite")
+	o.releaseUpgrade()
 
 	w := o.world
 	terminateFor := []condition.Code{condition.WorkerDown, condition.NoWorkerReady, condition.NodeInDoubt}
@@ -218,6 +219,24 @@ func (o *operator) followRunbook() {
 		if hung != nil && slices.Contains(terminateFor, c.Code) {
 			w.logf("the operator follows the remedy of %s", c.Code)
 			w.terminate(hung)
+		}
+	}
+}
+
+// releaseUpgrade lets an upgrade ignore the failure that a fix would end, if the status says that the fix waits for the upgrade.
+func (o *operator) releaseUpgrade() {
+	conditions := o.world.service.status.Conditions
+	if !slices.ContainsFunc(conditions, func(c condition.Condition) bool { return c.Code == condition.AwaitsAPIServers }) {
+		return
+	}
+
+	for _, c := range conditions {
+		subject := fmt.Sprint(c.Args["id"])
+		if c.Code == condition.HealthRegressed && !strings.Contains(o.head().Annotations["ignore-health"], subject) {
+			o.world.logf("the operator ignores the health of %s", subject)
+			o.commit(func(s *spec) {
+				s.Annotations["ignore-health"] = strings.TrimPrefix(s.Annotations["ignore-health"]+","+subject, ",")
+			})
 		}
 	}
 }

@@ -40,16 +40,14 @@ var rules = []rule{
 	{name: "hold", class: safety, onRemoval: breaksHold},
 	{name: "held-commit", class: safety, onSwitch: appliesHeldCommit},
 	{name: "boot-files", class: safety, group: cannotJoin, within: slack},
+	{name: "latest", class: safety, onWrite: pinsGroup},
 	{name: "bounded-writes", class: safety, onWrite: repeatsWrite},
 	{name: "read-back", class: safety, onRemoval: servesMisreadTemplate},
 	{name: "replace-once", class: safety, onRemoval: replacesAgain},
 	{name: "unproven-template", class: safety, onRemoval: risksSecondNode},
 	{name: "false-rollback", class: safety, onSwitch: rollsBackGoodTemplate},
+	{name: "needless-rollback", class: safety, onRemoval: rollsBackGoodNode},
 	{name: "give-back", class: safety, group: staysOutOfService, within: progressDeadline + slack},
-
-	// Two cases of the rules above, which Quorate is known to break; see testdata/known.txt.
-	{name: "skew-of-empty-group", class: safety, isDeferred: true, instance: emptyGroupOutrunsAPIServer},
-	{name: "boot-files-after-kops", class: safety, isDeferred: true, group: cannotJoinAfterKops, within: slack},
 
 	{name: "healthy-quorum", class: truth, cluster: hidesOutage, within: reactionTime},
 	{name: "healthy-nodes", class: truth, group: hidesMissingNode, within: progressDeadline + slack},
@@ -127,20 +125,6 @@ func tookLastPod(w *world) string {
 }
 
 func outrunsAPIServer(w *world, worker *instance) string {
-	if worker.group.wasEmpty {
-		return ""
-	}
-	return w.describeSkew(worker)
-}
-
-func emptyGroupOutrunsAPIServer(w *world, worker *instance) string {
-	if !worker.group.wasEmpty {
-		return ""
-	}
-	return w.describeSkew(worker)
-}
-
-func (w *world) describeSkew(worker *instance) string {
 	if worker.isControlPlane() || !worker.isReady() {
 		return ""
 	}
@@ -190,29 +174,17 @@ func appliesHeldCommit(w *world, g *group, _ awssim.Template) string {
 }
 
 func cannotJoin(w *world, g *group) string {
-	if w.isPinnedBehindKops(g) {
-		return ""
-	}
-	return w.describeBootMismatch(g)
-}
-
-func cannotJoinAfterKops(w *world, g *group) string {
-	if !w.isPinnedBehindKops(g) {
-		return ""
-	}
-	return w.describeBootMismatch(g)
-}
-
-// isPinnedBehindKops reports whether a pinned group has the boot files that kops wrote for $Latest.
-func (w *world) isPinnedBehindKops(g *group) bool {
-	return g.Version != "$Latest" && w.bootVersion(g, g.writtenByKops) != ""
-}
-
-func (w *world) describeBootMismatch(g *group) string {
 	if g.Max == 0 || w.bootVersion(g, g.Launches) != "" {
 		return ""
 	}
 	return fmt.Sprintf("the boot files of %s do not match the template that it launches", g.name)
+}
+
+func pinsGroup(_ *world, g *group) string {
+	if g.Version == "$Latest" {
+		return ""
+	}
+	return fmt.Sprintf("Quorate pinned %s to version %s", g.name, g.Version)
 }
 
 func repeatsWrite(_ *world, g *group) string {
@@ -256,6 +228,20 @@ func rollsBackGoodTemplate(w *world, g *group, from awssim.Template) string {
 		return ""
 	}
 	return fmt.Sprintf("Quorate rolled %s back from a good template", g.name)
+}
+
+// rollsBackGoodNode is about the nodes of earlier commits. A node that has only just joined may not have been validated.
+func rollsBackGoodNode(w *world, removed *instance) string {
+	g := removed.group
+	isRolledBack := g.Tags["quorate.dev/halted"] != "" && removed.Template != g.Launches
+	if !isRolledBack || !w.isReplacement(removed) || !g.served[removed.Template] {
+		return ""
+	}
+
+	if !w.operator.isGood(removed.Template) || removed.Template == w.operator.wanted(g) {
+		return ""
+	}
+	return fmt.Sprintf("a rollback replaced %s, which works, and does not have the template that failed", removed.name)
 }
 
 func staysOutOfService(w *world, g *group) string {
@@ -495,8 +481,6 @@ func unrest(w *world) string {
 			return fmt.Sprintf("%s does not have exactly %d working nodes", g.name, g.Desired)
 		case w.outOfService(g) != "":
 			return w.outOfService(g)
-		case g.Version != "$Latest":
-			return g.name + " is pinned"
 		case mark >= 0:
 			return g.name + " has the tag " + marks[mark]
 		}

@@ -77,10 +77,10 @@ type group struct {
 	joinedAt time.Time
 	// proven has the templates of which a node has been Ready.
 	proven map[awssim.Template]bool
+	// served has the templates that had a node which had worked for a while when the group left them.
+	served map[awssim.Template]bool
 	// hasSwitched means that it had another template before, and wasEmpty that it had no instance at the last switch.
 	hasSwitched, wasEmpty bool
-	// writtenByKops is the template whose boot files kops has last written, or zero.
-	writtenByKops awssim.Template
 	// isShrinking means that Quorate has lowered its capacity, so that Auto Scaling's next terminations are Quorate's.
 	isShrinking bool
 	// hasHook means that a lifecycle hook delays its terminations.
@@ -244,7 +244,13 @@ func (w *world) observeGroup(seen awssim.Group, by actor) {
 	name := groupName(seen.Name)
 	g := w.group(name)
 	if g == nil {
-		g = &group{Group: seen, name: name, proven: map[awssim.Template]bool{}, change: newChange()}
+		g = &group{
+			Group:  seen,
+			name:   name,
+			proven: map[awssim.Template]bool{},
+			served: map[awssim.Template]bool{},
+			change: newChange(),
+		}
 		w.groups = append(w.groups, g)
 	}
 
@@ -256,7 +262,10 @@ func (w *world) observeGroup(seen awssim.Group, by actor) {
 		g.isShrinking = by == byQuorate && seen.Desired < before.Desired
 	}
 	if seen.Launches != before.Launches {
-		w.logf("%s switches %s to version %s (%s)", by, name, seen.Version, seen.Launches.Type)
+		w.logf("%s switches %s to a new template (%s)", by, name, seen.Launches.Type)
+		g.served[before.Launches] = w.count(g, func(i *instance) bool {
+			return i.Template == before.Launches && i.stays() && i.works() && time.Since(i.joinedAt) > reactionTime
+		}) > 0
 		g.hasSwitched = true
 		g.wasEmpty = w.count(g, (*instance).stays) == 0
 		g.firstLaunchAt = time.Time{}
