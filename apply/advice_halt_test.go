@@ -1,6 +1,7 @@
 package apply_test
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/quorate/quorate/apply/action"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/repair"
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -30,10 +32,11 @@ func nodeRules(n input.ControlPlaneGroup, a action.Advice, age time.Duration) []
 		{"no instance is replaced while its volume is elsewhere", repairs && n.Volumes[0].AttachedTo != "i-new"},
 		{"an unproven template is not tried twice", repairs && trial && current},
 		{"only an instance of an unproven template halts a roll, once", a.Verb == action.VerbHalt && (!trial || !current || halted)},
-		{"the pin goes back after a halt, and only then", (a.Verb == action.VerbRollBackGroup) != (halted && n.Version == "7")},
-		{"a step back terminates no instance of the good version", a.Verb == action.VerbTerminate && halted && current},
-		{"a halt is reported until it ends", halted && (a.Verb == action.VerbClearMarks || a.IsEmpty())},
-		{"the way back stays until the new instance has recovered", a.Verb == action.VerbClearMarks && (!recovered || !current)},
+		{"the template goes back after a halt, and only then", (a.Verb == action.VerbRollBackGroup) != (halted && n.Version == "7")},
+		{"only a repair terminates an instance of the good version", a.Verb == action.VerbTerminate && halted && current && a.Reason.Code != condition.NodeEnded},
+		{"a halt is reported until it ends", halted && !a.Reason.IsSet()},
+		{"a halt outlives the marks of a repair", halted && slices.Contains(repair.ListObsoleteMarks(n.Group), topology.TagHalted)},
+		{"the way back stays until the new instance has recovered", a.Verb == action.VerbClearMarks && !halted && (!recovered || !current)},
 		{"a running instance keeps its volume", a.Verb == action.VerbDetach || a.Verb == action.VerbForceDetach},
 	}
 }
@@ -43,7 +46,7 @@ func TestNodeAdviceSatisfiesAllInvariants(t *testing.T) {
 	advised := map[action.Verb]bool{}
 	for _, changes := range subsets(
 		nodeRecovered, onlyEtcdFails, extraCheck(health.CheckPassed), zoneDown, volumeOnOldInstance("running", "attached"), rolloutPending,
-		rolledFrom6, haltedAt7, pinned6, instanceOf6, predecessorTerminated, markedUnhealthy(time.Hour, "i-new"),
+		rolledFrom6, haltedAt7, launches6, instanceOf6, predecessorTerminated, markedUnhealthy(time.Hour, "i-new"),
 	) {
 		for _, age := range []time.Duration{14 * time.Minute, 2 * time.Hour} {
 			n := failingNode(age, changes...)
@@ -94,7 +97,7 @@ func TestAGroupBetweenTwoInstancesKeepsItsTagsAndNeedsNoAction(t *testing.T) {
 	}
 	for name, n := range map[string]input.ControlPlaneGroup{
 		"it has two instances for a moment":             failingNode(time.Hour, markedUnhealthy(time.Hour, "i-new"), another),
-		"the way back is recorded, and the pin is next": failingNode(time.Hour, nodeRecovered, rolledFrom6, pinned6, instanceOf6, rolloutPending),
+		"the way back is recorded, and the pin is next": failingNode(time.Hour, nodeRecovered, rolledFrom6, launches6, instanceOf6, rolloutPending),
 	} {
 		if a := apply.Advise(n); !a.IsEmpty() {
 			t.Errorf("%s: got %q: %s; want no action", name, a.Verb, a.Reason)
@@ -104,7 +107,7 @@ func TestAGroupBetweenTwoInstancesKeepsItsTagsAndNeedsNoAction(t *testing.T) {
 
 // A second halt would overwrite the time and the instance in the tag of the first.
 func TestAHaltedGroupThatCannotLaunchIsNotHaltedAgain(t *testing.T) {
-	for _, change := range []func(*input.ControlPlaneGroup){pinned6, noLastGoodVersion} {
+	for _, change := range []func(*input.ControlPlaneGroup){launches6, noLastGoodVersion} {
 		a := apply.Advise(failingNode(0, rolledFrom6, haltedAt7, change, launchFails(time.Hour, noCapacityMessage)))
 		if a.Verb != action.VerbWait || !a.Reason.Until.IsZero() {
 			t.Errorf("got %q until %s: %s; want a wait without a deadline", a.Verb, a.Reason.Until, a.Reason)

@@ -69,7 +69,18 @@ func haltedAt7(m *input.ControlPlaneGroup) {
 	m.Marks.Halt = topology.Mark{Digest: "new", At: now.Add(-time.Hour), Instance: "i-new", Version: "7", LastGoodVersion: "6", Image: "ami-7"}
 }
 
-func pinned6(m *input.ControlPlaneGroup) { m.Version = "6" }
+func launches6(m *input.ControlPlaneGroup) { m.Version = "6" }
+
+func launches9(m *input.ControlPlaneGroup) { m.Version = "9" }
+
+func rolledBackThrice(m *input.ControlPlaneGroup) { m.Marks.Halt.Count = 3 }
+
+func unaccepted(m *input.ControlPlaneGroup) { m.Unaccepted = true }
+
+func refused(m *input.ControlPlaneGroup) {
+	m.Unaccepted = true
+	m.Refusal = "the key pair does not exist"
+}
 
 func instanceOf6(m *input.ControlPlaneGroup) { m.Instances[0].Version = "6" }
 
@@ -175,15 +186,21 @@ func TestNodeNextAction(t *testing.T) {
 		{"a template that makes no instance halts too", failingNode(0, rolledFrom6, launchFails(16*time.Minute, "The image id '[ami-7]' does not exist. Launching EC2 instance failed.")), action.VerbHalt, "", "b did not recover", condition.Service},
 		{"after its time", failingNode(0, rolledFrom6, launchFails(14*time.Minute, noCapacityMessage)), action.VerbWait, "", "has failed to launch instances for 14 min", condition.AWS},
 		{"the group steps back first", failingNode(time.Hour, rolledFrom6, haltedAt7), action.VerbRollBackGroup, "", "rolls back to version 6", condition.Service},
-		{"then its instance is ended", failingNode(time.Hour, rolledFrom6, haltedAt7, pinned6), action.VerbTerminate, "i-new", "rolls back to version 6: instance i-new is terminated", condition.Service},
-		{"but not if it came back late", failingNode(time.Hour, rolledFrom6, haltedAt7, pinned6, nodeRecovered), action.VerbWait, "", "(image ami-7); it recovered later, and stays on that version, c runs version 4; no other instance is replaced", condition.Author},
-		{"the old one gets its time again", failingNode(time.Minute, rolledFrom6, haltedAt7, pinned6, instanceOf6), action.VerbWait, "", "it rolls back to version 6: member b", condition.AWS},
-		{"but not for ever", failingNode(time.Hour, rolledFrom6, haltedAt7, pinned6, instanceOf6), action.VerbWait, "", "it rolls back to version 6: member b", condition.Author},
-		{"a group that stepped back gets time for any instance", failingNode(time.Minute, rolledFrom6, haltedAt7, pinned6, onlyEtcdFails), action.VerbWait, "", "it rolls back to version 6: member b", condition.AWS},
-		{"one word does not end the bad instance", failingNode(time.Hour, rolledFrom6, haltedAt7, pinned6, onlyEtcdFails), action.VerbWait, "", "until a second health check fails", condition.Author},
-		{"then people are told", failingNode(time.Hour, rolledFrom6, haltedAt7, pinned6, instanceOf6, nodeRecovered), action.VerbWait, "", "halted: b did not recover within 15 min with template version 7 (image ami-7); the group runs version 6 again, c runs version 4; no other instance is replaced: fix it, or set quorate.dev/confirm: ", condition.Author},
+		{"then its instance is ended", failingNode(time.Hour, rolledFrom6, haltedAt7, launches6), action.VerbTerminate, "i-new", "rolls back to version 6: instance i-new is terminated", condition.Service},
+		{"but not if it came back late", failingNode(time.Hour, rolledFrom6, haltedAt7, launches6, nodeRecovered), action.VerbWait, "", "(image ami-7); it recovered later, and stays on that version, c runs version 4; no other instance is replaced", condition.Author},
+		{"the old one gets its time again", failingNode(time.Minute, rolledFrom6, haltedAt7, launches6, instanceOf6), action.VerbWait, "", "it rolls back to version 6: member b", condition.AWS},
+		{"but not for ever", failingNode(time.Hour, rolledFrom6, haltedAt7, launches6, instanceOf6), action.VerbRecordUnhealthy, "i-new", "its node of version 6 is not healthy either: member b", condition.Author},
+		{"then it is repaired as in any zone", failingNode(time.Hour, rolledFrom6, haltedAt7, launches6, instanceOf6, markedUnhealthy(16*time.Minute, "i-new")), action.VerbTerminate, "i-new", "it is terminated", condition.Service},
+		{"a template that AWS refuses halts at once", failingNode(time.Hour, rolledFrom6, instanceOf6, nodeRecovered, refused), action.VerbHalt, "", "AWS refuses version 7", condition.Service},
+		{"a way back that AWS refuses is given up", failingNode(time.Hour, rolledFrom6, haltedAt7, launches6, refused), action.VerbAbandonRollback, "", "AWS refuses version 6", condition.Author},
+		{"no instance goes before AWS has answered", failingNode(time.Hour, rolledFrom6, haltedAt7, launches6, unaccepted), action.VerbWait, "", "has not checked the launch template", condition.Service},
+		{"a fix made with kops is not rolled back", failingNode(time.Hour, rolledFrom6, haltedAt7, launches9), action.VerbWait, "", "it has got version 9 since", condition.Author},
+		{"nor is a template that keeps returning", failingNode(time.Hour, rolledFrom6, haltedAt7, rolledBackThrice), action.VerbWait, "", "keeps returning", condition.Author},
+		{"a group that stepped back gets time for any instance", failingNode(time.Minute, rolledFrom6, haltedAt7, launches6, onlyEtcdFails), action.VerbWait, "", "it rolls back to version 6: member b", condition.AWS},
+		{"one word does not end the bad instance", failingNode(time.Hour, rolledFrom6, haltedAt7, launches6, onlyEtcdFails), action.VerbWait, "", "until a second health check fails", condition.Author},
+		{"then people are told", failingNode(time.Hour, rolledFrom6, haltedAt7, launches6, instanceOf6, nodeRecovered), action.VerbWait, "", "halted: b did not recover within 15 min with template version 7 (image ami-7); the group runs version 6 again, c runs version 4; no other instance is replaced: fix it, or set quorate.dev/confirm: ", condition.Author},
 		{"a group that never had a good one stays", failingNode(time.Hour, haltedAt7, noLastGoodVersion, nodeRecovered), action.VerbWait, "", "there is none to roll back to", condition.Author},
-		{"a volume is let go of all the same", failingNode(6*time.Minute, haltedAt7, pinned6, instanceOf6, volumeOnOldInstance("terminated", "attached")), action.VerbDetach, "vol-1", "it is detached", condition.Service},
+		{"a volume is let go of all the same", failingNode(6*time.Minute, haltedAt7, launches6, instanceOf6, volumeOnOldInstance("terminated", "attached")), action.VerbDetach, "vol-1", "it is detached", condition.Service},
 
 		{"marks go when the instance has recovered", failingNode(time.Hour, nodeRecovered, rolledFrom6), action.VerbClearMarks, "", "", ""},
 		{"but not before it was replaced", failingNode(time.Hour, nodeRecovered, rolledFrom6, instanceOf6), "", "", "", ""},
@@ -224,8 +241,8 @@ func TestReasonHasStartTimeAndDeadline(t *testing.T) {
 		"also if it is in doubt":                    {facts: failingNode(20*m, predecessorTerminated, markedUnhealthy(50*m, "i-before"), onlyEtcdFails), since: ago(20 * m)},
 		"so is the first of a template":             {facts: failingNode(20*m, rolledFrom6), since: ago(20 * m)},
 		"a step back dates from the halt":           {facts: failingNode(90*m, haltedAt7), since: ago(60 * m)},
-		"so does the end of the bad instance":       {facts: failingNode(90*m, haltedAt7, pinned6), since: ago(60 * m)},
-		"and the wait for an author":                {facts: failingNode(90*m, haltedAt7, pinned6, nodeRecovered), since: ago(60 * m)},
+		"so does the end of the bad instance":       {facts: failingNode(90*m, haltedAt7, launches6), since: ago(60 * m)},
+		"and the wait for an author":                {facts: failingNode(90*m, haltedAt7, launches6, nodeRecovered), since: ago(60 * m)},
 		"a volume is asked for until it is forced":  {failingNode(6*m, volumeOnOldInstance("terminated", "attached")), ago(6 * m), ago(-4 * m)},
 		"and waited for as long":                    {failingNode(6*m, volumeOnOldInstance("terminated", "detaching")), ago(6 * m), ago(-4 * m)},
 		"force has no end":                          {facts: failingNode(11*m, volumeOnOldInstance("terminated", "detaching")), since: ago(11 * m)},

@@ -129,9 +129,10 @@ func TestWorkersNextAction(t *testing.T) {
 		{"a template that does not launch gets time", workerGroup(nil, oneShort, unverifiedTemplate, noCapacityFor(14*time.Minute)), action.VerbWait, "", condition.GroupCannotLaunch},
 		{"then it halts the roll too", workerGroup(nil, oneShort, unverifiedTemplate, noCapacityFor(16*time.Minute)), action.VerbHalt, "", condition.RollHalts},
 
-		{"after a halt the pin moves first", workerGroup(of{overdue}, rolloutHalted), action.VerbRollBackGroup, "", condition.GroupStepsBack},
+		{"after a halt the template goes back first", workerGroup(of{overdue}, rolloutHalted), action.VerbRollBackGroup, "", condition.GroupStepsBack},
 		{"also if the canary came late", workerGroup(of{working}, unverifiedTemplate, rolloutHalted), action.VerbRollBackGroup, "", condition.GroupStepsBack},
 		{"then the instances follow", workerGroup(of{working, outdated(overdue)}, rolloutHalted, rolledBack), action.VerbRollBackInstances, "", condition.GroupStepsBack},
+		{"a worker of the good version is still repaired", workerGroup(of{working, overdue}, rolloutHalted, rolledBack), action.VerbTerminate, "i-1", condition.NodeEnded},
 		{"a detached one is not left behind", workerGroup(of{working, detached(working)}, rolloutHalted, rolledBack), action.VerbRollBackInstances, "", condition.GroupStepsBack},
 		{"then the group waits for a commit", workerGroup(of{working, leaving(outdated(overdue))}, rolloutHalted, rolledBack), action.VerbWait, "", condition.RollHalted},
 		{"without a good version it stays", workerGroup(of{overdue}, rolloutHalted, func(w *input.WorkerGroup) { w.Marks.Halt.LastGoodVersion = "" }), action.VerbWait, "", condition.RollHalted},
@@ -204,8 +205,8 @@ func workerRules(w input.WorkerGroup, a action.Advice) []rule {
 		{"only a template on trial halts a roll", a.Verb == action.VerbHalt && !trial},
 		{"a template with a ready instance halts no roll", a.Verb == action.VerbHalt && proven},
 		{"the way back stays until the template is proven", a.Verb == action.VerbClearMarks && trial && !proven},
-		{"a halted group only goes back or waits", halted && a.Verb != action.VerbRollBackGroup && a.Verb != action.VerbRollBackInstances && a.Verb != action.VerbWait},
-		{"the pin goes back after a halt, and only then", (a.Verb == action.VerbRollBackGroup) != (halted && w.Version == "7")},
+		{"a halt is reported until it ends", halted && !a.Reason.IsSet()},
+		{"the template goes back after a halt, and only then", (a.Verb == action.VerbRollBackGroup) != (halted && w.Version == "7")},
 		{"instances go back only after a halt", a.Verb == action.VerbRollBackInstances && !halted},
 	}
 }

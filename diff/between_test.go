@@ -256,7 +256,7 @@ var uncompared = map[string]string{
 	"AutoScalingGroup.KubernetesVersion": "covered by comparing the launch template and the boot files",
 	"AutoScalingGroup.FormerTags":        "covered by comparing the tags",
 	"AutoScalingGroup.BootHash":          "covered by comparing the launch template",
-	"AutoScalingGroup.Follows":           "Quorate compares the template version that the group currently uses, and pins the group only for a rollout",
+	"AutoScalingGroup.Follows":           "Quorate compares the template version that the group currently uses",
 }
 
 // everyStruct has the zero value of each resource kind.

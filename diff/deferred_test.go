@@ -20,8 +20,7 @@ func TestDeferredGroupKeepsItsInstances(t *testing.T) {
 	policy := Policy{Now: evening, Deferred: deferred}
 	plan := policy.Between(newTopology(t, newer, want), newTopology(t, old, have), instances)
 	expected := map[string][]string{
-		newer.Ref().String(): {"in-place", "instanceType"},
-		have.Ref().String():  {"in-place", "max"},
+		have.Ref().String(): {"in-place", "max"},
 	}
 	if diff := cmp.Diff(expected, changesByRef(plan)); diff != "" {
 		t.Error(diff)

@@ -125,7 +125,7 @@ func TestWarmPoolInstancesAreReplacedAllAtOnce(t *testing.T) {
 	claimed := topology.Instance{ID: "i-taken", Group: want.Ref(), Template: old, State: "running", Lifecycle: "Warmed:Stopped"}
 	instances = append(instances, claimed) // AWS has since taken it from the warm pool
 	plan := diff.Policy{}.Between(topologyWithOnly(t, want), topologyWithOnly(t, want), instances)
-	_, err := w.remover(plan).Roll(t.Context(), want)
+	_, err := w.remover(plan).Roll(t.Context(), want, nil)
 	if wait, _ := errors.AsType[*condition.WaitError](err); wait == nil || wait.Reason.Code != condition.InstancesEnding {
 		t.Errorf("got %v, want to wait for terminating instances", err)
 	}

@@ -151,7 +151,7 @@ func (p Planned) listRestoreCleanup() (changes []diff.Change) {
 		group, _ := c.Have.(topology.AutoScalingGroup)
 		settings, isAccepted := p.accepted.Rolling[c.Ref]
 		reduced := c.AddedCapacity()
-		if isAccepted && !settings.SurgeOnly && p.hasUsableImage(group) {
+		if isAccepted && !settings.Held && p.hasUsableImage(group) {
 			reduced = c.AfterRestore(last.Started)
 		}
 		if len(reduced.Fields) > 0 {
