@@ -263,7 +263,14 @@ func (e *executor) releasePins(ctx context.Context) []Repair {
 
 // reportDeadNodes returns a wait for each control-plane node that only a confirmation gives the new template now.
 func reportDeadNodes(in input.Cluster) (waits []Repair) {
-	for _, dead := range rollout.ListDeadNodes(in) {
+	all := rollout.ListDeadNodes(in)
+
+	// A replacement takes two reconciles. A user who is offered the next ID in between would overwrite the first.
+	if slices.ContainsFunc(all, func(dead rollout.DeadNode) bool { return dead.Confirmation.Confirmed }) {
+		return nil
+	}
+
+	for _, dead := range all {
 		if why := dead.Wait(); why.Code != "" {
 			waits = append(waits, newWait(why))
 		}

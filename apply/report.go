@@ -146,6 +146,20 @@ func (r Report) MainCondition() condition.Condition {
 	case wait.Code == "" && len(r.NotReady) > 0:
 		return r.NotReady[0]
 	}
+	return r.withWaitingFix(wait)
+}
+
+// withWaitingFix adds to a wait for the cluster's health that the fix for it waits too, for the upgrade.
+func (r Report) withWaitingFix(wait condition.Condition) condition.Condition {
+	if wait.Code != condition.HealthPending && wait.Code != condition.HealthRegressed {
+		return wait
+	}
+
+	for _, o := range r.Outcomes {
+		if o.Reason.Code == condition.AwaitsAPIServers {
+			return wait.Suffix("; " + o.Ref.String() + ": " + o.Reason.String())
+		}
+	}
 	return wait
 }
 

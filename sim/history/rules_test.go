@@ -462,6 +462,15 @@ func withholdsFix(w *world, g *group) string {
 	if !isFailing || o.isGood(g.Launches) || !o.isGood(o.wanted(g)) || !w.isAPIUp() || !w.mayAct() || o.head().Frozen {
 		return ""
 	}
+
+	// Version skew may forbid the fix. The status must then say so.
+	isOlderServer := func(i *instance) bool {
+		return i.isControlPlane() && i.stays() && i.version != o.head().Cluster.Version
+	}
+	isExplained := slices.ContainsFunc(w.service.status.Conditions, func(c condition.Condition) bool { return c.Code == condition.AwaitsAPIServers })
+	if isExplained && slices.ContainsFunc(w.instances, isOlderServer) {
+		return ""
+	}
 	return g.name + " still launches a bad template, although Git has a good one"
 }
 
