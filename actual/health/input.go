@@ -103,7 +103,7 @@ func collectEvidence(seen actual.Observation, settings Settings) evidence {
 		NoKubernetesAccess: !k.Nodes.HasAccess,
 		NoEtcdAccess:       true,
 	}
-	e.Intent = withRolloutMarks(e.Intent, seen.State)
+	e.Intent = withRolloutMarks(e.Intent, seen.State, e.Rolling)
 	if seen.ControlPlane == nil {
 		return e
 	}
@@ -207,11 +207,11 @@ func (s ControlPlane) isNew(n Node) bool {
 }
 
 // withRolloutMarks adds to intent, which describes the disruption that Quorate causes on purpose, the active rollouts that are
-// recorded in Auto Scaling group tags, whichever process started them.
-func withRolloutMarks(intent Intent, state actual.State) Intent {
+// recorded in Auto Scaling group tags, whichever process started them. A held group replaces no node, so its mark excuses none.
+func withRolloutMarks(intent Intent, state actual.State, rolling map[topology.Ref]topology.RollingUpdate) Intent {
 	for _, group := range topology.Of[topology.AutoScalingGroup](state.Topology) {
 		marks := topology.ParseMarks(state.Facts.Marks[group.Ref()])
-		if !marks.RolledFrom.IsSet() || marks.Halt.IsSet() {
+		if !marks.RolledFrom.IsSet() || marks.Halt.IsSet() || rolling[group.Ref()].Held {
 			continue
 		}
 		intent.Changing = true

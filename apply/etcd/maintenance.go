@@ -152,8 +152,8 @@ func (in Input) mayDefragment(etcd, member string) condition.Condition {
 	if in.Policy.Hold.Code != "" {
 		return in.Policy.Hold
 	}
-	for _, marks := range in.Facts.Marks {
-		if topology.ParseMarks(marks).RolledFrom.IsSet() {
+	for group := range in.Facts.Marks {
+		if in.IsRolling(group) {
 			return condition.Of(condition.EtcdDefragWaits, "etcd", etcd, "why", "a rollout is in progress")
 		}
 	}

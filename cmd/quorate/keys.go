@@ -138,6 +138,10 @@ func rotateKeysets(ctx context.Context, provider *access.Provider, cluster desir
 	if !planned.Plan.Empty() {
 		return nil, fmt.Errorf("no keyset is changed while the plan has %s; let the service or quorate apply finish first", printable.Count(len(planned.Plan.Changes), "change"))
 	}
+	if held := planned.Plan.HeldNotice(); held.IsSet() {
+		return nil, fmt.Errorf("no keyset is changed while nodes may lack the last step of a rotation: %s", held)
+	}
+
 	status, err := planner.ControlPlane(ctx, planned.Cluster, planned.State.Bindings)
 	if err != nil {
 		return nil, err

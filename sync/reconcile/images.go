@@ -40,7 +40,7 @@ func (p Planner) pinImages(ctx context.Context, c desired.Cluster, state *actual
 	}
 	pins := imagePinner{state: *state, oldPins: map[topology.Ref]desired.ImagePin{}}
 	// A rollout of these manifests keeps the image that it started with.
-	isRollingOut := accepted.Digest == c.Digest && isRolling(*state)
+	isRollingOut := accepted.Digest == c.Digest && isRolling(c, *state)
 	pins.mayFollow = p.imageWait.Code == "" && !c.Policy.Stopped && !isRollingOut
 	maps.Copy(pins.oldPins, accepted.Images)
 	for _, r := range requests {
@@ -52,12 +52,15 @@ func (p Planner) pinImages(ctx context.Context, c desired.Cluster, state *actual
 	return c.WithImages(pins.pinnedImages(images)), images, nil
 }
 
-// isRolling reports whether any group has a rollout that is in progress or halted.
-func isRolling(state actual.State) bool {
-	return slices.ContainsFunc(slices.Collect(maps.Values(state.Facts.Marks)), func(tags topology.Tags) bool {
+// isRolling reports whether any group has a rollout that is in progress or halted. That of a held group is not in progress.
+func isRolling(c desired.Cluster, state actual.State) bool {
+	for group, tags := range state.Facts.Marks {
 		marks := topology.ParseMarks(tags)
-		return marks.RolledFrom.IsSet() || marks.Halt.IsSet()
-	})
+		if marks.Halt.IsSet() || (marks.RolledFrom.IsSet() && !c.Rolling[group].Held) {
+			return true
+		}
+	}
+	return false
 }
 
 // adoptPin creates a pin for a group that has none, from the AMI in its launch template. The pin gets the image name that kops
