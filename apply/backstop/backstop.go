@@ -151,7 +151,8 @@ func (in Input) isReady(instance topology.Instance) bool {
 
 	node := in.Kubernetes.Nodes.ByInstance[instance.ID].Name
 	for _, pod := range in.Kubernetes.Pods {
-		if pod.Node == node && pod.PerNode && pod.Critical && pod.Problem != "" {
+		isNodeCritical := pod.Node == node && pod.PerNode && pod.Critical
+		if isNodeCritical && pod.Problem != "" {
 			return in.IsValidated(instance.ID) // the pod may have failed before the rollout
 		}
 	}
