@@ -108,8 +108,12 @@ func (g *Gate) PermitStaleTermination(ctx context.Context, instance string) (*di
 // WithDeadNodePermits returns a context, for one goroutine, that permits calls on the group of a dead node. Its instance must hold
 // no etcd volume or, if a user has confirmed its removal, the outage must still last.
 func (g *Gate) WithDeadNodePermits(ctx context.Context, dead health.Node, confirmed bool) context.Context {
+	return disruption.WithPermits(ctx, g.deadNodePermits(dead, confirmed))
+}
+
+func (g *Gate) deadNodePermits(dead health.Node, confirmed bool) disruption.Source {
 	var s health.ControlPlane
-	return disruption.WithPermits(ctx, func(ctx context.Context) (_ *disruption.Permit, err error) {
+	return func(ctx context.Context) (_ *disruption.Permit, err error) {
 		if s.IsStale() {
 			if s, err = g.Observe(ctx); err != nil {
 				return nil, err
@@ -130,5 +134,5 @@ func (g *Gate) WithDeadNodePermits(ctx context.Context, dead health.Node, confir
 			}
 		}
 		return g.CheckPause.Issue(ctx, disruption.QuorumGate, disruption.Start, s.ProbedAt)
-	})
+	}
 }

@@ -6,9 +6,15 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
+	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/quorum"
 	"github.com/quorate/quorate/topology"
 )
+
+// The indices of the reports in [healthyStatus].
+const etcdEvents, etcdMain = 0, 1
+
+func three() observed { return healthyStatus("1a", "1b", "1c") }
 
 // withSilence makes all members of the given etcd clusters unknown, and lets the API return apiErr.
 func (s observed) withSilence(apiErr error, clusters ...int) observed {
@@ -22,8 +28,6 @@ func (s observed) withSilence(apiErr error, clusters ...int) observed {
 }
 
 func TestWhichOutageAConfirmationStandsInFor(t *testing.T) {
-	const events, main = 0, 1
-	three := func() observed { return healthyStatus("1a", "1b", "1c") }
 	timeout := context.DeadlineExceeded
 
 	for name, c := range map[string]struct {
@@ -31,19 +35,52 @@ func TestWhichOutageAConfirmationStandsInFor(t *testing.T) {
 		want   bool
 	}{
 		"all is well":                     {three(), false},
-		"nothing answers":                 {three().withSilence(timeout, events, main), true},
+		"nothing answers":                 {three().withSilence(timeout, etcdEvents, etcdMain), true},
 		"only the API is down":            {three().withSilence(timeout), false},
-		"there is no access to etcd":      {three().withSilence(nil, events, main), false},
-		"the credentials are rejected":    {three().withSilence(apierrors.NewUnauthorized(""), events, main), false},
-		"AWS proves the loss":             {three().withSilence(nil, events, main).withProblem("a", volumeDetached).withProblem("b", volumeDetached), true},
-		"only events is silent":           {three().withSilence(nil, events), true},
-		"and main depends on the node":    {three().withSilence(nil, events).withHealth(main, "b", topology.MemberUnhealthy), false},
-		"etcd has quorum, with no margin": {three().withSilence(timeout).withHealth(main, "b", topology.MemberUnknown), false},
+		"there is no access to etcd":      {three().withSilence(nil, etcdEvents, etcdMain), false},
+		"the credentials are rejected":    {three().withSilence(apierrors.NewUnauthorized(""), etcdEvents, etcdMain), false},
+		"AWS proves the loss":             {three().withSilence(nil, etcdEvents, etcdMain).withProblem("a", volumeDetached).withProblem("b", volumeDetached), true},
+		"only events is silent":           {three().withSilence(nil, etcdEvents), true},
+		"and main depends on the node":    {three().withSilence(nil, etcdEvents).withHealth(etcdMain, "b", topology.MemberUnhealthy), false},
+		"etcd has quorum, with no margin": {three().withSilence(timeout).withHealth(etcdMain, "b", topology.MemberUnknown), false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := c.status.assess()
 			if got := quorum.IsBlockedByOutage(s, s.Nodes[0]); got != c.want {
 				t.Errorf("IsBlockedByOutage() = %t, want %t", got, c.want)
+			}
+		})
+	}
+}
+
+func TestDeadNodePermitsFollowAFreshObservation(t *testing.T) {
+	timeout := context.DeadlineExceeded
+
+	for name, c := range map[string]struct {
+		now         observed
+		confirmed   bool
+		wantPermits int
+	}{
+		"the outage lasts":        {three().withSilence(timeout, etcdEvents, etcdMain), true, 3},
+		"it is not confirmed":     {three().withSilence(timeout, etcdEvents, etcdMain), false, 0},
+		"etcd has quorum again":   {three(), true, 0},
+		"main can spare one node": {three().withSilence(nil, etcdEvents), true, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := c.now.assess()
+			permits := 0
+			gate := quorum.Gate{
+				Observe:    func(context.Context) (health.ControlPlane, error) { return s, nil },
+				CheckPause: func(context.Context) error { return nil },
+			}
+
+			for _, n := range s.Nodes {
+				if _, err := quorum.DeadNodePermits(&gate, n, c.confirmed)(t.Context()); err == nil {
+					permits++
+				}
+			}
+			if permits != c.wantPermits {
+				t.Errorf("got permits for %d nodes, want %d", permits, c.wantPermits)
 			}
 		})
 	}

@@ -1,0 +1,3 @@
+package quorum
+
+var DeadNodePermits = (*Gate).deadNodePermits
