@@ -37,8 +37,8 @@ func observeAutoScalingGroups(ctx context.Context, o *discovery) error {
 	return err
 }
 
-// pinnedVersion returns the launch template version that a group launches new instances from.
-func (o *discovery) pinnedVersion(g asgtypes.AutoScalingGroup) templateVersion {
+// launchedVersion returns the launch template version that a group launches new instances from.
+func (o *discovery) launchedVersion(g asgtypes.AutoScalingGroup) templateVersion {
 	spec := awsapi.LaunchTemplateOf(g)
 	if spec == nil {
 		return templateVersion{}
@@ -70,16 +70,16 @@ func convertAutoScalingGroups(o *discovery) {
 			continue
 		}
 		tags = markUnpropagated(tags, g.Tags)
-		pinned := o.pinnedVersion(g)
+		launched := o.launchedVersion(g)
 		o.addResource(name, topology.AutoScalingGroup{
 			Name:                 name,
 			Role:                 topology.RoleOf(tags),
-			LaunchTemplate:       o.refByID(&pinned.template),
-			Template:             o.launchTemplates.digests[pinned],
+			LaunchTemplate:       o.refByID(&launched.template),
+			Template:             o.launchTemplates.digests[launched],
 			Follows:              versionAlias(g),
-			BootHash:             o.launchTemplates.bootHashes[pinned],
+			BootHash:             o.launchTemplates.bootHashes[launched],
 			Mixed:                convertMixedInstances(g.MixedInstancesPolicy),
-			Min:                  int(aws.ToInt32(g.MinSize)),
+			Min:                  minSize(g),
 			Max:                  int(aws.ToInt32(g.MaxSize)),
 			Subnets:              o.refsByID(splitSubnetIDs(aws.ToString(g.VPCZoneIdentifier))),
 			Zones:                slices.Sorted(slices.Values(g.AvailabilityZones)),
@@ -92,7 +92,7 @@ func convertAutoScalingGroups(o *discovery) {
 			CapacityRebalance:    aws.ToBool(g.CapacityRebalance),
 			BalancerHealth:       topology.RoleOf(tags) == topology.ControlPlane && strings.Contains(aws.ToString(g.HealthCheckType), "ELB"),
 			WarmPool:             convertWarmPool(g.WarmPoolConfiguration),
-			FormerTags:           o.formerTags(pinned.template, tags),
+			FormerTags:           o.formerTags(launched.template, tags),
 			Tags:                 tags,
 			Ownership:            topology.Owned,
 		})
@@ -116,6 +116,17 @@ func (o *discovery) formerTags(template string, onGroup topology.Tags) []string 
 		}
 	}
 	return slices.Sorted(maps.Keys(former))
+}
+
+// minSize returns the minimum size of a group. That Quorate lowers it during a swap is no drift.
+func minSize(g asgtypes.AutoScalingGroup) int {
+	var swap topology.Swap
+	for _, tag := range g.Tags {
+		if aws.ToString(tag.Key) == topology.TagSwap {
+			swap, _ = topology.ParseSwap(aws.ToString(tag.Value))
+		}
+	}
+	return int(swap.RestoredMin(aws.ToInt32(g.MinSize)))
 }
 
 // suspendedProcesses returns a group's suspended processes, except the one that Quorate has suspended during a scale-down and

@@ -18,7 +18,7 @@ import (
 // workerGroup returns a worker group on template version 7, with a healthy control plane. Its instances are i-0, i-1 and so on.
 func workerGroup(instances []health.Worker, change ...func(*input.WorkerGroup)) input.WorkerGroup {
 	w := input.WorkerGroup{
-		Group:     input.Group{Ref: group, Now: now, Digest: "new", Desired: len(instances), Pinned: "7"},
+		Group:     input.Group{Ref: group, Now: now, Digest: "new", Desired: len(instances), Version: "7"},
 		Instances: slices.Clone(instances), Needed: len(instances), ControlPlaneHealthy: true,
 	}
 	for i := range w.Instances {
@@ -61,7 +61,7 @@ func controlPlaneDown(w *input.WorkerGroup) { w.ControlPlaneHealthy = false }
 
 func rolling(w *input.WorkerGroup) { w.RolloutPending = true }
 
-func rolledBack(w *input.WorkerGroup) { w.Pinned = "6" }
+func rolledBack(w *input.WorkerGroup) { w.Version = "6" }
 
 func oneShort(w *input.WorkerGroup) { w.Desired++; w.Needed++ }
 
@@ -129,9 +129,10 @@ func TestWorkersNextAction(t *testing.T) {
 		{"a template that does not launch gets time", workerGroup(nil, oneShort, unverifiedTemplate, noCapacityFor(14*time.Minute)), action.VerbWait, "", condition.GroupCannotLaunch},
 		{"then it halts the roll too", workerGroup(nil, oneShort, unverifiedTemplate, noCapacityFor(16*time.Minute)), action.VerbHalt, "", condition.RollHalts},
 
-		{"after a halt the pin moves first", workerGroup(of{overdue}, rolloutHalted), action.VerbRollBackGroup, "", condition.GroupStepsBack},
+		{"after a halt the template goes back first", workerGroup(of{overdue}, rolloutHalted), action.VerbRollBackGroup, "", condition.GroupStepsBack},
 		{"also if the canary came late", workerGroup(of{working}, unverifiedTemplate, rolloutHalted), action.VerbRollBackGroup, "", condition.GroupStepsBack},
 		{"then the instances follow", workerGroup(of{working, outdated(overdue)}, rolloutHalted, rolledBack), action.VerbRollBackInstances, "", condition.GroupStepsBack},
+		{"a worker of the good version is still repaired", workerGroup(of{working, overdue}, rolloutHalted, rolledBack), action.VerbTerminate, "i-1", condition.NodeEnded},
 		{"a detached one is not left behind", workerGroup(of{working, detached(working)}, rolloutHalted, rolledBack), action.VerbRollBackInstances, "", condition.GroupStepsBack},
 		{"then the group waits for a commit", workerGroup(of{working, leaving(outdated(overdue))}, rolloutHalted, rolledBack), action.VerbWait, "", condition.RollHalted},
 		{"without a good version it stays", workerGroup(of{overdue}, rolloutHalted, func(w *input.WorkerGroup) { w.Marks.Halt.LastGoodVersion = "" }), action.VerbWait, "", condition.RollHalted},
@@ -191,7 +192,7 @@ func workerRules(w input.WorkerGroup, a action.Advice) []rule {
 			isBooting = isBooting || m.Launched.Equal(booting.Launched)
 		}
 	}
-	halted, trial := w.Marks.Halt.IsSet(), w.Marks.RolledFrom.IsSet() && w.Pinned == "7"
+	halted, trial := w.Marks.Halt.IsSet(), w.Marks.RolledFrom.IsSet() && w.Version == "7"
 	return []rule{
 		{"an instance that has joined may run pods, and is not terminated", a.Verb == action.VerbTerminate && target.Joined},
 		{"no instance is terminated on one word", a.Verb == action.VerbTerminate && len(target.HealthChecks) < 2},
@@ -204,8 +205,8 @@ func workerRules(w input.WorkerGroup, a action.Advice) []rule {
 		{"only a template on trial halts a roll", a.Verb == action.VerbHalt && !trial},
 		{"a template with a ready instance halts no roll", a.Verb == action.VerbHalt && proven},
 		{"the way back stays until the template is proven", a.Verb == action.VerbClearMarks && trial && !proven},
-		{"a halted group only goes back or waits", halted && a.Verb != action.VerbRollBackGroup && a.Verb != action.VerbRollBackInstances && a.Verb != action.VerbWait},
-		{"the pin goes back after a halt, and only then", (a.Verb == action.VerbRollBackGroup) != (halted && w.Pinned == "7")},
+		{"a halt is reported until it ends", halted && !a.Reason.IsSet()},
+		{"the template goes back after a halt, and only then", (a.Verb == action.VerbRollBackGroup) != (halted && w.Version == "7")},
 		{"instances go back only after a halt", a.Verb == action.VerbRollBackInstances && !halted},
 	}
 }

@@ -69,7 +69,19 @@ func (e *executor) writeWithinLimit(ctx context.Context, a action.Action, out *O
 	}
 
 	e.backstops.use(func(record *backstop.Record) { record.CountWrite(e.in.Cluster, a, e.resources.IDs(), e.cfg.Now()) })
+
+	switch a := a.(type) {
+	case action.Update:
+		e.updated.Store(a.Change.Ref, true)
+	case action.WriteTemplate:
+		e.updated.Store(a.Template.Ref, true)
+	}
 	return nil
+}
+
+func (e *executor) wasUpdated(ref topology.Ref) bool {
+	_, found := e.updated.Load(ref)
+	return found
 }
 
 // concludeBackstops records what the reconcile has done, and adds the state of its progress to the report.
@@ -110,7 +122,7 @@ func (e *executor) isAtLimit(report Report) bool {
 
 	// A group that has been rolled is no longer in the plan, but its last node may still fail.
 	for group := range e.in.Facts.Marks {
-		if e.in.MarksOf(group).RolledFrom.IsSet() && !e.in.IsSetAside(group) {
+		if e.in.IsRolling(group) && !e.in.IsSetAside(group) {
 			return false
 		}
 	}
@@ -118,7 +130,7 @@ func (e *executor) isAtLimit(report Report) bool {
 }
 
 func (e *executor) summarizeForBackstops(report Report) backstop.Result {
-	isApplied := e.in.HasUsablePlan() && e.in.Proposed.Plan.Empty() && e.in.Plan.UpgradeStep.IsLast()
+	isApplied := e.in.HasUsablePlan() && e.in.Proposed.Plan.Empty() && !e.in.Plan.UpgradeContinues()
 	result := backstop.Result{
 		AtRest: isApplied && report.State() == Done,
 		Idle:   report.AtLimit,

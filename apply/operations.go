@@ -26,13 +26,15 @@ func (e *executor) runOperations(ctx context.Context) (report Report) {
 	}
 	if ctx.Err() == nil {
 		report.Repairs = append(report.Repairs, reportReleaseError(e.remover.ResumeLaunches(ctx))...)
-		report.Repairs = append(report.Repairs, e.releasePins(ctx, report)...)
+		report.Repairs = append(report.Repairs, e.releasePins(ctx)...)
 	}
 	return report.withHold(e.in)
 }
 
 func (e *executor) reconcileRunningCluster(ctx context.Context) (report Report) {
 	report.Repairs = e.prepareGroups(ctx)
+	report.Repairs = append(report.Repairs, reportReleaseError(e.remover.FinishSwaps(ctx))...)
+
 	var repaired repairResult
 	if e.in.Health != nil && ctx.Err() == nil {
 		repaired = e.repairGroups(ctx, e.in.Cluster)

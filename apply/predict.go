@@ -29,7 +29,7 @@ func PredictRepairs(in Input) (all []Repair) {
 		if advice.Verb == action.VerbRecordUnhealthy { // the start of a problem is unknown until it is recorded
 			advice.Reason = advice.Reason.WithPeriod(time.Time{}, time.Time{})
 		}
-		if !advice.IsEmpty() && advice.Verb != action.VerbClearMarks {
+		if !advice.IsEmpty() && (advice.Verb != action.VerbClearMarks || advice.Reason.IsSet()) {
 			all = append(all, Repair{Advice: advice})
 		}
 	}
@@ -88,7 +88,7 @@ func PredictWaits(in input.Cluster, repairs []Repair, drains []actual.Drain) (al
 		all = append(all, in.Limits.Stopped[ref])
 	}
 	all = append(all, rollout.DescribeProgress(in)...)
-	if in.Plan.UpgradeStep != nil {
+	if in.Plan.UpgradeStep != nil && (!in.Plan.Empty() || len(in.Plan.Blocked) == 0) {
 		all = append(all, condition.Of(condition.UpgradeSteps, "step", in.Plan.UpgradeStep))
 	}
 	return all

@@ -306,7 +306,7 @@ func (w *world) TransferLeadership(_ context.Context, _ etcdclient.Cluster, memb
 
 func (w *world) Group(_ context.Context, name string) (actual.Group, error) {
 	s := w.zones[letterOf(name)]
-	return actual.Group{Instances: []actual.GroupInstance{{ID: s.id, Lifecycle: "InService", Health: "Healthy"}}, Marks: maps.Clone(s.marks), UsesLaunchTemplate: true, Pinned: s.pinned, Desired: 1}, nil
+	return actual.Group{Instances: []actual.GroupInstance{{ID: s.id, Lifecycle: "InService", Health: "Healthy"}}, Marks: maps.Clone(s.marks), UsesLaunchTemplate: true, Version: s.pinned, Desired: 1}, nil
 }
 
 func (w *world) ImageOf(context.Context, string, string) (string, error) { return "", nil }
@@ -434,9 +434,9 @@ func (w *world) write(ctx context.Context, a action.Action) error {
 		return w.mutate(func() {
 			maps.DeleteFunc(w.zones[letterOf(a.Group)].marks, func(key, _ string) bool { return slices.Contains(a.Keys, key) })
 		})
-	case action.Pin:
+	case action.FollowLatest:
 		return w.mutate(func() { w.zones[letterOf(a.Group.Name)].pinned = "2" })
-	case action.RollBack:
+	case action.CopyTemplate:
 		return w.mutate(func() { w.zones[letterOf(a.Group)].pinned = a.Version })
 	case action.TagInstance:
 		return w.TagInstance(ctx, a.Instance, a.Key, a.Value)

@@ -30,13 +30,15 @@ type Plan struct {
 	// relaxedGroups lists the groups whose rolling update settings are more permissive than those of the last commit that Quorate
 	// accepted.
 	relaxedGroups []topology.AutoScalingGroup
-	// NeedlessPins lists the groups that are pinned to a launch template version, although $Latest has the same, desired content.
+	// NeedlessPins lists the groups that Terraform or a user has pinned to a version, although $Latest has the same, desired content.
 	NeedlessPins []topology.Ref
 	// ParallelGroups is how many worker groups may roll at once. Zero means one.
 	ParallelGroups int
-	// KeptOldInstances counts the outdated instances that stay because their groups have drainAndTerminate: false.
-	KeptOldInstances int
-	// Blocked has a condition for each group whose instances should be replaced, but cannot be because its image is deregistered.
+	// Held lists, by group, the instances that would be replaced if the group did not have drainAndTerminate:
+	// false. They are not in [Change.Old]. A group without such instances has no entry.
+	Held map[topology.Ref][]OldInstance
+	// Blocked has a condition for each group whose instances should be replaced, but cannot be: its image is deregistered, or
+	// they are held and an upgrade needs newer ones.
 	Blocked []condition.Condition
 	// addonRolls are the rolling updates that later plans will have, once this plan's addon updates have marked nodes as needing
 	// an update.
@@ -142,7 +144,7 @@ func (c Change) RestoresEtcd() bool {
 
 // ChangesTemplateVersion reports whether the change switches a group to another launch template version.
 func (c Change) ChangesTemplateVersion() bool {
-	return c.Has("template") || c.Has("launchTemplate") || c.Has("follows")
+	return c.Has("template") || c.Has("launchTemplate")
 }
 
 // Has reports whether the change includes the field with this path.

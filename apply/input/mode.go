@@ -60,12 +60,13 @@ func (in Cluster) inFlightTarget() Target {
 	t.Want = in.Have()
 	t.EndedHalts = nil
 	t.Plan.Changes = slices.DeleteFunc(slices.Clone(t.Plan.Changes), func(c diff.Change) bool {
-		if c.Effect != diff.Roll {
+		// A commit that may not proceed releases no held node.
+		if c.Effect != diff.Roll || in.inFlightSettings(c.Ref).Held {
 			return true
 		}
 		resizes := c.Has("min") || c.Stops()
-		waitsForOtherStep := func(s order.Step) bool { return s.Change.Ref == c.Ref && len(s.After) > 0 }
-		return resizes || slices.ContainsFunc(in.Steps, waitsForOtherStep)
+		needsTemplate := in.Plan.TemplateChange(c.Ref).Effect != diff.None
+		return resizes || needsTemplate || len(in.StepOf(c.Ref).After) > 0
 	})
 	t.Rolling = map[topology.Ref]topology.RollingUpdate{}
 	for _, g := range topology.Of[topology.AutoScalingGroup](in.Have()) { // including groups that the manifests remove
@@ -84,7 +85,7 @@ func (in Cluster) inFlightSettings(group topology.Ref) topology.RollingUpdate {
 	}
 	settings.AllowDowntime = settings.AllowDowntime && proposed.AllowDowntime
 	settings.CloudOnly = settings.CloudOnly && proposed.CloudOnly
-	settings.SurgeOnly = settings.SurgeOnly || proposed.SurgeOnly
+	settings.Held = settings.Held || proposed.Held
 	settings.ForceAfter = 0
 	settings.Unmanaged = false
 	settings.ReadyWithin = cmp.Or(topology.ParseMarks(in.Facts.Marks[group]).RolledFrom.Limit, settings.RecoveryLimit())

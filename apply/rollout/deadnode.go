@@ -47,7 +47,7 @@ func FindDeadNode(in input.Cluster, group topology.Ref) (dead DeadNode, found bo
 	switch {
 	case old < 0, in.Plan.ReplacesMembersOf(group), rolloutProceeds:
 		return dead, false
-	case c.ChangesTemplateVersion() && in.ChooseTemplate(group, input.Failing) == input.PinnedTemplate:
+	case c.ChangesTemplateVersion() && !in.MaySwitchEarly(group, input.Failing):
 		return dead, false
 	}
 
@@ -140,11 +140,10 @@ func describeChecks(checks []health.Check) condition.Long {
 	return condition.Long{Whole: " (" + strings.Join(results, "; ") + ")"}
 }
 
-// ReplaceDeadNode gives the node's group the wanted template, and terminates its instance. The etcd volumes stay as they are.
-func ReplaceDeadNode(in Input, n DeadNode) action.Decision {
-	group, _ := in.Plan.Change(n.Group).Want.(topology.AutoScalingGroup)
-	d := action.Wait(n.Wait()).ThenWait(awaitBackstops(in.Cluster, in.Plan.Change(n.Group))).Then(action.Do(action.CheckPause{}))
-	d = d.Then(action.Do(action.AwaitVolumeGrowth{Change: in.Plan.Change(n.Group)}))
-	d = d.Then(beginRoll(in, group)).Then(updateGroup(in, group))
-	return d.Then(action.Do(action.Terminate{Instance: n.Instance, InGroup: true}))
+// replaceDeadNode gives the node's group the wanted template, and terminates its instance. The etcd volumes stay as they are.
+func replaceDeadNode(in Input, t *Tracker, group topology.AutoScalingGroup) action.Decision {
+	terminate := action.Terminate{Instance: in.Current.Node(group.Ref()).Instance, InGroup: true}
+
+	d := action.Do(action.CheckPause{}, action.AwaitVolumeGrowth{Change: in.Plan.Change(group.Ref())})
+	return d.Then(prepareGroup(in, t, group)).Then(action.Do(terminate))
 }

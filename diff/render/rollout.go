@@ -40,6 +40,8 @@ type Stage struct {
 	Instances []OutgoingInstance `json:"instances"`
 	// Warm counts the old instances in the group's warm pool. They are all replaced at once.
 	Warm int `json:"warm,omitempty"`
+	// Held counts the outdated instances that stay, because the group has drainAndTerminate: false.
+	Held int `json:"held,omitempty"`
 	// Order explains the group's position in the rollout.
 	Order string `json:"order"`
 	// Gate describes the condition that must hold before an instance is terminated. Now says whether that condition holds at
@@ -94,14 +96,9 @@ type Pace struct {
 	// uses the new template yet.
 	Batches int  `json:"batches"`
 	Canary  bool `json:"canary"`
-	// SurgeOnly is set if the operator has to terminate the old instances (drainAndTerminate: false).
-	SurgeOnly bool `json:"surgeOnly,omitempty"`
 }
 
 func (p Pace) String() string {
-	if p.SurgeOnly {
-		return fmt.Sprintf("%d at a time leave their group and keep running; drainAndTerminate is false, so you terminate them", p.Surge)
-	}
 	var parts []string
 	if p.Surge > 0 {
 		parts = append(parts, printable.Count(p.Surge, "extra instance"))
@@ -127,6 +124,9 @@ func (r Rollout) title() string {
 
 // describeDuration returns the expected duration of the stage, the basis of that estimate, and the readiness timeout.
 func (s Stage) describeDuration() string {
+	if len(s.Instances) == 0 && s.Held > 0 {
+		return printable.Count(s.Held, "instance is", "instances are") + " held; only new ones are made from the new template"
+	}
 	if len(s.Instances) == 0 {
 		return "no instance runs; the next one is made from the new template"
 	}

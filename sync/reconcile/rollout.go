@@ -40,7 +40,7 @@ func describeRollout(p Planned) render.Rollout {
 		}
 		if group, ok := step.Change.DrainedGroup(); ok && !p.Cluster.Policy.Stopped {
 			s := p.describeStage(step, group)
-			if group.Role == topology.ControlPlane {
+			if group.Role == topology.ControlPlane && s.Held == 0 {
 				s.Margins = voters.marginsWithout(group.Ref())
 				s.Now = describeGateVerdict(seen, group.Ref(), len(out.Stages) == 0)
 				out.Members = voters.source
@@ -62,6 +62,7 @@ func describeRollout(p Planned) render.Rollout {
 // describeStage describes the rolling update of one group. The caller adds its effect on etcd.
 func (p Planned) describeStage(step order.Step, group topology.AutoScalingGroup) render.Stage {
 	s := render.Stage{Group: group.Ref(), Role: group.Role, Zones: group.Zones, Instances: []render.OutgoingInstance{}, Order: step.OrderReason, Gate: describeGate(group)}
+	s.Held = len(p.Plan.Held[group.Ref()])
 	for _, m := range step.Change.Old {
 		if m.IsInWarmPool() {
 			s.Warm++
@@ -78,7 +79,8 @@ func (p Planned) describeStage(step order.Step, group topology.AutoScalingGroup)
 	s.SampleSize = samples
 	s.ReadyWithin = render.RoundToSeconds(cmp.Or(limits.ReadyWithin, topology.DefaultReadyWithin))
 	batches := len(s.Instances)
-	if group.Role != topology.ControlPlane {
+	onlyHolds := s.Held > 0 && len(s.Instances) == 0
+	if group.Role != topology.ControlPlane && !onlyHolds {
 		s.Pace, batches = p.estimatePace(step.Change, limits, len(s.Instances))
 	}
 	s.Seconds = batches * s.SecondsPerInstance
@@ -104,11 +106,8 @@ func medianReadyDuration(instances []topology.Instance, role topology.Role) (typ
 func (p Planned) estimatePace(c diff.Change, limits topology.RollingUpdate, outdated int) (pace *render.Pace, batches int) {
 	members := topology.ActiveInstances(c.Ref, p.State.Instances)
 	hasUpdatedInstance := slices.ContainsFunc(members, func(m topology.Instance) bool { return m.InService() && !diff.ContainsInstance(c.Old, m) })
-	pace = &render.Pace{SurgeOnly: limits.SurgeOnly}
+	pace = &render.Pace{}
 	pace.Surge, pace.Unavailable = limits.SurgeAndUnavailable(len(members))
-	if pace.SurgeOnly {
-		return pace, 0 // the operator terminates the instances, so the duration is unknown
-	}
 	pace.Canary = !hasUpdatedInstance && outdated > 1
 	if len(c.Surplus()) == outdated && outdated > 0 { // nothing is launched for them
 		pace = &render.Pace{Unavailable: pace.Surge + pace.Unavailable}

@@ -1,0 +1,131 @@
+package apply
+
+import (
+	"cmp"
+	"context"
+	"errors"
+
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/apply/action"
+	"github.com/quorate/quorate/apply/creation"
+	"github.com/quorate/quorate/apply/disruption"
+	"github.com/quorate/quorate/apply/input"
+	"github.com/quorate/quorate/apply/resource"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/topology"
+)
+
+// verifyTemplates has Auto Scaling check the launch template version of each rolling group, and keeps the answers for
+// [executor.withAnswer]. It reports only the calls that got none. It runs in a later reconcile than the write, because Auto Scaling
+// may not know a version at once.
+func (e *executor) verifyTemplates(ctx context.Context) (repairs []Repair) {
+	e.refusals = map[topology.Ref]string{}
+
+	for _, group := range topology.Of[topology.AutoScalingGroup](e.in.Have()) {
+		ref := group.Ref()
+		marks := e.in.MarksOf(ref)
+		live := actual.Group{Marks: e.in.Facts.Marks[ref], Version: group.Follows}
+		if ctx.Err() != nil || !marks.RolledFrom.IsSet() || !e.in.NeedsAcceptance(ref, live) {
+			continue
+		}
+
+		// The answer would change nothing for a halt that has had its refusal.
+		if marks.Halt.Refused != "" && e.in.ContentOf(ref, marks.Halt.Version) == group.Template {
+			continue
+		}
+
+		if err := e.verifyTemplate(ctx, ref, e.in.LaunchedVersion(ref, live)); err != nil {
+			reason := condition.Of(condition.LeftToNext, "why", "Auto Scaling has not accepted the launch template of "+group.Name)
+			repairs = append(repairs, newWait(reason).withError(err))
+		}
+	}
+	return repairs
+}
+
+func (e *executor) verifyTemplate(ctx context.Context, group topology.Ref, version string) error {
+	accepted := e.in.MarksOf(group).RolledFrom
+	accepted.Accepted = version
+	verify := action.Do(
+		action.VerifyTemplate{Group: group.Name},
+		action.Mark{Group: group.Name, Key: topology.TagRolledFrom, Value: accepted},
+	)
+
+	err := e.execute(e.withPermits(ctx, disruption.Recovery, disruption.Finish), "rollout", verify, &Outcome{Ref: group})
+	switch {
+	case err == nil:
+		e.refusals[group] = ""
+	case !resource.IsTemplateRefused(err):
+		return err
+	case e.mayRefusalEnd(group, err):
+		return condition.Wait(condition.Of(condition.NotShownYet, "what", "all that it needs ("+awsapi.Explain(err)+")"))
+	default:
+		e.refusals[group] = awsapi.Explain(err)
+	}
+	return nil
+}
+
+// withAnswer returns the group with what Auto Scaling has said of its launch template in this reconcile.
+func (e *executor) withAnswer(g input.Group) input.Group {
+	if refusal, hasAnswered := e.refusals[g.Ref]; hasAnswered {
+		g.Unaccepted = refusal != ""
+		g.Refusal = refusal
+	}
+	return g
+}
+
+// mayRefusalEnd reports whether a new template may be refused only because a resource that it names has not propagated, or because
+// the group still has its old instance types.
+func (e *executor) mayRefusalEnd(group topology.Ref, refusal error) bool {
+	if e.in.MarksOf(group).Halt.IsSet() || e.in.At.Sub(e.in.Limits.Groups[group].WrittenAt) >= creation.MaxLag {
+		return false
+	}
+	return resource.IsPropagating(refusal) || e.in.Plan.Change(group).Has("mixed")
+}
+
+// rollBackTemplate writes the last launch template version that had a validated node as a new one.
+func (e *executor) rollBackTemplate(ctx context.Context, g input.Group, out *Outcome) error {
+	ctx = e.withPermits(ctx, disruption.Recovery, disruption.Finish)
+	halt := g.Marks.Halt
+	good := cmp.Or(halt.LastGoodVersion, g.Marks.RolledFrom.Version)
+
+	err := e.do(ctx, action.CopyTemplate{Group: g.Ref.Name, Version: good}, out)
+	if errors.Is(err, resource.ErrNoWayBack) {
+		return e.do(ctx, markNoWayBack(g), out)
+	}
+	if err != nil {
+		return err
+	}
+
+	if !halt.IsSet() {
+		return nil
+	}
+	halt.Count++
+	return e.do(ctx, action.Mark{Group: g.Ref.Name, Key: topology.TagHalted, Value: halt}, out)
+}
+
+// abandonRollback gives a group its failed template again, because AWS refuses the earlier one. That is what Git has, and it may
+// at least launch.
+func (e *executor) abandonRollback(ctx context.Context, g input.Group, out *Outcome) error {
+	ctx = e.withPermits(ctx, disruption.Recovery, disruption.Finish)
+
+	err := e.do(ctx, action.CopyTemplate{Group: g.Ref.Name, Version: g.Marks.Halt.Version}, out)
+	if err != nil && !errors.Is(err, resource.ErrNoWayBack) {
+		return err
+	}
+	return e.do(ctx, markNoWayBack(g), out)
+}
+
+func markNoWayBack(g input.Group) action.Mark {
+	halt := g.Marks.Halt
+	if !halt.IsSet() {
+		from := g.Marks.RolledFrom
+		from.Irreversible = true
+		return action.Mark{Group: g.Ref.Name, Key: topology.TagRolledFrom, Value: from}
+	}
+
+	halt.Refused = halt.LastGoodVersion
+	halt.LastGoodVersion = ""
+	halt.Irreversible = true
+	return action.Mark{Group: g.Ref.Name, Key: topology.TagHalted, Value: halt}
+}
