@@ -2,6 +2,7 @@ package apply
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"testing"
 
@@ -156,7 +157,9 @@ func TestARollTakesTheNodeWithASilentMemberFirst(t *testing.T) {
 			s := newScenario(t, "2")
 			s.silence(c.etcd, "b")
 			s.silentKubelet = c.silentKubelet
+			s.runUntil(s.anyTerminated)
 
+			s.silentKubelet = ""
 			s.runUntil(s.convergedTo("2"))
 			s.wantTerminated("i-2b", "i-1a", "i-3c")
 		})
@@ -184,6 +187,12 @@ func TestALeaderBehindADeadKubeletGoesWithoutATransfer(t *testing.T) {
 
 	s.runUntil(s.anyTerminated)
 	s.wantTerminated("i-3c")
+
+	// Both steps need the kubelet. No other may be skipped.
+	if want := []string{"i-3c ends with its pods", "i-3c ends and leads"}; !slices.Equal(s.violations, want) {
+		t.Errorf("skipped steps: %q, want %q", s.violations, want)
+	}
+	s.violations = nil
 }
 
 func (c fixedStatusChecks) StatusCheck(context.Context, string) actual.StatusCheck {
