@@ -264,6 +264,9 @@ func (e *executor) releasePins(ctx context.Context) []Repair {
 // reportDeadNodes returns a wait for each control-plane node that only a confirmation gives the new template now.
 func reportDeadNodes(in input.Cluster) (waits []Repair) {
 	all := rollout.ListDeadNodes(in)
+	if why := rollout.ExplainUpgradeInOutage(in); why.IsSet() && len(all) == 0 {
+		return []Repair{newWait(why)}
+	}
 
 	// A replacement takes two reconciles. A user who is offered the next ID in between would overwrite the first.
 	if slices.ContainsFunc(all, func(dead rollout.DeadNode) bool { return dead.Confirmation.Confirmed }) {

@@ -26,3 +26,6 @@ var (
 	WorkerNotReady      = define("WorkerNotReady", Operator, "instance {instance} of {group} {why}; {doubt}; {do}", "Quorate terminates a worker only if it is new, two independent health checks fail, and none reports it healthy. A rollout that needs this worker's capacity waits.", "restart its kubelet, or run aws ec2 terminate-instances --instance-ids {instance}")
 	ZoneDown            = define("ZoneDown", AWS, "AWS reports that zone {zone} is down; no other zone is changed until its control-plane node recovers", "The node cannot be repaired until AWS restores the zone.", "")
 )
+
+// UpgradeAwaitsQuorum takes the place of FixAwaitsQuorum if the new template also begins an upgrade.
+var UpgradeAwaitsQuorum = define("UpgradeAwaitsQuorum", Author, "{outage}, so no upgrade of Kubernetes or etcd begins; {do}", "An upgrade cannot be undone, so it only begins behind the quorum check. A fix in the same launch template waits with it.", "if nodes need a fix, revert the version change and keep the fix")

@@ -62,8 +62,7 @@ func FindDeadNode(in input.Cluster, group topology.Ref) (dead DeadNode, found bo
 // requestReplacement returns the node with its confirmation, if a lasting outage is what keeps it from being replaced.
 func requestReplacement(in input.Cluster, n health.Node) (dead DeadNode, found bool) {
 	s := *in.Health
-	isLasting := !in.OutageSince.IsZero() && s.At.Sub(in.OutageSince) >= minOutage
-	if !isLasting || !quorum.IsBlockedByOutage(s, n) || isSurvivor(s, n) {
+	if !hasLastingOutage(in) || !quorum.IsBlockedByOutage(s, n) || isSurvivor(s, n) {
 		return DeadNode{}, false
 	}
 
@@ -72,6 +71,28 @@ func requestReplacement(in input.Cluster, n health.Node) (dead DeadNode, found b
 	want, _ := in.Plan.Change(n.Group).Want.(topology.AutoScalingGroup)
 	dead.Confirmation = in.Confirmations.Request(confirm.ReplaceNode, effect, n.Instance, want.Template, in.OutageSince.Unix())
 	return dead, true
+}
+
+func hasLastingOutage(in input.Cluster) bool {
+	if in.Health == nil || in.OutageSince.IsZero() {
+		return false
+	}
+	return in.Health.FindOutage().IsSet() && in.Health.At.Sub(in.OutageSince) >= minOutage
+}
+
+// ExplainUpgradeInOutage returns a condition if no replacement can be confirmed in an outage, because it would begin an upgrade
+// that cannot be undone. A halt, and [AwaitEmptyGroups], name their own way out.
+func ExplainUpgradeInOutage(in input.Cluster) condition.Condition {
+	if !hasLastingOutage(in) || in.Halt().IsSet() || AwaitEmptyGroups(in).IsSet() {
+		return condition.Condition{}
+	}
+
+	for _, n := range in.Health.Nodes {
+		if in.Plan.Change(n.Group).ChangesTemplateVersion() && !in.MaySwitchEarly(n.Group, input.Failing) {
+			return condition.Of(condition.UpgradeAwaitsQuorum, "outage", describeOutage(in.Health.FindOutage()))
+		}
+	}
+	return condition.Condition{}
 }
 
 // describeOutage says what is known about an outage, and what is not.

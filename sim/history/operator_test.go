@@ -215,6 +215,11 @@ func (o *operator) followRunbook() {
 	w := o.world
 	terminateFor := []condition.Code{condition.WorkerDown, condition.NoWorkerReady, condition.NodeInDoubt}
 	for _, c := range slices.Concat(w.service.status.Conditions, w.service.status.Health.Findings) {
+		if c.Code == condition.UpgradeAwaitsQuorum {
+			w.logf("the operator follows the remedy of %s", c.Code)
+			o.commit(func(s *spec) { s.Cluster.Version = versions[0] })
+		}
+
 		hung := find(w.instances, func(i *instance) bool { return i.isOff && i.stays() && strings.Contains(c.Cause(), i.ID) })
 		if hung != nil && slices.Contains(terminateFor, c.Code) {
 			w.logf("the operator follows the remedy of %s", c.Code)
