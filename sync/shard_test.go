@@ -62,7 +62,7 @@ func TestShardRefusesToFollowAnEnvironmentOutsideItsFolder(t *testing.T) {
 			env.branch.push("a", map[string]string{"east/prod": manifestNamed(cluster), c.folder: c.manifest})
 			east := newShard(t, env, "east")
 			east.poller.acceptCommit(t.Context(), env.branch.head, book)
-			got := east.cfg.Promotion.Decide(t.Context(), promotion.Request{
+			got := east.cfg.Promotion.Decide(promotion.Request{
 				Cluster: cluster,
 				Digest:  east.set.clusters[cluster].want.Digest,
 				Commit:  env.branch.head.Hash,

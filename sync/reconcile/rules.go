@@ -27,7 +27,7 @@ func (w reconcileRun) enforceRules(ctx context.Context, r *Result) error {
 
 	if override.Confirmed && !isGated(r.Decision) {
 		r.Decision.Override = override.ID
-		r.Decision.Reason = condition.Of(condition.RulesOverridden, "id", override.ID, "cluster", w.Cluster.Name)
+		r.Decision.Reason = condition.Of(condition.RulesOverridden)
 	}
 	if !r.Decision.Overridable {
 		return nil

@@ -56,14 +56,16 @@ func (e evaluation) checkDestroyLimit() Verdict {
 func (e evaluation) checkEnvironmentOrder() Verdict {
 	soak := proceed
 	for _, name := range e.env.After {
+		// Beside an ID, a commit status has room only for what is wrong.
+		order := condition.Long{Whole: e.env.Name + " comes after " + name + ", and "}
 		for _, o := range e.clustersIn(name) {
 			switch ready := o.Healthy.Add(e.env.Soak); {
 			case o.Unmanaged:
-				return Verdict{Answer: Refuse, Reason: condition.Of(condition.EarlierUnmanaged, "environment", e.env.Name, "earlier", name, "cluster", o.Cluster)}
+				return Verdict{Answer: Refuse, Reason: condition.Of(condition.EarlierUnmanaged, "order", order, "cluster", o.Cluster)}
 			case !o.UpToDate:
-				return Verdict{Answer: Wait, Reason: condition.Of(condition.EarlierLacksChange, "environment", e.env.Name, "earlier", name, "cluster", o.Cluster, "why", reasonSuffix(o.UnhealthyReason))}
+				return Verdict{Answer: Wait, Reason: condition.Of(condition.EarlierLacksChange, "order", order, "cluster", o.Cluster, "why", reasonSuffix(o.UnhealthyReason))}
 			case o.Healthy.IsZero():
-				return Verdict{Answer: Wait, Reason: condition.Of(condition.EarlierUnhealthy, "environment", e.env.Name, "earlier", name, "cluster", o.Cluster, "why", reasonSuffix(o.UnhealthyReason))}
+				return Verdict{Answer: Wait, Reason: condition.Of(condition.EarlierUnhealthy, "order", order, "cluster", o.Cluster, "why", reasonSuffix(o.UnhealthyReason))}
 			case e.Now.Before(ready) && ready.After(soak.Until):
 				soak = Verdict{Answer: Wait, Until: ready, Reason: condition.Of(condition.ChangeSoaks, "environment", e.env.Name, "soak", e.env.Soak, "earlier", name, "ready", formatTime(ready), "cluster", o.Cluster, "since", formatTime(o.Healthy))}
 			}
