@@ -62,7 +62,7 @@ const autoscalerAddon = "cluster-autoscaler.addons.k8s.io"
 // autoscalerSizes matches the sizes in --nodes=MIN:MAX:GROUP, which kops gives the cluster autoscaler for each worker group.
 var autoscalerSizes = regexp.MustCompile(`--nodes=\d+:\d+:`)
 
-// onlyResizesAutoscaler reports whether the change only passes new group sizes on to the cluster autoscaler.
+// onlyResizesAutoscaler reports whether the change only gives new group sizes to the cluster autoscaler.
 func (c Change) onlyResizesAutoscaler() bool {
 	want, _ := c.Want.(topology.StoreFile)
 	have, _ := c.Have.(topology.StoreFile)

@@ -15,6 +15,17 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
+// newScenarioAt starts with a cluster of this Kubernetes version, and a kops that can upgrade it.
+func newScenarioAt(t *testing.T, version string) *scenario {
+	t.Helper()
+	sim := newSim(t)
+	n := &scenario{operator: newOperator(t, sim), sim: sim, process: &serviceProcess{region: sim.region}}
+	n.process.usePlainKops(t, "us-east-1")
+	n.commitManifest(withKubernetesVersion(version), firstCommit)
+	n.until("the cluster is built", time.Hour, n.isConverged)
+	return n
+}
+
 func (n *scenario) onlyWaitsForFreeze() bool {
 	return n.last.Status.SyncReason().Code == condition.EnvironmentFrozen && !n.last.Status.Operation.InFlight
 }
@@ -38,12 +49,7 @@ func (n *scenario) wantRestored() {
 func TestAnOverrideLastsForAllUpgradeStepsAndNoLonger(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
-		sim := newSim(t)
-		n := &scenario{operator: newOperator(t, sim), sim: sim, process: &serviceProcess{region: sim.region}}
-		n.process.usePlainKops(t, "us-east-1")
-		n.commitManifest(withKubernetesVersion("v1.32.0"), firstCommit)
-		n.until("the cluster is built", time.Hour, n.isConverged)
-
+		n := newScenarioAt(t, "v1.32.0")
 		n.commitFrozen(small)
 		id := n.awaitRequest(confirm.OverrideRules)
 		n.annotate("confirm", id)
@@ -59,19 +65,19 @@ func TestAnOverrideLastsForAllUpgradeStepsAndNoLonger(t *testing.T) {
 	})
 }
 
-func TestARestoreInAFreezeLeavesTheWaitingChangeAlone(t *testing.T) {
+func TestARestoreInAFreezeLeavesTheWaitingUpgradeAlone(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
-		n := newScenario(t, small)
+		n := newScenarioAt(t, "v1.33.0")
 		n.takeBackup()
-		n.commitFrozen(withRestoreRequest(newerImage))
+		n.commitFrozen(withRestoreRequest(small))
 		n.annotate("confirm", n.awaitRequest(confirm.Overwrite))
-		n.until("only the image is left", 2*time.Hour, n.onlyWaitsForFreeze)
+		n.until("only the upgrade is left", 2*time.Hour, n.onlyWaitsForFreeze)
 		n.wantRestored()
 		n.wantVersions("1 [1]", "1 [1]", "1 [1]", "1 [1 1 1]")
 
 		n.frozen = false
-		n.until("the image is rolled out", 2*time.Hour, n.isConverged)
+		n.until("the upgrade is rolled out", 2*time.Hour, n.isConverged)
 		n.wantVersions("2 [2]", "2 [2]", "2 [2]", "2 [2 2 2]")
 	})
 }

@@ -35,7 +35,7 @@ func (w reconcileRun) enforceRules(ctx context.Context, r *Result) error {
 
 	r.Decision.Reason.Override = r.Planned.confirmations.Add(override).Value
 	if r.mayAddCapacity() && r.Planned.Plan.AddsCapacity() {
-		// Whoever only needs the workers must not think that they need the ID.
+		// An author who only needs the workers must not think that they need the ID.
 		r.Decision.Reason = r.Decision.Reason.Prefix("workers scale now, the rest later: ")
 	}
 

@@ -6,21 +6,25 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/reconcile"
 )
 
 // exemptions say how much of a plan waits for no window, freeze or earlier environment.
 type exemptions struct {
-	override                       confirm.Request
+	// annotation is the line of YAML that overrides the rules. overridden is set if the manifests have it.
+	annotation string
+	overridden bool
+
 	addsCapacity, onlyAddsCapacity bool
 	restores, canRestoreAlone      bool
 }
 
 func findExemptions(p reconcile.Planned) exemptions {
+	override := p.OverrideRequest()
 	return exemptions{
-		override:         p.OverrideRequest(),
+		annotation:       override.Line(),
+		overridden:       override.Confirmed,
 		addsCapacity:     p.Plan.AddsCapacity(),
 		onlyAddsCapacity: p.OnlyAddsCapacity(),
 		restores:         slices.ContainsFunc(p.Plan.Changes, diff.Change.RestoresEtcd),
@@ -31,7 +35,7 @@ func findExemptions(p reconcile.Planned) exemptions {
 // amend takes the sentences that say what the changes of an environment wait for, and returns those for this plan.
 func (e exemptions) amend(waits []string) []string {
 	switch {
-	case e.override.Confirmed:
+	case e.overridden:
 		return []string{"⚠ This whole plan is confirmed to start without waiting for a window, a freeze or an earlier environment."}
 	case len(waits) == 0, e.onlyAddsCapacity:
 		return nil
@@ -50,9 +54,9 @@ func (res reviewResult) writeOverrides(b *strings.Builder, plans []clusterPlan) 
 	var list strings.Builder
 	for _, plan := range plans {
 		hasEffect := plan.state == commitstatus.Success && plan.risk != diff.RiskNothing
-		isExempt := plan.exemptions.override.Confirmed || plan.exemptions.onlyAddsCapacity
+		isExempt := plan.exemptions.overridden || plan.exemptions.onlyAddsCapacity
 		if hasEffect && !isExempt && len(res.impact.baseRules.DescribeWaits(plan.file, res.at)) > 0 {
-			fmt.Fprintf(&list, "- %s: %s\n", codeSpan(plan.name), codeSpan(plan.exemptions.override.Line()))
+			fmt.Fprintf(&list, "- %s: %s\n", codeSpan(plan.name), codeSpan(plan.exemptions.annotation))
 		}
 	}
 	if list.Len() == 0 {

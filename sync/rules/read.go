@@ -11,7 +11,6 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/kopsspec"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/internal/pathpattern"
 )
 
@@ -23,7 +22,7 @@ func Read(data []byte) (Rules, []desired.Problem) {
 	r.Source, r.Problems = kopsspec.DecodeStrict(File, data, &doc)
 	for i, problem := range r.Problems {
 		if problem.Path == "override" {
-			r.Problems[i].Message = "this key was replaced by " + confirm.Annotation + "; remove it, and use approvals to limit who may confirm"
+			r.Problems[i].Message = "this key was replaced by quorate.dev/confirm; remove it, and use approvals to limit who may confirm"
 		}
 	}
 
