@@ -27,7 +27,7 @@ func (w reconcileRun) enforceRules(ctx context.Context, r *Result) error {
 
 	if override.Confirmed && !isGated(r.Decision) {
 		r.Decision.Override = override.ID
-		r.Decision.Reason = condition.Of(condition.RulesOverridden, "id", override.ID, "cluster", w.Cluster.Name)
+		r.Decision.Reason = condition.Of(condition.RulesOverridden)
 	}
 	if !r.Decision.Overridable {
 		return nil
@@ -35,7 +35,7 @@ func (w reconcileRun) enforceRules(ctx context.Context, r *Result) error {
 
 	r.Decision.Reason.Override = r.Planned.confirmations.Add(override).Value
 	if r.mayAddCapacity() && r.Planned.Plan.AddsCapacity() {
-		// Whoever only needs the workers must not think that they need the ID.
+		// An author who only needs the workers must not think that they need the ID.
 		r.Decision.Reason = r.Decision.Reason.Prefix("workers scale now, the rest later: ")
 	}
 
