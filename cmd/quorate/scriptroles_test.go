@@ -91,7 +91,7 @@ func readLaunches(ctx context.Context, clients awsapi.Clients) (old, later map[s
 			role = "masters"
 		}
 		live := actual.GroupOf(g)
-		version := live.Pinned
+		version := live.Version
 		if version == topology.LatestVersion && len(g.Instances) > 0 {
 			version = *g.Instances[len(g.Instances)-1].LaunchTemplate.Version
 		}
