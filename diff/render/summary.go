@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
 )
@@ -292,6 +293,8 @@ func (p Plan) availabilityLine() string {
 		sentences = append(sentences, p.memberAvailability())
 	case p.Rollout.QuorumLost:
 		sentences = append(sentences, "etcd has lost quorum, and the API is down now.")
+	case slices.ContainsFunc(p.Confirmations, func(r confirm.Request) bool { return r.Action == confirm.ReplaceNode }):
+		sentences = append(sentences, "etcd is not seen with quorum, so the API may be down now.")
 	case touchesEtcd && margin.During < margin.Majority:
 		sentences = append(sentences, "The API is down while the control-plane node is replaced: etcd has no member to spare.")
 	case touchesEtcd:
