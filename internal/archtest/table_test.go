@@ -419,7 +419,7 @@ var importRules = map[string]importRule{
 	"sim/demo": {
 		[]string{
 			"apply", "desired", "diff", "diff/render", "internal/awsapi", "internal/permissions", "internal/printable",
-			"sim/awssim", "sim/kopsnode", "sim/simnet", "sync/access", "sync/hosts/commitstatus", "sync/reconcile",
+			"sim/awssim", "sim/kopsnode", "sim/simnet", "sim/socks", "sync/access", "sync/hosts/commitstatus", "sync/reconcile",
 			"sync/schedule", "topology",
 		},
 		"it drives the product from end to end, and the product does not depend on it",

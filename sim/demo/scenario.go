@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"net"
 	"slices"
 	"strings"
 	"sync"
@@ -42,7 +41,7 @@ type ServiceConfig struct {
 	Path       string
 	State      string // the service's state directory
 	Pace       schedule.Config
-	Dial       func(ctx context.Context, network, address string) (net.Conn, error)
+	Proxy      string // the URL of the proxy to the instances
 	OnPlan     func(reconcile.Planned)
 	Progress   func(cluster string, o apply.Outcome)
 	OnResult   func(schedule.Reason, desired.Cluster, reconcile.Result)
@@ -110,7 +109,7 @@ func Run(ctx context.Context, cfg Config) (Summary, error) {
 
 func (d *runner) serviceConfig() ServiceConfig {
 	return ServiceConfig{
-		Repository: d.env.repo.origin, Path: "clusters", State: d.env.dir + "/state", Dial: d.env.dial,
+		Repository: d.env.repo.origin, Path: "clusters", State: d.env.dir + "/state", Proxy: d.env.proxy,
 		// The simulated region is faster than AWS, so the service polls more often.
 		Pace:     schedule.Config{Poll: 200 * time.Millisecond, WaitInterval: 250 * time.Millisecond, Drift: "@every 2s", DriftJitter: time.Millisecond, FirstRetry: 500 * time.Millisecond},
 		OnPlan:   d.onPlan,

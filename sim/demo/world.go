@@ -22,6 +22,7 @@ import (
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sim/kopsnode"
 	"github.com/quorate/quorate/sim/simnet"
+	"github.com/quorate/quorate/sim/socks"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/topology"
 )
@@ -43,6 +44,7 @@ const (
 type environment struct {
 	dir     string
 	url     string
+	proxy   string
 	repo    *repository
 	region  *awssim.Region
 	network simnet.Network
@@ -102,8 +104,24 @@ func (e *environment) start() error {
 			return fmt.Errorf("point the SDK at the simulated region: %w", err)
 		}
 	}
+	if err := e.startProxy(); err != nil {
+		return err
+	}
+
 	e.repo, err = newRepository(e.dir)
 	return err
+}
+
+// startProxy gives the service its route to the cluster. A dialer would not do, because client-go ignores it for port forwarding.
+func (e *environment) startProxy() error {
+	address, stop, err := socks.Listen("127.0.0.1:0", simnet.CloseEtcdPorts(e.dial))
+	if err != nil {
+		return err
+	}
+
+	e.proxy = "socks5://" + address
+	e.closers = append(e.closers, stop)
+	return nil
 }
 
 // dial connects the service to a simulated address or to the DNS name of a load balancer.
@@ -113,7 +131,7 @@ func (e *environment) dial(ctx context.Context, network, address string) (net.Co
 			address = net.JoinHostPort(found[0].String(), port)
 		}
 	}
-	return simnet.CloseEtcdPorts(e.network.DialContext)(ctx, network, address)
+	return e.network.DialContext(ctx, network, address)
 }
 
 // close stops everything in reverse order of creation.

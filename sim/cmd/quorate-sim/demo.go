@@ -90,7 +90,7 @@ func serveDemo(ctx context.Context, s demo.ServiceConfig, kops *rendering.Render
 	service, err := sync.New(sync.Config{
 		Repository: sync.RepositoryConfig{Git: gitrepo.Config{URL: s.Repository, Branch: "main"}, Path: s.Path},
 		Schedule:   s.Pace, StateDir: s.State, Version: version, Log: log,
-		Access:    access.Config{UseKeys: true, RequireKeys: true, Environment: access.Environment{Dial: s.Dial, Renderer: kops, Schema: access.KopsSchema(ctx)}},
+		Access:    access.Config{UseKeys: true, RequireKeys: true, Proxy: s.Proxy, Environment: access.Environment{Renderer: kops, Schema: access.KopsSchema(ctx)}},
 		Web:       sync.WebConfig{Address: "127.0.0.1:0"},
 		Listeners: sync.Listeners{OnPlan: s.OnPlan, OnStep: s.Progress, OnResult: s.OnResult, OnStatus: s.OnStatus, OnListen: s.OnPages},
 	})
