@@ -78,6 +78,11 @@ func (r *Remover) listAttachable(group topology.Ref) []topology.Instance {
 
 // isStarting reports whether an instance was launched during its group's rollout, and does not count as capacity yet.
 func (r *Remover) isStarting(m topology.Instance) bool {
+	// A pause takes no Ready node out, validated or not.
+	if r.in.Paused.IsSet() && r.in.Kubernetes.Nodes.ByInstance[m.ID].Ready {
+		return false
+	}
+
 	isValidated := Ask(r.cfg.Recorder, func(t *rollout.Tracker) bool { return t.IsValidated(m.ID) })
 	return !isValidated && m.Launched.After(r.in.MarksOf(m.Group).RolledFrom.At)
 }

@@ -66,7 +66,7 @@ var events = []event{
 	{name: "pause", weight: 2, endedBy: "resume", play: editSpec(func(s *spec) { s.Annotations["paused"] = "incident" })},
 	{name: "freeze", weight: 2, endedBy: "resume", play: editSpec(func(s *spec) { s.Frozen = true })},
 	{name: "resume", play: editSpec(resume)},
-	{name: "hold", values: workerGroups, weight: 2, endedBy: "release", play: editGroups(func(g *groupSpec) { g.Held = true })},
+	{name: "hold", values: append([]string{"cp", "all"}, workerGroups...), weight: 2, endedBy: "release", play: editGroups(func(g *groupSpec) { g.Held = true })},
 	{name: "release", play: editSpec(release)},
 	{name: "retry", weight: 1, play: func(w *world, _ string) { w.operator.confirm("retry") }},
 	{name: "restore", weight: 2, opens: true, isFault: true, play: requestRestore},

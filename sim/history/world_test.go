@@ -185,6 +185,11 @@ func (w *world) recordStates() {
 		}
 	}
 
+	// An upgrade that waits for a held control plane needs a person.
+	want := w.operator.head()
+	isUpgrade := want.Cluster.Version != versions[0]
+	w.hasFaults = w.hasFaults || (isUpgrade && want.Groups["cp-a"].Held)
+
 	if w.faults.noCapacity != "" || !w.isAPIUp() {
 		w.damagedAt = time.Now()
 	}
