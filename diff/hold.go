@@ -96,7 +96,8 @@ func (p Plan) HeldNotice() condition.Condition {
 
 	var groups []string
 	for _, group := range p.heldGroups() {
-		groups = append(groups, strings.TrimSuffix(group.Name, "."+p.Cluster))
+		name := strings.TrimSuffix(group.Name, "."+p.Cluster)
+		groups = append(groups, strings.TrimSuffix(name, ".masters"))
 	}
 	nodes := printable.Count(p.CountHeld(), "outdated node is", "outdated nodes are")
 	return condition.Of(condition.NodesHeld, "nodes", nodes, "groups", printable.JoinFirst(groups, 3, ", "))

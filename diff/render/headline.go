@@ -281,6 +281,15 @@ var effectVerbs = map[diff.Effect]string{
 	diff.Create: "create", diff.InPlace: "update", diff.Replace: "replace", diff.Delete: "delete", diff.Retire: "delete",
 }
 
+// describeRoll returns the beginning of the phrase for a group that rolls.
+func (p Plan) describeRoll(c diff.Change) string {
+	isHeld := slices.ContainsFunc(p.Rollout.Stages, func(s Stage) bool { return s.Group == c.Ref && s.Held > 0 })
+	if isHeld {
+		return "hold the nodes of "
+	}
+	return "replace the nodes of "
+}
+
 // resourcePhrases returns headline phrases that name AWS resources. They are for a plan that edits no manifest field, such as
 // one caused by annotations, addons or drift.
 func (p Plan) resourcePhrases() []string {
@@ -292,7 +301,7 @@ func (p Plan) resourcePhrases() []string {
 		switch c.Effect {
 		case diff.Roll:
 			want, _ := groupSides(c)
-			rolls.add("replace the nodes of ", groupName(want), "")
+			rolls.add(p.describeRoll(c), groupName(want), "")
 		case diff.Forbid:
 		default:
 			key := effectVerbs[c.Effect] + " " + string(c.Ref.Kind)

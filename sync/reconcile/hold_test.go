@@ -13,6 +13,13 @@ import (
 
 const hold = "rollingUpdate: {drainAndTerminate: false}"
 
+func (n *scenario) wantStatusToSay(words string) {
+	n.Helper()
+	if text := n.statusText(); !strings.Contains(text, words) {
+		n.Errorf("the status does not say %q:\n%s", words, text)
+	}
+}
+
 func TestAHoldOnTheClusterLeavesAllNodesUntilItIsReleased(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
@@ -21,7 +28,7 @@ func TestAHoldOnTheClusterLeavesAllNodesUntilItIsReleased(t *testing.T) {
 		n.until("the change is applied", time.Hour, n.isConverged)
 
 		n.wantVersions("2 [1]", "2 [1]", "2 [1]", "2 [1 1 1]")
-		n.wantStatusText("during the hold", "6 outdated nodes are held")
+		n.wantStatusToSay("6 outdated nodes are held")
 		if group := n.last.Status.Workers[0]; group.Held != 3 || !group.Nodes[0].Held {
 			t.Errorf("the workers are shown as %+v, want 3 held", group)
 		}
@@ -59,11 +66,13 @@ func TestAHoldEndsADrain(t *testing.T) {
 func TestAnUpgradeWaitsForHeldKubeletsUntilTheyAreReleased(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
-		n := newScenario(t, withKubernetesVersion("v1.31.1"))
+		sim := newSim(t)
+		n := &scenario{operator: newOperator(t, sim), sim: sim, process: &serviceProcess{region: sim.region}}
 		n.process.usePlainKops(t, "us-east-1")
-		n.until("the instances boot from the store", 3*time.Hour, n.isConverged)
+		n.commitManifest(withKubernetesVersion("v1.32.0"), firstCommit)
+		n.until("the cluster is built", time.Hour, n.isConverged)
 
-		upgraded := withKubernetesVersion("v1.35.5")
+		upgraded := withKubernetesVersion("v1.36.1")
 		n.commitManifest(withWorkerSpec(upgraded, hold), "upgrade")
 		n.until("the upgrade waits", 6*time.Hour, func() bool { return n.last.Status.Sync == status.Blocked })
 		n.reconcileForMinutes(25)
@@ -71,8 +80,8 @@ func TestAnUpgradeWaitsForHeldKubeletsUntilTheyAreReleased(t *testing.T) {
 		if why := n.last.Status.SyncReason(); why.Code != condition.HeldNodesTooOld {
 			t.Errorf("the upgrade waits for %s (%s), want %s", why.Code, why, condition.HeldNodesTooOld)
 		}
-		n.wantStatusText("at the limit of the skew", "the held nodes of nodes are too old for v1.35.5")
-		if got, want := describeVersions(n.last.Planned.State.Instances), "1.34.4 1.34.4 1.34.4 workers 1.31.1"; got != want {
+		n.wantStatusToSay("the held nodes of nodes are too old for v1.36.1")
+		if got, want := describeVersions(n.last.Planned.State.Instances), "1.35.4 1.35.4 1.35.4 workers 1.32.0"; got != want {
 			t.Errorf("versions = %s, want %s", got, want)
 		}
 

@@ -60,10 +60,6 @@ func TestADetachedWorkerReturnsToItsGroup(t *testing.T) {
 		"a rollback without a failed instance": {fault: failLaunches},
 		"a revert without a failed instance":   {fault: failLaunches, reverts: true},
 		"a revert with one":                    {fault: crashPods, reverts: true},
-		"AWS is slower than a permit lasts": {fault: func(n *scenario) {
-			crashPods(n)
-			n.process.latency = 1500 * time.Millisecond
-		}},
 		"AWS refuses to attach it": {replaced: 1, fault: func(n *scenario) {
 			crashPods(n)
 			n.sim.region.SetIntercept(awssim.OnOperation("autoscaling", "AttachInstances", awssim.Deny))

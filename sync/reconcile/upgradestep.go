@@ -296,6 +296,6 @@ func (path upgradePath) heldGroups() []topology.AutoScalingGroup {
 }
 
 func (path upgradePath) describeHold(group topology.AutoScalingGroup) condition.Condition {
-	name := strings.TrimSuffix(group.Name, "."+path.want.Name)
+	name := cmp.Or(group.Tags[topology.TagGroup], group.Name)
 	return condition.Of(condition.HeldNodesTooOld, "group", name, "version", withV(path.want.KubernetesVersion)).WithSubject(group.Ref())
 }
