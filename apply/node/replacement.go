@@ -225,7 +225,8 @@ func (p *replacement) progressPrefix() string {
 	}
 	done := 0
 	for _, n := range p.status.Nodes {
-		if _, outdated := p.Input.OutdatedInstance(n.Group); !outdated && n.Ready() {
+		isHeld := len(p.Input.Plan.Held[n.Group]) > 0
+		if _, outdated := p.Input.OutdatedInstance(n.Group); !outdated && !isHeld && n.Ready() {
 			done++
 		}
 	}
