@@ -34,11 +34,11 @@ func awaitSkew(in input.Cluster, c diff.Change) condition.Condition {
 			continue
 		}
 
-		code := condition.AwaitsAPIServers
+		name := cmp.Or(server.Tags[topology.TagGroup], server.Name)
 		if in.Plan.Change(server.Ref()).Effect == diff.None && len(in.Plan.Held[server.Ref()]) > 0 {
-			code = condition.APIServersHeld
+			return condition.Of(condition.APIServersHeld, "what", what, "server", name)
 		}
-		return condition.Of(code, "what", what, "server", cmp.Or(server.Tags[topology.TagGroup], server.Name))
+		return condition.Of(condition.AwaitsAPIServers, "what", what, "server", name)
 	}
 	return condition.Condition{}
 }

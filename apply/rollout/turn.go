@@ -213,17 +213,17 @@ func (t *Tracker) listDamagedWorkers(group topology.Ref) (ids []string) {
 		return nil
 	}
 
-	isUnderWay := false
+	isDraining := false
 	for _, m := range t.listOldWorkers(group) {
 		isFromThisRollout := !t.Record.Baseline.Instances[m.ID] && !t.Record.Baseline.Templates[m.Template]
 		if isFromThisRollout && m.Template != g.WantedTemplate {
 			ids = append(ids, m.ID)
-			isUnderWay = isUnderWay || !t.in.Nodes[m.ID].Draining.IsZero()
+			isDraining = isDraining || !t.in.Nodes[m.ID].Draining.IsZero()
 		}
 	}
 
 	isReverted := g.IsReverted || t.Record.Baseline.Templates[g.WantedTemplate]
-	if isReverted || isUnderWay || t.hasRegression(ids) {
+	if isReverted || isDraining || t.hasRegression(ids) {
 		return ids
 	}
 	return nil

@@ -35,7 +35,7 @@ var permitUsers = map[string][]string{
 	"disruption.Teardown":     {"apply/permit.go", "apply/teardown.go"},
 	"disruption.Stop":         {"apply/stop.go"},
 	"disruption.Restore":      {"apply/restore.go"},
-	"disruption.Recovery":     {"apply/repair.go", "apply/permit.go"},
+	"disruption.Recovery":     {"apply/repair.go", "apply/permit.go", "apply/template.go"},
 	"External":                {"internal/awsapi/clients.go", "internal/awsapi/permit.go"},
 }
 

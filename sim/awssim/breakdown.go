@@ -8,7 +8,8 @@ type Launch struct {
 	Type     string
 	Image    string // an AMI ID
 	Zone     string
-	// Template and Version are the name and version number of the launch template.
+	// Template and Version are the name and version number of the launch template. A copy has the number of its
+	// original, because a fault follows the content.
 	Template string
 	Version  int
 }
@@ -102,6 +103,7 @@ func (w *world) launchOf(i *instance) Launch {
 	l := Launch{Instance: i.ID, Type: i.Type, Image: i.Image.ID, Zone: i.Zone, Version: i.Version}
 	if t, exists := w.LaunchTemplates[i.TemplateID]; exists {
 		l.Template = t.Name
+		l.Version = t.originalOf(i.Version)
 	}
 	return l
 }

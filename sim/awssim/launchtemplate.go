@@ -1,6 +1,7 @@
 package awssim
 
 import (
+	"reflect"
 	"regexp"
 	"strconv"
 	"time"
@@ -228,3 +229,18 @@ func (w *world) launchTemplateXML(t *launchTemplate) launchTemplateXML {
 
 // principal returns the ARN of the simulated IAM user.
 func (w *world) principal() string { return "arn:aws:iam::" + w.account() + ":user/simulated" }
+
+// originalOf returns the number of the oldest version that has the same content as the given one.
+func (t *launchTemplate) originalOf(number int) int {
+	version, exists := t.Versions[number]
+	if !exists {
+		return number
+	}
+
+	for _, other := range t.Versions {
+		if other.Description == version.Description && reflect.DeepEqual(other.Data, version.Data) {
+			number = min(number, other.Number)
+		}
+	}
+	return number
+}

@@ -53,7 +53,7 @@ func (n *scenario) isWaitingFor(code condition.Code) bool {
 	return slices.ContainsFunc(n.last.Report.WaitReasons(), func(c condition.Condition) bool { return c.Code == code })
 }
 
-func TestEmptyGroupsAreRepinnedWithoutTheGate(t *testing.T) {
+func TestEmptyGroupsGetTheirTemplateWithoutTheGate(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)

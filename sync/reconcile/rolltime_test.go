@@ -41,7 +41,7 @@ const (
 // with -v.
 //
 //   - boots-min is the sum of the boot times, each from the termination of an instance until its replacement is ready.
-//     Nothing overlaps: control-plane nodes are replaced one zone at a time, and worker groups stay pinned until the control
+//     Nothing overlaps: control-plane nodes are replaced one zone at a time, and worker groups wait until the control
 //     plane is done. Workers are replaced in batches of maxSurge, after one canary.
 //   - bound-min adds the connection draining time of each control-plane node (deregistration_delay of the target group).
 //   - ratio is roll-min / bound-min, and boots-ratio is roll-min / boots-min.
