@@ -93,6 +93,11 @@ func (e *executor) isRolloutBlocked(report Report) bool {
 		return e.in.Limits.Stalled || report.Has(Failed)
 	}
 
+	// No node goes before its group has the new template.
+	if e.in.Plan.Change(first.Ref).ChangesTemplateVersion() {
+		return e.in.Limits.Stalled || first.State == Failed
+	}
+
 	// A step that gets as far as the quorum gate gives its node back itself.
 	return e.in.Limits.Stalled && first.Verdict == nil
 }

@@ -31,7 +31,8 @@ func (p *planRun) replaceMembers(ctx context.Context, m diff.MemberReplacement, 
 	if err := nodes.ReturnToServiceExcept(ctx, current, group); err != nil {
 		return err
 	}
-	hold := p.blocked
+
+	hold := condition.First(p.blocked, p.in.FindLostImage(m.From))
 	if hold.Code == "" && current.Node(group).Leaving.IsZero() {
 		err := p.execute(ctx, memberReplacement, etcd.AdmitReplacement(p.in.Plan, current, group), out)
 		if hold = condition.WaitReason(err); err != nil && hold.Code == "" {

@@ -1,12 +1,14 @@
 package input
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply/disruption"
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/topology"
 )
@@ -113,4 +115,15 @@ func (in Cluster) NeedsAcceptance(ref topology.Ref, live actual.Group) bool {
 	isNew := from.IsSet() && from.Version != version
 	hasOtherTemplate := func(m topology.Instance) bool { return m.Template != group.Template && !m.IsGone() }
 	return isNew || slices.ContainsFunc(in.InstancesOf(ref), hasOtherTemplate)
+}
+
+// FindLostImage returns a condition if the image in the newest version of a group's launch template has been deregistered.
+func (in Cluster) FindLostImage(group topology.AutoScalingGroup) condition.Condition {
+	template, _ := topology.Find[topology.LaunchTemplate](in.Have(), group.LaunchTemplate)
+	ami := cmp.Or(in.Bindings[topology.Ref{Kind: topology.KindImage, Name: template.Image}], template.Image)
+
+	if image, wasRead := in.Facts.AMIs[ami]; !wasRead || image.Exists {
+		return condition.Condition{}
+	}
+	return condition.Of(condition.ImageDeregistered, "ami", ami, "groups", group.Tags[topology.TagGroup]).WithSubject(group.Ref())
 }

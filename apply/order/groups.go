@@ -49,9 +49,7 @@ func withPrerequisites(steps []Step, plan diff.Plan) []Step {
 		isUpdate := c.Ref.Kind == topology.KindAutoScalingGroup && (c.Effect == diff.InPlace || c.Effect == diff.Roll)
 		addsWorkers := c.Effect == diff.Create && roleOf(c) == topology.Worker
 
-		// A group that was scaled to zero to replace its etcd members must not start early: its new instance would attach
-		// the old volumes.
-		if (isUpdate || addsWorkers) && !plan.ReplacesMembersOf(c.Ref) {
+		if isUpdate || addsWorkers {
 			steps[i].MayGoAhead = true
 			steps[i].Prerequisites = listPrerequisites(c, plan, steps[:i])
 		}

@@ -62,6 +62,8 @@ func needs(change, earlier diff.Change) bool {
 		return true // traffic moves only to what is complete
 	case roleOf(earlier).ServesAPI() && changesBootFiles(earlier):
 		return true // no node may get a version or a key before the API servers have it
+	case switchesZone(change) && switchesZone(earlier):
+		return true // only one zone at a time may launch an unproven template
 	case earlier.Ref.Kind == topology.KindVolume:
 		return diff.HostsEtcdMember(change.Want)
 	}
@@ -93,4 +95,8 @@ func separateStoppedTemplates(steps []Step, stopped []topology.Ref) []Step {
 		group.Prerequisites = append(slices.Clip(group.Prerequisites), ref)
 	}
 	return steps
+}
+
+func switchesZone(change diff.Change) bool {
+	return diff.HostsEtcdMember(change.Want) && change.ChangesTemplateVersion()
 }

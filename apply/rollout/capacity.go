@@ -19,6 +19,8 @@ func AddCapacity(in Input, step order.Step) action.Decision {
 
 	switch {
 	case !exists || !step.MayGoAhead:
+	case in.Plan.ReplacesMembersOf(c.Ref):
+	// It was scaled to zero on purpose. A new instance would attach the old volumes.
 	case isEmpty && in.Restarts && in.MaySwitchEarly(c.Ref, input.Idle):
 		// Its first instance is to have the new template.
 	case in.Mode.AppliesPlan():

@@ -65,7 +65,8 @@ func switchTemplate(in Input, t *Tracker, group topology.AutoScalingGroup) actio
 	}
 
 	d := beginRoll(in, t, group)
-	if group.Role == topology.ControlPlane && !IsEmpty(in.Cluster, c.Ref) {
+	hasMembers := group.Role == topology.ControlPlane && !IsEmpty(in.Cluster, c.Ref)
+	if hasMembers || in.Plan.ReplacesMembersOf(c.Ref) {
 		return d.Then(writeTemplate(in, group)).ThenWait(awaitReadBack())
 	}
 	return d.Then(updateGroup(in, group)).ThenWait(awaitReadBack())

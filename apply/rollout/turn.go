@@ -99,10 +99,14 @@ func takeTurnInOrder(in input.Cluster, t *Tracker, step order.Step) Turn {
 // goAheadIfRemedy returns the turn of a remedy, or inOrder if the step is none.
 func goAheadIfRemedy(in input.Cluster, t *Tracker, step order.Step, inOrder Turn) Turn {
 	c := step.Change
-	if c.Effect == diff.Create {
-		if in.HasControlPlane() {
-			return Turn{Scope: ScopeAll}
-		}
+	group, _ := c.Have.(topology.AutoScalingGroup)
+
+	switch {
+	case c.Effect == diff.Create && in.HasControlPlane():
+		return Turn{Scope: ScopeAll}
+	case in.FindLostImage(group).IsSet() && in.MaySwitchEarly(c.Ref, input.Failing):
+		return Turn{Scope: ScopeTemplate}
+	case c.Effect == diff.Create, in.Plan.ReplacesMembersOf(c.Ref):
 		return inOrder
 	}
 

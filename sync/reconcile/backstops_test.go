@@ -39,7 +39,7 @@ func TestOtherChangesGoOnBesideATemplateThatDoesNotReadBack(t *testing.T) {
 
 		n.wantBlockedBy(condition.WriteNotEffective)
 		n.wantReported("instanceType was written as …m5.large…, but reads back as …m5.xlarge")
-		n.wantVersions("1 [1]", "1 [1]", "1 [1]", "2 [2 2 2]")
+		n.wantVersions("2 [1]", "1 [1]", "1 [1]", "2 [2 2 2]")
 
 		before := countVersions()
 		n.commitManifest(withConfirmation(n.manifest, n.awaitRequest(confirm.Retry)), "retry")

@@ -89,7 +89,7 @@ func TestAFrozenCommitNeitherDelaysNorLiftsAHalt(t *testing.T) {
 		fix := withAnnotation(newestImage, "ha.example.com", "ready-within: 100h")
 		n.commitFrozen(fix)
 		n.awaitNothingInFlight(30 * time.Minute)
-		n.wantVersions("1 [1]", "1 [1]", "1 [1]", "1 [1 1 1]")
+		n.wantVersions("3 [3]", "1 [1]", "1 [1]", "1 [1 1 1]")
 		n.wantReported("did not recover within 8 min")
 		if n.reconcileForMinutes(2); !strings.Contains(n.last.Status.SyncReason().String(), "audit; halted") || n.isIdle() || !n.last.Report.Halted {
 			t.Errorf("want a halted rollout that waits for the freeze, got idle: %t, halted: %t; %s", n.isIdle(), n.last.Report.Halted, n.last.Status.SyncReason().String())
@@ -100,7 +100,7 @@ func TestAFrozenCommitNeitherDelaysNorLiftsAHalt(t *testing.T) {
 		n.awaitFirstTermination()
 		n.frozen = true
 		n.awaitNothingInFlight(30 * time.Minute)
-		n.wantVersions("3 [3]", "1 [1]", "1 [1]", "1 [1 1 1]")
+		n.wantVersions("4 [4]", "1 [1]", "1 [1]", "1 [1 1 1]")
 		n.wantQuorum()
 	})
 }
@@ -119,7 +119,7 @@ func TestTemplateThatFailsToLaunchRollsBackAfterARefusedCommit(t *testing.T) {
 		n.awaitFirstTermination()
 		n.commitManifest(onSpot(newerImage, "Master"), "refused")
 		n.awaitNothingInFlight(time.Hour)
-		n.wantVersions("1 [1]", "1 [1]", "1 [1]", "1 [1 1 1]")
+		n.wantVersions("3 [3]", "1 [1]", "1 [1]", "1 [1 1 1]")
 	})
 }
 

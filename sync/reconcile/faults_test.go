@@ -325,9 +325,7 @@ func TestPanicInAStepDoesNotCrashTheProcess(t *testing.T) {
 			return body
 		}
 		n.commitManifest(large, "large")
-		if n.reconcile(); n.last.Status.SyncReason().Code != condition.ReconcileCrashed {
-			t.Errorf("want code ReconcileCrashed, got: %s", n.last.Status.SyncReason().String())
-		}
+		n.until("the panic is reported", 10*time.Minute, func() bool { return n.last.Status.SyncReason().Code == condition.ReconcileCrashed })
 		n.process.rewriteResponse = nil
 		n.until("the roll ends", time.Hour, n.isConverged)
 	})

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -24,17 +25,28 @@ var (
 	newestImage = strings.ReplaceAll(small, "server-20251001", "server-20260801")
 )
 
-// failBootsOfVersion returns a boot filter under which instances of a template version fail to boot. If templates are given, it
-// affects only those.
+// failBootsOfVersion returns a boot filter under which instances of a template version fail to boot. It affects the given
+// templates, or else the first that launches this version. A group whose turn never came gives the number to the next commit.
 func failBootsOfVersion(version int, templates ...string) func(awssim.Launch) bool {
+	var first sync.Once
+
 	return func(l awssim.Launch) bool {
-		return l.Version != version || len(templates) > 0 && !slices.Contains(templates, l.Template)
+		if l.Version != version {
+			return true
+		}
+
+		first.Do(func() {
+			if len(templates) == 0 {
+				templates = []string{l.Template}
+			}
+		})
+		return !slices.Contains(templates, l.Template)
 	}
 }
 
 var allGroups = []string{controlPlaneGroup("a"), controlPlaneGroup("b"), controlPlaneGroup("c"), workers}
 
-// wantVersions checks the [scenario.versions] of allGroups.
+// wantVersions checks the [scenario.versions] of allGroups. A rollback from version 2 writes version 3.
 func (n *scenario) wantVersions(want ...string) {
 	n.Helper()
 	if d := cmp.Diff(want, n.versions(allGroups...)); d != "" {
@@ -54,7 +66,7 @@ func TestABadImageStopsAtTheFirstZone(t *testing.T) {
 		n.sim.region.SetBootHook(failBootsOfVersion(2))
 		n.commitManifest(newerImage, "newer")
 		n.until("the roll halts and steps back", 2*time.Hour, n.isHalted)
-		n.wantVersions("1 [1]", "1 [1]", "1 [1]", "1 [1 1 1]")
+		n.wantVersions("3 [3]", "1 [1]", "1 [1]", "1 [1 1 1]")
 		n.wantReported("halted: us-east-1a did not recover within 15 min with template version 2 (image ami-…): instance i-… has no node in Kubernetes; the group runs version 1 again, us-east-1b runs version 1, us-east-1c runs version 1; no other instance is replaced: fix it, or set quorate.dev/confirm: retry-")
 		lost := len(n.sim.lostZones)
 		for range 60 {
@@ -64,11 +76,11 @@ func TestABadImageStopsAtTheFirstZone(t *testing.T) {
 		if !n.isHalted() || len(n.sim.lostZones) != lost {
 			t.Errorf("the rollout continued after the halt: %s", n.last.Report.Reason())
 		}
-		n.wantVersions("1 [1]", "1 [1]", "1 [1]", "1 [1 1 1]")
+		n.wantVersions("3 [3]", "1 [1]", "1 [1]", "1 [1 1 1]")
 
 		n.commitManifest(newestImage, "newest")
 		n.until("the next commit rolls", 3*time.Hour, n.isConverged)
-		n.wantVersions("3 [3]", "3 [3]", "3 [3]", "3 [3 3 3]")
+		n.wantVersions("4 [4]", "2 [2]", "2 [2]", "2 [2 2 2]")
 		n.wantQuorum()
 		n.reconcile() // the reconcile that converged removed the last tag after it had observed AWS
 		if marks := n.groupMarks(); len(marks) != 0 {
@@ -98,14 +110,14 @@ func TestHaltPersistsAcrossCommitsUntilARetryIsConfirmed(t *testing.T) {
 		moreWorkers := strings.Replace(newerImage, "maxSize: 6", "maxSize: 9", 1)
 		n.commitManifest(moreWorkers, "more workers")
 		n.reconcileForMinutes(20)
-		n.wantVersions("1 [1]", "1 [1]", "1 [1]", "1 [1 1 1]")
+		n.wantVersions("3 [3]", "1 [1]", "1 [1]", "1 [1 1 1]")
 		if size := *n.group(workers).MaxSize; size != 9 || n.sim.describeLosses() != lost || !n.isHalted() {
 			t.Errorf("want maxSize 9 and the rollout still halted, got maxSize %d with %s: %s", size, n.sim.describeLosses(), n.last.Status.SyncReason().String())
 		}
 
 		n.commitManifest(withConfirmation(moreWorkers, retry), "retry")
 		n.until("it rolls", 3*time.Hour, n.isConverged)
-		n.wantVersions("2 [2]", "2 [2]", "2 [2]", "2 [2 2 2]")
+		n.wantVersions("4 [4]", "2 [2]", "2 [2]", "2 [2 2 2]")
 		n.wantQuorum()
 	})
 }
@@ -121,7 +133,7 @@ func TestAnInstanceThatRecoversLateStays(t *testing.T) {
 		n.sim.region.SetBootHook(nil)
 		n.sim.region.RebootInstance(n.instanceOf(controlPlaneGroup("a")))
 		n.until("the group steps back, and its instance stays", time.Hour, func() bool { return n.hasReported("it recovered later, and stays on that version") })
-		n.wantVersions("1 [2]", "1 [1]", "1 [1]", "1 [1 1 1]")
+		n.wantVersions("3 [2]", "1 [1]", "1 [1]", "1 [1 1 1]")
 		n.wantQuorum()
 	})
 }
@@ -138,7 +150,7 @@ func TestTemplateThatFailsToLaunchHaltsAtTheFirstZone(t *testing.T) {
 		})
 		n.commitManifest(newerImage, "newer")
 		n.until("the roll halts and steps back", 2*time.Hour, n.isHalted)
-		n.wantVersions("1 [1]", "1 [1]", "1 [1]", "1 [1 1 1]")
+		n.wantVersions("3 [3]", "1 [1]", "1 [1]", "1 [1 1 1]")
 		n.wantReported("us-east-1a did not recover within 15 min with template version 2…Unsupported: us-east-1a has no t3.medium")
 		n.wantQuorum()
 	})
@@ -151,11 +163,11 @@ func TestASecondZoneThatFailsLeavesTheFirstOnTheNewTemplate(t *testing.T) {
 		n.sim.region.SetBootHook(failBootsOfVersion(2, controlPlaneGroup("b")))
 		n.commitManifest(newerImage, "newer")
 		n.until("the roll halts and steps back", 3*time.Hour, n.isHalted)
-		n.wantVersions("2 [2]", "1 [1]", "1 [1]", "1 [1 1 1]")
+		n.wantVersions("2 [2]", "3 [3]", "1 [1]", "1 [1 1 1]")
 		n.wantReported("halted: us-east-1b did not recover")
 		n.commitManifest(newestImage, "newest")
 		n.until("the next commit rolls", 3*time.Hour, n.isConverged)
-		n.wantVersions("3 [3]", "3 [3]", "3 [3]", "3 [3 3 3]")
+		n.wantVersions("3 [3]", "4 [4]", "2 [2]", "2 [2 2 2]")
 		n.wantQuorum()
 	})
 }
@@ -167,14 +179,14 @@ func TestABadCanaryStopsTheRollOfTheWorkers(t *testing.T) {
 		n.sim.region.SetBootHook(failBootsOfVersion(2, workers))
 		n.commitManifest(newerImage, "newer")
 		n.until("the roll halts and steps back", 3*time.Hour, n.isHalted)
-		n.wantVersions("2 [2]", "2 [2]", "2 [2]", "1 [1 1 1]")
+		n.wantVersions("2 [2]", "2 [2]", "2 [2]", "3 [1 1 1]")
 		n.wantReported("halted: autoscaling-group/nodes.ha.example.com did not recover within 15 min with template version 2…the group runs version 1 again")
 		if attached, detached := n.countWorkers(); attached != 3 || detached != 0 {
 			t.Errorf("got %d attached and %d detached workers, want 3 and 0", attached, detached)
 		}
 		n.commitManifest(newestImage, "newest")
 		n.until("the next commit rolls", 3*time.Hour, n.isConverged)
-		n.wantVersions("3 [3]", "3 [3]", "3 [3]", "3 [3 3 3]")
+		n.wantVersions("3 [3]", "3 [3]", "3 [3]", "4 [4 4 4]")
 		n.wantQuorum()
 	})
 }
@@ -203,7 +215,7 @@ func TestKilledRolloutStillHaltsAndRollsBack(t *testing.T) {
 			return n.isHalted()
 		}
 		n.until("the roll halts and steps back", 4*time.Hour, restartUntilHalted)
-		n.wantVersions("1 [1]", "1 [1]", "1 [1]", "1 [1 1 1]")
+		n.wantVersions("3 [3]", "1 [1]", "1 [1]", "1 [1 1 1]")
 		n.wantQuorum()
 		return n.sim, nil
 	})
@@ -240,12 +252,31 @@ func TestBadEtcdManagerSettingsHaltAtTheFirstZoneAndRollBack(t *testing.T) {
 
 		n.commitManifest(logging("1"), "reverted")
 		n.until("nothing is left to do", 10*time.Minute, n.isConverged)
-		n.wantVersions("4 [2]", "4 [2]", "4 [2]", "2 [2 2 2]")
+		n.wantVersions("4 [4]", "2 [2]", "2 [2]", "2 [2 2 2]")
 
 		n.commitManifest(logging("3"), "better")
 		n.until("the control plane rolls", 3*time.Hour, n.isConverged)
-		n.wantVersions("5 [5]", "5 [5]", "5 [5]", "2 [2 2 2]")
+		n.wantVersions("5 [5]", "3 [3]", "3 [3]", "2 [2 2 2]")
 		wantStored("3")
 		n.wantQuorum()
+	})
+}
+
+// The preflight has passed by the time that AWS begins to refuse the template.
+func TestATemplateThatAWSRefusesCostsNoNode(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		n := newScenario(t, small)
+		lost := n.sim.describeLosses()
+		n.commitManifest(large, "large")
+		n.until("the first template is written", time.Hour, func() bool { return n.hasReported("is read back") })
+
+		n.sim.region.SetUnoffered(awssim.Offer{Type: "m5.large", Zone: "us-east-1a"})
+		n.reconcileForMinutes(5)
+
+		n.wantVersions("3 [1]", "1 [1]", "1 [1]", "1 [1 1 1]")
+		if got := n.sim.describeLosses(); got != lost || !n.last.Report.Halted {
+			t.Errorf("want a halt without a loss, got %s: %s", got, n.last.Report.Reason())
+		}
 	})
 }

@@ -92,7 +92,7 @@ func TestALostInstanceIsReplacedFromTheTemplateThatWorks(t *testing.T) {
 		n.commitManifest(large, "large")
 		n.reconcile()
 		for _, zone := range []string{"a", "b"} {
-			if version := *n.group(controlPlaneGroup(zone)).LaunchTemplate.Version; version != "1" {
+			if version := n.versions(controlPlaneGroup(zone))[0]; !strings.HasPrefix(version, "1 ") {
 				t.Errorf("zone %s was moved to the unproven version %s", zone, version)
 			}
 		}
@@ -116,9 +116,7 @@ func TestWorkersAreAddedWhileTheGateIsClosed(t *testing.T) {
 
 		newGroup := strings.ReplaceAll(allLarge[strings.LastIndex(allLarge, "---\n"):], ": nodes\n", ": extra\n")
 		urgent := moreWorkers(allLarge) + newGroup
-		n.commitFrozen(urgent)
-		n.reconcile()
-		n.frozen, n.process.latePause = false, servePause
+		n.process.latePause = servePause
 		n.commitManifest(moreWorkers(allLarge), "more workers")
 		n.reconcile()
 		n.wantSizes(3, 3, 6)

@@ -162,7 +162,7 @@ func TestRefusedCommitDoesNotBlockARollback(t *testing.T) {
 		n.until("the first instance has ended", time.Hour, func() bool { return strings.HasPrefix(n.sim.describeLosses(), "us-east-1a taken out") })
 		n.commitManifest(onSpot(newerImage, "Master"), "refused")
 		n.until("nothing is left to do", 2*time.Hour, func() bool { return !n.last.Status.Operation.InFlight })
-		n.wantVersions("1 [1]", "1 [1]", "1 [1]", "1 [1 1 1]")
+		n.wantVersions("3 [3]", "1 [1]", "1 [1]", "1 [1 1 1]")
 		n.wantQuorum()
 		n.commitManifest(onSpot(newestImage, "Master"), "refused again")
 		if n.reconcileForMinutes(2); !n.last.Report.Halted {

@@ -27,7 +27,7 @@ func (n *scenario) wantAtRest() {
 	}
 }
 
-func TestCancelledLaunchesRollBackAndARevertReleasesThePins(t *testing.T) {
+func TestCancelledLaunchesRollBackAndARevertEndsTheHalt(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
@@ -41,12 +41,12 @@ func TestCancelledLaunchesRollBackAndARevertReleasesThePins(t *testing.T) {
 		n.commitManifest(newerImage, "an image with a foreign key")
 		n.until("it has rolled back", time.Hour, n.isHalted)
 		n.wantReported("became unhealthy while waiting")
-		n.wantVersions("1 [1]", "1 [1]", "1 [1]", "1 [1 1 1]")
+		n.wantVersions("3 [3]", "1 [1]", "1 [1]", "1 [1 1 1]")
 
 		n.commitManifest(small, "revert")
 		n.until("the revert is applied", time.Hour, n.isApplied)
 		n.wantAtRest()
-		n.wantVersions("3 [1]", "3 [1]", "3 [1]", "3 [1 1 1]")
+		n.wantVersions("3 [3]", "1 [1]", "1 [1]", "1 [1 1 1]")
 		n.wantQuorum()
 	})
 }
