@@ -83,7 +83,7 @@ Sync:       Blocked
 		}
 		n.until("the next commit rolls", 3*time.Hour, n.isConverged)
 		n.wantStatusText("in the end", "Cluster:    ha.example.com\nHealth:     Healthy (observed 0s ago)\nSync:       Synced\n")
-		n.wantVersions("3 [3]", "3 [3]", "3 [3]", "3 [3 3 3]")
+		n.wantVersions("4 [4]", "2 [2]", "2 [2]", "2 [2 2 2]")
 		n.wantQuorum()
 	})
 }

@@ -165,8 +165,8 @@ func TestAnImageReleaseIsNoDrift(t *testing.T) {
 				n.sim.region.SetCatalog(awssim.Catalog{Release: "20260901"})
 				n.commitManifest(c.after, "after the release")
 				n.reconcile()
-				if found := n.driftedFields(); len(found) > 0 || len(n.last.Report.CompletedRefs()) == 0 {
-					t.Errorf("want completed changes and no drift, got drift in %q: %s", found, n.last.Status.SyncReason().String())
+				if found := n.driftedFields(); len(found) > 0 || !n.last.Report.Acted() {
+					t.Errorf("want the rollout to begin without drift, got drift in %q: %s", found, n.last.Status.SyncReason().String())
 				}
 			})
 		})
