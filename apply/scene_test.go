@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -354,9 +353,9 @@ func (s *scenario) write(ctx context.Context, a action.Action) error {
 			s.t.Errorf("the snapshot of member %s of etcd %s was taken from %s, want the member's own volume", a.Member, a.Etcd, a.Volume.ID)
 		}
 	case action.ArchiveBootFiles:
-		return s.mutate(func() { s.bootFiles[letterOf(a.Group.Ref().Name)] += a.Version })
+		return s.mutate(func() { s.bootFiles[letterOf(a.Group.Ref().Name)] = a.Version })
 	case action.FollowLatest:
-		if l := letterOf(a.Group.Name); s.marks(l).RolledFrom.Version != "1" || !strings.Contains(s.bootFiles[l], "1") {
+		if l := letterOf(a.Group.Name); s.marks(l).RolledFrom.Version != "1" || s.bootFiles[l] != "1" {
 			s.t.Errorf("group %s was updated before rollback version 1 was saved: tags %v, boot files of version %q", l, s.zones[l].marks, s.bootFiles[l])
 		}
 	case action.DetachVolume:

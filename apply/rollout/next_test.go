@@ -112,7 +112,7 @@ func TestNext(t *testing.T) {
 		"Terraform has pinned the group":          {workers, []variation{pinned}, "ArchiveBootFiles Mark FollowLatest RollWorkers"},
 		"AWS has not checked the template":        {workers, []variation{begun, written}, "CorrectBootFiles wait:LeftToNext"},
 		"AWS has accepted it":                     {workers, []variation{begun, written, accepted}, "CorrectBootFiles RollWorkers"},
-		"an unproven version does not replace it": {workers, []variation{begun}, "ArchiveBootFiles WriteTemplate wait:LeftToNext"},
+		"an unproven version does not replace it": {workers, []variation{begun}, "WriteTemplate wait:LeftToNext"},
 		"the same template needs none":            {workers, []variation{sameTemplate}, "CorrectBootFiles RollWorkers"},
 		"a lower maximum waits for the drain":     {workers, []variation{shrinks}, "CorrectBootFiles RollWorkers"},
 		"workers follow the control plane":        {workers, []variation{recovering}, "wait:WorkersFollow"},

@@ -126,9 +126,13 @@ func beginRoll(in Input, t *Tracker, group topology.AutoScalingGroup) (d action.
 	if isIrreversible(in, group) {
 		d = action.Do(action.ConfirmCommit{})
 	}
-	d = d.Then(action.Do(action.ArchiveBootFiles{Group: c.Have, Version: in.LaunchedVersion(c.Ref, in.Live)}))
 
-	if from := markWayBack(in, t, group, marks.RolledFrom); from != marks.RolledFrom {
+	// The way back is archived only once. A stale read could pair its version with the new files of etcd.
+	from := markWayBack(in, t, group, marks.RolledFrom)
+	if from.Version != marks.RolledFrom.Version {
+		d = d.Then(action.Do(action.ArchiveBootFiles{Group: c.Have, Version: in.LaunchedVersion(c.Ref, in.Live)}))
+	}
+	if from != marks.RolledFrom {
 		d = d.Then(action.Do(action.Mark{Group: group.Name, Key: topology.TagRolledFrom, Value: from}))
 	}
 	return d
