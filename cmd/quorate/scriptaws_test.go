@@ -95,12 +95,19 @@ func showMain() {
 	}
 }
 
-// listGroups returns a line for each Auto Scaling group: NAME MIN-MAX version=N.
+// listGroups returns a line for each Auto Scaling group: NAME MIN-MAX version=N, where N is the template version that it launches.
 func listGroups(ctx context.Context, cfg aws.Config) (lines []string) {
 	out, err := autoscaling.NewFromConfig(cfg).DescribeAutoScalingGroups(ctx, &autoscaling.DescribeAutoScalingGroupsInput{})
 	exitOnError(err)
 	for _, g := range out.AutoScalingGroups {
-		lines = append(lines, fmt.Sprintf("%s %d-%d version=%s", *g.AutoScalingGroupName, *g.MinSize, *g.MaxSize, *g.LaunchTemplate.Version))
+		launched, err := ec2.NewFromConfig(cfg).DescribeLaunchTemplateVersions(ctx, &ec2.DescribeLaunchTemplateVersionsInput{
+			LaunchTemplateId: g.LaunchTemplate.LaunchTemplateId,
+			Versions:         []string{*g.LaunchTemplate.Version},
+		})
+		exitOnError(err)
+
+		version := *launched.LaunchTemplateVersions[0].VersionNumber
+		lines = append(lines, fmt.Sprintf("%s %d-%d version=%d", *g.AutoScalingGroupName, *g.MinSize, *g.MaxSize, version))
 	}
 	return lines
 }

@@ -505,6 +505,7 @@ var volatilePatterns = []struct {
 	with    string
 }{
 	{regexp.MustCompile(`\bi-0[0-9a-f]*`), "i-ID"},
+	{regexp.MustCompile(`(database-\w+)-\d{5}`), "${1}-N"}, // the random instance IDs decide whose pod comes first
 	{regexp.MustCompile(`\b([a-z]+-)[0-9a-f]{12}\b`), "${1}ID"},
 	{regexp.MustCompile(`\b\d+\.\d+\.\d+\.\d+\b`), "ADDRESS"},
 	{regexp.MustCompile(`((\d{4}-)?\d\d-\d\d[ T])?\b\d\d:\d\d(:\d\dZ?)?( UTC)?`), "TIME"},
