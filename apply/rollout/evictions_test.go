@@ -30,6 +30,7 @@ func (r *rollout) placeWeb(nodes string) {
 	}
 }
 
+//nolint:dupword // each word is a pod
 func TestPodsLeaveInWaves(t *testing.T) {
 	for name, c := range map[string]struct {
 		// before is where the pods are before the rollout, and now is where they are while i-a1 and i-a2 are drained.
@@ -95,6 +96,7 @@ func TestAFixDoesNotWaitForThePodsThatItWillMend(t *testing.T) {
 	}
 }
 
+//nolint:dupword // each word is a pod
 func TestARemovalDoesNotHaltWhileItsWavesMove(t *testing.T) {
 	r := newScaleDown(t)
 	r.placeWeb("a1 a1 a1")

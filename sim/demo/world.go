@@ -62,7 +62,7 @@ func newEnvironment(ctx context.Context) (*environment, error) {
 	}
 	e := &environment{dir: dir, schema: access.KopsSchema(ctx)}
 	e.closers = append(e.closers, func() { _ = os.RemoveAll(dir) })
-	if err := e.start(); err != nil {
+	if err := e.start(); err != nil { //nolint:contextcheck // the servers run until close
 		e.close()
 		return nil, err
 	}
