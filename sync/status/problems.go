@@ -58,6 +58,8 @@ func (p problem) key() string {
 	return fmt.Sprintf("%s %s %s", p.kind, p.why.Code, subject)
 }
 
+func (p problem) isRefusal() bool { return p.source == sourceReconcile && p.kind == EventBlocked }
+
 // listProblems returns all problems of the status.
 func (s Status) listProblems() []problem {
 	var problems []problem

@@ -173,6 +173,17 @@ func (i *syncIncident) report(due problem, all []problem) Event {
 		event.Cause += "; the same goes for " + printable.JoinFirst(subjects, maxSubjects, ", ")
 	}
 
+	// One commit can be refused for several reasons, and its author fixes them together.
+	var causes []string
+	for _, p := range all {
+		if due.isRefusal() && p.isRefusal() && !i.Open[p.key()].isReported() {
+			causes = append(causes, i.markReported(p).Cause)
+		}
+	}
+	if len(causes) > 0 {
+		event.Cause += "; also " + printable.JoinFirst(causes, maxSubjects, "; ")
+	}
+
 	// A recovery that is still waiting would contradict this event.
 	if i.Recovery.Code == event.Code {
 		i.Recovery = Event{}

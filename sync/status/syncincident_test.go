@@ -172,6 +172,10 @@ func TestEachProblemIsReportedOnce(t *testing.T) {
 			periods: []period{{Build(Input{Refusals: refusals}), 600}},
 			want:    []string{"0 blocked a; the same goes for b"},
 		},
+		"refusals of two kinds": {
+			periods: []period{{Build(Input{Refusals: []condition.Condition{refusals[0], about(condition.SubnetImmutable, "c")}}), 600}},
+			want:    []string{"0 blocked a; also c"},
+		},
 		"refusals after a stale read": {
 			periods: []period{{Build(Input{Refusals: refusals, StaleRead: conditionOf(condition.NotShownYet)}), 600}},
 		},
