@@ -48,12 +48,27 @@ func TestGroupIsCreatedAndUpdated(t *testing.T) {
 	})
 }
 
-func TestOnlyPinningChangesTheGroupsTemplateVersion(t *testing.T) {
+// pinAsTerraform makes a group name version 1 of its launch template.
+func (w *world) pinAsTerraform(t *testing.T, group topology.AutoScalingGroup) {
+	t.Helper()
+
+	groups := newGroups(w.env)
+	live, err := groups.Describe(t.Context(), group)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := groups.api.UpdateAutoScalingGroup(t.Context(), setVersionInput(live, "1")); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestAPinnedGroupKeepsItsVersionUntilItFollowsLatest(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, w *world) {
 		subnet, group := w.createPrerequisites(t)
 		template := aLaunchTemplate(group)
 		want := aGroup(template, subnet)
 		w.create(t, template, want)
+		w.pinAsTerraform(t, want)
 
 		template.InstanceType = "t3.large"
 		w.update(t, template)
@@ -64,7 +79,7 @@ func TestOnlyPinningChangesTheGroupsTemplateVersion(t *testing.T) {
 		if err := New(Config{Clients: w.env.clients, Bindings: w.ids}).FollowLatest(t.Context(), want); err != nil {
 			t.Fatal(err)
 		}
-		wantGroup(t, w, want, "2")
+		wantGroup(t, w, want, topology.LatestVersion)
 	})
 }
 

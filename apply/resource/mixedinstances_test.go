@@ -26,6 +26,7 @@ func TestMixedInstancesPolicyChangesKeepTheTemplateVersion(t *testing.T) {
 		template := aLaunchTemplate(group)
 		want := aGroup(template, subnet)
 		w.create(t, template, want)
+		w.pinAsTerraform(t, want)
 		template.InstanceType = "t3.large"
 		w.update(t, template)
 
@@ -45,11 +46,11 @@ func TestMixedInstancesPolicyChangesKeepTheTemplateVersion(t *testing.T) {
 		if err := New(Config{Clients: w.env.clients, Bindings: w.ids}).FollowLatest(t.Context(), want); err != nil {
 			t.Fatal(err)
 		}
-		wantMixedPolicy(t, w, want, "2")
+		wantMixedPolicy(t, w, want, topology.LatestVersion)
 
 		want.Mixed = topology.MixedInstances{}
 		w.update(t, want)
-		wantMixedPolicy(t, w, want, "2")
+		wantMixedPolicy(t, w, want, topology.LatestVersion)
 	})
 }
 
