@@ -293,7 +293,7 @@ func describeChanges(plan diff.Plan) (found []difference) {
 			found = append(found, difference{only: "Quorate", name: "state:" + string(c.Ref.Kind) + " " + c.Effect.String(), value: c.Ref.Name})
 		}
 		for _, f := range c.Fields {
-			if f.Path != diff.InstancesField && f.Path != "follows" {
+			if f.Path != diff.InstancesField {
 				found = append(found, difference{only: "Quorate", name: "state:" + string(c.Ref.Kind) + " " + f.Path, value: f.Want})
 			}
 		}

@@ -99,7 +99,7 @@ func TestDependentsOfABlockedChangeAreBlocked(t *testing.T) {
 
 func TestScheduledInstanceReplacementIsNotDrift(t *testing.T) {
 	due := diff.Change{Ref: workerGroup.Ref(), Effect: diff.Roll, Want: workerGroup, Have: workerGroup,
-		Fields: []diff.FieldChange{{Path: diff.InstancesField, Effect: diff.Roll}, {Path: "follows", Effect: diff.Roll}},
+		Fields: []diff.FieldChange{{Path: diff.InstancesField, Effect: diff.Roll}},
 		Old:    []diff.OldInstance{{Reason: "launched before 2026-11-21T11:00:00Z (quorate.dev/roll-at)"}}}
 	plan, report := classify(planOf(due), "report", History{}, noon)
 	if len(plan.Changes) != 1 || len(report.Findings) > 0 {
