@@ -19,7 +19,7 @@ func backstopMutants() []mutant {
 			skip("apply/backstop/trials.go", "observeTrials(in Input) {", "")),
 		caughtBy("recycled=cp 35", "the time limit belongs to the template",
 			skip("apply/input/limits.go", "ReadySince(launched time.Time) time.Time {", "launched")),
-		caughtBy("slow-termination=nodes type=nodes 45", "progress has a deadline",
+		caughtBy("with=no-surge bad-app=nodes 40", "progress has a deadline",
 			skip("apply/backstop/progress.go", "observeProgress(in Input) {", "")),
 		caughtBy("type=nodes 10", "the drain",
 			skip("internal/kube/drain.go", "node Node, options DrainOptions) (Progress, error) {", "Progress{}, nil")),
