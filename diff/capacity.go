@@ -17,7 +17,8 @@ func (p Plan) AddsCapacity() bool {
 
 // OnlyAddsCapacity reports whether the plan does nothing but raise the sizes of existing worker groups.
 func (p Plan) OnlyAddsCapacity() bool {
-	if p.Empty() || len(p.Security) > 0 || p.HasRelaxedSettings() || p.UpgradeStep != nil {
+	hasOtherEffects := len(p.Security) > 0 || p.HasRelaxedSettings() || p.UpgradeStep != nil
+	if p.Empty() || hasOtherEffects {
 		return false
 	}
 

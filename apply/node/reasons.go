@@ -32,7 +32,7 @@ func (r *Remover) Roll(ctx context.Context, group topology.AutoScalingGroup, onl
 		swaps = r.planSwaps(group.Ref(), r.in.Plan.Change(group.Ref()).Rejects)
 	}
 
-	state, workers, err := r.advanceDrains(ctx, group, swaps.amend(r.IsOld))
+	state, workers, err := r.advanceDrains(ctx, group, swaps.selectOutgoing(r.IsOld))
 	if err != nil {
 		return false, err
 	}
@@ -188,7 +188,7 @@ func (r *Remover) RollBack(ctx context.Context, group topology.AutoScalingGroup)
 	}
 
 	swaps := r.planSwaps(group.Ref(), hasOtherTemplate)
-	state, workers, err := r.advanceDrains(ctx, group, swaps.amend(isOld))
+	state, workers, err := r.advanceDrains(ctx, group, swaps.selectOutgoing(isOld))
 	if err != nil {
 		return true, err
 	}

@@ -69,7 +69,8 @@ func (r *Remover) listAttachable(group topology.Ref) []topology.Instance {
 	for _, m := range r.in.Instances {
 		node := r.in.Kubernetes.Nodes.ByInstance[m.ID]
 		serves := r.cfg.Kubernetes == nil || (node.Ready && node.Draining.IsZero())
-		if m.Detached == group && m.State == "running" && serves && !m.AttachRefused {
+		mayReturn := m.Detached == group && !m.AttachRefused
+		if mayReturn && m.State == "running" && serves {
 			attachable = append(attachable, m)
 		}
 	}
@@ -87,8 +88,8 @@ func (r *Remover) isStarting(m topology.Instance) bool {
 	return !isValidated && m.Launched.After(r.in.MarksOf(m.Group).RolledFrom.At)
 }
 
-// amend returns isOld without the spares, and with the instances that only make room for them.
-func (p swapPlan) amend(isOld func(topology.Instance) bool) func(topology.Instance) bool {
+// selectOutgoing returns isOld without the spares, and with the instances that only make room for them.
+func (p swapPlan) selectOutgoing(isOld func(topology.Instance) bool) func(topology.Instance) bool {
 	return func(m topology.Instance) bool {
 		isSpare := slices.ContainsFunc(p.spares, func(spare topology.Instance) bool { return spare.ID == m.ID })
 		return slices.Contains(p.needless, m.ID) || (isOld(m) && !isSpare)
@@ -112,7 +113,10 @@ func (m *removal) takeSpare(w worker) string {
 }
 
 func (m *removal) freesPlaceIn(zone string) bool {
-	return slices.ContainsFunc(m.workers, func(w worker) bool { return w.Zone == zone && w.Old && !w.Detached && !w.Leaving })
+	return slices.ContainsFunc(m.workers, func(w worker) bool {
+		isMember := !w.Detached && !w.Leaving
+		return isMember && w.Old && w.Zone == zone
+	})
 }
 
 // swapForSpare terminates a drained worker, which lowers the desired capacity, and attaches a spare, which raises it again. In

@@ -161,7 +161,8 @@ func (r Record) HaltMark(have topology.Topology, g input.Group, instance, image 
 	}
 
 	launchesFail := g.Launch.Failure != "" && g.Launch.Succeeded.Before(g.Marks.RolledFrom.At)
-	neverLaunched := instance == "" && (launchesFail || (g.Refusal != "" && g.Limits.TrialStart.IsZero()))
+	refusedBeforeLaunch := g.Refusal != "" && g.Limits.TrialStart.IsZero()
+	neverLaunched := instance == "" && (launchesFail || refusedBeforeLaunch)
 	halt.Irreversible = g.Marks.RolledFrom.Irreversible && !neverLaunched
 	if !halt.Irreversible {
 		halt.LastGoodVersion = g.Marks.RolledFrom.Version

@@ -45,9 +45,9 @@ func NeedsControlPlane(c diff.Change) bool {
 	return c.Effect == diff.Roll || c.ReplacesKarpenterNodes() || isGated(c) || deletesWorkers(c)
 }
 
-// admit returns why a step may not start, whichever operation handles it. If the plan was made before AWS showed a new
+// admitStep returns why a step may not start, whichever operation handles it. If the plan was made before AWS showed a new
 // resource, only creations and updates may. During a pause only rolls continue, to finish the replacements that have begun.
-func admit(in input.Cluster, c diff.Change) condition.Condition {
+func admitStep(in input.Cluster, c diff.Change) condition.Condition {
 	if stale := in.StaleRead(in.Created); stale.Code != "" && c.Effect != diff.Create && c.Effect != diff.InPlace {
 		return stale
 	}

@@ -80,7 +80,10 @@ func rollBackWorkers(w input.WorkerGroup) action.Advice {
 	}
 
 	needsRollback := func(m health.Worker) bool {
-		return !m.Leaving && (!m.New || m.Detached) && !slices.Contains(w.KeptInRollback, m.ID)
+		if m.Leaving || slices.Contains(w.KeptInRollback, m.ID) {
+			return false
+		}
+		return !m.New || m.Detached
 	}
 	if w.Health.Instance != "" && !slices.ContainsFunc(w.Instances, func(m health.Worker) bool { return needsRollback(m) && m.Draining }) {
 		return waitWhileHalted(w.Group, w.Ref.String(), "new instances of version "+h.LastGoodVersion+" are not healthy either, so no more are replaced: "+w.Health.Overdue)

@@ -61,7 +61,7 @@ func DecideTurn(in input.Cluster, t *Tracker, step order.Step) Turn {
 	}
 
 	// A step that went ahead only because that costs nothing has no news for the operator while it waits.
-	wait := condition.First(admit(in, c), awaitSkew(in, c))
+	wait := condition.First(admitStep(in, c), awaitSkew(in, c))
 	isUrgent := turn.Scope == ScopeFix || classifyGroup(in, t, c) == input.Failing
 	switch {
 	case !wait.IsSet():

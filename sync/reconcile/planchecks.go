@@ -42,7 +42,8 @@ func (r *Reconciler) takeChecks(req Request) *planChecks {
 
 // keepChecks saves the checks for the next reconcile, if that continues the plan.
 func (r *Reconciler) keepChecks(req Request, result Result) {
-	if result.Mode == input.ModeApply && result.AppliesManifests() && !isGated(result.Decision) && result.Status.Operation.InFlight {
+	isApplying := result.Mode == input.ModeApply && result.AppliesManifests() && !isGated(result.Decision)
+	if isApplying && result.Status.Operation.InFlight {
 		r.checked.Store(req.Cluster.ConfigBase, req.checked)
 	}
 }

@@ -80,7 +80,10 @@ func (p Planned) OnlyAddsCapacity() bool { return !p.restore.isActive() && p.Pla
 // mayAddCapacity reports whether the plan waits only for a window, a freeze or the order of environments. The rules are not asked
 // about a plan that is paused, refused or unconfirmed.
 func (r Result) mayAddCapacity() bool {
-	return r.Err == nil && isGated(r.Decision) && r.Decision.Overridable && r.Decision.Answer == rules.Wait
+	if r.Err != nil {
+		return false
+	}
+	return isGated(r.Decision) && r.Decision.Overridable && r.Decision.Answer == rules.Wait
 }
 
 // OverrideRequest returns what a user must confirm for the plan to wait for no window, freeze or earlier environment.
