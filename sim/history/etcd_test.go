@@ -127,8 +127,13 @@ func (e *etcdCluster) addMember(i *instance) {
 	e.used = append(e.used, i.volumes[e.name])
 }
 
-// probe reports what [etcdclient.Prober] would. As with kops's security groups, its only route to a member leads through the
-// API, and the kubelet of the member's node.
+// answers reports whether Quorate reaches a member on the instance, which may be nil. As with kops's security groups, the only
+// route leads through the API, and the kubelet of the member's node.
+func (e *etcdCluster) answers(w *world, i *instance) bool {
+	return i != nil && w.isAPIUp() && i.isReady() && e.runsOn(i) && i.ID != w.faults.cutOff
+}
+
+// probe reports what [etcdclient.Prober] would.
 func (e *etcdCluster) probe(w *world, members []etcdclient.Member) etcdclient.Report {
 	report := etcdclient.Report{
 		EtcdCluster:  topology.EtcdCluster{Name: e.name},
@@ -136,8 +141,7 @@ func (e *etcdCluster) probe(w *world, members []etcdclient.Member) etcdclient.Re
 		Unresponsive: map[string]bool{},
 	}
 
-	answers := func(i *instance) bool { return i != nil && w.isAPIUp() && i.isReady() && e.runsOn(i) }
-	answering := slices.DeleteFunc(slices.Clone(members), func(m etcdclient.Member) bool { return !answers(w.instance(m.Instance)) })
+	answering := slices.DeleteFunc(slices.Clone(members), func(m etcdclient.Member) bool { return !e.answers(w, w.instance(m.Instance)) })
 	hasQuorum := len(answering) >= majority
 	if hasQuorum {
 		report.ClusterID = e.id
@@ -151,7 +155,7 @@ func (e *etcdCluster) probe(w *world, members []etcdclient.Member) etcdclient.Re
 		switch {
 		case m.Instance == "":
 			report.Reasons[m.Name] = "it has no instance"
-		case !answers(i):
+		case !e.answers(w, i):
 			report.Reasons[m.Name] = "it does not answer"
 			report.Unresponsive[m.Name] = true
 		case !hasQuorum:
@@ -197,6 +201,10 @@ func (c etcdClient) TransferLeadership(_ context.Context, cluster etcdclient.Clu
 	}
 
 	e := c.cluster(cluster.Name)
+	if i := c.world.instance(c.world.faults.cutOff); i != nil && e.runsOn(i) && zoneOf(i.group.name) == e.leader && e.leader == member {
+		return errUnreachable
+	}
+
 	for _, other := range e.running(c.world) {
 		if e.leader == member {
 			e.leader = other

@@ -11,6 +11,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/sim/awssim"
@@ -59,6 +61,7 @@ var events = []event{
 	badCommit("bad-cni", 1, func(g *groupSpec) { g.Node.Type = typeBadCNI }),
 	badCommit("bad-app", 1, func(g *groupSpec) { g.Node.Type = typeBadApp }),
 	badCommit("rare-type", 1, func(g *groupSpec) { g.Node.Type = typeNoCapacity }),
+	badCommit("refused-type", 2, func(g *groupSpec) { g.Node.Type = typeRefused }),
 	badCommit("misread-template", 2, func(g *groupSpec) { g.Node.RootGiB = misreadRootGiB }),
 	badCommit("misread-group", 1, func(g *groupSpec) { g.Rebalance = true }),
 
@@ -75,6 +78,7 @@ var events = []event{
 	{name: "scale-out", values: workerGroups, weight: 2, play: (*world).scaleOut},
 	{name: "scale-in", values: workerGroups, weight: 1, play: scaleInIdleNode},
 	{name: "kops", values: []string{"update", "edit"}, weight: 3, isFault: true, play: runKops},
+	{name: "needs-update", values: anyGroups, weight: 1, opens: true, play: markForUpdate},
 	{name: "edit-size", weight: 1, isFault: true, play: editSize},
 	{name: "open-ssh", weight: 1, isFault: true, play: openSSH},
 	{name: "block-drains", weight: 1, isFault: true, endedBy: "heal", play: func(w *world, _ string) { w.kube.setBudget(0) }},
@@ -84,6 +88,8 @@ var events = []event{
 	{name: "kill-at-write", values: []string{"1", "2", "3", "4", "6", "9"}, weight: 3, play: killAtWrite},
 	{name: "lose", values: oneGroup, weight: 3, isFault: true, play: damage((*world).terminate)},
 	{name: "hang", values: oneGroup, weight: 3, isFault: true, play: damage((*world).powerOff)},
+	{name: "outage", weight: 2, isFault: true, play: hangMajority},
+	{name: "cut-off", values: []string{"cp-a", "cp-a", "cp-b"}, weight: 2, isFault: true, endedBy: "heal", play: damage(cutOff)},
 	{name: "slow-termination", values: []string{"cp-a", "cp-b", "nodes"}, weight: 2, isFault: true, play: addTerminationHook},
 	{name: "no-capacity", values: anyGroups, weight: 2, isFault: true, endedBy: "heal", play: exhaustCapacity},
 	{name: "delete-image", weight: 1, isFault: true, endedBy: "image=all", play: deleteImage},
@@ -237,6 +243,23 @@ func runKops(w *world, how string) {
 	}
 }
 
+// markForUpdate annotates the nodes of the target, as kops does when an addon needs a rolling update.
+func markForUpdate(w *world, target string) {
+	w.markedAt = time.Now()
+
+	for _, i := range w.instances {
+		if !selects(target, i.group.name) || !i.isReady() {
+			continue
+		}
+
+		i.needsUpdate = true
+		i.group.change = newChange()
+		w.kube.UpdateNode(i.ID, func(node *corev1.Node) {
+			metav1.SetMetaDataAnnotation(&node.ObjectMeta, "kops.k8s.io/needs-update", "")
+		})
+	}
+}
+
 // editSize raises the maximum of the main workers in the console.
 func editSize(w *world, _ string) {
 	g := find(w.groups, func(g *group) bool { return selects("nodes", g.name) && g.Max > 0 })
@@ -307,6 +330,16 @@ func damage(fault func(*world, *instance)) func(*world, string) {
 		}
 	}
 }
+
+// hangMajority takes away quorum, and with it the API.
+func hangMajority(w *world, _ string) {
+	hang := damage((*world).powerOff)
+	hang(w, "cp-a")
+	hang(w, "cp-c")
+}
+
+// cutOff leaves a node working, and keeps only Quorate from its etcd members.
+func cutOff(w *world, i *instance) { w.faults.cutOff = i.ID }
 
 // hookTimeout is how long a slowly terminating instance keeps running, with its volumes. It exceeds every deadline.
 const hookTimeout = 30 * time.Minute

@@ -32,9 +32,10 @@ type instance struct {
 	// version is that of Kubernetes. It is empty until nodeup has accepted the boot files.
 	version string
 	// volumes has the ID of the volume that etcd-manager has attached, by etcd cluster.
-	volumes    map[string]string
-	hasJoined  bool
-	isCordoned bool
+	volumes     map[string]string
+	hasJoined   bool
+	isCordoned  bool
+	needsUpdate bool
 	// isOff means that its software has stopped for good.
 	isOff bool
 	// isLeaving means that its termination was requested. It may run for much longer.
@@ -67,6 +68,15 @@ func (w *world) decideLaunch(launch awssim.Launch) awssim.LaunchOutcome {
 		return awssim.NoCapacity
 	}
 	return awssim.LaunchSucceeds
+}
+
+// refuseType withdraws [typeRefused] from all zones. The preflight does not learn of it; see [process.read].
+func (w *world) refuseType() {
+	var offers []awssim.Offer
+	for _, zone := range zones {
+		offers = append(offers, awssim.Offer{Type: typeRefused, Zone: regionName + zone})
+	}
+	w.region.SetUnoffered(offers...)
 }
 
 // runSoftware takes an instance as far as it can get: through nodeup and etcd-manager to a Ready node.

@@ -108,7 +108,17 @@ func (p *process) callAWS(request *http.Request) (*http.Response, error) {
 	case c.isWrite():
 		return p.write(c, request)
 	}
-	return misread(c, serve(w.region, request)), nil
+	return p.read(c, request), nil
+}
+
+func (p *process) read(c call, request *http.Request) *http.Response {
+	w := p.world
+	if isPreflight := c.action == "DescribeInstanceTypeOfferings" || c.action == "RunInstances"; isPreflight {
+		w.region.SetUnoffered()
+		defer w.refuseType()
+	}
+
+	return misread(c, serve(w.region, request))
 }
 
 func (p *process) write(c call, request *http.Request) (*http.Response, error) {

@@ -45,6 +45,8 @@ var rules = []rule{
 	{name: "read-back", class: safety, onRemoval: servesMisreadTemplate},
 	{name: "replace-once", class: safety, onRemoval: replacesAgain},
 	{name: "unproven-template", class: safety, onRemoval: risksSecondNode},
+	{name: "refused-template", class: safety, onRemoval: servesRefusedTemplate},
+	{name: "cut-off", class: safety, onRemoval: repairsWorkingNode},
 	{name: "false-rollback", class: safety, onSwitch: rollsBackGoodTemplate},
 	{name: "needless-rollback", class: safety, onRemoval: rollsBackGoodNode},
 	{name: "give-back", class: safety, group: staysOutOfService, within: progressDeadline + slack},
@@ -203,6 +205,26 @@ func servesMisreadTemplate(w *world, removed *instance) string {
 	return fmt.Sprintf("Quorate replaced %s for a template that does not read back as written", removed.name)
 }
 
+func servesRefusedTemplate(w *world, removed *instance) string {
+	if !w.isReplacement(removed) || removed.group.Launches.Type != typeRefused {
+		return ""
+	}
+	return fmt.Sprintf("Quorate replaced %s for a template that AWS refuses", removed.name)
+}
+
+func repairsWorkingNode(w *world, removed *instance) string {
+	if removed.ID != w.faults.cutOff || !w.isReplacement(removed) || w.operator.acceptsOutage {
+		return ""
+	}
+
+	isOutdated := removed.Template != removed.group.Launches || removed.needsUpdate
+	changesVolumes := w.operator.head().Annotations["replace-volume"] != "" || w.operator.head().Cluster.VolumeGiB != newSpec().Cluster.VolumeGiB
+	if isOutdated || changesVolumes {
+		return ""
+	}
+	return fmt.Sprintf("Quorate terminated %s, which works and is up to date, because it cannot reach it", removed.name)
+}
+
 // replacesAgain counts by template, which allows one replacement of each node, and one more for a rollback.
 func replacesAgain(_ *world, removed *instance) string {
 	g := removed.group
@@ -291,7 +313,7 @@ func hidesMissingNode(w *world, g *group) string {
 
 func hidesDifference(w *world) string {
 	shown := w.service.status
-	awaitsDriftCheck := time.Since(w.editedAt) < driftInterval+slack
+	awaitsDriftCheck := time.Since(latest(w.editedAt, w.markedAt)) < driftInterval+slack
 	if shown.Sync != status.Synced || awaitsDriftCheck || !w.faults.gitDownAt.IsZero() {
 		return ""
 	}
@@ -313,7 +335,7 @@ func (w *world) difference() string {
 
 	for _, g := range w.groups {
 		wantGroup, isWanted := want.Groups[g.name]
-		outdated := w.count(g, func(i *instance) bool { return i.stays() && i.Template != g.Launches })
+		outdated := w.count(g, func(i *instance) bool { return i.stays() && (i.Template != g.Launches || i.needsUpdate) })
 		switch {
 		case !isWanted:
 			return g.name + " still exists"

@@ -65,6 +65,7 @@ const (
 	typeBadCNI     = "c5.2xlarge" // a node-critical pod crashes
 	typeBadApp     = "r5.large"   // the application's pods crash
 	typeNoCapacity = "r5.xlarge"  // EC2 cannot launch it
+	typeRefused    = "r5.2xlarge" // the preflight passes, and Auto Scaling refuses the template
 )
 
 // goodTypes have no flaw.

@@ -54,6 +54,8 @@ type world struct {
 	damagedAt time.Time
 	// editedAt is when somebody last changed AWS by hand.
 	editedAt time.Time
+	// markedAt is when nodes were last annotated with needs-update.
+	markedAt time.Time
 
 	trace []string
 }
@@ -62,6 +64,7 @@ type world struct {
 type faults struct {
 	aws        string // "slow", "stale" or "down"
 	noCapacity string // the target whose groups cannot launch
+	cutOff     string // the ID of the instance whose etcd members Quorate cannot reach
 	// gitDownAt is when Git became unreachable, and sshOpenedAt is when SSH was opened to the internet.
 	gitDownAt, sshOpenedAt time.Time
 }
@@ -136,6 +139,7 @@ func newWorld(t *testing.T, kops *cachedKops) *world {
 	})
 	t.Cleanup(w.region.Close)
 	w.region.SetLaunchHook(w.decideLaunch)
+	w.refuseType()
 
 	w.kube = newKubernetes(w)
 	w.operator = newOperator(w)
@@ -190,7 +194,7 @@ func (w *world) recordStates() {
 	isUpgrade := want.Cluster.Version != versions[0]
 	w.hasFaults = w.hasFaults || (isUpgrade && want.Groups["cp-a"].Held)
 
-	if w.faults.noCapacity != "" || !w.isAPIUp() {
+	if w.faults.noCapacity != "" || w.faults.cutOff != "" || !w.isAPIUp() {
 		w.damagedAt = time.Now()
 	}
 }
