@@ -90,6 +90,13 @@ query_workers() { aws autoscaling describe-auto-scaling-groups --auto-scaling-gr
 count_plan_changes() { quorate plan clusters | grep -cE '^Plan for .*: [0-9]+ '; }
 has_snapshots() { list_snapshots | awk 'END { print (NR >= 2) }'; }
 
+query_latest() { ec2 describe-launch-template-versions --launch-template-name "$workers" --versions "\$Latest" --query "LaunchTemplateVersions[0].$1"; }
+add_version() { ec2 create-launch-template-version --launch-template-name "$workers" --source-version "$1" --launch-template-data "$2" >/dev/null; }
+count_refusals() {
+	aws autoscaling update-auto-scaling-group --auto-scaling-group-name "$workers" --launch-template "LaunchTemplateName=$workers,Version=\$Latest" 2>&1 |
+		grep -c 'valid fully-formed launch template'
+}
+
 delete_cluster() {
 	step "Deleting $cluster. Do not interrupt this. If it does not finish, run: kops delete cluster $cluster --state $KOPS_STATE_STORE --region $AWS_REGION --yes"
 	local result=0 snapshot leftovers
@@ -179,8 +186,15 @@ belief a-detached-instance-is-replaced-once 1 query_workers 'length(Instances)'
 belief a-snapshot-of-an-attached-volume-keeps-its-tags 1 has_snapshots
 belief aws-returns-what-was-written 0 count_plan_changes
 
+stop_service # the next two need a version that cannot launch
+good=$(ec2 describe-launch-templates --launch-template-names "$workers" --query 'LaunchTemplates[0].LatestVersionNumber')
+content=$(query_latest LaunchTemplateData)
+add_version "$good" "KeyName=$run-missing"
+belief setting-latest-again-checks-the-template 1 count_refusals
+add_version "$good" "ImageId=$(query_latest LaunchTemplateData.ImageId)"
+belief a-copied-version-equals-its-source "$content" query_latest LaunchTemplateData
+
 step "Changing AWS by hand while the service is stopped"
-stop_service
 group=$(ec2 describe-security-groups --filters "Name=group-name,Values=nodes.$cluster" --query 'SecurityGroups[].GroupId')
 aws ec2 revoke-security-group-ingress --group-id "$group" --protocol tcp --port 22 --cidr 192.0.2.0/24 >/dev/null
 aws autoscaling update-auto-scaling-group --auto-scaling-group-name "$workers" --max-size 2
