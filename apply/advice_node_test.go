@@ -136,6 +136,8 @@ func TestNodeNextAction(t *testing.T) {
 	}{
 		{"one that has recovered is left alone", failingNode(time.Hour, nodeRecovered), "", "", "", ""},
 		{"one that boots is given its time", failingNode(10 * time.Minute), "", "", "", ""},
+		{"one that has been ready boots no longer", failingNode(10*time.Minute, func(m *input.ControlPlaneGroup) { m.Instances[0].HasReadyAfterTag = true }),
+			action.VerbRecordUnhealthy, "i-new", "is unhealthy", condition.AWS},
 		{"one that is away is given its time from now on", failingNode(20 * time.Minute), action.VerbRecordUnhealthy, "i-new", "is unhealthy", condition.AWS},
 		{"one that is away for a while is waited for", failingNode(20*time.Minute, markedUnhealthy(5*time.Minute, "i-new")), action.VerbWait, "i-new", "is unhealthy", condition.AWS},
 		{"that another instance was away says nothing", failingNode(20*time.Minute, markedUnhealthy(time.Hour, "i-old")), action.VerbRecordUnhealthy, "i-new", "is unhealthy", condition.AWS},

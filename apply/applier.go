@@ -148,7 +148,8 @@ type executor struct {
 func newExecutor(cfg Config, reader actual.Reader, in Input) *executor {
 	in.Log = cmp.Or(in.Log, slog.New(slog.DiscardHandler))
 	in.Rollout = cmp.Or(in.Rollout, &rollout.Tracker{})
-	in.Restarts = in.Stopped || in.Restore.InProgress()
+	in.Restores = in.Restore.InProgress()
+	in.Restarts = in.Stopped || in.Restores
 	if in.Progress == nil {
 		in.Progress = func(Outcome) {}
 	}

@@ -145,7 +145,10 @@ func (n node) skipIfChanging() action.Advice {
 		return action.Advice{Verb: noAction}
 	}
 
-	return noActionIf(n.RolloutPending || n.IsBooting() || n.WaitsToJoin)
+	// An instance that has been ready gets its time to recover, and not the rest of its time to boot as well.
+	hasBooted := instance.HasReadyAfterTag && !n.wasNeverReady(instance)
+	isBooting := n.IsBooting() && !hasBooted
+	return noActionIf(n.RolloutPending || isBooting || n.WaitsToJoin)
 }
 
 // waitIfUnobservable waits if the instance's only problem is that it cannot be observed, which is no evidence that it is broken.

@@ -60,6 +60,12 @@ func DecideTurn(in input.Cluster, t *Tracker, step order.Step) Turn {
 		return turn
 	}
 
+	// Until etcd is restored, no node can prove a template. Only a control plane that does not start needs a new one now.
+	fixesControlPlane := turn.Scope == ScopeTemplate && diff.HostsEtcdMember(c.Want)
+	if in.Restores && c.Effect == diff.Roll && !IsEmpty(in, c.Ref) && !fixesControlPlane {
+		return Turn{Scope: ScopeNone, Wait: condition.Of(condition.LeftToNext, "why", "etcd is restored first")}
+	}
+
 	// A step that went ahead only because that costs nothing has no news for the operator while it waits.
 	wait := condition.First(admitStep(in, c), awaitSkew(in, c))
 	isUrgent := turn.Scope == ScopeFix || classifyGroup(in, t, c) == input.Failing

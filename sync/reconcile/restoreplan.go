@@ -21,8 +21,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// planRestore adds the etcd restore that the manifests request to the plan. While a restore is requested or running, it removes
-// volume changes and rollouts from the plan, but keeps forbidden changes.
+// planRestore adds the etcd restore that the manifests request to the plan. While a restore is requested or running, the plan
+// changes no volume and replaces no node.
 func (p Planner) planRestore(ctx context.Context, c desired.Cluster, planned *draft) error {
 	if !planned.compared || !planned.restore.isActive() {
 		planned.warnOfLostQuorum()
@@ -31,12 +31,8 @@ func (p Planner) planRestore(ctx context.Context, c desired.Cluster, planned *dr
 	plan := &planned.Plan
 	ref := restore.Ref(c.Name)
 	refusal := planned.findRestoreConflict(c)
-	plan.Changes = slices.DeleteFunc(plan.Changes, func(change diff.Change) bool {
-		if change.Ref.Kind == topology.KindVolume {
-			return change.Effect != diff.Forbid
-		}
-		return change.Effect == diff.Roll && len(change.Old) > 0
-	})
+	plan.Changes = listChangesBesideRestore(*plan)
+
 	if refusal.Code == "" && planned.restore.requested {
 		var err error
 		if refusal, err = p.completeRestore(ctx, c, planned); err != nil {
@@ -54,6 +50,23 @@ func (p Planner) planRestore(ctx context.Context, c desired.Cluster, planned *dr
 		plan.Changes = slices.Insert(plan.Changes, 0, change)
 	}
 	return nil
+}
+
+// listChangesBesideRestore keeps the change of a group that gets a new launch template. Without it, the template would be written
+// out of turn, and without its boot files.
+func listChangesBesideRestore(plan diff.Plan) (changes []diff.Change) {
+	for _, change := range plan.Changes {
+		switch {
+		case change.Ref.Kind == topology.KindVolume && change.Effect != diff.Forbid:
+			continue
+		case plan.TemplateChange(change.Ref).Effect != diff.None:
+			change.Old = nil
+		case change.Effect == diff.Roll && len(change.Old) > 0:
+			continue
+		}
+		changes = append(changes, change)
+	}
+	return changes
 }
 
 // warnOfLostQuorum warns that a restore is needed if the plan recreates so many lost volumes that an etcd cluster has no quorum.
