@@ -148,8 +148,11 @@ type executor struct {
 func newExecutor(cfg Config, reader actual.Reader, in Input) *executor {
 	in.Log = cmp.Or(in.Log, slog.New(slog.DiscardHandler))
 	in.Rollout = cmp.Or(in.Rollout, &rollout.Tracker{})
-	in.Restores = in.Restore.InProgress()
-	in.Restarts = in.Stopped || in.Restores
+	in.Restarts = in.Stopped || in.Restore.InProgress()
+	if in.Restore.InProgress() {
+		in.RestoreStep = restore.Ref(cfg.Cluster)
+	}
+
 	if in.Progress == nil {
 		in.Progress = func(Outcome) {}
 	}

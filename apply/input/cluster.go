@@ -47,8 +47,8 @@ type Cluster struct {
 	Stopped bool
 	// Restarts is set if Quorate has scaled the control plane down, for a stop or a restore.
 	Restarts bool
-	// Restores is set while a restore of etcd is in progress.
-	Restores bool
+	// RestoreStep names the restore of etcd that is in progress. It is zero if there is none.
+	RestoreStep topology.Ref
 	// Created lists recently created resources that the observation does not contain yet.
 	Created creation.Log
 	Limits  Limits

@@ -32,6 +32,8 @@ func (r *Remover) drainWorker(ctx context.Context, group topology.Ref, w worker)
 			return r.flagOverdueDrain(group, w.node, kube.Progress{Balancer: balancer}), err
 		}
 	}
+
+	// A stale kubelet may never stop an evicted pod, so waiting for its successor could take for ever.
 	var keep kube.KeptPods
 	if w.node.Ready && !w.node.Stale {
 		if wait := Ask(r.cfg.Recorder, (*rollout.Tracker).AwaitEvidence); wait.Code != "" {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/condition"
@@ -56,14 +57,11 @@ func DecideTurn(in input.Cluster, t *Tracker, step order.Step) Turn {
 	if step.MayGoAhead && in.Mode.AppliesPlan() {
 		turn = goAheadIfRemedy(in, t, step, turn)
 	}
+	if !in.RestoreStep.IsZero() {
+		turn = yieldToRestore(in, t, c, turn)
+	}
 	if turn.Scope == ScopeNone {
 		return turn
-	}
-
-	// Until etcd is restored, no node can prove a template. Only a control plane that does not start needs a new one now.
-	fixesControlPlane := turn.Scope == ScopeTemplate && diff.HostsEtcdMember(c.Want)
-	if in.Restores && c.Effect == diff.Roll && !IsEmpty(in, c.Ref) && !fixesControlPlane {
-		return Turn{Scope: ScopeNone, Wait: condition.Of(condition.LeftToNext, "why", "etcd is restored first")}
 	}
 
 	// A step that went ahead only because that costs nothing has no news for the operator while it waits.
@@ -138,6 +136,22 @@ func goAheadIfRemedy(in input.Cluster, t *Tracker, step order.Step, inOrder Turn
 		return Turn{Scope: ScopeAll}
 	}
 	return inOrder
+}
+
+// yieldToRestore keeps the groups that have instances as they are, because no node can prove a template until etcd is restored.
+// Only a control plane that does not start needs a new one now.
+func yieldToRestore(in input.Cluster, t *Tracker, c diff.Change, turn Turn) Turn {
+	switch {
+	case c.Effect != diff.Roll, IsEmpty(in, c.Ref):
+		return turn
+	case !diff.HostsEtcdMember(c.Want):
+		return waitBehind(in.RestoreStep)
+	case turn.Scope == ScopeTemplate:
+		return turn
+	case classifyGroup(in, t, c) == input.Failing && disruption.IsIrreversible(c):
+		return Turn{Scope: ScopeNone, Wait: condition.Of(condition.UpgradeAwaitsQuorum, "outage", "etcd is being restored")}
+	}
+	return waitBehind(in.RestoreStep)
 }
 
 // isBeingFixed reports whether a group's step replaces damaged workers now. A fix that cannot run keeps no other step waiting.

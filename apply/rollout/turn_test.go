@@ -147,7 +147,7 @@ func webGrows(l *lineup)      { l.groups["web"].want.Min = 2 }
 func keyIsStuck(l *lineup)    { l.others = append(l.others, topology.KeyPair{Name: "key"}) }
 func webNeedsKey(l *lineup)   { l.groups["web"].wantedKey = topology.KeyPair{Name: "key"}.Ref() }
 
-func isRestored(l *lineup)    { l.in.Restores = true }
+func isRestored(l *lineup)    { l.in.RestoreStep.Name = "restore" }
 func cpHasNoVolume(l *lineup) { clear(l.in.Facts.AttachedTo) }
 
 func allUpgrade(l *lineup) {
@@ -242,8 +242,9 @@ func TestDecideTurn(t *testing.T) {
 		"it does to begin an upgrade":             {edits{cannotLaunch("cp"), allUpgrade}, inOrder},
 		"and after its own halt":                  {edits{cannotLaunch("cp"), hasHalted("cp")}, inOrder},
 		"a zone that is about to launch":          {edits{isEmpty("cp", 1)}, inOrder},
-		"a restore comes first":                   {edits{isRestored, isHeld("db")}, "LeftToNext, LeftToNext, after db"},
-		"unless the zone does not start":          {edits{isRestored, cpHasNoVolume}, "template, after cp, after db"},
+		"a restore comes first":                   {edits{isRestored, isHeld("db")}, "after restore, after restore, after restore"},
+		"unless the zone does not start":          {edits{isRestored, cpHasNoVolume}, "template, after restore, after restore"},
+		"which begins no upgrade":                 {edits{isRestored, cpHasNoVolume, allUpgrade}, "UpgradeAwaitsQuorum, after restore, after restore"},
 		"a zone that is started":                  {edits{isEmpty("cp", 0)}, "template, after cp, after db"},
 	} {
 		in, tracker := planLineup(t, c.edits)

@@ -25,7 +25,7 @@ type rule struct {
 
 	// These judge an action of Quorate at the moment when it takes effect.
 	onRemoval  func(*world, *instance) string
-	onEviction func(*world) string
+	onEviction func(*world, *instance) string
 	onSwitch   func(w *world, g *group, from awssim.Template) string
 	onWrite    func(*world, *group) string
 
@@ -102,10 +102,10 @@ func (c *checker) onRemoval(i *instance) {
 	}
 }
 
-func (c *checker) onEviction() {
+func (c *checker) onEviction(from *instance) {
 	for _, r := range rules {
 		if r.onEviction != nil {
-			c.report(r, r.onEviction(c.world))
+			c.report(r, r.onEviction(c.world, from))
 		}
 	}
 }

@@ -26,7 +26,8 @@ type etcdCluster struct {
 	device string
 
 	// id is zero until the cluster is created. Each restore increments it.
-	id uint64
+	id        uint64
+	createdAt time.Time
 	// data has the ID of the volume with each member's data, by member.
 	data map[string]string
 	// used has every volume that has ever had data. etcd-manager adds no member on such a volume.
@@ -115,6 +116,7 @@ func (e *etcdCluster) takeRestoreCommand(w *world) (found bool) {
 
 func (e *etcdCluster) create(w *world, managers []*instance) {
 	e.id++
+	e.createdAt = time.Now()
 	e.data = map[string]string{}
 	for _, i := range managers {
 		e.addMember(i)

@@ -82,7 +82,7 @@ func (w *world) refuseType() {
 // runSoftware takes an instance as far as it can get: through nodeup and etcd-manager to a Ready node.
 func (w *world) runSoftware(i *instance) {
 	neverBoots := i.Type == typeNoBoot || i.Type == typeRecycled
-	if neverBoots || i.isOff || i.hasJoined || time.Since(i.launchedAt) < bootTime {
+	if neverBoots || i.isOff || time.Since(i.launchedAt) < bootTime {
 		return
 	}
 
@@ -101,7 +101,7 @@ func (w *world) runSoftware(i *instance) {
 			return
 		}
 	}
-	if !w.isAPIUp() {
+	if i.hasJoined || !w.isAPIUp() {
 		return
 	}
 

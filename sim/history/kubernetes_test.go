@@ -75,7 +75,7 @@ func (k *kubernetes) recordEviction(pod corev1.Pod) {
 	w.progressAt = time.Now()
 	if pod.Namespace == appNamespace && kubesim.IsPodReady(pod) {
 		w.logf("Quorate evicts a pod from %s", w.instance(pod.Spec.NodeName).name)
-		w.checker.onEviction()
+		w.checker.onEviction(w.instance(pod.Spec.NodeName))
 	}
 }
 

@@ -119,8 +119,10 @@ func isUndrained(w *world, removed *instance) string {
 	return fmt.Sprintf("Quorate terminated %s with a ready pod of the application", removed.name)
 }
 
-func tookLastPod(w *world) string {
-	if len(w.kube.readyPods()) > 0 {
+// tookLastPod excuses the nodes from before a confirmed restore, as docs/how-to/restore-etcd.md does.
+func tookLastPod(w *world, from *instance) string {
+	isStale := w.etcd[0].id > 1 && from.launchedAt.Before(w.etcd[0].createdAt)
+	if len(w.kube.readyPods()) > 0 || isStale {
 		return ""
 	}
 	return "Quorate evicted the last ready pod of the application"
