@@ -69,7 +69,7 @@ func (p Policy) buildPlan(have topology.Topology, instances []topology.Instance)
 func (p Policy) addChange(plan *Plan, c Change, instances []topology.Instance) {
 	// A scale-down prefers outdated instances, so it chooses before they are held.
 	if !p.Stopped {
-		plan.planScaleDown(&c, instances, p.Usefulness)
+		plan.planScaleDown(&c, instances, p)
 	}
 	if p.Rolling[c.Ref].Held {
 		plan.holdInstances(&c)

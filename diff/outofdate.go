@@ -96,7 +96,7 @@ func (p Policy) outdatedReason(group topology.AutoScalingGroup, m topology.Insta
 	if len(p.grownVolumes(m)) > 0 {
 		return volumeGrownReason
 	}
-	if group.Role == topology.Worker && !m.Launched.IsZero() && m.Launched.Before(p.RestoredAt) {
+	if p.predatesRestore(group, m) {
 		return restoredReason(p.RestoredAt)
 	}
 	if p.NeedsUpdate[m.ID] {

@@ -29,3 +29,7 @@ func (c Change) AfterRestore(restoredAt time.Time) Change {
 func restoredReason(at time.Time) string {
 	return "launched before etcd was restored at " + formatTime(at)
 }
+
+func (p Policy) predatesRestore(group topology.AutoScalingGroup, m topology.Instance) bool {
+	return group.Role == topology.Worker && !m.Launched.IsZero() && m.Launched.Before(p.RestoredAt)
+}

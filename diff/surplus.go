@@ -20,12 +20,12 @@ func (c Change) Surplus() []OldInstance {
 
 // planScaleDown adds the instances that exceed a group's new maxSize to c.Old as surplus, so that they are drained first.
 // Otherwise AWS would terminate them all at once, without draining.
-func (p *Plan) planScaleDown(c *Change, instances []topology.Instance, usefulness map[string]int) {
+func (p *Plan) planScaleDown(c *Change, instances []topology.Instance, policy Policy) {
 	group, ok := c.Want.(topology.AutoScalingGroup)
 	if !ok || !c.Has("max") || group.Role == topology.ControlPlane {
 		return
 	}
-	surplus := selectSurplusInstances(group, instances, c.Old, usefulness)
+	surplus := selectSurplusInstances(group, instances, c.Old, policy.Usefulness)
 	if staying := len(topology.ActiveInstances(c.Ref, instances)) - len(surplus); staying > group.Max {
 		p.Warnings = append(p.Warnings, fmt.Sprintf("%s keeps %d instances with scale-in protection, although its maxSize is %d; "+
 			"remove the protection before this change to have them drained", c.Ref, staying, group.Max))
@@ -33,12 +33,19 @@ func (p *Plan) planScaleDown(c *Change, instances []topology.Instance, usefulnes
 	if len(surplus) == 0 {
 		return
 	}
+
+	// Workers from before a restore take no pods, so they are replaced before the group shrinks.
+	hasStaleWorker := slices.ContainsFunc(c.Old, func(old OldInstance) bool { return policy.predatesRestore(group, old.Instance) })
+	rollsFirst := hasStaleWorker && group.Max > 0 && !policy.Rolling[c.Ref].Held
+	if !rollsFirst {
+		c.Old = slices.DeleteFunc(c.Old, func(old OldInstance) bool { return ContainsInstance(surplus, old.Instance) })
+		c.Old = append(c.Old, surplus...)
+	}
+
 	var ids []string
 	for _, m := range surplus {
 		ids = append(ids, m.ID)
-		c.Old = slices.DeleteFunc(c.Old, func(old OldInstance) bool { return old.ID == m.ID })
 	}
-	c.Old = append(c.Old, surplus...)
 	c.Fields = append(c.Fields, FieldChange{
 		Path: SurplusField, Effect: Roll, Have: strings.Join(ids, ", "), Reason: condition.Of(condition.SurplusDrained),
 	})

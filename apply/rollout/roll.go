@@ -215,7 +215,7 @@ func updateGroup(in Input, group topology.AutoScalingGroup) (d action.Decision) 
 	}
 	c := in.Plan.Change(group.Ref())
 	c.Fields = slices.DeleteFunc(slices.Clone(c.Fields), func(f diff.FieldChange) bool {
-		terminatesSurplus := f.Path == "max" && len(c.Surplus()) > 0
+		terminatesSurplus := f.Path == "max" && c.Has(diff.SurplusField)
 		terminatesOld := f.Path == "maxInstanceLifetime" && len(c.Old) > 0
 		return terminatesSurplus || terminatesOld
 	})
