@@ -61,6 +61,12 @@ func (e *executor) writeWithinLimit(ctx context.Context, a action.Action, out *O
 		return condition.WaitIdle(condition.First(e.in.Limits.Stopped[out.Ref], wait))
 	}
 
+	if unmark, removesMarks := a.(action.Unmark); removesMarks {
+		if err := e.backstops.update(ctx, func(record *backstop.Record) { record.ForgetMarks(unmark) }); err != nil {
+			return err
+		}
+	}
+
 	// The gate is told before the change is made, because other steps run concurrently.
 	out.Acted = true
 	e.gate.MarkChanged()
@@ -75,8 +81,24 @@ func (e *executor) writeWithinLimit(ctx context.Context, a action.Action, out *O
 		e.updated.Store(a.Change.Ref, true)
 	case action.WriteTemplate:
 		e.updated.Store(a.Template.Ref, true)
+	case action.Mark:
+		e.backstops.use(func(record *backstop.Record) { record.CopyMark(a) })
 	}
 	return nil
+}
+
+// restoreMarks writes the marks again that kops has deleted. If it returns a repair, the plan was made without them, and must not
+// be applied.
+func (e *executor) restoreMarks(ctx context.Context) []Repair {
+	var writes []action.Action
+	e.backstops.use(func(record *backstop.Record) { writes = record.RestoreMarks(e.in.Cluster) })
+	if len(writes) == 0 {
+		return nil
+	}
+
+	err := e.doAll(ctx, writes, &Outcome{})
+	reason := condition.Of(condition.LeftToNext, "why", "a group lacks the tags of its rollout, as after kops update cluster, so they are written again")
+	return []Repair{newWait(reason).withError(err)}
 }
 
 func (e *executor) wasUpdated(ref topology.Ref) bool {

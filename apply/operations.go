@@ -32,6 +32,10 @@ func (e *executor) runOperations(ctx context.Context) (report Report) {
 }
 
 func (e *executor) reconcileRunningCluster(ctx context.Context) (report Report) {
+	if restored := e.restoreMarks(ctx); len(restored) > 0 {
+		return Report{Repairs: restored, ControlPlane: e.in.Health}
+	}
+
 	report.Repairs = e.prepareGroups(ctx)
 	report.Repairs = append(report.Repairs, reportReleaseError(e.remover.FinishSwaps(ctx))...)
 

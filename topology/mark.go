@@ -79,6 +79,8 @@ type Mark struct {
 	// Irreversible is set on the mark of a rollout that cannot be rolled back once it has launched an instance, and on that
 	// of a halt that is not rolled back for that reason.
 	Irreversible bool
+	// Held is set if the launch template was written during a hold. Auto Scaling checks it again at the release.
+	Held bool
 }
 
 // IsSet reports whether there is such a mark.
@@ -100,6 +102,9 @@ func (m Mark) String() string {
 	}
 	if m.Irreversible {
 		words = append(words, "irreversible=true")
+	}
+	if m.Held {
+		words = append(words, "held=true")
 	}
 	return strings.Join(words, " ")
 }
@@ -133,6 +138,8 @@ func parseMark(value string) Mark {
 			m.Inconclusive = text == "true"
 		case key == "irreversible":
 			m.Irreversible = text == "true"
+		case key == "held":
+			m.Held = text == "true"
 		}
 	}
 	return m

@@ -2,7 +2,7 @@
 //
 //   - A write must take effect (writes.go).
 //   - Disruption is bounded: one change replaces a node once (replacements.go), and a new launch template has a limited time to
-//     produce a working node (trials.go).
+//     produce a working node (trials.go). A halt outlasts the loss of its tag (marks.go).
 //   - Progress has a deadline (progress.go).
 //
 // A reconcile calls [Record.Observe] and [Record.Enforce] before its operations, and [Record.Conclude] after them. The operations
@@ -31,6 +31,8 @@ type Record struct {
 	Replacements map[topology.Ref]Replacement `json:"replacements,omitempty"`
 	Trials       map[topology.Ref]Trial       `json:"trials,omitempty"`
 	Progress     Progress                     `json:"progress,omitzero"`
+	// Marks has copies of the groups' tags; see [Record.CopyMark].
+	Marks map[topology.Ref]topology.Tags `json:"marks,omitempty"`
 }
 
 // Input is what one reconcile has observed and planned.
@@ -57,6 +59,8 @@ func (r *Record) Observe(in Input) {
 			r.Progress = Progress{}
 		}
 	}
+
+	r.observeMarks(in)
 
 	// The start of a trial counts as progress, so the trials come first.
 	r.observeTrials(in)

@@ -27,6 +27,8 @@ type Progress struct {
 	// Manifests is the digest of the manifests, and Templates a hash of their launch templates.
 	Manifests string `json:"manifests,omitempty"`
 	Templates string `json:"templates,omitempty"`
+	// ResumedBy is a hash of the manifests and the confirmations that last ended a halt.
+	ResumedBy string `json:"resumedBy,omitempty"`
 	// Best has the highest value that each measure has had.
 	Best map[string]int `json:"best,omitempty"`
 	// Unfinished are the steps that have waited or failed. Blockers are the conditions that have waited for a person.
@@ -113,8 +115,16 @@ func (p *Progress) follow(in Input) {
 	target := hash(templates, in.Plan.IsTeardown())
 
 	isNewRollout := p.Manifests != in.Digest && p.Templates != target
-	if p.Since.IsZero() || isNewRollout || len(in.EndedHalts) > 0 {
+
+	// One request ends a halt only once. Otherwise a halt that keeps ending and beginning would never reach the deadline.
+	request := hash(in.Digest, target, in.Confirmations.ConfirmationIDs)
+	resumes := len(in.EndedHalts) > 0 && p.ResumedBy != request
+
+	if p.Since.IsZero() || isNewRollout || resumes {
 		*p = Progress{Since: in.At, Drains: p.Drains}
+	}
+	if resumes {
+		p.ResumedBy = request
 	}
 	p.Manifests = in.Digest
 	p.Templates = target

@@ -276,6 +276,8 @@ func (in Cluster) describeGroup(want topology.AutoScalingGroup, validation Valid
 	live := in.Groups[ref]
 	marks := in.ReadMarks(ref, live.Marks)
 	template, _ := topology.Find[topology.LaunchTemplate](in.Want, want.LaunchTemplate)
+	have, _ := topology.Find[topology.AutoScalingGroup](in.Have(), ref)
+
 	return Group{
 		Ref:              ref,
 		Now:              in.At,
@@ -293,7 +295,7 @@ func (in Cluster) describeGroup(want topology.AutoScalingGroup, validation Valid
 		Unaccepted:       marks.RolledFrom.IsSet() && in.NeedsAcceptance(ref, live.Group),
 		Launch:           live.Launch,
 		RolloutPending:   in.isAboutToRoll(want, marks),
-		HasNewerTemplate: in.Mode.AppliesPlan() && in.Plan.Change(ref).Has("template") && want.BootFilesPending == "",
+		HasNewerTemplate: in.Mode.AppliesPlan() && want.Template != have.Template && want.BootFilesPending == "",
 		Health:           validation,
 		Limits:           in.Limits.Groups[ref],
 	}

@@ -77,12 +77,21 @@ func switchTemplate(in Input, t *Tracker, group topology.AutoScalingGroup) actio
 func prepareGroup(in Input, t *Tracker, group topology.AutoScalingGroup) action.Decision {
 	c := in.Plan.Change(group.Ref())
 	d := beginRoll(in, t, group).Then(updateGroup(in, group))
+	from := topology.ParseMarks(in.Live.Marks).RolledFrom
+	awaitCheck := condition.Of(condition.LeftToNext, "why", "Auto Scaling checks the launch template before a node is replaced")
 
 	switch {
 	case in.Plan.TemplateChange(c.Ref).Effect != diff.None:
 		return d.ThenWait(awaitReadBack())
-	case !c.ChangesTemplateVersion() && hasOutdated(c) && in.NeedsAcceptance(c.Ref, in.Live):
-		return d.ThenWait(condition.Of(condition.LeftToNext, "why", "Auto Scaling checks the launch template before a node is replaced"))
+	case c.ChangesTemplateVersion(), !hasOutdated(c):
+		return d
+	case from.Held && !in.Rolling[c.Ref].Held:
+		// The last check may be weeks old.
+		from.Held = false
+		from.Accepted = ""
+		return d.Then(action.Do(action.Mark{Group: group.Name, Key: topology.TagRolledFrom, Value: from})).ThenWait(awaitCheck)
+	case in.NeedsAcceptance(c.Ref, in.Live):
+		return d.ThenWait(awaitCheck)
 	}
 	return d
 }
@@ -152,6 +161,7 @@ func markWayBack(in Input, t *Tracker, group topology.AutoScalingGroup, from top
 	}
 
 	from.Irreversible = from.Irreversible || irreversible
+	from.Held = in.Rolling[ref].Held
 	return from
 }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
+	asgtypes "github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
 	corev1 "k8s.io/api/core/v1"
@@ -218,6 +219,8 @@ func runKops(w *world, how string) {
 
 	w.editedAt = time.Now()
 	for _, g := range w.groups {
+		deleteMarks(w, g)
+
 		want := w.operator.template(s, g.name)
 		if !w.operator.isGood(want) || want.RootGiB != g.Latest.RootGiB {
 			continue
@@ -240,6 +243,14 @@ func runKops(w *world, how string) {
 				UserData:     &want.UserData,
 			},
 		}))
+	}
+}
+
+// deleteMarks deletes the tags of a group that kops does not know.
+func deleteMarks(w *world, g *group) {
+	for _, key := range []string{"quorate.dev/halted", "quorate.dev/rolled-from", "quorate.dev/unhealthy", "quorate.dev/ended"} {
+		tag := asgtypes.Tag{ResourceId: &g.Name, ResourceType: new("auto-scaling-group"), Key: &key}
+		w.mustCall(w.operator.AutoScaling.DeleteTags(w.t.Context(), &autoscaling.DeleteTagsInput{Tags: []asgtypes.Tag{tag}}))
 	}
 }
 

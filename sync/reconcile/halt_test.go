@@ -280,3 +280,22 @@ func TestATemplateThatAWSRefusesCostsNoNode(t *testing.T) {
 		}
 	})
 }
+
+func TestAReleasedTemplateIsCheckedAgain(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		n := newScenario(t, small)
+		n.commitManifest(strings.Replace(large, "\nspec:\n", "\nspec:\n  rollingUpdate: {drainAndTerminate: false}\n", 1), "held")
+		n.reconcileForMinutes(10)
+
+		lost := n.sim.describeLosses()
+		n.commitManifest(large, "released")
+		n.reconcileForMinutes(1)
+		n.sim.region.SetUnoffered(awssim.Offer{Type: "m5.large", Zone: "us-east-1a"})
+		n.reconcileForMinutes(10)
+
+		if got := n.sim.describeLosses(); got != lost || !n.last.Report.Halted {
+			t.Errorf("want a halt without a loss, got %s: %s", got, n.last.Report.Reason())
+		}
+	})
+}
