@@ -31,6 +31,8 @@ type Launch struct {
 	Since time.Time
 	// Succeeded is the latest moment at which a launch may have begun that did not fail; zero if there was none.
 	Succeeded time.Time
+	// MayBeOlder is set if the failures fill the list of activities. Since then moves on with each new one.
+	MayBeOlder bool
 }
 
 // An EtcdVolume is an etcd volume, with its attachment.

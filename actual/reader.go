@@ -253,6 +253,7 @@ func (r AWSReader) LastLaunch(ctx context.Context, group string) (Launch, error)
 		}
 		last.Failure = cmp.Or(last.Failure, aws.ToString(a.StatusMessage), string(a.StatusCode))
 		last.Since = aws.ToTime(a.StartTime)
+		last.MayBeOlder = i == maxActivities-1
 	}
 	return last, nil
 }

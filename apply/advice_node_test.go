@@ -186,6 +186,8 @@ func TestNodeNextAction(t *testing.T) {
 		{"then the roll halts", failingNode(16*time.Minute, rolledFrom6), action.VerbHalt, "i-new", "b did not recover within 15 min with template version 7 (image ami-7) (member b of etcd main is unhealthy); the rollout halts", condition.Service},
 		{"but not on one word", failingNode(16*time.Minute, rolledFrom6, onlyEtcdFails), action.VerbWait, "i-new", "One failed check is not enough to replace it", condition.Operator},
 		{"a template that makes no instance halts too", failingNode(0, rolledFrom6, launchFails(16*time.Minute, "The image id '[ami-7]' does not exist. Launching EC2 instance failed.")), action.VerbHalt, "", "b did not recover", condition.Service},
+		{"also if AWS lists only the latest failures", failingNode(0, rolledFrom6, launchFails(time.Minute, noCapacityMessage), func(m *input.ControlPlaneGroup) { m.Launch.MayBeOlder = true }),
+			action.VerbHalt, "", "b did not recover", condition.Service},
 		{"after its time", failingNode(0, rolledFrom6, launchFails(14*time.Minute, noCapacityMessage)), action.VerbWait, "", "has failed to launch instances for 14 min", condition.AWS},
 		{"the group steps back first", failingNode(time.Hour, rolledFrom6, haltedAt7), action.VerbRollBackGroup, "", "rolls back to version 6", condition.Service},
 		{"then its instance is ended", failingNode(time.Hour, rolledFrom6, haltedAt7, launches6), action.VerbTerminate, "i-new", "rolls back to version 6: instance i-new is terminated", condition.Service},

@@ -86,7 +86,11 @@ func (g Group) FailedValidation() bool { return g.Marks.Halt.IsSet() && g.Health
 
 // LaunchDeadline returns when failing launches halt the group's rollout. Failures from before it began do not count.
 func (g Group) LaunchDeadline() time.Time {
-	return slices.MaxFunc([]time.Time{g.Launch.Since, g.Marks.RolledFrom.At}, time.Time.Compare).Add(g.ReadyLimit())
+	since := g.Launch.Since
+	if g.Launch.MayBeOlder {
+		since = g.Limits.WrittenAt
+	}
+	return slices.MaxFunc([]time.Time{since, g.Marks.RolledFrom.At}, time.Time.Compare).Add(g.ReadyLimit())
 }
 
 // A ControlPlaneGroup holds the facts about one control-plane group.
