@@ -111,12 +111,23 @@ func (o Observer) Refresh(ctx context.Context, last Observation, namespaces []st
 
 // Compact returns what [Observer.Refresh] needs of the observation. That is small enough to keep for each cluster of a fleet.
 func (o Observation) Compact() Observation {
-	var groups []topology.Resource
+	var kept []topology.Resource
 	for _, g := range topology.Of[topology.AutoScalingGroup](o.Topology) {
-		groups = append(groups, topology.AutoScalingGroup{Name: g.Name, Role: g.Role, Min: g.Min})
+		kept = append(kept, topology.AutoScalingGroup{
+			Name: g.Name,
+			Role: g.Role,
+			Min:  g.Min,
+			Tags: topology.Tags{topology.TagCluster: g.Tags[topology.TagCluster]},
+		})
 	}
+
+	// Health takes a missing volume for a deleted one.
+	for _, v := range topology.EtcdVolumes(o.Topology) {
+		kept = append(kept, topology.Volume{Name: v.Name, EtcdCluster: v.EtcdCluster})
+	}
+
 	compact := Observation{At: o.At}
-	compact.Topology, _ = topology.New(groups...) // cannot fail: the names are unique, and nothing is referenced
+	compact.Topology, _ = topology.New(kept...) // cannot fail: the names are unique, and nothing is referenced
 	compact.Instances = o.Instances
 	compact.Facts = Facts{Desired: o.Facts.Desired, Marks: o.Facts.Marks}
 	compact.Kubernetes.Nodes.HasAccess = o.Kubernetes.Nodes.HasAccess
