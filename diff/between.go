@@ -72,7 +72,7 @@ func (p Policy) addChange(plan *Plan, c Change, instances []topology.Instance) {
 		plan.planScaleDown(&c, instances, p)
 	}
 	if p.Rolling[c.Ref].Held {
-		plan.holdInstances(&c)
+		plan.holdInstances(&c, p)
 	}
 	if c.Effect == None {
 		return

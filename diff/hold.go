@@ -11,13 +11,14 @@ import (
 )
 
 // holdInstances moves the old instances of a group with drainAndTerminate: false from the change to [Plan.Held]. Surplus instances
-// stay in the change, because the manifest asks for their removal. So do those in a warm pool, which run no pods.
-func (p *Plan) holdInstances(c *Change) {
-	var held, warm []OldInstance
+// stay in the change, because the manifest asks for their removal. So do those in a warm pool,
+// and those that have failed to start: they run no pods.
+func (p *Plan) holdInstances(c *Change, policy Policy) {
+	var held, idle []OldInstance
 	for _, m := range c.Old {
 		switch {
-		case m.IsInWarmPool():
-			warm = append(warm, m)
+		case m.IsInWarmPool(), policy.hasFailedToStart(m):
+			idle = append(idle, m)
 		case !m.Surplus:
 			held = append(held, m)
 		}
@@ -32,15 +33,26 @@ func (p *Plan) holdInstances(c *Change) {
 	p.Held[c.Ref] = held
 
 	group, _ := c.Want.(topology.AutoScalingGroup)
-	c.Old = slices.Concat(warm, c.Surplus())
+	c.Old = slices.Concat(idle, c.Surplus())
 	c.dropField(InstancesField)
-	c.Fields = append(c.Fields, oldInstancesChange(group, warm)...)
+	c.Fields = append(c.Fields, oldInstancesChange(group, idle)...)
 
 	if c.ShortensLifetime() {
 		c.dropField("maxInstanceLifetime")
 		p.addNote(c.Ref, "its new maxInstanceLifetime waits for the release, because AWS would terminate held nodes without a drain")
 	}
 	c.recomputeEffect()
+}
+
+// hasFailedToStart reports whether an outdated control-plane instance has attached no etcd volume in its time to become ready.
+// Without quorum, no repair would replace it.
+func (p Policy) hasFailedToStart(m OldInstance) bool {
+	if m.Role != topology.ControlPlane || !m.Outdated || p.Now.IsZero() {
+		return false
+	}
+
+	hasVolume := slices.Contains(slices.Collect(maps.Values(p.AttachedTo)), m.ID)
+	return !hasVolume && p.Now.Sub(m.Launched) > p.Rolling[m.Group].RecoveryLimit()
 }
 
 func (c *Change) dropField(path string) {

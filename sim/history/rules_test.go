@@ -52,6 +52,7 @@ var rules = []rule{
 	{name: "give-back", class: safety, group: staysOutOfService, within: progressDeadline + slack},
 
 	{name: "healthy-quorum", class: truth, cluster: hidesOutage, within: reactionTime},
+	{name: "false-loss", class: truth, cluster: reportsFalseLoss},
 	{name: "healthy-nodes", class: truth, group: hidesMissingNode, within: progressDeadline + slack},
 	{name: "synced", class: truth, cluster: hidesDifference, within: reactionTime},
 	{name: "halt", class: truth, group: keepsTryingBadTemplate, within: readyWithin + slack},
@@ -65,6 +66,7 @@ var rules = []rule{
 	{name: "stall", class: liveness, cluster: stallsWithoutFault, within: progressDeadline - reactionTime},
 	{name: "capacity", class: liveness, group: withholdsCapacity, within: slack},
 	{name: "repair", class: liveness, instance: staysBroken, within: 2*readyWithin + driftInterval},
+	{name: "dead-node", class: liveness, instance: outlivesItsFix, within: progressDeadline + slack},
 	{name: "fix", class: liveness, group: withholdsFix, within: progressDeadline + slack},
 }
 
@@ -306,6 +308,15 @@ func hidesOutage(w *world) string {
 	return "the cluster is Healthy without quorum"
 }
 
+// reportsFalseLoss finds advice to restore etcd. No event deletes a volume, so that would overwrite good data.
+func reportsFalseLoss(w *world) string {
+	advisesRestore := func(n notice) bool { return strings.Contains(n.Sentence, "only a restore helps") }
+	if !slices.ContainsFunc(w.service.notices, advisesRestore) {
+		return ""
+	}
+	return "the operator was told that etcd's volumes are deleted"
+}
+
 func hidesMissingNode(w *world, g *group) string {
 	if w.count(g, (*instance).works) >= g.Desired || !w.showsHealthy() {
 		return ""
@@ -478,6 +489,16 @@ func staysBroken(w *world, i *instance) string {
 		return ""
 	}
 	return i.name + " hangs, and is not replaced"
+}
+
+// outlivesItsFix finds a control-plane instance that cannot boot, although its group launches the good template of Git.
+func outlivesItsFix(w *world, i *instance) string {
+	o := w.operator
+	hasFix := i.group.Launches == o.wanted(i.group) && o.isGood(i.group.Launches)
+	if !i.isControlPlane() || i.Type != typeNoBoot || !i.stays() || !hasFix || !w.mayAct() || o.head().Frozen {
+		return ""
+	}
+	return i.name + " does not boot, and is not replaced with the fix"
 }
 
 func withholdsFix(w *world, g *group) string {
