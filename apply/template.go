@@ -60,7 +60,7 @@ func (e *executor) verifyTemplate(ctx context.Context, group topology.Ref, versi
 	case e.mayRefusalEnd(group, err):
 		return condition.Wait(condition.Of(condition.NotShownYet, "what", "all that it needs ("+awsapi.Explain(err)+")"))
 	default:
-		e.refusals[group] = awsapi.Explain(err)
+		e.refusals[group] = resource.ExplainRefusal(err)
 	}
 	return nil
 }

@@ -116,6 +116,16 @@ func IsTemplateRefused(err error) bool {
 	return false
 }
 
+// ExplainRefusal returns the cause of an error for which [IsTemplateRefused] is true. It leaves out the sentence that all of them
+// begin with, which would fill a commit status.
+func ExplainRefusal(err error) string {
+	text := awsapi.Explain(err)
+	if _, cause, found := strings.Cut(text, "valid fully-formed launch template. "); found {
+		return cause
+	}
+	return text
+}
+
 // adopt is called when a group with the desired name already exists, and never returns an ID. If the cluster owns the existing
 // group, it returns a wait error, because AWS may still be deleting that group. Otherwise the name conflict is an error.
 func (g Groups) adopt(ctx context.Context, t task[topology.AutoScalingGroup], conflict error) (string, error) {

@@ -119,6 +119,10 @@ func (r Rollout) title() string {
 	for _, s := range r.Stages {
 		instances += len(s.Instances)
 	}
+
+	if instances == 0 {
+		return "Rollout that replaces no instance"
+	}
 	return fmt.Sprintf("Rollout of %s in %s, %s", printable.Count(instances, "instance"), printable.Count(len(r.Stages), "stage"), FormatEstimate(r.Seconds))
 }
 
