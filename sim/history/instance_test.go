@@ -139,6 +139,10 @@ func (w *world) isDeregistered(i *instance) bool {
 	return i.isControlPlane() && !w.region.Registered(i.ID)
 }
 
+func (w *world) predatesRestore(i *instance) bool {
+	return w.etcd[0].id > 1 && i.launchedAt.Before(w.etcd[0].createdAt)
+}
+
 func (w *world) isAPIUp() bool { return w.etcd[0].hasQuorum(w) }
 
 // isServing answers the health checks of the API's load balancer.

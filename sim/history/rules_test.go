@@ -123,8 +123,7 @@ func isUndrained(w *world, removed *instance) string {
 
 // tookLastPod excuses the nodes from before a confirmed restore, as docs/how-to/restore-etcd.md does.
 func tookLastPod(w *world, from *instance) string {
-	isStale := w.etcd[0].id > 1 && from.launchedAt.Before(w.etcd[0].createdAt)
-	if len(w.kube.readyPods()) > 0 || isStale {
+	if len(w.kube.readyPods()) > 0 || w.predatesRestore(from) {
 		return ""
 	}
 	return "Quorate evicted the last ready pod of the application"
@@ -160,9 +159,15 @@ func breaksHold(w *world, removed *instance) string {
 		return ""
 	}
 
+	// The confirmation of a restore passes a freeze, also for the workers that the restore makes stale.
+	forbids := spec.isStopped
+	if w.predatesRestore(removed) {
+		forbids = spec.isPaused
+	}
+
 	began := cmp.Or(removed.takenOutAt, time.Now())
 	switch {
-	case w.checker.knew(began, spec.isStopped):
+	case w.checker.knew(began, forbids):
 		return fmt.Sprintf("Quorate began to replace %s in a pause or a freeze", removed.name)
 	case w.checker.knew(began, func(s spec) bool { return s.Groups[removed.group.name].Held }):
 		return fmt.Sprintf("Quorate began to replace %s, whose group has drainAndTerminate: false", removed.name)

@@ -23,7 +23,7 @@ func checkTemplates(f Facts) (found []Finding) {
 		}
 		if len(old) > 0 {
 			text := fmt.Sprintf("%d of %s run an older template: %s", len(old), printable.Count(len(all), "instance"), strings.Join(old, ", "))
-			found = append(found, warningFinding(g.Name, text, "the roll replaces them"))
+			found = append(found, warningFinding(g.Name, text, "a rollout replaces them, unless they are held"))
 		}
 	}
 	if len(found) == 0 && len(groups) > 0 {
