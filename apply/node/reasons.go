@@ -41,10 +41,7 @@ func (r *Remover) Roll(ctx context.Context, group topology.AutoScalingGroup, onl
 		state.Instances[i].Waits = instance.Old && !isDue(instance.ID)
 	}
 
-	// No worker from before a restore takes pods, so without an extra node the first drain may never end.
-	if state.Settings.MaxSurge.N == 0 && slices.ContainsFunc(workers, func(w worker) bool { return w.node.Stale }) {
-		state.Settings.MaxSurge.N = 1
-	}
+	state.NeedsRoom = slices.ContainsFunc(workers, func(w worker) bool { return w.node.Stale })
 
 	limits := r.in.Limits.Groups[group.Ref()]
 	state.CanarySpent = limits.CanarySpent

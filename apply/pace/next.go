@@ -43,6 +43,9 @@ type Group struct {
 	CanarySpent bool
 	// Untried is true if the group has a new launch template, and has not launched an instance from it yet.
 	Untried bool
+	// NeedsRoom is true if the old instances take no pods, as after a restore of etcd. The first drain might then never end, so
+	// the canary is launched before it, even if that exceeds maxSurge by one.
+	NeedsRoom bool
 }
 
 // A Verb is an operation on an instance.
@@ -113,7 +116,8 @@ func (s groupState) startCanary() []Action {
 	// An autoscaler that scales in can remove a good canary. Detaching gets another one at no loss, and only brings the group back
 	// to the number of instances that it had. An attempt that was canceled before its launch does not count.
 	mayTryAgain := s.CanarySpent && (s.detached == 0 || s.Untried)
-	if s.maxSurge > s.detached || mayTryAgain {
+	makesRoom := s.NeedsRoom && s.detached == s.maxSurge
+	if s.maxSurge > s.detached || mayTryAgain || makesRoom {
 		return s.detachForSurge(1, nil)
 	}
 	if s.CanarySpent {

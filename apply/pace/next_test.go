@@ -304,3 +304,16 @@ func TestAnUntriedTemplateGetsAnotherSurge(t *testing.T) {
 		t.Errorf("got %q, want another instance detached", got)
 	}
 }
+
+func TestOldInstancesThatTakeNoPodsGetRoomFirst(t *testing.T) {
+	for instances, want := range map[string]string{
+		"ao bo":     "detach 1",
+		"ao bo cod": "replace 0", // only once
+	} {
+		group := Group{Desired: 2, Instances: parseInstances(instances), NeedsRoom: true}
+
+		if got := formatDecision(Next(group)); got != want {
+			t.Errorf("%s: got %q, want %q", instances, got, want)
+		}
+	}
+}
