@@ -256,6 +256,8 @@ func deleteMarks(w *world, g *group) {
 
 // markForUpdate annotates the nodes of the target, as kops does when an addon needs a rolling update.
 func markForUpdate(w *world, target string) {
+	// Marking the replacements too looks like the loop that a backstop is there to stop.
+	w.hasFaults = w.hasFaults || !w.markedAt.IsZero()
 	w.markedAt = time.Now()
 
 	for _, i := range w.instances {
