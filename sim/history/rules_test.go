@@ -388,7 +388,8 @@ func keepsTryingBadTemplate(w *world, g *group) string {
 
 	// A real worker can hang on the address of a control-plane node that is down, so Quorate does not blame its template then.
 	lacksNode := func(other *group) bool { return isControlPlane(other.name) && w.count(other, (*instance).works) == 0 }
-	if !isControlPlane(g.name) && slices.ContainsFunc(w.groups, lacksNode) {
+	looksDown := slices.ContainsFunc(w.groups, lacksNode) || w.instance(w.faults.cutOff) != nil
+	if !isControlPlane(g.name) && looksDown {
 		return ""
 	}
 
