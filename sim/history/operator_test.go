@@ -213,14 +213,17 @@ func (o *operator) followRunbook() {
 	o.releaseUpgrade()
 
 	w := o.world
-	terminateFor := []condition.Code{condition.WorkerDown, condition.NoWorkerReady, condition.NodeInDoubt}
+	terminateFor := []condition.Code{condition.WorkerDown, condition.NoWorkerReady, condition.NodeInDoubt, condition.RestoreOverdue}
 	for _, c := range slices.Concat(w.service.status.Conditions, w.service.status.Health.Findings) {
 		if c.Code == condition.UpgradeAwaitsQuorum {
 			w.logf("the operator follows the remedy of %s", c.Code)
 			o.commit(func(s *spec) { s.Cluster.Version = versions[0] })
 		}
 
-		hung := find(w.instances, func(i *instance) bool { return i.isOff && i.stays() && strings.Contains(c.Cause(), i.ID) })
+		hung := find(w.instances, func(i *instance) bool {
+			isMeant := strings.Contains(c.Cause(), i.ID) || (c.Code == condition.RestoreOverdue && i.isControlPlane())
+			return isMeant && i.isOff && i.stays()
+		})
 		if hung != nil && slices.Contains(terminateFor, c.Code) {
 			w.logf("the operator follows the remedy of %s", c.Code)
 			w.terminate(hung)
