@@ -80,6 +80,7 @@ func (r Record) Enforce(in input.Cluster) input.Cluster {
 		ref := group.Ref()
 		in.Limits.Groups[ref] = input.GroupLimits{
 			WrittenAt:   r.Trials[ref].WrittenAt,
+			RetriedAt:   r.Trials[ref].RetriedAt,
 			TrialStart:  r.Trials[ref].start(in.At),
 			Proven:      r.Trials[ref].Proven,
 			CanarySpent: r.isCanarySpent(in, ref),

@@ -15,6 +15,8 @@ type Trial struct {
 	// Version is that of the launch template. WrittenAt is when the group was first seen with it.
 	Version   string    `json:"version"`
 	WrittenAt time.Time `json:"writtenAt"`
+	// RetriedAt is when a halt last ended with this version. Older instances say nothing about the new attempt.
+	RetriedAt time.Time `json:"retriedAt,omitzero"`
 	// Since is when its first instance was launched, or zero.
 	Since time.Time `json:"since,omitzero"`
 	// Excused is the part of the time since then that does not count, in nanoseconds.
@@ -51,6 +53,9 @@ func (r *Record) observeTrials(in Input) {
 		if !found || trial.Version != version || in.EndedHalts[ref].IsSet() {
 			trial = Trial{Version: version, WrittenAt: in.At}
 		}
+		if halt := in.EndedHalts[ref]; halt.IsSet() && halt.Digest == group.Template {
+			trial.RetriedAt = in.At
+		}
 
 		put(&r.Trials, ref, r.advanceTrial(in, group, trial))
 	}
@@ -59,6 +64,9 @@ func (r *Record) observeTrials(in Input) {
 func (r Record) advanceTrial(in Input, group topology.AutoScalingGroup, trial Trial) Trial {
 	candidates := listCandidates(in, group)
 	for _, instance := range candidates {
+		if instance.Launched.Before(trial.RetriedAt) && !in.isReady(instance) {
+			continue
+		}
 		if trial.Since.IsZero() || instance.Launched.Before(trial.Since) {
 			trial.Since = instance.Launched
 		}

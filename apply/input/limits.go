@@ -20,6 +20,8 @@ type Limits struct {
 
 // GroupLimits bound the disruption that one change causes in a group.
 type GroupLimits struct {
+	// RetriedAt is when a halt ended while the group still launched the template that failed, or zero.
+	RetriedAt time.Time
 	// WrittenAt is when the group was first seen with its launch template version. It is zero outside a rollout.
 	WrittenAt time.Time
 	// TrialStart is when the time limit of the group's launch template began. It is zero outside a rollout, and before the first

@@ -106,6 +106,11 @@ func controlPlaneEvidence(n input.ControlPlaneGroup) evidence {
 	if health.HasTwoFailedChecks(n.HealthChecks) {
 		e.failedChecks = n.Problems[0].String()
 	}
+
+	// A retry needs a new instance, so the one that has failed is left to a repair.
+	if e.instance.Launched.Before(n.Limits.RetriedAt) && health.IsConfirmedBroken(n.HealthChecks) {
+		e.isInconclusive = true
+	}
 	return e
 }
 
