@@ -24,7 +24,7 @@ func (r *Record) CopyMark(mark action.Mark) {
 	r.Marks[group][mark.Key] = mark.Value.String()
 }
 
-// ForgetMarks drops the copies of marks. Save the record before the tags are deleted, or they may come back.
+// ForgetMarks drops the copies of marks. Save the record before the tags are deleted, or they are written again.
 func (r *Record) ForgetMarks(unmark action.Unmark) {
 	group := topology.AutoScalingGroup{Name: unmark.Group}.Ref()
 	for _, key := range unmark.Keys {
@@ -55,7 +55,7 @@ func (in Input) hasNodeOfWantedTemplate(group topology.Ref) bool {
 	})
 }
 
-// RestoreMarks returns the writes of the marks that somebody else has deleted. It returns none in a pause, when the operator may
+// RestoreMarks returns the writes of the marks that kops or an operator has deleted. It returns none in a pause, when the operator may
 // be working with kops.
 func (r Record) RestoreMarks(in input.Cluster) (writes []action.Action) {
 	if in.Paused.Code == condition.Paused {

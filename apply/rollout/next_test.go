@@ -101,6 +101,7 @@ func TestNext(t *testing.T) {
 	shrinks := func(_ *rollout.Input, c *diff.Change) {
 		c.Fields = []diff.FieldChange{{Path: "max", Effect: diff.InPlace}}
 		c.Old = []diff.OldInstance{{Surplus: true}}
+		c.Fields = append(c.Fields, diff.FieldChange{Path: diff.SurplusField, Effect: diff.Roll})
 	}
 	inPlace := func(_ *rollout.Input, c *diff.Change) { c.Effect = diff.InPlace }
 	for name, c := range map[string]struct {

@@ -494,6 +494,12 @@ func staysBroken(w *world, i *instance) string {
 	if !i.isControlPlane() || !i.isOff || !i.stays() || !hasWayBack || !w.isAPIUp() || !w.mayAct() {
 		return ""
 	}
+
+	// The instance that has halted an upgrade stays for the operator to look at, until a retry or a fix.
+	halt := i.group.Tags["quorate.dev/halted"]
+	if strings.Contains(halt, "instance="+i.ID) && strings.Contains(halt, "irreversible=true") {
+		return ""
+	}
 	return i.name + " hangs, and is not replaced"
 }
 
