@@ -9,7 +9,7 @@ import (
 )
 
 // orderMemberReplacements orders the replacement of etcd volumes, one node at a time, in the same node order as a rollout. These
-// steps precede all rollouts, because a node in a failed zone blocks the replacement of all other control-plane nodes.
+// steps precede most rollouts, because a node in a failed zone blocks the replacement of all other control-plane nodes.
 func orderMemberReplacements(volumes []diff.Change, earlier []Step, status Status) []Step {
 	slices.SortStableFunc(volumes, func(a, b diff.Change) int {
 		groupA := a.Member.From
@@ -31,6 +31,28 @@ func orderMemberReplacements(volumes []diff.Change, earlier []Step, status Statu
 		}
 	}
 	return chain
+}
+
+// splitUrgentRollouts separates the control-plane rollouts that go before the replacement of members on healthy nodes: those of an
+// unhealthy node, and those that have begun. The replacement would wait for the node that they fix.
+func splitUrgentRollouts(rolls, members []diff.Change, plan diff.Plan, status Status) (urgent, others []diff.Change) {
+	isOut := func(c diff.Change) bool {
+		node, isKnown := status[c.Member.From.Ref()]
+		return !isKnown || node.Unhealthy != "" || node.Leaving
+	}
+	if len(members) == 0 || slices.ContainsFunc(members, isOut) {
+		return nil, rolls
+	}
+
+	for _, c := range rolls {
+		mayBeFix := status[c.Ref].Unhealthy != "" || status[c.Ref].RolloutInProgress
+		if roleOf(c) == topology.ControlPlane && mayBeFix && !plan.ReplacesMembersOf(c.Ref) {
+			urgent = append(urgent, c)
+		} else {
+			others = append(others, c)
+		}
+	}
+	return urgent, others
 }
 
 // isSuccessor reports whether one of the changes moves an etcd member to the group from a node that is yet to be removed.

@@ -86,11 +86,14 @@ func orderChanges(plan diff.Plan, status Status) []Step {
 	steps = append(steps, afterAll(phase.etcdVersions, steps, "a new version of etcd cannot be undone, so everything else is prepared first")...)
 	steps = append(steps, afterAll(phase.groups, steps, "instances start only when everything around them is in place")...)
 	steps = append(steps, orderByDependency(phase.attached, steps)...)
+
+	urgent, rollouts := splitUrgentRollouts(phase.rollouts, phase.members, plan, status)
+	steps = append(steps, orderControlPlane(urgent, steps, status)...)
 	steps = append(steps, orderMemberReplacements(phase.members, steps, status)...)
 	steps = append(steps, afterAll(phase.successors, steps, "its instance takes over the members of etcd, once the old one is gone")...)
 	steps = append(steps, orderByDependency(phase.onSuccessors, steps)...)
 	// Rollouts do not wait for traffic moves, because a move may itself be waiting for a broken instance to be replaced.
-	steps = slices.Concat(steps, orderTrafficMoves(phase.trafficMoves, steps), orderRollouts(phase.rollouts, steps, status, max(1, plan.ParallelGroups)))
+	steps = slices.Concat(steps, orderTrafficMoves(phase.trafficMoves, steps), orderRollouts(rollouts, steps, status, max(1, plan.ParallelGroups)))
 	steps = append(steps, afterAll(phase.launchHooks, steps, "instances that do not know of the hook would wait at it in vain")...)
 	steps = append(steps, afterAll(phase.healthChecks, steps, "old instances may fail the new health check")...)
 	steps = append(steps, orderRevocations(phase.revocations, steps)...)
