@@ -145,9 +145,10 @@ func (n node) skipIfChanging() action.Advice {
 		return action.Advice{Verb: noAction}
 	}
 
-	// An instance that has been ready gets its time to recover, and not the rest of its time to boot as well.
-	hasBooted := instance.HasReadyAfterTag && !n.wasNeverReady(instance)
-	isBooting := n.IsBooting() && !hasBooted
+	// An instance that breaks after it was ready gets its time to recover, and not the rest of its time to boot as well.
+	wasReady := instance.HasReadyAfterTag && !n.wasNeverReady(instance)
+	hasBroken := wasReady && health.IsConfirmedBroken(n.HealthChecks)
+	isBooting := n.IsBooting() && !hasBroken
 	return noActionIf(n.RolloutPending || isBooting || n.WaitsToJoin)
 }
 

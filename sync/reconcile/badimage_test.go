@@ -95,7 +95,7 @@ func TestStatusReportsQuorumLostWhenTwoZonesAreDown(t *testing.T) {
 		for range 20 {
 			n.advanceMinute()
 		}
-		n.sim.region.SetBootHook(failBootsOfVersion(1))
+		n.sim.region.SetBootHook(failBootsOfVersion(1, controlPlaneGroup("a"), controlPlaneGroup("b")))
 		for i, zone := range []string{"a", "b"} {
 			n.terminate(n.instanceOf(controlPlaneGroup(zone)))
 			for range 4 {

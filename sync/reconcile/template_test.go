@@ -82,7 +82,7 @@ func TestAFixReachesTwoDeadNodes(t *testing.T) {
 			t.Parallel()
 			simulate(t, func(t *testing.T) {
 				n := newScenario(t, small)
-				n.sim.region.SetBootHook(failBootsOfVersion(1))
+				n.sim.region.SetBootHook(failBootsOfVersion(1, controlPlaneGroup("a"), controlPlaneGroup("b")))
 				for _, group := range allGroups[:2] {
 					volumes := n.volumesOf(n.instanceOf(group))
 					n.terminate(n.instanceOf(group))
