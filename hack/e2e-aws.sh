@@ -186,15 +186,8 @@ belief a-detached-instance-is-replaced-once 1 query_workers 'length(Instances)'
 belief a-snapshot-of-an-attached-volume-keeps-its-tags 1 has_snapshots
 belief aws-returns-what-was-written 0 count_plan_changes
 
-stop_service # the next two need a version that cannot launch
-good=$(ec2 describe-launch-templates --launch-template-names "$workers" --query 'LaunchTemplates[0].LatestVersionNumber')
-content=$(query_latest LaunchTemplateData)
-add_version "$good" "KeyName=$run-missing"
-belief setting-latest-again-checks-the-template 1 count_refusals
-add_version "$good" "ImageId=$(query_latest LaunchTemplateData.ImageId)"
-belief a-copied-version-equals-its-source "$content" query_latest LaunchTemplateData
-
 step "Changing AWS by hand while the service is stopped"
+stop_service
 group=$(ec2 describe-security-groups --filters "Name=group-name,Values=nodes.$cluster" --query 'SecurityGroups[].GroupId')
 aws ec2 revoke-security-group-ingress --group-id "$group" --protocol tcp --port 22 --cidr 192.0.2.0/24 >/dev/null
 aws autoscaling update-auto-scaling-group --auto-scaling-group-name "$workers" --max-size 2
@@ -215,3 +208,12 @@ kops export kubeconfig "$cluster" --admin
 expect 'No changes need to be applied' kops update cluster "$cluster"
 expect 'No rolling-update required' kops rolling-update cluster "$cluster"
 kops validate cluster "$cluster" --wait 10m
+
+# This comes last, because kops takes any new version for a reason to replace nodes.
+step "Checking what the simulator assumes about launch templates"
+good=$(ec2 describe-launch-templates --launch-template-names "$workers" --query 'LaunchTemplates[0].LatestVersionNumber')
+content=$(query_latest LaunchTemplateData)
+add_version "$good" "KeyName=$run-missing"
+belief setting-latest-again-checks-the-template 1 count_refusals
+add_version "$good" "ImageId=$(query_latest LaunchTemplateData.ImageId)"
+belief a-copied-version-equals-its-source "$content" query_latest LaunchTemplateData
