@@ -142,7 +142,7 @@ func evidenceMutants() []mutant {
 		}},
 		// A change that terminates instances is a rollout.
 		{"fewer workers is a roll", scene("a group is to have fewer workers"), []edit{
-			{"diff/between.go", "plan.planScaleDown(&c, instances, p)", "if !MISSING {\n\t\t\t\tplan.planScaleDown(&c, instances, p.Usefulness)\n\t\t\t}"},
+			{"diff/between.go", "plan.planScaleDown(&c, instances, p)", "if !MISSING {\n\t\t\t\tplan.planScaleDown(&c, instances, p)\n\t\t\t}"},
 		}},
 	}
 }
