@@ -31,7 +31,7 @@ type Launch struct {
 	Since time.Time
 	// Succeeded is the latest moment at which a launch may have begun that did not fail; zero if there was none.
 	Succeeded time.Time
-	// MayBeOlder is set if the failures fill the list of activities. Since then moves on with each new one.
+	// MayBeOlder is set if all activities that were read are failures, so that they may have begun before Since.
 	MayBeOlder bool
 }
 

@@ -97,7 +97,7 @@ func (e *executor) restoreMarks(ctx context.Context) []Repair {
 	}
 
 	err := e.doAll(ctx, writes, &Outcome{})
-	reason := condition.Of(condition.LeftToNext, "why", "a group lacks the tags of its rollout, as after kops update cluster, so they are written again")
+	reason := condition.Of(condition.LeftToNext, "why", "Quorate is restoring a group's rollout tags, which kops update cluster may have deleted")
 	return []Repair{newWait(reason).withError(err)}
 }
 

@@ -37,8 +37,9 @@ func (r *Record) observeMarks(in Input) {
 	for ref, copies := range r.Marks {
 		_, exists := in.Have().Get(ref)
 		isWiped := !topology.ParseMarks(in.Facts.Marks[ref]).RolledFrom.IsSet()
+		wasRolledWithKops := isWiped && in.hasNodeOfWantedTemplate(ref)
 
-		if !exists || len(copies) == 0 || (isWiped && in.hasNodeOfWantedTemplate(ref)) {
+		if !exists || len(copies) == 0 || wasRolledWithKops {
 			delete(r.Marks, ref)
 		}
 	}

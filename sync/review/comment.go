@@ -86,7 +86,7 @@ func (res reviewResult) groupByHeadline() (groups [][]clusterPlan) {
 // listRequirements describes what the rules in quorate.yaml require before the plan is merged and applied.
 func (res reviewResult) listRequirements(plan clusterPlan) []string {
 	approvals := res.impact.baseRules.DescribeApprovals(plan.file, plan.risks)
-	waits := plan.exemptions.amend(res.impact.baseRules.DescribeWaits(plan.file, res.at))
+	waits := plan.exemptions.adjustWaits(res.impact.baseRules.DescribeWaits(plan.file, res.at))
 
 	lines := []string{strings.Join(slices.Concat(approvals, waits), " ")}
 	if res.changesEnvironment(plan) && res.impact.baseRules.HasApprovals() {

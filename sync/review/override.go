@@ -32,8 +32,8 @@ func findExemptions(p reconcile.Planned) exemptions {
 	}
 }
 
-// amend takes the sentences that say what the changes of an environment wait for, and returns those for this plan.
-func (e exemptions) amend(waits []string) []string {
+// adjustWaits takes the sentences that say what the changes of an environment wait for, and returns those for this plan.
+func (e exemptions) adjustWaits(waits []string) []string {
 	switch {
 	case e.overridden:
 		return []string{"⚠ This whole plan is confirmed to start without waiting for a window, a freeze or an earlier environment."}

@@ -46,7 +46,7 @@ func TestTheCommentSaysWhatDoesNotWait(t *testing.T) {
 		"Frozen. The restore does not wait for that; any other change does.":            {restores: true, canRestoreAlone: true},
 		"Frozen. ⚠ The restore waits too, because it needs other changes of this plan.": {restores: true},
 	} {
-		if got := strings.Join(e.amend([]string{"Frozen."}), " "); got != want {
+		if got := strings.Join(e.adjustWaits([]string{"Frozen."}), " "); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
