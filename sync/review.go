@@ -52,6 +52,16 @@ func (r *repository) openReviews() (*review.Service, error) {
 	if r.upgradeSteps, err = openUpgradeSteps(doc); err != nil {
 		return nil, err
 	}
+
+	shownDoc, err := r.session.Open("shown-plans.json")
+	if err != nil {
+		return nil, err
+	}
+	shown, err := review.OpenShownPlans(shownDoc)
+	if err != nil {
+		return nil, err
+	}
+
 	provider := s.pullRequestAccess()
 	cfg := s.cfg.PullRequests
 	return review.New(review.Config{
@@ -70,6 +80,7 @@ func (r *repository) openReviews() (*review.Service, error) {
 			return r.checkManaged(ctx, provider, c, described)
 		},
 		Owner:       r.ownerUnit,
+		Shown:       shown,
 		PublishPlan: s.publishPlan, PendingStatuses: r.spool.Pending, Rollouts: r.rollouts.mergedPullRequests(), IsApplying: r.promotion.IsApplying,
 		Rules:     func(commit string) []desired.Problem { return validateRules(mirror, commit) },
 		PlanForks: cfg.PlanForks, NoSandbox: kopsbin.CheckSandbox(), MaxAge: cfg.MaxAge, Poll: s.cfg.Schedule.Poll, MaxClusters: cfg.MaxClusters, Parallel: s.cfg.Parallel, Log: r.log,

@@ -55,11 +55,15 @@ func startGitea(t *testing.T, env *testscript.Env) {
 	env.Setenv("CLONE_URL", users["bob"].GitURL("robot/clusters"))
 }
 
-// callGitea sends an API request as the given user, to a path relative to the repository. Gitea checks in the background whether
-// a pull request can be merged. Until then it asks the client to try again, so callGitea retries.
+// callGitea sends an API request as the given user, to a path relative to the repository unless it starts with a slash. Gitea
+// checks in the background whether a pull request can be merged. Until then it asks the client to try again, so callGitea retries.
 func callGitea(user, method, path, body string) (data []byte) {
+	if !strings.HasPrefix(path, "/") {
+		path = "/repos/robot/clusters/" + path
+	}
+
 	exitOnError(kubewait.PollUntilContextTimeout(context.Background(), 200*time.Millisecond, 2*time.Minute, true, func(context.Context) (bool, error) {
-		request, err := http.NewRequest(method, os.Getenv("GITEA")+"/api/v1/repos/robot/clusters/"+path, strings.NewReader(body))
+		request, err := http.NewRequest(method, os.Getenv("GITEA")+"/api/v1"+path, strings.NewReader(body))
 		exitOnError(err)
 		request.Header.Set("Authorization", "token "+os.Getenv(strings.ToUpper(user)))
 		request.Header.Set("Content-Type", "application/json")

@@ -37,6 +37,12 @@ const (
 	OverrideRules Action = "now"       // apply a plan without waiting for a window, a freeze or an earlier environment
 )
 
+// ActionOf returns the first word of an ID. isID is false for text that can never confirm anything.
+func ActionOf(id string) (action Action, isID bool) {
+	word, _, isID := strings.Cut(id, "-")
+	return Action(word), isID
+}
+
 // A Scope is one cluster, with the confirmation IDs that the user has supplied for it.
 type Scope struct {
 	// Cluster identifies the cluster uniquely, by its name, region and state store.

@@ -2,7 +2,6 @@ package review
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -10,149 +9,92 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
-	"github.com/quorate/quorate/sync/rules"
 )
 
 // approvalsContext is the context of the commit status that says whether a pull request has its approvals. Nothing checks
 // approvals after the merge, so the branch must require this status.
 const approvalsContext = "quorate/approvals"
 
-// postApprovals posts whether the head of a pull request has the approvals that the base branch's rules ask for. It returns an
-// error if the Git host could not tell. The status is then not a success.
-func (s *Service) postApprovals(ctx context.Context, res reviewResult) error {
-	res.approvedBy = nil
-	state, why, err := s.judgeApprovals(ctx, res)
-	if ctx.Err() != nil {
-		return ctx.Err()
+// showPlan writes the plan comment, and returns the reviews of the pull request with what each reviewer could see.
+func (s *Service) showPlan(ctx context.Context, res reviewResult) (reviewedPull, error) {
+	// A plan that fails for a moment leaves the record as it is, and so voids no approval.
+	if res.unknownRisk().Code != "" {
+		return reviewedPull{}, s.updateComment(ctx, res.pullState, res)
 	}
-	if err != nil {
-		state = commitstatus.Error
-		why = condition.Of(condition.ApprovalsUnknown, "why", err)
+
+	// The reviews are read first, so that an approval of the new comment is never taken for an older one.
+	var reviews []host.Review
+	subjects := res.subjects()
+	if len(subjects) > 0 {
+		var err error
+		if reviews, err = s.cfg.Host.Reviews(ctx, res.pr.Number); err != nil {
+			return reviewedPull{}, err
+		}
 	}
+
+	if err := s.updateComment(ctx, res.pullState, res); err != nil {
+		return reviewedPull{}, err
+	}
+	if err := s.cfg.Shown.record(res.pr, subjects, reviews); err != nil {
+		return reviewedPull{}, err
+	}
+	return s.newReviewedPull(res.pr, reviews), nil
+}
+
+// postVerdict posts the approvals status. A status belongs to a commit, so a head that several pull requests share gets the
+// strictest of their verdicts.
+func (s *Service) postVerdict(ctx context.Context, res reviewResult) {
+	strictest := res.verdict.orPending()
+
+	res.sharedWith = s.findPullsWithSameHead(res.pr)
+	for _, number := range res.sharedWith {
+		other := s.currentVerdict(number).orPending()
+		if severity(other.state) > severity(strictest.state) {
+			strictest.state = other.state
+			strictest.why = other.why.Prefix(fmt.Sprintf("#%d has the same commit: ", number))
+		}
+	}
+
 	if res.impact.baseRules.HasApprovals() {
-		why = why.Prefix(s.enforcementWarning(ctx))
+		strictest.why = strictest.why.Prefix(s.enforcementWarning(ctx))
 	}
 	s.postStatuses(ctx, commitstatus.Status{
 		Commit:      res.pr.Head,
 		Context:     approvalsContext,
-		State:       state,
-		Description: commitstatus.Describe(why),
+		State:       strictest.state,
+		Description: commitstatus.Describe(strictest.why),
 		URL:         res.indexURL,
 	})
-	return err
 }
 
-// judgeApprovals returns the state and description of the approvals status.
-func (s *Service) judgeApprovals(ctx context.Context, res reviewResult) (commitstatus.State, condition.Condition, error) {
-	if why := res.unknownRisk(); why.Code != "" {
-		return commitstatus.Pending, why, nil
-	}
-	required := res.impact.baseRules.RequiredApprovals(res.proposal())
-	if len(required) == 0 {
-		return commitstatus.Success, noCondition("no approval is needed"), nil
-	}
-	names, err := host.Approvers(ctx, s.cfg.Host, res.pr)
-	if err != nil {
-		return "", condition.Condition{}, err
-	}
-	approvers, hiddenTeam, err := s.findTeams(ctx, names, rules.Teams(required))
-	if err != nil {
-		return "", condition.Condition{}, err
-	}
-	missing := rules.CheckApprovals(required, approvers)
-	switch {
-	case missing.Code == "":
-		res.approvedBy = names
-		return commitstatus.Success, noCondition("approved by " + strings.Join(names, ", ")), nil
-	case hiddenTeam != "": // another approval may not help
-		return commitstatus.Pending, condition.Of(condition.TeamHidden, "team", hiddenTeam), nil
-	}
-	return commitstatus.Pending, missing, nil
-}
-
-// hasLostApproval reports whether a review on which the status rests is gone. Gitea does not update the pull request
-// when a review is deleted.
-func (s *Service) hasLostApproval(ctx context.Context, p *pullState) bool {
-	if len(p.approvedBy) == 0 {
-		return false
-	}
-	reviews, err := s.cfg.Host.Reviews(ctx, p.lastSeen.Number)
-	if err != nil {
-		return true // judging it again reports the error
-	}
-	for _, name := range p.approvedBy {
-		approves := func(r host.Review) bool { return r.Author == name && r.Approved && r.Commit == p.lastSeen.Head }
-		if !slices.ContainsFunc(reviews, approves) {
-			return true
+// findPullsWithSameHead returns the sorted numbers of the other open pull requests whose head is that of pr, which may be a merge
+// group.
+func (s *Service) findPullsWithSameHead(pr host.PullRequest) []int {
+	var numbers []int
+	for _, other := range s.open {
+		if other.Head == pr.Head && other.HeadRef != pr.HeadRef {
+			numbers = append(numbers, other.Number)
 		}
 	}
-	return false
+
+	slices.Sort(numbers)
+	return numbers
 }
 
-// unknownRisk returns why the approvals that the pull request needs cannot be determined, or the zero condition if they can.
-func (res reviewResult) unknownRisk() condition.Condition {
-	if res.impact.baseRulesInvalid {
-		return condition.Of(condition.BaseRulesInvalid, "branch", res.pr.Base)
+// currentVerdict returns the verdict on an open pull request, or the zero value if its head or base has moved since.
+func (s *Service) currentVerdict(number int) verdict {
+	p := s.pulls[number]
+	if p.hasMoved(s.open[number]) {
+		return verdict{}
 	}
-	planState, _ := res.rollUpStatus()
-	if res.impact.baseRules.HasApprovals() && planState != commitstatus.Success {
-		return condition.Of(condition.RiskUnknown)
-	}
-	return condition.Condition{}
+	return p.verdict
 }
 
-// proposal describes the pull request for the rules. A removed cluster is left out: its plan succeeds only after its deletion,
-// which needed approvals of its own.
-func (res reviewResult) proposal() rules.Proposal {
-	p := rules.Proposal{
-		ChangesRules:  res.impact.rulesChanged,
-		ChangesOwners: res.impact.ownersChanged,
-		Manifests:     res.impact.baseManifests,
-		CodeOwners:    res.impact.baseOwners,
+func (v verdict) orPending() verdict {
+	if v.state == "" {
+		return verdict{state: commitstatus.Pending, why: condition.Of(condition.RiskUnknown)}
 	}
-	for _, c := range res.impact.changes {
-		if c.removed {
-			continue
-		}
-		p.Changes = append(p.Changes, rules.ClusterChange{
-			Cluster: c.name,
-			Path:    c.want.File,
-			Files:   c.files,
-			Risks:   res.plans[c.name].risks,
-		})
-	}
-	return p
-}
-
-// findTeams returns the users, each with those of the teams that they are in. hiddenTeam is a team that the Git host refused
-// to show, if any.
-func (s *Service) findTeams(ctx context.Context, users, teams []string) (all []rules.Person, hiddenTeam string, err error) {
-	for _, user := range users {
-		person := rules.Person{Name: user}
-		for _, team := range teams {
-			isMember, err := s.cfg.Host.InTeam(ctx, team, user)
-			switch {
-			case errors.Is(err, host.ErrRefused):
-				hiddenTeam = team
-			case err != nil:
-				return nil, "", err
-			case isMember:
-				person.Teams = append(person.Teams, team)
-			}
-		}
-		all = append(all, person)
-	}
-	return all, hiddenTeam, nil
-}
-
-// postQueuedApprovals posts the approvals status of a merge group. The queue has admitted its pull requests by their own statuses.
-func (s *Service) postQueuedApprovals(ctx context.Context, head string) {
-	s.postStatuses(ctx, commitstatus.Status{
-		Commit:      head,
-		Context:     approvalsContext,
-		State:       commitstatus.Success,
-		Description: "approvals are checked on each pull request, before it is queued",
-	})
+	return v
 }
 
 // enforcementWarning returns a prefix for the approvals status if the branch is not known to require it.
@@ -174,7 +116,8 @@ func CheckEnforcement(ctx context.Context, h host.Host, branch, shard string) co
 	if !host.HasPullRequests(h) {
 		return condition.Of(condition.ApprovalsNeedHost)
 	}
-	status := shardContext(approvalsContext, shard)
+
+	status := scopeContext(approvalsContext, branch, shard)
 	required, err := h.RequiresStatus(ctx, branch, status)
 	if err != nil {
 		return condition.Of(condition.EnforcementUnknown, "branch", branch, "status", status, "why", err)
@@ -185,10 +128,20 @@ func CheckEnforcement(ctx context.Context, h host.Host, branch, shard string) co
 	return condition.Condition{}
 }
 
-// shardContext returns the context under which a shard posts a status. Those that are about a whole pull request get its name.
-func shardContext(context, shard string) string {
-	if shard == "" || !slices.Contains([]string{rollUpContext, approvalsContext}, context) {
+// scopeContext returns the context under which a service posts a status, such as "quorate:dev/approvals@east". Those that a branch
+// can require name the branch, unless it is main, and the shard. So no service can post the status of another.
+//
+// The branch is not a suffix, because a pattern such as quorate/approvals* in the protection of main would match that.
+func scopeContext(context, branch, shard string) string {
+	if context != rollUpContext && context != approvalsContext {
 		return context
 	}
-	return context + "@" + shard
+
+	if branch != "main" {
+		context = strings.Replace(context, "/", ":"+branch+"/", 1)
+	}
+	if shard != "" {
+		context += "@" + shard
+	}
+	return context
 }

@@ -20,12 +20,11 @@ func rulesWithApproval(from string) string {
 		"- {name: prod, paths: [one/**], approvals: [{risks: [in place], count: 1, from: [" + from + "]}]}\n"
 }
 
-// review sets the latest review of a user on pull request 7, for its current head.
+// review sets the latest review of a user on pull request 7, for its current head. The pull request's timestamp stays.
 func (d *fakeEnv) review(user string, approved bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.reviews[7] = []host.Review{{Author: user, Commit: d.pulls[7].Head, Approved: approved, At: time.Now()}}
-	d.touch(7)
 }
 
 func TestApprovalsStatus(t *testing.T) {
@@ -51,17 +50,20 @@ func TestApprovalsStatus(t *testing.T) {
 		"a hidden team": {
 			base:     files{rules.File: rulesWithApproval("acme/secret")},
 			approver: "ada",
-			want:     "pending: the Git host hides who is in acme/secret",
+			want:     "error: the Git host does not show the team acme/secret",
+		},
+		"a misspelled team, before any review": {
+			base: files{rules.File: rulesWithApproval("acme/ser")},
+			want: "error: the Git host does not show the team acme/ser",
+		},
+		"a hidden team that is not needed": {
+			base:     files{rules.File: rulesWithApproval("acme/secret, ada")},
+			approver: "ada",
+			want:     "success: approved by ada",
 		},
 		"the rules are loosened with it": {
 			head: files{rules.File: "apiVersion: quorate.dev/v1\nkind: Rules\n"},
 			want: "pending: a change of the rules needs one approval",
-		},
-		"it names its own code owner": {
-			base:     files{rules.File: rulesWithApproval("codeowners"), "CODEOWNERS": "* @dora\n"},
-			head:     files{"CODEOWNERS": "* @ada\n"},
-			approver: "ada",
-			want:     "pending: a change of the rules needs one approval from dora",
 		},
 		"the base has invalid rules": {
 			base:     files{rules.File: "kind: nonsense\n"},
@@ -121,12 +123,15 @@ func TestApprovalsStatus(t *testing.T) {
 				if c.setUp != nil {
 					c.setUp(d)
 				}
-				if c.approver != "" {
-					d.review(c.approver, true)
-				}
+
 				commit := d.pulls[7].Head[:1]
 				d.startService(t)
 				advance(time.Second)
+				if c.approver != "" {
+					d.review(c.approver, true)
+					advance(defaultPoll)
+				}
+
 				if got := d.status(commit, "quorate/approvals"); !strings.HasPrefix(got, c.want) {
 					t.Errorf("status = %q, want %q", got, c.want)
 				}
@@ -158,7 +163,7 @@ func TestApprovalsStatusFollowsThePullRequest(t *testing.T) {
 		d.review("ada", true)
 		expect("approved", "b", "success: ")
 		d.mu.Lock()
-		delete(d.reviews, 7) // the pull request's timestamp stays
+		delete(d.reviews, 7)
 		d.mu.Unlock()
 		expect("deleted", "b", "pending: ")
 		d.review("ada", true)

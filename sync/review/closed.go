@@ -37,9 +37,9 @@ func (s *Service) failAbandonedStatuses(ctx context.Context, open map[int]host.P
 		switch {
 		case heads[status.Commit]:
 			continue
-		case status.Context == shardContext(approvalsContext, s.cfg.Shard):
+		case status.Context == scopeContext(approvalsContext, s.cfg.Branch, s.cfg.Shard):
 			why = condition.Of(condition.NeverApproved)
-		case status.Context == shardContext(rollUpContext, s.cfg.Shard), strings.HasPrefix(status.Context, rollUpContext+"/"):
+		case status.Context == scopeContext(rollUpContext, s.cfg.Branch, s.cfg.Shard), strings.HasPrefix(status.Context, rollUpContext+"/"):
 			why = condition.Of(condition.NeverPlanned)
 		default:
 			continue

@@ -107,7 +107,7 @@ func (res reviewResult) writeSummary(b *strings.Builder, plans []clusterPlan) {
 	var names, notes []string
 	var summaries []render.Summary
 	for _, plan := range plans {
-		if plan.state == commitstatus.Success && (plan.risk != diff.RiskNothing || res.changesEnvironment(plan)) {
+		if plan.state == commitstatus.Success && (max(plan.risk, plan.confirmationRisk) != diff.RiskNothing || res.changesEnvironment(plan)) {
 			plan.summary.Add("Needs", res.listRequirements(plan)...)
 		}
 		names = append(names, plan.name)

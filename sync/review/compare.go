@@ -1,7 +1,6 @@
 package review
 
 import (
-	"bytes"
 	"cmp"
 	"maps"
 	"slices"
@@ -19,8 +18,8 @@ type change struct {
 	want desired.Cluster
 	// removed is true if the merge result has no manifest of the cluster.
 	removed bool
-	// files are the manifests that the pull request adds, edits or removes.
-	files []string
+	// addedConfirmations are the IDs that the pull request adds to quorate.dev/confirm.
+	addedConfirmations []string
 	// trustedStore is true if the base branch also names the cluster's state store, so that it is safe to read.
 	trustedStore bool
 	// described is true if the base branch has the cluster, or its quorate.yaml lists it under adopt, as an existing cluster that
@@ -42,8 +41,8 @@ type pullImpact struct {
 	conflicts []string
 	// invalidClusters names the clusters of the base branch whose manifests the pull request makes invalid, sorted.
 	invalidClusters []string
-	// rulesChanged is true if the pull request changes quorate.yaml, and ownersChanged if it changes CODEOWNERS.
-	rulesChanged, ownersChanged bool
+	// rulesChanged is true if the pull request changes quorate.yaml.
+	rulesChanged bool
 	// ruleChanges describes how the change to quorate.yaml affects the clusters.
 	ruleChanges []rules.Change
 	// baseClusters holds the clusters of the base branch, by name.
@@ -69,7 +68,6 @@ func (impact pullImpact) errorProblems() []desired.Problem {
 // unit, the folder or file that holds a cluster's manifests.
 func compareUnits(branch, merged map[string]manifests.Unit) pullImpact {
 	impact := pullImpact{baseClusters: manifests.Clusters(branch), baseManifests: manifestPaths(branch)}
-	basePaths := manifests.Paths(branch)
 	mergedPaths := manifests.Paths(merged)
 	for _, path := range slices.Sorted(maps.Keys(merged)) {
 		u := merged[path]
@@ -85,11 +83,11 @@ func compareUnits(branch, merged map[string]manifests.Unit) pullImpact {
 		}
 		for _, c := range u.Clusters {
 			impact.changes = append(impact.changes, change{
-				name:      c.Name,
-				path:      path,
-				want:      c,
-				files:     changedFiles(filesOf(branch, basePaths[c.Name]), manifestFiles(u)),
-				filesHash: u.Hash,
+				name:               c.Name,
+				path:               path,
+				want:               c,
+				addedConfirmations: findAddedConfirmations(impact.baseClusters[c.Name].Policy.Confirm, c.Policy.Confirm),
+				filesHash:          u.Hash,
 			})
 		}
 	}
@@ -105,32 +103,6 @@ func compareUnits(branch, merged map[string]manifests.Unit) pullImpact {
 	}
 	impact.sortAndDeduplicate()
 	return impact
-}
-
-// filesOf returns the manifests of the units at the given paths.
-func filesOf(units map[string]manifests.Unit, paths []string) []desired.File {
-	var files []desired.File
-	for _, path := range paths {
-		files = append(files, manifestFiles(units[path])...)
-	}
-	return files
-}
-
-// changedFiles returns the sorted names of the files that differ between two lists.
-func changedFiles(before, after []desired.File) []string {
-	var names []string
-	addMissing := func(files, others []desired.File) {
-		for _, f := range files {
-			isSame := func(other desired.File) bool { return other.Name == f.Name && bytes.Equal(other.Data, f.Data) }
-			if !slices.ContainsFunc(others, isSame) {
-				names = append(names, f.Name)
-			}
-		}
-	}
-	addMissing(before, after)
-	addMissing(after, before)
-	slices.Sort(names)
-	return slices.Compact(names)
 }
 
 // addProblems adds the problems of one folder or file of manifests, and notes whether kops has yet to be run on it.
@@ -176,12 +148,12 @@ func (impact *pullImpact) sortAndDeduplicate() {
 func manifestPaths(units map[string]manifests.Unit) map[string]string {
 	paths := map[string]string{}
 	for _, u := range units {
-		files := manifestFiles(u)
-		if len(files) == 0 {
+		file := firstFile(u)
+		if file == "" {
 			continue
 		}
 		for _, name := range u.Names {
-			paths[name] = files[0].Name
+			paths[name] = file
 		}
 	}
 	for _, u := range units {
@@ -195,16 +167,13 @@ func manifestPaths(units map[string]manifests.Unit) map[string]string {
 	return paths
 }
 
-// manifestFiles returns the manifests of a unit. The output of templates gets the name of the cluster's quorate-template.yaml, so
-// that a change to a shared template needs the code owners of each cluster that uses it.
-func manifestFiles(u manifests.Unit) []desired.File {
-	if u.Template == nil {
-		return u.Files
+// firstFile returns the first manifest of a unit, its quorate-template.yaml if it has templates, or "" if it has no files.
+func firstFile(u manifests.Unit) string {
+	if u.Template != nil {
+		return u.Template.Config
 	}
 	if len(u.Files) == 0 {
-		return []desired.File{{Name: u.Template.Config}}
+		return ""
 	}
-	files := slices.Clone(u.Files)
-	files[0].Name = u.Template.Config
-	return files
+	return u.Files[0].Name
 }

@@ -55,6 +55,8 @@ type Config struct {
 	PublishPlan func(p render.Page) (planURL, indexURL string)
 	// PendingStatuses returns the commit statuses that were posted as pending and have no final state yet.
 	PendingStatuses func() []commitstatus.Status
+	// Shown records what reviewers could see when they approved.
+	Shown *ShownPlans
 	// Rollouts reports how far merged changes have been applied, for a comment on their pull requests.
 	Rollouts Rollouts
 	// PlanForks enables planning pull requests from forks without a "/quorate plan" command.

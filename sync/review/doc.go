@@ -2,7 +2,7 @@
 //
 // Start with [Service] in service.go. It polls the open pull requests of a repository, finds the clusters that each one changes
 // (compare.go), and plans them against AWS (plan.go). It reports the result in commit statuses (status.go) and in one comment
-// (comment.go). approvals.go reports whether it has the approvals for its risk. command.go handles the comment /quorate plan.
+// (comment.go). judge.go decides whether it has the approvals for its risk. command.go handles the comment /quorate plan.
 //
 // A pull request is untrusted input. None of its content is executed, no address in it is contacted, and its text is always
 // escaped. The caller supplies the planner, which is read-only.

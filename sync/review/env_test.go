@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"log/slog"
 	"maps"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -49,8 +50,11 @@ type fakeEnv struct {
 	hostErr         error
 	roleLookupFails bool // makes Role fail
 	lastCommentID   int64
-	unprotected     bool  // main requires no status
-	protectionErr   error // makes RequiresStatus fail
+	unprotected     bool              // main requires no status
+	protectionErr   error             // makes RequiresStatus fail
+	fetchErr        error             // makes Fetch fail
+	parents         map[string]string // of the commits that are not based on "a"
+	stateDir        string
 
 	planned []string // names of the clusters that were planned
 	// stores maps the configBase of each planned cluster to whether its state store was trusted.
@@ -66,8 +70,10 @@ const botUser = "robot"
 
 func newFakeEnv(t testing.TB) *fakeEnv {
 	return &fakeEnv{
-		kops:    sketchtest.New(t),
-		commits: map[string]map[string]string{}, refs: map[string]string{}, pulls: map[int]host.PullRequest{},
+		kops:     sketchtest.New(t),
+		stateDir: t.TempDir(),
+		parents:  map[string]string{},
+		commits:  map[string]map[string]string{}, refs: map[string]string{}, pulls: map[int]host.PullRequest{},
 		comments: map[int][]host.Comment{}, reviews: map[int][]host.Review{}, stores: map[string]bool{},
 		roles: map[string]host.Role{"ada": host.Admin, "bob": host.Write, "cleo": host.Read},
 	}
@@ -240,12 +246,15 @@ func (d *fakeEnv) Reviews(_ context.Context, number int) ([]host.Review, error) 
 	return d.reviews[number], d.hostErr
 }
 
-// InTeam reports ada as the only member of acme/sre, and refuses to show acme/secret.
-func (d *fakeEnv) InTeam(_ context.Context, team, user string) (bool, error) {
-	if team == "acme/secret" {
-		return false, &host.Error{Class: host.ErrRefused}
+// TeamMembers reports ada as the only member of acme/sre, and refuses to show acme/secret. There is no other team.
+func (d *fakeEnv) TeamMembers(_ context.Context, team string, _ []string) ([]string, error) {
+	switch team {
+	case "acme/sre":
+		return []string{"ada"}, nil
+	case "acme/secret":
+		return nil, host.ErrRefused
 	}
-	return team == "acme/sre" && user == "ada", nil
+	return nil, host.ErrNotFound
 }
 
 func (d *fakeEnv) Merged(context.Context, string, string) (host.PullRequest, error) {
@@ -261,7 +270,7 @@ func (d *fakeEnv) RequiresStatus(context.Context, string, string) (bool, error) 
 func (d *fakeEnv) Fetch(_ context.Context, ref string) (string, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.refs[ref], nil
+	return d.refs[ref], d.fetchErr
 }
 
 // Merge treats commit "a" as the common ancestor. A head named "f" has an unrelated history. Text that the branch appended to a
@@ -272,7 +281,7 @@ func (d *fakeEnv) Merge(base, head string) (gitrepo.MergeResult, error) {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if base == hash("a") || base == head {
+	if base == hash("a") || base == head || base == d.parents[head] {
 		return gitrepo.MergeResult{Commit: head, AlreadyMerged: base == head}, nil
 	}
 	result, files := gitrepo.MergeResult{Commit: base + head}, maps.Clone(d.commits[head])
@@ -297,7 +306,7 @@ func (d *fakeEnv) Units(commit, _ string) (gitrepo.Listing, error) {
 	defer d.mu.Unlock()
 	var listing gitrepo.Listing
 	for path, text := range d.commits[commit] {
-		if path != rules.File && path != "CODEOWNERS" {
+		if path != rules.File {
 			listing.Units = append(listing.Units, gitrepo.Unit{Path: path, TreeHash: path + text, Files: []gitrepo.File{{Path: path + "/cluster.yaml", Data: []byte(text)}}})
 		}
 	}
@@ -417,8 +426,14 @@ func (d *fakeEnv) startService(t *testing.T, options ...func(*Config)) *Service 
 // newService returns a service that is not running yet.
 func (d *fakeEnv) newService(t *testing.T, options ...func(*Config)) *Service {
 	t.Helper()
+	shown, err := OpenShownPlans(statetest.Document(t, filepath.Join(d.stateDir, "shown-plans.json")))
+	if err != nil {
+		t.Fatal(err)
+	}
+
 	cfg := Config{
-		Host: d, Repository: d, Branch: "main", Plan: d.planCluster, Poster: d, Log: slog.New(slog.DiscardHandler),
+		Shown: shown,
+		Host:  d, Repository: d, Branch: "main", Plan: d.planCluster, Poster: d, Log: slog.New(slog.DiscardHandler),
 		MaxAge: 15 * time.Minute, MaxClusters: 20, Parallel: 4,
 		Rules:           func(string) []desired.Problem { return nil },
 		IsApplying:      func(string) bool { return false },

@@ -39,15 +39,16 @@ func newFakeGitHub(d *fakeEnv) *fakeGitHub {
 	g := &fakeGitHub{env: d, mux: http.NewServeMux()}
 	const repo = " /repos/acme/clusters"
 	for pattern, serve := range map[string]func(*http.Request) any{
-		"GET /user":                                   func(*http.Request) any { return object{"login": botUser} },
-		"GET" + repo + "/pulls/{number}/reviews":      func(*http.Request) any { return []object{} },
-		"GET" + repo + "/pulls":                       g.listPulls,
-		"GET" + repo + "/branches/main":               g.getBranch,
-		"GET" + repo + "/git/matching-refs/{ref...}":  g.listRefs,
-		"GET" + repo + "/issues/{number}/comments":    g.listComments,
-		"POST" + repo + "/issues/{number}/comments":   g.createComment,
-		"PATCH" + repo + "/issues/comments/{comment}": g.editComment,
-		"POST" + repo + "/statuses/{commit}":          g.createStatus,
+		"GET /user":                                    func(*http.Request) any { return object{"login": botUser} },
+		"GET" + repo + "/pulls/{number}/reviews":       g.listReviews,
+		"GET" + repo + "/collaborators/ada/permission": func(*http.Request) any { return object{"permission": "write"} },
+		"GET" + repo + "/pulls":                        g.listPulls,
+		"GET" + repo + "/branches/main":                g.getBranch,
+		"GET" + repo + "/git/matching-refs/{ref...}":   g.listRefs,
+		"GET" + repo + "/issues/{number}/comments":     g.listComments,
+		"POST" + repo + "/issues/{number}/comments":    g.createComment,
+		"PATCH" + repo + "/issues/comments/{comment}":  g.editComment,
+		"POST" + repo + "/statuses/{commit}":           g.createStatus,
 	} {
 		g.mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
 			d.mu.Lock()
@@ -112,7 +113,26 @@ func (g *fakeGitHub) listPulls(r *http.Request) any {
 }
 
 func (g *fakeGitHub) getBranch(*http.Request) any {
-	return object{"commit": object{"sha": g.env.refs["refs/heads/main"]}}
+	return object{
+		"commit":     object{"sha": g.env.refs["refs/heads/main"]},
+		"protection": object{"required_status_checks": object{"contexts": []string{approvalsContext}}},
+	}
+}
+
+func (g *fakeGitHub) listReviews(r *http.Request) any {
+	number, _ := strconv.Atoi(r.PathValue("number"))
+	states := map[bool]string{true: "APPROVED", false: "DISMISSED"}
+
+	reviews := []object{}
+	for _, review := range g.env.reviews[number] {
+		reviews = append(reviews, object{
+			"user":         object{"login": review.Author},
+			"state":        states[review.Approved],
+			"commit_id":    review.Commit,
+			"submitted_at": review.At,
+		})
+	}
+	return reviews
 }
 
 func (g *fakeGitHub) listRefs(r *http.Request) any {
@@ -176,7 +196,7 @@ func TestIdleDayUsesFewGitHubRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := newFakeEnv(t)
 		var names []string
-		branch := map[string]string{}
+		branch := map[string]string{rules.File: strings.Replace(rulesWithApproval(""), "one/**", `"**"`, 1)}
 		for i := range 10 {
 			name := fmt.Sprintf("c%d.example.com", i)
 			names = append(names, name)

@@ -12,8 +12,10 @@ import (
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/host"
-	"github.com/quorate/quorate/sync/rules"
 )
+
+// errMoved means that a ref is no longer at the commit that the Git host listed.
+var errMoved = errors.New("it moved while it was planned")
 
 // A loader fetches pull requests, and finds what merging them would change.
 type loader struct {
@@ -63,7 +65,7 @@ func (l *loader) fetchRef(ctx context.Context, ref, want string) error {
 		return err
 	}
 	if got != want {
-		return fmt.Errorf("%s is %.12s and not %.12s: it moved while it was planned", ref, got, want)
+		return fmt.Errorf("%s is %.12s and not %.12s: %w", ref, got, want, errMoved)
 	}
 	return nil
 }
@@ -90,10 +92,7 @@ func (l *loader) computeImpact(ctx context.Context, pr host.PullRequest, book ba
 		impact.problems = nil // they may come from the half-merged files
 		return impact, nil
 	}
-	if impact.rulesChanged, err = l.hasChanged(pr.BaseCommit, result.Commit, rules.File); err != nil {
-		return impact, err
-	}
-	if impact.ownersChanged, err = l.hasChanged(pr.BaseCommit, result.Commit, host.OwnersFiles()...); err != nil {
+	if impact.rulesChanged, err = l.haveRulesChanged(pr.BaseCommit, result.Commit); err != nil {
 		return impact, err
 	}
 	if impact.rulesChanged {

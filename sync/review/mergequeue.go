@@ -2,18 +2,26 @@ package review
 
 import (
 	"context"
+	"fmt"
+	"maps"
 	"slices"
+	"strings"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired/kopsbin"
+	"github.com/quorate/quorate/sync/git/manifests"
+	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
 )
 
 // A mergeGroup is the commit that a merge queue will put on the branch once its required statuses succeed. It combines
-// several pull requests, so it gets a plan of its own. It has no comment, and takes no commands or approvals.
+// several pull requests, so it gets a plan of its own. It has no comment or reviews: the approvals of its pull requests count.
 type mergeGroup struct {
 	listed host.PullRequest
 	// planned is nil until its commit has been read.
 	planned *pullState
+	// members are its pull requests, by number. One that is merged stays, because the plan includes it until it is applied.
+	members map[int]reviewedPull
 	running bool
 }
 
@@ -34,19 +42,24 @@ func (s *Service) syncMergeGroups(ctx context.Context, open map[int]host.PullReq
 	for _, pr := range listed {
 		pr.Fork = hasFork
 		group := s.mergeGroups[pr.HeadRef]
-		if group == nil {
-			group = &mergeGroup{}
+		if group == nil || group.listed.Head != pr.Head {
+			group = &mergeGroup{members: map[int]reviewedPull{}}
 		}
 		group.listed = pr
 		groups[pr.HeadRef] = group
-		if !group.running && (group.hasMoved() || s.planner.hasStalePlan(group.planned)) {
+		if !group.running && s.groupNeedsReview(ctx, group) {
 			s.queue.Add(workItem{mergeGroup: pr.HeadRef})
 		}
 	}
 	s.mergeGroups = groups
 }
 
-func (g *mergeGroup) hasMoved() bool { return g.planned == nil || g.planned.lastSeen != g.listed }
+func (s *Service) groupNeedsReview(ctx context.Context, group *mergeGroup) bool {
+	if group.planned == nil || group.planned.lastSeen != group.listed {
+		return true
+	}
+	return s.planner.hasStalePlan(group.planned) || s.isOutdated(ctx, group.planned.verdict)
+}
 
 // reviewMergeGroup posts the statuses of a merge group, and reports whether that must be retried.
 func (s *Service) reviewMergeGroup(ctx context.Context, ref string) (retry bool) {
@@ -74,6 +87,7 @@ func (s *Service) planMergeGroup(ctx context.Context, group *mergeGroup) (retry 
 	if err != nil {
 		return false, err
 	}
+
 	p.lastSeen = pr
 	p.permittedHead = pr.Head
 	if group.planned != nil {
@@ -83,11 +97,126 @@ func (s *Service) planMergeGroup(ctx context.Context, group *mergeGroup) (retry 
 	if p.impact.alreadyMerged {
 		return false, nil // keep the status that allowed the merge
 	}
+
 	result := s.planPull(ctx, pr, p)
+	p.verdict = s.judgeMergeGroup(ctx, group, result)
 	if ctx.Err() != nil {
 		return false, ctx.Err()
 	}
-	s.postQueuedApprovals(ctx, pr.Head)
+
+	// An error would take the pull request out of the queue, although the retry may succeed.
+	if p.verdict.err != nil {
+		p.verdict.state = commitstatus.Pending
+	}
+	s.postVerdict(ctx, result)
 	s.postStatuses(ctx, result.commitStatuses()...)
-	return p.needsRetry(), nil
+	return p.needsRetry(), p.verdict.err
+}
+
+// judgeMergeGroup judges the plan of a merge group by the approvals of its pull requests.
+func (s *Service) judgeMergeGroup(ctx context.Context, group *mergeGroup, result reviewResult) verdict {
+	if len(result.subjects()) > 0 {
+		if err := s.readMembers(ctx, group, result.pr); err != nil {
+			return unknownVerdict(err)
+		}
+	}
+
+	// No one can approve the commit of a queue, so a pending status would only hold up the pull requests behind it.
+	v := s.judge(ctx, result, slices.Collect(maps.Values(group.members)))
+	if v.unapproved != "" {
+		v.state = commitstatus.Failure
+		v.why = condition.Of(condition.QueuedPlanNotApproved, "subject", v.unapproved)
+	}
+	return v
+}
+
+// readMembers adds the open pull requests of a merge group to its members, with their current reviews.
+func (s *Service) readMembers(ctx context.Context, group *mergeGroup, listed host.PullRequest) error {
+	pulls := s.findQueuedPulls(listed)
+
+	// A user with write access can push a branch that is named like a merge group.
+	isGenuine, err := s.loader.isMergeOf(ctx, listed, pulls)
+	if err != nil {
+		return fmt.Errorf("compare %s with its pull requests: %w", listed.HeadRef, err)
+	}
+	if !isGenuine {
+		clear(group.members)
+		return nil
+	}
+
+	for _, pr := range pulls {
+		reviews, err := s.cfg.Host.Reviews(ctx, pr.Number)
+		if err != nil {
+			return err
+		}
+		group.members[pr.Number] = s.newReviewedPull(pr, reviews)
+	}
+	return nil
+}
+
+// findQueuedPulls returns the open pull requests of a merge group, in the order of the queue. The ref of a group ends with the
+// commit that it was built on: the group ahead of it, or the base.
+func (s *Service) findQueuedPulls(group host.PullRequest) []host.PullRequest {
+	byHead := map[string]host.PullRequest{}
+	for _, other := range s.mergeGroups {
+		byHead[other.listed.Head] = other.listed
+	}
+	delete(byHead, group.BaseCommit)
+
+	var pulls []host.PullRequest
+	for found := true; found; {
+		if pr, isOpen := s.open[group.Number]; isOpen {
+			pulls = append(pulls, pr)
+		}
+
+		delete(byHead, group.Head) // forged refs could form a circle
+		parent := group.HeadRef[strings.LastIndex(group.HeadRef, "-")+1:]
+		group, found = byHead[parent]
+	}
+
+	slices.Reverse(pulls)
+	return pulls
+}
+
+// isMergeOf reports whether a merge group has the manifests and rules that result from merging the pull requests into its base.
+func (l *loader) isMergeOf(ctx context.Context, group host.PullRequest, pulls []host.PullRequest) (bool, error) {
+	for _, pr := range append([]host.PullRequest{group}, pulls...) {
+		if err := l.fetchRef(ctx, pr.HeadRef, pr.Head); err != nil {
+			return false, err
+		}
+	}
+
+	expected := group.BaseCommit
+	for _, pr := range pulls {
+		merged, err := l.cfg.Repository.Merge(expected, pr.Head)
+		if err != nil {
+			return false, err
+		}
+		expected = merged.Commit
+	}
+
+	queued, err := l.cfg.Repository.Merge(group.BaseCommit, group.Head)
+	if err != nil {
+		return false, err
+	}
+	return l.haveSameFiles(expected, queued.Commit)
+}
+
+// haveSameFiles reports whether two commits have the same manifests and rules.
+func (l *loader) haveSameFiles(one, other string) (bool, error) {
+	rulesDiffer, err := l.haveRulesChanged(one, other)
+	if err != nil {
+		return false, err
+	}
+	units, err := l.readUnitsAt(one, manifests.Kops{})
+	if err != nil {
+		return false, err
+	}
+	otherUnits, err := l.readUnitsAt(other, manifests.Kops{})
+	if err != nil {
+		return false, err
+	}
+
+	sameUnits := maps.EqualFunc(units, otherUnits, func(a, b manifests.Unit) bool { return a.Hash == b.Hash })
+	return sameUnits && !rulesDiffer, nil
 }

@@ -6,8 +6,6 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 	"time"
 
@@ -33,11 +31,14 @@ type clusterPlan struct {
 	file       string              // the file with the Cluster document, which selects the rules
 	risk       diff.Risk
 	risks      []diff.Risk // the risks of all changes, highest first; each needs its own approvals
-	exemptions exemptions
-	summary    render.Summary
-	notes      []string // sentences below the summary
-	details    string   // the collapsible sections, in Markdown
-	fullText   string   // the plan as "quorate plan" prints it
+	// targets are what each risk is about. confirmationRisk is the highest risk of the confirmations that the pull request adds.
+	targets          map[diff.Risk][]string
+	confirmationRisk diff.Risk
+	exemptions       exemptions
+	summary          render.Summary
+	notes            []string // sentences below the summary
+	details          string   // the collapsible sections, in Markdown
+	fullText         string   // the plan as "quorate plan" prints it
 	// url links to the plan's page, and indexURL to all plans of the commit publishedHead. They are empty if there is no page.
 	url, indexURL, publishedHead string
 	// planDigest is a digest of the planned changes. awsDigest is a digest of the AWS state that they were planned against.
@@ -88,8 +89,11 @@ func (cp *clusterPlanner) isPlanCurrent(plan clusterPlan, c change) bool {
 	return !plan.retry && sameInputs && !stale
 }
 
-// rulesKey encodes the plan inputs that depend on the base branch's rules: the cluster's state store, and whether it may be read.
-func (c change) rulesKey() string { return fmt.Sprint(c.want.ConfigBase, c.trustedStore, c.described) }
+// rulesKey encodes the plan inputs that depend on the base branch: the cluster's state store, whether it may be read, and which
+// confirmations are new.
+func (c change) rulesKey() string {
+	return fmt.Sprint(c.want.ConfigBase, c.trustedStore, c.described, c.addedConfirmations)
+}
 
 // planCluster plans one cluster. Errors and panics become a failed plan.
 func (cp *clusterPlanner) planCluster(ctx context.Context, c change) (result clusterPlan) {
@@ -129,11 +133,13 @@ func failedPlan(c change, why condition.Condition) clusterPlan {
 func completedPlan(c change, p reconcile.Planned) clusterPlan {
 	plan := renderPlan(c, p)
 	plan.risk = p.Plan.Risk()
-	plan.risks = slices.Sorted(maps.Keys(p.Plan.Risks()))
-	slices.Reverse(plan.risks)
+	plan.assessRisks(c, p)
 	plan.exemptions = findExemptions(p)
 	plan.state = commitstatus.Success
 	plan.why = noCondition(statusText(plan, p))
+	if plan.confirmationRisk > plan.risk {
+		plan.why = plan.why.Prefix("adds a " + plan.confirmationRisk.String() + " confirmation; ")
+	}
 	if p.Plan.IsTeardown() {
 		plan.notes = append(plan.notes, describeDeletion(p)...)
 	}

@@ -1,13 +1,11 @@
 package review
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io/fs"
 
 	"github.com/quorate/quorate/sync/git/gitrepo"
-	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/rules"
 )
 
@@ -16,11 +14,9 @@ type baseRulebook struct {
 	// baseRules is the zero value if quorate.yaml is missing, or if baseRulesInvalid is true.
 	baseRules        rules.Rules
 	baseRulesInvalid bool
-	// baseOwners is the content of CODEOWNERS.
-	baseOwners []byte
 }
 
-// readRulebook reads quorate.yaml and CODEOWNERS at the base of a pull request.
+// readRulebook reads quorate.yaml at the base of a pull request.
 func (l *loader) readRulebook(base string) (baseRulebook, error) {
 	var book baseRulebook
 	text, err := l.cfg.Repository.File(base, rules.File)
@@ -35,36 +31,27 @@ func (l *loader) readRulebook(base string) (baseRulebook, error) {
 		book.baseRules = parsed
 		book.baseRulesInvalid = len(problems) > 0
 	}
-	book.baseOwners, err = l.readFirstFile(base, host.OwnersFiles()...)
-	return book, err
+	return book, nil
 }
 
-// hasChanged reports whether the first of the files that exists differs between two commits.
-func (l *loader) hasChanged(before, after string, files ...string) (bool, error) {
-	old, err := l.readFirstFile(before, files...)
-	if err != nil {
-		return false, err
-	}
-	updated, err := l.readFirstFile(after, files...)
-	if err != nil {
-		return false, err
-	}
-	return !bytes.Equal(old, updated), nil
-}
-
-// readFirstFile returns the first of the files that exists at a commit, or nil if none does.
-func (l *loader) readFirstFile(commit string, files ...string) ([]byte, error) {
-	for _, file := range files {
-		data, err := l.cfg.Repository.File(commit, file)
+// haveRulesChanged reports whether quorate.yaml differs between two commits. An empty file differs from none, because it is invalid.
+func (l *loader) haveRulesChanged(before, after string) (bool, error) {
+	var texts []string
+	for _, commit := range []string{before, after} {
+		data, err := l.cfg.Repository.File(commit, rules.File)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
 		if err != nil {
-			return nil, fmt.Errorf("read %s: %w", file, err)
+			return false, fmt.Errorf("read %s: %w", rules.File, err)
 		}
-		return data, nil
+		texts = append(texts, string(data))
 	}
-	return nil, nil
+
+	if len(texts) == 2 {
+		return texts[0] != texts[1], nil
+	}
+	return len(texts) == 1, nil
 }
 
 // stateStore returns the default state store from quorate.yaml at a commit.

@@ -1,6 +1,7 @@
 package review
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -33,6 +34,8 @@ type Service struct {
 	workLock chan struct{}
 	// running holds the reviews in progress, by pull request number.
 	running map[int]*runningReview
+	// open holds the open pull requests into the branch as they were last listed, by number.
+	open map[int]host.PullRequest
 	// polled holds the pull requests that the last poll has queued, so that their reviews need not list all of them again.
 	polled   map[int]host.PullRequest
 	pulls    map[int]*pullState
@@ -53,8 +56,9 @@ type pullState struct {
 	// commentExpires is when the comment must be rewritten because a freeze, a period in which quorate.yaml forbids changes,
 	// begins or ends. Zero means never.
 	commentExpires time.Time
-	// approvedBy are the reviewers on whose approvals a successful status rests.
-	approvedBy []string
+	// verdict is this pull request's own. sharedWith are the others that had the same head when it was posted.
+	verdict    verdict
+	sharedWith []int
 	// permittedHead is the head commit of a fork that a reviewer has asked to plan.
 	permittedHead string
 	// needsRecheck is true if the last review found the pull request changed. It is then checked once more, because the Git
@@ -100,19 +104,25 @@ func (s *Service) HandleWebhook(e host.WebhookEvent) {
 	}
 }
 
-// listOpenPulls returns the open pull requests into the service's branch, by number.
+// listOpenPulls updates s.open, and returns it.
 func (s *Service) listOpenPulls(ctx context.Context) (map[int]host.PullRequest, error) {
 	all, err := s.cfg.Host.PullRequests(ctx)
 	if err != nil {
 		return nil, err
 	}
-	open := map[int]host.PullRequest{}
+
+	// A failure must not stop the reviews. The next save includes this change.
+	if err := s.cfg.Shown.prune(all); err != nil {
+		s.cfg.Log.Warn("cannot forget closed pull requests", "error", err)
+	}
+
+	s.open = map[int]host.PullRequest{}
 	for _, pr := range all {
 		if pr.Base == s.cfg.Branch {
-			open[pr.Number] = pr
+			s.open[pr.Number] = pr
 		}
 	}
-	return open, nil
+	return s.open, nil
 }
 
 // enqueueChangedPulls cleans up after closed pull requests, and schedules a review of each open one that has changed or has a
@@ -138,7 +148,10 @@ func (s *Service) needsReview(ctx context.Context, pr host.PullRequest) bool {
 	if p.hasMoved(pr) || p.mayHaveUpdates(pr) {
 		return true
 	}
-	return s.planner.hasStalePlan(p) || s.hasLostApproval(ctx, p)
+	if !slices.Equal(p.sharedWith, s.findPullsWithSameHead(pr)) {
+		return true
+	}
+	return s.planner.hasStalePlan(p) || s.isOutdated(ctx, p.verdict)
 }
 
 // hasMoved reports whether the head or the base of the pull request has changed. It is true for a new pull request, whose p is
@@ -213,6 +226,7 @@ func (s *Service) reviewPull(ctx context.Context, pr host.PullRequest, notified 
 	if moved {
 		fresh, err := s.loader.loadPull(ctx, pr, s.mayPlan(pr, p))
 		if err != nil {
+			s.postLoadError(ctx, pr, err)
 			return false, err
 		}
 		if p != nil && fresh.impact.alreadyMerged {
@@ -226,6 +240,7 @@ func (s *Service) reviewPull(ctx context.Context, pr host.PullRequest, notified 
 		p = fresh
 		s.pulls[pr.Number] = p
 	}
+
 	var commandErr error // returned at the end, so that it does not prevent planning
 	if moved || notified || p.mayHaveUpdates(pr) {
 		commandErr = s.runCommands(ctx, pr, p)
@@ -233,6 +248,7 @@ func (s *Service) reviewPull(ctx context.Context, pr host.PullRequest, notified 
 	changed := notified || moved || !p.lastSeen.Updated.Equal(pr.Updated)
 	p.needsRecheck = commandErr != nil || changed
 	p.lastSeen = pr
+
 	if err := s.reloadIfNeeded(ctx, pr, p, moved); err != nil {
 		return false, err
 	}
@@ -240,13 +256,47 @@ func (s *Service) reviewPull(ctx context.Context, pr host.PullRequest, notified 
 	if ctx.Err() != nil {
 		return false, ctx.Err() // do not report plans that were canceled
 	}
-	approvalsErr := s.postApprovals(ctx, result)
-	s.postStatuses(ctx, result.commitStatuses()...)
-	if err := s.updateComment(ctx, p, result); err != nil {
-		return false, err
+
+	return p.needsRetry(), errors.Join(commandErr, s.reportPull(ctx, result))
+}
+
+// reportPull writes the plan comment, and posts the commit statuses.
+func (s *Service) reportPull(ctx context.Context, result reviewResult) error {
+	reviewed, showErr := s.showPlan(ctx, result)
+	if showErr == nil {
+		result.commentExpires = findNextFreezeChange(result.impact.baseRules, result.at)
 	}
-	p.commentExpires = findNextFreezeChange(result.impact.baseRules, result.at)
-	return p.needsRetry(), errors.Join(commandErr, approvalsErr)
+
+	// A failure to show the plan matters only for a verdict that depends on reviews.
+	result.verdict = s.judge(ctx, result, []reviewedPull{reviewed})
+	if showErr != nil && len(result.verdict.reviewed) > 0 {
+		result.verdict = unknownVerdict(showErr)
+	}
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+
+	s.postVerdict(ctx, result)
+	s.postStatuses(ctx, result.commitStatuses()...)
+	return cmp.Or(showErr, result.verdict.err)
+}
+
+// postLoadError reports that a pull request could not be read. Otherwise its author would wait without a reason, and a success
+// from before the base moved would stand.
+func (s *Service) postLoadError(ctx context.Context, pr host.PullRequest, err error) {
+	// The base may have moved because this very pull request was merged.
+	if ctx.Err() != nil || errors.Is(err, errMoved) {
+		return
+	}
+
+	for _, name := range []string{approvalsContext, rollUpContext} {
+		s.postStatuses(ctx, commitstatus.Status{
+			Commit:      pr.Head,
+			Context:     name,
+			State:       commitstatus.Error,
+			Description: commitstatus.Describe(noCondition("cannot read the pull request, and will retry: " + err.Error())),
+		})
+	}
 }
 
 // mayPlan reports whether kops may be run on the head of a pull request. A fork needs a working sandbox for kops, and either
@@ -293,8 +343,8 @@ func (s *Service) planPull(ctx context.Context, pr host.PullRequest, p *pullStat
 	if !p.isFullyPlanned() {
 		s.postStatuses(ctx, commitstatus.Status{Commit: pr.Head, Context: rollUpContext, State: commitstatus.Pending, Description: "planning"})
 		if p.impact.baseRules.HasApprovals() { // the base may have moved since the status succeeded
-			why := commitstatus.Describe(condition.Of(condition.RiskUnknown))
-			s.postStatuses(ctx, commitstatus.Status{Commit: pr.Head, Context: approvalsContext, State: commitstatus.Pending, Description: why})
+			p.verdict = verdict{}
+			s.postVerdict(ctx, result)
 		}
 	}
 	s.runUnlocked(func() { p.plans = s.planner.planClusters(ctx, p.impact.changes, p.plans) })

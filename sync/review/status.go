@@ -130,7 +130,7 @@ const postTimeout = 10 * time.Second
 // postStatuses posts commit statuses, even during shutdown. It only logs failures, because the poster retries them.
 func (s *Service) postStatuses(ctx context.Context, statuses ...commitstatus.Status) {
 	for _, status := range statuses {
-		status.Context = shardContext(status.Context, s.cfg.Shard)
+		status.Context = scopeContext(status.Context, s.cfg.Branch, s.cfg.Shard)
 		status.MergeCheck = true
 		limited, cancel := context.WithTimeout(context.WithoutCancel(ctx), postTimeout)
 		if err := s.cfg.Poster.Post(limited, status); err != nil {

@@ -1,7 +1,6 @@
 package rules
 
 import (
-	"cmp"
 	"strings"
 	"testing"
 
@@ -18,82 +17,66 @@ environments:
   paths: [prod/**]
   approvals:
   - {risks: [rolling], count: 1}
-  - {risks: [quorum-affecting, destructive], count: 2, from: [codeowners]}
+  - {risks: [quorum-affecting, destructive], count: 2, from: ["@acme/sre", ann.lee]}
 `))
 	if len(problems) > 0 {
 		t.Fatal(problems)
 	}
+
 	const (
-		owners       = "/prod/ @ann @acme/sre\n/prod/shop.yaml @cat @dan\n"
-		needsOwners  = "a quorum-affecting change in prod needs 2 approvals from acme/sre, ann, and has "
-		changesRules = "a change of the rules needs 2 approvals from acme/sre, ann, and has 0"
+		owners       = "Ann.Lee dora:acme/sre"
+		needsOwners  = "a quorum-affecting change in prod needs 2 approvals from acme/sre, ann.lee, and has "
+		changesRules = "a change of the rules needs 2 approvals from acme/sre, ann.lee, and has 0"
 	)
 	change := func(cluster, path string, risks ...diff.Risk) Proposal {
-		return Proposal{Changes: []ClusterChange{{Cluster: cluster, Path: path, Risks: risks}}}
+		return Proposal{
+			Changes:   []ClusterChange{{Cluster: cluster, Path: path, Risks: risks}},
+			Manifests: map[string]string{"dev": "dev/cluster.yaml", "prod": "prod/cluster.yaml"},
+		}
 	}
-	quorumChange := func(files ...string) Proposal {
-		p := change("prod", "prod/cluster.yaml", diff.RiskQuorum)
-		p.Changes[0].Files = files
+	inProd := func(risks ...diff.Risk) Proposal { return change("prod", "prod/cluster.yaml", risks...) }
+	deletion := func(resources ...string) Proposal {
+		p := inProd(diff.RiskDestructive)
+		p.Changes[0].Targets = map[diff.Risk][]string{diff.RiskDestructive: resources}
 		return p
 	}
+
 	for name, c := range map[string]struct {
 		proposal  Proposal
-		owners    string // CODEOWNERS, if not the default
-		approvers string // names, each with its team after a colon
-		want      string // empty if the approvals are sufficient
+		approved  *Proposal // what the approvers saw, if not the proposal
+		approvers string    // names, each with its team after a colon
+		want      string    // empty if the approvals are sufficient
 	}{
-		"a risk that no rule names":      {proposal: change("prod", "prod/cluster.yaml", diff.RiskMetadata)},
-		"an environment without a rule":  {proposal: change("dev", "dev/cluster.yaml", diff.RiskDestructive)},
-		"any reviewer":                   {proposal: change("prod", "prod/cluster.yaml", diff.RiskRolling), approvers: "bob"},
-		"an owner and a team member":     {proposal: quorumChange(), approvers: "Ann dora:acme/sre"},
-		"the owners of the changed file": {proposal: quorumChange("prod/shop.yaml"), approvers: "cat dan"},
-		"a move within an environment":   {proposal: change("prod", "prod/eu/cluster.yaml")},
-		"the rules, by the owners":       {proposal: Proposal{ChangesRules: true}, approvers: "ann dora:acme/sre"},
+		"a risk that no rule names":     {proposal: inProd(diff.RiskMetadata)},
+		"an environment without a rule": {proposal: change("dev", "dev/cluster.yaml", diff.RiskDestructive)},
+		"any reviewer":                  {proposal: inProd(diff.RiskRolling), approvers: "bob"},
+		"a user and a team member":      {proposal: inProd(diff.RiskQuorum), approvers: owners},
+		"a move within an environment":  {proposal: change("prod", "prod/eu/cluster.yaml")},
+		"the rules, approved":           {proposal: Proposal{ChangesRules: true}, approvers: owners},
 		"no reviewer": {
-			proposal: change("prod", "prod/cluster.yaml", diff.RiskRolling),
+			proposal: inProd(diff.RiskRolling),
 			want:     "a rolling change in prod needs one approval, and has 0",
 		},
 		"a lesser risk is not hidden by a higher one": {
-			proposal: change("prod", "prod/cluster.yaml", diff.RiskQuorum, diff.RiskRolling),
+			proposal: inProd(diff.RiskQuorum, diff.RiskRolling),
 			want:     "a rolling change in prod needs one approval, and has 0",
 		},
 		"security follows destructive": {
-			proposal: change("prod", "prod/cluster.yaml", diff.RiskSecurity),
-			want:     "a security change in prod needs 2 approvals from acme/sre, ann, and has 0",
+			proposal: inProd(diff.RiskSecurity),
+			want:     "a security change in prod needs 2 approvals",
 		},
-		"reviewers who are not owners": {
-			proposal:  quorumChange(),
+		"reviewers whom the rule does not name": {
+			proposal:  inProd(diff.RiskQuorum),
 			approvers: "bob cat:acme/all",
 			want:      needsOwners + "0",
 		},
-		"an owner who is also in the team": {
-			proposal:  quorumChange(),
-			approvers: "ann:acme/sre",
+		"a user who is also in the team": {
+			proposal:  inProd(diff.RiskQuorum),
+			approvers: "ann.lee:acme/sre",
 			want:      needsOwners + "1",
-		},
-		"the owners of only one file": {
-			proposal:  quorumChange("prod/cluster.yaml", "prod/shop.yaml"),
-			approvers: "cat dan",
-			want:      "no owner has all of its files",
-		},
-		"an invalid CODEOWNERS": {
-			proposal:  quorumChange(),
-			owners:    "* not-an-owner\n",
-			approvers: "ann bob",
-			want:      "no owner has all of its files",
-		},
-		"an invalid CODEOWNERS can be corrected": {
-			proposal:  Proposal{ChangesOwners: true},
-			owners:    "* not-an-owner\n",
-			approvers: "bob cat",
 		},
 		"the rules": {
 			proposal:  Proposal{ChangesRules: true},
-			approvers: "bob cat",
-			want:      changesRules,
-		},
-		"CODEOWNERS": {
-			proposal:  Proposal{ChangesOwners: true},
 			approvers: "bob cat",
 			want:      changesRules,
 		},
@@ -107,22 +90,59 @@ environments:
 			approvers: "bob cat",
 			want:      changesRules,
 		},
+		"a new risk under the same rule": {
+			proposal:  inProd(diff.RiskDestructive, diff.RiskQuorum),
+			approved:  new(inProd(diff.RiskDestructive)),
+			approvers: owners,
+			want:      "Ann.Lee, dora approved before the plan showed a quorum-affecting change in prod",
+		},
+		"a new risk that no rule names": {
+			proposal:  inProd(diff.RiskRolling, diff.RiskInPlace),
+			approved:  new(inProd(diff.RiskRolling)),
+			approvers: "bob",
+		},
+		"the same risk in another cluster": {
+			proposal:  change("other", "prod/other.yaml", diff.RiskRolling),
+			approved:  new(inProd(diff.RiskRolling)),
+			approvers: "bob",
+			want:      "bob approved before",
+		},
+		"one more deletion": {
+			proposal:  deletion("batch", "web"),
+			approved:  new(deletion("batch")),
+			approvers: owners,
+			want:      "approved before the plan showed a destructive change in prod",
+		},
+		"one deletion fewer": {
+			proposal:  deletion("batch"),
+			approved:  new(deletion("batch", "web")),
+			approvers: owners,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			p := c.proposal
-			p.Manifests = map[string]string{"dev": "dev/cluster.yaml", "prod": "prod/cluster.yaml"}
-			p.CodeOwners = []byte(cmp.Or(c.owners, owners))
-			var approvers []Person
+			saw := r.Subjects(c.proposal)
+			if c.approved != nil {
+				saw = r.Subjects(*c.approved)
+			}
+
+			var approvers []Approver
 			for word := range strings.FieldsSeq(c.approvers) {
 				name, team, _ := strings.Cut(word, ":")
-				approvers = append(approvers, Person{Name: name, Teams: strings.Fields(team)})
+				approvers = append(approvers, Approver{Name: name, Teams: strings.Fields(team), Saw: saw})
 			}
-			missing := CheckApprovals(r.RequiredApprovals(p), approvers)
-			if c.want == "" && missing.Code != "" {
-				t.Fatalf("got %q, want the approvals to be sufficient", missing)
+
+			var got string
+			for _, requirement := range r.RequiredApprovals(c.proposal) {
+				if missing := requirement.Check(approvers); missing.Code != "" {
+					got += missing.String() + "\n"
+				}
 			}
-			if c.want != "" && !strings.Contains(missing.String(), c.want) {
-				t.Errorf("got %q, want %q", missing, c.want)
+
+			if c.want == "" && got != "" {
+				t.Fatalf("got %q, want the approvals to be sufficient", got)
+			}
+			if !strings.Contains(got, c.want) {
+				t.Errorf("got %q, want %q", got, c.want)
 			}
 		})
 	}

@@ -19,7 +19,7 @@ environments:
   timeZone: Europe/Berlin
   windows: [{days: "Mon-Tue", from: "09:00", to: "16:00"}]
   freezes: [{from: 2026-12-20, to: 2027-01-06, reason: nobody is there}]
-  approvals: [{risks: [destructive], count: 2, from: [codeowners]}]
+  approvals: [{risks: [destructive], count: 2, from: [ann]}]
   destroy: 10%
   atOnce: 1
 atOnce: 4
@@ -53,7 +53,7 @@ stateStore: s3://acme
 				"windows: Mon Tue 09:00-16:00 Europe/Berlin → Mon 22:00-02:30 UTC",
 				"overrun: stop → finish",
 				"freezes: Sun 20 Dec 2026 00:00 CET to Thu 7 Jan 2027 00:00 CET: nobody is there → none",
-				"approvals: 2 from codeowners for destructive, security → none",
+				"approvals: 2 from ann for destructive, security → none",
 				"destroy at most: 10 % → any share",
 				"clusters of the environment at once: 1 → any number",
 			}},
@@ -69,14 +69,14 @@ atOnce: 4
 				"environment: prod → none, every change proceeds at once", "after: dev → nothing", "soak: 2 h → 0 s",
 				"windows: Mon Tue 09:00-16:00 Europe/Berlin → always open",
 				"freezes: Sun 20 Dec 2026 00:00 CET to Thu 7 Jan 2027 00:00 CET: nobody is there → none",
-				"approvals: 2 from codeowners for destructive, security → none", "destroy at most: 10 % → any share",
+				"approvals: 2 from ann for destructive, security → none", "destroy at most: 10 % → any share",
 				"clusters of the environment at once: 1 → any number",
 			}},
 			{Clusters: []string{"p2"}, Differences: []string{
 				"environment: prod → dev", "after: dev → nothing", "soak: 2 h → 0 s",
 				"windows: Mon Tue 09:00-16:00 Europe/Berlin → always open",
 				"freezes: Sun 20 Dec 2026 00:00 CET to Thu 7 Jan 2027 00:00 CET: nobody is there → none",
-				"approvals: 2 from codeowners for destructive, security → none", "destroy at most: 10 % → any share",
+				"approvals: 2 from ann for destructive, security → none", "destroy at most: 10 % → any share",
 				"clusters of the environment at once: 1 → any number",
 			}},
 			{Clusters: []string{"x"}, Differences: []string{"environment: none, every change proceeds at once → dev"}},

@@ -3,6 +3,7 @@ package rules
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -231,7 +232,11 @@ func (r *reader) parseDateTime(at, value string, zone *time.Location, addDays in
 }
 
 func (r *reader) parseApproval(at string, a approvalDocument) Approval {
-	out := Approval{Count: a.Count, From: a.From}
+	out := Approval{Count: a.Count}
+	for i, name := range a.From {
+		out.From = append(out.From, r.parseReviewer(fmt.Sprintf("%s.from[%d]", at, i), name))
+	}
+
 	if a.Count < 1 {
 		r.Errorf(at+".count", "%d approvals are no rule; write 1 or more", a.Count)
 	}
@@ -246,4 +251,20 @@ func (r *reader) parseApproval(at string, a approvalDocument) Approval {
 		out.Risks = append(out.Risks, risk)
 	}
 	return out
+}
+
+// reviewerPattern matches the names of users and the paths of teams on all Git hosts.
+var reviewerPattern = regexp.MustCompile(`^\w[\w.-]*(/\w[\w.-]*)*$`)
+
+// parseReviewer returns the name of a user or a team without its leading @.
+func (r *reader) parseReviewer(at, value string) string {
+	name := strings.TrimPrefix(value, "@")
+
+	switch {
+	case strings.EqualFold(name, "codeowners"):
+		r.Errorf(at, "Quorate does not read CODEOWNERS; name users or teams (@org/team) here, and have your Git host require the code owners")
+	case !reviewerPattern.MatchString(name):
+		r.Errorf(at, "%q is not a user or a team; write a login such as ann, or a team such as @acme/sre", value)
+	}
+	return name
 }

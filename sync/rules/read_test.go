@@ -23,7 +23,7 @@ environments:
   freezes:
   - {from: 2026-12-20, to: 2027-01-06, reason: holidays}
   approvals:
-  - {risks: [quorum-affecting, in place], count: 2, from: [codeowners]}
+  - {risks: [quorum-affecting, in place], count: 2, from: [ann]}
   destroy: 10%
   atOnce: 1
 atOnce: 3
@@ -59,6 +59,8 @@ func TestReadReportsEachProblemWithItsPosition(t *testing.T) {
 		{"to: 2027-01-06", "to: 2026-01-06", `environments[1].freezes[0].to: it ends before it begins`},
 		{"from: 2026-12-20", "from: christmas", `environments[1].freezes[0].from: "christmas" is not a valid time`},
 		{"quorum-affecting", "dangerous", `environments[1].approvals[0].risks[0]: no risk is named "dangerous"`},
+		{"[ann]", "[ann, codeowners]", `quorate.yaml:17:65: environments[1].approvals[0].from[1]: Quorate does not read CODEOWNERS; name users or teams`},
+		{"[ann]", "[ann@example.com]", `environments[1].approvals[0].from[0]: "ann@example.com" is not a user or a team`},
 		{"count: 2", "count: 0", `environments[1].approvals[0].count: 0 approvals are no rule`},
 		{"risks: [quorum-affecting, in place]", "risks: []", `environments[1].approvals[0].risks: it applies to nothing`},
 		{"destroy: 10%", "destroy: 10", `environments[1].destroy: "10" is no share`},

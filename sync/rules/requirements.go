@@ -12,24 +12,26 @@ import (
 	"github.com/quorate/quorate/internal/printable"
 )
 
-// DescribeApprovals describes, in sentences, the approvals that a change with these risks to the manifest at path needs.
+// DescribeApprovals describes, in sentences, the approvals that a change to the manifest at path needs. risks are its risks,
+// highest first.
 func (r Rules) DescribeApprovals(path string, risks []diff.Risk) (sentences []string) {
-	e := r.EnvironmentFor(path)
-	for _, a := range e.Approvals {
-		if !slices.ContainsFunc(risks, a.appliesTo) {
+	for _, a := range r.EnvironmentFor(path).Approvals {
+		i := slices.IndexFunc(risks, a.appliesTo)
+		if i < 0 {
 			continue
 		}
+
 		from := ""
 		if len(a.From) > 1 {
 			from = " from among " + strings.Join(a.From, ", ")
 		} else if len(a.From) == 1 {
 			from = " from " + a.From[0]
 		}
-		from = strings.ReplaceAll(from, CodeOwners, "the code owners")
-		sentences = append(sentences, printable.Count(a.Count, "approval")+from+".")
+		sentences = append(sentences, fmt.Sprintf("%s%s for %s.", printable.Count(a.Count, "approval"), from, describeRisk(risks[i])))
 	}
+
 	if len(sentences) == 0 {
-		sentences = append(sentences, "No approval.")
+		return []string{"No approval."}
 	}
 	return sentences
 }

@@ -66,12 +66,9 @@ type Approval struct {
 	Risks []diff.Risk
 	// Count is how many distinct reviewers must approve. The author does not count.
 	Count int
-	// From lists whose approval counts: user names, teams as @org/team, or [CodeOwners]. If it is empty, any reviewer counts.
+	// From lists whose approval counts: user names, and teams as org/team. If it is empty, any reviewer counts.
 	From []string
 }
-
-// CodeOwners in [Approval.From] stands for the owners that the CODEOWNERS file names for the changed files.
-const CodeOwners = "codeowners"
 
 // EnvironmentFor returns the environment of the manifest at path. If none matches, it returns the zero Environment, which has no rules.
 func (r Rules) EnvironmentFor(path string) Environment {

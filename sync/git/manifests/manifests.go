@@ -106,7 +106,7 @@ func (m *Reader) AtWith(commit, store string, kops Kops) (map[string]Unit, error
 
 // Read decodes and validates the files that a scan of a commit or a working copy has found, and returns the units by path. A
 // unit also gets an error for each file elsewhere that is meant for one of its clusters. Such a file cannot be merged into the
-// cluster, because approval rules and code owners are tied to the cluster's folder. It cannot be ignored either,
+// cluster, because approval rules are tied to the cluster's folder. It cannot be ignored either,
 // because what it describes would be deleted.
 func (m *Reader) Read(listing gitrepo.Listing, store string) map[string]Unit {
 	return m.readListing(listing, store, Kops{m.Expand, m.Schema})
@@ -220,7 +220,7 @@ func (m *Reader) buildUnit(u gitrepo.Unit, e expansion, store string, schemaOf d
 		problems = append(problems, withLocalNames(checkCluster(u.Template, files), name)...)
 		clusters = slices.DeleteFunc(clusters, func(c desired.Cluster) bool { return c.Name != u.Template.Cluster })
 		for i := range clusters {
-			clusters[i].File = name(u.Template.Config) // environments and code owners are matched against this path
+			clusters[i].File = name(u.Template.Config) // environments are matched against this path
 		}
 	}
 	return Unit{Hash: u.TreeHash, Clusters: clusters, Problems: problems, Files: files}

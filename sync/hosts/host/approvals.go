@@ -9,13 +9,18 @@ import (
 // botAccountPattern matches the names of GitHub's and GitLab's bot accounts.
 var botAccountPattern = regexp.MustCompile(`\[bot\]$|^(project|group)_\d+_bot(_|$)`)
 
-// Approvers returns the users whose latest review approves the head of a pull request, sorted. It leaves out the author, bots,
-// and users without write access, because any user can approve a pull request in a public repository.
+// Approvers reads the reviews of a pull request, and returns the result of [ApproversAmong].
 func Approvers(ctx context.Context, h Host, pr PullRequest) ([]string, error) {
 	reviews, err := h.Reviews(ctx, pr.Number)
 	if err != nil {
 		return nil, err
 	}
+	return ApproversAmong(ctx, h, pr, reviews)
+}
+
+// ApproversAmong returns the authors of the reviews that approve the head of a pull request. It leaves out its author, bots, and
+// users without write access, because any user can approve a pull request in a public repository.
+func ApproversAmong(ctx context.Context, h Host, pr PullRequest, reviews []Review) ([]string, error) {
 	var approvers []string
 	for _, r := range reviews {
 		if !r.Approved || r.Commit != pr.Head {
@@ -24,6 +29,7 @@ func Approvers(ctx context.Context, h Host, pr PullRequest) ([]string, error) {
 		if strings.EqualFold(r.Author, pr.Author) || botAccountPattern.MatchString(r.Author) {
 			continue
 		}
+
 		role, err := h.Role(ctx, r.Author)
 		if err != nil {
 			return nil, err

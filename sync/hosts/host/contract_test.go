@@ -435,21 +435,23 @@ func testTeams(t *testing.T, g fixture) {
 	if !g.hasPullRequests() {
 		return
 	}
-	for _, c := range []struct {
-		team, user string
-		in         bool
-	}{
-		{sre, "bob", true}, {sre, "ada", false}, {sre, "cleo", false}, {sre, "nobody-at-all", false}, {sre, "", false},
-		{"acme/nobody", "bob", false}, {"nobody/sre", "bob", false}, {"sre", "bob", false}, {"bob", "bob", false}, {"", "bob", false},
-		{"../../user", "bob", false}, {"acme/sre/../../x", "bob", false}, {"acme/sre?x=", "bob", false}, {sre, "../bob", false}, {strings.Repeat("a/", 3000) + "b", "bob", false},
+
+	members, err := h.TeamMembers(t.Context(), sre, []string{"ada", "bob", "cleo", "nobody-at-all", "", "../bob"})
+	if err != nil || !slices.Equal(members, []string{"bob"}) {
+		t.Errorf("TeamMembers() = %q, %v; want bob", members, err)
+	}
+
+	for _, team := range []string{
+		"acme/nobody", "nobody/sre", "sre", "bob", "", "../../user", "acme/sre/../../x", "acme/sre?x=", strings.Repeat("a/", 3000) + "b",
 	} {
-		if got, err := h.InTeam(t.Context(), c.team, c.user); err != nil || got != c.in {
-			t.Errorf("user %.40q in team %.40q: unexpected InTeam() result %t, %v", c.user, c.team, got, err)
+		if _, err := h.TeamMembers(t.Context(), team, nil); !errors.Is(err, host.ErrNotFound) {
+			t.Errorf("TeamMembers(%.40q) = %v, want ErrNotFound", team, err)
 		}
 	}
+
 	g.faults().dropConnections()
-	if in, err := h.InTeam(t.Context(), sre, "bob"); in || !errors.Is(err, host.ErrUnavailable) {
-		t.Errorf("InTeam() during an outage = %t, %v; want false, ErrUnavailable", in, err)
+	if _, err := h.TeamMembers(t.Context(), sre, []string{"bob"}); !errors.Is(err, host.ErrUnavailable) {
+		t.Errorf("TeamMembers() during an outage = %v, want ErrUnavailable", err)
 	}
 	g.faults().clear()
 }

@@ -227,21 +227,31 @@ func (h *giteaHost) listReviews(ctx context.Context, number, page int) ([]Review
 // maxTeams bounds the teams of an organization that are checked.
 const maxTeams = 1000
 
-// isTeamMember reports whether user is in team, given as org/team. It first resolves the team's name to its ID, which the
-// membership API requires. The token's user must own the organization or be in the team.
-func (h *giteaHost) isTeamMember(ctx context.Context, team, user string) (bool, error) {
-	org, name, ok := strings.Cut(team, "/")
-	if !ok {
-		return false, nil
-	}
+// findTeam resolves org/team to its ID, which the membership API requires. The token's user must own the organization or be in
+// the team.
+func (h *giteaHost) findTeam(ctx context.Context, team string) (memberLookup, error) {
+	org, name, _ := strings.Cut(team, "/")
 	all, err := readAllPages(maxTeams, func(page int) ([]*gitea.Team, int, error) {
 		items, resp, err := h.newClient(ctx).ListOrgTeams(org, gitea.ListTeamsOptions{ListOptions: giteaOptions(page)})
 		return withoutNils(items), nextGiteaPage(resp, page, len(items)), err
 	})
-	i := slices.IndexFunc(all, func(t *gitea.Team) bool { return strings.EqualFold(t.Name, name) })
-	if err != nil || i < 0 {
-		return false, err
+	if err != nil {
+		return nil, err
 	}
-	_, _, err = h.newClient(ctx).GetTeamMember(all[i].ID, user)
-	return err == nil, err
+
+	i := slices.IndexFunc(all, func(t *gitea.Team) bool { return strings.EqualFold(t.Name, name) })
+	if i < 0 {
+		return nil, &Error{Class: ErrNotFound}
+	}
+
+	// The list also has teams that the token may not read.
+	id := all[i].ID
+	if _, _, err := h.newClient(ctx).GetTeam(id); err != nil {
+		return nil, err
+	}
+
+	return func(user string) (bool, error) {
+		_, _, err := h.newClient(ctx).GetTeamMember(id, user)
+		return err == nil, err
+	}, nil
 }

@@ -242,13 +242,19 @@ func (h *gitHub) listReviews(ctx context.Context, number, page int) ([]Review, i
 	}), nextGitHubPage(resp, page, len(items)), err
 }
 
-// isTeamMember reports whether user is an active member of team, given as org/team, or of one of its child teams. See
+// findTeam looks up org/team. Its members include those of its child teams. See
 // https://docs.github.com/en/rest/teams/members#get-team-membership-for-a-user
-func (h *gitHub) isTeamMember(ctx context.Context, team, user string) (bool, error) {
+func (h *gitHub) findTeam(ctx context.Context, team string) (memberLookup, error) {
 	org, slug, ok := strings.Cut(team, "/")
 	if !ok || strings.Contains(slug, "/") {
-		return false, nil
+		return nil, &Error{Class: ErrNotFound}
 	}
-	member, _, err := h.client.Teams.GetTeamMembershipBySlug(ctx, org, slug, user)
-	return member.GetState() == "active", err
+	if _, _, err := h.client.Teams.GetTeamBySlug(ctx, org, slug); err != nil {
+		return nil, err
+	}
+
+	return func(user string) (bool, error) {
+		member, _, err := h.client.Teams.GetTeamMembershipBySlug(ctx, org, slug, user)
+		return member.GetState() == "active", err
+	}, nil
 }

@@ -75,7 +75,13 @@ func newFakeGitHub(t *testing.T) *fakeGitHub {
 	mux.HandleFunc("POST /api/v3/app/installations/{id}/access_tokens", g.installationToken)
 	mux.HandleFunc("GET /api/v3/app", g.getApp)
 	g.api = newOpenAPIValidator(t, "testdata/github-openapi.json", "/api/v3", mux)
-	g.proxy = newFaultProxy(t, host.GitHub, g.api)
+
+	// The reduced description lacks this operation. Only the status of its response is used.
+	root := http.NewServeMux()
+	root.HandleFunc("GET /api/v3/orgs/{org}/teams/{slug}", g.getTeam)
+	root.Handle("/", g.api)
+
+	g.proxy = newFaultProxy(t, host.GitHub, root)
 	return g
 }
 
@@ -418,4 +424,12 @@ func TestAWorkflowsTokenUpdatesItsOwnComment(t *testing.T) {
 	if got := g.comments(t, number); len(got) != 1 || got[0] != (postedComment{"github-actions[bot]", "<!-- quorate:plan -->\n4 steps"}) {
 		t.Errorf("comments = %+v, want one updated comment by github-actions[bot]", got)
 	}
+}
+
+func (g *fakeGitHub) getTeam(w http.ResponseWriter, r *http.Request) {
+	if r.PathValue("org")+"/"+r.PathValue("slug") != sre {
+		notFound(w)
+		return
+	}
+	reply(w, http.StatusOK, map[string]any{"slug": r.PathValue("slug")})
 }

@@ -212,15 +212,26 @@ func (h *gitLab) findUserID(ctx context.Context, user string) (int64, error) {
 	return found[0].ID, nil
 }
 
-// isTeamMember reports whether user is an active member of the group at the path team, directly or through a parent group. See
+// findTeam looks up the group at a path. Its members include those of its parent groups. See
 // https://docs.gitlab.com/api/group_members/#get-a-member-of-a-group-or-project-including-inherited-and-invited-members
-func (h *gitLab) isTeamMember(ctx context.Context, team, user string) (bool, error) {
-	id, err := h.findUserID(ctx, user)
-	if err != nil || id == 0 {
-		return false, err
+func (h *gitLab) findTeam(ctx context.Context, team string) (memberLookup, error) {
+	opts := &gitlab.ListGroupMembersOptions{ListOptions: gitlab.ListOptions{PerPage: 1}}
+	if _, _, err := h.client.Groups.ListAllGroupMembers(team, opts, gitlab.WithContext(ctx)); err != nil {
+		return nil, err
 	}
-	member, _, err := h.client.GroupMembers.GetInheritedGroupMember(team, id, gitlab.WithContext(ctx))
-	return member != nil && member.State == "active", err
+
+	return func(user string) (bool, error) {
+		id, err := h.findUserID(ctx, user)
+		if err != nil {
+			return false, err
+		}
+		if id == 0 {
+			return false, nil
+		}
+
+		member, _, err := h.client.GroupMembers.GetInheritedGroupMember(team, id, gitlab.WithContext(ctx))
+		return member != nil && member.State == "active", err
+	}, nil
 }
 
 // listReviews returns all approvals as one page. GitLab attaches approvals to a merge request rather than to a commit, so

@@ -96,6 +96,7 @@ func newFakeGitLab(t *testing.T) *fakeGitLab {
 		"DELETE " + mr + "/notes/{note}":                             g.deleteNote,
 		"GET /projects/{id}/members/all/{user}":                      g.getProjectMember,
 		"GET /groups/{group}/members/all/{user}":                     g.getGroupMember,
+		"GET /groups/{group}/members/all":                            g.listGroupMembers,
 	} {
 		method, path, _ := strings.Cut(pattern, " ")
 		mux.HandleFunc(method+" /api/v4"+path, func(w http.ResponseWriter, r *http.Request) {
@@ -349,4 +350,12 @@ func (g *fakeGitLab) getGroupMember(w http.ResponseWriter, r *http.Request) {
 	member := g.renderUser("bob")
 	member["access_level"] = 30
 	reply(w, http.StatusOK, member)
+}
+
+func (g *fakeGitLab) listGroupMembers(w http.ResponseWriter, r *http.Request) {
+	if r.PathValue("group") != sre {
+		reply(w, http.StatusNotFound, map[string]string{"message": "404 Group Not Found"})
+		return
+	}
+	reply(w, http.StatusOK, []any{g.renderUser("bob")})
 }

@@ -50,9 +50,9 @@ type Host interface {
 	// Reviews returns each reviewer's latest review, sorted by reviewer.
 	Reviews(ctx context.Context, number int) ([]Review, error)
 
-	// InTeam reports whether a user is in a team: org/team on GitHub and Gitea, or a group's path on GitLab. A team that is
-	// unknown or hidden has no members. The error is ErrRefused if the host explicitly denies access to the team.
-	InTeam(ctx context.Context, team, user string) (bool, error)
+	// TeamMembers returns those of the users who are in a team: org/team on GitHub and Gitea, or a group's path on GitLab. The
+	// error is ErrNotFound or ErrRefused if the team is unknown or hidden, even without users.
+	TeamMembers(ctx context.Context, team string, users []string) ([]string, error)
 
 	// Merged returns the pull request that merged a commit into a branch, or ErrNotFound if none did.
 	Merged(ctx context.Context, branch, commit string) (PullRequest, error)
@@ -80,7 +80,7 @@ type PullRequest struct {
 	Author     string
 	Fork       bool   // the head comes from another repository
 	URL        string // its web page
-	// Updated is the time of the last change, including comments and reviews. Its resolution is one second.
+	// Updated is the time of the last change, including comments but not all reviews. Its resolution is one second.
 	Updated time.Time
 }
 
@@ -113,6 +113,11 @@ type Review struct {
 	Commit   string
 	Approved bool // false: changes were asked for, or the approval was dismissed
 	At       time.Time
+}
+
+// Equal reports whether two reviews are the same.
+func (r Review) Equal(other Review) bool {
+	return r.Author == other.Author && r.Commit == other.Commit && r.Approved == other.Approved && r.At.Equal(other.At)
 }
 
 // Kind is a type of Git host, such as GitHub.

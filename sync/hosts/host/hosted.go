@@ -33,8 +33,12 @@ type forge interface {
 
 	listReviews(ctx context.Context, number, page int) (all []Review, next int, err error)
 	userRole(ctx context.Context, user string) (Role, error)
-	isTeamMember(ctx context.Context, team, user string) (bool, error)
+	// findTeam returns the function that looks up the members of a team, or ErrNotFound.
+	findTeam(ctx context.Context, team string) (memberLookup, error)
 }
+
+// A memberLookup reports whether a user is in a team. It may fail with ErrNotFound for one who is not.
+type memberLookup func(user string) (bool, error)
 
 // hostedRepo implements [Host] on top of a [forge]. It adds pagination, validation and error wrapping.
 type hostedRepo struct {
@@ -113,12 +117,33 @@ func (h hostedRepo) Role(ctx context.Context, user string) (Role, error) {
 	return ignoreNotFound(ctx, h.address, role, "read what "+printable.Shorten(user, maxDetail)+" may do", err)
 }
 
-func (h hostedRepo) InTeam(ctx context.Context, team, user string) (bool, error) {
-	if !isValidTeamPath(team) || !userName.MatchString(user) {
-		return false, nil
+func (h hostedRepo) TeamMembers(ctx context.Context, team string, users []string) ([]string, error) {
+	operation := "read who is in the team " + printable.Shorten(team, maxDetail)
+	if !isValidTeamPath(team) {
+		return nil, h.wrapError(ctx, operation, &Error{Class: ErrNotFound})
 	}
-	isMember, err := h.isTeamMember(ctx, team, user)
-	return ignoreNotFound(ctx, h.address, isMember, "read who is in the team "+printable.Shorten(team, maxDetail), err)
+
+	// The hosts give the same answer for a user who is not a member and for a hidden team, so the team is read first.
+	lookUp, err := h.findTeam(ctx, team)
+	if err != nil {
+		return nil, h.wrapError(ctx, operation, err)
+	}
+
+	var members []string
+	for _, user := range users {
+		if !userName.MatchString(user) {
+			continue
+		}
+
+		isMember, err := lookUp(user)
+		if isMember, err = ignoreNotFound(ctx, h.address, isMember, operation, err); err != nil {
+			return nil, err
+		}
+		if isMember {
+			members = append(members, user)
+		}
+	}
+	return members, nil
 }
 
 // isValidTeamPath reports whether team consists of valid names, at most 20 as in GitLab's nested groups. Some client

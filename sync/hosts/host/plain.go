@@ -30,7 +30,9 @@ func (plainGit) Role(context.Context, string) (Role, error) { return None, nil }
 
 func (plainGit) Reviews(context.Context, int) ([]Review, error) { return nil, errNoPullRequests }
 
-func (plainGit) InTeam(context.Context, string, string) (bool, error) { return false, nil }
+func (plainGit) TeamMembers(context.Context, string, []string) ([]string, error) {
+	return nil, ErrNotFound
+}
 
 func (plainGit) Merged(context.Context, string, string) (PullRequest, error) {
 	return PullRequest{}, errNoPullRequests

@@ -17,15 +17,6 @@ func register(kind Kind, p provider) Kind {
 	return kind
 }
 
-// OwnersFiles returns the paths at which hosts keep a CODEOWNERS file. The first one that exists is used.
-func OwnersFiles() []string {
-	var all []string
-	for _, p := range providers {
-		all = append(all, "."+string(p.info().kind)+"/CODEOWNERS")
-	}
-	return append(all, "CODEOWNERS", "docs/CODEOWNERS")
-}
-
 // A provider implements one kind of Git host: its metadata, its webhook format, and the constructor of its API client.
 type provider interface {
 	info() providerInfo

@@ -186,3 +186,10 @@ paths:
         - {name: id, in: path, required: true, schema: {type: string}}
         - {name: user_id, in: path, required: true, schema: {type: integer}}
       responses: {'200': {description: ok, content: {application/json: {schema: {type: object}}}}}
+  '/groups/{id}/members/all':
+    get:
+      externalDocs: {url: 'https://docs.gitlab.com/api/group_members/'}
+      parameters:
+        - {name: id, in: path, required: true, schema: {type: string}}
+        - {name: per_page, in: query, schema: {type: integer}}
+      responses: {'200': {description: ok, content: {application/json: {schema: {type: array, items: {type: object}}}}}}

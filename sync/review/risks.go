@@ -1,0 +1,98 @@
+package review
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/confirm"
+	"github.com/quorate/quorate/sync/reconcile"
+)
+
+// findAddedConfirmations returns the IDs in quorate.dev/confirm that the base branch lacks.
+func findAddedConfirmations(before, after []string) []string {
+	return slices.DeleteFunc(slices.Clone(after), func(id string) bool { return slices.Contains(before, id) })
+}
+
+// confirmationRisks returns the risks of adding a confirmation ID, beyond those of the plan. An ID that matches nothing today is
+// not harmless, because it can be computed ahead of its situation. matchesPlan is true if the ID is for a plan with changes that
+// the reviewers see.
+func confirmationRisks(id string, matchesPlan bool) []diff.Risk {
+	action, isID := confirm.ActionOf(id)
+	if !isID {
+		return nil
+	}
+
+	switch action {
+	case confirm.Restore, confirm.Overwrite, confirm.SwitchNetwork:
+		return []diff.Risk{diff.RiskDestructive, diff.RiskQuorum, diff.RiskRolling}
+	case confirm.GiveUpLost, confirm.AcceptData:
+		return []diff.Risk{diff.RiskDestructive, diff.RiskQuorum}
+	case confirm.AcceptPending, confirm.StrandVolumes:
+		return []diff.Risk{diff.RiskDestructive, diff.RiskRolling}
+	case confirm.ReplaceNode:
+		return []diff.Risk{diff.RiskQuorum}
+	case confirm.FirstPlan, confirm.Preflight, confirm.CorrectDrift, confirm.Retry, confirm.OverrideRules:
+		if matchesPlan {
+			return nil
+		}
+	}
+
+	// The ID releases a plan that no one can see yet.
+	return []diff.Risk{diff.RiskDestructive, diff.RiskQuorum, diff.RiskRolling, diff.RiskInPlace, diff.RiskMetadata}
+}
+
+// assessRisks sets what the plan needs approvals for: its changes, and the confirmations that the pull request adds.
+func (plan *clusterPlan) assessRisks(c change, planned reconcile.Planned) {
+	counts := planned.Plan.Risks()
+	plan.targets = findTargets(planned.Plan)
+
+	requests := slices.Concat(planned.Confirmations(), []confirm.Request{planned.OverrideRequest()})
+	for _, id := range c.addedConfirmations {
+		matches := slices.ContainsFunc(requests, func(r confirm.Request) bool { return r.ID == id })
+		risks := confirmationRisks(id, matches && planned.Plan.Risk() != diff.RiskNothing)
+		if len(risks) == 0 {
+			continue
+		}
+
+		for _, risk := range risks {
+			counts[risk]++
+		}
+		plan.confirmationRisk = max(plan.confirmationRisk, risks[0])
+		plan.notes = append(plan.notes, describeConfirmation(id, risks, matches))
+	}
+
+	plan.risks = slices.Sorted(maps.Keys(counts))
+	slices.Reverse(plan.risks)
+}
+
+// findTargets names what a plan destroys, and where it widens access. Neither can be taken back by a revert, so an approval covers
+// only the targets that its reviewer could see.
+func findTargets(plan diff.Plan) map[diff.Risk][]string {
+	targets := map[diff.Risk][]string{}
+	for _, c := range plan.Changes {
+		if plan.RiskOf(c) == diff.RiskDestructive {
+			targets[diff.RiskDestructive] = append(targets[diff.RiskDestructive], c.Ref.String())
+		}
+	}
+
+	for _, finding := range plan.Security {
+		targets[diff.RiskSecurity] = append(targets[diff.RiskSecurity], shortenText(finding.Path))
+	}
+	return targets
+}
+
+func describeConfirmation(id string, risks []diff.Risk, matches bool) string {
+	var names []string
+	for _, risk := range risks {
+		names = append(names, risk.String())
+	}
+
+	text := fmt.Sprintf("⚠ This pull request adds the confirmation %s, which has these risks: %s.", shortenText(id), strings.Join(names, ", "))
+	if !matches {
+		text += " It matches nothing in this plan, but may act after the merge. Remove it, unless the cluster's status asks for it."
+	}
+	return text
+}
