@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -48,14 +49,16 @@ func (lab *approvalLab) observeCluster(c desired.Cluster) (actual.State, error) 
 	lab.mu.Lock()
 	defer lab.mu.Unlock()
 
-	have := maps.Clone(c.Topology)
-	groups := topology.Of[topology.AutoScalingGroup](have)
+	resources := slices.Collect(maps.Values(maps.Collect(c.Topology.All())))
+	groups := topology.Of[topology.AutoScalingGroup](c.Topology)
 	for _, name := range lab.surplus {
 		group := groups[len(groups)-1]
 		group.Name = name + ".one.example.com"
-		have[group.Ref()] = group
+		resources = append(resources, group)
 	}
-	return actual.State{Topology: have}, lab.awsErr
+
+	have, err := topology.New(resources...)
+	return actual.State{Topology: have}, errors.Join(err, lab.awsErr)
 }
 
 // change edits the world, without any news from the Git host.
@@ -79,7 +82,7 @@ func (lab *approvalLab) expect(commit, want string) {
 	lab.t.Helper()
 	advance(2 * time.Minute)
 	if got := lab.status(commit, approvalsContext); !strings.Contains(got, want) {
-		lab.t.Fatalf("status of %s = %q, want %q", commit, got, want)
+		lab.t.Fatalf("status of %s = %q, want %q; the comment is:\n%s", commit, got, want, lab.stickyComment(7, commentName))
 	}
 }
 
