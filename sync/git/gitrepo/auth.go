@@ -10,12 +10,14 @@ import (
 	"os"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/go-git/go-git/v5/plumbing/transport"
 	githttp "github.com/go-git/go-git/v5/plumbing/transport/http"
 	gitssh "github.com/go-git/go-git/v5/plumbing/transport/ssh"
 	"golang.org/x/crypto/ssh"
+	"golang.org/x/crypto/ssh/agent"
+
+	"github.com/quorate/quorate/internal/watchdog"
 )
 
 // Auth holds the credentials for a remote, or where to find them. Files are read and GetCredentials is called for each request, so
@@ -51,12 +53,20 @@ func (a Auth) validateFor(ep *transport.Endpoint) error {
 }
 
 // authMethod returns the authentication for the endpoint's protocol. It returns nil if there is nothing to add to the URL.
+// Every network operation starts here, with its deadline in ctx. Its SSH connections close when ctx ends.
 func (a Auth) authMethod(ctx context.Context, ep *transport.Endpoint) (transport.AuthMethod, error) {
+	watchdog.Heartbeat(ctx)
+
 	switch ep.Protocol {
 	case "http", "https":
 		return a.httpAuth(ctx, ep)
 	case "ssh":
-		return sshAuth{Auth: a, user: cmp.Or(ep.User, gitssh.DefaultUsername), addr: net.JoinHostPort(ep.Host, strconv.Itoa(cmp.Or(ep.Port, gitssh.DefaultPort)))}, nil
+		return sshAuth{
+			Auth: a,
+			user: cmp.Or(ep.User, gitssh.DefaultUsername),
+			addr: net.JoinHostPort(ep.Host, strconv.Itoa(cmp.Or(ep.Port, gitssh.DefaultPort))),
+			dial: newSSHDialer(ctx),
+		}, nil
 	}
 	return nil, nil
 }
@@ -81,13 +91,11 @@ func (a Auth) httpAuth(ctx context.Context, ep *transport.Endpoint) (transport.A
 type sshAuth struct {
 	Auth
 	user, addr string
+	dial       sshDialer
 }
 
 func (sshAuth) Name() string     { return "ssh" }
 func (s sshAuth) String() string { return "ssh as " + s.user }
-
-// dialTimeout bounds the dial, which go-git makes without a context.
-const dialTimeout = 20 * time.Second
 
 func (s sshAuth) ClientConfig() (*ssh.ClientConfig, error) {
 	db, err := gitssh.NewKnownHostsDb(s.KnownHosts...)
@@ -107,19 +115,13 @@ func (s sshAuth) ClientConfig() (*ssh.ClientConfig, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrAuth, err)
 	}
-	cfg.Timeout = dialTimeout
 	return cfg, nil
 }
 
 // publicKeyAuth authenticates with the key file, or with the agent's keys if no file is configured.
 func (s sshAuth) publicKeyAuth(hosts gitssh.HostKeyCallbackHelper) (gitssh.AuthMethod, error) {
 	if s.SSHKeyFile == "" {
-		agent, err := gitssh.NewSSHAgentAuth(s.user)
-		if err != nil {
-			return nil, err
-		}
-		agent.HostKeyCallbackHelper = hosts
-		return agent, nil
+		return s.agentAuth(hosts)
 	}
 	passphrase, err := s.readPassphrase()
 	if err != nil {
@@ -131,6 +133,25 @@ func (s sshAuth) publicKeyAuth(hosts gitssh.HostKeyCallbackHelper) (gitssh.AuthM
 	}
 	key.HostKeyCallbackHelper = hosts
 	return key, nil
+}
+
+// agentAuth replaces go-git's NewSSHAgentAuth, whose connection to the agent has no deadline and is never closed.
+func (s sshAuth) agentAuth(hosts gitssh.HostKeyCallbackHelper) (gitssh.AuthMethod, error) {
+	socket := os.Getenv("SSH_AUTH_SOCK")
+	if socket == "" {
+		return nil, errors.New("there is no SSH key: set --ssh-key, or SSH_AUTH_SOCK for an agent")
+	}
+
+	conn, err := s.dial("unix", socket)
+	if err != nil {
+		return nil, fmt.Errorf("connect to the SSH agent: %w", err)
+	}
+
+	return &gitssh.PublicKeysCallback{
+		User:                  s.user,
+		Callback:              agent.NewClient(conn).Signers,
+		HostKeyCallbackHelper: hosts,
+	}, nil
 }
 
 func (s sshAuth) readPassphrase() (string, error) {

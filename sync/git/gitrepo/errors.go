@@ -42,8 +42,11 @@ func classifyError(ctx context.Context, err error) error {
 	switch {
 	case errors.Is(err, ErrRedirected):
 		return printable.WithoutURL(err)
-	case errors.Is(err, context.Canceled) && errors.Is(ctx.Err(), context.Canceled):
+	case errors.Is(ctx.Err(), context.Canceled):
 		return context.Canceled
+	case ctx.Err() != nil:
+		// go-git reports a closed connection in many ways, and some look like an empty repository or a damaged mirror.
+		err = ctx.Err()
 	case errors.Is(err, transport.ErrEmptyRemoteRepository):
 		return ErrEmpty
 	case errors.Is(err, transport.ErrRepositoryNotFound), errors.Is(err, git.ErrRepositoryNotExists):
@@ -78,10 +81,8 @@ func isAuthError(err error) bool {
 		errors.Is(err, os.ErrPermission) {
 		return true
 	}
-	// The SSH client and agent libraries have no typed error for these.
-	text := err.Error()
-	return strings.Contains(text, "ssh: unable to authenticate") || strings.Contains(text, "SSH agent requested") ||
-		strings.Contains(text, "error creating SSH agent")
+	// The SSH client has no typed error for this.
+	return errors.Is(err, ErrAuth) || strings.Contains(err.Error(), "ssh: unable to authenticate")
 }
 
 // isNetworkError reports whether err is a connection failure rather than a problem with the local disk.

@@ -43,7 +43,9 @@ func (r *Repo) EditNote(ctx context.Context, ref, commit string, edit NoteEdit) 
 // moved. Otherwise change is called again on the newer notes, so concurrent writers lose nothing. Failures of the remote wrap
 // one of this package's Err… values.
 func (r *Repo) WriteNotes(ctx context.Context, ref string, change func(*Notes) error) error {
-	r.mu.Lock()
+	if err := r.mu.LockContext(ctx); err != nil {
+		return fmt.Errorf("write %s of %s: %w", ref, r, classifyError(ctx, err))
+	}
 	defer r.mu.Unlock()
 	name := plumbing.ReferenceName(ref)
 	if !name.IsNote() {

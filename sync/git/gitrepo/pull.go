@@ -30,7 +30,7 @@ func (r *Repo) Fetch(ctx context.Context, ref string) (string, error) {
 		return "", fmt.Errorf("fetch %q of %s: not a name Git allows", ref, r)
 	}
 	localName := plumbing.ReferenceName("refs/quorate/" + strings.TrimPrefix(ref, "refs/"))
-	return withMirror(r, fmt.Sprintf("fetch %s of %s", ref, r), func() (string, error) {
+	return withRemote(ctx, r, fmt.Sprintf("fetch %s of %s", ref, r), func() (string, error) {
 		if err := r.repairMirror(); err != nil {
 			return "", err
 		}
@@ -48,7 +48,7 @@ const peekRef = plumbing.ReferenceName("refs/quorate/peeked")
 // Peek returns the current commit of the followed ref. Unlike [Repo.Head] it does not count as a poll: the next Head still
 // reports that the branch has moved.
 func (r *Repo) Peek(ctx context.Context) (string, error) {
-	return withMirror(r, fmt.Sprintf("read %s of %s", r.cfg.DescribeRef(), r), func() (string, error) {
+	return withRemote(ctx, r, fmt.Sprintf("read %s of %s", r.cfg.DescribeRef(), r), func() (string, error) {
 		c, err := r.updateRef(ctx, peekRef)
 		if err != nil {
 			return "", err
@@ -60,7 +60,7 @@ func (r *Repo) Peek(ctx context.Context) (string, error) {
 // IsSupersededBy reports whether commit is no longer the head and the commit by descends from it. It is false if by is not in the
 // repository.
 func (r *Repo) IsSupersededBy(ctx context.Context, commit, by string) (bool, error) {
-	return withMirror(r, fmt.Sprintf("read %s of %s", r.cfg.DescribeRef(), r), func() (bool, error) {
+	return withRemote(ctx, r, fmt.Sprintf("read %s of %s", r.cfg.DescribeRef(), r), func() (bool, error) {
 		head, err := r.updateRef(ctx, peekRef)
 		if err != nil || head.Hash.String() == commit {
 			return false, err

@@ -55,9 +55,7 @@ func (r *Repo) openPush(ctx context.Context) (*pushSession, error) {
 	if err != nil {
 		return nil, err
 	}
-	s, err := runCancelable(ctx, func() (transport.ReceivePackSession, error) {
-		return c.NewReceivePackSession(&at, auth)
-	})
+	s, err := c.NewReceivePackSession(&at, auth)
 	if err != nil {
 		return nil, classifyError(ctx, err)
 	}

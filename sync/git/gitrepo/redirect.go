@@ -9,6 +9,8 @@ import (
 
 	"github.com/go-git/go-git/v5/plumbing/transport/client"
 	githttp "github.com/go-git/go-git/v5/plumbing/transport/http"
+
+	"github.com/quorate/quorate/internal/netutil"
 )
 
 // ErrRedirected means that the Git host redirected to another host. Such redirects are not followed: the credentials are for
@@ -17,7 +19,7 @@ var ErrRedirected = errors.New("the repository's host sends us elsewhere")
 
 //nolint:gochecknoinits // go-git's table of transports is a global without a lock; see localTransport
 func init() {
-	sameOriginClient := githttp.NewClient(&http.Client{Transport: http.DefaultTransport, CheckRedirect: checkRedirect})
+	sameOriginClient := githttp.NewClient(&http.Client{Transport: netutil.NewTransport(), CheckRedirect: checkRedirect})
 	client.InstallProtocol("http", sameOriginClient)
 	client.InstallProtocol("https", sameOriginClient)
 }
@@ -29,7 +31,7 @@ func checkRedirect(next *http.Request, via []*http.Request) error {
 	if from == to {
 		return nil
 	}
-	return fmt.Errorf("%w: from %s to %s, which is not configured; if the repository has moved there, give its new address", ErrRedirected, from, to)
+	return fmt.Errorf("%w: from %s to %s, which is not configured; if the repository has moved there, set --repo to its new URL", ErrRedirected, from, to)
 }
 
 // originOf returns scheme://host[:port] in lower case, without a default port.

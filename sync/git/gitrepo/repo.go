@@ -12,7 +12,6 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -23,6 +22,8 @@ import (
 	"github.com/go-git/go-git/v5/plumbing/storer"
 	"github.com/go-git/go-git/v5/plumbing/transport"
 	"github.com/go-git/go-git/v5/storage/filesystem"
+
+	"github.com/quorate/quorate/internal/netutil"
 )
 
 const (
@@ -61,7 +62,7 @@ type Repo struct {
 	endpoint *transport.Endpoint
 	dir      string // of the mirror
 
-	mu       sync.Mutex
+	mu       netutil.Mutex
 	store    *filesystem.Storage
 	lastHead plumbing.Hash // the last known head; kept here because the mirror may be deleted
 	corrupt  bool          // a read failed: recreate the mirror at the next poll
@@ -107,7 +108,9 @@ func (r *Repo) String() string { return redactURL(r.cfg.URL) }
 // Head polls the remote with one request, fetches if the branch or tag has moved, and returns the current commit. A pinned
 // commit needs no request once it is in the mirror. Errors wrap one of this package's Err… values and name the repository.
 func (r *Repo) Head(ctx context.Context) (Commit, error) {
-	r.mu.Lock()
+	if err := r.mu.LockContext(ctx); err != nil {
+		return Commit{}, fmt.Errorf("read %s of %s: %w", r.cfg.DescribeRef(), r, classifyError(ctx, err))
+	}
 	defer r.mu.Unlock()
 	commit, err := r.readHead(ctx)
 	if errors.Is(err, ErrCorrupt) {
@@ -115,6 +118,9 @@ func (r *Repo) Head(ctx context.Context) (Commit, error) {
 		if err = r.recreateMirror(); err == nil {
 			commit, err = r.readHead(ctx)
 		}
+	}
+	if errors.Is(err, ErrNotFound) && r.endpoint.Protocol != "file" {
+		err = fmt.Errorf("%w; if it has moved, set --repo to its new URL", err)
 	}
 	if err != nil {
 		return Commit{}, fmt.Errorf("read %s of %s: %w", r.cfg.DescribeRef(), r, err)
@@ -170,10 +176,7 @@ func (r *Repo) pollRemote(ctx context.Context) (plumbing.Hash, error) {
 	if err != nil {
 		return plumbing.ZeroHash, err
 	}
-	remote := r.newRemote(r.cfg.Limits) // created here: the goroutine may outlive this call, and r.store may be replaced
-	refs, err := runCancelable(ctx, func() ([]*plumbing.Reference, error) {
-		return remote.ListContext(ctx, &git.ListOptions{Auth: auth})
-	})
+	refs, err := r.newRemote(r.cfg.Limits).ListContext(ctx, &git.ListOptions{Auth: auth})
 	if err != nil {
 		return plumbing.ZeroHash, classifyError(ctx, err)
 	}
@@ -258,6 +261,20 @@ func descendsFrom(c *object.Commit, ancestor plumbing.Hash) (found bool, err err
 func withMirror[T any](r *Repo, operation string, fn func() (T, error)) (T, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	return runLocked(r, operation, fn)
+}
+
+// withRemote is [withMirror] for an operation that uses the network. It waits for the lock only until ctx ends.
+func withRemote[T any](ctx context.Context, r *Repo, operation string, fn func() (T, error)) (T, error) {
+	if err := r.mu.LockContext(ctx); err != nil {
+		var zero T
+		return zero, fmt.Errorf("%s: %w", operation, classifyError(ctx, err))
+	}
+	defer r.mu.Unlock()
+	return runLocked(r, operation, fn)
+}
+
+func runLocked[T any](r *Repo, operation string, fn func() (T, error)) (T, error) {
 	result, err := fn()
 	if err != nil {
 		var zero T
@@ -265,25 +282,4 @@ func withMirror[T any](r *Repo, operation string, fn func() (T, error)) (T, erro
 		return zero, fmt.Errorf("%s: %w", operation, err)
 	}
 	return result, nil
-}
-
-// runCancelable returns when f returns or ctx ends, whichever comes first. go-git dials SSH without a context, and a poll
-// must not outlive its deadline when a host drops packets.
-func runCancelable[T any](ctx context.Context, f func() (T, error)) (T, error) {
-	type result struct {
-		value T
-		err   error
-	}
-	done := make(chan result, 1)
-	go func() {
-		value, err := f()
-		done <- result{value, err}
-	}()
-	select {
-	case r := <-done:
-		return r.value, r.err
-	case <-ctx.Done():
-		var none T
-		return none, ctx.Err()
-	}
 }
