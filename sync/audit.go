@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/internal/watchdog"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/schedule"
@@ -106,6 +107,9 @@ func auditedIdentity(r reconcile.Result) *audit.Identity {
 // flushAuditLog pushes, in the background, the audit records that could not be pushed earlier.
 func (s *controller) flushAuditLog(ctx context.Context) {
 	s.tasks.Go(func() {
+		ctx, push := watchdog.Begin(ctx, "audit log")
+		defer push.End()
+
 		s.audit.writeAuditLog(ctx, repositoryName, func(ctx context.Context) error { return s.cfg.Auditor.Flush(ctx) })
 	})
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/etcdbackup"
+	"github.com/quorate/quorate/internal/watchdog"
 	"github.com/quorate/quorate/sync/backups"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/reconcile"
@@ -45,6 +46,7 @@ func (s *Service) watchBackups(ctx context.Context, c *controller) {
 	reports := map[string]backupReport{}
 	interval := min(max(10*cmp.Or(s.cfg.Schedule.Poll, maxBackupPoll), minBackupPoll), maxBackupPoll)
 	for {
+		ctx, round := watchdog.Begin(ctx, "backup verification")
 		inventory, _ := c.set.acceptedClusters()
 		for name := range reports {
 			if _, managed := inventory[name]; !managed {
@@ -59,7 +61,7 @@ func (s *Service) watchBackups(ctx context.Context, c *controller) {
 				report, rows = s.verifyBackups(ctx, inventory[name].toCluster())
 			}
 			if ctx.Err() != nil {
-				return
+				break
 			}
 			s.board.SetBackups(name, rows)
 			s.metrics.SetBackupVerification(name, report.result)
@@ -67,6 +69,8 @@ func (s *Service) watchBackups(ctx context.Context, c *controller) {
 			c.reportBackups(ctx, name, reports[name], report)
 			reports[name] = report
 		}
+		round.End()
+
 		select {
 		case <-ctx.Done():
 			return

@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/templates"
+	"github.com/quorate/quorate/internal/watchdog"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
@@ -76,8 +77,7 @@ type controllerConfig struct {
 	Log   *slog.Logger
 	// OnResult is called after every reconcile, with its trigger. It may be called from several goroutines.
 	OnResult func(reason schedule.Reason, c desired.Cluster, r reconcile.Result)
-	// OnTurn is called before each poll of the repository, as a sign of life. OnPoll is called with the result of the poll.
-	OnTurn func()
+	// OnPoll is called with the result of each poll of the repository.
 	OnPoll func(commit string, err error)
 	// OnVerdict is called after each poll that has reached Git.
 	OnVerdict func(context.Context, headVerdict)
@@ -199,15 +199,19 @@ func newController(cfg controllerConfig) *controller {
 
 // Run polls and reconciles until ctx ends. Then it lets the calls in progress finish, posts what it knows, and returns.
 func (s *controller) Run(ctx context.Context) {
+	// From here on, the caller only waits for loops that are watched themselves.
+	resume := watchdog.FromContext(ctx).Suspend()
+	defer resume()
+
 	// Polls have their own goroutine: a Git host that hangs must not delay repairs and rollouts.
 	polls := make(chan schedule.Reason, 1)
 	s.tasks.Go(func() {
 		for reason := range polls {
-			s.cfg.OnTurn()
-			s.pollAndEnqueue(ctx, reason)
+			watchdog.Do(ctx, "poll", func(ctx context.Context) { s.pollAndEnqueue(ctx, reason) })
 		}
 	})
 	for trigger := range s.cfg.Schedule.Triggers(ctx) {
+		_, dispatch := watchdog.Begin(ctx, "scheduler")
 		switch trigger.Reason {
 		case schedule.Poll, schedule.Webhook:
 			select {
@@ -221,6 +225,7 @@ func (s *controller) Run(ctx context.Context) {
 				s.enqueueByName(ctx, trigger.Cluster, trigger.Reason)
 			}
 		}
+		dispatch.End()
 	}
 	close(polls)
 	s.tasks.Wait()
@@ -321,6 +326,9 @@ func (s *controller) enqueue(ctx context.Context, m *managedCluster, reason sche
 
 // runQueued runs the reconcile that is queued for a cluster. It is the job that enqueue adds to the queue.
 func (s *controller) runQueued(ctx context.Context, m *managedCluster) {
+	ctx, job := watchdog.Begin(ctx, "reconcile")
+	defer job.End()
+
 	s.set.mu.Lock()
 	reason := m.startedReason
 	priority := m.startedPriority

@@ -157,7 +157,7 @@ func withStandaloneDefaults(cfg controllerConfig) controllerConfig {
 	cfg.OnRemoved = func(string) {}
 	cfg.IsHandedBack = func(context.Context, desired.Cluster) bool { return true }
 	cfg.OnVerdict = func(context.Context, headVerdict) {}
-	cfg.OnTurn, cfg.OnPoll = func() {}, func(string, error) {}
+	cfg.OnPoll = func(string, error) {}
 	cfg.OnHead = func(gitrepo.Commit, map[string]manifests.Unit, []string) {}
 	if cfg.Statuses == nil {
 		cfg.Statuses = func(string) []commitstatus.Status { return nil }

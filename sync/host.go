@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/batch"
+	"github.com/quorate/quorate/internal/watchdog"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
@@ -154,11 +155,11 @@ type outbox struct {
 func (o *outbox) flushOutputs(ctx context.Context) {
 	tick := time.Tick(cmp.Or(o.service.cfg.Schedule.Poll, 30*time.Second))
 	for ctx.Err() == nil {
-		o.flushStatuses(ctx)
+		watchdog.Do(ctx, "commit statuses", o.flushStatuses)
 		select {
 		case <-tick:
 		case <-o.batches.Due():
-			o.flushAuditBatch(ctx)
+			watchdog.Do(ctx, "audit log", o.flushAuditBatch)
 		case <-ctx.Done():
 		}
 	}

@@ -14,7 +14,7 @@ const notificationsDocument = "notifications.json"
 
 // startNotifier starts sending notifications. It reads the receivers from a file or the environment, because their addresses are
 // secrets. stop sends the remaining notifications, and waits for the notifier to end.
-func (s *Service) startNotifier(session *state.Session) (stop func(), err error) {
+func (s *Service) startNotifier(ctx context.Context, session *state.Session) (stop func(), err error) {
 	var receivers []notify.Receiver
 	if s.cfg.NotifyFile != "" {
 		receivers, err = notify.ReadReceivers(s.cfg.NotifyFile)
@@ -36,7 +36,7 @@ func (s *Service) startNotifier(session *state.Session) (stop func(), err error)
 		cfg.PageURL = func(cluster, commit string) string { return web.CommitPageURL(public, cluster, commit) }
 	}
 	s.notifier = notify.New(cfg)
-	ctx, cancel := context.WithCancel(context.Background()) // it must run until the last reconcile has finished
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx)) // it must run until the last reconcile has finished
 	var task sync.WaitGroup
 	task.Go(func() { s.notifier.Run(ctx) })
 	return func() { cancel(); task.Wait() }, nil

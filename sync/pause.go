@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/watchdog"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/schedule"
 	"github.com/quorate/quorate/sync/state"
@@ -37,6 +38,7 @@ func (r *repository) watchPauses(ctx context.Context, c *controller) {
 	}
 	seen := map[string]*pauseVersion{}
 	for {
+		ctx, round := watchdog.Begin(ctx, "pauses")
 		clusters, commit := c.set.snapshotClusters()
 		var readers errgroup.Group
 		readers.SetLimit(pauseReaders)
@@ -61,6 +63,8 @@ func (r *repository) watchPauses(ctx context.Context, c *controller) {
 		}
 		_ = readers.Wait()
 		seen = next
+		round.End()
+
 		select {
 		case <-ctx.Done():
 			return

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/watchdog"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/queue"
 	"github.com/quorate/quorate/sync/schedule"
@@ -55,6 +56,9 @@ func (r *repository) watchHealth(ctx context.Context, c *controller) {
 
 // probeHealth observes and publishes the health of a cluster, and reports whether it has changed.
 func (r *repository) probeHealth(ctx context.Context, c *controller, cluster desired.Cluster, interval time.Duration) bool {
+	ctx, probe := watchdog.Begin(ctx, "health probes")
+	defer probe.End()
+
 	s := r.service
 	if ctx.Err() != nil || !c.set.isManaged(cluster.Name) {
 		return false

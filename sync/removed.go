@@ -7,6 +7,7 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/watchdog"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/state"
@@ -20,6 +21,9 @@ func (cr *commitReporter) startRemovalReport(ctx context.Context, commit string,
 	defer cr.set.mu.Unlock()
 	cr.removing[c.Name] = true
 	cr.tasks.Go(func() {
+		ctx, report := watchdog.Begin(ctx, "removed clusters")
+		defer report.End()
+
 		cr.reportRemovedManifest(ctx, commit, c)
 		cr.set.mu.Lock()
 		delete(cr.removing, c.Name)

@@ -236,10 +236,9 @@ func (r *repository) runController(ctx context.Context) {
 		Pending: r.spool.Pending, Statuses: r.spool.Statuses,
 		Auditor: r.newAuditRecorder(), Verify: r.checkout.verifyCommit, LastHead: r.lastHead, Promotion: r.promotion,
 		Poster:   notifyingPoster{s.withLinks(r.spool), s.cfg.Listeners.OnStatus},
-		Schedule: r.schedule, Judge: s.validateWithKops, Expand: access.ExpandTemplates(ctx), Schema: s.access.KopsSchema(ctx),
+		Schedule: r.schedule, Judge: s.newKopsValidator(ctx), Expand: access.ExpandTemplates(ctx), Schema: s.access.KopsSchema(ctx),
 		Run: r.reconcileAndPublish, Inventory: r.inventory, Plan: r.planCluster, Queue: queue.New(s.cfg.Parallel), Log: r.log,
 		OnResult: r.resultHandler(), //nolint:contextcheck // it has its own timeout
-		OnTurn:   s.health.RecordLoopIteration,
 		OnPoll: func(commit string, err error) {
 			s.health.RecordPoll(err)
 			r.publisher.setPolled(err)
@@ -287,15 +286,16 @@ func (r *repository) handleWebhook(e host.WebhookEvent) {
 	}
 }
 
-// validateWithKops returns the problems that kops finds in manifests which already have an error. It returns none if kops is not
-// available.
-func (s *Service) validateWithKops(c desired.Cluster, refused bool) (desired.Cluster, []desired.Problem) {
-	ctx := context.Background() // kops has its own timeout
-	kops, err := s.access.Renderer()
-	if err != nil {
-		return c, nil
+// newKopsValidator returns a function that runs kops on manifests which already have an error, to find further problems. It finds
+// none if kops is not available.
+func (s *Service) newKopsValidator(ctx context.Context) desired.ValidateFunc {
+	return func(c desired.Cluster, refused bool) (desired.Cluster, []desired.Problem) {
+		kops, err := s.access.Renderer()
+		if err != nil {
+			return c, nil
+		}
+		return bootfiles.NewValidator(ctx, kops, false, nil)(c, refused)
 	}
-	return bootfiles.NewValidator(ctx, kops, false, nil)(c, refused)
 }
 
 // notifyingPoster calls a listener before it posts each status.

@@ -18,6 +18,7 @@ import (
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/durable"
 	"github.com/quorate/quorate/internal/prices"
+	"github.com/quorate/quorate/internal/watchdog"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/git/signature"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
@@ -195,9 +196,21 @@ func (s *Service) newReconciler(backend reconcile.Backend) (*reconcile.Reconcile
 	return reconcile.New(reconcile.Config{Backend: backend, PlanOnly: s.cfg.PlanOnly, CacheDir: s.cfg.StateDir, OnPlan: s.onPlan, OnStep: s.onStep, Log: s.log, Now: s.access.Now})
 }
 
+// shutdownTimeout allows for a step of two minutes and the last statuses. It is less than the chart's grace period of 180 s.
+const shutdownTimeout = 170 * time.Second
+
 // Run watches the repository until ctx ends. It then lets the AWS calls in progress finish, and returns nil. An error
-// means that the service cannot start.
+// means that the service cannot start, or that it has not stopped within 170 s and the process must exit.
 func (s *Service) Run(ctx context.Context) error {
+	err := s.health.Watchdog.Run(ctx, shutdownTimeout, s.serve)
+	if errors.Is(err, watchdog.ErrAbandoned) {
+		s.log.Error("the shutdown timed out", "error", err)
+	}
+	return err
+}
+
+// serve starts the servers, and runs one term after another until ctx ends.
+func (s *Service) serve(ctx context.Context) error {
 	if s.cfg.StateDir == "" {
 		return errors.New("--cache-dir is required: this user has no cache directory")
 	}
@@ -235,6 +248,9 @@ func (s *Service) Run(ctx context.Context) error {
 
 // runTerm waits until this service is the leader, and runs the repository until it loses the leadership or ctx ends.
 func (s *Service) runTerm(ctx context.Context) error {
+	ctx, election := watchdog.Begin(ctx, "leader election")
+	defer election.End()
+
 	cache := state.NewSession(ctx, state.SessionConfig{CacheDir: s.cfg.StateDir, Log: s.log})
 	defer cache.Close()
 	repo, err := s.openRepository(cache)
@@ -264,7 +280,7 @@ func (s *Service) runTerm(ctx context.Context) error {
 // runRepository runs the notifier, the webhook handler and the repository until ctx ends.
 func (s *Service) runRepository(ctx context.Context, repo *repository) error {
 	defer s.leases.releaseAll(ctx)
-	stopNotifier, err := s.startNotifier(repo.session)
+	stopNotifier, err := s.startNotifier(ctx, repo.session)
 	if err != nil {
 		return err
 	}

@@ -14,8 +14,10 @@ import (
 	"runtime"
 	"slices"
 	"strings"
-	"sync"
 	"time"
+
+	"github.com/quorate/quorate/internal/netutil"
+	"github.com/quorate/quorate/internal/watchdog"
 )
 
 const (
@@ -29,7 +31,7 @@ const (
 
 // A downloadAttempt serializes the downloads of one version, and records the last failure.
 type downloadAttempt struct {
-	sync.Mutex
+	netutil.Mutex
 	err      error
 	failedAt time.Time
 }
@@ -53,7 +55,9 @@ func (f *Finder) downloadBinary(ctx context.Context, version string) (Binary, er
 	}
 	entry, _ := f.downloads.LoadOrStore(version, &downloadAttempt{})
 	last := entry.(*downloadAttempt)
-	last.Lock()
+	if err := last.LockContext(ctx); err != nil {
+		return Binary{}, fmt.Errorf("wait for another download: %w", err)
+	}
 	defer last.Unlock()
 	path := f.downloadPath(version)
 	if binary, err := f.inspectBinary(ctx, path); err == nil && binary.Version == version {
@@ -88,6 +92,8 @@ func (f *Finder) downloadBinary(ctx context.Context, version string) (Binary, er
 func (f *Finder) saveRelease(ctx context.Context, from, path string) error {
 	ctx, cancel := context.WithTimeout(ctx, downloadTimeout)
 	defer cancel()
+	watchdog.Heartbeat(ctx)
+
 	var published bytes.Buffer
 	if err := copyURL(ctx, &published, from+".sha256", 1024); err != nil {
 		return err
@@ -120,7 +126,7 @@ func (f *Finder) saveRelease(ctx context.Context, from, path string) error {
 	return os.Rename(file.Name(), path)
 }
 
-var downloadClient = &http.Client{CheckRedirect: func(next *http.Request, via []*http.Request) error {
+var downloadClient = &http.Client{Transport: netutil.Transport, CheckRedirect: func(next *http.Request, via []*http.Request) error {
 	if len(via) >= 10 || via[0].URL.Scheme == "https" && next.URL.Scheme != "https" {
 		return errors.New("it redirects too often, or away from https")
 	}

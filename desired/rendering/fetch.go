@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/quorate/quorate/internal/netutil"
 )
 
 // Fetch downloads a short text from a URL.
@@ -37,7 +39,7 @@ var checksumPattern = regexp.MustCompile(`^[0-9a-f]{64}\b`)
 // of the AWS simulator, its mirror is tried first.
 func NewChecksumFetcher(region string, extraHosts ...string) Fetch {
 	allowed := slices.Concat(extraHosts, defaultChecksumHosts)
-	client := http.Client{Timeout: fetchTimeout}
+	client := http.Client{Transport: netutil.Transport, Timeout: fetchTimeout}
 	return func(ctx context.Context, address string) (string, error) {
 		u, err := url.Parse(address)
 		if err != nil || !slices.Contains(allowed, u.Host) || !strings.Contains(u.Path, ".sha256") {

@@ -29,9 +29,9 @@ var importRules = map[string]importRule{
 		[]string{"condition", "desired/instancetype", "desired/kopsspec", "desired/rendering", "internal/confirm", "topology"},
 		pureStageReason,
 	},
-	"desired/channel":      {nil, "it reads kops's channel, and does not depend on manifests"},
+	"desired/channel":      {[]string{"internal/netutil"}, "it reads kops's channel, and does not depend on manifests"},
 	"desired/instancetype": {nil, "it holds only AWS's data about instance types"},
-	"desired/kopsbin":      {[]string{"internal/sandbox"}, "it finds and runs kops, and does not depend on manifests"},
+	"desired/kopsbin":      {[]string{"internal/netutil", "internal/sandbox", "internal/watchdog"}, "it finds and runs kops, and does not depend on manifests"},
 	"desired/kopsfields": {
 		[]string{"desired/kopsbin", "desired/kopsspec", "internal/durable"},
 		"it asks kops for field names and types, and never sees the values of a manifest",
@@ -41,7 +41,7 @@ var importRules = map[string]importRule{
 		"it defines the manifest format, independently of how Quorate uses it",
 	},
 	"desired/rendering": {
-		[]string{"desired/channel", "desired/instancetype", "desired/kopsbin", "desired/terraform", "topology"},
+		[]string{"desired/channel", "desired/instancetype", "desired/kopsbin", "desired/terraform", "internal/netutil", "topology"},
 		"it runs kops on a request, and does not depend on Git or AWS",
 	},
 	"desired/templates": {
@@ -173,7 +173,7 @@ var importRules = map[string]importRule{
 		[]string{
 			"actual/health", "apply", "apply/input", "condition", "desired", "desired/kopsbin", "desired/templates",
 			"diff/render", "internal/awsapi", "internal/batch", "internal/durable", "internal/etcdbackup", "internal/prices",
-			"internal/printable", "sync/...", "topology",
+			"internal/printable", "internal/watchdog", "sync/...", "topology",
 		},
 		"it assembles the service, and reaches AWS, etcd and Kubernetes only through sync/access",
 	},
@@ -182,7 +182,7 @@ var importRules = map[string]importRule{
 			"actual", "actual/health", "actual/history", "apply", "apply/preflight", "apply/resource", "apply/rollout",
 			"condition", "desired", "desired/channel", "desired/kopsbin", "desired/kopsfields", "desired/kopsspec",
 			"desired/rendering", "desired/templates", "internal/awsapi", "internal/durable", "internal/etcdbackup",
-			"internal/etcdclient", "internal/keysample", "internal/kopskeys", "internal/kopsstore", "internal/kube",
+			"internal/etcdclient", "internal/keysample", "internal/kopskeys", "internal/kopsstore", "internal/kube", "internal/netutil",
 			"internal/printable", "sync/backups", "sync/leader", "sync/queue", "sync/reconcile", "sync/reconcile/bootfiles",
 			"sync/reconcile/drift", "sync/reconcile/identity", "sync/reconcile/lease", "sync/rules", "sync/state",
 			"sync/status", "sync/view/findings", "topology",
@@ -191,7 +191,7 @@ var importRules = map[string]importRule{
 	},
 	"sync/leader": {
 		[]string{
-			"apply", "condition", "internal/awsapi", "internal/durable", "internal/kopsstore", "sync/reconcile/lease",
+			"apply", "condition", "internal/awsapi", "internal/durable", "internal/kopsstore", "internal/watchdog", "sync/reconcile/lease",
 			"sync/state", "topology",
 		},
 		"it elects a leader without knowing what the leader does",
@@ -236,11 +236,11 @@ var importRules = map[string]importRule{
 		},
 		"it compares what AWS shows with what was recorded, and makes no decisions about plans",
 	},
-	"sync/reconcile/lease": {nil, "it decides who may change a cluster, independently of the change and of where the lease is stored"},
+	"sync/reconcile/lease": {[]string{"internal/watchdog"}, "it decides who may change a cluster, independently of the change and of where the lease is stored"},
 	"sync/review": {
 		[]string{
 			"apply", "condition", "desired", "desired/kopsbin", "desired/kopsspec", "desired/templates", "diff", "diff/render",
-			"internal/printable", "sync/rules", "sync/git/gitrepo", "sync/git/manifests",
+			"internal/printable", "internal/watchdog", "sync/rules", "sync/git/gitrepo", "sync/git/manifests",
 			"sync/hosts/commitstatus", "sync/hosts/host", "sync/reconcile", "sync/status",
 			"sync/view/rollouts", "topology",
 		},
@@ -248,7 +248,7 @@ var importRules = map[string]importRule{
 	},
 	"sync/schedule": {nil, "it decides when a cluster is reconciled, without knowing what a reconcile does"},
 	"sync/state": {
-		[]string{"internal/durable", "internal/kopsstore", "internal/printable"},
+		[]string{"internal/durable", "internal/kopsstore", "internal/printable", "internal/watchdog"},
 		"it stores documents for many packages, so it must not depend on any of them",
 	},
 	"sync/status": {
@@ -265,7 +265,7 @@ var importRules = map[string]importRule{
 
 	// Git, Git hosts and rules.
 	"sync/git/gitrepo": {
-		[]string{"desired/kopsspec", "desired/templates", "internal/printable"},
+		[]string{"desired/kopsspec", "desired/templates", "internal/netutil", "internal/printable", "internal/watchdog"},
 		"it knows Git and which files belong together, but not what the manifests mean",
 	},
 	"sync/git/manifests": {
@@ -281,7 +281,7 @@ var importRules = map[string]importRule{
 		"it posts the statuses that it is given, and reaches the repository through an interface of its own",
 	},
 	"sync/hosts/host": {
-		[]string{"internal/printable", "sync/hosts/commitstatus"},
+		[]string{"internal/netutil", "internal/printable", "internal/watchdog", "sync/hosts/commitstatus"},
 		"it is a client for Git hosts, and does not depend on the content that it posts",
 	},
 	"sync/hosts/webhook": {
@@ -299,7 +299,7 @@ var importRules = map[string]importRule{
 
 	// Views, which present the status.
 	"sync/view/audit": {
-		[]string{"internal/batch", "internal/printable", "sync/state"},
+		[]string{"internal/batch", "internal/netutil", "internal/printable", "sync/state"},
 		"it records the events that it is given, and reaches the repository through an interface of its own",
 	},
 	"sync/view/findings": {
@@ -311,7 +311,7 @@ var importRules = map[string]importRule{
 	},
 	"sync/view/metrics": {[]string{"actual/health", "desired/kopsbin", "diff", "sync/status"}, viewReason},
 	"sync/view/notify": {
-		[]string{"condition", "internal/printable", "sync/state", "sync/status", "sync/view/rollouts"},
+		[]string{"condition", "internal/netutil", "internal/printable", "internal/watchdog", "sync/state", "sync/status", "sync/view/rollouts"},
 		viewReason,
 	},
 	"sync/view/rollouts": {
@@ -324,7 +324,7 @@ var importRules = map[string]importRule{
 	},
 	"sync/view/web": {
 		[]string{
-			"actual/health", "condition", "diff", "diff/render", "internal/durable", "internal/printable", "internal/zoneloss",
+			"actual/health", "condition", "diff", "diff/render", "internal/durable", "internal/netutil", "internal/printable", "internal/watchdog", "internal/zoneloss",
 			"sync/git/manifests", "sync/hosts/commitstatus", "sync/state", "sync/status", "sync/view/audit",
 			"sync/view/rollouts",
 		},
@@ -345,7 +345,7 @@ var importRules = map[string]importRule{
 	// Shared libraries.
 	"internal/archtest": {nil, testsOnlyReason},
 	"internal/awsapi": {
-		[]string{"condition", "internal/printable"},
+		[]string{"condition", "internal/netutil", "internal/printable"},
 		"it wraps the AWS SDK, and does not depend on resource kinds",
 	},
 	"internal/batch":   {nil, "it decides when to write, without knowing what is written"},
@@ -377,6 +377,7 @@ var importRules = map[string]importRule{
 		[]string{"internal/awsapi", "topology"},
 		"apply/resource and apply/preflight share it, so that a dry run sends the same template as the real call",
 	},
+	"internal/netutil":     {[]string{"internal/watchdog"}, "it bounds network calls without knowing what they are for"},
 	"internal/pathpattern": {nil, "it matches paths against patterns, without knowing what they are used for"},
 	"internal/permissions": {[]string{"topology"}, "it lists the IAM actions that the code needs, and makes no calls"},
 	"internal/prices": {
@@ -385,6 +386,7 @@ var importRules = map[string]importRule{
 	},
 	"internal/printable": {nil, "every package that shows untrusted text imports it, so it must not import any of them"},
 	"internal/sandbox":   {nil, "it confines any program that it is given"},
+	"internal/watchdog":  {nil, "every loop and network client imports it, so it must not import any of them"},
 	"internal/zoneloss":  {[]string{"internal/printable", "topology"}, "it is a pure function of a topology"},
 
 	// The simulator, the demo and test helpers.

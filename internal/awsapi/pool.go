@@ -5,14 +5,19 @@ import (
 	"fmt"
 	"net/http"
 	"sync"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
 	"github.com/aws/aws-sdk-go-v2/config"
+	"github.com/aws/aws-sdk-go-v2/credentials/endpointcreds"
 	"github.com/aws/aws-sdk-go-v2/credentials/stscreds"
 	"github.com/aws/aws-sdk-go-v2/service/sts"
 	"github.com/aws/smithy-go/logging"
+	smithyhttp "github.com/aws/smithy-go/transport/http"
 	"k8s.io/utils/lru"
+
+	"github.com/quorate/quorate/internal/netutil"
 )
 
 const (
@@ -21,6 +26,9 @@ const (
 	// One observation sends about 25 requests at once. By default the SDK keeps only 10 idle connections per host, and would
 	// have to reconnect for the rest every time.
 	maxIdlePerHost, maxIdle = 32, 64
+	// idleTimeout is how long AWS may be silent during a request, which is then handled like a lost connection. It is the
+	// default read timeout of the AWS CLI.
+	idleTimeout = time.Minute
 )
 
 // A Pool holds what all clients of a process share: connections, credentials and rate limiters. It is safe for concurrent use.
@@ -44,20 +52,32 @@ func (p *Pool) loadConfig(ctx context.Context, o Options) (aws.Config, error) {
 	if cfg, found := p.configs[o.Region]; found {
 		return cfg, nil
 	}
-	var client aws.HTTPClient = awshttp.NewBuildableClient().WithTransportOptions(func(t *http.Transport) {
+
+	// The credential providers keep this client. The SDK refreshes credentials without a deadline, and all calls wait for that.
+	var client aws.HTTPClient = awshttp.NewBuildableClient().WithTimeout(idleTimeout).WithTransportOptions(func(t *http.Transport) {
 		t.MaxIdleConnsPerHost = maxIdlePerHost
 		t.MaxIdleConns = maxIdle
+		netutil.EnablePings(t)
 	})
 	if o.HTTP != nil {
 		client = o.HTTP
 	}
 	// The SDK's default logger writes debug lines to stderr, between the structured lines of the service's log.
-	cfg, err := config.LoadDefaultConfig(ctx, config.WithRegion(o.Region), config.WithHTTPClient(client), config.WithLogger(logging.Nop{}))
+	cfg, err := config.LoadDefaultConfig(ctx,
+		config.WithRegion(o.Region),
+		config.WithHTTPClient(client),
+		config.WithEndpointCredentialOptions(func(e *endpointcreds.Options) { e.HTTPClient = client }),
+		config.WithLogger(logging.Nop{}),
+	)
 	if err != nil {
 		return cfg, fmt.Errorf("load AWS configuration: %w", err)
 	}
 	if buildable, is := cfg.HTTPClient.(*awshttp.BuildableClient); is {
-		cfg.HTTPClient = buildable.Freeze() // otherwise each SDK client would copy it and open its own connections
+		// Without Freeze, each SDK client would copy it and open its own connections. A total timeout would cut off a large backup.
+		shared := buildable.WithTimeout(0).Freeze()
+		cfg.HTTPClient = smithyhttp.ClientDoFunc(func(request *http.Request) (*http.Response, error) {
+			return netutil.SendWithIdleTimeout(shared.Do, request, idleTimeout)
+		})
 	}
 	p.configs[o.Region] = cfg
 	return cfg, nil

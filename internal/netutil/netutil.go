@@ -1,7 +1,7 @@
 // Package netutil keeps a peer that has gone silent from blocking its clients.
 //
-// [Dial] is for protocols whose libraries ignore a context once they are connected. [NewTransport] is for HTTP. [Mutex] is for
-// locks that are held across a call.
+// [Dial] is for protocols whose libraries ignore a context once they are connected. [Transport] and [SendWithIdleTimeout]
+// are for HTTP. [Mutex] is for locks that are held across a call.
 package netutil
 
 import (
@@ -17,6 +17,9 @@ const (
 	pingAfterSilence = 15 * time.Second
 	pingTimeout      = 15 * time.Second
 )
+
+// Transport replaces [http.DefaultTransport] for clients that need no settings of their own.
+var Transport http.RoundTripper = NewTransport()
 
 // NewTransport returns a copy of [http.DefaultTransport] to which [EnablePings] has been applied.
 func NewTransport() *http.Transport {

@@ -16,8 +16,9 @@ import (
 	"time"
 )
 
-// Timeout is how long a task may be silent. It allows for local work, such as indexing a large pack on a slow disk.
-const Timeout = 15 * time.Minute
+// Timeout is how long a task may be silent. It allows for local work, such as indexing a large pack on a slow disk, and
+// exceeds the 15 minutes that a download of kops may take.
+const Timeout = 20 * time.Minute
 
 // A Watchdog tracks the tasks in progress. The zero value is ready, and safe for concurrent use.
 type Watchdog struct {
@@ -97,8 +98,8 @@ func (t *Task) extend(until time.Time) {
 	}
 }
 
-// Suspend exempts the task until resume is called. Use it only to wait for a lock whose holder is a task too: if the holder is
-// stuck, the holder is reported. t may be nil.
+// Suspend exempts the task until resume is called. Use it only to wait for other tasks, such as the holder of a lock: if one of
+// them is stuck, that one is reported. t may be nil.
 func (t *Task) Suspend() (resume func()) {
 	if t == nil {
 		return func() {}
@@ -116,6 +117,12 @@ func (t *Task) Suspend() (resume func()) {
 	}
 }
 
+func (t *Task) isBusy() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.suspended == 0
+}
+
 func (t *Task) isStuck() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -129,11 +136,6 @@ func (w *Watchdog) Check() error {
 		return nil
 	}
 	return fmt.Errorf("these loops have made no progress for over %.0f minutes: %s", Timeout.Minutes(), strings.Join(stuck, ", "))
-}
-
-// Running returns the sorted names of the loops that have a task in progress.
-func (w *Watchdog) Running() []string {
-	return w.listLoops(func(*Task) bool { return true })
 }
 
 func (w *Watchdog) listLoops(match func(*Task) bool) []string {

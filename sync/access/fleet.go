@@ -4,9 +4,11 @@ import (
 	"context"
 	"net"
 	"net/http"
+	"time"
 
 	utilnet "k8s.io/apimachinery/pkg/util/net"
 
+	"github.com/quorate/quorate/internal/netutil"
 	"github.com/quorate/quorate/sync/queue"
 )
 
@@ -32,8 +34,11 @@ type blockingTransport struct{ next http.RoundTripper }
 
 func (b blockingTransport) RoundTrip(request *http.Request) (*http.Response, error) {
 	defer queue.BeginBlockingCall(request.Context())()
-	return b.next.RoundTrip(request)
+	return netutil.SendWithIdleTimeout(b.next.RoundTrip, request, apiIdleTimeout)
 }
+
+// apiIdleTimeout ends a request to a silent Kubernetes API if its caller has set no deadline. It exceeds the timeout of a step.
+const apiIdleTimeout = 3 * time.Minute
 
 // blockingDialer returns a dialer that tells the work queue about each connection attempt to etcd, so that a slow one does not
 // tie up a worker.

@@ -2,7 +2,6 @@ package access
 
 import (
 	"context"
-	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -14,6 +13,7 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/rendering"
+	"github.com/quorate/quorate/internal/netutil"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
 )
@@ -47,7 +47,7 @@ func (p *Provider) InstalledKopsRenderer() (*rendering.Renderer, error) {
 	config.Checksum = rendering.NewChecksumFetcher(endpoint, hosts...)
 	config.Channel = p.Channels()
 	if endpoint == "" { // simulated instances pull no images
-		p.registries = rendering.NewRegistries(http.DefaultTransport, hosts...)
+		p.registries = rendering.NewRegistries(netutil.Transport, hosts...)
 	}
 	p.renderer = rendering.New(config)
 	return p.renderer, nil

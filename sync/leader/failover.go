@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate/internal/watchdog"
 	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/sync/state"
 )
@@ -61,7 +62,11 @@ func (e *Elector) roundDuration() time.Duration { return e.cfg.LeaseTime / round
 // reportAsStandby runs the check once per round and writes the result for the leader, until ctx ends. While a check fails, this
 // service also waits a round before it takes a free lease.
 func (e *Elector) reportAsStandby(ctx context.Context, store *state.Store, check Check) {
+	ctx, task := watchdog.Begin(ctx, "standby check")
+	defer task.End()
+
 	for ok := true; ok; ok = sleep(ctx, e.roundDuration()) {
+		watchdog.Heartbeat(ctx)
 		report := standbyReport{Holder: e.cfg.Identity}
 		delay := time.Duration(0)
 		for name, err := range check(ctx) {
@@ -147,6 +152,9 @@ func (m *monitor) isQuiet() bool {
 
 // runRound reads the standbys' reports and checks the state store. It returns the reason to resign, or nil to keep leading.
 func (m *monitor) runRound(ctx context.Context) error {
+	ctx, task := watchdog.Begin(ctx, "leader check")
+	defer task.End()
+
 	reports, err := m.takeReports(ctx)
 	if len(reports) > 0 {
 		m.roundsSinceStandby = 0

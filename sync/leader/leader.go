@@ -18,6 +18,7 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/kopsstore"
+	"github.com/quorate/quorate/internal/watchdog"
 	"github.com/quorate/quorate/sync/reconcile/lease"
 )
 
@@ -110,6 +111,7 @@ func (e *Elector) Await(ctx context.Context, c Candidacy) *Term {
 	})
 	var leaderSeenAt time.Time
 	for ctx.Err() == nil {
+		watchdog.Heartbeat(ctx)
 		held, err := e.acquireLease(ctx, e.onWait)
 		if held != nil {
 			stop()

@@ -104,5 +104,6 @@ func advertisedAddress(ctx context.Context, listen string) string {
 var directTransport = func() *http.Transport {
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	transport.Proxy = nil
+	transport.ResponseHeaderTimeout = 30 * time.Second // twice the write timeout of the leader's server
 	return transport
 }()

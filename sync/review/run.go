@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/desired/kopsbin"
 	"github.com/quorate/quorate/desired/kopsspec"
 	"github.com/quorate/quorate/desired/templates"
+	"github.com/quorate/quorate/internal/watchdog"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/host"
 )
@@ -62,10 +63,20 @@ func (s *Service) runWorker(ctx context.Context, queue workqueue.TypedDelayingIn
 	}
 }
 
+// lockFor acquires s.workLock for a task. Waiting behind other reviews does not count as being stuck.
+func (s *Service) lockFor(task *watchdog.Task) {
+	resume := task.Suspend()
+	defer resume()
+
+	s.workLock <- struct{}{}
+	s.holder = task
+}
+
 // runUnlocked releases s.workLock while it runs slow work. The work may touch only the caller's own pull request.
 func (s *Service) runUnlocked(work func()) {
+	task := s.holder
 	<-s.workLock
-	defer func() { s.workLock <- struct{}{} }()
+	defer s.lockFor(task)
 	work()
 }
 
@@ -93,7 +104,10 @@ func (s *Service) unlockDuringKops(pr host.PullRequest, kops manifests.Kops) man
 
 // processItem does the work of one item, and reports whether it must be retried.
 func (s *Service) processItem(ctx context.Context, item workItem) (retry bool) {
-	s.workLock <- struct{}{}
+	ctx, task := watchdog.Begin(ctx, "pull requests")
+	defer task.End()
+
+	s.lockFor(task)
 	defer func() { <-s.workLock }()
 	if ctx.Err() != nil {
 		return false

@@ -10,6 +10,7 @@ import (
 	"k8s.io/client-go/util/workqueue"
 
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/watchdog"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
@@ -31,6 +32,8 @@ type Service struct {
 
 	// workLock is a mutex, in the form of a channel, that guards the fields below. See [Service.Run].
 	workLock chan struct{}
+	// holder is the task that holds workLock.
+	holder *watchdog.Task
 	// running holds the reviews in progress, by pull request number.
 	running map[int]*runningReview
 	// polled holds the pull requests that the last poll has queued, so that their reviews need not list all of them again.

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/kopsstore"
+	"github.com/quorate/quorate/internal/watchdog"
 )
 
 const (
@@ -179,7 +180,11 @@ func (s *Session) uploadLoop() {
 		}
 		wake = s.wake
 		retry = nil
-		if s.uploadAll() != nil {
+
+		_, task := watchdog.Begin(s.ctx, "state upload")
+		err := s.uploadAll()
+		task.End()
+		if err != nil {
 			wake = nil
 			retry = time.After(retryInterval)
 		}

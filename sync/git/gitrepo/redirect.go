@@ -19,7 +19,7 @@ var ErrRedirected = errors.New("the repository's host sends us elsewhere")
 
 //nolint:gochecknoinits // go-git's table of transports is a global without a lock; see localTransport
 func init() {
-	sameOriginClient := githttp.NewClient(&http.Client{Transport: netutil.NewTransport(), CheckRedirect: checkRedirect})
+	sameOriginClient := githttp.NewClient(&http.Client{Transport: netutil.Transport, CheckRedirect: checkRedirect})
 	client.InstallProtocol("http", sameOriginClient)
 	client.InstallProtocol("https", sameOriginClient)
 }

@@ -8,13 +8,14 @@ import (
 	"net/http"
 	"os"
 	"strings"
-	"sync"
 	"time"
 	"unicode"
 
 	"github.com/bradleyfalzon/ghinstallation/v2"
 	jwt "github.com/golang-jwt/jwt/v4"
 	"github.com/google/go-github/v88/github"
+
+	"github.com/quorate/quorate/internal/netutil"
 )
 
 // maxSecretFile bounds what is read of a file with a credential in it.
@@ -87,7 +88,7 @@ type installation struct {
 	repo   string       // tokens are restricted to this repository
 	client *http.Client // without a credential
 
-	mu     sync.Mutex
+	mu     netutil.Mutex
 	key    string
 	signer *ghinstallation.AppsTransport
 	tokens *ghinstallation.Transport
@@ -100,12 +101,24 @@ func (a address) newInstallation(app App) *installation {
 }
 
 func (i *installation) token(ctx context.Context) (string, error) {
-	i.mu.Lock()
+	if err := i.mu.LockContext(ctx); err != nil {
+		return "", err
+	}
 	defer i.mu.Unlock()
 	if err := i.reloadKey(); err != nil {
 		return "", err
 	}
-	return i.tokens.Token(ctx)
+
+	token, err := i.tokens.Token(ctx)
+	if refusal, ok := errors.AsType[*Error](err); ok && refusal.Status == http.StatusUnprocessableEntity {
+		// The token is requested for a repository by name. This must not be ErrRejected, which drops the queued statuses.
+		return "", &Error{
+			Class:  ErrRefused,
+			Status: refusal.Status,
+			Detail: refusal.Detail + "; " + movedHint,
+		}
+	}
+	return token, err
 }
 
 // reloadKey reads the key file, and creates a new signer and token source if the key has changed.
@@ -154,7 +167,9 @@ func (s appSigner) Sign(claims jwt.Claims) (string, error) {
 
 // botLogin returns the login that the app's comments appear under.
 func (i *installation) botLogin(ctx context.Context) (string, error) {
-	i.mu.Lock()
+	if err := i.mu.LockContext(ctx); err != nil {
+		return "", err
+	}
 	err := i.reloadKey()
 	signer := i.signer
 	i.mu.Unlock()

@@ -16,10 +16,14 @@ var (
 	ErrUnavailable = errors.New("the Git host does not answer as it should")
 	ErrRefused     = errors.New("the Git host refuses our credentials, or what they may do is too little")
 	ErrNotFound    = errors.New("the Git host does not know it, or does not show it to us")
+	ErrMoved       = errors.New("the repository has moved; set --repo to its new URL")
 	ErrRejected    = errors.New("the Git host does not accept what we sent")
 	ErrTooLarge    = errors.New("the Git host's answer is larger than we read")
 	ErrCredential  = errors.New("our credential for the Git host cannot be read")
 )
+
+// movedHint ends the errors that a renamed or transferred repository can cause, but that have other causes too.
+const movedHint = "if the repository has moved, set --repo to its new URL"
 
 // Error is a failed request to a Git host. It never contains a token.
 type Error struct {

@@ -15,11 +15,77 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/sim/giteatest"
+	"github.com/quorate/quorate/sync/git/gitrepo"
+	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
 )
 
 func TestGiteaContract(t *testing.T) {
 	runContractTests(t, newGiteaFixture(t))
+}
+
+func TestGiteaRepositoryIsFollowedWhenItMoves(t *testing.T) {
+	g := newGiteaFixture(t)
+	robot := g.users["robot"]
+	robot.Do(t, http.MethodPost, "/orgs", map[string]any{"username": "platform"}, nil)
+	number, head := g.openPullRequest(t, "bob", false, "a.yaml")
+	h := g.open(t)
+
+	for _, move := range []struct {
+		name, method, path string
+		body               map[string]any
+		to                 string
+	}{
+		{"renamed", http.MethodPatch, "/repos/acme/clusters", map[string]any{"name": "fleet"}, "acme/fleet"},
+		{"transferred", http.MethodPost, "/repos/acme/fleet/transfer", map[string]any{"new_owner": "platform"}, "platform/fleet"},
+		{"owner renamed", http.MethodPost, "/orgs/acme/rename", map[string]any{"new_name": "corp"}, "platform/fleet"},
+	} {
+		t.Run(move.name, func(t *testing.T) {
+			robot.Do(t, move.method, move.path, move.body, nil)
+
+			if pulls, err := h.PullRequests(t.Context()); err != nil || len(pulls) != 1 {
+				t.Errorf("PullRequests() = %v, %v; want one", pulls, err)
+			}
+
+			status := commitstatus.Status{Commit: head, Context: "quorate/plan", State: commitstatus.Success, Description: move.name}
+			if err := h.Post(t.Context(), status); err != nil {
+				t.Error(err)
+			}
+			var combined struct {
+				Statuses []struct{ Description string }
+			}
+			robot.Do(t, http.MethodGet, "/repos/"+move.to+"/commits/"+head+"/status", nil, &combined)
+			if len(combined.Statuses) != 1 || combined.Statuses[0].Description != move.name {
+				t.Errorf("statuses = %v, want the new one", combined.Statuses)
+			}
+
+			if err := h.UpsertComment(t.Context(), number, host.StickyComment{Name: "plan", Body: move.name}); err != nil {
+				t.Error(err)
+			}
+			var comments []struct{ Body string }
+			robot.Do(t, http.MethodGet, fmt.Sprintf("/repos/%s/issues/%d/comments", move.to, number), nil, &comments)
+			if len(comments) != 1 || !strings.Contains(comments[0].Body, move.name) {
+				t.Errorf("comments = %v, want the new one", comments)
+			}
+
+			fetchAndPushNote(t, robot.GitURL(giteaRepository), move.name)
+		})
+	}
+}
+
+func fetchAndPushNote(t *testing.T, repository, text string) {
+	t.Helper()
+	repo, err := gitrepo.Open(gitrepo.Config{URL: repository, Dir: t.TempDir()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	head, err := repo.Head(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := repo.EditNote(t.Context(), "refs/notes/quorate", head.Hash, func(string) string { return text }); err != nil {
+		t.Error(err)
+	}
 }
 
 // giteaFixture is a private repository on a real Gitea server.

@@ -65,6 +65,9 @@ func (h hostedRepo) Post(ctx context.Context, s commitstatus.Status) error {
 
 func (h hostedRepo) PullRequests(ctx context.Context) ([]PullRequest, error) {
 	all, err := readAllPages(maxPullRequests, func(page int) ([]PullRequest, int, error) { return h.listPullRequests(ctx, page) })
+	if errors.Is(err, ErrNotFound) {
+		return nil, fmt.Errorf("%w; %s", h.wrapError(ctx, "list "+h.pullRequestTerm()+"s", err), movedHint)
+	}
 	if err == nil {
 		all, err = resolveBaseCommits(ctx, all, h.branchTip)
 	}

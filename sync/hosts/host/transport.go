@@ -14,7 +14,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/quorate/quorate/internal/netutil"
 	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/internal/watchdog"
 )
 
 const (
@@ -69,7 +71,7 @@ func (a address) newHTTPClient(cred credential) *http.Client {
 }
 
 func newNetworkTransport() *http.Transport {
-	transport := http.DefaultTransport.(*http.Transport).Clone()
+	transport := netutil.NewTransport()
 	transport.DialContext = (&net.Dialer{Timeout: 10 * time.Second, KeepAlive: 30 * time.Second}).DialContext
 	transport.ResponseHeaderTimeout = requestTimeout / 2
 	transport.MaxResponseHeaderBytes = 64 << 10
@@ -80,12 +82,13 @@ func newNetworkTransport() *http.Transport {
 // appear to succeed without posting anything.
 func checkRedirect(req *http.Request, via []*http.Request) error {
 	if len(via) > maxRedirects || req.Method != via[0].Method {
-		return &Error{Class: ErrNotFound, Detail: "it has moved; give its new address"}
+		return &Error{Class: ErrMoved, Detail: "the redirect cannot be followed"}
 	}
 	return nil
 }
 
 func (x *apiTransport) RoundTrip(req *http.Request) (*http.Response, error) {
+	watchdog.Heartbeat(req.Context())
 	if err := x.checkRequest(req); err != nil {
 		return nil, err
 	}
@@ -104,6 +107,10 @@ func (x *apiTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	if err != nil {
 		return nil, classifyError(ctx, err)
 	}
+	if resp.StatusCode == http.StatusMovedPermanently {
+		// Gitea answers writes to a renamed repository with 301, which net/http would follow with a GET. 308 keeps method and body.
+		resp.StatusCode = http.StatusPermanentRedirect
+	}
 	if resp.StatusCode < http.StatusBadRequest {
 		resp.Body = http.MaxBytesReader(nil, resp.Body, maxResponseBytes-1) // it reads one byte more to find out
 		return resp, nil
@@ -114,7 +121,7 @@ func (x *apiTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 // checkRequest rejects a request to another origin, and any request while the host's rate limit is in effect.
 func (x *apiTransport) checkRequest(req *http.Request) error {
 	if req.URL.Scheme != x.origin.Scheme || req.URL.Host != x.origin.Host {
-		return &Error{Class: ErrNotFound, Detail: x.origin.Host + " sends us to " + req.URL.Host + ", where our credential does not belong"}
+		return &Error{Class: ErrMoved, Detail: x.origin.Host + " sends us to " + req.URL.Host + ", where our credential does not belong; check --host-url too"}
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -138,6 +145,11 @@ func (x *apiTransport) handleErrorResponse(req *http.Request, resp *http.Respons
 		return apiErr
 	}
 	apiErr.Class = classifyStatus(resp.StatusCode)
+
+	// GitLab redirects the reads of a moved project, but refuses writes without naming the new path (find_project! in its API).
+	if resp.StatusCode == http.StatusMethodNotAllowed && strings.Contains(apiErr.Detail, "moved projects") {
+		apiErr.Class = ErrMoved
+	}
 	return apiErr
 }
 

@@ -2,6 +2,10 @@ package host
 
 import (
 	"context"
+	"crypto/rand"
+	"crypto/rsa"
+	"crypto/x509"
+	"encoding/pem"
 	"errors"
 	"io"
 	"net/http"
@@ -132,24 +136,75 @@ func TestTokenIsNotSentToAnotherOrigin(t *testing.T) {
 			return newResponse(302, http.Header{"Location": {to}}, ""), nil
 		}}
 		err := send(t, newTestClient(host), http.MethodGet, "https://git.example.com/a")
-		if !errors.Is(err, ErrNotFound) || len(host.requests) != 1 {
-			t.Errorf("redirect to %s: got %d requests and error %v, want 1 request and ErrNotFound", to, len(host.requests), err)
+		if !errors.Is(err, ErrMoved) || len(host.requests) != 1 {
+			t.Errorf("redirect to %s: got %d requests and error %v, want 1 request and ErrMoved", to, len(host.requests), err)
 		}
 	}
 }
 
-func TestRedirectThatWouldDropAPostBodyIsAnError(t *testing.T) {
-	host := &recordingTransport{respond: func(req *http.Request) (*http.Response, error) {
-		if req.URL.Path == "/new" {
-			return newResponse(200, nil, ""), nil
-		}
-		return newResponse(301, http.Header{"Location": {"/new"}}, ""), nil
-	}}
-	if err := send(t, newTestClient(host), http.MethodPost, "https://git.example.com/old"); !errors.Is(err, ErrNotFound) {
-		t.Errorf("redirected POST: error = %v, want ErrNotFound", err)
+func TestWriteToAMovedRepositoryArrivesOrNamesTheFlag(t *testing.T) {
+	for name, c := range map[string]struct {
+		status int
+		body   string
+		want   error
+	}{
+		"Gitea":                  {status: 301},
+		"GitHub":                 {status: 307},
+		"GitLab":                 {status: 405, body: `{"message":"Non GET methods are not allowed for moved projects"}`, want: ErrMoved},
+		"302 would become a GET": {status: 302, want: ErrMoved},
+		"303 would become a GET": {status: 303, want: ErrMoved},
+		"another 405":            {status: 405, want: ErrRejected},
+	} {
+		t.Run(name, func(t *testing.T) {
+			arrived := ""
+			host := &recordingTransport{respond: func(req *http.Request) (*http.Response, error) {
+				if req.URL.Path == "/old" {
+					return newResponse(c.status, http.Header{"Location": {"/new"}}, c.body), nil
+				}
+				body, err := io.ReadAll(req.Body)
+				arrived = req.Method + " " + string(body)
+				return newResponse(200, nil, ""), err
+			}}
+			req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "https://git.example.com/old", strings.NewReader("status"))
+			if err != nil {
+				t.Fatal(err)
+			}
+
+			resp, err := newTestClient(host).Do(req)
+			if !errors.Is(err, c.want) {
+				t.Fatalf("error = %v, want %v", err, c.want)
+			}
+			if err != nil {
+				return
+			}
+			defer resp.Body.Close()
+			if arrived != "POST status" {
+				t.Errorf("the new address got %q, want the POST with its body", arrived)
+			}
+		})
 	}
-	if err := send(t, newTestClient(host), http.MethodGet, "https://git.example.com/old"); err != nil {
-		t.Errorf("redirected GET: error = %v, want success", err)
+}
+
+func TestAppTokenForAnUnknownRepositoryNamesTheFlag(t *testing.T) {
+	key, err := rsa.GenerateKey(rand.Reader, 2048)
+	if err != nil {
+		t.Fatal(err)
+	}
+	file := filepath.Join(t.TempDir(), "key")
+	if err := os.WriteFile(file, pem.EncodeToMemory(&pem.Block{Type: "RSA PRIVATE KEY", Bytes: x509.MarshalPKCS1PrivateKey(key)}), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	addr, err := resolveAddress(Config{Repository: "https://github.com/acme/old.git"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	addr.transport = &recordingTransport{respond: func(*http.Request) (*http.Response, error) {
+		return newResponse(422, nil, `{"message":"no such repository"}`), nil
+	}}
+
+	_, err = addr.newInstallation(App{ID: 1, Installation: 2, KeyFile: file}).token(t.Context())
+	if !errors.Is(err, ErrRefused) || !strings.Contains(err.Error(), "--repo") {
+		t.Errorf("error = %v, want ErrRefused that names --repo", err)
 	}
 }
 

@@ -8,6 +8,7 @@ package webhook
 import (
 	"crypto/sha256"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"mime"
@@ -157,7 +158,8 @@ func (h *Handler) parseEvent(header http.Header, body []byte) (host.WebhookEvent
 		return event, &rejection{http.StatusBadRequest, "the delivery is no JSON of the sort that is expected"}
 	}
 	if isRelevant(event) && !strings.EqualFold(event.Repository, h.cfg.Repository) {
-		return event, &rejection{http.StatusUnprocessableEntity, "the delivery is about another repository"}
+		reason := fmt.Sprintf("the delivery is about another repository, %.200q; if that is the new name, set --repo to its URL", event.Repository)
+		return event, &rejection{http.StatusUnprocessableEntity, reason}
 	}
 	return event, nil
 }

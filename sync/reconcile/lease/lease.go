@@ -17,6 +17,8 @@ import (
 	"io/fs"
 	"sync"
 	"time"
+
+	"github.com/quorate/quorate/internal/watchdog"
 )
 
 // DefaultDuration is the default lease duration: how long a lease stays valid without being renewed.
@@ -223,6 +225,10 @@ func (l *Lease) renewLoop(ctx context.Context) {
 // write applies change to the record, and writes it conditionally. A write that got no response may still have arrived. Each
 // write therefore has its own Count, which shows after a conflict whether it was this write, an earlier one or another process's.
 func (l *Lease) write(ctx context.Context, limit time.Duration, change func(*Record)) error {
+	// Renewals go on while the holder is stuck, so they must not count as its progress.
+	ctx, task := watchdog.Begin(ctx, "lease renewal")
+	defer task.End()
+
 	l.writeMu.Lock()
 	defer l.writeMu.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, limit)

@@ -13,6 +13,7 @@ import (
 	"sync"
 
 	"github.com/quorate/quorate/internal/batch"
+	"github.com/quorate/quorate/internal/netutil"
 	"github.com/quorate/quorate/sync/state"
 )
 
@@ -62,7 +63,7 @@ type Log struct {
 
 	mu     sync.Mutex
 	spool  spool
-	pushMu sync.Mutex // one push at a time
+	pushMu netutil.Mutex // one push at a time
 }
 
 // Open loads the spool, the queue of unpushed records, that an earlier process saved. Each reconcile that was still in
@@ -309,7 +310,9 @@ func (l *Log) withDefaults(r Record) Record {
 
 // Flush pushes all queued records. If a push fails, the error wraps [ErrDeferred] and the cause.
 func (l *Log) Flush(ctx context.Context) error {
-	l.pushMu.Lock()
+	if err := l.pushMu.LockContext(ctx); err != nil {
+		return fmt.Errorf("wait for another push of the audit log: %w", err)
+	}
 	defer l.pushMu.Unlock()
 	for {
 		l.mu.Lock()

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/internal/watchdog"
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/sync/view/rollouts"
@@ -182,12 +183,16 @@ func (n *Notifier) deliverAll(ctx context.Context) (hasPending bool) {
 // deliverTo sends one receiver's queue in order. It stops at the first notice that must be retried, so that a recovery is never
 // reported before its incident.
 func (n *Notifier) deliverTo(ctx context.Context, r Receiver, key string) {
+	ctx, task := watchdog.Begin(ctx, "notifications")
+	defer task.End()
+
 	n.mu.Lock()
 	queue := slices.Clone(n.saved.Outbox[key])
 	n.mu.Unlock()
 	for _, queued := range queue {
 		// A shutdown does not cancel an attempt that has started.
 		attemptCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), sendTimeout)
+		watchdog.Heartbeat(attemptCtx)
 		err := r.Send(attemptCtx, queued.Notice)
 		cancel()
 		final := err == nil || errors.Is(err, ErrRefused) || time.Since(queued.Queued) > maxRetryAge

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/internal/netutil"
 	"github.com/quorate/quorate/internal/printable"
 )
 
@@ -27,7 +28,7 @@ func newHTTPReceiver(service string, u *url.URL, payload func(Notice) any) (Rece
 	if u.Scheme != "https" && u.Scheme != "http" {
 		return nil, errors.New("the address of a " + service + " receiver begins with https://")
 	}
-	client := &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+	client := &http.Client{Transport: netutil.Transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	return httpReceiver{service, u, payload, client}, nil
 }
 

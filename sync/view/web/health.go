@@ -11,21 +11,19 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/internal/watchdog"
 )
-
-// stallTimeout is how long one iteration of the polling loop may take before the liveness probe fails. An iteration includes
-// a Git fetch, which can take minutes for a large repository on a slow link.
-const stallTimeout = 15 * time.Minute
 
 // Health tracks the liveness and readiness of the process. It is safe for concurrent use.
 type Health struct {
+	// Watchdog tracks the loops of the service.
+	Watchdog watchdog.Watchdog
+
 	stateDir     string
 	pollInterval time.Duration
 	now          func() time.Time
 
-	mu            sync.Mutex
-	lastIteration time.Time // of the polling loop, or when it was due to start
+	mu sync.Mutex
 	// standby is set while this replica is not the leader. unreadyReason says why it could not take over, or is empty.
 	standby       bool
 	unreadyReason string
@@ -38,17 +36,10 @@ type Health struct {
 // polls of the repository; zero means 30 seconds.
 func NewHealth(dir string, interval time.Duration) *Health {
 	return &Health{
-		stateDir: dir, pollInterval: cmp.Or(interval, 30*time.Second), now: time.Now, lastIteration: time.Now(),
+		stateDir: dir, pollInterval: cmp.Or(interval, 30*time.Second), now: time.Now,
 		standby: true, unreadyReason: "it is not known yet which service leads",
 		observeErrors: map[string]error{},
 	}
-}
-
-// RecordLoopIteration records that the polling loop has run another iteration.
-func (h *Health) RecordLoopIteration() {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.lastIteration = h.now()
 }
 
 // SetLeading records that this replica has become the leader.
@@ -56,17 +47,15 @@ func (h *Health) SetLeading() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.standby = false
-	h.lastIteration = h.now()
 }
 
-// SetStandby records that another replica is the leader, and counts as a loop iteration for [Health.Alive]. reason says why this
-// replica could not take over, or is empty if it could.
+// SetStandby records that another replica is the leader. reason says why this replica could not take over, or is empty if it
+// could.
 func (h *Health) SetStandby(reason string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.standby = true
 	h.unreadyReason = reason
-	h.lastIteration = h.now()
 }
 
 // RecordPoll records the result of polling the repository.
@@ -92,15 +81,8 @@ func (h *Health) Forget(cluster string) {
 	delete(h.observeErrors, cluster)
 }
 
-// Alive implements the liveness probe. It returns an error if the loop has stalled, so that the process must be restarted.
-func (h *Health) Alive() error {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if idle := h.now().Sub(h.lastIteration); idle > max(stallTimeout, 5*h.pollInterval) {
-		return fmt.Errorf("the loop has not turned for %s", printable.Duration(idle))
-	}
-	return nil
-}
+// Alive implements the liveness probe. It returns an error that names the loops that are stuck, which only a restart can fix.
+func (h *Health) Alive() error { return h.Watchdog.Check() }
 
 // Ready implements the readiness probe. It returns an error if the service cannot do its work now. The error leaves out the
 // underlying cause, because the probe needs no sign-in. The cause is in the log.

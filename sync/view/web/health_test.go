@@ -10,7 +10,10 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
+
+	"github.com/quorate/quorate/internal/watchdog"
 )
 
 func TestStandbyIsReadyIfItCanTakeOver(t *testing.T) {
@@ -42,7 +45,6 @@ func newHealthy(t *testing.T) (*Health, *clock) {
 	h := NewHealth(t.TempDir(), 30*time.Second)
 	h.now = func() time.Time { return c.now }
 	h.SetLeading()
-	h.RecordLoopIteration()
 	h.RecordPoll(nil)
 	h.RecordObservation("ha.example.com", nil)
 	if err := errors.Join(h.Alive(), h.Ready()); err != nil {
@@ -83,31 +85,21 @@ func TestReadinessDependsOnGitAWSAndTheStateDirectory(t *testing.T) {
 	}
 }
 
-func TestALoopThatHangsIsNotAlive(t *testing.T) {
-	h, c := newHealthy(t)
-	c.advance(14 * time.Minute)
-	if err := h.Alive(); err != nil {
-		t.Errorf("during a long fetch: Alive() = %v, want nil", err)
-	}
-	c.advance(2 * time.Minute)
-	if err := h.Alive(); err == nil {
-		t.Error("Alive() = nil, want an error because the loop hangs")
-	}
-	h.RecordLoopIteration()
-	if err := h.Alive(); err != nil {
-		t.Errorf("after the loop resumed: Alive() = %v, want nil", err)
-	}
-}
+func TestLivenessProbeNamesTheLoopThatHangs(t *testing.T) {
+	h, _ := newHealthy(t)
+	handler := Handler(Config{Health: h, Board: newTestBoard(t), Plans: newTestPlans(t), Metrics: http.NotFoundHandler()})
+	synctest.Test(t, func(t *testing.T) {
+		_, task := watchdog.Begin(watchdog.NewContext(t.Context(), &h.Watchdog), "poll")
+		time.Sleep(watchdog.Timeout + time.Second)
+		if w := get(t, handler, "/healthz"); w.Code != http.StatusServiceUnavailable || !strings.Contains(w.Body.String(), "poll") {
+			t.Errorf("got status %d and body %s, want 503 and the name of the loop", w.Code, w.Body)
+		}
 
-func TestLoopThatNeverStartsIsNotAlive(t *testing.T) {
-	c := &clock{noon}
-	h := NewHealth(t.TempDir(), 0)
-	h.now = func() time.Time { return c.now }
-	h.SetLeading()
-	c.advance(16 * time.Minute)
-	if h.Alive() == nil {
-		t.Error("Alive() = nil, want an error because the loop never started")
-	}
+		task.End()
+		if w := get(t, handler, "/healthz"); w.Code != http.StatusOK {
+			t.Errorf("after the loop resumed: got status %d, want 200", w.Code)
+		}
+	})
 }
 
 func TestProbesDoNotLeakSecrets(t *testing.T) {

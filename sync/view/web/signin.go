@@ -17,6 +17,8 @@ import (
 
 	"github.com/coreos/go-oidc/v3/oidc"
 	"golang.org/x/oauth2"
+
+	"github.com/quorate/quorate/internal/netutil"
 )
 
 // SignIn configures sign-in with OpenID Connect, and the groups that may use the UI.
@@ -84,7 +86,7 @@ type authenticator struct {
 	SignIn
 	links
 
-	providerMu sync.Mutex
+	providerMu netutil.Mutex
 	provider   *oidc.Provider
 
 	mu       sync.Mutex
@@ -227,7 +229,9 @@ func (a *authenticator) verifyIDToken(ctx context.Context, raw, nonce string) (u
 // discoverProvider runs OIDC discovery on first use and caches the result, so that the service can start while the provider is
 // down.
 func (a *authenticator) discoverProvider(ctx context.Context) (*oidc.Provider, error) {
-	a.providerMu.Lock()
+	if err := a.providerMu.LockContext(ctx); err != nil {
+		return nil, fmt.Errorf("the identity provider does not answer: %w", err)
+	}
 	defer a.providerMu.Unlock()
 	if a.provider == nil {
 		provider, err := oidc.NewProvider(withProviderClient(context.WithoutCancel(ctx)), a.Issuer)
@@ -242,7 +246,7 @@ func (a *authenticator) discoverProvider(ctx context.Context) (*oidc.Provider, e
 // withProviderClient returns a context with the HTTP client for requests to the identity provider. The client has a timeout. It
 // does not follow the redirect of a POST, which carries the client secret.
 func withProviderClient(ctx context.Context) context.Context {
-	return oidc.ClientContext(ctx, &http.Client{Timeout: 10 * time.Second, CheckRedirect: func(_ *http.Request, via []*http.Request) error {
+	return oidc.ClientContext(ctx, &http.Client{Transport: netutil.Transport, Timeout: 10 * time.Second, CheckRedirect: func(_ *http.Request, via []*http.Request) error {
 		if via[0].Method == http.MethodPost {
 			return http.ErrUseLastResponse
 		}
