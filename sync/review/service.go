@@ -11,6 +11,7 @@ import (
 	"k8s.io/client-go/util/workqueue"
 
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/watchdog"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
@@ -32,6 +33,8 @@ type Service struct {
 
 	// workLock is a mutex, in the form of a channel, that guards the fields below. See [Service.Run].
 	workLock chan struct{}
+	// holder is the task that holds workLock.
+	holder *watchdog.Task
 	// running holds the reviews in progress, by pull request number.
 	running map[int]*runningReview
 	// open holds the open pull requests into the branch as they were last listed, by number.
