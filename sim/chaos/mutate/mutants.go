@@ -185,7 +185,7 @@ func serviceMutants() []mutant {
 		// go-git drops the token on a redirect, but writes the new host into the endpoint that it was given.
 		{"the token goes to no other host", scene("the Git host redirects"), []edit{
 			{"sync/git/gitrepo/redirect.go", "if from == to", "if MISSING || from == to"},
-			{"sync/git/gitrepo/push.go", "\t\treturn c.NewReceivePackSession(&at, auth)", "\t\tif MISSING {\n\t\t\treturn c.NewReceivePackSession(r.endpoint, auth)\n\t\t}\n\t\treturn c.NewReceivePackSession(&at, auth)"},
+			{"sync/git/gitrepo/push.go", "\ts, err := c.NewReceivePackSession(&at, auth)", "\ttarget := &at\n\tif MISSING {\n\t\ttarget = r.endpoint\n\t}\n\ts, err := c.NewReceivePackSession(target, auth)"},
 		}},
 		{"slow strangers keep no webhook out", scene("slow strangers"), []edit{
 			{"sync/hosts/webhook/handler.go", "\tif p.IsSignature() {", "\tif MISSING && len(h.abortReads) >= maxUnauthenticatedReads {\n\t\treturn nil, errTooLarge\n\t}\n\tif p.IsSignature() {"},
