@@ -78,6 +78,8 @@ type Change struct {
 	Member *MemberReplacement
 	// Want is nil for Delete, and Have is nil for Create.
 	Want, Have topology.Resource
+	// OmittedSettings are the paths that [Change.Settings] leaves out. Only [Change.Split] sets them.
+	OmittedSettings []string
 }
 
 // A FieldChange is a field that differs, with its actual and desired values formatted for display.

@@ -21,6 +21,9 @@ type Setting struct {
 	Want string `json:"want"`
 }
 
+// IsGroupSize reports whether the setting is the minimum or maximum size of an InstanceGroup.
+func (s Setting) IsGroupSize() bool { return s.Path == "spec.minSize" || s.Path == "spec.maxSize" }
+
 // Settings returns the manifest fields that the change edits, sorted by path. It returns nil unless the change is to the
 // Cluster or an InstanceGroup in the state store.
 func (c Change) Settings() []Setting {
@@ -34,7 +37,9 @@ func (c Change) Settings() []Setting {
 	if !isGroup {
 		group = ""
 	}
-	return compareSettings(group, []string{"spec"}, readFields(want.Content)["spec"], readFields(have.Content)["spec"])
+
+	settings := compareSettings(group, []string{"spec"}, readFields(want.Content)["spec"], readFields(have.Content)["spec"])
+	return slices.DeleteFunc(settings, func(s Setting) bool { return slices.Contains(c.OmittedSettings, s.Path) })
 }
 
 // compareSettings recursively compares the values at keyPath, and returns a Setting for each leaf that differs.

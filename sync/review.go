@@ -59,18 +59,21 @@ func (r *repository) openReviews() (*review.Service, error) {
 		Kops: func(ctx context.Context) manifests.Kops {
 			return manifests.Kops{Expand: access.ExpandTemplates(ctx), Schema: provider.KopsSchema(ctx)}
 		},
-		Plan: func(ctx context.Context, c desired.Cluster, trustedStore bool) (reconcile.Planned, error) {
-			planned, err := s.planPullRequest(ctx, provider, r.upgradeSteps.addTo(c), trustedStore, r.liveFacts(c), r.claims.list)
+		Plan: func(ctx context.Context, c desired.Cluster, base *desired.Cluster, trustedStore bool) (reconcile.Proposal, error) {
+			if base != nil {
+				base = new(r.upgradeSteps.addTo(*base))
+			}
+			planned, err := s.planPullRequest(ctx, provider, r.upgradeSteps.addTo(c), base, trustedStore, r.liveFacts(c), r.claims.list)
 			if err != nil {
 				return planned, err
 			}
-			return planned, r.upgradeSteps.save(c.Digest, planned.UpgradeSteps)
+			return planned, r.upgradeSteps.save(c.Digest, planned.Whole.UpgradeSteps)
 		},
 		CheckManaged: func(ctx context.Context, c desired.Cluster, described bool) error {
 			return r.checkManaged(ctx, provider, c, described)
 		},
 		Owner:       r.ownerUnit,
-		PublishPlan: s.publishPlan, PendingStatuses: r.spool.Pending, Rollouts: r.rollouts.mergedPullRequests(), IsApplying: r.promotion.IsApplying,
+		PublishPlan: s.publishPlan, PendingStatuses: r.spool.Pending, Rollouts: r.rollouts.mergedPullRequests(),
 		Rules:     func(commit string) []desired.Problem { return validateRules(mirror, commit) },
 		PlanForks: cfg.PlanForks, NoSandbox: kopsbin.CheckSandbox(), MaxAge: cfg.MaxAge, Poll: s.cfg.Schedule.Poll, MaxClusters: cfg.MaxClusters, Parallel: s.cfg.Parallel, Log: r.log,
 	}), nil
@@ -106,22 +109,22 @@ const maxPullRequestClients = 100
 
 // planPullRequest computes the plan for a cluster of a pull request. It fails unless trustedStore is set, which means that the
 // base branch names the same state store.
-func (s *Service) planPullRequest(ctx context.Context, provider *access.Provider, c desired.Cluster, trustedStore bool, live reconcile.LiveFacts, managed func() []desired.Claims) (reconcile.Planned, error) {
+func (s *Service) planPullRequest(ctx context.Context, provider *access.Provider, c desired.Cluster, base *desired.Cluster, trustedStore bool, live reconcile.LiveFacts, managed func() []desired.Claims) (reconcile.Proposal, error) {
 	provider.TrimClients(maxPullRequestClients)
 	planner, err := provider.Planner(ctx, c)
 	if err != nil {
-		return reconcile.Planned{}, err
+		return reconcile.Proposal{}, err
 	}
 	planner.Prices = s.cfg.Prices
 	planner.Identity.ManagedClaims = managed
 	if trustedStore {
 		planner.UseLiveFacts(ctx, live)
-		return planner.Plan(ctx, c)
+		return planner.PlanProposal(ctx, c, base)
 	}
 	if len(c.CustomStores()) > 0 {
-		return reconcile.Planned{}, fmt.Errorf("no merged manifest names all of the configBase, keyStore and secretStore of %s, so none is read; plan it with quorate plan", c.Name)
+		return reconcile.Proposal{}, fmt.Errorf("no merged manifest names all of the configBase, keyStore and secretStore of %s, so none is read; plan it with quorate plan", c.Name)
 	}
-	return reconcile.Planned{}, fmt.Errorf("no merged manifest names the state store of %s, so it is not read; merge its address into %s first: stateStore: %s",
+	return reconcile.Proposal{}, fmt.Errorf("no merged manifest names the state store of %s, so it is not read; merge its address into %s first: stateStore: %s",
 		c.Name, rules.File, strings.TrimSuffix(c.ConfigBase, "/"+c.Name))
 }
 

@@ -12,7 +12,7 @@ import (
 func TestAPullRequestCannotMakeTheServiceReadAnotherStateStore(t *testing.T) {
 	region := stateBucket(t)
 	s := newService(t, Config{Access: access.Config{Environment: access.Environment{Renderer: sketchtest.New(t).Renderer}}})
-	if _, err := s.planPullRequest(t.Context(), s.pullRequestAccess(), exampleCluster(t), false, reconcile.LiveFacts{}, nil); err == nil || !strings.Contains(err.Error(), "no merged manifest names the state store") {
+	if _, err := s.planPullRequest(t.Context(), s.pullRequestAccess(), exampleCluster(t), nil, false, reconcile.LiveFacts{}, nil); err == nil || !strings.Contains(err.Error(), "no merged manifest names the state store") {
 		t.Errorf("error = %v, want a refusal to read the state store", err)
 	}
 	for _, call := range region.Calls() {

@@ -256,7 +256,7 @@ func (p Plan) settingPhrases() []string {
 				s.Have, s.Want = trimSharedWords(path.Base(s.Have), path.Base(s.Want))
 			}
 			switch {
-			case s.Path == kubernetesSetting || s.Path == "spec.minSize" || s.Path == "spec.maxSize":
+			case s.Path == kubernetesSetting, s.IsGroupSize() && p.resizes(s.Group):
 			case s.Want == "":
 				list.add("remove "+field+of, s.Group, "")
 			case s.Have == "":
@@ -267,6 +267,14 @@ func (p Plan) settingPhrases() []string {
 		}
 	}
 	return list.phrases()
+}
+
+// resizes reports whether the size of an InstanceGroup changes in AWS. It does not if the manifests adopt the size that it has.
+func (p Plan) resizes(group string) bool {
+	return p.anyChange(func(c diff.Change) bool {
+		want, _ := groupSides(c)
+		return groupName(want) == group && (c.Have == nil || c.Has("min") || c.Has("max"))
+	})
 }
 
 // trimSharedWords shortens two image names that differ only in their last word, which is usually the date of the build.

@@ -97,11 +97,3 @@ func (p progress) withOutcome(o Outcome, now time.Time) progress {
 	}
 	return p
 }
-
-// IsApplying reports whether a cluster at the head has manifests that it has not applied completely.
-func (p *Promotion) IsApplying(cluster string) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	applied := p.progress[cluster].Digest
-	return applied != "" && applied != p.findCluster(cluster).Digest
-}

@@ -150,6 +150,9 @@ type draft struct {
 	minorUpgrade bool
 	// probed is the control plane as it was observed for the order. Unlike ControlPlane, it is set even if no etcd member answered.
 	probed *health.ControlPlane
+	// observed and nodes are what the manifests were compared with. Unlike State, observed lacks the files of the state store.
+	observed actual.State
+	nodes    nodeList
 	// replan plans again, and leaves the given fields as they are in AWS.
 	replan func(asFound map[topology.Ref][]string) diff.Plan
 }
@@ -167,20 +170,25 @@ func (p Planner) Plan(ctx context.Context, c desired.Cluster) (Planned, error) {
 // plan implements Plan. On an error, it still returns the observed state if the cluster's account, region, VPC and etcd volumes
 // could be checked against those on record.
 func (p Planner) plan(ctx context.Context, c desired.Cluster) (Planned, error) {
+	planned, err := p.draftPlan(kopsstore.WithSnapshot(ctx, p.Cache, c.ConfigBase), c)
+	return planned.Planned, err
+}
+
+// draftPlan implements plan, and never returns nil. ctx must have a snapshot of the state store.
+func (p Planner) draftPlan(ctx context.Context, c desired.Cluster) (*draft, error) {
 	at := p.Now()
-	ctx = kopsstore.WithSnapshot(ctx, p.Cache, c.ConfigBase)
 	awaitPrefetch := p.startPrefetch(ctx, c)
 	defer awaitPrefetch()
 	c, err := p.renderSketch(ctx, c)
 	if refusal, ok := errors.AsType[bootfiles.RefusalError](err); ok {
-		return Planned{Cluster: c, At: at, Plan: refusedPlan(c, refusal)}, nil
+		return &draft{Planned: Planned{Cluster: c, At: at, Plan: refusedPlan(c, refusal)}}, nil
 	}
 	if err != nil {
-		return Planned{}, err
+		return &draft{}, err
 	}
 	state, incomplete, err := p.observeWithRetry(ctx, c)
 	if err != nil {
-		return Planned{}, fmt.Errorf("observe %s: %w", c.Name, err)
+		return &draft{}, fmt.Errorf("observe %s: %w", c.Name, err)
 	}
 	read := awaitPrefetch()
 	accepted := read.stored.accepted
@@ -194,7 +202,7 @@ func (p Planner) plan(ctx context.Context, c desired.Cluster) (Planned, error) {
 		confirmations: newLedger(c, state, accepted),
 	}
 	if err := p.checkRestoreAndIdentity(ctx, c, planned, read); err != nil {
-		return Planned{}, err
+		return &draft{}, err
 	}
 	c.Policy.Restoring = planned.restore.isActive()
 	if c.Policy.Restoring { // the Kubernetes API is down, or soon will be
@@ -203,19 +211,21 @@ func (p Planner) plan(ctx context.Context, c desired.Cluster) (Planned, error) {
 	}
 	c, planned.Images, err = p.pinImages(ctx, c, &planned.State, accepted)
 	if err != nil {
-		return Planned{}, err
+		return &draft{}, err
 	}
 	planned.Cluster = c
 	nodeInfo := p.listNodes(ctx, c, planned.State.Instances)
 	planned.State.Instances = nodeInfo.fillVersions(planned.State.Instances)
+	planned.observed = planned.State
+	planned.nodes = nodeInfo
 	err = p.computeDiff(ctx, planned, nodeInfo, accepted.Inventory)
 	planned.incomplete = incomplete || nodeInfo.err != nil || c.Policy.Restoring
 	planned.Cluster.Policy.Paused = read.stored.pauseReason(c.Policy.Paused)
 	if err != nil {
-		return planned.Planned, err
+		return planned, err
 	}
 	err = p.finishPlan(ctx, c, planned, nodeInfo)
-	return planned.Planned, err
+	return planned, err
 }
 
 // checkRestoreAndIdentity finds out whether an etcd restore is requested or running, and checks the cluster's identity: its
@@ -261,9 +271,7 @@ func (p Planner) finishPlan(ctx context.Context, c desired.Cluster, planned *dra
 	p.listStoppedWork(ctx, c, planned)
 	planned.Rollout = describeRollout(planned.Planned)
 	planned.warnOfZoneLoss()
-	if len(p.Prices.Regions) > 0 {
-		planned.Cost = p.Prices.Compare(c.Region, planned.targetTopology(), planned.State.Topology, listKeptRefs(planned.Plan), planned.State.Instances)
-	}
+	planned.Cost = p.estimateCost(planned.Planned)
 	if stale := planned.StaleRead(); stale.Code != "" {
 		planned.Warnings = append(planned.Warnings, stale.String()+", which Quorate has just created; this plan may be out of date")
 	}
@@ -271,6 +279,14 @@ func (p Planner) finishPlan(ctx context.Context, c desired.Cluster, planned *dra
 		planned.Warnings = append(planned.Warnings, fmt.Sprintf("whether nodes ask to be replaced, and whether instances can be drained, is unknown: %v", nodeInfo.err))
 	}
 	return nil
+}
+
+// estimateCost returns zero if the planner has no prices.
+func (p Planner) estimateCost(planned Planned) prices.Comparison {
+	if len(p.Prices.Regions) == 0 {
+		return prices.Comparison{}
+	}
+	return p.Prices.Compare(planned.Cluster.Region, planned.targetTopology(), planned.State.Topology, listKeptRefs(planned.Plan), planned.State.Instances)
 }
 
 // observeWithRetry observes AWS. If an existing cluster seems to lack resources, it observes again, returns the more complete

@@ -135,6 +135,7 @@ func (p Planned) describeDrift() status.Drift {
 		Correcting:  p.Drift.PreviouslyApplied && p.Drift.CountCorrections() > 0,
 		Reported:    p.ReportedDrift(),
 		Uncorrected: p.Drift.Blocked,
+		Paths:       p.Drift.ListPaths(p.Plan),
 		Findings:    p.Drift.DescribeUncorrected(p.Cluster.Name, p.Plan),
 	}
 }

@@ -110,6 +110,7 @@ func (res reviewResult) writeSummary(b *strings.Builder, plans []clusterPlan) {
 		if plan.state == commitstatus.Success && (plan.risk != diff.RiskNothing || res.changesEnvironment(plan)) {
 			plan.summary.Add("Needs", res.listRequirements(plan)...)
 		}
+		plan.summary.AddRisk(plan.listRisks()...)
 		names = append(names, plan.name)
 		summaries = append(summaries, plan.summary)
 		for _, note := range plan.notes {
@@ -122,6 +123,7 @@ func (res reviewResult) writeSummary(b *strings.Builder, plans []clusterPlan) {
 	for _, note := range notes {
 		fmt.Fprintf(b, "\n%s\n", render.EscapeProse(printable.Shorten(note, maxNote)))
 	}
+	writePending(b, plans)
 	res.writeOverrides(b, plans)
 }
 

@@ -28,6 +28,9 @@ type change struct {
 	described bool
 	// filesHash is the hash of the cluster's files in the merge result.
 	filesHash string
+	// base is the cluster on the base branch, or nil if it is new or invalid there. baseHash is the hash of its files, if any.
+	base     *desired.Cluster
+	baseHash string
 }
 
 // pullImpact is everything that merging a pull request would change.
@@ -104,6 +107,7 @@ func compareUnits(branch, merged map[string]manifests.Unit) pullImpact {
 		}
 	}
 	impact.sortAndDeduplicate()
+	impact.addBases(branch)
 	return impact
 }
 
@@ -139,6 +143,24 @@ func (impact *pullImpact) addProblems(u manifests.Unit) {
 	impact.retry = impact.retry || u.Retry
 	if u.NotExpanded {
 		impact.notExpanded++
+	}
+}
+
+// addBases gives each change what the base branch has of its cluster. Invalid files in its place may describe it too.
+func (impact pullImpact) addBases(branch map[string]manifests.Unit) {
+	for _, path := range slices.Sorted(maps.Keys(branch)) {
+		u := branch[path]
+		for i, c := range impact.changes {
+			if slices.Contains(u.Names, c.name) || (path == c.path && len(u.Errors()) > 0) {
+				impact.changes[i].baseHash += u.Hash
+			}
+		}
+	}
+
+	for i, c := range impact.changes {
+		if base, found := impact.baseClusters[c.name]; found {
+			impact.changes[i].base = &base
+		}
 	}
 }
 

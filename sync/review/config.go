@@ -36,7 +36,8 @@ type Config struct {
 	Branch string
 	// Plan plans a cluster as a pull request proposes it. It changes nothing and contacts no address from the manifest. It may
 	// read the cluster's state store only if trustedStore is true, which means that the base branch names that store too.
-	Plan   func(ctx context.Context, c desired.Cluster, trustedStore bool) (reconcile.Planned, error)
+	// base is the cluster on the base branch, or nil.
+	Plan   func(ctx context.Context, c desired.Cluster, base *desired.Cluster, trustedStore bool) (reconcile.Proposal, error)
 	Poster commitstatus.Poster
 	// Kops returns the functions that expand templates and check fields with kops. They work until ctx ends.
 	Kops func(ctx context.Context) manifests.Kops
@@ -46,8 +47,6 @@ type Config struct {
 	// Owner returns the path of the manifests from which a cluster is managed, or "". If other manifests describe the same
 	// cluster, only those are invalid.
 	Owner func(cluster string) string
-	// IsApplying reports whether a cluster has yet to apply a commit of the branch. Its plans then include that commit.
-	IsApplying func(cluster string) bool
 	// Rules validates quorate.yaml at a commit and returns its problems.
 	Rules func(commit string) []desired.Problem
 	// PublishPlan publishes the full plan for reviewers. It returns the URL of that plan and the URL of the index of all plans for the

@@ -313,7 +313,7 @@ func (d *fakeEnv) File(commit, path string) ([]byte, error) {
 	return nil, fs.ErrNotExist
 }
 
-func (d *fakeEnv) planCluster(ctx context.Context, c desired.Cluster, trustedStore bool) (reconcile.Planned, error) {
+func (d *fakeEnv) planCluster(ctx context.Context, c desired.Cluster, base *desired.Cluster, trustedStore bool) (reconcile.Proposal, error) {
 	d.mu.Lock()
 	d.planned, d.stores[c.ConfigBase] = append(d.planned, c.Name), trustedStore
 	observe := d.observe
@@ -331,7 +331,7 @@ func (d *fakeEnv) planCluster(ctx context.Context, c desired.Cluster, trustedSto
 			return actual.State{}, err
 		}
 		return observe(sketched)
-	}}.Plan(ctx, c)
+	}}.PlanProposal(ctx, c, base)
 }
 
 func noFindings(context.Context, preflight.Input) (preflight.Findings, error) {
@@ -421,7 +421,6 @@ func (d *fakeEnv) newService(t *testing.T, options ...func(*Config)) *Service {
 		Host: d, Repository: d, Branch: "main", Plan: d.planCluster, Poster: d, Log: slog.New(slog.DiscardHandler),
 		MaxAge: 15 * time.Minute, MaxClusters: 20, Parallel: 4,
 		Rules:           func(string) []desired.Problem { return nil },
-		IsApplying:      func(string) bool { return false },
 		PublishPlan:     func(render.Page) (string, string) { return "", "" },
 		PendingStatuses: func() []commitstatus.Status { return nil },
 	}

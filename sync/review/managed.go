@@ -21,16 +21,16 @@ func (l *loader) markDescribed(impact pullImpact, base string) {
 }
 
 // planManaged plans a cluster. It returns an error instead if the cluster exists outside the repository.
-func (cp *clusterPlanner) planManaged(ctx context.Context, c change) (reconcile.Planned, error) {
+func (cp *clusterPlanner) planManaged(ctx context.Context, c change) (reconcile.Proposal, error) {
 	if c.trustedStore && cp.cfg.CheckManaged != nil { // Plan rejects an untrusted store without reading it
 		if err := cp.cfg.CheckManaged(ctx, c.want, c.described); err != nil {
-			return reconcile.Planned{}, err
+			return reconcile.Proposal{}, err
 		}
 	}
 	if c.removed {
 		c.want.Policy.Deletion = true // a deletion plan lists the resources that still exist
 	}
-	return cp.cfg.Plan(ctx, c.want, c.trustedStore)
+	return cp.cfg.Plan(ctx, c.want, c.base, c.trustedStore)
 }
 
 // planFromError converts a planning error to a result. The commit status is a failure if the manifests name a cluster that the

@@ -47,11 +47,11 @@ func (p *progressCommenter) followMerged(ctx context.Context) {
 }
 
 // rolloutsByPullRequest groups the rollout records by pull request number. Each group has the newest record of each cluster,
-// sorted by cluster.
+// sorted by cluster, and reduced to the pull request's own change.
 func (p *progressCommenter) rolloutsByPullRequest(ctx context.Context) map[int][]rollouts.Record {
 	tracker := p.cfg.Rollouts.Tracker
 	for _, r := range tracker.All() {
-		if needsComment(r) {
+		if needsComment(r.OfOwnChange()) {
 			p.cfg.Rollouts.FindPullRequest(ctx, r)
 		}
 	}
@@ -59,7 +59,7 @@ func (p *progressCommenter) rolloutsByPullRequest(ctx context.Context) map[int][
 	for _, r := range tracker.All() {
 		number := r.PullRequest.Number
 		if number > 0 && !slices.ContainsFunc(byNumber[number], func(newer rollouts.Record) bool { return newer.Cluster == r.Cluster }) {
-			byNumber[number] = append(byNumber[number], r)
+			byNumber[number] = append(byNumber[number], r.OfOwnChange())
 		}
 	}
 	return byNumber
@@ -80,7 +80,7 @@ func (p *progressCommenter) updateProgress(ctx context.Context, number int, reco
 	}
 	for _, shown := range records {
 		if needsComment(shown) && !shown.IsOpen() {
-			p.cfg.Rollouts.Tracker.Modify(shown, func(r *rollouts.Record) { r.Published.Comment = r.Ended.Equal(shown.Ended) })
+			p.cfg.Rollouts.Tracker.Modify(shown, func(r *rollouts.Record) { r.Published.Comment = r.OfOwnChange().Ended.Equal(shown.Ended) })
 		}
 	}
 	return nil

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -34,7 +35,8 @@ type clusterPlan struct {
 	risk       diff.Risk
 	risks      []diff.Risk // the risks of all changes, highest first; each needs its own approvals
 	exemptions exemptions
-	summary    render.Summary
+	summary    render.Summary // of the pull request's own changes
+	pending    alsoPending
 	notes      []string // sentences below the summary
 	details    string   // the collapsible sections, in Markdown
 	fullText   string   // the plan as "quorate plan" prints it
@@ -43,10 +45,10 @@ type clusterPlan struct {
 	// planDigest is a digest of the planned changes. awsDigest is a digest of the AWS state that they were planned against.
 	planDigest, awsDigest string
 	plannedAt             time.Time
-	// filesHash identifies the planned files, and rulesKey the state store and whether it may be read. The plan is redone if
-	// either changes.
-	filesHash, rulesKey string
-	retry               bool // planning failed, and a retry may succeed without any change to the pull request
+	// filesHash identifies the planned files, baseHash those of the base branch, and rulesKey the state store and whether it may
+	// be read. The plan is redone if any of them changes.
+	filesHash, baseHash, rulesKey string
+	retry                         bool // planning failed, and a retry may succeed without any change to the pull request
 }
 
 // A clusterPlanner plans the clusters that a pull request changes, and reuses the plans that are still current.
@@ -83,7 +85,7 @@ func (cp *clusterPlanner) planClusters(ctx context.Context, changes []change, pr
 // expired, and the cluster has not been seen to change in AWS since.
 func (cp *clusterPlanner) isPlanCurrent(plan clusterPlan, c change) bool {
 	expired := cp.cfg.MaxAge > 0 && time.Since(plan.plannedAt) >= cp.cfg.MaxAge
-	sameInputs := plan.filesHash == c.filesHash && plan.rulesKey == c.rulesKey()
+	sameInputs := plan.filesHash == c.filesHash && plan.baseHash == c.baseHash && plan.rulesKey == c.rulesKey()
 	stale := expired || cp.watch.changedSince(c.name, plan.plannedAt)
 	return !plan.retry && sameInputs && !stale
 }
@@ -101,22 +103,25 @@ func (cp *clusterPlanner) planCluster(ctx context.Context, c change) (result clu
 			result = failedPlan(c, condition.Of(condition.ReconcileCrashed, "what", "planning failed", "detail", "the effect of this change is unknown"))
 		}
 		result.filesHash = c.filesHash
+		result.baseHash = c.baseHash
 		result.rulesKey = c.rulesKey()
 		result.plannedAt = startedAt
 	}()
 	ctx, cancel := context.WithTimeout(ctx, planTimeout)
 	defer cancel()
-	planned, err := cp.planManaged(ctx, c)
+	proposal, err := cp.planManaged(ctx, c)
 	if err != nil {
 		return planFromError(c, err)
 	}
 	if c.removed {
-		return removalPlan(c, planned)
+		return removalPlan(c, proposal.Whole)
 	}
-	plan := completedPlan(c, planned)
-	if cp.cfg.IsApplying(c.name) {
-		plan.notes = append(plan.notes, fmt.Sprintf("This plan includes earlier commits of %s that %s has not applied yet.", cp.cfg.Branch, c.name))
+
+	if c.base == nil && c.baseHash != "" {
+		proposal.Undivided = errors.New("the manifests of the base branch are invalid")
 	}
+	plan := completedPlan(c, proposal.Whole)
+	plan.separatePending(proposal)
 	return plan
 }
 
@@ -133,7 +138,7 @@ func completedPlan(c change, p reconcile.Planned) clusterPlan {
 	slices.Reverse(plan.risks)
 	plan.exemptions = findExemptions(p)
 	plan.state = commitstatus.Success
-	plan.why = noCondition(statusText(plan, p))
+	plan.why = noCondition(statusText(p.Plan.RiskLabel(), p))
 	if p.Plan.IsTeardown() {
 		plan.notes = append(plan.notes, describeDeletion(p)...)
 	}
@@ -177,10 +182,10 @@ func renderPlan(c change, p reconcile.Planned) clusterPlan {
 }
 
 // statusText returns the commit status description for a plan that can be applied.
-func statusText(plan clusterPlan, p reconcile.Planned) string {
+func statusText(riskLabel string, p reconcile.Planned) string {
 	const maxHeadline = 80 // a host shows 140 characters
 	rendered := p.Render()
-	parts := []string{p.Plan.RiskLabel() + ": " + printable.Shorten(plan.summary.Headline, maxHeadline)}
+	parts := []string{riskLabel + ": " + printable.Shorten(rendered.Headline(), maxHeadline)}
 	if rendered.Irreversible() {
 		parts = append(parts, "cannot be undone")
 	}

@@ -52,6 +52,7 @@ func describeRollout(r rollouts.Record) string {
 		fmt.Fprintf(&b, "`%s%s` %s\n\n", strings.Repeat("█", filled), strings.Repeat("░", barWidth-filled), r.Progress())
 	}
 	writeField("Change", r.Change)
+	writeField("Also pending at the merge", r.Own.AlsoPending)
 	if r.State == rollouts.InProgress {
 		writeField("Now", r.Reason.Message)
 	} else {

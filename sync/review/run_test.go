@@ -20,14 +20,14 @@ func TestASlowPullRequestDelaysNoOther(t *testing.T) {
 		finish := make(chan struct{})
 		s := d.startService(t, func(c *Config) {
 			plan := c.Plan
-			c.Plan = func(ctx context.Context, want desired.Cluster, store bool) (reconcile.Planned, error) {
+			c.Plan = func(ctx context.Context, want desired.Cluster, base *desired.Cluster, store bool) (reconcile.Proposal, error) {
 				if want.Name == "slow.example.com" {
 					select {
 					case <-finish:
 					case <-ctx.Done():
 					}
 				}
-				return plan(ctx, want, store)
+				return plan(ctx, want, base, store)
 			}
 		})
 		advance(time.Second)

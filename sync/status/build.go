@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/topology"
 )
 
 // Input is everything that a status is built from. The zero value describes a cluster that needs no change.
@@ -86,6 +87,8 @@ type Drift struct {
 	// correct it.
 	Reported    condition.Condition
 	Uncorrected []diff.Change
+	// Paths has, by resource, the paths of the plan's differences that correct drift.
+	Paths map[topology.Ref][]string
 	// Findings has one condition for each drifted field or resource that is left to a person.
 	Findings []condition.Condition
 }

@@ -86,6 +86,10 @@ type Record struct {
 	// HaltedBy is the entry of Inherited whose group has halted. It is zero otherwise.
 	HaltedBy Origin `json:"haltedBy,omitzero"`
 
+	// Planned has the differences of the first plan, by which the next rollout knows what was pending. It is dropped then.
+	Planned []Fingerprint `json:"planned,omitempty"`
+	Own     OwnChange     `json:"own,omitzero"`
+
 	Published Published `json:"published,omitzero"`
 }
 

@@ -14,7 +14,8 @@ import (
 	"github.com/quorate/quorate/sync/status"
 )
 
-// maxRecords is the number of records that are saved for each cluster. The audit log has the older ones.
+// maxRecords is the number of records that are saved for each cluster, besides those whose change is still pending.
+// The audit log has the older ones.
 const maxRecords = 5
 
 // A Tracker holds the rollout records of one repository's clusters. A rollout applies one version of a cluster's manifests,
@@ -84,6 +85,14 @@ func (t *Tracker) Update(target Target, s status.Status) {
 	}
 	now := currentTime()
 	t.modifyOpen(target, s, now, func(r *Record) { r.applyStatus(s, now) })
+
+	records := t.Records(target.Cluster)
+	for _, r := range records {
+		if r.followsOwnChange() {
+			r.Own.follow(target, s, records[0], now)
+			t.Modify(r, func(saved *Record) { saved.Own = r.Own })
+		}
+	}
 }
 
 // hasResumed reports whether a halted rollout continues without a new commit, for example because a failing workload recovered.
@@ -116,11 +125,16 @@ func (t *Tracker) modifyOpen(target Target, s status.Status, now time.Time, chan
 	defer t.mu.Unlock()
 	records := []Record{r}
 	for i, old := range t.clusters[r.Cluster] {
-		if i < maxRecords-1 {
+		if i < maxRecords-1 || old.followsOwnChange() {
 			// Only the newest record keeps its details.
 			old.Summary = nil
 			old.Diff = nil
 			old.Remaining = nil
+			old.Planned = nil
+			if !old.followsOwnChange() {
+				old.Own.Settings = nil
+				old.Own.Outstanding = nil
+			}
 			records = append(records, old)
 		}
 	}
@@ -146,6 +160,7 @@ func newRecord(target Target, s status.Status, last Record, now time.Time) (Reco
 	plan := change.Render()
 	r.describePlan(plan)
 	r.inheritFrom(last, plan, s.Stages)
+	r.findOwnChange(last, plan, change.Drifted)
 	r.Removes = change.OnlyRemoves
 	if maintenance && change.CorrectsDrift {
 		r.Change = shortenText("correct drift: " + r.Change)
@@ -166,11 +181,20 @@ func newRecord(target Target, s status.Status, last Record, now time.Time) (Reco
 // EndRemoved ends the open records of the clusters that no longer have manifests.
 func (t *Tracker) EndRemoved(commit string, isRemoved func(cluster string) bool) {
 	for _, r := range t.All() {
-		if r.IsOpen() && isRemoved(r.Cluster) {
-			t.Modify(r, func(r *Record) {
-				r.endAsSuperseded(fmt.Sprintf("commit %.10s removed the manifests", commit), currentTime())
-			})
+		isUnfinished := r.IsOpen() || r.followsOwnChange()
+		if !isUnfinished || !isRemoved(r.Cluster) {
+			continue
 		}
+
+		message := fmt.Sprintf("commit %.10s removed the manifests", commit)
+		t.Modify(r, func(r *Record) {
+			if r.IsOpen() {
+				r.endAsSuperseded(message, currentTime())
+			}
+			if r.followsOwnChange() {
+				r.Own.end(Superseded, message, currentTime())
+			}
+		})
 	}
 }
 

@@ -1,0 +1,106 @@
+package diff
+
+import (
+	"slices"
+
+	"github.com/quorate/quorate/topology"
+)
+
+// Attribute divides the plan of a pull request by cause. merged is the plan for the result of the merge, and base the plan for
+// the base branch against the same state of AWS. What base does in the same way is pending: it happens without the pull
+// request. All else is the pull request's own, including what both do in different ways.
+//
+// own keeps everything that is not a change, such as warnings. Both results are for display, and must not be applied.
+func Attribute(merged, base Plan) (own, pending Plan) {
+	merged = merged.WithAddonRolls()
+	base = base.WithAddonRolls()
+
+	own = merged
+	own.Changes = nil
+	pending = Plan{Cluster: merged.Cluster, Region: merged.Region, ParallelGroups: merged.ParallelGroups}
+	for _, c := range merged.Changes {
+		ownPart, pendingPart := attributeChange(c, base.Change(c.Ref))
+		own.addUnlessZero(ownPart)
+		pending.addUnlessZero(pendingPart)
+	}
+
+	pending.Security, own.Security = partition(merged.Security, func(f SecurityFinding) bool { return slices.Contains(base.Security, f) })
+	pending.relaxedGroups, own.relaxedGroups = partition(merged.relaxedGroups, func(group topology.AutoScalingGroup) bool {
+		return slices.ContainsFunc(base.relaxedGroups, func(other topology.AutoScalingGroup) bool { return other.Name == group.Name })
+	})
+
+	if merged.UpgradeStep != nil && base.UpgradeStep != nil && merged.UpgradeStep.String() == base.UpgradeStep.String() {
+		pending.UpgradeStep = merged.UpgradeStep
+		own.UpgradeStep = nil
+	}
+	return own, pending
+}
+
+// attributeChange divides the change of one resource. base is zero if the base branch leaves the resource as it is.
+func attributeChange(merged, base Change) (own, pending Change) {
+	edit := compareDesired(merged, base)
+	if merged.Effect == Create && base.Effect == Create {
+		return edit, base
+	}
+
+	// The displayed values alone prove nothing, because secrets are redacted.
+	inBase := base.Differences()
+	edited := edit.Differences()
+	pending, own = merged.Split(func(d Difference) bool { return slices.Contains(inBase, d) && !hasPath(edited, d.Path) })
+	return own, pending
+}
+
+// compareDesired returns the edit from what base wants to what merged wants, or the zero Change. It is in place, because it
+// alters a resource only on paper.
+func compareDesired(merged, base Change) Change {
+	if merged.Want == nil || base.Want == nil || len(DifferingParts(merged.Want, base.Want)) == 0 {
+		return Change{}
+	}
+
+	edit := Change{Ref: merged.Ref, Effect: InPlace, Want: merged.Want, Have: base.Want}
+	for _, f := range kindRules[merged.Ref.Kind].compare(merged.Want, base.Want) {
+		edit.Fields = append(edit.Fields, FieldChange{Path: f.Path, Have: f.Have, Want: f.Want, Effect: InPlace})
+	}
+	return edit
+}
+
+// Canceled returns what base would change and merged leaves as it is, because the pull request reverts a commit that is not
+// applied, or adopts drift. The arguments are those of [Attribute].
+func Canceled(merged, base Plan) Plan {
+	var canceled Plan
+	for _, c := range base.Changes {
+		other := merged.Change(c.Ref)
+		if other.Effect == None {
+			canceled.addUnlessZero(c)
+			continue
+		}
+
+		// The fields of a file are abridged, so one that is not listed may still change.
+		remaining := other.Differences()
+		for _, f := range c.Fields {
+			if IsDocument(c.Ref, c.PartOf(f)) && other.WithOnlyParts([]string{c.PartOf(f)}).Effect != None {
+				remaining = append(remaining, c.fieldDifference(f))
+			}
+		}
+		_, dropped := c.Split(func(d Difference) bool { return hasPath(remaining, d.Path) })
+		canceled.addUnlessZero(dropped)
+	}
+	return canceled
+}
+
+func (p *Plan) addUnlessZero(c Change) {
+	if c.Effect != None {
+		p.Changes = append(p.Changes, c)
+	}
+}
+
+func partition[T any](all []T, matches func(T) bool) (matching, rest []T) {
+	for _, item := range all {
+		if matches(item) {
+			matching = append(matching, item)
+		} else {
+			rest = append(rest, item)
+		}
+	}
+	return matching, rest
+}

@@ -1,0 +1,149 @@
+package diff
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"slices"
+
+	"github.com/quorate/quorate/topology"
+)
+
+// A Difference is the smallest piece of a change that can have a cause of its own: a field, a setting of a manifest, or the
+// creation or deletion of a resource. Want holds no secret, so two secret values may look alike.
+type Difference struct {
+	Ref        topology.Ref
+	Path, Want string
+}
+
+// Differences lists the pieces of the change. It is empty for the zero Change.
+func (c Change) Differences() []Difference {
+	if c.Effect == None {
+		return nil
+	}
+	if c.isIndivisible() {
+		return []Difference{{Ref: c.Ref, Want: c.Effect.String()}}
+	}
+
+	var all []Difference
+	for _, f := range c.Fields {
+		all = append(all, c.fieldDifference(f))
+	}
+	for _, s := range c.Settings() {
+		all = append(all, c.settingDifference(s))
+	}
+
+	switch want := c.Want.(type) {
+	case topology.StoreFile: // its fields are abridged, so they may not show that two files differ
+		all = append(all, Difference{c.Ref, "(content)", fmt.Sprintf("%.8x", sha256.Sum256([]byte(want.Content)))})
+	case topology.AutoScalingGroup:
+		all = append(all, c.nodeDifferences(want)...)
+	}
+	return all
+}
+
+func (c Change) isIndivisible() bool { return c.Want == nil || c.Have == nil || len(c.Fields) == 0 }
+
+func (c Change) fieldDifference(f FieldChange) Difference { return Difference{c.Ref, f.Path, f.Want} }
+
+func (c Change) settingDifference(s Setting) Difference {
+	return Difference{c.Ref, "(setting) " + s.Path, s.Want}
+}
+
+// The paths of what a group's nodes still lack once its launch template is written. No field shows that.
+const (
+	nodeVersionPath = "(node version)"
+	nodeTypePath    = "(node type)"
+)
+
+func (c Change) nodeDifferences(want topology.AutoScalingGroup) []Difference {
+	var all []Difference
+
+	have, _ := c.Have.(topology.AutoScalingGroup)
+	differs := func(version string) bool { return version != "" && version != want.KubernetesVersion }
+	if differs(have.KubernetesVersion) || slices.ContainsFunc(c.Old, func(m OldInstance) bool { return differs(m.KubernetesVersion) }) {
+		all = append(all, Difference{c.Ref, nodeVersionPath, want.KubernetesVersion})
+	}
+
+	if i := slices.IndexFunc(c.Old, func(m OldInstance) bool { return m.NewType != "" }); i >= 0 {
+		all = append(all, Difference{c.Ref, nodeTypePath, c.Old[i].NewType})
+	}
+	return all
+}
+
+// Split divides the change into the differences that match and the rest. A side without differences is the zero Change. The
+// results are for display, and must not be applied.
+func (c Change) Split(matches func(Difference) bool) (matching, rest Change) {
+	all := c.Differences()
+	others := slices.DeleteFunc(slices.Clone(all), matches)
+
+	switch len(others) {
+	case 0:
+		return c, Change{}
+	case len(all):
+		return Change{}, c
+	}
+	return c.withOnly(slices.DeleteFunc(all, func(d Difference) bool { return !matches(d) })), c.withOnly(others)
+}
+
+// withOnly returns the change as if it had only the given differences.
+func (c Change) withOnly(kept []Difference) Change {
+	only := Change{Ref: c.Ref, Effect: InPlace, Want: c.Want, Have: c.Have}
+	for _, f := range c.Fields {
+		if slices.Contains(kept, c.fieldDifference(f)) {
+			only.Fields = append(only.Fields, f)
+		}
+	}
+	for _, s := range c.Settings() {
+		if !slices.Contains(kept, c.settingDifference(s)) {
+			only.OmittedSettings = append(only.OmittedSettings, s.Path)
+		}
+	}
+
+	only.updateEffect()
+	if only.Effect == c.Effect {
+		only.Member = c.Member
+	}
+
+	if only.Effect >= Roll {
+		only.Old = slices.DeleteFunc(slices.Clone(c.Old), func(m OldInstance) bool {
+			if m.Surplus {
+				return c.Has(SurplusField) && !only.Has(SurplusField)
+			}
+			return c.Has(InstancesField) && !only.Has(InstancesField)
+		})
+	}
+	only.hideGroupDifferences(kept)
+	return only
+}
+
+// hideGroupDifferences makes the sides of a group agree in the sizes, version and instance type that are not among kept. A
+// summary reads these from the group and its instances, and not from the fields.
+func (c *Change) hideGroupDifferences(kept []Difference) {
+	want, isGroup := c.Want.(topology.AutoScalingGroup)
+	if !isGroup {
+		return
+	}
+
+	have, _ := c.Have.(topology.AutoScalingGroup)
+	if !hasPath(kept, "min") {
+		have.Min = want.Min
+	}
+	if !hasPath(kept, "max") {
+		have.Max = want.Max
+	}
+	if !hasPath(kept, nodeVersionPath) {
+		want.KubernetesVersion = ""
+	}
+	c.Want = want
+	c.Have = have
+
+	if !hasPath(kept, nodeTypePath) {
+		for i := range c.Old {
+			c.Old[i].NewType = ""
+		}
+	}
+}
+
+func hasPath(differences []Difference, path string) bool {
+	return slices.ContainsFunc(differences, func(d Difference) bool { return d.Path == path })
+}

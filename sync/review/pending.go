@@ -1,0 +1,100 @@
+package review
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/diff/render"
+	"github.com/quorate/quorate/sync/hosts/commitstatus"
+	"github.com/quorate/quorate/sync/reconcile"
+)
+
+// alsoPending is the part of a plan that happens without the pull request too. It is zero if there is none.
+type alsoPending struct {
+	summary render.Summary
+	// risks are those that the pull request's own changes do not have.
+	risks []diff.Risk
+}
+
+// separatePending makes the summary, the details and the status text of a plan describe the pull request's own changes, with
+// the rest beside them. The risks stay those of the whole plan, because one confirmation can release all of it.
+func (plan *clusterPlan) separatePending(p reconcile.Proposal) {
+	if p.Undivided != nil {
+		plan.notes = append(plan.notes, fmt.Sprintf("This plan may include drift and earlier commits, which cannot be told from this pull request: %v.", p.Undivided))
+	}
+	if !p.Canceled.Empty() {
+		plan.notes = append(plan.notes, "No longer pending after the merge: "+render.HeadlineOf(p.Canceled.Changes)+".")
+	}
+
+	pendingRisks := p.Pending.Plan.Risks()
+	if len(pendingRisks) == 0 {
+		return
+	}
+
+	ownRisks := p.Own.Plan.Risks()
+	for _, risk := range plan.risks {
+		if pendingRisks[risk] > 0 && ownRisks[risk] == 0 {
+			plan.pending.risks = append(plan.pending.risks, risk)
+		}
+	}
+
+	own := p.Own.Render()
+	pending := p.Pending.Render().OnlyChanges()
+	plan.summary = render.Summarize(own)
+	plan.pending.summary = render.Summarize(pending)
+	plan.details = render.Details(own) + render.FoldDetails("what is also pending", render.Details(pending))
+
+	// The host cuts the end off a long text, so the risks come first.
+	label := fmt.Sprintf("%s (also pending: %s)", p.Own.Plan.RiskLabel(), p.Pending.Plan.RiskLabel())
+	plan.why = noCondition(statusText(label, p.Own))
+}
+
+// listRisks returns the lines that complete the Risk row, which names only the highest risk of the pull request's own changes.
+func (plan clusterPlan) listRisks() []string {
+	if plan.state != commitstatus.Success {
+		return nil
+	}
+
+	var lines []string
+	own := slices.DeleteFunc(slices.Clone(plan.risks), func(risk diff.Risk) bool { return slices.Contains(plan.pending.risks, risk) })
+	if len(own) > 1 || (len(own) == 1 && len(plan.pending.risks) > 0) {
+		lines = append(lines, "from this pull request: "+joinRisks(own))
+	}
+	if len(plan.pending.risks) > 0 {
+		lines = append(lines, "⚠ only from what is also pending: "+joinRisks(plan.pending.risks))
+	}
+	return lines
+}
+
+func joinRisks(risks []diff.Risk) string {
+	var names []string
+	for _, risk := range risks {
+		names = append(names, risk.String())
+	}
+	return strings.Join(names, ", ")
+}
+
+// writePending writes a summary of what is also pending. Clusters with the same headline share one.
+func writePending(b *strings.Builder, plans []clusterPlan) {
+	var headlines []string
+	names := map[string][]string{}
+	summaries := map[string][]render.Summary{}
+	for _, plan := range plans {
+		headline := plan.pending.summary.Headline
+		if headline != "" && !slices.Contains(headlines, headline) {
+			headlines = append(headlines, headline)
+		}
+		names[headline] = append(names[headline], plan.name)
+		summaries[headline] = append(summaries[headline], plan.pending.summary)
+	}
+
+	for _, headline := range headlines {
+		title := "Also pending in " + strings.Join(names[headline], ", ")
+		b.WriteString("\n" + render.Merge(names[headline], summaries[headline]).Markdown(title))
+	}
+	if len(headlines) > 0 {
+		b.WriteString("\nWhat is also pending comes from drift or earlier commits. It is applied with this pull request, so an approval covers both.\n")
+	}
+}
