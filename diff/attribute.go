@@ -8,7 +8,8 @@ import (
 
 // Attribute divides the plan of a pull request by cause. merged is the plan for the result of the merge, and base the plan for
 // the base branch against the same state of AWS. What base does in the same way is pending: it happens without the pull
-// request. All else is the pull request's own, including what both do in different ways.
+// request. All else is the pull request's own, including what both do in different ways. Nodes that each part needs
+// replaced are in both.
 //
 // own keeps everything that is not a change, such as warnings. Both results are for display, and must not be applied.
 func Attribute(merged, base Plan) (own, pending Plan) {
@@ -20,6 +21,10 @@ func Attribute(merged, base Plan) (own, pending Plan) {
 	pending = Plan{Cluster: merged.Cluster, Region: merged.Region, ParallelGroups: merged.ParallelGroups}
 	for _, c := range merged.Changes {
 		ownPart, pendingPart := attributeChange(c, base.Change(c.Ref))
+		if ownPart.Has(InstancesField) && rollsForPending(merged, base, c.Ref) {
+			isPending := matchPending(c, base.Change(c.Ref))
+			pendingPart, _ = c.Split(func(d Difference) bool { return isPending(d) || d.Path == InstancesField })
+		}
 		own.addUnlessZero(ownPart)
 		pending.addUnlessZero(pendingPart)
 	}
@@ -38,16 +43,34 @@ func Attribute(merged, base Plan) (own, pending Plan) {
 
 // attributeChange divides the change of one resource. base is zero if the base branch leaves the resource as it is.
 func attributeChange(merged, base Change) (own, pending Change) {
-	edit := compareDesired(merged, base)
 	if merged.Effect == Create && base.Effect == Create {
-		return edit, base
+		return compareDesired(merged, base), base
 	}
 
-	// The displayed values alone prove nothing, because secrets are redacted.
-	inBase := base.Differences()
-	edited := edit.Differences()
-	pending, own = merged.Split(func(d Difference) bool { return slices.Contains(inBase, d) && !hasPath(edited, d.Path) })
+	pending, own = merged.Split(matchPending(merged, base))
 	return own, pending
+}
+
+// matchPending returns the test for whether a difference of merged is pending. It also compares the desired resources with each
+// other, because redacted values look alike.
+func matchPending(merged, base Change) func(Difference) bool {
+	inBase := base.Differences()
+	edited := compareDesired(merged, base).Differences()
+	return func(d Difference) bool { return slices.Contains(inBase, d) && !hasPath(edited, d.Path) }
+}
+
+// rollsForPending reports whether something that is pending needs new nodes in a group, even if the pull request does too.
+func rollsForPending(merged, base Plan, group topology.Ref) bool {
+	if !base.Change(group).Has(InstancesField) {
+		return false
+	}
+
+	c := merged.Change(group)
+	isPending := matchPending(c, base.Change(group))
+	_, template := attributeChange(merged.TemplateChange(group), base.TemplateChange(group))
+	return template.Effect != None || slices.ContainsFunc(c.Differences(), func(d Difference) bool {
+		return isPending(d) && c.PartOf(FieldChange{Path: d.Path}) == TemplatePart
+	})
 }
 
 // compareDesired returns the edit from what base wants to what merged wants, or the zero Change. It is in place, because it

@@ -15,7 +15,10 @@ func TestAttribute(t *testing.T) {
 	config := func(spec string) topology.Resource {
 		return topology.StoreFile{Path: "config", Content: "spec: {" + spec + "}"}
 	}
-	running := []topology.Instance{{ID: "i-1", Group: group(0, 0, "").Ref(), State: "running", Template: "a"}}
+	upgraded := func(template string) topology.Resource {
+		return topology.AutoScalingGroup{Name: "nodes", Template: template, KubernetesVersion: "1.35.0"}
+	}
+	running := []topology.Instance{{ID: "i-1", Group: group(0, 0, "").Ref(), State: "running", Template: "a", KubernetesVersion: "v1.34.0"}}
 
 	for name, c := range map[string]struct {
 		aws, base, merged      topology.Resource
@@ -36,6 +39,10 @@ func TestAttribute(t *testing.T) {
 		"a pending field gets another value": {
 			aws: group(0, 2, "a"), base: group(1, 2, "b"), merged: group(1, 2, "c"),
 			own: "roll template instances i-1", pending: "in-place min",
+		},
+		"both need the same node replaced": {
+			aws: upgraded("b"), base: upgraded("b"), merged: upgraded("c"),
+			own: "roll template instances i-1", pending: "roll instances i-1",
 		},
 		"a pending commit is reverted": {
 			aws: group(1, 2, "a"), base: group(1, 2, "b"), merged: group(1, 2, "a"),

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/quorate/quorate/topology"
 )
@@ -59,9 +60,12 @@ func (c Change) nodeDifferences(want topology.AutoScalingGroup) []Difference {
 	var all []Difference
 
 	have, _ := c.Have.(topology.AutoScalingGroup)
-	differs := func(version string) bool { return version != "" && version != want.KubernetesVersion }
+	wanted := strings.TrimPrefix(want.KubernetesVersion, "v")
+	differs := func(version string) bool {
+		return version != "" && wanted != "" && strings.TrimPrefix(version, "v") != wanted
+	}
 	if differs(have.KubernetesVersion) || slices.ContainsFunc(c.Old, func(m OldInstance) bool { return differs(m.KubernetesVersion) }) {
-		all = append(all, Difference{c.Ref, nodeVersionPath, want.KubernetesVersion})
+		all = append(all, Difference{c.Ref, nodeVersionPath, wanted})
 	}
 
 	if i := slices.IndexFunc(c.Old, func(m OldInstance) bool { return m.NewType != "" }); i >= 0 {

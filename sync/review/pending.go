@@ -35,7 +35,7 @@ func (plan *clusterPlan) separatePending(p reconcile.Proposal) {
 
 	ownRisks := p.Own.Plan.Risks()
 	for _, risk := range plan.risks {
-		if pendingRisks[risk] > 0 && ownRisks[risk] == 0 {
+		if pendingRisks[risk] > 0 && ownRisks[risk] == 0 && !slices.Contains(plan.confirmedRisks, risk) {
 			plan.pending.risks = append(plan.pending.risks, risk)
 		}
 	}
@@ -48,7 +48,7 @@ func (plan *clusterPlan) separatePending(p reconcile.Proposal) {
 
 	// The host cuts the end off a long text, so the risks come first.
 	label := fmt.Sprintf("%s (also pending: %s)", p.Own.Plan.RiskLabel(), p.Pending.Plan.RiskLabel())
-	plan.why = noCondition(statusText(label, p.Own))
+	plan.why = noCondition(plan.statusText(label, p.Own))
 }
 
 // listRisks returns the lines that complete the Risk row, which names only the highest risk of the pull request's own changes.
@@ -58,9 +58,8 @@ func (plan clusterPlan) listRisks() []string {
 	}
 
 	var lines []string
-	own := slices.DeleteFunc(slices.Clone(plan.risks), func(risk diff.Risk) bool { return slices.Contains(plan.pending.risks, risk) })
-	if len(own) > 1 || (len(own) == 1 && len(plan.pending.risks) > 0) {
-		lines = append(lines, "from this pull request: "+joinRisks(own))
+	if len(plan.risks) > max(1, len(plan.pending.risks)) || len(plan.confirmedRisks) > 0 {
+		lines = append(lines, "all risks: "+joinRisks(plan.risks))
 	}
 	if len(plan.pending.risks) > 0 {
 		lines = append(lines, "⚠ only from what is also pending: "+joinRisks(plan.pending.risks))
@@ -95,6 +94,6 @@ func writePending(b *strings.Builder, plans []clusterPlan) {
 		b.WriteString("\n" + render.Merge(names[headline], summaries[headline]).Markdown(title))
 	}
 	if len(headlines) > 0 {
-		b.WriteString("\nWhat is also pending comes from drift or earlier commits. It is applied with this pull request, so an approval covers both.\n")
+		b.WriteString("\nWhat is also pending comes from drift or earlier commits. It is part of the same plan, so an approval covers it too.\n")
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -34,12 +33,16 @@ type clusterPlan struct {
 	file       string              // the file with the Cluster document, which selects the rules
 	risk       diff.Risk
 	risks      []diff.Risk // the risks of all changes, highest first; each needs its own approvals
-	exemptions exemptions
-	summary    render.Summary // of the pull request's own changes
-	pending    alsoPending
-	notes      []string // sentences below the summary
-	details    string   // the collapsible sections, in Markdown
-	fullText   string   // the plan as "quorate plan" prints it
+	// targets are what each risk is about. confirmationRisk is the highest risk of the confirmations that the pull request adds.
+	targets          map[diff.Risk][]string
+	confirmationRisk diff.Risk
+	confirmedRisks   []diff.Risk // all risks of those confirmations
+	exemptions       exemptions
+	summary          render.Summary // of the pull request's own changes
+	pending          alsoPending
+	notes            []string // sentences below the summary
+	details          string   // the collapsible sections, in Markdown
+	fullText         string   // the plan as "quorate plan" prints it
 	// url links to the plan's page, and indexURL to all plans of the commit publishedHead. They are empty if there is no page.
 	url, indexURL, publishedHead string
 	// planDigest is a digest of the planned changes. awsDigest is a digest of the AWS state that they were planned against.
@@ -90,8 +93,11 @@ func (cp *clusterPlanner) isPlanCurrent(plan clusterPlan, c change) bool {
 	return !plan.retry && sameInputs && !stale
 }
 
-// rulesKey encodes the plan inputs that depend on the base branch's rules: the cluster's state store, and whether it may be read.
-func (c change) rulesKey() string { return fmt.Sprint(c.want.ConfigBase, c.trustedStore, c.described) }
+// rulesKey encodes the plan inputs that depend on the base branch: the cluster's state store, whether it may be read, and which
+// confirmations are new.
+func (c change) rulesKey() string {
+	return fmt.Sprint(c.want.ConfigBase, c.trustedStore, c.described, c.addedConfirmations)
+}
 
 // planCluster plans one cluster. Errors and panics become a failed plan.
 func (cp *clusterPlanner) planCluster(ctx context.Context, c change) (result clusterPlan) {
@@ -134,11 +140,10 @@ func failedPlan(c change, why condition.Condition) clusterPlan {
 func completedPlan(c change, p reconcile.Planned) clusterPlan {
 	plan := renderPlan(c, p)
 	plan.risk = p.Plan.Risk()
-	plan.risks = slices.Sorted(maps.Keys(p.Plan.Risks()))
-	slices.Reverse(plan.risks)
+	plan.assessRisks(c, p)
 	plan.exemptions = findExemptions(p)
 	plan.state = commitstatus.Success
-	plan.why = noCondition(statusText(p.Plan.RiskLabel(), p))
+	plan.why = noCondition(plan.statusText(p.Plan.RiskLabel(), p))
 	if p.Plan.IsTeardown() {
 		plan.notes = append(plan.notes, describeDeletion(p)...)
 	}
@@ -182,10 +187,13 @@ func renderPlan(c change, p reconcile.Planned) clusterPlan {
 }
 
 // statusText returns the commit status description for a plan that can be applied.
-func statusText(riskLabel string, p reconcile.Planned) string {
+func (plan clusterPlan) statusText(riskLabel string, p reconcile.Planned) string {
 	const maxHeadline = 80 // a host shows 140 characters
 	rendered := p.Render()
 	parts := []string{riskLabel + ": " + printable.Shorten(rendered.Headline(), maxHeadline)}
+	if plan.confirmationRisk > p.Plan.Risk() {
+		parts = slices.Insert(parts, 0, "adds a "+plan.confirmationRisk.String()+" confirmation")
+	}
 	if rendered.Irreversible() {
 		parts = append(parts, "cannot be undone")
 	}

@@ -23,7 +23,7 @@ func TestACommitIsJudgedByItsOwnChange(t *testing.T) {
 	}
 	var (
 		edit    = diff.Change{Ref: manifest("").Ref(), Effect: diff.InPlace, Have: manifest("old"), Want: manifest("new")}
-		roll    = diff.Change{Ref: group.Ref(), Effect: diff.Roll, Want: group, Old: []diff.OldInstance{{Instance: topology.Instance{ID: "a"}}}}
+		roll    = diff.Change{Ref: group.Ref(), Effect: diff.Roll, Want: group, Have: group, Old: []diff.OldInstance{{Instance: topology.Instance{ID: "a"}}}}
 		queue   = diff.Change{Ref: topology.Queue{Name: "q"}.Ref(), Effect: diff.Create}
 		refusal = diff.Change{Ref: topology.Ref{Kind: topology.KindManifest}, Effect: diff.Forbid}
 	)
