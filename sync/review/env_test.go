@@ -322,7 +322,7 @@ func (d *fakeEnv) File(commit, path string) ([]byte, error) {
 	return nil, fs.ErrNotExist
 }
 
-func (d *fakeEnv) planCluster(ctx context.Context, c desired.Cluster, trustedStore bool) (reconcile.Planned, error) {
+func (d *fakeEnv) planCluster(ctx context.Context, c desired.Cluster, base *desired.Cluster, trustedStore bool) (reconcile.Proposal, error) {
 	d.mu.Lock()
 	d.planned, d.stores[c.ConfigBase] = append(d.planned, c.Name), trustedStore
 	observe := d.observe
@@ -331,7 +331,7 @@ func (d *fakeEnv) planCluster(ctx context.Context, c desired.Cluster, trustedSto
 		return state.New(&d.bucket, c.Name+"/"), nil
 	}
 	checker := &identity.Checker{Account: func(context.Context) (string, error) { return "", nil }, Store: clusterStore, Stores: emptyKopsStore{}}
-	return reconcile.Planner{Now: time.Now, Kops: d.kops, Store: clusterStore, Identity: checker, Preflight: noFindings, Observe: func(context.Context, actual.Scope) (actual.State, error) {
+	return reconcile.Planner{Now: time.Now, StoredImage: noStoredImage, Kops: d.kops, Store: clusterStore, Identity: checker, Preflight: noFindings, Observe: func(context.Context, actual.Scope) (actual.State, error) {
 		if observe == nil {
 			return actual.State{Topology: topology.Topology{}}, nil
 		}
@@ -340,7 +340,11 @@ func (d *fakeEnv) planCluster(ctx context.Context, c desired.Cluster, trustedSto
 			return actual.State{}, err
 		}
 		return observe(sketched)
-	}}.Plan(ctx, c)
+	}}.PlanProposal(ctx, c, base)
+}
+
+func noStoredImage(context.Context, desired.Cluster, string) (string, bool, error) {
+	return "", false, nil
 }
 
 func noFindings(context.Context, preflight.Input) (preflight.Findings, error) {
@@ -436,7 +440,6 @@ func (d *fakeEnv) newService(t *testing.T, options ...func(*Config)) *Service {
 		Host:  d, Repository: d, Branch: "main", Plan: d.planCluster, Poster: d, Log: slog.New(slog.DiscardHandler),
 		MaxAge: 15 * time.Minute, MaxClusters: 20, Parallel: 4,
 		Rules:           func(string) []desired.Problem { return nil },
-		IsApplying:      func(string) bool { return false },
 		PublishPlan:     func(render.Page) (string, string) { return "", "" },
 		PendingStatuses: func() []commitstatus.Status { return nil },
 	}

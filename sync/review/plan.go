@@ -5,7 +5,9 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -34,8 +36,10 @@ type clusterPlan struct {
 	// targets are what each risk is about. confirmationRisk is the highest risk of the confirmations that the pull request adds.
 	targets          map[diff.Risk][]string
 	confirmationRisk diff.Risk
+	confirmedRisks   []diff.Risk // all risks of those confirmations
 	exemptions       exemptions
-	summary          render.Summary
+	summary          render.Summary // of the pull request's own changes
+	pending          alsoPending
 	notes            []string // sentences below the summary
 	details          string   // the collapsible sections, in Markdown
 	fullText         string   // the plan as "quorate plan" prints it
@@ -44,10 +48,10 @@ type clusterPlan struct {
 	// planDigest is a digest of the planned changes. awsDigest is a digest of the AWS state that they were planned against.
 	planDigest, awsDigest string
 	plannedAt             time.Time
-	// filesHash identifies the planned files, and rulesKey the state store and whether it may be read. The plan is redone if
-	// either changes.
-	filesHash, rulesKey string
-	retry               bool // planning failed, and a retry may succeed without any change to the pull request
+	// filesHash identifies the planned files, baseHash those of the base branch, and rulesKey the state store and whether it may
+	// be read. The plan is redone if any of them changes.
+	filesHash, baseHash, rulesKey string
+	retry                         bool // planning failed, and a retry may succeed without any change to the pull request
 }
 
 // A clusterPlanner plans the clusters that a pull request changes, and reuses the plans that are still current.
@@ -84,7 +88,7 @@ func (cp *clusterPlanner) planClusters(ctx context.Context, changes []change, pr
 // expired, and the cluster has not been seen to change in AWS since.
 func (cp *clusterPlanner) isPlanCurrent(plan clusterPlan, c change) bool {
 	expired := cp.cfg.MaxAge > 0 && time.Since(plan.plannedAt) >= cp.cfg.MaxAge
-	sameInputs := plan.filesHash == c.filesHash && plan.rulesKey == c.rulesKey()
+	sameInputs := plan.filesHash == c.filesHash && plan.baseHash == c.baseHash && plan.rulesKey == c.rulesKey()
 	stale := expired || cp.watch.changedSince(c.name, plan.plannedAt)
 	return !plan.retry && sameInputs && !stale
 }
@@ -105,22 +109,25 @@ func (cp *clusterPlanner) planCluster(ctx context.Context, c change) (result clu
 			result = failedPlan(c, condition.Of(condition.ReconcileCrashed, "what", "planning failed", "detail", "the effect of this change is unknown"))
 		}
 		result.filesHash = c.filesHash
+		result.baseHash = c.baseHash
 		result.rulesKey = c.rulesKey()
 		result.plannedAt = startedAt
 	}()
 	ctx, cancel := context.WithTimeout(ctx, planTimeout)
 	defer cancel()
-	planned, err := cp.planManaged(ctx, c)
+	proposal, err := cp.planManaged(ctx, c)
 	if err != nil {
 		return planFromError(c, err)
 	}
 	if c.removed {
-		return removalPlan(c, planned)
+		return removalPlan(c, proposal.Whole)
 	}
-	plan := completedPlan(c, planned)
-	if cp.cfg.IsApplying(c.name) {
-		plan.notes = append(plan.notes, fmt.Sprintf("This plan includes earlier commits of %s that %s has not applied yet.", cp.cfg.Branch, c.name))
+
+	if c.base == nil && c.baseHash != "" {
+		proposal.Undivided = errors.New("the manifests of the base branch are invalid")
 	}
+	plan := completedPlan(c, proposal.Whole)
+	plan.separatePending(proposal)
 	return plan
 }
 
@@ -136,10 +143,7 @@ func completedPlan(c change, p reconcile.Planned) clusterPlan {
 	plan.assessRisks(c, p)
 	plan.exemptions = findExemptions(p)
 	plan.state = commitstatus.Success
-	plan.why = noCondition(statusText(plan, p))
-	if plan.confirmationRisk > plan.risk {
-		plan.why = plan.why.Prefix("adds a " + plan.confirmationRisk.String() + " confirmation; ")
-	}
+	plan.why = noCondition(plan.statusText(p.Plan.RiskLabel(), p))
 	if p.Plan.IsTeardown() {
 		plan.notes = append(plan.notes, describeDeletion(p)...)
 	}
@@ -183,10 +187,13 @@ func renderPlan(c change, p reconcile.Planned) clusterPlan {
 }
 
 // statusText returns the commit status description for a plan that can be applied.
-func statusText(plan clusterPlan, p reconcile.Planned) string {
+func (plan clusterPlan) statusText(riskLabel string, p reconcile.Planned) string {
 	const maxHeadline = 80 // a host shows 140 characters
 	rendered := p.Render()
-	parts := []string{p.Plan.RiskLabel() + ": " + printable.Shorten(plan.summary.Headline, maxHeadline)}
+	parts := []string{riskLabel + ": " + printable.Shorten(rendered.Headline(), maxHeadline)}
+	if plan.confirmationRisk > p.Plan.Risk() {
+		parts = slices.Insert(parts, 0, "adds a "+plan.confirmationRisk.String()+" confirmation")
+	}
 	if rendered.Irreversible() {
 		parts = append(parts, "cannot be undone")
 	}

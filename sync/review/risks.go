@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/confirm"
@@ -60,6 +59,7 @@ func (plan *clusterPlan) assessRisks(c change, planned reconcile.Planned) {
 		for _, risk := range risks {
 			counts[risk]++
 		}
+		plan.confirmedRisks = append(plan.confirmedRisks, risks...)
 		plan.confirmationRisk = max(plan.confirmationRisk, risks[0])
 		plan.notes = append(plan.notes, describeConfirmation(id, risks, matches))
 	}
@@ -85,12 +85,7 @@ func findTargets(plan diff.Plan) map[diff.Risk][]string {
 }
 
 func describeConfirmation(id string, risks []diff.Risk, matches bool) string {
-	var names []string
-	for _, risk := range risks {
-		names = append(names, risk.String())
-	}
-
-	text := fmt.Sprintf("⚠ This pull request adds the confirmation %s, which has these risks: %s.", shortenText(id), strings.Join(names, ", "))
+	text := fmt.Sprintf("⚠ This pull request adds the confirmation %s, which has these risks: %s.", shortenText(id), joinRisks(risks))
 	if !matches {
 		text += " It matches nothing in this plan, but may act after the merge. Remove it, unless the cluster's status asks for it."
 	}
