@@ -39,9 +39,7 @@ type PullRequestConfig struct {
 // applied.
 func (r *repository) openReviews() (*review.Service, error) {
 	s := r.service
-	mirrorConfig := r.Git
-	mirrorConfig.Dir = filepath.Join(s.cfg.StateDir, "proposals")
-	mirror, err := gitrepo.Open(mirrorConfig)
+	mirror, err := r.git.OpenPullMirror(filepath.Join(s.cfg.StateDir, "proposals"), r.Path)
 	if err != nil {
 		return nil, err
 	}
@@ -126,7 +124,7 @@ func (s *Service) planPullRequest(ctx context.Context, provider *access.Provider
 }
 
 // validateRules returns the problems of quorate.yaml at a commit.
-func validateRules(repo *gitrepo.Repo, commit string) []desired.Problem {
+func validateRules(repo *gitrepo.PullMirror, commit string) []desired.Problem {
 	data, err := repo.File(commit, rules.File)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil

@@ -200,15 +200,16 @@ func BenchmarkLargeRepository(b *testing.B) {
 		commit(b, local)
 	})
 	b.Run("pull-request", func(b *testing.B) {
-		mirror := must(gitrepo.Open(gitrepo.Config{URL: url, Dir: b.TempDir()}))
+		branch := must(gitrepo.Open(gitrepo.Config{URL: url, Dir: b.TempDir()}))
+		mirror := must(branch.OpenPullMirror(b.TempDir(), ""))
 		reader := &manifests.Reader{Repository: mirror}
-		must(reader.At(must(mirror.Fetch(b.Context(), "refs/heads/main")), ""))
+		must(reader.At(must(mirror.Fetch(b.Context(), "refs/heads/main", "")), ""))
 		for b.Loop() { // the reads that package review makes
 			b.StopTimer()
 			repo.changeCluster("proposal")
 			repo.commit("main", "main", map[string]string{"README.md": fmt.Sprint(repo.commits)})
 			b.StartTimer()
-			base, head := must(mirror.Fetch(b.Context(), "refs/heads/main")), must(mirror.Fetch(b.Context(), "refs/heads/proposal"))
+			base, head := must(mirror.Fetch(b.Context(), "refs/heads/main", "")), must(mirror.Fetch(b.Context(), "refs/heads/proposal", ""))
 			merged := must(mirror.Merge(base, head)).Commit
 			for _, commit := range []string{base, merged, merged, head, merged} {
 				must(reader.At(commit, ""))

@@ -14,10 +14,9 @@ import (
 	"github.com/quorate/quorate/sync/reconcile"
 )
 
-// Repository reads commits. gitrepo.Repo implements it. Use a separate mirror, because untrusted pull requests are fetched into
-// it.
+// Repository reads commits. [gitrepo.PullMirror] implements it.
 type Repository interface {
-	Fetch(ctx context.Context, ref string) (commit string, err error)
+	Fetch(ctx context.Context, ref, want string) (commit string, err error)
 	Merge(base, head string) (gitrepo.MergeResult, error)
 	Units(commit, dir string) (gitrepo.Listing, error)
 	File(commit, path string) ([]byte, error)

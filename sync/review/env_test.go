@@ -258,7 +258,7 @@ func (d *fakeEnv) RequiresStatus(context.Context, string, string) (bool, error) 
 	return !d.unprotected, d.protectionErr
 }
 
-func (d *fakeEnv) Fetch(_ context.Context, ref string) (string, error) {
+func (d *fakeEnv) Fetch(_ context.Context, ref, _ string) (string, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.refs[ref], nil

@@ -58,7 +58,7 @@ func (l *loader) loadPull(ctx context.Context, pr host.PullRequest, mayPlan bool
 
 // fetchRef fetches a ref into the mirror. It fails if the ref is no longer at the commit that the Git host listed.
 func (l *loader) fetchRef(ctx context.Context, ref, want string) error {
-	got, err := l.cfg.Repository.Fetch(ctx, ref)
+	got, err := l.cfg.Repository.Fetch(ctx, ref, want)
 	if err != nil {
 		return err
 	}

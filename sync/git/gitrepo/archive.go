@@ -116,7 +116,7 @@ func (a *Archive) lossesInCommit(parent, c *object.Commit, dir string) ([]LostFi
 	if err != nil {
 		return nil, err
 	}
-	compare := treeDiffer{a.store, maxCompared}
+	compare := treeDiffer{store: a.store, budget: maxCompared}
 	changes, err := compare.diffTrees(before, after)
 	var all []LostFile
 	for relative, change := range changes {

@@ -23,7 +23,7 @@ func ListLocal(paths ...string) (listing Listing, rules []File, err error) {
 		return Listing{}, nil, err
 	}
 	d := disk{base: base, inRepository: slices.ContainsFunc(args, func(a argument) bool { return a.inRepository })}
-	w := newWalk(d, Limits{}.withDefaults())
+	w := newWalk(d, Limits{}.withDefaults(), newListingCache())
 	var rulesFiles []entry
 	for _, a := range args {
 		w.isRulesFile = func(e entry) bool {

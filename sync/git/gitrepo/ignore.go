@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/go-git/go-git/v5/plumbing"
+	"github.com/go-git/go-git/v5/plumbing/filemode"
 	"github.com/go-git/go-git/v5/plumbing/format/gitignore"
 )
 
@@ -28,6 +29,10 @@ const (
 type ignoreRules struct {
 	patterns []gitignore.Pattern
 	hash     plumbing.Hash
+}
+
+func (r ignoreRules) matches(e entry) bool {
+	return len(r.patterns) > 0 && gitignore.NewMatcher(r.patterns).Match(strings.Split(e.path, "/"), e.mode == filemode.Dir)
 }
 
 // readIgnoreRules returns the rules that apply in dir, including those of its parents. entries are the contents of dir, or nil

@@ -80,7 +80,7 @@ func (r *Repo) compareWithParent(hash plumbing.Hash) (mainlineCommit, error) {
 		parentTree = parent.TreeHash
 		commit.parent = parent.Hash
 	}
-	compare := treeDiffer{r.store, maxCompared}
+	compare := treeDiffer{store: r.store, budget: maxCompared}
 	changes, err := compare.diffTrees(parentTree, c.TreeHash)
 	if err != nil {
 		return mainlineCommit{}, fmt.Errorf("list the files that commit %.12s changes: %w", hash, err)

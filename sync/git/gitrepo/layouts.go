@@ -16,6 +16,8 @@ func isKustomization(name string) bool {
 	return name == "kustomization.yaml" || name == "kustomization.yml" || name == "Kustomization"
 }
 
+func isGenerator(name string) bool { return name == helmChart || isKustomization(name) }
+
 // A generator is a kustomization or a Helm Chart.yaml: a file that makes a tool generate manifests from other files.
 type generator struct {
 	file, tool, command string

@@ -145,7 +145,7 @@ func addChangedObjects(store storer.EncodedObjectStorer, into map[plumbing.Hash]
 	}
 	into[newTree] = true
 	done[[2]plumbing.Hash{oldTree, newTree}] = true
-	compare := treeDiffer{store, maxCompared}
+	compare := treeDiffer{store: store, budget: maxCompared}
 	before, err := compare.readEntries(oldTree)
 	if err != nil {
 		return err

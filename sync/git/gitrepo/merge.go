@@ -1,194 +1,161 @@
 package gitrepo
 
 import (
-	"bytes"
-	"cmp"
+	"errors"
 	"fmt"
-	"maps"
-	"path"
 	"slices"
-	"sort"
+	"strings"
 	"time"
 
 	"github.com/go-git/go-git/v5/plumbing"
-	"github.com/go-git/go-git/v5/plumbing/filemode"
 	"github.com/go-git/go-git/v5/plumbing/object"
-)
-
-const (
-	// mergeTimeout bounds the line diffs of one merge, whose cost is quadratic for hostile input.
-	mergeTimeout = 10 * time.Second
-	// maxMergeDepth and maxMergeObjects bound the folders that one merge descends into, and the objects that it writes.
-	maxMergeDepth, maxMergeObjects = 100, 5000
 )
 
 // A MergeResult is the result of a trial merge of a pull request into its base branch.
 type MergeResult struct {
 	// Commit has the merged files. It exists only in the mirror, unless it is the head itself.
 	Commit string
-	// Conflicts are the paths that could not be merged, sorted. Commit has them as the head does.
+	// Conflicts are the paths that could not be merged and that affect what Quorate reads, sorted and safe to print.
 	Conflicts []string
 	// AlreadyMerged is true if base already contains head.
 	AlreadyMerged bool
 }
 
-// Merge merges head into base as Git does, except that it does not detect renames. Files larger than [Limits.FileBytes] and
-// binary files conflict if both sides changed them. Its errors wrap ErrUnrelated, ErrTooLarge or ErrCorrupt.
-func (r *Repo) Merge(base, head string) (MergeResult, error) {
-	ancestor, err := r.MergeBase(base, head)
-	if err != nil {
-		return MergeResult{}, err
-	}
-	if ancestor == base {
-		return MergeResult{Commit: head, AlreadyMerged: base == head}, nil
-	}
+// Merge merges head into base. The files that Quorate reads are merged as Git does, or reported as conflicts:
+//
+//   - if both sides changed a binary file, or one larger than [Limits.FileBytes];
+//   - if one side may have renamed a file that the other has edited;
+//   - if the commits have several common ancestors that disagree about a file.
+//
+// Any other file that both sides changed is taken from head. Its errors wrap ErrUnrelated, ErrTooLarge or ErrCorrupt.
+func (m *PullMirror) Merge(base, head string) (MergeResult, error) {
+	r := m.pulls
 	return withMirror(r, fmt.Sprintf("merge %.12s into %.12s", head, base), func() (MergeResult, error) {
-		var roots [3]version
-		for i, hash := range []string{ancestor, base, head} {
-			c, err := object.GetCommit(r.store, plumbing.NewHash(hash))
-			if err != nil {
-				return MergeResult{}, fmt.Errorf("%w: %w", ErrCorrupt, err)
-			}
-			roots[i] = version{c.TreeHash, filemode.Dir}
-		}
-		m := merger{treeDiffer: treeDiffer{r.store, maxCompared}, limits: r.cfg.Limits, deadline: time.Now().Add(mergeTimeout)}
-		root, err := m.mergeEntry(roots[0], roots[1], roots[2], "", 0)
-		if err == nil && root.hash.IsZero() {
-			root.hash, err = m.writeObject(&object.Tree{})
-		}
+		ancestors, err := findMergeBases(r.store, plumbing.NewHash(base), plumbing.NewHash(head))
 		if err != nil {
 			return MergeResult{}, err
 		}
-		// A fixed signature makes the same merge the same commit.
-		author := object.Signature{Name: "Quorate", When: time.Unix(0, 0).UTC()}
-		commit, err := m.writeObject(&object.Commit{
-			Author: author, Committer: author, TreeHash: root.hash, ParentHashes: []plumbing.Hash{plumbing.NewHash(base), plumbing.NewHash(head)},
-		})
-		slices.Sort(m.conflicts)
-		return MergeResult{Commit: commit.String(), Conflicts: m.conflicts, AlreadyMerged: ancestor == head}, err
+		if ancestors[0].Hash.String() == base {
+			return MergeResult{Commit: head, AlreadyMerged: base == head}, nil
+		}
+
+		t := trialMerge{repo: r, scope: newMergeScope(r.store, r.cfg.Limits, m.path), ancestors: ancestors}
+		if t.base, err = r.resolveCommit(plumbing.NewHash(base)); err != nil {
+			return MergeResult{}, err
+		}
+		if t.head, err = r.resolveCommit(plumbing.NewHash(head)); err != nil {
+			return MergeResult{}, err
+		}
+		return t.run()
 	})
 }
 
-// merger is one three-way merge of trees. It opens only the folders and files that both sides changed.
-type merger struct {
-	treeDiffer
-	limits   Limits
-	deadline time.Time
-
-	bytesRead int64
-	written   int
-	conflicts []string
+// A trialMerge merges two commits that have diverged.
+type trialMerge struct {
+	repo       *Repo
+	scope      *mergeScope
+	base, head *object.Commit
+	ancestors  []*object.Commit
 }
 
-// pickChanged returns the side that differs from the ancestor. It returns false if both sides changed in different ways.
-func pickChanged[T comparable](ancestor, base, head T) (T, bool) {
-	if head == ancestor {
-		return base, true
+// run merges until the scope has all that the result reads. A pull request can name a template that the base does not.
+func (t trialMerge) run() (MergeResult, error) {
+	if err := t.extendScope(t.base.TreeHash); err != nil {
+		return MergeResult{}, err
 	}
-	return head, base == ancestor || base == head
-}
 
-// mergeEntry merges one file or folder. It returns the zero version if the result has nothing at that path. A conflict is
-// recorded and resolved in favor of head.
-func (m *merger) mergeEntry(ancestor, base, head version, entryPath string, depth int) (version, error) {
-	if v, ok := pickChanged(ancestor, base, head); ok {
-		return v, nil
-	}
-	if depth > maxMergeDepth || time.Now().After(m.deadline) {
-		return version{}, fmt.Errorf("%w: too much to merge; rebase the pull request", ErrTooLarge)
-	}
-	if base.asFile() == (version{}) && head.asFile() == (version{}) {
-		return m.mergeFolder([3]plumbing.Hash{ancestor.asFolder(), base.asFolder(), head.asFolder()}, entryPath, depth)
-	}
-	merged, ok, err := m.mergeFile(ancestor, base, head)
-	if ok || err != nil {
-		return merged, err
-	}
-	m.conflicts = append(m.conflicts, entryPath)
-	return head, nil
-}
-
-// mergeFolder merges the trees of ancestor, base and head, given in that order. It returns the zero version for an empty
-// result.
-func (m *merger) mergeFolder(trees [3]plumbing.Hash, dir string, depth int) (version, error) {
-	var sides [3]map[string]version
-	names := map[string]version{}
-	for i, tree := range trees {
-		var err error
-		if sides[i], err = m.readEntries(tree); err != nil {
-			return version{}, err
-		}
-		maps.Copy(names, sides[i])
-	}
-	var entries []object.TreeEntry
-	for name := range names {
-		shown := name
-		if !isSafeName(name) || len(name) > 255 {
-			shown = quoteName(name)
-		}
-		v, err := m.mergeEntry(sides[0][name], sides[1][name], sides[2][name], path.Join(dir, shown), depth+1)
+	const maxRounds = 5 // two suffice unless the input is hostile
+	for range maxRounds {
+		m := newMerger(t.scope)
+		root, err := m.mergeRoots(t.ancestors[0].TreeHash, t.base.TreeHash, t.head.TreeHash)
 		if err != nil {
-			return version{}, err
+			return MergeResult{}, err
 		}
-		if v != (version{}) {
-			entries = append(entries, object.TreeEntry{Name: name, Mode: v.mode, Hash: v.hash})
+
+		known := len(t.scope.paths)
+		if err := t.extendScope(root); err != nil {
+			return MergeResult{}, err
+		}
+		if len(t.scope.paths) == known || len(m.unmerged) == 0 {
+			return t.commit(m, root)
 		}
 	}
-	if len(entries) == 0 {
-		return version{}, nil
-	}
-	sort.Sort(object.TreeEntrySorter(entries))
-	hash, err := m.writeObject(&object.Tree{Entries: entries})
-	return version{hash, filemode.Dir}, err
+	return MergeResult{}, fmt.Errorf("%w: too much to merge; rebase the pull request", ErrTooLarge)
 }
 
-// mergeFile merges a file that both sides changed, line by line. ok is false for a conflict.
-func (m *merger) mergeFile(ancestor, base, head version) (merged version, ok bool, err error) {
-	sides := []version{ancestor, base, head}
-	if slices.ContainsFunc(sides, func(v version) bool { return !isRegularMode(v.mode) }) {
-		return version{}, false, nil
+// extendScope adds the files that are read in a root tree.
+func (t trialMerge) extendScope(root plumbing.Hash) error {
+	listing, err := t.repo.listUnits(root, t.scope.dir)
+	if err != nil && !errors.Is(err, ErrPathMissing) {
+		return err
 	}
-	merged.mode, _ = pickChanged(ancestor.mode, base.mode, head.mode) // there are only two modes
-	if merged.hash, ok = pickChanged(ancestor.hash, base.hash, head.hash); ok {
-		return merged, true, nil
-	}
-	var texts [3]string
-	for i, v := range sides {
-		if size, err := m.store.EncodedObjectSize(v.hash); err == nil && size > m.limits.FileBytes {
-			return version{}, false, nil
-		}
-		data, err := readBlob(m.store, v.hash, m.limits.TotalBytes-m.bytesRead)
-		if err != nil || bytes.IndexByte(data, 0) >= 0 {
-			return version{}, false, err
-		}
-		texts[i] = string(data)
-		m.bytesRead += int64(len(data))
-	}
-	text, ok := mergeLines(texts[0], texts[1], texts[2], m.deadline)
-	if !ok {
-		return version{}, false, nil
-	}
-	blob := &plumbing.MemoryObject{}
-	blob.SetType(plumbing.BlobObject)
-	_, _ = blob.Write([]byte(text)) // writing to memory cannot fail
-	merged.hash, err = m.writeEncoded(blob)
-	return merged, true, err
+	t.scope.addUnits(listing.Units)
+	return nil
 }
 
-func (m *merger) writeObject(o object.Object) (plumbing.Hash, error) {
-	encoded := &plumbing.MemoryObject{}
-	err := o.Encode(encoded)
-	hash, writeErr := m.writeEncoded(encoded)
-	return hash, cmp.Or(err, writeErr)
+func (t trialMerge) commit(m *merger, root plumbing.Hash) (MergeResult, error) {
+	conflicts := m.conflicts
+	for _, other := range t.ancestors[1:] {
+		ambiguous, err := t.findAmbiguousFiles(other, root)
+		if err != nil {
+			return MergeResult{}, err
+		}
+		conflicts = append(conflicts, ambiguous...)
+	}
+	for i, file := range conflicts {
+		conflicts[i] = quotePath(file)
+	}
+	slices.Sort(conflicts)
+
+	// A fixed signature makes the same merge the same commit. It is as new as its parents, for [findMergeBases].
+	newest := max(t.base.Committer.When.Unix(), t.head.Committer.When.Unix())
+	author := object.Signature{Name: "Quorate", When: time.Unix(newest, 0).UTC()}
+	commit, err := m.writeObject(&object.Commit{
+		Author:       author,
+		Committer:    author,
+		TreeHash:     root,
+		ParentHashes: []plumbing.Hash{t.base.Hash, t.head.Hash},
+	})
+	if err != nil {
+		return MergeResult{}, err
+	}
+	return MergeResult{
+		Commit:        commit.String(),
+		Conflicts:     slices.Compact(conflicts),
+		AlreadyMerged: t.ancestors[0].Hash == t.head.Hash,
+	}, nil
 }
 
-// writeEncoded stores an object in the local mirror unless it is already there. It fails after maxMergeObjects calls.
-func (m *merger) writeEncoded(o plumbing.EncodedObject) (plumbing.Hash, error) {
-	if m.written++; m.written > maxMergeObjects {
-		return plumbing.ZeroHash, fmt.Errorf("%w: too many files to merge; rebase the pull request", ErrTooLarge)
+// findAmbiguousFiles repeats the merge from another common ancestor, and returns the files that are read and do not come out as
+// in root. Git merges the ancestors first, so its result may be either.
+func (t trialMerge) findAmbiguousFiles(ancestor *object.Commit, root plumbing.Hash) ([]string, error) {
+	m := newMerger(t.scope)
+	otherRoot, err := m.mergeRoots(ancestor.TreeHash, t.base.TreeHash, t.head.TreeHash)
+	if err != nil {
+		return nil, err
 	}
-	if m.store.HasEncodedObject(o.Hash()) == nil {
-		return o.Hash(), nil
+	changes, err := t.scope.diffTrees(root, otherRoot)
+	if err != nil {
+		return nil, err
 	}
-	return m.store.SetEncodedObject(o)
+
+	ambiguous := m.conflicts
+	for file, c := range changes {
+		if t.scope.reads(file, c.before, c.after) {
+			ambiguous = append(ambiguous, file)
+		}
+	}
+	return ambiguous, nil
+}
+
+// quotePath escapes the unsafe elements of a path, and shortens the long ones.
+func quotePath(file string) string {
+	const maxNameBytes = 255
+	names := strings.Split(file, "/")
+	for i, name := range names {
+		if !isSafeName(name) || len(name) > maxNameBytes {
+			names[i] = quoteName(name)
+		}
+	}
+	return strings.Join(names, "/")
 }

@@ -61,7 +61,7 @@ func TestMergeRefusesATreeBomb(t *testing.T) {
 		}
 		return tree
 	}
-	m := merger{treeDiffer: treeDiffer{o.repo.Storer, maxCompared}, deadline: time.Now().Add(time.Hour)}
+	m := merger{treeDiffer: treeDiffer{store: o.repo.Storer, budget: maxCompared}, deadline: time.Now().Add(time.Hour)}
 	if _, err := m.mergeFolder([3]plumbing.Hash{bomb("1"), bomb("2"), bomb("3")}, "", 0); !errors.Is(err, ErrTooLarge) {
 		t.Errorf("mergeFolder() = %v, want ErrTooLarge", err)
 	}

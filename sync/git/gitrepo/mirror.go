@@ -2,6 +2,7 @@ package gitrepo
 
 import (
 	"cmp"
+	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -10,20 +11,9 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/go-git/go-billy/v5/osfs"
 	"github.com/go-git/go-git/v5"
 	gitconfig "github.com/go-git/go-git/v5/config"
 	"github.com/go-git/go-git/v5/plumbing"
-	"github.com/go-git/go-git/v5/plumbing/cache"
-	"github.com/go-git/go-git/v5/storage/filesystem"
-)
-
-const (
-	// objectCacheBytes bounds the memory that one mirror uses for decoded objects.
-	objectCacheBytes = 16 * cache.MiByte
-	// maxPacks is how many fetches a mirror collects before it is cloned anew: every fetch adds
-	// a pack, go-git cannot repack in place, and an object lookup asks each pack in turn.
-	maxPacks = 200
 )
 
 // mirrorDir returns the path of the mirror, the local bare clone. Its name is the repository's name, for humans, and a hash of
@@ -40,10 +30,11 @@ var unsafeFileNameChars = regexp.MustCompile(`[^a-zA-Z0-9_-]`)
 
 // openMirror reuses what an earlier process left, or starts with an empty mirror.
 func (r *Repo) openMirror() error {
-	store := filesystem.NewStorage(osfs.New(r.dir), cache.NewObjectLRU(objectCacheBytes))
+	store := newMirrorStore(r.dir)
 	if _, err := git.Open(store, nil); err != nil {
 		return r.recreateMirror()
 	}
+	store.removeIncoming()
 	r.store = store
 	return nil
 }
@@ -56,7 +47,7 @@ func (r *Repo) recreateMirror() error {
 	if err := os.RemoveAll(r.dir); err != nil {
 		return err
 	}
-	store := filesystem.NewStorage(osfs.New(r.dir), cache.NewObjectLRU(objectCacheBytes))
+	store := newMirrorStore(r.dir)
 	if _, err := git.Init(store, nil); err != nil {
 		return err
 	}
@@ -81,8 +72,9 @@ func (r *Repo) isMirrorDeleted() bool {
 }
 
 // newRemote returns an in-memory remote. The URL may contain a password, so it is not written to the mirror's config file.
-func (r *Repo) newRemote(limits Limits) *git.Remote {
-	return git.NewRemote(limitedStorage{r.store, limits}, &gitconfig.RemoteConfig{Name: git.DefaultRemoteName, URLs: []string{r.cfg.URL}})
+// ctx stops the indexing of a fetched pack.
+func (r *Repo) newRemote(ctx context.Context) *git.Remote {
+	return git.NewRemote(limitedStorage{r.store, ctx, r.cfg.Limits}, &gitconfig.RemoteConfig{Name: git.DefaultRemoteName, URLs: []string{r.cfg.URL}})
 }
 
 // lastKnownHead returns the head as of the last fetch, or zero if there was none. It survives the loss of the mirror, so that
@@ -94,9 +86,20 @@ func (r *Repo) lastKnownHead() plumbing.Hash {
 	return r.lastHead
 }
 
-// isHeadReadable reports whether the tracked commit and its root tree can be read from the mirror. It is true if nothing has
+// isMirrorReadable reports whether the refs, the tracked commit and its root tree can be read. It is true if nothing has
 // been fetched yet.
-func (r *Repo) isHeadReadable() bool {
+func (r *Repo) isMirrorReadable() bool {
+	if _, err := r.store.IterReferences(); err != nil {
+		return false
+	}
+	// Looking for an object that does not exist loads the index of every pack.
+	r.store.indexMu.Lock()
+	r.store.Reindex()
+	r.store.indexMu.Unlock()
+	if err := r.store.HasEncodedObject(plumbing.ZeroHash); !errors.Is(err, plumbing.ErrObjectNotFound) {
+		return false
+	}
+
 	h := r.localRef(r.trackingRef())
 	if h.IsZero() {
 		return true
@@ -117,16 +120,4 @@ func (r *Repo) localRef(name plumbing.ReferenceName) plumbing.Hash {
 		return plumbing.ZeroHash
 	}
 	return ref.Hash()
-}
-
-// recreateIfTooManyPacks recreates the mirror once it has maxPacks pack files.
-func (r *Repo) recreateIfTooManyPacks() error {
-	packs, err := r.store.ObjectPacks()
-	if err != nil && !errors.Is(err, os.ErrNotExist) {
-		return ErrCorrupt
-	}
-	if len(packs) < maxPacks {
-		return nil
-	}
-	return r.recreateMirror()
 }

@@ -155,7 +155,7 @@ func (r *Repo) fetchNotes(ctx context.Context, name plumbing.ReferenceName, base
 	if base.IsZero() || (r.localRef(name) == base && r.store.HasEncodedObject(base) == nil) {
 		return nil
 	}
-	if err := r.fetch(ctx, gitconfig.RefSpec("+"+name.String()+":"+name.String())); err != nil {
+	if err := r.fetch(ctx, fetchTimeout, gitconfig.RefSpec("+"+name.String()+":"+name.String())); err != nil {
 		return err
 	}
 	if r.localRef(name) != base {

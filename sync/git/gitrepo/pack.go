@@ -1,126 +1,104 @@
 package gitrepo
 
 import (
-	"encoding/binary"
+	"bufio"
+	"context"
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
+	"path/filepath"
 
-	"github.com/go-git/go-git/v5/plumbing/format/packfile"
-	"github.com/go-git/go-git/v5/storage/filesystem"
+	"github.com/go-git/go-git/v5/plumbing/format/idxfile"
 )
 
-// limitedStorage is the mirror's storage with limits on each fetch. go-git loads every object completely into memory, and a
-// megabyte of zeros compresses to a kilobyte.
+// incomingPattern matches the temporary files of a fetch, in the mirror's folder.
+const incomingPattern = "incoming-*"
+
+// limitedStorage is the mirror's storage during one fetch.
 type limitedStorage struct {
-	*filesystem.Storage
+	*mirrorStore
+	ctx    context.Context // stops the indexing; go-git's interface passes no context
 	limits Limits
 }
 
 // PackfileWriter returns the writer for a fetched pack. The pack is checked and imported when the writer is closed.
-func (b limitedStorage) PackfileWriter() (io.WriteCloser, error) {
-	f, err := os.CreateTemp(b.Filesystem().Root(), "incoming-")
+func (s limitedStorage) PackfileWriter() (io.WriteCloser, error) {
+	file, err := os.CreateTemp(s.dir, incomingPattern)
 	if err != nil {
 		return nil, err
 	}
-	if err := os.Remove(f.Name()); err != nil { // so that a killed process leaves nothing behind
-		return nil, errors.Join(err, f.Close())
-	}
-	return &incomingPack{storage: b, file: f, left: b.limits.PackBytes}, nil
+	return &incomingPack{storage: s, file: file}, nil
 }
 
-// incomingPack buffers a fetched pack in a temporary file, so that it can be checked before go-git imports it.
+// incomingPack receives a pack in a temporary file, so that a pack that is refused or incomplete never enters the mirror.
 type incomingPack struct {
 	storage  limitedStorage
 	file     *os.File
-	left     int64 // bytes that may still be written
+	size     int64
 	writeErr error
 }
 
 func (in *incomingPack) Write(p []byte) (int, error) {
-	if in.left -= int64(len(p)); in.left < 0 {
+	in.size += int64(len(p))
+	if in.size > in.storage.limits.PackBytes {
 		in.writeErr = fmt.Errorf("%w: a fetch of more than %d bytes", ErrTooLarge, in.storage.limits.PackBytes)
 		return 0, in.writeErr
 	}
+
 	n, err := in.file.Write(p)
 	in.writeErr = err
 	return n, err
 }
 
 func (in *incomingPack) Close() error {
-	err := in.writeErr
-	if err == nil && in.left < in.storage.limits.PackBytes {
-		err = in.checkAndImport()
+	defer in.storage.removeIncoming()
+	defer in.file.Close()
+	if in.writeErr != nil {
+		return in.writeErr
 	}
-	return errors.Join(err, in.file.Close())
-}
+	if in.size == 0 {
+		return nil
+	}
 
-// checkAndImport checks the buffered pack against the limits and then copies it into the mirror.
-func (in *incomingPack) checkAndImport() error {
-	size := in.storage.limits.PackBytes - in.left
-	if err := in.storage.limits.checkPack(io.NewSectionReader(in.file, 0, size)); err != nil {
-		return err
-	}
-	w, err := in.storage.Storage.PackfileWriter()
+	index, err := indexPack(in.storage.ctx, io.NewSectionReader(in.file, 0, in.size), in.storage.limits)
 	if err != nil {
 		return err
 	}
-	_, err = io.Copy(w, io.NewSectionReader(in.file, 0, size))
-	return errors.Join(err, w.Close())
+	if err := in.file.Close(); err != nil {
+		return err
+	}
+	return in.storage.addPack(in.file.Name(), index)
 }
 
-// checkPack scans a pack without keeping its content. It returns ErrTooLarge if there are too many objects or one is too
-// large.
-func (l Limits) checkPack(pack io.Reader) error {
-	s := packfile.NewScanner(pack)
-	_, count, err := s.Header()
+// addPack writes the index of a pack file, and moves both into the store.
+func (s *mirrorStore) addPack(packFile string, index *idxfile.MemoryIndex) error {
+	indexFile, err := os.CreateTemp(s.dir, incomingPattern)
 	if err != nil {
 		return err
 	}
-	if int64(count) > l.Objects {
-		return fmt.Errorf("%w: a fetch of %d objects", ErrTooLarge, count)
+	buffered := bufio.NewWriter(indexFile)
+	_, err = idxfile.NewEncoder(buffered).Encode(index)
+	if err := errors.Join(err, buffered.Flush(), indexFile.Close()); err != nil {
+		return fmt.Errorf("write the index of a pack: %w", err)
 	}
-	for range count {
-		object, err := s.NextObjectHeader()
-		if err != nil {
-			return err
-		}
-		size := object.Length
-		if size <= l.ObjectBytes {
-			var header deltaHeader
-			if _, _, err := s.NextObject(&header); err != nil {
-				return err
-			}
-			if object.Type.IsDelta() {
-				size = max(size, header.resultSize())
-			}
-		}
-		if size > l.ObjectBytes {
-			return fmt.Errorf("%w: an object of %d bytes", ErrTooLarge, size)
-		}
+
+	s.indexMu.Lock()
+	defer s.indexMu.Unlock()
+	s.Reindex()
+
+	// The index goes first. After a crash, a pack without an index would make the whole store unreadable.
+	if err := os.Rename(indexFile.Name(), s.packPath(index.PackfileChecksum, ".idx")); err != nil {
+		return err
 	}
-	return nil
+	return os.Rename(packFile, s.packPath(index.PackfileChecksum, ".pack"))
 }
 
-// deltaHeader is a writer that keeps only the first bytes of a delta, which encode the sizes of its base and its result.
-type deltaHeader struct {
-	first [2 * binary.MaxVarintLen64]byte
-	n     int
-}
-
-func (d *deltaHeader) Write(p []byte) (int, error) {
-	d.n += copy(d.first[d.n:], p)
-	return len(p), nil
-}
-
-// resultSize returns the size of the object that the delta produces. See
-// https://git-scm.com/docs/pack-format#_deltified_representation
-func (d *deltaHeader) resultSize() int64 {
-	_, n := binary.Uvarint(d.first[:d.n])
-	size, m := binary.Uvarint(d.first[max(n, 0):d.n])
-	if n <= 0 || m <= 0 || int64(size) < 0 {
-		return 1 << 62 // malformed, so exceed every limit
+// removeIncoming deletes what a failed fetch or a killed process has left.
+func (s *mirrorStore) removeIncoming() {
+	names, _ := fs.Glob(os.DirFS(s.dir), incomingPattern) // fails only for a malformed pattern
+	for _, name := range names {
+		_ = os.Remove(filepath.Join(s.dir, name)) // the next fetch tries again
 	}
-	return int64(size)
 }

@@ -1,96 +1,166 @@
 package gitrepo
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"time"
 
-	gitconfig "github.com/go-git/go-git/v5/config"
 	"github.com/go-git/go-git/v5/plumbing"
-	"github.com/go-git/go-git/v5/plumbing/object"
 )
 
+// Limits on what one fetch of a pull request adds to the base branch. See [Limits].
 const (
-	// pullTimeout bounds the fetch of a pull request; one of ordinary size takes less.
-	pullTimeout = 2 * time.Minute
-	// maxPullBytes bounds the size of that fetch.
-	maxPullBytes = 256 << 20
+	pullTimeout          = 2 * time.Minute
+	maxPullBytes         = 256 << 20
+	maxPullUnpackedBytes = 2 << 30
+	maxPullObjectBytes   = 100 << 20 // the largest file that GitHub accepts
+	maxPullObjects       = 1_000_000
 )
 
-// ErrUnrelated means that two commits share no history.
-var ErrUnrelated = errors.New("the two have no commit in common")
+// maxPullMirrorBytes is the size of its packs at which a [PullMirror] is emptied.
+const maxPullMirrorBytes = 512 << 20
 
-// Fetch fetches any ref of the remote, such as refs/pull/7/head, into the mirror and returns its commit. It does not move the
-// tracking ref of the followed branch. A fetch of more than 256 MiB fails with ErrTooLarge.
-func (r *Repo) Fetch(ctx context.Context, ref string) (string, error) {
-	if err := plumbing.ReferenceName(ref).Validate(); err != nil || !strings.HasPrefix(ref, "refs/") {
-		return "", fmt.Errorf("fetch %q of %s: not a name Git allows", ref, r)
+// baseRef records the base branch in both mirrors. A fetch tells the host that it has this commit, and so gets only what a
+// pull request adds.
+const baseRef = plumbing.ReferenceName("refs/base")
+
+// A PullMirror holds what pull requests add to the branch that a [Repo] follows. It borrows the objects of the branch, and
+// keeps those of pull requests in a folder of its own. So a pull request cannot damage what is applied, and dropping pull
+// requests costs no new clone. Its methods may be called from several goroutines.
+type PullMirror struct {
+	branch, pulls *Repo
+	// path is the folder of the repository that holds the clusters; "." for all of it.
+	path        string
+	copyListing sync.Once
+}
+
+// OpenPullMirror prepares a mirror for pull requests below cacheDir, which must differ from [Config.Dir]. clustersPath is the
+// folder of the repository that holds the clusters; "" is the root. It does not contact the remote.
+func (r *Repo) OpenPullMirror(cacheDir, clustersPath string) (*PullMirror, error) {
+	cfg := r.cfg
+	cfg.Dir = cacheDir
+	cfg.Limits.PackBytes = min(cfg.Limits.PackBytes, maxPullBytes)
+	cfg.Limits.UnpackedBytes = min(cfg.Limits.UnpackedBytes, maxPullUnpackedBytes)
+	cfg.Limits.ObjectBytes = min(cfg.Limits.ObjectBytes, maxPullObjectBytes)
+	cfg.Limits.Objects = min(cfg.Limits.Objects, maxPullObjects)
+
+	pulls, err := Open(cfg)
+	if err != nil {
+		return nil, err
 	}
-	localName := plumbing.ReferenceName("refs/quorate/" + strings.TrimPrefix(ref, "refs/"))
-	return withMirror(r, fmt.Sprintf("fetch %s of %s", ref, r), func() (string, error) {
-		if err := r.repairMirror(); err != nil {
+	return &PullMirror{branch: r, pulls: pulls, path: cleanPath(clustersPath)}, nil
+}
+
+// Fetch makes a ref of the remote readable, and returns its commit. want is the commit at which the Git host has listed the
+// ref. No request is made if the ref was already fetched at that commit.
+//
+// Fetch the base first: the followed branch, or main if a tag or a commit is followed. That does not count as a poll; see
+// [Repo.Peek]. Any other ref, such as refs/pull/7/head, fails with ErrTooLarge if it adds too much to the base, and is then not
+// downloaded again until want changes.
+func (m *PullMirror) Fetch(ctx context.Context, ref, want string) (string, error) {
+	listed := plumbing.NewHashReference(plumbing.ReferenceName(ref), plumbing.NewHash(want))
+	if listed.Name().Validate() != nil || !strings.HasPrefix(ref, "refs/") {
+		return "", fmt.Errorf("fetch %q of %s: not a name Git allows", ref, m.branch)
+	}
+
+	operation := fmt.Sprintf("fetch %s of %s", ref, m.branch)
+	if ref == (Config{Branch: m.branch.cfg.Branch}).Ref() {
+		return m.fetchBranch(ctx, operation, listed)
+	}
+
+	return withRemote(ctx, m.pulls, operation, func() (string, error) {
+		local := plumbing.ReferenceName("refs/quorate/" + strings.TrimPrefix(ref, "refs/"))
+		if m.pulls.localRef(local).String() == want {
+			return want, nil
+		}
+		if err := m.pulls.fetchRef(ctx, pullTimeout, listed, local); err != nil {
 			return "", err
 		}
-		limits := r.cfg.Limits
-		limits.PackBytes = min(limits.PackBytes, maxPullBytes)
-		err := r.fetchWithLimits(ctx, pullTimeout, limits, gitconfig.RefSpec("+"+ref+":"+localName.String()))
-		return r.localRef(localName).String(), err
+		return m.pulls.localRef(local).String(), nil
 	})
 }
 
-// peekRef is the local ref into which [Repo.Peek] and [Repo.IsSupersededBy] fetch. They must not move the ref that records the
-// last polled head, or the next poll would miss the change.
-const peekRef = plumbing.ReferenceName("refs/quorate/peeked")
+// fetchBranch updates the mirror of the branch if necessary, and borrows from it. It never holds the locks of both mirrors, so
+// that a pull request cannot delay a poll.
+func (m *PullMirror) fetchBranch(ctx context.Context, operation string, listed *plumbing.Reference) (string, error) {
+	branch, err := withRemote(ctx, m.branch, operation, func() (branchSnapshot, error) { return m.snapshotBranch(ctx, listed) })
+	if err != nil {
+		return "", err
+	}
 
-// Peek returns the current commit of the followed ref. Unlike [Repo.Head] it does not count as a poll: the next Head still
-// reports that the branch has moved.
-func (r *Repo) Peek(ctx context.Context) (string, error) {
-	return withMirror(r, fmt.Sprintf("read %s of %s", r.cfg.DescribeRef(), r), func() (string, error) {
-		c, err := r.updateRef(ctx, peekRef)
-		if err != nil {
-			return "", err
+	return withRemote(ctx, m.pulls, operation, func() (string, error) {
+		// A new clone of the branch may lack objects that earlier pull requests were based on.
+		if m.pulls.store.alternate != branch.store || m.needsCleanup() {
+			if err := m.pulls.recreateMirror(); err != nil {
+				return "", err
+			}
+			m.pulls.store.alternate = branch.store
 		}
-		return c.Hash.String(), nil
+		if m.pulls.listed[m.path] == nil {
+			m.pulls.listed[m.path] = branch.listed
+		}
+		return branch.head.String(), m.pulls.store.SetReference(plumbing.NewHashReference(baseRef, branch.head))
 	})
 }
 
-// IsSupersededBy reports whether commit is no longer the head and the commit by descends from it. It is false if by is not in the
-// repository.
-func (r *Repo) IsSupersededBy(ctx context.Context, commit, by string) (bool, error) {
-	return withMirror(r, fmt.Sprintf("read %s of %s", r.cfg.DescribeRef(), r), func() (bool, error) {
-		head, err := r.updateRef(ctx, peekRef)
-		if err != nil || head.Hash.String() == commit {
-			return false, err
-		}
-		newer, err := object.GetCommit(r.store, plumbing.NewHash(by))
-		if errors.Is(err, plumbing.ErrObjectNotFound) {
-			return false, nil
-		}
-		if err != nil {
-			return false, fmt.Errorf("%w: %w", ErrCorrupt, err)
-		}
-		return descendsFrom(newer, plumbing.NewHash(commit))
-	})
+// A branchSnapshot is what a [PullMirror] borrows.
+type branchSnapshot struct {
+	head  plumbing.Hash
+	store *mirrorStore
+	// listed saves the first pull request a scan of the whole commit. It is nil in later snapshots.
+	listed *listingCache
 }
 
-// MergeBase returns the newest common ancestor of two commits, or ErrUnrelated if there is none.
-func (r *Repo) MergeBase(a, b string) (string, error) {
-	return withMirror(r, fmt.Sprintf("where %.12s and %.12s part", a, b), func() (string, error) {
-		one, err := object.GetCommit(r.store, plumbing.NewHash(a))
-		other, otherErr := object.GetCommit(r.store, plumbing.NewHash(b))
-		if err = cmp.Or(err, otherErr); err != nil {
-			return "", fmt.Errorf("%w: %w", ErrCorrupt, err)
+// snapshotBranch fetches the branch unless it was last seen as listed. The caller holds the lock of the branch's mirror.
+func (m *PullMirror) snapshotBranch(ctx context.Context, listed *plumbing.Reference) (branchSnapshot, error) {
+	r := m.branch
+	if err := r.repairMirror(); err != nil {
+		return branchSnapshot{}, err
+	}
+
+	snapshot := branchSnapshot{head: listed.Hash(), store: r.store}
+	isFetched := snapshot.head == r.localRef(r.trackingRef()) || snapshot.head == r.localRef(baseRef)
+	if snapshot.head.IsZero() || !isFetched {
+		if err := r.fetchRef(ctx, fetchTimeout, listed, baseRef); err != nil {
+			return branchSnapshot{}, err
 		}
-		bases, err := one.MergeBase(other)
-		switch {
-		case err != nil:
-			return "", fmt.Errorf("%w: %w", ErrCorrupt, err)
-		case len(bases) == 0:
-			return "", ErrUnrelated
-		}
-		return bases[0].Hash.String(), nil
-	})
+		snapshot.head = r.localRef(baseRef)
+	}
+
+	m.copyListing.Do(func() { snapshot.listed = r.listingCacheOf(m.path).clone() })
+	return snapshot, nil
 }
+
+// needsCleanup reports whether the objects of pull requests are damaged, or have piled up.
+func (m *PullMirror) needsCleanup() bool {
+	if m.pulls.corrupt || m.pulls.isMirrorDeleted() {
+		return true
+	}
+	sizes, err := m.pulls.store.packSizes()
+	if err != nil {
+		return true
+	}
+
+	var total int64
+	for _, size := range sizes {
+		total += size
+	}
+	return len(sizes) >= maxPacks || total >= maxPullMirrorBytes
+}
+
+// Units is [Repo.Units] for a commit of the branch, of a pull request or of a merge.
+func (m *PullMirror) Units(commit, dir string) (Listing, error) {
+	// A cleanup may have dropped the commit of a slow review. That is no damage, and must not cause the next cleanup.
+	_, err := withMirror(m.pulls, fmt.Sprintf("find commit %.12s", commit), func() (any, error) {
+		return nil, m.pulls.store.HasEncodedObject(plumbing.NewHash(commit))
+	})
+	if err != nil {
+		return Listing{}, err
+	}
+	return m.pulls.Units(commit, dir)
+}
+
+// File is [Repo.File] for a commit of the branch, of a pull request or of a merge.
+func (m *PullMirror) File(commit, path string) ([]byte, error) { return m.pulls.File(commit, path) }

@@ -82,9 +82,10 @@ func (r *Repo) fetchPinnedCommit(ctx context.Context) (plumbing.Hash, error) {
 	if r.localRef(r.trackingRef()) == want {
 		return want, nil
 	}
-	err := r.fetch(ctx, gitconfig.RefSpec(want.String()+":"+r.trackingRef().String()))
-	if errors.Is(err, git.ErrExactSHA1NotSupported) || errors.Is(err, ErrCorrupt) { // hosts refuse commits that no ref contains
-		err = r.fetch(ctx, allRefSpecs...)
+	err := r.fetch(ctx, fetchTimeout, gitconfig.RefSpec(want.String()+":"+r.trackingRef().String()))
+	isRefused := errors.Is(err, ErrUnreachable) && !isNetworkError(err) // hosts refuse commits that no ref contains
+	if isRefused || errors.Is(err, git.ErrExactSHA1NotSupported) || errors.Is(err, ErrCorrupt) {
+		err = r.fetch(ctx, fetchTimeout, allRefSpecs...)
 	}
 	if err != nil {
 		return want, err

@@ -22,7 +22,6 @@ import (
 	"github.com/go-git/go-git/v5/plumbing/object"
 	"github.com/go-git/go-git/v5/plumbing/storer"
 	"github.com/go-git/go-git/v5/plumbing/transport"
-	"github.com/go-git/go-git/v5/storage/filesystem"
 )
 
 const (
@@ -62,11 +61,12 @@ type Repo struct {
 	dir      string // of the mirror
 
 	mu       sync.Mutex
-	store    *filesystem.Storage
-	lastHead plumbing.Hash // the last known head; kept here because the mirror may be deleted
-	corrupt  bool          // a read failed: recreate the mirror at the next poll
-	listed   listingCache
+	store    *mirrorStore
+	lastHead plumbing.Hash            // the last known head; kept here because the mirror may be deleted
+	corrupt  bool                     // a read failed: recreate the mirror at the next poll
+	listed   map[string]*listingCache // by the folder that was listed
 	history  historyCache
+	tooLarge map[plumbing.ReferenceName]refusedFetch // by remote ref
 
 	// lastSummary caches the last result of [Repo.AuthorAndSubject]. Every reconcile asks for the author and subject of the
 	// head commit, and must not wait for mu while a fetch or a push is running.
@@ -94,7 +94,13 @@ func Open(cfg Config) (*Repo, error) {
 	if err := cfg.Auth.validateFor(endpoint); err != nil {
 		return nil, fmt.Errorf("repository %s: %w", redactURL(cfg.URL), err)
 	}
-	r := &Repo{cfg: cfg, endpoint: endpoint, dir: mirrorDir(cfg)}
+	r := &Repo{
+		cfg:      cfg,
+		endpoint: endpoint,
+		dir:      mirrorDir(cfg),
+		listed:   map[string]*listingCache{},
+		tooLarge: map[plumbing.ReferenceName]refusedFetch{},
+	}
 	if err := r.openMirror(); err != nil {
 		return nil, fmt.Errorf("git cache %s: %w", r.dir, err)
 	}
@@ -154,7 +160,7 @@ func (r *Repo) updateRef(ctx context.Context, into plumbing.ReferenceName) (*obj
 	case r.store.HasEncodedObject(hash) == nil: // already fetched for another ref
 		err = r.store.SetReference(plumbing.NewHashReference(into, hash))
 	default:
-		err = r.fetch(ctx, gitconfig.RefSpec("+"+r.cfg.remoteRef().String()+":"+into.String())) // "+" accepts force-pushes
+		err = r.fetchRef(ctx, fetchTimeout, plumbing.NewHashReference(r.cfg.remoteRef(), hash), into)
 	}
 	if err != nil {
 		return nil, err
@@ -170,7 +176,7 @@ func (r *Repo) pollRemote(ctx context.Context) (plumbing.Hash, error) {
 	if err != nil {
 		return plumbing.ZeroHash, err
 	}
-	remote := r.newRemote(r.cfg.Limits) // created here: the goroutine may outlive this call, and r.store may be replaced
+	remote := r.newRemote(ctx) // created here: the goroutine may outlive this call, and r.store may be replaced
 	refs, err := runCancelable(ctx, func() ([]*plumbing.Reference, error) {
 		return remote.ListContext(ctx, &git.ListOptions{Auth: auth})
 	})
@@ -186,28 +192,50 @@ func (r *Repo) pollRemote(ctx context.Context) (plumbing.Hash, error) {
 	return plumbing.ZeroHash, missingRefError(want, refs)
 }
 
-// fetch fetches the refspecs with the default timeout and limits. It is meant to run right after a successful poll.
-func (r *Repo) fetch(ctx context.Context, specs ...gitconfig.RefSpec) error {
-	err := r.fetchWithLimits(ctx, fetchTimeout, r.cfg.Limits, specs...)
-	if errors.Is(err, ErrUnreachable) && (!isNetworkError(err) || !r.isHeadReadable()) {
-		// The remote answered a moment ago, so the cause is a damaged mirror.
+// A refusedFetch records that the commit of a ref exceeded the [Limits].
+type refusedFetch struct {
+	commit plumbing.Hash
+	err    error
+}
+
+// fetchRef fetches a ref of the remote into a ref of the mirror. If it exceeds the limits, it is not downloaded again until
+// it has moved.
+func (r *Repo) fetchRef(ctx context.Context, timeout time.Duration, from *plumbing.Reference, into plumbing.ReferenceName) error {
+	if refused, found := r.tooLarge[from.Name()]; found && refused.commit == from.Hash() {
+		return refused.err
+	}
+	delete(r.tooLarge, from.Name())
+
+	err := r.fetch(ctx, timeout, gitconfig.RefSpec("+"+from.Name()+":"+into)) // "+" accepts force-pushes
+	if errors.Is(err, ErrTooLarge) {
+		r.tooLarge[from.Name()] = refusedFetch{commit: from.Hash(), err: err}
+	}
+	return err
+}
+
+// fetch fetches the refspecs into the mirror. It is not an error if the mirror is up to date.
+func (r *Repo) fetch(ctx context.Context, timeout time.Duration, specs ...gitconfig.RefSpec) error {
+	if err := r.store.repackIfNeeded(ctx); err != nil {
+		return err
+	}
+
+	// go-git's errors do not say which side has failed. A failure of the host must not cost a new clone.
+	err := r.download(ctx, timeout, specs)
+	if errors.Is(err, ErrUnreachable) && !r.isMirrorReadable() {
 		return fmt.Errorf("%w: %w", ErrCorrupt, err)
 	}
 	return err
 }
 
-// fetchWithLimits fetches the refspecs into the mirror. It is not an error if the mirror is up to date.
-func (r *Repo) fetchWithLimits(ctx context.Context, timeout time.Duration, limits Limits, specs ...gitconfig.RefSpec) error {
-	if err := r.recreateIfTooManyPacks(); err != nil {
-		return err
-	}
+func (r *Repo) download(ctx context.Context, timeout time.Duration, specs []gitconfig.RefSpec) error {
+	remote := r.newRemote(ctx) // without the timeout, so that a pack that has arrived is kept
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	auth, err := r.cfg.Auth.authMethod(ctx, r.endpoint)
 	if err != nil {
 		return err
 	}
-	err = r.newRemote(limits).FetchContext(ctx, &git.FetchOptions{Auth: auth, RefSpecs: specs, Tags: git.NoTags})
+	err = remote.FetchContext(ctx, &git.FetchOptions{Auth: auth, RefSpecs: specs, Tags: git.NoTags})
 	switch {
 	case err == nil, errors.Is(err, git.NoErrAlreadyUpToDate):
 		return nil

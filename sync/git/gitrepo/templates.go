@@ -60,7 +60,7 @@ func (w *walk) readTemplates() error {
 			return fmt.Errorf("%w: the templates of all clusters together have too many files or bytes", ErrTooLarge)
 		}
 		w.manifests[i].template = t
-		w.templated[m.path] = t
+		w.memo.templated[m.path] = t
 	}
 	w.manifests = withoutTemplateInputs(w.manifests)
 	return nil
@@ -69,7 +69,7 @@ func (w *walk) readTemplates() error {
 // readTemplateData reads the files that one template config references. If none has changed since the previous commit that was
 // scanned, it reuses that result.
 func (w *walk) readTemplateData(m manifest) (*templateData, error) {
-	old := w.cache.templated[m.path]
+	old := w.memo.last.templated[m.path]
 	sameValidConfig := old != nil && old.config == m.hash && len(old.problems) == 0
 	if sameValidConfig && slices.Equal(old.versions, w.findVersions(old.paths)) {
 		return old, nil

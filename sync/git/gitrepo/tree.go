@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"path"
 	"slices"
 	"strconv"
@@ -24,12 +25,15 @@ import (
 type Limits struct {
 	FileBytes  int64 // of one manifest file; 1 MiB if zero
 	TotalBytes int64 // of all manifest files together; 64 MiB if zero
-	Entries    int   // files and folders checked; 250,000 if zero
+	Entries    int   // in the folders that lead to manifests; 250,000 if zero
 	Depth      int   // folders below the path; 32 if zero
 
-	PackBytes   int64 // of one fetch, as it is sent; 2 GiB if zero
-	ObjectBytes int64 // of one object of a fetch, unpacked; 256 MiB if zero
-	Objects     int64 // of one fetch; 2,000,000 if zero
+	PackBytes     int64 // of one fetch, as it is sent; unlimited if zero
+	UnpackedBytes int64 // of all objects of one fetch; unlimited if zero
+	// ObjectBytes bounds an object that must be loaded into memory: a commit, a tree, a delta or its base. If zero it is 512 MiB,
+	// Git's core.bigFileThreshold, above which a file is not stored as a delta.
+	ObjectBytes int64
+	Objects     int64 // of one fetch, each of which takes memory; 5,000,000 if zero
 }
 
 func (l Limits) withDefaults() Limits {
@@ -39,9 +43,10 @@ func (l Limits) withDefaults() Limits {
 		Entries:    cmp.Or(l.Entries, 250_000),
 		Depth:      cmp.Or(l.Depth, 32),
 
-		PackBytes:   cmp.Or(l.PackBytes, 2<<30),
-		ObjectBytes: cmp.Or(l.ObjectBytes, 256<<20),
-		Objects:     cmp.Or(l.Objects, 2_000_000),
+		PackBytes:     cmp.Or(l.PackBytes, math.MaxInt64),
+		UnpackedBytes: cmp.Or(l.UnpackedBytes, math.MaxInt64),
+		ObjectBytes:   cmp.Or(l.ObjectBytes, 512<<20),
+		Objects:       cmp.Or(l.Objects, 5_000_000),
 	}
 }
 
@@ -78,7 +83,7 @@ func (t commitTree) find(entryPath string) (entry, error) {
 	for name := range strings.SplitSeq(entryPath, "/") {
 		folder := version{e.hash, e.mode}.asFolder()
 		if t.folders[folder] == nil {
-			entries, err := (&treeDiffer{t.store, maxCompared}).readEntries(folder)
+			entries, err := (&treeDiffer{store: t.store, budget: maxCompared}).readEntries(folder)
 			if err != nil {
 				return entry{}, fmt.Errorf("%w: %s", err, entryPath)
 			}
@@ -140,6 +145,9 @@ func readTree(store storer.EncodedObjectStorer, tree plumbing.Hash) ([]object.Tr
 		return nil, fmt.Errorf("%w: a folder listing of %d bytes", ErrTooLarge, size)
 	}
 	t, err := object.GetTree(store, tree)
+	if errors.Is(err, object.ErrMalformedTree) { // it was pushed like this, so a new clone would not help
+		return nil, fmt.Errorf("%w: the folder listing %s is malformed", ErrTooLarge, tree)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("%w: tree %s: %w", ErrCorrupt, tree, err)
 	}

@@ -24,6 +24,8 @@ type change struct{ before, after version }
 type treeDiffer struct {
 	store  storer.EncodedObjectStorer
 	budget int // entries that may still be checked
+	// include, if set, selects the files and folders that are compared.
+	include func(path string) bool
 }
 
 // maxCompared bounds one comparison of trees; a year of a busy fleet is far below it.
@@ -55,7 +57,8 @@ func (c *treeDiffer) collectChanges(all map[string]change, oldTree, newTree plum
 		oldEntry := before[name]
 		newEntry := after[name]
 		entryPath := path.Join(dir, name)
-		if oldEntry == newEntry {
+		isExcluded := c.include != nil && !c.include(entryPath)
+		if oldEntry == newEntry || isExcluded {
 			continue
 		}
 		if err := c.collectChanges(all, oldEntry.asFolder(), newEntry.asFolder(), entryPath); err != nil {

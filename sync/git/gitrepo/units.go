@@ -72,9 +72,6 @@ type Listing struct {
 	LocalName func(path string) string
 }
 
-// maxUnrelated bounds the cache of blobs and trees that are known to contain no kops documents.
-const maxUnrelated = 200_000
-
 // Units returns the manifest files of a commit, grouped by cluster. dir is the folder, or the one file, to read; "" is the
 // repository root. It only reads the mirror, and only what differs from the commit that was listed last. Listings share the
 // data of their files, which must not be modified. Its errors wrap ErrPathMissing, ErrTooLarge or ErrCorrupt; after the last
@@ -85,24 +82,34 @@ func (r *Repo) Units(commit, dir string) (Listing, error) {
 		if err != nil {
 			return Listing{}, fmt.Errorf("%w: %w", ErrCorrupt, err)
 		}
-		if r.listed.unrelated == nil || len(r.listed.unrelated) > maxUnrelated {
-			r.listed.unrelated = map[plumbing.Hash]bool{}
-		}
-		return listTree(newCommitTree(r.store, c.TreeHash), dir, r.cfg.Limits, &r.listed)
+		return r.listUnits(c.TreeHash, cleanPath(dir))
 	})
 }
+
+func (r *Repo) listUnits(root plumbing.Hash, dir string) (Listing, error) {
+	return listTree(newCommitTree(r.store, root), dir, r.cfg.Limits, r.listingCacheOf(dir))
+}
+
+// listingCacheOf returns the cache for the listings of one folder. It starts a new one if the old one has grown too large.
+func (r *Repo) listingCacheOf(dir string) *listingCache {
+	if cache := r.listed[dir]; cache == nil || cache.isFull() {
+		r.listed[dir] = newListingCache()
+	}
+	return r.listed[dir]
+}
+
+// cleanPath returns the canonical form of a path from the repository root, which is ".".
+func cleanPath(name string) string { return path.Clean("./" + path.Clean("/"+name)) }
 
 // listTree returns the units below dir, and searches the rest of the commit for kops documents that are not read. It reuses
 // results from cache, and updates the cache on success.
 func listTree(tree commitTree, dir string, limits Limits, cache *listingCache) (Listing, error) {
-	w := newWalk(tree, limits)
-	w.cache = *cache
-	w.previous = cache.root.indexChildren()
+	w := newWalk(tree, limits, cache)
 	w.isRulesFile = func(e entry) bool { return e.path == rulesFile }
-	top, err := tree.find(path.Clean("./" + path.Clean("/"+dir)))
+	top, err := tree.find(cleanPath(dir))
 	if err == nil {
 		// The parents of top are not visited, so the key does not cover their ignore files and the visit cannot be reused.
-		err = w.visitOnce(top, visitKey{}, func() error { w.current.volatile = true; return w.read(top, 0) })
+		err = w.visitOnce(top, visitKey{}, func() error { w.markVolatile(); return w.read(top, 0) })
 	}
 	if err == nil {
 		err = w.searchParents(top.path, ".", limits.Depth)
@@ -112,8 +119,8 @@ func listTree(tree commitTree, dir string, limits Limits, cache *listingCache) (
 	}
 	listing, err := w.buildListing()
 	if err == nil {
-		cache.root = w.current
-		cache.templated = w.templated
+		cache.root = w.memo.current
+		cache.templated = w.memo.templated
 	}
 	return listing, err
 }
@@ -136,7 +143,7 @@ func groupIntoUnits(all []manifest, refused []UnreadablePath, skipped []SkippedF
 		case m.refused != "":
 			out.Refused = append(out.Refused, UnreadablePath{m.path, m.refused})
 		case mentionsKops(m.data):
-			out.Skipped = append(out.Skipped, SkippedFile{File{m.path, m.data}, "it has no apiVersion: kops.k8s.io/v1alpha2 in UTF-8"})
+			out.Skipped = append(out.Skipped, SkippedFile{File{m.path, m.data}, reasonNotKops})
 		}
 	}
 	slices.SortFunc(out.Skipped, func(a, b SkippedFile) int { return cmp.Compare(a.Path, b.Path) })

@@ -1,8 +1,7 @@
 package gitrepo
 
 import (
-	"path"
-	"slices"
+	"maps"
 
 	"github.com/go-git/go-git/v5/plumbing"
 )
@@ -36,6 +35,8 @@ type visitKey struct {
 	ignores plumbing.Hash
 	reason  string
 	depth   int
+	// besideCluster is true if the entry is directly in a cluster's folder.
+	besideCluster bool
 }
 
 // listingCache carries results from the walk of one commit to the walk of the next.
@@ -45,6 +46,81 @@ type listingCache struct {
 	templated map[string]*templateData
 	// unrelated is the set of blobs and trees in which a search found no kops documents.
 	unrelated map[plumbing.Hash]bool
+	// classes has the results of the [classifier].
+	classes map[version]class
+}
+
+func newListingCache() *listingCache {
+	return &listingCache{unrelated: map[plumbing.Hash]bool{}, classes: map[version]class{}}
+}
+
+// maxCachedHashes limits the maps of a [listingCache] to about 100 MB.
+const maxCachedHashes = 2_000_000
+
+func (c *listingCache) isFull() bool { return len(c.unrelated)+len(c.classes) > maxCachedHashes }
+
+// clone returns a copy for another goroutine. It shares the parts that a walk replaces and does not modify.
+func (c *listingCache) clone() *listingCache {
+	return &listingCache{
+		root:      c.root,
+		templated: c.templated,
+		unrelated: maps.Clone(c.unrelated),
+		classes:   maps.Clone(c.classes),
+	}
+}
+
+// A walkMemo is what a walk keeps only to save work. Files on disk have no hashes, and gain nothing from it.
+type walkMemo struct {
+	// last is from the walk of the previous commit.
+	last *listingCache
+	// current collects the results for the file or folder in progress. previous has the previous walk's results for the
+	// children of the same folder, by path.
+	current  *visit
+	previous map[string]*visit
+	// templated replaces last.templated when the walk ends.
+	templated map[string]*templateData
+	// blobs lets files with the same content share memory.
+	blobs map[plumbing.Hash][]byte
+}
+
+func newWalkMemo(last *listingCache) walkMemo {
+	return walkMemo{
+		last:      last,
+		current:   &visit{},
+		previous:  last.root.indexChildren(),
+		templated: map[string]*templateData{},
+		blobs:     map[plumbing.Hash][]byte{},
+	}
+}
+
+// markVolatile keeps the next walk from reusing the result of the entry in progress.
+func (w *walk) markVolatile() { w.memo.current.volatile = true }
+
+func (w *walk) readBlob(e entry) ([]byte, error) {
+	if data, known := w.memo.blobs[e.hash]; known {
+		return data, nil
+	}
+	data, err := w.source.read(e, w.limits.FileBytes)
+	if err == nil && !e.hash.IsZero() {
+		w.memo.blobs[e.hash] = data
+	}
+	return data, err
+}
+
+func (w *walk) addManifest(m manifest) {
+	w.visited[m.path] = true
+	w.manifests = append(w.manifests, m)
+	w.memo.current.manifests = append(w.memo.current.manifests, m)
+}
+
+func (w *walk) addRefused(p UnreadablePath) {
+	w.refused = append(w.refused, p)
+	w.memo.current.refused = append(w.memo.current.refused, p)
+}
+
+func (w *walk) addSkipped(f SkippedFile) {
+	w.skipped = append(w.skipped, f)
+	w.memo.current.skipped = append(w.memo.current.skipped, f)
 }
 
 // indexChildren returns the children by path. v may be nil.
@@ -67,8 +143,8 @@ func (w *walk) visitOnce(e entry, key visitKey, do func() error) error {
 	}
 	key.path = e.path
 	key.version = version{e.hash, e.mode}
-	parent := w.current
-	siblings := w.previous
+	parent := w.memo.current
+	siblings := w.memo.previous
 	old := siblings[e.path]
 	unchanged := old != nil && old.key == key
 	if unchanged && !old.volatile && w.hasBudgetFor(old) {
@@ -82,11 +158,11 @@ func (w *walk) visitOnce(e entry, key visitKey, do func() error) error {
 	v := &visit{key: key}
 	readingBefore := w.reading
 	searchingBefore := w.searching
-	w.current = v
-	w.previous = old.indexChildren()
+	w.memo.current = v
+	w.memo.previous = old.indexChildren()
 	err := do()
-	w.current = parent
-	w.previous = siblings
+	w.memo.current = parent
+	w.memo.previous = siblings
 	v.reading = w.reading.minus(readingBefore)
 	v.searching = w.searching.minus(searchingBefore)
 	v.visited = w.visited[e.path]
@@ -114,23 +190,6 @@ func (w *walk) replayVisit(v *visit) {
 	w.manifests = append(w.manifests, v.manifests...)
 	w.refused = append(w.refused, v.refused...)
 	w.skipped = append(w.skipped, v.skipped...)
-}
-
-// dropOtherYAML keeps the YAML files of other tools out of the cache, because they may be most of a repository. They matter
-// only in a cluster's folder, and are read again when their folder changes.
-func (v *visit) dropOtherYAML() {
-	hasFile := func(child *visit, matches func(manifest) bool) bool {
-		return slices.ContainsFunc(child.manifests, matches)
-	}
-	isCluster := func(m manifest) bool { return m.kinds.cluster || m.isTemplateConfig() }
-	isOther := func(m manifest) bool {
-		name := path.Base(m.path)
-		isGenerator := name == helmChart || isKustomization(name)
-		return m.refused == "" && !mentionsKops(m.data) && !isGenerator
-	}
-	if !slices.ContainsFunc(v.children, func(child *visit) bool { return hasFile(child, isCluster) }) {
-		v.children = slices.Clone(slices.DeleteFunc(v.children, func(child *visit) bool { return hasFile(child, isOther) }))
-	}
 }
 
 func (u usage) plus(v usage) usage  { return usage{u.entries + v.entries, u.bytes + v.bytes} }

@@ -10,7 +10,6 @@ import (
 
 	"github.com/go-git/go-git/v5/plumbing"
 	"github.com/go-git/go-git/v5/plumbing/filemode"
-	"github.com/go-git/go-git/v5/plumbing/format/gitignore"
 
 	"github.com/quorate/quorate/desired/templates"
 )
@@ -47,6 +46,8 @@ func (e entry) child(name string, mode filemode.FileMode) entry {
 
 func (e entry) isRegular() bool { return e.mode.IsFile() && e.mode != filemode.Symlink }
 
+func (e entry) isHidden() bool { return strings.HasPrefix(e.name, ".") }
+
 // manifest is a YAML file of the tree; if it cannot be read, data is nil and refused says why.
 type manifest struct {
 	path    string
@@ -68,20 +69,14 @@ const rulesFile = "quorate.yaml"
 
 // A walk is one scan of a source. It reads the manifests below some paths. It also searches all other files for kops
 // documents, so that a misplaced manifest is reported and not taken for a deleted one.
+//
+// This file has the reading, search.go the search, and visit.go the reuse of results from the previous commit.
 type walk struct {
 	source      source
 	limits      Limits
 	isRulesFile func(entry) bool
-	// cache has the results of the walk of the previous commit. It is empty for files on disk, which have no hashes.
-	cache listingCache
-	// current collects the results for the file or folder in progress. previous has the previous walk's results for the
-	// children of the same folder, by path.
-	current  *visit
-	previous map[string]*visit
-	// templated has the files that each quorate-template.yaml names, by its path, for the next walk to reuse. blobs lets files
-	// with the same content share memory.
-	templated map[string]*templateData
-	blobs     map[plumbing.Hash][]byte
+	classifier  classifier
+	memo        walkMemo
 
 	visited map[string]bool // by path
 	// reading and searching count what has been read and searched. Exceeding the limits is an error when reading. A search
@@ -106,10 +101,14 @@ type usage struct {
 // searchFactor is how many times more than the [Limits] a search may read.
 const searchFactor = 4
 
-func newWalk(s source, limits Limits) *walk {
+func newWalk(s source, limits Limits, cache *listingCache) *walk {
 	return &walk{
-		source: s, limits: limits, visited: map[string]bool{}, patterns: map[string]ignoreRules{},
-		current: &visit{}, templated: map[string]*templateData{}, blobs: map[plumbing.Hash][]byte{},
+		source:     s,
+		limits:     limits,
+		classifier: classifier{source: s, fileBytes: limits.FileBytes, known: cache.classes},
+		memo:       newWalkMemo(cache),
+		visited:    map[string]bool{},
+		patterns:   map[string]ignoreRules{},
 	}
 }
 
@@ -134,8 +133,11 @@ func (w *walk) read(e entry, depth int) error {
 	if w.visited[e.path] || w.isRulesFile(e) {
 		return nil
 	}
+	if e.mode == filemode.Symlink {
+		w.markVolatile() // its target may be anywhere
+	}
+
 	const linkReason = "symbolic links are not followed"
-	w.current.volatile = w.current.volatile || e.mode == filemode.Symlink // its target may be anywhere
 	switch {
 	case e.mode == filemode.Dir:
 		return w.readFolder(e, depth)
@@ -148,7 +150,7 @@ func (w *walk) read(e entry, depth int) error {
 	case IsYAML(e.name) || isKustomization(e.name):
 		return w.readFile(e)
 	default:
-		return w.search(e, "its name does not end in .yaml or .yml", 0)
+		return w.search(e, reasonNotYAML, 0)
 	}
 	return nil
 }
@@ -159,41 +161,67 @@ func (w *walk) readFolder(dir entry, depth int) error {
 	if depth > w.limits.Depth {
 		return fmt.Errorf("%w: folders nested deeper than %d at %s", ErrTooLarge, w.limits.Depth, dir.path)
 	}
+
 	w.visited[dir.path] = true
 	entries, err := w.source.list(dir)
+	if errors.Is(err, ErrTooLarge) && depth > 0 {
+		return w.refuse(dir, "the folder's listing is malformed or too large")
+	}
 	if err != nil {
 		return err
 	}
+
+	w.reading.entries += len(entries)
+	if w.reading.entries > w.limits.Entries {
+		return fmt.Errorf("%w: more than %d files and folders", ErrTooLarge, w.limits.Entries)
+	}
+
 	ignores, err := w.readIgnoreRules(dir.path, entries)
 	if err != nil {
 		return err
 	}
+	hasCluster, err := w.classifier.hasCluster(entries)
+	if err != nil {
+		return err
+	}
+
+	key := visitKey{ignores: ignores.hash, depth: depth, besideCluster: hasCluster}
 	for _, e := range entries {
-		if w.reading.entries++; w.reading.entries > w.limits.Entries {
-			return fmt.Errorf("%w: more than %d files and folders", ErrTooLarge, w.limits.Entries)
-		}
-		if err := w.visitOnce(e, visitKey{ignores: ignores.hash, depth: depth}, func() error { return w.readEntry(e, ignores.patterns, depth) }); err != nil {
+		if err := w.visitOnce(e, key, func() error { return w.readEntry(e, ignores, hasCluster, depth) }); err != nil {
 			return err
 		}
 	}
-	w.current.dropOtherYAML()
 	return nil
 }
 
-// readEntry reads one entry of a folder. Ignored and hidden entries are only searched.
-func (w *walk) readEntry(e entry, patterns []gitignore.Pattern, depth int) error {
+// readEntry reads one entry of a folder. Ignored, hidden and foreign entries are only searched, so they count against no limit.
+func (w *walk) readEntry(e entry, ignores ignoreRules, besideCluster bool, depth int) error {
 	switch {
-	case len(patterns) > 0 && gitignore.NewMatcher(patterns).Match(strings.Split(e.path, "/"), e.mode == filemode.Dir) && !w.isRulesFile(e):
+	case ignores.matches(e) && !w.isRulesFile(e):
 		return w.search(e, "a "+IgnoreFile+" lists it", w.limits.Depth)
 	case !isSafeName(e.name):
 		return w.refuse(e, "its name is not one a file can have here")
-	case strings.HasPrefix(e.name, "."):
-		return w.search(e, "hidden files and folders are skipped", w.limits.Depth)
+	case e.isHidden():
+		return w.search(e, reasonHidden, w.limits.Depth)
+	case besideCluster && e.isRegular(): // all YAML in a cluster's folder belongs to the cluster
+		return w.read(e, depth+1)
+	}
+
+	class, err := w.classifier.classify(e, 0)
+	if err != nil {
+		return err
+	}
+	if class.isForeign() {
+		return w.search(e, reasonNotKops, w.limits.Depth)
 	}
 	return w.read(e, depth+1)
 }
 
 var templateKind = regexp.MustCompile(`(?m)^kind: *Template\s*$`)
+
+func hasTemplateDocument(data []byte) bool {
+	return bytes.Contains(data, []byte("quorate.dev/v1")) && templateKind.Match(data)
+}
 
 // readFile adds a YAML file to the manifests, unless it has the comment "# quorate: ignore". A file that is too large, or a
 // Template under the wrong file name, is recorded as unreadable.
@@ -201,40 +229,27 @@ func (w *walk) readFile(e entry) error {
 	data, err := w.readBlob(e)
 	if errors.Is(err, ErrTooLarge) {
 		return w.refuse(e, fmt.Sprintf("the file is larger than %d bytes", w.limits.FileBytes))
-	} else if err != nil {
+	}
+	if err != nil {
 		return fmt.Errorf("read %s: %w", e.path, err)
 	}
+
 	if w.reading.bytes += int64(len(data)); w.reading.bytes > w.limits.TotalBytes {
 		return fmt.Errorf("%w: manifests of more than %d bytes", ErrTooLarge, w.limits.TotalBytes)
 	}
+
 	if bytes.Contains(data, []byte("quorate:")) && IgnoreMarker.Match(data) {
 		return nil
 	}
-	if e.name != templates.ConfigFile && bytes.Contains(data, []byte("quorate.dev/v1")) && templateKind.Match(data) {
+	if e.name != templates.ConfigFile && hasTemplateDocument(data) {
 		return w.refuse(e, "a Template is read only from a file named "+templates.ConfigFile+"; rename this one")
 	}
+
 	if e.hash.IsZero() {
 		e.hash = plumbing.ComputeHash(plumbing.BlobObject, data)
 	}
 	w.addManifest(manifest{path: e.path, hash: e.hash, data: data, kinds: detectKinds(data)})
 	return nil
-}
-
-func (w *walk) readBlob(e entry) ([]byte, error) {
-	if data, known := w.blobs[e.hash]; known {
-		return data, nil
-	}
-	data, err := w.source.read(e, w.limits.FileBytes)
-	if err == nil && !e.hash.IsZero() {
-		w.blobs[e.hash] = data
-	}
-	return data, err
-}
-
-func (w *walk) addManifest(m manifest) {
-	w.visited[m.path] = true
-	w.manifests = append(w.manifests, m)
-	w.current.manifests = append(w.current.manifests, m)
 }
 
 // refuse records an entry that cannot be read. A folder or YAML file may contain instance groups, so it is kept with the
@@ -244,111 +259,7 @@ func (w *walk) refuse(e entry, reason string) error {
 	if e.mode == filemode.Dir || IsYAML(e.name) {
 		w.addManifest(manifest{path: e.path, hash: e.hash, refused: reason})
 	} else {
-		r := UnreadablePath{e.path, reason}
-		w.refused = append(w.refused, r)
-		w.current.refused = append(w.current.refused, r)
+		w.addRefused(UnreadablePath{e.path, reason})
 	}
 	return err
-}
-
-// searchParents searches each parent folder of start up to root, nearest first, descending depth levels into each.
-func (w *walk) searchParents(start, root string, depth int) error {
-	for dirPath := start; dirPath != root && dirPath != "."; {
-		dirPath = path.Dir(dirPath)
-		dir, err := w.source.find(dirPath)
-		if err == nil {
-			err = w.searchFolder(dir, "it is outside the path that is read", depth)
-		}
-		if err != nil {
-			return err
-		}
-		w.visited[dirPath] = true
-	}
-	return nil
-}
-
-// search records the files at or below e that may contain kops documents as skipped. It descends at most depth levels.
-func (w *walk) search(e entry, reason string, depth int) (err error) {
-	// The cache is keyed by content, but the result for a YAML-like name also depends on the name, so it is not cached.
-	cacheable := !e.hash.IsZero() && (e.mode == filemode.Dir || !hasYAMLLikeName(e.name))
-	w.searching.entries++
-	knownUnrelated := cacheable && w.cache.unrelated[e.hash]
-	if w.isSearchExhausted() || w.visited[e.path] || knownUnrelated {
-		return nil
-	}
-	before := len(w.skipped)
-	switch {
-	case e.mode == filemode.Dir && depth > 0:
-		err = w.searchFolder(e, reason, depth-1)
-	case e.isRegular():
-		err = w.searchFile(e, reason)
-	default:
-		return nil
-	}
-	foundNothing := err == nil && len(w.skipped) == before
-	if cacheable && foundNothing && !w.isSearchExhausted() {
-		w.cache.unrelated[e.hash] = true
-		w.current.children = nil
-	}
-	return err
-}
-
-func (w *walk) isSearchExhausted() bool {
-	return !w.searching.isWithin(w.limits, searchFactor)
-}
-
-func (w *walk) searchFolder(dir entry, reason string, depth int) error {
-	entries, err := w.source.list(dir)
-	if err != nil {
-		return ignoreUnlessCorrupt(err)
-	}
-	for _, e := range entries {
-		if err := w.visitOnce(e, visitKey{reason: reason, depth: depth}, func() error { return w.search(e, reason, depth) }); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// manifestStart matches a text whose first line, after comments, could be that of a kops document in YAML or JSON.
-var manifestStart = regexp.MustCompile(`\A\x{feff}?(\s*#.*\n)*\s*(---\s+(#.*\s+)*)*[\[{\s"]*(apiVersion|kind|metadata|spec)"?\s*:`)
-
-// searchFile records a file as skipped, with reason, if it mentions kops and is named or begins like a manifest.
-func (w *walk) searchFile(e entry, reason string) error {
-	limit := w.limits.FileBytes
-	if hasYAMLLikeName(e.name) {
-		limit *= searchFactor
-	}
-	data, err := w.source.read(e, limit)
-	if err != nil {
-		return ignoreUnlessCorrupt(err)
-	}
-	w.searching.bytes += int64(len(data))
-	// Documentation and source code quote manifests, but do not begin like one.
-	if (hasYAMLLikeName(e.name) || manifestStart.Match(data)) && mentionsKops(data) {
-		f := SkippedFile{File{e.path, data}, reason}
-		w.skipped = append(w.skipped, f)
-		w.current.skipped = append(w.current.skipped, f)
-	}
-	return nil
-}
-
-// ignoreUnlessCorrupt returns err only if it is ErrCorrupt. Other search errors, such as a file that is too large or belongs
-// to another user, would not go away on a retry.
-func ignoreUnlessCorrupt(err error) error {
-	if errors.Is(err, ErrCorrupt) {
-		return err
-	}
-	return nil
-}
-
-// hasYAMLLikeName matches names such as nodes.yaml, nodes.yaml.bak and nodes.yml~.
-func hasYAMLLikeName(name string) bool {
-	name = strings.ToLower(name)
-	return strings.Contains(name, ".yaml") || strings.Contains(name, ".yml")
-}
-
-func mentionsKops(data []byte) bool {
-	const utf16 = "k\x00o\x00p\x00s"
-	return bytes.Contains(data, []byte("kops")) || bytes.Contains(data, []byte(utf16))
 }

@@ -1,0 +1,149 @@
+package gitrepo
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/go-git/go-git/v5/plumbing"
+	"github.com/go-git/go-git/v5/plumbing/format/idxfile"
+	"github.com/go-git/go-git/v5/plumbing/format/packfile"
+)
+
+const (
+	// maxPacks is how many small packs a mirror collects. Every fetch adds a pack, and an object lookup asks each in turn.
+	maxPacks = 200
+	// smallPackBytes is the size from which a pack is never rewritten, so that the cost of a repack does not grow with the
+	// repository.
+	smallPackBytes = 4 << 20
+	// maxRepackBytes bounds the unpacked objects of one repack, which go-git's encoder holds in memory.
+	maxRepackBytes = 128 << 20
+)
+
+// repackIfNeeded combines the small packs and the loose objects into one pack, once there are maxPacks small packs. It drops
+// no object, because a [PullMirror] may depend on any of them.
+func (s *mirrorStore) repackIfNeeded(ctx context.Context) error {
+	sizes, err := s.packSizes()
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrCorrupt, err)
+	}
+	maps.DeleteFunc(sizes, func(_ plumbing.Hash, size int64) bool { return size >= smallPackBytes })
+	if len(sizes) < maxPacks {
+		return nil
+	}
+
+	r := repack{store: s, objects: map[plumbing.Hash]bool{}}
+	smallestFirst := slices.SortedFunc(maps.Keys(sizes), func(a, b plumbing.Hash) int { return cmp.Compare(sizes[a], sizes[b]) })
+	if err := r.selectSources(smallestFirst); err != nil {
+		return fmt.Errorf("%w: %w", ErrCorrupt, err)
+	}
+
+	combined, err := r.writePack(ctx)
+	if err != nil {
+		return fmt.Errorf("repack the mirror: %w", err)
+	}
+	return r.removeSources(combined)
+}
+
+// A repack moves the objects of some packs, and some loose objects, into a new pack.
+type repack struct {
+	store        *mirrorStore
+	packs, loose []plumbing.Hash
+	objects      map[plumbing.Hash]bool
+	bytes        int64
+}
+
+// selectSources takes as many of the packs, and then of the loose objects, as fit in maxRepackBytes.
+func (r *repack) selectSources(packs []plumbing.Hash) error {
+	for _, pack := range packs {
+		objects, err := r.store.listPackedObjects(pack)
+		if err != nil {
+			return err
+		}
+		if r.addIfFits(objects...) {
+			r.packs = append(r.packs, pack)
+		}
+	}
+
+	return r.store.ForEachObjectHash(func(hash plumbing.Hash) error {
+		if r.addIfFits(hash) {
+			r.loose = append(r.loose, hash)
+		}
+		return nil
+	})
+}
+
+// addIfFits adds all of the objects or none. Objects whose size cannot be read stay where they are.
+func (r *repack) addIfFits(objects ...plumbing.Hash) bool {
+	total := r.bytes
+	for _, hash := range objects {
+		size, err := r.store.EncodedObjectSize(hash)
+		if err != nil {
+			return false
+		}
+		if total += size; total > maxRepackBytes {
+			return false
+		}
+	}
+
+	r.bytes = total
+	for _, hash := range objects {
+		r.objects[hash] = true
+	}
+	return true
+}
+
+func (r *repack) writePack(ctx context.Context) (plumbing.Hash, error) {
+	file, err := limitedStorage{r.store, ctx, Limits{}.withDefaults()}.PackfileWriter()
+	if err != nil {
+		return plumbing.ZeroHash, err
+	}
+
+	const noDeltas = 0 // the pack of a few commits has hardly any to lose
+	buffered := bufio.NewWriter(file)
+	pack, err := packfile.NewEncoder(buffered, r.store, false).Encode(slices.Collect(maps.Keys(r.objects)), noDeltas)
+	return pack, errors.Join(err, buffered.Flush(), file.Close())
+}
+
+func (r *repack) removeSources(combined plumbing.Hash) (err error) {
+	s := r.store
+	s.indexMu.Lock()
+	defer s.indexMu.Unlock()
+	s.Reindex()
+	s.decoded.Clear() // a cached object may refer to the file of its pack
+
+	for _, pack := range r.packs {
+		if pack != combined {
+			err = errors.Join(err, s.DeleteOldObjectPackAndIndex(pack, time.Time{}))
+		}
+	}
+	for _, hash := range r.loose {
+		err = errors.Join(err, s.DeleteLooseObject(hash))
+	}
+	return err
+}
+
+func (s *mirrorStore) listPackedObjects(pack plumbing.Hash) ([]plumbing.Hash, error) {
+	file, err := os.Open(s.packPath(pack, ".idx"))
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+
+	index := idxfile.NewMemoryIndex()
+	if err := idxfile.NewDecoder(file).Decode(index); err != nil {
+		return nil, err
+	}
+
+	var objects []plumbing.Hash
+	for name := range slices.Chunk(slices.Concat(index.Names...), len(plumbing.ZeroHash)) {
+		objects = append(objects, plumbing.Hash(name))
+	}
+	return objects, nil
+}
