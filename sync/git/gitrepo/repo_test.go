@@ -3,6 +3,7 @@ package gitrepo
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -211,24 +212,29 @@ func TestDamageFoundWhileReadingIsRepairedAtTheNextPoll(t *testing.T) {
 	}
 }
 
-func TestMirrorWithTooManyPacksIsReclonedAndDetectsAForcePush(t *testing.T) {
+func TestSmallPacksAreCombinedWithoutANewClone(t *testing.T) {
 	o := newOrigin(t)
-	old := o.commit(someFiles)
 	r := open(t, o.dir)
-	head(t, r)
+	var commits []string
 	for n := range maxPacks {
-		name := filepath.Join(r.dir, "objects", "pack", "pack-"+plumbing.ComputeHash(plumbing.BlobObject, []byte{byte(n)}).String())
-		if err := os.WriteFile(name+".pack", nil, 0o600); err != nil {
-			t.Fatal(err)
+		commits = append(commits, o.forcePush(map[string]string{"n": fmt.Sprint(n)})) // so a new clone would lack them
+		head(t, r)
+	}
+	if err := r.EditNote(t.Context(), "refs/notes/test", commits[0], func(string) string { return "a loose object" }); err != nil {
+		t.Fatal(err)
+	}
+
+	o.forcePush(someFiles)
+	if got := head(t, r); got.Previous != commits[maxPacks-1] || !got.Rewritten {
+		t.Errorf("head = %+v, want a rewrite of the last commit", got)
+	}
+	if files, _ := filepath.Glob(filepath.Join(r.dir, "objects", "*", "*")); len(files) != 4 {
+		t.Errorf("got %d files, want the combined pack, the new pack and their indexes", len(files))
+	}
+	for n, commit := range commits {
+		if got, err := r.File(commit, "n"); string(got) != fmt.Sprint(n) {
+			t.Fatalf("File() of commit %d = %q, %v", n, got, err)
 		}
-	}
-	o.forcePush(map[string]string{"a.yaml": "a: 1"})
-	got := head(t, openWith(t, Config{URL: o.dir, Dir: filepath.Dir(r.dir)}))
-	if got.Previous != old || !got.Rewritten {
-		t.Errorf("head = %+v, want a rewrite of %s", got, old)
-	}
-	if packs, _ := filepath.Glob(filepath.Join(r.dir, "objects", "pack", "*.pack")); len(packs) > 1 {
-		t.Errorf("got %d packs, want at most 1", len(packs))
 	}
 }
 

@@ -12,15 +12,13 @@ import (
 	"github.com/quorate/quorate/desired/templates"
 )
 
-func newListingCache() *listingCache { return &listingCache{unrelated: map[plumbing.Hash]bool{}} }
-
 const (
 	someCluster = "apiVersion: kops.k8s.io/v1alpha2\nkind: Cluster\nmetadata: {name: a.example.com}\n"
 	someGroup   = "apiVersion: kops.k8s.io/v1alpha2\nkind: InstanceGroup\n"
 )
 
 func TestCachedListingEqualsAFreshListing(t *testing.T) {
-	manifests := []string{someCluster, someGroup, "kind: Deployment\n", someGroup + "# quorate: ignore\n"}
+	manifests := []string{someCluster, someGroup, "kind: Deployment\n", "tool: kops\n", someGroup + "# quorate: ignore\n"}
 	choices := []struct {
 		name  string
 		texts []string
@@ -73,7 +71,7 @@ func TestAListingReadsOnlyWhatChanged(t *testing.T) {
 			t.Fatal(len(listing.Units), err)
 		}
 	}
-	if store.reads != 4 {
-		t.Errorf("%d objects were read, want three folders and one file", store.reads)
+	if store.reads != 7 {
+		t.Errorf("%d objects were read, want the root once, and two folders and one file twice: to classify and to read them", store.reads)
 	}
 }
