@@ -85,6 +85,10 @@ include hack/programs.mk
 bench: build ## Measure the service on generated fleets (hours): ONLY=check|rollouts|day|plan, CLUSTERS="1 10 100", FLAGS=-details
 	go test -C sim/fleet -tags integration -run '^$$' -bench 'Fleet/$(ONLY)' -benchtime 1x -timeout 12h -clusters '$(CLUSTERS)' $(FLAGS)
 
+.PHONY: bench-repository
+bench-repository: build ## Measure the service on a generated repository of 1 GiB (5 minutes, 3 GiB of disk); FLAGS=-percent=10 shrinks it
+	go test -C sim/fleet -tags integration -run '^$$' -bench LargeRepository -benchtime 1x -timeout 1h $(FLAGS)
+
 .PHONY: bench-micro
 bench-micro: bin/gitea/gitea ## Run all other benchmarks; ONLY=Takeover runs one
 	go test -tags integration -run '^$$' -bench '$(or $(ONLY),.)' -benchmem -timeout 2h $(filter-out ./sim/fleet,$(call with,'^func Benchmark'))

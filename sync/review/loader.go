@@ -38,7 +38,7 @@ func (l *loader) loadPull(ctx context.Context, pr host.PullRequest, mayPlan bool
 	impact.baseRulebook = book // also for a pull request that is refused, so that it does not count as needing no approval
 	switch {
 	case errors.Is(err, gitrepo.ErrTooLarge):
-		p.refused = condition.Of(condition.PullRequestTooLarge, "why", err)
+		p.refused = condition.Of(condition.PullRequestTooLarge, "why", gitrepo.DescribeExcess(err))
 	case errors.Is(err, gitrepo.ErrUnrelated):
 		p.refused = condition.Of(condition.PullRequestUnrelated, "base", pr.Base)
 	case err != nil:

@@ -1,6 +1,7 @@
 package gitrepo
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -35,6 +36,13 @@ var (
 	ErrTooLarge      = errors.New("the repository holds more than one reconcile may read")
 	ErrCorrupt       = errors.New("the local copy of the repository is damaged and will be cloned again")
 )
+
+// DescribeExcess returns the part of an [ErrTooLarge] that names the limit, such as "a fetch of more than 100 bytes". It is short
+// enough for a commit status.
+func DescribeExcess(err error) string {
+	_, excess, _ := strings.Cut(err.Error(), ErrTooLarge.Error()+": ")
+	return cmp.Or(excess, err.Error())
+}
 
 // classifyError maps an error of go-git or the network to one of the error classes above.
 func classifyError(ctx context.Context, err error) error {

@@ -40,6 +40,10 @@ func findMergeBases(store storer.EncodedObjectStorer, base, head plumbing.Hash) 
 		if next.flags&fromCommonAncestor == 0 {
 			w.undecided--
 		}
+		if next.flags != w.reached[next.Hash] {
+			continue // it was queued again with more flags
+		}
+
 		if next.flags == fromBase|fromHead {
 			common = append(common, next.Commit)
 			next.flags |= fromCommonAncestor

@@ -139,8 +139,12 @@ func TestAPullRequestThatIsTooLargeIsDownloadedOnce(t *testing.T) {
 			t.Fatal(err)
 		}
 		server.requests.Store(0)
-		if _, err := m.Fetch(t.Context(), pullRef, large); !errors.Is(err, ErrTooLarge) {
-			t.Errorf("Fetch() = %v, want ErrTooLarge", err)
+		_, err := m.Fetch(t.Context(), pullRef, large)
+		if !errors.Is(err, ErrTooLarge) {
+			t.Fatalf("Fetch() = %v, want ErrTooLarge", err)
+		}
+		if got, want := DescribeExcess(err), "a fetch of more than 1000 bytes"; got != want {
+			t.Errorf("DescribeExcess() = %q, want %q", got, want)
 		}
 		if got := server.requests.Load(); got != wantRequests {
 			t.Errorf("got %d requests, want %d", got, wantRequests)

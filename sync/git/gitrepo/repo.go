@@ -4,7 +4,7 @@
 // name of the repository becomes a path on this host, and no hook or program of the repository runs.
 //
 // Start with [Open] and [Repo.Head]. [Repo.Units] (units.go) groups files into clusters, and [Repo.EditNote] (notes.go)
-// writes Git notes.
+// writes Git notes. A [PullMirror] (pull.go) fetches and merges pull requests.
 package gitrepo
 
 import (
