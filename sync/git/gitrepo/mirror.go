@@ -93,9 +93,6 @@ func (r *Repo) isMirrorReadable() bool {
 		return false
 	}
 	// Looking for an object that does not exist loads the index of every pack.
-	r.store.indexMu.Lock()
-	r.store.Reindex()
-	r.store.indexMu.Unlock()
 	if err := r.store.HasEncodedObject(plumbing.ZeroHash); !errors.Is(err, plumbing.ErrObjectNotFound) {
 		return false
 	}

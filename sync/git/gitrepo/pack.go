@@ -84,15 +84,21 @@ func (s *mirrorStore) addPack(packFile string, index *idxfile.MemoryIndex) error
 		return fmt.Errorf("write the index of a pack: %w", err)
 	}
 
-	s.indexMu.Lock()
-	defer s.indexMu.Unlock()
-	s.Reindex()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if err := s.loadIndexes(); err != nil {
+		return err
+	}
 
 	// The index goes first. After a crash, a pack without an index would make the whole store unreadable.
 	if err := os.Rename(indexFile.Name(), s.packPath(index.PackfileChecksum, ".idx")); err != nil {
 		return err
 	}
-	return os.Rename(packFile, s.packPath(index.PackfileChecksum, ".pack"))
+	if err := os.Rename(packFile, s.packPath(index.PackfileChecksum, ".pack")); err != nil {
+		return err
+	}
+	s.packs[index.PackfileChecksum] = index
+	return nil
 }
 
 // removeIncoming deletes what a failed fetch or a killed process has left.

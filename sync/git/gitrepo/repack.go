@@ -7,12 +7,10 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
 	"slices"
 	"time"
 
 	"github.com/go-git/go-git/v5/plumbing"
-	"github.com/go-git/go-git/v5/plumbing/format/idxfile"
 	"github.com/go-git/go-git/v5/plumbing/format/packfile"
 )
 
@@ -113,14 +111,14 @@ func (r *repack) writePack(ctx context.Context) (plumbing.Hash, error) {
 
 func (r *repack) removeSources(combined plumbing.Hash) (err error) {
 	s := r.store
-	s.indexMu.Lock()
-	defer s.indexMu.Unlock()
-	s.Reindex()
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	s.decoded.Clear() // a cached object may refer to the file of its pack
 
 	for _, pack := range r.packs {
 		if pack != combined {
-			err = errors.Join(err, s.DeleteOldObjectPackAndIndex(pack, time.Time{}))
+			delete(s.packs, pack)
+			err = errors.Join(err, s.files.DeleteOldObjectPackAndIndex(pack, time.Time{}))
 		}
 	}
 	for _, hash := range r.loose {
@@ -130,14 +128,8 @@ func (r *repack) removeSources(combined plumbing.Hash) (err error) {
 }
 
 func (s *mirrorStore) listPackedObjects(pack plumbing.Hash) ([]plumbing.Hash, error) {
-	file, err := os.Open(s.packPath(pack, ".idx"))
+	index, err := s.readIndex(pack)
 	if err != nil {
-		return nil, err
-	}
-	defer file.Close()
-
-	index := idxfile.NewMemoryIndex()
-	if err := idxfile.NewDecoder(file).Decode(index); err != nil {
 		return nil, err
 	}
 
