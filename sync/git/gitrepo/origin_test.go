@@ -160,6 +160,9 @@ func runGit(t testing.TB, stdin string, args ...string) string {
 type webServer struct {
 	*httptest.Server
 	requests atomic.Int64
+	// sent counts the bytes of all responses. If failPacks is set, the server lists its refs but sends no pack.
+	sent      atomic.Int64
+	failPacks atomic.Bool
 }
 
 // serve serves the origin over HTTP. If token is not empty, the server requires it as the password.
@@ -178,10 +181,24 @@ func (o *origin) serve(token string) *webServer {
 			w.WriteHeader(http.StatusUnauthorized)
 			return
 		}
-		backend.ServeHTTP(w, r)
+		if s.failPacks.Load() && r.Method == http.MethodPost {
+			w.WriteHeader(http.StatusBadGateway)
+			return
+		}
+		backend.ServeHTTP(countingWriter{w, &s.sent}, r)
 	}))
 	o.t.Cleanup(s.Close)
 	return s
+}
+
+type countingWriter struct {
+	http.ResponseWriter
+	bytes *atomic.Int64
+}
+
+func (w countingWriter) Write(p []byte) (int, error) {
+	w.bytes.Add(int64(len(p)))
+	return w.ResponseWriter.Write(p)
 }
 
 func (s *webServer) url() string { return s.URL + "/clusters.git" }

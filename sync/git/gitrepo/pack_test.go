@@ -1,8 +1,10 @@
 package gitrepo
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"runtime"
@@ -12,6 +14,7 @@ import (
 
 	"github.com/go-git/go-git/v5/plumbing"
 	"github.com/go-git/go-git/v5/plumbing/filemode"
+	"github.com/go-git/go-git/v5/plumbing/format/idxfile"
 	"github.com/go-git/go-git/v5/plumbing/object"
 )
 
@@ -45,14 +48,14 @@ func allocatedMiB(f func()) uint64 {
 
 func TestDecompressionBombIsRefusedBeforeUnpacking(t *testing.T) {
 	o := newOrigin(t)
-	o.commitHugeFile(400)
-	r := open(t, o.serve("").url())
+	o.commitHugeFile(100)
+	r := openWith(t, Config{URL: o.serve("").url(), Dir: t.TempDir(), Limits: Limits{UnpackedBytes: 1 << 20}})
 	var err error
 	if used := allocatedMiB(func() { _, err = r.Head(t.Context()) }); used > 32 {
 		t.Errorf("allocated %d MiB, want at most 32", used)
 	}
-	if !errors.Is(err, ErrTooLarge) || !strings.Contains(err.Error(), "an object of 419430400 bytes") {
-		t.Errorf("Head() = %v, want ErrTooLarge with the size of the object", err)
+	if !errors.Is(err, ErrTooLarge) || !strings.Contains(err.Error(), "unpacks to more than 1048576 bytes") {
+		t.Errorf("Head() = %v, want ErrTooLarge with the limit", err)
 	}
 	if left, _ := filepath.Glob(r.dir + "/incoming-*"); len(left) > 0 {
 		t.Errorf("temporary files were not removed: %v", left)
@@ -66,7 +69,7 @@ func TestDecompressionBombIsRefusedBeforeUnpacking(t *testing.T) {
 func TestHugeFileIsRefusedAndTheClusterIsStillRead(t *testing.T) {
 	o := newOrigin(t)
 	hash := o.commitHugeFile(100)
-	r := open(t, o.serve("").url())
+	r := openWith(t, Config{URL: o.serve("").url(), Dir: t.TempDir(), Limits: Limits{ObjectBytes: 1 << 20}})
 	var listing Listing
 	var err error
 	used := allocatedMiB(func() {
@@ -79,8 +82,8 @@ func TestHugeFileIsRefusedAndTheClusterIsStillRead(t *testing.T) {
 	if len(listing.Refused) != 1 || listing.Refused[0].String() != "big.yaml: the file is larger than 1048576 bytes" {
 		t.Errorf("refused = %v, want only big.yaml, for its size", listing.Refused)
 	}
-	if used > 500 {
-		t.Errorf("allocated %d MiB, want at most 500", used)
+	if used > 32 {
+		t.Errorf("allocated %d MiB, want at most 32", used)
 	}
 }
 
@@ -92,12 +95,49 @@ func TestAFetchIsBoundedInBytesAndObjects(t *testing.T) {
 		limits Limits
 		want   string
 	}{
-		"bytes":   {Limits{PackBytes: 100}, "a fetch of more than 100 bytes"},
-		"objects": {Limits{Objects: 2}, "a fetch of "},
+		"bytes":      {Limits{PackBytes: 100}, "a fetch of more than 100 bytes"},
+		"objects":    {Limits{Objects: 2}, "a fetch of "},
+		"one object": {Limits{ObjectBytes: 10}, "an object of "},
 	} {
 		r := openWith(t, Config{URL: url, Dir: t.TempDir(), Limits: c.limits})
 		if _, err := r.Head(t.Context()); !errors.Is(err, ErrTooLarge) || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: Head() = %v, want ErrTooLarge for the size of the fetch", name, err)
+		}
+	}
+}
+
+func TestPackIndexEqualsThatOfGit(t *testing.T) {
+	o := newOrigin(t)
+	text := randomText(4000)
+	for n := range 60 {
+		text = text[:n*60] + randomText(60) + text[(n+1)*60:]
+		o.commit(map[string]string{"a": text, "b/c": text[:3000], "empty": ""})
+	}
+
+	for _, deltas := range []string{"--delta-base-offset", "--no-delta-base-offset"} {
+		prefix := filepath.Join(t.TempDir(), "pack")
+		name := prefix + "-" + strings.TrimSpace(o.git("pack-objects", "--quiet", "--all", deltas, prefix))
+		if !strings.Contains(o.git("verify-pack", "--stat-only", name+".idx"), "chain length = 3") {
+			t.Fatal("the pack has no chains of deltas")
+		}
+		pack, _ := os.ReadFile(name + ".pack")
+		want, _ := os.ReadFile(name + ".idx")
+
+		index, err := indexPack(t.Context(), bytes.NewReader(pack), Limits{}.withDefaults())
+		if err != nil {
+			t.Fatal(err)
+		}
+		var got bytes.Buffer
+		idxfile.NewEncoder(&got).Encode(index)
+		if !bytes.Equal(got.Bytes(), want) {
+			t.Errorf("%s: the index differs from Git's", deltas)
+		}
+
+		if _, err := indexPack(t.Context(), bytes.NewReader(pack[:len(pack)-20]), Limits{}.withDefaults()); err == nil {
+			t.Errorf("%s: a pack without its checksum was accepted", deltas)
+		}
+		if _, err := indexPack(t.Context(), bytes.NewReader(pack), Limits{UnpackedBytes: 200_000}.withDefaults()); !errors.Is(err, ErrTooLarge) {
+			t.Errorf("%s: indexPack() = %v, want ErrTooLarge for the results of the deltas", deltas, err)
 		}
 	}
 }
@@ -132,7 +172,7 @@ func TestAMillionFilesAreRefusedInBoundedMemory(t *testing.T) {
 	for i := range 1000 {
 		leaves = append(leaves, object.TreeEntry{Name: fmt.Sprintf("%03d.yaml", i), Mode: filemode.Regular, Hash: file})
 	}
-	folder := o.treeOf(leaves...)
+	folder := o.treeOf(append(leaves, object.TreeEntry{Name: "cluster.yaml", Mode: filemode.Regular, Hash: o.blob(clusterText)})...)
 	var folders []object.TreeEntry
 	for i := range 1000 {
 		folders = append(folders, object.TreeEntry{Name: fmt.Sprintf("%03d", i), Mode: filemode.Dir, Hash: folder})

@@ -232,3 +232,38 @@ func TestTreeBombsAreStoppedAtALimit(t *testing.T) {
 		})
 	}
 }
+
+func TestFilesOfOtherToolsCountAgainstNoLimit(t *testing.T) {
+	o := newOrigin(t)
+	chart := "kind: Deployment\n" + strings.Repeat("# filler\n", 1000)
+	file := object.TreeEntry{Name: "a.yaml", Mode: filemode.Regular, Hash: o.blob(chart)}
+	folder := func(name string, tree plumbing.Hash) object.TreeEntry {
+		return object.TreeEntry{Name: name, Mode: filemode.Dir, Hash: tree}
+	}
+	bomb := o.treeOf(file)
+	for range 50 {
+		bomb = o.treeOf(folder("a", bomb), folder("b", bomb))
+	}
+
+	for name, apps := range map[string]plumbing.Hash{
+		"large YAML":                  o.treeOf(file),
+		"YAML that mentions kops":     o.tree(files{"a.yaml": chart + "nodeSelector: {kops.k8s.io/instancegroup: a}\n"}),
+		"YAML beside a kustomization": o.tree(files{"a.yaml": chart, "kustomization.yaml": "resources: [a.yaml]\n"}),
+		"countless deep folders":      bomb,
+		"duplicate names":             o.treeOf(file, file),
+		"links and odd names": o.treeOf(
+			object.TreeEntry{Name: "a\nb.yaml", Mode: filemode.Regular, Hash: file.Hash},
+			object.TreeEntry{Name: "link.yaml", Mode: filemode.Symlink, Hash: o.blob("/etc/passwd")},
+			object.TreeEntry{Name: "module", Mode: filemode.Submodule, Hash: plumbing.Hash{1}},
+		),
+	} {
+		root := o.treeOf(folder("apps", apps), folder("clusters", o.tree(files{"a/cluster.yaml": someCluster})))
+		// With a quorate.yaml, the service lists the whole repository as well as its own folder.
+		for _, dir := range []string{"", "clusters"} {
+			listing, err := listTree(newCommitTree(o.repo.Storer, root), dir, Limits{TotalBytes: 1000, Entries: 20}.withDefaults(), newListingCache())
+			if err != nil || len(listing.Units) != 1 || len(listing.Units[0].Refused) > 0 {
+				t.Errorf("%s: listTree(%q) = %+v, %v; want one readable unit", name, dir, listing.Units, err)
+			}
+		}
+	}
+}
