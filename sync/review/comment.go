@@ -107,7 +107,8 @@ func (res reviewResult) writeSummary(b *strings.Builder, plans []clusterPlan) {
 	var names, notes []string
 	var summaries []render.Summary
 	for _, plan := range plans {
-		if plan.state == commitstatus.Success && (max(plan.risk, plan.confirmationRisk) != diff.RiskNothing || res.changesEnvironment(plan)) {
+		hasEffect := plan.risk != diff.RiskNothing || len(plan.confirmedRisks) > 0 || res.changesEnvironment(plan)
+		if plan.state == commitstatus.Success && hasEffect {
 			plan.summary.Add("Needs", res.listRequirements(plan)...)
 		}
 		plan.summary.AddRisk(plan.listRisks()...)

@@ -39,9 +39,12 @@ func newApprovalLab(t *testing.T) *approvalLab {
 
 // labFiles returns the files of the lab's repository, with a comment appended to the manifest.
 func labFiles(comment string) map[string]string {
+	const name = "  name: one.example.com\n"
+	const annotations = "  annotations: {quorate.dev/remove-unmanaged: autoscaling-group/*}\n"
+
 	return map[string]string{
 		rules.File: strings.Replace(rulesWithApproval(""), "in place", "destructive", 1),
-		"one":      clusterManifest("one.example.com") + comment,
+		"one":      strings.Replace(clusterManifest("one.example.com"), name, name+annotations, 1) + comment,
 	}
 }
 
@@ -230,8 +233,7 @@ func TestAMergeGroupNeedsTheApprovalsOfItsOwnPlan(t *testing.T) {
 func TestAddingAConfirmationNeedsTheApprovalsOfItsAction(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		confirmed := labFiles("")
-		const name = "  name: one.example.com\n"
-		confirmed["one"] = strings.Replace(confirmed["one"], name, name+"  annotations: {quorate.dev/confirm: overwrite-0123456789ab-zzzzzz}\n", 1)
+		confirmed["one"] = strings.Replace(confirmed["one"], "annotations: {", "annotations: {quorate.dev/confirm: overwrite-0123456789ab-zzzzzz, ", 1)
 
 		lab := newApprovalLab(t)
 		lab.surplus = nil

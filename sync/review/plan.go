@@ -33,16 +33,15 @@ type clusterPlan struct {
 	file       string              // the file with the Cluster document, which selects the rules
 	risk       diff.Risk
 	risks      []diff.Risk // the risks of all changes, highest first; each needs its own approvals
-	// targets are what each risk is about. confirmationRisk is the highest risk of the confirmations that the pull request adds.
-	targets          map[diff.Risk][]string
-	confirmationRisk diff.Risk
-	confirmedRisks   []diff.Risk // all risks of those confirmations
-	exemptions       exemptions
-	summary          render.Summary // of the pull request's own changes
-	pending          alsoPending
-	notes            []string // sentences below the summary
-	details          string   // the collapsible sections, in Markdown
-	fullText         string   // the plan as "quorate plan" prints it
+	// targets are what each risk is about. confirmedRisks are the risks of the confirmations that the pull request adds.
+	targets        map[diff.Risk][]string
+	confirmedRisks []diff.Risk
+	exemptions     exemptions
+	summary        render.Summary // of the pull request's own changes
+	pending        alsoPending
+	notes          []string // sentences below the summary
+	details        string   // the collapsible sections, in Markdown
+	fullText       string   // the plan as "quorate plan" prints it
 	// url links to the plan's page, and indexURL to all plans of the commit publishedHead. They are empty if there is no page.
 	url, indexURL, publishedHead string
 	// planDigest is a digest of the planned changes. awsDigest is a digest of the AWS state that they were planned against.
@@ -191,8 +190,8 @@ func (plan clusterPlan) statusText(riskLabel string, p reconcile.Planned) string
 	const maxHeadline = 80 // a host shows 140 characters
 	rendered := p.Render()
 	parts := []string{riskLabel + ": " + printable.Shorten(rendered.Headline(), maxHeadline)}
-	if plan.confirmationRisk > p.Plan.Risk() {
-		parts = slices.Insert(parts, 0, "adds a "+plan.confirmationRisk.String()+" confirmation")
+	if len(plan.confirmedRisks) > 0 && slices.Max(plan.confirmedRisks) > p.Plan.Risk() {
+		parts = slices.Insert(parts, 0, "adds a "+slices.Max(plan.confirmedRisks).String()+" confirmation")
 	}
 	if rendered.Irreversible() {
 		parts = append(parts, "cannot be undone")

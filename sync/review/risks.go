@@ -60,7 +60,7 @@ func (plan *clusterPlan) assessRisks(c change, planned reconcile.Planned) {
 			counts[risk]++
 		}
 		plan.confirmedRisks = append(plan.confirmedRisks, risks...)
-		plan.confirmationRisk = max(plan.confirmationRisk, risks[0])
+
 		plan.notes = append(plan.notes, describeConfirmation(id, risks, matches))
 	}
 
