@@ -35,7 +35,7 @@ type Policy struct {
 	// ConfirmNetwork is called for a change that switches the network plugin or stops DNS updates. It returns the value of
 	// quorate.dev/confirm that allows the change, and whether the user has set that value. If ConfirmNetwork is nil, such
 	// changes are refused.
-	ConfirmNetwork func(from, to string) (value string, confirmed bool)
+	ConfirmNetwork func(from, to string) (value string, confirmed bool) `json:"-"`
 	// KeyARNs maps the KMS key aliases of etcd volumes to key ARNs.
 	KeyARNs map[string]string
 	// KeptDrift lists, by resource, the fields that were changed outside Git and are to be left as they are in AWS. Fields that

@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync"
 	"github.com/quorate/quorate/sync/access"
+	"github.com/quorate/quorate/sync/view/bundle"
 	"github.com/quorate/quorate/sync/view/findings"
 )
 
@@ -24,7 +25,8 @@ func doctorCommand() *cobra.Command {
 		Use:   "doctor [PATH…]",
 		Short: "Check that Quorate has the access that it needs to manage clusters",
 		Example: `  quorate doctor clusters --role-arn arn:aws:iam::123456789012:role/quorate
-  quorate doctor clusters --plan-only`,
+  quorate doctor clusters --plan-only
+  quorate doctor clusters --cluster ha.example.com --bundle bundle.json`,
 		Long: `Check the AWS credentials and their permissions, the state store bucket and the
 expiry of its old versions, the cluster's lease (its lock), the kops version,
 the connections to Kubernetes and etcd, and that planning works. All problems
@@ -57,6 +59,7 @@ Exits 0 if there are at most warnings, 1 if a check failed or could not run, and
 	})
 	cli.AddOutputFlag(c, &d.output, "text", "json")
 	d.runForEachCluster(c, d.diagnoseCluster)
+	d.addBundleFlag(c)
 	return c
 }
 
@@ -67,6 +70,10 @@ type doctorOptions struct {
 	planOnly   bool
 	repository sync.RepositoryConfig
 	shard      string
+
+	// collected has the clusters for bundleFile, if that is set.
+	bundleFile string
+	collected  []bundle.Cluster
 }
 
 func (d *doctorOptions) diagnoseCluster(ctx context.Context, c *cobra.Command, cluster desired.Cluster) error {
@@ -87,9 +94,16 @@ func (d *doctorOptions) diagnoseCluster(ctx context.Context, c *cobra.Command, c
 	if nearest.HasApprovals() {
 		report.Findings = append(report.Findings, d.checkApprovals(ctx))
 	}
+
+	if d.bundleFile != "" {
+		collected := access.Inspector{Provider: provider}.CollectBundle(ctx, cluster)
+		collected.Checks = report.Findings
+		d.collected = append(d.collected, collected)
+	}
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
+
 	report.Healthy = !slices.ContainsFunc(report.Findings, func(f findings.Finding) bool { return f.Severity == findings.Failure || f.Severity == findings.Unknown })
 	if err := d.printReport(c, report); err != nil {
 		return err

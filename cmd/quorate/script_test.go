@@ -17,6 +17,7 @@ func TestMain(m *testing.M) {
 	flag.DurationVar(&waitTimeout, "patience", waitTimeout, "how long a script waits for a condition before it fails")
 	testscript.Main(suite{m}, map[string]func(){"get": getMain, "receive": receiveMain,
 		"copybackup": copyBackupMain, "deploystack": deployStackMain,
+		"misread": misreadMain, "bundlediff": bundleDiffMain,
 		"awscall": awscallMain, "alarm": alarmMain, "request": requestMain, "show": showMain,
 		"api": apiMain, "statuses": statusesMain, "comments": commentsMain, "largest": largestMain, "region": regionMain, "write": writeMain, "alone": aloneMain,
 		"cijob": ciJobMain, "etcdload": etcdLoadMain, "etcd": etcdMain, "terraform-front": terraformFrontMain})

@@ -185,7 +185,7 @@ var importRules = map[string]importRule{
 			"internal/etcdclient", "internal/keysample", "internal/kopskeys", "internal/kopsstore", "internal/kube", "internal/netutil",
 			"internal/printable", "sync/backups", "sync/leader", "sync/queue", "sync/reconcile", "sync/reconcile/bootfiles",
 			"sync/reconcile/drift", "sync/reconcile/identity", "sync/reconcile/lease", "sync/rules", "sync/state",
-			"sync/status", "sync/view/findings", "topology",
+			"sync/status", "sync/view/bundle", "sync/view/findings", "topology",
 		},
 		"it connects the stages to AWS, etcd and Kubernetes, and does not depend on Git",
 	},
@@ -301,6 +301,10 @@ var importRules = map[string]importRule{
 	"sync/view/audit": {
 		[]string{"internal/batch", "internal/netutil", "internal/printable", "sync/state"},
 		"it records the events that it is given, and reaches the repository through an interface of its own",
+	},
+	"sync/view/bundle": {
+		[]string{"condition", "diff", "internal/printable", "sync/status", "sync/view/findings", "topology"},
+		"it redacts what it is given, and reads nothing itself",
 	},
 	"sync/view/findings": {
 		[]string{
@@ -485,6 +489,7 @@ var importRules = map[string]importRule{
 		[]string{"actual", "desired/instancetype", "internal/awsapi"},
 		"it only queries AWS and writes the bundled table of instance types",
 	},
+	"hack/bundlediff":      {[]string{"sync/view/bundle"}, "it works offline"},
 	"hack/prices":          {[]string{"internal/prices"}, "it only reads the AWS price list and writes the bundled price table"},
 	"hack/release/systemd": {nil, testsOnlyReason},
 	"hack/testreport":      {nil, "it only parses the output of go test"},

@@ -53,10 +53,14 @@ func (x Inspector) inspect(ctx context.Context, cluster desired.Cluster) (reconc
 func (x Inspector) Status(ctx context.Context, cluster desired.Cluster) status.Status {
 	i, err := x.inspect(ctx, cluster)
 	if err != nil {
-		why := apply.ReasonOf(err)
-		return status.Build(status.Input{Cluster: cluster, Failure: why, Health: health.Unobserved(why, time.Time{})})
+		return unobservedStatus(cluster, err)
 	}
 	return i.Status
+}
+
+func unobservedStatus(cluster desired.Cluster, err error) status.Status {
+	why := apply.ReasonOf(err)
+	return status.Build(status.Input{Cluster: cluster, Failure: why, Health: health.Unobserved(why, time.Time{})})
 }
 
 // Check observes a cluster, and returns its status with the findings of all checks except those named in without.

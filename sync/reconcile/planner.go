@@ -100,6 +100,8 @@ type Planned struct {
 	State   actual.State
 	Plan    diff.Plan
 	Steps   []order.Step
+	// Comparison is what State was compared with. It is zero for a deletion, and if kops rejected the manifests.
+	Comparison Comparison
 	// ControlPlane is the one that the steps were ordered by, or nil if it was not observed.
 	ControlPlane *health.ControlPlane
 	// Drift has the differences that no commit asked for; nil if the manifests were not compared with AWS.
@@ -141,6 +143,12 @@ type Planned struct {
 	restore       restoreState
 	confirmations *confirm.Ledger
 	endedHalts    map[topology.Ref]topology.Mark // the halted rollouts that may resume, by group
+}
+
+// A Comparison is the desired side of a diff. Unlike the topology of [Planned.Cluster], Want has not adopted any drift.
+type Comparison struct {
+	Policy diff.Policy
+	Want   topology.Topology
 }
 
 // A draft is a plan that is being computed. The checks of the planner add their refusals, warnings and notes to it.
@@ -366,6 +374,8 @@ func (p Planner) computeDiff(ctx context.Context, planned *draft, nodes nodeList
 		planned.Cluster = next.cluster
 		planned.State = next.state
 		planned.compared = true
+		planned.Comparison = Comparison{Policy: policy, Want: next.cluster.Topology}
+		planned.Comparison.Policy.ConfirmNetwork = nil // it refers to the whole draft
 		planned.replan = func(asFound map[topology.Ref][]string) diff.Plan {
 			policy := policy
 			policy.KeptDrift = asFound

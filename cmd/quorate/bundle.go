@@ -1,0 +1,88 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"runtime"
+
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/sync/view/bundle"
+)
+
+// addBundleFlag adds --bundle, and makes the command write the bundle after it has checked all clusters. c.RunE must be set.
+func (d *doctorOptions) addBundleFlag(c *cobra.Command) {
+	c.Flags().StringVar(&d.bundleFile, "bundle", "", "write a `file` without secrets, to attach to a bug report")
+
+	diagnose := c.RunE
+	c.RunE = func(c *cobra.Command, args []string) error {
+		if d.bundleFile == "" {
+			return diagnose(c, args)
+		}
+		if err := checkBundleFile(d.bundleFile); err != nil {
+			return err
+		}
+
+		// A check that fails is the reason for a bundle.
+		diagnoseErr := diagnose(c, args)
+		if len(d.collected) == 0 {
+			fmt.Fprintf(c.ErrOrStderr(), "%s was not written, because no cluster was checked.\n", d.bundleFile)
+			return diagnoseErr
+		}
+
+		if err := d.writeBundle(c.ErrOrStderr()); err != nil {
+			return err
+		}
+		return diagnoseErr
+	}
+}
+
+// checkBundleFile keeps "quorate doctor --bundle cluster.yaml" from overwriting the manifest.
+func checkBundleFile(name string) error {
+	info, err := os.Stat(name)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return fmt.Errorf("--bundle: %w", err)
+	}
+	if info.Size() == 0 { // also a pipe, such as /dev/stdout
+		return nil
+	}
+
+	data, _ := os.ReadFile(name) // what cannot be read is not known to be a bundle
+	if !bundle.IsBundle(data) {
+		return fmt.Errorf("--bundle: %s exists and is not a bundle; name a new file, such as bundle.json", name)
+	}
+	return nil
+}
+
+// writeBundle writes the file, and lists its contents to w.
+func (d *doctorOptions) writeBundle(w io.Writer) error {
+	data, err := bundle.Bundle{
+		Quorate:  versionText(),
+		Platform: fmt.Sprintf("%s %s/%s", runtime.Version(), runtime.GOOS, runtime.GOARCH),
+		Clusters: d.collected,
+	}.Encode()
+	if err != nil {
+		return err
+	}
+	if err := os.WriteFile(d.bundleFile, append(data, '\n'), 0o600); err != nil {
+		return fmt.Errorf("write the bundle: %w", err)
+	}
+
+	fmt.Fprintf(w, "\nWrote %s. Read it before you share it. It contains:\n", d.bundleFile)
+	for _, line := range bundle.Contents() {
+		fmt.Fprintln(w, "  -", line)
+	}
+
+	for _, cluster := range d.collected {
+		for _, gap := range cluster.Gaps {
+			fmt.Fprintf(w, "It lacks %s of %s [%s].\n", gap.Name, cluster.Name, gap.Code)
+		}
+	}
+	return nil
+}
