@@ -9,13 +9,17 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sim/sketchtest"
+	"github.com/quorate/quorate/topology"
 )
 
 func TestTheCommentSeparatesWhatIsAlsoPending(t *testing.T) {
 	applied := clusterManifest("one.example.com")
 	grow := strings.NewReplacer("maxSize: 6", "maxSize: 9").Replace
 	retype := strings.NewReplacer("t3.medium", "m5.large").Replace
-	inAWS := sketchtest.Cluster(t, applied).Topology
+
+	running := sketchtest.Cluster(t, applied)
+	inAWS := actual.State{Topology: running.Topology, Bindings: topology.Bindings{{Kind: topology.KindImage, Name: running.Images()[0]}: "ami-1"}}
+	inAWS.Facts.AMIs = map[string]actual.AMI{"ami-1": {Exists: true}}
 
 	const resize = "### one.example.com: resize group nodes from 3–6 to 3–9 nodes\n"
 	for name, c := range map[string]struct {
@@ -50,7 +54,7 @@ func TestTheCommentSeparatesWhatIsAlsoPending(t *testing.T) {
 			observations := 0
 			d.observe = func(desired.Cluster) (actual.State, error) {
 				observations++
-				return actual.State{Topology: inAWS}, nil
+				return inAWS, nil
 			}
 			d.push("a", map[string]string{"one": c.base})
 			d.propose(1, "b", map[string]string{"one": c.merged})
