@@ -40,7 +40,7 @@ func (l *loader) loadPull(ctx context.Context, pr host.PullRequest, mayPlan bool
 	impact.baseRulebook = book // also for a pull request that is refused, so that it does not count as needing no approval
 	switch {
 	case errors.Is(err, gitrepo.ErrTooLarge):
-		p.refused = condition.Of(condition.PullRequestTooLarge, "why", err)
+		p.refused = condition.Of(condition.PullRequestTooLarge, "why", gitrepo.DescribeExcess(err))
 	case errors.Is(err, gitrepo.ErrUnrelated):
 		p.refused = condition.Of(condition.PullRequestUnrelated, "base", pr.Base)
 	case err != nil:
@@ -60,7 +60,7 @@ func (l *loader) loadPull(ctx context.Context, pr host.PullRequest, mayPlan bool
 
 // fetchRef fetches a ref into the mirror. It fails if the ref is no longer at the commit that the Git host listed.
 func (l *loader) fetchRef(ctx context.Context, ref, want string) error {
-	got, err := l.cfg.Repository.Fetch(ctx, ref)
+	got, err := l.cfg.Repository.Fetch(ctx, ref, want)
 	if err != nil {
 		return err
 	}

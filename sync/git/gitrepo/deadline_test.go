@@ -130,7 +130,11 @@ var remoteOperations = map[string]remoteOperation{
 		return err
 	},
 	"fetch": func(ctx context.Context, r *Repo, _ string) error {
-		_, err := r.Fetch(ctx, "refs/heads/main")
+		m, err := r.OpenPullMirror(filepath.Join(r.cfg.Dir, "pulls"), "")
+		if err != nil {
+			return err
+		}
+		_, err = m.Fetch(ctx, mainRef, "")
 		return err
 	},
 	"push": func(ctx context.Context, r *Repo, commit string) error {
