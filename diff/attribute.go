@@ -52,7 +52,7 @@ func attributeChange(merged, base Change) (own, pending Change) {
 }
 
 // matchPending returns the test for whether a difference of merged is pending. It also compares the desired resources with each
-// other, because redacted values look alike.
+// other, because redacted values can be equal.
 func matchPending(merged, base Change) func(Difference) bool {
 	inBase := base.Differences()
 	edited := compareDesired(merged, base).Differences()

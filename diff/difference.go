@@ -10,7 +10,7 @@ import (
 )
 
 // A Difference is the smallest piece of a change that can have a cause of its own: a field, a setting of a manifest, or the
-// creation or deletion of a resource. Want holds no secret, so two secret values may look alike.
+// creation or deletion of a resource. Want holds no secret, so it can be equal for two secrets.
 type Difference struct {
 	Ref        topology.Ref
 	Path, Want string

@@ -131,7 +131,7 @@ func divide(whole, base *draft) Proposal {
 		return proposal
 	}
 
-	// These plans include the drift that is only reported. A resource that only the base wants may not have been looked for.
+	// These plans include the drift that is only reported. A resource that only the base wants may not have been observed.
 	proposal.Canceled = diff.Canceled(whole.replan(nil), base.replan(nil))
 	proposal.Canceled.Changes = slices.DeleteFunc(proposal.Canceled.Changes, func(c diff.Change) bool {
 		mayExist := c.Have == nil && (kindsFoundByName[c.Ref.Kind] || c.Ref.Kind == topology.KindDNSRecord)
