@@ -240,8 +240,8 @@ var importRules = map[string]importRule{
 	"sync/review": {
 		[]string{
 			"apply", "condition", "desired", "desired/kopsbin", "desired/kopsspec", "desired/templates", "diff", "diff/render",
-			"internal/printable", "internal/watchdog", "sync/rules", "sync/git/gitrepo", "sync/git/manifests",
-			"sync/hosts/commitstatus", "sync/hosts/host", "sync/reconcile", "sync/status",
+			"internal/confirm", "internal/printable", "internal/watchdog", "sync/rules", "sync/git/gitrepo", "sync/git/manifests",
+			"sync/hosts/commitstatus", "sync/hosts/host", "sync/reconcile", "sync/state", "sync/status",
 			"sync/view/rollouts", "topology",
 		},
 		"it connects plans to the Git host; its access to AWS is injected and read-only",
