@@ -92,7 +92,7 @@ func (r *Repo) isMirrorReadable() bool {
 	if _, err := r.store.IterReferences(); err != nil {
 		return false
 	}
-	// Looking for an object that does not exist loads the index of every pack.
+	// Asking for an object that does not exist loads the index of every pack.
 	if err := r.store.HasEncodedObject(plumbing.ZeroHash); !errors.Is(err, plumbing.ErrObjectNotFound) {
 		return false
 	}

@@ -19,7 +19,7 @@ const incomingPattern = "incoming-*"
 // limitedStorage is the mirror's storage during one fetch.
 type limitedStorage struct {
 	*mirrorStore
-	ctx    context.Context // stops the indexing; go-git's interface passes no context
+	ctx    context.Context // stops the indexing; go-git's interface has no context
 	limits Limits
 }
 

@@ -19,7 +19,7 @@ const (
 	maxPullObjects       = 1_000_000
 )
 
-// maxPullMirrorBytes is the size of its packs at which a [PullMirror] is emptied.
+// maxPullMirrorBytes is the size of its packs at which a [PullMirror] is cleared.
 const maxPullMirrorBytes = 512 << 20
 
 // baseRef records the base branch in both mirrors. A fetch tells the host that it has this commit, and so gets only what a

@@ -91,7 +91,7 @@ func (s *mirrorStore) HasEncodedObject(hash plumbing.Hash) error {
 	return err
 }
 
-// findObject looks in the alternate, in the packs and among the loose objects, and reads the first copy that it finds.
+// findObject searches the alternate, the packs and the loose objects, and reads the first copy that it finds.
 func findObject[T any](
 	s *mirrorStore,
 	hash plumbing.Hash,
