@@ -20,6 +20,7 @@ var (
 	NeverPlanned          = define("NeverPlanned", Service, "never planned: the pull request was merged, closed or updated first", "Only the latest commit of an open pull request is planned.", "")
 	PullRequestTooLarge   = define("PullRequestTooLarge", Author, "the pull request is too large: {why}; {do}", "The service limits the size of the pull requests that it plans, and how many clusters each may change (--plan-clusters).", "split the pull request")
 	MergeConflict         = define("MergeConflict", Author, "merge conflict with {base} in {files}; {do}", "Quorate plans the result of the merge, so the conflict must be resolved first.", "merge {base} into the pull request")
+	PullRequestMalformed  = define("PullRequestMalformed", Author, "the pull request has a tree that git fsck rejects; {do}", "Git never writes such a tree. A merge could change other files than those that Quorate sees in it.", "make the commit again with git")
 	PullRequestUnrelated  = define("PullRequestUnrelated", Author, "it shares no history with {base}: {do}", "A plan needs a common ancestor of the two branches.", "rebase it onto {base}")
 	SignatureRefused      = define("SignatureRefused", Author, "commit {commit} {why}; {do}", "The signature is invalid, or its key has expired, is revoked or is not in --trusted-keys-file. Repairs continue.", "sign with a trusted key")
 	SignaturesUnchecked   = define("SignaturesUnchecked", Operator, "commit {commit}: {why}", "The trusted keys cannot be read, so no new commit is applied.", "correct --trusted-keys-file")

@@ -59,11 +59,11 @@ var securityRules = []securityRule{
 	{kindCluster, "metadata.annotations[quorate.dev/verify-backups]", encryption, unlessOneOf(nil, "false")}, // the service then reads all Secrets
 	{kindCluster, "metadata.annotations[quorate.dev/restore]", authentication, unlessOneOf(nil)},             // a restore brings back revoked tokens and roles
 	{kopsKinds, "metadata.annotations[quorate.dev/drift]", enforcement, unlessOneOf(nil, "fix")},
-	{kopsKinds, "metadata.annotations[quorate.dev/{lifecycle-overrides,share}]", enforcement, addsEntries},
+	{kopsKinds, "metadata.annotations[quorate.dev/{lifecycle-overrides,remove-unmanaged,share}]", enforcement, addsEntries},
 	{kopsKinds, `metadata.annotations[quorate.dev/{alarms-topic,allow-downtime,cloud-only,confirm,deletion,drain-force-after,drain-unmanaged}]
 		metadata.annotations[quorate.dev/{drift-schedule,ignore-health,kops-version,max-instance-age,parallel-groups,paused,prune}]
 		metadata.annotations[quorate.dev/{etcd-defrag-schedule,etcd-defrag-threshold,replace-volume}]
-		metadata.annotations[quorate.dev/{ready-within,refresh-image,remove-unmanaged,roll-at,scaling-cpu-target}]
+		metadata.annotations[quorate.dev/{ready-within,refresh-image,roll-at,scaling-cpu-target}]
 		metadata.annotations[quorate.dev/{snapshot-max-age,upgrade-steps}]`, harmless, nil},
 	{kopsKinds, "metadata.annotations[{quorate.dev/*,*kops.*}]", unclassified, nil},
 	{kopsKinds, "apiVersion kind metadata.{name,labels,generation,creationTimestamp} metadata.annotations.*", harmless, nil},

@@ -41,6 +41,8 @@ func (l *loader) loadPull(ctx context.Context, pr host.PullRequest, mayPlan bool
 	switch {
 	case errors.Is(err, gitrepo.ErrTooLarge):
 		p.refused = condition.Of(condition.PullRequestTooLarge, "why", gitrepo.DescribeExcess(err))
+	case errors.Is(err, gitrepo.ErrMalformed):
+		p.refused = condition.Of(condition.PullRequestMalformed)
 	case errors.Is(err, gitrepo.ErrUnrelated):
 		p.refused = condition.Of(condition.PullRequestUnrelated, "base", pr.Base)
 	case err != nil:

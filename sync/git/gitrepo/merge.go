@@ -27,16 +27,13 @@ type MergeResult struct {
 //   - if one side may have renamed a file that the other has edited;
 //   - if the commits have several common ancestors that disagree about a file.
 //
-// Any other file that both sides changed is taken from head. Its errors wrap ErrUnrelated, ErrTooLarge or ErrCorrupt.
+// Any other file that both sides changed is taken from head. Its errors wrap ErrUnrelated, ErrMalformed, ErrTooLarge or ErrCorrupt.
 func (m *PullMirror) Merge(base, head string) (MergeResult, error) {
 	r := m.pulls
 	return withMirror(r, fmt.Sprintf("merge %.12s into %.12s", head, base), func() (MergeResult, error) {
 		ancestors, err := findMergeBases(r.store, plumbing.NewHash(base), plumbing.NewHash(head))
 		if err != nil {
 			return MergeResult{}, err
-		}
-		if ancestors[0].Hash.String() == base {
-			return MergeResult{Commit: head, AlreadyMerged: base == head}, nil
 		}
 
 		t := trialMerge{repo: r, scope: newMergeScope(r.store, r.cfg.Limits, m.path), ancestors: ancestors}
@@ -45,6 +42,13 @@ func (m *PullMirror) Merge(base, head string) (MergeResult, error) {
 		}
 		if t.head, err = r.resolveCommit(plumbing.NewHash(head)); err != nil {
 			return MergeResult{}, err
+		}
+
+		if err := checkNewTrees(r.store, ancestors[0].TreeHash, t.head.TreeHash); err != nil {
+			return MergeResult{}, err
+		}
+		if ancestors[0].Hash.String() == base {
+			return MergeResult{Commit: head, AlreadyMerged: base == head}, nil
 		}
 		return t.run()
 	})
