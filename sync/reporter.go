@@ -111,9 +111,13 @@ func (cr *commitReporter) reportShutdown(ctx context.Context, m *managedCluster,
 	return true
 }
 
-// wasCancelledByShutdown reports whether the shutdown of the service cancelled the reconcile.
+// wasCancelledByShutdown reports whether the shutdown of the service cancelled the reconcile. A cancelled request to the state
+// store gives a wait, and not an error.
 func wasCancelledByShutdown(ctx context.Context, r reconcile.Result) bool {
-	return ctx.Err() != nil && errors.Is(r.Err, context.Canceled)
+	if ctx.Err() == nil {
+		return false
+	}
+	return errors.Is(r.Err, context.Canceled) || r.Status.SyncReason().Code == condition.StateUnreadable
 }
 
 // reportUnreadable logs and posts why the manifests of a commit cannot be read, and returns that as a condition.

@@ -56,6 +56,16 @@ func TestApprovalsStatus(t *testing.T) {
 			base: files{rules.File: rulesWithApproval("acme/ser")},
 			want: "error: the Git host does not show the team acme/ser",
 		},
+		"new rules misspell a team": {
+			head:     files{rules.File: rulesWithApproval("acme/ser")},
+			approver: "ada",
+			want:     "pending: the risk is unknown",
+		},
+		"new rules name a team": {
+			head:     files{rules.File: rulesWithApproval("acme/sre")},
+			approver: "ada",
+			want:     "success: approved by ada",
+		},
 		"a hidden team that is not needed": {
 			base:     files{rules.File: rulesWithApproval("acme/secret, ada")},
 			approver: "ada",

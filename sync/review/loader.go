@@ -104,6 +104,12 @@ func (l *loader) computeImpact(ctx context.Context, pr host.PullRequest, book ba
 		after := l.readRules(result.Commit)
 		impact.ruleChanges = book.diffRules(after, manifestPaths(merged))
 		impact.problems = append(impact.problems, after.FindUnmatchedEnvironments(manifestPaths(merged))...)
+
+		if mayPlan { // a stranger must not learn which teams exist
+			problems := l.checkNewTeams(ctx, book.baseRules, after)
+			impact.problems = append(impact.problems, problems...)
+			impact.retry = impact.retry || len(problems) > 0
+		}
 	}
 	return impact, nil
 }

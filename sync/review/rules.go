@@ -1,10 +1,13 @@
 package review
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 
+	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/rules"
 )
@@ -71,4 +74,24 @@ func (book baseRulebook) diffRules(after rules.Rules, manifests map[string]strin
 		return []rules.Change{{Differences: []string{"the rules before this cannot be read, and hold everything back; with these it goes on"}}}
 	}
 	return rules.Changes(book.baseRules, after, manifests)
+}
+
+// checkNewTeams returns a problem for each team that new rules add and that cannot be read. Once it is merged, such a team blocks
+// its own correction, which needs every approval that the rules name.
+func (l *loader) checkNewTeams(ctx context.Context, before, after rules.Rules) []desired.Problem {
+	everyRule := rules.Proposal{ChangesRules: true}
+	known := rules.Teams(before.RequiredApprovals(everyRule))
+	added := slices.DeleteFunc(rules.Teams(after.RequiredApprovals(everyRule)), func(team string) bool { return slices.Contains(known, team) })
+
+	var problems []desired.Problem
+	for _, team := range added[:min(len(added), maxListed)] {
+		if _, err := l.cfg.Host.TeamMembers(ctx, team, nil); err != nil {
+			problems = append(problems, desired.Problem{
+				File:     rules.File,
+				Severity: desired.Error,
+				Message:  fmt.Sprintf("the team %s cannot be read; check its name, and let the service's token read teams: %v", team, err),
+			})
+		}
+	}
+	return problems
 }
