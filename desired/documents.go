@@ -7,10 +7,13 @@ import (
 	"maps"
 	"strings"
 
+	"github.com/quorate/quorate/desired/kopsbin"
 	"github.com/quorate/quorate/desired/kopsspec"
+	"github.com/quorate/quorate/desired/rendering"
 )
 
-// Documents returns the manifests as input for kops, one JSON text per document. spec.kubernetesVersion is replaced by
+// Documents returns the manifests as input for kops, one JSON text per document, with the values that kops would read from the
+// files. docs/adr/0067 lists the edits. One is that spec.kubernetesVersion is replaced by
 // c.KubernetesVersion, which may be an intermediate version of an upgrade.
 func (c Cluster) Documents() []string {
 	spec := maps.Clone(c.manifest.Raw)
@@ -18,12 +21,12 @@ func (c Cluster) Documents() []string {
 		spec = map[string]any{}
 	}
 	spec["kubernetesVersion"] = c.KubernetesVersion
-	texts := []string{marshalDocument("Cluster", c.manifest.Metadata, spec)}
+	texts := []string{marshalDocument("Cluster", c.manifest.Source, c.manifest.Metadata, spec)}
 	for _, g := range c.manifest.groups {
-		texts = append(texts, marshalDocument("InstanceGroup", g.Metadata, g.Raw))
+		texts = append(texts, marshalDocument("InstanceGroup", g.Source, g.Metadata, g.Raw))
 	}
 	for _, k := range c.manifest.sshKeys {
-		texts = append(texts, marshalDocument("SSHCredential", k.Metadata, k.Spec))
+		texts = append(texts, marshalDocument("SSHCredential", k.Source, k.Metadata, k.Spec))
 	}
 	for _, o := range c.manifest.addons {
 		texts = append(texts, mustMarshalJSON(o.Raw))
@@ -55,13 +58,18 @@ func (c Cluster) Problem(group, path, message string) Problem {
 
 // marshalDocument returns a kops document as JSON, which is also valid YAML. It omits Quorate's annotations, so that changing
 // only those does not run kops again.
-func marshalDocument(kind string, metadata kopsspec.Metadata, spec any) string {
+func marshalDocument(kind string, source kopsspec.Source, metadata kopsspec.Metadata, spec any) string {
 	metadata.Annotations = maps.Clone(metadata.Annotations)
 	maps.DeleteFunc(metadata.Annotations, func(name, _ string) bool { return strings.HasPrefix(name, annotationPrefix) })
 	if len(metadata.Annotations) == 0 {
 		metadata.Annotations = nil
 	}
-	return mustMarshalJSON(map[string]any{"apiVersion": "kops.k8s.io/v1alpha2", "kind": kind, "metadata": metadata, "spec": spec})
+
+	fields := source.OtherMetadata()
+	fields["name"] = metadata.Name
+	fields["labels"] = metadata.Labels
+	fields["annotations"] = metadata.Annotations
+	return mustMarshalJSON(map[string]any{"apiVersion": "kops.k8s.io/v1alpha2", "kind": kind, "metadata": fields, "spec": spec})
 }
 
 func mustMarshalJSON(document any) string {
@@ -70,6 +78,17 @@ func mustMarshalJSON(document any) string {
 		panic("a decoded document is plain data: " + err.Error())
 	}
 	return string(text)
+}
+
+// ChooseKopsVersion returns the kops version to run, given the one that last wrote the state store. That is the newer of stored
+// and quorate.dev/kops-version, because kops cannot downgrade; it is empty if both are. The error is a
+// [*kopsbin.UnsupportedError] if the version is untested and the manifest does not name it.
+func (c Cluster) ChooseKopsVersion(stored string) (string, error) {
+	version := rendering.NewerVersion(strings.TrimSpace(stored), c.Policy.KopsVersion)
+	if kopsbin.IsUntested(version) && version != c.Policy.KopsVersion {
+		return "", &kopsbin.UnsupportedError{Version: version}
+	}
+	return version, nil
 }
 
 // KopsVersionProblem returns an error at the annotation quorate.dev/kops-version, or at the Cluster document if that annotation

@@ -20,7 +20,7 @@ const (
 	defragScheduleGrace = 15 * time.Minute
 )
 
-// EtcdPolicy has the settings that keep etcd within its storage quota. The zero value is the default.
+// EtcdPolicy has the settings that keep etcd within its storage quota, and its backup schedule. The zero value is the default.
 type EtcdPolicy struct {
 	// DefragThreshold and DefragSchedule are the values of quorate.dev/etcd-defrag-threshold and
 	// quorate.dev/etcd-defrag-schedule.
@@ -29,6 +29,8 @@ type EtcdPolicy struct {
 	// Quotas has ETCD_QUOTA_BACKEND_BYTES of each etcd cluster that sets it. A negative value means no limit, and is stored as
 	// [math.MaxInt64].
 	Quotas map[string]int64 `json:"quotas,omitempty"`
+	// BackupIntervals has manager.backupInterval of each etcd cluster that sets it, in nanoseconds.
+	BackupIntervals map[string]time.Duration `json:"backupIntervals,omitempty"`
 }
 
 // Threshold returns the percentage of the quota at which a member is defragmented, or 0 if that is turned off.
@@ -55,11 +57,18 @@ func (p EtcdPolicy) IsDefragDue(now time.Time) bool {
 	return !next.IsZero() && !next.After(now)
 }
 
-// etcdPolicy reads the defragmentation annotations, and the quotas in spec.etcdClusters[].manager.env.
+// etcdPolicy reads the defragmentation annotations, and the quotas and backup intervals in spec.etcdClusters[].manager.
 func (m manifest) etcdPolicy() EtcdPolicy {
 	p := EtcdPolicy{DefragThreshold: m.Metadata.Annotations[annotationPrefix+defragThreshold], DefragSchedule: m.Metadata.Annotations[annotationPrefix+defragSchedule]}
 	for _, cluster := range objectsIn(m.Raw["etcdClusters"]) {
 		manager, _ := cluster["manager"].(map[string]any)
+		if interval, err := time.ParseDuration(fmt.Sprint(manager["backupInterval"])); err == nil {
+			if p.BackupIntervals == nil {
+				p.BackupIntervals = map[string]time.Duration{}
+			}
+			p.BackupIntervals[fmt.Sprint(cluster["name"])] = interval
+		}
+
 		for _, variable := range objectsIn(manager["env"]) {
 			quota, err := strconv.ParseInt(fmt.Sprint(variable["value"]), 0, 64) // as etcd's flag does
 			if variable["name"] != "ETCD_QUOTA_BACKEND_BYTES" || err != nil {

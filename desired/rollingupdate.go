@@ -51,7 +51,7 @@ func (m manifest) rollingUpdate(g kopsspec.InstanceGroup) topology.RollingUpdate
 		RollAt:      m.rollTimes(g),
 		FollowImage: m.followsImage(g),
 		MaxAge:      cmp.Or(durationAnnotation(g.Metadata.Annotations, maxInstanceAge), durationAnnotation(m.Metadata.Annotations, maxInstanceAge)),
-		ReadyWithin: cmp.Or(durationAnnotation(g.Metadata.Annotations, readyWithin), durationAnnotation(m.Metadata.Annotations, readyWithin), topology.DefaultReadyWithin),
+		ReadyWithin: cmp.Or(durationAnnotation(g.Metadata.Annotations, readyWithin), durationAnnotation(m.Metadata.Annotations, readyWithin), m.defaultReadyWithin(g)),
 
 		AllowDowntime:  m.allowsDowntime(g),
 		CloudOnly:      m.Metadata.Annotations[annotationPrefix+cloudOnly] == "true",
@@ -59,6 +59,25 @@ func (m manifest) rollingUpdate(g kopsspec.InstanceGroup) topology.RollingUpdate
 		ParallelGroups: parallel,
 		IgnoreHealth:   splitList(m.Metadata.Annotations[annotationPrefix+ignoreHealth]),
 	}
+}
+
+// defaultHookTimeout is kops's default for warmPool.lifecycleHookTimeout.
+const defaultHookTimeout = 10 * time.Minute
+
+// defaultReadyWithin returns how long a new instance of the group may take without quorate.dev/ready-within. A manifest that
+// extends the warm pool's lifecycle hook says that its instances need that much longer to boot.
+func (m manifest) defaultReadyWithin(g kopsspec.InstanceGroup) time.Duration {
+	ofGroup := g.Spec.WarmPool
+	ofCluster := m.Spec.WarmPool
+	size := cmp.Or(ofGroup.MaxSize, ofCluster.MaxSize)
+	mayHavePool := (g.Role() == kopsspec.Node || g.Role() == kopsspec.APIServer) && (size == nil || *size != 0)
+	hasHook := ofGroup.EnableLifecycleHook || ofCluster.EnableLifecycleHook
+	if !mayHavePool || !hasHook {
+		return topology.DefaultReadyWithin
+	}
+
+	timeout := time.Duration(cmp.Or(ofGroup.LifecycleHookTimeout, ofCluster.LifecycleHookTimeout)) * time.Second
+	return topology.DefaultReadyWithin + max(timeout-defaultHookTimeout, 0)
 }
 
 // durationAnnotation returns the duration in an annotation, or zero if it is missing or malformed. name has no prefix.

@@ -8,12 +8,15 @@ import (
 	"strings"
 
 	"golang.org/x/crypto/ssh"
+
+	"github.com/quorate/quorate/desired/kopsbin"
 )
 
 var clusterRules = []rule{
 	{"the cluster's name is a DNS name", clusterNameRule},
 	{"the cloud is AWS", cloudRule},
 	{"the Kubernetes version is a version", versionRule},
+	{"the version of kops is tested", kopsVersionRule},
 	{"the state store is a bucket", stateStoreRule},
 	{"locations are remote", locationRule},
 	{"there is a network plugin", pluginRule},
@@ -58,6 +61,13 @@ func cloudRule(m manifest, r *report) {
 func versionRule(m manifest, r *report) {
 	if !kubernetesVersionSyntax.MatchString(m.Spec.KubernetesVersion) {
 		r.errorf(m.Source, "spec.kubernetesVersion", "%q is not a Kubernetes version, so upgrades cannot be ordered; write one such as v1.34.2", m.Spec.KubernetesVersion)
+	}
+}
+
+func kopsVersionRule(m manifest, r *report) {
+	if version := m.Metadata.Annotations[annotationPrefix+kopsVersion]; kopsbin.IsUntested(version) {
+		r.warnf(m.Source, annotationPath(kopsVersion), "this Quorate is tested with kops up to %s, not with %s; "+
+			"read the plan with care, and update Quorate when you can", kopsbin.NewestMinor, version)
 	}
 }
 

@@ -39,8 +39,12 @@ var ruleCases = map[string][]ruleCase{
 		replaceAllCase("k.example.com", "k.k8s.local", `warning: metadata.name: a name ending in .k8s.local means gossip DNS`),
 		replaceAllCase("k.example.com", strings.Repeat("k", 60)+"."+strings.Repeat("k", 50), `metadata.name: the name has 111 characters, and the tag kubernetes.io/cluster/NAME, which identifies the cluster's resources, has room for 106`),
 	},
+	"the version of kops is tested": {
+		replaceCase("  name: k.example.com\n", "  name: k.example.com\n  annotations: {quorate.dev/kops-version: 1.38.0}\n",
+			`warning: metadata.annotations["quorate.dev/kops-version"]: this Quorate is tested with kops up to 1.37, not with 1.38.0`),
+	},
 	"annotations for Quorate are known and well-formed": {
-		replaceCase("  name: k.example.com\n", "  name: k.example.com\n  annotations: {other.dev/x: y, quorate.dev/zzzzzzzz: y}\n", `metadata.annotations["quorate.dev/zzzzzzzz"]: there is no such annotation; write one of quorate.dev/`),
+		replaceCase("  name: k.example.com\n", "  name: k.example.com\n  annotations: {other.dev/x: v, quorate.dev/zzzzzzzz: v}\n", `metadata.annotations["quorate.dev/zzzzzzzz"]: there is no such annotation; write one of quorate.dev/`),
 		replaceCase("  name: k.example.com\n", "  name: k.example.com\n  annotations: {quorate.dev/prunes: \"true\"}\n", `metadata.annotations["quorate.dev/prunes"]: there is no such annotation; did you mean quorate.dev/prune?`),
 		replaceCase("  name: k.example.com\n", "  name: k.example.com\n  annotations: {quorate.dev/deletion: \"true\"}\n", `metadata.annotations["quorate.dev/deletion"]: "true" is not the name of this cluster; to delete the cluster and all its resources write "k.example.com", to keep it remove the annotation`),
 		replaceCase("  name: k.example.com\n", "  name: k.example.com\n  annotations: {quorate.dev/roll-at: tomorrow}\n", `metadata.annotations["quorate.dev/roll-at"]: "tomorrow" is not a valid time`),
@@ -66,7 +70,7 @@ var ruleCases = map[string][]ruleCase{
 		onGroup("nodes", `quorate.dev/scaling-cpu-target: "0"`, `metadata.annotations["quorate.dev/scaling-cpu-target"]: "0" is no percentage of CPU`),
 		onGroup("nodes", `quorate.dev/scaling-schedule: "0 6 * * * min=1 max=2"`, `metadata.annotations["quorate.dev/scaling-schedule"]: this annotation is no longer supported`),
 		replaceCase("  name: nodes\n", "  name: nodes\n  annotations: {quorate.dev/drain-force-after: 10s}\n", `metadata.annotations["quorate.dev/drain-force-after"]: "10s" is no time of at least 5 minutes`),
-		replaceCase("  name: master-a\n", "  name: master-a\n  annotations: {quorate.dev/zzz: y}\n", `metadata.annotations["quorate.dev/zzz"]: there is no such annotation`),
+		replaceCase("  name: master-a\n", "  name: master-a\n  annotations: {quorate.dev/zzz: v}\n", `metadata.annotations["quorate.dev/zzz"]: there is no such annotation`),
 	},
 	"the cloud is AWS": {
 		replaceCase("cloudProvider: aws", "cloudProvider: gce", `spec.cloudProvider: the cloud is "gce", and only aws is supported`),

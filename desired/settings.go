@@ -37,7 +37,7 @@ type Settings struct {
 	Confirmations confirm.Record `json:"confirmations,omitzero"`
 	// Stopped is true if all control-plane groups are scaled to zero.
 	Stopped bool `json:"stopped,omitempty"`
-	// Etcd has the defragmentation settings and storage quotas of etcd.
+	// Etcd has the defragmentation settings, storage quotas and backup intervals of etcd.
 	Etcd EtcdPolicy `json:"etcd,omitzero"`
 	// Images has the AMI that each Auto Scaling group is pinned to, and the image name that it was resolved from.
 	Images map[topology.Ref]ImagePin `json:"images,omitempty"`

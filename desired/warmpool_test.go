@@ -2,6 +2,7 @@ package desired
 
 import (
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -62,5 +63,23 @@ func TestWarmPoolLifecycleHookIsCreated(t *testing.T) {
 	}}
 	if diff := cmp.Diff(want, hooks); diff != "" {
 		t.Errorf("hooks (-want +got):\n%s", diff)
+	}
+}
+
+func TestALongerWarmPoolHookGivesNodesLongerToBecomeReady(t *testing.T) {
+	for pool, want := range map[string]time.Duration{
+		"{enableLifecycleHook: true}":                                         15 * time.Minute,
+		"{enableLifecycleHook: true, lifecycleHookTimeout: 60}":               15 * time.Minute,
+		"{enableLifecycleHook: true, lifecycleHookTimeout: 1800}":             35 * time.Minute,
+		"{enableLifecycleHook: true, lifecycleHookTimeout: 1800, maxSize: 0}": 15 * time.Minute,
+		"{lifecycleHookTimeout: 1800}":                                        15 * time.Minute,
+	} {
+		m := buildOne(t, edit{"  cloudProvider: aws\n", "  cloudProvider: aws\n  warmPool: " + pool + "\n"}).manifest
+		if got := m.rollingUpdate(m.findGroup("nodes")).ReadyWithin; got != want {
+			t.Errorf("%s: workers have %s, want %s", pool, got, want)
+		}
+		if got := m.rollingUpdate(m.findGroup("master-a")).ReadyWithin; got != topology.DefaultReadyWithin {
+			t.Errorf("%s: the control plane has %s, want the default", pool, got)
+		}
 	}
 }

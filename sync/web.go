@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/access"
+	"github.com/quorate/quorate/sync/backups"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/state"
@@ -78,7 +79,8 @@ func (s *Service) collectExpiryMetrics(c desired.Cluster, planned reconcile.Plan
 	inspector := access.Inspector{Provider: s.access}
 	for _, copied := range inspector.Backups(ctx, planned) {
 		if copied.Backup.Known() && copied.Snapshot.Known() {
-			s.metrics.SetBackupTime(c.Name, copied.Etcd, slices.MaxFunc([]time.Time{copied.Backup.Value, copied.Snapshot.Value}, time.Time.Compare))
+			newest := slices.MaxFunc([]time.Time{copied.Backup.Value, copied.Snapshot.Value}, time.Time.Compare)
+			s.metrics.SetBackupTime(c.Name, copied.Etcd, newest, backups.MaxAge(copied.Interval))
 		}
 	}
 	for kind, end := range inspector.Certificates(ctx, c, planned.State.Instances).EarliestExpiries() {

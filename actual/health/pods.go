@@ -77,7 +77,7 @@ func describePod(f Failure) string {
 }
 
 // isPodExcused reports whether a system pod's failure is expected to be temporary: its node is starting or leaving, or the pod
-// is new and within [podStartLimit].
+// is new and within [podStartLimit], or the longer limit of its node's group.
 func (a *assessment) isPodExcused(f Failure, finding condition.Condition) bool {
 	pod := f.Pod
 	switch {
@@ -91,7 +91,8 @@ func (a *assessment) isPodExcused(f Failure, finding condition.Condition) bool {
 		return false // a static pod that is missing
 	}
 	age := a.At.Sub(cmp.Or(pod.Created, a.withSince(finding).Since))
-	return age < podStartLimit && (a.Intent.Changing || a.countReadyPods(pod.Workload) > 0)
+	limit := max(podStartLimit, a.Rolling[f.Instance.Group].RecoveryLimit())
+	return age < limit && (a.Intent.Changing || a.countReadyPods(pod.Workload) > 0)
 }
 
 // mayCrashWhileStarting reports whether the node's own pods may crash, as they do until its network or a driver is there. They

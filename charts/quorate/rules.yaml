@@ -60,7 +60,7 @@ groups:
           summary: "{{ $value }} instance groups of {{ $labels.cluster }} cannot launch instances, because their image is deregistered"
           runbook_url: https://github.com/quorate/quorate/blob/main/docs/how-to/on-call.md#quorateimagederegistered
       - alert: QuorateBackupOld
-        expr: time() - quorate_backup_timestamp_seconds > 2 * 3600 unless on (cluster) quorate_stopped == 1
+        expr: time() - quorate_backup_timestamp_seconds > quorate_backup_max_age_seconds unless on (cluster) quorate_stopped == 1
         for: 30m
         labels: {severity: warning}
         annotations:

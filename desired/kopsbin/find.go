@@ -24,6 +24,8 @@ const (
 	OldestMinor = "1.32"
 	// NewestMinor is the newest supported minor version.
 	NewestMinor = "1.37"
+	// NextMinor follows NewestMinor. Its releases are untested, and run only for a manifest that names them.
+	NextMinor = "1.38"
 	// Releases is where the kops project publishes its binaries.
 	Releases = "https://github.com/kubernetes/kops/releases/download"
 )
@@ -108,10 +110,14 @@ func (e *UnsupportedError) Remedy() string {
 	if e.TooOld {
 		return fmt.Sprintf("write quorate.dev/kops-version: %q, or another supported version", DefaultVersion)
 	}
+	if IsUntested(e.Version) {
+		return fmt.Sprintf("update Quorate, or write quorate.dev/kops-version: %q to run it untested", e.Version)
+	}
 	return "check the version for a typo, or update Quorate"
 }
 
-// CheckVersion returns an error that wraps [ErrUnsupported] unless the text is a version in the supported range.
+// CheckVersion returns an error that wraps [ErrUnsupported] unless the text is a version in the supported range, or a release
+// of [NextMinor].
 func CheckVersion(version string) error {
 	minor := semver.MajorMinor("v" + version)
 	switch {
@@ -119,10 +125,15 @@ func CheckVersion(version string) error {
 		return fmt.Errorf("%w: %.40q is not a version such as %s", ErrUnsupported, version, DefaultVersion)
 	case semver.Compare(minor, "v"+OldestMinor) < 0:
 		return &UnsupportedError{Version: version, TooOld: true}
-	case semver.Compare(minor, "v"+NewestMinor) > 0:
+	case semver.Compare(minor, "v"+NewestMinor) > 0 && !IsUntested(version):
 		return &UnsupportedError{Version: version}
 	}
 	return nil
+}
+
+// IsUntested reports whether the version is a release of [NextMinor]. A pre-release is not.
+func IsUntested(version string) bool {
+	return semver.MajorMinor("v"+version) == "v"+NextMinor && semver.Prerelease("v"+version) == ""
 }
 
 // A NotFoundError says why a version of kops is not available, and how to get it. It wraps [ErrNotFound].

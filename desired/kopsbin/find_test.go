@@ -82,7 +82,7 @@ func TestFindUsesTheVersionThatTheBinaryReports(t *testing.T) {
 
 func TestUnsupportedVersions(t *testing.T) {
 	for version, want := range map[string]string{
-		"1.31.9": "only 1.32 to 1.37; write", "1.38.0": "update Quorate", "2.33.0": "update Quorate", "1.36": "not a version", "1.36.2/../../x": "not a version", "1.36.2+x": "not a version", "1.36.02": "not a version",
+		"1.31.9": "only 1.32 to 1.37; write", "1.39.0": "update Quorate", "1.38.0-beta.1": "update Quorate", "2.33.0": "update Quorate", "1.36": "not a version", "1.36.2/../../x": "not a version", "1.36.2+x": "not a version", "1.36.02": "not a version",
 	} {
 		_, err := NewFinder(Config{}).Find(t.Context(), version)
 		wantError(t, err, ErrUnsupported, want)
@@ -240,5 +240,19 @@ func TestPullRequestUsesOneSlotAndDoesNotBlockTheBranch(t *testing.T) {
 	for range MaxProcesses / 2 {
 		start(ctx, "branch")
 		expect("branch")
+	}
+}
+
+func TestTheMinorAfterTheNewestIsFound(t *testing.T) {
+	var newest int
+	if _, err := fmt.Sscanf(NewestMinor, "1.%d", &newest); err != nil {
+		t.Fatal(err)
+	}
+	next := fmt.Sprintf("1.%d.0", newest+1)
+	dir := t.TempDir()
+	install(t, filepath.Join(dir, "kops"), next)
+
+	if _, err := NewFinder(Config{Dirs: []string{dir}}).Find(t.Context(), next); err != nil {
+		t.Error(err)
 	}
 }

@@ -17,7 +17,7 @@ type checker struct {
 }
 
 func newChecker(file string) checker {
-	return checker{Source: Source{file: file, start: Position{file, 1, 1}, positions: map[string]Position{}, scalars: map[string]*value{}, booleans: map[string]bool{}}}
+	return checker{Source: Source{file: file, start: Position{file, 1, 1}, positions: map[string]Position{}, scalars: map[string]*value{}}}
 }
 
 func (c *checker) errorf(v *value, path, format string, args ...any) {
@@ -29,7 +29,7 @@ func (c *checker) report(s Severity, v *value, path, message string) {
 }
 
 // checkValue validates v against s, records its position, and returns it as a plain Go value. It returns nil for a value of the
-// wrong type, and for null, which kops treats as not set.
+// wrong type, and for null. Mappings keep their null entries: a label without a value is still a label.
 func (c *checker) checkValue(v *value, s *schema, path string) any {
 	if v.isNull() {
 		return nil
@@ -76,7 +76,7 @@ func (c *checker) checkMap(v *value, s *schema, path string) any {
 	for _, f := range v.fields {
 		at := JoinYAMLPath(path, f.key)
 		c.positions[at] = Position{c.file, f.line, f.column}
-		if got := c.checkValue(f.value, s.mapValue, at); got != nil {
+		if got := c.checkValue(f.value, s.mapValue, at); got != nil || f.value.isNull() {
 			entries[f.key] = got
 		}
 	}
@@ -102,7 +102,7 @@ func (c *checker) checkObject(v *value, s *schema, path string) any {
 			// A list or mapping starts on the line after its key; the key is what authors search for.
 			c.positions[at] = Position{c.file, f.line, f.column}
 		}
-		if got := c.checkValue(f.value, known, at); got != nil {
+		if got := c.checkValue(f.value, known, at); got != nil || f.value.isNull() {
 			object[f.key] = got
 		}
 	}
@@ -144,10 +144,10 @@ func (v *value) describe() string {
 	case yaml.SequenceNode:
 		return "a list"
 	}
-	switch v.tag {
-	case "!!bool":
+	switch v.scalar.(type) {
+	case bool:
 		return "the boolean " + truncate(v.text)
-	case "!!int", "!!float":
+	case int64, uint64, float64:
 		return "the number " + truncate(v.text)
 	}
 	return fmt.Sprintf("the text %q", truncate(v.text))

@@ -25,10 +25,10 @@ type Cluster struct {
 // Name returns the DNS name of the cluster.
 func (c Cluster) Name() string { return c.Metadata.Name }
 
-// Plugins returns the keys of spec.networking, sorted. They name the network plugins; a valid manifest has one.
+// Plugins returns the keys of spec.networking that are not null, sorted. They name the network plugins; a valid manifest has one.
 func (c Cluster) Plugins() []string {
 	chosen, _ := c.Raw["networking"].(map[string]any)
-	return slices.Sorted(maps.Keys(chosen))
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(chosen)), func(name string) bool { return chosen[name] == nil })
 }
 
 // ClusterSpec has the fields of a Cluster's spec that Quorate reads. kops's defaults are not applied.

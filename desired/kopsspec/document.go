@@ -26,6 +26,7 @@ func splitDocuments(data []byte) iter.Seq[chunk] {
 		linesRead := 0
 		for line := range bytes.Lines(data) {
 			if isDocumentMarker(line) && linesRead > 0 {
+				current.text = trimBeforeMarker(current.text, line)
 				if !yield(current) {
 					return
 				}
@@ -36,6 +37,15 @@ func splitDocuments(data []byte) iter.Seq[chunk] {
 		}
 		yield(current)
 	}
+}
+
+// trimBeforeMarker removes the line break that kops takes for a part of the marker: it splits files at "\n---\n". A block scalar
+// right above the marker therefore has no final line break, and adding one to a script would replace the nodes that run it.
+func trimBeforeMarker(text, marker []byte) []byte {
+	if string(marker) != "---\n" && string(marker) != "---\r\n" {
+		return text
+	}
+	return bytes.TrimSuffix(bytes.TrimSuffix(text, []byte("\n")), []byte("\r"))
 }
 
 // isDocumentMarker reports whether a line starts a YAML document: three dashes, then white space or the end of the line.

@@ -182,14 +182,12 @@ func (s Schema) Check(document Source) (spec map[string]any, problems []Problem)
 		return nil, nil
 	}
 	c := newChecker(document.file)
-	c.booleans = document.booleans
 	tree, _ := c.checkValue(document.root, s.kinds.fields[document.kind], "").(map[string]any)
 	spec, _ = tree["spec"].(map[string]any)
 	return spec, c.problems
 }
 
-// checkUntyped converts a value whose type only kops knows, as kops's YAML parser would. It records the positions inside the
-// value, and which scalars became booleans.
+// checkUntyped converts a value whose type only kops knows, and records the positions inside it.
 func (c *checker) checkUntyped(v *value, path string) any {
 	switch v.kind {
 	case yaml.MappingNode:
@@ -197,10 +195,7 @@ func (c *checker) checkUntyped(v *value, path string) any {
 	case yaml.SequenceNode:
 		return c.checkList(v, untypedSchema, path)
 	}
-	if _, is := v.parseBool(); is {
-		c.booleans[path] = true
-	}
-	return plainValue(v)
+	return v.scalar
 }
 
 // typeUntyped is the type of fields that Quorate's structs lack. Unlike for [TypeAny], positions inside them are recorded.

@@ -88,6 +88,7 @@ type Volume struct {
 // WarmPool configures a pool of pre-initialized instances for a group. On a Cluster, it applies to every group of workers or
 // API servers.
 type WarmPool struct {
+	EnableLifecycleHook  bool `json:"enableLifecycleHook"`
 	LifecycleHookTimeout int  `json:"lifecycleHookTimeout"` // in seconds
 	MaxSize              *int `json:"maxSize"`              // 0 for none
 }

@@ -7,4 +7,7 @@ const (
 	MaxDepth     = 64
 	MaxDocuments = 500
 	MaxValues    = 100_000 // values of one document, counted after aliases are expanded
+
+	maxExpandedBytes     = 2 * MaxBytes // text of one document, counted in the same way
+	maxExpansionProblems = 100          // invalid keys and scalars, after which a document is not read further
 )

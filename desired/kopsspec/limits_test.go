@@ -13,17 +13,18 @@ func TestHostileManifestsAreRefusedQuickly(t *testing.T) {
 		data string
 		want string
 	}{
-		"alias bomb":           {aliasBomb(), "more than 100000 values after its aliases are expanded"},
-		"alias to itself":      {string(clusterWithSpec("topology: &t", "  dns: *t")), "nested more than 64 deep"},
-		"merge of itself":      {string(clusterWithSpec("topology: &t", "  <<: *t")), "nested more than 64 deep"},
-		"alias bomb of itself": {string(clusterWithSpec("addons: &a [*a, *a, *a]")), "values"},
-		"deep flow nesting":    {string(clusterWithSpec("addons: " + strings.Repeat("[", 5000))), "exceeded max depth of 64"},
-		"deep block nesting":   {string(clusterWithSpec("addons:", strings.Repeat("- ", 5000)+"a")), "exceeded max depth of 64"},
-		"too large":            {strings.Repeat("#", MaxBytes+1), "may have at most 1048576"},
-		"too many documents":   {strings.Repeat("a: b\n---\n", MaxDocuments+1), "more than 500 documents"},
-		"too many values":      {string(clusterWithSpec("addons: [" + strings.Repeat("1,", MaxValues) + "]")), "more than 100000 values"},
-		"not UTF-8":            {"a: b\nc: \xff", "byte 0xff is not UTF-8"},
-		"a huge wrong value":   {string(clusterWithSpec("networkCIDR: [" + strings.Repeat("a", 1<<19) + "]")), "expected a string, found a list"},
+		"alias bomb":             {aliasBomb(), "more than 100000 values after its aliases are expanded"},
+		"alias to itself":        {string(clusterWithSpec("topology: &t", "  dns: *t")), "nested more than 64 deep"},
+		"merge of itself":        {string(clusterWithSpec("topology: &t", "  <<: *t")), "nested more than 64 deep"},
+		"alias bomb of itself":   {string(clusterWithSpec("addons: &a [*a, *a, *a]")), "values"},
+		"deep flow nesting":      {string(clusterWithSpec("addons: " + strings.Repeat("[", 5000))), "exceeded max depth of 64"},
+		"deep block nesting":     {string(clusterWithSpec("addons:", strings.Repeat("- ", 5000)+"a")), "exceeded max depth of 64"},
+		"aliases of a long text": {string(clusterWithSpec("addons: [&a " + strings.Repeat("a", 1<<19) + strings.Repeat(", *a", 100) + "]")), "bytes after its aliases are expanded"},
+		"too large":              {strings.Repeat("#", MaxBytes+1), "may have at most 1048576"},
+		"too many documents":     {strings.Repeat("a: b\n---\n", MaxDocuments+1), "more than 500 documents"},
+		"too many values":        {string(clusterWithSpec("addons: [" + strings.Repeat("1,", MaxValues) + "]")), "more than 100000 values"},
+		"not UTF-8":              {"a: b\nc: \xff", "byte 0xff is not UTF-8"},
+		"a huge wrong value":     {string(clusterWithSpec("networkCIDR: [" + strings.Repeat("a", 1<<19) + "]")), "expected a string, found a list"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			start := time.Now()

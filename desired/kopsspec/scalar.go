@@ -3,8 +3,6 @@ package kopsspec
 import (
 	"math"
 	"regexp"
-	"strconv"
-	"strings"
 	"time"
 
 	"go.yaml.in/yaml/v4"
@@ -15,8 +13,6 @@ import (
 func (c *checker) checkScalar(v *value, s *schema, path string) any {
 	got, ok := v.parseScalar(s.scalar)
 	switch {
-	case s.scalar == "string" && v.isString() && c.booleans[path]:
-		c.errorf(v, path, "expected a string, found the boolean %s; put it in quotes", v.text)
 	case ok && v.kind == yaml.ScalarNode:
 		return got
 	case s.scalar == "string" && v.plain:
@@ -36,15 +32,15 @@ func (v *value) parseScalar(typ string) (any, bool) {
 	case "string":
 		return v.text, v.isString()
 	case "bool":
-		return v.parseBool()
+		b, isBool := v.scalar.(bool)
+		return b, isBool
 	case "duration":
 		_, err := time.ParseDuration(v.text)
 		return v.text, err == nil && v.isString()
 	case "quantity":
-		return v.text, quantitySyntax.MatchString(v.text)
+		return v.scalar, v.isNumber() || quantitySyntax.MatchString(v.text)
 	case "float64":
-		n, err := strconv.ParseFloat(v.text, 64)
-		return n, err == nil && (v.tag == "!!int" || v.tag == "!!float")
+		return v.scalar, v.isNumber()
 	case "intOrString":
 		if n, ok := v.parseInt("int32"); ok {
 			return n, true
@@ -54,21 +50,17 @@ func (v *value) parseScalar(typ string) (any, bool) {
 	return v.parseInt(typ)
 }
 
-// isString reports whether v is a string. A timestamp counts as one, because kops's decoder has no date type.
-func (v *value) isString() bool { return v.tag == "!!str" || v.tag == "!!timestamp" }
+func (v *value) isString() bool {
+	_, is := v.scalar.(string)
+	return is
+}
 
-// parseBool parses an unquoted boolean. Like kops, it also accepts yes, no, on and off from YAML 1.1.
-func (v *value) parseBool() (any, bool) {
-	if !v.plain {
-		return nil, false
+func (v *value) isNumber() bool {
+	switch v.scalar.(type) {
+	case int64, uint64, float64:
+		return true
 	}
-	switch strings.ToLower(v.text) {
-	case "true", "yes", "on":
-		return true, true
-	case "false", "no", "off":
-		return false, true
-	}
-	return nil, false
+	return false
 }
 
 // integerBits has the size in bits of each integer type. A negative size marks an unsigned type.
@@ -77,16 +69,16 @@ var integerBits = map[string]int{"int": 64, "int8": 8, "int16": 16, "int32": 32,
 // parseInt returns v as an int64, and reports whether it is an integer in the range of the named Go type.
 func (v *value) parseInt(typ string) (any, bool) {
 	bits, known := integerBits[typ]
-	if !known || v.tag != "!!int" {
+	n, isInteger := v.scalar.(int64)
+	if !known || !isInteger {
 		return nil, false
 	}
-	digits := strings.ReplaceAll(v.text, "_", "")
-	if bits > 0 {
-		n, err := strconv.ParseInt(digits, 0, bits)
-		return n, err == nil
+
+	if bits < 0 {
+		return n, n >= 0 && n < 1<<-bits
 	}
-	n, err := strconv.ParseInt(digits, 0, -bits+1) // one more bit for the sign
-	return n, err == nil && n >= 0 && n < 1<<-bits
+	largest := int64(math.MaxInt64) >> (64 - bits)
+	return n, n >= -largest-1 && n <= largest
 }
 
 // quantitySyntax matches a Kubernetes quantity: a decimal number with an optional binary, decimal or exponent suffix.
@@ -111,7 +103,7 @@ func describeType(typ string) string {
 	return "a whole number (" + typ + ")"
 }
 
-// plainValue converts v to Go maps, slices and scalars without a schema. It infers the type of each scalar from its YAML form.
+// plainValue converts v to Go maps, slices and scalars without a schema.
 func plainValue(v *value) any {
 	switch v.kind {
 	case yaml.MappingNode:
@@ -127,19 +119,5 @@ func plainValue(v *value) any {
 		}
 		return list
 	}
-	if v.isNull() {
-		return nil
-	}
-	if b, ok := v.parseBool(); ok {
-		return b
-	}
-	if n, ok := v.parseInt("int64"); ok {
-		return n
-	}
-	n, err := strconv.ParseFloat(v.text, 64)
-	isFinite := !math.IsInf(n, 0) && !math.IsNaN(n)
-	if err == nil && v.tag == "!!float" && isFinite {
-		return n
-	}
-	return v.text
+	return v.scalar
 }

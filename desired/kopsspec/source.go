@@ -24,8 +24,6 @@ type Source struct {
 	// kind and root are the document's kind and parsed content, for [Schema.Check].
 	kind string
 	root *value
-	// booleans has the paths of untyped values, such as yes, that were converted to booleans for kops.
-	booleans map[string]bool
 }
 
 // At returns the position of the value at a YAML path. If the document lacks the path, it returns the position of the nearest
@@ -44,6 +42,22 @@ func (s Source) At(path string) Position {
 func (s Source) Has(path string) bool {
 	_, ok := s.positions[path]
 	return ok
+}
+
+// OtherMetadata returns the fields of the document's metadata that [Metadata] lacks, such as the namespace. It omits the creation
+// time and the generation, which belong to the state store. The map is never nil, and the caller may change it.
+func (s Source) OtherMetadata() map[string]any {
+	other := map[string]any{}
+	if s.root == nil {
+		return other
+	}
+
+	for _, f := range s.root.lookup("metadata").fields {
+		if !slices.Contains([]string{"name", "labels", "annotations", "creationTimestamp", "generation"}, f.key) {
+			other[f.key] = plainValue(f.value)
+		}
+	}
+	return other
 }
 
 // Problem returns a problem at a YAML path of the document.

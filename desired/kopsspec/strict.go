@@ -22,7 +22,7 @@ func DecodeStrict(file string, data []byte, into any) (Source, []Problem) {
 	if problems != nil {
 		return c.Source, problems
 	}
-	e := expander{file: file, maxValues: maxStrictValues}
+	e := expander{file: file, maxValues: maxStrictValues, ownFile: true}
 	v := e.expand(node, 0)
 	s := strictSchemaOf(reflect.TypeOf(into).Elem())
 	if e.problems != nil || v == nil {

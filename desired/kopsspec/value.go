@@ -2,6 +2,7 @@ package kopsspec
 
 import (
 	"fmt"
+	"slices"
 
 	"go.yaml.in/yaml/v4"
 )
@@ -11,7 +12,7 @@ import (
 type value struct {
 	line, column int
 	kind         yaml.Kind // ScalarNode, SequenceNode or MappingNode
-	tag          string    // short form of the resolved tag, for scalars
+	scalar       any       // what kops reads for a scalar; see [expander.resolveScalar]
 	plain        bool      // a scalar written without quotes
 	block        bool      // a scalar written below | or >
 	text         string
@@ -25,7 +26,7 @@ type field struct {
 	value        *value
 }
 
-func (v *value) isNull() bool { return v.kind == yaml.ScalarNode && v.tag == "!!null" }
+func (v *value) isNull() bool { return v.kind == yaml.ScalarNode && v.scalar == nil }
 
 // get returns the value of a key in a mapping, or nil if there is none.
 func (v *value) get(key string) *value {
@@ -42,9 +43,15 @@ type expander struct {
 	file          string
 	lineOffset    int // lines of the file before the document
 	valueCount    int // the values and keys expanded so far
+	byteCount     int // the length of their text
 	maxValues     int
 	limitExceeded bool // if set, the result is incomplete and must be discarded
 	problems      []Problem
+
+	// ownFile is set for Quorate's own files, whose keys and merges follow YAML 1.2 instead of kops.
+	ownFile bool
+	// entries caches the results of [expander.parseEntry].
+	entries map[string]map[string]any
 }
 
 func (e *expander) errorf(n *yaml.Node, format string, args ...any) {
@@ -52,6 +59,11 @@ func (e *expander) errorf(n *yaml.Node, format string, args ...any) {
 		File: e.file, Line: e.lineOffset + n.Line, Column: n.Column,
 		Severity: Error, Message: fmt.Sprintf(format, args...), Syntax: true,
 	})
+
+	// Aliases can repeat one mistake without end.
+	if len(e.problems) >= maxExpansionProblems {
+		e.limitExceeded = true
+	}
 }
 
 // reportLimit records that a limit was exceeded. It adds an error only the first time, because an alias bomb would otherwise be
@@ -69,13 +81,18 @@ func (e *expander) countValue(n *yaml.Node) bool {
 	if e.valueCount > e.maxValues {
 		e.reportLimit(n, "the document has more than %d values after its aliases are expanded; write it without aliases", e.maxValues)
 	}
+
+	e.byteCount += len(n.Value)
+	if e.byteCount > maxExpandedBytes {
+		e.reportLimit(n, "the document has more than %d bytes after its aliases are expanded; write it without aliases", maxExpandedBytes)
+	}
 	return !e.limitExceeded
 }
 
 // expand converts a node to a value, recursively. The depth limit stops an alias to its own ancestor, and the limit on values
 // stops an alias bomb.
 func (e *expander) expand(n *yaml.Node, depth int) *value {
-	v := &value{line: e.lineOffset + n.Line, column: n.Column, kind: yaml.ScalarNode, tag: "!!null"}
+	v := &value{line: e.lineOffset + n.Line, column: n.Column, kind: yaml.ScalarNode}
 	switch {
 	case !e.countValue(n):
 		return v
@@ -97,12 +114,26 @@ func (e *expander) expand(n *yaml.Node, depth int) *value {
 			v.items = append(v.items, e.expand(item, depth+1))
 		}
 	default:
-		v.tag = n.ShortTag()
-		v.text = n.Value
-		v.block = n.Style&(yaml.LiteralStyle|yaml.FoldedStyle) != 0
-		v.plain = !v.block && n.Style&(yaml.SingleQuotedStyle|yaml.DoubleQuotedStyle) == 0
+		e.expandScalar(v, n)
 	}
 	return v
+}
+
+// expandScalar sets v to the scalar n. It leaves v null if kops cannot read n.
+func (e *expander) expandScalar(v *value, n *yaml.Node) {
+	scalar, err := e.resolveScalar(n)
+	if err != nil {
+		e.errorf(n, "%v", err)
+		return
+	}
+
+	v.scalar = scalar
+	v.text = n.Value
+	if text, isString := scalar.(string); isString {
+		v.text = text // !!binary has been decoded
+	}
+	v.block = n.Style&(yaml.LiteralStyle|yaml.FoldedStyle) != 0
+	v.plain = !v.block && n.Style&(yaml.SingleQuotedStyle|yaml.DoubleQuotedStyle) == 0
 }
 
 // expandAlias expands the node that an alias refers to, and gives the result the position of the alias.
@@ -113,46 +144,61 @@ func (e *expander) expandAlias(n *yaml.Node, depth int) *value {
 	return v
 }
 
-// expandFields adds the entries of the mapping n to v. Entries from merge keys ("<<") come last, and never override explicit
-// keys.
+// expandFields adds the entries of the mapping n to v. As in kops, a later entry replaces an earlier one, so a merge overrides
+// the keys that are written above it.
 func (e *expander) expandFields(v *value, n *yaml.Node, depth int) {
-	var merges []*value
+	var fields []field
 	lineByKey := map[string]int{}
-	for i := 0; i+1 < len(n.Content) && e.countValue(n); i += 2 {
+	for i := 0; i+1 < len(n.Content) && e.countValue(n.Content[i]); i += 2 {
 		key := n.Content[i]
 		val := n.Content[i+1]
-		if key.ShortTag() == "!!merge" {
-			merges = append(merges, e.expand(val, depth+1))
+		if key.Value == mergeKey && key.ShortTag() == "!!merge" {
+			merged := e.expandMerge(val, depth+1)
+			if e.ownFile {
+				merged = slices.DeleteFunc(merged, func(f field) bool { return lineByKey[f.key] > 0 })
+			}
+			fields = append(fields, merged...)
 			continue
 		}
-		if key.Kind != yaml.ScalarNode {
-			e.errorf(key, "a key must be a plain name, not a list or a mapping")
+
+		name, err := e.resolveKey(key)
+		if err != nil {
+			e.errorf(key, "%v", err)
 			continue
 		}
-		if line, isDuplicate := lineByKey[key.Value]; isDuplicate {
-			e.errorf(key, "%q is written twice, first on line %d; keep one of them", truncate(key.Value), line)
+		if line, isDuplicate := lineByKey[name]; isDuplicate {
+			e.errorf(key, "%q is written twice, first on line %d; keep one of them", truncate(name), line)
 			continue
 		}
-		lineByKey[key.Value] = e.lineOffset + key.Line
-		v.fields = append(v.fields, field{key.Value, e.lineOffset + key.Line, key.Column, e.expand(val, depth+1)})
+
+		lineByKey[name] = e.lineOffset + key.Line
+		fields = append(fields, field{name, e.lineOffset + key.Line, key.Column, e.expand(val, depth+1)})
 	}
-	for _, m := range merges {
-		e.mergeFields(v, m, lineByKey)
-	}
+	v.fields = keepLastOfEachKey(fields)
 }
 
-// mergeFields adds to v the entries of from, which is a mapping or a list of mappings. It skips keys that are already in
-// lineByKey.
-func (e *expander) mergeFields(v, from *value, lineByKey map[string]int) {
-	for _, item := range from.items {
-		if item.kind == yaml.MappingNode {
-			e.mergeFields(v, item, lineByKey)
-		}
+// expandMerge returns the entries of a merge key's value, which is a mapping or a list of mappings. The first mapping of a list
+// takes precedence, so its entries come last.
+func (e *expander) expandMerge(n *yaml.Node, depth int) (fields []field) {
+	merged := e.expand(n, depth)
+	mappings := []*value{merged}
+	if merged.kind == yaml.SequenceNode {
+		mappings = merged.items
 	}
-	for _, f := range from.fields {
-		if _, ok := lineByKey[f.key]; !ok {
-			lineByKey[f.key] = f.line
-			v.fields = append(v.fields, f)
+
+	for _, mapping := range slices.Backward(mappings) {
+		if mapping.kind != yaml.MappingNode && !e.limitExceeded {
+			e.errorf(n, "only mappings can be merged, found %s", mapping.describe())
 		}
+		fields = append(fields, mapping.fields...)
 	}
+	return fields
+}
+
+func keepLastOfEachKey(fields []field) []field {
+	last := map[string]*value{}
+	for _, f := range fields {
+		last[f.key] = f.value
+	}
+	return slices.DeleteFunc(fields, func(f field) bool { return last[f.key] != f.value })
 }

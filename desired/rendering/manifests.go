@@ -87,12 +87,13 @@ func normalizeURL(url string) string {
 // parseDocuments sorts the request's manifests by kind. It sets the Cluster's configBase, and labels the other kops objects with
 // the cluster's name.
 func parseDocuments(r Request) (d documents, err error) {
-	for _, text := range r.Manifests {
+	for i, text := range r.Manifests {
 		if r.Sketch {
 			text = strings.ReplaceAll(text, "memfs://", "s3://")
 		}
 		switch o := parseObject(text); {
-		case o == nil:
+		case o == nil: // to skip it could delete an instance group
+			return d, fmt.Errorf("kops cannot read document %d of the manifests; look for a key of over 1,000 characters", i+1)
 		case !strings.HasPrefix(o.stringField("apiVersion"), "kops") || o["kind"] != "Cluster" && o["kind"] != "InstanceGroup":
 			d.others = append(d.others, o)
 		case o["kind"] == "Cluster":

@@ -42,6 +42,8 @@ type Options struct {
 	Region string
 	// RoleARN is assumed on top of the default credential chain; empty for none.
 	RoleARN string
+	// S3WithoutRole makes the S3 client use the default credential chain even if RoleARN is set.
+	S3WithoutRole bool
 	// ExternalID is sent when RoleARN is assumed, for a trust policy that requires one. It may be empty.
 	ExternalID string
 	// SessionName is how CloudTrail shows the assumed role's session.
@@ -111,9 +113,15 @@ func Load(ctx context.Context, o Options) (Clients, error) {
 	}
 	cfg.Retryer = o.newRetryer
 	cfg.APIOptions = []func(*middleware.Stack) error{o.guardAndCountCalls, enforceDeadline, rejectIncompleteResponses}
+
+	s3Config := cfg
 	if o.RoleARN != "" {
 		cfg.Credentials = o.Pool.assumeRole(cfg, o)
 	}
+	if !o.S3WithoutRole {
+		s3Config.Credentials = cfg.Credentials
+	}
+
 	*o.clients = Clients{
 		EC2:         ec2.NewFromConfig(cfg),
 		ACM:         acm.NewFromConfig(cfg),
@@ -127,7 +135,7 @@ func Load(ctx context.Context, o Options) (Clients, error) {
 		EventBridge: eventbridge.NewFromConfig(cfg),
 		CloudWatch:  cloudwatch.NewFromConfig(cfg),
 		CloudTrail:  cloudtrail.NewFromConfig(cfg),
-		S3:          s3.NewFromConfig(cfg, usePathStyle),
+		S3:          s3.NewFromConfig(s3Config, usePathStyle),
 		Quotas:      servicequotas.NewFromConfig(cfg),
 		SSM:         ssm.NewFromConfig(cfg),
 		STS:         sts.NewFromConfig(cfg),

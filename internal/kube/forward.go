@@ -43,7 +43,7 @@ func (p PortForwarder) Dial(ctx context.Context, etcd, instance string, port uin
 func (p PortForwarder) dialPod(ctx context.Context, component, instance string, port uint16) (net.Conn, error) {
 	pod, err := p.findStaticPod(ctx, component, instance)
 	if err != nil {
-		return nil, explainForbidden(err)
+		return nil, err
 	}
 	config, err := p.Config(ctx)
 	if err != nil {
@@ -73,18 +73,39 @@ func explainForbidden(err error) error {
 	return err
 }
 
-// findStaticPod returns the name of a component's static pod on an instance. kops names nodes after their instance IDs.
+// findStaticPod returns the name of a component's static pod on an instance.
 func (p PortForwarder) findStaticPod(ctx context.Context, component, instance string) (string, error) {
 	pods, err := p.api.CoreV1().Pods(metav1.NamespaceSystem).List(ctx, metav1.ListOptions{LabelSelector: "k8s-app=" + component})
 	if err != nil {
-		return "", fmt.Errorf("list the pods of %s: %w", component, err)
+		return "", explainForbidden(fmt.Errorf("list the pods of %s: %w", component, err))
 	}
 	for _, pod := range pods.Items {
-		if pod.Spec.NodeName == instance {
+		host, err := p.findInstanceOf(ctx, pod.Spec.NodeName)
+		if err != nil {
+			return "", err
+		}
+		if host == instance {
 			return pod.Name, nil
 		}
 	}
 	return "", fmt.Errorf("Kubernetes has no pod of %s on instance %s, which may still be booting", component, instance) //nolint:staticcheck // a name
+}
+
+// findInstanceOf returns the ID of a node's instance, or "" if Kubernetes does not know it. kops names a node after that ID, or
+// after its IP address if the cluster had useIPBasedNodeNames when the node booted.
+func (p PortForwarder) findInstanceOf(ctx context.Context, nodeName string) (string, error) {
+	if !strings.HasPrefix(nodeName, "ip-") {
+		return nodeName, nil
+	}
+
+	node, err := p.api.CoreV1().Nodes().Get(ctx, nodeName, metav1.GetOptions{})
+	if apierrors.IsNotFound(err) {
+		return "", nil // a pod outlives its node for a moment
+	}
+	if err != nil {
+		return "", fmt.Errorf("get node %s: %w", nodeName, err)
+	}
+	return parseInstanceID(node.Spec.ProviderID), nil
 }
 
 // dialStreamConnection opens a multiplexed port-forward connection. Like kubectl, it tries a WebSocket first, and falls back to

@@ -35,7 +35,24 @@ func planFromStore(t *testing.T, w *kopstest.World, name string) reconcile.Plann
 // checkPlanEmpty fails the test if Quorate would change anything.
 func checkPlanEmpty(t *testing.T, w *kopstest.World, name string) {
 	t.Helper()
-	planned := planFromStore(t, w, name)
+	checkEmpty(t, "the imported manifests", planFromStore(t, w, name))
+}
+
+// checkAdoption fails the test if Quorate would change a cluster that kops made from source. It plans from that file too, because
+// kops has normalized the manifests that are imported.
+func checkAdoption(t *testing.T, w *kopstest.World, source string) {
+	t.Helper()
+	checkPlanEmpty(t, w, w.Cluster)
+
+	clusters, problems := desired.Build([]desired.File{{Name: "cluster.yaml", Data: []byte(source)}})
+	if len(clusters) != 1 {
+		t.Fatalf("got %d clusters, want 1; problems: %v", len(clusters), problems)
+	}
+	checkEmpty(t, "the source file", must(planCluster(t.Context(), newTopologyBuilder(t, w), clusters[0])).of(t))
+}
+
+func checkEmpty(t *testing.T, origin string, planned reconcile.Planned) {
+	t.Helper()
 	if planned.Plan.Empty() {
 		return
 	}
@@ -43,7 +60,7 @@ func checkPlanEmpty(t *testing.T, w *kopstest.World, name string) {
 	if err := render.Text(&text, planned.Render(), render.Plain); err != nil {
 		t.Fatal(err)
 	}
-	t.Errorf("the plan is not empty:\n%s", &text)
+	t.Errorf("the plan for %s is not empty:\n%s", origin, &text)
 }
 
 // renderer is shared by all tests, so that nothing is rendered twice. The tests do not run in parallel.

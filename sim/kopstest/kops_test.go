@@ -156,17 +156,61 @@ func TestKopsCreatedClusterHasEmptyPlan(t *testing.T) {
 			manifest := applyEdits(t, generateManifest(t, w, c.flags), c.edits)
 			w.CreateCluster(t, w.Cluster, manifest+c.object)
 			checkKopsHasNoChanges(t, w)
-			checkPlanEmpty(t, w, w.Cluster)
+			checkAdoption(t, w, manifest+c.object)
 			if c.laterEdits != nil {
 				w.Run(t, "replace", "-f", tempFile(t, []byte(applyEdits(t, manifest, c.laterEdits))))
 				w.Run(t, "update", "cluster", "--name="+w.Cluster, "--yes", "--create-kube-config=false")
-				checkPlanEmpty(t, w, w.Cluster)
+				checkAdoption(t, w, applyEdits(t, manifest, c.laterEdits)+c.object)
 			}
 			if i == 0 { // only once, because deletion takes as long as the rest of the test
 				w.Run(t, "delete", "cluster", "--name="+name, "--yes")
 			}
 		})
 	}
+}
+
+// handwritten has YAML that kops reads but never writes.
+const handwritten = `---
+apiVersion: kops.k8s.io/v1alpha2
+kind: InstanceGroup
+metadata:
+  name: web
+  namespace: shop
+  labels: {kops.k8s.io/cluster: ` + name + `, team: }
+spec:
+  role: Node
+  image: ` + image + `
+  machineType: t3.large
+  subnets: [us-east-1a]
+  minSize: 1.0
+  maxSize: 010
+  rootVolumeSize: 1e2
+  detailedInstanceMonitoring: y
+  kubelet:
+  nodeLabels: &labels {tier: web, since: 2026-01-02, on: call, spot: }
+  cloudLabels:
+    k8s.io/cluster-autoscaler/enabled:
+    tier: overridden
+    <<: *labels
+  additionalUserData:
+  - name: hello.sh
+    type: text/x-shellscript
+    content: |
+      echo hello
+---
+apiVersion: v1
+kind: ConfigMap
+metadata: {name: motd, namespace: default}
+immutable: n
+data: {text: !!binary aGk=, empty: }
+`
+
+func TestKopsClusterFromHandwrittenYAMLHasEmptyPlan(t *testing.T) {
+	w := startWorld(t)
+	source := generateManifest(t, w, oneZone+" "+public+" --networking=cilium "+noDNS) + handwritten
+	w.CreateCluster(t, name, source)
+
+	checkAdoption(t, w, source)
 }
 
 // A plan reads no secret. Even so, instances must get the digest of the API servers' encryption config, and Cilium must get its

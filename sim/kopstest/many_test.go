@@ -34,7 +34,7 @@ func TestKopsAndQuorateAgreeOnGeneratedManifests(t *testing.T) {
 				}
 			}()
 			kopsWorld.CreateCluster(t, name, manifest)
-			checkPlanEmpty(t, kopsWorld, name)
+			checkAdoption(t, kopsWorld, manifest)
 
 			quorateWorld := startWorld(t)
 			startFakeInternet(t, quorateWorld)

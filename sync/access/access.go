@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"os"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -34,7 +35,8 @@ type Dialer = func(ctx context.Context, network, address string) (net.Conn, erro
 
 // Config holds the credentials and routes that an operator gives on the command line.
 type Config struct {
-	// Role is the ARN of the IAM role to assume; empty for the default credential chain. Roles overrides it by cluster name.
+	// Role is the ARN of the IAM role to assume; empty for KOPS_AWS_ROLE_ARN or else the default credential chain.
+	// Roles overrides it by cluster name.
 	Role  string
 	Roles map[string]string
 	// ExternalID is sent when a role is assumed; empty for none. ExternalIDs overrides it by cluster name.
@@ -175,10 +177,17 @@ func (a *Accounts) AccountOf(c desired.Cluster) Account {
 // awsOptions returns the options for read-only AWS clients that use the cluster's role in the given region.
 func (a *Accounts) awsOptions(cluster, region string) awsapi.Options {
 	account := a.AccountOf(desired.Cluster{Name: cluster, Region: region})
-	return awsapi.Options{
+	o := awsapi.Options{
 		Region: region, RoleARN: account.Role, ExternalID: account.ExternalID, SessionName: sessionName(""),
 		Pool: a.pool, Calls: a.calls, OnResponse: a.cfg.OnResponse, HTTP: a.cfg.Environment.HTTP, MaxBackoff: a.cfg.Environment.MaxBackoff,
 	}
+
+	// kops assumes this role for the cluster's resources, but not for the state store, which is often in the caller's account.
+	if o.RoleARN == "" {
+		o.RoleARN = os.Getenv("KOPS_AWS_ROLE_ARN")
+		o.S3WithoutRole = true
+	}
+	return o
 }
 
 // accountClients are shared by the clusters of an [Account].

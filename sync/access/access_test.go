@@ -56,3 +56,39 @@ func TestAClustersRoleIsAssumedWithItsExternalIDAndCommit(t *testing.T) {
 		})
 	}
 }
+
+func TestKopsRoleIsAssumedForEverythingButS3(t *testing.T) {
+	const (
+		prefix = "arn:aws:iam::123456789012:role/"
+		trust  = `{"Statement": [{"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"AWS": "123456789012"}}]}`
+	)
+	stateBucket(t, nil)
+	admin, err := awsapi.Load(t.Context(), awsapi.Options{Region: "us-east-1", Guard: func(context.Context, string) error { return nil }, External: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("KOPS_AWS_ROLE_ARN", prefix+"variable")
+
+	for role, config := range map[string]Config{"variable": {}, "flag": {Role: prefix + "flag"}} {
+		if _, err := admin.IAM.CreateRole(t.Context(), &iam.CreateRoleInput{RoleName: &role, AssumeRolePolicyDocument: aws.String(trust)}); err != nil {
+			t.Fatal(err)
+		}
+		writer, err := New(config).newWriteClients(t.Context(), &clients{}, exampleCluster(t), "")
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		caller, err := writer.STS.GetCallerIdentity(t.Context(), &sts.GetCallerIdentityInput{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := aws.ToString(caller.Arn); !strings.Contains(got, "assumed-role/"+role) {
+			t.Errorf("caller = %s, want the role of the %s", got, role)
+		}
+
+		s3HasRole := writer.S3.Options().Credentials == writer.STS.Options().Credentials
+		if want := role == "flag"; s3HasRole != want {
+			t.Errorf("S3 uses the role of the %s = %t, want %t", role, s3HasRole, want)
+		}
+	}
+}

@@ -1,7 +1,6 @@
 package access
 
 import (
-	"cmp"
 	"os"
 
 	"github.com/quorate/quorate/internal/durable"
@@ -24,5 +23,5 @@ func newAWSCache(e Environment) *durable.Cache {
 // cacheOf returns the AWS cache scoped to the endpoint and the cluster's role, so that one role cannot see what only another may
 // read.
 func (a *Accounts) cacheOf(cluster string) durable.EncryptedCache {
-	return durable.EncryptedCache{Cache: a.immutable, Scope: os.Getenv("AWS_ENDPOINT_URL") + " " + cmp.Or(a.cfg.Roles[cluster], a.cfg.Role)}
+	return durable.EncryptedCache{Cache: a.immutable, Scope: os.Getenv("AWS_ENDPOINT_URL") + " " + a.awsOptions(cluster, "").RoleARN}
 }

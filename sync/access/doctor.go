@@ -20,7 +20,6 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/kopsbin"
-	"github.com/quorate/quorate/desired/rendering"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/reconcile"
@@ -235,7 +234,12 @@ func (d *doctor) checkLease(ctx context.Context) []findings.Finding {
 // checkKops checks that the kops version that the cluster needs is available.
 func (d *doctor) checkKops(ctx context.Context) []findings.Finding {
 	stored, readable := d.storedKopsVersion(ctx)
-	needed := cmp.Or(rendering.NewerVersion(stored, d.cluster.Policy.KopsVersion), kopsbin.DefaultVersion)
+	chosen, err := d.cluster.ChooseKopsVersion(stored)
+	if unnamed, ok := errors.AsType[*kopsbin.UnsupportedError](err); ok {
+		return newFinding(findings.Failure, unnamed.Cause(), unnamed.Remedy())
+	}
+
+	needed := cmp.Or(chosen, kopsbin.DefaultVersion)
 	binary, err := FindKops(ctx, needed)
 	missing, isMissing := errors.AsType[*kopsbin.NotFoundError](err)
 	unsupported, isUnsupported := errors.AsType[*kopsbin.UnsupportedError](err)
@@ -248,6 +252,8 @@ func (d *doctor) checkKops(ctx context.Context) []findings.Finding {
 		return errorFinding(err, "")
 	case !readable:
 		return skippedFinding("kops " + binary.Version + " is installed, and the cluster's version cannot be read from the bucket")
+	case kopsbin.IsUntested(needed):
+		return newFinding(findings.Warning, need+", which is installed, but untested with this Quorate", "update Quorate when you can")
 	case stored == "":
 		return okFinding("the cluster will be created with kops %s", needed)
 	default:

@@ -156,7 +156,12 @@ func (x Inspector) readBackupStore(ctx context.Context, cluster desired.Cluster,
 	settings := cluster.Settings()
 	settings.BackupStores = map[string]string{etcd: cluster.BackupStore(etcd)}
 	all, err := x.Provider.loadBackups(ctx, settings)
-	times := findings.BackupTimes{Etcd: etcd, Store: cluster.BackupStore(etcd), Backup: newFact(time.Time{}, err)}
+	times := findings.BackupTimes{
+		Etcd:     etcd,
+		Store:    cluster.BackupStore(etcd),
+		Interval: settings.Etcd.BackupIntervals[etcd],
+		Backup:   newFact(time.Time{}, err),
+	}
 	if err != nil {
 		return times
 	}

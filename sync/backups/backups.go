@@ -22,8 +22,10 @@ import (
 )
 
 const (
-	// MaxAge is the age at which a backup is stale. At its default interval, etcd-manager has then missed eight backups.
-	MaxAge = 2 * time.Hour
+	// minStaleAge is the least age at which a backup is stale. At its default interval, etcd-manager has then missed eight backups.
+	minStaleAge = 2 * time.Hour
+	// maxInterval keeps multiples of a backup interval from overflowing.
+	maxInterval = 365 * 24 * time.Hour
 	// retryInterval is the delay before a verification that could not run is retried. Each attempt may download gigabytes.
 	retryInterval = 15 * time.Minute
 	// document has the verifications by etcd cluster, in the cluster's folder of Quorate's state.
@@ -31,6 +33,12 @@ const (
 	// maxHistory bounds the stored verifications of one etcd cluster.
 	maxHistory = 50
 )
+
+// MaxAge returns the age at which a backup is stale: two of etcd-manager's intervals, and at least two hours. interval is zero if
+// the manifest sets none.
+func MaxAge(interval time.Duration) time.Duration {
+	return 2 * min(max(interval, minStaleAge/2), maxInterval)
+}
 
 // An Outcome is how a verification ended.
 type Outcome string
@@ -59,6 +67,8 @@ type Status struct {
 	Etcd, Store   string
 	Backups       []etcdbackup.Backup
 	Verifications []Verification
+	// Interval is the manifest's backupInterval, or zero.
+	Interval time.Duration
 }
 
 // Find returns the latest verification of the backup's current version. A failed attempt does not hide an earlier result.
@@ -103,7 +113,7 @@ func (s Status) Problem(now time.Time, stopped bool) condition.Condition {
 	}
 	problem := s.VerificationProblem()
 	newest := s.Backups[len(s.Backups)-1]
-	if problem.Code != condition.BackupCorrupt && !stopped && now.Sub(newest.Time) > MaxAge {
+	if problem.Code != condition.BackupCorrupt && !stopped && now.Sub(newest.Time) > MaxAge(s.Interval) {
 		return condition.Of(condition.BackupStale, "etcd", s.Etcd, "time", newest.Time.UTC().Format(time.RFC3339))
 	}
 	return problem
@@ -141,7 +151,12 @@ func (c Client) Load(ctx context.Context, cluster desired.Settings) (all []Statu
 		}
 	}
 	for _, etcd := range slices.Sorted(maps.Keys(cluster.BackupStores)) {
-		s := Status{Etcd: etcd, Store: cluster.BackupStores[etcd], Verifications: stored[etcd]}
+		s := Status{
+			Etcd:          etcd,
+			Store:         cluster.BackupStores[etcd],
+			Verifications: stored[etcd],
+			Interval:      cluster.Etcd.BackupIntervals[etcd],
+		}
 		store, err := etcdbackup.Open(ctx, c.Buckets, s.Store)
 		if err != nil {
 			return nil, err

@@ -39,7 +39,7 @@ func newScraper(at time.Time) *scraper {
 
 // recordBackup records an etcd backup at the current time, and a certificate that is far from expiry.
 func (s *scraper) recordBackup() {
-	s.services[0].SetBackupTime(clusterName, "main", s.at)
+	s.services[0].SetBackupTime(clusterName, "main", s.at, 2*time.Hour)
 	s.services[0].SetCertificateExpiry(clusterName, "authority", s.at.AddDate(10, 0, 0))
 }
 

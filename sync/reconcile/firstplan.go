@@ -3,6 +3,7 @@ package reconcile
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -27,7 +28,7 @@ func reviewFirstPlan(p Planned) *render.FirstPlan {
 	}
 	plan := p.Plan.WithAddonRolls()
 	first := &render.FirstPlan{Terraform: madeByTerraform(p.State.Topology), Causes: map[topology.Ref]string{}}
-	edited := diff.EditedManifests(p.Cluster.Documents(), p.State.Topology)
+	edited := p.editedManifests()
 	var disruptive []diff.Change
 	for _, c := range plan.Changes {
 		if c.Effect == diff.Forbid {
@@ -43,6 +44,15 @@ func reviewFirstPlan(p Planned) *render.FirstPlan {
 		p.confirmations.Add(p.confirmations.Request(confirm.FirstPlan, "let the service apply this first plan", describeFirstPlan(p, disruptive)))
 	}
 	return first
+}
+
+// editedManifests returns the state store paths of the manifests that were edited in Git. A manifest is not edited if kops would
+// store the same spec, as it does for another spelling of a value.
+func (p Planned) editedManifests() map[string]bool {
+	edited := diff.EditedManifests(p.Cluster.Documents(), p.State.Topology)
+	rewritten := diff.EditedManifests(p.Cluster.RenderedManifests, p.State.Topology)
+	maps.DeleteFunc(edited, func(path string, _ bool) bool { return !rewritten[path] })
+	return edited
 }
 
 // wasApplied reports whether Quorate has ever applied the cluster. It checks two records, neither of which is on the local disk:

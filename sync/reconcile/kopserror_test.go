@@ -17,6 +17,7 @@ func TestAnUnsupportedKopsInTheStateStoreIsRefusedOnlyIfACommitCanFixIt(t *testi
 		want    condition.Code
 	}{
 		{stored: kopsbin.UnsupportedError{Version: "1.99.0"}, want: condition.KopsUnavailable},
+		{stored: kopsbin.UnsupportedError{Version: kopsbin.NextMinor + ".0"}, refused: true, want: condition.KopsVersionDiffers},
 		{stored: kopsbin.UnsupportedError{Version: "1.20.0", TooOld: true}, refused: true, want: condition.KopsVersionDiffers},
 	} {
 		var planned draft

@@ -60,6 +60,10 @@ func (p *draft) refuseMissingKops(err error) error {
 			why = condition.Of(condition.KopsVersionDiffers, "version", missing.Version, "why", reason, "action", action, "build", missing.Installed[next])
 		}
 	}
+	if next, ok := errors.AsType[*kopsbin.UnsupportedError](err); ok && kopsbin.IsUntested(next.Version) {
+		why = condition.Of(condition.KopsVersionDiffers, "version", next.Version, "why", "ran, and is untested", "action", "write", "build", next.Version)
+		p.KopsDrift, _ = p.kopsDrift(next.Version)
+	}
 	if old, ok := errors.AsType[*kopsbin.UnsupportedError](err); ok && old.TooOld && old.Version != p.Cluster.Policy.KopsVersion {
 		why = condition.Of(condition.KopsVersionDiffers, "version", old.Version, "why", "is older than "+kopsbin.OldestMinor, "action", "write", "build", kopsbin.DefaultVersion)
 	}

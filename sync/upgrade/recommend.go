@@ -117,12 +117,18 @@ func (r *Recommendation) addCluster(c desired.Cluster, ch channel.Channel, versi
 			return errors.New("its channel recommends no patch of " + version + "; name one")
 		}
 	}
+
+	newestKops := kopsbin.NewestMinor
+	if kopsbin.IsUntested(c.Policy.KopsVersion) {
+		newestKops = kopsbin.NextMinor
+	}
+
 	switch order := semver.Compare(withV(target), withV(current)); {
 	case target == "" && c.Channel() == channel.None:
 		r.Skipped = append(r.Skipped, Note{field, "spec.channel is none; remove it, or name a version"})
 		target = current
-	case order > 0 && semver.Compare(semver.MajorMinor(withV(target)), "v"+kopsbin.NewestMinor) > 0:
-		return fmt.Errorf("no supported kops runs Kubernetes %s; the newest is %s", target, kopsbin.NewestMinor)
+	case order > 0 && semver.Compare(semver.MajorMinor(withV(target)), "v"+newestKops) > 0:
+		return fmt.Errorf("no supported kops runs Kubernetes %s; the newest is %s", target, newestKops)
 	case target == "":
 		r.Skipped = append(r.Skipped, Note{field, "its channel recommends no patch of " + strings.TrimPrefix(semver.MajorMinor(withV(current)), "v")})
 		target = current

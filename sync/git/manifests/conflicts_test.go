@@ -148,7 +148,7 @@ func outcome(units map[string]manifests.Unit) string {
 	for _, c := range clusters {
 		switch {
 		case c.Name != "ha.example.com":
-		case strings.Contains(strings.Join(c.Documents(), ""), `"kind":"InstanceGroup","metadata":{"name":"batch"`):
+		case strings.Contains(strings.Join(c.Documents(), ""), `"name":"batch"},"spec":`):
 			return kept
 		default:
 			return deleted

@@ -65,12 +65,19 @@ func (f TopologyBuilder) Complete(ctx context.Context, c desired.Cluster, state 
 	if err != nil {
 		return c, state, err
 	}
-	ignored, err := f.checkFields(ctx, c, kopsVersion(c, request.Request))
+
+	// If Git did not ask for this version, the planner refuses the result.
+	version, err := c.ChooseKopsVersion(request.Store[topology.KopsVersionFile])
+	if err != nil {
+		return c, state, err
+	}
+
+	ignored, err := f.checkFields(ctx, c, version)
 	if err != nil {
 		return c, state, err
 	}
 	var result rendering.Result
-	result, c.Warnings, err = f.renderWithPins(ctx, kopsVersion(c, request.Request), request)
+	result, c.Warnings, err = f.renderWithPins(ctx, version, request)
 	c.Warnings = append(ignored, c.Warnings...)
 	if err != nil {
 		return c, state, fmt.Errorf("ask kops what it makes of %s: %w", c.Name, err)
@@ -266,12 +273,6 @@ func (f TopologyBuilder) buildRequest(ctx context.Context, c desired.Cluster, st
 	return r, err
 }
 
-// kopsVersion returns the kops version to render with: the newer of the one that Git asks for and the one that last wrote the
-// state store, because kops cannot downgrade. If Git did not ask for that version, the planner refuses the result.
-func kopsVersion(c desired.Cluster, r rendering.Request) string {
-	return rendering.NewerVersion(strings.TrimSpace(r.Store[topology.KopsVersionFile]), c.Policy.KopsVersion)
-}
-
 // addStored reads the state store's files that kops's output depends on into r: the kops version, the manifests, a nodeup
 // configuration, the SSH keys, the files that name container images, and the public parts of the keysets.
 func (f TopologyBuilder) addStored(ctx context.Context, c desired.Cluster, r *request) error {
@@ -368,10 +369,15 @@ func (f TopologyBuilder) listPublished(ctx context.Context, c desired.Cluster) (
 // those that the state store lacks.
 func (f TopologyBuilder) Keys(c desired.Cluster) func(ctx context.Context, paths []string) (map[string]string, error) {
 	return func(ctx context.Context, paths []string) (map[string]string, error) {
+		version, err := c.ChooseKopsVersion(f.readKopsVersion(ctx, c))
+		if err != nil {
+			return nil, err
+		}
+
 		request := c.SketchRequest(PlaceholderAccount) // the keys do not depend on AWS
 		request.Generate = paths
 		request.Environment = f.Environment
-		return f.Renderer.Keys(ctx, kopsVersion(c, rendering.Request{Store: f.readKopsVersion(ctx, c)}), request)
+		return f.Renderer.Keys(ctx, version, request)
 	}
 }
 

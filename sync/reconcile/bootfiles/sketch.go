@@ -22,7 +22,12 @@ func (f TopologyBuilder) Sketch(ctx context.Context, c desired.Cluster) (desired
 	request.Environment = f.Environment
 	request.Registries = f.Registries
 	request.Predict = func() (rendering.Request, error) { return f.observeFacts(ctx, c, request) }
-	sketched, err := renderSketch(ctx, f.Renderer, c, kopsVersion(c, rendering.Request{Store: f.readKopsVersion(ctx, c)}), request)
+
+	sketched := c
+	version, err := c.ChooseKopsVersion(f.readKopsVersion(ctx, c))
+	if err == nil {
+		sketched, err = renderSketch(ctx, f.Renderer, c, version, request)
+	}
 	if errors.Is(err, kopsbin.ErrNotFound) || errors.Is(err, kopsbin.ErrUnsupported) {
 		// The kops version that Git asks for is good enough to decide what to observe. The full run of kops fails later, when the
 		// planner can name a remedy.
@@ -33,18 +38,18 @@ func (f TopologyBuilder) Sketch(ctx context.Context, c desired.Cluster) (desired
 	return sketched, err
 }
 
-// readKopsVersion returns the state store's kops version file, keyed by its path. The version is empty if the store cannot be
+// readKopsVersion returns the state store's kops version file. The version is empty if the store cannot be
 // read, which [TopologyBuilder.Complete] reports later.
-func (f TopologyBuilder) readKopsVersion(ctx context.Context, c desired.Cluster) map[string]string {
+func (f TopologyBuilder) readKopsVersion(ctx context.Context, c desired.Cluster) string {
 	if f.Stores == nil {
-		return nil
+		return ""
 	}
 	store, err := f.Stores.Open(ctx, c.ConfigBase)
 	if err != nil {
-		return nil
+		return ""
 	}
 	text, _ := store.Read(ctx, topology.KopsVersionFile)
-	return map[string]string{topology.KopsVersionFile: string(text)}
+	return string(text)
 }
 
 // Sketch returns the cluster with the topology that kops renders from the manifests alone. Unlike [TopologyBuilder.Sketch], it

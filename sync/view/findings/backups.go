@@ -8,11 +8,8 @@ import (
 	"github.com/quorate/quorate/sync/backups"
 )
 
-// The ages at which the newest backup is a warning and a failure. By default, etcd-manager takes one every 15 minutes.
-const (
-	backupWarningAge = backups.MaxAge
-	backupFailureAge = 24 * time.Hour
-)
+// minBackupFailureAge is the least age at which a stale backup is a failure instead of a warning.
+const minBackupFailureAge = 24 * time.Hour
 
 // checkBackups checks the age of the newest copy of each etcd cluster, and the result of its latest verification, a trial restore
 // of a backup. A copy is an etcd-manager backup or a volume snapshot.
@@ -45,13 +42,13 @@ func checkBackupAge(c BackupTimes, now time.Time) Finding {
 		}
 	}
 	switch {
-	case !newest.IsZero() && age < backupWarningAge:
+	case !newest.IsZero() && age < backups.MaxAge(c.Interval):
 		return Finding{Severity: OK, Subject: c.Etcd, Message: text}
 	case unknownReason != "": // the source that could not be read may have a newer copy
 		return unknownFinding(c.Etcd, "how old the newest copy is: "+unknownReason, "let quorate list "+c.Store+", or leave the check out (--without backups)")
 	case newest.IsZero():
 		return failureFinding(c.Etcd, "there is no backup in "+c.Store+", and no snapshot of a volume", action)
-	case age >= backupFailureAge:
+	case age >= max(minBackupFailureAge, 2*backups.MaxAge(c.Interval)):
 		return failureFinding(c.Etcd, text, action)
 	}
 	return warningFinding(c.Etcd, text, action)

@@ -64,6 +64,8 @@ type BackupTimes struct {
 	Etcd string
 	// Store is the URL where etcd-manager keeps backups.
 	Store string
+	// Interval is the manifest's backupInterval, or zero.
+	Interval time.Duration
 	// Backup and Snapshot are the times of the newest complete backup and volume snapshot. Each is zero if there is none.
 	Backup, Snapshot Fact[time.Time]
 	// Status has the backups and the results of their trial restores. It is nil unless backup verification is enabled.

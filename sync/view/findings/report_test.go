@@ -295,6 +295,15 @@ func TestSkippedChecksHaveNoFindingsAndAreListed(t *testing.T) {
 	}
 }
 
+func TestBackupAgeIsComparedWithTheInterval(t *testing.T) {
+	for hours, want := range map[time.Duration]Severity{30: OK, 50: Warning, 100: Failure} {
+		times := BackupTimes{Interval: 24 * time.Hour, Backup: Fact[time.Time]{Value: testTime.Add(-hours * time.Hour)}}
+		if got := checkBackupAge(times, testTime).Severity; got != want {
+			t.Errorf("a daily backup after %d hours: severity = %v, want %v", hours, got, want)
+		}
+	}
+}
+
 func TestRecentSnapshotCountsAsABackup(t *testing.T) {
 	f := healthyFacts(t)
 	f.Backups[0].Backup.Value, f.Backups[0].Snapshot.Value = testTime.AddDate(0, 0, -3), testTime.Add(-time.Hour)

@@ -32,6 +32,7 @@ type Metrics struct {
 	quorumMargin     *prometheus.GaugeVec
 	unhealthyMembers *prometheus.GaugeVec
 	backup           *prometheus.GaugeVec
+	backupMaxAge     *prometheus.GaugeVec
 	verification     *prometheus.GaugeVec
 	certificate      *prometheus.GaugeVec
 	awsCalls         *prometheus.CounterVec
@@ -75,6 +76,7 @@ func New(version string) *Metrics {
 		quorumMargin:     newGauge("quorum_margin", "Number of etcd members that can fail before quorum is lost: 1 in a healthy cluster of three, 0 if none can, negative if quorum is lost.", "cluster", "etcd"),
 		unhealthyMembers: newGauge("etcd_unhealthy_members", "Number of voting etcd members that are unhealthy or whose health is unknown.", "cluster", "etcd"),
 		backup:           newGauge("backup_timestamp_seconds", "Time of the latest etcd backup or snapshot, or 0 if there is none.", "cluster", "etcd"),
+		backupMaxAge:     newGauge("backup_max_age_seconds", "Age at which an etcd backup is stale: twice its backupInterval, and at least two hours.", "cluster", "etcd"),
 		verification:     newGauge("backup_verification", "1 for the result of the latest verification of the cluster's backups: off, pending, verified, failed or corrupt.", "cluster", "result"),
 		certificate:      newGauge("certificate_end_timestamp_seconds", "Earliest certificate expiry time, by type: api-server, kubelet or authority.", "cluster", "certificate"),
 		awsCalls:         newCounter("aws_calls_total", "Number of completed AWS requests, including retries.", "service", "operation"),
@@ -91,7 +93,7 @@ func New(version string) *Metrics {
 	build := newGauge("build_info", "Always 1. The label has Quorate's version.", "version")
 	build.WithLabelValues(version).Set(1)
 	spooled := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "quorate_statuses_spooled", Help: "Number of commit statuses queued for the Git host."}, m.countSpooledStatuses)
-	m.registry.MustRegister(m.reconciles, m.reconcileSeconds, m.converged, m.due, m.sync, m.steps, m.waits, m.health, m.healthExpected, m.quorumMargin, m.unhealthyMembers, m.backup, m.verification, m.certificate,
+	m.registry.MustRegister(m.reconciles, m.reconcileSeconds, m.converged, m.due, m.sync, m.steps, m.waits, m.health, m.healthExpected, m.quorumMargin, m.unhealthyMembers, m.backup, m.backupMaxAge, m.verification, m.certificate,
 		m.awsCalls, m.awsThrottles, m.rateLimit, m.rateLimitWait, m.drift, m.images, m.stopped, m.notifications, m.unpushedRecords, m.leading, build, spooled,
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	for command := range kopsbin.RunCounts() {
@@ -102,7 +104,7 @@ func New(version string) *Metrics {
 	}
 	m.perCluster = []*prometheus.MetricVec{
 		m.reconciles.MetricVec, m.reconcileSeconds.MetricVec, m.converged.MetricVec, m.due.MetricVec, m.sync.MetricVec, m.health.MetricVec, m.healthExpected.MetricVec, m.quorumMargin.MetricVec,
-		m.unhealthyMembers.MetricVec, m.backup.MetricVec, m.verification.MetricVec, m.certificate.MetricVec, m.drift.MetricVec, m.images.MetricVec, m.stopped.MetricVec,
+		m.unhealthyMembers.MetricVec, m.backup.MetricVec, m.backupMaxAge.MetricVec, m.verification.MetricVec, m.certificate.MetricVec, m.drift.MetricVec, m.images.MetricVec, m.stopped.MetricVec,
 	}
 	m.addEtcdMetrics()
 	return m
@@ -164,8 +166,10 @@ func (m *Metrics) SetLeader(isLeader bool) {
 	}
 }
 
-// SetBackupTime sets the time of an etcd cluster's latest backup. A zero time means that there is none, and is exported as 0.
-func (m *Metrics) SetBackupTime(cluster, etcd string, taken time.Time) {
+// SetBackupTime sets the time of an etcd cluster's latest backup, and the age at which it is stale. A zero time means that there
+// is none, and is exported as 0.
+func (m *Metrics) SetBackupTime(cluster, etcd string, taken time.Time, maxAge time.Duration) {
+	m.backupMaxAge.WithLabelValues(cluster, etcd).Set(maxAge.Seconds())
 	m.backup.WithLabelValues(cluster, etcd).Set(float64(max(taken.Unix(), 0)))
 }
 

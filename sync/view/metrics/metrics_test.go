@@ -57,7 +57,7 @@ func populatedMetrics(t *testing.T) *Metrics {
 	m.SetStatus(status.Status{Name: ha, Sync: status.Synced, Health: health.Report{State: health.Down, Etcd: []health.Quorum{
 		{Name: "main", Voters: 3, Healthy: 3, Majority: 2}, {Name: "events", Voters: 3, Healthy: 1, Majority: 2},
 	}}})
-	m.SetBackupTime(ha, "main", noon)
+	m.SetBackupTime(ha, "main", noon, 2*time.Hour)
 	m.SetBackupVerification(ha, "verified")
 	m.SetCertificateExpiry(ha, "authority", noon)
 	return m
