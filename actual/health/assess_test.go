@@ -103,6 +103,14 @@ func deletePods(count int) change {
 	return func(o *evidence) { o.Pods = o.Pods[:len(o.Pods)-count] }
 }
 
+// allowHalfAnHour sets quorate.dev/ready-within for every group.
+func allowHalfAnHour(o *evidence) {
+	o.Rolling = map[topology.Ref]topology.RollingUpdate{}
+	for _, m := range o.Instances {
+		o.Rolling[m.Group] = topology.RollingUpdate{ReadyWithin: 30 * time.Minute}
+	}
+}
+
 // crashPlugin adds a crashing pod of a DaemonSet to each node.
 func crashPlugin(nodes ...string) change {
 	return func(o *evidence) {
@@ -253,6 +261,8 @@ func TestAssess(t *testing.T) {
 
 		"CoreDNS crashes":              {[]step{{failPods("CrashLoopBackOff", noon, 2)}}, "Degraded SystemPodFailing"},
 		"it crashes during a rollout":  {[]step{{rolling, failPods("CrashLoopBackOff", noon, 1)}}, "Degraded SystemPodFailing"},
+		"it starts for too long":       {[]step{{failPods("ContainerCreating", noon.Add(-20*time.Minute), 1)}}, "Degraded SystemPodFailing"},
+		"ready-within allows that":     {[]step{{allowHalfAnHour, failPods("ContainerCreating", noon.Add(-20*time.Minute), 1)}}, "Healthy 1 pending"},
 		"one of its pods starts":       {[]step{{failPods("ContainerCreating", noon, 1)}}, "Healthy 1 pending"},
 		"an old pod stops being ready": {[]step{{failPods("not ready", noon.Add(-time.Hour), 1)}}, "Degraded SystemPodFailing"},
 		"none of its pods is ready":    {[]step{{failPods("ContainerCreating", noon, 2)}}, "Degraded SystemPodFailing"},

@@ -90,7 +90,7 @@ func printDocuments(w io.Writer, files []desired.File) error {
 	var out bytes.Buffer
 	for i, f := range files {
 		if i > 0 {
-			out.WriteString("---\n")
+			out.WriteString("\n---\n") // kops takes the first line break for a part of the separator
 		}
 		out.Write(f.Data)
 		if !bytes.HasSuffix(f.Data, []byte("\n")) {

@@ -99,6 +99,7 @@ func (e *environment) start() error {
 	e.closers = append(e.closers, stop)
 	for key, value := range map[string]string{
 		"AWS_ENDPOINT_URL": url, "AWS_ACCESS_KEY_ID": "demo", "AWS_SECRET_ACCESS_KEY": "demo", "AWS_EC2_METADATA_DISABLED": "true",
+		"KOPS_AWS_ROLE_ARN": "",
 	} {
 		if err := os.Setenv(key, value); err != nil {
 			return fmt.Errorf("point the SDK at the simulated region: %w", err)
