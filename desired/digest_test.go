@@ -42,6 +42,7 @@ func TestDigestDependsOnContentNotOnCommentsOrFileName(t *testing.T) {
 	}
 	for _, e := range []edit{
 		{"maxSize: 6", "maxSize: 7"},
+		{"name: ha.example.com\n", "name: ha.example.com\n  namespace: shop\n"},
 		{"name: ha.example.com\n", "name: ha.example.com\n  annotations: {quorate.dev/confirm: retry-0a}\n"},
 	} {
 		if got := digestOf("a.yaml", strings.Replace(manifest, e.old, e.new, 1)); got == first {

@@ -187,6 +187,16 @@ func (m manifest) digest() string {
 	for _, o := range m.addons {
 		fmt.Fprintf(sum, "%#v\n", o.Raw)
 	}
+
+	sources := []kopsspec.Source{m.Source}
+	for _, g := range m.groups {
+		sources = append(sources, g.Source)
+	}
+	for i, source := range sources {
+		if other := source.OtherMetadata(); len(other) > 0 {
+			fmt.Fprintf(sum, "%d %#v\n", i, other)
+		}
+	}
 	return hex.EncodeToString(sum.Sum(nil)[:digestLength])
 }
 
