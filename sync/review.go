@@ -94,7 +94,15 @@ func (s *Service) pullRequestAccess() *access.Provider {
 	own := s.cfg.Access
 	roles := maps.Collect(maps.All(own.Roles))
 	maps.Copy(roles, s.cfg.PullRequests.Roles)
-	return s.access.Derive(access.Config{Role: cmp.Or(s.cfg.PullRequests.Role, own.Role), Roles: roles, Environment: own.Environment, ReadOnly: true})
+
+	return s.access.Derive(access.Config{
+		Role:        cmp.Or(s.cfg.PullRequests.Role, own.Role),
+		Roles:       roles,
+		ExternalID:  own.ExternalID,
+		ExternalIDs: own.ExternalIDs,
+		Environment: own.Environment,
+		ReadOnly:    true,
+	})
 }
 
 // liveFacts returns the last observed control-plane status of the merged cluster that has the name and region of a proposed

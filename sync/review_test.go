@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sim/sketchtest"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/reconcile"
@@ -18,6 +19,18 @@ func TestAPullRequestCannotMakeTheServiceReadAnotherStateStore(t *testing.T) {
 	for _, call := range region.Calls() {
 		if strings.EqualFold(call.Service, "s3") {
 			t.Errorf("the service called S3 (%s), want no calls", call.Operation)
+		}
+	}
+}
+
+func TestPullRequestsAreReadWithTheExternalID(t *testing.T) {
+	own := access.Config{ExternalID: "all", ExternalIDs: map[string]string{"b": "own"}}
+	s := &Service{access: access.New(own)}
+	s.cfg.Access = own
+
+	for cluster, want := range map[string]string{"a": "all", "b": "own"} {
+		if got := s.pullRequestAccess().AccountOf(desired.Cluster{Name: cluster}).ExternalID; got != want {
+			t.Errorf("the external ID of %s = %q, want %q", cluster, got, want)
 		}
 	}
 }
