@@ -16,6 +16,8 @@ type history struct {
 	steps []step
 	// refusals are tried after the first step.
 	refusals []refusal
+	// endsInDeletion makes both tools delete the cluster after the last step.
+	endsInDeletion bool
 }
 
 type step struct {
@@ -54,14 +56,15 @@ var toInternalAPI = edit{"Cluster", "{api: {loadBalancer: {type: Internal}}, sub
 var histories = []history{{
 	name: "labels", flags: oneZone + " " + public + " --networking=cilium " + noDNS,
 	steps: []step{
-		{name: "create", sshKey: publicKey, edits: []edit{{"Cluster", "cloudLabels: {team: web}"}}},
+		{name: "create", sshKey: publicKey, edits: []edit{{"Cluster", "cloudLabels: {team: web}"}, {"Node", "maxSize: 3"}}},
 		{name: "replace a label and the key and the machine type", sshKey: otherPublicKey, edits: []edit{
 			{"Cluster", "cloudLabels: null"},
 			{"Cluster", "cloudLabels: {owner: shop}"},
 			{"Node", "machineType: m5.large"},
 		}},
 	},
-	refusals: []refusal{{condition.NetworkWouldBeCut, edit{"Cluster", "{kubeProxy: null, networking: {cilium: null, calico: {}}}"}, "access"}},
+	refusals:       []refusal{{condition.NetworkWouldBeCut, edit{"Cluster", "{kubeProxy: null, networking: {cilium: null, calico: {}}}"}, "access"}},
+	endsInDeletion: true,
 }, {
 	name: "groups", flags: withBalancer,
 	steps: []step{
@@ -112,6 +115,7 @@ var histories = []history{{
 		{condition.KubernetesDowngrade, edit{"Cluster", "kubernetesVersion: 1.34.8"}, "data"},
 		{condition.SpotControlPlane, edit{"Master", "mixedInstancesPolicy: {instances: [t3.medium], onDemandAboveBase: 0}"}, "quorum"},
 	},
+	endsInDeletion: true,
 }, {
 	name: "access", flags: withBalancer + " --discovery-store=s3://" + discoveryBucket + "/" + name,
 	steps: []step{
@@ -130,6 +134,7 @@ var histories = []history{{
 			{"Cluster", "{iam: {permissionsBoundary: null}, api: {loadBalancer: {crossZoneLoadBalancing: false, accessLog: null}}}"},
 		}, byHand: "iam UpdateOpenIDConnectProviderThumbprint OpenIDConnectProviderArn=<iam-oidc-provider/> ThumbprintList.member.1=" + strings.Repeat("a", 40)},
 	},
+	endsInDeletion: true,
 }, {
 	name: "drift", flags: oneZone + " " + private + " --networking=calico --ipv6 " + noDNS,
 	steps: []step{
@@ -159,6 +164,7 @@ autoscaling PutLifecycleHook AutoScalingGroupName=` + workers + ` LifecycleHookN
 sqs SetQueueAttributes {"QueueUrl":"` + queueURL + `","Attributes":{"MessageRetentionPeriod":"600"}}
 events PutRule {"Name":"` + name + `-ASGLifecycle","State":"DISABLED","EventPattern":"{\"source\":[\"aws.s3\"]}"}`},
 	},
+	endsInDeletion: true,
 }, {
 	name: "classic", flags: withBalancer + " --api-loadbalancer-class=classic",
 	steps: []step{
@@ -172,7 +178,8 @@ elb DeleteLoadBalancerListeners LoadBalancerName=api-made-example-com-snfg1a Loa
 elb ModifyLoadBalancerAttributes LoadBalancerName=api-made-example-com-snfg1a LoadBalancerAttributes.ConnectionDraining.Enabled=true LoadBalancerAttributes.ConnectionDraining.Timeout=20
 elb ConfigureHealthCheck LoadBalancerName=api-made-example-com-snfg1a HealthCheck.Target=TCP:443 HealthCheck.Interval=30 HealthCheck.Timeout=5 HealthCheck.HealthyThreshold=2 HealthCheck.UnhealthyThreshold=2`},
 	},
-	refusals: []refusal{{condition.ClassicImmutable, toInternalAPI, ""}},
+	refusals:       []refusal{{condition.ClassicImmutable, toInternalAPI, ""}},
+	endsInDeletion: true,
 }, {
 	name: "versions", flags: oneZone + " " + public + " --networking=cilium " + noDNS,
 	steps: []step{

@@ -62,6 +62,8 @@ func TestWritesMatchKops(t *testing.T) {
 type stage struct {
 	region                 []byte
 	manifest, sshKey, kops string
+	// deleting asks Quorate to delete the cluster.
+	deleting bool
 }
 
 func (h history) play(t *testing.T, page *writesPage) {
@@ -95,6 +97,22 @@ func (h history) play(t *testing.T, page *writesPage) {
 			}
 		}
 	}
+
+	if h.endsInDeletion {
+		t.Run("delete", func(t *testing.T) { s.compareDeletion(t, page) })
+	}
+}
+
+// compareDeletion lets each tool delete the cluster, and compares their requests and what they leave in the account.
+func (s stage) compareDeletion(t *testing.T, page *writesPage) {
+	byKops := s.start(t)
+	kopsWrites := recordWrites(byKops, func() { byKops.Run(t, "delete", "cluster", name, "--yes", "--interval=200ms") })
+
+	s.deleting = true
+	byQuorate := s.start(t)
+	quorateWrites := recordWrites(byQuorate, func() { s.applyWithQuorate(t, byQuorate, page) })
+
+	page.compare(t, kopsWrites, quorateWrites, nil)
 }
 
 func (s stage) withEdits(t *testing.T, next step) stage {
@@ -244,23 +262,33 @@ func updateWithKops(t *testing.T, w *kopstest.World) error {
 	return nil
 }
 
-// newOperator returns a function that does one reconcile of quorate apply.
-func (s stage) newOperator(t *testing.T, w *kopstest.World, confirmation string) func() reconcile.Result {
+// buildCluster returns the stage's cluster as Quorate would read it from Git.
+func (s stage) buildCluster(t *testing.T, confirmation string) desired.Cluster {
 	annotations := "quorate.dev/allow-downtime: 'true', quorate.dev/cloud-only: 'true', quorate.dev/kops-version: " + s.kops
+	if s.deleting {
+		annotations += ", quorate.dev/deletion: " + name
+	}
 	if confirmation != "" {
 		annotations += ", quorate.dev/confirm: " + confirmation
 	}
+
 	manifest := strings.Replace(applyEdits(t, s.documents(), nil), "metadata:\n", "metadata:\n    annotations: {"+annotations+"}\n", 1)
 	clusters, problems := desired.Build([]desired.File{{Name: "cluster.yaml", Data: []byte(manifest)}})
 	if len(clusters) != 1 {
 		t.Fatal(problems)
 	}
+	return clusters[0]
+}
+
+// newOperator returns a function that does one reconcile of quorate apply.
+func (s stage) newOperator(t *testing.T, w *kopstest.World, confirmation string) func() reconcile.Result {
+	cluster := s.buildCluster(t, confirmation)
 	env := access.Environment{Kops: newTopologyBuilder(t, w), Etcd: healthyEtcd{}}
 	service := must(sync.New(sync.Config{Access: access.Config{Environment: env}, Log: slog.New(slog.DiscardHandler)})).of(t)
 	return func() reconcile.Result {
-		session := must(service.OpenSession(t.Context(), clusters[0])).of(t)
+		session := must(service.OpenSession(t.Context(), cluster)).of(t)
 		defer session.Close(t.Context())
-		result := session.Reconcile(t.Context(), clusters[0], "c0ffee", reconcile.Operator{})
+		result := session.Reconcile(t.Context(), cluster, "c0ffee", reconcile.Operator{})
 		if result.Err != nil {
 			t.Fatal(result.Err)
 		}
@@ -281,7 +309,14 @@ func (s stage) applyWithQuorate(t *testing.T, w *kopstest.World, page *writesPag
 		}
 		return nil
 	})
-	if strings.Contains(callAWS(t, w, "iam ListRolePolicies RoleName=masters."+name), topology.RetainedPolicy) {
+
+	// A new process plans, so that nothing that the first one remembers can hide a change.
+	second := must(planCluster(t.Context(), newTopologyBuilder(t, w), s.buildCluster(t, ""))).of(t)
+	if !second.Plan.Empty() {
+		t.Errorf("the second plan is not empty:\n%.2000s", formatChanges(reconcile.Result{Planned: second}))
+	}
+
+	if !s.deleting && strings.Contains(callAWS(t, w, "iam ListRolePolicies RoleName=masters."+name), topology.RetainedPolicy) {
 		t.Errorf("the policy %s is left", topology.RetainedPolicy)
 	}
 }
