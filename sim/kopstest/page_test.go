@@ -3,6 +3,7 @@
 package kopstest_test
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"os"
@@ -19,80 +20,121 @@ const referenceDir = "../../docs/reference/"
 
 // writesPage is docs/reference/aws-writes.md, and what the test has seen of its claims.
 type writesPage struct {
-	text    string
-	allowed []*allowance
-	// compared has the operations that both tools have called in one step.
+	text string
+	// inEdits and inDeletions are the page's two tables. What excuses a request in a deletion must not excuse it in an edit.
+	inEdits, inDeletions allowances
+	// compared has the operations in which the test would have noticed a mistake.
 	compared map[string]bool
 	// changed has the fields that a plan has changed, as "kind field".
 	changed map[string]bool
 }
 
-// An allowance is one entry of the page's table.
+// An allowance is one entry of a table.
 type allowance struct {
-	only, text string
-	pattern    *regexp.Regexp
-	used       bool
+	only, text                            string
+	operation, parameter, value, resource *regexp.Regexp
+	used                                  bool
 }
+
+type allowances []*allowance
 
 var inlineCode = regexp.MustCompile("`([^`]+)`")
 
 func readWritesPage(t *testing.T) *writesPage {
-	page := &writesPage{
-		text:     string(must(os.ReadFile(referenceDir + "aws-writes.md")).of(t)),
-		compared: map[string]bool{},
-		changed:  map[string]bool{},
-	}
-	for line := range strings.Lines(page.text) {
-		if cells := strings.Split(line, "|"); len(cells) == 6 {
-			page.allow("kops", cells[2])
-			page.allow("Quorate", cells[3])
-		}
-	}
-	return page
-}
-
-func (p *writesPage) allow(only, cell string) {
-	for _, code := range inlineCode.FindAllStringSubmatch(cell, -1) {
-		name, value, hasValue := strings.Cut(regexp.QuoteMeta(code[1]), "=")
-		if !hasValue {
-			value = ".*"
-		}
-		pattern := "(?s)^" + strings.ReplaceAll(name, `\*`, "[^=]*") + "=" + strings.ReplaceAll(value, `\*`, ".*") + "$"
-		p.allowed = append(p.allowed, &allowance{only: only, text: code[1], pattern: regexp.MustCompile(pattern)})
+	text := string(must(os.ReadFile(referenceDir + "aws-writes.md")).of(t))
+	edits, deletions, _ := strings.Cut(text, "\n## Differences in the deletion of a cluster\n")
+	return &writesPage{
+		text:        text,
+		inEdits:     parseAllowances(edits),
+		inDeletions: parseAllowances(deletions),
+		compared:    map[string]bool{},
+		changed:     map[string]bool{},
 	}
 }
 
-func (p *writesPage) allows(d difference) (allowed bool) {
-	for _, a := range p.allowed {
-		if a.only == d.only && a.pattern.MatchString(d.name+"="+d.value) {
-			a.used = true
-			allowed = true
+func parseAllowances(section string) (table allowances) {
+	for line := range strings.Lines(section) {
+		cells := strings.Split(line, "|")
+		if len(cells) != 6 {
+			continue
+		}
+
+		for i, tool := range []string{"kops", "Quorate"} {
+			for _, code := range inlineCode.FindAllStringSubmatch(cells[2+i], -1) {
+				table = append(table, parseAllowance(tool, code[1]))
+			}
 		}
 	}
-	return allowed
+	return table
 }
 
-// targetParameters say which resource a request changes.
-var targetParameters = []string{"AutoScalingGroupName", "GroupId", "InstanceProfileName", "LoadBalancerArn", "RoleName", "SubnetId", "VpcId"}
+// parseAllowance reads "operation parameter=value on resource". An omitted part matches anything.
+func parseAllowance(tool, text string) *allowance {
+	request, resource, _ := strings.Cut(text, " on ")
+	operation, setting, _ := strings.Cut(request, " ")
+	parameter, value, hasValue := strings.Cut(setting, "=")
+	if !hasValue {
+		value = "*"
+	}
 
-// compare fails for each difference that the page does not list.
-func (p *writesPage) compare(t *testing.T, kops, quorate writes, state []difference) {
-	t.Helper()
-	for operation := range quorate {
-		if kops[operation] != nil {
-			p.compared[operation] = true
+	return &allowance{
+		only:      tool,
+		text:      text,
+		operation: compileWildcards(operation),
+		parameter: compileWildcards(cmp.Or(parameter, "*")),
+		value:     compileWildcards(value),
+		resource:  compileWildcards(cmp.Or(resource, "*")),
+	}
+}
+
+func compileWildcards(pattern string) *regexp.Regexp {
+	return regexp.MustCompile("(?s)^" + strings.ReplaceAll(regexp.QuoteMeta(pattern), `\*`, ".*") + "$")
+}
+
+func (a *allowance) matches(d difference) bool {
+	return a.only == d.only &&
+		a.operation.MatchString(d.operation) &&
+		a.parameter.MatchString(d.parameter) &&
+		a.value.MatchString(d.value) &&
+		a.resource.MatchString(d.resource)
+}
+
+func (table allowances) rejects(d difference) bool {
+	return !slices.ContainsFunc(table, func(a *allowance) bool { return a.matches(d) })
+}
+
+// noticesMistakes reports whether the comparison would fail if Quorate also sent a request to another resource, or with
+// another value for any one of its parameters.
+func (table allowances) noticesMistakes(to target, parameters parameterValues) bool {
+	for parameter := range parameters {
+		if !table.rejects(difference{target: to, only: "Quorate", parameter: parameter, value: "wrong"}) {
+			return false
 		}
 	}
-	all := slices.Concat(kops.subtract(quorate, "kops"), quorate.subtract(kops, "Quorate"), state)
-	for _, d := range all {
-		operation, parameter, _ := strings.Cut(d.name, " ")
-		hasListedSibling := slices.ContainsFunc(all, func(other difference) bool {
-			return other.only == d.only && strings.HasPrefix(other.name, operation+" ") && p.allows(other)
-		})
-		if !p.allows(d) && (!hasListedSibling || !slices.Contains(targetParameters, parameter)) {
-			t.Error(d)
+
+	misdirected := writes{{to.operation, to.resource + "-other"}: parameters}
+	return slices.ContainsFunc(misdirected.subtract(nil, "Quorate"), table.rejects)
+}
+
+// compare returns the differences that table does not list, sorted. state has those between the resulting clusters.
+func (p *writesPage) compare(table allowances, kops, quorate writes, state []difference) (unlisted []string) {
+	for to := range quorate {
+		if kops[to] != nil && table.noticesMistakes(to, kops[to]) {
+			p.compared[to.operation] = true
 		}
 	}
+
+	for _, d := range slices.Concat(kops.subtract(quorate, "kops"), quorate.subtract(kops, "Quorate"), state) {
+		for _, a := range table {
+			a.used = a.used || a.matches(d)
+		}
+		if table.rejects(d) {
+			unlisted = append(unlisted, d.String())
+		}
+	}
+
+	slices.Sort(unlisted)
+	return slices.Compact(unlisted)
 }
 
 var fieldName = regexp.MustCompile(`^\w*`)
@@ -105,13 +147,17 @@ func (p *writesPage) recordFields(plan diff.Plan) {
 	}
 }
 
-// checkCoverage fails if the page claims more than all histories together have shown.
-func (p *writesPage) checkCoverage(t *testing.T) {
-	for _, a := range p.allowed {
+// checkAllowancesUsed fails if the page lists a difference that no history has shown.
+func (p *writesPage) checkAllowancesUsed(t *testing.T) {
+	for _, a := range slices.Concat(p.inEdits, p.inDeletions) {
 		if !a.used {
 			t.Errorf("the page lists a difference that has not occurred: only %s: %s", a.only, a.text)
 		}
 	}
+}
+
+// checkCoverage fails if the page's counts are not those of the histories so far.
+func (p *writesPage) checkCoverage(t *testing.T) {
 	want := describeCoverage("write operations are compared with kops's", listWriteOperations(t), p.compared, ":")
 	want += "\n" + describeCoverage("fields that Quorate can update are changed by an edit", listUpdatableFields(t), p.changed, " ")
 	if !strings.HasSuffix(p.text, want) {

@@ -38,14 +38,29 @@ var (
 // TestWritesMatchKops gives kops and Quorate the same edits. Their requests and the resulting clusters may differ only as
 // docs/reference/aws-writes.md says.
 func TestWritesMatchKops(t *testing.T) {
+	page := readWritesPage(t)
 	selected := histories[:1]
 	if *allEdits {
 		selected = histories
 	}
-	if *upgradePath != "" {
-		selected = slices.Concat(selected, upgradeHistories(strings.Fields(*upgradePath)))
+
+	// The counts leave out the upgrades, so that they do not depend on which versions of kops are at hand.
+	isComplete := playHistories(t, selected, page) && *allEdits
+	if isComplete {
+		page.checkCoverage(t)
 	}
-	page := readWritesPage(t)
+	if *upgradePath == "" {
+		return
+	}
+
+	upgrades := upgradeHistories(strings.Fields(*upgradePath))
+	if playHistories(t, upgrades, page) && isComplete {
+		page.checkAllowancesUsed(t)
+	}
+}
+
+// playHistories reports whether all of the histories have run to their end.
+func playHistories(t *testing.T, selected []history, page *writesPage) bool {
 	completed := 0
 	for _, h := range selected {
 		t.Run(h.name, func(t *testing.T) {
@@ -53,9 +68,7 @@ func TestWritesMatchKops(t *testing.T) {
 			completed++
 		})
 	}
-	if *allEdits && *upgradePath != "" && completed == len(selected) {
-		page.checkCoverage(t)
-	}
+	return completed == len(selected)
 }
 
 // A stage is a cluster between two steps.
@@ -78,14 +91,17 @@ func (h history) play(t *testing.T, page *writesPage) {
 		t.Run(step.name, func(t *testing.T) {
 			byKops := s.start(t)
 			step.changeByHand(t, byKops)
-			kopsWrites := recordWrites(byKops, func() { s.applyWithKops(t, byKops, step, i == 0) })
+			kopsWrites := recordWrites(t, byKops, func() { s.applyWithKops(t, byKops, step, i == 0) })
 			next = saveRegion(t, byKops)
 			leftByKops := describeChanges(planFromStore(t, byKops, name).Plan)
 
 			byQuorate := s.start(t)
 			step.changeByHand(t, byQuorate)
-			quorateWrites := recordWrites(byQuorate, func() { s.applyWithQuorate(t, byQuorate, page) })
-			page.compare(t, kopsWrites, quorateWrites, leftByKops)
+			quorateWrites := recordWrites(t, byQuorate, func() { s.applyWithQuorate(t, byQuorate, page) })
+
+			for _, unlisted := range page.compare(page.inEdits, kopsWrites, quorateWrites, leftByKops) {
+				t.Error(unlisted)
+			}
 			checkSameToKops(t, byKops, byQuorate)
 		})
 		if s.region = next; next == nil {
@@ -106,13 +122,30 @@ func (h history) play(t *testing.T, page *writesPage) {
 // compareDeletion lets each tool delete the cluster, and compares their requests and what they leave in the account.
 func (s stage) compareDeletion(t *testing.T, page *writesPage) {
 	byKops := s.start(t)
-	kopsWrites := recordWrites(byKops, func() { byKops.Run(t, "delete", "cluster", name, "--yes", "--interval=200ms") })
+	kopsWrites := recordWrites(t, byKops, func() { byKops.Run(t, "delete", "cluster", name, "--yes", "--interval=200ms") })
 
 	s.deleting = true
 	byQuorate := s.start(t)
-	quorateWrites := recordWrites(byQuorate, func() { s.applyWithQuorate(t, byQuorate, page) })
+	quorateWrites := recordWrites(t, byQuorate, func() { s.applyWithQuorate(t, byQuorate, page) })
 
-	page.compare(t, kopsWrites, quorateWrites, nil)
+	left := compareLeftovers(byKops.Region.Inventory(), byQuorate.Region.Inventory())
+	for _, unlisted := range page.compare(page.inDeletions, kopsWrites, quorateWrites, left) {
+		t.Error(unlisted)
+	}
+}
+
+// compareLeftovers returns the resources that only one of the tools has left in its account.
+func compareLeftovers(byKops, byQuorate []awssim.Item) []difference {
+	index := func(items []awssim.Item) writes {
+		left := writes{}
+		for _, item := range items {
+			left.add(target{"left:" + item.Type, item.Name}, parameterValues{"ID": {item.ID}})
+		}
+		return left
+	}
+
+	kops, quorate := index(byKops), index(byQuorate)
+	return slices.Concat(kops.subtract(quorate, "kops"), quorate.subtract(kops, "Quorate"))
 }
 
 func (s stage) withEdits(t *testing.T, next step) stage {
@@ -324,12 +357,13 @@ func (s stage) applyWithQuorate(t *testing.T, w *kopstest.World, page *writesPag
 // describeChanges lists what Quorate would change in a cluster, apart from replacing instances.
 func describeChanges(plan diff.Plan) (found []difference) {
 	for _, c := range plan.Changes {
+		to := target{"state:" + string(c.Ref.Kind), c.Ref.Name}
 		if len(c.Fields) == 0 {
-			found = append(found, difference{only: "Quorate", name: "state:" + string(c.Ref.Kind) + " " + c.Effect.String(), value: c.Ref.Name})
+			found = append(found, difference{target: to, only: "Quorate", parameter: c.Effect.String()})
 		}
 		for _, f := range c.Fields {
 			if f.Path != diff.InstancesField {
-				found = append(found, difference{only: "Quorate", name: "state:" + string(c.Ref.Kind) + " " + f.Path, value: f.Want})
+				found = append(found, difference{target: to, only: "Quorate", parameter: f.Path, value: f.Want})
 			}
 		}
 	}
@@ -374,13 +408,15 @@ func (s stage) checkRefusal(t *testing.T, r refusal) {
 	w := s.start(t)
 	before := readStore(t, w, kopstest.Bucket)
 	var result reconcile.Result
-	written := recordWrites(w, func() { result = s.newOperator(t, w, "")() })
-	delete(written, "ec2:CreateTags") // how long the instance took to become ready
+	written := recordWrites(t, w, func() { result = s.newOperator(t, w, "")() })
+	maps.DeleteFunc(written, func(to target, _ parameterValues) bool {
+		return to.operation == "ec2:CreateTags" && strings.HasPrefix(to.resource, "instance/") // how long it took to become ready
+	})
 	if !slices.ContainsFunc(result.Planned.Plan.Forbidden(), func(c diff.Change) bool { return c.Reason.Code == r.code }) {
 		t.Errorf("want the refusal %s, got %s: %s", r.code, result.Hold.Code, result.Hold)
 	}
 	if len(written) > 0 || !maps.Equal(before, readStore(t, w, kopstest.Bucket)) {
-		t.Errorf("the refused edit has changed the state store or AWS: %v", slices.Sorted(maps.Keys(written)))
+		t.Errorf("the refused edit has changed the state store or AWS: %v", slices.Collect(maps.Keys(written)))
 	}
 	_, err := w.Try(t, "replace", "-f", tempFile(t, []byte(s.manifest)))
 	if err == nil {
