@@ -68,16 +68,11 @@ func (r securityGroupRules) adopt(ctx context.Context, t task[topology.SecurityG
 	return "", condition.Wait(NotVisibleYet("the rule"))
 }
 
-// hasPorts reports whether a protocol's rules have ports, or ICMP types and codes. kops sends no ports for the others.
-func hasPorts(protocol string) bool {
-	return slices.Contains([]string{"tcp", "udp", "icmp", "icmpv6"}, protocol)
-}
-
 // permissionOf converts the desired rule to EC2's format.
 func permissionOf(t task[topology.SecurityGroupRule]) ec2types.IpPermission {
 	want := t.want
 	p := ec2types.IpPermission{IpProtocol: &want.Protocol}
-	if hasPorts(want.Protocol) {
+	if want.Protocol != "-1" { // a rule for all protocols has no ports
 		p.FromPort = aws.Int32(int32(want.FromPort))
 		p.ToPort = aws.Int32(int32(want.ToPort))
 	}
@@ -101,7 +96,8 @@ func matchesPermission(rule ec2types.SecurityGroupRule, p ec2types.IpPermission)
 	if protocol != *p.IpProtocol {
 		return false
 	}
-	if hasPorts(protocol) && (aws.ToInt32(rule.FromPort) != *p.FromPort || aws.ToInt32(rule.ToPort) != *p.ToPort) {
+	hasPorts := slices.Contains([]string{"tcp", "udp", "icmp", "icmpv6"}, protocol)
+	if hasPorts && (aws.ToInt32(rule.FromPort) != *p.FromPort || aws.ToInt32(rule.ToPort) != *p.ToPort) {
 		return false
 	}
 	switch {
