@@ -8,7 +8,7 @@ var (
 	ConnectionsDraining = define("ConnectionsDraining", AWS, "connections are being drained from {what}", "The load balancer sends no new connections to the target, and lets open ones finish.", "")
 	ContentUnknown      = define("ContentUnknown", AWS, "its content is not known yet: {why}", "The boot configuration depends on an address that AWS has not assigned yet, or on keys that do not exist yet.", "")
 	CredentialsFailed   = define("CredentialsFailed", Operator, "AWS credentials cannot be obtained: {why}", "The source of the credentials, such as a profile or a web identity, failed.", "run aws sts get-caller-identity")
-	CredentialsMissing  = define("CredentialsMissing", Operator, "no AWS credentials were found: {do}", "The AWS SDK's default credential chain found no credentials.", "set AWS_PROFILE, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or run where a role is attached")
+	CredentialsMissing  = define("CredentialsMissing", Operator, "no AWS credentials were found: {do}", "The AWS SDK's default credential chain found no credentials.", "set AWS_PROFILE or an access key, or give a role to the host or the pod's service account")
 	CredentialsRefused  = define("CredentialsRefused", Operator, "AWS does not accept the credentials: {why}", "The credentials are invalid or have expired.", "renew the credentials")
 	InstancesEnding     = define("InstancesEnding", AWS, "AWS is terminating {instances}", "Termination can take minutes, because of lifecycle hooks and connection draining.", "")
 	RepeatedlyDeleted   = define("RepeatedlyDeleted", Operator, "it was created and deleted many times within minutes: {ids}", "Another program or user keeps deleting a resource that Quorate creates.", "find out in CloudTrail who deletes it")

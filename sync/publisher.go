@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/sync/view/audit"
@@ -40,6 +41,8 @@ type publication struct {
 	// the cluster paused.
 	digest string
 	paused bool
+	// monitorOnly is set if the cluster's manifests have left the repository.
+	monitorOnly bool
 	// storeTarget is the cluster to whose state store the status is written. It is zero unless the last reconcile had the
 	// cluster's lock.
 	storeTarget desired.Cluster
@@ -75,6 +78,7 @@ func (p *publisher) updateAndPublish(ctx context.Context, cluster string, change
 	s := p.repo.service
 	events := s.notifier.Observe(current) // a refused head is notified once, and not for each cluster
 	current = current.WithRefusedHead(p.currentRefusal())
+	current.Service = p.describeService(entry)
 	s.board.SetStatus(current, entry.commit)
 	if current.Reconcile.Deleted {
 		s.metrics.Forget(cluster)
@@ -88,11 +92,60 @@ func (p *publisher) updateAndPublish(ctx context.Context, cluster string, change
 	p.writeToStateStore(ctx, entry, current)
 }
 
+// describeService returns what this service is to a cluster.
+func (p *publisher) describeService(entry *publication) status.Service {
+	if entry.monitorOnly {
+		return status.Service{State: status.ServiceNone}
+	}
+
+	service := status.Service{
+		State:  status.ServiceRunning,
+		Host:   access.Identity("quorate run").Host,
+		Source: strings.TrimSpace(p.repo.checkout.sourceID()),
+	}
+	if p.repo.service.cfg.PlanOnly {
+		service.State = status.ServicePlanOnly
+	}
+	return service
+}
+
+// setUnmanaged withdraws this service from the stored status of a cluster whose manifests have left the repository. The service
+// keeps renewing its lease, so commands would otherwise name it for ever. The status of another service is left alone.
+func (p *publisher) setUnmanaged(ctx context.Context, c desired.Cluster) {
+	s := p.repo.service
+	if s.cfg.PlanOnly {
+		return
+	}
+
+	// Keep a probe from undoing this, and store the status again if the manifests return.
+	entry, _ := p.getOrCreate(c.Name)
+	entry.mu.Lock()
+	defer entry.mu.Unlock()
+	entry.storeTarget = desired.Cluster{}
+	entry.storedKey = ""
+
+	ctx, cancel := context.WithTimeout(ctx, postTimeout)
+	defer cancel()
+	store, err := s.access.ClusterStore(ctx, c)
+	if err == nil {
+		err = state.Update(ctx, store, status.StoredFileName, func(stored *status.Stored) error {
+			if stored.Service == s.elector.Folder() {
+				stored.Status.Service = status.Service{State: status.ServiceNone}
+			}
+			return nil
+		})
+	}
+	if err != nil {
+		p.repo.log.Debug("cannot store the status", "cluster", c.Name, "error", err)
+	}
+}
+
 // setReconciled publishes the status of a reconcile.
 func (p *publisher) setReconciled(ctx context.Context, t task, next status.Status, hadLease bool) {
 	commit := p.repo.checkout.describeCommit(t.commit)
 	p.updateAndPublish(ctx, next.Name, func(entry *publication) {
 		entry.commit = commit
+		entry.monitorOnly = t.monitorOnly
 		entry.paused = next.Reconcile.Paused
 		entry.digest = ""
 		if t.skipErr == nil {

@@ -255,8 +255,11 @@ func (r *repository) runController(ctx context.Context) {
 		CheckEnforcement: func(ctx context.Context) condition.Condition {
 			return review.CheckEnforcement(ctx, r.host, r.branch(), s.cfg.Shard)
 		},
-		IsHandedBack: s.isHandedBack,
-		Leads:        s.isActive,
+		IsHandedBack: func(ctx context.Context, removed desired.Cluster) bool {
+			r.publisher.setUnmanaged(ctx, removed) // first, because a cluster that is handed back is forgotten at once
+			return s.isHandedBack(ctx, removed)
+		},
+		Leads: s.isActive,
 		OnRemoved: func(cluster string) {
 			s.metrics.Forget(cluster)
 			s.health.Forget(cluster)

@@ -44,7 +44,8 @@ from AWS, etcd and Kubernetes, or with --server from a running service. Nothing
 is changed. For the remedy and all details, run quorate check.
 
 Exits 1 if a cluster is Degraded, Down or Unknown, unless that is planned. With
---wait, also exits 1 if one is not Healthy and Synced in time.`,
+--wait, also exits 1 if one is not Healthy, Synced and watched by a running
+service in time. The lines below the table name each cluster's service.`,
 	}
 	x.addHealthFlags(c)
 	cli.AddOutputFlag(c, &output, "text", "json")
@@ -86,7 +87,12 @@ func writeStatuses(w io.Writer, output string, all []status.Status, now time.Tim
 	if output == "json" {
 		return writeJSON(w, all)
 	}
-	return statustext.WriteTable(w, all, now)
+
+	if err := statustext.WriteTable(w, all, now); err != nil {
+		return err
+	}
+	fmt.Fprintln(w)
+	return statustext.WriteServices(w, all)
 }
 
 // isUnhealthy reports whether a cluster is unexpectedly not healthy, or cannot be observed for lack of credentials.
@@ -94,8 +100,11 @@ func isUnhealthy(s status.Status) bool {
 	return s.Health.NeedsAttention() || s.Health.WorstFinding().Code == condition.HealthNoAccess
 }
 
-// isReady reports whether a cluster matches its manifests, and is either healthy or stopped on purpose. --wait waits for this.
-func isReady(s status.Status) bool {
+// isReady is what --wait waits for. It needs a service, because a cluster that kops has just left is at rest without one.
+func isReady(s status.Status) bool { return isAtRest(s) && s.Service.IsRunning() }
+
+// isAtRest reports whether a cluster matches its manifests, and is either healthy or stopped on purpose.
+func isAtRest(s status.Status) bool {
 	return s.Sync == status.Synced && (s.Health.IsSteady() || s.Health.WorstFinding().Code == condition.ClusterStopped)
 }
 
@@ -138,7 +147,7 @@ func awaitReady(ctx context.Context, w io.Writer, observe func(context.Context, 
 			key := fmt.Sprint(s.Health.State, s.Sync, s.MainCondition().Code)
 			if !isReady(s) && key != printed[s.Name] {
 				printed[s.Name] = key
-				fmt.Fprintln(w, statustext.Line(s))
+				fmt.Fprintln(w, describeUnready(s))
 			}
 		}
 		if areReady(all) || time.Now().After(deadline) {
@@ -152,6 +161,13 @@ func awaitReady(ctx context.Context, w io.Writer, observe func(context.Context, 
 		}
 	}
 	return all
+}
+
+func describeUnready(s status.Status) string {
+	if isAtRest(s) {
+		return printable.Line(s.Name) + ": " + statustext.DescribeService(s.Service)
+	}
+	return statustext.Line(s)
 }
 
 // A serviceClient reads statuses from the API of a running service, for --server.

@@ -39,6 +39,7 @@ func serveClusters(w http.ResponseWriter, r *http.Request) {
 			report.State, report.Findings = health.Down, []condition.Condition{condition.Of(condition.QuorumLost, "first", "", "etcd", "main", "why", "2 of 3 members are down")}
 		}
 		s := status.Status{Name: name, Region: "eu-west-1", Kubernetes: "1.34.2", Health: report, Sync: sync, Conditions: waiting}
+		s.Service = status.Service{State: status.ServiceRunning, Host: "quorate-0"}
 		s.Stages = []render.Stage{{Group: topology.Ref{Kind: topology.KindAutoScalingGroup, Name: "nodes"}, Role: topology.Worker}}
 		return web.Cluster{Status: s, Commit: head.Commit}
 	}

@@ -44,7 +44,12 @@ func (x Inspector) inspect(ctx context.Context, cluster desired.Cluster) (reconc
 		ctx, cancel := context.WithTimeout(ctx, factTimeout)
 		defer cancel()
 		found.Holder, found.HolderErr = x.Provider.leaseHolder(ctx, cluster)
-		found.Service, _ = x.Provider.findService(ctx, cluster) // the lease is in the same store, and reports its failure
+
+		stored, err := x.Provider.findService(ctx, cluster)
+		if err != nil { // the lease is in the same store, and reports the cause
+			stored.Status.Service.State = status.ServiceUnknown
+		}
+		found.Service = stored
 		return found
 	})
 }
@@ -54,7 +59,9 @@ func (x Inspector) Status(ctx context.Context, cluster desired.Cluster) status.S
 	i, err := x.inspect(ctx, cluster)
 	if err != nil {
 		why := apply.ReasonOf(err)
-		return status.Build(status.Input{Cluster: cluster, Failure: why, Health: health.Unobserved(why, time.Time{})})
+		failed := status.Build(status.Input{Cluster: cluster, Failure: why, Health: health.Unobserved(why, time.Time{})})
+		failed.Service.State = status.ServiceUnknown
+		return failed
 	}
 	return i.Status
 }

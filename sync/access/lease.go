@@ -1,6 +1,7 @@
 package access
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -94,22 +95,40 @@ func (a *Accounts) leaseHolder(ctx context.Context, cluster desired.Cluster) (re
 	return reconcile.Holder{Text: text, ByCommand: record.Parent == ""}, nil
 }
 
-// findService reads the status that a service has stored for the cluster, and whether that service is still running.
-func (a *Accounts) findService(ctx context.Context, cluster desired.Cluster) (reconcile.Service, error) {
+// findService reads the status that a service has stored for the cluster. Its field Service is brought up to date from the leader's
+// lease, because a service that has died cannot report that.
+func (a *Accounts) findService(ctx context.Context, cluster desired.Cluster) (status.Stored, error) {
 	store, err := a.ClusterStore(ctx, cluster)
 	if err != nil {
-		return reconcile.Service{}, err
+		return status.Stored{}, err
 	}
 	stored, found, err := state.Get[status.Stored](ctx, store, status.StoredFileName)
-	if err != nil || !found {
-		return reconcile.Service{}, err
+	if err != nil {
+		return status.Stored{}, err
 	}
+	if !found || stored.Status.Service.State == status.ServiceNone {
+		stored.Status.Service.State = status.ServiceNone
+		return stored, nil
+	}
+
 	at := leader.Location{Cluster: cluster.Name, Region: cluster.Region, ConfigBase: cluster.ConfigBase}
 	record, err := leader.Observe(ctx, a.OpenLocation, at, stored.Service)
 	if err != nil {
-		return reconcile.Service{}, err
+		return status.Stored{}, err
 	}
-	return reconcile.Service{Stored: stored, Running: isRenewed(record), Stopped: !isRenewed(record)}, nil
+	stored.Status.Service = withLeader(stored.Status.Service, record)
+	return stored, nil
+}
+
+// withLeader returns the service with the state and the host that its leader's lease shows.
+func withLeader(service status.Service, record lease.Record) status.Service {
+	service.Host = cmp.Or(record.Holder.Host, service.Host) // the lease may have been deleted
+	service.State = status.ServiceRunning
+	if !isRenewed(record) {
+		service.State = status.ServiceStopped
+		service.LastSeen = record.Renewed
+	}
+	return service
 }
 
 // OpenLocation opens Quorate's folder in a state store.

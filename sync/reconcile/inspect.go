@@ -37,21 +37,17 @@ type Inspection struct {
 type Processes struct {
 	Holder    Holder
 	HolderErr error
-	// Service is zero if no service has ever reported on the cluster, or if its status cannot be read.
-	Service Service
+	// Service is what the cluster's service has stored, with the current state of that service.
+	Service status.Stored
 }
+
+func (p Processes) isServiceRunning() bool { return p.Service.Status.Service.IsRunning() }
 
 // A Holder is the process that has the cluster's lease. It is zero if there is none.
 type Holder struct {
 	Text string
 	// ByCommand is set if the holder is quorate apply rather than the service.
 	ByCommand bool
-}
-
-// Service is the stored status of the service that manages the cluster, and whether that service is running.
-type Service struct {
-	status.Stored
-	Running, Stopped bool
 }
 
 // Inspect plans, observes the cluster, and builds its status. findProcesses is called after the observation. It fails only if
@@ -118,7 +114,7 @@ func (p Planner) predictResult(i Inspection) Result {
 		r.Report.Paused = r.Hold
 	}
 	var last healthFacts
-	if i.Service.Running {
+	if i.isServiceRunning() {
 		last.report = i.Service.Status.Health // it has the start time of each problem
 	}
 	facts, ok := p.assessHealth(i.Input, r, last)
@@ -165,7 +161,7 @@ func (i Inspection) pendingChangeWaits() []condition.Condition {
 	case changes == "", i.Planned.Cluster.Policy.Paused != "", i.Planned.AwaitsConfirmation().Code != "":
 	case i.Holder.Text != "":
 		return []condition.Condition{condition.Of(condition.ChangesAtWork, "changes", changes, "holder", i.Holder.Text)}
-	case i.Service.Running:
+	case i.isServiceRunning():
 		return []condition.Condition{condition.Of(condition.ChangesToCome, "changes", changes)}
 	}
 	return nil
@@ -189,7 +185,7 @@ func (i Inspection) describeSteps() string {
 // unattendedReason returns what the cluster waits for while no process is working on it, so that it is not shown as
 // progressing. It is zero if a process is active, the cluster is paused, or a user must act anyway.
 func (i Inspection) unattendedReason() condition.Condition {
-	if i.Service.Running || i.Holder.Text != "" || i.Planned.Cluster.Policy.Paused != "" {
+	if i.isServiceRunning() || i.Holder.Text != "" || i.Planned.Cluster.Policy.Paused != "" {
 		return condition.Condition{}
 	}
 	waits := i.predictReport().WaitReasons()
@@ -219,7 +215,9 @@ func (i Inspection) withServiceStatus(own status.Status) status.Status {
 		service.Layout = own.Layout
 		return service
 	}
-	if i.Service.Stopped && i.unattendedReason().Code != condition.ServiceNotRunning {
+
+	own.Service = i.Service.Status.Service
+	if own.Service.State == status.ServiceStopped && i.unattendedReason().Code != condition.ServiceNotRunning {
 		own.Notices = append(own.Notices, condition.Of(condition.ServiceNotRunning, "what", "its service has stopped"))
 	}
 	return own
@@ -230,7 +228,7 @@ func (i Inspection) withServiceStatus(own status.Status) status.Status {
 func (i Inspection) isServiceCurrent() bool {
 	service := i.Service
 	switch {
-	case !service.Running, service.Status.Sync == status.Synced, i.Holder.ByCommand:
+	case !i.isServiceRunning(), service.Status.Sync == status.Synced, i.Holder.ByCommand:
 		return false
 	case service.Paused != (i.Planned.Cluster.Policy.Paused != ""):
 		return false

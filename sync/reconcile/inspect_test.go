@@ -14,7 +14,7 @@ func TestPendingChangesWithoutAProcessReportServiceNotRunning(t *testing.T) {
 		want  condition.Code
 	}{
 		"no process":    {func(*Inspection) {}, condition.ServiceNotRunning},
-		"the service":   {func(f *Inspection) { f.Service.Running = true }, ""},
+		"the service":   {func(f *Inspection) { f.Service.Status.Service.State = status.ServiceRunning }, ""},
 		"quorate apply": {func(f *Inspection) { f.Holder.Text = "quorate apply" }, ""},
 		"a pause":       {func(f *Inspection) { f.Planned.Cluster.Policy.Paused = "the sale" }, ""},
 	} {
@@ -33,14 +33,15 @@ func TestServiceStatusIsCurrentOnlyForTheSameManifests(t *testing.T) {
 		"the same manifests":    {func(*Inspection) {}, true},
 		"it has no valid ones":  {func(f *Inspection) { f.Service.Digest = "" }, true},
 		"other manifests":       {func(f *Inspection) { f.Input.Digest = "2" }, false},
-		"it is dead":            {func(f *Inspection) { f.Service.Running = false }, false},
+		"it is dead":            {func(f *Inspection) { f.Service.Status.Service.State = status.ServiceStopped }, false},
 		"it found no change":    {func(f *Inspection) { f.Service.Status.Sync = status.Synced }, false},
 		"it misses a pause":     {func(f *Inspection) { f.Planned.Cluster.Policy.Paused = "the sale" }, false},
 		"quorate apply is busy": {func(f *Inspection) { f.Holder.ByCommand = true }, false},
 	} {
 		var f Inspection
 		f.Input.Digest = "1"
-		f.Service = Service{Running: true, Stored: status.Stored{Digest: "1", Status: status.Status{Sync: status.Blocked}}}
+		f.Service = status.Stored{Digest: "1", Status: status.Status{Sync: status.Blocked}}
+		f.Service.Status.Service.State = status.ServiceRunning
 		if c.setup(&f); f.isServiceCurrent() != c.want {
 			t.Errorf("%s: want isServiceCurrent to be %t", name, c.want)
 		}

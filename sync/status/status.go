@@ -43,6 +43,8 @@ type Status struct {
 	Kubernetes string `json:"kubernetes,omitempty"`
 	// Commit is the hash of the commit that the manifests were read from; empty if that is unknown.
 	Commit string `json:"commit,omitempty"`
+	// Service is added to the result of [Build] by the service that publishes the status, or by the command that reads its lease.
+	Service Service `json:"service,omitzero"`
 
 	Health health.Report `json:"health"`
 	Sync   Sync          `json:"sync"`

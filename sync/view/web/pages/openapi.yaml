@@ -146,6 +146,16 @@ components:
                 required: [name, voters, healthy, majority]
                 properties: {name: {type: string}, voters: {type: integer}, healthy: {type: integer}, majority: {type: integer}}
         sync: {type: string, enum: [Blocked, Failed, Paused, Waiting, Progressing, Synced]}
+        service:
+          type: object
+          description: The service that manages the cluster
+          additionalProperties: false
+          required: [state]
+          properties:
+            state: {type: string, enum: [Running, PlanOnly, Stopped, None, Unknown]}
+            host: {type: string, description: The host or pod of the leader}
+            source: {type: string, description: "The repository, ref and folder"}
+            lastSeen: {type: string, format: date-time, description: When a stopped service last wrote its lease}
         applied: {type: boolean, description: The manifests are fully applied and verified}
         conditions: {type: array, description: "Why it is not synced, the most important first", items: {$ref: "#/components/schemas/Condition"}}
         notices: {type: array, items: {$ref: "#/components/schemas/Condition"}}

@@ -1,0 +1,57 @@
+package statustext
+
+import (
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/sync/status"
+)
+
+// WriteServices writes one line for each service, with the clusters that it manages, and one for the clusters that have none.
+func WriteServices(w io.Writer, all []status.Status) error {
+	clusters := map[string][]string{}
+	for _, s := range all {
+		text := DescribeService(s.Service)
+		clusters[text] = append(clusters[text], s.Name)
+	}
+
+	var b strings.Builder
+	for _, text := range slices.Sorted(maps.Keys(clusters)) {
+		fmt.Fprintf(&b, "%s: %s\n", printable.Line(strings.Join(clusters[text], ", ")), text)
+	}
+	_, err := io.WriteString(w, b.String())
+	return err
+}
+
+// DescribeService says in one line which service manages a cluster, or why none does.
+func DescribeService(s status.Service) string {
+	name := "the service"
+	if s.Host != "" {
+		name += " on " + printable.Line(s.Host)
+	}
+	if s.Source != "" {
+		name += " (" + printable.Line(s.Source) + ")"
+	}
+
+	const unmanaged = "managed by no service"
+	switch s.State {
+	case status.ServiceRunning:
+		return "managed by " + name
+	case status.ServicePlanOnly:
+		return "only planned by " + name + ", which changes and repairs nothing"
+	case status.ServiceStopped:
+		if s.LastSeen.IsZero() {
+			return unmanaged + "; " + name + " has stopped"
+		}
+		return unmanaged + "; " + name + " stopped at " + s.LastSeen.UTC().Format(time.RFC3339)
+	case status.ServiceNone:
+		return unmanaged + "; to apply commits and repair nodes, start quorate run, or read its log"
+	default:
+		return "it is not known whether a service is running"
+	}
+}
