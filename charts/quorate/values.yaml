@@ -47,8 +47,19 @@ planOnly: false
 # One replica is the leader, and the others are on standby. See docs/how-to/deploy.md.
 replicas: 2
 
+# Lets drains evict only one replica at a time. A single replica gets no budget.
+podDisruptionBudget:
+  enabled: true
+
+# The pods never use their node's role. EKS Pod Identity needs none of these values. See docs/how-to/give-aws-credentials.md.
 aws:
-  # An IAM role to assume with the service account's credentials; empty for none.
+  # IAM roles for service accounts (IRSA) on a cluster without the pod identity webhook, such as one of kops.
+  webIdentity:
+    roleARN: ""
+    audience: amazonaws.com # a client ID of the IAM OIDC provider; kops registers this one
+  # An existing Secret with the keys AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, for a cluster without an OIDC provider.
+  accessKeySecret: ""
+  # An IAM role to assume with the pod's credentials; empty for none.
   roleARN: ""
 
 serviceAccount:
@@ -57,8 +68,10 @@ serviceAccount:
   # eks.amazonaws.com/role-arn: arn:aws:iam::123456789012:role/quorate
   annotations: {}
 
-# Each replica has a volume that caches the Git mirror and the web UI's run pages. Deleting the release keeps the volumes.
+# Each replica caches the Git mirror and the web UI's run pages, by default in an emptyDir. The state is in S3.
 persistence:
+  # Keep the cache on a PersistentVolume instead, which outlives the release. To change this, uninstall the release first.
+  enabled: false
   storageClass: ""
   # Use ReadWriteOncePod if the volume driver supports it. Kubernetes then also ensures that only one pod uses the volume.
   accessMode: ReadWriteOnce
@@ -138,7 +151,7 @@ extraInitContainers: []
 
 # Where kops comes from; see docs/how-to/install-kops.md. The image has the default version.
 kops:
-  # Add download to get other versions on demand. They are kept on the volume: at most 8, of about 250 MiB each.
+  # Add download to get other versions on demand. They are kept in the cache: at most 8, of about 250 MiB each.
   sources: [bundled]
   # A URL to download from, instead of kops's GitHub releases.
   mirror: ""
@@ -146,8 +159,10 @@ kops:
   sha256: []
 
 # The limit is 1 GiB for the service, and 512 MiB for each of the 4 kops processes that may run at once.
+# The storage is for 1 GiB each of Git history, pull requests and scratch files, and 2 GiB of kops versions. It has no limit,
+# which would evict the pod in the middle of every clone of a larger repository.
 resources:
-  requests: {cpu: 100m, memory: 512Mi}
+  requests: {cpu: 100m, memory: 512Mi, ephemeral-storage: 5Gi}
   limits: {memory: 3Gi}
 
 # On termination, the service finishes the steps in progress. A step takes at most two minutes.

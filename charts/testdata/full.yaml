@@ -9,7 +9,7 @@ aws: {roleARN: "arn:aws:iam::210987654321:role/clusters"}
 serviceAccount:
   name: operator
   annotations: {"eks.amazonaws.com/role-arn": "arn:aws:iam::123456789012:role/quorate"}
-persistence: {storageClass: gp3, size: 10Gi, accessMode: ReadWriteOncePod}
+persistence: {enabled: true, storageClass: gp3, size: 10Gi, accessMode: ReadWriteOncePod}
 web: {port: 9081, publicURL: "https://quorate.example.com"}
 webhook:
   enabled: true

@@ -54,6 +54,7 @@ func deployStackMain() {
 	role := os.Args[1]
 	callIAM("CreateRole", "RoleName="+role, "AssumeRolePolicyDocument="+trust)
 	delete(template.Resources, "Role")
+	delete(template.Resources, "PodIdentity")
 	for name, policy := range template.Resources {
 		document, _ := json.Marshal(policy.Properties["PolicyDocument"])
 		callIAM("CreatePolicy", "PolicyName="+role+name, "PolicyDocument="+string(document))

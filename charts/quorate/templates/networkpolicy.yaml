@@ -28,12 +28,17 @@ spec:
     # The EKS Pod Identity agent, which gives a pod only the credentials of its own service account.
     - ports: [{port: 80, protocol: TCP}]
       to: [{ipBlock: {cidr: 169.254.170.23/32}}, {ipBlock: {cidr: "fd00:ec2::23/128"}}]
+    {{- $ports := concat (toStrings (.Values.networkPolicy.egressPorts | default list)) (include "quorate.proxyPorts" . | splitList " ") | compact | uniq }}
     {{- /* A rule without ports would open all of them. */}}
-    {{- with concat (toStrings (.Values.networkPolicy.egressPorts | default list)) (include "quorate.proxyPorts" . | splitList " ") | compact | uniq }}
+    {{- with without $ports "80" }}
+    # These have no ipBlock. With Cilium, the default of kops, none matches this cluster's own API servers and etcd members.
     - ports:
         {{- range . }}
         - {port: {{ . }}, protocol: TCP}
         {{- end }}
+    {{- end }}
+    {{- if has "80" $ports }}
+    - ports: [{port: 80, protocol: TCP}]
       to:
         # Anywhere, except the instance metadata service, which has the node's credentials.
         - ipBlock: {cidr: 0.0.0.0/0, except: [169.254.169.254/32]}

@@ -6,7 +6,7 @@ metadata:
   name: {{ include "quorate.name" . }}
   labels: {{- include "quorate.labels" . | nindent 4 }}
 spec:
-  # One replica is the leader, and the others are on standby. Each has its own volume.
+  # One replica is the leader, and the others are on standby. Each has its own cache.
   replicas: {{ if .Values.planOnly }}1{{ else }}{{ .Values.replicas }}{{ end }}
   serviceName: {{ include "quorate.name" . }}
   podManagementPolicy: Parallel
@@ -93,6 +93,7 @@ spec:
             {{- end }}
           env:
             - {name: HOME, value: /var/lib/quorate}
+            {{- include "quorate.awsEnv" . | trim | nindent 12 }}
             {{- with $keys.gitToken }}
             - name: QUORATE_GIT_TOKEN
               valueFrom: {secretKeyRef: {name: {{ $.Values.credentials.secret | quote }}, key: {{ . | quote }}}}
@@ -123,6 +124,9 @@ spec:
           volumeMounts:
             - {name: state, mountPath: /var/lib/quorate}
             - {name: tmp, mountPath: /tmp}
+            {{- if .Values.aws.webIdentity.roleARN }}
+            - {name: web-identity, mountPath: /etc/quorate/web-identity, readOnly: true}
+            {{- end }}
             {{- if .Values.credentials.secret }}
             - {name: credentials, mountPath: /etc/quorate/credentials, readOnly: true}
             {{- end }}
@@ -139,6 +143,17 @@ spec:
         # The scratch directories of kops. The sandbox limits their size. A sizeLimit would evict the pod instead.
         - name: tmp
           emptyDir: {}
+        {{- if not .Values.persistence.enabled }}
+        - name: state
+          emptyDir: {}
+        {{- end }}
+        {{- if .Values.aws.webIdentity.roleARN }}
+        # The Kubernetes API does not accept a token with this audience.
+        - name: web-identity
+          projected:
+            sources:
+              - serviceAccountToken: {path: token, audience: {{ .Values.aws.webIdentity.audience | quote }}, expirationSeconds: 86400}
+        {{- end }}
         # Secrets are mounted whole, not key by key, so that rotated values reach the pod.
         {{- with .Values.credentials.secret }}
         - name: credentials
@@ -165,6 +180,7 @@ spec:
       {{- with .Values.priorityClassName }}
       priorityClassName: {{ . | quote }}
       {{- end }}
+  {{- if .Values.persistence.enabled }}
   volumeClaimTemplates:
     - metadata: {name: state}
       spec:
@@ -173,3 +189,4 @@ spec:
         storageClassName: {{ . | quote }}
         {{- end }}
         resources: {requests: {storage: {{ .Values.persistence.size }}}}
+  {{- end }}

@@ -38,12 +38,12 @@ aws() {
 	if [ "$1 $2" = "cloudformation deploy" ]; then deploystack "$4" "$6"; else command aws "$@"; fi
 }
 
-# Kubernetes has no kubelet here. This starts the pod's command, with the role of its service account.
+# Kubernetes has no kubelet here. This starts the pod's command, with the role that the stack gives to its service account.
 helm() {
-	local argument arguments=() role
+	local argument arguments=() role=arn:aws:iam::123456789012:role/quorate
 	for argument; do [ "$argument" = --wait ] || arguments+=("$argument"); done
 	command helm "${arguments[@]}"
-	role=$(kubectl -n quorate get serviceaccount quorate -o 'jsonpath={.metadata.annotations.eks\.amazonaws\.com/role-arn}')
+	[ "$(kubectl -n quorate get statefulset quorate -o 'jsonpath={.spec.template.spec.serviceAccountName}')" = quorate ]
 	mapfile -t arguments < <(kubectl -n quorate get statefulset quorate -o 'jsonpath={range .spec.template.spec.containers[0].args[*]}{@}{"\n"}{end}' |
 		sed -e "s|$example_url|$hosted|" -e "s|/var/lib/quorate|$WORK/cache|" -e /^--listen/d -e /^--host-token-file/d)
 	KOPS_STATE_STORE='' quorate "${arguments[@]}" --role-arn "$role" &
