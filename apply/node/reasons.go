@@ -42,6 +42,7 @@ func (r *Remover) Roll(ctx context.Context, group topology.AutoScalingGroup, onl
 	}
 
 	state.NeedsRoom = slices.ContainsFunc(workers, func(w worker) bool { return w.node.Stale })
+	state.RunsQuorate = r.runsQuorate(workers)
 
 	limits := r.in.Limits.Groups[group.Ref()]
 	state.CanarySpent = limits.CanarySpent
@@ -248,4 +249,14 @@ func (r *Remover) restrictIfPaused(decision pace.Decision, workers []worker) pac
 		restricted.Wait = r.in.Paused
 	}
 	return restricted
+}
+
+// runsQuorate reports whether a pod of the service runs on one of the workers.
+func (r *Remover) runsQuorate(workers []worker) bool {
+	for _, pod := range r.in.Kubernetes.Pods {
+		if pod.RunsQuorate && slices.ContainsFunc(workers, func(w worker) bool { return w.hasNode && w.node.Name == pod.Node }) {
+			return true
+		}
+	}
+	return false
 }

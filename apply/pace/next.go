@@ -46,6 +46,9 @@ type Group struct {
 	// NeedsRoom is true if the old instances take no pods, as after a restore of etcd. The first drain might then never end, so
 	// the canary is launched before it, even if that exceeds maxSurge by one.
 	NeedsRoom bool
+	// RunsQuorate is true if the service has a pod in the group. The group then surges by one even if maxSurge is zero: an evicted
+	// service cannot terminate the instance whose replacement it needs to run again.
+	RunsQuorate bool
 }
 
 // A Verb is an operation on an instance.
@@ -164,6 +167,11 @@ type groupState struct {
 func newGroupState(g Group) groupState {
 	s := groupState{Group: g}
 	s.maxSurge, s.maxUnavailable = g.Settings.SurgeAndUnavailable(g.Desired)
+	if g.RunsQuorate && s.maxSurge == 0 {
+		s.maxSurge = 1
+		s.maxUnavailable-- // the size of a batch stays the same
+	}
+
 	for _, inst := range g.Instances {
 		if inst.Leaving {
 			s.terminating++

@@ -30,28 +30,39 @@ type busyRun struct {
 	instancesBefore int
 }
 
-// startKubernetes starts a real control plane for the region's nodes, points KUBECONFIG at it, starts the workloads, and sets up
-// the hazard.
-func (r *busyRun) startKubernetes(ts *testscript.TestScript) {
-	r.api = kubetest.StartNow(r.t)
-	r.api.KubeletVersion = "v1.34.2" // as in small.yaml
-	r.api.RemoveImage("broken")
-	r.instancesBefore = countInstances(ts)
+// startMirroredKubernetes starts a real control plane for the region's nodes, and points KUBECONFIG at it.
+func startMirroredKubernetes(t *testing.T, ts *testscript.TestScript) *kubetest.ControlPlane {
+	api := kubetest.StartNow(t)
+	api.KubeletVersion = "v1.34.2" // as in small.yaml
 	simulated, err := kubernetes.NewForConfig(&rest.Config{Host: ts.Getenv("AWS_ENDPOINT_URL") + "/_kubernetes/small.example.com", QPS: -1})
 	ts.Check(err)
-	ctx, stop := context.WithCancel(r.t.Context())
-	mirrored := make(chan error, 1)
-	go func() { mirrored <- r.api.MirrorNodes(ctx, simulated) }()
+	runDuringScript(t, ts, func(ctx context.Context) error { return api.MirrorNodes(ctx, simulated) })
+
+	ts.Setenv("KUBECONFIG", api.Kubeconfig(t))
+	ts.Check(ts.Exec(testprocess.Path("kubernetes/kubectl"), "config", "rename-context", "test", "small.example.com"))
+	return api
+}
+
+// runDuringScript calls run in the background, with a context that ends with the script. An error fails the test.
+func runDuringScript(t *testing.T, ts *testscript.TestScript, run func(context.Context) error) {
+	ctx, stop := context.WithCancel(t.Context())
+	result := make(chan error, 1)
+	go func() { result <- run(ctx) }()
 	ts.Defer(func() {
 		stop()
-		if err := <-mirrored; err != nil {
-			r.t.Error(err)
+		if err := <-result; err != nil {
+			t.Error(err)
 		}
 	})
+}
 
-	ts.Setenv("KUBECONFIG", r.api.Kubeconfig(r.t))
+// startKubernetes starts a real control plane and the workloads, and sets up the hazard.
+func (r *busyRun) startKubernetes(ts *testscript.TestScript) {
+	r.api = startMirroredKubernetes(r.t, ts)
+	r.api.RemoveImage("broken")
+	r.instancesBefore = countInstances(ts)
+
 	kubectl := testprocess.Path("kubernetes/kubectl")
-	ts.Check(ts.Exec(kubectl, "config", "rename-context", "test", "small.example.com"))
 	ts.Check(ts.Exec(kubectl, "create", "--validate=false", "-f", "workloads.yaml"))
 	r.awaitIntact(ts)
 	switch r.cluster.Hazard {

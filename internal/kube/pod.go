@@ -31,6 +31,8 @@ type Pod struct {
 	PerNode bool
 	// Component is the label k8s-app of a pod in kube-system.
 	Component string
+	// RunsQuorate is set for the pods of Quorate's chart, which have the label app.kubernetes.io/name=quorate.
+	RunsQuorate bool
 	// Critical is set for the priority classes system-cluster-critical and system-node-critical.
 	Critical bool
 	// Ready is false for a pod that is terminating, or may be between two crashes.
@@ -81,6 +83,7 @@ func convertPod(pod corev1.Pod, now time.Time) Pod {
 		Name: namespacedName(pod), Node: pod.Spec.NodeName, Created: pod.CreationTimestamp.Time, Restarting: isRestarting(pod, now),
 		Terminating: isInGracePeriod(pod, now),
 		Critical:    isCritical(pod.Spec),
+		RunsQuorate: pod.Labels["app.kubernetes.io/name"] == "quorate",
 		Ready:       pod.DeletionTimestamp == nil && podutils.IsPodReady(&pod),
 	}
 	if pod.Namespace == metav1.NamespaceSystem {

@@ -109,7 +109,12 @@ func (k *Kubelet) podListOptions() metav1.ListOptions {
 }
 
 func (k *Kubelet) status(status corev1.ConditionStatus) corev1.NodeStatus {
-	size := corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("4"), corev1.ResourceMemory: resource.MustParse("8Gi"), corev1.ResourcePods: resource.MustParse("110")}
+	size := corev1.ResourceList{
+		corev1.ResourceCPU:              resource.MustParse("4"),
+		corev1.ResourceMemory:           resource.MustParse("8Gi"),
+		corev1.ResourceEphemeralStorage: resource.MustParse("17Gi"), // about what pods get of the 20 GiB of a default EKS node
+		corev1.ResourcePods:             resource.MustParse("110"),
+	}
 	return corev1.NodeStatus{
 		Capacity: size, Allocatable: size, NodeInfo: corev1.NodeSystemInfo{KubeletVersion: k.version},
 		Addresses:  []corev1.NodeAddress{{Type: corev1.NodeInternalIP, Address: k.address}},
@@ -157,6 +162,9 @@ func (k *Kubelet) watchPods(ctx context.Context) {
 
 // syncPod marks a pod as running, or deletes it if it is terminating. If a write conflicts, another watch event follows.
 func (k *Kubelet) syncPod(ctx context.Context, pod *corev1.Pod) {
+	if pod.Labels[ProcessLabel] != "" {
+		return
+	}
 	if pod.DeletionTimestamp != nil {
 		noGracePeriod := int64(0)
 		_ = k.client.CoreV1().Pods(pod.Namespace).Delete(ctx, pod.Name, metav1.DeleteOptions{GracePeriodSeconds: &noGracePeriod})
