@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/netip"
 	"os"
 	"os/exec"
@@ -102,21 +103,30 @@ func TestHelmLintSucceeds(t *testing.T) {
 	}
 }
 
-// TestHelmRendersDocumentedValues renders the chart with each block of values in docs/how-to/deploy.md.
-func TestHelmRendersDocumentedValues(t *testing.T) {
-	page, err := os.ReadFile("../docs/how-to/deploy.md")
+// readDocumentedValues writes each block of values in a page of docs/how-to to a file, and returns the files.
+func readDocumentedValues(t *testing.T, name string, want int) (files []string) {
+	t.Helper()
+	page, err := os.ReadFile("../docs/how-to/" + name)
 	if err != nil {
 		t.Fatal(err)
 	}
 	blocks := regexp.MustCompile(`(?m)^    # values\.yaml\n(    .*\n)+`).FindAllString(string(page), -1)
-	if len(blocks) != 2 {
-		t.Fatalf("got %d blocks of values, want 2", len(blocks))
+	if len(blocks) != want {
+		t.Fatalf("got %d blocks of values, want %d", len(blocks), want)
 	}
+
 	for _, block := range blocks {
 		file := filepath.Join(t.TempDir(), "values.yaml")
 		if err := os.WriteFile(file, []byte(strings.ReplaceAll(block, "\n    ", "\n")[4:]), 0o600); err != nil {
 			t.Fatal(err)
 		}
+		files = append(files, file)
+	}
+	return files
+}
+
+func TestHelmRendersDocumentedValues(t *testing.T) {
+	for _, file := range readDocumentedValues(t, "deploy.md", 2) {
 		render(t, "--values", file)
 	}
 }
@@ -167,6 +177,8 @@ func TestHelmRejectsInvalidValues(t *testing.T) {
 		"/terminationGrace":       set(minimalValues, "terminationGracePeriodSeconds=30"),
 		"/persistence/accessMode": set(minimalValues, "persistence.accessMode=ReadWriteMany"),
 		"/webhook/ingress/host":   set(minimalValues, "webhook.ingress.enabled=true"),
+		"needs persistence":       set(minimalValues, "persistence.storageClass=gp3"),
+		"set only one of":         set(minimalValues, "aws.accessKeySecret=a", "aws.webIdentity.roleARN=arn:aws:iam::123456789012:role/a"),
 		"name of a Secret":        set(minimalValues, "credentials.keys.gitToken=token"),
 		"webhook.enabled needs":   set(minimalValues, "webhook.enabled=true"),
 		"webhook.ingress needs":   set(minimalValues, "webhook.ingress.enabled=true", "webhook.ingress.host=hooks.example.com"),
@@ -184,8 +196,8 @@ func TestHelmRejectsInvalidValues(t *testing.T) {
 func TestHelmRunsPodWithLeastPrivilege(t *testing.T) {
 	for _, values := range valueSets {
 		d := singleObject[appsv1.StatefulSet](t, render(t, values...), "StatefulSet")
-		if *d.Spec.Replicas != 2 || len(d.Spec.VolumeClaimTemplates) != 1 {
-			t.Errorf("got %d replicas and %d volume claim templates, want 2 and 1", *d.Spec.Replicas, len(d.Spec.VolumeClaimTemplates))
+		if *d.Spec.Replicas != 2 {
+			t.Errorf("got %d replicas, want 2", *d.Spec.Replicas)
 		}
 		pod := d.Spec.Template.Spec
 		if !*pod.SecurityContext.RunAsNonRoot || *pod.SecurityContext.RunAsUser == 0 || *pod.AutomountServiceAccountToken || len(pod.Containers) != 1 ||
@@ -274,12 +286,8 @@ func TestHelmExposesOnlyTheWebhook(t *testing.T) {
 			t.Errorf("port %s is open to all sources, want only the webhook port to be", port)
 		}
 	}
-	for _, out := range policy.Spec.Egress {
-		for _, to := range out.To {
-			if to.IPBlock != nil && to.IPBlock.CIDR == "0.0.0.0/0" && !slices.Contains(to.IPBlock.Except, "169.254.169.254/32") {
-				t.Error("egress to the instance metadata service is allowed, so the pod can use the node's role")
-			}
-		}
+	if allowsEgress(policy, netip.MustParseAddrPort("169.254.169.254:80")) {
+		t.Error("egress to the instance metadata service is allowed, so the pod can use the node's role")
 	}
 }
 
@@ -395,12 +403,13 @@ func TestHelmRendersValidPrometheusRules(t *testing.T) {
 
 // resourcesByKind maps each kind that the chart renders to its API resource.
 var resourcesByKind = map[string]schema.GroupVersionResource{
-	"ConfigMap":      {Version: "v1", Resource: "configmaps"},
-	"StatefulSet":    {Group: "apps", Version: "v1", Resource: "statefulsets"},
-	"Ingress":        {Group: "networking.k8s.io", Version: "v1", Resource: "ingresses"},
-	"NetworkPolicy":  {Group: "networking.k8s.io", Version: "v1", Resource: "networkpolicies"},
-	"Service":        {Version: "v1", Resource: "services"},
-	"ServiceAccount": {Version: "v1", Resource: "serviceaccounts"},
+	"ConfigMap":           {Version: "v1", Resource: "configmaps"},
+	"StatefulSet":         {Group: "apps", Version: "v1", Resource: "statefulsets"},
+	"Ingress":             {Group: "networking.k8s.io", Version: "v1", Resource: "ingresses"},
+	"NetworkPolicy":       {Group: "networking.k8s.io", Version: "v1", Resource: "networkpolicies"},
+	"PodDisruptionBudget": {Group: "policy", Version: "v1", Resource: "poddisruptionbudgets"},
+	"Service":             {Version: "v1", Resource: "services"},
+	"ServiceAccount":      {Version: "v1", Resource: "serviceaccounts"},
 }
 
 // install creates the rendered objects in a new namespace that admits only restricted pods, and waits for both replicas.
@@ -439,6 +448,8 @@ func TestKubernetesAcceptsRenderedObjects(t *testing.T) {
 	for name, values := range valueSets {
 		sets[name] = render(t, values...)
 	}
+	maps.Copy(sets, renderCredentialRecipes(t))
+
 	control := kubetest.Start(t)
 	for name, objects := range sets {
 		install(t, control, name, objects)
