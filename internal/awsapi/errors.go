@@ -131,7 +131,7 @@ var (
 	deniedCodes = []string{"UnauthorizedOperation", "AccessDenied", "AccessDeniedException", "AuthorizationError", "UnauthorizedAccess",
 		"Forbidden"} // from S3, if the response has no body
 	badCredentialCodes  = []string{"InvalidClientTokenId", "SignatureDoesNotMatch", "ExpiredToken", "ExpiredTokenException", "UnrecognizedClientException", "InvalidAccessKeyId"}
-	deniedActionPattern = regexp.MustCompile(`to perform: ([a-z0-9-]+:[A-Za-z]+)`)
+	deniedActionPattern = regexp.MustCompile(`to perform:? ([a-z0-9-]+:[A-Za-z]+)`) // STS omits the colon for a web identity
 )
 
 // DeniedAction reports whether IAM denied the call, and returns the missing action, such as "ec2:CreateVpc". The action comes from
@@ -173,7 +173,7 @@ func AccessDeniedRemedy(actions ...string) string {
 	for _, action := range actions {
 		_, operation, _ := strings.Cut(action, ":")
 		switch {
-		case operation == "AssumeRole": // the policies from quorate iam-policy never include it
+		case strings.HasPrefix(operation, "AssumeRole"), operation == "TagSession": // quorate iam-policy never grants these
 			return "check the role's ARN, its trust policy, and that the caller may assume it"
 		case IsMutating(operation), operation == "LookupEvents", operation == "GetBucketVersioning", operation == "GetLifecycleConfiguration":
 			flag = "--apply"

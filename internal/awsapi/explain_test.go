@@ -30,3 +30,22 @@ func TestReasonHasCodeOfMostSevereError(t *testing.T) {
 		}
 	}
 }
+
+// The SDK fetches credentials during another call, whose permission is not what is missing.
+func TestADeniedRolePointsToItsTrustPolicy(t *testing.T) {
+	for action, message := range map[string]string{
+		"sts:AssumeRoleWithWebIdentity": "Not authorized to perform sts:AssumeRoleWithWebIdentity",
+		"sts:TagSession":                "User: quorate is not authorized to perform: sts:TagSession",
+	} {
+		err := &smithy.OperationError{
+			ServiceID:     "EC2",
+			OperationName: "DescribeVpcs",
+			Err:           &smithy.GenericAPIError{Code: "AccessDenied", Message: message},
+		}
+
+		want := "AWS denied " + action + ": check the role's ARN, its trust policy, and that the caller may assume it"
+		if got := Explain(err); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
