@@ -102,6 +102,9 @@ type Facts struct {
 	// Marks has the tags in which Quorate records the progress of applies, rollouts and repairs, by Auto Scaling group or
 	// security group.
 	Marks map[topology.Ref]topology.Tags
+	// NewerTag is set if a newer release wrote one of the cluster's tags, so that nothing may be changed. Without
+	// [Scope.HealthOnly], that is an error instead.
+	NewerTag condition.Condition
 	// Desired is the desired capacity of each Auto Scaling group.
 	Desired map[topology.Ref]int
 	// ScheduledActions has the scheduled actions of each Auto Scaling group.
@@ -184,7 +187,14 @@ func (o *discovery) buildState() (State, error) {
 	if err != nil {
 		return State{}, fmt.Errorf("the resources in AWS are inconsistent: %w", err)
 	}
-	return State{Topology: t, Bindings: o.bindings, Instances: o.instances, Leftovers: o.leftovers, UnmetPrerequisites: o.unmetPrerequisites, Facts: o.collectFacts()}, nil
+
+	facts := o.collectFacts()
+	facts.NewerTag = o.findNewerTag(facts.Marks)
+	if facts.NewerTag.IsSet() && !o.scope.HealthOnly {
+		return State{}, condition.Fail(facts.NewerTag)
+	}
+
+	return State{Topology: t, Bindings: o.bindings, Instances: o.instances, Leftovers: o.leftovers, UnmetPrerequisites: o.unmetPrerequisites, Facts: facts}, nil
 }
 
 // collectFacts extracts the Facts from the responses. It must run after the conversions, which assign the references.

@@ -9,6 +9,8 @@ import (
 	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
 	iamtypes "github.com/aws/aws-sdk-go-v2/service/iam/types"
 
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/format"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -33,4 +35,26 @@ func sqsTags(all map[string]string) topology.Tags {
 
 func iamTags(list []iamtypes.Tag) topology.Tags {
 	return convertTags(list, func(t iamtypes.Tag) (*string, *string) { return t.Key, t.Value })
+}
+
+// findNewerTag returns a condition if a newer release wrote a tag on anything of the cluster. It must run after the conversions.
+func (o *discovery) findNewerTag(marks map[topology.Ref]topology.Tags) condition.Condition {
+	byOwner := map[string]topology.Tags{}
+	for ref, resource := range o.resources {
+		// The conversions leave out the marks, and what a load balancer replaces.
+		byOwner[ref.String()] = topology.TagsOf(resource).With(marks[ref]).With(o.loadBalancers.tags[o.bindings[ref]])
+	}
+	for _, instance := range o.ec2Instances {
+		byOwner[aws.ToString(instance.InstanceId)] = ec2Tags(instance.Tags)
+	}
+	for _, leftover := range o.leftovers {
+		byOwner[leftover.ID] = leftover.Tags
+	}
+
+	for _, owner := range slices.Sorted(maps.Keys(byOwner)) {
+		if reason := format.FindNewerTag(owner, byOwner[owner]); reason.IsSet() {
+			return reason
+		}
+	}
+	return condition.Condition{}
 }

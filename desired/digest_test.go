@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorate/quorate/desired/kopsspec"
 	"github.com/quorate/quorate/examples"
 )
 
@@ -47,5 +48,19 @@ func TestDigestDependsOnContentNotOnCommentsOrFileName(t *testing.T) {
 		if got := digestOf("a.yaml", strings.Replace(manifest, e.old, e.new, 1)); got == first {
 			t.Errorf("the edit %q did not change the digest", e)
 		}
+	}
+}
+
+// Records in users' state stores have such digests. Never update this one.
+func TestStoredDigestStaysValid(t *testing.T) {
+	const want = "bf91e084394317da0c9e"
+
+	var m manifest
+	m.Metadata = kopsspec.Metadata{Name: "a", Labels: map[string]string{"k": "v"}}
+	m.Raw = map[string]any{"n": 1}
+	m.sshKeys = []kopsspec.SSHCredential{{}}
+
+	if got := m.digest(); got != want {
+		t.Errorf("got the digest %s, want %s", got, want)
 	}
 }

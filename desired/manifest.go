@@ -177,17 +177,27 @@ func (m manifest) groupRef(g kopsspec.InstanceGroup) topology.Ref {
 // digest returns a hash, in hex, of the content of the documents. Layout and comments do not affect it.
 func (m manifest) digest() string {
 	sum := sha256.New()
-	fmt.Fprintf(sum, "%#v %#v\n", m.Metadata, m.Raw) // maps are written in the order of their keys
+	fmt.Fprintf(sum, "%s %#v\n", encodeMetadata(m.Metadata), m.Raw) // maps are written in the order of their keys
 	for _, g := range m.groups {
-		fmt.Fprintf(sum, "%#v %#v\n", g.Metadata, g.Raw)
+		fmt.Fprintf(sum, "%s %#v\n", encodeMetadata(g.Metadata), g.Raw)
 	}
 	for _, k := range m.sshKeys {
-		fmt.Fprintf(sum, "%#v %#v\n", k.Metadata, k.Spec)
+		fmt.Fprintf(sum, "%s "+sshKeyEncoding+"\n", encodeMetadata(k.Metadata), k.Spec.PublicKey)
 	}
 	for _, o := range m.addons {
 		fmt.Fprintf(sum, "%#v\n", o.Raw)
 	}
 	return hex.EncodeToString(sum.Sum(nil)[:digestLength])
+}
+
+// Records and confirmation IDs contain the digest, so these texts never change, whatever becomes of the types that they resemble.
+const (
+	metadataEncoding = `kopsspec.Metadata{Name:%q, Labels:%#v, Annotations:%#v}`
+	sshKeyEncoding   = `struct { PublicKey string "json:\"publicKey\"" }{PublicKey:%q}`
+)
+
+func encodeMetadata(m kopsspec.Metadata) string {
+	return fmt.Sprintf(metadataEncoding, m.Name, m.Labels, m.Annotations)
 }
 
 // digestLength is in bytes. It is long enough to tell the revisions of one cluster apart, and short enough for a tag.

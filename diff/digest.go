@@ -19,7 +19,7 @@ func (p Plan) Digest() string {
 	encoder := json.NewEncoder(sum)
 	parts := []any{p.Cluster, p.Region, p.isTeardown}
 	for _, c := range changes {
-		parts = append(parts, c.Ref.String(), c.Effect, fieldDigests(c.Fields), c.Want)
+		parts = append(parts, c.Ref.String(), c.Effect, fieldDigests(c.Fields), json.RawMessage(topology.StableJSON(c.Want)))
 	}
 	for _, part := range parts {
 		if err := encoder.Encode(part); err != nil {

@@ -1,7 +1,6 @@
 package diff
 
 import (
-	"encoding/json"
 	"fmt"
 	"maps"
 	"reflect"
@@ -124,7 +123,8 @@ func quoteIf(present bool, s string) string {
 	return fmt.Sprintf("%q", s)
 }
 
-// formatValue formats a value for display: strings and fmt.Stringers as they are, everything else as JSON.
+// formatValue formats a value for display: strings and fmt.Stringers as they are, everything else as JSON. Confirmation IDs and
+// drift records hash the result.
 func formatValue(v any) string {
 	switch v := v.(type) {
 	case string:
@@ -132,11 +132,7 @@ func formatValue(v any) string {
 	case fmt.Stringer:
 		return v.String()
 	}
-	b, err := json.Marshal(v)
-	if err != nil {
-		return fmt.Sprint(v)
-	}
-	return string(b)
+	return string(topology.StableJSON(v))
 }
 
 // forbidRemovals returns a classifier for a list to which items can be added in place, but from which none can be removed.

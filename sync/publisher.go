@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/format"
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/sync/view/audit"
@@ -240,6 +241,10 @@ func (p *publisher) writeToStateStore(ctx context.Context, entry *publication, c
 	store, err := s.access.ClusterStore(ctx, entry.storeTarget)
 	if err == nil {
 		err = state.Put(ctx, store, status.StoredFileName, doc)
+	}
+	if format.IsTooNew(err) {
+		p.repo.log.Warn("cannot store the status", "cluster", current.Name, "error", err)
+		return
 	}
 	if err != nil {
 		p.repo.log.Debug("cannot store the status", "cluster", current.Name, "error", err)

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
-	"encoding/json"
 	"strconv"
 )
 
@@ -92,13 +91,9 @@ type BlockDevice struct {
 func (t LaunchTemplate) Ref() Ref { return Ref{KindLaunchTemplate, t.Name} }
 
 // Digest returns a short SHA-256 prefix of the template's content. Versions with the same digest launch identical instances, so
-// switching between them needs no rolling update.
+// switching between them needs no rolling update. Halts and other records store it, so it is the same in every release.
 func (t LaunchTemplate) Digest() string {
-	content, err := json.Marshal(t)
-	if err != nil {
-		panic("a launch template is plain data: " + err.Error())
-	}
-	sum := sha256.Sum256(content)
+	sum := sha256.Sum256(StableJSON(t))
 	return hex.EncodeToString(sum[:6])
 }
 

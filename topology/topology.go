@@ -129,7 +129,17 @@ func decodeResource(kind Kind, text []byte) (Resource, error) {
 	if i < 0 {
 		return nil, errors.New("there is no such kind")
 	}
+
 	r := reflect.New(reflect.TypeOf(allKinds[i]))
-	err := json.Unmarshal(text, r.Interface())
-	return r.Elem().Interface().(Resource), err
+	if err := json.Unmarshal(text, r.Interface()); err != nil {
+		return nil, err
+	}
+
+	var stored any
+	if err := json.Unmarshal(text, &stored); err != nil {
+		return nil, err
+	}
+	setDefaults(r.Elem(), stored)
+
+	return r.Elem().Interface().(Resource), nil
 }

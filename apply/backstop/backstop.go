@@ -189,10 +189,12 @@ func listUpToDate(in input.Cluster, group topology.Ref) []topology.Instance {
 	})
 }
 
-// hash returns a short digest of plain values.
+// hash returns a short digest of strings, numbers, and lists or maps of them. It is stored, so it must not be given a struct.
 func hash(values ...any) string {
 	return fmt.Sprintf("%.8x", sha256.Sum256(fmt.Appendln(nil, values...)))
 }
+
+func hashResource(r topology.Resource) string { return hash(string(topology.StableJSON(r))) }
 
 // put sets a key of a map that may be nil, as it is after decoding.
 func put[K comparable, V any](m *map[K]V, key K, value V) {

@@ -118,7 +118,7 @@ func (r Record) findRepeatedReplacement(in input.Cluster, change diff.Change) (S
 			continue
 		}
 
-		retry := in.Confirmations.Request(confirm.Retry, "replace the nodes of "+group.String()+" once more", group, replacement.Began.Unix())
+		retry := in.Confirmations.Request(confirm.Retry, "replace the nodes of "+group.String()+" once more", group.String(), confirm.TimeFact(replacement.Began))
 		reason := condition.Of(condition.ReplacementLimitReached, "group", group, "instance", old.ID, "why", old.Reason, "confirm", retry.ID)
 		return Stop{Ref: group, Reason: reason.WithSubject(group).WithSince(old.Launched), Retry: retry}, true
 	}

@@ -67,7 +67,7 @@ func (r *Record) CountWrite(in input.Cluster, a action.Action, ids topology.Bind
 	}
 
 	write := r.findPendingWrite(change)
-	write.Want = hash(change.Want)
+	write.Want = hashResource(change.Want)
 	write.Since = now
 	write.Version = latestVersion(ids, change.Ref)
 	for _, field := range fields {
@@ -114,7 +114,7 @@ func listUpdatedFields(planned, update diff.Change) (fields []string) {
 // findPendingWrite returns what was written for the change's desired state, and still differs.
 func (r Record) findPendingWrite(change diff.Change) Write {
 	write, found := r.Writes[change.Ref]
-	if !found || write.Want != hash(change.Want) {
+	if !found || write.Want != hashResource(change.Want) {
 		return Write{}
 	}
 
@@ -151,7 +151,7 @@ func (r Record) findIneffectiveWrite(in input.Cluster, change diff.Change) (Stop
 		return Stop{}, false
 	}
 
-	retry := in.Confirmations.Request(confirm.Retry, "write "+change.Ref.String()+" again", change.Ref, write.Since.Unix())
+	retry := in.Confirmations.Request(confirm.Retry, "write "+change.Ref.String()+" again", change.Ref.String(), confirm.TimeFact(write.Since))
 	reason := condition.Of(condition.WriteNotEffective, "resource", change.Ref, "difference", printable.JoinFirst(differences, 3, "; "), "confirm", retry.ID)
 	return Stop{Ref: change.Ref, Reason: reason.WithSubject(change.Ref).WithSince(write.Since), Retry: retry}, true
 }

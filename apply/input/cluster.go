@@ -136,7 +136,7 @@ func (in Cluster) ReadMarks(group topology.Ref, tags topology.Tags) topology.Mar
 
 // RetryHalt returns what a user must confirm to end a halt without a change to the manifests.
 func RetryHalt(scope confirm.Scope, group topology.Ref, halt topology.Mark) confirm.Request {
-	return scope.Request(confirm.Retry, "retry the halted rollout of "+group.String(), group, halt.Digest, halt.At.Unix())
+	return scope.Request(confirm.Retry, "retry the halted rollout of "+group.String(), group.String(), halt.Digest, confirm.TimeFact(halt.At))
 }
 
 // MarksOf returns the marks that a group had when the plan was made.
@@ -201,7 +201,7 @@ const MaxTransferAttempts = 4
 // RetryTransfer returns what a user must confirm to reset the leadership transfer attempts. stuck reports that all attempts are
 // used up.
 func RetryTransfer(scope confirm.Scope, n health.Node) (request confirm.Request, stuck bool) {
-	request = scope.Request(confirm.Retry, "try again to move etcd's leadership off "+n.Instance, n.Instance, n.Transfers.Last.Unix())
+	request = scope.Request(confirm.Retry, "try again to move etcd's leadership off "+n.Instance, n.Instance, confirm.TimeFact(n.Transfers.Last))
 	return request, n.Transfers.Count >= MaxTransferAttempts
 }
 

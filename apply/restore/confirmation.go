@@ -111,7 +111,7 @@ func (s ConfirmationState) newRequest(action confirm.Action, at time.Time) confi
 	default:
 		effect = "overwrite the data of etcd, which still has quorum"
 	}
-	return s.Scope.RequestAt(at, action, effect, s.Backup, s.Volumes)
+	return s.Scope.RequestAt(at, action, effect, s.Backup, confirm.ListFact(s.Volumes))
 }
 
 // invalidReason returns why an ID is not valid now, or "" if it is valid.

@@ -69,7 +69,7 @@ func requestReplacement(in input.Cluster, n health.Node) (dead DeadNode, found b
 	dead = DeadNode{Node: n, Outage: s.FindOutage()}
 	effect := "terminate " + n.Instance + " in " + n.Zone + " although " + describeOutage(dead.Outage).Whole
 	want, _ := in.Plan.Change(n.Group).Want.(topology.AutoScalingGroup)
-	dead.Confirmation = in.Confirmations.Request(confirm.ReplaceNode, effect, n.Instance, want.Template, in.OutageSince.Unix())
+	dead.Confirmation = in.Confirmations.Request(confirm.ReplaceNode, effect, n.Instance, want.Template, confirm.TimeFact(in.OutageSince))
 	return dead, true
 }
 

@@ -176,14 +176,19 @@ func (r Record) HaltMark(have topology.Topology, g input.Group, instance, image 
 }
 
 // HasFix reports whether the manifests have changed what failed: the group's template, or an addon of that rollout.
-func HasFix(want topology.Topology, group topology.Ref, halt topology.Mark) bool {
+func HasFix(want topology.Topology, facts actual.Facts, group topology.Ref, halt topology.Mark) bool {
 	wanted, stays := topology.Find[topology.AutoScalingGroup](want, group)
+
+	// This release may read more of the failed version than the one that halted, so another digest alone proves no fix.
+	failed, wasRead := facts.TemplateVersions[wanted.LaunchTemplate][halt.Version]
+	wantsFailed := wanted.Template == halt.Digest || (wasRead && wanted.Template == failed.Digest)
+
 	switch {
 	case !stays:
 		return true
 	case wanted.BootFilesPending != "":
 		return false // its template is not known yet
-	case wanted.Template != halt.Digest:
+	case !wantsFailed:
 		return true
 	case halt.Addons == "":
 		return false

@@ -57,7 +57,7 @@ func (r Removal) ConfirmationRequest(scope confirm.Scope) (request confirm.Reque
 	if r.Halt.At.IsZero() {
 		return confirm.Request{}, false
 	}
-	return scope.Request(confirm.AcceptPending, "remove nodes although pods may stay pending", r.Capacity, r.Halt.At.Unix()), true
+	return scope.Request(confirm.AcceptPending, "remove nodes although pods may stay pending", r.Capacity, confirm.TimeFact(r.Halt.At)), true
 }
 
 // acceptsPendingPods reports whether a user has confirmed that the halted removal may continue although pods stay pending.

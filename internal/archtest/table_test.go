@@ -54,7 +54,7 @@ var importRules = map[string]importRule{
 	"actual": {
 		[]string{
 			"condition", "desired/instancetype", "internal/awsapi", "internal/durable", "internal/etcdclient",
-			"internal/kopsstore", "internal/kube", "internal/printable", "topology",
+			"internal/format", "internal/kopsstore", "internal/kube", "internal/printable", "topology",
 		},
 		"stages do not import each other, so that each can be read, tested and replaced on its own",
 	},
@@ -172,7 +172,7 @@ var importRules = map[string]importRule{
 	"sync": {
 		[]string{
 			"actual/health", "apply", "apply/input", "condition", "desired", "desired/kopsbin", "desired/templates",
-			"diff/render", "internal/awsapi", "internal/batch", "internal/durable", "internal/etcdbackup", "internal/prices",
+			"diff/render", "internal/awsapi", "internal/batch", "internal/durable", "internal/etcdbackup", "internal/format", "internal/prices",
 			"internal/printable", "internal/watchdog", "sync/...", "topology",
 		},
 		"it assembles the service, and reaches AWS, etcd and Kubernetes only through sync/access",
@@ -191,7 +191,7 @@ var importRules = map[string]importRule{
 	},
 	"sync/leader": {
 		[]string{
-			"apply", "condition", "internal/awsapi", "internal/durable", "internal/kopsstore", "internal/watchdog", "sync/reconcile/lease",
+			"apply", "condition", "internal/awsapi", "internal/durable", "internal/format", "internal/kopsstore", "internal/watchdog", "sync/reconcile/lease",
 			"sync/state", "topology",
 		},
 		"it elects a leader without knowing what the leader does",
@@ -202,7 +202,7 @@ var importRules = map[string]importRule{
 			"actual", "actual/health", "apply", "apply/backstop", "apply/creation", "apply/disruption", "apply/etcd", "apply/input",
 			"apply/order", "apply/preflight", "apply/quorum", "apply/restore", "apply/rollout", "condition", "desired",
 			"desired/channel", "desired/kopsbin", "desired/rendering", "diff", "diff/render", "internal/awsapi",
-			"internal/confirm", "internal/durable", "internal/etcdbackup", "internal/kopsstore", "internal/kube",
+			"internal/confirm", "internal/durable", "internal/etcdbackup", "internal/format", "internal/kopsstore", "internal/kube",
 			"internal/prices", "internal/printable", "internal/zoneloss", "sync/backups", "sync/hosts/commitstatus",
 			"sync/promotion", "sync/reconcile/...", "sync/rules", "sync/state", "sync/status", "topology",
 		},
@@ -236,7 +236,7 @@ var importRules = map[string]importRule{
 		},
 		"it compares what AWS shows with what was recorded, and makes no decisions about plans",
 	},
-	"sync/reconcile/lease": {[]string{"internal/watchdog"}, "it decides who may change a cluster, independently of the change and of where the lease is stored"},
+	"sync/reconcile/lease": {[]string{"internal/format", "internal/watchdog"}, "it decides who may change a cluster, independently of the change and of where the lease is stored"},
 	"sync/review": {
 		[]string{
 			"apply", "condition", "desired", "desired/kopsbin", "desired/kopsspec", "desired/templates", "diff", "diff/render",
@@ -248,7 +248,7 @@ var importRules = map[string]importRule{
 	},
 	"sync/schedule": {nil, "it decides when a cluster is reconciled, without knowing what a reconcile does"},
 	"sync/state": {
-		[]string{"internal/durable", "internal/kopsstore", "internal/printable", "internal/watchdog"},
+		[]string{"internal/durable", "internal/format", "internal/kopsstore", "internal/printable", "internal/watchdog"},
 		"it stores documents for many packages, so it must not depend on any of them",
 	},
 	"sync/status": {
@@ -365,12 +365,16 @@ var importRules = map[string]importRule{
 		[]string{"internal/kopsstore", "topology"},
 		"it opens private keys, so it stays small and does not call AWS itself",
 	},
+	"internal/format": {
+		[]string{"condition", "internal/printable"},
+		"it knows the version of what is stored, and not its meaning",
+	},
 	"internal/kopsstore": {
 		[]string{"internal/awsapi", "internal/durable", "topology"},
 		"it reads and writes documents in the state store, without knowing what they mean",
 	},
 	"internal/kube": {
-		[]string{"condition", "internal/printable", "topology"},
+		[]string{"condition", "internal/format", "internal/printable", "topology"},
 		"it is a Kubernetes client, and knows nothing about AWS but the instance of each node",
 	},
 	"internal/launchtemplate": {
@@ -457,6 +461,10 @@ var importRules = map[string]importRule{
 	"sim/realmachines":         {nil, testsOnlyReason},
 	"sim/realmachines/shop":    {nil, "it is a sample workload, independent of the product"},
 	"sim/realmachines/standin": {nil, "it replaces programs in Kubernetes' images, independently of the product"},
+	"sim/formattest": {
+		[]string{"sim/testprocess"},
+		"the tests of any package that stores something import it",
+	},
 	"sim/rendertest": {
 		[]string{"desired/kopsbin", "desired/rendering", "sim/kopsnode", "sim/testprocess"},
 		"it only configures the renderer for tests",

@@ -65,17 +65,24 @@ type Request struct {
 func (r Request) Line() string { return Annotation + ": " + r.Value }
 
 // Request returns the request for a situation that has a unique start, such as a timestamp. The start must be among the facts,
-// so that the ID does not match a later recurrence. Facts are formatted with %v, so give times as Unix seconds. For a situation
-// without a unique start, use [Ledger.RequestOnce].
-func (s Scope) Request(action Action, effect string, facts ...any) Request {
+// so that the ID does not match a later recurrence. For a situation without a unique start, use [Ledger.RequestOnce].
+//
+// An ID must survive an upgrade of Quorate, so a fact must not be the %v of a struct. See [TimeFact] and [ListFact].
+func (s Scope) Request(action Action, effect string, facts ...string) Request {
 	return s.newRequest(action, effect, s.computeID(action, facts))
 }
 
 // RequestAt is like [Scope.Request], but encodes a time in the ID, in whole seconds.
-func (s Scope) RequestAt(at time.Time, action Action, effect string, facts ...any) Request {
+func (s Scope) RequestAt(at time.Time, action Action, effect string, facts ...string) Request {
 	stamp := strconv.FormatInt(at.Unix(), 36)
 	return s.newRequest(action, effect, s.computeID(action, append(facts, stamp))+"-"+stamp)
 }
+
+// TimeFact returns a time as a fact of a request, in Unix seconds.
+func TimeFact(at time.Time) string { return strconv.FormatInt(at.Unix(), 10) }
+
+// ListFact returns a list as one fact of a request, such as "[a b]".
+func ListFact(items []string) string { return "[" + strings.Join(items, " ") + "]" }
 
 // TimeOf returns the time encoded in an ID from [Scope.RequestAt]. found is false for any other text.
 func TimeOf(id string) (at time.Time, found bool) {
@@ -92,11 +99,11 @@ func (s Scope) newRequest(action Action, effect, id string) Request {
 }
 
 // computeID returns "ACTION-HASH", where the hash covers the cluster, the action and the facts.
-func (s Scope) computeID(action Action, facts []any) string {
+func (s Scope) computeID(action Action, facts []string) string {
 	sum := sha256.New()
 	fmt.Fprintf(sum, "%q %q", s.Cluster, action)
 	for _, fact := range facts {
-		fmt.Fprintf(sum, " %q", fmt.Sprint(fact))
+		fmt.Fprintf(sum, " %q", fact)
 	}
 	return fmt.Sprintf("%s-%.6x", action, sum.Sum(nil))
 }

@@ -79,3 +79,12 @@ func TestConfirmAnnotationKeepsIDsStillInUse(t *testing.T) {
 		t.Errorf("unused (-want +got):\n%s", d)
 	}
 }
+
+// Users' manifests have IDs that earlier releases printed. Never update this one.
+func TestStoredIDsStayValid(t *testing.T) {
+	const want = "retry-c130ae2b32e8"
+
+	if got := (Scope{Cluster: "prod"}).Request(Retry, "", TimeFact(time.Unix(5, 0)), ListFact([]string{"a", "b"})).ID; got != want {
+		t.Errorf("got the ID %s, want %s", got, want)
+	}
+}

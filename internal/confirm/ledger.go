@@ -2,6 +2,7 @@ package confirm
 
 import (
 	"slices"
+	"strconv"
 	"time"
 )
 
@@ -61,7 +62,7 @@ func (l *Ledger) withConfirmedIDs(r Request) Request {
 func (l *Ledger) RequestOnce(action Action, effect string, items ...string) Request {
 	var hashes, unconfirmed []string
 	for _, item := range slices.Sorted(slices.Values(items)) {
-		hash := l.computeID(action, []any{item})
+		hash := l.computeID(action, []string{item})
 		hashes = append(hashes, hash)
 		if !slices.Contains(l.previous.InProgress, hash) {
 			unconfirmed = append(unconfirmed, hash)
@@ -69,13 +70,15 @@ func (l *Ledger) RequestOnce(action Action, effect string, items ...string) Requ
 	}
 	request := Request{Action: action, Effect: effect, Confirmed: true}
 	if len(unconfirmed) > 0 {
-		request = l.Add(l.Request(action, effect, l.previous.Serial, unconfirmed))
+		request = l.Add(l.Request(action, effect, l.serialFact(), ListFact(unconfirmed)))
 	}
 	if request.Confirmed {
 		l.inProgress = append(l.inProgress, hashes...)
 	}
 	return request
 }
+
+func (l *Ledger) serialFact() string { return strconv.FormatInt(l.previous.Serial, 10) }
 
 // Record returns the record to store when the plan is accepted. newManifests means that the manifests have changed since the
 // last accepted plan.

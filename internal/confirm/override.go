@@ -20,7 +20,7 @@ func (l *Ledger) OverrideRequest(manifests string) Request {
 	}
 
 	const effect = "apply this whole plan without waiting for a window, a freeze or an earlier environment"
-	request := l.Request(OverrideRules, effect, l.previous.Serial, manifests)
+	request := l.Request(OverrideRules, effect, l.serialFact(), manifests)
 	if started := l.previous.Override; started.ID != "" && started.Manifests == manifests {
 		request.ID = started.ID
 		request.Confirmed = true

@@ -351,6 +351,10 @@ func (c Cluster) Cordon(ctx context.Context, node Node) error { return c.cordon(
 // cordon marks the node as unschedulable, excluded from load balancers and protected from scale-down, and updates *node to
 // match. It does nothing if the drain has cordoned the node already. The drain's start time is recorded only once.
 func (c Cluster) cordon(ctx context.Context, node *Node) error {
+	if node.formatErr != nil {
+		return node.formatErr
+	}
+
 	if !node.Draining.IsZero() && !node.Schedulable {
 		return nil
 	}
@@ -399,6 +403,10 @@ func (c Cluster) uncordon(ctx context.Context, node Node, postponed any) error {
 // patchNode sets the node's annotations, its label for exclusion from load balancers, and spec.unschedulable. A nil value
 // removes an annotation or the label. The label is left alone if the node had it before the drain.
 func (c Cluster) patchNode(ctx context.Context, node Node, annotations map[string]any, excludeLabelValue any, cordoned bool) error {
+	if node.formatErr != nil {
+		return node.formatErr
+	}
+
 	labels := map[string]any{}
 	if !node.hadBeforeDrain(corev1.LabelNodeExcludeBalancers) {
 		labels[corev1.LabelNodeExcludeBalancers] = excludeLabelValue

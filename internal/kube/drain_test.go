@@ -13,6 +13,7 @@ import (
 	"k8s.io/client-go/kubernetes/fake"
 	clienttesting "k8s.io/client-go/testing"
 
+	"github.com/quorate/quorate/internal/format"
 	"github.com/quorate/quorate/internal/kube"
 )
 
@@ -147,6 +148,29 @@ func TestOnlyAPodBeyondItsGracePeriodNeedsAnOperator(t *testing.T) {
 		})
 		if progress.IsDrained() || progress.EndsByItself() != want {
 			t.Errorf("with %s of grace left: progress = %+v, want EndsByItself = %t", left, progress, want)
+		}
+	}
+}
+
+func TestNewerAnnotationsKeepANodeUntouched(t *testing.T) {
+	api := fake.NewClientset(&corev1.Node{
+		ObjectMeta: metav1.ObjectMeta{Name: "node", Annotations: map[string]string{"quorate.dev/draining-since": "format=2 soon"}},
+		Spec:       corev1.NodeSpec{ProviderID: "aws:///us-east-1a/i-1"},
+	})
+	cluster := kube.New(api, time.Now)
+
+	nodes, err := cluster.Nodes(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	api.ClearActions()
+
+	if _, err := cluster.Drain(t.Context(), nodes["i-1"], kube.DrainOptions{}); !format.IsTooNew(err) {
+		t.Errorf("got the error %v, want StateTooNew", err)
+	}
+	for _, action := range api.Actions() {
+		if action.GetVerb() != "list" {
+			t.Errorf("the drain has sent %v", action)
 		}
 	}
 }

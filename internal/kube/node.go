@@ -14,6 +14,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
 
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/format"
 	"github.com/quorate/quorate/internal/printable"
 )
 
@@ -105,6 +107,8 @@ type Node struct {
 	priorCordon string
 	// podsToEvict has the hashes of the pods that the drain evicts. It is nil until the drain has listed them.
 	podsToEvict []string
+	// formatErr is set if a newer release has annotated the node. A kubelet can forge that, so it protects only this node.
+	formatErr error
 }
 
 // Annotations of nodes.
@@ -192,6 +196,9 @@ func convertNode(n corev1.Node) Node {
 	node.Draining, _ = time.Parse(time.RFC3339, n.Annotations[drainingSinceAnnotation])
 	if hashes, has := n.Annotations[drainingPodsAnnotation]; has {
 		node.podsToEvict = strings.Split(hashes, ",")
+	}
+	if reason := format.FindNewerTag("node "+n.Name, n.Annotations); reason.IsSet() {
+		node.formatErr = condition.Fail(reason)
 	}
 	node.DrainPostponed = n.Annotations[drainPostponedAnnotation] != ""
 	_, node.NeedsUpdate = n.Annotations[needsUpdateAnnotation]

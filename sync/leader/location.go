@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/durable"
+	"github.com/quorate/quorate/internal/format"
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/sync/state"
@@ -88,6 +89,8 @@ func (e *Elector) searchLeaseFolder(ctx context.Context) (kopsstore.Notes, error
 			return e.cfg.Open(ctx, at)
 		case errors.Is(err, fs.ErrNotExist):
 			withoutLease = append(withoutLease, stores[store])
+		case format.IsTooNew(err):
+			return nil, err
 		default:
 			failed = errors.Join(failed, err)
 		}
@@ -109,7 +112,12 @@ func (e *Elector) resolveLocation(ctx context.Context, at Location) (Location, e
 	if err != nil {
 		return at, err
 	}
-	if err := json.Unmarshal(data, &at); err != nil {
+
+	err = format.Unmarshal(e.Folder()+pointerFile, data, &at)
+	if format.IsTooNew(err) {
+		return at, err
+	}
+	if err != nil {
 		return at, fmt.Errorf("%s%s is damaged; remove it: %w", e.Folder(), pointerFile, err)
 	}
 	if _, err = e.readFile(ctx, at, "leader.json"); err != nil && isConclusive(err) {
@@ -128,11 +136,17 @@ func (e *Elector) Announce(ctx context.Context, to Location) error {
 	if err != nil {
 		return err
 	}
-	data, _ := json.Marshal(e.location) // a struct of strings always encodes
-	if _, err = notes.Put(ctx, e.Folder()+pointerFile, data, kopsstore.AnyETag); err == nil {
-		e.announced.Store(to.Store(), true)
+
+	err = state.Put(ctx, state.New(notes, e.Folder()), pointerFile, e.location)
+	if errors.Is(err, fs.ErrExist) {
+		return nil // the reconcile of another cluster in that store came first; the next call makes sure
 	}
-	return err
+	if err != nil {
+		return err
+	}
+
+	e.announced.Store(to.Store(), true)
+	return nil
 }
 
 // readFile reads a file from [Elector.Folder] in a state store.
@@ -167,7 +181,7 @@ func Observe(ctx context.Context, open func(context.Context, Location) (kopsstor
 		return record, nil
 	}
 	if err == nil {
-		err = json.Unmarshal(data, &at)
+		err = format.Unmarshal(folder+pointerFile, data, &at)
 	}
 	if err == nil {
 		notes, err = open(ctx, at)

@@ -81,7 +81,7 @@ func describeAlert(etcd restore.Etcd, ledger *confirm.Ledger) (why condition.Con
 	if alert.Since.IsZero() {
 		return why, false
 	}
-	request := ledger.Add(ledger.Request(confirm.AcceptData, "accept the data that etcd has now", etcd.ClusterID, alert.Since.Unix()))
+	request := ledger.Add(ledger.Request(confirm.AcceptData, "accept the data that etcd has now", etcd.ClusterID, confirm.TimeFact(alert.Since)))
 	switch {
 	case request.Confirmed:
 		return why, true

@@ -5,6 +5,7 @@ import (
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/format"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -14,6 +15,8 @@ func decideMode(r Result, writable bool) (input.Mode, condition.Condition) {
 	p := r.Planned
 	reason := holdReason(r)
 	switch {
+	case format.IsTooNew(r.Err):
+		return input.ModePlanOnly, reason // even a repair could undo what the newer release has begun
 	case !writable, r.Decision != nil && r.Decision.Reason.Code == condition.PlanUnconfirmed:
 		return input.ModePlanOnly, reason
 	case reason.Code == "" && p.Plan.IsTeardown():

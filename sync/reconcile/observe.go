@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/format"
 	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/sync/rules"
 	"github.com/quorate/quorate/topology"
@@ -68,6 +69,8 @@ func (w reconcileRun) observe(ctx context.Context, in apply.Input, namespaces []
 	in = withBackstops(in, stored)
 
 	switch {
+	case format.IsTooNew(loadErr):
+		in.Rollout = &rollout.Tracker{StoreFailure: apply.ReasonOf(loadErr)}
 	case tracks && loadErr != nil:
 		in.Rollout = rollout.Unrecorded(loadErr)
 	case tracks && (record.Active || !w.inspects):

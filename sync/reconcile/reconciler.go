@@ -115,6 +115,12 @@ func (r *Reconciler) Run(ctx context.Context, req Request) Result {
 	facts := r.health.get(req.Cluster)
 	if in.Mode != "" { // AWS has been read
 		in = w.observe(ctx, in, facts.namespaces)
+		if reason := findNewerState(in); reason.IsSet() {
+			result.Err = condition.Fail(reason)
+			result.Mode, result.Hold = input.ModePlanOnly, reason
+			in.Mode = result.Mode
+		}
+
 		if ctx.Err() == nil {
 			facts, _ = w.planner.assessHealth(in, result, facts)
 		}
@@ -138,7 +144,18 @@ func (r *Reconciler) GiveBack(ctx context.Context, req Request) error {
 	if err != nil || in.Mode != input.ModeFinishInFlight {
 		return err
 	}
+	if reason := in.Facts.NewerTag; reason.IsSet() {
+		return condition.Fail(reason)
+	}
 	return w.applier.GiveBack(ctx, in)
+}
+
+// findNewerState returns a condition if the observation has met a tag or a rollout record of a newer release.
+func findNewerState(in apply.Input) condition.Condition {
+	if failure := in.Rollout.StoreFailure; failure.Code == condition.StateTooNew {
+		return failure
+	}
+	return in.Facts.NewerTag
 }
 
 // remember keeps what later reconciles and probes need to know of this one.

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 
 	"github.com/quorate/quorate/internal/durable"
+	"github.com/quorate/quorate/internal/format"
 )
 
 // cachedDocument is the format of a document in the cache directory.
@@ -27,12 +28,13 @@ func (d *Document) cacheFile() string {
 	return filepath.Join(d.session.cfg.CacheDir, filepath.FromSlash(d.name))
 }
 
-// readCache loads the document from the cache directory. It leaves the document empty if the file is missing or damaged.
-func (d *Document) readCache() {
+// readCache loads the document from the cache directory. It leaves the document empty if the file is missing or damaged. It fails
+// only if a newer release wrote the file, which may have changes that S3 lacks.
+func (d *Document) readCache() error {
 	var c cachedDocument
 	data, err := os.ReadFile(d.cacheFile())
 	if err == nil {
-		err = json.Unmarshal(data, &c)
+		err = format.Unmarshal(d.cacheFile(), data, &c)
 	}
 	if err == nil && c.SHA256 != checksum(c.Data) {
 		err = errors.New("its checksum is wrong")
@@ -41,13 +43,16 @@ func (d *Document) readCache() {
 	case err == nil:
 		d.data = c.Data
 		d.etag = c.ETag
+	case format.IsTooNew(err):
+		return err
 	case !errors.Is(err, fs.ErrNotExist):
 		d.session.cfg.Log.Warn("ignoring a damaged file in the state directory", "file", d.cacheFile(), "error", err)
 	}
+	return nil
 }
 
 func (d *Document) writeCache() error {
-	data, err := json.Marshal(cachedDocument{ETag: d.etag, SHA256: checksum(d.data), Data: d.data})
+	data, err := format.Marshal(cachedDocument{ETag: d.etag, SHA256: checksum(d.data), Data: d.data})
 	if err != nil {
 		return err
 	}

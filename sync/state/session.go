@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/quorate/quorate/internal/format"
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/internal/watchdog"
 )
@@ -107,7 +108,9 @@ func (s *Session) Open(name string) (*Document, error) {
 		return d, nil
 	}
 	d = &Document{session: s, name: name}
-	d.readCache()
+	if err := d.readCache(); err != nil {
+		return nil, fmt.Errorf("open the service's state: %w", err)
+	}
 	if s.cfg.Store != nil {
 		if err := d.loadAndStamp(); err != nil {
 			return nil, fmt.Errorf("open the service's state: %w", err)
@@ -316,7 +319,7 @@ func (d *Document) putWithTerm(ctx context.Context, data json.RawMessage, etag s
 	if err := ctx.Err(); err != nil {
 		return "", fmt.Errorf("%s was not written before the leader's lease or the request ran out: %w", d.name, err)
 	}
-	body, err := json.Marshal(storedDocument{Term: d.session.cfg.Term, Data: data})
+	body, err := format.Marshal(storedDocument{Term: d.session.cfg.Term, Data: data})
 	if err != nil {
 		return "", err
 	}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/quorate/quorate/internal/format"
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/sim/statetest"
 	"github.com/quorate/quorate/sync/state"
@@ -229,4 +230,40 @@ func TestALargeDocumentIsEncodedOnceForManyChanges(t *testing.T) {
 			mu.Unlock()
 		}
 	})
+}
+
+func TestNewerDocumentIsNeitherReadNorOverwritten(t *testing.T) {
+	const newer = `{"formatVersion": 2, "term": "1", "pause": []}`
+	ctx := t.Context()
+
+	bucket := &statetest.Bucket{}
+	store := state.New(bucket, "s/")
+	session, opened := startTerm(t, bucket, t.TempDir(), "1")
+	keys := []string{"s/pause.json", "s/repo/doc.json"}
+	for _, key := range keys {
+		_, err := bucket.Put(ctx, key, []byte(newer), kopsstore.AnyETag)
+		must(t, err)
+	}
+
+	cacheDir := t.TempDir()
+	must(t, os.WriteFile(filepath.Join(cacheDir, "x.json"), []byte(newer), 0o600))
+
+	errs := map[string]error{}
+	_, errs["get"] = store.Pause(ctx)
+	_, errs["update"] = store.SetPause(ctx, state.Request{Reason: "why"})
+	errs["put"] = state.Put(ctx, store, "pause.json", state.PauseState{})
+	_, errs["stamp"] = session.Open("pause.json")
+	errs["upload"] = errors.Join(opened.Save("mine"), opened.Flush())
+	_, errs["cache"] = statetest.Session(t, cacheDir).Open("x.json")
+
+	for name, err := range errs {
+		if !format.IsTooNew(err) {
+			t.Errorf("%s: got the error %v, want StateTooNew", name, err)
+		}
+	}
+	for _, key := range keys {
+		if got, _, _ := bucket.Get(ctx, key); string(got) != newer {
+			t.Errorf("%s was overwritten with %s", key, got)
+		}
+	}
 }

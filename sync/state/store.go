@@ -1,7 +1,7 @@
 // Package state stores what Quorate must remember and neither Git nor AWS records.
 //
-// State is a few JSON documents in S3, in the folder .quorate next to the clusters of a kops state store. Except for [Put], every
-// write is conditional on the ETag that was read.
+// State is a few JSON documents in S3, in the folder .quorate next to the clusters of a kops state store. Every write is
+// conditional on the ETag that was read. A document of a newer release is neither decoded nor overwritten; see [format.IsTooNew].
 //
 //	.quorate/CLUSTER/NAME.json       shared by all processes: [Get], [Update], [Store.Pause]
 //	.quorate/services/ID/state/…     written only by the leader of a service: [Session]
@@ -17,6 +17,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/quorate/quorate/internal/format"
 	"github.com/quorate/quorate/internal/kopsstore"
 )
 
@@ -67,16 +68,28 @@ func Update[T any](ctx context.Context, s *Store, name string, change func(*T) e
 	}
 }
 
-// Put replaces a document unconditionally, in one request. Use it only for a document that has a single writer and that no
-// decision depends on.
+// Put replaces a document, even a damaged one, unless a newer release wrote it. It takes two requests. The error wraps
+// [fs.ErrExist] if another writer came between them.
 func Put(ctx context.Context, s *Store, name string, value any) error {
-	data, err := json.MarshalIndent(value, "", "  ")
+	data, err := format.MarshalIndent(value)
 	if err != nil {
+		return fmt.Errorf("encode %s: %w", name, err)
+	}
+
+	old, etag, err := s.notes.Get(ctx, s.prefix+name)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	_, err = s.notes.Put(ctx, s.prefix+name, data, kopsstore.AnyETag)
+	if err := format.Unmarshal(s.path(name), old, &struct{}{}); format.IsTooNew(err) {
+		return err
+	}
+
+	_, err = s.writeIfMatch(ctx, name, data, etag)
 	return err
 }
+
+// path returns the name of a document for a message.
+func (s *Store) path(name string) string { return ".quorate/" + s.prefix + name }
 
 // updateOnce is one attempt of [Update]. conflict is true if another writer came first.
 func updateOnce[T any](ctx context.Context, s *Store, name string, change func(*T) error) (conflict bool, err error) {
@@ -84,18 +97,23 @@ func updateOnce[T any](ctx context.Context, s *Store, name string, change func(*
 	if err != nil {
 		return false, err
 	}
-	before, err := json.MarshalIndent(&value, "", "  ")
+	before, err := json.Marshal(&value)
 	if err != nil {
 		return false, err
 	}
 	if err := change(&value); err != nil {
 		return false, err
 	}
-	after, err := json.MarshalIndent(&value, "", "  ")
+	after, err := json.Marshal(&value)
 	if err != nil || bytes.Equal(before, after) {
 		return false, err
 	}
-	_, err = s.writeIfMatch(ctx, name, after, etag)
+
+	data, err := format.MarshalIndent(json.RawMessage(after))
+	if err != nil {
+		return false, fmt.Errorf("encode %s: %w", name, err)
+	}
+	_, err = s.writeIfMatch(ctx, name, data, etag)
 	return errors.Is(err, fs.ErrExist), err
 }
 
@@ -108,9 +126,14 @@ func readDocument[T any](ctx context.Context, s *Store, name string) (value T, e
 	if err != nil {
 		return value, "", err
 	}
-	if err := json.Unmarshal(data, &value); err != nil {
+
+	err = format.Unmarshal(s.path(name), data, &value)
+	if format.IsTooNew(err) {
+		return value, "", err
+	}
+	if err != nil {
 		var zero T
-		return zero, "", fmt.Errorf(".quorate/%s%s in the state store is damaged; restore an earlier version of the object, or delete it: %w", s.prefix, name, err)
+		return zero, "", fmt.Errorf("%s in the state store is damaged; restore an earlier version of the object, or delete it: %w", s.path(name), err)
 	}
 	return value, etag, nil
 }
@@ -119,7 +142,7 @@ func readDocument[T any](ctx context.Context, s *Store, name string) (value T, e
 // ETag.
 func (s *Store) writeIfMatch(ctx context.Context, name string, data []byte, etag string) (string, error) {
 	if len(data) >= kopsstore.MaxObject {
-		return "", fmt.Errorf(".quorate/%s%s was not written: %d bytes are more than could be read again", s.prefix, name, len(data))
+		return "", fmt.Errorf("%s was not written: %d bytes are more than could be read again", s.path(name), len(data))
 	}
 	return s.notes.Put(ctx, s.prefix+name, append(data, '\n'), etag)
 }

@@ -339,7 +339,7 @@ func (c *classifier) newRequest(effect string, findings []Finding) confirm.Reque
 		facts = append(facts, fmt.Sprintf("%s %q %q %d", f.key(), f.Value, f.Want, f.Serial))
 	}
 	slices.Sort(facts)
-	return c.Confirmations.Request(confirm.CorrectDrift, effect, facts)
+	return c.Confirmations.Request(confirm.CorrectDrift, effect, confirm.ListFact(facts))
 }
 
 // riskOf returns the risk of a correction, including that of the changes it leads to. Correcting a launch template rolls its

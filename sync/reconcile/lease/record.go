@@ -2,11 +2,12 @@ package lease
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
 	"time"
+
+	"github.com/quorate/quorate/internal/format"
 )
 
 // Holder identifies the process that holds a lease. It is used in messages, and lets a process recognize its own lease.
@@ -62,7 +63,7 @@ func (r Record) String() string {
 func (r Record) duration() time.Duration { return time.Duration(r.Seconds * float64(time.Second)) }
 
 func (r Record) marshal() []byte {
-	data, _ := json.MarshalIndent(r, "", "  ") // it has no field that could fail
+	data, _ := format.MarshalIndent(r) // it has no field that could fail
 	return append(data, '\n')
 }
 
@@ -92,7 +93,11 @@ func readRecord(ctx context.Context, object Object) (Record, string, error) {
 		return Record{}, "", err
 	}
 	r := Record{Seconds: DefaultDuration.Seconds()}
-	if err := json.Unmarshal(data, &r); err != nil {
+	err = format.Unmarshal("the lease", data, &r)
+	if format.IsTooNew(err) {
+		return Record{}, "", err
+	}
+	if err != nil {
 		return Record{}, "", fmt.Errorf("it is damaged; remove it when no service works on the cluster: %w", err)
 	}
 	return r, tag, nil

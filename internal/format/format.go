@@ -1,0 +1,134 @@
+// Package format versions what Quorate stores, so that no release misreads or overwrites the state of a newer one.
+//
+// A JSON document has its version beside its other keys. A tag or a node annotation has it as the first word of its value:
+//
+//	{"formatVersion": 2, "pause": …}
+//	quorate.dev/halted: format=2 at=…
+//
+// Without one, the version is 1. See docs/development/stored-state.md.
+package format
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/printable"
+)
+
+// Version is the format that this release writes, and the newest that it reads. Increment it if an older release would do harm
+// by misreading or dropping something. All state shares it, so a cluster's lease alone keeps an older release out.
+const Version = 1
+
+const (
+	versionKey = "formatVersion"
+	tagPrefix  = "quorate.dev/"
+)
+
+// Marshal returns the compact JSON of a document, with [Version] as its first key. It fails unless value encodes as an object.
+func Marshal(value any) ([]byte, error) {
+	data, err := json.Marshal(value)
+	if err != nil {
+		return nil, err
+	}
+
+	members, isObject := bytes.CutPrefix(data, []byte("{"))
+	if !isObject {
+		return nil, fmt.Errorf("a document must be a JSON object, and this %T is not", value)
+	}
+
+	separator := ","
+	if string(members) == "}" {
+		separator = ""
+	}
+	return fmt.Appendf(nil, "{%q:%d%s%s", versionKey, Version, separator, members), nil
+}
+
+// MarshalIndent is like [Marshal], for a document that people read.
+func MarshalIndent(value any) ([]byte, error) {
+	data, err := Marshal(value)
+	if err != nil {
+		return nil, err
+	}
+	return json.MarshalIndent(json.RawMessage(data), "", "  ")
+}
+
+// Unmarshal decodes a document into value. If a newer release wrote it, value is unchanged, and the error names the document and
+// satisfies [IsTooNew]. Any other error means that the document is damaged.
+func Unmarshal[T any](name string, data []byte, value *T) error {
+	// The version comes first, because the rest of a newer document may have any shape.
+	var header struct {
+		Version int `json:"formatVersion"`
+	}
+	if err := json.Unmarshal(data, &header); err != nil {
+		return err
+	}
+	if err := Check(name, header.Version); err != nil {
+		return err
+	}
+
+	if reflect.TypeFor[T]().Kind() == reflect.Map {
+		return unmarshalMap(data, value)
+	}
+	return json.Unmarshal(data, value)
+}
+
+// unmarshalMap keeps the version from becoming an entry of the map.
+func unmarshalMap(data []byte, value any) error {
+	var members map[string]json.RawMessage
+	if err := json.Unmarshal(data, &members); err != nil {
+		return err
+	}
+	delete(members, versionKey)
+
+	rest, err := json.Marshal(members)
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(rest, value)
+}
+
+// Check returns a [*condition.FailureError] that satisfies [IsTooNew] if version is above [Version]. what names the stored thing.
+func Check(what string, version int) error {
+	if version <= Version {
+		return nil
+	}
+	return condition.Fail(tooNew(what, version))
+}
+
+// FindNewerTag returns a condition if a newer release wrote any of the tags or annotations of owner, and otherwise zero.
+func FindNewerTag(owner string, tags map[string]string) condition.Condition {
+	for _, key := range slices.Sorted(maps.Keys(tags)) {
+		if !strings.HasPrefix(key, tagPrefix) {
+			continue
+		}
+
+		if version := tagVersion(tags[key]); version > Version {
+			return tooNew(key+" on "+owner, version)
+		}
+	}
+	return condition.Condition{}
+}
+
+func tagVersion(value string) (version int) {
+	if _, err := fmt.Sscanf(value, "format=%d", &version); err != nil {
+		return 1
+	}
+	return version
+}
+
+func tooNew(what string, version int) condition.Condition {
+	return condition.Of(condition.StateTooNew, "what", printable.Line(what), "format", version, "known", Version)
+}
+
+// IsTooNew reports whether err says that a newer release wrote the state.
+func IsTooNew(err error) bool {
+	failure, isFailure := errors.AsType[*condition.FailureError](err)
+	return isFailure && failure.Reason.Code == condition.StateTooNew
+}

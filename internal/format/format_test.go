@@ -1,0 +1,54 @@
+package format
+
+import (
+	"maps"
+	"testing"
+)
+
+func TestOnlyNewerDocumentsAreRefused(t *testing.T) {
+	for document, isNewer := range map[string]bool{
+		`{"a":1}`:                    false,
+		`{"formatVersion":1,"a":1}`:  false,
+		`{"formatVersion":2,"a":1}`:  true,
+		`{"a":[],"formatVersion":2}`: true,
+	} {
+		var got map[string]int
+		err := Unmarshal("x.json", []byte(document), &got)
+
+		if IsTooNew(err) != isNewer {
+			t.Errorf("%s: got the error %v", document, err)
+		}
+		if wasRead := maps.Equal(got, map[string]int{"a": 1}); wasRead == isNewer {
+			t.Errorf("%s was decoded as %v", document, got)
+		}
+	}
+}
+
+func TestTheVersionStandsBesideTheOtherKeys(t *testing.T) {
+	for want, value := range map[string]any{
+		`{"formatVersion":1}`:       struct{}{},
+		`{"formatVersion":1,"a":1}`: map[string]int{"a": 1},
+		"":                          []int{1},
+	} {
+		if got, err := Marshal(value); string(got) != want {
+			t.Errorf("Marshal(%v) = %s, %v; want %s", value, got, err, want)
+		}
+	}
+}
+
+func TestOnlyNewerTagsAreRefused(t *testing.T) {
+	for _, c := range []struct {
+		key, value string
+		isNewer    bool
+	}{
+		{"quorate.dev/halted", "at=2026-01-02T03:04:05Z version=2", false},
+		{"quorate.dev/halted", "format=1 at=2026-01-02T03:04:05Z", false},
+		{"quorate.dev/halted", "format=2 anything", true},
+		{"quorate.dev/unknown", "format=10", true},
+		{"team", "format=2", false},
+	} {
+		if got := FindNewerTag("i-1", map[string]string{c.key: c.value}); got.IsSet() != c.isNewer {
+			t.Errorf("%s: %s gives the condition %q", c.key, c.value, got)
+		}
+	}
+}

@@ -1,0 +1,11 @@
+package commitstatus
+
+import (
+	"testing"
+
+	"github.com/quorate/quorate/sim/formattest"
+)
+
+func TestStoredFormats(t *testing.T) {
+	formattest.Check(t, "statuses.json", []entry{})
+}

@@ -1,0 +1,12 @@
+package leader
+
+import (
+	"testing"
+
+	"github.com/quorate/quorate/sim/formattest"
+)
+
+func TestStoredFormats(t *testing.T) {
+	formattest.Check(t, "leader-location.json", Location{})
+	formattest.Check(t, "standbys.json", map[string]standbyReport{})
+}

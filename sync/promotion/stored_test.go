@@ -1,0 +1,11 @@
+package promotion
+
+import (
+	"testing"
+
+	"github.com/quorate/quorate/sim/formattest"
+)
+
+func TestStoredFormats(t *testing.T) {
+	formattest.Check(t, "promotion.json", map[string]progress{})
+}

@@ -1,0 +1,11 @@
+package review
+
+import (
+	"testing"
+
+	"github.com/quorate/quorate/sim/formattest"
+)
+
+func TestStoredFormats(t *testing.T) {
+	formattest.Check(t, "shown-plans.json", map[int]shownPlan{})
+}

@@ -1,0 +1,13 @@
+package state
+
+import (
+	"testing"
+
+	"github.com/quorate/quorate/sim/formattest"
+)
+
+func TestStoredFormats(t *testing.T) {
+	formattest.Check(t, "pause.json", PauseState{})
+	formattest.Check(t, "session.json", storedDocument{})
+	formattest.Check(t, "session-cache.json", cachedDocument{})
+}
