@@ -20,16 +20,19 @@ const runbookURL = "https://github.com/quorate/quorate/blob/main/docs/how-to/on-
 
 // A Notice is the content of a notification.
 type Notice struct {
-	Cluster, Commit  string
-	Kind             Kind
-	Code             condition.Code
-	Sentence, Remedy string
+	Cluster  string         `json:"Cluster"`
+	Commit   string         `json:"Commit"`
+	Kind     Kind           `json:"Kind"`
+	Code     condition.Code `json:"Code"`
+	Sentence string         `json:"Sentence"`
+	Remedy   string         `json:"Remedy"`
 	// Since is when the event began, and Over is when it ended. Over is set only for [status.EventRecovered] and [Finished].
-	Since, Over time.Time
+	Since time.Time `json:"Since"`
+	Over  time.Time `json:"Over"`
 	// URL links to the web UI. It is empty if the UI has no public URL.
-	URL string
+	URL string `json:"URL"`
 	// Rollout is set for [Started], [Finished] and [status.EventHalted].
-	Rollout Rollout `json:",omitzero"`
+	Rollout Rollout `json:"Rollout,omitzero"`
 }
 
 // A queuedNotice is a notice that has not been delivered to a receiver yet.
