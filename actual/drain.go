@@ -37,7 +37,7 @@ func ReadDrains(ctx context.Context, api DrainInspector, seen Observation, rolli
 		if node.Draining.IsZero() && !node.DrainPostponed {
 			continue
 		}
-		settings := rolling[cmp.Or(m.Group, m.Detached)]
+		settings := rolling[m.Owner()]
 		found, err := api.DryRunDrain(ctx, []kube.NodeGroup{{Nodes: []kube.Node{node}, Settings: settings}})
 		d := Drain{Node: node, ForceAfter: settings.ForceAfter, Blockers: slices.Concat(found...), Err: err}
 		if len(d.Blockers) > 0 {

@@ -1,6 +1,7 @@
 package actual
 
 import (
+	"cmp"
 	"context"
 	"net/netip"
 	"slices"
@@ -98,6 +99,8 @@ func convertInstances(o *discovery) {
 		} else if o.resources[detachedFrom] != nil {
 			instance.Detached = detachedFrom
 			instance.AttachRefused = tags[topology.TagAttachRefused] != ""
+		} else if instance.NodePool != "" {
+			instance.Pool = topology.NodePool{Name: cmp.Or(tags[topology.TagGroup], instance.NodePool)}.Ref()
 		}
 		if i.State != nil {
 			instance.State = string(i.State.Name)

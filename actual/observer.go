@@ -161,6 +161,6 @@ func (s State) CountInService(group topology.Ref) int {
 // InstancesOf returns the instances of a group outside its warm pool, and those that it has detached.
 func (s State) InstancesOf(group topology.Ref) []topology.Instance {
 	return slices.DeleteFunc(slices.Clone(s.Instances), func(m topology.Instance) bool {
-		return m.IsInWarmPool() || m.Group != group && m.Detached != group
+		return m.IsInWarmPool() || m.Owner() != group
 	})
 }

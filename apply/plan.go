@@ -183,6 +183,10 @@ func (p *planRun) readForStep(ctx context.Context, c diff.Change, turn rollout.T
 	}
 
 	in.PauseCheck = p.readPause(ctx)
+	if c.IsNodePool() {
+		return in, nil
+	}
+
 	in.Live, err = p.reader.Group(ctx, c.Ref.Name)
 	return in, err
 }

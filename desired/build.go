@@ -52,7 +52,7 @@ type Cluster struct {
 	UpgradeSteps, ReviewedSteps map[int]string
 	// Policy has the settings from the annotations of the Cluster document.
 	Policy Policy
-	// Rolling has the rolling update settings of each Auto Scaling group.
+	// Rolling has the rolling update settings of each Auto Scaling group and node pool.
 	Rolling map[topology.Ref]topology.RollingUpdate
 	// Topology has the desired AWS resources. It is empty until kops has generated (rendered) them from the manifests; see
 	// [Cluster.WithTopology].

@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// rollingUpdates returns the rolling update settings of each Auto Scaling group. Control-plane groups get no maxSurge and no
+// rollingUpdates returns the rolling update settings of each instance group. Control-plane groups get no maxSurge and no
 // maxUnavailable, because their nodes are replaced one zone at a time.
 func (m manifest) rollingUpdates() map[topology.Ref]topology.RollingUpdate {
 	updates := map[topology.Ref]topology.RollingUpdate{}
@@ -24,7 +24,13 @@ func (m manifest) rollingUpdates() map[topology.Ref]topology.RollingUpdate {
 			update.MaxSurge = topology.Count{}
 			update.MaxUnavailable = topology.Count{}
 		}
-		updates[m.groupRef(g)] = update
+
+		ref := m.groupRef(g)
+		if g.UsesKarpenter() {
+			ref = topology.NodePool{Name: g.Name()}.Ref()
+			update.MaxSurge = topology.Count{} // as in kops: no instance can be detached from Karpenter
+		}
+		updates[ref] = update
 	}
 	return updates
 }

@@ -18,7 +18,6 @@ var groupRules = []rule{
 	{"AWS does not end control-plane nodes", controlPlaneTerminationRule},
 	{"a group has an image", imageRule},
 	{"groups of Karpenter have one", karpenterRule},
-	{"annotations that replace instances reach them", karpenterRollRule},
 	{"labels and taints are those of Kubernetes", labelRule},
 	{"instances can be replaced", suspendRule},
 }
@@ -95,22 +94,6 @@ func karpenterRule(m manifest, r *report) {
 	for _, g := range m.groups {
 		if g.UsesKarpenter() && g.Role() == kopsspec.Node && !m.Spec.Karpenter.Enabled { // kops refuses it for other roles
 			r.warnf(g.Source, "spec.manager", "Karpenter is off, so group %s gets no instances; write karpenter: {enabled: true} in the cluster", g.Name())
-		}
-	}
-}
-
-// karpenterRollRule warns about annotations that would replace the instances of a Karpenter group, which only Karpenter does.
-func karpenterRollRule(m manifest, r *report) {
-	for _, g := range m.groups {
-		for _, name := range []string{rollAt, maxInstanceAge} {
-			source := m.Source
-			if g.Source.Has(annotationPath(name)) {
-				source = g.Source
-			}
-			if g.UsesKarpenter() && source.Has(annotationPath(name)) {
-				r.warnf(source, annotationPath(name), "this has no effect on group %s, because only Karpenter replaces its nodes; "+
-					"to replace them, run kubectl delete nodeclaims -l karpenter.sh/nodepool=%[1]s", g.Name())
-			}
 		}
 	}
 }

@@ -254,10 +254,6 @@ var ruleCases = map[string][]ruleCase{
 	"sizes are not negative": {
 		replaceCase("minSize: 3", "minSize: -1", `spec.minSize: group nodes has minSize -1; use 0 or more`),
 	},
-	"annotations that replace instances reach them": {{
-		append(onGroup("nodes", `quorate.dev/roll-at: "2026-01-01T00:00:00Z"`, "").edits, inNodesSpec("manager: Karpenter", "").edits...),
-		`warning: metadata.annotations["quorate.dev/roll-at"]: this has no effect on group nodes`,
-	}},
 }
 
 const subnetLines = `  subnets:

@@ -68,18 +68,18 @@ const nodeRoleTagPrefix = "k8s.io/cluster-autoscaler/node-template/label/node-ro
 // marksNodesOf reports whether an update of the addon marks the nodes of the group for replacement. The value "control-plane"
 // selects the label "master", which kops no longer sets. An update of kops-controller therefore marks no node, unless
 // nodeLabels adds that label.
-func (e channelEntry) marksNodesOf(group topology.AutoScalingGroup) bool {
+func (e channelEntry) marksNodesOf(group topology.InstanceGroup) bool {
 	hasRoleLabel := func(role string) bool {
-		value, has := group.Tags[nodeRoleTagPrefix+role]
+		value, has := topology.TagsOf(group)[nodeRoleTagPrefix+role]
 		return has && value == ""
 	}
 	switch e.NeedsRollingUpdate {
 	case "control-plane":
 		return hasRoleLabel("master")
 	case "workers":
-		return group.Role == topology.Worker || hasRoleLabel("node")
+		return group.InstanceRole() == topology.Worker || hasRoleLabel("node")
 	}
-	return group.Role != topology.Bastion // bastions are not nodes
+	return group.InstanceRole() != topology.Bastion // bastions are not nodes
 }
 
 // predictAddonRolls returns the rolling updates that will be planned once the plan's addon updates have marked nodes. It
@@ -88,7 +88,7 @@ func (p Policy) predictAddonRolls(plan Plan, have topology.Topology, instances [
 	p.markedByAddon = map[string]string{}
 	for _, addon := range addonsNeedingRoll(plan.Change(channelRef)) {
 		for _, m := range instances {
-			if group, found := topology.Find[topology.AutoScalingGroup](have, m.Group); found && !m.IsInWarmPool() && addon.marksNodesOf(group) {
+			if group, found := findGroupOf(have, m); found && !m.IsInWarmPool() && addon.marksNodesOf(group) {
 				p.markedByAddon[m.ID] = "running before the update of addon " + addon.Name + " (needsRollingUpdate: " + addon.NeedsRollingUpdate + ")"
 			}
 		}
@@ -99,6 +99,13 @@ func (p Policy) predictAddonRolls(plan Plan, have topology.Topology, instances [
 	return slices.DeleteFunc(p.buildPlan(have, instances).Changes, func(c Change) bool {
 		return c.Effect != Roll || len(c.Old) <= len(plan.Change(c.Ref).Old)
 	})
+}
+
+func findGroupOf(have topology.Topology, m topology.Instance) (topology.InstanceGroup, bool) {
+	if !m.Pool.IsZero() {
+		return topology.NodePool{Name: m.Pool.Name}, true
+	}
+	return topology.Find[topology.AutoScalingGroup](have, m.Group)
 }
 
 // HasAddonRolls reports whether the plan's addon updates will replace instances that the plan itself does not.

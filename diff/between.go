@@ -52,6 +52,7 @@ func (p Policy) buildPlan(have topology.Topology, instances []topology.Instance)
 	p.planMemberReplacements(&plan, have, instances)
 	p.warnOfUnusedOverrides(&plan, have)
 	plan.planGroupDrains(instances)
+	p.planNodePools(&plan, instances)
 	if p.Stopped {
 		plan.planStop(want, have, instances, overridden)
 	}
@@ -78,6 +79,7 @@ func (p Policy) addChange(plan *Plan, c Change, instances []topology.Instance) {
 		return
 	}
 
+	c.Disrupted = countDisrupted(c, instances)
 	plan.noteKarpenter(c, instances)
 	plan.Changes = append(plan.Changes, c)
 }
@@ -115,7 +117,7 @@ func (p Policy) addNotes(plan *Plan, have topology.Topology, instances []topolog
 	p.noteBlocked(plan, have, instances)
 	p.noteDeferred(plan, p.want, have)
 	plan.noteHeld()
-	p.noteScheduledRolls(plan, p.want, instances)
+	p.noteScheduledRolls(plan, instances)
 }
 
 // diffResource returns the change for one desired resource, and whether there is anything to change. found is false if the

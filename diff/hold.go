@@ -32,7 +32,7 @@ func (p *Plan) holdInstances(c *Change, policy Policy) {
 	}
 	p.Held[c.Ref] = held
 
-	group, _ := c.Want.(topology.AutoScalingGroup)
+	group, _ := c.Want.(topology.InstanceGroup)
 	c.Old = slices.Concat(idle, c.Surplus())
 	c.dropField(InstancesField)
 	c.Fields = append(c.Fields, oldInstancesChange(group, idle)...)
@@ -89,7 +89,7 @@ func (p Plan) heldGroups() []topology.Ref {
 
 // IsHeld reports whether an instance is in [Plan.Held].
 func (p Plan) IsHeld(m topology.Instance) bool {
-	return ContainsInstance(p.Held[m.Group], m) || ContainsInstance(p.Held[m.Detached], m)
+	return ContainsInstance(p.Held[m.Owner()], m)
 }
 
 // CountHeld returns the number of instances in [Plan.Held].

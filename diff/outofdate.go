@@ -90,6 +90,11 @@ func (p Policy) outdatedReason(group topology.AutoScalingGroup, m topology.Insta
 	if _, stays := p.want.Get(m.Subnet); m.Subnet.Kind == topology.KindSubnet && !stays && !p.KeepUnwanted {
 		return "in " + m.Subnet.String() + ", which is removed" // AWS cannot delete a subnet that has instances
 	}
+	return p.requestedReason(group, m)
+}
+
+// requestedReason returns why an instance must be replaced although it matches its group, or "". Karpenter knows none of these reasons.
+func (p Policy) requestedReason(group topology.InstanceGroup, m topology.Instance) string {
 	if why := p.ageLimitReason(p.Rolling[group.Ref()], m.Launched); why != "" {
 		return why
 	}
@@ -148,7 +153,7 @@ func (p Policy) exceedsLifetime(group topology.AutoScalingGroup, m topology.Inst
 func formatTime(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 
 // oldInstancesChange returns the pseudo-field change that lists the IDs of the old instances, grouped by replacement reason.
-func oldInstancesChange(group topology.AutoScalingGroup, old []OldInstance) []FieldChange {
+func oldInstancesChange(group topology.InstanceGroup, old []OldInstance) []FieldChange {
 	if len(old) == 0 {
 		return nil
 	}
@@ -160,22 +165,27 @@ func oldInstancesChange(group topology.AutoScalingGroup, old []OldInstance) []Fi
 	for _, why := range slices.Sorted(maps.Keys(ids)) {
 		have = append(have, strings.Join(slices.Sorted(slices.Values(ids[why])), ", ")+" "+why)
 	}
-	return []FieldChange{{Path: InstancesField, Effect: Roll, Have: strings.Join(have, "; "), Want: "all made from template " + group.Template}}
+
+	want := "new ones, as Karpenter needs them"
+	if scalingGroup, ok := group.(topology.AutoScalingGroup); ok {
+		want = "all made from template " + scalingGroup.Template
+	}
+	return []FieldChange{{Path: InstancesField, Effect: Roll, Have: strings.Join(have, "; "), Want: want}}
 }
 
 // noteScheduledRolls adds a note for each future quorate.dev/roll-at time, with the instances that will be replaced then.
-func (p Policy) noteScheduledRolls(plan *Plan, want topology.Topology, instances []topology.Instance) {
-	for _, group := range topology.Of[topology.AutoScalingGroup](want) {
-		for _, at := range p.Rolling[group.Ref()].RollAt {
+func (p Policy) noteScheduledRolls(plan *Plan, instances []topology.Instance) {
+	for _, group := range slices.SortedFunc(maps.Keys(p.Rolling), topology.CompareRefs) {
+		for _, at := range p.Rolling[group].RollAt {
 			var ids []string
 			for _, m := range instances {
-				if m.Group == group.Ref() && !m.IsGone() && m.Launched.Before(at) {
+				if m.Owner() == group && !m.IsGone() && m.Launched.Before(at) {
 					ids = append(ids, m.ID)
 				}
 			}
 			if !p.Now.IsZero() && at.After(p.Now) && len(ids) > 0 {
 				slices.Sort(ids)
-				plan.addNote(group.Ref(), "from "+formatTime(at)+" on its instances launched before are replaced (quorate.dev/roll-at), among them "+strings.Join(ids, ", "))
+				plan.addNote(group, "from "+formatTime(at)+" on its instances launched before are replaced (quorate.dev/roll-at), among them "+strings.Join(ids, ", "))
 			}
 		}
 	}

@@ -29,7 +29,7 @@ type Plan struct {
 	isTeardown bool
 	// relaxedGroups lists the groups whose rolling update settings are more permissive than those of the last commit that Quorate
 	// accepted.
-	relaxedGroups []topology.AutoScalingGroup
+	relaxedGroups []topology.InstanceGroup
 	// NeedlessPins lists the groups that Terraform or a user has pinned to a version, although $Latest has the same, desired content.
 	NeedlessPins []topology.Ref
 	// ParallelGroups is how many worker groups may roll at once. Zero means one.
@@ -37,6 +37,9 @@ type Plan struct {
 	// Held lists, by group, the instances that would be replaced if the group did not have drainAndTerminate:
 	// false. They are not in [Change.Old]. A group without such instances has no entry.
 	Held map[topology.Ref][]OldInstance
+	// LeftToKarpenter has the IDs of Karpenter's outdated instances that the plan neither replaces nor holds: Karpenter has found
+	// them drifted, or they belong to no group of the manifests.
+	LeftToKarpenter []string
 	// Blocked has a condition for each group whose instances should be replaced, but cannot be: its image is deregistered, or
 	// they are held and an upgrade needs newer ones.
 	Blocked []condition.Condition
@@ -70,6 +73,8 @@ type Change struct {
 	// Old lists the instances of a group that are to be replaced, oldest first, including those in a warm pool. No other
 	// package decides which instances are old.
 	Old []OldInstance
+	// Disrupted is how many instances Karpenter replaces or removes by itself, once this change has written its addon.
+	Disrupted int
 	// Revokes is set on the deletion of a security group rule that only revokes outside access: no node needs the rule, and no
 	// client needs it while moving to another endpoint. Quorate applies such a deletion without waiting for instances to be
 	// replaced.

@@ -30,6 +30,8 @@ type Policy struct {
 	RestoredAt time.Time
 	// NeedsUpdate holds the IDs of the instances whose nodes have the annotation kops.k8s.io/needs-update.
 	NeedsUpdate map[string]bool
+	// Drifted holds the IDs of the instances that Karpenter has found to differ from their node pool.
+	Drifted map[string]bool
 	// Usefulness ranks instances by ID. A scale-down takes those with the lowest rank first.
 	Usefulness map[string]int
 	// ConfirmNetwork is called for a change that switches the network plugin or stops DNS updates. It returns the value of

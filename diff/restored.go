@@ -10,7 +10,10 @@ import (
 // group keeps its template and all other settings, but may grow. The result has no fields if nothing is left.
 func (c Change) AfterRestore(restoredAt time.Time) Change {
 	reduced := c.AddedCapacity()
-	group, isWorkerGroup := reduced.Want.(topology.AutoScalingGroup)
+	if c.IsNodePool() {
+		reduced = Change{Ref: c.Ref, Want: c.Have, Have: c.Have}
+	}
+	group, isWorkerGroup := reduced.Want.(topology.InstanceGroup)
 	if !isWorkerGroup {
 		return Change{}
 	}
@@ -30,6 +33,6 @@ func restoredReason(at time.Time) string {
 	return "launched before etcd was restored at " + formatTime(at)
 }
 
-func (p Policy) predatesRestore(group topology.AutoScalingGroup, m topology.Instance) bool {
-	return group.Role == topology.Worker && !m.Launched.IsZero() && m.Launched.Before(p.RestoredAt)
+func (p Policy) predatesRestore(group topology.InstanceGroup, m topology.Instance) bool {
+	return group.InstanceRole() == topology.Worker && !m.Launched.IsZero() && m.Launched.Before(p.RestoredAt)
 }

@@ -1,11 +1,13 @@
 package diff
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/karpenter"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -79,11 +81,22 @@ func (p Plan) RiskLabel() string {
 // because Quorate uses the new settings the next time that it replaces instances. Groups without approved settings are skipped:
 // they are new, or were never recorded.
 func (p *Plan) RecordRelaxedSettings(want topology.Topology, rolling, approved map[topology.Ref]topology.RollingUpdate) {
-	for _, group := range topology.Of[topology.AutoScalingGroup](want) {
-		if earlier, recorded := approved[group.Ref()]; recorded && rolling[group.Ref()].Relaxes(earlier, group.Max) {
+	record := func(group topology.InstanceGroup, maxSize int) {
+		if earlier, recorded := approved[group.Ref()]; recorded && rolling[group.Ref()].Relaxes(earlier, maxSize) {
 			p.relaxedGroups = append(p.relaxedGroups, group)
 			p.Notes = append(p.Notes, Note{Ref: group.Ref(), Text: "its rollingUpdate or annotations allow more than before, which needs the approval of a roll"})
 		}
+	}
+
+	for _, group := range topology.Of[topology.AutoScalingGroup](want) {
+		record(group, group.Max)
+	}
+
+	const unlimited = 100 // so that any higher percentage counts
+	addon := karpenter.ReadAddon(want)
+	for _, ref := range topology.NodePoolsIn(rolling) {
+		pool := addon.Pool(ref.Name)
+		record(pool, cmp.Or(pool.Max, unlimited))
 	}
 }
 

@@ -81,29 +81,35 @@ func (p *Plan) planGroupDrains(instances []topology.Instance) {
 		if !ok || c.Effect != Delete || group.Role == topology.ControlPlane {
 			continue
 		}
-		var ids []string
-		for _, m := range instances {
-			belongsToGroup := m.Group == group.Ref() || m.Detached == group.Ref()
-			if belongsToGroup && !m.IsGone() && !m.IsInWarmPool() {
-				p.Changes[i].Old = append(p.Changes[i].Old, OldInstance{Instance: m, Reason: "in a group that the manifest no longer has", Surplus: true})
-				ids = append(ids, m.ID)
-			}
+
+		p.Changes[i].drainFirst(instances)
+	}
+}
+
+// drainFirst adds the running instances of the group that c deletes to c.Old.
+func (c *Change) drainFirst(instances []topology.Instance) {
+	var ids []string
+	for _, m := range instances {
+		if m.Owner() == c.Ref && !m.IsGone() && !m.IsInWarmPool() {
+			c.Old = append(c.Old, OldInstance{Instance: m, Reason: "in a group that the manifest no longer has", Surplus: true})
+			ids = append(ids, m.ID)
 		}
-		if len(ids) > 0 {
-			slices.Sort(ids)
-			p.Changes[i].Reason = c.Reason.Suffix("; its instances are drained first, at its pace: " + strings.Join(ids, ", "))
-		}
+	}
+
+	if len(ids) > 0 {
+		slices.Sort(ids)
+		c.Reason = c.Reason.Suffix("; its instances are drained first, at its pace: " + strings.Join(ids, ", "))
 	}
 }
 
 // DrainedGroup returns the group whose instances the change drains and terminates, either in a rolling update or before deleting the
 // group. It returns false for any other change.
-func (c Change) DrainedGroup() (topology.AutoScalingGroup, bool) {
+func (c Change) DrainedGroup() (topology.InstanceGroup, bool) {
 	resource := c.Want
 	if c.Effect == Delete && len(c.Old) > 0 {
 		resource = c.Have
 	}
-	group, ok := resource.(topology.AutoScalingGroup)
+	group, ok := resource.(topology.InstanceGroup)
 	return group, ok && (c.Effect == Roll || c.Effect == Delete)
 }
 

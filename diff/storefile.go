@@ -47,7 +47,7 @@ func refuseLowerMemberCount(changes []FieldChange) []FieldChange {
 
 var karpenterEnabledPattern = regexp.MustCompile(`(?m)^  karpenter:\n(?:    .*\n)*?    enabled: true$`)
 
-// noteKarpenter adds a note if a change affects the nodes that Karpenter manages, because plans do not list those nodes.
+// noteKarpenter adds a note if a change makes Karpenter replace its nodes, or leaves them without it.
 func (p *Plan) noteKarpenter(c Change, instances []topology.Instance) {
 	want, _ := c.Want.(topology.StoreFile)
 	have, _ := c.Have.(topology.StoreFile)

@@ -56,3 +56,6 @@ type AutoScalingGroup struct {
 }
 
 func (g AutoScalingGroup) Ref() Ref { return Ref{KindAutoScalingGroup, g.Name} }
+
+// InstanceRole implements [InstanceGroup].
+func (g AutoScalingGroup) InstanceRole() Role { return g.Role }

@@ -1,6 +1,7 @@
 package topology
 
 import (
+	"cmp"
 	"net/netip"
 	"slices"
 	"strings"
@@ -20,9 +21,12 @@ type Instance struct {
 	AttachRefused bool `json:"attachRefused,omitempty"`
 	// NodePool is the Karpenter node pool that launched the instance, or empty.
 	NodePool string `json:"nodePool,omitempty"`
-	Role     Role   `json:"role"`
-	Zone     string `json:"zone"`
-	Subnet   Ref    `json:"-"`
+	// Pool is the [NodePool] of such an instance, or zero. As in kops, it is named by [TagGroup], which differs from NodePool if a
+	// user has written the pool.
+	Pool   Ref    `json:"pool,omitzero"`
+	Role   Role   `json:"role"`
+	Zone   string `json:"zone"`
+	Subnet Ref    `json:"-"`
 	// InstanceType is the actual type, which may differ from the type that the group launches now.
 	InstanceType string `json:"instanceType,omitempty"`
 	// Template is the content hash ([LaunchTemplate.Digest]) of the launch template version that the instance was launched from.
@@ -53,9 +57,15 @@ type Instance struct {
 	MountedGiB map[string]int `json:"mountedGiB,omitempty"`
 }
 
+// Owner returns the [InstanceGroup] that the instance belongs to, even if it is detached. It is zero if there is none.
+func (m Instance) Owner() Ref { return cmp.Or(m.Group, m.Detached, m.Pool) }
+
 // InService reports whether the instance is running, in service and healthy according to AWS. It does not check the node or its
 // workloads.
 func (m Instance) InService() bool {
+	if !m.Pool.IsZero() {
+		return m.State == "running"
+	}
 	return m.State == "running" && m.Lifecycle == "InService" && m.Healthy
 }
 
@@ -93,7 +103,7 @@ const TagMountedSize = "quorate.dev/mounted-size/"
 
 // ActiveInstances returns the instances of a group that are neither gone nor in its warm pool.
 func ActiveInstances(group Ref, instances []Instance) []Instance {
-	return slices.DeleteFunc(slices.Clone(instances), func(m Instance) bool { return m.Group != group || m.IsGone() || m.IsInWarmPool() })
+	return slices.DeleteFunc(slices.Clone(instances), func(m Instance) bool { return cmp.Or(m.Group, m.Pool) != group || m.IsGone() || m.IsInWarmPool() })
 }
 
 // IsActiveLifecycle reports whether an instance in the given Auto Scaling lifecycle state is active: not terminating, terminated, detaching

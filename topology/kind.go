@@ -66,6 +66,9 @@ const (
 	KindEtcdData Kind = "etcd-data"
 )
 
+// KindNodePool is the kind of a [NodePool], which plans have and topologies do not.
+const KindNodePool Kind = "node-pool"
+
 // allKinds has a zero resource of each kind in dependency order: a resource only refers to earlier kinds or to its own kind.
 var allKinds = []Resource{
 	DHCPOptions{}, VPC{}, VPCCIDR{}, InternetGateway{}, EgressOnlyGateway{}, Subnet{}, ElasticIP{}, NATGateway{}, RouteTable{},
@@ -87,7 +90,7 @@ func Kinds() []Kind {
 // before them. [KindGiven] comes last, because kops lists a load balancer's security groups that way and compares them in
 // order.
 var kindRank = func() map[Kind]int {
-	ranks := map[Kind]int{KindGiven: len(Kinds()) + 1}
+	ranks := map[Kind]int{KindNodePool: len(Kinds()) + 1, KindGiven: len(Kinds()) + 2}
 	for i, k := range Kinds() {
 		ranks[k] = i + 1
 	}

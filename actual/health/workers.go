@@ -1,7 +1,6 @@
 package health
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
@@ -103,7 +102,7 @@ func (a *assessment) checkReadyCounts() {
 // countReadyNodes returns the number of Ready nodes of a group, and whether one of them is Ready for the first time.
 func (a *assessment) countReadyNodes(group topology.Ref) (count int, hasNew bool) {
 	for _, instance := range a.Members() {
-		if cmp.Or(instance.Group, instance.Detached) != group || !a.Nodes[instance.ID].Ready {
+		if instance.Owner() != group || !a.Nodes[instance.ID].Ready {
 			continue
 		}
 
@@ -126,7 +125,7 @@ func (a *assessment) hasFindingAbout(group topology.Ref) bool {
 
 // isRecentlyLaunched reports whether an instance is still within the time that its group allows for becoming ready.
 func (a *assessment) isRecentlyLaunched(m topology.Instance) bool {
-	return m.ID != "" && a.At.Sub(m.Launched) < a.recoveryLimit(cmp.Or(m.Group, m.Detached))
+	return m.ID != "" && a.At.Sub(m.Launched) < a.recoveryLimit(m.Owner())
 }
 
 // isLeaving reports whether Quorate, an autoscaler or a termination handler is removing a node, and the finding about it is
@@ -134,7 +133,7 @@ func (a *assessment) isRecentlyLaunched(m topology.Instance) bool {
 func (a *assessment) isLeaving(m topology.Instance, finding condition.Condition) bool {
 	node := a.Nodes[m.ID]
 	isBeingRemoved := !node.Draining.IsZero() || node.Deleting
-	return isBeingRemoved && a.isWithin(a.recoveryLimit(cmp.Or(m.Group, m.Detached)), finding)
+	return isBeingRemoved && a.isWithin(a.recoveryLimit(m.Owner()), finding)
 }
 
 // isBooting reports whether an instance was launched recently, has never been ready, and was not already reported as failed.

@@ -132,7 +132,7 @@ type (
 type (
 	// RollWorkers advances the removal of a group's old instances. If Only has IDs, the other instances wait.
 	RollWorkers struct {
-		Group topology.AutoScalingGroup
+		Group topology.InstanceGroup
 		Only  []string
 	}
 	// DeleteWorkers drains and deletes a group. Unless the group is empty, it waits while Hold is set.

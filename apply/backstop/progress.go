@@ -103,6 +103,9 @@ func (r *Record) observeProgress(in Input) {
 	for _, group := range topology.Of[topology.AutoScalingGroup](in.Have()) {
 		p.observeGroup(in, group, r.Trials[group.Ref()])
 	}
+	for _, pool := range topology.NodePoolsIn(in.Rolling) {
+		p.observeRemovals(in, pool, pool.String())
+	}
 }
 
 // follow starts from nothing if work begins, a halt ends, or a commit changes a launch template. Other commits leave the clock
@@ -136,15 +139,9 @@ func (p *Progress) observeGroup(in Input, group topology.AutoScalingGroup, trial
 	change := in.Plan.Change(ref)
 	name := group.Name + " " + group.Template
 
-	p.reach("old "+name, -len(change.Old), in.At)
+	p.observeRemovals(in, ref, name)
 	if !trial.Since.IsZero() && trial.SuspendedAt.IsZero() {
 		p.reach("launched "+name, 1, in.At)
-	}
-
-	for _, instance := range in.InstancesOf(ref) {
-		if isTakenOut(in, instance) {
-			p.reach("out "+instance.ID, 1, in.At)
-		}
 	}
 
 	working := len(slices.DeleteFunc(listCandidates(in, group), func(instance topology.Instance) bool { return !in.isWorking(instance) }))
@@ -152,6 +149,16 @@ func (p *Progress) observeGroup(in Input, group topology.AutoScalingGroup, trial
 	isAwaited := trial.Version != "" || group.Role == topology.ControlPlane || slices.Contains(p.Awaited, ref.String())
 	if isAwaited && !awaitsTurn {
 		p.reach("working "+name, working, in.At)
+	}
+}
+
+// observeRemovals measures how far the old instances of a group have come. name identifies the group's rollout.
+func (p *Progress) observeRemovals(in Input, group topology.Ref, name string) {
+	p.reach("old "+name, -len(in.Plan.Change(group).Old), in.At)
+	for _, instance := range in.InstancesOf(group) {
+		if isTakenOut(in, instance) {
+			p.reach("out "+instance.ID, 1, in.At)
+		}
 	}
 }
 

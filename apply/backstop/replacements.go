@@ -1,6 +1,7 @@
 package backstop
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -88,7 +89,7 @@ func (r *Record) beginReplacement(in input.Cluster, group topology.Ref) {
 	replacement.Began = in.At
 	replacement.Originals = nil
 	for _, instance := range in.Instances {
-		if instance.Group == group {
+		if cmp.Or(instance.Group, instance.Pool) == group {
 			replacement.Originals = append(replacement.Originals, instance.ID)
 		}
 	}

@@ -9,7 +9,7 @@ import (
 // IsKeptInRollback reports whether a rollback must leave an instance alone. It undoes only what came after the last good template,
 // and in a group with drainAndTerminate: false only the template that has failed.
 func (in Cluster) IsKeptInRollback(m topology.Instance) bool {
-	group := cmp.Or(m.Group, m.Detached)
+	group := m.Owner()
 	halt := in.MarksOf(group).Halt
 	if m.Template == cmp.Or(in.ContentOf(group, halt.Version), halt.Digest) {
 		return false

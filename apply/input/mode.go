@@ -72,6 +72,9 @@ func (in Cluster) inFlightTarget() Target {
 	for _, g := range topology.Of[topology.AutoScalingGroup](in.Have()) { // including groups that the manifests remove
 		t.Rolling[g.Ref()] = in.inFlightSettings(g.Ref())
 	}
+	for _, pool := range topology.NodePoolsIn(in.Approved) {
+		t.Rolling[pool] = in.inFlightSettings(pool)
+	}
 	return t
 }
 

@@ -30,7 +30,7 @@ type worker struct {
 
 // advanceDrains advances the drains that are in progress in a group, which also shows whether anything blocks them. That can
 // be slow, so it observes the group again afterwards. isOld selects the instances that are to be removed.
-func (r *Remover) advanceDrains(ctx context.Context, group topology.AutoScalingGroup, isOld func(topology.Instance) bool) (pace.Group, []worker, error) {
+func (r *Remover) advanceDrains(ctx context.Context, group topology.InstanceGroup, isOld func(topology.Instance) bool) (pace.Group, []worker, error) {
 	if err := r.awaitSwap(group.Ref()); err != nil {
 		return pace.Group{}, nil, err
 	}
@@ -56,42 +56,87 @@ func (r *Remover) advanceDrains(ctx context.Context, group topology.AutoScalingG
 
 // observeWorkers reads a group from AWS and its nodes from Kubernetes, and joins them with the progress of each drain. If
 // drains is empty, it also completes the termination hooks of drained instances.
-func (r *Remover) observeWorkers(ctx context.Context, group topology.AutoScalingGroup, isOld func(topology.Instance) bool, drains map[string]kube.Progress) (state pace.Group, workers []worker, err error) {
+func (r *Remover) observeWorkers(ctx context.Context, group topology.InstanceGroup, isOld func(topology.Instance) bool, drains map[string]kube.Progress) (state pace.Group, workers []worker, err error) {
 	nodes := map[string]kube.Node{}
-	if r.cfg.Kubernetes != nil && group.Role != topology.Bastion { // bastions do not join Kubernetes
+	if r.cfg.Kubernetes != nil && group.InstanceRole() != topology.Bastion { // bastions do not join Kubernetes
 		if nodes, err = r.cfg.Kubernetes.Nodes(ctx); err != nil {
 			return state, nil, err
 		}
 	}
+
+	if pool, isPool := group.(topology.NodePool); isPool {
+		state, workers = r.observePool(pool, isOld, nodes, drains)
+		return state, workers, nil
+	}
+
+	scalingGroup, _ := group.(topology.AutoScalingGroup)
 	now := time.Now()
-	live, err := r.groups.Describe(ctx, group)
+	live, err := r.groups.Describe(ctx, scalingGroup)
 	if err != nil {
 		return state, nil, err
 	}
+
 	state.Desired = int(aws.ToInt32(live.DesiredCapacity))
 	state.Settings = r.in.Rolling[group.Ref()]
 	for _, m := range r.in.InstancesOf(group.Ref()) {
-		w := worker{Instance: newPaceInstance(m, group, live, isOld(m)), observedAt: now}
+		w := worker{Instance: newPaceInstance(m, scalingGroup, live, isOld(m)), observedAt: now}
 		if !w.Detached {
 			w.balancers = workerBalancers(live)
 		}
-		if len(nodes) > 0 {
-			w.node, w.hasNode = nodes[m.ID]
-			w.node.Stale = r.isStale(m)
-			w.Ready = w.Ready && w.node.Ready && Ask(r.cfg.Recorder, func(t *rollout.Tracker) bool { return t.IsValidated(m.ID) })
-			w.Draining = !w.node.Draining.IsZero()
-			w.Blocked = w.node.DrainPostponed
-		}
-		if w.progress, w.drainAdvanced = drains[m.ID]; w.drainAdvanced {
-			w.Blocked = r.isBlocked(group.Ref(), w)
-		}
+		w = r.withNode(w, m, nodes, drains)
 		workers = append(workers, w)
 		state.Instances = append(state.Instances, w.Instance)
 	}
+
 	if len(drains) == 0 { // only on the first observation; advanceDrains observes a second time
 		err = r.completeHooks(r.WithPermits(ctx, disruption.Finish, time.Now), group.Ref(), actual.GroupOf(live), nodes)
 	}
 	return state, workers, err
+}
+
+// observePool is observeWorkers for one of Karpenter's groups. Unless the pool is static, it has no size to return to. Its working
+// nodes then count as its size, so that the nodes which Karpenter adds and consolidates use up none of maxUnavailable.
+func (r *Remover) observePool(pool topology.NodePool, isOld func(topology.Instance) bool, nodes map[string]kube.Node, drains map[string]kube.Progress) (state pace.Group, workers []worker) {
+	for _, m := range topology.ActiveInstances(pool.Ref(), r.in.Instances) {
+		instance := pace.Instance{
+			ID:       m.ID,
+			Zone:     m.Zone,
+			Launched: m.Launched,
+			Old:      isOld(m),
+			Ready:    m.InService(),
+		}
+		w := r.withNode(worker{Instance: instance, observedAt: time.Now()}, m, nodes, drains)
+		if w.node.Deleting && !w.Old {
+			continue
+		}
+
+		if w.Ready {
+			state.Desired++
+		}
+		workers = append(workers, w)
+		state.Instances = append(state.Instances, w.Instance)
+	}
+
+	state.Desired = max(state.Desired, pool.Replicas)
+	state.Settings = r.in.Rolling[pool.Ref()]
+	state.CannotSurge = true
+	return state, workers
+}
+
+// withNode returns a worker with the state of its node and of its drain.
+func (r *Remover) withNode(w worker, m topology.Instance, nodes map[string]kube.Node, drains map[string]kube.Progress) worker {
+	if len(nodes) > 0 {
+		w.node, w.hasNode = nodes[m.ID]
+		w.node.Stale = r.isStale(m)
+		w.Ready = w.Ready && w.node.Ready && Ask(r.cfg.Recorder, func(t *rollout.Tracker) bool { return t.IsValidated(m.ID) })
+		w.Draining = !w.node.Draining.IsZero()
+		w.Blocked = w.node.DrainPostponed
+	}
+
+	if w.progress, w.drainAdvanced = drains[m.ID]; w.drainAdvanced {
+		w.Blocked = r.isBlocked(m.Owner(), w)
+	}
+	return w
 }
 
 // newPaceInstance combines an instance as it was observed for the plan with its current state in the Auto Scaling group.

@@ -1,7 +1,6 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,7 +20,7 @@ import (
 
 // Roll advances the replacement of a worker group's old instances. If the plan also shrinks the group, it first removes the
 // surplus instances, which need no replacements. If only has IDs, no other instance begins to leave.
-func (r *Remover) Roll(ctx context.Context, group topology.AutoScalingGroup, only []string) (acted bool, err error) {
+func (r *Remover) Roll(ctx context.Context, group topology.InstanceGroup, only []string) (acted bool, err error) {
 	isDue := func(id string) bool { return len(only) == 0 || slices.Contains(only, id) }
 	if slices.ContainsFunc(r.in.Plan.Change(group.Ref()).Surplus(), func(m diff.OldInstance) bool { return isDue(m.ID) }) {
 		return r.scaleDown(ctx, group)
@@ -55,8 +54,8 @@ func (r *Remover) Roll(ctx context.Context, group topology.AutoScalingGroup, onl
 		phase:    disruption.Start,
 		spares:   swaps.spares,
 	}
-	if r.in.Paused.Code == "" {
-		if m.waits, err = r.renewWarmPool(ctx, group); err != nil {
+	if scalingGroup, ok := group.(topology.AutoScalingGroup); ok && !r.in.Paused.IsSet() {
+		if m.waits, err = r.renewWarmPool(ctx, scalingGroup); err != nil {
 			return false, err
 		}
 	}
@@ -72,8 +71,9 @@ func (r *Remover) Roll(ctx context.Context, group topology.AutoScalingGroup, onl
 
 // prepareReplacement does what must precede the drain of a worker in a rollout.
 func (m *removal) prepareReplacement(ctx context.Context, w worker, taintOld func() error) error {
-	if !w.Detached {
-		if err := requireLaunchable(ctx, m.cfg.Reader, m.in.Bindings, m.group); err != nil {
+	scalingGroup, hasTemplate := m.group.(topology.AutoScalingGroup)
+	if hasTemplate && !w.Detached {
+		if err := requireLaunchable(ctx, m.cfg.Reader, m.in.Bindings, scalingGroup); err != nil {
 			return err
 		}
 	}
@@ -86,7 +86,7 @@ func (m *removal) prepareReplacement(ctx context.Context, w worker, taintOld fun
 	}
 
 	// A node that has just joined works, although it is not validated yet.
-	if !hasNewNode && (w.Ready || w.node.Ready) {
+	if hasTemplate && !hasNewNode && (w.Ready || w.node.Ready) {
 		if err := m.cfg.SpendCanary(ctx, m.group.Ref(), w.ID); err != nil {
 			return fmt.Errorf("record the first node to go: %w", err)
 		}
@@ -96,7 +96,7 @@ func (m *removal) prepareReplacement(ctx context.Context, w worker, taintOld fun
 }
 
 // scaleDown removes the surplus instances of a group, and lowers the desired capacity with each one.
-func (r *Remover) scaleDown(ctx context.Context, group topology.AutoScalingGroup) (acted bool, err error) {
+func (r *Remover) scaleDown(ctx context.Context, group topology.InstanceGroup) (acted bool, err error) {
 	if err := r.cfg.Recorder.await(ctx, (*rollout.Tracker).RemovalHalt); err != nil {
 		return false, err
 	}
@@ -111,12 +111,12 @@ func (r *Remover) scaleDown(ctx context.Context, group topology.AutoScalingGroup
 			return err
 		}
 		return r.taintInAllGroups(ctx, func(m topology.Instance) bool {
-			return diff.ContainsInstance(r.in.Plan.Change(cmp.Or(m.Group, m.Detached)).Surplus(), m)
+			return diff.ContainsInstance(r.in.Plan.Change(m.Owner()).Surplus(), m)
 		})
 	})
 	acted, err = m.run(ctx)
 	if m.isProgressing(err) {
-		r.inUse.add(group.Name)
+		r.inUse.add(group.Ref().Name)
 	}
 	return acted, err
 }
@@ -125,7 +125,7 @@ func (r *Remover) scaleDown(ctx context.Context, group topology.AutoScalingGroup
 func (m *removal) isProgressing(err error) bool {
 	wait, waits := errors.AsType[*condition.WaitError](err)
 	switch {
-	case !m.in.Mode.AppliesPlan(), m.in.Limits.Stalled, m.overdue.has(m.group.Name):
+	case !m.in.Mode.AppliesPlan(), m.in.Limits.Stalled, m.overdue.has(m.group.Ref().Name):
 		return false
 	case waits:
 		return !wait.Reason.Who.IsPerson() && wait.Reason.Code != condition.WorkersStayFirst

@@ -1,7 +1,6 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -69,7 +68,7 @@ func (r *Remover) ReleaseNodes(ctx context.Context, stalled bool, busy func(topo
 		if !isServing || m.Role == topology.ControlPlane && busy(m) {
 			continue
 		}
-		removedSoon := r.in.Mode.AppliesPlan() && !stalled && r.IsOld(m) && !r.in.IsSetAside(cmp.Or(m.Group, m.Detached))
+		removedSoon := r.in.Mode.AppliesPlan() && !stalled && r.IsOld(m) && !r.in.IsSetAside(m.Owner())
 		if r.hasAbandonedDrain(m, node, removedSoon) {
 			errs = errors.Join(errs, r.releaseWorker(ctx, m, node))
 		}
@@ -87,7 +86,7 @@ func (r *Remover) shouldKeepTaint(m topology.Instance, removedSoon bool) bool {
 	if r.tainted.has(m.ID) || r.isStale(m) { // a pod might never start on a node from before an etcd restore
 		return true
 	}
-	return removedSoon && !r.overdue.has(cmp.Or(m.Group, m.Detached).Name)
+	return removedSoon && !r.overdue.has(m.Owner().Name)
 }
 
 // GiveBack resumes the launches that Quorate has suspended, and removes its taints. It is for a command that ends before the

@@ -22,7 +22,7 @@ import (
 // all use it.
 type removal struct {
 	*Remover
-	group    topology.AutoScalingGroup
+	group    topology.InstanceGroup
 	workers  []worker
 	decision pace.Decision
 
@@ -163,7 +163,7 @@ func (m *removal) runAction(ctx context.Context, w worker, verb pace.Verb) (reas
 	ctx = m.WithPermits(ctx, disruption.Finish, func() time.Time { return w.observedAt })
 	switch verb {
 	case pace.Detach:
-		return condition.Of(condition.InstanceDetached, "instance", w.ID, "group", m.group.Ref()), m.aws.detachForSurge(ctx, m.group.Name, w.ID)
+		return condition.Of(condition.InstanceDetached, "instance", w.ID, "group", m.group.Ref()), m.aws.detachForSurge(ctx, m.group.Ref().Name, w.ID)
 	case pace.PostponeDrain:
 		if err := m.registerWorker(ctx, w.ID, w.balancers); err != nil {
 			return reason, err
@@ -184,12 +184,13 @@ func (m *removal) runAction(ctx context.Context, w worker, verb pace.Verb) (reas
 		return m.terminateSurplus(ctx, w)
 	}
 	reason = condition.Of(condition.InstanceReplaced, "instance", w.ID, "zone", w.Zone)
-	if w.Detached {
+	group, isScalingGroup := m.group.(topology.AutoScalingGroup)
+	if w.Detached || !isScalingGroup {
 		return reason, m.aws.terminateInEC2(ctx, w.ID)
 	}
 	if spare := m.takeSpare(w); spare != "" {
 		m.hasSwapped = true
-		return reason, m.swapForSpare(ctx, w, spare)
+		return reason, m.swapForSpare(ctx, group, w, spare)
 	}
 	return reason, m.aws.terminateInGroup(ctx, w.ID, false)
 }
@@ -207,10 +208,11 @@ func (m *removal) terminateSurplus(ctx context.Context, w worker) (condition.Con
 		return wait.Reason, nil
 	}
 	reason := condition.Of(condition.InstanceRetired, "instance", w.ID, "zone", w.Zone, "group", m.group.Ref())
-	if w.Detached {
+	group, isScalingGroup := m.group.(topology.AutoScalingGroup)
+	if w.Detached || !isScalingGroup {
 		return reason, m.aws.terminateInEC2(ctx, w.ID)
 	}
-	live, err := m.groups.Describe(ctx, m.group)
+	live, err := m.groups.Describe(ctx, group)
 	if err != nil {
 		return reason, err
 	}
@@ -218,7 +220,7 @@ func (m *removal) terminateSurplus(ctx context.Context, w worker) (condition.Con
 		return reason, err
 	}
 	if remaining := aws.ToInt32(live.DesiredCapacity) - 1; remaining >= 0 && remaining < aws.ToInt32(live.MinSize) {
-		if err := m.aws.resize(ctx, m.group.Name, &remaining, nil, nil); err != nil {
+		if err := m.aws.resize(ctx, group.Name, &remaining, nil, nil); err != nil {
 			return reason, err
 		}
 	}

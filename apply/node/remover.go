@@ -128,8 +128,8 @@ func (r *Remover) WithPermits(ctx context.Context, phase disruption.Phase, obser
 
 // requireKubernetes returns a [*condition.WaitError] if there is no access to Kubernetes, unless the group's instances may be
 // removed without a drain.
-func (r *Remover) requireKubernetes(group topology.AutoScalingGroup) error {
-	if r.cfg.Kubernetes != nil || group.Role == topology.Bastion || r.in.Rolling[group.Ref()].CloudOnly {
+func (r *Remover) requireKubernetes(group topology.InstanceGroup) error {
+	if r.cfg.Kubernetes != nil || group.InstanceRole() == topology.Bastion || r.in.Rolling[group.Ref()].CloudOnly {
 		return nil
 	}
 	return condition.WaitIdle(condition.Of(condition.DrainNeedsKubernetes, "group", group.Ref()))

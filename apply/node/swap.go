@@ -121,21 +121,21 @@ func (m *removal) freesPlaceIn(zone string) bool {
 
 // swapForSpare terminates a drained worker, which lowers the desired capacity, and attaches a spare, which raises it again. In
 // this order, an interruption leaves only capacity to add, which [Remover.FinishSwaps] can do in any mode and without a drain.
-func (m *removal) swapForSpare(ctx context.Context, w worker, spare string) error {
-	live, err := m.groups.Describe(ctx, m.group)
+func (m *removal) swapForSpare(ctx context.Context, group topology.AutoScalingGroup, w worker, spare string) error {
+	live, err := m.groups.Describe(ctx, group)
 	if err != nil {
 		return err
 	}
 
 	swap := topology.Swap{Spare: spare, Min: aws.ToInt32(live.MinSize), Desired: aws.ToInt32(live.DesiredCapacity)}
-	if err := m.groups.SetMark(ctx, m.group.Name, topology.TagSwap, swap.String()); err != nil {
+	if err := m.groups.SetMark(ctx, group.Name, topology.TagSwap, swap.String()); err != nil {
 		return fmt.Errorf("record the swap: %w", err)
 	}
 
 	ctx = m.WithPermits(ctx, disruption.Finish, time.Now)
 	if swap.LowersMin() {
 		live.MinSize = new(swap.Min - 1)
-		if err := m.aws.resize(ctx, m.group.Name, live.MinSize, nil, nil); err != nil {
+		if err := m.aws.resize(ctx, group.Name, live.MinSize, nil, nil); err != nil {
 			return fmt.Errorf("lower the minimum size: %w", err)
 		}
 	}

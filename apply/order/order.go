@@ -360,7 +360,9 @@ func orderByReverseDependency(changes []diff.Change, earlier []Step, why string)
 func findDependents(ref topology.Ref, changes []diff.Change) []topology.Ref {
 	var dependents []topology.Ref
 	for _, c := range changes {
-		if c.Ref != ref && dependsOn(c.Have, ref) {
+		// What the instances of a node pool use is not known, so all else stays until they are gone.
+		mayUseIt := c.IsNodePool() && ref.Kind != topology.KindNodePool
+		if mayUseIt || (c.Ref != ref && dependsOn(c.Have, ref)) {
 			dependents = append(dependents, c.Ref)
 		}
 	}

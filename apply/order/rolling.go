@@ -93,7 +93,7 @@ func orderRollouts(rolls []diff.Change, earlier []Step, status Status, parallel 
 		slices.SortStableFunc(byRole[role], func(a, b diff.Change) int {
 			// A scale-down waits for the nodes of the other groups, so those must not wait for it.
 			return cmp.Or(
-				cmp.Compare(status[a.Ref].rolloutRank(), status[b.Ref].rolloutRank()),
+				cmp.Compare(rankAmong(rolls, a, status), rankAmong(rolls, b, status)),
 				cmp.Compare(min(1, len(a.Surplus())), min(1, len(b.Surplus()))),
 			)
 		})
@@ -105,6 +105,18 @@ func orderRollouts(rolls []diff.Change, earlier []Step, status Status, parallel 
 		steps = append(steps, next...)
 	}
 	return steps
+}
+
+// rankAmong returns the rank of a change in a rollout. Karpenter's files stay ahead of its node pools, whose new nodes are launched
+// from them.
+func rankAmong(rolls []diff.Change, c diff.Change, status Status) int {
+	rank := status[c.Ref].rolloutRank()
+	for _, other := range rolls {
+		if c.ReplacesKarpenterNodes() && other.IsNodePool() {
+			rank = min(rank, status[other.Ref].rolloutRank())
+		}
+	}
+	return rank
 }
 
 // limitParallelism lets at most lanes steps run at once, by making step i wait for step i-lanes. It modifies steps in place.

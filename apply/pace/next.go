@@ -46,6 +46,8 @@ type Group struct {
 	// NeedsRoom is true if the old instances take no pods, as after a restore of etcd. The first drain might then never end, so
 	// the canary is launched before it, even if that exceeds maxSurge by one.
 	NeedsRoom bool
+	// CannotSurge is true if no instance can be detached, as in a node pool of Karpenter. It overrides maxSurge and NeedsRoom.
+	CannotSurge bool
 }
 
 // A Verb is an operation on an instance.
@@ -162,6 +164,11 @@ type groupState struct {
 }
 
 func newGroupState(g Group) groupState {
+	if g.CannotSurge {
+		g.Settings.MaxSurge = topology.Count{}
+		g.NeedsRoom = false
+	}
+
 	s := groupState{Group: g}
 	s.maxSurge, s.maxUnavailable = g.Settings.SurgeAndUnavailable(g.Desired)
 	for _, inst := range g.Instances {

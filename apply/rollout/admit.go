@@ -193,7 +193,7 @@ func (t *Tracker) awaitNewInstances(group topology.Ref) condition.Condition {
 	if t.in.Err != nil {
 		return t.healthUnknown()
 	}
-	if waits := t.describeWatches(func(id string, _ *Watch) bool { return t.isUnvalidated(id) && t.instances[id].Group == group }); len(waits) > 0 {
+	if waits := t.describeWatches(func(id string, _ *Watch) bool { return t.isUnvalidated(id) && t.instances[id].Owner() == group }); len(waits) > 0 {
 		return waits[0].WithSubject(group)
 	}
 	return condition.Condition{}
@@ -202,7 +202,7 @@ func (t *Tracker) awaitNewInstances(group topology.Ref) condition.Condition {
 // hasFailingPod reports whether a critical pod or a load balancer's health check fails on a new, ready node of the group.
 func (t *Tracker) hasFailingPod(group topology.Ref) bool {
 	for id, p := range t.problems {
-		if !p.Node && t.isUnvalidated(id) && t.instances[id].Group == group {
+		if !p.Node && t.isUnvalidated(id) && t.instances[id].Owner() == group {
 			return true
 		}
 	}

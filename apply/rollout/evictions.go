@@ -1,6 +1,7 @@
 package rollout
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/quorate/quorate/condition"
@@ -145,13 +146,18 @@ func (t *Tracker) AwaitsFix(id string) bool {
 // needsReplacementNode reports whether the pod's workload waits for room that only the termination of m can bring.
 func (t *Tracker) needsReplacementNode(pod kube.Pod, m topology.Instance) bool {
 	isUnscheduled := func(other kube.Pod) bool { return other.Node == "" }
-	if m.Group.IsZero() || t.in.Surplus[m.ID] || !slices.ContainsFunc(t.workload(pod.Workload).failing, isUnscheduled) {
+	g := t.findGroup(cmp.Or(m.Group, m.Pool))
+	isReplacedOnlyOnceGone := !g.Ref.IsZero() && !g.GrowsForPods
+	if !isReplacedOnlyOnceGone || t.in.Surplus[m.ID] || !slices.ContainsFunc(t.workload(pod.Workload).failing, isUnscheduled) {
 		return false
 	}
-	g := t.findGroup(m.Group)
 	hasNewNode := false
-	for _, other := range topology.ActiveInstances(m.Group, t.in.Instances) {
-		if node := t.in.Nodes[other.ID]; node.Ready && other.Template == g.Template {
+	for _, other := range topology.ActiveInstances(g.Ref, t.in.Instances) {
+		node := t.in.Nodes[other.ID]
+		if !m.Pool.IsZero() && !node.Ready && t.isBootingWorker(other.ID) {
+			return false // Karpenter has filled the pool with a node for the pending pod
+		}
+		if node.Ready && other.Template == g.Template {
 			if pod.Placement.RejectionReason(node.InZone(m.Zone)) == "" {
 				return true
 			}

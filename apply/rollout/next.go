@@ -42,7 +42,7 @@ type Input struct {
 
 // NeedsControlPlane reports whether a step can take nodes out of service, and so depends on [Input.Current].
 func NeedsControlPlane(c diff.Change) bool {
-	return c.Effect == diff.Roll || c.ReplacesKarpenterNodes() || isGated(c) || deletesWorkers(c)
+	return c.Effect == diff.Roll || c.ReplacesKarpenterNodes() || isGated(c) || deletesWorkers(c) || c.IsNodePool()
 }
 
 // admitStep returns why a step may not start, whichever operation handles it. If the plan was made before AWS showed a new
@@ -86,6 +86,8 @@ func Next(in Input, t *Tracker, s order.Step) action.Decision {
 	c := s.Change
 	group, _ := c.Want.(topology.AutoScalingGroup)
 	switch {
+	case c.IsNodePool():
+		return drainNodePool(in, t, c)
 	case in.Turn.Scope == ScopeTemplate:
 		return switchTemplate(in, t, group)
 	case in.Turn.Scope == ScopeDeadNode:
@@ -97,7 +99,7 @@ func Next(in Input, t *Tracker, s order.Step) action.Decision {
 	case c.Effect == diff.Roll:
 		return action.Do(action.ReturnToService{}).Then(rollWorkers(in, t, c, group))
 	case c.ReplacesKarpenterNodes():
-		wait := condition.First(in.workerHold(), t.MayReplace(c.Ref, "", false))
+		wait := condition.First(in.workerHold(), t.mayChangeNodePools())
 		return action.Wait(wait).Then(action.Do(action.CheckPause{})).Then(changeResource(in, s))
 	case isGated(c): // another node that is out of service would keep the gate closed
 		return action.Do(action.ReturnToService{Working: c.Ref}, action.CheckGate{Group: c.Ref, What: DescribeChange(c)}).Then(changeResource(in, s))
@@ -190,8 +192,8 @@ func deletedWorkerGroup(in input.Cluster, c diff.Change) (topology.Ref, bool) {
 	}
 	for _, ref := range append(topology.Dependencies(c.Have), c.Ref) {
 		change := in.Plan.Change(ref)
-		group, isGroup := change.Have.(topology.AutoScalingGroup)
-		if isGroup && change.Effect == diff.Delete && group.Role != topology.ControlPlane {
+		group, isGroup := change.Have.(topology.InstanceGroup)
+		if isGroup && change.Effect == diff.Delete && group.InstanceRole() != topology.ControlPlane {
 			return ref, true
 		}
 	}

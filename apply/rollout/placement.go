@@ -1,7 +1,6 @@
 package rollout
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 
@@ -36,7 +35,7 @@ func NewForecast(plan diff.Plan, want topology.Topology, state actual.State, nod
 	kept := map[topology.Ref]int{}
 	for _, m := range (health.Cluster{Instances: state.Instances}).Members() {
 		node, hasJoined := nodes[m.ID]
-		c := plan.Change(cmp.Or(m.Group, m.Detached))
+		c := plan.Change(m.Owner())
 		switch group, _ := c.Have.(topology.AutoScalingGroup); {
 		case m.NodePool != "":
 			return Forecast{}, false

@@ -56,6 +56,14 @@ func countUpdatedInstances(in input.Cluster, controlPlane bool) (done, total int
 			total += members // missing instances of a group that is not rolling are reported separately
 		}
 	}
+
+	for _, pool := range topology.NodePoolsIn(in.Rolling) {
+		if change := in.Plan.Change(pool); !controlPlane && change.Effect == diff.Roll {
+			members := len(topology.ActiveInstances(pool, in.Instances))
+			done += members - len(change.Old)
+			total += members
+		}
+	}
 	return done, total
 }
 

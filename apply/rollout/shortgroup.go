@@ -1,7 +1,6 @@
 package rollout
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
@@ -16,7 +15,7 @@ func (t *Tracker) findShortGroup() condition.Condition {
 	ready := map[topology.Ref]int{}
 	for id, m := range t.instances {
 		if t.in.Nodes[id].Ready && t.IsValidated(id) && !t.in.Surplus[id] {
-			ready[cmp.Or(m.Group, m.Detached)]++
+			ready[m.Owner()]++
 		}
 	}
 
@@ -45,7 +44,7 @@ func (t *Tracker) mustTakeOver(ref topology.Ref) bool {
 			continue
 		}
 
-		from, _ := topology.Find[topology.AutoScalingGroup](t.in.Have, cmp.Or(m.Group, m.Detached))
+		from, _ := topology.Find[topology.AutoScalingGroup](t.in.Have, m.Owner())
 		var successors []kube.Node
 		for _, zone := range to.Zones {
 			successors = append(successors, t.in.Nodes[id].Successor(from, to, zone))

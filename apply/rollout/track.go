@@ -46,7 +46,7 @@ type trackerInput struct {
 	Targets  actual.Targets
 	// TouchesAll is set if the plan changes something other than worker groups and their own resources.
 	TouchesAll bool
-	// Groups are the desired Auto Scaling groups. Those that roll are in the order of their steps.
+	// Groups are the desired groups. Those that roll are in the order of their steps.
 	Groups []trackedGroup
 	// Old has the IDs of the instances that the plan replaces or removes.
 	Old map[string]bool
@@ -66,6 +66,8 @@ type trackerInput struct {
 	CreatesCluster bool
 	// WantedAddons and StoredAddons map addon names to manifest hashes, in the desired state and in the state store.
 	WantedAddons, StoredAddons map[string]string
+	// NeedsKarpenterAddon is set if a step waits until the control plane has applied that addon.
+	NeedsKarpenterAddon bool
 	// InstalledAddons has the manifest hashes that Kubernetes reports, and AddonsErr says why they are unknown. Both are
 	// needed only if [Record.NeedsAddons] is true.
 	InstalledAddons map[string]string
@@ -76,7 +78,7 @@ type trackerInput struct {
 	Ignore []string
 }
 
-// A trackedGroup is an Auto Scaling group.
+// A trackedGroup is an Auto Scaling group or a node pool.
 type trackedGroup struct {
 	Ref  topology.Ref
 	Role topology.Role
@@ -85,6 +87,8 @@ type trackedGroup struct {
 	// IsReverted is set if that is the one which its unfinished rollout began from.
 	IsReverted   bool
 	Min, Desired int
+	// GrowsForPods is set for a node pool that can launch a node for a pending pod now.
+	GrowsForPods bool
 	// Limit is quorate.dev/ready-within: how long a new node or an evicted pod may take to become ready.
 	Limit time.Duration
 	// Backstop says from when Limit counts for a new node.
@@ -189,6 +193,8 @@ func (t *trackerInput) addPlan(in input.Cluster) {
 		t.Groups = append(t.Groups, newTrackedGroup(in, g))
 		t.Ignore = append(t.Ignore, in.Rolling[g.Ref()].IgnoreHealth...)
 	}
+	t.Groups = append(t.Groups, listTrackedPools(in)...)
+	t.NeedsKarpenterAddon = needsKarpenterAddon(in.Plan)
 	slices.SortStableFunc(t.Groups, func(a, b trackedGroup) int { return cmp.Compare(stepIndex[a.Ref], stepIndex[b.Ref]) })
 }
 
@@ -197,7 +203,7 @@ func touchesAllNodes(c diff.Change) bool {
 	switch r := cmp.Or(c.Want, c.Have).(type) {
 	case topology.AutoScalingGroup:
 		return r.Role.ServesAPI()
-	case topology.LaunchTemplate, topology.LifecycleHook, topology.StoreFile:
+	case topology.LaunchTemplate, topology.LifecycleHook, topology.StoreFile, topology.NodePool:
 		return false
 	}
 	return true

@@ -44,7 +44,7 @@ type Tracker struct {
 func (r Record) NeedsAddons(in input.Cluster) bool {
 	tracksAddons := r.Active && len(r.Addons) > 0
 	changesAddons := in.Mode.AppliesPlan() && !maps.Equal(diff.AddonHashes(in.Want), diff.AddonHashes(in.Have()))
-	return tracksAddons || changesAddons
+	return tracksAddons || changesAddons || needsKarpenterAddon(in.Plan)
 }
 
 // IsTracking reports whether the tracker comes from [Track], so that its record is to be saved.
@@ -144,7 +144,7 @@ func (t *Tracker) recordGroups() {
 // do not count. actual/health still reports them.
 func (t *Tracker) isTouched(m topology.Instance) bool {
 	r := t.Record
-	return !r.Active || r.TouchesAll || m.Role != topology.Worker || r.Touched[cmp.Or(m.Group, m.Detached)]
+	return !r.Active || r.TouchesAll || m.Role != topology.Worker || r.Touched[m.Owner()]
 }
 
 // suspend treats health as unknown, and restarts all time limits. It is for a Kubernetes API that answers but rejects writes:
@@ -180,7 +180,10 @@ func (t *Tracker) recordAddons() {
 		if recorded, ok := addons[name]; ok {
 			previous = recorded.Want
 		}
-		if previous != want {
+
+		// Karpenter's entry in the channel changes late, so no plan has both its old and its new hash.
+		isAwaited := name == topology.KarpenterAddon && in.NeedsKarpenterAddon && in.InstalledAddons[name] != want
+		if previous != want || isAwaited {
 			addons[name] = Addon{Before: cmp.Or(in.InstalledAddons[name], in.StoredAddons[name]), Want: want}
 		}
 	}
@@ -334,10 +337,10 @@ func (t *Tracker) updateWatches() {
 	})
 }
 
-// groupOf returns the group that the instance belongs to or was detached from. For an instance without a group, such as one of
-// Karpenter, only the default time limit is set.
+// groupOf returns the group that the instance belongs to or was detached from. For an instance without a group,
+// only the default time limit is set.
 func (t *Tracker) groupOf(m topology.Instance) trackedGroup {
-	return t.findGroup(cmp.Or(m.Group, m.Detached))
+	return t.findGroup(m.Owner())
 }
 
 // findGroup returns the desired group with that reference. If there is none, only the default time limit is set.

@@ -299,7 +299,7 @@ func (t *Tracker) hasFailingTemplate(group topology.Ref) bool {
 
 func (t *Tracker) listOldWorkers(group topology.Ref) (old []topology.Instance) {
 	for _, m := range t.in.Instances {
-		if t.in.Old[m.ID] && cmp.Or(m.Group, m.Detached) == group && !m.IsInWarmPool() {
+		if t.in.Old[m.ID] && m.Owner() == group && !m.IsInWarmPool() {
 			old = append(old, m)
 		}
 	}

@@ -177,7 +177,7 @@ func (t *Tracker) ClaimBudget(id string) condition.Condition {
 	for _, g := range t.in.Groups {
 		limit = max(limit, g.Parallel)
 	}
-	groupName := func(m topology.Instance) string { return cmp.Or(m.Group, m.Detached).Name }
+	groupName := func(m topology.Instance) string { return m.Owner().Name }
 	busy := map[string]bool{}
 	for other, m := range t.instances {
 		node := t.in.Nodes[other]

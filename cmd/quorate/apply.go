@@ -283,7 +283,7 @@ func noProgressError(why condition.Condition, limit time.Duration) error {
 
 func removesWorkers(c diff.Change) bool {
 	group, drains := c.DrainedGroup()
-	return drains && group.Role != topology.ControlPlane
+	return drains && group.InstanceRole() != topology.ControlPlane
 }
 
 // describeStop returns the error for a reconcile that ended with changes left, but with no started operation for the next

@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/rendering"
 	"github.com/quorate/quorate/internal/kopskeys"
@@ -138,8 +139,8 @@ func rotateKeysets(ctx context.Context, provider *access.Provider, cluster desir
 	if !planned.Plan.Empty() {
 		return nil, fmt.Errorf("no keyset is changed while the plan has %s; let the service or quorate apply finish first", printable.Count(len(planned.Plan.Changes), "change"))
 	}
-	if held := planned.Plan.HeldNotice(); held.IsSet() {
-		return nil, fmt.Errorf("no keyset is changed while nodes may lack the last step of a rotation: %s", held)
+	if outdated := condition.First(planned.Plan.HeldNotice(), planned.Plan.KarpenterNotice()); outdated.IsSet() {
+		return nil, fmt.Errorf("no keyset is changed while nodes may lack the last step of a rotation: %s", outdated)
 	}
 
 	status, err := planner.ControlPlane(ctx, planned.Cluster, planned.State.Bindings)

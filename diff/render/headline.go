@@ -220,6 +220,8 @@ func (p Plan) groupPhrases() []string {
 	}
 	for _, l := range p.Lines {
 		switch want, have := groupSides(l.Change); {
+		case l.Change.DeletesNodePool():
+			list.add("delete ", l.Change.Ref.Name, "")
 		case l.Change.Ref.Kind != topology.KindAutoScalingGroup:
 		case l.Change.Want != nil && l.Change.Have == nil:
 			list.add("add ", groupName(want), " ("+formatGroupSize(want)+machineTypes[groupName(want)]+")")
@@ -309,7 +311,7 @@ func (p Plan) resourcePhrases() []string {
 		switch c.Effect {
 		case diff.Roll:
 			want, _ := groupSides(c)
-			rolls.add(p.describeRoll(c), groupName(want), "")
+			rolls.add(p.describeRoll(c), cmp.Or(groupName(want), c.Ref.Name), "")
 		case diff.Forbid:
 		default:
 			key := effectVerbs[c.Effect] + " " + string(c.Ref.Kind)

@@ -50,7 +50,7 @@ func Summarize(p Plan) Summary {
 		s.Add("Security", append([]string{"Secrets and RBAC also return to the state of the backup."}, p.securityLines()...)...)
 	case len(p.Lines)+len(p.Security) > 0:
 		s.Add("Risk", p.riskLines(len(blockers) > 0)...)
-		s.Add("Replaces", p.replacesLine())
+		s.Add("Replaces", p.replacesLine(), p.karpenterLine())
 		s.Add("Deletes", p.deletesLines()...)
 		s.Add("Availability", append(p.listAPIAccessLosses(), p.availabilityLine())...)
 		s.Add("Rollback", p.rollbackLine())
@@ -160,8 +160,8 @@ func (p Plan) countNodes() (replaced, removed map[topology.Role]int) {
 		} else if i := slices.IndexFunc(l.Change.Fields, func(f diff.FieldChange) bool { return f.Path == diff.SurplusField }); i >= 0 {
 			surplus = len(strings.Split(l.Change.Fields[i].Have, ", "))
 		}
-		replaced[group.Role] += n - surplus
-		removed[group.Role] += surplus
+		replaced[group.InstanceRole()] += n - surplus
+		removed[group.InstanceRole()] += surplus
 	}
 	if n := p.countMemberNodes(); n > 0 {
 		replaced[topology.ControlPlane] += n
@@ -202,7 +202,9 @@ func (p Plan) replacesLine() string {
 	switch {
 	case p.isOutage() || p.createsCluster():
 		return ""
-	case len(parts) == 0 && p.anyChange(diff.Change.ReplacesKarpenterNodes):
+	case len(parts) == 0 && p.karpenterLine() != "":
+		return ""
+	case len(parts) == 0 && p.anyChange(diff.Change.ReplacesKarpenterNodes) && !p.anyChange(diff.Change.DeletesNodePool):
 		return "Karpenter replaces its nodes at its own pace."
 	case len(parts) == 0:
 		return "No nodes."
@@ -215,6 +217,16 @@ func (p Plan) replacesLine() string {
 		text += " That is " + step.String() + "."
 	}
 	return text
+}
+
+// karpenterLine counts the workers that the plan makes Karpenter replace or remove. It returns "" if there are none.
+func (p Plan) karpenterLine() string {
+	for _, l := range p.Lines {
+		if l.Change.Disrupted > 0 {
+			return "Karpenter replaces or removes up to " + printable.Count(l.Change.Disrupted, "worker") + " at its own pace."
+		}
+	}
+	return ""
 }
 
 // deletesLines returns the lines of the Deletes row: the nodes, access and resources that the plan removes.
@@ -314,6 +326,8 @@ func (p Plan) availabilityLine() string {
 		sentences = append(sentences, "Pods are evicted; each new worker starts before an old one is drained.")
 	case removed[topology.Worker] > 0:
 		sentences = append(sentences, "Pods are evicted. Check that they fit on the remaining workers.")
+	case p.karpenterLine() != "":
+		sentences = append(sentences, "Karpenter evicts pods.")
 	}
 	if len(sentences) == 0 && (p.Risk == diff.RiskDestructive || p.anyChange(diff.Change.Destroys)) {
 		return "Whatever still uses the removed resources stops working."
@@ -353,11 +367,13 @@ func (p Plan) rollbackLine() string {
 		return "Not possible: a volume cannot shrink again."
 	case p.anyChange(diff.Change.Destroys):
 		return "A revert creates the deleted resources again, but not their data or addresses."
-	case len(formatNodeCounts(replaced)) > 0:
+	case len(formatNodeCounts(replaced)) > 0 && p.anyChange(rollsScalingGroup):
 		return "A group rolls back automatically if its new nodes are unhealthy. To undo a finished rollout, revert the commit."
 	}
 	return "Revert the commit."
 }
+
+func rollsScalingGroup(c diff.Change) bool { return c.Effect == diff.Roll && !c.IsNodePool() }
 
 // listBlockers returns what the plan would wait for if it started now.
 func (p Plan) listBlockers() []string {

@@ -70,7 +70,7 @@ var importRules = map[string]importRule{
 	},
 
 	// Compare: compute and format the plan.
-	"diff": {[]string{"condition", "internal/printable", "topology"}, pureStageReason},
+	"diff": {[]string{"condition", "internal/karpenter", "internal/printable", "topology"}, pureStageReason},
 	"diff/render": {
 		[]string{"condition", "diff", "internal/confirm", "internal/prices", "internal/printable", "topology"},
 		"it formats a plan, and must not be able to change or apply one",
@@ -158,7 +158,7 @@ var importRules = map[string]importRule{
 	"apply/rollout": {
 		[]string{
 			"actual", "actual/health", "apply/action", "apply/disruption", "apply/input", "apply/order", "apply/quorum",
-			"condition", "diff", "internal/awsapi", "internal/confirm", "internal/kube", "internal/printable", "topology",
+			"condition", "diff", "internal/awsapi", "internal/confirm", "internal/karpenter", "internal/kube", "internal/printable", "topology",
 		},
 		operationReason,
 	},
@@ -218,7 +218,7 @@ var importRules = map[string]importRule{
 	"sync/reconcile/bootfiles": {
 		[]string{
 			"actual", "desired", "desired/kopsbin", "desired/kopsfields", "desired/rendering", "internal/awsapi",
-			"internal/kopskeys", "internal/kopsstore", "topology",
+			"internal/karpenter", "internal/kopskeys", "internal/kopsstore", "topology",
 		},
 		"it combines kops's output with the state store into an ordinary topology, and does not plan or apply",
 	},
@@ -254,7 +254,7 @@ var importRules = map[string]importRule{
 	"sync/status": {
 		[]string{
 			"actual", "actual/health", "apply", "apply/etcd", "apply/quorum", "condition", "desired", "diff", "diff/render",
-			"internal/printable", "internal/zoneloss", "topology",
+			"internal/karpenter", "internal/printable", "internal/zoneloss", "topology",
 		},
 		"it classifies the result of a reconcile once, so that no view has to",
 	},
@@ -373,6 +373,7 @@ var importRules = map[string]importRule{
 		[]string{"condition", "internal/printable", "topology"},
 		"it is a Kubernetes client, and knows nothing about AWS but the instance of each node",
 	},
+	"internal/karpenter": {[]string{"topology"}, "it is a pure function of an addon's manifest"},
 	"internal/launchtemplate": {
 		[]string{"internal/awsapi", "topology"},
 		"apply/resource and apply/preflight share it, so that a dry run sends the same template as the real call",

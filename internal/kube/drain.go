@@ -176,7 +176,7 @@ func (c Cluster) Drain(ctx context.Context, node Node, options DrainOptions) (Pr
 	pods = slices.DeleteFunc(pods, func(pod corev1.Pod) bool { return pod.DeletionTimestamp != nil && c.isAbandoned(pod, node, forcedAt) })
 
 	options.Keep.LaterWaves = c.withoutBudget(ctx, pods, options.Keep.LaterWaves)
-	return c.evictPods(ctx, pods, options)
+	return c.evictPods(ctx, node, pods, options)
 }
 
 // withoutBudget returns those of the named pods that no PodDisruptionBudget covers. Budgets that cannot be listed cover none.
@@ -200,7 +200,7 @@ func (c Cluster) withoutBudget(ctx context.Context, pods []corev1.Pod, names []s
 	return uncovered
 }
 
-func (c Cluster) evictPods(ctx context.Context, pods []corev1.Pod, options DrainOptions) (Progress, error) {
+func (c Cluster) evictPods(ctx context.Context, node Node, pods []corev1.Pod, options DrainOptions) (Progress, error) {
 	var progress Progress
 	var refused []corev1.Pod
 	for _, pod := range pods {
@@ -221,6 +221,9 @@ func (c Cluster) evictPods(ctx context.Context, pods []corev1.Pod, options Drain
 			continue
 		case slices.Contains(options.Keep.LaterWaves, name):
 			progress.Kept.LaterWaves = append(progress.Kept.LaterWaves, name)
+			continue
+		case !options.DisableEviction && refusesDisruption(pod, node, c.now()):
+			progress.Blocked = append(progress.Blocked, BlockedPod{Pod: name, Owner: c.ownerOf(ctx, pod), Reason: doNotDisruptReason})
 			continue
 		}
 

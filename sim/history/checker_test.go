@@ -33,6 +33,7 @@ type rule struct {
 	// time starts again while Quorate is blind, because it is dead or cannot reach AWS.
 	cluster  func(*world) string
 	group    func(*world, *group) string
+	anyGroup func(*world, *group) string // node pools too
 	instance func(*world, *instance) string
 	within   time.Duration
 }
@@ -171,6 +172,10 @@ func (r rule) suspect(w *world) (texts []string) {
 	case r.group != nil:
 		for _, g := range w.groups {
 			texts = append(texts, r.group(w, g))
+		}
+	case r.anyGroup != nil:
+		for _, g := range w.allGroups() {
+			texts = append(texts, r.anyGroup(w, g))
 		}
 	case r.instance != nil:
 		for _, i := range w.instances {

@@ -435,6 +435,9 @@ func revertBadCommits(w *world) {
 	o.commit(func(s *spec) {
 		resume(s)
 		release(s)
+		if w.kube.needsPool && !slices.ContainsFunc(slices.Collect(maps.Keys(s.Groups)), isPool) {
+			s.Groups["spot"] = o.commits[0].Groups["spot"]
+		}
 
 		for name, g := range s.Groups {
 			g.Rebalance = false

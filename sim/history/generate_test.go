@@ -17,11 +17,20 @@ var (
 
 const longestWait = 35
 
-// generate draws a history. A seed uses only some kinds of event, so that rare kinds meet ("swarm testing").
-func generate(seed int) (h history) {
+// generate draws a history. One cluster in four has Karpenter.
+func generate(seed int) history {
+	h := drawHistory(seed)
+	if random := rand.New(rand.NewPCG(uint64(seed), 1)); random.IntN(4) == 0 || *alwaysKarpenter {
+		return h.withKarpenter(random)
+	}
+	return h
+}
+
+// drawHistory draws a history without Karpenter. A seed uses only some kinds of event, so that rare kinds meet ("swarm testing").
+func drawHistory(seed int) (h history) {
 	random := rand.New(rand.NewPCG(uint64(seed), 0))
 	for _, t := range traits {
-		if random.IntN(100) < t.percent {
+		if t.percent > 0 && random.IntN(100) < t.percent {
 			h = append(h, "with="+t.name)
 		}
 	}
@@ -149,7 +158,7 @@ func TestSeedsDrawEveryEvent(t *testing.T) {
 		}
 	}
 
-	for _, e := range events {
+	for _, e := range slices.Concat(events, poolEvents) {
 		if !drawn[e.name] {
 			t.Errorf("no seed draws %s", e.name)
 		}

@@ -26,6 +26,8 @@ var (
 	replay    = flag.String("history", "", "play this line in place of the seeds, and print its trace")
 	traceDir  = flag.String("traces", "", "save the trace of each seed in this directory")
 	withLog   = flag.Bool("log", false, "add the service's log to traces")
+
+	alwaysKarpenter = flag.Bool("karpenter", false, "give the cluster of every seed a group of Karpenter")
 )
 
 func TestMain(m *testing.M) {

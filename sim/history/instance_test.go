@@ -36,6 +36,8 @@ type instance struct {
 	hasJoined   bool
 	isCordoned  bool
 	needsUpdate bool
+	// isDisrupted means that Karpenter is removing it.
+	isDisrupted bool
 	// isOff means that its software has stopped for good.
 	isOff bool
 	// isLeaving means that its termination was requested. It may run for much longer.

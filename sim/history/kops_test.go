@@ -73,6 +73,7 @@ func (k *cachedKops) Render(_ context.Context, _ string, request rendering.Reque
 	result := cached.(rendering.Result)
 	if request.Sketch {
 		result.Groups = nil
+		result.Files = nil
 	}
 	return result, nil
 }
@@ -81,6 +82,7 @@ func (k *cachedKops) Render(_ context.Context, _ string, request rendering.Reque
 type editedFields struct {
 	KubernetesVersion string
 	SSHKeyName        string
+	Karpenter         struct{ Enabled bool }
 	EtcdClusters      []struct{ EtcdMembers []struct{ VolumeSize int } }
 
 	MachineType       string
@@ -125,7 +127,7 @@ func (k *cachedKops) render(manifests []string) (rendering.Result, error) {
 		}
 		groups[name] = rendering.Group{Template: template.Name, UserData: userData(config), Files: files}
 	}
-	return rendering.Result{KopsVersion: k.base.KopsVersion, Topology: wanted, Groups: groups}, nil
+	return rendering.Result{KopsVersion: k.base.KopsVersion, Topology: wanted, Groups: groups, Files: renderKarpenter(documents)}, nil
 }
 
 func editResource(resource topology.Resource, documents map[string]editedFields) (_ topology.Resource, isWanted bool) {

@@ -28,6 +28,9 @@ type kubernetes struct {
 	hasBudget bool
 	// maxUnavailable is what its budget allows now.
 	maxUnavailable int
+	// needsPool means that it runs only on Karpenter's nodes.
+	needsPool      bool
+	hasApplication bool
 }
 
 func newKubernetes(w *world) *kubernetes {
@@ -53,6 +56,11 @@ func (k *kubernetes) client(p *process) kube.Cluster {
 		defer k.world.mu.Unlock()
 		if p.isDead() {
 			http.Error(response, errKilled.Error(), http.StatusBadGateway)
+			return
+		}
+
+		if request.URL.Path == "/apis/karpenter.sh/v1/nodeclaims" {
+			k.world.karpenter.serveNodeClaims(response)
 			return
 		}
 
@@ -86,13 +94,18 @@ func (k *kubernetes) addNode(i *instance) {
 		role = kubesim.RoleControlPlane
 	}
 
+	config := kubesim.NewNodeConfig(role, i.version)
+	if isPool(i.group.name) {
+		config.Kubelet.Labels[capacityLabel] = "spot"
+	}
+
 	guest, _ := k.world.guests.Load(i.ID)
 	host := guest.(awssim.Guest)
 	host.Instances = nil // the world deletes the Node, which is cheaper than a list of all instances for each request
 
 	k.nodes[i.ID] = k.AddNode(kubesim.Machine{
 		Host:        host,
-		Config:      kubesim.NewNodeConfig(role, i.version),
+		Config:      config,
 		Store:       configBase,
 		APIServerUp: k.world.isAPIUp,
 	})
@@ -106,7 +119,13 @@ func (k *kubernetes) stopNode(i *instance) {
 }
 
 func (k *kubernetes) deployApplication() {
-	k.ApplyDeployment(kubesim.NewDeployment(appNamespace, appName, appReplicas))
+	application := kubesim.NewDeployment(appNamespace, appName, appReplicas)
+	if k.needsPool {
+		application.Spec.Template.Spec.NodeSelector = map[string]string{capacityLabel: "spot"}
+	}
+
+	k.hasApplication = true
+	k.ApplyDeployment(application)
 	k.resetBudget()
 }
 

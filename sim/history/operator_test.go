@@ -97,7 +97,7 @@ func (o *operator) push(s spec) {
 	})
 	o.world.must(err)
 
-	for _, g := range o.world.groups {
+	for _, g := range o.world.allGroups() {
 		if len(o.commits) > 0 && asksAnew(o.head().spec, s, g.name) {
 			g.change = newChange()
 		}

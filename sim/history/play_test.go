@@ -38,6 +38,17 @@ var traits = []trait{
 	{name: "drift-report", percent: 20, edit: func(s *spec) { s.Annotations["drift"] = "report" }},
 	{name: "budget", percent: 40},     // see [kubernetes.hasBudget]
 	{name: "autoscaler", percent: 50}, // has added two workers; see also [world.removeIfUnregistered]
+
+	// These are drawn by [history.withKarpenter].
+	{name: "pool", edit: addPool(0, 6)}, // the application runs only there
+	{name: "static-pool", edit: addPool(2, 3)},
+}
+
+func addPool(minSize, maxSize int) func(*spec) {
+	return func(s *spec) {
+		s.Karpenter = true
+		s.Groups["spot"] = newGroupSpec(minSize, maxSize)
+	}
 }
 
 func addHeldGroup(s *spec) {
@@ -77,7 +88,7 @@ func parseMinutes(word string) (minutes int, found bool) {
 
 func parseEvent(word string) (e event, value string, found bool) {
 	name, value, _ := strings.Cut(word, "=")
-	for _, e := range events {
+	for _, e := range slices.Concat(events, poolEvents) {
 		takesValue := slices.Contains(e.values, value) || (value == "" && len(e.values) == 0)
 		if e.name == name && takesValue {
 			return e, value, true
@@ -149,6 +160,12 @@ func (p player) setUp(h history, region []byte) {
 		p.scaleOut("nodes")
 	}
 	p.stepFor(2 * time.Minute)
+	for _, pool := range p.karpenter.pools {
+		p.karpenter.launch(pool)
+		p.karpenter.launch(pool)
+		p.stepFor(time.Minute)
+	}
+	p.kube.needsPool = h.has("pool")
 
 	p.kube.hasBudget = h.has("budget")
 	p.kube.deployApplication()
@@ -264,6 +281,7 @@ func (c *clusterCache) get(t *testing.T, s spec) (*cachedKops, []byte) {
 	// The other traits are left out, or a history would depend on which one has built its cluster.
 	plain := newSpec()
 	plain.Groups = maps.Clone(s.Groups)
+	plain.Karpenter = s.Karpenter
 	release(&plain)
 
 	key := plain.manifest()

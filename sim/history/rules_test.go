@@ -39,7 +39,7 @@ var rules = []rule{
 	{name: "skew", class: safety, instance: outrunsAPIServer},
 	{name: "hold", class: safety, onRemoval: breaksHold},
 	{name: "held-commit", class: safety, onSwitch: appliesHeldCommit},
-	{name: "boot-files", class: safety, group: cannotJoin, within: slack},
+	{name: "boot-files", class: safety, anyGroup: cannotJoin, within: slack},
 	{name: "latest", class: safety, onWrite: pinsGroup},
 	{name: "bounded-writes", class: safety, onWrite: repeatsWrite},
 	{name: "read-back", class: safety, onRemoval: servesMisreadTemplate},
@@ -49,12 +49,13 @@ var rules = []rule{
 	{name: "cut-off", class: safety, onRemoval: repairsWorkingNode},
 	{name: "false-rollback", class: safety, onSwitch: rollsBackGoodTemplate},
 	{name: "needless-rollback", class: safety, onRemoval: rollsBackGoodNode},
-	{name: "give-back", class: safety, group: staysOutOfService, within: progressDeadline + slack},
+	{name: "give-back", class: safety, anyGroup: staysOutOfService, within: progressDeadline + slack},
 
 	{name: "healthy-quorum", class: truth, cluster: hidesOutage, within: reactionTime},
 	{name: "false-loss", class: truth, cluster: reportsFalseLoss},
 	{name: "healthy-nodes", class: truth, group: hidesMissingNode, within: progressDeadline + slack},
 	{name: "synced", class: truth, cluster: hidesDifference, within: reactionTime},
+	{name: "drifted-node", class: truth, instance: hidesDriftedNode, within: driftInterval + slack},
 	{name: "halt", class: truth, group: keepsTryingBadTemplate, within: readyWithin + slack},
 	{name: "progress", class: truth, cluster: stallsInSilence, within: progressDeadline + slack},
 	{name: "notify-health", class: truth, cluster: omitsHealthNotice, within: notifyDelay + slack},
@@ -373,7 +374,7 @@ func (w *world) difference() string {
 			}
 		}
 	}
-	return ""
+	return w.karpenter.difference()
 }
 
 // keepsTryingBadTemplate finds a rollout that still runs although none of its instances works. The time does not count while
@@ -549,6 +550,12 @@ func unrest(w *world) string {
 			return w.outOfService(g)
 		case mark >= 0:
 			return g.name + " has the tag " + marks[mark]
+		}
+	}
+
+	for _, pool := range w.karpenter.pools {
+		if what := w.outOfService(pool); what != "" {
+			return what
 		}
 	}
 

@@ -34,6 +34,8 @@ type spec struct {
 	// Surge and Unavailable are the rollingUpdate settings of the workers.
 	Surge, Unavailable int
 	Frozen             bool
+	// Karpenter enables the addon. Its group is spot, or burst once it is renamed.
+	Karpenter bool
 }
 
 // A clusterSpec has the settings that can replace the nodes of several groups.
@@ -133,6 +135,8 @@ func selects(target, group string) bool {
 		return isControlPlane(group)
 	case "workers":
 		return !isControlPlane(group)
+	case "pool":
+		return isPool(group)
 	case "nodes":
 		return group == "nodes" || group == "web"
 	}
@@ -158,7 +162,7 @@ func (s spec) manifest() string {
 }
 
 var manifestTemplate = template.Must(template.New("cluster.yaml.tmpl").
-	Funcs(template.FuncMap{"isControlPlane": isControlPlane, "zoneOf": zoneOf}).
+	Funcs(template.FuncMap{"isControlPlane": isControlPlane, "isPool": isPool, "zoneOf": zoneOf}).
 	ParseFiles("testdata/cluster.yaml.tmpl"))
 
 // rules returns the file quorate.yaml.

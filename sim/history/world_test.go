@@ -28,13 +28,14 @@ type world struct {
 	createdAt time.Time
 	causes    map[string]int
 
-	region   *awssim.Region
-	clock    regionClock
-	etcd     []*etcdCluster
-	kube     *kubernetes
-	operator *operator
-	service  *service
-	checker  *checker
+	region    *awssim.Region
+	clock     regionClock
+	etcd      []*etcdCluster
+	kube      *kubernetes
+	karpenter *karpenter
+	operator  *operator
+	service   *service
+	checker   *checker
 
 	// groups and instances are in the order in which they appeared. Terminated instances are left out.
 	groups    []*group
@@ -69,7 +70,7 @@ type faults struct {
 	gitDownAt, sshOpenedAt time.Time
 }
 
-// A group is an Auto Scaling group, with what the rules remember about it.
+// A group is an Auto Scaling group or a node pool, with what the rules remember about it.
 type group struct {
 	awssim.Group
 	name string // of the instance group
@@ -90,6 +91,15 @@ type group struct {
 	hasHook bool
 
 	change change
+}
+
+func newGroup(name string) *group {
+	return &group{
+		name:   name,
+		proven: map[awssim.Template]bool{},
+		served: map[awssim.Template]bool{},
+		change: newChange(),
+	}
 }
 
 // A change is the time in which the operator asks nothing new of a group. The backstops bound what it may cost.
@@ -142,6 +152,7 @@ func newWorld(t *testing.T, kops *cachedKops) *world {
 	w.refuseType()
 
 	w.kube = newKubernetes(w)
+	w.karpenter = &karpenter{world: w}
 	w.operator = newOperator(w)
 	w.service = &service{world: w, kops: kops}
 	w.checker = newChecker(w)
@@ -174,6 +185,7 @@ func (w *world) step() {
 			e.manage(w)
 		}
 		w.kube.RunControllers()
+		w.karpenter.run()
 		w.recordStates()
 	})
 }
@@ -181,7 +193,7 @@ func (w *world) step() {
 // recordStates notes the passing states that the rules ask about later.
 func (w *world) recordStates() {
 	for _, i := range w.instances {
-		isDetached := !i.countsAsCapacity()
+		isDetached := !i.countsAsCapacity() && !isPool(i.group.name)
 		if i.isCordoned || isDetached || w.isDeregistered(i) {
 			i.takenOutAt = cmp.Or(i.takenOutAt, time.Now())
 		} else {
@@ -242,7 +254,7 @@ func (w *world) observe(by actor) {
 	w.groups = slices.DeleteFunc(w.groups, func(g *group) bool { return !slices.Contains(exist, g.Name) })
 	w.instances = slices.DeleteFunc(w.instances, func(i *instance) bool { return i.State == "terminated" })
 
-	for _, g := range w.groups {
+	for _, g := range w.allGroups() {
 		g.change.peak = max(g.change.peak, w.count(g, (*instance).stays))
 		hasSurplus := w.count(g, (*instance).countsAsCapacity) > g.Desired
 		g.isShrinking = g.isShrinking && hasSurplus
@@ -253,13 +265,8 @@ func (w *world) observeGroup(seen awssim.Group, by actor) {
 	name := groupName(seen.Name)
 	g := w.group(name)
 	if g == nil {
-		g = &group{
-			Group:  seen,
-			name:   name,
-			proven: map[awssim.Template]bool{},
-			served: map[awssim.Template]bool{},
-			change: newChange(),
-		}
+		g = newGroup(name)
+		g.Group = seen
 		w.groups = append(w.groups, g)
 	}
 
@@ -351,8 +358,11 @@ func groupName(resource string) string {
 
 // group returns nil if there is no such group.
 func (w *world) group(name string) *group {
-	return find(w.groups, func(g *group) bool { return g.name == name })
+	return find(w.allGroups(), func(g *group) bool { return g.name == name })
 }
+
+// allGroups returns the Auto Scaling groups and the node pools.
+func (w *world) allGroups() []*group { return slices.Concat(w.groups, w.karpenter.pools) }
 
 // instance returns nil if there is no such instance.
 func (w *world) instance(id string) *instance {

@@ -182,6 +182,9 @@ func (p Planned) Notices() (notices []condition.Condition) {
 	if p.Stopped() {
 		notices = append(notices, condition.Of(condition.ClusterStopped))
 	}
+	if left := p.Plan.KarpenterNotice(); left.IsSet() {
+		notices = append(notices, left)
+	}
 	if held := p.Plan.HeldNotice(); held.IsSet() {
 		notices = append(notices, held)
 	}

@@ -54,6 +54,14 @@ func (open lazyKubernetes) DryRunDrain(ctx context.Context, groups []kube.NodeGr
 	return api.DryRunDrain(ctx, groups)
 }
 
+func (open lazyKubernetes) DriftedInstances(ctx context.Context) (map[string]bool, error) {
+	api, err := open(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return api.DriftedInstances(ctx)
+}
+
 func (open lazyKubernetes) Pods(ctx context.Context, namespace string) ([]kube.Pod, error) {
 	api, err := open(ctx)
 	if err != nil {

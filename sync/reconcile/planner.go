@@ -380,6 +380,7 @@ func (p Planner) computeDiff(ctx context.Context, planned *draft, nodes nodeList
 		planned.refuseUpgrade(policy.Blocked)
 		planned.checkStop(policy.Blocked)
 		planned.addImageNotes()
+		planned.warnOfKarpenterNodes(nodes)
 	}
 	planned.Plan.Cluster = c.Name
 	planned.Plan.Region = c.Region
@@ -399,6 +400,7 @@ func (p Planned) diffPolicy(target planTarget, nodes nodeList) diff.Policy {
 		Now:              p.At,
 		Rolling:          target.cluster.Rolling,
 		NeedsUpdate:      nodes.markedForUpdate(),
+		Drifted:          nodes.drifted,
 		Usefulness:       nodes.rankUsefulness(),
 		Deferred:         target.deferred,
 		RestoredAt:       p.LastRestore().Started,

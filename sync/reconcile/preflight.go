@@ -71,8 +71,8 @@ func (p Planned) OverrideHint() string {
 	return "if the preflight is wrong, override it once with " + override.Line()
 }
 
-// toPreflightChanges converts a plan's changes for the preflight. A replacement becomes a deletion and a creation. Restores and
-// forbidden changes are left out.
+// toPreflightChanges converts a plan's changes for the preflight. A replacement becomes a deletion and a creation. Restores, node
+// pools and forbidden changes are left out.
 func toPreflightChanges(plan diff.Plan) []preflight.Change {
 	var changes []preflight.Change
 	for _, c := range plan.Changes {
@@ -80,7 +80,7 @@ func toPreflightChanges(plan diff.Plan) []preflight.Change {
 		for _, f := range c.Fields {
 			change.Fields = append(change.Fields, f.Path)
 		}
-		if c.RestoresEtcd() {
+		if c.RestoresEtcd() || c.IsNodePool() {
 			continue
 		}
 		switch c.Effect {

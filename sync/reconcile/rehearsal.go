@@ -20,6 +20,7 @@ type Kubernetes interface {
 	Pods(ctx context.Context, namespace string) ([]kube.Pod, error)
 	ZonalClaims(ctx context.Context) (map[string]bool, error)
 	DryRunDrain(ctx context.Context, groups []kube.NodeGroup) ([][]kube.DrainBlocker, error)
+	DriftedInstances(ctx context.Context) (map[string]bool, error)
 }
 
 // listNodesTimeout limits the request for nodes, so that an API server that is down does not delay its own repair.
@@ -29,6 +30,9 @@ const listNodesTimeout = 20 * time.Second
 type nodeList struct {
 	byInstance map[string]kube.Node
 	err        error
+	// drifted has the IDs of the instances that Karpenter means to replace, and driftErr says why they are unknown.
+	drifted  map[string]bool
+	driftErr error
 }
 
 // listNodes lists the cluster's nodes, once per plan. It skips the request if the cluster has no instances, or is being deleted
@@ -41,7 +45,13 @@ func (p Planner) listNodes(ctx context.Context, c desired.Cluster, instances []t
 	ctx, cancel := context.WithTimeout(ctx, listNodesTimeout)
 	defer cancel()
 	byInstance, err := p.Kubernetes.Nodes(ctx)
-	return nodeList{byInstance, err}
+	nodes := nodeList{byInstance: byInstance, err: err}
+
+	hasKarpenter := slices.ContainsFunc(instances, func(m topology.Instance) bool { return !m.Pool.IsZero() })
+	if err == nil && hasKarpenter {
+		nodes.drifted, nodes.driftErr = p.Kubernetes.DriftedInstances(ctx)
+	}
+	return nodes
 }
 
 // markedForUpdate returns, by instance ID, whether the node has the annotation kops.k8s.io/needs-update.
@@ -89,9 +99,9 @@ func (p Planner) rehearseDrains(ctx context.Context, planned *draft, n nodeList)
 	for _, change := range planned.Plan.WithAddonRolls().Changes {
 		group, ok := change.DrainedGroup()
 		switch replaced := n.replacedBy(change); {
-		case !ok || group.Role == topology.ControlPlane || group.Role == topology.Bastion:
+		case !ok || group.InstanceRole() == topology.ControlPlane || group.InstanceRole() == topology.Bastion:
 		case p.Kubernetes == nil:
-			undrained = append(undrained, group.Name)
+			undrained = append(undrained, change.Ref.Name)
 		case len(replaced) > 0:
 			names = append(names, change.Ref.Name)
 			groups = append(groups, kube.NodeGroup{Nodes: replaced, Settings: planned.rollingSettings()[group.Ref()]})
@@ -161,4 +171,14 @@ func (p Planned) listBlockers() []string {
 		}
 	}
 	return append(blockers, p.Blockers...)
+}
+
+// warnOfKarpenterNodes names the outdated nodes that the plan leaves to Karpenter, or says that they are unknown.
+func (p *draft) warnOfKarpenterNodes(nodes nodeList) {
+	if notice := p.Plan.KarpenterNotice(); notice.IsSet() {
+		p.Warnings = append(p.Warnings, notice.String())
+	}
+	if nodes.driftErr != nil {
+		p.Warnings = append(p.Warnings, fmt.Sprintf("whether Karpenter has outdated nodes is unknown: %v", nodes.driftErr))
+	}
 }

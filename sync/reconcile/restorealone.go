@@ -151,7 +151,8 @@ func (p Planned) listRestoreCleanup() (changes []diff.Change) {
 		group, _ := c.Have.(topology.AutoScalingGroup)
 		settings, isAccepted := p.accepted.Rolling[c.Ref]
 		reduced := c.AddedCapacity()
-		if isAccepted && !settings.Held && p.hasUsableImage(group) {
+		canLaunch := c.IsNodePool() || p.hasUsableImage(group)
+		if isAccepted && !settings.Held && canLaunch {
 			reduced = c.AfterRestore(last.Started)
 		}
 		if len(reduced.Fields) > 0 {

@@ -40,13 +40,13 @@ func describeRollout(p Planned) render.Rollout {
 		}
 		if group, ok := step.Change.DrainedGroup(); ok && !p.Cluster.Policy.Stopped {
 			s := p.describeStage(step, group)
-			if group.Role == topology.ControlPlane && s.Held == 0 {
+			if group.InstanceRole() == topology.ControlPlane && s.Held == 0 {
 				s.Margins = voters.marginsWithout(group.Ref())
 				s.Now = describeGateVerdict(seen, group.Ref(), len(out.Stages) == 0)
 				out.Members = voters.source
 			}
-			if canaryEnd, exists := canaryEnds[group.Role]; !exists {
-				canaryEnds[group.Role] = elapsed + min(s.SecondsPerInstance, s.Seconds)
+			if canaryEnd, exists := canaryEnds[group.InstanceRole()]; !exists {
+				canaryEnds[group.InstanceRole()] = elapsed + min(s.SecondsPerInstance, s.Seconds)
 			} else {
 				elapsed = max(elapsed, canaryEnd) // a group that rolls in parallel waits for the first group's first new node
 			}
@@ -60,8 +60,8 @@ func describeRollout(p Planned) render.Rollout {
 }
 
 // describeStage describes the rolling update of one group. The caller adds its effect on etcd.
-func (p Planned) describeStage(step order.Step, group topology.AutoScalingGroup) render.Stage {
-	s := render.Stage{Group: group.Ref(), Role: group.Role, Zones: group.Zones, Instances: []render.OutgoingInstance{}, Order: step.OrderReason, Gate: describeGate(group)}
+func (p Planned) describeStage(step order.Step, group topology.InstanceGroup) render.Stage {
+	s := render.Stage{Group: group.Ref(), Role: group.InstanceRole(), Zones: listZones(group, step.Change.Old), Instances: []render.OutgoingInstance{}, Order: step.OrderReason, Gate: describeGate(group)}
 	s.Held = len(p.Plan.Held[group.Ref()])
 	for _, m := range step.Change.Old {
 		if m.IsInWarmPool() {
@@ -73,18 +73,31 @@ func (p Planned) describeStage(step order.Step, group topology.AutoScalingGroup)
 	slices.SortFunc(s.Instances, func(a, b render.OutgoingInstance) int {
 		return cmp.Or(cmp.Compare(a.Zone, b.Zone), cmp.Compare(a.ID, b.ID))
 	})
-	each, samples := medianReadyDuration(p.State.Instances, group.Role)
+	each, samples := medianReadyDuration(p.State.Instances, group.InstanceRole())
 	limits := p.rollingSettings()[group.Ref()]
 	s.SecondsPerInstance = render.RoundToSeconds(each)
 	s.SampleSize = samples
 	s.ReadyWithin = render.RoundToSeconds(cmp.Or(limits.ReadyWithin, topology.DefaultReadyWithin))
 	batches := len(s.Instances)
 	onlyHolds := s.Held > 0 && len(s.Instances) == 0
-	if group.Role != topology.ControlPlane && !onlyHolds {
+	if group.InstanceRole() != topology.ControlPlane && !onlyHolds {
 		s.Pace, batches = p.estimatePace(step.Change, limits, len(s.Instances))
 	}
 	s.Seconds = batches * s.SecondsPerInstance
 	return s
+}
+
+// listZones returns the zones of an Auto Scaling group, or those in which a node pool has old instances.
+func listZones(group topology.InstanceGroup, old []diff.OldInstance) (zones []string) {
+	if scalingGroup, ok := group.(topology.AutoScalingGroup); ok {
+		return scalingGroup.Zones
+	}
+
+	for _, m := range old {
+		zones = append(zones, m.Zone)
+	}
+	slices.Sort(zones)
+	return slices.Compact(zones)
 }
 
 // medianReadyDuration returns the median time that instances of a role took to become ready, and the number of samples.
@@ -124,8 +137,8 @@ func (p Planned) estimatePace(c diff.Change, limits topology.RollingUpdate, outd
 }
 
 // describeGate returns the precondition for terminating an instance of the group, as text for the plan.
-func describeGate(group topology.AutoScalingGroup) string {
-	if group.Role == topology.ControlPlane {
+func describeGate(group topology.InstanceGroup) string {
+	if group.InstanceRole() == topology.ControlPlane {
 		return "every other control-plane node is ready, the members of etcd are healthy voters without it, and a snapshot is fresh"
 	}
 	return "every control-plane node is ready"

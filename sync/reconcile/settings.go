@@ -134,8 +134,9 @@ func (p Planner) saveSettings(ctx context.Context, c desired.Cluster, r Result) 
 // settings for as long as it exists.
 func (p Planned) rollingSettings() map[topology.Ref]topology.RollingUpdate {
 	paces := map[topology.Ref]topology.RollingUpdate{}
-	for _, group := range topology.Of[topology.AutoScalingGroup](p.State.Topology) {
-		if pace := p.accepted.Rolling[group.Ref()]; p.Plan.Change(group.Ref()).Effect == diff.Delete {
+	for _, c := range p.Plan.Changes {
+		if group, isGroup := c.Have.(topology.InstanceGroup); isGroup && c.Effect == diff.Delete {
+			pace := p.accepted.Rolling[group.Ref()]
 			pace.CloudOnly = isCloudOnly(p.Cluster)
 			paces[group.Ref()] = pace
 		}

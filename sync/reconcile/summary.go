@@ -65,6 +65,9 @@ func describeCaveats(p Planned, report apply.Report) string {
 	if n := p.Plan.CountHeld(); n > 0 {
 		text += "; " + printable.Count(n, "outdated node") + " held (drainAndTerminate: false)"
 	}
+	if n := len(p.Plan.LeftToKarpenter); n > 0 {
+		text += "; " + printable.Count(n, "outdated node") + " left to Karpenter"
+	}
 	if warnings := report.Rollout.Warnings; len(warnings) > 0 {
 		text += "; was already failing: " + printable.JoinFirst(warnings, 1, ", ")
 	}

@@ -51,8 +51,9 @@ func (p Planner) checkUpgrade(ctx context.Context, c desired.Cluster, planned *d
 		case m.IsGone() || m.IsInWarmPool():
 		case m.Role == topology.ControlPlane || m.Role == topology.APIServer:
 			servers = append(servers, m.ID)
-		case m.Role == topology.Worker && joined && !m.Group.IsZero():
-			workers[m.Group.Name] = kube.NodeGroup{Nodes: append(workers[m.Group.Name].Nodes, node), Settings: planned.Cluster.Rolling[m.Group]}
+		case m.Role == topology.Worker && joined && !m.Owner().IsZero():
+			group := m.Owner()
+			workers[group.Name] = kube.NodeGroup{Nodes: append(workers[group.Name].Nodes, node), Settings: planned.Cluster.Rolling[group]}
 		}
 	}
 	names := slices.Sorted(maps.Keys(workers))

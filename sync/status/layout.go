@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff/render"
+	"github.com/quorate/quorate/internal/karpenter"
 	"github.com/quorate/quorate/internal/zoneloss"
 	"github.com/quorate/quorate/topology"
 )
@@ -103,8 +104,17 @@ func (in Input) describeLayout() Layout {
 	}
 	for _, g := range topology.Of[topology.AutoScalingGroup](in.Cluster.Topology) {
 		if g.Role != topology.ControlPlane {
-			l.Workers = append(l.Workers, in.describeGroup(g, l.stageNumber(g.Ref())))
+			group := Group{Name: strings.TrimSuffix(g.Name, "."+in.Cluster.Name), Zones: g.Zones, Min: g.Min, Max: g.Max}
+			l.Workers = append(l.Workers, in.withInstances(group, g.Ref(), l.stageNumber(g.Ref())))
 		}
+	}
+
+	addon := karpenter.ReadAddon(in.Cluster.Topology)
+	for _, ref := range topology.NodePoolsIn(in.Cluster.Rolling) {
+		pool := addon.Pool(ref.Name)
+		group := in.withInstances(Group{Name: pool.Name, Min: pool.Replicas}, ref, l.stageNumber(ref))
+		group.Max = cmp.Or(pool.Max, max(pool.Replicas, group.InService)) // a pool need not have a limit
+		l.Workers = append(l.Workers, group)
 	}
 	return l
 }
@@ -115,10 +125,11 @@ func (l Layout) stageNumber(group topology.Ref) int {
 	return 1 + slices.IndexFunc(l.Stages, func(s render.Stage) bool { return s.Group == group })
 }
 
-func (in Input) describeGroup(g topology.AutoScalingGroup, turn int) Group {
-	out := Group{Name: strings.TrimSuffix(g.Name, "."+in.Cluster.Name), Zones: g.Zones, Min: g.Min, Max: g.Max, RolloutPosition: turn}
+// withInstances adds the instances of a group, and its position in the rollout, to its description.
+func (in Input) withInstances(out Group, group topology.Ref, turn int) Group {
+	out.RolloutPosition = turn
 	for _, m := range in.State.Instances {
-		if m.Group == g.Ref() && m.InService() {
+		if m.Owner() == group && m.InService() {
 			out.InService++
 		}
 	}
@@ -127,8 +138,8 @@ func (in Input) describeGroup(g topology.AutoScalingGroup, turn int) Group {
 		outdated = in.Rollout.Stages[turn-1].Instances
 	}
 	out.Old = len(outdated)
-	out.Held = len(in.Plan.Held[g.Ref()])
-	out.Nodes = in.listWorkers(g.Ref(), outdated)
+	out.Held = len(in.Plan.Held[group])
+	out.Nodes = in.listWorkers(group, outdated)
 	return out
 }
 
@@ -192,8 +203,7 @@ func worstBalancerState(all []health.Balancer) string {
 // listWorkers lists the instances of a group, without those in its warm pool.
 func (in Input) listWorkers(group topology.Ref, outdated []render.OutgoingInstance) (workers []Worker) {
 	for _, m := range in.State.Instances {
-		inGroup := m.Group == group || m.Detached == group
-		if !inGroup || m.IsInWarmPool() {
+		if m.Owner() != group || m.IsInWarmPool() {
 			continue
 		}
 		w := Worker{Instance: m.ID, Zone: m.Zone, Type: m.InstanceType, Kubernetes: strings.TrimPrefix(m.KubernetesVersion, "v"), Launched: m.Launched, State: cmp.Or(m.Lifecycle, m.State)}

@@ -135,7 +135,12 @@ func (f TopologyBuilder) observeStore(ctx context.Context, c desired.Cluster, st
 	if err != nil {
 		return c, state, err
 	}
-	c.Topology, state.Topology, err = bundleKarpenterFiles(c.Topology, state.Topology, karpenterFiles(result))
+
+	paths := karpenterFiles(result)
+	if c.Topology, err = retainNodePools(c, state, paths); err != nil {
+		return c, state, fmt.Errorf("retain the node pools of deleted groups: %w", err)
+	}
+	c.Topology, state.Topology, err = bundleKarpenterFiles(c.Topology, state.Topology, paths)
 	return c, state, err
 }
 

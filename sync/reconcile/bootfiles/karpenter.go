@@ -1,12 +1,17 @@
 package bootfiles
 
 import (
+	"crypto/sha256"
+	"fmt"
 	"maps"
 	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/rendering"
+	"github.com/quorate/quorate/internal/karpenter"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -14,7 +19,7 @@ import (
 // configurations of the groups without a launch template.
 func karpenterFiles(result rendering.Result) (paths []string) {
 	for _, path := range slices.Sorted(maps.Keys(result.Files)) {
-		if strings.HasPrefix(path, "addons/karpenter.sh/") || strings.HasPrefix(path, "igconfig/") {
+		if strings.HasPrefix(path, karpenter.Folder) || strings.HasPrefix(path, "igconfig/") {
 			paths = append(paths, path)
 		}
 	}
@@ -23,6 +28,47 @@ func karpenterFiles(result rendering.Result) (paths []string) {
 
 // karpenterEntry matches Karpenter's entry in the addon channel. It relies on kops writing each entry's keys in sorted order.
 var karpenterEntry = regexp.MustCompile(`(?m)^  - .*\n    manifest: karpenter\.sh/.*\n(?:    .*\n)*`)
+
+var manifestHashField = regexp.MustCompile(`manifestHash: .*`)
+
+// retainNodePools returns the desired topology with the node pools of deleted groups in Karpenter's addon, for as long as they have
+// instances. Karpenter would otherwise drain all of those at once, before any other node exists for their pods.
+func retainNodePools(c desired.Cluster, state actual.State, paths []string) (topology.Topology, error) {
+	if len(paths) == 0 {
+		return c.Topology, nil
+	}
+
+	addon := fileOf(c.Topology, paths[0])
+	stored := karpenter.ParseAddon(fileOf(state.Topology, addon.Path).Content)
+	var retained string
+	for _, pool := range stored.Pools() {
+		if _, isWanted := c.Rolling[pool.Ref()]; isWanted {
+			continue
+		}
+
+		if !c.Policy.Prune {
+			retained += stored.Documents(pool.Name)
+		} else if len(karpenter.InstancesOf(pool, state.Instances)) > 0 {
+			closed, err := stored.ClosedDocuments(pool.Name)
+			if err != nil {
+				return c.Topology, err
+			}
+			retained += closed
+		}
+	}
+	if retained == "" {
+		return c.Topology, nil
+	}
+	addon.Content += retained
+
+	// The control plane applies an addon only if its hash in the channel changes.
+	hash := fmt.Sprintf("manifestHash: %x", sha256.Sum256([]byte(addon.Content)))
+	channel := fileOf(c.Topology, topology.BootstrapChannel)
+	channel.Content = karpenterEntry.ReplaceAllStringFunc(channel.Content, func(entry string) string {
+		return manifestHashField.ReplaceAllString(entry, hash)
+	})
+	return replaceResources(c.Topology, nil, addon, channel)
+}
 
 // bundleKarpenterFiles merges Karpenter's files into one resource, in both the desired and the observed topology, so that a
 // single step writes them after the control plane is updated.

@@ -277,7 +277,16 @@ func (c *classifier) withoutParts(reported Parts) (plan diff.Plan, conflicts map
 			plan.Changes = append(plan.Changes, rest)
 		}
 	}
-	return plan, conflicts
+	return keepReportedNodePools(plan, c.Plan), conflicts
+}
+
+// keepReportedNodePools drops the deletions of node pools from a plan that has lost the write of Karpenter's addon.
+func keepReportedNodePools(plan, whole diff.Plan) diff.Plan {
+	writesAddon := func(p diff.Plan) bool { return slices.ContainsFunc(p.Changes, diff.Change.ReplacesKarpenterNodes) }
+	if writesAddon(whole) && !writesAddon(plan) {
+		plan.Changes = slices.DeleteFunc(plan.Changes, diff.Change.DeletesNodePool)
+	}
+	return plan
 }
 
 // dropReportedParts returns the change without its reported parts, or the zero change if nothing remains. replanned is the same
@@ -360,7 +369,8 @@ func riskOf(plan diff.Plan, c diff.Change) diff.Risk {
 		group, isGroup := other.Want.(topology.AutoScalingGroup)
 		rollsGroup := isGroup && group.LaunchTemplate == c.Ref && other.Effect == diff.Roll
 		deletesParent := c.Effect == diff.Delete && other.Effect == diff.Delete && slices.Contains(topology.Dependencies(c.Have), other.Ref)
-		if rollsGroup || deletesParent {
+		deletesPool := c.ReplacesKarpenterNodes() && other.DeletesNodePool()
+		if rollsGroup || deletesParent || deletesPool {
 			risk = max(risk, plan.RiskOf(other))
 		}
 	}
@@ -371,6 +381,8 @@ func riskOf(plan diff.Plan, c diff.Change) diff.Risk {
 // or because a user marked them, are not drift.
 func listDifferences(c diff.Change) []Finding {
 	switch {
+	case c.IsNodePool():
+		return nil // a pool that no commit asked for is drift of Karpenter's addon
 	case c.Effect == diff.Create || c.Effect == diff.Forbid && c.Have == nil:
 		return []Finding{{Ref: c.Ref, part: wholeResource, Have: missing, Want: "there"}}
 	case c.Effect == diff.Delete || c.Effect == diff.Forbid && len(c.Fields) == 0:

@@ -1,0 +1,93 @@
+package rollout
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/apply/action"
+	"github.com/quorate/quorate/apply/input"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/karpenter"
+	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/topology"
+)
+
+// drainNodePool removes the old instances of one of Karpenter's groups. Karpenter launches whatever their pods need.
+func drainNodePool(in Input, t *Tracker, c diff.Change) action.Decision {
+	pool, _ := c.Have.(topology.NodePool)
+	d := action.Do(action.ReturnToService{}).ThenWait(in.workerHold())
+
+	// Until Karpenter has its new addon, it would launch the next node from the old one, or into a pool that is being deleted.
+	if slices.ContainsFunc(in.Plan.Changes, diff.Change.ReplacesKarpenterNodes) {
+		return d.ThenWait(condition.Of(condition.LeftToNext, "why", "Karpenter gets its new addon before a node is drained"))
+	}
+	if _, isPending := t.problems[karpenterSubject]; isPending && t.Record.Active {
+		return d.ThenWait(t.describeWatch(karpenterSubject))
+	}
+
+	return d.Then(awaitRemainingCapacity(in.Cluster, c)).Then(action.Do(action.RollWorkers{Group: pool}))
+}
+
+const karpenterSubject = addonPrefix + topology.KarpenterAddon
+
+// needsKarpenterAddon reports whether the plan drains a node pool, and the state store has the addon that must be installed first.
+func needsKarpenterAddon(plan diff.Plan) bool {
+	return slices.ContainsFunc(plan.Changes, diff.Change.IsNodePool) && !slices.ContainsFunc(plan.Changes, diff.Change.ReplacesKarpenterNodes)
+}
+
+// mayChangeNodePools is like [Tracker.MayReplace] for the write of Karpenter's addon. Nothing rolls a node pool back, so the write
+// does not wait for what it may be the fix for.
+func (t *Tracker) mayChangeNodePools() condition.Condition {
+	wait := t.MayReplace(topology.Ref{}, "", false)
+	if len(t.problems) == 0 {
+		return wait
+	}
+
+	for id := range t.problems {
+		if !t.isOfNodePools(id) && !t.isBootingWorker(id) {
+			return wait
+		}
+	}
+	return condition.Condition{}
+}
+
+// isOfNodePools reports whether a failing subject is Karpenter's addon, one of its instances, or a workload whose failing pods
+// run on those or wait for a node.
+func (t *Tracker) isOfNodePools(id string) bool {
+	if id == karpenterSubject || !t.instances[id].Pool.IsZero() {
+		return true
+	}
+
+	isOtherNode := map[string]bool{}
+	for instance, node := range t.in.Nodes {
+		isOtherNode[node.Name] = t.instances[instance].Pool.IsZero()
+	}
+
+	failing := t.workload(strings.TrimPrefix(id, evictedPrefix)).failing
+	return len(failing) > 0 && !slices.ContainsFunc(failing, func(pod kube.Pod) bool { return isOtherNode[pod.Node] })
+}
+
+// listTrackedPools describes the node pools that stay. Only a static one must get its size back: Karpenter may leave any other empty.
+func listTrackedPools(in input.Cluster) (groups []trackedGroup) {
+	addon := karpenter.ReadAddon(in.Have())
+	for _, ref := range topology.NodePoolsIn(in.Rolling) {
+		change := in.Plan.Change(ref)
+		if change.DeletesNodePool() {
+			continue
+		}
+
+		pool := addon.Pool(ref.Name)
+		groups = append(groups, trackedGroup{
+			Ref:               ref,
+			Role:              topology.Worker,
+			Desired:           pool.Replicas,
+			GrowsForPods:      !pool.IsFull(len(topology.ActiveInstances(ref, in.Instances))),
+			Limit:             in.Rolling[ref].RecoveryLimit(),
+			Parallel:          in.Rolling[ref].ParallelGroups,
+			Changes:           change.Effect != diff.None || slices.ContainsFunc(in.Plan.Changes, diff.Change.ReplacesKarpenterNodes),
+			ReplacesInstances: len(change.Old) > 0 && !in.IsSetAside(ref),
+		})
+	}
+	return groups
+}

@@ -1,0 +1,100 @@
+package diff
+
+import (
+	"slices"
+
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/karpenter"
+	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/topology"
+)
+
+// planNodePools plans the removal of the instances that Karpenter would not replace by itself, or would remove all at once.
+func (p Policy) planNodePools(plan *Plan, instances []topology.Instance) {
+	if p.Stopped {
+		return
+	}
+
+	stored := karpenter.ReadAddon(p.have)
+	for _, ref := range topology.NodePoolsIn(p.Rolling) {
+		p.planPoolRoll(plan, stored.Pool(ref.Name), instances)
+	}
+	for _, pool := range stored.Pools() {
+		if _, isWanted := p.Rolling[pool.Ref()]; !isWanted {
+			p.planPoolDeletion(plan, pool, instances)
+		}
+	}
+
+	for _, m := range instances {
+		isPlanned := ContainsInstance(plan.Change(m.Pool).Old, m) || plan.IsHeld(m)
+		if m.Pool.IsZero() || m.IsGone() || isPlanned {
+			continue
+		}
+		if p.Drifted[m.ID] || p.requestedReason(topology.NodePool{Name: m.Pool.Name}, m) != "" {
+			plan.LeftToKarpenter = append(plan.LeftToKarpenter, m.ID)
+		}
+	}
+}
+
+func (p Policy) planPoolRoll(plan *Plan, pool topology.NodePool, instances []topology.Instance) {
+	c := Change{Ref: pool.Ref(), Want: pool, Have: pool}
+	for _, m := range slices.SortedFunc(slices.Values(topology.ActiveInstances(c.Ref, instances)), compareByAge) {
+		if why := p.requestedReason(pool, m); why != "" {
+			c.Old = append(c.Old, OldInstance{Instance: m, Reason: why})
+		}
+	}
+
+	c.Fields = oldInstancesChange(pool, c.Old)
+	c.updateEffect()
+	p.addChange(plan, c, instances)
+}
+
+// planPoolDeletion plans the drain of a deleted group's instances. The first plan without them takes the pool out of the addon.
+func (p Policy) planPoolDeletion(plan *Plan, pool topology.NodePool, instances []topology.Instance) {
+	if p.KeepUnwanted {
+		plan.Kept = append(plan.Kept, Kept{pool.Ref(), pruneDisabledReason})
+		return
+	}
+
+	c := Change{Ref: pool.Ref(), Effect: Delete, Have: pool, Reason: condition.Of(condition.NoLongerWanted)}
+	c.drainFirst(karpenter.InstancesOf(pool, instances))
+	if len(c.Old) > 0 {
+		plan.Changes = append(plan.Changes, c)
+	}
+}
+
+// countDisrupted returns [Change.Disrupted].
+func countDisrupted(c Change, instances []topology.Instance) (count int) {
+	if !c.ReplacesKarpenterNodes() {
+		return 0
+	}
+
+	want, _ := c.Want.(topology.StoreFile)
+	have, _ := c.Have.(topology.StoreFile)
+	stored := karpenter.ParseAddon(have.Content)
+	for _, pool := range karpenter.ParseAddon(want.Content).Pools() {
+		size := len(karpenter.InstancesOf(pool, instances))
+		if pool.Template != stored.Pool(pool.Name).Template {
+			count += size
+		} else if pool.Replicas > 0 {
+			count += max(0, size-pool.Replicas)
+		}
+	}
+	return count
+}
+
+// IsNodePool reports whether the change removes instances of one of Karpenter's groups.
+func (c Change) IsNodePool() bool { return c.Ref.Kind == topology.KindNodePool }
+
+// DeletesNodePool reports whether the change drains one of Karpenter's groups that the manifests no longer have.
+func (c Change) DeletesNodePool() bool { return c.IsNodePool() && c.Effect == Delete }
+
+// KarpenterNotice returns the notice that names the instances in [Plan.LeftToKarpenter], or zero if there are none.
+func (p Plan) KarpenterNotice() condition.Condition {
+	if len(p.LeftToKarpenter) == 0 {
+		return condition.Condition{}
+	}
+
+	nodes := printable.Count(len(p.LeftToKarpenter), "outdated node is", "outdated nodes are")
+	return condition.Of(condition.NodesLeftToKarpenter, "nodes", nodes, "instances", printable.JoinFirst(p.LeftToKarpenter, 3, ", "))
+}

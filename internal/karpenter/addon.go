@@ -1,0 +1,136 @@
+// Package karpenter reads and edits the node pools in kops's addon for Karpenter.
+//
+// Since kops 1.36, the addon has a NodePool and an EC2NodeClass for each group, both with the group's name. The control plane
+// deletes those that leave the addon. Start with [ReadAddon].
+package karpenter
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"go.yaml.in/yaml/v4"
+
+	"github.com/quorate/quorate/topology"
+)
+
+// Folder is the addon's folder in the state store.
+const Folder = "addons/" + topology.KarpenterAddon + "/"
+
+const (
+	kindNodePool  = "NodePool"
+	kindNodeClass = "EC2NodeClass"
+	// separator is what kops writes between the documents of an addon.
+	separator = "\n---\n"
+)
+
+// An Addon has the NodePools and EC2NodeClasses of the addon's manifest.
+type Addon struct{ objects []object }
+
+type object struct {
+	Kind     string
+	Metadata struct{ Name string }
+	Spec     map[string]any
+
+	text string
+}
+
+// ReadAddon returns the addon among the state store files of a topology, or an empty one.
+func ReadAddon(t topology.Topology) Addon {
+	for _, file := range topology.Of[topology.StoreFile](t) {
+		if strings.HasPrefix(file.Path, Folder) {
+			return ParseAddon(file.Content)
+		}
+	}
+	return Addon{}
+}
+
+// ParseAddon parses the addon's manifest. It skips invalid documents, which the control plane cannot have applied.
+func ParseAddon(manifest string) (a Addon) {
+	for text := range strings.SplitSeq(manifest, separator) {
+		// The CRDs are too large to be parsed in every plan.
+		hasKind := func(kind string) bool { return strings.Contains(text, "\nkind: "+kind+"\n") }
+		if !hasKind(kindNodePool) && !hasKind(kindNodeClass) {
+			continue
+		}
+
+		o := object{text: strings.TrimSpace(text) + "\n"}
+		if yaml.Unmarshal([]byte(o.text), &o) == nil && o.Spec != nil {
+			a.objects = append(a.objects, o)
+		}
+	}
+	return a
+}
+
+func (a Addon) find(kind, name string) object {
+	for _, o := range a.objects {
+		if o.Kind == kind && o.Metadata.Name == name {
+			return o
+		}
+	}
+	return object{}
+}
+
+// Pools returns the node pools, in the order of the manifest.
+func (a Addon) Pools() (pools []topology.NodePool) {
+	for _, o := range a.objects {
+		if o.Kind == kindNodePool {
+			pools = append(pools, a.Pool(o.Metadata.Name))
+		}
+	}
+	return pools
+}
+
+// Pool returns the node pool of a group. It has no sizes if the addon lacks it, as when users write their own pools.
+func (a Addon) Pool(name string) topology.NodePool {
+	spec := a.find(kindNodePool, name).Spec
+	replicas, _ := spec["replicas"].(int)
+	limits, _ := spec["limits"].(map[string]any)
+	maxNodes, _ := strconv.Atoi(fmt.Sprint(limits["nodes"]))
+	template := fmt.Append(nil, spec["template"], a.find(kindNodeClass, name).Spec)
+
+	return topology.NodePool{
+		Name:      name,
+		Replicas:  replicas,
+		Max:       maxNodes,
+		Template:  fmt.Sprintf("%.8x", sha256.Sum256(template)),
+		Ownership: topology.Owned,
+	}
+}
+
+// Documents returns the EC2NodeClass and the NodePool of a group, for appending to another manifest.
+func (a Addon) Documents(name string) string {
+	return separator + a.find(kindNodeClass, name).text + separator + a.find(kindNodePool, name).text
+}
+
+// ClosedDocuments is like [Addon.Documents], with a limit of zero on the pool. Karpenter then keeps its nodes, and launches no more.
+func (a Addon) ClosedDocuments(name string) (string, error) {
+	var pool map[string]any
+	if err := yaml.Unmarshal([]byte(a.find(kindNodePool, name).text), &pool); err != nil {
+		return "", fmt.Errorf("parse node pool %s: %w", name, err)
+	}
+	spec, found := pool["spec"].(map[string]any)
+	if !found {
+		return "", fmt.Errorf("the addon has no node pool %s", name)
+	}
+
+	// The CRD allows a static pool no other limit than nodes.
+	limited := "cpu"
+	if _, isStatic := spec["replicas"]; isStatic {
+		limited = "nodes"
+	}
+	spec["limits"] = map[string]string{limited: "0"}
+
+	text, err := yaml.Marshal(pool)
+	if err != nil {
+		return "", fmt.Errorf("encode node pool %s: %w", name, err)
+	}
+	return separator + a.find(kindNodeClass, name).text + separator + string(text), nil
+}
+
+// InstancesOf returns the active instances that Karpenter would terminate if a pool of the addon were deleted.
+func InstancesOf(pool topology.NodePool, instances []topology.Instance) []topology.Instance {
+	return slices.DeleteFunc(topology.ActiveInstances(pool.Ref(), instances), func(m topology.Instance) bool { return m.NodePool != pool.Name })
+}

@@ -1,0 +1,48 @@
+package topology
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+)
+
+// An InstanceGroup is what launches the instances of a kops InstanceGroup: an [AutoScalingGroup] or a [NodePool].
+type InstanceGroup interface {
+	Resource
+	// InstanceRole returns the role of the group's instances.
+	InstanceRole() Role
+}
+
+// KarpenterAddon is the name of kops's addon for Karpenter, which has a NodePool and an EC2NodeClass for each of its groups.
+const KarpenterAddon = "karpenter.sh"
+
+// A NodePool is a kops InstanceGroup with manager: Karpenter. It does not exist in AWS, so no [Topology] has it. A plan has a
+// change for it only while Quorate must remove some of its instances.
+type NodePool struct {
+	// Name is that of the InstanceGroup.
+	Name string `json:"name"`
+	// Replicas is the size of a static pool, which kops takes from minSize. It is zero for a pool that grows for pending pods.
+	Replicas int `json:"replicas,omitempty"`
+	// Max is the limit on its nodes, or zero if it has none.
+	Max int `json:"max,omitempty"`
+	// Template is a hash of the settings whose change makes Karpenter replace the nodes.
+	Template  string    `json:"template,omitempty"`
+	Ownership Ownership `json:"ownership"`
+}
+
+func (p NodePool) Ref() Ref { return Ref{KindNodePool, p.Name} }
+
+// InstanceRole returns [Worker], because kops allows Karpenter no other role.
+func (NodePool) InstanceRole() Role { return Worker }
+
+// IsFull reports whether a pool with that many instances launches another only after one has gone.
+func (p NodePool) IsFull(instances int) bool {
+	size := cmp.Or(p.Replicas, p.Max)
+	return size > 0 && instances >= size
+}
+
+// NodePoolsIn returns the node pools that have rolling update settings, sorted.
+func NodePoolsIn(rolling map[Ref]RollingUpdate) []Ref {
+	groups := slices.SortedFunc(maps.Keys(rolling), CompareRefs)
+	return slices.DeleteFunc(groups, func(group Ref) bool { return group.Kind != KindNodePool })
+}
