@@ -30,8 +30,8 @@ func Attribute(merged, base Plan) (own, pending Plan) {
 	}
 
 	pending.Security, own.Security = partition(merged.Security, func(f SecurityFinding) bool { return slices.Contains(base.Security, f) })
-	pending.relaxedGroups, own.relaxedGroups = partition(merged.relaxedGroups, func(group topology.AutoScalingGroup) bool {
-		return slices.ContainsFunc(base.relaxedGroups, func(other topology.AutoScalingGroup) bool { return other.Name == group.Name })
+	pending.relaxedGroups, own.relaxedGroups = partition(merged.relaxedGroups, func(group topology.InstanceGroup) bool {
+		return slices.ContainsFunc(base.relaxedGroups, func(other topology.InstanceGroup) bool { return other.Ref() == group.Ref() })
 	})
 
 	if merged.UpgradeStep != nil && base.UpgradeStep != nil && merged.UpgradeStep.String() == base.UpgradeStep.String() {

@@ -49,6 +49,11 @@ func karpenterFile(_ *rollout.Input, c *diff.Change) {
 	*c = diff.Change{Effect: diff.InPlace, Want: topology.StoreFile{Karpenter: true}}
 }
 
+func nodePool(_ *rollout.Input, c *diff.Change) {
+	pool := topology.NodePool{Name: "spot"}
+	*c = diff.Change{Ref: pool.Ref(), Effect: diff.Roll, Want: pool, Have: pool}
+}
+
 func begun(in *rollout.Input, _ *diff.Change) {
 	in.Live.Marks = topology.Tags{topology.TagRolledFrom: "at=2026-11-21T12:00:00Z version=7"}
 }
@@ -125,6 +130,9 @@ func TestNext(t *testing.T) {
 		"after the control plane":                 {workers, []variation{deleted, recovering}, "drain and delete: wait:WorkersFollow"},
 		"Karpenter's files replace workers":       {workers, []variation{karpenterFile}, "CheckPause CorrectBootFiles Update"},
 		"so a halt stops them":                    {workers, []variation{karpenterFile, halted}, "wait:RollStillHalted"},
+		"a node pool has no template to write":    {workers, []variation{nodePool}, "RollWorkers"},
+		"it follows the control plane":            {workers, []variation{nodePool, recovering}, "wait:WorkersFollow"},
+		"a halt stops its deletion":               {workers, []variation{nodePool, deleted, halted}, "wait:RollStillHalted"},
 
 		"a control-plane node":               {controlPlane, nil, "replace: ArchiveBootFiles Mark WriteTemplate wait:LeftToNext"},
 		"an upgrade needs the newest commit": {controlPlane, []variation{upgrades}, "replace: ConfirmCommit ArchiveBootFiles Mark WriteTemplate wait:LeftToNext"},

@@ -24,6 +24,7 @@ func TestADrainEvictsThePodsThatKubectlWould(t *testing.T) {
 	for name, tc := range map[string]struct {
 		apiVersion, kind, owner string
 		static, hasBudget       bool
+		nodePool, doNotDisrupt  string
 		phase                   corev1.PodPhase
 		options                 kube.DrainOptions
 		refusal                 error
@@ -38,6 +39,10 @@ func TestADrainEvictsThePodsThatKubectlWould(t *testing.T) {
 		"a pod of a later wave":              {kind: "ReplicaSet", options: laterWave},
 		"the same with a budget":             {kind: "ReplicaSet", options: laterWave, hasBudget: true, evicted: true},
 		"a pod that its operator moves":      {kind: "StatefulSet", refusal: errors.New(`admission webhook "db" denied the request`), evicted: true, blocked: true},
+		"a pod with do-not-disrupt":          {kind: "Job", nodePool: "spot", doNotDisrupt: "true", blocked: true},
+		"the same for two hours":             {kind: "Job", nodePool: "spot", doNotDisrupt: "2h", blocked: true},
+		"the same after its time":            {kind: "Job", nodePool: "spot", doNotDisrupt: "30m", evicted: true},
+		"the same without Karpenter":         {kind: "Job", doNotDisrupt: "true", evicted: true},
 		"a static pod":                       {static: true},
 		"a pod without a controller":         {blocked: true},
 		"the same with drain-unmanaged":      {options: kube.DrainOptions{Unmanaged: true}, evicted: true},
@@ -48,6 +53,8 @@ func TestADrainEvictsThePodsThatKubectlWould(t *testing.T) {
 			if tc.kind != "" {
 				pod.OwnerReferences = []metav1.OwnerReference{{APIVersion: tc.apiVersion, Kind: tc.kind, Name: tc.owner, Controller: new(true)}}
 			}
+			pod.Status.StartTime = new(metav1.NewTime(time.Now().Add(-time.Hour)))
+			pod.Annotations = map[string]string{"karpenter.sh/do-not-disrupt": tc.doNotDisrupt}
 			if tc.static {
 				pod.Annotations = map[string]string{corev1.MirrorPodAnnotationKey: "hash"}
 			}
@@ -64,7 +71,8 @@ func TestADrainEvictsThePodsThatKubectlWould(t *testing.T) {
 				evicted = action.GetSubresource() == "eviction"
 				return true, nil, tc.refusal
 			})
-			progress, err := kube.New(api, nil).Drain(t.Context(), kube.Node{Name: "node", Ready: true}, tc.options)
+			node := kube.Node{Name: "node", Ready: true, Labels: map[string]string{"karpenter.sh/nodepool": tc.nodePool}}
+			progress, err := kube.New(api, nil).Drain(t.Context(), node, tc.options)
 			if blocked := len(progress.Blocked) > 0; err != nil || evicted != tc.evicted || blocked != tc.blocked {
 				t.Errorf("evicted: %t, blocked: %t, error: %v; want %t, %t and none", evicted, blocked, err, tc.evicted, tc.blocked)
 			}

@@ -71,15 +71,19 @@ type eviction struct {
 	pod       string
 	unmanaged bool
 	budgets   []string
+	// doNotDisrupt is set while Karpenter's annotation protects the pod.
+	doNotDisrupt bool
 }
 
 // listEvictions returns the pods that a drain would evict, by the index of their group.
 func (c Cluster) listEvictions(ctx context.Context, groups []NodeGroup, budgets budgetIndex) ([][]eviction, error) {
 	groupOf := map[string]int{}
+	nodes := map[string]Node{}
 	options := metav1.ListOptions{Limit: dryRunPageSize}
 	for i, group := range groups {
 		for _, node := range group.Nodes {
 			groupOf[node.Name] = i
+			nodes[node.Name] = node
 			options.FieldSelector = "spec.nodeName=" + node.Name
 		}
 	}
@@ -94,7 +98,12 @@ func (c Cluster) listEvictions(ctx context.Context, groups []NodeGroup, budgets 
 		}
 		for _, pod := range page.Items {
 			if i, drained := groupOf[pod.Spec.NodeName]; drained && needsEviction(pod) {
-				evictions[i] = append(evictions[i], eviction{namespacedName(pod), metav1.GetControllerOf(&pod) == nil, budgets.budgetsCovering(pod)})
+				evictions[i] = append(evictions[i], eviction{
+					pod:          namespacedName(pod),
+					unmanaged:    metav1.GetControllerOf(&pod) == nil,
+					budgets:      budgets.budgetsCovering(pod),
+					doNotDisrupt: refusesDisruption(pod, nodes[pod.Spec.NodeName], c.now()),
+				})
 			}
 		}
 		if options.Continue = page.Continue; page.Continue == "" {
@@ -120,6 +129,9 @@ func findDrainBlockers(pods []eviction, budgets []policyv1.PodDisruptionBudget, 
 	for _, pod := range pods {
 		if pod.unmanaged && !settings.Unmanaged {
 			obstacles = append(obstacles, DrainBlocker{Pods: []string{pod.pod}, Permanent: true, Reason: "no controller would recreate it elsewhere"})
+		}
+		if pod.doNotDisrupt {
+			obstacles = append(obstacles, DrainBlocker{Pods: []string{pod.pod}, Reason: doNotDisruptReason})
 		}
 		podBudgets := pod.budgets
 		if len(podBudgets) > 1 {

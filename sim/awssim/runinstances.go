@@ -1,6 +1,9 @@
 package awssim
 
-import "slices"
+import (
+	"encoding/base64"
+	"slices"
+)
 
 type runInstancesInput struct {
 	launchTemplateData
@@ -36,6 +39,40 @@ func (w *world) runInstances(in runInstancesInput) (reservationXML, error) {
 		return reservationXML{}, err
 	}
 	return w.reservationXML(id), nil
+}
+
+// A DirectLaunch describes an instance that belongs to no Auto Scaling group and has no launch template.
+type DirectLaunch struct {
+	ImageID, Type, SubnetID string
+	SecurityGroupIDs        []string
+	// Profile is the name of the instance profile, and UserData is plain text.
+	Profile, UserData string
+	Tags              map[string]string
+}
+
+// LaunchDirectly launches an instance for a controller in the cluster, whatever the enforced IAM policies allow. It returns its ID.
+func (r *Region) LaunchDirectly(l DirectLaunch) (id string, err error) {
+	request := launchRequest{
+		SubnetID: l.SubnetID,
+		Data: launchTemplateData{
+			ImageID:            l.ImageID,
+			InstanceType:       l.Type,
+			UserData:           base64.StdEncoding.EncodeToString([]byte(l.UserData)),
+			IAMInstanceProfile: &profileReference{Name: l.Profile},
+			SecurityGroupIDs:   l.SecurityGroupIDs,
+		},
+	}
+	for key, value := range l.Tags {
+		request.Tags = append(request.Tags, tag{Key: key, Value: value})
+	}
+
+	r.update(func(w *world) {
+		var launched *instance
+		if launched, err = w.launch(request); err == nil {
+			id = launched.ID
+		}
+	})
+	return id, err
 }
 
 // reservationExists reports whether any instance of a reservation is still listed.

@@ -217,6 +217,8 @@ func (s Simulation) serve(r *Running) error {
 			r.serveCalls(w, req)
 		case path == SavePath:
 			r.serveSave(w, req)
+		case path == karpenterPath:
+			r.serveKarpenter(w, req)
 		case path == agePath:
 			r.serveAge(w, req)
 		case strings.HasPrefix(path, kubernetesPath):

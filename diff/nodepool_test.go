@@ -1,0 +1,75 @@
+package diff
+
+import (
+	"cmp"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/topology"
+)
+
+func TestKarpenterInstancesInPlans(t *testing.T) {
+	now := time.Date(2026, 11, 21, 3, 0, 0, 0, time.UTC)
+	pool := topology.NodePool{Name: "spot"}.Ref()
+	instances := []topology.Instance{
+		{ID: "i-old", NodePool: "spot", Pool: pool, Launched: now.Add(-48 * time.Hour)},
+		{ID: "i-new", NodePool: "spot", Pool: pool, Launched: now},
+		{ID: "i-gone", NodePool: "spot", Pool: pool, State: "shutting-down"},
+		{ID: "i-other", NodePool: "own", Pool: topology.NodePool{Name: "own"}.Ref(), Launched: now},
+	}
+	addon := func(spec string) topology.Topology {
+		all, err := topology.New(topology.StoreFile{
+			Path:      "addons/karpenter.sh/a.yaml",
+			Content:   "apiVersion: karpenter.sh/v1\nkind: NodePool\nmetadata: {name: spot}\nspec: {" + spec + "}\n",
+			Karpenter: true,
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return all
+	}
+	marked := map[string]bool{"i-old": true, "i-gone": true}
+
+	type result struct {
+		risk                       Risk
+		old, held, left, disrupted int
+	}
+	for name, tc := range map[string]struct {
+		policy   Policy
+		settings topology.RollingUpdate
+		deleted  bool
+		spec     string
+		want     result
+	}{
+		"nothing changes":    {},
+		"needs-update":       {policy: Policy{NeedsUpdate: marked}, want: result{risk: RiskRolling, old: 1}},
+		"roll-at":            {settings: topology.RollingUpdate{RollAt: []time.Time{now}}, want: result{risk: RiskRolling, old: 1}},
+		"max-instance-age":   {settings: topology.RollingUpdate{MaxAge: time.Hour}, want: result{risk: RiskRolling, old: 1}},
+		"a restore":          {policy: Policy{RestoredAt: now}, want: result{risk: RiskRolling, old: 1}},
+		"a hold":             {policy: Policy{NeedsUpdate: marked}, settings: topology.RollingUpdate{Held: true}, want: result{held: 1}},
+		"a drifted node":     {policy: Policy{Drifted: marked}, want: result{left: 1}},
+		"a node of no group": {policy: Policy{NeedsUpdate: map[string]bool{"i-other": true}}, want: result{left: 1}},
+		"a deleted group":    {deleted: true, want: result{risk: RiskDestructive, old: 2}},
+		"without pruning":    {deleted: true, policy: Policy{KeepUnwanted: true}},
+		"a new template":     {spec: "template: b", want: result{risk: RiskRolling, disrupted: 2}},
+		"fewer replicas":     {spec: "template: a, replicas: 1", want: result{risk: RiskRolling, disrupted: 1}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			tc.policy.Now = now
+			if !tc.deleted {
+				tc.policy.Rolling = map[topology.Ref]topology.RollingUpdate{pool: tc.settings}
+			}
+
+			plan := tc.policy.Between(addon(cmp.Or(tc.spec, "template: a")), addon("template: a"), instances)
+
+			got := result{risk: plan.Risk(), held: plan.CountHeld(), left: len(plan.LeftToKarpenter)}
+			for _, c := range plan.Changes {
+				got.old += len(c.Old)
+				got.disrupted += c.Disrupted
+			}
+			if got != tc.want {
+				t.Errorf("got %+v, want %+v", got, tc.want)
+			}
+		})
+	}
+}

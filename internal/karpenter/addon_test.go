@@ -1,0 +1,41 @@
+package karpenter
+
+import (
+	"fmt"
+	"testing"
+)
+
+func TestAClosedPoolDoesNotDrift(t *testing.T) {
+	const manifest = `apiVersion: karpenter.k8s.aws/v1
+kind: EC2NodeClass
+metadata: {name: spot}
+spec:
+  userData: |
+    #!/bin/bash
+---
+apiVersion: karpenter.sh/v1
+kind: NodePool
+metadata: {name: spot}
+spec:
+  limits: {nodes: "5"}
+  template: {metadata: {labels: {spot: "true"}}}
+`
+	for replicas, wantLimits := range map[string]string{"": "map[cpu:0]", "  replicas: 2\n": "map[nodes:0]"} {
+		open := ParseAddon(manifest + replicas)
+		text, err := open.ClosedDocuments("spot")
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		closed := ParseAddon(text)
+		if got := fmt.Sprint(closed.find(kindNodePool, "spot").Spec["limits"]); got != wantLimits {
+			t.Errorf("the limits are %s, want %s", got, wantLimits)
+		}
+		if closed.Pool("spot").Template != open.Pool("spot").Template {
+			t.Errorf("the template has changed:\n%s", text)
+		}
+		if again, _ := closed.ClosedDocuments("spot"); again != text {
+			t.Errorf("the next plan would write the pool again:\n%s", again)
+		}
+	}
+}
