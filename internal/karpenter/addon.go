@@ -123,6 +123,12 @@ func (a Addon) ClosedDocuments(name string) (string, error) {
 	}
 	spec["limits"] = map[string]string{limited: "0"}
 
+	// A drained node must not be consolidated, because its pods may have to return to it.
+	spec["disruption"] = map[string]any{
+		"consolidateAfter": "Never",
+		"budgets":          []map[string]string{{"nodes": "0"}},
+	}
+
 	text, err := yaml.Marshal(pool)
 	if err != nil {
 		return "", fmt.Errorf("encode node pool %s: %w", name, err)

@@ -203,10 +203,11 @@ func (k *karpenter) readPools(addon string) (pools []*group) {
 			Kind     string
 			Metadata struct{ Name string }
 			Spec     struct {
-				UserData string `yaml:"userData"`
-				Template struct{ Type string }
-				Limits   struct{ Nodes, CPU string }
-				Replicas int
+				UserData   string `yaml:"userData"`
+				Template   struct{ Type string }
+				Limits     struct{ Nodes, CPU string }
+				Replicas   int
+				Disruption struct{ Budgets []struct{ Nodes string } }
 			}
 		}
 		k.world.must(yaml.Unmarshal([]byte(text), &object))
@@ -223,6 +224,7 @@ func (k *karpenter) readPools(addon string) (pools []*group) {
 		pool := cmp.Or(k.pool(name), newGroup(name))
 		pool.Min = object.Spec.Replicas
 		pool.Max = limit
+		pool.forbidsDisruption = len(object.Spec.Disruption.Budgets) > 0 && object.Spec.Disruption.Budgets[0].Nodes == "0"
 		pool.Launches = awssim.Template{Type: object.Spec.Template.Type, Image: poolImage, UserData: userData[name]}
 		pools = append(pools, pool)
 		k.world.logf("Karpenter gets the pool %s (%s, limit %d)", name, pool.Launches.Type, limit)
@@ -301,7 +303,7 @@ func (k *karpenter) manage(i *instance) {
 	isBusy := w.count(pool, func(other *instance) bool { return other.stays() && other.isDisrupted }) > 0
 	isIdle := pool.Min == 0 && time.Since(i.joinedAt) >= consolidateAfter && w.kube.podsOn(i) == 0
 	isReplaced := i.isDrifted() && k.hasRoom(pool) && w.kube.maxUnavailable > 0
-	if !isBusy && (isIdle || isReplaced) {
+	if !isBusy && !pool.forbidsDisruption && (isIdle || isReplaced) {
 		k.disrupt(i)
 	}
 }

@@ -140,7 +140,7 @@ func selects(target, group string) bool {
 	case "nodes":
 		return group == "nodes" || group == "web"
 	}
-	return target == group
+	return target != "" && target == group
 }
 
 func isControlPlane(group string) bool { return strings.HasPrefix(group, "cp-") }

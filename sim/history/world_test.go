@@ -89,6 +89,8 @@ type group struct {
 	isShrinking bool
 	// hasHook means that a lifecycle hook delays its terminations.
 	hasHook bool
+	// forbidsDisruption means that a node pool has a disruption budget of zero.
+	forbidsDisruption bool
 
 	change change
 }

@@ -142,7 +142,28 @@ func (c *classifier) driftedDocuments(ref topology.Ref, applied topology.Topolog
 	if !existed || !exists {
 		return nil
 	}
+	if file, isFile := have.(topology.StoreFile); isFile && isAsApplied(file, applied) {
+		return nil
+	}
 	return slices.DeleteFunc(diff.DifferingParts(old, have), func(part string) bool { return !diff.IsDocument(ref, part) })
+}
+
+// isAsApplied reports whether a file, and those that are written with it, have a content that was applied. It compares them one by
+// one, because the set of files that go with Karpenter's addon differs from plan to plan.
+func isAsApplied(have topology.StoreFile, applied topology.Topology) bool {
+	contents := map[string][]string{}
+	for _, bundle := range topology.Of[topology.StoreFile](applied) {
+		for _, file := range bundle.Files() {
+			contents[file.Path] = append(contents[file.Path], file.Content)
+		}
+	}
+
+	if have.Karpenter {
+		delete(contents, topology.BootstrapChannel) // it is a resource of its own too
+	}
+	return !slices.ContainsFunc(have.Files(), func(file topology.BootFile) bool {
+		return contents[file.Path] != nil && !slices.Contains(contents[file.Path], file.Content)
+	})
 }
 
 // splitPlan returns the plan without the drift that is only reported, and a report of all drift.
