@@ -49,7 +49,7 @@ func withPrerequisites(steps []Step, plan diff.Plan) []Step {
 		isUpdate := c.Ref.Kind == topology.KindAutoScalingGroup && (c.Effect == diff.InPlace || c.Effect == diff.Roll)
 		addsWorkers := c.Effect == diff.Create && roleOf(c) == topology.Worker
 
-		if isUpdate || addsWorkers {
+		if isUpdate || addsWorkers || c.ReplacesKarpenterNodes() {
 			steps[i].MayGoAhead = true
 			steps[i].Prerequisites = listPrerequisites(c, plan, steps[:i])
 		}
@@ -86,7 +86,7 @@ func listPrerequisites(group diff.Change, plan diff.Plan, earlier []Step) (refs 
 func isNeededAtBoot(c, group diff.Change) bool {
 	want, _ := group.Want.(topology.AutoScalingGroup)
 	have, _ := group.Have.(topology.AutoScalingGroup)
-	hasNewSoftware := group.Have == nil || !slices.Equal(want.BootFiles, have.BootFiles)
+	hasNewSoftware := group.Have == nil || group.ReplacesKarpenterNodes() || !slices.Equal(want.BootFiles, have.BootFiles)
 
 	switch resource := cmp.Or(c.Want, c.Have).(type) {
 	case topology.Volume:

@@ -36,6 +36,33 @@ func needsKarpenterAddon(plan diff.Plan) bool {
 	return slices.ContainsFunc(plan.Changes, diff.Change.IsNodePool) && !slices.ContainsFunc(plan.Changes, diff.Change.ReplacesKarpenterNodes)
 }
 
+// goAheadIfPoolsFail returns the turn of Karpenter's addon. It may be the fix for a failure that the earlier steps wait for.
+func goAheadIfPoolsFail(in input.Cluster, t *Tracker, c diff.Change, inOrder Turn) Turn {
+	if !t.hasFailingPool() || !in.RestoreStep.IsZero() {
+		return inOrder
+	}
+
+	// No node may get a version or a key before the API servers have it.
+	want, _ := c.Want.(topology.StoreFile)
+	have, _ := c.Have.(topology.StoreFile)
+	hasNewVersion := topology.BootVersion(want.Files()) != topology.BootVersion(have.Files())
+	hasNewCA := topology.BootKeypairID(want.Files(), "kubernetes-ca") != topology.BootKeypairID(have.Files(), "kubernetes-ca")
+	if (hasNewVersion || hasNewCA) && rollsAPIServers(in) {
+		return inOrder
+	}
+	return Turn{Scope: ScopeAll}
+}
+
+// hasFailingPool reports whether Karpenter's nodes or their pods have a problem that time alone will not solve.
+func (t *Tracker) hasFailingPool() bool {
+	for id, problem := range t.problems {
+		if t.Record.Watches[id] != nil && t.isOfNodePools(id) && (!problem.Starting || t.isOverdue(id)) {
+			return true
+		}
+	}
+	return false
+}
+
 // mayChangeNodePools is like [Tracker.MayReplace] for the write of Karpenter's addon. Nothing rolls a node pool back, so the write
 // does not wait for what it may be the fix for.
 func (t *Tracker) mayChangeNodePools() condition.Condition {

@@ -106,6 +106,8 @@ func goAheadIfRemedy(in input.Cluster, t *Tracker, step order.Step, inOrder Turn
 	group, _ := c.Have.(topology.AutoScalingGroup)
 
 	switch {
+	case c.ReplacesKarpenterNodes():
+		return goAheadIfPoolsFail(in, t, c, inOrder)
 	case c.Effect == diff.Create && in.HasControlPlane():
 		return Turn{Scope: ScopeAll}
 	case in.FindLostImage(group).IsSet() && in.MaySwitchEarly(c.Ref, input.Failing):
