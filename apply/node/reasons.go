@@ -105,6 +105,10 @@ func (r *Remover) scaleDown(ctx context.Context, group topology.InstanceGroup) (
 	if err != nil {
 		return false, err
 	}
+	for i, instance := range state.Instances {
+		state.Instances[i].HasFailingPod = Ask(r.cfg.Recorder, func(t *rollout.Tracker) bool { return t.RunsFailingPod(instance.ID) })
+	}
+
 	m := removal{Remover: r, group: group, workers: workers, decision: r.restrictIfPaused(pace.Retire(state), workers), phase: disruption.Start}
 	m.admitInBatches(ctx, func() error {
 		if err := r.AwaitCapacity(ctx, group.Ref()); err != nil {

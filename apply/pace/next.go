@@ -26,6 +26,8 @@ type Instance struct {
 	Draining bool
 	// Blocked is true if some of the node's pods cannot be evicted. It stays true while its drain is postponed.
 	Blocked bool
+	// HasFailingPod is true if a pod fails on a surplus node. It goes first, because that pod may use up a disruption budget.
+	HasFailingPod bool
 	// Leaving is true once the instance has been told to terminate.
 	Leaving bool
 }
@@ -197,7 +199,8 @@ func newGroupState(g Group) groupState {
 }
 
 // sortOldInstances sorts the old instances into replacement order. The criteria, by priority, are: unblocked before blocked,
-// attached before detached (the surge capacity), not ready before ready, zones with more old instances first, and oldest first.
+// attached before detached (the surge capacity), not ready before ready, those with a failing pod first,
+// zones with more old instances first, and oldest first.
 func (s *groupState) sortOldInstances() {
 	perZone := map[string]int{}
 	for _, inst := range s.old {
@@ -208,6 +211,7 @@ func (s *groupState) sortOldInstances() {
 			cmp.Compare(boolToInt(a.Blocked), boolToInt(b.Blocked)),
 			cmp.Compare(boolToInt(a.Detached), boolToInt(b.Detached)),
 			cmp.Compare(boolToInt(a.Ready), boolToInt(b.Ready)), // replacing an instance that is not ready costs no capacity
+			cmp.Compare(boolToInt(b.HasFailingPod), boolToInt(a.HasFailingPod)),
 			cmp.Compare(perZone[b.Zone], perZone[a.Zone]),
 			a.Launched.Compare(b.Launched),
 			cmp.Compare(a.ID, b.ID),

@@ -141,12 +141,23 @@ func (t *Tracker) findStranded(id string, d *Drain) (Problem, bool) {
 			case pod.Node != d.Node, t.isIgnored(workload):
 			case !exists:
 				return Problem{Text: "evicted pod " + pod.Name + " has not left the terminated node " + d.Node, IgnoreAs: workload}, true
-			case t.in.Surplus[id] && !pod.Placement.FitsAny(t.remainingNodes()):
+			case t.in.Surplus[id] && !t.canGrowForPods() && !pod.Placement.FitsAny(t.remainingNodes()):
 				return Problem{Text: "evicted pod " + pod.Name + " fits on none of the remaining nodes", IgnoreAs: workload}, true
 			}
 		}
 	}
 	return Problem{}, false
+}
+
+// canGrowForPods reports whether Karpenter may launch a node for a pod that fits on none.
+func (t *Tracker) canGrowForPods() bool {
+	return slices.ContainsFunc(t.in.Groups, func(g trackedGroup) bool { return g.GrowsForPods })
+}
+
+// RunsFailingPod reports whether a pod that a drain would move crashes on an instance.
+func (t *Tracker) RunsFailingPod(id string) bool {
+	node := t.in.Nodes[id].Name
+	return slices.ContainsFunc(t.in.Pods, func(pod kube.Pod) bool { return pod.Node == node && pod.Movable && pod.IsCrashing() })
 }
 
 // remainingNodes returns the Ready nodes that are not surplus.

@@ -89,7 +89,11 @@ func isBroken(findings []finding, rule string) bool {
 func (c *checker) onRemoval(i *instance) {
 	// The replacement of a member is a change of its own, and can happen only once to a volume.
 	replacesMember := i.isControlPlane() && i.volumes["main"] == c.world.operator.head().Annotations["replace-volume"]
-	if g := i.group; c.world.isReplacement(i) && !replacesMember {
+
+	// So is that of a marked node, until its group gets the template of a later commit.
+	g := i.group
+	isForEarlierMark := i.needsUpdate && i.Template == g.Launches && g.Launches != c.world.operator.wanted(g)
+	if c.world.isReplacement(i) && !replacesMember && !isForEarlierMark {
 		g.change.removed[i.Template]++
 		if !g.proven[g.Launches] {
 			g.change.risked++
