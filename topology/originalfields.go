@@ -98,6 +98,9 @@ var originalFields = map[reflect.Type][]string{
 	reflect.TypeFor[NATGateway](): {
 		"name", "subnet", "elasticIP", "tags", "ownership",
 	},
+	reflect.TypeFor[NodePool](): {
+		"name", "replicas", "max", "template", "ownership",
+	},
 	reflect.TypeFor[OIDCProvider](): {
 		"issuer", "clientIDs", "thumbprints", "tags", "ownership",
 	},

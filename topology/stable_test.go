@@ -29,6 +29,7 @@ func TestStableJSONCoversEveryField(t *testing.T) {
 	for _, r := range allKinds {
 		checkStableFields(t, reflect.TypeOf(r))
 	}
+	checkStableFields(t, reflect.TypeFor[NodePool]())
 }
 
 func checkStableFields(t *testing.T, of reflect.Type) {

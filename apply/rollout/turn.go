@@ -106,6 +106,8 @@ func goAheadIfRemedy(in input.Cluster, t *Tracker, step order.Step, inOrder Turn
 	group, _ := c.Have.(topology.AutoScalingGroup)
 
 	switch {
+	case c.ReplacesKarpenterNodes():
+		return goAheadIfPoolsFail(in, t, c, inOrder)
 	case c.Effect == diff.Create && in.HasControlPlane():
 		return Turn{Scope: ScopeAll}
 	case in.FindLostImage(group).IsSet() && in.MaySwitchEarly(c.Ref, input.Failing):
@@ -299,7 +301,7 @@ func (t *Tracker) hasFailingTemplate(group topology.Ref) bool {
 
 func (t *Tracker) listOldWorkers(group topology.Ref) (old []topology.Instance) {
 	for _, m := range t.in.Instances {
-		if t.in.Old[m.ID] && cmp.Or(m.Group, m.Detached) == group && !m.IsInWarmPool() {
+		if t.in.Old[m.ID] && m.Owner() == group && !m.IsInWarmPool() {
 			old = append(old, m)
 		}
 	}

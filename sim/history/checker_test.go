@@ -33,6 +33,7 @@ type rule struct {
 	// time starts again while Quorate is blind, because it is dead or cannot reach AWS.
 	cluster  func(*world) string
 	group    func(*world, *group) string
+	anyGroup func(*world, *group) string // node pools too
 	instance func(*world, *instance) string
 	within   time.Duration
 }
@@ -88,7 +89,11 @@ func isBroken(findings []finding, rule string) bool {
 func (c *checker) onRemoval(i *instance) {
 	// The replacement of a member is a change of its own, and can happen only once to a volume.
 	replacesMember := i.isControlPlane() && i.volumes["main"] == c.world.operator.head().Annotations["replace-volume"]
-	if g := i.group; c.world.isReplacement(i) && !replacesMember {
+
+	// So is that of a marked node, until its group gets the template of a later commit.
+	g := i.group
+	isForEarlierMark := i.needsUpdate && i.Template == g.Launches && g.Launches != c.world.operator.wanted(g)
+	if c.world.isReplacement(i) && !replacesMember && !isForEarlierMark {
 		g.change.removed[i.Template]++
 		if !g.proven[g.Launches] {
 			g.change.risked++
@@ -171,6 +176,10 @@ func (r rule) suspect(w *world) (texts []string) {
 	case r.group != nil:
 		for _, g := range w.groups {
 			texts = append(texts, r.group(w, g))
+		}
+	case r.anyGroup != nil:
+		for _, g := range w.allGroups() {
+			texts = append(texts, r.anyGroup(w, g))
 		}
 	case r.instance != nil:
 		for _, i := range w.instances {

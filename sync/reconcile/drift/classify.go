@@ -142,7 +142,28 @@ func (c *classifier) driftedDocuments(ref topology.Ref, applied topology.Topolog
 	if !existed || !exists {
 		return nil
 	}
+	if file, isFile := have.(topology.StoreFile); isFile && isAsApplied(file, applied) {
+		return nil
+	}
 	return slices.DeleteFunc(diff.DifferingParts(old, have), func(part string) bool { return !diff.IsDocument(ref, part) })
+}
+
+// isAsApplied reports whether a file, and those that are written with it, have a content that was applied. It compares them one by
+// one, because the set of files that go with Karpenter's addon differs from plan to plan.
+func isAsApplied(have topology.StoreFile, applied topology.Topology) bool {
+	contents := map[string][]string{}
+	for _, bundle := range topology.Of[topology.StoreFile](applied) {
+		for _, file := range bundle.Files() {
+			contents[file.Path] = append(contents[file.Path], file.Content)
+		}
+	}
+
+	if have.Karpenter {
+		delete(contents, topology.BootstrapChannel) // it is a resource of its own too
+	}
+	return !slices.ContainsFunc(have.Files(), func(file topology.BootFile) bool {
+		return contents[file.Path] != nil && !slices.Contains(contents[file.Path], file.Content)
+	})
 }
 
 // splitPlan returns the plan without the drift that is only reported, and a report of all drift.
@@ -277,7 +298,16 @@ func (c *classifier) withoutParts(reported Parts) (plan diff.Plan, conflicts map
 			plan.Changes = append(plan.Changes, rest)
 		}
 	}
-	return plan, conflicts
+	return keepReportedNodePools(plan, c.Plan), conflicts
+}
+
+// keepReportedNodePools drops the deletions of node pools from a plan that has lost the write of Karpenter's addon.
+func keepReportedNodePools(plan, whole diff.Plan) diff.Plan {
+	writesAddon := func(p diff.Plan) bool { return slices.ContainsFunc(p.Changes, diff.Change.ReplacesKarpenterNodes) }
+	if writesAddon(whole) && !writesAddon(plan) {
+		plan.Changes = slices.DeleteFunc(plan.Changes, diff.Change.DeletesNodePool)
+	}
+	return plan
 }
 
 // dropReportedParts returns the change without its reported parts, or the zero change if nothing remains. replanned is the same
@@ -360,7 +390,8 @@ func riskOf(plan diff.Plan, c diff.Change) diff.Risk {
 		group, isGroup := other.Want.(topology.AutoScalingGroup)
 		rollsGroup := isGroup && group.LaunchTemplate == c.Ref && other.Effect == diff.Roll
 		deletesParent := c.Effect == diff.Delete && other.Effect == diff.Delete && slices.Contains(topology.Dependencies(c.Have), other.Ref)
-		if rollsGroup || deletesParent {
+		deletesPool := c.ReplacesKarpenterNodes() && other.DeletesNodePool()
+		if rollsGroup || deletesParent || deletesPool {
 			risk = max(risk, plan.RiskOf(other))
 		}
 	}
@@ -371,6 +402,8 @@ func riskOf(plan diff.Plan, c diff.Change) diff.Risk {
 // or because a user marked them, are not drift.
 func listDifferences(c diff.Change) []Finding {
 	switch {
+	case c.IsNodePool():
+		return nil // a pool that no commit asked for is drift of Karpenter's addon
 	case c.Effect == diff.Create || c.Effect == diff.Forbid && c.Have == nil:
 		return []Finding{{Ref: c.Ref, part: wholeResource, Have: missing, Want: "there"}}
 	case c.Effect == diff.Delete || c.Effect == diff.Forbid && len(c.Fields) == 0:

@@ -18,7 +18,7 @@ var resourceFields = strings.Fields(`
 	etcdSetup excluded follows formerTags group healthProtocol hostnameType httpTokens id image instanceProfile instanceProtocol
 	instanceType interruption ipv6CIDR issuer keyPair kmsKey kubernetesVersion launchTemplate lifecycle loadBalancer managedPolicies
 	maxPrice member members metric metrics missingData name namespace noDataActions nodePool okActions onDemandStrategy ownership path
-	peer permissionsBoundary prefixList privateIP privateIPv4 protocol provider ref role securityGroups spotMaxPrice spotStrategy
+	peer permissionsBoundary pool prefixList privateIP privateIPv4 protocol provider ref role securityGroups spotMaxPrice spotStrategy
 	sslPolicy state statistic subnet subnets suspendedProcesses target targetGroup targetGroups template tenancy thumbprints
 	transition type values vpc watches zone zones`)
 
