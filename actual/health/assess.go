@@ -51,6 +51,7 @@ func assess(o evidence, previous Report) Report {
 		a.checkWorkloads()
 	}
 	a.checkGroupSizes()
+	a.checkPoolSizes()
 	if a.canReadKubernetes() {
 		a.checkReadyCounts() // after the other checks, so that it repeats none of their findings
 	}

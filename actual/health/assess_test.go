@@ -242,6 +242,10 @@ func TestAssess(t *testing.T) {
 		"so do those of a group without minimum": {[]step{{sized(0, 2)}, {sized(0, 2), noDNS, replaceWorkers}}, "Down NoWorkerReady 2 pending"},
 		"an autoscaler scales up from zero":      {[]step{{}, {sized(0, 0), noDNS, keepWorkers(0)}, {sized(0, 2), noDNS, replaceWorkers}}, "Healthy 2 pending"},
 		"an autoscaler asks for a worker":        {[]step{{sized(2, 3)}}, "Healthy 1 pending"},
+		"a static pool is short":                 {[]step{{emptyPool(2)}}, "Degraded WorkerDown"},
+		"a static pool has just lost a node":     {[]step{{}, {emptyPool(2)}}, "Healthy 1 pending"},
+		"a static pool stays short":              {[]step{{}, {emptyPool(2)}, {emptyPool(2), after(16 * time.Minute)}}, "Degraded WorkerDown"},
+		"another pool is empty":                  {[]step{{emptyPool(0)}}, "Healthy"},
 		"that worker is never launched":          {[]step{{sized(2, 3)}, {sized(2, 3), after(15 * time.Minute)}}, "Degraded WorkersMissing"},
 		"a rollout begins in a short group":      {[]step{{keepWorkers(1)}, {keepWorkers(1), rolling}}, "Degraded WorkersMissing"},
 		"the removal of a worker never ends":     {[]step{{deleting}, {deleting, after(15 * time.Minute)}}, "Degraded WorkerDown"},
@@ -315,5 +319,14 @@ func unresponsive(node int) func(*evidence) {
 		o.ControlPlane[node].UnresponsiveInEtcd = o.Etcd[0].Name
 		o.Etcd[0].Healthy--
 		o.Etcd[0].Unreachable = "connection refused"
+	}
+}
+
+// emptyPool adds one of Karpenter's groups, without instances.
+func emptyPool(replicas int) func(*evidence) {
+	return func(o *evidence) {
+		pool := topology.NodePool{Name: "batch", Replicas: replicas}
+		o.Pools = []topology.NodePool{pool}
+		o.Rolling = map[topology.Ref]topology.RollingUpdate{pool.Ref(): {}}
 	}
 }

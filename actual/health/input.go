@@ -38,6 +38,8 @@ type evidence struct {
 type Settings struct {
 	// Rolling says how long a new instance of each group may take to become ready. It may be nil.
 	Rolling map[topology.Ref]topology.RollingUpdate
+	// Pools are the groups of Karpenter, as the state store had them when it was last read.
+	Pools []topology.NodePool
 	// CanProbeEtcd is set if Quorate has a client certificate for etcd.
 	CanProbeEtcd bool
 	// FailingCheck describes a user's own health check, from quorate.yaml, that passed before the latest rollout, and fails now.

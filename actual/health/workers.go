@@ -73,6 +73,27 @@ func (a *assessment) checkGroupSizes() {
 	}
 }
 
+// checkPoolSizes adds a finding for each static pool of Karpenter that has too few instances. Karpenter may leave any other empty.
+func (a *assessment) checkPoolSizes() {
+	for _, pool := range a.Pools {
+		count := len(topology.ActiveInstances(pool.Ref(), a.Instances))
+		if _, isWanted := a.Rolling[pool.Ref()]; !isWanted || count >= pool.Replicas {
+			continue
+		}
+
+		why := fmt.Sprintf("%s has %d of %d instances, and Karpenter has not launched the rest", pool.Name, count, pool.Replicas)
+		finding := condition.Of(condition.WorkerDown, "why", why, "remedy", "kubectl describe nodepool "+pool.Name).WithSubject(pool.Ref())
+
+		// Karpenter replaces nodes without telling anyone. Only a single check, which cannot wait for that, reports it at once.
+		mayBeLaunching := a.Intent.Changing || !a.previous.ObservedAt.IsZero()
+		if mayBeLaunching && a.isWithin(a.recoveryLimit(pool.Ref()), finding) && !a.wasReported(finding) {
+			a.addPending(finding)
+		} else {
+			a.addFinding(Degraded, finding)
+		}
+	}
+}
+
 // checkReadyCounts adds a finding for each worker group that stays short of Ready nodes. The other checks miss a group whose
 // instances are replaced again and again, because each of those is still booting.
 func (a *assessment) checkReadyCounts() {

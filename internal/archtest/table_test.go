@@ -202,7 +202,7 @@ var importRules = map[string]importRule{
 			"actual", "actual/health", "apply", "apply/backstop", "apply/creation", "apply/disruption", "apply/etcd", "apply/input",
 			"apply/order", "apply/preflight", "apply/quorum", "apply/restore", "apply/rollout", "condition", "desired",
 			"desired/channel", "desired/kopsbin", "desired/rendering", "diff", "diff/render", "internal/awsapi",
-			"internal/confirm", "internal/durable", "internal/etcdbackup", "internal/format", "internal/kopsstore", "internal/kube",
+			"internal/confirm", "internal/durable", "internal/etcdbackup", "internal/format", "internal/karpenter", "internal/kopsstore", "internal/kube",
 			"internal/prices", "internal/printable", "internal/zoneloss", "sync/backups", "sync/hosts/commitstatus",
 			"sync/promotion", "sync/reconcile/...", "sync/rules", "sync/state", "sync/status", "topology",
 		},

@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/karpenter"
 	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/topology"
 )
@@ -82,6 +83,10 @@ func (p Planner) assessHealth(in apply.Input, r Result, last healthFacts) (facts
 	facts.cluster = r.Planned.Cluster.Settings().Cluster()
 	facts.observed = in.Compact()
 	facts.settings.Rolling = facts.cluster.Rolling
+	if r.Planned.compared {
+		facts.settings.Pools = karpenter.ReadAddon(r.Planned.State.Topology).Pools()
+	}
+
 	intent := &facts.settings.Intent
 	if r.Err == nil {
 		summary := in.Rollout.Summarize()
