@@ -27,7 +27,9 @@ func observeAlarms(ctx context.Context, o *discovery) error {
 		return nil
 	}
 	pages := cloudwatch.NewDescribeAlarmsPaginator(o.clients.CloudWatch, &cloudwatch.DescribeAlarmsInput{
-		AlarmNamePrefix: aws.String(topology.AlarmPrefix(o.scope.Cluster)), AlarmTypes: []cwtypes.AlarmType{cwtypes.AlarmTypeMetricAlarm}, MaxRecords: page100,
+		AlarmNamePrefix: aws.String(topology.AlarmPrefix(o.scope.Cluster)),
+		AlarmTypes:      []cwtypes.AlarmType{cwtypes.AlarmTypeMetricAlarm},
+		MaxRecords:      page100,
 	})
 	var err error
 	o.alarms.found, err = awsapi.CollectPages(ctx, pages, func(p *cloudwatch.DescribeAlarmsOutput) []cwtypes.MetricAlarm { return p.MetricAlarms })
@@ -58,14 +60,25 @@ func convertAlarms(o *discovery) {
 		periods := int(aws.ToInt32(a.EvaluationPeriods))
 		watches, balancer := o.resolveDimensions(a.Dimensions)
 		o.addResource(name, topology.Alarm{
-			Name: name, Description: aws.ToString(a.AlarmDescription), Watches: watches, LoadBalancer: balancer,
-			Namespace: aws.ToString(a.Namespace), Metric: aws.ToString(a.MetricName), Statistic: string(a.Statistic),
-			Comparison: string(a.ComparisonOperator), Threshold: aws.ToFloat64(a.Threshold),
-			Period: int(aws.ToInt32(a.Period)), Periods: periods, Datapoints: cmp.Or(int(aws.ToInt32(a.DatapointsToAlarm)), periods),
-			MissingData:  cmp.Or(aws.ToString(a.TreatMissingData), "missing"),
-			AlarmActions: slices.Sorted(slices.Values(a.AlarmActions)), OKActions: slices.Sorted(slices.Values(a.OKActions)),
+			Name:          name,
+			Description:   aws.ToString(a.AlarmDescription),
+			Watches:       watches,
+			LoadBalancer:  balancer,
+			Namespace:     aws.ToString(a.Namespace),
+			Metric:        aws.ToString(a.MetricName),
+			Statistic:     string(a.Statistic),
+			Comparison:    string(a.ComparisonOperator),
+			Threshold:     aws.ToFloat64(a.Threshold),
+			Period:        int(aws.ToInt32(a.Period)),
+			Periods:       periods,
+			Datapoints:    cmp.Or(int(aws.ToInt32(a.DatapointsToAlarm)), periods),
+			MissingData:   cmp.Or(aws.ToString(a.TreatMissingData), "missing"),
+			AlarmActions:  slices.Sorted(slices.Values(a.AlarmActions)),
+			OKActions:     slices.Sorted(slices.Values(a.OKActions)),
 			NoDataActions: slices.Sorted(slices.Values(a.InsufficientDataActions)),
-			Enabled:       aws.ToBool(a.ActionsEnabled), Tags: tags, Ownership: topology.Owned,
+			Enabled:       aws.ToBool(a.ActionsEnabled),
+			Tags:          tags,
+			Ownership:     topology.Owned,
 		})
 	}
 }

@@ -110,14 +110,19 @@ func convertClassicELBs(o *discovery) {
 		}
 		name := aws.ToString(a.LoadBalancerName)
 		o.addResource(name, topology.ClassicELB{
-			Name: a.tags[topology.TagName], AWSName: name, Internal: aws.ToString(a.Scheme) == "internal",
-			Subnets: o.refsByID(a.Subnets), SecurityGroups: o.refsByID(a.SecurityGroups),
-			Listeners: convertClassicListeners(a.ListenerDescriptions), HealthCheck: convertClassicHealthCheck(a.HealthCheck),
+			Name:            a.tags[topology.TagName],
+			AWSName:         name,
+			Internal:        aws.ToString(a.Scheme) == "internal",
+			Subnets:         o.refsByID(a.Subnets),
+			SecurityGroups:  o.refsByID(a.SecurityGroups),
+			Listeners:       convertClassicListeners(a.ListenerDescriptions),
+			HealthCheck:     convertClassicHealthCheck(a.HealthCheck),
 			CrossZone:       cmp.Or(a.attributes.CrossZoneLoadBalancing, &classictypes.CrossZoneLoadBalancing{}).Enabled,
 			IdleTimeout:     int(aws.ToInt32(cmp.Or(a.attributes.ConnectionSettings, &classictypes.ConnectionSettings{}).IdleTimeout)),
 			DrainingTimeout: a.drainingTimeout(),
 			AccessLog:       a.accessLog(),
-			Tags:            a.tags, Ownership: topology.Owned,
+			Tags:            a.tags,
+			Ownership:       topology.Owned,
 		})
 	}
 }
@@ -127,9 +132,11 @@ func convertClassicListeners(list []classictypes.ListenerDescription) []topology
 	for _, d := range list {
 		if l := d.Listener; l != nil {
 			listeners = append(listeners, topology.ClassicListener{
-				Port: int(l.LoadBalancerPort), Protocol: strings.ToUpper(aws.ToString(l.Protocol)),
-				InstancePort: int(aws.ToInt32(l.InstancePort)), InstanceProtocol: strings.ToUpper(aws.ToString(l.InstanceProtocol)),
-				Certificate: aws.ToString(l.SSLCertificateId),
+				Port:             int(l.LoadBalancerPort),
+				Protocol:         strings.ToUpper(aws.ToString(l.Protocol)),
+				InstancePort:     int(aws.ToInt32(l.InstancePort)),
+				InstanceProtocol: strings.ToUpper(aws.ToString(l.InstanceProtocol)),
+				Certificate:      aws.ToString(l.SSLCertificateId),
 			})
 		}
 	}
@@ -140,8 +147,11 @@ func convertClassicListeners(list []classictypes.ListenerDescription) []topology
 func convertClassicHealthCheck(c *classictypes.HealthCheck) topology.ClassicCheck {
 	c = cmp.Or(c, &classictypes.HealthCheck{})
 	return topology.ClassicCheck{
-		Target: aws.ToString(c.Target), Interval: int(aws.ToInt32(c.Interval)), Timeout: int(aws.ToInt32(c.Timeout)),
-		HealthyThreshold: int(aws.ToInt32(c.HealthyThreshold)), UnhealthyThreshold: int(aws.ToInt32(c.UnhealthyThreshold)),
+		Target:             aws.ToString(c.Target),
+		Interval:           int(aws.ToInt32(c.Interval)),
+		Timeout:            int(aws.ToInt32(c.Timeout)),
+		HealthyThreshold:   int(aws.ToInt32(c.HealthyThreshold)),
+		UnhealthyThreshold: int(aws.ToInt32(c.UnhealthyThreshold)),
 	}
 }
 
@@ -156,7 +166,11 @@ func (a classicResponse) drainingTimeout() int {
 
 func (a classicResponse) accessLog() topology.AccessLog {
 	if log := a.attributes.AccessLog; log != nil && log.Enabled {
-		return topology.AccessLog{Bucket: aws.ToString(log.S3BucketName), Prefix: aws.ToString(log.S3BucketPrefix), Interval: int(aws.ToInt32(log.EmitInterval))}
+		return topology.AccessLog{
+			Bucket:   aws.ToString(log.S3BucketName),
+			Prefix:   aws.ToString(log.S3BucketPrefix),
+			Interval: int(aws.ToInt32(log.EmitInterval)),
+		}
 	}
 	return topology.AccessLog{}
 }

@@ -105,7 +105,13 @@ func recordName(r dnstypes.ResourceRecordSet) string {
 func convertDNSRecords(o *discovery) {
 	o.reportNamesOutsideZone()
 	for _, r := range o.records {
-		record := topology.DNSRecord{Name: recordName(r), Type: string(r.Type), Zone: o.scope.Zone, TTL: int(aws.ToInt64(r.TTL)), Ownership: topology.Owned}
+		record := topology.DNSRecord{
+			Name:      recordName(r),
+			Type:      string(r.Type),
+			Zone:      o.scope.Zone,
+			TTL:       int(aws.ToInt64(r.TTL)),
+			Ownership: topology.Owned,
+		}
 		if r.AliasTarget != nil {
 			record.Alias = o.resolveAlias(*r.AliasTarget)
 		}

@@ -45,7 +45,8 @@ func observeRoutedEgressOnlyGateways(ctx context.Context, o *discovery) error {
 func (o *discovery) describeEgressOnlyGateways(ctx context.Context, filters []ec2types.Filter) (err error) {
 	const page255 = 255 // the largest page that this call allows
 	pages := ec2.NewDescribeEgressOnlyInternetGatewaysPaginator(o.clients.EC2, &ec2.DescribeEgressOnlyInternetGatewaysInput{
-		Filters: filters, MaxResults: aws.Int32(page255),
+		Filters:    filters,
+		MaxResults: aws.Int32(page255),
 	})
 	o.egressOnly.observed = true
 	o.egressOnly.found, err = awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeEgressOnlyInternetGatewaysOutput) []ec2types.EgressOnlyInternetGateway {

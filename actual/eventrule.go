@@ -87,7 +87,11 @@ func convertEventRules(o *discovery) {
 		pattern, err := topology.CanonicalPattern(aws.ToString(r.EventPattern))
 		o.recordParseError("event rule "+name, err)
 		rule := topology.EventRule{
-			Name: name, Pattern: pattern, Enabled: r.State != ebtypes.RuleStateDisabled, Tags: tags, Ownership: topology.Owned,
+			Name:      name,
+			Pattern:   pattern,
+			Enabled:   r.State != ebtypes.RuleStateDisabled,
+			Tags:      tags,
+			Ownership: topology.Owned,
 		}
 		if slices.Contains(o.eventRules.targetingQueue, name) {
 			arn := o.queueARN()

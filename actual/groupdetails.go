@@ -61,7 +61,7 @@ const StateNotListed = "not shown by AWS"
 // stopped; otherwise it is enough that it is stopping.
 func (v EtcdVolume) CanDetach(force bool, now time.Time) bool {
 	isStopping := v.InstanceState == "shutting-down" || v.InstanceState == "stopping"
-	return v.isHolderStopped(now) || !force && isStopping
+	return v.isHolderStopped(now) || (!force && isStopping)
 }
 
 // isHolderStopped reports whether the instance that has the volume attached is certain not to run. If EC2 does not list the

@@ -122,8 +122,13 @@ func (o *discovery) addRole(r iamtypes.Role) {
 	trust, provider, err := o.trustPolicy(r)
 	o.recordParseError("the trust policy of "+name, err)
 	role := topology.IAMRole{
-		Name: name, TrustPolicy: trust, Provider: provider, InlinePolicies: o.inlinePolicies(name), ManagedPolicies: slices.Sorted(slices.Values(o.roles.managed[name])),
-		Tags: iamTags(r.Tags), Ownership: topology.Owned,
+		Name:            name,
+		TrustPolicy:     trust,
+		Provider:        provider,
+		InlinePolicies:  o.inlinePolicies(name),
+		ManagedPolicies: slices.Sorted(slices.Values(o.roles.managed[name])),
+		Tags:            iamTags(r.Tags),
+		Ownership:       topology.Owned,
 	}
 	if !o.hasOwnershipTags(role.Tags) {
 		role.Ownership = topology.Shared

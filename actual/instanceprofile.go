@@ -56,7 +56,12 @@ func convertInstanceProfiles(o *discovery) {
 		role := o.refByName(topology.KindIAMRole, aws.ToString(firstOrZero(p.Roles).RoleName))
 		switch {
 		case o.isShared(topology.KindInstanceProfile, name):
-			o.addResource(name, topology.InstanceProfile{Name: name, Role: topology.Given(aws.ToString(firstOrZero(p.Roles).RoleName)), Tags: tags, Ownership: topology.Shared})
+			o.addResource(name, topology.InstanceProfile{
+				Name:      name,
+				Role:      topology.Given(aws.ToString(firstOrZero(p.Roles).RoleName)),
+				Tags:      tags,
+				Ownership: topology.Shared,
+			})
 		case o.hasOwnershipTags(tags):
 			o.addResource(name, topology.InstanceProfile{Name: name, Role: role, Tags: tags, Ownership: topology.Owned})
 		case o.isExternallyManaged(topology.KindInstanceProfile, name):

@@ -32,7 +32,9 @@ func observeInstanceTypes(ctx context.Context, o *discovery) error {
 // instance type.
 func ConvertInstanceType(info types.InstanceTypeInfo) instancetype.Type {
 	t := instancetype.Type{
-		Name: string(info.InstanceType), BareMetal: aws.ToBool(info.BareMetal), Burstable: aws.ToBool(info.BurstablePerformanceSupported),
+		Name:          string(info.InstanceType),
+		BareMetal:     aws.ToBool(info.BareMetal),
+		Burstable:     aws.ToBool(info.BurstablePerformanceSupported),
 		VCPUs:         int(aws.ToInt32(cmp.Or(info.VCpuInfo, &types.VCpuInfo{}).DefaultVCpus)),
 		MemoryMiB:     int(aws.ToInt64(cmp.Or(info.MemoryInfo, &types.MemoryInfo{}).SizeInMiB)),
 		Interfaces:    int(aws.ToInt32(cmp.Or(info.NetworkInfo, &types.NetworkInfo{}).MaximumNetworkInterfaces)),

@@ -32,7 +32,12 @@ func convertKeyPairs(o *discovery) {
 		case o.isShared(topology.KindKeyPair, name):
 			o.addResource(name, topology.KeyPair{Name: name, Tags: tags, Ownership: topology.Shared})
 		case o.hasOwnershipTags(tags):
-			o.addResource(name, topology.KeyPair{Name: name, PublicKey: trimKeyComment(k.PublicKey), Tags: tags, Ownership: topology.Owned})
+			o.addResource(name, topology.KeyPair{
+				Name:      name,
+				PublicKey: trimKeyComment(k.PublicKey),
+				Tags:      tags,
+				Ownership: topology.Owned,
+			})
 		}
 	}
 }

@@ -51,7 +51,8 @@ func observeLeftovers(ctx context.Context, o *discovery) error {
 		return err
 	}
 	interfaces := ec2.NewDescribeNetworkInterfacesPaginator(o.clients.EC2, &ec2.DescribeNetworkInterfacesInput{
-		Filters: []ec2types.Filter{awsapi.Filter("vpc-id", vpcs...)}, MaxResults: page1000,
+		Filters:    []ec2types.Filter{awsapi.Filter("vpc-id", vpcs...)},
+		MaxResults: page1000,
 	})
 	o.leftoverCandidates.interfaces, err = awsapi.CollectPages(ctx, interfaces, func(p *ec2.DescribeNetworkInterfacesOutput) []ec2types.NetworkInterface {
 		return p.NetworkInterfaces
@@ -60,7 +61,8 @@ func observeLeftovers(ctx context.Context, o *discovery) error {
 		return err
 	}
 	groups := ec2.NewDescribeSecurityGroupsPaginator(o.clients.EC2, &ec2.DescribeSecurityGroupsInput{
-		Filters: []ec2types.Filter{awsapi.Filter("vpc-id", vpcs...)}, MaxResults: page1000,
+		Filters:    []ec2types.Filter{awsapi.Filter("vpc-id", vpcs...)},
+		MaxResults: page1000,
 	})
 	o.leftoverCandidates.groups, err = awsapi.CollectPages(ctx, groups, func(p *ec2.DescribeSecurityGroupsOutput) []ec2types.SecurityGroup { return p.SecurityGroups })
 	return err

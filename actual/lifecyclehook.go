@@ -49,8 +49,12 @@ func convertLifecycleHooks(o *discovery) {
 			continue
 		}
 		hook := topology.LifecycleHook{
-			Name: aws.ToString(h.LifecycleHookName), Group: group, Transition: aws.ToString(h.LifecycleTransition),
-			DefaultResult: aws.ToString(h.DefaultResult), Heartbeat: int(aws.ToInt32(h.HeartbeatTimeout)), Ownership: topology.Owned,
+			Name:          aws.ToString(h.LifecycleHookName),
+			Group:         group,
+			Transition:    aws.ToString(h.LifecycleTransition),
+			DefaultResult: aws.ToString(h.DefaultResult),
+			Heartbeat:     int(aws.ToInt32(h.HeartbeatTimeout)),
+			Ownership:     topology.Owned,
 		}
 		o.addResource(hook.Ref().Name, hook)
 	}

@@ -29,8 +29,11 @@ func convertListeners(o *discovery) {
 			continue // kops has replaced its load balancer with a newer one
 		}
 		listener := topology.Listener{
-			LoadBalancer: balancer, Port: int(aws.ToInt32(l.Port)), Protocol: string(l.Protocol),
-			TargetGroup: o.refByID(defaultTargetGroup(l)), Ownership: topology.Owned,
+			LoadBalancer: balancer,
+			Port:         int(aws.ToInt32(l.Port)),
+			Protocol:     string(l.Protocol),
+			TargetGroup:  o.refByID(defaultTargetGroup(l)),
+			Ownership:    topology.Owned,
 		}
 		if l.Protocol == elbtypes.ProtocolEnumTls {
 			listener.Certificate = aws.ToString(firstOrZero(l.Certificates).CertificateArn)

@@ -39,7 +39,7 @@ func observeLoadBalancers(ctx context.Context, o *discovery) error {
 		return awsapi.CollectPages(ctx, pages, func(p *elb.DescribeLoadBalancersOutput) []elbtypes.LoadBalancer { return p.LoadBalancers })
 	})
 	o.loadBalancers.found = slices.DeleteFunc(found, func(l elbtypes.LoadBalancer) bool {
-		return l.Type != elbtypes.LoadBalancerTypeEnumNetwork || l.State != nil && l.State.Code == elbtypes.LoadBalancerStateEnumFailed
+		return l.Type != elbtypes.LoadBalancerTypeEnumNetwork || (l.State != nil && l.State.Code == elbtypes.LoadBalancerStateEnumFailed)
 	})
 	return err
 }
@@ -148,12 +148,16 @@ func convertLoadBalancers(o *discovery) {
 			delete(tags, topology.TagReplaces)
 		}
 		o.addResource(arn, topology.LoadBalancer{
-			Name: name, AWSName: aws.ToString(l.LoadBalancerName),
-			Internal: l.Scheme == elbtypes.LoadBalancerSchemeEnumInternal, Subnets: o.subnetMappings(l), SecurityGroups: o.refsByID(l.SecurityGroups),
-			CrossZone:   o.loadBalancers.attributes[arn].boolValue("load_balancing.cross_zone.enabled"),
-			AccessLog:   o.loadBalancers.attributes[arn].accessLog(),
-			AddressType: string(cmp.Or(l.IpAddressType, elbtypes.IpAddressTypeIpv4)),
-			Tags:        tags, Ownership: topology.Owned,
+			Name:           name,
+			AWSName:        aws.ToString(l.LoadBalancerName),
+			Internal:       l.Scheme == elbtypes.LoadBalancerSchemeEnumInternal,
+			Subnets:        o.subnetMappings(l),
+			SecurityGroups: o.refsByID(l.SecurityGroups),
+			CrossZone:      o.loadBalancers.attributes[arn].boolValue("load_balancing.cross_zone.enabled"),
+			AccessLog:      o.loadBalancers.attributes[arn].accessLog(),
+			AddressType:    string(cmp.Or(l.IpAddressType, elbtypes.IpAddressTypeIpv4)),
+			Tags:           tags,
+			Ownership:      topology.Owned,
 		})
 	}
 }

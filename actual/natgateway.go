@@ -29,7 +29,11 @@ func convertNATGateways(o *discovery) {
 		ident, ok := o.identifyResource(candidate{topology.KindNATGateway, id, tags, aws.ToTime(n.CreateTime)})
 		if ok {
 			o.addResource(id, topology.NATGateway{
-				Name: ident.name, Subnet: o.refByID(n.SubnetId), ElasticIP: o.refByID(primaryAllocation(n)), Tags: tags, Ownership: ident.owner,
+				Name:      ident.name,
+				Subnet:    o.refByID(n.SubnetId),
+				ElasticIP: o.refByID(primaryAllocation(n)),
+				Tags:      tags,
+				Ownership: ident.owner,
 			})
 		}
 	}

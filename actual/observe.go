@@ -194,7 +194,14 @@ func (o *discovery) buildState() (State, error) {
 		return State{}, condition.Fail(facts.NewerTag)
 	}
 
-	return State{Topology: t, Bindings: o.bindings, Instances: o.instances, Leftovers: o.leftovers, UnmetPrerequisites: o.unmetPrerequisites, Facts: facts}, nil
+	return State{
+		Topology:           t,
+		Bindings:           o.bindings,
+		Instances:          o.instances,
+		Leftovers:          o.leftovers,
+		UnmetPrerequisites: o.unmetPrerequisites,
+		Facts:              facts,
+	}, nil
 }
 
 // collectFacts extracts the Facts from the responses. It must run after the conversions, which assign the references.

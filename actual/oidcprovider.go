@@ -73,8 +73,11 @@ func convertOIDCProviders(o *discovery) {
 		switch {
 		case o.hasOwnershipTags(tags):
 			o.addResource(p.arn, topology.OIDCProvider{
-				Issuer: issuer, ClientIDs: slices.Sorted(slices.Values(p.ClientIDList)), Thumbprints: slices.Sorted(slices.Values(p.ThumbprintList)),
-				Tags: tags, Ownership: topology.Owned,
+				Issuer:      issuer,
+				ClientIDs:   slices.Sorted(slices.Values(p.ClientIDList)),
+				Thumbprints: slices.Sorted(slices.Values(p.ThumbprintList)),
+				Tags:        tags,
+				Ownership:   topology.Owned,
 			})
 		case slices.Contains(o.wantedNames(topology.KindOIDCProvider), ref.Name):
 			o.addLeftover(candidate{topology.KindOIDCProvider, p.arn, tags, aws.ToTime(p.CreateDate)}, reasonUntagged)

@@ -87,7 +87,12 @@ func (o *discovery) identifyByKey(key *string, c candidate) (ident identity, ok 
 // addLeftover records a candidate that Quorate reports to the user but does not manage, with the reason.
 func (o *discovery) addLeftover(c candidate, reason string) {
 	o.leftovers = append(o.leftovers, Leftover{
-		Kind: c.kind, ID: c.id, Name: c.tags[topology.TagName], Tags: c.tags, Created: c.created, Reason: reason,
+		Kind:    c.kind,
+		ID:      c.id,
+		Name:    c.tags[topology.TagName],
+		Tags:    c.tags,
+		Created: c.created,
+		Reason:  reason,
 	})
 }
 

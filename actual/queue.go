@@ -39,9 +39,12 @@ func observeQueueAttributes(ctx context.Context, o *discovery) error {
 		return nil
 	}
 	err := awsapi.RunConcurrently(func() error {
-		out, err := o.clients.SQS.GetQueueAttributes(ctx, &sqs.GetQueueAttributesInput{QueueUrl: &o.queues.url, AttributeNames: []sqstypes.QueueAttributeName{
-			sqstypes.QueueAttributeNameQueueArn, sqstypes.QueueAttributeNameMessageRetentionPeriod, sqstypes.QueueAttributeNamePolicy,
-		}})
+		out, err := o.clients.SQS.GetQueueAttributes(ctx, &sqs.GetQueueAttributesInput{
+			QueueUrl: &o.queues.url,
+			AttributeNames: []sqstypes.QueueAttributeName{
+				sqstypes.QueueAttributeNameQueueArn, sqstypes.QueueAttributeNameMessageRetentionPeriod, sqstypes.QueueAttributeNamePolicy,
+			},
+		})
 		if err == nil {
 			o.queues.attributes = out.Attributes
 		}
@@ -80,7 +83,13 @@ func convertQueues(o *discovery) {
 	o.recordParseError("the retention of "+name, err)
 	policy, err := queuePolicy(o.queues.attributes[string(sqstypes.QueueAttributeNamePolicy)], name, topology.AccountOf(arn))
 	o.recordParseError("the policy of "+name, err)
-	o.addResource(arn, topology.Queue{Name: name, Retention: retention, Policy: policy, Tags: tags, Ownership: topology.Owned})
+	o.addResource(arn, topology.Queue{
+		Name:      name,
+		Retention: retention,
+		Policy:    policy,
+		Tags:      tags,
+		Ownership: topology.Owned,
+	})
 }
 
 // queuePolicy returns a queue's policy in canonical form without the account ID, or "" if the queue has no policy.

@@ -85,8 +85,11 @@ func (r AWSReader) readGroups(ctx context.Context, names ...string) (map[string]
 func GroupOf(g asgtypes.AutoScalingGroup) Group {
 	spec := awsapi.LaunchTemplateOf(g)
 	group := Group{
-		Marks: topology.Tags{}, UsesLaunchTemplate: spec != nil, Desired: int(aws.ToInt32(g.DesiredCapacity)), Deleting: aws.ToString(g.Status) != "",
-		Suspended: slices.ContainsFunc(g.SuspendedProcesses, func(p asgtypes.SuspendedProcess) bool { return aws.ToString(p.ProcessName) == "Launch" }),
+		Marks:              topology.Tags{},
+		UsesLaunchTemplate: spec != nil,
+		Desired:            int(aws.ToInt32(g.DesiredCapacity)),
+		Deleting:           aws.ToString(g.Status) != "",
+		Suspended:          slices.ContainsFunc(g.SuspendedProcesses, func(p asgtypes.SuspendedProcess) bool { return aws.ToString(p.ProcessName) == "Launch" }),
 	}
 	if spec != nil {
 		group.Version = aws.ToString(spec.Version)
@@ -98,7 +101,9 @@ func GroupOf(g asgtypes.AutoScalingGroup) Group {
 	}
 	for _, i := range g.Instances {
 		group.Instances = append(group.Instances, GroupInstance{
-			ID: aws.ToString(i.InstanceId), Lifecycle: string(i.LifecycleState), Health: aws.ToString(i.HealthStatus),
+			ID:        aws.ToString(i.InstanceId),
+			Lifecycle: string(i.LifecycleState),
+			Health:    aws.ToString(i.HealthStatus),
 		})
 	}
 	return group
@@ -155,7 +160,11 @@ func (r AWSReader) readVolumes(ctx context.Context, volumes []topology.Volume, i
 	for _, v := range out.Volumes {
 		volume := Volume{ID: aws.ToString(v.VolumeId), Tags: ec2Tags(v.Tags)}
 		for _, a := range v.Attachments {
-			volume.Attachments = append(volume.Attachments, Attachment{Instance: aws.ToString(a.InstanceId), State: string(a.State), Since: aws.ToTime(a.AttachTime)})
+			volume.Attachments = append(volume.Attachments, Attachment{
+				Instance: aws.ToString(a.InstanceId),
+				State:    string(a.State),
+				Since:    aws.ToTime(a.AttachTime),
+			})
 		}
 		found[refsByID[volume.ID]] = volume
 	}
@@ -211,7 +220,11 @@ func (r AWSReader) ListAPIServers(ctx context.Context) (found []topology.Instanc
 		awsapi.Filter("instance-state-name", "pending", "running", "stopping", "stopped", "shutting-down"),
 	}})
 	for _, i := range instances {
-		found = append(found, topology.Instance{ID: aws.ToString(i.InstanceId), Role: topology.RoleOf(ec2Tags(i.Tags)), State: string(i.State.Name)})
+		found = append(found, topology.Instance{
+			ID:    aws.ToString(i.InstanceId),
+			Role:  topology.RoleOf(ec2Tags(i.Tags)),
+			State: string(i.State.Name),
+		})
 	}
 	return found, err
 }
@@ -234,7 +247,8 @@ const maxActivities = 50
 // failed, since when and with which message.
 func (r AWSReader) LastLaunch(ctx context.Context, group string) (Launch, error) {
 	out, err := r.Clients.AutoScaling.DescribeScalingActivities(ctx, &autoscaling.DescribeScalingActivitiesInput{
-		AutoScalingGroupName: aws.String(group), MaxRecords: aws.Int32(maxActivities),
+		AutoScalingGroupName: aws.String(group),
+		MaxRecords:           aws.Int32(maxActivities),
 	})
 	if err != nil {
 		return Launch{}, fmt.Errorf("list the activities of %s: %w", group, err)
@@ -270,7 +284,8 @@ func (r AWSReader) ImageOf(ctx context.Context, templateID, version string) (str
 		return "", nil
 	}
 	out, err := r.Clients.EC2.DescribeLaunchTemplateVersions(ctx, &ec2.DescribeLaunchTemplateVersionsInput{
-		LaunchTemplateId: &templateID, Versions: []string{version},
+		LaunchTemplateId: &templateID,
+		Versions:         []string{version},
 	})
 	if err != nil {
 		return "", fmt.Errorf("describe version %s of %s: %w", version, templateID, err)

@@ -27,7 +27,12 @@ func convertRouteTables(o *discovery) {
 			continue
 		}
 		o.addResource(id, topology.RouteTable{
-			Name: ident.name, VPC: o.refByID(t.VpcId), Routes: o.convertRoutes(id, t.Routes), Subnets: o.associatedSubnets(t), Tags: tags, Ownership: ident.owner,
+			Name:      ident.name,
+			VPC:       o.refByID(t.VpcId),
+			Routes:    o.convertRoutes(id, t.Routes),
+			Subnets:   o.associatedSubnets(t),
+			Tags:      tags,
+			Ownership: ident.owner,
 		})
 	}
 }

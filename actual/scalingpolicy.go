@@ -32,8 +32,11 @@ func convertScalingPolicies(o *discovery) {
 			continue
 		}
 		policy := topology.ScalingPolicy{
-			Name: aws.ToString(p.PolicyName), Group: group, Type: aws.ToString(p.PolicyType),
-			Enabled: p.Enabled == nil || *p.Enabled, Ownership: topology.Owned,
+			Name:      aws.ToString(p.PolicyName),
+			Group:     group,
+			Type:      aws.ToString(p.PolicyType),
+			Enabled:   p.Enabled == nil || *p.Enabled,
+			Ownership: topology.Owned,
 		}
 		if tracking := p.TargetTrackingConfiguration; tracking != nil {
 			policy.Target = aws.ToFloat64(tracking.TargetValue)

@@ -43,6 +43,12 @@ func convertSecurityGroups(o *discovery) {
 		if applied := awsapi.TagValue(g.Tags, topology.TagApplied); applied != "" {
 			o.applied[topology.Ref{Kind: topology.KindSecurityGroup, Name: ident.name}] = applied
 		}
-		o.addResource(id, topology.SecurityGroup{Name: ident.name, Description: description, VPC: o.refByID(g.VpcId), Tags: tags, Ownership: ident.owner})
+		o.addResource(id, topology.SecurityGroup{
+			Name:        ident.name,
+			Description: description,
+			VPC:         o.refByID(g.VpcId),
+			Tags:        tags,
+			Ownership:   ident.owner,
+		})
 	}
 }

@@ -20,7 +20,8 @@ func observeSecurityGroupRules(ctx context.Context, o *discovery) (err error) {
 		return nil
 	}
 	pages := ec2.NewDescribeSecurityGroupRulesPaginator(o.clients.EC2, &ec2.DescribeSecurityGroupRulesInput{
-		Filters: []ec2types.Filter{awsapi.Filter("group-id", groups...)}, MaxResults: page1000,
+		Filters:    []ec2types.Filter{awsapi.Filter("group-id", groups...)},
+		MaxResults: page1000,
 	})
 	o.rules, err = awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeSecurityGroupRulesOutput) []ec2types.SecurityGroupRule {
 		return p.SecurityGroupRules

@@ -30,7 +30,13 @@ func IsEtcdCreated(ctx context.Context, stores kopsstore.Opener, backups string)
 // folder. It makes two list calls, one stat for each desired file that the lists do not cover, and one read for each file that
 // differs from the desired content. It never reads secrets, and removes the IPsec keys from the Cilium addon after reading it.
 func ObserveStore(ctx context.Context, stores kopsstore.Opener, base string, want topology.Topology, state State) (State, error) {
-	s := storeObserver{stores: stores, want: want, state: state, found: map[string]kopsstore.Object{}, contents: map[string]string{}}
+	s := storeObserver{
+		stores:   stores,
+		want:     want,
+		state:    state,
+		found:    map[string]kopsstore.Object{},
+		contents: map[string]string{},
+	}
 	var err error
 	s.clusterStore, err = stores.Open(ctx, base)
 	if err == nil {

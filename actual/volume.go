@@ -34,7 +34,11 @@ func convertVolumes(o *discovery) {
 		}
 		found := candidate{topology.KindVolume, id, tags, aws.ToTime(v.CreateTime)}
 		if topology.IsRetiredVolume(tags) {
-			o.retired = append(o.retired, topology.RetiredVolume{ID: id, Name: tags[topology.TagRetiredFrom], Instance: tags[topology.TagRetiredInstance]})
+			o.retired = append(o.retired, topology.RetiredVolume{
+				ID:       id,
+				Name:     tags[topology.TagRetiredFrom],
+				Instance: tags[topology.TagRetiredInstance],
+			})
 			o.addLeftover(found, "a retired etcd volume ("+tags[topology.TagRetiredReason]+"); it is never removed: delete it when its data is not needed")
 		}
 		if !isEtcd {
@@ -49,9 +53,17 @@ func convertVolumes(o *discovery) {
 			continue
 		}
 		volume := topology.Volume{
-			Name: ident.name, EtcdCluster: etcd, Member: member, Members: members, Zone: aws.ToString(v.AvailabilityZone),
-			Type: string(v.VolumeType), SizeGiB: int(aws.ToInt32(v.Size)),
-			Encrypted: aws.ToBool(v.Encrypted), KMSKey: aws.ToString(v.KmsKeyId), Tags: tags, Ownership: ident.owner,
+			Name:        ident.name,
+			EtcdCluster: etcd,
+			Member:      member,
+			Members:     members,
+			Zone:        aws.ToString(v.AvailabilityZone),
+			Type:        string(v.VolumeType),
+			SizeGiB:     int(aws.ToInt32(v.Size)),
+			Encrypted:   aws.ToBool(v.Encrypted),
+			KMSKey:      aws.ToString(v.KmsKeyId),
+			Tags:        tags,
+			Ownership:   ident.owner,
 		}
 		volume.IOPS, volume.Throughput = provisionedPerformance(v.VolumeType, v.Iops, v.Throughput)
 		o.addResource(id, volume)

@@ -159,8 +159,15 @@ func newExecutor(cfg Config, reader actual.Reader, in Input) *executor {
 	e := &executor{cfg: cfg, in: in, reader: reader, recorder: node.NewRecorder(in.Rollout, in.SaveRollout)}
 	e.backstops = newBackstopLedger(in)
 	e.resources = resource.New(resource.Config{
-		Clients: cfg.Clients, Cluster: cfg.Cluster, Commit: cfg.Commit, Now: cfg.Now, Keys: cfg.Keys,
-		Plan: in.Plan, Bindings: in.Bindings, Created: in.Created, SaveCreated: in.SaveCreated,
+		Clients:     cfg.Clients,
+		Cluster:     cfg.Cluster,
+		Commit:      cfg.Commit,
+		Now:         cfg.Now,
+		Keys:        cfg.Keys,
+		Plan:        in.Plan,
+		Bindings:    in.Bindings,
+		Created:     in.Created,
+		SaveCreated: in.SaveCreated,
 	})
 	e.remover = node.NewRemover(node.Config{
 		Clients:     cfg.Clients,
@@ -186,7 +193,13 @@ func newExecutor(cfg Config, reader actual.Reader, in Input) *executor {
 
 // observe reads the control plane afresh, and expects the groups and members of want.
 func (e *executor) observe(ctx context.Context, want topology.Topology) (health.ControlPlane, error) {
-	observer := actual.Observer{Cluster: e.cfg.Cluster, AWS: e.reader, Etcd: e.cfg.Etcd, Kubernetes: e.cfg.Kubernetes, Now: e.cfg.Now}
+	observer := actual.Observer{
+		Cluster:    e.cfg.Cluster,
+		AWS:        e.reader,
+		Etcd:       e.cfg.Etcd,
+		Kubernetes: e.cfg.Kubernetes,
+		Now:        e.cfg.Now,
+	}
 	seen, err := observer.ReadControlPlane(ctx, want, e.resources.IDs())
 	if err != nil {
 		return health.ControlPlane{}, err

@@ -114,7 +114,13 @@ func (m *maintenanceRun) refresh(ctx context.Context) condition.Condition {
 // runTask makes one call to etcd, and records it. It returns the failure, if any.
 func (m *maintenanceRun) runTask(ctx context.Context, name string, task etcd.Task) (failure condition.Condition) {
 	m.gate.MarkChanged()
-	done := etcd.MaintenanceAction{Operation: task.Operation, Etcd: name, Member: task.Member, Reason: task.Reason, Began: time.Now()}
+	done := etcd.MaintenanceAction{
+		Operation: task.Operation,
+		Etcd:      name,
+		Member:    task.Member,
+		Reason:    task.Reason,
+		Began:     time.Now(),
+	}
 	cluster := m.current.EndpointsOf(name)
 	report := m.current.EtcdReport(name)
 	what := "etcd " + name

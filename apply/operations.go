@@ -100,7 +100,12 @@ func (r Report) withHold(in Input) Report {
 		return r
 	}
 	for _, c := range in.Proposed.Plan.Forbidden() {
-		r.Outcomes = append(r.Outcomes, Outcome{Ref: c.Ref, Effect: c.Effect, State: Failed, Reason: c.Reason.Prefix("not allowed: ")})
+		r.Outcomes = append(r.Outcomes, Outcome{
+			Ref:    c.Ref,
+			Effect: c.Effect,
+			State:  Failed,
+			Reason: c.Reason.Prefix("not allowed: "),
+		})
 	}
 	return r
 }

@@ -112,9 +112,16 @@ func (m manifest) newAlarm(name, description string, minutes int) topology.Alarm
 	name = topology.AlarmPrefix(m.Name()) + name
 	topic := []string{m.Metadata.Annotations[annotationPrefix+alarmsTopic]}
 	return topology.Alarm{
-		Name: name, Description: description, Period: 60, Periods: minutes, Datapoints: minutes,
-		AlarmActions: topic, OKActions: topic, Enabled: !m.isStopped(),
-		Tags: topology.Tags(m.Spec.CloudLabels).With(topology.BaseTags(m.Name(), name)), Ownership: topology.Owned,
+		Name:         name,
+		Description:  description,
+		Period:       60,
+		Periods:      minutes,
+		Datapoints:   minutes,
+		AlarmActions: topic,
+		OKActions:    topic,
+		Enabled:      !m.isStopped(),
+		Tags:         topology.Tags(m.Spec.CloudLabels).With(topology.BaseTags(m.Name(), name)),
+		Ownership:    topology.Owned,
 	}
 }
 

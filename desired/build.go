@@ -156,9 +156,18 @@ func BuildChecked(store string, files []File, schemaOf SchemaFunc, judge Validat
 // toCluster converts a manifest to a [Cluster] that has no topology yet.
 func (m manifest) toCluster() Cluster {
 	return Cluster{
-		Name: m.Name(), File: m.Source.At("").File, Region: m.region, Digest: m.digest(), SpecDigest: m.specDigest(),
-		Policy: m.readPolicy(), Rolling: m.rollingUpdates(), KubernetesVersion: m.Spec.KubernetesVersion, UpgradeSteps: m.upgradeSteps(),
-		ConfigBase: m.Spec.ConfigBase, API: m.apiName(), manifest: m,
+		Name:              m.Name(),
+		File:              m.Source.At("").File,
+		Region:            m.region,
+		Digest:            m.digest(),
+		SpecDigest:        m.specDigest(),
+		Policy:            m.readPolicy(),
+		Rolling:           m.rollingUpdates(),
+		KubernetesVersion: m.Spec.KubernetesVersion,
+		UpgradeSteps:      m.upgradeSteps(),
+		ConfigBase:        m.Spec.ConfigBase,
+		API:               m.apiName(),
+		manifest:          m,
 	}
 }
 

@@ -45,7 +45,13 @@ func (m manifest) dnsRecords(rendered topology.Topology) []topology.Resource {
 			types = []string{"A", "AAAA"}
 		}
 		for _, typ := range types {
-			r := topology.DNSRecord{Name: normalizeDNSName(name), Type: typ, Zone: m.hostedZone(), Alias: aliasTarget, Ownership: topology.Owned}
+			r := topology.DNSRecord{
+				Name:      normalizeDNSName(name),
+				Type:      typ,
+				Zone:      m.hostedZone(),
+				Alias:     aliasTarget,
+				Ownership: topology.Owned,
+			}
 			if aliasTarget.IsZero() {
 				r.Values = []string{placeholderAddresses[typ]}
 				r.TTL = placeholderTTL

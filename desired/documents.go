@@ -69,7 +69,12 @@ func marshalDocument(kind string, source kopsspec.Source, metadata kopsspec.Meta
 	fields["name"] = metadata.Name
 	fields["labels"] = metadata.Labels
 	fields["annotations"] = metadata.Annotations
-	return mustMarshalJSON(map[string]any{"apiVersion": "kops.k8s.io/v1alpha2", "kind": kind, "metadata": fields, "spec": spec})
+	return mustMarshalJSON(map[string]any{
+		"apiVersion": "kops.k8s.io/v1alpha2",
+		"kind":       kind,
+		"metadata":   fields,
+		"spec":       spec,
+	})
 }
 
 func mustMarshalJSON(document any) string {

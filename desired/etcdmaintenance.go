@@ -109,7 +109,7 @@ func validateDefragThreshold(_ manifest, value string) string {
 func validateDefragSchedule(_ manifest, value string) string {
 	const remedy = `write minute, hour, day, month and weekday, such as "0 3 * * SUN" or "CRON_TZ=Europe/Berlin 0 3 * * SUN"`
 	// The parser panics on a time zone with nothing after it, and an interval has no fixed times.
-	if strings.Contains(value, "TZ=") && !strings.Contains(value, " ") || strings.Contains(value, "@every") {
+	if (strings.Contains(value, "TZ=") && !strings.Contains(value, " ")) || strings.Contains(value, "@every") {
 		return strconv.Quote(value) + " names no time; " + remedy
 	}
 	schedule, err := cron.ParseStandard(value)

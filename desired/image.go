@@ -55,9 +55,14 @@ func (c Cluster) ImageRequests() (requests []ImageRequest) {
 		groupValues := g.Metadata.Annotations
 		if template, found := topology.Find[topology.LaunchTemplate](c.Topology, topology.LaunchTemplate{Name: group.Name}.Ref()); found {
 			requests = append(requests, ImageRequest{
-				Group: group, Template: template.Ref(), InstanceGroup: g.Name(), Name: cmp.Or(g.Spec.Image, template.Image), Default: g.Spec.Image == "",
+				Group:          group,
+				Template:       template.Ref(),
+				InstanceGroup:  g.Name(),
+				Name:           cmp.Or(g.Spec.Image, template.Image),
+				Default:        g.Spec.Image == "",
 				Follow:         c.manifest.followsImage(g),
-				ClusterRefresh: clusterValues[annotationPrefix+refreshImage], GroupRefresh: groupValues[annotationPrefix+refreshImage],
+				ClusterRefresh: clusterValues[annotationPrefix+refreshImage],
+				GroupRefresh:   groupValues[annotationPrefix+refreshImage],
 			})
 		}
 	}

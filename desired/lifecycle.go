@@ -29,7 +29,7 @@ func ParseLifecycleOverrides(value string) (overrides topology.LifecycleOverride
 		subject, lifecycle, hasLifecycle := strings.Cut(entry, "=")
 		task, name, hasName := strings.Cut(subject, "/")
 		switch {
-		case !hasLifecycle || hasName && name == "":
+		case !hasLifecycle || (hasName && name == ""):
 			problems = append(problems, fmt.Sprintf("%q is incomplete; write TASK=LIFECYCLE or TASK/NAME=LIFECYCLE, such as IAMRole=ExistsAndWarnIfChanges", entry))
 		case slices.Contains(stateStoreTasks, task):
 			problems = append(problems, fmt.Sprintf("%s is a task of the state store, which Quorate must manage; remove %q", task, entry))

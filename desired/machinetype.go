@@ -55,7 +55,7 @@ func firstListedType(g kopsspec.InstanceGroup) (instancetype.Type, bool) {
 // types, it guesses from their names.
 func architectureOf(g kopsspec.InstanceGroup) string {
 	t, listed := firstListedType(g)
-	if t.SupportsArchitecture("arm64") || !listed && slices.ContainsFunc(machineTypes(g), gravitonName.MatchString) {
+	if t.SupportsArchitecture("arm64") || (!listed && slices.ContainsFunc(machineTypes(g), gravitonName.MatchString)) {
 		return "arm64"
 	}
 	return "x86_64"

@@ -74,7 +74,11 @@ func withDefaultConfigBase(store string, c kopsspec.Cluster) kopsspec.Cluster {
 
 // newManifest collects the instance groups, SSH keys and addons of a cluster, and derives its region from the first zone.
 func newManifest(c kopsspec.Cluster, docs kopsspec.Documents) manifest {
-	m := manifest{Cluster: c, groups: filterByCluster(c, docs.InstanceGroups), sshKeys: filterByCluster(c, docs.SSHCredentials)}
+	m := manifest{
+		Cluster: c,
+		groups:  filterByCluster(c, docs.InstanceGroups),
+		sshKeys: filterByCluster(c, docs.SSHCredentials),
+	}
 	for _, o := range docs.Objects {
 		if owner, ok := ownerOf(o, docs.Clusters); ok && owner == c.Name() {
 			m.addons = append(m.addons, o)

@@ -51,13 +51,15 @@ func (m manifest) rollingUpdate(g kopsspec.InstanceGroup) topology.RollingUpdate
 	drainAndTerminate := cmp.Or(ofGroup.DrainAndTerminate, ofCluster.DrainAndTerminate)
 	parallel, _ := strconv.Atoi(m.Metadata.Annotations[annotationPrefix+parallelGroups])
 	return topology.RollingUpdate{
-		MaxSurge: surge, MaxUnavailable: unavailable, Held: drainAndTerminate != nil && !*drainAndTerminate,
-		Unmanaged:   g.Metadata.Annotations[annotationPrefix+drainUnmanaged] == "true",
-		ForceAfter:  durationAnnotation(g.Metadata.Annotations, drainForceAfter),
-		RollAt:      m.rollTimes(g),
-		FollowImage: m.followsImage(g),
-		MaxAge:      cmp.Or(durationAnnotation(g.Metadata.Annotations, maxInstanceAge), durationAnnotation(m.Metadata.Annotations, maxInstanceAge)),
-		ReadyWithin: cmp.Or(durationAnnotation(g.Metadata.Annotations, readyWithin), durationAnnotation(m.Metadata.Annotations, readyWithin), m.defaultReadyWithin(g)),
+		MaxSurge:       surge,
+		MaxUnavailable: unavailable,
+		Held:           drainAndTerminate != nil && !*drainAndTerminate,
+		Unmanaged:      g.Metadata.Annotations[annotationPrefix+drainUnmanaged] == "true",
+		ForceAfter:     durationAnnotation(g.Metadata.Annotations, drainForceAfter),
+		RollAt:         m.rollTimes(g),
+		FollowImage:    m.followsImage(g),
+		MaxAge:         cmp.Or(durationAnnotation(g.Metadata.Annotations, maxInstanceAge), durationAnnotation(m.Metadata.Annotations, maxInstanceAge)),
+		ReadyWithin:    cmp.Or(durationAnnotation(g.Metadata.Annotations, readyWithin), durationAnnotation(m.Metadata.Annotations, readyWithin), m.defaultReadyWithin(g)),
 
 		AllowDowntime:  m.allowsDowntime(g),
 		CloudOnly:      m.Metadata.Annotations[annotationPrefix+cloudOnly] == "true",

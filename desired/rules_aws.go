@@ -95,7 +95,7 @@ func checkARN(r *report, m manifest, s kopsspec.Source, path, text string, types
 	}
 	partition := parts[1]
 	region := parts[3]
-	if partition != m.partition() || types[i].regional && region != m.region {
+	if partition != m.partition() || (types[i].regional && region != m.region) {
 		r.errorf(s, path, "the %s is in %s, and cannot be reached from %s of %s, where the cluster is; write one such as %s",
 			types[i].description, strings.TrimPrefix(region+" of "+partition, " of "), m.region, m.partition(), types[i].example(m))
 	}

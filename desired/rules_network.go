@@ -130,7 +130,9 @@ func publicIPRule(m manifest, r *report) {
 // makes kops exit with a fatal error.
 func accessRule(m manifest, r *report) {
 	for path, list := range map[string][]string{
-		"spec.sshAccess": m.Spec.SSHAccess, "spec.kubernetesApiAccess": m.Spec.KubernetesAPIAccess, "spec.nodePortAccess": m.Spec.NodePortAccess,
+		"spec.sshAccess":           m.Spec.SSHAccess,
+		"spec.kubernetesApiAccess": m.Spec.KubernetesAPIAccess,
+		"spec.nodePortAccess":      m.Spec.NodePortAccess,
 	} {
 		for i, source := range list {
 			if slices.Contains(list[:i], source) {

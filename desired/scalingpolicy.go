@@ -20,8 +20,14 @@ func (m manifest) scalingPolicies() []topology.Resource {
 		}
 		target, _ := parseCPUTarget(text)
 		policies = append(policies, topology.ScalingPolicy{
-			Name: topology.CPUPolicyName, Group: m.groupRef(g), Type: topology.TargetTracking, Metric: topology.AverageCPU,
-			Target: target, ScaleIn: true, Enabled: true, Ownership: topology.Owned,
+			Name:      topology.CPUPolicyName,
+			Group:     m.groupRef(g),
+			Type:      topology.TargetTracking,
+			Metric:    topology.AverageCPU,
+			Target:    target,
+			ScaleIn:   true,
+			Enabled:   true,
+			Ownership: topology.Owned,
 		})
 	}
 	return policies

@@ -72,10 +72,19 @@ type APIEndpoint struct {
 func (c Cluster) Settings() Settings {
 	spec := c.manifest.Spec
 	s := Settings{
-		Name: c.Name, Region: c.Region, ConfigBase: c.ConfigBase, KeyStore: spec.KeyStore, SecretStore: spec.SecretStore,
-		KubernetesVersion: c.KubernetesVersion, APIEndpoint: APIEndpoint{API: c.API}, BackupStores: map[string]string{},
-		Paused: c.Policy.Paused, Stopped: c.Policy.Stopped, Digest: c.Digest, Rolling: c.Rolling,
-		Etcd: c.Policy.Etcd,
+		Name:              c.Name,
+		Region:            c.Region,
+		ConfigBase:        c.ConfigBase,
+		KeyStore:          spec.KeyStore,
+		SecretStore:       spec.SecretStore,
+		KubernetesVersion: c.KubernetesVersion,
+		APIEndpoint:       APIEndpoint{API: c.API},
+		BackupStores:      map[string]string{},
+		Paused:            c.Policy.Paused,
+		Stopped:           c.Policy.Stopped,
+		Digest:            c.Digest,
+		Rolling:           c.Rolling,
+		Etcd:              c.Policy.Etcd,
 	}
 	s.VerifyBackups = c.Policy.VerifyBackups
 	if lb := c.manifest.apiBalancer(); lb != nil {
@@ -92,8 +101,14 @@ func (c Cluster) Settings() Settings {
 // kops cannot compute its desired resources.
 func (s Settings) Cluster() Cluster {
 	c := Cluster{
-		Name: s.Name, Region: s.Region, ConfigBase: s.ConfigBase, KubernetesVersion: s.KubernetesVersion, API: s.API,
-		Policy: Policy{Paused: s.Paused, Stopped: s.Stopped, Etcd: s.Etcd}, Digest: s.Digest, Rolling: s.Rolling,
+		Name:              s.Name,
+		Region:            s.Region,
+		ConfigBase:        s.ConfigBase,
+		KubernetesVersion: s.KubernetesVersion,
+		API:               s.API,
+		Policy:            Policy{Paused: s.Paused, Stopped: s.Stopped, Etcd: s.Etcd},
+		Digest:            s.Digest,
+		Rolling:           s.Rolling,
 	}
 	c.Policy.VerifyBackups = s.VerifyBackups
 	spec := &c.manifest.Spec

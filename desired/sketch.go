@@ -23,9 +23,13 @@ const fallbackNetworkCIDR = "198.18.0.0/15"
 func (c Cluster) SketchRequest(account string) rendering.Request {
 	m := c.manifest
 	r := rendering.Request{
-		Sketch: true, Manifests: c.Documents(), StateStore: c.StateStore(),
-		Account: rendering.Account{ID: account, Partition: m.partition(), Region: m.region},
-		Images:  map[string]rendering.Image{}, Profiles: map[string]string{}, InstanceTypes: m.placeholderTypes(),
+		Sketch:        true,
+		Manifests:     c.Documents(),
+		StateStore:    c.StateStore(),
+		Account:       rendering.Account{ID: account, Partition: m.partition(), Region: m.region},
+		Images:        map[string]rendering.Image{},
+		Profiles:      map[string]string{},
+		InstanceTypes: m.placeholderTypes(),
 	}
 	for _, s := range m.Spec.Subnets {
 		r.Account.Zones = append(r.Account.Zones, s.Zone)
@@ -51,7 +55,11 @@ func (c Cluster) SketchRequest(account string) rendering.Request {
 			continue
 		}
 		if _, listed := firstListedType(g); listed || r.Images[g.Spec.Image].ID == "" {
-			r.Images[g.Spec.Image] = rendering.Image{ID: g.Spec.Image, RootDevice: rendering.DefaultRootDevice, Architecture: m.guessArchitecture(g)}
+			r.Images[g.Spec.Image] = rendering.Image{
+				ID:           g.Spec.Image,
+				RootDevice:   rendering.DefaultRootDevice,
+				Architecture: m.guessArchitecture(g),
+			}
 		}
 	}
 	return r

@@ -10,7 +10,11 @@ import (
 // cluster's names.
 func (m manifest) zoneAssociations() []topology.Resource {
 	if zone := m.hostedZone(); m.publishesDNS() && zone.Private {
-		return []topology.Resource{topology.ZoneAssociation{Zone: zone, VPC: topology.Ref{Kind: topology.KindVPC, Name: cmp.Or(m.Spec.NetworkID, m.Name())}, Ownership: topology.Owned}}
+		return []topology.Resource{topology.ZoneAssociation{
+			Zone:      zone,
+			VPC:       topology.Ref{Kind: topology.KindVPC, Name: cmp.Or(m.Spec.NetworkID, m.Name())},
+			Ownership: topology.Owned,
+		}}
 	}
 	return nil
 }

@@ -173,7 +173,12 @@ func (c *documentDiff) addChange(keyPath []string, want, have any) {
 	if c.isSecret {
 		displayPath = []string{"Secret"}
 	}
-	change := FieldChange{Setting: strings.Join(keyPath, "."), Have: formatSetting(displayPath, have), Want: formatSetting(displayPath, want), Effect: InPlace}
+	change := FieldChange{
+		Setting: strings.Join(keyPath, "."),
+		Have:    formatSetting(displayPath, have),
+		Want:    formatSetting(displayPath, want),
+		Effect:  InPlace,
+	}
 	change.Topic, change.Path = c.labelSetting(change.Setting)
 	if change.Have == change.Want && change.Have != "" {
 		change.Want += ", changed"
@@ -353,7 +358,12 @@ func displayRank(f FieldChange) int {
 // their desired content is not known yet.
 func bootChanges(want, have topology.AutoScalingGroup) []FieldChange {
 	if want.BootFilesPending != "" {
-		return []FieldChange{{Path: "bootFiles", Have: "as they are", Want: "not known yet: " + want.BootFilesPending, Effect: InPlace}}
+		return []FieldChange{{
+			Path:   "bootFiles",
+			Have:   "as they are",
+			Want:   "not known yet: " + want.BootFilesPending,
+			Effect: InPlace,
+		}}
 	}
 	return summarizeChanges(fileChanges(want.BootFiles, have.BootFiles))
 }

@@ -26,8 +26,14 @@ const (
 )
 
 var effectNames = map[Effect]string{
-	None: "none", Create: "create", InPlace: "in-place", Roll: "roll",
-	Replace: "replace", Delete: "delete", Retire: "retire", Forbid: "forbid",
+	None:    "none",
+	Create:  "create",
+	InPlace: "in-place",
+	Roll:    "roll",
+	Replace: "replace",
+	Delete:  "delete",
+	Retire:  "retire",
+	Forbid:  "forbid",
 }
 
 func (e Effect) String() string { return effectNames[e] }

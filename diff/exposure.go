@@ -32,7 +32,7 @@ var sensitivePortRanges = []sensitivePorts{
 func describeExposure(r topology.Resource, want topology.Topology) string {
 	rule, _ := r.(topology.SecurityGroupRule)
 	// The cloud controller allows all traffic from the security group of each Service's load balancer.
-	if rule.Direction != topology.Ingress || rule.Protocol == "-1" && rule.Peer.Kind == topology.KindGiven {
+	if rule.Direction != topology.Ingress || (rule.Protocol == "-1" && rule.Peer.Kind == topology.KindGiven) {
 		return ""
 	}
 	var services []string

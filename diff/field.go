@@ -110,7 +110,10 @@ func tagChanges(want, have topology.Tags, exact bool) []FieldChange {
 			continue
 		}
 		changes = append(changes, FieldChange{
-			Path: "tags[" + key + "]", Have: quoteIf(found, h), Want: quoteIf(wanted, w), Effect: InPlace,
+			Path:   "tags[" + key + "]",
+			Have:   quoteIf(found, h),
+			Want:   quoteIf(wanted, w),
+			Effect: InPlace,
 		})
 	}
 	return changes

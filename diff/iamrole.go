@@ -41,7 +41,12 @@ func inlinePolicyChanges(want, have topology.IAMRole) []FieldChange {
 	h := inlinePoliciesByName(have)
 	var changes []FieldChange
 	if name := topology.RetainedPolicy; w[name] != h[name] { // the loss is reported once, where it begins
-		changes = append(changes, FieldChange{Path: "inlinePolicies[" + name + "]", Have: h[name], Want: w[name], Effect: InPlace})
+		changes = append(changes, FieldChange{
+			Path:   "inlinePolicies[" + name + "]",
+			Have:   h[name],
+			Want:   w[name],
+			Effect: InPlace,
+		})
 	}
 	delete(w, topology.RetainedPolicy)
 	delete(h, topology.RetainedPolicy)
@@ -55,7 +60,11 @@ func inlinePolicyChanges(want, have topology.IAMRole) []FieldChange {
 			before := parseGrants(h[name])
 			after = slices.DeleteFunc(after, func(g grant) bool { return g.deny && !slices.Contains(parseGrants(w[name]), g) })
 			changes = append(changes, FieldChange{
-				Path: "inlinePolicies[" + name + "]", Have: h[name], Want: w[name], Effect: InPlace, Reason: permissionsRemoved(lostActions(after, before)),
+				Path:   "inlinePolicies[" + name + "]",
+				Have:   h[name],
+				Want:   w[name],
+				Effect: InPlace,
+				Reason: permissionsRemoved(lostActions(after, before)),
 			})
 		}
 	}

@@ -50,7 +50,7 @@ func (c *Change) refuseVersionSkips(instances []topology.Instance) {
 		return
 	}
 	for _, m := range instances {
-		if m.IsGone() || m.Group != group.Ref() && m.Detached != group.Ref() {
+		if m.IsGone() || (m.Group != group.Ref() && m.Detached != group.Ref()) {
 			continue
 		}
 		if reason := checkVersionSkew(group.KubernetesVersion, m.KubernetesVersion); reason.Code != "" {

@@ -28,7 +28,10 @@ func userDataChange(want, have topology.LaunchTemplate) []FieldChange {
 		return nil
 	}
 	change := FieldChange{
-		Path: "userData", Have: OpaqueUserData + have.Digest(), Want: OpaqueUserData + want.Digest(), Effect: InPlace,
+		Path:   "userData",
+		Have:   OpaqueUserData + have.Digest(),
+		Want:   OpaqueUserData + want.Digest(),
+		Effect: InPlace,
 	}
 	if want.UserDataPending != "" {
 		change.Want = "not known yet: " + want.UserDataPending

@@ -15,7 +15,7 @@ import (
 // those fields differ. have is nil if the resource does not exist. ok is false if there is nothing more to plan for the resource.
 func (p Policy) applyLifecycles(plan *Plan, want, have topology.Resource) (_ topology.Resource, ok bool) {
 	ref := want.Ref()
-	if len(p.Lifecycles) == 0 || have == nil && topology.OwnershipOf(want) == topology.Shared {
+	if len(p.Lifecycles) == 0 || (have == nil && topology.OwnershipOf(want) == topology.Shared) {
 		return want, true
 	}
 	if o := p.Lifecycles.Of(ref, ""); have == nil && !o.Lifecycle.Manages() {
@@ -24,7 +24,7 @@ func (p Policy) applyLifecycles(plan *Plan, want, have topology.Resource) (_ top
 	}
 	for _, task := range topology.TasksOf(ref.Kind) {
 		o := p.Lifecycles.Find(task.Name, ref.Name)
-		if o.Lifecycle.Manages() || have == nil && task.Name == "LaunchTemplate" { // a new group needs a template
+		if o.Lifecycle.Manages() || (have == nil && task.Name == "LaunchTemplate") { // a new group needs a template
 			continue
 		}
 		adjusted := p.withActualTaskFields(want, have, task)

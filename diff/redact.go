@@ -37,7 +37,7 @@ var (
 // value as YAML.
 func formatRedacted(path []string, value any) string {
 	fields, isMap := value.(map[string]any)
-	if value == nil || isMap && fields == nil {
+	if value == nil || (isMap && fields == nil) {
 		return ""
 	}
 	key := ""

@@ -47,7 +47,7 @@ func (p Plan) BeforeReplacements(want topology.Topology) topology.Topology {
 		for _, v := range topology.EtcdVolumes(want) {
 			// A volume that was lost, or that was replaced before a crash, is put in the same zone as the other volumes of its
 			// node.
-			if v.Ref() == c.Ref || v.Member == old.Member && slices.Contains(c.Member.To.Zones, v.Zone) {
+			if v.Ref() == c.Ref || (v.Member == old.Member && slices.Contains(c.Member.To.Zones, v.Zone)) {
 				v.Zone = old.Zone
 				want = want.Swap(v.Ref(), v)
 			}
@@ -63,7 +63,13 @@ func (p Policy) requestedReplacement(ref topology.Ref) []FieldChange {
 	if id == "" {
 		return nil
 	}
-	return []FieldChange{{Path: "id", Have: id, Want: "a new volume", Effect: Forbid, Reason: condition.Of(condition.MemberNotReplaceable, "volume", id)}}
+	return []FieldChange{{
+		Path:   "id",
+		Have:   id,
+		Want:   "a new volume",
+		Effect: Forbid,
+		Reason: condition.Of(condition.MemberNotReplaceable, "volume", id),
+	}}
 }
 
 // needsNewVolume reports whether c is forbidden only because AWS cannot apply it to an existing volume. Removing encryption
@@ -78,7 +84,7 @@ func (p Policy) needsNewVolume(c Change) bool {
 		return false
 	}
 	return !slices.ContainsFunc(c.Fields, func(f FieldChange) bool {
-		fixedByNewVolume := slices.Contains([]string{"id", "zone", "sizeGiB", "kmsKey"}, f.Path) || f.Path == "encrypted" && want.Encrypted
+		fixedByNewVolume := slices.Contains([]string{"id", "zone", "sizeGiB", "kmsKey"}, f.Path) || (f.Path == "encrypted" && want.Encrypted)
 		return f.Effect == Forbid && !fixedByNewVolume
 	})
 }

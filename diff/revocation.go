@@ -69,7 +69,7 @@ func isPassthroughRule(rule topology.SecurityGroupRule) bool {
 // nodes through a /0 range.
 func isUsedByNodes(rule topology.SecurityGroupRule, wanted []topology.SecurityGroupRule, instances []topology.Instance) bool {
 	const sshPort = 22
-	if rule.CIDR.Bits() <= 0 || rule.FromPort == sshPort && rule.ToPort == sshPort {
+	if rule.CIDR.Bits() <= 0 || (rule.FromPort == sshPort && rule.ToPort == sshPort) {
 		return false
 	}
 	return slices.ContainsFunc(instances, func(m topology.Instance) bool {

@@ -24,7 +24,12 @@ func routeChanges(want, have topology.RouteTable) []FieldChange {
 	var changes []FieldChange
 	for _, r := range want.Routes {
 		if got := targets[r.Destination.String()]; got != r.Target.String() {
-			changes = append(changes, FieldChange{Path: "routes[" + r.Destination.String() + "]", Have: got, Want: r.Target.String(), Effect: InPlace})
+			changes = append(changes, FieldChange{
+				Path:   "routes[" + r.Destination.String() + "]",
+				Have:   got,
+				Want:   r.Target.String(),
+				Effect: InPlace,
+			})
 		}
 	}
 	return changes

@@ -50,7 +50,12 @@ func (p *Plan) ClassifySecurity(applied, wanted Manifests) {
 	have := parseManifests(applied)
 	want := parseManifests(wanted)
 	newCluster := have.cluster == nil
-	findings := classifier{kind: kindCluster, title: kindCluster, isNew: newCluster, newCluster: newCluster}.classifyDocument(have.cluster, want.cluster)
+	findings := classifier{
+		kind:       kindCluster,
+		title:      kindCluster,
+		isNew:      newCluster,
+		newCluster: newCluster,
+	}.classifyDocument(have.cluster, want.cluster)
 	for _, name := range slices.Sorted(maps.Keys(want.groups)) {
 		findings = append(findings, classifyGroup(name, have, want)...)
 	}
@@ -60,7 +65,12 @@ func (p *Plan) ClassifySecurity(applied, wanted Manifests) {
 			continue
 		}
 		if c.Effect == Create || c.Effect == Replace {
-			findings = append(findings, SecurityFinding{Category: authentication, Summary: "A new SSH key can log in to the nodes", Path: "SSHCredential", After: key.PublicKey})
+			findings = append(findings, SecurityFinding{
+				Category: authentication,
+				Summary:  "A new SSH key can log in to the nodes",
+				Path:     "SSHCredential",
+				After:    key.PublicKey,
+			})
 		}
 	}
 	findings = append(findings, classifyObjects(have.objects, want.objects)...)
@@ -148,7 +158,14 @@ func withAnnotations(doc map[string]any, quorateAnnotations map[string]string) m
 // that yields the fewest findings, because a copy of an existing group grants nothing new.
 func classifyGroup(name string, have, want parsedManifests) []SecurityFinding {
 	group := want.groups[name]
-	c := classifier{kind: kindGroup, title: kindGroup + " " + name, owner: name, newCluster: have.cluster == nil, have: have, want: want}
+	c := classifier{
+		kind:       kindGroup,
+		title:      kindGroup + " " + name,
+		owner:      name,
+		newCluster: have.cluster == nil,
+		have:       have,
+		want:       want,
+	}
 	if before, exists := have.groups[name]; exists {
 		return c.classifyDocument(before, group)
 	}
@@ -189,7 +206,7 @@ func (c classifier) classifyDocument(before, after map[string]any) []SecurityFin
 // classify returns the findings for the field and everything below it. Each field uses its own rule if it has one, and
 // otherwise the rule of its parent, which is the argument.
 func (e fieldEdit) classify(rule securityRule) (findings []SecurityFinding) {
-	if reflect.DeepEqual(e.before, e.after) || e.isNew && e.after == nil {
+	if reflect.DeepEqual(e.before, e.after) || (e.isNew && e.after == nil) {
 		return nil
 	}
 	own, found, hasChildRules := findSecurityRule(e.kind, e.path)
@@ -212,7 +229,7 @@ func (e fieldEdit) classify(rule securityRule) (findings []SecurityFinding) {
 
 // toFindings applies the rule to the edit as a whole, and returns one finding or none.
 func (e fieldEdit) toFindings(rule securityRule) []SecurityFinding {
-	if rule.category == harmless || e.newCluster && isExpectedInNewCluster(rule.category, e.path) {
+	if rule.category == harmless || (e.newCluster && isExpectedInNewCluster(rule.category, e.path)) {
 		return nil
 	}
 	summary := e.describe()
@@ -223,7 +240,11 @@ func (e fieldEdit) toFindings(rule securityRule) []SecurityFinding {
 		}
 	}
 	return []SecurityFinding{{
-		Category: rule.category, Summary: summary, Path: e.title + " " + joinPath(e.path), Before: formatRedacted(e.path, e.before), After: formatRedacted(e.path, e.after),
+		Category: rule.category,
+		Summary:  summary,
+		Path:     e.title + " " + joinPath(e.path),
+		Before:   formatRedacted(e.path, e.before),
+		After:    formatRedacted(e.path, e.after),
 	}}
 }
 

@@ -23,15 +23,19 @@ func classifyObjects(have, want map[string]map[string]any) (findings []SecurityF
 			object = before
 		}
 		kind := groupKind(object)
-		if reflect.DeepEqual(before, after) || after == nil && slices.Contains(grantingKinds, kind) {
+		if reflect.DeepEqual(before, after) || (after == nil && slices.Contains(grantingKinds, kind)) {
 			continue
 		}
 		hasSensitiveField := len(classifier{kind: kind}.classifyDocument(before, after)) > 0
-		isSensitive := hasSensitiveField || kind == "/ConfigMap" && configuresCode(object, want)
+		isSensitive := hasSensitiveField || (kind == "/ConfigMap" && configuresCode(object, want))
 		if !isSensitive {
 			continue
 		}
-		f := SecurityFinding{Path: objectTitle(object), Before: formatRedacted(nil, before), After: formatRedacted(nil, after)}
+		f := SecurityFinding{
+			Path:   objectTitle(object),
+			Before: formatRedacted(nil, before),
+			After:  formatRedacted(nil, after),
+		}
 		f.Category, f.Summary = describeObject(before, after)
 		f.Summary = f.Path + " " + f.Summary
 		findings = append(findings, f)

@@ -210,7 +210,7 @@ func findSecurityRule(kind string, path []string) (rule securityRule, found, has
 			wildcard = append(wildcard, p)
 		default:
 			named = append(named, p)
-			hasOwnRule = hasOwnRule || len(p.keys) <= len(path) && len(p.keys) <= 3
+			hasOwnRule = hasOwnRule || (len(p.keys) <= len(path) && len(p.keys) <= 3)
 		}
 	}
 	if !hasOwnRule {
@@ -385,7 +385,7 @@ func widensPolicy(e fieldEdit) string {
 	role := "The IAM role " + e.path[len(e.path)-1]
 	have, haveOK := readStatements(e.before)
 	want, wantOK := readStatements(e.after)
-	if !wantOK || !haveOK && e.after != nil {
+	if !wantOK || (!haveOK && e.after != nil) {
 		return role + " gets other policy statements"
 	}
 	var gained []string

@@ -58,7 +58,12 @@ func compareSettings(group string, keyPath []string, want, have any) (found []Se
 		}
 		return found
 	}
-	s := Setting{Group: group, Path: strings.Join(keyPath, "."), Have: formatSettingValue(keyPath, have), Want: formatSettingValue(keyPath, want)}
+	s := Setting{
+		Group: group,
+		Path:  strings.Join(keyPath, "."),
+		Have:  formatSettingValue(keyPath, have),
+		Want:  formatSettingValue(keyPath, want),
+	}
 	if s.Have == s.Want {
 		s.Want += ", changed"
 	}

@@ -49,7 +49,12 @@ func (p *Plan) planStop(want, have topology.Topology, instances []topology.Insta
 		}
 		c.Old = nil
 		c.Reason = condition.Of(condition.ClusterStops)
-		c.Fields = append(c.Fields, FieldChange{Path: stopField, Effect: InPlace, Have: strings.Join(ids, ", "), Want: "no instances"})
+		c.Fields = append(c.Fields, FieldChange{
+			Path:   stopField,
+			Effect: InPlace,
+			Have:   strings.Join(ids, ", "),
+			Want:   "no instances",
+		})
 		p.Changes = append(slices.DeleteFunc(p.Changes, func(other Change) bool { return other.Ref == ref }), c)
 	}
 }

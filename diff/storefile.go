@@ -21,7 +21,12 @@ func storeFileChanges(want, have topology.StoreFile) []FieldChange {
 	changes = refuseLowerMemberCount(changes)
 	if want.Pending != "" { // only keys and addresses are unknown, so the guards apply before these are created
 		refused := slices.DeleteFunc(changes, func(f FieldChange) bool { return f.Effect != Forbid })
-		return append(refused, FieldChange{Path: "content", Have: "as it is", Want: "not known yet: " + want.Pending, Effect: InPlace})
+		return append(refused, FieldChange{
+			Path:   "content",
+			Have:   "as it is",
+			Want:   "not known yet: " + want.Pending,
+			Effect: InPlace,
+		})
 	}
 	return summarizeChanges(append(changes, fileChanges(want.With, have.With)...))
 }

@@ -47,7 +47,10 @@ func (p *Plan) planScaleDown(c *Change, instances []topology.Instance, policy Po
 		ids = append(ids, m.ID)
 	}
 	c.Fields = append(c.Fields, FieldChange{
-		Path: SurplusField, Effect: Roll, Have: strings.Join(ids, ", "), Reason: condition.Of(condition.SurplusDrained),
+		Path:   SurplusField,
+		Effect: Roll,
+		Have:   strings.Join(ids, ", "),
+		Reason: condition.Of(condition.SurplusDrained),
 	})
 	c.updateEffect()
 }
@@ -77,7 +80,11 @@ func selectSurplusInstances(group topology.AutoScalingGroup, instances []topolog
 			break
 		}
 		remaining = slices.DeleteFunc(remaining, func(m topology.Instance) bool { return m.ID == next.ID })
-		surplus = append(surplus, OldInstance{Instance: next, Reason: fmt.Sprintf("exceeds maxSize %d", group.Max), Surplus: true})
+		surplus = append(surplus, OldInstance{
+			Instance: next,
+			Reason:   fmt.Sprintf("exceeds maxSize %d", group.Max),
+			Surplus:  true,
+		})
 	}
 	return surplus
 }

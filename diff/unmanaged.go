@@ -166,7 +166,7 @@ type Unmanaged struct {
 // IsDrift reports whether the item needs attention: a rule that exposes something, or a group whose nodes Quorate
 // will neither upgrade nor repair.
 func (u Unmanaged) IsDrift() bool {
-	return u.Exposes != "" || u.Field == "" && u.Ref.Kind == topology.KindAutoScalingGroup
+	return u.Exposes != "" || (u.Field == "" && u.Ref.Kind == topology.KindAutoScalingGroup)
 }
 
 // FindUnmanaged returns the items that exist in AWS, are in neither the manifests nor the inventory, and that kops would not
@@ -188,7 +188,7 @@ func FindUnmanaged(want, have topology.Topology, inventory Inventory, remove []s
 			}
 			u := Unmanaged{Item: i, Exposes: describeExposure(h, want)}
 			u.Remove = slices.ContainsFunc(remove, func(pattern string) bool {
-				return pattern == "exposed" && u.Exposes != "" || topology.MatchName(pattern, i.String())
+				return (pattern == "exposed" && u.Exposes != "") || topology.MatchName(pattern, i.String())
 			})
 			found = append(found, u)
 		}
@@ -295,7 +295,12 @@ func (p Policy) deleteWithParents(plan *Plan, have topology.Topology) {
 		needs := topology.Dependencies(r)
 		i := slices.IndexFunc(needs, func(need topology.Ref) bool { return plan.Change(need).Effect == Delete })
 		if i >= 0 && isChild(r) {
-			plan.Changes = append(plan.Changes, Change{Ref: r.Ref(), Effect: Delete, Have: r, Reason: condition.Of(condition.UnmanagedDeletedWithParent, "resource", needs[i])})
+			plan.Changes = append(plan.Changes, Change{
+				Ref:    r.Ref(),
+				Effect: Delete,
+				Have:   r,
+				Reason: condition.Of(condition.UnmanagedDeletedWithParent, "resource", needs[i]),
+			})
 		}
 	}
 }

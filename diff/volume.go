@@ -39,7 +39,13 @@ func kmsKeyChange(want, have topology.Volume) []FieldChange {
 	if key == "" || key == have.KMSKey || strings.HasSuffix(have.KMSKey, ":key/"+key) {
 		return nil
 	}
-	return []FieldChange{{Path: "kmsKey", Have: have.KMSKey, Want: key, Effect: Forbid, Reason: condition.Of(condition.VolumeImmutable)}}
+	return []FieldChange{{
+		Path:   "kmsKey",
+		Have:   have.KMSKey,
+		Want:   key,
+		Effect: Forbid,
+		Reason: condition.Of(condition.VolumeImmutable),
+	}}
 }
 
 // resolveKeyAlias replaces the KMS key alias of a volume with the key's ARN. If the alias is unknown, it clears the key, so

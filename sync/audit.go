@@ -32,7 +32,12 @@ func newStartRecord(result reconcile.Result, commit, author string) audit.Record
 		record.Author = author
 	}
 	for _, s := range result.Planned.Steps {
-		record.Steps = append(record.Steps, audit.Step{Ref: s.Change.Ref.String(), Effect: s.Change.Effect.String(), State: "unknown", Zone: s.Zone})
+		record.Steps = append(record.Steps, audit.Step{
+			Ref:    s.Change.Ref.String(),
+			Effect: s.Change.Effect.String(),
+			State:  "unknown",
+			Zone:   s.Zone,
+		})
 	}
 	return record
 }
@@ -161,16 +166,27 @@ func buildAuditRecord(r reconcile.Result) (audit.Record, bool) {
 // to make; the step is then recorded as refused.
 func auditStepOf(o apply.Outcome, forbidden bool) audit.Step {
 	s := audit.Step{
-		Ref: o.Ref.String(), Effect: o.Effect.String(), State: string(o.State), Reason: o.Reason.String(), Code: string(o.Reason.Code), Zone: o.Zone,
-		Began: o.Began, Milliseconds: o.Took.Milliseconds(), MoreRequests: o.RequestCount - len(o.Requests),
+		Ref:          o.Ref.String(),
+		Effect:       o.Effect.String(),
+		State:        string(o.State),
+		Reason:       o.Reason.String(),
+		Code:         string(o.Reason.Code),
+		Zone:         o.Zone,
+		Began:        o.Began,
+		Milliseconds: o.Took.Milliseconds(),
+		MoreRequests: o.RequestCount - len(o.Requests),
 	}
 	if forbidden || o.Refused() {
 		s.State = "refused"
 	}
 	if v := o.Verdict; v != nil {
 		s.Quorum = &audit.Quorum{
-			Cluster: v.Cluster, Answer: v.Answer.String(), Voters: v.Margin.Voters,
-			HealthyNow: v.Margin.HealthyNow, HealthyAfter: v.Margin.HealthyAfter, Majority: v.Margin.Majority,
+			Cluster:      v.Cluster,
+			Answer:       v.Answer.String(),
+			Voters:       v.Margin.Voters,
+			HealthyNow:   v.Margin.HealthyNow,
+			HealthyAfter: v.Margin.HealthyAfter,
+			Majority:     v.Margin.Majority,
 		}
 	}
 	for _, request := range o.Requests {
@@ -184,8 +200,15 @@ func (w *auditWriter) auditPush(ctx context.Context, head gitrepo.Commit, result
 	now := time.Now()
 	w.writeAuditLog(context.WithoutCancel(ctx), repositoryName, func(ctx context.Context) error {
 		return w.recorder.Record(ctx, audit.Record{
-			Cluster: repositoryName, Commit: head.Hash, Author: head.Author, Trigger: string(schedule.Poll),
-			Result: result, Reason: why.Cause(), Code: string(why.Code), Began: now, Ended: now,
+			Cluster: repositoryName,
+			Commit:  head.Hash,
+			Author:  head.Author,
+			Trigger: string(schedule.Poll),
+			Result:  result,
+			Reason:  why.Cause(),
+			Code:    string(why.Code),
+			Began:   now,
+			Ended:   now,
 		})
 	})
 }

@@ -147,10 +147,15 @@ func (s *controller) reportBackups(ctx context.Context, cluster string, previous
 	}
 	sameResult := !problemChanged && previous.result == current.result
 	problemOnNewHead := code != "" && previous.commit != current.commit
-	if current.commit == "" || sameResult && !problemOnNewHead {
+	if current.commit == "" || (sameResult && !problemOnNewHead) {
 		return
 	}
-	status := commitstatus.Status{Commit: current.commit, Context: "quorate/backups/" + cluster, State: commitstatus.Success, Description: "the latest backups that were verified can be restored"}
+	status := commitstatus.Status{
+		Commit:      current.commit,
+		Context:     "quorate/backups/" + cluster,
+		State:       commitstatus.Success,
+		Description: "the latest backups that were verified can be restored",
+	}
 	switch {
 	case code == condition.BackupUnverified || code == condition.BackupsUnknown:
 		status.State = commitstatus.Error

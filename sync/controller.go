@@ -174,8 +174,13 @@ func newController(cfg controllerConfig) *controller {
 		audit:  &auditWriter{recorder: cfg.Auditor, log: cfg.Log},
 	}
 	reader := &manifests.Reader{
-		Repository: cfg.Repository, Path: cfg.Path, Validate: cfg.Judge, Expand: cfg.Expand, Schema: cfg.Schema,
-		Owner: s.set.ownerUnit, Parallel: runtime.GOMAXPROCS(0),
+		Repository: cfg.Repository,
+		Path:       cfg.Path,
+		Validate:   cfg.Judge,
+		Expand:     cfg.Expand,
+		Schema:     cfg.Schema,
+		Owner:      s.set.ownerUnit,
+		Parallel:   runtime.GOMAXPROCS(0),
 	}
 	s.reporter = &commitReporter{
 		cfg:       cfg,
@@ -186,13 +191,18 @@ func newController(cfg controllerConfig) *controller {
 		removing:  map[string]bool{},
 	}
 	s.poller = &poller{
-		cfg:           cfg,
-		set:           s.set,
-		gate:          loadHeadGate(cfg, s.poster, s.audit),
-		poster:        s.poster,
-		reporter:      s.reporter,
-		manifests:     reader,
-		repoManifests: &manifests.Reader{Repository: cfg.Repository, Expand: cfg.Expand, Owner: reader.Owner, Parallel: reader.Parallel},
+		cfg:       cfg,
+		set:       s.set,
+		gate:      loadHeadGate(cfg, s.poster, s.audit),
+		poster:    s.poster,
+		reporter:  s.reporter,
+		manifests: reader,
+		repoManifests: &manifests.Reader{
+			Repository: cfg.Repository,
+			Expand:     cfg.Expand,
+			Owner:      reader.Owner,
+			Parallel:   reader.Parallel,
+		},
 	}
 	return s
 }
@@ -387,7 +397,13 @@ func (s *controller) reconcileAndReport(ctx context.Context, m *managedCluster, 
 	isFromPoll := reason != schedule.Drift && reason != schedule.Retry
 	if t.skipErr == nil && isFromPoll && s.reporter.shouldPostStatus(m, want.Name, t.commit, false) {
 		m.succeededCommit = ""
-		s.poster.postStatus(ctx, commitstatus.Status{Commit: t.commit, Context: applyContext(want.Name), State: commitstatus.Pending, Description: "observing AWS", First: !m.hasReconciled})
+		s.poster.postStatus(ctx, commitstatus.Status{
+			Commit:      t.commit,
+			Context:     applyContext(want.Name),
+			State:       commitstatus.Pending,
+			Description: "observing AWS",
+			First:       !m.hasReconciled,
+		})
 	}
 	result := s.runRecovering(ctx, t)
 	s.set.recordAccepted(m, t, result)

@@ -77,9 +77,11 @@ func newWebhookHandler(r RepositoryConfig, deliver func(host.WebhookEvent), log 
 	}
 	log.Info("taking webhooks", "host", string(kind), "repository", path)
 	return webhook.New(webhook.Config{
-		Kind: kind, Repository: path, Log: log,
-		Secret:  func() (string, error) { return host.ReadSecret(r.WebhookSecretFile) },
-		Deliver: deliver,
+		Kind:       kind,
+		Repository: path,
+		Log:        log,
+		Secret:     func() (string, error) { return host.ReadSecret(r.WebhookSecretFile) },
+		Deliver:    deliver,
 	}), nil
 }
 
@@ -102,9 +104,13 @@ func (s *Service) startWebhookServer(ctx context.Context, handler http.Handler) 
 func serveHTTP(ctx context.Context, listener net.Listener, handler http.Handler) (stop func()) {
 	ctx, cancelServer := context.WithCancel(ctx)
 	server := &http.Server{
-		Handler: handler, ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 15 * time.Second, WriteTimeout: 15 * time.Second,
-		IdleTimeout: time.Minute, MaxHeaderBytes: 64 << 10,
-		BaseContext: func(net.Listener) context.Context { return ctx }, // so that event streams end with the server
+		Handler:           handler,
+		ReadHeaderTimeout: 5 * time.Second,
+		ReadTimeout:       15 * time.Second,
+		WriteTimeout:      15 * time.Second,
+		IdleTimeout:       time.Minute,
+		MaxHeaderBytes:    64 << 10,
+		BaseContext:       func(net.Listener) context.Context { return ctx }, // so that event streams end with the server
 	}
 	var tasks sync.WaitGroup
 	tasks.Go(func() { server.Serve(listener) })

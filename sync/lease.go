@@ -61,7 +61,13 @@ func (k *leaseKeeper) reuseOrAcquireLease(ctx context.Context, c desired.Cluster
 	admit := func(ctx context.Context, before lease.Record) error {
 		return k.admitLease(ctx, c, commit, source, before)
 	}
-	held, err := s.access.AcquireLease(ctx, c, lease.Claim{Holder: holder, Commit: commit, Source: source, Parent: leaderLease, Admit: admit})
+	held, err := s.access.AcquireLease(ctx, c, lease.Claim{
+		Holder: holder,
+		Commit: commit,
+		Source: source,
+		Parent: leaderLease,
+		Admit:  admit,
+	})
 	if err == nil || errors.Is(err, lease.ErrHeld) || ctx.Err() != nil {
 		return held, err
 	}
@@ -104,7 +110,8 @@ func (k *leaseKeeper) checkCommitOrder(ctx context.Context, c desired.Cluster, c
 	}
 	return condition.Fail(condition.Of(condition.ServiceConflict, "holder", before.Holder, "commit", fmt.Sprintf("%.10s", before.Commit),
 		"source", strings.Join(strings.Fields(before.Source), " "), "lease", condition.Long{
-			Whole: "its lease: aws s3 rm " + topology.DocumentURL(c.ConfigBase, c.Name+"/lease.json"), Short: "lease.json (quorate doctor prints the command)",
+			Whole: "its lease: aws s3 rm " + topology.DocumentURL(c.ConfigBase, c.Name+"/lease.json"),
+			Short: "lease.json (quorate doctor prints the command)",
 		}))
 }
 

@@ -46,7 +46,7 @@ func (f etcdForecast) addSamples(usage []health.EtcdUsage, now time.Time) (next 
 
 // earlierDeadline returns the earlier of two times. The zero time means never.
 func earlierDeadline(a, b time.Time) time.Time {
-	if a.IsZero() || !b.IsZero() && b.Before(a) {
+	if a.IsZero() || (!b.IsZero() && b.Before(a)) {
 		return b
 	}
 	return a
@@ -90,7 +90,15 @@ func (s *controller) trackMaintenance(m *managedCluster, c desired.Cluster, r re
 // among the changes of a commit.
 func maintenanceSteps(r reconcile.Result) (steps []audit.Step) {
 	for _, a := range r.Report.Maintenance.Actions {
-		step := audit.Step{Ref: "etcd/" + a.Etcd, Effect: "repair", State: "done", Reason: a.Reason.String(), Code: string(a.Reason.Code), Began: a.Began, Milliseconds: a.Took.Milliseconds()}
+		step := audit.Step{
+			Ref:          "etcd/" + a.Etcd,
+			Effect:       "repair",
+			State:        "done",
+			Reason:       a.Reason.String(),
+			Code:         string(a.Reason.Code),
+			Began:        a.Began,
+			Milliseconds: a.Took.Milliseconds(),
+		}
 		if a.Failed {
 			step.State = "failed"
 		}

@@ -28,7 +28,12 @@ func (s *Service) startNotifier(ctx context.Context, session *state.Session) (st
 	for i, r := range receivers {
 		receivers[i] = leaderReceiver{r, s.elector}
 	}
-	cfg := notify.Config{Receivers: receivers, OnResult: s.metrics.RecordNotification, Rollout: s.latestRollout, Log: s.log}
+	cfg := notify.Config{
+		Receivers: receivers,
+		OnResult:  s.metrics.RecordNotification,
+		Rollout:   s.latestRollout,
+		Log:       s.log,
+	}
 	if cfg.State, err = session.Open(notificationsDocument); err != nil {
 		return nil, err
 	}

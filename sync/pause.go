@@ -149,7 +149,7 @@ func (r *repository) pollPause(ctx context.Context, c *controller, cluster desir
 	if n := len(doc.Unaudited); n > 0 {
 		lastEvent = doc.Unaudited[n-1].ID
 	}
-	if since != seen.since || lastEvent != "" && lastEvent != seen.lastEvent {
+	if since != seen.since || (lastEvent != "" && lastEvent != seen.lastEvent) {
 		c.enqueueByName(ctx, cluster.Name, schedule.Retry)
 	}
 	*seen = pauseVersion{since: since, lastEvent: lastEvent}
@@ -169,8 +169,15 @@ func (r *repository) pollPause(ctx context.Context, c *controller, cluster desir
 func (r *repository) auditPauses(ctx context.Context, store *state.Store, cluster, commit string, events []state.Event) error {
 	for _, e := range events {
 		err := r.auditLog.Append(audit.Record{
-			ID: e.ID, Cluster: cluster, Commit: commit, Author: e.By, Trigger: e.Source,
-			Result: audit.Command, Reason: strings.TrimSpace(e.Action + " " + e.Reason), Began: e.Time, Ended: e.Time,
+			ID:      e.ID,
+			Cluster: cluster,
+			Commit:  commit,
+			Author:  e.By,
+			Trigger: e.Source,
+			Result:  audit.Command,
+			Reason:  strings.TrimSpace(e.Action + " " + e.Reason),
+			Began:   e.Time,
+			Ended:   e.Time,
 		})
 		if err != nil {
 			return err

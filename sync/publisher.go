@@ -264,8 +264,14 @@ func (p *publisher) auditEvent(s status.Status, e status.Event) {
 	}
 	prefix := string(e.Kind) + ": "
 	record := audit.Record{
-		Cluster: s.Name, Commit: s.Commit, Result: audit.StatusChanged, Maintenance: true,
-		Reason: prefix + strings.TrimPrefix(e.Cause, prefix), Code: string(e.Code), Began: e.Since, Ended: time.Now(),
+		Cluster:     s.Name,
+		Commit:      s.Commit,
+		Result:      audit.StatusChanged,
+		Maintenance: true,
+		Reason:      prefix + strings.TrimPrefix(e.Cause, prefix),
+		Code:        string(e.Code),
+		Began:       e.Since,
+		Ended:       time.Now(),
 	}
 	if err := r.auditLog.Append(record); err != nil {
 		r.log.Warn("a change of status is not in the state store yet", "cluster", s.Name, "error", err)

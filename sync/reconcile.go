@@ -36,7 +36,11 @@ func (r *repository) reconcileAndPublish(ctx context.Context, t task) reconcile.
 	locationChanged := t.skipErr == nil && t.accepted.ConfigBase != "" && t.accepted != locationOf(c)
 	if locationChanged && !result.Mode.AppliesPlan() && !errors.Is(result.Err, lease.ErrHeld) {
 		// The commit names another region or state store, perhaps by mistake. Check and repair the cluster at its old location.
-		result = r.reconcileUnderLease(ctx, reconcile.Request{Cluster: clusterAt(t.accepted), Skip: condition.Fail(result.Hold), Unapplied: new(result)})
+		result = r.reconcileUnderLease(ctx, reconcile.Request{
+			Cluster:   clusterAt(t.accepted),
+			Skip:      condition.Fail(result.Hold),
+			Unapplied: new(result),
+		})
 		hadLease = false
 	}
 	result.Status.Name = c.Name
@@ -65,7 +69,12 @@ func (r *repository) reconcileAndPublish(ctx context.Context, t task) reconcile.
 // one of them belongs to another cluster, the manifests are not applied. The cluster is then only checked and repaired, in the
 // region and state store that it had before.
 func (r *repository) reconcileWithClaims(ctx context.Context, t task) reconcile.Result {
-	req := reconcile.Request{Cluster: r.upgradeSteps.addTo(t.cluster), Commit: t.commit, Skip: t.skipErr, EtcdCompacted: t.etcdCompacted}
+	req := reconcile.Request{
+		Cluster:       r.upgradeSteps.addTo(t.cluster),
+		Commit:        t.commit,
+		Skip:          t.skipErr,
+		EtcdCompacted: t.etcdCompacted,
+	}
 	if t.monitorOnly {
 		return r.service.reconciler.Run(ctx, req)
 	}

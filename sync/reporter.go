@@ -102,11 +102,17 @@ func (cr *commitReporter) reportShutdown(ctx context.Context, m *managedCluster,
 		return false
 	case m.succeededCommit == t.commit:
 		return true
-	case !m.lastStatusFinal && m.hasReconciled || result.Report.Acted():
+	case (!m.lastStatusFinal && m.hasReconciled) || result.Report.Acted():
 		return false
 	}
 	if cr.shouldPostStatus(m, t.cluster.Name, t.commit, false) { // First keeps a result that was posted before a restart
-		cr.poster.postStatus(ctx, commitstatus.Status{Commit: t.commit, Context: applyContext(t.cluster.Name), State: state, Description: text, First: true})
+		cr.poster.postStatus(ctx, commitstatus.Status{
+			Commit:      t.commit,
+			Context:     applyContext(t.cluster.Name),
+			State:       state,
+			Description: text,
+			First:       true,
+		})
 	}
 	return true
 }
@@ -142,7 +148,12 @@ func manifestsContext(path string) string { return manifestsPrefix + statusConte
 // manifests were removed.
 func (cr *commitReporter) reportManifests(ctx context.Context, commit string, old, units map[string]manifests.Unit, members map[string]managedCluster) {
 	for _, path := range slices.Sorted(maps.Keys(units)) {
-		status := commitstatus.Status{Commit: commit, Context: manifestsContext(path), State: commitstatus.Success, Description: "the manifests are valid"}
+		status := commitstatus.Status{
+			Commit:      commit,
+			Context:     manifestsContext(path),
+			State:       commitstatus.Success,
+			Description: "the manifests are valid",
+		}
 		if refused := units[path].Errors(); len(refused) > 0 {
 			status.State, status.Description = commitstatus.Failure, commitstatus.Describe(condition.Of(condition.ManifestInvalid, "why", desired.SummarizeProblems(refused)))
 			for _, p := range refused {
@@ -193,7 +204,12 @@ func (cr *commitReporter) reportDrift(ctx context.Context, m *managedCluster, co
 	if why := r.Planned.KopsDrift; why.Code != "" && r.Err == nil {
 		m.noDriftCommit = ""
 		cr.recordDrift(m, want.Name, commit, commitstatus.Failure)
-		cr.poster.postStatus(ctx, commitstatus.Status{Commit: commit, Context: reconcile.DriftContext(want.Name), State: commitstatus.Failure, Description: commitstatus.Describe(why)})
+		cr.poster.postStatus(ctx, commitstatus.Status{
+			Commit:      commit,
+			Context:     reconcile.DriftContext(want.Name),
+			State:       commitstatus.Failure,
+			Description: commitstatus.Describe(why),
+		})
 		return
 	}
 	report := r.Planned.Drift
@@ -216,7 +232,12 @@ func (cr *commitReporter) reportDrift(ctx context.Context, m *managedCluster, co
 	default:
 		m.noDriftCommit = commit
 	}
-	cr.poster.postStatus(ctx, commitstatus.Status{Commit: commit, Context: reconcile.DriftContext(want.Name), State: state, Description: text})
+	cr.poster.postStatus(ctx, commitstatus.Status{
+		Commit:      commit,
+		Context:     reconcile.DriftContext(want.Name),
+		State:       state,
+		Description: text,
+	})
 }
 
 // recordDrift saves a cluster's drift state for the commit status that summarizes all clusters, and reports whether the drift

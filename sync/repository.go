@@ -192,7 +192,11 @@ func (r *repository) openAuditLog() (*audit.Log, error) {
 		return nil, err
 	}
 	return audit.Open(audit.Config{
-		State: doc, Window: r.batches, Log: r.log, Version: r.service.cfg.Version, Holder: fmt.Sprintf("%s/%d", by.Host, by.Process),
+		State:   doc,
+		Window:  r.batches,
+		Log:     r.log,
+		Version: r.service.cfg.Version,
+		Holder:  fmt.Sprintf("%s/%d", by.Host, by.Process),
 		Write: func(ctx context.Context, change func(audit.Tree) error) error {
 			return r.git.WriteNotes(ctx, audit.Ref, func(n *gitrepo.Notes) error { return change(n) })
 		},
@@ -232,13 +236,26 @@ func (r *repository) runController(ctx context.Context) {
 	r.log.Info("watching", "host", r.host.String(), "repository", r.git.String(), "follows", r.Git.DescribeRef(), "path", r.Path)
 	s := r.service
 	c := newController(controllerConfig{
-		Repository: r.git, Path: r.Path, Shard: s.cfg.Shard,
-		Pending: r.spool.Pending, Statuses: r.spool.Statuses,
-		Auditor: r.newAuditRecorder(), Verify: r.checkout.verifyCommit, LastHead: r.lastHead, Promotion: r.promotion,
-		Poster:   notifyingPoster{s.withLinks(r.spool), s.cfg.Listeners.OnStatus},
-		Schedule: r.schedule, Judge: s.newKopsValidator(ctx), Expand: access.ExpandTemplates(ctx), Schema: s.access.KopsSchema(ctx),
-		Run: r.reconcileAndPublish, Inventory: r.inventory, Plan: r.planCluster, Queue: queue.New(s.cfg.Parallel), Log: r.log,
-		OnResult: r.resultHandler(), //nolint:contextcheck // it has its own timeout
+		Repository: r.git,
+		Path:       r.Path,
+		Shard:      s.cfg.Shard,
+		Pending:    r.spool.Pending,
+		Statuses:   r.spool.Statuses,
+		Auditor:    r.newAuditRecorder(),
+		Verify:     r.checkout.verifyCommit,
+		LastHead:   r.lastHead,
+		Promotion:  r.promotion,
+		Poster:     notifyingPoster{s.withLinks(r.spool), s.cfg.Listeners.OnStatus},
+		Schedule:   r.schedule,
+		Judge:      s.newKopsValidator(ctx),
+		Expand:     access.ExpandTemplates(ctx),
+		Schema:     s.access.KopsSchema(ctx),
+		Run:        r.reconcileAndPublish,
+		Inventory:  r.inventory,
+		Plan:       r.planCluster,
+		Queue:      queue.New(s.cfg.Parallel),
+		Log:        r.log,
+		OnResult:   r.resultHandler(), //nolint:contextcheck // it has its own timeout
 		OnPoll: func(commit string, err error) {
 			s.health.RecordPoll(err)
 			r.publisher.setPolled(err)

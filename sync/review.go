@@ -63,7 +63,12 @@ func (r *repository) openReviews() (*review.Service, error) {
 	provider := s.pullRequestAccess()
 	cfg := s.cfg.PullRequests
 	return review.New(review.Config{
-		Host: withShard(leaderHost{r.host, s.elector}, s.cfg.Shard), Shard: s.cfg.Shard, Repository: mirror, Path: r.Path, Branch: r.branch(), Poster: r.spool,
+		Host:       withShard(leaderHost{r.host, s.elector}, s.cfg.Shard),
+		Shard:      s.cfg.Shard,
+		Repository: mirror,
+		Path:       r.Path,
+		Branch:     r.branch(),
+		Poster:     r.spool,
 		Kops: func(ctx context.Context) manifests.Kops {
 			return manifests.Kops{Expand: access.ExpandTemplates(ctx), Schema: provider.KopsSchema(ctx)}
 		},
@@ -80,11 +85,19 @@ func (r *repository) openReviews() (*review.Service, error) {
 		CheckManaged: func(ctx context.Context, c desired.Cluster, described bool) error {
 			return r.checkManaged(ctx, provider, c, described)
 		},
-		Owner:       r.ownerUnit,
-		Shown:       shown,
-		PublishPlan: s.publishPlan, PendingStatuses: r.spool.Pending, Rollouts: r.rollouts.mergedPullRequests(),
-		Rules:     func(commit string) []desired.Problem { return validateRules(mirror, commit) },
-		PlanForks: cfg.PlanForks, NoSandbox: kopsbin.CheckSandbox(), MaxAge: cfg.MaxAge, Poll: s.cfg.Schedule.Poll, MaxClusters: cfg.MaxClusters, Parallel: s.cfg.Parallel, Log: r.log,
+		Owner:           r.ownerUnit,
+		Shown:           shown,
+		PublishPlan:     s.publishPlan,
+		PendingStatuses: r.spool.Pending,
+		Rollouts:        r.rollouts.mergedPullRequests(),
+		Rules:           func(commit string) []desired.Problem { return validateRules(mirror, commit) },
+		PlanForks:       cfg.PlanForks,
+		NoSandbox:       kopsbin.CheckSandbox(),
+		MaxAge:          cfg.MaxAge,
+		Poll:            s.cfg.Schedule.Poll,
+		MaxClusters:     cfg.MaxClusters,
+		Parallel:        s.cfg.Parallel,
+		Log:             r.log,
 	}), nil
 }
 

@@ -69,10 +69,14 @@ func (p *rolloutPublisher) resumeRollouts() {
 
 // rolloutTarget describes what a cluster is being rolled out to. The digest is left empty unless the manifests are valid.
 func (p *rolloutPublisher) rolloutTarget(c desired.Cluster, head string, valid bool) rollouts.Target {
-	target := rollouts.Target{Cluster: c.Name, Head: head, LastChange: func() (string, string) {
-		commit := p.promotion.LastChange(c.Name, head)
-		return commit, p.checkout.describeCommit(commit).Author
-	}}
+	target := rollouts.Target{
+		Cluster: c.Name,
+		Head:    head,
+		LastChange: func() (string, string) {
+			commit := p.promotion.LastChange(c.Name, head)
+			return commit, p.checkout.describeCommit(commit).Author
+		},
+	}
 	if valid {
 		target.Digest = c.Digest
 	}
@@ -96,7 +100,7 @@ func (p *rolloutPublisher) updateRollout(ctx context.Context, t task, result rec
 	if p.service.cfg.PlanOnly {
 		return
 	}
-	if ctx.Err() != nil && !result.Status.Applied || errors.Is(result.Err, context.Canceled) {
+	if (ctx.Err() != nil && !result.Status.Applied) || errors.Is(result.Err, context.Canceled) {
 		return // a shutdown makes probes and steps fail, which says nothing about the rollout
 	}
 	p.tracker.Update(p.rolloutTarget(t.cluster, t.commit, t.skipErr == nil), result.Status)
@@ -160,12 +164,28 @@ func (p *rolloutPublisher) publishRollouts(cluster string) (appended bool) {
 // it again after a crash without creating a duplicate.
 func rolloutAuditRecord(r rollouts.Record) audit.Record {
 	return audit.Record{
-		ID: fmt.Sprintf("%s-%d", r.ID, r.Ended.UnixMilli()), Rollout: r.ID, Cluster: r.Cluster, Commit: r.Commit, Author: r.Author,
-		PullRequest: r.PullRequest.URL, Approver: r.Approvers, Override: r.Override, Maintenance: r.Maintenance,
-		Result: audit.Result(r.State), Reason: r.Reason.Message, Code: string(r.Reason.Code), Began: r.Started, Ended: r.Ended,
+		ID:          fmt.Sprintf("%s-%d", r.ID, r.Ended.UnixMilli()),
+		Rollout:     r.ID,
+		Cluster:     r.Cluster,
+		Commit:      r.Commit,
+		Author:      r.Author,
+		PullRequest: r.PullRequest.URL,
+		Approver:    r.Approvers,
+		Override:    r.Override,
+		Maintenance: r.Maintenance,
+		Result:      audit.Result(r.State),
+		Reason:      r.Reason.Message,
+		Code:        string(r.Reason.Code),
+		Began:       r.Started,
+		Ended:       r.Ended,
 		Summary: &audit.Summary{
-			Change: r.Change, Instances: r.Instances, Replaced: r.Replaced, Removed: r.Removes, Rollbacks: r.Rollbacks,
-			LowestHealthy: r.LowestQuorum.Healthy, Members: r.LowestQuorum.Members,
+			Change:        r.Change,
+			Instances:     r.Instances,
+			Replaced:      r.Replaced,
+			Removed:       r.Removes,
+			Rollbacks:     r.Rollbacks,
+			LowestHealthy: r.LowestQuorum.Healthy,
+			Members:       r.LowestQuorum.Members,
 		},
 	}
 }

@@ -206,7 +206,12 @@ func (cr *commitReporter) endRollUps(ctx context.Context, head string) {
 			}
 		}
 		if !pending {
-			cr.poster.postStatus(ctx, commitstatus.Status{Commit: old.Commit, Context: old.Context, State: state, Description: fmt.Sprintf("no longer in progress; commit %.10s has the current state", head)})
+			cr.poster.postStatus(ctx, commitstatus.Status{
+				Commit:      old.Commit,
+				Context:     old.Context,
+				State:       state,
+				Description: fmt.Sprintf("no longer in progress; commit %.10s has the current state", head),
+			})
 		}
 	}
 }

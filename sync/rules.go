@@ -23,7 +23,12 @@ func (s *controller) recordProgress(ctx context.Context, head gitrepo.Commit, wa
 		return // a reconcile that a shutdown interrupted says nothing about the cluster
 	}
 	if r.Decision != nil && r.Decision.Override != "" && !r.Status.Reconcile.Gated {
-		s.poster.postStatus(ctx, commitstatus.Status{Commit: head.Hash, Context: rulesContext, State: commitstatus.Success, Description: r.Decision.Reason.String()})
+		s.poster.postStatus(ctx, commitstatus.Status{
+			Commit:      head.Hash,
+			Context:     rulesContext,
+			State:       commitstatus.Success,
+			Description: r.Decision.Reason.String(),
+		})
 		s.reporter.rollUpStale.Store(true)
 	}
 	for _, name := range s.cfg.Promotion.Record(reconcile.PromotionOutcome(r, want)) {
@@ -62,7 +67,12 @@ func (p *poller) readRules(ctx context.Context, commit gitrepo.Commit) (promotio
 			Description: commitstatus.Describe(unenforced.Prefix("warning: ")),
 		})
 	case book.Text != before.Text:
-		p.poster.postStatus(ctx, commitstatus.Status{Commit: commit.Hash, Context: rulesContext, State: commitstatus.Success, Description: book.Summary()})
+		p.poster.postStatus(ctx, commitstatus.Status{
+			Commit:      commit.Hash,
+			Context:     rulesContext,
+			State:       commitstatus.Success,
+			Description: book.Summary(),
+		})
 	}
 	return book, condition.Condition{}
 }
@@ -73,7 +83,13 @@ func (p *poller) acceptRules(commit gitrepo.Commit, book promotion.Rulebook, unm
 	var clusters []promotion.Cluster
 	for name, m := range p.set.clusters {
 		if m.skipErr == nil {
-			clusters = append(clusters, promotion.Cluster{Name: name, Unit: m.unit, Path: m.want.File, Inputs: p.set.units[m.unit].Inputs, Digest: m.want.Digest})
+			clusters = append(clusters, promotion.Cluster{
+				Name:   name,
+				Unit:   m.unit,
+				Path:   m.want.File,
+				Inputs: p.set.units[m.unit].Inputs,
+				Digest: m.want.Digest,
+			})
 		}
 	}
 	for path, u := range p.set.units {

@@ -165,9 +165,15 @@ func New(cfg Config) (*Service, error) {
 	s.cfg = cfg
 	s.access = access.New(cfg.Access)
 	s.elector = leader.New(leader.Config{
-		Identity: access.Identity("quorate run"), WebAddress: cfg.Web.Address, WebhookAddress: cfg.WebhookAddress,
-		LeaseTime: access.LeaseTime(), Now: access.LeaseClock, StateDir: cfg.StateDir, OnStandby: s.showStandby, Log: cfg.Log,
-		Open: s.access.OpenLocation,
+		Identity:       access.Identity("quorate run"),
+		WebAddress:     cfg.Web.Address,
+		WebhookAddress: cfg.WebhookAddress,
+		LeaseTime:      access.LeaseTime(),
+		Now:            access.LeaseClock,
+		StateDir:       cfg.StateDir,
+		OnStandby:      s.showStandby,
+		Log:            cfg.Log,
+		Open:           s.access.OpenLocation,
 	})
 	var err error
 	s.reconciler, err = s.newReconciler(s.access)
@@ -193,7 +199,15 @@ func (s *Service) logWrite(request awsapi.RequestOutcome) {
 }
 
 func (s *Service) newReconciler(backend reconcile.Backend) (*reconcile.Reconciler, error) {
-	return reconcile.New(reconcile.Config{Backend: backend, PlanOnly: s.cfg.PlanOnly, CacheDir: s.cfg.StateDir, OnPlan: s.onPlan, OnStep: s.onStep, Log: s.log, Now: s.access.Now})
+	return reconcile.New(reconcile.Config{
+		Backend:  backend,
+		PlanOnly: s.cfg.PlanOnly,
+		CacheDir: s.cfg.StateDir,
+		OnPlan:   s.onPlan,
+		OnStep:   s.onStep,
+		Log:      s.log,
+		Now:      s.access.Now,
+	})
 }
 
 // shutdownTimeout allows for a step of two minutes and the last statuses. It is less than the chart's grace period of 180 s.

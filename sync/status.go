@@ -133,5 +133,10 @@ func (cr *commitReporter) digestAt(commit, cluster string) string {
 
 // postFailure posts a status with the context name that says why a commit is not applied.
 func (p *statusPoster) postFailure(ctx context.Context, commit, name string, state commitstatus.State, why condition.Condition) {
-	p.postStatus(ctx, commitstatus.Status{Commit: commit, Context: name, State: state, Description: commitstatus.Describe(why)})
+	p.postStatus(ctx, commitstatus.Status{
+		Commit:      commit,
+		Context:     name,
+		State:       state,
+		Description: commitstatus.Describe(why),
+	})
 }

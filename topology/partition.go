@@ -7,8 +7,14 @@ const TestPartition = "aws-test"
 
 // partitions maps region name prefixes to AWS partitions.
 var partitions = map[string]string{
-	"us-gov-": "aws-us-gov", "cn-": "aws-cn", "eusc-": "aws-eusc", "us-test-": TestPartition,
-	"us-iso-": "aws-iso", "us-isob-": "aws-iso-b", "us-isof-": "aws-iso-f", "eu-isoe-": "aws-iso-e",
+	"us-gov-":  "aws-us-gov",
+	"cn-":      "aws-cn",
+	"eusc-":    "aws-eusc",
+	"us-test-": TestPartition,
+	"us-iso-":  "aws-iso",
+	"us-isob-": "aws-iso-b",
+	"us-isof-": "aws-iso-f",
+	"eu-isoe-": "aws-iso-e",
 }
 
 // Partition returns the AWS partition of a region, such as aws or aws-cn.

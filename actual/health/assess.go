@@ -80,14 +80,26 @@ type assessment struct {
 
 // reportDowntime returns the report for a cluster that is down on purpose.
 func (a *assessment) reportDowntime() Report {
-	return Report{State: Down, Expected: true, Starting: true, Findings: []condition.Condition{a.Intent.Downtime}, ObservedAt: a.At}
+	return Report{
+		State:      Down,
+		Expected:   true,
+		Starting:   true,
+		Findings:   []condition.Condition{a.Intent.Downtime},
+		ObservedAt: a.At,
+	}
 }
 
 // reportMissingControlPlane returns the report for a cluster without a control plane, which is expected if the cluster is new.
 func (a *assessment) reportMissingControlPlane() Report {
 	isNew := a.mayBeStarting() && (a.Intent.Changing || len(a.Members()) == 0)
 	missing := a.withSince(condition.Of(condition.ControlPlaneMissing))
-	return Report{State: Down, Expected: isNew, Starting: isNew, Findings: []condition.Condition{missing}, ObservedAt: a.At}
+	return Report{
+		State:      Down,
+		Expected:   isNew,
+		Starting:   isNew,
+		Findings:   []condition.Condition{missing},
+		ObservedAt: a.At,
+	}
 }
 
 // buildReport assembles the collected findings into a report. The findings of the overall state come first.
@@ -127,7 +139,7 @@ func (a *assessment) overallState() State {
 	lacksMajority := slices.ContainsFunc(a.Etcd, func(e etcdEvidence) bool { return !e.hasQuorum() })
 	// A responding API server is weaker evidence of quorum than etcd itself, because it serves from its cache for a while after
 	// quorum is lost. It only counts if Quorate has no access to etcd.
-	provenQuorum := !lacksMajority || a.NoEtcdAccess && a.canReadKubernetes()
+	provenQuorum := !lacksMajority || (a.NoEtcdAccess && a.canReadKubernetes())
 	switch {
 	case len(a.findings[Down]) > 0:
 		return Down

@@ -111,7 +111,12 @@ func (s ControlPlane) UnhealthyMembers(n Node) []UnhealthyMember {
 				isBooting := r.Unresponsive[m.Name] && s.At.Sub(n.Launched) < s.Rolling[n.Group].RecoveryLimit()
 				corrupt := slices.Contains(r.Corrupt, m.Name) && !isBooting
 				hosted := n.Members[slices.IndexFunc(n.Members, func(own Member) bool { return own.Etcd == r.Name })]
-				members = append(members, UnhealthyMember{Etcd: r.Name, Name: m.Name, Volume: s.AWS.Volumes[hosted.Volume].ID, Corrupt: corrupt})
+				members = append(members, UnhealthyMember{
+					Etcd:    r.Name,
+					Name:    m.Name,
+					Volume:  s.AWS.Volumes[hosted.Volume].ID,
+					Corrupt: corrupt,
+				})
 			}
 		}
 	}

@@ -119,8 +119,15 @@ func collectEvidence(seen actual.Observation, settings Settings) evidence {
 	}
 	for _, n := range s.Nodes {
 		e.ControlPlane = append(e.ControlPlane, nodeEvidence{
-			Group: n.Group, Zone: n.Zone, Instance: n.Instance, Launched: n.Launched, Leaving: n.Leaving, Faults: n.Faults,
-			IsNew: s.isNew(n), HasVolumes: n.HasVolumes(), UnresponsiveInEtcd: s.findSilentMember(n),
+			Group:              n.Group,
+			Zone:               n.Zone,
+			Instance:           n.Instance,
+			Launched:           n.Launched,
+			Leaving:            n.Leaving,
+			Faults:             n.Faults,
+			IsNew:              s.isNew(n),
+			HasVolumes:         n.HasVolumes(),
+			UnresponsiveInEtcd: s.findSilentMember(n),
 		})
 	}
 	if s.ReadOnly() {
@@ -133,7 +140,12 @@ func collectEvidence(seen actual.Observation, settings Settings) evidence {
 
 // ClusterOf returns the instances, nodes and pods of an observation.
 func ClusterOf(seen actual.Observation) Cluster {
-	return Cluster{At: seen.At, Instances: seen.Instances, Nodes: seen.Kubernetes.Nodes.ByInstance, Pods: seen.Kubernetes.Pods}
+	return Cluster{
+		At:        seen.At,
+		Instances: seen.Instances,
+		Nodes:     seen.Kubernetes.Nodes.ByInstance,
+		Pods:      seen.Kubernetes.Pods,
+	}
 }
 
 // HasLostQuorum reports whether any etcd cluster is known to have lost quorum.
@@ -155,7 +167,11 @@ func (s ControlPlane) summarizeAllEtcd() (all []etcdEvidence) {
 // summarizeEtcd counts the healthy and down voters of an etcd cluster. A member of unknown health counts as down only if its
 // volume is not attached.
 func (s ControlPlane) summarizeEtcd(report etcdclient.Report) etcdEvidence {
-	etcd := etcdEvidence{Quorum: Quorum{Name: report.Name}, Leaderless: report.Leaderless, NoSpace: len(report.NoSpace) > 0}
+	etcd := etcdEvidence{
+		Quorum:     Quorum{Name: report.Name},
+		Leaderless: report.Leaderless,
+		NoSpace:    len(report.NoSpace) > 0,
+	}
 	etcd.HasLeader = report.ClusterID != 0
 	for _, m := range report.Members {
 		if m.Learner {

@@ -99,7 +99,12 @@ func (s ControlPlane) setBalancerStates() {
 		n := &s.Nodes[i]
 		for _, ref := range actual.BalancersOf(n.Spec) {
 			state := s.AWS.Targets[ref][n.Instance]
-			balancer := Balancer{Name: ref.String(), State: Registered, Healthy: state == actual.TargetHealthy, HealthyInOtherZones: s.countOtherHealthyTargets(ref, *n)}
+			balancer := Balancer{
+				Name:                ref.String(),
+				State:               Registered,
+				Healthy:             state == actual.TargetHealthy,
+				HealthyInOtherZones: s.countOtherHealthyTargets(ref, *n),
+			}
 			switch state {
 			case "":
 				balancer.State = Deregistered

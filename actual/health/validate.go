@@ -76,15 +76,20 @@ func (c Cluster) validateNode(m topology.Instance) (Failure, bool) {
 	if !joined {
 		summary := "instance " + m.ID + " has no node in Kubernetes"
 		return Failure{
-			Subject: m.ID, Instance: m, Summary: condition.Long{Whole: summary, Short: summary},
-			Message: fmt.Sprintf("the instance of %s has not joined as a node, %s after its launch", cmp.Or(m.Group.Name, m.NodePool), printable.Age(c.At.Sub(m.Launched))),
-			Remedy:  "read its boot log: aws ec2 get-console-output --latest --instance-id " + m.ID,
+			Subject:  m.ID,
+			Instance: m,
+			Summary:  condition.Long{Whole: summary, Short: summary},
+			Message:  fmt.Sprintf("the instance of %s has not joined as a node, %s after its launch", cmp.Or(m.Group.Name, m.NodePool), printable.Age(c.At.Sub(m.Launched))),
+			Remedy:   "read its boot log: aws ec2 get-console-output --latest --instance-id " + m.ID,
 		}, true
 	}
 	summary := "node " + node.Name + " is not ready"
 	return Failure{
-		Subject: node.Name, Instance: m, Summary: condition.Long{Whole: summary + ": " + node.Reason, Short: summary},
-		Message: "the node is not ready: " + node.Reason, Remedy: "kubectl describe node " + node.Name,
+		Subject:  node.Name,
+		Instance: m,
+		Summary:  condition.Long{Whole: summary + ": " + node.Reason, Short: summary},
+		Message:  "the node is not ready: " + node.Reason,
+		Remedy:   "kubectl describe node " + node.Name,
 	}, !node.Ready
 }
 
@@ -102,8 +107,14 @@ func (c Cluster) MissingPods() []kube.Pod {
 		for _, component := range kube.ControlPlaneComponents {
 			if !slices.ContainsFunc(c.Pods, func(p kube.Pod) bool { return p.Node == node && p.Component == component }) && node != "" {
 				pods = append(pods, kube.Pod{
-					Name: "kube-system/" + component, Node: node, Workload: "kube-system/Pod/" + component, Component: component,
-					PerNode: true, Critical: true, Problem: "is missing", State: podStateMissing,
+					Name:      "kube-system/" + component,
+					Node:      node,
+					Workload:  "kube-system/Pod/" + component,
+					Component: component,
+					PerNode:   true,
+					Critical:  true,
+					Problem:   "is missing",
+					State:     podStateMissing,
 				})
 			}
 		}
@@ -119,8 +130,12 @@ func PodFailure(pod kube.Pod, m topology.Instance) Failure {
 		where = " on " + pod.Node
 	}
 	f := Failure{
-		Subject: pod.Name, Message: "it " + pod.Problem, Remedy: "kubectl -n " + namespace + " describe pod " + name, Instance: m, Pod: pod,
-		Summary: condition.Long{Whole: "pod " + pod.Name + where + " " + pod.Problem, Short: name + ": " + pod.State + where},
+		Subject:  pod.Name,
+		Message:  "it " + pod.Problem,
+		Remedy:   "kubectl -n " + namespace + " describe pod " + name,
+		Instance: m,
+		Pod:      pod,
+		Summary:  condition.Long{Whole: "pod " + pod.Name + where + " " + pod.Problem, Short: name + ": " + pod.State + where},
 	}
 	if pod.State == podStateMissing {
 		f.Subject = pod.Node

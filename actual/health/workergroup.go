@@ -85,7 +85,11 @@ func checkWorkerInAWS(details actual.GroupDetails, group topology.AutoScalingGro
 		return i.ID == instance && strings.HasPrefix(i.Lifecycle, "Pending")
 	}
 	if slices.ContainsFunc(details.Instances, isPending) {
-		checks = append(checks, Check{Name: "Auto Scaling", Result: CheckFailed, Reason: "its group has not put it into service"})
+		checks = append(checks, Check{
+			Name:   "Auto Scaling",
+			Result: CheckFailed,
+			Reason: "its group has not put it into service",
+		})
 	}
 	return checks
 }

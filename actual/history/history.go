@@ -62,7 +62,8 @@ func (h *History) Changes(ctx context.Context, id string, since time.Time) ([]Ch
 	}
 	out, err := h.events.LookupEvents(ctx, &cloudtrail.LookupEventsInput{
 		LookupAttributes: []trailtypes.LookupAttribute{{AttributeKey: trailtypes.LookupAttributeKeyResourceName, AttributeValue: &id}},
-		StartTime:        &since, MaxResults: aws.Int32(maxEvents),
+		StartTime:        &since,
+		MaxResults:       aws.Int32(maxEvents),
 	})
 	if err != nil {
 		return nil, fmt.Errorf("find who changed %s: %w", id, err)
@@ -104,7 +105,11 @@ func (h *History) parseChange(e trailtypes.Event) (Change, bool) {
 	case identity.ARN != "":
 		by = arnResource(identity.ARN)
 	}
-	return Change{Call: sanitizeName(aws.ToString(e.EventName)), By: sanitizeName(by), At: aws.ToTime(e.EventTime)}, by != ""
+	return Change{
+		Call: sanitizeName(aws.ToString(e.EventName)),
+		By:   sanitizeName(by),
+		At:   aws.ToTime(e.EventTime),
+	}, by != ""
 }
 
 // arnResource returns the resource part of an ARN, such as user/alice for arn:aws:iam::123456789012:user/alice.

@@ -124,7 +124,7 @@ func (in Input) mayDefragmentFull(etcd, member string) condition.Condition {
 		}
 	}
 	verdict := quorum.Decide(cluster, func(other topology.EtcdMember) bool { return other.Name == member })
-	if verdict.Answer == quorum.Proceed || verdict.Reason.Code == condition.QuorumWouldBeLost && len(cluster.InProgress) == 0 {
+	if verdict.Answer == quorum.Proceed || (verdict.Reason.Code == condition.QuorumWouldBeLost && len(cluster.InProgress) == 0) {
 		return condition.Condition{}
 	}
 	return condition.Of(condition.EtcdDefragWaits, "etcd", etcd, "why", verdict.Reason)

@@ -283,12 +283,16 @@ func (in Cluster) describeGroup(want topology.AutoScalingGroup, validation Valid
 	have, _ := topology.Find[topology.AutoScalingGroup](in.Have(), ref)
 
 	return Group{
-		Ref:              ref,
-		Now:              in.At,
-		Want:             want,
-		Err:              live.Err,
-		ReadyWithin:      in.Rolling[ref].RecoveryLimit(),
-		Spec:             health.InstanceSpec{InstanceType: template.InstanceType, Image: template.Image, InstanceGroup: want.Tags[topology.TagGroup]},
+		Ref:         ref,
+		Now:         in.At,
+		Want:        want,
+		Err:         live.Err,
+		ReadyWithin: in.Rolling[ref].RecoveryLimit(),
+		Spec: health.InstanceSpec{
+			InstanceType:  template.InstanceType,
+			Image:         template.Image,
+			InstanceGroup: want.Tags[topology.TagGroup],
+		},
 		Digest:           in.Digest,
 		Marks:            marks,
 		RetryID:          RetryHalt(in.Confirmations, ref, marks.Halt).ID,

@@ -37,7 +37,9 @@ func (c cloud) detachForSurge(ctx context.Context, group, instance string) error
 // detach removes an instance from its group and keeps the desired capacity, so the group launches another instance.
 func (c cloud) detach(ctx context.Context, group, instance string) error {
 	_, err := c.clients.AutoScaling.DetachInstances(ctx, &autoscaling.DetachInstancesInput{
-		AutoScalingGroupName: &group, InstanceIds: []string{instance}, ShouldDecrementDesiredCapacity: aws.Bool(false),
+		AutoScalingGroupName:           &group,
+		InstanceIds:                    []string{instance},
+		ShouldDecrementDesiredCapacity: aws.Bool(false),
 	})
 	return resource.WaitIfBusy(err, resource.GroupBusy)
 }
@@ -57,7 +59,8 @@ func (c cloud) terminateInEC2(ctx context.Context, instance string) error {
 // terminateInGroup terminates an instance through Auto Scaling. The group launches a replacement unless decrement is set.
 func (c cloud) terminateInGroup(ctx context.Context, instance string, decrement bool) error {
 	_, err := c.clients.AutoScaling.TerminateInstanceInAutoScalingGroup(ctx, &autoscaling.TerminateInstanceInAutoScalingGroupInput{
-		InstanceId: &instance, ShouldDecrementDesiredCapacity: &decrement,
+		InstanceId:                     &instance,
+		ShouldDecrementDesiredCapacity: &decrement,
 	})
 	return resource.IgnoreNotFound(err, resource.GroupBusy)
 }
@@ -65,7 +68,10 @@ func (c cloud) terminateInGroup(ctx context.Context, instance string, decrement 
 // resize sets the minimum, maximum and desired size of a group. A nil size is left unchanged.
 func (c cloud) resize(ctx context.Context, group string, minSize, maxSize, desired *int32) error {
 	_, err := c.clients.AutoScaling.UpdateAutoScalingGroup(ctx, &autoscaling.UpdateAutoScalingGroupInput{
-		AutoScalingGroupName: &group, MinSize: minSize, MaxSize: maxSize, DesiredCapacity: desired,
+		AutoScalingGroupName: &group,
+		MinSize:              minSize,
+		MaxSize:              maxSize,
+		DesiredCapacity:      desired,
 	})
 	return resource.WaitIfBusy(err, resource.GroupBusy)
 }
@@ -92,7 +98,10 @@ func (c cloud) deleteGroup(ctx context.Context, group string) error {
 // completeHook completes a lifecycle hook, so that the instance waiting at it can terminate.
 func (c cloud) completeHook(ctx context.Context, group, hook, instance string) error {
 	_, err := c.clients.AutoScaling.CompleteLifecycleAction(ctx, &autoscaling.CompleteLifecycleActionInput{
-		AutoScalingGroupName: &group, LifecycleHookName: &hook, InstanceId: &instance, LifecycleActionResult: aws.String("CONTINUE"),
+		AutoScalingGroupName:  &group,
+		LifecycleHookName:     &hook,
+		InstanceId:            &instance,
+		LifecycleActionResult: aws.String("CONTINUE"),
 	})
 	if awsapi.Code(err) == "ValidationError" && strings.Contains(awsapi.Explain(err), "No active Lifecycle Action") {
 		return nil // another handler has completed the hook, or it has timed out
@@ -105,7 +114,8 @@ func (c cloud) completeHook(ctx context.Context, group, hook, instance string) e
 func (c cloud) deregister(ctx context.Context, kind topology.Kind, id, instance string) (err error) {
 	if kind == topology.KindClassicELB {
 		_, err = c.clients.ClassicELB.DeregisterInstancesFromLoadBalancer(ctx, &classicelb.DeregisterInstancesFromLoadBalancerInput{
-			LoadBalancerName: &id, Instances: []classictypes.Instance{{InstanceId: &instance}},
+			LoadBalancerName: &id,
+			Instances:        []classictypes.Instance{{InstanceId: &instance}},
 		})
 	} else {
 		_, err = c.clients.ELB.DeregisterTargets(ctx, &elb.DeregisterTargetsInput{TargetGroupArn: &id, Targets: []elbtypes.TargetDescription{{Id: &instance}}})

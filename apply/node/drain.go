@@ -28,7 +28,7 @@ func (r *Remover) drainWorker(ctx context.Context, group topology.Ref, w worker)
 			return kube.Progress{}, err
 		}
 		balancer, err := r.deregisterWorker(ctx, w)
-		if err != nil || balancer != "" && !r.hasDrainedFor(w.node, r.in.Rolling[group].ForceAfter) {
+		if err != nil || (balancer != "" && !r.hasDrainedFor(w.node, r.in.Rolling[group].ForceAfter)) {
 			return r.flagOverdueDrain(group, w.node, kube.Progress{Balancer: balancer}), err
 		}
 	}

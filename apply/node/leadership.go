@@ -64,7 +64,11 @@ func (p *replacement) transferLeadership(ctx context.Context) error {
 			return nil // there is nothing to transfer, unless an election has just happened
 		}
 		p.result.Acted = true
-		return p.Do(ctx, action.TagInstance{Instance: p.facts.ID, Key: topology.TagLeadershipTransfer, Value: attempts.String()})
+		return p.Do(ctx, action.TagInstance{
+			Instance: p.facts.ID,
+			Key:      topology.TagLeadershipTransfer,
+			Value:    attempts.String(),
+		})
 	}
 	if err := record(); err != nil {
 		return err

@@ -29,7 +29,11 @@ func (p *replacement) executeMove(ctx context.Context, verb Verb) error {
 		p.facts.Leaving = true
 		p.facts.Stalled = false
 		p.node.Leaving = p.Now()
-		return p.Do(ctx, action.TagInstance{Instance: p.facts.ID, Key: topology.TagLeaving, Value: p.Now().UTC().Format(time.RFC3339)})
+		return p.Do(ctx, action.TagInstance{
+			Instance: p.facts.ID,
+			Key:      topology.TagLeaving,
+			Value:    p.Now().UTC().Format(time.RFC3339),
+		})
 	case Deregister:
 		return p.deregisterInstance(ctx)
 	case Register:

@@ -142,8 +142,13 @@ func (r *Remover) withNode(w worker, m topology.Instance, nodes map[string]kube.
 // newPaceInstance combines an instance as it was observed for the plan with its current state in the Auto Scaling group.
 func newPaceInstance(m topology.Instance, group topology.AutoScalingGroup, live asgtypes.AutoScalingGroup, old bool) pace.Instance {
 	instance := pace.Instance{
-		ID: m.ID, Zone: m.Zone, Launched: m.Launched, Old: old,
-		Detached: m.Detached == group.Ref(), Leaving: m.IsGone(), Ready: m.State == "running",
+		ID:       m.ID,
+		Zone:     m.Zone,
+		Launched: m.Launched,
+		Old:      old,
+		Detached: m.Detached == group.Ref(),
+		Leaving:  m.IsGone(),
+		Ready:    m.State == "running",
 	}
 	if instance.Detached {
 		return instance

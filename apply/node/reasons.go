@@ -110,7 +110,13 @@ func (r *Remover) scaleDown(ctx context.Context, group topology.InstanceGroup) (
 		state.Instances[i].HasFailingPod = Ask(r.cfg.Recorder, func(t *rollout.Tracker) bool { return t.RunsFailingPod(instance.ID) })
 	}
 
-	m := removal{Remover: r, group: group, workers: workers, decision: r.restrictIfPaused(pace.Retire(state), workers), phase: disruption.Start}
+	m := removal{
+		Remover:  r,
+		group:    group,
+		workers:  workers,
+		decision: r.restrictIfPaused(pace.Retire(state), workers),
+		phase:    disruption.Start,
+	}
 	m.admitInBatches(ctx, func() error {
 		if err := r.AwaitCapacity(ctx, group.Ref()); err != nil {
 			return err
@@ -204,7 +210,14 @@ func (r *Remover) RollBack(ctx context.Context, group topology.AutoScalingGroup)
 			r.inUse.add(w.ID) // the plan does not list it as old, and its drain must stay postponed
 		}
 	}
-	m := removal{Remover: r, group: group, workers: workers, decision: pace.Next(state), phase: disruption.Repair, spares: swaps.spares}
+	m := removal{
+		Remover:  r,
+		group:    group,
+		workers:  workers,
+		decision: pace.Next(state),
+		phase:    disruption.Repair,
+		spares:   swaps.spares,
+	}
 	if slices.ContainsFunc(workers, func(w worker) bool { return w.Old && !w.Detached && w.Ready }) {
 		m.phase = disruption.Start // a pause stops the replacement of nodes that work
 	}
@@ -225,7 +238,10 @@ func (r *Remover) ReplaceUnjoined(ctx context.Context, group topology.AutoScalin
 		return condition.Wait(condition.Of(condition.NoLongerBroken))
 	}
 	m := removal{
-		Remover: r, group: group, workers: workers, phase: disruption.Start,
+		Remover:     r,
+		group:       group,
+		workers:     workers,
+		phase:       disruption.Start,
 		decision:    pace.Decision{Actions: []pace.Action{{Verb: pace.Replace, Instance: instance}}},
 		admit:       func(worker, pace.Verb) error { return nil },
 		beforeDrain: func(worker) error { return record(ctx) },

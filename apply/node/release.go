@@ -64,8 +64,8 @@ func (r *Remover) ReleaseNodes(ctx context.Context, stalled bool, busy func(topo
 	untainted := 0
 	for _, m := range r.in.Instances {
 		node := nodes[m.ID]
-		isServing := m.InService() || !m.Detached.IsZero() && !m.IsGone()
-		if !isServing || m.Role == topology.ControlPlane && busy(m) {
+		isServing := m.InService() || (!m.Detached.IsZero() && !m.IsGone())
+		if !isServing || (m.Role == topology.ControlPlane && busy(m)) {
 			continue
 		}
 		removedSoon := r.in.Mode.AppliesPlan() && !stalled && r.IsOld(m) && !r.in.IsSetAside(m.Owner())

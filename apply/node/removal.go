@@ -151,7 +151,7 @@ func (m *removal) findStall(w worker) condition.Condition {
 // isStuck reports whether the removal of a worker is blocked by its drain, or by an evicted pod that does not run again.
 func (m *removal) isStuck(ctx context.Context, w worker) bool {
 	wait, _ := errors.AsType[*condition.WaitError](m.awaitEvictedPods(ctx, w))
-	return w.progress.IsStuck() || wait != nil && wait.Reason.Code == condition.HealthPending
+	return w.progress.IsStuck() || (wait != nil && wait.Reason.Code == condition.HealthPending)
 }
 
 func (m *removal) awaitEvictedPods(ctx context.Context, w worker) error {

@@ -121,8 +121,11 @@ func (p *replacement) updateFacts(s health.ControlPlane) {
 	}
 
 	p.facts.Node = Node{
-		HasAccess: s.KubeNodes.HasAccess, Error: s.KubeError, Ready: p.node.KubeNode.Ready,
-		Drained: p.facts.Node.Drained, RemainingPods: p.facts.Node.RemainingPods,
+		HasAccess:     s.KubeNodes.HasAccess,
+		Error:         s.KubeError,
+		Ready:         p.node.KubeNode.Ready,
+		Drained:       p.facts.Node.Drained,
+		RemainingPods: p.facts.Node.RemainingPods,
 	}
 }
 

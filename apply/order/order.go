@@ -240,8 +240,9 @@ func aliasOf(c diff.Change) topology.Ref {
 
 // attachedKinds are the kinds that depend on an Auto Scaling group. They are the exception to groups being created last.
 var attachedKinds = map[topology.Kind]bool{
-	topology.KindLifecycleHook: true, topology.KindScalingPolicy: true,
-	topology.KindAlarm: true,
+	topology.KindLifecycleHook: true,
+	topology.KindScalingPolicy: true,
+	topology.KindAlarm:         true,
 }
 
 // isLaunchHook reports whether the change concerns a lifecycle hook that blocks new instances until they complete it. The hook

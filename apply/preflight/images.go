@@ -18,7 +18,7 @@ func checkImages(_ context.Context, _ awsapi.Clients, in Input, f *Findings) err
 		if !c.isDelete() && (c.touches("image") || c.touches("blockDevices")) {
 			checkRootVolumeSize(in, c.want, f)
 		}
-		if c.isDelete() || !c.touches("image") && !c.touches("instanceType") {
+		if c.isDelete() || (!c.touches("image") && !c.touches("instanceType")) {
 			continue
 		}
 		changed[c.Ref] = true

@@ -47,7 +47,13 @@ func groupARNSuffix(group topology.Resource) string {
 // groupChildPermit returns the permit for a kind that is authorized on its Auto Scaling group, and that one action both creates
 // and updates.
 func groupChildPermit(put, remove string) permit {
-	return permit{arnSuffix: groupARNSuffix, targetKind: topology.KindAutoScalingGroup, create: put, remove: remove, update: map[string]string{"": put}}
+	return permit{
+		arnSuffix:  groupARNSuffix,
+		targetKind: topology.KindAutoScalingGroup,
+		create:     put,
+		remove:     remove,
+		update:     map[string]string{"": put},
+	}
 }
 
 func hostedZoneARNSuffix(topology.Resource) string { return "route53:hostedzone/" }
@@ -70,86 +76,174 @@ var serviceRoles = map[topology.Kind]string{
 // the resource policy of a queue or bucket allows. The state store bucket needs no entry, because Quorate writes to it before
 // anything else.
 var permits = map[topology.Kind]permit{
-	topology.KindDHCPOptions: {arnSuffix: ec2ARNSuffix("dhcp-options"), create: "ec2:CreateDhcpOptions", remove: "ec2:DeleteDhcpOptions"},
+	topology.KindDHCPOptions: {
+		arnSuffix: ec2ARNSuffix("dhcp-options"),
+		create:    "ec2:CreateDhcpOptions",
+		remove:    "ec2:DeleteDhcpOptions",
+	},
 	topology.KindVPC: {
-		arnSuffix: ec2ARNSuffix("vpc"), create: "ec2:CreateVpc ec2:AssociateDhcpOptions ec2:ModifyVpcAttribute", remove: "ec2:DeleteVpc",
-		update: map[string]string{"dhcpOptions": "ec2:AssociateDhcpOptions", "dns": "ec2:ModifyVpcAttribute"},
+		arnSuffix: ec2ARNSuffix("vpc"),
+		create:    "ec2:CreateVpc ec2:AssociateDhcpOptions ec2:ModifyVpcAttribute",
+		remove:    "ec2:DeleteVpc",
+		update:    map[string]string{"dhcpOptions": "ec2:AssociateDhcpOptions", "dns": "ec2:ModifyVpcAttribute"},
 	},
 	topology.KindInternetGateway: {
-		arnSuffix: ec2ARNSuffix("internet-gateway"), create: "ec2:CreateInternetGateway ec2:AttachInternetGateway", remove: "ec2:DetachInternetGateway ec2:DeleteInternetGateway",
-		update: map[string]string{"vpc": "ec2:AttachInternetGateway"},
+		arnSuffix: ec2ARNSuffix("internet-gateway"),
+		create:    "ec2:CreateInternetGateway ec2:AttachInternetGateway",
+		remove:    "ec2:DetachInternetGateway ec2:DeleteInternetGateway",
+		update:    map[string]string{"vpc": "ec2:AttachInternetGateway"},
 	},
 	topology.KindEgressOnlyGateway: {
-		arnSuffix: ec2ARNSuffix("egress-only-internet-gateway"), create: "ec2:CreateEgressOnlyInternetGateway", remove: "ec2:DeleteEgressOnlyInternetGateway",
+		arnSuffix: ec2ARNSuffix("egress-only-internet-gateway"),
+		create:    "ec2:CreateEgressOnlyInternetGateway",
+		remove:    "ec2:DeleteEgressOnlyInternetGateway",
 	},
-	topology.KindVPCCIDR:    {arnSuffix: ec2ARNSuffix("vpc"), targetKind: topology.KindVPC, create: "ec2:AssociateVpcCidrBlock", remove: "ec2:DisassociateVpcCidrBlock"},
-	topology.KindSubnet:     {arnSuffix: ec2ARNSuffix("subnet"), create: "ec2:CreateSubnet ec2:ModifySubnetAttribute", remove: "ec2:DeleteSubnet"},
-	topology.KindElasticIP:  {arnSuffix: ec2ARNSuffix("elastic-ip"), create: "ec2:AllocateAddress", remove: "ec2:ReleaseAddress"},
-	topology.KindNATGateway: {arnSuffix: ec2ARNSuffix("natgateway"), create: "ec2:CreateNatGateway", remove: "ec2:DeleteNatGateway"},
+	topology.KindVPCCIDR: {
+		arnSuffix:  ec2ARNSuffix("vpc"),
+		targetKind: topology.KindVPC,
+		create:     "ec2:AssociateVpcCidrBlock",
+		remove:     "ec2:DisassociateVpcCidrBlock",
+	},
+	topology.KindSubnet: {
+		arnSuffix: ec2ARNSuffix("subnet"),
+		create:    "ec2:CreateSubnet ec2:ModifySubnetAttribute",
+		remove:    "ec2:DeleteSubnet",
+	},
+	topology.KindElasticIP: {
+		arnSuffix: ec2ARNSuffix("elastic-ip"),
+		create:    "ec2:AllocateAddress",
+		remove:    "ec2:ReleaseAddress",
+	},
+	topology.KindNATGateway: {
+		arnSuffix: ec2ARNSuffix("natgateway"),
+		create:    "ec2:CreateNatGateway",
+		remove:    "ec2:DeleteNatGateway",
+	},
 	topology.KindRouteTable: {
-		arnSuffix: ec2ARNSuffix("route-table"), create: "ec2:CreateRouteTable ec2:CreateRoute ec2:AssociateRouteTable", remove: "ec2:DeleteRouteTable",
-		update: map[string]string{"routes": "ec2:CreateRoute ec2:ReplaceRoute", "subnets": "ec2:AssociateRouteTable"},
+		arnSuffix: ec2ARNSuffix("route-table"),
+		create:    "ec2:CreateRouteTable ec2:CreateRoute ec2:AssociateRouteTable",
+		remove:    "ec2:DeleteRouteTable",
+		update:    map[string]string{"routes": "ec2:CreateRoute ec2:ReplaceRoute", "subnets": "ec2:AssociateRouteTable"},
 	},
-	topology.KindSecurityGroup:     {arnSuffix: ec2ARNSuffix("security-group"), create: "ec2:CreateSecurityGroup", remove: "ec2:DeleteSecurityGroup"},
-	topology.KindSecurityGroupRule: {arnSuffix: ec2ARNSuffix("security-group"), targetKind: topology.KindSecurityGroup, create: "ec2:AuthorizeSecurityGroupIngress", remove: "ec2:RevokeSecurityGroupIngress"},
-	topology.KindKeyPair:           {arnSuffix: ec2ARNSuffix("key-pair"), create: "ec2:ImportKeyPair", remove: "ec2:DeleteKeyPair"},
-	topology.KindVolume: {arnSuffix: ec2ARNSuffix("volume"), create: "ec2:CreateVolume", update: map[string]string{
-		"type": "ec2:ModifyVolume", "sizeGiB": "ec2:ModifyVolume", "iops": "ec2:ModifyVolume", "throughput": "ec2:ModifyVolume",
-	}},
+	topology.KindSecurityGroup: {
+		arnSuffix: ec2ARNSuffix("security-group"),
+		create:    "ec2:CreateSecurityGroup",
+		remove:    "ec2:DeleteSecurityGroup",
+	},
+	topology.KindSecurityGroupRule: {
+		arnSuffix:  ec2ARNSuffix("security-group"),
+		targetKind: topology.KindSecurityGroup,
+		create:     "ec2:AuthorizeSecurityGroupIngress",
+		remove:     "ec2:RevokeSecurityGroupIngress",
+	},
+	topology.KindKeyPair: {
+		arnSuffix: ec2ARNSuffix("key-pair"),
+		create:    "ec2:ImportKeyPair",
+		remove:    "ec2:DeleteKeyPair",
+	},
+	topology.KindVolume: {
+		arnSuffix: ec2ARNSuffix("volume"),
+		create:    "ec2:CreateVolume",
+		update: map[string]string{
+			"type":       "ec2:ModifyVolume",
+			"sizeGiB":    "ec2:ModifyVolume",
+			"iops":       "ec2:ModifyVolume",
+			"throughput": "ec2:ModifyVolume",
+		},
+	},
 	topology.KindLaunchTemplate: {
-		arnSuffix: ec2ARNSuffix("launch-template"), create: "ec2:CreateLaunchTemplate", remove: "ec2:DeleteLaunchTemplate",
-		update: map[string]string{"": "ec2:CreateLaunchTemplateVersion ec2:ModifyLaunchTemplate"},
+		arnSuffix: ec2ARNSuffix("launch-template"),
+		create:    "ec2:CreateLaunchTemplate",
+		remove:    "ec2:DeleteLaunchTemplate",
+		update:    map[string]string{"": "ec2:CreateLaunchTemplateVersion ec2:ModifyLaunchTemplate"},
 	},
 	topology.KindIAMRole: {
-		arnSuffix: arnSuffixFunc(func(r topology.IAMRole) string { return "iam:role/" + r.Name }), create: "iam:CreateRole iam:TagRole iam:PutRolePolicy", remove: "iam:DeleteRolePolicy iam:DeleteRole",
-		update: map[string]string{"inlinePolicies": "iam:PutRolePolicy", "managedPolicies": "iam:AttachRolePolicy", "trustPolicy": "iam:UpdateAssumeRolePolicy"},
+		arnSuffix: arnSuffixFunc(func(r topology.IAMRole) string { return "iam:role/" + r.Name }),
+		create:    "iam:CreateRole iam:TagRole iam:PutRolePolicy",
+		remove:    "iam:DeleteRolePolicy iam:DeleteRole",
+		update: map[string]string{
+			"inlinePolicies":  "iam:PutRolePolicy",
+			"managedPolicies": "iam:AttachRolePolicy",
+			"trustPolicy":     "iam:UpdateAssumeRolePolicy",
+		},
 	},
 	topology.KindInstanceProfile: {
 		arnSuffix: arnSuffixFunc(func(r topology.InstanceProfile) string { return "iam:instance-profile/" + r.Name }),
-		create:    "iam:CreateInstanceProfile iam:TagInstanceProfile iam:AddRoleToInstanceProfile", remove: "iam:RemoveRoleFromInstanceProfile iam:DeleteInstanceProfile",
+		create:    "iam:CreateInstanceProfile iam:TagInstanceProfile iam:AddRoleToInstanceProfile",
+		remove:    "iam:RemoveRoleFromInstanceProfile iam:DeleteInstanceProfile",
 	},
 	topology.KindOIDCProvider: {
 		arnSuffix: arnSuffixFunc(func(r topology.OIDCProvider) string {
 			return "iam:oidc-provider/" + strings.TrimPrefix(r.Issuer, "https://")
 		}),
-		create: "iam:CreateOpenIDConnectProvider iam:TagOpenIDConnectProvider", remove: "iam:DeleteOpenIDConnectProvider",
+		create: "iam:CreateOpenIDConnectProvider iam:TagOpenIDConnectProvider",
+		remove: "iam:DeleteOpenIDConnectProvider",
 	},
-	topology.KindQueue: {arnSuffix: arnSuffixFunc(func(r topology.Queue) string { return "sqs:" + r.Name }), create: "sqs:CreateQueue sqs:TagQueue", remove: "sqs:DeleteQueue"},
+	topology.KindQueue: {
+		arnSuffix: arnSuffixFunc(func(r topology.Queue) string { return "sqs:" + r.Name }),
+		create:    "sqs:CreateQueue sqs:TagQueue",
+		remove:    "sqs:DeleteQueue",
+	},
 	topology.KindEventRule: {
-		arnSuffix: arnSuffixFunc(func(r topology.EventRule) string { return "events:rule/" + r.Name }), create: "events:PutRule events:TagResource events:PutTargets", remove: "events:RemoveTargets events:DeleteRule",
+		arnSuffix: arnSuffixFunc(func(r topology.EventRule) string { return "events:rule/" + r.Name }),
+		create:    "events:PutRule events:TagResource events:PutTargets",
+		remove:    "events:RemoveTargets events:DeleteRule",
 	},
 	topology.KindTargetGroup: {
 		arnSuffix: arnSuffixFunc(func(r topology.TargetGroup) string {
 			return "elasticloadbalancing:targetgroup/" + r.Name + "/" + placeholderID
 		}),
-		create: "elasticloadbalancing:CreateTargetGroup elasticloadbalancing:AddTags elasticloadbalancing:ModifyTargetGroupAttributes", remove: "elasticloadbalancing:DeleteTargetGroup",
+		create: "elasticloadbalancing:CreateTargetGroup elasticloadbalancing:AddTags elasticloadbalancing:ModifyTargetGroupAttributes",
+		remove: "elasticloadbalancing:DeleteTargetGroup",
 	},
 	topology.KindLoadBalancer: {
 		arnSuffix: arnSuffixFunc(func(r topology.LoadBalancer) string {
 			return "elasticloadbalancing:loadbalancer/net/" + r.AWSName + "/" + placeholderID
 		}),
-		create: "elasticloadbalancing:CreateLoadBalancer elasticloadbalancing:ModifyLoadBalancerAttributes", remove: "elasticloadbalancing:DeleteLoadBalancer",
+		create: "elasticloadbalancing:CreateLoadBalancer elasticloadbalancing:ModifyLoadBalancerAttributes",
+		remove: "elasticloadbalancing:DeleteLoadBalancer",
 	},
 	topology.KindListener: { // CreateListener is authorized on the load balancer; see addIndirectActions
 		arnSuffix: arnSuffixFunc(func(r topology.LoadBalancer) string {
 			return "elasticloadbalancing:listener/net/" + r.AWSName + "/" + placeholderID + "/" + placeholderID
 		}),
-		targetKind: topology.KindLoadBalancer, remove: "elasticloadbalancing:DeleteListener", update: map[string]string{"": "elasticloadbalancing:ModifyListener"},
+		targetKind: topology.KindLoadBalancer,
+		remove:     "elasticloadbalancing:DeleteListener",
+		update:     map[string]string{"": "elasticloadbalancing:ModifyListener"},
 	},
 	topology.KindClassicELB: {
-		arnSuffix: arnSuffixFunc(func(r topology.ClassicELB) string { return "elasticloadbalancing:loadbalancer/" + r.AWSName }), remove: "elasticloadbalancing:DeleteLoadBalancer",
-		create: "elasticloadbalancing:CreateLoadBalancer elasticloadbalancing:ConfigureHealthCheck elasticloadbalancing:ModifyLoadBalancerAttributes",
+		arnSuffix: arnSuffixFunc(func(r topology.ClassicELB) string { return "elasticloadbalancing:loadbalancer/" + r.AWSName }),
+		remove:    "elasticloadbalancing:DeleteLoadBalancer",
+		create:    "elasticloadbalancing:CreateLoadBalancer elasticloadbalancing:ConfigureHealthCheck elasticloadbalancing:ModifyLoadBalancerAttributes",
 	},
-	topology.KindDNSRecord:       {arnSuffix: hostedZoneARNSuffix, create: changeRecords, remove: changeRecords, update: map[string]string{"": changeRecords}},
-	topology.KindZoneAssociation: {arnSuffix: hostedZoneARNSuffix, create: "route53:AssociateVPCWithHostedZone", remove: "route53:DisassociateVPCFromHostedZone"},
-	topology.KindLifecycleHook:   groupChildPermit("autoscaling:PutLifecycleHook", "autoscaling:DeleteLifecycleHook"),
-	topology.KindScalingPolicy:   groupChildPermit("autoscaling:PutScalingPolicy", "autoscaling:DeletePolicy"),
-	topology.KindAlarm:           {arnSuffix: arnSuffixFunc(func(r topology.Alarm) string { return "cloudwatch:alarm:" + r.Name }), create: "cloudwatch:PutMetricAlarm cloudwatch:TagResource", remove: "cloudwatch:DeleteAlarms"},
+	topology.KindDNSRecord: {
+		arnSuffix: hostedZoneARNSuffix,
+		create:    changeRecords,
+		remove:    changeRecords,
+		update:    map[string]string{"": changeRecords},
+	},
+	topology.KindZoneAssociation: {
+		arnSuffix: hostedZoneARNSuffix,
+		create:    "route53:AssociateVPCWithHostedZone",
+		remove:    "route53:DisassociateVPCFromHostedZone",
+	},
+	topology.KindLifecycleHook: groupChildPermit("autoscaling:PutLifecycleHook", "autoscaling:DeleteLifecycleHook"),
+	topology.KindScalingPolicy: groupChildPermit("autoscaling:PutScalingPolicy", "autoscaling:DeletePolicy"),
+	topology.KindAlarm: {
+		arnSuffix: arnSuffixFunc(func(r topology.Alarm) string { return "cloudwatch:alarm:" + r.Name }),
+		create:    "cloudwatch:PutMetricAlarm cloudwatch:TagResource",
+		remove:    "cloudwatch:DeleteAlarms",
+	},
 	topology.KindAutoScalingGroup: {
-		arnSuffix: groupARNSuffix, create: "autoscaling:CreateAutoScalingGroup autoscaling:EnableMetricsCollection", remove: "autoscaling:DeleteAutoScalingGroup",
+		arnSuffix: groupARNSuffix,
+		create:    "autoscaling:CreateAutoScalingGroup autoscaling:EnableMetricsCollection",
+		remove:    "autoscaling:DeleteAutoScalingGroup",
 		update: map[string]string{
-			"": "autoscaling:UpdateAutoScalingGroup", "instances": "autoscaling:TerminateInstanceInAutoScalingGroup", "surplus": "autoscaling:TerminateInstanceInAutoScalingGroup",
-			"template": "autoscaling:CreateOrUpdateTags autoscaling:DeleteTags", "suspendedProcesses": "autoscaling:SuspendProcesses autoscaling:ResumeProcesses",
+			"":                   "autoscaling:UpdateAutoScalingGroup",
+			"instances":          "autoscaling:TerminateInstanceInAutoScalingGroup",
+			"surplus":            "autoscaling:TerminateInstanceInAutoScalingGroup",
+			"template":           "autoscaling:CreateOrUpdateTags autoscaling:DeleteTags",
+			"suspendedProcesses": "autoscaling:SuspendProcesses autoscaling:ResumeProcesses",
 		},
 	},
 }
@@ -391,9 +485,10 @@ func (s *simulation) simulate(ctx context.Context, api *iam.Client, in Input, ca
 		name += cmp.Or(id, placeholderID)
 	}
 	out, err := api.SimulatePrincipalPolicy(ctx, &iam.SimulatePrincipalPolicyInput{
-		PolicySourceArn: &callerARN, ActionNames: slices.Sorted(maps.Keys(s.actions)),
-		ResourceArns:   []string{strings.Join([]string{arnParts[0], arnParts[1], service, region, account, name}, ":")},
-		ContextEntries: s.contextEntries(callerARN, service, in.Region),
+		PolicySourceArn: &callerARN,
+		ActionNames:     slices.Sorted(maps.Keys(s.actions)),
+		ResourceArns:    []string{strings.Join([]string{arnParts[0], arnParts[1], service, region, account, name}, ":")},
+		ContextEntries:  s.contextEntries(callerARN, service, in.Region),
 	})
 	if err != nil {
 		return nil, err

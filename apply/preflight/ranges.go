@@ -49,7 +49,7 @@ func rangesOverlap(a, b topology.Resource) bool {
 	switch a := a.(type) {
 	case topology.Subnet:
 		b, _ := b.(topology.Subnet)
-		return a.CIDR.Overlaps(b.CIDR) || a.IPv6CIDR != "" && a.IPv6CIDR == b.IPv6CIDR
+		return a.CIDR.Overlaps(b.CIDR) || (a.IPv6CIDR != "" && a.IPv6CIDR == b.IPv6CIDR)
 	case topology.VPCCIDR:
 		b, _ := b.(topology.VPCCIDR)
 		return a.CIDR.Overlaps(b.CIDR)

@@ -71,10 +71,13 @@ func vcpuDemands(ctx context.Context, c awsapi.Clients, in Input) []demand {
 			}
 			q := pool.quota()
 			if demands[q.code] == nil {
-				demands[q.code] = &demand{quota: q, used: func() (int, error) {
-					all, err := used()
-					return all[pool], err
-				}}
+				demands[q.code] = &demand{
+					quota: q,
+					used: func() (int, error) {
+						all, err := used()
+						return all[pool], err
+					},
+				}
 			}
 			demands[q.code].add(up.group.Ref(), share.count*vcpus)
 		}

@@ -159,7 +159,11 @@ func (n node) waitIfUnobservable() action.Advice {
 	if timerRunning || !n.IsUnobservable() {
 		return action.Advice{}
 	}
-	return action.Advice{Verb: action.VerbWait, Instance: instance.ID, Reason: condition.Of(condition.ControlPlaneNoAnswer, "why", n.Problems[0])}
+	return action.Advice{
+		Verb:     action.VerbWait,
+		Instance: instance.ID,
+		Reason:   condition.Of(condition.ControlPlaneNoAnswer, "why", n.Problems[0]),
+	}
 }
 
 // waitForGracePeriod gives an instance that had been ready as long to recover as a new one has to boot. The period starts when
@@ -173,9 +177,18 @@ func (n node) waitForGracePeriod() action.Advice {
 	case n.wasNeverReady(instance):
 		return action.Advice{}
 	case mark.Instance != instance.ID || mark.Inconclusive != doubt:
-		return action.Advice{Verb: action.VerbRecordUnhealthy, Instance: instance.ID, Inconclusive: doubt, Reason: n.unhealthyReason(instance).WithPeriod(n.Now, n.Now.Add(n.ReadyWithin))}
+		return action.Advice{
+			Verb:         action.VerbRecordUnhealthy,
+			Instance:     instance.ID,
+			Inconclusive: doubt,
+			Reason:       n.unhealthyReason(instance).WithPeriod(n.Now, n.Now.Add(n.ReadyWithin)),
+		}
 	case n.Now.Sub(mark.At) < n.ReadyWithin:
-		return action.Advice{Verb: action.VerbWait, Instance: instance.ID, Reason: n.unhealthyReason(instance).WithPeriod(mark.At, mark.At.Add(n.ReadyWithin))}
+		return action.Advice{
+			Verb:     action.VerbWait,
+			Instance: instance.ID,
+			Reason:   n.unhealthyReason(instance).WithPeriod(mark.At, mark.At.Add(n.ReadyWithin)),
+		}
 	}
 	return action.Advice{}
 }
@@ -215,7 +228,11 @@ func (n node) reportDamagedMember() action.Advice {
 func (n node) damagedMemberAdvice(member health.UnhealthyMember, why string) action.Advice {
 	instance := n.OnlyInstance()
 	reason := condition.Of(condition.MemberDamaged, "member", member.Name, "etcd", member.Etcd, "zone", n.Zone, "why", why, "volume", member.Volume)
-	return action.Advice{Verb: action.VerbWait, Instance: instance.ID, Reason: reason.WithSince(n.unhealthySince(instance))}
+	return action.Advice{
+		Verb:     action.VerbWait,
+		Instance: instance.ID,
+		Reason:   reason.WithSince(n.unhealthySince(instance)),
+	}
 }
 
 // waitIfUnconfirmed keeps waiting, even after the instance's time to recover is over, if the checks do not confirm that the
@@ -226,7 +243,11 @@ func (n node) waitIfUnconfirmed() action.Advice {
 	}
 	instance := n.OnlyInstance()
 	reason := condition.Of(condition.NodeInDoubt, "what", n.unhealthyReason(instance), "doubt", health.DescribeDoubt(n.HealthChecks))
-	return action.Advice{Verb: action.VerbWait, Instance: instance.ID, Reason: reason.WithSince(n.unhealthySince(instance))}
+	return action.Advice{
+		Verb:     action.VerbWait,
+		Instance: instance.ID,
+		Reason:   reason.WithSince(n.unhealthySince(instance)),
+	}
 }
 
 // terminateUnhealthy advises terminating a broken instance, unless it already replaces one that a repair terminated.
@@ -237,7 +258,11 @@ func (n node) terminateUnhealthy() action.Advice {
 	}
 	failure := fmt.Sprintf("%s, for more than %s", n.unhealthyReason(instance), printable.Duration(n.ReadyWithin))
 	reason := condition.Of(condition.NodeEnded, "failure", failure, "group", n.Ref)
-	return action.Advice{Verb: action.VerbTerminate, Instance: instance.ID, Reason: reason.WithSince(n.unhealthySince(instance))}
+	return action.Advice{
+		Verb:     action.VerbTerminate,
+		Instance: instance.ID,
+		Reason:   reason.WithSince(n.unhealthySince(instance)),
+	}
 }
 
 // unhealthySince returns when the instance was first seen unhealthy, or its launch time if that was not recorded.

@@ -31,7 +31,7 @@ func (w workers) skipIfTemplateFailed() action.Advice {
 
 // checkLaunches reports failed launches of a group that is below its desired capacity.
 func (w workers) checkLaunches() action.Advice {
-	if !w.CannotLaunch() || w.IsTemplateUnproven() && w.HasReadyNewInstance() && w.isComplete() {
+	if !w.CannotLaunch() || (w.IsTemplateUnproven() && w.HasReadyNewInstance() && w.isComplete()) {
 		return action.Advice{}
 	}
 	return reportLaunchFailure(w.Group, w.ControlPlaneHealthy && !w.HasReadyNewInstance())

@@ -31,7 +31,8 @@ func (e env) alarms() kindHandler {
 		updateTags: a.updateTags,
 		fields:     []fieldUpdater[topology.Alarm]{{"*", a.putAlarm, onChange}},
 		remove:     sdkCall(a.clients.CloudWatch.DeleteAlarms, func(t task[topology.Alarm], in *cloudwatch.DeleteAlarmsInput) { in.AlarmNames = []string{t.have.Name} }),
-		notReady:   alarmBusy, inUse: alarmBusy,
+		notReady:   alarmBusy,
+		inUse:      alarmBusy,
 	})
 }
 
@@ -66,11 +67,23 @@ func (a alarms) findARN(ctx context.Context, name string) (*string, error) {
 func (a alarms) putAlarm(ctx context.Context, t task[topology.Alarm]) error {
 	want := t.want
 	_, err := a.clients.CloudWatch.PutMetricAlarm(ctx, &cloudwatch.PutMetricAlarmInput{
-		AlarmName: &want.Name, AlarmDescription: awsapi.StringOrNil(want.Description), Tags: alarmTags(want.Tags),
-		Namespace: &want.Namespace, MetricName: &want.Metric, Dimensions: dimensionsOf(t), Statistic: cwtypes.Statistic(want.Statistic),
-		ComparisonOperator: cwtypes.ComparisonOperator(want.Comparison), Threshold: &want.Threshold, Period: aws.Int32(int32(want.Period)),
-		EvaluationPeriods: aws.Int32(int32(want.Periods)), DatapointsToAlarm: aws.Int32(int32(want.Datapoints)), TreatMissingData: &want.MissingData,
-		AlarmActions: want.AlarmActions, OKActions: want.OKActions, InsufficientDataActions: want.NoDataActions, ActionsEnabled: &want.Enabled,
+		AlarmName:               &want.Name,
+		AlarmDescription:        awsapi.StringOrNil(want.Description),
+		Tags:                    alarmTags(want.Tags),
+		Namespace:               &want.Namespace,
+		MetricName:              &want.Metric,
+		Dimensions:              dimensionsOf(t),
+		Statistic:               cwtypes.Statistic(want.Statistic),
+		ComparisonOperator:      cwtypes.ComparisonOperator(want.Comparison),
+		Threshold:               &want.Threshold,
+		Period:                  aws.Int32(int32(want.Period)),
+		EvaluationPeriods:       aws.Int32(int32(want.Periods)),
+		DatapointsToAlarm:       aws.Int32(int32(want.Datapoints)),
+		TreatMissingData:        &want.MissingData,
+		AlarmActions:            want.AlarmActions,
+		OKActions:               want.OKActions,
+		InsufficientDataActions: want.NoDataActions,
+		ActionsEnabled:          &want.Enabled,
 	})
 	return err
 }

@@ -26,7 +26,8 @@ var groupNotVisible = NotVisibleYet("the new group")
 func (e env) autoScalingGroups() kindHandler {
 	g := newGroups(e)
 	return newKindHandler(handler[topology.AutoScalingGroup]{
-		create: g.create, adopt: g.adopt,
+		create: g.create,
+		adopt:  g.adopt,
 		updateTags: func(ctx context.Context, group string, tags tagChange) error {
 			return g.updateTags(ctx, group, tags, true)
 		},
@@ -72,12 +73,19 @@ func (g Groups) create(ctx context.Context, t task[topology.AutoScalingGroup]) (
 	template := &asgtypes.LaunchTemplateSpecification{LaunchTemplateId: t.idOf(want.LaunchTemplate), Version: aws.String(topology.LatestVersion)}
 	plainTemplate, mixedPolicy := templateOrMixedPolicy(want, template)
 	_, err := g.api.CreateAutoScalingGroup(ctx, &autoscaling.CreateAutoScalingGroupInput{
-		AutoScalingGroupName: &want.Name, LaunchTemplate: plainTemplate, MixedInstancesPolicy: mixedPolicy,
-		MinSize: aws.Int32(int32(want.Min)), MaxSize: aws.Int32(int32(want.Max)), DesiredCapacity: aws.Int32(int32(want.Min)),
-		VPCZoneIdentifier: aws.String(strings.Join(t.idsOf(want.Subnets), ",")), TargetGroupARNs: t.idsOf(want.TargetGroups),
+		AutoScalingGroupName:             &want.Name,
+		LaunchTemplate:                   plainTemplate,
+		MixedInstancesPolicy:             mixedPolicy,
+		MinSize:                          aws.Int32(int32(want.Min)),
+		MaxSize:                          aws.Int32(int32(want.Max)),
+		DesiredCapacity:                  aws.Int32(int32(want.Min)),
+		VPCZoneIdentifier:                aws.String(strings.Join(t.idsOf(want.Subnets), ",")),
+		TargetGroupARNs:                  t.idsOf(want.TargetGroups),
 		LoadBalancerNames:                t.idsOf(want.ClassicLoadBalancers),
-		NewInstancesProtectedFromScaleIn: &want.ProtectFromScaleIn, CapacityRebalance: &want.CapacityRebalance,
-		MaxInstanceLifetime: awsapi.Int32OrNil(want.MaxInstanceLifetime), Tags: groupTags(want.Name, want.Tags, true),
+		NewInstancesProtectedFromScaleIn: &want.ProtectFromScaleIn,
+		CapacityRebalance:                &want.CapacityRebalance,
+		MaxInstanceLifetime:              awsapi.Int32OrNil(want.MaxInstanceLifetime),
+		Tags:                             groupTags(want.Name, want.Tags, true),
 	})
 	if err != nil && IsPropagating(err) {
 		return "", condition.Wait(NotVisibleYet("the new instance profile or template"))
@@ -284,7 +292,13 @@ func (g Groups) updateTags(ctx context.Context, group string, tags tagChange, pr
 
 func groupTags(group string, tags topology.Tags, propagate bool) []asgtypes.Tag {
 	return awsapi.TagList(tags, func(key, value *string) asgtypes.Tag {
-		return asgtypes.Tag{Key: key, Value: value, PropagateAtLaunch: &propagate, ResourceId: &group, ResourceType: aws.String("auto-scaling-group")}
+		return asgtypes.Tag{
+			Key:               key,
+			Value:             value,
+			PropagateAtLaunch: &propagate,
+			ResourceId:        &group,
+			ResourceType:      aws.String("auto-scaling-group"),
+		}
 	})
 }
 

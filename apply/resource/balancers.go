@@ -36,7 +36,8 @@ func (b Balancers) Register(ctx context.Context, ref topology.Ref, instance stri
 		return err
 	case ref.Kind == topology.KindClassicELB:
 		_, err = b.classic.RegisterInstancesWithLoadBalancer(ctx, &classicelb.RegisterInstancesWithLoadBalancerInput{
-			LoadBalancerName: &id, Instances: []classictypes.Instance{{InstanceId: &instance}},
+			LoadBalancerName: &id,
+			Instances:        []classictypes.Instance{{InstanceId: &instance}},
 		})
 	default:
 		_, err = b.targets.RegisterTargets(ctx, &elb.RegisterTargetsInput{TargetGroupArn: &id, Targets: []elbtypes.TargetDescription{{Id: &instance}}})

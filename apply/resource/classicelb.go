@@ -23,7 +23,9 @@ var classicBusy = NotVisibleYet("the Classic load balancer, or what it needs,")
 func (e env) classicELBs() kindHandler {
 	l := classicELBs{e}
 	return newKindHandler(handler[topology.ClassicELB]{
-		create: l.create, adopt: l.adopt, updateTags: l.updateTags,
+		create:     l.create,
+		adopt:      l.adopt,
+		updateTags: l.updateTags,
 		fields: []fieldUpdater[topology.ClassicELB]{
 			{"securityGroups", sdkCall(l.clients.ClassicELB.ApplySecurityGroupsToLoadBalancer, func(t task[topology.ClassicELB], in *classicelb.ApplySecurityGroupsToLoadBalancerInput) {
 				in.LoadBalancerName = &t.id
@@ -37,7 +39,9 @@ func (e env) classicELBs() kindHandler {
 			{"healthCheck", l.setHealthCheck, onCreateAndChange},
 			{"crossZone idleTimeout drainingTimeout accessLog", l.setAttributes, onCreateAndChange},
 		},
-		remove: l.remove, notReady: classicBusy, inUse: classicBusy,
+		remove:   l.remove,
+		notReady: classicBusy,
+		inUse:    classicBusy,
 	})
 }
 
@@ -45,8 +49,11 @@ type classicELBs struct{ env }
 
 func (l classicELBs) create(ctx context.Context, t task[topology.ClassicELB]) (string, error) {
 	in := &classicelb.CreateLoadBalancerInput{
-		LoadBalancerName: &t.want.AWSName, Subnets: t.idsOf(t.want.Subnets), SecurityGroups: t.idsOf(t.want.SecurityGroups),
-		Listeners: classicListeners(t.want.Listeners), Tags: classicTags(t.want.Tags),
+		LoadBalancerName: &t.want.AWSName,
+		Subnets:          t.idsOf(t.want.Subnets),
+		SecurityGroups:   t.idsOf(t.want.SecurityGroups),
+		Listeners:        classicListeners(t.want.Listeners),
+		Tags:             classicTags(t.want.Tags),
 	}
 	if t.want.Internal {
 		in.Scheme = aws.String("internal") // internet-facing is the default
@@ -74,8 +81,11 @@ func classicListeners(list []topology.ClassicListener) []classictypes.Listener {
 	var listeners []classictypes.Listener
 	for _, listener := range list {
 		listeners = append(listeners, classictypes.Listener{
-			LoadBalancerPort: int32(listener.Port), Protocol: &listener.Protocol, InstancePort: aws.Int32(int32(listener.InstancePort)),
-			InstanceProtocol: &listener.InstanceProtocol, SSLCertificateId: awsapi.StringOrNil(listener.Certificate),
+			LoadBalancerPort: int32(listener.Port),
+			Protocol:         &listener.Protocol,
+			InstancePort:     aws.Int32(int32(listener.InstancePort)),
+			InstanceProtocol: &listener.InstanceProtocol,
+			SSLCertificateId: awsapi.StringOrNil(listener.Certificate),
 		})
 	}
 	return listeners
@@ -88,9 +98,13 @@ func classicTags(tags topology.Tags) []classictypes.Tag {
 func (l classicELBs) setHealthCheck(ctx context.Context, t task[topology.ClassicELB]) error {
 	c := t.want.HealthCheck
 	_, err := l.clients.ClassicELB.ConfigureHealthCheck(ctx, &classicelb.ConfigureHealthCheckInput{
-		LoadBalancerName: &t.id, HealthCheck: &classictypes.HealthCheck{
-			Target: &c.Target, Interval: aws.Int32(int32(c.Interval)), Timeout: aws.Int32(int32(c.Timeout)),
-			HealthyThreshold: aws.Int32(int32(c.HealthyThreshold)), UnhealthyThreshold: aws.Int32(int32(c.UnhealthyThreshold)),
+		LoadBalancerName: &t.id,
+		HealthCheck: &classictypes.HealthCheck{
+			Target:             &c.Target,
+			Interval:           aws.Int32(int32(c.Interval)),
+			Timeout:            aws.Int32(int32(c.Timeout)),
+			HealthyThreshold:   aws.Int32(int32(c.HealthyThreshold)),
+			UnhealthyThreshold: aws.Int32(int32(c.UnhealthyThreshold)),
 		},
 	})
 	return err
@@ -132,7 +146,9 @@ func (l classicELBs) setListeners(ctx context.Context, t task[topology.ClassicEL
 	added := withoutPortsOf(t.want.Listeners, t.have.Listeners)
 	for _, listener := range difference(difference(t.want.Listeners, t.have.Listeners), added) {
 		if _, err := l.clients.ClassicELB.SetLoadBalancerListenerSSLCertificate(ctx, &classicelb.SetLoadBalancerListenerSSLCertificateInput{
-			LoadBalancerName: &t.id, LoadBalancerPort: int32(listener.Port), SSLCertificateId: &listener.Certificate,
+			LoadBalancerName: &t.id,
+			LoadBalancerPort: int32(listener.Port),
+			SSLCertificateId: &listener.Certificate,
 		}); err != nil {
 			return err
 		}

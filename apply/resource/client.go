@@ -61,7 +61,13 @@ func New(cfg Config) *Client {
 		plan:    cfg.Plan,
 	}
 
-	c := &Client{env: e, handlers: kindHandlers(e), created: cfg.Created, saveCreated: cfg.SaveCreated, ids: cfg.Bindings.Clone()}
+	c := &Client{
+		env:         e,
+		handlers:    kindHandlers(e),
+		created:     cfg.Created,
+		saveCreated: cfg.SaveCreated,
+		ids:         cfg.Bindings.Clone(),
+	}
 	c.creations.saving = make(chan struct{}, 1)
 	c.Groups = newGroups(e)
 	c.Balancers = Balancers{e.clients.ELB, e.clients.ClassicELB, c.IDs}

@@ -31,7 +31,8 @@ func (e env) dnsRecords() kindHandler {
 			_, err := d.writeRecord(ctx, t, dnstypes.ChangeActionUpsert)
 			return err
 		}, onChange}},
-		remove: d.remove, inUse: BusyWith("the record for another client"),
+		remove: d.remove,
+		inUse:  BusyWith("the record for another client"),
 	})
 }
 
@@ -122,7 +123,10 @@ func (d dnsRecords) submitChange(ctx context.Context, zone string, action dnstyp
 // findRecord returns the current record set with r's name and type, or nil if there is none.
 func (d dnsRecords) findRecord(ctx context.Context, zone string, r topology.DNSRecord) (*dnstypes.ResourceRecordSet, error) {
 	out, err := d.clients.Route53.ListResourceRecordSets(ctx, &route53.ListResourceRecordSetsInput{
-		HostedZoneId: &zone, StartRecordName: &r.Name, StartRecordType: dnstypes.RRType(r.Type), MaxItems: aws.Int32(1),
+		HostedZoneId:    &zone,
+		StartRecordName: &r.Name,
+		StartRecordType: dnstypes.RRType(r.Type),
+		MaxItems:        aws.Int32(1),
 	})
 	if err != nil || len(out.ResourceRecordSets) == 0 {
 		return nil, err

@@ -27,7 +27,8 @@ func (e env) egressOnlyGateways() kindHandler {
 				return *id, nil
 			}
 			in := &ec2.CreateEgressOnlyInternetGatewayInput{
-				VpcId: t.idOf(t.want.VPC), TagSpecifications: awsapi.TagSpecifications(ec2types.ResourceTypeEgressOnlyInternetGateway, t.want.Tags),
+				VpcId:             t.idOf(t.want.VPC),
+				TagSpecifications: awsapi.TagSpecifications(ec2types.ResourceTypeEgressOnlyInternetGateway, t.want.Tags),
 			}
 			return e.clientTokens().createWithToken(ctx, t.want.Ref(), in, func(token string) (string, error) {
 				in.ClientToken = &token
@@ -40,6 +41,7 @@ func (e env) egressOnlyGateways() kindHandler {
 		remove: sdkCall(api.DeleteEgressOnlyInternetGateway, func(t task[topology.EgressOnlyGateway], in *ec2.DeleteEgressOnlyInternetGatewayInput) {
 			in.EgressOnlyInternetGatewayId = &t.id
 		}),
-		notReady: vpcNotPropagated, inUse: usedBy("something"),
+		notReady: vpcNotPropagated,
+		inUse:    usedBy("something"),
 	})
 }

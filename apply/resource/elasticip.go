@@ -23,7 +23,8 @@ func (e env) elasticIPs() kindHandler {
 		},
 		create: func(ctx context.Context, t task[topology.ElasticIP]) (string, error) {
 			return callForID(ctx, api.AllocateAddress, &ec2.AllocateAddressInput{
-				Domain: ec2types.DomainTypeVpc, TagSpecifications: awsapi.TagSpecifications(ec2types.ResourceTypeElasticIp, t.want.Tags),
+				Domain:            ec2types.DomainTypeVpc,
+				TagSpecifications: awsapi.TagSpecifications(ec2types.ResourceTypeElasticIp, t.want.Tags),
 			}, func(out *ec2.AllocateAddressOutput) *string { return out.AllocationId })
 		},
 		updateTags: e.tagEC2,

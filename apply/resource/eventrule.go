@@ -37,7 +37,8 @@ func (e env) eventRules() kindHandler {
 			{"target", r.putTarget, onCreateAndChange},
 		},
 		remove:   r.remove,
-		notReady: NotVisibleYet("the new rule"), inUse: ruleBusy,
+		notReady: NotVisibleYet("the new rule"),
+		inUse:    ruleBusy,
 	})
 }
 
@@ -81,7 +82,8 @@ func (r eventRules) putRule(ctx context.Context, want topology.EventRule, tags t
 // putTarget sets the rule's target. PutTargets reports failures in its response rather than as an error.
 func (r eventRules) putTarget(ctx context.Context, t task[topology.EventRule]) error {
 	out, err := r.clients.EventBridge.PutTargets(ctx, &eventbridge.PutTargetsInput{
-		Rule: &t.want.Name, Targets: []ebtypes.Target{{Id: aws.String(ruleTargetID), Arn: t.idOf(t.want.Target)}},
+		Rule:    &t.want.Name,
+		Targets: []ebtypes.Target{{Id: aws.String(ruleTargetID), Arn: t.idOf(t.want.Target)}},
 	})
 	if err == nil && len(out.FailedEntries) > 0 {
 		err = targetRefusedError(out.FailedEntries[0].ErrorCode, out.FailedEntries[0].ErrorMessage)

@@ -20,8 +20,10 @@ func (e env) iamRoles() kindHandler {
 	return newKindHandler(handler[topology.IAMRole]{
 		create: func(ctx context.Context, t task[topology.IAMRole]) (string, error) {
 			_, err := r.clients.IAM.CreateRole(ctx, &iam.CreateRoleInput{
-				RoleName: &t.want.Name, AssumeRolePolicyDocument: trustPolicy(t),
-				PermissionsBoundary: awsapi.StringOrNil(t.want.PermissionsBoundary), Tags: iamTags(t.want.Tags),
+				RoleName:                 &t.want.Name,
+				AssumeRolePolicyDocument: trustPolicy(t),
+				PermissionsBoundary:      awsapi.StringOrNil(t.want.PermissionsBoundary),
+				Tags:                     iamTags(t.want.Tags),
 			})
 			return t.want.Name, awaitPrincipal(t.want, err)
 		},
@@ -41,7 +43,8 @@ func (e env) iamRoles() kindHandler {
 			{"trustPolicy provider", r.setTrustPolicy, onChange}, {"permissionsBoundary", r.setBoundary, onChange},
 			{"inlinePolicies", r.setInlinePolicies, onCreateAndChange}, {"managedPolicies", r.setManagedPolicies, onCreateAndChange},
 		},
-		remove: r.remove, inUse: usedBy("an instance profile"),
+		remove: r.remove,
+		inUse:  usedBy("an instance profile"),
 	})
 }
 

@@ -49,7 +49,8 @@ func (e env) instanceProfiles() kindHandler {
 			}
 			return err
 		},
-		notReady: profileNotPropagated, inUse: usedBy("a role"),
+		notReady: profileNotPropagated,
+		inUse:    usedBy("a role"),
 	})
 }
 

@@ -29,7 +29,8 @@ func (e env) internetGateways() kindHandler {
 		updateTags: e.tagEC2,
 		fields:     []fieldUpdater[topology.InternetGateway]{{"vpc", g.attach, onCreateAndChange}},
 		remove:     g.remove,
-		notReady:   NotVisibleYet("the new gateway or its VPC"), inUse: usedBy("a VPC"),
+		notReady:   NotVisibleYet("the new gateway or its VPC"),
+		inUse:      usedBy("a VPC"),
 	})
 }
 

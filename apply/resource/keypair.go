@@ -23,7 +23,9 @@ func (e env) keyPairs() kindHandler {
 				return "", fmt.Errorf("there is no public key for %s", t.want.Ref())
 			}
 			_, err := e.clients.EC2.ImportKeyPair(ctx, &ec2.ImportKeyPairInput{
-				KeyName: &t.want.Name, PublicKeyMaterial: []byte(t.want.PublicKey), TagSpecifications: awsapi.TagSpecifications(ec2types.ResourceTypeKeyPair, t.want.Tags),
+				KeyName:           &t.want.Name,
+				PublicKeyMaterial: []byte(t.want.PublicKey),
+				TagSpecifications: awsapi.TagSpecifications(ec2types.ResourceTypeKeyPair, t.want.Tags),
 			})
 			return t.want.Name, err
 		},

@@ -18,7 +18,8 @@ import (
 func (e env) launchTemplates() kindHandler {
 	l := launchTemplates{e}
 	return newKindHandler(handler[topology.LaunchTemplate]{
-		create: l.create, adopt: l.adopt,
+		create: l.create,
+		adopt:  l.adopt,
 		// The template's own tags are updated first. Quorate detects differences by comparing the content of the latest version,
 		// so once the new version exists, it would not notice a missed tag update.
 		updateTags: e.tagEC2,
@@ -42,8 +43,10 @@ func (l launchTemplates) create(ctx context.Context, t task[topology.LaunchTempl
 		return "", err
 	}
 	in := &ec2.CreateLaunchTemplateInput{
-		LaunchTemplateName: &t.want.Name, LaunchTemplateData: data, VersionDescription: versionDescription(t.want),
-		TagSpecifications: awsapi.TagSpecifications(ec2types.ResourceTypeLaunchTemplate, t.want.Tags),
+		LaunchTemplateName: &t.want.Name,
+		LaunchTemplateData: data,
+		VersionDescription: versionDescription(t.want),
+		TagSpecifications:  awsapi.TagSpecifications(ec2types.ResourceTypeLaunchTemplate, t.want.Tags),
 	}
 	return l.clientTokens().createWithToken(ctx, t.want.Ref(), in, func(token string) (string, error) {
 		in.ClientToken = &token

@@ -16,8 +16,11 @@ func (e env) lifecycleHooks() kindHandler {
 	// Updating a hook does not affect instances that are already waiting on it.
 	put := func(ctx context.Context, t task[topology.LifecycleHook]) error {
 		_, err := api.PutLifecycleHook(ctx, &autoscaling.PutLifecycleHookInput{
-			AutoScalingGroupName: t.idOf(t.want.Group), LifecycleHookName: &t.want.Name, LifecycleTransition: &t.want.Transition,
-			DefaultResult: &t.want.DefaultResult, HeartbeatTimeout: aws.Int32(int32(t.want.Heartbeat)),
+			AutoScalingGroupName: t.idOf(t.want.Group),
+			LifecycleHookName:    &t.want.Name,
+			LifecycleTransition:  &t.want.Transition,
+			DefaultResult:        &t.want.DefaultResult,
+			HeartbeatTimeout:     aws.Int32(int32(t.want.Heartbeat)),
 		})
 		return err
 	}
@@ -33,7 +36,10 @@ func (e env) lifecycleHooks() kindHandler {
 // a resource has no AWS ID, so Quorate's name for it serves as the ID. put both creates and updates it.
 func groupSubresourceHandler[T topology.Resource](put, remove func(context.Context, task[T]) error) handler[T] {
 	return handler[T]{
-		create: func(ctx context.Context, t task[T]) (string, error) { return t.want.Ref().Name, put(ctx, t) },
-		fields: []fieldUpdater[T]{{"*", put, onChange}}, remove: remove, notReady: groupNotVisible, inUse: GroupBusy,
+		create:   func(ctx context.Context, t task[T]) (string, error) { return t.want.Ref().Name, put(ctx, t) },
+		fields:   []fieldUpdater[T]{{"*", put, onChange}},
+		remove:   remove,
+		notReady: groupNotVisible,
+		inUse:    GroupBusy,
 	}
 }

@@ -26,15 +26,20 @@ func (e env) listeners() kindHandler {
 				return "", err
 			}
 			arn, err := callForID(ctx, l.api.CreateListener, &elb.CreateListenerInput{
-				LoadBalancerArn: t.idOf(t.want.LoadBalancer), Port: aws.Int32(int32(t.want.Port)), Protocol: elbtypes.ProtocolEnum(t.want.Protocol),
-				DefaultActions: forwardActions(t), Certificates: certificatesOf(t.want), SslPolicy: awsapi.StringOrNil(t.want.SSLPolicy),
+				LoadBalancerArn: t.idOf(t.want.LoadBalancer),
+				Port:            aws.Int32(int32(t.want.Port)),
+				Protocol:        elbtypes.ProtocolEnum(t.want.Protocol),
+				DefaultActions:  forwardActions(t),
+				Certificates:    certificatesOf(t.want),
+				SslPolicy:       awsapi.StringOrNil(t.want.SSLPolicy),
 			}, func(out *elb.CreateListenerOutput) *string { return out.Listeners[0].ListenerArn })
 			return arn, WaitIfBusy(err, NotVisibleYet("the new load balancer or target group"))
 		},
 		adopt:    l.adopt,
 		fields:   []fieldUpdater[topology.Listener]{{"*", l.modify, onChange}},
 		remove:   sdkCall(l.api.DeleteListener, func(t task[topology.Listener], in *elb.DeleteListenerInput) { in.ListenerArn = &t.id }),
-		notReady: loadBalancerBusy, inUse: usedBy("something"),
+		notReady: loadBalancerBusy,
+		inUse:    usedBy("something"),
 	})
 }
 
@@ -124,7 +129,7 @@ func (l listeners) awaitTargets(ctx context.Context, t task[topology.Listener]) 
 // such a target counts if it is healthy in the old group.
 func losesAllTargets(before, after map[string]actual.TargetState) bool {
 	for id, state := range after {
-		if state == actual.TargetHealthy || state == actual.TargetUnused && before[id] == actual.TargetHealthy {
+		if state == actual.TargetHealthy || (state == actual.TargetUnused && before[id] == actual.TargetHealthy) {
 			return false
 		}
 	}

@@ -45,7 +45,8 @@ func (e env) loadBalancers() kindHandler {
 			{"crossZone accessLog", l.setAttributes, onCreateAndChange},
 		},
 		remove:   sdkCall(e.clients.ELB.DeleteLoadBalancer, func(t task[topology.LoadBalancer], in *elb.DeleteLoadBalancerInput) { in.LoadBalancerArn = &t.id }),
-		notReady: loadBalancerBusy, inUse: usedBy("something"),
+		notReady: loadBalancerBusy,
+		inUse:    usedBy("something"),
 	})
 }
 
@@ -58,8 +59,13 @@ func (l loadBalancers) create(ctx context.Context, t task[topology.LoadBalancer]
 		scheme = elbtypes.LoadBalancerSchemeEnumInternal
 	}
 	arn, err := callForID(ctx, l.clients.ELB.CreateLoadBalancer, &elb.CreateLoadBalancerInput{
-		Name: &want.AWSName, Type: elbtypes.LoadBalancerTypeEnumNetwork, Scheme: scheme, SubnetMappings: subnetMappings(t),
-		SecurityGroups: t.idsOf(want.SecurityGroups), IpAddressType: elbtypes.IpAddressType(want.AddressType), Tags: elbTags(want.Tags),
+		Name:           &want.AWSName,
+		Type:           elbtypes.LoadBalancerTypeEnumNetwork,
+		Scheme:         scheme,
+		SubnetMappings: subnetMappings(t),
+		SecurityGroups: t.idsOf(want.SecurityGroups),
+		IpAddressType:  elbtypes.IpAddressType(want.AddressType),
+		Tags:           elbTags(want.Tags),
 	}, func(out *elb.CreateLoadBalancerOutput) *string { return out.LoadBalancers[0].LoadBalancerArn })
 	return arn, WaitIfBusy(err, NotVisibleYet("the new subnets or security groups"))
 }
@@ -67,7 +73,11 @@ func (l loadBalancers) create(ctx context.Context, t task[topology.LoadBalancer]
 func subnetMappings(t task[topology.LoadBalancer]) []elbtypes.SubnetMapping {
 	var mappings []elbtypes.SubnetMapping
 	for _, m := range t.want.Subnets {
-		mappings = append(mappings, elbtypes.SubnetMapping{SubnetId: t.idOf(m.Subnet), AllocationId: t.idOf(m.Allocation), PrivateIPv4Address: awsapi.StringOrNil(m.PrivateIPv4)})
+		mappings = append(mappings, elbtypes.SubnetMapping{
+			SubnetId:           t.idOf(m.Subnet),
+			AllocationId:       t.idOf(m.Allocation),
+			PrivateIPv4Address: awsapi.StringOrNil(m.PrivateIPv4),
+		})
 	}
 	return mappings
 }

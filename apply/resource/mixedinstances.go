@@ -23,9 +23,12 @@ func templateOrMixedPolicy(want topology.AutoScalingGroup, template *asgtypes.La
 		LaunchTemplate: &asgtypes.LaunchTemplate{LaunchTemplateSpecification: template},
 		// Every field is sent, because AWS keeps the old value of an omitted one. An empty SpotMaxPrice removes the price limit.
 		InstancesDistribution: &asgtypes.InstancesDistribution{
-			OnDemandAllocationStrategy: aws.String(m.OnDemandStrategy), OnDemandBaseCapacity: aws.Int32(int32(m.OnDemandBase)),
-			OnDemandPercentageAboveBaseCapacity: aws.Int32(int32(m.OnDemandPercent)), SpotAllocationStrategy: aws.String(m.SpotStrategy),
-			SpotInstancePools: awsapi.Int32OrNil(m.SpotPools), SpotMaxPrice: aws.String(m.SpotMaxPrice),
+			OnDemandAllocationStrategy:          aws.String(m.OnDemandStrategy),
+			OnDemandBaseCapacity:                aws.Int32(int32(m.OnDemandBase)),
+			OnDemandPercentageAboveBaseCapacity: aws.Int32(int32(m.OnDemandPercent)),
+			SpotAllocationStrategy:              aws.String(m.SpotStrategy),
+			SpotInstancePools:                   awsapi.Int32OrNil(m.SpotPools),
+			SpotMaxPrice:                        aws.String(m.SpotMaxPrice),
 		},
 	}
 	for _, o := range m.Overrides {
@@ -42,7 +45,8 @@ func templateOverride(o topology.InstanceOverride) asgtypes.LaunchTemplateOverri
 	return asgtypes.LaunchTemplateOverrides{InstanceRequirements: &asgtypes.InstanceRequirements{
 		VCpuCount:             &asgtypes.VCpuCountRequest{Min: aws.Int32(int32(r.VCPUs.Min)), Max: awsapi.Int32OrNil(r.VCPUs.Max)},
 		MemoryMiB:             &asgtypes.MemoryMiBRequest{Min: aws.Int32(int32(r.MemoryMiB.Min)), Max: awsapi.Int32OrNil(r.MemoryMiB.Max)},
-		ExcludedInstanceTypes: r.Excluded, BurstablePerformance: asgtypes.BurstablePerformance(r.Burstable),
+		ExcludedInstanceTypes: r.Excluded,
+		BurstablePerformance:  asgtypes.BurstablePerformance(r.Burstable),
 	}}
 }
 

@@ -23,7 +23,8 @@ func (e env) natGateways() kindHandler {
 				return *id, nil
 			}
 			in := &ec2.CreateNatGatewayInput{
-				SubnetId: t.idOf(t.want.Subnet), AllocationId: t.idOf(t.want.ElasticIP),
+				SubnetId:          t.idOf(t.want.Subnet),
+				AllocationId:      t.idOf(t.want.ElasticIP),
 				TagSpecifications: awsapi.TagSpecifications(ec2types.ResourceTypeNatgateway, t.want.Tags),
 			}
 			return e.clientTokens().createWithToken(ctx, t.want.Ref(), in, func(token string) (string, error) {

@@ -18,10 +18,14 @@ func (e env) oidcProviders() kindHandler {
 	return newKindHandler(handler[topology.OIDCProvider]{
 		create: func(ctx context.Context, t task[topology.OIDCProvider]) (string, error) {
 			return callForID(ctx, p.clients.IAM.CreateOpenIDConnectProvider, &iam.CreateOpenIDConnectProviderInput{
-				Url: &t.want.Issuer, ClientIDList: t.want.ClientIDs, ThumbprintList: t.want.Thumbprints, Tags: iamTags(t.want.Tags),
+				Url:            &t.want.Issuer,
+				ClientIDList:   t.want.ClientIDs,
+				ThumbprintList: t.want.Thumbprints,
+				Tags:           iamTags(t.want.Tags),
 			}, func(out *iam.CreateOpenIDConnectProviderOutput) *string { return out.OpenIDConnectProviderArn })
 		},
-		adopt: p.adopt, updateTags: p.updateTags,
+		adopt:      p.adopt,
+		updateTags: p.updateTags,
 		fields: []fieldUpdater[topology.OIDCProvider]{
 			{"thumbprints", sdkCall(p.clients.IAM.UpdateOpenIDConnectProviderThumbprint, func(t task[topology.OIDCProvider], in *iam.UpdateOpenIDConnectProviderThumbprintInput) {
 				in.OpenIDConnectProviderArn = &t.id

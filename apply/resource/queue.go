@@ -22,7 +22,8 @@ var queueNotVisible = NotVisibleYet("the new queue")
 func (e env) queues() kindHandler {
 	q := queues{e}
 	return newKindHandler(handler[topology.Queue]{
-		create: q.ensureQueue, updateTags: q.updateTags,
+		create:     q.ensureQueue,
+		updateTags: q.updateTags,
 		fields: []fieldUpdater[topology.Queue]{{"retention policy", func(ctx context.Context, t task[topology.Queue]) error {
 			url, err := q.getURL(ctx, t.want.Name)
 			if err != nil {
@@ -37,7 +38,8 @@ func (e env) queues() kindHandler {
 			}
 			return err
 		},
-		notReady: queueNotVisible, inUse: usedBy("something"),
+		notReady: queueNotVisible,
+		inUse:    usedBy("something"),
 	})
 }
 
@@ -56,7 +58,8 @@ func (q queues) ensureQueue(ctx context.Context, t task[topology.Queue]) (string
 		return "", err
 	}
 	out, err := q.clients.SQS.GetQueueAttributes(ctx, &sqs.GetQueueAttributesInput{
-		QueueUrl: &url, AttributeNames: []sqstypes.QueueAttributeName{sqstypes.QueueAttributeNameQueueArn},
+		QueueUrl:       &url,
+		AttributeNames: []sqstypes.QueueAttributeName{sqstypes.QueueAttributeNameQueueArn},
 	})
 	if err != nil {
 		return "", err
@@ -87,7 +90,8 @@ func (q queues) findOwnedURL(ctx context.Context, want topology.Queue) (url stri
 func (q queues) createQueue(ctx context.Context, want topology.Queue) (url string, err error) {
 	out, err := q.clients.SQS.CreateQueue(ctx, &sqs.CreateQueueInput{
 		QueueName:  &want.Name,
-		Attributes: map[string]string{retentionAttribute: strconv.Itoa(want.Retention)}, Tags: want.Tags,
+		Attributes: map[string]string{retentionAttribute: strconv.Itoa(want.Retention)},
+		Tags:       want.Tags,
 	})
 	switch {
 	case err != nil && awsapi.IsAlreadyExists(err):
@@ -109,9 +113,13 @@ func (q queues) getURL(ctx context.Context, name string) (string, error) {
 }
 
 func (q queues) setAttributes(ctx context.Context, want topology.Queue, url, arn string) error {
-	_, err := q.clients.SQS.SetQueueAttributes(ctx, &sqs.SetQueueAttributesInput{QueueUrl: &url, Attributes: map[string]string{
-		retentionAttribute: strconv.Itoa(want.Retention), policyAttribute: want.PolicyForAccount(topology.AccountOf(arn)),
-	}})
+	_, err := q.clients.SQS.SetQueueAttributes(ctx, &sqs.SetQueueAttributesInput{
+		QueueUrl: &url,
+		Attributes: map[string]string{
+			retentionAttribute: strconv.Itoa(want.Retention),
+			policyAttribute:    want.PolicyForAccount(topology.AccountOf(arn)),
+		},
+	})
 	return err
 }
 

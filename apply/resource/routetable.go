@@ -38,7 +38,8 @@ func (e env) routeTables() kindHandler {
 		// Routes are created before subnets are associated, so that a subnet never uses a table without routes.
 		fields:   []fieldUpdater[topology.RouteTable]{{"routes", r.setRoutes, onCreateAndChange}, {"subnets", r.associateSubnets, onCreateAndChange}},
 		remove:   r.remove,
-		notReady: NotVisibleYet("the new route table"), inUse: usedBy("a subnet"),
+		notReady: NotVisibleYet("the new route table"),
+		inUse:    usedBy("a subnet"),
 	})
 }
 
@@ -81,8 +82,14 @@ func routeInput(table string, route topology.Route, target string) (*ec2.CreateR
 	}
 	prefix, _, _ := strings.Cut(target, "-")
 	targetFields := map[string]**string{
-		"igw": &in.GatewayId, "vgw": &in.GatewayId, "nat": &in.NatGatewayId, "tgw": &in.TransitGatewayId, "pcx": &in.VpcPeeringConnectionId,
-		"eigw": &in.EgressOnlyInternetGatewayId, "i": &in.InstanceId, "eni": &in.NetworkInterfaceId,
+		"igw":  &in.GatewayId,
+		"vgw":  &in.GatewayId,
+		"nat":  &in.NatGatewayId,
+		"tgw":  &in.TransitGatewayId,
+		"pcx":  &in.VpcPeeringConnectionId,
+		"eigw": &in.EgressOnlyInternetGatewayId,
+		"i":    &in.InstanceId,
+		"eni":  &in.NetworkInterfaceId,
 	}
 	if targetFields[prefix] == nil {
 		return nil, fmt.Errorf("a route cannot lead to %s", target)
@@ -93,9 +100,16 @@ func routeInput(table string, route topology.Route, target string) (*ec2.CreateR
 
 func replaceRouteInput(in *ec2.CreateRouteInput) *ec2.ReplaceRouteInput {
 	return &ec2.ReplaceRouteInput{
-		RouteTableId: in.RouteTableId, DestinationCidrBlock: in.DestinationCidrBlock, DestinationIpv6CidrBlock: in.DestinationIpv6CidrBlock,
-		GatewayId: in.GatewayId, NatGatewayId: in.NatGatewayId, TransitGatewayId: in.TransitGatewayId, VpcPeeringConnectionId: in.VpcPeeringConnectionId,
-		EgressOnlyInternetGatewayId: in.EgressOnlyInternetGatewayId, InstanceId: in.InstanceId, NetworkInterfaceId: in.NetworkInterfaceId,
+		RouteTableId:                in.RouteTableId,
+		DestinationCidrBlock:        in.DestinationCidrBlock,
+		DestinationIpv6CidrBlock:    in.DestinationIpv6CidrBlock,
+		GatewayId:                   in.GatewayId,
+		NatGatewayId:                in.NatGatewayId,
+		TransitGatewayId:            in.TransitGatewayId,
+		VpcPeeringConnectionId:      in.VpcPeeringConnectionId,
+		EgressOnlyInternetGatewayId: in.EgressOnlyInternetGatewayId,
+		InstanceId:                  in.InstanceId,
+		NetworkInterfaceId:          in.NetworkInterfaceId,
 	}
 }
 
@@ -131,7 +145,8 @@ func (r routeTables) replaceAssociation(ctx context.Context, table, subnet strin
 				return nil
 			}
 			_, err := r.api.ReplaceRouteTableAssociation(ctx, &ec2.ReplaceRouteTableAssociationInput{
-				AssociationId: a.RouteTableAssociationId, RouteTableId: &table,
+				AssociationId: a.RouteTableAssociationId,
+				RouteTableId:  &table,
 			})
 			return err
 		}

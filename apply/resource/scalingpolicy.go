@@ -15,10 +15,14 @@ func (e env) scalingPolicies() kindHandler {
 	api := e.clients.AutoScaling
 	put := func(ctx context.Context, t task[topology.ScalingPolicy]) error {
 		_, err := api.PutScalingPolicy(ctx, &autoscaling.PutScalingPolicyInput{
-			AutoScalingGroupName: t.idOf(t.want.Group), PolicyName: &t.want.Name, PolicyType: &t.want.Type, Enabled: &t.want.Enabled,
+			AutoScalingGroupName: t.idOf(t.want.Group),
+			PolicyName:           &t.want.Name,
+			PolicyType:           &t.want.Type,
+			Enabled:              &t.want.Enabled,
 			TargetTrackingConfiguration: &asgtypes.TargetTrackingConfiguration{
 				PredefinedMetricSpecification: &asgtypes.PredefinedMetricSpecification{PredefinedMetricType: asgtypes.MetricType(t.want.Metric)},
-				TargetValue:                   &t.want.Target, DisableScaleIn: aws.Bool(!t.want.ScaleIn),
+				TargetValue:                   &t.want.Target,
+				DisableScaleIn:                aws.Bool(!t.want.ScaleIn),
 			},
 		})
 		return err

@@ -19,7 +19,9 @@ func (e env) securityGroups() kindHandler {
 		// Quorate later tags the existing one instead of creating it.
 		create: func(ctx context.Context, t task[topology.SecurityGroup]) (string, error) {
 			return callForID(ctx, api.CreateSecurityGroup, &ec2.CreateSecurityGroupInput{
-				GroupName: &t.want.Name, Description: &t.want.Description, VpcId: t.idOf(t.want.VPC),
+				GroupName:         &t.want.Name,
+				Description:       &t.want.Description,
+				VpcId:             t.idOf(t.want.VPC),
 				TagSpecifications: awsapi.TagSpecifications(ec2types.ResourceTypeSecurityGroup, t.want.Tags),
 			}, func(out *ec2.CreateSecurityGroupOutput) *string { return out.GroupId })
 		},
@@ -38,6 +40,7 @@ func (e env) securityGroups() kindHandler {
 		},
 		updateTags: e.tagEC2,
 		remove:     sdkCall(api.DeleteSecurityGroup, func(t task[topology.SecurityGroup], in *ec2.DeleteSecurityGroupInput) { in.GroupId = &t.id }),
-		notReady:   vpcNotPropagated, inUse: usedBy("a network interface or another group's rule"),
+		notReady:   vpcNotPropagated,
+		inUse:      usedBy("a network interface or another group's rule"),
 	})
 }

@@ -18,8 +18,12 @@ import (
 func (e env) securityGroupRules() kindHandler {
 	r := securityGroupRules{e}
 	return newKindHandler(handler[topology.SecurityGroupRule]{
-		create: r.create, adopt: r.adopt, updateTags: e.tagEC2, remove: r.remove,
-		notReady: NotVisibleYet("the new security group"), inUse: BusyWith("the rule"),
+		create:     r.create,
+		adopt:      r.adopt,
+		updateTags: e.tagEC2,
+		remove:     r.remove,
+		notReady:   NotVisibleYet("the new security group"),
+		inUse:      BusyWith("the rule"),
 	})
 }
 

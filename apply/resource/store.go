@@ -78,7 +78,12 @@ func (o s3Path) sibling(names ...string) s3Path {
 
 // put writes an object. If createOnly is true, S3 rejects the write if the object exists.
 func (s *stateStore) put(ctx context.Context, location s3Path, content string, createOnly bool) error {
-	in := &s3.PutObjectInput{Bucket: aws.String(location.bucket), Key: aws.String(location.key), Body: strings.NewReader(content), ACL: awsapi.StateACL()}
+	in := &s3.PutObjectInput{
+		Bucket: aws.String(location.bucket),
+		Key:    aws.String(location.key),
+		Body:   strings.NewReader(content),
+		ACL:    awsapi.StateACL(),
+	}
 	if createOnly {
 		in.IfNoneMatch = aws.String("*")
 	}
@@ -99,7 +104,12 @@ func (s *stateStore) putPublic(ctx context.Context, location s3Path, content str
 	if !needed {
 		return s.put(ctx, location, content, false)
 	}
-	in := &s3.PutObjectInput{Bucket: &location.bucket, Key: &location.key, Body: strings.NewReader(content), ACL: s3types.ObjectCannedACLPublicRead}
+	in := &s3.PutObjectInput{
+		Bucket: &location.bucket,
+		Key:    &location.key,
+		Body:   strings.NewReader(content),
+		ACL:    s3types.ObjectCannedACLPublicRead,
+	}
 	if _, err = callInBucketRegion(ctx, s, location.bucket, s.api.PutObject, in); err != nil {
 		return fmt.Errorf("write with a public ACL (bucket %s must allow that, or have a public policy): %w", location.bucket, err)
 	}

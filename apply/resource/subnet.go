@@ -21,12 +21,15 @@ import (
 func (e env) subnets() kindHandler {
 	s := subnets{e}
 	return newKindHandler(handler[topology.Subnet]{
-		create: s.create, adopt: s.adopt, updateTags: e.tagEC2,
-		defaults: topology.Subnet{HostnameType: string(ec2types.HostnameTypeIpName)},
+		create:     s.create,
+		adopt:      s.adopt,
+		updateTags: e.tagEC2,
+		defaults:   topology.Subnet{HostnameType: string(ec2types.HostnameTypeIpName)},
 		// The IPv6 CIDR is added before the attributes that require one.
 		fields:   []fieldUpdater[topology.Subnet]{{"ipv6CIDR", s.addIPv6, onChange}, {"assignIPv6 dns64 hostnameType resourceNameA resourceNameAAAA", s.setAttributes, onCreateAndChange}},
 		remove:   sdkCall(e.clients.EC2.DeleteSubnet, func(t task[topology.Subnet], in *ec2.DeleteSubnetInput) { in.SubnetId = &t.id }),
-		notReady: NotVisibleYet("the new subnet or its VPC"), inUse: usedBy("something"),
+		notReady: NotVisibleYet("the new subnet or its VPC"),
+		inUse:    usedBy("something"),
 	})
 }
 
@@ -38,7 +41,9 @@ func (s subnets) create(ctx context.Context, t task[topology.Subnet]) (string, e
 		return "", err
 	}
 	in := &ec2.CreateSubnetInput{
-		VpcId: t.idOf(t.want.VPC), AvailabilityZone: &t.want.Zone, Ipv6CidrBlock: ipv6,
+		VpcId:             t.idOf(t.want.VPC),
+		AvailabilityZone:  &t.want.Zone,
+		Ipv6CidrBlock:     ipv6,
 		TagSpecifications: awsapi.TagSpecifications(ec2types.ResourceTypeSubnet, t.want.Tags),
 	}
 	if t.want.CIDR.IsValid() {

@@ -32,7 +32,8 @@ func (e env) targetGroups() kindHandler {
 			{"deregistrationDelay connectionTermination", g.setAttributes, onCreateAndChange},
 		},
 		remove:   sdkCall(e.clients.ELB.DeleteTargetGroup, func(t task[topology.TargetGroup], in *elb.DeleteTargetGroupInput) { in.TargetGroupArn = &t.id }),
-		notReady: vpcNotPropagated, inUse: usedBy("a listener"),
+		notReady: vpcNotPropagated,
+		inUse:    usedBy("a listener"),
 	})
 }
 
@@ -44,9 +45,12 @@ type targetGroups struct{ env }
 func (g targetGroups) create(ctx context.Context, t task[topology.TargetGroup]) (string, error) {
 	want := t.want
 	return callForID(ctx, g.clients.ELB.CreateTargetGroup, &elb.CreateTargetGroupInput{
-		Name: &want.Name, VpcId: t.idOf(want.VPC),
-		Port: aws.Int32(int32(want.Port)), Protocol: elbtypes.ProtocolEnum(want.Protocol),
-		HealthCheckProtocol: elbtypes.ProtocolEnum(want.HealthProtocol), HealthCheckPath: awsapi.StringOrNil(want.HealthPath),
+		Name:                       &want.Name,
+		VpcId:                      t.idOf(want.VPC),
+		Port:                       aws.Int32(int32(want.Port)),
+		Protocol:                   elbtypes.ProtocolEnum(want.Protocol),
+		HealthCheckProtocol:        elbtypes.ProtocolEnum(want.HealthProtocol),
+		HealthCheckPath:            awsapi.StringOrNil(want.HealthPath),
 		HealthCheckIntervalSeconds: aws.Int32(int32(want.HealthInterval)),
 		HealthyThresholdCount:      aws.Int32(int32(want.HealthyThreshold)),
 		UnhealthyThresholdCount:    aws.Int32(int32(want.UnhealthyThreshold)),

@@ -20,7 +20,9 @@ import (
 func (e env) volumes() kindHandler {
 	v := volumes{e}
 	return newKindHandler(handler[topology.Volume]{
-		find: v.findExisting, create: v.create, updateTags: e.tagEC2,
+		find:       v.findExisting,
+		create:     v.create,
+		updateTags: e.tagEC2,
 		// Tags are updated before the volume is modified, because AWS delays a second modification for hours.
 		fields: []fieldUpdater[topology.Volume]{{"type sizeGiB iops throughput", v.modifyVolume, onChange}},
 		// Quorate never calls this for a volume. The error is a safeguard against a bug.
@@ -46,8 +48,13 @@ func (v volumes) findExisting(ctx context.Context, t task[topology.Volume]) ([]s
 func (v volumes) create(ctx context.Context, t task[topology.Volume]) (string, error) {
 	want := t.want
 	in := &ec2.CreateVolumeInput{
-		AvailabilityZone: &want.Zone, VolumeType: ec2types.VolumeType(want.Type), Size: aws.Int32(int32(want.SizeGiB)),
-		Iops: awsapi.Int32OrNil(want.IOPS), Throughput: awsapi.Int32OrNil(want.Throughput), Encrypted: &want.Encrypted, KmsKeyId: awsapi.StringOrNil(want.KMSKey),
+		AvailabilityZone:  &want.Zone,
+		VolumeType:        ec2types.VolumeType(want.Type),
+		Size:              aws.Int32(int32(want.SizeGiB)),
+		Iops:              awsapi.Int32OrNil(want.IOPS),
+		Throughput:        awsapi.Int32OrNil(want.Throughput),
+		Encrypted:         &want.Encrypted,
+		KmsKeyId:          awsapi.StringOrNil(want.KMSKey),
 		TagSpecifications: awsapi.TagSpecifications(ec2types.ResourceTypeVolume, want.Tags),
 	}
 	return v.clientTokens().createWithToken(ctx, want.Ref(), in, func(token string) (string, error) {
@@ -82,8 +89,11 @@ func (v volumes) modifyVolume(ctx context.Context, t task[topology.Volume]) erro
 		return err
 	}
 	_, err := v.clients.EC2.ModifyVolume(ctx, &ec2.ModifyVolumeInput{
-		VolumeId: &t.id, VolumeType: ec2types.VolumeType(t.want.Type), Size: aws.Int32(int32(t.want.SizeGiB)),
-		Iops: awsapi.Int32OrNil(t.want.IOPS), Throughput: awsapi.Int32OrNil(t.want.Throughput),
+		VolumeId:   &t.id,
+		VolumeType: ec2types.VolumeType(t.want.Type),
+		Size:       aws.Int32(int32(t.want.SizeGiB)),
+		Iops:       awsapi.Int32OrNil(t.want.IOPS),
+		Throughput: awsapi.Int32OrNil(t.want.Throughput),
 	})
 	if err != nil && awsapi.IsResourceBusy(err) {
 		reason := condition.Of(condition.VolumeJustChanged, "hours", modificationCooldownHours)

@@ -29,15 +29,17 @@ func (e env) vpcs() kindHandler {
 		},
 		create: func(ctx context.Context, t task[topology.VPC]) (string, error) {
 			return callForID(ctx, v.api.CreateVpc, &ec2.CreateVpcInput{
-				CidrBlock: aws.String(t.want.CIDR.String()), AmazonProvidedIpv6CidrBlock: &t.want.AmazonIPv6,
-				TagSpecifications: awsapi.TagSpecifications(ec2types.ResourceTypeVpc, t.want.Tags),
+				CidrBlock:                   aws.String(t.want.CIDR.String()),
+				AmazonProvidedIpv6CidrBlock: &t.want.AmazonIPv6,
+				TagSpecifications:           awsapi.TagSpecifications(ec2types.ResourceTypeVpc, t.want.Tags),
 			}, func(out *ec2.CreateVpcOutput) *string { return out.Vpc.VpcId })
 		},
 		defaults:   topology.VPC{DNSSupport: true},
 		updateTags: e.tagEC2,
 		fields:     []fieldUpdater[topology.VPC]{{"amazonIPv6", v.addIPv6, onChange}, {"dnsSupport dnsHostnames", v.setDNS, onCreateAndChange}, {"dhcpOptions", v.setDHCPOptions, onCreateAndChange}},
 		remove:     sdkCall(v.api.DeleteVpc, func(t task[topology.VPC], in *ec2.DeleteVpcInput) { in.VpcId = &t.id }),
-		notReady:   vpcNotPropagated, inUse: usedBy("something"),
+		notReady:   vpcNotPropagated,
+		inUse:      usedBy("something"),
 	})
 }
 

@@ -15,7 +15,12 @@ import (
 // vpcCIDRs returns the handler for a VPC's additional CIDR blocks. A block's ID is the ID of its association.
 func (e env) vpcCIDRs() kindHandler {
 	c := vpcCIDRs{e}
-	return newKindHandler(handler[topology.VPCCIDR]{create: c.create, remove: c.remove, notReady: vpcNotPropagated, inUse: usedBy("a subnet")})
+	return newKindHandler(handler[topology.VPCCIDR]{
+		create:   c.create,
+		remove:   c.remove,
+		notReady: vpcNotPropagated,
+		inUse:    usedBy("a subnet"),
+	})
 }
 
 type vpcCIDRs struct{ env }

@@ -22,9 +22,11 @@ func (g Groups) putWarmPool(ctx context.Context, t task[topology.AutoScalingGrou
 		return nil
 	}
 	_, err := g.api.PutWarmPool(ctx, &autoscaling.PutWarmPoolInput{
-		AutoScalingGroupName: &t.id, PoolState: asgtypes.WarmPoolState(p.State),
-		MinSize: aws.Int32(int32(p.MinSize)), MaxGroupPreparedCapacity: aws.Int32(int32(p.MaxPrepared)),
-		InstanceReusePolicy: &asgtypes.InstanceReusePolicy{ReuseOnScaleIn: aws.Bool(p.Reuse)},
+		AutoScalingGroupName:     &t.id,
+		PoolState:                asgtypes.WarmPoolState(p.State),
+		MinSize:                  aws.Int32(int32(p.MinSize)),
+		MaxGroupPreparedCapacity: aws.Int32(int32(p.MaxPrepared)),
+		InstanceReusePolicy:      &asgtypes.InstanceReusePolicy{ReuseOnScaleIn: aws.Bool(p.Reuse)},
 	})
 	return WaitIfBusy(err, GroupBusy)
 }

@@ -25,8 +25,10 @@ func (e env) zoneAssociations() kindHandler {
 			}
 			return zone + "/" + aws.ToString(vpc.VPCId), err
 		},
-		adopt: z.adopt, remove: z.remove,
-		notReady: NotVisibleYet("the new network"), inUse: BusyWith("the association"),
+		adopt:    z.adopt,
+		remove:   z.remove,
+		notReady: NotVisibleYet("the new network"),
+		inUse:    BusyWith("the association"),
 	})
 }
 

@@ -342,7 +342,7 @@ func (t *Tracker) Summarize() Summary {
 		p := t.problems[id]
 		booting := p.Starting && t.isRecentlyLaunched(id)
 		transient := p.Starting || p.Unknown
-		isWorst := s.Problem.Code == "" || s.Transient && !transient
+		isWorst := s.Problem.Code == "" || (s.Transient && !transient)
 		if !booting && isWorst {
 			s.Problem = condition.Of(condition.Degraded, "why", p.Long(), "id", p.IgnoreAs)
 			s.Transient = transient

@@ -68,7 +68,7 @@ func (b *Baseline) recordPodFailures(c health.Cluster) {
 	for _, pod := range append(c.MissingPods(), c.Pods...) {
 		// A broken pod of a Deployment counts even if its node has just been lost: it will be as broken on the next node.
 		m, onReadyNode := ready[pod.Node]
-		attributedToNode := onReadyNode || pod.PerNode && pod.Node != ""
+		attributedToNode := onReadyNode || (pod.PerNode && pod.Node != "")
 		outsideBaseline := attributedToNode && !b.Instances[m.ID]
 		if !pod.Critical || outsideBaseline {
 			continue

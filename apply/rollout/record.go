@@ -97,7 +97,7 @@ type Addon struct {
 // isApplied reports whether the installed hash shows that the addon was updated. It accepts any new hash, not only Want: if an
 // addon contains Cilium's IPsec keys, the plan does not know the real hash.
 func (a Addon) isApplied(installed string) bool {
-	return installed == a.Want || installed != a.Before && installed != ""
+	return installed == a.Want || (installed != a.Before && installed != "")
 }
 
 // A Canary is the first replacement of a node of one role. No other node of the role is drained until the canary has

@@ -18,7 +18,7 @@ import (
 func rollBackControlPlane(n input.ControlPlaneGroup) action.Advice {
 	good := n.Marks.Halt.LastGoodVersion
 	instance := n.OnlyInstance()
-	hasFailed := n.FailedValidation() || len(n.Problems) > 0 && health.HasTwoFailedChecks(n.HealthChecks)
+	hasFailed := n.FailedValidation() || (len(n.Problems) > 0 && health.HasTwoFailedChecks(n.HealthChecks))
 
 	if advice := restoreTemplate(n.Group, n.Zone); !advice.IsEmpty() {
 		return advice

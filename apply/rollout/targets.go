@@ -41,7 +41,13 @@ func (t *Tracker) findTargetProblems() {
 			if !wasRead {
 				text = "the target health of " + name + " cannot be read"
 			}
-			t.addProblem(id, Problem{Text: text, Short: text, IgnoreAs: balancerPrefix + name, Unknown: !wasRead, Starting: true})
+			t.addProblem(id, Problem{
+				Text:     text,
+				Short:    text,
+				IgnoreAs: balancerPrefix + name,
+				Unknown:  !wasRead,
+				Starting: true,
+			})
 		}
 	}
 }

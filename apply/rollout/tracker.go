@@ -220,8 +220,11 @@ func (t *Tracker) findProblems() {
 
 func newProblem(f health.Failure) Problem {
 	return Problem{
-		Text: f.Summary.Whole, Short: f.Summary.Short, IgnoreAs: cmp.Or(f.Pod.Workload, f.Instance.ID),
-		Node: f.Pod.Name == "", Starting: !f.Pod.IsCrashing(),
+		Text:     f.Summary.Whole,
+		Short:    f.Summary.Short,
+		IgnoreAs: cmp.Or(f.Pod.Workload, f.Instance.ID),
+		Node:     f.Pod.Name == "",
+		Starting: !f.Pod.IsCrashing(),
 	}
 }
 
@@ -247,7 +250,11 @@ func (t *Tracker) findAddonProblems() {
 		return // kops records an addon only when its pods run
 	}
 	for name, addon := range t.Record.Addons {
-		p := Problem{Text: "addon " + name + " has not been applied by the control plane", Short: "addon " + name + " is not applied", IgnoreAs: addonPrefix + name}
+		p := Problem{
+			Text:     "addon " + name + " has not been applied by the control plane",
+			Short:    "addon " + name + " is not applied",
+			IgnoreAs: addonPrefix + name,
+		}
 		if t.in.AddonsErr != nil {
 			p.Text = "addon " + name + ": " + t.in.AddonsErr.Error()
 			p.Short = t.in.AddonsErr.Error()

@@ -44,7 +44,11 @@ func BeforeEtcdChange(in input.Cluster, existing health.ControlPlane) action.Dec
 	// Later plans no longer show a new etcd version. The tag marks the replacement of each instance as irreversible.
 	for _, h := range existing.Hosts {
 		if changesEtcdVersion(in.Plan) && h.Instance.ID != "" && h.Instance.EtcdVersions == "" {
-			d = d.Then(action.Do(action.TagInstance{Instance: h.Instance.ID, Key: topology.TagEtcdVersions, Value: topology.EtcdVersions(in.Have())}))
+			d = d.Then(action.Do(action.TagInstance{
+				Instance: h.Instance.ID,
+				Key:      topology.TagEtcdVersions,
+				Value:    topology.EtcdVersions(in.Have()),
+			}))
 		}
 	}
 	return d

@@ -181,7 +181,7 @@ func (t *Tracker) ClaimBudget(id string) condition.Condition {
 	busy := map[string]bool{}
 	for other, m := range t.instances {
 		node := t.in.Nodes[other]
-		if t.claimed[other] || m.Role == topology.Worker && node.Ready && !node.Draining.IsZero() {
+		if t.claimed[other] || (m.Role == topology.Worker && node.Ready && !node.Draining.IsZero()) {
 			busy[groupName(m)] = true
 		}
 	}

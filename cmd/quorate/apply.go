@@ -98,10 +98,16 @@ func (a *applyOptions) createService(accessConfig access.Config) error {
 		return err
 	}
 	log := slog.New(slog.DiscardHandler) // the progress display replaces the log
-	a.service, err = sync.New(sync.Config{Access: accessConfig, Prices: priceTable, Version: versionText(), Log: log, Listeners: sync.Listeners{
-		OnPlan: func(p reconcile.Planned) { a.progress.startReconcile(len(p.Steps)) },
-		OnStep: func(_ string, o apply.Outcome) { a.progress.recordOutcome(o) },
-	}})
+	a.service, err = sync.New(sync.Config{
+		Access:  accessConfig,
+		Prices:  priceTable,
+		Version: versionText(),
+		Log:     log,
+		Listeners: sync.Listeners{
+			OnPlan: func(p reconcile.Planned) { a.progress.startReconcile(len(p.Steps)) },
+			OnStep: func(_ string, o apply.Outcome) { a.progress.recordOutcome(o) },
+		},
+	})
 	return err
 }
 

@@ -93,7 +93,14 @@ func (x *checkOptions) runRemotely(c *cobra.Command, args []string) error {
 		if i > 0 && x.output != "json" {
 			fmt.Fprintln(c.OutOrStdout())
 		}
-		report := findings.Report{Cluster: s.Name, Region: s.Region, At: time.Now(), Status: &s, Healthy: !isUnhealthy(s), Findings: []findings.Finding{}}
+		report := findings.Report{
+			Cluster:  s.Name,
+			Region:   s.Region,
+			At:       time.Now(),
+			Status:   &s,
+			Healthy:  !isUnhealthy(s),
+			Findings: []findings.Finding{},
+		}
 		if err := x.printReport(c, report); err != nil {
 			return fmt.Errorf("print the status of %s: %w", s.Name, err)
 		}
@@ -166,5 +173,8 @@ func (x *checkOptions) printReport(c *cobra.Command, report findings.Report) err
 }
 
 var severityColors = map[findings.Severity]color.Attribute{
-	findings.OK: color.FgGreen, findings.Warning: color.FgYellow, findings.Failure: color.FgRed, findings.Unknown: color.FgMagenta,
+	findings.OK:      color.FgGreen,
+	findings.Warning: color.FgYellow,
+	findings.Failure: color.FgRed,
+	findings.Unknown: color.FgMagenta,
 }

@@ -78,7 +78,12 @@ type doctorOptions struct {
 
 func (d *doctorOptions) diagnoseCluster(ctx context.Context, c *cobra.Command, cluster desired.Cluster) error {
 	provider := d.access()
-	report := findings.Report{Cluster: cluster.Name, Region: cluster.Region, Findings: provider.Diagnose(ctx, cluster, d.planOnly), At: provider.Now()}
+	report := findings.Report{
+		Cluster:  cluster.Name,
+		Region:   cluster.Region,
+		Findings: provider.Diagnose(ctx, cluster, d.planOnly),
+		At:       provider.Now(),
+	}
 	nearest, problems := findNearestRules(d.paths[0])
 	for _, p := range problems {
 		report.Findings = append(report.Findings, findings.Finding{

@@ -124,7 +124,9 @@ func summarizeManifest(document string) manifestSummary {
 		return manifestSummary{}
 	}
 	return manifestSummary{
-		name: doc.Metadata.Name, configBase: strings.TrimRight(doc.Spec.ConfigBase, "/"), region: match(regionOfZone),
-		paused: desired.PauseReason(doc.Metadata.Annotations["quorate.dev/paused"]),
+		name:       doc.Metadata.Name,
+		configBase: strings.TrimRight(doc.Spec.ConfigBase, "/"),
+		region:     match(regionOfZone),
+		paused:     desired.PauseReason(doc.Metadata.Annotations["quorate.dev/paused"]),
 	}
 }

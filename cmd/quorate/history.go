@@ -192,7 +192,12 @@ func describeEntry(e audit.Entry) string {
 		return summarizeSteps(e.Record)
 	}
 	r := rollouts.Record{
-		Started: e.Began, Ended: e.Ended, Instances: s.Instances, Replaced: s.Replaced, Removes: s.Removed, Rollbacks: s.Rollbacks,
+		Started:      e.Began,
+		Ended:        e.Ended,
+		Instances:    s.Instances,
+		Replaced:     s.Replaced,
+		Removes:      s.Removed,
+		Rollbacks:    s.Rollbacks,
 		LowestQuorum: rollouts.Quorum{Healthy: s.LowestHealthy, Members: s.Members},
 	}
 	parts := []string{s.Change, appendCode(e.Reason, e.Code), "took " + r.Duration(), r.Statistics()}

@@ -30,12 +30,21 @@ func readManifests(ctx context.Context, store string, judge desired.ValidateFunc
 	if err != nil {
 		return localManifests{}, fmt.Errorf("read manifests: %w", err)
 	}
-	reader := manifests.Reader{Validate: judge, Expand: access.ExpandTemplates(ctx), Schema: access.KopsSchema(ctx), Parallel: runtime.GOMAXPROCS(0)}
+	reader := manifests.Reader{
+		Validate: judge,
+		Expand:   access.ExpandTemplates(ctx),
+		Schema:   access.KopsSchema(ctx),
+		Parallel: runtime.GOMAXPROCS(0),
+	}
 	m := localManifests{units: reader.Read(listing, store), rules: rules}
 	m.clusters, m.problems = manifests.ValidClusters(m.units)
 	for _, r := range listing.Refused {
 		if gitrepo.IsYAML(r.Path) {
-			m.problems = append(m.problems, desired.Problem{File: listing.LocalName(r.Path), Severity: desired.Warning, Message: "not read: " + r.Reason})
+			m.problems = append(m.problems, desired.Problem{
+				File:     listing.LocalName(r.Path),
+				Severity: desired.Warning,
+				Message:  "not read: " + r.Reason,
+			})
 		}
 	}
 	return m, nil

@@ -56,8 +56,13 @@ func colorize(c *cobra.Command, attribute color.Attribute, text string) string {
 }
 
 var effectColors = map[diff.Effect]color.Attribute{
-	diff.Create: color.FgGreen, diff.InPlace: color.FgCyan, diff.Roll: color.FgYellow,
-	diff.Replace: color.FgMagenta, diff.Delete: color.FgRed, diff.Retire: color.FgRed, diff.Forbid: color.FgHiRed,
+	diff.Create:  color.FgGreen,
+	diff.InPlace: color.FgCyan,
+	diff.Roll:    color.FgYellow,
+	diff.Replace: color.FgMagenta,
+	diff.Delete:  color.FgRed,
+	diff.Retire:  color.FgRed,
+	diff.Forbid:  color.FgHiRed,
 }
 
 // effectPainter returns a function that colours each line of a plan by its kind of change, such as create or delete.

@@ -164,7 +164,11 @@ func (t *pauseTarget) locateCluster(ctx context.Context, name string) (locatedCl
 		return found, fmt.Errorf("no manifest in %s names the state store of %s; check the name, or give --state-store s3://BUCKET", strings.Join(paths, ", "), name)
 	}
 	found.storeURL = topology.ParentFolder(base)
-	cluster := desired.Cluster{Name: name, ConfigBase: base, Region: cmp.Or(t.region, found.manifest.region, os.Getenv("AWS_REGION"), "us-east-1")}
+	cluster := desired.Cluster{
+		Name:       name,
+		ConfigBase: base,
+		Region:     cmp.Or(t.region, found.manifest.region, os.Getenv("AWS_REGION"), "us-east-1"),
+	}
 	provider := access.New(t.access)
 	exists, err := provider.ClusterExists(ctx, cluster)
 	if err != nil {

@@ -52,7 +52,10 @@ without losing etcd quorum.`,
 // manCommand returns the hidden command that `make release` uses to write the manual pages.
 func manCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "man FOLDER", Short: "Write the manual pages of all commands into a folder", Args: cobra.ExactArgs(1), Hidden: true,
+		Use:    "man FOLDER",
+		Short:  "Write the manual pages of all commands into a folder",
+		Args:   cobra.ExactArgs(1),
+		Hidden: true,
 		RunE: func(c *cobra.Command, args []string) error {
 			c.Root().DisableAutoGenTag = true
 			return doc.GenManTree(c.Root(), &doc.GenManHeader{Section: "1", Source: "quorate " + versionText(), Manual: "Quorate"}, args[0])
@@ -63,7 +66,9 @@ func manCommand() *cobra.Command {
 func versionCommand() *cobra.Command {
 	var output string
 	c := &cobra.Command{
-		Use: "version", Short: "Print the version", Args: cobra.NoArgs,
+		Use:     "version",
+		Short:   "Print the version",
+		Args:    cobra.NoArgs,
 		Example: "  quorate version --output json",
 		RunE: func(c *cobra.Command, _ []string) error {
 			if output == "json" {

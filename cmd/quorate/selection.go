@@ -173,7 +173,11 @@ func (s *selection) loadAcceptedClusters(ctx context.Context, w io.Writer, m loc
 		if !strings.HasPrefix(base, "s3://") || !clusterNamePattern.MatchString(name) {
 			continue
 		}
-		store, err := s.healthAccess().ClusterStore(ctx, desired.Cluster{Name: name, ConfigBase: base, Region: cmp.Or(manifest.region, os.Getenv("AWS_REGION"), "us-east-1")})
+		store, err := s.healthAccess().ClusterStore(ctx, desired.Cluster{
+			Name:       name,
+			ConfigBase: base,
+			Region:     cmp.Or(manifest.region, os.Getenv("AWS_REGION"), "us-east-1"),
+		})
 		var settings desired.Settings
 		if err == nil {
 			settings, _, err = reconcile.AcceptedSettings(ctx, store)

@@ -69,12 +69,16 @@ func (fetch Fetch) Load(ctx context.Context, location string) (Channel, error) {
 // the hosts that the operator allows (QUORATE_CHECKSUM_HOSTS), also for redirects. If region is not empty, it is the endpoint of
 // the AWS simulator (AWS_ENDPOINT_URL), which is tried first.
 func NewFetcher(region string, hosts ...string) Fetch {
-	client := &http.Client{Transport: netutil.Transport, Timeout: timeout, CheckRedirect: func(next *http.Request, via []*http.Request) error {
-		if len(via) > maxRedirects {
-			return errors.New("too many redirects")
-		}
-		return checkAllowed(next.URL, hosts)
-	}}
+	client := &http.Client{
+		Transport: netutil.Transport,
+		Timeout:   timeout,
+		CheckRedirect: func(next *http.Request, via []*http.Request) error {
+			if len(via) > maxRedirects {
+				return errors.New("too many redirects")
+			}
+			return checkAllowed(next.URL, hosts)
+		},
+	}
 	return func(ctx context.Context, address string) (string, error) {
 		u, err := url.Parse(address)
 		if err != nil {

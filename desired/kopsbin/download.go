@@ -126,12 +126,15 @@ func (f *Finder) saveRelease(ctx context.Context, from, path string) error {
 	return os.Rename(file.Name(), path)
 }
 
-var downloadClient = &http.Client{Transport: netutil.Transport, CheckRedirect: func(next *http.Request, via []*http.Request) error {
-	if len(via) >= 10 || via[0].URL.Scheme == "https" && next.URL.Scheme != "https" {
-		return errors.New("it redirects too often, or away from https")
-	}
-	return nil
-}}
+var downloadClient = &http.Client{
+	Transport: netutil.Transport,
+	CheckRedirect: func(next *http.Request, via []*http.Request) error {
+		if len(via) >= 10 || (via[0].URL.Scheme == "https" && next.URL.Scheme != "https") {
+			return errors.New("it redirects too often, or away from https")
+		}
+		return nil
+	},
+}
 
 // copyURL downloads a URL into a writer, and fails if the body exceeds limit bytes. Its errors name only the file and the host,
 // because they are shown in pull requests and a mirror's URL may contain credentials.

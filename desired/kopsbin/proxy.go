@@ -32,8 +32,12 @@ var loadAuthority = sync.OnceValues(func() (*certificateAuthority, error) {
 	}
 	// The validity does not depend on the clock: the process may run for years.
 	template := &x509.Certificate{
-		Subject: pkix.Name{CommonName: "quorate proxy"}, NotBefore: time.Unix(0, 0), NotAfter: time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC),
-		IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign,
+		Subject:               pkix.Name{CommonName: "quorate proxy"},
+		NotBefore:             time.Unix(0, 0),
+		NotAfter:              time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC),
+		IsCA:                  true,
+		BasicConstraintsValid: true,
+		KeyUsage:              x509.KeyUsageCertSign,
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, public, key)
 	if err != nil {
@@ -44,7 +48,11 @@ var loadAuthority = sync.OnceValues(func() (*certificateAuthority, error) {
 })
 
 func (a *certificateAuthority) issueCertificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
-	template := &x509.Certificate{DNSNames: []string{hello.ServerName}, NotBefore: a.certificate.NotBefore, NotAfter: a.certificate.NotAfter}
+	template := &x509.Certificate{
+		DNSNames:  []string{hello.ServerName},
+		NotBefore: a.certificate.NotBefore,
+		NotAfter:  a.certificate.NotAfter,
+	}
 	der, err := x509.CreateCertificate(rand.Reader, template, a.certificate, a.key.Public(), a.key)
 	return &tls.Certificate{Certificate: [][]byte{der}, PrivateKey: a.key}, err
 }
@@ -55,7 +63,11 @@ const maxRequestBytes = 16 << 20
 // newProxy returns a function that serves an HTTP proxy on a listener. The proxy makes no outgoing connections: it terminates
 // TLS, and sends every request to the handler. It calls abort if kops rejects its certificate.
 func (a *certificateAuthority) newProxy(handler http.Handler, abort func(error)) func(net.Listener) {
-	config := &tls.Config{GetCertificate: a.issueCertificate, CurvePreferences: []tls.CurveID{tls.X25519}, MinVersion: tls.VersionTLS13}
+	config := &tls.Config{
+		GetCertificate:   a.issueCertificate,
+		CurvePreferences: []tls.CurveID{tls.X25519},
+		MinVersion:       tls.VersionTLS13,
+	}
 	return func(listener net.Listener) {
 		tunnels := &tunnelListener{Listener: listener, conns: make(chan net.Conn), closed: make(chan struct{})}
 		server := &http.Server{ReadHeaderTimeout: time.Minute, ErrorLog: log.New(io.Discard, "", 0)}

@@ -99,16 +99,23 @@ func (w *Workspace) runInSandbox(ctx context.Context, limits sandbox.Limits, arg
 			return sandbox.Output{}, fmt.Errorf("%s has changed since its digest was checked", w.binary.Path)
 		}
 	}
-	command := sandbox.Command{Limits: limits, Path: w.binary.Path, Args: args, Dir: w.Name(), Log: w.Log, Env: append([]string{
-		"HOME=" + w.Name(), "TMPDIR=" + w.Name(),
-		"GOGC=400", // kops lives for seconds, and would spend a fifth of them collecting garbage
-		// On a busy host, Go's preemption signals can interrupt one supervised system call thousands of times in a row, and the
-		// sandbox counts each attempt against its limit on writes.
-		// The second setting makes Go 1.27 read SSL_CERT_FILE on macOS, also in a module for an older Go.
-		"GODEBUG=asyncpreemptoff=1,x509sslcertoverrideplatform=1",
-		fmt.Sprint("GOMEMLIMIT=", sandbox.DefaultLimits.Memory/2),
-		fmt.Sprint("GOMAXPROCS=", min(runtime.GOMAXPROCS(0), 4)), // kops cannot read its cgroup's quota
-	}, w.Env...)}
+	command := sandbox.Command{
+		Limits: limits,
+		Path:   w.binary.Path,
+		Args:   args,
+		Dir:    w.Name(),
+		Log:    w.Log,
+		Env: append([]string{
+			"HOME=" + w.Name(), "TMPDIR=" + w.Name(),
+			"GOGC=400", // kops lives for seconds, and would spend a fifth of them collecting garbage
+			// On a busy host, Go's preemption signals can interrupt one supervised system call thousands of times in a row, and the
+			// sandbox counts each attempt against its limit on writes.
+			// The second setting makes Go 1.27 read SSL_CERT_FILE on macOS, also in a module for an older Go.
+			"GODEBUG=asyncpreemptoff=1,x509sslcertoverrideplatform=1",
+			fmt.Sprint("GOMEMLIMIT=", sandbox.DefaultLimits.Memory/2),
+			fmt.Sprint("GOMAXPROCS=", min(runtime.GOMAXPROCS(0), 4)), // kops cannot read its cgroup's quota
+		}, w.Env...),
+	}
 	ctx, abort := context.WithCancelCause(ctx)
 	defer abort(nil)
 	if w.Network != nil {
@@ -141,7 +148,15 @@ func (w *Workspace) runInSandbox(ctx context.Context, limits sandbox.Limits, arg
 }
 
 // runCounts counts the kops processes that were started, by subcommand.
-var runCounts = map[string]*atomic.Int64{"create": {}, "distrust": {}, "get": {}, "promote": {}, "toolbox": {}, "update": {}, "version": {}}
+var runCounts = map[string]*atomic.Int64{
+	"create":   {},
+	"distrust": {},
+	"get":      {},
+	"promote":  {},
+	"toolbox":  {},
+	"update":   {},
+	"version":  {},
+}
 
 // RunCounts returns how often this process has started kops, by the first word of the command, such as "update".
 func RunCounts() map[string]int64 {

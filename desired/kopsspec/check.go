@@ -17,7 +17,12 @@ type checker struct {
 }
 
 func newChecker(file string) checker {
-	return checker{Source: Source{file: file, start: Position{file, 1, 1}, positions: map[string]Position{}, scalars: map[string]*value{}}}
+	return checker{Source: Source{
+		file:      file,
+		start:     Position{file, 1, 1},
+		positions: map[string]Position{},
+		scalars:   map[string]*value{},
+	}}
 }
 
 func (c *checker) errorf(v *value, path, format string, args ...any) {
@@ -25,7 +30,15 @@ func (c *checker) errorf(v *value, path, format string, args ...any) {
 }
 
 func (c *checker) report(s Severity, v *value, path, message string) {
-	c.problems = append(c.problems, Problem{File: c.file, Line: v.line, Column: v.column, Path: path, Severity: s, Message: message, Syntax: s == Error})
+	c.problems = append(c.problems, Problem{
+		File:     c.file,
+		Line:     v.line,
+		Column:   v.column,
+		Path:     path,
+		Severity: s,
+		Message:  message,
+		Syntax:   s == Error,
+	})
 }
 
 // checkValue validates v against s, records its position, and returns it as a plain Go value. It returns nil for a value of the

@@ -83,8 +83,13 @@ func (d *decoder) decodeChunk(c chunk) bool {
 
 func (d *decoder) errorf(v *value, path, format string, args ...any) {
 	d.problems = append(d.problems, Problem{
-		File: d.file, Line: v.line, Column: v.column, Path: path,
-		Severity: Error, Message: fmt.Sprintf(format, args...), Syntax: true,
+		File:     d.file,
+		Line:     v.line,
+		Column:   v.column,
+		Path:     path,
+		Severity: Error,
+		Message:  fmt.Sprintf(format, args...),
+		Syntax:   true,
 	})
 }
 

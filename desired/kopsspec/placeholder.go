@@ -55,7 +55,14 @@ func explainTemplate(data []byte, problems []Problem) (Problem, bool) {
 	}
 	for _, p := range problems {
 		if p.Path == "" && p.Line <= len(hasAction) && slices.Contains(hasAction[max(p.Line-2, 0):p.Line], true) {
-			return Problem{File: p.File, Line: p.Line, Column: p.Column, Severity: Error, Message: templateMessage, Syntax: true}, true
+			return Problem{
+				File:     p.File,
+				Line:     p.Line,
+				Column:   p.Column,
+				Severity: Error,
+				Message:  templateMessage,
+				Syntax:   true,
+			}, true
 		}
 	}
 	return Problem{}, false

@@ -64,7 +64,16 @@ func (v *value) isNumber() bool {
 }
 
 // integerBits has the size in bits of each integer type. A negative size marks an unsigned type.
-var integerBits = map[string]int{"int": 64, "int8": 8, "int16": 16, "int32": 32, "int64": 64, "uint8": -8, "uint16": -16, "uint32": -32}
+var integerBits = map[string]int{
+	"int":    64,
+	"int8":   8,
+	"int16":  16,
+	"int32":  32,
+	"int64":  64,
+	"uint8":  -8,
+	"uint16": -16,
+	"uint32": -32,
+}
 
 // parseInt returns v as an int64, and reports whether it is an integer in the range of the named Go type.
 func (v *value) parseInt(typ string) (any, bool) {

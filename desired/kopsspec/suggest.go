@@ -38,14 +38,14 @@ func SuggestName(name string, known iter.Seq[string]) (string, bool) {
 			bestDistance = distance
 		}
 	}
-	if best == "" || suffixMatch != "" && bestDistance > maxTypoEdits {
+	if best == "" || (suffixMatch != "" && bestDistance > maxTypoEdits) {
 		best = suffixMatch
 	}
 	return best, best != ""
 }
 
 // isShorter reports whether a is shorter than b. It breaks ties alphabetically.
-func isShorter(a, b string) bool { return len(a) < len(b) || len(a) == len(b) && a < b }
+func isShorter(a, b string) bool { return len(a) < len(b) || (len(a) == len(b) && a < b) }
 
 // editDistance returns the Levenshtein distance in bytes; field names are ASCII.
 func editDistance(a, b string) int {

@@ -56,8 +56,12 @@ type expander struct {
 
 func (e *expander) errorf(n *yaml.Node, format string, args ...any) {
 	e.problems = append(e.problems, Problem{
-		File: e.file, Line: e.lineOffset + n.Line, Column: n.Column,
-		Severity: Error, Message: fmt.Sprintf(format, args...), Syntax: true,
+		File:     e.file,
+		Line:     e.lineOffset + n.Line,
+		Column:   n.Column,
+		Severity: Error,
+		Message:  fmt.Sprintf(format, args...),
+		Syntax:   true,
 	})
 
 	// Aliases can repeat one mistake without end.

@@ -29,7 +29,12 @@ func (j *job) collectResult(ctx context.Context, created createOutput, output up
 	if err != nil {
 		return Result{}, err
 	}
-	converted, err := terraform.Convert(terraform.Input{Files: files, Manifests: manifests, Account: j.request.Account.ID, Images: output.Images})
+	converted, err := terraform.Convert(terraform.Input{
+		Files:     files,
+		Manifests: manifests,
+		Account:   j.request.Account.ID,
+		Images:    output.Images,
+	})
 	if err != nil {
 		return Result{}, fmt.Errorf("kops %s: %w", j.kops.Version, err)
 	}
@@ -108,7 +113,7 @@ func (j *job) collectSecrets(result *Result, output updateOutput) error {
 	_, wantsNLB := result.Topology.Get(topology.Ref{Kind: topology.KindLoadBalancer, Name: api})
 	_, wantsClassic := result.Topology.Get(topology.Ref{Kind: topology.KindClassicELB, Name: api})
 	lb := j.request.LoadBalancer
-	isMissing := lb.DNSName == "" || lb.Classic && !wantsClassic // an existing Classic ELB does not count as the NLB
+	isMissing := lb.DNSName == "" || (lb.Classic && !wantsClassic) // an existing Classic ELB does not count as the NLB
 	switch {
 	case (wantsNLB || wantsClassic) && isMissing:
 		pending = append(pending, "the load balancer of the API servers is not there yet")

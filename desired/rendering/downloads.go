@@ -101,7 +101,7 @@ func (p *proxy) hasFailedBefore(host, url string) bool {
 	defer p.mu.Unlock()
 	return len(p.failedDownloads) > maxDownloads || slices.ContainsFunc(p.failedDownloads, func(d failedDownload) bool {
 		_, isUnreachable := errors.AsType[net.Error](d.err)
-		return d.url == url || d.host == host && isUnreachable
+		return d.url == url || (d.host == host && isUnreachable)
 	})
 }
 
@@ -209,7 +209,11 @@ func (j *job) channelImages(ctx context.Context) (string, error) {
 			images = append(images, map[string]string{"providerID": "aws", "architectureID": architecture, "name": name})
 		}
 	}
-	text, err := json.Marshal(map[string]any{"apiVersion": "kops.k8s.io/v1alpha2", "kind": "Channel", "spec": map[string]any{"images": images}})
+	text, err := json.Marshal(map[string]any{
+		"apiVersion": "kops.k8s.io/v1alpha2",
+		"kind":       "Channel",
+		"spec":       map[string]any{"images": images},
+	})
 	return string(text), err
 }
 

@@ -94,7 +94,7 @@ func parseDocuments(r Request) (d documents, err error) {
 		switch o := parseObject(text); {
 		case o == nil: // to skip it could delete an instance group
 			return d, fmt.Errorf("kops cannot read document %d of the manifests; look for a key of over 1,000 characters", i+1)
-		case !strings.HasPrefix(o.stringField("apiVersion"), "kops") || o["kind"] != "Cluster" && o["kind"] != "InstanceGroup":
+		case !strings.HasPrefix(o.stringField("apiVersion"), "kops") || (o["kind"] != "Cluster" && o["kind"] != "InstanceGroup"):
 			d.others = append(d.others, o)
 		case o["kind"] == "Cluster":
 			d.cluster = o
@@ -155,13 +155,17 @@ func (c createOutput) problems() []Problem { return c.Problems }
 // createManifests returns the output of `kops create -f` for the documents, from the cache if possible.
 func (j *job) createManifests(ctx context.Context, d documents) (createOutput, error) {
 	account := j.request.Account
-	facts := facts{Account: Account{Region: account.Region, Zones: account.Zones}, Network: j.request.Network, Environment: j.kopsEnvironment()}
+	facts := facts{
+		Account:     Account{Region: account.Region, Zones: account.Zones},
+		Network:     j.request.Network,
+		Environment: j.kopsEnvironment(),
+	}
 	return loadOrRun(j, "create", []any{d.cluster, d.groups, d.others, facts}, nil, func() (createOutput, error) {
 		var c createOutput
 		// kops stops at the first invalid group. Run it again with the groups after that one, so that all problems are reported.
 		for groups := d.groups; len(c.Problems) < maxProblems; {
 			files, message, err := j.runCreate(ctx, facts, slices.Concat([]object{d.cluster}, groups, d.others))
-			if err != nil || message == "" && len(c.Problems) == 0 {
+			if err != nil || (message == "" && len(c.Problems) == 0) {
 				return createOutput{Files: files}, err
 			}
 			failed := slices.IndexFunc(groups, func(g object) bool { return files[groupsFolder+g.name()] == "" })

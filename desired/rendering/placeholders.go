@@ -31,7 +31,9 @@ const (
 
 // envPlaceholders replace the environment variables that kops copies into the boot configuration but must not see.
 var envPlaceholders = map[string]string{
-	"S3_ENDPOINT": "https://" + s3EndpointHost, "S3_ACCESS_KEY_ID": secretPlaceholder + "-id", "S3_SECRET_ACCESS_KEY": secretPlaceholder + "-key",
+	"S3_ENDPOINT":          "https://" + s3EndpointHost,
+	"S3_ACCESS_KEY_ID":     secretPlaceholder + "-id",
+	"S3_SECRET_ACCESS_KEY": secretPlaceholder + "-key",
 }
 
 var loopbackOrigin = regexp.MustCompile(`^https?://(localhost|127(\.\d+){3}|\[::1\])(:\d+)?`)

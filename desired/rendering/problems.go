@@ -116,22 +116,36 @@ func (j *job) minimalDocuments(problems []Problem) documents {
 	listed, _ := j.documents.cluster.mapField("spec")["subnets"].([]any)
 	for i, subnet := range listed {
 		fields, _ := subnet.(map[string]any)
-		subnets = append(subnets, map[string]any{"name": fields["name"], "zone": j.zoneInRegion(), "type": "Public", "cidr": fmt.Sprintf("10.0.%d.0/24", i)})
+		subnets = append(subnets, map[string]any{
+			"name": fields["name"],
+			"zone": j.zoneInRegion(),
+			"type": "Public",
+			"cidr": fmt.Sprintf("10.0.%d.0/24", i),
+		})
 	}
 	const controlPlane = placeholder + "-control-plane"
 	members := []object{{"name": "a", "instanceGroup": controlPlane}}
 	d.cluster = newDocument("Cluster", placeholder+".invalid", map[string]any{
-		"cloudProvider": "aws", "configBase": d.configBase, "kubernetesVersion": semver.MajorMinor("v"+j.kops.Version) + ".0",
-		"networkCIDR": "10.0.0.0/16", "subnets": subnets, "networking": object{"cni": object{}}, "topology": object{"dns": object{"type": "None"}},
-		"api":          object{"loadBalancer": object{"class": "Network", "type": "Public"}},
-		"etcdClusters": []object{{"name": "main", "etcdMembers": members}, {"name": "events", "etcdMembers": members}},
+		"cloudProvider":     "aws",
+		"configBase":        d.configBase,
+		"kubernetesVersion": semver.MajorMinor("v"+j.kops.Version) + ".0",
+		"networkCIDR":       "10.0.0.0/16",
+		"subnets":           subnets,
+		"networking":        object{"cni": object{}},
+		"topology":          object{"dns": object{"type": "None"}},
+		"api":               object{"loadBalancer": object{"class": "Network", "type": "Public"}},
+		"etcdClusters":      []object{{"name": "main", "etcdMembers": members}, {"name": "events", "etcdMembers": members}},
 	})
 	d.groups = []object{newMinimalGroup(controlPlane, "Master", d.firstSubnet())}
 	for _, g := range j.documents.groups {
 		if !slices.ContainsFunc(problems, func(p Problem) bool { return p.Group == g.name() && selfContainedFields.MatchString(p.Path) }) {
 			spec := g.mapField("spec")
 			d.groups = append(d.groups, newDocument("InstanceGroup", g.name(), map[string]any{
-				"role": "Node", "image": spec["image"], "machineType": spec["machineType"], "subnets": spec["subnets"], "mixedInstancesPolicy": spec["mixedInstancesPolicy"],
+				"role":                 "Node",
+				"image":                spec["image"],
+				"machineType":          spec["machineType"],
+				"subnets":              spec["subnets"],
+				"mixedInstancesPolicy": spec["mixedInstancesPolicy"],
 			}))
 		}
 	}
@@ -148,12 +162,22 @@ func (j *job) zoneInRegion() string {
 }
 
 func newDocument(kind, name string, spec map[string]any) object {
-	return object{"apiVersion": "kops.k8s.io/v1alpha2", "kind": kind, "metadata": map[string]any{"name": name}, "spec": spec}
+	return object{
+		"apiVersion": "kops.k8s.io/v1alpha2",
+		"kind":       kind,
+		"metadata":   map[string]any{"name": name},
+		"spec":       spec,
+	}
 }
 
 func newMinimalGroup(name, role string, subnets []any) object {
 	return newDocument("InstanceGroup", name, map[string]any{
-		"role": role, "image": minimalImage, "machineType": "t3.medium", "minSize": 1, "maxSize": 1, "subnets": subnets,
+		"role":        role,
+		"image":       minimalImage,
+		"machineType": "t3.medium",
+		"minSize":     1,
+		"maxSize":     1,
+		"subnets":     subnets,
 	})
 }
 
@@ -202,16 +226,20 @@ var rewordings = []struct {
 // knownErrors maps kops errors that name no field, and for which kops prints its own remedy, to problems with Quorate's remedy.
 var knownErrors = map[string]Problem{
 	"kops upgrade is required": {
-		Path: "spec.kubernetesVersion", Message: "this Kubernetes needs a newer kops; set one in the annotation quorate.dev/kops-version, or use an older Kubernetes",
+		Path:    "spec.kubernetesVersion",
+		Message: "this Kubernetes needs a newer kops; set one in the annotation quorate.dev/kops-version, or use an older Kubernetes",
 	},
 	"kubernetes upgrade is required": {
-		Path: "spec.kubernetesVersion", Message: "this Kubernetes is no longer supported; write a newer one, or name an older kops in the annotation quorate.dev/kops-version",
+		Path:    "spec.kubernetesVersion",
+		Message: "this Kubernetes is no longer supported; write a newer one, or name an older kops in the annotation quorate.dev/kops-version",
 	},
 	"could not find ciliumpassword secret": {
-		Path: "spec.networking.cilium.enableEncryption", Message: "IPsec has no keys; create them: quorate secret ciliumpassword --from FILE MANIFEST",
+		Path:    "spec.networking.cilium.enableEncryption",
+		Message: "IPsec has no keys; create them: quorate secret ciliumpassword --from FILE MANIFEST",
 	},
 	"could not find encryptionconfig secret": {
-		Path: "spec.encryptionConfig", Message: "there is no secret to encrypt with; create it: quorate secret encryptionconfig --from FILE MANIFEST",
+		Path:    "spec.encryptionConfig",
+		Message: "there is no secret to encrypt with; create it: quorate secret encryptionconfig --from FILE MANIFEST",
 	},
 }
 

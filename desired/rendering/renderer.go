@@ -63,8 +63,12 @@ const refusalLifetime = 10 * time.Minute
 // New returns a Renderer. It does no I/O.
 func New(config Config) *Renderer {
 	return &Renderer{
-		config: config, cache: &cache{dir: config.Cache},
-		recent: map[string]recentResult{}, checksums: map[string]string{}, channels: map[string]fetchedChannel{}, entriesByManifests: map[string][]string{},
+		config:             config,
+		cache:              &cache{dir: config.Cache},
+		recent:             map[string]recentResult{},
+		checksums:          map[string]string{},
+		channels:           map[string]fetchedChannel{},
+		entriesByManifests: map[string][]string{},
 	}
 }
 

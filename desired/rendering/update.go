@@ -43,10 +43,22 @@ func (o updateOutput) problems() []Problem { return o.Problems }
 // returns a problem if a manifest contains the reserved secretPlaceholder.
 func (j *job) newUpdateInput(created createOutput, channelImages string) (updateInput, []Problem, error) {
 	r := j.request
-	in := updateInput{Files: maps.Clone(created.Files), Facts: facts{
-		Account: r.Account, Network: r.Network, LoadBalancer: r.LoadBalancer, HostedZone: r.HostedZone, DiscoveryRegion: r.DiscoveryRegion,
-		Images: j.usedImages(), InstanceTypes: r.InstanceTypes, Profiles: r.Profiles, Environment: j.kopsEnvironment(), Channel: channelImages, Sketch: r.Sketch,
-	}}
+	in := updateInput{
+		Files: maps.Clone(created.Files),
+		Facts: facts{
+			Account:         r.Account,
+			Network:         r.Network,
+			LoadBalancer:    r.LoadBalancer,
+			HostedZone:      r.HostedZone,
+			DiscoveryRegion: r.DiscoveryRegion,
+			Images:          j.usedImages(),
+			InstanceTypes:   r.InstanceTypes,
+			Profiles:        r.Profiles,
+			Environment:     j.kopsEnvironment(),
+			Channel:         channelImages,
+			Sketch:          r.Sketch,
+		},
+	}
 	for _, text := range created.Files {
 		if strings.Contains(text, secretPlaceholder) {
 			return in, []Problem{{Message: fmt.Sprintf("%q is reserved; write another value", secretPlaceholder)}}, nil

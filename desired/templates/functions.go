@@ -55,7 +55,7 @@ func checkFunctions(in Input) (problems []kopsspec.Problem) {
 			}
 			// kops parses snippets in no fixed order, and the last definition wins.
 			other, isDefined := definedIn[defined]
-			if defined == mainTemplate || isDefined && path.Base(other) != name {
+			if defined == mainTemplate || (isDefined && path.Base(other) != name) {
 				c.report(root, fmt.Sprintf("%.60q is defined in another file, too; rename it", defined))
 			} else {
 				definedIn[defined] = f.Path
@@ -82,7 +82,14 @@ func syntaxProblem(file, message string) kopsspec.Problem {
 }
 
 func newProblem(file string, line, column int, message string) kopsspec.Problem {
-	return kopsspec.Problem{File: file, Line: line, Column: column, Severity: kopsspec.Error, Message: fmt.Sprintf("%.500s", message), Syntax: true}
+	return kopsspec.Problem{
+		File:     file,
+		Line:     line,
+		Column:   column,
+		Severity: kopsspec.Error,
+		Message:  fmt.Sprintf("%.500s", message),
+		Syntax:   true,
+	}
 }
 
 // A functionChecker walks the parse tree of one file and reports calls of functions with unstable results.

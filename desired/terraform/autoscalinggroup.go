@@ -11,12 +11,19 @@ import (
 
 func convertAutoScalingGroup(b *block) topology.Resource {
 	g := topology.AutoScalingGroup{
-		Name: b.resourceName(), Min: b.intAttr("min_size"), Max: b.intAttr("max_size"),
-		Subnets: b.refsAttr("vpc_zone_identifier", byID(topology.KindSubnet)), TargetGroups: b.refsAttr("target_group_arns", topology.Given),
-		ClassicLoadBalancers: b.refsAttr("load_balancers", topology.Given), Metrics: sortedCopy(b.stringsAttr("enabled_metrics")),
-		ProtectFromScaleIn: b.boolAttr("protect_from_scale_in"), SuspendedProcesses: sortedCopy(b.stringsAttr("suspended_processes")),
-		MaxInstanceLifetime: b.intAttr("max_instance_lifetime"), CapacityRebalance: b.boolAttr("capacity_rebalance"),
-		Tags: topology.Tags{}, Ownership: topology.Owned,
+		Name:                 b.resourceName(),
+		Min:                  b.intAttr("min_size"),
+		Max:                  b.intAttr("max_size"),
+		Subnets:              b.refsAttr("vpc_zone_identifier", byID(topology.KindSubnet)),
+		TargetGroups:         b.refsAttr("target_group_arns", topology.Given),
+		ClassicLoadBalancers: b.refsAttr("load_balancers", topology.Given),
+		Metrics:              sortedCopy(b.stringsAttr("enabled_metrics")),
+		ProtectFromScaleIn:   b.boolAttr("protect_from_scale_in"),
+		SuspendedProcesses:   sortedCopy(b.stringsAttr("suspended_processes")),
+		MaxInstanceLifetime:  b.intAttr("max_instance_lifetime"),
+		CapacityRebalance:    b.boolAttr("capacity_rebalance"),
+		Tags:                 topology.Tags{},
+		Ownership:            topology.Owned,
 	}
 	b.expectValue("metrics_granularity", "1Minute")
 	for _, tag := range b.nestedBlocks("tag") {
@@ -38,7 +45,9 @@ func convertAutoScalingGroup(b *block) topology.Resource {
 	}
 	if pool := b.nestedBlock("warm_pool"); !pool.isEmpty() {
 		g.WarmPool = topology.WarmPool{
-			State: topology.WarmPoolStopped, MinSize: pool.intAttr("min_size"), MaxPrepared: pool.intAttrOr("max_group_prepared_capacity", topology.GroupMaximum),
+			State:       topology.WarmPoolStopped,
+			MinSize:     pool.intAttr("min_size"),
+			MaxPrepared: pool.intAttrOr("max_group_prepared_capacity", topology.GroupMaximum),
 		}
 	}
 	return g
@@ -57,7 +66,10 @@ func convertMixedInstances(policy *block, group groupSpec) (topology.Ref, topolo
 	}
 	if r := group.MixedInstancesPolicy.InstanceRequirements; r != nil {
 		m.Overrides = append(m.Overrides, topology.InstanceOverride{Requirements: topology.InstanceRequirements{
-			VCPUs: r.CPU.toBounds(0), MemoryMiB: r.Memory.toBounds(resource.Mega), Excluded: sortedCopy(r.ExcludedInstanceTypes), Burstable: "included",
+			VCPUs:     r.CPU.toBounds(0),
+			MemoryMiB: r.Memory.toBounds(resource.Mega),
+			Excluded:  sortedCopy(r.ExcludedInstanceTypes),
+			Burstable: "included",
 		}})
 	}
 	for _, override := range template.nestedBlocks("override") {

@@ -78,7 +78,13 @@ func (b *block) nestedBlocks(name string) (found []*block) {
 	b.markRead(name)
 	for _, nested := range b.body.Blocks {
 		if nested.Type == name {
-			found = append(found, &block{config: b.config, resourceType: b.resourceType, label: b.label, path: b.path + "." + name, body: nested.Body})
+			found = append(found, &block{
+				config:       b.config,
+				resourceType: b.resourceType,
+				label:        b.label,
+				path:         b.path + "." + name,
+				body:         nested.Body,
+			})
 		}
 	}
 	b.nested = append(b.nested, found...)
@@ -178,12 +184,23 @@ func (b *block) referencedBlock(e hclsyntax.Expression) *block {
 
 // referencedKinds maps each Terraform resource type that other resources refer to, to its kind in the topology.
 var referencedKinds = map[string]topology.Kind{
-	"aws_autoscaling_group": topology.KindAutoScalingGroup, "aws_egress_only_internet_gateway": topology.KindEgressOnlyGateway,
-	"aws_eip": topology.KindElasticIP, "aws_elb": topology.KindClassicELB, "aws_iam_instance_profile": topology.KindInstanceProfile,
-	"aws_iam_role": topology.KindIAMRole, "aws_internet_gateway": topology.KindInternetGateway, "aws_key_pair": topology.KindKeyPair,
-	"aws_launch_template": topology.KindLaunchTemplate, "aws_lb": topology.KindLoadBalancer, "aws_lb_target_group": topology.KindTargetGroup,
-	"aws_nat_gateway": topology.KindNATGateway, "aws_security_group": topology.KindSecurityGroup, "aws_sqs_queue": topology.KindQueue,
-	"aws_subnet": topology.KindSubnet, "aws_vpc": topology.KindVPC, "aws_vpc_dhcp_options": topology.KindDHCPOptions,
+	"aws_autoscaling_group":            topology.KindAutoScalingGroup,
+	"aws_egress_only_internet_gateway": topology.KindEgressOnlyGateway,
+	"aws_eip":                          topology.KindElasticIP,
+	"aws_elb":                          topology.KindClassicELB,
+	"aws_iam_instance_profile":         topology.KindInstanceProfile,
+	"aws_iam_role":                     topology.KindIAMRole,
+	"aws_internet_gateway":             topology.KindInternetGateway,
+	"aws_key_pair":                     topology.KindKeyPair,
+	"aws_launch_template":              topology.KindLaunchTemplate,
+	"aws_lb":                           topology.KindLoadBalancer,
+	"aws_lb_target_group":              topology.KindTargetGroup,
+	"aws_nat_gateway":                  topology.KindNATGateway,
+	"aws_security_group":               topology.KindSecurityGroup,
+	"aws_sqs_queue":                    topology.KindQueue,
+	"aws_subnet":                       topology.KindSubnet,
+	"aws_vpc":                          topology.KindVPC,
+	"aws_vpc_dhcp_options":             topology.KindDHCPOptions,
 }
 
 // resourceName returns the resource's name in the topology, which is the name of its kops task.

@@ -86,7 +86,12 @@ type config struct {
 // Convert converts kops's Terraform output. The error names every resource type and attribute that this package does not
 // support.
 func Convert(in Input) (Output, error) {
-	c := &config{Input: in, byAddress: map[string]*block{}, converted: map[topology.Ref]topology.Resource{}, userData: map[string]string{}}
+	c := &config{
+		Input:     in,
+		byAddress: map[string]*block{},
+		converted: map[topology.Ref]topology.Resource{},
+		userData:  map[string]string{},
+	}
 	if err := c.parse(); err != nil {
 		return Output{}, err
 	}

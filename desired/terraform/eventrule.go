@@ -3,7 +3,13 @@ package terraform
 import "github.com/quorate/quorate/topology"
 
 func convertEventRule(b *block) topology.Resource {
-	rule := topology.EventRule{Name: b.resourceName(), Pattern: b.fileAttr("event_pattern"), Enabled: true, Tags: b.tags(), Ownership: topology.Owned}
+	rule := topology.EventRule{
+		Name:      b.resourceName(),
+		Pattern:   b.fileAttr("event_pattern"),
+		Enabled:   true,
+		Tags:      b.tags(),
+		Ownership: topology.Owned,
+	}
 	for _, target := range b.findReferrers("aws_cloudwatch_event_target", "rule", b) {
 		rule.Target = target.refAttr("arn", nil)
 	}

@@ -12,7 +12,12 @@ import (
 var providerARN = regexp.MustCompile(`arn:[a-z-]+:iam::[0-9]*:(oidc-provider/[^"]+)`)
 
 func convertIAMRole(b *block) topology.Resource {
-	role := topology.IAMRole{Name: b.resourceName(), PermissionsBoundary: b.stringAttr("permissions_boundary"), Tags: b.tags(), Ownership: topology.Owned}
+	role := topology.IAMRole{
+		Name:                b.resourceName(),
+		PermissionsBoundary: b.stringAttr("permissions_boundary"),
+		Tags:                b.tags(),
+		Ownership:           topology.Owned,
+	}
 	trust := b.fileAttr("assume_role_policy")
 	// Without enableAWSOIDCProvider the provider is the operator's, and its ARN stays as it is.
 	ownsProvider := slices.ContainsFunc(b.resources, func(other *block) bool { return other.resourceType == "aws_iam_openid_connect_provider" })

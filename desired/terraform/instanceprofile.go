@@ -3,7 +3,12 @@ package terraform
 import "github.com/quorate/quorate/topology"
 
 func convertInstanceProfile(b *block) topology.Resource {
-	return topology.InstanceProfile{Name: b.resourceName(), Role: b.refAttr("role", nil), Tags: b.tags(), Ownership: topology.Owned}
+	return topology.InstanceProfile{
+		Name:      b.resourceName(),
+		Role:      b.refAttr("role", nil),
+		Tags:      b.tags(),
+		Ownership: topology.Owned,
+	}
 }
 
 func (c *config) sharedInstanceProfile(name string) topology.Ref {

@@ -13,7 +13,12 @@ func convertKeyPair(b *block) topology.Resource {
 		b.markRead("tags")
 		return topology.KeyPair{Name: b.resourceName(), Ownership: topology.Shared}
 	}
-	return topology.KeyPair{Name: b.resourceName(), PublicKey: strings.Join(words[:min(2, len(words))], " "), Tags: b.tags(), Ownership: topology.Owned}
+	return topology.KeyPair{
+		Name:      b.resourceName(),
+		PublicKey: strings.Join(words[:min(2, len(words))], " "),
+		Tags:      b.tags(),
+		Ownership: topology.Owned,
+	}
 }
 
 func (c *config) sharedKeyPair(name string) topology.Ref {

@@ -17,17 +17,29 @@ func convertLaunchTemplate(b *block) topology.Resource {
 	ami := b.stringAttr("image_id")
 	group := b.Manifests.groups[tags[topology.TagGroup]]
 	lt := topology.LaunchTemplate{
-		Name: b.resourceName(), Image: cmp.Or(group.Image, b.Images[ami], ami), InstanceType: b.stringAttr("instance_type"),
-		KeyPair: b.refAttr("key_name", b.sharedKeyPair), InstanceProfile: b.nestedBlock("iam_instance_profile").refAttr("name", b.sharedInstanceProfile),
-		SecurityGroups: network.refsAttr("security_groups", b.sharedSecurityGroup), AssociatePublicIP: network.boolAttr("associate_public_ip_address"),
-		IPv6Addresses: network.intAttr("ipv6_address_count"), HTTPTokens: metadata.stringAttr("http_tokens"),
-		HTTPHopLimit: metadata.intAttr("http_put_response_hop_limit"), MetadataIPv6: metadata.stringAttr("http_protocol_ipv6") == "enabled",
-		Monitoring: b.nestedBlock("monitoring").boolAttr("enabled"), EBSOptimized: b.boolAttr("ebs_optimized"),
-		CPUCredits: b.nestedBlock("credit_specification").stringAttr("cpu_credits"), Tenancy: b.nestedBlock("placement").stringAttr("tenancy"),
+		Name:              b.resourceName(),
+		Image:             cmp.Or(group.Image, b.Images[ami], ami),
+		InstanceType:      b.stringAttr("instance_type"),
+		KeyPair:           b.refAttr("key_name", b.sharedKeyPair),
+		InstanceProfile:   b.nestedBlock("iam_instance_profile").refAttr("name", b.sharedInstanceProfile),
+		SecurityGroups:    network.refsAttr("security_groups", b.sharedSecurityGroup),
+		AssociatePublicIP: network.boolAttr("associate_public_ip_address"),
+		IPv6Addresses:     network.intAttr("ipv6_address_count"),
+		HTTPTokens:        metadata.stringAttr("http_tokens"),
+		HTTPHopLimit:      metadata.intAttr("http_put_response_hop_limit"),
+		MetadataIPv6:      metadata.stringAttr("http_protocol_ipv6") == "enabled",
+		Monitoring:        b.nestedBlock("monitoring").boolAttr("enabled"),
+		EBSOptimized:      b.boolAttr("ebs_optimized"),
+		CPUCredits:        b.nestedBlock("credit_specification").stringAttr("cpu_credits"),
+		Tenancy:           b.nestedBlock("placement").stringAttr("tenancy"),
 		Spot: topology.SpotOptions{
-			MaxPrice: spot.stringAttr("max_price"), DurationMinutes: spot.intAttr("block_duration_minutes"), Interruption: spot.stringAttr("instance_interruption_behavior"),
+			MaxPrice:        spot.stringAttr("max_price"),
+			DurationMinutes: spot.intAttr("block_duration_minutes"),
+			Interruption:    spot.stringAttr("instance_interruption_behavior"),
 		},
-		BlockDevices: convertBlockDevices(b, group), Tags: tags, Ownership: topology.Owned,
+		BlockDevices: convertBlockDevices(b, group),
+		Tags:         tags,
+		Ownership:    topology.Owned,
 	}
 	b.markRead("lifecycle") // it tells Terraform in which order to replace the resource
 	network.expectValue("delete_on_termination", "true")
@@ -53,8 +65,14 @@ func convertBlockDevices(b *block, group groupSpec) (devices []topology.BlockDev
 	for _, mapping := range b.nestedBlocks("block_device_mappings") {
 		ebs := mapping.nestedBlock("ebs")
 		device := topology.BlockDevice{
-			Device: mapping.stringAttr("device_name"), Ephemeral: mapping.stringAttr("virtual_name"), Type: ebs.stringAttr("volume_type"), SizeGiB: ebs.intAttr("volume_size"),
-			IOPS: ebs.intAttr("iops"), Throughput: ebs.intAttr("throughput"), Encrypted: ebs.boolAttr("encrypted"), KMSKey: ebs.stringAttr("kms_key_id"),
+			Device:              mapping.stringAttr("device_name"),
+			Ephemeral:           mapping.stringAttr("virtual_name"),
+			Type:                ebs.stringAttr("volume_type"),
+			SizeGiB:             ebs.intAttr("volume_size"),
+			IOPS:                ebs.intAttr("iops"),
+			Throughput:          ebs.intAttr("throughput"),
+			Encrypted:           ebs.boolAttr("encrypted"),
+			KMSKey:              ebs.stringAttr("kms_key_id"),
 			DeleteOnTermination: ebs.boolAttr("delete_on_termination"),
 		}
 		if len(devices) == 0 {

@@ -8,8 +8,11 @@ import (
 
 func convertNATGateway(b *block) topology.Resource {
 	return topology.NATGateway{
-		Name: b.resourceName(), Subnet: b.refAttr("subnet_id", byID(topology.KindSubnet)), ElasticIP: b.refAttr("allocation_id", b.sharedElasticIP),
-		Tags: b.tags(), Ownership: topology.Owned,
+		Name:      b.resourceName(),
+		Subnet:    b.refAttr("subnet_id", byID(topology.KindSubnet)),
+		ElasticIP: b.refAttr("allocation_id", b.sharedElasticIP),
+		Tags:      b.tags(),
+		Ownership: topology.Owned,
 	}
 }
 

@@ -4,7 +4,10 @@ import "github.com/quorate/quorate/topology"
 
 func convertOIDCProvider(b *block) topology.Resource {
 	return topology.OIDCProvider{
-		Issuer: b.stringAttr("url"), ClientIDs: sortedCopy(b.stringsAttr("client_id_list")), Thumbprints: sortedCopy(b.stringsAttr("thumbprint_list")),
-		Tags: b.tags(), Ownership: topology.Owned,
+		Issuer:      b.stringAttr("url"),
+		ClientIDs:   sortedCopy(b.stringsAttr("client_id_list")),
+		Thumbprints: sortedCopy(b.stringsAttr("thumbprint_list")),
+		Tags:        b.tags(),
+		Ownership:   topology.Owned,
 	}
 }

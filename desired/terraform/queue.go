@@ -7,5 +7,11 @@ func convertQueue(b *block) topology.Resource {
 	if err != nil {
 		b.reportUnsupportedValue("policy")
 	}
-	return topology.Queue{Name: b.resourceName(), Retention: b.intAttr("message_retention_seconds"), Policy: policy, Tags: b.tags(), Ownership: topology.Owned}
+	return topology.Queue{
+		Name:      b.resourceName(),
+		Retention: b.intAttr("message_retention_seconds"),
+		Policy:    policy,
+		Tags:      b.tags(),
+		Ownership: topology.Owned,
+	}
 }

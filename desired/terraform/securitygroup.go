@@ -7,7 +7,13 @@ import (
 )
 
 func convertSecurityGroup(b *block) topology.Resource {
-	return topology.SecurityGroup{Name: b.resourceName(), VPC: b.vpcAttr(), Description: b.stringAttr("description"), Tags: b.tags(), Ownership: topology.Owned}
+	return topology.SecurityGroup{
+		Name:        b.resourceName(),
+		VPC:         b.vpcAttr(),
+		Description: b.stringAttr("description"),
+		Tags:        b.tags(),
+		Ownership:   topology.Owned,
+	}
 }
 
 // sharedSecurityGroup returns the reference to an existing security group. A securityGroupOverride gets kops's rules, so it is

@@ -13,10 +13,15 @@ import (
 func convertSecurityGroupRule(b *block) topology.Resource {
 	cidr := cmp.Or(b.singleItemAttr("cidr_blocks"), b.singleItemAttr("ipv6_cidr_blocks"))
 	r := topology.SecurityGroupRule{
-		Group: b.refAttr("security_group_id", b.sharedSecurityGroup), Direction: topology.Ingress,
-		Protocol: b.stringAttr("protocol"), FromPort: b.intAttr("from_port"), ToPort: b.intAttr("to_port"),
-		CIDR: parsePrefix(cidr), PrefixList: b.singleItemAttr("prefix_list_ids"), Peer: b.refAttr("source_security_group_id", b.sharedSecurityGroup),
-		Ownership: topology.Owned,
+		Group:      b.refAttr("security_group_id", b.sharedSecurityGroup),
+		Direction:  topology.Ingress,
+		Protocol:   b.stringAttr("protocol"),
+		FromPort:   b.intAttr("from_port"),
+		ToPort:     b.intAttr("to_port"),
+		CIDR:       parsePrefix(cidr),
+		PrefixList: b.singleItemAttr("prefix_list_ids"),
+		Peer:       b.refAttr("source_security_group_id", b.sharedSecurityGroup),
+		Ownership:  topology.Owned,
 	}
 	if b.stringAttr("type") == "egress" {
 		r.Direction = topology.Egress
@@ -24,7 +29,7 @@ func convertSecurityGroupRule(b *block) topology.Resource {
 	const lastPort = 65535
 	protocolHasPorts := r.Protocol == "tcp" || r.Protocol == "udp"
 	coversAllPorts := r.FromPort == 0 && r.ToPort == lastPort
-	if r.Protocol == "-1" || !protocolHasPorts && coversAllPorts {
+	if r.Protocol == "-1" || (!protocolHasPorts && coversAllPorts) {
 		r.FromPort = -1
 		r.ToPort = -1
 	}

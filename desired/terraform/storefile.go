@@ -6,5 +6,9 @@ func convertObject(b *block) Object {
 	if acl != "" && acl != "public-read" {
 		b.reportUnsupportedValue("acl")
 	}
-	return Object{URL: "s3://" + b.stringAttr("bucket") + "/" + b.stringAttr("key"), Content: b.fileAttr("content"), Public: acl != ""}
+	return Object{
+		URL:     "s3://" + b.stringAttr("bucket") + "/" + b.stringAttr("key"),
+		Content: b.fileAttr("content"),
+		Public:  acl != "",
+	}
 }

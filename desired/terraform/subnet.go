@@ -11,10 +11,18 @@ import (
 func convertSubnet(b *block) topology.Resource {
 	spec := subnetSpecOf(b)
 	s := topology.Subnet{
-		Name: b.resourceName(), VPC: b.vpcAttr(), Zone: b.stringAttr("availability_zone"), CIDR: parsePrefix(b.stringAttr("cidr_block")), IPv6CIDR: spec.IPv6CIDR,
-		AssignIPv6: b.boolAttr("assign_ipv6_address_on_creation"), HostnameType: cmp.Or(b.stringAttr("private_dns_hostname_type_on_launch"), "ip-name"),
-		DNS64: b.boolAttr("enable_dns64"), ResourceNameA: b.boolAttr("enable_resource_name_dns_a_record_on_launch"),
-		ResourceNameAAAA: b.boolAttr("enable_resource_name_dns_aaaa_record_on_launch"), Tags: b.tags(), Ownership: topology.Owned,
+		Name:             b.resourceName(),
+		VPC:              b.vpcAttr(),
+		Zone:             b.stringAttr("availability_zone"),
+		CIDR:             parsePrefix(b.stringAttr("cidr_block")),
+		IPv6CIDR:         spec.IPv6CIDR,
+		AssignIPv6:       b.boolAttr("assign_ipv6_address_on_creation"),
+		HostnameType:     cmp.Or(b.stringAttr("private_dns_hostname_type_on_launch"), "ip-name"),
+		DNS64:            b.boolAttr("enable_dns64"),
+		ResourceNameA:    b.boolAttr("enable_resource_name_dns_a_record_on_launch"),
+		ResourceNameAAAA: b.boolAttr("enable_resource_name_dns_aaaa_record_on_launch"),
+		Tags:             b.tags(),
+		Ownership:        topology.Owned,
 	}
 	// ipv6_cidr_block is an expression for the manifest's /64#N, which is used instead. ipv6_native only says that cidr_block is
 	// unset.
@@ -48,7 +56,13 @@ func (c *config) addSharedSubnets() {
 	for _, s := range c.Manifests.cluster.Spec.Subnets {
 		if s.ID != "" {
 			c.addResource(topology.Subnet{
-				Name: s.ID, VPC: c.vpcRef(), Zone: s.Zone, CIDR: parsePrefix(s.CIDR), IPv6CIDR: s.IPv6CIDR, Tags: c.sharedSubnetTags(s), Ownership: topology.Shared,
+				Name:      s.ID,
+				VPC:       c.vpcRef(),
+				Zone:      s.Zone,
+				CIDR:      parsePrefix(s.CIDR),
+				IPv6CIDR:  s.IPv6CIDR,
+				Tags:      c.sharedSubnetTags(s),
+				Ownership: topology.Shared,
 			})
 		}
 	}

@@ -10,8 +10,16 @@ import (
 // all members.
 func convertVolume(b *block) topology.Resource {
 	v := topology.Volume{
-		Name: b.resourceName(), Zone: b.stringAttr("availability_zone"), Type: b.stringAttr("type"), SizeGiB: b.intAttr("size"), IOPS: b.intAttr("iops"),
-		Throughput: b.intAttr("throughput"), Encrypted: b.boolAttr("encrypted"), KMSKey: b.stringAttr("kms_key_id"), Tags: b.tags(), Ownership: topology.Owned,
+		Name:       b.resourceName(),
+		Zone:       b.stringAttr("availability_zone"),
+		Type:       b.stringAttr("type"),
+		SizeGiB:    b.intAttr("size"),
+		IOPS:       b.intAttr("iops"),
+		Throughput: b.intAttr("throughput"),
+		Encrypted:  b.boolAttr("encrypted"),
+		KMSKey:     b.stringAttr("kms_key_id"),
+		Tags:       b.tags(),
+		Ownership:  topology.Owned,
 	}
 	for key, value := range v.Tags {
 		if etcd, isEtcdTag := strings.CutPrefix(key, topology.TagEtcdPrefix); isEtcdTag {

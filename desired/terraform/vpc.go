@@ -8,8 +8,13 @@ import (
 
 func convertVPC(b *block) topology.Resource {
 	vpc := topology.VPC{
-		Name: b.resourceName(), CIDR: parsePrefix(b.stringAttr("cidr_block")), AmazonIPv6: b.boolAttr("assign_generated_ipv6_cidr_block"),
-		DNSSupport: b.boolAttr("enable_dns_support"), DNSHostnames: b.boolAttr("enable_dns_hostnames"), Tags: b.tags(), Ownership: topology.Owned,
+		Name:         b.resourceName(),
+		CIDR:         parsePrefix(b.stringAttr("cidr_block")),
+		AmazonIPv6:   b.boolAttr("assign_generated_ipv6_cidr_block"),
+		DNSSupport:   b.boolAttr("enable_dns_support"),
+		DNSHostnames: b.boolAttr("enable_dns_hostnames"),
+		Tags:         b.tags(),
+		Ownership:    topology.Owned,
 	}
 	for _, association := range b.findReferrers("aws_vpc_dhcp_options_association", "vpc_id", b) {
 		vpc.DHCPOptions = association.refAttr("dhcp_options_id", nil)
@@ -28,6 +33,12 @@ func (c *config) vpcRef() topology.Ref {
 
 func (c *config) addSharedVPC() {
 	if spec := c.Manifests.cluster.Spec; c.sharesVPC() {
-		c.addResource(topology.VPC{Name: spec.NetworkID, CIDR: parsePrefix(spec.NetworkCIDR), DNSSupport: true, DNSHostnames: true, Ownership: topology.Shared})
+		c.addResource(topology.VPC{
+			Name:         spec.NetworkID,
+			CIDR:         parsePrefix(spec.NetworkCIDR),
+			DNSSupport:   true,
+			DNSHostnames: true,
+			Ownership:    topology.Shared,
+		})
 	}
 }

@@ -288,7 +288,11 @@ func trimSharedWords(a, b string) (string, string) {
 }
 
 var effectVerbs = map[diff.Effect]string{
-	diff.Create: "create", diff.InPlace: "update", diff.Replace: "replace", diff.Delete: "delete", diff.Retire: "delete",
+	diff.Create:  "create",
+	diff.InPlace: "update",
+	diff.Replace: "replace",
+	diff.Delete:  "delete",
+	diff.Retire:  "delete",
 }
 
 // describeRoll returns the beginning of the phrase for a group that rolls.

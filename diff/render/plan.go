@@ -213,16 +213,33 @@ type jsonDrift struct {
 // JSON writes the plan as one indented JSON object. Lists are never null.
 func JSON(w io.Writer, p Plan) error {
 	out := jsonPlan{
-		Cluster: p.Cluster, Region: p.Region, Overview: Summarize(p), Changes: []jsonChange{}, Kept: p.Kept, Notes: p.Notes, Leftover: p.leftoversWithAge(), Warnings: p.allWarnings(),
-		Unmanaged: p.Unmanaged, Summary: map[string]int{}, FirstPlan: p.FirstPlan, Security: p.Security, Confirmations: p.Confirmations,
+		Cluster:       p.Cluster,
+		Region:        p.Region,
+		Overview:      Summarize(p),
+		Changes:       []jsonChange{},
+		Kept:          p.Kept,
+		Notes:         p.Notes,
+		Leftover:      p.leftoversWithAge(),
+		Warnings:      p.allWarnings(),
+		Unmanaged:     p.Unmanaged,
+		Summary:       map[string]int{},
+		FirstPlan:     p.FirstPlan,
+		Security:      p.Security,
+		Confirmations: p.Confirmations,
 	}
 	for _, c := range p.Drift {
 		out.Drift = append(out.Drift, jsonDrift{c.Ref, c.Effect, orEmpty(c.Fields)})
 	}
 	for _, l := range p.Lines {
 		out.Changes = append(out.Changes, jsonChange{
-			Ref: l.Change.Ref, Effect: l.Change.Effect, Zone: l.Zone,
-			Fields: orEmpty(l.Change.Fields), After: orEmpty(l.After), Reason: l.reason(), Code: l.Change.Reason.Code, Irreversible: l.Irreversible,
+			Ref:          l.Change.Ref,
+			Effect:       l.Change.Effect,
+			Zone:         l.Zone,
+			Fields:       orEmpty(l.Change.Fields),
+			After:        orEmpty(l.After),
+			Reason:       l.reason(),
+			Code:         l.Change.Reason.Code,
+			Irreversible: l.Irreversible,
 		})
 		if p.FirstPlan != nil {
 			out.Changes[len(out.Changes)-1].Cause = p.FirstPlan.Causes[l.Change.Ref]

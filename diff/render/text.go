@@ -12,7 +12,13 @@ import (
 
 // effectSymbols mark the changes in text output, with the +, ~ and - that Terraform plans use.
 var effectSymbols = map[diff.Effect]string{
-	diff.Create: "+", diff.InPlace: "~", diff.Roll: "↻", diff.Replace: "±", diff.Delete: "-", diff.Retire: "⊖", diff.Forbid: "✗",
+	diff.Create:  "+",
+	diff.InPlace: "~",
+	diff.Roll:    "↻",
+	diff.Replace: "±",
+	diff.Delete:  "-",
+	diff.Retire:  "⊖",
+	diff.Forbid:  "✗",
 }
 
 // A Painter colours text according to what a change does, such as create or delete. [Plain] is the one for output without colour.

@@ -63,7 +63,14 @@ func requestsSpecificResources(request any) bool {
 
 // servicesWithEmptyLists are the services whose responses have an XML element even for an empty list, as in <volumeSet/>. Other
 // services omit empty lists, so only an empty body shows that their response is incomplete.
-var servicesWithEmptyLists = map[string]bool{"EC2": true, "Auto Scaling": true, "Elastic Load Balancing": true, "Elastic Load Balancing v2": true, "IAM": true, "Route 53": true}
+var servicesWithEmptyLists = map[string]bool{
+	"EC2":                       true,
+	"Auto Scaling":              true,
+	"Elastic Load Balancing":    true,
+	"Elastic Load Balancing v2": true,
+	"IAM":                       true,
+	"Route 53":                  true,
+}
 
 // isIncomplete reports whether a successful response lacks required content. isSpecific is the result of
 // [requestsSpecificResources].

@@ -104,7 +104,11 @@ func (l *limiters) forOperation(o Options, service, operation string) (found []*
 		stored, exists := l.buckets.Load(bucket)
 		if !exists {
 			ceiling := rate.Limit(f.refill * l.share)
-			stored, _ = l.buckets.LoadOrStore(bucket, &limiter{bucket: bucket, ceiling: ceiling, tokens: rate.NewLimiter(ceiling, max(1, int(f.size*l.share)))})
+			stored, _ = l.buckets.LoadOrStore(bucket, &limiter{
+				bucket:  bucket,
+				ceiling: ceiling,
+				tokens:  rate.NewLimiter(ceiling, max(1, int(f.size*l.share))),
+			})
 		}
 		found = append(found, stored.(*limiter))
 	}

@@ -47,13 +47,16 @@ func isDryRun(input any) bool {
 
 // takesClientToken lists the create calls that take an idempotency token. Sent twice, they still create one resource.
 var takesClientToken = map[string]bool{
-	"CreateNatGateway": true, "CreateVolume": true, "CreateRouteTable": true,
-	"CreateLaunchTemplate": true, "CreateLaunchTemplateVersion": true,
+	"CreateNatGateway":            true,
+	"CreateVolume":                true,
+	"CreateRouteTable":            true,
+	"CreateLaunchTemplate":        true,
+	"CreateLaunchTemplateVersion": true,
 }
 
 // isUnsafeToRetry reports whether sending the call again could create a second resource, or remove capacity a second time.
 func isUnsafeToRetry(operation string) bool {
-	return Classify(operation) != Harmless || createsResource(operation) && !takesClientToken[operation]
+	return Classify(operation) != Harmless || (createsResource(operation) && !takesClientToken[operation])
 }
 
 // createsResource reports whether the operation creates a resource, whose ID is in the response.

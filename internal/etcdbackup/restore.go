@@ -61,7 +61,12 @@ func restoreSnapshot(reportOnCrash func(report)) report {
 	reportOnCrash(report{})
 	const dataDir, peer = "restored", "http://127.0.0.1:2380"
 	err = manager.Restore(snapshot.RestoreConfig{
-		SnapshotPath: snapshotFile, OutputDataDir: dataDir, Name: "verify", PeerURLs: []string{peer}, InitialCluster: "verify=" + peer, InitialClusterToken: "verify",
+		SnapshotPath:        snapshotFile,
+		OutputDataDir:       dataDir,
+		Name:                "verify",
+		PeerURLs:            []string{peer},
+		InitialCluster:      "verify=" + peer,
+		InitialClusterToken: "verify",
 	})
 	if err != nil {
 		return report{Failure: err.Error()}

@@ -227,10 +227,19 @@ func restoreInSandbox(ctx context.Context, dir string, size int64) (sampledResul
 	}
 	const memory = 1 << 30
 	out, err := sandbox.Run(ctx, sandbox.Command{
-		Path: self, Args: []string{childArgument}, Dir: dir, Env: []string{"GOMAXPROCS=2", fmt.Sprint("GOMEMLIMIT=", memory/2)},
+		Path: self,
+		Args: []string{childArgument},
+		Dir:  dir,
+		Env:  []string{"GOMAXPROCS=2", fmt.Sprint("GOMEMLIMIT=", memory/2)},
 		// The sandbox limits each file to a quarter of Writes. etcd preallocates 64 MB for its log, and grows a database by 16
 		// MiB.
-		Limits: sandbox.Limits{Memory: memory, CPUTime: 15 * time.Minute, WallTime: time.Hour, Writes: 4 * (size + 128<<20), MappedFiles: 2*size + 2<<30},
+		Limits: sandbox.Limits{
+			Memory:      memory,
+			CPUTime:     15 * time.Minute,
+			WallTime:    time.Hour,
+			Writes:      4 * (size + 128<<20),
+			MappedFiles: 2*size + 2<<30,
+		},
 	})
 	if err != nil {
 		return sampledResult{}, fmt.Errorf("restore into a scratch directory: %v", err) //nolint:errorlint // ErrNotExist is about the backup

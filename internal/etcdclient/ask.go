@@ -177,9 +177,15 @@ func (s *session) readMemberStatus(ctx context.Context, c *clientv3.Client) memb
 		return memberStatus{err: err}
 	}
 	a := memberStatus{
-		id: status.Header.GetMemberId(), cluster: status.Header.GetClusterId(), leader: status.Leader,
-		learner: status.IsLearner, index: status.RaftIndex, applied: status.RaftAppliedIndex, version: status.Version,
-		size: Size{File: status.DbSize, InUse: status.DbSizeInUse, Quota: status.DbSizeQuota}, revision: status.Header.GetRevision(),
+		id:       status.Header.GetMemberId(),
+		cluster:  status.Header.GetClusterId(),
+		leader:   status.Leader,
+		learner:  status.IsLearner,
+		index:    status.RaftIndex,
+		applied:  status.RaftAppliedIndex,
+		version:  status.Version,
+		size:     Size{File: status.DbSize, InUse: status.DbSizeInUse, Quota: status.DbSizeQuota},
+		revision: status.Header.GetRevision(),
 	}
 	if a.learner || list == nil {
 		a.learner = true // it may have been promoted between the two requests; the next round shows that
@@ -187,7 +193,10 @@ func (s *session) readMemberStatus(ctx context.Context, c *clientv3.Client) memb
 	}
 	for _, m := range list.Members {
 		a.members = append(a.members, memberEntry{
-			id: m.GetID(), name: m.GetName(), peer: cmp.Or(m.GetPeerURLs()...), learner: m.GetIsLearner(),
+			id:      m.GetID(),
+			name:    m.GetName(),
+			peer:    cmp.Or(m.GetPeerURLs()...),
+			learner: m.GetIsLearner(),
 		})
 	}
 	slices.SortFunc(a.members, func(x, y memberEntry) int { return cmp.Compare(x.id, y.id) })

@@ -43,7 +43,7 @@ func (g Guard) intercept(ctx context.Context, method string, req, reply any, cc 
 // decides.
 func isReadOnlyCall(method string, req any) bool {
 	alarm, isAlarm := req.(*etcdserverpb.AlarmRequest)
-	return readOnlyMethods[method] || isAlarm && alarm.GetAction() == etcdserverpb.AlarmRequest_GET
+	return readOnlyMethods[method] || (isAlarm && alarm.GetAction() == etcdserverpb.AlarmRequest_GET)
 }
 
 // A fencedConn checks the guard again before each network write, once check is set. gRPC sends from a queue, and the process can

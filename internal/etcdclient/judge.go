@@ -22,7 +22,13 @@ func buildReport(c Cluster, first, second round, raised alarms) Report {
 	after := findConsensus(second)
 	t := evaluation{before: before, after: after, first: first, second: second, alarms: raised}
 	t.instability = describeInstability(before, after, raised)
-	r := Report{EtcdCluster: topology.EtcdCluster{Name: c.Name}, Reasons: map[string]string{}, Unresponsive: map[string]bool{}, Sizes: map[string]Size{}, RaftLag: map[string]uint64{}}
+	r := Report{
+		EtcdCluster:  topology.EtcdCluster{Name: c.Name},
+		Reasons:      map[string]string{},
+		Unresponsive: map[string]bool{},
+		Sizes:        map[string]Size{},
+		RaftLag:      map[string]uint64{},
+	}
 	r.NoSpace = raised.noSpace
 	r.ClusterID = cmp.Or(after.cluster, before.cluster)
 	r.Leaderless = first.isLeaderless() && second.isLeaderless()

@@ -45,7 +45,11 @@ func (s Size) Percent(bytes int64) float64 { return 100 * float64(bytes) / float
 // that reaches its quota makes all of them reject writes.
 func (r Report) WorstSize() (worst Size) {
 	for _, s := range r.Sizes {
-		worst = Size{File: max(worst.File, s.File), InUse: max(worst.InUse, s.InUse), Quota: min(cmp.Or(worst.Quota, s.Limit()), s.Limit())}
+		worst = Size{
+			File:  max(worst.File, s.File),
+			InUse: max(worst.InUse, s.InUse),
+			Quota: min(cmp.Or(worst.Quota, s.Limit()), s.Limit()),
+		}
 	}
 	return worst
 }

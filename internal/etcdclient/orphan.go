@@ -32,7 +32,11 @@ func (p Prober) DisarmOrphanedAlarms(ctx context.Context, c Cluster) error {
 	ctx, cancel := context.WithTimeout(ctx, p.requestTimeout())
 	defer cancel()
 	for _, id := range current.orphanedAlarmIDs(raised) {
-		request := &etcdserverpb.AlarmRequest{Action: etcdserverpb.AlarmRequest_DEACTIVATE, MemberID: id, Alarm: etcdserverpb.AlarmType_CORRUPT}
+		request := &etcdserverpb.AlarmRequest{
+			Action:   etcdserverpb.AlarmRequest_DEACTIVATE,
+			MemberID: id,
+			Alarm:    etcdserverpb.AlarmType_CORRUPT,
+		}
 		if _, err := etcdserverpb.NewMaintenanceClient(leader.ActiveConnection()).Alarm(ctx, request); err != nil {
 			return err
 		}

@@ -31,8 +31,9 @@ type Purpose struct {
 // Kubernetes is the purpose for admin access to the Kubernetes API, through the group system:masters. The lifetime of one hour
 // covers a reconcile, and is below the 18 hours that kops export kubeconfig --admin defaults to.
 var Kubernetes = Purpose{
-	keysets: []string{"kubernetes-ca", "ca"}, // kops before 1.22 used "ca"
-	subject: pkix.Name{CommonName: "quorate", Organization: []string{"system:masters"}}, lifetime: time.Hour,
+	keysets:  []string{"kubernetes-ca", "ca"}, // kops before 1.22 used "ca"
+	subject:  pkix.Name{CommonName: "quorate", Organization: []string{"system:masters"}},
+	lifetime: time.Hour,
 }
 
 // Etcd returns the purpose for connecting to the members of the named etcd cluster. They give full access to every client of
@@ -153,7 +154,9 @@ func ClientTLSConfig(now func() time.Time, authorities ...Authority) *tls.Config
 		}
 	}
 	return &tls.Config{
-		RootCAs: roots, MinVersion: tls.VersionTLS12, Time: now,
+		RootCAs:    roots,
+		MinVersion: tls.VersionTLS12,
+		Time:       now,
 		GetClientCertificate: func(request *tls.CertificateRequestInfo) (*tls.Certificate, error) {
 			certificate := &tls.Certificate{} // if the server accepts none, send the last, so that the server reports why
 			for _, cache := range caches {

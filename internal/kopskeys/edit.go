@@ -24,7 +24,7 @@ var Secrets = []string{"ciliumpassword", "dockerconfig", "encryptionconfig"}
 func PutSecret(ctx context.Context, stores *kopsstore.Buckets, url, name string, data []byte, replace bool) error {
 	var fields map[string]any
 	isYAMLMapping := yaml.Unmarshal(data, &fields) == nil && len(fields) > 0
-	if !isYAMLMapping || name == "dockerconfig" && !json.Valid(data) {
+	if !isYAMLMapping || (name == "dockerconfig" && !json.Valid(data)) {
 		return errors.New("it must be a YAML document with fields, or JSON for dockerconfig")
 	}
 	document, err := json.Marshal(struct{ Data []byte }{data})

@@ -63,9 +63,13 @@ func (r *renewingTransport) currentTransport() *http.Transport {
 	}
 	r.renewAt = now.Add(r.authority.purpose.lifetime / 2)
 	r.current = &http.Transport{
-		DialContext: r.dial, Proxy: r.proxy, ForceAttemptHTTP2: true, IdleConnTimeout: 90 * time.Second, TLSHandshakeTimeout: 10 * time.Second,
-		TLSClientConfig: ClientTLSConfig(r.now, r.authority),
-		HTTP2:           &http.HTTP2Config{SendPingTimeout: pingAfterSilence, PingTimeout: pingTimeout},
+		DialContext:         r.dial,
+		Proxy:               r.proxy,
+		ForceAttemptHTTP2:   true,
+		IdleConnTimeout:     90 * time.Second,
+		TLSHandshakeTimeout: 10 * time.Second,
+		TLSClientConfig:     ClientTLSConfig(r.now, r.authority),
+		HTTP2:               &http.HTTP2Config{SendPingTimeout: pingAfterSilence, PingTimeout: pingTimeout},
 	}
 	r.current.TLSClientConfig.ServerName = r.serverName
 	return r.current

@@ -79,7 +79,12 @@ func (n bucketNotes) List(ctx context.Context, prefix string) ([]Object, error) 
 }
 
 func (n bucketNotes) Put(ctx context.Context, key string, data []byte, tag string) (string, error) {
-	in := &s3.PutObjectInput{Bucket: aws.String(n.name), Key: aws.String(n.fullKey(key)), Body: bytes.NewReader(data), ACL: awsapi.StateACL()}
+	in := &s3.PutObjectInput{
+		Bucket: aws.String(n.name),
+		Key:    aws.String(n.fullKey(key)),
+		Body:   bytes.NewReader(data),
+		ACL:    awsapi.StateACL(),
+	}
 	switch tag {
 	case "":
 		in.IfNoneMatch = aws.String("*")

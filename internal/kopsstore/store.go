@@ -298,7 +298,11 @@ func (b bucket) Stat(ctx context.Context, key string) (Object, error) {
 	if err != nil {
 		return Object{}, b.wrapError("list", key, wrapNotExist(err))
 	}
-	return Object{Key: key, Digest: strings.Trim(aws.ToString(out.ETag), `"`), LastModified: aws.ToTime(out.LastModified)}, nil
+	return Object{
+		Key:          key,
+		Digest:       strings.Trim(aws.ToString(out.ETag), `"`),
+		LastModified: aws.ToTime(out.LastModified),
+	}, nil
 }
 
 // wrapNotExist makes S3's errors for a missing object match [fs.ErrNotExist]. A HEAD response has no body, so its code is

@@ -82,7 +82,11 @@ func selectsAll(filter s3types.LifecycleRuleFilter, prefix string) bool {
 		if len(and.Tags) > 0 {
 			return false
 		}
-		filter = s3types.LifecycleRuleFilter{Prefix: and.Prefix, ObjectSizeGreaterThan: and.ObjectSizeGreaterThan, ObjectSizeLessThan: and.ObjectSizeLessThan}
+		filter = s3types.LifecycleRuleFilter{
+			Prefix:                and.Prefix,
+			ObjectSizeGreaterThan: and.ObjectSizeGreaterThan,
+			ObjectSizeLessThan:    and.ObjectSizeLessThan,
+		}
 	}
 	if filter.Tag != nil {
 		return false

@@ -364,7 +364,11 @@ func (c Cluster) cordon(ctx context.Context, node *Node) error {
 	if node.Draining.IsZero() {
 		node.Draining = c.now().UTC().Truncate(time.Second)
 	}
-	annotations := map[string]any{drainingSinceAnnotation: node.Draining.Format(time.RFC3339), scaleDownDisabledAnnotation: "true", drainingPodsAnnotation: nil}
+	annotations := map[string]any{
+		drainingSinceAnnotation:     node.Draining.Format(time.RFC3339),
+		scaleDownDisabledAnnotation: "true",
+		drainingPodsAnnotation:      nil,
+	}
 	node.podsToEvict = nil // new pods may have arrived while the node was schedulable
 	if node.priorCordon != "" {
 		annotations[priorCordonAnnotation] = node.priorCordon
@@ -393,7 +397,12 @@ func (c Cluster) Uncordon(ctx context.Context, node Node) error {
 // uncordon removes the cordon, label and annotations that a drain sets on the node, except those that it had before the drain.
 // postponed is the new value of drainPostponedAnnotation, or nil to remove it.
 func (c Cluster) uncordon(ctx context.Context, node Node, postponed any) error {
-	annotations := map[string]any{drainingSinceAnnotation: nil, priorCordonAnnotation: nil, drainingPodsAnnotation: nil, drainPostponedAnnotation: postponed}
+	annotations := map[string]any{
+		drainingSinceAnnotation:  nil,
+		priorCordonAnnotation:    nil,
+		drainingPodsAnnotation:   nil,
+		drainPostponedAnnotation: postponed,
+	}
 	if !node.hadBeforeDrain(scaleDownDisabledAnnotation) {
 		annotations[scaleDownDisabledAnnotation] = nil
 	}

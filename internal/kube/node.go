@@ -176,8 +176,13 @@ func (c Cluster) listNodes(ctx context.Context, options metav1.ListOptions) (*co
 // convertNode extracts a [Node] from the API object.
 func convertNode(n corev1.Node) Node {
 	node := Node{
-		Name: n.Name, Instance: parseInstanceID(n.Spec.ProviderID), Schedulable: !n.Spec.Unschedulable,
-		Version: n.Status.NodeInfo.KubeletVersion, Reason: "its kubelet has not reported yet", Labels: n.Labels, Taints: n.Spec.Taints,
+		Name:        n.Name,
+		Instance:    parseInstanceID(n.Spec.ProviderID),
+		Schedulable: !n.Spec.Unschedulable,
+		Version:     n.Status.NodeInfo.KubeletVersion,
+		Reason:      "its kubelet has not reported yet",
+		Labels:      n.Labels,
+		Taints:      n.Spec.Taints,
 	}
 	for _, condition := range n.Status.Conditions {
 		if condition.Type == corev1.NodeReady {

@@ -80,7 +80,10 @@ func (c Cluster) Pods(ctx context.Context, namespace string) ([]Pod, error) {
 // convertPod extracts a [Pod] from the API object.
 func convertPod(pod corev1.Pod, now time.Time) Pod {
 	p := Pod{
-		Name: namespacedName(pod), Node: pod.Spec.NodeName, Created: pod.CreationTimestamp.Time, Restarting: isRestarting(pod, now),
+		Name:        namespacedName(pod),
+		Node:        pod.Spec.NodeName,
+		Created:     pod.CreationTimestamp.Time,
+		Restarting:  isRestarting(pod, now),
 		Terminating: isInGracePeriod(pod, now),
 		Critical:    isCritical(pod.Spec),
 		RunsQuorate: pod.Labels["app.kubernetes.io/name"] == "quorate",

@@ -117,7 +117,7 @@ func (c Cluster) listEvictions(ctx context.Context, groups []NodeGroup, budgets 
 func needsEviction(pod corev1.Pod) bool {
 	_, static := pod.Annotations[corev1.MirrorPodAnnotationKey]
 	owner := metav1.GetControllerOf(&pod)
-	isPerNode := static || owner != nil && owner.Kind == "DaemonSet"
+	isPerNode := static || (owner != nil && owner.Kind == "DaemonSet")
 	return !isPerNode && pod.DeletionTimestamp == nil && !isFinished(pod)
 }
 
@@ -128,14 +128,22 @@ func findDrainBlockers(pods []eviction, budgets []policyv1.PodDisruptionBudget, 
 	covered := map[string][]string{} // budget → pods
 	for _, pod := range pods {
 		if pod.unmanaged && !settings.Unmanaged {
-			obstacles = append(obstacles, DrainBlocker{Pods: []string{pod.pod}, Permanent: true, Reason: "no controller would recreate it elsewhere"})
+			obstacles = append(obstacles, DrainBlocker{
+				Pods:      []string{pod.pod},
+				Permanent: true,
+				Reason:    "no controller would recreate it elsewhere",
+			})
 		}
 		if pod.doNotDisrupt {
 			obstacles = append(obstacles, DrainBlocker{Pods: []string{pod.pod}, Reason: doNotDisruptReason})
 		}
 		podBudgets := pod.budgets
 		if len(podBudgets) > 1 {
-			obstacles = append(obstacles, DrainBlocker{Pods: []string{pod.pod}, Permanent: true, Reason: "several budgets cover it, " + strings.Join(podBudgets, " and ") + ", and Kubernetes then evicts nothing; keep one"})
+			obstacles = append(obstacles, DrainBlocker{
+				Pods:      []string{pod.pod},
+				Permanent: true,
+				Reason:    "several budgets cover it, " + strings.Join(podBudgets, " and ") + ", and Kubernetes then evicts nothing; keep one",
+			})
 			continue
 		}
 		for _, b := range podBudgets {

@@ -13,7 +13,11 @@ import (
 )
 
 // updateTaint has the key that kops rolling-update uses. Its value shows that Quorate set it and may remove it.
-var updateTaint = corev1.Taint{Key: "kops.k8s.io/scheduled-for-update", Value: "quorate", Effect: corev1.TaintEffectPreferNoSchedule}
+var updateTaint = corev1.Taint{
+	Key:    "kops.k8s.io/scheduled-for-update",
+	Value:  "quorate",
+	Effect: corev1.TaintEffectPreferNoSchedule,
+}
 
 // staleTaint is added and removed together with updateTaint on a node that predates a restore of etcd, where a new pod might
 // never start.

@@ -30,8 +30,11 @@ func Data(want topology.LaunchTemplate, ami, root string, ids topology.Bindings)
 		InstanceType: ec2types.InstanceType(want.InstanceType),
 		KeyName:      idOf(want.KeyPair),
 		NetworkInterfaces: []ec2types.LaunchTemplateInstanceNetworkInterfaceSpecificationRequest{{
-			DeviceIndex: aws.Int32(0), DeleteOnTermination: aws.Bool(true), AssociatePublicIpAddress: &want.AssociatePublicIP,
-			Groups: groups, Ipv6AddressCount: aws.Int32(int32(want.IPv6Addresses)),
+			DeviceIndex:              aws.Int32(0),
+			DeleteOnTermination:      aws.Bool(true),
+			AssociatePublicIpAddress: &want.AssociatePublicIP,
+			Groups:                   groups,
+			Ipv6AddressCount:         aws.Int32(int32(want.IPv6Addresses)),
 		}},
 		BlockDeviceMappings: blockDevices(want.BlockDevices, root),
 		MetadataOptions:     metadataOptions(want),
@@ -63,7 +66,8 @@ func marketOptions(spot topology.SpotOptions) *ec2types.LaunchTemplateInstanceMa
 	return &ec2types.LaunchTemplateInstanceMarketOptionsRequest{
 		MarketType: ec2types.MarketTypeSpot,
 		SpotOptions: &ec2types.LaunchTemplateSpotMarketOptionsRequest{
-			MaxPrice: aws.String(spot.MaxPrice), BlockDurationMinutes: awsapi.Int32OrNil(spot.DurationMinutes),
+			MaxPrice:                     aws.String(spot.MaxPrice),
+			BlockDurationMinutes:         awsapi.Int32OrNil(spot.DurationMinutes),
 			InstanceInterruptionBehavior: ec2types.InstanceInterruptionBehavior(spot.Interruption),
 		},
 	}
@@ -75,8 +79,9 @@ func metadataOptions(want topology.LaunchTemplate) *ec2types.LaunchTemplateInsta
 		ipv6 = ec2types.LaunchTemplateInstanceMetadataProtocolIpv6Enabled
 	}
 	return &ec2types.LaunchTemplateInstanceMetadataOptionsRequest{
-		HttpProtocolIpv6: ipv6,
-		HttpTokens:       ec2types.LaunchTemplateHttpTokensState(want.HTTPTokens), HttpPutResponseHopLimit: aws.Int32(int32(want.HTTPHopLimit)),
+		HttpProtocolIpv6:        ipv6,
+		HttpTokens:              ec2types.LaunchTemplateHttpTokensState(want.HTTPTokens),
+		HttpPutResponseHopLimit: aws.Int32(int32(want.HTTPHopLimit)),
 	}
 }
 
@@ -93,8 +98,13 @@ func blockDevices(devices []topology.BlockDevice, root string) []ec2types.Launch
 			mapping.VirtualName = aws.String(d.Ephemeral)
 		} else {
 			mapping.Ebs = &ec2types.LaunchTemplateEbsBlockDeviceRequest{
-				VolumeType: ec2types.VolumeType(d.Type), VolumeSize: awsapi.Int32OrNil(d.SizeGiB), Iops: awsapi.Int32OrNil(d.IOPS), Throughput: awsapi.Int32OrNil(d.Throughput),
-				Encrypted: aws.Bool(d.Encrypted), KmsKeyId: awsapi.StringOrNil(d.KMSKey), DeleteOnTermination: aws.Bool(d.DeleteOnTermination),
+				VolumeType:          ec2types.VolumeType(d.Type),
+				VolumeSize:          awsapi.Int32OrNil(d.SizeGiB),
+				Iops:                awsapi.Int32OrNil(d.IOPS),
+				Throughput:          awsapi.Int32OrNil(d.Throughput),
+				Encrypted:           aws.Bool(d.Encrypted),
+				KmsKeyId:            awsapi.StringOrNil(d.KMSKey),
+				DeleteOnTermination: aws.Bool(d.DeleteOnTermination),
 			}
 		}
 		mappings = append(mappings, mapping)

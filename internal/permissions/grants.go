@@ -152,7 +152,10 @@ func requireClusterRegion(s Scope) Conditions {
 // planGrants are the permissions needed to plan. None of them allows a change, or reading a private key, a secret or a backup.
 // The one exception is the copy of Cilium's IPsec keys that kops puts into an addon.
 var planGrants = []grant{
-	{sid: "Observe", conditions: requireClusterRegion, actions: `
+	{
+		sid:        "Observe",
+		conditions: requireClusterRegion,
+		actions: `
 		autoscaling:DescribeAutoScalingGroups autoscaling:DescribeLifecycleHooks autoscaling:DescribePolicies
 		autoscaling:DescribeScalingActivities autoscaling:DescribeScheduledActions autoscaling:DescribeWarmPool
 		cloudwatch:DescribeAlarms cloudwatch:ListTagsForResource
@@ -166,46 +169,102 @@ var planGrants = []grant{
 		elasticloadbalancing:DescribeTargetGroups elasticloadbalancing:DescribeTargetHealth
 		events:DescribeRule events:ListRuleNamesByTarget events:ListRules events:ListTagsForResource events:ListTargetsByRule
 		servicequotas:GetAWSDefaultServiceQuota servicequotas:GetServiceQuota
-		sqs:GetQueueAttributes sqs:GetQueueUrl sqs:ListQueueTags`},
-	{sid: "ReadGlobal", actions: `
+		sqs:GetQueueAttributes sqs:GetQueueUrl sqs:ListQueueTags`,
+	},
+	{
+		sid: "ReadGlobal",
+		actions: `
 		iam:GetInstanceProfile iam:GetOpenIDConnectProvider iam:GetRole iam:GetRolePolicy iam:ListAttachedRolePolicies
 		iam:ListOpenIDConnectProviders iam:ListRolePolicies iam:ListRoles iam:SimulatePrincipalPolicy
-		route53:GetHostedZone route53:ListHostedZonesByName route53:ListResourceRecordSets`},
+		route53:GetHostedZone route53:ListHostedZonesByName route53:ListResourceRecordSets`,
+	},
 	{sid: "FindImages", actions: "ssm:GetParameter", resources: serviceARNs("ssm", Cluster.imageParameters)},
-	{sid: "DescribeKeys", actions: "kms:DescribeKey kms:GetKeyPolicy kms:ListGrants", resources: serviceARNs("kms", Cluster.kmsKeys)},
+	{
+		sid:       "DescribeKeys",
+		actions:   "kms:DescribeKey kms:GetKeyPolicy kms:ListGrants",
+		resources: serviceARNs("kms", Cluster.kmsKeys),
+	},
 	{sid: "ReadCertificates", actions: "acm:DescribeCertificate", resources: serviceARNs("acm", Cluster.acmCertificates)},
-	{sid: "ReadLogs", actions: "s3:GetBucketLocation s3:GetBucketPolicy", resources: serviceARNs("s3", Cluster.accessLogBuckets)},
-	{sid: "CheckIssuerBucket", actions: "s3:GetBucketOwnershipControls s3:GetBucketPolicyStatus", resources: serviceARNs("s3", func(c Cluster) []string { return bucketsOf(c.discoveryObjects()) })},
-	{sid: "FindState", actions: "s3:GetBucketLocation s3:ListBucket", resources: serviceARNs("s3", func(c Cluster) []string {
-		folder, _ := c.stateFolders()
-		return bucketsOf(slices.Concat(c.externalObjects("cluster-*"), c.secretStores(), []string{folder}))
-	})},
-	{sid: "ReadState", actions: "s3:GetObject", resources: stateStoreARNs([]string{
-		"addons/*", "backups/etcd/*/control/etcd-cluster-*", "cluster*.spec", "clusteraddons/*", "config", "igconfig/*", "instancegroup/*", "kops-version.txt", "manifests/*",
-		"pki/issued/*", "pki/ssh/public/*",
-	}, []string{"drift.json", "identity.json", "lease.json", "pause.json", "pki/*", "rendering.json", "restore.json", "rollout.json", "settings.json", "status.json"})},
-	{sid: "ReadLeader", actions: "s3:GetObject", resources: serviceARNs("s3", func(c Cluster) []string {
-		_, quorateFolder := c.stateFolders()
-		return []string{path.Join(path.Dir(quorateFolder), "services/*/leader.json")}
-	})},
+	{
+		sid:       "ReadLogs",
+		actions:   "s3:GetBucketLocation s3:GetBucketPolicy",
+		resources: serviceARNs("s3", Cluster.accessLogBuckets),
+	},
+	{
+		sid:       "CheckIssuerBucket",
+		actions:   "s3:GetBucketOwnershipControls s3:GetBucketPolicyStatus",
+		resources: serviceARNs("s3", func(c Cluster) []string { return bucketsOf(c.discoveryObjects()) }),
+	},
+	{
+		sid:     "FindState",
+		actions: "s3:GetBucketLocation s3:ListBucket",
+		resources: serviceARNs("s3", func(c Cluster) []string {
+			folder, _ := c.stateFolders()
+			return bucketsOf(slices.Concat(c.externalObjects("cluster-*"), c.secretStores(), []string{folder}))
+		}),
+	},
+	{
+		sid:     "ReadState",
+		actions: "s3:GetObject",
+		resources: stateStoreARNs([]string{
+			"addons/*", "backups/etcd/*/control/etcd-cluster-*", "cluster*.spec", "clusteraddons/*", "config", "igconfig/*", "instancegroup/*", "kops-version.txt", "manifests/*",
+			"pki/issued/*", "pki/ssh/public/*",
+		}, []string{"drift.json", "identity.json", "lease.json", "pause.json", "pki/*", "rendering.json", "restore.json", "rollout.json", "settings.json", "status.json"}),
+	},
+	{
+		sid:     "ReadLeader",
+		actions: "s3:GetObject",
+		resources: serviceARNs("s3", func(c Cluster) []string {
+			_, quorateFolder := c.stateFolders()
+			return []string{path.Join(path.Dir(quorateFolder), "services/*/leader.json")}
+		}),
+	},
 	{sid: "ReadBackupVerifications", actions: "s3:GetObject", resources: serviceARNs("s3", Cluster.verificationObjects)},
-	{sid: "ReadElsewhere", actions: "s3:GetObject", resources: serviceARNs("s3", func(c Cluster) []string { return c.externalObjects("cluster-*") })},
+	{
+		sid:       "ReadElsewhere",
+		actions:   "s3:GetObject",
+		resources: serviceARNs("s3", func(c Cluster) []string { return c.externalObjects("cluster-*") }),
+	},
 }
 
 // applyGrants are the permissions needed to apply, in addition to planGrants.
 var applyGrants = []grant{
-	{sid: "Make", resources: taggedServiceARNs, conditions: requireClusterTag("aws:RequestTag"), actions: `
+	{
+		sid:        "Make",
+		resources:  taggedServiceARNs,
+		conditions: requireClusterTag("aws:RequestTag"),
+		actions: `
 		autoscaling:CreateAutoScalingGroup
 		ec2:AllocateAddress ec2:AuthorizeSecurityGroupEgress ec2:AuthorizeSecurityGroupIngress ec2:CreateDhcpOptions ec2:CreateEgressOnlyInternetGateway
 		ec2:CreateInternetGateway ec2:CreateLaunchTemplate ec2:CreateNatGateway ec2:CreateRouteTable ec2:CreateSecurityGroup ec2:CreateSnapshot
 		ec2:CreateSubnet ec2:CreateVolume ec2:CreateVpc ec2:ImportKeyPair ec2:RunInstances
-		elasticloadbalancing:CreateLoadBalancer elasticloadbalancing:CreateTargetGroup`},
-	{sid: "TagWhatIsMade", resources: allEC2ARNs, conditions: requireTagOnCreate("ec2:CreateAction"), actions: "ec2:CreateTags"},
+		elasticloadbalancing:CreateLoadBalancer elasticloadbalancing:CreateTargetGroup`,
+	},
+	{
+		sid:        "TagWhatIsMade",
+		resources:  allEC2ARNs,
+		conditions: requireTagOnCreate("ec2:CreateAction"),
+		actions:    "ec2:CreateTags",
+	},
 	// A new security group comes with an untagged rule. Tagging another owner's rule grants nothing, because access to a rule
 	// depends on the tags of its security group.
-	{sid: "TagRules", resources: serviceARNs("ec2", fixedNames("security-group-rule/*")), conditions: requireClusterTag("aws:RequestTag"), actions: "ec2:CreateTags"},
-	{sid: "TagBalancers", resources: serviceARNs("elasticloadbalancing", fixedNames("*")), conditions: requireTagOnCreate("elasticloadbalancing:CreateAction"), actions: "elasticloadbalancing:AddTags"},
-	{sid: "Change", resources: taggedServiceARNs, conditions: requireClusterTag("aws:ResourceTag"), actions: `
+	{
+		sid:        "TagRules",
+		resources:  serviceARNs("ec2", fixedNames("security-group-rule/*")),
+		conditions: requireClusterTag("aws:RequestTag"),
+		actions:    "ec2:CreateTags",
+	},
+	{
+		sid:        "TagBalancers",
+		resources:  serviceARNs("elasticloadbalancing", fixedNames("*")),
+		conditions: requireTagOnCreate("elasticloadbalancing:CreateAction"),
+		actions:    "elasticloadbalancing:AddTags",
+	},
+	{
+		sid:        "Change",
+		resources:  taggedServiceARNs,
+		conditions: requireClusterTag("aws:ResourceTag"),
+		actions: `
 		autoscaling:AttachInstances autoscaling:AttachLoadBalancerTargetGroups autoscaling:AttachLoadBalancers
 		autoscaling:CompleteLifecycleAction autoscaling:CreateAutoScalingGroup
 		autoscaling:CreateOrUpdateTags autoscaling:DeleteAutoScalingGroup autoscaling:DeleteLifecycleHook autoscaling:DeletePolicy
@@ -229,126 +288,199 @@ var applyGrants = []grant{
 		elasticloadbalancing:ModifyLoadBalancerAttributes elasticloadbalancing:ModifyTargetGroup
 		elasticloadbalancing:ModifyTargetGroupAttributes elasticloadbalancing:RegisterInstancesWithLoadBalancer elasticloadbalancing:RegisterTargets
 		elasticloadbalancing:RemoveTags elasticloadbalancing:SetIpAddressType elasticloadbalancing:SetLoadBalancerListenerSSLCertificate
-		elasticloadbalancing:SetSecurityGroups elasticloadbalancing:SetSubnets`},
+		elasticloadbalancing:SetSecurityGroups elasticloadbalancing:SetSubnets`,
+	},
 	// A node leaves its target groups before it is drained.
-	{sid: "DrainFromGivenTargetGroups", actions: "elasticloadbalancing:DeregisterTargets elasticloadbalancing:RegisterTargets", resources: func(s Scope) []string {
-		return s.collectFromClusters(Cluster.externalTargetGroups)
-	}},
+	{
+		sid:     "DrainFromGivenTargetGroups",
+		actions: "elasticloadbalancing:DeregisterTargets elasticloadbalancing:RegisterTargets",
+		resources: func(s Scope) []string {
+			return s.collectFromClusters(Cluster.externalTargetGroups)
+		},
+	},
 	// Neither kops nor Quorate tags listeners, so they are selected by the load balancer's name.
-	{sid: "ChangeListeners", actions: "elasticloadbalancing:DeleteListener elasticloadbalancing:ModifyListener", resources: serviceARNs("elasticloadbalancing", func(c Cluster) []string {
-		if c.Name == "" {
-			return []string{"listener/*"}
-		}
-		names := []string{"listener/net/" + topology.LoadBalancerName("api", c.Name) + "/*"}
-		for _, l := range topology.Of[topology.LoadBalancer](c.Topology) {
-			names = append(names, "listener/net/"+l.AWSName+"/*")
-		}
-		return names
-	})},
-	// Auto Scaling checks that the creator of a group may start its instances.
-	{sid: "StartInstances", actions: "ec2:RunInstances", resources: serviceARNs("ec2",
-		fixedNames("image/*", "key-pair/*", "network-interface/*", "snapshot/*", "spot-instances-request/*"))},
-	{sid: "StartInWhatIsGiven", actions: "ec2:RunInstances", resources: ofAnyAccount(serviceARNs("ec2", func(c Cluster) []string {
-		return append(c.sharedResources("subnet", "subnet"), c.sharedResources("sg", "security-group")...)
-	}))},
-	{sid: "BuildInWhatIsGiven", resources: ofAnyAccount(serviceARNs("ec2", func(c Cluster) []string {
-		return append(append(c.sharedResources("vpc", "vpc"), c.sharedResources("subnet", "subnet")...), c.sharedResources("eipalloc", "elastic-ip")...)
-	})), actions: `ec2:AssociateRouteTable ec2:CreateEgressOnlyInternetGateway ec2:CreateNatGateway ec2:CreateRouteTable ec2:CreateSecurityGroup ec2:CreateSubnet`},
-	// Kubernetes finds subnets by their tags. On shared subnets the role may write only these tag keys.
-	{sid: "TagWhatIsGiven", actions: "ec2:CreateTags", resources: ofAnyAccount(serviceARNs("ec2", func(c Cluster) []string { return c.sharedResources("subnet", "subnet") })), conditions: func(Scope) Conditions {
-		return Conditions{"ForAllValues:StringLike": {"aws:TagKeys": {"SubnetType", "kubernetes.io/cluster/*", "kubernetes.io/role/*"}}}
-	}},
-	{sid: "ChangeRoles", resources: serviceARNs("iam", func(c Cluster) []string {
-		var names []string
-		for _, role := range c.roleNames() {
-			names = append(names, "instance-profile/"+role, "role/"+role)
-		}
-		provider := "oidc-provider/*"
-		if c.Name != "" {
-			provider += c.Name + "*"
-		}
-		names = append(names, provider)
-		for _, p := range topology.Of[topology.OIDCProvider](c.Topology) {
-			if !strings.Contains(p.Issuer, c.Name) {
-				names = append(names, "oidc-provider/"+strings.TrimPrefix(topology.WithWildcardRegion(p.Issuer), "https://"))
+	{
+		sid:     "ChangeListeners",
+		actions: "elasticloadbalancing:DeleteListener elasticloadbalancing:ModifyListener",
+		resources: serviceARNs("elasticloadbalancing", func(c Cluster) []string {
+			if c.Name == "" {
+				return []string{"listener/*"}
 			}
-		}
-		return names
-	}), actions: `
+			names := []string{"listener/net/" + topology.LoadBalancerName("api", c.Name) + "/*"}
+			for _, l := range topology.Of[topology.LoadBalancer](c.Topology) {
+				names = append(names, "listener/net/"+l.AWSName+"/*")
+			}
+			return names
+		}),
+	},
+	// Auto Scaling checks that the creator of a group may start its instances.
+	{
+		sid:     "StartInstances",
+		actions: "ec2:RunInstances",
+		resources: serviceARNs("ec2",
+			fixedNames("image/*", "key-pair/*", "network-interface/*", "snapshot/*", "spot-instances-request/*")),
+	},
+	{
+		sid:     "StartInWhatIsGiven",
+		actions: "ec2:RunInstances",
+		resources: ofAnyAccount(serviceARNs("ec2", func(c Cluster) []string {
+			return append(c.sharedResources("subnet", "subnet"), c.sharedResources("sg", "security-group")...)
+		})),
+	},
+	{
+		sid: "BuildInWhatIsGiven",
+		resources: ofAnyAccount(serviceARNs("ec2", func(c Cluster) []string {
+			return append(append(c.sharedResources("vpc", "vpc"), c.sharedResources("subnet", "subnet")...), c.sharedResources("eipalloc", "elastic-ip")...)
+		})),
+		actions: `ec2:AssociateRouteTable ec2:CreateEgressOnlyInternetGateway ec2:CreateNatGateway ec2:CreateRouteTable ec2:CreateSecurityGroup ec2:CreateSubnet`,
+	},
+	// Kubernetes finds subnets by their tags. On shared subnets the role may write only these tag keys.
+	{
+		sid:       "TagWhatIsGiven",
+		actions:   "ec2:CreateTags",
+		resources: ofAnyAccount(serviceARNs("ec2", func(c Cluster) []string { return c.sharedResources("subnet", "subnet") })),
+		conditions: func(Scope) Conditions {
+			return Conditions{"ForAllValues:StringLike": {"aws:TagKeys": {"SubnetType", "kubernetes.io/cluster/*", "kubernetes.io/role/*"}}}
+		},
+	},
+	{
+		sid: "ChangeRoles",
+		resources: serviceARNs("iam", func(c Cluster) []string {
+			var names []string
+			for _, role := range c.roleNames() {
+				names = append(names, "instance-profile/"+role, "role/"+role)
+			}
+			provider := "oidc-provider/*"
+			if c.Name != "" {
+				provider += c.Name + "*"
+			}
+			names = append(names, provider)
+			for _, p := range topology.Of[topology.OIDCProvider](c.Topology) {
+				if !strings.Contains(p.Issuer, c.Name) {
+					names = append(names, "oidc-provider/"+strings.TrimPrefix(topology.WithWildcardRegion(p.Issuer), "https://"))
+				}
+			}
+			return names
+		}),
+		actions: `
 		iam:AddClientIDToOpenIDConnectProvider iam:AddRoleToInstanceProfile iam:CreateInstanceProfile iam:CreateOpenIDConnectProvider
 		iam:DeleteInstanceProfile iam:DeleteOpenIDConnectProvider iam:DeleteRole iam:DeleteRolePolicy
 		iam:DetachRolePolicy iam:RemoveClientIDFromOpenIDConnectProvider
 		iam:RemoveRoleFromInstanceProfile iam:TagInstanceProfile iam:TagOpenIDConnectProvider iam:TagRole iam:UntagInstanceProfile
-		iam:UntagOpenIDConnectProvider iam:UntagRole iam:UpdateOpenIDConnectProviderThumbprint`},
+		iam:UntagOpenIDConnectProvider iam:UntagRole iam:UpdateOpenIDConnectProviderThumbprint`,
+	},
 	{sid: "GrantWithinBoundary", actions: empoweringActions, resources: roleARNs(true), conditions: requireBoundary},
 	{sid: "GrantAnything", actions: empoweringActions + " iam:DeleteRolePermissionsBoundary", resources: roleARNs(false)},
-	{sid: "GiveInstancesTheirRoles", actions: "iam:PassRole", resources: serviceARNs("iam", func(c Cluster) []string {
-		names := c.roleNames()
-		for _, p := range topology.Of[topology.InstanceProfile](c.Topology) {
-			if topology.OwnershipOf(p) == topology.Shared && c.ProfileRoles == nil { // a profile's role usually has the same name
-				names = append(names, p.Name)
+	{
+		sid:     "GiveInstancesTheirRoles",
+		actions: "iam:PassRole",
+		resources: serviceARNs("iam", func(c Cluster) []string {
+			names := c.roleNames()
+			for _, p := range topology.Of[topology.InstanceProfile](c.Topology) {
+				if topology.OwnershipOf(p) == topology.Shared && c.ProfileRoles == nil { // a profile's role usually has the same name
+					names = append(names, p.Name)
+				}
 			}
-		}
-		for i := range names {
-			names[i] = "role/" + names[i]
-		}
-		return append(names, c.ProfileRoles...)
-	}), conditions: func(Scope) Conditions {
-		return Conditions{"StringLike": {"iam:PassedToService": {"ec2.amazonaws.com*"}}}
-	}},
-	// AWS creates service-linked roles with the first Auto Scaling group and the first load balancer of an account.
-	{sid: "LetAWSMakeItsRoles", actions: "iam:CreateServiceLinkedRole", resources: serviceARNs("iam", fixedNames("role/aws-service-role/*")), conditions: func(Scope) Conditions {
-		return Conditions{"StringEquals": {"iam:AWSServiceName": {"autoscaling.amazonaws.com", "elasticloadbalancing.amazonaws.com", "spot.amazonaws.com"}}}
-	}},
-	{sid: "ChangeEvents", resources: joinARNs(
-		serviceARNs("cloudwatch", prefixedNames("alarm:", topology.AlarmPrefix)),
-		serviceARNs("events", prefixedNames("rule/", func(cluster string) string { return topology.EventRuleName(cluster, "") })),
-		serviceARNs("sqs", func(c Cluster) []string {
-			if c.Name == "" {
-				return []string{"*-nth"}
+			for i := range names {
+				names[i] = "role/" + names[i]
 			}
-			return []string{topology.TerminationQueueName(c.Name)}
+			return append(names, c.ProfileRoles...)
 		}),
-	), actions: `
+		conditions: func(Scope) Conditions {
+			return Conditions{"StringLike": {"iam:PassedToService": {"ec2.amazonaws.com*"}}}
+		},
+	},
+	// AWS creates service-linked roles with the first Auto Scaling group and the first load balancer of an account.
+	{
+		sid:       "LetAWSMakeItsRoles",
+		actions:   "iam:CreateServiceLinkedRole",
+		resources: serviceARNs("iam", fixedNames("role/aws-service-role/*")),
+		conditions: func(Scope) Conditions {
+			return Conditions{"StringEquals": {"iam:AWSServiceName": {"autoscaling.amazonaws.com", "elasticloadbalancing.amazonaws.com", "spot.amazonaws.com"}}}
+		},
+	},
+	{
+		sid: "ChangeEvents",
+		resources: joinARNs(
+			serviceARNs("cloudwatch", prefixedNames("alarm:", topology.AlarmPrefix)),
+			serviceARNs("events", prefixedNames("rule/", func(cluster string) string { return topology.EventRuleName(cluster, "") })),
+			serviceARNs("sqs", func(c Cluster) []string {
+				if c.Name == "" {
+					return []string{"*-nth"}
+				}
+				return []string{topology.TerminationQueueName(c.Name)}
+			}),
+		),
+		actions: `
 		cloudwatch:DeleteAlarms cloudwatch:PutMetricAlarm cloudwatch:TagResource
 		events:DeleteRule events:PutRule events:PutTargets events:RemoveTargets events:TagResource
-		sqs:CreateQueue sqs:DeleteQueue sqs:SetQueueAttributes sqs:TagQueue`},
-	{sid: "ChangeNames", actions: "route53:ChangeResourceRecordSets", resources: serviceARNs("route53", fixedNames("hostedzone/*")), conditions: func(s Scope) Conditions {
-		names := s.collectFromClusters(func(c Cluster) []string {
-			var names []string
-			for _, r := range topology.Of[topology.DNSRecord](c.Topology) {
-				names = append(names, strings.ToLower(r.Name))
+		sqs:CreateQueue sqs:DeleteQueue sqs:SetQueueAttributes sqs:TagQueue`,
+	},
+	{
+		sid:       "ChangeNames",
+		actions:   "route53:ChangeResourceRecordSets",
+		resources: serviceARNs("route53", fixedNames("hostedzone/*")),
+		conditions: func(s Scope) Conditions {
+			names := s.collectFromClusters(func(c Cluster) []string {
+				var names []string
+				for _, r := range topology.Of[topology.DNSRecord](c.Topology) {
+					names = append(names, strings.ToLower(r.Name))
+				}
+				return patternAndUnmatched("*."+c.Name, names...)
+			})
+			if len(s.clusterNames()) == 0 {
+				return nil
 			}
-			return patternAndUnmatched("*."+c.Name, names...)
-		})
-		if len(s.clusterNames()) == 0 {
-			return nil
-		}
-		return Conditions{"ForAllValues:StringLike": {"route53:ChangeResourceRecordSetsNormalizedRecordNames": names}}
-	}},
-	{sid: "ChangeWhoSeesNames", actions: "route53:AssociateVPCWithHostedZone route53:DisassociateVPCFromHostedZone", resources: serviceARNs("route53", fixedNames("hostedzone/*"))},
+			return Conditions{"ForAllValues:StringLike": {"route53:ChangeResourceRecordSetsNormalizedRecordNames": names}}
+		},
+	},
+	{
+		sid:       "ChangeWhoSeesNames",
+		actions:   "route53:AssociateVPCWithHostedZone route53:DisassociateVPCFromHostedZone",
+		resources: serviceARNs("route53", fixedNames("hostedzone/*")),
+	},
 	{sid: "WriteState", actions: "s3:PutObject", resources: writtenStateARNs},
 	{sid: "SetStateACL", actions: "s3:PutObjectAcl", resources: aclARNs},
 	{sid: "WriteRestoreCommands", actions: "s3:PutObject", resources: serviceARNs("s3", Cluster.restoreCommands)},
-	{sid: "KeepIssuerPublic", actions: "s3:GetObjectAcl s3:PutObjectAcl", resources: serviceARNs("s3", Cluster.discoveryObjects)},
-	{sid: "ReadKeys", actions: "s3:GetObject", resources: stateStoreARNs([]string{"pki/private/*", topology.CiliumPassword, topology.EncryptionConfig}, []string{"*"})},
+	{
+		sid:       "KeepIssuerPublic",
+		actions:   "s3:GetObjectAcl s3:PutObjectAcl",
+		resources: serviceARNs("s3", Cluster.discoveryObjects),
+	},
+	{
+		sid:       "ReadKeys",
+		actions:   "s3:GetObject",
+		resources: stateStoreARNs([]string{"pki/private/*", topology.CiliumPassword, topology.EncryptionConfig}, []string{"*"}),
+	},
 	// A restore needs the backups. They show nothing that the CA keys do not open anyway.
 	{sid: "ReadBackups", actions: "s3:GetObject", resources: serviceARNs("s3", Cluster.backupObjects)},
-	{sid: "RemoveState", actions: "s3:DeleteObject", resources: stateStoreARNs([]string{"instancegroup/*", "pki/ssh/public/*"}, nil)},
+	{
+		sid:       "RemoveState",
+		actions:   "s3:DeleteObject",
+		resources: stateStoreARNs([]string{"instancegroup/*", "pki/ssh/public/*"}, nil),
+	},
 	// Quorate processes that watch the same repository elect their leader and share its state in this folder.
 	{sid: "LeadServices", actions: "s3:GetObject s3:PutObject", resources: serviceStateARNs},
-	{sid: "EncryptVolumes", actions: "kms:CreateGrant kms:Decrypt kms:DescribeKey kms:GenerateDataKeyWithoutPlaintext",
-		resources: serviceARNs("kms", Cluster.kmsKeys), conditions: func(Scope) Conditions {
+	{
+		sid:       "EncryptVolumes",
+		actions:   "kms:CreateGrant kms:Decrypt kms:DescribeKey kms:GenerateDataKeyWithoutPlaintext",
+		resources: serviceARNs("kms", Cluster.kmsKeys),
+		conditions: func(Scope) Conditions {
 			return Conditions{"StringLike": {"kms:ViaService": {"ec2.*"}}}
-		}},
+		},
+	},
 	{sid: "AskWhoChangedSomething", actions: "cloudtrail:LookupEvents", conditions: requireClusterRegion},
 	// Elastic Load Balancing makes this call in the name of the role that creates a network load balancer.
 	{sid: "CheckSecurityGroups", actions: "ec2:GetSecurityGroupsForVpc", conditions: requireClusterRegion},
 	// For quorate doctor. A role that only plans writes nothing, and so leaves no old versions.
-	{sid: "CheckVersioning", actions: "s3:GetBucketVersioning s3:GetLifecycleConfiguration", resources: serviceARNs("s3", func(c Cluster) []string {
-		folder, _ := c.stateFolders()
-		return bucketsOf([]string{folder})
-	})},
+	{
+		sid:     "CheckVersioning",
+		actions: "s3:GetBucketVersioning s3:GetLifecycleConfiguration",
+		resources: serviceARNs("s3", func(c Cluster) []string {
+			folder, _ := c.stateFolders()
+			return bucketsOf([]string{folder})
+		}),
+	},
 }
 
 // prefixedNames returns a function that gives the pattern for resources of a kind whose names start with a cluster-specific

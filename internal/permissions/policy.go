@@ -128,7 +128,12 @@ func policySize(d Document) int {
 // toStatement renders the statement template for the account and clusters in s. It returns false if no action or no resource is
 // left.
 func (g grant) toStatement(s Scope) (Statement, bool) {
-	statement := Statement{Sid: g.sid, Effect: "Allow", Action: slices.DeleteFunc(strings.Fields(g.actions), s.isExcludedByLifecycle), Resource: []string{"*"}}
+	statement := Statement{
+		Sid:      g.sid,
+		Effect:   "Allow",
+		Action:   slices.DeleteFunc(strings.Fields(g.actions), s.isExcludedByLifecycle),
+		Resource: []string{"*"},
+	}
 	if g.resources != nil {
 		statement.Resource = g.resources(s)
 	}

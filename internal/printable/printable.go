@@ -86,7 +86,7 @@ func Duration(d time.Duration) string {
 	d = d.Round(time.Second)
 	var parts []string
 	for i, unit := range []time.Duration{day, time.Hour, time.Minute, time.Second} {
-		if n := d / unit; n > 1 || n == 1 && unit != day {
+		if n := d / unit; n > 1 || (n == 1 && unit != day) {
 			parts = append(parts, fmt.Sprintf("%d %s", n, []string{"days", "h", "min", "s"}[i]))
 			d %= unit
 		}

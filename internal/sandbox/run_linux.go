@@ -102,7 +102,13 @@ func runConfined(ctx context.Context, r *run) error {
 // encodeLaunch returns, as JSON, what the launcher needs to know: the program, its arguments, environment and mapping limits. It
 // fails if the program is not an ELF binary.
 func encodeLaunch(r *run) (string, error) {
-	l := launchSpec{Path: r.Path, Args: r.Args, Env: r.environment(proxyAddress), MaxMapping: uint32(min(r.Limits.Memory/4, 1<<31)), MapsFiles: r.Limits.MappedFiles > 0}
+	l := launchSpec{
+		Path:       r.Path,
+		Args:       r.Args,
+		Env:        r.environment(proxyAddress),
+		MaxMapping: uint32(min(r.Limits.Memory/4, 1<<31)),
+		MapsFiles:  r.Limits.MappedFiles > 0,
+	}
 	if r.Path != "" {
 		program, err := elf.Open(r.Path)
 		if err != nil {

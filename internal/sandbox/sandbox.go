@@ -56,7 +56,14 @@ type Limits struct {
 }
 
 // DefaultLimits leave room for kops to render a cluster of 200 instance groups. docs/development/performance.md has the measurements.
-var DefaultLimits = Limits{Memory: 512 << 20, CPUTime: 3 * time.Minute, WallTime: 10 * time.Minute, Output: 16 << 20, Writes: 256 << 20, Threads: 256}
+var DefaultLimits = Limits{
+	Memory:   512 << 20,
+	CPUTime:  3 * time.Minute,
+	WallTime: 10 * time.Minute,
+	Output:   16 << 20,
+	Writes:   256 << 20,
+	Threads:  256,
+}
 
 func (l Limits) withDefaults() Limits {
 	d := DefaultLimits

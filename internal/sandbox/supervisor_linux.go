@@ -70,7 +70,12 @@ func supervise(r *run, pid, control int) error {
 	if listener < 0 {
 		return err
 	}
-	s := &supervisor{run: r, pid: pid, listener: listener, proxy: &proxyListener{conns: make(chan net.Conn, 256), closed: make(chan struct{})}}
+	s := &supervisor{
+		run:      r,
+		pid:      pid,
+		listener: listener,
+		proxy:    &proxyListener{conns: make(chan net.Conn, 256), closed: make(chan struct{})},
+	}
 	defer s.close()
 	_ = unix.IoctlSetInt(listener, unix.SECCOMP_IOCTL_NOTIF_SET_FLAGS, unix.SECCOMP_USER_NOTIF_FD_SYNC_WAKE_UP) // faster since Linux 6.6
 	if r.Proxy != nil {

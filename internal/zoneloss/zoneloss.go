@@ -54,7 +54,12 @@ func Assess(t topology.Topology, desired map[topology.Ref]int) (impacts []Impact
 		if zone == "" {
 			continue
 		}
-		i := Impact{Zone: zone, Etcd: assessEtcd(t, zone), LosesLoadBalancer: losesLoadBalancer(t, zoneOf, zone), NATFor: zonesUsingNATIn(t, zoneOf, zone)}
+		i := Impact{
+			Zone:              zone,
+			Etcd:              assessEtcd(t, zone),
+			LosesLoadBalancer: losesLoadBalancer(t, zoneOf, zone),
+			NATFor:            zonesUsingNATIn(t, zoneOf, zone),
+		}
 		i.countInstances(t, desired)
 		impacts = append(impacts, i)
 	}
@@ -162,7 +167,7 @@ func (i Impact) LosesQuorum() bool {
 
 // LosesAPI reports whether no API endpoint is left.
 func (i Impact) LosesAPI() bool {
-	return i.LosesLoadBalancer || i.APIServers > 0 && i.APIServersLeft == 0
+	return i.LosesLoadBalancer || (i.APIServers > 0 && i.APIServersLeft == 0)
 }
 
 // Columns returns the column headings for [Impact.Cells].

@@ -178,8 +178,15 @@ func (a *Accounts) AccountOf(c desired.Cluster) Account {
 func (a *Accounts) awsOptions(cluster, region string) awsapi.Options {
 	account := a.AccountOf(desired.Cluster{Name: cluster, Region: region})
 	o := awsapi.Options{
-		Region: region, RoleARN: account.Role, ExternalID: account.ExternalID, SessionName: sessionName(""),
-		Pool: a.pool, Calls: a.calls, OnResponse: a.cfg.OnResponse, HTTP: a.cfg.Environment.HTTP, MaxBackoff: a.cfg.Environment.MaxBackoff,
+		Region:      region,
+		RoleARN:     account.Role,
+		ExternalID:  account.ExternalID,
+		SessionName: sessionName(""),
+		Pool:        a.pool,
+		Calls:       a.calls,
+		OnResponse:  a.cfg.OnResponse,
+		HTTP:        a.cfg.Environment.HTTP,
+		MaxBackoff:  a.cfg.Environment.MaxBackoff,
 	}
 
 	// kops assumes this role for the cluster's resources, but not for the state store, which is often in the caller's account.

@@ -53,7 +53,8 @@ func (a *Accounts) evaluateAlarm(ctx context.Context, cluster desired.Cluster, n
 		return rollout.CheckUnknown, awsapi.Explain(err)
 	}
 	out, err := c.reader.CloudWatch.DescribeAlarms(ctx, &cloudwatch.DescribeAlarmsInput{
-		AlarmNames: []string{name}, AlarmTypes: []cwtypes.AlarmType{cwtypes.AlarmTypeMetricAlarm, cwtypes.AlarmTypeCompositeAlarm},
+		AlarmNames: []string{name},
+		AlarmTypes: []cwtypes.AlarmType{cwtypes.AlarmTypeMetricAlarm, cwtypes.AlarmTypeCompositeAlarm},
 	})
 	var state cwtypes.StateValue
 	switch {

@@ -377,7 +377,12 @@ func (d *doctor) checkPlan(ctx context.Context) (found []findings.Finding) {
 		return errorFinding(err, "correct the other failures first; quorate plan shows the whole error")
 	}
 	for _, c := range planned.Plan.Forbidden() {
-		found = append(found, findings.Finding{Severity: findings.Failure, Message: c.Ref.String() + ": " + c.Reason.Cause(), Code: c.Reason.Code, Action: cmp.Or(c.Reason.Remedy(), "run quorate plan")})
+		found = append(found, findings.Finding{
+			Severity: findings.Failure,
+			Message:  c.Ref.String() + ": " + c.Reason.Cause(),
+			Code:     c.Reason.Code,
+			Action:   cmp.Or(c.Reason.Remedy(), "run quorate plan"),
+		})
 	}
 	if len(found) > 0 {
 		return found

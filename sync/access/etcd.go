@@ -24,7 +24,11 @@ const forwardTimeout = 5 * time.Second
 // directly otherwise. Its TLS field is nil if the CA keys are not available.
 func (n *connector) newEtcdProber(ctx context.Context, cluster desired.Cluster, nodes *kube.Cluster) (etcdclient.Prober, error) {
 	dial, err := n.newInstanceDialer(cluster.Name)
-	prober := etcdclient.Prober{Dial: blockingDialer(dial), ProbeInterval: n.cfg.Environment.ProbeInterval, Timeout: n.cfg.Environment.ProbeTimeout}
+	prober := etcdclient.Prober{
+		Dial:          blockingDialer(dial),
+		ProbeInterval: n.cfg.Environment.ProbeInterval,
+		Timeout:       n.cfg.Environment.ProbeTimeout,
+	}
 	if err != nil || !n.cfg.UseKeys {
 		return prober, err
 	}

@@ -204,7 +204,11 @@ func (x Inspector) Certificates(ctx context.Context, cluster desired.Cluster, in
 	var handshakes sync.WaitGroup
 	for i, m := range servers {
 		handshakes.Go(func() {
-			found.ServingCertificates[i] = findings.ServingCertificate{Group: m.Group, Instance: m.ID, Certificate: newFact(c.fetchCertificate(ctx, m, cluster.API))}
+			found.ServingCertificates[i] = findings.ServingCertificate{
+				Group:       m.Group,
+				Instance:    m.ID,
+				Certificate: newFact(c.fetchCertificate(ctx, m, cluster.API)),
+			}
 		})
 	}
 	var authorities []*x509.Certificate

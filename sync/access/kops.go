@@ -88,7 +88,11 @@ func (p *Provider) newKops(ctx context.Context, cluster desired.Cluster) (reconc
 		}
 	}
 	return &bootfiles.TopologyBuilder{
-		Renderer: renderer, Schema: p.KopsSchema, Stores: c.stores, Environment: environment, Registries: p.registries,
+		Renderer:    renderer,
+		Schema:      p.KopsSchema,
+		Stores:      c.stores,
+		Environment: environment,
+		Registries:  p.registries,
 		Account: func(ctx context.Context) (bootfiles.Account, error) {
 			return p.lookupAccount(ctx, c.reader.STS, cluster.Name)
 		},

@@ -72,7 +72,7 @@ func (n *connector) keyError(err error) error {
 	if denied && !n.cfg.RequireKeys {
 		return nil
 	}
-	if awsapi.IsCredentialsError(err) || !denied && awsapi.Code(err) != "" {
+	if awsapi.IsCredentialsError(err) || (!denied && awsapi.Code(err) != "") {
 		return condition.Fail(awsapi.Reason(err))
 	}
 	return condition.Fail(awsapi.Reason(err).Prefix("--keys-from-state: "))

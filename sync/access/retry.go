@@ -42,5 +42,5 @@ func (q quickRetryTransport) RoundTrip(request *http.Request) (*http.Response, e
 // because the load balancer closes connections to old API servers during a rollout.
 func isIdempotent(request *http.Request) bool {
 	isMergePatch := request.Method == http.MethodPatch && request.Header.Get("Content-Type") == string(types.MergePatchType)
-	return request.Method == http.MethodGet || isMergePatch && request.GetBody != nil
+	return request.Method == http.MethodGet || (isMergePatch && request.GetBody != nil)
 }

@@ -33,7 +33,11 @@ func (p *Provider) Planner(ctx context.Context, cluster desired.Cluster) (reconc
 	}
 	observer := p.newObserver(c, cluster)
 	planner := reconcile.Planner{
-		Now: p.cfg.Environment.Now, Store: p.ClusterStore, Channel: p.Channels(), Backups: p.loadBackups, Cache: p.cacheOf(cluster.Name),
+		Now:            p.cfg.Environment.Now,
+		Store:          p.ClusterStore,
+		Channel:        p.Channels(),
+		Backups:        p.loadBackups,
+		Cache:          p.cacheOf(cluster.Name),
 		OpenUpgradeAPI: func(ctx context.Context) (reconcile.UpgradeAPI, error) { return p.OpenUpgradeAPI(ctx, cluster) },
 		Observe: func(ctx context.Context, scope actual.Scope) (actual.State, error) {
 			scope.Cache = p.cacheOf(cluster.Name)
@@ -53,7 +57,8 @@ func (p *Provider) Planner(ctx context.Context, cluster desired.Cluster) (reconc
 				return account.ID, err
 			},
 			IsResourceGone: func(ctx context.Context, id string) (bool, error) { return actual.IsResourceGone(ctx, c.reader, id) },
-			Stores:         c.stores, Store: p.ClusterStore,
+			Stores:         c.stores,
+			Store:          p.ClusterStore,
 		},
 		ControlPlane: func(ctx context.Context, cluster desired.Cluster, ids topology.Bindings) (health.ControlPlane, error) {
 			seen, err := observer.ReadControlPlane(ctx, cluster.Topology, ids)
@@ -119,7 +124,13 @@ func (p *Provider) Applier(ctx context.Context, cluster desired.Cluster, commit 
 	}
 	c.lease.Store(held)
 	return apply.New(apply.Config{
-		Clients: writer, Cluster: cluster.Name, Commit: commit, Etcd: p.etcdClient(c), Kubernetes: c.nodes, Keys: keys, Now: p.cfg.Environment.Now,
+		Clients:       writer,
+		Cluster:       cluster.Name,
+		Commit:        commit,
+		Etcd:          p.etcdClient(c),
+		Kubernetes:    c.nodes,
+		Keys:          keys,
+		Now:           p.cfg.Environment.Now,
 		FinishRestore: p.restoreFinisher(c),
 		CheckPause:    func(ctx context.Context) error { return p.checkPause(ctx, cluster) },
 	}), nil

@@ -182,7 +182,14 @@ func (e *Elector) acquireLease(ctx context.Context, onWait func(lease.Record, ti
 	holder.Secret = e.Web.secret
 	holder.Web = advertisedAddress(ctx, e.cfg.WebAddress)
 	holder.Webhooks = advertisedAddress(ctx, e.cfg.WebhookAddress)
-	claim := lease.Claim{Subject: "the leader", Holder: holder, Duration: e.cfg.LeaseTime, Now: e.cfg.Now, OnWait: onWait, Admit: e.delayAcquire}
+	claim := lease.Claim{
+		Subject:  "the leader",
+		Holder:   holder,
+		Duration: e.cfg.LeaseTime,
+		Now:      e.cfg.Now,
+		OnWait:   onWait,
+		Admit:    e.delayAcquire,
+	}
 	return lease.Acquire(ctx, kopsstore.Note{Notes: e.notes, Key: e.Folder() + "leader.json"}, claim)
 }
 

@@ -66,11 +66,14 @@ func (f *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	switch {
 	case leader != "" && r.Header.Get(forwardedHeader) == "" && !slices.Contains(localPaths, r.URL.Path):
-		(&httputil.ReverseProxy{Transport: directTransport, Rewrite: func(p *httputil.ProxyRequest) {
-			p.SetURL(&url.URL{Scheme: "http", Host: leader})
-			p.Out.Host = p.In.Host
-			p.Out.Header.Set(forwardedHeader, headerValue)
-		}}).ServeHTTP(w, r)
+		(&httputil.ReverseProxy{
+			Transport: directTransport,
+			Rewrite: func(p *httputil.ProxyRequest) {
+				p.SetURL(&url.URL{Scheme: "http", Host: leader})
+				p.Out.Host = p.In.Host
+				p.Out.Header.Set(forwardedHeader, headerValue)
+			},
+		}).ServeHTTP(w, r)
 	case own != nil:
 		own.ServeHTTP(w, r)
 	default:
@@ -85,7 +88,7 @@ func advertisedAddress(ctx context.Context, listen string) string {
 		return ""
 	}
 	ip, err := netip.ParseAddr(host)
-	if host == "" || err == nil && ip.IsUnspecified() {
+	if host == "" || (err == nil && ip.IsUnspecified()) {
 		// Find the local IP address of the default route. Dialing UDP sends no packet.
 		conn, err := (&net.Dialer{}).DialContext(ctx, "udp", "192.0.2.1:9")
 		if err != nil {
@@ -94,7 +97,7 @@ func advertisedAddress(ctx context.Context, listen string) string {
 		defer conn.Close()
 		return net.JoinHostPort(conn.LocalAddr().(*net.UDPAddr).IP.String(), port)
 	}
-	if host == "localhost" || err == nil && ip.IsLoopback() {
+	if host == "localhost" || (err == nil && ip.IsLoopback()) {
 		return ""
 	}
 	return listen

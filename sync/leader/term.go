@@ -44,7 +44,12 @@ func (e *Elector) startUnknownTerm(ctx context.Context, why error) *Term {
 func (e *Elector) startTerm(ctx context.Context, held *lease.Lease) *Term {
 	t := &Term{elector: e, lease: held, store: e.newStateStore()}
 	t.State = state.NewSession(ctx, state.SessionConfig{
-		CacheDir: e.cfg.StateDir, Store: t.store, Term: held.ID(), Deadline: held.Deadline, Seed: held.PreviousRecord().ID == "", Log: e.cfg.Log,
+		CacheDir: e.cfg.StateDir,
+		Store:    t.store,
+		Term:     held.ID(),
+		Deadline: held.Deadline,
+		Seed:     held.PreviousRecord().ID == "",
+		Log:      e.cfg.Log,
 	})
 	t.Context, t.cancel = context.WithCancel(ctx)
 	e.announced.Clear()

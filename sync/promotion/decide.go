@@ -41,7 +41,11 @@ func (p *Promotion) Decide(r Request) Decision {
 	head := p.head
 	p.mu.Unlock()
 	if c.Digest != r.Digest || head.Hash != r.Commit {
-		return Decision{Verdict: rules.Verdict{Answer: rules.Wait, Reason: condition.Of(condition.NewerCommit), Until: time.Now()}}
+		return Decision{Verdict: rules.Verdict{
+			Answer: rules.Wait,
+			Reason: condition.Of(condition.NewerCommit),
+			Until:  time.Now(),
+		}}
 	}
 	if why := book.InvalidReason(); why.Code != "" {
 		return p.block(r.Cluster, rules.Verdict{Answer: rules.Refuse, Reason: why})

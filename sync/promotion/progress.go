@@ -85,7 +85,7 @@ func (p progress) withOutcome(o Outcome, now time.Time) progress {
 		p.UnhealthySince = now
 	}
 	lastedTooLong := !p.UnhealthySince.IsZero() && now.Sub(p.UnhealthySince) > maxTransientDuration
-	if lastedTooLong || unhealthyReason != "" && !o.Transient {
+	if lastedTooLong || (unhealthyReason != "" && !o.Transient) {
 		p.Healthy = time.Time{}
 	}
 	p.UnhealthyReason = unhealthyReason

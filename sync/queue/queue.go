@@ -57,7 +57,11 @@ type job struct {
 // New returns a queue with the given number of workers, but at least one.
 func New(workers int) *Queue {
 	l := &priorityLists{jobs: map[any]job{}}
-	return &Queue{workers: max(workers, 1), lists: l, keys: workqueue.NewTypedWithConfig(workqueue.TypedQueueConfig[any]{Queue: l})}
+	return &Queue{
+		workers: max(workers, 1),
+		lists:   l,
+		keys:    workqueue.NewTypedWithConfig(workqueue.TypedQueueConfig[any]{Queue: l}),
+	}
 }
 
 // Add queues a job, and reports whether it started immediately. run is called with a context derived from ctx, even if ctx has

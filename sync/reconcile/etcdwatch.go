@@ -42,7 +42,12 @@ func (r *Reconciler) recordQuorum(c desired.Cluster, result Result) string {
 func (r *Reconciler) watchEtcd(ctx context.Context, req Request, result *Result) {
 	c := req.Cluster
 	known := &result.Planned.restore
-	sighting := restore.ProbeResult{ClusterID: r.recordQuorum(c, *result), At: result.Planned.At, QuorumSeen: r.lastQuorum(c), ConfirmationIDs: c.Policy.Confirm}
+	sighting := restore.ProbeResult{
+		ClusterID:       r.recordQuorum(c, *result),
+		At:              result.Planned.At,
+		QuorumSeen:      r.lastQuorum(c),
+		ConfirmationIDs: c.Policy.Confirm,
+	}
 	isWritable := req.Lease != nil && !r.cfg.PlanOnly && result.Mode != input.ModePlanOnly
 	if !isWritable || result.Report.ControlPlane == nil || !known.loaded {
 		return

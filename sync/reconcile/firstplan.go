@@ -140,7 +140,7 @@ func findTerraformCause(c diff.Change) string {
 	case c.Ref.Kind == topology.KindDNSRecord && c.Effect == diff.Create:
 		return "made by Terraform, which leaves out the placeholder records that dns-controller fills in"
 	case slices.ContainsFunc(c.Fields, func(f diff.FieldChange) bool {
-		return f.Path == "ApiserverAdditionalIPs" || f.Path == "userData" && strings.HasPrefix(f.Want, "ApiserverAdditionalIPs ")
+		return f.Path == "ApiserverAdditionalIPs" || (f.Path == "userData" && strings.HasPrefix(f.Want, "ApiserverAdditionalIPs "))
 	}):
 		return "made by Terraform before the API's load balancer existed, so the API server's certificate lacks that address"
 	}
@@ -154,7 +154,7 @@ func changesOnlyAnnotations(c diff.Change) bool {
 // dependsOnEdit reports whether the change depends on a manifest that was edited or removed in Git. A change depends on the
 // Cluster and on its own InstanceGroup. A generated file depends on all manifests.
 func dependsOnEdit(plan diff.Plan, c diff.Change, edited map[string]bool) bool {
-	if edited["config"] || c.Ref.Kind == topology.KindStoreFile && len(edited) > 0 {
+	if edited["config"] || (c.Ref.Kind == topology.KindStoreFile && len(edited) > 0) {
 		return true
 	}
 	resource := cmp.Or(c.Want, c.Have)

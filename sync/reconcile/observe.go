@@ -38,7 +38,13 @@ func (p Planner) ObserveHealth(ctx context.Context, c desired.Cluster) (Planned,
 // namespaces are those known to have system-critical pods.
 func (w reconcileRun) observe(ctx context.Context, in apply.Input, namespaces []string) apply.Input {
 	p := w.planner
-	req := actual.Request{State: in.State, Want: in.Expected(), Rolling: in.Rolling, Namespaces: namespaces, Recent: in.ControlPlane}
+	req := actual.Request{
+		State:      in.State,
+		Want:       in.Expected(),
+		Rolling:    in.Rolling,
+		Namespaces: namespaces,
+		Recent:     in.ControlPlane,
+	}
 	in.Observation = actual.Observation{At: p.Now(), State: in.State}
 	in.Kubernetes.Nodes.HasAccess = p.Observer.Kubernetes != nil
 	onlyMonitors := in.Mode == input.ModePlanOnly && !w.inspects
@@ -152,7 +158,7 @@ func (r *Reconciler) readWithoutPlan(ctx context.Context, req Request, result *R
 	if result.Mode == input.ModePlanOnly || storeErr != nil {
 		return w, in, storeErr
 	}
-	if intact, err := w.planner.Identity.Verify(ctx, c, observed.State); err != nil || !intact && !in.Restore.InProgress() {
+	if intact, err := w.planner.Identity.Verify(ctx, c, observed.State); err != nil || (!intact && !in.Restore.InProgress()) {
 		return w, in, err
 	}
 	if w.applier, err = r.cfg.Backend.Applier(ctx, c, req.Commit, req.Lease); err == nil {

@@ -166,7 +166,11 @@ func (p imagePinner) mayHaveResolvedTo(name, ami string) bool {
 // observation of AWS reports for the template, or the plan would show a difference.
 func (p imagePinner) pinnedImages(images []GroupImage) (pinned []desired.PinnedImage) {
 	for _, g := range images {
-		pinned = append(pinned, desired.PinnedImage{ImageRequest: g.ImageRequest, AMI: g.Pin.AMI, Image: g.nameOf(g.Pin.AMI, p.state)})
+		pinned = append(pinned, desired.PinnedImage{
+			ImageRequest: g.ImageRequest,
+			AMI:          g.Pin.AMI,
+			Image:        g.nameOf(g.Pin.AMI, p.state),
+		})
 	}
 	return pinned
 }

@@ -477,14 +477,24 @@ func listKeptRefs(plan diff.Plan) []topology.Ref {
 // kindsFoundByName are the kinds that an observation must request by name. AWS cannot search IAM resources, Classic load
 // balancers or additional VPC CIDR blocks by tag. Egress-only internet gateways are observed only if the manifests ask for one.
 var kindsFoundByName = map[topology.Kind]bool{
-	topology.KindClassicELB: true, topology.KindIAMRole: true, topology.KindInstanceProfile: true, topology.KindOIDCProvider: true,
+	topology.KindClassicELB:        true,
+	topology.KindIAMRole:           true,
+	topology.KindInstanceProfile:   true,
+	topology.KindOIDCProvider:      true,
 	topology.KindEgressOnlyGateway: true,
 }
 
 // ScopeOf returns what to observe for a cluster: its own resources, the shared ones that its manifests give by ID, those that can
 // only be found by name, its DNS records and its images.
 func ScopeOf(c desired.Cluster) actual.Scope {
-	scope := actual.Scope{Cluster: c.Name, Region: c.Region, DeletesCluster: c.Policy.Deletion, Images: c.Images(), InstanceTypes: c.UnlistedTypes(), ImageByTemplate: map[topology.Ref]string{}}
+	scope := actual.Scope{
+		Cluster:         c.Name,
+		Region:          c.Region,
+		DeletesCluster:  c.Policy.Deletion,
+		Images:          c.Images(),
+		InstanceTypes:   c.UnlistedTypes(),
+		ImageByTemplate: map[topology.Ref]string{},
+	}
 	for ref, r := range c.Topology.All() {
 		if topology.OwnershipOf(r) == topology.Shared {
 			scope.Shared = append(scope.Shared, ref)
@@ -561,10 +571,23 @@ func (p Planned) Render(problems ...desired.Problem) render.Plan {
 		}
 	}
 	for _, l := range p.State.Leftovers {
-		out.Leftovers = append(out.Leftovers, render.Leftover{Kind: l.Kind, ID: l.ID, Name: l.Name, Created: l.Created, Reason: l.Reason, InTheWay: l.BlocksDeletion})
+		out.Leftovers = append(out.Leftovers, render.Leftover{
+			Kind:     l.Kind,
+			ID:       l.ID,
+			Name:     l.Name,
+			Created:  l.Created,
+			Reason:   l.Reason,
+			InTheWay: l.BlocksDeletion,
+		})
 	}
 	for _, s := range p.Steps {
-		out.Lines = append(out.Lines, render.Line{Change: s.Change, After: s.After, OrderReason: s.OrderReason, Zone: s.Zone, Irreversible: disruption.IsIrreversible(s.Change)})
+		out.Lines = append(out.Lines, render.Line{
+			Change:       s.Change,
+			After:        s.After,
+			OrderReason:  s.OrderReason,
+			Zone:         s.Zone,
+			Irreversible: disruption.IsIrreversible(s.Change),
+		})
 	}
 	for _, c := range p.Plan.Forbidden() {
 		out.Lines = append(out.Lines, render.Line{Change: c})

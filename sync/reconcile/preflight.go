@@ -25,7 +25,13 @@ func (p Planner) runPreflight(ctx context.Context, c desired.Cluster, planned Pl
 	if err != nil || len(changes) == 0 {
 		return found, err
 	}
-	fromAWS, err := p.Preflight(ctx, preflight.Input{Cluster: c.Name, Region: c.Region, Changes: changes, Want: planned.Cluster.Topology, Have: planned.State})
+	fromAWS, err := p.Preflight(ctx, preflight.Input{
+		Cluster: c.Name,
+		Region:  c.Region,
+		Changes: changes,
+		Want:    planned.Cluster.Topology,
+		Have:    planned.State,
+	})
 	if err != nil {
 		return found, err
 	}

@@ -314,7 +314,7 @@ func (w reconcileRun) runOperations(ctx context.Context, in apply.Input) apply.R
 // planOnlyDecision returns a decision that blocks the plan because there is no applier. It returns nil if the plan is forbidden
 // or has nothing to apply.
 func planOnlyDecision(p Planned) *promotion.Decision {
-	if len(p.Plan.Forbidden()) > 0 || p.Plan.Empty() && p.Plan.UpgradeStep.IsLast() {
+	if len(p.Plan.Forbidden()) > 0 || (p.Plan.Empty() && p.Plan.UpgradeStep.IsLast()) {
 		return nil
 	}
 	return &promotion.Decision{Verdict: rules.Verdict{Answer: rules.Wait, Reason: condition.Of(condition.OnlyPlanned, "plan", p.upgradeStepText()+p.Render().Summary())}}
@@ -325,8 +325,14 @@ func planOnlyDecision(p Planned) *promotion.Decision {
 func (p Planned) Input(c desired.Cluster) apply.Input {
 	return apply.Input{
 		Cluster: input.Cluster{
-			Observation:   actual.Observation{At: p.At, State: p.State},
-			Target:        input.Target{Want: p.Cluster.Topology, Plan: p.Plan, Steps: p.Steps, Rolling: p.rollingSettings(), EndedHalts: p.endedHalts},
+			Observation: actual.Observation{At: p.At, State: p.State},
+			Target: input.Target{
+				Want:       p.Cluster.Topology,
+				Plan:       p.Plan,
+				Steps:      p.Steps,
+				Rolling:    p.rollingSettings(),
+				EndedHalts: p.endedHalts,
+			},
 			Paused:        p.pauseCondition(),
 			OutageSince:   p.restore.log.Etcd.OutageSince,
 			Digest:        c.Digest,

@@ -80,7 +80,7 @@ func (p Planner) reviewRestore(ctx context.Context, c desired.Cluster, observed 
 	s := restoreState{loaded: true, log: log}
 	request := c.Policy.Restore
 	isNew := request.Text != "" && (request.Repeat || !log.Has(request.Text))
-	if isNew || request.Text != "" && log.MayRepeat(ledger.ConfirmationIDs, p.Now()) {
+	if isNew || (request.Text != "" && log.MayRepeat(ledger.ConfirmationIDs, p.Now())) {
 		verdict, err := p.reviewRequest(ctx, c, observed, &s)
 		if err != nil {
 			return s, err

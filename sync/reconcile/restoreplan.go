@@ -43,9 +43,18 @@ func (p Planner) planRestore(ctx context.Context, c desired.Cluster, planned *dr
 	case refusal.Code != "":
 		plan.Refuse(ref, refusal)
 	case planned.restore.requested:
-		change := diff.Change{Ref: ref, Effect: diff.Replace, Reason: condition.Of(condition.RestoreLosesWrites, "taken", formatTime(next.Backups[0].Taken))}
+		change := diff.Change{
+			Ref:    ref,
+			Effect: diff.Replace,
+			Reason: condition.Of(condition.RestoreLosesWrites, "taken", formatTime(next.Backups[0].Taken)),
+		}
 		for _, b := range next.Backups {
-			change.Fields = append(change.Fields, diff.FieldChange{Path: b.Etcd, Effect: diff.Replace, Have: "current data", Want: fmt.Sprintf("backup %s (%s)", b.Name, printable.Bytes(b.Size))})
+			change.Fields = append(change.Fields, diff.FieldChange{
+				Path:   b.Etcd,
+				Effect: diff.Replace,
+				Have:   "current data",
+				Want:   fmt.Sprintf("backup %s (%s)", b.Name, printable.Bytes(b.Size)),
+			})
 		}
 		plan.Changes = slices.Insert(plan.Changes, 0, change)
 	}
@@ -109,8 +118,11 @@ func (p Planner) completeRestore(ctx context.Context, c desired.Cluster, planned
 	request := c.Policy.Restore
 	want := planned.Cluster.Topology
 	next := restore.Restore{
-		Request: request.Text, Confirmation: planned.restore.confirmation, Volumes: topology.EtcdVolumes(want), Groups: map[string]restore.Group{},
-		OldVolumes: slices.Sorted(maps.Values(planned.Identity.Identity.Volumes)),
+		Request:      request.Text,
+		Confirmation: planned.restore.confirmation,
+		Volumes:      topology.EtcdVolumes(want),
+		Groups:       map[string]restore.Group{},
+		OldVolumes:   slices.Sorted(maps.Values(planned.Identity.Identity.Volumes)),
 	}
 	for _, group := range topology.Of[topology.AutoScalingGroup](want) {
 		if group.Role.ServesAPI() {
@@ -162,7 +174,12 @@ func (p Planner) preflightRestore(ctx context.Context, planned Planned) (found p
 	for _, group := range topology.ControlPlaneGroups(want) {
 		in := preflight.Input{Cluster: planned.Cluster.Name, Region: planned.Cluster.Region, Want: want, Have: planned.State}
 		template, _ := want.Get(group.LaunchTemplate)
-		in.Changes = []preflight.Change{{Ref: group.LaunchTemplate, Want: template, Have: template, Fields: []string{"image", "instanceType", "blockDevices"}}}
+		in.Changes = []preflight.Change{{
+			Ref:    group.LaunchTemplate,
+			Want:   template,
+			Have:   template,
+			Fields: []string{"image", "instanceType", "blockDevices"},
+		}}
 		for _, v := range next.Volumes {
 			if slices.Contains(group.Zones, v.Zone) {
 				in.Changes = append(in.Changes, preflight.Change{Ref: v.Ref(), Want: v})

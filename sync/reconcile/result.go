@@ -153,7 +153,7 @@ func (p Planned) countImages() (count status.Images) {
 }
 
 // hasPlan reports whether the operations get a plan, even one that they may not apply.
-func (r Result) hasPlan() bool { return r.Mode.AppliesPlan() || r.Err == nil && r.Planned.compared }
+func (r Result) hasPlan() bool { return r.Mode.AppliesPlan() || (r.Err == nil && r.Planned.compared) }
 
 // withClusterOf returns the result with the health and the repairs of another.
 func (r Result) withClusterOf(other Result) Result {

@@ -61,7 +61,14 @@ func describeRollout(p Planned) render.Rollout {
 
 // describeStage describes the rolling update of one group. The caller adds its effect on etcd.
 func (p Planned) describeStage(step order.Step, group topology.InstanceGroup) render.Stage {
-	s := render.Stage{Group: group.Ref(), Role: group.InstanceRole(), Zones: listZones(group, step.Change.Old), Instances: []render.OutgoingInstance{}, Order: step.OrderReason, Gate: describeGate(group)}
+	s := render.Stage{
+		Group:     group.Ref(),
+		Role:      group.InstanceRole(),
+		Zones:     listZones(group, step.Change.Old),
+		Instances: []render.OutgoingInstance{},
+		Order:     step.OrderReason,
+		Gate:      describeGate(group),
+	}
 	s.Held = len(p.Plan.Held[group.Ref()])
 	for _, m := range step.Change.Old {
 		if m.IsInWarmPool() {

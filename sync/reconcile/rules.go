@@ -130,8 +130,13 @@ func PromotionOutcome(r Result, c desired.Cluster) promotion.Outcome {
 	why, transient := describePromotionProblem(r)
 	hasFailed := slices.Contains([]status.Outcome{status.OutcomeLocked, status.OutcomeError, status.OutcomeRefused, status.OutcomeFailed}, s.Reconcile.Outcome)
 	return promotion.Outcome{
-		Cluster: c.Name, Digest: c.Digest, Applied: s.Reconcile.PlanDone, Converged: s.Converged, UnhealthyReason: why, Transient: transient,
-		Halted: hasFailed || s.Reconcile.Stuck,
+		Cluster:         c.Name,
+		Digest:          c.Digest,
+		Applied:         s.Reconcile.PlanDone,
+		Converged:       s.Converged,
+		UnhealthyReason: why,
+		Transient:       transient,
+		Halted:          hasFailed || s.Reconcile.Stuck,
 	}
 }
 

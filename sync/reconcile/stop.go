@@ -35,7 +35,7 @@ func (p *draft) refuseUpgrade(blocked map[topology.Ref]condition.Condition) {
 	changesEtcd := slices.ContainsFunc(p.Plan.Changes, func(c diff.Change) bool { return disruption.ChangesEtcdVersion(c) || disruption.AddsEtcdMembers(c) })
 	for _, want := range topology.Of[topology.AutoScalingGroup](p.Cluster.Topology) {
 		have, exists := p.State.Topology.Get(want.Ref())
-		if !exists || want.Role != topology.ControlPlane && want.Role != topology.APIServer {
+		if !exists || (want.Role != topology.ControlPlane && want.Role != topology.APIServer) {
 			continue
 		}
 		if !changesEtcd && p.Plan.UpgradeStep.IsLast() && !disruption.ChangesKubernetesVersion(diff.Change{Want: want, Have: have}) {

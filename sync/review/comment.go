@@ -58,8 +58,10 @@ func (res reviewResult) renderComment() string {
 
 func commentTitle(state commitstatus.State) string {
 	return map[commitstatus.State]string{
-		commitstatus.Success: "no cluster changes", commitstatus.Pending: "not planned yet",
-		commitstatus.Failure: "fix this before merging", commitstatus.Error: "planning failed",
+		commitstatus.Success: "no cluster changes",
+		commitstatus.Pending: "not planned yet",
+		commitstatus.Failure: "fix this before merging",
+		commitstatus.Error:   "planning failed",
 	}[state]
 }
 

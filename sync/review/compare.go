@@ -100,7 +100,13 @@ func compareUnits(branch, merged map[string]manifests.Unit) pullImpact {
 		}
 		for _, c := range branch[path].Clusters {
 			if len(mergedPaths[c.Name]) == 0 {
-				impact.changes = append(impact.changes, change{name: c.Name, path: path, want: c, removed: true, filesHash: "gone" + branch[path].Hash})
+				impact.changes = append(impact.changes, change{
+					name:      c.Name,
+					path:      path,
+					want:      c,
+					removed:   true,
+					filesHash: "gone" + branch[path].Hash,
+				})
 			}
 		}
 	}

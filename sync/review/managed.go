@@ -16,7 +16,7 @@ func (l *loader) markDescribed(impact pullImpact, base string) {
 	adoptable := l.readRules(base).Adopt
 	for i, c := range impact.changes {
 		onBase, found := impact.baseClusters[c.name]
-		impact.changes[i].described = found && storeOf(onBase) == storeOf(c.want) || slices.Contains(adoptable, c.name)
+		impact.changes[i].described = (found && storeOf(onBase) == storeOf(c.want)) || slices.Contains(adoptable, c.name)
 	}
 }
 

@@ -67,7 +67,7 @@ func (p *progressCommenter) rolloutsByPullRequest(ctx context.Context) map[int][
 
 // needsComment reports whether a rollout is still running, or has ended recently and its result has not been posted.
 func needsComment(r rollouts.Record) bool {
-	return r.IsOpen() || !r.Published.Comment && time.Since(r.Ended) < followLimit
+	return r.IsOpen() || (!r.Published.Comment && time.Since(r.Ended) < followLimit)
 }
 
 // updateProgress writes the progress comment if its text has changed, and marks the ended rollouts as published.

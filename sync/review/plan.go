@@ -132,7 +132,15 @@ func (cp *clusterPlanner) planCluster(ctx context.Context, c change) (result clu
 
 // failedPlan returns the result for a cluster that could not be planned. It must never count as a success.
 func failedPlan(c change, why condition.Condition) clusterPlan {
-	return clusterPlan{name: c.name, path: c.path, state: commitstatus.Error, why: why, summary: render.Summary{Headline: "planning failed"}, notes: []string{why.String()}, retry: true}
+	return clusterPlan{
+		name:    c.name,
+		path:    c.path,
+		state:   commitstatus.Error,
+		why:     why,
+		summary: render.Summary{Headline: "planning failed"},
+		notes:   []string{why.String()},
+		retry:   true,
+	}
 }
 
 // completedPlan returns the result for a cluster that was planned. It is a failure if the plan has a forbidden change.
@@ -180,8 +188,14 @@ func renderPlan(c change, p reconcile.Planned) clusterPlan {
 	var full strings.Builder
 	_ = render.Text(&full, rendered, render.Plain) // a builder returns no error
 	return clusterPlan{
-		name: c.name, path: c.path, file: c.want.File, summary: render.Summarize(rendered), details: render.Details(rendered), fullText: full.String(),
-		planDigest: p.Plan.Digest(), awsDigest: digestAWSState(p),
+		name:       c.name,
+		path:       c.path,
+		file:       c.want.File,
+		summary:    render.Summarize(rendered),
+		details:    render.Details(rendered),
+		fullText:   full.String(),
+		planDigest: p.Plan.Digest(),
+		awsDigest:  digestAWSState(p),
 	}
 }
 
@@ -237,8 +251,18 @@ func (cp *clusterPlanner) publishPlans(pr host.PullRequest, p *pullState) (index
 		}
 		if plan.publishedHead != pr.Head {
 			plan.url, plan.indexURL = cp.cfg.PublishPlan(render.Page{
-				Cluster: plan.name, Head: pr.Head, Base: pr.BaseCommit, Branch: pr.Base, PullRequest: pr.Number, Risk: plan.risk.String(), Text: plan.why.String(),
-				Notes: plan.notes, Plan: plan.fullText, Digest: plan.planDigest, AWSStateDigest: plan.awsDigest, At: plan.plannedAt,
+				Cluster:        plan.name,
+				Head:           pr.Head,
+				Base:           pr.BaseCommit,
+				Branch:         pr.Base,
+				PullRequest:    pr.Number,
+				Risk:           plan.risk.String(),
+				Text:           plan.why.String(),
+				Notes:          plan.notes,
+				Plan:           plan.fullText,
+				Digest:         plan.planDigest,
+				AWSStateDigest: plan.awsDigest,
+				At:             plan.plannedAt,
 			})
 			plan.publishedHead = pr.Head
 			p.plans[name] = plan

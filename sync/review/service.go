@@ -311,7 +311,7 @@ func (s *Service) mayPlan(pr host.PullRequest, p *pullState) bool {
 	if s.cfg.NoSandbox != nil {
 		return false
 	}
-	return s.cfg.PlanForks || p != nil && p.permittedHead == pr.Head
+	return s.cfg.PlanForks || (p != nil && p.permittedHead == pr.Head)
 }
 
 // reloadIfNeeded loads a pull request again if its templates may now be expanded, or if kops could not be run last time.
@@ -344,7 +344,12 @@ func (s *Service) planPull(ctx context.Context, pr host.PullRequest, p *pullStat
 		return result
 	}
 	if !p.isFullyPlanned() {
-		s.postStatuses(ctx, commitstatus.Status{Commit: pr.Head, Context: rollUpContext, State: commitstatus.Pending, Description: "planning"})
+		s.postStatuses(ctx, commitstatus.Status{
+			Commit:      pr.Head,
+			Context:     rollUpContext,
+			State:       commitstatus.Pending,
+			Description: "planning",
+		})
 		if p.impact.baseRules.HasApprovals() { // the base may have moved since the status succeeded
 			p.verdict = verdict{}
 			s.postVerdict(ctx, result)

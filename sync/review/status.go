@@ -37,7 +37,13 @@ type reviewResult struct {
 func (res reviewResult) commitStatuses() []commitstatus.Status {
 	var all []commitstatus.Status
 	add := func(context string, state commitstatus.State, why condition.Condition, link string) {
-		all = append(all, commitstatus.Status{Commit: res.pr.Head, Context: context, State: state, Description: commitstatus.Describe(why), URL: link})
+		all = append(all, commitstatus.Status{
+			Commit:      res.pr.Head,
+			Context:     context,
+			State:       state,
+			Description: commitstatus.Describe(why),
+			URL:         link,
+		})
 	}
 	for _, name := range res.impact.invalidClusters {
 		add(rollUpContext+"/"+name, commitstatus.Failure, condition.Of(condition.ClusterNotPlanned), "")

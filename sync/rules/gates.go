@@ -67,7 +67,11 @@ func (e evaluation) checkEnvironmentOrder() Verdict {
 			case o.Healthy.IsZero():
 				return Verdict{Answer: Wait, Reason: condition.Of(condition.EarlierUnhealthy, "order", order, "cluster", o.Cluster, "why", reasonSuffix(o.UnhealthyReason))}
 			case e.Now.Before(ready) && ready.After(soak.Until):
-				soak = Verdict{Answer: Wait, Until: ready, Reason: condition.Of(condition.ChangeSoaks, "environment", e.env.Name, "soak", e.env.Soak, "earlier", name, "ready", formatTime(ready), "cluster", o.Cluster, "since", formatTime(o.Healthy))}
+				soak = Verdict{
+					Answer: Wait,
+					Until:  ready,
+					Reason: condition.Of(condition.ChangeSoaks, "environment", e.env.Name, "soak", e.env.Soak, "earlier", name, "ready", formatTime(ready), "cluster", o.Cluster, "since", formatTime(o.Healthy)),
+				}
 			}
 		}
 	}
@@ -110,7 +114,11 @@ func reasonSuffix(reason string) string {
 func (e evaluation) checkFreezes() Verdict {
 	for _, f := range e.env.Freezes {
 		if f.isActive(e.Now) {
-			return Verdict{Answer: Wait, Until: f.To, Reason: condition.Of(condition.EnvironmentFrozen, "environment", e.env.Name, "until", formatTime(f.To), "why", reasonSuffix(f.Reason))}
+			return Verdict{
+				Answer: Wait,
+				Until:  f.To,
+				Reason: condition.Of(condition.EnvironmentFrozen, "environment", e.env.Name, "until", formatTime(f.To), "why", reasonSuffix(f.Reason)),
+			}
 		}
 	}
 	return proceed
@@ -130,7 +138,11 @@ func (e evaluation) checkWindows() Verdict {
 	if e.PartlyApplied {
 		how.Whole = "the window of " + e.env.Name + " has closed on a change that is in progress"
 	}
-	return Verdict{Answer: Wait, Until: next, Reason: condition.Of(condition.OutsideWindows, "how", how, "next", formatTime(next))}
+	return Verdict{
+		Answer: Wait,
+		Until:  next,
+		Reason: condition.Of(condition.OutsideWindows, "how", how, "next", formatTime(next)),
+	}
 }
 
 // checkConcurrency enforces the limits on how many clusters may change at the same time. A cluster whose change is in progress

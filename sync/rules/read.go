@@ -170,7 +170,12 @@ func (r *reader) parsePercent(at, value string) int {
 }
 
 func (r *reader) parseWindow(at string, w windowDocument, zone *time.Location) Window {
-	return Window{Days: r.parseWeekdays(at+".days", w.Days), From: r.parseTimeOfDay(at+".from", w.From), To: r.parseTimeOfDay(at+".to", w.To), Zone: zone}
+	return Window{
+		Days: r.parseWeekdays(at+".days", w.Days),
+		From: r.parseTimeOfDay(at+".from", w.From),
+		To:   r.parseTimeOfDay(at+".to", w.To),
+		Zone: zone,
+	}
 }
 
 var weekdays = []string{"sun", "mon", "tue", "wed", "thu", "fri", "sat"}
@@ -212,7 +217,11 @@ func (r *reader) parseTimeOfDay(at, value string) int {
 
 // parseFreeze parses a freeze. A date without a time includes that whole day, also as the end of the freeze.
 func (r *reader) parseFreeze(at string, f freezeDocument, zone *time.Location) Freeze {
-	out := Freeze{From: r.parseDateTime(at+".from", f.From, zone, 0), To: r.parseDateTime(at+".to", f.To, zone, 1), Reason: f.Reason}
+	out := Freeze{
+		From:   r.parseDateTime(at+".from", f.From, zone, 0),
+		To:     r.parseDateTime(at+".to", f.To, zone, 1),
+		Reason: f.Reason,
+	}
 	if !out.From.IsZero() && !out.To.IsZero() && !out.From.Before(out.To) {
 		r.Errorf(at+".to", "it ends before it begins")
 	}

@@ -66,8 +66,12 @@ func (r Rules) FindUnmatchedEnvironments(manifests map[string]string) (warnings 
 	}
 	for _, e := range r.Environments {
 		if len(members[e.Name]) == 0 && len(members[""]) > 0 {
-			warnings = append(warnings, desired.Problem{File: File, Severity: desired.Warning, Message: fmt.Sprintf(
-				"environment %s matches no manifest, and no rules apply to %s; check its paths", e.Name, printable.JoinFirst(members[""], 3, ", "))})
+			warnings = append(warnings, desired.Problem{
+				File:     File,
+				Severity: desired.Warning,
+				Message: fmt.Sprintf(
+					"environment %s matches no manifest, and no rules apply to %s; check its paths", e.Name, printable.JoinFirst(members[""], 3, ", ")),
+			})
 		}
 	}
 	return warnings

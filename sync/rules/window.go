@@ -24,7 +24,7 @@ func (w Window) isOpen(t time.Time) bool {
 	}
 	// The window spans midnight.
 	openedYesterday := slices.Contains(w.Days, (t.Weekday()+6)%7)
-	return openedToday || openedYesterday && minute < w.To
+	return openedToday || (openedYesterday && minute < w.To)
 }
 
 // isAnyOpen reports whether any of the windows is open at t. It is always true for an empty list.

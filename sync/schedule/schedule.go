@@ -93,7 +93,11 @@ func New(cfg Config) (*Schedule, error) {
 	cfg = cfg.withDefaults()
 	drift, err := parseDriftSchedule(cfg.Drift, cfg.Drift)
 	return &Schedule{
-		cfg: cfg, due: map[Trigger]time.Time{}, drift: map[string]driftSchedule{"": drift}, failures: map[string]int{}, changed: make(chan struct{}, 1),
+		cfg:      cfg,
+		due:      map[Trigger]time.Time{},
+		drift:    map[string]driftSchedule{"": drift},
+		failures: map[string]int{},
+		changed:  make(chan struct{}, 1),
 	}, err
 }
 

@@ -71,8 +71,13 @@ type Session struct {
 // NewSession returns a Session and starts its background uploads. It makes no request. The caller must call [Session.Close].
 func NewSession(ctx context.Context, cfg SessionConfig) *Session {
 	s := &Session{
-		cfg: cfg, ctx: context.WithoutCancel(ctx), documents: map[string]*Document{}, unsaved: map[*Document]unsavedValue{},
-		wake: make(chan struct{}, 1), stop: make(chan struct{}), done: make(chan struct{}),
+		cfg:       cfg,
+		ctx:       context.WithoutCancel(ctx),
+		documents: map[string]*Document{},
+		unsaved:   map[*Document]unsavedValue{},
+		wake:      make(chan struct{}, 1),
+		stop:      make(chan struct{}),
+		done:      make(chan struct{}),
 	}
 	go s.uploadLoop() //nolint:contextcheck // uploads outlive the context of the caller
 	return s

@@ -104,7 +104,11 @@ func (i *Incidents) Observe(s Status, now time.Time) []Event {
 	return append(events, i.Sync.observe(s, isStillUnhealthy, now)...)
 }
 
-var healthEvents = map[health.State]EventKind{health.Down: EventDown, health.Degraded: EventDegraded, health.Unknown: EventUnknown}
+var healthEvents = map[health.State]EventKind{
+	health.Down:     EventDown,
+	health.Degraded: EventDegraded,
+	health.Unknown:  EventUnknown,
+}
 
 // observe updates the health incident with a report, and returns the events that are due.
 func (i *healthIncident) observe(report health.Report, now time.Time) []Event {

@@ -144,7 +144,16 @@ func (in Input) withInstances(out Group, group topology.Ref, turn int) Group {
 }
 
 func (in Input) describeNode(m health.Node, turn int) Node {
-	n := Node{Group: m.Group.Name, Zone: m.Zone, Instance: m.Instance, Launched: m.Launched, State: "ready", RolloutPosition: turn, Balancer: worstBalancerState(m.Balancers), Missing: m.NotReady}
+	n := Node{
+		Group:           m.Group.Name,
+		Zone:            m.Zone,
+		Instance:        m.Instance,
+		Launched:        m.Launched,
+		State:           "ready",
+		RolloutPosition: turn,
+		Balancer:        worstBalancerState(m.Balancers),
+		Missing:         m.NotReady,
+	}
 	n.Held = len(in.Plan.Held[m.Group]) > 0
 
 	isDeregistered := n.Balancer == "draining" || n.Balancer == "out"
@@ -206,7 +215,14 @@ func (in Input) listWorkers(group topology.Ref, outdated []render.OutgoingInstan
 		if m.Owner() != group || m.IsInWarmPool() {
 			continue
 		}
-		w := Worker{Instance: m.ID, Zone: m.Zone, Type: m.InstanceType, Kubernetes: strings.TrimPrefix(m.KubernetesVersion, "v"), Launched: m.Launched, State: cmp.Or(m.Lifecycle, m.State)}
+		w := Worker{
+			Instance:   m.ID,
+			Zone:       m.Zone,
+			Type:       m.InstanceType,
+			Kubernetes: strings.TrimPrefix(m.KubernetesVersion, "v"),
+			Launched:   m.Launched,
+			State:      cmp.Or(m.Lifecycle, m.State),
+		}
 		if m.Detached == group {
 			w.State = "Detached"
 		}

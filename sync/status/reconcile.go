@@ -268,7 +268,7 @@ func (in Input) onlyRemovesInstances() bool {
 // control-plane node.
 func (in Input) listQuorums() (all []health.Quorum) {
 	isStoppedByRestore := in.RestoreRuns && in.Health.State == health.Down
-	if isStoppedByRestore || in.Health.WorstFinding().Code == condition.QuorumLost && !in.Health.Expected {
+	if isStoppedByRestore || (in.Health.WorstFinding().Code == condition.QuorumLost && !in.Health.Expected) {
 		voters := len(topology.ControlPlaneGroups(in.State.Topology))
 		return []health.Quorum{{Name: "main", Voters: voters, Majority: voters/2 + 1}}
 	}
@@ -276,13 +276,23 @@ func (in Input) listQuorums() (all []health.Quorum) {
 	for _, v := range quorum.CheckAll(*seen) {
 		// A probe that timed out says nothing of the members.
 		if v.Reason.Code != condition.EtcdHealthUnknown || seen.EtcdReport(v.Cluster).Leaderless {
-			all = append(all, health.Quorum{Name: v.Cluster, Voters: v.Margin.Voters, Healthy: v.Margin.HealthyNow, Majority: v.Margin.Majority})
+			all = append(all, health.Quorum{
+				Name:     v.Cluster,
+				Voters:   v.Margin.Voters,
+				Healthy:  v.Margin.HealthyNow,
+				Majority: v.Margin.Majority,
+			})
 		}
 	}
 	// A member can leave and return between two reconciles, so also take the count from the quorum check before each removal.
 	for _, o := range in.Report.Outcomes {
 		if v := o.Verdict; v != nil && v.Answer == quorum.Proceed && o.Acted {
-			all = append(all, health.Quorum{Name: v.Cluster, Voters: v.Margin.Voters, Healthy: v.Margin.HealthyAfter, Majority: v.Margin.Majority})
+			all = append(all, health.Quorum{
+				Name:     v.Cluster,
+				Voters:   v.Margin.Voters,
+				Healthy:  v.Margin.HealthyAfter,
+				Majority: v.Margin.Majority,
+			})
 		}
 	}
 	return all

@@ -139,7 +139,12 @@ func (s Status) healthRank() int {
 // NotReconciled returns the status of a cluster that has not been reconciled since the service started.
 func NotReconciled(name string) Status {
 	first := condition.Of(condition.FirstReconcile)
-	return Status{Name: name, Health: health.Unobserved(first, time.Time{}), Sync: Waiting, Conditions: []condition.Condition{first}}
+	return Status{
+		Name:       name,
+		Health:     health.Unobserved(first, time.Time{}),
+		Sync:       Waiting,
+		Conditions: []condition.Condition{first},
+	}
 }
 
 // WithHealth returns the status with the given health report, unless that report is empty or older than the current one.

@@ -93,7 +93,7 @@ func (r *Repo) File(commit, path string) ([]byte, error) {
 		return nil, fmt.Errorf("read %s of commit %.12s: %w: %w", path, commit, ErrCorrupt, err)
 	}
 	file, err := findTreeEntry(r.store, c.TreeHash, path)
-	if errors.Is(err, ErrPathMissing) || err == nil && !isRegularMode(file.Mode) {
+	if errors.Is(err, ErrPathMissing) || (err == nil && !isRegularMode(file.Mode)) {
 		return nil, fmt.Errorf("%s: %w", path, fs.ErrNotExist)
 	}
 	if err != nil {

@@ -180,7 +180,12 @@ func (d disk) readArgument(w *walk, a argument) error {
 
 // find returns the entry for a path below the base. It assumes that the path is a folder, and does not check the disk.
 func (d disk) find(dir string) (entry, error) {
-	return entry{name: path.Base(dir), path: dir, mode: filemode.Dir, file: filepath.Join(d.base, filepath.FromSlash(dir))}, nil
+	return entry{
+		name: path.Base(dir),
+		path: dir,
+		mode: filemode.Dir,
+		file: filepath.Join(d.base, filepath.FromSlash(dir)),
+	}, nil
 }
 
 // lookup returns the entry for an untrusted path, without following links. It allows ".." only outside a working copy, where
@@ -188,7 +193,7 @@ func (d disk) find(dir string) (entry, error) {
 func (d disk) lookup(entryPath string) (entry, error) {
 	e := entry{path: ".", mode: filemode.Dir, file: d.base}
 	for name := range strings.SplitSeq(entryPath, "/") {
-		if e.mode != filemode.Dir || name == ".." && d.inRepository {
+		if e.mode != filemode.Dir || (name == ".." && d.inRepository) {
 			return entry{}, ErrPathMissing
 		}
 		if name == "." || name == ".." {

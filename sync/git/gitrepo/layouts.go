@@ -89,7 +89,13 @@ func refuseGenerated(units []Unit, generators []generator) {
 			if match := slices.IndexFunc(keys, func(key string) bool { return generatorOf[key].file != "" }); match >= 0 {
 				g := generatorOf[keys[match]]
 				units[i].TreeHash += " " + g.file
-				units[i].Problems = append(units[i].Problems, kopsspec.Problem{File: g.file, Line: 1, Column: 1, Severity: kopsspec.Error, Message: g.errorMessage()})
+				units[i].Problems = append(units[i].Problems, kopsspec.Problem{
+					File:     g.file,
+					Line:     1,
+					Column:   1,
+					Severity: kopsspec.Error,
+					Message:  g.errorMessage(),
+				})
 				break
 			}
 		}

@@ -144,7 +144,12 @@ func listNewObjects(fresh *memory.Storage, hash plumbing.Hash) (objects []plumbi
 
 // writeCommit stores a commit of the current notes tree. parent is zero for the first commit of the ref.
 func (n *Notes) writeCommit(parent plumbing.Hash) (plumbing.Hash, error) {
-	c := &object.Commit{Author: signatureOf("AUTHOR"), Committer: signatureOf("COMMITTER"), TreeHash: n.root, Message: "Notes added by Quorate\n"}
+	c := &object.Commit{
+		Author:    signatureOf("AUTHOR"),
+		Committer: signatureOf("COMMITTER"),
+		TreeHash:  n.root,
+		Message:   "Notes added by Quorate\n",
+	}
 	if !parent.IsZero() {
 		c.ParentHashes = []plumbing.Hash{parent}
 	}

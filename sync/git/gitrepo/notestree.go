@@ -137,7 +137,7 @@ func (n *Notes) Names(dir string) ([]string, error) {
 // Read returns a file of the notes ref. It returns fs.ErrNotExist if there is none, and ErrTooLarge above 4 MiB.
 func (n *Notes) Read(path string) ([]byte, error) {
 	e, err := findTreeEntry(n.store, n.root, path)
-	if errors.Is(err, ErrPathMissing) || err == nil && !e.Mode.IsFile() {
+	if errors.Is(err, ErrPathMissing) || (err == nil && !e.Mode.IsFile()) {
 		return nil, fmt.Errorf("%s beside the notes: %w", path, fs.ErrNotExist)
 	}
 	if err != nil {

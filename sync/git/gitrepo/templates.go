@@ -211,7 +211,7 @@ func findTemplateUses(all []manifest) map[string]map[string]bool {
 func hasLiteralClusterName(data []byte) bool {
 	isTemplate := bytes.Contains(data, []byte("{{"))
 	return slices.ContainsFunc(kopsspec.Identify(data), func(id kopsspec.Identity) bool {
-		return !isTemplate || id.Cluster != "" && !strings.Contains(id.Cluster, "{")
+		return !isTemplate || (id.Cluster != "" && !strings.Contains(id.Cluster, "{"))
 	})
 }
 

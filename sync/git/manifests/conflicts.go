@@ -46,7 +46,12 @@ type documentIndex struct {
 // newIndex indexes the kops documents of all units and skipped files. expanded has the output of each unit's templates, and
 // name translates paths for messages.
 func (m *Reader) newIndex(listing gitrepo.Listing, expanded []expansion, name func(string) string) documentIndex {
-	x := documentIndex{localName: name, byUnit: map[string][]document{}, byCluster: map[string][]document{}, owners: map[string]string{}}
+	x := documentIndex{
+		localName: name,
+		byUnit:    map[string][]document{},
+		byCluster: map[string][]document{},
+		owners:    map[string]string{},
+	}
 	var all []document
 	for i, u := range listing.Units {
 		x.byUnit[u.Path] = m.templateDocuments(u, expanded[i])
@@ -158,8 +163,11 @@ func (x documentIndex) findDuplicate(c document) (desired.Problem, bool) {
 	}
 	slices.Sort(units)
 	return desired.Problem{
-		File: x.localName(c.file), Line: c.Line, Column: 1, Severity: desired.Error,
-		Message: fmt.Sprintf("cluster %s is described in %s; keep one", c.Name, strings.Join(units, " and ")),
+		File:     x.localName(c.file),
+		Line:     c.Line,
+		Column:   1,
+		Severity: desired.Error,
+		Message:  fmt.Sprintf("cluster %s is described in %s; keep one", c.Name, strings.Join(units, " and ")),
 	}, len(units) > 1
 }
 

@@ -91,9 +91,19 @@ func checkCluster(in *templates.Input, files []desired.File) []desired.Problem {
 func newUnexpandedUnit(u gitrepo.Unit, cause error, name func(string) string) Unit {
 	config := name(u.Template.Config)
 	if errors.Is(cause, errNotExpanded) {
-		return Unit{Hash: u.TreeHash, NotExpanded: true, Clusters: []desired.Cluster{{Name: u.Template.Cluster, File: config}}}
+		return Unit{
+			Hash:        u.TreeHash,
+			NotExpanded: true,
+			Clusters:    []desired.Cluster{{Name: u.Template.Cluster, File: config}},
+		}
 	}
-	problem := desired.Problem{File: config, Line: 1, Column: 1, Severity: desired.Error, Message: "cannot expand the templates: " + cause.Error()}
+	problem := desired.Problem{
+		File:     config,
+		Line:     1,
+		Column:   1,
+		Severity: desired.Error,
+		Message:  "cannot expand the templates: " + cause.Error(),
+	}
 	return Unit{Hash: u.TreeHash, Retry: true, Problems: []desired.Problem{problem}}
 }
 
@@ -111,7 +121,11 @@ func (m *Reader) templateDocuments(u gitrepo.Unit, e expansion) []document {
 	if in == nil || in.Cluster == "" {
 		return nil
 	}
-	documents := []document{{Identity: kopsspec.Identity{Kind: kopsspec.KindCluster, Name: in.Cluster, Cluster: in.Cluster, Line: 1}, file: in.Config, unit: u.Path}}
+	documents := []document{{
+		Identity: kopsspec.Identity{Kind: kopsspec.KindCluster, Name: in.Cluster, Cluster: in.Cluster, Line: 1},
+		file:     in.Config,
+		unit:     u.Path,
+	}}
 	for _, id := range m.identifyCached(fmt.Sprint(u.TreeHash, " expanded ", len(e.text)), e.text) {
 		if id.Cluster == in.Cluster && id.Kind != kopsspec.KindCluster {
 			documents = append(documents, document{Identity: id, file: templates.OutputName(in.Config), unit: u.Path})

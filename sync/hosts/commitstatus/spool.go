@@ -72,8 +72,13 @@ func NewSpool(doc *state.Document, next Poster) (*Spool, error) {
 		return nil, fmt.Errorf("status spool: %w", err)
 	}
 	s := &Spool{
-		doc: doc, next: next, sending: make(chan struct{}, 1), maxFinished: maxFinished,
-		entries: map[string]map[string]entry{}, queued: map[key]bool{}, pending: map[key]bool{},
+		doc:         doc,
+		next:        next,
+		sending:     make(chan struct{}, 1),
+		maxFinished: maxFinished,
+		entries:     map[string]map[string]entry{},
+		queued:      map[key]bool{},
+		pending:     map[key]bool{},
 	}
 	for _, e := range all {
 		s.setEntry(e.key(), e)

@@ -24,7 +24,14 @@ type giteaProvider struct{}
 // info returns Gitea's static properties. It uses GitLab's comment limit, because Gitea has none (models/issues/comment.go:
 // LONGTEXT).
 func (giteaProvider) info() providerInfo {
-	return providerInfo{kind: Gitea, rank: 3, name: "Gitea", pullRequestTerm: "pull request", domains: []string{"codeberg.org", "gitea.com"}, maxCommentBytes: 1_000_000}
+	return providerInfo{
+		kind:            Gitea,
+		rank:            3,
+		name:            "Gitea",
+		pullRequestTerm: "pull request",
+		domains:         []string{"codeberg.org", "gitea.com"},
+		maxCommentBytes: 1_000_000,
+	}
 }
 
 func (giteaProvider) apiURL(web *url.URL) *url.URL { return web.JoinPath("api/v1/") }
@@ -74,7 +81,10 @@ func nextGiteaPage(resp *gitea.Response, page, items int) int {
 // postStatus adds a status. Gitea shows the latest one of each context.
 func (h *giteaHost) postStatus(ctx context.Context, s commitstatus.Status) error {
 	_, _, err := h.newClient(ctx).CreateStatus(h.owner, h.name, s.Commit, gitea.CreateStatusOption{
-		State: gitea.StatusState(s.State), Context: s.Context, Description: s.Description, TargetURL: s.URL,
+		State:       gitea.StatusState(s.State),
+		Context:     s.Context,
+		Description: s.Description,
+		TargetURL:   s.URL,
 	})
 	if h.isMissingCommitError(ctx, err, s.Commit) {
 		return &Error{Class: ErrRejected, Detail: "there is no such commit"}
@@ -102,8 +112,11 @@ func (h *giteaHost) listPullRequests(ctx context.Context, page int) ([]PullReque
 // convertGiteaPullRequest converts a pull request. One whose source repository was deleted counts as a fork.
 func convertGiteaPullRequest(pr *gitea.PullRequest) PullRequest {
 	out := PullRequest{
-		Number: int(pr.Index), HeadRef: fmt.Sprintf("refs/pull/%d/head", pr.Index), Fork: true,
-		Author: giteaLogin(pr.Poster), URL: pr.HTMLURL,
+		Number:  int(pr.Index),
+		HeadRef: fmt.Sprintf("refs/pull/%d/head", pr.Index),
+		Fork:    true,
+		Author:  giteaLogin(pr.Poster),
+		URL:     pr.HTMLURL,
 	}
 	if pr.Updated != nil {
 		out.Updated = *pr.Updated
@@ -183,7 +196,13 @@ func (h *giteaHost) listComments(ctx context.Context, number int, since time.Tim
 	opts := gitea.ListIssueCommentOptions{ListOptions: giteaOptions(page), Since: since}
 	items, resp, err := h.newClient(ctx).ListIssueComments(h.owner, h.name, int64(number), opts)
 	return convertAll(items, func(c *gitea.Comment) Comment {
-		return Comment{ID: c.ID, Author: giteaLogin(c.Poster), Body: c.Body, At: c.Updated, Edited: !c.Updated.Equal(c.Created)}
+		return Comment{
+			ID:     c.ID,
+			Author: giteaLogin(c.Poster),
+			Body:   c.Body,
+			At:     c.Updated,
+			Edited: !c.Updated.Equal(c.Created),
+		}
 	}), nextGiteaPage(resp, page, 0), err // never a full page: the next would repeat it
 }
 
@@ -220,7 +239,12 @@ func (h *giteaHost) listReviews(ctx context.Context, number, page int) ([]Review
 		if r.State != gitea.ReviewStateApproved && r.State != gitea.ReviewStateRequestChanges {
 			return Review{}
 		}
-		return Review{Author: giteaLogin(r.Reviewer), Commit: r.CommitID, At: r.Submitted, Approved: r.State == gitea.ReviewStateApproved && !r.Dismissed}
+		return Review{
+			Author:   giteaLogin(r.Reviewer),
+			Commit:   r.CommitID,
+			At:       r.Submitted,
+			Approved: r.State == gitea.ReviewStateApproved && !r.Dismissed,
+		}
 	}), nextGiteaPage(resp, page, len(items)), err
 }
 

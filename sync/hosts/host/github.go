@@ -25,7 +25,15 @@ type gitHubProvider struct{}
 // info returns GitHub's static properties. It takes the comment limit from GitHub's error "Body is too long (maximum is 65536
 // characters)".
 func (gitHubProvider) info() providerInfo {
-	return providerInfo{kind: GitHub, rank: 1, name: "GitHub", pullRequestTerm: "pull request", domains: []string{"github.com"}, maxCommentBytes: 65536, gitUser: "x-access-token"}
+	return providerInfo{
+		kind:            GitHub,
+		rank:            1,
+		name:            "GitHub",
+		pullRequestTerm: "pull request",
+		domains:         []string{"github.com"},
+		maxCommentBytes: 65536,
+		gitUser:         "x-access-token",
+	}
 }
 
 // apiURL returns the root of the REST API for a web URL. It follows
@@ -113,7 +121,12 @@ func (h *gitHub) listMergeGroups(ctx context.Context, branch string) ([]PullRequ
 	var groups []PullRequest
 	for _, ref := range withoutNils(refs) {
 		if number, ok := ParseMergeGroup(ref.GetRef(), branch); ok {
-			groups = append(groups, PullRequest{Number: number, Head: ref.GetObject().GetSHA(), HeadRef: ref.GetRef(), Base: branch})
+			groups = append(groups, PullRequest{
+				Number:  number,
+				Head:    ref.GetObject().GetSHA(),
+				HeadRef: ref.GetRef(),
+				Base:    branch,
+			})
 		}
 	}
 	return groups, err
@@ -122,9 +135,14 @@ func (h *gitHub) listMergeGroups(ctx context.Context, branch string) ([]PullRequ
 // convertGitHubPullRequest converts a pull request. One whose source repository was deleted counts as a fork.
 func convertGitHubPullRequest(pr *github.PullRequest) PullRequest {
 	return PullRequest{
-		Number: pr.GetNumber(), Head: pr.GetHead().GetSHA(), HeadRef: fmt.Sprintf("refs/pull/%d/head", pr.GetNumber()),
-		Base: pr.GetBase().GetRef(), Author: pr.GetUser().GetLogin(), URL: pr.GetHTMLURL(),
-		Fork: pr.GetHead().GetRepo().GetID() != pr.GetBase().GetRepo().GetID(), Updated: pr.GetUpdatedAt().Time,
+		Number:  pr.GetNumber(),
+		Head:    pr.GetHead().GetSHA(),
+		HeadRef: fmt.Sprintf("refs/pull/%d/head", pr.GetNumber()),
+		Base:    pr.GetBase().GetRef(),
+		Author:  pr.GetUser().GetLogin(),
+		URL:     pr.GetHTMLURL(),
+		Fork:    pr.GetHead().GetRepo().GetID() != pr.GetBase().GetRepo().GetID(),
+		Updated: pr.GetUpdatedAt().Time,
 	}
 }
 
@@ -202,7 +220,10 @@ func (h *gitHub) listComments(ctx context.Context, number int, since time.Time, 
 	items, resp, err := h.client.Issues.ListComments(ctx, h.owner, h.name, number, opts)
 	return convertAll(items, func(c *github.IssueComment) Comment {
 		return Comment{
-			ID: c.GetID(), Author: c.GetUser().GetLogin(), Body: c.GetBody(), At: c.GetUpdatedAt().Time,
+			ID:     c.GetID(),
+			Author: c.GetUser().GetLogin(),
+			Body:   c.GetBody(),
+			At:     c.GetUpdatedAt().Time,
 			Edited: !c.GetUpdatedAt().Equal(c.GetCreatedAt()),
 		}
 	}), nextGitHubPage(resp, page, len(items)), err
@@ -236,7 +257,12 @@ func (h *gitHub) listReviews(ctx context.Context, number, page int) ([]Review, i
 	return convertAll(items, func(r *github.PullRequestReview) Review {
 		switch r.GetState() {
 		case "APPROVED", "CHANGES_REQUESTED", "DISMISSED":
-			return Review{Author: r.GetUser().GetLogin(), Commit: r.GetCommitID(), At: r.GetSubmittedAt().Time, Approved: r.GetState() == "APPROVED"}
+			return Review{
+				Author:   r.GetUser().GetLogin(),
+				Commit:   r.GetCommitID(),
+				At:       r.GetSubmittedAt().Time,
+				Approved: r.GetState() == "APPROVED",
+			}
 		}
 		return Review{}
 	}), nextGitHubPage(resp, page, len(items)), err

@@ -22,7 +22,16 @@ type gitLabProvider struct{}
 // info returns GitLab's static properties. It takes the comment limit from
 // https://docs.gitlab.com/administration/instance_limits/#size-of-comments-and-descriptions-of-issues-merge-requests-and-epics
 func (gitLabProvider) info() providerInfo {
-	return providerInfo{kind: GitLab, rank: 2, name: "GitLab", pullRequestTerm: "merge request", domains: []string{"gitlab.com"}, hasSubgroups: true, maxCommentBytes: 1_000_000, gitUser: "oauth2"}
+	return providerInfo{
+		kind:            GitLab,
+		rank:            2,
+		name:            "GitLab",
+		pullRequestTerm: "merge request",
+		domains:         []string{"gitlab.com"},
+		hasSubgroups:    true,
+		maxCommentBytes: 1_000_000,
+		gitUser:         "oauth2",
+	}
 }
 
 func (gitLabProvider) apiURL(web *url.URL) *url.URL { return web.JoinPath("api/v4/") }
@@ -107,8 +116,12 @@ func (h *gitLab) listPullRequests(ctx context.Context, page int) ([]PullRequest,
 
 func convertGitLabMergeRequest(mr *gitlab.BasicMergeRequest) PullRequest {
 	pr := PullRequest{
-		Number: int(mr.IID), Head: mr.SHA, HeadRef: fmt.Sprintf("refs/merge-requests/%d/head", mr.IID), Base: mr.TargetBranch,
-		Fork: mr.SourceProjectID != mr.TargetProjectID, URL: mr.WebURL,
+		Number:  int(mr.IID),
+		Head:    mr.SHA,
+		HeadRef: fmt.Sprintf("refs/merge-requests/%d/head", mr.IID),
+		Base:    mr.TargetBranch,
+		Fork:    mr.SourceProjectID != mr.TargetProjectID,
+		URL:     mr.WebURL,
 	}
 	if mr.Author != nil {
 		pr.Author = mr.Author.Username
@@ -162,7 +175,13 @@ func (h *gitLab) listComments(ctx context.Context, number int, _ time.Time, page
 		if n.System || n.Internal || !hasTimes {
 			return Comment{}
 		}
-		return Comment{ID: n.ID, Author: n.Author.Username, Body: n.Body, At: *n.UpdatedAt, Edited: !n.UpdatedAt.Equal(*n.CreatedAt)}
+		return Comment{
+			ID:     n.ID,
+			Author: n.Author.Username,
+			Body:   n.Body,
+			At:     *n.UpdatedAt,
+			Edited: !n.UpdatedAt.Equal(*n.CreatedAt),
+		}
 	}), nextGitLabPage(resp, page, len(items)), err
 }
 

@@ -257,8 +257,15 @@ func (f TopologyBuilder) buildRequest(ctx context.Context, c desired.Cluster, st
 		return r, err
 	}
 	r.Request = rendering.Request{
-		Manifests: c.Documents(), StateStore: c.StateStore(), Environment: f.Environment,
-		Account:       rendering.Account{ID: account.ID, Partition: account.Partition, Region: c.Region, Zones: zonesOf(c.Topology)},
+		Manifests:   c.Documents(),
+		StateStore:  c.StateStore(),
+		Environment: f.Environment,
+		Account: rendering.Account{
+			ID:        account.ID,
+			Partition: account.Partition,
+			Region:    c.Region,
+			Zones:     zonesOf(c.Topology),
+		},
 		LoadBalancer:  rendering.LoadBalancer(state.Facts.API),
 		Images:        imagesOf(c, state),
 		InstanceTypes: state.Facts.InstanceTypes,
@@ -413,7 +420,11 @@ func imagesOf(c desired.Cluster, state actual.State) map[string]rendering.Image 
 			images[pinned.Name] = image
 		} else if pinned.AMI != "" && images[pinned.Name].ID == "" {
 			// The AMI is deregistered. Use a placeholder, so that the other groups can still be rendered.
-			images[pinned.Name] = rendering.Image{ID: pinned.AMI, Architecture: c.Architecture(pinned.InstanceGroup), RootDevice: rendering.DefaultRootDevice}
+			images[pinned.Name] = rendering.Image{
+				ID:           pinned.AMI,
+				Architecture: c.Architecture(pinned.InstanceGroup),
+				RootDevice:   rendering.DefaultRootDevice,
+			}
 		}
 	}
 	return images

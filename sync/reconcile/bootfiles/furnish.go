@@ -69,7 +69,14 @@ func storeFiles(result rendering.Result) (files []topology.Resource) {
 		}
 	}
 	for path, text := range result.Files {
-		files = append(files, topology.StoreFile{Path: path, Content: text, Public: result.Public[path], Pending: result.Pending, IPsecAddon: ipsecAddons[path], Ownership: topology.Owned})
+		files = append(files, topology.StoreFile{
+			Path:       path,
+			Content:    text,
+			Public:     result.Public[path],
+			Pending:    result.Pending,
+			IPsecAddon: ipsecAddons[path],
+			Ownership:  topology.Owned,
+		})
 	}
 	return files
 }

@@ -65,7 +65,7 @@ func (r request) storedPins(rendered map[string]string) map[string]string {
 	for _, file := range r.imageFiles { // later files take precedence
 		for image, pins := range imagesIn(file.Content) {
 			name := rendering.ImageName(image)
-			if name == "" || rendered != nil && !strings.Contains(rendered[file.Path], image) {
+			if name == "" || (rendered != nil && !strings.Contains(rendered[file.Path], image)) {
 				continue
 			}
 			byTag := slices.Contains(pins, "")

@@ -179,7 +179,10 @@ func (h History) updatedTraces(findings []Finding, plan diff.Plan, ids topology.
 
 // kindsIdentifiedByName are the kinds that API calls identify by the name in their ref. That name is known even after a deletion.
 var kindsIdentifiedByName = map[topology.Kind]bool{
-	topology.KindAutoScalingGroup: true, topology.KindIAMRole: true, topology.KindInstanceProfile: true, topology.KindEventRule: true,
+	topology.KindAutoScalingGroup: true,
+	topology.KindIAMRole:          true,
+	topology.KindInstanceProfile:  true,
+	topology.KindEventRule:        true,
 }
 
 // lookupIDs returns the identifiers under which CloudTrail lists changes to a resource: its own if that is known, and its
@@ -206,7 +209,9 @@ func lookupIDs(ref topology.Ref, plan diff.Plan, ids topology.Bindings) []string
 
 // kindsChangedViaParent are the kinds that API calls change by naming the parent resource.
 var kindsChangedViaParent = map[topology.Kind]bool{
-	topology.KindSecurityGroupRule: true, topology.KindLifecycleHook: true, topology.KindScalingPolicy: true,
+	topology.KindSecurityGroupRule: true,
+	topology.KindLifecycleHook:     true,
+	topology.KindScalingPolicy:     true,
 }
 
 // routineCalls are calls that autoscalers, controllers and AWS make constantly, and that change nothing that a plan compares.

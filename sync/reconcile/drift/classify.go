@@ -120,7 +120,7 @@ func (c *classifier) requestCommitChanges() {
 		drifted := c.driftedDocuments(ref, before)
 		c.requested.add(ref, slices.DeleteFunc(slices.Clone(parts), func(part string) bool { return slices.Contains(drifted, part) })...)
 	}
-	prunesMore := isFirst || recorded && applied.Pruning != pruningOf(c.Cluster)
+	prunesMore := isFirst || (recorded && applied.Pruning != pruningOf(c.Cluster))
 	for _, change := range c.Plan.Changes {
 		if change.Effect == diff.Delete && prunesMore {
 			c.requested.add(change.Ref, wholeResource)
@@ -404,9 +404,9 @@ func listDifferences(c diff.Change) []Finding {
 	switch {
 	case c.IsNodePool():
 		return nil // a pool that no commit asked for is drift of Karpenter's addon
-	case c.Effect == diff.Create || c.Effect == diff.Forbid && c.Have == nil:
+	case c.Effect == diff.Create || (c.Effect == diff.Forbid && c.Have == nil):
 		return []Finding{{Ref: c.Ref, part: wholeResource, Have: missing, Want: "there"}}
-	case c.Effect == diff.Delete || c.Effect == diff.Forbid && len(c.Fields) == 0:
+	case c.Effect == diff.Delete || (c.Effect == diff.Forbid && len(c.Fields) == 0):
 		return []Finding{{Ref: c.Ref, part: wholeResource, Have: "there", Want: "gone"}}
 	}
 	hasOutdated := slices.ContainsFunc(c.Old, func(m diff.OldInstance) bool { return m.Outdated })

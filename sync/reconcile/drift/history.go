@@ -66,7 +66,7 @@ func (h History) findOccurrence(f Finding, now time.Time) Occurrence {
 	}
 	// AWS may still return the old value shortly after the last correction.
 	justCorrected := recent > 0 && now.Sub(h.Corrected[finding][len(h.Corrected[finding])-1]) < readLag
-	seen.Recurring = seen.Recurring || recent >= maxCorrections && !justCorrected
+	seen.Recurring = seen.Recurring || (recent >= maxCorrections && !justCorrected)
 	return seen
 }
 

@@ -107,7 +107,15 @@ func ReportUnmanaged(plan diff.Plan, now time.Time) Report {
 func (r *Report) addUnmanaged(unmanaged []diff.Unmanaged, history History, now time.Time) {
 	for _, u := range unmanaged {
 		if u.IsDrift() {
-			f := Finding{Ref: u.Ref, Have: "there", Want: "gone", Risk: diff.RiskInPlace, Mode: desired.ReportDrift, Unmanaged: true, Exposes: u.Exposes}
+			f := Finding{
+				Ref:       u.Ref,
+				Have:      "there",
+				Want:      "gone",
+				Risk:      diff.RiskInPlace,
+				Mode:      desired.ReportDrift,
+				Unmanaged: true,
+				Exposes:   u.Exposes,
+			}
 			f.Occurrence = history.findOccurrence(f, now)
 			r.Findings = append(r.Findings, f)
 			r.Blocked = append(r.Blocked, diff.Change{Ref: u.Ref, Effect: diff.Delete})

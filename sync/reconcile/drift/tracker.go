@@ -67,7 +67,7 @@ func (t *Tracker) Evaluate(ctx context.Context, in Input) (plan diff.Plan, repor
 		history = history.withNextSerial(in.Now)
 	}
 	plan, report = Classify(in, history)
-	if t.Role == Preview || t.saved.Serial == 0 && len(report.Findings) == 0 {
+	if t.Role == Preview || (t.saved.Serial == 0 && len(report.Findings) == 0) {
 		return plan, report, nil
 	}
 	history = history.withFindings(report.Findings, in.Now)

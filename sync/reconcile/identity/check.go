@@ -147,7 +147,11 @@ func (k *Checker) checkLocation(ctx context.Context, c desired.Cluster, observed
 	if known.VPC == "" || known.VPC == observed.VPC || isDeleted {
 		return locationErr
 	}
-	loss := Loss{IDs: []string{known.VPC}, Deleted: locationErr == nil && observed.VPC == "", Effect: "give up " + known.VPC + ", and create the cluster again without its data"}
+	loss := Loss{
+		IDs:     []string{known.VPC},
+		Deleted: locationErr == nil && observed.VPC == "",
+		Effect:  "give up " + known.VPC + ", and create the cluster again without its data",
+	}
 	if loss.Deleted {
 		if err := k.proveGone(ctx, known.VPC); err != nil {
 			return err

@@ -94,7 +94,7 @@ func (k *Checker) SurveyClaims(ctx context.Context, c desired.Cluster) (Survey, 
 		return k.completeHolder(ctx, c, folder, other, survey.New), err
 	})
 	neighbors = append(neighbors, stored)
-	survey.OtherClaimants = slices.DeleteFunc(neighbors, func(n desired.Claims) bool { return len(n.Items) == 0 || n.Cluster == "" && n.Items[0].Value == own })
+	survey.OtherClaimants = slices.DeleteFunc(neighbors, func(n desired.Claims) bool { return len(n.Items) == 0 || (n.Cluster == "" && n.Items[0].Value == own) })
 	return survey, err
 }
 

@@ -104,7 +104,13 @@ func Acquire(ctx context.Context, object Object, c Claim) (*Lease, error) {
 	}
 	c.Duration = cmp.Or(c.Duration, DefaultDuration)
 	l := &Lease{claim: c, object: object, id: rand.Text(), renewalDone: make(chan struct{}), lost: make(chan struct{})}
-	l.record = Record{ID: l.id, Holder: c.Holder, Commit: c.Commit, Since: c.Now().UTC().Round(time.Second), Seconds: c.Duration.Seconds()}
+	l.record = Record{
+		ID:      l.id,
+		Holder:  c.Holder,
+		Commit:  c.Commit,
+		Since:   c.Now().UTC().Round(time.Second),
+		Seconds: c.Duration.Seconds(),
+	}
 	if c.Parent != nil {
 		l.record.Parent = c.Parent.ID()
 	}

@@ -72,8 +72,20 @@ func (e *Entry) addRecord(r Record) {
 	if e.Summary == nil || r.Began.After(e.Ended) {
 		first := e.Reconciles[0]
 		e.Record = Record{
-			Format: r.Format, ID: r.Rollout, Rollout: r.Rollout, Cluster: r.Cluster, Sequence: r.Sequence, Commit: first.Commit, Author: first.Author,
-			PullRequest: first.PullRequest, Approver: first.Approver, Result: InProgress, Reason: r.Reason, Code: r.Code, Began: first.Began, Ended: r.Ended,
+			Format:      r.Format,
+			ID:          r.Rollout,
+			Rollout:     r.Rollout,
+			Cluster:     r.Cluster,
+			Sequence:    r.Sequence,
+			Commit:      first.Commit,
+			Author:      first.Author,
+			PullRequest: first.PullRequest,
+			Approver:    first.Approver,
+			Result:      InProgress,
+			Reason:      r.Reason,
+			Code:        r.Code,
+			Began:       first.Began,
+			Ended:       r.Ended,
 		}
 	}
 }

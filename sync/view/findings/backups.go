@@ -66,7 +66,11 @@ func checkVerification(s backups.Status, now time.Time) Finding {
 	case v.Data == nil:
 		return warningFinding(s.Etcd, "no backup has been verified yet", "wait for the service, or run quorate backups --verify")
 	default:
-		return Finding{Severity: OK, Subject: s.Etcd, Message: fmt.Sprintf("backup %s was verified %s ago: %s at revision %d",
-			v.Backup, printable.Age(now.Sub(v.Time)), printable.Count(int(v.Data.Keys), "key"), v.Data.Revision)}
+		return Finding{
+			Severity: OK,
+			Subject:  s.Etcd,
+			Message: fmt.Sprintf("backup %s was verified %s ago: %s at revision %d",
+				v.Backup, printable.Age(now.Sub(v.Time)), printable.Count(int(v.Data.Keys), "key"), v.Data.Revision),
+		}
 	}
 }

@@ -116,7 +116,11 @@ func (r Report) SummaryLine(paint Painter) string {
 	var counts []string
 	for _, s := range []Severity{Failure, Unknown, Warning} {
 		if n := r.Count(s); n > 0 {
-			words := map[Severity]string{Failure: printable.Count(n, "failure"), Unknown: fmt.Sprintf("%d unknown", n), Warning: printable.Count(n, "warning")}
+			words := map[Severity]string{
+				Failure: printable.Count(n, "failure"),
+				Unknown: fmt.Sprintf("%d unknown", n),
+				Warning: printable.Count(n, "warning"),
+			}
 			counts = append(counts, words[s])
 		}
 	}

@@ -116,7 +116,14 @@ func Checks() []string {
 
 // RunChecks runs all checks on the facts, except those named in without. Every check that runs has at least one finding.
 func RunChecks(f Facts, without ...string) Report {
-	r := Report{Cluster: f.Cluster.Name, Region: f.Cluster.Region, At: f.At, Stopped: f.Stopped, SkippedChecks: without, ZoneLoss: f.ZoneLoss}
+	r := Report{
+		Cluster:       f.Cluster.Name,
+		Region:        f.Cluster.Region,
+		At:            f.At,
+		Stopped:       f.Stopped,
+		SkippedChecks: without,
+		ZoneLoss:      f.ZoneLoss,
+	}
 	for _, c := range checks {
 		if slices.Contains(without, c.name) {
 			continue

@@ -63,9 +63,13 @@ var reconcileBuckets = []float64{0.5, 1, 2, 5, 10, 20, 60, 120, 300, 900}
 // New creates and registers all metrics, including those of the process and the Go runtime.
 func New(version string) *Metrics {
 	m := &Metrics{
-		registry:         prometheus.NewRegistry(),
-		reconciles:       newCounter("reconciles_total", "Number of reconciles, by outcome.", "cluster", "outcome"),
-		reconcileSeconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "quorate_reconcile_seconds", Help: "Duration of reconciles. A reconcile does not wait for instances, so a duration of minutes means that AWS is slow.", Buckets: reconcileBuckets}, []string{"cluster"}),
+		registry:   prometheus.NewRegistry(),
+		reconciles: newCounter("reconciles_total", "Number of reconciles, by outcome.", "cluster", "outcome"),
+		reconcileSeconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{
+			Name:    "quorate_reconcile_seconds",
+			Help:    "Duration of reconciles. A reconcile does not wait for instances, so a duration of minutes means that AWS is slow.",
+			Buckets: reconcileBuckets,
+		}, []string{"cluster"}),
 		converged:        newGauge("converged_timestamp_seconds", "Last time the cluster was healthy and matched its manifests.", "cluster"),
 		due:              newGauge("due_timestamp_seconds", "Time by which the next reconcile of the cluster is due.", "cluster"),
 		sync:             newGauge("sync", "1 for the state of the cluster's sync: Synced, Progressing, Waiting, Blocked, Paused or Failed.", "cluster", "state"),
@@ -98,7 +102,8 @@ func New(version string) *Metrics {
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	for command := range kopsbin.RunCounts() {
 		m.registry.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{
-			Name: "quorate_kops_runs_total", Help: "Number of kops processes started. Each change to a cluster runs one create and one update.",
+			Name:        "quorate_kops_runs_total",
+			Help:        "Number of kops processes started. Each change to a cluster runs one create and one update.",
 			ConstLabels: prometheus.Labels{"command": command},
 		}, func() float64 { return float64(kopsbin.RunCounts()[command]) }))
 	}

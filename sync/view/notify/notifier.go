@@ -101,7 +101,16 @@ func (n *Notifier) Observe(s status.Status) []status.Event {
 		delete(n.saved.Clusters, s.Name)
 	}
 	for _, e := range events {
-		notice := Notice{Cluster: s.Name, Commit: s.Commit, Kind: e.Kind, Code: e.Code, Sentence: e.Cause, Remedy: e.Remedy, Since: e.Since, Over: e.Resolved}
+		notice := Notice{
+			Cluster:  s.Name,
+			Commit:   s.Commit,
+			Kind:     e.Kind,
+			Code:     e.Code,
+			Sentence: e.Cause,
+			Remedy:   e.Remedy,
+			Since:    e.Since,
+			Over:     e.Resolved,
+		}
 		if e.Kind == status.EventHalted {
 			notice.Rollout = halted
 		}

@@ -81,7 +81,9 @@ func teamsPayload(n Notice) any {
 	escape := strings.NewReplacer("[", "\\[", "]", "\\]", "*", "\\*", "_", "\\_").Replace // Teams renders Markdown
 	title, body := n.formatText()
 	card := map[string]any{
-		"$schema": "http://adaptivecards.io/schemas/adaptive-card.json", "type": "AdaptiveCard", "version": "1.4",
+		"$schema": "http://adaptivecards.io/schemas/adaptive-card.json",
+		"type":    "AdaptiveCard",
+		"version": "1.4",
 		"body": []any{
 			map[string]any{"type": "TextBlock", "text": escape(title), "weight": "Bolder", "wrap": true},
 			map[string]any{"type": "TextBlock", "text": escape(body), "wrap": true},
@@ -90,9 +92,12 @@ func teamsPayload(n Notice) any {
 	if n.URL != "" {
 		card["actions"] = []any{map[string]any{"type": "Action.OpenUrl", "title": "More", "url": n.URL}}
 	}
-	return map[string]any{"type": "message", "attachments": []any{
-		map[string]any{"contentType": "application/vnd.microsoft.card.adaptive", "contentUrl": nil, "content": card},
-	}}
+	return map[string]any{
+		"type": "message",
+		"attachments": []any{
+			map[string]any{"contentType": "application/vnd.microsoft.card.adaptive", "contentUrl": nil, "content": card},
+		},
+	}
 }
 
 // webhookPayload returns the generic JSON payload, which docs/how-to/send-notifications.md describes.

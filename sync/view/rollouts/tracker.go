@@ -152,11 +152,19 @@ func newRecord(target Target, s status.Status, last Record, now time.Time) (Reco
 	if unchanged && last.State == Halted {
 		return Record{}, false
 	}
-	maintenance := unchanged && last.State == Succeeded || change.Maintenance
+	maintenance := (unchanged && last.State == Succeeded) || change.Maintenance
 	if maintenance && (len(s.Stages) == 0 || !change.AppliesPlan) {
 		return Record{}, false
 	}
-	r := Record{ID: rand.Text(), Cluster: target.Cluster, Digest: target.Digest, Commit: target.Head, Maintenance: maintenance, State: Waiting, Created: now}
+	r := Record{
+		ID:          rand.Text(),
+		Cluster:     target.Cluster,
+		Digest:      target.Digest,
+		Commit:      target.Head,
+		Maintenance: maintenance,
+		State:       Waiting,
+		Created:     now,
+	}
 	plan := change.Render()
 	r.describePlan(plan)
 	r.inheritFrom(last, plan, s.Stages)

@@ -53,10 +53,16 @@ type Head struct {
 // before use.
 func NewBoard(dir string, log *slog.Logger) *Board {
 	return &Board{
-		store: runStore{dir}, log: log, now: time.Now, changed: make(chan struct{}),
-		planned: map[string]Run{}, running: map[string]Run{}, statuses: map[string]Cluster{},
+		store:    runStore{dir},
+		log:      log,
+		now:      time.Now,
+		changed:  make(chan struct{}),
+		planned:  map[string]Run{},
+		running:  map[string]Run{},
+		statuses: map[string]Cluster{},
 		pauses:   map[string]*state.Pause{},
-		rollouts: map[string][]rollouts.Record{}, backups: map[string][]Backup{},
+		rollouts: map[string][]rollouts.Record{},
+		backups:  map[string][]Backup{},
 	}
 }
 

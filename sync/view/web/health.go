@@ -36,8 +36,11 @@ type Health struct {
 // polls of the repository; zero means 30 seconds.
 func NewHealth(dir string, interval time.Duration) *Health {
 	return &Health{
-		stateDir: dir, pollInterval: cmp.Or(interval, 30*time.Second), now: time.Now,
-		standby: true, unreadyReason: "it is not known yet which service leads",
+		stateDir:      dir,
+		pollInterval:  cmp.Or(interval, 30*time.Second),
+		now:           time.Now,
+		standby:       true,
+		unreadyReason: "it is not known yet which service leads",
 		observeErrors: map[string]error{},
 	}
 }

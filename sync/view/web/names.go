@@ -34,7 +34,7 @@ func (c Config) isKnownHost(name string) bool {
 		return true
 	}
 	return slices.ContainsFunc(c.HostNames, func(own string) bool {
-		return name == normalizeHost(own) || strings.HasPrefix(own, ".") && strings.HasSuffix(name, own)
+		return name == normalizeHost(own) || (strings.HasPrefix(own, ".") && strings.HasSuffix(name, own))
 	})
 }
 

@@ -125,12 +125,16 @@ func (l links) Link(parts ...string) string {
 // indexPage returns the page that lists all clusters.
 func (b *Board) indexPage() page {
 	all, head, others := b.listClusters()
-	return page{Title: "Clusters", State: summarizeMostUrgent(all), Data: struct {
-		Clusters []Cluster `json:"clusters"`
-		Head     Head      `json:"head,omitzero"`
-		// Others are clusters that are no longer managed but still have a history.
-		Others []string `json:"others,omitempty"`
-	}{append([]Cluster{}, all...), head, others}}
+	return page{
+		Title: "Clusters",
+		State: summarizeMostUrgent(all),
+		Data: struct {
+			Clusters []Cluster `json:"clusters"`
+			Head     Head      `json:"head,omitzero"`
+			// Others are clusters that are no longer managed but still have a history.
+			Others []string `json:"others,omitempty"`
+		}{append([]Cluster{}, all...), head, others},
+	}
 }
 
 // summarizeMostUrgent returns a text such as "2 Degraded" for the state of the first clusters in all, which is sorted most
@@ -156,12 +160,17 @@ func (b *Board) clusterPage(cluster string, plans *Plans) (page, bool) {
 	if i < 0 {
 		return page{}, false
 	}
-	return page{Title: cluster, State: all[i].Tone(), Path: []breadcrumb{{Name: cluster}}, Data: struct {
-		Cluster
-		Runs    []Run         `json:"runs,omitempty"`
-		Plans   []render.Page `json:"plans,omitempty"`
-		Warning *Warning      `json:"warning,omitempty"`
-	}{all[i], b.store.finishedRuns(cluster, maxRecentItems), plans.listByCluster(cluster), head.Warning}}, true
+	return page{
+		Title: cluster,
+		State: all[i].Tone(),
+		Path:  []breadcrumb{{Name: cluster}},
+		Data: struct {
+			Cluster
+			Runs    []Run         `json:"runs,omitempty"`
+			Plans   []render.Page `json:"plans,omitempty"`
+			Warning *Warning      `json:"warning,omitempty"`
+		}{all[i], b.store.finishedRuns(cluster, maxRecentItems), plans.listByCluster(cluster), head.Warning},
+	}, true
 }
 
 // historyPage returns the page with a cluster's reconciles, limited to one commit unless commit is empty. It returns false if
@@ -206,7 +215,8 @@ func (b *Board) runPage(cluster, commit, id string) (page, bool) {
 	}
 	began := runs[i].Record.Began.UTC().Format("2006-01-02 15:04:05")
 	return page{
-		Title: "Reconcile of " + cluster + " at " + shortHash(commit) + ", " + began, Data: runs[i],
-		Path: []breadcrumb{{cluster, "clusters/" + cluster}, {"History", "runs/" + cluster}, {shortHash(commit), "runs/" + cluster + "/" + commit}, {Name: began}},
+		Title: "Reconcile of " + cluster + " at " + shortHash(commit) + ", " + began,
+		Data:  runs[i],
+		Path:  []breadcrumb{{cluster, "clusters/" + cluster}, {"History", "runs/" + cluster}, {shortHash(commit), "runs/" + cluster + "/" + commit}, {Name: began}},
 	}, true
 }

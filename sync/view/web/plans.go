@@ -144,8 +144,9 @@ func (s *Plans) listByCluster(cluster string) []render.Page {
 func (s *Plans) planPage(head, cluster string) (page, bool) {
 	p, found := s.readPlan(head, cluster)
 	return page{
-		Title: "Plan of " + cluster + " at " + shortHash(head), Data: p,
-		Path: []breadcrumb{{"Plans of " + shortHash(head), "plans/" + head}, {Name: cluster}},
+		Title: "Plan of " + cluster + " at " + shortHash(head),
+		Data:  p,
+		Path:  []breadcrumb{{"Plans of " + shortHash(head), "plans/" + head}, {Name: cluster}},
 	}, found
 }
 

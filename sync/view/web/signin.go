@@ -207,7 +207,7 @@ func (a *authenticator) verifyIDToken(ctx context.Context, raw, nonce string) (u
 		return user{}, err
 	}
 	claims := map[string]any{}
-	if err := token.Claims(&claims); err != nil || nonce != "" && token.Nonce != nonce {
+	if err := token.Claims(&claims); err != nil || (nonce != "" && token.Nonce != nonce) {
 		return user{}, errors.Join(errors.New("the identity provider's token is of another sign-in"), err)
 	}
 	name := token.Subject
@@ -246,12 +246,16 @@ func (a *authenticator) discoverProvider(ctx context.Context) (*oidc.Provider, e
 // withProviderClient returns a context with the HTTP client for requests to the identity provider. The client has a timeout. It
 // does not follow the redirect of a POST, which carries the client secret.
 func withProviderClient(ctx context.Context) context.Context {
-	return oidc.ClientContext(ctx, &http.Client{Transport: netutil.Transport, Timeout: 10 * time.Second, CheckRedirect: func(_ *http.Request, via []*http.Request) error {
-		if via[0].Method == http.MethodPost {
-			return http.ErrUseLastResponse
-		}
-		return nil
-	}})
+	return oidc.ClientContext(ctx, &http.Client{
+		Transport: netutil.Transport,
+		Timeout:   10 * time.Second,
+		CheckRedirect: func(_ *http.Request, via []*http.Request) error {
+			if via[0].Method == http.MethodPost {
+				return http.ErrUseLastResponse
+			}
+			return nil
+		},
+	})
 }
 
 // oauthConfig returns the OAuth 2.0 client configuration, with the current client secret.
@@ -269,7 +273,13 @@ func (a *authenticator) oauthConfig(ctx context.Context) (oauth2.Config, error) 
 	if provider.Claims(&metadata) == nil && slices.Contains(metadata.Scopes, "groups") {
 		scopes = append(scopes, "groups")
 	}
-	return oauth2.Config{ClientID: a.ClientID, ClientSecret: secret, Endpoint: provider.Endpoint(), RedirectURL: a.absoluteURL("signin"), Scopes: scopes}, err
+	return oauth2.Config{
+		ClientID:     a.ClientID,
+		ClientSecret: secret,
+		Endpoint:     provider.Endpoint(),
+		RedirectURL:  a.absoluteURL("signin"),
+		Scopes:       scopes,
+	}, err
 }
 
 func (a *authenticator) signOut(w http.ResponseWriter, r *http.Request) {
@@ -285,7 +295,12 @@ func (a *authenticator) signOut(w http.ResponseWriter, r *http.Request) {
 // setCookie sets an HttpOnly cookie for the UI's path. A negative maxAge deletes the cookie.
 func (a *authenticator) setCookie(w http.ResponseWriter, name, value string, maxAge time.Duration) {
 	http.SetCookie(w, &http.Cookie{
-		Name: name, Value: value, Path: a.Link(), MaxAge: int(maxAge.Seconds()), HttpOnly: true,
-		Secure: a.base.Scheme == "https", SameSite: http.SameSiteLaxMode,
+		Name:     name,
+		Value:    value,
+		Path:     a.Link(),
+		MaxAge:   int(maxAge.Seconds()),
+		HttpOnly: true,
+		Secure:   a.base.Scheme == "https",
+		SameSite: http.SameSiteLaxMode,
 	})
 }
