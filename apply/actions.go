@@ -72,51 +72,53 @@ func (e *executor) do(ctx context.Context, a action.Action, out *Outcome) (err e
 }
 
 func (e *executor) changeResource(ctx context.Context, a action.Action) error {
-	r := e.resources
+	resources := e.resources
+
 	switch a := a.(type) {
 	case action.Create:
-		return r.Create(ctx, a.Resource)
+		return resources.Create(ctx, a.Resource)
 	case action.Update:
-		return r.Update(ctx, a.Change)
+		return resources.Update(ctx, a.Change)
 	case action.Delete:
 		if err := e.remover.DeregisterAllInstances(ctx, a.Resource.Ref()); err != nil {
 			return wrap(err, "deregister its instances")
 		}
-		return r.Delete(ctx, a.Resource)
+		return resources.Delete(ctx, a.Resource)
 	case action.FinishTakeover:
-		return r.Takeovers.Finish(ctx, resource.Takeover{Step: a.Step, Plan: e.in.Plan, Want: e.in.Want})
+		return resources.Takeovers.Finish(ctx, resource.Takeover{Step: a.Step, Plan: e.in.Plan, Want: e.in.Want})
 	case action.PutObject:
-		return wrap(r.PutObject(ctx, a.Store, a.Path, a.Content), "write %s/%s", a.Store, a.Path)
+		return wrap(resources.PutObject(ctx, a.Store, a.Path, a.Content), "write %s/%s", a.Store, a.Path)
 	case action.TagInstance:
-		return wrap(r.Groups.TagInstance(ctx, a.Instance, a.Key, a.Value), "tag %s with %s", a.Instance, a.Key)
+		return wrap(resources.Groups.TagInstance(ctx, a.Instance, a.Key, a.Value), "tag %s with %s", a.Instance, a.Key)
 	case action.UntagInstance:
-		return wrap(r.Groups.UntagInstance(ctx, a.Instance, a.Key), "remove the tag %s from %s", a.Key, a.Instance)
+		return wrap(resources.Groups.UntagInstance(ctx, a.Instance, a.Key), "remove the tag %s from %s", a.Key, a.Instance)
 	case action.CreateVolume:
-		return wrap(r.CreateVolume(ctx, a.Volume, a.Token), "create %s", a.Volume.Ref())
+		return wrap(resources.CreateVolume(ctx, a.Volume, a.Token), "create %s", a.Volume.Ref())
 	case action.RetireVolume:
-		return wrap(r.RetireVolume(ctx, a.ID, a.Volume, a.Reason, a.Tags), "retire %s", a.ID)
+		return wrap(resources.RetireVolume(ctx, a.ID, a.Volume, a.Reason, a.Tags), "retire %s", a.ID)
 	case action.DeleteVolume:
-		return r.DeleteVolume(ctx, a.Volume)
+		return resources.DeleteVolume(ctx, a.Volume)
 	case action.DetachVolume:
-		return wrap(r.DetachVolume(ctx, a.Volume, a.Instance, a.Force), "detach %s from %s", a.Volume, a.Instance)
+		return wrap(resources.DetachVolume(ctx, a.Volume, a.Instance, a.Force), "detach %s from %s", a.Volume, a.Instance)
 	case action.Snapshot:
-		return wrap(r.Snapshots.BackUp(ctx, a.Etcd, a.Member, a.Volume), "snapshot %s of etcd %s", a.Volume.ID, a.Etcd)
+		return wrap(resources.Snapshots.BackUp(ctx, a.Etcd, a.Member, a.Volume), "snapshot %s of etcd %s", a.Volume.ID, a.Etcd)
 	case action.PruneSnapshots:
-		return r.Snapshots.Prune(ctx, a.Snapshots, a.Etcd)
+		return resources.Snapshots.Prune(ctx, a.Snapshots, a.Etcd)
 	}
 	return e.changeGroup(ctx, a)
 }
 
 func (e *executor) changeGroup(ctx context.Context, a action.Action) error {
-	r := e.resources
+	resources := e.resources
 	undrained := e.remover.WithoutDrain()
+
 	switch a := a.(type) {
 	case action.Mark:
-		return wrap(r.Groups.SetMark(ctx, a.Group, a.Key, a.Value.String()), "tag %s with %s", a.Group, a.Key)
+		return wrap(resources.Groups.SetMark(ctx, a.Group, a.Key, a.Value.String()), "tag %s with %s", a.Group, a.Key)
 	case action.Unmark:
-		return wrap(r.Groups.Unmark(ctx, a.Group, a.Keys), "remove the tags %v from %s", a.Keys, a.Group)
+		return wrap(resources.Groups.Unmark(ctx, a.Group, a.Keys), "remove the tags %v from %s", a.Keys, a.Group)
 	case action.StartGroup:
-		return wrap(r.Groups.SetMinSize(ctx, a.Group, a.Min, a.SubnetIDs), "start %s", a.Group.Name)
+		return wrap(resources.Groups.SetMinSize(ctx, a.Group, a.Min, a.SubnetIDs), "start %s", a.Group.Name)
 	case action.DeleteWorkers:
 		return e.remover.DeleteGroup(ctx, a.Group, a.Hold)
 	case action.DrainForStop:
@@ -139,25 +141,25 @@ func (e *executor) changeGroup(ctx context.Context, a action.Action) error {
 }
 
 func (e *executor) changeTemplate(ctx context.Context, a action.Action) error {
-	r := e.resources
+	resources := e.resources
 
 	switch a := a.(type) {
 	case action.ArchiveBootFiles:
-		return wrap(r.BootFiles.Archive(ctx, a.Group, a.Version), "archive the boot files of version %s", a.Version)
+		return wrap(resources.BootFiles.Archive(ctx, a.Group, a.Version), "archive the boot files of version %s", a.Version)
 	case action.CorrectBootFiles:
-		return wrap(r.BootFiles.CorrectDrift(ctx, a.Change), "correct the boot files")
+		return wrap(resources.BootFiles.CorrectDrift(ctx, a.Change), "correct the boot files")
 	case action.WriteTemplate:
-		return wrap(r.WriteTemplate(ctx, a.Group, a.Template), "write %s", a.Template.Ref)
+		return wrap(resources.WriteTemplate(ctx, a.Group, a.Template), "write %s", a.Template.Ref)
 	case action.CopyTemplate:
 		group, _ := topology.Find[topology.AutoScalingGroup](e.in.Have(), topology.AutoScalingGroup{Name: a.Group}.Ref())
 		bootHash := e.in.Facts.TemplateVersions[group.LaunchTemplate][a.Version].BootHash
-		return wrap(r.CopyTemplate(ctx, group, a.Version, bootHash), "roll %s back to version %s", a.Group, a.Version)
+		return wrap(resources.CopyTemplate(ctx, group, a.Version, bootHash), "roll %s back to version %s", a.Group, a.Version)
 	case action.VerifyTemplate:
-		return r.Groups.VerifyTemplate(ctx, a.Group)
+		return resources.Groups.VerifyTemplate(ctx, a.Group)
 	case action.FollowLatest:
-		return wrap(r.FollowLatest(ctx, a.Group), "let %s follow $Latest", a.Group.Name)
+		return wrap(resources.FollowLatest(ctx, a.Group), "let %s follow $Latest", a.Group.Name)
 	case action.Unpin:
-		return wrap(r.Groups.Unpin(ctx, a.Group), "let %s follow $Latest", a.Group)
+		return wrap(resources.Groups.Unpin(ctx, a.Group), "let %s follow $Latest", a.Group)
 	}
 	return fmt.Errorf("%T cannot be carried out here", a)
 }

@@ -135,11 +135,13 @@ type executor struct {
 	remover   *node.Remover
 	recorder  *node.Recorder
 	backstops backstopLedger
-	gate      *quorum.Gate
+
+	gate *quorum.Gate
 	// refusals has Auto Scaling's answer for each group whose launch template it has checked. It is empty for an accepted one.
 	refusals map[topology.Ref]string
 	// updated has the references of the resources whose fields this reconcile has written.
 	updated sync.Map
+
 	// write and calls are the ways out to AWS that tests of the control plane replace.
 	write func(context.Context, action.Action) error
 	calls node.Calls
@@ -156,8 +158,15 @@ func newExecutor(cfg Config, reader actual.Reader, in Input) *executor {
 	if in.Progress == nil {
 		in.Progress = func(Outcome) {}
 	}
-	e := &executor{cfg: cfg, in: in, reader: reader, recorder: node.NewRecorder(in.Rollout, in.SaveRollout)}
+
+	e := &executor{
+		cfg:      cfg,
+		in:       in,
+		reader:   reader,
+		recorder: node.NewRecorder(in.Rollout, in.SaveRollout),
+	}
 	e.backstops = newBackstopLedger(in)
+
 	e.resources = resource.New(resource.Config{
 		Clients:     cfg.Clients,
 		Cluster:     cfg.Cluster,
@@ -169,6 +178,7 @@ func newExecutor(cfg Config, reader actual.Reader, in Input) *executor {
 		Created:     in.Created,
 		SaveCreated: in.SaveCreated,
 	})
+
 	e.remover = node.NewRemover(node.Config{
 		Clients:     cfg.Clients,
 		Resources:   e.resources,
@@ -181,11 +191,13 @@ func newExecutor(cfg Config, reader actual.Reader, in Input) *executor {
 		Log:         in.Log,
 		RestoredAt:  in.Restore.Started,
 	}, in.Cluster)
+
 	e.gate = &quorum.Gate{
 		Observe:    func(ctx context.Context) (health.ControlPlane, error) { return e.observe(ctx, in.Expected()) },
 		CheckPause: cfg.CheckPause,
 		Initial:    in.Health,
 	}
+
 	e.write = e.changeResource
 	e.calls = e.remover.Calls()
 	return e
@@ -200,6 +212,7 @@ func (e *executor) observe(ctx context.Context, want topology.Topology) (health.
 		Kubernetes: e.cfg.Kubernetes,
 		Now:        e.cfg.Now,
 	}
+
 	seen, err := observer.ReadControlPlane(ctx, want, e.resources.IDs())
 	if err != nil {
 		return health.ControlPlane{}, err
@@ -210,17 +223,19 @@ func (e *executor) observe(ctx context.Context, want topology.Topology) (health.
 // controlPlane returns the remover of control-plane nodes. broken are the groups whose node a repair takes out.
 func (e *executor) controlPlane(ctx context.Context, in input.Cluster, broken []topology.Ref) node.ControlPlane {
 	return node.ControlPlane{
-		Input:              in,
-		Broken:             broken,
-		MayReplaceReadOnly: func(s health.ControlPlane) condition.Condition { return etcd.MayReplaceReadOnly(e.etcdInput(ctx, s)) },
-		Gate:               e.gate,
-		Recorder:           e.recorder,
-		Reader:             e.reader,
-		Calls:              e.calls,
-		Leadership:         e.cfg.Etcd,
-		Do:                 func(ctx context.Context, all ...action.Action) error { return e.doAll(ctx, all, &Outcome{}) },
-		Now:                e.cfg.Now,
-		Log:                e.in.Log,
+		Input:  in,
+		Broken: broken,
+		MayReplaceReadOnly: func(s health.ControlPlane) condition.Condition {
+			return etcd.MayReplaceReadOnly(e.etcdInput(ctx, s))
+		},
+		Gate:       e.gate,
+		Recorder:   e.recorder,
+		Reader:     e.reader,
+		Calls:      e.calls,
+		Leadership: e.cfg.Etcd,
+		Do:         func(ctx context.Context, all ...action.Action) error { return e.doAll(ctx, all, &Outcome{}) },
+		Now:        e.cfg.Now,
+		Log:        e.in.Log,
 	}
 }
 

@@ -97,7 +97,9 @@ func (e *executor) restoreMarks(ctx context.Context) []Repair {
 	}
 
 	err := e.doAll(ctx, writes, &Outcome{})
-	reason := condition.Of(condition.LeftToNext, "why", "Quorate is restoring a group's rollout tags, which kops update cluster may have deleted")
+	reason := condition.Of(condition.LeftToNext,
+		"why", "Quorate is restoring a group's rollout tags, which kops update cluster may have deleted",
+	)
 	return []Repair{newWait(reason).withError(err)}
 }
 

@@ -19,10 +19,12 @@ func (p *planRun) listPendingInstances(ctx context.Context, report Report) (reas
 	if isPaused := p.in.Paused.Code != "" && p.in.HasControlPlane(); !isDone && !isPaused {
 		return nil
 	}
+
 	current, err := p.currentControlPlane(ctx)
 	if err = errors.Join(err, p.controlPlaneNodes(ctx).ReturnToServiceExcept(ctx, current, topology.Ref{})); err != nil {
 		reasons = append(reasons, ReasonOf(err))
 	}
+
 	if !isDone && !rollout.HasStarted(p.in.Cluster) {
 		return nil // waiting would keep the paused cluster locked against an operator
 	}
@@ -38,11 +40,16 @@ func (e *executor) finishRollout(ctx context.Context, report Report) Report {
 		}
 		report.NotReady = append(report.NotReady, slices.DeleteFunc(node.Ask(e.recorder, (*rollout.Tracker).WaitReasons), isReported)...)
 	}
+
 	if applied && report.State() == Done && rollout.MayReleasePermissions(e.in.Cluster) {
 		report.NotReady = append(report.NotReady, condition.Of(condition.LeftToNext, "why", "the permissions of the old nodes can go"))
 	}
-	removalHalted := slices.ContainsFunc(report.WaitReasons(), func(c condition.Condition) bool { return c.Code == condition.RemovalHalted })
+
+	removalHalted := slices.ContainsFunc(report.WaitReasons(), func(c condition.Condition) bool {
+		return c.Code == condition.RemovalHalted
+	})
 	report.Halted = report.Halted || removalHalted || report.MainCondition().Code == condition.HealthRegressed
+
 	if applied && !e.in.Plan.UpgradeContinues() && report.State() == Done {
 		if e.cfg.Kubernetes == nil && e.in.SaveRollout != nil {
 			// Otherwise the rollout would resume when access is granted, perhaps weeks later. The next reconcile repeats this.
@@ -52,6 +59,7 @@ func (e *executor) finishRollout(ctx context.Context, report Report) Report {
 			report.NotReady = append(report.NotReady, condition.WaitReason(err))
 		}
 	}
+
 	report.Rollout = node.Ask(e.recorder, (*rollout.Tracker).Summarize)
 	return report
 }
@@ -61,17 +69,20 @@ func (p *planRun) releaseNodes(ctx context.Context, report Report) (err error) {
 	if report.ControlPlane == nil || report.ControlPlane.ReadOnly() {
 		return nil
 	}
+
 	ctx, cancel := detach(ctx)
 	defer cancel()
+
 	blocked := p.isRolloutBlocked(report)
 	if blocked {
 		err = p.controlPlane(ctx, withoutPlan(p.in.Cluster), p.broken).ReturnToServiceExcept(ctx, *report.ControlPlane, topology.Ref{})
 	}
-	isBusy := func(m topology.Instance) bool {
-		if !blocked && p.remover.IsOld(m) {
+
+	isBusy := func(instance topology.Instance) bool {
+		if !blocked && p.remover.IsOld(instance) {
 			return true
 		}
-		return slices.ContainsFunc(report.Repairs, func(r Repair) bool { return r.Group == m.Group })
+		return slices.ContainsFunc(report.Repairs, func(r Repair) bool { return r.Group == instance.Group })
 	}
 	return errors.Join(err, p.remover.ReleaseNodes(ctx, blocked || report.Halted || p.in.Limits.Stalled, isBusy))
 }
@@ -80,8 +91,8 @@ func (p *planRun) releaseNodes(ctx context.Context, report Report) (err error) {
 // the work has stalled.
 func (e *executor) isRolloutBlocked(report Report) bool {
 	index := slices.IndexFunc(report.Outcomes, func(out Outcome) bool {
-		c := e.in.Plan.Change(out.Ref)
-		removesNodes := out.Effect == diff.Roll || c.Member != nil || len(c.Old) > 0
+		change := e.in.Plan.Change(out.Ref)
+		removesNodes := out.Effect == diff.Roll || change.Member != nil || len(change.Old) > 0
 		return removesNodes && !e.in.IsSetAside(out.Ref)
 	})
 	if index < 0 {

@@ -38,30 +38,33 @@ type maintenanceRun struct {
 // maintainEtcd repairs NOSPACE, and then does the routine maintenance. It makes no call if nothing is due.
 func (e *executor) maintainEtcd(ctx context.Context) *maintenanceRun {
 	client, canMaintain := e.cfg.Etcd.(Maintainer)
-	m := &maintenanceRun{executor: e, client: client, current: *e.in.Health}
+	run := &maintenanceRun{executor: e, client: client, current: *e.in.Health}
 	if !canMaintain {
-		return m
+		return run
 	}
+
 	for _, report := range e.in.Health.Etcd {
 		if len(report.NoSpace) == 0 {
 			continue
 		}
-		if reason := m.runTasks(ctx, report.Name, etcd.Progress{HadAlarm: true}); reason.Code != "" {
-			m.alarms = append(m.alarms, newWait(reason))
+		if reason := run.runTasks(ctx, report.Name, etcd.Progress{HadAlarm: true}); reason.Code != "" {
+			run.alarms = append(run.alarms, newWait(reason))
 		}
 	}
+
 	for _, report := range e.in.Health.Etcd {
 		if len(report.NoSpace) == 0 {
-			postponed := m.runTasks(ctx, report.Name, etcd.Progress{})
-			m.Postponed = condition.First(m.Postponed, postponed)
+			postponed := run.runTasks(ctx, report.Name, etcd.Progress{})
+			run.Postponed = condition.First(run.Postponed, postponed)
 		}
 	}
-	return m
+	return run
 }
 
 func (e *executor) etcdInput(ctx context.Context, current health.ControlPlane) etcd.Input {
 	in := etcd.Input{Cluster: e.in.Cluster, Current: current, Policy: e.in.Maintenance}
 	client, canMaintain := e.cfg.Etcd.(Maintainer)
+
 	for _, report := range current.Etcd {
 		mayRoll := canMaintain && e.cfg.Kubernetes != nil && health.BlocksAPI(report) && !e.in.Plan.Empty()
 		if mayRoll && !client.HasDirectRoute(ctx, current.EndpointsOf(report.Name)) {
@@ -81,11 +84,13 @@ func (m *maintenanceRun) runTasks(ctx context.Context, name string, done etcd.Pr
 		if task.Operation == "" {
 			return task.Reason
 		}
+
 		done.Obstacle = m.checkAllowed(ctx, task.Phase)
 		if done.Obstacle.Code == "" && task.Member != "" && m.current.IsStale() { // the quorum gate needs a fresh answer
 			done.Obstacle = m.refresh(ctx)
 			continue
 		}
+
 		done.Tried = append(done.Tried, task)
 		if done.Obstacle.Code == "" {
 			failure := m.runTask(ctx, name, task)
@@ -114,6 +119,7 @@ func (m *maintenanceRun) refresh(ctx context.Context) condition.Condition {
 // runTask makes one call to etcd, and records it. It returns the failure, if any.
 func (m *maintenanceRun) runTask(ctx context.Context, name string, task etcd.Task) (failure condition.Condition) {
 	m.gate.MarkChanged()
+
 	done := etcd.MaintenanceAction{
 		Operation: task.Operation,
 		Etcd:      name,
@@ -124,6 +130,7 @@ func (m *maintenanceRun) runTask(ctx context.Context, name string, task etcd.Tas
 	cluster := m.current.EndpointsOf(name)
 	report := m.current.EtcdReport(name)
 	what := "etcd " + name
+
 	var err error
 	switch task.Operation {
 	case etcd.MoveLeader: // if this fails the leader is defragmented in place, which can cost an election
@@ -142,6 +149,7 @@ func (m *maintenanceRun) runTask(ctx context.Context, name string, task etcd.Tas
 	case etcd.Disarm:
 		err = m.client.Disarm(ctx, cluster, report.NoSpace)
 	}
+
 	done.Took = time.Since(done.Began)
 	if err != nil {
 		failure = condition.Of(condition.EtcdMaintenanceFailed, "operation", task.Operation, "what", what, "why", err)

@@ -18,8 +18,8 @@ import (
 const memberReplacement = "member replacement"
 
 // replaceMembers gives the etcd members of one control-plane node new volumes, in the stages of apply/etcd/member.go.
-func (p *planRun) replaceMembers(ctx context.Context, m diff.MemberReplacement, out *Outcome) error {
-	group := m.From.Ref()
+func (p *planRun) replaceMembers(ctx context.Context, replacement diff.MemberReplacement, out *Outcome) error {
+	group := replacement.From.Ref()
 	current, err := p.currentControlPlane(ctx)
 	if err != nil {
 		return err
@@ -27,28 +27,31 @@ func (p *planRun) replaceMembers(ctx context.Context, m diff.MemberReplacement, 
 	if err := p.checkRunningEtcdManagers(ctx, current, group); err != nil {
 		return err
 	}
+
 	nodes := p.controlPlaneNodes(ctx)
 	if err := nodes.ReturnToServiceExcept(ctx, current, group); err != nil {
 		return err
 	}
 
-	hold := condition.First(p.blocked, p.in.FindLostImage(m.From))
+	hold := condition.First(p.blocked, p.in.FindLostImage(replacement.From))
 	if hold.Code == "" && current.Node(group).Leaving.IsZero() {
 		err := p.execute(ctx, memberReplacement, etcd.AdmitReplacement(p.in.Plan, current, group), out)
 		if hold = condition.WaitReason(err); err != nil && hold.Code == "" {
 			return err
 		}
 	}
-	result, err := nodes.Remove(ctx, current, m.From, hold, func(ctx context.Context, removal node.Removal) error {
-		return p.removeMembers(ctx, m, removal, out)
+
+	result, err := nodes.Remove(ctx, current, replacement.From, hold, func(ctx context.Context, removal node.Removal) error {
+		return p.removeMembers(ctx, replacement, removal, out)
 	})
 	out.Verdict = result.Verdict
 	out.Acted = result.Acted
+
 	ctx = p.withStalePermits(ctx, "")
 	if result.Terminated {
-		return p.execute(ctx, memberReplacement, etcd.AddMembers(p.in.Plan, m, p.resources.IDs()), out)
+		return p.execute(ctx, memberReplacement, etcd.AddMembers(p.in.Plan, replacement, p.resources.IDs()), out)
 	}
-	if startErr := p.execute(ctx, memberReplacement, etcd.RestartIfNeeded(m, result.Verdict), out); startErr != nil {
+	if startErr := p.execute(ctx, memberReplacement, etcd.RestartIfNeeded(replacement, result.Verdict), out); startErr != nil {
 		return startErr
 	}
 	return err
@@ -59,17 +62,19 @@ func (p *planRun) replaceMembers(ctx context.Context, m diff.MemberReplacement, 
 // group's files in the state store now name.
 func (e *executor) checkRunningEtcdManagers(ctx context.Context, current health.ControlPlane, leaving topology.Ref) error {
 	for _, group := range topology.ControlPlaneGroups(e.in.Have()) {
-		for _, m := range topology.ActiveInstances(group.Ref(), e.in.Instances) {
-			if group.Ref() == leaving || m.Template == group.Template {
+		for _, instance := range topology.ActiveInstances(group.Ref(), e.in.Instances) {
+			if group.Ref() == leaving || instance.Template == group.Template {
 				continue
 			}
-			version := current.AWS.Instances[m.ID].Version
+
+			version := current.AWS.Instances[instance.ID].Version
 			if version == "" {
-				return condition.Wait(resource.NotVisibleYet("instance " + m.ID))
+				return condition.Wait(resource.NotVisibleYet("instance " + instance.ID))
 			}
+
 			files, err := e.resources.BootFiles.Read(ctx, group.Name, version)
 			if err != nil {
-				return fmt.Errorf("read the boot files of %s: %w", m.ID, err)
+				return fmt.Errorf("read the boot files of %s: %w", instance.ID, err)
 			}
 			if refusal := diff.CheckEtcdManager(group.Tags[topology.TagGroup], files); refusal.Code != "" {
 				return condition.Fail(refusal)
@@ -79,21 +84,24 @@ func (e *executor) checkRunningEtcdManagers(ctx context.Context, current health.
 	return nil
 }
 
-func (e *executor) removeMembers(ctx context.Context, m diff.MemberReplacement, removal node.Removal, out *Outcome) error {
-	if err := e.execute(ctx, memberReplacement, etcd.StopGroup(m), out); err != nil {
+func (e *executor) removeMembers(ctx context.Context, replacement diff.MemberReplacement, removal node.Removal, out *Outcome) error {
+	if err := e.execute(ctx, memberReplacement, etcd.StopGroup(replacement), out); err != nil {
 		return err
 	}
-	stopped, err := e.reader.Group(ctx, m.From.Name)
+
+	// The group is read after it has stopped, so that an instance which it launched meanwhile is terminated too.
+	stopped, err := e.reader.Group(ctx, replacement.From.Name)
 	if err != nil {
 		return err
 	}
 	if err := e.execute(ctx, memberReplacement, etcd.TerminateMembers(stopped, removal.Down), out); err != nil {
 		return err
 	}
+
 	if err := removal.Confirm(ctx); err != nil {
 		return err
 	}
-	return e.execute(ctx, memberReplacement, etcd.RetireVolumes(e.in.Cluster, m, stopped, e.cfg.Commit), out)
+	return e.execute(ctx, memberReplacement, etcd.RetireVolumes(e.in.Cluster, replacement, stopped, e.cfg.Commit), out)
 }
 
 // withStalePermits returns a context that authorizes AWS calls to terminate an instance whose etcd members were replaced, but
@@ -109,6 +117,7 @@ func (e *executor) withStalePermits(ctx context.Context, instance string) contex
 func (e *executor) cleanUpReplacedMembers(ctx context.Context) (repairs []Repair) {
 	ctx, cancel := detach(ctx)
 	defer cancel()
+
 	report := func(reason condition.Condition, err error) {
 		done := newWait(reason)
 		done.Acted = err == nil
@@ -117,17 +126,19 @@ func (e *executor) cleanUpReplacedMembers(ctx context.Context) (repairs []Repair
 		}
 		repairs = append(repairs, done)
 	}
+
 	client, canMaintain := e.cfg.Etcd.(Maintainer)
-	for _, r := range e.in.Health.Etcd {
-		if !r.OrphanedAlarm || !canMaintain || len(e.in.Facts.RetiredVolumes) == 0 {
+	for _, cluster := range e.in.Health.Etcd {
+		if !cluster.OrphanedAlarm || !canMaintain || len(e.in.Facts.RetiredVolumes) == 0 {
 			continue
 		}
 		err := e.cfg.CheckPause.Allow(ctx, disruption.Repair)
 		if err == nil {
-			err = client.DisarmOrphanedAlarms(ctx, e.in.Health.EndpointsOf(r.Name))
+			err = client.DisarmOrphanedAlarms(ctx, e.in.Health.EndpointsOf(cluster.Name))
 		}
-		report(condition.Of(condition.AlarmOutlivesMember, "etcd", r.Name), err)
+		report(condition.Of(condition.AlarmOutlivesMember, "etcd", cluster.Name), err)
 	}
+
 	for _, stale := range etcd.ListStaleInstances(e.in.Cluster) {
 		ctx := e.withStalePermits(ctx, stale.Terminate.Instance)
 		out := &Outcome{Ref: topology.Ref{Kind: kindInstance, Name: stale.Terminate.Instance}}

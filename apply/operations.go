@@ -14,6 +14,7 @@ import (
 func (e *executor) runOperations(ctx context.Context) (report Report) {
 	// The baseline is saved before anything changes. If that fails, the tracker reports it.
 	_ = e.recorder.Update(context.WithoutCancel(ctx), func(*rollout.Tracker) {})
+
 	switch {
 	case e.in.Mode == input.ModeTeardown:
 		return e.tearDown(ctx)
@@ -24,6 +25,7 @@ func (e *executor) runOperations(ctx context.Context) (report Report) {
 	default:
 		report = e.reconcileRunningCluster(ctx)
 	}
+
 	if ctx.Err() == nil {
 		report.Repairs = append(report.Repairs, reportReleaseError(e.remover.ResumeLaunches(ctx))...)
 		report.Repairs = append(report.Repairs, e.releasePins(ctx)...)
@@ -50,11 +52,14 @@ func (e *executor) reconcileRunningCluster(ctx context.Context) (report Report) 
 		report.Maintenance = maintained.Maintenance
 		report.ControlPlane = &maintained.current
 	}
+
+	// The plan runs after the repairs, because their result decides whether a group may roll.
 	plan := e.newPlanRun(repaired)
 	report.Outcomes = plan.runSteps(ctx, e.in.Steps)
 	if ctx.Err() != nil {
 		return report
 	}
+
 	report.NotReady = plan.listPendingInstances(ctx, report)
 	report = e.finishRollout(ctx, report)
 	report.Repairs = append(report.Repairs, reportReleaseError(plan.releaseNodes(ctx, report))...)
@@ -92,19 +97,22 @@ func (r Report) withHold(in Input) Report {
 		r.Superseded = !in.Mode.AppliesPlan() && len(in.Proposed.EndedHalts) > 0
 		return r
 	}
+
 	endsUnattended := func(c condition.Condition) bool { return !c.Who.IsPerson() || !c.Until.IsZero() }
 	r.Recovering = r.Recovering || r.Acted() || slices.ContainsFunc(r.WaitReasons(), endsUnattended)
+
 	if stale := in.Proposed.StaleRead(in.Created); stale.Code != "" { // the next plan may have no forbidden change
 		r.Recovering = true
 		r.NotReady = slices.Insert(r.NotReady, 0, stale)
 		return r
 	}
-	for _, c := range in.Proposed.Plan.Forbidden() {
+
+	for _, change := range in.Proposed.Plan.Forbidden() {
 		r.Outcomes = append(r.Outcomes, Outcome{
-			Ref:    c.Ref,
-			Effect: c.Effect,
+			Ref:    change.Ref,
+			Effect: change.Effect,
 			State:  Failed,
-			Reason: c.Reason.Prefix("not allowed: "),
+			Reason: change.Reason.Prefix("not allowed: "),
 		})
 	}
 	return r

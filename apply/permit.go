@@ -28,35 +28,35 @@ func (e *executor) readPause(ctx context.Context) condition.Condition {
 }
 
 // withTurnPermits is like withStepPermits, but a remedy for a group that runs nothing has its own safety check.
-func (e *executor) withTurnPermits(ctx context.Context, c diff.Change, scope rollout.Scope) context.Context {
-	switch group, _ := c.Have.(topology.AutoScalingGroup); {
+func (e *executor) withTurnPermits(ctx context.Context, change diff.Change, scope rollout.Scope) context.Context {
+	switch group, _ := change.Have.(topology.AutoScalingGroup); {
 	case scope == rollout.ScopeDeadNode:
-		dead, _ := rollout.FindDeadNode(e.in.Cluster, c.Ref)
+		dead, _ := rollout.FindDeadNode(e.in.Cluster, change.Ref)
 		return e.gate.WithDeadNodePermits(ctx, dead.Node, dead.Confirmation.Confirmed)
-	case scope != rollout.ScopeAll && rollout.IsEmpty(e.in.Cluster, c.Ref):
+	case scope != rollout.ScopeAll && rollout.IsEmpty(e.in.Cluster, change.Ref):
 		return disruption.WithPermits(ctx, func(ctx context.Context) (*disruption.Permit, error) { return e.permitIfEmpty(ctx, group) })
 	}
-	return e.withStepPermits(ctx, c)
+	return e.withStepPermits(ctx, change)
 }
 
 // withStepPermits returns a context that issues permits, the authorizations for AWS calls that can remove capacity, after the
 // safety check that suits the change. Steps of other kinds get none. Terminating an instance always needs a separate permit, from
 // the code that chose the instance.
-func (e *executor) withStepPermits(ctx context.Context, c diff.Change) context.Context {
-	group, onGroup := e.groupChangedBy(c)
+func (e *executor) withStepPermits(ctx context.Context, change diff.Change) context.Context {
+	group, onGroup := e.groupChangedBy(change)
 	switch {
 	case onGroup && group.Role == topology.ControlPlane && e.in.Plan.Change(group.Ref()).Effect == diff.Delete:
 		return disruption.WithPermits(ctx, e.permitControlPlaneGroupDeletion)
 	case onGroup && group.Role == topology.ControlPlane:
 		return disruption.WithPermits(ctx, func(ctx context.Context) (*disruption.Permit, error) {
-			return e.gate.PermitChange(ctx, group.Ref(), rollout.DescribeChange(c))
+			return e.gate.PermitChange(ctx, group.Ref(), rollout.DescribeChange(change))
 		})
-	case c.Effect == diff.Delete, c.Effect == diff.Replace:
+	case change.Effect == diff.Delete, change.Effect == diff.Replace:
 		return e.withPermits(ctx, disruption.Teardown, disruption.Start)
 	case onGroup:
 		// A change that would make Auto Scaling terminate workers at once is planned as a roll; see diff/surplus.go and diff/spread.go.
 		return e.remover.WithPermits(ctx, disruption.Start, time.Now)
-	case c.Ref.Kind == topology.KindLoadBalancer, c.Ref.Kind == topology.KindClassicELB: // they can lose a listener or a subnet
+	case change.Ref.Kind == topology.KindLoadBalancer, change.Ref.Kind == topology.KindClassicELB: // they can lose a listener or a subnet
 		return e.withPermits(ctx, disruption.Teardown, disruption.Start)
 	}
 	return awsapi.WithoutPermit(ctx)
@@ -81,6 +81,7 @@ func (e *executor) groupChangedBy(c diff.Change) (topology.AutoScalingGroup, boo
 	if group, ok := resource.(topology.AutoScalingGroup); ok || resource == nil {
 		return group, ok
 	}
+
 	for _, ref := range topology.Dependencies(resource) {
 		for _, t := range []topology.Topology{e.in.Want, e.in.Have()} {
 			if group, ok := topology.Find[topology.AutoScalingGroup](t, ref); ok {
@@ -111,6 +112,7 @@ func (e *executor) isEmpty(ctx context.Context, group topology.AutoScalingGroup)
 	if err != nil {
 		return false, err
 	}
+
 	for _, instance := range live.ActiveInstances() { // a group whose health checks are suspended still lists dead instances
 		state, _, err := e.reader.DescribeState(ctx, instance.ID)
 		if err != nil || !slices.Contains([]string{"shutting-down", "terminated", "stopped"}, state) {

@@ -47,25 +47,26 @@ func (p *planRun) controlPlaneNodes(ctx context.Context) node.ControlPlane {
 
 func (p *planRun) runSteps(ctx context.Context, steps []order.Step) []Outcome {
 	defer p.resources.FinishCreations(ctx)
+
 	r := p.newRunner()
 	r.Apply = p.runStep
 	return r.Run(ctx, steps)
 }
 
 // runStep does as much of a step as its turn allows.
-func (p *planRun) runStep(ctx context.Context, s order.Step, out *Outcome) error {
-	if !s.WrittenWith.IsZero() {
-		return p.reportTemplate(s, out)
+func (p *planRun) runStep(ctx context.Context, step order.Step, out *Outcome) error {
+	if !step.WrittenWith.IsZero() {
+		return p.reportTemplate(step, out)
 	}
 
-	turn := node.Ask(p.recorder, func(t *rollout.Tracker) rollout.Turn { return rollout.DecideTurn(p.in.Cluster, t, s) })
-	err := p.takeTurn(ctx, s, turn, out)
-	if err == nil || p.wasUpdated(s.Change.Ref) {
+	turn := node.Ask(p.recorder, func(t *rollout.Tracker) rollout.Turn { return rollout.DecideTurn(p.in.Cluster, t, step) })
+	err := p.takeTurn(ctx, step, turn, out)
+	if err == nil || p.wasUpdated(step.Change.Ref) {
 		return err
 	}
 
 	// Whatever the group waits for, it may grow.
-	grown, growErr := p.addCapacity(ctx, s)
+	grown, growErr := p.addCapacity(ctx, step)
 	if growErr != nil && !condition.IsWait(growErr) {
 		return growErr
 	}
@@ -79,60 +80,60 @@ func (p *planRun) runStep(ctx context.Context, s order.Step, out *Outcome) error
 }
 
 // reportTemplate returns the result for a launch template that the step of its group writes.
-func (p *planRun) reportTemplate(s order.Step, out *Outcome) error {
-	if p.wasUpdated(s.Change.Ref) {
+func (p *planRun) reportTemplate(step order.Step, out *Outcome) error {
+	if p.wasUpdated(step.Change.Ref) {
 		out.Acted = true
 		return nil
 	}
 
-	out.BlockedBy = s.WrittenWith
-	return condition.Wait(condition.Of(condition.BehindStep, "step", s.WrittenWith))
+	out.BlockedBy = step.WrittenWith
+	return condition.Wait(condition.Of(condition.BehindStep, "step", step.WrittenWith))
 }
 
-func (p *planRun) addCapacity(ctx context.Context, s order.Step) (grown bool, _ error) {
-	d := rollout.AddCapacity(rollout.Input{Cluster: p.in.Cluster, Blocked: p.blocked}, s)
+func (p *planRun) addCapacity(ctx context.Context, step order.Step) (grown bool, _ error) {
+	decision := rollout.AddCapacity(rollout.Input{Cluster: p.in.Cluster, Blocked: p.blocked}, step)
 
 	// Nothing here is a disruption, so only an actual pause stops it, and an unreadable state store does not.
-	if len(d.Actions) == 0 || p.readPause(ctx).Code == condition.Paused {
+	if len(decision.Actions) == 0 || p.readPause(ctx).Code == condition.Paused {
 		return false, nil
 	}
 
-	out := Outcome{Ref: s.Change.Ref}
-	err := p.execute(p.withTurnPermits(ctx, s.Change, rollout.ScopeNone), "rollout", d, &out)
+	out := Outcome{Ref: step.Change.Ref}
+	err := p.execute(p.withTurnPermits(ctx, step.Change, rollout.ScopeNone), "rollout", decision, &out)
 	return err == nil, err
 }
 
 // takeTurn gives a step to the operation that decides it.
-func (p *planRun) takeTurn(ctx context.Context, s order.Step, turn rollout.Turn, out *Outcome) error {
-	c := s.Change
+func (p *planRun) takeTurn(ctx context.Context, step order.Step, turn rollout.Turn, out *Outcome) error {
+	change := step.Change
 	switch {
 	case turn.Scope == rollout.ScopeNone:
 		return p.execute(ctx, "rollout", action.Wait(turn.Wait), out)
-	case c.Stops() && p.stopGroup != nil:
-		return p.stopGroup(ctx, c, out)
-	case c.Member != nil:
-		return p.replaceMembers(ctx, *c.Member, out)
-	case rollout.MayAffectEtcd(p.in.Cluster, c):
+	case change.Stops() && p.stopGroup != nil:
+		return p.stopGroup(ctx, change, out)
+	case change.Member != nil:
+		return p.replaceMembers(ctx, *change.Member, out)
+	case rollout.MayAffectEtcd(p.in.Cluster, change):
 		if err := p.etcdChange.Do(func() error { return p.prepareEtcdChange(ctx, out) }); err != nil {
 			return err
 		}
 	}
 
-	in, err := p.readForStep(ctx, c, turn)
+	in, err := p.readForStep(ctx, change, turn)
 	if err != nil {
 		return err
 	}
 
-	d := node.Ask(p.recorder, func(t *rollout.Tracker) action.Decision { return rollout.Next(in, t, s) })
-	p.logDecision("rollout", c.Ref, d.String(), condition.First(d.Failure, d.Wait))
+	decision := node.Ask(p.recorder, func(t *rollout.Tracker) action.Decision { return rollout.Next(in, t, step) })
+	p.logDecision("rollout", change.Ref, decision.String(), condition.First(decision.Failure, decision.Wait))
 
-	ctx = p.withTurnPermits(ctx, c, turn.Scope)
-	for _, a := range d.Actions {
+	ctx = p.withTurnPermits(ctx, change, turn.Scope)
+	for _, a := range decision.Actions {
 		if err := p.doInStep(ctx, in.Current, a, out); err != nil {
 			return err
 		}
 	}
-	return d.Err()
+	return decision.Err()
 }
 
 // doInStep is [executor.do] with the actions on control-plane nodes, which need the step's observation of them.
@@ -156,7 +157,7 @@ func (p *planRun) doInStep(ctx context.Context, current health.ControlPlane, a a
 }
 
 // readForStep reads what earlier steps may have changed, for a step that can take nodes out of service.
-func (p *planRun) readForStep(ctx context.Context, c diff.Change, turn rollout.Turn) (in rollout.Input, err error) {
+func (p *planRun) readForStep(ctx context.Context, change diff.Change, turn rollout.Turn) (in rollout.Input, err error) {
 	in = rollout.Input{Cluster: p.in.Cluster, Turn: turn, Blocked: p.blocked}
 
 	switch {
@@ -165,29 +166,29 @@ func (p *planRun) readForStep(ctx context.Context, c diff.Change, turn rollout.T
 		if in.Health != nil {
 			in.Current = *in.Health
 		}
-	case !rollout.NeedsControlPlane(c):
+	case !rollout.NeedsControlPlane(change):
 		return in, nil
 	default:
 		if in.Current, err = p.currentControlPlane(ctx); err != nil {
 			return in, err
 		}
-		if c.Effect != diff.Roll {
+		if change.Effect != diff.Roll {
 			return in, nil
 		}
 	}
 
 	in.At = p.cfg.Now()
-	if live, isControlPlane := in.Current.AWS.Groups[c.Ref.Name]; isControlPlane && turn.Scope == rollout.ScopeAll {
+	if live, isControlPlane := in.Current.AWS.Groups[change.Ref.Name]; isControlPlane && turn.Scope == rollout.ScopeAll {
 		in.Live = live
 		return in, nil
 	}
 
 	in.PauseCheck = p.readPause(ctx)
-	if c.IsNodePool() {
+	if change.IsNodePool() {
 		return in, nil
 	}
 
-	in.Live, err = p.reader.Group(ctx, c.Ref.Name)
+	in.Live, err = p.reader.Group(ctx, change.Ref.Name)
 	return in, err
 }
 

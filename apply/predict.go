@@ -21,10 +21,11 @@ func PredictRepairs(in Input) (all []Repair) {
 	if in.Health == nil {
 		return nil
 	}
+
 	tracker := cmp.Or(in.Rollout, &rollout.Tracker{})
-	add := func(g input.Group, advice action.Advice) {
-		if g.Err != nil {
-			advice.Reason = advice.Reason.Suffix(": " + ReasonOf(g.Err).String())
+	add := func(group input.Group, advice action.Advice) {
+		if group.Err != nil {
+			advice.Reason = advice.Reason.Suffix(": " + ReasonOf(group.Err).String())
 		}
 		if advice.Verb == action.VerbRecordUnhealthy { // the start of a problem is unknown until it is recorded
 			advice.Reason = advice.Reason.WithPeriod(time.Time{}, time.Time{})
@@ -33,16 +34,19 @@ func PredictRepairs(in Input) (all []Repair) {
 			all = append(all, Repair{Advice: advice})
 		}
 	}
+
 	all = reportDeadNodes(in.Cluster)
-	for _, g := range in.ControlPlaneGroups(tracker.Validation) {
-		add(g.Group, repair.ApplyGate(*in.Health, adviseControlPlane(g), false))
+	for _, group := range in.ControlPlaneGroups(tracker.Validation) {
+		add(group.Group, repair.ApplyGate(*in.Health, adviseControlPlane(group), false))
 	}
-	for _, g := range in.WorkerGroups(tracker.Validation) {
-		add(g.Group, adviseWorkers(g, in.Paused.Code != ""))
+	for _, group := range in.WorkerGroups(tracker.Validation) {
+		add(group.Group, adviseWorkers(group, in.Paused.Code != ""))
 	}
+
 	if tracker.IsTracking() && len(all) == 0 && in.Health.Ready() {
 		all = listRegressions(tracker)
 	}
+
 	for _, report := range in.Health.Etcd {
 		if len(report.NoSpace) > 0 {
 			all = append(all, newWait(in.Maintenance.DiagnoseNoSpace(report)))
@@ -74,16 +78,19 @@ func PredictWaits(in input.Cluster, repairs []Repair, drains []actual.Drain) (al
 			all = append(all, condition.Of(condition.ControlPlaneNoAnswer, "why", in.Health.Nodes[i].NotReady[0]))
 		}
 	}
+
 	for _, d := range drains {
 		all = append(all, d.Describe())
 	}
 	all = append(all, rollout.ListShortGroups(in)...)
+
 	for _, group := range topology.Of[topology.AutoScalingGroup](in.Want) {
 		_, exists := in.Have().Get(group.Ref()) // a missing group is reported as a pending change
 		if !exists || slices.ContainsFunc(repairs, func(r Repair) bool { return r.Group == group.Ref() }) {
 			all = slices.DeleteFunc(all, func(c condition.Condition) bool { return c.About == group.Ref().String() })
 		}
 	}
+
 	for _, ref := range slices.SortedFunc(maps.Keys(in.Limits.Stopped), topology.CompareRefs) {
 		all = append(all, in.Limits.Stopped[ref])
 	}

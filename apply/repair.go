@@ -94,9 +94,13 @@ func (r *repairResult) add(g input.Group, done Repair) {
 func (e *executor) prepareGroups(ctx context.Context) (repairs []Repair) {
 	for group := range e.in.EndedHalts {
 		if err := e.do(ctx, action.Unmark{Group: group.Name, Keys: []string{topology.TagHalted}}, &Outcome{}); err != nil {
-			repairs = append(repairs, Repair{Advice: action.Advice{Verb: action.VerbClearMarks, Group: group, Reason: ReasonOf(err)}, Err: err})
+			repairs = append(repairs, Repair{
+				Advice: action.Advice{Verb: action.VerbClearMarks, Group: group, Reason: ReasonOf(err)},
+				Err:    err,
+			})
 		}
 	}
+
 	for _, group := range topology.Of[topology.AutoScalingGroup](e.in.Have()) {
 		if group.HasMatchingBootConfig() || ctx.Err() != nil {
 			continue
@@ -115,15 +119,18 @@ func (e *executor) prepareGroups(ctx context.Context) (repairs []Repair) {
 func (e *executor) repairGroups(ctx context.Context, in input.Cluster) repairResult {
 	ctx, cancel := detach(ctx)
 	defer cancel()
+
 	result := e.repairControlPlane(ctx, in)
 	if in.Health.ReadOnly() {
 		return result // no worker can join, be drained or be uncordoned
 	}
-	for _, g := range in.WorkerGroups(e.validationOf) {
-		g.Group = e.withAnswer(g.Group)
-		advice := e.requireImage(ctx, g.Group, adviseWorkers(g, in.Paused.Code != ""))
-		result.add(g.Group, e.followAdvice(ctx, g.Group, advice))
+
+	for _, group := range in.WorkerGroups(e.validationOf) {
+		group.Group = e.withAnswer(group.Group)
+		advice := e.requireImage(ctx, group.Group, adviseWorkers(group, in.Paused.Code != ""))
+		result.add(group.Group, e.followAdvice(ctx, group.Group, advice))
 	}
+
 	if in.Mode.AppliesPlan() && !result.halted {
 		result.repairs = append(result.repairs, reportReleaseError(e.remover.TaintStale(ctx))...)
 	}
@@ -131,22 +138,24 @@ func (e *executor) repairGroups(ctx context.Context, in input.Cluster) repairRes
 }
 
 func (e *executor) repairControlPlane(ctx context.Context, in input.Cluster) (result repairResult) {
-	for _, g := range in.ControlPlaneGroups(e.validationOf) {
-		g.Group = e.withAnswer(g.Group)
-		advice := repair.ApplyGate(*in.Health, e.requireImage(ctx, g.Group, adviseControlPlane(g)), result.isTerminating)
+	for _, group := range in.ControlPlaneGroups(e.validationOf) {
+		group.Group = e.withAnswer(group.Group)
+		advice := repair.ApplyGate(*in.Health, e.requireImage(ctx, group.Group, adviseControlPlane(group)), result.isTerminating)
 		if advice.Broken {
-			result.broken = append(result.broken, g.Ref)
+			result.broken = append(result.broken, group.Ref)
 		}
 		if !advice.Broken || result.isTerminating {
-			result.add(g.Group, e.followAdvice(ctx, g.Group, advice))
+			result.add(group.Group, e.followAdvice(ctx, group.Group, advice))
 			continue
 		}
-		result.add(g.Group, e.replaceBrokenNode(ctx, in, g.Group, advice))
+
+		result.add(group.Group, e.replaceBrokenNode(ctx, in, group.Group, advice))
 		if advice.Verb == action.VerbTerminate {
 			result.isTerminating = true
-			result.blocked = condition.First(result.blocked, advice.Reason.Prefix(g.Ref.String()+": "))
+			result.blocked = condition.First(result.blocked, advice.Reason.Prefix(group.Ref.String()+": "))
 		}
 	}
+
 	err := e.controlPlane(ctx, in, result.broken).ReturnToServiceExcept(ctx, *in.Health, topology.Ref{})
 	result.repairs = append(result.repairs, reportReleaseError(err)...)
 	return result
@@ -157,14 +166,14 @@ func (e *executor) validationOf(group topology.Ref) input.Validation {
 }
 
 // requireImage turns a repair or a rollback into a wait if the group could not launch the replacement.
-func (e *executor) requireImage(ctx context.Context, g input.Group, advice action.Advice) action.Advice {
+func (e *executor) requireImage(ctx context.Context, group input.Group, advice action.Advice) action.Advice {
 	versionToLaunch := map[action.Verb]string{
-		action.VerbTerminate:         g.Version,
-		action.VerbRollBackInstances: g.Version,
-		action.VerbRollBackGroup:     g.Marks.Halt.LastGoodVersion,
+		action.VerbTerminate:         group.Version,
+		action.VerbRollBackInstances: group.Version,
+		action.VerbRollBackGroup:     group.Marks.Halt.LastGoodVersion,
 	}
 	if version := versionToLaunch[advice.Verb]; version != "" {
-		if why := node.CheckImage(ctx, e.reader, e.in.Bindings, g.Want, version); why.Code != "" {
+		if why := node.CheckImage(ctx, e.reader, e.in.Bindings, group.Want, version); why.Code != "" {
 			return advice.WaitFor(why)
 		}
 	}
@@ -172,12 +181,19 @@ func (e *executor) requireImage(ctx context.Context, g input.Group, advice actio
 }
 
 // replaceBrokenNode also runs while the gate is closed: it then takes snapshots, or returns the node to service.
-func (e *executor) replaceBrokenNode(ctx context.Context, in input.Cluster, g input.Group, advice action.Advice) Repair {
-	e.logDecision("repair", g.Ref, string(advice.Verb), advice.Reason)
-	result, err := e.controlPlane(ctx, in, nil).ReplaceBroken(ctx, *in.Health, g, advice.Instance, repair.RecordTermination(g, advice.Instance))
+func (e *executor) replaceBrokenNode(ctx context.Context, in input.Cluster, group input.Group, advice action.Advice) Repair {
+	e.logDecision("repair", group.Ref, string(advice.Verb), advice.Reason)
+	result, err := e.controlPlane(ctx, in, nil).ReplaceBroken(
+		ctx,
+		*in.Health,
+		group,
+		advice.Instance,
+		repair.RecordTermination(group, advice.Instance),
+	)
 	if result.Acted {
 		e.gate.MarkChanged()
 	}
+
 	done := Repair{Advice: advice, Acted: result.Acted}
 	if condition.IsWait(err) && (advice.Verb == action.VerbWait || result.Terminated) {
 		return done // the advice already explains the wait
@@ -187,30 +203,31 @@ func (e *executor) replaceBrokenNode(ctx context.Context, in input.Cluster, g in
 
 // followAdvice carries out any advice, except the termination of a control-plane instance. Detaching a volume from a dead
 // instance and rolling a launch template back affect no running instance, so they need no quorum check.
-func (e *executor) followAdvice(ctx context.Context, g input.Group, advice action.Advice) Repair {
-	e.logDecision("repair", g.Ref, string(advice.Verb), advice.Reason)
+func (e *executor) followAdvice(ctx context.Context, group input.Group, advice action.Advice) Repair {
+	e.logDecision("repair", group.Ref, string(advice.Verb), advice.Reason)
+
 	var out Outcome
-	err := g.Err
+	err := group.Err
 	switch advice.Verb {
 	case action.VerbRecordUnhealthy:
-		mark := topology.Mark{At: g.Now, Instance: advice.Instance, Inconclusive: advice.Inconclusive}
-		err = e.do(ctx, action.Mark{Group: g.Ref.Name, Key: topology.TagUnhealthy, Value: mark}, &out)
+		mark := topology.Mark{At: group.Now, Instance: advice.Instance, Inconclusive: advice.Inconclusive}
+		err = e.do(ctx, action.Mark{Group: group.Ref.Name, Key: topology.TagUnhealthy, Value: mark}, &out)
 	case action.VerbClearMarks:
-		err = e.do(ctx, action.Unmark{Group: g.Ref.Name, Keys: repair.ListObsoleteMarks(g)}, &out)
+		err = e.do(ctx, action.Unmark{Group: group.Ref.Name, Keys: repair.ListObsoleteMarks(group)}, &out)
 	case action.VerbDetach, action.VerbForceDetach:
 		err = e.detachVolume(e.withPermits(ctx, disruption.Recovery, disruption.Repair), advice, &out)
 	case action.VerbHalt:
-		err = e.haltRollout(ctx, g, advice, &out)
+		err = e.haltRollout(ctx, group, advice, &out)
 	case action.VerbRollBackGroup:
-		err = e.rollBackTemplate(ctx, g, &out)
+		err = e.rollBackTemplate(ctx, group, &out)
 	case action.VerbAbandonRollback:
-		err = e.abandonRollback(ctx, g, &out)
+		err = e.abandonRollback(ctx, group, &out)
 	case action.VerbRollBackInstances:
-		out.Acted, err = e.remover.RollBack(ctx, g.Want)
+		out.Acted, err = e.remover.RollBack(ctx, group.Want)
 	case action.VerbTerminate:
 		out.Acted = true
-		err = e.remover.ReplaceUnjoined(ctx, g.Want, advice.Instance, func(ctx context.Context) error {
-			return e.doAll(ctx, repair.RecordTermination(g, advice.Instance).Actions, &out)
+		err = e.remover.ReplaceUnjoined(ctx, group.Want, advice.Instance, func(ctx context.Context) error {
+			return e.doAll(ctx, repair.RecordTermination(group, advice.Instance).Actions, &out)
 		})
 	case action.VerbWait, action.VerbRestore:
 	}
@@ -223,6 +240,7 @@ func (e *executor) detachVolume(ctx context.Context, advice action.Advice, out *
 	if err != nil {
 		return err
 	}
+
 	force := advice.Verb == action.VerbForceDetach
 	if volume := (actual.EtcdVolume{InstanceState: state, AttachedAt: advice.AttachedAt}); !volume.CanDetach(force, e.cfg.Now()) {
 		return condition.Wait(condition.Of(condition.VolumeKept, "state", state))
@@ -230,20 +248,27 @@ func (e *executor) detachVolume(ctx context.Context, advice action.Advice, out *
 	return e.do(ctx, action.DetachVolume{Volume: advice.Volume, Instance: advice.Instance, Force: force}, out)
 }
 
-func (e *executor) haltRollout(ctx context.Context, g input.Group, advice action.Advice, out *Outcome) error {
-	e.in.Log.Warn("halting the rollout", "group", g.Ref.Name, "rule", advice.Rule, "instance", advice.Instance, "version", g.Version, "reason", advice.Reason.String())
-	image, err := e.reader.ImageOf(ctx, e.in.Bindings[g.Want.LaunchTemplate], g.Version)
+func (e *executor) haltRollout(ctx context.Context, group input.Group, advice action.Advice, out *Outcome) error {
+	e.in.Log.Warn("halting the rollout",
+		"group", group.Ref.Name,
+		"rule", advice.Rule,
+		"instance", advice.Instance,
+		"version", group.Version,
+		"reason", advice.Reason.String(),
+	)
+
+	image, err := e.reader.ImageOf(ctx, e.in.Bindings[group.Want.LaunchTemplate], group.Version)
 	if err != nil {
 		return err
 	}
 
-	if g.Refusal != "" {
+	if group.Refusal != "" {
 		// The halt matters more than its explanation.
-		_ = e.recorder.Update(ctx, func(t *rollout.Tracker) { t.RecordRefusal(g.Ref, g.Refusal) })
+		_ = e.recorder.Update(ctx, func(t *rollout.Tracker) { t.RecordRefusal(group.Ref, group.Refusal) })
 	}
 
-	mark := e.in.Rollout.Record.HaltMark(e.in.Have(), g, advice.Instance, image)
-	return e.do(ctx, action.Mark{Group: g.Ref.Name, Key: topology.TagHalted, Value: mark}, out)
+	mark := e.in.Rollout.Record.HaltMark(e.in.Have(), group, advice.Instance, image)
+	return e.do(ctx, action.Mark{Group: group.Ref.Name, Key: topology.TagHalted, Value: mark}, out)
 }
 
 // withoutPlan returns an input in which no instance is about to be rolled.

@@ -39,11 +39,13 @@ type Outcome struct {
 	// BlockedBy is the unfinished earlier step that kept this one from running, if any. The part of this step that removes no
 	// capacity may have run anyway.
 	BlockedBy topology.Ref
+
 	// Verdict is the answer of the quorum gate, the check before a control-plane node is taken out of service. It is nil if the
 	// step did not ask.
 	Verdict *quorum.Verdict
 	// Zone is set if the step takes control-plane instances in that zone out of service.
 	Zone string
+
 	// Acted reports that the step changed something in this reconcile.
 	Acted bool
 	Err   error
@@ -66,6 +68,7 @@ type Report struct {
 	Repairs []Repair
 	// Maintenance is what was done to free space in etcd. It does not affect [Report.State]; a NOSPACE alarm is among the Repairs.
 	Maintenance etcd.Maintenance
+
 	// Halted means that a rollout has failed and stopped. No group rolls until an author commits a fix or confirms a retry.
 	Halted bool
 	// Superseded means that an author has committed a fix or confirmed a retry, but the new manifests may not proceed yet.
@@ -74,7 +77,8 @@ type Report struct {
 	// progress.
 	Recovering bool
 	// Paused is the reason why no step of the plan was started. It is zero if steps could start.
-	Paused   condition.Condition
+	Paused condition.Condition
+
 	Outcomes []Outcome
 	// ControlPlane is the one that was observed, or its state after etcd maintenance. It is nil if it is unknown.
 	ControlPlane *health.ControlPlane
@@ -95,11 +99,11 @@ type Report struct {
 // anything is not ready yet or is being repaired.
 func (r Report) State() State {
 	switch {
-	case r.Has(Failed) || slices.ContainsFunc(r.Repairs, func(m Repair) bool { return m.Err != nil }):
+	case r.Has(Failed) || slices.ContainsFunc(r.Repairs, func(repair Repair) bool { return repair.Err != nil }):
 		return Failed
 	case r.Has(Waiting) || len(r.NotReady) > 0:
 		return Waiting
-	case slices.ContainsFunc(r.Repairs, func(m Repair) bool { return !m.Advisory }):
+	case slices.ContainsFunc(r.Repairs, func(repair Repair) bool { return !repair.Advisory }):
 		return Waiting
 	}
 	return Done
@@ -124,7 +128,7 @@ func (r Report) CompletedRefs() []topology.Ref {
 // Acted reports whether the reconcile changed anything at all.
 func (r Report) Acted() bool {
 	return slices.ContainsFunc(r.Outcomes, func(o Outcome) bool { return o.Acted }) ||
-		slices.ContainsFunc(r.Repairs, func(m Repair) bool { return m.Acted })
+		slices.ContainsFunc(r.Repairs, func(repair Repair) bool { return repair.Acted })
 }
 
 // MainCondition returns the one reason to show for the whole reconcile. In order of priority, that is the first failure, the
@@ -132,6 +136,7 @@ func (r Report) Acted() bool {
 func (r Report) MainCondition() condition.Condition {
 	failure := r.firstReason(Failed)
 	wait := r.firstReason(Waiting)
+
 	switch {
 	case failure.Code != "":
 		return failure
@@ -180,15 +185,15 @@ func (r Report) IsHaltedForAuthor() bool {
 	if !r.Halted || r.Superseded {
 		return false
 	}
-	isUnfinished := func(m Repair) bool { return !m.Reason.Who.IsPerson() || m.Err != nil }
+	isUnfinished := func(repair Repair) bool { return !repair.Reason.Who.IsPerson() || repair.Err != nil }
 	return r.State() == Waiting && !slices.ContainsFunc(r.Repairs, isUnfinished)
 }
 
 // WaitReasons returns every condition that the reconcile waits for. It omits steps that only wait for an earlier step.
 func (r Report) WaitReasons() []condition.Condition {
 	var all []condition.Condition
-	for _, m := range r.Repairs {
-		all = append(all, m.Reason)
+	for _, repair := range r.Repairs {
+		all = append(all, repair.Reason)
 	}
 	for _, o := range r.Outcomes {
 		if o.State == Waiting && o.BlockedBy.IsZero() {

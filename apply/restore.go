@@ -17,6 +17,7 @@ import (
 func (e *executor) restoreEtcd(ctx context.Context) Report {
 	report := Report{Recovering: true}
 	steps := e.newPlanRun(repairResult{}).runSteps(ctx, restore.Steps(e.in.Cluster, e.in.Restore))
+
 	out := e.newRunner().RunOne(ctx, restore.Ref(e.cfg.Cluster), diff.Replace, func(ctx context.Context, out *Outcome) (err error) {
 		report.ControlPlane, err = e.advanceRestore(e.withPermits(ctx, disruption.Restore, disruption.Finish), out)
 		return err
@@ -24,6 +25,7 @@ func (e *executor) restoreEtcd(ctx context.Context) Report {
 	if out.State == Done {
 		report.NotReady = []condition.Condition{out.Reason} // only the next plan shows which workers are to be replaced
 	}
+
 	e.in.Progress(out)
 	report.Outcomes = append([]Outcome{out}, steps...)
 	return report
@@ -37,79 +39,86 @@ func (e *executor) advanceRestore(ctx context.Context, out *Outcome) (recovered 
 		if err != nil {
 			return nil, err
 		}
-		d := restore.Next(in, record)
-		e.logDecision("restore", record.Phase, d.String(), d.Wait)
-		if err := e.doAll(ctx, d.Actions, out); err != nil {
+
+		decision := restore.Next(in, record)
+		e.logDecision("restore", record.Phase, decision.String(), decision.Wait)
+		if err := e.doAll(ctx, decision.Actions, out); err != nil {
 			return nil, err
 		}
-		if d.Verify {
+
+		if decision.Verify {
 			restored, err := e.cfg.FinishRestore(ctx, in.Current.EndpointsOf("main"), record.Sample)
-			d = restore.Finish(in, record, restored, err)
+			decision = restore.Finish(in, record, restored, err)
 		}
-		if d.Record.Phase == "" {
-			return nil, d.Err()
+		if decision.Record.Phase == "" {
+			return nil, decision.Err()
 		}
-		record = d.Record
+
+		record = decision.Record
 		if err := e.in.SaveRestore(ctx, record); err != nil {
 			return nil, err
 		}
 		if record.Phase == restore.Canceled && in.Current.ClusterID("main") != "" {
 			recovered = &in.Current
 		}
-		if err := d.Err(); err != nil {
+		if err := decision.Err(); err != nil {
 			return recovered, err
 		}
 	}
+
 	out.Reason = record.Describe()
 	return nil, nil
 }
 
 // readForRestore reads what the restore's phase is decided from.
-func (e *executor) readForRestore(ctx context.Context, r restore.Restore) (in restore.Input, err error) {
+func (e *executor) readForRestore(ctx context.Context, record restore.Restore) (in restore.Input, err error) {
 	in = restore.Input{Cluster: e.in.Cluster, BackupFiles: map[string]int{}}
-	if r.Fence.At.IsZero() {
-		if err := e.readBackupStores(ctx, r, &in); err != nil {
+	if record.Fence.At.IsZero() {
+		if err := e.readBackupStores(ctx, record, &in); err != nil {
 			return in, err
 		}
 	}
+
 	switch {
-	case r.Phase == restore.Queued:
+	case record.Phase == restore.Queued:
 		in.Bindings = e.resources.IDs() // with the subnets that the steps have created
-		if r.IsForOutage() {
+		if record.IsForOutage() {
 			in.Current, err = e.observe(ctx, in.Have())
 		}
 		in.PauseCheck = e.readPause(ctx)
-	case r.Phase == restore.Stopping:
-		err = e.readOldControlPlane(ctx, r, &in)
+	case record.Phase == restore.Stopping:
+		err = e.readOldControlPlane(ctx, record, &in)
 	case len(in.PendingCommands) == 0:
 		if in.Current, err = e.observe(ctx, in.Have()); err == nil {
 			in.APIServers, err = e.reader.ListAPIServers(ctx)
 		}
 	}
+
 	in.At = e.cfg.Now()
 	return in, err
 }
 
-func (e *executor) readBackupStores(ctx context.Context, r restore.Restore, in *restore.Input) error {
-	for _, b := range r.Backups {
-		files, err := e.resources.ListObjects(ctx, b.Store, b.Name)
+func (e *executor) readBackupStores(ctx context.Context, record restore.Restore, in *restore.Input) error {
+	for _, backup := range record.Backups {
+		files, err := e.resources.ListObjects(ctx, backup.Store, backup.Name)
 		if err != nil {
-			return fmt.Errorf("list backup %s of etcd %s: %w", b.Name, b.Etcd, err)
+			return fmt.Errorf("list backup %s of etcd %s: %w", backup.Name, backup.Etcd, err)
 		}
-		in.BackupFiles[b.Etcd] = len(files)
-		commands, err := e.resources.ListObjects(ctx, b.Store, path.Dir(restore.CommandPath))
+		in.BackupFiles[backup.Etcd] = len(files)
+
+		commands, err := e.resources.ListObjects(ctx, backup.Store, path.Dir(restore.CommandPath))
 		if err != nil {
-			return fmt.Errorf("list the commands for etcd %s: %w", b.Etcd, err)
+			return fmt.Errorf("list the commands for etcd %s: %w", backup.Etcd, err)
 		}
 		if len(commands) > 0 {
-			in.PendingCommands = append(in.PendingCommands, b.Etcd)
+			in.PendingCommands = append(in.PendingCommands, backup.Etcd)
 		}
 	}
 	return nil
 }
 
 // readOldControlPlane reads the groups before the instances, so that none can be launched unseen in between.
-func (e *executor) readOldControlPlane(ctx context.Context, r restore.Restore, in *restore.Input) (err error) {
+func (e *executor) readOldControlPlane(ctx context.Context, record restore.Restore, in *restore.Input) (err error) {
 	for _, group := range topology.Of[topology.AutoScalingGroup](in.Have()) {
 		if !group.Role.ServesAPI() {
 			continue
@@ -122,14 +131,17 @@ func (e *executor) readOldControlPlane(ctx context.Context, r restore.Restore, i
 			in.ActiveGroups = append(in.ActiveGroups, group.Name)
 		}
 	}
+
 	if in.APIServers, err = e.reader.ListAPIServers(ctx); err != nil {
 		return fmt.Errorf("list the API servers: %w", err)
 	}
+
 	if len(topology.EtcdVolumes(in.Have())) > 0 {
 		in.Snapshots, _ = e.reader.Snapshots(ctx) // at worst, a volume gets a second snapshot
 		return nil
 	}
-	for _, id := range r.OldVolumes {
+
+	for _, id := range record.OldVolumes {
 		usable, err := e.resources.IsVolumeUsable(ctx, id)
 		if err != nil {
 			return fmt.Errorf("describe %s: %w", id, err)

@@ -39,9 +39,9 @@ func (r runner) Run(ctx context.Context, steps []order.Step) []Outcome {
 	outcomes := make([]Outcome, len(steps))
 	ended := map[topology.Ref]chan struct{}{}
 	index := map[topology.Ref]int{}
-	for i, s := range steps {
-		ended[s.Change.Ref] = make(chan struct{})
-		index[s.Change.Ref] = i
+	for i, step := range steps {
+		ended[step.Change.Ref] = make(chan struct{})
+		index[step.Change.Ref] = i
 	}
 
 	await := func(refs []topology.Ref) (unfinished []topology.Ref) {
@@ -56,10 +56,10 @@ func (r runner) Run(ctx context.Context, steps []order.Step) []Outcome {
 
 	slots := make(chan struct{}, maxParallelSteps)
 	var all sync.WaitGroup
-	for i, s := range steps {
+	for i, step := range steps {
 		all.Go(func() {
-			defer close(ended[s.Change.Ref])
-			outcomes[i] = r.runStep(ctx, s, await, slots)
+			defer close(ended[step.Change.Ref])
+			outcomes[i] = r.runStep(ctx, step, await, slots)
 		})
 	}
 	all.Wait()
@@ -68,29 +68,29 @@ func (r runner) Run(ctx context.Context, steps []order.Step) []Outcome {
 
 // runStep runs one step and returns its outcome. await blocks until the given steps have ended, and returns those that are not
 // done. slots limits the number of steps that run at once.
-func (r runner) runStep(ctx context.Context, s order.Step, await func([]topology.Ref) []topology.Ref, slots chan struct{}) Outcome {
-	out := Outcome{Ref: s.Change.Ref, Effect: s.Change.Effect, Zone: s.Zone}
-	s.After = await(s.After)
-	s.Prerequisites = await(s.Prerequisites)
+func (r runner) runStep(ctx context.Context, step order.Step, await func([]topology.Ref) []topology.Ref, slots chan struct{}) Outcome {
+	out := Outcome{Ref: step.Change.Ref, Effect: step.Change.Effect, Zone: step.Zone}
+	step.After = await(step.After)
+	step.Prerequisites = await(step.Prerequisites)
 
 	// Such a step only reports what the step of its group has done.
-	if !s.WrittenWith.IsZero() {
-		await([]topology.Ref{s.WrittenWith})
-		s.After = nil
+	if !step.WrittenWith.IsZero() {
+		await([]topology.Ref{step.WrittenWith})
+		step.After = nil
 	}
 
 	var requests awsapi.Requests
 	var err error
-	if len(s.After) == 0 || s.MayGoAhead {
+	if len(step.After) == 0 || step.MayGoAhead {
 		slots <- struct{}{}
-		err = r.runPart(awsapi.WithRequests(ctx, &requests), &out, func(ctx context.Context) error { return r.Apply(ctx, s, &out) })
+		err = r.runPart(awsapi.WithRequests(ctx, &requests), &out, func(ctx context.Context) error { return r.Apply(ctx, step, &out) })
 		<-slots
 	}
 	out.Requests, out.RequestCount = requests.All()
 
 	// Later steps list only this one, and rely on it for all that come before it.
-	if err == nil && len(s.After) > 0 {
-		out.BlockedBy = s.After[0]
+	if err == nil && len(step.After) > 0 {
+		out.BlockedBy = step.After[0]
 		err = condition.Wait(condition.Of(condition.BehindStep, "step", out.BlockedBy))
 	}
 	out.setState(err)
@@ -109,10 +109,13 @@ func (r runner) runPart(ctx context.Context, out *Outcome, part func(context.Con
 	if ctx.Err() != nil {
 		return condition.Wait(condition.Of(condition.ServiceStopping))
 	}
+
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stepTimeout)
 	defer cancel()
+
 	began := r.Now()
 	err := callWithRecover(ctx, part)
+
 	if out.Began.IsZero() {
 		out.Began = began
 	}

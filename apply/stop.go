@@ -19,19 +19,21 @@ func (e *executor) stopCluster(ctx context.Context) Report {
 		repaired = e.repairControlPlane(ctx, withoutPlan(e.in.Cluster))
 		report.Repairs = append(report.Repairs, repaired.repairs...)
 	}
+
 	var admitted, snapshotted once
 	plan := e.newPlanRun(repaired)
-	plan.stopGroup = func(ctx context.Context, c diff.Change, out *Outcome) error {
+	plan.stopGroup = func(ctx context.Context, change diff.Change, out *Outcome) error {
 		if err := admitted.Do(func() error { return e.execute(ctx, "stop", stop.Admit(e.in.Cluster), out) }); err != nil {
 			return err
 		}
-		if group, _ := c.Have.(topology.AutoScalingGroup); !group.Role.RunsWorkloads() {
+		if group, _ := change.Have.(topology.AutoScalingGroup); !group.Role.RunsWorkloads() {
 			if err := snapshotted.Do(func() error { return e.snapshotBeforeStop(ctx, out) }); err != nil {
 				return err
 			}
 		}
-		return e.execute(e.withPermits(ctx, disruption.Stop, disruption.Finish), "stop", stop.Next(e.in.Cluster, c), out)
+		return e.execute(e.withPermits(ctx, disruption.Stop, disruption.Finish), "stop", stop.Next(e.in.Cluster, change), out)
 	}
+
 	report.Outcomes = plan.runSteps(ctx, e.in.Steps)
 	return report
 }

@@ -18,18 +18,22 @@ const kindInstance topology.Kind = "instance"
 func (e *executor) tearDown(ctx context.Context) (report Report) {
 	plan := e.in.Plan
 	ctx = e.withPermits(ctx, disruption.Teardown, disruption.Start)
+
 	steps := e.newRunner()
 	steps.Apply = func(ctx context.Context, s order.Step, out *Outcome) error {
 		return e.execute(ctx, "teardown", teardown.Next(plan, s.Change), out)
 	}
 	report.Outcomes = steps.Run(ctx, order.Steps(plan, nil))
 	e.resources.FinishCreations(ctx)
+
 	for _, orphan := range teardown.TerminateOrphans(plan) {
 		terminate := func(ctx context.Context, out *Outcome) error {
 			return e.execute(ctx, "teardown", action.Do(orphan), out)
 		}
-		report.Outcomes = append(report.Outcomes, steps.RunOne(ctx, topology.Ref{Kind: kindInstance, Name: orphan.Instance}, diff.Delete, terminate))
+		report.Outcomes = append(report.Outcomes,
+			steps.RunOne(ctx, topology.Ref{Kind: kindInstance, Name: orphan.Instance}, diff.Delete, terminate))
 	}
+
 	if report.State() == Done && len(plan.Instances) > 0 {
 		report.NotReady = append(report.NotReady, teardown.AwaitInstances(plan.Instances))
 	}
