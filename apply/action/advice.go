@@ -42,12 +42,14 @@ type Advice struct {
 	Group topology.Ref
 	// Volume and Instance are the AWS ids of what is acted upon.
 	Volume, Instance string
+
 	// Inconclusive is set if it is unknown whether the instance is broken.
 	Inconclusive bool
 	// Advisory is set if Quorate leaves the problem to an operator, and the manifests can be applied regardless.
 	Advisory bool
 	// Broken is set for a control-plane instance that is due to be terminated, even if that has to wait.
 	Broken bool
+
 	// Rule names the rule that halts a rollout, for the log.
 	Rule string
 	// AttachedAt is when the volume was attached to the instance.
