@@ -24,11 +24,13 @@ type Progress struct {
 	// Until is the end of a wait that is known to last longer, such as a bake time. Extensions counts such waits.
 	Until      time.Time `json:"until,omitzero"`
 	Extensions int       `json:"extensions,omitempty"`
+
 	// Manifests is the digest of the manifests, and Templates a hash of their launch templates.
 	Manifests string `json:"manifests,omitempty"`
 	Templates string `json:"templates,omitempty"`
 	// ResumedBy is a hash of the manifests and the confirmations that last ended a halt.
 	ResumedBy string `json:"resumedBy,omitempty"`
+
 	// Best has the highest value that each measure has had.
 	Best map[string]int `json:"best,omitempty"`
 	// Unfinished are the steps that have waited or failed. Blockers are the conditions that have waited for a person.
@@ -144,7 +146,9 @@ func (p *Progress) observeGroup(in Input, group topology.AutoScalingGroup, trial
 		p.reach("launched "+name, 1, in.At)
 	}
 
-	working := len(slices.DeleteFunc(listCandidates(in, group), func(instance topology.Instance) bool { return !in.isWorking(instance) }))
+	working := len(slices.DeleteFunc(listCandidates(in, group), func(instance topology.Instance) bool {
+		return !in.isWorking(instance)
+	}))
 	awaitsTurn := change.Has("template") && !in.MarksOf(ref).RolledFrom.IsSet()
 	isAwaited := trial.Version != "" || group.Role == topology.ControlPlane || slices.Contains(p.Awaited, ref.String())
 	if isAwaited && !awaitsTurn {

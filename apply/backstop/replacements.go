@@ -119,8 +119,18 @@ func (r Record) findRepeatedReplacement(in input.Cluster, change diff.Change) (S
 			continue
 		}
 
-		retry := in.Confirmations.Request(confirm.Retry, "replace the nodes of "+group.String()+" once more", group.String(), confirm.TimeFact(replacement.Began))
-		reason := condition.Of(condition.ReplacementLimitReached, "group", group, "instance", old.ID, "why", old.Reason, "confirm", retry.ID)
+		retry := in.Confirmations.Request(
+			confirm.Retry,
+			"replace the nodes of "+group.String()+" once more",
+			group.String(),
+			confirm.TimeFact(replacement.Began),
+		)
+		reason := condition.Of(condition.ReplacementLimitReached,
+			"group", group,
+			"instance", old.ID,
+			"why", old.Reason,
+			"confirm", retry.ID,
+		)
 		return Stop{Ref: group, Reason: reason.WithSubject(group).WithSince(old.Launched), Retry: retry}, true
 	}
 	return Stop{}, false
@@ -142,7 +152,11 @@ func (r Record) limitRollback(in input.Cluster, group topology.AutoScalingGroup)
 	}
 
 	repeat := launchedSince[0]
-	return condition.Of(condition.RollbackNotEffective, "group", group.Ref(), "name", group.Name, "instance", repeat.ID).WithSince(repeat.Launched)
+	return condition.Of(condition.RollbackNotEffective,
+		"group", group.Ref(),
+		"name", group.Name,
+		"instance", repeat.ID,
+	).WithSince(repeat.Launched)
 }
 
 // SpendCanary records that a working node is taken out of a group that has no working new node. Save the record before the drain.
@@ -156,6 +170,8 @@ func (r *Record) SpendCanary(in input.Cluster, group topology.Ref, instance stri
 // isCanarySpent reports whether a group has lost a working node, and no new node has worked since.
 func (r Record) isCanarySpent(in input.Cluster, group topology.Ref) bool {
 	canary := r.Replacements[group].Canary
-	stillRuns := slices.ContainsFunc(in.Instances, func(instance topology.Instance) bool { return instance.ID == canary && !instance.IsGone() })
+	stillRuns := slices.ContainsFunc(in.Instances, func(instance topology.Instance) bool {
+		return instance.ID == canary && !instance.IsGone()
+	})
 	return canary != "" && !stillRuns
 }

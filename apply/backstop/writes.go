@@ -151,8 +151,17 @@ func (r Record) findIneffectiveWrite(in input.Cluster, change diff.Change) (Stop
 		return Stop{}, false
 	}
 
-	retry := in.Confirmations.Request(confirm.Retry, "write "+change.Ref.String()+" again", change.Ref.String(), confirm.TimeFact(write.Since))
-	reason := condition.Of(condition.WriteNotEffective, "resource", change.Ref, "difference", printable.JoinFirst(differences, 3, "; "), "confirm", retry.ID)
+	retry := in.Confirmations.Request(
+		confirm.Retry,
+		"write "+change.Ref.String()+" again",
+		change.Ref.String(),
+		confirm.TimeFact(write.Since),
+	)
+	reason := condition.Of(condition.WriteNotEffective,
+		"resource", change.Ref,
+		"difference", printable.JoinFirst(differences, 3, "; "),
+		"confirm", retry.ID,
+	)
 	return Stop{Ref: change.Ref, Reason: reason.WithSubject(change.Ref).WithSince(write.Since), Retry: retry}, true
 }
 
