@@ -70,23 +70,25 @@ func (l Log) Prune(observed topology.Topology, now time.Time) Log {
 	pending := Log{}
 	lag := time.Duration(0)
 	lagMeasured := false
-	for ref, e := range l {
+	for ref, entry := range l {
 		if _, found := observed.Get(ref); found {
-			lag = max(lag, now.Sub(e.Started))
+			lag = max(lag, now.Sub(entry.Started))
 			lagMeasured = true
-		} else if now.Before(e.Expires) {
-			pending[ref] = e
+		} else if now.Before(entry.Expires) {
+			pending[ref] = entry
 		}
 	}
-	stillLagging := slices.ContainsFunc(slices.Collect(maps.Values(pending)), func(e Entry) bool { return e.ID != "" })
+
+	stillLagging := slices.ContainsFunc(slices.Collect(maps.Values(pending)), func(entry Entry) bool { return entry.ID != "" })
 	if lagMeasured && !stillLagging {
-		for ref, e := range pending {
-			if sooner := now.Add(lag + requestMargin); sooner.Before(e.Expires) {
-				e.Expires = sooner
-				pending[ref] = e
+		for ref, entry := range pending {
+			if sooner := now.Add(lag + requestMargin); sooner.Before(entry.Expires) {
+				entry.Expires = sooner
+				pending[ref] = entry
 			}
 		}
 	}
+
 	if len(pending) == 0 {
 		return nil
 	}
