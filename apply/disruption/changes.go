@@ -22,6 +22,7 @@ func NeedsGate(c diff.Change) bool {
 	if want.Role != topology.ControlPlane && have.Role != topology.ControlPlane {
 		return false
 	}
+
 	// Ignore the removal of the cluster's own Classic load balancer. It is detached by the separate step that deletes it.
 	want.ClassicLoadBalancers = topology.SortRefs(slices.Concat(want.ClassicLoadBalancers, ownedClassicELBs(have)))
 	return c.Effect != diff.InPlace || !cmp.Equal(applyHarmless(have, want), want, cmpopts.EquateEmpty())
@@ -34,12 +35,15 @@ func applyHarmless(have, want topology.AutoScalingGroup) topology.AutoScalingGro
 	next.Tags = want.Tags
 	next.Metrics = want.Metrics
 	next.ProtectFromScaleIn = want.ProtectFromScaleIn
+
 	// Only new instances read the boot files in the state store. A change that running instances need comes with a new template.
 	next.BootFiles = want.BootFiles
 	next.BootFilesPending = want.BootFilesPending
 	next.KubernetesVersion = want.KubernetesVersion
+
 	// Suspending a process is harmless. Resuming one is not.
 	next.SuspendedProcesses = slices.Compact(slices.Sorted(slices.Values(slices.Concat(have.SuspendedProcesses, want.SuspendedProcesses))))
+
 	// These describe what was observed, and are never written.
 	next.Follows = want.Follows
 	next.BootHash = want.BootHash
@@ -49,7 +53,9 @@ func applyHarmless(have, want topology.AutoScalingGroup) topology.AutoScalingGro
 }
 
 func ownedClassicELBs(g topology.AutoScalingGroup) []topology.Ref {
-	return slices.DeleteFunc(slices.Clone(g.ClassicLoadBalancers), func(ref topology.Ref) bool { return ref.Kind != topology.KindClassicELB })
+	return slices.DeleteFunc(slices.Clone(g.ClassicLoadBalancers), func(ref topology.Ref) bool {
+		return ref.Kind != topology.KindClassicELB
+	})
 }
 
 // AttachBalancers returns have with the target groups and Classic load balancers of want added, and none removed. It also turns off the
@@ -71,11 +77,13 @@ func AddCapacity(have, want topology.AutoScalingGroup, empty bool) topology.Auto
 	if want.Role == topology.ControlPlane && !slices.Equal(want.Zones, have.Zones) {
 		return have // the group is changing zones, and its etcd volumes are in the other one
 	}
+
 	have.Min = max(have.Min, want.Min)
 	have.Max = max(have.Max, want.Max)
 	have.SuspendedProcesses = slices.DeleteFunc(slices.Clone(have.SuspendedProcesses), func(process string) bool {
 		return (empty || process == "Launch") && !slices.Contains(want.SuspendedProcesses, process)
 	})
+
 	if empty {
 		have.Min = want.Min
 		have.Max = want.Max
@@ -95,7 +103,9 @@ func ChangesKubernetesVersion(c diff.Change) bool {
 
 // ChangesEtcdVersion reports whether the change tells etcd-manager to run another version of etcd.
 func ChangesEtcdVersion(c diff.Change) bool {
-	return c.Ref.Kind == topology.KindStoreFile && slices.ContainsFunc(c.Fields, func(f diff.FieldChange) bool { return f.Setting == "etcdVersion" })
+	return c.Ref.Kind == topology.KindStoreFile && slices.ContainsFunc(c.Fields, func(f diff.FieldChange) bool {
+		return f.Setting == "etcdVersion"
+	})
 }
 
 // AddsEtcdMembers reports whether the change grows an existing etcd cluster: it extends the member list on a volume, or
@@ -105,6 +115,7 @@ func AddsEtcdMembers(c diff.Change) bool {
 		want, _ := c.Want.(topology.Volume)
 		return len(want.Members) > len(have.Members)
 	}
+
 	return c.Ref.Kind == topology.KindStoreFile && slices.ContainsFunc(c.Fields, func(f diff.FieldChange) bool {
 		want, wantErr := strconv.Atoi(f.Want)
 		have, haveErr := strconv.Atoi(f.Have)

@@ -56,6 +56,7 @@ func (check PauseCheck) Allow(ctx context.Context, phase Phase) error {
 	if check == nil {
 		return asWait(errors.New("no disruption starts, because the pause state cannot be checked"))
 	}
+
 	err := check(ctx)
 	if err == nil || (phase == Repair && IsPaused(err)) {
 		return nil
