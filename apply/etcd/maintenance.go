@@ -80,6 +80,7 @@ func Next(in Input, etcd string, done Progress) Task {
 	if done.Obstacle.Code != "" {
 		return Task{Reason: done.Obstacle}
 	}
+
 	// kube-apiserver compacts every five minutes. This is for churn that would fill the quota before it does.
 	report := in.Current.EtcdReport(etcd)
 	size := report.WorstSize()
@@ -87,6 +88,7 @@ func Next(in Input, etcd string, done Progress) Task {
 	if len(done.Tried) == 0 && in.Policy.Threshold > 0 && size.Percent(size.InUse) >= etcdclient.WarnPercent && grown {
 		return compactHistory(report)
 	}
+
 	return defragmentNext(report, done, in.Policy.isDue, in.mayDefragment)
 }
 
@@ -98,21 +100,34 @@ func compactHistory(r etcdclient.Report) Task {
 }
 
 // defragmentNext takes the members that are due one at a time, and the leader last. gate returns a reason to wait.
-func defragmentNext(r etcdclient.Report, done Progress, isDue func(etcdclient.Size) bool, gate func(etcd, member string) condition.Condition) Task {
-	member := nextToDefragment(r, func(name string) bool {
-		return isDue(r.Sizes[name]) && !slices.ContainsFunc(done.Tried, func(t Task) bool { return t.Operation == Defragment && t.Member == name })
+func defragmentNext(
+	report etcdclient.Report,
+	done Progress,
+	isDue func(etcdclient.Size) bool,
+	gate func(etcd, member string) condition.Condition,
+) Task {
+	member := nextToDefragment(report, func(name string) bool {
+		return isDue(report.Sizes[name]) &&
+			!slices.ContainsFunc(done.Tried, func(t Task) bool { return t.Operation == Defragment && t.Member == name })
 	})
 	if member == "" {
 		return Task{}
 	}
-	if wait := gate(r.Name, member); wait.Code != "" {
+
+	if wait := gate(report.Name, member); wait.Code != "" {
 		return Task{Reason: wait}
 	}
-	if member == r.Leader && len(r.Members) > 1 && !done.hasTried(MoveLeader) {
+	if member == report.Leader && len(report.Members) > 1 && !done.hasTried(MoveLeader) {
 		return Task{Operation: MoveLeader, Member: member}
 	}
-	size := r.Sizes[member]
-	reason := condition.Of(condition.EtcdDefragmented, "member", member, "etcd", r.Name, "size", printable.Bytes(size.File), "free", printable.Bytes(size.Free()))
+
+	size := report.Sizes[member]
+	reason := condition.Of(condition.EtcdDefragmented,
+		"member", member,
+		"etcd", report.Name,
+		"size", printable.Bytes(size.File),
+		"free", printable.Bytes(size.Free()),
+	)
 	return Task{Operation: Defragment, Member: member, Reason: reason}
 }
 
@@ -148,19 +163,21 @@ func (p MaintenancePolicy) isDue(s etcdclient.Size) bool {
 // mayDefragment returns why a routine defragmentation of the member must wait, or the zero condition. The policy must allow it,
 // no rollout may be in progress, all nodes must be ready, and every etcd cluster must keep its quorum without the member's node.
 func (in Input) mayDefragment(etcd, member string) condition.Condition {
-	s := in.Current
+	current := in.Current
 	if in.Policy.Hold.Code != "" {
 		return in.Policy.Hold
 	}
+
 	for group := range in.Facts.Marks {
 		if in.IsRolling(group) {
 			return condition.Of(condition.EtcdDefragWaits, "etcd", etcd, "why", "a rollout is in progress")
 		}
 	}
-	if n, found := s.FindUnreadyNode(topology.Ref{}); found {
-		return condition.Of(condition.EtcdDefragWaits, "etcd", etcd, "why", n.Zone+": "+n.NotReady[0].String())
+
+	if node, found := current.FindUnreadyNode(topology.Ref{}); found {
+		return condition.Of(condition.EtcdDefragWaits, "etcd", etcd, "why", node.Zone+": "+node.NotReady[0].String())
 	}
-	if verdict := quorum.CheckRemoval(s, s.GroupOf(etcd, member)); verdict.Answer != quorum.Proceed {
+	if verdict := quorum.CheckRemoval(current, current.GroupOf(etcd, member)); verdict.Answer != quorum.Proceed {
 		return condition.Of(condition.EtcdDefragWaits, "etcd", etcd, "why", verdict.Reason)
 	}
 	return condition.Condition{}
@@ -189,10 +206,14 @@ var MaintenanceOperations = []string{Compact, Defragment, Disarm}
 
 // Compacted reports whether this run compacted the etcd cluster.
 func (m Maintenance) Compacted(etcd string) bool {
-	return slices.ContainsFunc(m.Actions, func(a MaintenanceAction) bool { return a.Operation == Compact && a.Etcd == etcd && !a.Failed })
+	return slices.ContainsFunc(m.Actions, func(a MaintenanceAction) bool {
+		return a.Operation == Compact && a.Etcd == etcd && !a.Failed
+	})
 }
 
 // Unfinished reports that a round of defragmentation has begun, and stopped before its last member.
 func (m Maintenance) Unfinished() bool {
-	return m.Postponed.Code != "" && slices.ContainsFunc(m.Actions, func(a MaintenanceAction) bool { return a.Operation == Defragment && !a.Failed })
+	return m.Postponed.Code != "" && slices.ContainsFunc(m.Actions, func(a MaintenanceAction) bool {
+		return a.Operation == Defragment && !a.Failed
+	})
 }

@@ -32,22 +32,24 @@ const (
 )
 
 // AdmitReplacement waits or fails if the new member could not join, or could not hold the data.
-func AdmitReplacement(plan diff.Plan, s health.ControlPlane, group topology.Ref) action.Decision {
-	for _, c := range plan.ReplacedVolumes(group) {
-		want, _ := c.Want.(topology.Volume)
-		for _, report := range s.Etcd {
+func AdmitReplacement(plan diff.Plan, current health.ControlPlane, group topology.Ref) action.Decision {
+	for _, change := range plan.ReplacedVolumes(group) {
+		want, _ := change.Want.(topology.Volume)
+		for _, report := range current.Etcd {
 			if report.Name != want.EtcdCluster {
 				continue
 			}
 			if len(report.Versions) > 1 { // etcd-manager replaces no member then
 				return action.Wait(condition.Of(condition.EtcdUpgrades, "etcd", report.Name, "versions", strings.Join(report.Versions, " and ")))
 			}
+
 			var largest int64
 			for _, size := range report.Sizes {
 				largest = max(largest, size.File)
 			}
+
 			// A defragmentation, or a snapshot from the leader, needs room for a second copy.
-			if least := (2*largest + walReserve + gib - 1) / gib; c.Has("sizeGiB") && int64(want.SizeGiB) < least {
+			if least := (2*largest + walReserve + gib - 1) / gib; change.Has("sizeGiB") && int64(want.SizeGiB) < least {
 				return action.Decision{Failure: condition.Of(condition.VolumeTooSmall, "etcd", report.Name, "size", want.SizeGiB, "least", least)}
 			}
 		}
@@ -64,9 +66,10 @@ func StopGroup(m diff.MemberReplacement) action.Decision {
 // is down, a termination may fail for hours, and [ListStaleInstances] finds the instance later.
 func TerminateMembers(stopped actual.Group, isDown bool) action.Decision {
 	var terminations []action.Action
-	for _, i := range stopped.Instances {
-		terminations = append(terminations, action.Terminate{Instance: i.ID, InGroup: topology.IsActiveLifecycle(i.Lifecycle)})
+	for _, instance := range stopped.Instances {
+		terminations = append(terminations, action.Terminate{Instance: instance.ID, InGroup: topology.IsActiveLifecycle(instance.Lifecycle)})
 	}
+
 	if isDown {
 		return action.Do(action.BestEffort(terminations))
 	}
@@ -74,16 +77,17 @@ func TerminateMembers(stopped actual.Group, isDown bool) action.Decision {
 }
 
 // RetireVolumes retires the volumes of the old members, and records on them which instances may still run those.
-func RetireVolumes(in input.Cluster, m diff.MemberReplacement, stopped actual.Group, commit string) (d action.Decision) {
+func RetireVolumes(in input.Cluster, replacement diff.MemberReplacement, stopped actual.Group, commit string) (d action.Decision) {
 	var instances []string
-	for _, i := range stopped.Instances {
-		instances = append(instances, i.ID)
+	for _, instance := range stopped.Instances {
+		instances = append(instances, instance.ID)
 	}
-	for _, c := range in.Plan.ReplacedVolumes(m.From.Ref()) {
-		old, _ := c.Have.(topology.Volume)
+
+	for _, change := range in.Plan.ReplacedVolumes(replacement.From.Ref()) {
+		old, _ := change.Have.(topology.Volume)
 		d.Actions = append(d.Actions, action.RetireVolume{
 			Volume: old,
-			ID:     in.Bindings[c.Ref],
+			ID:     in.Bindings[change.Ref],
 			Reason: fmt.Sprintf("member %s was replaced by commit %.10s", old.Member, commit),
 			Tags:   topology.Tags{topology.TagRetiredInstance: strings.Join(instances, " ")},
 		})
@@ -93,17 +97,19 @@ func RetireVolumes(in input.Cluster, m diff.MemberReplacement, stopped actual.Gr
 
 // AddMembers creates the new volumes, and starts the group with the launch template that is known to work. It does not leave
 // that to the next plan, so that a pause or the end of a maintenance window cannot leave the control plane one node short.
-func AddMembers(plan diff.Plan, m diff.MemberReplacement, ids topology.Bindings) (d action.Decision) {
-	for _, c := range plan.ReplacedVolumes(m.From.Ref()) {
-		d.Actions = append(d.Actions, action.Create{Resource: c.Want})
+func AddMembers(plan diff.Plan, replacement diff.MemberReplacement, ids topology.Bindings) (d action.Decision) {
+	for _, change := range plan.ReplacedVolumes(replacement.From.Ref()) {
+		d.Actions = append(d.Actions, action.Create{Resource: change.Want})
 	}
-	rejoins := condition.Of(condition.MemberRejoins, "from", m.From.Zones[0], "to", m.To.Zones[0])
-	if m.To.Name != m.From.Name {
-		return d.Then(action.Do(action.Create{Resource: m.To})).ThenWait(rejoins)
+
+	rejoins := condition.Of(condition.MemberRejoins, "from", replacement.From.Zones[0], "to", replacement.To.Zones[0])
+	if replacement.To.Name != replacement.From.Name {
+		return d.Then(action.Do(action.Create{Resource: replacement.To})).ThenWait(rejoins)
 	}
-	start := action.StartGroup{Group: m.From, Min: 1}
-	if !slices.Equal(m.To.Subnets, m.From.Subnets) {
-		for _, subnet := range m.To.Subnets {
+
+	start := action.StartGroup{Group: replacement.From, Min: 1}
+	if !slices.Equal(replacement.To.Subnets, replacement.From.Subnets) {
+		for _, subnet := range replacement.To.Subnets {
 			id, exists := ids.ID(subnet)
 			if !exists {
 				return d.ThenWait(condition.Of(condition.NotShownYet, "what", subnet))
@@ -133,18 +139,19 @@ type StaleInstance struct {
 
 // ListStaleInstances returns the instances that AWS could not terminate when their members were replaced.
 func ListStaleInstances(in input.Cluster) (all []StaleInstance) {
-	for _, m := range in.Instances {
-		ranOnIt := func(v topology.RetiredVolume) bool { return slices.Contains(strings.Fields(v.Instance), m.ID) }
-		if m.State == "shutting-down" || !slices.ContainsFunc(in.Facts.RetiredVolumes, ranOnIt) {
+	for _, instance := range in.Instances {
+		ranOnIt := func(v topology.RetiredVolume) bool { return slices.Contains(strings.Fields(v.Instance), instance.ID) }
+		if instance.State == "shutting-down" || !slices.ContainsFunc(in.Facts.RetiredVolumes, ranOnIt) {
 			continue
 		}
-		inGroup := !m.Group.IsZero() && topology.IsActiveLifecycle(m.Lifecycle)
+
+		inGroup := !instance.Group.IsZero() && topology.IsActiveLifecycle(instance.Lifecycle)
 		stale := StaleInstance{
-			Terminate: action.Terminate{Instance: m.ID, InGroup: inGroup},
-			Reason:    condition.Of(condition.StaleInstance, "instance", m.ID, "zone", m.Zone),
+			Terminate: action.Terminate{Instance: instance.ID, InGroup: inGroup},
+			Reason:    condition.Of(condition.StaleInstance, "instance", instance.ID, "zone", instance.Zone),
 		}
-		if _, wanted := in.Want.Get(m.Group); wanted && inGroup {
-			stale.IfRefused = action.Do(action.DetachInstance{Group: m.Group.Name, Instance: m.ID})
+		if _, wanted := in.Want.Get(instance.Group); wanted && inGroup {
+			stale.IfRefused = action.Do(action.DetachInstance{Group: instance.Group.Name, Instance: instance.ID})
 		}
 		all = append(all, stale)
 	}

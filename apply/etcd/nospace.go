@@ -20,9 +20,11 @@ func repairNoSpace(in Input, etcd string, done Progress) Task {
 	if done.hasTried(Disarm) {
 		return Task{Reason: condition.First(done.Obstacle, disarmed)}
 	}
+
 	report := in.Policy.withQuotas(in.Current.EtcdReport(etcd))
 	diagnosis := in.Policy.DiagnoseNoSpace(report)
 	raisesQuota := diagnosis.Code == condition.EtcdQuotaPending && in.replacesNodes()
+
 	switch task := reclaimSpace(in, report, done, raisesQuota); {
 	case task.Operation != "":
 		task.Phase = disruption.Repair
@@ -76,22 +78,28 @@ func (in Input) awaitRoute() condition.Condition {
 //   - otherwise [condition.EtcdFull], with the quota to commit.
 //
 // History that is not compacted yet counts as data.
-func (p MaintenancePolicy) DiagnoseNoSpace(r etcdclient.Report) condition.Condition {
-	r = p.withQuotas(r)
-	size := r.WorstSize()
-	wanted := etcdclient.Size{Quota: p.wantedQuota(r.Name)}
-	for _, s := range r.Sizes {
+func (p MaintenancePolicy) DiagnoseNoSpace(report etcdclient.Report) condition.Condition {
+	report = p.withQuotas(report)
+	size := report.WorstSize()
+	wanted := etcdclient.Size{Quota: p.wantedQuota(report.Name)}
+	for _, s := range report.Sizes {
 		if !isWorthDefragmenting(s) {
 			size.InUse = max(size.InUse, s.File)
 		}
 	}
+
 	switch {
-	case len(r.Sizes) > 0 && wanted.Quota > size.Quota && wanted.Percent(size.InUse) < etcdclient.FullPercent:
-		return condition.Of(condition.EtcdQuotaPending, "etcd", r.Name, "quota", printable.Bytes(wanted.Quota))
+	case len(report.Sizes) > 0 && wanted.Quota > size.Quota && wanted.Percent(size.InUse) < etcdclient.FullPercent:
+		return condition.Of(condition.EtcdQuotaPending, "etcd", report.Name, "quota", printable.Bytes(wanted.Quota))
 	case size.Percent(size.InUse) < etcdclient.FullPercent:
-		return condition.Of(condition.EtcdNoSpace, "etcd", r.Name)
+		return condition.Of(condition.EtcdNoSpace, "etcd", report.Name)
 	}
-	return condition.Of(condition.EtcdFull, "etcd", r.Name, "used", printable.Bytes(size.InUse), "quota", printable.Bytes(size.Quota), "bytes", health.AdvisedQuota(size))
+	return condition.Of(condition.EtcdFull,
+		"etcd", report.Name,
+		"used", printable.Bytes(size.InUse),
+		"quota", printable.Bytes(size.Quota),
+		"bytes", health.AdvisedQuota(size),
+	)
 }
 
 // withQuotas returns a copy of the report in which members that did not report a quota have the one from the manifests.
@@ -123,6 +131,7 @@ func (in Input) mayDefragmentFull(etcd, member string) condition.Condition {
 			cluster.InProgress = append(cluster.InProgress, other.Zone)
 		}
 	}
+
 	verdict := quorum.Decide(cluster, func(other topology.EtcdMember) bool { return other.Name == member })
 	if verdict.Answer == quorum.Proceed || (verdict.Reason.Code == condition.QuorumWouldBeLost && len(cluster.InProgress) == 0) {
 		return condition.Condition{}
