@@ -43,6 +43,7 @@ type Cluster struct {
 	Confirmations confirm.Scope
 	// Approved has the rolling update settings of each group, from the last manifests that were allowed to proceed.
 	Approved map[topology.Ref]topology.RollingUpdate
+
 	// Stopped is set if the control plane is at zero because the manifests ask for it. One that was scaled by hand is broken.
 	Stopped bool
 	// Restarts is set if Quorate has scaled the control plane down, for a stop or a restore.
@@ -136,7 +137,13 @@ func (in Cluster) ReadMarks(group topology.Ref, tags topology.Tags) topology.Mar
 
 // RetryHalt returns what a user must confirm to end a halt without a change to the manifests.
 func RetryHalt(scope confirm.Scope, group topology.Ref, halt topology.Mark) confirm.Request {
-	return scope.Request(confirm.Retry, "retry the halted rollout of "+group.String(), group.String(), halt.Digest, confirm.TimeFact(halt.At))
+	return scope.Request(
+		confirm.Retry,
+		"retry the halted rollout of "+group.String(),
+		group.String(),
+		halt.Digest,
+		confirm.TimeFact(halt.At),
+	)
 }
 
 // MarksOf returns the marks that a group had when the plan was made.
@@ -201,7 +208,12 @@ const MaxTransferAttempts = 4
 // RetryTransfer returns what a user must confirm to reset the leadership transfer attempts. stuck reports that all attempts are
 // used up.
 func RetryTransfer(scope confirm.Scope, n health.Node) (request confirm.Request, stuck bool) {
-	request = scope.Request(confirm.Retry, "try again to move etcd's leadership off "+n.Instance, n.Instance, confirm.TimeFact(n.Transfers.Last))
+	request = scope.Request(
+		confirm.Retry,
+		"try again to move etcd's leadership off "+n.Instance,
+		n.Instance,
+		confirm.TimeFact(n.Transfers.Last),
+	)
 	return request, n.Transfers.Count >= MaxTransferAttempts
 }
 

@@ -19,6 +19,7 @@ type Group struct {
 	Want topology.AutoScalingGroup
 	// Err is set if the group could not be observed.
 	Err error
+
 	// ReadyWithin is how long an instance may take to become ready; zero means [topology.DefaultReadyWithin].
 	ReadyWithin time.Duration
 	Spec        health.InstanceSpec
@@ -27,12 +28,14 @@ type Group struct {
 	Marks  topology.Marks
 	// RetryID is the ID with which a user confirms a retry of the group's halted rollout. A rollout halts when it fails.
 	RetryID string
+
 	// Desired is the group's desired capacity.
 	Desired int
 	// Suspended reports that the Launch process is suspended.
 	Suspended bool
 	// Deleting reports that AWS is deleting the group.
 	Deleting bool
+
 	// Version is the launch template version that the group launches. If that is a copy of one in Marks, it is the original.
 	Version string
 	// Unaccepted is set until Auto Scaling has accepted that version. Refusal is its answer if it never will.
@@ -40,6 +43,7 @@ type Group struct {
 	Refusal    string
 	// Launch is the group's latest attempt to launch an instance. It is read only when instances are missing.
 	Launch actual.Launch
+
 	// RolloutPending is set if a rollout that is not blocked is about to replace the group's instances anyway.
 	RolloutPending bool
 	// HasNewerTemplate is set if the plan that is being applied replaces the current template.
@@ -107,6 +111,7 @@ type ControlPlaneGroup struct {
 	// HealthChecks are the results of the health checks of the instance.
 	HealthChecks []health.Check
 	Volumes      []actual.EtcdVolume
+
 	// HasVolumes is set if the instance runs with its volumes attached. WaitsToJoin is set if it only waits for etcd-manager to
 	// add its members. Members is the number of etcd members on the node, and Unhealthy lists the unhealthy ones.
 	HasVolumes, WaitsToJoin bool
@@ -206,35 +211,37 @@ type Validations func(group topology.Ref) Validation
 
 // ControlPlaneGroups returns the control-plane groups that exist and stay, in the order of their zones. in.Health must be set.
 func (in Cluster) ControlPlaneGroups(validations Validations) (groups []ControlPlaneGroup) {
-	s := in.Health
-	for _, n := range s.Nodes {
-		details, exists := in.Groups[n.Group]
-		if _, stays := in.Want.Get(n.Group); !exists || !stays {
+	controlPlane := in.Health
+	for _, node := range controlPlane.Nodes {
+		details, exists := in.Groups[node.Group]
+		if _, stays := in.Want.Get(node.Group); !exists || !stays {
 			continue
 		}
-		g := ControlPlaneGroup{
-			Group:         in.describeGroup(n.Spec, validations(n.Group)),
-			Zone:          n.Zone,
+
+		group := ControlPlaneGroup{
+			Group:         in.describeGroup(node.Spec, validations(node.Group)),
+			Zone:          node.Zone,
 			ZoneDown:      details.ZoneDown,
-			Problems:      n.Problems,
-			HealthChecks:  n.Checks,
+			Problems:      node.Problems,
+			HealthChecks:  node.Checks,
 			Volumes:       details.Volumes,
-			HasVolumes:    n.HasVolumes(),
-			WaitsToJoin:   s.IsWaitingToJoin(n),
-			Members:       len(n.Members),
-			Unhealthy:     s.UnhealthyMembers(n),
-			OtherVersions: describeOtherVersions(*s, n),
+			HasVolumes:    node.HasVolumes(),
+			WaitsToJoin:   controlPlane.IsWaitingToJoin(node),
+			Members:       len(node.Members),
+			Unhealthy:     controlPlane.UnhealthyMembers(node),
+			OtherVersions: describeOtherVersions(*controlPlane, node),
 		}
-		if len(n.LedEtcdClusters()) > 0 && in.TransferAttempts(n).Count >= MaxTransferAttempts {
-			g.RolloutPending = false // the rollout cannot move etcd leadership off this node, so repairs apply to it
+		if len(node.LedEtcdClusters()) > 0 && in.TransferAttempts(node).Count >= MaxTransferAttempts {
+			group.RolloutPending = false // the rollout cannot move etcd leadership off this node, so repairs apply to it
 		}
-		for _, i := range details.ActiveInstances() {
-			instance := s.AWS.Instances[i.ID]
-			instance.ID = i.ID // only the ID is known of an instance that is not running
-			instance.Version = in.OriginalVersion(n.Group, instance.Version, append(listVersions(g.Marks), g.Version)...)
-			g.Instances = append(g.Instances, instance)
+
+		for _, active := range details.ActiveInstances() {
+			instance := controlPlane.AWS.Instances[active.ID]
+			instance.ID = active.ID // only the ID is known of an instance that is not running
+			instance.Version = in.OriginalVersion(node.Group, instance.Version, append(listVersions(group.Marks), group.Version)...)
+			group.Instances = append(group.Instances, instance)
 		}
-		groups = append(groups, g)
+		groups = append(groups, group)
 	}
 	return groups
 }
@@ -258,11 +265,13 @@ func (in Cluster) WorkerGroups(validations Validations) (groups []WorkerGroup) {
 		if want.Role == topology.ControlPlane || !wasRead {
 			continue
 		}
+
 		workers := health.AssessWorkers(in.Observation, want, in.Rolling[ref].RecoveryLimit())
 		allJoined := !slices.ContainsFunc(workers, func(m health.Worker) bool { return !m.Joined })
 		if allJoined && in.CountInService(ref) >= in.MinSize(want) && len(in.Facts.Marks[ref]) == 0 {
 			continue
 		}
+
 		groups = append(groups, WorkerGroup{
 			Group:               in.describeGroup(want, validations(ref)),
 			Instances:           workers,

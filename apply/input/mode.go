@@ -35,6 +35,7 @@ func (in Cluster) WithMode(mode Mode) Cluster {
 	if in.Steps == nil {
 		in.Steps = order.Steps(in.Plan, nil)
 	}
+
 	in.Proposed = in.Target
 	if mode == ModeFinishInFlight {
 		in.Target = in.inFlightTarget()
@@ -53,29 +54,32 @@ func (in Cluster) HasUsablePlan() bool {
 //
 // It drops rollouts that first need another step or a new group size. They cannot finish, so their nodes return to service.
 func (in Cluster) inFlightTarget() Target {
-	t := in.Target
+	target := in.Target
 	if !in.HasUsablePlan() {
-		t = Target{}
+		target = Target{}
 	}
-	t.Want = in.Have()
-	t.EndedHalts = nil
-	t.Plan.Changes = slices.DeleteFunc(slices.Clone(t.Plan.Changes), func(c diff.Change) bool {
+	target.Want = in.Have()
+	target.EndedHalts = nil
+
+	target.Plan.Changes = slices.DeleteFunc(slices.Clone(target.Plan.Changes), func(change diff.Change) bool {
 		// A commit that may not proceed releases no held node.
-		if c.Effect != diff.Roll || in.inFlightSettings(c.Ref).Held {
+		if change.Effect != diff.Roll || in.inFlightSettings(change.Ref).Held {
 			return true
 		}
-		resizes := c.Has("min") || c.Stops()
-		needsTemplate := in.Plan.TemplateChange(c.Ref).Effect != diff.None
-		return resizes || needsTemplate || len(in.StepOf(c.Ref).After) > 0
+
+		resizes := change.Has("min") || change.Stops()
+		needsTemplate := in.Plan.TemplateChange(change.Ref).Effect != diff.None
+		return resizes || needsTemplate || len(in.StepOf(change.Ref).After) > 0
 	})
-	t.Rolling = map[topology.Ref]topology.RollingUpdate{}
-	for _, g := range topology.Of[topology.AutoScalingGroup](in.Have()) { // including groups that the manifests remove
-		t.Rolling[g.Ref()] = in.inFlightSettings(g.Ref())
+
+	target.Rolling = map[topology.Ref]topology.RollingUpdate{}
+	for _, group := range topology.Of[topology.AutoScalingGroup](in.Have()) { // including groups that the manifests remove
+		target.Rolling[group.Ref()] = in.inFlightSettings(group.Ref())
 	}
 	for _, pool := range topology.NodePoolsIn(in.Approved) {
-		t.Rolling[pool] = in.inFlightSettings(pool)
+		target.Rolling[pool] = in.inFlightSettings(pool)
 	}
-	return t
+	return target
 }
 
 // inFlightSettings returns a group's rolling update settings from the last manifests that were allowed to proceed, without any
@@ -86,6 +90,7 @@ func (in Cluster) inFlightSettings(group topology.Ref) topology.RollingUpdate {
 	if !recorded {
 		settings.MaxSurge.N = 1
 	}
+
 	settings.AllowDowntime = settings.AllowDowntime && proposed.AllowDowntime
 	settings.CloudOnly = settings.CloudOnly && proposed.CloudOnly
 	settings.Held = settings.Held || proposed.Held
