@@ -46,7 +46,10 @@ func (c cloud) detach(ctx context.Context, group, instance string) error {
 
 // attach adds an instance to a group, which raises the group's desired capacity by one.
 func (c cloud) attach(ctx context.Context, group, instance string) error {
-	_, err := c.clients.AutoScaling.AttachInstances(ctx, &autoscaling.AttachInstancesInput{AutoScalingGroupName: &group, InstanceIds: []string{instance}})
+	_, err := c.clients.AutoScaling.AttachInstances(ctx, &autoscaling.AttachInstancesInput{
+		AutoScalingGroupName: &group,
+		InstanceIds:          []string{instance},
+	})
 	return err
 }
 
@@ -83,8 +86,13 @@ func (c cloud) deleteGroup(ctx context.Context, group string) error {
 	if err != nil || len(found) == 0 {
 		return resource.IgnoreNotFound(err, resource.GroupBusy)
 	}
+
+	// AWS sets a status only while it deletes the group.
 	if aws.ToString(found[0].Status) == "" {
-		_, err = c.clients.AutoScaling.DeleteAutoScalingGroup(ctx, &autoscaling.DeleteAutoScalingGroupInput{AutoScalingGroupName: &group, ForceDelete: aws.Bool(true)})
+		_, err = c.clients.AutoScaling.DeleteAutoScalingGroup(ctx, &autoscaling.DeleteAutoScalingGroupInput{
+			AutoScalingGroupName: &group,
+			ForceDelete:          aws.Bool(true),
+		})
 	}
 	if err == nil {
 		found, err = c.resources.Groups.Find(ctx, group)
@@ -118,7 +126,10 @@ func (c cloud) deregister(ctx context.Context, kind topology.Kind, id, instance 
 			Instances:        []classictypes.Instance{{InstanceId: &instance}},
 		})
 	} else {
-		_, err = c.clients.ELB.DeregisterTargets(ctx, &elb.DeregisterTargetsInput{TargetGroupArn: &id, Targets: []elbtypes.TargetDescription{{Id: &instance}}})
+		_, err = c.clients.ELB.DeregisterTargets(ctx, &elb.DeregisterTargetsInput{
+			TargetGroupArn: &id,
+			Targets:        []elbtypes.TargetDescription{{Id: &instance}},
+		})
 	}
 	if awsapi.Code(err) == "InvalidInstance" {
 		return nil // the instance has already left the Classic load balancer

@@ -50,26 +50,33 @@ type Result struct {
 }
 
 // Replace replaces a group's outdated node with one from the desired launch template.
-func (c ControlPlane) Replace(ctx context.Context, s health.ControlPlane, a action.ReplaceControlPlaneNode) (Result, error) {
+func (c ControlPlane) Replace(ctx context.Context, status health.ControlPlane, a action.ReplaceControlPlaneNode) (Result, error) {
 	ref := a.Group.Ref()
 	if err := c.Gate.CheckOneGroup(ref); err != nil {
 		return Result{}, err
 	}
-	if err := c.ReturnToServiceExcept(ctx, s, ref); err != nil {
+	if err := c.ReturnToServiceExcept(ctx, status, ref); err != nil {
 		return Result{}, err
 	}
+
 	old, _ := c.Input.OutdatedInstance(ref)
 	p := &replacement{ControlPlane: c, group: a.Group, update: a.Update}
-	err := p.run(ctx, s, old.ID, a.Hold)
+	err := p.run(ctx, status, old.ID, a.Hold)
 	return p.result, err
 }
 
 // ReplaceBroken terminates a broken node with the moves of a rollout, as far as they are still possible. record is carried out
 // just before the termination.
-func (c ControlPlane) ReplaceBroken(ctx context.Context, s health.ControlPlane, g input.Group, instance string, record action.Decision) (Result, error) {
+func (c ControlPlane) ReplaceBroken(
+	ctx context.Context,
+	status health.ControlPlane,
+	g input.Group,
+	instance string,
+	record action.Decision,
+) (Result, error) {
 	p := &replacement{ControlPlane: c, group: g.Want, broken: &g, record: record}
 	p.facts.GroupUpdated = true // a repair keeps the group's current launch template
-	err := p.run(ctx, s, instance, condition.Condition{})
+	err := p.run(ctx, status, instance, condition.Condition{})
 	return p.result, err
 }
 
@@ -85,37 +92,43 @@ type Removal struct {
 // Remove takes the node of a group out of service as a rollout does, and then calls remove in place of terminating it. Each AWS
 // call in remove that can remove capacity is allowed only if the quorum gate still agrees. While hold is set, the node stays in
 // service or returns to it.
-func (c ControlPlane) Remove(ctx context.Context, s health.ControlPlane, group topology.AutoScalingGroup, hold condition.Condition, remove func(context.Context, Removal) error) (Result, error) {
+func (c ControlPlane) Remove(
+	ctx context.Context,
+	status health.ControlPlane,
+	group topology.AutoScalingGroup,
+	hold condition.Condition,
+	remove func(context.Context, Removal) error,
+) (Result, error) {
 	p := &replacement{ControlPlane: c, group: group, remove: remove}
 	p.facts.GroupUpdated = true // the group is changed only after its instance is gone
-	err := p.run(ctx, s, s.Node(group.Ref()).Instance, hold)
+	err := p.run(ctx, status, status.Node(group.Ref()).Instance, hold)
 	return p.result, err
 }
 
 // returnToService registers the instance with its load balancers again, and uncordons its node. The tag that marks the instance
 // as out of service is removed last, so that the next reconcile finds the instance again after a crash.
-func (c ControlPlane) returnToService(ctx context.Context, n health.Node) error {
+func (c ControlPlane) returnToService(ctx context.Context, node health.Node) error {
 	c.Gate.MarkChanged()
-	if err := c.register(ctx, n); err != nil {
+	if err := c.register(ctx, node); err != nil {
 		return err
 	}
 
-	if n.KubeNode.Name != "" {
-		if err := c.Calls.Uncordon(ctx, n.KubeNode); err != nil {
+	if node.KubeNode.Name != "" {
+		if err := c.Calls.Uncordon(ctx, node.KubeNode); err != nil {
 			return err
 		}
 	}
-	return c.Do(ctx, action.UntagInstance{Instance: n.Instance, Key: topology.TagLeaving})
+	return c.Do(ctx, action.UntagInstance{Instance: node.Instance, Key: topology.TagLeaving})
 }
 
 // register adds the instance to the load balancers that it has left.
-func (c ControlPlane) register(ctx context.Context, n health.Node) error {
-	for i, ref := range actual.BalancersOf(n.Spec) {
-		if n.Balancers[i].State == health.Registered {
+func (c ControlPlane) register(ctx context.Context, node health.Node) error {
+	for i, ref := range actual.BalancersOf(node.Spec) {
+		if node.Balancers[i].State == health.Registered {
 			continue
 		}
-		if err := c.Calls.Register(ctx, ref, n.Instance); err != nil {
-			return fmt.Errorf("give instance %s back to %s: %w", n.Instance, ref, err)
+		if err := c.Calls.Register(ctx, ref, node.Instance); err != nil {
+			return fmt.Errorf("give instance %s back to %s: %w", node.Instance, ref, err)
 		}
 	}
 	return nil
@@ -124,18 +137,20 @@ func (c ControlPlane) register(ctx context.Context, n health.Node) error {
 // ReturnToServiceExcept returns instances that were taken out of service to service, for example because the commit was reverted or
 // another node must be repaired first. An instance that is still to be replaced stays out if it belongs to working, the group
 // that the caller is about to work on, or if working is zero.
-func (c ControlPlane) ReturnToServiceExcept(ctx context.Context, s health.ControlPlane, working topology.Ref) error {
-	for _, n := range s.Nodes {
-		if n.Instance == "" || n.Leaving.IsZero() {
+func (c ControlPlane) ReturnToServiceExcept(ctx context.Context, status health.ControlPlane, working topology.Ref) error {
+	for _, node := range status.Nodes {
+		if node.Instance == "" || node.Leaving.IsZero() {
 			continue
 		}
-		old, found := c.Input.OutdatedInstance(n.Group)
-		isOutdated := found && old.ID == n.Instance && !c.Input.IsSetAside(n.Group)
-		isReplaced := isOutdated || slices.Contains(c.Broken, n.Group) || c.Input.Plan.ReplacesMembersOf(n.Group)
-		if isReplaced && (working.IsZero() || working == n.Group) {
+
+		old, found := c.Input.OutdatedInstance(node.Group)
+		isOutdated := found && old.ID == node.Instance && !c.Input.IsSetAside(node.Group)
+		isReplaced := isOutdated || slices.Contains(c.Broken, node.Group) || c.Input.Plan.ReplacesMembersOf(node.Group)
+		if isReplaced && (working.IsZero() || working == node.Group) {
 			continue
 		}
-		if err := c.returnToService(ctx, n); err != nil {
+
+		if err := c.returnToService(ctx, node); err != nil {
 			return err
 		}
 	}
@@ -144,8 +159,8 @@ func (c ControlPlane) ReturnToServiceExcept(ctx context.Context, s health.Contro
 
 // FinishReplacements does the bookkeeping after replacements. It records how long new instances took to become ready, completes
 // the lifecycle hooks of terminating ones, and clears obsolete leadership transfer attempts.
-func (c ControlPlane) FinishReplacements(ctx context.Context, s health.ControlPlane) error {
-	return errors.Join(c.recordReadyTimes(ctx, s), c.completeHooks(ctx, s), c.clearTransferAttempts(ctx, s))
+func (c ControlPlane) FinishReplacements(ctx context.Context, status health.ControlPlane) error {
+	return errors.Join(c.recordReadyTimes(ctx, status), c.completeHooks(ctx, status), c.clearTransferAttempts(ctx, status))
 }
 
 // maxReadyAfter is the longest time to ready that is recorded. A longer one more likely means that no reconcile ran while the
@@ -153,14 +168,15 @@ func (c ControlPlane) FinishReplacements(ctx context.Context, s health.ControlPl
 const maxReadyAfter = 30 * time.Minute
 
 // recordReadyTimes tags each instance that is seen ready for the first time with how long that took since its launch.
-func (c ControlPlane) recordReadyTimes(ctx context.Context, s health.ControlPlane) error {
-	for _, n := range s.Nodes {
-		took := c.Now().Sub(n.Launched).Round(time.Second)
-		isNewlyReady := n.Instance != "" && !n.HasReadyAfterTag && n.Ready()
+func (c ControlPlane) recordReadyTimes(ctx context.Context, status health.ControlPlane) error {
+	for _, node := range status.Nodes {
+		took := c.Now().Sub(node.Launched).Round(time.Second)
+		isNewlyReady := node.Instance != "" && !node.HasReadyAfterTag && node.Ready()
 		if !isNewlyReady || took <= 0 || took > maxReadyAfter {
 			continue
 		}
-		if err := c.Do(ctx, action.TagInstance{Instance: n.Instance, Key: topology.TagReadyAfter, Value: took.String()}); err != nil {
+
+		if err := c.Do(ctx, action.TagInstance{Instance: node.Instance, Key: topology.TagReadyAfter, Value: took.String()}); err != nil {
 			return err
 		}
 	}
@@ -169,15 +185,16 @@ func (c ControlPlane) recordReadyTimes(ctx context.Context, s health.ControlPlan
 
 // completeHooks completes the termination lifecycle hooks of the groups whose node may be removed now without risk to etcd
 // quorum. Until its hook is completed, an instance may still run an etcd member that quorum depends on.
-func (c ControlPlane) completeHooks(ctx context.Context, s health.ControlPlane) error {
-	for _, n := range s.Nodes {
-		if quorum.CheckRemoval(s, n.Group).Answer != quorum.Proceed {
+func (c ControlPlane) completeHooks(ctx context.Context, status health.ControlPlane) error {
+	for _, node := range status.Nodes {
+		if quorum.CheckRemoval(status, node.Group).Answer != quorum.Proceed {
 			continue
 		}
+
 		ctx := disruption.WithPermits(ctx, func(ctx context.Context) (*disruption.Permit, error) {
-			return c.Gate.PermitRemoval(ctx, s, n.Group, disruption.Finish)
+			return c.Gate.PermitRemoval(ctx, status, node.Group, disruption.Finish)
 		})
-		if err := c.Calls.CompleteHooks(ctx, n.Group, s.AWS.Groups[n.Group.Name], s.KubeNodes.ByInstance); err != nil {
+		if err := c.Calls.CompleteHooks(ctx, node.Group, status.AWS.Groups[node.Group.Name], status.KubeNodes.ByInstance); err != nil {
 			return err
 		}
 	}

@@ -22,11 +22,13 @@ import (
 // left the load balancers of its group.
 func (r *Remover) drainWorker(ctx context.Context, group topology.Ref, w worker) (kube.Progress, error) {
 	r.inUse.add(w.ID)
+
 	if len(w.balancers) > 0 {
 		// Cordon first: after a restart, that is how Quorate finds the node to register it again.
 		if err := r.cfg.Kubernetes.Cordon(ctx, w.node); err != nil {
 			return kube.Progress{}, err
 		}
+
 		balancer, err := r.deregisterWorker(ctx, w)
 		if err != nil || (balancer != "" && !r.hasDrainedFor(w.node, r.in.Rolling[group].ForceAfter)) {
 			return r.flagOverdueDrain(group, w.node, kube.Progress{Balancer: balancer}), err
@@ -41,6 +43,7 @@ func (r *Remover) drainWorker(ctx context.Context, group topology.Ref, w worker)
 		}
 		keep = Ask(r.cfg.Recorder, func(t *rollout.Tracker) kube.KeptPods { return t.ClaimEvictions(w.ID) })
 	}
+
 	progress, err := r.drainNode(ctx, group, w.node, keep)
 	if err != nil || len(progress.Terminating) == 0 {
 		return progress, err
@@ -55,7 +58,11 @@ func (r *Remover) drainWorker(ctx context.Context, group topology.Ref, w worker)
 func (r *Remover) drainNode(ctx context.Context, group topology.Ref, node kube.Node, keep kube.KeptPods) (kube.Progress, error) {
 	r.inUse.add(node.Instance)
 	settings := r.in.Rolling[group]
-	progress, err := r.cfg.Kubernetes.Drain(ctx, node, kube.DrainOptions{Unmanaged: settings.Unmanaged, ForceAfter: settings.ForceAfter, Keep: keep})
+	progress, err := r.cfg.Kubernetes.Drain(ctx, node, kube.DrainOptions{
+		Unmanaged:  settings.Unmanaged,
+		ForceAfter: settings.ForceAfter,
+		Keep:       keep,
+	})
 	return r.flagOverdueDrain(group, node, progress), err
 }
 
@@ -119,6 +126,7 @@ func (r *Remover) deregisterWorker(ctx context.Context, w worker) (stillConnecte
 	if err != nil {
 		return "", err
 	}
+
 	for _, ref := range refs {
 		state := states[ref][w.ID]
 		if state != "" && state != actual.TargetDraining && state != actual.TargetUnhealthyDraining {

@@ -13,11 +13,12 @@ import (
 // completeHooks completes the termination hook for the instances that Quorate has drained itself. Without that an instance
 // would hold its volumes until the hook times out. Instances that others terminated are left to the program that drains them.
 func (r *Remover) completeHooks(ctx context.Context, group topology.Ref, live actual.Group, nodes map[string]kube.Node) error {
-	for _, i := range live.Instances {
-		node, joined := nodes[i.ID]
-		if i.Lifecycle != "Terminating:Wait" || !joined || node.Draining.IsZero() {
+	for _, instance := range live.Instances {
+		node, joined := nodes[instance.ID]
+		if instance.Lifecycle != "Terminating:Wait" || !joined || node.Draining.IsZero() {
 			continue
 		}
+
 		progress, err := r.drainNode(ctx, group, node, kube.KeptPods{})
 		if err != nil {
 			return err
@@ -25,8 +26,9 @@ func (r *Remover) completeHooks(ctx context.Context, group topology.Ref, live ac
 		if !progress.IsDrained() {
 			continue // the instance was terminated in mid-drain, and still has pods
 		}
-		if err := r.completeOwnHooks(ctx, group, i.ID); err != nil {
-			return fmt.Errorf("let instance %s go, which is empty: %w", i.ID, err)
+
+		if err := r.completeOwnHooks(ctx, group, instance.ID); err != nil {
+			return fmt.Errorf("let instance %s go, which is empty: %w", instance.ID, err)
 		}
 	}
 	return nil

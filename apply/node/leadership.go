@@ -30,28 +30,39 @@ const transferBackoff = 15 * time.Second
 
 // transferState returns the backoff or failure that prevents another leadership transfer. It is zero if an attempt may be made
 // now, or if the node leads no etcd cluster.
-func (c ControlPlane) transferState(n health.Node) Transfer {
-	attempts := c.Input.TransferAttempts(n)
-	led := strings.Join(n.LedEtcdClusters(), " and ")
+func (c ControlPlane) transferState(node health.Node) Transfer {
+	attempts := c.Input.TransferAttempts(node)
+	led := strings.Join(node.LedEtcdClusters(), " and ")
 	if attempts.Count == 0 || led == "" {
 		return Transfer{}
 	}
+
 	why := cmp.Or(attempts.Error, "the member still leads, or was elected again")
 	if attempts.Count >= input.MaxTransferAttempts {
-		detail := condition.Long{Whole: fmt.Sprintf(" (%s), so the node in %s stays in service", why, n.Zone)}
-		retry, _ := input.RetryTransfer(c.Input.Confirmations, n)
-		failure := condition.Of(condition.EtcdLeaderStuck, "etcd", n.LedEtcdClusters()[0], "count", attempts.Count, "detail", detail, "instance", n.Instance, "confirm", retry.ID)
+		detail := condition.Long{Whole: fmt.Sprintf(" (%s), so the node in %s stays in service", why, node.Zone)}
+		retry, _ := input.RetryTransfer(c.Input.Confirmations, node)
+		failure := condition.Of(condition.EtcdLeaderStuck,
+			"etcd", node.LedEtcdClusters()[0],
+			"count", attempts.Count,
+			"detail", detail,
+			"instance", node.Instance,
+			"confirm", retry.ID,
+		)
 		return Transfer{Failure: failure.WithSince(attempts.Last)}
 	}
+
 	next := attempts.Last.Add(transferBackoff << (attempts.Count - 1))
 	if !c.Now().Before(next) {
 		return Transfer{}
 	}
-	return Transfer{Backoff: transferFailed(led, attempts.Count, why).WithPeriod(n.Leaving, next)}
+	return Transfer{Backoff: transferFailed(led, attempts.Count, why).WithPeriod(node.Leaving, next)}
 }
 
 func transferFailed(etcd string, attempt int, why string) condition.Condition {
-	return condition.Of(condition.HandOverFailed, "etcd", etcd, "why", fmt.Sprintf("attempt %d of %d: %s", attempt, input.MaxTransferAttempts, why))
+	return condition.Of(condition.HandOverFailed,
+		"etcd", etcd,
+		"why", fmt.Sprintf("attempt %d of %d: %s", attempt, input.MaxTransferAttempts, why),
+	)
 }
 
 // transferLeadership moves leadership of every etcd cluster away from the node. An attempt is recorded before it is made, so
@@ -70,20 +81,22 @@ func (p *replacement) transferLeadership(ctx context.Context) error {
 			Value:    attempts.String(),
 		})
 	}
+
 	if err := record(); err != nil {
 		return err
 	}
-	for _, m := range p.node.Members {
-		endpoints := p.status.EndpointsOf(m.Etcd)
+
+	for _, member := range p.node.Members {
+		endpoints := p.status.EndpointsOf(member.Etcd)
 		if len(endpoints.Members) == 1 {
 			continue
 		}
-		if err := p.Leadership.TransferLeadership(ctx, endpoints, m.Name, previous); err != nil {
+		if err := p.Leadership.TransferLeadership(ctx, endpoints, member.Name, previous); err != nil {
 			attempts.Error = err.Error()
 			if err := record(); err != nil {
 				return err
 			}
-			return condition.Wait(transferFailed(m.Etcd, attempts.Count, attempts.Error))
+			return condition.Wait(transferFailed(member.Etcd, attempts.Count, attempts.Error))
 		}
 	}
 	return nil

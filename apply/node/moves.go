@@ -25,6 +25,7 @@ func (p *replacement) executeMove(ctx context.Context, verb Verb) error {
 		if err := p.Gate.CheckPause.Allow(ctx, p.disruptionPhase()); err != nil {
 			return err
 		}
+
 		p.result.Acted = true
 		p.facts.Leaving = true
 		p.facts.Stalled = false
@@ -57,6 +58,7 @@ func (p *replacement) executeMove(ctx context.Context, verb Verb) error {
 		if err := p.returnToService(ctx, p.node); err != nil {
 			return err
 		}
+
 		why := p.facts.GateReason
 		if p.facts.LeaderStuck() {
 			why = p.facts.Transfer.Failure
@@ -71,6 +73,7 @@ func (p *replacement) updateGroup(ctx context.Context) error {
 	if err := p.Gate.CheckPause.Allow(ctx, p.disruptionPhase()); err != nil {
 		return err
 	}
+
 	p.result.Acted = true
 	p.facts.GroupUpdated = true
 	if err := p.Do(disruption.WithPermits(ctx, p.permitWithFreshStatus), p.update.Actions...); err != nil {
@@ -82,15 +85,16 @@ func (p *replacement) updateGroup(ctx context.Context) error {
 // takeBackups starts a snapshot for each etcd cluster that has no recent or pending one, and prunes old snapshots.
 func (p *replacement) takeBackups(ctx context.Context) error {
 	for i := range p.facts.Backups {
-		b := &p.facts.Backups[i]
-		if b.Fresh || b.Pending != "" || b.SourceMember == "" {
+		backup := &p.facts.Backups[i]
+		if backup.Fresh || backup.Pending != "" || backup.SourceMember == "" {
 			continue
 		}
+
 		p.result.Acted = true
-		from, _ := p.status.FindSnapshotSource(b.Etcd, p.node)
-		snapshot := action.Snapshot{Etcd: b.Etcd, Member: from.Name, Volume: p.status.AWS.Volumes[from.Volume]}
-		b.Pending = "just started"
-		if err := p.Do(ctx, snapshot, action.PruneSnapshots{Etcd: b.Etcd, Snapshots: p.backups}); err != nil {
+		from, _ := p.status.FindSnapshotSource(backup.Etcd, p.node)
+		snapshot := action.Snapshot{Etcd: backup.Etcd, Member: from.Name, Volume: p.status.AWS.Volumes[from.Volume]}
+		backup.Pending = "just started"
+		if err := p.Do(ctx, snapshot, action.PruneSnapshots{Etcd: backup.Etcd, Snapshots: p.backups}); err != nil {
 			return err
 		}
 	}
@@ -129,10 +133,12 @@ func (p *replacement) drainNode(ctx context.Context) (err error) {
 		// stored. After such an error no further node is started.
 		_ = p.Recorder.recordDrain(ctx, p.node.KubeNode)
 	}
+
 	p.drainProgress, err = p.Calls.DrainNode(ctx, p.group.Ref(), p.node.KubeNode)
 	if err != nil {
 		return err
 	}
+
 	p.facts.Node.Drained = true
 	if !p.drainProgress.IsDrained() {
 		p.facts.Node.RemainingPods = p.drainProgress.WaitCondition(p.facts.ID, p.facts.Zone)
@@ -140,6 +146,7 @@ func (p *replacement) drainNode(ctx context.Context) (err error) {
 	if p.Input.Paused.Code == "" || p.broken != nil || !p.drainProgress.IsStuck() {
 		return nil
 	}
+
 	// The node must not stay out of service for as long as the pause lasts.
 	p.result.Acted = true
 	if err := p.returnToService(ctx, p.node); err != nil {
@@ -159,6 +166,7 @@ func (p *replacement) terminateInstance(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	if p.remove != nil {
 		err = p.remove(disruption.WithPermits(ctx, p.permitWithFreshStatus), Removal{Down: p.facts.Down, Confirm: p.confirmGate})
 	} else {

@@ -13,10 +13,12 @@ import (
 type Replacement struct {
 	// ID is the instance ID. It is empty if no instance has to be replaced, and only the group's settings are updated.
 	ID, Zone string
+
 	// GateOpen is set if the quorum gate allows the instance's removal: all other nodes are ready, and etcd keeps its quorum
 	// without it. Otherwise GateReason is the reason.
 	GateOpen   bool
 	GateReason condition.Condition
+
 	// OtherNodeFault describes a fault of another control-plane node; empty if there is none. Being out of service for a
 	// replacement is not a fault.
 	OtherNodeFault string
@@ -32,6 +34,7 @@ type Replacement struct {
 	Downtime bool
 	// Stalled is set if the work on the cluster has made no progress in time. The instance then serves clients while it waits.
 	Stalled bool
+
 	// HostsLeader is set while a member on the instance leads its etcd cluster.
 	HostsLeader bool
 	// LeaderCutOff is set if that member does not answer and the node is not Ready. The route to a member leads through its kubelet,
@@ -39,6 +42,7 @@ type Replacement struct {
 	LeaderCutOff bool
 	// Transfer is the backoff or failure that results from earlier attempts to transfer that leadership.
 	Transfer Transfer
+
 	// Backups has one entry for each etcd cluster.
 	Backups []health.Backup
 	// Leaving is set if the instance is tagged as being taken out of service.
@@ -165,6 +169,7 @@ func (r Replacement) nextToTakeOutOfService() Move {
 	case r.Node.isDrainable() && !r.Node.Drained:
 		return Move{Verb: Drain}
 	}
+
 	if wait := r.pendingDrains(); wait.Code != "" {
 		return Move{Wait: wait}
 	}
@@ -186,6 +191,7 @@ func (r Replacement) nextToTerminate() Move {
 		r.TransferAttempted = true
 		r.HostsLeader = false
 	}
+
 	switch {
 	case r.Transfer.Backoff.Code != "" && !r.TransferAttempted:
 		return Move{Wait: r.Transfer.Backoff}
@@ -285,6 +291,7 @@ func (r Replacement) pendingDrains() condition.Condition {
 	if name := r.findBalancerInState(health.Draining); name != "" {
 		waits = append(waits, condition.Of(condition.ConnectionsDraining, "what", fmt.Sprintf("instance %s in %s at %s", r.ID, r.Zone, name)))
 	}
+
 	// Do not wait for Kubernetes to answer if this instance may be the reason that it does not.
 	isOnlyNodeDeregistered := r.Downtime && r.findBalancerInState(health.Deregistered) != ""
 	mayCauseAPIOutage := r.Unhealthy || isOnlyNodeDeregistered

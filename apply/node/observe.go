@@ -30,7 +30,11 @@ type worker struct {
 
 // advanceDrains advances the drains that are in progress in a group, which also shows whether anything blocks them. That can
 // be slow, so it observes the group again afterwards. isOld selects the instances that are to be removed.
-func (r *Remover) advanceDrains(ctx context.Context, group topology.InstanceGroup, isOld func(topology.Instance) bool) (pace.Group, []worker, error) {
+func (r *Remover) advanceDrains(
+	ctx context.Context,
+	group topology.InstanceGroup,
+	isOld func(topology.Instance) bool,
+) (pace.Group, []worker, error) {
 	if err := r.awaitSwap(group.Ref()); err != nil {
 		return pace.Group{}, nil, err
 	}
@@ -40,6 +44,7 @@ func (r *Remover) advanceDrains(ctx context.Context, group topology.InstanceGrou
 	if err != nil {
 		return state, workers, err
 	}
+
 	for _, w := range workers {
 		if !w.Draining || !w.Old || w.Leaving {
 			continue
@@ -48,6 +53,7 @@ func (r *Remover) advanceDrains(ctx context.Context, group topology.InstanceGrou
 			return state, workers, err
 		}
 	}
+
 	if len(drains) == 0 {
 		return state, workers, nil
 	}
@@ -56,7 +62,12 @@ func (r *Remover) advanceDrains(ctx context.Context, group topology.InstanceGrou
 
 // observeWorkers reads a group from AWS and its nodes from Kubernetes, and joins them with the progress of each drain. If
 // drains is empty, it also completes the termination hooks of drained instances.
-func (r *Remover) observeWorkers(ctx context.Context, group topology.InstanceGroup, isOld func(topology.Instance) bool, drains map[string]kube.Progress) (state pace.Group, workers []worker, err error) {
+func (r *Remover) observeWorkers(
+	ctx context.Context,
+	group topology.InstanceGroup,
+	isOld func(topology.Instance) bool,
+	drains map[string]kube.Progress,
+) (state pace.Group, workers []worker, err error) {
 	nodes := map[string]kube.Node{}
 	if r.cfg.Kubernetes != nil && group.InstanceRole() != topology.Bastion { // bastions do not join Kubernetes
 		if nodes, err = r.cfg.Kubernetes.Nodes(ctx); err != nil {
@@ -78,12 +89,12 @@ func (r *Remover) observeWorkers(ctx context.Context, group topology.InstanceGro
 
 	state.Desired = int(aws.ToInt32(live.DesiredCapacity))
 	state.Settings = r.in.Rolling[group.Ref()]
-	for _, m := range r.in.InstancesOf(group.Ref()) {
-		w := worker{Instance: newPaceInstance(m, scalingGroup, live, isOld(m)), observedAt: now}
+	for _, observed := range r.in.InstancesOf(group.Ref()) {
+		w := worker{Instance: newPaceInstance(observed, scalingGroup, live, isOld(observed)), observedAt: now}
 		if !w.Detached {
 			w.balancers = workerBalancers(live)
 		}
-		w = r.withNode(w, m, nodes, drains)
+		w = r.withNode(w, observed, nodes, drains)
 		workers = append(workers, w)
 		state.Instances = append(state.Instances, w.Instance)
 	}
@@ -96,16 +107,21 @@ func (r *Remover) observeWorkers(ctx context.Context, group topology.InstanceGro
 
 // observePool is observeWorkers for one of Karpenter's groups. Unless the pool is static, it has no size to return to. Its working
 // nodes then count as its size, so that the nodes which Karpenter adds and consolidates use up none of maxUnavailable.
-func (r *Remover) observePool(pool topology.NodePool, isOld func(topology.Instance) bool, nodes map[string]kube.Node, drains map[string]kube.Progress) (state pace.Group, workers []worker) {
-	for _, m := range topology.ActiveInstances(pool.Ref(), r.in.Instances) {
+func (r *Remover) observePool(
+	pool topology.NodePool,
+	isOld func(topology.Instance) bool,
+	nodes map[string]kube.Node,
+	drains map[string]kube.Progress,
+) (state pace.Group, workers []worker) {
+	for _, observed := range topology.ActiveInstances(pool.Ref(), r.in.Instances) {
 		instance := pace.Instance{
-			ID:       m.ID,
-			Zone:     m.Zone,
-			Launched: m.Launched,
-			Old:      isOld(m),
-			Ready:    m.InService(),
+			ID:       observed.ID,
+			Zone:     observed.Zone,
+			Launched: observed.Launched,
+			Old:      isOld(observed),
+			Ready:    observed.InService(),
 		}
-		w := r.withNode(worker{Instance: instance, observedAt: time.Now()}, m, nodes, drains)
+		w := r.withNode(worker{Instance: instance, observedAt: time.Now()}, observed, nodes, drains)
 		if w.node.Deleting && !w.Old {
 			continue
 		}
@@ -124,47 +140,52 @@ func (r *Remover) observePool(pool topology.NodePool, isOld func(topology.Instan
 }
 
 // withNode returns a worker with the state of its node and of its drain.
-func (r *Remover) withNode(w worker, m topology.Instance, nodes map[string]kube.Node, drains map[string]kube.Progress) worker {
+func (r *Remover) withNode(w worker, observed topology.Instance, nodes map[string]kube.Node, drains map[string]kube.Progress) worker {
 	if len(nodes) > 0 {
-		w.node, w.hasNode = nodes[m.ID]
-		w.node.Stale = r.isStale(m)
-		w.Ready = w.Ready && w.node.Ready && Ask(r.cfg.Recorder, func(t *rollout.Tracker) bool { return t.IsValidated(m.ID) })
+		w.node, w.hasNode = nodes[observed.ID]
+		w.node.Stale = r.isStale(observed)
+		w.Ready = w.Ready && w.node.Ready && Ask(r.cfg.Recorder, func(t *rollout.Tracker) bool { return t.IsValidated(observed.ID) })
 		w.Draining = !w.node.Draining.IsZero()
 		w.Blocked = w.node.DrainPostponed
 	}
 
-	if w.progress, w.drainAdvanced = drains[m.ID]; w.drainAdvanced {
-		w.Blocked = r.isBlocked(m.Owner(), w)
+	if w.progress, w.drainAdvanced = drains[observed.ID]; w.drainAdvanced {
+		w.Blocked = r.isBlocked(observed.Owner(), w)
 	}
 	return w
 }
 
 // newPaceInstance combines an instance as it was observed for the plan with its current state in the Auto Scaling group.
-func newPaceInstance(m topology.Instance, group topology.AutoScalingGroup, live asgtypes.AutoScalingGroup, old bool) pace.Instance {
+func newPaceInstance(observed topology.Instance, group topology.AutoScalingGroup, live asgtypes.AutoScalingGroup, old bool) pace.Instance {
 	instance := pace.Instance{
-		ID:       m.ID,
-		Zone:     m.Zone,
-		Launched: m.Launched,
+		ID:       observed.ID,
+		Zone:     observed.Zone,
+		Launched: observed.Launched,
 		Old:      old,
-		Detached: m.Detached == group.Ref(),
-		Leaving:  m.IsGone(),
-		Ready:    m.State == "running",
+		Detached: observed.Detached == group.Ref(),
+		Leaving:  observed.IsGone(),
+		Ready:    observed.State == "running",
 	}
 	if instance.Detached {
 		return instance
 	}
-	i := slices.IndexFunc(live.Instances, func(i asgtypes.Instance) bool { return aws.ToString(i.InstanceId) == m.ID })
+
+	i := slices.IndexFunc(live.Instances, func(i asgtypes.Instance) bool { return aws.ToString(i.InstanceId) == observed.ID })
 	if i < 0 {
 		instance.Leaving = true // it has left the group since this reconcile began
 		return instance
 	}
+
 	member := live.Instances[i]
 	lifecycle := string(member.LifecycleState)
 	if topology.IsDetaching(lifecycle) {
 		instance.Detached = true
 		return instance
 	}
+
 	instance.Leaving = instance.Leaving || !topology.IsActiveLifecycle(lifecycle)
-	instance.Ready = instance.Ready && member.LifecycleState == asgtypes.LifecycleStateInService && aws.ToString(member.HealthStatus) == "Healthy"
+	instance.Ready = instance.Ready &&
+		member.LifecycleState == asgtypes.LifecycleStateInService &&
+		aws.ToString(member.HealthStatus) == "Healthy"
 	return instance
 }

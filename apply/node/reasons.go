@@ -47,7 +47,7 @@ func (r *Remover) Roll(ctx context.Context, group topology.InstanceGroup, only [
 	state.CanarySpent = limits.CanarySpent
 	state.Untried = r.in.MarksOf(group.Ref()).RolledFrom.IsSet() && limits.TrialStart.IsZero()
 
-	m := removal{
+	work := removal{
 		Remover:  r,
 		group:    group,
 		workers:  workers,
@@ -55,19 +55,23 @@ func (r *Remover) Roll(ctx context.Context, group topology.InstanceGroup, only [
 		phase:    disruption.Start,
 		spares:   swaps.spares,
 	}
+
 	if scalingGroup, ok := group.(topology.AutoScalingGroup); ok && !r.in.Paused.IsSet() {
-		if m.waits, err = r.renewWarmPool(ctx, scalingGroup); err != nil {
+		if work.waits, err = r.renewWarmPool(ctx, scalingGroup); err != nil {
 			return false, err
 		}
 	}
-	m.decision.Wait = Ask(r.cfg.Recorder, func(t *rollout.Tracker) condition.Condition { return t.ExplainWait(group.Ref(), m.decision.Wait) })
-	m.admit = func(w worker, verb pace.Verb) error {
+
+	work.decision.Wait = Ask(r.cfg.Recorder, func(t *rollout.Tracker) condition.Condition {
+		return t.ExplainWait(group.Ref(), work.decision.Wait)
+	})
+	work.admit = func(w worker, verb pace.Verb) error {
 		return condition.WaitIdle(r.cfg.Recorder.mayReplace(group.Ref(), w.ID, verb == pace.Replace))
 	}
 	taint := sync.OnceValue(func() error { return r.taintOld(ctx, workers) })
-	m.beforeDrain = func(w worker) error { return m.prepareReplacement(ctx, w, taint) }
+	work.beforeDrain = func(w worker) error { return work.prepareReplacement(ctx, w, taint) }
 
-	return m.run(ctx)
+	return work.run(ctx)
 }
 
 // prepareReplacement does what must precede the drain of a worker in a rollout.
@@ -101,23 +105,25 @@ func (r *Remover) scaleDown(ctx context.Context, group topology.InstanceGroup) (
 	if err := r.cfg.Recorder.await(ctx, (*rollout.Tracker).RemovalHalt); err != nil {
 		return false, err
 	}
+
 	surplus := r.in.Plan.Change(group.Ref()).Surplus()
 	state, workers, err := r.advanceDrains(ctx, group, func(m topology.Instance) bool { return diff.ContainsInstance(surplus, m) })
 	if err != nil {
 		return false, err
 	}
+
 	for i, instance := range state.Instances {
 		state.Instances[i].HasFailingPod = Ask(r.cfg.Recorder, func(t *rollout.Tracker) bool { return t.RunsFailingPod(instance.ID) })
 	}
 
-	m := removal{
+	work := removal{
 		Remover:  r,
 		group:    group,
 		workers:  workers,
 		decision: r.restrictIfPaused(pace.Retire(state), workers),
 		phase:    disruption.Start,
 	}
-	m.admitInBatches(ctx, func() error {
+	work.admitInBatches(ctx, func() error {
 		if err := r.AwaitCapacity(ctx, group.Ref()); err != nil {
 			return err
 		}
@@ -125,8 +131,9 @@ func (r *Remover) scaleDown(ctx context.Context, group topology.InstanceGroup) (
 			return diff.ContainsInstance(r.in.Plan.Change(m.Owner()).Surplus(), m)
 		})
 	})
-	acted, err = m.run(ctx)
-	if m.isProgressing(err) {
+
+	acted, err = work.run(ctx)
+	if work.isProgressing(err) {
 		r.inUse.add(group.Ref().Name)
 	}
 	return acted, err
@@ -147,7 +154,9 @@ func (m *removal) isProgressing(err error) bool {
 // AwaitCapacity returns nil if the remaining groups can take over from the Ready nodes that the plan removes from a group.
 func (r *Remover) AwaitCapacity(ctx context.Context, group topology.Ref) error {
 	nodes := r.in.Kubernetes.Nodes
-	if nodes.Err == nil && !slices.ContainsFunc(r.in.Plan.Change(group).Surplus(), func(m diff.OldInstance) bool { return nodes.ByInstance[m.ID].Ready }) {
+	if nodes.Err == nil && !slices.ContainsFunc(r.in.Plan.Change(group).Surplus(), func(m diff.OldInstance) bool {
+		return nodes.ByInstance[m.ID].Ready
+	}) {
 		return nil
 	}
 	return r.cfg.Recorder.await(ctx, (*rollout.Tracker).AwaitCapacity)
@@ -171,6 +180,7 @@ func (r *Remover) drainGroup(ctx context.Context, group topology.AutoScalingGrou
 	if err != nil {
 		return err
 	}
+
 	isEmpty := len(live.Instances) == 0 && len(r.in.Plan.Change(group.Ref()).Old) == 0
 	isBeingDeleted := aws.ToString(live.Status) != "" // AWS sets a status only during deletion
 	if isEmpty || isBeingDeleted {
@@ -179,6 +189,7 @@ func (r *Remover) drainGroup(ctx context.Context, group topology.AutoScalingGrou
 	if hold.Code != "" {
 		return condition.WaitIdle(hold)
 	}
+
 	if _, err := r.scaleDown(ctx, group); err != nil {
 		return err
 	}
@@ -205,12 +216,14 @@ func (r *Remover) RollBack(ctx context.Context, group topology.AutoScalingGroup)
 	if err != nil {
 		return true, err
 	}
+
 	for _, w := range workers {
 		if w.Old && w.Blocked && !w.Draining {
 			r.inUse.add(w.ID) // the plan does not list it as old, and its drain must stay postponed
 		}
 	}
-	m := removal{
+
+	work := removal{
 		Remover:  r,
 		group:    group,
 		workers:  workers,
@@ -219,25 +232,33 @@ func (r *Remover) RollBack(ctx context.Context, group topology.AutoScalingGroup)
 		spares:   swaps.spares,
 	}
 	if slices.ContainsFunc(workers, func(w worker) bool { return w.Old && !w.Detached && w.Ready }) {
-		m.phase = disruption.Start // a pause stops the replacement of nodes that work
+		work.phase = disruption.Start // a pause stops the replacement of nodes that work
 	}
-	m.admitInBatches(ctx, func() error { return nil })
-	return m.run(ctx)
+
+	work.admitInBatches(ctx, func() error { return nil })
+	return work.run(ctx)
 }
 
 // ReplaceUnjoined terminates a worker that never joined the cluster. It first checks again that the worker is not ready,
 // because the decision is as old as the plan. A node that was briefly ready may have pods, so it is drained. record, which stores
 // the termination for later reconciles, is called before anything is changed.
-func (r *Remover) ReplaceUnjoined(ctx context.Context, group topology.AutoScalingGroup, instance string, record func(context.Context) error) error {
+func (r *Remover) ReplaceUnjoined(
+	ctx context.Context,
+	group topology.AutoScalingGroup,
+	instance string,
+	record func(context.Context) error,
+) error {
 	_, workers, err := r.observeWorkers(ctx, group, r.IsOld, nil)
 	if err != nil {
 		return err
 	}
+
 	i := slices.IndexFunc(workers, func(w worker) bool { return w.ID == instance })
 	if i < 0 || workers[i].Ready || workers[i].node.Ready {
 		return condition.Wait(condition.Of(condition.NoLongerBroken))
 	}
-	m := removal{
+
+	work := removal{
 		Remover:     r,
 		group:       group,
 		workers:     workers,
@@ -246,7 +267,7 @@ func (r *Remover) ReplaceUnjoined(ctx context.Context, group topology.AutoScalin
 		admit:       func(worker, pace.Verb) error { return nil },
 		beforeDrain: func(worker) error { return record(ctx) },
 	}
-	_, err = m.run(ctx)
+	_, err = work.run(ctx)
 	if wait, waits := errors.AsType[*condition.WaitError](err); waits && wait.Reason.Code == condition.InstanceReplaced {
 		return nil // the repair itself reports the replacement
 	}
@@ -259,12 +280,14 @@ func (r *Remover) restrictIfPaused(decision pace.Decision, workers []worker) pac
 	if r.in.Paused.Code == "" {
 		return decision
 	}
+
 	restricted := pace.Decision{Wait: decision.Wait}
 	for _, a := range decision.Actions {
 		if slices.ContainsFunc(workers, func(w worker) bool { return w.ID == a.Instance && (w.Draining || w.Detached) }) {
 			restricted.Actions = append(restricted.Actions, a)
 		}
 	}
+
 	if len(restricted.Actions) == 0 && len(decision.Actions) > 0 {
 		restricted.Wait = r.in.Paused
 	}

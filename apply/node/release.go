@@ -24,6 +24,7 @@ func (r *Remover) suspendLaunches(ctx context.Context, live asgtypes.AutoScaling
 	if !r.in.Mode.AppliesPlan() || actual.GroupOf(live).Suspended {
 		return nil
 	}
+
 	name := aws.ToString(live.AutoScalingGroupName)
 	if err := r.groups.SetMark(ctx, name, topology.TagSuspended, launchProcess); err != nil {
 		return err
@@ -50,9 +51,11 @@ func (r *Remover) resumeLaunches(ctx context.Context, group string) error {
 	if isDeleted := len(found) == 0 || aws.ToString(found[0].Status) != ""; isDeleted {
 		return nil
 	}
+
 	if err := r.groups.Resume(ctx, group, []string{launchProcess}); err != nil {
 		return err
 	}
+	// The tag is removed last, so that a later reconcile tries again if resuming fails.
 	return r.groups.Unmark(ctx, group, []string{topology.TagSuspended})
 }
 
@@ -62,17 +65,18 @@ func (r *Remover) resumeLaunches(ctx context.Context, group string) error {
 func (r *Remover) ReleaseNodes(ctx context.Context, stalled bool, busy func(topology.Instance) bool) (errs error) {
 	nodes := r.in.Kubernetes.Nodes.ByInstance
 	untainted := 0
-	for _, m := range r.in.Instances {
-		node := nodes[m.ID]
-		isServing := m.InService() || (!m.Detached.IsZero() && !m.IsGone())
-		if !isServing || (m.Role == topology.ControlPlane && busy(m)) {
+	for _, instance := range r.in.Instances {
+		node := nodes[instance.ID]
+		isServing := instance.InService() || (!instance.Detached.IsZero() && !instance.IsGone())
+		if !isServing || (instance.Role == topology.ControlPlane && busy(instance)) {
 			continue
 		}
-		removedSoon := r.in.Mode.AppliesPlan() && !stalled && r.IsOld(m) && !r.in.IsSetAside(m.Owner())
-		if r.hasAbandonedDrain(m, node, removedSoon) {
-			errs = errors.Join(errs, r.releaseWorker(ctx, m, node))
+
+		removedSoon := r.in.Mode.AppliesPlan() && !stalled && r.IsOld(instance) && !r.in.IsSetAside(instance.Owner())
+		if r.hasAbandonedDrain(instance, node, removedSoon) {
+			errs = errors.Join(errs, r.releaseWorker(ctx, instance, node))
 		}
-		if node.Tainted && !r.shouldKeepTaint(m, removedSoon) && untainted < taintsPerRun {
+		if node.Tainted && !r.shouldKeepTaint(instance, removedSoon) && untainted < taintsPerRun {
 			errs = errors.Join(errs, r.cfg.Kubernetes.SetTaint(ctx, node, false))
 			untainted++
 		}
@@ -82,11 +86,11 @@ func (r *Remover) ReleaseNodes(ctx context.Context, stalled bool, busy func(topo
 
 // shouldKeepTaint reports whether a tainted node still needs its taint. removedSoon means that the plan is about to remove the
 // node.
-func (r *Remover) shouldKeepTaint(m topology.Instance, removedSoon bool) bool {
-	if r.tainted.has(m.ID) || r.isStale(m) { // a pod might never start on a node from before an etcd restore
+func (r *Remover) shouldKeepTaint(instance topology.Instance, removedSoon bool) bool {
+	if r.tainted.has(instance.ID) || r.isStale(instance) { // a pod might never start on a node from before an etcd restore
 		return true
 	}
-	return removedSoon && !r.overdue.has(m.Owner().Name)
+	return removedSoon && !r.overdue.has(instance.Owner().Name)
 }
 
 // GiveBack resumes the launches that Quorate has suspended, and removes its taints. It is for a command that ends before the
@@ -96,9 +100,10 @@ func (r *Remover) GiveBack(ctx context.Context) error {
 	if r.cfg.Kubernetes == nil {
 		return errs
 	}
+
 	nodes, err := r.cfg.Kubernetes.Nodes(ctx)
-	for _, m := range r.in.Instances {
-		if node := nodes[m.ID]; node.Tainted && !r.isStale(m) {
+	for _, instance := range r.in.Instances {
+		if node := nodes[instance.ID]; node.Tainted && !r.isStale(instance) {
 			errs = errors.Join(errs, r.cfg.Kubernetes.SetTaint(ctx, node, false))
 		}
 	}
@@ -107,12 +112,12 @@ func (r *Remover) GiveBack(ctx context.Context) error {
 
 // hasAbandonedDrain reports whether a node is marked as draining or as having a postponed drain, although no removal is working
 // on it any more.
-func (r *Remover) hasAbandonedDrain(m topology.Instance, node kube.Node, removedSoon bool) bool {
+func (r *Remover) hasAbandonedDrain(instance topology.Instance, node kube.Node, removedSoon bool) bool {
 	switch {
-	case r.inUse.has(m.ID):
+	case r.inUse.has(instance.ID):
 		return false
 	case node.Draining.IsZero():
-		return node.DrainPostponed && !r.IsOld(m)
+		return node.DrainPostponed && !r.IsOld(instance)
 	}
 
 	// A short wait for something else does not undo a drain.
@@ -121,14 +126,14 @@ func (r *Remover) hasAbandonedDrain(m topology.Instance, node kube.Node, removed
 
 // releaseWorker returns a node that was being drained to service: it registers a worker with its load balancers again, and
 // uncordons the node.
-func (r *Remover) releaseWorker(ctx context.Context, m topology.Instance, node kube.Node) error {
-	group, attached := topology.Find[topology.AutoScalingGroup](r.in.Have(), m.Group)
+func (r *Remover) releaseWorker(ctx context.Context, instance topology.Instance, node kube.Node) error {
+	group, attached := topology.Find[topology.AutoScalingGroup](r.in.Have(), instance.Group)
 	if attached && group.Role != topology.ControlPlane && !node.Draining.IsZero() {
 		live, err := r.groups.Describe(ctx, group)
 		if err != nil {
 			return err
 		}
-		if err := r.registerWorker(ctx, m.ID, workerBalancers(live)); err != nil {
+		if err := r.registerWorker(ctx, instance.ID, workerBalancers(live)); err != nil {
 			return err
 		}
 	}
@@ -146,6 +151,7 @@ func (r *Remover) taintOld(ctx context.Context, workers []worker) error {
 		isOldNode := w.Old && w.hasNode && !w.Leaving
 		return !isOldNode || w.node.Tainted
 	})
+
 	for _, w := range todo[:min(len(todo), taintsPerRun)] {
 		r.tainted.add(w.ID)
 		if err := r.cfg.Kubernetes.SetTaint(ctx, w.node, true); err != nil {
@@ -165,11 +171,11 @@ func (r *Remover) TaintStale(ctx context.Context) error {
 func (r *Remover) taintInAllGroups(ctx context.Context, matches func(topology.Instance) bool) error {
 	nodes := r.in.Kubernetes.Nodes.ByInstance
 	var workers []worker
-	for _, m := range r.in.Instances {
-		node, known := nodes[m.ID]
-		node.Stale = r.isStale(m)
-		if matches(m) && (r.IsOld(m) || r.in.Plan.IsHeld(m)) {
-			workers = append(workers, worker{Instance: pace.Instance{ID: m.ID, Old: true}, node: node, hasNode: known})
+	for _, instance := range r.in.Instances {
+		node, known := nodes[instance.ID]
+		node.Stale = r.isStale(instance)
+		if matches(instance) && (r.IsOld(instance) || r.in.Plan.IsHeld(instance)) {
+			workers = append(workers, worker{Instance: pace.Instance{ID: instance.ID, Old: true}, node: node, hasNode: known})
 		}
 	}
 	return r.taintOld(ctx, workers)

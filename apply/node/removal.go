@@ -32,6 +32,7 @@ type removal struct {
 	admit       func(w worker, verb pace.Verb) error
 	phase       disruption.Phase
 	beforeDrain func(w worker) error
+
 	// spares are detached instances that return to the group in place of those that are replaced.
 	spares []topology.Instance
 	// hasSwapped ends the work of this reconcile, because a read of the group may still show the sizes of the swap.
@@ -49,12 +50,14 @@ func (m *removal) admitInBatches(ctx context.Context, gate func() error) {
 		}
 		return gate()
 	})
+
 	m.admit = func(w worker, _ pace.Verb) error {
 		if !w.node.Ready {
 			return nil
 		}
 		return admitBatch()
 	}
+
 	m.beforeDrain = func(w worker) error {
 		if !w.node.Ready {
 			return nil
@@ -66,7 +69,13 @@ func (m *removal) admitInBatches(ctx context.Context, gate func() error) {
 // run detaches, drains or terminates the workers that m.decision names, each if it may start now. It returns a
 // [*condition.WaitError] for the work that remains.
 func (m *removal) run(ctx context.Context) (acted bool, err error) {
-	m.cfg.Log.Debug("decision", "operation", "remove workers", "subject", m.group.Ref(), "actions", fmt.Sprint(m.decision.Actions), "reason", m.decision.Wait.String())
+	m.cfg.Log.Debug("decision",
+		"operation", "remove workers",
+		"subject", m.group.Ref(),
+		"actions", fmt.Sprint(m.decision.Actions),
+		"reason", m.decision.Wait.String(),
+	)
+
 	for _, action := range m.decision.Actions {
 		w := m.workers[slices.IndexFunc(m.workers, func(w worker) bool { return w.ID == action.Instance })]
 		verb, err := m.admitAction(ctx, w, action.Verb)
@@ -74,6 +83,7 @@ func (m *removal) run(ctx context.Context) (acted bool, err error) {
 			m.decision.Wait = wait.Reason
 			continue
 		}
+
 		var reason condition.Condition
 		if err == nil {
 			reason, err = m.runAction(ctx, w, verb)
@@ -81,6 +91,7 @@ func (m *removal) run(ctx context.Context) (acted bool, err error) {
 		if err != nil {
 			return acted, fmt.Errorf("%s %s: %w", action.Verb, action.Instance, err)
 		}
+
 		acted = true
 		m.waits = append(m.waits, reason)
 		if m.hasSwapped {
@@ -97,6 +108,7 @@ func (m *removal) run(ctx context.Context) (acted bool, err error) {
 	if len(m.waits) == 0 {
 		return acted, nil
 	}
+
 	if i := slices.IndexFunc(m.waits, func(c condition.Condition) bool { return c.Who.IsPerson() }); i >= 0 {
 		return acted, condition.Wait(m.waits[i]) // returned alone, so that a commit status does not truncate its remedy
 	}
@@ -121,6 +133,7 @@ func (m *removal) admitAction(ctx context.Context, w worker, verb pace.Verb) (pa
 	case paused && w.Blocked:
 		return verb, condition.WaitIdle(m.in.Paused)
 	}
+
 	if w.Ready { // other instances are not in service yet or are dead, so they need no drain
 		if err := m.requireKubernetes(m.group); err != nil {
 			return verb, err
@@ -132,6 +145,7 @@ func (m *removal) admitAction(ctx context.Context, w worker, verb pace.Verb) (pa
 	if err := m.cfg.CheckPause.Allow(ctx, m.phase); err != nil || verb == pace.Detach {
 		return verb, err
 	}
+
 	if wait := Ask(m.cfg.Recorder, func(t *rollout.Tracker) condition.Condition { return t.ClaimBudget(w.ID) }); wait.Code != "" {
 		m.budgetWanted.Store(true)
 		return verb, condition.WaitIdle(wait)
@@ -161,9 +175,11 @@ func (m *removal) awaitEvictedPods(ctx context.Context, w worker) error {
 // runAction performs one action on a worker, and returns the condition that the group then waits for.
 func (m *removal) runAction(ctx context.Context, w worker, verb pace.Verb) (reason condition.Condition, err error) {
 	ctx = m.WithPermits(ctx, disruption.Finish, func() time.Time { return w.observedAt })
+
 	switch verb {
 	case pace.Detach:
-		return condition.Of(condition.InstanceDetached, "instance", w.ID, "group", m.group.Ref()), m.aws.detachForSurge(ctx, m.group.Ref().Name, w.ID)
+		return condition.Of(condition.InstanceDetached, "instance", w.ID, "group", m.group.Ref()),
+			m.aws.detachForSurge(ctx, m.group.Ref().Name, w.ID)
 	case pace.PostponeDrain:
 		if err := m.registerWorker(ctx, w.ID, w.balancers); err != nil {
 			return reason, err
@@ -172,6 +188,7 @@ func (m *removal) runAction(ctx context.Context, w worker, verb pace.Verb) (reas
 		return condition.Of(condition.DrainPostponed, "what", "instance "+w.ID, "why", left), m.cfg.Kubernetes.PostponeDrain(ctx, w.node)
 	case pace.Replace, pace.Remove:
 	}
+
 	if w.hasNode && !w.drainAdvanced {
 		if w.progress, err = m.drainWorker(ctx, m.group.Ref(), w); err != nil {
 			return reason, err
@@ -183,11 +200,13 @@ func (m *removal) runAction(ctx context.Context, w worker, verb pace.Verb) (reas
 	case verb == pace.Remove:
 		return m.terminateSurplus(ctx, w)
 	}
+
 	reason = condition.Of(condition.InstanceReplaced, "instance", w.ID, "zone", w.Zone)
 	group, isScalingGroup := m.group.(topology.AutoScalingGroup)
 	if w.Detached || !isScalingGroup {
 		return reason, m.aws.terminateInEC2(ctx, w.ID)
 	}
+
 	if spare := m.takeSpare(w); spare != "" {
 		m.hasSwapped = true
 		return reason, m.swapForSpare(ctx, group, w, spare)
@@ -207,11 +226,13 @@ func (m *removal) terminateSurplus(ctx context.Context, w worker) (condition.Con
 	if wait, waits := errors.AsType[*condition.WaitError](m.awaitEvictedPods(ctx, w)); waits {
 		return wait.Reason, nil
 	}
+
 	reason := condition.Of(condition.InstanceRetired, "instance", w.ID, "zone", w.Zone, "group", m.group.Ref())
 	group, isScalingGroup := m.group.(topology.AutoScalingGroup)
 	if w.Detached || !isScalingGroup {
 		return reason, m.aws.terminateInEC2(ctx, w.ID)
 	}
+
 	live, err := m.groups.Describe(ctx, group)
 	if err != nil {
 		return reason, err
@@ -219,6 +240,8 @@ func (m *removal) terminateSurplus(ctx context.Context, w worker) (condition.Con
 	if err := m.suspendLaunches(ctx, live); err != nil {
 		return reason, err
 	}
+
+	// The termination lowers the desired capacity, which may not fall below the minimum size.
 	if remaining := aws.ToInt32(live.DesiredCapacity) - 1; remaining >= 0 && remaining < aws.ToInt32(live.MinSize) {
 		if err := m.aws.resize(ctx, group.Name, &remaining, nil, nil); err != nil {
 			return reason, err

@@ -108,7 +108,8 @@ func NewRemover(cfg Config, in input.Cluster) *Remover {
 // IsOld reports whether the plan replaces or removes an instance.
 func (r *Remover) IsOld(m topology.Instance) bool {
 	plan := r.in.Plan
-	return plan.ReplacesMembersOf(m.Group) || slices.ContainsFunc(plan.Changes, func(c diff.Change) bool { return diff.ContainsInstance(c.Old, m) })
+	return plan.ReplacesMembersOf(m.Group) ||
+		slices.ContainsFunc(plan.Changes, func(c diff.Change) bool { return diff.ContainsInstance(c.Old, m) })
 }
 
 // isStale reports whether the instance is a worker that was launched before the last etcd restore. Its kubelet may report Ready,
@@ -137,7 +138,13 @@ func (r *Remover) requireKubernetes(group topology.InstanceGroup) error {
 
 // CheckImage returns a condition if the AMI in a version of the group's launch template no longer exists. A failed call returns
 // none, so that this extra check never keeps Quorate from replacing a failed instance.
-func CheckImage(ctx context.Context, aws actual.Reader, ids topology.Bindings, group topology.AutoScalingGroup, version string) condition.Condition {
+func CheckImage(
+	ctx context.Context,
+	aws actual.Reader,
+	ids topology.Bindings,
+	group topology.AutoScalingGroup,
+	version string,
+) condition.Condition {
 	ami, err := aws.ImageOf(ctx, ids[group.LaunchTemplate], version)
 	if err != nil || ami == "" || !aws.IsImageGone(ctx, ami) {
 		return condition.Condition{}

@@ -40,11 +40,12 @@ type replacement struct {
 }
 
 // run replaces the given instance. In a rollout it may be empty, and only the group's settings are updated.
-func (p *replacement) run(ctx context.Context, s health.ControlPlane, instance string, hold condition.Condition) error {
+func (p *replacement) run(ctx context.Context, status health.ControlPlane, instance string, hold condition.Condition) error {
 	p.facts.ID = instance
 	p.facts.Stalled = p.Input.Limits.Stalled
-	p.facts.Zone = s.Node(p.group.Ref()).Zone
-	p.updateFacts(s)
+	p.facts.Zone = status.Node(p.group.Ref()).Zone
+	p.updateFacts(status)
+
 	switch {
 	case instance != "" && p.node.Instance != instance:
 		return condition.WaitIdle(condition.Of(condition.InstanceLeft, "instance", instance).Prefix(p.progressPrefix()))
@@ -53,12 +54,14 @@ func (p *replacement) run(ctx context.Context, s health.ControlPlane, instance s
 	case hold.Code != "":
 		return condition.WaitIdle(hold)
 	}
+
 	all, err := p.Reader.Snapshots(ctx)
 	if err != nil {
 		return err
 	}
-	p.backups = all.Routine(s.EtcdByVolumeID())
-	p.facts.Backups = s.BackupsFor(p.backups, p.node)
+	p.backups = all.Routine(status.EtcdByVolumeID())
+	p.facts.Backups = status.BackupsFor(p.backups, p.node)
+
 	return p.runMoves(ctx)
 }
 
@@ -67,7 +70,13 @@ func (p *replacement) run(ctx context.Context, s health.ControlPlane, instance s
 func (p *replacement) runMoves(ctx context.Context) error {
 	for {
 		move := p.facts.Next()
-		p.Log.Debug("decision", "operation", "remove control-plane node", "subject", p.group.Ref(), "actions", move.Verb, "reason", condition.First(move.Wait, p.facts.GateReason).String())
+		p.Log.Debug("decision",
+			"operation", "remove control-plane node",
+			"subject", p.group.Ref(),
+			"actions", move.Verb,
+			"reason", condition.First(move.Wait, p.facts.GateReason).String(),
+		)
+
 		switch {
 		case move.Verb == "":
 			return p.waitError(move.Wait)
@@ -84,14 +93,17 @@ func (p *replacement) runMoves(ctx context.Context) error {
 }
 
 // updateFacts updates p.facts from a status: the gate's verdict, and the health of the instance.
-func (p *replacement) updateFacts(s health.ControlPlane) {
+func (p *replacement) updateFacts(status health.ControlPlane) {
 	if p.remove != nil {
-		p.facts.ID = s.Node(p.group.Ref()).Instance
+		p.facts.ID = status.Node(p.group.Ref()).Instance
+		// This is deferred because it overrides facts that are set below.
 		defer p.adjustFactsForRemoval()
 	}
-	p.status = s
-	p.node = s.Node(p.group.Ref())
-	verdict := quorum.CheckRemoval(s, p.group.Ref())
+
+	p.status = status
+	p.node = status.Node(p.group.Ref())
+
+	verdict := quorum.CheckRemoval(status, p.group.Ref())
 	p.result.Verdict = &verdict
 	p.facts.GateOpen = verdict.Answer == quorum.Proceed
 	p.facts.GateReason = verdict.Reason
@@ -99,14 +111,16 @@ func (p *replacement) updateFacts(s health.ControlPlane) {
 		p.facts.GateOpen = false
 		p.facts.GateReason = condition.Of(condition.NoLongerBroken)
 	}
-	p.facts.OtherNodeFault = s.DescribeOtherFault(p.group.Ref())
+
+	p.facts.OtherNodeFault = status.DescribeOtherFault(p.group.Ref())
 	p.facts.Unhealthy = p.isUnhealthy()
 	p.facts.Repair = p.broken != nil
-	p.facts.Downtime = s.IsOnlyNode(p.node)
+	p.facts.Downtime = status.IsOnlyNode(p.node)
 	p.facts.HostsLeader = len(p.node.LedEtcdClusters()) > 0
 	p.facts.LeaderCutOff = p.node.HostsUnreachableLeader() && p.node.IsNotReadyInKubernetes()
 	p.facts.Transfer = p.transferState(p.node)
 	p.facts.Balancers = p.node.Balancers
+
 	if p.node.Instance == "" {
 		return
 	}
@@ -121,8 +135,8 @@ func (p *replacement) updateFacts(s health.ControlPlane) {
 	}
 
 	p.facts.Node = Node{
-		HasAccess:     s.KubeNodes.HasAccess,
-		Error:         s.KubeError,
+		HasAccess:     status.KubeNodes.HasAccess,
+		Error:         status.KubeError,
 		Ready:         p.node.KubeNode.Ready,
 		Drained:       p.facts.Node.Drained,
 		RemainingPods: p.facts.Node.RemainingPods,
@@ -161,6 +175,7 @@ func (p *replacement) adjustFactsForRemoval() {
 	if p.facts.Down {
 		p.facts.Transfer.Failure = condition.Condition{}
 	}
+
 	// While the CORRUPT alarm is raised etcd rejects writes, so no pod can be evicted.
 	if slices.ContainsFunc(p.status.Etcd, func(c etcdclient.Report) bool { return len(c.Corrupt) > 0 }) {
 		p.facts.Node.Ready = false
@@ -183,6 +198,7 @@ func (p *replacement) checkAgain(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	p.updateFacts(fresh)
 	if !p.facts.Down && (p.node.Instance == "" || p.node.Instance != p.facts.ID) {
 		return condition.Wait(condition.Of(condition.InstanceLeft, "instance", p.facts.ID))
@@ -202,6 +218,7 @@ func (p *replacement) waitError(reason condition.Condition) error {
 	if p.broken == nil && p.isRefusedByGate(reason) {
 		return condition.Fail(reason.Prefix("refused: "))
 	}
+
 	if !p.facts.GateOpen {
 		other, _ := p.status.FindUnreadyNode(p.group.Ref())
 		reason = p.status.AddTiming(reason, other)
@@ -226,6 +243,7 @@ func (p *replacement) progressPrefix() string {
 	if p.broken != nil || p.remove != nil {
 		return ""
 	}
+
 	done := 0
 	for _, n := range p.status.Nodes {
 		isHeld := len(p.Input.Plan.Held[n.Group]) > 0
@@ -257,19 +275,20 @@ func (p *replacement) permitMove(ctx context.Context) (*disruption.Permit, error
 // permitWithFreshStatus issues a permit like permitMove, but observes again if the status is more than a few seconds old. It is
 // for actions that make many calls, such as updating the group's settings.
 func (p *replacement) permitWithFreshStatus(ctx context.Context) (permit *disruption.Permit, err error) {
-	s := p.status
-	if s.IsStale() {
-		if s, err = p.Gate.Observe(ctx); err != nil {
+	status := p.status
+	if status.IsStale() {
+		if status, err = p.Gate.Observe(ctx); err != nil {
 			return nil, err
 		}
 	}
 	if p.remove != nil {
-		p.status = s // observing a dead zone is slow, and more calls follow
+		p.status = status // observing a dead zone is slow, and more calls follow
 	}
-	if err := quorum.CheckScaledUp(s); err != nil {
+
+	if err := quorum.CheckScaledUp(status); err != nil {
 		return nil, err
 	}
-	return p.Gate.PermitRemoval(ctx, s, p.group.Ref(), p.disruptionPhase())
+	return p.Gate.PermitRemoval(ctx, status, p.group.Ref(), p.disruptionPhase())
 }
 
 // confirmGate returns an error unless the quorum gate allows the node's removal. It is for a step that needs no permit.

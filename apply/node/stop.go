@@ -15,9 +15,10 @@ func (r *Remover) cordonWorkers(ctx context.Context) (err error) {
 	if r.cordoned, err = r.cfg.Kubernetes.Nodes(ctx); err != nil {
 		return condition.WaitIdle(condition.Of(condition.StopCannotDrain, "why", err))
 	}
-	for _, c := range r.in.Plan.Changes {
-		for _, m := range r.listWorkers(c.Ref) {
-			if node, known := r.cordoned[m.ID]; known && c.Stops() {
+
+	for _, change := range r.in.Plan.Changes {
+		for _, instance := range r.listWorkers(change.Ref) {
+			if node, known := r.cordoned[instance.ID]; known && change.Stops() {
 				if err := r.cfg.Kubernetes.Cordon(ctx, node); err != nil {
 					return err
 				}
@@ -37,13 +38,15 @@ func (r *Remover) DrainForStop(ctx context.Context, group topology.AutoScalingGr
 	if r.cfg.Kubernetes == nil {
 		return r.requireKubernetes(group)
 	}
+
 	r.cordonOnce.Do(func() { r.cordonErr = r.cordonWorkers(ctx) })
 	if r.cordonErr != nil {
 		return r.cordonErr
 	}
+
 	var waits []condition.Condition
-	for _, m := range workers {
-		node, known := r.cordoned[m.ID]
+	for _, instance := range workers {
+		node, known := r.cordoned[instance.ID]
 		if !known || r.hasDrainedFor(node, r.in.Rolling[group.Ref()].RecoveryLimit()) {
 			continue
 		}
@@ -52,9 +55,10 @@ func (r *Remover) DrainForStop(ctx context.Context, group topology.AutoScalingGr
 			return err
 		}
 		if !progress.IsDrained() {
-			waits = append(waits, progress.WaitCondition(m.ID, m.Zone))
+			waits = append(waits, progress.WaitCondition(instance.ID, instance.Zone))
 		}
 	}
+
 	if len(waits) > 0 {
 		return condition.Wait(waits[0].Prefix("stopping: "))
 	}

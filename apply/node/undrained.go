@@ -58,17 +58,19 @@ func (u Undrained) ScaleToZero(ctx context.Context, group topology.AutoScalingGr
 	if err != nil {
 		return err
 	}
+
 	limit := min(aws.ToInt32(live.MaxSize), int32(maxSize))
 	wantsInstances := aws.ToInt32(live.MinSize)+aws.ToInt32(live.DesiredCapacity) > 0
 	if wantsInstances || limit < aws.ToInt32(live.MaxSize) {
 		return u.r.aws.resize(ctx, group.Name, aws.Int32(0), &limit, aws.Int32(0))
 	}
-	for _, i := range live.Instances {
-		err = errors.Join(err, u.terminateLingering(ctx, group, i))
+
+	for _, member := range live.Instances {
+		err = errors.Join(err, u.terminateLingering(ctx, group, member))
 	}
-	for _, m := range u.r.in.Instances {
-		if m.Detached == group.Ref() && m.State != "shutting-down" {
-			err = errors.Join(err, u.Terminate(ctx, m.ID))
+	for _, instance := range u.r.in.Instances {
+		if instance.Detached == group.Ref() && instance.State != "shutting-down" {
+			err = errors.Join(err, u.Terminate(ctx, instance.ID))
 		}
 	}
 	return err
@@ -94,6 +96,7 @@ func (r *Remover) DeregisterAllInstances(ctx context.Context, balancer topology.
 	if balancer.Kind != topology.KindClassicELB {
 		return nil
 	}
+
 	name, err := resource.RequireID(r.cfg.Resources.IDs(), balancer)
 	if err != nil {
 		return err
@@ -101,6 +104,7 @@ func (r *Remover) DeregisterAllInstances(ctx context.Context, balancer topology.
 	if err := r.groups.DetachClassic(ctx, name); err != nil {
 		return err
 	}
+
 	states, err := r.cfg.Reader.Targets(ctx, []topology.Ref{balancer}, r.cfg.Resources.IDs())
 	if err != nil {
 		return resource.IgnoreNotFound(err, resource.BalancerBusy)

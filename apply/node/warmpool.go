@@ -20,23 +20,28 @@ func (r *Remover) renewWarmPool(ctx context.Context, group topology.AutoScalingG
 	if len(old) == 0 {
 		return nil, nil
 	}
+
 	inPool, err := r.groups.WarmInstances(ctx, group)
 	if err != nil {
 		return nil, err
 	}
+
 	observedAt := time.Now() // all terminations must follow within seconds: AWS may put an instance into service
 	ctx = r.WithPermits(ctx, disruption.Start, func() time.Time { return observedAt })
-	for _, m := range old {
-		if !slices.Contains(inPool, m.ID) {
+	for _, instance := range old {
+		if !slices.Contains(inPool, instance.ID) {
 			continue
 		}
-		err := r.aws.terminateInGroup(ctx, m.ID, false)
+		err := r.aws.terminateInGroup(ctx, instance.ID, false)
 		if wait, waits := errors.AsType[*condition.WaitError](err); waits {
 			return []condition.Condition{wait.Reason}, nil // not an error, so that drains in progress continue
 		}
 		if err != nil {
-			return nil, fmt.Errorf("terminate %s of the warm pool: %w", m.ID, err)
+			return nil, fmt.Errorf("terminate %s of the warm pool: %w", instance.ID, err)
 		}
 	}
-	return []condition.Condition{condition.Of(condition.InstancesEnding, "instances", fmt.Sprintf("%d outdated instances of the warm pool", len(old)))}, nil
+
+	return []condition.Condition{condition.Of(condition.InstancesEnding,
+		"instances", fmt.Sprintf("%d outdated instances of the warm pool", len(old)),
+	)}, nil
 }
