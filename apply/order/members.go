@@ -14,20 +14,27 @@ func orderMemberReplacements(volumes []diff.Change, earlier []Step, status Statu
 	slices.SortStableFunc(volumes, func(a, b diff.Change) int {
 		groupA := a.Member.From
 		groupB := b.Member.From
-		return cmp.Or(cmp.Compare(status[groupA.Ref()].rolloutRank(), status[groupB.Ref()].rolloutRank()), slices.Compare(groupA.Zones, groupB.Zones), cmp.Compare(groupA.Name, groupB.Name))
+		return cmp.Or(
+			cmp.Compare(status[groupA.Ref()].rolloutRank(), status[groupB.Ref()].rolloutRank()),
+			slices.Compare(groupA.Zones, groupB.Zones),
+			cmp.Compare(groupA.Name, groupB.Name),
+		)
 	})
+
 	chain := afterAll(volumes, earlier, "a member of etcd is replaced only when everything around its new node is in place")
 	for i := range chain {
-		s := &chain[i]
-		s.Zone = s.Change.Member.From.Zones[0]
+		step := &chain[i]
+		step.Zone = step.Change.Member.From.Zones[0]
 		if i == 0 {
 			continue
 		}
+
 		previous := chain[i-1].Change
-		s.After = []topology.Ref{previous.Ref}
-		s.OrderReason = "one control-plane node at a time: it comes after " + previous.Ref.String() + ", when that member is a healthy voter again"
-		if previous.Member.From.Name == s.Change.Member.From.Name {
-			s.OrderReason = "it is replaced together with " + previous.Ref.String()
+		step.After = []topology.Ref{previous.Ref}
+		step.OrderReason = "one control-plane node at a time: it comes after " + previous.Ref.String() +
+			", when that member is a healthy voter again"
+		if previous.Member.From.Name == step.Change.Member.From.Name {
+			step.OrderReason = "it is replaced together with " + previous.Ref.String()
 		}
 	}
 	return chain

@@ -36,6 +36,7 @@ type Step struct {
 	OrderReason string
 	// Zone is the availability zone whose control-plane instance the step may take down. It is empty for other steps.
 	Zone string
+
 	// Takeover is the load balancer that the step moves traffic to, which must be ready before the step starts. It is zero for
 	// other steps.
 	Takeover topology.Ref
@@ -78,11 +79,13 @@ func orderChanges(plan diff.Plan, status Status) []Step {
 	if plan.Stops() {
 		return orderStop(plan, changes)
 	}
+
 	phase := groupByPhase(changes)
 	steps := append(afterAll(phase.firstRemovals, nil, ""), orderByDependency(phase.infrastructure, nil)...)
 	for i := range steps {
 		steps[i].Prepares = true
 	}
+
 	steps = append(steps, afterAll(phase.etcdVersions, steps, "a new version of etcd cannot be undone, so everything else is prepared first")...)
 	steps = append(steps, afterAll(phase.groups, steps, "instances start only when everything around them is in place")...)
 	steps = append(steps, orderByDependency(phase.attached, steps)...)
@@ -92,8 +95,14 @@ func orderChanges(plan diff.Plan, status Status) []Step {
 	steps = append(steps, orderMemberReplacements(phase.members, steps, status)...)
 	steps = append(steps, afterAll(phase.successors, steps, "its instance takes over the members of etcd, once the old one is gone")...)
 	steps = append(steps, orderByDependency(phase.onSuccessors, steps)...)
+
 	// Rollouts do not wait for traffic moves, because a move may itself be waiting for a broken instance to be replaced.
-	steps = slices.Concat(steps, orderTrafficMoves(phase.trafficMoves, steps), orderRollouts(rollouts, steps, status, max(1, plan.ParallelGroups)))
+	steps = slices.Concat(
+		steps,
+		orderTrafficMoves(phase.trafficMoves, steps),
+		orderRollouts(rollouts, steps, status, max(1, plan.ParallelGroups)),
+	)
+
 	steps = append(steps, afterAll(phase.launchHooks, steps, "instances that do not know of the hook would wait at it in vain")...)
 	steps = append(steps, afterAll(phase.healthChecks, steps, "old instances may fail the new health check")...)
 	steps = append(steps, orderRevocations(phase.revocations, steps)...)
@@ -122,38 +131,39 @@ type phases struct {
 func groupByPhase(changes []diff.Change) phases {
 	var byPhase phases
 	replacesClassic := slices.ContainsFunc(changes, deletesClassicELB)
-	for _, c := range changes {
+	for _, change := range changes {
 		phase := &byPhase.infrastructure
 		switch {
-		case c.Member != nil:
+		case change.Member != nil:
 			phase = &byPhase.members
-		case c.Effect == diff.Create && isSuccessor(c.Ref, changes):
+		case change.Effect == diff.Create && isSuccessor(change.Ref, changes):
 			phase = &byPhase.successors
-		case movesDNSToLoadBalancer(c, replacesClassic) || forwardsToUnattachedTargetGroup(c, changes):
+		case movesDNSToLoadBalancer(change, replacesClassic) || forwardsToUnattachedTargetGroup(change, changes):
 			phase = &byPhase.trafficMoves
-		case isLaunchHook(c) && isDeletedWithGroup(c, changes):
+		case isLaunchHook(change) && isDeletedWithGroup(change, changes):
 			phase = &byPhase.removals // the deletion waits for the new groups, so they must not wait for the deletion
-		case c.Effect == diff.Delete && (isLaunchHook(c) || diff.IsSSHKeyFile(c.Ref)):
+		case change.Effect == diff.Delete && (isLaunchHook(change) || diff.IsSSHKeyFile(change.Ref)):
 			phase = &byPhase.firstRemovals
-		case isLaunchHook(c):
+		case isLaunchHook(change):
 			phase = &byPhase.launchHooks
-		case disruption.ChangesEtcdVersion(c):
+		case disruption.ChangesEtcdVersion(change):
 			phase = &byPhase.etcdVersions
-		case addsHealthCheckPath(c):
+		case addsHealthCheckPath(change):
 			phase = &byPhase.healthChecks
-		case c.Revokes:
+		case change.Revokes:
 			phase = &byPhase.revocations
-		case c.Effect == diff.Delete:
+		case change.Effect == diff.Delete:
 			phase = &byPhase.removals
-		case c.Effect == diff.Roll || c.ReplacesKarpenterNodes() || disruption.NeedsGate(c):
+		case change.Effect == diff.Roll || change.ReplacesKarpenterNodes() || disruption.NeedsGate(change):
 			phase = &byPhase.rollouts
-		case c.Ref.Kind == topology.KindAutoScalingGroup:
+		case change.Ref.Kind == topology.KindAutoScalingGroup:
 			phase = &byPhase.groups
-		case attachedKinds[c.Ref.Kind]:
+		case attachedKinds[change.Ref.Kind]:
 			phase = &byPhase.attached
 		}
-		*phase = append(*phase, c)
+		*phase = append(*phase, change)
 	}
+
 	byPhase.attached, byPhase.onSuccessors = splitBySuccessor(byPhase.attached, byPhase.successors)
 	return byPhase
 }
@@ -182,10 +192,12 @@ func orderRevocations(revocations []diff.Change, earlier []Step) (steps []Step) 
 			added = append(added, s.Change.Ref)
 		}
 	}
+
 	why := "access is revoked at once"
 	if len(added) > 0 {
 		why = "access is revoked as soon as the new rules are in place"
 	}
+
 	for _, c := range revocations {
 		steps = append(steps, Step{Change: c, After: topology.SortRefs(added), OrderReason: why})
 	}
@@ -225,6 +237,7 @@ func forwardsToUnattachedTargetGroup(c diff.Change, changes []diff.Change) bool 
 	if !isListener || c.Effect != diff.InPlace || !c.Has("targetGroup") {
 		return false
 	}
+
 	return slices.ContainsFunc(changes, func(other diff.Change) bool {
 		want, _ := other.Want.(topology.AutoScalingGroup)
 		have, _ := other.Have.(topology.AutoScalingGroup)
@@ -305,24 +318,25 @@ func dependsOn(r topology.Resource, other topology.Ref) bool {
 // by kind, which already puts dependencies first.
 func orderByDependency(changes []diff.Change, earlier []Step) []Step {
 	steps := make([]Step, 0, len(changes))
-	for _, c := range changes {
+	for _, change := range changes {
 		var after []topology.Ref
 		for _, s := range earlier {
-			if dependsOn(c.Want, s.Change.Ref) {
+			if dependsOn(change.Want, s.Change.Ref) {
 				after = append(after, s.Change.Ref)
 			}
 		}
 		for _, other := range changes {
-			awaitsRole := c.Ref.Kind == topology.KindLaunchTemplate && diff.RetainsPermissions(other.Want)
-			if dependsOn(c.Want, other.Ref) || awaitsRole {
+			awaitsRole := change.Ref.Kind == topology.KindLaunchTemplate && diff.RetainsPermissions(other.Want)
+			if dependsOn(change.Want, other.Ref) || awaitsRole {
 				after = append(after, other.Ref)
 			}
 		}
+
 		why := "nothing that it needs has to change first"
 		if len(after) > 0 {
 			why = "it needs " + printable.JoinFirst(after, 3, ", ")
 		}
-		steps = append(steps, Step{Change: c, After: after, OrderReason: why})
+		steps = append(steps, Step{Change: change, After: after, OrderReason: why})
 	}
 	return steps
 }
@@ -333,9 +347,10 @@ func afterAll(changes []diff.Change, earlier []Step, why string) []Step {
 	if len(after) == 0 {
 		why = "nothing has to change first"
 	}
+
 	steps := make([]Step, 0, len(changes))
-	for _, c := range changes {
-		steps = append(steps, Step{Change: c, After: after, OrderReason: why})
+	for _, change := range changes {
+		steps = append(steps, Step{Change: change, After: after, OrderReason: why})
 	}
 	return steps
 }
@@ -345,10 +360,11 @@ func afterAll(changes []diff.Change, earlier []Step, why string) []Step {
 func orderByReverseDependency(changes []diff.Change, earlier []Step, why string) []Step {
 	after := finalSteps(earlier)
 	slices.Reverse(changes)
+
 	steps := make([]Step, 0, len(changes))
-	for _, c := range changes {
-		dependents := findDependents(c.Ref, changes)
-		step := Step{Change: c, After: topology.SortRefs(append(slices.Clone(after), dependents...)), OrderReason: why}
+	for _, change := range changes {
+		dependents := findDependents(change.Ref, changes)
+		step := Step{Change: change, After: topology.SortRefs(append(slices.Clone(after), dependents...)), OrderReason: why}
 		if len(dependents) > 0 {
 			step.OrderReason = why + ", and " + printable.JoinFirst(dependents, 3, ", ") + " must be gone first"
 		}
@@ -378,6 +394,7 @@ func finalSteps(steps []Step) []topology.Ref {
 			waitedFor[ref] = true
 		}
 	}
+
 	var final []topology.Ref
 	for _, s := range steps {
 		if !waitedFor[s.Change.Ref] {

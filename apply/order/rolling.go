@@ -80,16 +80,19 @@ func orderRollouts(rolls []diff.Change, earlier []Step, status Status, parallel 
 		role := cmp.Or(roleOf(c), topology.Worker) // unknown roles and Karpenter's nodes count as workers
 		byRole[role] = append(byRole[role], c)
 	}
+
 	steps := orderControlPlane(byRole[topology.ControlPlane], earlier, status)
 	previousRole := "the control plane"
 	if len(steps) > 0 {
 		earlier = steps
 	}
+
 	for _, role := range rolesAfterControlPlane {
 		why := "instances are replaced only when everything else is in place"
 		if len(steps) > 0 {
 			why = rolePlurals[role] + " follow " + previousRole
 		}
+
 		slices.SortStableFunc(byRole[role], func(a, b diff.Change) int {
 			// A scale-down waits for the nodes of the other groups, so those must not wait for it.
 			return cmp.Or(
@@ -97,6 +100,7 @@ func orderRollouts(rolls []diff.Change, earlier []Step, status Status, parallel 
 				cmp.Compare(min(1, len(a.Surplus())), min(1, len(b.Surplus()))),
 			)
 		})
+
 		next := limitParallelism(afterAll(byRole[role], earlier, why), parallel)
 		if len(next) > 0 {
 			earlier = next
@@ -125,6 +129,7 @@ func limitParallelism(steps []Step, lanes int) []Step {
 	if lanes > 1 {
 		limit = fmt.Sprintf("%d groups at a time (quorate.dev/parallel-groups)", lanes)
 	}
+
 	for i := 1; i < len(steps); i++ {
 		if s := &steps[i]; i < lanes {
 			s.OrderReason = fmt.Sprintf("%s: in parallel with %s, after its first new node has passed", limit, steps[0].Change.Ref)
@@ -143,20 +148,23 @@ func orderControlPlane(groups []diff.Change, earlier []Step, status Status) []St
 	slices.SortStableFunc(groups, func(a, b diff.Change) int {
 		return cmp.Or(cmp.Compare(status[a.Ref].rolloutRank(), status[b.Ref].rolloutRank()), strings.Compare(zoneOf(a), zoneOf(b)))
 	})
+
 	chain := afterAll(groups, earlier, "instances are replaced only when everything else is in place")
 	for i := range chain {
-		s := &chain[i]
-		s.Zone = zoneOf(s.Change)
+		step := &chain[i]
+		step.Zone = zoneOf(step.Change)
 		if i > 0 {
 			previous := chain[i-1]
-			s.After = []topology.Ref{previous.Change.Ref}
-			s.OrderReason = fmt.Sprintf("one control-plane zone at a time: %s comes after %s", s.Zone, previous.Zone)
-			if s.Zone == previous.Zone {
-				s.OrderReason = fmt.Sprintf("one control-plane instance at a time: that of %s comes after that of %s", s.Change.Ref, previous.Change.Ref)
+			step.After = []topology.Ref{previous.Change.Ref}
+			step.OrderReason = fmt.Sprintf("one control-plane zone at a time: %s comes after %s", step.Zone, previous.Zone)
+			if step.Zone == previous.Zone {
+				step.OrderReason = fmt.Sprintf("one control-plane instance at a time: that of %s comes after that of %s",
+					step.Change.Ref, previous.Change.Ref)
 			}
 		}
-		if rankReason := status[s.Change.Ref].rankReason(); rankReason != "" && len(chain) > 1 {
-			s.OrderReason += "; " + rankReason
+
+		if rankReason := status[step.Change.Ref].rankReason(); rankReason != "" && len(chain) > 1 {
+			step.OrderReason += "; " + rankReason
 		}
 	}
 	return chain

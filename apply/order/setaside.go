@@ -42,7 +42,9 @@ func SetAside(steps []Step, stopped []topology.Ref) []Step {
 			step.After = topology.SortRefs(append(step.After, needed...))
 		}
 
-		step.Prerequisites = slices.DeleteFunc(expand(step.Prerequisites), func(other topology.Ref) bool { return !slices.Contains(step.After, other) })
+		step.Prerequisites = slices.DeleteFunc(expand(step.Prerequisites), func(other topology.Ref) bool {
+			return !slices.Contains(step.After, other)
+		})
 		step.SetAside = slices.Contains(stopped, ref) || slices.ContainsFunc(step.After, isAside)
 		if step.SetAside {
 			aside[ref] = step.Change

@@ -13,29 +13,31 @@ import (
 func orderStop(plan diff.Plan, changes []diff.Change) []Step {
 	var alarms, workers, others []diff.Change
 	plan.Changes = nil
-	for _, c := range changes {
-		group, _ := c.Have.(topology.AutoScalingGroup)
+	for _, change := range changes {
+		group, _ := change.Have.(topology.AutoScalingGroup)
 		switch {
-		case c.Ref.Kind == topology.KindAlarm && c.Has("enabled"):
-			alarms = append(alarms, c)
-		case !c.Stops():
-			plan.Changes = append(plan.Changes, c)
+		case change.Ref.Kind == topology.KindAlarm && change.Has("enabled"):
+			alarms = append(alarms, change)
+		case !change.Stops():
+			plan.Changes = append(plan.Changes, change)
 		case slices.Contains([]topology.Role{topology.ControlPlane, topology.APIServer, topology.Bastion}, group.Role):
-			others = append(others, c)
+			others = append(others, change)
 		default:
-			workers = append(workers, c)
+			workers = append(workers, change)
 		}
 	}
+
 	steps := afterAll(alarms, nil, "")
 	steps = append(steps, afterAll(workers, steps, "alarms are turned off first")...)
 	steps = append(steps, afterAll(others, steps, "the workers stop first, while the API is up")...)
+
 	stopped := finalSteps(steps)
-	for _, s := range orderChanges(plan, nil) {
-		if len(s.After) == 0 {
-			s.After = stopped
-			s.OrderReason = "the cluster stops first"
+	for _, step := range orderChanges(plan, nil) {
+		if len(step.After) == 0 {
+			step.After = stopped
+			step.OrderReason = "the cluster stops first"
 		}
-		steps = append(steps, s)
+		steps = append(steps, step)
 	}
 	return steps
 }

@@ -16,20 +16,21 @@ import (
 //  4. The etcd volumes. Up to this point, everything that was deleted can be recreated.
 func orderTeardown(changes []diff.Change) []Step {
 	var attached, workers, controlPlane, others, volumes []diff.Change
-	for _, c := range changes {
+	for _, change := range changes {
 		switch {
-		case c.Effect == diff.Retire:
-			volumes = append(volumes, c)
-		case IsGroupOrAttached(c.Have) && c.Ref.Kind != topology.KindAutoScalingGroup:
-			attached = append(attached, c)
-		case c.Ref.Kind != topology.KindAutoScalingGroup:
-			others = append(others, c)
-		case roleOf(c) == topology.ControlPlane:
-			controlPlane = append(controlPlane, c)
+		case change.Effect == diff.Retire:
+			volumes = append(volumes, change)
+		case IsGroupOrAttached(change.Have) && change.Ref.Kind != topology.KindAutoScalingGroup:
+			attached = append(attached, change)
+		case change.Ref.Kind != topology.KindAutoScalingGroup:
+			others = append(others, change)
+		case roleOf(change) == topology.ControlPlane:
+			controlPlane = append(controlPlane, change)
 		default:
-			workers = append(workers, c)
+			workers = append(workers, change)
 		}
 	}
+
 	steps := orderByReverseDependency(attached, nil, "nothing is drained any more: the cluster is being deleted")
 	steps = append(steps, afterAll(workers, steps, "the cluster is being deleted, the workers first")...)
 	steps = append(steps, afterAll(controlPlane, steps, "the cluster is being deleted, and etcd needs no quorum any more")...)
