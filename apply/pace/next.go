@@ -41,6 +41,7 @@ type Group struct {
 	Desired   int
 	Instances []Instance
 	Settings  topology.RollingUpdate
+
 	// CanarySpent is true if the group has given up a working instance, and no new one has been ready since.
 	CanarySpent bool
 	// Untried is true if the group has a new launch template, and has not launched an instance from it yet.
@@ -86,26 +87,28 @@ type Decision struct {
 
 // Next returns the next actions of a group's rolling update. It keeps at least the desired capacity minus maxUnavailable
 // instances available. The first new instance is a canary: it must be ready before a second old instance is touched.
-func Next(g Group) Decision {
-	s := newGroupState(g)
-	if len(s.old) == 0 {
-		return Decision{Wait: s.terminationWait()}
+func Next(group Group) Decision {
+	state := newGroupState(group)
+	if len(state.old) == 0 {
+		return Decision{Wait: state.terminationWait()}
 	}
-	d := Decision{Actions: s.continueDrains()}
+
+	decision := Decision{Actions: state.continueDrains()}
 	switch {
-	case s.canaryReady:
-		started := s.startReplacements(s.freeSlots(), len(s.old))
-		d.Actions = append(d.Actions, started...)
-		d.Actions = append(d.Actions, s.detachForSurge(s.maxSurge-s.detached, started)...)
-	case s.isCanaryInFlight():
-		d.Wait = condition.Of(condition.CanaryFirst)
+	case state.canaryReady:
+		started := state.startReplacements(state.freeSlots(), len(state.old))
+		decision.Actions = append(decision.Actions, started...)
+		decision.Actions = append(decision.Actions, state.detachForSurge(state.maxSurge-state.detached, started)...)
+	case state.isCanaryInFlight():
+		decision.Wait = condition.Of(condition.CanaryFirst)
 	default:
-		d.Actions = append(d.Actions, s.startCanary()...)
+		decision.Actions = append(decision.Actions, state.startCanary()...)
 	}
-	if len(d.Actions) == 0 && d.Wait.Code == "" {
-		d.Wait = s.waitReason()
+
+	if len(decision.Actions) == 0 && decision.Wait.Code == "" {
+		decision.Wait = state.waitReason()
 	}
-	return d
+	return decision
 }
 
 // startCanary starts with a single instance, whose replacement shows whether the new launch template works. It prefers to
@@ -168,43 +171,46 @@ type groupState struct {
 	attached, detached, terminating int
 }
 
-func newGroupState(g Group) groupState {
-	if g.CannotSurge {
-		g.Settings.MaxSurge = topology.Count{}
-		g.NeedsRoom = false
-		g.RunsQuorate = false
+func newGroupState(group Group) groupState {
+	if group.CannotSurge {
+		group.Settings.MaxSurge = topology.Count{}
+		group.NeedsRoom = false
+		group.RunsQuorate = false
 	}
 
-	s := groupState{Group: g}
-	s.maxSurge, s.maxUnavailable = g.Settings.SurgeAndUnavailable(g.Desired)
-	if g.RunsQuorate && s.maxSurge == 0 {
-		s.maxSurge = 1
-		s.maxUnavailable-- // the size of a batch stays the same
+	state := groupState{Group: group}
+	state.maxSurge, state.maxUnavailable = group.Settings.SurgeAndUnavailable(group.Desired)
+	if group.RunsQuorate && state.maxSurge == 0 {
+		state.maxSurge = 1
+		state.maxUnavailable-- // the size of a batch stays the same
 	}
 
-	for _, inst := range g.Instances {
+	for _, inst := range group.Instances {
 		if inst.Leaving {
-			s.terminating++
+			state.terminating++
 			continue
 		}
+
 		if inst.Detached {
-			s.detached++
+			state.detached++
 		} else {
-			s.attached++
+			state.attached++
 		}
 		if inst.isAvailable() {
-			s.available++
+			state.available++
 		}
+
 		switch {
 		case inst.Waits && !inst.Draining:
 		case inst.Old:
-			s.old = append(s.old, inst)
+			state.old = append(state.old, inst)
 		case inst.Ready:
-			s.canaryReady = true
+			state.canaryReady = true
 		}
 	}
-	s.sortOldInstances()
-	return s
+
+	state.sortOldInstances()
+	return state
 }
 
 // sortOldInstances sorts the old instances into replacement order. The criteria, by priority, are: unblocked before blocked,
@@ -215,6 +221,7 @@ func (s *groupState) sortOldInstances() {
 	for _, inst := range s.old {
 		perZone[inst.Zone]++
 	}
+
 	slices.SortFunc(s.old, func(a, b Instance) int {
 		return cmp.Or(
 			cmp.Compare(boolToInt(a.Blocked), boolToInt(b.Blocked)),
