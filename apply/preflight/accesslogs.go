@@ -15,30 +15,31 @@ import (
 
 // checkAccessLogs checks the S3 buckets for load balancer access logs. AWS would only reject a bad bucket after the load
 // balancer and all of its dependencies have been created.
-func checkAccessLogs(ctx context.Context, c awsapi.Clients, in Input, f *Findings) error {
+func checkAccessLogs(ctx context.Context, clients awsapi.Clients, in Input, findings *Findings) error {
 	users := map[string]topology.Ref{}
 	add := func(c Change, log topology.AccessLog) {
 		if log.Bucket != "" && c.touches("accessLog") {
 			users[log.Bucket] = c.Ref
 		}
 	}
-	for _, b := range changesOf[topology.LoadBalancer](in) {
-		add(b.Change, b.want.AccessLog)
+	for _, balancer := range changesOf[topology.LoadBalancer](in) {
+		add(balancer.Change, balancer.want.AccessLog)
 	}
-	for _, b := range changesOf[topology.ClassicELB](in) {
-		add(b.Change, b.want.AccessLog)
+	for _, balancer := range changesOf[topology.ClassicELB](in) {
+		add(balancer.Change, balancer.want.AccessLog)
 	}
-	return checkConcurrently(ctx, slices.Sorted(maps.Keys(users)), f, func(ctx context.Context, bucket string, f *Findings) error {
-		region, err := awsapi.BucketRegion(ctx, c.S3, bucket)
+
+	return checkConcurrently(ctx, slices.Sorted(maps.Keys(users)), findings, func(ctx context.Context, bucket string, findings *Findings) error {
+		region, err := awsapi.BucketRegion(ctx, clients.S3, bucket)
 		switch {
 		case awsapi.Code(err) == "NoSuchBucket":
-			f.addProblem(users[bucket], condition.Of(condition.LogBucketMissing, "bucket", bucket, "region", in.Region))
+			findings.addProblem(users[bucket], condition.Of(condition.LogBucketMissing, "bucket", bucket, "region", in.Region))
 		case err != nil:
 			return err
 		case region != in.Region:
-			f.addProblem(users[bucket], condition.Of(condition.LogBucketElsewhere, "bucket", bucket, "other", region, "region", in.Region))
+			findings.addProblem(users[bucket], condition.Of(condition.LogBucketElsewhere, "bucket", bucket, "other", region, "region", in.Region))
 		default:
-			return checkLogBucketPolicy(ctx, c.S3, bucket, f)
+			return checkLogBucketPolicy(ctx, clients.S3, bucket, findings)
 		}
 		return nil
 	})
@@ -46,7 +47,7 @@ func checkAccessLogs(ctx context.Context, c awsapi.Clients, in Input, f *Finding
 
 // checkLogBucketPolicy warns if the bucket's policy allows no writes. This is only a warning, because AWS may add the policy
 // itself when logging is enabled.
-func checkLogBucketPolicy(ctx context.Context, api *s3.Client, bucket string, f *Findings) error {
+func checkLogBucketPolicy(ctx context.Context, api *s3.Client, bucket string, findings *Findings) error {
 	out, err := api.GetBucketPolicy(ctx, &s3.GetBucketPolicyInput{Bucket: &bucket})
 	var writers []string
 	switch {
@@ -55,8 +56,9 @@ func checkLogBucketPolicy(ctx context.Context, api *s3.Client, bucket string, f 
 	case awsapi.Code(err) == "NoSuchBucketPolicy":
 		err = nil
 	}
+
 	if err == nil && len(writers) == 0 {
-		f.addWarning("bucket %s has no policy that lets load balancers write into it, and AWS may refuse to put the access log there; see \"Attach a policy to your S3 bucket\" in its guide to Elastic Load Balancing", bucket)
+		findings.addWarning("bucket %s has no policy that lets load balancers write into it, and AWS may refuse to put the access log there; see \"Attach a policy to your S3 bucket\" in its guide to Elastic Load Balancing", bucket)
 	}
 	return err
 }

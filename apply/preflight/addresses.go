@@ -19,7 +19,7 @@ const reservedAddresses = 5
 
 // checkAddresses checks that the subnets have enough free IP addresses for the new NAT gateways, load balancers and instances. It
 // makes no API call, because in.Have already has the number of free addresses.
-func checkAddresses(_ context.Context, _ awsapi.Clients, in Input, f *Findings) error {
+func checkAddresses(_ context.Context, _ awsapi.Clients, in Input, findings *Findings) error {
 	needs := map[topology.Ref]addressDemand{}
 	add := func(subnet topology.Ref, n int, user string) {
 		if n > 0 {
@@ -27,15 +27,16 @@ func checkAddresses(_ context.Context, _ awsapi.Clients, in Input, f *Findings) 
 			needs[subnet] = addressDemand{previous.count + n, append(previous.users, user)}
 		}
 	}
-	for _, c := range changesOf[topology.NATGateway](in) {
-		if c.isCreate() {
-			add(c.want.Subnet, 1, c.Ref.String())
+
+	for _, change := range changesOf[topology.NATGateway](in) {
+		if change.isCreate() {
+			add(change.want.Subnet, 1, change.Ref.String())
 		}
 	}
-	for _, c := range changesOf[topology.LoadBalancer](in) {
-		for _, m := range c.want.Subnets {
-			if c.isCreate() {
-				add(m.Subnet, 1, c.Ref.String())
+	for _, change := range changesOf[topology.LoadBalancer](in) {
+		for _, mapping := range change.want.Subnets {
+			if change.isCreate() {
+				add(mapping.Subnet, 1, change.Ref.String())
 			}
 		}
 	}
@@ -43,11 +44,15 @@ func checkAddresses(_ context.Context, _ awsapi.Clients, in Input, f *Findings) 
 		for _, subnet := range up.group.Subnets {
 			add(subnet, up.count/len(up.group.Subnets), up.group.Ref().String())
 		}
-		checkGroupAddresses(in, up, f)
+		checkGroupAddresses(in, up, findings)
 	}
+
 	for _, subnet := range slices.SortedFunc(maps.Keys(needs), topology.CompareRefs) {
 		if free, known := freeAddresses(in, subnet); known && free < needs[subnet].count {
-			f.addProblem(subnet, condition.Of(condition.SubnetFull, "available", "the subnet has "+printable.Count(free, "free address", "free addresses"), "needed", needs[subnet]))
+			findings.addProblem(subnet, condition.Of(condition.SubnetFull,
+				"available", "the subnet has "+printable.Count(free, "free address", "free addresses"),
+				"needed", needs[subnet],
+			))
 		}
 	}
 	return nil
@@ -69,7 +74,7 @@ func (n addressDemand) String() string {
 
 // checkGroupAddresses checks that the subnets of a group together have room for its new instances. The check of each subnet
 // misses the remainder that is left when the instances are divided evenly.
-func checkGroupAddresses(in Input, up scaleUp, f *Findings) {
+func checkGroupAddresses(in Input, up scaleUp, findings *Findings) {
 	free := 0
 	for _, subnet := range up.group.Subnets {
 		n, known := freeAddresses(in, subnet)
@@ -78,9 +83,12 @@ func checkGroupAddresses(in Input, up scaleUp, f *Findings) {
 		}
 		free += n
 	}
+
 	if len(up.group.Subnets) > 1 && free < up.count {
-		f.addProblem(up.group.Ref(), condition.Of(condition.SubnetFull,
-			"available", "its subnets together have "+printable.Count(free, "free address", "free addresses"), "needed", fmt.Sprintf("%d instances are needed", up.count)))
+		findings.addProblem(up.group.Ref(), condition.Of(condition.SubnetFull,
+			"available", "its subnets together have "+printable.Count(free, "free address", "free addresses"),
+			"needed", fmt.Sprintf("%d instances are needed", up.count),
+		))
 	}
 }
 
@@ -90,6 +98,7 @@ func freeAddresses(in Input, ref topology.Ref) (n int, known bool) {
 	if n, found := in.Have.Facts.FreeAddresses[ref]; found {
 		return n, true
 	}
+
 	s, ok := topology.Find[topology.Subnet](in.Want, ref)
 	hasIPv4 := s.CIDR.IsValid() && s.CIDR.Addr().Is4()
 	if !ok || !hasIPv4 || s.Ownership != topology.Owned {

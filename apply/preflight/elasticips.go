@@ -17,27 +17,41 @@ import (
 
 // checkElasticIPs checks that the elastic IPs named in the manifests exist and are not associated. AWS accepts a NAT gateway
 // with an address that is in use, and the gateway fails minutes later.
-func checkElasticIPs(ctx context.Context, c awsapi.Clients, in Input, f *Findings) error {
+func checkElasticIPs(ctx context.Context, clients awsapi.Clients, in Input, findings *Findings) error {
 	users := findRequiredElasticIPs(in)
 	if len(users) == 0 {
 		return nil
 	}
+
 	ids := slices.Sorted(maps.Keys(users))
-	out, err := c.EC2.DescribeAddresses(ctx, &ec2.DescribeAddressesInput{Filters: []ec2types.Filter{awsapi.Filter("allocation-id", ids...)}})
+	out, err := clients.EC2.DescribeAddresses(ctx, &ec2.DescribeAddressesInput{
+		Filters: []ec2types.Filter{awsapi.Filter("allocation-id", ids...)},
+	})
 	if err != nil {
 		return err
 	}
+
 	addresses := map[string]ec2types.Address{}
-	for _, a := range out.Addresses {
-		addresses[aws.ToString(a.AllocationId)] = a
+	for _, address := range out.Addresses {
+		addresses[aws.ToString(address.AllocationId)] = address
 	}
+
 	for _, id := range ids {
-		switch a, found := addresses[id]; {
+		switch address, found := addresses[id]; {
 		case !found:
-			f.addProblem(users[id], condition.Of(condition.ReferenceNotFound, "kind", "elastic IP", "id", id, "where", in.Region, "field", "the id"))
-		case aws.ToString(a.AssociationId) != "":
-			associatedWith := cmp.Or(aws.ToString(a.InstanceId), aws.ToString(a.NetworkInterfaceId))
-			f.addProblem(users[id], condition.Of(condition.ElasticIPInUse, "id", id, "user", associatedWith, "association", aws.ToString(a.AssociationId)))
+			findings.addProblem(users[id], condition.Of(condition.ReferenceNotFound,
+				"kind", "elastic IP",
+				"id", id,
+				"where", in.Region,
+				"field", "the id",
+			))
+		case aws.ToString(address.AssociationId) != "":
+			associatedWith := cmp.Or(aws.ToString(address.InstanceId), aws.ToString(address.NetworkInterfaceId))
+			findings.addProblem(users[id], condition.Of(condition.ElasticIPInUse,
+				"id", id,
+				"user", associatedWith,
+				"association", aws.ToString(address.AssociationId),
+			))
 		}
 	}
 	return nil
@@ -48,25 +62,27 @@ func checkElasticIPs(ctx context.Context, c awsapi.Clients, in Input, f *Finding
 func findRequiredElasticIPs(in Input) map[string]topology.Ref {
 	users := map[string]topology.Ref{}
 	freed := map[string]bool{}
-	record := func(c Change, address topology.Ref) {
+	record := func(change Change, address topology.Ref) {
 		id, exists := in.Have.Bindings.ID(address)
 		shared, _ := topology.Find[topology.ElasticIP](in.Want, address)
 		switch {
 		case !exists || id == "":
-		case c.isDelete():
+		case change.isDelete():
 			freed[id] = true
-		case c.isCreate() && (address.Kind == topology.KindGiven || shared.Ownership == topology.Shared):
-			users[id] = c.Ref
+		case change.isCreate() && (address.Kind == topology.KindGiven || shared.Ownership == topology.Shared):
+			users[id] = change.Ref
 		}
 	}
-	for _, g := range changesOf[topology.NATGateway](in) {
-		record(g.Change, g.wantOrHave().(topology.NATGateway).ElasticIP)
+
+	for _, gateway := range changesOf[topology.NATGateway](in) {
+		record(gateway.Change, gateway.wantOrHave().(topology.NATGateway).ElasticIP)
 	}
-	for _, b := range changesOf[topology.LoadBalancer](in) {
-		for _, m := range b.wantOrHave().(topology.LoadBalancer).Subnets {
-			record(b.Change, m.Allocation)
+	for _, balancer := range changesOf[topology.LoadBalancer](in) {
+		for _, mapping := range balancer.wantOrHave().(topology.LoadBalancer).Subnets {
+			record(balancer.Change, mapping.Allocation)
 		}
 	}
+
 	maps.DeleteFunc(users, func(id string, _ topology.Ref) bool { return freed[id] })
 	return users
 }

@@ -18,34 +18,41 @@ import (
 
 // checkKeys checks the KMS keys for new volumes and launch templates. EC2 accepts any key, and a bad one only shows later, as a
 // failed volume or an instance that terminates immediately.
-func checkKeys(ctx context.Context, c awsapi.Clients, in Input, f *Findings) error {
+func checkKeys(ctx context.Context, clients awsapi.Clients, in Input, findings *Findings) error {
 	users := map[string]topology.Ref{}
 	templates := map[string]topology.Ref{}
-	for _, v := range changesOf[topology.Volume](in) {
-		if v.isCreate() && v.want.KMSKey != "" {
-			users[v.want.KMSKey] = v.Ref
+	for _, volume := range changesOf[topology.Volume](in) {
+		if volume.isCreate() && volume.want.KMSKey != "" {
+			users[volume.want.KMSKey] = volume.Ref
 		}
 	}
-	for _, t := range changesOf[topology.LaunchTemplate](in) {
-		for _, d := range t.want.BlockDevices {
-			if t.touches("blockDevices") && d.KMSKey != "" {
-				templates[d.KMSKey] = t.Ref
+	for _, template := range changesOf[topology.LaunchTemplate](in) {
+		for _, device := range template.want.BlockDevices {
+			if template.touches("blockDevices") && device.KMSKey != "" {
+				templates[device.KMSKey] = template.Ref
 			}
 		}
 	}
 	maps.Copy(users, templates)
+
 	keys := slices.Sorted(maps.Keys(users))
-	return checkConcurrently(ctx, keys, f, func(ctx context.Context, key string, f *Findings) error {
-		out, err := c.KMS.DescribeKey(ctx, &kms.DescribeKeyInput{KeyId: &key})
+	return checkConcurrently(ctx, keys, findings, func(ctx context.Context, key string, findings *Findings) error {
+		out, err := clients.KMS.DescribeKey(ctx, &kms.DescribeKeyInput{KeyId: &key})
 		switch {
 		case awsapi.IsNotFound(err):
-			f.addProblem(users[key], condition.Of(condition.ReferenceNotFound, "kind", "KMS key", "id", key, "where", in.Region, "field", "the key"))
+			findings.addProblem(users[key], condition.Of(condition.ReferenceNotFound,
+				"kind", "KMS key",
+				"id", key,
+				"where", in.Region,
+				"field", "the key",
+			))
 		case err != nil:
 			return err
 		default:
-			checkKeyMetadata(users[key], key, out.KeyMetadata, f)
-			if template, usedByTemplate := templates[key]; usedByTemplate && len(f.Problems) == 0 && out.KeyMetadata.KeyManager == kmstypes.KeyManagerTypeCustomer {
-				return checkAutoScalingKeyAccess(ctx, c.KMS, template, out.KeyMetadata, f)
+			checkKeyMetadata(users[key], key, out.KeyMetadata, findings)
+			if template, usedByTemplate := templates[key]; usedByTemplate && len(findings.Problems) == 0 &&
+				out.KeyMetadata.KeyManager == kmstypes.KeyManagerTypeCustomer {
+				return checkAutoScalingKeyAccess(ctx, clients.KMS, template, out.KeyMetadata, findings)
 			}
 		}
 		return nil
@@ -53,12 +60,12 @@ func checkKeys(ctx context.Context, c awsapi.Clients, in Input, f *Findings) err
 }
 
 // checkKeyMetadata reports a problem if the key is not enabled, or is not a symmetric encryption key.
-func checkKeyMetadata(user topology.Ref, key string, metadata *kmstypes.KeyMetadata, f *Findings) {
+func checkKeyMetadata(user topology.Ref, key string, metadata *kmstypes.KeyMetadata, findings *Findings) {
 	switch {
 	case metadata.KeyState != kmstypes.KeyStateEnabled:
-		f.addProblem(user, condition.Of(condition.KeyDisabled, "key", key, "state", metadata.KeyState, "id", aws.ToString(metadata.KeyId)))
+		findings.addProblem(user, condition.Of(condition.KeyDisabled, "key", key, "state", metadata.KeyState, "id", aws.ToString(metadata.KeyId)))
 	case metadata.KeySpec != kmstypes.KeySpecSymmetricDefault || metadata.KeyUsage != kmstypes.KeyUsageTypeEncryptDecrypt:
-		f.addProblem(user, condition.Of(condition.KeyUnsuitable, "key", key, "usage", metadata.KeyUsage, "spec", metadata.KeySpec))
+		findings.addProblem(user, condition.Of(condition.KeyUnsuitable, "key", key, "usage", metadata.KeyUsage, "spec", metadata.KeySpec))
 	}
 }
 
@@ -68,22 +75,32 @@ const autoScalingRole = "AWSServiceRoleForAutoScaling"
 
 // checkAutoScalingKeyAccess checks that the key policy or a grant lets Auto Scaling use a customer managed key. Otherwise every
 // instance terminates during launch with "Client.InternalError" or "Client.InvalidKMSKey.InvalidState".
-func checkAutoScalingKeyAccess(ctx context.Context, api *kms.Client, template topology.Ref, metadata *kmstypes.KeyMetadata, f *Findings) error {
+func checkAutoScalingKeyAccess(
+	ctx context.Context,
+	api *kms.Client,
+	template topology.Ref,
+	metadata *kmstypes.KeyMetadata,
+	findings *Findings,
+) error {
 	policy, err := api.GetKeyPolicy(ctx, &kms.GetKeyPolicyInput{KeyId: metadata.KeyId})
 	if err != nil {
 		return err
 	}
+
 	principals, err := allowedPrincipals(aws.ToString(policy.Policy), "kms:CreateGrant")
 	if err != nil || slices.ContainsFunc(principals, mayBeAutoScalingRole) {
 		return err
 	}
+
 	partition, _, _ := strings.Cut(aws.ToString(metadata.Arn), ":kms:")
-	role := fmt.Sprintf("%s:iam::%s:role/aws-service-role/autoscaling.amazonaws.com/%s", partition, aws.ToString(metadata.AWSAccountId), autoScalingRole)
+	role := fmt.Sprintf("%s:iam::%s:role/aws-service-role/autoscaling.amazonaws.com/%s",
+		partition, aws.ToString(metadata.AWSAccountId), autoScalingRole)
 	granted, err := api.ListGrants(ctx, &kms.ListGrantsInput{KeyId: metadata.KeyId, GranteePrincipal: &role})
 	if err != nil || len(granted.Grants) > 0 {
 		return err
 	}
-	f.addProblem(template, condition.Of(condition.KeyNotGranted, "key", aws.ToString(metadata.KeyId), "role", role))
+
+	findings.addProblem(template, condition.Of(condition.KeyNotGranted, "key", aws.ToString(metadata.KeyId), "role", role))
 	return nil
 }
 

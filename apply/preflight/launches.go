@@ -33,24 +33,27 @@ type launch struct {
 
 // checkLaunches asks EC2 in a dry run whether it would launch instances from the changed templates. EC2 does not validate a
 // template's content, so errors would otherwise only appear in Auto Scaling, after everything else has been created.
-func checkLaunches(ctx context.Context, c awsapi.Clients, in Input, f *Findings) error {
-	return checkConcurrently(ctx, selectLaunches(in), f, func(ctx context.Context, l launch, f *Findings) error { return l.dryRun(ctx, c.EC2, in, f) })
+func checkLaunches(ctx context.Context, clients awsapi.Clients, in Input, findings *Findings) error {
+	return checkConcurrently(ctx, selectLaunches(in), findings, func(ctx context.Context, l launch, findings *Findings) error {
+		return l.dryRun(ctx, clients.EC2, in, findings)
+	})
 }
 
 // selectLaunches returns one launch for each changed template whose subnet exists. Of the templates whose subnet does not exist
 // yet it returns only the first, because a dry run then only shows whether instances may be launched at all.
 func selectLaunches(in Input) (list []launch) {
 	var withoutSubnet []launch
-	for _, t := range changesOf[topology.LaunchTemplate](in) {
-		_, hasImage := in.Have.Bindings[topology.Ref{Kind: topology.KindImage, Name: t.want.Image}]
-		group := findGroupUsing(in, t.Ref)
-		if t.isDelete() || !hasImage || len(group.Subnets) == 0 {
+	for _, template := range changesOf[topology.LaunchTemplate](in) {
+		_, hasImage := in.Have.Bindings[topology.Ref{Kind: topology.KindImage, Name: template.want.Image}]
+		group := findGroupUsing(in, template.Ref)
+		if template.isDelete() || !hasImage || len(group.Subnets) == 0 {
 			continue
 		}
+
 		if _, subnetExists := in.Have.Bindings.ID(group.Subnets[0]); subnetExists {
-			list = append(list, launch{t.want, group})
+			list = append(list, launch{template.want, group})
 		} else if withoutSubnet == nil {
-			withoutSubnet = append(withoutSubnet, launch{t.want, group})
+			withoutSubnet = append(withoutSubnet, launch{template.want, group})
 		}
 	}
 	return append(list, withoutSubnet...)
@@ -68,32 +71,35 @@ func findGroupUsing(in Input, template topology.Ref) topology.AutoScalingGroup {
 
 // dryRun calls RunInstances for one instance in a dry run, and records a problem or warning if EC2 refuses. It returns an error
 // only if EC2 gave no verdict.
-func (l launch) dryRun(ctx context.Context, api *ec2.Client, in Input, f *Findings) error {
+func (l launch) dryRun(ctx context.Context, api *ec2.Client, in Input, findings *Findings) error {
 	subnet, subnetExists := in.Have.Bindings.ID(l.group.Subnets[0])
 	request, err := l.buildRequest(in.Have.Bindings, cmp.Or(subnet, placeholderSubnetID))
 	if err != nil {
 		return err
 	}
+
 	_, err = api.RunInstances(ctx, request, func(o *ec2.Options) { o.Retryer = noCapacityRetryer{o.Retryer} })
 	action, denied := awsapi.DeniedAction(err)
 	changesSubnetIPv6 := slices.ContainsFunc(in.Changes, func(c Change) bool { return c.Ref == l.group.Subnets[0] && c.touches("ipv6CIDR") })
+
 	switch {
 	case awsapi.IsDeniedByOrganizations(err):
-		f.addWarning("a service control policy denied %s in a dry run for an instance of %s; Auto Scaling may refuse its template", action, l.group.Name)
+		findings.addWarning("a service control policy denied %s in a dry run for an instance of %s; Auto Scaling may refuse its template",
+			action, l.group.Name)
 	case err == nil, awsapi.IsDryRunSuccess(err):
 	case denied && in.ReadOnly: // another role applies the plan
 	case !subnetExists && !denied && isClientError(err): // EC2 got past the permission check, and rejected the placeholder
 	case denied && strings.Contains(err.Error(), placeholderSubnetID): // the real subnet may be allowed
 	case denied:
-		f.addProblem(l.template.Ref(), condition.Of(condition.PermissionMissing,
+		findings.addProblem(l.template.Ref(), condition.Of(condition.PermissionMissing,
 			"action", action, "changes", "a dry run for an instance of "+l.group.Name+" needs", "how", awsapi.AccessDeniedRemedy(action)))
 	case !isClientError(err) && !lacksCapacity(err):
 		return err
 	case isReportedByOtherCheck(err), isPropagationDelay(err):
 	case isTemplateError(err) && !changesSubnetIPv6:
-		f.addProblem(l.template.Ref(), condition.Of(condition.LaunchRefused, "why", awsapi.Explain(err)))
+		findings.addProblem(l.template.Ref(), condition.Of(condition.LaunchRefused, "why", awsapi.Explain(err)))
 	default:
-		f.addWarning("EC2 cannot launch an instance of %s at the moment: %s", l.group.Name, awsapi.Explain(err))
+		findings.addWarning("EC2 cannot launch an instance of %s at the moment: %s", l.group.Name, awsapi.Explain(err))
 	}
 	return nil
 }
@@ -133,23 +139,32 @@ func isPropagationDelay(err error) bool {
 // isTemplateError reports whether only a change to the launch template can fix the error. Other errors, such as an exhausted
 // quota, may clear up when an instance is terminated.
 func isTemplateError(err error) bool {
-	return slices.ContainsFunc([]string{"Invalid", "Missing", "Unsupported", "OptInRequired"}, func(prefix string) bool { return strings.HasPrefix(awsapi.Code(err), prefix) })
+	return slices.ContainsFunc([]string{"Invalid", "Missing", "Unsupported", "OptInRequired"}, func(prefix string) bool {
+		return strings.HasPrefix(awsapi.Code(err), prefix)
+	})
 }
 
 // buildRequest returns the dry-run RunInstances request. It includes the whole template, because IAM policies can have
 // conditions on any part of it, such as IMDSv2 or encryption. Only references to resources that do not exist yet are left out.
 func (l launch) buildRequest(ids topology.Bindings, subnet string) (*ec2.RunInstancesInput, error) {
-	t := l.template
-	if types := instanceTypesOf(l.group, t); len(types) > 0 {
-		t.InstanceType = types[0]
+	template := l.template
+	if types := instanceTypesOf(l.group, template); len(types) > 0 {
+		template.InstanceType = types[0]
 	}
-	data := launchtemplate.Data(t, ids[topology.Ref{Kind: topology.KindImage, Name: t.Image}], ids[topology.Ref{Kind: topology.KindRootDevice, Name: t.Image}], ids)
+
+	data := launchtemplate.Data(
+		template,
+		ids[topology.Ref{Kind: topology.KindImage, Name: template.Image}],
+		ids[topology.Ref{Kind: topology.KindRootDevice, Name: template.Image}],
+		ids,
+	)
 	data.NetworkInterfaces[0].SubnetId = &subnet
+
 	// The SDK has separate types with the same field names for launch templates and RunInstances, so convert through JSON.
 	encoded, err := json.Marshal(data)
 	if err != nil {
 		return nil, err
 	}
-	in := &ec2.RunInstancesInput{DryRun: dry, MinCount: aws.Int32(1), MaxCount: aws.Int32(1)}
-	return in, json.Unmarshal(encoded, in)
+	request := &ec2.RunInstancesInput{DryRun: dry, MinCount: aws.Int32(1), MaxCount: aws.Int32(1)}
+	return request, json.Unmarshal(encoded, request)
 }

@@ -249,25 +249,28 @@ var permits = map[topology.Kind]permit{
 }
 
 // requiredActions returns the IAM actions that a change to a resource of the permit's kind requires.
-func (p permit) requiredActions(c Change) []string {
-	if rule, ok := c.wantOrHave().(topology.SecurityGroupRule); ok && rule.Direction == topology.Egress {
+func (p permit) requiredActions(change Change) []string {
+	if rule, ok := change.wantOrHave().(topology.SecurityGroupRule); ok && rule.Direction == topology.Egress {
 		p.create = "ec2:AuthorizeSecurityGroupEgress"
 		p.remove = "ec2:RevokeSecurityGroupEgress"
 	}
+
 	var list []string
-	if c.touches("tags[") && strings.HasPrefix(p.create, "ec2:") && p.targetKind == "" {
+	if change.touches("tags[") && strings.HasPrefix(p.create, "ec2:") && p.targetKind == "" {
 		list = append(list, "ec2:CreateTags")
 	}
+
 	switch {
-	case c.isCreate() && topology.OwnershipOf(c.Want) == topology.Owned:
+	case change.isCreate() && topology.OwnershipOf(change.Want) == topology.Owned:
 		return append(list, strings.Fields(p.create)...)
-	case c.isDelete():
+	case change.isDelete():
 		return strings.Fields(p.remove)
-	case c.isCreate():
+	case change.isCreate():
 		return nil
 	}
+
 	for field, actions := range p.update {
-		if c.touches(field) {
+		if change.touches(field) {
 			list = append(list, strings.Fields(actions)...)
 		}
 	}
@@ -292,24 +295,25 @@ type simulation struct {
 type simulations map[topology.Kind]*simulation
 
 // addActions adds actions to the simulation for kind. If there is none yet, it creates one for the given resource.
-func (s simulations) addActions(kind topology.Kind, c Change, resource topology.Resource, arnSuffix string, actions ...string) {
+func (s simulations) addActions(kind topology.Kind, change Change, resource topology.Resource, arnSuffix string, actions ...string) {
 	for _, action := range actions {
 		if s[kind] == nil {
-			s[kind] = &simulation{ref: c.Ref, resource: resource, arnSuffix: arnSuffix, actions: map[string]int{}}
+			s[kind] = &simulation{ref: change.Ref, resource: resource, arnSuffix: arnSuffix, actions: map[string]int{}}
 		}
 		s[kind].actions[action]++
 	}
 }
 
 // addForChange adds actions to the simulation for the change's kind, on the resource that the kind's permit names.
-func (s simulations) addForChange(in Input, c Change, actions ...string) {
-	p := permits[c.Ref.Kind]
-	r := c.wantOrHave()
+func (s simulations) addForChange(in Input, change Change, actions ...string) {
+	p := permits[change.Ref.Kind]
+	r := change.wantOrHave()
 	if rule, ok := r.(topology.SecurityGroupRule); ok {
 		r = topology.SecurityGroupRule{Group: rule.Group} // drop the peer, which may be a security group that the cluster does not own
 	}
-	if resource := in.findReferenced(r, cmp.Or(p.targetKind, c.Ref.Kind)); resource != nil && len(actions) > 0 {
-		s.addActions(c.Ref.Kind, c, resource, p.arnSuffix(resource), actions...)
+
+	if resource := in.findReferenced(r, cmp.Or(p.targetKind, change.Ref.Kind)); resource != nil && len(actions) > 0 {
+		s.addActions(change.Ref.Kind, change, resource, p.arnSuffix(resource), actions...)
 	}
 }
 
@@ -319,6 +323,7 @@ func (in Input) findReferenced(r topology.Resource, kind topology.Kind) (found t
 	if r == nil || r.Ref().Kind == kind {
 		return r
 	}
+
 	for _, ref := range topology.Dependencies(r) {
 		want, _ := in.Want.Get(ref)
 		have, _ := in.Have.Topology.Get(ref)
@@ -329,11 +334,11 @@ func (in Input) findReferenced(r topology.Resource, kind topology.Kind) (found t
 
 func buildSimulations(in Input) simulations {
 	s := simulations{}
-	for _, c := range in.Changes {
-		s.addForChange(in, c, permits[c.Ref.Kind].requiredActions(c)...)
-		s.addIndirectActions(in, c)
-		if group, ok := c.Want.(topology.AutoScalingGroup); ok && c.touches("instances") {
-			s.addRolloutActions(in, c, group)
+	for _, change := range in.Changes {
+		s.addForChange(in, change, permits[change.Ref.Kind].requiredActions(change)...)
+		s.addIndirectActions(in, change)
+		if group, ok := change.Want.(topology.AutoScalingGroup); ok && change.touches("instances") {
+			s.addRolloutActions(in, change, group)
 		}
 	}
 	return s
@@ -341,42 +346,49 @@ func buildSimulations(in Input) simulations {
 
 // addIndirectActions adds the actions that a change requires on other resources: iam:PassRole on the instance role,
 // iam:CreateServiceLinkedRole, and CreateListener on the load balancer.
-func (s simulations) addIndirectActions(in Input, c Change) {
-	kind := c.Ref.Kind
-	setsProfileRole := kind == topology.KindInstanceProfile && c.touches("role")
-	setsGroupTemplate := kind == topology.KindAutoScalingGroup && c.touches("template")
+func (s simulations) addIndirectActions(in Input, change Change) {
+	kind := change.Ref.Kind
+	setsProfileRole := kind == topology.KindInstanceProfile && change.touches("role")
+	setsGroupTemplate := kind == topology.KindAutoScalingGroup && change.touches("template")
 	if setsProfileRole || setsGroupTemplate {
 		// A role that the cluster does not own is skipped: its ARN may have a path, which is not known here.
-		if role := in.findReferenced(c.Want, topology.KindIAMRole); role != nil && topology.OwnershipOf(role) == topology.Owned {
-			s.addActions("passed role", c, role, permits[topology.KindIAMRole].arnSuffix(role), "iam:PassRole")
+		if role := in.findReferenced(change.Want, topology.KindIAMRole); role != nil && topology.OwnershipOf(role) == topology.Owned {
+			s.addActions("passed role", change, role, permits[topology.KindIAMRole].arnSuffix(role), "iam:PassRole")
 		}
 	}
-	if role := serviceRoles[kind]; role != "" && c.isCreate() {
-		s.addActions(topology.Kind(role), c, c.Want, "iam:role/aws-service-role/"+role, "iam:CreateServiceLinkedRole")
+
+	if role := serviceRoles[kind]; role != "" && change.isCreate() {
+		s.addActions(topology.Kind(role), change, change.Want, "iam:role/aws-service-role/"+role, "iam:CreateServiceLinkedRole")
 	}
-	balancer := in.findReferenced(c.Want, topology.KindLoadBalancer)
-	if kind == topology.KindListener && c.isCreate() && balancer != nil {
-		s.addActions("new listener", c, balancer, permits[topology.KindLoadBalancer].arnSuffix(balancer), "elasticloadbalancing:CreateListener")
+
+	balancer := in.findReferenced(change.Want, topology.KindLoadBalancer)
+	if kind == topology.KindListener && change.isCreate() && balancer != nil {
+		s.addActions("new listener", change, balancer, permits[topology.KindLoadBalancer].arnSuffix(balancer),
+			"elasticloadbalancing:CreateListener")
 	}
 }
 
 // addRolloutActions adds the actions that replacing the instances of a group requires.
-func (s simulations) addRolloutActions(in Input, c Change, group topology.AutoScalingGroup) {
+func (s simulations) addRolloutActions(in Input, change Change, group topology.AutoScalingGroup) {
 	if group.Role != topology.ControlPlane {
-		s.addForChange(in, c, "autoscaling:DetachInstances", "autoscaling:AttachInstances") // a rollback attaches them again
-		s.addActions("instance", c, group, "ec2:instance/i-"+placeholderID, "ec2:CreateTags", "ec2:TerminateInstances")
+		s.addForChange(in, change, "autoscaling:DetachInstances", "autoscaling:AttachInstances") // a rollback attaches them again
+		s.addActions("instance", change, group, "ec2:instance/i-"+placeholderID, "ec2:CreateTags", "ec2:TerminateInstances")
 		return
 	}
-	s.addActions("instance", c, group, "ec2:instance/i-"+placeholderID, "ec2:CreateTags", "ec2:DeleteTags")
+
+	s.addActions("instance", change, group, "ec2:instance/i-"+placeholderID, "ec2:CreateTags", "ec2:DeleteTags")
 	if volumes := topology.EtcdVolumes(in.Want); len(volumes) > 0 {
 		s.addForChange(in, Change{Ref: volumes[0].Ref(), Want: volumes[0]}, "ec2:CreateSnapshot")
 	}
+
 	if classic := in.findReferenced(group, topology.KindClassicELB); classic != nil && topology.OwnershipOf(classic) == topology.Owned {
-		s.addForChange(in, Change{Ref: classic.Ref(), Want: classic}, "elasticloadbalancing:DeregisterInstancesFromLoadBalancer", "elasticloadbalancing:RegisterInstancesWithLoadBalancer")
+		s.addForChange(in, Change{Ref: classic.Ref(), Want: classic},
+			"elasticloadbalancing:DeregisterInstancesFromLoadBalancer", "elasticloadbalancing:RegisterInstancesWithLoadBalancer")
 	}
 	for _, ref := range group.TargetGroups {
 		if target, found := in.Want.Get(ref); found && topology.OwnershipOf(target) == topology.Owned {
-			s.addForChange(in, Change{Ref: ref, Want: target}, "elasticloadbalancing:DeregisterTargets", "elasticloadbalancing:RegisterTargets")
+			s.addForChange(in, Change{Ref: ref, Want: target},
+				"elasticloadbalancing:DeregisterTargets", "elasticloadbalancing:RegisterTargets")
 			return
 		}
 	}
@@ -384,39 +396,48 @@ func (s simulations) addRolloutActions(in Input, c Change, group topology.AutoSc
 
 // checkPermissions checks with IAM's policy simulator that the caller may make the plan's changes. It makes one request for
 // each kind.
-func checkPermissions(ctx context.Context, c awsapi.Clients, in Input, f *Findings) error {
+func checkPermissions(ctx context.Context, clients awsapi.Clients, in Input, findings *Findings) error {
 	byKind := buildSimulations(in)
 	if len(byKind) == 0 {
 		return nil
 	}
-	callerARN, err := callerPrincipalARN(ctx, c)
+
+	callerARN, err := callerPrincipalARN(ctx, clients)
 	if err != nil || callerARN == "" {
 		return err
 	}
+
 	maps.DeleteFunc(byKind, func(_ topology.Kind, s *simulation) bool {
 		if s.actions["iam:CreateServiceLinkedRole"] == 0 {
 			return false
 		}
-		_, err := c.IAM.GetRole(ctx, &iam.GetRoleInput{RoleName: aws.String(path.Base(s.arnSuffix))})
+		_, err := clients.IAM.GetRole(ctx, &iam.GetRoleInput{RoleName: aws.String(path.Base(s.arnSuffix))})
 		return !awsapi.IsNotFound(err) // the permission is only needed if the role is known to be missing
 	})
+
 	kinds := slices.Sorted(maps.Keys(byKind))
 	denied, err := awsapi.MapConcurrently(ctx, kinds, func(ctx context.Context, kind topology.Kind) ([]string, error) {
-		return byKind[kind].simulate(ctx, c.IAM, in, callerARN)
+		return byKind[kind].simulate(ctx, clients.IAM, in, callerARN)
 	})
 	if err != nil {
 		return err
 	}
+
 	everyKindHasDenial := !slices.ContainsFunc(kinds, func(kind topology.Kind) bool { return !byKind[kind].hasDenial })
 	if in.ReadOnly && len(slices.Concat(denied...)) > 0 && everyKindHasDenial {
-		f.addWarning("this role may change nothing, and what the role that applies the plan may do was not checked; quorate iam-policy --apply prints what it needs")
+		findings.addWarning("this role may change nothing, and what the role that applies the plan may do was not checked; quorate iam-policy --apply prints what it needs")
 		return nil
 	}
-	byKind.warnOfUncertain(f)
+
+	byKind.warnOfUncertain(findings)
 	for i, kind := range kinds {
 		for _, action := range denied[i] {
-			n := byKind[kind].actions[action]
-			f.addProblem(byKind[kind].ref, condition.Of(condition.PermissionMissing, "action", action, "changes", printable.Count(n, "change needs", "changes need"), "how", awsapi.AccessDeniedRemedy(action)))
+			count := byKind[kind].actions[action]
+			findings.addProblem(byKind[kind].ref, condition.Of(condition.PermissionMissing,
+				"action", action,
+				"changes", printable.Count(count, "change needs", "changes need"),
+				"how", awsapi.AccessDeniedRemedy(action),
+			))
 		}
 	}
 	return nil
@@ -424,41 +445,46 @@ func checkPermissions(ctx context.Context, c awsapi.Clients, in Input, f *Findin
 
 // warnOfUncertain warns about the actions for which IAM's simulator has no reliable answer. The simulator denies everything
 // that a conditional service control policy covers, and it does not know the context of a real request.
-func (s simulations) warnOfUncertain(f *Findings) {
+func (s simulations) warnOfUncertain(findings *Findings) {
 	var deniedBySCP, missingContext []string
 	for _, sim := range s {
 		deniedBySCP = append(deniedBySCP, sim.deniedBySCP...)
 		missingContext = append(missingContext, sim.missingContext...)
 	}
+
 	formatActions := func(actions []string) string {
 		slices.Sort(actions)
 		return printable.JoinFirst(slices.Compact(actions), 3, ", ")
 	}
 	if len(deniedBySCP) > 0 {
-		f.addWarning("IAM's simulator says that a service control policy denies %s; it cannot evaluate the conditions of such policies, so the calls may succeed", formatActions(deniedBySCP))
+		findings.addWarning("IAM's simulator says that a service control policy denies %s; it cannot evaluate the conditions of such policies, so the calls may succeed",
+			formatActions(deniedBySCP))
 	}
 	if len(missingContext) > 0 {
-		f.addWarning("whether IAM allows %s depends on condition keys that are only known when the calls are made", formatActions(missingContext))
+		findings.addWarning("whether IAM allows %s depends on condition keys that are only known when the calls are made",
+			formatActions(missingContext))
 	}
 }
 
 // callerPrincipalARN returns the ARN of the IAM user or role whose policies apply to the caller. It returns "" for a caller
 // without policies, such as the root user.
-func callerPrincipalARN(ctx context.Context, c awsapi.Clients) (string, error) {
-	out, err := c.STS.GetCallerIdentity(ctx, &sts.GetCallerIdentityInput{})
+func callerPrincipalARN(ctx context.Context, clients awsapi.Clients) (string, error) {
+	out, err := clients.STS.GetCallerIdentity(ctx, &sts.GetCallerIdentityInput{})
 	if err != nil {
 		return "", err
 	}
+
 	callerARN := aws.ToString(out.Arn)
 	_, session, assumed := strings.Cut(callerARN, ":assumed-role/")
 	if assumed {
 		name, _, _ := strings.Cut(session, "/")
-		role, err := c.IAM.GetRole(ctx, &iam.GetRoleInput{RoleName: &name}) // the session ARN omits the role's path
+		role, err := clients.IAM.GetRole(ctx, &iam.GetRoleInput{RoleName: &name}) // the session ARN omits the role's path
 		if err != nil {
 			return "", err
 		}
 		return aws.ToString(role.Role.Arn), nil
 	}
+
 	if !strings.Contains(callerARN, ":user/") {
 		return "", nil
 	}
@@ -484,6 +510,7 @@ func (s *simulation) simulate(ctx context.Context, api *iam.Client, in Input, ca
 	if strings.HasSuffix(name, "/") {
 		name += cmp.Or(id, placeholderID)
 	}
+
 	out, err := api.SimulatePrincipalPolicy(ctx, &iam.SimulatePrincipalPolicyInput{
 		PolicySourceArn: &callerARN,
 		ActionNames:     slices.Sorted(maps.Keys(s.actions)),
@@ -493,13 +520,17 @@ func (s *simulation) simulate(ctx context.Context, api *iam.Client, in Input, ca
 	if err != nil {
 		return nil, err
 	}
+
 	var denied []string
 	for _, result := range out.EvaluationResults {
 		// For a request that names a resource, IAM reports the missing keys in the resource's own result.
 		lacksContext := len(result.MissingContextValues) > 0 ||
-			slices.ContainsFunc(result.ResourceSpecificResults, func(r iamtypes.ResourceSpecificResult) bool { return len(r.MissingContextValues) > 0 })
+			slices.ContainsFunc(result.ResourceSpecificResults, func(r iamtypes.ResourceSpecificResult) bool {
+				return len(r.MissingContextValues) > 0
+			})
 		allowed := result.EvalDecision == iamtypes.PolicyEvaluationDecisionTypeAllowed
 		s.hasDenial = s.hasDenial || !allowed
+
 		action := aws.ToString(result.EvalActionName)
 		organizations := result.OrganizationsDecisionDetail
 		switch {
@@ -522,10 +553,15 @@ func (s *simulation) contextEntries(callerARN, service, region string) []iamtype
 	entry := func(key string, kind iamtypes.ContextKeyTypeEnum, values ...string) iamtypes.ContextEntry {
 		return iamtypes.ContextEntry{ContextKeyName: &key, ContextKeyType: kind, ContextKeyValues: values}
 	}
-	list := []iamtypes.ContextEntry{entry("aws:PrincipalArn", iamtypes.ContextKeyTypeEnumString, callerARN), entry("aws:RequestedRegion", iamtypes.ContextKeyTypeEnumString, region)}
+
+	list := []iamtypes.ContextEntry{
+		entry("aws:PrincipalArn", iamtypes.ContextKeyTypeEnumString, callerARN),
+		entry("aws:RequestedRegion", iamtypes.ContextKeyTypeEnumString, region),
+	}
 	if role, _ := s.resource.(topology.IAMRole); role.PermissionsBoundary != "" {
 		list = append(list, entry("iam:PermissionsBoundary", iamtypes.ContextKeyTypeEnumString, role.PermissionsBoundary))
 	}
+
 	record, isRecord := s.resource.(topology.DNSRecord)
 	switch {
 	case isRecord:
@@ -535,6 +571,7 @@ func (s *simulation) contextEntries(callerARN, service, region string) []iamtype
 	case s.actions["iam:CreateServiceLinkedRole"] > 0:
 		return append(list, entry("iam:AWSServiceName", iamtypes.ContextKeyTypeEnumString, path.Base(path.Dir(s.arnSuffix))))
 	}
+
 	if len(tags) > 0 {
 		list = append(list, entry("aws:TagKeys", iamtypes.ContextKeyTypeEnumStringList, slices.Sorted(maps.Keys(tags))...))
 	}

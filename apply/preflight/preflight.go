@@ -62,11 +62,11 @@ func (f *Findings) addWarning(format string, args ...any) {
 	f.Warnings = append(f.Warnings, fmt.Sprintf(format, args...))
 }
 
-// A check is one preflight check. run adds its results to f, and returns an error only if it could not query AWS. what names
+// A check is one preflight check. run adds its results to findings, and returns an error only if it could not query AWS. what names
 // the check in the resulting warning.
 type check struct {
 	what string
-	run  func(ctx context.Context, c awsapi.Clients, in Input, f *Findings) error
+	run  func(ctx context.Context, clients awsapi.Clients, in Input, findings *Findings) error
 }
 
 var checks = []check{
@@ -87,13 +87,14 @@ var checks = []check{
 
 // Check runs all checks concurrently. It makes no API call for a plan without changes. A check that cannot query AWS yields a
 // warning, never a problem. Check returns an error only if ctx is done. It changes nothing in AWS.
-func Check(ctx context.Context, c awsapi.Clients, in Input) (Findings, error) {
+func Check(ctx context.Context, clients awsapi.Clients, in Input) (Findings, error) {
 	if len(in.Changes) == 0 {
 		return Findings{}, nil
 	}
+
 	var findings Findings
 	err := checkConcurrently(ctx, checks, &findings, func(ctx context.Context, check check, f *Findings) error {
-		if err := check.run(ctx, c, in, f); err != nil {
+		if err := check.run(ctx, clients, in, f); err != nil {
 			f.addWarning("%s could not be checked beforehand: %s", check.what, awsapi.Explain(err))
 		}
 		return ctx.Err()
@@ -101,6 +102,7 @@ func Check(ctx context.Context, c awsapi.Clients, in Input) (Findings, error) {
 	if err != nil {
 		return Findings{}, fmt.Errorf("preflight: %w", ctx.Err())
 	}
+
 	slices.SortStableFunc(findings.Problems, func(a, b Finding) int {
 		return cmp.Or(topology.CompareRefs(a.Ref, b.Ref), cmp.Compare(a.Reason.String(), b.Reason.String()))
 	})

@@ -44,14 +44,14 @@ func (d *demand) add(ref topology.Ref, n int) {
 
 // checkQuotas checks that current usage plus the plan's additions fits the account's quotas. It only reads the quotas that the
 // plan adds to.
-func checkQuotas(ctx context.Context, c awsapi.Clients, in Input, f *Findings) error {
-	demands := append(networkDemands(ctx, c, in), vcpuDemands(ctx, c, in)...)
-	return checkConcurrently(ctx, demands, f, func(ctx context.Context, d demand, f *Findings) error {
-		return d.checkLimit(ctx, c.Quotas, in.Region, f)
+func checkQuotas(ctx context.Context, clients awsapi.Clients, in Input, findings *Findings) error {
+	demands := append(networkDemands(ctx, clients, in), vcpuDemands(ctx, clients, in)...)
+	return checkConcurrently(ctx, demands, findings, func(ctx context.Context, d demand, findings *Findings) error {
+		return d.checkLimit(ctx, clients.Quotas, in.Region, findings)
 	})
 }
 
-func (d demand) checkLimit(ctx context.Context, api *servicequotas.Client, region string, f *Findings) error {
+func (d demand) checkLimit(ctx context.Context, api *servicequotas.Client, region string, findings *Findings) error {
 	var limit, used int
 	err := awsapi.RunConcurrently(
 		func() (err error) { limit, err = getQuotaLimit(ctx, api, d.quota); return err },
@@ -60,22 +60,38 @@ func (d demand) checkLimit(ctx context.Context, api *servicequotas.Client, regio
 	if err != nil {
 		return err
 	}
+
 	if used+d.additional > limit {
-		f.addProblem(d.ref, condition.Of(condition.QuotaExceeded, "limit", limit, "what", d.what, "region", region, "used", used, "more", d.additional, "quota", d.code, "service", d.service))
+		findings.addProblem(d.ref, condition.Of(condition.QuotaExceeded,
+			"limit", limit,
+			"what", d.what,
+			"region", region,
+			"used", used,
+			"more", d.additional,
+			"quota", d.code,
+			"service", d.service,
+		))
 	}
 	return nil
 }
 
 // getQuotaLimit returns the account's value for a quota, or the AWS default if it was never changed.
 func getQuotaLimit(ctx context.Context, api *servicequotas.Client, q quota) (int, error) {
-	out, err := api.GetServiceQuota(ctx, &servicequotas.GetServiceQuotaInput{ServiceCode: aws.String(q.service), QuotaCode: aws.String(q.code)})
+	out, err := api.GetServiceQuota(ctx, &servicequotas.GetServiceQuotaInput{
+		ServiceCode: aws.String(q.service),
+		QuotaCode:   aws.String(q.code),
+	})
 	if err == nil {
 		return int(aws.ToFloat64(out.Quota.Value)), nil
 	}
 	if _, unset := errors.AsType[*quotatypes.NoSuchResourceException](err); !unset {
 		return 0, err
 	}
-	standard, err := api.GetAWSDefaultServiceQuota(ctx, &servicequotas.GetAWSDefaultServiceQuotaInput{ServiceCode: aws.String(q.service), QuotaCode: aws.String(q.code)})
+
+	standard, err := api.GetAWSDefaultServiceQuota(ctx, &servicequotas.GetAWSDefaultServiceQuotaInput{
+		ServiceCode: aws.String(q.service),
+		QuotaCode:   aws.String(q.code),
+	})
 	if err != nil {
 		return 0, err
 	}
@@ -84,10 +100,11 @@ func getQuotaLimit(ctx context.Context, api *servicequotas.Client, q quota) (int
 
 // networkDemands returns the demands for the VPCs, elastic IPs and network load balancers that the plan creates. These are the
 // kinds with the tightest quotas.
-func networkDemands(ctx context.Context, c awsapi.Clients, in Input) []demand {
-	vpcs := demand{quota: vpcQuota, used: func() (int, error) { return countVPCs(ctx, c.EC2) }}
-	addresses := demand{quota: elasticIPQuota, used: func() (int, error) { return countElasticIPs(ctx, c.EC2) }}
+func networkDemands(ctx context.Context, clients awsapi.Clients, in Input) []demand {
+	vpcs := demand{quota: vpcQuota, used: func() (int, error) { return countVPCs(ctx, clients.EC2) }}
+	addresses := demand{quota: elasticIPQuota, used: func() (int, error) { return countElasticIPs(ctx, clients.EC2) }}
 	balancers := demand{quota: loadBalancerQuota, used: func() (int, error) { return in.Have.Facts.NetworkLoadBalancers, nil }}
+
 	for _, change := range in.Changes {
 		if !change.isCreate() || topology.OwnershipOf(change.Want) != topology.Owned {
 			continue

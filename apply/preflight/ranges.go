@@ -16,30 +16,34 @@ import (
 
 // checkRanges checks that new CIDR ranges are free. They must overlap neither a range that the plan deletes, because deletions
 // come last, nor another existing subnet in the VPC.
-func checkRanges(ctx context.Context, c awsapi.Clients, in Input, f *Findings) error {
+func checkRanges(ctx context.Context, clients awsapi.Clients, in Input, findings *Findings) error {
 	for _, old := range in.Changes {
 		for _, next := range in.Changes {
 			if old.isDelete() && rangesOverlap(old.Have, next.Want) {
-				f.addProblem(next.Ref, condition.Of(condition.RangeNotFreeYet, "other", old.Ref))
+				findings.addProblem(next.Ref, condition.Of(condition.RangeNotFreeYet, "other", old.Ref))
 			}
 		}
 	}
+
 	newSubnets := map[string][]topology.Subnet{} // by VPC ID
 	deletedIDs := map[string]bool{}
-	for _, s := range changesOf[topology.Subnet](in) {
-		if vpc, vpcExists := in.Have.Bindings.ID(s.want.VPC); vpcExists && s.isCreate() && s.want.CIDR.IsValid() {
-			newSubnets[vpc] = append(newSubnets[vpc], s.want)
-		} else if s.isDelete() {
-			deletedIDs[in.Have.Bindings[s.Ref]] = true
+	for _, subnet := range changesOf[topology.Subnet](in) {
+		if vpc, vpcExists := in.Have.Bindings.ID(subnet.want.VPC); vpcExists && subnet.isCreate() && subnet.want.CIDR.IsValid() {
+			newSubnets[vpc] = append(newSubnets[vpc], subnet.want)
+		} else if subnet.isDelete() {
+			deletedIDs[in.Have.Bindings[subnet.Ref]] = true
 		}
 	}
+
 	for vpc, subnets := range newSubnets {
-		pages := ec2.NewDescribeSubnetsPaginator(c.EC2, &ec2.DescribeSubnetsInput{Filters: []ec2types.Filter{awsapi.Filter("vpc-id", vpc)}})
+		pages := ec2.NewDescribeSubnetsPaginator(clients.EC2, &ec2.DescribeSubnetsInput{Filters: []ec2types.Filter{awsapi.Filter("vpc-id", vpc)}})
 		existing, err := awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeSubnetsOutput) []ec2types.Subnet { return p.Subnets })
 		if err != nil {
 			return err
 		}
-		checkSubnetOverlaps(subnets, slices.DeleteFunc(existing, func(s ec2types.Subnet) bool { return deletedIDs[aws.ToString(s.SubnetId)] }), f)
+		checkSubnetOverlaps(subnets, slices.DeleteFunc(existing, func(s ec2types.Subnet) bool {
+			return deletedIDs[aws.ToString(s.SubnetId)]
+		}), findings)
 	}
 	return nil
 }
@@ -57,12 +61,12 @@ func rangesOverlap(a, b topology.Resource) bool {
 	return false
 }
 
-func checkSubnetOverlaps(newSubnets []topology.Subnet, existing []ec2types.Subnet, f *Findings) {
+func checkSubnetOverlaps(newSubnets []topology.Subnet, existing []ec2types.Subnet, findings *Findings) {
 	for _, other := range existing {
 		taken, err := netip.ParsePrefix(aws.ToString(other.CidrBlock))
 		for _, s := range newSubnets {
 			if err == nil && taken.Overlaps(s.CIDR) {
-				f.addProblem(s.Ref(), condition.Of(condition.SubnetsOverlap, "range", s.CIDR, "taken", taken, "other", formatSubnet(other)))
+				findings.addProblem(s.Ref(), condition.Of(condition.SubnetsOverlap, "range", s.CIDR, "taken", taken, "other", formatSubnet(other)))
 			}
 		}
 	}

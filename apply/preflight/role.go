@@ -11,19 +11,23 @@ import (
 // CheckRole asks IAM whether the caller may create and delete every resource that the cluster owns, and replace the instances of
 // its groups, regardless of the current plan. It ignores in.Changes, and resources with a lifecycle override. It returns an error
 // if IAM could not be queried.
-func CheckRole(ctx context.Context, c awsapi.Clients, in Input, overrides topology.LifecycleOverrides) (Findings, error) {
+func CheckRole(ctx context.Context, clients awsapi.Clients, in Input, overrides topology.LifecycleOverrides) (Findings, error) {
 	in.Changes = nil
 	for ref, want := range in.Want.All() {
-		overridden := slices.ContainsFunc(topology.TasksOf(ref.Kind), func(t topology.Task) bool { return overrides.Find(t.Name, ref.Name).Lifecycle != topology.Sync })
+		overridden := slices.ContainsFunc(topology.TasksOf(ref.Kind), func(t topology.Task) bool {
+			return overrides.Find(t.Name, ref.Name).Lifecycle != topology.Sync
+		})
 		if overridden || topology.OwnershipOf(want) != topology.Owned {
 			continue
 		}
+
 		in.Changes = append(in.Changes, Change{Ref: ref, Want: want}, Change{Ref: ref, Have: want})
 		if ref.Kind == topology.KindAutoScalingGroup || ref.Kind == topology.KindLaunchTemplate {
 			in.Changes = append(in.Changes, Change{Ref: ref, Want: want, Have: want, Fields: []string{"template", "instances"}})
 		}
 	}
+
 	var found Findings
-	err := checkPermissions(ctx, c, in, &found)
+	err := checkPermissions(ctx, clients, in, &found)
 	return found, err
 }

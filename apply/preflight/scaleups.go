@@ -31,6 +31,7 @@ func instanceTypesOf(g topology.AutoScalingGroup, t topology.LaunchTemplate) []s
 	if len(g.Mixed.Overrides) == 0 {
 		return []string{t.InstanceType}
 	}
+
 	var names []string
 	for _, o := range g.Mixed.Overrides {
 		if o.InstanceType != "" {

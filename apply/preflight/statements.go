@@ -22,6 +22,7 @@ func allowedPrincipals(policy, action string) ([]string, error) {
 	if err := json.Unmarshal([]byte(policy), &document); err != nil {
 		return nil, fmt.Errorf("read the policy: %w", err)
 	}
+
 	var statements []statement
 	if json.Unmarshal(document.Statement, &statements) != nil {
 		statements = make([]statement, 1) // IAM also accepts a single statement that is not in a list
@@ -29,6 +30,7 @@ func allowedPrincipals(policy, action string) ([]string, error) {
 			return nil, fmt.Errorf("read the policy: %w", err)
 		}
 	}
+
 	var principals []string
 	for _, s := range statements {
 		if s.Effect == "Allow" && slices.ContainsFunc(flattenStrings(s.Action), func(pattern string) bool {

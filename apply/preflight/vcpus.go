@@ -56,9 +56,10 @@ func findVCPUPool(name string, spot bool) (pool vcpuPool, vcpus int, ok bool) {
 
 // vcpuDemands returns the vCPUs that the plan's additional instances need, for each quota. The demands share a single query of
 // the running instances.
-func vcpuDemands(ctx context.Context, c awsapi.Clients, in Input) []demand {
+func vcpuDemands(ctx context.Context, clients awsapi.Clients, in Input) []demand {
 	demands := map[string]*demand{}
-	used := sync.OnceValues(func() (map[vcpuPool]int, error) { return countVCPUs(ctx, c.EC2) })
+	used := sync.OnceValues(func() (map[vcpuPool]int, error) { return countVCPUs(ctx, clients.EC2) })
+
 	for _, up := range findScaleUps(in) {
 		onDemand, spot := splitOnDemandAndSpot(up)
 		for _, share := range []struct {
@@ -69,6 +70,7 @@ func vcpuDemands(ctx context.Context, c awsapi.Clients, in Input) []demand {
 			if !ok || share.count == 0 {
 				continue
 			}
+
 			q := pool.quota()
 			if demands[q.code] == nil {
 				demands[q.code] = &demand{
@@ -82,6 +84,7 @@ func vcpuDemands(ctx context.Context, c awsapi.Clients, in Input) []demand {
 			demands[q.code].add(up.group.Ref(), share.count*vcpus)
 		}
 	}
+
 	var list []demand
 	for _, code := range slices.Sorted(maps.Keys(demands)) {
 		list = append(list, *demands[code])

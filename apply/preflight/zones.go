@@ -20,23 +20,26 @@ type offering struct{ typ, zone string }
 
 // checkZonesAndOfferings checks that the plan's zones are usable and offer the instance types of its groups. A zone that does
 // not exist is reported once, and not again for each instance type.
-func checkZonesAndOfferings(ctx context.Context, c awsapi.Clients, in Input, f *Findings) error {
+func checkZonesAndOfferings(ctx context.Context, clients awsapi.Clients, in Input, findings *Findings) error {
 	users := findNewZoneUsers(in)
 	groups := groupsWithNewPlacement(in)
 	if len(users) == 0 && len(groups) == 0 {
 		return nil
 	}
+
 	var zones map[string]ec2types.AvailabilityZone
 	var offered map[offering]bool
 	err := awsapi.RunConcurrently(
-		func() (err error) { zones, err = describeZones(ctx, c.EC2); return err },
-		func() (err error) { offered, err = describeOfferings(ctx, c.EC2, in, groups); return err },
+		func() (err error) { zones, err = describeZones(ctx, clients.EC2); return err },
+		func() (err error) { offered, err = describeOfferings(ctx, clients.EC2, in, groups); return err },
 	)
+
+	// If one of the two calls has failed, the answer of the other is still checked.
 	if zones != nil {
-		checkZones(users, zones, in.Region, f)
+		checkZones(users, zones, in.Region, findings)
 	}
 	if offered != nil {
-		checkOfferings(in, groups, zones, offered, f)
+		checkOfferings(in, groups, zones, offered, findings)
 	}
 	return err
 }
@@ -51,6 +54,7 @@ func findNewZoneUsers(in Input) map[string]topology.Ref {
 			}
 		}
 	}
+
 	for _, c := range changesOf[topology.Subnet](in) {
 		use(c.Change, c.want.Zone)
 	}
@@ -68,6 +72,7 @@ func describeZones(ctx context.Context, api *ec2.Client) (map[string]ec2types.Av
 	if err != nil {
 		return nil, err
 	}
+
 	zones := map[string]ec2types.AvailabilityZone{}
 	for _, z := range out.AvailabilityZones {
 		zones[aws.ToString(z.ZoneName)] = z
@@ -77,16 +82,24 @@ func describeZones(ctx context.Context, api *ec2.Client) (map[string]ec2types.Av
 
 // checkZones reports a problem for a zone that does not exist or is not enabled. An impaired zone only gets a warning, because
 // it will recover.
-func checkZones(users map[string]topology.Ref, zones map[string]ec2types.AvailabilityZone, region string, f *Findings) {
+func checkZones(users map[string]topology.Ref, zones map[string]ec2types.AvailabilityZone, region string, findings *Findings) {
 	for _, name := range slices.Sorted(maps.Keys(users)) {
 		zone, exists := zones[name]
 		switch {
 		case !exists:
-			f.addProblem(users[name], condition.Of(condition.ZoneMissing, "zone", name, "region", region, "zones", strings.Join(availableZones(zones), ", ")))
+			findings.addProblem(users[name], condition.Of(condition.ZoneMissing,
+				"zone", name,
+				"region", region,
+				"zones", strings.Join(availableZones(zones), ", "),
+			))
 		case zone.OptInStatus == ec2types.AvailabilityZoneOptInStatusNotOptedIn:
-			f.addProblem(users[name], condition.Of(condition.ZoneNotEnabled, "zone", name, "group", aws.ToString(zone.GroupName), "zones", strings.Join(availableZones(zones), ", ")))
+			findings.addProblem(users[name], condition.Of(condition.ZoneNotEnabled,
+				"zone", name,
+				"group", aws.ToString(zone.GroupName),
+				"zones", strings.Join(availableZones(zones), ", "),
+			))
 		case zone.State != ec2types.AvailabilityZoneStateAvailable && zone.State != ec2types.AvailabilityZoneStateInformation:
-			f.addWarning("zone %s is %s at the moment, so changes in it may be delayed", name, zone.State)
+			findings.addWarning("zone %s is %s at the moment, so changes in it may be delayed", name, zone.State)
 		}
 	}
 }
@@ -94,7 +107,8 @@ func checkZones(users map[string]topology.Ref, zones map[string]ec2types.Availab
 // availableZones returns the sorted names of the zones that are enabled and available now.
 func availableZones(zones map[string]ec2types.AvailabilityZone) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(zones)), func(name string) bool {
-		return zones[name].State != ec2types.AvailabilityZoneStateAvailable || zones[name].OptInStatus == ec2types.AvailabilityZoneOptInStatusNotOptedIn
+		return zones[name].State != ec2types.AvailabilityZoneStateAvailable ||
+			zones[name].OptInStatus == ec2types.AvailabilityZoneOptInStatusNotOptedIn
 	})
 }
 
@@ -104,15 +118,16 @@ func groupsWithNewPlacement(in Input) []topology.AutoScalingGroup {
 	for _, c := range changesOf[topology.LaunchTemplate](in) {
 		typeChanged[c.Ref] = !c.isDelete() && c.touches("instanceType")
 	}
+
 	groups := map[topology.Ref]topology.AutoScalingGroup{}
 	for _, c := range changesOf[topology.AutoScalingGroup](in) {
 		if !c.isDelete() && (c.touches("mixed") || c.touches("subnets")) {
 			groups[c.Ref] = c.want
 		}
 	}
-	for _, g := range topology.Of[topology.AutoScalingGroup](in.Want) {
-		if typeChanged[g.LaunchTemplate] {
-			groups[g.Ref()] = g
+	for _, group := range topology.Of[topology.AutoScalingGroup](in.Want) {
+		if typeChanged[group.LaunchTemplate] {
+			groups[group.Ref()] = group
 		}
 	}
 	return slices.SortedFunc(maps.Values(groups), func(a, b topology.AutoScalingGroup) int { return strings.Compare(a.Name, b.Name) })
@@ -122,17 +137,21 @@ func groupsWithNewPlacement(in Input) []topology.AutoScalingGroup {
 // groups. It returns nil if the groups name no instance type.
 func describeOfferings(ctx context.Context, api *ec2.Client, in Input, groups []topology.AutoScalingGroup) (map[offering]bool, error) {
 	var types, zones []string
-	for _, g := range groups {
-		template, _ := topology.Find[topology.LaunchTemplate](in.Want, g.LaunchTemplate)
-		types = append(types, instanceTypesOf(g, template)...)
-		zones = append(zones, g.Zones...)
+	for _, group := range groups {
+		template, _ := topology.Find[topology.LaunchTemplate](in.Want, group.LaunchTemplate)
+		types = append(types, instanceTypesOf(group, template)...)
+		zones = append(zones, group.Zones...)
 	}
 	if len(types) == 0 {
 		return nil, nil
 	}
+
 	pages := ec2.NewDescribeInstanceTypeOfferingsPaginator(api, &ec2.DescribeInstanceTypeOfferingsInput{
 		LocationType: ec2types.LocationTypeAvailabilityZone,
-		Filters:      []ec2types.Filter{awsapi.Filter("instance-type", slices.Compact(slices.Sorted(slices.Values(types)))...), awsapi.Filter("location", slices.Compact(slices.Sorted(slices.Values(zones)))...)},
+		Filters: []ec2types.Filter{
+			awsapi.Filter("instance-type", slices.Compact(slices.Sorted(slices.Values(types)))...),
+			awsapi.Filter("location", slices.Compact(slices.Sorted(slices.Values(zones)))...),
+		},
 	})
 	found, err := awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeInstanceTypeOfferingsOutput) []ec2types.InstanceTypeOffering {
 		return p.InstanceTypeOfferings
@@ -140,6 +159,7 @@ func describeOfferings(ctx context.Context, api *ec2.Client, in Input, groups []
 	if err != nil {
 		return nil, err
 	}
+
 	offered := map[offering]bool{}
 	for _, o := range found {
 		offered[offering{string(o.InstanceType), aws.ToString(o.Location)}] = true
@@ -149,26 +169,38 @@ func describeOfferings(ctx context.Context, api *ec2.Client, in Input, groups []
 
 // checkOfferings reports a problem if a zone of a group offers none of the group's instance types. If only some types are
 // missing, it adds a warning: AWS launches the other types, but the author should know.
-func checkOfferings(in Input, groups []topology.AutoScalingGroup, zones map[string]ec2types.AvailabilityZone, offered map[offering]bool, f *Findings) {
-	for _, g := range groups {
-		template, found := topology.Find[topology.LaunchTemplate](in.Want, g.LaunchTemplate)
-		types := instanceTypesOf(g, template)
+func checkOfferings(
+	in Input,
+	groups []topology.AutoScalingGroup,
+	zones map[string]ec2types.AvailabilityZone,
+	offered map[offering]bool,
+	findings *Findings,
+) {
+	for _, group := range groups {
+		template, found := topology.Find[topology.LaunchTemplate](in.Want, group.LaunchTemplate)
+		types := instanceTypesOf(group, template)
 		if !found || len(types) == 0 {
 			continue
 		}
-		for _, zone := range g.Zones {
+
+		for _, zone := range group.Zones {
 			if _, exists := zones[zone]; !exists && zones != nil {
 				continue
 			}
+
 			missing := slices.DeleteFunc(slices.Clone(types), func(t string) bool { return offered[offering{t, zone}] })
 			names := strings.Join(missing, ", ")
 			switch {
 			case len(missing) == len(types) && len(types) == 1:
-				f.addProblem(g.Ref(), condition.Of(condition.TypeNotOffered, "types", names, "zone", zone, "elsewhere", formatOtherZones(missing, g, offered)))
+				findings.addProblem(group.Ref(), condition.Of(condition.TypeNotOffered,
+					"types", names,
+					"zone", zone,
+					"elsewhere", formatOtherZones(missing, group, offered),
+				))
 			case len(missing) == len(types):
-				f.addProblem(g.Ref(), condition.Of(condition.TypeNotOffered, "types", names, "zone", zone, "elsewhere", ""))
+				findings.addProblem(group.Ref(), condition.Of(condition.TypeNotOffered, "types", names, "zone", zone, "elsewhere", ""))
 			case len(missing) > 0:
-				f.addWarning("AWS does not offer %s in zone %s, so instances of %s there use the other types", names, zone, g.Name)
+				findings.addWarning("AWS does not offer %s in zone %s, so instances of %s there use the other types", names, zone, group.Name)
 			}
 		}
 	}
