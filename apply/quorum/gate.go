@@ -39,39 +39,47 @@ func (g *Gate) MarkChanged() { g.changed.Store(true) }
 // PermitRemoval issues a permit, the short-lived authorization for one AWS call that can terminate the group's instance. It returns
 // a [*condition.WaitError] if a pause blocks the call, or unless the quorum gate agrees: all other nodes must be ready, and etcd
 // must keep its quorum without this one.
-func (g *Gate) PermitRemoval(ctx context.Context, s health.ControlPlane, group topology.Ref, phase disruption.Phase) (*disruption.Permit, error) {
-	if verdict := CheckRemoval(s, group); verdict.Answer != Proceed {
+func (g *Gate) PermitRemoval(
+	ctx context.Context,
+	status health.ControlPlane,
+	group topology.Ref,
+	phase disruption.Phase,
+) (*disruption.Permit, error) {
+	if verdict := CheckRemoval(status, group); verdict.Answer != Proceed {
 		return nil, condition.Wait(verdict.Reason)
 	}
-	return g.CheckPause.Issue(ctx, disruption.QuorumGate, phase, s.ProbedAt)
+	return g.CheckPause.Issue(ctx, disruption.QuorumGate, phase, status.ProbedAt)
 }
 
 // PermitChange checks the quorum gate for a change of a group that replaces no instance itself, but may make Auto Scaling do so.
 // what names the change for the operator, such as "max". It always observes the control plane again. The error is a
 // [*condition.WaitError], or a [*condition.FailureError] if the gate refuses.
 func (g *Gate) PermitChange(ctx context.Context, group topology.Ref, what string) (*disruption.Permit, error) {
-	s, err := g.Observe(ctx)
+	status, err := g.Observe(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if err := CheckScaledUp(s); err != nil {
+	if err := CheckScaledUp(status); err != nil {
 		return nil, err
 	}
-	switch verdict := CheckRemoval(s, group); verdict.Answer {
+
+	switch verdict := CheckRemoval(status, group); verdict.Answer {
 	case Refuse:
 		return nil, condition.Fail(verdict.Reason.Prefix("refused: changing " + what + " can terminate a control-plane instance: "))
 	case Wait:
-		reason := condition.Of(condition.ChangeGated, "what", what, "zone", s.Node(group).Zone, "why", verdict.Reason)
-		if isRecovering(s) {
+		reason := condition.Of(condition.ChangeGated, "what", what, "zone", status.Node(group).Zone, "why", verdict.Reason)
+		if isRecovering(status) {
 			reason = reason.WithActor(condition.Service)
 		}
 		return nil, &condition.WaitError{Reason: reason, Idle: true}
 	case Proceed:
 	}
-	permit, err := g.PermitRemoval(ctx, s, group, disruption.Start)
+
+	permit, err := g.PermitRemoval(ctx, status, group, disruption.Start)
 	if err != nil {
 		return nil, err
 	}
+
 	g.reconfigured.CompareAndSwap(nil, &group)
 	return permit, g.CheckOneGroup(group)
 }
@@ -80,7 +88,10 @@ func (g *Gate) PermitChange(ctx context.Context, group topology.Ref, what string
 // settings asynchronously, so the gate could not see their effect yet.
 func (g *Gate) CheckOneGroup(group topology.Ref) error {
 	if other := g.reconfigured.Load(); other != nil && *other != group {
-		return &condition.WaitError{Reason: condition.Of(condition.LeftToNext, "why", "one control-plane zone at a time: "+other.String()+" was just changed"), Idle: true}
+		return &condition.WaitError{
+			Reason: condition.Of(condition.LeftToNext, "why", "one control-plane zone at a time: "+other.String()+" was just changed"),
+			Idle:   true,
+		}
 	}
 	return nil
 }
@@ -93,15 +104,16 @@ func (g *Gate) CheckOneGroup(group topology.Ref) error {
 func (g *Gate) PermitStaleTermination(ctx context.Context, instance string) (*disruption.Permit, error) {
 	observedAt := time.Now()
 	if instance != "" {
-		s, err := g.Current(ctx)
+		status, err := g.Current(ctx)
 		if err != nil {
 			return nil, err
 		}
-		if why := checkQuorumWithout(s, instance); why.Code != "" {
+		if why := checkQuorumWithout(status, instance); why.Code != "" {
 			return nil, condition.Wait(why)
 		}
-		observedAt = s.ProbedAt
+		observedAt = status.ProbedAt
 	}
+
 	return g.CheckPause.Issue(ctx, disruption.QuorumGate, disruption.Finish, observedAt)
 }
 
@@ -112,27 +124,27 @@ func (g *Gate) WithDeadNodePermits(ctx context.Context, dead health.Node, confir
 }
 
 func (g *Gate) deadNodePermits(dead health.Node, confirmed bool) disruption.Source {
-	var s health.ControlPlane
+	var status health.ControlPlane
 	return func(ctx context.Context) (_ *disruption.Permit, err error) {
-		if s.IsStale() {
-			if s, err = g.Observe(ctx); err != nil {
+		if status.IsStale() {
+			if status, err = g.Observe(ctx); err != nil {
 				return nil, err
 			}
 		}
 
-		n := s.Node(dead.Group)
-		isDead := HoldsNoVolume(s, n) || (confirmed && IsBlockedByOutage(s, n))
-		if n.Instance != dead.Instance || !isDead {
+		node := status.Node(dead.Group)
+		isDead := HoldsNoVolume(status, node) || (confirmed && IsBlockedByOutage(status, node))
+		if node.Instance != dead.Instance || !isDead {
 			return nil, condition.Wait(condition.Of(condition.NoLongerBroken))
 		}
 
 		// Dead nodes are replaced concurrently, but an etcd cluster that still works can spare only one.
-		if hasHealthyMember(n) {
+		if hasHealthyMember(node) {
 			g.reconfigured.CompareAndSwap(nil, &dead.Group)
 			if err := g.CheckOneGroup(dead.Group); err != nil {
 				return nil, err
 			}
 		}
-		return g.CheckPause.Issue(ctx, disruption.QuorumGate, disruption.Start, s.ProbedAt)
+		return g.CheckPause.Issue(ctx, disruption.QuorumGate, disruption.Start, status.ProbedAt)
 	}
 }

@@ -56,6 +56,7 @@ func newRequest(c topology.EtcdCluster, out func(topology.EtcdMember) bool) requ
 			q.countVoter(m, leaves)
 		}
 	}
+
 	q.margin.Majority = q.margin.Voters/2 + 1
 	return q
 }
@@ -67,6 +68,7 @@ func (q *request) countVoter(voter topology.EtcdMember, leaves bool) {
 	if healthy {
 		q.margin.HealthyNow++
 	}
+
 	if leaves {
 		return
 	}

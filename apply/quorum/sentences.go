@@ -9,11 +9,22 @@ import (
 )
 
 func (q request) proceedReason() condition.Condition {
-	m := q.margin
+	margin := q.margin
 	if len(q.out) == 0 {
-		return condition.Of(condition.EtcdHealthy, "etcd", q.Name, "healthy", m.HealthyNow, "voters", m.Voters, "majority", m.Majority)
+		return condition.Of(condition.EtcdHealthy,
+			"etcd", q.Name,
+			"healthy", margin.HealthyNow,
+			"voters", margin.Voters,
+			"majority", margin.Majority,
+		)
 	}
-	return condition.Of(condition.EtcdMembersMayGo, "etcd", q.Name, "members", formatMembers(q.out), "healthy", m.HealthyAfter, "voters", m.Voters, "majority", m.Majority)
+	return condition.Of(condition.EtcdMembersMayGo,
+		"etcd", q.Name,
+		"members", formatMembers(q.out),
+		"healthy", margin.HealthyAfter,
+		"voters", margin.Voters,
+		"majority", margin.Majority,
+	)
 }
 
 func (q request) unknownReason() condition.Condition {
@@ -38,7 +49,13 @@ func (q request) tooFewVotersReason() condition.Condition {
 	if q.margin.Voters == 0 {
 		return condition.Of(condition.EtcdWithoutVoters, "etcd", q.Name)
 	}
-	return condition.Of(condition.QuorumWouldBeLost, "etcd", q.Name, "members", formatMembers(q.out), "stay", q.remainingVoters, "voters", q.margin.Voters, "majority", q.margin.Majority)
+	return condition.Of(condition.QuorumWouldBeLost,
+		"etcd", q.Name,
+		"members", formatMembers(q.out),
+		"stay", q.remainingVoters,
+		"voters", q.margin.Voters,
+		"majority", q.margin.Majority,
+	)
 }
 
 func (q request) tooFewHealthyReason() condition.Condition {
@@ -48,22 +65,30 @@ func (q request) tooFewHealthyReason() condition.Condition {
 		are = "would stay"
 		without = "without " + formatMembers(q.out) + " "
 	}
+
 	down := filterMembers(q.Members, func(m topology.EtcdMember) bool {
 		return m.Health != topology.MemberHealthy && !slices.Contains(q.out, m)
 	})
-	return condition.Of(condition.EtcdTooFewHealthy, "etcd", q.Name, "without", without, "healthy", q.margin.HealthyAfter, "voters", q.margin.Voters,
-		"are", are, "majority", q.margin.Majority, "down", formatMembers(down))
+	return condition.Of(condition.EtcdTooFewHealthy,
+		"etcd", q.Name,
+		"without", without,
+		"healthy", q.margin.HealthyAfter,
+		"voters", q.margin.Voters,
+		"are", are,
+		"majority", q.margin.Majority,
+		"down", formatMembers(down),
+	)
 }
 
-func filterMembers(ms []topology.EtcdMember, keep func(topology.EtcdMember) bool) []topology.EtcdMember {
-	return slices.DeleteFunc(slices.Clone(ms), func(m topology.EtcdMember) bool { return !keep(m) })
+func filterMembers(members []topology.EtcdMember, keep func(topology.EtcdMember) bool) []topology.EtcdMember {
+	return slices.DeleteFunc(slices.Clone(members), func(m topology.EtcdMember) bool { return !keep(m) })
 }
 
 // formatMembers lists members with their zones: "a (us-test-1a) and b (us-test-1b)". A member that is not in the manifests has
 // no zone.
-func formatMembers(ms []topology.EtcdMember) string {
-	names := make([]string, len(ms))
-	for i, m := range ms {
+func formatMembers(members []topology.EtcdMember) string {
+	names := make([]string, len(members))
+	for i, m := range members {
 		names[i] = m.Name
 		if m.Zone != "" {
 			names[i] += " (" + m.Zone + ")"
