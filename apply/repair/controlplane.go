@@ -60,22 +60,22 @@ func (n node) waitIfZoneDown() action.Advice {
 
 // handleMissingInstance reports why a group has no instance. A group with several instances is left alone.
 func (n node) handleMissingInstance() action.Advice {
-	a := action.Advice{Verb: action.VerbWait}
+	advice := action.Advice{Verb: action.VerbWait}
 	switch {
 	case len(n.Instances) > 0:
 		return noActionIf(len(n.Instances) > 1) // the group is about to terminate one
 	case n.Desired == 0:
-		a.Reason = condition.Of(condition.GroupWantsNone, "group", n.Ref, "name", n.Ref.Name)
+		advice.Reason = condition.Of(condition.GroupWantsNone, "group", n.Ref, "name", n.Ref.Name)
 	case n.Suspended:
-		a.Reason = condition.Of(condition.GroupSuspended, "group", n.Ref, "name", n.Ref.Name)
+		advice.Reason = condition.Of(condition.GroupSuspended, "group", n.Ref, "name", n.Ref.Name)
 	case n.Launch.Failure != "":
 		return reportLaunchFailure(n.Group, !n.Marks.Halt.IsSet())
 	case n.RolloutPending || n.Marks.RolledFrom.IsSet():
 		return action.Advice{Verb: noAction} // the rollout terminated the instance
 	default:
-		a.Reason = condition.Of(condition.GroupLaunches, "group", n.Ref, "zone", n.Zone)
+		advice.Reason = condition.Of(condition.GroupLaunches, "group", n.Ref, "zone", n.Zone)
 	}
-	return a
+	return advice
 }
 
 // forceDetachAfter is how long a new instance waits for a volume before that is detached by force.
@@ -84,28 +84,39 @@ const forceDetachAfter = 2 * actual.VolumeMoveLimit
 // freeAttachedVolumes handles an etcd volume that has stayed on another instance for too long. It is only detached from an
 // instance that no longer runs, because a running one may still write to it.
 func (n node) freeAttachedVolumes() action.Advice {
-	v, since, found := n.FindStuckVolume()
+	volume, since, found := n.FindStuckVolume()
 	if !found {
 		return action.Advice{}
 	}
+
 	instance := n.OnlyInstance()
-	a := action.Advice{Volume: v.ID, Instance: v.AttachedTo, AttachedAt: v.AttachedAt}
-	attachment := fmt.Sprintf("%s (%s) is still attached to instance %s, which is %s", v.Ref, v.ID, v.AttachedTo, cmp.Or(v.InstanceState, "not known to be terminated"))
+	advice := action.Advice{Volume: volume.ID, Instance: volume.AttachedTo, AttachedAt: volume.AttachedAt}
+	attachment := fmt.Sprintf("%s (%s) is still attached to instance %s, which is %s",
+		volume.Ref, volume.ID, volume.AttachedTo, cmp.Or(volume.InstanceState, "not known to be terminated"))
+
 	switch {
-	case v.CanDetach(true, n.Now) && n.Now.Sub(since) >= forceDetachAfter:
-		a.Verb = action.VerbForceDetach
-		a.Reason = condition.Of(condition.VolumeDetached, "attachment", attachment, "how", " by force", "instance", instance.ID).WithSince(since)
-	case v.CanDetach(false, n.Now) && v.Attachment != "detaching":
-		a.Verb = action.VerbDetach
-		a.Reason = condition.Of(condition.VolumeDetached, "attachment", attachment, "how", "", "instance", instance.ID).WithPeriod(since, since.Add(forceDetachAfter))
-	case v.CanDetach(false, n.Now):
-		a.Verb = action.VerbWait
-		a.Reason = condition.Of(condition.VolumeDetaching, "attachment", attachment).WithPeriod(since, since.Add(forceDetachAfter))
+	case volume.CanDetach(true, n.Now) && n.Now.Sub(since) >= forceDetachAfter:
+		advice.Verb = action.VerbForceDetach
+		advice.Reason = condition.Of(condition.VolumeDetached,
+			"attachment", attachment,
+			"how", " by force",
+			"instance", instance.ID,
+		).WithSince(since)
+	case volume.CanDetach(false, n.Now) && volume.Attachment != "detaching":
+		advice.Verb = action.VerbDetach
+		advice.Reason = condition.Of(condition.VolumeDetached,
+			"attachment", attachment,
+			"how", "",
+			"instance", instance.ID,
+		).WithPeriod(since, since.Add(forceDetachAfter))
+	case volume.CanDetach(false, n.Now):
+		advice.Verb = action.VerbWait
+		advice.Reason = condition.Of(condition.VolumeDetaching, "attachment", attachment).WithPeriod(since, since.Add(forceDetachAfter))
 	default:
-		a.Verb = action.VerbWait
-		a.Reason = condition.Of(condition.VolumeInUse, "attachment", attachment).WithSince(since)
+		advice.Verb = action.VerbWait
+		advice.Reason = condition.Of(condition.VolumeInUse, "attachment", attachment).WithSince(since)
 	}
-	return a
+	return advice
 }
 
 // waitForPredecessor leaves an instance alone while the one that it replaces still has the etcd volumes. It names that one once
@@ -159,6 +170,7 @@ func (n node) waitIfUnobservable() action.Advice {
 	if timerRunning || !n.IsUnobservable() {
 		return action.Advice{}
 	}
+
 	return action.Advice{
 		Verb:     action.VerbWait,
 		Instance: instance.ID,
@@ -173,6 +185,7 @@ func (n node) waitForGracePeriod() action.Advice {
 	instance := n.OnlyInstance()
 	mark := n.Marks.Unhealthy
 	doubt := !health.IsConfirmedBroken(n.HealthChecks)
+
 	switch {
 	case n.wasNeverReady(instance):
 		return action.Advice{}
@@ -227,7 +240,13 @@ func (n node) reportDamagedMember() action.Advice {
 // volume. etcd-manager adds the member again if it starts with an empty volume, but only an operator may discard the old one.
 func (n node) damagedMemberAdvice(member health.UnhealthyMember, why string) action.Advice {
 	instance := n.OnlyInstance()
-	reason := condition.Of(condition.MemberDamaged, "member", member.Name, "etcd", member.Etcd, "zone", n.Zone, "why", why, "volume", member.Volume)
+	reason := condition.Of(condition.MemberDamaged,
+		"member", member.Name,
+		"etcd", member.Etcd,
+		"zone", n.Zone,
+		"why", why,
+		"volume", member.Volume,
+	)
 	return action.Advice{
 		Verb:     action.VerbWait,
 		Instance: instance.ID,
@@ -241,6 +260,7 @@ func (n node) waitIfUnconfirmed() action.Advice {
 	if health.IsConfirmedBroken(n.HealthChecks) {
 		return action.Advice{}
 	}
+
 	instance := n.OnlyInstance()
 	reason := condition.Of(condition.NodeInDoubt, "what", n.unhealthyReason(instance), "doubt", health.DescribeDoubt(n.HealthChecks))
 	return action.Advice{
@@ -256,6 +276,7 @@ func (n node) terminateUnhealthy() action.Advice {
 	if n.replacesTerminated(instance) {
 		return action.Advice{}
 	}
+
 	failure := fmt.Sprintf("%s, for more than %s", n.unhealthyReason(instance), printable.Duration(n.ReadyWithin))
 	reason := condition.Of(condition.NodeEnded, "failure", failure, "group", n.Ref)
 	return action.Advice{
@@ -276,7 +297,8 @@ func (n node) unhealthySince(instance actual.Instance) time.Time {
 // reportRepeatedFailure waits for an operator, because the replacement of a terminated instance is broken too.
 func (n node) reportRepeatedFailure() action.Advice {
 	instance := n.OnlyInstance()
-	failures := fmt.Sprintf("two instances in a row did not recover in %s, %s and now %s: %s", n.Zone, n.Marks.Terminated.Instance, instance.ID, n.Problems[0])
+	failures := fmt.Sprintf("two instances in a row did not recover in %s, %s and now %s: %s",
+		n.Zone, n.Marks.Terminated.Instance, instance.ID, n.Problems[0])
 	reason := condition.Of(condition.ReplacementsFailing, "failures", failures)
 	return action.Advice{Verb: action.VerbWait, Instance: instance.ID, Reason: reason.WithSince(instance.Launched)}
 }

@@ -28,29 +28,30 @@ func NextForControlPlane(g input.ControlPlaneGroup) action.Advice {
 // NextForWorkers returns the next repair action for a group without etcd members. No worker is terminated during a pause.
 func NextForWorkers(g input.WorkerGroup, paused bool) action.Advice {
 	g.ReadyWithin = g.ReadyLimit()
-	a := applyRules(workers{g}, g.Group, workerRepairRules)
-	if a.Verb == action.VerbTerminate && paused {
-		a.Verb = action.VerbWait
-		a.Reason = a.Reason.Suffix("; it is not replaced while the cluster is paused").WithActor(condition.Author)
+	advice := applyRules(workers{g}, g.Group, workerRepairRules)
+	if advice.Verb == action.VerbTerminate && paused {
+		advice.Verb = action.VerbWait
+		advice.Reason = advice.Reason.Suffix("; it is not replaced while the cluster is paused").WithActor(condition.Author)
 	}
-	return a
+	return advice
 }
 
 // ApplyGate turns the termination of a control-plane instance into a wait if the quorum gate is closed. It also does if another
 // instance is being terminated, which the observation does not show yet.
-func ApplyGate(s health.ControlPlane, a action.Advice, isTerminatingAnother bool) action.Advice {
-	if a.Verb != action.VerbTerminate {
-		return a
+func ApplyGate(status health.ControlPlane, advice action.Advice, isTerminatingAnother bool) action.Advice {
+	if advice.Verb != action.VerbTerminate {
+		return advice
 	}
-	a.Broken = true
-	if verdict := quorum.CheckRemoval(s, a.Group); verdict.Answer != quorum.Proceed {
-		return a.WaitFor(verdict.Reason.WithSubject(a.Group).WithSince(a.Reason.Since))
+
+	advice.Broken = true
+	if verdict := quorum.CheckRemoval(status, advice.Group); verdict.Answer != quorum.Proceed {
+		return advice.WaitFor(verdict.Reason.WithSubject(advice.Group).WithSince(advice.Reason.Since))
 	}
 	if isTerminatingAnother {
-		a.Verb = action.VerbWait
-		a.Reason = a.Reason.Suffix(", when the control-plane node that was just terminated has recovered")
+		advice.Verb = action.VerbWait
+		advice.Reason = advice.Reason.Suffix(", when the control-plane node that was just terminated has recovered")
 	}
-	return a
+	return advice
 }
 
 // RecordTermination returns what to write before a broken instance is terminated. The mark keeps its replacement from being
@@ -59,6 +60,7 @@ func RecordTermination(g input.Group, instance string) action.Decision {
 	if g.Marks.Halt.Instance == instance || g.Marks.Terminated.Instance == instance {
 		return action.Decision{}
 	}
+
 	mark := topology.Mark{Digest: g.Digest, At: g.Now, Instance: instance, Count: g.Marks.Terminated.Count + 1}
 	return action.Do(action.Mark{Group: g.Ref.Name, Key: topology.TagTerminated, Value: mark})
 }
@@ -71,6 +73,7 @@ func applyRules[G any](group G, g input.Group, rules []repairRule[G]) action.Adv
 	if g.Deleting {
 		return action.Advice{}
 	}
+
 	for _, apply := range rules {
 		switch a := apply(group); a.Verb {
 		case "":

@@ -64,6 +64,7 @@ func (w workers) handleHealthyGroup() action.Advice {
 	if len(attached) < w.Needed || slices.ContainsFunc(attached, func(m health.Worker) bool { return !m.Joined }) {
 		return action.Advice{}
 	}
+
 	if len(ListObsoleteMarks(w.Group)) > 0 && !w.RolloutPending && !w.IsTemplateUnproven() {
 		return action.Advice{Verb: action.VerbClearMarks}
 	}
@@ -99,32 +100,41 @@ func (w workers) exceedsTerminationLimit(m health.Worker) bool {
 func (w workers) terminateUnjoined() action.Advice {
 	var late []health.Worker
 	fallback := action.Advice{Verb: noAction}
-	for _, m := range w.ActiveInstances() {
+	for _, worker := range w.ActiveInstances() {
 		switch {
-		case m.Joined, w.RolloutPending && !m.New: // the rollout replaces broken old instances first
-		case w.Now.Sub(m.Launched) <= w.ReadyWithin:
+		case worker.Joined, w.RolloutPending && !worker.New: // the rollout replaces broken old instances first
+		case w.Now.Sub(worker.Launched) <= w.ReadyWithin:
 			return action.Advice{Verb: noAction} // still booting: wait to see whether it joins
-		case w.isOverdue(m) && health.IsConfirmedBroken(m.HealthChecks), w.exceedsTerminationLimit(m):
-			late = append(late, m)
+		case w.isOverdue(worker) && health.IsConfirmedBroken(worker.HealthChecks), w.exceedsTerminationLimit(worker):
+			late = append(late, worker)
 		default:
 			fallback = action.Advice{
 				Verb:     action.VerbWait,
-				Instance: m.ID,
+				Instance: worker.ID,
 				Advisory: true,
-				Reason:   condition.Of(condition.WorkerNotReady, "instance", m.ID, "group", w.Ref, "why", m.NotReadyReason, "doubt", health.DescribeDoubt(m.HealthChecks)),
+				Reason: condition.Of(condition.WorkerNotReady,
+					"instance", worker.ID,
+					"group", w.Ref,
+					"why", worker.NotReadyReason,
+					"doubt", health.DescribeDoubt(worker.HealthChecks),
+				),
 			}
 		}
 	}
 	if len(late) == 0 {
 		return fallback
 	}
-	m := slices.MinFunc(late, func(a, b health.Worker) int { return a.Launched.Compare(b.Launched) })
-	if w.exceedsTerminationLimit(m) {
-		failures := fmt.Sprintf("instance %s of %s never joined (%s), nor did %d before it", m.ID, w.Ref, m.NotReadyReason, w.Marks.Terminated.Count)
+
+	worker := slices.MinFunc(late, func(a, b health.Worker) int { return a.Launched.Compare(b.Launched) })
+	if w.exceedsTerminationLimit(worker) {
+		failures := fmt.Sprintf("instance %s of %s never joined (%s), nor did %d before it",
+			worker.ID, w.Ref, worker.NotReadyReason, w.Marks.Terminated.Count)
 		reason := condition.Of(condition.ReplacementsFailing, "failures", failures)
-		return action.Advice{Verb: action.VerbWait, Instance: m.ID, Reason: reason.WithSince(m.Launched)}
+		return action.Advice{Verb: action.VerbWait, Instance: worker.ID, Reason: reason.WithSince(worker.Launched)}
 	}
-	failure := fmt.Sprintf("instance %s of %s did not join within %s (%s)", m.ID, w.Ref, printable.Duration(w.ReadyWithin), m.NotReadyReason)
+
+	failure := fmt.Sprintf("instance %s of %s did not join within %s (%s)",
+		worker.ID, w.Ref, printable.Duration(w.ReadyWithin), worker.NotReadyReason)
 	reason := condition.Of(condition.NodeEnded, "failure", failure, "group", w.Ref)
-	return action.Advice{Verb: action.VerbTerminate, Instance: m.ID, Reason: reason.WithSince(m.Launched)}
+	return action.Advice{Verb: action.VerbTerminate, Instance: worker.ID, Reason: reason.WithSince(worker.Launched)}
 }
