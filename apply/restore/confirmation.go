@@ -69,11 +69,13 @@ func (s ConfirmationState) Review(printAt time.Time) Verdict {
 		if !isRestore {
 			continue
 		}
+
 		request := s.newRequest(action, at)
 		if request.ID != id {
 			verdict.InvalidReason = "the ID is for another cluster, another backup or other etcd volumes"
 			continue
 		}
+
 		if at.After(s.Now.Add(maxClockSkew)) {
 			verdict.Refusals[id] = condition.Condition{} // refuse it permanently, or it would become valid once its time is reached
 		}
@@ -81,11 +83,14 @@ func (s ConfirmationState) Review(printAt time.Time) Verdict {
 			return Verdict{Requests: []confirm.Request{request}}
 		}
 	}
+
+	// An ID from before any of these times could be invalid at once; see invalidReason.
 	for _, evidence := range []time.Time{s.QuorumSeen, s.LastBackup, s.Log.Last().Started.Add(time.Second)} {
 		if evidence.After(printAt) {
 			printAt = evidence
 		}
 	}
+
 	if s.Quorum != QuorumKept {
 		verdict.Requests = append(verdict.Requests, s.newRequest(confirm.Restore, printAt))
 	}

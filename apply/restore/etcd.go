@@ -47,33 +47,35 @@ type ProbeResult struct {
 
 // Observe returns the state updated with a probe. The result is unchanged unless something relevant has happened, so that
 // routine probes cause no write.
-func (e Etcd) Observe(s ProbeResult) Etcd {
+func (e Etcd) Observe(probe ProbeResult) Etcd {
 	switch {
-	case !s.InOutage:
+	case !probe.InOutage:
 		e.OutageSince = time.Time{}
 	case e.OutageSince.IsZero():
-		e.OutageSince = s.At
+		e.OutageSince = probe.At
 	}
 
-	if s.ClusterID == "" {
+	if probe.ClusterID == "" {
 		if e.ClusterID != "" && !e.Outage {
 			e.Outage = true
-			e.QuorumSeen = slices.MaxFunc([]time.Time{e.QuorumSeen, s.QuorumSeen}, time.Time.Compare)
+			e.QuorumSeen = slices.MaxFunc([]time.Time{e.QuorumSeen, probe.QuorumSeen}, time.Time.Compare)
 		}
 		return e
 	}
-	voidsID := slices.ContainsFunc(s.ConfirmationIDs, func(id string) bool {
+
+	voidsID := slices.ContainsFunc(probe.ConfirmationIDs, func(id string) bool {
 		_, at, isRestore := ParseID(id)
-		return isRestore && !e.QuorumSeen.Truncate(time.Second).After(at) && s.At.After(at)
+		return isRestore && !e.QuorumSeen.Truncate(time.Second).After(at) && probe.At.After(at)
 	})
 	if e.Outage || e.ClusterID == "" || voidsID {
 		e.Outage = false
-		e.QuorumSeen = s.At
+		e.QuorumSeen = probe.At
 	}
-	if e.ClusterID != "" && e.ClusterID != s.ClusterID {
-		e.Alert = Alert{Since: s.At, PreviousID: e.ClusterID}
+
+	if e.ClusterID != "" && e.ClusterID != probe.ClusterID {
+		e.Alert = Alert{Since: probe.At, PreviousID: e.ClusterID}
 	}
-	e.ClusterID = s.ClusterID
+	e.ClusterID = probe.ClusterID
 	return e
 }
 
@@ -98,14 +100,15 @@ type Membership struct {
 func (m Membership) Fence() (replace []string, retire []topology.Volume) {
 	mayLead := len(m.Members) - len(m.Members)/2
 	first := slices.IndexFunc(m.Members, func(v topology.Volume) bool { return slices.Contains(m.Listed, v.Member) })
-	for i, v := range m.Members {
+
+	for i, volume := range m.Members {
 		switch {
-		case !slices.Contains(m.Listed, v.Member):
-			replace = append(replace, v.Member)
-			retire = append(retire, v)
-		case i == first && slices.Contains(m.Healthy, v.Member):
+		case !slices.Contains(m.Listed, volume.Member):
+			replace = append(replace, volume.Member)
+			retire = append(retire, volume)
+		case i == first && slices.Contains(m.Healthy, volume.Member):
 		case i < mayLead:
-			replace = append(replace, v.Member)
+			replace = append(replace, volume.Member)
 		}
 	}
 	return replace, retire

@@ -60,61 +60,63 @@ type Decision struct {
 }
 
 // Steps returns the steps of the plan that run before [Next].
-func Steps(in input.Cluster, r Restore) []order.Step {
-	switch _, resolved := resolveSubnets(in, r.Groups); {
+func Steps(in input.Cluster, record Restore) []order.Step {
+	switch _, resolved := resolveSubnets(in, record.Groups); {
 	case !in.Mode.AppliesPlan():
-	case r.Phase == Restoring: // new instances get the templates of the commit, and a lost VPC is created again
+	case record.Phase == Restoring: // new instances get the templates of the commit, and a lost VPC is created again
 		return in.Steps
-	case r.Phase == Queued && !resolved:
+	case record.Phase == Queued && !resolved:
 		return slices.DeleteFunc(slices.Clone(in.Steps), func(s order.Step) bool { return !s.Prepares })
 	}
 	return nil
 }
 
 // Next returns the actions that are due for a restore in progress, or what it waits for.
-func Next(in Input, r Restore) Decision {
+func Next(in Input, record Restore) Decision {
 	switch {
-	case r.Phase == Queued:
-		return leaveQueue(in, r)
-	case r.Phase == Stopping:
-		return stopControlPlane(in, r)
-	case !r.Fence.At.IsZero():
-		return enforceFence(in, r) // the next plan creates the volumes that are missing now
+	case record.Phase == Queued:
+		return leaveQueue(in, record)
+	case record.Phase == Stopping:
+		return stopControlPlane(in, record)
+	case !record.Fence.At.IsZero():
+		return enforceFence(in, record) // the next plan creates the volumes that are missing now
 	}
-	return startControlPlane(in, r)
+	return startControlPlane(in, record)
 }
 
 // leaveQueue starts a queued restore, or cancels it.
-func leaveQueue(in Input, r Restore) Decision {
-	if why := findReasonToCancel(in, r); why != "" {
-		r.Phase = Canceled
-		return Decision{Decision: action.Wait(condition.Of(condition.RestoreExpired, "why", why)), Record: r}
+func leaveQueue(in Input, record Restore) Decision {
+	if why := findReasonToCancel(in, record); why != "" {
+		record.Phase = Canceled
+		return Decision{Decision: action.Wait(condition.Of(condition.RestoreExpired, "why", why)), Record: record}
 	}
-	groups, resolved := resolveSubnets(in.Cluster, r.Groups)
+
+	groups, resolved := resolveSubnets(in.Cluster, record.Groups)
 	if !resolved {
 		return Decision{Decision: action.Wait(condition.Of(condition.RestoreStopping, "what", "the subnets in the new zones"))}
 	}
-	if wait := condition.First(in.PauseCheck, awaitBackups(in, r)); wait.Code != "" {
+	if wait := condition.First(in.PauseCheck, awaitBackups(in, record)); wait.Code != "" {
 		return Decision{Decision: action.Wait(wait)}
 	}
-	r.Phase = Stopping
-	r.Started = in.At.Truncate(time.Second)
-	r.Groups = withOldTemplates(in.Cluster, groups)
-	return Decision{Record: r}
+
+	record.Phase = Stopping
+	record.Started = in.At.Truncate(time.Second)
+	record.Groups = withOldTemplates(in.Cluster, groups)
+	return Decision{Record: record}
 }
 
 // IsForOutage reports whether the restore was confirmed on the condition that etcd has lost quorum.
-func (r Restore) IsForOutage() bool {
-	confirmed, _, _ := ParseID(r.Confirmation)
+func (record Restore) IsForOutage() bool {
+	confirmed, _, _ := ParseID(record.Confirmation)
 	return confirmed == confirm.Restore
 }
 
 // findReasonToCancel checks that the operator's confirmation still applies, right before the first instance is terminated.
-func findReasonToCancel(in Input, r Restore) string {
-	switch _, issuedAt, _ := ParseID(r.Confirmation); {
-	case in.At.Sub(r.Started) > maxQueueTime, in.At.Sub(issuedAt) > ConfirmationTTL:
+func findReasonToCancel(in Input, record Restore) string {
+	switch _, issuedAt, _ := ParseID(record.Confirmation); {
+	case in.At.Sub(record.Started) > maxQueueTime, in.At.Sub(issuedAt) > ConfirmationTTL:
 		return "it has waited for too long"
-	case r.IsForOutage() && in.Current.ClusterID("main") != "":
+	case record.IsForOutage() && in.Current.ClusterID("main") != "":
 		return "etcd has quorum again"
 	case in.PauseCheck.Code == condition.Paused, in.Paused.Code == condition.Paused:
 		return "the cluster is paused"
@@ -131,6 +133,7 @@ func resolveSubnets(in input.Cluster, groups map[string]Group) (map[string]Group
 		if !exists || slices.Equal(have.Zones, group.Zones) {
 			continue
 		}
+
 		group.SubnetIDs = nil
 		for _, subnet := range group.Subnets {
 			id, exists := in.Bindings.ID(subnet)
@@ -145,118 +148,134 @@ func resolveSubnets(in input.Cluster, groups map[string]Group) (map[string]Group
 }
 
 // awaitBackups returns a condition if etcd-manager or an S3 lifecycle rule has removed a backup since it was verified.
-func awaitBackups(in Input, r Restore) condition.Condition {
-	for _, b := range r.Backups {
-		if in.BackupFiles[b.Etcd] < 2 { // the data and its metadata
-			return condition.Of(condition.RestoreBackupGone, "backup", b.Name, "etcd", b.Etcd)
+func awaitBackups(in Input, record Restore) condition.Condition {
+	for _, backup := range record.Backups {
+		if in.BackupFiles[backup.Etcd] < 2 { // the data and its metadata
+			return condition.Of(condition.RestoreBackupGone, "backup", backup.Name, "etcd", backup.Etcd)
 		}
 	}
 	return condition.Condition{}
 }
 
 // stopControlPlane writes the restore commands once no etcd-manager is left that could execute them, and no old volume.
-func stopControlPlane(in Input, r Restore) Decision {
-	d := action.Wait(awaitBackups(in, r)).Then(terminateAPIServers(in, r)).Then(retireVolumes(in, r))
-	if d.Wait.Code != "" {
-		return Decision{Decision: d}
+func stopControlPlane(in Input, record Restore) Decision {
+	decision := action.Wait(awaitBackups(in, record)).Then(terminateAPIServers(in, record)).Then(retireVolumes(in, record))
+	if decision.Wait.Code != "" {
+		return Decision{Decision: decision}
 	}
-	for _, b := range r.Backups {
-		d.Actions = append(d.Actions, action.PutObject{Store: b.Store, Path: CommandPath, Content: r.Command(b)})
+
+	for _, backup := range record.Backups {
+		decision.Actions = append(decision.Actions, action.PutObject{Store: backup.Store, Path: CommandPath, Content: record.Command(backup)})
 	}
-	r.Phase = Restoring
-	r.Stopped = in.At
-	return Decision{Decision: d.ThenWait(condition.Of(condition.RestoreStarting, "what", "the new etcd volumes")), Record: r}
+
+	record.Phase = Restoring
+	record.Stopped = in.At
+	return Decision{Decision: decision.ThenWait(condition.Of(condition.RestoreStarting, "what", "the new etcd volumes")), Record: record}
 }
 
-func terminateAPIServers(in Input, r Restore) (d action.Decision) {
+func terminateAPIServers(in Input, record Restore) (decision action.Decision) {
 	for _, group := range topology.Of[topology.AutoScalingGroup](in.Have()) {
 		if group.Role.ServesAPI() {
 			want, _ := topology.Find[topology.AutoScalingGroup](in.Want, group.Ref())
-			d.Actions = append(d.Actions, action.ScaleToZero{Group: group, Max: want.Max})
+			decision.Actions = append(decision.Actions, action.ScaleToZero{Group: group, Max: want.Max})
 		}
 	}
-	terminations, running := terminateAll(in.APIServers, in.At.Sub(r.Started))
-	d.Actions = append(d.Actions, terminations)
+
+	terminations, running := terminateAll(in.APIServers, in.At.Sub(record.Started))
+	decision.Actions = append(decision.Actions, terminations)
 	if pending := slices.Concat(in.ActiveGroups, running); len(pending) > 0 {
-		d.Wait = in.escalate(condition.Of(condition.RestoreStopping, "what", printable.JoinFirst(pending, 3, ", ")), r.Started)
+		decision.Wait = in.escalate(condition.Of(condition.RestoreStopping, "what", printable.JoinFirst(pending, 3, ", ")), record.Started)
 	}
-	return d
+	return decision
 }
 
 // terminateAll also returns the IDs of the instances to wait for. One that is still shutting down after deadZoneWait is left
 // out: its zone is down, and it will never run again.
 func terminateAll(instances []topology.Instance, waited time.Duration) (terminations action.Each, pending []string) {
-	for _, i := range instances {
-		if i.State != "shutting-down" {
-			terminations = append(terminations, action.Terminate{Instance: i.ID})
+	for _, instance := range instances {
+		if instance.State != "shutting-down" {
+			terminations = append(terminations, action.Terminate{Instance: instance.ID})
 		} else if waited > deadZoneWait {
 			continue
 		}
-		pending = append(pending, i.ID)
+		pending = append(pending, instance.ID)
 	}
 	return terminations, pending
 }
 
 // retireVolumes snapshots and retires every etcd volume. None is reused: etcd-manager restores as soon as a majority is up, and
 // never adds a member that arrives later with the old data.
-func retireVolumes(in Input, r Restore) (d action.Decision) {
+func retireVolumes(in Input, record Restore) (decision action.Decision) {
 	pending := slices.Clone(in.UsableVolumes)
-	for _, v := range topology.EtcdVolumes(in.Have()) {
-		id := in.Bindings[v.Ref()]
-		snapshot := action.Snapshot{Etcd: v.EtcdCluster, Member: v.Member, Volume: actual.Volume{ID: id, Tags: v.Tags}}
+	for _, volume := range topology.EtcdVolumes(in.Have()) {
+		id := in.Bindings[volume.Ref()]
+		snapshot := action.Snapshot{Etcd: volume.EtcdCluster, Member: volume.Member, Volume: actual.Volume{ID: id, Tags: volume.Tags}}
 		switch {
-		case slices.ContainsFunc(in.Snapshots, func(s actual.Snapshot) bool { return s.Volume == id && !s.Time.Before(r.Started) }):
-		case in.At.Sub(r.Started) > 2*deadZoneWait: // the volume itself is kept too
-			d.Actions = append(d.Actions, action.BestEffort{snapshot})
+		case slices.ContainsFunc(in.Snapshots, func(s actual.Snapshot) bool { return s.Volume == id && !s.Time.Before(record.Started) }):
+		case in.At.Sub(record.Started) > 2*deadZoneWait: // the volume itself is kept too
+			decision.Actions = append(decision.Actions, action.BestEffort{snapshot})
 		default:
-			d.Actions = append(d.Actions, snapshot)
+			decision.Actions = append(decision.Actions, snapshot)
 		}
-		d.Actions = append(d.Actions, action.RetireVolume{Volume: v, ID: id, Reason: "replaced by the restore of " + r.Backups[0].Name})
+
+		decision.Actions = append(decision.Actions, action.RetireVolume{
+			Volume: volume,
+			ID:     id,
+			Reason: "replaced by the restore of " + record.Backups[0].Name,
+		})
 		pending = append(pending, id)
 	}
+
 	if len(pending) > 0 {
-		d.Wait = in.escalate(condition.Of(condition.RestoreStopping, "what", "the retirement of "+printable.JoinFirst(pending, 3, ", ")), r.Started)
+		decision.Wait = in.escalate(
+			condition.Of(condition.RestoreStopping, "what", "the retirement of "+printable.JoinFirst(pending, 3, ", ")),
+			record.Started,
+		)
 	}
-	return d
+	return decision
 }
 
 // startControlPlane creates the new volumes, starts the groups, and waits for etcd-manager to execute the commands. Calls that
 // fail because one zone is down do not block the other zones.
-func startControlPlane(in Input, r Restore) Decision {
-	start, missing := createVolumes(in, r)
-	starts, awaited := startGroups(in, r)
+func startControlPlane(in Input, record Restore) Decision {
+	start, missing := createVolumes(in, record)
+	starts, awaited := startGroups(in, record)
 	start = slices.Concat(start, starts, replaceFailedStarts(in))
 	missing = cmp.Or(awaited, missing)
+
 	if len(in.PendingCommands) == 0 {
-		d := planFence(in, r)
-		d.Actions = []action.Action{action.BestEffort(start)}
-		return d
+		decision := planFence(in, record)
+		decision.Actions = []action.Action{action.BestEffort(start)}
+		return decision
 	}
-	if gone := awaitBackups(in, r); gone.Code != "" {
+	if gone := awaitBackups(in, record); gone.Code != "" {
 		return Decision{Decision: action.Do(action.BestEffort(start)).ThenWait(gone)}
 	}
+
 	wait := condition.Of(condition.RestoreRunning, "etcd", strings.Join(in.PendingCommands, " and "))
 	if missing != "" {
 		wait = condition.Of(condition.RestoreStarting, "what", missing)
 	}
-	return Decision{Decision: action.Do(action.Each(start)).ThenWait(in.escalate(wait, r.Stopped))}
+	return Decision{Decision: action.Do(action.Each(start)).ThenWait(in.escalate(wait, record.Stopped))}
 }
 
 // createVolumes also describes what is still missing. The first member of each etcd cluster gets its volume before the others,
 // so that its etcd-manager leads from the start and performs the restore.
-func createVolumes(in Input, r Restore) (actions []action.Action, missing string) {
-	exists := func(v topology.Volume) bool { _, found := in.Have().Get(v.Ref()); return found }
+func createVolumes(in Input, record Restore) (actions []action.Action, missing string) {
+	exists := func(volume topology.Volume) bool { _, found := in.Have().Get(volume.Ref()); return found }
 	isOverdue := slices.ContainsFunc(in.Instances, func(m topology.Instance) bool {
 		return m.Role == topology.ControlPlane && !m.IsGone() && in.At.Sub(m.Launched) > deadZoneWait
 	})
-	for _, b := range r.Backups {
-		members := r.Members(b.Etcd)
+
+	for _, backup := range record.Backups {
+		members := record.Members(backup.Etcd)
 		if in.Facts.AttachedTo[members[0].Ref()] == "" && !isOverdue && !slices.ContainsFunc(members[1:], exists) {
 			missing = "the control-plane node in " + members[0].Zone
 			members = members[:1]
 		}
-		for _, v := range slices.DeleteFunc(members, exists) {
-			actions = append(actions, action.CreateVolume{Volume: v, Token: r.Confirmation})
+
+		for _, volume := range slices.DeleteFunc(members, exists) {
+			actions = append(actions, action.CreateVolume{Volume: volume, Token: record.Confirmation})
 			missing = cmp.Or(missing, "the new etcd volumes")
 		}
 	}
@@ -265,15 +284,16 @@ func createVolumes(in Input, r Restore) (actions []action.Action, missing string
 
 // startGroups restores the zones and minimum sizes of the groups. The plan does that too, but it may be blocked, or there may
 // be no plan. A group that gets another template is left to the plan, and awaited says so.
-func startGroups(in Input, r Restore) (actions []action.Action, awaited string) {
-	for _, name := range slices.Sorted(maps.Keys(r.Groups)) {
-		want := r.Groups[name]
+func startGroups(in Input, record Restore) (actions []action.Action, awaited string) {
+	for _, name := range slices.Sorted(maps.Keys(record.Groups)) {
+		want := record.Groups[name]
 		group, exists := topology.Find[topology.AutoScalingGroup](in.Have(), topology.AutoScalingGroup{Name: name}.Ref())
 		moves := len(want.SubnetIDs) > 0 && !slices.Equal(group.Zones, want.Zones)
 		isStarted := group.Min >= want.Min && !moves
 		if !exists || isStarted {
 			continue
 		}
+
 		if awaitsTemplate(in.Cluster, group, want) {
 			awaited = "the new launch template of " + name
 			if !in.Mode.AppliesPlan() {
@@ -281,6 +301,7 @@ func startGroups(in Input, r Restore) (actions []action.Action, awaited string) 
 			}
 			continue
 		}
+
 		if !moves {
 			want.SubnetIDs = nil
 		}

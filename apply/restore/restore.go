@@ -56,11 +56,13 @@ type Restore struct {
 	Phase        Phase  `json:"phase"`
 	// Manifests is the spec digest of the manifests whose plan was allowed together with the restore. It is empty if none was.
 	Manifests string `json:"manifests,omitempty"`
+
 	// Started is when the restore was recorded, and is reset when it leaves the queue. Stopped and Finished are when the phases
 	// Stopping and Restoring ended.
 	Started  time.Time `json:"started"`
 	Stopped  time.Time `json:"stopped,omitzero"`
 	Finished time.Time `json:"finished,omitzero"`
+
 	// Backups has one entry for each etcd cluster, main first.
 	Backups []Backup `json:"backups"`
 	// Sample holds keys sampled from the backup of etcd main. It is dropped once the restored data has been compared with it.
@@ -70,6 +72,7 @@ type Restore struct {
 	// Volumes are the ones to create, and OldVolumes the IDs of those that they replace, lost ones included.
 	Volumes    []topology.Volume `json:"volumes,omitempty"`
 	OldVolumes []string          `json:"oldVolumes,omitempty"`
+
 	// Revision is that of etcd main when the restore finished. etcd-manager copies the keys into a new etcd cluster, so it is
 	// unrelated to the revision of the backup.
 	Revision int64 `json:"revision,omitempty"`
@@ -217,5 +220,11 @@ func (r Restore) Command(b Backup) string {
 // Describe returns the condition that reports a finished restore.
 func (r Restore) Describe() condition.Condition {
 	main := r.Backups[0]
-	return condition.Of(condition.Restored, "backup", main.Name, "keys", main.Keys, "from", main.Revision, "revision", r.Revision, "took", r.Finished.Sub(r.Started).Round(time.Second))
+	return condition.Of(condition.Restored,
+		"backup", main.Name,
+		"keys", main.Keys,
+		"from", main.Revision,
+		"revision", r.Revision,
+		"took", r.Finished.Sub(r.Started).Round(time.Second),
+	)
 }
