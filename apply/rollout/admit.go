@@ -23,28 +23,29 @@ func (t *Tracker) MayReplace(group topology.Ref, id string, drains bool) conditi
 	if t.in.Err != nil {
 		return t.healthUnknown()
 	}
-	m := t.instances[id]
-	g := t.findGroup(group)
+
+	instance := t.instances[id]
+	tracked := t.findGroup(group)
 
 	// A remedy waits for nothing that it may be the cure for. The pace, the budgets and the last replica still limit it.
 	isDamaged := slices.Contains(t.listDamagedWorkers(group), id)
 	switch {
 	case isDamaged && t.in.Nodes[id].Ready:
-		return t.awaitFailingFix(g)
+		return t.awaitFailingFix(tracked)
 	case isDamaged, slices.Contains(t.listFailedWorkers(group), id):
 		return condition.Condition{}
 	}
 
-	if waits := t.replacementBlockers(m); len(waits) > 0 {
+	if waits := t.replacementBlockers(instance); len(waits) > 0 {
 		return waits[0]
 	}
-	if t.isFromEarlierCommit(m) && len(t.problems) > 0 {
+	if t.isFromEarlierCommit(instance) && len(t.problems) > 0 {
 		return condition.Condition{} // replacing it may be the fix, and no new node can prove healthy until the fix is complete
 	}
-	if wait := t.awaitOtherGroups(g); wait.Code != "" {
+	if wait := t.awaitOtherGroups(tracked); wait.Code != "" {
 		return wait
 	}
-	return t.awaitCanary(g, id, drains)
+	return t.awaitCanary(tracked, id, drains)
 }
 
 // awaitFailingFix returns a wait while the fix itself may be doing harm: a pod fails on one of its new nodes, or an evicted pod has
@@ -68,18 +69,18 @@ func (t *Tracker) awaitFailingFix(g trackedGroup) condition.Condition {
 // awaitOtherGroups returns a wait if another group has no instance left to replace, but its last replacement is not healthy
 // yet. Such a worker group still counts as rolling, and blocks other worker groups only if quorate.dev/parallel-groups is used
 // up.
-func (t *Tracker) awaitOtherGroups(g trackedGroup) condition.Condition {
+func (t *Tracker) awaitOtherGroups(group trackedGroup) condition.Condition {
 	var first condition.Condition
 	rolling := 1
 	for _, other := range t.in.Groups {
 		switch wait := t.awaitGroupSize(other, 0); {
-		case other.Ref == g.Ref, order.ComesLater(other.Role, g.Role):
+		case other.Ref == group.Ref, order.ComesLater(other.Role, group.Role):
 		case other.ReplacesInstances:
 			if other.RolloutStarted {
 				rolling++
 			}
 		case wait.Code == "":
-		case other.Role != topology.Worker || g.Role != topology.Worker:
+		case other.Role != topology.Worker || group.Role != topology.Worker:
 			return wait
 		default:
 			rolling++
@@ -88,7 +89,8 @@ func (t *Tracker) awaitOtherGroups(g trackedGroup) condition.Condition {
 			}
 		}
 	}
-	if rolling <= g.Parallel {
+
+	if rolling <= group.Parallel {
 		return condition.Condition{}
 	}
 	return first
@@ -101,16 +103,16 @@ func (t *Tracker) healthUnknown() condition.Condition {
 
 // replacementBlockers returns the conditions that block the replacement of the instance, most urgent first. For the zero
 // instance, it returns those that block any replacement.
-func (t *Tracker) replacementBlockers(m topology.Instance) []condition.Condition {
-	fromEarlierCommit := t.isFromEarlierCommit(m)
+func (t *Tracker) replacementBlockers(instance topology.Instance) []condition.Condition {
+	fromEarlierCommit := t.isFromEarlierCommit(instance)
 	isolated := t.workerFailuresAreIsolated()
-	return t.describeWatches(func(id string, w *Watch) bool {
+	return t.describeWatches(func(id string, watch *Watch) bool {
 		switch other := t.instances[id]; {
-		case fromEarlierCommit && (w.Inherited || t.isFromEarlierCommit(other)):
+		case fromEarlierCommit && (watch.Inherited || t.isFromEarlierCommit(other)):
 			return false // damage from an earlier commit does not block its own fix
-		case id == m.ID && (w.Problem.Node || t.isUnvalidated(id)):
+		case id == instance.ID && (watch.Problem.Node || t.isUnvalidated(id)):
 			return false // an unready instance does not block its own replacement
-		case other.Role == topology.Worker && w.Problem.Node && isolated:
+		case other.Role == topology.Worker && watch.Problem.Node && isolated:
 			return false // it counts against its group's maxUnavailable
 		}
 		return !t.isBootingWorker(id)
@@ -149,6 +151,7 @@ func (t *Tracker) describeWatches(include func(id string, w *Watch) bool) []cond
 			waits = append(waits, t.describeWatch(id))
 		}
 	}
+
 	urgency := []condition.Code{condition.HealthRegressed, condition.CheckUnknown, condition.HealthPending, condition.Validating}
 	slices.SortStableFunc(waits, func(a, b condition.Condition) int {
 		return cmp.Compare(slices.Index(urgency, a.Code), slices.Index(urgency, b.Code))
@@ -159,33 +162,38 @@ func (t *Tracker) describeWatches(include func(id string, w *Watch) bool) []cond
 // describeWatch returns the state of a watched subject as a condition: validating, unknown, overdue, or failing within its
 // time limit.
 func (t *Tracker) describeWatch(id string) condition.Condition {
-	p, failing := t.problems[id]
+	problem, failing := t.problems[id]
 	since, until := t.timeLimit(id)
 	switch {
 	case !failing:
-		return condition.Of(condition.Validating, "what", strings.TrimPrefix(id, evictedPrefix), "count", t.Record.Watches[id].Successes, "needed", requiredSuccesses)
-	case p.Unknown:
-		return condition.Of(condition.CheckUnknown, "why", p.Long(), "id", p.IgnoreAs).WithSince(since)
+		return condition.Of(condition.Validating,
+			"what", strings.TrimPrefix(id, evictedPrefix),
+			"count", t.Record.Watches[id].Successes,
+			"needed", requiredSuccesses,
+		)
+	case problem.Unknown:
+		return condition.Of(condition.CheckUnknown, "why", problem.Long(), "id", problem.IgnoreAs).WithSince(since)
 	case t.isOverdue(id):
-		return condition.Of(condition.HealthRegressed, "why", p.Long(), "id", p.IgnoreAs).WithSince(since)
+		return condition.Of(condition.HealthRegressed, "why", problem.Long(), "id", problem.IgnoreAs).WithSince(since)
 	}
-	return condition.Of(condition.HealthPending, "why", p.Long()).WithPeriod(since, until)
+	return condition.Of(condition.HealthPending, "why", problem.Long()).WithPeriod(since, until)
 }
 
 // awaitGroupSize returns a wait until the group has at least minimum validated instances. A group that was rolled also needs
 // as many as it had before the rollout, or its desired capacity if an autoscaler has lowered that since.
-func (t *Tracker) awaitGroupSize(g trackedGroup, minimum int) condition.Condition {
-	members := topology.ActiveInstances(g.Ref, t.in.Instances)
+func (t *Tracker) awaitGroupSize(group trackedGroup, minimum int) condition.Condition {
+	members := topology.ActiveInstances(group.Ref, t.in.Instances)
 	unvalidated := slices.DeleteFunc(slices.Clone(members), func(m topology.Instance) bool { return !t.isUnvalidated(m.ID) })
-	needed := max(minimum, min(g.Desired, t.Record.Groups[g.Ref]))
+	needed := max(minimum, min(group.Desired, t.Record.Groups[group.Ref]))
 	have := len(members) - len(unvalidated)
-	if have >= needed || g.Role == topology.Bastion {
+	if have >= needed || group.Role == topology.Bastion {
 		return condition.Condition{}
 	}
-	if wait := t.awaitNewInstances(g.Ref); wait.Code != "" {
+
+	if wait := t.awaitNewInstances(group.Ref); wait.Code != "" {
 		return wait
 	}
-	return condition.Of(condition.GroupShort, "group", g.Ref, "count", have, "least", needed).WithSubject(g.Ref)
+	return condition.Of(condition.GroupShort, "group", group.Ref, "count", have, "least", needed).WithSubject(group.Ref)
 }
 
 // awaitNewInstances returns what the new instances of a group still lack, or zero if all of them are validated.
@@ -193,7 +201,9 @@ func (t *Tracker) awaitNewInstances(group topology.Ref) condition.Condition {
 	if t.in.Err != nil {
 		return t.healthUnknown()
 	}
-	if waits := t.describeWatches(func(id string, _ *Watch) bool { return t.isUnvalidated(id) && t.instances[id].Owner() == group }); len(waits) > 0 {
+	if waits := t.describeWatches(func(id string, _ *Watch) bool {
+		return t.isUnvalidated(id) && t.instances[id].Owner() == group
+	}); len(waits) > 0 {
 		return waits[0].WithSubject(group)
 	}
 	return condition.Condition{}
@@ -211,31 +221,33 @@ func (t *Tracker) hasFailingPod(group topology.Ref) bool {
 
 // awaitCanary returns a wait for every replacement in a role except the first, until that first one, the canary, has stayed
 // healthy for the configured time. The canary's own group may launch more instances meanwhile, but may not drain any.
-func (t *Tracker) awaitCanary(g trackedGroup, id string, drains bool) condition.Condition {
-	c := t.Record.Canaries[g.Role]
-	if c == nil {
+func (t *Tracker) awaitCanary(group trackedGroup, id string, drains bool) condition.Condition {
+	canary := t.Record.Canaries[group.Role]
+	if canary == nil {
 		// The control plane is replaced one node at a time anyway, in an order that can change.
-		first := slices.IndexFunc(t.in.Groups, func(other trackedGroup) bool { return other.ReplacesInstances && other.Role == g.Role })
-		if first < 0 || t.in.Groups[first].Ref == g.Ref || g.Role == topology.ControlPlane {
+		first := slices.IndexFunc(t.in.Groups, func(other trackedGroup) bool { return other.ReplacesInstances && other.Role == group.Role })
+		if first < 0 || t.in.Groups[first].Ref == group.Ref || group.Role == topology.ControlPlane {
 			return condition.Condition{}
 		}
 		return condition.Of(condition.CanaryFirst)
 	}
-	if c.Group == g.Ref && (!drains || id == c.Instance) {
+
+	if canary.Group == group.Ref && (!drains || id == canary.Instance) {
 		return condition.Condition{}
 	}
-	return t.describeCanary(c)
+	return t.describeCanary(canary)
 }
 
 // describeCanary returns what the canary still waits for, or zero if it has succeeded.
-func (t *Tracker) describeCanary(c *Canary) condition.Condition {
+func (t *Tracker) describeCanary(canary *Canary) condition.Condition {
 	switch {
-	case c.Passed:
+	case canary.Passed:
 		return condition.Condition{}
-	case c.HealthySince.IsZero():
+	case canary.HealthySince.IsZero():
 		return condition.Of(condition.CanaryFirst)
 	}
-	return condition.Of(condition.CanaryBaking, "group", c.Group.Name, "time", t.Record.Bake).WithPeriod(c.HealthySince, c.HealthySince.Add(t.Record.Bake))
+	return condition.Of(condition.CanaryBaking, "group", canary.Group.Name, "time", t.Record.Bake).
+		WithPeriod(canary.HealthySince, canary.HealthySince.Add(t.Record.Bake))
 }
 
 // IsValidated reports whether an instance counts as capacity: it predates the rollout, or has been validated since.
@@ -250,6 +262,7 @@ func (t *Tracker) isGroupValidated(ref topology.Ref) bool {
 	if !t.Record.Active {
 		return true
 	}
+
 	g := t.findGroup(ref)
 	if c := t.Record.Canaries[g.Role]; c != nil && c.Group == ref && !c.Passed {
 		return false
@@ -298,6 +311,7 @@ func (t *Tracker) WaitReasons() []condition.Condition {
 	if t.in.Err != nil {
 		return []condition.Condition{t.healthUnknown()}
 	}
+
 	waits := t.describeWatches(func(id string, _ *Watch) bool { return !t.isBootingWorker(id) })
 	for _, g := range t.in.Groups {
 		waits = append(waits, t.awaitGroupSize(g, g.Min))
@@ -337,21 +351,24 @@ func (t *Tracker) Summarize() Summary {
 	if t.in.Err != nil {
 		return Summary{Problem: t.healthUnknown(), Transient: true, RolloutActive: t.Record.Active}
 	}
-	s := Summary{Observed: t.IsTracking(), Warnings: t.warnings, RolloutActive: t.Record.Active}
+
+	summary := Summary{Observed: t.IsTracking(), Warnings: t.warnings, RolloutActive: t.Record.Active}
 	for _, id := range slices.Sorted(maps.Keys(t.problems)) {
-		p := t.problems[id]
-		booting := p.Starting && t.isRecentlyLaunched(id)
-		transient := p.Starting || p.Unknown
-		isWorst := s.Problem.Code == "" || (s.Transient && !transient)
+		problem := t.problems[id]
+		booting := problem.Starting && t.isRecentlyLaunched(id)
+		transient := problem.Starting || problem.Unknown
+		isWorst := summary.Problem.Code == "" || (summary.Transient && !transient)
+
 		if !booting && isWorst {
-			s.Problem = condition.Of(condition.Degraded, "why", p.Long(), "id", p.IgnoreAs)
-			s.Transient = transient
+			summary.Problem = condition.Of(condition.Degraded, "why", problem.Long(), "id", problem.IgnoreAs)
+			summary.Transient = transient
 		}
-		if strings.HasPrefix(id, checkPrefix) && !p.Unknown && !t.Record.Active { // a rollout reports it by halting
-			s.FailingCheck = condition.Of(condition.Degraded, "why", p.Long(), "id", p.IgnoreAs)
+
+		if strings.HasPrefix(id, checkPrefix) && !problem.Unknown && !t.Record.Active { // a rollout reports it by halting
+			summary.FailingCheck = condition.Of(condition.Degraded, "why", problem.Long(), "id", problem.IgnoreAs)
 		}
 	}
-	return s
+	return summary
 }
 
 // isRecentlyLaunched reports whether id is an instance that is newer than the baseline, and younger than its group's time limit.

@@ -44,15 +44,18 @@ func newBaseline(instances []topology.Instance, groups []trackedGroup) Baseline 
 
 // recordFailures fills in Failing. If Kubernetes was down when the rollout began, new instances may exist by now. Their
 // failures are caused by the rollout, so they are left out.
-func (b *Baseline) recordFailures(c health.Cluster, checks []CheckResult) {
+func (b *Baseline) recordFailures(cluster health.Cluster, checks []CheckResult) {
 	b.Observed = true
 	b.Failing = map[string]int{}
-	for _, f := range health.Validate(c) {
-		if f.Pod.Name == "" && b.Instances[f.Instance.ID] {
-			b.Failing[f.Instance.ID] = 1
+
+	for _, failure := range health.Validate(cluster) {
+		if failure.Pod.Name == "" && b.Instances[failure.Instance.ID] {
+			b.Failing[failure.Instance.ID] = 1
 		}
 	}
-	b.recordPodFailures(c)
+
+	b.recordPodFailures(cluster)
+
 	for _, check := range checks {
 		if check.State == CheckFailing {
 			b.Failing[check.id()] = 1
@@ -62,18 +65,19 @@ func (b *Baseline) recordFailures(c health.Cluster, checks []CheckResult) {
 
 // recordPodFailures counts the failing critical pods in Failing. A key that stands for a set of pods is kept only if all pods
 // of the set are failing.
-func (b *Baseline) recordPodFailures(c health.Cluster) {
-	ready := c.ReadyNodes()
+func (b *Baseline) recordPodFailures(cluster health.Cluster) {
+	ready := cluster.ReadyNodes()
 	working := map[string]bool{}
-	for _, pod := range append(c.MissingPods(), c.Pods...) {
+	for _, pod := range append(cluster.MissingPods(), cluster.Pods...) {
 		// A broken pod of a Deployment counts even if its node has just been lost: it will be as broken on the next node.
-		m, onReadyNode := ready[pod.Node]
+		instance, onReadyNode := ready[pod.Node]
 		attributedToNode := onReadyNode || (pod.PerNode && pod.Node != "")
-		outsideBaseline := attributedToNode && !b.Instances[m.ID]
+		outsideBaseline := attributedToNode && !b.Instances[instance.ID]
 		if !pod.Critical || outsideBaseline {
 			continue
 		}
-		for _, key := range append(baselineKeys(pod, m), pod.Workload) {
+
+		for _, key := range append(baselineKeys(pod, instance), pod.Workload) {
 			if pod.Problem != "" || pod.Restarting { // a pod in a crash loop is ready now and then
 				b.Failing[key]++
 			} else if key != pod.Workload {
@@ -81,6 +85,7 @@ func (b *Baseline) recordPodFailures(c health.Cluster) {
 			}
 		}
 	}
+
 	for key := range working {
 		delete(b.Failing, key)
 	}
@@ -99,14 +104,15 @@ func baselineKeys(pod kube.Pod, m topology.Instance) []string {
 // splitFailures separates regressions, the failures that are new, from the failures that existed before the rollout.
 func (b Baseline) splitFailures(failures []health.Failure) (regressions, known []health.Failure) {
 	counts := map[string]int{}
-	for _, f := range failures {
-		counts[f.Pod.Workload]++
+	for _, failure := range failures {
+		counts[failure.Pod.Workload]++
 	}
-	for _, f := range failures {
-		if b.coversFailure(f, counts[f.Pod.Workload]) {
-			known = append(known, f)
+
+	for _, failure := range failures {
+		if b.coversFailure(failure, counts[failure.Pod.Workload]) {
+			known = append(known, failure)
 		} else {
-			regressions = append(regressions, f)
+			regressions = append(regressions, failure)
 		}
 	}
 	return regressions, known
@@ -114,15 +120,17 @@ func (b Baseline) splitFailures(failures []health.Failure) (regressions, known [
 
 // coversFailure reports whether the failure is no worse than the baseline. failing is the number of pods of the same workload
 // that are failing now.
-func (b Baseline) coversFailure(f health.Failure, failing int) bool {
-	if f.Pod.Name == "" {
-		return b.Failing[f.Instance.ID] > 0
+func (b Baseline) coversFailure(failure health.Failure, failing int) bool {
+	if failure.Pod.Name == "" {
+		return b.Failing[failure.Instance.ID] > 0
 	}
-	for _, key := range baselineKeys(f.Pod, f.Instance) {
+
+	for _, key := range baselineKeys(failure.Pod, failure.Instance) {
 		if b.Failing[key] > 0 {
 			return true
 		}
 	}
-	boundToNode := f.Pod.PerNode && f.Instance.ID != ""
-	return !boundToNode && failing <= b.Failing[f.Pod.Workload]
+
+	boundToNode := failure.Pod.PerNode && failure.Instance.ID != ""
+	return !boundToNode && failing <= b.Failing[failure.Pod.Workload]
 }

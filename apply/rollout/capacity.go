@@ -12,16 +12,16 @@ import (
 // AddCapacity returns the part of a group's change that never waits for its turn: a larger size, and more load balancers. step is
 // as for [DecideTurn].
 func AddCapacity(in Input, step order.Step) action.Decision {
-	c := step.Change
-	want, _ := c.Want.(topology.AutoScalingGroup)
-	next, exists := c.Have.(topology.AutoScalingGroup)
-	isEmpty := IsEmpty(in.Cluster, c.Ref)
+	change := step.Change
+	want, _ := change.Want.(topology.AutoScalingGroup)
+	next, exists := change.Have.(topology.AutoScalingGroup)
+	isEmpty := IsEmpty(in.Cluster, change.Ref)
 
 	switch {
 	case !exists || !step.MayGoAhead:
-	case in.Plan.ReplacesMembersOf(c.Ref):
+	case in.Plan.ReplacesMembersOf(change.Ref):
 	// It was scaled to zero on purpose. A new instance would attach the old volumes.
-	case isEmpty && in.Restarts && in.MaySwitchEarly(c.Ref, input.Idle):
+	case isEmpty && in.Restarts && in.MaySwitchEarly(change.Ref, input.Idle):
 		// Its first instance is to have the new template.
 	case in.Mode.AppliesPlan():
 		next = disruption.AddCapacity(next, want, isEmpty)
@@ -29,23 +29,23 @@ func AddCapacity(in Input, step order.Step) action.Decision {
 			next = disruption.AttachBalancers(next, want)
 		}
 		if in.Blocked.IsSet() && want.Role != topology.ControlPlane {
-			next = withNonDisruptiveSettings(next, want, c)
+			next = withNonDisruptiveSettings(next, want, change)
 		}
-		return updateSettings(c.Partial(next))
+		return updateSettings(change.Partial(next))
 	case in.MayAddCapacity && !in.Restarts:
-		return updateSettings(c.AddedCapacity())
+		return updateSettings(change.AddedCapacity())
 	}
 	return action.Decision{}
 }
 
 // withNonDisruptiveSettings returns next with the desired settings that replace no instance. They are applied early because
 // the group's turn may never come while a failed rollout blocks all others.
-func withNonDisruptiveSettings(next, want topology.AutoScalingGroup, c diff.Change) topology.AutoScalingGroup {
+func withNonDisruptiveSettings(next, want topology.AutoScalingGroup, change diff.Change) topology.AutoScalingGroup {
 	next.Min = want.Min
 	next.Metrics = want.Metrics
 	next.ProtectFromScaleIn = want.ProtectFromScaleIn
 
-	if !c.Has(diff.SurplusField) {
+	if !change.Has(diff.SurplusField) {
 		next.Max = want.Max
 		next.SuspendedProcesses = want.SuspendedProcesses
 	}

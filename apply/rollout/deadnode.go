@@ -33,26 +33,26 @@ type DeadNode struct {
 
 // FindDeadNode returns the node of a group, if the plan replaces it, and it is dead or a user can confirm that.
 func FindDeadNode(in input.Cluster, group topology.Ref) (dead DeadNode, found bool) {
-	c := in.Plan.Change(group)
-	if in.Health == nil || c.Effect != diff.Roll || !diff.HostsEtcdMember(c.Want) {
+	change := in.Plan.Change(group)
+	if in.Health == nil || change.Effect != diff.Roll || !diff.HostsEtcdMember(change.Want) {
 		return dead, false
 	}
 
-	s := *in.Health
-	dead.Node = s.Node(group)
-	old := slices.IndexFunc(c.Old, func(m diff.OldInstance) bool { return m.ID == dead.Instance })
+	status := *in.Health
+	dead.Node = status.Node(group)
+	old := slices.IndexFunc(change.Old, func(m diff.OldInstance) bool { return m.ID == dead.Instance })
 
 	// The gate can be open in an outage, for a single node. Its rollout still waits for the API unless the node has a fault.
-	rolloutProceeds := quorum.CheckRemoval(s, group).Answer == quorum.Proceed && len(dead.Faults) > 0
+	rolloutProceeds := quorum.CheckRemoval(status, group).Answer == quorum.Proceed && len(dead.Faults) > 0
 	switch {
 	case old < 0, in.Plan.ReplacesMembersOf(group), rolloutProceeds:
 		return dead, false
-	case c.ChangesTemplateVersion() && !in.MaySwitchEarly(group, input.Failing):
+	case change.ChangesTemplateVersion() && !in.MaySwitchEarly(group, input.Failing):
 		return dead, false
 	}
 
-	isLate := s.At.Sub(dead.Launched) > in.Rolling[group].RecoveryLimit()
-	dead.Proven = c.Old[old].Outdated && isLate && quorum.HoldsNoVolume(s, dead.Node)
+	isLate := status.At.Sub(dead.Launched) > in.Rolling[group].RecoveryLimit()
+	dead.Proven = change.Old[old].Outdated && isLate && quorum.HoldsNoVolume(status, dead.Node)
 	if dead.Proven {
 		return dead, true
 	}
@@ -60,16 +60,16 @@ func FindDeadNode(in input.Cluster, group topology.Ref) (dead DeadNode, found bo
 }
 
 // requestReplacement returns the node with its confirmation, if a lasting outage is what keeps it from being replaced.
-func requestReplacement(in input.Cluster, n health.Node) (dead DeadNode, found bool) {
-	s := *in.Health
-	if !hasLastingOutage(in) || !quorum.IsBlockedByOutage(s, n) || isSurvivor(s, n) {
+func requestReplacement(in input.Cluster, node health.Node) (dead DeadNode, found bool) {
+	status := *in.Health
+	if !hasLastingOutage(in) || !quorum.IsBlockedByOutage(status, node) || isSurvivor(status, node) {
 		return DeadNode{}, false
 	}
 
-	dead = DeadNode{Node: n, Outage: s.FindOutage()}
-	effect := "terminate " + n.Instance + " in " + n.Zone + " although " + describeOutage(dead.Outage).Whole
-	want, _ := in.Plan.Change(n.Group).Want.(topology.AutoScalingGroup)
-	dead.Confirmation = in.Confirmations.Request(confirm.ReplaceNode, effect, n.Instance, want.Template, confirm.TimeFact(in.OutageSince))
+	dead = DeadNode{Node: node, Outage: status.FindOutage()}
+	effect := "terminate " + node.Instance + " in " + node.Zone + " although " + describeOutage(dead.Outage).Whole
+	want, _ := in.Plan.Change(node.Group).Want.(topology.AutoScalingGroup)
+	dead.Confirmation = in.Confirmations.Request(confirm.ReplaceNode, effect, node.Instance, want.Template, confirm.TimeFact(in.OutageSince))
 	return dead, true
 }
 

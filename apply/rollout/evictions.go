@@ -130,6 +130,7 @@ func (t *Tracker) ExplainKept(id string, kept []string) condition.Condition {
 	if _, isStranded := t.stranded[id]; isStranded && len(kept) > 0 {
 		return t.AwaitEvictedPods(id)
 	}
+
 	for _, pod := range t.in.Pods {
 		if _, isFailing := t.problems[evictedPrefix+pod.Workload]; isFailing && slices.Contains(kept, pod.Name) {
 			return t.describeWatch(evictedPrefix + pod.Workload)
@@ -143,22 +144,23 @@ func (t *Tracker) AwaitsFix(id string) bool {
 	return !t.isFromEarlierCommit(t.instances[id]) && slices.ContainsFunc(t.in.Members(), t.isFromEarlierCommit)
 }
 
-// needsReplacementNode reports whether the pod's workload waits for room that only the termination of m can bring.
-func (t *Tracker) needsReplacementNode(pod kube.Pod, m topology.Instance) bool {
+// needsReplacementNode reports whether the pod's workload waits for room that only the termination of the instance can bring.
+func (t *Tracker) needsReplacementNode(pod kube.Pod, instance topology.Instance) bool {
 	isUnscheduled := func(other kube.Pod) bool { return other.Node == "" }
-	g := t.findGroup(cmp.Or(m.Group, m.Pool))
-	isReplacedOnlyOnceGone := !g.Ref.IsZero() && !g.GrowsForPods
-	if !isReplacedOnlyOnceGone || t.in.Surplus[m.ID] || !slices.ContainsFunc(t.workload(pod.Workload).failing, isUnscheduled) {
+	group := t.findGroup(cmp.Or(instance.Group, instance.Pool))
+	isReplacedOnlyOnceGone := !group.Ref.IsZero() && !group.GrowsForPods
+	if !isReplacedOnlyOnceGone || t.in.Surplus[instance.ID] || !slices.ContainsFunc(t.workload(pod.Workload).failing, isUnscheduled) {
 		return false
 	}
+
 	hasNewNode := false
-	for _, other := range topology.ActiveInstances(g.Ref, t.in.Instances) {
+	for _, other := range topology.ActiveInstances(group.Ref, t.in.Instances) {
 		node := t.in.Nodes[other.ID]
-		if !m.Pool.IsZero() && !node.Ready && t.isBootingWorker(other.ID) {
+		if !instance.Pool.IsZero() && !node.Ready && t.isBootingWorker(other.ID) {
 			return false // Karpenter has filled the pool with a node for the pending pod
 		}
-		if node.Ready && other.Template == g.Template {
-			if pod.Placement.RejectionReason(node.InZone(m.Zone)) == "" {
+		if node.Ready && other.Template == group.Template {
+			if pod.Placement.RejectionReason(node.InZone(instance.Zone)) == "" {
 				return true
 			}
 			hasNewNode = true

@@ -34,44 +34,54 @@ func NextForWorkers(w input.WorkerGroup) action.Advice {
 }
 
 // decideHalt is the only function that halts the rollout of a group. The name of the rule is logged with the halt.
-func decideHalt(g input.Group, e evidence) action.Advice {
+func decideHalt(group input.Group, seen evidence) action.Advice {
 	halt := func(rule string, instance actual.Instance, since time.Time, why string) action.Advice {
-		if g.HasNewerTemplate {
-			return abandonTemplate(g, why)
+		if group.HasNewerTemplate {
+			return abandonTemplate(group, why)
 		}
-		reason := condition.Of(condition.RollHalts, "where", e.where, "limit", g.ReadyLimit(), "version", g.Version, "image", formatImageID(instance.Image), "why", why)
+
+		reason := condition.Of(condition.RollHalts,
+			"where", seen.where,
+			"limit", group.ReadyLimit(),
+			"version", group.Version,
+			"image", formatImageID(instance.Image),
+			"why", why,
+		)
 		return action.Advice{Verb: action.VerbHalt, Rule: rule, Instance: instance.ID, Reason: reason.WithSince(since)}
 	}
+
 	switch {
-	case !g.IsTemplateUnproven():
-	case g.Refusal != "" && !g.HasNewerTemplate:
-		reason := condition.Of(condition.TemplateRefused, "group", g.Ref, "version", g.Version, "why", g.Refusal)
+	case !group.IsTemplateUnproven():
+	case group.Refusal != "" && !group.HasNewerTemplate:
+		reason := condition.Of(condition.TemplateRefused, "group", group.Ref, "version", group.Version, "why", group.Refusal)
 		return action.Advice{Verb: action.VerbHalt, Rule: "template-refused", Reason: reason.WithActor(condition.Service)}
-	case e.cannotLaunch && g.Now.After(g.LaunchDeadline()):
-		why, _ := health.ExplainLaunchFailure(g.Launch.Failure, g.Spec)
-		return halt("launch-failed", actual.Instance{}, g.Launch.Since, why)
-	case e.cannotLaunch, e.isInconclusive:
-	case e.failedChecks != "":
-		return halt("two-checks-failed", e.instance, g.Limits.ReadySince(e.instance.Launched), e.failedChecks)
-	case g.Health.Overdue != "": // most new nodes are not Ready, or fail their critical pods or load balancers
-		return halt("validation-failed", e.instance, g.Health.Since, g.Health.Overdue)
-	case e.lateCanary.ID != "":
-		late := e.lateCanary
-		return halt("canary-not-ready", actual.Instance{ID: late.ID}, g.Limits.ReadySince(late.Launched), "instance "+late.ID+" "+late.NotReadyReason)
-	case e.canariesRemoved:
-		return halt("canary-removed", actual.Instance{}, g.Limits.TrialStart, "each new instance was removed before it became ready")
+	case seen.cannotLaunch && group.Now.After(group.LaunchDeadline()):
+		why, _ := health.ExplainLaunchFailure(group.Launch.Failure, group.Spec)
+		return halt("launch-failed", actual.Instance{}, group.Launch.Since, why)
+	case seen.cannotLaunch, seen.isInconclusive:
+	case seen.failedChecks != "":
+		return halt("two-checks-failed", seen.instance, group.Limits.ReadySince(seen.instance.Launched), seen.failedChecks)
+	case group.Health.Overdue != "": // most new nodes are not Ready, or fail their critical pods or load balancers
+		return halt("validation-failed", seen.instance, group.Health.Since, group.Health.Overdue)
+	case seen.lateCanary.ID != "":
+		late := seen.lateCanary
+		return halt("canary-not-ready", actual.Instance{ID: late.ID}, group.Limits.ReadySince(late.Launched),
+			"instance "+late.ID+" "+late.NotReadyReason)
+	case seen.canariesRemoved:
+		return halt("canary-removed", actual.Instance{}, group.Limits.TrialStart, "each new instance was removed before it became ready")
 	}
 	return action.Advice{}
 }
 
 // abandonTemplate takes a group off a failed template that the manifests have replaced already. A halt would end at once, and
 // begin again in each reconcile, ahead of the fix.
-func abandonTemplate(g input.Group, why string) action.Advice {
-	from := g.Marks.RolledFrom
+func abandonTemplate(group input.Group, why string) action.Advice {
+	from := group.Marks.RolledFrom
 	if from.Irreversible {
 		return action.Advice{}
 	}
-	reason := condition.Of(condition.GroupStepsBack, "story", why, "group", g.Ref, "version", from.Version)
+
+	reason := condition.Of(condition.GroupStepsBack, "story", why, "group", group.Ref, "version", from.Version)
 	return action.Advice{Verb: action.VerbRollBackGroup, Reason: reason}
 }
 
@@ -92,49 +102,52 @@ type evidence struct {
 	canariesRemoved bool
 }
 
-func controlPlaneEvidence(n input.ControlPlaneGroup) evidence {
-	e := evidence{where: n.Zone, instance: n.OnlyInstance()}
-	e.isInconclusive = n.RolloutPending || !n.RunsUnprovenTemplate(e.instance)
-	if len(n.Problems) == 0 {
-		return e // validation can still fail: etcd is healthy on a node whose controller manager crashes
+func controlPlaneEvidence(group input.ControlPlaneGroup) evidence {
+	seen := evidence{where: group.Zone, instance: group.OnlyInstance()}
+	seen.isInconclusive = group.RolloutPending || !group.RunsUnprovenTemplate(seen.instance)
+	if len(group.Problems) == 0 {
+		return seen // validation can still fail: etcd is healthy on a node whose controller manager crashes
 	}
-	triesToLaunch := len(n.Instances) == 0 && n.Desired > 0 && !n.Suspended
-	e.cannotLaunch = triesToLaunch && n.Launch.Failure != "" && !n.ZoneDown
-	if n.HasExternalFault() || n.IsBooting() || n.WaitsToJoin || n.IsUnobservable() {
-		e.isInconclusive = true
+
+	triesToLaunch := len(group.Instances) == 0 && group.Desired > 0 && !group.Suspended
+	seen.cannotLaunch = triesToLaunch && group.Launch.Failure != "" && !group.ZoneDown
+	if group.HasExternalFault() || group.IsBooting() || group.WaitsToJoin || group.IsUnobservable() {
+		seen.isInconclusive = true
 	}
-	if health.HasTwoFailedChecks(n.HealthChecks) {
-		e.failedChecks = n.Problems[0].String()
+	if health.HasTwoFailedChecks(group.HealthChecks) {
+		seen.failedChecks = group.Problems[0].String()
 	}
 
 	// A retry needs a new instance, so the one that has failed is left to a repair.
-	if e.instance.Launched.Before(n.Limits.RetriedAt) && health.IsConfirmedBroken(n.HealthChecks) {
-		e.isInconclusive = true
+	if seen.instance.Launched.Before(group.Limits.RetriedAt) && health.IsConfirmedBroken(group.HealthChecks) {
+		seen.isInconclusive = true
 	}
-	return e
+	return seen
 }
 
-func workerEvidence(w input.WorkerGroup) evidence {
-	if !w.ControlPlaneHealthy {
+func workerEvidence(group input.WorkerGroup) evidence {
+	if !group.ControlPlaneHealthy {
 		return evidence{isInconclusive: true} // no worker can join
 	}
-	attached := w.ActiveInstances()
-	e := evidence{
-		where:          w.Ref.String(),
-		instance:       actual.Instance{ID: w.Health.Instance},
-		isInconclusive: len(attached) == 0 && w.Desired == 0,
+
+	attached := group.ActiveInstances()
+	seen := evidence{
+		where:          group.Ref.String(),
+		instance:       actual.Instance{ID: group.Health.Instance},
+		isInconclusive: len(attached) == 0 && group.Desired == 0,
 	}
-	if w.HasReadyNewInstance() {
-		return e
+	if group.HasReadyNewInstance() {
+		return seen
 	}
-	e.cannotLaunch = w.CannotLaunch()
-	if i := slices.IndexFunc(attached, func(m health.Worker) bool { return m.New && w.IsLate(m.Launched) }); i >= 0 {
-		e.lateCanary = attached[i]
+
+	seen.cannotLaunch = group.CannotLaunch()
+	if i := slices.IndexFunc(attached, func(m health.Worker) bool { return m.New && group.IsLate(m.Launched) }); i >= 0 {
+		seen.lateCanary = attached[i]
 	}
 
 	// Even an instance that was launched now would be late.
-	e.canariesRemoved = w.IsLate(w.Now)
-	return e
+	seen.canariesRemoved = group.IsLate(group.Now)
+	return seen
 }
 
 // formatImageID returns " (image ID)", or "" if the ID is unknown.
@@ -193,6 +206,7 @@ func HasFix(want topology.Topology, facts actual.Facts, group topology.Ref, halt
 	case halt.Addons == "":
 		return false
 	}
+
 	wantedAddons := strings.Split(hashAddons(want, slices.Collect(maps.Keys(diff.AddonHashes(want)))), ",")
 	return slices.ContainsFunc(strings.Split(halt.Addons, ","), func(hash string) bool { return !slices.Contains(wantedAddons, hash) })
 }

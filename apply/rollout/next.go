@@ -82,29 +82,31 @@ func awaitReadBack() condition.Condition {
 }
 
 // Next returns the actions of a step that are due, or what it waits for.
-func Next(in Input, t *Tracker, s order.Step) action.Decision {
-	c := s.Change
-	group, _ := c.Want.(topology.AutoScalingGroup)
+func Next(in Input, tracker *Tracker, step order.Step) action.Decision {
+	change := step.Change
+	group, _ := change.Want.(topology.AutoScalingGroup)
+
 	switch {
-	case c.IsNodePool():
-		return drainNodePool(in, t, c)
+	case change.IsNodePool():
+		return drainNodePool(in, tracker, change)
 	case in.Turn.Scope == ScopeTemplate:
-		return switchTemplate(in, t, group)
+		return switchTemplate(in, tracker, group)
 	case in.Turn.Scope == ScopeDeadNode:
-		return replaceDeadNode(in, t, group)
+		return replaceDeadNode(in, tracker, group)
 	case in.Turn.Scope == ScopeFix:
-		return fixWorkers(in, t, group)
-	case c.Effect == diff.Roll && group.Role == topology.ControlPlane:
-		return rollControlPlane(in, t, c, group)
-	case c.Effect == diff.Roll:
-		return action.Do(action.ReturnToService{}).Then(rollWorkers(in, t, c, group))
-	case c.ReplacesKarpenterNodes():
-		wait := condition.First(in.workerHold(), t.mayChangeNodePools())
-		return action.Wait(wait).Then(action.Do(action.CheckPause{})).Then(changeResource(in, s))
-	case isGated(c): // another node that is out of service would keep the gate closed
-		return action.Do(action.ReturnToService{Working: c.Ref}, action.CheckGate{Group: c.Ref, What: DescribeChange(c)}).Then(changeResource(in, s))
+		return fixWorkers(in, tracker, group)
+	case change.Effect == diff.Roll && group.Role == topology.ControlPlane:
+		return rollControlPlane(in, tracker, change, group)
+	case change.Effect == diff.Roll:
+		return action.Do(action.ReturnToService{}).Then(rollWorkers(in, tracker, change, group))
+	case change.ReplacesKarpenterNodes():
+		wait := condition.First(in.workerHold(), tracker.mayChangeNodePools())
+		return action.Wait(wait).Then(action.Do(action.CheckPause{})).Then(changeResource(in, step))
+	case isGated(change): // another node that is out of service would keep the gate closed
+		return action.Do(action.ReturnToService{Working: change.Ref}, action.CheckGate{Group: change.Ref, What: DescribeChange(change)}).
+			Then(changeResource(in, step))
 	}
-	return awaitRemainingCapacity(in.Cluster, c).Then(keepForRollback(in.Cluster, c)).Then(changeResource(in, s))
+	return awaitRemainingCapacity(in.Cluster, change).Then(keepForRollback(in.Cluster, change)).Then(changeResource(in, step))
 }
 
 // templateKinds are the resources that a launch template names.
@@ -115,6 +117,7 @@ func keepForRollback(in input.Cluster, c diff.Change) (d action.Decision) {
 	if c.Effect != diff.Delete || !slices.Contains(templateKinds, c.Ref.Kind) {
 		return d
 	}
+
 	for _, g := range topology.Of[topology.AutoScalingGroup](in.Want) {
 		if in.IsRolling(g.Ref()) && in.Facts.Desired[g.Ref()] > 0 {
 			return action.Wait(condition.Of(condition.HealthPending, "why", "it is kept until the rollout of "+g.Name+" is validated"))
@@ -136,26 +139,27 @@ func (in Input) workerHold() condition.Condition {
 	return condition.First(in.Blocked, in.Current.AwaitReady())
 }
 
-func changeResource(in Input, s order.Step) action.Decision {
-	c := s.Change
-	var d action.Decision
-	if !s.Takeover.IsZero() {
-		d = action.Do(action.AwaitTakeover{Step: s})
+func changeResource(in Input, step order.Step) action.Decision {
+	change := step.Change
+	var decision action.Decision
+	if !step.Takeover.IsZero() {
+		decision = action.Do(action.AwaitTakeover{Step: step})
 	}
-	switch c.Effect {
+
+	switch change.Effect {
 	case diff.Create:
-		return d.Then(action.Do(action.Create{Resource: c.Want}))
+		return decision.Then(action.Do(action.Create{Resource: change.Want}))
 	case diff.InPlace:
-		return d.Then(action.Do(action.CorrectBootFiles{Change: c}, action.Update{Change: c}))
+		return decision.Then(action.Do(action.CorrectBootFiles{Change: change}, action.Update{Change: change}))
 	case diff.Delete:
-		return d.Then(deleteResource(in, c)).Then(action.Do(action.FinishTakeover{Step: s}))
+		return decision.Then(deleteResource(in, change)).Then(action.Do(action.FinishTakeover{Step: step}))
 	case diff.Replace:
-		return d.Then(deleteResource(in, c)).ThenWait(condition.Of(condition.LeftToNext, "why", "the old one is removed"))
+		return decision.Then(deleteResource(in, change)).ThenWait(condition.Of(condition.LeftToNext, "why", "the old one is removed"))
 	case diff.Retire:
 		return action.Decision{Failure: condition.Of(condition.RequestFailed, "why", "an etcd volume is deleted only with its cluster")}
 	case diff.None, diff.Roll, diff.Forbid:
 	}
-	return action.Decision{Failure: condition.Of(condition.RequestFailed, "why", "a change with effect "+c.Effect.String()+" is no step")}
+	return action.Decision{Failure: condition.Of(condition.RequestFailed, "why", "a change with effect "+change.Effect.String()+" is no step")}
 }
 
 // deleteResource checks the pause even for a deletion that removes no capacity.
@@ -190,6 +194,7 @@ func deletedWorkerGroup(in input.Cluster, c diff.Change) (topology.Ref, bool) {
 	if c.Effect != diff.Delete {
 		return topology.Ref{}, false
 	}
+
 	for _, ref := range append(topology.Dependencies(c.Have), c.Ref) {
 		change := in.Plan.Change(ref)
 		group, isGroup := change.Have.(topology.InstanceGroup)
@@ -208,6 +213,7 @@ func ListShortGroups(in input.Cluster) []condition.Condition {
 		if g.Role == topology.ControlPlane {
 			continue
 		}
+
 		minimum := in.MinSize(g)
 		if n := in.CountInService(g.Ref()); n < minimum {
 			short = append(short, condition.Of(condition.GroupShort, "group", g.Ref(), "count", n, "least", minimum).WithSubject(g.Ref()))
@@ -222,6 +228,7 @@ func DescribeChange(c diff.Change) string {
 	if c.Ref.Kind != topology.KindAutoScalingGroup || len(c.Fields) == 0 {
 		return c.Ref.String()
 	}
+
 	var paths []string
 	for _, f := range c.Fields {
 		paths = append(paths, f.Path)
@@ -237,5 +244,8 @@ func HasStarted(in input.Cluster) bool {
 			return true
 		}
 	}
-	return slices.ContainsFunc(slices.Collect(maps.Values(in.Kubernetes.Nodes.ByInstance)), func(n kube.Node) bool { return !n.Draining.IsZero() })
+
+	return slices.ContainsFunc(slices.Collect(maps.Values(in.Kubernetes.Nodes.ByInstance)), func(n kube.Node) bool {
+		return !n.Draining.IsZero()
+	})
 }

@@ -30,36 +30,37 @@ type leavingNode struct {
 
 // NewForecast returns the forecast for a plan. ok is false if the plan leaves pods the same choice of nodes, or if Karpenter may
 // launch any node that they need.
-func NewForecast(plan diff.Plan, want topology.Topology, state actual.State, nodes map[string]kube.Node) (f Forecast, ok bool) {
-	f = Forecast{leaving: map[string]leavingNode{}, zones: map[string]bool{}}
+func NewForecast(plan diff.Plan, want topology.Topology, state actual.State, nodes map[string]kube.Node) (forecast Forecast, ok bool) {
+	forecast = Forecast{leaving: map[string]leavingNode{}, zones: map[string]bool{}}
 	kept := map[topology.Ref]int{}
-	for _, m := range (health.Cluster{Instances: state.Instances}).Members() {
-		node, hasJoined := nodes[m.ID]
-		c := plan.Change(m.Owner())
-		switch group, _ := c.Have.(topology.AutoScalingGroup); {
-		case m.NodePool != "":
+	for _, instance := range (health.Cluster{Instances: state.Instances}).Members() {
+		node, hasJoined := nodes[instance.ID]
+		change := plan.Change(instance.Owner())
+		switch group, _ := change.Have.(topology.AutoScalingGroup); {
+		case instance.NodePool != "":
 			return Forecast{}, false
 		case !hasJoined:
-		case m.Role != topology.Worker:
-			f.staying = append(f.staying, node)
-		case diff.ContainsInstance(c.Old, m):
-			f.leaving[node.Name] = leavingNode{Node: node, zone: m.Zone, group: group}
-			ok = ok || changesPlacement(c, m)
+		case instance.Role != topology.Worker:
+			forecast.staying = append(forecast.staying, node)
+		case diff.ContainsInstance(change.Old, instance):
+			forecast.leaving[node.Name] = leavingNode{Node: node, zone: instance.Zone, group: group}
+			ok = ok || changesPlacement(change, instance)
 		default:
-			f.staying = append(f.staying, node)
-			f.zones[m.Zone] = true
-			kept[m.Group]++
+			forecast.staying = append(forecast.staying, node)
+			forecast.zones[instance.Zone] = true
+			kept[instance.Group]++
 		}
 	}
+
 	for _, group := range topology.Of[topology.AutoScalingGroup](want) {
 		if group.Role == topology.Worker && kept[group.Ref()] < group.Max {
-			f.launching = append(f.launching, group)
+			forecast.launching = append(forecast.launching, group)
 			for _, zone := range group.Zones {
-				f.zones[zone] = true
+				forecast.zones[zone] = true
 			}
 		}
 	}
-	return f, ok
+	return forecast, ok
 }
 
 func changesPlacement(c diff.Change, m topology.Instance) bool {
@@ -88,6 +89,7 @@ func (f Forecast) findRejection(pod kube.Pod, from leavingNode) string {
 	if pod.Placement.FitsAny(f.staying) {
 		return ""
 	}
+
 	why := "no node that accepts it remains"
 	for _, group := range f.launching {
 		for _, zone := range group.Zones {

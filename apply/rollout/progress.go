@@ -18,6 +18,7 @@ func DescribeProgress(in input.Cluster) (all []condition.Condition) {
 	if in.Halt().Code != "" {
 		return nil
 	}
+
 	if done, total := countUpdatedInstances(in, true); done < total {
 		gate, refusal := describeGate(in)
 		progress := condition.Of(condition.RollProgress, "what", "control plane", "done", done, "total", total, "gate", gate)
@@ -26,6 +27,7 @@ func DescribeProgress(in input.Cluster) (all []condition.Condition) {
 		}
 		all = append(all, progress)
 	}
+
 	if done, total := countUpdatedInstances(in, false); done < total {
 		all = append(all, condition.Of(condition.RollProgress, "what", "workers", "done", done, "total", total, "gate", ""))
 	}
@@ -34,24 +36,25 @@ func DescribeProgress(in input.Cluster) (all []condition.Condition) {
 
 // countUpdatedInstances counts the up-to-date instances and all instances, either of the control plane or of all other groups.
 func countUpdatedInstances(in input.Cluster, controlPlane bool) (done, total int) {
-	for _, g := range topology.Of[topology.AutoScalingGroup](in.Want) {
-		if _, exists := in.Have().Get(g.Ref()); (g.Role == topology.ControlPlane) != controlPlane || !exists {
+	for _, group := range topology.Of[topology.AutoScalingGroup](in.Want) {
+		if _, exists := in.Have().Get(group.Ref()); (group.Role == topology.ControlPlane) != controlPlane || !exists {
 			continue
 		}
-		if len(in.Plan.Held[g.Ref()]) > 0 {
+		if len(in.Plan.Held[group.Ref()]) > 0 {
 			continue // its instances are neither up to date nor about to be
 		}
 
-		change := in.Plan.Change(g.Ref())
+		change := in.Plan.Change(group.Ref())
 		members := 0
-		for _, m := range topology.ActiveInstances(g.Ref(), in.Instances) {
+		for _, instance := range topology.ActiveInstances(group.Ref(), in.Instances) {
 			members++
-			if !diff.ContainsInstance(change.Old, m) {
+			if !diff.ContainsInstance(change.Old, instance) {
 				done++
 			}
 		}
+
 		if change.Effect == diff.Roll {
-			total += max(members, g.Min)
+			total += max(members, group.Min)
 		} else {
 			total += members // missing instances of a group that is not rolling are reported separately
 		}
@@ -74,6 +77,7 @@ func describeGate(in input.Cluster) (text string, refusal condition.Condition) {
 	if next < 0 || in.Health == nil {
 		return "", refusal
 	}
+
 	verdict := quorum.CheckRemoval(*in.Health, in.Steps[next].Change.Ref)
 	zone := in.Steps[next].Zone
 	switch verdict.Answer {

@@ -19,10 +19,12 @@ type Record struct {
 	// Baseline is kept after the rollout, because a change must stay healthy compared with it before it goes on to the next
 	// environment.
 	Baseline Baseline `json:"baseline"`
+
 	// Validated has the IDs of the new instances that have been healthy for [requiredSuccesses] observations in a row.
 	Validated map[string]bool `json:"validated,omitempty"`
 	// Watches is keyed by subject: an instance ID, a workload, evicted/WORKLOAD, addon/NAME or check/NAME.
 	Watches map[string]*Watch `json:"watches,omitempty"`
+
 	// Evicted has the number of ready pods that each workload had before the rollout first evicted one. Moving has those of them
 	// that have not recovered from their latest eviction.
 	Evicted map[string]int  `json:"evicted,omitempty"`
@@ -30,6 +32,7 @@ type Record struct {
 	// WaveSizes has the most pods that one node had of each replicated workload, when the rollout first saw it. A workload
 	// without a disruption budget loses no more at a time.
 	WaveSizes map[string]int `json:"waveSizes,omitempty"`
+
 	// Touched has the worker groups that the rollout changes. TouchesAll is set if it changes something that all nodes use.
 	Touched    map[topology.Ref]bool `json:"touched,omitempty"`
 	TouchesAll bool                  `json:"touchesAll,omitempty"`
@@ -37,11 +40,13 @@ type Record struct {
 	Addons map[string]Addon `json:"addons,omitempty"`
 	// Groups has the size that each rolled group had before its instances were replaced.
 	Groups map[topology.Ref]int `json:"groups,omitempty"`
+
 	// Canaries has the first node replacement of each role, from the start of its drain.
 	Canaries map[topology.Role]*Canary `json:"canaries,omitempty"`
 	// Bake is how long everything must stay healthy after the first node of a role is replaced. It comes from the last reconcile
 	// that applied the plan.
 	Bake time.Duration `json:"bake,omitempty"`
+
 	// Removal tracks the nodes that are removed other than by a rollout of their group.
 	Removal Removal `json:"removal,omitzero"`
 	// Causes has the reason why each group whose rollout has failed (halted) rolls back.

@@ -69,25 +69,28 @@ func (t *Tracker) acceptsPendingPods() bool {
 // updateRemoval updates the removal record with this observation. A change of the desired capacity starts a new attempt, which
 // clears the halt.
 func (t *Tracker) updateRemoval() {
-	r := &t.Record.Removal
-	if t.in.AppliesPlan && r.Capacity != t.in.Capacity {
-		*r = Removal{Capacity: t.in.Capacity, Drains: r.Drains, Ready: r.Ready}
+	removal := &t.Record.Removal
+	if t.in.AppliesPlan && removal.Capacity != t.in.Capacity {
+		*removal = Removal{Capacity: t.in.Capacity, Drains: removal.Drains, Ready: removal.Ready}
 	}
+
 	if t.findShortGroup().Code == "" {
-		r.ShortSince = time.Time{}
+		removal.ShortSince = time.Time{}
 	}
-	if !r.Halt.At.IsZero() && t.isHaltCauseGone() {
-		r.Halt = RemovalHalt{}
+	if !removal.Halt.At.IsZero() && t.isHaltCauseGone() {
+		removal.Halt = RemovalHalt{}
 	}
+
 	t.adoptDrains()
-	for _, id := range slices.Sorted(maps.Keys(r.Drains)) {
-		t.updateDrain(id, r.Drains[id])
+	for _, id := range slices.Sorted(maps.Keys(removal.Drains)) {
+		t.updateDrain(id, removal.Drains[id])
 	}
-	if r.Halt.Workload != "" {
-		clear(r.Drains) // their nodes return to service
+
+	if removal.Halt.Workload != "" {
+		clear(removal.Drains) // their nodes return to service
 		clear(t.stranded)
 	}
-	maps.DeleteFunc(r.Ready, func(workload string, _ int) bool { return !t.isBeingMoved(workload) && !t.isFailing(workload) })
+	maps.DeleteFunc(removal.Ready, func(workload string, _ int) bool { return !t.isBeingMoved(workload) && !t.isFailing(workload) })
 }
 
 // adoptDrains records the drains that a rollout began, on nodes that a later commit has made surplus: they are now removed
@@ -97,6 +100,7 @@ func (t *Tracker) adoptDrains() {
 	for workload := range t.Record.Moving {
 		before[workload] = t.Record.Evicted[workload]
 	}
+
 	for id, m := range t.instances {
 		if t.in.Surplus[id] && !t.in.Nodes[id].Draining.IsZero() && t.Record.Removal.Drains[id] == nil {
 			t.addDrain(id, before, t.groupOf(m).Limit)
@@ -106,41 +110,43 @@ func (t *Tracker) adoptDrains() {
 
 // updateDrain counts a success for a drain whose evicted pods run again, and halts the removal if a pod is stranded for too
 // long. It forgets a drain that is complete or was undone.
-func (t *Tracker) updateDrain(id string, d *Drain) {
-	r := &t.Record.Removal
+func (t *Tracker) updateDrain(id string, drain *Drain) {
+	removal := &t.Record.Removal
 	_, exists := t.instances[id]
-	problem, stranded := t.findStranded(id, d)
+	problem, stranded := t.findStranded(id, drain)
+
 	switch {
 	case exists && t.in.Nodes[id].Draining.IsZero(): // the node was returned to service
-		delete(r.Drains, id)
+		delete(removal.Drains, id)
 	case stranded:
 		t.stranded[id] = problem
-		d.Successes = 0
-		d.FailingSince = cmp.Or(d.FailingSince, t.in.At)
-		if t.in.At.Sub(d.FailingSince) > d.Limit {
-			r.Halt = RemovalHalt{At: t.in.At, Reason: problem.Text, Workload: problem.IgnoreAs}
-			r.HaltedWith = max(r.HaltedWith, len(t.remainingNodes()))
+		drain.Successes = 0
+		drain.FailingSince = cmp.Or(drain.FailingSince, t.in.At)
+		if t.in.At.Sub(drain.FailingSince) > drain.Limit {
+			removal.Halt = RemovalHalt{At: t.in.At, Reason: problem.Text, Workload: problem.IgnoreAs}
+			removal.HaltedWith = max(removal.HaltedWith, len(t.remainingNodes()))
 		}
-	case !exists && d.Successes+1 >= requiredSuccesses:
-		delete(r.Drains, id)
+	case !exists && drain.Successes+1 >= requiredSuccesses:
+		delete(removal.Drains, id)
 	default:
-		d.Successes = min(d.Successes+1, requiredSuccesses)
-		d.FailingSince = time.Time{}
+		drain.Successes = min(drain.Successes+1, requiredSuccesses)
+		drain.FailingSince = time.Time{}
 	}
 }
 
 // findStranded finds a workload of the drain that does not run on the remaining nodes as it did before.
-func (t *Tracker) findStranded(id string, d *Drain) (Problem, bool) {
+func (t *Tracker) findStranded(id string, drain *Drain) (Problem, bool) {
 	_, exists := t.instances[id]
-	for _, workload := range d.Workloads {
+	for _, workload := range drain.Workloads {
 		if p, isShort := t.findShortfall(workload, t.Record.Removal.Ready[workload]); isShort {
 			return p, true
 		}
+
 		for _, pod := range t.workload(workload).ready {
 			switch {
-			case pod.Node != d.Node, t.isIgnored(workload):
+			case pod.Node != drain.Node, t.isIgnored(workload):
 			case !exists:
-				return Problem{Text: "evicted pod " + pod.Name + " has not left the terminated node " + d.Node, IgnoreAs: workload}, true
+				return Problem{Text: "evicted pod " + pod.Name + " has not left the terminated node " + drain.Node, IgnoreAs: workload}, true
 			case t.in.Surplus[id] && !t.canGrowForPods() && !pod.Placement.FitsAny(t.remainingNodes()):
 				return Problem{Text: "evicted pod " + pod.Name + " fits on none of the remaining nodes", IgnoreAs: workload}, true
 			}
@@ -171,8 +177,8 @@ func (t *Tracker) remainingNodes() (nodes []kube.Node) {
 }
 
 func (t *Tracker) isBeingMoved(workload string) bool {
-	for _, d := range t.Record.Removal.Drains {
-		if slices.Contains(d.Workloads, workload) {
+	for _, drain := range t.Record.Removal.Drains {
+		if slices.Contains(drain.Workloads, workload) {
 			return true
 		}
 	}
@@ -187,51 +193,54 @@ func (t *Tracker) isFailing(workload string) bool {
 // isHaltCauseGone reports whether the reason for the removal's halt no longer applies. It is false for a workload that only
 // runs again because its node was returned to service.
 func (t *Tracker) isHaltCauseGone() bool {
-	r := t.Record.Removal
+	removal := t.Record.Removal
 	switch {
 	case !t.in.AppliesPlan:
 		return false // without the plan, the surplus nodes are unknown
 	case t.acceptsPendingPods():
 		return false // the confirmation refers to this halt, and must stay valid until the removal ends
-	case r.Halt.Workload == "":
+	case removal.Halt.Workload == "":
 		return t.findShortGroup().Code == ""
-	case t.isFailing(r.Halt.Workload):
+	case t.isFailing(removal.Halt.Workload):
 		return false
-	case len(t.remainingNodes()) > r.HaltedWith:
+	case len(t.remainingNodes()) > removal.HaltedWith:
 		return true // capacity was added without a commit
 	}
-	return !t.workloadsOn(func(n kube.Node) bool { return t.in.Surplus[n.Instance] })[r.Halt.Workload]
+	return !t.workloadsOn(func(n kube.Node) bool { return t.in.Surplus[n.Instance] })[removal.Halt.Workload]
 }
 
 // RemovalHalt returns the condition of a halted removal. It is zero if the removal has not halted, or if a user has confirmed
 // that it may continue.
 func (t *Tracker) RemovalHalt() condition.Condition {
-	r := t.Record.Removal
-	request, halted := r.ConfirmationRequest(t.in.Confirmations)
+	removal := t.Record.Removal
+	request, halted := removal.ConfirmationRequest(t.in.Confirmations)
 	if !halted || request.Confirmed {
 		return condition.Condition{}
 	}
-	return condition.Of(condition.RemovalHalted, "why", r.Halt.Reason, "confirm", request.ID).WithSince(r.Halt.At)
+	return condition.Of(condition.RemovalHalted, "why", removal.Halt.Reason, "confirm", request.ID).WithSince(removal.Halt.At)
 }
 
 // AwaitCapacity returns the zero condition if the remaining groups can take over from surplus nodes. It changes the
 // record: the time limit begins with the first call that has to wait.
 func (t *Tracker) AwaitCapacity() condition.Condition {
-	r := &t.Record.Removal
+	removal := &t.Record.Removal
 	switch {
 	case t.in.Err != nil:
 		return t.healthUnknown()
-	case !r.Halt.At.IsZero():
+	case !removal.Halt.At.IsZero():
 		return t.RemovalHalt()
 	case t.findShortGroup().Code == "":
 		return condition.Condition{}
 	}
-	r.ShortSince = cmp.Or(r.ShortSince, t.in.At)
+
+	removal.ShortSince = cmp.Or(removal.ShortSince, t.in.At)
+	// The wait is built again, because its period begins at ShortSince.
 	short := t.findShortGroup()
 	if !t.in.At.After(short.Until) {
 		return short
 	}
-	r.Halt = RemovalHalt{At: t.in.At, Reason: short.String()}
+
+	removal.Halt = RemovalHalt{At: t.in.At, Reason: short.String()}
 	return t.RemovalHalt()
 }
 
@@ -240,6 +249,7 @@ func (t *Tracker) AwaitLastBatch() condition.Condition {
 	if t.in.Err != nil {
 		return t.healthUnknown()
 	}
+
 	wait := t.RemovalHalt()
 	for _, id := range slices.Sorted(maps.Keys(t.Record.Removal.Drains)) {
 		if wait.Code == "" {
@@ -251,17 +261,18 @@ func (t *Tracker) AwaitLastBatch() condition.Condition {
 
 // AwaitEvictedPods returns the zero condition if the pods of one drained node run again.
 func (t *Tracker) AwaitEvictedPods(id string) condition.Condition {
-	d := t.Record.Removal.Drains[id]
+	drain := t.Record.Removal.Drains[id]
 	problem, stranded := t.stranded[id]
+
 	switch {
-	case d == nil, t.acceptsPendingPods():
+	case drain == nil, t.acceptsPendingPods():
 		return condition.Condition{}
 	case t.in.Err != nil:
 		return t.healthUnknown()
 	case stranded:
-		return condition.Of(condition.HealthPending, "why", problem.Text).WithPeriod(d.FailingSince, d.FailingSince.Add(d.Limit))
-	case d.Successes < requiredSuccesses:
-		return condition.Of(condition.Validating, "what", "what ran on instance "+id, "count", d.Successes, "needed", requiredSuccesses)
+		return condition.Of(condition.HealthPending, "why", problem.Text).WithPeriod(drain.FailingSince, drain.FailingSince.Add(drain.Limit))
+	case drain.Successes < requiredSuccesses:
+		return condition.Of(condition.Validating, "what", "what ran on instance "+id, "count", drain.Successes, "needed", requiredSuccesses)
 	}
 	return condition.Condition{}
 }
@@ -278,15 +289,16 @@ func (t *Tracker) RecordRemoval(id string, limit time.Duration) {
 
 // addDrain starts to track the drain of an instance. before has the number of ready pods of each workload before the drain.
 func (t *Tracker) addDrain(id string, before map[string]int, limit time.Duration) {
-	r := &t.Record.Removal
+	removal := &t.Record.Removal
 	if !t.Record.Active || len(before) == 0 || t.acceptsPendingPods() {
 		return
 	}
-	initMap(&r.Drains)
-	initMap(&r.Ready)
-	r.Drains[id] = &Drain{Node: t.in.Nodes[id].Name, Workloads: slices.Sorted(maps.Keys(before)), Limit: limit}
+
+	initMap(&removal.Drains)
+	initMap(&removal.Ready)
+	removal.Drains[id] = &Drain{Node: t.in.Nodes[id].Name, Workloads: slices.Sorted(maps.Keys(before)), Limit: limit}
 	for workload, count := range before {
-		r.Ready[workload] = max(r.Ready[workload], count)
+		removal.Ready[workload] = max(removal.Ready[workload], count)
 	}
 }
 

@@ -12,103 +12,106 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func rollControlPlane(in Input, t *Tracker, c diff.Change, group topology.AutoScalingGroup) action.Decision {
+func rollControlPlane(in Input, tracker *Tracker, change diff.Change, group topology.AutoScalingGroup) action.Decision {
 	replace := action.ReplaceControlPlaneNode{
 		Group:  group,
-		Update: prepareGroup(in, t, group),
+		Update: prepareGroup(in, tracker, group),
 		Hold:   in.Blocked,
 	}
-	node := in.Current.Node(c.Ref)
+
+	node := in.Current.Node(change.Ref)
 	gotStuckInPause := node.KubeNode.DrainPostponed && node.Leaving.IsZero()
 	if gotStuckInPause || in.IsBlockedByPause(group, topology.ParseMarks(in.Live.Marks)) {
 		replace.Hold = condition.First(in.Blocked, in.Paused)
 	}
-	return action.Do(action.AwaitVolumeGrowth{Change: c}, replace)
+
+	return action.Do(action.AwaitVolumeGrowth{Change: change}, replace)
 }
 
 // rollWorkers gives a group its new launch template, and replaces its instances. While it may not get that, only the drains in
 // progress continue.
-func rollWorkers(in Input, t *Tracker, c diff.Change, group topology.AutoScalingGroup) action.Decision {
+func rollWorkers(in Input, tracker *Tracker, change diff.Change, group topology.AutoScalingGroup) action.Decision {
 	if wait := condition.First(in.Current.AwaitReady(), in.Blocked); wait.IsSet() {
 		return action.Wait(wait)
 	}
 
 	roll := action.Do(action.RollWorkers{Group: group})
-	if wait := condition.First(in.PauseCheck, awaitFirstReplacement(in, t, c)); wait.IsSet() {
+	if wait := condition.First(in.PauseCheck, awaitFirstReplacement(in, tracker, change)); wait.IsSet() {
 		return roll.ThenWait(wait)
 	}
-	return prepareGroup(in, t, group).Then(roll).ThenWait(in.Paused)
+	return prepareGroup(in, tracker, group).Then(roll).ThenWait(in.Paused)
 }
 
 // fixWorkers is like rollWorkers for the instances of [ScopeFix]. Only the group's own halt stops it.
-func fixWorkers(in Input, t *Tracker, group topology.AutoScalingGroup) action.Decision {
+func fixWorkers(in Input, tracker *Tracker, group topology.AutoScalingGroup) action.Decision {
 	if in.ReadMarks(group.Ref(), in.Live.Marks).Halt.IsSet() {
 		return action.Wait(in.Blocked) // it has halted in this reconcile
 	}
 
-	d := action.Wait(in.PauseCheck).Then(prepareGroup(in, t, group))
-	d = d.Then(action.Do(action.RollWorkers{Group: group, Only: in.Turn.Instances}))
-	return d.ThenWait(condition.Of(condition.LeftToNext, "why", "the failed workers are gone"))
+	decision := action.Wait(in.PauseCheck).Then(prepareGroup(in, tracker, group))
+	decision = decision.Then(action.Do(action.RollWorkers{Group: group, Only: in.Turn.Instances}))
+	return decision.ThenWait(condition.Of(condition.LeftToNext, "why", "the failed workers are gone"))
 }
 
 // switchTemplate gives a group its new launch template ahead of its turn. A control-plane group with an instance gets its other
 // settings later, behind the quorum gate.
-func switchTemplate(in Input, t *Tracker, group topology.AutoScalingGroup) action.Decision {
-	c := in.Plan.Change(group.Ref())
+func switchTemplate(in Input, tracker *Tracker, group topology.AutoScalingGroup) action.Decision {
+	change := in.Plan.Change(group.Ref())
 
 	// Nothing here is a disruption, so only an actual pause stops it, and an unreadable state store does not.
 	if in.PauseCheck.Code == condition.Paused {
 		return action.Wait(in.PauseCheck)
 	}
-	if c.Effect != diff.Roll {
+	if change.Effect != diff.Roll {
 		return updateGroup(in, group)
 	}
 
-	d := beginRoll(in, t, group)
-	hasMembers := group.Role == topology.ControlPlane && !IsEmpty(in.Cluster, c.Ref)
-	if hasMembers || in.Plan.ReplacesMembersOf(c.Ref) {
-		return d.Then(writeTemplate(in, group)).ThenWait(awaitReadBack())
+	decision := beginRoll(in, tracker, group)
+	hasMembers := group.Role == topology.ControlPlane && !IsEmpty(in.Cluster, change.Ref)
+	if hasMembers || in.Plan.ReplacesMembersOf(change.Ref) {
+		return decision.Then(writeTemplate(in, group)).ThenWait(awaitReadBack())
 	}
-	return d.Then(updateGroup(in, group)).ThenWait(awaitReadBack())
+	return decision.Then(updateGroup(in, group)).ThenWait(awaitReadBack())
 }
 
 // prepareGroup returns what must be done before a node of the group is replaced. It waits until a new launch template has read
 // back as written, and Auto Scaling has accepted it.
-func prepareGroup(in Input, t *Tracker, group topology.AutoScalingGroup) action.Decision {
-	c := in.Plan.Change(group.Ref())
-	d := beginRoll(in, t, group).Then(updateGroup(in, group))
+func prepareGroup(in Input, tracker *Tracker, group topology.AutoScalingGroup) action.Decision {
+	change := in.Plan.Change(group.Ref())
+	decision := beginRoll(in, tracker, group).Then(updateGroup(in, group))
 	from := topology.ParseMarks(in.Live.Marks).RolledFrom
 	awaitCheck := condition.Of(condition.LeftToNext, "why", "Auto Scaling checks the launch template before a node is replaced")
 
 	switch {
-	case in.Plan.TemplateChange(c.Ref).Effect != diff.None:
-		return d.ThenWait(awaitReadBack())
-	case c.ChangesTemplateVersion(), !hasOutdated(c):
-		return d
-	case from.Held && !in.Rolling[c.Ref].Held:
+	case in.Plan.TemplateChange(change.Ref).Effect != diff.None:
+		return decision.ThenWait(awaitReadBack())
+	case change.ChangesTemplateVersion(), !hasOutdated(change):
+		return decision
+	case from.Held && !in.Rolling[change.Ref].Held:
 		// The last check may be weeks old.
 		from.Held = false
 		from.Accepted = ""
-		return d.Then(action.Do(action.Mark{Group: group.Name, Key: topology.TagRolledFrom, Value: from})).ThenWait(awaitCheck)
-	case in.NeedsAcceptance(c.Ref, in.Live):
-		return d.ThenWait(awaitCheck)
+		return decision.Then(action.Do(action.Mark{Group: group.Name, Key: topology.TagRolledFrom, Value: from})).ThenWait(awaitCheck)
+	case in.NeedsAcceptance(change.Ref, in.Live):
+		return decision.ThenWait(awaitCheck)
 	}
-	return d
+	return decision
 }
 
-func hasOutdated(c diff.Change) bool {
-	return slices.ContainsFunc(c.Old, func(old diff.OldInstance) bool { return old.Outdated })
+func hasOutdated(change diff.Change) bool {
+	return slices.ContainsFunc(change.Old, func(old diff.OldInstance) bool { return old.Outdated })
 }
 
 // awaitFirstReplacement returns a condition until at least one instance of the group may be replaced. The group keeps its old
 // template until then, so that an earlier failure is not blamed on the new template and does not roll it back.
-func awaitFirstReplacement(in Input, t *Tracker, c diff.Change) (wait condition.Condition) {
-	isNewTemplate := c.ChangesTemplateVersion() || hasOutdated(c)
-	if !isNewTemplate || in.MarksOf(c.Ref).RolledFrom.IsSet() || len(c.Surplus()) > 0 {
+func awaitFirstReplacement(in Input, tracker *Tracker, change diff.Change) (wait condition.Condition) {
+	isNewTemplate := change.ChangesTemplateVersion() || hasOutdated(change)
+	if !isNewTemplate || in.MarksOf(change.Ref).RolledFrom.IsSet() || len(change.Surplus()) > 0 {
 		return wait
 	}
-	for _, m := range c.Old {
-		if wait = t.MayReplace(c.Ref, m.ID, false); wait.Code == "" {
+
+	for _, instance := range change.Old {
+		if wait = tracker.MayReplace(change.Ref, instance.ID, false); wait.Code == "" {
 			break
 		}
 	}
@@ -116,42 +119,42 @@ func awaitFirstReplacement(in Input, t *Tracker, c diff.Change) (wait condition.
 }
 
 // beginRoll records the launch template version to roll back to, and whether that is possible, before a group is changed.
-func beginRoll(in Input, t *Tracker, group topology.AutoScalingGroup) (d action.Decision) {
-	c := in.Plan.Change(group.Ref())
-	marks := in.ReadMarks(c.Ref, in.Live.Marks)
-	keepsTemplate := !c.ChangesTemplateVersion()
+func beginRoll(in Input, tracker *Tracker, group topology.AutoScalingGroup) (decision action.Decision) {
+	change := in.Plan.Change(group.Ref())
+	marks := in.ReadMarks(change.Ref, in.Live.Marks)
+	keepsTemplate := !change.ChangesTemplateVersion()
 
 	switch {
-	case keepsTemplate && !hasOutdated(c) && group.Role != topology.ControlPlane:
-		return d
+	case keepsTemplate && !hasOutdated(change) && group.Role != topology.ControlPlane:
+		return decision
 	case in.IsBlockedByPause(group, marks):
 		return action.Wait(in.Paused)
 	case group.BootFilesPending != "":
 		return action.Wait(condition.Of(condition.ContentUnknown, "why", group.BootFilesPending))
 	case !in.Live.UsesLaunchTemplate, keepsTemplate && marks.RolledFrom.IsSet():
-		return d
+		return decision
 	}
 
 	if isIrreversible(in, group) {
-		d = action.Do(action.ConfirmCommit{})
+		decision = action.Do(action.ConfirmCommit{})
 	}
 
 	// The way back is archived only once. A stale read could pair its version with the new files of etcd.
-	from := markWayBack(in, t, group, marks.RolledFrom)
+	from := markWayBack(in, tracker, group, marks.RolledFrom)
 	if from.Version != marks.RolledFrom.Version {
-		d = d.Then(action.Do(action.ArchiveBootFiles{Group: c.Have, Version: in.LaunchedVersion(c.Ref, in.Live)}))
+		decision = decision.Then(action.Do(action.ArchiveBootFiles{Group: change.Have, Version: in.LaunchedVersion(change.Ref, in.Live)}))
 	}
 	if from != marks.RolledFrom {
-		d = d.Then(action.Do(action.Mark{Group: group.Name, Key: topology.TagRolledFrom, Value: from}))
+		decision = decision.Then(action.Do(action.Mark{Group: group.Name, Key: topology.TagRolledFrom, Value: from}))
 	}
-	return d
+	return decision
 }
 
 // markWayBack returns [topology.Marks.RolledFrom] for a group that is about to change. from is the mark that it has.
-func markWayBack(in Input, t *Tracker, group topology.AutoScalingGroup, from topology.Mark) topology.Mark {
+func markWayBack(in Input, tracker *Tracker, group topology.AutoScalingGroup, from topology.Mark) topology.Mark {
 	ref := group.Ref()
 	current := in.OriginalVersion(ref, in.LaunchedVersion(ref, in.Live), from.Version)
-	good := in.OriginalVersion(ref, cmp.Or(findValidatedVersion(in, t, group, from), from.Version, current), from.Version, current)
+	good := in.OriginalVersion(ref, cmp.Or(findValidatedVersion(in, tracker, group, from), from.Version, current), from.Version, current)
 	irreversible := isIrreversible(in, group)
 
 	// An earlier attempt that was rolled back has left nothing behind that cannot be undone.
@@ -167,78 +170,80 @@ func markWayBack(in Input, t *Tracker, group topology.AutoScalingGroup, from top
 
 // findValidatedVersion returns the newest launch template version of which the group has a healthy node, or "". The desired
 // content counts as newest, because a revert must not roll back to what it reverts.
-func findValidatedVersion(in Input, t *Tracker, group topology.AutoScalingGroup, from topology.Mark) (version string) {
+func findValidatedVersion(in Input, tracker *Tracker, group topology.AutoScalingGroup, from topology.Mark) (version string) {
 	ref := group.Ref()
 	if isRevert(in.Cluster, ref) {
 		return from.Version
 	}
 
-	for _, m := range in.InstancesOf(ref) {
-		isKnown := m.Template != "" && m.Template == in.ContentOf(ref, m.TemplateVersion)
-		if !isKnown || !isWorking(in, t, m) {
+	for _, instance := range in.InstancesOf(ref) {
+		isKnown := instance.Template != "" && instance.Template == in.ContentOf(ref, instance.TemplateVersion)
+		if !isKnown || !isWorking(in, tracker, instance) {
 			continue
 		}
 
-		if m.Template == group.Template {
-			return m.TemplateVersion
+		if instance.Template == group.Template {
+			return instance.TemplateVersion
 		}
-		if topology.IsNewerTemplateVersion(m.TemplateVersion, cmp.Or(version, from.Version, "0")) {
-			version = m.TemplateVersion
+		if topology.IsNewerTemplateVersion(instance.TemplateVersion, cmp.Or(version, from.Version, "0")) {
+			version = instance.TemplateVersion
 		}
 	}
 	return version
 }
 
-func isWorking(in Input, t *Tracker, m topology.Instance) bool {
+func isWorking(in Input, tracker *Tracker, instance topology.Instance) bool {
 	nodes := in.Kubernetes.Nodes
 
 	switch {
-	case m.IsGone(), !t.isHealthy(m.ID):
+	case instance.IsGone(), !tracker.isHealthy(instance.ID):
 		return false
-	case m.Role == topology.ControlPlane:
-		return in.Health != nil && len(in.Health.Node(m.Group).Problems) == 0
-	case nodes.HasAccess && m.Role != topology.Bastion:
-		return nodes.ByInstance[m.ID].Ready
+	case instance.Role == topology.ControlPlane:
+		return in.Health != nil && len(in.Health.Node(instance.Group).Problems) == 0
+	case nodes.HasAccess && instance.Role != topology.Bastion:
+		return nodes.ByInstance[instance.ID].Ready
 	}
-	return m.InService()
+	return instance.InService()
 }
 
 // isIrreversible reports whether the rollout of a group cannot be undone once it has launched an instance.
 func isIrreversible(in Input, group topology.AutoScalingGroup) bool {
-	switch c := in.Plan.Change(group.Ref()); {
-	case disruption.IsIrreversible(c), c.OldTemplateCannotJoin():
+	switch change := in.Plan.Change(group.Ref()); {
+	case disruption.IsIrreversible(change), change.OldTemplateCannotJoin():
 		return true
 	case group.Role != topology.ControlPlane:
 		return false
 	case changesEtcdVersion(in.Plan):
 		return true
 	}
+
 	launchedFor := in.Current.AWS.Instances[in.Current.Node(group.Ref()).Instance].EtcdVersions
 	return launchedFor != "" && launchedFor != topology.EtcdVersions(in.Want)
 }
 
 // updateGroup writes the launch template and the settings of a group. A lower maxSize or a shorter maxInstanceLifetime would
 // make AWS terminate instances without a drain, so these two settings are postponed until the affected instances are gone.
-func updateGroup(in Input, group topology.AutoScalingGroup) (d action.Decision) {
+func updateGroup(in Input, group topology.AutoScalingGroup) (decision action.Decision) {
 	if in.Paused.Code != "" {
-		return d // the remaining changes belong to a commit that may not proceed
+		return decision // the remaining changes belong to a commit that may not proceed
 	}
-	c := in.Plan.Change(group.Ref())
-	c.Fields = slices.DeleteFunc(slices.Clone(c.Fields), func(f diff.FieldChange) bool {
-		terminatesSurplus := f.Path == "max" && c.Has(diff.SurplusField)
-		terminatesOld := f.Path == "maxInstanceLifetime" && len(c.Old) > 0
+
+	change := in.Plan.Change(group.Ref())
+	change.Fields = slices.DeleteFunc(slices.Clone(change.Fields), func(f diff.FieldChange) bool {
+		terminatesSurplus := f.Path == "max" && change.Has(diff.SurplusField)
+		terminatesOld := f.Path == "maxInstanceLifetime" && len(change.Old) > 0
 		return terminatesSurplus || terminatesOld
 	})
 
 	switch {
-	case !c.ChangesTemplateVersion():
-		return action.Do(action.CorrectBootFiles{Change: c}).Then(updateSettings(c))
-	case in.Plan.TemplateChange(c.Ref).Effect != diff.None:
+	case !change.ChangesTemplateVersion():
+		return action.Do(action.CorrectBootFiles{Change: change}).Then(updateSettings(change))
+	case in.Plan.TemplateChange(change.Ref).Effect != diff.None:
 		// As in kops. Auto Scaling checks some settings against the template, and the old one may be what is broken.
-		return writeTemplate(in, group).Then(updateSettings(c))
+		return writeTemplate(in, group).Then(updateSettings(change))
 	}
 
-	others, launching := splitLaunchSettings(c)
+	others, launching := splitLaunchSettings(change)
 	return updateSettings(others).Then(writeTemplate(in, group)).Then(updateSettings(launching))
 }
 
@@ -265,6 +270,7 @@ func splitLaunchSettings(c diff.Change) (others, launching diff.Change) {
 		"min":                want.Min > have.Min,
 		"suspendedProcesses": slices.Contains(have.SuspendedProcesses, "Launch"),
 	}
+
 	others, launching = c, c
 	others.Fields = slices.DeleteFunc(slices.Clone(c.Fields), func(f diff.FieldChange) bool { return launches[f.Path] })
 	launching.Fields = slices.DeleteFunc(slices.Clone(c.Fields), func(f diff.FieldChange) bool { return !launches[f.Path] })
@@ -289,6 +295,8 @@ func ReleasePins(in input.Cluster) (d action.Decision) {
 // removes them.
 func MayReleasePermissions(in input.Cluster) bool {
 	retains := slices.ContainsFunc(topology.Of[topology.IAMRole](in.Want), func(r topology.IAMRole) bool { return diff.RetainsPermissions(r) })
-	mayRollBack := slices.ContainsFunc(topology.Of[topology.AutoScalingGroup](in.Want), func(g topology.AutoScalingGroup) bool { return in.IsRolling(g.Ref()) })
+	mayRollBack := slices.ContainsFunc(topology.Of[topology.AutoScalingGroup](in.Want), func(g topology.AutoScalingGroup) bool {
+		return in.IsRolling(g.Ref())
+	})
 	return retains && mayRollBack
 }

@@ -15,84 +15,95 @@ import (
 
 // rollBackControlPlane first gives a halted group the last launch template version that worked, and then terminates the failed
 // instance. An instance that became ready late is kept: it votes, and terminating it would gain nothing.
-func rollBackControlPlane(n input.ControlPlaneGroup) action.Advice {
-	good := n.Marks.Halt.LastGoodVersion
-	instance := n.OnlyInstance()
-	hasFailed := n.FailedValidation() || (len(n.Problems) > 0 && health.HasTwoFailedChecks(n.HealthChecks))
+func rollBackControlPlane(group input.ControlPlaneGroup) action.Advice {
+	good := group.Marks.Halt.LastGoodVersion
+	instance := group.OnlyInstance()
+	hasFailed := group.FailedValidation() || (len(group.Problems) > 0 && health.HasTwoFailedChecks(group.HealthChecks))
 
-	if advice := restoreTemplate(n.Group, n.Zone); !advice.IsEmpty() {
+	if advice := restoreTemplate(group.Group, group.Zone); !advice.IsEmpty() {
 		return advice
 	}
 
 	switch {
-	case good != "" && n.Limits.NoRollback.IsSet():
-		return action.Advice{Verb: action.VerbWait, Reason: n.Limits.NoRollback}
-	case good != "" && len(n.Instances) == 1 && instance.Version != good && hasFailed:
-		reason := rollBackGroup(n.Group, n.Zone).Reason.Suffix(": instance " + instance.ID + " is terminated and replaced")
+	case good != "" && group.Limits.NoRollback.IsSet():
+		return action.Advice{Verb: action.VerbWait, Reason: group.Limits.NoRollback}
+	case good != "" && len(group.Instances) == 1 && instance.Version != good && hasFailed:
+		reason := rollBackGroup(group.Group, group.Zone).Reason.Suffix(": instance " + instance.ID + " is terminated and replaced")
 		return action.Advice{Verb: action.VerbTerminate, Instance: instance.ID, Reason: reason}
-	case n.HasExternalFault():
+	case group.HasExternalFault():
 		return action.Advice{}
 	}
-	return reportHalt(n)
+	return reportHalt(group)
 }
 
 // reportHalt describes the state of a halted group for which there is no action to take now.
-func reportHalt(n input.ControlPlaneGroup) action.Advice {
-	instance := n.OnlyInstance()
-	good := n.Marks.Halt.LastGoodVersion
-	isStarting := instance.ID == "" || n.IsBooting()
+func reportHalt(group input.ControlPlaneGroup) action.Advice {
+	instance := group.OnlyInstance()
+	good := group.Marks.Halt.LastGoodVersion
+	isStarting := instance.ID == "" || group.IsBooting()
+
 	switch {
 	case good == "":
-		return waitWhileHalted(n.Group, n.Zone, withOtherVersions(n, "it stays on that version, because "+explainNoWayBack(n.Marks.Halt)))
-	case len(n.Problems) > 0 && instance.Version == good && !isStarting:
-		return waitWhileHalted(n.Group, n.Zone, fmt.Sprintf("its node of version %s is not healthy either: %s", good, n.Problems[0]))
-	case len(n.Problems) > 0 && isStarting:
-		a := waitWhileHalted(n.Group, n.Zone, fmt.Sprintf("it rolls back to version %s: %s", good, n.Problems[0]))
-		a.Reason.Who = condition.AWS
-		return a
-	case len(n.Problems) > 0:
-		return waitWhileHalted(n.Group, n.Zone, fmt.Sprintf("it stays on that version until a second health check fails: %s", n.Problems[0]))
+		return waitWhileHalted(group.Group, group.Zone,
+			withOtherVersions(group, "it stays on that version, because "+explainNoWayBack(group.Marks.Halt)))
+	case len(group.Problems) > 0 && instance.Version == good && !isStarting:
+		return waitWhileHalted(group.Group, group.Zone, fmt.Sprintf("its node of version %s is not healthy either: %s", good, group.Problems[0]))
+	case len(group.Problems) > 0 && isStarting:
+		advice := waitWhileHalted(group.Group, group.Zone, fmt.Sprintf("it rolls back to version %s: %s", good, group.Problems[0]))
+		advice.Reason.Who = condition.AWS
+		return advice
+	case len(group.Problems) > 0:
+		return waitWhileHalted(group.Group, group.Zone,
+			fmt.Sprintf("it stays on that version until a second health check fails: %s", group.Problems[0]))
 	}
+
 	state := "it recovered later, and stays on that version"
 	if instance.Version == good {
 		state = "the group runs version " + good + " again"
 	}
-	return waitWhileHalted(n.Group, n.Zone, withOtherVersions(n, state))
+	return waitWhileHalted(group.Group, group.Zone, withOtherVersions(group, state))
 }
 
 // withOtherVersions appends to state which versions the other control-plane nodes run.
-func withOtherVersions(n input.ControlPlaneGroup, state string) string {
-	return strings.Join(append([]string{state}, n.OtherVersions...), ", ")
+func withOtherVersions(group input.ControlPlaneGroup, state string) string {
+	return strings.Join(append([]string{state}, group.OtherVersions...), ", ")
 }
 
 // rollBackWorkers rolls a group whose rollout has failed (halted) back to the last launch template version that worked: first the
 // group, then its instances. It stops replacing instances if those of the old version are unhealthy too.
-func rollBackWorkers(w input.WorkerGroup) action.Advice {
-	h := w.Marks.Halt
-	if h.LastGoodVersion == "" {
-		return waitWhileHalted(w.Group, w.Ref.String(), "some of its instances stay on that version, because "+explainNoWayBack(h))
+func rollBackWorkers(group input.WorkerGroup) action.Advice {
+	halt := group.Marks.Halt
+	if halt.LastGoodVersion == "" {
+		return waitWhileHalted(group.Group, group.Ref.String(), "some of its instances stay on that version, because "+explainNoWayBack(halt))
 	}
-	if advice := restoreTemplate(w.Group, w.Ref.String()); !advice.IsEmpty() {
+	if advice := restoreTemplate(group.Group, group.Ref.String()); !advice.IsEmpty() {
 		return advice
 	}
-	if w.Limits.NoRollback.IsSet() {
-		return action.Advice{Verb: action.VerbWait, Reason: w.Limits.NoRollback}
+	if group.Limits.NoRollback.IsSet() {
+		return action.Advice{Verb: action.VerbWait, Reason: group.Limits.NoRollback}
 	}
 
 	needsRollback := func(m health.Worker) bool {
-		if m.Leaving || slices.Contains(w.KeptInRollback, m.ID) {
+		if m.Leaving || slices.Contains(group.KeptInRollback, m.ID) {
 			return false
 		}
 		return !m.New || m.Detached
 	}
-	if w.Health.Instance != "" && !slices.ContainsFunc(w.Instances, func(m health.Worker) bool { return needsRollback(m) && m.Draining }) {
-		return waitWhileHalted(w.Group, w.Ref.String(), "new instances of version "+h.LastGoodVersion+" are not healthy either, so no more are replaced: "+w.Health.Overdue)
+	if group.Health.Instance != "" &&
+		!slices.ContainsFunc(group.Instances, func(m health.Worker) bool { return needsRollback(m) && m.Draining }) {
+		return waitWhileHalted(group.Group, group.Ref.String(),
+			"new instances of version "+halt.LastGoodVersion+" are not healthy either, so no more are replaced: "+group.Health.Overdue)
 	}
-	if slices.ContainsFunc(w.Instances, needsRollback) {
-		reason := condition.Of(condition.GroupStepsBack, "story", describeHalt(w.Group, w.Ref.String()), "group", w.Ref, "version", h.LastGoodVersion)
-		return action.Advice{Verb: action.VerbRollBackInstances, Reason: reason.WithSince(h.At)}
+
+	if slices.ContainsFunc(group.Instances, needsRollback) {
+		reason := condition.Of(condition.GroupStepsBack,
+			"story", describeHalt(group.Group, group.Ref.String()),
+			"group", group.Ref,
+			"version", halt.LastGoodVersion,
+		)
+		return action.Advice{Verb: action.VerbRollBackInstances, Reason: reason.WithSince(halt.At)}
 	}
-	return waitWhileHalted(w.Group, w.Ref.String(), "the group runs version "+h.LastGoodVersion+" again")
+	return waitWhileHalted(group.Group, group.Ref.String(), "the group runs version "+halt.LastGoodVersion+" again")
 }
 
 // restoreTemplate returns the advice for a halted group until it launches the content that it rolls back to.
@@ -145,10 +156,11 @@ func waitWhileHalted(g input.Group, where, state string) action.Advice {
 // describeHalt says why the rollout halted. It returns a string, or a [condition.Long] if the cause is an unhealthy node, pod or
 // check in Kubernetes. The short form has only that cause, to fit into a commit status.
 func describeHalt(g input.Group, where string) any {
-	h := g.Marks.Halt
-	summary := fmt.Sprintf("halted: %s did not recover within %s with template version %s%s", where, printable.Duration(g.ReadyLimit()), h.Version, formatImageID(h.Image))
-	if h.Refused == h.Version && h.Refused != "" {
-		summary = fmt.Sprintf("halted: AWS refuses template version %s for %s", h.Version, where)
+	halt := g.Marks.Halt
+	summary := fmt.Sprintf("halted: %s did not recover within %s with template version %s%s",
+		where, printable.Duration(g.ReadyLimit()), halt.Version, formatImageID(halt.Image))
+	if halt.Refused == halt.Version && halt.Refused != "" {
+		summary = fmt.Sprintf("halted: AWS refuses template version %s for %s", halt.Version, where)
 	}
 
 	if cause := g.Health.HaltCause; cause.Whole != "" {

@@ -13,18 +13,18 @@ import (
 // than its minimum. It returns zero if there is none. A running instance without a Ready node does not count.
 func (t *Tracker) findShortGroup() condition.Condition {
 	ready := map[topology.Ref]int{}
-	for id, m := range t.instances {
+	for id, instance := range t.instances {
 		if t.in.Nodes[id].Ready && t.IsValidated(id) && !t.in.Surplus[id] {
-			ready[m.Owner()]++
+			ready[instance.Owner()]++
 		}
 	}
 
-	for _, g := range t.in.Groups {
-		runsPods := g.Role != topology.ControlPlane && g.Role != topology.Bastion
-		if runsPods && ready[g.Ref] < g.Min && t.mustTakeOver(g.Ref) {
-			why := fmt.Sprintf("%s has %d of at least %d Ready nodes", g.Ref, ready[g.Ref], g.Min)
+	for _, group := range t.in.Groups {
+		runsPods := group.Role != topology.ControlPlane && group.Role != topology.Bastion
+		if runsPods && ready[group.Ref] < group.Min && t.mustTakeOver(group.Ref) {
+			why := fmt.Sprintf("%s has %d of at least %d Ready nodes", group.Ref, ready[group.Ref], group.Min)
 			since := t.Record.Removal.ShortSince
-			return condition.Of(condition.WorkersStayFirst, "why", why).WithPeriod(since, since.Add(g.Limit))
+			return condition.Of(condition.WorkersStayFirst, "why", why).WithPeriod(since, since.Add(group.Limit))
 		}
 	}
 	return condition.Condition{}
@@ -39,12 +39,12 @@ func (t *Tracker) mustTakeOver(ref topology.Ref) bool {
 
 	workers := slices.DeleteFunc(t.remainingNodes(), func(n kube.Node) bool { return t.instances[n.Instance].Role != topology.Worker })
 
-	for id, m := range t.instances {
+	for id, instance := range t.instances {
 		if !t.in.Surplus[id] {
 			continue
 		}
 
-		from, _ := topology.Find[topology.AutoScalingGroup](t.in.Have, m.Owner())
+		from, _ := topology.Find[topology.AutoScalingGroup](t.in.Have, instance.Owner())
 		var successors []kube.Node
 		for _, zone := range to.Zones {
 			successors = append(successors, t.in.Nodes[id].Successor(from, to, zone))

@@ -12,13 +12,15 @@ import (
 // new node: its service may run on only some of them.
 func (t *Tracker) listHealthyBalancers() map[topology.Ref][]topology.Ref {
 	healthy := map[topology.Ref][]topology.Ref{}
-	for _, g := range t.in.Groups {
-		ready := slices.DeleteFunc(topology.ActiveInstances(g.Ref, t.in.Instances), func(m topology.Instance) bool { return !t.in.Nodes[m.ID].Ready })
-		for _, ref := range g.Balancers {
+	for _, group := range t.in.Groups {
+		ready := slices.DeleteFunc(topology.ActiveInstances(group.Ref, t.in.Instances), func(m topology.Instance) bool {
+			return !t.in.Nodes[m.ID].Ready
+		})
+		for _, ref := range group.Balancers {
 			isHealthy := func(m topology.Instance) bool { return t.in.Targets[ref][m.ID] == actual.TargetHealthy }
 			isUnhealthy := func(m topology.Instance) bool { return t.in.Targets[ref][m.ID] == actual.TargetUnhealthy }
 			if slices.ContainsFunc(ready, isHealthy) && !slices.ContainsFunc(ready, isUnhealthy) {
-				healthy[g.Ref] = append(healthy[g.Ref], ref)
+				healthy[group.Ref] = append(healthy[group.Ref], ref)
 			}
 		}
 	}
@@ -27,15 +29,17 @@ func (t *Tracker) listHealthyBalancers() map[topology.Ref][]topology.Ref {
 
 // findTargetProblems records a problem for each new worker that is not healthy in a load balancer in which the old ones were.
 func (t *Tracker) findTargetProblems() {
-	for id, m := range t.instances {
-		if !t.isUnvalidated(id) || !t.isTouched(m) || t.isIgnored(id) {
+	for id, instance := range t.instances {
+		if !t.isUnvalidated(id) || !t.isTouched(instance) || t.isIgnored(id) {
 			continue
 		}
-		for _, ref := range t.Record.Baseline.Balancers[m.Group] {
+
+		for _, ref := range t.Record.Baseline.Balancers[instance.Group] {
 			targets, wasRead := t.in.Targets[ref]
-			if targets[id] == actual.TargetHealthy || !slices.Contains(t.groupOf(m).Balancers, ref) {
+			if targets[id] == actual.TargetHealthy || !slices.Contains(t.groupOf(instance).Balancers, ref) {
 				continue
 			}
+
 			name := balancerName(ref)
 			text := "instance " + id + " is not a healthy target of " + name
 			if !wasRead {

@@ -44,6 +44,7 @@ type trackerInput struct {
 	// Replicas has the number of pods that each Deployment and StatefulSet wants.
 	Replicas map[string]int
 	Targets  actual.Targets
+
 	// TouchesAll is set if the plan changes something other than worker groups and their own resources.
 	TouchesAll bool
 	// Groups are the desired groups. Those that roll are in the order of their steps.
@@ -55,6 +56,7 @@ type trackerInput struct {
 	// Capacity is a hash of Digest and of the desired sizes and zones of the groups.
 	Capacity      string
 	Confirmations confirm.Scope
+
 	// Digest is a hash of the desired launch templates and addons.
 	Digest string
 	// Retries is set if a commit or a confirmed retry has just ended the halt of a failed rollout.
@@ -64,6 +66,7 @@ type trackerInput struct {
 	AppliesPlan, HasChanges bool
 	// CreatesCluster is set while the cluster has no control plane.
 	CreatesCluster bool
+
 	// WantedAddons and StoredAddons map addon names to manifest hashes, in the desired state and in the state store.
 	WantedAddons, StoredAddons map[string]string
 	// NeedsKarpenterAddon is set if a step waits until the control plane has applied that addon.
@@ -72,8 +75,9 @@ type trackerInput struct {
 	// needed only if [Record.NeedsAddons] is true.
 	InstalledAddons map[string]string
 	AddonsErr       error
-	Checks          []CheckResult
-	Bake            time.Duration
+
+	Checks []CheckResult
+	Bake   time.Duration
 	// Ignore is the value of quorate.dev/ignore-health.
 	Ignore []string
 }
@@ -89,6 +93,7 @@ type trackedGroup struct {
 	Min, Desired int
 	// GrowsForPods is set for a node pool that can launch a node for a pending pod now.
 	GrowsForPods bool
+
 	// Limit is quorate.dev/ready-within: how long a new node or an evicted pod may take to become ready.
 	Limit time.Duration
 	// Backstop says from when Limit counts for a new node.
@@ -97,6 +102,7 @@ type trackedGroup struct {
 	Parallel int
 	// Balancers are its target groups and Classic load balancers.
 	Balancers []topology.Ref
+
 	// Changes is set if the plan changes the group.
 	Changes bool
 	// ReplacesInstances is set if the plan drains and replaces instances of the group.
@@ -171,6 +177,7 @@ func newTrackerInput(in input.Cluster, checks Checks) trackerInput {
 		Bake:            checks.Bake,
 	}
 	t.addPlan(in)
+
 	if t.CreatesCluster {
 		t.Err = errors.New("the cluster has no control plane yet")
 		t.StoredAddons = nil // no addon is installed yet
@@ -185,10 +192,12 @@ func (t *trackerInput) addPlan(in input.Cluster) {
 			t.Surplus[m.ID] = m.Surplus
 		}
 	}
+
 	stepIndex := map[topology.Ref]int{}
 	for i, next := range in.Steps {
 		stepIndex[next.Change.Ref] = i
 	}
+
 	for _, g := range topology.Of[topology.AutoScalingGroup](in.Expected()) {
 		t.Groups = append(t.Groups, newTrackedGroup(in, g))
 		t.Ignore = append(t.Ignore, in.Rolling[g.Ref()].IgnoreHealth...)

@@ -50,9 +50,9 @@ func (r Record) NeedsAddons(in input.Cluster) bool {
 // IsTracking reports whether the tracker comes from [Track], so that its record is to be saved.
 func (t *Tracker) IsTracking() bool { return t.instances != nil }
 
-func newTracker(r Record, in trackerInput) *Tracker {
+func newTracker(record Record, in trackerInput) *Tracker {
 	t := &Tracker{
-		Record:    r,
+		Record:    record,
 		in:        in,
 		instances: map[string]topology.Instance{},
 		problems:  map[string]Problem{},
@@ -65,21 +65,27 @@ func newTracker(r Record, in trackerInput) *Tracker {
 		t.instances[m.ID] = m
 	}
 	t.workloads = t.indexWorkloads()
+
 	t.syncRollout()
 	for id := range t.instances {
 		if t.Record.Active && t.isUnvalidated(id) && t.Record.Watches[id] == nil {
 			t.Record.Watches[id] = &Watch{}
 		}
 	}
+
 	if in.Err != nil {
-		t.restartTimers(func(id string) bool { return t.instances[id].Role != topology.ControlPlane }) // no worker can join while the API is down
+		// No worker can join while the API is down.
+		t.restartTimers(func(id string) bool { return t.instances[id].Role != topology.ControlPlane })
 		return t
 	}
+
 	if !t.Record.Baseline.Observed {
 		t.Record.Baseline.recordFailures(in.Cluster, in.Checks)
 		t.Record.Baseline.Ready = t.listShortWorkloads()
 		t.Record.Baseline.Balancers = t.listHealthyBalancers()
 	}
+
+	// The problems come first: the watches follow from them, and the canaries and causes from the watches.
 	t.findProblems()
 	if t.Record.Active {
 		t.recordWaveSizes()
@@ -95,47 +101,51 @@ func newTracker(r Record, in trackerInput) *Tracker {
 // syncRollout starts a new record if a rollout begins, and restarts the attempt after a new commit or a retry. It also records
 // the groups and addons that the plan changes.
 func (t *Tracker) syncRollout() {
-	r := &t.Record
+	record := &t.Record
 	in := t.in
+
 	appliesChanges := in.AppliesPlan && in.HasChanges
-	starts := appliesChanges && (!r.Active || in.CreatesCluster)
-	firstSeen := !r.Active && !r.Baseline.Observed
+	starts := appliesChanges && (!record.Active || in.CreatesCluster)
+	firstSeen := !record.Active && !record.Baseline.Observed
 	if starts || firstSeen {
-		*r = Record{Active: starts, Digest: in.Digest, Baseline: newBaseline(in.Instances, in.Groups)}
-		r.Baseline.Observed = in.CreatesCluster // a new cluster has an empty baseline, so every failure counts
+		*record = Record{Active: starts, Digest: in.Digest, Baseline: newBaseline(in.Instances, in.Groups)}
+		record.Baseline.Observed = in.CreatesCluster // a new cluster has an empty baseline, so every failure counts
 	}
-	r.initMaps()
-	if !r.Active || !in.AppliesPlan {
+
+	record.initMaps()
+	if !record.Active || !in.AppliesPlan {
 		return
 	}
 
-	if r.Digest != in.Digest || in.Retries {
-		r.Digest = in.Digest
+	if record.Digest != in.Digest || in.Retries {
+		record.Digest = in.Digest
 		t.restartTimers(func(id string) bool { return !t.isUnvalidated(id) })
-		for _, w := range r.Watches {
+		for _, w := range record.Watches {
 			w.Inherited = true
 		}
-		clear(r.Canaries)
-		maps.DeleteFunc(r.Causes, func(group topology.Ref, _ Cause) bool { return !t.findGroup(group).Halted })
+		clear(record.Canaries)
+		maps.DeleteFunc(record.Causes, func(group topology.Ref, _ Cause) bool { return !t.findGroup(group).Halted })
 	}
-	r.Bake = in.Bake
+
+	record.Bake = in.Bake
 	if t.isIgnored(bakeSubject) {
-		r.Bake = 0
+		record.Bake = 0
 	}
+
 	t.recordAddons()
 	t.recordGroups()
 }
 
 // recordGroups records the groups that the plan changes.
 func (t *Tracker) recordGroups() {
-	r := &t.Record
-	r.TouchesAll = r.TouchesAll || t.in.TouchesAll || t.in.CreatesCluster || len(r.Addons) > 0
+	record := &t.Record
+	record.TouchesAll = record.TouchesAll || t.in.TouchesAll || t.in.CreatesCluster || len(record.Addons) > 0
 	for _, g := range t.in.Groups {
 		if g.Changes || g.ReplacesInstances {
-			r.Touched[g.Ref] = true
+			record.Touched[g.Ref] = true
 		}
-		if _, noted := r.Groups[g.Ref]; g.ReplacesInstances && !noted {
-			r.Groups[g.Ref] = len(topology.ActiveInstances(g.Ref, t.in.Instances))
+		if _, noted := record.Groups[g.Ref]; g.ReplacesInstances && !noted {
+			record.Groups[g.Ref] = len(topology.ActiveInstances(g.Ref, t.in.Instances))
 		}
 	}
 }
@@ -143,8 +153,8 @@ func (t *Tracker) recordGroups() {
 // isTouched reports whether a failure of the instance may be due to the rollout. As in kops, the nodes of other worker groups
 // do not count. actual/health still reports them.
 func (t *Tracker) isTouched(m topology.Instance) bool {
-	r := t.Record
-	return !r.Active || r.TouchesAll || m.Role != topology.Worker || r.Touched[m.Owner()]
+	record := t.Record
+	return !record.Active || record.TouchesAll || m.Role != topology.Worker || record.Touched[m.Owner()]
 }
 
 // suspend treats health as unknown, and restarts all time limits. It is for a Kubernetes API that answers but rejects writes:
@@ -175,6 +185,7 @@ func (t *Tracker) recordAddons() {
 	addons := t.Record.Addons
 	in := t.in
 	maps.DeleteFunc(addons, func(name string, _ Addon) bool { return in.WantedAddons[name] == "" })
+
 	for name, want := range in.WantedAddons {
 		previous := in.StoredAddons[name]
 		if recorded, ok := addons[name]; ok {
@@ -192,24 +203,26 @@ func (t *Tracker) recordAddons() {
 // findProblems fills in t.problems with the regressions of this observation, and t.warnings with the failures that are in the
 // baseline.
 func (t *Tracker) findProblems() {
-	failures := slices.DeleteFunc(health.Validate(t.in.Cluster), func(f health.Failure) bool {
-		ignored := t.isIgnored(f.Instance.ID) || t.isIgnored(f.Pod.Workload)
-		unschedulableByDesign := f.Instance.ID == "" && !t.wantsWorkers()
+	failures := slices.DeleteFunc(health.Validate(t.in.Cluster), func(failure health.Failure) bool {
+		ignored := t.isIgnored(failure.Instance.ID) || t.isIgnored(failure.Pod.Workload)
+		unschedulableByDesign := failure.Instance.ID == "" && !t.wantsWorkers()
 		return ignored || unschedulableByDesign
 	})
 	regressions, known := t.Record.Baseline.splitFailures(failures)
-	for _, f := range known {
-		t.warnings = append(t.warnings, f.Summary.Short)
+
+	for _, failure := range known {
+		t.warnings = append(t.warnings, failure.Summary.Short)
 	}
-	for _, f := range regressions {
-		isNodeSpecific := f.Instance.ID != "" && (f.Pod.Name == "" || f.Pod.PerNode)
+	for _, failure := range regressions {
+		isNodeSpecific := failure.Instance.ID != "" && (failure.Pod.Name == "" || failure.Pod.PerNode)
 		switch {
 		case !isNodeSpecific:
-			t.addProblem(f.Pod.Workload, newProblem(f))
-		case t.isTouched(f.Instance):
-			t.addProblem(f.Instance.ID, newProblem(f))
+			t.addProblem(failure.Pod.Workload, newProblem(failure))
+		case t.isTouched(failure.Instance):
+			t.addProblem(failure.Instance.ID, newProblem(failure))
 		}
 	}
+
 	if t.Record.Active {
 		t.findTargetProblems()
 	}
@@ -218,13 +231,13 @@ func (t *Tracker) findProblems() {
 	t.findCheckProblems()
 }
 
-func newProblem(f health.Failure) Problem {
+func newProblem(failure health.Failure) Problem {
 	return Problem{
-		Text:     f.Summary.Whole,
-		Short:    f.Summary.Short,
-		IgnoreAs: cmp.Or(f.Pod.Workload, f.Instance.ID),
-		Node:     f.Pod.Name == "",
-		Starting: !f.Pod.IsCrashing(),
+		Text:     failure.Summary.Whole,
+		Short:    failure.Summary.Short,
+		IgnoreAs: cmp.Or(failure.Pod.Workload, failure.Instance.ID),
+		Node:     failure.Pod.Name == "",
+		Starting: !failure.Pod.IsCrashing(),
 	}
 }
 
@@ -249,19 +262,20 @@ func (t *Tracker) findAddonProblems() {
 	if !t.wantsWorkers() {
 		return // kops records an addon only when its pods run
 	}
+
 	for name, addon := range t.Record.Addons {
-		p := Problem{
+		problem := Problem{
 			Text:     "addon " + name + " has not been applied by the control plane",
 			Short:    "addon " + name + " is not applied",
 			IgnoreAs: addonPrefix + name,
 		}
 		if t.in.AddonsErr != nil {
-			p.Text = "addon " + name + ": " + t.in.AddonsErr.Error()
-			p.Short = t.in.AddonsErr.Error()
-			p.Unknown = true
+			problem.Text = "addon " + name + ": " + t.in.AddonsErr.Error()
+			problem.Short = t.in.AddonsErr.Error()
+			problem.Unknown = true
 		}
-		if p.Unknown || !addon.isApplied(t.in.InstalledAddons[name]) {
-			t.addProblem(p.IgnoreAs, p)
+		if problem.Unknown || !addon.isApplied(t.in.InstalledAddons[name]) {
+			t.addProblem(problem.IgnoreAs, problem)
 		}
 	}
 }
@@ -269,21 +283,22 @@ func (t *Tracker) findAddonProblems() {
 // findCheckProblems records a problem for each user check that is unknown or has started to fail.
 func (t *Tracker) findCheckProblems() {
 	if !t.in.AppliesPlan { // the checks were not evaluated, so each keeps its last result
-		for id, w := range t.Record.Watches {
+		for id, watch := range t.Record.Watches {
 			if strings.HasPrefix(id, checkPrefix) {
-				t.addProblem(id, w.Problem)
+				t.addProblem(id, watch.Problem)
 			}
 		}
 		return
 	}
-	for _, c := range t.in.Checks {
-		text := "check " + c.Name + ": " + c.Message
+
+	for _, check := range t.in.Checks {
+		text := "check " + check.Name + ": " + check.Message
 		switch {
-		case c.State == CheckPassing:
-		case c.State == CheckFailing && t.Record.Baseline.Failing[c.id()] > 0:
+		case check.State == CheckPassing:
+		case check.State == CheckFailing && t.Record.Baseline.Failing[check.id()] > 0:
 			t.warnings = append(t.warnings, text)
 		default:
-			t.addProblem(c.id(), Problem{Text: text, Short: text, IgnoreAs: c.id(), Unknown: c.State == CheckUnknown})
+			t.addProblem(check.id(), Problem{Text: text, Short: text, IgnoreAs: check.id(), Unknown: check.State == CheckUnknown})
 		}
 	}
 }
@@ -311,36 +326,39 @@ func (t *Tracker) watchStart(id string) time.Time {
 // updateWatches resets the watch of each failing subject, and counts a success for every other watch. It ends the watches that
 // have enough successes or whose instance is gone.
 func (t *Tracker) updateWatches() {
-	r := &t.Record
-	for id, p := range t.problems {
-		w := r.Watches[id]
+	record := &t.Record
+	for id, problem := range t.problems {
+		watch := record.Watches[id]
 		switch {
-		case w == nil:
-			w = &Watch{Since: t.watchStart(id)}
-		case w.Problem.Unknown != p.Unknown: // the time in which it was unknown does not count against it
-			w = &Watch{Since: t.in.At}
+		case watch == nil:
+			watch = &Watch{Since: t.watchStart(id)}
+		case watch.Problem.Unknown != problem.Unknown: // the time in which it was unknown does not count against it
+			watch = &Watch{Since: t.in.At}
 		}
-		w.Successes = 0
-		w.Problem = p
-		r.Watches[id] = w
+		watch.Successes = 0
+		watch.Problem = problem
+		record.Watches[id] = watch
 	}
-	for id, w := range r.Watches {
+
+	for id, watch := range record.Watches {
 		if _, failing := t.problems[id]; !failing {
-			w.Successes++
+			watch.Successes++
 		}
-		if w.Successes >= requiredSuccesses && t.isUnvalidated(id) {
-			r.Validated[id] = true
+		if watch.Successes >= requiredSuccesses && t.isUnvalidated(id) {
+			record.Validated[id] = true
 		}
+
 		_, exists := t.instances[id]
 		instanceGone := isInstance(id) && !exists
-		if w.Successes >= requiredSuccesses || instanceGone {
-			delete(r.Watches, id)
+		if watch.Successes >= requiredSuccesses || instanceGone {
+			delete(record.Watches, id)
 		}
 	}
-	maps.DeleteFunc(r.Validated, func(id string, _ bool) bool { return t.instances[id].ID == "" })
+
+	maps.DeleteFunc(record.Validated, func(id string, _ bool) bool { return t.instances[id].ID == "" })
 	draining := t.workloadsOn(func(n kube.Node) bool { return !n.Draining.IsZero() })
-	maps.DeleteFunc(r.Moving, func(workload string, _ bool) bool {
-		return r.Watches[evictedPrefix+workload] == nil && !draining[workload]
+	maps.DeleteFunc(record.Moving, func(workload string, _ bool) bool {
+		return record.Watches[evictedPrefix+workload] == nil && !draining[workload]
 	})
 }
 
@@ -364,22 +382,25 @@ func (t *Tracker) updateCanaries() {
 	if !t.in.AppliesPlan && t.Record.Bake > 0 {
 		return // the checks are not evaluated
 	}
-	for role, c := range t.Record.Canaries {
-		_, exists := t.instances[c.Instance]
-		members := topology.ActiveInstances(c.Group, t.in.Instances)
-		g := t.findGroup(c.Group)
+
+	for role, canary := range t.Record.Canaries {
+		_, exists := t.instances[canary.Instance]
+		members := topology.ActiveInstances(canary.Group, t.in.Instances)
+		group := t.findGroup(canary.Group)
+
 		// If the old instance was detached before the record began, its replacement is in the baseline and is never validated.
-		replaced := t.awaitGroupSize(g, 0).Code == "" ||
+		replaced := t.awaitGroupSize(group, 0).Code == "" ||
 			slices.ContainsFunc(members, func(m topology.Instance) bool { return t.Record.Validated[m.ID] && !t.in.Old[m.ID] })
+
 		switch {
-		case c.Passed:
-		case exists && t.in.Nodes[c.Instance].Draining.IsZero(), g.Desired == 0 && len(members) == 0:
+		case canary.Passed:
+		case exists && t.in.Nodes[canary.Instance].Draining.IsZero(), group.Desired == 0 && len(members) == 0:
 			delete(t.Record.Canaries, role) // its node was returned to service, or its group is gone; the next drain picks a new canary
 		case exists || !replaced || len(t.replacementBlockers(topology.Instance{})) > 0:
-			c.HealthySince = time.Time{}
+			canary.HealthySince = time.Time{}
 		default:
-			c.HealthySince = cmp.Or(c.HealthySince, t.in.At)
-			c.Passed = t.in.At.Sub(c.HealthySince) >= t.Record.Bake
+			canary.HealthySince = cmp.Or(canary.HealthySince, t.in.At)
+			canary.Passed = t.in.At.Sub(canary.HealthySince) >= t.Record.Bake
 		}
 	}
 }
@@ -387,8 +408,8 @@ func (t *Tracker) updateCanaries() {
 // timeLimit returns when the time limit of a watched subject began, and when it ends. Workloads and checks get the longest
 // limit among the groups that are rolling.
 func (t *Tracker) timeLimit(id string) (since, until time.Time) {
-	m := t.instances[id]
-	limit := t.groupOf(m).Limit
+	instance := t.instances[id]
+	limit := t.groupOf(instance).Limit
 	if !isInstance(id) && len(t.in.Groups) > 0 {
 		groups := slices.DeleteFunc(slices.Clone(t.in.Groups), func(g trackedGroup) bool { return !g.RolloutStarted })
 		if len(groups) == 0 {
@@ -397,8 +418,8 @@ func (t *Tracker) timeLimit(id string) (since, until time.Time) {
 		limit = slices.MaxFunc(groups, func(a, b trackedGroup) int { return cmp.Compare(a.Limit, b.Limit) }).Limit
 	}
 
-	since = cmp.Or(t.Record.Watches[id].Since, m.Launched)
-	if g := t.groupOf(m); t.isUnvalidated(id) && m.Template == g.Template {
+	since = cmp.Or(t.Record.Watches[id].Since, instance.Launched)
+	if g := t.groupOf(instance); t.isUnvalidated(id) && instance.Template == g.Template {
 		// The template's time limit is for joining. It never shortens the time of the pods on a node that has joined.
 		if start := g.Backstop.ReadySince(since); start.After(since) || t.problems[id].Node {
 			since = start
@@ -422,37 +443,40 @@ func (t *Tracker) isOverdue(id string) bool {
 // findCauses finds, for each rolling group, the evidence against its new nodes that rolls it back. A group that has halted
 // keeps its recorded cause.
 func (t *Tracker) findCauses() {
-	for _, g := range t.in.Groups {
-		if !g.RolloutStarted {
+	for _, group := range t.in.Groups {
+		if !group.RolloutStarted {
 			continue
 		}
-		cause := t.findInstanceCause(g)
-		t.overdue[g.Ref] = cause
-		if !g.Halted {
-			t.Record.Causes[g.Ref] = cause
+
+		cause := t.findInstanceCause(group)
+		t.overdue[group.Ref] = cause
+		if !group.Halted {
+			t.Record.Causes[group.Ref] = cause
 		}
 	}
+
 	maps.DeleteFunc(t.Record.Causes, func(_ topology.Ref, c Cause) bool { return !c.Exists() })
 }
 
 // findInstanceCause returns a cause if more of the group's new instances are overdue than healthy, which points to the launch
 // template. One bad instance beside a good one is more likely bad hardware.
-func (t *Tracker) findInstanceCause(g trackedGroup) Cause {
+func (t *Tracker) findInstanceCause(group trackedGroup) Cause {
 	var overdue []string
 	healthy := 0
-	for _, m := range topology.ActiveInstances(g.Ref, t.in.Instances) {
-		_, failing := t.problems[m.ID]
+	for _, instance := range topology.ActiveInstances(group.Ref, t.in.Instances) {
+		_, failing := t.problems[instance.ID]
 		switch {
-		case m.Template != g.Template || t.Record.Baseline.Instances[m.ID]:
-		case t.isOverdue(m.ID):
-			overdue = append(overdue, m.ID)
-		case t.Record.Validated[m.ID] && !failing:
+		case instance.Template != group.Template || t.Record.Baseline.Instances[instance.ID]:
+		case t.isOverdue(instance.ID):
+			overdue = append(overdue, instance.ID)
+		case t.Record.Validated[instance.ID] && !failing:
 			healthy++
 		}
 	}
 	if len(overdue) <= healthy {
 		return Cause{}
 	}
+
 	id := slices.Min(overdue)
 	since, _ := t.timeLimit(id)
 	return Cause{Problem: t.problems[id], Instance: id, Since: since}

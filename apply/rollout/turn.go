@@ -47,26 +47,26 @@ type Turn struct {
 //	more capacity, failed nodes, fixes for failing groups, control plane, API servers, workers, bastions, removals
 //
 // The quorum gate and the disruption budget are checked later, for each node.
-func DecideTurn(in input.Cluster, t *Tracker, step order.Step) Turn {
-	c := step.Change
+func DecideTurn(in input.Cluster, tracker *Tracker, step order.Step) Turn {
+	change := step.Change
 	if len(step.Prerequisites) > 0 {
 		return waitBehind(step.Prerequisites[0])
 	}
 
-	turn := takeTurnInOrder(in, t, step)
+	turn := takeTurnInOrder(in, tracker, step)
 	if step.MayGoAhead && in.Mode.AppliesPlan() {
-		turn = goAheadIfRemedy(in, t, step, turn)
+		turn = goAheadIfRemedy(in, tracker, step, turn)
 	}
 	if !in.RestoreStep.IsZero() {
-		turn = yieldToRestore(in, t, c, turn)
+		turn = yieldToRestore(in, tracker, change, turn)
 	}
 	if turn.Scope == ScopeNone {
 		return turn
 	}
 
 	// A step that went ahead only because that costs nothing has no news for the operator while it waits.
-	wait := condition.First(admitStep(in, c), awaitSkew(in, c))
-	isUrgent := turn.Scope == ScopeFix || classifyGroup(in, t, c) == input.Failing
+	wait := condition.First(admitStep(in, change), awaitSkew(in, change))
+	isUrgent := turn.Scope == ScopeFix || classifyGroup(in, tracker, change) == input.Failing
 	switch {
 	case !wait.IsSet():
 		return turn
@@ -81,19 +81,19 @@ func waitBehind(step topology.Ref) Turn {
 }
 
 // takeTurnInOrder returns the turn of a step that is no remedy.
-func takeTurnInOrder(in input.Cluster, t *Tracker, step order.Step) Turn {
+func takeTurnInOrder(in input.Cluster, tracker *Tracker, step order.Step) Turn {
 	if len(step.After) > 0 {
 		return waitBehind(step.After[0])
 	}
 
 	// A control-plane node that is out of service already is replaced sooner than it is given back.
-	c := step.Change
-	if len(c.Old) == 0 || c.Stops() || isControlPlaneNodeOut(in, c) {
+	change := step.Change
+	if len(change.Old) == 0 || change.Stops() || isControlPlaneNodeOut(in, change) {
 		return Turn{Scope: ScopeAll}
 	}
 
 	for _, other := range in.Steps {
-		if other.Change.Ref != c.Ref && isBeingFixed(in, t, other) {
+		if other.Change.Ref != change.Ref && isBeingFixed(in, tracker, other) {
 			return waitBehind(other.Change.Ref)
 		}
 	}
@@ -101,40 +101,40 @@ func takeTurnInOrder(in input.Cluster, t *Tracker, step order.Step) Turn {
 }
 
 // goAheadIfRemedy returns the turn of a remedy, or inOrder if the step is none.
-func goAheadIfRemedy(in input.Cluster, t *Tracker, step order.Step, inOrder Turn) Turn {
-	c := step.Change
-	group, _ := c.Have.(topology.AutoScalingGroup)
+func goAheadIfRemedy(in input.Cluster, tracker *Tracker, step order.Step, inOrder Turn) Turn {
+	change := step.Change
+	group, _ := change.Have.(topology.AutoScalingGroup)
 
 	switch {
-	case c.ReplacesKarpenterNodes():
-		return goAheadIfPoolsFail(in, t, c, inOrder)
-	case c.Effect == diff.Create && in.HasControlPlane():
+	case change.ReplacesKarpenterNodes():
+		return goAheadIfPoolsFail(in, tracker, change, inOrder)
+	case change.Effect == diff.Create && in.HasControlPlane():
 		return Turn{Scope: ScopeAll}
-	case in.FindLostImage(group).IsSet() && in.MaySwitchEarly(c.Ref, input.Failing):
+	case in.FindLostImage(group).IsSet() && in.MaySwitchEarly(change.Ref, input.Failing):
 		return Turn{Scope: ScopeTemplate}
-	case c.Effect == diff.Create, in.Plan.ReplacesMembersOf(c.Ref):
+	case change.Effect == diff.Create, in.Plan.ReplacesMembersOf(change.Ref):
 		return inOrder
 	}
 
-	if dead, found := FindDeadNode(in, c.Ref); found && !dead.Wait().IsSet() {
+	if dead, found := FindDeadNode(in, change.Ref); found && !dead.Wait().IsSet() {
 		return Turn{Scope: ScopeDeadNode}
 	}
-	if damaged := t.listDamagedWorkers(c.Ref); len(damaged) > 0 {
+	if damaged := tracker.listDamagedWorkers(change.Ref); len(damaged) > 0 {
 		return Turn{Scope: ScopeFix, Instances: damaged}
 	}
 
 	// The settings of a group without instances can disrupt nothing.
-	if in.MaySwitchEarly(c.Ref, classifyGroup(in, t, c)) || (c.Effect == diff.InPlace && IsEmpty(in, c.Ref)) {
+	if in.MaySwitchEarly(change.Ref, classifyGroup(in, tracker, change)) || (change.Effect == diff.InPlace && IsEmpty(in, change.Ref)) {
 		return Turn{Scope: ScopeTemplate}
 	}
 
 	// In its own turn, a group begins with its failed nodes anyway.
 	rollsNow := inOrder.Scope == ScopeAll && !in.Halt().IsSet()
-	if failed := t.listFailedWorkers(c.Ref); len(failed) > 0 && !rollsNow && !c.ChangesTemplateVersion() {
+	if failed := tracker.listFailedWorkers(change.Ref); len(failed) > 0 && !rollsNow && !change.ChangesTemplateVersion() {
 		return Turn{Scope: ScopeFix, Instances: failed}
 	}
 
-	if isFirstFailedControlPlaneNode(in, c) {
+	if isFirstFailedControlPlaneNode(in, change) {
 		return Turn{Scope: ScopeAll}
 	}
 	return inOrder
@@ -142,40 +142,40 @@ func goAheadIfRemedy(in input.Cluster, t *Tracker, step order.Step, inOrder Turn
 
 // yieldToRestore keeps the groups that have instances as they are, because no node can prove a template until etcd is restored.
 // Only a control plane that does not start needs a new one now.
-func yieldToRestore(in input.Cluster, t *Tracker, c diff.Change, turn Turn) Turn {
+func yieldToRestore(in input.Cluster, tracker *Tracker, change diff.Change, turn Turn) Turn {
 	switch {
-	case c.Effect != diff.Roll, IsEmpty(in, c.Ref):
+	case change.Effect != diff.Roll, IsEmpty(in, change.Ref):
 		return turn
-	case !diff.HostsEtcdMember(c.Want):
+	case !diff.HostsEtcdMember(change.Want):
 		return waitBehind(in.RestoreStep)
 	case turn.Scope == ScopeTemplate:
 		return turn
-	case classifyGroup(in, t, c) == input.Failing && disruption.IsIrreversible(c):
+	case classifyGroup(in, tracker, change) == input.Failing && disruption.IsIrreversible(change):
 		return Turn{Scope: ScopeNone, Wait: condition.Of(condition.UpgradeAwaitsQuorum, "outage", "etcd is being restored")}
 	}
 	return waitBehind(in.RestoreStep)
 }
 
 // isBeingFixed reports whether a group's step replaces damaged workers now. A fix that cannot run keeps no other step waiting.
-func isBeingFixed(in input.Cluster, t *Tracker, step order.Step) bool {
+func isBeingFixed(in input.Cluster, tracker *Tracker, step order.Step) bool {
 	canRun := step.MayGoAhead && !step.SetAside && len(step.Prerequisites) == 0
 	if !canRun || !in.Mode.AppliesPlan() {
 		return false
 	}
-	return len(t.listDamagedWorkers(step.Change.Ref)) > 0 && !awaitSkew(in, step.Change).IsSet()
+	return len(tracker.listDamagedWorkers(step.Change.Ref)) > 0 && !awaitSkew(in, step.Change).IsSet()
 }
 
-func isControlPlaneNodeOut(in input.Cluster, c diff.Change) bool {
-	return diff.HostsEtcdMember(c.Want) && in.Health != nil && !in.Health.Node(c.Ref).Ready()
+func isControlPlaneNodeOut(in input.Cluster, change diff.Change) bool {
+	return diff.HostsEtcdMember(change.Want) && in.Health != nil && !in.Health.Node(change.Ref).Ready()
 }
 
 // isFirstFailedControlPlaneNode reports whether the change replaces a node with a fault, and no other zone comes before it.
-func isFirstFailedControlPlaneNode(in input.Cluster, c diff.Change) bool {
+func isFirstFailedControlPlaneNode(in input.Cluster, change diff.Change) bool {
 	first := slices.IndexFunc(in.Steps, func(step order.Step) bool { return step.Zone != "" })
-	if first < 0 || in.Steps[first].Change.Ref != c.Ref || in.Health == nil {
+	if first < 0 || in.Steps[first].Change.Ref != change.Ref || in.Health == nil {
 		return false
 	}
-	return len(c.Old) > 0 && order.StatusOf(*in.Health)[c.Ref].Unhealthy != ""
+	return len(change.Old) > 0 && order.StatusOf(*in.Health)[change.Ref].Unhealthy != ""
 }
 
 // IsEmpty reports whether a group had no running or starting instance when the plan was made.
@@ -184,26 +184,26 @@ func IsEmpty(in input.Cluster, group topology.Ref) bool {
 }
 
 // classifyGroup says whether a group's current launch template is of any use to it.
-func classifyGroup(in input.Cluster, t *Tracker, c diff.Change) input.GroupState {
-	group, _ := c.Have.(topology.AutoScalingGroup)
+func classifyGroup(in input.Cluster, tracker *Tracker, change diff.Change) input.GroupState {
+	group, _ := change.Have.(topology.AutoScalingGroup)
 	isControlPlane := group.Role == topology.ControlPlane
-	isEmpty := IsEmpty(in, c.Ref)
-	launchesNothing := in.Facts.Desired[c.Ref] == 0 || slices.Contains(group.SuspendedProcesses, "Launch")
+	isEmpty := IsEmpty(in, change.Ref)
+	launchesNothing := in.Facts.Desired[change.Ref] == 0 || slices.Contains(group.SuspendedProcesses, "Launch")
 
 	switch {
-	case !c.ChangesTemplateVersion():
+	case !change.ChangesTemplateVersion():
 		return input.Serving
 	case isControlPlane && isEmpty && launchesNothing:
 		return input.Idle
-	case isControlPlane && failsToStart(in, c.Ref):
+	case isControlPlane && failsToStart(in, change.Ref):
 		return input.Failing
 	case isControlPlane:
 		return input.Serving
-	case in.Groups[c.Ref].Launch.Failure != "", isRevert(in, c.Ref), t.hasFailingTemplate(c.Ref):
+	case in.Groups[change.Ref].Launch.Failure != "", isRevert(in, change.Ref), tracker.hasFailingTemplate(change.Ref):
 		return input.Failing
-	case c.OldTemplateCannotJoin() && !rollsAPIServers(in):
+	case change.OldTemplateCannotJoin() && !rollsAPIServers(in):
 		return input.Failing
-	case len(c.Old) == 0 && (!isEmpty || launchesNothing):
+	case len(change.Old) == 0 && (!isEmpty || launchesNothing):
 		return input.Idle
 	}
 	return input.Serving
@@ -234,21 +234,21 @@ func isRevert(in input.Cluster, group topology.Ref) bool {
 // listDamagedWorkers returns the IDs of the workers that an earlier commit of this rollout has launched, if a later commit reverts
 // or fixes it. For a group that is only changed twice, and works, it returns none.
 func (t *Tracker) listDamagedWorkers(group topology.Ref) (ids []string) {
-	g := t.findGroup(group)
-	if g.Role != topology.Worker || g.Halted || t.in.Err != nil {
+	tracked := t.findGroup(group)
+	if tracked.Role != topology.Worker || tracked.Halted || t.in.Err != nil {
 		return nil
 	}
 
 	isDraining := false
-	for _, m := range t.listOldWorkers(group) {
-		isFromThisRollout := !t.Record.Baseline.Instances[m.ID] && !t.Record.Baseline.Templates[m.Template]
-		if isFromThisRollout && m.Template != g.WantedTemplate {
-			ids = append(ids, m.ID)
-			isDraining = isDraining || !t.in.Nodes[m.ID].Draining.IsZero()
+	for _, instance := range t.listOldWorkers(group) {
+		isFromThisRollout := !t.Record.Baseline.Instances[instance.ID] && !t.Record.Baseline.Templates[instance.Template]
+		if isFromThisRollout && instance.Template != tracked.WantedTemplate {
+			ids = append(ids, instance.ID)
+			isDraining = isDraining || !t.in.Nodes[instance.ID].Draining.IsZero()
 		}
 	}
 
-	isReverted := g.IsReverted || t.Record.Baseline.Templates[g.WantedTemplate]
+	isReverted := tracked.IsReverted || t.Record.Baseline.Templates[tracked.WantedTemplate]
 	if isReverted || isDraining || t.hasRegression(ids) {
 		return ids
 	}
@@ -274,15 +274,15 @@ func (t *Tracker) hasRegression(instances []string) bool {
 
 // listFailedWorkers returns the IDs of the old workers that have not been Ready for quorate.dev/ready-within.
 func (t *Tracker) listFailedWorkers(group topology.Ref) (ids []string) {
-	g := t.findGroup(group)
-	if g.Role != topology.Worker || g.Halted || t.in.Err != nil {
+	tracked := t.findGroup(group)
+	if tracked.Role != topology.Worker || tracked.Halted || t.in.Err != nil {
 		return nil
 	}
 
-	for _, m := range t.listOldWorkers(group) {
-		node := t.in.Nodes[m.ID]
-		if !node.Ready && t.in.At.Sub(cmp.Or(node.Since, m.Launched)) >= g.Limit {
-			ids = append(ids, m.ID)
+	for _, instance := range t.listOldWorkers(group) {
+		node := t.in.Nodes[instance.ID]
+		if !node.Ready && t.in.At.Sub(cmp.Or(node.Since, instance.Launched)) >= tracked.Limit {
+			ids = append(ids, instance.ID)
 		}
 	}
 	return ids

@@ -33,25 +33,27 @@ func changesEtcdVersion(plan diff.Plan) bool {
 // BeforeEtcdChange returns what must happen once before the state store and the etcd volumes are written, after which the commit
 // may be impossible to revert. existing is the control plane without its new members, and is needed if [ChangesEtcd] says so.
 func BeforeEtcdChange(in input.Cluster, existing health.ControlPlane) action.Decision {
-	d := action.Wait(AwaitEmptyGroups(in))
+	decision := action.Wait(AwaitEmptyGroups(in))
 	if addsEtcdMembers(in.Plan) {
-		d = d.ThenWait(awaitGrowth(existing)).Then(action.Do(action.CheckPause{}))
+		decision = decision.ThenWait(awaitGrowth(existing)).Then(action.Do(action.CheckPause{}))
 	}
+
 	upgradesGroup := func(c diff.Change) bool { return disruption.IsIrreversible(c) && c.ChangesTemplateVersion() }
 	if changesEtcdVersion(in.Plan) || slices.ContainsFunc(in.Plan.Changes, upgradesGroup) {
-		d = d.Then(action.Do(action.ConfirmCommit{}))
+		decision = decision.Then(action.Do(action.ConfirmCommit{}))
 	}
+
 	// Later plans no longer show a new etcd version. The tag marks the replacement of each instance as irreversible.
-	for _, h := range existing.Hosts {
-		if changesEtcdVersion(in.Plan) && h.Instance.ID != "" && h.Instance.EtcdVersions == "" {
-			d = d.Then(action.Do(action.TagInstance{
-				Instance: h.Instance.ID,
+	for _, host := range existing.Hosts {
+		if changesEtcdVersion(in.Plan) && host.Instance.ID != "" && host.Instance.EtcdVersions == "" {
+			decision = decision.Then(action.Do(action.TagInstance{
+				Instance: host.Instance.ID,
 				Key:      topology.TagEtcdVersions,
 				Value:    topology.EtcdVersions(in.Have()),
 			}))
 		}
 	}
-	return d
+	return decision
 }
 
 // awaitGrowth returns a condition unless all existing nodes are healthy. A new member raises the majority before it can vote, so
@@ -63,6 +65,7 @@ func awaitGrowth(existing health.ControlPlane) condition.Condition {
 			problems = append(problems, n.Zone+": "+n.Problems[0].String())
 		}
 	}
+
 	if len(problems) == 0 {
 		return condition.Condition{}
 	}
@@ -80,6 +83,7 @@ func AwaitEmptyGroups(in input.Cluster) condition.Condition {
 			upgrades = upgrades || disruption.ChangesKubernetesVersion(in.Plan.Change(group.Ref()))
 		}
 	}
+
 	if !upgrades || len(empty) < 2 {
 		return condition.Condition{}
 	}

@@ -27,6 +27,7 @@ func (t *Tracker) indexWorkloads() map[string]*workload {
 		if !pod.Movable {
 			continue
 		}
+
 		w := cmp.Or(all[pod.Workload], &workload{})
 		all[pod.Workload] = w
 		switch {
@@ -76,19 +77,20 @@ func (t *Tracker) countToRecover(id string) int {
 
 // findShortfall returns a problem if an evicted workload has fewer ready pods than before, and than its controller wants now.
 func (t *Tracker) findShortfall(id string, before int) (_ Problem, isShort bool) {
-	w := t.workload(id)
+	pods := t.workload(id)
 	needed := min(before, t.countWanted(id))
 	switch {
-	case len(w.ready) >= needed, t.isIgnored(id):
+	case len(pods.ready) >= needed, t.isIgnored(id):
 		return Problem{}, false
-	case len(w.failing) > 0:
-		p := newProblem(health.PodFailure(w.failing[0], topology.Instance{}))
-		p.Text = "evicted " + p.Text
-		return p, true
+	case len(pods.failing) > 0:
+		problem := newProblem(health.PodFailure(pods.failing[0], topology.Instance{}))
+		problem.Text = "evicted " + problem.Text
+		return problem, true
 	}
-	short := fmt.Sprintf("%s has %d of %d pods", id, len(w.ready), needed)
+
+	short := fmt.Sprintf("%s has %d of %d pods", id, len(pods.ready), needed)
 	text := short + ", and the evicted ones were not created again; see its events for a quota or an admission webhook"
-	return Problem{Text: text, Short: short, IgnoreAs: id, Starting: true}, len(w.ready)+w.terminating < needed
+	return Problem{Text: text, Short: short, IgnoreAs: id, Starting: true}, len(pods.ready)+pods.terminating < needed
 }
 
 // findEvictedProblems records a problem for each workload that has not recovered from the rollout's drains.
@@ -137,6 +139,7 @@ func (t *Tracker) workloadsOn(matches func(kube.Node) bool) map[string]bool {
 	for _, node := range t.in.Nodes {
 		nodes[node.Name] = matches(node)
 	}
+
 	workloads := map[string]bool{}
 	for _, pod := range t.in.Pods {
 		if nodes[pod.Node] && pod.Movable {
@@ -149,21 +152,23 @@ func (t *Tracker) workloadsOn(matches func(kube.Node) bool) map[string]bool {
 // RecordDrain records the workloads on an instance that is about to be drained and replaced. The first instance of a role to be
 // drained becomes its canary: no other is drained until its replacement has proven healthy.
 func (t *Tracker) RecordDrain(id string) {
-	r := &t.Record
-	if !r.Active {
+	record := &t.Record
+	if !record.Active {
 		return
 	}
+
 	for workload := range t.workloadsOn(func(n kube.Node) bool { return n.Instance == id }) {
-		if _, wasEvicted := r.Evicted[workload]; !wasEvicted {
-			r.Evicted[workload] = t.countToRecover(workload)
+		if _, wasEvicted := record.Evicted[workload]; !wasEvicted {
+			record.Evicted[workload] = t.countToRecover(workload)
 		}
-		r.Moving[workload] = true
-		if r.Watches[evictedPrefix+workload] == nil {
-			r.Watches[evictedPrefix+workload] = &Watch{Since: t.in.At}
+		record.Moving[workload] = true
+		if record.Watches[evictedPrefix+workload] == nil {
+			record.Watches[evictedPrefix+workload] = &Watch{Since: t.in.At}
 		}
 	}
-	if g := t.groupOf(t.instances[id]); r.Canaries[g.Role] == nil && g.ReplacesInstances {
-		r.Canaries[g.Role] = &Canary{Group: g.Ref, Instance: id}
+
+	if group := t.groupOf(t.instances[id]); record.Canaries[group.Role] == nil && group.ReplacesInstances {
+		record.Canaries[group.Role] = &Canary{Group: group.Ref, Instance: id}
 	}
 }
 
@@ -173,10 +178,12 @@ func (t *Tracker) ClaimBudget(id string) condition.Condition {
 	if !t.in.Nodes[id].Ready {
 		return condition.Condition{}
 	}
+
 	limit := 1
 	for _, g := range t.in.Groups {
 		limit = max(limit, g.Parallel)
 	}
+
 	groupName := func(m topology.Instance) string { return m.Owner().Name }
 	busy := map[string]bool{}
 	for other, m := range t.instances {
@@ -188,6 +195,7 @@ func (t *Tracker) ClaimBudget(id string) condition.Condition {
 	if len(busy) >= limit && !busy[groupName(t.instances[id])] {
 		return condition.Of(condition.OtherGroupDrains, "groups", printable.JoinFirst(slices.Sorted(maps.Keys(busy)), 2, ", "))
 	}
+
 	t.claimed[id] = true
 	return condition.Condition{}
 }
