@@ -46,6 +46,7 @@ func Admit(in input.Cluster) action.Decision {
 		why := "a cluster stops only if all its control-plane groups are to be at zero, with quorate.dev/allow-downtime"
 		return action.Decision{Failure: condition.Of(condition.RequestFailed, "why", why)}
 	}
+
 	karpenter := slices.DeleteFunc(slices.Clone(in.Instances), func(m topology.Instance) bool { return m.NodePool == "" || m.IsGone() })
 	switch {
 	case !HasRunningControlPlane(in):
@@ -58,50 +59,56 @@ func Admit(in input.Cluster) action.Decision {
 
 // Next advances one group towards zero instances. It always waits, because only a later plan can show that they are gone. A group
 // that runs no workloads needs [BeforeControlPlane] first.
-func Next(in input.Cluster, c diff.Change) (d action.Decision) {
-	have, _ := c.Have.(topology.AutoScalingGroup)
-	want, _ := c.Want.(topology.AutoScalingGroup)
+func Next(in input.Cluster, change diff.Change) (decision action.Decision) {
+	have, _ := change.Have.(topology.AutoScalingGroup)
+	want, _ := change.Want.(topology.AutoScalingGroup)
+
 	if have.Role.RunsWorkloads() && HasRunningControlPlane(in) {
-		d.Actions = append(d.Actions, action.DrainForStop{Group: have})
+		decision.Actions = append(decision.Actions, action.DrainForStop{Group: have})
 	}
-	d.Actions = append(d.Actions, action.ScaleToZero{Group: have, Max: want.Max})
-	return d.ThenWait(condition.Of(condition.InstancesEnding, "instances", "the group's instances").Prefix("stopping: "))
+	decision.Actions = append(decision.Actions, action.ScaleToZero{Group: have, Max: want.Max})
+	return decision.ThenWait(condition.Of(condition.InstancesEnding, "instances", "the group's instances").Prefix("stopping: "))
 }
 
 // BeforeControlPlane waits until every etcd cluster has a recent snapshot, and then checks the pause for the last time. After
 // that, all control-plane groups stop together.
-func BeforeControlPlane(s health.ControlPlane, all actual.Snapshots) (d action.Decision) {
-	all = all.Routine(s.EtcdByVolumeID())
-	for _, etcd := range s.Etcd {
-		b := s.BackupOf(all, etcd.Name, s.Nodes[0].Group)
-		wait := condition.Of(condition.WaitingForSnapshot, "what", "etcd "+b.Etcd+", before the control plane stops", "progress", cmp.Or(b.Pending, "just started"))
+func BeforeControlPlane(status health.ControlPlane, snapshots actual.Snapshots) (decision action.Decision) {
+	snapshots = snapshots.Routine(status.EtcdByVolumeID())
+	for _, etcd := range status.Etcd {
+		backup := status.BackupOf(snapshots, etcd.Name, status.Nodes[0].Group)
+		wait := condition.Of(condition.WaitingForSnapshot,
+			"what", "etcd "+backup.Etcd+", before the control plane stops",
+			"progress", cmp.Or(backup.Pending, "just started"),
+		)
+
 		switch {
-		case b.Fresh:
+		case backup.Fresh:
 			continue
-		case b.Pending != "":
-		case b.NoSourceReason != "":
-			wait = condition.Of(condition.SnapshotImpossible, "etcd", b.Etcd, "why", b.NoSourceReason)
+		case backup.Pending != "":
+		case backup.NoSourceReason != "":
+			wait = condition.Of(condition.SnapshotImpossible, "etcd", backup.Etcd, "why", backup.NoSourceReason)
 		default:
-			d.Actions = append(d.Actions, startSnapshots(s, all, etcd.Name)...)
+			decision.Actions = append(decision.Actions, startSnapshots(status, snapshots, etcd.Name)...)
 		}
-		d = d.ThenWait(wait)
+		decision = decision.ThenWait(wait)
 	}
-	return d.Then(action.Do(action.CheckPause{}))
+	return decision.Then(action.Do(action.CheckPause{}))
 }
 
 // startSnapshots snapshots the volume of one healthy voter, and prunes old snapshots. Without a healthy voter it is unknown
 // which member has the newest data, so it snapshots all volumes of the etcd cluster and prunes nothing.
-func startSnapshots(s health.ControlPlane, all actual.Snapshots, etcd string) (actions []action.Action) {
-	if from, found := s.FindSnapshotSource(etcd, health.Node{}); found {
+func startSnapshots(status health.ControlPlane, snapshots actual.Snapshots, etcd string) (actions []action.Action) {
+	if from, found := status.FindSnapshotSource(etcd, health.Node{}); found {
 		return []action.Action{
-			action.Snapshot{Etcd: etcd, Member: from.Name, Volume: s.AWS.Volumes[from.Volume]},
-			action.PruneSnapshots{Etcd: etcd, Snapshots: all},
+			action.Snapshot{Etcd: etcd, Member: from.Name, Volume: status.AWS.Volumes[from.Volume]},
+			action.PruneSnapshots{Etcd: etcd, Snapshots: snapshots},
 		}
 	}
-	for _, n := range s.Nodes {
-		for _, m := range n.Members {
-			if volume := s.AWS.Volumes[m.Volume]; m.Etcd == etcd && volume.ID != "" {
-				actions = append(actions, action.Snapshot{Etcd: etcd, Member: m.Name, Volume: volume})
+
+	for _, node := range status.Nodes {
+		for _, member := range node.Members {
+			if volume := status.AWS.Volumes[member.Volume]; member.Etcd == etcd && volume.ID != "" {
+				actions = append(actions, action.Snapshot{Etcd: etcd, Member: member.Name, Volume: volume})
 			}
 		}
 	}
