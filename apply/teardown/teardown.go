@@ -23,6 +23,7 @@ func Next(plan diff.Plan, c diff.Change) action.Decision {
 	if len(plan.Instances) > 0 && !order.IsGroupOrAttached(c.Have) {
 		return action.Wait(AwaitInstances(plan.Instances))
 	}
+
 	switch have := c.Have.(type) {
 	case topology.Volume:
 		return action.Do(action.CheckPause{}, action.DeleteVolume{Volume: have})
@@ -37,9 +38,10 @@ func TerminateOrphans(plan diff.Plan) (actions []action.Terminate) {
 	if slices.ContainsFunc(plan.Changes, func(c diff.Change) bool { return c.Ref.Kind == topology.KindAutoScalingGroup }) {
 		return nil
 	}
-	for _, m := range plan.Instances {
-		if isLaunchedByCluster(m) && m.State != "shutting-down" {
-			actions = append(actions, action.Terminate{Instance: m.ID})
+
+	for _, instance := range plan.Instances {
+		if isLaunchedByCluster(instance) && instance.State != "shutting-down" {
+			actions = append(actions, action.Terminate{Instance: instance.ID})
 		}
 	}
 	return actions
@@ -49,13 +51,14 @@ func TerminateOrphans(plan diff.Plan) (actions []action.Terminate) {
 // names only those, because an operator must terminate them.
 func AwaitInstances(instances []topology.Instance) condition.Condition {
 	var foreign, ours []string
-	for _, m := range instances {
-		if isLaunchedByCluster(m) {
-			ours = append(ours, m.ID)
+	for _, instance := range instances {
+		if isLaunchedByCluster(instance) {
+			ours = append(ours, instance.ID)
 		} else {
-			foreign = append(foreign, m.ID)
+			foreign = append(foreign, instance.ID)
 		}
 	}
+
 	if len(foreign) > 0 {
 		return condition.Of(condition.ForeignInstances, "instances", strings.Join(foreign, ", "), "tag", topology.TagCluster)
 	}
