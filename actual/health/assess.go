@@ -19,29 +19,31 @@ func Assess(seen actual.Observation, settings Settings, previous Report) Report 
 	return assess(collectEvidence(seen, settings), previous)
 }
 
-func assess(o evidence, previous Report) Report {
+func assess(observed evidence, previous Report) Report {
 	a := &assessment{
-		evidence:   o,
+		evidence:   observed,
 		previous:   previous,
 		findings:   map[State][]condition.Condition{},
 		shortSince: map[topology.Ref]time.Time{},
 	}
 
-	hasDowntime := o.Intent.Downtime.Code != ""
-	if len(o.ControlPlane) == 0 && hasDowntime {
+	hasDowntime := observed.Intent.Downtime.Code != ""
+	if len(observed.ControlPlane) == 0 && hasDowntime {
 		return a.reportDowntime()
 	}
-	if len(o.ControlPlane) == 0 && slices.ContainsFunc(o.Groups, isControlPlane) {
+	if len(observed.ControlPlane) == 0 && slices.ContainsFunc(observed.Groups, isControlPlane) {
 		a.addFinding(Unknown, condition.Of(condition.HealthNoAccess, "what", "etcd").WithSubject(subject("etcd")))
 		return a.buildReport()
 	}
-	if len(o.ControlPlane) == 0 {
+	if len(observed.ControlPlane) == 0 {
 		return a.reportMissingControlPlane()
 	}
+
 	if a.canReadKubernetes() {
-		a.failures = Validate(o.Cluster)
+		a.failures = Validate(observed.Cluster)
 		a.working = a.listWorkingNodes()
 	}
+
 	a.checkEtcd()
 	a.checkKubernetesAPI()
 	a.checkControlPlaneNodes()
@@ -50,14 +52,16 @@ func assess(o evidence, previous Report) Report {
 		a.checkSystemPods()
 		a.checkWorkloads()
 	}
+
 	a.checkGroupSizes()
 	a.checkPoolSizes()
 	if a.canReadKubernetes() {
 		a.checkReadyCounts() // after the other checks, so that it repeats none of their findings
 	}
-	if o.FailingCheck.Code != "" {
-		a.addFinding(Degraded, o.FailingCheck)
+	if observed.FailingCheck.Code != "" {
+		a.addFinding(Degraded, observed.FailingCheck)
 	}
+
 	if hasDowntime && a.overallState() != Healthy {
 		return a.reportDowntime()
 	}
@@ -104,7 +108,7 @@ func (a *assessment) reportMissingControlPlane() Report {
 
 // buildReport assembles the collected findings into a report. The findings of the overall state come first.
 func (a *assessment) buildReport() Report {
-	r := Report{
+	report := Report{
 		State:          a.overallState(),
 		Pending:        a.pending,
 		ObservedAt:     a.At,
@@ -113,25 +117,29 @@ func (a *assessment) buildReport() Report {
 		expectsWorker:  a.expectsWorker(),
 		shortSince:     a.shortSince,
 	}
-	r.Findings = a.findings[r.State]
+
+	report.Findings = a.findings[report.State]
 	for _, state := range States() {
-		if state != r.State {
-			r.Findings = slices.Concat(r.Findings, a.findings[state])
+		if state != report.State {
+			report.Findings = slices.Concat(report.Findings, a.findings[state])
 		}
 	}
+
 	for _, etcd := range a.Etcd {
 		if !a.NoEtcdAccess {
-			r.Etcd = append(r.Etcd, etcd.Quorum)
+			report.Etcd = append(report.Etcd, etcd.Quorum)
 		}
 	}
+
 	hasAccess := !a.NoEtcdAccess && !a.NoKubernetesAccess
-	r.hadAccess = a.previous.hadAccess || hasAccess
-	r.HasNewNodes = a.hasNewNodes()
-	r.Starting = !r.IsSteady() && a.isStarting()
-	if r.State != Healthy {
-		r.Expected = r.Starting || a.isReplacingOnlyNode() || a.neverHadAccess(r)
+	report.hadAccess = a.previous.hadAccess || hasAccess
+	report.HasNewNodes = a.hasNewNodes()
+
+	report.Starting = !report.IsSteady() && a.isStarting()
+	if report.State != Healthy {
+		report.Expected = report.Starting || a.isReplacingOnlyNode() || a.neverHadAccess(report)
 	}
-	return r
+	return report
 }
 
 // overallState derives the cluster's state from the findings. It only returns Degraded if etcd is known to have quorum.
@@ -140,6 +148,7 @@ func (a *assessment) overallState() State {
 	// A responding API server is weaker evidence of quorum than etcd itself, because it serves from its cache for a while after
 	// quorum is lost. It only counts if Quorate has no access to etcd.
 	provenQuorum := !lacksMajority || (a.NoEtcdAccess && a.canReadKubernetes())
+
 	switch {
 	case len(a.findings[Down]) > 0:
 		return Down
@@ -160,6 +169,7 @@ func (a *assessment) isStarting() bool {
 	if !a.Intent.Changing || !a.mayBeStarting() {
 		return false
 	}
+
 	for _, n := range a.ControlPlane {
 		start := cmp.Or(n.Launched, a.withSince(nodeDownFinding(n, condition.Condition{})).Since)
 		if a.At.Sub(start) >= a.recoveryLimit(n.Group) {
@@ -175,6 +185,7 @@ func (a *assessment) isReplacingOnlyNode() bool {
 	if len(a.ControlPlane) != 1 {
 		return false
 	}
+
 	n := a.ControlPlane[0]
 	if !n.Leaving.IsZero() {
 		return a.At.Sub(n.Leaving) < a.recoveryLimit(n.Group)
@@ -193,6 +204,7 @@ func (a *assessment) hasNewNodes() bool {
 	for _, m := range a.Instances {
 		known[a.Nodes[m.ID].Name] = true
 	}
+
 	for _, node := range a.Nodes {
 		if !known[node.Name] && !node.Ready {
 			return true
@@ -256,14 +268,17 @@ func (e etcdEvidence) hasLostMajority() bool { return !e.HasLeader && e.Voters-e
 func (a *assessment) checkEtcd() {
 	for _, etcd := range a.Etcd {
 		lost := func(why string, first condition.Long) {
-			a.addFinding(Down, condition.Of(condition.QuorumLost, "etcd", etcd.Name, "why", why, "first", first).WithSubject(subject(etcd.Name)))
+			a.addFinding(Down, condition.Of(condition.QuorumLost, "etcd", etcd.Name, "why", why, "first", first).
+				WithSubject(subject(etcd.Name)))
 		}
+
 		switch {
 		case etcd.LostVolumes > 0 && !etcd.HasLeader:
 			why := printable.Count(etcd.LostVolumes, "volume is", "volumes are") + " deleted, so only a restore helps"
 			lost(why, runFirst("quorate backups --cluster "+a.Groups[0].Tags[topology.TagCluster]))
 		case etcd.hasLostMajority():
-			lost(fmt.Sprintf("%d of %s down", etcd.Down, printable.Count(etcd.Voters, "member is", "members are")), a.findSuspect().suggestCommand())
+			lost(fmt.Sprintf("%d of %s down", etcd.Down, printable.Count(etcd.Voters, "member is", "members are")),
+				a.findSuspect().suggestCommand())
 		case etcd.Leaderless:
 			lost("its members have no leader", a.findSuspect().suggestCommand())
 		case etcd.NoSpace:
@@ -272,9 +287,11 @@ func (a *assessment) checkEtcd() {
 		case etcd.Margin() >= 0 && slices.ContainsFunc(a.ControlPlane, hasUnresponsiveMember): // reported by checkControlPlaneNodes
 		case a.KubernetesError != "" && a.hasWorkingNode(): // etcd is reached through the API; reported by checkKubernetesAPI
 		default:
-			a.addFinding(Unknown, condition.Of(condition.ClusterUnreachable, "what", "etcd "+etcd.Name, "why", etcd.Unreachable).WithSubject(subject(etcd.Name)))
+			a.addFinding(Unknown, condition.Of(condition.ClusterUnreachable, "what", "etcd "+etcd.Name, "why", etcd.Unreachable).
+				WithSubject(subject(etcd.Name)))
 		}
 	}
+
 	if a.NoEtcdAccess {
 		a.addFinding(Unknown, condition.Of(condition.HealthNoAccess, "what", "etcd").WithSubject(subject("etcd")))
 	}
@@ -323,7 +340,10 @@ func (a *assessment) checkKubernetesAPI() {
 		a.addFinding(Unknown, condition.Of(condition.HealthNoAccess, "what", "Kubernetes").WithSubject(subject("Kubernetes")))
 	case a.KubernetesError == "", len(a.findings[Down]) > 0: // if etcd is down, an API failure is only a symptom
 	case a.hasWorkingNode():
-		unreachable := condition.Of(condition.ClusterUnreachable, "what", "the Kubernetes API", "why", printable.WithoutDialErrors(a.KubernetesError))
+		unreachable := condition.Of(condition.ClusterUnreachable,
+			"what", "the Kubernetes API",
+			"why", printable.WithoutDialErrors(a.KubernetesError),
+		)
 		a.findings[Unknown] = slices.Insert(a.findings[Unknown], 0, a.withSince(unreachable))
 	default:
 		a.addFinding(Down, condition.Of(condition.APIDown, "why", a.ControlPlane[0].Faults[0], "first", a.ControlPlane[0].suggestCommand()))
@@ -338,34 +358,34 @@ func nodeDownFinding(n nodeEvidence, why any) condition.Condition {
 // checkControlPlaneNodes adds a finding for each unavailable control-plane node. The finding does not affect the cluster's state
 // while Quorate is replacing the node on schedule.
 func (a *assessment) checkControlPlaneNodes() {
-	for _, n := range a.ControlPlane {
-		failureIndex := slices.IndexFunc(a.failures, func(f Failure) bool { return f.Pod.Name == "" && f.Instance.ID == n.Instance })
+	for _, node := range a.ControlPlane {
+		failureIndex := slices.IndexFunc(a.failures, func(f Failure) bool { return f.Pod.Name == "" && f.Instance.ID == node.Instance })
 		var finding condition.Condition
 		switch {
-		case n.IsNew && !a.isChanged(n.Group, nodeDownFinding(n, "")):
+		case node.IsNew && !a.isChanged(node.Group, nodeDownFinding(node, "")):
 			continue // the commit that adds it is not applied yet
-		case n.HasVolumes && hasLostQuorum(a.evidence):
+		case node.HasVolumes && hasLostQuorum(a.evidence):
 			continue // without quorum, the last working node fails its checks too
-		case n.Instance == "":
-			finding = nodeDownFinding(n, "it has no running instance")
-		case len(n.Faults) > 0:
-			finding = nodeDownFinding(n, n.Faults[0])
+		case node.Instance == "":
+			finding = nodeDownFinding(node, "it has no running instance")
+		case len(node.Faults) > 0:
+			finding = nodeDownFinding(node, node.Faults[0])
 		case failureIndex >= 0:
-			finding = nodeDownFinding(n, a.failures[failureIndex].Summary)
-		case !n.Leaving.IsZero():
-			finding = nodeDownFinding(n, "it is being taken out of service")
-		case hasUnresponsiveMember(n):
-			finding = nodeDownFinding(n, "its member of etcd "+n.UnresponsiveInEtcd+" does not answer")
+			finding = nodeDownFinding(node, a.failures[failureIndex].Summary)
+		case !node.Leaving.IsZero():
+			finding = nodeDownFinding(node, "it is being taken out of service")
+		case hasUnresponsiveMember(node):
+			finding = nodeDownFinding(node, "its member of etcd "+node.UnresponsiveInEtcd+" does not answer")
 		default:
 			continue
 		}
 
-		if n.Leaving.IsZero() {
-			a.shortSince[n.Group] = a.findShortSince(n.Group)
+		if node.Leaving.IsZero() {
+			a.shortSince[node.Group] = a.findShortSince(node.Group)
 		}
 
 		finding = a.withSince(finding)
-		if a.isPlannedReplacement(n, finding) {
+		if a.isPlannedReplacement(node, finding) {
 			a.addPending(finding)
 		} else {
 			a.addFinding(Degraded, finding)

@@ -33,7 +33,7 @@ const (
 // IsConfirmedBroken reports whether an instance is confirmed to be broken, and may be terminated: at least two checks say unhealthy, and
 // none says healthy.
 func IsConfirmedBroken(all []Check) bool {
-	return HasTwoFailedChecks(all) && !slices.ContainsFunc(all, func(w Check) bool { return w.Result == CheckPassed })
+	return HasTwoFailedChecks(all) && !slices.ContainsFunc(all, func(check Check) bool { return check.Result == CheckPassed })
 }
 
 // HasTwoFailedChecks reports whether at least two checks say unhealthy, whatever the others say. That is enough to reject a new
@@ -45,8 +45,8 @@ func HasTwoFailedChecks(all []Check) bool {
 
 // CountFailedChecks returns how many checks say unhealthy.
 func CountFailedChecks(all []Check) (count int) {
-	for _, w := range all {
-		if w.Result == CheckFailed {
+	for _, check := range all {
+		if check.Result == CheckFailed {
 			count++
 		}
 	}
@@ -56,12 +56,12 @@ func CountFailedChecks(all []Check) (count int) {
 // DescribeDoubt says why the instance is not confirmed to be broken: a check says healthy, or too few say unhealthy.
 func DescribeDoubt(all []Check) string {
 	unknown := ""
-	for _, w := range all {
+	for _, check := range all {
 		switch {
-		case w.Result == CheckPassed:
-			return "but " + w.Reason
-		case w.Result == CheckUnknown && w.Reason != "" && unknown == "":
-			unknown = " (" + w.Reason + ")"
+		case check.Result == CheckPassed:
+			return "but " + check.Reason
+		case check.Result == CheckUnknown && check.Reason != "" && unknown == "":
+			unknown = " (" + check.Reason + ")"
 		}
 	}
 	return "no other check confirms it" + unknown
@@ -70,93 +70,95 @@ func DescribeDoubt(all []Check) string {
 // runChecks sets the health checks of each instance that has a problem. Unless they confirm that the instance is broken, its
 // members that do not answer become unknown: Quorate's own connection to them may be down.
 func (s ControlPlane) runChecks() {
-	for i, n := range s.Nodes {
-		if n.Instance == "" || len(s.nodeProblems(n)) == 0 {
+	for i, node := range s.Nodes {
+		if node.Instance == "" || len(s.nodeProblems(node)) == 0 {
 			continue
 		}
+
 		s.Nodes[i].Checks = []Check{
-			s.checkEtcd(n),
-			checkBalancers(s.AWS.Targets, n.Spec, n.Instance),
-			s.checkKubelet(n),
+			s.checkEtcd(node),
+			checkBalancers(s.AWS.Targets, node.Spec, node.Instance),
+			s.checkKubelet(node),
 			checkAPIServer(s.Hosts[i].APIServer),
-			s.checkEC2(n, s.Hosts[i].StatusCheck),
+			s.checkEC2(node, s.Hosts[i].StatusCheck),
 		}
 		if !IsConfirmedBroken(s.Nodes[i].Checks) {
-			s.markSilentMembersUnknown(n)
+			s.markSilentMembersUnknown(node)
 		}
 	}
 }
 
 // markSilentMembersUnknown changes the health of the node's members that did not answer from unhealthy to unknown.
-func (s ControlPlane) markSilentMembersUnknown(n Node) {
-	for _, r := range s.Etcd {
-		for i, member := range r.Members {
-			if r.Unresponsive[member.Name] && member.Health == topology.MemberUnhealthy && n.HostsMember(r.Name, member.Name) {
-				r.Members[i].Health = topology.MemberUnknown
-				r.Reasons[member.Name] += "; Quorate's own connection to it may be down"
+func (s ControlPlane) markSilentMembersUnknown(node Node) {
+	for _, report := range s.Etcd {
+		for i, member := range report.Members {
+			if report.Unresponsive[member.Name] && member.Health == topology.MemberUnhealthy && node.HostsMember(report.Name, member.Name) {
+				report.Members[i].Health = topology.MemberUnknown
+				report.Reasons[member.Name] += "; Quorate's own connection to it may be down"
 			}
 		}
 	}
 }
 
 // checkEtcd reports the instance as unhealthy if any of its etcd members is down, and as healthy if all of them are healthy.
-func (s ControlPlane) checkEtcd(n Node) Check {
-	w := Check{Name: "etcd"}
+func (s ControlPlane) checkEtcd(node Node) Check {
+	check := Check{Name: "etcd"}
 	healthy := 0
-	for _, r := range s.Etcd {
-		for _, member := range r.Members {
+	for _, report := range s.Etcd {
+		for _, member := range report.Members {
 			switch {
-			case !n.HostsMember(r.Name, member.Name):
+			case !node.HostsMember(report.Name, member.Name):
 			case member.Health == topology.MemberUnhealthy:
-				w.Result = CheckFailed
-				w.Reason = fmt.Sprintf("member %s of etcd %s is down", member.Name, r.Name)
+				check.Result = CheckFailed
+				check.Reason = fmt.Sprintf("member %s of etcd %s is down", member.Name, report.Name)
 			case member.Health == topology.MemberHealthy:
 				healthy++
 			}
 		}
 	}
-	if healthy > 0 && healthy == len(n.Members) {
-		w.Result = CheckPassed
-		w.Reason = "its members of etcd are healthy"
+
+	if healthy > 0 && healthy == len(node.Members) {
+		check.Result = CheckPassed
+		check.Reason = "its members of etcd are healthy"
 	}
-	return w
+	return check
 }
 
 // checkBalancers reports the instance as healthy if any load balancer does, and otherwise as unhealthy if any does.
 func checkBalancers(targets actual.Targets, group topology.AutoScalingGroup, instance string) Check {
-	w := Check{Name: "load balancer"}
+	check := Check{Name: "load balancer"}
 	for _, ref := range actual.BalancersOf(group) {
 		switch targets[ref][instance] {
 		case actual.TargetHealthy:
-			w.Result = CheckPassed
-			w.Reason = "it is healthy at " + ref.String()
-			return w
+			check.Result = CheckPassed
+			check.Reason = "it is healthy at " + ref.String()
+			return check
 		case actual.TargetUnhealthy:
-			w.Result = CheckFailed
-			w.Reason = "it is unhealthy at " + ref.String()
+			check.Result = CheckFailed
+			check.Reason = "it is unhealthy at " + ref.String()
 		case actual.TargetDraining, actual.TargetUnhealthyDraining, actual.TargetUnused: // these have no health check result
 		}
 	}
-	return w
+	return check
 }
 
 // checkKubelet reports whether the instance is a Ready node in Kubernetes. The result is unknown if Kubernetes cannot be
 // asked.
 func (s ControlPlane) checkKubelet(n Node) Check {
-	w := Check{Name: "node"}
+	check := Check{Name: "node"}
 	switch {
 	case !s.KubeNodes.HasAccess:
-		w.Reason = "there is no access to Kubernetes"
+		check.Reason = "there is no access to Kubernetes"
 	case s.KubeError != "":
-		w.Reason = condition.Of(condition.KubernetesSilent, "why", s.KubeError).String()
+		check.Reason = condition.Of(condition.KubernetesSilent, "why", s.KubeError).String()
 	case n.KubeProblem.Code == "":
-		w.Result = CheckPassed
-		w.Reason = "its node is ready"
+		check.Result = CheckPassed
+		check.Reason = "its node is ready"
 	default:
-		w.Result = CheckFailed
-		w.Reason = n.KubeProblem.String()
+		check.Result = CheckFailed
+		check.Reason = n.KubeProblem.String()
 	}
-	return w
+	return check
 }
 
 // checkAPIServer judges the API server on an instance. It uses the etcd members beside it, so its result also covers them.

@@ -38,6 +38,7 @@ type Node struct {
 	Launched time.Time
 	// Leaving is when Quorate began to take the instance out of service; zero if it has not.
 	Leaving time.Time
+
 	// FailedChecks lists the readiness checks that fail in AWS: instance in service, volumes attached, targets healthy.
 	FailedChecks []condition.Condition
 	// Problems are those in AWS, etcd and Kubernetes that its removal from service did not cause.
@@ -49,6 +50,7 @@ type Node struct {
 	Faults []condition.Condition
 	// silentMembers lists the members of unknown health whose etcd cluster has quorum without them.
 	silentMembers []condition.Condition
+
 	// Balancers has the state of the instance at each of its load balancers.
 	Balancers []Balancer
 	// Members are the etcd members on the node, sorted by etcd cluster.
@@ -61,6 +63,7 @@ type Node struct {
 	// removalEffects are the results of Quorate taking the instance out of service, such as its deregistration from load
 	// balancers. They keep the node from being ready, but are not faults.
 	removalEffects []condition.Condition
+
 	// KubeNode is the instance's Node object, and KubeProblem says why it is not Ready. Both are zero without access to
 	// Kubernetes.
 	KubeNode    kube.Node
@@ -118,14 +121,17 @@ func AssessControlPlane(seen actual.ControlPlane, rolling map[topology.Ref]topol
 	if err := s.KubeNodes.Err; err != nil {
 		s.KubeError = printable.WithoutDialErrors(err.Error())
 	}
+
 	for _, host := range seen.Hosts {
-		n := Node{Group: host.Group.Ref(), Zone: host.Group.Zones[0], Spec: host.Group}
+		node := Node{Group: host.Group.Ref(), Zone: host.Group.Zones[0], Spec: host.Group}
 		for _, v := range host.Volumes {
-			n.Members = append(n.Members, Member{Etcd: v.EtcdCluster, Name: v.Member, Volume: v.Ref()})
+			node.Members = append(node.Members, Member{Etcd: v.EtcdCluster, Name: v.Member, Volume: v.Ref()})
 		}
-		s.checkInstance(&n)
-		s.Nodes = append(s.Nodes, n)
+		s.checkInstance(&node)
+		s.Nodes = append(s.Nodes, node)
 	}
+
+	// The checks can change a member's health to unknown, so readiness is derived after them.
 	s.setBalancerStates()
 	s.runChecks()
 	s.deriveReadiness()
@@ -234,6 +240,7 @@ func (s ControlPlane) AwaitReady() condition.Condition {
 	if s.ReadOnly() {
 		return condition.Of(condition.EtcdReadOnly)
 	}
+
 	n, found := s.FindUnreadyNode(topology.Ref{})
 	if !found {
 		return condition.Condition{}
@@ -244,19 +251,21 @@ func (s ControlPlane) AwaitReady() condition.Condition {
 // NotReadyConditions returns a condition for each node that is not ready, with all its problems and the age of its instance.
 func (s ControlPlane) NotReadyConditions() []condition.Condition {
 	var reasons []condition.Condition
-	for _, n := range s.Nodes {
-		if n.Ready() {
+	for _, node := range s.Nodes {
+		if node.Ready() {
 			continue
 		}
+
 		since := "" // stays empty if the launch time is unknown, or in the future because of clock skew
-		if !n.Launched.IsZero() && !s.At.Before(n.Launched) {
-			since = " for " + printable.Duration(s.At.Sub(n.Launched))
+		if !node.Launched.IsZero() && !s.At.Before(node.Launched) {
+			since = " for " + printable.Duration(s.At.Sub(node.Launched))
 		}
-		reason := condition.Of(condition.ControlPlaneRecovers, "zone", n.Zone, "since", since, "missing", condition.Join(n.NotReady))
-		if deadline := n.Launched.Add(s.Rolling[n.Group].RecoveryLimit()); n.Leaving.IsZero() && s.At.Before(deadline) {
-			reason = reason.WithPeriod(n.Launched, deadline)
+
+		reason := condition.Of(condition.ControlPlaneRecovers, "zone", node.Zone, "since", since, "missing", condition.Join(node.NotReady))
+		if deadline := node.Launched.Add(s.Rolling[node.Group].RecoveryLimit()); node.Leaving.IsZero() && s.At.Before(deadline) {
+			reason = reason.WithPeriod(node.Launched, deadline)
 		}
-		reasons = append(reasons, reason.WithSubject(n.Group))
+		reasons = append(reasons, reason.WithSubject(node.Group))
 	}
 	return reasons
 }
@@ -269,6 +278,7 @@ func (s ControlPlane) AddTiming(reason condition.Condition, n Node) condition.Co
 	if !n.Leaving.IsZero() { // no limit is shown: the group's settings bound the drain
 		return reason.WithSince(n.Leaving).Suffix(", for " + printable.Duration(s.At.Sub(n.Leaving)))
 	}
+
 	elapsed := s.At.Sub(n.Launched).Round(time.Second)
 	limit := s.Rolling[n.Group].RecoveryLimit()
 	reason = reason.WithPeriod(n.Launched, n.Launched.Add(limit)).Suffix(", for " + printable.Duration(elapsed))

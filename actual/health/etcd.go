@@ -69,13 +69,13 @@ type EtcdUsage struct {
 
 // EtcdUsage returns the usage of each etcd cluster in which at least one member answered.
 func (s ControlPlane) EtcdUsage() (all []EtcdUsage) {
-	for _, r := range s.Etcd {
-		u := EtcdUsage{Name: r.Name, Size: r.WorstSize(), NoSpace: len(r.NoSpace) > 0}
-		if u.Percent(u.File) >= etcdclient.WarnPercent {
-			u.Warning = condition.Of(condition.EtcdNearQuota, "etcd", r.Name, "percent", etcdclient.WarnPercent)
+	for _, report := range s.Etcd {
+		usage := EtcdUsage{Name: report.Name, Size: report.WorstSize(), NoSpace: len(report.NoSpace) > 0}
+		if usage.Percent(usage.File) >= etcdclient.WarnPercent {
+			usage.Warning = condition.Of(condition.EtcdNearQuota, "etcd", report.Name, "percent", etcdclient.WarnPercent)
 		}
-		if len(r.Sizes) > 0 {
-			all = append(all, u)
+		if len(report.Sizes) > 0 {
+			all = append(all, usage)
 		}
 	}
 	return all
@@ -101,19 +101,21 @@ type UnhealthyMember struct {
 }
 
 // UnhealthyMembers returns the members on a node that are in etcd's member list and are known to be unhealthy.
-func (s ControlPlane) UnhealthyMembers(n Node) []UnhealthyMember {
+func (s ControlPlane) UnhealthyMembers(node Node) []UnhealthyMember {
 	var members []UnhealthyMember
-	for _, r := range s.Etcd {
-		for _, m := range r.Members {
-			if slices.Contains(r.Listed, m.Name) && m.Health == topology.MemberUnhealthy && n.HostsMember(r.Name, m.Name) {
+	for _, report := range s.Etcd {
+		for _, member := range report.Members {
+			if slices.Contains(report.Listed, member.Name) &&
+				member.Health == topology.MemberUnhealthy &&
+				node.HostsMember(report.Name, member.Name) {
 				// A replacement member has the same name, and does not answer until etcd-manager has removed the member that
 				// raised the alarm. It must not be mistaken for the corrupt one.
-				isBooting := r.Unresponsive[m.Name] && s.At.Sub(n.Launched) < s.Rolling[n.Group].RecoveryLimit()
-				corrupt := slices.Contains(r.Corrupt, m.Name) && !isBooting
-				hosted := n.Members[slices.IndexFunc(n.Members, func(own Member) bool { return own.Etcd == r.Name })]
+				isBooting := report.Unresponsive[member.Name] && s.At.Sub(node.Launched) < s.Rolling[node.Group].RecoveryLimit()
+				corrupt := slices.Contains(report.Corrupt, member.Name) && !isBooting
+				hosted := node.Members[slices.IndexFunc(node.Members, func(own Member) bool { return own.Etcd == report.Name })]
 				members = append(members, UnhealthyMember{
-					Etcd:    r.Name,
-					Name:    m.Name,
+					Etcd:    report.Name,
+					Name:    member.Name,
 					Volume:  s.AWS.Volumes[hosted.Volume].ID,
 					Corrupt: corrupt,
 				})
@@ -130,6 +132,8 @@ func (s ControlPlane) IsWaitingToJoin(n Node) bool {
 		return false
 	}
 	return slices.ContainsFunc(s.Etcd, func(r etcdclient.Report) bool {
-		return r.Listed != nil && slices.ContainsFunc(n.Members, func(m Member) bool { return m.Etcd == r.Name && !slices.Contains(r.Listed, m.Name) })
+		return r.Listed != nil && slices.ContainsFunc(n.Members, func(m Member) bool {
+			return m.Etcd == r.Name && !slices.Contains(r.Listed, m.Name)
+		})
 	})
 }

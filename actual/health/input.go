@@ -95,47 +95,50 @@ type etcdEvidence struct {
 }
 
 func collectEvidence(seen actual.Observation, settings Settings) evidence {
-	k := seen.Kubernetes
-	e := evidence{
+	kubernetes := seen.Kubernetes
+	collected := evidence{
 		Cluster:            ClusterOf(seen),
 		Settings:           settings,
 		Groups:             topology.Of[topology.AutoScalingGroup](seen.Topology),
 		Desired:            seen.Facts.Desired,
-		Workloads:          k.Workloads,
-		NoKubernetesAccess: !k.Nodes.HasAccess,
+		Workloads:          kubernetes.Workloads,
+		NoKubernetesAccess: !kubernetes.Nodes.HasAccess,
 		NoEtcdAccess:       true,
 	}
-	e.Intent = withRolloutMarks(e.Intent, seen.State, e.Rolling)
+	collected.Intent = withRolloutMarks(collected.Intent, seen.State, collected.Rolling)
 	if seen.ControlPlane == nil {
-		return e
+		return collected
 	}
-	s := AssessControlPlane(*seen.ControlPlane, settings.Rolling)
-	e.NoEtcdAccess = !settings.CanProbeEtcd && !s.HasHealthyMember()
-	e.Etcd = s.summarizeAllEtcd()
-	for i, etcd := range e.Etcd {
+
+	plane := AssessControlPlane(*seen.ControlPlane, settings.Rolling)
+	collected.NoEtcdAccess = !settings.CanProbeEtcd && !plane.HasHealthyMember()
+	collected.Etcd = plane.summarizeAllEtcd()
+	for i, etcd := range collected.Etcd {
 		if lost, losesQuorum := topology.CountLostVolumes(seen.Topology, etcd.Name); losesQuorum {
-			e.Etcd[i].LostVolumes = lost
+			collected.Etcd[i].LostVolumes = lost
 		}
 	}
-	for _, n := range s.Nodes {
-		e.ControlPlane = append(e.ControlPlane, nodeEvidence{
-			Group:              n.Group,
-			Zone:               n.Zone,
-			Instance:           n.Instance,
-			Launched:           n.Launched,
-			Leaving:            n.Leaving,
-			Faults:             n.Faults,
-			IsNew:              s.isNew(n),
-			HasVolumes:         n.HasVolumes(),
-			UnresponsiveInEtcd: s.findSilentMember(n),
+
+	for _, node := range plane.Nodes {
+		collected.ControlPlane = append(collected.ControlPlane, nodeEvidence{
+			Group:              node.Group,
+			Zone:               node.Zone,
+			Instance:           node.Instance,
+			Launched:           node.Launched,
+			Leaving:            node.Leaving,
+			Faults:             node.Faults,
+			IsNew:              plane.isNew(node),
+			HasVolumes:         node.HasVolumes(),
+			UnresponsiveInEtcd: plane.findSilentMember(node),
 		})
 	}
-	if s.ReadOnly() {
-		e.KubernetesError = condition.Of(condition.EtcdReadOnly).String() // kubelets cannot update their nodes
-	} else if err := errors.Join(k.Err, k.WorkloadsErr); err != nil {
-		e.KubernetesError = printable.WithoutDialErrors(err.Error())
+
+	if plane.ReadOnly() {
+		collected.KubernetesError = condition.Of(condition.EtcdReadOnly).String() // kubelets cannot update their nodes
+	} else if err := errors.Join(kubernetes.Err, kubernetes.WorkloadsErr); err != nil {
+		collected.KubernetesError = printable.WithoutDialErrors(err.Error())
 	}
-	return e
+	return collected
 }
 
 // ClusterOf returns the instances, nodes and pods of an observation.
@@ -173,24 +176,27 @@ func (s ControlPlane) summarizeEtcd(report etcdclient.Report) etcdEvidence {
 		NoSpace:    len(report.NoSpace) > 0,
 	}
 	etcd.HasLeader = report.ClusterID != 0
-	for _, m := range report.Members {
-		if m.Learner {
+
+	for _, member := range report.Members {
+		if member.Learner {
 			continue
 		}
+
 		etcd.Voters++
-		switch m.Health {
+		switch member.Health {
 		case topology.MemberHealthy:
 			etcd.Healthy++
 		case topology.MemberUnhealthy:
 			etcd.Down++
 		case topology.MemberUnknown:
-			if s.lacksVolume(report.Name, m.Name) {
+			if s.lacksVolume(report.Name, member.Name) {
 				etcd.Down++
 				continue
 			}
-			etcd.Unreachable = cmp.Or(etcd.Unreachable, report.Reasons[m.Name], "member "+m.Name+" does not answer")
+			etcd.Unreachable = cmp.Or(etcd.Unreachable, report.Reasons[member.Name], "member "+member.Name+" does not answer")
 		}
 	}
+
 	etcd.Majority = etcd.Voters/2 + 1
 	return etcd
 }

@@ -22,49 +22,108 @@ type launchError struct {
 	code    string
 	pattern *regexp.Regexp
 	// describe explains the error to the user. match holds the submatches of the pattern.
-	describe func(m InstanceSpec, match []string) string
+	describe func(spec InstanceSpec, match []string) string
 	actor    condition.Actor
 }
 
 // launchErrors match EC2's error messages as they appear in scaling activities. The Auto Scaling guide lists them under
 // "troubleshoot: instance launch failure".
 var launchErrors = []launchError{
-	{"InsufficientInstanceCapacity", regexp.MustCompile(`sufficient (?:([a-z0-9.-]+) )?capacity in the Availability Zone you requested(?: \(([a-z0-9-]+)\))?`), func(m InstanceSpec, match []string) string {
-		return fmt.Sprintf("AWS has no %s in %s now, and keeps trying; use another machineType, or several (mixedInstancesPolicy)",
-			cmp.Or(match[1], m.InstanceType), cmp.Or(match[2], "that zone"))
-	}, condition.AWS},
-	{"InsufficientInstanceCapacity", regexp.MustCompile(`no Spot capacity available`), func(m InstanceSpec, _ []string) string {
-		return "AWS has no spot capacity for it now, and keeps trying; use more types (mixedInstancesPolicy) or on-demand instances"
-	}, condition.AWS},
-	{"VcpuLimitExceeded", regexp.MustCompile(`current vCPU limit of (\d+)`), func(m InstanceSpec, match []string) string {
-		return fmt.Sprintf("the account may run %s vCPUs of instances like %s in this region, and they are in use: ask for more in Service Quotas (%s), or terminate other instances",
-			match[1], m.InstanceType, vcpuQuota(m.InstanceType))
-	}, condition.Operator},
-	{"MaxSpotInstanceCountExceeded", regexp.MustCompile(`Max spot instance count exceeded`), func(InstanceSpec, []string) string {
-		return "the account's quota of spot instances is used up: ask for more in Service Quotas, or terminate other instances"
-	}, condition.Operator},
-	{"SpotMaxPriceTooLow", regexp.MustCompile(`lower than the minimum required Spot request fulfillment price of ([0-9.]+)`), func(m InstanceSpec, match []string) string {
-		return fmt.Sprintf("spot instances cost %s now, more than the maxPrice of InstanceGroup %s", match[1], m.InstanceGroup)
-	}, condition.Author},
-	{"InvalidAMIID.NotFound", regexp.MustCompile(`(?:image id '\[?|AMI ID ')(ami-[0-9a-f]+)\]?'(?: does not exist|.*no longer)`), func(m InstanceSpec, match []string) string {
-		return fmt.Sprintf("the image %s%s does not exist any more: change spec.image of InstanceGroup %s", match[1], formatImageName(m.Image, match[1]), m.InstanceGroup)
-	}, condition.Author},
-	{"InvalidAMIID.Unavailable", regexp.MustCompile(`(?:[Ii]mage|AMI)[^']*'\[?(ami-[0-9a-f]+)\]?' is (?:not available|not active|disabled|deregistered)`), func(m InstanceSpec, match []string) string {
-		return fmt.Sprintf("the image %s%s may not be used any more: change spec.image of InstanceGroup %s", match[1], formatImageName(m.Image, match[1]), m.InstanceGroup)
-	}, condition.Author},
-	{"Unsupported", regexp.MustCompile(`instance type \(([^)]+)\) is not supported in your requested Availability Zone \(([^)]+)\)`), func(m InstanceSpec, match []string) string {
-		return fmt.Sprintf("%s has no %s: change spec.machineType of InstanceGroup %s, or the zones of its subnets", match[2], match[1], m.InstanceGroup)
-	}, condition.Author},
-	{"InvalidParameterValue", regexp.MustCompile(`architecture '([^']+)' of the specified instance type does not match the architecture '([^']+)'`), func(m InstanceSpec, match []string) string {
-		return fmt.Sprintf("instances of type %s are %s, and the image %s is for %s: change spec.image or spec.machineType of InstanceGroup %s",
-			m.InstanceType, match[1], m.Image, match[2], m.InstanceGroup)
-	}, condition.Author},
-	{"InsufficientFreeAddressesInSubnet", regexp.MustCompile(`not enough free addresses in (?:the )?subnet(?: '(subnet-[0-9a-f]+)')?`), func(m InstanceSpec, match []string) string {
-		return fmt.Sprintf("its %s has no free addresses left: terminate what is not needed there, or give InstanceGroup %s more subnets", strings.TrimSpace("subnet "+match[1]), m.InstanceGroup)
-	}, condition.Operator},
-	{"InvalidKeyPair.NotFound", regexp.MustCompile(`key pair '([^']+)' does not exist`), func(_ InstanceSpec, match []string) string {
-		return fmt.Sprintf("the key pair %s does not exist any more; the next reconcile recreates it if it belongs to the cluster", match[1])
-	}, condition.Operator},
+	{
+		"InsufficientInstanceCapacity",
+		regexp.MustCompile(`sufficient (?:([a-z0-9.-]+) )?capacity in the Availability Zone you requested(?: \(([a-z0-9-]+)\))?`),
+		func(spec InstanceSpec, match []string) string {
+			return fmt.Sprintf("AWS has no %s in %s now, and keeps trying; use another machineType, or several (mixedInstancesPolicy)",
+				cmp.Or(match[1], spec.InstanceType), cmp.Or(match[2], "that zone"))
+		},
+		condition.AWS,
+	},
+	{
+		"InsufficientInstanceCapacity",
+		regexp.MustCompile(`no Spot capacity available`),
+		func(spec InstanceSpec, _ []string) string {
+			return "AWS has no spot capacity for it now, and keeps trying; use more types (mixedInstancesPolicy) or on-demand instances"
+		},
+		condition.AWS,
+	},
+	{
+		"VcpuLimitExceeded",
+		regexp.MustCompile(`current vCPU limit of (\d+)`),
+		func(spec InstanceSpec, match []string) string {
+			return fmt.Sprintf("the account may run %s vCPUs of instances like %s in this region, and they are in use: ask for more in Service Quotas (%s), or terminate other instances",
+				match[1], spec.InstanceType, vcpuQuota(spec.InstanceType))
+		},
+		condition.Operator,
+	},
+	{
+		"MaxSpotInstanceCountExceeded",
+		regexp.MustCompile(`Max spot instance count exceeded`),
+		func(InstanceSpec, []string) string {
+			return "the account's quota of spot instances is used up: ask for more in Service Quotas, or terminate other instances"
+		},
+		condition.Operator,
+	},
+	{
+		"SpotMaxPriceTooLow",
+		regexp.MustCompile(`lower than the minimum required Spot request fulfillment price of ([0-9.]+)`),
+		func(spec InstanceSpec, match []string) string {
+			return fmt.Sprintf("spot instances cost %s now, more than the maxPrice of InstanceGroup %s", match[1], spec.InstanceGroup)
+		},
+		condition.Author,
+	},
+	{
+		"InvalidAMIID.NotFound",
+		regexp.MustCompile(`(?:image id '\[?|AMI ID ')(ami-[0-9a-f]+)\]?'(?: does not exist|.*no longer)`),
+		func(spec InstanceSpec, match []string) string {
+			return fmt.Sprintf("the image %s%s does not exist any more: change spec.image of InstanceGroup %s",
+				match[1], formatImageName(spec.Image, match[1]), spec.InstanceGroup)
+		},
+		condition.Author,
+	},
+	{
+		"InvalidAMIID.Unavailable",
+		regexp.MustCompile(`(?:[Ii]mage|AMI)[^']*'\[?(ami-[0-9a-f]+)\]?' is (?:not available|not active|disabled|deregistered)`),
+		func(spec InstanceSpec, match []string) string {
+			return fmt.Sprintf("the image %s%s may not be used any more: change spec.image of InstanceGroup %s",
+				match[1], formatImageName(spec.Image, match[1]), spec.InstanceGroup)
+		},
+		condition.Author,
+	},
+	{
+		"Unsupported",
+		regexp.MustCompile(`instance type \(([^)]+)\) is not supported in your requested Availability Zone \(([^)]+)\)`),
+		func(spec InstanceSpec, match []string) string {
+			return fmt.Sprintf("%s has no %s: change spec.machineType of InstanceGroup %s, or the zones of its subnets",
+				match[2], match[1], spec.InstanceGroup)
+		},
+		condition.Author,
+	},
+	{
+		"InvalidParameterValue",
+		regexp.MustCompile(`architecture '([^']+)' of the specified instance type does not match the architecture '([^']+)'`),
+		func(spec InstanceSpec, match []string) string {
+			return fmt.Sprintf("instances of type %s are %s, and the image %s is for %s: change spec.image or spec.machineType of InstanceGroup %s",
+				spec.InstanceType, match[1], spec.Image, match[2], spec.InstanceGroup)
+		},
+		condition.Author,
+	},
+	{
+		"InsufficientFreeAddressesInSubnet",
+		regexp.MustCompile(`not enough free addresses in (?:the )?subnet(?: '(subnet-[0-9a-f]+)')?`),
+		func(spec InstanceSpec, match []string) string {
+			return fmt.Sprintf("its %s has no free addresses left: terminate what is not needed there, or give InstanceGroup %s more subnets",
+				strings.TrimSpace("subnet "+match[1]), spec.InstanceGroup)
+		},
+		condition.Operator,
+	},
+	{
+		"InvalidKeyPair.NotFound",
+		regexp.MustCompile(`key pair '([^']+)' does not exist`),
+		func(_ InstanceSpec, match []string) string {
+			return fmt.Sprintf("the key pair %s does not exist any more; the next reconcile recreates it if it belongs to the cluster", match[1])
+		},
+		condition.Operator,
+	},
 }
 
 // launchFailedSuffix ends every launch failure message, and adds no information.
@@ -72,10 +131,10 @@ const launchFailedSuffix = "Launching EC2 instance failed."
 
 // ExplainLaunchFailure turns the message of a failed launch into an explanation that begins with EC2's error code, and returns who can fix
 // the problem. An unknown message is quoted.
-func ExplainLaunchFailure(message string, m InstanceSpec) (sentence string, who condition.Actor) {
-	for _, r := range launchErrors {
-		if match := r.pattern.FindStringSubmatch(message); match != nil {
-			return r.code + ": " + r.describe(m, match), r.actor
+func ExplainLaunchFailure(message string, spec InstanceSpec) (sentence string, who condition.Actor) {
+	for _, known := range launchErrors {
+		if match := known.pattern.FindStringSubmatch(message); match != nil {
+			return known.code + ": " + known.describe(spec, match), known.actor
 		}
 	}
 	return "AWS says: " + strings.TrimSpace(strings.TrimSuffix(strings.TrimSpace(message), launchFailedSuffix)), condition.Operator
@@ -93,11 +152,16 @@ func formatImageName(name, id string) string {
 // see the EC2 guide on instance quotas.
 func vcpuQuota(instanceType string) string {
 	for _, q := range []struct{ prefix, name string }{
-		{"trn", "Running On-Demand Trn instances"}, {"inf", "Running On-Demand Inf instances"},
-		{"dl", "Running On-Demand DL instances"}, {"hpc", "Running On-Demand HPC instances"},
-		{"g", "Running On-Demand G and VT instances"}, {"vt", "Running On-Demand G and VT instances"},
-		{"p", "Running On-Demand P instances"}, {"f", "Running On-Demand F instances"},
-		{"x", "Running On-Demand X instances"}, {"u-", "Running On-Demand High Memory instances"},
+		{"trn", "Running On-Demand Trn instances"},
+		{"inf", "Running On-Demand Inf instances"},
+		{"dl", "Running On-Demand DL instances"},
+		{"hpc", "Running On-Demand HPC instances"},
+		{"g", "Running On-Demand G and VT instances"},
+		{"vt", "Running On-Demand G and VT instances"},
+		{"p", "Running On-Demand P instances"},
+		{"f", "Running On-Demand F instances"},
+		{"x", "Running On-Demand X instances"},
+		{"u-", "Running On-Demand High Memory instances"},
 	} {
 		if strings.HasPrefix(instanceType, q.prefix) {
 			return q.name

@@ -34,15 +34,16 @@ func (a *assessment) checkSystemPods() {
 // checkWorkloads compares the pods of each critical workload with what its controller wants. A pod that was never created has
 // no failure, as under a quota or an admission webhook that is down.
 func (a *assessment) checkWorkloads() {
-	for _, w := range a.Workloads {
-		ready := a.countReadyPods(w.ID())
-		why := fmt.Sprintf("%s %s/%s has %d of %d pods ready", w.Kind, w.Namespace, w.Name, ready, w.Replicas)
-		remedy := fmt.Sprintf("kubectl -n %s describe %s %s", w.Namespace, strings.ToLower(w.Kind), w.Name)
-		finding := condition.Of(condition.SystemPodFailing, "why", why, "remedy", remedy).WithSubject(subject(w.ID()))
+	for _, workload := range a.Workloads {
+		ready := a.countReadyPods(workload.ID())
+		why := fmt.Sprintf("%s %s/%s has %d of %d pods ready", workload.Kind, workload.Namespace, workload.Name, ready, workload.Replicas)
+		remedy := fmt.Sprintf("kubectl -n %s describe %s %s", workload.Namespace, strings.ToLower(workload.Kind), workload.Name)
+		finding := condition.Of(condition.SystemPodFailing, "why", why, "remedy", remedy).WithSubject(subject(workload.ID()))
+
 		switch {
-		case ready == 0 && mustStayAvailable(w):
+		case ready == 0 && mustStayAvailable(workload):
 			a.addWorkloadFinding(finding, false)
-		case a.countLivePods(w.ID()) < w.Replicas:
+		case a.countLivePods(workload.ID()) < workload.Replicas:
 			a.addWorkloadFinding(finding, a.isWithin(podStartLimit, finding) && !a.wasReported(finding))
 		}
 	}
@@ -90,6 +91,7 @@ func (a *assessment) isPodExcused(f Failure, finding condition.Condition) bool {
 	case pod.PerNode && pod.Created.IsZero():
 		return false // a static pod that is missing
 	}
+
 	age := a.At.Sub(cmp.Or(pod.Created, a.withSince(finding).Since))
 	limit := max(podStartLimit, a.Rolling[f.Instance.Group].RecoveryLimit())
 	return age < limit && (a.Intent.Changing || a.countReadyPods(pod.Workload) > 0)
@@ -97,11 +99,11 @@ func (a *assessment) isPodExcused(f Failure, finding condition.Condition) bool {
 
 // mayCrashWhileStarting reports whether the node's own pods may crash, as they do until its network or a driver is there. They
 // may if the node has not started yet, and another node of its role works.
-func (a *assessment) mayCrashWhileStarting(m topology.Instance) bool {
-	if !a.isRecentlyLaunched(m) || a.previous.workingCounts[m.ID] >= observationsToStart {
+func (a *assessment) mayCrashWhileStarting(instance topology.Instance) bool {
+	if !a.isRecentlyLaunched(instance) || a.previous.workingCounts[instance.ID] >= observationsToStart {
 		return false
 	}
-	return slices.ContainsFunc(a.working, func(other topology.Instance) bool { return other.Role == m.Role })
+	return slices.ContainsFunc(a.working, func(other topology.Instance) bool { return other.Role == instance.Role })
 }
 
 func (a *assessment) listWorkingNodes() []topology.Instance {
@@ -111,20 +113,21 @@ func (a *assessment) listWorkingNodes() []topology.Instance {
 			failing[f.Instance.ID] = true
 		}
 	}
-	return slices.DeleteFunc(a.Members(), func(m topology.Instance) bool { return failing[m.ID] })
+	return slices.DeleteFunc(a.Members(), func(instance topology.Instance) bool { return failing[instance.ID] })
 }
 
 // countWorking adds this observation to the previous report's workingCounts.
 func (a *assessment) countWorking() map[string]int {
 	counts := map[string]int{}
-	for _, m := range a.Instances {
-		if a.isRecentlyLaunched(m) {
-			counts[m.ID] = a.previous.workingCounts[m.ID]
+	for _, instance := range a.Instances {
+		if a.isRecentlyLaunched(instance) {
+			counts[instance.ID] = a.previous.workingCounts[instance.ID]
 		}
 	}
-	for _, m := range a.working {
-		if a.isRecentlyLaunched(m) {
-			counts[m.ID]++
+
+	for _, instance := range a.working {
+		if a.isRecentlyLaunched(instance) {
+			counts[instance.ID]++
 		}
 	}
 	return counts
@@ -136,6 +139,7 @@ func (a *assessment) countReadyPods(workload string) (count int) {
 	for _, node := range a.Nodes {
 		isReady[node.Name] = node.Ready
 	}
+
 	for _, pod := range a.Pods {
 		if pod.Workload == workload && pod.Ready && isReady[pod.Node] {
 			count++

@@ -13,39 +13,46 @@ import (
 
 // checkInstance finds the node's live instance and records its problems. The instance must be in service, have its etcd volumes
 // attached, be healthy at its load balancers, and be Ready in Kubernetes.
-func (s ControlPlane) checkInstance(n *Node) {
-	live := s.AWS.Groups[n.Group.Name].ActiveInstances()
+func (s ControlPlane) checkInstance(node *Node) {
+	live := s.AWS.Groups[node.Group.Name].ActiveInstances()
 	if len(live) != 1 {
-		n.awsProblems = append(n.awsProblems, condition.Of(condition.InstancesMiscounted, "group", n.Group, "count", len(live)))
+		node.awsProblems = append(node.awsProblems, condition.Of(condition.InstancesMiscounted, "group", node.Group, "count", len(live)))
 		return
 	}
+
 	id := live[0].ID
 	instance, running := s.AWS.Instances[id]
 	if !running {
-		n.awsProblems = append(n.awsProblems, condition.Of(condition.InstanceNotInService, "instance", id, "state", "not running"))
+		node.awsProblems = append(node.awsProblems, condition.Of(condition.InstanceNotInService, "instance", id, "state", "not running"))
 		return
 	}
-	n.Instance = id
-	n.Address = instance.Address
-	n.Launched = instance.Launched
-	n.Leaving = instance.Leaving
-	n.HasReadyAfterTag = instance.HasReadyAfterTag
-	n.Transfers = instance.Transfers
+
+	node.Instance = id
+	node.Address = instance.Address
+	node.Launched = instance.Launched
+	node.Leaving = instance.Leaving
+	node.HasReadyAfterTag = instance.HasReadyAfterTag
+	node.Transfers = instance.Transfers
+
 	if live[0].Lifecycle != "InService" || live[0].Health != "Healthy" {
 		state := fmt.Sprintf("%s and %s, not yet in service", live[0].Lifecycle, live[0].Health)
-		n.awsProblems = append(n.awsProblems, condition.Of(condition.InstanceNotInService, "instance", id, "state", state))
+		node.awsProblems = append(node.awsProblems, condition.Of(condition.InstanceNotInService, "instance", id, "state", state))
 	}
-	n.volumeProblems = s.checkVolumes(*n)
-	n.awsProblems = append(n.awsProblems, n.volumeProblems...)
-	targets := s.checkTargets(*n)
-	if n.Leaving.IsZero() {
-		n.awsProblems = append(n.awsProblems, targets...)
+
+	node.volumeProblems = s.checkVolumes(*node)
+	node.awsProblems = append(node.awsProblems, node.volumeProblems...)
+
+	// A node that is leaving is deregistered on purpose, so its state at the load balancers is no fault.
+	targets := s.checkTargets(*node)
+	if node.Leaving.IsZero() {
+		node.awsProblems = append(node.awsProblems, targets...)
 	} else {
-		n.removalEffects = append([]condition.Condition{condition.Of(condition.InstanceGoes, "instance", id)}, targets...)
+		node.removalEffects = append([]condition.Condition{condition.Of(condition.InstanceGoes, "instance", id)}, targets...)
 	}
+
 	if s.KubeNodes.HasAccess {
-		n.KubeNode = s.KubeNodes.ByInstance[id]
-		n.KubeProblem = s.checkKubeNode(id)
+		node.KubeNode = s.KubeNodes.ByInstance[id]
+		node.KubeProblem = s.checkKubeNode(id)
 	}
 }
 
@@ -67,15 +74,16 @@ func (s ControlPlane) checkKubeNode(instance string) condition.Condition {
 // Attached on the node's members.
 func (s ControlPlane) checkVolumes(n Node) []condition.Condition {
 	var missing []condition.Condition
-	for i, m := range n.Members {
-		volume, found := s.AWS.Volumes[m.Volume]
+	for i, member := range n.Members {
+		volume, found := s.AWS.Volumes[member.Volume]
 		attached := volume.IsAttachedTo(n.Instance)
 		n.Members[i].Attached = attached
+
 		switch {
 		case !found:
-			missing = append(missing, condition.Of(condition.VolumeMissing, "volume", m.Volume))
+			missing = append(missing, condition.Of(condition.VolumeMissing, "volume", member.Volume))
 		case !attached:
-			missing = append(missing, condition.Of(condition.VolumeNotAttached, "volume", m.Volume, "instance", n.Instance))
+			missing = append(missing, condition.Of(condition.VolumeNotAttached, "volume", member.Volume, "instance", n.Instance))
 		}
 	}
 	return missing
@@ -86,7 +94,10 @@ func (s ControlPlane) checkTargets(n Node) []condition.Condition {
 	var missing []condition.Condition
 	for _, ref := range actual.BalancersOf(n.Spec) {
 		if state := cmp.Or(s.AWS.Targets[ref][n.Instance], "not registered"); state != actual.TargetHealthy {
-			missing = append(missing, condition.Of(condition.InstanceNotInService, "instance", n.Instance, "state", fmt.Sprintf("%s at %s", state, ref)))
+			missing = append(missing, condition.Of(condition.InstanceNotInService,
+				"instance", n.Instance,
+				"state", fmt.Sprintf("%s at %s", state, ref),
+			))
 		}
 	}
 	return missing
@@ -149,14 +160,15 @@ func (s ControlPlane) deriveReadiness() {
 
 // setMemberHealth copies the probe result of a member from the report of its etcd cluster.
 func (s ControlPlane) setMemberHealth(m *Member) {
-	for _, r := range s.Etcd {
-		if r.Name != m.Etcd {
+	for _, report := range s.Etcd {
+		if report.Name != m.Etcd {
 			continue
 		}
-		m.Reason = r.Reasons[m.Name]
-		m.RaftLag = r.RaftLag[m.Name]
-		m.IsLeader = r.Leader != "" && r.Leader == m.Name
-		for _, reported := range r.Members {
+
+		m.Reason = report.Reasons[m.Name]
+		m.RaftLag = report.RaftLag[m.Name]
+		m.IsLeader = report.Leader != "" && report.Leader == m.Name
+		for _, reported := range report.Members {
 			if reported.Name == m.Name {
 				m.Health = reported.Health
 				m.Learner = reported.Learner
@@ -177,14 +189,14 @@ func (s ControlPlane) nodeProblems(n Node) []condition.Condition {
 // MemberProblems returns a condition for each etcd member on the node that is not a healthy voter.
 func (s ControlPlane) MemberProblems(n Node) []condition.Condition {
 	var reasons []condition.Condition
-	for _, r := range s.Etcd {
-		for _, member := range r.Members {
+	for _, report := range s.Etcd {
+		for _, member := range report.Members {
 			switch {
-			case !n.HostsMember(r.Name, member.Name):
+			case !n.HostsMember(report.Name, member.Name):
 			case member.Learner:
-				reasons = append(reasons, condition.Of(condition.EtcdMemberLearner, "member", member.Name, "etcd", r.Name))
+				reasons = append(reasons, condition.Of(condition.EtcdMemberLearner, "member", member.Name, "etcd", report.Name))
 			case member.Health != topology.MemberHealthy:
-				reasons = append(reasons, memberHealthProblem(r, member))
+				reasons = append(reasons, memberHealthProblem(report, member))
 			}
 		}
 	}
@@ -194,10 +206,10 @@ func (s ControlPlane) MemberProblems(n Node) []condition.Condition {
 // findFaults returns the node's problems in AWS, and a condition for each of its etcd members that is known to be unhealthy.
 func (s ControlPlane) findFaults(n Node) []condition.Condition {
 	reasons := slices.Clone(n.awsProblems)
-	for _, r := range s.Etcd {
-		for _, member := range r.Members {
-			if n.HostsMember(r.Name, member.Name) && member.Health == topology.MemberUnhealthy {
-				reasons = append(reasons, memberHealthProblem(r, member))
+	for _, report := range s.Etcd {
+		for _, member := range report.Members {
+			if n.HostsMember(report.Name, member.Name) && member.Health == topology.MemberUnhealthy {
+				reasons = append(reasons, memberHealthProblem(report, member))
 			}
 		}
 	}
@@ -206,14 +218,14 @@ func (s ControlPlane) findFaults(n Node) []condition.Condition {
 
 // listSilentMembers returns a condition for each member on the node whose health is unknown, although its cluster has quorum.
 func (s ControlPlane) listSilentMembers(n Node) (silent []condition.Condition) {
-	for _, r := range s.Etcd {
-		if s.summarizeEtcd(r).Margin() < 0 {
+	for _, report := range s.Etcd {
+		if s.summarizeEtcd(report).Margin() < 0 {
 			continue // all members are unknown then, which says nothing about this node
 		}
 
-		for _, member := range r.Members {
-			if n.HostsMember(r.Name, member.Name) && member.Health == topology.MemberUnknown {
-				silent = append(silent, memberHealthProblem(r, member))
+		for _, member := range report.Members {
+			if n.HostsMember(report.Name, member.Name) && member.Health == topology.MemberUnknown {
+				silent = append(silent, memberHealthProblem(report, member))
 			}
 		}
 	}

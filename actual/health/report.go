@@ -82,7 +82,9 @@ func (r Report) IsSteady() bool { return r.State == Healthy && len(r.Pending) ==
 
 // OnlyLacksAccess reports whether there are findings and all of them are about missing credentials.
 func (r Report) OnlyLacksAccess() bool {
-	return len(r.Findings) > 0 && !slices.ContainsFunc(r.Findings, func(c condition.Condition) bool { return c.Code != condition.HealthNoAccess })
+	return len(r.Findings) > 0 && !slices.ContainsFunc(r.Findings, func(c condition.Condition) bool {
+		return c.Code != condition.HealthNoAccess
+	})
 }
 
 // IsUnmonitored reports whether the health is unknown only because Quorate was never given credentials.

@@ -30,18 +30,20 @@ type Backup struct {
 func (s ControlPlane) BackupOf(all actual.Snapshots, etcd string, group topology.Ref) Backup {
 	maxAge := cmp.Or(s.Rolling[group].SnapshotMaxAge, topology.DefaultSnapshotMaxAge)
 	state := Backup{Etcd: etcd}
-	for _, b := range all {
-		age := s.At.Sub(b.Time)
-		if b.Etcd != etcd || age > maxAge {
+	for _, snapshot := range all {
+		age := s.At.Sub(snapshot.Time)
+		if snapshot.Etcd != etcd || age > maxAge {
 			continue
 		}
+
 		switch {
-		case b.State == actual.SnapshotCompleted:
+		case snapshot.State == actual.SnapshotCompleted:
 			state.Fresh = true
-		case b.State == actual.SnapshotPending && state.Pending == "":
-			state.Pending = fmt.Sprintf("%s of %s is done", cmp.Or(b.Progress, "0%"), b.ID)
-		case b.State == actual.SnapshotFailed && age < snapshotRetryDelay:
-			state.NoSourceReason = fmt.Sprintf("AWS failed with %s (%s); it is tried again after %s", b.ID, b.Message, printable.Duration(snapshotRetryDelay))
+		case snapshot.State == actual.SnapshotPending && state.Pending == "":
+			state.Pending = fmt.Sprintf("%s of %s is done", cmp.Or(snapshot.Progress, "0%"), snapshot.ID)
+		case snapshot.State == actual.SnapshotFailed && age < snapshotRetryDelay:
+			state.NoSourceReason = fmt.Sprintf("AWS failed with %s (%s); it is tried again after %s",
+				snapshot.ID, snapshot.Message, printable.Duration(snapshotRetryDelay))
 		}
 	}
 	return state
@@ -53,20 +55,21 @@ func (s ControlPlane) BackupOf(all actual.Snapshots, etcd string, group topology
 func (s ControlPlane) FindSnapshotSource(etcd string, leaving Node) (Member, bool) {
 	var candidates []Member
 	report := s.EtcdReport(etcd)
-	for _, n := range s.Nodes {
-		for _, m := range n.Members {
-			voter := slices.ContainsFunc(report.Members, func(v topology.EtcdMember) bool {
-				usable := v.Health == topology.MemberHealthy || len(report.Members) == 1
-				return v.Name == m.Name && !v.Learner && usable
+	for _, node := range s.Nodes {
+		for _, member := range node.Members {
+			voter := slices.ContainsFunc(report.Members, func(reported topology.EtcdMember) bool {
+				usable := reported.Health == topology.MemberHealthy || len(report.Members) == 1
+				return reported.Name == member.Name && !reported.Learner && usable
 			})
-			if m.Etcd == etcd && voter && s.AWS.Volumes[m.Volume].ID != "" {
-				candidates = append(candidates, m)
+			if member.Etcd == etcd && voter && s.AWS.Volumes[member.Volume].ID != "" {
+				candidates = append(candidates, member)
 			}
 		}
 	}
 	if len(candidates) == 0 {
 		return Member{}, false
 	}
+
 	rank := func(m Member) int {
 		switch {
 		case leaving.HostsMember(m.Etcd, m.Name):

@@ -38,17 +38,18 @@ type Failure struct {
 // left out, and so is everything on an instance that is terminating.
 func Validate(c Cluster) []Failure {
 	var failures []Failure
-	for _, m := range c.Members() {
-		if failure, failed := c.validateNode(m); failed {
+	for _, instance := range c.Members() {
+		if failure, failed := c.validateNode(instance); failed {
 			failures = append(failures, failure)
 		}
 	}
+
 	ready := c.ReadyNodes()
 	for _, pod := range slices.Concat(c.MissingPods(), c.Pods) {
-		m, onReadyNode := ready[pod.Node]
+		instance, onReadyNode := ready[pod.Node]
 		isFailing := pod.Critical && pod.Problem != ""
 		if isFailing && (onReadyNode || pod.Node == "") {
-			failures = append(failures, PodFailure(pod, m))
+			failures = append(failures, PodFailure(pod, instance))
 		}
 	}
 	return failures
@@ -56,37 +57,41 @@ func Validate(c Cluster) []Failure {
 
 // Members returns the instances that should be Kubernetes nodes.
 func (c Cluster) Members() []topology.Instance {
-	return slices.DeleteFunc(slices.Clone(c.Instances), func(m topology.Instance) bool { return m.Role == topology.Bastion || m.IsGone() || m.IsInWarmPool() })
+	return slices.DeleteFunc(slices.Clone(c.Instances), func(instance topology.Instance) bool {
+		return instance.Role == topology.Bastion || instance.IsGone() || instance.IsInWarmPool()
+	})
 }
 
 // ReadyNodes returns the instances of the ready nodes, keyed by node name.
 func (c Cluster) ReadyNodes() map[string]topology.Instance {
 	ready := map[string]topology.Instance{}
-	for _, m := range c.Members() {
-		if node := c.Nodes[m.ID]; node.Ready {
-			ready[node.Name] = m
+	for _, instance := range c.Members() {
+		if node := c.Nodes[instance.ID]; node.Ready {
+			ready[node.Name] = instance
 		}
 	}
 	return ready
 }
 
 // validateNode returns a failure and true if the instance has not joined the cluster or its node is not ready.
-func (c Cluster) validateNode(m topology.Instance) (Failure, bool) {
-	node, joined := c.Nodes[m.ID]
+func (c Cluster) validateNode(instance topology.Instance) (Failure, bool) {
+	node, joined := c.Nodes[instance.ID]
 	if !joined {
-		summary := "instance " + m.ID + " has no node in Kubernetes"
+		summary := "instance " + instance.ID + " has no node in Kubernetes"
 		return Failure{
-			Subject:  m.ID,
-			Instance: m,
+			Subject:  instance.ID,
+			Instance: instance,
 			Summary:  condition.Long{Whole: summary, Short: summary},
-			Message:  fmt.Sprintf("the instance of %s has not joined as a node, %s after its launch", cmp.Or(m.Group.Name, m.NodePool), printable.Age(c.At.Sub(m.Launched))),
-			Remedy:   "read its boot log: aws ec2 get-console-output --latest --instance-id " + m.ID,
+			Message: fmt.Sprintf("the instance of %s has not joined as a node, %s after its launch",
+				cmp.Or(instance.Group.Name, instance.NodePool), printable.Age(c.At.Sub(instance.Launched))),
+			Remedy: "read its boot log: aws ec2 get-console-output --latest --instance-id " + instance.ID,
 		}, true
 	}
+
 	summary := "node " + node.Name + " is not ready"
 	return Failure{
 		Subject:  node.Name,
-		Instance: m,
+		Instance: instance,
 		Summary:  condition.Long{Whole: summary + ": " + node.Reason, Short: summary},
 		Message:  "the node is not ready: " + node.Reason,
 		Remedy:   "kubectl describe node " + node.Name,
@@ -99,11 +104,12 @@ const podStateMissing = "missing"
 // MissingPods returns a placeholder pod for each static pod that is absent from a control-plane node.
 func (c Cluster) MissingPods() []kube.Pod {
 	var pods []kube.Pod
-	for _, m := range c.Members() {
-		if m.Role != topology.ControlPlane {
+	for _, instance := range c.Members() {
+		if instance.Role != topology.ControlPlane {
 			continue
 		}
-		node := c.Nodes[m.ID].Name
+
+		node := c.Nodes[instance.ID].Name
 		for _, component := range kube.ControlPlaneComponents {
 			if !slices.ContainsFunc(c.Pods, func(p kube.Pod) bool { return p.Node == node && p.Component == component }) && node != "" {
 				pods = append(pods, kube.Pod{
@@ -122,25 +128,26 @@ func (c Cluster) MissingPods() []kube.Pod {
 	return pods
 }
 
-// PodFailure describes a pod that has a problem. m is its instance, or zero.
-func PodFailure(pod kube.Pod, m topology.Instance) Failure {
+// PodFailure describes a pod that has a problem. instance is the one that it runs on, or zero.
+func PodFailure(pod kube.Pod, instance topology.Instance) Failure {
 	namespace, name, _ := strings.Cut(pod.Name, "/")
 	where := ""
 	if pod.Node != "" && !strings.HasSuffix(name, pod.Node) { // a static pod's name already ends in the node name
 		where = " on " + pod.Node
 	}
-	f := Failure{
+
+	failure := Failure{
 		Subject:  pod.Name,
 		Message:  "it " + pod.Problem,
 		Remedy:   "kubectl -n " + namespace + " describe pod " + name,
-		Instance: m,
+		Instance: instance,
 		Pod:      pod,
 		Summary:  condition.Long{Whole: "pod " + pod.Name + where + " " + pod.Problem, Short: name + ": " + pod.State + where},
 	}
 	if pod.State == podStateMissing {
-		f.Subject = pod.Node
-		f.Message = "the control-plane node has no pod of " + pod.Component
-		f.Remedy = "read the kubelet's log on instance " + m.ID
+		failure.Subject = pod.Node
+		failure.Message = "the control-plane node has no pod of " + pod.Component
+		failure.Remedy = "read the kubelet's log on instance " + instance.ID
 	}
-	return f
+	return failure
 }

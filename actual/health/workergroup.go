@@ -30,26 +30,28 @@ type Worker struct {
 }
 
 // AssessWorkers judges each instance of a group without etcd members. limit is how long an instance may take to become ready.
-func AssessWorkers(o actual.Observation, group topology.AutoScalingGroup, limit time.Duration) (workers []Worker) {
-	current, _ := topology.Find[topology.AutoScalingGroup](o.Topology, group.Ref())
-	nodes := o.Kubernetes.Nodes.ByInstance
-	for _, m := range o.InstancesOf(group.Ref()) {
-		w := Worker{
-			ID:             m.ID,
-			Launched:       m.Launched,
-			New:            m.Template == current.Template,
-			Detached:       m.Detached == group.Ref(),
-			Leaving:        m.IsGone(),
-			Draining:       !nodes[m.ID].Draining.IsZero(),
-			Ready:          m.InService(),
-			Joined:         !strings.HasPrefix(m.Lifecycle, "Pending"), // so an instance that a user has put in standby is not replaced
-			NotReadyReason: "is " + m.State + " and " + m.Lifecycle,
+func AssessWorkers(seen actual.Observation, group topology.AutoScalingGroup, limit time.Duration) (workers []Worker) {
+	current, _ := topology.Find[topology.AutoScalingGroup](seen.Topology, group.Ref())
+	nodes := seen.Kubernetes.Nodes.ByInstance
+
+	for _, instance := range seen.InstancesOf(group.Ref()) {
+		worker := Worker{
+			ID:             instance.ID,
+			Launched:       instance.Launched,
+			New:            instance.Template == current.Template,
+			Detached:       instance.Detached == group.Ref(),
+			Leaving:        instance.IsGone(),
+			Draining:       !nodes[instance.ID].Draining.IsZero(),
+			Ready:          instance.InService(),
+			Joined:         !strings.HasPrefix(instance.Lifecycle, "Pending"), // so an instance that a user has put in standby is not replaced
+			NotReadyReason: "is " + instance.State + " and " + instance.Lifecycle,
 		}
+
 		if len(nodes) > 0 && group.Role != topology.Bastion {
-			w = w.withNode(nodes, limit)
+			worker = worker.withNode(nodes, limit)
 		}
-		w.HealthChecks = append(w.HealthChecks, checkWorkerInAWS(o.Groups[group.Ref()], group, m.ID)...)
-		workers = append(workers, w)
+		worker.HealthChecks = append(worker.HealthChecks, checkWorkerInAWS(seen.Groups[group.Ref()], group, instance.ID)...)
+		workers = append(workers, worker)
 	}
 	return workers
 }
@@ -61,10 +63,12 @@ func (w Worker) withNode(nodes map[string]kube.Node, limit time.Duration) Worker
 		w.HealthChecks = []Check{{Name: "node", Result: CheckPassed, Reason: "its node is ready"}}
 		return w
 	}
+
 	w.HealthChecks = []Check{{Name: "node", Result: CheckFailed}}
 	if !w.Ready {
 		return w
 	}
+
 	w.Ready = false
 	w.Joined = hasNode && !node.Since.IsZero() && !node.Since.Before(w.Launched.Add(limit)) // an earlier failure is one of booting
 	w.NotReadyReason = "has no node in Kubernetes"
@@ -80,6 +84,7 @@ func checkWorkerInAWS(details actual.GroupDetails, group topology.AutoScalingGro
 	if !wasAsked {
 		return nil
 	}
+
 	checks := []Check{checkBalancers(details.Targets, group, instance), checkStatus(status)}
 	isPending := func(i actual.GroupInstance) bool {
 		return i.ID == instance && strings.HasPrefix(i.Lifecycle, "Pending")

@@ -12,18 +12,21 @@ import (
 // is excused for a limited time. Nothing excuses the last one.
 func (a *assessment) checkWorkers() {
 	var down []Failure
-	for _, f := range a.failures {
-		if f.Pod.Name != "" || f.Instance.Role == topology.ControlPlane {
+	for _, failure := range a.failures {
+		if failure.Pod.Name != "" || failure.Instance.Role == topology.ControlPlane {
 			continue
 		}
-		finding := condition.Of(condition.WorkerDown, "why", f.Summary, "remedy", f.Remedy).WithSubject(subject(f.Instance.ID))
-		if a.isLeaving(f.Instance, finding) || a.isBooting(f.Instance, finding) {
+
+		finding := condition.Of(condition.WorkerDown, "why", failure.Summary, "remedy", failure.Remedy).WithSubject(subject(failure.Instance.ID))
+		if a.isLeaving(failure.Instance, finding) || a.isBooting(failure.Instance, finding) {
 			a.addPending(finding)
 			continue
 		}
-		down = append(down, f)
+
+		down = append(down, failure)
 		a.addFinding(Degraded, finding)
 	}
+
 	switch {
 	case a.hasReadyWorker():
 	case len(down) > 0:
@@ -53,15 +56,17 @@ func (a *assessment) expectsWorker() bool {
 func (a *assessment) checkGroupSizes() {
 	for _, group := range a.Groups {
 		count := 0
-		for _, m := range a.Members() {
-			if m.Group == group.Ref() || m.Detached == group.Ref() {
+		for _, instance := range a.Members() {
+			if instance.Group == group.Ref() || instance.Detached == group.Ref() {
 				count++
 			}
 		}
+
 		wanted := max(group.Min, a.Desired[group.Ref()])
 		if group.Role == topology.ControlPlane || group.Role == topology.Bastion || count >= wanted {
 			continue
 		}
+
 		finding := condition.Of(condition.WorkersMissing, "group", group.Name, "count", count, "least", wanted).WithSubject(group.Ref())
 		isCauseUnknown := a.Intent.Changing && a.mayBeStarting()
 		mayBeLaunching := a.isChanged(group.Ref(), finding) || isCauseUnknown || count >= group.Min
@@ -145,32 +150,32 @@ func (a *assessment) hasFindingAbout(group topology.Ref) bool {
 }
 
 // isRecentlyLaunched reports whether an instance is still within the time that its group allows for becoming ready.
-func (a *assessment) isRecentlyLaunched(m topology.Instance) bool {
-	return m.ID != "" && a.At.Sub(m.Launched) < a.recoveryLimit(m.Owner())
+func (a *assessment) isRecentlyLaunched(instance topology.Instance) bool {
+	return instance.ID != "" && a.At.Sub(instance.Launched) < a.recoveryLimit(instance.Owner())
 }
 
 // isLeaving reports whether Quorate, an autoscaler or a termination handler is removing a node, and the finding about it is
 // within its time limit.
-func (a *assessment) isLeaving(m topology.Instance, finding condition.Condition) bool {
-	node := a.Nodes[m.ID]
+func (a *assessment) isLeaving(instance topology.Instance, finding condition.Condition) bool {
+	node := a.Nodes[instance.ID]
 	isBeingRemoved := !node.Draining.IsZero() || node.Deleting
-	return isBeingRemoved && a.isWithin(a.recoveryLimit(m.Owner()), finding)
+	return isBeingRemoved && a.isWithin(a.recoveryLimit(instance.Owner()), finding)
 }
 
 // isBooting reports whether an instance was launched recently, has never been ready, and was not already reported as failed.
-func (a *assessment) isBooting(m topology.Instance, finding condition.Condition) bool {
-	if a.Nodes[m.ID].WasReady || m.ReadyAfter > 0 || a.previous.readyInstances[m.ID] {
+func (a *assessment) isBooting(instance topology.Instance, finding condition.Condition) bool {
+	if a.Nodes[instance.ID].WasReady || instance.ReadyAfter > 0 || a.previous.readyInstances[instance.ID] {
 		return false
 	}
-	return a.isRecentlyLaunched(m) && findSame(a.previous.Findings, finding).Code == ""
+	return a.isRecentlyLaunched(instance) && findSame(a.previous.Findings, finding).Code == ""
 }
 
 // listReadyInstances returns the IDs of the recently launched instances that are ready now or were ready earlier.
 func (a *assessment) listReadyInstances() map[string]bool {
 	ready := map[string]bool{}
-	for _, m := range a.Instances {
-		if a.isRecentlyLaunched(m) && (a.Nodes[m.ID].Ready || a.previous.readyInstances[m.ID]) {
-			ready[m.ID] = true
+	for _, instance := range a.Instances {
+		if a.isRecentlyLaunched(instance) && (a.Nodes[instance.ID].Ready || a.previous.readyInstances[instance.ID]) {
+			ready[instance.ID] = true
 		}
 	}
 	return ready
