@@ -60,6 +60,7 @@ func (h *History) Changes(ctx context.Context, id string, since time.Time) ([]Ch
 		}
 		h.self = trimSessionName(aws.ToString(identity.Arn))
 	}
+
 	out, err := h.events.LookupEvents(ctx, &cloudtrail.LookupEventsInput{
 		LookupAttributes: []trailtypes.LookupAttribute{{AttributeKey: trailtypes.LookupAttributeKeyResourceName, AttributeValue: &id}},
 		StartTime:        &since,
@@ -68,6 +69,7 @@ func (h *History) Changes(ctx context.Context, id string, since time.Time) ([]Ch
 	if err != nil {
 		return nil, fmt.Errorf("find who changed %s: %w", id, err)
 	}
+
 	var changes []Change
 	for _, e := range out.Events {
 		if c, ok := h.parseChange(e); ok {
@@ -90,13 +92,15 @@ type eventRecord struct {
 
 // parseChange converts an event to a Change. It returns false for events that are malformed, failed, read-only, made by the
 // caller's own role, or without an identity.
-func (h *History) parseChange(e trailtypes.Event) (Change, bool) {
-	var r eventRecord
-	if err := json.Unmarshal([]byte(aws.ToString(e.CloudTrailEvent)), &r); err != nil || r.ErrorCode != "" || aws.ToString(e.ReadOnly) == "true" {
+func (h *History) parseChange(event trailtypes.Event) (Change, bool) {
+	var record eventRecord
+	if err := json.Unmarshal([]byte(aws.ToString(event.CloudTrailEvent)), &record); err != nil ||
+		record.ErrorCode != "" || aws.ToString(event.ReadOnly) == "true" {
 		return Change{}, false
 	}
-	identity := r.UserIdentity
-	by := aws.ToString(e.Username)
+
+	identity := record.UserIdentity
+	by := aws.ToString(event.Username)
 	switch {
 	case identity.ARN != "" && trimSessionName(identity.ARN) == h.self:
 		return Change{}, false
@@ -105,10 +109,11 @@ func (h *History) parseChange(e trailtypes.Event) (Change, bool) {
 	case identity.ARN != "":
 		by = arnResource(identity.ARN)
 	}
+
 	return Change{
-		Call: sanitizeName(aws.ToString(e.EventName)),
+		Call: sanitizeName(aws.ToString(event.EventName)),
 		By:   sanitizeName(by),
-		At:   aws.ToTime(e.EventTime),
+		At:   aws.ToTime(event.EventTime),
 	}, by != ""
 }
 
