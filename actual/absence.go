@@ -26,6 +26,7 @@ func IsResourceGone(ctx context.Context, c awsapi.Clients, id string) (bool, err
 	if err != nil {
 		return false, fmt.Errorf("ask for %s: %w", id, err)
 	}
+
 	var state string
 	switch out := output.(type) {
 	case *ec2.DescribeVolumesOutput:

@@ -26,57 +26,62 @@ func observeAlarms(ctx context.Context, o *discovery) error {
 	if len(o.groupNamesWithTag(topology.TagAlarms)) == 0 && !o.scope.DeletesCluster {
 		return nil
 	}
+
 	pages := cloudwatch.NewDescribeAlarmsPaginator(o.clients.CloudWatch, &cloudwatch.DescribeAlarmsInput{
 		AlarmNamePrefix: aws.String(topology.AlarmPrefix(o.scope.Cluster)),
 		AlarmTypes:      []cwtypes.AlarmType{cwtypes.AlarmTypeMetricAlarm},
 		MaxRecords:      page100,
 	})
 	var err error
-	o.alarms.found, err = awsapi.CollectPages(ctx, pages, func(p *cloudwatch.DescribeAlarmsOutput) []cwtypes.MetricAlarm { return p.MetricAlarms })
+	o.alarms.found, err = awsapi.CollectPages(ctx, pages, func(p *cloudwatch.DescribeAlarmsOutput) []cwtypes.MetricAlarm {
+		return p.MetricAlarms
+	})
 	return err
 }
 
 func observeAlarmTags(ctx context.Context, o *discovery) (err error) {
-	o.alarms.tags, err = awsapi.MapConcurrently(ctx, o.alarms.found, awsapi.IgnoreNotFound(func(ctx context.Context, a cwtypes.MetricAlarm) (topology.Tags, error) {
-		out, err := o.clients.CloudWatch.ListTagsForResource(ctx, &cloudwatch.ListTagsForResourceInput{ResourceARN: a.AlarmArn})
-		if err != nil {
-			return nil, err
-		}
-		return convertTags(out.Tags, func(t cwtypes.Tag) (*string, *string) { return t.Key, t.Value }), nil
-	}))
+	o.alarms.tags, err = awsapi.MapConcurrently(ctx, o.alarms.found,
+		awsapi.IgnoreNotFound(func(ctx context.Context, a cwtypes.MetricAlarm) (topology.Tags, error) {
+			out, err := o.clients.CloudWatch.ListTagsForResource(ctx, &cloudwatch.ListTagsForResourceInput{ResourceARN: a.AlarmArn})
+			if err != nil {
+				return nil, err
+			}
+			return convertTags(out.Tags, func(t cwtypes.Tag) (*string, *string) { return t.Key, t.Value }), nil
+		}))
 	return err
 }
 
 // convertAlarms adds the alarms that have the cluster's tags to the observed resources, and reports the others as unmanaged. An
 // alarm's ID is its name rather than its ARN, because nearly all CloudWatch calls take the name.
 func convertAlarms(o *discovery) {
-	for i, a := range o.alarms.found {
+	for i, alarm := range o.alarms.found {
 		tags := o.alarms.tags[i]
-		name := aws.ToString(a.AlarmName)
+		name := aws.ToString(alarm.AlarmName)
 		if !o.hasOwnershipTags(tags) {
-			o.addLeftover(candidate{kind: topology.KindAlarm, id: aws.ToString(a.AlarmArn), tags: tags}, reasonUntagged)
+			o.addLeftover(candidate{kind: topology.KindAlarm, id: aws.ToString(alarm.AlarmArn), tags: tags}, reasonUntagged)
 			continue
 		}
-		periods := int(aws.ToInt32(a.EvaluationPeriods))
-		watches, balancer := o.resolveDimensions(a.Dimensions)
+
+		periods := int(aws.ToInt32(alarm.EvaluationPeriods))
+		watches, balancer := o.resolveDimensions(alarm.Dimensions)
 		o.addResource(name, topology.Alarm{
 			Name:          name,
-			Description:   aws.ToString(a.AlarmDescription),
+			Description:   aws.ToString(alarm.AlarmDescription),
 			Watches:       watches,
 			LoadBalancer:  balancer,
-			Namespace:     aws.ToString(a.Namespace),
-			Metric:        aws.ToString(a.MetricName),
-			Statistic:     string(a.Statistic),
-			Comparison:    string(a.ComparisonOperator),
-			Threshold:     aws.ToFloat64(a.Threshold),
-			Period:        int(aws.ToInt32(a.Period)),
+			Namespace:     aws.ToString(alarm.Namespace),
+			Metric:        aws.ToString(alarm.MetricName),
+			Statistic:     string(alarm.Statistic),
+			Comparison:    string(alarm.ComparisonOperator),
+			Threshold:     aws.ToFloat64(alarm.Threshold),
+			Period:        int(aws.ToInt32(alarm.Period)),
 			Periods:       periods,
-			Datapoints:    cmp.Or(int(aws.ToInt32(a.DatapointsToAlarm)), periods),
-			MissingData:   cmp.Or(aws.ToString(a.TreatMissingData), "missing"),
-			AlarmActions:  slices.Sorted(slices.Values(a.AlarmActions)),
-			OKActions:     slices.Sorted(slices.Values(a.OKActions)),
-			NoDataActions: slices.Sorted(slices.Values(a.InsufficientDataActions)),
-			Enabled:       aws.ToBool(a.ActionsEnabled),
+			Datapoints:    cmp.Or(int(aws.ToInt32(alarm.DatapointsToAlarm)), periods),
+			MissingData:   cmp.Or(aws.ToString(alarm.TreatMissingData), "missing"),
+			AlarmActions:  slices.Sorted(slices.Values(alarm.AlarmActions)),
+			OKActions:     slices.Sorted(slices.Values(alarm.OKActions)),
+			NoDataActions: slices.Sorted(slices.Values(alarm.InsufficientDataActions)),
+			Enabled:       aws.ToBool(alarm.ActionsEnabled),
 			Tags:          tags,
 			Ownership:     topology.Owned,
 		})

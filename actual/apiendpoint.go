@@ -35,16 +35,24 @@ func observeAPIAddresses(ctx context.Context, o *discovery) error {
 	if balancer.State != nil && balancer.State.Code == elbtypes.LoadBalancerStateEnumProvisioning {
 		return nil
 	}
+
 	pages := ec2.NewDescribeNetworkInterfacesPaginator(o.clients.EC2, &ec2.DescribeNetworkInterfacesInput{
-		Filters: []ec2types.Filter{awsapi.Filter("vpc-id", aws.ToString(balancer.VpcId)), awsapi.Filter("interface-type", "network_load_balancer")},
+		Filters: []ec2types.Filter{
+			awsapi.Filter("vpc-id", aws.ToString(balancer.VpcId)),
+			awsapi.Filter("interface-type", "network_load_balancer"),
+		},
 	})
-	interfaces, err := awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeNetworkInterfacesOutput) []ec2types.NetworkInterface { return p.NetworkInterfaces })
+	interfaces, err := awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeNetworkInterfacesOutput) []ec2types.NetworkInterface {
+		return p.NetworkInterfaces
+	})
+
 	needsIPv6 := balancer.IpAddressType == elbtypes.IpAddressTypeDualstack
 	ready := map[string]bool{} // by subnet ID
 	for _, eni := range interfaces {
 		if !strings.HasPrefix(aws.ToString(eni.Description), "ELB net/"+aws.ToString(balancer.LoadBalancerName)+"/") {
 			continue
 		}
+
 		if address := aws.ToString(eni.PrivateIpAddress); address != "" {
 			o.apiAddresses = append(o.apiAddresses, address)
 		}
@@ -53,6 +61,7 @@ func observeAPIAddresses(ctx context.Context, o *discovery) error {
 			o.apiAddresses = append(o.apiAddresses, aws.ToString(address.Ipv6Address))
 		}
 	}
+
 	// The interfaces appear one at a time. Never report a partial list: instances that booted with it would all be replaced later.
 	if slices.ContainsFunc(balancer.AvailabilityZones, func(z elbtypes.AvailabilityZone) bool { return !ready[aws.ToString(z.SubnetId)] }) {
 		o.apiAddresses = nil

@@ -33,6 +33,7 @@ func observeAutoScalingGroups(ctx context.Context, o *discovery) error {
 	found, err := awsapi.CollectPages(ctx, pages, func(p *autoscaling.DescribeAutoScalingGroupsOutput) []asgtypes.AutoScalingGroup {
 		return p.AutoScalingGroups
 	})
+
 	o.groups.found = slices.DeleteFunc(found, func(g asgtypes.AutoScalingGroup) bool { return aws.ToString(g.Status) != "" })
 	return err
 }
@@ -63,35 +64,36 @@ func versionAlias(g asgtypes.AutoScalingGroup) string {
 
 // convertAutoScalingGroups adds each group that has the cluster's ownership tags to the observed resources.
 func convertAutoScalingGroups(o *discovery) {
-	for _, g := range o.groups.found {
-		name := aws.ToString(g.AutoScalingGroupName)
-		tags := groupTags(g.Tags)
+	for _, group := range o.groups.found {
+		name := aws.ToString(group.AutoScalingGroupName)
+		tags := groupTags(group.Tags)
 		if !o.hasOwnershipTags(tags) {
 			continue
 		}
-		tags = markUnpropagated(tags, g.Tags)
-		launched := o.launchedVersion(g)
+
+		tags = markUnpropagated(tags, group.Tags)
+		launched := o.launchedVersion(group)
 		o.addResource(name, topology.AutoScalingGroup{
 			Name:                 name,
 			Role:                 topology.RoleOf(tags),
 			LaunchTemplate:       o.refByID(&launched.template),
 			Template:             o.launchTemplates.digests[launched],
-			Follows:              versionAlias(g),
+			Follows:              versionAlias(group),
 			BootHash:             o.launchTemplates.bootHashes[launched],
-			Mixed:                convertMixedInstances(g.MixedInstancesPolicy),
-			Min:                  minSize(g),
-			Max:                  int(aws.ToInt32(g.MaxSize)),
-			Subnets:              o.refsByID(splitSubnetIDs(aws.ToString(g.VPCZoneIdentifier))),
-			Zones:                slices.Sorted(slices.Values(g.AvailabilityZones)),
-			TargetGroups:         o.refsByID(g.TargetGroupARNs),
-			ClassicLoadBalancers: o.classicRefs(g.LoadBalancerNames),
-			Metrics:              sortedStrings(g.EnabledMetrics, func(m asgtypes.EnabledMetric) *string { return m.Metric }),
-			ProtectFromScaleIn:   aws.ToBool(g.NewInstancesProtectedFromScaleIn),
-			SuspendedProcesses:   suspendedProcesses(g),
-			MaxInstanceLifetime:  int(aws.ToInt32(g.MaxInstanceLifetime)),
-			CapacityRebalance:    aws.ToBool(g.CapacityRebalance),
-			BalancerHealth:       topology.RoleOf(tags) == topology.ControlPlane && strings.Contains(aws.ToString(g.HealthCheckType), "ELB"),
-			WarmPool:             convertWarmPool(g.WarmPoolConfiguration),
+			Mixed:                convertMixedInstances(group.MixedInstancesPolicy),
+			Min:                  minSize(group),
+			Max:                  int(aws.ToInt32(group.MaxSize)),
+			Subnets:              o.refsByID(splitSubnetIDs(aws.ToString(group.VPCZoneIdentifier))),
+			Zones:                slices.Sorted(slices.Values(group.AvailabilityZones)),
+			TargetGroups:         o.refsByID(group.TargetGroupARNs),
+			ClassicLoadBalancers: o.classicRefs(group.LoadBalancerNames),
+			Metrics:              sortedStrings(group.EnabledMetrics, func(m asgtypes.EnabledMetric) *string { return m.Metric }),
+			ProtectFromScaleIn:   aws.ToBool(group.NewInstancesProtectedFromScaleIn),
+			SuspendedProcesses:   suspendedProcesses(group),
+			MaxInstanceLifetime:  int(aws.ToInt32(group.MaxInstanceLifetime)),
+			CapacityRebalance:    aws.ToBool(group.CapacityRebalance),
+			BalancerHealth:       topology.RoleOf(tags) == topology.ControlPlane && strings.Contains(aws.ToString(group.HealthCheckType), "ELB"),
+			WarmPool:             convertWarmPool(group.WarmPoolConfiguration),
 			FormerTags:           o.formerTags(launched.template, tags),
 			Tags:                 tags,
 			Ownership:            topology.Owned,
@@ -118,7 +120,7 @@ func (o *discovery) formerTags(template string, onGroup topology.Tags) []string 
 	return slices.Sorted(maps.Keys(former))
 }
 
-// minSize returns the minimum size of a group. That Quorate lowers it during a swap is no drift.
+// minSize returns the minimum size of a group. Quorate lowers it during a swap, which does not count as drift.
 func minSize(g asgtypes.AutoScalingGroup) int {
 	var swap topology.Swap
 	for _, tag := range g.Tags {
@@ -162,6 +164,7 @@ func (o *discovery) collectMarks() map[topology.Ref]topology.Tags {
 	for ref, value := range o.applied {
 		marks[ref] = topology.Tags{topology.TagApplied: value}
 	}
+
 	for _, g := range o.groups.found {
 		ref := topology.Ref{Kind: topology.KindAutoScalingGroup, Name: aws.ToString(g.AutoScalingGroupName)}
 		for _, t := range g.Tags {

@@ -40,6 +40,7 @@ func NewBalancers() *Balancers {
 func (b *Balancers) saveTags(arn string, tags topology.Tags) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+
 	if now := time.Now(); now.After(b.tagsExpire) {
 		b.tags = map[string]topology.Tags{}
 		b.tagsExpire = now.Add(foreignTagsMaxAge)
@@ -52,10 +53,12 @@ func (b *Balancers) saveTags(arn string, tags topology.Tags) {
 func (b *Balancers) foreignTags(arn, cluster string) (tags topology.Tags, isForeign bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+
 	tags = b.tags[arn]
 	if len(tags) == 0 || time.Now().After(b.tagsExpire) {
 		return nil, false
 	}
+
 	for key, value := range tags {
 		if strings.Contains(key, cluster) || strings.Contains(value, cluster) {
 			return nil, false
@@ -91,14 +94,17 @@ func (s *sharedList[T]) get(ctx context.Context, list func() ([]T, error)) ([]T,
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
+
 	if s.latest > startedBefore {
 		return slices.Clone(s.items), s.err
 	}
+
 	number := s.started.Add(1)
 	items, err := list()
 	if ctx.Err() != nil {
 		return nil, ctx.Err() // the other callers must not fail because this one has given up
 	}
+
 	s.latest = number
 	s.items = items
 	s.err = err

@@ -40,21 +40,25 @@ func (o *discovery) classicNames() []string {
 		prefix, _, _ := strings.Cut(name, ".")
 		names = append(names, topology.LoadBalancerName(prefix, o.scope.Cluster))
 	}
+
 	for _, g := range o.groups.found {
 		if topology.RoleOf(groupTags(g.Tags)) != topology.Worker {
 			names = append(names, g.LoadBalancerNames...)
 		}
 	}
+
 	for _, r := range o.records {
 		if r.AliasTarget != nil {
 			names = append(names, o.classicNamesForHost(aws.ToString(r.AliasTarget.DNSName))...)
 		}
 	}
+
 	for _, l := range o.ownedLoadBalancers() {
 		if replaces, ok := topology.ParseReplacesTag(o.loadBalancers.tags[aws.ToString(l.LoadBalancerArn)][topology.TagReplaces]); ok {
 			names = append(names, replaces.AWSName)
 		}
 	}
+
 	slices.Sort(names)
 	return slices.Compact(names)
 }
@@ -70,6 +74,7 @@ func (o *discovery) classicNamesForHost(host string) []string {
 	if isNetworkBalancer || !strings.Contains(host, "."+o.scope.Region+".elb.") {
 		return nil
 	}
+
 	for _, prefix := range balancerPrefixes {
 		if name := topology.LoadBalancerName(prefix, o.scope.Cluster); strings.HasPrefix(host, name+"-") {
 			return []string{name}
@@ -80,23 +85,27 @@ func (o *discovery) classicNamesForHost(host string) []string {
 
 // describeClassicELB reads the description, tags and attributes of a Classic load balancer concurrently.
 func (o *discovery) describeClassicELB(ctx context.Context, name string) (*classicResponse, error) {
-	var a classicResponse
-	return &a, awsapi.RunConcurrently(func() error {
+	var response classicResponse
+	return &response, awsapi.RunConcurrently(func() error {
 		out, err := o.clients.ClassicELB.DescribeLoadBalancers(ctx, &classicelb.DescribeLoadBalancersInput{LoadBalancerNames: []string{name}})
 		if err == nil {
-			a.LoadBalancerDescription = firstOrZero(out.LoadBalancerDescriptions)
+			response.LoadBalancerDescription = firstOrZero(out.LoadBalancerDescriptions)
 		}
 		return err
 	}, func() error {
 		out, err := o.clients.ClassicELB.DescribeTags(ctx, &classicelb.DescribeTagsInput{LoadBalancerNames: []string{name}})
 		if err == nil {
-			a.tags = convertTags(firstOrZero(out.TagDescriptions).Tags, func(t classictypes.Tag) (*string, *string) { return t.Key, t.Value })
+			response.tags = convertTags(firstOrZero(out.TagDescriptions).Tags, func(t classictypes.Tag) (*string, *string) {
+				return t.Key, t.Value
+			})
 		}
 		return err
 	}, func() error {
-		out, err := o.clients.ClassicELB.DescribeLoadBalancerAttributes(ctx, &classicelb.DescribeLoadBalancerAttributesInput{LoadBalancerName: &name})
+		out, err := o.clients.ClassicELB.DescribeLoadBalancerAttributes(ctx, &classicelb.DescribeLoadBalancerAttributesInput{
+			LoadBalancerName: &name,
+		})
 		if err == nil && out.LoadBalancerAttributes != nil {
-			a.attributes = *out.LoadBalancerAttributes
+			response.attributes = *out.LoadBalancerAttributes
 		}
 		return err
 	})
@@ -104,24 +113,25 @@ func (o *discovery) describeClassicELB(ctx context.Context, name string) (*class
 
 // convertClassicELBs adds the cluster's Classic load balancers for the API and the bastions to the observed resources.
 func convertClassicELBs(o *discovery) {
-	for _, a := range o.classicELBs {
-		if !o.isOwnedBalancer(a.tags) {
+	for _, balancer := range o.classicELBs {
+		if !o.isOwnedBalancer(balancer.tags) {
 			continue
 		}
-		name := aws.ToString(a.LoadBalancerName)
+
+		name := aws.ToString(balancer.LoadBalancerName)
 		o.addResource(name, topology.ClassicELB{
-			Name:            a.tags[topology.TagName],
+			Name:            balancer.tags[topology.TagName],
 			AWSName:         name,
-			Internal:        aws.ToString(a.Scheme) == "internal",
-			Subnets:         o.refsByID(a.Subnets),
-			SecurityGroups:  o.refsByID(a.SecurityGroups),
-			Listeners:       convertClassicListeners(a.ListenerDescriptions),
-			HealthCheck:     convertClassicHealthCheck(a.HealthCheck),
-			CrossZone:       cmp.Or(a.attributes.CrossZoneLoadBalancing, &classictypes.CrossZoneLoadBalancing{}).Enabled,
-			IdleTimeout:     int(aws.ToInt32(cmp.Or(a.attributes.ConnectionSettings, &classictypes.ConnectionSettings{}).IdleTimeout)),
-			DrainingTimeout: a.drainingTimeout(),
-			AccessLog:       a.accessLog(),
-			Tags:            a.tags,
+			Internal:        aws.ToString(balancer.Scheme) == "internal",
+			Subnets:         o.refsByID(balancer.Subnets),
+			SecurityGroups:  o.refsByID(balancer.SecurityGroups),
+			Listeners:       convertClassicListeners(balancer.ListenerDescriptions),
+			HealthCheck:     convertClassicHealthCheck(balancer.HealthCheck),
+			CrossZone:       cmp.Or(balancer.attributes.CrossZoneLoadBalancing, &classictypes.CrossZoneLoadBalancing{}).Enabled,
+			IdleTimeout:     int(aws.ToInt32(cmp.Or(balancer.attributes.ConnectionSettings, &classictypes.ConnectionSettings{}).IdleTimeout)),
+			DrainingTimeout: balancer.drainingTimeout(),
+			AccessLog:       balancer.accessLog(),
+			Tags:            balancer.tags,
 			Ownership:       topology.Owned,
 		})
 	}

@@ -84,26 +84,29 @@ func (o Observer) ReadControlPlane(ctx context.Context, want topology.Topology, 
 
 // readControlPlane probes etcd last, because quorum decisions need the freshest data.
 func (o Observer) readControlPlane(ctx context.Context, want topology.Topology, ids topology.Bindings, nodes Nodes) (*ControlPlane, error) {
-	c := &ControlPlane{KubeNodes: nodes}
+	plane := &ControlPlane{KubeNodes: nodes}
 	if len(topology.ControlPlaneGroups(want)) > 0 {
 		var err error
-		if c.AWS, err = o.AWS.ControlPlane(ctx, want, ids); err != nil {
+		if plane.AWS, err = o.AWS.ControlPlane(ctx, want, ids); err != nil {
 			return nil, fmt.Errorf("observe the control plane: %w", err)
 		}
 	}
-	c.Hosts = listHosts(want, c.AWS)
-	c.Endpoints = listEndpoints(o.Cluster, c.Hosts)
-	o.probeEtcd(ctx, c)
-	for i, h := range c.Hosts {
-		if c.mayBeBroken(h) {
-			c.Hosts[i].APIServer = o.askAPIServer(ctx, nodes, h.Instance.ID)
-			c.Hosts[i].StatusCheck = o.AWS.StatusCheck(ctx, h.Instance.ID)
+
+	plane.Hosts = listHosts(want, plane.AWS)
+	plane.Endpoints = listEndpoints(o.Cluster, plane.Hosts)
+	o.probeEtcd(ctx, plane)
+
+	for i, host := range plane.Hosts {
+		if plane.mayBeBroken(host) {
+			plane.Hosts[i].APIServer = o.askAPIServer(ctx, nodes, host.Instance.ID)
+			plane.Hosts[i].StatusCheck = o.AWS.StatusCheck(ctx, host.Instance.ID)
 		}
 	}
-	if c.IsStale() { // those checks were slow
-		o.probeEtcd(ctx, c)
+
+	if plane.IsStale() { // those checks were slow
+		o.probeEtcd(ctx, plane)
 	}
-	return c, nil
+	return plane, nil
 }
 
 func listHosts(want topology.Topology, live Resources) (hosts []Host) {
@@ -112,14 +115,16 @@ func listHosts(want topology.Topology, live Resources) (hosts []Host) {
 		if len(group.Zones) == 0 {
 			continue
 		}
+
 		group.BootFiles = nil // they are large, and a host is kept between probes
-		h := Host{Group: group, Volumes: volumes[group.Ref()]}
-		slices.SortStableFunc(h.Volumes, func(a, b topology.Volume) int { return cmp.Compare(a.EtcdCluster, b.EtcdCluster) })
+		host := Host{Group: group, Volumes: volumes[group.Ref()]}
+		slices.SortStableFunc(host.Volumes, func(a, b topology.Volume) int { return cmp.Compare(a.EtcdCluster, b.EtcdCluster) })
 		if active := live.Groups[group.Name].ActiveInstances(); len(active) == 1 {
-			h.Instance = live.Instances[active[0].ID]
+			host.Instance = live.Instances[active[0].ID]
 		}
-		hosts = append(hosts, h)
+		hosts = append(hosts, host)
 	}
+
 	slices.SortFunc(hosts, func(a, b Host) int {
 		return cmp.Or(cmp.Compare(a.Group.Zones[0], b.Group.Zones[0]), cmp.Compare(a.Group.Name, b.Group.Name))
 	})
@@ -128,17 +133,18 @@ func listHosts(want topology.Topology, live Resources) (hosts []Host) {
 
 func listEndpoints(cluster string, hosts []Host) (clusters []etcdclient.Cluster) {
 	members := map[string][]etcdclient.Member{}
-	for _, h := range hosts {
-		for _, v := range h.Volumes {
-			port, peer := etcdclient.MemberEndpoints(cluster, v.EtcdCluster, v.Member)
-			member := etcdclient.Member{Name: v.Member, Zone: h.Group.Zones[0], Peer: peer}
-			if h.Instance.Address.IsValid() {
-				member.Instance = h.Instance.ID
-				member.Address = netip.AddrPortFrom(h.Instance.Address, port)
+	for _, host := range hosts {
+		for _, volume := range host.Volumes {
+			port, peer := etcdclient.MemberEndpoints(cluster, volume.EtcdCluster, volume.Member)
+			member := etcdclient.Member{Name: volume.Member, Zone: host.Group.Zones[0], Peer: peer}
+			if host.Instance.Address.IsValid() {
+				member.Instance = host.Instance.ID
+				member.Address = netip.AddrPortFrom(host.Instance.Address, port)
 			}
-			members[v.EtcdCluster] = append(members[v.EtcdCluster], member)
+			members[volume.EtcdCluster] = append(members[volume.EtcdCluster], member)
 		}
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(members)) {
 		clusters = append(clusters, etcdclient.Cluster{Name: name, Members: members[name]})
 	}
@@ -207,6 +213,7 @@ func (o Observer) askAPIServer(ctx context.Context, nodes Nodes, instance string
 	if !nodes.AreKnown() {
 		return kube.Readiness{}
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, apiServerTimeout)
 	defer cancel()
 	return o.Kubernetes.Readiness(ctx, cmp.Or(nodes.ByInstance[instance].Name, instance))

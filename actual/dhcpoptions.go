@@ -12,23 +12,27 @@ import (
 )
 
 func observeDHCPOptions(ctx context.Context, o *discovery) (err error) {
-	pages := ec2.NewDescribeDhcpOptionsPaginator(o.clients.EC2, &ec2.DescribeDhcpOptionsInput{Filters: o.ownershipFilters(), MaxResults: page1000})
+	pages := ec2.NewDescribeDhcpOptionsPaginator(o.clients.EC2, &ec2.DescribeDhcpOptionsInput{
+		Filters:    o.ownershipFilters(),
+		MaxResults: page1000,
+	})
 	o.dhcpOptions, err = awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeDhcpOptionsOutput) []ec2types.DhcpOptions { return p.DhcpOptions })
 	return err
 }
 
 // convertDHCPOptions adds the cluster's DHCP option sets to the observed resources.
 func convertDHCPOptions(o *discovery) {
-	for _, d := range o.dhcpOptions {
-		id := aws.ToString(d.DhcpOptionsId)
-		tags := ec2Tags(d.Tags)
+	for _, set := range o.dhcpOptions {
+		id := aws.ToString(set.DhcpOptionsId)
+		tags := ec2Tags(set.Tags)
 		ident, ok := o.identifyResource(candidate{kind: topology.KindDHCPOptions, id: id, tags: tags})
 		if !ok {
 			continue
 		}
+
 		options := topology.DHCPOptions{Name: ident.name, Tags: tags, Ownership: ident.owner}
-		for _, c := range d.DhcpConfigurations {
-			switch values := awsapi.MapToStrings(c.Values, func(v ec2types.AttributeValue) *string { return v.Value }); aws.ToString(c.Key) {
+		for _, setting := range set.DhcpConfigurations {
+			switch values := awsapi.MapToStrings(setting.Values, func(v ec2types.AttributeValue) *string { return v.Value }); aws.ToString(setting.Key) {
 			case "domain-name":
 				options.DomainName = firstOrZero(values)
 			case "domain-name-servers":

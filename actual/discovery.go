@@ -78,6 +78,7 @@ func newDiscovery(c awsapi.Clients, s Scope) (*discovery, error) {
 	if s.Balancers == nil {
 		s.Balancers = NewBalancers()
 	}
+
 	o := &discovery{
 		clients:   c,
 		scope:     s,
@@ -87,6 +88,7 @@ func newDiscovery(c awsapi.Clients, s Scope) (*discovery, error) {
 		resources: map[topology.Ref]topology.Resource{},
 		applied:   map[topology.Ref]string{},
 	}
+
 	for _, ref := range s.Shared {
 		if !kindObservers[ref.Kind].canBeShared {
 			return nil, fmt.Errorf("observe %s: a resource of this kind cannot be given by id", ref)
@@ -104,6 +106,7 @@ func (o *discovery) addResource(id string, r topology.Resource) {
 			"remove the one that is not in use, or its %s tag", ref, existingID, id, topology.TagCluster))
 		return
 	}
+
 	o.bindings[ref] = id
 	o.refs[id] = ref
 	o.resources[ref] = r

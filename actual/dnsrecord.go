@@ -68,6 +68,7 @@ func observeDNSRecords(ctx context.Context, o *discovery) error {
 	if o.zone.id == "" {
 		return nil
 	}
+
 	responses, err := awsapi.MapConcurrently(ctx, o.recordRanges(), o.listRecords)
 	names := o.recordNames()
 	for _, r := range slices.Concat(responses...) {
@@ -78,16 +79,17 @@ func observeDNSRecords(ctx context.Context, o *discovery) error {
 	return err
 }
 
-func (o *discovery) listRecords(ctx context.Context, s nameRange) ([]dnstypes.ResourceRecordSet, error) {
-	in := &route53.ListResourceRecordSetsInput{HostedZoneId: &o.zone.id, StartRecordName: &s.from, MaxItems: page300}
+func (o *discovery) listRecords(ctx context.Context, span nameRange) ([]dnstypes.ResourceRecordSet, error) {
+	in := &route53.ListResourceRecordSetsInput{HostedZoneId: &o.zone.id, StartRecordName: &span.from, MaxItems: page300}
 	var found []dnstypes.ResourceRecordSet
 	for pages := route53.NewListResourceRecordSetsPaginator(o.clients.Route53, in); pages.HasMorePages(); {
 		page, err := pages.NextPage(ctx)
 		if err != nil {
 			return nil, err
 		}
+
 		for _, r := range page.ResourceRecordSets {
-			if awsapi.DNSSortKey(recordName(r)) > awsapi.DNSSortKey(s.to) {
+			if awsapi.DNSSortKey(recordName(r)) > awsapi.DNSSortKey(span.to) {
 				return found, nil
 			}
 			found = append(found, r)
@@ -104,22 +106,26 @@ func recordName(r dnstypes.ResourceRecordSet) string {
 // other than the cluster, it reports that for an operator to fix.
 func convertDNSRecords(o *discovery) {
 	o.reportNamesOutsideZone()
-	for _, r := range o.records {
+	for _, recordSet := range o.records {
 		record := topology.DNSRecord{
-			Name:      recordName(r),
-			Type:      string(r.Type),
+			Name:      recordName(recordSet),
+			Type:      string(recordSet.Type),
 			Zone:      o.scope.Zone,
-			TTL:       int(aws.ToInt64(r.TTL)),
+			TTL:       int(aws.ToInt64(recordSet.TTL)),
 			Ownership: topology.Owned,
 		}
-		if r.AliasTarget != nil {
-			record.Alias = o.resolveAlias(*r.AliasTarget)
+		if recordSet.AliasTarget != nil {
+			record.Alias = o.resolveAlias(*recordSet.AliasTarget)
 		}
-		record.Values = slices.Sorted(slices.Values(recordValues(r)))
-		if o.isOwnedRecord(r) {
+		record.Values = slices.Sorted(slices.Values(recordValues(recordSet)))
+
+		if o.isOwnedRecord(recordSet) {
 			o.addResource(o.zone.id+"/"+record.Ref().Name, record)
 		} else if slices.Contains(o.scope.Records, record.Ref()) {
-			o.addUnmetPrerequisite(record.Ref(), condition.Of(condition.RecordTaken, "zone", o.zone.name, "content", describeRecordTarget(r)))
+			o.addUnmetPrerequisite(record.Ref(), condition.Of(condition.RecordTaken,
+				"zone", o.zone.name,
+				"content", describeRecordTarget(recordSet),
+			))
 		}
 	}
 }
@@ -144,6 +150,7 @@ func (o *discovery) isOwnedRecord(r dnstypes.ResourceRecordSet) bool {
 	if r.AliasTarget == nil {
 		return o.isInClusterDomain(recordName(r)) || slices.ContainsFunc(r.ResourceRecords, o.isOwnedAddress)
 	}
+
 	host := normalizeHost(aws.ToString(r.AliasTarget.DNSName))
 	if o.resolveAlias(*r.AliasTarget).Kind != topology.KindGiven {
 		return true
@@ -160,7 +167,11 @@ func (o *discovery) isOwnedAddress(r dnstypes.ResourceRecord) bool {
 	address := aws.ToString(r.Value)
 	return address == topology.PlaceholderIPv4 || address == topology.PlaceholderIPv6 ||
 		slices.ContainsFunc(o.ec2Instances, func(i ec2types.Instance) bool {
-			return slices.Contains([]string{aws.ToString(i.PublicIpAddress), aws.ToString(i.PrivateIpAddress), aws.ToString(i.Ipv6Address)}, address)
+			return slices.Contains([]string{
+				aws.ToString(i.PublicIpAddress),
+				aws.ToString(i.PrivateIpAddress),
+				aws.ToString(i.Ipv6Address),
+			}, address)
 		})
 }
 

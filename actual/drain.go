@@ -32,18 +32,19 @@ type Drain struct {
 
 // ReadDrains returns the drains of the observed nodes, in the order of their instances.
 func ReadDrains(ctx context.Context, api DrainInspector, seen Observation, rolling map[topology.Ref]topology.RollingUpdate) (all []Drain) {
-	for _, m := range seen.Instances {
-		node := seen.Kubernetes.Nodes.ByInstance[m.ID]
+	for _, instance := range seen.Instances {
+		node := seen.Kubernetes.Nodes.ByInstance[instance.ID]
 		if node.Draining.IsZero() && !node.DrainPostponed {
 			continue
 		}
-		settings := rolling[m.Owner()]
+
+		settings := rolling[instance.Owner()]
 		found, err := api.DryRunDrain(ctx, []kube.NodeGroup{{Nodes: []kube.Node{node}, Settings: settings}})
-		d := Drain{Node: node, ForceAfter: settings.ForceAfter, Blockers: slices.Concat(found...), Err: err}
-		if len(d.Blockers) > 0 {
-			d.Owners, d.Err = api.Owners(ctx, d.Blockers[0].Pods)
+		drain := Drain{Node: node, ForceAfter: settings.ForceAfter, Blockers: slices.Concat(found...), Err: err}
+		if len(drain.Blockers) > 0 {
+			drain.Owners, drain.Err = api.Owners(ctx, drain.Blockers[0].Pods)
 		}
-		all = append(all, d)
+		all = append(all, drain)
 	}
 	return all
 }
@@ -55,7 +56,8 @@ func (d Drain) Describe() condition.Condition {
 		c = c.Suffix("; the other nodes come first")
 	}
 	if d.ForceAfter > 0 && !d.Node.Draining.IsZero() {
-		c = c.WithPeriod(d.Node.Draining, d.Node.Draining.Add(d.ForceAfter)).Suffix("; then it is drained by force (quorate.dev/drain-force-after)")
+		c = c.WithPeriod(d.Node.Draining, d.Node.Draining.Add(d.ForceAfter)).
+			Suffix("; then it is drained by force (quorate.dev/drain-force-after)")
 	}
 	return c
 }
@@ -69,6 +71,7 @@ func (d Drain) waitReason() condition.Condition {
 	case len(d.Blockers) == 0:
 		return condition.Of(condition.DrainEnding, "node", d.Node.Name)
 	}
+
 	obstacle := d.Blockers[0]
 	remedy := "let its owner run more pods, or allow one to be unavailable"
 	if obstacle.Budget == "" {
@@ -77,6 +80,7 @@ func (d Drain) waitReason() condition.Condition {
 	if !obstacle.Permanent {
 		remedy += "; it goes on by itself when they are healthy"
 	}
+
 	blocked := condition.Of(condition.DrainBlocked, "node", d.Node.Name, "by", obstacle, "how", remedy)
 	return blocked.WithActor(cmp.Or(condition.Actor(strings.Join(d.Owners, ", ")), blocked.Who))
 }

@@ -48,10 +48,12 @@ func (o *discovery) describeEgressOnlyGateways(ctx context.Context, filters []ec
 		Filters:    filters,
 		MaxResults: aws.Int32(page255),
 	})
+
 	o.egressOnly.observed = true
-	o.egressOnly.found, err = awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeEgressOnlyInternetGatewaysOutput) []ec2types.EgressOnlyInternetGateway {
-		return p.EgressOnlyInternetGateways
-	})
+	o.egressOnly.found, err = awsapi.CollectPages(ctx, pages,
+		func(p *ec2.DescribeEgressOnlyInternetGatewaysOutput) []ec2types.EgressOnlyInternetGateway {
+			return p.EgressOnlyInternetGateways
+		})
 	return err
 }
 

@@ -23,6 +23,7 @@ func observeElasticIPs(ctx context.Context, o *discovery) (err error) {
 		}
 		lookups = append(lookups, []ec2types.Filter{awsapi.Filter(filterName, given)})
 	}
+
 	o.elasticIPs, err = describeAll(lookups, func(filters []ec2types.Filter) ([]ec2types.Address, error) {
 		out, err := o.clients.EC2.DescribeAddresses(ctx, &ec2.DescribeAddressesInput{Filters: filters})
 		if err != nil {

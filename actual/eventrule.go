@@ -25,12 +25,14 @@ func observeEventRules(ctx context.Context, o *discovery) error {
 	if o.queues.url == "" {
 		return nil
 	}
+
 	in := &eventbridge.ListRulesInput{NamePrefix: aws.String(topology.EventRuleName(o.scope.Cluster, ""))}
 	for {
 		out, err := o.clients.EventBridge.ListRules(ctx, in)
 		if err != nil {
 			return err
 		}
+
 		o.eventRules.found = append(o.eventRules.found, out.Rules...)
 		in.NextToken = out.NextToken
 		if in.NextToken == nil {
@@ -41,17 +43,21 @@ func observeEventRules(ctx context.Context, o *discovery) error {
 
 // observeEventRuleDetails reads the tags and targets of the rules concurrently.
 func observeEventRuleDetails(ctx context.Context, o *discovery) error {
-	return awsapi.RunConcurrently(func() error { return observeEventRuleTags(ctx, o) }, func() error { return observeEventRuleTargets(ctx, o) })
+	return awsapi.RunConcurrently(
+		func() error { return observeEventRuleTags(ctx, o) },
+		func() error { return observeEventRuleTargets(ctx, o) },
+	)
 }
 
 func observeEventRuleTags(ctx context.Context, o *discovery) (err error) {
-	o.eventRules.tags, err = awsapi.MapConcurrently(ctx, o.eventRules.found, awsapi.IgnoreNotFound(func(ctx context.Context, r ebtypes.Rule) (topology.Tags, error) {
-		out, err := o.clients.EventBridge.ListTagsForResource(ctx, &eventbridge.ListTagsForResourceInput{ResourceARN: r.Arn})
-		if err != nil {
-			return nil, err
-		}
-		return convertTags(out.Tags, func(t ebtypes.Tag) (*string, *string) { return t.Key, t.Value }), nil
-	}))
+	o.eventRules.tags, err = awsapi.MapConcurrently(ctx, o.eventRules.found,
+		awsapi.IgnoreNotFound(func(ctx context.Context, r ebtypes.Rule) (topology.Tags, error) {
+			out, err := o.clients.EventBridge.ListTagsForResource(ctx, &eventbridge.ListTagsForResourceInput{ResourceARN: r.Arn})
+			if err != nil {
+				return nil, err
+			}
+			return convertTags(out.Tags, func(t ebtypes.Tag) (*string, *string) { return t.Key, t.Value }), nil
+		}))
 	return err
 }
 
@@ -61,12 +67,14 @@ func observeEventRuleTargets(ctx context.Context, o *discovery) error {
 	if o.queueARN() == "" || len(o.eventRules.found) == 0 {
 		return nil
 	}
+
 	in := &eventbridge.ListRuleNamesByTargetInput{TargetArn: aws.String(o.queueARN())}
 	for {
 		out, err := o.clients.EventBridge.ListRuleNamesByTarget(ctx, in)
 		if err != nil {
 			return err
 		}
+
 		o.eventRules.targetingQueue = append(o.eventRules.targetingQueue, out.RuleNames...)
 		in.NextToken = out.NextToken
 		if in.NextToken == nil {
@@ -84,6 +92,7 @@ func convertEventRules(o *discovery) {
 		if !o.hasOwnershipTags(tags) {
 			continue
 		}
+
 		pattern, err := topology.CanonicalPattern(aws.ToString(r.EventPattern))
 		o.recordParseError("event rule "+name, err)
 		rule := topology.EventRule{

@@ -86,23 +86,25 @@ const (
 	maxStatusChecks = 10
 )
 
-// readGroups makes no request for a group that works, and has no marks.
-func (o Observer) readGroups(ctx context.Context, req Request, c ControlPlane, nodes Nodes) map[topology.Ref]GroupDetails {
+// readGroups reads the details of the groups. It makes no request for a group that works and has no marks.
+func (o Observer) readGroups(ctx context.Context, req Request, plane ControlPlane, nodes Nodes) map[topology.Ref]GroupDetails {
 	groups := map[topology.Ref]GroupDetails{}
-	for _, h := range c.Hosts {
-		if live, exists := c.AWS.Groups[h.Group.Name]; exists {
-			groups[h.Group.Ref()] = o.readHost(ctx, c, h, live)
+	for _, host := range plane.Hosts {
+		if live, exists := plane.AWS.Groups[host.Group.Name]; exists {
+			groups[host.Group.Ref()] = o.readHost(ctx, plane, host, live)
 		}
 	}
+
 	for _, want := range topology.Of[topology.AutoScalingGroup](req.Want) {
 		ref := want.Ref()
 		have, exists := topology.Find[topology.AutoScalingGroup](req.State.Topology, ref)
 		if want.Role == topology.ControlPlane || !exists {
 			continue
 		}
+
 		expectsNode := len(nodes.ByInstance) > 0 && want.Role != topology.Bastion
-		unready := slices.DeleteFunc(topology.ActiveInstances(ref, req.State.Instances), func(m topology.Instance) bool {
-			return m.InService() && (!expectsNode || nodes.ByInstance[m.ID].Ready)
+		unready := slices.DeleteFunc(topology.ActiveInstances(ref, req.State.Instances), func(instance topology.Instance) bool {
+			return instance.InService() && (!expectsNode || nodes.ByInstance[instance.ID].Ready)
 		})
 		isShort := req.State.CountInService(ref) < max(have.Min, want.Min, req.State.Facts.Desired[ref])
 		if isShort || len(unready) > 0 || len(req.State.Facts.Marks[ref]) > 0 {
@@ -113,29 +115,31 @@ func (o Observer) readGroups(ctx context.Context, req Request, c ControlPlane, n
 }
 
 // readHost asks AWS why a control-plane instance is missing, or slow to become ready.
-func (o Observer) readHost(ctx context.Context, c ControlPlane, h Host, live Group) GroupDetails {
-	d := GroupDetails{Group: live}
+func (o Observer) readHost(ctx context.Context, plane ControlPlane, host Host, live Group) GroupDetails {
+	details := GroupDetails{Group: live}
 	switch count := len(live.ActiveInstances()); {
 	case count == 0:
-		if d.Launch, d.Err = o.AWS.LastLaunch(ctx, h.Group.Name); d.Err != nil {
-			return d
+		if details.Launch, details.Err = o.AWS.LastLaunch(ctx, host.Group.Name); details.Err != nil {
+			return details
 		}
-	case count > 1, c.At.Sub(h.Instance.Launched) < VolumeMoveLimit, c.runsAllMembers(h) && !c.mayBeBroken(h):
-		return d
+	case count > 1, plane.At.Sub(host.Instance.Launched) < VolumeMoveLimit, plane.runsAllMembers(host) && !plane.mayBeBroken(host):
+		return details
 	}
-	if d.ZoneDown, d.Err = o.AWS.ZoneDown(ctx, h.Group.Zones[0]); d.Err != nil {
-		return d
+
+	if details.ZoneDown, details.Err = o.AWS.ZoneDown(ctx, host.Group.Zones[0]); details.Err != nil {
+		return details
 	}
-	for _, want := range h.Volumes {
-		v := c.AWS.describeVolume(want.Ref(), live)
-		if v.AttachedTo != "" && v.AttachedTo != h.Instance.ID && !v.InstanceTerminating {
-			if v.InstanceState, v.ShutdownBegan, d.Err = o.AWS.DescribeState(ctx, v.AttachedTo); d.Err != nil {
-				return d
+
+	for _, want := range host.Volumes {
+		volume := plane.AWS.describeVolume(want.Ref(), live)
+		if volume.AttachedTo != "" && volume.AttachedTo != host.Instance.ID && !volume.InstanceTerminating {
+			if volume.InstanceState, volume.ShutdownBegan, details.Err = o.AWS.DescribeState(ctx, volume.AttachedTo); details.Err != nil {
+				return details
 			}
 		}
-		d.Volumes = append(d.Volumes, v)
+		details.Volumes = append(details.Volumes, volume)
 	}
-	return d
+	return details
 }
 
 // describeVolume describes an etcd volume of the group, and the instance that it is attached to.
@@ -152,25 +156,35 @@ func (r Resources) describeVolume(ref topology.Ref, group Group) EtcdVolume {
 	return volume
 }
 
-func (o Observer) readWorkers(ctx context.Context, req Request, group topology.AutoScalingGroup, unready []topology.Instance) (d GroupDetails) {
-	if d.Group, d.Err = o.AWS.Group(ctx, group.Name); d.Err != nil {
-		return d
+func (o Observer) readWorkers(
+	ctx context.Context,
+	req Request,
+	group topology.AutoScalingGroup,
+	unready []topology.Instance,
+) (details GroupDetails) {
+	if details.Group, details.Err = o.AWS.Group(ctx, group.Name); details.Err != nil {
+		return details
 	}
-	if len(d.ActiveInstances()) < d.Desired {
-		if d.Launch, d.Err = o.AWS.LastLaunch(ctx, group.Name); d.Err != nil {
-			return d
+
+	if len(details.ActiveInstances()) < details.Desired {
+		if details.Launch, details.Err = o.AWS.LastLaunch(ctx, group.Name); details.Err != nil {
+			return details
 		}
 	}
+
 	limit := req.Rolling[group.Ref()].RecoveryLimit()
-	late := slices.DeleteFunc(unready, func(m topology.Instance) bool { return o.Now().Sub(m.Launched) <= limit })
+	late := slices.DeleteFunc(unready, func(instance topology.Instance) bool { return o.Now().Sub(instance.Launched) <= limit })
 	if len(late) == 0 {
-		return d
+		return details
 	}
-	slices.SortFunc(late, func(a, b topology.Instance) int { return b.Launched.Compare(a.Launched) }) // old ones are never repaired
-	d.StatusChecks = map[string]StatusCheck{}
-	for _, m := range late[:min(len(late), maxStatusChecks)] {
-		d.StatusChecks[m.ID] = o.AWS.StatusCheck(ctx, m.ID)
+
+	// The newest instances are checked first, because old ones are never repaired.
+	slices.SortFunc(late, func(a, b topology.Instance) int { return b.Launched.Compare(a.Launched) })
+	details.StatusChecks = map[string]StatusCheck{}
+	for _, instance := range late[:min(len(late), maxStatusChecks)] {
+		details.StatusChecks[instance.ID] = o.AWS.StatusCheck(ctx, instance.ID)
 	}
-	d.Targets, d.Err = o.AWS.Targets(ctx, BalancersOf(group), req.State.Bindings)
-	return d
+
+	details.Targets, details.Err = o.AWS.Targets(ctx, BalancersOf(group), req.State.Bindings)
+	return details
 }

@@ -33,6 +33,7 @@ func observeHostedZone(ctx context.Context, o *discovery) error {
 	if wanted.IsID() {
 		return o.observeZoneByID(ctx, wanted.Name)
 	}
+
 	names := []string{wanted.Name}
 	if wanted.Enclosing {
 		names = enclosingDomains(wanted.Name)
@@ -41,6 +42,7 @@ func observeHostedZone(ctx context.Context, o *discovery) error {
 	if err != nil {
 		return err
 	}
+
 	o.zone.selectZone(wanted, names, zones)
 	return nil
 }
@@ -54,10 +56,12 @@ func (o *discovery) observeZoneByID(ctx context.Context, id string) error {
 	if err != nil {
 		return err
 	}
+
 	if isPrivate(*out.HostedZone) != o.scope.Zone.Private {
 		o.zone.problem = condition.Of(condition.HostedZoneVisibility, "id", id, "kind", zoneVisibility(o.scope.Zone))
 		return nil
 	}
+
 	o.zone.setZone(*out.HostedZone)
 	o.zone.vpcs = out.VPCs
 	return nil
@@ -83,10 +87,12 @@ func (o *discovery) listZonesByName(ctx context.Context, names []string) ([]dnst
 			if err != nil {
 				return nil, err
 			}
+
 			found = append(found, out.HostedZones...)
 			if !out.IsTruncated {
 				return uniqueByID(found, zoneKey), nil
 			}
+
 			listedUpTo = awsapi.DNSSortKey(aws.ToString(out.NextDNSName))
 			in.DNSName = out.NextDNSName
 			in.HostedZoneId = out.NextHostedZoneId
@@ -106,13 +112,17 @@ func (a *hostedZoneResponses) selectZone(wanted topology.HostedZone, names []str
 	slices.SortFunc(matches, func(x, y dnstypes.HostedZone) int {
 		return cmp.Or(cmp.Compare(len(zoneName(y)), len(zoneName(x))), cmp.Compare(zoneIDOf(x), zoneIDOf(y)))
 	})
+
 	kind := zoneVisibility(wanted)
 	switch {
 	case len(matches) == 0:
 		a.problem = condition.Of(condition.HostedZoneMissing, "kind", kind, "name", wanted.Name)
 	case len(matches) > 1 && zoneName(matches[0]) == zoneName(matches[1]):
 		a.problem = condition.Of(condition.HostedZoneAmbiguous,
-			"one", zoneIDOf(matches[0]), "other", zoneIDOf(matches[1]), "kind", kind, "name", zoneName(matches[0]))
+			"one", zoneIDOf(matches[0]),
+			"other", zoneIDOf(matches[1]),
+			"kind", kind,
+			"name", zoneName(matches[0]))
 	default:
 		a.setZone(matches[0])
 	}

@@ -46,11 +46,15 @@ func observePolicyNames(ctx context.Context, o *discovery) error {
 		role string
 		list func(ctx context.Context, role string) ([]string, error)
 	}
+
 	var requests []request // two per role: inline policies, then attached policies
 	for _, role := range o.clusterRoleNames() {
 		requests = append(requests, request{role, o.listInlinePolicyNames}, request{role, o.listAttachedPolicyARNs})
 	}
-	responses, err := awsapi.MapConcurrently(ctx, requests, func(ctx context.Context, r request) ([]string, error) { return r.list(ctx, r.role) })
+	responses, err := awsapi.MapConcurrently(ctx, requests, func(ctx context.Context, r request) ([]string, error) {
+		return r.list(ctx, r.role)
+	})
+
 	o.roles.managed = map[string][]string{}
 	for i := 0; i < len(requests); i += 2 {
 		role := requests[i].role
@@ -105,6 +109,7 @@ func convertIAMRoles(o *discovery) {
 		}
 		return
 	}
+
 	for _, r := range o.roles.found {
 		name := aws.ToString(r.RoleName)
 		tags := iamTags(r.Tags)
@@ -117,25 +122,27 @@ func convertIAMRoles(o *discovery) {
 }
 
 // addRole adds a role and its policies to the observed resources. Without the cluster's tags, it counts as not owned.
-func (o *discovery) addRole(r iamtypes.Role) {
-	name := aws.ToString(r.RoleName)
-	trust, provider, err := o.trustPolicy(r)
+func (o *discovery) addRole(found iamtypes.Role) {
+	name := aws.ToString(found.RoleName)
+	trust, provider, err := o.trustPolicy(found)
 	o.recordParseError("the trust policy of "+name, err)
+
 	role := topology.IAMRole{
 		Name:            name,
 		TrustPolicy:     trust,
 		Provider:        provider,
 		InlinePolicies:  o.inlinePolicies(name),
 		ManagedPolicies: slices.Sorted(slices.Values(o.roles.managed[name])),
-		Tags:            iamTags(r.Tags),
+		Tags:            iamTags(found.Tags),
 		Ownership:       topology.Owned,
 	}
 	if !o.hasOwnershipTags(role.Tags) {
 		role.Ownership = topology.Shared
 	}
-	if r.PermissionsBoundary != nil {
-		role.PermissionsBoundary = aws.ToString(r.PermissionsBoundary.PermissionsBoundaryArn)
+	if found.PermissionsBoundary != nil {
+		role.PermissionsBoundary = aws.ToString(found.PermissionsBoundary.PermissionsBoundaryArn)
 	}
+
 	o.addResource(name, role)
 }
 
@@ -162,6 +169,7 @@ func (o *discovery) inlinePolicies(role string) []topology.InlinePolicy {
 		if p.role != role {
 			continue
 		}
+
 		document, err := decodePolicy(p.document)
 		o.recordParseError("policy "+p.name+" of "+role, err)
 		if p.name == role && o.zone.id != "" { // kops names its policy after the role; users write the others
@@ -169,6 +177,7 @@ func (o *discovery) inlinePolicies(role string) []topology.InlinePolicy {
 		}
 		policies = append(policies, topology.InlinePolicy{Name: p.name, Document: document})
 	}
+
 	slices.SortFunc(policies, func(a, b topology.InlinePolicy) int { return strings.Compare(a.Name, b.Name) })
 	return policies
 }

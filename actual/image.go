@@ -41,6 +41,7 @@ func describeImagesInput(name string) ec2.DescribeImagesInput {
 	if strings.HasPrefix(name, "ami-") {
 		return ec2.DescribeImagesInput{ImageIds: []string{name}}
 	}
+
 	owner, image, hasOwner := strings.Cut(name, "/")
 	if !hasOwner {
 		return ec2.DescribeImagesInput{Owners: []string{"self"}, Filters: []ec2types.Filter{awsapi.Filter("name", name)}}
@@ -65,6 +66,7 @@ func (o *discovery) resolveImage(ctx context.Context, name string) (*ec2types.Im
 		}
 		id = aws.ToString(out.Parameter.Value)
 	}
+
 	input := describeImagesInput(id)
 	images, err := awsapi.Images(ctx, o.clients.EC2, &input)
 	if err != nil {
@@ -91,6 +93,7 @@ func (o *discovery) collectAMIs() map[string]AMI {
 	for _, image := range o.images.byName {
 		ids = append(ids, aws.ToString(image.ImageId))
 	}
+
 	amis := map[string]AMI{}
 	for _, id := range ids {
 		image := o.images.findByID(id)
@@ -114,6 +117,7 @@ func (o *discovery) templateAMIs() map[topology.Ref][]string {
 func observeImages(ctx context.Context, o *discovery) error {
 	names := slices.Compact(slices.Sorted(slices.Values(o.scope.Images)))
 	responses, err := awsapi.MapConcurrently(ctx, names, awsapi.IgnoreNotFound(o.resolveImage))
+
 	o.images.byName = map[string]ec2types.Image{}
 	for i, image := range responses {
 		if image != nil {
@@ -179,6 +183,7 @@ func (o *discovery) imageName(template, ami string) string {
 	if preferred, ok := o.scope.ImageByTemplate[topology.Ref{Kind: topology.KindLaunchTemplate, Name: template}]; ok {
 		names = append([]string{preferred}, names...)
 	}
+
 	for _, name := range names {
 		if image, known := o.images.byName[name]; known && aws.ToString(image.ImageId) == ami {
 			return name

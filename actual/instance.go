@@ -21,7 +21,10 @@ import (
 // observeInstances reads the cluster's instances, except terminated ones, which AWS keeps listing for about an hour.
 func observeInstances(ctx context.Context, o *discovery) (err error) {
 	alive := awsapi.Filter("instance-state-name", "pending", "running", "shutting-down", "stopping", "stopped")
-	o.ec2Instances, err = awsapi.Instances(ctx, o.clients.EC2, &ec2.DescribeInstancesInput{Filters: append(o.ownershipFilters(), alive), MaxResults: page1000})
+	o.ec2Instances, err = awsapi.Instances(ctx, o.clients.EC2, &ec2.DescribeInstancesInput{
+		Filters:    append(o.ownershipFilters(), alive),
+		MaxResults: page1000,
+	})
 	return err
 }
 
@@ -52,46 +55,50 @@ const (
 
 // launchedFrom returns the launch template version of an instance. It prefers the instance's tags, and falls back to the
 // group's record.
-func (o *discovery) launchedFrom(i ec2types.Instance, m membership) templateVersion {
-	id := awsapi.TagValue(i.Tags, tagTemplateID)
-	version := awsapi.TagValue(i.Tags, tagTemplateVersion)
+func (o *discovery) launchedFrom(found ec2types.Instance, member membership) templateVersion {
+	id := awsapi.TagValue(found.Tags, tagTemplateID)
+	version := awsapi.TagValue(found.Tags, tagTemplateVersion)
 	if id != "" && version != "" {
 		return templateVersion{id, version}
 	}
-	if m.LaunchTemplate == nil {
+
+	if member.LaunchTemplate == nil {
 		return templateVersion{}
 	}
-	return o.resolveVersion(aws.ToString(m.LaunchTemplate.LaunchTemplateId), aws.ToString(m.LaunchTemplate.Version))
+	return o.resolveVersion(aws.ToString(member.LaunchTemplate.LaunchTemplateId), aws.ToString(member.LaunchTemplate.Version))
 }
 
 // convertInstances fills o.instances with the cluster's instances and their group membership, sorted by ID.
 func convertInstances(o *discovery) {
 	members := o.membershipsByInstance(o.groups.warmInstances)
-	for _, i := range o.ec2Instances {
-		tags := ec2Tags(i.Tags)
+	for _, found := range o.ec2Instances {
+		tags := ec2Tags(found.Tags)
 		if !o.hasOwnershipTags(tags) {
 			continue
 		}
-		member := members[aws.ToString(i.InstanceId)]
-		version := o.launchedFrom(i, member)
+
+		member := members[aws.ToString(found.InstanceId)]
+		version := o.launchedFrom(found, member)
 		if topology.IsDetaching(string(member.LifecycleState)) && tags[topology.TagDetachedFrom] != "" {
 			member = membership{}
 		}
+
 		instance := topology.Instance{
-			ID:              aws.ToString(i.InstanceId),
+			ID:              aws.ToString(found.InstanceId),
 			Role:            topology.RoleOf(tags),
 			NodePool:        tags[topology.TagNodePool],
-			Subnet:          o.refByID(i.SubnetId),
-			InstanceType:    string(i.InstanceType),
+			Subnet:          o.refByID(found.SubnetId),
+			InstanceType:    string(found.InstanceType),
 			Template:        o.launchTemplates.digests[version],
 			TemplateVersion: version.number,
 			EtcdVersions:    tags[topology.TagEtcdVersions],
 			Lifecycle:       string(member.LifecycleState),
 			Protected:       aws.ToBool(member.ProtectedFromScaleIn),
 			Healthy:         strings.EqualFold(aws.ToString(member.HealthStatus), "Healthy"),
-			Launched:        aws.ToTime(i.LaunchTime),
+			Launched:        aws.ToTime(found.LaunchTime),
 			MountedGiB:      parseMountedSizes(tags),
 		}
+
 		group := topology.Ref{Kind: topology.KindAutoScalingGroup, Name: member.group}
 		detachedFrom := topology.Ref{Kind: topology.KindAutoScalingGroup, Name: tags[topology.TagDetachedFrom]}
 		if o.resources[group] != nil {
@@ -102,16 +109,19 @@ func convertInstances(o *discovery) {
 		} else if instance.NodePool != "" {
 			instance.Pool = topology.NodePool{Name: cmp.Or(tags[topology.TagGroup], instance.NodePool)}.Ref()
 		}
-		if i.State != nil {
-			instance.State = string(i.State.Name)
+
+		if found.State != nil {
+			instance.State = string(found.State.Name)
 		}
-		if i.Placement != nil {
-			instance.Zone = aws.ToString(i.Placement.AvailabilityZone)
+		if found.Placement != nil {
+			instance.Zone = aws.ToString(found.Placement.AvailabilityZone)
 		}
-		instance.ReadyAfter, _ = time.ParseDuration(tags[topology.TagReadyAfter]) // zero if the tag is missing or invalid
-		instance.PrivateIP, _ = netip.ParseAddr(aws.ToString(i.PrivateIpAddress)) // a pending instance may have no address yet
+		instance.ReadyAfter, _ = time.ParseDuration(tags[topology.TagReadyAfter])     // zero if the tag is missing or invalid
+		instance.PrivateIP, _ = netip.ParseAddr(aws.ToString(found.PrivateIpAddress)) // a pending instance may have no address yet
+
 		o.instances = append(o.instances, instance)
 	}
+
 	slices.SortFunc(o.instances, func(a, b topology.Instance) int { return strings.Compare(a.ID, b.ID) })
 }
 

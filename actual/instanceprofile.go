@@ -37,6 +37,7 @@ func (o *discovery) readProfiles(ctx context.Context, names []string) error {
 		}
 		return out.InstanceProfile, nil
 	})
+
 	o.profiles = uniqueByID(append(o.profiles, profiles...), func(p iamtypes.InstanceProfile) *string { return p.InstanceProfileName })
 	return err
 }
@@ -50,15 +51,17 @@ func convertInstanceProfiles(o *discovery) {
 		}
 		return
 	}
-	for _, p := range o.profiles {
-		name := aws.ToString(p.InstanceProfileName)
-		tags := iamTags(p.Tags)
-		role := o.refByName(topology.KindIAMRole, aws.ToString(firstOrZero(p.Roles).RoleName))
+
+	for _, profile := range o.profiles {
+		name := aws.ToString(profile.InstanceProfileName)
+		tags := iamTags(profile.Tags)
+		role := o.refByName(topology.KindIAMRole, aws.ToString(firstOrZero(profile.Roles).RoleName))
+
 		switch {
 		case o.isShared(topology.KindInstanceProfile, name):
 			o.addResource(name, topology.InstanceProfile{
 				Name:      name,
-				Role:      topology.Given(aws.ToString(firstOrZero(p.Roles).RoleName)),
+				Role:      topology.Given(aws.ToString(firstOrZero(profile.Roles).RoleName)),
 				Tags:      tags,
 				Ownership: topology.Shared,
 			})
@@ -67,7 +70,7 @@ func convertInstanceProfiles(o *discovery) {
 		case o.isExternallyManaged(topology.KindInstanceProfile, name):
 			o.addResource(name, topology.InstanceProfile{Name: name, Role: role, Tags: tags, Ownership: topology.Shared})
 		default:
-			o.addLeftover(candidate{topology.KindInstanceProfile, name, tags, aws.ToTime(p.CreateDate)}, reasonUntagged)
+			o.addLeftover(candidate{topology.KindInstanceProfile, name, tags, aws.ToTime(profile.CreateDate)}, reasonUntagged)
 		}
 	}
 }

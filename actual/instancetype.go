@@ -19,8 +19,12 @@ func observeInstanceTypes(ctx context.Context, o *discovery) error {
 	if len(o.scope.InstanceTypes) == 0 {
 		return nil
 	}
-	pages := ec2.NewDescribeInstanceTypesPaginator(o.clients.EC2, &ec2.DescribeInstanceTypesInput{Filters: []types.Filter{awsapi.Filter("instance-type", o.scope.InstanceTypes...)}})
+
+	pages := ec2.NewDescribeInstanceTypesPaginator(o.clients.EC2, &ec2.DescribeInstanceTypesInput{
+		Filters: []types.Filter{awsapi.Filter("instance-type", o.scope.InstanceTypes...)},
+	})
 	found, err := awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeInstanceTypesOutput) []types.InstanceTypeInfo { return p.InstanceTypes })
+
 	o.instanceTypes = map[string]instancetype.Type{}
 	for _, info := range found {
 		o.instanceTypes[string(info.InstanceType)] = ConvertInstanceType(info)
@@ -31,7 +35,7 @@ func observeInstanceTypes(ctx context.Context, o *discovery) error {
 // ConvertInstanceType extracts the properties that kops and Quorate's checks before an apply need from EC2's description of an
 // instance type.
 func ConvertInstanceType(info types.InstanceTypeInfo) instancetype.Type {
-	t := instancetype.Type{
+	converted := instancetype.Type{
 		Name:          string(info.InstanceType),
 		BareMetal:     aws.ToBool(info.BareMetal),
 		Burstable:     aws.ToBool(info.BurstablePerformanceSupported),
@@ -40,16 +44,18 @@ func ConvertInstanceType(info types.InstanceTypeInfo) instancetype.Type {
 		Interfaces:    int(aws.ToInt32(cmp.Or(info.NetworkInfo, &types.NetworkInfo{}).MaximumNetworkInterfaces)),
 		AddressesEach: int(aws.ToInt32(cmp.Or(info.NetworkInfo, &types.NetworkInfo{}).Ipv4AddressesPerInterface)),
 	}
-	t.Nitro = info.Hypervisor == types.InstanceTypeHypervisorNitro || t.BareMetal
-	for _, a := range cmp.Or(info.ProcessorInfo, &types.ProcessorInfo{}).SupportedArchitectures {
-		t.Architectures = append(t.Architectures, string(a))
+	converted.Nitro = info.Hypervisor == types.InstanceTypeHypervisorNitro || converted.BareMetal
+
+	for _, architecture := range cmp.Or(info.ProcessorInfo, &types.ProcessorInfo{}).SupportedArchitectures {
+		converted.Architectures = append(converted.Architectures, string(architecture))
 	}
-	slices.Sort(t.Architectures)
-	for _, g := range cmp.Or(info.GpuInfo, &types.GpuInfo{}).Gpus {
-		t.GPUs += int(aws.ToInt32(g.Count))
+	slices.Sort(converted.Architectures)
+
+	for _, gpu := range cmp.Or(info.GpuInfo, &types.GpuInfo{}).Gpus {
+		converted.GPUs += int(aws.ToInt32(gpu.Count))
 	}
-	for _, d := range cmp.Or(info.InstanceStorageInfo, &types.InstanceStorageInfo{}).Disks {
-		t.Disks += int(aws.ToInt32(d.Count))
+	for _, disk := range cmp.Or(info.InstanceStorageInfo, &types.InstanceStorageInfo{}).Disks {
+		converted.Disks += int(aws.ToInt32(disk.Count))
 	}
-	return t
+	return converted
 }

@@ -12,10 +12,16 @@ import (
 )
 
 func observeInternetGateways(ctx context.Context, o *discovery) (err error) {
-	o.gateways, err = describeAll(o.filterSets(topology.KindInternetGateway, "attachment.vpc-id"), func(filters []ec2types.Filter) ([]ec2types.InternetGateway, error) {
-		pages := ec2.NewDescribeInternetGatewaysPaginator(o.clients.EC2, &ec2.DescribeInternetGatewaysInput{Filters: filters, MaxResults: page1000})
-		return awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeInternetGatewaysOutput) []ec2types.InternetGateway { return p.InternetGateways })
-	}, func(found ec2types.InternetGateway) *string { return found.InternetGatewayId })
+	o.gateways, err = describeAll(o.filterSets(topology.KindInternetGateway, "attachment.vpc-id"),
+		func(filters []ec2types.Filter) ([]ec2types.InternetGateway, error) {
+			pages := ec2.NewDescribeInternetGatewaysPaginator(o.clients.EC2, &ec2.DescribeInternetGatewaysInput{
+				Filters:    filters,
+				MaxResults: page1000,
+			})
+			return awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeInternetGatewaysOutput) []ec2types.InternetGateway {
+				return p.InternetGateways
+			})
+		}, func(found ec2types.InternetGateway) *string { return found.InternetGatewayId })
 	return err
 }
 
@@ -25,6 +31,7 @@ func convertInternetGateways(o *discovery) {
 		id := aws.ToString(g.InternetGatewayId)
 		tags := ec2Tags(g.Tags)
 		vpc := attachedVPC(g.Attachments)
+
 		// The manifest identifies the gateway of a shared VPC by the VPC's ID, because a VPC has at most one.
 		if ident, ok := o.identifyByKey(vpc, candidate{kind: topology.KindInternetGateway, id: id, tags: tags}); ok {
 			o.addResource(id, topology.InternetGateway{Name: ident.name, VPC: o.refByID(vpc), Tags: tags, Ownership: ident.owner})

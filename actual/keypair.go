@@ -12,13 +12,14 @@ import (
 )
 
 func observeKeyPairs(ctx context.Context, o *discovery) (err error) {
-	o.keyPairs, err = describeAll(o.filterSets(topology.KindKeyPair, "key-name"), func(filters []ec2types.Filter) ([]ec2types.KeyPairInfo, error) {
-		out, err := o.clients.EC2.DescribeKeyPairs(ctx, &ec2.DescribeKeyPairsInput{Filters: filters, IncludePublicKey: aws.Bool(true)})
-		if err != nil {
-			return nil, err
-		}
-		return out.KeyPairs, nil
-	}, func(found ec2types.KeyPairInfo) *string { return found.KeyName })
+	o.keyPairs, err = describeAll(o.filterSets(topology.KindKeyPair, "key-name"),
+		func(filters []ec2types.Filter) ([]ec2types.KeyPairInfo, error) {
+			out, err := o.clients.EC2.DescribeKeyPairs(ctx, &ec2.DescribeKeyPairsInput{Filters: filters, IncludePublicKey: aws.Bool(true)})
+			if err != nil {
+				return nil, err
+			}
+			return out.KeyPairs, nil
+		}, func(found ec2types.KeyPairInfo) *string { return found.KeyName })
 	return err
 }
 

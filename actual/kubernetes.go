@@ -45,9 +45,11 @@ type Kubernetes struct {
 	Replicas map[string]int
 	// Err is why Nodes, Pods or Replicas are unknown. Nothing else is read then.
 	Err error
+
 	// Workloads are the controllers of the system-critical pods.
 	Workloads    []kube.Workload
 	WorkloadsErr error
+
 	// Addons has the manifest hashes of the addons that kops has installed, by name.
 	Addons    map[string]string
 	AddonsErr error
@@ -61,8 +63,10 @@ func ListNodes(ctx context.Context, api NodeLister) Nodes {
 	if api == nil {
 		return Nodes{}
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, kubernetesTimeout)
 	defer cancel()
+
 	nodes, err := api.Nodes(ctx)
 	if err != nil {
 		return Nodes{HasAccess: true, Err: err}
@@ -70,29 +74,33 @@ func ListNodes(ctx context.Context, api NodeLister) Nodes {
 	return Nodes{HasAccess: true, ByInstance: nodes}
 }
 
-func (o Observer) readWorkloads(ctx context.Context, nodes Nodes, req Request) (k Kubernetes) {
-	defer condition.Recover(&k.Err)
-	k = Kubernetes{Nodes: nodes, Err: nodes.Err}
+func (o Observer) readWorkloads(ctx context.Context, nodes Nodes, req Request) (seen Kubernetes) {
+	defer condition.Recover(&seen.Err)
+
+	seen = Kubernetes{Nodes: nodes, Err: nodes.Err}
 	if !nodes.AreKnown() {
-		return k
+		return seen
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, kubernetesTimeout)
 	defer cancel()
+
 	podNamespaces := req.Namespaces
 	if req.AllPods {
 		podNamespaces = nil
 	}
-	if k.Pods, k.Err = listIn(ctx, podNamespaces, o.Kubernetes.Pods); k.Err != nil {
-		return k
+	if seen.Pods, seen.Err = listIn(ctx, podNamespaces, o.Kubernetes.Pods); seen.Err != nil {
+		return seen
 	}
-	k.Workloads, k.WorkloadsErr = listIn(ctx, req.Namespaces, o.Kubernetes.CriticalWorkloads)
+
+	seen.Workloads, seen.WorkloadsErr = listIn(ctx, req.Namespaces, o.Kubernetes.CriticalWorkloads)
 	if req.Rollout {
-		k.Replicas, k.Err = o.Kubernetes.Replicas(ctx)
+		seen.Replicas, seen.Err = o.Kubernetes.Replicas(ctx)
 	}
 	if req.Addons {
-		k.Addons, k.AddonsErr = o.Kubernetes.InstalledAddons(ctx)
+		seen.Addons, seen.AddonsErr = o.Kubernetes.InstalledAddons(ctx)
 	}
-	return k
+	return seen
 }
 
 // listIn lists objects in the given namespaces, or in all if there are none.
@@ -100,6 +108,7 @@ func listIn[T any](ctx context.Context, namespaces []string, list func(context.C
 	if len(namespaces) == 0 {
 		return list(ctx, "")
 	}
+
 	for _, namespace := range namespaces {
 		listed, err := list(ctx, namespace)
 		if err != nil {

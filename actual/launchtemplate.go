@@ -36,8 +36,14 @@ type templateVersion struct {
 }
 
 func observeLaunchTemplates(ctx context.Context, o *discovery) (err error) {
-	pages := ec2.NewDescribeLaunchTemplatesPaginator(o.clients.EC2, &ec2.DescribeLaunchTemplatesInput{Filters: o.ownershipFilters(), MaxResults: page200})
-	o.launchTemplates.found, err = awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeLaunchTemplatesOutput) []ec2types.LaunchTemplate { return p.LaunchTemplates })
+	pages := ec2.NewDescribeLaunchTemplatesPaginator(o.clients.EC2, &ec2.DescribeLaunchTemplatesInput{
+		Filters:    o.ownershipFilters(),
+		MaxResults: page200,
+	})
+	o.launchTemplates.found, err = awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeLaunchTemplatesOutput) []ec2types.LaunchTemplate {
+		return p.LaunchTemplates
+	})
+
 	if !o.scope.DeletesCluster { // Karpenter manages its own templates, which have the cluster's tags
 		o.launchTemplates.found = slices.DeleteFunc(o.launchTemplates.found, func(t ec2types.LaunchTemplate) bool {
 			return strings.HasPrefix(aws.ToString(t.LaunchTemplateName), "karpenter.k8s.aws/")
@@ -53,6 +59,7 @@ func observeTemplateVersions(ctx context.Context, o *discovery) error {
 	for _, v := range slices.Concat(responses...) {
 		o.launchTemplates.versions[templateVersion{aws.ToString(v.LaunchTemplateId), formatVersion(v.VersionNumber)}] = v
 	}
+
 	// Every template has a version, so an empty response is incomplete. Accepting it would make the whole template differ and
 	// roll all its instances.
 	if err == nil && slices.ContainsFunc(responses, func(all []ec2types.LaunchTemplateVersion) bool { return len(all) == 0 }) {
@@ -63,16 +70,19 @@ func observeTemplateVersions(ctx context.Context, o *discovery) error {
 
 // readVersions returns the needed versions of a template. It only uses the cache if the latest version is the only one needed.
 // Versions are immutable but can be deleted, and the template list only proves that the latest one still exists.
-func (o *discovery) readVersions(ctx context.Context, t ec2types.LaunchTemplate) (versions []ec2types.LaunchTemplateVersion, err error) {
-	needed := o.versionsNeeded(t)
+func (o *discovery) readVersions(ctx context.Context, template ec2types.LaunchTemplate) (versions []ec2types.LaunchTemplateVersion, err error) {
+	needed := o.versionsNeeded(template)
 	if len(needed) > 1 {
-		return o.describeVersions(ctx, t, needed)
+		return o.describeVersions(ctx, template, needed)
 	}
-	key := fmt.Sprintln(o.scope.Region, aws.ToString(t.LaunchTemplateId), aws.ToString(t.LaunchTemplateName), aws.ToTime(t.CreateTime).UnixNano(), needed)
+
+	key := fmt.Sprintln(o.scope.Region, aws.ToString(template.LaunchTemplateId), aws.ToString(template.LaunchTemplateName),
+		aws.ToTime(template.CreateTime).UnixNano(), needed)
 	if data, found := o.scope.Cache.Load(key); found && json.Unmarshal(data, &versions) == nil {
 		return versions, nil
 	}
-	versions, err = o.describeVersions(ctx, t, needed)
+
+	versions, err = o.describeVersions(ctx, template, needed)
 	if len(versions) == 1 && formatVersion(versions[0].VersionNumber) == needed[0] && versions[0].LaunchTemplateData != nil {
 		if data, err := json.Marshal(versions); err == nil {
 			o.scope.Cache.Store(key, data)
@@ -81,7 +91,11 @@ func (o *discovery) readVersions(ctx context.Context, t ec2types.LaunchTemplate)
 	return versions, err
 }
 
-func (o *discovery) describeVersions(ctx context.Context, t ec2types.LaunchTemplate, numbers []string) ([]ec2types.LaunchTemplateVersion, error) {
+func (o *discovery) describeVersions(
+	ctx context.Context,
+	t ec2types.LaunchTemplate,
+	numbers []string,
+) ([]ec2types.LaunchTemplateVersion, error) {
 	input := ec2.DescribeLaunchTemplateVersionsInput{LaunchTemplateId: t.LaunchTemplateId, Versions: numbers}
 	out, err := o.clients.EC2.DescribeLaunchTemplateVersions(ctx, &input)
 	if err == nil {
@@ -90,6 +104,7 @@ func (o *discovery) describeVersions(ctx context.Context, t ec2types.LaunchTempl
 	if !awsapi.IsNotFound(err) {
 		return nil, err
 	}
+
 	// One of the requested versions was deleted, so list all versions that still exist.
 	input.Versions = nil
 	input.MaxResults = page200
@@ -101,20 +116,21 @@ func (o *discovery) describeVersions(ctx context.Context, t ec2types.LaunchTempl
 
 // versionsNeeded returns the numbers of a template's latest version and of the versions that groups and instances use. It runs
 // while the warm pools are still being read, so for their instances it relies on their tags.
-func (o *discovery) versionsNeeded(t ec2types.LaunchTemplate) []string {
+func (o *discovery) versionsNeeded(template ec2types.LaunchTemplate) []string {
 	var used []templateVersion
-	for _, g := range o.groups.found {
-		used = append(used, o.launchedVersion(g))
-		used = append(used, o.markedVersions(g)...)
+	for _, group := range o.groups.found {
+		used = append(used, o.launchedVersion(group))
+		used = append(used, o.markedVersions(group)...)
 	}
 	members := o.membershipsByInstance(nil)
-	for _, i := range o.ec2Instances {
-		used = append(used, o.launchedFrom(i, members[aws.ToString(i.InstanceId)]))
+	for _, instance := range o.ec2Instances {
+		used = append(used, o.launchedFrom(instance, members[aws.ToString(instance.InstanceId)]))
 	}
-	needed := map[string]bool{formatVersion(t.LatestVersionNumber): true}
-	for _, v := range used {
-		if v.template == aws.ToString(t.LaunchTemplateId) {
-			needed[v.number] = true
+
+	needed := map[string]bool{formatVersion(template.LatestVersionNumber): true}
+	for _, version := range used {
+		if version.template == aws.ToString(template.LaunchTemplateId) {
+			needed[version.number] = true
 		}
 	}
 	return slices.Sorted(maps.Keys(needed))
@@ -157,6 +173,7 @@ func convertLaunchTemplates(o *discovery) {
 	for _, t := range o.launchTemplates.found {
 		names[aws.ToString(t.LaunchTemplateId)] = aws.ToString(t.LaunchTemplateName)
 	}
+
 	o.launchTemplates.tags = map[templateVersion]topology.Tags{}
 	o.launchTemplates.digests = map[templateVersion]string{}
 	o.launchTemplates.bootHashes = map[templateVersion]string{}
@@ -166,29 +183,34 @@ func convertLaunchTemplates(o *discovery) {
 		o.launchTemplates.digests[version] = content.Digest()
 		o.launchTemplates.bootHashes[version] = bootHash(content.UserData)
 	}
+
 	for _, t := range o.launchTemplates.found {
 		o.convertLatestVersion(t)
 	}
 }
 
 // convertLatestVersion adds the latest version of a template to the observed resources, if the cluster owns the template.
-func (o *discovery) convertLatestVersion(t ec2types.LaunchTemplate) {
-	id := aws.ToString(t.LaunchTemplateId)
-	name := aws.ToString(t.LaunchTemplateName)
-	tags := ec2Tags(t.Tags)
+func (o *discovery) convertLatestVersion(template ec2types.LaunchTemplate) {
+	id := aws.ToString(template.LaunchTemplateId)
+	name := aws.ToString(template.LaunchTemplateName)
+	tags := ec2Tags(template.Tags)
 	if !o.hasOwnershipTags(tags) {
 		return
 	}
-	latest := formatVersion(t.LatestVersionNumber)
+
+	latest := formatVersion(template.LatestVersionNumber)
 	content := o.convertTemplateVersion(name, o.launchTemplates.versions[templateVersion{id, latest}])
+
 	// Ignore the tags that users added to the template resource itself, because they do not reach any instance.
 	maps.DeleteFunc(tags, func(key, _ string) bool {
 		_, inVersion := content.Tags[key]
 		return !inVersion && !topology.IsSystemTag(key)
 	})
 	content.Tags = mergeTagSets(tags, content.Tags)
+
 	content.KeyPair = o.refByName(topology.KindKeyPair, content.KeyPair.Name)
 	content.InstanceProfile = o.refByName(topology.KindInstanceProfile, content.InstanceProfile.Name)
+
 	o.addResource(id, content)
 	o.bindings[topology.Ref{Kind: topology.KindTemplateVersion, Name: name}] = latest
 }

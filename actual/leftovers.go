@@ -44,27 +44,33 @@ func observeLeftovers(ctx context.Context, o *discovery) error {
 	if !o.scope.DeletesCluster {
 		return nil
 	}
+
 	var err error
 	o.leftoverCandidates.snapshots, err = awsapi.OwnSnapshots(ctx, o.clients.EC2, awsapi.Filter("tag:"+topology.TagCluster, o.scope.Cluster))
 	vpcs := o.vpcIDs()
 	if err != nil || len(vpcs) == 0 {
 		return err
 	}
+
 	interfaces := ec2.NewDescribeNetworkInterfacesPaginator(o.clients.EC2, &ec2.DescribeNetworkInterfacesInput{
 		Filters:    []ec2types.Filter{awsapi.Filter("vpc-id", vpcs...)},
 		MaxResults: page1000,
 	})
-	o.leftoverCandidates.interfaces, err = awsapi.CollectPages(ctx, interfaces, func(p *ec2.DescribeNetworkInterfacesOutput) []ec2types.NetworkInterface {
-		return p.NetworkInterfaces
-	})
+	o.leftoverCandidates.interfaces, err = awsapi.CollectPages(ctx, interfaces,
+		func(p *ec2.DescribeNetworkInterfacesOutput) []ec2types.NetworkInterface {
+			return p.NetworkInterfaces
+		})
 	if err != nil {
 		return err
 	}
+
 	groups := ec2.NewDescribeSecurityGroupsPaginator(o.clients.EC2, &ec2.DescribeSecurityGroupsInput{
 		Filters:    []ec2types.Filter{awsapi.Filter("vpc-id", vpcs...)},
 		MaxResults: page1000,
 	})
-	o.leftoverCandidates.groups, err = awsapi.CollectPages(ctx, groups, func(p *ec2.DescribeSecurityGroupsOutput) []ec2types.SecurityGroup { return p.SecurityGroups })
+	o.leftoverCandidates.groups, err = awsapi.CollectPages(ctx, groups, func(p *ec2.DescribeSecurityGroupsOutput) []ec2types.SecurityGroup {
+		return p.SecurityGroups
+	})
 	return err
 }
 
@@ -81,10 +87,12 @@ func convertLeftovers(o *discovery) {
 	if !o.scope.DeletesCluster {
 		return
 	}
+
 	o.addLeftoverVolumes()
 	o.addLeftoverBalancers()
 	o.addLeftoverSecurityGroups()
 	o.addLeftoverInterfaces()
+
 	for _, s := range o.leftoverCandidates.snapshots {
 		tags := ec2Tags(s.Tags)
 		reason := "it carries the cluster's tag; remove it if it is not needed"
@@ -107,26 +115,29 @@ func (o *discovery) addBlockingLeftover(c candidate, reason string) {
 // addLeftoverVolumes reports the volumes of PersistentVolumeClaims, and volumes that outlived their instance. They contain user
 // data, so only their owner may delete them.
 func (o *discovery) addLeftoverVolumes() {
-	for _, v := range o.volumes {
-		tags := ec2Tags(v.Tags)
+	for _, volume := range o.volumes {
+		tags := ec2Tags(volume.Tags)
 		_, _, _, isEtcd := parseEtcdTag(tags)
+
 		var reason string
 		switch claim := tags[tagClaimName]; {
 		case claim != "":
 			reason = fmt.Sprintf("Kubernetes created it for the claim %s/%s", tags[tagClaimNamespace], claim)
-		case !isEtcd && !topology.IsRetiredVolume(tags) && v.State == ec2types.VolumeStateAvailable:
+		case !isEtcd && !topology.IsRetiredVolume(tags) && volume.State == ec2types.VolumeStateAvailable:
 			reason = "it outlived its instance, as deleteOnTermination: false asks"
 		default:
 			continue
 		}
-		o.addLeftover(candidate{topology.KindVolume, aws.ToString(v.VolumeId), tags, aws.ToTime(v.CreateTime)}, reason+"; it is never removed: delete it when its data is not needed")
+
+		o.addLeftover(candidate{topology.KindVolume, aws.ToString(volume.VolumeId), tags, aws.ToTime(volume.CreateTime)},
+			reason+"; it is never removed: delete it when its data is not needed")
 	}
 }
 
 // addLeftoverBalancers reports the load balancers that Kubernetes created for Services and Ingresses.
 func (o *discovery) addLeftoverBalancers() {
-	for _, l := range o.loadBalancers.found {
-		arn := aws.ToString(l.LoadBalancerArn)
+	for _, balancer := range o.loadBalancers.found {
+		arn := aws.ToString(balancer.LoadBalancerArn)
 		tags := o.loadBalancers.tags[arn]
 		_, tagged := tags[topology.OwnershipTag(o.scope.Cluster)]
 		belongsToCluster := tagged || o.hasOwnershipTags(tags) || tags["elbv2.k8s.aws/cluster"] == o.scope.Cluster
@@ -134,7 +145,9 @@ func (o *discovery) addLeftoverBalancers() {
 		if service == "" || !belongsToCluster {
 			continue
 		}
-		o.addBlockingLeftover(candidate{topology.KindLoadBalancer, aws.ToString(l.LoadBalancerName), tags, aws.ToTime(l.CreatedTime)},
+
+		o.addBlockingLeftover(
+			candidate{topology.KindLoadBalancer, aws.ToString(balancer.LoadBalancerName), tags, aws.ToTime(balancer.CreatedTime)},
 			"Kubernetes created it for "+service+"; it is never removed: delete it, because it uses addresses in the cluster's subnets")
 	}
 }
@@ -142,20 +155,23 @@ func (o *discovery) addLeftoverBalancers() {
 // addLeftoverSecurityGroups reports security groups that Quorate does not manage. In a VPC that the cluster owns it reports all
 // of them, because any group blocks the VPC's deletion. In a shared VPC it reports those with the cluster's ownership tag.
 func (o *discovery) addLeftoverSecurityGroups() {
-	for _, g := range o.leftoverCandidates.groups {
-		id := aws.ToString(g.GroupId)
-		tags := ec2Tags(g.Tags)
-		if _, known := o.refs[id]; known || aws.ToString(g.GroupName) == "default" {
+	for _, group := range o.leftoverCandidates.groups {
+		id := aws.ToString(group.GroupId)
+		tags := ec2Tags(group.Tags)
+		if _, known := o.refs[id]; known || aws.ToString(group.GroupName) == "default" {
 			continue
 		}
+
 		_, tagged := tags[topology.OwnershipTag(o.scope.Cluster)]
-		vpc := o.resources[o.refByID(g.VpcId)]
+		vpc := o.resources[o.refByID(group.VpcId)]
 		inOwnedVPC := vpc != nil && topology.OwnershipOf(vpc) == topology.Owned
-		switch name := aws.ToString(g.GroupName); {
+		switch name := aws.ToString(group.GroupName); {
 		case tagged:
-			o.addBlockingLeftover(candidate{kind: topology.KindSecurityGroup, id: id, tags: tags}, "Kubernetes created the group "+name+"; it is never removed: delete it with the load balancer that uses it")
+			o.addBlockingLeftover(candidate{kind: topology.KindSecurityGroup, id: id, tags: tags},
+				"Kubernetes created the group "+name+"; it is never removed: delete it with the load balancer that uses it")
 		case inOwnedVPC:
-			o.addBlockingLeftover(candidate{kind: topology.KindSecurityGroup, id: id, tags: tags}, "the group "+name+" in the cluster's VPC does not belong to the cluster; delete it")
+			o.addBlockingLeftover(candidate{kind: topology.KindSecurityGroup, id: id, tags: tags},
+				"the group "+name+" in the cluster's VPC does not belong to the cluster; delete it")
 		}
 	}
 }
@@ -163,18 +179,20 @@ func (o *discovery) addLeftoverSecurityGroups() {
 // addLeftoverInterfaces reports the network interfaces that block the deletion of a resource of the cluster. It skips the
 // interfaces of instances, NAT gateways and existing load balancers, because those are already reported.
 func (o *discovery) addLeftoverInterfaces() {
-	for _, n := range o.leftoverCandidates.interfaces {
-		isOnInstance := n.Attachment != nil && n.Attachment.InstanceId != nil
-		if !o.usesOwnedResource(n) || isOnInstance || isNATGatewayInterface(n) {
+	for _, eni := range o.leftoverCandidates.interfaces {
+		isOnInstance := eni.Attachment != nil && eni.Attachment.InstanceId != nil
+		if !o.usesOwnedResource(eni) || isOnInstance || isNATGatewayInterface(eni) {
 			continue
 		}
-		found := candidate{kind: KindNetworkInterface, id: aws.ToString(n.NetworkInterfaceId), tags: ec2Tags(n.TagSet)}
-		balancer, isBalancer := strings.CutPrefix(aws.ToString(n.Description), "ELB ")
+
+		found := candidate{kind: KindNetworkInterface, id: aws.ToString(eni.NetworkInterfaceId), tags: ec2Tags(eni.TagSet)}
+		balancer, isBalancer := strings.CutPrefix(aws.ToString(eni.Description), "ELB ")
 		switch {
-		case !isBalancer && n.Status == ec2types.NetworkInterfaceStatusAvailable:
-			o.addBlockingLeftover(found, fmt.Sprintf("it is no longer used (%s); delete it", aws.ToString(n.Description)))
+		case !isBalancer && eni.Status == ec2types.NetworkInterfaceStatusAvailable:
+			o.addBlockingLeftover(found, fmt.Sprintf("it is no longer used (%s); delete it", aws.ToString(eni.Description)))
 		case !isBalancer:
-			o.addBlockingLeftover(found, fmt.Sprintf("it holds an address in the cluster's network (%s); delete what it belongs to", aws.ToString(n.Description)))
+			o.addBlockingLeftover(found,
+				fmt.Sprintf("it holds an address in the cluster's network (%s); delete what it belongs to", aws.ToString(eni.Description)))
 		case !o.balancerExists(balancer):
 			o.addBlockingLeftover(found, fmt.Sprintf("it belongs to the load balancer %s, and AWS removes it when that is deleted", balancer))
 		}
@@ -183,13 +201,14 @@ func (o *discovery) addLeftoverInterfaces() {
 
 // isNATGatewayInterface reports whether an interface belongs to a NAT gateway. The SDK's constant and AWS's responses spell the
 // interface type differently.
-func isNATGatewayInterface(n ec2types.NetworkInterface) bool {
-	return n.InterfaceType == ec2types.NetworkInterfaceTypeNatGateway || n.InterfaceType == "nat_gateway"
+func isNATGatewayInterface(eni ec2types.NetworkInterface) bool {
+	return eni.InterfaceType == ec2types.NetworkInterfaceTypeNatGateway || eni.InterfaceType == "nat_gateway"
 }
 
 // usesOwnedResource reports whether an interface uses a security group, subnet or VPC that the cluster owns.
-func (o *discovery) usesOwnedResource(n ec2types.NetworkInterface) bool {
-	ids := append(awsapi.MapToStrings(n.Groups, func(g ec2types.GroupIdentifier) *string { return g.GroupId }), aws.ToString(n.SubnetId), aws.ToString(n.VpcId))
+func (o *discovery) usesOwnedResource(eni ec2types.NetworkInterface) bool {
+	ids := append(awsapi.MapToStrings(eni.Groups, func(g ec2types.GroupIdentifier) *string { return g.GroupId }),
+		aws.ToString(eni.SubnetId), aws.ToString(eni.VpcId))
 	return slices.ContainsFunc(ids, func(id string) bool {
 		r := o.resources[o.refs[id]]
 		return r != nil && topology.OwnershipOf(r) == topology.Owned

@@ -20,13 +20,17 @@ func observeLifecycleHooks(ctx context.Context, o *discovery) error {
 	groups := slices.DeleteFunc(slices.Clone(o.groups.found), func(g asgtypes.AutoScalingGroup) bool {
 		return o.queues.url == "" && !hadWarmPool(g)
 	})
-	responses, err := awsapi.MapConcurrently(ctx, groups, awsapi.IgnoreNotFound(func(ctx context.Context, g asgtypes.AutoScalingGroup) ([]asgtypes.LifecycleHook, error) {
-		out, err := o.clients.AutoScaling.DescribeLifecycleHooks(ctx, &autoscaling.DescribeLifecycleHooksInput{AutoScalingGroupName: g.AutoScalingGroupName})
-		if err != nil {
-			return nil, err
-		}
-		return out.LifecycleHooks, nil
-	}))
+
+	responses, err := awsapi.MapConcurrently(ctx, groups,
+		awsapi.IgnoreNotFound(func(ctx context.Context, g asgtypes.AutoScalingGroup) ([]asgtypes.LifecycleHook, error) {
+			out, err := o.clients.AutoScaling.DescribeLifecycleHooks(ctx, &autoscaling.DescribeLifecycleHooksInput{
+				AutoScalingGroupName: g.AutoScalingGroupName,
+			})
+			if err != nil {
+				return nil, err
+			}
+			return out.LifecycleHooks, nil
+		}))
 	o.hooks = slices.Concat(responses...)
 	return err
 }
@@ -48,6 +52,7 @@ func convertLifecycleHooks(o *discovery) {
 		if !inTopology || !isKopsHook(aws.ToString(h.LifecycleHookName), topology.TagsOf(resource)[topology.TagGroup]) {
 			continue
 		}
+
 		hook := topology.LifecycleHook{
 			Name:          aws.ToString(h.LifecycleHookName),
 			Group:         group,

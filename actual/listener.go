@@ -13,10 +13,14 @@ import (
 )
 
 func observeListeners(ctx context.Context, o *discovery) error {
-	responses, err := awsapi.MapConcurrently(ctx, o.ownedLoadBalancers(), func(ctx context.Context, l elbtypes.LoadBalancer) ([]elbtypes.Listener, error) {
-		pages := elb.NewDescribeListenersPaginator(o.clients.ELB, &elb.DescribeListenersInput{LoadBalancerArn: l.LoadBalancerArn, PageSize: page400})
-		return awsapi.CollectPages(ctx, pages, func(p *elb.DescribeListenersOutput) []elbtypes.Listener { return p.Listeners })
-	})
+	responses, err := awsapi.MapConcurrently(ctx, o.ownedLoadBalancers(),
+		func(ctx context.Context, l elbtypes.LoadBalancer) ([]elbtypes.Listener, error) {
+			pages := elb.NewDescribeListenersPaginator(o.clients.ELB, &elb.DescribeListenersInput{
+				LoadBalancerArn: l.LoadBalancerArn,
+				PageSize:        page400,
+			})
+			return awsapi.CollectPages(ctx, pages, func(p *elb.DescribeListenersOutput) []elbtypes.Listener { return p.Listeners })
+		})
 	o.listeners = slices.Concat(responses...)
 	return err
 }
@@ -28,6 +32,7 @@ func convertListeners(o *discovery) {
 		if balancer.Kind == topology.KindGiven {
 			continue // kops has replaced its load balancer with a newer one
 		}
+
 		listener := topology.Listener{
 			LoadBalancer: balancer,
 			Port:         int(aws.ToInt32(l.Port)),

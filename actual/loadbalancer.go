@@ -38,6 +38,7 @@ func observeLoadBalancers(ctx context.Context, o *discovery) error {
 		pages := elb.NewDescribeLoadBalancersPaginator(o.clients.ELB, &elb.DescribeLoadBalancersInput{PageSize: page400})
 		return awsapi.CollectPages(ctx, pages, func(p *elb.DescribeLoadBalancersOutput) []elbtypes.LoadBalancer { return p.LoadBalancers })
 	})
+
 	o.loadBalancers.found = slices.DeleteFunc(found, func(l elbtypes.LoadBalancer) bool {
 		return l.Type != elbtypes.LoadBalancerTypeEnumNetwork || (l.State != nil && l.State.Code == elbtypes.LoadBalancerStateEnumFailed)
 	})
@@ -48,16 +49,18 @@ func observeLoadBalancers(ctx context.Context, o *discovery) error {
 // of others in the account cost no extra calls.
 func observeLoadBalancerTags(ctx context.Context, o *discovery) error {
 	var arns []string
-	for _, l := range o.loadBalancers.found {
-		if o.isClusterVPC(l.VpcId) {
-			arns = append(arns, aws.ToString(l.LoadBalancerArn))
+	for _, balancer := range o.loadBalancers.found {
+		if o.isClusterVPC(balancer.VpcId) {
+			arns = append(arns, aws.ToString(balancer.LoadBalancerArn))
 		}
 	}
-	for _, g := range o.targetGroups.found {
-		if o.isClusterVPC(g.VpcId) {
-			arns = append(arns, aws.ToString(g.TargetGroupArn))
+	for _, group := range o.targetGroups.found {
+		if o.isClusterVPC(group.VpcId) {
+			arns = append(arns, aws.ToString(group.TargetGroupArn))
 		}
 	}
+
+	// Saved tags are only used for the resources of others. The cluster's own are always read again.
 	o.loadBalancers.tags = map[string]topology.Tags{}
 	var unread []string
 	for _, arn := range arns {
@@ -68,16 +71,19 @@ func observeLoadBalancerTags(ctx context.Context, o *discovery) error {
 			unread = append(unread, arn)
 		}
 	}
-	responses, err := awsapi.MapConcurrently(ctx, slices.Collect(slices.Chunk(unread, maxTagARNs)), func(ctx context.Context, arns []string) (*elb.DescribeTagsOutput, error) {
-		return o.clients.ELB.DescribeTags(ctx, &elb.DescribeTagsInput{ResourceArns: arns})
-	})
+
+	responses, err := awsapi.MapConcurrently(ctx, slices.Collect(slices.Chunk(unread, maxTagARNs)),
+		func(ctx context.Context, arns []string) (*elb.DescribeTagsOutput, error) {
+			return o.clients.ELB.DescribeTags(ctx, &elb.DescribeTagsInput{ResourceArns: arns})
+		})
 	if err != nil {
 		return err
 	}
-	for _, a := range responses {
-		for _, d := range a.TagDescriptions {
-			arn := aws.ToString(d.ResourceArn)
-			tags := convertTags(d.Tags, func(t elbtypes.Tag) (*string, *string) { return t.Key, t.Value })
+
+	for _, response := range responses {
+		for _, description := range response.TagDescriptions {
+			arn := aws.ToString(description.ResourceArn)
+			tags := convertTags(description.Tags, func(t elbtypes.Tag) (*string, *string) { return t.Key, t.Value })
 			o.loadBalancers.tags[arn] = tags
 			o.scope.Balancers.saveTags(arn, tags)
 		}
@@ -94,7 +100,9 @@ func (o *discovery) isClusterVPC(vpc *string) bool {
 // isOwnedBalancer reports whether tags belong to a network or Classic load balancer that kops created for the API or the
 // bastions. Load balancers that Kubernetes creates for Services have the cluster's tags too, and are excluded.
 func (o *discovery) isOwnedBalancer(tags topology.Tags) bool {
-	hasKopsName := slices.ContainsFunc(balancerPrefixes, func(prefix string) bool { return tags[topology.TagName] == prefix+"."+o.scope.Cluster })
+	hasKopsName := slices.ContainsFunc(balancerPrefixes, func(prefix string) bool {
+		return tags[topology.TagName] == prefix+"."+o.scope.Cluster
+	})
 	return hasKopsName && o.hasOwnershipTags(tags) && tags[tagService] == ""
 }
 
@@ -133,44 +141,48 @@ func observeLoadBalancerAttributes(ctx context.Context, o *discovery) (err error
 // reports older revisions as unmanaged.
 func convertLoadBalancers(o *discovery) {
 	newest := map[string]int64{}
-	for _, l := range o.ownedLoadBalancers() {
-		arn := aws.ToString(l.LoadBalancerArn)
+	for _, balancer := range o.ownedLoadBalancers() {
+		arn := aws.ToString(balancer.LoadBalancerArn)
 		tags := maps.Clone(o.loadBalancers.tags[arn])
 		name := tags[topology.TagName]
-		revision := o.balancerRevision(l)
+
+		revision := o.balancerRevision(balancer)
 		if latest, ok := newest[name]; ok && revision < latest {
-			o.addLeftover(candidate{topology.KindLoadBalancer, arn, tags, aws.ToTime(l.CreatedTime)}, fmt.Sprintf("revision %d took its place", latest))
+			o.addLeftover(candidate{topology.KindLoadBalancer, arn, tags, aws.ToTime(balancer.CreatedTime)},
+				fmt.Sprintf("revision %d took its place", latest))
 			continue
 		}
 		newest[name] = revision
+
 		delete(tags, topology.TagRevision) // bookkeeping by kops, which the manifest does not specify
 		if o.isReplacingClassicELB(tags) {
 			delete(tags, topology.TagReplaces)
 		}
+
 		o.addResource(arn, topology.LoadBalancer{
 			Name:           name,
-			AWSName:        aws.ToString(l.LoadBalancerName),
-			Internal:       l.Scheme == elbtypes.LoadBalancerSchemeEnumInternal,
-			Subnets:        o.subnetMappings(l),
-			SecurityGroups: o.refsByID(l.SecurityGroups),
+			AWSName:        aws.ToString(balancer.LoadBalancerName),
+			Internal:       balancer.Scheme == elbtypes.LoadBalancerSchemeEnumInternal,
+			Subnets:        o.subnetMappings(balancer),
+			SecurityGroups: o.refsByID(balancer.SecurityGroups),
 			CrossZone:      o.loadBalancers.attributes[arn].boolValue("load_balancing.cross_zone.enabled"),
 			AccessLog:      o.loadBalancers.attributes[arn].accessLog(),
-			AddressType:    string(cmp.Or(l.IpAddressType, elbtypes.IpAddressTypeIpv4)),
+			AddressType:    string(cmp.Or(balancer.IpAddressType, elbtypes.IpAddressTypeIpv4)),
 			Tags:           tags,
 			Ownership:      topology.Owned,
 		})
 	}
 }
 
-func (o *discovery) subnetMappings(l elbtypes.LoadBalancer) []topology.SubnetMapping {
+func (o *discovery) subnetMappings(balancer elbtypes.LoadBalancer) []topology.SubnetMapping {
 	var mappings []topology.SubnetMapping
-	for _, z := range l.AvailabilityZones {
-		m := topology.SubnetMapping{Subnet: o.refByID(z.SubnetId)}
-		for _, a := range z.LoadBalancerAddresses {
-			m.PrivateIPv4 = aws.ToString(a.PrivateIPv4Address)
-			m.Allocation = o.refByID(a.AllocationId)
+	for _, zone := range balancer.AvailabilityZones {
+		mapping := topology.SubnetMapping{Subnet: o.refByID(zone.SubnetId)}
+		for _, address := range zone.LoadBalancerAddresses {
+			mapping.PrivateIPv4 = aws.ToString(address.PrivateIPv4Address)
+			mapping.Allocation = o.refByID(address.AllocationId)
 		}
-		mappings = append(mappings, m)
+		mappings = append(mappings, mapping)
 	}
 	slices.SortFunc(mappings, func(a, b topology.SubnetMapping) int { return topology.CompareRefs(a.Subnet, b.Subnet) })
 	return mappings
@@ -201,23 +213,25 @@ func FindAPIBalancer(ctx context.Context, api *elb.Client, cluster, awsName stri
 	if err != nil {
 		return newest, fmt.Errorf("list the load balancers: %w", err)
 	}
+
 	withoutHash := awsName[:strings.LastIndex(awsName, "-")+1]
 	var revision int64
-	for _, l := range all {
-		switch name := aws.ToString(l.LoadBalancerName); {
+	for _, balancer := range all {
+		switch name := aws.ToString(balancer.LoadBalancerName); {
 		case name == awsName && revision == 0:
-			newest = l
+			newest = balancer
 		case name != awsName && strings.HasPrefix(name, withoutHash):
-			found, err := readRevision(ctx, api, aws.ToString(l.LoadBalancerArn), "api."+cluster)
+			found, err := readRevision(ctx, api, aws.ToString(balancer.LoadBalancerArn), "api."+cluster)
 			if err != nil {
 				return newest, fmt.Errorf("read the tags of %s: %w", name, err)
 			}
 			if found > revision {
-				newest = l
+				newest = balancer
 				revision = found
 			}
 		}
 	}
+
 	if newest.LoadBalancerArn == nil {
 		return newest, &elbtypes.LoadBalancerNotFoundException{Message: aws.String("the load balancer " + awsName + " is not there")}
 	}
@@ -230,6 +244,7 @@ func readRevision(ctx context.Context, api *elb.Client, arn, name string) (int64
 	if err != nil || len(out.TagDescriptions) == 0 {
 		return 0, err
 	}
+
 	tags := convertTags(out.TagDescriptions[0].Tags, func(t elbtypes.Tag) (*string, *string) { return t.Key, t.Value })
 	if tags[topology.TagName] != name {
 		return 0, nil

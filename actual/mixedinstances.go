@@ -15,37 +15,40 @@ func convertMixedInstances(policy *asgtypes.MixedInstancesPolicy) topology.Mixed
 	if policy == nil {
 		return topology.MixedInstances{}
 	}
-	d := cmp.Or(policy.InstancesDistribution, &asgtypes.InstancesDistribution{})
-	m := topology.MixedInstances{
-		OnDemandBase:    int(aws.ToInt32(d.OnDemandBaseCapacity)),
-		OnDemandPercent: intOr(d.OnDemandPercentageAboveBaseCapacity, topology.DefaultOnDemandPercent),
-		SpotStrategy:    cmp.Or(aws.ToString(d.SpotAllocationStrategy), topology.DefaultSpotStrategy),
-		SpotMaxPrice:    aws.ToString(d.SpotMaxPrice),
+
+	distribution := cmp.Or(policy.InstancesDistribution, &asgtypes.InstancesDistribution{})
+	mixed := topology.MixedInstances{
+		OnDemandBase:    int(aws.ToInt32(distribution.OnDemandBaseCapacity)),
+		OnDemandPercent: intOr(distribution.OnDemandPercentageAboveBaseCapacity, topology.DefaultOnDemandPercent),
+		SpotStrategy:    cmp.Or(aws.ToString(distribution.SpotAllocationStrategy), topology.DefaultSpotStrategy),
+		SpotMaxPrice:    aws.ToString(distribution.SpotMaxPrice),
 	}
 	if policy.LaunchTemplate != nil {
-		for _, o := range policy.LaunchTemplate.Overrides {
-			m.Overrides = append(m.Overrides, convertInstanceOverride(o))
+		for _, override := range policy.LaunchTemplate.Overrides {
+			mixed.Overrides = append(mixed.Overrides, convertInstanceOverride(override))
 		}
 	}
-	m.OnDemandStrategy = cmp.Or(aws.ToString(d.OnDemandAllocationStrategy), m.DefaultOnDemandStrategy())
-	if m.SpotStrategy == topology.SpotLowestPrice {
-		m.SpotPools = cmp.Or(int(aws.ToInt32(d.SpotInstancePools)), topology.DefaultSpotPools)
+
+	mixed.OnDemandStrategy = cmp.Or(aws.ToString(distribution.OnDemandAllocationStrategy), mixed.DefaultOnDemandStrategy())
+	if mixed.SpotStrategy == topology.SpotLowestPrice {
+		mixed.SpotPools = cmp.Or(int(aws.ToInt32(distribution.SpotInstancePools)), topology.DefaultSpotPools)
 	}
-	return m
+	return mixed
 }
 
 func convertInstanceOverride(o asgtypes.LaunchTemplateOverrides) topology.InstanceOverride {
 	override := topology.InstanceOverride{InstanceType: aws.ToString(o.InstanceType)}
-	r := o.InstanceRequirements
-	if r == nil {
+	required := o.InstanceRequirements
+	if required == nil {
 		return override
 	}
-	override.Requirements.Excluded = slices.Sorted(slices.Values(r.ExcludedInstanceTypes))
-	override.Requirements.Burstable = string(cmp.Or(r.BurstablePerformance, asgtypes.BurstablePerformanceExcluded))
-	if v := r.VCpuCount; v != nil {
+
+	override.Requirements.Excluded = slices.Sorted(slices.Values(required.ExcludedInstanceTypes))
+	override.Requirements.Burstable = string(cmp.Or(required.BurstablePerformance, asgtypes.BurstablePerformanceExcluded))
+	if v := required.VCpuCount; v != nil {
 		override.Requirements.VCPUs = topology.Bounds{Min: int(aws.ToInt32(v.Min)), Max: int(aws.ToInt32(v.Max))}
 	}
-	if v := r.MemoryMiB; v != nil {
+	if v := required.MemoryMiB; v != nil {
 		override.Requirements.MemoryMiB = topology.Bounds{Min: int(aws.ToInt32(v.Min)), Max: int(aws.ToInt32(v.Max))}
 	}
 	return override

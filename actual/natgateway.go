@@ -14,10 +14,14 @@ import (
 // observeNATGateways reads the pending and available NAT gateways. AWS keeps listing failed and deleted ones for about an hour.
 func observeNATGateways(ctx context.Context, o *discovery) (err error) {
 	alive := awsapi.Filter("state", string(ec2types.NatGatewayStatePending), string(ec2types.NatGatewayStateAvailable))
-	o.natGateways, err = describeAll(o.filterSets(topology.KindNATGateway, "nat-gateway-id"), func(filters []ec2types.Filter) ([]ec2types.NatGateway, error) {
-		pages := ec2.NewDescribeNatGatewaysPaginator(o.clients.EC2, &ec2.DescribeNatGatewaysInput{Filter: append(filters, alive), MaxResults: page1000})
-		return awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeNatGatewaysOutput) []ec2types.NatGateway { return p.NatGateways })
-	}, func(found ec2types.NatGateway) *string { return found.NatGatewayId })
+	o.natGateways, err = describeAll(o.filterSets(topology.KindNATGateway, "nat-gateway-id"),
+		func(filters []ec2types.Filter) ([]ec2types.NatGateway, error) {
+			pages := ec2.NewDescribeNatGatewaysPaginator(o.clients.EC2, &ec2.DescribeNatGatewaysInput{
+				Filter:     append(filters, alive),
+				MaxResults: page1000,
+			})
+			return awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeNatGatewaysOutput) []ec2types.NatGateway { return p.NatGateways })
+		}, func(found ec2types.NatGateway) *string { return found.NatGatewayId })
 	return err
 }
 

@@ -23,6 +23,7 @@ type Scope struct {
 	Cluster string
 	// Region is the AWS region that the clients talk to.
 	Region string
+
 	// Shared are the existing resources that the manifest refers to by ID. Each Name is the AWS ID: the name for key pairs and
 	// instance profiles, the ARN for target groups, and the VPC ID for an internet gateway.
 	Shared []topology.Ref
@@ -32,26 +33,31 @@ type Scope struct {
 	// them: IAM roles, instance profiles, OIDC providers, Classic load balancers, additional VPC CIDR blocks and egress-only
 	// internet gateways.
 	NamedInManifest []topology.Ref
+
 	// Images are the names or AMI ids that the manifest uses for instance images.
 	Images []string
 	// ImageByTemplate maps each launch template to the entry of Images that it uses.
 	ImageByTemplate map[topology.Ref]string
 	// InstanceTypes are the names of the instance types to describe.
 	InstanceTypes []string
+
 	// LiteralIPv6Subnets are the subnets for which the manifest has a literal IPv6 CIDR, rather than the "/64#K" notation.
 	LiteralIPv6Subnets []topology.Ref
 	// Zone selects the hosted zone for the cluster's DNS records. It is zero if the cluster has none.
 	Zone topology.HostedZone
 	// Records are the desired DNS records.
 	Records []topology.Ref
+
 	// APIAddresses also reads the addresses of the API load balancer, which instances of clusters without DNS need at boot.
 	APIAddresses bool
 	// DeletesCluster is set if the cluster is being deleted. The observation then includes what blocks the deletion and what will
 	// remain after it; see leftovers.go.
 	DeletesCluster bool
+
 	// Lifecycles are the cluster's kops lifecycle overrides. They determine which IAM roles and instance profiles are managed
 	// externally, and whether they must be readable.
 	Lifecycles topology.LifecycleOverrides
+
 	// Balancers is shared by the clusters of an account and region. It may be nil.
 	Balancers *Balancers
 	// HealthOnly observes only what health checks and repairs need: instances, their groups and launch templates, etcd
@@ -93,27 +99,32 @@ type Facts struct {
 	TemplateVersions map[topology.Ref]map[string]TemplateContent
 	// InstanceTypes describes the entries of [Scope.InstanceTypes] that the region offers.
 	InstanceTypes map[string]instancetype.Type
+
 	// FreeAddresses counts the unused IPv4 addresses of each subnet found.
 	FreeAddresses map[topology.Ref]int
 	// NetworkLoadBalancers counts the network load balancers in the region.
 	NetworkLoadBalancers int
 	// API is the address of the API load balancer.
 	API APIEndpoint
+
 	// Marks has the tags in which Quorate records the progress of applies, rollouts and repairs, by Auto Scaling group or
 	// security group.
 	Marks map[topology.Ref]topology.Tags
 	// NewerTag is set if a newer release wrote one of the cluster's tags, so that nothing may be changed. Without
 	// [Scope.HealthOnly], that is an error instead.
 	NewerTag condition.Condition
+
 	// Desired is the desired capacity of each Auto Scaling group.
 	Desired map[topology.Ref]int
 	// ScheduledActions has the scheduled actions of each Auto Scaling group.
 	ScheduledActions map[topology.Ref][]topology.ScheduledAction
+
 	// AttachedTo maps each attached etcd volume to the ID of its instance.
 	AttachedTo map[topology.Ref]string
 	// RetiredVolumes are the former volumes of etcd members, which Quorate has taken out of use but keeps. They are also in
 	// [State.Leftovers].
 	RetiredVolumes []topology.RetiredVolume
+
 	// Unreadable are the kinds whose resources are only assumed to exist: AWS denies reading them, and the cluster's lifecycle
 	// overrides allow that.
 	Unreadable []topology.Kind
@@ -150,6 +161,7 @@ func Observe(ctx context.Context, c awsapi.Clients, s Scope) (State, error) {
 	if err != nil {
 		return State{}, err
 	}
+
 	for round := range maxRounds {
 		if err := o.runRound(ctx, round); err != nil {
 			return State{}, err
@@ -160,15 +172,16 @@ func Observe(ctx context.Context, c awsapi.Clients, s Scope) (State, error) {
 
 // runRound runs the calls of all kinds for one round concurrently.
 func (o *discovery) runRound(ctx context.Context, round int) error {
-	_, err := awsapi.MapConcurrently(ctx, o.selectObservers(), func(ctx context.Context, r kindObserver) (done bool, err error) {
-		if round < len(r.calls) && r.calls[round] != nil {
-			err = r.calls[round](ctx, o)
+	_, err := awsapi.MapConcurrently(ctx, o.selectObservers(), func(ctx context.Context, observer kindObserver) (done bool, err error) {
+		if round < len(observer.calls) && observer.calls[round] != nil {
+			err = observer.calls[round](ctx, o)
 		}
 		if err != nil {
-			err = fmt.Errorf("observe %s: %w", r.description, err)
+			err = fmt.Errorf("observe %s: %w", observer.description, err)
 		}
 		return true, err
 	})
+
 	if err := ctx.Err(); err != nil {
 		return fmt.Errorf("observe %s: %w", o.scope.Cluster, err)
 	}
@@ -183,7 +196,8 @@ func (o *discovery) buildState() (State, error) {
 	if len(o.problems) > 0 {
 		return State{}, errors.Join(o.problems...)
 	}
-	t, err := topology.New(slices.Collect(maps.Values(o.resources))...)
+
+	observed, err := topology.New(slices.Collect(maps.Values(o.resources))...)
 	if err != nil {
 		return State{}, fmt.Errorf("the resources in AWS are inconsistent: %w", err)
 	}
@@ -195,7 +209,7 @@ func (o *discovery) buildState() (State, error) {
 	}
 
 	return State{
-		Topology:           t,
+		Topology:           observed,
 		Bindings:           o.bindings,
 		Instances:          o.instances,
 		Leftovers:          o.leftovers,
@@ -206,7 +220,7 @@ func (o *discovery) buildState() (State, error) {
 
 // collectFacts extracts the Facts from the responses. It must run after the conversions, which assign the references.
 func (o *discovery) collectFacts() Facts {
-	f := Facts{
+	facts := Facts{
 		Architectures:        map[string]string{},
 		RootSizes:            map[string]int{},
 		FreeAddresses:        map[topology.Ref]int{},
@@ -223,14 +237,15 @@ func (o *discovery) collectFacts() Facts {
 		TemplateVersions:     o.describeTemplateVersions(),
 		InstanceTypes:        o.instanceTypes,
 	}
+
 	for name, image := range o.images.allByName() {
-		f.Architectures[name] = string(image.Architecture)
-		f.RootSizes[name] = rootSize(image)
+		facts.Architectures[name] = string(image.Architecture)
+		facts.RootSizes[name] = rootSize(image)
 	}
-	for _, s := range o.subnets {
-		if ref, inTopology := o.refs[aws.ToString(s.SubnetId)]; inTopology && s.CidrBlock != nil {
-			f.FreeAddresses[ref] = int(aws.ToInt32(s.AvailableIpAddressCount))
+	for _, subnet := range o.subnets {
+		if ref, inTopology := o.refs[aws.ToString(subnet.SubnetId)]; inTopology && subnet.CidrBlock != nil {
+			facts.FreeAddresses[ref] = int(aws.ToInt32(subnet.AvailableIpAddressCount))
 		}
 	}
-	return f
+	return facts
 }

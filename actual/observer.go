@@ -47,15 +47,18 @@ type Request struct {
 	// State has the cluster's AWS resources, from [Observe]. Want has the groups and the etcd members to expect.
 	State State
 	Want  topology.Topology
+
 	// Groups reads [Observation.Groups], which repairs need. Rolling says how long a worker may boot before AWS is asked about it.
 	Groups  bool
 	Rolling map[topology.Ref]topology.RollingUpdate
+
 	// Namespaces are those with system-critical pods. If it is empty, all are read.
 	Namespaces []string
 	// AllPods also reads the pods of other namespaces, and Addons the addons that kops has installed. Rollouts need both.
 	AllPods, Addons bool
 	// Rollout reads [Kubernetes.Replicas] and [Observation.WorkerTargets].
 	Rollout bool
+
 	// Recent may be a control plane that was read for the same Want. It is reused unless it is stale.
 	Recent *ControlPlane
 }
@@ -64,8 +67,11 @@ type Request struct {
 func (o Observer) Observe(ctx context.Context, req Request) Observation {
 	seen := Observation{State: req.State, ControlPlane: req.Recent}
 	nodes := ListNodes(ctx, o.Kubernetes)
+
+	// Listing the pods of a large cluster is slow, so AWS and etcd are read meanwhile.
 	var reading sync.WaitGroup
 	reading.Go(func() { seen.Kubernetes = o.readWorkloads(ctx, nodes, req) })
+
 	if req.Recent == nil || req.Recent.IsStale() || req.Recent.KubeNodes.HasAccess != nodes.HasAccess {
 		seen.ControlPlane, seen.ControlPlaneErr = o.readControlPlane(ctx, req.Want, req.State.Bindings, nodes)
 	}
@@ -75,6 +81,7 @@ func (o Observer) Observe(ctx context.Context, req Request) Observation {
 	if req.Rollout {
 		seen.WorkerTargets = o.readWorkerTargets(ctx, req.State)
 	}
+
 	reading.Wait()
 	seen.At = o.Now()
 	return seen
@@ -105,6 +112,7 @@ func (o Observer) Refresh(ctx context.Context, last Observation, namespaces []st
 		seen.ControlPlane = &controlPlane
 		seen.Kubernetes = o.readWorkloads(ctx, controlPlane.KubeNodes, Request{Namespaces: namespaces})
 	}
+
 	seen.At = o.Now()
 	return seen
 }

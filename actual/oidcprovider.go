@@ -29,6 +29,7 @@ func observeOIDCProviders(ctx context.Context, o *discovery) error {
 	if err != nil {
 		return err
 	}
+
 	for _, p := range out.OpenIDConnectProviderList {
 		arn := aws.ToString(p.Arn)
 		if _, issuer, ok := strings.Cut(arn, ":oidc-provider/"); ok && o.mayBeClusterIssuer(issuer) {
@@ -41,9 +42,12 @@ func observeOIDCProviders(ctx context.Context, o *discovery) error {
 // mayBeClusterIssuer reports whether an issuer URL, without its scheme, is desired or contains the cluster name the way kops
 // writes it: as a path segment, or at the end of the host.
 func (o *discovery) mayBeClusterIssuer(issuer string) bool {
-	if slices.ContainsFunc(o.wantedNames(topology.KindOIDCProvider), func(w string) bool { return topology.WithWildcardRegion(w) == topology.WithWildcardRegion(issuer) }) {
+	if slices.ContainsFunc(o.wantedNames(topology.KindOIDCProvider), func(w string) bool {
+		return topology.WithWildcardRegion(w) == topology.WithWildcardRegion(issuer)
+	}) {
 		return true
 	}
+
 	return slices.ContainsFunc(strings.Split(issuer, "/"), func(part string) bool {
 		return part == o.scope.Cluster || strings.HasSuffix(part, "."+o.scope.Cluster)
 	})
@@ -56,31 +60,33 @@ func (o *discovery) mayHaveOIDCProvider() bool {
 }
 
 func observeOIDCProviderDetails(ctx context.Context, o *discovery) (err error) {
-	o.oidcProviders.found, err = fetchExisting(ctx, o.oidcProviders.candidates, func(ctx context.Context, arn string) (*oidcProviderResponse, error) {
-		out, err := o.clients.IAM.GetOpenIDConnectProvider(ctx, &iam.GetOpenIDConnectProviderInput{OpenIDConnectProviderArn: &arn})
-		return &oidcProviderResponse{arn, out}, err
-	})
+	o.oidcProviders.found, err = fetchExisting(ctx, o.oidcProviders.candidates,
+		func(ctx context.Context, arn string) (*oidcProviderResponse, error) {
+			out, err := o.clients.IAM.GetOpenIDConnectProvider(ctx, &iam.GetOpenIDConnectProviderInput{OpenIDConnectProviderArn: &arn})
+			return &oidcProviderResponse{arn, out}, err
+		})
 	return err
 }
 
 // convertOIDCProviders adds the providers with the cluster's tags to the observed resources. It reports a desired provider that
 // lacks the tags as unmanaged.
 func convertOIDCProviders(o *discovery) {
-	for _, p := range o.oidcProviders.found {
-		issuer := "https://" + strings.TrimPrefix(aws.ToString(p.Url), "https://")
-		tags := iamTags(p.Tags)
+	for _, provider := range o.oidcProviders.found {
+		issuer := "https://" + strings.TrimPrefix(aws.ToString(provider.Url), "https://")
+		tags := iamTags(provider.Tags)
 		ref := topology.OIDCProviderRef(issuer)
+
 		switch {
 		case o.hasOwnershipTags(tags):
-			o.addResource(p.arn, topology.OIDCProvider{
+			o.addResource(provider.arn, topology.OIDCProvider{
 				Issuer:      issuer,
-				ClientIDs:   slices.Sorted(slices.Values(p.ClientIDList)),
-				Thumbprints: slices.Sorted(slices.Values(p.ThumbprintList)),
+				ClientIDs:   slices.Sorted(slices.Values(provider.ClientIDList)),
+				Thumbprints: slices.Sorted(slices.Values(provider.ThumbprintList)),
 				Tags:        tags,
 				Ownership:   topology.Owned,
 			})
 		case slices.Contains(o.wantedNames(topology.KindOIDCProvider), ref.Name):
-			o.addLeftover(candidate{topology.KindOIDCProvider, p.arn, tags, aws.ToTime(p.CreateDate)}, reasonUntagged)
+			o.addLeftover(candidate{topology.KindOIDCProvider, provider.arn, tags, aws.ToTime(provider.CreateDate)}, reasonUntagged)
 		}
 	}
 }

@@ -27,6 +27,7 @@ func observeOrphanedRoleNames(ctx context.Context, o *discovery) error {
 	if !o.mayHaveOIDCProvider() || o.isUnreadable(topology.KindIAMRole) {
 		return nil
 	}
+
 	pages := iam.NewListRolesPaginator(o.clients.IAM, &iam.ListRolesInput{MaxItems: page1000})
 	roles, err := awsapi.CollectPages(ctx, pages, func(p *iam.ListRolesOutput) []iamtypes.Role { return p.Roles })
 	for _, r := range roles {
@@ -46,6 +47,7 @@ func isServiceAccountRole(name, cluster string) bool {
 	if !ok || owner == cluster {
 		return ok
 	}
+
 	hashStart := strings.LastIndex(owner, "-")
 	return hashStart >= 0 && topology.IsTruncatedIAMName(name) && strings.HasPrefix(cluster, owner[:hashStart])
 }

@@ -28,6 +28,7 @@ func observeQueues(ctx context.Context, o *discovery) error {
 	if err != nil {
 		return err
 	}
+
 	o.queues.url = aws.ToString(out.QueueUrl)
 	return nil
 }
@@ -38,6 +39,7 @@ func observeQueueAttributes(ctx context.Context, o *discovery) error {
 	if o.queues.url == "" {
 		return nil
 	}
+
 	err := awsapi.RunConcurrently(func() error {
 		out, err := o.clients.SQS.GetQueueAttributes(ctx, &sqs.GetQueueAttributesInput{
 			QueueUrl: &o.queues.url,
@@ -73,16 +75,19 @@ func convertQueues(o *discovery) {
 	if arn == "" {
 		return
 	}
+
 	name := topology.TerminationQueueName(o.scope.Cluster)
 	tags := sqsTags(o.queues.tags)
 	if !o.hasOwnershipTags(tags) {
 		o.addLeftover(candidate{kind: topology.KindQueue, id: arn, tags: tags}, reasonUntagged)
 		return
 	}
+
 	retention, err := strconv.Atoi(o.queues.attributes[string(sqstypes.QueueAttributeNameMessageRetentionPeriod)])
 	o.recordParseError("the retention of "+name, err)
 	policy, err := queuePolicy(o.queues.attributes[string(sqstypes.QueueAttributeNamePolicy)], name, topology.AccountOf(arn))
 	o.recordParseError("the policy of "+name, err)
+
 	o.addResource(arn, topology.Queue{
 		Name:      name,
 		Retention: retention,

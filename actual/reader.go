@@ -50,6 +50,7 @@ func (r AWSReader) ControlPlane(ctx context.Context, want topology.Topology, ids
 		names = append(names, group.Name)
 		balancers = append(balancers, BalancersOf(group)...)
 	}
+
 	err = awsapi.RunConcurrently(
 		func() (err error) { found.Groups, err = r.readGroups(ctx, names...); return },
 		func() (err error) { found.Instances, err = r.readInstances(ctx); return },
@@ -73,6 +74,7 @@ func (r AWSReader) readGroups(ctx context.Context, names ...string) (map[string]
 	if err != nil {
 		return nil, fmt.Errorf("describe groups %s: %w", strings.Join(names, ", "), err)
 	}
+
 	groups := map[string]Group{}
 	for _, g := range out.AutoScalingGroups {
 		groups[aws.ToString(g.AutoScalingGroupName)] = GroupOf(g)
@@ -89,16 +91,20 @@ func GroupOf(g asgtypes.AutoScalingGroup) Group {
 		UsesLaunchTemplate: spec != nil,
 		Desired:            int(aws.ToInt32(g.DesiredCapacity)),
 		Deleting:           aws.ToString(g.Status) != "",
-		Suspended:          slices.ContainsFunc(g.SuspendedProcesses, func(p asgtypes.SuspendedProcess) bool { return aws.ToString(p.ProcessName) == "Launch" }),
+		Suspended: slices.ContainsFunc(g.SuspendedProcesses, func(p asgtypes.SuspendedProcess) bool {
+			return aws.ToString(p.ProcessName) == "Launch"
+		}),
 	}
 	if spec != nil {
 		group.Version = aws.ToString(spec.Version)
 	}
+
 	for _, t := range g.Tags {
 		if topology.IsMarkTag(aws.ToString(t.Key)) {
 			group.Marks[aws.ToString(t.Key)] = aws.ToString(t.Value)
 		}
 	}
+
 	for _, i := range g.Instances {
 		group.Instances = append(group.Instances, GroupInstance{
 			ID:        aws.ToString(i.InstanceId),
@@ -112,9 +118,11 @@ func GroupOf(g asgtypes.AutoScalingGroup) Group {
 // readInstances returns the cluster's pending and running control-plane instances, by instance ID.
 func (r AWSReader) readInstances(ctx context.Context) (map[string]Instance, error) {
 	instances, err := awsapi.Instances(ctx, r.Clients.EC2, &ec2.DescribeInstancesInput{Filters: []ec2types.Filter{
-		awsapi.Filter("tag:"+topology.TagCluster, r.Cluster), awsapi.Filter("tag:"+topology.TagRoleControl, "1"),
+		awsapi.Filter("tag:"+topology.TagCluster, r.Cluster),
+		awsapi.Filter("tag:"+topology.TagRoleControl, "1"),
 		awsapi.Filter("instance-state-name", "pending", "running"),
 	}})
+
 	found := map[string]Instance{}
 	for _, i := range instances {
 		found[aws.ToString(i.InstanceId)] = instanceOf(i)
@@ -134,6 +142,7 @@ func instanceOf(i ec2types.Instance) Instance {
 	if i.Placement != nil {
 		instance.Zone = aws.ToString(i.Placement.AvailabilityZone)
 	}
+
 	instance.Leaving, _ = time.Parse(time.RFC3339, awsapi.TagValue(i.Tags, topology.TagLeaving))
 	instance.Transfers = ParseTransferAttempts(awsapi.TagValue(i.Tags, topology.TagLeadershipTransfer))
 	instance.EtcdVersions = awsapi.TagValue(i.Tags, topology.TagEtcdVersions)
@@ -152,10 +161,12 @@ func (r AWSReader) readVolumes(ctx context.Context, volumes []topology.Volume, i
 	if len(refsByID) == 0 {
 		return nil, nil
 	}
+
 	out, err := r.Clients.EC2.DescribeVolumes(ctx, &ec2.DescribeVolumesInput{VolumeIds: slices.Sorted(maps.Keys(refsByID))})
 	if err != nil {
 		return nil, fmt.Errorf("describe the etcd volumes: %w", err)
 	}
+
 	found := map[topology.Ref]Volume{}
 	for _, v := range out.Volumes {
 		volume := Volume{ID: aws.ToString(v.VolumeId), Tags: ec2Tags(v.Tags)}
@@ -177,6 +188,7 @@ func (r AWSReader) StatusCheck(ctx context.Context, instance string) StatusCheck
 	if err != nil {
 		return StatusCheck{Err: err}
 	}
+
 	impaired := func(check *ec2types.InstanceStatusSummary) bool {
 		return check != nil && check.Status == ec2types.SummaryStatusImpaired
 	}
@@ -188,12 +200,15 @@ func (r AWSReader) StatusCheck(ctx context.Context, instance string) StatusCheck
 // DescribeState returns the EC2 state of an instance, or [StateNotListed] if EC2 does not list it. ended is when the instance was
 // told to stop or terminate, or zero if EC2 does not say.
 func (r AWSReader) DescribeState(ctx context.Context, instance string) (state string, ended time.Time, err error) {
-	out, err := r.Clients.EC2.DescribeInstances(ctx, &ec2.DescribeInstancesInput{Filters: []ec2types.Filter{awsapi.Filter("instance-id", instance)}})
+	out, err := r.Clients.EC2.DescribeInstances(ctx, &ec2.DescribeInstancesInput{
+		Filters: []ec2types.Filter{awsapi.Filter("instance-id", instance)},
+	})
 	if err != nil {
 		return "", time.Time{}, fmt.Errorf("describe instance %s: %w", instance, err)
 	}
-	for _, r := range out.Reservations {
-		for _, i := range r.Instances {
+
+	for _, reservation := range out.Reservations {
+		for _, i := range reservation.Instances {
 			if i.State != nil {
 				return string(i.State.Name), parseTransitionTime(aws.ToString(i.StateTransitionReason)), nil
 			}
@@ -219,6 +234,7 @@ func (r AWSReader) ListAPIServers(ctx context.Context) (found []topology.Instanc
 		awsapi.Filter("tag-key", topology.TagRoleControl, topology.TagRoleMaster, topology.TagRoleAPI),
 		awsapi.Filter("instance-state-name", "pending", "running", "stopping", "stopped", "shutting-down"),
 	}})
+
 	for _, i := range instances {
 		found = append(found, topology.Instance{
 			ID:    aws.ToString(i.InstanceId),
@@ -235,6 +251,7 @@ func (r AWSReader) ZoneDown(ctx context.Context, zone string) (bool, error) {
 	if err != nil {
 		return false, fmt.Errorf("describe zone %s: %w", zone, err)
 	}
+
 	return slices.ContainsFunc(out.AvailabilityZones, func(z ec2types.AvailabilityZone) bool {
 		return z.State == ec2types.AvailabilityZoneStateImpaired || z.State == ec2types.AvailabilityZoneStateUnavailable
 	}), nil
@@ -253,20 +270,22 @@ func (r AWSReader) LastLaunch(ctx context.Context, group string) (Launch, error)
 	if err != nil {
 		return Launch{}, fmt.Errorf("list the activities of %s: %w", group, err)
 	}
+
 	var last Launch
-	for i, a := range out.Activities { // newest first
+	for i, activity := range out.Activities { // newest first
 		if i == maxActivities-1 {
-			last.Succeeded = aws.ToTime(a.StartTime) // the list is cut off here, so assume that an older launch succeeded
+			last.Succeeded = aws.ToTime(activity.StartTime) // the list is cut off here, so assume that an older launch succeeded
 		}
-		if !strings.HasPrefix(aws.ToString(a.Description), "Launching") {
+		if !strings.HasPrefix(aws.ToString(activity.Description), "Launching") {
 			continue
 		}
-		if !hasFailed(a.StatusCode) {
-			last.Succeeded = aws.ToTime(a.StartTime)
+		if !hasFailed(activity.StatusCode) {
+			last.Succeeded = aws.ToTime(activity.StartTime)
 			break
 		}
-		last.Failure = cmp.Or(last.Failure, aws.ToString(a.StatusMessage), string(a.StatusCode))
-		last.Since = aws.ToTime(a.StartTime)
+
+		last.Failure = cmp.Or(last.Failure, aws.ToString(activity.StatusMessage), string(activity.StatusCode))
+		last.Since = aws.ToTime(activity.StartTime)
 		last.MayBeOlder = i == maxActivities-1
 	}
 	return last, nil
@@ -283,6 +302,7 @@ func (r AWSReader) ImageOf(ctx context.Context, templateID, version string) (str
 	if templateID == "" {
 		return "", nil
 	}
+
 	out, err := r.Clients.EC2.DescribeLaunchTemplateVersions(ctx, &ec2.DescribeLaunchTemplateVersionsInput{
 		LaunchTemplateId: &templateID,
 		Versions:         []string{version},
@@ -290,6 +310,7 @@ func (r AWSReader) ImageOf(ctx context.Context, templateID, version string) (str
 	if err != nil {
 		return "", fmt.Errorf("describe version %s of %s: %w", version, templateID, err)
 	}
+
 	for _, v := range out.LaunchTemplateVersions {
 		if v.LaunchTemplateData != nil {
 			return aws.ToString(v.LaunchTemplateData.ImageId), nil

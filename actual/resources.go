@@ -51,6 +51,7 @@ type Instance struct {
 	Launched       time.Time
 	Zone           string
 	Address        netip.Addr
+
 	// Leaving is when Quorate began to take the instance out of service; zero if it has not.
 	Leaving time.Time
 	// HasReadyAfterTag reports that the instance has the tag that says how long it took to become ready.
@@ -109,7 +110,9 @@ func (r Resources) attachedGroup(volume topology.Ref) topology.Ref {
 // BalancersOf returns the load balancers through which clients reach a group: the cluster's own target groups and Classic load
 // balancers. External ones say nothing about the API, and are only used if there is no other.
 func BalancersOf(group topology.AutoScalingGroup) []topology.Ref {
-	classics := slices.DeleteFunc(topology.SortRefs(group.ClassicLoadBalancers), func(ref topology.Ref) bool { return ref.Kind != topology.KindClassicELB })
+	classics := slices.DeleteFunc(topology.SortRefs(group.ClassicLoadBalancers), func(ref topology.Ref) bool {
+		return ref.Kind != topology.KindClassicELB
+	})
 	targets := slices.DeleteFunc(slices.Clone(group.TargetGroups), func(ref topology.Ref) bool { return ref.Kind == topology.KindGiven })
 	if len(targets)+len(classics) == 0 {
 		return group.TargetGroups // AWS may have omitted the cluster's own from its list
@@ -136,15 +139,15 @@ func (t TransferAttempts) String() string {
 
 // ParseTransferAttempts reads what [TransferAttempts.String] wrote. Any other value counts as no attempt.
 func ParseTransferAttempts(value string) TransferAttempts {
-	var t TransferAttempts
+	var attempts TransferAttempts
 	var at string
-	value, t.Error, _ = strings.Cut(value, " error=")
-	_, err := fmt.Sscanf(value, "count=%d at=%s", &t.Count, &at)
+	value, attempts.Error, _ = strings.Cut(value, " error=")
+	_, err := fmt.Sscanf(value, "count=%d at=%s", &attempts.Count, &at)
 	if err == nil {
-		t.Last, err = time.Parse(time.RFC3339, at)
+		attempts.Last, err = time.Parse(time.RFC3339, at)
 	}
-	if err != nil || t.Count < 1 {
+	if err != nil || attempts.Count < 1 {
 		return TransferAttempts{}
 	}
-	return t
+	return attempts
 }

@@ -12,7 +12,10 @@ import (
 )
 
 func observeRouteTables(ctx context.Context, o *discovery) (err error) {
-	pages := ec2.NewDescribeRouteTablesPaginator(o.clients.EC2, &ec2.DescribeRouteTablesInput{Filters: o.ownershipFilters(), MaxResults: page100})
+	pages := ec2.NewDescribeRouteTablesPaginator(o.clients.EC2, &ec2.DescribeRouteTablesInput{
+		Filters:    o.ownershipFilters(),
+		MaxResults: page100,
+	})
 	o.routeTables, err = awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeRouteTablesOutput) []ec2types.RouteTable { return p.RouteTables })
 	return err
 }
@@ -26,6 +29,7 @@ func convertRouteTables(o *discovery) {
 		if !ok {
 			continue
 		}
+
 		o.addResource(id, topology.RouteTable{
 			Name:      ident.name,
 			VPC:       o.refByID(t.VpcId),
@@ -42,9 +46,12 @@ func convertRouteTables(o *discovery) {
 func (o *discovery) convertRoutes(table string, list []ec2types.Route) []topology.Route {
 	var routes []topology.Route
 	for _, r := range list {
-		if aws.ToString(r.GatewayId) == "local" || r.Origin == ec2types.RouteOriginEnableVgwRoutePropagation || r.DestinationPrefixListId != nil {
+		if aws.ToString(r.GatewayId) == "local" ||
+			r.Origin == ec2types.RouteOriginEnableVgwRoutePropagation ||
+			r.DestinationPrefixListId != nil {
 			continue
 		}
+
 		destination := o.parseCIDR(table, firstNonEmpty(r.DestinationCidrBlock, r.DestinationIpv6CidrBlock))
 		routes = append(routes, topology.Route{Destination: destination, Target: o.refByID(routeTarget(r))})
 	}

@@ -15,10 +15,16 @@ import (
 // observeScalingPolicies reads only the groups with [topology.TagScaling], because AWS needs one call per group and most groups
 // have no policy.
 func observeScalingPolicies(ctx context.Context, o *discovery) error {
-	responses, err := awsapi.MapConcurrently(ctx, o.groupNamesWithTag(topology.TagScaling), awsapi.IgnoreNotFound(func(ctx context.Context, group *string) ([]asgtypes.ScalingPolicy, error) {
-		pages := autoscaling.NewDescribePoliciesPaginator(o.clients.AutoScaling, &autoscaling.DescribePoliciesInput{AutoScalingGroupName: group, MaxRecords: page100})
-		return awsapi.CollectPages(ctx, pages, func(p *autoscaling.DescribePoliciesOutput) []asgtypes.ScalingPolicy { return p.ScalingPolicies })
-	}))
+	responses, err := awsapi.MapConcurrently(ctx, o.groupNamesWithTag(topology.TagScaling),
+		awsapi.IgnoreNotFound(func(ctx context.Context, group *string) ([]asgtypes.ScalingPolicy, error) {
+			pages := autoscaling.NewDescribePoliciesPaginator(o.clients.AutoScaling, &autoscaling.DescribePoliciesInput{
+				AutoScalingGroupName: group,
+				MaxRecords:           page100,
+			})
+			return awsapi.CollectPages(ctx, pages, func(p *autoscaling.DescribePoliciesOutput) []asgtypes.ScalingPolicy {
+				return p.ScalingPolicies
+			})
+		}))
 	o.scalingPolicies = slices.Concat(responses...)
 	return err
 }
@@ -31,6 +37,7 @@ func convertScalingPolicies(o *discovery) {
 		if _, inTopology := o.resources[group]; !inTopology || !topology.IsScalingName(aws.ToString(p.PolicyName)) {
 			continue
 		}
+
 		policy := topology.ScalingPolicy{
 			Name:      aws.ToString(p.PolicyName),
 			Group:     group,

@@ -15,10 +15,13 @@ import (
 
 // observeScheduledActions lists the actions of the whole region, because asking by group would take one call for each.
 func observeScheduledActions(ctx context.Context, o *discovery) (err error) {
-	pages := autoscaling.NewDescribeScheduledActionsPaginator(o.clients.AutoScaling, &autoscaling.DescribeScheduledActionsInput{MaxRecords: page100})
-	o.scheduledActions, err = awsapi.CollectPages(ctx, pages, func(p *autoscaling.DescribeScheduledActionsOutput) []asgtypes.ScheduledUpdateGroupAction {
-		return p.ScheduledUpdateGroupActions
+	pages := autoscaling.NewDescribeScheduledActionsPaginator(o.clients.AutoScaling, &autoscaling.DescribeScheduledActionsInput{
+		MaxRecords: page100,
 	})
+	o.scheduledActions, err = awsapi.CollectPages(ctx, pages,
+		func(p *autoscaling.DescribeScheduledActionsOutput) []asgtypes.ScheduledUpdateGroupAction {
+			return p.ScheduledUpdateGroupActions
+		})
 	return err
 }
 
@@ -30,6 +33,7 @@ func (o *discovery) collectScheduledActions() map[topology.Ref][]topology.Schedu
 		if o.resources[group] == nil {
 			continue
 		}
+
 		byGroup[group] = append(byGroup[group], topology.ScheduledAction{
 			Name:     aws.ToString(a.ScheduledActionName),
 			Min:      optionalInt(a.MinSize),
@@ -37,6 +41,7 @@ func (o *discovery) collectScheduledActions() map[topology.Ref][]topology.Schedu
 			RunsOnce: aws.ToString(a.Recurrence) == "",
 		})
 	}
+
 	for _, actions := range byGroup {
 		slices.SortFunc(actions, func(a, b topology.ScheduledAction) int { return cmp.Compare(a.Name, b.Name) })
 	}

@@ -13,40 +13,47 @@ import (
 )
 
 func observeSecurityGroups(ctx context.Context, o *discovery) (err error) {
-	o.securityGroups, err = describeAll(o.filterSets(topology.KindSecurityGroup, "group-id"), func(filters []ec2types.Filter) ([]ec2types.SecurityGroup, error) {
-		pages := ec2.NewDescribeSecurityGroupsPaginator(o.clients.EC2, &ec2.DescribeSecurityGroupsInput{Filters: filters, MaxResults: page1000})
-		return awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeSecurityGroupsOutput) []ec2types.SecurityGroup { return p.SecurityGroups })
-	}, func(found ec2types.SecurityGroup) *string { return found.GroupId })
+	o.securityGroups, err = describeAll(o.filterSets(topology.KindSecurityGroup, "group-id"),
+		func(filters []ec2types.Filter) ([]ec2types.SecurityGroup, error) {
+			pages := ec2.NewDescribeSecurityGroupsPaginator(o.clients.EC2, &ec2.DescribeSecurityGroupsInput{
+				Filters:    filters,
+				MaxResults: page1000,
+			})
+			return awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeSecurityGroupsOutput) []ec2types.SecurityGroup { return p.SecurityGroups })
+		}, func(found ec2types.SecurityGroup) *string { return found.GroupId })
 	return err
 }
 
 // convertSecurityGroups adds the groups that the cluster owns or the manifest names by ID to the observed resources. It also
 // notes the tag that Quorate sets on them once it has fully applied the cluster.
 func convertSecurityGroups(o *discovery) {
-	for _, g := range o.securityGroups {
-		id := aws.ToString(g.GroupId)
-		tags := ec2Tags(g.Tags)
+	for _, group := range o.securityGroups {
+		id := aws.ToString(group.GroupId)
+		tags := ec2Tags(group.Tags)
 		found := candidate{kind: topology.KindSecurityGroup, id: id, tags: tags}
 		ident, ok := o.identifyResource(found)
 		if !ok {
 			continue
 		}
+
 		// Kubernetes controllers also create groups with the cluster's tags, but only kops sets the Name tag to the group name.
-		if name := aws.ToString(g.GroupName); ident.owner == topology.Owned && name != ident.name {
+		if name := aws.ToString(group.GroupName); ident.owner == topology.Owned && name != ident.name {
 			o.addLeftover(found, fmt.Sprintf("the group is named %q, unlike its Name tag", name))
 			continue
 		}
-		description := aws.ToString(g.Description)
+
+		description := aws.ToString(group.Description)
 		if ident.owner == topology.Shared {
 			description = "" // chosen by the group's owner, and not in the manifest
 		}
-		if applied := awsapi.TagValue(g.Tags, topology.TagApplied); applied != "" {
+		if applied := awsapi.TagValue(group.Tags, topology.TagApplied); applied != "" {
 			o.applied[topology.Ref{Kind: topology.KindSecurityGroup, Name: ident.name}] = applied
 		}
+
 		o.addResource(id, topology.SecurityGroup{
 			Name:        ident.name,
 			Description: description,
-			VPC:         o.refByID(g.VpcId),
+			VPC:         o.refByID(group.VpcId),
 			Tags:        tags,
 			Ownership:   ident.owner,
 		})

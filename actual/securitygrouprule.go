@@ -19,6 +19,7 @@ func observeSecurityGroupRules(ctx context.Context, o *discovery) (err error) {
 	if len(groups) == 0 {
 		return nil
 	}
+
 	pages := ec2.NewDescribeSecurityGroupRulesPaginator(o.clients.EC2, &ec2.DescribeSecurityGroupRulesInput{
 		Filters:    []ec2types.Filter{awsapi.Filter("group-id", groups...)},
 		MaxResults: page1000,
@@ -32,31 +33,35 @@ func observeSecurityGroupRules(ctx context.Context, o *discovery) (err error) {
 // convertSecurityGroupRules adds the rules of the observed security groups to the observed resources. A rule counts as owned if
 // the cluster owns its group or the rule has the cluster's tags.
 func convertSecurityGroupRules(o *discovery) {
-	for _, r := range o.rules {
-		id := aws.ToString(r.SecurityGroupRuleId)
-		group := o.refByID(r.GroupId)
+	for _, found := range o.rules {
+		id := aws.ToString(found.SecurityGroupRuleId)
+		group := o.refByID(found.GroupId)
 		if group.Kind == topology.KindGiven {
 			continue // Quorate does not manage its group
 		}
+
 		rule := topology.SecurityGroupRule{
 			Group:      group,
 			Direction:  topology.Ingress,
-			Protocol:   protocolName(aws.ToString(r.IpProtocol)),
-			PrefixList: aws.ToString(r.PrefixListId),
-			Tags:       ec2Tags(r.Tags),
+			Protocol:   protocolName(aws.ToString(found.IpProtocol)),
+			PrefixList: aws.ToString(found.PrefixListId),
+			Tags:       ec2Tags(found.Tags),
 		}
-		if aws.ToBool(r.IsEgress) {
+		if aws.ToBool(found.IsEgress) {
 			rule.Direction = topology.Egress
 		}
-		if r.ReferencedGroupInfo != nil {
-			rule.Peer = o.refByID(r.ReferencedGroupInfo.GroupId)
+		if found.ReferencedGroupInfo != nil {
+			rule.Peer = o.refByID(found.ReferencedGroupInfo.GroupId)
 		}
-		rule.CIDR = o.parseCIDR(id, firstNonEmpty(r.CidrIpv4, r.CidrIpv6))
-		rule.FromPort, rule.ToPort = portRange(rule.Protocol, r)
+		rule.CIDR = o.parseCIDR(id, firstNonEmpty(found.CidrIpv4, found.CidrIpv6))
+		rule.FromPort, rule.ToPort = portRange(rule.Protocol, found)
+
 		rule.Ownership = topology.Shared
-		if topology.OwnershipOf(o.resources[group]) == topology.Owned || o.hasOwnershipTags(rule.Tags) { // even if user-added
+		// A rule in one of the cluster's own groups is owned even if a user has added it.
+		if topology.OwnershipOf(o.resources[group]) == topology.Owned || o.hasOwnershipTags(rule.Tags) {
 			rule.Ownership = topology.Owned
 		}
+
 		o.addResource(id, rule)
 	}
 }

@@ -59,25 +59,28 @@ func (r AWSReader) Snapshots(ctx context.Context) (found Snapshots, _ error) {
 	if err != nil {
 		return nil, fmt.Errorf("list snapshots of etcd: %w", err)
 	}
-	for _, s := range listed {
-		member, etcd, isEtcd := strings.Cut(strings.TrimSuffix(awsapi.TagValue(s.Tags, "Name"), "."+r.Cluster), ".etcd-")
-		taggedAt, _ := time.Parse(time.RFC3339, awsapi.TagValue(s.Tags, topology.TagBackup))
+
+	for _, snapshot := range listed {
+		member, etcd, isEtcd := strings.Cut(strings.TrimSuffix(awsapi.TagValue(snapshot.Tags, "Name"), "."+r.Cluster), ".etcd-")
+		taggedAt, _ := time.Parse(time.RFC3339, awsapi.TagValue(snapshot.Tags, topology.TagBackup))
 		if !isEtcd && taggedAt.IsZero() {
 			continue
 		}
+
 		found = append(found, Snapshot{
-			ID:        aws.ToString(s.SnapshotId),
+			ID:        aws.ToString(snapshot.SnapshotId),
 			Etcd:      etcd,
 			Member:    member,
-			Volume:    aws.ToString(s.VolumeId),
-			Time:      cmp.Or(taggedAt, aws.ToTime(s.StartTime)),
-			SizeGiB:   int(aws.ToInt32(s.VolumeSize)),
-			State:     SnapshotState(s.State),
+			Volume:    aws.ToString(snapshot.VolumeId),
+			Time:      cmp.Or(taggedAt, aws.ToTime(snapshot.StartTime)),
+			SizeGiB:   int(aws.ToInt32(snapshot.VolumeSize)),
+			State:     SnapshotState(snapshot.State),
 			IsRoutine: !taggedAt.IsZero(),
-			Progress:  aws.ToString(s.Progress),
-			Message:   aws.ToString(s.StateMessage),
+			Progress:  aws.ToString(snapshot.Progress),
+			Message:   aws.ToString(snapshot.StateMessage),
 		})
 	}
+
 	slices.SortFunc(found, func(a, b Snapshot) int { return cmp.Or(b.Time.Compare(a.Time), cmp.Compare(a.ID, b.ID)) })
 	return found, nil
 }

@@ -20,6 +20,7 @@ func IsEtcdCreated(ctx context.Context, stores kopsstore.Opener, backups string)
 	if err != nil {
 		return false, err
 	}
+
 	if _, err = store.Stat(ctx, "control/etcd-cluster-created"); errors.Is(err, fs.ErrNotExist) {
 		return false, nil
 	}
@@ -30,25 +31,27 @@ func IsEtcdCreated(ctx context.Context, stores kopsstore.Opener, backups string)
 // folder. It makes two list calls, one stat for each desired file that the lists do not cover, and one read for each file that
 // differs from the desired content. It never reads secrets, and removes the IPsec keys from the Cilium addon after reading it.
 func ObserveStore(ctx context.Context, stores kopsstore.Opener, base string, want topology.Topology, state State) (State, error) {
-	s := storeObserver{
+	observer := storeObserver{
 		stores:   stores,
 		want:     want,
 		state:    state,
 		found:    map[string]kopsstore.Object{},
 		contents: map[string]string{},
 	}
+
 	var err error
-	s.clusterStore, err = stores.Open(ctx, base)
+	observer.clusterStore, err = stores.Open(ctx, base)
 	if err == nil {
-		err = errors.Join(s.listObjects(ctx), s.statUnlisted(ctx))
+		err = errors.Join(observer.listObjects(ctx), observer.statUnlisted(ctx))
 	}
 	if err == nil {
-		err = s.readContents(ctx)
+		err = observer.readContents(ctx)
 	}
 	if err != nil {
 		return State{}, fmt.Errorf("observe the state store: %w", err)
 	}
-	return s.buildState(base)
+
+	return observer.buildState(base)
 }
 
 const completedSpec = "cluster-completed.spec"
@@ -91,6 +94,7 @@ func (s *storeObserver) statUnlisted(ctx context.Context) error {
 			paths = append(paths, f.Path)
 		}
 	}
+
 	objects, err := awsapi.MapConcurrently(ctx, paths, func(ctx context.Context, path string) (*kopsstore.Object, error) {
 		store, key, err := kopsstore.ResolvePath(ctx, s.stores, s.clusterStore, path)
 		if err != nil {
@@ -102,6 +106,7 @@ func (s *storeObserver) statUnlisted(ctx context.Context) error {
 		}
 		return &object, err
 	})
+
 	for i, o := range objects {
 		if o != nil {
 			s.found[paths[i]] = *o
@@ -113,14 +118,14 @@ func (s *storeObserver) statUnlisted(ctx context.Context) error {
 // readContents fills in contents. It only downloads a file if its digest differs from that of the desired content.
 func (s *storeObserver) readContents(ctx context.Context) error {
 	wanted := map[string]string{}
-	for _, f := range topology.Of[topology.StoreFile](s.want) {
-		if f.Pending == "" || f.Path == completedSpec { // the guards compare the spec before its keys exist
-			wanted[f.Path] = f.Content
+	for _, file := range topology.Of[topology.StoreFile](s.want) {
+		if file.Pending == "" || file.Path == completedSpec { // the guards compare the spec before its keys exist
+			wanted[file.Path] = file.Content
 		}
 	}
-	for _, g := range topology.Of[topology.AutoScalingGroup](s.want) {
-		for _, f := range g.BootFiles {
-			wanted[f.Path] = f.Content
+	for _, group := range topology.Of[topology.AutoScalingGroup](s.want) {
+		for _, file := range group.BootFiles {
+			wanted[file.Path] = file.Content
 		}
 	}
 	for path := range s.found {
@@ -128,6 +133,7 @@ func (s *storeObserver) readContents(ctx context.Context) error {
 			wanted[path] = "" // read the manifest of a removed group, which shows the resources that it owns
 		}
 	}
+
 	var changed []string
 	for _, path := range slices.Sorted(maps.Keys(wanted)) {
 		switch object, exists := s.found[path]; {
@@ -138,6 +144,7 @@ func (s *storeObserver) readContents(ctx context.Context) error {
 			changed = append(changed, path)
 		}
 	}
+
 	texts, err := fetchByKey(ctx, changed, func(ctx context.Context, path string) (string, error) {
 		store, key, err := kopsstore.ResolvePath(ctx, s.stores, s.clusterStore, path)
 		if err != nil {
@@ -159,12 +166,14 @@ func (s *storeObserver) hideIPsecKeys() {
 		if !strings.HasPrefix(path, topology.CiliumFolder) {
 			continue
 		}
+
 		keys := topology.NoIPsecKeys
 		channel := s.contents[topology.BootstrapChannel]
 		isSecretNewer := s.found[topology.CiliumPassword].LastModified.After(s.found[path].LastModified)
 		if isSecretNewer || topology.WithIPsecKeys(channel, addon, keys) == channel {
 			keys = "stringData:\n  keys: older-than-the-secret\n"
 		}
+
 		s.contents[path] = topology.WithIPsecKeys(addon, addon, keys)
 		s.contents[topology.BootstrapChannel] = topology.WithIPsecKeys(channel, addon, keys)
 	}
@@ -179,12 +188,14 @@ func (s *storeObserver) buildState(base string) (State, error) {
 		}
 		resources = append(resources, r)
 	}
+
 	state := s.state
 	var err error
 	if state.Topology, err = topology.New(resources...); err != nil {
 		return State{}, fmt.Errorf("the state store does not fit: %w", err)
 	}
 	state.Instances = s.withKubernetesVersions(state)
+
 	state.Bindings = state.Bindings.Clone()
 	state.Bindings[topology.Ref{Kind: topology.KindStateStore}] = base
 	for ref := range state.Topology.All() {
@@ -205,14 +216,15 @@ func (s *storeObserver) storeFiles() []topology.Resource {
 	wanted := map[string]bool{}
 	wantsGroups := false
 	wantsKey := false
-	for _, f := range topology.Of[topology.StoreFile](s.want) {
-		wanted[f.Path] = true
-		wantsGroups = wantsGroups || strings.HasPrefix(f.Path, groupFolder)
-		wantsKey = wantsKey || strings.HasPrefix(f.Path, topology.SSHKeyFolder)
-		if _, exists := s.found[f.Path]; exists {
-			found = append(found, topology.StoreFile{Path: f.Path, Content: s.contents[f.Path], Ownership: topology.Owned})
+	for _, file := range topology.Of[topology.StoreFile](s.want) {
+		wanted[file.Path] = true
+		wantsGroups = wantsGroups || strings.HasPrefix(file.Path, groupFolder)
+		wantsKey = wantsKey || strings.HasPrefix(file.Path, topology.SSHKeyFolder)
+		if _, exists := s.found[file.Path]; exists {
+			found = append(found, topology.StoreFile{Path: file.Path, Content: s.contents[file.Path], Ownership: topology.Owned})
 		}
 	}
+
 	for _, path := range slices.Sorted(maps.Keys(s.found)) {
 		isGroup := wantsGroups && strings.HasPrefix(path, groupFolder)
 		isKey := wantsKey && strings.HasPrefix(path, topology.SSHKeyFolder)
@@ -233,6 +245,7 @@ func (s *storeObserver) withBootFiles(group topology.AutoScalingGroup) topology.
 			group.BootFiles = append(group.BootFiles, topology.BootFile{Path: f.Path, Content: text})
 		}
 	}
+
 	if version := topology.BootVersion(group.BootFiles); version != "" && group.HasMatchingBootConfig() {
 		group.KubernetesVersion = version
 	}
@@ -243,9 +256,9 @@ func (s *storeObserver) withBootFiles(group topology.AutoScalingGroup) topology.
 // version gets the group's Kubernetes version.
 func (s *storeObserver) withKubernetesVersions(state State) []topology.Instance {
 	instances := slices.Clone(state.Instances)
-	for i, m := range instances {
-		group, _ := topology.Find[topology.AutoScalingGroup](state.Topology, m.Group)
-		if m.KubernetesVersion == "" && m.Template == group.Template && len(group.BootFiles) > 0 {
+	for i, instance := range instances {
+		group, _ := topology.Find[topology.AutoScalingGroup](state.Topology, instance.Group)
+		if instance.KubernetesVersion == "" && instance.Template == group.Template && len(group.BootFiles) > 0 {
 			instances[i].KubernetesVersion = group.KubernetesVersion
 		}
 	}
@@ -259,12 +272,14 @@ func ReadImageFiles(ctx context.Context, store kopsstore.Store, others []kopssto
 	if err != nil {
 		return nil, err
 	}
+
 	for _, o := range others {
 		if strings.HasPrefix(o.Key, "igconfig/") || strings.HasPrefix(o.Key, "manifests/") || o.Key == completedSpec {
 			files = append(files, o)
 		}
 	}
 	slices.SortStableFunc(files, func(a, b kopsstore.Object) int { return a.LastModified.Compare(b.LastModified) })
+
 	return awsapi.MapConcurrently(ctx, files, func(ctx context.Context, o kopsstore.Object) (topology.BootFile, error) {
 		text, err := store.Read(ctx, o.Key)
 		return topology.BootFile{Path: o.Key, Content: string(text)}, err

@@ -26,22 +26,23 @@ func observeSubnets(ctx context.Context, o *discovery) (err error) {
 
 // convertSubnets adds the subnets that the cluster owns or the manifest names by ID to the observed resources.
 func convertSubnets(o *discovery) {
-	for _, s := range o.subnets {
-		id := aws.ToString(s.SubnetId)
-		tags := ec2Tags(s.Tags)
+	for _, subnet := range o.subnets {
+		id := aws.ToString(subnet.SubnetId)
+		tags := ec2Tags(subnet.Tags)
 		ident, ok := o.identifyResource(candidate{kind: topology.KindSubnet, id: id, tags: tags})
 		if !ok {
 			continue
 		}
-		names := cmp.Or(s.PrivateDnsNameOptionsOnLaunch, &ec2types.PrivateDnsNameOptionsOnLaunch{})
+
+		names := cmp.Or(subnet.PrivateDnsNameOptionsOnLaunch, &ec2types.PrivateDnsNameOptionsOnLaunch{})
 		o.addResource(id, topology.Subnet{
 			Name:             ident.name,
-			VPC:              o.refByID(s.VpcId),
-			Zone:             aws.ToString(s.AvailabilityZone),
-			CIDR:             o.parseCIDR(id, s.CidrBlock),
-			IPv6CIDR:         o.ipv6CIDR(ident.name, s),
-			AssignIPv6:       aws.ToBool(s.AssignIpv6AddressOnCreation),
-			DNS64:            aws.ToBool(s.EnableDns64),
+			VPC:              o.refByID(subnet.VpcId),
+			Zone:             aws.ToString(subnet.AvailabilityZone),
+			CIDR:             o.parseCIDR(id, subnet.CidrBlock),
+			IPv6CIDR:         o.ipv6CIDR(ident.name, subnet),
+			AssignIPv6:       aws.ToBool(subnet.AssignIpv6AddressOnCreation),
+			DNS64:            aws.ToBool(subnet.EnableDns64),
 			HostnameType:     string(cmp.Or(names.HostnameType, ec2types.HostnameTypeIpName)),
 			ResourceNameA:    aws.ToBool(names.EnableResourceNameDnsARecord),
 			ResourceNameAAAA: aws.ToBool(names.EnableResourceNameDnsAAAARecord),
@@ -60,20 +61,22 @@ var inactiveCIDRStates = []ec2types.SubnetCidrBlockStateCode{
 // ipv6CIDR returns a subnet's IPv6 CIDR, or "" if it has none. A CIDR in the VPC's Amazon-provided block is written as "/64#K",
 // because a manifest cannot know that block in advance. If the manifest has a literal CIDR for the subnet, the result is
 // literal too.
-func (o *discovery) ipv6CIDR(name string, s ec2types.Subnet) string {
-	for _, a := range s.Ipv6CidrBlockAssociationSet {
-		if a.Ipv6CidrBlockState != nil && slices.Contains(inactiveCIDRStates, a.Ipv6CidrBlockState.State) {
+func (o *discovery) ipv6CIDR(name string, subnet ec2types.Subnet) string {
+	for _, association := range subnet.Ipv6CidrBlockAssociationSet {
+		if association.Ipv6CidrBlockState != nil && slices.Contains(inactiveCIDRStates, association.Ipv6CidrBlockState.State) {
 			continue
 		}
-		cidr, err := netip.ParsePrefix(aws.ToString(a.Ipv6CidrBlock))
+
+		cidr, err := netip.ParsePrefix(aws.ToString(association.Ipv6CidrBlock))
 		if err != nil {
-			return aws.ToString(a.Ipv6CidrBlock)
+			return aws.ToString(association.Ipv6CidrBlock)
 		}
+
 		if slices.Contains(o.scope.LiteralIPv6Subnets, topology.Ref{Kind: topology.KindSubnet, Name: name}) {
 			return cidr.Masked().String()
 		}
-		for _, v := range o.vpcs.found {
-			if block, ok := amazonIPv6Block(v); ok && aws.ToString(v.VpcId) == aws.ToString(s.VpcId) {
+		for _, vpc := range o.vpcs.found {
+			if block, ok := amazonIPv6Block(vpc); ok && aws.ToString(vpc.VpcId) == aws.ToString(subnet.VpcId) {
 				return formatRelativeCIDR(block, cidr)
 			}
 		}

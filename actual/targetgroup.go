@@ -35,6 +35,7 @@ func observeTargetGroupAttributes(ctx context.Context, o *discovery) (err error)
 			arns = append(arns, aws.ToString(g.TargetGroupArn))
 		}
 	}
+
 	o.targetGroups.attributes, err = fetchByKey(ctx, arns, func(ctx context.Context, arn string) (attributes, error) {
 		out, err := o.clients.ELB.DescribeTargetGroupAttributes(ctx, &elb.DescribeTargetGroupAttributesInput{TargetGroupArn: &arn})
 		if err != nil {
@@ -73,33 +74,35 @@ func (o *discovery) hasNewerRevision(tags topology.Tags) bool {
 
 // convertTargetGroups adds the target groups that the cluster owns or the manifest names by ARN to the observed resources.
 func convertTargetGroups(o *discovery) {
-	for _, g := range o.targetGroups.found {
-		arn := aws.ToString(g.TargetGroupArn)
+	for _, found := range o.targetGroups.found {
+		arn := aws.ToString(found.TargetGroupArn)
 		tags := maps.Clone(o.loadBalancers.tags[arn])
 		delete(tags, topology.TagRevision)
-		ident, reason := o.identifyTargetGroup(g)
+
+		ident, reason := o.identifyTargetGroup(found)
 		if reason != "" {
 			o.addLeftover(candidate{kind: topology.KindTargetGroup, id: arn, tags: tags}, reason)
 		}
 		if ident.name == "" {
 			continue
 		}
+
 		group := topology.TargetGroup{
 			Name:                  ident.name,
-			VPC:                   o.refByID(g.VpcId),
-			Port:                  int(aws.ToInt32(g.Port)),
-			Protocol:              string(g.Protocol),
-			HealthProtocol:        string(g.HealthCheckProtocol),
-			HealthInterval:        int(aws.ToInt32(g.HealthCheckIntervalSeconds)),
-			HealthyThreshold:      int(aws.ToInt32(g.HealthyThresholdCount)),
-			UnhealthyThreshold:    int(aws.ToInt32(g.UnhealthyThresholdCount)),
+			VPC:                   o.refByID(found.VpcId),
+			Port:                  int(aws.ToInt32(found.Port)),
+			Protocol:              string(found.Protocol),
+			HealthProtocol:        string(found.HealthCheckProtocol),
+			HealthInterval:        int(aws.ToInt32(found.HealthCheckIntervalSeconds)),
+			HealthyThreshold:      int(aws.ToInt32(found.HealthyThresholdCount)),
+			UnhealthyThreshold:    int(aws.ToInt32(found.UnhealthyThresholdCount)),
 			DeregistrationDelay:   o.targetGroups.attributes[arn].intValue("deregistration_delay.timeout_seconds"),
 			ConnectionTermination: o.targetGroups.attributes[arn].boolValue("deregistration_delay.connection_termination.enabled"),
 			Tags:                  tags,
 			Ownership:             ident.owner,
 		}
-		if g.HealthCheckProtocol != elbtypes.ProtocolEnumTcp {
-			group.HealthPath = aws.ToString(g.HealthCheckPath)
+		if found.HealthCheckProtocol != elbtypes.ProtocolEnumTcp {
+			group.HealthPath = aws.ToString(found.HealthCheckPath)
 		}
 		o.addResource(arn, group)
 	}

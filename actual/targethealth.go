@@ -25,6 +25,7 @@ func (r AWSReader) Targets(ctx context.Context, refs []topology.Ref, ids topolog
 		}
 		return ReadTargetHealth(ctx, r.Clients.ELB, id)
 	})
+
 	targets := Targets{}
 	for i, ref := range refs {
 		targets[ref] = results[i]
@@ -38,6 +39,7 @@ func ReadTargetHealth(ctx context.Context, api elb.DescribeTargetHealthAPIClient
 	if err != nil {
 		return nil, fmt.Errorf("read the target health of %s: %w", arn, err)
 	}
+
 	byInstance := map[string]TargetState{}
 	for _, d := range out.TargetHealthDescriptions {
 		if d.Target != nil && d.TargetHealth != nil {
@@ -58,6 +60,7 @@ func ReadClassicHealth(ctx context.Context, api classicelb.DescribeInstanceHealt
 	if err != nil {
 		return nil, fmt.Errorf("read the instance health of %s: %w", name, err)
 	}
+
 	byInstance := map[string]TargetState{}
 	for _, s := range out.InstanceStates {
 		state := TargetUnhealthy

@@ -21,16 +21,18 @@ func (o *discovery) convertTemplateVersion(name string, v ec2types.LaunchTemplat
 	image := o.images.findByID(aws.ToString(data.ImageId))
 	eni := primaryInterface(data)
 	metadata := cmp.Or(data.MetadataOptions, &ec2types.LaunchTemplateInstanceMetadataOptions{})
+
 	content := topology.LaunchTemplate{
-		Name:               name,
-		Image:              o.imageName(name, aws.ToString(data.ImageId)),
-		InstanceType:       string(data.InstanceType),
-		KeyPair:            optionalRef(topology.KindKeyPair, aws.ToString(data.KeyName)),
-		InstanceProfile:    optionalRef(topology.KindInstanceProfile, profileName(data.IamInstanceProfile)),
-		SecurityGroups:     o.refsByID(eni.Groups),
-		AssociatePublicIP:  aws.ToBool(eni.AssociatePublicIpAddress),
-		IPv6Addresses:      int(aws.ToInt32(eni.Ipv6AddressCount)),
-		BlockDevices:       convertBlockDevices(data.BlockDeviceMappings, cmp.Or(aws.ToString(image.RootDeviceName), guessRootDevice(data.BlockDeviceMappings))),
+		Name:              name,
+		Image:             o.imageName(name, aws.ToString(data.ImageId)),
+		InstanceType:      string(data.InstanceType),
+		KeyPair:           optionalRef(topology.KindKeyPair, aws.ToString(data.KeyName)),
+		InstanceProfile:   optionalRef(topology.KindInstanceProfile, profileName(data.IamInstanceProfile)),
+		SecurityGroups:    o.refsByID(eni.Groups),
+		AssociatePublicIP: aws.ToBool(eni.AssociatePublicIpAddress),
+		IPv6Addresses:     int(aws.ToInt32(eni.Ipv6AddressCount)),
+		BlockDevices: convertBlockDevices(data.BlockDeviceMappings,
+			cmp.Or(aws.ToString(image.RootDeviceName), guessRootDevice(data.BlockDeviceMappings))),
 		HTTPTokens:         string(cmp.Or(metadata.HttpTokens, ec2types.LaunchTemplateHttpTokensStateOptional)),
 		HTTPHopLimit:       int(cmp.Or(aws.ToInt32(metadata.HttpPutResponseHopLimit), 1)),
 		MetadataIPv6:       metadata.HttpProtocolIpv6 == ec2types.LaunchTemplateInstanceMetadataProtocolIpv6Enabled,
@@ -41,6 +43,7 @@ func (o *discovery) convertTemplateVersion(name string, v ec2types.LaunchTemplat
 		UntaggedInterfaces: omitsInterfaces(data.TagSpecifications),
 		Ownership:          topology.Owned,
 	}
+
 	if data.CreditSpecification != nil {
 		content.CPUCredits = aws.ToString(data.CreditSpecification.CpuCredits)
 	}
@@ -108,6 +111,7 @@ func convertBlockDevices(mappings []ec2types.LaunchTemplateBlockDeviceMapping, r
 	for _, m := range mappings {
 		devices = append(devices, convertBlockDevice(m, root))
 	}
+
 	slices.SortFunc(devices, func(a, b topology.BlockDevice) int {
 		switch topology.RootDevice {
 		case a.Device:
@@ -120,20 +124,21 @@ func convertBlockDevices(mappings []ec2types.LaunchTemplateBlockDeviceMapping, r
 	return devices
 }
 
-func convertBlockDevice(m ec2types.LaunchTemplateBlockDeviceMapping, root string) topology.BlockDevice {
-	device := topology.BlockDevice{Device: aws.ToString(m.DeviceName), Ephemeral: aws.ToString(m.VirtualName)}
+func convertBlockDevice(mapping ec2types.LaunchTemplateBlockDeviceMapping, root string) topology.BlockDevice {
+	device := topology.BlockDevice{Device: aws.ToString(mapping.DeviceName), Ephemeral: aws.ToString(mapping.VirtualName)}
 	if device.Device == root {
 		device.Device = topology.RootDevice
 	}
-	if m.Ebs == nil {
+	if mapping.Ebs == nil {
 		return device
 	}
-	device.Type = string(m.Ebs.VolumeType)
-	device.SizeGiB = int(aws.ToInt32(m.Ebs.VolumeSize))
-	device.IOPS, device.Throughput = provisionedPerformance(m.Ebs.VolumeType, m.Ebs.Iops, m.Ebs.Throughput)
-	device.Encrypted = aws.ToBool(m.Ebs.Encrypted)
-	device.KMSKey = aws.ToString(m.Ebs.KmsKeyId)
-	device.DeleteOnTermination = aws.ToBool(m.Ebs.DeleteOnTermination)
+
+	device.Type = string(mapping.Ebs.VolumeType)
+	device.SizeGiB = int(aws.ToInt32(mapping.Ebs.VolumeSize))
+	device.IOPS, device.Throughput = provisionedPerformance(mapping.Ebs.VolumeType, mapping.Ebs.Iops, mapping.Ebs.Throughput)
+	device.Encrypted = aws.ToBool(mapping.Ebs.Encrypted)
+	device.KMSKey = aws.ToString(mapping.Ebs.KmsKeyId)
+	device.DeleteOnTermination = aws.ToBool(mapping.Ebs.DeleteOnTermination)
 	return device
 }
 
@@ -158,6 +163,7 @@ func specifiedTags(specs []ec2types.LaunchTemplateTagSpecification) topology.Tag
 		if kind == ec2types.ResourceTypeNetworkInterface && omitsInterfaces(specs) {
 			continue
 		}
+
 		tags := topology.Tags{}
 		for _, spec := range specs {
 			if spec.ResourceType == kind {
@@ -183,6 +189,7 @@ func mergeTagSets(sets ...topology.Tags) topology.Tags {
 	for _, set := range sets {
 		maps.Copy(keys, set)
 	}
+
 	merged := topology.Tags{}
 	for key := range keys {
 		var values []string

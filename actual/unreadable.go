@@ -17,10 +17,12 @@ func tolerateAccessDenied(kind topology.Kind, all ...func(context.Context, *disc
 			if o.isUnreadable(kind) {
 				return nil
 			}
+
 			err := call(ctx, o)
 			if _, denied := awsapi.DeniedAction(err); !denied || !o.mayBeUnreadable(kind) {
 				return err
 			}
+
 			o.denied.Store(kind, true)
 			return nil
 		})
@@ -34,6 +36,7 @@ func (o *discovery) mayBeUnreadable(kind topology.Kind) bool {
 	if kind == topology.KindOIDCProvider { // roles need the ARN of a desired provider
 		return len(o.wantedNames(kind)) == 0 && o.mayBeUnreadable(topology.KindIAMRole)
 	}
+
 	return len(o.shared[kind]) == 0 && !slices.ContainsFunc(topology.TasksOf(kind), func(t topology.Task) bool {
 		lifecycle := o.scope.Lifecycles.Find(t.Name, "").Lifecycle
 		return lifecycle != topology.Ignore && lifecycle != topology.WarnIfInsufficientAccess

@@ -25,47 +25,51 @@ func observeVolumes(ctx context.Context, o *discovery) (err error) {
 // convertVolumes adds the cluster's etcd volumes to the observed resources. It only reports those that have failed, or that
 // Quorate has retired: taken out of use, but kept for their data.
 func convertVolumes(o *discovery) {
-	for _, v := range o.volumes {
-		id := aws.ToString(v.VolumeId)
-		tags := ec2Tags(v.Tags)
+	for _, described := range o.volumes {
+		id := aws.ToString(described.VolumeId)
+		tags := ec2Tags(described.Tags)
 		etcd, member, members, isEtcd := parseEtcdTag(tags)
-		if v.State == ec2types.VolumeStateDeleting || v.State == ec2types.VolumeStateDeleted {
+		if described.State == ec2types.VolumeStateDeleting || described.State == ec2types.VolumeStateDeleted {
 			continue
 		}
-		found := candidate{topology.KindVolume, id, tags, aws.ToTime(v.CreateTime)}
+
+		found := candidate{topology.KindVolume, id, tags, aws.ToTime(described.CreateTime)}
 		if topology.IsRetiredVolume(tags) {
 			o.retired = append(o.retired, topology.RetiredVolume{
 				ID:       id,
 				Name:     tags[topology.TagRetiredFrom],
 				Instance: tags[topology.TagRetiredInstance],
 			})
-			o.addLeftover(found, "a retired etcd volume ("+tags[topology.TagRetiredReason]+"); it is never removed: delete it when its data is not needed")
+			o.addLeftover(found,
+				"a retired etcd volume ("+tags[topology.TagRetiredReason]+"); it is never removed: delete it when its data is not needed")
 		}
 		if !isEtcd {
 			continue
 		}
-		if v.State == ec2types.VolumeStateError {
+		if described.State == ec2types.VolumeStateError {
 			o.addLeftover(found, "AWS says that the volume failed, and what was on it is lost")
 			continue
 		}
+
 		ident, ok := o.identifyResource(found)
 		if !ok {
 			continue
 		}
+
 		volume := topology.Volume{
 			Name:        ident.name,
 			EtcdCluster: etcd,
 			Member:      member,
 			Members:     members,
-			Zone:        aws.ToString(v.AvailabilityZone),
-			Type:        string(v.VolumeType),
-			SizeGiB:     int(aws.ToInt32(v.Size)),
-			Encrypted:   aws.ToBool(v.Encrypted),
-			KMSKey:      aws.ToString(v.KmsKeyId),
+			Zone:        aws.ToString(described.AvailabilityZone),
+			Type:        string(described.VolumeType),
+			SizeGiB:     int(aws.ToInt32(described.Size)),
+			Encrypted:   aws.ToBool(described.Encrypted),
+			KMSKey:      aws.ToString(described.KmsKeyId),
 			Tags:        tags,
 			Ownership:   ident.owner,
 		}
-		volume.IOPS, volume.Throughput = provisionedPerformance(v.VolumeType, v.Iops, v.Throughput)
+		volume.IOPS, volume.Throughput = provisionedPerformance(described.VolumeType, described.Iops, described.Throughput)
 		o.addResource(id, volume)
 	}
 }

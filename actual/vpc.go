@@ -29,25 +29,31 @@ func observeVPCs(ctx context.Context, o *discovery) (err error) {
 func observeVPCAttributes(ctx context.Context, o *discovery) error {
 	var inputs []ec2.DescribeVpcAttributeInput
 	for _, v := range o.vpcs.found {
-		for _, attribute := range []ec2types.VpcAttributeName{ec2types.VpcAttributeNameEnableDnsSupport, ec2types.VpcAttributeNameEnableDnsHostnames} {
+		for _, attribute := range []ec2types.VpcAttributeName{
+			ec2types.VpcAttributeNameEnableDnsSupport,
+			ec2types.VpcAttributeNameEnableDnsHostnames,
+		} {
 			inputs = append(inputs, ec2.DescribeVpcAttributeInput{VpcId: v.VpcId, Attribute: attribute})
 		}
 	}
-	responses, err := awsapi.MapConcurrently(ctx, inputs, func(ctx context.Context, in ec2.DescribeVpcAttributeInput) (*ec2.DescribeVpcAttributeOutput, error) {
-		return o.clients.EC2.DescribeVpcAttribute(ctx, &in)
-	})
+
+	responses, err := awsapi.MapConcurrently(ctx, inputs,
+		func(ctx context.Context, in ec2.DescribeVpcAttributeInput) (*ec2.DescribeVpcAttributeOutput, error) {
+			return o.clients.EC2.DescribeVpcAttribute(ctx, &in)
+		})
 	if err != nil {
 		return err
 	}
+
 	o.vpcs.dnsSupport = map[string]bool{}
 	o.vpcs.dnsHostnames = map[string]bool{}
-	for i, a := range responses {
+	for i, response := range responses {
 		id := aws.ToString(inputs[i].VpcId)
-		if a.EnableDnsSupport != nil {
-			o.vpcs.dnsSupport[id] = aws.ToBool(a.EnableDnsSupport.Value)
+		if response.EnableDnsSupport != nil {
+			o.vpcs.dnsSupport[id] = aws.ToBool(response.EnableDnsSupport.Value)
 		}
-		if a.EnableDnsHostnames != nil {
-			o.vpcs.dnsHostnames[id] = aws.ToBool(a.EnableDnsHostnames.Value)
+		if response.EnableDnsHostnames != nil {
+			o.vpcs.dnsHostnames[id] = aws.ToBool(response.EnableDnsHostnames.Value)
 		}
 	}
 	return nil
@@ -62,6 +68,7 @@ func convertVPCs(o *discovery) {
 		if !ok {
 			continue
 		}
+
 		_, hasAmazonIPv6 := amazonIPv6Block(v)
 		vpc := topology.VPC{
 			Name:         ident.name,
@@ -89,6 +96,7 @@ func amazonIPv6Block(v ec2types.Vpc) (block netip.Prefix, ok bool) {
 		if aws.ToString(a.Ipv6Pool) != amazonPool || a.Ipv6CidrBlockState == nil {
 			continue
 		}
+
 		switch a.Ipv6CidrBlockState.State {
 		case ec2types.VpcCidrBlockStateCodeAssociated, ec2types.VpcCidrBlockStateCodeAssociating:
 			block, _ = netip.ParsePrefix(aws.ToString(a.Ipv6CidrBlock))

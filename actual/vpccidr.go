@@ -15,14 +15,16 @@ func convertVPCCIDRs(o *discovery) {
 		if !known {
 			continue
 		}
-		for _, a := range v.CidrBlockAssociationSet {
-			isPrimary := aws.ToString(a.CidrBlock) == aws.ToString(v.CidrBlock)
-			isAssociated := a.CidrBlockState != nil && a.CidrBlockState.State == ec2types.VpcCidrBlockStateCodeAssociated
+
+		for _, association := range v.CidrBlockAssociationSet {
+			isPrimary := aws.ToString(association.CidrBlock) == aws.ToString(v.CidrBlock)
+			isAssociated := association.CidrBlockState != nil && association.CidrBlockState.State == ec2types.VpcCidrBlockStateCodeAssociated
 			if isPrimary || !isAssociated {
 				continue
 			}
-			cidr := o.parseCIDR(vpc.Name, a.CidrBlock)
-			o.addResource(aws.ToString(a.AssociationId), topology.VPCCIDR{VPC: vpc.Ref(), CIDR: cidr, Ownership: vpc.Ownership})
+
+			cidr := o.parseCIDR(vpc.Name, association.CidrBlock)
+			o.addResource(aws.ToString(association.AssociationId), topology.VPCCIDR{VPC: vpc.Ref(), CIDR: cidr, Ownership: vpc.Ownership})
 		}
 	}
 }

@@ -21,10 +21,14 @@ func observeWarmPools(ctx context.Context, o *discovery) (err error) {
 			names = append(names, aws.ToString(g.AutoScalingGroupName))
 		}
 	}
-	o.groups.warmInstances, err = fetchByKey(ctx, names, awsapi.IgnoreNotFound(func(ctx context.Context, name string) ([]asgtypes.Instance, error) {
-		pages := autoscaling.NewDescribeWarmPoolPaginator(o.clients.AutoScaling, &autoscaling.DescribeWarmPoolInput{AutoScalingGroupName: &name})
-		return awsapi.CollectPages(ctx, pages, func(p *autoscaling.DescribeWarmPoolOutput) []asgtypes.Instance { return p.Instances })
-	}))
+
+	o.groups.warmInstances, err = fetchByKey(ctx, names,
+		awsapi.IgnoreNotFound(func(ctx context.Context, name string) ([]asgtypes.Instance, error) {
+			pages := autoscaling.NewDescribeWarmPoolPaginator(o.clients.AutoScaling, &autoscaling.DescribeWarmPoolInput{
+				AutoScalingGroupName: &name,
+			})
+			return awsapi.CollectPages(ctx, pages, func(p *autoscaling.DescribeWarmPoolOutput) []asgtypes.Instance { return p.Instances })
+		}))
 	return err
 }
 

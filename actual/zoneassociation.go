@@ -14,6 +14,7 @@ func observeZoneAssociations(ctx context.Context, o *discovery) error {
 	if o.zone.id == "" || !o.scope.Zone.Private || len(o.zone.vpcs) > 0 {
 		return nil
 	}
+
 	out, err := o.clients.Route53.GetHostedZone(ctx, &route53.GetHostedZoneInput{Id: &o.zone.id})
 	if err == nil {
 		o.zone.vpcs = out.VPCs
@@ -27,7 +28,11 @@ func convertZoneAssociations(o *discovery) {
 	for _, network := range o.zone.vpcs {
 		vpc, known := o.resources[o.refByID(network.VPCId)]
 		if known {
-			o.addResource(o.zone.id+"/"+aws.ToString(network.VPCId), topology.ZoneAssociation{Zone: o.scope.Zone, VPC: vpc.Ref(), Ownership: topology.OwnershipOf(vpc)})
+			o.addResource(o.zone.id+"/"+aws.ToString(network.VPCId), topology.ZoneAssociation{
+				Zone:      o.scope.Zone,
+				VPC:       vpc.Ref(),
+				Ownership: topology.OwnershipOf(vpc),
+			})
 		}
 	}
 }
